@@ -7,10 +7,12 @@
 #include <stdlib.h>
 
 #include "raftctl/lib/base/array.h"
+#include "raftctl/lib/wire/wire.h"
 #include "raftd/fsm/kv/store/kvform.h"
 
 /* offsets in a lease */
 #define LEASE_ID_AT 4
+#define HAS_NAME_AT 30
 #define KEY_COUNT_AT 32
 
 struct leased_key {
@@ -55,7 +57,7 @@ read_key(struct leased_keys *l, const struct kvform_input *in, uint64_t lease,
 int
 leased_keys_read(struct leased_keys *l, const struct kvform_input *in)
 {
-	uint8_t head[KVFORM_LEASE_LEN];
+	uint8_t head[KVFORM_LEASE_LEN], name[2 * (2 + WIRE_KEY_LEN_MAX)];
 	uint64_t left;
 	int error = kvform_read_item(in, head, sizeof(head), &left);
 
@@ -66,6 +68,8 @@ leased_keys_read(struct leased_keys *l, const struct kvform_input *in)
 	     error == 0 && n > 0; n--)
 		error =
 		    read_key(l, in, kvform_get64(head + LEASE_ID_AT), &left);
+	if (error == 0 && head[HAS_NAME_AT] != 0 && left <= sizeof(name))
+		return kvform_read(in, name, (size_t)left);
 	return error == 0 && left > 0 ? -EBADMSG : error;
 }
 

@@ -26,10 +26,10 @@ static const char *const methods[] = {"put", "delete", "get", "list", "append",
     "lease.show", "keys.hash", "alarm.activate", "alarm.deactivate",
     "alarm.list", GUARD_METHOD};
 
-/* The first bytes that the list above leaves over select these methods. */
-#define JOB_BYTE_MIN 252
+/* The highest first bytes select these methods. */
+#define JOB_BYTE_MIN 251
 static const char *const job_methods[] = {
-    "job.take", "job.renew", "job.end", "job.queues"};
+    "job.retry", "job.take", "job.renew", "job.end", "job.queues"};
 
 static void
 run_command(struct kvhelp *a, struct kvhelp *b, const char *method)

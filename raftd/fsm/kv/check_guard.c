@@ -44,7 +44,7 @@ key_of(const struct record *r)
 static bool
 is_in_one_range(const struct lease_check *c, const struct lease *l)
 {
-	if (l->key_count == 0 || !TAILQ_EMPTY(&l->places))
+	if (l->key_count == 0 || !TAILQ_EMPTY(&l->places) || l->name != NULL)
 		return false;
 	for (uint32_t i = 0; i < c->guard->set_count; i++)
 		if (!guard_set_covers(&c->set[i],

@@ -6,14 +6,14 @@
 #include <assert.h>
 
 #include "raftd/fsm/digest.h"
+#include "raftd/fsm/kv/job_timers.h"
 #include "raftd/fsm/kv/lock_methods.h"
 
 #define USUAL_ATTEMPTS 3
 /* most stuck jobs that a command delays, and most other jobs that it skips */
 #define WORK_MAX 256
 #define BYTES_A_WORK 4096 /* moving this much of a value counts as one job */
-/* The leases of claims have IDs from here to FSM_NUMBER_MAX. */
-#define CLAIM_LEASE_MIN (FSM_NUMBER_MAX / 2)
+#define RETRY_BYTES_MAX (4u << 20) /* of several jobs in one job.retry */
 
 static_assert(JOB_VALUE_INLINE_MAX + JOB_NAME_MAX + 200 <= SESSION_REPLY_MAX,
     "a session stores the whole result");
@@ -119,7 +119,7 @@ static struct lease *
 grant_delay(struct fsm *f, uint64_t ms)
 {
 	bool full;
-	struct lease *l = lease_grant(f, ms, true, &full);
+	struct lease *l = job_timers_delay(f, ms, &full);
 
 	assert(!full);
 	if (l == NULL)
@@ -209,13 +209,12 @@ jobmethods_clean(struct fsm *f, size_t first_change)
 
 /* ---- claims -------------------------------------------------------------- */
 
-static uint64_t
-get_claim_lease_id(struct job_name name)
+static struct lease *
+find_last_claim(const struct fsm *f, struct job_name name)
 {
 	char text[JOB_KEY_MAX];
-	const struct mp_span key = job_key_write(name, JOB_PART_TAKEN, text);
 
-	return CLAIM_LEASE_MIN + digest_of(key.p, key.len).lo % CLAIM_LEASE_MIN;
+	return job_timers_find(f, job_key_write(name, JOB_PART_TAKEN, text));
 }
 
 /* Return the lease of the job's claim if that claim is `claim`, else NULL. */
@@ -223,12 +222,52 @@ static struct lease *
 find_claim(const struct fsm *f, struct job_name name, struct mp_span claim)
 {
 	const struct record *taken = find_part(f, name, JOB_PART_TAKEN);
+	struct lease *l = record_live_lease(taken);
 
-	if (taken == NULL ||
+	if (l == NULL ||
 	    mp_span_compare(record_value_span(taken), claim) != 0 ||
-	    record_lease(taken) != get_claim_lease_id(name))
+	    l != find_last_claim(f, name))
 		return NULL;
-	return lease_find(f, record_lease(taken));
+	return lease_is_live(f, l) ? l : NULL;
+}
+
+/*
+ * End the lease of a claim whose command has ended.  A timer knows its claim
+ * even if the `taken` key was deleted.
+ */
+static void
+end_claim(const struct job_change *j, struct mp_span claim, bool has_key)
+{
+	struct lease *l;
+
+	if (has_key)
+		delete_part(j, JOB_PART_TAKEN);
+	l = find_last_claim(j->f, j->name);
+	if (l != NULL &&
+	    (has_key || (l->name != NULL &&
+			    mp_span_compare(l->name->holder, claim) == 0)) &&
+	    lease_end(j->f, l, false) < 0)
+		j->f->broken = true;
+}
+
+/*
+ * Return how many more jobs the option `max_running` allows.  The timers also
+ * show deleted jobs whose commands still run, and the index also shows the jobs
+ * of workers that use transactions.
+ */
+static uint64_t
+count_free_slots(const struct fsm *f, const struct kv_args *a)
+{
+	const struct queue_counts *q;
+	uint64_t running;
+
+	if (a->max_running == 0)
+		return UINT64_MAX;
+	running = timer_count_names(f, a->key, a->max_running);
+	q = job_index_find_queue(&f->jobs, a->key);
+	if (q != NULL && q->count[JOB_IS_RUNNING] > running)
+		running = q->count[JOB_IS_RUNNING];
+	return running < a->max_running ? a->max_running - running : 0;
 }
 
 /* Return the open job that already has this claim, or NULL. */
@@ -262,7 +301,7 @@ get_limit(const struct kv_args *a, const struct job_attempts *attempts)
 static bool
 has_lease_room(const struct fsm *f)
 {
-	return f->leases.count + 2 * WORK_MAX + 1 <= LEASE_COUNT_MAX;
+	return job_timers_have_room(f, 2 * WORK_MAX + 1);
 }
 
 static uint64_t
@@ -353,14 +392,14 @@ try_job(struct fsm *f, const struct kv_args *a, struct mp_span claim,
     const struct record *open, struct take_result *result)
 {
 	const struct job_change j = begin_change(f, get_name(open));
-	const uint64_t id = get_claim_lease_id(j.name);
-	const struct lease *earlier = lease_find_above(f, id - 1);
+	char text[JOB_KEY_MAX];
+	const struct mp_span key = job_key_write(j.name, JOB_PART_TAKEN, text);
+	const struct lease *earlier = job_timers_find(f, key);
 	struct job_attempts attempts = jobmethods_attempts(f, j.name);
 	const uint64_t early_ms = get_early_ms(f, open, &attempts);
 	struct lease *lease;
-	bool full;
 
-	if (earlier != NULL && earlier->id == id) {
+	if (earlier != NULL) {
 		delay_job(&j, grant_delay(f, lease_is_live(f, earlier)
 						 ? earlier->due - f->time
 						 : 1));
@@ -375,7 +414,7 @@ try_job(struct fsm *f, const struct kv_args *a, struct mp_span claim,
 		result->given_up++;
 		return;
 	}
-	lease = lease_grant_as(f, id, a->ttl, &full);
+	lease = job_timers_claim(f, key, claim, a->ttl);
 	if (lease == NULL)
 		f->broken = true;
 	put_part(&j, JOB_PART_TAKEN, claim, lease);
@@ -396,7 +435,7 @@ take_job(struct fsm *f, const struct kv_args *a, struct mp_span claim)
 		lease_renew(f, find_claim(f, get_name(result.open), claim));
 		return result;
 	}
-	if (!has_lease_room(f))
+	if (!has_lease_room(f) || count_free_slots(f, a) == 0)
 		return result;
 	delay_stuck_jobs(f, a->key, &result);
 	while (result.open == NULL && work < WORK_MAX && !f->broken &&
@@ -516,7 +555,7 @@ record_attempt(const struct job_change *j, const struct kv_args *a)
 	}
 	attempts.status = a->status;
 	attempts.ended = j->f->time;
-	if (attempts.count >= get_limit(a, &attempts)) {
+	if (a->final || attempts.count >= get_limit(a, &attempts)) {
 		give_up(j, open, &attempts);
 		return false;
 	}
@@ -546,7 +585,6 @@ jobmethods_end(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	const struct job_name name = {a->key, a->id};
 	struct take_result next = {0};
 	struct job_change j;
-	struct lease *lease;
 	bool is_delayed = false, has_claim;
 
 	if (!job_key_is_queue(a->key))
@@ -554,8 +592,7 @@ jobmethods_end(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	if (a->status == 0)
 		record_success(f, name);
 	j = begin_change(f, name);
-	lease = find_claim(f, name, a->claim);
-	has_claim = lease != NULL;
+	has_claim = find_claim(f, name, a->claim) != NULL;
 	/* A job that has succeeded is done even if its claim has expired.  A
 	 * later attempt keeps its claim, so that it is not killed halfway. */
 	if (a->status == 0) {
@@ -565,12 +602,7 @@ jobmethods_end(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	} else if (has_claim) {
 		is_delayed = record_attempt(&j, a);
 	}
-	if (has_claim) {
-		delete_part(&j, JOB_PART_TAKEN);
-		lease = lease_find(f, get_claim_lease_id(j.name));
-		if (lease != NULL && lease_end(f, lease, false) < 0)
-			f->broken = true;
-	}
+	end_claim(&j, a->claim, has_claim);
 	/* The end of the claim has made room for this lease. */
 	if (is_delayed && !f->broken) {
 		const struct job_change later = begin_change(f, j.name);
@@ -585,12 +617,81 @@ jobmethods_end(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	return WIRE_OK;
 }
 
+/* Check the IDs of job.retry, and the size of their values. */
+static enum wire_status
+check_retry(
+    const struct fsm *f, const struct kv_args *a, struct wire_error *err)
+{
+	struct job_name name = {.queue = a->key};
+	struct mp_cur ids = a->keys;
+	const struct record *failed;
+	size_t bytes = 0;
+
+	for (uint32_t i = 0; i < a->key_count; i++) {
+		if (mp_read_bytes(&ids, &name.id) < 0 ||
+		    !job_key_is_name(name.id))
+			return kvargs_fail(err, WIRE_USAGE,
+			    "an ID must be 1 to %u bytes without a NUL",
+			    (unsigned)JOB_NAME_MAX);
+		failed = find_part(f, name, JOB_PART_FAILED);
+		bytes += failed != NULL ? record_value_len(failed) : 0;
+	}
+	if (bytes > RETRY_BYTES_MAX && a->key_count > 1)
+		return kvargs_fail(err, WIRE_TOO_LARGE,
+		    "the values of the jobs have %zu bytes, the limit is %u",
+		    bytes, RETRY_BYTES_MAX);
+	return WIRE_OK;
+}
+
+/* Reopen a job if it has failed.  It keeps its age and its own limit. */
+static bool
+reopen_job(const struct job_change *j)
+{
+	const struct record *failed = find_part(j->f, j->name, JOB_PART_FAILED);
+	const struct job_attempts old = jobmethods_attempts(j->f, j->name);
+	const struct job_attempts fresh = {
+	    .limit = old.limit, .added = old.added, .due = j->f->time};
+
+	if (failed == NULL)
+		return false;
+	put_part(j, JOB_PART_OPEN, record_value_span(failed), NULL);
+	put_attempts(j, &fresh, NULL);
+	delete_part(j, JOB_PART_FAILED);
+	return true;
+}
+
+enum wire_status
+jobmethods_retry(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
+    struct wire_error *err)
+{
+	struct job_change j =
+	    begin_change(f, (struct job_name){.queue = a->key});
+	const enum wire_status st =
+	    job_key_is_queue(a->key) ? check_retry(f, a, err) : fail_queue(err);
+	struct mp_cur ids = a->keys;
+	uint64_t count = 0;
+
+	if (st != WIRE_OK)
+		return st;
+	for (uint32_t i = 0; i < a->key_count; i++)
+		count += mp_read_bytes(&ids, &j.name.id) == 0 && reopen_job(&j);
+	if (f->broken)
+		return kvargs_no_memory(err);
+	if (reply != NULL) {
+		put_head(f, reply, true, 1);
+		mp_put_kv_u64(reply, "retried", count);
+	}
+	return WIRE_OK;
+}
+
 uint64_t
 jobmethods_fingerprint(const struct kv_args *a)
 {
+	const struct mp_span id =
+	    a->method == KV_JOB_RETRY ? mp_span(a->keys.p, a->keys_len) : a->id;
 	uint64_t n[5] = {a->method, digest_of(a->key.p, a->key.len).lo,
-	    digest_of(a->claim.p, a->claim.len).lo,
-	    digest_of(a->id.p, a->id.len).lo, a->status};
+	    digest_of(a->claim.p, a->claim.len).lo, digest_of(id.p, id.len).lo,
+	    a->status};
 
 	return digest_of_u64(n, 5).lo;
 }
@@ -616,6 +717,8 @@ jobmethods_supply(
 	if (q != NULL)
 		s.count =
 		    q->count[JOB_IS_WAITING] + (q->count[JOB_IS_STUCK] > 0);
+	if (s.count > 0)
+		s.count = min_u64(s.count, count_free_slots(f, &a));
 	put_result(f, nothing, &a, false, (struct take_result){0});
 	return s;
 }

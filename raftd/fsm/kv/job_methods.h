@@ -8,10 +8,6 @@
  * Each command can be repeated: a claim that has a job gets the same job again,
  * and a claim that has ended changes nothing.  No command counts as growth of
  * the store, because workers free a full store.
- *
- * The lease of a claim has an ID that is derived from the name of the job, and
- * it outlives its `taken` key.  If a client deletes or replaces that key, as an
- * import does, the lease therefore still shows that an attempt may be running.
  */
 #ifndef RAFTD_FSM_KV_JOB_METHODS_H
 #define RAFTD_FSM_KV_JOB_METHODS_H
@@ -28,7 +24,7 @@
 /* A result contains a value up to this length, so that it fits a session. */
 #define JOB_VALUE_INLINE_MAX 512
 
-kv_apply_fn jobmethods_take, jobmethods_renew, jobmethods_end;
+kv_apply_fn jobmethods_take, jobmethods_renew, jobmethods_end, jobmethods_retry;
 uint64_t jobmethods_fingerprint(const struct kv_args *);
 
 /* see struct fsm_supply_ops */

@@ -21,7 +21,10 @@ summarize(const struct fsm *f, const struct queue_counts *q)
 	struct job_name name;
 	enum job_part part;
 
-	if (next != NULL && job_key_read(record_key_span(next), &name, &part)) {
+	if (next != NULL && next == q->returned) {
+		s.since = q->returned_ms;
+	} else if (next != NULL &&
+		   job_key_read(record_key_span(next), &name, &part)) {
 		attempts = jobmethods_attempts(f, name);
 		s.since = attempts.due != 0	  ? attempts.due
 			  : attempts.started != 0 ? attempts.started

@@ -8,6 +8,7 @@
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/entry_ids.h"
 #include "raftd/fsm/kv/job_methods.h"
+#include "raftd/fsm/kv/job_timers.h"
 #include "raftd/fsm/kv/keys_hash.h"
 #include "raftd/fsm/kv/kvlist.h"
 #include "raftd/fsm/kv/lock_methods.h"
@@ -93,8 +94,8 @@ get_put_lease(struct fsm *f, const struct kv_args *a, const struct record *cur,
 
 	*l = a->append ? record_live_lease(cur) : NULL;
 	if ((a->given & KV_OPT_TTL) != 0 || a->delay > 0) {
-		*l = lease_grant(
-		    f, a->delay > 0 ? a->delay : a->ttl, true, &full);
+		*l = a->delay > 0 ? job_timers_delay(f, a->delay, &full)
+				  : lease_grant_for(f, a->key, a->ttl, &full);
 		if (*l == NULL && !full)
 			return kvargs_no_memory(err);
 		if (*l == NULL)

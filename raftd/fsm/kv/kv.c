@@ -12,6 +12,7 @@
 #include "raftd/fsm/kv/check_guard.h"
 #include "raftd/fsm/kv/job_methods.h"
 #include "raftd/fsm/kv/job_queues.h"
+#include "raftd/fsm/kv/job_timers.h"
 #include "raftd/fsm/kv/key_methods.h"
 #include "raftd/fsm/kv/kvargs.h"
 #include "raftd/fsm/kv/lock_methods.h"
@@ -168,9 +169,10 @@ static const struct row rows[] = {
 	1, KV_LOCK_WAIT, &kvargs_one_key, touches_lock_wait, .query = NULL},
     {{"job.take", FSM_COMMAND, FSM_RIGHT_TOUCHED, "prefix, {options}",
 	 "bytes, {claim: bytes, ttl: integer, attempts: integer, "
-	 "override: boolean, wait: integer, drain: boolean}",
+	 "override: boolean, max_running: integer, wait: integer, "
+	 "drain: boolean}",
 	 "wait for a job of a queue, and claim it; options claim, ttl, "
-	 "attempts, override, wait, drain"},
+	 "attempts, override, max_running, wait, drain"},
 	FSM_LEVEL_JOBS, KV_JOB_TAKE, &kvargs_one_key, touches_queue,
 	.apply = jobmethods_take, .fingerprint = jobmethods_fingerprint},
     {{"job.renew", FSM_COMMAND, FSM_RIGHT_TOUCHED, "prefix, {options}",
@@ -180,11 +182,17 @@ static const struct row rows[] = {
 	.apply = jobmethods_renew, .fingerprint = jobmethods_fingerprint},
     {{"job.end", FSM_COMMAND, FSM_RIGHT_TOUCHED, "prefix, {options}",
 	 "bytes, {id: bytes, claim: bytes, status: integer, delay: integer, "
-	 "next: bytes, ttl: integer, attempts: integer, override: boolean}",
+	 "final: boolean, next: bytes, ttl: integer, attempts: integer, "
+	 "override: boolean, max_running: integer}",
 	 "end an attempt of a job, and take the next job; options id, claim, "
-	 "status, delay, next, ttl, attempts, override"},
+	 "status, delay, final, next, ttl, attempts, override, max_running"},
 	FSM_LEVEL_JOBS, KV_JOB_END, &kvargs_one_key, touches_queue,
 	.apply = jobmethods_end, .fingerprint = jobmethods_fingerprint},
+    {{"job.retry", FSM_COMMAND, FSM_RIGHT_TOUCHED,
+	 "prefix, [id, ...], {options}", "bytes, array, map",
+	 "return failed jobs to their queue"},
+	FSM_LEVEL_TIMERS, KV_JOB_RETRY, &kvargs_values, touches_queue,
+	.apply = jobmethods_retry, .fingerprint = jobmethods_fingerprint},
     {{"job.queues", FSM_QUERY, FSM_RIGHT_TOUCHED, "prefix, {options}",
 	 "bytes, {after: bytes, limit: integer}",
 	 "job queues and their numbers of jobs; options after, limit"},
@@ -482,6 +490,19 @@ apply_in_session(struct fsm *f, const struct row *m, struct kv_args *a,
 }
 
 static enum wire_status
+apply_rules(struct fsm *f, struct mp_span params, struct wire_error *err)
+{
+	const bool had_timers = f->rules.level >= FSM_LEVEL_TIMERS;
+	const enum wire_status st = level_apply(f, params, err);
+
+	if (had_timers || f->rules.level < FSM_LEVEL_TIMERS ||
+	    job_timers_adopt(f) == 0)
+		return st;
+	f->broken = true;
+	return kvargs_no_memory(err);
+}
+
+static enum wire_status
 kv_apply(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
     struct wire_error *err)
 {
@@ -498,7 +519,7 @@ kv_apply(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
 		return WIRE_OK;
 	}
 	if (mp_span_eq(c->method, FSM_RULES))
-		return level_apply(f, c->params, err);
+		return apply_rules(f, c->params, err);
 	m = find_command(c->method);
 	if (m == NULL)
 		return no_method(c->method, err);

@@ -116,6 +116,9 @@ static const struct option {
     {FSM_LEVEL_JOBS, "next", KV_JOB_END, KV_OPT_NO_BIT, OPT_KEY, AT(next)},
     {FSM_LEVEL_IDENTITY, "override", KV_JOB_TAKE | KV_JOB_END, KV_OPT_NO_BIT,
 	OPT_BOOL, AT(override)},
+    {FSM_LEVEL_TIMERS, "max_running", KV_JOB_TAKE | KV_JOB_END, KV_OPT_NO_BIT,
+	OPT_U64, AT(max_running)},
+    {FSM_LEVEL_TIMERS, "final", KV_JOB_END, KV_OPT_NO_BIT, OPT_BOOL, AT(final)},
 #undef AT
 };
 
@@ -363,7 +366,7 @@ read_delete_keys(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 	return WIRE_OK;
 }
 
-/* Read the topic and the values for the method `append`. */
+/* Read a topic and its values, or a queue and the IDs of jobs. */
 static enum wire_status
 read_values(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 {
@@ -376,7 +379,9 @@ read_values(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 		return too_long(err, "topic", a->key.len, KV_TOPIC_LEN_MAX);
 	if (mp_read_array(c, &a->key_count) < 0)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "the values to append must be given as an array");
+		    a->method == KV_APPEND
+			? "the values to append must be given as an array"
+			: "the IDs must be given as an array");
 	if (a->key_count == 0)
 		return kvargs_fail(
 		    err, WIRE_USAGE, "the array of values is empty");

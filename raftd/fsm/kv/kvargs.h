@@ -49,6 +49,7 @@ enum kv_method {
 	KV_ALARM_DEACTIVATE = 1 << 25,
 	KV_ALARM_LIST = 1 << 26,
 	KV_HASH = 1 << 27, /* "keys.hash" */
+	KV_JOB_RETRY = 1 << 30,
 };
 #define KV_QUERIES                                                         \
 	(KV_GET | KV_LIST | KV_LEASE_SHOW | KV_LEASE_LIST | KV_LOCK_LIST | \
@@ -112,7 +113,7 @@ struct kv_args {
 	enum kv_method method;
 	struct mp_span key;   /* key, prefix, topic, or name of a lock */
 	struct mp_span value; /* value of a put */
-	struct mp_cur keys;   /* keys to delete, values to append, or leases */
+	struct mp_cur keys;   /* keys to delete, values, leases or job IDs */
 	uint32_t key_count;
 	int64_t increment; /* number that `incr` adds */
 	struct mp_cur txn; /* cursor at the map of the transaction */
@@ -132,9 +133,9 @@ struct kv_args {
 	uint64_t seq, ack, since, wait, progress;
 	uint64_t lease, ttl, if_token, slots, pid, order, changed;
 	struct mp_span if_lock, holder, host, read;
-	bool shared, queue, drain, override;
+	bool shared, queue, drain, override, final;
 	struct mp_span id, claim, next; /* see job_methods.h */
-	uint64_t attempts, delay, status;
+	uint64_t attempts, delay, status, max_running;
 	/* kv.c sets these two members, which are not in the params. */
 	struct guard guard;
 	size_t reply_max; /* see txn_apply() */

@@ -291,6 +291,11 @@ lockmethods_visit_lease(const struct fsm *f, uint64_t lease,
 
 	if (l == NULL)
 		return lease > f->leases.last_id ? -EAGAIN : -ENOENT;
+	if (l->name != NULL) {
+		count++;
+		if (!visit(ctx, l->name->key))
+			return count;
+	}
 	TAILQ_FOREACH (e, &l->places, lease_link) {
 		count++;
 		if (!visit(ctx, mp_span(e->lock->name, e->lock->name_len)))
@@ -348,8 +353,8 @@ lockmethods_list_leases(struct fsm *f, struct kv_args *a, struct mp_buf *reply,
 	size_t size = 0;
 
 	(void)err;
-	for (; (l = lease_find_above(f, id)) != NULL && count < limit &&
-	       size < WIRE_LIST_BYTES_MAX;
+	for (; (l = lease_find_kind_above(f, LEASE_OF_CLIENT, id)) != NULL &&
+	       count < limit && size < WIRE_LIST_BYTES_MAX;
 	     id = l->id) {
 		size += lease_size(l);
 		count++;
@@ -363,7 +368,7 @@ lockmethods_list_leases(struct fsm *f, struct kv_args *a, struct mp_buf *reply,
 	mp_put_array(reply, count);
 	id = a->number;
 	for (i = 0; i < count; i++) {
-		l = lease_find_above(f, id);
+		l = lease_find_kind_above(f, LEASE_OF_CLIENT, id);
 		id = l->id;
 		mp_put_map(reply, 4);
 		put_lease(f, reply, l);

@@ -10,7 +10,7 @@
  *	lease.show [id]		-> lease with "keys", or ABSENT
  *	lease.list [id, {limit}]
  *		-> {"rev", "group", "time", "more", "leases": [...]}, the
- *		leases with higher IDs
+ *		leases with higher IDs, without the timers
  *	lock [name, {lease | ttl, slots | shared, queue, holder, host, pid}]
  *		-> {"rev", "group", "duplicate", "lease", "ttl_ms",
  *		    "held", "waiting", "token", "order", "position",

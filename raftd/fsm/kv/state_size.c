@@ -21,7 +21,7 @@ uint64_t
 quota_used(const struct fsm *f)
 {
 	return f->bytes + f->keys * KEY_OVERHEAD +
-	       (uint64_t)f->leases.count * LEASE_COST;
+	       (f->leases.timer_count + f->leases.count) * LEASE_COST;
 }
 
 static bool txn_grows(struct mp_cur);

@@ -291,7 +291,8 @@ check_lease(const struct fsm *f, const struct txn_op *o, struct usage *t,
 	struct lease *l = NULL;
 	enum wire_status st;
 
-	if (o->ttl != 0 && ++t->granted > LEASE_COUNT_MAX - f->leases.count)
+	if (o->ttl != 0 && !lease_is_timer_key(f, o->key) &&
+	    ++t->granted > LEASE_COUNT_MAX - f->leases.count)
 		return lockmethods_leases_full(err);
 	if (o->lease == 0)
 		return WIRE_OK;
@@ -511,7 +512,7 @@ get_op_lease(struct fsm *f, const struct txn_op *o, const struct record *cur,
 
 	*l = NULL;
 	if (o->ttl != 0)
-		*l = lease_grant(f, o->ttl, true, &full);
+		*l = lease_grant_for(f, o->key, o->ttl, &full);
 	else if (o->lease != 0)
 		*l = lease_find(f, o->lease);
 	else if ((o->append || o->keep_lease) && cur != NULL &&

@@ -706,8 +706,8 @@ START_TEST(test_restore_keeps_leases_and_advances_their_ids)
 	import_some("a.snap");
 	ck_assert_int_eq(state_load("a.snap", &s), TOOL_OK);
 	s.fsm->leases.last_id = 7;
-	ck_assert_ptr_nonnull(
-	    lease_add(&s.fsm->leases, 5, 1000, s.fsm->time + 900, false));
+	ck_assert_ptr_nonnull(lease_add(&s.fsm->leases, LEASE_OF_CLIENT, 5,
+	    1000, s.fsm->time + 900, false));
 	state_update_meta(&s);
 	write_snap(&s, state_fill);
 	state_release(&s);

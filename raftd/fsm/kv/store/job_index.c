@@ -231,6 +231,9 @@ unlist_job(struct job_index *x, struct queue_counts *q, struct job_pair job)
 
 	assert(q->count[state] > 0);
 	q->count[state]--;
+	x->changes += state == JOB_IS_RUNNING;
+	if (q->returned == job.open)
+		q->returned = NULL;
 	if (tree != NULL) {
 		tree_find(tree, record_key(job.open), record_key_len(job.open),
 		    &path);
@@ -275,6 +278,12 @@ update(struct fsm *f, struct record *r, bool enters)
 		unlist_job(x, q, before);
 	if (after.open != NULL && !list_job(x, q, after))
 		f->broken = true;
+	if (after.open != NULL && after.taken == NULL &&
+	    get_state(before.taken) == JOB_IS_RUNNING &&
+	    job_index_first(x, name.queue, JOB_IS_WAITING) == after.open) {
+		q->returned = after.open;
+		q->returned_ms = f->time;
+	}
 	if (job_index_count_open(q) > 0)
 		return;
 	x->changes++;

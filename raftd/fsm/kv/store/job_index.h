@@ -33,6 +33,10 @@ struct queue_counts {
 	RB_ENTRY(queue_counts) node;
 	struct mp_span prefix; /* "jobs/QUEUE/" */
 	uint64_t count[JOB_STATES];
+	/* The oldest waiting job that has lost its claim, or NULL, and the time
+	 * of that loss.  A restart forgets it, so only reports may use it. */
+	const struct record *returned;
+	uint64_t returned_ms;
 };
 
 RB_HEAD(job_queue_tree, queue_counts);
@@ -43,7 +47,8 @@ struct job_index {
 	struct job_queue_tree queues;
 	struct job_claim_tree claims;
 	struct tree waiting, stuck; /* `open` records */
-	/* grows when a job becomes available, or no job of a queue is open */
+	/* grows when a job becomes available or stops running, or no job of a
+	 * queue is open */
 	uint64_t changes;
 };
 

@@ -162,22 +162,32 @@ read_item_part(
 	return kvform_read(in, data, len);
 }
 
+/* Read two bytes of length and then a key, which must not be empty. */
+static int
+read_item_key(const struct kvform_input *in, uint8_t key[WIRE_KEY_LEN_MAX],
+    size_t *key_len, uint64_t *left)
+{
+	uint8_t len[2];
+	const int r = read_item_part(in, len, sizeof(len), left);
+
+	if (r < 0)
+		return r;
+	*key_len = kvform_get16(len);
+	if (*key_len == 0 || *key_len > WIRE_KEY_LEN_MAX)
+		return -EBADMSG;
+	return read_item_part(in, key, *key_len, left);
+}
+
 static int
 load_lease_keys(const struct kvform_input *in, struct fsm *f, struct lease *l,
     uint32_t count, uint64_t *left)
 {
-	uint8_t key[WIRE_KEY_LEN_MAX], last[WIRE_KEY_LEN_MAX], len[2];
-	size_t key_len, last_len = 0;
+	uint8_t key[WIRE_KEY_LEN_MAX], last[WIRE_KEY_LEN_MAX];
+	size_t key_len = 0, last_len = 0;
 	int r = 0;
 
 	while (r == 0 && count-- > 0) {
-		r = read_item_part(in, len, sizeof(len), left);
-		if (r < 0)
-			return r;
-		key_len = kvform_get16(len);
-		if (key_len == 0 || key_len > sizeof(key))
-			return -EBADMSG;
-		r = read_item_part(in, key, key_len, left);
+		r = read_item_key(in, key, &key_len, left);
 		if (r < 0)
 			return r;
 		if (last_len > 0 &&
@@ -187,7 +197,23 @@ load_lease_keys(const struct kvform_input *in, struct fsm *f, struct lease *l,
 		last_len = key_len;
 		r = kvstore_attach_lease(f, mp_span(key, key_len), l);
 	}
-	return r < 0 ? r : *left == 0 ? 0 : -EBADMSG;
+	return r;
+}
+
+static int
+load_timer_name(const struct kvform_input *in, struct fsm *f, struct lease *l,
+    uint64_t *left)
+{
+	uint8_t key[WIRE_KEY_LEN_MAX], holder[WIRE_KEY_LEN_MAX];
+	size_t key_len = 0, holder_len = 0;
+	int r = read_item_key(in, key, &key_len, left);
+
+	if (r == 0)
+		r = read_item_key(in, holder, &holder_len, left);
+	if (r == 0)
+		r = timer_set_name(&f->leases, l, mp_span(key, key_len),
+		    mp_span(holder, holder_len));
+	return r == -EEXIST ? -EBADMSG : r;
 }
 
 static int
@@ -197,25 +223,35 @@ load_lease(const struct kvform_input *in, struct fsm *f, unsigned version,
 	uint8_t head[KVFORM_LEASE_LEN];
 	struct leases *t = &f->leases;
 	uint64_t id, ttl, due, left = 0;
+	bool automatic, is_timer, has_name;
 	struct lease *l;
 	int r = kvform_read_item(in, head, sizeof(head), &left);
 
 	if (r < 0)
 		return r;
+	automatic = head[28] != 0;
+	is_timer = head[29] != 0;
+	has_name = head[30] != 0;
 	id = kvform_get64(head + 4);
 	ttl = kvform_get64(head + 12);
 	due = kvform_get64(head + 20);
 	if (id <= *last_id || id > (version < 4 ? t->last_id : INT64_MAX) ||
 	    ttl == 0 || ttl > LEASE_TTL_MAX_MS || due == UINT64_MAX ||
-	    head[28] > 1 || head[29] != 0 || head[30] != 0 || head[31] != 0 ||
+	    (head[28] | head[29] | head[30]) > 1 || head[31] != 0 ||
 	    kvform_get32(head + 32) > LEASE_KEYS_MAX ||
-	    t->count >= LEASE_COUNT_MAX)
+	    (has_name && (automatic || !is_timer)) ||
+	    (is_timer ? f->rules.level < FSM_LEVEL_TIMERS
+		      : t->count >= LEASE_COUNT_MAX))
 		return -EBADMSG;
 	*last_id = id;
-	l = lease_add(t, id, ttl, due, head[28] != 0);
+	l = lease_add(t, is_timer ? LEASE_TIMER : LEASE_OF_CLIENT, id, ttl, due,
+	    automatic);
 	if (l == NULL)
 		return -ENOMEM;
-	return load_lease_keys(in, f, l, kvform_get32(head + 32), &left);
+	r = load_lease_keys(in, f, l, kvform_get32(head + 32), &left);
+	if (r == 0 && has_name)
+		r = load_timer_name(in, f, l, &left);
+	return r == 0 && left != 0 ? -EBADMSG : r;
 }
 
 static int

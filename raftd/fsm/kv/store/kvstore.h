@@ -77,9 +77,12 @@
  *		8	time to live, ms
  *		8	deadline, in replicated time
  *		1	1: automatic
- *		3	0
+ *		1	1: a timer
+ *		1	1: a timer with a name
+ *		1	0
  *		4	number of keys
  *		...	the keys, ascending: 2 bytes of length, and the key
+ *		...	the key and the holder of the name, in the same form
  *	type 3	locks (lock.h).  The first item is
  *		8	number of changes
  *		8	last order number that was assigned

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/wire/job_keys.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 #include "raftd/fsm/kv/store/level.h"
@@ -32,7 +33,15 @@ compare_key(const struct attachment *a, const struct attachment *b)
 	    record_key(b->record), record_key_len(b->record));
 }
 
+static int
+compare_name(const struct timer_name *a, const struct timer_name *b)
+{
+	return mp_span_compare(a->key, b->key);
+}
+
 /* clang-format off */
+RB_GENERATE_INTERNAL(timer_name_tree, timer_name, node, compare_name,
+    __attribute__((unused)) static)
 RB_GENERATE_INTERNAL(lease_id_tree, lease, id_node, compare_id,
     __attribute__((unused)) static)
 RB_GENERATE_INTERNAL(lease_due_tree, lease, due_node, compare_due,
@@ -50,9 +59,15 @@ RB_GENERATE_INTERNAL(attachment_tree, attachment, node, compare_key,
 static struct fsm_digest
 lease_digest(const struct lease *l)
 {
-	uint64_t n[4] = {l->id, l->ttl, l->due, l->automatic};
+	const struct timer_name *name = l->name;
+	uint64_t n[6] = {
+	    l->id, l->ttl, l->due, l->automatic | (uint64_t)l->kind << 1};
 
-	return digest_of_u64(n, 4);
+	if (name == NULL)
+		return digest_of_u64(n, 4);
+	n[4] = digest_of(name->key.p, name->key.len).lo;
+	n[5] = digest_of(name->holder.p, name->holder.len).lo;
+	return digest_of_u64(n, 6);
 }
 
 static struct fsm_digest
@@ -76,8 +91,9 @@ leases_recount(const struct leases *t)
 	struct leases *table = (struct leases *)(uintptr_t)t;
 	struct lease *l;
 
-	RB_FOREACH (l, lease_id_tree, &table->by_id)
-		digest_add(&sum, lease_digest(l));
+	for (int kind = 0; kind < LEASE_KINDS; kind++)
+		RB_FOREACH (l, lease_id_tree, &table->by_id[kind])
+			digest_add(&sum, lease_digest(l));
 	return lease_table_digest(t, sum);
 }
 
@@ -87,27 +103,51 @@ void
 leases_init(struct leases *t)
 {
 	memset(t, 0, sizeof(*t));
-	RB_INIT(&t->by_id);
-	RB_INIT(&t->by_due);
 	t->due = UINT64_MAX;
 }
 
 static void
 update_first_due(struct leases *t)
 {
-	const struct lease *l = RB_MIN(lease_due_tree, &t->by_due);
+	const struct lease *l;
 
-	t->due = l == NULL ? UINT64_MAX : l->due;
+	t->due = UINT64_MAX;
+	for (int kind = 0; kind < LEASE_KINDS; kind++) {
+		l = RB_MIN(lease_due_tree, &t->by_due[kind]);
+		if (l != NULL && l->due < t->due)
+			t->due = l->due;
+	}
+}
+
+static void
+link_lease(struct leases *t, struct lease *l)
+{
+	RB_INSERT(lease_id_tree, &t->by_id[l->kind], l);
+	RB_INSERT(lease_due_tree, &t->by_due[l->kind], l);
+	t->count += l->kind == LEASE_OF_CLIENT;
+	t->timer_count += l->kind == LEASE_TIMER;
+	update_first_due(t);
+	digest_add(&t->sum, lease_digest(l));
+}
+
+static void
+unlink_lease(struct leases *t, struct lease *l)
+{
+	digest_sub(&t->sum, lease_digest(l));
+	RB_REMOVE(lease_id_tree, &t->by_id[l->kind], l);
+	RB_REMOVE(lease_due_tree, &t->by_due[l->kind], l);
+	t->count -= l->kind == LEASE_OF_CLIENT;
+	t->timer_count -= l->kind == LEASE_TIMER;
+	update_first_due(t);
 }
 
 static void
 remove_lease(struct leases *t, struct lease *l)
 {
-	digest_sub(&t->sum, lease_digest(l));
-	RB_REMOVE(lease_id_tree, &t->by_id, l);
-	RB_REMOVE(lease_due_tree, &t->by_due, l);
-	t->count--;
-	update_first_due(t);
+	unlink_lease(t, l);
+	if (l->name != NULL)
+		RB_REMOVE(timer_name_tree, &t->names, l->name);
+	free(l->name);
 	free(l);
 }
 
@@ -117,7 +157,8 @@ leases_release(struct leases *t)
 	struct attachment *a;
 	struct lease *l;
 
-	while ((l = RB_ROOT(&t->by_id)) != NULL) {
+	while ((l = RB_ROOT(&t->by_id[LEASE_OF_CLIENT])) != NULL ||
+	       (l = RB_ROOT(&t->by_id[LEASE_TIMER])) != NULL) {
 		while ((a = RB_ROOT(&l->keys)) != NULL) {
 			/* The record may already be freed.  This is safe,
 			 * because RB_REMOVE compares no keys and therefore does
@@ -130,13 +171,14 @@ leases_release(struct leases *t)
 }
 
 struct lease *
-lease_add(
-    struct leases *t, uint64_t id, uint64_t ttl, uint64_t due, bool automatic)
+lease_add(struct leases *t, enum lease_kind kind, uint64_t id, uint64_t ttl,
+    uint64_t due, bool automatic)
 {
 	struct lease *l = calloc(1, sizeof(*l));
 
 	if (l == NULL)
 		return NULL;
+	l->kind = kind;
 	l->id = id;
 	l->born = ++t->born;
 	l->ttl = ttl;
@@ -144,11 +186,7 @@ lease_add(
 	l->automatic = automatic;
 	RB_INIT(&l->keys);
 	TAILQ_INIT(&l->places);
-	RB_INSERT(lease_id_tree, &t->by_id, l);
-	RB_INSERT(lease_due_tree, &t->by_due, l);
-	t->count++;
-	update_first_due(t);
-	digest_add(&t->sum, lease_digest(l));
+	link_lease(t, l);
 	return l;
 }
 
@@ -162,22 +200,26 @@ deadline_after(const struct fsm *f, uint64_t ttl)
 							  : due;
 }
 
-struct lease *
-lease_grant(struct fsm *f, uint64_t ttl, bool automatic, bool *full)
+static struct lease *
+grant_next(struct fsm *f, enum lease_kind kind, uint64_t ttl, bool automatic)
 {
 	struct leases *t = &f->leases;
-
 	const struct lease *l;
 
 	assert(ttl > 0 && ttl <= LEASE_TTL_MAX_MS);
-	*full = t->count >= LEASE_COUNT_MAX;
-	if (*full)
-		return NULL;
 	/* Skip IDs that clients have chosen. */
 	l = lease_find_above(f, t->last_id++);
-	for (; l != NULL && l->id == t->last_id; l = lease_next(l))
+	for (; l != NULL && l->id == t->last_id; l = lease_find_above(f, l->id))
 		t->last_id++;
-	return lease_add(t, t->last_id, ttl, deadline_after(f, ttl), automatic);
+	return lease_add(
+	    t, kind, t->last_id, ttl, deadline_after(f, ttl), automatic);
+}
+
+struct lease *
+lease_grant(struct fsm *f, uint64_t ttl, bool automatic, bool *full)
+{
+	*full = f->leases.count >= LEASE_COUNT_MAX;
+	return *full ? NULL : grant_next(f, LEASE_OF_CLIENT, ttl, automatic);
 }
 
 struct lease *
@@ -186,8 +228,8 @@ lease_grant_as(struct fsm *f, uint64_t id, uint64_t ttl, bool *full)
 	assert(id > 0 && ttl > 0 && ttl <= LEASE_TTL_MAX_MS);
 	*full = f->leases.count >= LEASE_COUNT_MAX;
 	return *full ? NULL
-		     : lease_add(
-			   &f->leases, id, ttl, deadline_after(f, ttl), false);
+		     : lease_add(&f->leases, LEASE_OF_CLIENT, id, ttl,
+			   deadline_after(f, ttl), false);
 }
 
 bool
@@ -199,17 +241,21 @@ lease_is_live(const struct fsm *f, const struct lease *l)
 struct lease *
 lease_find(const struct fsm *f, uint64_t id)
 {
-	struct lease *l = RB_ROOT(&f->leases.by_id);
+	struct lease *l = NULL;
 
-	while (l != NULL && l->id != id)
-		l = id < l->id ? RB_LEFT(l, id_node) : RB_RIGHT(l, id_node);
+	for (int kind = 0; kind < LEASE_KINDS && l == NULL; kind++) {
+		l = RB_ROOT(&f->leases.by_id[kind]);
+		while (l != NULL && l->id != id)
+			l = id < l->id ? RB_LEFT(l, id_node)
+				       : RB_RIGHT(l, id_node);
+	}
 	return l != NULL && lease_is_live(f, l) ? l : NULL;
 }
 
-const struct lease *
-lease_find_above(const struct fsm *f, uint64_t id)
+struct lease *
+lease_find_kind_above(const struct fsm *f, enum lease_kind kind, uint64_t id)
 {
-	const struct lease *l = RB_ROOT(&f->leases.by_id), *found = NULL;
+	struct lease *l = RB_ROOT(&f->leases.by_id[kind]), *found = NULL;
 
 	while (l != NULL) {
 		if (l->id > id) {
@@ -223,9 +269,12 @@ lease_find_above(const struct fsm *f, uint64_t id)
 }
 
 const struct lease *
-lease_next(const struct lease *l)
+lease_find_above(const struct fsm *f, uint64_t id)
 {
-	return RB_NEXT(lease_id_tree, NULL, (struct lease *)(uintptr_t)l);
+	const struct lease *l = lease_find_kind_above(f, LEASE_OF_CLIENT, id);
+	const struct lease *timer = lease_find_kind_above(f, LEASE_TIMER, id);
+
+	return l == NULL || (timer != NULL && timer->id < l->id) ? timer : l;
 }
 
 void
@@ -238,11 +287,105 @@ lease_renew(struct fsm *f, struct lease *l)
 		return;
 	leases_image_copy(f, l);
 	digest_sub(&t->sum, lease_digest(l));
-	RB_REMOVE(lease_due_tree, &t->by_due, l);
+	RB_REMOVE(lease_due_tree, &t->by_due[l->kind], l);
 	l->due = due;
-	RB_INSERT(lease_due_tree, &t->by_due, l);
+	RB_INSERT(lease_due_tree, &t->by_due[l->kind], l);
 	digest_add(&t->sum, lease_digest(l));
 	update_first_due(t);
+}
+
+/* ---- timers ------------------------------------------------------------ */
+
+struct lease *
+timer_grant(struct fsm *f, uint64_t ttl, bool automatic)
+{
+	assert(f->rules.level >= FSM_LEVEL_TIMERS);
+	return grant_next(f, LEASE_TIMER, ttl, automatic);
+}
+
+bool
+lease_is_timer_key(const struct fsm *f, struct mp_span key)
+{
+	struct job_name name;
+	enum job_part part;
+
+	return f->rules.level >= FSM_LEVEL_TIMERS &&
+	       job_key_read(key, &name, &part) && part == JOB_PART_TAKEN;
+}
+
+struct lease *
+lease_grant_for(struct fsm *f, struct mp_span key, uint64_t ttl, bool *full)
+{
+	*full = false;
+	return lease_is_timer_key(f, key) ? timer_grant(f, ttl, true)
+					  : lease_grant(f, ttl, true, full);
+}
+
+void
+timer_adopt(struct fsm *f, struct lease *l)
+{
+	leases_image_copy(f, l);
+	unlink_lease(&f->leases, l);
+	l->kind = LEASE_TIMER;
+	link_lease(&f->leases, l);
+}
+
+int
+timer_set_name(struct leases *t, struct lease *l, struct mp_span key,
+    struct mp_span holder)
+{
+	struct timer_name *name = malloc(sizeof(*name) + key.len + holder.len);
+	uint8_t *bytes;
+
+	assert(l->kind == LEASE_TIMER && !l->automatic && l->name == NULL);
+	if (name == NULL)
+		return -ENOMEM;
+	bytes = (uint8_t *)(name + 1);
+	name->timer = l;
+	name->key = mp_span(memcpy(bytes, key.p, key.len), key.len);
+	name->holder =
+	    mp_span(memcpy(bytes + key.len, holder.p, holder.len), holder.len);
+	if (RB_INSERT(timer_name_tree, &t->names, name) != NULL) {
+		free(name);
+		return -EEXIST;
+	}
+	digest_sub(&t->sum, lease_digest(l));
+	l->name = name;
+	digest_add(&t->sum, lease_digest(l));
+	return 0;
+}
+
+/* Return the first name whose key is not less than `key`, or NULL. */
+static struct timer_name *
+seek_name(const struct fsm *f, struct mp_span key)
+{
+	struct leases *t = (struct leases *)(uintptr_t)&f->leases;
+	struct timer_name probe = {.key = key};
+
+	return RB_NFIND(timer_name_tree, &t->names, &probe);
+}
+
+struct lease *
+timer_find(const struct fsm *f, struct mp_span key)
+{
+	const struct timer_name *name = seek_name(f, key);
+
+	return name != NULL && mp_span_compare(name->key, key) == 0
+		   ? name->timer
+		   : NULL;
+}
+
+uint64_t
+timer_count_names(const struct fsm *f, struct mp_span prefix, uint64_t max)
+{
+	struct timer_name *name = seek_name(f, prefix);
+	uint64_t count = 0;
+
+	for (; count < max && name != NULL && name->key.len >= prefix.len &&
+	       memcmp(name->key.p, prefix.p, prefix.len) == 0;
+	     count++)
+		name = RB_NEXT(timer_name_tree, NULL, name);
+	return count;
 }
 
 /* ---- keys -------------------------------------------------------------- */
@@ -329,25 +472,35 @@ lease_end(struct fsm *f, struct lease *l, bool expired)
 		count++;
 	}
 	locks_remove_lease(f, l);
+	/* A worker may be waiting until fewer jobs run. */
+	f->jobs.changes += l->name != NULL;
 	remove_lease(&f->leases, l);
 	return count;
 }
 
-int
-leases_expire(struct fsm *f)
+static int
+expire_kind(struct fsm *f, enum lease_kind kind)
 {
-	struct leases *t = &f->leases;
 	struct lease *l;
 	int work = 0, r;
 
-	while (work < LEASE_WORK_MAX && t->due <= f->time) {
-		l = RB_MIN(lease_due_tree, &t->by_due);
+	while (work < LEASE_WORK_MAX &&
+	       (l = RB_MIN(lease_due_tree, &f->leases.by_due[kind])) != NULL &&
+	       !lease_is_live(f, l)) {
 		r = lease_end(f, l, true);
 		if (r < 0)
 			return r;
 		work += 1 + r;
 	}
 	return 0;
+}
+
+int
+leases_expire(struct fsm *f)
+{
+	const int r = expire_kind(f, LEASE_OF_CLIENT);
+
+	return r < 0 ? r : expire_kind(f, LEASE_TIMER);
 }
 
 /* ---- invariants -------------------------------------------------------- */
@@ -377,19 +530,27 @@ leases_check(const struct fsm *f)
 	struct leases *t = (struct leases *)(uintptr_t)&f->leases;
 	struct fsm_digest a = leases_digest(t), b = leases_recount(t);
 	uint64_t due = UINT64_MAX;
-	uint32_t ids = 0, dues = 0;
 	struct lease *l;
 
-	RB_FOREACH (l, lease_id_tree, &t->by_id) {
-		if (!check_lease_keys(l) ||
-		    (f->rules.level < FSM_LEVEL_SECOND && l->id > t->last_id))
+	for (enum lease_kind kind = 0; kind < LEASE_KINDS; kind++) {
+		uint64_t ids = 0, dues = 0;
+
+		RB_FOREACH (l, lease_id_tree, &t->by_id[kind]) {
+			if (!check_lease_keys(l) || l->kind != kind ||
+			    (l->name != NULL &&
+				timer_find(f, l->name->key) != l) ||
+			    (f->rules.level < FSM_LEVEL_SECOND &&
+				l->id > t->last_id))
+				return false;
+			ids++;
+		}
+		RB_FOREACH (l, lease_due_tree, &t->by_due[kind]) {
+			if (dues++ == 0 && l->due < due)
+				due = l->due;
+		}
+		if (dues != ids ||
+		    ids != (kind == LEASE_TIMER ? t->timer_count : t->count))
 			return false;
-		ids++;
 	}
-	RB_FOREACH (l, lease_due_tree, &t->by_due) {
-		if (dues++ == 0)
-			due = l->due;
-	}
-	return ids == t->count && dues == t->count && due == t->due &&
-	       a.hi == b.hi && a.lo == b.lo;
+	return due == t->due && a.hi == b.hi && a.lo == b.lo;
 }

@@ -28,8 +28,13 @@
  * creates an automatic lease.  Such a lease ends as soon as it has no key and
  * neither holds nor waits for a lock.
  *
- * Invariants (leases_check): both trees contain the same leases.  `due` is the
- * earliest deadline.  The key tree of a lease contains exactly those live
+ * A timer is a lease that holds claims or delays of jobs.  Timers exist from
+ * FSM_LEVEL_TIMERS on.  They get their IDs in the same way, but are in trees of
+ * their own: they are not listed, do not count towards LEASE_COUNT_MAX, and
+ * have their own LEASE_WORK_MAX.  Only the size of the store limits them.
+ *
+ * Invariants (leases_check): by_id and by_due contain the same leases.  `due`
+ * is the earliest deadline.  The key tree of a lease contains exactly those live
  * records that refer to the lease.  An automatic lease has at least one key or
  * one place in a lock (lock.h).  `sum` is the sum of the digests of all leases.
  *
@@ -62,6 +67,19 @@ struct attachment {
 RB_HEAD(attachment_tree, attachment);
 TAILQ_HEAD(lock_place_list, lock_place);
 
+enum lease_kind { LEASE_OF_CLIENT, LEASE_TIMER, LEASE_KINDS };
+
+/*
+ * The name of a timer.  It stays if the key is deleted, and a client needs the
+ * right for the key to use the timer.  No two names have the same key.
+ */
+struct timer_name {
+	RB_ENTRY(timer_name) node;
+	struct lease *timer;
+	struct mp_span key, holder; /* the bytes follow this struct */
+};
+RB_HEAD(timer_name_tree, timer_name);
+
 struct lease {
 	RB_ENTRY(lease) id_node, due_node;
 	uint64_t id;
@@ -71,6 +89,8 @@ struct lease {
 	uint64_t ttl, due; /* ms, in replicated time */
 	struct attachment_tree keys;
 	uint32_t key_count;
+	enum lease_kind kind;
+	struct timer_name *name; /* can be NULL */
 	/* places of this lease in locks (lock.h), by order of arrival */
 	struct lock_place_list places;
 	bool automatic;
@@ -89,9 +109,11 @@ record_live_lease(const struct record *r)
 }
 
 struct leases {
-	struct lease_id_tree by_id;
-	struct lease_due_tree by_due;
-	uint32_t count;
+	struct lease_id_tree by_id[LEASE_KINDS];
+	struct lease_due_tree by_due[LEASE_KINDS];
+	struct timer_name_tree names;
+	uint32_t count; /* without the timers */
+	uint64_t timer_count;
 	uint64_t last_id; /* last assigned ID; clients may choose others */
 	uint64_t born;	  /* number of leases that were ever created */
 	uint64_t checks;  /* guards that were checked; not part of the state */
@@ -116,6 +138,23 @@ struct lease *lease_grant(
  */
 struct lease *lease_grant_as(
     struct fsm *, uint64_t id, uint64_t ttl, bool *full);
+/* Return true if a time to live for this key needs a timer. */
+bool lease_is_timer_key(const struct fsm *, struct mp_span key);
+/* Create an automatic lease or timer for a key, as lease_grant() does. */
+struct lease *lease_grant_for(
+    struct fsm *, struct mp_span key, uint64_t ttl, bool *full);
+/* Create a timer.  Return NULL if out of memory. */
+struct lease *timer_grant(struct fsm *, uint64_t ttl, bool automatic);
+/* Turn the lease of a client into a timer. */
+void timer_adopt(struct fsm *, struct lease *);
+/* Name a new timer that is not automatic.  Return 0, -ENOMEM or -EEXIST. */
+int timer_set_name(
+    struct leases *, struct lease *, struct mp_span key, struct mp_span holder);
+/* Return the timer whose name has this key, even if its deadline has passed. */
+struct lease *timer_find(const struct fsm *, struct mp_span key);
+/* Count the names whose key has this prefix, but stop at `max`. */
+uint64_t timer_count_names(
+    const struct fsm *, struct mp_span prefix, uint64_t max);
 /* Return the lease, or NULL if it does not exist or its deadline has passed. */
 struct lease *lease_find(const struct fsm *, uint64_t id);
 /*
@@ -123,8 +162,9 @@ struct lease *lease_find(const struct fsm *, uint64_t id);
  * passed.  Return NULL if there is no such lease.
  */
 const struct lease *lease_find_above(const struct fsm *, uint64_t id);
-/* Return the lease with the next higher ID, or NULL. */
-const struct lease *lease_next(const struct lease *);
+/* Do the same for leases of one kind. */
+struct lease *lease_find_kind_above(
+    const struct fsm *, enum lease_kind, uint64_t id);
 bool lease_is_live(const struct fsm *, const struct lease *);
 /* Set the deadline to the current time plus ttl, but never move it earlier. */
 void lease_renew(struct fsm *, struct lease *);
@@ -168,8 +208,8 @@ struct fsm_digest leases_recount(const struct leases *);
 bool leases_check(const struct fsm *);
 
 /* Add a lease.  kvload.c calls this for each lease of a saved state. */
-struct lease *lease_add(
-    struct leases *, uint64_t id, uint64_t ttl, uint64_t due, bool automatic);
+struct lease *lease_add(struct leases *, enum lease_kind, uint64_t id,
+    uint64_t ttl, uint64_t due, bool automatic);
 /*
  * Return the next key of a lease after r, or the first key if r is NULL.
  * Return NULL after the last key.

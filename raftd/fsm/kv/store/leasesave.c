@@ -35,38 +35,54 @@ struct lease_image {
 };
 
 static void
+put_saved_bytes(struct mp_buf *b, struct mp_span bytes)
+{
+	uint8_t len[2];
+
+	kvform_put16(len, (uint16_t)bytes.len);
+	mp_put_raw(b, len, sizeof(len));
+	mp_put_raw(b, bytes.p, bytes.len);
+}
+
+static void
 put_saved_lease(struct mp_buf *b, const struct lease *l)
 {
-	uint8_t head[KVFORM_LEASE_LEN] = {0}, len[2];
+	uint8_t head[KVFORM_LEASE_LEN] = {0};
 	const struct record *rec = NULL;
 	uint64_t size = KVFORM_LEASE_LEN - 4;
 
 	while ((rec = lease_next_key(l, rec)) != NULL)
-		size += sizeof(len) + record_key_len(rec);
+		size += 2 + record_key_len(rec);
+	if (l->name != NULL)
+		size += 2 + l->name->key.len + 2 + l->name->holder.len;
 	kvform_put32(head, (uint32_t)size);
 	kvform_put64(head + 4, l->id);
 	kvform_put64(head + 12, l->ttl);
 	kvform_put64(head + 20, l->due);
 	head[28] = l->automatic;
+	head[29] = l->kind == LEASE_TIMER;
+	head[30] = l->name != NULL;
 	kvform_put32(head + 32, l->key_count);
 	mp_put_raw(b, head, sizeof(head));
-	while ((rec = lease_next_key(l, rec)) != NULL) {
-		kvform_put16(len, (uint16_t)record_key_len(rec));
-		mp_put_raw(b, len, sizeof(len));
-		mp_put_raw(b, record_key(rec), record_key_len(rec));
+	while ((rec = lease_next_key(l, rec)) != NULL)
+		put_saved_bytes(b, record_key_span(rec));
+	if (l->name != NULL) {
+		put_saved_bytes(b, l->name->key);
+		put_saved_bytes(b, l->name->holder);
 	}
 }
 
 /*
- * Starting with `l`, return the first lease that belongs to the snapshot image.
+ * Return the first lease after `l` that belongs to the snapshot image.
  * im->next must never point to a lease outside the image: if that lease were
  * freed, leases_image_copy() would not update the pointer.
  */
 static const struct lease *
-skip_newer(const struct lease_image *im, const struct lease *l)
+find_next(const struct fsm *f, const struct lease *l)
 {
-	while (l != NULL && l->born > im->limit)
-		l = lease_next(l);
+	do
+		l = lease_find_above(f, l->id);
+	while (l != NULL && l->born > f->leases.image->limit);
 	return l;
 }
 
@@ -80,8 +96,8 @@ leases_image_begin(struct fsm *f)
 		return -ENOMEM;
 	mp_buf_init(&im->head);
 	RB_INIT(&im->copies);
-	kvform_put_section(
-	    &im->head, KVFORM_LEASES, 1 + (uint64_t)f->leases.count);
+	kvform_put_section(&im->head, KVFORM_LEASES,
+	    1 + f->leases.timer_count + f->leases.count);
 	kvform_put32(first, 8);
 	kvform_put64(first + 4, f->leases.last_id);
 	mp_put_raw(&im->head, first, sizeof(first));
@@ -116,7 +132,7 @@ leases_image_copy(struct fsm *f, const struct lease *l)
 	/* Advance im->next even if the lease is already packed, because the
 	 * caller may free the lease. */
 	if (im->next == l)
-		im->next = skip_newer(im, lease_next(l));
+		im->next = find_next(f, l);
 	if (packed_has(&im->copies, 0, l->id))
 		return;
 	p = packed_add(&im->copies, 0, l->id);
@@ -127,10 +143,12 @@ leases_image_copy(struct fsm *f, const struct lease *l)
 
 /* Return the next lease that has no copy in im->copies, or NULL. */
 static const struct lease *
-next_uncopied(struct lease_image *im)
+next_uncopied(const struct fsm *f)
 {
+	struct lease_image *im = f->leases.image;
+
 	while (im->next != NULL && packed_has(&im->copies, 0, im->next->id))
-		im->next = skip_newer(im, lease_next(im->next));
+		im->next = find_next(f, im->next);
 	return im->next;
 }
 
@@ -138,7 +156,7 @@ int
 leases_image_read(struct fsm *f, struct mp_buf *b, size_t want)
 {
 	struct lease_image *im = f->leases.image;
-	const struct lease *l = next_uncopied(im);
+	const struct lease *l = next_uncopied(f);
 	struct packed *p = packed_first(&im->copies);
 	size_t cost = 0;
 
@@ -154,8 +172,8 @@ leases_image_read(struct fsm *f, struct mp_buf *b, size_t want)
 		}
 		put_saved_lease(b, l);
 		im->read = l->id;
-		im->next = skip_newer(im, lease_next(l));
-		l = next_uncopied(im);
+		im->next = find_next(f, l);
+		l = next_uncopied(f);
 	}
 	return im->failed ? -ENOMEM : l != NULL || p != NULL;
 }
