@@ -204,11 +204,17 @@ handle_forward(struct host *h, uint64_t peer, const struct frame *f)
 	struct frame call = {0};
 	struct forward fw;
 	struct request *r;
+	bool is_valid;
 
 	if (forward_read(f, &fw) < 0 || fw.group != h->group_id)
 		return -EPROTO;
 	if (!h->removed)
 		h->turn.forwards_until = h->now.mono_ns + h->opt.election_ns;
+	is_valid = read_call(fw.call, &call);
+	if (is_valid && mp_span_eq(call.method, PARKED_CANCEL)) {
+		parked_handle_cancel(h, peer, &fw);
+		return 0;
+	}
 	r = request_new(&h->requests.pool);
 	if (r == NULL) {
 		struct answer a = {.group = fw.group,
@@ -228,7 +234,7 @@ handle_forward(struct host *h, uint64_t peer, const struct frame *f)
 	r->msgid = fw.id;
 	r->explains = fw.explains;
 	r->received_ns = dispatch_input_ns(h);
-	if (!read_call(fw.call, &call)) {
+	if (!is_valid) {
 		answer_error(h, r, WIRE_USAGE,
 		    "the request must consist of a method and its parameters");
 		return 0;
@@ -378,9 +384,8 @@ host_client_gone(struct host *h, uint64_t client)
 static bool
 is_open_read(const struct request *r)
 {
-	return r->client != 0 &&
-	       (r->kind == REQUEST_QUERY || r->kind == REQUEST_STALE ||
-		   r->kind == REQUEST_WATCH || r->kind == REQUEST_AWAIT);
+	return r->kind == REQUEST_QUERY || r->kind == REQUEST_STALE ||
+	       r->kind == REQUEST_WATCH || r->kind == REQUEST_AWAIT;
 }
 
 void
@@ -390,12 +395,18 @@ host_review_reads(struct host *h, host_review_cb *allows, void *ctx)
 
 	watchers_review(h, allows, ctx);
 	for (int s = REQUEST_FREE + 1; s < REQUEST_STATE_COUNT; s++)
-		TAILQ_FOREACH_SAFE (r, &h->requests.queue[s], link, tmp)
-			if (is_open_read(r) &&
-			    !allows(r->client, r->method, r->params, ctx))
+		TAILQ_FOREACH_SAFE (r, &h->requests.queue[s], link, tmp) {
+			if (r->client == 0 ||
+			    !(is_open_read(r) || parked_may_wait(r)) ||
+			    allows(r->client, r->method, r->params, ctx))
+				continue;
+			if (parked_may_wait(r))
+				parked_deny(h, r);
+			else
 				answer_error(h, r, WIRE_DENIED,
 				    "the access rules have changed, and no "
 				    "longer allow this request");
+		}
 }
 
 unsigned

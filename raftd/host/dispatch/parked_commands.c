@@ -147,3 +147,60 @@ parked_turn(struct host *h)
 	if (h->st.role == RAFT_LEADER && !h->broken)
 		check_arrivals(h);
 }
+
+/* ---- lost rights --------------------------------------------------------- */
+
+bool
+parked_may_wait(const struct request *r)
+{
+	return r->wait_ms > 0 &&
+	       (r->state == REQUEST_WAITING || r->state == REQUEST_PARKED ||
+		   r->state == REQUEST_FORWARDED);
+}
+
+static void
+send_cancel(struct host *h, const struct request *r)
+{
+	struct forward f = {
+	    .group = h->group_id, .nonce = h->nonce, .id = r->id};
+	struct mp_buf call = {0};
+
+	mp_put_str(&call, PARKED_CANCEL);
+	mp_put_array(&call, 0);
+	f.call = mp_span(call.data, call.len);
+	mp_buf_reset(&h->wire);
+	forward_put(&h->wire, &f);
+	if (!call.failed && !h->wire.failed)
+		host_send_wire(h, r->sent_to);
+	mp_buf_release(&call);
+}
+
+void
+parked_deny(struct host *h, struct request *r)
+{
+	const bool is_forwarded = r->state == REQUEST_FORWARDED;
+
+	if (is_forwarded && host_level(h) >= FSM_LEVEL_TIMERS)
+		send_cancel(h, r);
+	answer_error(h, r,
+	    is_forwarded || r->maybe_applied ? WIRE_UNKNOWN : WIRE_DENIED,
+	    "the access rules have changed, and no longer allow this request");
+}
+
+void
+parked_handle_cancel(struct host *h, uint64_t peer, const struct forward *f)
+{
+	static const enum request_state states[] = {
+	    REQUEST_PARKED, REQUEST_WAITING};
+	struct request *r;
+
+	for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++)
+		TAILQ_FOREACH (r, &h->requests.queue[states[i]], link) {
+			if (r->peer != peer || r->peer_nonce != f->nonce ||
+			    r->msgid != f->id || !parked_may_wait(r))
+				continue;
+			answer_error(h, r, WIRE_NOT_APPLIED,
+			    "the request was cancelled before it started");
+			return;
+		}
+}

@@ -16,6 +16,7 @@
 #define RAFTD_HOST_DISPATCH_PARKED_COMMANDS_H
 
 #include "raftd/host/base/base.h"
+#include "raftd/host/base/message.h"
 
 /*
  * Longest wait.  It limits the time in which a job can go to a worker that has
@@ -35,5 +36,15 @@ bool parked_is_due(const struct host *);
  * client's next command is urgent, and returns that work.
  */
 void parked_answer_no_work(struct host *, struct request *);
+
+/* Return true if a command can still get work that is added from now on. */
+bool parked_may_wait(const struct request *);
+/*
+ * End such a command, because its client has lost the right for it.  If it was
+ * forwarded, send PARKED_CANCEL to the leader under the same ID.
+ */
+void parked_deny(struct host *, struct request *);
+#define PARKED_CANCEL "cancel"
+void parked_handle_cancel(struct host *, uint64_t peer, const struct forward *);
 
 #endif
