@@ -502,6 +502,8 @@ struct raft_status;
 const struct fsm_ops *host_machine(const struct host *);
 /* Return the replicated time of the applied state, in ms. */
 uint64_t host_replicated_ms(const struct host *);
+/* Return the current replicated time, which also advances without entries. */
+uint64_t host_replicated_now(const struct host *);
 /*
  * Call fsm_key_ops.visit_client_lease on the applied state, and return its
  * result.  On a leader that has applied all committed entries, return -ENOENT

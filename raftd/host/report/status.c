@@ -644,6 +644,12 @@ host_lease_holds(const struct host *h, uint64_t lease,
 }
 
 uint64_t
+host_replicated_now(const struct host *h)
+{
+	return replicated_now(h);
+}
+
+uint64_t
 host_replicated_ms(const struct host *h)
 {
 	return h->ops->time(h->fsm);

@@ -207,6 +207,12 @@ host_log_slow(struct host *h, const struct request_times *s)
 }
 
 uint64_t
+host_replicated_now(const struct host *h)
+{
+	return host_replicated_ms(h);
+}
+
+uint64_t
 host_replicated_ms(const struct host *h)
 {
 	(void)h;
