@@ -30,11 +30,14 @@ struct batch {
 	const struct queue *queue;
 	struct job job[BATCH_JOBS_MAX];
 	size_t count, bytes;
-	int missing; /* exit status for a job that does not exist, or 0 */
+	uint64_t level; /* of the cluster; 0: not read yet */
+	int missing;	/* exit status for a job that does not exist, or 0 */
 };
 
 /* The part of a transaction that concerns one job. */
 struct change {
+	/* If not NULL, send the IDs to this method instead of a transaction. */
+	const char *method;
 	bool has_condition; /* the job must still be the same failed job */
 	uint32_t operations;
 	void (*put)(struct mp_buf *, const struct queue *, const struct job *);
@@ -76,6 +79,20 @@ struct txn {
 	uint32_t count;
 	struct cli_request request;
 };
+
+static void
+put_ids(struct txn *t, const struct queue *q, const char *method)
+{
+	struct mp_buf *b = &t->request.params;
+
+	t->request.method = method;
+	mp_put_array(b, 3);
+	mp_put_bin(b, q->prefix.p, q->prefix.len);
+	mp_put_array(b, t->count);
+	for (uint32_t i = 0; i < t->count; i++)
+		mp_put_bin(b, t->jobs[i]->id.p, t->jobs[i]->id.len);
+	mp_put_map(b, 0);
+}
 
 static void
 put_txn(struct txn *t, const struct queue *q, const struct change *change)
@@ -154,7 +171,10 @@ commit_jobs(const struct queue *q, struct job *const *jobs, size_t count,
 		txns[used].jobs = jobs + at;
 		txns[used].count =
 		    count_fitting(q, jobs + at, count - at, most);
-		put_txn(&txns[used], q, change);
+		if (change->method != NULL)
+			put_ids(&txns[used], q, change->method);
+		else
+			put_txn(&txns[used], q, change);
 		requests[used] = &txns[used].request;
 	}
 	cli_call_many(q->cli, requests, used, CLIENT_SESSION, CLI_LIMIT_EACH);
@@ -321,14 +341,39 @@ put_reopening(struct mp_buf *b, const struct queue *q, const struct job *j)
 	    b, name, JOB_PART_ATTEMPTS, job_attempts_write(&j->attempts, text));
 }
 
+static int
+read_level(struct batch *b)
+{
+	struct cli *cli = b->queue->cli;
+	struct client_answer a;
+	enum wire_status st;
+	struct mp_cur c;
+	struct mp_map m;
+
+	cli_restart_timeout(cli);
+	st = cli_call(cli, "status", NULL, CLIENT_READ, &a);
+	c = mp_cur(a.result.data, a.result.len);
+	b->level = FSM_LEVEL_FIRST;
+	if (st == WIRE_OK && mp_read_mapping(&c, &m) == 0)
+		(void)mp_opt_u64(&m, "level", &b->level);
+	mp_buf_release(&a.result);
+	return st == WIRE_OK ? -1 : wire_status_info(st)->exit;
+}
+
 /* Return failed jobs to the queue.  Each keeps its age and its own limit. */
 static int
 reopen_jobs(struct batch *b)
 {
-	static const struct change reopening = {true, 3, put_reopening};
-	int status = read_part(b, JOB_PART_ATTEMPTS, true, true);
+	static const struct change reopening = {NULL, true, 3, put_reopening};
+	static const struct change call = {.method = "job.retry"};
+	int status = b->level == 0 ? read_level(b) : -1;
 	uint64_t now;
 
+	/* A full store accepts this method, but no transaction with a put. */
+	if (status < 0 && b->level >= FSM_LEVEL_TIMERS)
+		return commit_batch(b, &call);
+	if (status < 0)
+		status = read_part(b, JOB_PART_ATTEMPTS, true, true);
 	if (status < 0)
 		status = job_read_clock(b->queue->cli, &now);
 	if (status >= 0)
@@ -446,8 +491,8 @@ find_jobs(struct batch *b, enum job_part part)
 static int
 remove_named(struct batch *b)
 {
-	static const struct change removal = {false, 3, put_removal};
-	static const struct change claims = {false, 1, put_claim_removal};
+	static const struct change removal = {NULL, false, 3, put_removal};
+	static const struct change claims = {NULL, false, 1, put_claim_removal};
 	int status = find_jobs(b, JOB_PART_OPEN), second;
 
 	if (status < 0)

@@ -3,6 +3,7 @@
  */
 #include <getopt.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -16,6 +17,7 @@
 #define TTL_MS_MIN 1000
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)
 #define ATTEMPTS_MAX (UINT64_C(1) << 53) /* as good as no limit */
+#define RUNNING_MAX 1000000
 
 const struct program_option cmd_job_options[] = {
     {"raw-value", 0, NULL, "add: treat '-' and '@FILE' as text, not as files"},
@@ -23,6 +25,10 @@ const struct program_option cmd_job_options[] = {
     {"null", '0', NULL, "add: the jobs of the input end with NUL bytes"},
     {"attempts", 0, "N", "add, run: give up after N attempts; default 3"},
     {"delay", 0, "TIME", "add: start later; run: retry later, default 1s"},
+    {"max-delay", 0, "TIME", "run: double the delay each time, up to TIME"},
+    {"no-retry", 0, "STATUS,...", "run: give up after these exit statuses"},
+    {"max-running", 0, "N", "run: at most N jobs at once on all machines"},
+    {"grace", 0, "TIME", "run: SIGTERM for a removed job, SIGKILL after TIME"},
     {"ttl", 0, "TIME", "run: time to live of a claim; default 10s"},
     {"drain", 0, NULL, "run: exit when no job is open"},
     {"parallel", 'P', "N", "run: run up to N jobs at once; default 1"},
@@ -37,6 +43,10 @@ enum {
 	NUL,
 	ATTEMPTS,
 	DELAY,
+	MAX_DELAY,
+	NO_RETRY,
+	MAX_RUNNING,
+	GRACE,
 	TTL,
 	DRAIN,
 	PARALLEL,
@@ -143,6 +153,13 @@ job_run(struct job_args *a)
 		return cli_usage(cli, "'job run' requires '-- COMMAND'");
 	if (is_given(a, XARGS) && is_given(a, INSERT))
 		return cli_usage(cli, "--xargs cannot be combined with -I");
+	if (is_given(a, MAX_DELAY) &&
+	    (o->slot.delay_ms == 0 || o->slot.delay_ms > o->slot.delay_ms_max))
+		return cli_usage(cli, "--delay must be above 0s and at most "
+				      "--max-delay; its default is 1s");
+	if (o->slot.grace_ms > o->slot.ttl_ms / 2)
+		return cli_usage(cli, "--grace must be at most half of --ttl, "
+				      "whose default is 10s");
 	o->queue = a->queue.name;
 	o->appends_value = is_given(a, XARGS);
 	o->slot.queue = a->queue.prefix;
@@ -202,7 +219,8 @@ static const struct verb {
 	QUEUE},
     {"run", job_run,
 	1u << ATTEMPTS | 1u << DELAY | 1u << TTL | 1u << DRAIN |
-	    1u << PARALLEL | 1u << XARGS | 1u << INSERT,
+	    1u << PARALLEL | 1u << XARGS | 1u << INSERT | 1u << MAX_DELAY |
+	    1u << NO_RETRY | 1u << MAX_RUNNING | 1u << GRACE,
 	QUEUE},
     {"ls", job_ls, 1u << FAILED, QUEUE},
     {"queues", job_queues, 0, OPTIONAL_QUEUE},
@@ -212,11 +230,33 @@ static const struct verb {
     {0},
 };
 
+/* Add the exit statuses of a list such as "65,77".  Return false if invalid. */
+static bool
+parse_statuses(const char *list, bool is_listed[SLOT_STATUSES])
+{
+	unsigned long status;
+	char *end;
+
+	do {
+		if (*list < '0' || *list > '9')
+			return false;
+		status = strtoul(list, &end, 10);
+		if (status == 0 || status >= SLOT_STATUSES)
+			return false;
+		is_listed[status] = true;
+		list = end + 1;
+	} while (*end == ',');
+	return *end == '\0';
+}
+
 static int
 parse_job_option(struct cli *cli, int option, struct job_args *a)
 {
 	struct worker_options *w = &a->worker;
 	struct slot_options *o = &w->slot;
+	uint64_t *ms = option == DELAY	     ? &o->delay_ms
+		       : option == MAX_DELAY ? &o->delay_ms_max
+					     : NULL;
 
 	a->given |= 1u << option;
 	if (option == REQUEST_ID) {
@@ -233,10 +273,25 @@ parse_job_option(struct cli *cli, int option, struct job_args *a)
 		    "--attempts must be a positive number, not '%s'", optarg);
 	if (o->attempts > ATTEMPTS_MAX)
 		o->attempts = ATTEMPTS_MAX;
-	if (option == DELAY && (units_duration_ms(optarg, &o->delay_ms) < 0 ||
-				   o->delay_ms > 365 * DAY_MS))
+	if (ms != NULL &&
+	    (units_duration_ms(optarg, ms) < 0 || *ms > 365 * DAY_MS))
 		return cli_usage(cli,
-		    "--delay must be a time from 0s to 365d, not '%s'", optarg);
+		    "--%s must be a time from 0s to 365d, not '%s'",
+		    cmd_job_options[option].name, optarg);
+	if (option == GRACE && units_duration_ms(optarg, &o->grace_ms) < 0)
+		return cli_usage(
+		    cli, "--grace must be a time such as 2s, not '%s'", optarg);
+	if (option == NO_RETRY && !parse_statuses(optarg, o->is_final))
+		return cli_usage(cli,
+		    "--no-retry must list exit statuses from 1 to 255, not "
+		    "'%s'",
+		    optarg);
+	if (option == MAX_RUNNING &&
+	    (units_u64(optarg, &o->running_max) < 0 || o->running_max == 0 ||
+		o->running_max > RUNNING_MAX))
+		return cli_usage(cli,
+		    "--max-running must be a number from 1 to %d, not '%s'",
+		    RUNNING_MAX, optarg);
 	if (option == TTL && (units_duration_ms(optarg, &o->ttl_ms) < 0 ||
 				 o->ttl_ms < TTL_MS_MIN || o->ttl_ms > DAY_MS))
 		return cli_usage(cli,

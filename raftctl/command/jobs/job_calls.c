@@ -33,7 +33,13 @@ overrides(const struct job_slot *s)
 	return s->options->overrides && s->level >= FSM_LEVEL_IDENTITY;
 }
 
-/* Append two options, and a third one if overrides() is true. */
+/* Return the number of options that put_limits() appends. */
+static uint32_t
+count_limits(const struct job_slot *s)
+{
+	return 2u + overrides(s) + (s->options->running_max != 0);
+}
+
 static void
 put_limits(struct job_slot *s)
 {
@@ -41,6 +47,9 @@ put_limits(struct job_slot *s)
 	mp_put_kv_u64(&s->params, "attempts", s->options->attempts);
 	if (overrides(s))
 		mp_put_kv_bool(&s->params, "override", true);
+	if (s->options->running_max != 0)
+		mp_put_kv_u64(
+		    &s->params, "max_running", s->options->running_max);
 }
 
 static bool
@@ -97,7 +106,7 @@ handle_result(struct job_slot *s, struct mp_cur result)
 static void
 take_job(struct job_slot *s)
 {
-	struct mp_buf *b = begin_request(s, "job.take", 4u + overrides(s));
+	struct mp_buf *b = begin_request(s, "job.take", 2 + count_limits(s));
 
 	put_limits(s);
 	/* The response must arrive before the client gives up on the server. */
@@ -117,14 +126,16 @@ static void
 end_job(struct job_slot *s)
 {
 	const bool counts = s->status != SLOT_INTERRUPTED;
-	struct mp_buf *b = begin_request(
-	    s, "job.end", 4u + overrides(s) + counts + !s->is_stopping);
+	struct mp_buf *b = begin_request(s, "job.end",
+	    2 + count_limits(s) + counts + s->is_final + !s->is_stopping);
 
 	mp_put_kv_str(b, "id", s->job.id);
-	mp_put_kv_u64(b, "delay", s->options->delay_ms);
+	mp_put_kv_u64(b, "delay", slot_delay_ms(s));
 	put_limits(s);
 	if (counts)
 		mp_put_kv_u64(b, "status", (uint64_t)s->status);
+	if (s->is_final)
+		mp_put_kv_bool(b, "final", true);
 	if (!s->is_stopping)
 		put_claim(s, "next", 1);
 	slot_send(s, CLIENT_SESSION, handle_result);

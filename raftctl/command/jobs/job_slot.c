@@ -170,11 +170,24 @@ slot_read_page(
 
 /* ---- the end of an attempt ----------------------------------------------- */
 
+uint64_t
+slot_delay_ms(const struct job_slot *s)
+{
+	const uint64_t max = s->options->delay_ms_max;
+	uint64_t ms = s->options->delay_ms;
+
+	for (uint64_t n = 1; n < s->job.attempt && ms > 0 && ms < max; n++)
+		ms = 2 * ms < max ? 2 * ms : max;
+	return ms;
+}
+
 static void
 end_attempt(struct job_slot *s, int status)
 {
 	s->state = SLOT_ENDING;
 	s->status = status;
+	s->is_final = status > 0 && status < SLOT_STATUSES &&
+		      s->options->is_final[status];
 	if (status > 0)
 		s->env->report(s, SLOT_FAILED, NULL);
 	s->protocol->end(s);
@@ -232,6 +245,18 @@ update_deadlines(struct job_slot *s)
 	s->term_ns = s->kill_ns - s->options->ttl_ms / 4 * MS_NS;
 }
 
+/* End the command of a job that was removed, before its claim would expire. */
+static void
+shorten_deadlines(struct job_slot *s)
+{
+	const uint64_t grace_ns = s->options->grace_ms * MS_NS;
+	const uint64_t kill_ns = grace_ns == 0 ? 0 : now_ns(s) + grace_ns;
+
+	s->term_ns = 0;
+	if (kill_ns < s->kill_ns)
+		s->kill_ns = kill_ns;
+}
+
 static void prepare(struct job_slot *);
 
 void
@@ -247,7 +272,7 @@ slot_handle_renewal(struct job_slot *s, struct mp_cur result)
 		update_deadlines(s);
 	} else {
 		s->is_lost = true;
-		s->term_ns = s->kill_ns = 0;
+		shorten_deadlines(s);
 	}
 	if (s->state == SLOT_PREPARING) {
 		prepare(s);
@@ -342,10 +367,38 @@ slot_use_job(struct job_slot *s)
 
 /* ---- taking a job -------------------------------------------------------- */
 
+/* Return the feature level without which an option would have no effect. */
+static uint64_t
+get_needed_level(const struct slot_options *o)
+{
+	bool needs_timers = o->running_max != 0;
+
+	for (int i = 0; i < SLOT_STATUSES; i++)
+		needs_timers |= o->is_final[i];
+	return needs_timers ? FSM_LEVEL_TIMERS : 0;
+}
+
+/* Wait a while, because a new cluster raises its level after the start. */
+static void
+await_level(struct job_slot *s)
+{
+	struct wire_error e = {.status = WIRE_BUSY};
+
+	if (now_ns(s) - s->start_ns < s->options->call_ms * MS_NS) {
+		slot_pause(s, RETRY_MS, slot_take_next);
+		return;
+	}
+	(void)snprintf(e.message, sizeof(e.message),
+	    "--max-running and --no-retry need feature level %d, but the "
+	    "cluster has level %llu: upgrade all servers",
+	    FSM_LEVEL_TIMERS, (unsigned long long)s->level);
+	finish(s, SLOT_STOPPED, &e);
+}
+
 static void
 handle_level(struct job_slot *s, struct mp_cur result)
 {
-	uint64_t level = 0;
+	uint64_t level = FSM_LEVEL_FIRST;
 	struct mp_map m;
 
 	if (mp_read_mapping(&result, &m) == 0)
@@ -354,7 +407,12 @@ handle_level(struct job_slot *s, struct mp_cur result)
 	if (level > s->level)
 		s->level = level;
 	s->protocol = s->level >= FSM_LEVEL_JOBS ? &slot_calls : &slot_txns;
-	s->protocol->take(s);
+	if (s->level >= get_needed_level(s->options))
+		s->protocol->take(s);
+	else if (s->is_stopping)
+		finish(s, SLOT_STOPPED, NULL);
+	else
+		await_level(s);
 }
 
 void
@@ -367,7 +425,8 @@ slot_take_next(struct job_slot *s, struct mp_cur unused)
 	s->state = SLOT_TAKING;
 	if (s->is_stopping) {
 		finish(s, SLOT_STOPPED, NULL);
-	} else if (s->level >= wanted_level) {
+	} else if (s->level >= wanted_level &&
+		   s->level >= get_needed_level(s->options)) {
 		s->protocol->take(s);
 	} else {
 		/* The level rises when the last server has been upgraded. */
@@ -422,6 +481,7 @@ slot_start(struct job_slot *s, const struct slot_env *env,
     const struct slot_options *options, const char *worker)
 {
 	*s = (struct job_slot){.env = env, .options = options};
+	s->start_ns = now_ns(s);
 	(void)snprintf(s->worker, sizeof(s->worker), "%s", worker);
 	slot_take_next(s, no_result);
 }

@@ -19,13 +19,19 @@
 #include "raftctl/lib/wire/job_keys.h"
 
 #define SLOT_INTERRUPTED (-1) /* as a status: the attempt does not count */
+#define SLOT_STATUSES 256
 
 struct slot_options {
-	struct mp_span queue; /* "jobs/QUEUE/" */
-	uint64_t attempts;    /* for jobs that have no number of their own */
-	uint64_t delay_ms;    /* between a failed attempt and the next one */
+	struct mp_span queue;  /* "jobs/QUEUE/" */
+	uint64_t attempts;     /* for jobs that have no number of their own */
+	uint64_t delay_ms;     /* between a failed attempt and the next one */
+	uint64_t delay_ms_max; /* the delay doubles up to this; 0: it stays */
 	uint64_t ttl_ms;
-	uint32_t call_ms; /* time limit of one call */
+	uint64_t grace_ms; /* between SIGTERM and SIGKILL for a removed job */
+	uint64_t running_max; /* jobs of the queue on all machines; 0: any */
+	bool
+	    is_final[SLOT_STATUSES]; /* these statuses allow no other attempt */
+	uint32_t call_ms;	     /* time limit of one call */
 	bool overrides; /* `attempts` wins over that of a job's first worker */
 	bool gives_up;	/* stop if a request fails for that long */
 	bool drain;	/* stop when no job is open */
@@ -97,6 +103,7 @@ struct job_slot {
 	const struct slot_options *options;
 	const struct slot_protocol *protocol;
 	uint64_t level; /* the last known feature level of the cluster */
+	uint64_t start_ns;
 	enum slot_state state;
 	char worker[JOB_NAME_MAX - 20];
 	uint64_t claim_number;
@@ -106,7 +113,8 @@ struct job_slot {
 	uint64_t term_ns, kill_ns; /* SIGTERM and SIGKILL for the command */
 	unsigned early_renewals;   /* before the start of the command */
 	bool is_lost, has_exited;
-	int status; /* of the command, or SLOT_INTERRUPTED */
+	int status;    /* of the command, or SLOT_INTERRUPTED */
+	bool is_final; /* that status allows no other attempt */
 	uint64_t given_up;
 	bool is_stopping, is_hurried;
 	/* the current request */

@@ -309,7 +309,7 @@ end_job(struct job_slot *s)
 	} else {
 		put_operation(s, "put", JOB_PART_TAKEN, 2);
 		mp_put_kv_str(&s->params, "value", "");
-		mp_put_kv_u64(&s->params, "ttl", s->options->delay_ms);
+		mp_put_kv_u64(&s->params, "ttl", slot_delay_ms(s));
 	}
 	send_txn(s, slot_take_next);
 }

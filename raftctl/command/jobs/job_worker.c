@@ -365,7 +365,9 @@ env_report(
 		    "%d%s\n",
 		    job->id, (unsigned long long)job->attempt,
 		    (unsigned long long)job->attempts, slot->status,
-		    job->attempt >= job->attempts ? "; giving up" : "");
+		    slot->is_final || job->attempt >= job->attempts
+			? "; giving up"
+			: "");
 		break;
 	case SLOT_GAVE_UP:
 		fprintf(stderr,

@@ -32,6 +32,9 @@ void slot_list(struct job_slot *, enum job_part, const char *after,
 bool slot_read_page(
     struct mp_cur result, struct mp_cur *records, uint32_t *count, bool *more);
 
+/* Return the delay after the current attempt. */
+uint64_t slot_delay_ms(const struct job_slot *);
+
 /* Run slot.job, which has the current claim since slot.renewed_ns. */
 void slot_use_job(struct job_slot *);
 /* Try again after this time.  is_empty: the queue seems to have no open job. */

@@ -64,8 +64,8 @@ is "del -n counts keys with large values" \
 must_fail "retry reports a missing job" 1 \
     raftctl --explain job retry huge $(seq 65)
 is "retry does not hold all values at once" \
-    "$(grep -oE "txn|no failed job" "$T/err" | uniq | head -n 2 | xargs)" \
-    "txn no failed job"
+    "$(grep -oE "job.retry|no failed job" "$T/err" | uniq | head -n 2 |
+    xargs)" "job.retry no failed job"
 is "no huge job is left" "$(count huge/open/) $(count huge/failed/)" "64 0"
 
 end
