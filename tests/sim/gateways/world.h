@@ -14,6 +14,7 @@
  *	processes.c	the process_env of the gateway processes
  *	tasks.c		clients as sequential code
  *	task_socket.c	their connections to the gateway processes
+ *	stranger.c	a client that tries to disturb others without a right
  *	kafka/		Kafka clients, and the checks of their results
  *	rights/		clients whose rights change, and the checks of them
  *	jobs/		job queues and their workers, in the profile "jobs"

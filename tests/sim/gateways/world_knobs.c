@@ -169,4 +169,6 @@ world_draw_job_knobs(struct swarm *s, uint64_t seed)
 	if (s->job_old_workers == 0)
 		s->job_import_ms = ONE_OF(&p, 0, 3000, 20000);
 	draw_disk_faults(s, &p);
+	s->job_running_max = ONE_OF(&p, 0, 0, 1, 3);
+	s->job_stranger = prng_below(&p, 2);
 }

@@ -90,6 +90,61 @@ is_exact(const struct job_history *h, unsigned queue)
 	return queue == QUEUE_FIRST && !h->was_reimported;
 }
 
+/* Check both at a start and at a response, because either can come first. */
+static void
+check_retry(const struct job_history *h, unsigned queue, unsigned n)
+{
+	const struct job_fate *f = &h->job[queue][n];
+
+	if (is_exact(h, queue) && f->attempt > f->failed_attempt &&
+	    f->started_ns < f->retry_ns)
+		world_fail(h->world,
+		    "jobs: job %u is retried too soon after attempt %" PRIu64,
+		    n, f->failed_attempt);
+}
+
+void
+job_note_failure(struct job_history *h, unsigned queue,
+    const struct job_slot *s, uint64_t since_ns)
+{
+	const struct slot_options *o = s->options;
+	const unsigned n =
+	    job_number(mp_span(s->job.value.data, s->job.value.len));
+	struct job_fate *f = &h->job[queue][n];
+	uint64_t ms = o->delay_ms;
+
+	if (o->delay_ms_max != 0) {
+		ms <<= s->job.attempt < 20 ? s->job.attempt - 1 : 20;
+		ms = ms < o->delay_ms_max ? ms : o->delay_ms_max;
+	}
+	if (ms > o->delay_ms)
+		mark(MARK_JOB_DELAY_GROWN);
+	f->failed_attempt = s->job.attempt;
+	/* Replicated time has whole milliseconds. */
+	f->retry_ns = ms == 0 ? 0 : since_ns + (ms - 1) * SIM_MS;
+	if (s->status == JOB_FINAL_STATUS) {
+		f->retry_ns = UINT64_MAX;
+		mark(MARK_JOB_NOT_RETRIED);
+	}
+	check_retry(h, queue, n);
+}
+
+/* Check the start of a command whose worker has --max-running. */
+static void
+check_running(const struct job_history *h, unsigned queue)
+{
+	struct world *w = h->world;
+	uint64_t count = 1;
+
+	for (unsigned n = 0; n < h->count; n++)
+		count += h->job[queue][n].is_limited &&
+			 w->now < h->job[queue][n].busy_until_ns;
+	if (count == w->conf.job_running_max)
+		mark(MARK_JOB_LIMIT_REACHED);
+	if (count > w->conf.job_running_max)
+		world_fail(w, "jobs: %" PRIu64 " jobs run at once", count);
+}
+
 struct job_fate *
 job_check_start(struct job_history *h, unsigned queue, const struct job_slot *s)
 {
@@ -108,6 +163,12 @@ job_check_start(struct job_history *h, unsigned queue, const struct job_slot *s)
 	    w->now < h->job[QUEUE_FIRST][n].not_before_ns)
 		world_fail(
 		    w, "jobs: job %u starts before its delay has passed", n);
+	f->is_limited = s->options->running_max != 0;
+	if (f->is_limited)
+		check_running(h, queue);
+	f->attempt = job->attempt;
+	f->started_ns = w->now;
+	check_retry(h, queue, n);
 	if (!is_exact(h, queue))
 		return f;
 	/* Level 10 has the methods job.*, but not their option `override`. */
@@ -162,6 +223,8 @@ check_key(struct job_history *h, unsigned queue, struct mp_cur *records,
 	if (part != JOB_PART_ATTEMPTS || !is_exact(h, queue))
 		return;
 	a = job_attempts_read(value);
+	if (a.status == JOB_FINAL_STATUS)
+		return;
 	if (a.limit == 0 && h->override_min != 0 && a.count >= h->override_min)
 		return;
 	/* A job that was added late has no attempt yet. */

@@ -6,6 +6,8 @@
  *  - In the end, each acknowledged job has succeeded or is listed as failed.
  *  - No job starts before its delay has passed, even while it is imported into
  *    a queue whose workers are waiting.
+ *  - The delay after an attempt doubles, and none follows JOB_FINAL_STATUS.
+ *  - The workers with --max-running run no more commands than that.
  *  - A client that deletes the value of a job also deletes its attempts.
  *  - A worker's --attempts applies unless the job was added with a number.
  *  - Without an import, no job gets more attempts than it was added with.
@@ -17,7 +19,8 @@
 #include "raftctl/command/jobs/job_slot.h"
 #include "tests/sim/gateways/tasks.h"
 
-#define JOBS_MAX 250 /* all their keys fit into one page */
+#define JOBS_MAX 250	    /* all their keys fit into one page */
+#define JOB_FINAL_STATUS 65 /* for --no-retry */
 
 /* An export of the first queue can be imported as the second. */
 enum { QUEUE_FIRST, QUEUE_COPY, QUEUES };
@@ -28,6 +31,10 @@ struct job_fate {
 	uint64_t not_before_ns;
 	uint64_t limit;		/* 0: the workers choose */
 	uint64_t busy_until_ns; /* latest end of its last command */
+	bool is_limited; /* the worker of that command has --max-running */
+	uint64_t attempt, started_ns; /* of that command */
+	/* the next attempt after `failed_attempt` must not start before this */
+	uint64_t failed_attempt, retry_ns;
 };
 
 struct job_history {
@@ -58,6 +65,12 @@ bool job_read_record(
 /* Check the start of a command, and return the fate of its job. */
 struct job_fate *job_check_start(
     struct job_history *, unsigned queue, const struct job_slot *);
+/*
+ * Record that the servers have accepted the failure in slot.status, which the
+ * worker has reported since this time.
+ */
+void job_note_failure(struct job_history *, unsigned queue,
+    const struct job_slot *, uint64_t since_ns);
 /* Check that each `attempts` key of a queue belongs to a job. */
 void job_check_remains(struct task *, struct job_history *, unsigned queue);
 void job_check_end(struct task *, struct job_history *);

@@ -34,7 +34,7 @@ struct sim_worker {
 	struct job_fate *fate;
 	uint64_t complete_ns, term_ns, end_ns;
 	int status;
-	bool is_drained;
+	bool is_drained, lacks_level;
 };
 
 static struct sim_worker *
@@ -57,11 +57,27 @@ env_now_ns(const struct job_slot *s)
 	return get_worker(s)->task->world->now + BOOT_NS;
 }
 
+/* Return true if the servers have accepted a failed attempt. */
+static bool
+is_accepted_failure(const struct job_slot *s, const struct client_reply *r)
+{
+	struct mp_cur c = mp_cur_span(r->result);
+	bool succeeded = false;
+	struct mp_map m;
+
+	return r->status == WIRE_OK && strcmp(s->method, "job.end") == 0 &&
+	       s->status > 0 && mp_read_mapping(&c, &m) == 0 &&
+	       mp_get_bool(&m, "succeeded", &succeeded) == 0 && succeeded;
+}
+
 static void
 on_reply(const struct client_reply *r, void *ctx)
 {
 	struct sim_worker *k = ctx;
 
+	if (is_accepted_failure(&k->slot, r))
+		job_note_failure(k->history, k->queue, &k->slot,
+		    k->slot.first_sent_ns - BOOT_NS);
 	k->has_reply = true;
 	k->has_failed = r->status != WIRE_OK;
 	k->error = k->has_failed ? *r->error : (struct wire_error){0};
@@ -142,6 +158,9 @@ env_start(struct job_slot *s)
 	k->fate = job_check_start(k->history, k->queue, s);
 	k->complete_ns = w->now + 1 + prng_exp(p, mean_ms * SIM_MS);
 	k->status = prng_below(p, 4) == 0;
+	if (k->status != 0 && k->options.is_final[JOB_FINAL_STATUS] &&
+	    prng_below(p, 4) == 0)
+		k->status = JOB_FINAL_STATUS;
 	k->term_ns = k->end_ns = NEVER;
 	env_set_deadlines(s);
 	world_log(w, "worker %u starts job %s, attempt %" PRIu64,
@@ -160,7 +179,11 @@ env_report(
 		mark(MARK_JOB_CLAIM_LOST);
 	if (e == SLOT_GAVE_UP)
 		mark(MARK_JOB_GIVEN_UP);
-	if (e == SLOT_STOPPED && error != NULL && !s->is_hurried)
+	/* A server that lags reports a level that is too low for the options. */
+	k->lacks_level = error != NULL && error->status == WIRE_BUSY &&
+			 s->level < FSM_LEVEL_TIMERS;
+	if (e == SLOT_STOPPED && error != NULL && !s->is_hurried &&
+	    !k->lacks_level)
 		world_fail(k->task->world, "jobs: a worker quits: %s: %s",
 		    wire_status_info(error->status)->name, error->message);
 	k->is_drained = e == SLOT_DRAINED || e == SLOT_DRAINED_FAILED;
@@ -243,6 +266,22 @@ count_txn_claims(struct sim_worker *k, bool uses_txns)
 	k->uses_txns = uses_txns;
 }
 
+/* Choose how the worker treats failures, removals and other workers. */
+static void
+draw_policy(struct sim_worker *k)
+{
+	struct slot_options *o = &k->options;
+	struct prng *p = &k->task->prng;
+
+	if (o->delay_ms != 0)
+		o->delay_ms_max = ONE_OF(p, 0, 3000);
+	o->grace_ms = ONE_OF(p, 0, o->ttl_ms / 2);
+	if (k->is_old || !world_has_level(k->task->world, FSM_LEVEL_TIMERS))
+		return;
+	o->running_max = k->task->world->conf.job_running_max;
+	o->is_final[JOB_FINAL_STATUS] = prng_below(p, 2) == 0;
+}
+
 /* Run one process of a worker.  Return true if it has drained the queue. */
 static bool
 run_process(struct task *t, struct job_history *h, unsigned queue, bool drains)
@@ -267,6 +306,7 @@ run_process(struct task *t, struct job_history *h, unsigned queue, bool drains)
 		h->override_min = k.options.attempts;
 	k.options.delay_ms = ONE_OF(&t->prng, 0, 100, 1000);
 	k.options.ttl_ms = ONE_OF(&t->prng, 1000, 3000, 10000);
+	draw_policy(&k);
 	(void)snprintf(name, sizeof(name), "w %" PRIx64, prng_next(&t->prng));
 	slot_start(&k.slot, &env, &k.options, name);
 	while (k.slot.state != SLOT_DONE && !w->is_over && handle_event(&k))
@@ -280,6 +320,8 @@ run_process(struct task *t, struct job_history *h, unsigned queue, bool drains)
 	if (k.uses_txns && !k.is_drained)
 		task_sleep(t, k.options.ttl_ms * SIM_MS);
 	count_txn_claims(&k, false);
+	if (drains && k.lacks_level && !w->is_over)
+		return run_process(t, h, queue, drains);
 	return k.is_drained;
 }
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "tests/sim/gateways/jobs/job_history.h"
+#include "tests/sim/gateways/stranger.h"
 
 #define LONG_VALUE_LEN 2000 /* the result of job.take omits such a value */
 #define BATCH_MAX 5
@@ -82,6 +83,8 @@ start_jobs(struct world *w)
 		task_start(w, "importer of a queue", run_queue_mover, h);
 	for (unsigned i = 0; i < h->workers; i++)
 		task_start(w, "job worker", run_job_worker, h);
+	if (w->conf.job_stranger != 0)
+		stranger_start(w);
 	return h;
 }
 
