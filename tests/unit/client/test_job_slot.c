@@ -165,6 +165,37 @@ START_TEST(test_command_is_killed_when_a_renewal_finds_no_claim)
 }
 END_TEST
 
+START_TEST(test_grace_period_ends_before_the_claim)
+{
+	uint64_t before;
+
+	options.grace_ms = 500;
+	respond(1);
+	before = slot.kill_ns;
+	has_claim = false;
+	now_ms += _i == 0 ? 0 : 500;
+	renew_while_running();
+	ck_assert_uint_le(slot.term_ns, get_now_ns(&slot));
+	ck_assert_uint_eq(kill_ns, _i == 0 ? (now_ms + 500) * MS_NS : before);
+}
+END_TEST
+
+START_TEST(test_delay_doubles_up_to_its_limit)
+{
+	static const uint64_t delays[][2] = {
+	    {1, 100}, {2, 200}, {3, 400}, {4, 700}, {UINT64_C(1) << 53, 700}};
+
+	options.delay_ms = 100;
+	slot.job.attempt = 3;
+	ck_assert_uint_eq(slot_delay_ms(&slot), 100);
+	options.delay_ms_max = 700;
+	for (size_t i = 0; i < sizeof(delays) / sizeof(delays[0]); i++) {
+		slot.job.attempt = delays[i][0];
+		ck_assert_uint_eq(slot_delay_ms(&slot), delays[i][1]);
+	}
+}
+END_TEST
+
 static bool
 sends_override(void)
 {
@@ -197,6 +228,8 @@ main(void)
 	tcase_add_test(t, test_job_is_returned_if_no_renewal_leaves_time);
 	tcase_add_test(t, test_command_is_killed_when_a_renewal_finds_no_claim);
 	tcase_add_test(t, test_override_is_sent_after_the_level_has_risen);
+	tcase_add_loop_test(t, test_grace_period_ends_before_the_claim, 0, 2);
+	tcase_add_test(t, test_delay_doubles_up_to_its_limit);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

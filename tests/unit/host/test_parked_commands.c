@@ -10,7 +10,7 @@ static uint64_t replies; /* before the first take */
 static void
 setup(void)
 {
-	start_server(FSM_LEVEL_JOBS, false);
+	start_server(FSM_LEVEL_LAST, false);
 	turn(&server);
 	replies = server.replies;
 }
@@ -156,6 +156,75 @@ START_TEST(test_full_store_hands_out_jobs)
 }
 END_TEST
 
+START_TEST(test_worker_waits_for_the_limit_without_an_entry)
+{
+	uint64_t last;
+
+	add_jobs("a", "'x','y'");
+	take("a", 1, "");
+	settle();
+	ck_assert_int_eq(submit(&anyone, "txn",
+			     "[{'then':[{'del':{'prefix':'jobs/a/taken/'}}]}]"),
+	    WIRE_OK);
+	settle();
+	last = server.host->log.last;
+	take("a", 2, ",'max_running':1");
+	settle();
+	ck_assert_uint_eq(count_parked(), 1);
+	ck_assert_uint_eq(server.host->log.last, last);
+	ck_assert_int_eq(
+	    submit(&anyone, "job.end",
+		"['jobs/a/',{'id':'0000000000000001-0000','claim':'c1'}]"),
+	    WIRE_OK);
+	settle();
+	ck_assert_uint_eq(count_parked(), 0);
+	ck_assert(last_reply_has("attempt\x02"));
+}
+END_TEST
+
+/* ---- rights -------------------------------------------------------------- */
+
+static bool
+may_continue(
+    uint64_t client, struct mp_span method, struct mp_span params, void *ctx)
+{
+	(void)client;
+	return decide_may_continue(server.host, ctx, method, params);
+}
+
+/* The request has just arrived, or is parked. */
+START_TEST(test_wait_ends_with_the_right)
+{
+	take("a", 1, "");
+	if (_i == 1)
+		settle();
+	set_rules("cn:a write * jobs/a/\n");
+	host_review_reads(server.host, may_continue, &limited);
+	ck_assert_uint_eq(server.replies, replies);
+	set_rules("cn:a write * jobs/b/\n");
+	host_review_reads(server.host, may_continue, &limited);
+	ck_assert_uint_eq(server.replies, replies + 1);
+	ck_assert_int_eq(last_status(), WIRE_DENIED);
+}
+END_TEST
+
+/* The first ID of a lease is 1. */
+static const char *const lease_uses[][2] = {{"lease.renew", "[1]"},
+    {"lease.revoke", "[1]"}, {"put", "['jobs/b/k','',{'lease':1}]"}};
+
+START_TEST(test_claim_without_its_key_needs_the_right_for_its_queue)
+{
+	add_jobs("a", "'x'");
+	must(&anyone, "job.take", "['jobs/a/',{'claim':'c','ttl':60000}]");
+	must(&anyone, "txn", "[{'then':[{'del':{'prefix':'jobs/'}}]}]");
+	set_rules("cn:a write * jobs/b/\n");
+	ck_assert_int_eq(
+	    ask(&limited, lease_uses[_i][0], lease_uses[_i][1]), WIRE_DENIED);
+	set_rules("cn:a write * jobs/\n");
+	must(&limited, lease_uses[_i][0], lease_uses[_i][1]);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -171,6 +240,10 @@ main(void)
 	tcase_add_test(t, test_worker_that_is_gone_gets_no_job);
 	tcase_add_test(t, test_stop_ends_the_wait);
 	tcase_add_test(t, test_full_store_hands_out_jobs);
+	tcase_add_test(t, test_worker_waits_for_the_limit_without_an_entry);
+	tcase_add_loop_test(t, test_wait_ends_with_the_right, 0, 2);
+	tcase_add_loop_test(
+	    t, test_claim_without_its_key_needs_the_right_for_its_queue, 0, 3);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

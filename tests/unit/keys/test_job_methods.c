@@ -2,6 +2,7 @@
  * test_job_methods.c - the methods job.*, and the index of the queues.
  */
 #include <check.h>
+#include <inttypes.h>
 #include <stdarg.h>
 
 #include "raftd/fsm/kv/job_methods.h"
@@ -77,6 +78,39 @@ put_attempts(const char *id, struct job_attempts a)
 	ck_assert_int_eq(kvhelp_apply(&h, "put"), WIRE_OK);
 }
 
+static int
+write_image(void *ctx, const void *data, size_t len)
+{
+	mp_put_raw(ctx, data, len);
+	return 0;
+}
+
+static int
+read_image(void *ctx, void *data, size_t len)
+{
+	struct mp_cur *c = ctx;
+
+	ck_assert_uint_le(len, (size_t)(c->end - c->p));
+	memcpy(data, c->p, len);
+	c->p += len;
+	return 0;
+}
+
+static struct fsm *
+save_and_load(struct fsm *old)
+{
+	struct fsm *f = kv_ops.new(1);
+	struct mp_buf image = {0};
+	struct mp_cur c;
+
+	ck_assert_int_eq(kv_ops.save(old, write_image, &image), 0);
+	c = mp_cur(image.data, image.len);
+	ck_assert_int_eq(kv_ops.load(f, read_image, &c), 0);
+	mp_buf_release(&image);
+	kv_ops.free(old);
+	return f;
+}
+
 /* Begin with two waiting jobs. */
 static void
 begin_at_level(uint32_t level)
@@ -131,7 +165,7 @@ START_TEST(test_end_takes_the_next_job_and_leaves_nothing)
 	}
 	end(SECOND, "b", ",'status':0");
 	ck_assert_uint_eq(h.f->keys, 0);
-	ck_assert_uint_eq(h.f->leases.count, 0);
+	ck_assert_uint_eq(h.f->leases.timer_count, 0);
 }
 END_TEST
 
@@ -373,7 +407,7 @@ START_TEST(test_half_imported_jobs_share_a_lease)
 	put_attempts(SECOND, (struct job_attempts){.due = 500000});
 	take("a");
 	assert_counts(0, 0, 2, 0);
-	ck_assert_uint_eq(h.f->leases.count, 1);
+	ck_assert_uint_eq(h.f->leases.timer_count, 1);
 }
 END_TEST
 
@@ -409,7 +443,7 @@ START_TEST(test_deleted_jobs_leave_no_keys)
 	assert_reply("'deleted':2");
 	ck_assert_uint_eq(h.f->rev, rev + 1);
 	ck_assert_uint_eq(h.f->keys, 0);
-	ck_assert_uint_eq(h.f->leases.count, 0);
+	ck_assert_uint_eq(h.f->leases.timer_count, 0);
 }
 END_TEST
 
@@ -499,6 +533,8 @@ static const char *const invalid[][2] = {
     {"job.end", "['q',{'claim':'a','id':'1'}]"},
     {"job.end", "['jobs/q/',{'claim':'a','id':'1','next':'b'}]"},
     {"job.end", "['jobs/q/',{'claim':'a','id':'1','delay':99999999999}]"},
+    {"job.retry", "['q',['1']]"},
+    {"job.retry", "['jobs/q/',['1','']]"},
     {"append", "['topic',['x'],{'delay':1}]"},
     {"append", "['jobs/q/open',['x'],{'delay':1,'ttl':1}]"},
 };
@@ -525,40 +561,221 @@ START_TEST(test_queues_are_listed_in_pages)
 }
 END_TEST
 
+/* ---- timers -------------------------------------------------------------- */
+
+static uint64_t
+get_lease_id(const char *id)
+{
+	char key[64];
+	struct tree_path path;
+	const int len = snprintf(key, sizeof(key), "jobs/q/taken/%s", id);
+
+	return record_lease(
+	    kvstore_find(h.f, mp_span(key, (size_t)len), &path));
+}
+
+static void
+grant_for_a_year(uint64_t id)
+{
+	must("lease.grant", "[31000000000,{'lease':%" PRIu64 "}]", id);
+}
+
+static void
+raise_level(void)
+{
+	ck_assert_int_eq(
+	    kvhelp_rules(&h, FSM_LEVEL_TIMERS, WIRE_VALUE_LEN_MAX), WIRE_OK);
+}
+
+/* The first claim begins before or after the level has risen. */
+START_TEST(test_lease_with_the_id_of_a_claim_blocks_no_job)
+{
+	uint64_t id;
+
+	teardown();
+	begin_at_level(_i == 0 ? FSM_LEVEL_JOBS : FSM_LEVEL_TIMERS);
+	take("a");
+	id = get_lease_id(FIRST);
+	raise_level();
+	must("job.renew", "['jobs/q/',{'id':'" FIRST "','claim':'a'}]");
+	assert_reply("'succeeded':t");
+	end(FIRST, "a", ",'status':1");
+	grant_for_a_year(id);
+	take("b");
+	assert_reply(FIRST "','attempt':2");
+}
+END_TEST
+
+/* The empty lease is a claim, or a client has granted it for a year. */
+START_TEST(test_empty_lease_from_a_lower_level_blocks_at_most_a_day)
+{
+	uint64_t id;
+
+	teardown();
+	begin_at_level(FSM_LEVEL_JOBS);
+	must("delete", "['jobs/q/open/" SECOND "']");
+	take("a");
+	id = get_lease_id(FIRST);
+	if (_i == 0) {
+		must("delete", "['jobs/q/taken/" FIRST "']");
+	} else {
+		end(FIRST, "a", "");
+		grant_for_a_year(id);
+	}
+	raise_level();
+	h.f = save_and_load(h.f);
+	h.stamp += 500;
+	must("lease.renew", "[%" PRIu64 "]", id);
+	assert_start_after((_i == 0 ? 1000 : 24 * 3600 * 1000) - 500);
+}
+END_TEST
+
+START_TEST(test_delay_from_a_lower_level_ends_on_time)
+{
+	teardown();
+	begin_at_level(FSM_LEVEL_JOBS);
+	must("delete", "['jobs/q/open/" SECOND "']");
+	take("a");
+	end(FIRST, "a", ",'status':1,'delay':5000");
+	raise_level();
+	assert_start_after(5000);
+}
+END_TEST
+
+START_TEST(test_jobs_need_no_room_for_leases_and_are_not_listed)
+{
+	h.f->leases.count += LEASE_COUNT_MAX;
+	ck_assert_int_eq(apply("put", "['k','',{'ttl':5}]"), WIRE_BUSY);
+	must("append", "['jobs/q/open',['x'],{'delay':50}]");
+	take("a");
+	end(FIRST, "a", ",'status':1,'delay':50,'next':'b','ttl':1000");
+	assert_counts(0, 1, 2, 0);
+	must("put", "['jobs/r/taken/1','old',{'ttl':50}]");
+	must("txn", "[{'then':[{'put':{'key':'jobs/r/taken/"
+		    "2','value':'','ttl':50}}]}]");
+	h.f->leases.count -= LEASE_COUNT_MAX;
+	ck_assert_uint_eq(h.f->leases.count, 0);
+	pack("[0]");
+	ck_assert_int_eq(kvhelp_query(&h, "lease.list"), WIRE_OK);
+	assert_reply("'more':f,'leases':[]");
+}
+END_TEST
+
+START_TEST(test_expiry_of_many_leases_does_not_prolong_a_delay)
+{
+	for (int i = 0; i <= LEASE_WORK_MAX; i++)
+		ck_assert(apply("lease.grant", "[10]") == WIRE_OK);
+	take("a");
+	end(FIRST, "a", ",'status':1,'delay':50");
+	h.stamp += 50;
+	take("b");
+	assert_reply(FIRST);
+}
+END_TEST
+
+START_TEST(test_wait_of_a_job_counts_from_the_end_of_its_claim)
+{
+	take("a");
+	h.stamp += 1000;
+	assert_counts(2, 0, 0, 0);
+	assert_reply("'since':2000}");
+}
+END_TEST
+
+/* ---- limits and retries -------------------------------------------------- */
+
+#define ONE_AT_A_TIME "'ttl':1000,'max_running':1"
+
+static void
+take_alone(const char *claim)
+{
+	must("job.take", "['jobs/q/',{'claim':'%s'," ONE_AT_A_TIME "}]", claim);
+}
+
+START_TEST(test_limit_counts_the_running_jobs_of_one_queue)
+{
+	must("append", "['jobs/r/open',['x']]");
+	must("job.take", "['jobs/r/',{'claim':'r','ttl':1000}]");
+	for (int copy = 0; copy < 2; copy++) {
+		take_alone("a");
+		assert_reply(FIRST);
+	}
+	take_alone("b");
+	assert_reply("'job':n");
+	end(FIRST, "a", ",'status':1,'delay':50,'next':'c'," ONE_AT_A_TIME);
+	assert_reply(SECOND);
+}
+END_TEST
+
+/* The worker reports the end of the command, or its claim expires. */
+START_TEST(test_removed_job_counts_until_its_command_has_ended)
+{
+	take("a");
+	must("delete", "[['jobs/q/open/" FIRST "','jobs/q/taken/" FIRST "']]");
+	h.f = save_and_load(h.f);
+	end(FIRST, "other", "");
+	take_alone("b");
+	assert_reply("'job':n");
+	if (_i == 0)
+		end(FIRST, "a", "");
+	else
+		h.stamp += 1000;
+	take_alone("b");
+	assert_reply(SECOND);
+}
+END_TEST
+
+START_TEST(test_limit_counts_the_claim_of_an_earlier_release)
+{
+	must("put", "['jobs/q/taken/" FIRST "','old',{'ttl':500}]");
+	take_alone("a");
+	assert_reply("'job':n");
+}
+END_TEST
+
+START_TEST(test_final_failure_wins_over_the_attempts_of_the_job)
+{
+	put_attempts(FIRST, (struct job_attempts){.limit = 7});
+	take("a");
+	end(FIRST, "a", ",'status':65,'delay':50,'final':t");
+	assert_counts(1, 0, 0, 1);
+}
+END_TEST
+
+START_TEST(test_retry_reopens_failed_jobs_during_an_alarm)
+{
+	put_attempts(FIRST, (struct job_attempts){.limit = 7});
+	take("a");
+	end(FIRST, "a", ",'status':65,'final':t");
+	must("alarm.activate", "[1]");
+	must("job.retry",
+	    "['jobs/q/',['" FIRST "','" FIRST "','" SECOND "','none']]");
+	assert_reply("'retried':1");
+	assert_counts(2, 0, 0, 0);
+	take("b");
+	assert_reply(FIRST "','attempt':1,'attempts':7,'value':'one'");
+}
+END_TEST
+
+START_TEST(test_retry_moves_a_large_value_only_alone)
+{
+	const size_t len = 5u << 20;
+	void *value = calloc(1, len);
+
+	mp_buf_reset(&h.params);
+	mp_put_array(&h.params, 2);
+	mp_put_str(&h.params, "jobs/q/failed/large");
+	mp_put_bin(&h.params, value, len);
+	free(value);
+	ck_assert_int_eq(kvhelp_apply(&h, "put"), WIRE_OK);
+	ck_assert_int_eq(
+	    apply("job.retry", "['jobs/q/',['large','x']]"), WIRE_TOO_LARGE);
+	must("job.retry", "['jobs/q/',['large']]");
+	assert_counts(3, 0, 0, 0);
+}
+END_TEST
+
 /* ---- random commands ----------------------------------------------------- */
-
-static int
-write_image(void *ctx, const void *data, size_t len)
-{
-	mp_put_raw(ctx, data, len);
-	return 0;
-}
-
-static int
-read_image(void *ctx, void *data, size_t len)
-{
-	struct mp_cur *c = ctx;
-
-	ck_assert_uint_le(len, (size_t)(c->end - c->p));
-	memcpy(data, c->p, len);
-	c->p += len;
-	return 0;
-}
-
-static struct fsm *
-save_and_load(struct fsm *old)
-{
-	struct fsm *f = kv_ops.new(1);
-	struct mp_buf image = {0};
-	struct mp_cur c;
-
-	ck_assert_int_eq(kv_ops.save(old, write_image, &image), 0);
-	c = mp_cur(image.data, image.len);
-	ck_assert_int_eq(kv_ops.load(f, read_image, &c), 0);
-	mp_buf_release(&image);
-	kv_ops.free(old);
-	return f;
-}
 
 /* Pack a command for one of a few jobs and claims, and return its method. */
 static const char *
@@ -602,7 +819,7 @@ pack_random(uint64_t r)
 /* The index is not saved, so a loaded store must derive the same decisions. */
 START_TEST(test_index_follows_all_changes_and_a_restart)
 {
-	const uint32_t level = _i == 0 ? FSM_LEVEL_JOBS : FSM_LEVEL_LAST;
+	const uint32_t level = _i < 2 ? FSM_LEVEL_JOBS : FSM_LEVEL_LAST;
 	uint64_t random = 12345 + (uint64_t)_i;
 	struct kvhelp other = {.f = kv_ops.new(1)};
 
@@ -622,6 +839,11 @@ START_TEST(test_index_follows_all_changes_and_a_restart)
 		    kv_ops.digest(h.f).lo != kv_ops.digest(other.f).lo ||
 		    (i % 10 == 0 && !kvstore_check(h.f)))
 			ck_abort_msg("%s %s", method, kvtext_of(&h.params));
+		if (_i == 1 && i == 900) {
+			raise_level();
+			(void)kvhelp_rules(
+			    &other, FSM_LEVEL_TIMERS, WIRE_VALUE_LEN_MAX);
+		}
 		if (i % 50 == 0)
 			other.f = save_and_load(other.f);
 	}
@@ -679,6 +901,21 @@ main(void)
 	tcase_add_loop_test(t, test_invalid_request_changes_nothing, 0,
 	    sizeof(invalid) / sizeof(invalid[0]));
 	tcase_add_test(t, test_queues_are_listed_in_pages);
+	tcase_add_loop_test(
+	    t, test_lease_with_the_id_of_a_claim_blocks_no_job, 0, 2);
+	tcase_add_loop_test(
+	    t, test_empty_lease_from_a_lower_level_blocks_at_most_a_day, 0, 2);
+	tcase_add_test(t, test_delay_from_a_lower_level_ends_on_time);
+	tcase_add_test(t, test_jobs_need_no_room_for_leases_and_are_not_listed);
+	tcase_add_test(t, test_expiry_of_many_leases_does_not_prolong_a_delay);
+	tcase_add_test(t, test_wait_of_a_job_counts_from_the_end_of_its_claim);
+	tcase_add_test(t, test_limit_counts_the_running_jobs_of_one_queue);
+	tcase_add_loop_test(
+	    t, test_removed_job_counts_until_its_command_has_ended, 0, 2);
+	tcase_add_test(t, test_limit_counts_the_claim_of_an_earlier_release);
+	tcase_add_test(t, test_final_failure_wins_over_the_attempts_of_the_job);
+	tcase_add_test(t, test_retry_reopens_failed_jobs_during_an_alarm);
+	tcase_add_test(t, test_retry_moves_a_large_value_only_alone);
 	tcase_add_loop_test(
 	    t, test_index_follows_all_changes_and_a_restart, 0, 3);
 	suite_add_tcase(s, t);

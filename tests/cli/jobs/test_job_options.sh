@@ -1,0 +1,124 @@
+#!/bin/sh
+# test_job_options.sh: the options of job run for limits, retries and removals,
+# and jobs whose claims become timers when the feature level rises.
+# shellcheck disable=SC2016 # the commands of the jobs expand their variables
+. "$(dirname "$0")/../../common/lib.sh"
+
+cd "$T" || exit 71
+export RAFT_ENDPOINTS="unix:$T/c" RAFT_TIMEOUT=30s
+
+has_level() { raftctl status -j | jq_true ".level >= $1"; }
+serve() { # LEVEL
+	raftd -n 1 -d data -c "unix:$T/c" --bootstrap "1=unix:$T/p" \
+	    --store-max 1M --level-max "$1" 2>>log &
+	server=$!
+	child $server
+	wait_for 60 has_level "$1"
+}
+field() { # QUEUE FILTER
+	raftctl job ls "$1" | jq -r "$2" | xargs
+}
+worker() { # ARGUMENT...
+	RAFT_TIMEOUT='' raftctl job run "$@" 2>>workers.err &
+	worker=$!
+	child $worker
+}
+waits='echo "$RAFT_JOB_VALUE" >>begun
+    for _ in $(seq 1200); do [ -e go ] && exit; sleep 0.1; done; exit 1'
+
+# ---- an idle cluster
+
+serve 12
+raftctl job add idle x
+has_aged() {
+	raftctl job queues idle | jq_true '.wait_ms > 500' &&
+	    raftctl job ls idle | jq_true '.age_ms > 500'
+}
+ok "a job ages without other writes" wait_for 30 has_aged
+
+# ---- the level rises
+
+seq 3 | raftctl job add rise
+for option in --max-running=1 --no-retry=65; do
+	must_fail "$option fails at a lower level" 75 \
+	    raftctl -t 4s job run --drain $option rise -- touch ran
+done
+like "the error names the level" "$(cat "$T/err")" "*feature level 13*"
+ok "no job has run without its option" test ! -e ran
+worker --drain --ttl 60s rise -- sh -c "$waits"
+first=$worker
+wait_for 30 test -s begun
+kill $server
+wait $server
+serve 13
+is "no claim is listed as a lease" "$(raftctl lease ls)" ""
+key=$(raftctl ls jobs/rise/taken/)
+ok "ttl shows the time of a claim" raftctl ttl "$key"
+raftsnap save backup >/dev/null 2>&1
+is "a backup has the claim with its timer" "$(raftsnap export backup |
+    jq -r 'select(.lease != null).key')" "$key"
+
+# ---- --max-running
+
+worker --drain --max-running 2 -P 3 rise -- sh -c "$waits"
+has_begun() { [ "$(wc -l <begun)" -ge 2 ]; }
+wait_for 30 has_begun
+is "--max-running counts the jobs of all workers" "$(field rise .state)" \
+    "running running waiting"
+touch go
+wait $first && wait $worker
+is "each job has run once" "$? $(sort begun | xargs)" "0 1 2 3"
+
+# ---- --no-retry and --max-delay
+
+printf '65\n77\n1\n' | raftctl job add --attempts 2 final
+must_fail "jobs fail" 1 raftctl job run --drain --delay 0s --no-retry 64,65 \
+    --no-retry 77 --xargs final -- sh -c 'exit "$0"'
+like "the worker reports that it gives up" "$(cat "$T/err")" \
+    "*attempt 1 of 2 failed with status 65; giving up*"
+is "only the listed statuses prevent a retry" \
+    "$(field final '"\(.status):\(.attempts)"')" "65:1 77:1 1:2"
+
+raftctl put jobs/grows/attempts/1 '{"attempts":2,"limit":9}'
+raftctl put jobs/grows/open/1 x
+worker --delay 1h --max-delay 1d grows -- false
+is_delayed() { [ "$(field grows .state)" = delayed ]; }
+wait_for 30 is_delayed
+is "the third delay is four times the first" \
+    "$(field grows '.delay_ms / 3600000 | round')" 4
+kill $worker
+raftctl del --prefix jobs/grows/ >/dev/null
+
+# ---- --grace
+
+id=$(raftctl -j job add removed x | jq -r .id)
+worker --ttl 9s --grace 4s removed -- sh -c \
+    'trap "touch cleaned" TERM; echo $$ >pid
+    for _ in $(seq 1200); do sleep 0.1; done'
+wait_for 30 test -s pid
+raftctl job rm removed "$id"
+ok "a removed job gets SIGTERM" wait_for 30 test -e cleaned
+ok "SIGKILL follows" wait_for 30 gone "$(cat pid)"
+kill $worker
+
+# ---- a full store
+
+value=$(head -c 100000 /dev/zero | tr '\0' x)
+for _ in $(seq 20); do
+	raftctl job add full "$value" 2>refused || break
+done
+raftctl job run --drain --attempts 1 full -- false 2>/dev/null
+must_fail "failed jobs fill the store" 75 raftctl put more x
+ok "retry works in a full store" raftctl job retry full
+ok "the jobs then run" raftctl job run --drain full -- true
+
+# ---- usage
+
+for options in --max-running=0 --no-retry=0 --no-retry=256 --no-retry=1, \
+    --no-retry=x --grace=6s --grace=x --max-delay=500ms --max-delay=366d \
+    '--max-delay=1s --delay=0s'; do
+	# shellcheck disable=SC2086 # one or two words
+	must_fail "$options is refused" 64 raftctl job run $options q -- true
+done
+
+end
