@@ -15,6 +15,7 @@ wait_for 30 has_level
 id=$(follower)
 pid=$(pid_of "$id")
 RAFT_ENDPOINTS=$(client_of "$id")
+export RAFT_ENDPOINTS
 address=$(raftctl status -j | jq -r '.client[] | select(test("^127"))')
 probe() { # STATUS
 	raftctl -s "$address" get jobs/probe 2>/dev/null

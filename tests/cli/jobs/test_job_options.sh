@@ -114,7 +114,7 @@ ok "the jobs then run" raftctl job run --drain full -- true
 
 # ---- usage
 
-for options in --max-running=0 --no-retry=0 --no-retry=256 --no-retry=1, \
+for options in --max-running=0 --no-retry=0 --no-retry=256 '--no-retry=1,' \
     --no-retry=x --grace=6s --grace=x --max-delay=500ms --max-delay=366d \
     '--max-delay=1s --delay=0s'; do
 	# shellcheck disable=SC2086 # one or two words

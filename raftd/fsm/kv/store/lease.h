@@ -34,9 +34,10 @@
  * have their own LEASE_WORK_MAX.  Only the size of the store limits them.
  *
  * Invariants (leases_check): by_id and by_due contain the same leases.  `due`
- * is the earliest deadline.  The key tree of a lease contains exactly those live
- * records that refer to the lease.  An automatic lease has at least one key or
- * one place in a lock (lock.h).  `sum` is the sum of the digests of all leases.
+ * is the earliest deadline.  The key tree of a lease contains exactly those
+ * live records that refer to the lease.  An automatic lease has at least one
+ * key or one place in a lock (lock.h).  `sum` is the sum of the digests of all
+ * leases.
  *
  * Ownership: the table owns the leases, and a lease owns its attachments.
  */
