@@ -58,10 +58,13 @@ status_ready(const struct host *h, const struct raft_status *st)
 }
 
 static void
-add_problem(struct host_health *out, bool condition, const char *problem)
+add_problem(struct host_health *out, enum health_kind kind, bool condition,
+    const char *problem)
 {
-	if (condition && out->problems < HEALTH_PROBLEMS_MAX)
-		out->problem[out->problems++] = problem;
+	if (!condition || out->problems == HEALTH_PROBLEMS_MAX)
+		return;
+	out->kind[out->problems] = kind;
+	out->problem[out->problems++] = problem;
 }
 
 /* Return true if this server lacks many entries, or old records. */
@@ -94,38 +97,42 @@ host_health(const struct host *h, struct host_health *out)
 		       strcmp(disk, "ok") == 0 && !st.damaged &&
 		       !h->identity.forgetful;
 	leads = st.role == RAFT_LEADER && out->ready;
-	add_problem(out, h->stopping, "the server is stopping");
-	add_problem(out, h->removed, "the server was removed from its cluster");
-	add_problem(out, waits,
+	add_problem(out, HEALTH_OWN, h->stopping, "the server is stopping");
+	add_problem(out, HEALTH_OWN, h->removed,
+	    "the server was removed from its cluster");
+	add_problem(out, HEALTH_CLUSTER, waits,
 	    "the server was not added to a cluster yet: use 'raftctl add'");
-	add_problem(
-	    out, st.leader == RAFT_NONE && !waits, "no leader is known");
-	add_problem(out, st.leader != RAFT_NONE && !out->ready && !h->stopping,
+	add_problem(out, HEALTH_CLUSTER, st.leader == RAFT_NONE && !waits,
+	    "no leader is known");
+	add_problem(out, HEALTH_CLUSTER,
+	    st.leader != RAFT_NONE && !out->ready && !h->stopping,
 	    st.role == RAFT_LEADER
 		? "the server is the leader, but cannot reach a majority"
 		: "the leader cannot be reached");
-	add_problem(out, strcmp(disk, "full") == 0, "the disk is full");
-	add_problem(out, replica_has_released_base(h),
+	add_problem(
+	    out, HEALTH_NOSPACE, strcmp(disk, "full") == 0, "the disk is full");
+	add_problem(out, HEALTH_NOSPACE, replica_has_released_base(h),
 	    "the server is freeing its disk, and cannot serve backups yet");
 	/* Without this check, a leader would seem healthy as long as its own
 	 * disk has space, although it refuses every write. */
-	add_problem(out,
+	add_problem(out, HEALTH_NOSPACE,
 	    leads && !h->log.space.is_short &&
 		pressure_write_gate(h) != GATE_OPEN,
 	    "writes are refused: the disks of a majority are full");
-	add_problem(out, leads && !members_enough_in_sync(h),
+	add_problem(out, HEALTH_CLUSTER, leads && !members_enough_in_sync(h),
 	    "writes are refused: fewer voters are in sync than --min-insync "
 	    "requires");
-	add_problem(out, quota == QUOTA_FULL,
+	add_problem(out, HEALTH_NOSPACE, quota == QUOTA_FULL,
 	    "writes are refused: the store is full, delete keys to free space");
-	add_problem(out,
+	add_problem(out, HEALTH_NOSPACE,
 	    h->ops->keys != NULL && h->ops->keys->has_alarm(h->fsm),
 	    "writes are refused: a client has activated the alarm NOSPACE, "
 	    "use 'etcdctl alarm disarm'");
-	add_problem(
-	    out, strcmp(disk, "stalled") == 0, "the disk does not respond");
-	add_problem(out, strcmp(disk, "damaged") == 0 || st.damaged,
+	add_problem(out, HEALTH_OWN, strcmp(disk, "stalled") == 0,
+	    "the disk does not respond");
+	add_problem(out, HEALTH_CORRUPT,
+	    strcmp(disk, "damaged") == 0 || st.damaged,
 	    replica_describe_damage(h));
-	add_problem(out, h->identity.forgetful,
+	add_problem(out, HEALTH_CLUSTER, h->identity.forgetful,
 	    "the server started with an empty or an old data directory");
 }

@@ -12,13 +12,22 @@
 
 #define HEALTH_PROBLEMS_MAX 12
 
+/* The kinds of problems, as bits.  A probe can ask to ignore some of them. */
+enum health_kind {
+	HEALTH_OWN = 1 << 0,	 /* none of the following */
+	HEALTH_CLUSTER = 1 << 1, /* only other servers can end the problem */
+	HEALTH_NOSPACE = 1 << 2,
+	HEALTH_CORRUPT = 1 << 3,
+};
+
 struct host_health {
 	/* the server can serve requests */
 	bool ready;
 	/* it is ready, has the committed entries, and can store and vote */
 	bool in_sync;
 	uint64_t leader; /* ID of the leader; 0: unknown */
-	const char *problem[HEALTH_PROBLEMS_MAX]; /* current problems */
+	const char *problem[HEALTH_PROBLEMS_MAX];   /* current problems */
+	enum health_kind kind[HEALTH_PROBLEMS_MAX]; /* of each problem */
 	unsigned problems;
 	const char *warning; /* a problem that will occur soon, or NULL */
 };

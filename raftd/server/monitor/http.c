@@ -83,6 +83,9 @@ parse_line(const char *p, const char *end, struct http_request *out)
 		r.path[0] = '/';
 	else if (len < sizeof(r.path))
 		memcpy(r.path, target, len);
+	target += len;
+	if (target < last && (size_t)(last - target) <= sizeof(r.query))
+		memcpy(r.query, target + 1, (size_t)(last - target) - 1);
 	*out = r;
 	return 1;
 }
@@ -247,6 +250,7 @@ handle_request(struct conn *c)
 		return;
 	if (ret > 0 && pass_request(c, &r))
 		return;
+	a.query = r.query;
 	mp_buf_init(&a.body);
 	if (ret <= 0)
 		a.status = ret < 0 ? 400 : 431;

@@ -27,12 +27,15 @@
 #define HTTP_CONNECTIONS_MAX 16
 #define HTTP_HEAD_LEN_MAX 8192
 #define HTTP_PATH_LEN_MAX 64 /* no page has a longer path */
+#define HTTP_QUERY_LEN_MAX 128
 #define HTTP_TIME_MS 5000
 #define HTTP_DRAIN_MAX 65536 /* limit of discarded bytes per request */
 
 struct http_request {
 	/* path without the query string; "" if the path was too long */
 	char path[HTTP_PATH_LEN_MAX];
+	/* the text after '?'; "" if it is missing or too long */
+	char query[HTTP_QUERY_LEN_MAX];
 	bool is_get, is_head; /* both false for any other method */
 };
 
@@ -43,7 +46,8 @@ struct http_request {
 int http_parse(const char *data, size_t len, struct http_request *);
 
 struct http_answer {
-	int status; /* HTTP status, initially 200 */
+	const char *query; /* of the request, or NULL */
+	int status;	   /* HTTP status, initially 200 */
 	const char *type;
 	struct mp_buf body; /* bytes, not MessagePack */
 };

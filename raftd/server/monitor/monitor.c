@@ -187,6 +187,39 @@ put_sentences(struct mp_buf *b, const char *const *sentence, unsigned count)
 	put_text(b, "]");
 }
 
+/* Return the kinds of problems that a query in etcd's form excludes. */
+static unsigned
+read_excluded(const char *query)
+{
+	unsigned kinds = 0;
+
+	while (query != NULL && *query != '\0') {
+		const struct mp_span word = mp_span(query, strcspn(query, "&"));
+
+		if (mp_span_eq(word, "exclude=NOSPACE"))
+			kinds |= HEALTH_NOSPACE;
+		else if (mp_span_eq(word, "exclude=CORRUPT"))
+			kinds |= HEALTH_CORRUPT;
+		else if (mp_span_eq(word, "serializable=true"))
+			kinds |= HEALTH_CLUSTER;
+		query += word.len + (query[word.len] == '&');
+	}
+	return kinds;
+}
+
+static void
+remove_problems(struct host_health *h, unsigned kinds)
+{
+	unsigned kept = 0;
+
+	for (unsigned i = 0; i < h->problems; i++)
+		if ((h->kind[i] & kinds) == 0) {
+			h->kind[kept] = h->kind[i];
+			h->problem[kept++] = h->problem[i];
+		}
+	h->problems = kept;
+}
+
 /* Append the health of one group, and name that group. */
 static void
 put_health(const struct host_health *h, uint32_t group, struct mp_buf *b)
@@ -302,9 +335,10 @@ monitor_page(void *ctx, const char *path, struct http_answer *a)
 		return;
 	}
 	host_health(m->host, &h);
-	if (strcmp(path, "/health") == 0)
+	if (strcmp(path, "/health") == 0) {
+		remove_problems(&h, read_excluded(a->query));
 		a->status = h.problems == 0 ? 200 : 503;
-	else if (strcmp(path, "/readyz") == 0)
+	} else if (strcmp(path, "/readyz") == 0)
 		a->status = h.ready ? 200 : 503;
 	else if (strcmp(path, "/syncz") == 0)
 		a->status = h.in_sync ? 200 : 503;
