@@ -452,6 +452,8 @@ auth_probe(struct exchange *x, const char *method, struct mp_buf *params,
 	    .caller = self != NULL ? &self->caller : NULL};
 
 	assert(x->auth.is_public);
+	/* A client without any right must not fill the trace file. */
+	x->trace = (struct trace_context){.parent = 0};
 	begin_next_call(x, opt, params, cb);
 }
 

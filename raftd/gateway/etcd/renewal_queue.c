@@ -148,6 +148,18 @@ on_batch_reply(const struct client_reply *r, void *ctx)
 	free(batch);
 }
 
+/* Choose the stream that sends a batch.  A request has only one trace. */
+static struct exchange *
+choose_sender(struct renewal_list *list)
+{
+	struct renewal *n;
+
+	TAILQ_FOREACH (n, list, link)
+		if (trace_is_sampled(&n->x->trace))
+			return n->x;
+	return TAILQ_FIRST(list)->x;
+}
+
 /*
  * Send the renewals of a list as one batch.  Return false if out of memory.  A
  * batch needs no session, because applying a renewal twice is harmless.
@@ -172,7 +184,7 @@ send_batch(struct renewal_queue *q, struct renewal_list *list, uint32_t count)
 	mp_put_array(&b, count);
 	TAILQ_FOREACH (n, list, link)
 		mp_put_u64(&b, n->id);
-	if (!auth_begin_call(TAILQ_FIRST(list)->x, &renew, &b)) {
+	if (!auth_begin_call(choose_sender(list), &renew, &b)) {
 		free(batch);
 		return false;
 	}
