@@ -59,9 +59,11 @@ struct import {
 	bool has_failed_export; /* an object had the field "failed" */
 	bool has_end; /* the input marks its end with "last" or with ']' */
 	struct {
-		bool is_key;	/* the current object is an element of "kvs" */
-		bool has_value; /* a key had a value: not --keys-only */
-		bool has_more;	/* --limit has cut the last response */
+		bool is_key; /* the current object is an element of "kvs" */
+		/* a key of this listing had a value: not --keys-only */
+		bool has_value;
+		bool has_more; /* --limit has cut the last response */
+		struct etcd_pages pages;
 		uint64_t leased;
 		/* line and key of each object before the first value */
 		struct mp_buf held;
@@ -73,6 +75,8 @@ struct import {
 	/* a JSON line with "flags" had text: a script has decoded the values */
 	bool is_decoded;
 	const char *name;
+	int fd;
+	bool has_input; /* at least one byte was read */
 	struct jsonreader in;
 };
 
@@ -125,6 +129,7 @@ check_item(
     struct cli *cli, const struct import *im, const struct import_item *item)
 {
 	const bool is_key = item->key.len > WIRE_KEY_LEN_MAX;
+	char key[IMPORT_NAME_MAX];
 
 	if (item->key.len == 0)
 		return cli_fail(cli, WIRE_USAGE,
@@ -133,10 +138,12 @@ check_item(
 	if (!is_key && item->value.len <= (size_t)WIRE_VALUE_LEN_MAX)
 		return -1;
 	return cli_fail(cli, WIRE_TOO_LARGE,
-	    "'%.100s' line %llu: %s too long: %zu bytes, the limit is %u",
+	    "'%.80s' line %llu: %s too long: %zu bytes, the limit is %u: key "
+	    "'%s'",
 	    im->name, (unsigned long long)item->line, is_key ? "key" : "value",
 	    is_key ? item->key.len : item->value.len,
-	    is_key ? WIRE_KEY_LEN_MAX : WIRE_VALUE_LEN_MAX);
+	    is_key ? WIRE_KEY_LEN_MAX : WIRE_VALUE_LEN_MAX,
+	    import_item_name(item, key));
 }
 
 /*
@@ -326,6 +333,7 @@ queue_etcd_key(struct cli *cli, struct import *im, json_t *kv)
 	if (j == NULL)
 		return cli_fail(cli, WIRE_BUG, "out of memory");
 	im->etcd.has_value |= json_object_get(kv, "value") != NULL;
+	im->etcd.pages.keys++;
 	im->etcd.is_key = true;
 	status = queue_object(cli, im, j);
 	im->etcd.is_key = false;
@@ -338,6 +346,7 @@ static int
 end_etcd_response(struct cli *cli, struct import *im, json_t *j)
 {
 	const char *why = NULL;
+	int status;
 
 	if (j == NULL)
 		why = "the end of etcd's output is truncated or invalid";
@@ -354,7 +363,23 @@ end_etcd_response(struct cli *cli, struct import *im, json_t *j)
 		    why);
 	im->etcd.has_more = json_is_true(json_object_get(j, "more"));
 	im->has_end = true;
-	return -1;
+	etcd_pages_read(&im->etcd.pages, j);
+	etcd_pages_end(&im->etcd.pages, im->etcd.has_more);
+	if (im->etcd.has_more)
+		return -1;
+	/* The next listing can have other options. */
+	status = write_held(cli, im);
+	im->etcd.has_value = false;
+	return status;
+}
+
+static void
+parse_etcd_head(struct import *im, const struct jsonsplit_object *o)
+{
+	json_t *j = etcd_output_parse_head(o->text, o->len);
+
+	etcd_pages_read(&im->etcd.pages, j);
+	json_decref(j);
 }
 
 static int
@@ -413,7 +438,9 @@ import_objects(struct cli *cli, struct import *im)
 	while (status < 0 && (got = jsonreader_next(&im->in, &o, &et)) > 0)
 		if (o.part == JSONSPLIT_TAIL)
 			status = parse_etcd_tail(cli, im, &o);
-		else if (o.part != JSONSPLIT_HEAD)
+		else if (o.part == JSONSPLIT_HEAD)
+			parse_etcd_head(im, &o);
+		else
 			status = parse_object(cli, im, &o);
 	if (got == -EBADMSG || got == -E2BIG) {
 		status =
@@ -426,6 +453,16 @@ import_objects(struct cli *cli, struct import *im)
 		    "'%.100s' is incomplete: etcd has more keys; run etcdctl "
 		    "without --limit",
 		    im->name);
+	} else if (status < 0 && (im->etcd.pages.missing > 0 ||
+				     (im->etcd.pages.maybe_missing > 0 &&
+					 im->prune.prefix != NULL))) {
+		status = cli_fail(cli, WIRE_DATA,
+		    "%s'%.100s' is incomplete: %llu keys are missing between "
+		    "the pages of etcd's output",
+		    im->prune.prefix != NULL ? "nothing was deleted: " : "",
+		    im->name,
+		    (unsigned long long)(im->etcd.pages.missing +
+					 im->etcd.pages.maybe_missing));
 	} else if (status < 0 && im->has_failed_export) {
 		status = cli_fail(cli, WIRE_DATA,
 		    "%s'%.100s' is truncated: the export has failed",
@@ -518,6 +555,17 @@ print_warnings(const struct import *im, int status)
 		    "raftctl: '%.100s' lacks the last line of its export: keys "
 		    "are missing, unless you have filtered it\n",
 		    im->name);
+	if (im->etcd.pages.maybe_missing > 0 && status < 0)
+		fprintf(stderr,
+		    "raftctl: %llu keys are missing between the pages of "
+		    "etcd's output, unless they were deleted in the meantime\n",
+		    (unsigned long long)im->etcd.pages.maybe_missing);
+	/* This is no error, because an export of no keys is empty, too. */
+	if (!im->has_input && status < 0)
+		fprintf(stderr,
+		    "raftctl: '%.100s' is empty, so nothing was imported: "
+		    "check the command that has written it\n",
+		    im->name);
 	if (im->etcd.unsure > 0)
 		fprintf(stderr,
 		    "raftctl: %llu keys have no value, as after 'etcdctl get "
@@ -550,10 +598,12 @@ parse_import_option(struct cli *cli, int option, struct import *im)
 }
 
 static ssize_t
-read_input_cb(void *buf, size_t len, void *fd)
+read_input_cb(void *buf, size_t len, void *ctx)
 {
-	ssize_t n = jsonreader_from_fd(buf, len, fd);
+	struct import *im = ctx;
+	ssize_t n = jsonreader_from_fd(buf, len, &im->fd);
 
+	im->has_input |= n > 0;
 	if (n > 0)
 		meter_add((uint64_t)n);
 	return n;
@@ -565,8 +615,9 @@ import_file(struct cli *cli, struct import *im, int fd)
 	struct stat st;
 	int status;
 
+	im->fd = fd;
 	im->in = (struct jsonreader){
-	    .fill = read_input_cb, .ctx = &fd, .len_max = OBJECT_LEN_MAX};
+	    .fill = read_input_cb, .ctx = im, .len_max = OBJECT_LEN_MAX};
 	im->in.split.is_wrapper_cb = etcd_output_is_head;
 	if (cli->progress != NULL || !isatty(fd))
 		meter_begin("import", fstat(fd, &st) == 0 && S_ISREG(st.st_mode)
@@ -577,7 +628,6 @@ import_file(struct cli *cli, struct import *im, int fd)
 		meter_end();
 	mp_buf_release(&im->etcd.held);
 	jsonreader_release(&im->in);
-	im->in.ctx = NULL;
 	return status;
 }
 

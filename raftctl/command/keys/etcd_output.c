@@ -3,6 +3,7 @@
  */
 #include "raftctl/command/keys/etcd_output.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "raftctl/lib/wire/mp.h"
@@ -36,6 +37,12 @@ has_only_known_fields(json_t *j)
 	return known == json_object_size(j);
 }
 
+json_t *
+etcd_output_parse_head(const char *text, size_t len)
+{
+	return parse_joined(text, len, "]}", 2);
+}
+
 bool
 etcd_output_is_head(const char *text, size_t len)
 {
@@ -44,7 +51,7 @@ etcd_output_is_head(const char *text, size_t len)
 
 	if (memmem(text, len, "\"kvs\"", 5) == NULL)
 		return false;
-	j = parse_joined(text, len, "]}", 2);
+	j = etcd_output_parse_head(text, len);
 	is_head = json_is_object(json_object_get(j, "header")) &&
 		  json_is_array(json_object_get(j, "kvs")) &&
 		  has_only_known_fields(j);
@@ -76,4 +83,41 @@ etcd_output_convert(json_t *kv)
 	    json_object_get(kv, "key"), "value_b64",
 	    value != NULL ? json_incref(value) : json_string(""), "lease",
 	    json_object_get(kv, "lease"));
+}
+
+/* etcdctl prints numbers, but etcd's JSON interface prints strings. */
+static void
+read_number_field(json_t *j, const char *name, double *out)
+{
+	json_t *field = json_object_get(j, name);
+
+	if (json_is_number(field))
+		*out = json_number_value(field);
+	else if (json_is_string(field))
+		*out = strtod(json_string_value(field), NULL);
+}
+
+void
+etcd_pages_read(struct etcd_pages *p, json_t *j)
+{
+	read_number_field(j, "count", &p->count);
+	read_number_field(
+	    json_object_get(j, "header"), "revision", &p->revision);
+}
+
+void
+etcd_pages_end(struct etcd_pages *p, bool has_more)
+{
+	/* A script can have removed the count. */
+	const bool has_count = p->count > 0 || p->keys == 0;
+	const double gap = has_count ? p->left - p->count : 0;
+
+	if (gap >= 1)
+		*(p->revision == p->last_revision ? &p->missing
+						  : &p->maybe_missing) +=
+		    gap < UINT32_MAX ? (uint64_t)gap : UINT32_MAX;
+	p->left = has_more && p->count > 0 ? p->count - (double)p->keys : 0;
+	p->last_revision = p->revision;
+	p->revision = p->count = 0;
+	p->keys = 0;
 }

@@ -14,9 +14,27 @@
 #include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
+
+/*
+ * The pages of a listing.  The "count" of a page includes the keys that --limit
+ * has cut off, so it reveals a missing page.  The initial state is all zero.
+ */
+struct etcd_pages {
+	/* the current page; the command counts its keys */
+	double revision, count;
+	uint64_t keys;
+	/* the previous page, and the number of keys that must follow it */
+	double last_revision, left;
+	/* keys between two pages that the input lacks: certainly, or unless
+	 * they were deleted from etcd in the meantime */
+	uint64_t missing, maybe_missing;
+};
 
 /* Return true for a response up to the '[' of "kvs"; see struct jsonsplit. */
 bool etcd_output_is_head(const char *text, size_t len);
+/* Parse such a text.  NULL: invalid. */
+json_t *etcd_output_parse_head(const char *text, size_t len);
 /* Parse the rest of a response, from the ']' of "kvs" on.  NULL: invalid. */
 json_t *etcd_output_parse_tail(const char *text, size_t len);
 /* Return true for a response that has no field "kvs". */
@@ -26,5 +44,10 @@ bool etcd_output_is_empty(json_t *);
  * NULL if memory runs out.
  */
 json_t *etcd_output_convert(json_t *kv);
+
+/* Record the fields of a page's head or tail, which can be NULL. */
+void etcd_pages_read(struct etcd_pages *, json_t *);
+/* End a page.  `has_more` is its field "more". */
+void etcd_pages_end(struct etcd_pages *, bool has_more);
 
 #endif

@@ -18,6 +18,13 @@ item_len(const struct import_item *item)
 	return item->key.len + item->value.len + OPERATION_OVERHEAD;
 }
 
+const char *
+import_item_name(const struct import_item *item, char text[IMPORT_NAME_MAX])
+{
+	wire_copy_text(text, IMPORT_NAME_MAX, item->key.p, item->key.len);
+	return text;
+}
+
 /* Return BATCH_BYTES, or less if the server accepts less. */
 static size_t
 batch_bytes_max(const struct import_queue *q)
@@ -280,11 +287,17 @@ check_room(struct cli *cli, struct import_queue *q, const struct part *p)
 static int
 fail_write(struct cli *cli, struct import_queue *q, const struct part *p)
 {
+	const struct import_item *item = &q->item[p->from];
+	char key[IMPORT_NAME_MAX];
+
 	if (q->error.status != WIRE_TOO_LARGE)
 		return cli_error(cli, &q->error);
-	return cli_fail(cli, WIRE_TOO_LARGE, "'%.100s' line %llu: %.120s",
-	    q->name, (unsigned long long)q->item[p->from].line,
-	    q->error.message);
+	/* Name the key, because all keys from etcdctl are on one line. */
+	return cli_fail(cli, WIRE_TOO_LARGE,
+	    "'%.100s' line %llu: %.120s: key '%s'; see the servers' "
+	    "--value-max and --key-max",
+	    q->name, (unsigned long long)item->line, q->error.message,
+	    import_item_name(item, key));
 }
 
 /* Write the items that differ.  Set *done to the number of finished items. */

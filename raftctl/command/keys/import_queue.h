@@ -15,6 +15,7 @@
 #include "raftctl/command/keys/import_changes.h"
 
 #define IMPORT_BATCH_KEYS 128 /* largest transaction that all servers accept */
+#define IMPORT_NAME_MAX 80    /* room for a key in an error message */
 
 struct import_item {
 	struct mp_buf data; /* owns `key` and `value` */
@@ -51,6 +52,9 @@ struct import_queue {
 	} dry;
 };
 
+/* Return the item's key for a message, shortened and written to `text`. */
+const char *import_item_name(
+    const struct import_item *, char text[IMPORT_NAME_MAX]);
 /* Queue an item, and write a full batch.  Takes ownership of item->data. */
 int import_queue_add(struct cli *, struct import_queue *, struct import_item *);
 /* Write and release all queued items. */
