@@ -56,10 +56,13 @@
 #define GATEWAY_CALL_BYTES_MAX (256u << 20)
 #define GATEWAY_TXN_OPS 128	 /* default of txn_ops_max */
 #define GATEWAY_REQUEST_MS 10000 /* timeout of requests that do not set one */
+#define GATEWAY_LOCK_LISTS 251	 /* see gateway.lock_writes */
 
 struct exchange;
 struct exchange_router;
+struct queued_client;
 TAILQ_HEAD(exchange_list, exchange);
+LIST_HEAD(queued_clients, queued_client);
 
 struct gateway {
 	struct process process; /* first member, see gateway_of() */
@@ -93,6 +96,8 @@ struct gateway {
 	struct require_leader require_leader;
 	uint64_t progress_ms; /* interval of progress notifications */
 	struct auth_state auth;
+	/* clients of lock_queue.h whose keys are being written, by lease */
+	struct queued_clients lock_writes[GATEWAY_LOCK_LISTS];
 	size_t waiting; /* number of requests in exchange_begin_wait() */
 };
 

@@ -11,6 +11,7 @@
 
 #include "raftd/gateway/etcd/etcd_permissions.h"
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway/grpc/deadline.h"
 #include "raftd/gateway/grpc/pbjson.h"
 #include "raftd/gateway/grpc/rpc.h"
 
@@ -33,8 +34,26 @@ call_method(struct exchange *x, struct mp_span message)
 		return;
 	}
 	r->request = pb_of(message);
-	if (require_leader_check(x))
+	/* The unary methods with close() are those that wait in a queue. */
+	if (r->method->close != NULL && !deadline_enforce(x))
+		return;
+	if (deadline_check(x) && require_leader_check(x))
 		etcd_dispatch(x);
+}
+
+/* Refuse a message whose first byte is not 0. */
+static void
+refuse_compression(struct exchange *x, uint8_t flag)
+{
+	const char *coding = x->header[HEADER_GRPC_ENCODING];
+
+	if (flag != 1 || coding == NULL || *coding == '\0' ||
+	    strcmp(coding, "identity") == 0) {
+		rpc_end(x, GRPC_INTERNAL, "invalid compression flag");
+		return;
+	}
+	exchange_add_header(x, "grpc-accept-encoding", "identity");
+	rpc_end(x, GRPC_UNIMPLEMENTED, "compressed messages are not supported");
 }
 
 /*
@@ -55,8 +74,7 @@ read_message(struct exchange *x)
 	memcpy(&len, p + 1, sizeof(len));
 	len = ntohl(len);
 	if (p[0] != 0) {
-		rpc_end(x, GRPC_UNIMPLEMENTED,
-		    "compressed messages are not supported");
+		refuse_compression(x, p[0]);
 		return -1;
 	}
 	if (len > x->gateway->in_max) {
@@ -145,6 +163,8 @@ input_stream(struct exchange *x)
 	struct rpc *r = rpc_of(x);
 	int got = 1;
 
+	if (x->conn == NULL || x->out_ended || !deadline_enforce(x))
+		return;
 	while (
 	    got > 0 && !x->out_ended && x->reply == NULL && !r->is_input_paused)
 		got = r->is_json ? read_json(x) : read_message(x);
@@ -178,6 +198,7 @@ close_method(struct exchange *x)
 {
 	if (!x->out_ended)
 		rpc_count_call(x, GRPC_CANCELED);
+	deadline_close(x);
 	require_leader_close(x);
 	if (rpc_of(x)->method->close != NULL)
 		rpc_of(x)->method->close(x);

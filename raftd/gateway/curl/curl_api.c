@@ -1069,7 +1069,8 @@ static void
 handle_version(struct exchange *x)
 {
 	static const char text[] = "{\"etcdserver\":\"" ETCD_VERSION
-				   "\",\"etcdcluster\":\"" ETCD_VERSION
+				   "\",\"etcdcluster\":\"" ETCD_CLUSTER_VERSION
+				   "\",\"storage\":\"" ETCD_CLUSTER_VERSION
 				   "\",\"raftkit\":\"" RAFTKIT_VERSION "\"}\n";
 
 	if (!x->in_ended)

@@ -11,6 +11,7 @@
 #include "raftctl/lib/client/client.h"
 #include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/curl/process_usage.h"
+#include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/rpc.h"
 #include "raftd/gateway_common/reply.h"
@@ -154,6 +155,19 @@ put_server(struct mp_buf *b, struct mp_span status)
 }
 
 static void
+put_versions(struct mp_buf *b)
+{
+	put_metric_head(b, "etcd_server_version", "gauge",
+	    "Version of etcd that this server reports.");
+	mp_put_fmt(
+	    b, "etcd_server_version{server_version=\"%s\"} 1\n", ETCD_VERSION);
+	put_metric_head(b, "etcd_cluster_version", "gauge",
+	    "Version of etcd that this server reports for its cluster.");
+	mp_put_fmt(b, "etcd_cluster_version{cluster_version=\"%s\"} 1\n",
+	    ETCD_MINOR_VERSION);
+}
+
+static void
 put_metric_double(struct mp_buf *b, const char *name, const char *type,
     const char *help, double x)
 {
@@ -270,6 +284,7 @@ metrics_put(struct mp_buf *b, struct mp_span status, const struct calls *calls,
 {
 	if (put_server(b, status) < 0)
 		return -EPROTO;
+	put_versions(b);
 	put_calls(b, calls);
 	put_process(b, p);
 	return 0;

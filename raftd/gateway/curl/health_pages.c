@@ -24,10 +24,13 @@ enum check {
 	CHECK_LEADER = 1 << 3,
 	CHECK_LOCAL_READ = 1 << 4,
 	CHECK_READ = 1 << 5,
+	/* No part of /readyz, because a learner serves all requests. */
+	CHECK_VOTER = 1 << 6,
 };
 
 #define CHECKS_NOSPACE (CHECK_FULL | CHECK_ACTIVATED)
-#define CHECKS_OF_STATUS (CHECK_CORRUPT | CHECK_FULL | CHECK_LEADER)
+#define CHECKS_OF_STATUS \
+	(CHECK_CORRUPT | CHECK_FULL | CHECK_LEADER | CHECK_VOTER)
 
 static const struct page {
 	const char *path;
@@ -40,6 +43,7 @@ static const struct page {
     {"/readyz/data_corruption", CHECK_CORRUPT},
     {"/readyz/serializable_read", CHECK_LOCAL_READ},
     {"/readyz/linearizable_read", CHECK_READ},
+    {"/readyz/non_learner", CHECK_VOTER},
     {NULL, 0},
 };
 
@@ -51,6 +55,7 @@ static const struct named_check {
     {"data_corruption", CHECK_CORRUPT},
     {"serializable_read", CHECK_LOCAL_READ},
     {"linearizable_read", CHECK_READ},
+    {"non_learner", CHECK_VOTER},
     {NULL, 0},
 };
 
@@ -140,6 +145,8 @@ send_problem(struct exchange *x)
 
 	if (next_check(p) == CHECK_LEADER)
 		send_unhealthy(x, "RAFT NO LEADER");
+	else if (next_check(p) == CHECK_VOTER)
+		send_unhealthy(x, "not supported for learner");
 	else if (next_check(p) != CHECK_CORRUPT)
 		send_unhealthy(x, "ALARM NOSPACE");
 	else
@@ -169,13 +176,17 @@ static bool
 read_status_problems(struct probe *p, const struct client_reply *r)
 {
 	struct mp_cur list, leader;
-	struct mp_span alarm;
+	struct mp_span alarm, role;
 	struct mp_map m;
 	uint32_t count;
 	uint64_t id;
 
-	if (reply_map(r, &m) < 0 || reply_list(&m, "alarms", &list, &count) < 0)
+	if (reply_map(r, &m) < 0 ||
+	    reply_list(&m, "alarms", &list, &count) < 0 ||
+	    mp_get_bytes(&m, "role", &role, SIZE_MAX) < 0)
 		return false;
+	if (mp_span_eq(role, "learner"))
+		p->problems |= CHECK_VOTER;
 	while (count-- > 0 && mp_read_bytes(&list, &alarm) == 0)
 		p->problems |=
 		    mp_span_eq(alarm, "NOSPACE") ? CHECK_FULL : CHECK_CORRUPT;

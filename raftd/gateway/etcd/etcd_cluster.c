@@ -1,5 +1,5 @@
 /*
- * etcd_cluster.c - members, status and maintenance for etcd clients.
+ * etcd_cluster.c - members and maintenance for etcd clients.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -9,11 +9,14 @@
 #include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/etcd/etcd_kv.h"
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway/grpc/deadline.h"
 #include "raftd/gateway/grpc/map_fields.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/gateway_common/upstream.h"
 
 #define MAINTENANCE_MS 60000
+/* After this time, MemberList does without the leader, if the client agrees. */
+#define MEMBERS_LEADER_MS 1000
 
 /* ---- state of raftd ------------------------------------------------------ */
 
@@ -289,11 +292,51 @@ on_members(struct exchange *x, const struct client_reply *r)
 	rpc_reply_or_fail(x, &b, ret);
 }
 
+static void
+on_local_members(struct exchange *x, const struct client_reply *r)
+{
+	struct mp_cur list = mp_cur_span(r->result);
+	uint32_t count;
+
+	x->handles_errors = false;
+	/* Only the leader can help if this server has not joined yet, or if
+	 * raftd is older than the gateway. */
+	if (r->status != WIRE_OK || mp_read_array(&list, &count) < 0 ||
+	    count == 0)
+		query_raftd(x, "members", rpc_timeout_ms(x), on_members);
+	else
+		on_members(x, r);
+}
+
+static void
+on_members_of_leader(struct exchange *x, const struct client_reply *r)
+{
+	if (r->status == WIRE_OK)
+		on_members(x, r);
+	else
+		query_raftd(
+		    x, "members.local", rpc_timeout_ms(x), on_local_members);
+}
+
+/*
+ * Prefer the leader even if the list need not be linearizable.  A follower can
+ * lack the addresses of other gateways, and clients replace their endpoints
+ * with those in the list.
+ */
 void
 etcd_member_list(struct exchange *x, struct pb m)
 {
-	(void)m;
-	query_raftd(x, "members", rpc_timeout_ms(x), on_members);
+	const uint32_t ms = rpc_timeout_ms(x), half_ms = (ms + 1) / 2;
+
+	x->handles_errors = pb_u64(m, MEMBERS_LINEARIZABLE) == 0;
+	if (!x->handles_errors)
+		query_raftd(x, "members", ms, on_members);
+	else if (x->gateway->leader == 0)
+		query_raftd(x, "members.local", ms, on_local_members);
+	else
+		query_raftd(x, "members",
+		    half_ms < MEMBERS_LEADER_MS ? half_ms : MEMBERS_LEADER_MS,
+		    on_members_of_leader);
 }
 
 /* ---- member changes ------------------------------------------------------ */
@@ -332,6 +375,8 @@ change_member(struct exchange *x, struct pb m, const char *op)
 		rpc_end(x, GRPC_NOT_FOUND, NO_MEMBER);
 		return;
 	}
+	if (!deadline_enforce(x))
+		return;
 	mp_buf_init(&b);
 	mp_put_array(&b, 1);
 	mp_put_map(&b, 2);
@@ -354,81 +399,18 @@ etcd_member_promote(struct exchange *x, struct pb m)
 	change_member(x, m, "promote");
 }
 
-/* ---- Status -------------------------------------------------------------- */
-
-/*
- * Return the size of the store.  Older versions of raftd do not report this
- * size; in that case, return the size of the newest snapshot.
- */
-static uint64_t
-store_size(const struct mp_map *status)
-{
-	struct mp_map snapshots;
-	struct mp_cur c;
-	uint64_t size = 0;
-
-	if (mp_get_u64(status, "store_bytes", &size) < 0 &&
-	    mp_get(status, "snapshots", &c) == 0 &&
-	    mp_read_mapping(&c, &snapshots) == 0)
-		(void)mp_opt_u64(&snapshots, "bytes", &size);
-	return size;
-}
-
-static void
-on_status(struct exchange *x, const struct client_reply *r)
-{
-	struct mp_cur list;
-	uint64_t leader = 0, term, commit, applied, rev, size, quota = 0;
-	struct mp_map m;
-	struct mp_span role, problem;
-	uint32_t count;
-	struct mp_buf b;
-
-	if (reply_map(r, &m) < 0 || mp_opt_u64(&m, "leader", &leader) < 0 ||
-	    mp_get_u64(&m, "term", &term) < 0 ||
-	    mp_get_u64(&m, "commit", &commit) < 0 ||
-	    mp_get_u64(&m, "applied", &applied) < 0 ||
-	    mp_get_u64(&m, "rev", &rev) < 0 ||
-	    mp_get_bytes(&m, "role", &role, SIZE_MAX) < 0) {
-		rpc_end_bad_reply(x);
-		return;
-	}
-	size = store_size(&m);
-	(void)mp_opt_u64(&m, "store_max", &quota);
-	rpc_begin(x, &b, rev);
-	pb_put_text(&b, STATUS_VERSION, ETCD_VERSION);
-	pb_put_u64(&b, STATUS_SIZE, size);
-	pb_put_u64(&b, STATUS_LEADER, leader);
-	pb_put_u64(&b, STATUS_INDEX, commit);
-	pb_put_u64(&b, STATUS_TERM, term);
-	pb_put_u64(&b, STATUS_APPLIED, applied);
-	if (reply_list(&m, "problems", &list, &count) == 0)
-		while (count-- > 0 && mp_read_bytes(&list, &problem) == 0)
-			pb_put_bytes(&b, STATUS_ERRORS, problem);
-	pb_put_u64(&b, STATUS_IN_USE, size);
-	pb_put_u64(&b, STATUS_LEARNER, mp_span_eq(role, "learner"));
-	pb_put_u64(&b, STATUS_QUOTA, quota);
-	rpc_reply(x, &b);
-}
-
-void
-etcd_status(struct exchange *x, struct pb m)
-{
-	(void)m;
-	query_raftd(x, "status", rpc_timeout_ms(x), on_status);
-}
-
 /* ---- maintenance --------------------------------------------------------- */
 
 static void
 on_hash(struct exchange *x, const struct client_reply *r)
 {
-	uint64_t rev, compacted;
+	uint64_t rev, hashed, compacted;
 	struct mp_span digest;
 	struct mp_map m;
 	struct mp_buf b;
 
 	if (reply_map(r, &m) < 0 || mp_get_u64(&m, "current_rev", &rev) < 0 ||
+	    mp_get_u64(&m, "rev", &hashed) < 0 ||
 	    mp_get_u64(&m, "compacted", &compacted) < 0 ||
 	    mp_get_bytes(&m, "digest", &digest, 64) < 0) {
 		rpc_end_bad_reply(x);
@@ -436,11 +418,13 @@ on_hash(struct exchange *x, const struct client_reply *r)
 	}
 	rpc_begin(x, &b, rev);
 	pb_put_u64(&b, HASH_HASH, hash_to_id(digest) >> 32);
-	/* Only HashKV has this field.  etcd reports -1 before the first
+	/* Only HashKV has these fields.  etcd reports -1 before the first
 	 * compaction. */
-	if (rpc_of(x)->method->request == &etcd_hash_request)
+	if (rpc_of(x)->method->request == &etcd_hash_request) {
 		pb_put_u64(&b, HASH_COMPACTED,
 		    compacted == 0 ? UINT64_MAX : compacted);
+		pb_put_u64(&b, HASH_HASHED_REVISION, hashed);
+	}
 	rpc_reply(x, &b);
 }
 
@@ -471,7 +455,8 @@ void
 etcd_defragment(struct exchange *x, struct pb m)
 {
 	(void)m;
-	query_raftd(x, "compact", MAINTENANCE_MS, send_header_only);
+	if (deadline_enforce(x))
+		query_raftd(x, "compact", MAINTENANCE_MS, send_header_only);
 }
 
 static void

@@ -5,6 +5,7 @@
  *	etcd_range.c	Range
  *	etcd_txn.c	Txn
  *	etcd_pack.c	convert requests to raftd's format
+ *	txn_duplicates.c  find keys that nested transactions can write twice
  *	etcd_sort.c	filter and sort ranges that are too large for raftd
  */
 #ifndef RAFTD_GATEWAY_ETCD_ETCD_KV_H
@@ -18,6 +19,7 @@
 #define RANGE_TRIES 10
 /* maximum number of nested transactions, including the outermost one */
 #define TXN_LEVELS_MAX 4
+#define ETCD_DUPLICATE_KEY "etcdserver: duplicate key given in txn request"
 #define ETCD_TOO_MANY_OPS "etcdserver: too many operations in txn request"
 
 /* ---- etcd_pack.c --------------------------------------------------------- */
@@ -60,6 +62,14 @@ uint32_t etcd_operation(struct pb op, struct pb *request);
 const char *etcd_pack_put(struct mp_buf *, const struct pb_field f[PUT_FIELDS]);
 const char *etcd_pack_delete(struct mp_buf *, struct pb);
 const char *etcd_pack_txn(struct mp_buf *, struct pb, uint32_t ops_max);
+
+/* ---- txn_duplicates.c ---------------------------------------------------- */
+
+/*
+ * Check all branches of a transaction that etcd_pack_txn() has accepted.
+ * Return 0, -ENOMEM, or -EEXIST if nesting lets a branch write a key twice.
+ */
+int etcd_check_duplicates(struct pb txn);
 
 /* ---- etcd_sort.c --------------------------------------------------------- */
 

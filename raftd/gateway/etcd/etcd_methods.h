@@ -8,7 +8,8 @@
  *	etcd_lock.c		the service v3lock
  *	etcd_election.c		the service v3election
  *	lock_queue.h		the queue that both services use
- *	etcd_cluster.c		members, status and maintenance
+ *	etcd_cluster.c		members and maintenance
+ *	etcd_status.c		the status of this server
  *	etcd_alarm.c		alarms
  *	etcd_snapshot.c		all keys as a database file of etcd
  *	etcd_auth.h		tokens, users and roles
@@ -25,7 +26,10 @@
  * features.  The version consists only of numbers, because some clients parse
  * it.
  */
-#define ETCD_VERSION "3.5.24"
+#define ETCD_VERSION ETCD_MINOR_VERSION ".14"
+#define ETCD_MINOR_VERSION "3.6"
+/* etcd's versions of the cluster and of the storage always end with 0. */
+#define ETCD_CLUSTER_VERSION ETCD_MINOR_VERSION ".0"
 
 void etcd_range(struct exchange *, struct pb);
 void etcd_put(struct exchange *, struct pb);

@@ -215,6 +215,7 @@ send_blob(struct exchange *x, struct snapshot *s, const void *p, size_t len)
 	rpc_begin(x, &b, s->revision);
 	pb_put_u64(&b, SNAPSHOT_LEFT, s->left);
 	pb_put_bytes(&b, SNAPSHOT_BLOB, mp_span(p, len));
+	pb_put_text(&b, SNAPSHOT_VERSION, ETCD_CLUSTER_VERSION);
 	rpc_send(x, &b);
 }
 

@@ -419,7 +419,9 @@ void
 etcd_txn(struct exchange *x, struct pb m)
 {
 	uint32_t ops_max = x->gateway->txn_ops_max;
+	const char *why;
 	struct mp_buf b;
+	int ret;
 
 	if (!etcd_begin_write(x, m))
 		return;
@@ -430,5 +432,8 @@ etcd_txn(struct exchange *x, struct pb m)
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	x->handles_errors = true;
-	etcd_send_txn(x, &b, etcd_pack_txn(&b, m, ops_max), on_txn);
+	why = etcd_pack_txn(&b, m, ops_max);
+	ret = why == NULL ? etcd_check_duplicates(m) : 0;
+	b.failed |= ret == -ENOMEM;
+	etcd_send_txn(x, &b, ret == -EEXIST ? ETCD_DUPLICATE_KEY : why, on_txn);
 }

@@ -158,11 +158,45 @@ delete_entry(const struct queued_client *t)
 	mp_buf_release(&b);
 }
 
+static struct queued_clients *
+writers_of(const struct queued_client *t)
+{
+	struct gateway *g = gateway_of(t->upstream->process);
+
+	return &g->lock_writes[t->lease % GATEWAY_LOCK_LISTS];
+}
+
+/*
+ * Pass an abandoned key to the calls that are writing it again.  This happens
+ * if a client retries while there is no leader.  delete_entry() then comes too
+ * late, and the next call would assume that the client holds the lock already.
+ */
+static void
+hand_over_key(const struct queued_client *t)
+{
+	struct queued_client *next;
+
+	LIST_FOREACH (next, writers_of(t), link)
+		if (mp_span_compare(key_of(next), key_of(t)) == 0) {
+			next->abandoned_created = t->created;
+			next->abandoned_version = t->version;
+		}
+}
+
+static bool
+inherits_key(const struct queued_client *t)
+{
+	return t->created == t->abandoned_created &&
+	       t->version == t->abandoned_version + 1;
+}
+
 static void
 lock_queue_free(struct queued_client *t)
 {
-	if (t->owns_key)
+	if (t->owns_key) {
+		hand_over_key(t);
 		delete_entry(t);
+	}
 	t->upstream->process->cleanups--;
 	mp_buf_release(&t->key);
 	free(t);
@@ -359,6 +393,7 @@ read_entry(struct queued_client *t, struct mp_span result, uint64_t *first)
 	       reply_list(&m, "results", &list, &count) == 0 && count == 2 &&
 	       mp_read_mapping(&list, &own) == 0 &&
 	       mp_get_u64(&own, "create_rev", &t->created) == 0 &&
+	       mp_get_u64(&own, "version", &t->version) == 0 &&
 	       mp_read_mapping(&list, &range) == 0 &&
 	       reply_list(&range, "records", &records, &count) == 0 &&
 	       count > 0 && mp_read_mapping(&records, &record) == 0 &&
@@ -373,11 +408,12 @@ on_entry_written(const struct client_reply *r, void *ctx)
 	bool is_read = r->status == WIRE_OK && read_entry(t, r->result, &first);
 
 	t->is_writing = false;
+	LIST_REMOVE(t, link);
 	/* If the key existed before this call and is first in the queue, the
 	 * client may already hold the lock from an earlier call.  Do not delete
 	 * such a key. */
-	t->owns_key =
-	    is_read && (t->created == t->entered || first != t->created);
+	t->owns_key = is_read && (t->created == t->entered ||
+				     first != t->created || inherits_key(t));
 	if (t->x == NULL) {
 		lock_queue_free(t);
 		return;
@@ -421,7 +457,9 @@ write_entry(struct exchange *x, uint64_t lease)
 	put_entry(&b, t);
 	b.failed |= t->key.failed;
 	t->is_writing = auth_begin_call(x, &txn, &b);
-	if (!t->is_writing)
+	if (t->is_writing)
+		LIST_INSERT_HEAD(writers_of(t), t, link);
+	else
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
 }
 

@@ -9,8 +9,9 @@
  * queue.
  *
  * Limits: a waiting client costs one key and one watch; there is no polling.
- * If a client leaves before its turn, the gateway deletes the client's key.  If
- * the gateway is killed, the key exists until the lease expires.
+ * If a client leaves or reaches its deadline before its turn, the gateway
+ * deletes the client's key.  If the gateway is killed, the key exists until the
+ * lease expires.
  */
 #ifndef RAFTD_GATEWAY_ETCD_LOCK_QUEUE_H
 #define RAFTD_GATEWAY_ETCD_LOCK_QUEUE_H
@@ -18,6 +19,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/queue.h>
 
 #include "raftctl/lib/wire/mp.h"
 #include "raftd/gateway_common/timer.h"
@@ -38,13 +40,17 @@ struct queued_client {
 	uint64_t lease;
 	uint64_t created; /* revision at which the key was created */
 	uint64_t entered; /* revision at which this call wrote the key */
-	uint64_t now;	  /* revision of the store when the turn began */
+	uint64_t version; /* version that this call gave the key */
+	/* the key as an earlier call has abandoned it, see hand_over_key() */
+	uint64_t abandoned_created, abandoned_version;
+	uint64_t now; /* revision of the store when the turn began */
 	/* Value for the key, or empty for a lock.  The value points into the
 	 * request, and is valid only until the key is written. */
 	struct mp_span value;
 	bool has_value;
 	bool is_writing; /* the write of the key is outstanding */
 	bool owns_key;	 /* delete the key if the client leaves */
+	LIST_ENTRY(queued_client) link; /* in gateway.lock_writes */
 };
 
 /*

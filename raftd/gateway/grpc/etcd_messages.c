@@ -144,7 +144,8 @@ static SCHEMA(member, FIELD("ID", MEMBER_ID, PB_UINT),
     LIST("peerURLs", MEMBER_PEERS, PB_TEXT),
     LIST("clientURLs", MEMBER_CLIENTS, PB_TEXT),
     FIELD("isLearner", MEMBER_LEARNER, PB_BOOL));
-SCHEMA(etcd_members_request, FIELD("linearizable", 1, PB_BOOL));
+SCHEMA(
+    etcd_members_request, FIELD("linearizable", MEMBERS_LINEARIZABLE, PB_BOOL));
 SCHEMA(etcd_member_request, FIELD("ID", MEMBER_REQUEST_ID, PB_UINT));
 SCHEMA(
     etcd_members_response, HEADER, PARTS("members", MEMBERS_MEMBERS, member));
@@ -158,7 +159,8 @@ SCHEMA(
     etcd_alarm_response, HEADER, PARTS("alarms", ALARMS_ALARMS, alarm_member));
 SCHEMA(etcd_hash_request, FIELD("revision", HASH_REVISION, PB_INT));
 SCHEMA(etcd_hash_response, HEADER, FIELD("hash", HASH_HASH, PB_UINT32),
-    FIELD("compact_revision", HASH_COMPACTED, PB_INT));
+    FIELD("compact_revision", HASH_COMPACTED, PB_INT),
+    FIELD("hash_revision", HASH_HASHED_REVISION, PB_INT));
 SCHEMA(etcd_move_request, FIELD("targetID", MOVE_TARGET, PB_UINT));
 SCHEMA(etcd_status_response, HEADER, FIELD("version", STATUS_VERSION, PB_TEXT),
     FIELD("dbSize", STATUS_SIZE, PB_INT),
@@ -169,10 +171,13 @@ SCHEMA(etcd_status_response, HEADER, FIELD("version", STATUS_VERSION, PB_TEXT),
     LIST("errors", STATUS_ERRORS, PB_TEXT),
     FIELD("dbSizeInUse", STATUS_IN_USE, PB_INT),
     FIELD("isLearner", STATUS_LEARNER, PB_BOOL),
-    FIELD("dbSizeQuota", STATUS_QUOTA, PB_INT));
+    FIELD("storageVersion", STATUS_STORAGE_VERSION, PB_TEXT),
+    FIELD("dbSizeQuota", STATUS_QUOTA, PB_INT),
+    PART("downgradeInfo", STATUS_DOWNGRADE, etcd_empty));
 SCHEMA(etcd_snapshot_response, HEADER,
     FIELD("remaining_bytes", SNAPSHOT_LEFT, PB_UINT),
-    FIELD("blob", SNAPSHOT_BLOB, PB_BYTES));
+    FIELD("blob", SNAPSHOT_BLOB, PB_BYTES),
+    FIELD("version", SNAPSHOT_VERSION, PB_TEXT));
 
 /* ---- Lock and Election --------------------------------------------------- */
 

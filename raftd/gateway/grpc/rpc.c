@@ -12,7 +12,9 @@
 #include "raftctl/lib/client/client.h"
 #include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway/grpc/deadline.h"
 #include "raftd/gateway/grpc/map_fields.h"
+#include "raftd/gateway/grpc/pb_schema.h"
 #include "raftd/gateway/grpc/pbjson.h"
 #include "raftd/gateway_common/reply.h"
 
@@ -69,8 +71,8 @@ set_grpc_message(struct exchange *x, const char *message)
 }
 
 /*
- * Return the HTTP status of a JSON response, with the same mapping as etcd's
- * gateway.
+ * Return the HTTP status of a JSON response, with the same mapping as etcd 3.4.
+ * Later versions use 400 instead of 412, but scripts rely on that status.
  */
 static int
 http_status(enum grpc_code code)
@@ -95,6 +97,8 @@ http_status(enum grpc_code code)
 		return 501;
 	case GRPC_UNAVAILABLE:
 		return 503;
+	case GRPC_DEADLINE_EXCEEDED:
+		return 504;
 	case GRPC_CANCELED:
 	case GRPC_UNKNOWN:
 	case GRPC_INTERNAL:
@@ -103,10 +107,37 @@ http_status(enum grpc_code code)
 	return 500;
 }
 
-static const struct pb_schema json_error = {
-    (const struct pb_rule[]){{.name = "error", .number = 1, .type = PB_TEXT},
-	{.name = "message", .number = 2, .type = PB_TEXT},
-	{.name = "code", .number = 3, .type = PB_UINT32}, {.name = NULL}}};
+/*
+ * The JSON forms of an error contain the fields of etcd 3.5 and those of 3.6,
+ * because clients of both versions are in use.
+ */
+enum { ERROR_TEXT = 1, ERROR_OF_STREAM, ERROR_MESSAGE, ERROR_CODE };
+enum { ERROR_GRPC_CODE = ERROR_CODE + 1, ERROR_HTTP_CODE, ERROR_HTTP_STATUS };
+
+static SCHEMA(stream_error, FIELD("message", ERROR_MESSAGE, PB_TEXT),
+    FIELD("code", ERROR_CODE, PB_UINT32),
+    FIELD("grpc_code", ERROR_GRPC_CODE, PB_UINT32),
+    FIELD("http_code", ERROR_HTTP_CODE, PB_UINT32),
+    FIELD("http_status", ERROR_HTTP_STATUS, PB_TEXT));
+static SCHEMA(json_error, FIELD("error", ERROR_TEXT, PB_TEXT),
+    PART("error", ERROR_OF_STREAM, stream_error),
+    FIELD("message", ERROR_MESSAGE, PB_TEXT),
+    FIELD("code", ERROR_CODE, PB_UINT32));
+
+/* Append the error of a stream that has already sent its HTTP status. */
+static void
+put_stream_error(struct mp_buf *b, enum grpc_code code, const char *message)
+{
+	const size_t begun = pb_begin(b, ERROR_OF_STREAM);
+	const int status = http_status(code);
+
+	pb_put_u64(b, ERROR_GRPC_CODE, (uint64_t)code);
+	pb_put_u64(b, ERROR_HTTP_CODE, (uint64_t)status);
+	pb_put_text(b, ERROR_MESSAGE, message);
+	pb_put_text(b, ERROR_HTTP_STATUS, exchange_status_text(status));
+	pb_put_u64(b, ERROR_CODE, (uint64_t)code);
+	pb_end(b, begun);
+}
 
 static void
 end_json(struct exchange *x, enum grpc_code code, const char *message)
@@ -121,9 +152,12 @@ end_json(struct exchange *x, enum grpc_code code, const char *message)
 		exchange_set_status(x, http_status(code), "application/json");
 	mp_buf_init(&b);
 	mp_buf_init(&text);
-	pb_put_text(&b, 1, message);
-	pb_put_text(&b, 2, message);
-	pb_put_u64(&b, 3, (uint64_t)code);
+	if (x->is_started)
+		put_stream_error(&b, code, message);
+	else
+		pb_put_text(&b, ERROR_TEXT, message);
+	pb_put_text(&b, ERROR_MESSAGE, message);
+	pb_put_u64(&b, ERROR_CODE, (uint64_t)code);
 	pbjson_write(pb_of(mp_span(b.data, b.len)), &json_error, &text);
 	exchange_put(x, text.data, text.len);
 	exchange_put(x, "\n", 1);
@@ -474,26 +508,14 @@ rpc_end_bad_reply(struct exchange *x)
 	rpc_end(x, GRPC_INTERNAL, "invalid response from raftd");
 }
 
-/* Read the header grpc-timeout: a number and a unit, such as "100m". */
 uint32_t
 rpc_timeout_ms(const struct exchange *x)
 {
-	const char *unit = x->header[HEADER_GRPC_TIMEOUT];
-	uint32_t longest =
+	const uint32_t longest =
 	    is_leaderless(x->gateway) ? CALL_LEADERLESS_MS : CALL_MS;
-	double n = 0, ms;
+	const uint64_t ms = deadline_left_ns(x) / TIMER_MS;
 
-	if (unit == NULL || *unit < '0' || *unit > '9')
-		return longest;
-	for (; *unit >= '0' && *unit <= '9'; unit++)
-		n = n * 10 + (*unit - '0');
-	ms = *unit == 'H'   ? n * 3600000
-	     : *unit == 'M' ? n * 60000
-	     : *unit == 'S' ? n * 1000
-	     : *unit == 'm' ? n
-	     : *unit == 'u' ? n / 1000
-			    : n / 1000000;
-	return ms > longest ? longest : ms < 2 ? 1 : (uint32_t)ms;
+	return ms >= longest ? longest : (uint32_t)ms + 1;
 }
 
 void

@@ -15,6 +15,8 @@
 /* size of the prefix of a gRPC message: a flag and a length */
 #define RPC_PREFIX_LEN 5
 
+struct timer;
+
 /* The gRPC status codes that the gateway uses. */
 enum grpc_code {
 	GRPC_OK = 0,
@@ -22,6 +24,7 @@ enum grpc_code {
 	GRPC_CANCELED = 1,
 	GRPC_UNKNOWN = 2,
 	GRPC_INVALID_ARGUMENT = 3,
+	GRPC_DEADLINE_EXCEEDED = 4,
 	GRPC_NOT_FOUND = 5,
 	GRPC_PERMISSION_DENIED = 7,
 	GRPC_RESOURCE_EXHAUSTED = 8,
@@ -73,6 +76,7 @@ struct rpc {
 	size_t answer_counted;
 	uint64_t count, revision, now, id; /* used by the method */
 	unsigned tries;
+	struct timer *deadline; /* see deadline.h; NULL: not started */
 	/* used by the method: last key of the previous page */
 	struct mp_buf after;
 	/* state of a method that is a stream */
@@ -149,7 +153,7 @@ enum grpc_code rpc_convert_error(
 void rpc_count_call(const struct exchange *, enum grpc_code);
 /* Return true if a retry would fail in the same way. */
 bool rpc_is_final(enum wire_status);
-/* Return the timeout for a call. */
+/* Return the timeout for a call to raftd, within the client's deadline. */
 uint32_t rpc_timeout_ms(const struct exchange *);
 
 /* Do the same as auth_call(), with the timeout of rpc_timeout_ms(). */

@@ -32,6 +32,7 @@ static const struct {
     [HEADER_IF_MATCH] = NAME("if-match"),
     [HEADER_IF_NONE_MATCH] = NAME("if-none-match"),
     [HEADER_LAST_EVENT_ID] = NAME("last-event-id"),
+    [HEADER_GRPC_ENCODING] = NAME("grpc-encoding"),
     [HEADER_GRPC_TIMEOUT] = NAME("grpc-timeout"),
     [HEADER_HASLEADER] = NAME("hasleader"),
     [HEADER_SEC_FETCH_SITE] = NAME("sec-fetch-site"),
@@ -236,10 +237,35 @@ save_trace(struct exchange *x, const char *value, size_t len)
 	x->has_traceparent = true;
 }
 
+/*
+ * Return the length of the prefix with which JSON clients of etcd send gRPC
+ * metadata, or 0 if this header is no metadata that the gateway uses.
+ */
+static size_t
+metadata_prefix_len(const char *name, size_t len)
+{
+	static const char prefix[] = "grpc-metadata-";
+	static const char *const used[] = {
+	    "hasleader", "token", "authorization", "traceparent"};
+	const size_t at = sizeof(prefix) - 1;
+
+	if (len <= at || strncasecmp(name, prefix, at) != 0)
+		return 0;
+	for (size_t i = 0; i < sizeof(used) / sizeof(used[0]); i++)
+		if (len - at == strlen(used[i]) &&
+		    strncasecmp(name + at, used[i], len - at) == 0)
+			return at;
+	return 0;
+}
+
 int
 exchange_store_header(struct exchange *x, const char *name, size_t name_len,
     const char *value, size_t len)
 {
+	const size_t prefix_len = metadata_prefix_len(name, name_len);
+
+	name += prefix_len;
+	name_len -= prefix_len;
 	for (int i = 0; i < HEADER_COUNT; i++)
 		if (header_name[i].len == name_len &&
 		    header_name[i].text[0] == (name[0] | 0x20) &&
@@ -292,15 +318,47 @@ refuse_encoded_body(struct exchange *x)
 	    "cannot decode the body: send it without Content-Encoding");
 }
 
+/* Return true if the client could not read the trailers with the status. */
+static bool
+is_grpc_without_trailers(const struct exchange *x)
+{
+	return x->is_grpc &&
+	       (x->stream == 0 || strncmp(x->header[HEADER_CONTENT_TYPE],
+				      "application/grpc-web", 20) == 0);
+}
+
+static void
+refuse_grpc_without_trailers(struct exchange *x)
+{
+	if (!x->in_ended)
+		return;
+	exchange_set_status(x, 415, NULL);
+	exchange_refuse(x, WIRE_USAGE,
+	    "gRPC needs HTTP/2, and gRPC-Web is not supported: send JSON to "
+	    "/v3 instead");
+}
+
+static const struct handler *
+choose_handler(struct exchange *x)
+{
+	static const struct handler encoded = {.input = refuse_encoded_body};
+	static const struct handler no_trailers = {
+	    .input = refuse_grpc_without_trailers};
+
+	if (is_grpc_without_trailers(x)) {
+		x->is_grpc = false; /* send errors as JSON */
+		return &no_trailers;
+	}
+	return has_encoded_body(x) ? &encoded
+				   : x->gateway->router->find_handler(x);
+}
+
 void
 exchange_start(struct exchange *x)
 {
-	static const struct handler encoded = {.input = refuse_encoded_body};
-
 	x->began_ns = process_now(&x->gateway->process);
 	x->gateway->requests++;
-	x->handler = has_encoded_body(x) ? &encoded
-					 : x->gateway->router->find_handler(x);
+	x->handler = choose_handler(x);
 	if (x->handler == NULL) {
 		exchange_refuse(x, x->is_grpc ? WIRE_METHOD : WIRE_ABSENT,
 		    "not found: '%.64s'", x->path);
@@ -516,6 +574,27 @@ exchange_http_status(enum wire_status status)
 		break;
 	}
 	return 500;
+}
+
+const char *
+exchange_status_text(int status)
+{
+	static const struct {
+		int status;
+		const char *text;
+	} row[] = {{200, "OK"}, {201, "Created"}, {204, "No Content"},
+	    {304, "Not Modified"}, {400, "Bad Request"}, {401, "Unauthorized"},
+	    {403, "Forbidden"}, {404, "Not Found"}, {405, "Method Not Allowed"},
+	    {409, "Conflict"}, {410, "Gone"}, {412, "Precondition Failed"},
+	    {413, "Content Too Large"}, {415, "Unsupported Media Type"},
+	    {429, "Too Many Requests"}, {501, "Not Implemented"},
+	    {502, "Bad Gateway"}, {503, "Service Unavailable"},
+	    {504, "Gateway Timeout"}, {507, "Insufficient Storage"}};
+
+	for (size_t i = 0; i < sizeof(row) / sizeof(row[0]); i++)
+		if (row[i].status == status)
+			return row[i].text;
+	return "Internal Server Error";
 }
 
 void

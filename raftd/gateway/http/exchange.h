@@ -32,7 +32,7 @@
  */
 #define EXCHANGE_PATH_MAX 16384
 #define EXCHANGE_HEADER_MAX 1024 /* longest header value that we use */
-#define EXCHANGE_STATE_MAX 256
+#define EXCHANGE_STATE_MAX 288
 /* size of the buffer for path and headers; a gRPC call needs 100 bytes */
 #define EXCHANGE_TEXT_LEN 160
 /*
@@ -55,6 +55,7 @@ enum header {
 	HEADER_IF_MATCH,
 	HEADER_IF_NONE_MATCH,
 	HEADER_LAST_EVENT_ID,
+	HEADER_GRPC_ENCODING,
 	HEADER_GRPC_TIMEOUT,
 	HEADER_HASLEADER,
 	HEADER_SEC_FETCH_SITE,
@@ -186,7 +187,7 @@ struct exchange {
 	char grpc_message[256];
 
 	/* used by the connection */
-	int32_t stream;
+	int32_t stream; /* 0: the connection uses HTTP/1 */
 	bool is_started, is_deferred, is_drained;
 	bool has_long_header; /* the request header is too long */
 	/* HTTP/2: the request has a valid or an invalid Content-Length */
@@ -278,6 +279,8 @@ __attribute__((format(printf, 3, 4))) void exchange_refuse(
     struct exchange *, enum wire_status, const char *fmt, ...);
 /* Return the HTTP status for an error of raftd. */
 int exchange_http_status(enum wire_status);
+/* Return the name of an HTTP status, such as "Not Found". */
+const char *exchange_status_text(int status);
 
 /*
  * Decode percent encoding in place and append a NUL.  Return the new length, or

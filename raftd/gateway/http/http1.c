@@ -451,27 +451,6 @@ http1_input(struct conn *c, const uint8_t *p, size_t len)
 
 /* ---- output -------------------------------------------------------------- */
 
-static const char *
-reason_phrase(int status)
-{
-	static const struct {
-		int status;
-		const char *text;
-	} row[] = {{200, "OK"}, {201, "Created"}, {204, "No Content"},
-	    {304, "Not Modified"}, {400, "Bad Request"}, {401, "Unauthorized"},
-	    {403, "Forbidden"}, {404, "Not Found"}, {405, "Method Not Allowed"},
-	    {409, "Conflict"}, {410, "Gone"}, {412, "Precondition Failed"},
-	    {413, "Content Too Large"}, {415, "Unsupported Media Type"},
-	    {429, "Too Many Requests"}, {502, "Bad Gateway"},
-	    {503, "Service Unavailable"}, {504, "Gateway Timeout"},
-	    {507, "Insufficient Storage"}};
-
-	for (size_t i = 0; i < sizeof(row) / sizeof(row[0]); i++)
-		if (row[i].status == status)
-			return row[i].text;
-	return "Internal Server Error";
-}
-
 static void
 put_head(struct conn *c, struct exchange *x)
 {
@@ -484,8 +463,8 @@ put_head(struct conn *c, struct exchange *x)
 		h->is_last = true; /* the rest of the request is not read */
 	if (c->process->is_draining)
 		h->is_last = true;
-	mp_put_fmt(
-	    &c->out, "HTTP/1.1 %d %s\r\n", x->status, reason_phrase(x->status));
+	mp_put_fmt(&c->out, "HTTP/1.1 %d %s\r\n", x->status,
+	    exchange_status_text(x->status));
 	if (has_body && x->type != NULL)
 		mp_put_fmt(&c->out, "Content-Type: %s\r\n", x->type);
 	p = exchange_headers(x);

@@ -260,11 +260,12 @@ types() { # PORT
 	curl -sf "http://127.0.0.1:$1/metrics" | sed -n 's/^# TYPE //p' | sort
 }
 # Print each metric with its labels.  Etcd 3.4 has no AuthStatus, and it shows
-# only those methods of v3lock and v3election that were called.
+# only those methods of v3lock and v3election that were called.  The versions
+# differ.
 series() { # PORT
 	curl -sf "http://127.0.0.1:$1/metrics" |
 	    sed '/^#/d; /AuthStatus/d; /"v3lock/d; /"v3election/d; s/ [^ ]*$//' |
-	    sort
+	    sed 's/_version="[^"]*"/_version/' | sort
 }
 types 2479 >raft.types
 series 2479 >raft.series

@@ -146,7 +146,7 @@ is "a JSON watch reads messages as they arrive" "$(raw watches)" 2
 lease=$(raftctl -o raw lease grant 60s)
 renew() { # BODY
 	curl -s -m 20 -d "$1" "http://$at/v3/lease/keepalive" |
-	    jq -r '.error // .result.ID' | cut -d : -f 1 | paste -sd ' '
+	    jq -r '.message // .result.ID' | cut -d : -f 1 | paste -sd ' '
 }
 is "a JSON stream gets a response for each message" \
     "$(renew "{\"ID\": \"$lease\"}{\"ID\": 7} {\"ID\": 8} ")" "$lease 7 8"

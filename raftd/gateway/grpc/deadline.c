@@ -1,0 +1,109 @@
+/*
+ * deadline.c - the time limit that a client sets with the header grpc-timeout.
+ */
+#include "raftd/gateway/grpc/deadline.h"
+
+#include "raftd/gateway/gateway.h"
+#include "raftd/gateway/grpc/rpc.h"
+#include "raftd/gateway_common/timer.h"
+
+#define SECOND_NS (1000 * TIMER_MS)
+/* Longer timeouts count as none, so that no timer overflows. */
+#define TIMEOUT_NS_MAX (SECOND_NS * 3600 * 24 * 3650)
+
+/* Return the length of a unit, or 0 if it is unknown. */
+static uint64_t
+unit_ns(char unit)
+{
+	switch (unit) {
+	case 'H':
+		return 3600 * SECOND_NS;
+	case 'M':
+		return 60 * SECOND_NS;
+	case 'S':
+		return SECOND_NS;
+	case 'm':
+		return TIMER_MS;
+	case 'u':
+		return 1000;
+	default:
+		return unit == 'n';
+	}
+}
+
+/*
+ * Read the header, a number and a unit such as "100m".  Set *ns to UINT64_MAX
+ * if there is no limit.  Return false if the header is invalid.
+ */
+static bool
+read_timeout(const struct exchange *x, uint64_t *ns)
+{
+	const char *text = x->header[HEADER_GRPC_TIMEOUT], *p = text;
+	uint64_t n = 0, unit;
+
+	*ns = UINT64_MAX;
+	if (text == NULL || *text == '\0')
+		return true;
+	for (; *p >= '0' && *p <= '9'; p++)
+		if (n <= TIMEOUT_NS_MAX)
+			n = n * 10 + (uint64_t)(*p - '0');
+	unit = unit_ns(*p);
+	if (p == text || unit == 0 || p[1] != '\0')
+		return false;
+	/* In etcd's JSON interface, 0 means no limit. */
+	if (n <= TIMEOUT_NS_MAX / unit && (n > 0 || x->is_grpc))
+		*ns = n * unit;
+	return true;
+}
+
+bool
+deadline_check(struct exchange *x)
+{
+	uint64_t ns;
+
+	if (read_timeout(x, &ns))
+		return true;
+	rpc_end(x, x->is_grpc ? GRPC_INTERNAL : GRPC_INVALID_ARGUMENT,
+	    "invalid grpc-timeout: use a number and one of the units H, M, S, "
+	    "m, u and n");
+	return false;
+}
+
+uint64_t
+deadline_left_ns(const struct exchange *x)
+{
+	uint64_t ns, spent;
+
+	if (!read_timeout(x, &ns) || ns == UINT64_MAX)
+		return UINT64_MAX;
+	spent = process_now(&x->gateway->process) - x->began_ns;
+	return ns > spent ? ns - spent : 0;
+}
+
+static void
+deadline_cb(void *arg)
+{
+	rpc_end(arg, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
+}
+
+bool
+deadline_enforce(struct exchange *x)
+{
+	const uint64_t left_ns = deadline_left_ns(x);
+	struct rpc *r = rpc_of(x);
+
+	if (left_ns == UINT64_MAX || r->deadline != NULL)
+		return true;
+	r->deadline = timer_new(&x->gateway->process, deadline_cb, x);
+	if (r->deadline != NULL && timer_start(r->deadline, left_ns))
+		return true;
+	rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
+	return false;
+}
+
+void
+deadline_close(struct exchange *x)
+{
+	timer_free(rpc_of(x)->deadline);
+	rpc_of(x)->deadline = NULL;
+}

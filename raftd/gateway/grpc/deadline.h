@@ -1,0 +1,28 @@
+/*
+ * deadline.h - the time limit that a client sets with the header grpc-timeout.
+ *
+ * Most calls need no timer, because rpc_timeout_ms() limits each of their calls
+ * to raftd.  They end with raftd's error, which names the cause.  Streams and
+ * calls that can wait longer use deadline_enforce().
+ */
+#ifndef RAFTD_GATEWAY_GRPC_DEADLINE_H
+#define RAFTD_GATEWAY_GRPC_DEADLINE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct exchange;
+
+/* Check the header.  If it is invalid, end the call and return false. */
+bool deadline_check(struct exchange *);
+/* Return the time until the deadline: 0 after it, UINT64_MAX without one. */
+uint64_t deadline_left_ns(const struct exchange *);
+/*
+ * End the call with DeadlineExceeded at its deadline, if it has one.  If out of
+ * memory, end the call at once and return false.
+ */
+bool deadline_enforce(struct exchange *);
+/* Free the timer of a closed call. */
+void deadline_close(struct exchange *);
+
+#endif
