@@ -85,6 +85,10 @@
  *	12	Small segments of a partition merge (streammerge.h).
  *		A stream group can restore a topic (streamrestore.h).
  *
+ *	13	Claims and delays of jobs have timers, which are not listed and
+ *		do not count as leases (job_timers.h).  A worker can limit the
+ *		running jobs and give up on a job.  One command retries jobs.
+ *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
  * level of each of them.
