@@ -12,7 +12,8 @@
 #include "tests/sim/model_state.h"
 
 #define ENTRY_KEY MODEL_TOPIC "/0000000000000000-0000"
-#define LEVEL_JUMPS 7 /* revisions jump ahead to the IDs of entries */
+#define LEVEL_JUMPS 7  /* revisions jump ahead to the IDs of entries */
+#define LEVEL_LEADS 13 /* IDs run ahead of the revisions instead */
 
 /* The keys, in the order of model.key. */
 static const struct {
@@ -494,9 +495,11 @@ apply_entry(struct model *m, const struct command *c)
 	char *key = nonnull(malloc(sizeof(ENTRY_KEY)));
 
 	m->rev++;
-	if (m->level >= LEVEL_JUMPS && m->rev < floor)
+	if (m->level >= LEVEL_LEADS && m->rev + m->lead < floor)
+		m->lead = floor - m->rev;
+	else if (m->level >= LEVEL_JUMPS && m->rev + m->lead < floor)
 		m->rev = floor;
-	id = c->kind == IMPORT ? c->entry : m->rev;
+	id = c->kind == IMPORT ? c->entry : m->rev + m->lead;
 	if (id > m->last_entry)
 		m->last_entry = id;
 	snprintf(key, sizeof(ENTRY_KEY), MODEL_TOPIC "/%016" PRIu64 "-0000",
@@ -570,14 +573,18 @@ model_apply(struct model *m, uint64_t index, const uint8_t *payload, size_t len,
     struct model_result *r)
 {
 	struct command c;
+	bool is_entry = false;
 
 	m->applied = index;
 	*r = (struct model_result){0};
-	if (payload != NULL && read_command(payload, len, &c))
+	if (payload != NULL && read_command(payload, len, &c)) {
 		apply_command(m, &c, r);
-	else if (payload != NULL)
+		is_entry = c.kind == ENTRY;
+	} else if (payload != NULL) {
 		apply_other(m, mp_cur(payload, len));
-	r->rev = m->rev;
+	}
+	/* An append returns the number in its ID. */
+	r->rev = m->rev + (is_entry ? m->lead : 0);
 	history_set(&m->revs, index, (struct history_value){m->rev, 0});
 }
 

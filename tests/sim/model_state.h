@@ -36,7 +36,8 @@ struct model {
 	bool has_alarm;
 	char **entry; /* key of each write to MODEL_TOPIC, for its event */
 	size_t entry_count, entry_cap;
-	uint64_t last_entry; /* highest revision in these keys */
+	uint64_t last_entry; /* highest number in these keys */
+	uint64_t lead;	     /* of new numbers over the revision */
 	struct lock_model *locks;
 	struct model_event *event;
 	size_t event_count, event_cap;

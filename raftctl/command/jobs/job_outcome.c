@@ -4,16 +4,22 @@
 #include "raftctl/command/jobs/job_outcome.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 
-/* An append issues IDs of the form REVISION-POSITION. */
+#include "raftctl/lib/wire/registry.h"
+
+/*
+ * An append issues IDs of the form NUMBER-POSITION.  The number is the revision
+ * of the append, unless the queue has a lead (raftd/fsm/kv/entry_ids.h).
+ */
 #define ID_LEN 21
 #define ID_REV_LEN 16
 
 const char job_state_missing[] = "missing";
 const char job_state_unknown[] = "unknown";
 
-/* Return the revision of the append that has issued this ID, or else 0. */
+/* Return the number of the append that has issued this ID, or else 0. */
 static uint64_t
 get_append_rev(const char *id)
 {
@@ -157,6 +163,67 @@ search_history(struct awaited *j, uint64_t gone)
 	return WIRE_COMPACTED;
 }
 
+/* Set *has_lead if the queue has a lead, or if the client must not read it. */
+static enum wire_status
+find_lead(struct awaited *j, bool *has_lead)
+{
+	char topic[JOB_KEY_MAX], key[sizeof(REGISTRY_LEADS) + JOB_KEY_MAX];
+	const struct mp_span open =
+	    job_key_write((struct job_name){j->queue->prefix, mp_span("", 0)},
+		JOB_PART_OPEN, topic);
+	struct mp_buf b = {0};
+	struct mp_cur result;
+	enum wire_status st;
+
+	(void)snprintf(
+	    key, sizeof(key), REGISTRY_LEADS "%.*s", (int)open.len - 1, topic);
+	mp_put_array(&b, 1);
+	mp_put_bin(&b, key, strlen(key));
+	st = job_read(j->queue, "get", &b, UINT32_MAX, &j->answer);
+	result = mp_cur(j->answer.result.data, j->answer.result.len);
+	*has_lead = st == WIRE_DENIED || mp_peek(&result) != MP_NIL;
+	return st == WIRE_DENIED ? WIRE_OK : st;
+}
+
+/* Look for a job in the whole history, up to revision `rev`. */
+static enum wire_status
+read_whole_history(struct awaited *j, uint64_t rev)
+{
+	enum wire_status st;
+
+	j->since = 0;
+	st = explain_absence(j, rev);
+	if (st == WIRE_COMPACTED)
+		st = search_history(j, rev);
+	if (st != WIRE_COMPACTED)
+		return st;
+	j->since++; /* the search has ended before the oldest revision */
+	st = explain_absence(j, rev);
+	if (j->row.state == job_state_missing)
+		j->row.state = job_state_unknown;
+	return st;
+}
+
+/*
+ * Check a job that has left no trace since the revision in its ID.  With a
+ * lead, the job may have been added and finished before that revision.
+ */
+static enum wire_status
+confirm_missing(struct awaited *j, uint64_t rev)
+{
+	bool has_lead;
+	enum wire_status st = find_lead(j, &has_lead);
+
+	if (st == WIRE_OK && !has_lead)
+		return st;
+	j->row.state = NULL;
+	if (st == WIRE_OK)
+		st = read_whole_history(j, rev);
+	if (st != WIRE_OK)
+		j->since = j->append_rev - 1;
+	return st;
+}
+
 /* Set row.state for a job that is not open at revision `rev`. */
 static enum wire_status
 explain_end(struct awaited *j, uint64_t rev)
@@ -175,7 +242,9 @@ explain_end(struct awaited *j, uint64_t rev)
 	if (st != WIRE_OK || failed.exists)
 		return st;
 	st = explain_absence(j, rev);
-	if (st == WIRE_COMPACTED)
+	if (j->row.state == job_state_missing && j->append_rev != 0)
+		st = confirm_missing(j, rev);
+	else if (st == WIRE_COMPACTED)
 		st = search_history(j, rev);
 	if (st != WIRE_COMPACTED)
 		return st;

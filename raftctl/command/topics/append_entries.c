@@ -131,16 +131,33 @@ parse_append_option(struct cli *cli, int option, struct append *a)
 
 /* Print the outcome once for each new job, with the ID of the job. */
 static void
-print_jobs(struct append *a, json_t *outcome, uint64_t rev, uint32_t count)
+print_jobs(struct append *a, json_t *outcome, uint64_t number, uint32_t count)
 {
 	for (uint32_t i = 0; i < count; i++) {
 		json_t *job = json_copy(outcome);
 
 		(void)json_object_set_new(job, "id",
-		    json_sprintf("%016llu-%04u", (unsigned long long)rev, i));
+		    json_sprintf(
+			"%016llu-%04u", (unsigned long long)number, i));
 		cli_print_record(a->cli, job, NULL);
 	}
 	json_decref(outcome);
+}
+
+/* Convert a result, in which "rev" is the number in the IDs, to a record. */
+static json_t *
+make_outcome(struct cli *cli, struct mp_span raw)
+{
+	json_t *outcome = cli_outcome_json(cli, raw);
+	json_t *rev = json_object_get(outcome, "mod_rev");
+
+	if (json_object_get(outcome, "prev") == NULL)
+		(void)json_object_set_new(outcome, "prev", json_null());
+	if (rev != NULL) {
+		(void)json_object_set(outcome, "rev", rev);
+		(void)json_object_del(outcome, "mod_rev");
+	}
+	return outcome;
 }
 
 static int
@@ -150,20 +167,18 @@ print_append(struct append *a, uint32_t count, struct mp_span raw)
 	struct mp_map m;
 	json_t *outcome;
 	bool succeeded;
-	uint64_t rev;
+	uint64_t number;
 
-	if (mp_read_mapping(&c, &m) < 0 || mp_get_u64(&m, "rev", &rev) < 0 ||
+	if (mp_read_mapping(&c, &m) < 0 || mp_get_u64(&m, "rev", &number) < 0 ||
 	    mp_get_bool(&m, "succeeded", &succeeded) < 0)
 		return cli_fail(a->cli, WIRE_PROTOCOL_ERROR,
 		    "the response does not contain the outcome of 'append'");
 	if (succeeded && a->asks)
-		return print_replica_answers(a->cli, a->topic, rev, count);
+		return print_replica_answers(a->cli, a->topic, number, count);
 	if (cli_wants_record(a->cli)) {
-		outcome = cli_outcome_json(a->cli, raw);
-		if (json_object_get(outcome, "prev") == NULL)
-			(void)json_object_set_new(outcome, "prev", json_null());
+		outcome = make_outcome(a->cli, raw);
 		if (a->jobs != NULL)
-			print_jobs(a, outcome, rev, count);
+			print_jobs(a, outcome, number, count);
 		else
 			cli_print_record(a->cli, outcome, NULL);
 	} else if (!succeeded)

@@ -19,7 +19,7 @@
 struct questions {
 	struct cli *cli;
 	const char *topic;
-	uint64_t rev;
+	uint64_t rev; /* the number in the IDs of the questions */
 	uint32_t next, count;
 	struct mp_buf key; /* key of the next answer */
 	uint64_t read_rev; /* revision at which the key was last read */

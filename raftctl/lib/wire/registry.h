@@ -48,6 +48,8 @@
 #define REGISTRY_TOPICS REGISTRY_OURS "topics/"
 /* users and passwords of etcd clients; all ranges and watches skip this key */
 #define REGISTRY_AUTH REGISTRY_OURS "etcd/auth"
+/* prefix of the leads of topics, see raftd/fsm/kv/entry_ids.h */
+#define REGISTRY_LEADS REGISTRY_OURS "ids/"
 #define REGISTRY_REMOVED "removed"
 #define REGISTRY_STREAMS "streams"
 #define REGISTRY_FIRST 2 /* lowest group number to assign */
@@ -87,6 +89,13 @@ registry_is_auth(struct mp_span key)
 	return mp_span_eq(key, REGISTRY_AUTH);
 }
 
+static inline bool
+registry_is_lead(struct mp_span key)
+{
+	return key.len >= strlen(REGISTRY_LEADS) &&
+	       memcmp(key.p, REGISTRY_LEADS, strlen(REGISTRY_LEADS)) == 0;
+}
+
 /*
  * Return true if the key begins with REGISTRY_OURS, but is not one of the keys
  * that the cluster uses.  Earlier releases let users store such keys.
@@ -97,7 +106,7 @@ registry_is_user_key(struct mp_span key)
 	/* NOTE: add the prefix of each new kind of internal record. */
 	static const char *const used[] = {REGISTRY_PREFIX, REGISTRY_TOPICS,
 	    REGISTRY_OURS "alarms/NOSPACE/", REGISTRY_OURS "kafka/",
-	    REGISTRY_OURS "transactions/"};
+	    REGISTRY_OURS "transactions/", REGISTRY_LEADS};
 
 	for (size_t i = 0; i < sizeof(used) / sizeof(used[0]); i++)
 		if (key.len >= strlen(used[i]) &&

@@ -41,6 +41,25 @@ put_write_result(const struct fsm *f, struct mp_buf *b, bool succeeded,
 	}
 }
 
+/*
+ * Pack the result of an append.  Clients compute the IDs from "rev", so the
+ * revision needs a field of its own if the topic has a lead.
+ */
+static void
+put_append_result(const struct fsm *f, struct mp_buf *b, struct entry_append a)
+{
+	if (b == NULL)
+		return;
+	mp_put_map(b, 5 + (a.number != a.rev));
+	mp_put_kv_u64(b, "rev", a.number);
+	mp_put_kv_u64(b, "group", f->group);
+	mp_put_kv_bool(b, "duplicate", false);
+	mp_put_kv_bool(b, "succeeded", true);
+	mp_put_kv_nil(b, "prev");
+	if (a.number != a.rev)
+		mp_put_kv_u64(b, "mod_rev", a.rev);
+}
+
 /* ---- commands ---------------------------------------------------------- */
 
 static bool
@@ -127,6 +146,7 @@ enum wire_status
 keymethods_put(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
     struct wire_error *err)
 {
+	const size_t first_change = f->history.changes.count;
 	const struct record *cur;
 	struct tree_path path;
 	struct lease *lease;
@@ -157,7 +177,8 @@ keymethods_put(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	if (st != WIRE_OK)
 		return st;
 	if (kvstore_put(f, entry_rev_for_put(f, a->key, a->value), &path,
-		a->key, a->value, a->append, lease) < 0)
+		a->key, a->value, a->append, lease) < 0 ||
+	    entry_raise_leads(f, first_change) < 0)
 		return kvargs_no_memory(err);
 	put_write_result(f, reply, true, a->prev ? cur : NULL, NULL, NULL);
 	return WIRE_OK;
@@ -288,14 +309,14 @@ keymethods_append(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	struct mp_span key, value;
 	struct lease *lease = NULL;
 	struct tree_path path;
-	uint64_t rev = 0;
+	struct entry_append plan;
 	enum wire_status st;
 
 	if (!conditions_hold(f, a, NULL)) {
 		put_write_result(f, reply, false, NULL, NULL, NULL);
 		return WIRE_OK;
 	}
-	st = entry_rev_for_append(f, a->key, &rev, err);
+	st = entry_plan_append(f, a->key, &plan, err);
 	if (st == WIRE_OK)
 		st = get_put_lease(f, a, NULL, &lease, err);
 	if (st != WIRE_OK)
@@ -303,14 +324,16 @@ keymethods_append(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	for (uint32_t i = 0; i < a->key_count; i++) {
 		if (mp_read_bytes(&values, &value) < 0)
 			return kvargs_fail(err, WIRE_BUG, "values changed");
-		key = entry_key(a->key, rev, i, text);
+		key = entry_key(a->key, plan.number, i, text);
 		tree_find(&f->tree, key.p, key.len, &path);
-		if (kvstore_put(f, rev, &path, key, value, false,
+		if (kvstore_put(f, plan.rev, &path, key, value, false,
 			a->delay > 0 ? NULL : lease) < 0 ||
 		    jobmethods_add(f, a, key, lease) < 0)
 			return kvargs_no_memory(err);
 	}
-	put_write_result(f, reply, true, NULL, NULL, NULL);
+	if (entry_end_append(f, a->key, plan) < 0)
+		return kvargs_no_memory(err);
+	put_append_result(f, reply, plan);
 	return WIRE_OK;
 }
 
@@ -347,7 +370,8 @@ keymethods_txn(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	const size_t first_change = f->history.changes.count;
 	enum wire_status st = txn_apply(f, a->txn, reply, a->reply_max, err);
 
-	if (st == WIRE_OK && jobmethods_clean(f, first_change) < 0)
+	if (st == WIRE_OK && (jobmethods_clean(f, first_change) < 0 ||
+				 entry_raise_leads(f, first_change) < 0))
 		return kvargs_no_memory(err);
 	return st;
 }

@@ -42,9 +42,10 @@
  *	-> as put, and "value": the new number
  *   append [topic, [value, ...], {ttl: ms, if_lock: name, if_token: n}]
  *	-> as put.  Each value becomes a record with the new key TOPIC/ID.  All
- *	records have the same revision.  The ID consists of the revision (16
- *	digits), '-', and a zero-based counter (4 digits).  IDs always grow,
- *	even if earlier records were deleted or imported (entry_ids.h).
+ *	records have the same revision.  The ID consists of "rev" (16 digits),
+ *	'-', and a zero-based counter (4 digits).  IDs always grow, even if
+ *	earlier records were deleted or imported (entry_ids.h).  If "rev" must
+ *	exceed the revision for this, "mod_rev" has the revision.
  *   get [key, {rev: n, state: bool}]
  *	-> record or nil; with `state`: {"rev", "group", "time", "record"}
  *   list [prefix, {from: key, to: key, after: key, limit: n, reverse: bool,

@@ -4,6 +4,7 @@
 #include <check.h>
 #include <stdio.h>
 
+#include "raftd/fsm/kv/store/restored_cluster.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvhelp.h"
 #include "tests/unit/keys/kvtext.h"
@@ -187,6 +188,123 @@ START_TEST(test_entry_before_many_other_keys_is_not_replaced)
 }
 END_TEST
 
+/* ---- leads ------------------------------------------------------------- */
+
+START_TEST(test_no_key_moves_the_revision)
+{
+	set_level(FSM_LEVEL_TIMERS);
+	put("t/" ID_RESTORED, "");
+	put("s@reader", ID_RESTORED);
+	ck_assert_int_eq(apply("txn", "[{'then':[{'put':{'key':'r/" ID_500
+				      "','value':''}}]}]"),
+	    WIRE_OK);
+	assert_append("t", 1800000000000003);
+	ck_assert_ptr_nonnull(strstr(kvtext_of(&h.reply), "'mod_rev':4}"));
+	assert_append("s", 1800000000000001);
+	assert_append("r", 503);
+	assert_append("t/2026", 7);
+	ck_assert_ptr_null(strstr(kvtext_of(&h.reply), "mod_rev"));
+	ck_assert_uint_eq(h.f->rev, 7);
+}
+END_TEST
+
+START_TEST(test_lead_outlives_the_entries)
+{
+	set_level(FSM_LEVEL_TIMERS);
+	ck_assert_int_eq(
+	    apply("txn", "[{'then':[{'put':{'key':'t/" ID_2 "','value':''}},"
+			 "{'put':{'key':'t/" ID_500 "','value':''}}]}]"),
+	    WIRE_OK);
+	ck_assert_int_eq(apply("delete", "['t/" ID_500 "']"), WIRE_OK);
+	assert_append("t", 502);
+	put("s/" ID_500, "");
+	ck_assert_int_eq(apply("delete", "['s/" ID_500 "']"), WIRE_OK);
+	assert_append("s", 502);
+}
+END_TEST
+
+START_TEST(test_lead_outlives_the_position_of_a_reader)
+{
+	set_level(FSM_LEVEL_TIMERS);
+	put("a@b@first", ID_500);
+	put("a@b@second", ID_2);
+	assert_append("a@b", 501);
+	ck_assert_int_eq(
+	    apply("delete", "[['a@b@first','a@b/0000000000000501-0000']]"),
+	    WIRE_OK);
+	assert_append("a@b", 503);
+}
+END_TEST
+
+START_TEST(test_reader_cannot_stop_the_appends)
+{
+	set_level(FSM_LEVEL_TIMERS);
+	put("t@reader", "9999999999999999-0000");
+	assert_append("t", 2);
+}
+END_TEST
+
+START_TEST(test_huge_id_stops_only_its_topic_until_it_is_deleted)
+{
+	set_level(FSM_LEVEL_TIMERS);
+	put("t/9999999999999999-0000", "");
+	ck_assert_int_eq(apply("append", "['t',['']]"), WIRE_DATA);
+	assert_append("u", 2);
+	ck_assert_int_eq(
+	    apply("delete", "['t/9999999999999999-0000']"), WIRE_OK);
+	assert_append("t", 4);
+}
+END_TEST
+
+START_TEST(test_queue_has_one_lead)
+{
+	set_level(FSM_LEVEL_TIMERS);
+	put("jobs/q/attempts/" ID_500, "{}");
+	put("jobs/q/failed/" ID_500, "old");
+	ck_assert_int_eq(
+	    apply("delete", "['jobs/q/failed/" ID_500 "']"), WIRE_OK);
+	ck_assert_uint_eq(h.f->keys, 1);
+	assert_append("jobs/q/open", 503);
+}
+END_TEST
+
+START_TEST(test_entries_of_a_lower_level_give_a_lead)
+{
+	put("t/" ID_500, "old");
+	set_level(FSM_LEVEL_TIMERS);
+	assert_append("t", 501);
+	ck_assert_int_eq(
+	    apply("delete", "[['t/" ID_500 "','t/0000000000000501-0000']]"),
+	    WIRE_OK);
+	assert_append("t", 503);
+	ck_assert_uint_eq(h.f->rev, 4);
+}
+END_TEST
+
+START_TEST(test_transaction_can_delete_the_lead_of_its_entry)
+{
+	set_level(FSM_LEVEL_TIMERS);
+	put("t/" ID_2, "");
+	ck_assert_int_eq(
+	    apply("txn", "[{'then':[{'del':{'key':'raftkit/ids/t'}},"
+			 "{'put':{'key':'t/" ID_500 "','value':''}}]}]"),
+	    WIRE_OK);
+	ck_assert_uint_eq(h.f->keys, 2);
+	assert_append("t", 501);
+}
+END_TEST
+
+/* Readers may have seen entries that the restore has lost. */
+START_TEST(test_ids_grow_with_a_restore)
+{
+	set_level(FSM_LEVEL_TIMERS);
+	put("t/" ID_RESTORED, "");
+	restored_recover(h.f, RESTORED_MS);
+	ck_assert_uint_gt(h.f->rev, 1000000000);
+	assert_append("t", 1800000000000000 + h.f->rev);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -201,6 +319,15 @@ main(void)
 	    test_revision_does_not_jump_far_ahead_of_the_time,
 	    test_entries_after_the_longest_jump_can_be_moved,
 	    test_entry_before_many_other_keys_is_not_replaced,
+	    test_no_key_moves_the_revision,
+	    test_lead_outlives_the_entries,
+	    test_lead_outlives_the_position_of_a_reader,
+	    test_reader_cannot_stop_the_appends,
+	    test_huge_id_stops_only_its_topic_until_it_is_deleted,
+	    test_queue_has_one_lead,
+	    test_entries_of_a_lower_level_give_a_lead,
+	    test_transaction_can_delete_the_lead_of_its_entry,
+	    test_ids_grow_with_a_restore,
 	};
 	Suite *s = suite_create("entry_ids");
 	TCase *tc = tcase_create("import");
