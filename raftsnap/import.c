@@ -13,6 +13,7 @@
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftd/fsm/kv/store/kvstore.h"
+#include "raftd/fsm/kv/store/level.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/io/output.h"
 #include "raftsnap/io/read_source.h"
@@ -192,6 +193,9 @@ snapcmd_import(int argc, char **argv)
 	if (state_new(&s) < 0) {
 		status = snaptool_fail(-ENOMEM, argv[0], NULL);
 	} else {
+		/* A restore at a lower level gives revisions of 16 digits. */
+		level_enter(s.fsm, (struct fsm_rules){.level = FSM_LEVEL_TIMERS,
+				       .value_max = WIRE_VALUE_LEN_MAX});
 		meter_begin("import", in.total);
 		status = import_all(&in, s.fsm);
 		meter_end();

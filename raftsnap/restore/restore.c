@@ -146,14 +146,26 @@ starts_later(bool fixed_id)
 	       snaptool.advance == ADVANCE_BY_TIME;
 }
 
-static uint64_t
-revs_to_add(const struct fsm *f)
+static struct restored_jump
+plan_jump(const struct fsm *f)
 {
-	uint64_t now = snaptool.start_ms;
+	const uint64_t now = snaptool.start_ms;
 
 	if (snaptool.advance != ADVANCE_BY_TIME)
-		return snaptool.advance;
-	return restored_revs(f, now != 0 ? now : wall_ms());
+		return (struct restored_jump){
+		    .revs = snaptool.advance, .ids = snaptool.advance};
+	return restored_plan_jump(f, now != 0 ? now : wall_ms());
+}
+
+static void
+warn_of_early_clock(const struct state *s)
+{
+	fprintf(stderr,
+	    "raftsnap: revision %llu of group %u is too high for the current "
+	    "time: check the clock; the old cluster may have used the new "
+	    "revisions, see \"Revisions after a restore\" in "
+	    "raftkit-backup(7)\n",
+	    (unsigned long long)s->meta.rev, (unsigned)s->meta.group);
 }
 
 /* ---- the command ------------------------------------------------------- */
@@ -178,15 +190,17 @@ static int
 make_initial_state(struct state *s, uint32_t group, const struct mp_buf *config,
     const struct restoring *r)
 {
-	uint64_t revs = revs_to_add(s->fsm);
+	const struct restored_jump jump = plan_jump(s->fsm);
 	int error;
 
 	if (config->failed)
 		return -ENOMEM;
 	s->meta.group = s->fsm->group = group;
 	if (s->meta.rev >= RESTORED_REV_MAX ||
-	    revs >= RESTORED_REV_MAX - s->meta.rev)
+	    jump.revs >= RESTORED_REV_MAX - s->meta.rev)
 		return -EOVERFLOW;
+	if (jump.is_ahead)
+		warn_of_early_clock(s);
 	error = cluster_id(
 	    s->sum.id, config, r->lost, r->fixed_id, s->meta.cluster);
 	if (error < 0)
@@ -195,7 +209,7 @@ make_initial_state(struct state *s, uint32_t group, const struct mp_buf *config,
 	if (starts_later(r->fixed_id))
 		restored_mark_unstarted(s->fsm);
 	else
-		kvstore_advance(s->fsm, revs);
+		kvstore_advance(s->fsm, jump.revs, jump.ids);
 	s->meta.config = config->data;
 	s->meta.config_len = (uint32_t)config->len;
 	s->meta.config_index = s->meta.index;

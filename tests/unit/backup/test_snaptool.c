@@ -294,15 +294,16 @@ START_TEST(test_later_restore_has_higher_revisions)
 	import_some("a.snap");
 	rev[0] = restored_rev(
 	    "restore a.snap one -m 1=h:1 -m 2=h:2", "one/2", cluster[0]);
-	ck_assert_uint_ge(rev[0], before * 1000);
+	ck_assert_uint_ge(rev[0], (before - 1672531200000) * 100);
+	ck_assert_uint_le(rev[0], (wall_ms() - 1672531200000) * 100);
 	(void)usleep(2000);
 	rev[1] =
 	    restored_rev("restore a.snap two -n 1 -m 1=h:1", "two", cluster[1]);
-	ck_assert_uint_ge(rev[1], rev[0] + 1000);
+	ck_assert_uint_ge(rev[1], rev[0] + 100);
 	(void)usleep(2000);
 	rev[2] = restored_rev(
 	    "restore a.snap three -n 1 -m 1=h:1", "three", cluster[2]);
-	ck_assert_uint_ge(rev[2], rev[1] + 1000);
+	ck_assert_uint_ge(rev[2], rev[1] + 100);
 	ck_assert_mem_ne(cluster[1], cluster[2], SNAP_ID_LEN);
 	/* A revision that is ahead of the clock stays ahead. */
 	ck_assert_int_eq(
@@ -333,7 +334,7 @@ START_TEST(test_separate_restores_with_the_same_start_agree)
 	    "three", cluster[2]);
 	ck_assert_uint_eq(rev[0], rev[1]);
 	ck_assert_mem_eq(cluster[0], cluster[1], SNAP_ID_LEN);
-	ck_assert_uint_eq(rev[2], rev[1] + 1000000);
+	ck_assert_uint_eq(rev[2], rev[1] + 100000);
 	ck_assert_mem_ne(cluster[2], cluster[1], SNAP_ID_LEN);
 	ck_assert_int_eq(
 	    run("restore a.snap four -m 1=h:1 --start rev:5"), TOOL_USAGE);

@@ -559,7 +559,7 @@ kvstore_add_record(struct fsm *f, struct record *r)
 }
 
 void
-kvstore_advance(struct fsm *f, uint64_t revs)
+kvstore_advance(struct fsm *f, uint64_t revs, uint64_t ids)
 {
 	bool has_leases =
 	    kvstore_has_leases(f) || f->rules.level >= FSM_LEVEL_SECOND;
@@ -569,15 +569,15 @@ kvstore_advance(struct fsm *f, uint64_t revs)
 	f->rev += revs;
 	f->floor = f->rev;
 	/* A new lease must not get the ID of a lease that was lost. */
-	if (has_leases && revs <= INT64_MAX - f->leases.last_id)
-		f->leases.last_id += revs;
-	if (has_leases && revs <= INT64_MAX - f->locks.changes)
-		f->locks.changes += revs;
+	if (has_leases && ids <= INT64_MAX - f->leases.last_id)
+		f->leases.last_id += ids;
+	if (has_leases && ids <= INT64_MAX - f->locks.changes)
+		f->locks.changes += ids;
 	/* A client may still be waiting with a place (lock.h) that was lost.  A
 	 * new place must not get the same order number. */
 	if (f->rules.level >= FSM_LEVEL_CLOCK &&
-	    revs <= INT64_MAX - f->locks.last_order)
-		f->locks.last_order += revs;
+	    ids <= INT64_MAX - f->locks.last_order)
+		f->locks.last_order += ids;
 	f->locks.floor = f->locks.changes;
 }
 

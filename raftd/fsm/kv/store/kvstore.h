@@ -290,11 +290,11 @@ void kvstore_reset(struct fsm *);
  */
 void kvstore_drop_history(struct fsm *);
 /*
- * Increase the revision, the last lease ID and the change number of locks by
- * `revs`, so that the cluster never issues the numbers in between.  Used when a
- * cluster is restored or recovered.
+ * Increase the revision by `revs`, and the last lease ID and the counters of
+ * locks by `ids`, so that the cluster never issues the numbers in between.
+ * Used when a cluster is restored or recovered.
  */
-void kvstore_advance(struct fsm *, uint64_t revs);
+void kvstore_advance(struct fsm *, uint64_t revs, uint64_t ids);
 /*
  * Replace the value of a record, but keep its revisions.  Used when a cluster
  * is restored from the state of another cluster.  The history must be empty.

@@ -5,20 +5,58 @@
 
 #include "raftd/fsm/kv/store/level.h"
 
-#define REVS_A_MS 1000 /* the revision is the start time in microseconds */
+#define US_A_MS 1000
+/*
+ * The schedule of revisions: REVS_A_MS since 2023-01-01T00:00:00Z.  It has 14
+ * digits, the most that lua-cjson prints, until September 2054.
+ */
+#define SCHEDULE_START_MS UINT64_C(1672531200000)
+#define REVS_A_MS 100
+/* A revision from here on was once set to the time in microseconds. */
+#define LONG_REV_MIN UINT64_C(1000000000000000)
 
 /*
- * Return the distance from the current revision to the new revision.  The new
- * revision is the start time in microseconds, or a higher number if the
- * original cluster could already have issued that revision.
+ * Return the distance from a counter to the time in microseconds, or more if
+ * the original cluster could already have reached that number.
  */
-uint64_t
-restored_revs(const struct fsm *f, uint64_t start_ms)
+static uint64_t
+get_distance_to_us(const struct fsm *f, uint64_t counter, uint64_t start_ms)
 {
-	uint64_t rev = f->rev + fsm_issued_max(f->time, start_ms);
+	const uint64_t issued = fsm_issued_max(f->time, start_ms);
+	const uint64_t us = start_ms * US_A_MS;
 
-	return (start_ms * REVS_A_MS > rev ? start_ms * REVS_A_MS : rev) -
-	       f->rev;
+	return us > counter + issued ? us - counter : issued;
+}
+
+static uint64_t
+get_scheduled_rev(uint64_t ms)
+{
+	return ms > SCHEDULE_START_MS ? (ms - SCHEDULE_START_MS) * REVS_A_MS
+				      : 0;
+}
+
+struct restored_jump
+restored_plan_jump(const struct fsm *f, uint64_t start_ms)
+{
+	const uint64_t then = get_scheduled_rev(f->time);
+	const uint64_t now = get_scheduled_rev(start_ms);
+	struct restored_jump j = {0};
+
+	/* At a lower level, a key or a restore may have moved the revision to
+	 * the microseconds since this state was saved.  Servers of earlier
+	 * releases must also get the same result. */
+	if (f->rules.level < FSM_LEVEL_TIMERS || f->rev >= LONG_REV_MIN) {
+		j.revs = j.ids = get_distance_to_us(f, f->rev, start_ms);
+		return j;
+	}
+	j.ids = get_distance_to_us(f, f->leases.last_id, start_ms);
+	j.is_ahead = f->rev >= now;
+	/* NOTE: add no margin to the schedule.  A margin would put this cluster
+	 * above the next one that is restored from an older backup. */
+	j.revs = !j.is_ahead
+		     ? now - f->rev
+		     : fsm_issued_max(0, 0) + (now > then ? now - then : 0);
+	return j;
 }
 
 void
@@ -35,12 +73,12 @@ restored_mark_unstarted(struct fsm *f)
 void
 restored_start(struct fsm *f, uint64_t start_ms)
 {
-	uint64_t revs = restored_revs(f, start_ms);
+	const struct restored_jump j = restored_plan_jump(f, start_ms);
 
 	/* Ignore a clock that is wrong by centuries. */
-	if (start_ms < RESTORED_REV_MAX / REVS_A_MS &&
-	    revs < RESTORED_REV_MAX - f->rev)
-		kvstore_advance(f, revs);
+	if (start_ms < RESTORED_REV_MAX / US_A_MS &&
+	    j.revs < RESTORED_REV_MAX - f->rev)
+		kvstore_advance(f, j.revs, j.ids);
 	f->rules.unstarted = false;
 }
 
@@ -52,7 +90,7 @@ restored_recover(struct fsm *f, uint64_t start_ms)
 	 * After a recovery, revisions and IDs must increase even if the clock
 	 * is wrong by centuries.
 	 */
-	if (start_ms >= RESTORED_REV_MAX / REVS_A_MS)
+	if (start_ms >= RESTORED_REV_MAX / US_A_MS)
 		start_ms = 0;
 	restored_start(f, start_ms);
 }

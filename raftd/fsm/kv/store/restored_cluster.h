@@ -4,8 +4,11 @@
  * A client remembers the last revision that it has seen, and continues after
  * it.  The client may have seen this revision in another cluster at the same
  * address.  Therefore a restored cluster must have a higher revision than any
- * earlier cluster that started from the same state.  The first new revision of
- * a restored cluster is the time of its start, in microseconds.
+ * earlier cluster that started from the same state.  The first revision of a
+ * restored cluster therefore comes from a schedule, which depends only on the
+ * time.  A cluster that is slower than the schedule never overtakes it, so the
+ * next cluster starts higher, whichever backup it comes from.
+ * raftkit-backup(7) states the limits.
  *
  * If the data directories of the members are created one by one, their states
  * cannot contain the same start time.  Therefore each state is marked as
@@ -26,11 +29,15 @@
 
 #define RESTORED_REV_MAX FSM_NUMBER_MAX
 
-/*
- * Return the number by which the revision must increase if the cluster starts
- * at this time, in ms since 1970.
- */
-uint64_t restored_revs(const struct fsm *, uint64_t start_ms);
+/* The amounts by which the counters of a state must increase. */
+struct restored_jump {
+	uint64_t revs;
+	uint64_t ids;  /* for leases and locks */
+	bool is_ahead; /* the state has overtaken the schedule */
+};
+
+/* Plan the start of a cluster at this time, in ms since 1970. */
+struct restored_jump restored_plan_jump(const struct fsm *, uint64_t start_ms);
 /*
  * Mark the state as unstarted.  Call this before the state is written to a
  * file.
