@@ -10,6 +10,7 @@
 #include "tests/sim/admin/harm.h"
 #include "tests/sim/admin/items.h"
 #include "tests/sim/admin/nodes.h"
+#include "tests/sim/admin/revisions.h"
 #include "tests/sim/sim_scrub.h"
 
 /* The programs keep large structures on the stack. */
@@ -48,6 +49,7 @@ check_turn_cb(void *ctx, struct server *s)
 		r->unreleased_ns = s->sim->now;
 	r->turn_ns = s->sim->now;
 	remember_damage(r, s);
+	revisions_note_turn(a, s);
 	sim_trace(s->sim, host_applied(s->host));
 }
 
@@ -70,6 +72,7 @@ admin_run(const struct swarm_options *o, unsigned verbose, struct run_result *r)
 	harm_start(&a);
 	task_start_with_stack(
 	    w, "administrator", administrator_run, &a, ADMINISTRATOR_STACK_LEN);
+	revisions_start(&a);
 	for (uint64_t events = 0; !admin_is_over(&a); events++) {
 		world_run_next_event(w);
 		if (w->now > w->conf.duration_ms * SIM_MS + ENDING_NS)

@@ -13,6 +13,8 @@
  * 3. A backup that succeeded can be restored, and has all that was acknowledged
  *    before it began.  With a leader and an intact replica, a backup succeeds.
  * 4. A recovery loses no more than its plan says.
+ * 5. A restored or recovered cluster starts above all earlier revisions, at a
+ *    revision that no client can influence.
  *
  * To keep the condition of rule 1 true, one node is always intact: the checker
  * has found its replicas complete, and nothing has harmed them since.
@@ -27,6 +29,7 @@
  *	members.c		changes of servers and replicas
  *	backups.c		backups and restores, and rule 3
  *	recovery.c		the recovery after a lost majority, and rule 4
+ *	revisions.c		a client with odd requests, and rule 5
  *	programs.c		the programs, with a simulated clock
  *	sockets.c		their connections to the servers
  *	directories.c		copies of disks in real directories
@@ -68,6 +71,13 @@ struct node {
 	uint64_t down_until, cut_until, full_until;
 };
 
+/* The last restore or recovery of group 1. */
+struct renewal {
+	bool is_unchecked;
+	uint64_t above; /* revision that the new cluster must exceed */
+	uint64_t begun_ns, ended_ns; /* of the programs; 0: never */
+};
+
 struct admin {
 	struct world world; /* first, because it is the owner of the groups */
 	struct task *task;  /* of the administrator */
@@ -84,6 +94,8 @@ struct admin {
 	bool is_done;	    /* the administrator has made the last check */
 	uint64_t backup_ns; /* start of the last good backup; 0: none */
 	uint64_t commit[STREAM_GROUP + 1]; /* highest commit index, by group */
+	uint64_t rev; /* highest revision of any server of group 1 */
+	struct renewal renewal;
 };
 
 void admin_run(

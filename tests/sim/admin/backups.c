@@ -13,6 +13,7 @@
 #include "tests/sim/admin/members.h"
 #include "tests/sim/admin/nodes.h"
 #include "tests/sim/admin/programs.h"
+#include "tests/sim/admin/revisions.h"
 
 #define SETTLE_NS (10 * SIM_S) /* for restarts and elections */
 
@@ -104,14 +105,18 @@ backups_save_offline(struct admin *a)
 void
 backups_restore(struct admin *a)
 {
+	uint64_t begun_ns;
+
 	if (a->backup_ns == 0)
 		return;
 	harm_calm_down(a);
 	FOR_EACH_NODE (n, a->wanted)
 		node_switch_off(a, n, false);
 	task_sleep(a->task, SIM_S); /* until the last responses have arrived */
+	begun_ns = a->world.now;
 	if (!restore_file(a, "backup", a->wanted))
 		return;
+	revisions_note_renewal(a, a->backup_ns, begun_ns);
 	for (uint32_t g = KEY_GROUP; g <= STREAM_GROUP; g++) {
 		items_release(a->items, g, UINT64_MAX, a->backup_ns);
 		a->commit[g] = 0;

@@ -13,6 +13,7 @@
 #include "tests/sim/admin/items.h"
 #include "tests/sim/admin/nodes.h"
 #include "tests/sim/admin/programs.h"
+#include "tests/sim/admin/revisions.h"
 
 #define PLANS_MAX 12 /* for one group, with repairs in between */
 #define START_NS (10 * SIM_S)
@@ -197,6 +198,7 @@ static void
 recover_group(struct recovery *r)
 {
 	struct admin *a = r->admin;
+	const uint64_t begun_ns = a->world.now;
 
 	make_plan(r);
 	if (r->plan == NULL)
@@ -206,6 +208,8 @@ recover_group(struct recovery *r)
 	accept_losses(r);
 	FOR_EACH_NODE (n, a->used & ~a->lost)
 		carry_out(r, n);
+	if (r->group == KEY_GROUP)
+		revisions_note_renewal(a, begun_ns, begun_ns);
 	mark(MARK_ADMIN_RECOVERED);
 	items_forget_deletions(a->items);
 	a->commit[r->group] = 0;
