@@ -85,6 +85,10 @@
  *	12	Small segments of a partition merge (streammerge.h).
  *		A stream group can restore a topic (streamrestore.h).
  *
+ *	13	Imported IDs give their topic a lead, and no longer move the
+ *		revision (entry_ids.h).  A restored or recovered cluster starts
+ *		at a revision of 14 digits (restored_cluster.h).
+ *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
  * level of each of them.
