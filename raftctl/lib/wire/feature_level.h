@@ -88,6 +88,9 @@
  *	13	Claims and delays of jobs have timers, which are not listed and
  *		do not count as leases (job_timers.h).  A worker can limit the
  *		running jobs and give up on a job.  One command retries jobs.
+ *	13	Imported IDs give their topic a lead, and no longer move the
+ *		revision (entry_ids.h).  A restored or recovered cluster starts
+ *		at a revision of 14 digits (restored_cluster.h).
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
