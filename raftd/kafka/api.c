@@ -277,8 +277,8 @@ put_feature(struct mp_buf *b, unsigned tag, int16_t first, int16_t second)
 
 /*
  * Write the tagged fields.  Clients use transaction version 2 only once it is
- * finalized, which needs all servers.  The list of requests does not depend on
- * the level, because a client keeps that list for the life of a connection.
+ * finalized, which needs all servers.  The versions of its requests are
+ * always offered, because a client keeps the list for the life of a connection.
  */
 static void
 put_features(struct request *r)
@@ -300,6 +300,19 @@ put_features(struct request *r)
 }
 
 /*
+ * Return the highest version to offer.  A client may take its metadata from an
+ * older server, which reports no UUIDs, and some clients would then send zeros.
+ * Versions without names are therefore offered only once all servers have UUIDs.
+ */
+static int16_t
+offered_version(const struct kafka *k, const struct api *a)
+{
+	if (a->uuids_from != 0 && k->cluster.level < FSM_LEVEL_TIMERS)
+		return (int16_t)(a->uuids_from - 1);
+	return a->version_max;
+}
+
+/*
  * Send the list of versions.  If this ApiVersions request has an unsupported
  * version, use the oldest format, which all clients understand.  The content of
  * the request is ignored.
@@ -318,7 +331,7 @@ api_versions_start(struct request *r)
 	for (const struct api *a = api_table; a->name != NULL; a++) {
 		kt_put_i16(&r->out, a->key);
 		kt_put_i16(&r->out, 0);
-		kt_put_i16(&r->out, a->version_max);
+		kt_put_i16(&r->out, offered_version(r->kafka, a));
 		if (is_compact)
 			kt_put_varint(&r->out, 0); /* no tagged fields */
 	}

@@ -22,6 +22,7 @@
 #include "raftd/kafka/topics/partition_cache.h"
 #include "raftd/kafka/topics/remove_topics.h"
 #include "raftd/kafka/topics/spread_settings.h"
+#include "raftd/kafka/topics/topic_ids.h"
 #include "raftd/kafka/transactions/transaction_expiry.h"
 #include "raftd/kafka/transactions/transaction_notes.h"
 
@@ -58,6 +59,7 @@ struct kafka {
 	struct access_rules rules;
 	struct cluster cluster;
 	struct partition_cache cache;
+	struct topic_index index;
 	struct coordinator_slots slots;
 	struct removal removal;
 	struct spread spread;

@@ -57,6 +57,7 @@ stop_kafka(struct process *d)
 	request_free_calls(k);
 	poll_close(k);
 	partitions_close(k);
+	topic_ids_close(&k->index);
 	cleaner_close(k);
 	slots_close(k);
 	coordinator_close(k);

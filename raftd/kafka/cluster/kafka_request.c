@@ -34,7 +34,36 @@ struct call {
 	LIST_ENTRY(call) link;
 };
 
+struct request_copy {
+	struct request_copy *next;
+	uint8_t data[];
+};
+
 /* ---- memory -------------------------------------------------------------- */
+
+struct mp_span
+request_copy(struct request *r, struct mp_span s)
+{
+	struct request_copy *c = malloc(sizeof(*c) + s.len);
+
+	if (c == NULL)
+		return mp_span(NULL, 0);
+	memcpy(c->data, s.p, s.len);
+	c->next = r->copies;
+	r->copies = c;
+	return mp_span(c->data, s.len);
+}
+
+static void
+free_copies(struct request *r)
+{
+	struct request_copy *c;
+
+	while ((c = r->copies) != NULL) {
+		r->copies = c->next;
+		free(c);
+	}
+}
 
 static void
 free_parts(struct request *r)
@@ -56,6 +85,7 @@ kafka_request_free(struct request *r)
 	if (r->is_started && r->api->handler->release != NULL)
 		r->api->handler->release(r);
 	free_parts(r);
+	free_copies(r);
 	free(r->transaction);
 	mp_buf_release(&r->in);
 	mp_buf_release(&r->out);
@@ -213,11 +243,15 @@ request_read_parts(struct request *r, size_t part_len_min,
     void (*read)(struct request *, struct part *))
 {
 	int32_t topics = field_count(r, 2 + 4), parts;
-	struct mp_span topic;
+	struct mp_span topic = {NULL, 0};
+	const uint8_t *uuid = NULL;
 	struct part *p;
 
 	for (int32_t i = 0; i < topics && !r->reader.is_bad; i++) {
-		topic = field_text(r);
+		if (request_has_uuids(r))
+			uuid = kt_uuid(&r->reader);
+		else
+			topic = field_text(r);
 		parts = field_count(r, part_len_min);
 		for (int32_t j = 0; j < parts && !r->reader.is_bad; j++) {
 			p = request_add_part(r);
@@ -225,6 +259,7 @@ request_read_parts(struct request *r, size_t part_len_min,
 				return false;
 			p->topic_number = (uint32_t)i;
 			p->topic = topic;
+			p->uuid = uuid;
 			p->number = kt_i32(&r->reader);
 			if (read == NULL)
 				continue;
@@ -285,7 +320,10 @@ request_put_parts(
 	field_put_count(r, &r->out, topics);
 	for (i = 0; i < r->parts;) {
 		end = find_topic_end(r, i);
-		field_put_text(r, &r->out, r->part[i].topic);
+		if (r->part[i].uuid != NULL)
+			mp_put_raw(&r->out, r->part[i].uuid, KT_UUID_LEN);
+		else
+			field_put_text(r, &r->out, r->part[i].topic);
 		field_put_count(r, &r->out, end - i);
 		for (; i < end; i++) {
 			kt_put_i32(&r->out, r->part[i].number);

@@ -52,6 +52,7 @@ struct fetch_entry;
 struct kafka;
 struct part;
 struct request;
+struct request_copy;
 struct transaction;
 TAILQ_HEAD(request_list, request);
 
@@ -103,6 +104,8 @@ struct api {
 	/* First version with the compact encoding (kt_compact()).  0: no
 	 * supported version uses it; COMPACT_ALWAYS: all versions use it. */
 	int16_t compact_from;
+	/* First version that names topics only by UUID (topic_ids.h), or 0. */
+	int16_t uuids_from;
 	bool overlaps; /* requests of this kind may run in parallel */
 	bool changes;  /* a write: it continues if the client disconnects */
 	bool needs_no_cluster; /* needs no information about the cluster */
@@ -141,6 +144,8 @@ struct part {
 	uint32_t topic_number;
 	struct mp_span topic; /* points into the request, like `data` */
 	struct mp_span data;
+	/* UUID of the topic, in the request; NULL: the request has a name */
+	const uint8_t *uuid;
 	int32_t number;
 	int64_t offset, time;
 	int64_t start, end; /* offsets of the partition; -1: unknown */
@@ -232,6 +237,13 @@ struct request {
 	uint32_t next_part; /* the search for parts to read resumes here */
 	/* Called once instead of respond() when no call is open. */
 	void (*next)(struct request *);
+	/* for topic_ids_resolve() */
+	struct {
+		void (*next)(struct request *);
+		uint64_t updates;    /* of the index, before the wait */
+		uint64_t leader_rev; /* UINT64_MAX: not asked yet */
+	} ids;
+	struct request_copy *copies; /* see request_copy() */
 	/* for partitions_look_up() */
 	enum partitions_lookup lookup;
 	bool creates_all;
@@ -263,6 +275,9 @@ void request_count_output(struct request *, int64_t len);
  */
 enum kafka_error request_count_unpacked(struct request *, size_t len);
 
+/* Return a copy that belongs to the request, or {NULL, 0} if out of memory. */
+struct mp_span request_copy(struct request *, struct mp_span);
+
 /* Return true if the client has disconnected, and gets no response. */
 bool request_is_abandoned(const struct request *);
 /* Return the name of the client, as in raftd.access(5). */
@@ -273,6 +288,13 @@ static inline bool
 request_is_compact(const struct request *r)
 {
 	return r->api->compact_from != 0 && r->version >= r->api->compact_from;
+}
+
+/* Return true if the request and its response have UUIDs instead of names. */
+static inline bool
+request_has_uuids(const struct request *r)
+{
+	return r->api->uuids_from != 0 && r->version >= r->api->uuids_from;
 }
 
 /* Write the throttle time if the version of the request is at least `since`. */
@@ -301,6 +323,7 @@ bool request_reserve_parts(struct request *, uint32_t count);
  * partition.  The callback `read` reads the fields that follow the partition
  * number; it is NULL if the list contains only numbers.  Return false if the
  * request was rejected.  A null list has no parts, and r->part is then NULL.
+ * If the request has UUIDs, the parts have no names until topic_ids_resolve().
  */
 bool request_read_parts(struct request *, size_t part_len_min,
     void (*read)(struct request *, struct part *));

@@ -64,6 +64,15 @@ kt_i64(struct kt_reader *f)
 	return (int64_t)be64toh(n);
 }
 
+const uint8_t *
+kt_uuid(struct kt_reader *f)
+{
+	static const uint8_t null[KT_UUID_LEN];
+	const uint8_t *p = read_raw(f, KT_UUID_LEN);
+
+	return p == NULL ? null : p;
+}
+
 uint64_t
 kt_varint(struct kt_reader *f)
 {

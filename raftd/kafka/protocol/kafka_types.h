@@ -24,6 +24,8 @@
 #include "raftctl/lib/wire/kafka_keys.h"
 #include "raftctl/lib/wire/mp.h"
 
+#define KT_UUID_LEN 16
+
 struct kt_reader {
 	const uint8_t *p, *end;
 	bool is_bad;
@@ -49,6 +51,8 @@ int64_t kt_i64(struct kt_reader *);
  */
 struct mp_span kt_text(struct kt_reader *);
 struct mp_span kt_bytes(struct kt_reader *);
+/* Return KT_UUID_LEN bytes.  After an error, they are all 0. */
+const uint8_t *kt_uuid(struct kt_reader *);
 /* Read a value that was written by kt_put_varint(). */
 uint64_t kt_varint(struct kt_reader *);
 /*

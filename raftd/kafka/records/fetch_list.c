@@ -107,7 +107,7 @@ read_entries(
 	const size_t len = entry_len(r), offset_at = offset_position(r);
 	uint8_t route[PARTITION_GROUPS_MAX];
 	const struct partition_record *layout =
-	    partitions_route(r, topic->name, route);
+	    partitions_route(r, topic->name, NULL, route);
 
 	for (; l->entries < topic->end; l->entries++, r->reader.p += len) {
 		struct fetch_entry *e = &l->entry[l->entries];

@@ -453,6 +453,13 @@ refresh_leaders(struct request *r)
 		cluster_refresh_all(r);
 }
 
+/* Return true if the cached topic is an earlier one than the part means. */
+static bool
+is_outdated(const struct topic *t, const struct part *p)
+{
+	return p->uuid != NULL && t->id < topic_uuid_id(p->uuid);
+}
+
 void
 partitions_look_up(struct request *r, enum partitions_lookup lookup,
     void (*next)(struct request *))
@@ -482,23 +489,46 @@ partitions_look_up(struct request *r, enum partitions_lookup lookup,
 		t = partitions_find(r->kafka, p->topic);
 		if (lookup == PARTITIONS_CACHED && t != NULL &&
 		    t->checked == cluster_changes(&r->kafka->cluster) &&
-		    has_all_parts(r, p, t) && leads_all_parts(r, p, t))
+		    !is_outdated(t, p) && has_all_parts(r, p, t) &&
+		    leads_all_parts(r, p, t))
 			create_missing(r, p);
 		else
 			query_topic_record(r, p, lookup);
 	}
 }
 
+static struct topic *
+find_with_uuid(const struct kafka *k, struct mp_span name, const uint8_t *uuid)
+{
+	struct topic *t = partitions_find(k, name);
+
+	return t == NULL || uuid == NULL || t->id == topic_uuid_id(uuid) ? t
+									 : NULL;
+}
+
+struct topic *
+partitions_topic_of(const struct part *p)
+{
+	return find_with_uuid(p->request->kafka, p->topic, p->uuid);
+}
+
+enum kafka_error
+partitions_missing_error(const struct part *p)
+{
+	return p->uuid != NULL ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC;
+}
+
 enum kafka_error
 partitions_check(struct request *r, struct part *p)
 {
-	const struct topic *t = partitions_find(r->kafka, p->topic);
+	const struct topic *t = partitions_topic_of(p);
 	const struct streams *s;
 
 	if (p->error != KAFKA_NONE)
 		return p->error;
-	if (!part_is_valid(p) || t == NULL ||
-	    (uint32_t)p->number >= t->layout.parts)
+	if (t == NULL)
+		return partitions_missing_error(p);
+	if (!part_is_valid(p) || (uint32_t)p->number >= t->layout.parts)
 		return KAFKA_UNKNOWN_TOPIC;
 	p->topic_id = t->id;
 	p->group = partition_record_group(&t->layout, (uint32_t)p->number);
@@ -511,10 +541,10 @@ partitions_check(struct request *r, struct part *p)
 
 const struct partition_record *
 partitions_route(const struct request *r, struct mp_span topic,
-    uint8_t route[PARTITION_GROUPS_MAX])
+    const uint8_t *uuid, uint8_t route[PARTITION_GROUPS_MAX])
 {
 	const struct kafka *k = r->kafka;
-	const struct topic *t = partitions_find(k, topic);
+	const struct topic *t = find_with_uuid(k, topic, uuid);
 	const struct streams *s;
 
 	if (t == NULL || t->checked != cluster_changes(&k->cluster))

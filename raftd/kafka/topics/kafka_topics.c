@@ -225,10 +225,10 @@ topics_get(struct request *r, struct part *p)
 	const struct topic *t = NULL;
 
 	if (p->error == KAFKA_NONE) {
-		t = partitions_find(r->kafka, p->topic);
+		t = partitions_topic_of(p);
 		if (t == NULL)
 			topics_set_error(
-			    p, KAFKA_UNKNOWN_TOPIC, "no such topic");
+			    p, partitions_missing_error(p), "no such topic");
 		else
 			p->error = rights_check_topic(r, p->topic, &t->layout);
 	}

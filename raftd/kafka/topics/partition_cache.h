@@ -95,6 +95,13 @@ void partitions_look_up(
  */
 struct topic *partitions_find(const struct kafka *, struct mp_span topic);
 /*
+ * Return the topic of a part from the cache.  Return NULL if it is missing, or
+ * if the part has the UUID of another topic with this name.
+ */
+struct topic *partitions_topic_of(const struct part *);
+/* Return the error for a part whose topic does not exist. */
+enum kafka_error partitions_missing_error(const struct part *);
+/*
  * Check whether this server accepts requests for the partition, and store its
  * group and the ID of its topic in the part.  The caller must have called
  * partitions_look_up().
@@ -105,9 +112,11 @@ enum kafka_error partitions_check(struct request *, struct part *);
  * they exist, this server leads them, and the client has the right.  Return the
  * topic's layout, or NULL if there are no such partitions.  Set route[i] to the
  * index of layout->group[i] in cluster.streams, or to PARTITIONS_NO_ROUTE.
+ * `uuid` is NULL if the request has the name.
  */
 const struct partition_record *partitions_route(const struct request *,
-    struct mp_span topic, uint8_t route[PARTITION_GROUPS_MAX]);
+    struct mp_span topic, const uint8_t *uuid,
+    uint8_t route[PARTITION_GROUPS_MAX]);
 /*
  * Process a reply about a partition: if the partition does not exist, remove
  * the topic from the cache.
