@@ -111,12 +111,14 @@ check_target(struct load *l, struct load_job *j, struct topic_group *g)
 static void
 put_own_settings(struct mp_buf *b, const struct stream_topic *t)
 {
-	mp_put_map(b, 5 + t->retention.has_ms);
+	mp_put_map(b, 5 + t->retention.has_ms + (t->policy.lag_max_ms != 0));
 	if (t->retention.has_ms)
 		mp_put_kv_u64(b, "retention_ms", t->retention.ms);
 	mp_put_kv_u64(b, "retention_bytes", t->retention.bytes);
 	mp_put_kv_u64(b, "cleanup", t->policy.cleanup);
 	mp_put_kv_u64(b, "lag_ms", t->policy.lag_ms);
+	if (t->policy.lag_max_ms != 0)
+		mp_put_kv_u64(b, "lag_max_ms", t->policy.lag_max_ms);
 	mp_put_kv_u64(b, "tombstone_ms", t->policy.tombstone_ms);
 }
 

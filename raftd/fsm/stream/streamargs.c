@@ -87,6 +87,7 @@ static const struct option {
     {5, "cleanup", POLICY, NUMBER, STREAM_CLEANUP_BOTH, 0, 0, AT(cleanup)},
     {5, "lag_ms", POLICY, NUMBER, INT64_MAX, 0, 0, AT(lag_ms)},
     {5, "tombstone_ms", POLICY, NUMBER, INT64_MAX, 0, 0, AT(tombstone_ms)},
+    {13, "lag_max_ms", POLICY, NUMBER, INT64_MAX, 0, 0, AT(lag_max_ms)},
     {5, "run", STREAM_REWRITE | STREAM_REPLACE, NUMBER, UINT64_MAX, 0, 0,
 	AT(run)},
     {5, "count", STREAM_REWRITE, NUMBER, SEQ_MAX, STREAM_HAS_COUNT, 0,

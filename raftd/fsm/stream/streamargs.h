@@ -84,7 +84,7 @@ struct stream_args {
 	uint64_t topic_id;   /* 0: none, see streamids.h */
 	uint64_t generation; /* 0: none, see stream_reader_fence() */
 	uint64_t members; /* not 0: list the members instead of the positions */
-	uint64_t version, cleanup, lag_ms, tombstone_ms;
+	uint64_t version, cleanup, lag_ms, lag_max_ms, tombstone_ms;
 	uint64_t run, pieces, tombstones;
 	uint64_t brief; /* not 0: a read may stop at the end of a segment */
 	/* options of transactions, for streamtxn.h */

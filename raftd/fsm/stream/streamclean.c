@@ -79,6 +79,23 @@ purge_time(const struct stream_part *p)
 	return p->clean.tombstones_time + (ms > pause ? ms : pause);
 }
 
+/*
+ * Return the time at which the oldest dirty record needs a run because of
+ * lag_max_ms, or UINT64_MAX.  A stamp is the time of the last record of its
+ * segment.  The first record can be older by two of the SEGMENTS_PER_AGE
+ * periods, if segments have merged.
+ */
+static uint64_t
+overdue_time(const struct stream_part *p)
+{
+	const uint64_t ms = stream_lag_max_ms(p->topic);
+
+	if (ms == 0 || p->marks == p->clean.pieces)
+		return UINT64_MAX;
+	return p->mark[p->clean.pieces].stamp + ms -
+	       2 * (ms / SEGMENTS_PER_AGE + 1);
+}
+
 static bool
 is_worth_cleaning(const struct fsm *f, const struct stream_part *p)
 {
@@ -91,7 +108,8 @@ is_worth_cleaning(const struct fsm *f, const struct stream_part *p)
 	/* The limit depends on the whole group.  Otherwise the runs of many
 	 * partitions could trigger each other endlessly. */
 	if (f->log_bytes - p->clean.log_bytes > HELD_LOG + 2 * f->bytes ||
-	    purge_time(p) <= f->time)
+	    purge_time(p) <= f->time ||
+	    (old > p->clean.pieces && overdue_time(p) <= f->time))
 		return true;
 	return dirty >= clean &&
 	       (dirty >= DIRTY_BYTES ||
@@ -111,6 +129,7 @@ streamclean_set_due(struct fsm *f, const struct stream_part *p)
 	uint32_t old = count_old_segments(f, p);
 
 	wake_at(f, purge_time(p));
+	wake_at(f, overdue_time(p));
 	if (old > p->clean.pieces)
 		wake_at(f, p->mark[old - 1].stamp + DIRTY_PAUSE_MS);
 	if (old < p->marks)
@@ -313,6 +332,7 @@ stream_set_settings(struct stream_topic *t, const struct stream_args *a)
 	t->policy = (struct stream_policy){.version = a->version,
 	    .cleanup = a->cleanup,
 	    .lag_ms = a->lag_ms,
+	    .lag_max_ms = a->lag_max_ms,
 	    .tombstone_ms = a->tombstone_ms};
 }
 

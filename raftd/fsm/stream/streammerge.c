@@ -51,6 +51,7 @@ suits_compaction(const struct stream_part *p, const struct stream_mark *first,
     const struct stream_mark *last, uint64_t end)
 {
 	return is_same_period(first, last, p->topic->policy.lag_ms) &&
+	       is_same_period(first, last, stream_lag_max_ms(p->topic)) &&
 	       end <= stream_stable(p) &&
 	       (p->run.id == 0 || last->offset != p->run.end);
 }

@@ -104,6 +104,7 @@ static const struct stream_row rows[] = {
 	 "topic, [partition, ...], {options}",
 	 "bytes, array, {retention_ms: integer, retention_bytes: integer, "
 	 "version: integer, cleanup: integer, lag_ms: integer, "
+	 "lag_max_ms: integer, "
 	 "tombstone_ms: integer, topic_id: integer, restore: integer, "
 	 "session: string, seq: integer, ack: integer, since: integer}",
 	 "create partitions; the options limit the age and size of each"},
@@ -168,6 +169,7 @@ static const struct stream_row rows[] = {
     {{"stream.configure", FSM_COMMAND, FSM_RIGHT_TOUCHED, "topic, {options}",
 	 "bytes, {retention_ms: integer, retention_bytes: integer, "
 	 "version: integer, cleanup: integer, lag_ms: integer, "
+	 "lag_max_ms: integer, "
 	 "tombstone_ms: integer, topic_id: integer, restore: integer}",
 	 "replace the settings of a topic"},
 	{5, STREAM_CONFIGURE, "t", "topic, {}"}, changes_topic,

@@ -117,6 +117,8 @@ put_state(struct mp_buf *b, const struct fsm *f)
 		if (stream_has_policy(t))
 			PUT(b, t->policy.version, t->policy.cleanup,
 			    t->policy.lag_ms, t->policy.tombstone_ms);
+		if (stream_has_policy(t) && f->rules.level >= FSM_LEVEL_TIMERS)
+			mp_put_u64(b, t->policy.lag_max_ms);
 		if (t->restore != 0)
 			PUT(b, t->restore, t->is_hidden);
 		mp_put_array(b, t->parts);
@@ -404,6 +406,8 @@ get_topic(struct stream_input *input, struct fsm *f)
 		t->policy.cleanup = get_number(input);
 		t->policy.lag_ms = get_number(input);
 		t->policy.tombstone_ms = get_number(input);
+		if (f->rules.level >= FSM_LEVEL_TIMERS)
+			t->policy.lag_max_ms = get_number(input);
 		if (t->policy.cleanup > STREAM_CLEANUP_BOTH)
 			(void)set_input_error(input, -EBADMSG);
 	}

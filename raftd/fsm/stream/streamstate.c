@@ -328,9 +328,11 @@ cleaning_digest(const struct stream_part *p, struct fsm_digest d)
 	uint64_t n[] = {d.hi, d.lo, t->version, t->cleanup, t->lag_ms,
 	    t->tombstone_ms, p->clean.pieces, p->clean.end, p->clean.log_bytes,
 	    p->clean.tombstones_end, p->clean.tombstones_time, p->run.id,
-	    p->run.next, p->run.end, p->run.purge, p->run.sum, p->run.pieces};
+	    p->run.next, p->run.end, p->run.purge, p->run.sum, p->run.pieces,
+	    t->lag_max_ms};
 
-	return digest_of_u64(n, sizeof(n) / sizeof(n[0]));
+	return digest_of_u64(
+	    n, sizeof(n) / sizeof(n[0]) - (t->lag_max_ms == 0));
 }
 
 static struct fsm_digest
@@ -404,6 +406,7 @@ is_segment_full(
     const struct fsm *f, const struct stream_part *p, uint64_t bytes)
 {
 	uint64_t ms = stream_keep_ms(f, p);
+	const uint64_t lag_ms = stream_lag_max_ms(p->topic);
 
 	return p->marks == p->clean.pieces ||
 	       stream_is_sealed(f, &p->mark[p->marks - 1]) ||
@@ -412,6 +415,8 @@ is_segment_full(
 	       (p->run.id != 0 && p->end == p->run.end) ||
 	       p->sum - p->mark[p->marks - 1].sum >= SEGMENT_BYTES ||
 	       f->log_bytes - p->opened >= SEGMENT_LOG ||
+	       (lag_ms != 0 &&
+		   f->time - p->since > lag_ms / SEGMENTS_PER_AGE) ||
 	       (ms != 0 && f->time - p->since > ms / SEGMENTS_PER_AGE);
 }
 

@@ -45,7 +45,9 @@
 #define SEGMENT_LOG (64u << 20)
 /* From level 9 on, a larger batch begins a segment, so that copies fit. */
 #define SEGMENT_BATCH_MAX (32u << 20)
-#define SEGMENTS_PER_AGE 32  /* segments per retention time */
+#define SEGMENTS_PER_AGE 32 /* segments per retention time */
+/* A lower lag_max_ms would rewrite a busy partition without a pause. */
+#define LAG_MAX_MS_MIN 5000
 #define ENTRY_EXTRA 48	     /* overhead of an entry in the log, in bytes */
 #define TERMS_MAX (1u << 20) /* maximum number of stored terms */
 #define CHANGES 1024	     /* changes that are kept for long polls */
@@ -143,9 +145,10 @@ struct stream_retention {
 };
 
 struct stream_policy {
-	uint64_t version;      /* older settings are refused */
-	uint64_t cleanup;      /* enum stream_cleanup */
-	uint64_t lag_ms;       /* younger records are not compacted */
+	uint64_t version;    /* older settings are refused */
+	uint64_t cleanup;    /* enum stream_cleanup */
+	uint64_t lag_ms;     /* younger records are not compacted */
+	uint64_t lag_max_ms; /* older records must be compacted; 0: no limit */
 	uint64_t tombstone_ms; /* minimum life of a clean tombstone */
 };
 
@@ -294,7 +297,17 @@ static inline bool
 stream_has_policy(const struct stream_topic *t)
 {
 	return (t->policy.version | t->policy.cleanup | t->policy.lag_ms |
-		   t->policy.tombstone_ms | t->restore) != 0;
+		   t->policy.lag_max_ms | t->policy.tombstone_ms |
+		   t->restore) != 0;
+}
+
+/* Return the age at which the records of a topic must be compacted, or 0. */
+static inline uint64_t
+stream_lag_max_ms(const struct stream_topic *t)
+{
+	const uint64_t ms = t->policy.lag_max_ms;
+
+	return ms == 0 || ms > LAG_MAX_MS_MIN ? ms : LAG_MAX_MS_MIN;
 }
 
 /* Return true if a run has changed the partition, or is in progress. */
