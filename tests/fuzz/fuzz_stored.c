@@ -12,8 +12,8 @@
 
 #include "raftctl/command/keys/etcd_output.h"
 #include "raftctl/command/topics/kafka_batch.h"
-#include "raftctl/lib/wire/partition_record.h"
 #include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/wire/topic_settings.h"
 #include "raftd/gateway/auth/auth_table.h"
 #include "raftd/gateway/auth/auth_token.h"
 #include "raftd/gateway_common/reply.h"
@@ -107,7 +107,7 @@ parse_topic(struct mp_span value)
 	partition_record_change(&b, value, &p.settings);
 	assert(partition_record_read(span_of(&b), &again) == 0);
 	assert(again.parts == p.parts);
-	assert(memcmp(&again.settings, &p.settings, sizeof(p.settings)) == 0);
+	assert(settings_equal(&again.settings, &p.settings));
 	assert(p.parts == 0 || memcmp(again.at, p.at, p.parts) == 0);
 	partition_record_release(&again);
 	partition_record_release(&p);

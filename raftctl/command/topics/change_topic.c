@@ -306,19 +306,21 @@ struct changes {
 
 static enum wire_status
 apply_changes(
-    struct topic_cluster *c, const struct changes *ch, struct topic_settings *s)
+    struct topic_cluster *c, const struct changes *ch, struct settings_draft *d)
 {
+	const char *why;
+
 	for (unsigned i = 0; i < ch->count; i++) {
 		const struct setting_change *one = &ch->change[i];
-		const char *why =
-		    settings_change(ch->cluster, s, one->name, one->value);
 
+		why = settings_change(ch->cluster, d, one->name, one->value);
 		if (why != NULL)
 			return topic_fail(c, WIRE_USAGE,
 			    "cannot set '%.*s': %s", (int)one->name.len,
 			    (const char *)one->name.p, why);
 	}
-	return WIRE_OK;
+	why = settings_check(&d->settings);
+	return why == NULL ? WIRE_OK : topic_fail(c, WIRE_USAGE, "%s", why);
 }
 
 /* Send settings to a group, with the version and the ID of a record. */
@@ -390,24 +392,24 @@ refresh_record(struct topic_cluster *c, struct found_topic *t)
 	    (int)t->name.len, (const char *)t->name.p);
 }
 
-/* Store the changes in the record, and set *s to the new settings. */
+/* Store the changes in the record, and set *d to the new settings. */
 static enum wire_status
 change_record(struct topic_cluster *c, struct found_topic *t,
-    const struct changes *ch, struct topic_settings *s)
+    const struct changes *ch, struct settings_draft *d)
 {
 	for (int i = 0; i < TRIES_MAX; i++) {
 		const struct topic_record *r = &t->record;
 		struct mp_buf text, b;
 		enum wire_status st;
 
-		*s = r->layout.settings;
-		st = apply_changes(c, ch, s);
+		settings_begin(d, &r->layout.settings);
+		st = apply_changes(c, ch, d);
 		if (st != WIRE_OK ||
-		    memcmp(s, &r->layout.settings, sizeof(*s)) == 0)
+		    settings_equal(&d->settings, &r->layout.settings))
 			return st;
 		mp_buf_init(&text);
 		partition_record_change(
-		    &text, mp_span(r->text.data, r->text.len), s);
+		    &text, mp_span(r->text.data, r->text.len), &d->settings);
 		own_keys_change_topic(&b, t->name, r->rev, &r->layout, &text);
 		mp_buf_release(&text);
 		st = topic_txn(c, &b, NULL);
@@ -445,19 +447,19 @@ configure_kafka_topic(
     struct topic_cluster *c, struct found_topic *t, struct changes *ch)
 {
 	enum wire_status st = check_kafka_right(c, t);
-	struct topic_settings s;
+	struct settings_draft d;
 	uint64_t began_ms;
 
 	if (st == WIRE_OK)
 		st = read_cluster(c, t, &ch->cluster);
 	if (st == WIRE_OK)
-		st = change_record(c, t, ch, &s);
+		st = change_record(c, t, ch, &d);
 	if (st == WIRE_NOSPACE) {
-		if (spread_to_groups(c, t, &s) != WIRE_OK)
+		if (spread_to_groups(c, t, &d.settings) != WIRE_OK)
 			return c->error.status;
 		began_ms = mono_ms();
 		do
-			st = change_record(c, t, ch, &s);
+			st = change_record(c, t, ch, &d);
 		while (st == WIRE_NOSPACE && waits_for_space(c, began_ms));
 		st = explain(c, st,
 		    "the settings are in effect, but Kafka clients do not see "
@@ -494,7 +496,7 @@ static enum wire_status
 configure_stream_topic(
     struct topic_cluster *c, struct found_topic *t, struct changes *ch)
 {
-	struct topic_settings s = {.cleanup = CLEANUP_DELETE};
+	struct settings_draft d;
 	uint64_t id = t->record.store_rev;
 	struct topic_listing now;
 	enum wire_status st = fit_id(c, t->group[0], &id);
@@ -506,18 +508,19 @@ configure_stream_topic(
 		st = check_limits_only(c, ch, &now.has_retention_ms);
 	if (st != WIRE_OK)
 		return st;
-	s.retention_ms = now.retention_ms;
-	s.retention_bytes = now.retention_bytes;
-	st = apply_changes(c, ch, &s);
+	settings_begin(&d, NULL);
+	d.settings.retention_ms = now.retention_ms;
+	d.settings.retention_bytes = now.retention_bytes;
+	st = apply_changes(c, ch, &d);
 	if (st != WIRE_OK)
 		return st;
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, t->name.p, t->name.len);
 	mp_put_map(&b, 1 + now.has_retention_ms + (id != 0));
-	mp_put_kv_u64(&b, "retention_bytes", s.retention_bytes);
+	mp_put_kv_u64(&b, "retention_bytes", d.settings.retention_bytes);
 	if (now.has_retention_ms)
-		mp_put_kv_u64(&b, "retention_ms", s.retention_ms);
+		mp_put_kv_u64(&b, "retention_ms", d.settings.retention_ms);
 	if (id != 0)
 		mp_put_kv_u64(&b, "topic_id", id);
 	return topic_call(

@@ -482,6 +482,19 @@ set_limits(struct survey *v, uint64_t ms, uint64_t bytes)
 	set_number(v, "retention.ms", ms == 0 ? -1 : (int64_t)ms);
 }
 
+/* Add the settings that were set, and the defaults of the others. */
+static void
+set_kafka_settings(struct survey *v, const struct topic_settings *s)
+{
+	char value[TOPIC_GIVEN_MAX];
+
+	for (const struct known_setting *k = known_settings; k->name != NULL;
+	     k++)
+		if (settings_get(s, k, value) || k->usual != NULL)
+			(void)json_object_set_new(
+			    v->settings, k->name, json_string(value));
+}
+
 /* Add the partitions of a Kafka topic that are in one group. */
 static enum wire_status
 add_kafka_group(struct survey *v, const struct found_topic *t, uint32_t id)
@@ -511,15 +524,10 @@ static json_t *
 describe_kafka(struct survey *v, const struct found_topic *t)
 {
 	const struct partition_record *layout = &t->record.layout;
-	const struct topic_settings *s = &layout->settings;
 	struct mp_buf name;
 	json_t *j;
 
-	(void)json_object_set_new(v->settings, "cleanup.policy",
-	    json_string(settings_policy_name(s)));
-	set_number(v, "delete.retention.ms", (int64_t)s->tombstone_ms);
-	set_number(v, "min.compaction.lag.ms", (int64_t)s->lag_ms);
-	set_limits(v, s->retention_ms, s->retention_bytes);
+	set_kafka_settings(v, &layout->settings);
 	for (uint32_t i = 0; i < layout->parts; i++)
 		(void)json_array_append_new(v->ranges, json_null());
 	for (unsigned i = 0; i < layout->groups; i++)

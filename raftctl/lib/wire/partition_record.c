@@ -10,6 +10,8 @@
 #include <string.h>
 
 #define POLICY "policy="
+#define GIVEN "given="
+#define PADDING '_'
 
 /*
  * Read a decimal number followed by the character `end`, and advance `s` past
@@ -79,44 +81,75 @@ read_run(struct mp_span *s, struct partition_record *p)
 	return 0;
 }
 
+/* Advance past a prefix.  Return false if `s` does not begin with it. */
+static bool
+skip_prefix(struct mp_span *s, const char *prefix)
+{
+	const size_t len = strlen(prefix);
+
+	if (s->len < len || memcmp(s->p, prefix, len) != 0)
+		return false;
+	*s = mp_span(s->p + len, s->len - len);
+	return true;
+}
+
+/* Read the value of the field `given`, and the space after it. */
+static int
+read_given(struct mp_span *s, struct partition_record *p)
+{
+	char text[TOPIC_GIVEN_MAX];
+	size_t len = 0, i = 0;
+
+	for (; i < s->len && s->p[i] != ' '; i++) {
+		if (s->p[i] == PADDING)
+			continue;
+		if (s->p[i] < ' ' || s->p[i] > '~' || len + 1 == sizeof(text))
+			return -EBADMSG;
+		text[len++] = (char)s->p[i];
+	}
+	if (i == s->len || len == 0 || text[len - 1] != ';')
+		return -EBADMSG;
+	*s = mp_span(s->p + i + 1, s->len - i - 1);
+	p->settings.given = p->given = strndup(text, len);
+	return p->given != NULL ? 0 : -ENOMEM;
+}
+
 /* Read the fields before the partitions, and the space after them. */
 static int
-read_settings(struct mp_span *s, struct topic_settings *out)
+read_settings(struct mp_span *s, struct partition_record *p)
 {
-	const size_t len = strlen(POLICY);
+	struct topic_settings *out = &p->settings;
 
 	*out = (struct topic_settings)TOPIC_SETTINGS_DEFAULT;
 	if (read_decimal(s, ' ', UINT64_MAX, &out->retention_ms) < 0 ||
 	    read_decimal(s, ' ', UINT64_MAX, &out->retention_bytes) < 0)
 		return -EBADMSG;
-	if (s->len < len || memcmp(s->p, POLICY, len) != 0)
-		return 0;
-	*s = mp_span(s->p + len, s->len - len);
-	if (read_decimal(s, ',', CLEANUP_BOTH, &out->cleanup) < 0 ||
-	    read_decimal(s, ',', INT64_MAX, &out->tombstone_ms) < 0)
+	if (skip_prefix(s, POLICY) &&
+	    (read_decimal(s, ',', CLEANUP_BOTH, &out->cleanup) < 0 ||
+		read_decimal(s, ',', INT64_MAX, &out->tombstone_ms) < 0 ||
+		read_decimal(s, ' ', INT64_MAX, &out->lag_ms) < 0))
 		return -EBADMSG;
-	return read_decimal(s, ' ', INT64_MAX, &out->lag_ms);
+	return skip_prefix(s, GIVEN) ? read_given(s, p) : 0;
 }
 
-int
-partition_record_read(struct mp_span record, struct partition_record *out)
+static int
+read_fields(struct mp_span record, bool has_parts, struct partition_record *out)
 {
 	struct partition_record p = {.parts = 0};
 	/* Copy of the record with a space appended, so that a separator follows
 	 * each number. */
 	struct mp_buf text;
 	struct mp_span s;
-	int ret = -EBADMSG;
+	int ret;
 
 	mp_buf_init(&text);
 	mp_put_raw(&text, record.p, record.len);
 	mp_put_raw(&text, " ", 1);
 	s = mp_span(text.data, text.len);
-	if (text.failed)
-		ret = -ENOMEM;
-	else if (read_settings(&s, &p.settings) == 0)
-		ret = s.len > 0 ? 0 : -EBADMSG;
-	while (ret == 0 && s.len > 0)
+	ret = text.failed ? -ENOMEM : read_settings(&s, &p);
+	if (ret == 0 && has_parts && s.len == 0)
+		ret = -EBADMSG;
+	while (ret == 0 && has_parts && s.len > 0)
 		ret = read_run(&s, &p);
 	mp_buf_release(&text);
 	if (ret == 0)
@@ -126,11 +159,26 @@ partition_record_read(struct mp_span record, struct partition_record *out)
 	return ret;
 }
 
+int
+partition_record_read(struct mp_span record, struct partition_record *out)
+{
+	return read_fields(record, true, out);
+}
+
+int
+partition_record_read_settings(
+    struct mp_span record, struct partition_record *out)
+{
+	return read_fields(record, false, out);
+}
+
 void
 partition_record_release(struct partition_record *p)
 {
 	free(p->at);
+	free(p->given);
 	p->at = NULL;
+	p->settings.given = p->given = NULL;
 	p->parts = 0;
 }
 
@@ -141,6 +189,31 @@ put_decimal(struct mp_buf *b, uint64_t n, char separator)
 	int len = snprintf(text, sizeof(text), "%" PRIu64 "%c", n, separator);
 
 	mp_put_raw(b, text, (size_t)len);
+}
+
+/*
+ * Write the field `given`.  Released versions of raftctl read any text as
+ * numbers, each followed by one byte: a COUNT, and then groups until that byte
+ * is no comma.  The padding keeps digits away from the places of a COUNT.
+ */
+static void
+put_given(struct mp_buf *b, const char *given)
+{
+	const char padding = PADDING;
+	bool is_at_count = true; /* GIVEN has an even length */
+
+	mp_put_raw(b, GIVEN, strlen(GIVEN));
+	for (const char *c = given; *c != '\0'; c++) {
+		const bool is_digit = *c >= '0' && *c <= '9';
+
+		if (is_digit && is_at_count)
+			mp_put_raw(b, &padding, 1);
+		mp_put_raw(b, c, 1);
+		is_at_count = !is_at_count && !is_digit && *c != ',';
+	}
+	if (is_at_count)
+		mp_put_raw(b, &padding, 1);
+	mp_put_raw(b, " ", 1);
 }
 
 void
@@ -158,6 +231,8 @@ partition_record_begin(struct mp_buf *record, const struct topic_settings *s)
 		put_decimal(record, s->tombstone_ms, ',');
 		put_decimal(record, s->lag_ms, ' ');
 	}
+	if (s->given != NULL && s->given[0] != '\0')
+		put_given(record, s->given);
 	record->len--;
 }
 
@@ -165,9 +240,10 @@ void
 partition_record_change(
     struct mp_buf *record, struct mp_span old, const struct topic_settings *s)
 {
-	struct topic_settings before;
+	struct partition_record before = {.parts = 0};
 
 	record->failed |= read_settings(&old, &before) < 0;
+	partition_record_release(&before);
 	partition_record_begin(record, s);
 	mp_put_raw(record, " ", 1);
 	mp_put_raw(record, old.p, old.len);

@@ -2,7 +2,8 @@
  * partition_record.h - the location of a topic's partitions, as a record in the
  * first group of the cluster (kafka_keys.h):
  *
- *	RETENTION_MS RETENTION_BYTES [policy=C,T,L] COUNT=GROUP,GROUP,... ...
+ *	RETENTION_MS RETENTION_BYTES [policy=C,T,L] [given=NAME:VALUE;...]
+ *	    COUNT=GROUP,GROUP,... ...
  *
  * COUNT partitions are assigned round-robin to the listed stream groups.  For
  * partitions that were added later, another COUNT and list follow.  A retention
@@ -13,6 +14,9 @@
  * The field `policy` contains the members cleanup, tombstone_ms and lag_ms of
  * struct topic_settings.  It is omitted if they have their defaults, as they
  * always do below feature level 5.  An older raftctl reads it as a COUNT of 0.
+ *
+ * The field `given` exists from feature level 13 on, see topic_settings.h.  It
+ * is padded with underscores, so that an older raftctl also reads it as 0.
  *
  * These functions parse and format records; they make no calls to raftd.
  */
@@ -26,6 +30,7 @@
 
 #define PARTITION_PARTS_MAX 65536
 #define PARTITION_GROUPS_MAX 64 /* groups with partitions of one topic */
+#define TOPIC_GIVEN_MAX 2048	/* length of `given`, with its NUL */
 
 /* Values of cleanup.policy, and of the option `cleanup` of a stream group. */
 enum { CLEANUP_DELETE, CLEANUP_COMPACT, CLEANUP_BOTH };
@@ -35,6 +40,7 @@ struct topic_settings {
 	uint64_t cleanup;
 	uint64_t tombstone_ms; /* delete.retention.ms */
 	uint64_t lag_ms;       /* min.compaction.lag.ms */
+	const char *given;     /* NAME:VALUE; for further settings, or NULL */
 };
 
 /* Default settings, as in Kafka. */
@@ -46,6 +52,7 @@ struct topic_settings {
 
 struct partition_record {
 	struct topic_settings settings;
+	char *given; /* memory of settings.given */
 	uint32_t parts;
 	uint8_t *at; /* index in group[] for each partition */
 	uint32_t group[PARTITION_GROUPS_MAX];
@@ -57,6 +64,9 @@ struct partition_record {
  * -ENOMEM.  After a success, the caller must release *out.
  */
 int partition_record_read(struct mp_span record, struct partition_record *out);
+/* Like partition_record_read(), but ignore the partitions, if there are any. */
+int partition_record_read_settings(
+    struct mp_span record, struct partition_record *out);
 void partition_record_release(struct partition_record *);
 
 /*

@@ -1,45 +1,141 @@
 /*
- * topic_settings.c - parse and check the settings of a topic.
+ * topic_settings.c - change and query the settings of a topic.
  */
 #include "raftctl/lib/wire/topic_settings.h"
 
-#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "raftctl/lib/wire/feature_level.h"
 
-/* Settings of Kafka's storage and replication that have no meaning here. */
-static const char *const ignored[] = {"compression.gzip.level",
-    "compression.lz4.level", "compression.type", "compression.zstd.level",
-    "file.delete.delay.ms", "flush.messages", "flush.ms",
-    "follower.replication.throttled.replicas", "index.interval.bytes",
-    "leader.replication.throttled.replicas", "local.retention.bytes",
-    "local.retention.ms", "max.message.bytes", "message.downconversion.enable",
-    "message.format.version", "min.cleanable.dirty.ratio", "preallocate",
-    "remote.log.copy.disable", "remote.log.delete.on.disable",
-    "remote.storage.enable", "segment.bytes", "segment.index.bytes",
-    "segment.jitter.ms", "segment.ms", "unclean.leader.election.enable"};
+#define NUMBER_MAX 24 /* length of a number or a policy, with its NUL */
 
 static const char unknown[] =
     "unknown topic setting: raftkit-kafka(7) lists the settings";
+static const char too_long[] = "the settings of the topic are too long";
 
-#define NO_LIMIT "9223372036854775807"
-#define FIXED(name, value)                                        \
-	{                                                         \
-		name, value, name ": only " value " is supported" \
+static bool
+is_named(const struct known_setting *k, const char *name)
+{
+	return strcmp(k->name, name) == 0;
+}
+
+static struct mp_span
+span_of_text(const char *s)
+{
+	return mp_span(s, strlen(s));
+}
+
+/* ---- the member `given` -------------------------------------------------- */
+
+/* Return the value of a setting in `given`.  Its pointer is NULL if absent. */
+static struct mp_span
+find_given(const struct topic_settings *s, const char *name)
+{
+	const size_t len = strlen(name);
+	const char *at = s->given, *end;
+
+	for (; at != NULL && (end = strchr(at, ';')) != NULL; at = end + 1)
+		if (strncmp(at, name, len) == 0 && at[len] == ':')
+			return mp_span(
+			    at + len + 1, (size_t)(end - at) - len - 1);
+	return mp_span(NULL, 0);
+}
+
+static uint64_t
+given_limit(const struct topic_settings *s, const char *name)
+{
+	const struct mp_span value = find_given(s, name);
+
+	return value.p == NULL
+		   ? INT64_MAX
+		   : (uint64_t)strtoll((const char *)value.p, NULL, 10);
+}
+
+/*
+ * Replace the value of a setting, or remove it if `value` is NULL.  Keep the
+ * order of the table, so that equal settings have equal texts.
+ */
+static bool
+replace_given(
+    struct settings_draft *d, const struct known_setting *k, const char *value)
+{
+	char text[TOPIC_GIVEN_MAX] = "";
+	struct mp_span one;
+	size_t len = 0;
+
+	for (const struct known_setting *at = known_settings;
+	     at->name != NULL && len < sizeof(text); at++) {
+		one = at != k	      ? find_given(&d->settings, at->name)
+		      : value != NULL ? span_of_text(value)
+				      : mp_span(NULL, 0);
+		if (one.p != NULL)
+			len += (size_t)snprintf(text + len, sizeof(text) - len,
+			    "%s:%.*s;", at->name, (int)one.len,
+			    (const char *)one.p);
 	}
+	if (len < sizeof(text))
+		memcpy(d->text, text, len + 1);
+	return len < sizeof(text);
+}
 
-/* Settings that promise a behavior.  Only one value describes this server. */
-static const struct {
-	const char *name, *value, *refusal;
-} fixed[] = {
-    FIXED("max.compaction.lag.ms", NO_LIMIT),
-    FIXED("message.timestamp.after.max.ms", NO_LIMIT),
-    FIXED("message.timestamp.before.max.ms", NO_LIMIT),
-    FIXED("message.timestamp.difference.max.ms", NO_LIMIT),
-    FIXED("message.timestamp.type", "CreateTime"),
-};
+/* ---- the numbers --------------------------------------------------------- */
+
+/* Convert a limit.  No limit is negative for Kafka, but 0 for raftd. */
+static uint64_t
+limit_of(int64_t n)
+{
+	return n < 0 ? 0 : n == 0 ? 1 : (uint64_t)n;
+}
+
+/* Store a valid value in its number, if the setting has one. */
+static void
+set_number(
+    struct topic_settings *s, const struct known_setting *k, const char *value)
+{
+	const int64_t n = strtoll(value, NULL, 10);
+
+	if (is_named(k, "cleanup.policy"))
+		s->cleanup = strstr(value, "compact") == NULL  ? CLEANUP_DELETE
+			     : strstr(value, "delete") == NULL ? CLEANUP_COMPACT
+							       : CLEANUP_BOTH;
+	else if (is_named(k, "retention.ms"))
+		s->retention_ms = limit_of(n);
+	else if (is_named(k, "retention.bytes"))
+		s->retention_bytes = limit_of(n);
+	else if (is_named(k, "delete.retention.ms"))
+		s->tombstone_ms = (uint64_t)n;
+	else if (is_named(k, "min.compaction.lag.ms"))
+		s->lag_ms = (uint64_t)n;
+}
+
+/* Write the number of a setting.  Return false if the setting has none. */
+static bool
+print_number(const struct topic_settings *s, const struct known_setting *k,
+    char out[NUMBER_MAX])
+{
+	static const char *const policy[] = {
+	    "delete", "compact", "compact,delete"};
+	int64_t n;
+
+	if (is_named(k, "cleanup.policy"))
+		return snprintf(out, NUMBER_MAX, "%s", policy[s->cleanup]) > 0;
+	if (is_named(k, "retention.ms"))
+		n = s->retention_ms == 0 ? -1 : (int64_t)s->retention_ms;
+	else if (is_named(k, "retention.bytes"))
+		n = s->retention_bytes == 0 ? -1 : (int64_t)s->retention_bytes;
+	else if (is_named(k, "delete.retention.ms"))
+		n = (int64_t)s->tombstone_ms;
+	else if (is_named(k, "min.compaction.lag.ms"))
+		n = (int64_t)s->lag_ms;
+	else
+		return false;
+	return snprintf(out, NUMBER_MAX, "%" PRId64, n) > 0;
+}
+
+/* ---- queries ------------------------------------------------------------- */
 
 bool
 settings_can_change(struct settings_cluster k)
@@ -47,209 +143,67 @@ settings_can_change(struct settings_cluster k)
 	return k.level >= FSM_LEVEL_GATEWAYS;
 }
 
-const char *
-settings_policy_name(const struct topic_settings *s)
+bool
+settings_get(const struct topic_settings *s, const struct known_setting *k,
+    char value[TOPIC_GIVEN_MAX])
 {
-	static const char *const name[] = {
-	    "delete", "compact", "compact,delete"};
+	const struct mp_span given = find_given(s, k->name);
 
-	return name[s->cleanup];
-}
-
-/* Read a decimal number that is at least `least`. */
-static bool
-read_setting_number(struct mp_span s, int64_t least, int64_t *out)
-{
-	char text[24], *end;
-
-	if (s.len == 0 || s.len >= sizeof(text))
-		return false;
-	memcpy(text, s.p, s.len);
-	text[s.len] = '\0';
-	errno = 0;
-	*out = strtoll(text, &end, 10);
-	return errno == 0 && end == text + s.len && *out >= least;
-}
-
-/* Read a limit.  No limit is -1 for Kafka, but 0 for raftd. */
-static bool
-read_limit(struct mp_span s, uint64_t *out)
-{
-	int64_t n;
-
-	if (!read_setting_number(s, -1, &n))
-		return false;
-	*out = n < 0 ? 0 : n == 0 ? 1 : (uint64_t)n;
-	return true;
-}
-
-static bool
-read_duration(struct mp_span s, uint64_t *out)
-{
-	int64_t n;
-
-	if (!read_setting_number(s, 0, &n))
-		return false;
-	*out = (uint64_t)n;
-	return true;
-}
-
-/* Remove the first element from a comma-separated list, and return it. */
-static struct mp_span
-take_element(struct mp_span *list)
-{
-	const uint8_t *comma = memchr(list->p, ',', list->len);
-	size_t len = comma != NULL ? (size_t)(comma - list->p) : list->len;
-	struct mp_span s = mp_span(list->p, len);
-
-	len += comma != NULL;
-	*list = mp_span(list->p + len, list->len - len);
-	while (s.len > 0 && s.p[0] == ' ')
-		s = mp_span(s.p + 1, s.len - 1);
-	while (s.len > 0 && s.p[s.len - 1] == ' ')
-		s.len--;
-	return s;
-}
-
-static const char *
-apply_policy(struct settings_cluster k, struct topic_settings *s, int operation,
-    struct mp_span list)
-{
-	const char *invalid =
-	    "cleanup.policy must be 'delete', 'compact' or 'compact,delete'";
-	bool deletes =
-	    operation != SETTING_SET && s->cleanup != CLEANUP_COMPACT;
-	bool compacts =
-	    operation != SETTING_SET && s->cleanup != CLEANUP_DELETE;
-	struct mp_span word;
-
-	while (list.len > 0) {
-		word = take_element(&list);
-		if (mp_span_eq(word, "delete"))
-			deletes = operation != SETTING_REMOVE;
-		else if (mp_span_eq(word, "compact"))
-			compacts = operation != SETTING_REMOVE;
-		else
-			return invalid;
+	if (given.p != NULL) {
+		(void)snprintf(value, TOPIC_GIVEN_MAX, "%.*s", (int)given.len,
+		    (const char *)given.p);
+		return true;
 	}
-	if (!deletes && !compacts)
-		return invalid;
-	if (compacts && !settings_can_change(k))
-		return "compaction needs feature level 5: upgrade all servers";
-	s->cleanup = !compacts ? CLEANUP_DELETE
-		     : deletes ? CLEANUP_BOTH
-			       : CLEANUP_COMPACT;
-	return NULL;
+	if (print_number(s, k, value))
+		return strcmp(value, k->usual) != 0;
+	(void)snprintf(
+	    value, TOPIC_GIVEN_MAX, "%s", k->usual != NULL ? k->usual : "");
+	return false;
 }
 
-static void
-reset_setting(struct topic_settings *s, struct mp_span name)
+bool
+settings_has_append_time(const struct topic_settings *s)
 {
-	const struct topic_settings usual = TOPIC_SETTINGS_DEFAULT;
-
-	if (mp_span_eq(name, "cleanup.policy"))
-		s->cleanup = usual.cleanup;
-	else if (mp_span_eq(name, "retention.ms"))
-		s->retention_ms = usual.retention_ms;
-	else if (mp_span_eq(name, "retention.bytes"))
-		s->retention_bytes = usual.retention_bytes;
-	else if (mp_span_eq(name, "delete.retention.ms"))
-		s->tombstone_ms = usual.tombstone_ms;
-	else if (mp_span_eq(name, "min.compaction.lag.ms"))
-		s->lag_ms = usual.lag_ms;
+	return mp_span_eq(
+	    find_given(s, "message.timestamp.type"), "LogAppendTime");
 }
 
-/* Check a setting that is not stored. */
-static const char *
-check_unstored(
-    struct settings_cluster k, struct mp_span name, struct mp_span value)
+uint64_t
+settings_batch_len_max(const struct topic_settings *s)
 {
-	int64_t n;
-
-	for (size_t i = 0; i < sizeof(ignored) / sizeof(ignored[0]); i++)
-		if (mp_span_eq(name, ignored[i]))
-			return NULL;
-	for (size_t i = 0; i < sizeof(fixed) / sizeof(fixed[0]); i++)
-		if (mp_span_eq(name, fixed[i].name))
-			return mp_span_eq(value, fixed[i].value)
-				   ? NULL
-				   : fixed[i].refusal;
-	if (!mp_span_eq(name, "min.insync.replicas"))
-		return unknown;
-	if (read_setting_number(value, -1, &n) && n <= k.replicas / 2 + 1)
-		return NULL;
-	return "min.insync.replicas must be a number no larger than a majority "
-	       "of the replicas: to require more replicas, use raftd "
-	       "--min-insync";
+	return given_limit(s, "max.message.bytes");
 }
 
-static const char *
-set_setting(struct settings_cluster k, struct topic_settings *s,
-    struct mp_span name, struct mp_span value)
+bool
+settings_equal(const struct topic_settings *a, const struct topic_settings *b)
 {
-	struct topic_settings unused;
-	/* Below the level, a record must stay readable for older servers. */
-	struct topic_settings *policy = settings_can_change(k) ? s : &unused;
-
-	if (mp_span_eq(name, "retention.ms"))
-		return read_limit(value, &s->retention_ms)
-			   ? NULL
-			   : "retention.ms is not a valid number";
-	if (mp_span_eq(name, "retention.bytes"))
-		return read_limit(value, &s->retention_bytes)
-			   ? NULL
-			   : "retention.bytes is not a valid number";
-	if (mp_span_eq(name, "delete.retention.ms"))
-		return read_duration(value, &policy->tombstone_ms)
-			   ? NULL
-			   : "delete.retention.ms is not a valid number";
-	if (mp_span_eq(name, "min.compaction.lag.ms"))
-		return read_duration(value, &policy->lag_ms)
-			   ? NULL
-			   : "min.compaction.lag.ms is not a valid number";
-	return check_unstored(k, name, value);
+	return a->retention_ms == b->retention_ms &&
+	       a->retention_bytes == b->retention_bytes &&
+	       a->cleanup == b->cleanup && a->tombstone_ms == b->tombstone_ms &&
+	       a->lag_ms == b->lag_ms &&
+	       strcmp(a->given != NULL ? a->given : "",
+		   b->given != NULL ? b->given : "") == 0;
 }
 
 const char *
-settings_apply(struct settings_cluster k, struct topic_settings *s,
-    int operation, struct mp_span name, struct mp_span value)
+settings_check(const struct topic_settings *s)
 {
-	if (operation < SETTING_SET || operation > SETTING_REMOVE)
-		return "unknown operation on a topic setting";
-	if (operation == SETTING_RESET) {
-		reset_setting(s, name);
-		return NULL;
-	}
-	if (value.p == NULL)
-		return NULL;
-	if (mp_span_eq(name, "cleanup.policy"))
-		return apply_policy(k, s, operation, value);
-	if (operation != SETTING_SET)
-		return "only cleanup.policy is a list: use SET or DELETE";
-	return set_setting(k, s, name, value);
-}
-
-const char *
-settings_change(struct settings_cluster k, struct topic_settings *s,
-    struct mp_span name, struct mp_span value)
-{
-	struct topic_settings probe = *s;
-
-	if (value.len > 0)
-		return settings_apply(k, s, SETTING_SET, name, value);
-	if (settings_apply(k, &probe, SETTING_SET, name, mp_span("", 0)) ==
-	    unknown)
-		return unknown;
-	return settings_apply(k, s, SETTING_RESET, name, value);
+	return s->lag_ms > given_limit(s, "max.compaction.lag.ms")
+		   ? "min.compaction.lag.ms must not exceed "
+		     "max.compaction.lag.ms"
+		   : NULL;
 }
 
 void
 settings_put_options(struct mp_buf *b, const struct topic_settings *s,
     uint64_t version, uint64_t id)
 {
-	bool deletes = s->cleanup != CLEANUP_COMPACT;
+	const uint64_t lag_max_ms = given_limit(s, "max.compaction.lag.ms");
+	const bool has_lag_max = version != 0 && lag_max_ms < INT64_MAX &&
+				 s->cleanup != CLEANUP_DELETE;
+	const bool deletes = s->cleanup != CLEANUP_COMPACT;
 
-	mp_put_map(b, (version != 0 ? 6 : 2) + (id != 0));
+	mp_put_map(b, (version != 0 ? 6u : 2u) + (id != 0) + has_lag_max);
 	if (id != 0)
 		mp_put_kv_u64(b, "topic_id", id);
 	mp_put_kv_u64(b, "retention_ms", deletes ? s->retention_ms : 0);
@@ -260,4 +214,156 @@ settings_put_options(struct mp_buf *b, const struct topic_settings *s,
 	mp_put_kv_u64(b, "cleanup", s->cleanup);
 	mp_put_kv_u64(b, "lag_ms", s->lag_ms);
 	mp_put_kv_u64(b, "tombstone_ms", s->tombstone_ms);
+	if (has_lag_max)
+		mp_put_kv_u64(b, "lag_max_ms", lag_max_ms);
+}
+
+/* ---- changes ------------------------------------------------------------- */
+
+void
+settings_begin(struct settings_draft *d, const struct topic_settings *from)
+{
+	const struct topic_settings usual = TOPIC_SETTINGS_DEFAULT;
+
+	d->settings = from != NULL ? *from : usual;
+	(void)snprintf(d->text, sizeof(d->text), "%s",
+	    d->settings.given != NULL ? d->settings.given : "");
+	d->settings.given = d->text;
+}
+
+/* Return the reason why the cluster cannot honor a valid value, or NULL. */
+static const char *
+check_support(
+    struct settings_cluster c, const struct known_setting *k, const char *value)
+{
+	if (is_named(k, "cleanup.policy") && value[0] == '\0')
+		return k->refusal;
+	if (is_named(k, "cleanup.policy") && !settings_can_change(c) &&
+	    strstr(value, "compact") != NULL)
+		return "compaction needs feature level 5: upgrade all servers";
+	if (is_named(k, "min.insync.replicas") &&
+	    strtoll(value, NULL, 10) > c.replicas / 2 + 1)
+		return "min.insync.replicas must be a number no larger than a "
+		       "majority of the replicas: to require more replicas, "
+		       "use raftd --min-insync";
+	if (c.level >= FSM_LEVEL_TIMERS)
+		return NULL;
+	if (is_named(k, "message.timestamp.type") &&
+	    strcmp(value, k->usual) != 0)
+		return "LogAppendTime needs feature level 13: upgrade all "
+		       "servers";
+	if (is_named(k, "max.compaction.lag.ms") &&
+	    strcmp(value, k->usual) != 0)
+		return "max.compaction.lag.ms needs feature level 13: upgrade "
+		       "all servers";
+	return NULL;
+}
+
+static const char *
+set_value(struct settings_cluster c, struct settings_draft *d,
+    const struct known_setting *k, const char *value)
+{
+	const char *why = check_support(c, k, value);
+	char number[NUMBER_MAX];
+	bool needs_text;
+
+	if (why != NULL)
+		return why;
+	/* Below its level, a field would be unreadable for older servers. */
+	if (settings_can_change(c) || strncmp(k->name, "retention.", 10) == 0)
+		set_number(&d->settings, k, value);
+	needs_text =
+	    c.level >= FSM_LEVEL_TIMERS &&
+	    (!print_number(&d->settings, k, number) ||
+		strcmp(value, number) != 0 || strcmp(value, k->usual) == 0);
+	return replace_given(d, k, needs_text ? value : NULL) ? NULL : too_long;
+}
+
+static bool
+has_element(const char *text, struct mp_span element)
+{
+	struct mp_span list = span_of_text(text);
+
+	while (list.len > 0)
+		if (mp_span_compare(known_setting_take(&list), element) == 0)
+			return true;
+	return false;
+}
+
+/* Append each element of `from` that is neither in `out` nor in `except`. */
+static void
+add_elements(char *out, size_t size, const char *from, const char *except)
+{
+	struct mp_span list = span_of_text(from), one;
+	size_t len;
+
+	while (list.len > 0) {
+		one = known_setting_take(&list);
+		len = strlen(out);
+		if (!has_element(out, one) && !has_element(except, one))
+			(void)snprintf(out + len, size - len, "%s%.*s",
+			    len > 0 ? "," : "", (int)one.len,
+			    (const char *)one.p);
+	}
+}
+
+static const char *
+change_list(struct settings_cluster c, struct settings_draft *d,
+    const struct known_setting *k, const char *elements, bool adds)
+{
+	char old[TOPIC_GIVEN_MAX], list[2 * TOPIC_GIVEN_MAX] = "";
+	char checked[sizeof(list)];
+
+	(void)settings_get(&d->settings, k, old);
+	add_elements(list, sizeof(list), old, adds ? "" : elements);
+	if (adds)
+		add_elements(list, sizeof(list), elements, "");
+	if (!known_setting_read(
+		k, span_of_text(list), checked, sizeof(checked)))
+		return k->refusal;
+	return set_value(c, d, k, checked);
+}
+
+const char *
+settings_apply(struct settings_cluster c, struct settings_draft *d,
+    int operation, struct mp_span name, struct mp_span value)
+{
+	const struct known_setting *k = known_setting_find(name);
+	char text[TOPIC_GIVEN_MAX];
+
+	if (operation < SETTING_SET || operation > SETTING_REMOVE)
+		return "unknown operation on a topic setting";
+	if (k == NULL)
+		return operation == SETTING_RESET ? NULL : unknown;
+	if (operation == SETTING_RESET) {
+		if (k->usual != NULL)
+			set_number(&d->settings, k, k->usual);
+		return replace_given(d, k, NULL) ? NULL : too_long;
+	}
+	if (value.p == NULL)
+		return "the value of a topic setting must not be null";
+	if (operation != SETTING_SET && k->type != SETTING_LIST)
+		return "the setting is not a list: use SET or DELETE";
+	if (value.len >= sizeof(text))
+		return too_long;
+	if (!known_setting_read(k, value, text, sizeof(text)))
+		return k->refusal;
+	return operation == SETTING_SET
+		   ? set_value(c, d, k, text)
+		   : change_list(c, d, k, text, operation == SETTING_ADD);
+}
+
+const char *
+settings_change(struct settings_cluster c, struct settings_draft *d,
+    struct mp_span name, struct mp_span value)
+{
+	if (known_setting_find(name) == NULL)
+		return unknown;
+	if (value.len == 0)
+		return settings_apply(c, d, SETTING_RESET, name, value);
+	/* Only programs for Kafka rely on servers that ignore this setting. */
+	if (c.level < FSM_LEVEL_TIMERS && mp_span_eq(name, "max.message.bytes"))
+		return "max.message.bytes needs feature level 13: upgrade all "
+		       "servers";
+	return settings_apply(c, d, SETTING_SET, name, value);
 }

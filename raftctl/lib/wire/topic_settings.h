@@ -1,9 +1,16 @@
 /*
- * topic_settings.h - parse and check the settings of a topic.
+ * topic_settings.h - change and query the settings of a topic.
+ *
+ * The numbers of struct topic_settings are the settings that all releases
+ * store.  Its member `given` has each value that these numbers cannot express:
+ * the other settings, a default that was set explicitly, or retention.ms=0.  A
+ * setting belongs to the topic if it is in `given` or differs from the default.
+ * Below feature level 13, nothing is added to `given`.
  */
 #ifndef RAFTCTL_LIB_WIRE_TOPIC_SETTINGS_H
 #define RAFTCTL_LIB_WIRE_TOPIC_SETTINGS_H
 
+#include "raftctl/lib/wire/known_settings.h"
 #include "raftctl/lib/wire/partition_record.h"
 
 /* The facts about a cluster that decide which settings are valid. */
@@ -12,25 +19,46 @@ struct settings_cluster {
 	uint32_t replicas; /* of a stream group */
 };
 
+/* Settings that are being changed.  Do not copy this struct. */
+struct settings_draft {
+	struct topic_settings settings; /* `given` points to `text` */
+	char text[TOPIC_GIVEN_MAX];
+};
+
 /* Operations of IncrementalAlterConfigs. */
 enum { SETTING_SET, SETTING_RESET, SETTING_ADD, SETTING_REMOVE };
 
+/* Begin with a copy of `from`, or with the defaults if it is NULL. */
+void settings_begin(struct settings_draft *, const struct topic_settings *from);
 /*
  * Apply one operation to the settings.  Return NULL, or the reason why the
- * operation is refused.
+ * operation is refused.  The draft must then be discarded.
  */
-const char *settings_apply(struct settings_cluster, struct topic_settings *,
+const char *settings_apply(struct settings_cluster, struct settings_draft *,
     int operation, struct mp_span name, struct mp_span value);
 /*
  * Set a value, or restore the default if the value is empty.  Unlike Kafka,
  * refuse to restore an unknown setting.  Return as above.
  */
-const char *settings_change(struct settings_cluster, struct topic_settings *,
+const char *settings_change(struct settings_cluster, struct settings_draft *,
     struct mp_span name, struct mp_span value);
+/* After the last change, check that the settings agree.  Return as above. */
+const char *settings_check(const struct topic_settings *);
+bool settings_equal(
+    const struct topic_settings *, const struct topic_settings *);
 /* Return true if the cluster can compact topics and change their settings. */
 bool settings_can_change(struct settings_cluster);
-/* Return the value of cleanup.policy. */
-const char *settings_policy_name(const struct topic_settings *);
+
+/*
+ * Return true if the setting was set for the topic, and write its value.
+ * Otherwise write the default, or "" if the table has none.
+ */
+bool settings_get(const struct topic_settings *, const struct known_setting *,
+    char value[TOPIC_GIVEN_MAX]);
+/* Return true if the timestamp type is LogAppendTime. */
+bool settings_has_append_time(const struct topic_settings *);
+/* Return max.message.bytes, or INT64_MAX if it is not set. */
+uint64_t settings_batch_len_max(const struct topic_settings *);
 /*
  * Write the options of stream.create or stream.configure.  `version` is the
  * revision of the topic's record.  With version 0, write only the retention,

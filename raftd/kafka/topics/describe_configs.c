@@ -4,16 +4,24 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
+#include <stdlib.h>
 
-#include "raftctl/lib/wire/topic_settings.h"
+#include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/topics/kafka_topics.h"
+#include "raftd/kafka/topics/topic_configs.h"
 
 enum { OF_TOPIC = 2, OF_SERVER = 4 };
-enum { SOURCE_TOPIC = 1, SOURCE_STATIC = 4, SOURCE_DEFAULT = 5 };
+
+struct description {
+	bool wants_synonyms, wants_notes;
+	/* the resource that is being written, and its settings so far */
+	const struct part *part;
+	struct mp_buf configs;
+	uint32_t count;
+};
 
 /*
  * Read one resource.  Store its type in p->number, and the raw list of
@@ -27,16 +35,17 @@ read_resource(struct request *r, struct part *p)
 	int32_t n;
 
 	p->number = kt_i8(&r->reader);
-	p->topic = kt_text(&r->reader);
-	n = kt_count(&r->reader, 2);
+	p->topic = field_text(r);
+	n = field_count(r, 2);
 	from = r->reader.p;
 	for (int32_t i = 0; i < n && !r->reader.is_bad; i++)
-		(void)kt_text(&r->reader);
+		(void)field_text(r);
 	p->data = mp_span(from, (size_t)(r->reader.p - from));
 	p->count = n > 0 ? (uint32_t)n : 0;
+	field_end(r);
 }
 
-/* Called after partitions_look_up(): copy the settings to p->records. */
+/* Called after partitions_look_up(): copy each record to p->records. */
 static void
 load_settings(struct request *r)
 {
@@ -53,8 +62,7 @@ load_settings(struct request *r)
 			       : rights_check_topic(r, p->topic, &t->layout);
 		if (p->error != KAFKA_NONE)
 			continue;
-		mp_put_raw(&p->records, &t->layout.settings,
-		    sizeof(t->layout.settings));
+		mp_put_raw(&p->records, t->record.data, t->record.len);
 		if (p->records.failed)
 			p->error = KAFKA_UNKNOWN_SERVER_ERROR;
 	}
@@ -63,16 +71,21 @@ load_settings(struct request *r)
 static void
 describe_configs_start(struct request *r)
 {
+	struct description *d = calloc(1, sizeof(*d));
 	struct part *p;
 
-	if (!request_read_list(r, 1 + 2 + 4, read_resource))
-		return;
-	if (r->version >= 1)
-		(void)kt_i8(&r->reader); /* include synonyms */
-	if (!kt_done(&r->reader)) {
+	r->state = d;
+	if (d == NULL) {
 		request_reject(r);
 		return;
 	}
+	mp_buf_init(&d->configs);
+	if (!request_read_list(r, 1 + 2 + 4, read_resource))
+		return;
+	d->wants_synonyms = r->version >= 1 && kt_i8(&r->reader) != 0;
+	d->wants_notes = r->version >= 3 && kt_i8(&r->reader) != 0;
+	if (!field_end_request(r))
+		return;
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
 		p->is_no_topic = p->number != OF_TOPIC;
@@ -87,115 +100,118 @@ describe_configs_start(struct request *r)
 }
 
 static bool
-is_setting_wanted(const struct part *p, const char *name)
+is_setting_wanted(struct request *r, const struct part *p, const char *name)
 {
-	struct kt_reader f = kt_reader(p->data);
-
+	r->reader = kt_reader(p->data);
 	for (uint32_t i = 0; i < p->count; i++)
-		if (mp_span_eq(kt_text(&f), name))
+		if (mp_span_eq(field_text(r), name))
 			return true;
 	return p->count == 0;
 }
 
-/* Write a setting and return 1, or return 0 if it was not requested. */
-static int32_t
-put_setting(struct request *r, const struct part *p, const char *name,
-    const char *value, int8_t source)
+/* Write the synonyms.  A setting has only one source here, and so only one. */
+static void
+put_synonyms(const struct request *r, const struct config *c)
 {
-	if (!is_setting_wanted(p, name))
-		return 0;
-	kt_put_str(&r->out, name);
-	kt_put_str(&r->out, value);
-	kt_put_i8(&r->out, source == SOURCE_STATIC); /* read-only */
-	kt_put_i8(&r->out, r->version >= 1 ? source : source == SOURCE_DEFAULT);
-	kt_put_i8(&r->out, 0); /* not sensitive */
-	if (r->version >= 1)
-		kt_put_i32(&r->out, 0); /* no synonyms */
-	return 1;
+	struct description *d = r->state;
+
+	field_put_count(r, &d->configs, d->wants_synonyms);
+	if (!d->wants_synonyms)
+		return;
+	field_put_str(r, &d->configs, c->name);
+	field_put_str(r, &d->configs, c->value);
+	kt_put_i8(&d->configs, (int8_t)c->source);
+	field_put_end(r, &d->configs);
 }
 
-static int32_t
-put_number(struct request *r, const struct part *p, const char *name, int64_t n,
-    int8_t source)
+static void
+put_setting_cb(const struct config *c, void *request)
+{
+	struct request *r = request;
+	struct description *d = r->state;
+	struct mp_buf *b = &d->configs;
+	/* In version 0, all other settings count as set for the resource. */
+	const bool is_default =
+	    d->part->number == OF_TOPIC && c->source != SOURCE_TOPIC;
+
+	if (!is_setting_wanted(r, d->part, c->name))
+		return;
+	d->count++;
+	field_put_str(r, b, c->name);
+	field_put_str(r, b, c->value);
+	kt_put_i8(b, (int8_t)c->is_read_only);
+	kt_put_i8(b, r->version >= 1 ? (int8_t)c->source : (int8_t)is_default);
+	kt_put_i8(b, 0); /* not sensitive */
+	if (r->version >= 1)
+		put_synonyms(r, c);
+	if (r->version >= 3) {
+		kt_put_i8(b, (int8_t)c->type);
+		field_put_str(r, b, d->wants_notes ? c->note : NULL);
+	}
+	field_put_end(r, b);
+}
+
+static void
+put_topic_settings(struct request *r, const struct part *p)
+{
+	struct partition_record layout;
+
+	if (partition_record_read_settings(
+		mp_span(p->records.data, p->records.len), &layout) < 0) {
+		r->out.failed = true;
+		return;
+	}
+	configs_list(r->kafka, &layout.settings, put_setting_cb, r);
+	partition_record_release(&layout);
+}
+
+static void
+put_server_setting(struct request *r, const char *name, const char *value,
+    enum setting_type type)
+{
+	const struct config c = {.name = name,
+	    .value = value,
+	    .type = type,
+	    .source = SOURCE_STATIC,
+	    .is_read_only = true};
+
+	put_setting_cb(&c, r);
+}
+
+static void
+put_server_number(struct request *r, const char *name, uint64_t n)
 {
 	char text[24];
 
-	(void)snprintf(text, sizeof(text), "%" PRId64, n);
-	return put_setting(r, p, name, text, source);
+	(void)snprintf(text, sizeof(text), "%" PRIu64, n);
+	put_server_setting(r, name, text, SETTING_INT);
 }
 
-static int32_t
-put_limit(struct request *r, const struct part *p, const char *name, uint64_t n)
-{
-	return put_number(r, p, name, n == 0 ? -1 : (int64_t)n, SOURCE_TOPIC);
-}
-
-static int8_t
-source_of(uint64_t value, uint64_t usual)
-{
-	return value == usual ? SOURCE_DEFAULT : SOURCE_TOPIC;
-}
-
-/* Return the number of replicas of a partition. */
-static int64_t
-replication_factor(const struct kafka *k)
-{
-	const struct streams *s = cluster_local(k);
-
-	return s == NULL || s->replicas == 0 ? 1 : s->replicas;
-}
-
-static int32_t
-put_topic_settings(struct request *r, const struct part *p)
-{
-	const struct topic_settings usual = TOPIC_SETTINGS_DEFAULT;
-	struct topic_settings s;
-	int32_t n = 0;
-
-	memcpy(&s, p->records.data, sizeof(s));
-	n += put_setting(r, p, "cleanup.policy", settings_policy_name(&s),
-	    source_of(s.cleanup, usual.cleanup));
-	n += put_setting(r, p, "compression.type", "producer", SOURCE_STATIC);
-	n += put_number(r, p, "delete.retention.ms", (int64_t)s.tombstone_ms,
-	    source_of(s.tombstone_ms, usual.tombstone_ms));
-	n += put_number(r, p, "max.message.bytes",
-	    (int64_t)r->kafka->process.value_len_max, SOURCE_STATIC);
-	n += put_setting(
-	    r, p, "message.timestamp.type", "CreateTime", SOURCE_STATIC);
-	n += put_number(r, p, "min.compaction.lag.ms", (int64_t)s.lag_ms,
-	    source_of(s.lag_ms, usual.lag_ms));
-	n += put_number(r, p, "min.insync.replicas",
-	    replication_factor(r->kafka) / 2 + 1, SOURCE_STATIC);
-	n += put_limit(r, p, "retention.bytes", s.retention_bytes);
-	return n + put_limit(r, p, "retention.ms", s.retention_ms);
-}
-
-static int32_t
-put_server_settings(struct request *r, const struct part *p)
+static void
+put_server_settings(struct request *r)
 {
 	const struct kafka *k = r->kafka;
-	int32_t n = 0;
 
-	n += put_setting(r, p, "auto.create.topics.enable",
-	    k->creates_topics ? "true" : "false", SOURCE_STATIC);
-	n += put_number(r, p, "default.replication.factor",
-	    replication_factor(k), SOURCE_STATIC);
-	n += put_number(r, p, "message.max.bytes",
-	    (int64_t)k->process.value_len_max, SOURCE_STATIC);
-	return n + put_number(r, p, "num.partitions", (int64_t)k->partitions,
-		       SOURCE_STATIC);
+	put_server_setting(r, "auto.create.topics.enable",
+	    k->creates_topics ? "true" : "false", SETTING_BOOLEAN);
+	put_server_number(r, "default.replication.factor", configs_replicas(k));
+	put_server_number(r, "message.max.bytes", k->process.value_len_max);
+	put_server_number(r, "num.partitions", k->partitions);
 }
 
 static void
 put_settings(struct request *r, const struct part *p)
 {
-	size_t at = r->out.len;
+	struct description *d = r->state;
 
-	kt_put_i32(&r->out, 0);
-	if (p->error == KAFKA_NONE)
-		kt_set_i32(&r->out, at,
-		    p->number == OF_TOPIC ? put_topic_settings(r, p)
-					  : put_server_settings(r, p));
+	d->part = p;
+	d->count = 0;
+	mp_buf_reset(&d->configs);
+	if (p->error == KAFKA_NONE && p->number == OF_TOPIC)
+		put_topic_settings(r, p);
+	else if (p->error == KAFKA_NONE)
+		put_server_settings(r);
+	field_put_list(r, &r->out, d->count, &d->configs);
 }
 
 static void
@@ -204,19 +220,32 @@ describe_configs_respond(struct request *r)
 	const struct part *p;
 
 	request_put_throttle_time(r, 0);
-	kt_put_i32(&r->out, (int32_t)r->parts);
+	field_put_count(r, &r->out, r->parts);
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
 		kt_put_i16(&r->out, (int16_t)p->error);
-		kt_put_str(&r->out, NULL);
+		field_put_str(r, &r->out, NULL);
 		kt_put_i8(&r->out, (int8_t)p->number);
-		kt_put_text(&r->out, p->topic);
+		field_put_text(r, &r->out, p->topic);
 		put_settings(r, p);
+		field_put_end(r, &r->out);
 	}
+	field_put_end(r, &r->out);
 	request_respond(r);
+}
+
+static void
+describe_configs_release(struct request *r)
+{
+	struct description *d = r->state;
+
+	if (d != NULL)
+		mp_buf_release(&d->configs);
+	free(d);
 }
 
 const struct api_handler describe_configs_handler = {
     .start = describe_configs_start,
     .respond = describe_configs_respond,
+    .release = describe_configs_release,
 };

@@ -12,6 +12,7 @@
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 #include "raftd/kafka/topics/remove_topics.h"
+#include "raftd/kafka/topics/topic_configs.h"
 
 /* ---- replies of raftd ---------------------------------------------------- */
 
@@ -107,9 +108,6 @@ topics_cluster(const struct kafka *k)
 static void
 read_new_topic(struct request *r, struct part *p)
 {
-	struct topic_settings settings = TOPIC_SETTINGS_DEFAULT;
-	struct mp_span name;
-	const char *why;
 	int16_t replicas;
 	int32_t n;
 
@@ -126,14 +124,7 @@ read_new_topic(struct request *r, struct part *p)
 		for (int32_t i = kt_count(&r->reader, 4); i > 0; i--)
 			(void)kt_i32(&r->reader);
 	}
-	for (n = kt_count(&r->reader, 2 + 2); n > 0 && !r->reader.is_bad; n--) {
-		name = kt_text(&r->reader);
-		why = settings_apply(topics_cluster(r->kafka), &settings,
-		    SETTING_SET, name, kt_text(&r->reader));
-		if (why != NULL)
-			topics_set_error(p, KAFKA_INVALID_CONFIG, why);
-	}
-	partition_record_begin(&p->records, &settings);
+	configs_read_new(r, p);
 	if (p->offset == -1)
 		p->offset = (int64_t)r->kafka->partitions;
 	if (!topics_is_name(p->topic))

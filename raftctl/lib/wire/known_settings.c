@@ -1,0 +1,253 @@
+/*
+ * known_settings.c - Kafka's settings of topics, and their valid values.
+ */
+#include "raftctl/lib/wire/known_settings.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define DIGITS "0123456789"
+#define WORD_MAX 32 /* length of a value or an element, with its NUL */
+
+/* ---- validators ---------------------------------------------------------- */
+
+static bool
+is_boolean(const char *s)
+{
+	return strcmp(s, "true") == 0 || strcmp(s, "false") == 0;
+}
+
+static bool
+is_policy(const char *s)
+{
+	return strcmp(s, "delete") == 0 || strcmp(s, "compact") == 0;
+}
+
+static bool
+is_codec(const char *s)
+{
+	static const char *const name[] = {
+	    "uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"};
+
+	for (size_t i = 0; i < sizeof(name) / sizeof(name[0]); i++)
+		if (strcmp(s, name[i]) == 0)
+			return true;
+	return false;
+}
+
+static bool
+is_gzip_level(const char *s)
+{
+	return strcmp(s, "0") != 0;
+}
+
+static bool
+is_timestamp_type(const char *s)
+{
+	return strcmp(s, "CreateTime") == 0 || strcmp(s, "LogAppendTime") == 0;
+}
+
+static bool
+is_ratio(const char *s)
+{
+	char *end;
+	const double ratio = strtod(s, &end);
+
+	return s[strspn(s, DIGITS ".eE+-")] == '\0' && end != s &&
+	       *end == '\0' && ratio >= 0 && ratio <= 1;
+}
+
+/* Advance past at least one digit, and past the text `then`. */
+static bool
+skip_digits(const char **s, const char *then)
+{
+	const size_t len = strspn(*s, DIGITS);
+
+	if (len == 0 || strncmp(*s + len, then, strlen(then)) != 0)
+		return false;
+	*s += len + strlen(then);
+	return true;
+}
+
+/* Check the form of a release such as 2.8, 0.10.2 or 3.0-IV1. */
+static bool
+is_release(const char *s)
+{
+	unsigned dots = 0;
+
+	while (skip_digits(&s, "."))
+		dots++;
+	(void)skip_digits(&s, "-IV");
+	return dots > 0 && skip_digits(&s, "") && *s == '\0';
+}
+
+static bool
+is_replica(const char *s)
+{
+	return strcmp(s, "*") == 0 ||
+	       (skip_digits(&s, ":") && skip_digits(&s, "") && *s == '\0');
+}
+
+/* ---- the table ----------------------------------------------------------- */
+
+#define INT(name, least, most, usual)                                         \
+	{                                                                     \
+		name, SETTING_INT, least, most, NULL,                         \
+		    name " must be a number from " #least " to " #most, usual \
+	}
+#define LONG(name, least, usual)                                               \
+	{                                                                      \
+		name, SETTING_LONG, least, INT64_MAX, NULL,                    \
+		    name " must be a 64-bit number of at least " #least, usual \
+	}
+#define TEXT(name, type, is_valid, valid, usual)                          \
+	{                                                                 \
+		name, type, 0, 0, is_valid, name " must be " valid, usual \
+	}
+#define BOOLEAN(name) \
+	TEXT(name, SETTING_BOOLEAN, is_boolean, "true or false", NULL)
+#define REPLICAS(name)                       \
+	TEXT(name, SETTING_LIST, is_replica, \
+	    "'*' or a list of PARTITION:BROKER", NULL)
+/* These settings promise a check that this server does not make. */
+#define UNLIMITED(name)                                                    \
+	{                                                                  \
+		name, SETTING_LONG, INT64_MAX, INT64_MAX, NULL,            \
+		    name ": only " SETTING_UNLIMITED " is supported", NULL \
+	}
+
+const struct known_setting known_settings[] = {
+    TEXT("cleanup.policy", SETTING_LIST, is_policy,
+	"'delete', 'compact' or 'compact,delete'", "delete"),
+    {"compression.gzip.level", SETTING_INT, -1, 9, is_gzip_level,
+	"compression.gzip.level must be -1, or a number from 1 to 9", NULL},
+    INT("compression.lz4.level", 1, 17, NULL),
+    TEXT("compression.type", SETTING_STRING, is_codec,
+	"uncompressed, zstd, lz4, snappy, gzip or producer", "producer"),
+    INT("compression.zstd.level", -131072, 22, NULL),
+    LONG("delete.retention.ms", 0, "86400000"),
+    LONG("file.delete.delay.ms", 0, NULL),
+    LONG("flush.messages", 1, NULL),
+    LONG("flush.ms", 0, NULL),
+    REPLICAS("follower.replication.throttled.replicas"),
+    INT("index.interval.bytes", 0, 2147483647, NULL),
+    REPLICAS("leader.replication.throttled.replicas"),
+    LONG("local.retention.bytes", -2, NULL),
+    LONG("local.retention.ms", -2, NULL),
+    LONG("max.compaction.lag.ms", 1, SETTING_UNLIMITED),
+    INT("max.message.bytes", 0, 2147483647, NULL),
+    BOOLEAN("message.downconversion.enable"),
+    TEXT("message.format.version", SETTING_STRING, is_release,
+	"a release of Kafka, such as 2.8 or 3.0-IV1", NULL),
+    UNLIMITED("message.timestamp.after.max.ms"),
+    UNLIMITED("message.timestamp.before.max.ms"),
+    UNLIMITED("message.timestamp.difference.max.ms"),
+    TEXT("message.timestamp.type", SETTING_STRING, is_timestamp_type,
+	"CreateTime or LogAppendTime", "CreateTime"),
+    TEXT("min.cleanable.dirty.ratio", SETTING_DOUBLE, is_ratio,
+	"a number from 0 to 1", NULL),
+    LONG("min.compaction.lag.ms", 0, "0"),
+    INT("min.insync.replicas", 1, 2147483647, NULL),
+    BOOLEAN("preallocate"),
+    BOOLEAN("remote.log.copy.disable"),
+    BOOLEAN("remote.log.delete.on.disable"),
+    BOOLEAN("remote.storage.enable"),
+    {"retention.bytes", SETTING_LONG, INT64_MIN, INT64_MAX, NULL,
+	"retention.bytes must be a 64-bit number", "-1"},
+    LONG("retention.ms", -1, "604800000"),
+    INT("segment.bytes", 14, 2147483647, NULL),
+    INT("segment.index.bytes", 4, 2147483647, NULL),
+    LONG("segment.jitter.ms", 0, NULL),
+    LONG("segment.ms", 1, NULL),
+    BOOLEAN("unclean.leader.election.enable"),
+    {.name = NULL},
+};
+
+const struct known_setting *
+known_setting_find(struct mp_span name)
+{
+	for (const struct known_setting *k = known_settings; k->name != NULL;
+	     k++)
+		if (mp_span_eq(name, k->name))
+			return k;
+	return NULL;
+}
+
+/* ---- values -------------------------------------------------------------- */
+
+static struct mp_span
+trim_blanks(struct mp_span s)
+{
+	while (s.len > 0 && s.p[0] <= ' ')
+		s = mp_span(s.p + 1, s.len - 1);
+	while (s.len > 0 && s.p[s.len - 1] <= ' ')
+		s.len--;
+	return s;
+}
+
+struct mp_span
+known_setting_take(struct mp_span *list)
+{
+	const uint8_t *comma = memchr(list->p, ',', list->len);
+	size_t len = comma != NULL ? (size_t)(comma - list->p) : list->len;
+	const struct mp_span s = mp_span(list->p, len);
+
+	len += comma != NULL;
+	*list = mp_span(list->p + len, list->len - len);
+	return trim_blanks(s);
+}
+
+static bool
+read_integer(const struct known_setting *k, char word[WORD_MAX])
+{
+	char *end;
+	int64_t n;
+
+	errno = 0;
+	n = strtoll(word, &end, 10);
+	if (errno != 0 || *end != '\0' || n < k->least || n > k->most)
+		return false;
+	(void)snprintf(word, WORD_MAX, "%" PRId64, n);
+	return true;
+}
+
+/* Read a value that is no list, or one element of a list. */
+static bool
+read_word(const struct known_setting *k, struct mp_span s, char word[WORD_MAX])
+{
+	if (s.len == 0 || s.len >= WORD_MAX || memchr(s.p, 0, s.len) != NULL)
+		return false;
+	for (size_t i = 0; i < s.len; i++)
+		word[i] = (char)(k->type == SETTING_BOOLEAN ? tolower(s.p[i])
+							    : s.p[i]);
+	word[s.len] = '\0';
+	if ((k->type == SETTING_INT || k->type == SETTING_LONG) &&
+	    !read_integer(k, word))
+		return false;
+	return k->is_valid == NULL || k->is_valid(word);
+}
+
+bool
+known_setting_read(
+    const struct known_setting *k, struct mp_span value, char *out, size_t size)
+{
+	char word[WORD_MAX];
+	size_t len = 0;
+
+	value = trim_blanks(value);
+	if (k->type != SETTING_LIST)
+		return read_word(k, value, word) &&
+		       (size_t)snprintf(out, size, "%s", word) < size;
+	out[0] = '\0';
+	while (value.len > 0 && len < size) {
+		if (!read_word(k, known_setting_take(&value), word))
+			return false;
+		len += (size_t)snprintf(
+		    out + len, size - len, "%s%s", len > 0 ? "," : "", word);
+	}
+	return len < size && (len == 1 || strchr(out, '*') == NULL);
+}
