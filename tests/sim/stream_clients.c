@@ -207,6 +207,10 @@ streams_sim_next(struct sim *sim, struct op *op, struct prng *p, uint64_t *seq)
 	is_race = choose_race(sim, op, p);
 	if (!is_race && op->stream_op != STREAM_OP_CREATE)
 		choose_compound(sim, op, p);
+	if (op->stream_op == STREAM_OP_NUMBERED && op->batch == 0 &&
+	    op->id % 3 == 0 &&
+	    topics_level(check_topics(sim)) >= TOPICS_LEVEL_RESUME)
+		op->batch = RESUMED_SEQ;
 	op->kind = op->stream_op >= STREAM_OP_READ ? OP_GET : OP_PUT;
 	if (!is_race && (is_fetch(op) || op->stream_op == STREAM_OP_TRIM ||
 			    op->stream_op == STREAM_OP_COMMIT))
@@ -282,10 +286,16 @@ put_values(struct sim *sim, const struct op *op, struct mp_buf *b)
 static void
 put_batch(struct sim *sim, const struct op *op, struct mp_buf *b)
 {
+	const bool resumes =
+	    is_numbered(op) && op->batch == RESUMED_SEQ && op->id % 2 == 0;
+
 	put_request(b, op, "stream.append", topics_name(op->key), 4);
 	mp_put_u64(b, topics_number(op->key));
 	clients_put_value(sim, b, op->id);
-	mp_put_map(b, 1 + (is_numbered(op) ? STREAM_PRODUCER_PAIRS : 0));
+	mp_put_map(
+	    b, 1 + resumes + (is_numbered(op) ? STREAM_PRODUCER_PAIRS : 0));
+	if (resumes)
+		mp_put_kv_u64(b, "resume", 1);
 	mp_put_kv_u64(b, "count", op->count);
 	if (is_numbered(op))
 		streams_sim_put_producer(b, op);
@@ -539,5 +549,5 @@ streams_sim_finished(struct sim *sim, const struct op *op)
 	if (op->outcome != OUTCOME_DONE || op->is_refused)
 		*w = (struct writer){w->epoch + 1, 0};
 	else
-		w->seq += op->count;
+		w->seq = op->batch + op->count;
 }

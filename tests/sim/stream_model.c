@@ -313,7 +313,8 @@ check_sequence(const struct producer *w, const struct stream_command *c,
 	unsigned last = w->count - 1;
 
 	if (w->count == 0)
-		return c->seq != 0 ? "producer" : NULL;
+		return c->seq != 0 && option_of(c, "resume") == 0 ? "producer"
+								  : NULL;
 	if (c->epoch < w->epoch)
 		return "epoch";
 	if (c->epoch > w->epoch)
@@ -458,6 +459,8 @@ is_run_method(struct mp_span method)
 static uint64_t
 level_of(const struct stream_command *c)
 {
+	if (option_of(c, "resume") != 0)
+		return TOPICS_LEVEL_RESUME;
 	if (option_of(c, "restore") != 0)
 		return RESTORE_LEVEL;
 	if (c->topic_id != 0)

@@ -361,10 +361,7 @@ refuse_late(struct fsm *f, const struct fsm_command *c,
 	if (a->method == STREAM_APPEND_DATA && skip_append(f, c, a) < 0)
 		return kvargs_no_memory(err);
 	if (a->method != STREAM_DELETE && a->method != STREAM_RESET)
-		return kvargs_fail(err, WIRE_ABSENT,
-		    "the topic '%.*s' with this ID was deleted",
-		    (int)(topic.len < 128 ? topic.len : 128),
-		    (const char *)topic.p);
+		return streamids_refuse(topic, err);
 	if (reply == NULL)
 		return WIRE_OK;
 	put_stream_result(f, reply, a->method == STREAM_DELETE, false);

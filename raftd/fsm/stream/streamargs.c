@@ -122,6 +122,10 @@ static const struct option {
     {12, "compacted", STREAM_APPEND_DATA, NUMBER, 1, 0, 0, AT(compacted)},
     {12, "hidden", STREAM_TOPICS, NUMBER, 1, 0, 0, AT(hidden)},
     {12, "exact", STREAM_TOPICS, NUMBER, 1, 0, 0, AT(exact)},
+    {13, "resume", STREAM_APPEND_DATA, NUMBER, 1, 0, 0, AT(resume)},
+    {13, "topic_id", STREAM_READ | STREAM_FIND, NUMBER, INT64_MAX, 0, 0,
+	AT(topic_id)},
+    {13, "from", STREAM_FIND, NUMBER, UINT64_MAX, 0, 0, AT(from)},
 #undef AT
 };
 

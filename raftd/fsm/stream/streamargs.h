@@ -77,6 +77,8 @@ struct stream_args {
 	uint32_t list_count;
 	unsigned given;
 	uint64_t count, time, producer, epoch, seq;
+	uint64_t resume; /* not 0: an unknown producer may have any `seq` */
+	uint64_t from;	 /* a search ignores the records before this offset */
 	uint64_t retention_ms, retention_bytes;
 	uint64_t bytes_max, wait, bytes_min, limit;
 	struct mp_span after;

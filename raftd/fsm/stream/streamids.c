@@ -102,6 +102,14 @@ streamids_is_late(
 	return false;
 }
 
+enum wire_status
+streamids_refuse(struct mp_span topic, struct wire_error *err)
+{
+	return kvargs_fail(err, WIRE_ABSENT,
+	    "the topic '%.*s' with this ID was deleted",
+	    (int)(topic.len < 128 ? topic.len : 128), (const char *)topic.p);
+}
+
 int
 streamids_store(struct fsm *f, const struct stream_args *a)
 {

@@ -10,7 +10,7 @@
  * stream.create raises it to the ID of the new topic.  stream.delete and
  * stream.reset raise it past the ID of the deleted topic, so they take effect
  * only once.  A command without an ID is not checked, and neither is a name for
- * which no ID is stored.
+ * which no ID is stored.  From level 13 on, a read can give an ID, too.
  *
  * A name stays while the group has a topic with this name.  Otherwise it stays
  * for STREAM_IDLE_MS, or less if the group needs room for other names.
@@ -41,6 +41,8 @@ struct stream_name {
  */
 bool streamids_is_late(
     const struct fsm *, const struct stream_args *, struct mp_span *topic);
+/* Set the error for such a request, and return its status. */
+enum wire_status streamids_refuse(struct mp_span topic, struct wire_error *);
 /*
  * Store the ID of stream.create, stream.delete or stream.reset.  Return 0 or
  * -ENOMEM.

@@ -96,7 +96,8 @@ static const struct stream_row rows[] = {
 	 "bytes, integer, bytes, {count: integer, time: integer, "
 	 "producer: integer, epoch: integer, seq: integer, owner: bytes, "
 	 "transaction: integer, timeout_ms: integer, topic_id: integer, "
-	 "restore: integer, at: integer, aborted: integer, compacted: integer}",
+	 "restore: integer, at: integer, aborted: integer, compacted: integer, "
+	 "resume: integer}",
 	 "append bytes that contain `count` records to a partition"},
 	{1, STREAM_APPEND_DATA, "tnd", "topic, partition, data, {}"},
 	appends_to_topic, .apply = stream_apply_append, .grows = always_grows},
@@ -216,15 +217,15 @@ static const struct stream_row rows[] = {
     {{"stream.read", FSM_QUERY, FSM_RIGHT_TOUCHED,
 	 "topic, partition, offset, {options}",
 	 "bytes, integer, integer, {bytes: integer, wait: integer, "
-	 "least: integer, brief: integer, uncommitted: integer, read: string, "
-	 "max_stale: integer}",
+	 "least: integer, brief: integer, uncommitted: integer, "
+	 "topic_id: integer, read: string, max_stale: integer}",
 	 "records from an offset on; options bytes, wait, least"},
 	{1, STREAM_READ, "tno", "topic, partition, offset, {}"}, reads_topic,
 	.query = NULL},
     {{"stream.find", FSM_QUERY, FSM_RIGHT_TOUCHED,
 	 "topic, partition, time, {options}",
-	 "bytes, integer, integer, {uncommitted: integer, read: string, "
-	 "max_stale: integer}",
+	 "bytes, integer, integer, {uncommitted: integer, from: integer, "
+	 "topic_id: integer, read: string, max_stale: integer}",
 	 "the first offset whose time stamp is at least this time"},
 	{1, STREAM_FIND, "tno", "topic, partition, time, {}"}, reads_topic,
 	.query = NULL},

@@ -50,6 +50,18 @@ mark_by_time(const struct stream_part *p, uint32_t i, uint64_t time)
 	return NULL;
 }
 
+/* Return the segment at which a search by time begins, or NULL. */
+static const struct stream_mark *
+first_searched_mark(const struct stream_part *p, const struct fsm_scan *s)
+{
+	const struct stream_mark *m = stream_mark(p, s->from);
+
+	if (s->from >= p->end)
+		return NULL;
+	return mark_by_time(
+	    p, m == NULL ? 0 : (uint32_t)(m - p->mark), s->time);
+}
+
 /*
  * Estimate the total size of the records at or after `offset`.  `m` describes
  * the segment that contains this offset.  The estimate assumes that all records
@@ -193,6 +205,7 @@ streamscan_begin(const struct fsm *f, struct mp_span method,
 {
 	const struct stream_mark *m;
 	const struct stream_part *p;
+	struct mp_span late;
 	struct stream_args a;
 	enum wire_status st = streammethods_read(method, params, NULL, &a, err);
 
@@ -211,13 +224,15 @@ streamscan_begin(const struct fsm *f, struct mp_span method,
 	p = stream_part(stream_topic(f, a.topic), a.partition);
 	if (p == NULL)
 		return stream_no_partition(a.topic, a.partition, err);
+	if (streamids_is_late(f, &a, &late))
+		return streamids_refuse(late, err);
 	if (p->topic->is_hidden)
 		return streamrestore_refuse(a.topic, WIRE_CONDITION, err);
 	s->born = p->born;
 	s->found = p->end;
 	if (a.method == STREAM_FIND) {
-		s->from = p->start;
-		m = mark_by_time(p, 0, s->time);
+		s->from = a.from > p->start ? a.from : p->start;
+		m = first_searched_mark(p, s);
 	} else {
 		if (a.offset < p->start || a.offset > p->end + stream_gap(f, p))
 			return no_offset(p, a.offset, err);

@@ -712,7 +712,7 @@ stream_check_batch(
 	const struct stream_batch *last;
 
 	if (w == NULL)
-		return a->seq == 0 ? NULL : "producer";
+		return a->seq == 0 || a->resume != 0 ? NULL : "producer";
 	if (a->epoch < w->epoch)
 		return "epoch";
 	if (a->epoch > w->epoch)

@@ -72,6 +72,36 @@ START_TEST(test_scans_skip_a_late_append)
 }
 END_TEST
 
+static enum wire_status
+begin_scan(const char *method, const char *shape, ...)
+{
+	struct wire_error err;
+	enum wire_status st;
+	struct fsm_scan s;
+	struct mp_buf b;
+	va_list ap;
+
+	va_start(ap, shape);
+	put_params(&b, shape, ap);
+	va_end(ap);
+	st = streamscan_begin(f, mp_span(method, strlen(method)),
+	    mp_span(b.data, b.len), false, &s, &err);
+	mp_buf_release(&b);
+	return st;
+}
+
+START_TEST(test_late_reads_do_not_see_the_successor)
+{
+	const char *method = _i == 0 ? "stream.read" : "stream.find";
+
+	replace_topic(true);
+	ck_assert_int_eq(
+	    begin_scan(method, "# # topic_id", 0, 0, NEW), WIRE_OK);
+	ck_assert_int_eq(
+	    begin_scan(method, "# # topic_id", 0, 0, OLD), WIRE_ABSENT);
+}
+END_TEST
+
 START_TEST(test_commands_without_an_id_are_not_checked)
 {
 	replace_topic(true);
@@ -209,6 +239,7 @@ main(void)
 	tcase_add_loop_test(
 	    t, test_late_commands_leave_the_successor_unchanged, 0, 2);
 	tcase_add_test(t, test_scans_skip_a_late_append);
+	tcase_add_loop_test(t, test_late_reads_do_not_see_the_successor, 0, 2);
 	tcase_add_test(t, test_commands_without_an_id_are_not_checked);
 	tcase_add_test(t, test_late_create_does_not_revive_a_topic);
 	tcase_add_test(t, test_positions_in_a_topic_of_another_group);
