@@ -431,6 +431,7 @@ queue_close(struct conn *c)
 		remove_request(q, r);
 		detach_request(r);
 	}
+	free(q->refused);
 	free(q);
 }
 

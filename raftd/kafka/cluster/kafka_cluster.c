@@ -100,12 +100,18 @@ cluster_streams(const struct kafka *k, uint32_t group)
 	return NULL;
 }
 
-uint64_t
-cluster_topic_id(const struct kafka *k, uint32_t group, uint64_t id)
+bool
+cluster_has_level(const struct kafka *k, uint32_t group, uint64_t level)
 {
 	const struct streams *s = cluster_streams(k, group);
 
-	return s != NULL && s->level >= FSM_LEVEL_IDENTITY ? id : 0;
+	return s != NULL && s->level >= level;
+}
+
+uint64_t
+cluster_topic_id(const struct kafka *k, uint32_t group, uint64_t id)
+{
+	return cluster_has_level(k, group, FSM_LEVEL_IDENTITY) ? id : 0;
 }
 
 bool

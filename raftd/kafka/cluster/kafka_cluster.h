@@ -198,6 +198,8 @@ void cluster_raise_level(struct kafka *, uint32_t group, uint64_t level);
  * transaction can begin before the next poll.
  */
 bool cluster_has_transactions(const struct kafka *, uint32_t group);
+/* Return true if the stream group is known to have this feature level. */
+bool cluster_has_level(const struct kafka *, uint32_t group, uint64_t level);
 /*
  * Return the value of the option topic_id for a call to this group: `id`, or 0
  * if the feature level of the group is too low for the option.

@@ -45,6 +45,13 @@ field_peek_count(const struct request *r)
 }
 
 void
+field_skip_numbers(struct request *r)
+{
+	for (int32_t n = field_count(r, 4); n > 0 && !r->reader.is_bad; n--)
+		(void)kt_i32(&r->reader);
+}
+
+void
 field_end(struct request *r)
 {
 	if (request_is_compact(r))

@@ -24,6 +24,8 @@ struct mp_span field_bytes(struct request *);
 int32_t field_count(struct request *, size_t element_len_min);
 /* Return the length of the next list, and leave it unread. */
 int32_t field_peek_count(const struct request *);
+/* Skip a list of 32-bit numbers. */
+void field_skip_numbers(struct request *);
 /* Skip the tagged fields at the end of a structure. */
 void field_end(struct request *);
 /*

@@ -181,6 +181,15 @@ part_reads_uncommitted(const struct part *p)
 	       cluster_has_transactions(p->request->kafka, p->group);
 }
 
+uint64_t
+part_read_id(const struct part *p)
+{
+	return p->uuid != NULL && cluster_has_level(p->request->kafka, p->group,
+				      FSM_LEVEL_TIMERS)
+		   ? p->topic_id
+		   : 0;
+}
+
 bool
 part_is_valid(const struct part *p)
 {

@@ -51,6 +51,7 @@ struct conn;
 struct fetch_entry;
 struct kafka;
 struct part;
+struct refused_batch;
 struct request;
 struct request_copy;
 struct transaction;
@@ -125,6 +126,8 @@ struct request_queue {
 	 * hash of its ID, and its number or 0. */
 	uint32_t transaction_id;
 	uint64_t transaction_number;
+	struct refused_batch *refused; /* see resume_sequence.h */
+	unsigned refusals;
 	uint64_t responded_ns; /* last time that a response was being sent */
 	bool is_output_ended;
 };
@@ -177,6 +180,7 @@ struct part {
 	 * numbers its batches, and does its own retries.  may_overtake: an
 	 * earlier request was open when the append was sent. */
 	bool is_forwarded, is_idempotent, may_overtake;
+	bool may_resume;    /* see resume_sequence.h */
 	uint32_t bytes_max; /* this and the following members are for fetch.c */
 	uint32_t count;	    /* number of records */
 	/* first offset of an open transaction, and the offset after the last
@@ -302,6 +306,8 @@ void request_put_throttle_time(struct request *, int16_t since);
 
 /* Return true if a read of this partition needs the option `uncommitted`. */
 bool part_reads_uncommitted(const struct part *);
+/* Return the option `topic_id` for a read of this partition, or 0. */
+uint64_t part_read_id(const struct part *);
 /* Return true if the part's `topic` and `number` are valid for raftd. */
 bool part_is_valid(const struct part *);
 /* Compare two parts by topic and number, for qsort() and bsearch(). */

@@ -226,30 +226,31 @@ messages_from_batch(struct mp_buf *b, struct mp_span stored, uint64_t offset,
 	return error;
 }
 
-bool
-messages_find_time(struct mp_span stored, uint64_t *offset, int64_t *time)
+int
+messages_find_time(
+    struct mp_span stored, uint64_t base, uint64_t *offset, int64_t *time)
 {
 	struct record r = {.offset = 0};
-	bool is_found = false;
 	struct mp_buf plain;
 	struct batch batch;
 	struct mp_cur f;
+	int ret = -ENOENT;
 
 	mp_buf_init(&plain);
 	if (open_batch(stored, &batch, &plain) != KAFKA_NONE) {
 		mp_buf_release(&plain);
-		return false;
+		return -EBADMSG;
 	}
 	f = mp_cur_span(batch.records);
-	for (uint32_t i = 0; i < batch.count && !is_found; i++) {
-		if (!read_record(&f, &batch, *offset, i, &r))
-			break;
-		is_found = r.time >= *time;
-	}
-	if (is_found) {
+	for (uint32_t i = 0; i < batch.count && ret == -ENOENT; i++)
+		if (!read_record(&f, &batch, base, i, &r))
+			ret = -EBADMSG;
+		else if (r.offset >= *offset && r.time >= *time)
+			ret = 0;
+	if (ret == 0) {
 		*offset = r.offset;
 		*time = r.time;
 	}
 	mp_buf_release(&plain);
-	return is_found;
+	return ret;
 }

@@ -60,11 +60,11 @@ enum kafka_error messages_from_batch(struct mp_buf *b, struct mp_span batch,
     uint64_t offset, struct messages_wanted *);
 
 /*
- * Find the first record of a batch whose time is at least *time.  On entry,
- * *offset is the offset of the batch.  Set *offset and *time to the offset and
- * time of the record.  Return false if there is no such record, or if the batch
- * cannot be read.
+ * Find the first record of a batch whose offset and time are at least *offset
+ * and *time, and store its values there.  `base` is the offset of the batch.
+ * Return 0, -ENOENT if there is no such record, or -EBADMSG.
  */
-bool messages_find_time(struct mp_span batch, uint64_t *offset, int64_t *time);
+int messages_find_time(
+    struct mp_span batch, uint64_t base, uint64_t *offset, int64_t *time);
 
 #endif

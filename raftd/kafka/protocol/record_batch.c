@@ -86,6 +86,33 @@ batch_put_stored(struct mp_buf *b, struct mp_span batch, uint64_t offset)
 		memcpy(b->data + at, &first, sizeof(first));
 }
 
+void
+batch_set_leader_epoch(struct mp_buf *b, size_t at, int32_t epoch)
+{
+	if (b->len >= at + BATCH_LENGTH_FROM + sizeof(epoch))
+		kt_set_i32(b, at + BATCH_LENGTH_FROM, epoch);
+}
+
+size_t
+batch_fitting_len(struct mp_span s, size_t len_max, bool needs_one)
+{
+	struct kt_reader f = kt_reader(s);
+	size_t len = 0, next;
+
+	if (s.len <= len_max)
+		return s.len;
+	while (len < s.len) {
+		(void)kt_i64(&f); /* offset */
+		(void)kt_bytes(&f);
+		/* raftd also stores data that is no batch. */
+		next = f.is_bad ? s.len : (size_t)(f.p - s.p);
+		if (next > len_max && (len > 0 || !needs_one))
+			break;
+		len = next;
+	}
+	return len;
+}
+
 /* Write the header.  batch_end() sets the fields that are still unknown. */
 void
 batch_begin(struct batch_maker *m, struct mp_buf *b, uint64_t offset)

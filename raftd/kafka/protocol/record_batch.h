@@ -3,8 +3,8 @@
  *
  * A batch is stored as it was received.  Its checksum (CRC-32C) covers the
  * attributes and everything after them.  The first offset and the leader epoch
- * are before the attributes, so they can change without a new checksum.  The
- * offset is set when the batch is served.  batch_reader.h has the layout.
+ * are before the attributes, so they can change without a new checksum.  Both
+ * are set when the batch is served.  batch_reader.h has the layout.
  */
 #ifndef RAFTD_KAFKA_PROTOCOL_RECORD_BATCH_H
 #define RAFTD_KAFKA_PROTOCOL_RECORD_BATCH_H
@@ -35,6 +35,14 @@ void batch_set_codec(struct mp_buf *b, int codec);
  * record.
  */
 void batch_put_stored(struct mp_buf *b, struct mp_span batch, uint64_t offset);
+
+/* Set the leader epoch of the batch at position `at`, if b has one there. */
+void batch_set_leader_epoch(struct mp_buf *b, size_t at, int32_t epoch);
+/*
+ * Return the length of the first batches or messages that fit into len_max
+ * bytes.  If `needs_one` is true, include the first one in any case.
+ */
+size_t batch_fitting_len(struct mp_span, size_t len_max, bool needs_one);
 
 /*
  * Write a batch record by record, and append it to b.  Keys and values can be

@@ -2,6 +2,7 @@
  * delete_records.c - DeleteRecords: delete the first records of partitions.
  */
 #include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/records/offsets_by_time.h"
@@ -116,6 +117,7 @@ delete_records_respond(struct request *r)
 {
 	request_put_throttle_time(r, 0);
 	request_put_parts(r, put_trimmed);
+	field_put_end(r, &r->out);
 	request_respond(r);
 }
 

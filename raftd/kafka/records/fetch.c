@@ -17,11 +17,16 @@
  *
  * For read_committed, raftd omits the data of aborted transactions.  Clients
  * therefore need no list of these transactions, and the log needs no markers.
+ *
+ * All batches are served with the same leader epoch, because some consumers
+ * compare epochs before offsets.  Older servers return the producer's value, 0
+ * or -1.  The epoch is therefore 0, and is set only once all servers do so.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/old_messages.h"
@@ -38,6 +43,7 @@
 #define BYTES_MAX (16u << 20)
 /* size limit for a response while over half of PROCESS_OUTPUT_MAX is in use */
 #define BYTES_MAX_SHORT (1u << 20)
+#define LEADER_EPOCH 0
 #define WAIT_MS_MAX 60000
 #define PAUSE_MS 20 /* delay to collect more records in one read */
 #define QUEUE_CHECK_NS (100 * TIMER_MS) /* see wait_for_turn() */
@@ -169,6 +175,9 @@ static void
 append_records(
     struct request *r, struct part *p, const struct client_reply *reply)
 {
+	const bool is_old = r->version < BATCHES_VERSION;
+	const bool sets_epoch =
+	    !is_old && cluster_has_level(r->kafka, p->group, FSM_LEVEL_TIMERS);
 	struct mp_cur entries;
 	struct messages_wanted old = {.format = r->version >= TIMES_VERSION,
 	    .from = (uint64_t)p->offset,
@@ -185,9 +194,13 @@ append_records(
 	    mp_opt_u64(&m, "written", &written) < 0 ||
 	    reply_list(&m, "entries", &entries, &count) < 0)
 		ret = -1;
-	while (ret == 0 && count-- > 0 && !old.is_full)
-		ret = append_entry(
-		    p, &entries, r->version < BATCHES_VERSION ? &old : NULL);
+	while (ret == 0 && count-- > 0 && !old.is_full) {
+		const size_t at = p->records.len;
+
+		ret = append_entry(p, &entries, is_old ? &old : NULL);
+		if (sets_epoch)
+			batch_set_leader_epoch(&p->records, at, LEADER_EPOCH);
+	}
 	if (ret < 0 || p->records.failed) {
 		p->error = KAFKA_UNKNOWN_SERVER_ERROR;
 		mp_buf_release(&p->records);
@@ -248,11 +261,14 @@ static void
 read_partition(struct request *r, struct part *p, bool from_leader)
 {
 	const bool is_uncommitted = part_reads_uncommitted(p);
+	const uint64_t id = part_read_id(p);
 	struct mp_buf b;
 
 	request_put_partition(&b, p, 4);
 	mp_put_u64(&b, (uint64_t)p->offset);
-	mp_put_map(&b, 1 + !from_leader + is_uncommitted);
+	mp_put_map(&b, 1 + !from_leader + is_uncommitted + (id != 0));
+	if (id != 0)
+		mp_put_kv_u64(&b, "topic_id", id);
 	if (is_uncommitted)
 		mp_put_kv_u64(&b, "uncommitted", 1);
 	mp_put_kv_u64(&b, "bytes", p->bytes_asked);
@@ -285,18 +301,29 @@ queue_read(struct request *r, struct part *p)
 
 /* ---- request ------------------------------------------------------------- */
 
+/* Skip the partitions that a fetch session is to forget. */
+static void
+skip_forgotten(struct request *r)
+{
+	for (int32_t n = field_count(r, 2 + 4); n > 0 && !r->reader.is_bad;
+	     n--) {
+		if (request_has_uuids(r))
+			(void)kt_uuid(&r->reader);
+		else
+			(void)field_text(r);
+		field_skip_numbers(r);
+		field_end(r);
+	}
+}
+
 static bool
 read_fetch_end(struct request *r)
 {
 	if (r->version >= 7)
-		for (int32_t n = kt_count(&r->reader, 2 + 4);
-		     n > 0 && !r->reader.is_bad; n--) {
-			(void)kt_text(&r->reader);
-			for (int32_t i = kt_count(&r->reader, 4); i > 0; i--)
-				(void)kt_i32(&r->reader);
-		}
+		skip_forgotten(r);
 	if (r->version >= 11)
-		(void)kt_text(&r->reader); /* rack */
+		(void)field_text(r); /* rack */
+	field_end(r);
 	return kt_done(&r->reader);
 }
 
@@ -354,6 +381,12 @@ check_partitions(struct request *r)
 	    f->list.entries > 1 && f->list.groups != 0 && refresh_groups(r);
 }
 
+static void
+look_up_fetched(struct request *r)
+{
+	partitions_look_up(r, PARTITIONS_CACHED, check_partitions);
+}
+
 static bool
 is_memory_short(const struct request *r)
 {
@@ -379,7 +412,8 @@ fetch_start(struct request *r)
 	r->state = f;
 	if (f != NULL)
 		f->timer = timer_new(&r->kafka->process, fetch_timer_cb, r);
-	(void)kt_i32(&r->reader); /* replica */
+	if (r->version < 15)
+		(void)kt_i32(&r->reader); /* replica */
 	wait = kt_i32(&r->reader);
 	least = kt_i32(&r->reader);
 	if (r->version >= 3)
@@ -401,7 +435,7 @@ fetch_start(struct request *r)
 		most = 1; /* raftd always returns at least one complete batch */
 	if ((size_t)most < f->bytes_max)
 		f->bytes_max = (size_t)most;
-	partitions_look_up(r, PARTITIONS_CACHED, check_partitions);
+	topic_ids_resolve(r, look_up_fetched);
 }
 
 static void
@@ -433,7 +467,8 @@ send_records(struct request *r)
 		kt_put_i16(&r->out, KAFKA_NONE);
 		kt_put_i32(&r->out, 0); /* no session */
 	}
-	fetch_list_put(&f->list, r);
+	fetch_list_put(&f->list, r, f->bytes_max);
+	field_put_end(r, &r->out);
 	for (uint32_t i = 0; i < r->parts; i++)
 		drop_records(r, &r->part[i]);
 	request_respond(r);

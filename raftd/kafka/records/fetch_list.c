@@ -9,12 +9,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/protocol/record_batch.h"
 #include "raftd/kafka/records/partition_ends.h"
 
 #define TOPIC_LEN_MIN (2 + 4) /* of a topic in the request */
-#define HEAD_LEN_MAX 42	      /* of a partition in the response */
+#define HEAD_LEN_MAX 42 /* of a partition in the response, without records */
 
 _Static_assert(CLUSTER_STREAMS_MAX <= 64, "each group has a bit");
 
@@ -49,6 +51,8 @@ fetch_list_part(const struct fetch_list *l, struct fetch_entry *e)
 	p->entry = e;
 	p->topic_number = topic_of_entry(l, (uint32_t)(e - l->entry));
 	p->topic = l->topic[p->topic_number].name;
+	p->uuid = l->topic[p->topic_number].uuid;
+	p->topic_id = p->uuid != NULL ? topic_uuid_id(p->uuid) : 0;
 	p->number = e->number;
 	p->offset = e->waiter.end;
 	p->bytes_max = e->bytes_max;
@@ -92,27 +96,46 @@ offset_position(const struct request *r)
 	return r->version >= 9 ? 4 + 4 : 4;
 }
 
-/* The offset is followed by a start offset for followers, and a size limit. */
+/*
+ * Return the length of a partition without its tagged fields.  The offset is
+ * followed by an epoch and a start offset for followers, and by a size limit.
+ */
 static size_t
 entry_len(const struct request *r)
 {
-	return offset_position(r) + 8 + (r->version >= 5 ? 8 : 0) + 4;
+	return offset_position(r) + 8 + (r->version >= 12 ? 4 : 0) +
+	       (r->version >= 5 ? 8 : 0) + 4;
 }
 
-/* Read the partitions of a topic, whose bytes are known to be complete. */
+/* Advance past a partition of `len` bytes, and past its tagged fields. */
 static void
+skip_entry(struct kt_reader *f, size_t len, bool has_tags)
+{
+	f->p += len;
+	if (has_tags && f->p < f->end && *f->p == 0)
+		f->p++;
+	else if (has_tags)
+		kt_skip_tags(f);
+}
+
+/* Read the partitions of a topic.  Return false if they are incomplete. */
+static bool
 read_entries(
     struct fetch_list *l, struct request *r, const struct fetch_topic *topic)
 {
 	const size_t len = entry_len(r), offset_at = offset_position(r);
+	const bool has_tags = request_is_compact(r);
 	uint8_t route[PARTITION_GROUPS_MAX];
 	const struct partition_record *layout =
-	    partitions_route(r, topic->name, NULL, route);
+	    partitions_route(r, topic->name, topic->uuid, route);
 
-	for (; l->entries < topic->end; l->entries++, r->reader.p += len) {
+	for (; l->entries < topic->end; l->entries++) {
 		struct fetch_entry *e = &l->entry[l->entries];
-		const int32_t most = load_i32(r->reader.p + len - 4);
+		int32_t most;
 
+		if ((size_t)(r->reader.end - r->reader.p) < len)
+			return false;
+		most = load_i32(r->reader.p + len - 4);
 		e->waiter.request = r;
 		e->waiter.tail = NULL;
 		e->waiter.end = load_i64(r->reader.p + offset_at);
@@ -127,15 +150,42 @@ read_entries(
 			(void)fetch_list_part(l, e);
 		else
 			l->groups |= UINT64_C(1) << e->waiter.group_index;
+		skip_entry(&r->reader, len, has_tags);
 	}
+	return true;
+}
+
+/* Read a topic.  The list has room for `room` partitions. */
+static bool
+read_fetch_topic(struct fetch_list *l, struct request *r, size_t room)
+{
+	struct fetch_topic topic = {.first = l->entries};
+	int32_t count;
+
+	if (request_has_uuids(r))
+		topic.uuid = kt_uuid(&r->reader);
+	else
+		topic.name = field_text(r);
+	count = field_count(r, entry_len(r));
+	if (count > 0) {
+		if ((size_t)count > room - l->entries)
+			return false;
+		if (topic.uuid != NULL)
+			topic.name = topic_ids_find(r, topic.uuid);
+		topic.end = topic.first + (uint32_t)count;
+		l->topic[l->topics++] = topic;
+		if (!read_entries(l, r, &topic))
+			return false;
+	}
+	field_end(r);
+	return !r->reader.is_bad;
 }
 
 bool
 fetch_list_read(struct fetch_list *l, struct request *r)
 {
-	int32_t topics = kt_count(&r->reader, TOPIC_LEN_MIN), count;
+	int32_t topics = field_count(r, TOPIC_LEN_MIN);
 	size_t room = (size_t)(r->reader.end - r->reader.p) / entry_len(r);
-	struct mp_span name;
 
 	if (topics <= 0)
 		return !r->reader.is_bad;
@@ -146,18 +196,10 @@ fetch_list_read(struct fetch_list *l, struct request *r)
 	if (l->entry == NULL || l->topic == NULL ||
 	    !request_reserve_parts(r, (uint32_t)room + 1))
 		return false;
-	for (; topics > 0 && !r->reader.is_bad; topics--) {
-		name = kt_text(&r->reader);
-		count = kt_count(&r->reader, entry_len(r));
-		if (count <= 0)
-			continue;
-		if ((size_t)count > room - l->entries)
+	for (; topics > 0; topics--)
+		if (!read_fetch_topic(l, r, room))
 			return false;
-		l->topic[l->topics++] = (struct fetch_topic){
-		    name, l->entries, l->entries + (uint32_t)count};
-		read_entries(l, r, &l->topic[l->topics - 1]);
-	}
-	return !r->reader.is_bad;
+	return true;
 }
 
 /* ---- idle partitions ----------------------------------------------------- */
@@ -193,12 +235,12 @@ fetch_list_find_idle(struct fetch_list *l, bool has_ends)
 
 /* ---- response ------------------------------------------------------------ */
 
-/* The fields of a partition in the response, before its records. */
-struct partition_head {
+/* The fields of a partition in the response. */
+struct fetched {
 	int32_t number;
 	enum kafka_error error;
 	int64_t start, stable, end;
-	size_t records_len;
+	struct mp_span records;
 };
 
 static uint8_t *
@@ -211,8 +253,9 @@ store_number(uint8_t *at, int64_t n, size_t len)
 }
 
 static void
-put_partition_head(struct request *r, const struct partition_head *h)
+put_fields(struct request *r, const struct fetched *h)
 {
+	const bool is_compact = request_is_compact(r);
 	const int16_t version = r->version;
 	uint8_t *at = mp_buf_reserve(&r->out, HEAD_LEN_MAX);
 
@@ -225,16 +268,27 @@ put_partition_head(struct request *r, const struct partition_head *h)
 		at = store_number(at, h->stable, 8);
 	if (version >= 5)
 		at = store_number(at, h->start, 8);
-	if (version >= 4)
-		at = store_number(at, -1, 4); /* no aborted transactions */
+	if (is_compact) /* a null list of aborted transactions */
+		*at++ = 0;
+	else if (version >= 4)
+		at = store_number(at, -1, 4);
 	if (version >= 11)
 		at = store_number(at, -1, 4); /* no preferred replica */
-	at = store_number(at, (int64_t)h->records_len, 4);
+	if (h->records.len == 0) {
+		/* the length, and no tagged fields in the compact encoding */
+		at = is_compact ? store_number(at, 0x0100, 2)
+				: store_number(at, 0, 4);
+	}
 	r->out.len = (size_t)(at - r->out.data);
+	if (h->records.len > 0) {
+		field_put_bytes(r, &r->out, h->records);
+		field_put_end(r, &r->out);
+	}
 }
 
+/* Write a partition with the first `len` bytes of its records. */
 static void
-put_fetched(struct request *r, const struct part *p)
+put_fetched(struct request *r, const struct part *p, size_t len)
 {
 	int64_t end = p->written >= 0 ? p->written : p->end;
 
@@ -244,42 +298,62 @@ put_fetched(struct request *r, const struct part *p)
 	 * if the two are equal. */
 	if (p->error == KAFKA_NONE && end >= 0 && end < p->offset)
 		end = p->offset;
-	put_partition_head(r, &(struct partition_head){.number = p->number,
-				  .error = kafka_read_error(p->error),
-				  .start = p->start,
-				  .stable = p->stable >= 0 ? p->stable : end,
-				  .end = end,
-				  .records_len = p->records.len});
-	mp_put_raw(&r->out, p->records.data, p->records.len);
+	put_fields(r, &(struct fetched){.number = p->number,
+			  .error = kafka_read_error(p->error),
+			  .start = p->start,
+			  .stable = p->stable >= 0 ? p->stable : end,
+			  .end = end,
+			  .records = mp_span(p->records.data, len)});
 }
 
 static void
 put_idle(struct request *r, const struct fetch_entry *e)
 {
-	put_partition_head(r, &(struct partition_head){.number = e->number,
-				  .start = e->start,
-				  .stable = e->stable,
-				  .end = e->written});
+	put_fields(r, &(struct fetched){.number = e->number,
+			  .start = e->start,
+			  .stable = e->stable,
+			  .end = e->written});
+}
+
+/* Write a partition, and add the size of its records to *bytes. */
+static void
+put_entry(struct request *r, const struct fetch_entry *e, size_t *bytes,
+    size_t bytes_max)
+{
+	const struct part *p = e->part;
+	size_t len;
+
+	if (p == NULL) {
+		put_idle(r, e);
+		return;
+	}
+	len = batch_fitting_len(mp_span(p->records.data, p->records.len),
+	    *bytes < bytes_max ? bytes_max - *bytes : 0, *bytes == 0);
+	*bytes += len;
+	put_fetched(r, p, len);
 }
 
 void
-fetch_list_put(struct fetch_list *l, struct request *r)
+fetch_list_put(struct fetch_list *l, struct request *r, size_t bytes_max)
 {
+	size_t bytes = 0;
+
 	(void)mp_buf_reserve(
 	    &r->out, r->output_counted + (size_t)l->entries * HEAD_LEN_MAX);
-	kt_put_i32(&r->out, (int32_t)l->topics);
+	field_put_count(r, &r->out, l->topics);
 	for (uint32_t i = 0; i < l->topics; i++) {
 		const struct fetch_topic *topic = &l->topic[i];
 
-		kt_put_text(&r->out, topic->name);
-		kt_put_i32(&r->out, (int32_t)(topic->end - topic->first));
+		if (topic->uuid != NULL)
+			mp_put_raw(&r->out, topic->uuid, KT_UUID_LEN);
+		else
+			field_put_text(r, &r->out, topic->name);
+		field_put_count(r, &r->out, topic->end - topic->first);
 		for (uint32_t k = topic->first; k < topic->end; k++) {
 			tail_cancel(&l->entry[k].waiter);
-			if (l->entry[k].part != NULL)
-				put_fetched(r, l->entry[k].part);
-			else
-				put_idle(r, &l->entry[k]);
+			put_entry(r, &l->entry[k], &bytes, bytes_max);
 		}
+		field_put_end(r, &r->out);
 	}
 	l->entries = l->topics = 0;
 }

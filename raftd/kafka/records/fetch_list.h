@@ -26,7 +26,8 @@ struct fetch_entry {
 
 /* Adjacent entries of one topic. */
 struct fetch_topic {
-	struct mp_span name; /* points into the request */
+	struct mp_span name; /* belongs to the request; NULL: not known yet */
+	const uint8_t *uuid; /* NULL: the request has the name */
 	uint32_t first, end; /* range of indexes in fetch_list.entry */
 };
 
@@ -53,8 +54,11 @@ bool fetch_list_read(struct fetch_list *, struct request *);
 void fetch_list_find_idle(struct fetch_list *, bool has_ends);
 /* Return the part of an entry.  A new part is due.  No other part moves. */
 struct part *fetch_list_part(const struct fetch_list *, struct fetch_entry *);
-/* Write all partitions to the response, and cancel their waits. */
-void fetch_list_put(struct fetch_list *, struct request *);
+/*
+ * Write all partitions to the response, and cancel their waits.  Omit the
+ * batches beyond `bytes_max`, except for the first batch of the response.
+ */
+void fetch_list_put(struct fetch_list *, struct request *, size_t bytes_max);
 /* Cancel all waits, and free the list. */
 void fetch_list_release(struct fetch_list *);
 

@@ -3,6 +3,8 @@
  */
 #include "raftd/kafka/records/offsets_by_time.h"
 
+#include <errno.h>
+
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
@@ -10,24 +12,41 @@
 #include "raftd/kafka/protocol/old_messages.h"
 #include "raftd/kafka/records/read_queue.h"
 
+/* Special values of the time. */
 #define LATEST (-1)
 #define EARLIEST (-2)
 #define LARGEST_TIME (-3)
+#define EARLIEST_LOCAL (-4)
+#define LATEST_TIERED (-5)
+#define EARLIEST_NOT_TIERED (-6)
+
+/* Like offsets_query(), but ignore the records before the offset `from`. */
+static void
+query_from(struct request *r, struct part *p, uint64_t time_ms, uint64_t from,
+    request_cb *cb)
+{
+	const bool is_uncommitted = part_reads_uncommitted(p);
+	const uint64_t id = part_read_id(p);
+	struct mp_buf b;
+
+	request_put_partition(&b, p, 4);
+	mp_put_u64(&b, time_ms);
+	mp_put_map(&b, is_uncommitted + (id != 0) + (from != 0));
+	if (is_uncommitted)
+		mp_put_kv_u64(&b, "uncommitted", 1);
+	if (id != 0)
+		mp_put_kv_u64(&b, "topic_id", id);
+	if (from != 0)
+		mp_put_kv_u64(&b, "from", from);
+	request_call(
+	    r, p, p->group, "stream.find", &b, CLIENT_READ, REQUEST_MS, cb);
+}
 
 void
 offsets_query(
     struct request *r, struct part *p, uint64_t time_ms, request_cb *cb)
 {
-	const bool is_uncommitted = part_reads_uncommitted(p);
-	struct mp_buf b;
-
-	request_put_partition(&b, p, 4);
-	mp_put_u64(&b, time_ms);
-	mp_put_map(&b, is_uncommitted);
-	if (is_uncommitted)
-		mp_put_kv_u64(&b, "uncommitted", 1);
-	request_call(
-	    r, p, p->group, "stream.find", &b, CLIENT_READ, REQUEST_MS, cb);
+	query_from(r, p, time_ms, 0, cb);
 }
 
 /* ---- ListOffsets --------------------------------------------------------- */
@@ -44,25 +63,80 @@ read_time(struct request *r, struct part *p)
 		(void)kt_i32(&r->reader);
 }
 
+/* Let query_batches() read the batch at p->offset. */
+static void
+want_batch(struct request *r, struct part *p)
+{
+	const uint32_t i = (uint32_t)(p - r->part);
+
+	p->needs_batch = true;
+	if (i < r->next_part)
+		r->next_part = i;
+}
+
+static void
+on_offset(struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct mp_map m;
+	uint64_t offset;
+
+	partitions_check_reply(r, p, reply);
+	if (reply->status != WIRE_OK)
+		return;
+	if (reply_map(reply, &m) < 0 || mp_get_u64(&m, "offset", &offset) < 0) {
+		p->error = KAFKA_UNKNOWN_SERVER_ERROR;
+		return;
+	}
+	p->offset = (int64_t)offset;
+	if (p->time >= 0)
+		want_batch(r, p);
+	else
+		p->time = -1;
+}
+
 /*
- * Find the batch's first record with a timestamp at or after the requested
- * time.  If the batch cannot be read, use its first record.
+ * Continue the search at an offset, because the matching records before it were
+ * deleted.  An older group cannot do that, so read it batch by batch.
  */
 static void
-find_record(struct part *p, const struct mp_map *entry, uint64_t time)
+search_from(struct request *r, struct part *p, uint64_t offset)
+{
+	p->offset = (int64_t)offset;
+	if (cluster_has_level(r->kafka, p->group, FSM_LEVEL_TIMERS))
+		query_from(r, p, (uint64_t)p->time, offset, on_offset);
+	else
+		want_batch(r, p);
+}
+
+/*
+ * Find the batch's first record from p->offset on whose time is at least
+ * p->time.  If the batch cannot be read, all its records have its largest time.
+ */
+static void
+find_record(struct request *r, struct part *p, const struct mp_map *entry)
 {
 	struct mp_span batch = {NULL, 0};
-	uint64_t offset = (uint64_t)p->offset;
-	int64_t found = p->time;
+	uint64_t base, count, time, offset = (uint64_t)p->offset;
+	int ret;
 
-	p->time = (int64_t)time;
-	if (mp_opt_bytes(entry, "data", &batch, SIZE_MAX) < 0 ||
-	    batch.p == NULL || mp_get_u64(entry, "offset", &offset) < 0 ||
-	    !messages_find_time(batch, &offset, &found) ||
-	    (int64_t)offset < p->offset)
+	if (mp_get_u64(entry, "offset", &base) < 0 ||
+	    mp_get_u64(entry, "count", &count) < 0 ||
+	    mp_get_u64(entry, "time", &time) < 0 ||
+	    mp_opt_bytes(entry, "data", &batch, SIZE_MAX) < 0) {
+		p->error = KAFKA_UNKNOWN_SERVER_ERROR;
 		return;
-	p->offset = (int64_t)offset;
-	p->time = found;
+	}
+	ret = batch.p == NULL
+		  ? -EBADMSG
+		  : messages_find_time(batch, base, &offset, &p->time);
+	if (ret == 0) {
+		p->offset = (int64_t)offset;
+	} else if (ret == -EBADMSG && (int64_t)time >= p->time) {
+		p->time = (int64_t)time;
+	} else {
+		search_from(
+		    r, p, base + count > offset ? base + count : offset + 1);
+	}
 }
 
 /*
@@ -75,9 +149,7 @@ on_batch(struct request *r, struct part *p, const struct client_reply *reply)
 	struct mp_cur entries;
 	struct mp_map m, entry;
 	uint32_t count;
-	uint64_t time;
 
-	(void)r;
 	reads_end(p);
 	if (reply->status != WIRE_OK)
 		return;
@@ -86,9 +158,8 @@ on_batch(struct request *r, struct part *p, const struct client_reply *reply)
 		p->error = KAFKA_UNKNOWN_SERVER_ERROR;
 	else if (count == 0)
 		p->offset = p->time = -1;
-	else if (mp_read_mapping(&entries, &entry) == 0 &&
-		 mp_get_u64(&entry, "time", &time) == 0)
-		find_record(p, &entry, time);
+	else if (mp_read_mapping(&entries, &entry) == 0)
+		find_record(r, p, &entry);
 }
 
 static void
@@ -122,26 +193,6 @@ query_batches(struct request *r)
 	if (r->reads == 0)
 		r->next_part = 0;
 	return r->reads > 0;
-}
-
-static void
-on_offset(struct request *r, struct part *p, const struct client_reply *reply)
-{
-	struct mp_map m;
-	uint64_t offset;
-
-	partitions_check_reply(r, p, reply);
-	if (reply->status != WIRE_OK)
-		return;
-	if (reply_map(reply, &m) < 0 || mp_get_u64(&m, "offset", &offset) < 0) {
-		p->error = KAFKA_UNKNOWN_SERVER_ERROR;
-		return;
-	}
-	p->offset = (int64_t)offset;
-	if (p->time >= 0)
-		p->needs_batch = true;
-	else
-		p->time = -1;
 }
 
 /* Find the record for p->time, and store its offset and time in the part. */
@@ -178,6 +229,17 @@ continue_search(struct request *r, struct part *p)
 	query_time(r, p);
 }
 
+/* Return the lowest time that has a meaning in the version of the request. */
+static int64_t
+lowest_time(const struct request *r)
+{
+	if (r->version >= 11)
+		return EARLIEST_NOT_TIERED;
+	if (r->version >= 9)
+		return LATEST_TIERED;
+	return r->version >= 8 ? EARLIEST_LOCAL : LARGEST_TIME;
+}
+
 /* Called after partitions_look_up(): find the offsets for all partitions. */
 static void
 query_all(struct request *r)
@@ -187,10 +249,16 @@ query_all(struct request *r)
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
 		p->error = partitions_check(r, p);
-		/* Lower values have a meaning only in newer versions of the
-		 * request, but librdkafka sends them in every version. */
-		if (p->error == KAFKA_NONE && p->time < LARGEST_TIME)
+		/* librdkafka sends any value in every version. */
+		if (p->error == KAFKA_NONE && p->time < lowest_time(r))
 			p->error = KAFKA_UNSUPPORTED_VERSION;
+		/* There is no tiered storage: all records are local. */
+		if (p->time < EARLIEST_LOCAL) {
+			p->time = -1;
+			continue;
+		}
+		if (p->time == EARLIEST_LOCAL)
+			p->time = EARLIEST;
 		p->is_due = p->time == LARGEST_TIME;
 		if (p->is_due) {
 			p->start = 0;

@@ -22,6 +22,7 @@
 #include "raftd/kafka/protocol/batch_records.h"
 #include "raftd/kafka/protocol/old_messages.h"
 #include "raftd/kafka/protocol/record_batch.h"
+#include "raftd/kafka/records/resume_sequence.h"
 #include "raftd/kafka/transactions/transaction_steps.h"
 
 #define APPEND_MS_MIN 1000 /* a shorter timeout would not cover an election */
@@ -88,6 +89,8 @@ on_append(struct request *r, struct part *p, const struct client_reply *reply)
 		p->error = KAFKA_NOT_ENOUGH_REPLICAS;
 		p->is_due = true;
 	}
+	if (p->error == KAFKA_UNKNOWN_PRODUCER && resume_remember(p))
+		p->error = KAFKA_NOT_ENOUGH_REPLICAS;
 	/* Java's producer needs the start to recover from UNKNOWN_PRODUCER.
 	 * Without it, the producer repeats the batch until its timeout. */
 	p->start = (int64_t)start;
@@ -191,6 +194,7 @@ static void
 append_batch(struct request *r, struct part *p, size_t *work)
 {
 	struct mp_span data = p->data;
+	const bool resumes = p->may_resume && resume_is_supported(p);
 	bool has_producer, has_time;
 	struct mp_buf b, made;
 	struct batch batch;
@@ -221,7 +225,7 @@ append_batch(struct request *r, struct part *p, size_t *work)
 	mp_put_bin(&b, data.p, data.len);
 	mp_buf_release(&made);
 	request_put_options(&b, p,
-	    1 + has_time + (has_producer ? 3 : 0) +
+	    1 + has_time + resumes + (has_producer ? 3 : 0) +
 		(batch.is_transactional ? TRANSACTION_OPTIONS : 0));
 	if (batch.is_transactional)
 		transaction_put_options(&b, r->transaction);
@@ -233,6 +237,8 @@ append_batch(struct request *r, struct part *p, size_t *work)
 		mp_put_kv_u64(&b, "epoch", (uint64_t)batch.epoch);
 		mp_put_kv_u64(&b, "seq", (uint64_t)batch.sequence);
 	}
+	if (resumes)
+		mp_put_kv_u64(&b, "resume", 1);
 	request_call(r, p, p->group, "stream.append", &b, CLIENT_ONCE,
 	    r->timeout_ms, on_append);
 }
@@ -245,15 +251,15 @@ read_produce_partition(struct request *r, struct part *p)
 
 /*
  * Return true if the topic of an earlier attempt was replaced, and the request
- * may be older than the new topic.
+ * may be older than the new topic.  partitions_check() handles UUIDs.
  */
 static bool
 is_for_deleted_topic(const struct request *r, const struct part *p)
 {
 	const struct topic *t = partitions_find(r->kafka, p->topic);
 
-	return p->topic_id != 0 && t != NULL && t->id != p->topic_id &&
-	       !request_is_younger(r, SUCCESSOR_MS);
+	return p->uuid == NULL && p->topic_id != 0 && t != NULL &&
+	       t->id != p->topic_id && !request_is_younger(r, SUCCESSOR_MS);
 }
 
 /*
@@ -305,10 +311,16 @@ join_and_append(struct request *r)
 }
 
 static void
-produce_look_up(struct request *r)
+look_up_names(struct request *r)
 {
 	partitions_look_up(r, PARTITIONS_CACHED,
 	    r->transaction != NULL ? join_and_append : append_due);
+}
+
+static void
+produce_look_up(struct request *r)
+{
+	topic_ids_resolve(r, look_up_names);
 }
 
 /*
@@ -401,6 +413,7 @@ produce_start(struct request *r)
 	for (uint32_t i = 0; i < r->parts; i++) {
 		r->part[i].error = error;
 		r->part[i].is_due = error == KAFKA_NONE;
+		r->part[i].may_resume = resume_check(&r->part[i]);
 	}
 	produce_look_up(r);
 }

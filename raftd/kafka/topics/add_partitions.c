@@ -155,9 +155,11 @@ on_topic_written(
 	if (reply->status != WIRE_OK)
 		return;
 	if (own_keys_succeeded(reply, &p->rev)) {
+		if (p->is_new)
+			p->topic_id = p->rev;
 		if (partitions_add(r->kafka, p->topic,
 			mp_span(p->records.data, p->records.len), p->rev,
-			p->is_new ? p->rev : p->topic_id))
+			p->topic_id))
 			partitions_create(r, p);
 		return;
 	}

@@ -1,6 +1,7 @@
 /*
  * create_partitions.c - CreatePartitions: add partitions to topics.
  */
+#include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/topics/kafka_topics.h"
@@ -12,15 +13,17 @@ read_partition_count(struct request *r, struct part *p)
 	int32_t n;
 
 	p->is_due = true;
-	p->topic = kt_text(&r->reader);
+	p->topic = field_text(r);
 	p->offset = kt_i32(&r->reader);
-	n = kt_count(&r->reader, 4);
+	n = field_count(r, 4);
 	if (n > 0)
 		topics_set_error(p, KAFKA_INVALID_ASSIGNMENT,
 		    "replica assignments are not supported");
-	for (; n > 0 && !r->reader.is_bad; n--)
-		for (int32_t i = kt_count(&r->reader, 4); i > 0; i--)
-			(void)kt_i32(&r->reader);
+	for (; n > 0 && !r->reader.is_bad; n--) {
+		field_skip_numbers(r);
+		field_end(r);
+	}
+	field_end(r);
 	if (p->offset < 1 || p->offset > TOPICS_PARTITIONS_MAX)
 		topics_set_error(p, KAFKA_INVALID_PARTITIONS,
 		    "the number of partitions must be 1 to 10000");
@@ -53,19 +56,25 @@ create_partitions_start(struct request *r)
 		return;
 	(void)kt_i32(&r->reader); /* timeout */
 	r->validates_only = kt_i8(&r->reader) != 0;
-	if (!kt_done(&r->reader)) {
-		request_reject(r);
+	if (!field_end_request(r))
 		return;
-	}
 	cluster_find_new_groups(r);
 	topics_look_up(r, PARTITIONS_LEADER, add_all_partitions);
+}
+
+static void
+put_extended(struct request *r, const struct part *p)
+{
+	field_put_text(r, &r->out, p->topic);
+	kt_put_i16(&r->out, (int16_t)p->error);
+	field_put_text(r, &r->out, p->data);
 }
 
 static void
 create_partitions_respond(struct request *r)
 {
 	request_put_throttle_time(r, 0);
-	topics_respond(r, true);
+	topics_respond(r, put_extended);
 }
 
 const struct api_handler create_partitions_handler = {

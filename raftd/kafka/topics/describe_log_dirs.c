@@ -110,6 +110,11 @@ add_dir(struct request *r, enum kafka_error error)
 	kt_put_i16(b, (int16_t)error);
 	field_put_str(r, b, name);
 	move_list(r, b, &d->topics);
+	if (r->version >= 4) {
+		kt_put_i64(
+		    b, -1); /* total and free bytes of the disk: unknown */
+		kt_put_i64(b, -1);
+	}
 	field_put_end(r, b);
 	d->dirs.count++;
 }
@@ -159,11 +164,12 @@ describe_log_dirs_start(struct request *r)
 		return;
 	field_end(r);
 	r->state = calloc(1, sizeof(struct log_dirs));
-	if (!kt_done(&r->reader) || r->state == NULL)
+	if (!kt_done(&r->reader) || r->state == NULL) {
 		request_reject(r);
-	else if (rights_check_cluster(r) != KAFKA_NONE)
-		((struct log_dirs *)r->state)->next = CLUSTER_STREAMS_MAX;
-	else if (r->parts > 0)
+		return;
+	}
+	r->error = rights_check_cluster(r);
+	if (r->parts > 0)
 		qsort(r->part, r->parts, sizeof(*r->part), part_compare);
 }
 
@@ -174,7 +180,7 @@ describe_log_dirs_respond(struct request *r)
 	struct log_dirs *d = r->state;
 	const struct streams *s;
 
-	while (d->next < c->groups) {
+	while (r->error == KAFKA_NONE && d->next < c->groups) {
 		s = &c->streams[d->next++];
 		if (s->is_deleted || !s->has_replica ||
 		    !rights_may_read_in(r, mp_span(NULL, 0), s))
@@ -185,6 +191,8 @@ describe_log_dirs_respond(struct request *r)
 			return;
 	}
 	request_put_throttle_time(r, 0);
+	if (r->version >= 3)
+		kt_put_i16(&r->out, (int16_t)r->error);
 	move_list(r, &r->out, &d->dirs);
 	field_put_end(r, &r->out);
 	request_respond(r);

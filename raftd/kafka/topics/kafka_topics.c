@@ -6,6 +6,7 @@
 
 #include "raftctl/lib/wire/topic_settings.h"
 #include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/cluster/own_keys.h"
@@ -112,19 +113,20 @@ read_new_topic(struct request *r, struct part *p)
 	int32_t n;
 
 	p->is_due = true;
-	p->topic = kt_text(&r->reader);
+	p->topic = field_text(r);
 	p->offset = kt_i32(&r->reader);
 	replicas = kt_i16(&r->reader);
-	n = kt_count(&r->reader, 4 + 4);
+	n = field_count(r, 4 + 4);
 	if (n > 0)
 		topics_set_error(p, KAFKA_INVALID_ASSIGNMENT,
 		    "replica assignments are not supported");
 	for (; n > 0 && !r->reader.is_bad; n--) {
 		(void)kt_i32(&r->reader);
-		for (int32_t i = kt_count(&r->reader, 4); i > 0; i--)
-			(void)kt_i32(&r->reader);
+		field_skip_numbers(r);
+		field_end(r);
 	}
 	configs_read_new(r, p);
+	field_end(r);
 	if (p->offset == -1)
 		p->offset = (int64_t)r->kafka->partitions;
 	if (!topics_is_name(p->topic))
@@ -167,32 +169,49 @@ create_topics_start(struct request *r)
 	(void)kt_i32(&r->reader); /* timeout */
 	if (r->version >= 1)
 		r->validates_only = kt_i8(&r->reader) != 0;
-	if (!kt_done(&r->reader)) {
-		request_reject(r);
+	if (!field_end_request(r))
 		return;
-	}
 	cluster_find_new_groups(r);
 	topics_look_up(r, PARTITIONS_LEADER, create_topics);
 }
 
 void
-topics_respond(struct request *r, bool has_reason)
+topics_respond(
+    struct request *r, void (*put)(struct request *, const struct part *))
 {
-	kt_put_i32(&r->out, (int32_t)r->parts);
+	field_put_count(r, &r->out, r->parts);
 	for (uint32_t i = 0; i < r->parts; i++) {
-		kt_put_text(&r->out, r->part[i].topic);
-		kt_put_i16(&r->out, (int16_t)r->part[i].error);
-		if (has_reason)
-			kt_put_text(&r->out, r->part[i].data);
+		put(r, &r->part[i]);
+		field_put_end(r, &r->out);
 	}
+	field_put_end(r, &r->out);
 	request_respond(r);
+}
+
+static void
+put_created(struct request *r, const struct part *p)
+{
+	const bool is_ok = p->error == KAFKA_NONE;
+
+	field_put_text(r, &r->out, p->topic);
+	if (r->version >= 7)
+		topic_uuid_put(&r->out, p->topic, is_ok ? p->topic_id : 0);
+	kt_put_i16(&r->out, (int16_t)p->error);
+	if (r->version >= 1)
+		field_put_text(r, &r->out, p->data);
+	if (r->version < 5)
+		return;
+	kt_put_i32(&r->out, is_ok ? (int32_t)p->offset : -1);
+	kt_put_i16(
+	    &r->out, (int16_t)(is_ok ? (int)count_replicas(r->kafka) : -1));
+	configs_put_created(r, p);
 }
 
 static void
 create_topics_respond(struct request *r)
 {
 	request_put_throttle_time(r, 2);
-	topics_respond(r, r->version >= 1);
+	topics_respond(r, put_created);
 }
 
 /* ---- DeleteTopics -------------------------------------------------------- */
@@ -232,6 +251,7 @@ delete_topic(struct request *r, struct part *p, const struct topic *t)
 {
 	struct mp_buf b;
 
+	p->topic_id = t->id;
 	own_keys_begin(&b, 1);
 	own_keys_if(&b, own_keys_topic(p->topic), t->rev);
 	removal_put_operations(&b, r->kafka, p->topic, &t->layout);
@@ -252,12 +272,28 @@ delete_topics(struct request *r)
 	}
 }
 
+/* Read one topic.  From version 6 on, it has a name or a UUID. */
 static void
 read_old_topic(struct request *r, struct part *p)
 {
-	p->topic = kt_text(&r->reader);
-	if (!topics_is_name(p->topic))
-		p->error = KAFKA_UNKNOWN_TOPIC;
+	p->topic = field_text(r);
+	if (r->version >= 6) {
+		p->uuid = kt_uuid(&r->reader);
+		field_end(r);
+		if (topic_uuid_is_null(p->uuid))
+			p->uuid = NULL;
+		if ((p->uuid == NULL) == (p->topic.p == NULL))
+			topics_set_error(p, KAFKA_INVALID_REQUEST,
+			    "give either the name or the ID of the topic");
+	}
+	if (p->uuid == NULL && !topics_is_name(p->topic))
+		topics_set_error(p, KAFKA_UNKNOWN_TOPIC, "no such topic");
+}
+
+static void
+look_up_old_topics(struct request *r)
+{
+	topics_look_up(r, PARTITIONS_LEADER, delete_topics);
 }
 
 static void
@@ -266,17 +302,32 @@ delete_topics_start(struct request *r)
 	if (!request_read_list(r, 2, read_old_topic))
 		return;
 	(void)kt_i32(&r->reader); /* timeout */
-	if (kt_done(&r->reader))
-		topics_look_up(r, PARTITIONS_LEADER, delete_topics);
-	else
-		request_reject(r);
+	if (field_end_request(r))
+		topic_ids_resolve(r, look_up_old_topics);
+}
+
+/* Write the result for a topic.  A UUID reveals its name only on success. */
+static void
+put_deleted(struct request *r, const struct part *p)
+{
+	const bool is_ok = p->error == KAFKA_NONE;
+
+	field_put_text(
+	    r, &r->out, is_ok || p->uuid == NULL ? p->topic : mp_span(NULL, 0));
+	if (p->uuid != NULL)
+		mp_put_raw(&r->out, p->uuid, KT_UUID_LEN);
+	else if (r->version >= 6)
+		topic_uuid_put(&r->out, p->topic, is_ok ? p->topic_id : 0);
+	kt_put_i16(&r->out, (int16_t)p->error);
+	if (r->version >= 5)
+		field_put_text(r, &r->out, p->data);
 }
 
 static void
 delete_topics_respond(struct request *r)
 {
 	request_put_throttle_time(r, 1);
-	topics_respond(r, false);
+	topics_respond(r, put_deleted);
 }
 
 const struct api_handler create_topics_handler = {

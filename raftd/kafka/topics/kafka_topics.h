@@ -68,7 +68,8 @@ void topics_set_error(struct part *, enum kafka_error, const char *why);
  * the client lacks the right for it, return NULL and set an error in the part.
  */
 const struct topic *topics_get(struct request *, struct part *);
-/* Send a response with a list of all parts and their errors. */
-void topics_respond(struct request *, bool has_reason);
+/* Send a response with a list of all parts.  `put` writes one of them. */
+void topics_respond(
+    struct request *, void (*put)(struct request *, const struct part *));
 
 #endif

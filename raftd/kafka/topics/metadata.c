@@ -3,9 +3,11 @@
  * of their partitions.  If a client names a missing topic, the topic can be
  * created.
  *
- * The response has no leader epochs and no topic IDs.  It uses Kafka's values
- * for "unknown".  With an epoch, a consumer would send OffsetForLeaderEpoch to
- * detect a truncated log, but consumers read only committed records here.
+ * The leader epoch of each partition is "unknown".  With an epoch, a consumer
+ * would send OffsetForLeaderEpoch to detect a truncated log, but consumers read
+ * only committed records here.  Clients also ignore metadata whose epoch is
+ * lower than one that they have seen or committed.  The Raft term would not do,
+ * because it goes back with a restore.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +20,6 @@
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 
-#define TOPIC_ID_LEN 16
 #define NO_EPOCH (-1)
 #define NO_OPERATIONS INT32_MIN /* the allowed operations are not reported */
 
@@ -69,21 +70,15 @@ put_partition(
 	field_put_end(r, b);
 }
 
-/* Write a topic.  After an error, `layout` is NULL. */
+/* Write the fields of a topic that follow its UUID.  `layout` can be NULL. */
 static void
-put_topic(struct request *r, struct mp_span name, enum kafka_error error,
-    const struct partition_record *layout)
+put_partitions(struct request *r, const struct partition_record *layout)
 {
-	static const uint8_t no_id[TOPIC_ID_LEN];
 	const uint32_t parts = layout == NULL ? 0 : layout->parts;
 	struct metadata *m = r->state;
 	struct mp_buf *b = &m->topics;
 
 	m->count++;
-	kt_put_i16(b, (int16_t)error);
-	field_put_text(r, b, name.p == NULL ? mp_span("", 0) : name);
-	if (r->version >= 10)
-		mp_put_raw(b, no_id, sizeof(no_id));
 	if (r->version >= 1)
 		kt_put_i8(b, 0); /* not an internal topic */
 	field_put_count(r, b, parts);
@@ -93,6 +88,32 @@ put_topic(struct request *r, struct mp_span name, enum kafka_error error,
 	if (r->version >= 8)
 		kt_put_i32(b, NO_OPERATIONS);
 	field_put_end(r, b);
+}
+
+/* Write a topic.  After an error, `id` is 0 and `layout` is NULL. */
+static void
+put_topic(struct request *r, struct mp_span name, enum kafka_error error,
+    uint64_t id, const struct partition_record *layout)
+{
+	struct metadata *m = r->state;
+
+	kt_put_i16(&m->topics, (int16_t)error);
+	field_put_text(r, &m->topics, name.p == NULL ? mp_span("", 0) : name);
+	if (r->version >= 10)
+		topic_uuid_put(&m->topics, name, id);
+	put_partitions(r, layout);
+}
+
+/* Write the error for a UUID, without the name of its topic. */
+static void
+put_refused_uuid(struct request *r, const uint8_t *uuid, enum kafka_error error)
+{
+	struct metadata *m = r->state;
+
+	kt_put_i16(&m->topics, (int16_t)error);
+	field_put_str(r, &m->topics, NULL);
+	mp_put_raw(&m->topics, uuid, KT_UUID_LEN);
+	put_partitions(r, NULL);
 }
 
 /* ---- request ------------------------------------------------------------- */
@@ -130,6 +151,7 @@ on_topic_page(
 	struct mp_map m, one;
 	struct partition_record layout;
 	uint32_t count;
+	uint64_t id;
 	bool more;
 
 	(void)p;
@@ -142,6 +164,7 @@ on_topic_page(
 	for (; count > 0; count--) {
 		if (mp_read_mapping(&list, &one) < 0 ||
 		    mp_get_bytes(&one, "key", &key, SIZE_MAX) < 0 ||
+		    mp_get_u64(&one, "create_rev", &id) < 0 ||
 		    mp_get_bytes(&one, "value", &record, SIZE_MAX) < 0) {
 			restart_list(r);
 			return;
@@ -151,7 +174,7 @@ on_topic_page(
 			continue;
 		name = mp_span(key.p + prefix, key.len - prefix);
 		if (rights_may_read(r, name, &layout))
-			put_topic(r, name, KAFKA_NONE, &layout);
+			put_topic(r, name, KAFKA_NONE, id, &layout);
 		partition_record_release(&layout);
 	}
 	if (more && key.len > 0)
@@ -183,7 +206,7 @@ check_found(struct request *r)
 
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
-		t = partitions_find(r->kafka, p->topic);
+		t = partitions_topic_of(p);
 		if (p->error == KAFKA_NONE && t != NULL)
 			p->error = rights_check_topic(r, p->topic, &t->layout);
 	}
@@ -243,7 +266,8 @@ select_missing(struct request *r)
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
 		p->is_due = m->creates_topics && p->error == KAFKA_NONE &&
-			    s != NULL && !is_internal(p->topic) &&
+			    p->uuid == NULL && s != NULL &&
+			    !is_internal(p->topic) &&
 			    partitions_find(r->kafka, p->topic) == NULL;
 		any |= p->is_due;
 		if (p->is_due)
@@ -258,14 +282,24 @@ select_missing(struct request *r)
 }
 
 static void
+look_up_requested(struct request *r)
+{
+	topics_look_up(r, PARTITIONS_LOCAL, select_missing);
+}
+
+/* Read one topic.  From version 12 on, a UUID replaces the name. */
+static void
 read_topic_name(struct request *r, struct part *p)
 {
-	if (r->version >= 10) { /* skip the topic ID */
-		(void)kt_i64(&r->reader);
-		(void)kt_i64(&r->reader);
-	}
-	p->topic = field_text(r);
+	const uint8_t *uuid = r->version >= 10 ? kt_uuid(&r->reader) : NULL;
+	const struct mp_span name = field_text(r);
+
 	field_end(r);
+	if (r->version >= 12 && !topic_uuid_is_null(uuid)) {
+		p->uuid = uuid;
+		return;
+	}
+	p->topic = name;
 	if (!topics_is_name(p->topic))
 		p->error = KAFKA_INVALID_TOPIC;
 }
@@ -291,8 +325,11 @@ metadata_start(struct request *r)
 	m->creates_topics = r->kafka->creates_topics;
 	if (r->version >= 4 && kt_i8(&r->reader) == 0)
 		m->creates_topics = false;
+	/* Skip the flags that ask for the allowed operations. */
+	if (r->version >= 8 && r->version <= 10)
+		(void)kt_i8(&r->reader);
 	if (r->version >= 8)
-		(void)kt_i16(&r->reader); /* two flags: include operations */
+		(void)kt_i8(&r->reader);
 	field_end(r);
 	/* Ignore extra bytes at the end, as Kafka does.  librdkafka 2.14 sends
 	 * three when it requests all topics in the compact encoding. */
@@ -304,7 +341,7 @@ metadata_start(struct request *r)
 	if (all && s != NULL)
 		query_topic_page(r, mp_span(NULL, 0));
 	else
-		topics_look_up(r, PARTITIONS_LOCAL, select_missing);
+		topic_ids_resolve(r, look_up_requested);
 }
 
 /*
@@ -315,7 +352,7 @@ static enum kafka_error
 topic_error(const struct part *p)
 {
 	if (p->error == KAFKA_NONE)
-		return KAFKA_UNKNOWN_TOPIC;
+		return partitions_missing_error(p);
 	return kafka_read_error(p->error) == KAFKA_NOT_LEADER
 		   ? KAFKA_LEADER_NOT_AVAILABLE
 		   : p->error;
@@ -335,13 +372,16 @@ put_requested(struct request *r)
 
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
-		t = partitions_find(r->kafka, p->topic);
+		t = partitions_topic_of(p);
 		if (p->error == KAFKA_NONE && t != NULL) {
 			if (t->list_id != list_id)
-				put_topic(r, p->topic, KAFKA_NONE, &t->layout);
+				put_topic(
+				    r, p->topic, KAFKA_NONE, t->id, &t->layout);
 			t->list_id = list_id;
-		} else
-			put_topic(r, p->topic, topic_error(p), NULL);
+		} else if (p->uuid != NULL)
+			put_refused_uuid(r, p->uuid, topic_error(p));
+		else
+			put_topic(r, p->topic, topic_error(p), 0, NULL);
 	}
 }
 
@@ -381,8 +421,10 @@ metadata_respond(struct request *r)
 	if (r->version >= 1)
 		kt_put_i32(&r->out, c->self);
 	field_put_list(r, &r->out, m->count, &m->topics);
-	if (r->version >= 8)
+	if (r->version >= 8 && r->version <= 10)
 		kt_put_i32(&r->out, NO_OPERATIONS);
+	if (r->version >= 13)
+		kt_put_i16(&r->out, KAFKA_NONE);
 	field_put_end(r, &r->out);
 	request_respond(r);
 }

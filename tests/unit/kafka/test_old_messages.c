@@ -4,6 +4,7 @@
  * python3-kafka 2.0 wrote these bytes.
  */
 #include <check.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -142,11 +143,13 @@ START_TEST(test_record_is_found_by_its_time)
 
 	hex_set(&in, lists[3]);
 	ck_assert_int_eq(read_list(LEN_MAX), KAFKA_NONE);
-	ck_assert(messages_find_time(buf_span(&out), &offset, &time));
+	ck_assert_int_eq(
+	    messages_find_time(buf_span(&out), 300, &offset, &time), 0);
 	ck_assert_uint_eq(offset, 301);
 	ck_assert_int_eq(time, TIME + 5);
 	time++;
-	ck_assert(!messages_find_time(buf_span(&out), &offset, &time));
+	ck_assert_int_eq(
+	    messages_find_time(buf_span(&out), 300, &offset, &time), -ENOENT);
 	ck_assert_uint_eq(offset, 301);
 }
 END_TEST
@@ -163,7 +166,8 @@ START_TEST(test_wrong_offset_in_a_stored_record_is_ignored)
 	batch_add_encoded(&m, 5, 1000, mp_span("\1\1\0", 3));
 	m.last = 0;
 	batch_end(&m);
-	ck_assert(messages_find_time(buf_span(&stored), &offset, &time));
+	ck_assert_int_eq(
+	    messages_find_time(buf_span(&stored), 40, &offset, &time), 0);
 	ck_assert_uint_eq(offset, 40);
 	mp_buf_release(&stored);
 }
