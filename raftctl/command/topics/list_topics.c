@@ -490,7 +490,7 @@ set_kafka_settings(struct survey *v, const struct topic_settings *s)
 
 	for (const struct known_setting *k = known_settings; k->name != NULL;
 	     k++)
-		if (settings_get(s, k, value) || k->usual != NULL)
+		if (settings_describe(s, k, value) || k->usual != NULL)
 			(void)json_object_set_new(
 			    v->settings, k->name, json_string(value));
 }

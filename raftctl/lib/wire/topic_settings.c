@@ -144,7 +144,7 @@ settings_can_change(struct settings_cluster k)
 }
 
 bool
-settings_get(const struct topic_settings *s, const struct known_setting *k,
+settings_describe(const struct topic_settings *s, const struct known_setting *k,
     char value[TOPIC_GIVEN_MAX])
 {
 	const struct mp_span given = find_given(s, k->name);
@@ -314,7 +314,7 @@ change_list(struct settings_cluster c, struct settings_draft *d,
 	char old[TOPIC_GIVEN_MAX], list[2 * TOPIC_GIVEN_MAX] = "";
 	char checked[sizeof(list)];
 
-	(void)settings_get(&d->settings, k, old);
+	(void)settings_describe(&d->settings, k, old);
 	add_elements(list, sizeof(list), old, adds ? "" : elements);
 	if (adds)
 		add_elements(list, sizeof(list), elements, "");

@@ -53,8 +53,8 @@ bool settings_can_change(struct settings_cluster);
  * Return true if the setting was set for the topic, and write its value.
  * Otherwise write the default, or "" if the table has none.
  */
-bool settings_get(const struct topic_settings *, const struct known_setting *,
-    char value[TOPIC_GIVEN_MAX]);
+bool settings_describe(const struct topic_settings *,
+    const struct known_setting *, char value[TOPIC_GIVEN_MAX]);
 /* Return true if the timestamp type is LogAppendTime. */
 bool settings_has_append_time(const struct topic_settings *);
 /* Return max.message.bytes, or INT64_MAX if it is not set. */

@@ -50,7 +50,7 @@ configs_list(const struct kafka *k, const struct topic_settings *s,
 		struct config c = {
 		    .name = one->name, .value = value, .type = one->type};
 
-		if (settings_get(s, one, value))
+		if (settings_describe(s, one, value))
 			c.source = SOURCE_TOPIC;
 		else if (get_server_value(k, one->name, value))
 			c.source = SOURCE_STATIC;
