@@ -15,6 +15,8 @@
 #include "tests/sim/stream_restores.h"
 #include "tests/sim/stream_txn_clients.h"
 
+#define RESUMED_SEQ 1000000 /* a first sequence number that is not 0 */
+
 /* The state of a producer in one partition. */
 struct writer {
 	uint64_t epoch, seq;

@@ -5,7 +5,8 @@
 
 #include <inttypes.h>
 
-#define WAIT_MS 500 /* for new records */
+#include "raftctl/lib/wire/feature_level.h"
+
 #define BATCH_CONTROL 0x20
 /* from the times to the sequence number, in the head of a batch */
 #define BATCH_UNUSED_LEN (8 + 8 + 8 + 2 + 4)
@@ -78,24 +79,104 @@ read_batch(struct kafka_history *h, struct position *at, struct kt_reader *all)
 	skip_to(h, at, base + last + 1);
 }
 
-static void
-put_fetch(struct kafka_client *c, struct position *const at[], unsigned count)
+/* Choose one of the versions whose fields differ. */
+static int
+fetch_version(struct kafka_client *c)
 {
-	const int32_t len = (int32_t)ONE_OF(&c->task->prng, 1, 500, 1 << 20);
+	return c->knows_uuids ? (int)ONE_OF(&c->task->prng, 12, 13, 18) : 4;
+}
 
-	kafka_begin(c, API_FETCH, 4, false);
-	kt_put_i32(&c->out, -1); /* replica */
-	kt_put_i32(&c->out, WAIT_MS);
+void
+consumer_put_fetch(struct kafka_client *c, struct position *const at[],
+    unsigned count, int32_t len)
+{
+	const int version = fetch_version(c);
+
+	kafka_begin(c, API_FETCH, version, version >= 12);
+	if (version < 15)
+		kt_put_i32(&c->out, -1); /* replica */
+	kt_put_i32(&c->out, CONSUMER_WAIT_MS);
 	kt_put_i32(&c->out, 1); /* least and most bytes */
 	kt_put_i32(&c->out, len);
 	kt_put_i8(&c->out, (int8_t)at[0]->reads_committed);
+	if (c->is_compact)
+		kt_put_i64(&c->out, UINT32_MAX); /* no session */
 	kafka_put_count(c, 1);
-	kafka_put_text(c, c->topic);
+	kafka_put_topic(c);
 	kafka_put_count(c, count);
 	for (unsigned i = 0; i < count; i++) {
 		kt_put_i32(&c->out, (int32_t)at[i]->partition);
+		if (c->is_compact)
+			kt_put_i32(&c->out, -1); /* epoch of the leader */
 		kt_put_i64(&c->out, at[i]->offset);
+		if (c->is_compact) {
+			kt_put_i32(&c->out, -1); /* last epoch, and start */
+			kt_put_i64(&c->out, -1);
+		}
 		kt_put_i32(&c->out, len);
+		kafka_put_tags(c);
+	}
+	if (c->is_compact) {
+		kafka_put_tags(c);
+		kafka_put_count(c, 0); /* forgotten partitions, and rack */
+		kafka_put_text(c, "");
+	}
+}
+
+void
+consumer_begin_response(struct kafka_client *c)
+{
+	(void)kt_i32(&c->in); /* throttle time */
+	if (c->is_compact)
+		skip_bytes(&c->in, 2 + 4); /* error and session */
+	(void)kafka_count(c);
+	kafka_skip_topic(c);
+	(void)kafka_count(c);
+}
+
+int
+consumer_read_partition(struct kafka_client *c, unsigned partition,
+    int64_t *end, struct mp_span *batches)
+{
+	const int32_t number = kt_i32(&c->in);
+	const int error = kt_i16(&c->in);
+	struct world *w = c->task->world;
+
+	*end = kt_i64(&c->in);
+	skip_bytes(&c->in, c->is_compact ? 8 + 8 : 8); /* stable, and start */
+	if (kafka_count(c) > 0)
+		world_fail(w, "kafka: a list of aborted transactions");
+	if (c->is_compact)
+		(void)kt_i32(&c->in); /* preferred replica */
+	*batches = c->is_compact ? kt_compact(&c->in) : kt_bytes(&c->in);
+	kafka_skip_tags(c);
+	if (c->in.is_bad || number != (int32_t)partition)
+		world_fail(w, "kafka: a Fetch lacks partition %u", partition);
+	return error;
+}
+
+/* What a consumer checks about all batches of a response. */
+struct fetch_check {
+	size_t len, len_max;
+	bool has_epochs; /* all servers set the leader epoch */
+};
+
+static void
+check_batches(struct world *w, struct fetch_check *check, struct mp_span s)
+{
+	struct kt_reader all = kt_reader(s), batch;
+
+	while (!kt_done(&all) && !all.is_bad) {
+		const bool is_first = check->len == 0;
+
+		(void)kt_i64(&all);
+		batch = kt_reader(kt_bytes(&all));
+		check->len += 8 + 4 + (size_t)(batch.end - batch.p);
+		if (!is_first && check->len > check->len_max)
+			world_fail(w, "kafka: a Fetch exceeds its size limit");
+		if (check->has_epochs && kt_i32(&batch) != 0)
+			world_fail(
+			    w, "kafka: a batch has another leader epoch");
 	}
 }
 
@@ -121,20 +202,15 @@ handle_out_of_range(struct kafka_history *h, struct position *at)
  */
 static int
 read_fetched(struct kafka_client *c, struct kafka_history *h,
-    struct position *at, int64_t known_end)
+    struct position *at, int64_t known_end, struct fetch_check *check)
 {
-	const int32_t partition = kt_i32(&c->in);
-	const int error = kt_i16(&c->in);
-	const int64_t end = kt_i64(&c->in);
-	struct kt_reader batches;
+	struct mp_span data;
+	int64_t end;
+	const int error =
+	    consumer_read_partition(c, at->partition, &end, &data);
+	struct kt_reader batches = kt_reader(data);
 
-	(void)kt_i64(&c->in); /* last stable offset */
-	if (kafka_count(c) > 0)
-		world_fail(h->world, "kafka: a list of aborted transactions");
-	batches = kt_reader(kt_bytes(&c->in));
-	if (c->in.is_bad || partition != (int32_t)at->partition)
-		world_fail(h->world, "kafka: a Fetch lacks partition %u",
-		    at->partition);
+	check_batches(h->world, check, data);
 	if (error == KAFKA_OFFSET_OUT_OF_RANGE)
 		handle_out_of_range(h, at);
 	if (error != KAFKA_NONE || end < 0) /* or it was not read */
@@ -154,21 +230,23 @@ static bool
 fetch_from(struct kafka_client *c, struct kafka_history *h, int node,
     struct position *const at[], unsigned count)
 {
+	struct fetch_check check = {
+	    .len_max = ONE_OF(&c->task->prng, 1, 500, 1 << 20),
+	    .has_epochs = history_knows_level(h, FSM_LEVEL_TIMERS)};
 	int64_t known_end[SIM_PARTITIONS_MAX];
 	int error = KAFKA_NONE, one;
 
 	for (unsigned i = 0; i < count; i++)
 		known_end[i] = h->partition[at[i]->partition].end;
-	put_fetch(c, at, count);
-	if (!kafka_send(c, node) || !kafka_receive(c, node, WAIT_MS, NULL)) {
+	consumer_put_fetch(c, at, count, (int32_t)check.len_max);
+	if (!kafka_send(c, node) ||
+	    !kafka_receive(c, node, CONSUMER_WAIT_MS, NULL)) {
 		kafka_back_off(c, NO_ANSWER);
 		return false;
 	}
-	(void)kt_i64(&c->in); /* throttle time, number of topics */
-	(void)kafka_text(c);
-	(void)kafka_count(c);
+	consumer_begin_response(c);
 	for (unsigned i = 0; i < count; i++) {
-		one = read_fetched(c, h, at[i], known_end[i]);
+		one = read_fetched(c, h, at[i], known_end[i], &check);
 		error = one != KAFKA_NONE ? one : error;
 	}
 	if (error != KAFKA_NONE)
@@ -207,10 +285,12 @@ consumer_delete_records(struct kafka_client *c, struct kafka_history *h,
 		h->partition[partition].trimmed = offset;
 	world_log(h->world, "c%u: delete before %" PRId64 " in partition %u",
 	    c->task->number, offset, partition);
-	kafka_begin(c, API_DELETE_RECORDS, 1, false);
+	kafka_begin(
+	    c, API_DELETE_RECORDS, c->knows_uuids ? 2 : 1, c->knows_uuids);
 	kafka_put_partition(c, partition);
 	kt_put_i64(&c->out, offset);
-	kt_put_i32(&c->out, WAIT_MS);
+	kafka_end_partition(c);
+	kt_put_i32(&c->out, CONSUMER_WAIT_MS);
 	if (!kafka_exchange(c, node, NULL)) {
 		kafka_back_off(c, NO_ANSWER);
 		return;

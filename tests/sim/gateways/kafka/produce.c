@@ -66,16 +66,26 @@ put_batch(
 	    (int32_t)crc32c(0, b->data + crc_at + 4, b->len - crc_at - 4));
 }
 
+/* Choose a version.  From 12 on, a transaction must use KIP-890. */
+static int
+produce_version(const struct producer *p)
+{
+	if (p->client->knows_uuids && (p->id == NULL || p->uses_kip890))
+		return 13;
+	return p->uses_kip890 ? 12 : 7;
+}
+
 static bool
 send_batch(struct producer *p, int node, unsigned partition,
     const struct sent_batch *s)
 {
 	struct kafka_client *c = p->client;
+	const int version = produce_version(p);
 	struct mp_buf batch;
 
 	mp_buf_init(&batch);
 	put_batch(&batch, p, s);
-	kafka_begin(c, API_PRODUCE, p->uses_kip890 ? 12 : 7, p->uses_kip890);
+	kafka_begin(c, API_PRODUCE, version, version >= 9);
 	kafka_put_text(c, p->id);
 	kt_put_i16(&c->out, -1); /* acks */
 	kt_put_i32(&c->out, PRODUCE_MS);
@@ -88,14 +98,22 @@ send_batch(struct producer *p, int node, unsigned partition,
 }
 
 bool
-producer_send_plain(struct kafka_client *c, int node, uint32_t number)
+producer_send_one(struct kafka_client *c, int node, uint32_t number,
+    int64_t producer, int32_t sequence)
 {
 	const struct sent_batch s = {
-	    .first = number, .count = 1, .sequence = -1};
-	struct producer_epoch none = {.producer = -1, .epoch = -1};
+	    .first = number, .count = 1, .sequence = sequence};
+	struct producer_epoch e = {
+	    .producer = producer, .epoch = producer < 0 ? -1 : 0};
 
 	return send_batch(
-	    &(struct producer){.client = c, .epoch = &none}, node, 0, &s);
+	    &(struct producer){.client = c, .epoch = &e}, node, 0, &s);
+}
+
+bool
+producer_send_plain(struct kafka_client *c, int node, uint32_t number)
+{
+	return producer_send_one(c, node, number, -1, -1);
 }
 
 static int

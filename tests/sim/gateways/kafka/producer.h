@@ -44,6 +44,9 @@ bool producer_send(struct producer *, unsigned partition);
 
 /* Send a request with one record and no producer ID to partition 0. */
 bool producer_send_plain(struct kafka_client *, int node, uint32_t number);
+/* Send such a request as an idempotent producer, with the epoch 0. */
+bool producer_send_one(struct kafka_client *, int node, uint32_t number,
+    int64_t producer, int32_t sequence);
 
 void producer_begin(struct producer *);
 /* Add a target to the transaction if necessary.  Return false on failure. */

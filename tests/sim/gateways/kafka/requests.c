@@ -5,6 +5,8 @@
 
 #include <stdio.h>
 
+#include "raftd/kafka/topics/topic_ids.h"
+
 #define LENGTH_LEN 4
 #define NAMES_MAX 8		  /* of a client that moves */
 #define BACKOFF_NS (100 * SIM_MS) /* mean */
@@ -69,6 +71,7 @@ bool
 kafka_is_temporary(int error)
 {
 	return error == NO_ANSWER || error == KAFKA_UNKNOWN_TOPIC ||
+	       error == KAFKA_UNKNOWN_TOPIC_ID ||
 	       error == KAFKA_LEADER_NOT_AVAILABLE ||
 	       error == KAFKA_NOT_LEADER || error == KAFKA_REQUEST_TIMED_OUT ||
 	       error == KAFKA_COORDINATOR_LOADING ||
@@ -85,7 +88,9 @@ void
 kafka_begin(struct kafka_client *c, enum api_key key, int version, bool compact)
 {
 	c->key = key;
+	c->version = version;
 	c->is_compact = compact;
+	c->has_uuid = (key == API_PRODUCE || key == API_FETCH) && version >= 13;
 	mp_buf_reset(&c->out);
 	kt_put_i32(&c->out, 0); /* length */
 	kt_put_i16(&c->out, (int16_t)key);
@@ -123,10 +128,19 @@ kafka_put_tags(struct kafka_client *c)
 }
 
 void
+kafka_put_topic(struct kafka_client *c)
+{
+	if (c->has_uuid)
+		mp_put_raw(&c->out, c->uuid, sizeof(c->uuid));
+	else
+		kafka_put_text(c, c->topic);
+}
+
+void
 kafka_put_partition(struct kafka_client *c, unsigned partition)
 {
 	kafka_put_count(c, 1);
-	kafka_put_text(c, c->topic);
+	kafka_put_topic(c);
 	kafka_put_count(c, 1);
 	kt_put_i32(&c->out, (int32_t)partition);
 }
@@ -242,11 +256,29 @@ kafka_count(struct kafka_client *c)
 }
 
 void
+kafka_skip_tags(struct kafka_client *c)
+{
+	if (c->is_compact)
+		kt_skip_tags(&c->in);
+}
+
+void
+kafka_skip_topic(struct kafka_client *c)
+{
+	if (!c->has_uuid)
+		(void)kafka_text(c);
+	else if (memcmp(kt_uuid(&c->in), c->uuid, sizeof(c->uuid)) != 0)
+		world_fail(c->task->world,
+		    "kafka: the response to request %d has another topic ID",
+		    c->key);
+}
+
+void
 kafka_skip_partition(struct kafka_client *c)
 {
 	const int32_t topics = kafka_count(c);
 
-	(void)kafka_text(c);
+	kafka_skip_topic(c);
 	if (topics != 1 || kafka_count(c) != 1)
 		world_fail(c->task->world,
 		    "kafka: the response to request %d lacks its partition",
@@ -309,13 +341,52 @@ skip_numbers(struct kafka_client *c)
 }
 
 static void
+skip_brokers(struct kafka_client *c)
+{
+	if (c->knows_uuids)
+		(void)kt_i32(&c->in); /* throttle time */
+	for (int32_t n = kafka_count(c); n > 0; n--) {
+		(void)read_broker(c);
+		if (c->knows_uuids)
+			(void)kafka_text(c); /* rack */
+		kafka_skip_tags(c);
+	}
+	if (c->knows_uuids) {
+		(void)kafka_text(c); /* cluster and controller */
+		(void)kt_i32(&c->in);
+	}
+}
+
+/* Read the UUID from Metadata.  All servers must always report the same one. */
+static void
+read_uuid(struct kafka_client *c, int error)
+{
+	const uint8_t *uuid = kt_uuid(&c->in);
+
+	(void)kt_i8(&c->in); /* not an internal topic */
+	if (error != KAFKA_NONE)
+		return;
+	if (topic_uuid_is_null(c->uuid))
+		memcpy(c->uuid, uuid, sizeof(c->uuid));
+	/* A stale replica can still have the predecessor of a topic. */
+	if (topic_uuid_is_null(uuid) ||
+	    (memcmp(c->uuid, uuid, sizeof(c->uuid)) != 0 &&
+		(!c->replaces_topic ||
+		    topic_uuid_id(uuid) >= topic_uuid_id(c->uuid))))
+		world_fail(c->task->world, "kafka: the ID of a topic changes");
+}
+
+static void
 read_leaders(struct kafka_client *c)
 {
-	for (int32_t n = kafka_count(c); n > 0; n--)
-		(void)read_broker(c);
+	int topic_error;
+
+	skip_brokers(c);
 	(void)kafka_count(c); /* one topic, with its error and name */
-	(void)kt_i16(&c->in);
+	topic_error = kt_i16(&c->in);
 	(void)kafka_text(c);
+	if (c->knows_uuids)
+		read_uuid(c, topic_error);
 	for (int32_t n = kafka_count(c); n > 0; n--) {
 		const int16_t error = kt_i16(&c->in);
 		const uint32_t partition = (uint32_t)kt_i32(&c->in);
@@ -323,8 +394,13 @@ read_leaders(struct kafka_client *c)
 
 		if (error == KAFKA_NONE && partition < SIM_PARTITIONS_MAX)
 			c->leader[partition] = node;
+		if (c->knows_uuids)
+			(void)kt_i32(&c->in); /* epoch */
 		skip_numbers(c); /* replicas, and those that are in sync */
 		skip_numbers(c);
+		if (c->knows_uuids)
+			skip_numbers(c); /* offline replicas */
+		kafka_skip_tags(c);
 	}
 }
 
@@ -334,9 +410,16 @@ kafka_leader(struct kafka_client *c, unsigned partition)
 	if (c->leader[partition] != NO_NODE)
 		return c->leader[partition];
 	/* The first such request creates the topic. */
-	kafka_begin(c, API_METADATA, 0, false);
+	kafka_begin(c, API_METADATA, c->knows_uuids ? 13 : 0, c->knows_uuids);
 	kafka_put_count(c, 1);
+	if (c->knows_uuids)
+		topic_uuid_put(&c->out, mp_span(NULL, 0), 0);
 	kafka_put_text(c, c->topic);
+	if (c->knows_uuids) {
+		kafka_put_tags(c);
+		kt_put_i8(&c->out, 1); /* create it; report no operations */
+		kt_put_i8(&c->out, 0);
+	}
 	if (kafka_exchange(c, kafka_any_node(c), NULL))
 		read_leaders(c);
 	return c->leader[partition];

@@ -49,9 +49,14 @@ struct kafka_client {
 	unsigned connection[SIM_SERVERS_MAX], connections;
 	int leader[SIM_PARTITIONS_MAX], coordinator[2]; /* nodes, or NO_NODE */
 	const char *coordinated[2]; /* names of these coordinators */
+	bool knows_uuids;	    /* the client uses the newest versions */
+	bool replaces_topic;
+	uint8_t uuid[KT_UUID_LEN]; /* of the topic; zeros: not known */
 	/* the current request, and its response */
 	enum api_key key;
+	int version;
 	bool is_compact;
+	bool has_uuid; /* it names the topic by its UUID */
 	struct mp_buf out, response;
 	struct kt_reader in;
 };
@@ -77,6 +82,8 @@ void kafka_begin(
 void kafka_put_text(struct kafka_client *, const char *);
 void kafka_put_count(struct kafka_client *, unsigned);
 void kafka_put_tags(struct kafka_client *);
+/* Write the name or the UUID of the topic. */
+void kafka_put_topic(struct kafka_client *);
 /* Begin a list with the topic and one partition, or end it. */
 void kafka_put_partition(struct kafka_client *, unsigned partition);
 void kafka_end_partition(struct kafka_client *);
@@ -94,6 +101,9 @@ bool kafka_exchange(struct kafka_client *, int node, unsigned *strays);
 /* Read the response. */
 struct mp_span kafka_text(struct kafka_client *);
 int32_t kafka_count(struct kafka_client *);
+void kafka_skip_tags(struct kafka_client *);
+/* Read the name or the UUID of the topic. */
+void kafka_skip_topic(struct kafka_client *);
 /* Read a list with one partition, up to the fields after its number. */
 void kafka_skip_partition(struct kafka_client *);
 /* Read a throttle time, and an error code of the request or of a partition. */

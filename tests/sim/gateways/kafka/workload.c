@@ -24,6 +24,15 @@ any_partition(struct task *t, const struct kafka_history *h)
 	return (unsigned)prng_below(&t->prng, h->partitions);
 }
 
+/* Start a client.  Half of them may name the topic by its UUID. */
+static void
+init_client(struct kafka_client *c, struct task *t)
+{
+	kafka_client_init(c, t);
+	c->knows_uuids =
+	    t->world->conf.new_protocol_ppm != 0 && is_chosen(t, 50);
+}
+
 static void
 end_writer(struct kafka_client *c, struct kafka_history *h)
 {
@@ -39,7 +48,7 @@ run_producer(struct task *t, void *h)
 	struct kafka_client c;
 	struct producer p = {.client = &c, .history = h};
 
-	kafka_client_init(&c, t);
+	init_client(&c, t);
 	for (; task_continues(t); task_think(t))
 		if (producer_prepare(&p))
 			(void)producer_send(&p, any_partition(t, h));
@@ -75,7 +84,7 @@ run_transactor(struct task *t, void *h)
 
 	snprintf(id, sizeof(id), "p%u",
 	    t->world->conf.shared_ids != 0 ? t->number / 2 : t->number);
-	kafka_client_init(&c, t);
+	init_client(&c, t);
 	while (task_continues(t)) {
 		if (producer_prepare(&p))
 			run_transaction(t, &p);
@@ -192,7 +201,7 @@ run_consumer(struct task *t, void *ctx)
 
 	for (unsigned p = 0; p < SIM_PARTITIONS_MAX; p++)
 		at[p] = (struct position){p, reads_committed, 0, 0};
-	kafka_client_init(&c, t);
+	init_client(&c, t);
 	for (; task_continues(t); task_think(t)) {
 		struct position *one = &at[any_partition(t, h)];
 
@@ -217,7 +226,7 @@ run_trimmer(struct task *t, void *ctx)
 	struct kafka_history *h = ctx;
 	struct kafka_client c;
 
-	kafka_client_init(&c, t);
+	init_client(&c, t);
 	while (task_continues(t)) {
 		const unsigned p = any_partition(t, h);
 		const int64_t kept =
@@ -252,7 +261,7 @@ run_last_reader(struct task *t, void *ctx)
 	struct kafka_client c;
 	struct member m = {.client = &c, .history = h};
 
-	kafka_client_init(&c, t);
+	init_client(&c, t);
 	while (h->writers > 0 && !t->world->is_over)
 		task_sleep(t, POLL_NS);
 	for (unsigned p = 0; p < h->partitions; p++) {
