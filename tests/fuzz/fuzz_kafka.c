@@ -52,7 +52,8 @@ put_entries(struct mp_buf *b)
 {
 	mp_put_str(b, "entries");
 	mp_put_array(b, 1);
-	mp_put_map(b, 3);
+	mp_put_map(b, 4);
+	mp_put_kv_u64(b, "count", 1);
 	mp_put_kv_u64(b, "offset", 3);
 	mp_put_kv_u64(b, "time", 5);
 	mp_put_str(b, "values");
@@ -81,7 +82,8 @@ put_readers(struct mp_buf *b)
 static void
 put_record(struct mp_buf *b, const char *key, const char *value)
 {
-	mp_put_map(b, 3);
+	mp_put_map(b, 4);
+	mp_put_kv_u64(b, "create_rev", 9);
 	mp_put_kv_str(b, "key", key);
 	mp_put_kv_str(b, "value", value);
 	mp_put_kv_u64(b, "mod_rev", 9);
@@ -120,7 +122,11 @@ put_reply(struct mp_buf *b, const struct frame *f)
 		mp_put_nil(b);
 		return;
 	}
-	mp_put_map(b, 15);
+	mp_put_map(b, 17);
+	mp_put_kv_u64(b, "create_rev", 9);
+	mp_put_str(b, "events");
+	mp_put_array(b, 1);
+	put_record(b, "raftkit/topics/t", PLACE);
 	mp_put_kv_u64(b, "rev", 9);
 	mp_put_kv_u64(b, "mod_rev", 9);
 	mp_put_kv_u64(b, "group", 2);
@@ -245,7 +251,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	kafka.rules.wanted = memmem(data, size, "rules", 5) != NULL;
 	kafka.cluster.level = kafka.cluster.streams[0].level =
 	    memmem(data, size, "old", 3) != NULL ? FSM_LEVEL_TRANSACTIONS
-						 : FSM_LEVEL_FENCES;
+						 : FSM_LEVEL_LAST;
 	mp_buf_init(&in);
 	mp_buf_init(&out);
 	count = write_requests(&in, data, size);

@@ -68,10 +68,10 @@ raw versions >"$T/versions"
 ok "the server answers all versions of all Kafka requests, at least 138" awk '
     $2 == "versions" && $1 >= 138 { found = 1 } END { exit !found }' \
     "$T/versions" || show "$T/versions"
-is "the newest versions have no topic ID and no leader epoch" "$(raw newest)" \
-    "([0, 3], [0, 0], -1, True, True, [[0, 7, -1, b'note', 0]], [0, True, 0])"
-is "an unknown producer gets the start of the partition, and can recover" \
-    "$(raw forgotten)" "(59, 0, 0)"
+is "the newest versions have a topic ID, but no leader epoch" "$(raw newest)" \
+    "([0, 3], True, -1, True, True, [[0, 7, -1, b'note', 0]], [0, True, 0])"
+is "an unknown producer continues with its oldest batch, when it repeats it" \
+    "$(raw forgotten)" "[19, 19, 19, 0, 0, 45]"
 is "ListOffsets finds the largest timestamp" "$(raw times)" \
     "-1@-1 0@1000 2@9000 2@9000 2@9000 4@8000"
 

@@ -100,6 +100,7 @@ def flat(value):
 def walk(name):
     owner, client, bad = Client("owner"), Client(name), []
     create(owner, TOPIC)
+    kafka_raw.learn_id(owner)
     assert owner.join("g", TOPIC) == 0 and owner.commit("g", TOPIC) == 0
     known = ["g", owner.generation, owner.member, None]
     values = {11: joining("g", [TOPIC, "bills"]), 12: known, 14: known + [[]],

@@ -39,8 +39,8 @@ least      list all topics repeatedly until stdin is readable, and print the
 end_offset print the end offset of partition 0 of TOPIC, or the error code
 newest     use the newest versions of Metadata, OffsetFetch and InitProducerId,
            and print their results
-forgotten  continue the sequence of an unknown producer; print the error code and
-           the start of the partition
+forgotten  continue the sequence of an unknown producer, with a batch that
+           overtakes; print the error codes
 refusal    write a record to TOPIC, and print the error code and message
 times      print the offset and time of the largest timestamp, for an empty
            partition and after each change
@@ -67,17 +67,21 @@ import time
 # follow the message and each list element that has several fields.
 TOPIC = "versions"
 APIS = {
-    0: ("s@3 h i [ s [ i B ] ]", [None, 1, 1000, [[TOPIC, [[0, None]]]]],
-        "[ s [ i h q q@2 q@5 [ i s ]@8 s@8 ] ] i@1"),
-    1: ("i i i i@3 b@4 i@7 i@7 [ s [ i i@9 q q@5 i ] ] [ s [ i ] ]@7 s@11",
+    0: ("s@3 h i [ s@0-12 I@13 [ i B ] ]",
+        [None, 1, 1000, [[TOPIC, [[0, None]]]]],
+        "[ s@0-12 q@13 q@13 [ i h q q@2 q@5 [ i s ]@8 s@8 ] ] i@1"),
+    1: ("i@0-14 i i i@3 b@4 i@7 i@7 [ s@0-12 I@13 [ i i@9 q E@12 q@5 i ] ] "
+        "[ s [ i ] ]@7 s@11",
         [-1, 0, 1, 1000000, 0, 0, -1, [[TOPIC, [[0, -1, 0, -1, 1000000]]]], [],
          ""],
-        "i@1 h@7 i@7 [ s [ i h q q@4 q@5 [ q q ]@4 i@11 B ] ]"),
-    2: ("i b@2 [ s [ i E@4 q i@0-0 ] ]", [-1, 0, [[TOPIC, [[0, -1, 1]]]]],
+        "i@1 h@7 i@7 [ s@0-12 q@13 q@13 "
+        "[ i h q q@4 q@5 [ q q ]@4 i@11 B ] ]"),
+    2: ("i b@2 [ s [ i E@4 q i@0-0 ] ] E@10",
+        [-1, 0, [[TOPIC, [[0, -1, 1]]]]],
         "i@2 [ s [ i h [ q ]@0-0 q@1 q@1 i@4 ] ]"),
-    3: ("[ U@10 s ] b@4 F@8 F@8", [[[TOPIC]], 1],
+    3: ("[ U@10 s ] b@4 F@8-10 F@8", [[[TOPIC]], 1],
         "i@3 [ i s i s@1 ] s@2 i@1 [ h s q@10 q@10 b@1 "
-        "[ h i i i@7 [ i ] [ i ] [ i ]@5 ] i@8 ] i@8"),
+        "[ h i i i@7 [ i ] [ i ] [ i ]@5 ] i@8 ] i@8-10 h@13"),
     8: ("s i@1 s@1 s@7 q@2-4 [ s [ i q i@6 q@1-1 s ] ]",
         ["g", -1, "", None, -1, [[TOPIC, [[0, 0, -1, -1, ""]]]]],
         "i@3 [ s [ i h ] ]"),
@@ -96,8 +100,8 @@ APIS = {
     18: ("", [], "h [ h h h ] i@1"),
     19: ("[ s i h [ i [ i ] ] [ s s ] ] i b@1",
          [[["made", 1, 1, [], [["retention.ms", "1000"]]]], 1000, 1],
-         "i@2 [ s h s@1 ]"),
-    20: ("[ s ] i", [[["none"]], 1000], "i@1 [ s h ]"),
+         "i@2 [ s q@7 q@7 h s@1 i@5 h@5 [ s s b b b ]@5 ]"),
+    20: ("[ s W@6 ] i", [[["none"]], 1000], "i@1 [ s q@6 q@6 h s@5 ]"),
     21: ("[ s [ i q ] ] i", [[[TOPIC, [[0, 0]]]], 1000], "i [ s [ i q h ] ]"),
     22: ("s i q@3 h@3", [None, 1000, -1, -1], "i h q h"),
     24: ("s q h [ s [ i ] ]", ["id", 1, 0, [[TOPIC, [[0]]]]],
@@ -111,7 +115,7 @@ APIS = {
          "i [ h s b s [ s s b b b [ s s b ]@1 ] ]"),
     33: ("[ b s [ s s ] ] b", [[[2, TOPIC, [["retention.ms", "1000"]]]], 1],
          "i [ h s b s ]"),
-    35: ("[ s [ i ] ]", [None], "i [ h s [ s [ i q q b ] ] ]"),
+    35: ("[ s [ i ] ]", [None], "i h@3 [ h s [ s [ i q q b ] ] q@4 q@4 ]"),
     37: ("[ s i [ [ i ] ] ] i b", [[["none", 2, None]], 1000, 0],
          "i [ s h s ]"),
     42: ("[ s ]", [[["none"]]], "i [ s h ]"),
@@ -124,8 +128,12 @@ APIS = {
 }
 COMPACT = {0: 9, 2: 6, 3: 9, 9: 6, 16: 3, 22: 2, 24: 3, 25: 3, 26: 3, 28: 3,
            35: 2, 68: 0}
+COMPACT.update({1: 12, 19: 5, 20: 4, 21: 2, 37: 2})
 # no leader epoch, no topic ID, false, true
 FIXED = {"E": b"\xff" * 4, "U": bytes(16), "F": b"\0", "T": b"\1"}
+# I is the ID of TOPIC, see learn_id().  W is no ID, and turns the strings of a
+# list into structures.
+FIXED.update({"I": bytes(16), "W": bytes(16)})
 NUMBERS = {"b": ">b", "h": ">h", "i": ">i", "q": ">q"}
 
 
@@ -143,6 +151,8 @@ def shape(text, version):
         elif word[0] == "]":
             done = tree.pop()
             tree[-1].append(done if is_there(word) else None)
+        elif word[0] == "W" and not is_there(word):
+            continue
         elif word[0] in FIXED:
             tree[-1].append(FIXED[word[0]] if is_there(word) else b"")
         else:
@@ -272,6 +282,12 @@ def create(client, *topics, partitions=1):
                        10000, 0])
 
 
+def learn_id(client):
+    """Create TOPIC, and use its ID in the requests that have no name."""
+    topic = client.ask(3, 10, [[[TOPIC]], 1])[4][0]
+    FIXED["I"] = struct.pack(">qq", *topic[2:4])
+
+
 def compacted(broker):
     topic = ["first", 1, 1, [], [["cleanup.policy", "compact"]]]
     return Client(broker).ask(19, 0, [[topic], 10000, 0])[0][0][1]
@@ -281,7 +297,7 @@ def versions(broker):
     offered = Client(broker).ask(18, 0)[1]
     bad = sorted({key for key, _, _ in offered} ^ set(APIS))
     count = 0
-    Client(broker).ask(3, 6)
+    learn_id(Client(broker))
     for key, first, last in offered:
         for version in range(first, last + 1):
             if key == 18 and version >= 3:  # uses a different encoding
@@ -585,7 +601,7 @@ def newest(broker):
     offsets = [client.ask(9, 7, ["newest", topics])[1]
                for topics in (None, [["newest", [[0]]]])]
     _, error, producer, epoch = client.ask(22, 4, [None, 1000, 5, 3])
-    return ([topic[0], missing[0]], topic[2:4], topic[5][0][3],
+    return ([topic[0], missing[0]], all(topic[2:4]), topic[5][0][3],
             {b"newest", b"padded"} <= set(listed),
             offsets[0] == offsets[1], offsets[0][0][1],
             [error, producer > 5, epoch])
@@ -632,9 +648,8 @@ def refusal(broker, topic):
 def forgotten(broker):
     client = Client(broker)
     create(client, "forgotten")
-    refused = produce(client, "forgotten", [1], (77, 0, 5))
-    accepted = produce(client, "forgotten", [1], (77, 1, 0))
-    return refused[1], refused[4], accepted[1]
+    return [produce(client, "forgotten", [1], (77, 0, sequence))[1]
+            for sequence in (6, 5, 6, 5, 6, 8)]
 
 
 def times(broker):

@@ -1,0 +1,356 @@
+#!/usr/bin/python3
+"""kafka_versions.py: check the values of all versions of the requests for
+records and topics, and the IDs of topics.
+
+usage: kafka_versions.py CASE BROKER [ARGUMENT]
+
+The cases are the functions in CASES.  A case prints its result, or "ok"."""
+import struct
+import sys
+import time
+
+from kafka_raw import Client, pack_batch, varint
+
+# Each request has its key, its first compact version, its highest version, and
+# the fields of the request and the response, from Kafka's message definitions.
+# A field is NAME:TYPE, followed by @FIRST or @FIRST-LAST for its versions.  b,
+# h, i and q are integers, s is a string, B bytes, u a UUID, I and S are lists
+# of i and s, and [ begins a list of structures.
+TOPIC = "name:s@0-12 id:u@13"
+APIS = {
+    "Produce": (
+        0, 9, 13,
+        f"txn:s@3 acks:h timeout:i topics:[ {TOPIC} parts:[ part:i data:B ] ]",
+        f"topics:[ {TOPIC} parts:[ part:i error:h offset:q time:q@2 start:q@5 "
+        "faults:[@8 index:i text:s ] text:s@8 ] ] throttle:i@1"),
+    "Fetch": (
+        1, 12, 18,
+        "replica:i@0-14 wait:i least:i most:i@3 isolation:b@4 session:i@7 "
+        f"session_epoch:i@7 topics:[ {TOPIC} parts:[ part:i epoch:i@9 offset:q "
+        f"last_epoch:i@12 start:q@5 most:i ] ] forgotten:[@7 {TOPIC} parts:I ] "
+        "rack:s@11",
+        f"throttle:i@1 error:h@7 session:i@7 topics:[ {TOPIC} parts:[ part:i "
+        "error:h end:q stable:q@4 start:q@5 aborted:[@4 producer:q first:q ] "
+        "preferred:i@11 data:B ] ]"),
+    "ListOffsets": (
+        2, 6, 11,
+        "replica:i isolation:b@2 topics:[ name:s parts:[ part:i epoch:i@4 "
+        "time:q count:i@0-0 ] ] timeout:i@10",
+        "throttle:i@2 topics:[ name:s parts:[ part:i error:h "
+        "offsets:[@0-0 offset:q ] time:q@1 offset:q@1 epoch:i@4 ] ]"),
+    "Metadata": (
+        3, 9, 13,
+        "topics:[ id:u@10 name:s ] create:b@4 cluster_operations:b@8-10 "
+        "operations:b@8",
+        "throttle:i@3 brokers:[ node:i host:s port:i rack:s@1 ] cluster:s@2 "
+        "controller:i@1 topics:[ error:h name:s id:u@10 internal:b@1 parts:[ "
+        "error:h part:i leader:i epoch:i@7 replicas:I insync:I offline:I@5 ] "
+        "operations:i@8 ] operations:i@8-10 error:h@13"),
+    "CreateTopics": (
+        19, 5, 7,
+        "topics:[ name:s count:i replicas:h assigned:[ part:i nodes:I ] "
+        "configs:[ name:s value:s ] ] timeout:i validate:b@1",
+        "throttle:i@2 topics:[ name:s id:u@7 error:h text:s@1 count:i@5 "
+        "replicas:h@5 configs:[@5 name:s value:s fixed:b source:b secret:b ] ]"),
+    "DeleteTopics": (
+        20, 4, 6, "topics:[@6 name:s id:u ] names:S@0-5 timeout:i",
+        "throttle:i@1 topics:[ name:s id:u@6 error:h text:s@5 ]"),
+    "DeleteRecords": (
+        21, 2, 2, "topics:[ name:s parts:[ part:i offset:q ] ] timeout:i",
+        "throttle:i topics:[ name:s parts:[ part:i start:q error:h ] ]"),
+    "DescribeLogDirs": (
+        35, 2, 4, "topics:[ name:s parts:I ]",
+        "throttle:i error:h@3 dirs:[ error:h path:s topics:[ name:s parts:[ "
+        "part:i size:q lag:q future:b ] ] total:q@4 usable:q@4 ]"),
+    "CreatePartitions": (
+        37, 2, 3,
+        "topics:[ name:s count:i assigned:[ nodes:I ] ] timeout:i validate:b",
+        "throttle:i topics:[ name:s error:h text:s ]"),
+}
+NO_ID = bytes(16)
+DEFAULTS = {"s": "", "B": None, "u": NO_ID, "I": [], "S": [], "[": []}
+# Each structure of a compact request ends with a tag that no server knows.
+UNKNOWN_TAG = b"\1\x63\3abc"
+UNKNOWN_TOPIC, DENIED, UNSUPPORTED, UNKNOWN_ID = 3, 29, 35, 100
+NOW = int(time.time()) * 1000
+
+
+def parse(words, version):
+    """Return the fields of a version as (name, type, inner fields)."""
+    fields = []
+    while words and (word := words.pop(0)) != "]":
+        name, _, kind = word.partition(":")
+        first, _, last = kind.partition("@")[2].partition("-")
+        inner = parse(words, version) if kind[0] == "[" else None
+        if int(first or 0) <= version <= int(last or version):
+            fields.append((name, kind[0], inner))
+    return fields
+
+
+def encode(kind, inner, value, compact):
+    if kind in "bhiq":
+        return struct.pack(">" + kind, value)
+    if kind == "u":
+        return value
+    if kind == "{":
+        return b"".join(encode(k, i, value.get(n, DEFAULTS.get(k, 0)), compact)
+                        for n, k, i in inner) + UNKNOWN_TAG * compact
+    size = -1 if value is None else len(value)
+    head = (varint(size + 1) if compact
+            else struct.pack(">h" if kind == "s" else ">i", size))
+    if kind in "sB":
+        return head + (value.encode() if isinstance(value, str)
+                       else value or b"")
+    each = "{" if kind == "[" else kind.lower()
+    return head + b"".join(encode(each, inner, v, compact) for v in value or [])
+
+
+class Reader:
+    def __init__(self, data, compact):
+        self.data, self.compact = data, compact
+
+    def take(self, size):
+        assert size <= len(self.data), "the response is too short"
+        part, self.data = self.data[:size], self.data[size:]
+        return part
+
+    def varint(self):
+        byte = self.take(1)[0]
+        return byte if byte < 128 else byte - 128 + (self.varint() << 7)
+
+    def read(self, kind, inner=None):
+        if kind in "bhiq":
+            return struct.unpack(">" + kind,
+                                 self.take(struct.calcsize(kind)))[0]
+        if kind == "u":
+            return self.take(16)
+        if kind == "{":
+            value = {n: self.read(k, i) for n, k, i in inner}
+            assert not self.compact or self.varint() == 0, "tagged fields"
+            return value
+        size = (self.varint() - 1 if self.compact
+                else self.read("h" if kind == "s" else "i"))
+        if size < 0:
+            return None
+        if kind in "sB":
+            return self.take(size).decode() if kind == "s" else self.take(size)
+        return [self.read("{" if kind == "[" else kind.lower(), inner)
+                for _ in range(size)]
+
+
+def ask(api, version=None, **values):
+    """Send a request, by default in its highest version."""
+    key, compact_from, highest, request, response = APIS[api]
+    version = highest if version is None else version
+    compact = version >= compact_from
+    CLIENT.number += 1
+    data = struct.pack(">hhih", key, version, CLIENT.number, -1)
+    data += UNKNOWN_TAG * compact
+    data += encode("{", parse(request.split(), version), values, compact)
+    CLIENT.socket.sendall(struct.pack(">i", len(data)) + data)
+    reader = Reader(CLIENT.answer()[compact:], compact)
+    got = reader.read("{", parse(response.split(), version))
+    assert not reader.data, f"{api} {version}: the response is too long"
+    return got
+
+
+def expect(got, **wanted):
+    """Compare those of the fields that the version has."""
+    wrong = {k: got[k] for k in wanted if k in got and got[k] != wanted[k]}
+    assert not wrong, f"{wrong} instead of {wanted}"
+
+
+def each_version(api):
+    return range(APIS[api][2] + 1)
+
+
+def create(name, count=1):
+    got = ask("CreateTopics", topics=[dict(name=name, count=count, replicas=1)])
+    expect(got["topics"][0], error=0)
+    return dict(name=name, id=got["topics"][0]["id"])
+
+
+def describe(version=None, **topic):
+    return ask("Metadata", version, topics=[topic])["topics"][0]
+
+
+def delete(**topic):
+    return ask("DeleteTopics", topics=[{"name": None, **topic}])["topics"][0]
+
+
+def ask_part(api, topic, part, version=None, **values):
+    got = ask(api, version, topics=[dict(topic, parts=[part])], **values)
+    expect(got["topics"][0], **topic)
+    return got["topics"][0]["parts"][0]
+
+
+def produce(topic, data, part=0, version=None):
+    return ask_part("Produce", topic, dict(part=part, data=data), version,
+                    txn=None, acks=-1, timeout=30000)
+
+
+def fetch(topic, offset=0):
+    return ask_part("Fetch", topic, dict(offset=offset, most=10000), most=10000)
+
+
+def search(topic, stamp, version=None):
+    return ask_part("ListOffsets", topic, dict(time=stamp, count=1), version)
+
+
+def trim(topic, offset, version=None):
+    return ask_part("DeleteRecords", topic, dict(offset=offset), version)
+
+
+def records():
+    topic = create("records", 2)
+    for v in each_version("Produce"):
+        expect(produce(topic, pack_batch([NOW + v]), version=v), part=0,
+               error=0, offset=v, time=-1, start=0, faults=[], text=None)
+    end = v + 1
+    for v in each_version("DeleteRecords"):
+        expect(trim(topic, v + 1, v), part=0, error=0, start=v + 1)
+    start = v + 1
+    last = pack_batch([NOW + end - 1])
+    for v in each_version("Fetch"):
+        parts = [dict(part=1, most=999), dict(offset=end - 1, most=999),
+                 dict(part=2)]
+        got = ask("Fetch", v, most=999, forgotten=[dict(topic, parts=[1, 2])],
+                  topics=[dict(topic, parts=[]), dict(topic, parts=parts)])
+        expect(got, throttle=0, error=0, session=0)
+        expect(got["topics"][0], **topic)
+        idle, full, missing = got["topics"][0]["parts"]
+        expect(idle, part=1, error=0, end=0, stable=0, start=0, data=b"")
+        expect(full, part=0, error=0, end=end, stable=end, start=start,
+               aborted=None, preferred=-1)
+        expect(missing, part=2, error=UNKNOWN_TOPIC, data=b"")
+        assert full["data"][:8] == struct.pack(">q", end - 1)
+        assert v < 4 or full["data"][12:] == bytes(4) + last[16:], "epoch"
+    for v in each_version("ListOffsets"):
+        expect(search(topic, NOW + 5, v), error=0, offset=5, time=NOW + 5,
+               offsets=[dict(offset=5)], epoch=-1)
+        for stamp, since, offset in ((-1, 0, end), (-2, 0, start),
+                                     (-4, 8, start), (-5, 9, -1), (-6, 11, -1),
+                                     (-7, 99, -1)):
+            expect(search(topic, stamp, v), time=-1,
+                   error=0 if v >= since else UNSUPPORTED,
+                   offset=offset if v >= since else -1)
+    for v in each_version("DescribeLogDirs"):
+        got = ask("DescribeLogDirs", v, topics=[dict(topic, parts=[1])])
+        expect(got, error=0)
+        expect(got["dirs"][0], error=0, total=-1, usable=-1, topics=[dict(
+            name="records", parts=[dict(part=1, size=0, lag=0, future=0)])])
+
+
+def topics():
+    for v in each_version("CreateTopics"):
+        new = dict(name=f"made-{v}", count=2, replicas=1,
+                   configs=[dict(name="retention.ms", value="5000")])
+        bad = dict(new, name="bad", assigned=[dict(part=0, nodes=[1])])
+        bad, made = ask("CreateTopics", v, topics=[bad, new])["topics"]
+        expect(bad, error=39, id=NO_ID, count=-1, replicas=-1)
+        expect(made, name=new["name"], error=0, text=None, count=2, replicas=1,
+               id=describe(name=new["name"])["id"])
+        assert v < 5 or dict(name="retention.ms", value="5000", fixed=0,
+                             source=1, secret=0) in made["configs"]
+    for v in each_version("CreatePartitions"):
+        more = dict(name=made["name"], count=v + 3, assigned=None)
+        bad = dict(more, assigned=[dict(nodes=[1])])
+        bad, got = ask("CreatePartitions", v, topics=[bad, more])["topics"]
+        expect(bad, error=39)
+        expect(got, name=made["name"], error=0, text=None)
+    for v in each_version("Metadata"):
+        got = ask("Metadata", v, topics=[dict(name=made["name"])])
+        node = got["brokers"][0]["node"]
+        expect(got, error=0, controller=node, operations=-2**31)
+        expect(got["topics"][0], error=0, name=made["name"], id=made["id"])
+        expect(got["topics"][0]["parts"][-1], part=more["count"] - 1, error=0,
+               leader=node, epoch=-1, replicas=[node], offline=[])
+    listed = ask("Metadata", topics=None)["topics"]
+    assert describe(name=made["name"]) in listed
+    for v in each_version("DeleteTopics"):
+        names = [f"made-{v}", "missing"]
+        uuid = describe(name=names[0])["id"]
+        got, missing = ask("DeleteTopics", v, names=names,
+                           topics=[dict(name=n) for n in names])["topics"]
+        expect(got, name=names[0], id=uuid, error=0, text=None)
+        expect(missing, name="missing", id=NO_ID, error=UNKNOWN_TOPIC)
+
+
+def expect_refused(uuid, error):
+    """Send each request that can have an ID.  No response may have a name."""
+    topic = dict(id=uuid)
+    expect(produce(topic, pack_batch([NOW])), error=error)
+    expect(fetch(topic), error=error, data=b"")
+    expect(describe(id=uuid, name=None), error=error, name=None, id=uuid)
+    expect(delete(id=uuid), error=error, name=None, id=uuid)
+
+
+def replaced():
+    old = create("replaced")
+    expect(produce(old, pack_batch([NOW])), error=0)
+    expect(describe(id=old["id"], name=None), error=0, **old)
+    expect(delete(**old), error=42)
+    expect(delete(id=old["id"]), error=0, **old)
+    expect_refused(old["id"], UNKNOWN_ID)
+    new = create("replaced")
+    expect(produce(new, pack_batch([NOW])), error=0, offset=0)
+    for uuid in (old["id"], b"\x7f" * 16, new["id"][:8] + bytes(8)):
+        expect_refused(uuid, UNKNOWN_ID)
+    expect(fetch(dict(id=NO_ID)), error=UNKNOWN_ID)
+    expect(fetch(new), error=0, end=1)
+
+
+def limit():
+    """Print how many batches each partition has in responses with a limit."""
+    topic, batch = create("limit", 3), pack_batch([NOW] * 10)
+    for part in (0, 0, 1, 1, 2, 2):
+        expect(produce(topic, batch, part), error=0)
+
+    def count(most, part_most, order=(0, 1, 2)):
+        got = ask("Fetch", most=most, topics=[dict(
+            topic, parts=[dict(part=p, most=part_most) for p in order])])
+        return [len(p["data"]) / len(batch) for p in got["topics"][0]["parts"]]
+
+    return ["%d%d%d" % tuple(c) for c in (
+        count(10, 1), count(10, 1, (2, 0, 1)), count(2 * len(batch) + 9, 1))]
+
+
+def trimmed():
+    """Print the results of searches by time in a batch that is cut."""
+    topic = create("trimmed")
+    for stamps in ([90, 10, 20], [15], [40], [30]):
+        produce(topic, pack_batch([NOW + s for s in stamps]), version=12)
+    trim(topic, 1)
+    found = [search(topic, t) for t in (NOW + 5, NOW + 15, NOW + 25, -3)]
+    expect(search(topic, NOW + 50), error=0, offset=-1)
+    return " ".join("%d@%d" % (f["offset"], f["time"] - NOW) for f in found)
+
+
+def offered():
+    """Print the requests whose highest version is not that of the table."""
+    highest = {key: last for key, _, last in CLIENT.ask(18, 0)[1]}
+    return [f"{name} {highest[api[0]]}" for name, api in APIS.items()
+            if highest[api[0]] != api[2]]
+
+
+def uuid_of(name):
+    return describe(name=name)["id"].hex()
+
+
+def epoch(name):
+    """Print the leader epoch of the first batch."""
+    part = ask_part("Fetch", dict(name=name), dict(most=1), 12, most=1)
+    return struct.unpack_from(">i", part["data"], 12)[0]
+
+
+def denied(uuid):
+    expect_refused(bytes.fromhex(uuid), DENIED)
+
+
+CASES = (records, topics, replaced, limit, trimmed, offered, uuid_of, epoch,
+         denied)
+
+if __name__ == "__main__":
+    CLIENT = Client(sys.argv[2])
+    result = {f.__name__: f for f in CASES}[sys.argv[1]](*sys.argv[3:])
+    print("ok" if result is None else result)
