@@ -52,7 +52,7 @@ alter_topic(struct request *r, struct part *p, const struct topic *t,
 
 	r->reader = kt_reader(mp_span(p->records.data, p->records.len));
 	settings_begin(&d, is_incremental ? &t->layout.settings : NULL);
-	why = configs_read(r, is_incremental, &d);
+	why = configs_read_changes(r, is_incremental, &d);
 	is_changed = !settings_equal(&d.settings, &t->layout.settings);
 	if (why == NULL && is_changed &&
 	    !settings_can_change(topics_cluster(r->kafka)))
@@ -109,7 +109,7 @@ start_alter(struct request *r, bool is_incremental)
 			    "clients can change only the settings of topics");
 		/* Keep the changes until the current settings are known. */
 		from = r->reader.p;
-		(void)configs_read(r, is_incremental, NULL);
+		(void)configs_read_changes(r, is_incremental, NULL);
 		if (!r->reader.is_bad)
 			mp_put_raw(
 			    &p->records, from, (size_t)(r->reader.p - from));

@@ -65,7 +65,8 @@ configs_list(const struct kafka *k, const struct topic_settings *s,
 }
 
 const char *
-configs_read(struct request *r, bool is_incremental, struct settings_draft *d)
+configs_read_changes(
+    struct request *r, bool is_incremental, struct settings_draft *d)
 {
 	const char *why = NULL;
 	struct mp_span name, value;
@@ -96,7 +97,7 @@ configs_read_new(struct request *r, struct part *p)
 	const char *why;
 
 	settings_begin(&d, NULL);
-	why = configs_read(r, false, &d);
+	why = configs_read_changes(r, false, &d);
 	if (why != NULL)
 		topics_set_error(p, KAFKA_INVALID_CONFIG, why);
 	partition_record_begin(&p->records, &d.settings);

@@ -30,7 +30,7 @@ void configs_list(const struct kafka *, const struct topic_settings *,
  * Read a list of changes, and apply them to the draft.  Return NULL, or the
  * reason why they are refused.  Without a draft, only skip the list.
  */
-const char *configs_read(
+const char *configs_read_changes(
     struct request *, bool is_incremental, struct settings_draft *);
 
 /*
