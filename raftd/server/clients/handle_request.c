@@ -108,13 +108,24 @@ conn_log_denial(
 		    mp_span(why->message, strlen(why->message)));
 }
 
+/* Return true for the calls with which raftd-kafka compacts topics. */
+static bool
+is_upkeep(const struct conn *c, const struct frame *f)
+{
+	return strcmp(c->who, WIRE_SERVER) == 0 &&
+	       (mp_span_eq(f->method, "stream.dirty") ||
+		   mp_span_eq(f->method, "stream.clean") ||
+		   mp_span_eq(f->method, "stream.rewrite") ||
+		   mp_span_eq(f->method, "stream.replace"));
+}
+
 /* Log a request that requires the right `admin`. */
 static void
 log_admin(struct conn *c, const struct frame *f)
 {
 	char who[400], method[160];
 
-	if (!continues_download(c, f))
+	if (!continues_download(c, f) && !is_upkeep(c, f))
 		log_event(HOST_INFO, "event=admin who=%s method=%s",
 		    log_quote(who, sizeof(who), c->who),
 		    quote_span(method, sizeof(method), f->method, 32));
