@@ -28,6 +28,10 @@
 #define TURNS 24
 #define REQUESTS_MAX 16
 #define PLACE "0 0 1=2" /* one partition, in group 2 */
+/* the same for topics that begin with s, with all settings of producers */
+#define SETTINGS                           \
+	"0 0 given=max.message.bytes:200;" \
+	"message.timestamp.type:LogAppendTime; 1=2"
 #define TRANSACTION "7 1 7 0 1000 0 open 5 2 +1,2" /* producer 7, epoch 1 */
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -120,13 +124,16 @@ put_reply(struct mp_buf *b, const struct frame *f)
 		mp_put_nil(b);
 		return;
 	}
-	mp_put_map(b, 15);
+	mp_put_map(b, 16);
 	mp_put_kv_u64(b, "rev", 9);
 	mp_put_kv_u64(b, "mod_rev", 9);
 	mp_put_kv_u64(b, "group", 2);
 	mp_put_kv_bool(b, "more", false);
-	mp_put_kv_str(
-	    b, "value", gets_key(f, TRANSACTION_RECORDS) ? TRANSACTION : PLACE);
+	mp_put_kv_str(b, "value",
+	    gets_key(f, TRANSACTION_RECORDS)   ? TRANSACTION
+	    : gets_key(f, OWN_KEYS_TOPICS "s") ? SETTINGS
+					       : PLACE);
+	mp_put_kv_bool(b, "duplicate", true);
 	put_records(b);
 	mp_put_kv_bool(b, "succeeded", true);
 	mp_put_kv_u64(b, "offset", 3);
@@ -245,7 +252,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	kafka.rules.wanted = memmem(data, size, "rules", 5) != NULL;
 	kafka.cluster.level = kafka.cluster.streams[0].level =
 	    memmem(data, size, "old", 3) != NULL ? FSM_LEVEL_TRANSACTIONS
-						 : FSM_LEVEL_FENCES;
+						 : FSM_LEVEL_LAST;
 	mp_buf_init(&in);
 	mp_buf_init(&out);
 	count = write_requests(&in, data, size);

@@ -262,7 +262,7 @@ compact_batch(struct mp_span value)
 		return;
 	mp_buf_init(&b);
 	mp_put_raw(&b, value.p, value.len);
-	batch_set_last_time(&b, 1);
+	batch_set_last_time(&b, 1, false);
 	stored.data = span_of(&b);
 	stored.stored_len = b.len;
 	if (batch_read_stored(stored.data, &head) == KAFKA_NONE)

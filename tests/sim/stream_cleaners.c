@@ -22,12 +22,17 @@ begin_command(
 }
 
 static void
-create_configure(struct op *op, struct prng *p)
+create_configure(struct sim *sim, struct op *op, struct prng *p)
 {
+	const bool has_lag_max =
+	    topics_level(check_topics(sim)) >= TOPICS_LEVEL_LAG_MAX &&
+	    op->id % 3 == 0;
 	struct mp_buf *b = &op->command;
 
 	begin_command(op, STREAM_OP_CONFIGURE, "stream.configure", 2);
-	mp_put_map(b, 4);
+	mp_put_map(b, 4 + has_lag_max);
+	if (has_lag_max)
+		mp_put_kv_u64(b, "lag_max_ms", 1 + op->id % 4 * 3000);
 	mp_put_kv_u64(b, "version", prng_range(p, op->id / 2, op->id));
 	mp_put_kv_u64(b, "cleanup", ONE_OF(p, 0, 1, 1, 2));
 	mp_put_kv_u64(b, "lag_ms", ONE_OF(p, 0, 0, 0, 100));
@@ -88,7 +93,7 @@ stream_cleaner_create(
 		else
 			create_replace(c, op, p);
 	} else if (prng_below(p, 16) < (is_compacted ? 1u : 12u)) {
-		create_configure(op, p);
+		create_configure(sim, op, p);
 	} else if (prng_below(p, 8) == 0) {
 		op->stream_op = STREAM_OP_DIRTY;
 		streams_sim_begin(&op->command, "stream.dirty", "", 2);

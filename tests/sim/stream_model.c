@@ -458,6 +458,8 @@ is_run_method(struct mp_span method)
 static uint64_t
 level_of(const struct stream_command *c)
 {
+	if (option_of(c, "lag_max_ms") != 0)
+		return TOPICS_LEVEL_LAG_MAX;
 	if (option_of(c, "restore") != 0)
 		return RESTORE_LEVEL;
 	if (c->topic_id != 0)

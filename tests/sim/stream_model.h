@@ -29,6 +29,7 @@
 #define TOPICS_LEVEL_FENCES 8
 #define TOPICS_LEVEL_IDS 11
 #define TOPICS_LEVEL_MERGES 12
+#define TOPICS_LEVEL_LAG_MAX 13
 
 struct expected;
 struct topics;

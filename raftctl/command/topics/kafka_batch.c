@@ -68,7 +68,8 @@ read_kafka_batch(
 	for (uint32_t i = 0; i < b.count && result == -1; i++) {
 		(void)batch_parse_record(&c, b.first_time, &r);
 		result = each(ctx, b.count == offsets ? i : (uint64_t)r.place,
-		    r.time, r.value.p != NULL ? r.value : mp_span("", 0));
+		    batch_record_time(&b, &r),
+		    r.value.p != NULL ? r.value : mp_span("", 0));
 		result = result < 0 ? -1 : result;
 	}
 	mp_buf_release(&plain);

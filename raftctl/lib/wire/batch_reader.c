@@ -61,6 +61,7 @@ batch_parse_head(struct mp_span s, struct batch *out)
 	    .sequence = (int32_t)read_be32(s.p + BATCH_PRODUCER_AT + 10),
 	    .is_transactional = (attributes & BATCH_TRANSACTION) != 0,
 	    .is_control = (attributes & BATCH_CONTROL) != 0,
+	    .has_merged_times = (attributes & BATCH_MERGED_TIMES) != 0,
 	    .has_append_time = (attributes & BATCH_APPEND_TIME) != 0};
 	return 0;
 }

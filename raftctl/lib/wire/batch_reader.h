@@ -45,6 +45,11 @@
 #define BATCH_APPEND_TIME 0x08 /* the times are those of the server */
 #define BATCH_TRANSACTION 0x10
 #define BATCH_CONTROL 0x20
+/*
+ * Not part of Kafka's format, and never sent to a consumer: compaction has
+ * merged batches, and the time of each record is the append time of its batch.
+ */
+#define BATCH_MERGED_TIMES 0x4000
 
 struct batch {
 	uint32_t sum;
@@ -61,6 +66,7 @@ struct batch {
 	bool is_transactional;
 	bool is_control;
 	bool has_append_time; /* the timestamp type is LogAppendTime */
+	bool has_merged_times;
 };
 
 /* The spans point into the input. */
@@ -70,6 +76,13 @@ struct batch_record {
 	struct mp_span key, value; /* p is NULL for null */
 	struct mp_span content;	   /* key, value and headers, as encoded */
 };
+
+/* Return the time that a consumer sees for a record of the batch. */
+static inline int64_t
+batch_record_time(const struct batch *b, const struct batch_record *r)
+{
+	return b->has_append_time ? (int64_t)b->time : r->time;
+}
 
 /*
  * Read the header.  The input must contain exactly one batch.  Return 0,

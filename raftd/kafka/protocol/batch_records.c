@@ -12,6 +12,8 @@ batch_records_next(struct batch_records *b, struct batch_record *out)
 	if (b->rest.p == b->rest.end || b->is_bad)
 		return false;
 	b->is_bad = !batch_parse_strict_record(&b->rest, b->first_time, out);
+	if (b->append_time >= 0)
+		out->time = b->append_time;
 	return !b->is_bad;
 }
 
@@ -32,6 +34,7 @@ batch_records_open(
 
 	*b = (struct batch_records){.all = batch->records,
 	    .first_time = batch->first_time,
+	    .append_time = -1,
 	    .last_time = -1};
 	mp_buf_init(&b->plain);
 	if (batch->codec != CODEC_NONE) {
@@ -54,6 +57,8 @@ batch_records_open(
 	}
 	if (b->is_bad || count != batch->count || next != batch->offsets)
 		return KAFKA_INVALID_RECORD;
+	if (batch->has_append_time)
+		b->append_time = (int64_t)batch->time;
 	batch_records_rewind(b);
 	return KAFKA_NONE;
 }

@@ -12,7 +12,8 @@ struct batch_records {
 	struct mp_cur rest;
 	bool is_bad; /* the last record was damaged */
 	int64_t first_time;
-	int64_t last_time; /* largest time of a record, or -1 */
+	int64_t append_time; /* replaces the time of each record, unless -1 */
+	int64_t last_time; /* largest time that is stored in a record, or -1 */
 	size_t len_max;	   /* size of the largest content */
 	bool has_null_key;
 };

@@ -124,6 +124,7 @@ messages_to_batch(struct mp_span list, size_t len_max, struct mp_buf *b)
 struct record {
 	uint64_t offset;
 	int64_t time;
+	bool has_append_time;
 	struct mp_span key, value;
 };
 
@@ -140,7 +141,9 @@ read_record(struct mp_cur *f, const struct batch *batch, uint64_t first,
 
 	if (!batch_parse_record(f, batch->first_time, &r))
 		return false;
-	out->time = r.time;
+	out->time = batch_record_time(batch, &r);
+	out->has_append_time =
+	    batch->has_append_time || batch->has_merged_times;
 	out->offset =
 	    first + (batch->count == batch->offsets ? i : (uint64_t)r.place);
 	out->key = r.key;
@@ -157,7 +160,8 @@ put_message(struct mp_buf *b, const struct record *r, int8_t format)
 	kt_put_i32(b, 0); /* length */
 	kt_put_i32(b, 0); /* checksum */
 	kt_put_i8(b, format);
-	kt_put_i8(b, 0);
+	/* The attribute is the same as in a batch. */
+	kt_put_i8(b, format > 0 && r->has_append_time ? BATCH_APPEND_TIME : 0);
 	if (format > 0)
 		kt_put_i64(b, r->time);
 	kt_put_bytes(b, r->key);

@@ -59,10 +59,14 @@ seal(struct mp_buf *b, size_t at)
 }
 
 void
-batch_set_last_time(struct mp_buf *b, int64_t time)
+batch_set_last_time(struct mp_buf *b, int64_t time, bool is_append_time)
 {
-	if (!b->failed)
-		b->data[BATCH_SUM_FROM + 1] &= (uint8_t)~BATCH_APPEND_TIME;
+	if (b->failed)
+		return;
+	b->data[BATCH_SUM_FROM] &= (uint8_t) ~(BATCH_MERGED_TIMES >> 8);
+	b->data[BATCH_SUM_FROM + 1] &= (uint8_t)~BATCH_APPEND_TIME;
+	if (is_append_time)
+		b->data[BATCH_SUM_FROM + 1] |= BATCH_APPEND_TIME;
 	kt_set_i64(b, BATCH_TIMES_AT + 8, time);
 	seal(b, 0);
 }
@@ -105,6 +109,15 @@ batch_begin(struct batch_maker *m, struct mp_buf *b, uint64_t offset)
 	kt_put_i16(b, -1);
 	kt_put_i32(b, -1);
 	kt_put_i32(b, 0); /* number of records */
+}
+
+void
+batch_add_attributes(struct batch_maker *m, uint16_t attributes)
+{
+	if (m->b->failed)
+		return;
+	m->b->data[m->at + BATCH_SUM_FROM] |= (uint8_t)(attributes >> 8);
+	m->b->data[m->at + BATCH_SUM_FROM + 1] |= (uint8_t)attributes;
 }
 
 void
@@ -185,9 +198,7 @@ batch_put_abort_marker(struct mp_buf *b, uint64_t offset, uint64_t time)
 	struct batch_maker m;
 
 	batch_begin(&m, b, offset);
-	if (!b->failed)
-		b->data[m.at + BATCH_SUM_FROM + 1] =
-		    BATCH_CONTROL | BATCH_TRANSACTION;
+	batch_add_attributes(&m, BATCH_CONTROL | BATCH_TRANSACTION);
 	batch_add(&m, (int64_t)time, mp_span(key, sizeof(key)),
 	    mp_span(value, sizeof(value)));
 	batch_end(&m);

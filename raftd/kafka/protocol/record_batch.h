@@ -25,9 +25,9 @@ enum kafka_error batch_read_stored(struct mp_span, struct batch *);
 /*
  * Change the largest time, or set the codec, in the header of the only batch in
  * b.  Both functions also update the length and the checksum.  The first one
- * also sets the timestamp type CreateTime.
+ * also sets the timestamp type: LogAppendTime or CreateTime.
  */
-void batch_set_last_time(struct mp_buf *b, int64_t time);
+void batch_set_last_time(struct mp_buf *b, int64_t time, bool is_append_time);
 void batch_set_codec(struct mp_buf *b, int codec);
 
 /*
@@ -52,6 +52,7 @@ struct batch_maker {
 };
 
 void batch_begin(struct batch_maker *, struct mp_buf *b, uint64_t offset);
+void batch_add_attributes(struct batch_maker *, uint16_t);
 /* Store the times relative to this time, not to that of the first record. */
 void batch_set_first_time(struct batch_maker *, int64_t time);
 void batch_add(struct batch_maker *, int64_t time, struct mp_span key,

@@ -24,6 +24,7 @@
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/protocol/merged_times.h"
 #include "raftd/kafka/protocol/old_messages.h"
 #include "raftd/kafka/protocol/record_batch.h"
 #include "raftd/kafka/records/fetch_list.h"
@@ -77,7 +78,7 @@ mark_due(struct part *p)
 #define TIMES_VERSION 2
 
 /*
- * Append a batch to p->records in the old message format.  If the conversion
+ * Append a batch to p->records in the old message format, or split by time.  If the conversion
  * fails and p->records already contains messages, ignore the error.  The client
  * gets the error later, because its next request starts at the faulty batch.
  */
@@ -87,7 +88,9 @@ append_messages(struct part *p, struct mp_span batch, uint64_t offset,
 {
 	size_t before = p->records.len;
 	enum kafka_error error =
-	    messages_from_batch(&p->records, batch, offset, old);
+	    p->request->version < BATCHES_VERSION
+		? messages_from_batch(&p->records, batch, offset, old)
+		: merged_times_split(&p->records, batch, offset, old);
 
 	if (error == KAFKA_NONE)
 		return;
@@ -135,12 +138,14 @@ skip_aborted(struct part *p, uint64_t end, uint64_t time, bool is_old)
 }
 
 /*
- * Append the next entry of `list` to p->records.  `old` is NULL unless the
- * client needs the old message format.
+ * Append the next entry of `list` to p->records.
  */
 static int
-append_entry(struct part *p, struct mp_cur *list, struct messages_wanted *old)
+append_entry(
+    struct part *p, struct mp_cur *list, struct messages_wanted *wanted)
 {
+	struct messages_wanted *old =
+	    p->request->version < BATCHES_VERSION ? wanted : NULL;
 	struct mp_span data = {NULL, 0};
 	uint64_t offset, count, time = 0;
 	struct mp_cur values;
@@ -158,10 +163,10 @@ append_entry(struct part *p, struct mp_cur *list, struct messages_wanted *old)
 	if (data.len == 0 && mp_get(&m, "aborted", &values) == 0 &&
 	    mp_get_u64(&m, "count", &count) == 0)
 		skip_aborted(p, offset + count, time, old != NULL);
-	else if (old == NULL)
+	else if (old == NULL && !merged_times_are_in(data))
 		batch_put_stored(&p->records, data, offset);
 	else
-		append_messages(p, data, offset, old);
+		append_messages(p, data, offset, wanted);
 	return 0;
 }
 
@@ -186,8 +191,7 @@ append_records(
 	    reply_list(&m, "entries", &entries, &count) < 0)
 		ret = -1;
 	while (ret == 0 && count-- > 0 && !old.is_full)
-		ret = append_entry(
-		    p, &entries, r->version < BATCHES_VERSION ? &old : NULL);
+		ret = append_entry(p, &entries, &old);
 	if (ret < 0 || p->records.failed) {
 		p->error = KAFKA_UNKNOWN_SERVER_ERROR;
 		mp_buf_release(&p->records);

@@ -22,6 +22,7 @@
 #include "raftd/kafka/protocol/batch_records.h"
 #include "raftd/kafka/protocol/old_messages.h"
 #include "raftd/kafka/protocol/record_batch.h"
+#include "raftd/kafka/records/produce_settings.h"
 #include "raftd/kafka/transactions/transaction_steps.h"
 
 #define APPEND_MS_MIN 1000 /* a shorter timeout would not cover an election */
@@ -59,7 +60,7 @@ on_append(struct request *r, struct part *p, const struct client_reply *reply)
 {
 	struct mp_span cause = {NULL, 0};
 	uint64_t offset = 0, start = 0;
-	bool succeeded;
+	bool succeeded, is_duplicate;
 	struct mp_map m;
 
 	partitions_check_reply(r, p, reply);
@@ -91,6 +92,9 @@ on_append(struct request *r, struct part *p, const struct client_reply *reply)
 	/* Java's producer needs the start to recover from UNKNOWN_PRODUCER.
 	 * Without it, the producer repeats the batch until its timeout. */
 	p->start = (int64_t)start;
+	if (p->time >= 0 && p->error == KAFKA_NONE &&
+	    mp_get_bool(&m, "duplicate", &is_duplicate) == 0 && is_duplicate)
+		produce_recall_time(p);
 }
 
 /*
@@ -123,11 +127,10 @@ convert_batch(struct request *r, struct mp_span *data, struct batch *batch,
  * remaining batches again.
  */
 static enum kafka_error
-check_records(const struct part *p, const struct batch *batch, size_t *work,
-    int64_t *last_time)
+check_records(const struct part *p, const struct topic *t,
+    const struct batch *batch, size_t *work, int64_t *last_time)
 {
 	const struct kafka *k = p->request->kafka;
-	const struct topic *t = partitions_find(k, p->topic);
 	bool is_compacted =
 	    t != NULL && t->layout.settings.cleanup != CLEANUP_DELETE;
 	struct batch_records records;
@@ -147,18 +150,20 @@ check_records(const struct part *p, const struct batch *batch, size_t *work,
 
 /*
  * Correct the largest time and the timestamp type in the header, as Kafka does,
- * because searches by time rely on them.  The new batch is stored in `made`.
+ * because searches by time rely on them.  append_time is -1 for CreateTime.  The new batch is stored in `made`.
  */
 static enum kafka_error
 correct_time(struct mp_span *data, struct batch *batch, int64_t last_time,
-    struct mp_buf *made)
+    int64_t append_time, struct mp_buf *made)
 {
-	if (!batch->has_append_time &&
+	if (append_time < 0 && !batch->has_append_time &&
+	    !batch->has_merged_times &&
 	    batch->time == (last_time > 0 ? (uint64_t)last_time : 0))
 		return KAFKA_NONE;
 	if (made->len == 0)
 		mp_put_raw(made, data->p, data->len);
-	batch_set_last_time(made, last_time);
+	batch_set_last_time(
+	    made, append_time < 0 ? last_time : append_time, append_time >= 0);
 	if (made->failed)
 		return KAFKA_NOT_ENOUGH_REPLICAS;
 	*data = mp_span(made->data, made->len);
@@ -190,6 +195,7 @@ check_transactional(
 static void
 append_batch(struct request *r, struct part *p, size_t *work)
 {
+	const struct topic *t = partitions_find(r->kafka, p->topic);
 	struct mp_span data = p->data;
 	bool has_producer, has_time;
 	struct mp_buf b, made;
@@ -197,11 +203,14 @@ append_batch(struct request *r, struct part *p, size_t *work)
 	int64_t last_time = -1;
 
 	mp_buf_init(&made);
-	p->error = convert_batch(r, &data, &batch, &made);
+	p->error = produce_apply_settings(p, t);
 	if (p->error == KAFKA_NONE)
-		p->error = check_records(p, &batch, work, &last_time);
+		p->error = convert_batch(r, &data, &batch, &made);
 	if (p->error == KAFKA_NONE)
-		p->error = correct_time(&data, &batch, last_time, &made);
+		p->error = check_records(p, t, &batch, work, &last_time);
+	if (p->error == KAFKA_NONE)
+		p->error =
+		    correct_time(&data, &batch, last_time, p->time, &made);
 	if (p->error == KAFKA_NONE && batch.is_transactional)
 		p->error = check_transactional(r, p, &batch);
 	if (p->error != KAFKA_NONE) {
@@ -210,6 +219,7 @@ append_batch(struct request *r, struct part *p, size_t *work)
 	}
 	has_producer = batch.producer >= 0;
 	p->is_idempotent = has_producer;
+	p->count = batch.count;
 	p->may_overtake = has_producer && follows_open_request(r);
 	has_time = batch.time > 0;
 	if (has_producer && p->is_forwarded) {
@@ -416,7 +426,7 @@ put_appended(struct request *r, const struct part *p)
 	    &r->out, (int16_t)(is_unknown ? KAFKA_NOT_LEADER : p->error));
 	kt_put_i64(&r->out, p->offset);
 	if (r->version >= 2)
-		kt_put_i64(&r->out, -1); /* the producer's time is used */
+		kt_put_i64(&r->out, p->error == KAFKA_NONE ? p->time : -1);
 	if (r->version >= 5)
 		kt_put_i64(&r->out, p->start);
 	if (r->version >= 8) {
@@ -424,6 +434,8 @@ put_appended(struct request *r, const struct part *p)
 		field_put_str(r, &r->out,
 		    p->error == KAFKA_STORAGE_ERROR
 			? "the disk of the stream group is full"
+		    : p->error == KAFKA_MESSAGE_TOO_LARGE
+			? produce_explain_size(p)
 			: NULL);
 	}
 }

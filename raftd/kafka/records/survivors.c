@@ -346,6 +346,12 @@ copy_unchanged(struct survivors *s, struct source *in)
 	return emit_piece(s, *b, copy, is_clean);
 }
 
+static bool
+has_append_time(const struct source *in)
+{
+	return in->head.has_append_time || in->head.has_merged_times;
+}
+
 static void
 add_record(
     struct survivors *s, const struct source *in, const struct batch_record *r)
@@ -357,12 +363,16 @@ add_record(
 		mp_buf_reset(&d->plain);
 		batch_begin(&d->maker, &d->plain, offset);
 		/* With the same base, no record of this source grows. */
-		batch_set_first_time(&d->maker, in->head.first_time);
+		batch_set_first_time(&d->maker,
+		    in->head.has_append_time ? r->time : in->head.first_time);
 		d->piece = (struct stored_batch){
 		    .offset = offset, .stamp = in->stored->stamp};
 		d->codec = CODEC_NONE;
 		d->tombstones = 0;
-		d->is_open = true;
+		d->has_append_time = has_append_time(in);
+		d->has_one_time = d->is_open = true;
+	} else if (r->time != d->maker.last_time) {
+		d->has_one_time = false;
 	}
 	batch_add_encoded(&d->maker, r->time,
 	    (uint32_t)(offset - d->piece.offset), r->content);
@@ -374,15 +384,17 @@ add_record(
 
 /* Return true if `len` more bytes of this batch fit into the draft. */
 static bool
-fits_draft(const struct survivors *s, const struct stored_batch *b, size_t len)
+fits_draft(const struct survivors *s, const struct source *in, size_t len)
 {
+	const struct stored_batch *b = in->stored;
 	const struct draft *d = &s->draft;
 	uint64_t period = s->options.period_ms;
 
 	if (!d->is_open)
 		return true;
 	len += d->plain.len;
-	return len <= SURVIVORS_PIECE_LEN && len <= s->options.len_max &&
+	return d->has_append_time == has_append_time(in) &&
+	       len <= SURVIVORS_PIECE_LEN && len <= s->options.len_max &&
 	       b->offset + b->count - d->piece.offset <= INT32_MAX &&
 	       (period == 0 || b->stamp / period == d->piece.stamp / period);
 }
@@ -393,6 +405,9 @@ close_draft(struct draft *d)
 	d->is_open = false;
 	d->piece.time =
 	    d->maker.last_time > 0 ? (uint64_t)d->maker.last_time : 0;
+	if (d->has_append_time)
+		batch_add_attributes(&d->maker,
+		    d->has_one_time ? BATCH_APPEND_TIME : BATCH_MERGED_TIMES);
 	batch_end(&d->maker);
 }
 
@@ -556,8 +571,7 @@ split_batch(struct survivors *s, struct source *in)
 	while (batch_records_next(&in->records, &r)) {
 		if (fate_of(s, in, &r) != SURVIVES)
 			continue;
-		if (!fits_draft(s, in->stored, r.content.len) &&
-		    emit_part(s) < 0)
+		if (!fits_draft(s, in, r.content.len) && emit_part(s) < 0)
 			return -ENOMEM;
 		add_record(s, in, &r);
 	}
@@ -585,7 +599,7 @@ copy_source(struct survivors *s, struct source *in)
 		s->saved += cost_of(b->stored_len);
 		return 0;
 	}
-	if ((!fits_draft(s, b, found.len) ||
+	if ((!fits_draft(s, in, found.len) ||
 		s->draft.held.work > SOURCE_WORK_MAX) &&
 	    survivors_flush(s) < 0)
 		return -ENOMEM;

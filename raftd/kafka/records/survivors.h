@@ -7,7 +7,8 @@
  * each key.  The second pass covers the whole range, and copies each record
  * that has no newer record with the same key.  A piece is a batch with the
  * survivors of one or more stored batches.  Its records have their original
- * offsets, times and headers.
+ * offsets, times and headers.  They all have the same timestamp type, see
+ * merged_times.h.
  *
  * These records always survive:
  *  - the last record, because a consumer must be able to reach the end;
@@ -77,6 +78,8 @@ struct draft {
 	struct stored_batch piece;
 	struct mp_buf plain, packed; /* data of the piece */
 	int codec;
+	bool has_append_time;
+	bool has_one_time; /* all records have the same time */
 	uint64_t tombstones;
 	/* for each source, a struct stored_batch followed by its data */
 	struct mp_buf sources;

@@ -60,11 +60,12 @@ is_compacted() {
 serve --kafka 127.0.0.1:0
 wait_for 60 has_level streams
 add_group logs
-kafka create orders 3 retention.ms=-1 retention.bytes=900000000
+kafka create orders 3 retention.ms=-1 retention.bytes=900000000 \
+    max.message.bytes=70000
 kafka transactions orders
 echo after | kcat -b "$broker" -t orders -p 0 -P
 kafka commit billing orders 1 2
-kafka create users 1 cleanup.policy=compact
+kafka create users 1 cleanup.policy=compact max.compaction.lag.ms=3600000
 { echo a:1; echo b:1; seq -f 'c:%0100.0f' 300; } |
     kcat -b "$broker" -t users -K : -P
 ok "a topic is compacted" wait_for 60 is_compacted
@@ -132,7 +133,8 @@ orders=$(consumed orders | sed 's/ [0-9]*  after/ after/' | xargs)
 is "committed records keep their offsets, times, keys and headers" "$orders" \
     "0 0 1000 key first h=v 0 2 1000 key second h=v 0 4 after 1 0 1000 key first h=v 1 2 1000 key second h=v"
 is "the settings are restored" \
-    "$(kafka settings orders retention.ms retention.bytes)" "-1 900000000"
+    "$(kafka settings orders retention.ms retention.bytes max.message.bytes)" \
+    "-1 900000000 70000"
 is "the offsets of a consumer group are restored" \
     "$(kafka committed billing orders 1)" 2
 echo new | kcat -b "$broker" -t orders -p 1 -P

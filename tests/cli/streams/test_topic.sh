@@ -133,7 +133,7 @@ is "a Kafka client sees the settings" \
     "$(kafka settings orders cleanup.policy retention.ms)" \
     "compact,delete 86400000"
 for words in retention.mss=1 retention.mss= cleanup.policy=x \
-    min.insync.replicas=2 message.timestamp.type=LogAppendTime; do
+    min.insync.replicas=2 message.timestamp.type=Never; do
 	must_fail "set refuses $words" 64 \
 	    raftctl topic set orders retention.ms=5 $words
 done

@@ -175,7 +175,7 @@ def probe():
 def topics():
     def manage(client, topic):
         return [client.ask(3, 4, [[[topic]], 0])[4][0][0],
-                client.ask(32, 0, [[[2, topic, None]], 0])[1][0][0],
+                client.ask(32, 0, [[[2, topic, None]], 0, 0])[1][0][0],
                 client.ask(33, 0, [[[2, topic, []]], 0])[1][0][0],
                 client.ask(37, 0, [[[topic, 9, None]], 10000, 0])[1][0][1],
                 client.ask(20, 0, [[[topic]], 10000])[0][0][1]]
@@ -186,7 +186,7 @@ def topics():
     return (manage(public, "payroll"), manage(public, "spread"),
             manage(private, "payroll"), private.ask(22, 0)[1],
             Client("stranger").ask(22, 0)[1],
-            Client("stranger").ask(32, 0, [[[4, "1", None]], 0])[1][0][0])
+            Client("stranger").ask(32, 0, [[[4, "1", None]], 0, 0])[1][0][0])
 
 
 def lists():

@@ -107,8 +107,8 @@ def settings():
                  compression_type="lz4"), None)
     for wrong in ({"no_such": 1}, {"cleanup_policy": "tidy"},
                   {"cleanup_policy": ""}, {"delete_retention_ms": -1},
-                  {"retention_ms": "9" * 20}, {"max_compaction_lag_ms": 5},
-                  {"message_timestamp_type": "LogAppendTime"}):
+                  {"retention_ms": "9" * 20}, {"max_compaction_lag_ms": 0},
+                  {"message_timestamp_type": "Never"}):
         check(create("wrong", **wrong), "INVALID_CONFIG")
     names = ("cleanup.policy", "retention.ms", "retention.bytes",
              "delete.retention.ms", "min.compaction.lag.ms")
@@ -117,7 +117,7 @@ def settings():
     check(alter("usual", cleanup_policy="delete, compact", retention_ms=-1,
                 retention_bytes=7, delete_retention_ms=8,
                 min_compaction_lag_ms=9), None)
-    check(describe("usual", *names), ["compact,delete", "-1", "7", "8", "9"])
+    check(describe("usual", *names), ["delete,compact", "-1", "7", "8", "9"])
 
 
 def retention():

@@ -107,8 +107,9 @@ APIS = {
     28: ("s s q h i@3 s@3 s@3 [ s [ i q i@2 s ] ]",
          ["id", "g", 1, 0, -1, "", None, [[TOPIC, [[0, 0, -1, ""]]]]],
          "i [ s [ i h ] ]"),
-    32: ("[ b s [ s ] ] b@1", [[[2, TOPIC, None], [4, "1", []]], 1],
-         "i [ h s b s [ s s b b b [ s s b ]@1 ] ]"),
+    32: ("[ b s [ s ] ] b@1 b@3",
+         [[[2, TOPIC, None], [4, "1", []]], 1, 1],
+         "i [ h s b s [ s s b b b [ s s b ]@1 b@3 s@3 ] ]"),
     33: ("[ b s [ s s ] ] b", [[[2, TOPIC, [["retention.ms", "1000"]]]], 1],
          "i [ h s b s ]"),
     35: ("[ s [ i ] ]", [None], "i [ h s [ s [ i q q b ] ] ]"),
@@ -123,6 +124,7 @@ APIS = {
          [[[2, TOPIC, [["retention.ms", 0, "1000"]]]], 1], "i [ h s b s ]"),
 }
 COMPACT = {0: 9, 2: 6, 3: 9, 9: 6, 16: 3, 22: 2, 24: 3, 25: 3, 26: 3, 28: 3,
+           32: 4, 33: 2, 44: 1,
            35: 2, 68: 0}
 # no leader epoch, no topic ID, false, true
 FIXED = {"E": b"\xff" * 4, "U": bytes(16), "F": b"\0", "T": b"\1"}
@@ -334,7 +336,7 @@ def alter(broker):
     def change(key, *settings):
         return client.ask(key, 0, [[[2, "kept", settings]], 0])[1][0][0]
 
-    settings = client.ask(32, 0, [[[2, "kept", None]], 0])[1][0][4]
+    settings = client.ask(32, 0, [[[2, "kept", None]], 0, 0])[1][0][4]
     return [s[0].decode() for s in settings if not s[2]], [
         change(33, ["retention.ms", "5000"]),
         change(33, ["retention.ms", "5000"], ["cleanup.policy", "delete"]),

@@ -348,6 +348,26 @@ START_TEST(test_random_writes_keep_their_newest_values)
 }
 END_TEST
 
+START_TEST(test_piece_has_one_timestamp_type)
+{
+	struct batch head;
+
+	for (uint16_t key = 0; key < 5; key++) {
+		add(key, 3);
+		if (key != 3)
+			batch_add_attributes(&maker, BATCH_APPEND_TIME);
+		append(CODEC_NONE);
+	}
+	ck_assert_uint_eq(compact(), 5);
+	ck_assert_uint_eq(old.count, 3);
+	for (unsigned i = 0; i < old.count; i++) {
+		ck_assert_int_eq(batch_parse_head(old.batch[i].data, &head), 0);
+		ck_assert_int_eq(head.has_merged_times, i == 0);
+		ck_assert_int_eq(head.has_append_time, i == 2);
+	}
+}
+END_TEST
+
 int
 main(void)
 {
@@ -366,6 +386,7 @@ main(void)
 	tcase_add_loop_test(t, test_raised_limit_revives_no_value, 0, 5);
 	tcase_add_loop_test(
 	    t, test_random_writes_keep_their_newest_values, 0, 8);
+	tcase_add_test(t, test_piece_has_one_timestamp_type);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

@@ -228,6 +228,32 @@ START_TEST(test_partition_is_cleaned_only_when_it_pays)
 }
 END_TEST
 
+/* Without the limit, the few new records would never be worth a run. */
+START_TEST(test_record_is_compacted_within_the_largest_lag)
+{
+	uint64_t written;
+	int run;
+
+	set_level(FSM_LEVEL_TIMERS);
+	MUST("stream.configure", "cleanup version lag_max_ms", 1, 5, 32000);
+	run = begin();
+	for (int i = 0; i < 20; i++)
+		MUST(REWRITE(run, i, 1));
+	MUST(REPLACE(run, 20));
+	written = stamp;
+	for (int i = 0; i < 3; i++) {
+		append(1);
+		pass_time(9000);
+	}
+	ck_assert(!is_dirty());
+	/* The time of an idle group advances only at `due`. */
+	for (int i = 0; i < 3 && !is_dirty(); i++)
+		pass_time(f->due - stamp);
+	ck_assert(is_dirty());
+	ck_assert_uint_le(stamp, written + 32000);
+}
+END_TEST
+
 START_TEST(test_tombstones_expire_after_their_first_run)
 {
 	int run;
@@ -308,6 +334,7 @@ main(void)
 	tcase_add_test(tc, test_repeated_batch_stays_hidden);
 	tcase_add_test(tc, test_reader_skips_the_gap_of_a_recovery);
 	tcase_add_test(tc, test_partition_is_cleaned_only_when_it_pays);
+	tcase_add_test(tc, test_record_is_compacted_within_the_largest_lag);
 	tcase_add_test(tc, test_tombstones_expire_after_their_first_run);
 	tcase_add_test(tc, test_rewriting_does_not_extend_the_retention);
 	tcase_add_test(

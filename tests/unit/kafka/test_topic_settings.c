@@ -1,0 +1,243 @@
+/*
+ * test_topic_settings.c - a topic keeps its settings as they were given, in a
+ * record that older programs can read.
+ */
+#include <check.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "raftctl/lib/wire/feature_level.h"
+#include "raftctl/lib/wire/topic_settings.h"
+#include "tests/common/suite.h"
+
+static struct settings_cluster cluster;
+static struct settings_draft draft;
+
+static void
+setup(void)
+{
+	cluster = (struct settings_cluster){FSM_LEVEL_TIMERS, 3};
+	settings_begin(&draft, NULL);
+}
+
+static struct mp_span
+span_of(const char *s)
+{
+	return mp_span(s, s != NULL ? strlen(s) : 0);
+}
+
+static bool
+apply(int operation, const char *name, const char *value)
+{
+	return settings_apply(cluster, &draft, operation, span_of(name),
+		   span_of(value)) == NULL;
+}
+
+/* Return the record of the draft, with three partitions in groups 7 and 8. */
+static const char *
+record(void)
+{
+	static const uint32_t group[] = {7, 8};
+	static char text[2 * TOPIC_GIVEN_MAX];
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	partition_record_begin(&b, &draft.settings);
+	partition_record_add(&b, 3, group, 2);
+	(void)snprintf(text, sizeof(text), "%.*s", (int)b.len, b.data);
+	mp_buf_release(&b);
+	return text;
+}
+
+/* Return a value from the record, or "unset". */
+static const char *
+stored(const char *name)
+{
+	static char value[TOPIC_GIVEN_MAX];
+	struct partition_record layout;
+	bool is_set;
+
+	ck_assert_int_eq(partition_record_read(span_of(record()), &layout), 0);
+	ck_assert(settings_equal(&layout.settings, &draft.settings));
+	is_set = settings_describe(
+	    &layout.settings, known_setting_find(span_of(name)), value);
+	partition_record_release(&layout);
+	return is_set ? value : "unset";
+}
+
+static unsigned long
+next_number(const char **s, char *end)
+{
+	unsigned long n = 0;
+
+	for (; **s >= '0' && **s <= '9'; ++*s)
+		n = n * 10 + (unsigned long)(**s - '0');
+	*end = **s;
+	*s += *end != '\0';
+	return n;
+}
+
+/* Find the group of partition 1, as the releases up to level 10 do. */
+static unsigned long
+group_for_old_raftctl(const char *s)
+{
+	unsigned long count, group;
+	unsigned groups;
+	char end;
+
+	(void)next_number(&s, &end);
+	(void)next_number(&s, &end);
+	do {
+		count = next_number(&s, &end);
+		groups = 0;
+		do {
+			group = next_number(&s, &end);
+			ck_assert_uint_le(++groups, 64);
+		} while (end == ',');
+	} while (count == 0 && *s != '\0');
+	return count == 3 && groups == 2 ? group : 0;
+}
+
+static const struct {
+	const char *name, *given, *stored; /* stored is NULL if invalid */
+} values[] = {
+    {"retention.ms", "0", "0"},
+    {"retention.ms", "604800000", "604800000"},
+    {"retention.ms", " +05 ", "5"},
+    {"retention.ms", "-2", NULL},
+    {"retention.ms", "9223372036854775808", NULL},
+    {"retention.ms", "", NULL},
+    {"retention.ms", NULL, NULL},
+    {"retention.bytes", "-7", "-7"},
+    {"cleanup.policy", "delete", "delete"},
+    {"cleanup.policy", "delete, compact", "delete,compact"},
+    {"cleanup.policy", "", NULL},
+    {"compression.type", "lz4", "lz4"},
+    {"compression.type", "bogus", NULL},
+    {"compression.gzip.level", "-1", "-1"},
+    {"compression.gzip.level", "0", NULL},
+    {"compression.lz4.level", "17", "17"},
+    {"compression.lz4.level", "18", NULL},
+    {"segment.bytes", "abc", NULL},
+    {"segment.bytes", "2147483648", NULL},
+    {"min.insync.replicas", "2", "2"},
+    {"min.insync.replicas", "3", NULL},
+    {"min.insync.replicas", "-1", NULL},
+    {"min.cleanable.dirty.ratio", "0.05", "0.05"},
+    {"min.cleanable.dirty.ratio", "1.5", NULL},
+    {"min.cleanable.dirty.ratio", "nan", NULL},
+    {"preallocate", "TRUE", "true"},
+    {"preallocate", "1", NULL},
+    {"message.format.version", "3.0-IV1", "3.0-IV1"},
+    {"message.format.version", "3;", NULL},
+    {"leader.replication.throttled.replicas", "0:1, 12:3", "0:1,12:3"},
+    {"leader.replication.throttled.replicas", "", ""},
+    {"leader.replication.throttled.replicas", "*,0:1", NULL},
+    {"max.compaction.lag.ms", "0", NULL},
+    {"message.timestamp.type", "logappendtime", NULL},
+    {"message.timestamp.after.max.ms", "1000", NULL},
+    {"no.such", "1", NULL},
+};
+#define VALUES ((int)(sizeof(values) / sizeof(values[0])))
+
+START_TEST(test_value_is_stored_or_refused)
+{
+	const char *name = values[_i].name;
+
+	ck_assert_int_eq(apply(SETTING_SET, name, values[_i].given),
+	    values[_i].stored != NULL);
+	if (values[_i].stored == NULL)
+		return;
+	ck_assert_str_eq(stored(name), values[_i].stored);
+	ck_assert_uint_eq(group_for_old_raftctl(record()), 8);
+	ck_assert(apply(SETTING_RESET, name, NULL));
+	ck_assert_str_eq(stored(name), "unset");
+	ck_assert_str_eq(record(), "604800000 0 3=7,8");
+}
+END_TEST
+
+START_TEST(test_old_raftctl_reads_a_record_with_many_settings)
+{
+	for (int i = 0; i < VALUES; i++) {
+		(void)apply(SETTING_SET, values[i].name, values[i].given);
+		ck_assert_uint_eq(group_for_old_raftctl(record()), 8);
+	}
+}
+END_TEST
+
+START_TEST(test_lower_level_keeps_the_old_record)
+{
+	cluster.level = FSM_LEVEL_TIMERS - 1;
+	ck_assert(
+	    !apply(SETTING_SET, "message.timestamp.type", "LogAppendTime"));
+	ck_assert(!apply(SETTING_SET, "max.compaction.lag.ms", "5"));
+	ck_assert(apply(SETTING_SET, "message.timestamp.type", "CreateTime"));
+	ck_assert(apply(SETTING_SET, "max.message.bytes", "50000000"));
+	ck_assert(apply(SETTING_SET, "retention.ms", "0"));
+	ck_assert_str_eq(record(), "1 0 3=7,8");
+	ck_assert_str_eq(stored("retention.ms"), "1");
+	ck_assert_str_eq(stored("max.message.bytes"), "unset");
+}
+END_TEST
+
+START_TEST(test_elements_are_added_and_removed)
+{
+	ck_assert(apply(SETTING_ADD, "cleanup.policy", "compact,delete"));
+	ck_assert_str_eq(stored("cleanup.policy"), "delete,compact");
+	ck_assert_uint_eq(draft.settings.cleanup, CLEANUP_BOTH);
+	ck_assert(apply(SETTING_REMOVE, "cleanup.policy", "delete"));
+	ck_assert_uint_eq(draft.settings.cleanup, CLEANUP_COMPACT);
+	ck_assert(!apply(SETTING_REMOVE, "cleanup.policy", "compact"));
+	ck_assert(!apply(SETTING_ADD, "retention.ms", "5"));
+}
+END_TEST
+
+START_TEST(test_stream_group_gets_the_largest_lag)
+{
+	uint64_t ms = 0;
+	struct mp_buf b;
+	struct mp_map m;
+	struct mp_cur c;
+
+	ck_assert(apply(SETTING_SET, "cleanup.policy", "compact"));
+	ck_assert(apply(SETTING_SET, "max.compaction.lag.ms", "70"));
+	mp_buf_init(&b);
+	settings_put_options(&b, &draft.settings, 5, 6);
+	c = mp_cur(b.data, b.len);
+	ck_assert_int_eq(mp_read_mapping(&c, &m), 0);
+	ck_assert(mp_done(&c));
+	ck_assert_int_eq(mp_get_u64(&m, "lag_max_ms", &ms), 0);
+	ck_assert_uint_eq(ms, 70);
+	mp_buf_release(&b);
+}
+END_TEST
+
+START_TEST(test_long_settings_are_refused)
+{
+	char list[TOPIC_GIVEN_MAX / 2 + 4] = "";
+
+	for (size_t i = 0; i < TOPIC_GIVEN_MAX / 2; i += 4)
+		memcpy(list + i, "1:2,", 4);
+	ck_assert(
+	    apply(SETTING_SET, "leader.replication.throttled.replicas", list));
+	ck_assert(!apply(
+	    SETTING_SET, "follower.replication.throttled.replicas", list));
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("topic_settings");
+	TCase *t = tcase_create("topic_settings");
+
+	tcase_add_checked_fixture(t, setup, NULL);
+	tcase_add_loop_test(t, test_value_is_stored_or_refused, 0, VALUES);
+	tcase_add_test(t, test_old_raftctl_reads_a_record_with_many_settings);
+	tcase_add_test(t, test_lower_level_keeps_the_old_record);
+	tcase_add_test(t, test_elements_are_added_and_removed);
+	tcase_add_test(t, test_stream_group_gets_the_largest_lag);
+	tcase_add_test(t, test_long_settings_are_refused);
+	suite_add_tcase(s, t);
+	return run_suite(s);
+}
