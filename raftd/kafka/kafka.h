@@ -45,6 +45,7 @@ struct kafka {
 	struct process process; /* must be first, see kafka_of() */
 	size_t in_max;		/* size limit for a request */
 	uint64_t partitions;	/* default number of partitions of a topic */
+	uint64_t election_ms;	/* --election of raftd */
 	bool creates_topics;	/* auto-create missing topics */
 	/* --client-output of raftd; 0: unknown */
 	uint64_t client_output_max;

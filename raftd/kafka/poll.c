@@ -10,6 +10,7 @@
 #include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/send_away.h"
 
 /* only every tenth poll asks for the data that rarely changes */
 #define FULL_POLLS 10
@@ -113,6 +114,7 @@ poll_raftd(struct kafka *k)
 	cluster_poll_streams(k, all);
 	if (c->self == -1)
 		return;
+	send_clients_away(k);
 	spread_leaders(k);
 	slots_rebalance(k);
 	partitions_adopt_topics(k);

@@ -169,6 +169,7 @@ reload_get_gateway_options(
 	    .request_max = c->host.request_len_max,
 	    .txn_ops_max = c->host.txn_ops_max,
 	    .partitions = c->kafka_partitions,
+	    .election_ms = c->host.election_ns / 1000000,
 	    .creates = !c->kafka_no_create,
 	    .access_version = s->access_version,
 	    .value_len_max = c->host.value_len_max,

@@ -84,7 +84,9 @@ cluster_reachable_broker(const struct kafka *k, int32_t node)
 {
 	const struct broker *b = cluster_broker(k, node);
 
-	return b != NULL && b->port != 0 && b->is_up ? b : NULL;
+	return b != NULL && b->port != 0 && b->is_up && !k->cluster.is_cut_off
+		   ? b
+		   : NULL;
 }
 
 /* ---- stream groups ------------------------------------------------------- */
@@ -156,14 +158,14 @@ cluster_accepts_partitions(const struct kafka *k, const struct streams *s)
 bool
 cluster_leads(const struct kafka *k, const struct streams *s)
 {
-	return s->has_replica &&
+	return s->has_replica && !s->contact.is_lost &&
 	       (s->leader == -1 || s->leader == k->cluster.self);
 }
 
 bool
 cluster_forwards(const struct kafka *k, const struct streams *s)
 {
-	return s->has_replica &&
+	return s->has_replica && !s->contact.is_lost &&
 	       process_now(&k->process) - s->leader_ns < CLUSTER_MOVED_NS;
 }
 
@@ -240,7 +242,8 @@ cluster_is_usable(const struct kafka *k, const struct broker *b)
 	const struct cluster *c = &k->cluster;
 	bool is_any = false;
 
-	if (b->port == 0 || !b->is_up)
+	/* A server that is cut off does not know which servers are up. */
+	if (b->port == 0 || (c->is_cut_off ? b->node == c->self : !b->is_up))
 		return false;
 	for (unsigned i = 0; i < c->groups; i++) {
 		const struct streams *s = &c->streams[i];
@@ -254,7 +257,56 @@ cluster_is_usable(const struct kafka *k, const struct broker *b)
 	return !is_any;
 }
 
+int32_t
+cluster_controller(const struct kafka *k)
+{
+	const struct cluster *c = &k->cluster;
+
+	/* Any server with a majority can act as the controller. */
+	if (!c->is_cut_off)
+		return c->self;
+	for (unsigned i = 0; i < c->brokers; i++)
+		if (cluster_is_usable(k, &c->broker[i]))
+			return c->broker[i].node;
+	return -1;
+}
+
 static void query_replicas(struct kafka *, struct streams *);
+
+/* ---- lost groups --------------------------------------------------------- */
+
+static bool
+are_all_lost(const struct cluster *c)
+{
+	for (unsigned i = 0; i < c->groups; i++)
+		if (!c->streams[i].is_deleted && !c->streams[i].contact.is_lost)
+			return false;
+	return c->contact.is_lost;
+}
+
+/*
+ * Record whether raftd has just named a leader.  Only its replies count, so a
+ * stall of this process loses no group.
+ */
+static void
+update_contact(struct kafka *k, struct contact *contact, bool has_leader)
+{
+	const uint64_t now = process_now(&k->process);
+	const bool was_lost = contact->is_lost;
+	uint64_t ms = CLUSTER_LOST_ELECTIONS * k->election_ms;
+
+	if (ms < CLUSTER_LOST_MS_MIN)
+		ms = CLUSTER_LOST_MS_MIN;
+	if (has_leader)
+		contact->leaderless_ns = 0;
+	else if (contact->leaderless_ns == 0)
+		contact->leaderless_ns = now;
+	contact->is_lost =
+	    !has_leader && now - contact->leaderless_ns >= ms * TIMER_MS;
+	if (contact->is_lost && !was_lost)
+		k->cluster.lost_ns = now;
+	k->cluster.is_cut_off = are_all_lost(&k->cluster);
+}
 
 /* ---- replies ------------------------------------------------------------- */
 
@@ -264,16 +316,20 @@ on_self_status(
 {
 	struct mp_span cluster;
 	struct mp_map m;
-	uint64_t id;
+	uint64_t id, leader = 0;
 
 	(void)call;
 	if (r->status != WIRE_OK || reply_map(r, &m) < 0 ||
 	    mp_get_u64(&m, "id", &id) < 0 ||
+	    mp_opt_u64(&m, "leader", &leader) < 0 ||
 	    mp_opt_u64(&m, "level", &k->cluster.level) < 0 ||
 	    mp_get_bytes(&m, "cluster", &cluster, SIZE_MAX) < 0)
 		return;
 	copy_text(k->cluster.id, sizeof(k->cluster.id), cluster);
 	k->cluster.self = node_of(id);
+	update_contact(k, &k->cluster.contact, leader != 0);
+	if (k->cluster.contact.is_lost)
+		k->cluster.first_leader = -1;
 }
 
 static bool
@@ -418,6 +474,16 @@ node_of_member(const struct streams *s, uint64_t member)
 	return -1;
 }
 
+/* Return the leader that the note names, unless that is this server. */
+static int32_t
+leader_in_note(const struct kafka *k, const struct streams *s)
+{
+	const int32_t node =
+	    s->note[0] == '\0' ? -1 : (int32_t)strtol(s->note, NULL, 10);
+
+	return node != k->cluster.self ? node : -1;
+}
+
 static void
 set_leader(const struct kafka *k, struct streams *s, int32_t node)
 {
@@ -434,14 +500,11 @@ set_leader(const struct kafka *k, struct streams *s, int32_t node)
 static void
 read_note(struct kafka *k, struct streams *s)
 {
-	char *at = s->note;
+	char *at = s->note + strcspn(s->note, " ");
 	const struct broker *b;
 	struct replica *one;
 
-	set_leader(k, s, at[0] == '\0' ? -1 : (int32_t)strtol(at, &at, 10));
-	if (s->leader == k->cluster.self)
-		/* the note is outdated: this server no longer leads */
-		s->leader = -1;
+	set_leader(k, s, leader_in_note(k, s));
 	s->replicas = 0;
 	while (
 	    (*at == ' ' || *at == ',') && s->replicas < REGISTRY_MEMBERS_MAX) {
@@ -475,10 +538,14 @@ read_status(struct kafka *k, struct streams *s, const struct client_reply *r)
 		return;
 	cluster_raise_level(k, s->group, level);
 	s->has_replica = true;
-	if (leader == s->member && s->leader != -1)
+	update_contact(k, &s->contact, leader != 0);
+	if (leader == s->member && s->leader != -1 && !s->contact.is_lost)
 		return;
 	s->member = leader;
-	set_leader(k, s, leader_for_clients(k, s, node_of_member(s, leader)));
+	set_leader(k, s,
+	    s->contact.is_lost
+		? leader_in_note(k, s)
+		: leader_for_clients(k, s, node_of_member(s, leader)));
 	if (leader != 0)
 		query_replicas(k, s);
 }
@@ -502,6 +569,7 @@ on_leader_status(
 		return;
 	s->member = 0;
 	s->has_replica = false;
+	update_contact(k, &s->contact, false);
 	read_note(k, s);
 }
 
@@ -665,7 +733,8 @@ cluster_poll_servers(struct kafka *k, bool all)
 		(void)own_call_run(&c->servers, k, 1, "members", NULL,
 		    CLIENT_READ, on_servers);
 	/* Poll a low level every time, because it disables features. */
-	if (c->self == -1 || all || c->level < FSM_LEVEL_FENCES)
+	if (c->self == -1 || all || c->level < FSM_LEVEL_FENCES ||
+	    c->contact.leaderless_ns != 0)
 		(void)own_call_run(&c->status, k, 1, "status", NULL,
 		    CLIENT_READ, on_self_status);
 	/* The list begins with the key REGISTRY_LAST, which contains the last

@@ -23,6 +23,13 @@
  * replica:
  *
  *	SERVER SERVER,SERVER,...
+ *
+ * During an election, a server keeps serving the clients of the group.  If it
+ * sees no leader for CLUSTER_LOST_ELECTIONS election timeouts, the group is
+ * lost to this server: the others may have elected a leader.  The server then
+ * refuses the group's requests, and follows the note.  If all groups are lost,
+ * including the first, the server is cut off, and its notes are outdated, too.
+ * It then names no leaders, and omits itself from the brokers (send_away.h).
  */
 #ifndef RAFTD_KAFKA_CLUSTER_KAFKA_CLUSTER_H
 #define RAFTD_KAFKA_CLUSTER_KAFKA_CLUSTER_H
@@ -50,6 +57,8 @@
 #define CLUSTER_FAILURES 3
 /* maximum time to wait until every stream group has had a leader */
 #define CLUSTER_READY_NS 10000000000ull
+#define CLUSTER_LOST_ELECTIONS 4
+#define CLUSTER_LOST_MS_MIN 3000 /* a busy machine elects slowly */
 #define CLUSTER_BROKERS_MAX 64
 #define CLUSTER_STREAMS_MAX 64 /* groups beyond this limit are ignored */
 #define CLUSTER_HOST_MAX 256
@@ -76,6 +85,12 @@ struct replica {
 	bool is_voter, is_insync;
 };
 
+/* The contact of this server with the leader of a group. */
+struct contact {
+	uint64_t leaderless_ns; /* time since when there is none, or 0 */
+	bool is_lost;
+};
+
 /*
  * A stream group.  Pointers to this struct stay valid while the process runs.
  */
@@ -84,8 +99,9 @@ struct streams {
 	char name[REGISTRY_NAME_MAX + 1];
 	bool is_listed; /* found in the current pass through the registry */
 	bool is_deleted;
-	bool has_replica;     /* this server has a replica */
-	int32_t leader;	      /* node of the leader; -1: unknown */
+	bool has_replica; /* this server has a replica */
+	int32_t leader;	  /* node of the leader; -1: unknown */
+	struct contact contact;
 	bool had_leader;      /* a leader was known before */
 	uint64_t leader_ns;   /* time of the last change of the leader */
 	uint64_t added_ns;    /* time when the group was first seen */
@@ -106,9 +122,12 @@ struct streams {
 
 struct cluster {
 	char id[64];
-	int32_t self;	      /* node of this server, -1: not known yet */
-	int32_t first_leader; /* leader of the first group, or -1 */
-	uint64_t level;	      /* feature level of the first group */
+	int32_t self;		/* node of this server, -1: not known yet */
+	int32_t first_leader;	/* leader of the first group, or -1 */
+	uint64_t level;		/* feature level of the first group */
+	struct contact contact; /* with the first group */
+	uint64_t lost_ns;	/* last time when a group was lost, or 0 */
+	bool is_cut_off;
 	struct broker broker[CLUSTER_BROKERS_MAX];
 	unsigned brokers;
 	struct streams streams[CLUSTER_STREAMS_MAX];
@@ -158,7 +177,7 @@ void cluster_read_note(
     struct kafka *, struct mp_span group, struct mp_span value);
 
 const struct broker *cluster_broker(const struct kafka *, int32_t node);
-/* Return the broker only if it is up and its Kafka address is known. */
+/* Return the broker only if it is known to be up, and has a Kafka address. */
 const struct broker *cluster_reachable_broker(
     const struct kafka *, int32_t node);
 /*
@@ -173,6 +192,8 @@ bool cluster_has_no_replica(const struct kafka *);
 bool cluster_is_ready(struct kafka *);
 /* Return true if clients may use this broker: it is up and has a replica. */
 bool cluster_is_usable(const struct kafka *, const struct broker *);
+/* Return the node that clients should use as the controller, or -1. */
+int32_t cluster_controller(const struct kafka *);
 
 /*
  * Ask raftd for the current leader of this group, or of all groups.  The
@@ -217,7 +238,7 @@ const struct streams *cluster_local(const struct kafka *);
 bool cluster_accepts_partitions(const struct kafka *, const struct streams *);
 /*
  * Return true if this server accepts requests for the group's partitions: it
- * leads the group, or it has a replica and no leader is known.
+ * leads the group, or it has a replica and waits for an election.
  */
 bool cluster_leads(const struct kafka *, const struct streams *);
 /*

@@ -312,15 +312,16 @@ load_page(struct kafka *k, const struct streams *s)
 }
 
 /*
- * Update the state of a stream group whose leader is known.  Drop its consumer
- * groups after each election, even if this server has won again, because
+ * Update the state of a stream group that is lost or has a known leader.  Drop its
+ * consumer groups after each election, even if this server has won again, because
  * another server may have changed them in between.
  */
 static void
 update_home(struct kafka *k, const struct streams *s)
 {
 	struct home *h = home_of(k, s);
-	const bool leads = !s->is_deleted && s->leader == k->cluster.self;
+	const bool leads = !s->is_deleted && !s->contact.is_lost &&
+			   s->leader == k->cluster.self;
 
 	if (s->level < FSM_LEVEL_GATEWAYS) /* there is nothing to load */
 		h->term = s->term;
@@ -348,7 +349,8 @@ static void
 update_homes(struct kafka *k)
 {
 	for (unsigned i = 0; i < k->cluster.groups; i++)
-		if (k->cluster.streams[i].leader != -1)
+		if (k->cluster.streams[i].leader != -1 ||
+		    k->cluster.streams[i].contact.is_lost)
 			update_home(k, &k->cluster.streams[i]);
 }
 

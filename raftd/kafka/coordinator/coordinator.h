@@ -54,7 +54,7 @@ uint64_t coordinator_now_ms(const struct kafka *);
 
 /*
  * Return true if this server leads the stream group, which can be NULL.  If the
- * leader is unknown, assume that the leader has not changed.
+ * leader is unknown, assume that it has not changed until the group is lost.
  */
 bool coordinator_leads(const struct kafka *, const struct streams *);
 /* Return true if this server accepts requests for a consumer group. */

@@ -377,9 +377,8 @@ metadata_respond(struct request *r)
 	put_brokers(r);
 	if (r->version >= 2)
 		field_put_str(r, &r->out, c->id);
-	/* Any server can act as the controller. */
 	if (r->version >= 1)
-		kt_put_i32(&r->out, c->self);
+		kt_put_i32(&r->out, cluster_controller(r->kafka));
 	field_put_list(r, &r->out, m->count, &m->topics);
 	if (r->version >= 8)
 		kt_put_i32(&r->out, NO_OPERATIONS);

@@ -56,7 +56,7 @@ struct gateway_options {
 	const char *socket;
 	uint64_t value_len_max, connections_max, client_output_max;
 	uint64_t progress_ms, request_max, txn_ops_max;
-	uint64_t partitions;
+	uint64_t partitions, election_ms;
 	bool creates;
 	uint64_t access_version;
 	struct tls_files tls;

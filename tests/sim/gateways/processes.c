@@ -329,12 +329,13 @@ send_settings(struct sim_process *p)
 	struct mp_map m;
 
 	mp_buf_init(&b);
-	mp_put_map(&b, 5);
+	mp_put_map(&b, 6);
 	/* With room for only a few reads, other reads wait in a queue. */
 	mp_put_kv_u64(&b, "client_output",
 	    (p->node + 1) * 3 * (uint64_t)WIRE_VALUE_LEN_DEFAULT);
 	mp_put_kv_u64(&b, "partitions", p->world->conf.partitions);
 	mp_put_kv_u64(&b, "access", p->world->access_version[p->node]);
+	mp_put_kv_u64(&b, "election_ms", p->world->conf.election_us / 1000);
 	mp_put_kv_bool(&b, "creates", true);
 	mp_put_kv_u64(&b, "progress_ms", 5000);
 	cur = mp_cur(b.data, b.len);

@@ -7,6 +7,7 @@
 
 #include "tests/sim/check_storage.h"
 #include "tests/sim/gateways/jobs/workload.h"
+#include "tests/sim/gateways/kafka/cut_off.h"
 #include "tests/sim/gateways/kafka/workload.h"
 #include "tests/sim/gateways/links.h"
 #include "tests/sim/gateways/processes.h"
@@ -20,7 +21,7 @@
 #define ENDING_NS (180 * SIM_S)
 
 static const struct workload *const workloads[] = {
-    &kafka_workload, &rights_workload, &jobs_workload, NULL};
+    &kafka_workload, &rights_workload, &jobs_workload, &cut_off_workload, NULL};
 
 void
 alarm_init(struct alarm *a, struct world *w, const uint64_t *stalled_until,
@@ -167,7 +168,7 @@ run_events(struct world *w)
 			w->is_ending = true;
 			world_end_faults(w);
 		}
-		if (w->now > end + ENDING_NS)
+		if (w->now > end + ENDING_NS + w->ending_extra_ns)
 			world_fail(w,
 			    "liveness: the %s has not finished after the "
 			    "faults ended",

@@ -78,8 +78,8 @@ crash_node(struct step *s)
 	}
 }
 
-static void
-set_isolated(struct world *w, unsigned node, bool is_cut)
+void
+world_isolate(struct world *w, unsigned node, bool is_cut)
 {
 	for (unsigned g = 1; g <= w->groups; g++)
 		for (unsigned n = 0; n < w->nodes; n++) {
@@ -94,9 +94,9 @@ set_isolated(struct world *w, unsigned node, bool is_cut)
 static void
 isolate_node(struct step *s)
 {
-	set_isolated(s->world, s->node, true);
+	world_isolate(s->world, s->node, true);
 	task_sleep(s->task, s->length_ns);
-	set_isolated(s->world, s->node, false);
+	world_isolate(s->world, s->node, false);
 }
 
 static void
