@@ -454,7 +454,7 @@ on_registry(
 
 /*
  * Return the node that clients use as the leader.  If the leader accepts no
- * Kafka clients, choose the first replica that does.  The Kafka address of a
+ * Kafka clients, choose the first replica that does.  Prefer one that is in sync, because another may have lost the group.  The Kafka address of a
  * server is known only while group 1 has contact with that server.
  */
 static int32_t
@@ -464,6 +464,10 @@ leader_for_clients(const struct kafka *k, const struct streams *s, int32_t node)
 
 	if (b == NULL || b->port != 0 || !b->is_up)
 		return node;
+	for (unsigned i = 0; i < s->replicas; i++)
+		if (s->replica[i].is_insync &&
+		    cluster_reachable_broker(k, s->replica[i].node) != NULL)
+			return s->replica[i].node;
 	for (unsigned i = 0; i < s->replicas; i++)
 		if (cluster_reachable_broker(k, s->replica[i].node) != NULL)
 			return s->replica[i].node;
