@@ -168,7 +168,7 @@ run_events(struct world *w)
 			w->is_ending = true;
 			world_end_faults(w);
 		}
-		if (w->now > end + ENDING_NS + w->ending_extra_ns)
+		if (w->now > end + ENDING_NS)
 			world_fail(w,
 			    "liveness: the %s has not finished after the "
 			    "faults ended",

@@ -76,8 +76,7 @@ struct world {
 	bool is_registered;
 	bool is_ending; /* the faults have ended; clients finish their work */
 	bool is_over;	/* after a failure: tasks return at once */
-	uint64_t ending_extra_ns; /* extends the time limit of the tasks */
-	uint64_t requests;	  /* of all clients */
+	uint64_t requests; /* of all clients */
 	uint32_t fault_steps;
 	/* A read of the floor has failed, so Kafka's generations may repeat. */
 	bool has_missed_floor;

@@ -79,9 +79,9 @@ crash_node(struct step *s)
 }
 
 void
-world_isolate(struct world *w, unsigned node, bool is_cut)
+world_isolate(struct world *w, unsigned node, unsigned first, bool is_cut)
 {
-	for (unsigned g = 1; g <= w->groups; g++)
+	for (unsigned g = first; g <= w->groups; g++)
 		for (unsigned n = 0; n < w->nodes; n++) {
 			if (n == node)
 				continue;
@@ -94,9 +94,9 @@ world_isolate(struct world *w, unsigned node, bool is_cut)
 static void
 isolate_node(struct step *s)
 {
-	world_isolate(s->world, s->node, true);
+	world_isolate(s->world, s->node, 1, true);
 	task_sleep(s->task, s->length_ns);
-	world_isolate(s->world, s->node, false);
+	world_isolate(s->world, s->node, 1, false);
 }
 
 static void

@@ -12,7 +12,7 @@
 
 void world_start_faults(struct world *);
 void world_end_faults(struct world *);
-/* Cut or restore the links of a node to all other nodes. */
-void world_isolate(struct world *, unsigned node, bool is_cut);
+/* Cut or restore the links of a node in the groups from `first` on. */
+void world_isolate(struct world *, unsigned node, unsigned first, bool is_cut);
 
 #endif

@@ -12,9 +12,11 @@
 #include "tests/sim/sim_server.h"
 
 #define NAME "cut" /* of the topic and the consumer group */
+#define OTHERS_S 60 /* wait for the other tasks; a run has 180 s to end */
 #define PREPARE_NS (20 * SIM_S)
 /* time for the leader to step down, four election timeouts, and retries */
 #define PROGRESS_NS (30 * SIM_S)
+#define ELECTION_NS (3 * SIM_S)
 #define BACKOFF_NS (500 * SIM_MS)
 #define WAIT_MS 60000 /* of a Fetch: longer than PROGRESS_NS */
 
@@ -247,13 +249,31 @@ run_producer(struct task *t, void *cut)
 	kafka_client_release(&s.client);
 }
 
+/* Fail if the server has closed a connection that it has just served. */
 static void
-check_progress(struct stubborn *s, int cut)
+check_connected(struct stubborn *s, int node, const char *although)
 {
 	struct world *w = s->client.task->world;
 
-	world_log(w, "n%d is cut off from the other servers", cut + 1);
-	world_isolate(w, (unsigned)cut, true);
+	if (s->client.socket[node].has_ended && !w->is_over)
+		world_fail(w, "kafka: n%d closes a connection, although %s",
+		    node + 1, although);
+}
+
+static void
+check_progress(struct stubborn *s, int cut)
+{
+	struct task *t = s->client.task;
+	struct world *w = t->world;
+	/* Sometimes the server loses only its stream groups. */
+	const unsigned first = prng_below(&t->prng, 3) == 0 ? 2 : 1;
+	const bool is_leader = cut == s->leader;
+
+	world_log(w, "n%d is cut off in the groups from %u on", cut + 1, first);
+	world_isolate(w, (unsigned)cut, first, true);
+	task_sleep(t, ELECTION_NS);
+	if (is_leader)
+		check_connected(s, cut, "an election can take so long");
 	task_start(w, "producer of a server that is cut off", run_producer,
 	    (void *)(uintptr_t)cut);
 	s->node = cut;
@@ -265,7 +285,9 @@ check_progress(struct stubborn *s, int cut)
 		    "kafka: no progress: a consumer stays with n%d, which is "
 		    "cut off",
 		    cut + 1);
-	world_isolate(w, (unsigned)cut, false);
+	if (is_leader && first > 1)
+		check_connected(s, cut, "it has not lost group 1");
+	world_isolate(w, (unsigned)cut, first, false);
 }
 
 static bool
@@ -281,10 +303,10 @@ run_consumer(struct task *t, void *ctx)
 	struct stubborn s;
 
 	task_sleep(t, w->conf.duration_ms * SIM_MS);
-	while (!is_last_task(t) && !w->is_over)
+	for (int i = 0; i < OTHERS_S && !is_last_task(t); i++)
 		task_sleep(t, SIM_S);
-	/* The check needs its own time, whatever the other tasks have used. */
-	w->ending_extra_ns = PREPARE_NS + 2 * PROGRESS_NS + WAIT_MS * SIM_MS;
+	if (!is_last_task(t))
+		return;
 	stubborn_init(&s, t, PREPARE_NS);
 	if (persist(&s, has_leader) && reach_coordinator(&s, NO_NODE) &&
 	    are_all_up(w)) {
