@@ -454,8 +454,9 @@ on_registry(
 
 /*
  * Return the node that clients use as the leader.  If the leader accepts no
- * Kafka clients, choose the first replica that does.  Prefer one that is in sync, because another may have lost the group.  The Kafka address of a
- * server is known only while group 1 has contact with that server.
+ * Kafka clients, choose the first replica that does.  Prefer one that is in
+ * sync, because another may have lost the group.  The Kafka address of a server
+ * is known only while group 1 has contact with that server.
  */
 static int32_t
 leader_for_clients(const struct kafka *k, const struct streams *s, int32_t node)

@@ -312,9 +312,9 @@ load_page(struct kafka *k, const struct streams *s)
 }
 
 /*
- * Update the state of a stream group that is lost or has a known leader.  Drop its
- * consumer groups after each election, even if this server has won again, because
- * another server may have changed them in between.
+ * Update the state of a stream group that is lost or has a known leader.  Drop
+ * its consumer groups after each election, even if this server has won again,
+ * because another server may have changed them in between.
  */
 static void
 update_home(struct kafka *k, const struct streams *s)

@@ -84,9 +84,10 @@ mark_due(struct part *p)
 #define TIMES_VERSION 2
 
 /*
- * Append a batch to p->records in the old message format, or split by time.  If the conversion
- * fails and p->records already contains messages, ignore the error.  The client
- * gets the error later, because its next request starts at the faulty batch.
+ * Append a batch to p->records in the old message format, or split by time.  If
+ * the conversion fails and p->records already contains messages, ignore the
+ * error.  The client gets the error later, because its next request starts at
+ * the faulty batch.
  */
 static void
 append_messages(struct part *p, struct mp_span batch, uint64_t offset,

@@ -153,7 +153,8 @@ check_records(const struct part *p, const struct topic *t,
 
 /*
  * Correct the largest time and the timestamp type in the header, as Kafka does,
- * because searches by time rely on them.  append_time is -1 for CreateTime.  The new batch is stored in `made`.
+ * because searches by time rely on them.  append_time is -1 for CreateTime.
+ * The new batch is stored in `made`.
  */
 static enum kafka_error
 correct_time(struct mp_span *data, struct batch *batch, int64_t last_time,

@@ -70,7 +70,7 @@ configs_read_changes(
 {
 	const char *why = NULL;
 	struct mp_span name, value;
-	int8_t operation;
+	int operation;
 
 	for (int32_t n = field_count(r, 2 + 2); n > 0 && !r->reader.is_bad;
 	     n--) {
