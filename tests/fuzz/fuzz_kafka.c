@@ -275,10 +275,13 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	(void)close(pair[1]);
 	/* The gateway completes the client's requested changes one after the
-	 * other. */
-	for (int i = 0; i < 2000 && kafka.process.connections > 0; i++)
+	 * other.  Some of them wait for a timer. */
+	for (int i = 0; i < 7000 && kafka.process.connections > 0; i++) {
+		if (i >= 2000)
+			(void)usleep(1000);
 		(void)event_base_loop(
 		    os_of(&kafka.process)->base, EVLOOP_NONBLOCK);
+	}
 	assert(kafka.process.connections == 0);
 	assert(kafka.input_bytes < 4 * kafka.in_max);
 	/* The end of the connection may have cut off a response. */
