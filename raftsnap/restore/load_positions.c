@@ -7,6 +7,7 @@
  */
 #include <stdlib.h>
 
+#include "raftctl/lib/wire/feature_level.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/restore/load_records.h"
 
@@ -115,6 +116,7 @@ add_position(struct committer *c, struct topic_group *group,
     const struct stream_position *p)
 {
 	enum wire_status st = WIRE_OK;
+	bool has_epoch;
 
 	if (group != c->group || c->count == COMMIT_POSITIONS)
 		st = commit_list(c);
@@ -125,11 +127,21 @@ add_position(struct committer *c, struct topic_group *group,
 	if (st != WIRE_OK ||
 	    (c->has[p->partition / 8] & 1u << p->partition % 8) != 0)
 		return st;
-	mp_put_array(&c->list, 4);
+	if (p->epoch != STREAM_NO_EPOCH && group->level == 0)
+		st = topic_read_status(&c->load->cluster, group);
+	if (st != WIRE_OK)
+		return st;
+	has_epoch =
+	    p->epoch != STREAM_NO_EPOCH && group->level >= FSM_LEVEL_TIMERS;
+	mp_put_array(&c->list, has_epoch ? 6 : 4);
 	mp_put_bin(&c->list, c->job->name.text, c->job->name.len);
 	mp_put_u64(&c->list, p->partition);
 	mp_put_u64(&c->list, p->offset);
 	mp_put_bin(&c->list, p->data + p->topic_len, p->metadata_len);
+	if (has_epoch) {
+		mp_put_u64(&c->list, 0); /* no topic ID */
+		mp_put_u64(&c->list, (uint64_t)p->epoch);
+	}
 	c->count++;
 	return WIRE_OK;
 }

@@ -24,7 +24,8 @@ static const char *const methods[] = {"append", "stream.append",
     "stream.producer", "stream.commit", "stream.forget", "tick",
     "stream.topics", "stream.positions", "stream.members", "stream.reset",
     "stream.configure", "stream.clean", "stream.rewrite", "stream.replace",
-    "stream.dirty", "stream.end", "stream.overdue", "stream.fence"};
+    "stream.dirty", "stream.end", "stream.overdue", "stream.fence",
+    "stream.held", "stream.producers"};
 
 static struct fsm_command entry[COMMANDS_MAX + 1];
 

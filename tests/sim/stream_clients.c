@@ -293,19 +293,21 @@ put_batch(struct sim *sim, const struct op *op, struct mp_buf *b)
 
 void
 streams_sim_put_position(
-    struct mp_buf *b, const struct op *op, uint64_t topic_id)
+    struct mp_buf *b, const struct op *op, uint64_t topic_id, uint64_t epoch)
 {
 	char metadata[32];
 
 	snprintf(metadata, sizeof(metadata), "o%" PRIu64 ".", op->id);
 	mp_put_array(b, 1);
-	mp_put_array(b, 4 + (topic_id != 0));
+	mp_put_array(b, epoch != 0 ? 6 : 4 + (topic_id != 0));
 	mp_put_str(b, topics_name(op->key));
 	mp_put_u64(b, topics_number(op->key));
 	mp_put_u64(b, op->offset);
 	mp_put_str(b, op->offset != UINT64_MAX ? metadata : "");
-	if (topic_id != 0)
+	if (topic_id != 0 || epoch != 0)
 		mp_put_u64(b, topic_id);
+	if (epoch != 0)
+		mp_put_u64(b, epoch);
 }
 
 /*
@@ -354,7 +356,7 @@ streams_sim_encode(struct sim *sim, const struct op *op, struct mp_buf *b)
 		break;
 	case STREAM_OP_COMMIT:
 		put_request(b, op, "stream.commit", topics_reader(op->key), 2);
-		streams_sim_put_position(b, op, 0);
+		streams_sim_put_position(b, op, 0, 0);
 		break;
 	case STREAM_OP_POSITION:
 		put_request(
@@ -414,19 +416,20 @@ on_fetch(struct sim *sim, struct op *op, const struct mp_map *m)
 	check_done_at(sim, op, index);
 }
 
-/* A position is [topic, partition, offset, metadata, age]. */
+/* A position is [topic, partition, offset, metadata, age, optional epoch]. */
 uint64_t
 streams_sim_read_position(struct mp_cur *c)
 {
 	struct mp_span metadata;
-	uint64_t offset;
+	uint64_t offset, epoch = 0;
 	uint32_t n;
 
-	if (mp_read_array(c, &n) < 0 || n != 5 || mp_skip(c) < 0 ||
+	if (mp_read_array(c, &n) < 0 || n < 5 || n > 6 || mp_skip(c) < 0 ||
 	    mp_skip(c) < 0 || mp_read_u64(c, &offset) < 0 ||
-	    mp_read_bytes(c, &metadata) < 0 || mp_skip(c) < 0)
+	    mp_read_bytes(c, &metadata) < 0 || mp_skip(c) < 0 ||
+	    (n == 6 && mp_read_u64(c, &epoch) < 0))
 		return 0;
-	return topics_position_hash(topics_read_op(metadata), offset);
+	return topics_position_hash(topics_read_op(metadata), offset, epoch);
 }
 
 /* The result is {readers: [{reader, positions: [position]}]}. */

@@ -42,7 +42,7 @@ void streams_sim_begin(
 void streams_sim_put_producer(struct mp_buf *, const struct op *);
 /* Write the list of positions for stream.commit.  Offset 2^64-1 deletes. */
 void streams_sim_put_position(
-    struct mp_buf *, const struct op *, uint64_t topic_id);
+    struct mp_buf *, const struct op *, uint64_t topic_id, uint64_t epoch);
 
 /* Return the hash of the next position in a list; 0 if it is invalid. */
 uint64_t streams_sim_read_position(struct mp_cur *);

@@ -190,7 +190,7 @@ read_options(struct mp_cur *cur, struct stream_command *c, uint64_t *number)
 		c->by.client = c->by.client * 10 + (session.p[i] - '0');
 }
 
-/* Parse [[topic, partition, offset, "o17.", optional ID]]. */
+/* Parse [[topic, partition, offset, "o17.", optional ID and epoch]]. */
 static bool
 read_positions(struct mp_cur *cur, struct stream_command *c)
 {
@@ -203,7 +203,8 @@ read_positions(struct mp_cur *cur, struct stream_command *c)
 	    mp_read_bytes(cur, &c->id_name) < 0 ||
 	    mp_read_u64(cur, &number) < 0 || mp_read_u64(cur, &c->offset) < 0 ||
 	    mp_read_bytes(cur, &metadata) < 0 ||
-	    (n > 4 && mp_read_u64(cur, &c->topic_id) < 0))
+	    (n > 4 && mp_read_u64(cur, &c->topic_id) < 0) ||
+	    (n > 5 && mp_read_u64(cur, &c->epoch) < 0))
 		return false;
 	c->by.op = topics_read_op(metadata);
 	return true;

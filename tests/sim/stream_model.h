@@ -29,6 +29,7 @@
 #define TOPICS_LEVEL_FENCES 8
 #define TOPICS_LEVEL_IDS 11
 #define TOPICS_LEVEL_MERGES 12
+#define TOPICS_LEVEL_EPOCHS 13
 
 struct expected;
 struct topics;
@@ -115,9 +116,9 @@ bool topics_check_position(const struct topics *, unsigned reader,
     uint64_t committed, const uint64_t *pending, uint64_t *index);
 
 static inline uint64_t
-topics_position_hash(uint64_t op, uint64_t offset)
+topics_position_hash(uint64_t op, uint64_t offset, uint64_t epoch)
 {
-	return prng_mix(prng_mix(1, op), offset);
+	return prng_mix(prng_mix(1 + epoch, op), offset);
 }
 
 /*

@@ -44,7 +44,7 @@ topics_set_position(struct topics *t, unsigned reader, struct position p)
 static bool
 commit(struct topics *t, const struct stream_command *c)
 {
-	struct position p = {true, t->index, c->by.op, c->offset};
+	struct position p = {true, t->index, c->by.op, c->offset, c->epoch};
 
 	if (c->transaction == 0) {
 		topics_set_position(t, c->reader, p);
@@ -116,7 +116,7 @@ topics_write_reader(struct topics *t, const struct stream_command *c)
 static uint64_t
 hash_of(const struct position *p)
 {
-	return p->exists ? topics_position_hash(p->op, p->offset) : 0;
+	return p->exists ? topics_position_hash(p->op, p->offset, p->epoch) : 0;
 }
 
 void

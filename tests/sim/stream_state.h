@@ -69,6 +69,7 @@ struct position {
 	bool exists;
 	uint64_t index; /* of its write */
 	uint64_t op, offset;
+	uint64_t epoch; /* 0: none */
 };
 
 struct reader {

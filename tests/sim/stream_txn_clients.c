@@ -93,7 +93,10 @@ create_for_reader(
 		if (has_fences && prng_below(p, 8) == 0)
 			op->offset = UINT64_MAX;
 		streams_sim_begin(b, "stream.commit", reader, 3);
-		streams_sim_put_position(b, op, draw_topic_id(sim, w, p));
+		streams_sim_put_position(b, op, draw_topic_id(sim, w, p),
+		    topics_level(check_topics(sim)) >= TOPICS_LEVEL_EPOCHS
+			? op->id % 3
+			: 0);
 	}
 	if (op->stream_op == STREAM_OP_TXN_COMMIT)
 		put_transaction(w, op, p, has_generation);

@@ -15,7 +15,7 @@
 #include "raftd/fsm/stream/streamseek.h"
 
 #define TOPICS_LIMIT 1000	/* maximum number of topics per reply */
-#define MEMBERS_PAGE (1u << 20) /* bytes of members that end a reply */
+#define READERS_PAGE (1u << 20) /* bytes of readers that end a reply */
 #define PURGE_MS (3600u * 1000) /* how often idle readers are removed */
 
 /* ---- creation and release ---------------------------------------------- */
@@ -306,6 +306,13 @@ stream_apply_other(struct fsm *f, const struct fsm_command *c,
 		streamtxn_override(f, a);
 		known = stream_reader_forget(f, a->topic);
 	}
+	if (error == -EFBIG && f->rules.level >= FSM_LEVEL_TIMERS)
+		return kvargs_fail(err, WIRE_TOO_LARGE,
+		    "a reader can have %d positions, and a transaction %d "
+		    "readers",
+		    STREAM_POSITIONS_MAX, STREAM_TXN_READERS_MAX);
+	if (error == -EFBIG)
+		error = -E2BIG;
 	if (error == -E2BIG && a->transaction != 0)
 		return kvargs_fail(err, WIRE_BUSY,
 		    "too many open transactions, readers or positions");
@@ -695,7 +702,7 @@ put_reader_positions(
 	stream_reader_put_positions(b, r, f->time - r->stamp);
 }
 
-/* List the readers that have members, in pages of about MEMBERS_PAGE bytes. */
+/* List the readers that have members, in pages of about READERS_PAGE bytes. */
 static void
 query_members(
     const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
@@ -704,7 +711,7 @@ query_members(
 	uint32_t end = first, count = 0;
 
 	for (size_t len = 0;
-	     end < f->readers && len < MEMBERS_PAGE && count < topics_limit(a);
+	     end < f->readers && len < READERS_PAGE && count < topics_limit(a);
 	     end++) {
 		count += f->reader[end]->members != NULL;
 		len += f->reader[end]->members_len;
@@ -727,23 +734,37 @@ query_members(
 	}
 }
 
+/* Return the approximate size of a reader in a reply. */
+static size_t
+positions_len(const struct stream_reader *r)
+{
+	size_t len = r->len;
+
+	for (uint32_t i = 0; i < r->positions; i++)
+		len += sizeof(*r->position[i]) + r->position[i]->topic_len +
+		       r->position[i]->metadata_len;
+	return len;
+}
+
+/* Expired readers do not fill a page, because a client could not skip them. */
 static void
 query_positions(
     const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
 {
-	uint32_t first, end, count = 0;
-	uint64_t limit = topics_limit(a);
+	const uint32_t first = a->topic.len > 0
+				   ? stream_reader_search(f, a->topic)
+				   : first_position(f, a, stream_reader_search);
+	const uint32_t last = a->topic.len > 0
+				  ? first + (stream_reader(f, a->topic) != NULL)
+				  : f->readers;
+	uint32_t end = first, count = 0;
 
-	if (a->topic.len > 0) {
-		first = stream_reader_search(f, a->topic);
-		end = stream_reader(f, a->topic) != NULL ? first + 1 : first;
-	} else {
-		first = first_position(f, a, stream_reader_search);
-		end = f->readers - first > limit ? first + (uint32_t)limit
-						 : f->readers;
-	}
-	for (uint32_t i = first; i < end; i++)
-		count += !stream_reader_has_expired(f, f->reader[i]);
+	for (size_t len = 0;
+	     end < last && len < READERS_PAGE && count < topics_limit(a); end++)
+		if (!stream_reader_has_expired(f, f->reader[end])) {
+			len += positions_len(f->reader[end]);
+			count++;
+		}
 	mp_put_map(b, 3 + (a->pending != 0));
 	mp_put_kv_u64(b, "group", f->group);
 	mp_put_kv_bool(b, "more", a->topic.len == 0 && end < f->readers);

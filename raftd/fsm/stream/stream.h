@@ -44,12 +44,14 @@
  *	With an empty name, stream.fence applies to all readers.
  *
  * The commands that change a topic accept the option topic_id, and a position
- * can have such an ID as its fifth element, see streamids.h.
+ * can have such an ID as its fifth element, see streamids.h.  Its sixth element
+ * is an epoch, which the group stores and returns but does not interpret.
  *
  * The option restore fills a topic from a backup, see streamrestore.h.
  *
- * Queries: stream.topics and stream.positions read only the state.  stream.read
- * and stream.find also read the log, see struct fsm_scan.
+ * Queries: stream.topics and stream.positions read only the state, as do the
+ * queries of streamwriters.c.  stream.read and stream.find also read the log,
+ * see struct fsm_scan.
  */
 #ifndef RAFTD_FSM_STREAM_STREAM_H
 #define RAFTD_FSM_STREAM_STREAM_H
@@ -79,6 +81,7 @@
 #define STREAM_GENERATION_STEP (1u << 26)
 /* From level 8 on, this offset without metadata deletes a position. */
 #define STREAM_NO_POSITION UINT64_MAX
+#define STREAM_NO_EPOCH (-1) /* of a position */
 /*
  * The positions of a reader expire after this time without a commit and without
  * members.  Producers that were idle this long are removed when their partition

@@ -231,14 +231,15 @@ are_partitions(const struct stream_args *a)
 	return true;
 }
 
-/* Read a position.  Raise *level if it has the ID of its topic. */
+/* Read a position.  Raise *level if it has the ID of its topic, or an epoch. */
 static bool
 read_position(struct mp_cur *c, struct listed_position *p, uint32_t *level)
 {
+	uint64_t epoch;
 	uint32_t count;
 
-	*p = (struct listed_position){.topic_id = 0};
-	if (mp_read_array(c, &count) < 0 || count < 4 || count > 5 ||
+	*p = (struct listed_position){.epoch = STREAM_NO_EPOCH};
+	if (mp_read_array(c, &count) < 0 || count < 4 || count > 6 ||
 	    mp_read_bytes(c, &p->topic) < 0 ||
 	    mp_read_u64(c, &p->partition) < 0 ||
 	    mp_read_u64(c, &p->offset) < 0 ||
@@ -246,15 +247,24 @@ read_position(struct mp_cur *c, struct listed_position *p, uint32_t *level)
 		return false;
 	if (count == 4)
 		return true;
-	*level = FSM_LEVEL_IDENTITY;
-	return mp_read_u64(c, &p->topic_id) == 0;
+	if (*level < FSM_LEVEL_IDENTITY)
+		*level = FSM_LEVEL_IDENTITY;
+	if (mp_read_u64(c, &p->topic_id) < 0)
+		return false;
+	if (count == 5)
+		return true;
+	*level = FSM_LEVEL_TIMERS;
+	if (mp_read_u64(c, &epoch) < 0 || epoch > INT32_MAX)
+		return false;
+	p->epoch = (int32_t)epoch;
+	return true;
 }
 
 struct listed_position
 streamargs_next_position(struct mp_cur *c)
 {
 	struct listed_position p;
-	uint32_t level;
+	uint32_t level = 0;
 
 	(void)read_position(c, &p, &level);
 	return p;

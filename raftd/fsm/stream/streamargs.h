@@ -37,6 +37,8 @@ enum stream_method {		       /* bits */
 	STREAM_END = 1 << 20,
 	STREAM_OVERDUE = 1 << 21,
 	STREAM_FENCE = 1 << 22,
+	STREAM_PRODUCERS = 1 << 28,
+	STREAM_HELD = 1 << 29,
 	STREAM_CHANGES = 1 << 30,
 };
 /* commands of streamclean.c */
@@ -70,7 +72,7 @@ struct stream_args {
 	enum stream_method method;
 	struct mp_span topic; /* topic, reader, owner or prefix */
 	uint64_t partition;
-	uint64_t offset; /* also a time, or the number of a transaction */
+	uint64_t offset; /* also a time, a producer, or a transaction */
 	struct mp_span data;
 	struct mp_span raw; /* array of values, partitions or positions */
 	struct mp_cur list; /* cursor at the first element of raw */
@@ -105,6 +107,7 @@ struct listed_position {
 	struct mp_span topic, metadata;
 	uint64_t partition, offset;
 	uint64_t topic_id; /* 0: none */
+	int32_t epoch;	   /* STREAM_NO_EPOCH: none */
 };
 
 /* The parameters of a method before its options. */

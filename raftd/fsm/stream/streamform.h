@@ -49,6 +49,17 @@ get_number(struct stream_input *input)
 	return n;
 }
 
+static inline uint64_t
+get_number_to(struct stream_input *input, uint64_t max)
+{
+	const uint64_t n = get_number(input);
+
+	if (n <= max)
+		return n;
+	(void)set_input_error(input, -EBADMSG);
+	return 0;
+}
+
 static inline struct mp_span
 get_bytes(struct stream_input *input, size_t max)
 {

@@ -40,7 +40,7 @@ stream_reader_has_expired(const struct fsm *f, const struct stream_reader *r)
 	return r->members == NULL && r->stamp + STREAM_IDLE_MS <= f->time;
 }
 
-/* Combine a digest with a number that is 0 below feature level 8. */
+/* Combine a digest with a number that is 0 at earlier feature levels. */
 static struct fsm_digest
 digest_with(struct fsm_digest sum, uint64_t number)
 {
@@ -67,6 +67,7 @@ stream_reader_digest(const struct stream_reader *r)
 
 		sum = digest_of_u64(n, sizeof(n) / sizeof(n[0]));
 		sum = digest_with(sum, p->index);
+		sum = digest_with(sum, (uint64_t)(p->epoch + INT64_C(1)) << 32);
 	}
 	if (r->members != NULL) {
 		struct fsm_digest d = digest_of(r->members, r->members_len);
@@ -163,20 +164,20 @@ compare_position(
 }
 
 struct stream_position *
-stream_position_new(struct mp_span topic, uint64_t partition, uint64_t offset,
-    struct mp_span metadata)
+stream_position_new(const struct listed_position *from)
 {
 	struct stream_position *p =
-	    malloc(sizeof(*p) + topic.len + metadata.len);
+	    malloc(sizeof(*p) + from->topic.len + from->metadata.len);
 
 	if (p == NULL)
 		return NULL;
-	*p = (struct stream_position){.partition = partition,
-	    .offset = offset,
-	    .topic_len = (uint32_t)topic.len,
-	    .metadata_len = (uint32_t)metadata.len};
-	memcpy(p->data, topic.p, topic.len);
-	memcpy(p->data + topic.len, metadata.p, metadata.len);
+	*p = (struct stream_position){.partition = from->partition,
+	    .offset = from->offset,
+	    .epoch = from->epoch,
+	    .topic_len = (uint32_t)from->topic.len,
+	    .metadata_len = (uint32_t)from->metadata.len};
+	memcpy(p->data, from->topic.p, p->topic_len);
+	memcpy(p->data + p->topic_len, from->metadata.p, p->metadata_len);
 	return p;
 }
 
@@ -207,16 +208,16 @@ has_position(const struct stream_reader *r, uint32_t i, struct mp_span topic,
 }
 
 static int
-set_position(struct stream_reader *r, struct mp_span topic, uint64_t partition,
-    uint64_t offset, struct mp_span metadata, uint64_t index)
+set_position(
+    struct stream_reader *r, const struct listed_position *to, uint64_t index)
 {
 	struct stream_position *p, **position;
-	uint32_t i = search_position(r, topic, partition);
-	bool known = has_position(r, i, topic, partition);
+	uint32_t i = search_position(r, to->topic, to->partition);
+	bool known = has_position(r, i, to->topic, to->partition);
 
 	if (!known && r->positions == STREAM_POSITIONS_MAX)
-		return -E2BIG;
-	p = stream_position_new(topic, partition, offset, metadata);
+		return -EFBIG;
+	p = stream_position_new(to);
 	if (p == NULL)
 		return -ENOMEM;
 	p->index = index;
@@ -290,8 +291,7 @@ stream_reader_set_positions(
 	for (uint32_t i = 0; i < a->list_count && error == 0; i++) {
 		struct listed_position p = streamargs_next_position(&c);
 
-		error = set_position(
-		    r, p.topic, p.partition, p.offset, p.metadata, index);
+		error = set_position(r, &p, index);
 	}
 	return error;
 }
@@ -337,8 +337,7 @@ commit_position(
     const struct fsm *f, struct stream_reader *r, struct listed_position p)
 {
 	if (!is_deletion(f, p.offset, p.metadata.len))
-		return set_position(
-		    r, p.topic, p.partition, p.offset, p.metadata, 0);
+		return set_position(r, &p, 0);
 	drop_position(r, p.topic, p.partition);
 	return 0;
 }
@@ -390,7 +389,7 @@ stream_reader_prepare(struct fsm *f, const struct stream_args *a,
 	if (has_room(f, r, a, pending))
 		return 0;
 	drop_deletions(f, r);
-	return has_room(f, r, a, pending) ? 0 : -E2BIG;
+	return has_room(f, r, a, pending) ? 0 : -EFBIG;
 }
 
 int
@@ -432,7 +431,7 @@ stream_reader_merge(struct fsm *f, const struct stream_reader *from)
 		error = commit_position(f, r,
 		    (struct listed_position){mp_span(p->data, p->topic_len),
 			mp_span(p->data + p->topic_len, p->metadata_len),
-			p->partition, p->offset, 0});
+			p->partition, p->offset, 0, p->epoch});
 	}
 	r->stamp = f->time;
 	digest_add(&f->sum, stream_reader_digest(r));
@@ -446,12 +445,14 @@ stream_reader_put_positions(
 	for (uint32_t i = 0; i < r->positions; i++) {
 		const struct stream_position *p = r->position[i];
 
-		mp_put_array(b, 5);
+		mp_put_array(b, 5 + (p->epoch != STREAM_NO_EPOCH));
 		mp_put_bin(b, p->data, p->topic_len);
 		mp_put_u64(b, p->partition);
 		mp_put_u64(b, p->offset);
 		mp_put_bin(b, p->data + p->topic_len, p->metadata_len);
 		mp_put_u64(b, age_ms);
+		if (p->epoch != STREAM_NO_EPOCH)
+			mp_put_u64(b, (uint64_t)p->epoch);
 	}
 }
 

@@ -10,7 +10,8 @@
  * exist.  Both begin with a number, at a position where an array would follow.
  * Generations and the indexes of positions are written from level 8 on, the
  * places of copies from level 9 on, the IDs of topics from level 11 on, and the
- * data for merges from level 12 on.
+ * data for merges from level 12 on.  From level 13 on, a position can have an
+ * epoch, which precedes its topic.
  */
 #include <endian.h>
 #include <errno.h>
@@ -85,6 +86,8 @@ streamsave_put_reader(
 	for (uint32_t i = 0; i < r->positions; i++) {
 		const struct stream_position *p = r->position[i];
 
+		if (p->epoch != STREAM_NO_EPOCH)
+			mp_put_u64(b, (uint64_t)p->epoch);
 		mp_put_bin(b, p->data, p->topic_len);
 		PUT(b, p->partition, p->offset);
 		mp_put_bin(b, p->data + p->topic_len, p->metadata_len);
@@ -430,14 +433,18 @@ get_fence(struct stream_input *input, const struct fsm *f)
 static struct stream_position *
 get_position(struct stream_input *input, const struct fsm *f)
 {
-	struct mp_span topic = get_bytes(input, STREAM_TOPIC_LEN_MAX), metadata;
-	uint64_t partition = get_number(input), offset = get_number(input);
+	struct listed_position saved = {.epoch = STREAM_NO_EPOCH};
 	struct stream_position *p;
 
-	metadata = get_bytes(input, STREAM_METADATA_MAX);
+	if (mp_peek(&input->c) == MP_UINT)
+		saved.epoch = (int32_t)get_number_to(input, INT32_MAX);
+	saved.topic = get_bytes(input, STREAM_TOPIC_LEN_MAX);
+	saved.partition = get_number(input);
+	saved.offset = get_number(input);
+	saved.metadata = get_bytes(input, STREAM_METADATA_MAX);
 	if (input->error != 0)
 		return NULL;
-	p = stream_position_new(topic, partition, offset, metadata);
+	p = stream_position_new(&saved);
 	if (p == NULL)
 		(void)set_input_error(input, -ENOMEM);
 	else

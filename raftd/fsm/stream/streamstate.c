@@ -138,6 +138,15 @@ stream_producer_next(const struct stream_part *p, struct stream_producer *w)
 }
 
 struct stream_producer *
+stream_producer_from(const struct stream_part *p, uint64_t id)
+{
+	struct stream_producer_ids ids = p->producer_ids;
+	struct stream_producer key = {.id = id};
+
+	return RB_NFIND(stream_producer_ids, &ids, &key);
+}
+
+struct stream_producer *
 stream_producer_new(
     struct fsm *f, struct stream_part *p, uint64_t id, uint64_t stamp)
 {

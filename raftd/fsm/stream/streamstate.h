@@ -165,6 +165,7 @@ struct stream_position {
 	/* In a transaction: the entry that wrote the position.  0 if it is
 	 * committed, or was written below feature level 8. */
 	uint64_t index;
+	int32_t epoch; /* or STREAM_NO_EPOCH */
 	uint32_t topic_len, metadata_len;
 	uint8_t data[]; /* topic, metadata */
 };
@@ -418,6 +419,9 @@ struct stream_producer *stream_producer_new(
 /* Return the producer with the next ID, or the first one after NULL. */
 struct stream_producer *stream_producer_next(
     const struct stream_part *, struct stream_producer *);
+/* Return the first producer whose ID is at least `id`, or NULL. */
+struct stream_producer *stream_producer_from(
+    const struct stream_part *, uint64_t id);
 /* Remove the idle producers of partitions that use shared room. */
 void stream_producers_purge(struct fsm *);
 
@@ -433,7 +437,10 @@ bool stream_reader_has_expired(
  * The empty name means all readers, and needs a generation that is new.
  */
 bool stream_reader_fence(struct fsm *, const struct stream_args *);
-/* Apply stream.commit.  Return 0, -E2BIG or -ENOMEM. */
+/*
+ * Apply stream.commit.  Return 0, -E2BIG if the group has too many readers,
+ * -EFBIG if the reader has too many positions, or -ENOMEM.
+ */
 int stream_reader_commit(struct fsm *, const struct stream_args *);
 /*
  * Create the reader of stream.commit.  Check that it has room for the listed
@@ -472,8 +479,7 @@ void stream_readers_purge(struct fsm *);
 void stream_reader_free(struct stream_reader *);
 /* Create a reader or a position.  Return NULL if out of memory. */
 struct stream_reader *stream_reader_new(struct mp_span name);
-struct stream_position *stream_position_new(struct mp_span topic,
-    uint64_t partition, uint64_t offset, struct mp_span metadata);
+struct stream_position *stream_position_new(const struct listed_position *);
 /* For streamsave.c: add a reader.  Return 0 or -ENOMEM. */
 int stream_reader_add(struct fsm *, struct stream_reader *);
 

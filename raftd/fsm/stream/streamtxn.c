@@ -30,7 +30,8 @@ range_of(const struct stream_hold *h, uint64_t end)
 static struct fsm_digest
 hold_digest(const struct stream_hold *h)
 {
-	return range_digest(h->part, range_of(h, 0));
+	/* The end is 0 for STREAM_NO_PRODUCER, as at earlier levels. */
+	return range_digest(h->part, range_of(h, ~h->producer));
 }
 
 void
@@ -49,14 +50,15 @@ streamtxn_update_digest(struct fsm *f, struct stream_txn *t)
 /* ---- holds and aborted ranges -------------------------------------------- */
 
 int
-streamtxn_add_hold(
-    struct fsm *f, struct stream_txn *t, struct stream_part *p, uint64_t first)
+streamtxn_add_hold(struct fsm *f, struct stream_txn *t, struct stream_part *p,
+    uint64_t first, uint64_t producer)
 {
 	struct stream_hold *h = malloc(sizeof(*h));
 
 	if (h == NULL)
 		return -ENOMEM;
-	*h = (struct stream_hold){.txn = t, .part = p, .first = first};
+	*h = (struct stream_hold){
+	    .txn = t, .part = p, .first = first, .producer = producer};
 	LIST_INSERT_HEAD(&t->holds, h, in_txn);
 	TAILQ_INSERT_TAIL(&p->txns.holds, h, in_part);
 	digest_add(&f->sum, hold_digest(h));
@@ -368,10 +370,10 @@ open_transaction(
 	return 0;
 }
 
-static const struct stream_hold *
+static struct stream_hold *
 find_hold(const struct stream_part *p, const struct stream_txn *t)
 {
-	const struct stream_hold *h;
+	struct stream_hold *h;
 
 	TAILQ_FOREACH (h, &p->txns.holds, in_part)
 		if (h->txn == t)
@@ -390,13 +392,25 @@ int
 streamtxn_hold(
     struct fsm *f, struct stream_part *p, const struct stream_args *a)
 {
+	const uint64_t producer = f->rules.level >= FSM_LEVEL_TIMERS &&
+					  (a->given & STREAM_HAS_PRODUCER) != 0
+				      ? a->producer
+				      : STREAM_NO_PRODUCER;
+	struct stream_hold *h;
 	struct stream_txn *t;
 	int error = open_transaction(f, a, &t);
 
 	if (error < 0)
 		return error;
-	return find_hold(p, t) != NULL ? 0
-				       : streamtxn_add_hold(f, t, p, p->end);
+	h = find_hold(p, t);
+	if (h == NULL)
+		return streamtxn_add_hold(f, t, p, p->end, producer);
+	if (h->producer == STREAM_NO_PRODUCER && producer != h->producer) {
+		digest_sub(&f->sum, hold_digest(h));
+		h->producer = producer;
+		digest_add(&f->sum, hold_digest(h));
+	}
+	return 0;
 }
 
 int
@@ -422,7 +436,7 @@ streamtxn_add_positions(struct fsm *f, const struct stream_args *a)
 	if (error == 0 && find_pending(t, a->topic) == NULL)
 		error =
 		    t->pendings == STREAM_TXN_READERS_MAX
-			? -E2BIG
+			? -EFBIG
 			: streamtxn_add_reader(t, stream_reader_new(a->topic));
 	if (error < 0)
 		return error;

@@ -30,6 +30,7 @@
 #define STREAM_TXN_READERS_MAX 64 /* readers with positions per transaction */
 /* Refuse late writes of an ended transaction for this long. */
 #define STREAM_TXN_ENDED_MS (10u * 60 * 1000)
+#define STREAM_NO_PRODUCER UINT64_MAX
 
 struct stream_args;
 struct stream_input;
@@ -40,6 +41,8 @@ struct stream_hold {
 	struct stream_txn *txn;
 	struct stream_part *part;
 	uint64_t first; /* end of the partition before the first write */
+	/* from level 13 on, of the first numbered write; or STREAM_NO_PRODUCER */
+	uint64_t producer;
 	LIST_ENTRY(stream_hold) in_txn;
 	TAILQ_ENTRY(stream_hold) in_part;
 };
@@ -78,7 +81,10 @@ struct stream_txn {
  */
 int streamtxn_hold(
     struct fsm *, struct stream_part *, const struct stream_args *);
-/* Add the positions of stream.commit to its transaction.  Return as above. */
+/*
+ * Add the positions of stream.commit to its transaction.  Return as above, or
+ * -EFBIG if it would have too many readers or positions.
+ */
 int streamtxn_add_positions(struct fsm *, const struct stream_args *);
 /* After streamtxn_hold(), return the offset at which the transaction began. */
 uint64_t streamtxn_first(
@@ -123,8 +129,8 @@ uint32_t streamtxn_search(const struct fsm *, struct mp_span owner);
 struct stream_txn *streamtxn_find(const struct fsm *, struct mp_span owner);
 void streamtxn_update_digest(struct fsm *, struct stream_txn *);
 int streamtxn_new(struct fsm *, struct mp_span owner, struct stream_txn **);
-int streamtxn_add_hold(
-    struct fsm *, struct stream_txn *, struct stream_part *, uint64_t first);
+int streamtxn_add_hold(struct fsm *, struct stream_txn *, struct stream_part *,
+    uint64_t first, uint64_t producer);
 int streamtxn_add_aborted(
     struct fsm *, struct stream_part *, struct stream_aborted);
 /* Take ownership of the reader, even after an error.  NULL is an error. */

@@ -3,7 +3,8 @@
  *
  * This part follows the rest of the state (streamsave.c), but only if the group
  * has had transactions.  It consists of an array of owners, and an array of the
- * partitions that have holds or aborted ranges.
+ * partitions that have holds or aborted ranges.  If a hold has a producer, that
+ * number precedes its owner.
  */
 #include "raftd/fsm/stream/streamform.h"
 
@@ -36,6 +37,8 @@ put_part_transactions(struct mp_buf *b, const struct stream_part *p)
 		holds++;
 	mp_put_array(b, holds);
 	TAILQ_FOREACH (h, &p->txns.holds, in_part) {
+		if (h->producer != STREAM_NO_PRODUCER)
+			mp_put_u64(b, h->producer);
 		mp_put_bin(b, h->txn->owner, h->txn->len);
 		mp_put_u64(b, h->first);
 	}
@@ -99,6 +102,9 @@ get_holds(struct stream_input *input, struct fsm *f, struct stream_part *p)
 
 	for (uint32_t n = get_count(input, STREAM_TXNS_MAX);
 	     n > 0 && input->error == 0; n--) {
+		const uint64_t producer = mp_peek(&input->c) == MP_UINT
+					      ? get_number_to(input, INT64_MAX)
+					      : STREAM_NO_PRODUCER;
 		struct stream_txn *t =
 		    streamtxn_find(f, get_bytes(input, STREAM_TOPIC_LEN_MAX));
 		uint64_t first = get_number(input);
@@ -106,7 +112,7 @@ get_holds(struct stream_input *input, struct fsm *f, struct stream_part *p)
 		if (t == NULL || !t->is_open || first < before ||
 		    first > p->end)
 			(void)set_input_error(input, -EBADMSG);
-		else if (streamtxn_add_hold(f, t, p, first) < 0)
+		else if (streamtxn_add_hold(f, t, p, first, producer) < 0)
 			(void)set_input_error(input, -ENOMEM);
 		before = first;
 	}
