@@ -96,13 +96,13 @@ LIBS_faults = -lnetfilter_queue -lnfnetlink
 LIBS_raftctl = -ledit
 LIBS_raftstep = -ledit
 LIBS_unpack = -lz -llz4 -lsnappy -lzstd
-TEST_LIBS = -Wl,--as-needed -lnghttp2 -lcrypt $(LIBS_unpack) -lcheck -lsubunit -lrt -Wl,--no-as-needed
+TEST_LIBS = -Wl,--as-needed -lnghttp2 -lcrypt $(LIBS_unpack) -lpcre2-8 -lcheck -lsubunit -lrt -Wl,--no-as-needed
 
 # Packages in Debian 12 and 13 and Ubuntu 24.04.  DEPS is only for building and
 # running the programs, and for the demo.
 DEPS = make gcc libc6-dev \
 	libevent-dev libmsgpack-dev libjansson-dev libinih-dev libbsd-dev libmd-dev \
-	libzstd-dev zlib1g-dev liblz4-dev libsnappy-dev libxxhash-dev \
+	libzstd-dev zlib1g-dev liblz4-dev libsnappy-dev libxxhash-dev libpcre2-dev \
 	libc-ares-dev libcurl4-openssl-dev libssl-dev libnetfilter-queue-dev \
 	libfuse3-dev libnghttp2-dev libcrypt-dev libedit-dev curl iproute2 jq
 LINT_DEPS = $(DEPS) check git clang-format clang-tidy shellcheck pyflakes3 mandoc
@@ -295,7 +295,7 @@ $(B)/$(GATEWAY): $(call parts_of,raftd/gateway/main.c)
 $(B)/$(KAFKA): $(call parts_of,raftd/kafka/main.c)
 	@mkdir -p $(@D)
 	$(call say,link $@)
-	$(LINK) $(LIBS_unpack) $(LIBS)
+	$(LINK) -lpcre2-8 $(LIBS_unpack) $(LIBS)
 
 $(B)/$(OPERATOR): $(call parts_of,raftd/operator/main.c)
 	@mkdir -p $(@D)
