@@ -22,6 +22,14 @@ field_text(struct request *r)
 }
 
 struct mp_span
+field_name(struct request *r)
+{
+	const struct mp_span s = field_text(r);
+
+	return s.p != NULL ? s : mp_span("", 0);
+}
+
+struct mp_span
 field_bytes(struct request *r)
 {
 	return request_is_compact(r) ? kt_compact(&r->reader)

@@ -16,6 +16,8 @@
 struct request;
 
 struct mp_span field_text(struct request *);
+/* Read a string that the response repeats.  Null is read as empty. */
+struct mp_span field_name(struct request *);
 struct mp_span field_bytes(struct request *);
 /*
  * Read the length of a list, or -1 for null.  element_len_min applies to the

@@ -21,6 +21,7 @@
  */
 #define UNSENT_MAX (2 * (size_t)PROCESS_OUTPUT_MAX)
 #define SMALL_RESPONSE_LEN (16u << 10)
+#define LARGE_RESPONSE_LEN (16u << 20)
 
 /* A call to raftd, or a delay. */
 struct call {
@@ -193,6 +194,7 @@ request_add_part(struct request *r)
 	    .end = -1,
 	    .offset = -1,
 	    .time = -1,
+	    .committed_epoch = -1,
 	    .stable = -1,
 	    .written = -1};
 	mp_buf_init(&p->records);
@@ -476,6 +478,22 @@ request_delay(struct request *r, uint32_t ms)
 	r->calls++;
 	LIST_INSERT_HEAD(&r->kafka->calls, c, link);
 	return true;
+}
+
+void
+request_yield(struct request *r, void (*next)(struct request *))
+{
+	if (request_delay(r, 0))
+		r->next = next;
+	else
+		request_reject(r);
+}
+
+bool
+request_is_exhausted(const struct request *r)
+{
+	return r->out.len + r->output_counted > LARGE_RESPONSE_LEN ||
+	       !request_is_younger(r, REQUEST_MS);
 }
 
 bool

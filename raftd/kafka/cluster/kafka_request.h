@@ -73,6 +73,7 @@ enum {
 	NEEDS_READ_GROUP = 1 << 5,  /* read its name */
 	NEEDS_WRITE_GROUP = 1 << 6, /* write its name */
 	NEEDS_TRANSACTION = 1 << 7, /* write the transactional ID */
+	NEEDS_READ_TRANSACTION = 1 << 10,
 	/* without an object: the right for at least one key */
 	NEEDS_READ_ANY = 1 << 8,
 	NEEDS_WRITE_ANY = 1 << 9,
@@ -159,7 +160,8 @@ struct part {
 	bool has_created_without_id; /* see write_removal() */
 	/* For add_partitions.c: the new total number of partitions. */
 	uint32_t parts_wanted;
-	bool is_new; /* the topic is to be created */
+	bool is_new;		 /* the topic is to be created */
+	int32_t committed_epoch; /* leader epoch of a committed offset */
 	/* For add_partitions.c and find_partitions.c: `attempts` counts the
 	 * waits for the removal of a deleted topic.  The next wait watches the
 	 * first group for changes after revision `rev`. */
@@ -237,8 +239,6 @@ struct request {
 	bool creates_all;
 	uint32_t timeout_ms; /* time limit from the request */
 	uint64_t began_ns;
-	size_t list_at; /* a list with `listed` elements begins here in `out` */
-	int32_t listed;
 	void *state; /* private to the API */
 	TAILQ_ENTRY(request) entry;
 };
@@ -368,6 +368,14 @@ void request_put_options(struct mp_buf *, const struct part *, uint32_t more);
  * Return false if out of memory.
  */
 bool request_delay(struct request *, uint32_t ms);
+/* Continue with next() after the other events, or reject the request. */
+void request_yield(struct request *, void (*next)(struct request *));
+/*
+ * Return true if a request that handles its elements one by one has used its
+ * time, or if its response is large.  The remaining elements then get an error
+ * that the client retries.
+ */
+bool request_is_exhausted(const struct request *);
 /* Return true if a later request of the connection has started. */
 bool request_is_followed(const struct request *);
 bool request_is_younger(const struct request *, uint32_t limit_ms);

@@ -148,16 +148,22 @@ rights_check_new_topic(struct request *r, struct mp_span topic)
 
 /* ---- transactional IDs and the cluster ----------------------------------- */
 
-enum kafka_error
-rights_check_transaction(struct request *r, struct mp_span id)
+bool
+rights_allow_transaction(const struct request *r, struct mp_span id)
 {
 	const struct rules_query q = {.who = request_who(r),
-	    .writes = true,
+	    .writes = (r->api->needs & NEEDS_TRANSACTION) != 0,
 	    .kind = RULES_KEY,
 	    .name = id};
 
-	assert((r->api->needs & NEEDS_TRANSACTION) != 0);
-	if (rules_allow(r->kafka, &q))
+	assert(q.writes || (r->api->needs & NEEDS_READ_TRANSACTION) != 0);
+	return rules_allow(r->kafka, &q);
+}
+
+enum kafka_error
+rights_check_transaction(struct request *r, struct mp_span id)
+{
+	if (rights_allow_transaction(r, id))
 		return KAFKA_NONE;
 	rights_log_refusal(r, "use the transactional ID", id);
 	return KAFKA_TRANSACTION_AUTHORIZATION_FAILED;

@@ -32,6 +32,8 @@ enum kafka_error rights_check_topic(
 /* Check the right to create the topic in at least one stream group. */
 enum kafka_error rights_check_new_topic(struct request *, struct mp_span topic);
 enum kafka_error rights_check_transaction(struct request *, struct mp_span id);
+/* Like rights_check_transaction(), for a list.  Log no refusal. */
+bool rights_allow_transaction(const struct request *, struct mp_span id);
 /* Check the right for a request, or a part of it, that names no object. */
 enum kafka_error rights_check_cluster(struct request *);
 

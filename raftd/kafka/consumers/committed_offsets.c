@@ -17,8 +17,9 @@
 #include "raftd/kafka/kafka.h"
 
 #define NO_OFFSET (-1) /* no offset, or a deleted one */
+#define GROUPS_SINCE 8 /* first version of OffsetFetch with a list of groups */
 
-/* ---- OffsetFetch --------------------------------------------------------- */
+/* ---- replies of raftd ---------------------------------------------------- */
 
 /*
  * A committed offset in the reply of raftd.  The reply contains all offsets of
@@ -28,6 +29,7 @@
 struct committed_offset {
 	struct mp_span topic, metadata;
 	uint64_t number, offset;
+	int32_t epoch; /* -1: none */
 };
 
 static void
@@ -51,15 +53,18 @@ query_offsets(struct request *r, struct mp_span group, request_cb *cb)
 static int
 next_offset(struct mp_cur *list, struct committed_offset *p)
 {
+	uint64_t epoch = 0;
 	uint32_t count;
 
-	if (mp_read_array(list, &count) < 0 || count < 4 ||
+	if (mp_read_array(list, &count) < 0 || count < 5 ||
 	    mp_read_bytes(list, &p->topic) < 0 ||
 	    mp_read_u64(list, &p->number) < 0 ||
 	    mp_read_u64(list, &p->offset) < 0 ||
-	    mp_read_bytes(list, &p->metadata) < 0)
+	    mp_read_bytes(list, &p->metadata) < 0 || mp_skip(list) < 0 ||
+	    (count > 5 && (mp_read_u64(list, &epoch) < 0 || epoch > INT32_MAX)))
 		return -1;
-	for (; count > 4; count--)
+	p->epoch = count > 5 ? (int32_t)epoch : -1;
+	for (; count > 6; count--)
 		if (mp_skip(list) < 0)
 			return -1;
 	return 0;
@@ -122,6 +127,7 @@ copy_offsets(
 		if (is_pending)
 			(*found)->error = KAFKA_UNSTABLE_OFFSET_COMMIT;
 		(*found)->offset = is_pending ? NO_OFFSET : (int64_t)at.offset;
+		(*found)->committed_epoch = is_pending ? -1 : at.epoch;
 		(*found)->data = at.metadata;
 	}
 	free(sorted);
@@ -135,6 +141,17 @@ may_read_topic(const struct request *r, struct mp_span topic)
 
 	return rights_may_read(r, topic, t != NULL ? &t->layout : NULL);
 }
+
+/* ---- OffsetFetch --------------------------------------------------------- */
+
+/*
+ * The groups of a request are read one after the other.  r->group and r->part[]
+ * belong to the current group.
+ */
+struct offset_fetch {
+	int32_t groups_left; /* after the current one */
+	struct mp_buf reply; /* of raftd; r->part[] points into it */
+};
 
 /* Add the offsets of the topics that the client may read, as Kafka does. */
 static int
@@ -155,6 +172,7 @@ add_all_offsets(struct request *r, struct mp_cur *list, uint32_t count)
 		p->topic = at.topic;
 		p->number = (int32_t)at.number;
 		p->offset = (int64_t)at.offset;
+		p->committed_epoch = at.epoch;
 		p->data = at.metadata;
 		p->topic_number = r->parts < 2 ? 0
 				  : kt_equal(p[-1].topic, at.topic)
@@ -169,36 +187,18 @@ put_fetched_offset(struct request *r, const struct part *p)
 {
 	kt_put_i64(&r->out, p->offset);
 	if (r->version >= 5)
-		kt_put_i32(&r->out, -1); /* epoch */
+		kt_put_i32(&r->out, p->committed_epoch);
 	field_put_text(
 	    r, &r->out, p->data.p == NULL ? mp_span("", 0) : p->data);
 	kt_put_i16(&r->out, (int16_t)p->error);
-}
-
-/*
- * Send the response immediately, because r->part[] contains pointers into
- * raftd's reply, which is valid only during the callback.
- */
-static void
-respond_offset_fetch(struct request *r, enum kafka_error error)
-{
-	/* Java's consumer treats COORDINATOR_NOT_AVAILABLE as fatal here. */
-	if (error == KAFKA_COORDINATOR_NOT_AVAILABLE)
-		error = KAFKA_NOT_COORDINATOR;
-	for (uint32_t i = 0; error != KAFKA_NONE && i < r->parts; i++)
-		r->part[i].error = error;
-	request_put_throttle_time(r, 3);
-	request_put_parts(r, put_fetched_offset);
-	if (r->version >= 2)
-		kt_put_i16(&r->out, (int16_t)error);
-	field_put_end(r, &r->out);
-	request_respond(r);
 }
 
 static void
 on_offsets_to_fetch(
     struct request *r, struct part *p, const struct client_reply *reply)
 {
+	struct offset_fetch *f = r->state;
+	struct client_reply copy = *reply;
 	struct mp_cur list;
 	struct mp_map m;
 	uint32_t count;
@@ -206,19 +206,21 @@ on_offsets_to_fetch(
 
 	(void)p;
 	if (reply->status != WIRE_OK) {
-		respond_offset_fetch(r, kafka_group_error_of(reply->error));
+		r->error = kafka_group_error_of(reply->error);
 		return;
 	}
-	ret = read_offset_list(reply->result, &list, &count);
+	mp_buf_reset(&f->reply);
+	mp_put_raw(&f->reply, reply->result.p, reply->result.len);
+	copy.result = consumer_groups_text(&f->reply);
+	ret = read_offset_list(copy.result, &list, &count);
 	if (ret == 0 && count > 0)
 		ret = r->wants_all ? add_all_offsets(r, &list, count)
 				   : copy_offsets(r, &list, count, false);
-	if (ret == 0 && reply_map(reply, &m) == 0 &&
+	if (ret == 0 && reply_map(&copy, &m) == 0 &&
 	    reply_list(&m, "pending", &list, &count) == 0 && count > 0)
 		ret = copy_offsets(r, &list, count, true);
-	if (!r->is_done)
-		respond_offset_fetch(
-		    r, ret < 0 ? KAFKA_UNKNOWN_SERVER_ERROR : KAFKA_NONE);
+	if (ret < 0)
+		r->error = KAFKA_UNKNOWN_SERVER_ERROR;
 }
 
 /*
@@ -234,13 +236,13 @@ on_group_fenced(
 
 	(void)p;
 	if (coordinator_is_fenced(r->kafka, r->group, reply))
-		respond_offset_fetch(r, KAFKA_COORDINATOR_LOADING);
+		r->error = KAFKA_COORDINATOR_LOADING;
 	else if (reply->status == WIRE_OK ||
 		 (is_refused &&
 		     r->kafka->slots.commits[coordinator_slot(r->group)] == 0))
 		query_offsets(r, r->group, on_offsets_to_fetch);
 	else
-		respond_offset_fetch(r, KAFKA_NOT_COORDINATOR);
+		r->error = KAFKA_NOT_COORDINATOR;
 }
 
 /* Exclude the delayed commits of former members before a successor reads. */
@@ -259,26 +261,138 @@ fence_and_fetch(struct request *r)
 }
 
 static void
-offset_fetch_start(struct request *r)
+fetch_group(struct request *r)
 {
-	const struct mp_span group = field_text(r);
+	if (coordinator_recheck_group(r, r->group)) {
+		r->next = fetch_group;
+		return;
+	}
+	r->error = rights_check_group(r, r->group);
+	if (r->error != KAFKA_NONE)
+		return;
+	if (!coordinator_is_stored(r->kafka, r->group))
+		fence_and_fetch(r);
+	else
+		query_offsets(r, r->group, on_offsets_to_fetch);
+}
 
-	r->group = group;
+/* Read a group with its partitions.  Return false if the request is invalid. */
+static bool
+read_fetched_group(struct request *r)
+{
+	r->parts = 0;
+	r->error = KAFKA_NONE;
+	r->group = field_name(r);
+	if (r->version >= 9) {
+		(void)field_text(r); /* member and its epoch, for KIP-848 */
+		(void)kt_i32(&r->reader);
+	}
 	r->wants_all = r->version >= 2 && field_peek_count(r) == -1;
 	if (!request_read_parts(r, 4, NULL))
+		return false;
+	if (r->version >= GROUPS_SINCE)
+		field_end(r);
+	return true;
+}
+
+static void
+fetch_next_group(struct request *r)
+{
+	struct offset_fetch *f = r->state;
+
+	f->groups_left--;
+	if (!read_fetched_group(r))
 		return;
+	if (r->version >= GROUPS_SINCE && request_is_exhausted(r))
+		r->error = KAFKA_COORDINATOR_LOADING;
+	else
+		fetch_group(r);
+}
+
+/* Read the whole request once, because its last field applies to all groups. */
+static bool
+check_offset_fetch(struct request *r, int32_t groups)
+{
+	const struct kt_reader first = r->reader;
+	uint32_t parts = 0;
+
+	for (int32_t i = 0; i < groups && !r->reader.is_bad; i++) {
+		if (!read_fetched_group(r))
+			return false;
+		parts += r->parts;
+		r->reader.is_bad |=
+		    parts > REQUEST_PARTS_MAX || i >= REQUEST_PARTS_MAX;
+	}
 	if (r->version >= 7)
 		r->reads_committed = kt_i8(&r->reader) != 0;
 	if (!field_end_request(r))
+		return false;
+	r->reader = first;
+	return true;
+}
+
+static void
+end_offset_fetch(struct request *r)
+{
+	if (r->version >= GROUPS_SINCE)
+		field_put_end(r, &r->out);
+	request_respond(r);
+}
+
+static void
+offset_fetch_start(struct request *r)
+{
+	const int32_t groups =
+	    r->version >= GROUPS_SINCE ? field_count(r, 1) : 1;
+	struct offset_fetch *f = r->state = calloc(1, sizeof(*f));
+
+	if (f == NULL)
+		request_reject(r);
+	if (f == NULL || !check_offset_fetch(r, groups))
 		return;
-	r->error = group.len == 0 ? KAFKA_INVALID_GROUP_ID
-				  : rights_check_group(r, group);
-	if (r->error != KAFKA_NONE)
-		respond_offset_fetch(r, r->error);
-	else if (!coordinator_is_stored(r->kafka, group))
-		fence_and_fetch(r);
+	f->groups_left = groups > 0 ? groups : 0;
+	request_put_throttle_time(r, 3);
+	if (r->version >= GROUPS_SINCE)
+		field_put_count(r, &r->out, (uint32_t)f->groups_left);
+	if (f->groups_left > 0)
+		fetch_next_group(r);
 	else
-		query_offsets(r, group, on_offsets_to_fetch);
+		end_offset_fetch(r);
+}
+
+/* Write the current group, and continue with the next one. */
+static void
+offset_fetch_respond(struct request *r)
+{
+	const struct offset_fetch *f = r->state;
+
+	/* Java's consumer treats COORDINATOR_NOT_AVAILABLE as fatal here. */
+	if (r->error == KAFKA_COORDINATOR_NOT_AVAILABLE)
+		r->error = KAFKA_NOT_COORDINATOR;
+	if (r->error != KAFKA_NONE && r->version >= GROUPS_SINCE)
+		r->parts = 0;
+	for (uint32_t i = 0; r->error != KAFKA_NONE && i < r->parts; i++)
+		r->part[i].error = r->error;
+	if (r->version >= GROUPS_SINCE)
+		field_put_text(r, &r->out, r->group);
+	request_put_parts(r, put_fetched_offset);
+	if (r->version >= 2)
+		kt_put_i16(&r->out, (int16_t)r->error);
+	field_put_end(r, &r->out);
+	if (f->groups_left > 0)
+		request_yield(r, fetch_next_group);
+	else
+		end_offset_fetch(r);
+}
+
+static void
+offset_fetch_release(struct request *r)
+{
+	struct offset_fetch *f = r->state;
+
+	if (f != NULL)
+		mp_buf_release(&f->reply);
+	free(f);
 }
 
 /* ---- JoinGroup ----------------------------------------------------------- */
@@ -293,9 +407,6 @@ on_offsets_to_check(
 	uint32_t count;
 
 	(void)p;
-	/* A group whose name raftd refuses has no offsets. */
-	if (reply->status == WIRE_USAGE)
-		return;
 	if (reply->status != WIRE_OK ||
 	    read_offset_list(reply->result, &list, &count) < 0) {
 		r->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
@@ -358,9 +469,7 @@ static enum kafka_error
 check_offset_delete(struct request *r)
 {
 	const struct group *g = coordinator_find_group(r->kafka, r->group);
-	const enum kafka_error error = r->group.len == 0
-					   ? KAFKA_INVALID_GROUP_ID
-					   : rights_check_group(r, r->group);
+	const enum kafka_error error = rights_check_group(r, r->group);
 
 	if (error == KAFKA_NONE && g != NULL &&
 	    !mp_span_eq(consumer_groups_text(&g->type), "consumer"))
@@ -413,6 +522,7 @@ on_offsets_to_delete(
 		/* copy_offsets() has set `data` if there is an offset. */
 		p->is_due = p->error == KAFKA_NONE && p->data.p != NULL;
 		p->offset = NO_OFFSET;
+		p->committed_epoch = -1;
 		p->data = mp_span(NULL, 0);
 	}
 	/* Raise the fence, so that no earlier commit revives an offset. */
@@ -458,6 +568,8 @@ offset_delete_respond(struct request *r)
 
 const struct api_handler offset_fetch_handler = {
     .start = offset_fetch_start,
+    .respond = offset_fetch_respond,
+    .release = offset_fetch_release,
 };
 
 const struct api_handler offset_delete_handler = {

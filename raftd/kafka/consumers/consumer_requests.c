@@ -1,76 +1,25 @@
 /*
- * consumer_requests.c - requests about consumer groups.
+ * consumer_requests.c - requests of the members of consumer groups.
  */
 #include "raftd/kafka/consumers/consumer_requests.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "raftd/gateway_common/connection.h"
-#include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
-#include "raftd/kafka/cluster/kafka_rights.h"
-#include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/consumers/committed_offsets.h"
 #include "raftd/kafka/consumers/group_rights.h"
 #include "raftd/kafka/coordinator/consumer_group.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
 
-#define CLASSIC "classic" /* type of all groups */
 /* a member ID begins with at most this number of bytes of the client ID */
 #define CLIENT_LEN_MAX 100
-
-/*
- * Allowed operations on a group, as bits: read, delete and describe.  The
- * access rights are checked only when a client executes such an operation.
- */
-#define ALLOWED (1 << 3 | 1 << 6 | 1 << 8)
-
-/* ---- FindCoordinator ----------------------------------------------------- */
-
-enum { FIND_GROUP, FIND_TRANSACTION }; /* types of coordinators */
-
-static void
-find_coordinator_start(struct request *r)
-{
-	const struct streams *s =
-	    coordinator_streams(r->kafka, kt_text(&r->reader));
-	const struct broker *b =
-	    s == NULL ? NULL : cluster_reachable_broker(r->kafka, s->leader);
-	enum kafka_error error =
-	    b == NULL ? KAFKA_COORDINATOR_NOT_AVAILABLE : KAFKA_NONE;
-	const int8_t type = r->version >= 1 ? kt_i8(&r->reader) : FIND_GROUP;
-	const char *why = NULL;
-
-	if (type != FIND_GROUP && type != FIND_TRANSACTION) {
-		error = KAFKA_INVALID_REQUEST;
-	} else if (type == FIND_TRANSACTION &&
-		   r->kafka->cluster.level < FSM_LEVEL_TRANSACTIONS) {
-		/* Send a fatal error, because clients hide the message of an
-		 * error that they retry.  A level that is too low for streams
-		 * shows that the cluster is still starting. */
-		error = r->kafka->cluster.level < FSM_LEVEL_STREAMS
-			    ? KAFKA_COORDINATOR_NOT_AVAILABLE
-			    : KAFKA_TRANSACTION_AUTHORIZATION_FAILED;
-		why = "transactions need feature level 6";
-	}
-	if (!kt_done(&r->reader)) {
-		request_reject(r);
-		return;
-	}
-	request_put_throttle_time(r, 1);
-	kt_put_i16(&r->out, (int16_t)error);
-	if (r->version >= 1)
-		kt_put_str(&r->out, why);
-	kt_put_i32(&r->out, error == KAFKA_NONE ? b->node : -1);
-	kt_put_str(&r->out, error == KAFKA_NONE ? b->host : "");
-	kt_put_i32(&r->out, error == KAFKA_NONE ? b->port : -1);
-	request_respond(r);
-}
+#define SKIP_SINCE 9 /* of JoinGroup, see KIP-814 */
+#define SYNC_PROTOCOL_SINCE 5
 
 /* ---- JoinGroup ----------------------------------------------------------- */
 
@@ -79,16 +28,26 @@ put_members(struct request *r, const struct group *g)
 {
 	const struct member *m;
 
-	kt_put_i32(&r->out, (int32_t)g->count);
+	field_put_count(r, &r->out, g->count);
 	TAILQ_FOREACH (m, &g->members, link) {
-		kt_put_text(&r->out, consumer_groups_text(&m->id));
+		field_put_text(r, &r->out, consumer_groups_text(&m->id));
 		if (r->version >= 5)
-			kt_put_text(
-			    &r->out, m->instance.len == 0
-					 ? mp_span(NULL, 0)
-					 : consumer_groups_text(&m->instance));
-		kt_put_bytes(&r->out, member_metadata(g, m));
+			field_put_text(r, &r->out, member_instance(m));
+		field_put_bytes(r, &r->out, member_metadata(g, m));
+		field_put_end(r, &r->out);
 	}
+}
+
+static void
+put_protocol(struct request *r, const struct group *g)
+{
+	const struct mp_span none = mp_span(r->version >= 7 ? NULL : "", 0);
+
+	if (r->version >= 7)
+		field_put_text(r, &r->out,
+		    g == NULL ? none : consumer_groups_text(&g->type));
+	field_put_text(
+	    r, &r->out, g == NULL ? none : consumer_groups_text(&g->protocol));
 }
 
 static void
@@ -98,22 +57,26 @@ respond_join_group(void *waiter, enum kafka_error error, const struct group *g,
 	struct request *r = waiter;
 	const char *new_id = r->state;
 	struct mp_span id = mp_span("", 0);
+	bool leads;
 
 	if (m != NULL)
 		id = consumer_groups_text(&m->id);
 	else if (error == KAFKA_MEMBER_ID_REQUIRED)
 		id = mp_span(new_id, strlen(new_id));
+	leads = m != NULL && kt_equal(id, leader);
 	request_put_throttle_time(r, 2);
 	kt_put_i16(&r->out, (int16_t)error);
 	kt_put_i32(&r->out, g == NULL ? -1 : g->generation);
-	kt_put_text(&r->out,
-	    g == NULL ? mp_span("", 0) : consumer_groups_text(&g->protocol));
-	kt_put_text(&r->out, leader);
-	kt_put_text(&r->out, id);
-	if (m != NULL && kt_equal(id, leader))
+	put_protocol(r, g);
+	field_put_text(r, &r->out, leader);
+	if (r->version >= SKIP_SINCE)
+		kt_put_i8(&r->out, leads && g->state == GROUP_STABLE);
+	field_put_text(r, &r->out, id);
+	if (leads)
 		put_members(r, g);
 	else
-		kt_put_i32(&r->out, 0);
+		field_put_count(r, &r->out, 0);
+	field_put_end(r, &r->out);
 	request_respond(r);
 }
 
@@ -135,25 +98,33 @@ new_member_id(const struct request *r)
 	return id;
 }
 
-/* Skip a list of (name, byte string) pairs, and return the raw list. */
-static struct mp_span
-read_pairs(struct request *r, int32_t *count, size_t name_len_min)
+/*
+ * Read a list of (name, byte string) pairs, and return their number.  Copy them
+ * to `pairs` in the old encoding, in which groups are stored.
+ */
+static int32_t
+read_pairs(struct request *r, struct mp_buf *pairs, size_t name_len_min)
 {
-	const uint8_t *from;
+	const int32_t count = field_count(r, 2 + 4);
 
-	*count = kt_count(&r->reader, 2 + 4);
-	from = r->reader.p;
-	for (int32_t i = 0; i < *count && !r->reader.is_bad; i++) {
-		r->reader.is_bad |= kt_text(&r->reader).len < name_len_min;
-		(void)kt_bytes(&r->reader);
+	mp_buf_init(pairs);
+	r->reader.is_bad |= count > REQUEST_PARTS_MAX;
+	for (int32_t i = 0; i < count && !r->reader.is_bad; i++) {
+		const struct mp_span name = field_name(r);
+
+		r->reader.is_bad |= name.len < name_len_min;
+		kt_put_text(pairs, name);
+		kt_put_bytes(pairs, field_bytes(r));
+		field_end(r);
 	}
-	return mp_span(from, (size_t)(r->reader.p - from));
+	r->reader.is_bad |= pairs->failed;
+	return count;
 }
 
 static struct mp_span
 read_instance(struct request *r, int since)
 {
-	return r->version >= since ? kt_text(&r->reader) : mp_span(NULL, 0);
+	return r->version >= since ? field_text(r) : mp_span(NULL, 0);
 }
 
 /*
@@ -163,10 +134,11 @@ read_instance(struct request *r, int since)
 static bool
 waits_for_offsets(struct request *r)
 {
-	struct kt_reader unread = r->reader;
+	const struct kt_reader unread = r->reader;
 
-	r->group = kt_text(&unread);
-	if (r->are_offsets_checked || r->group.len == 0 ||
+	r->group = field_text(r);
+	r->reader = unread;
+	if (r->are_offsets_checked ||
 	    coordinator_find_group(r->kafka, r->group) != NULL ||
 	    rights_owns_group(r, r->group) ||
 	    rights_check_group(r, r->group) != KAFKA_NONE)
@@ -176,39 +148,62 @@ waits_for_offsets(struct request *r)
 	return true;
 }
 
-static void
-join_group(struct request *r)
+/* Read JoinGroup.  j->protocols points into `protocols`. */
+static bool
+read_join(struct request *r, struct join *j, struct mp_buf *protocols)
 {
-	struct join j = {.group = kt_text(&r->reader), .client = r->client};
-	const char *host = r->queue != NULL ? r->queue->conn->address : "";
-	int32_t session = kt_i32(&r->reader), rebalance = session;
+	int32_t session, rebalance;
 
-	if (r->version >= 1)
-		rebalance = kt_i32(&r->reader);
-	j.member = kt_text(&r->reader);
-	j.instance = read_instance(r, 5);
-	j.type = kt_text(&r->reader);
-	j.protocols = read_pairs(r, &j.protocol_count, 1);
+	j->group = field_text(r);
+	session = kt_i32(&r->reader);
+	rebalance = r->version >= 1 ? kt_i32(&r->reader) : session;
+	j->session_ms = session < 0 ? 0 : (uint64_t)session;
+	j->rebalance_ms = rebalance < 0 ? 0 : (uint64_t)rebalance;
+	j->member = field_text(r);
+	j->instance = read_instance(r, 5);
+	j->type = field_text(r);
+	j->protocol_count = read_pairs(r, protocols, 1);
+	j->protocols = consumer_groups_text(protocols);
+	if (r->version >= 8)
+		(void)field_text(r); /* reason */
+	return field_end_request(r);
+}
+
+static void
+check_and_join(struct request *r, struct join *j)
+{
+	const char *host = r->queue->conn->address;
+
 	r->state = new_member_id(r);
-	if (!kt_done(&r->reader) || r->state == NULL) {
+	if (r->state == NULL) {
 		request_reject(r);
 		return;
 	}
-	j.session_ms = session < 0 ? 0 : (uint64_t)session;
-	j.rebalance_ms = rebalance < 0 ? 0 : (uint64_t)rebalance;
-	j.new_id = mp_span(r->state, strlen(r->state));
-	j.needs_id = r->version >= 4;
-	j.host = mp_span(host, strlen(host));
-	j.who = request_who(r);
+	j->new_id = mp_span(r->state, strlen(r->state));
+	j->host = mp_span(host, strlen(host));
+	j->who = request_who(r);
 	if (r->error == KAFKA_NONE)
-		r->error = rights_check_group(r, j.group);
+		r->error = rights_check_group(r, j->group);
 	if (r->error != KAFKA_NONE) {
 		respond_join_group(r, r->error, NULL, NULL, mp_span("", 0));
 		return;
 	}
-	rights_remove_strangers(r, &j);
+	rights_remove_strangers(r, j);
 	consumer_groups_join(
-	    coordinator_change(r->kafka), &j, r, coordinator_now_ms(r->kafka));
+	    coordinator_change(r->kafka), j, r, coordinator_now_ms(r->kafka));
+}
+
+static void
+join_group(struct request *r)
+{
+	struct join j = {.client = r->client,
+	    .needs_id = r->version >= 4,
+	    .can_skip_assignment = r->version >= SKIP_SINCE};
+	struct mp_buf protocols;
+
+	if (read_join(r, &j, &protocols))
+		check_and_join(r, &j);
+	mp_buf_release(&protocols);
 }
 
 static void
@@ -239,37 +234,92 @@ join_or_sync_release(struct request *r)
 
 /* ---- SyncGroup, Heartbeat, LeaveGroup ------------------------------------ */
 
+/* The protocol that SyncGroup names, and that its response repeats. */
+struct sync_protocol {
+	struct mp_span type, name;
+};
+
 static void
 respond_sync_group(
     void *waiter, enum kafka_error error, struct mp_span assignment)
 {
+	static const struct sync_protocol none;
 	struct request *r = waiter;
+	const struct sync_protocol *p = error == KAFKA_NONE ? r->state : &none;
 
 	request_put_throttle_time(r, 1);
 	kt_put_i16(&r->out, (int16_t)error);
-	kt_put_bytes(&r->out, assignment);
+	if (r->version >= SYNC_PROTOCOL_SINCE) {
+		field_put_text(r, &r->out, p->type);
+		field_put_text(r, &r->out, p->name);
+	}
+	field_put_bytes(r, &r->out, assignment);
+	field_put_end(r, &r->out);
 	request_respond(r);
+}
+
+/* Read the fields with which SyncGroup and Heartbeat begin. */
+static void
+read_membership(struct request *r)
+{
+	r->group = field_text(r);
+	r->generation = kt_i32(&r->reader);
+	r->member = field_text(r);
+	r->instance = read_instance(r, 3);
+}
+
+static enum kafka_error
+check_heartbeat(struct request *r)
+{
+	return coordinator_heartbeat(
+	    r->kafka, r->group, r->generation, r->member, r->instance);
+}
+
+/* Prefer the errors of a former member, because it recovers from them. */
+static enum kafka_error
+check_sync(struct request *r, const struct sync_protocol *p)
+{
+	const struct group *g = coordinator_find_group(r->kafka, r->group);
+	enum kafka_error error = rights_check_group(r, r->group);
+
+	if (error != KAFKA_NONE || g == NULL ||
+	    r->version < SYNC_PROTOCOL_SINCE ||
+	    (kt_equal(p->type, consumer_groups_text(&g->type)) &&
+		kt_equal(p->name, consumer_groups_text(&g->protocol))))
+		return error;
+	error = check_heartbeat(r);
+	return error != KAFKA_NONE ? error : KAFKA_INCONSISTENT_PROTOCOL;
 }
 
 static void
 sync_group_start(struct request *r)
 {
-	struct mp_span group = kt_text(&r->reader), member, instance, list;
-	int32_t generation = kt_i32(&r->reader), count;
+	struct sync_protocol *p = r->state = calloc(1, sizeof(*p));
+	struct mp_buf list;
+	int32_t count;
 
-	member = kt_text(&r->reader);
-	instance = read_instance(r, 3);
-	/* A client that is no longer a member may send empty names. */
-	list = read_pairs(r, &count, 0);
-	if (!field_end_request(r))
+	if (p == NULL) {
+		request_reject(r);
 		return;
-	r->error = rights_check_group(r, group);
-	if (r->error == KAFKA_NONE)
-		consumer_groups_sync(coordinator_change(r->kafka), group,
-		    member, instance, generation, list, count, r,
-		    coordinator_now_ms(r->kafka));
-	else
-		respond_sync_group(r, r->error, mp_span("", 0));
+	}
+	read_membership(r);
+	if (r->version >= SYNC_PROTOCOL_SINCE) {
+		p->type = field_text(r);
+		p->name = field_text(r);
+	}
+	/* A client that is no longer a member may send empty names. */
+	count = read_pairs(r, &list, 0);
+	if (field_end_request(r)) {
+		r->error = check_sync(r, p);
+		if (r->error == KAFKA_NONE)
+			consumer_groups_sync(coordinator_change(r->kafka),
+			    r->group, r->member, r->instance, r->generation,
+			    consumer_groups_text(&list), count, r,
+			    coordinator_now_ms(r->kafka));
+		else
+			respond_sync_group(r, r->error, mp_span("", 0));
+	}
+	mp_buf_release(&list);
 }
 
 static void
@@ -289,21 +339,37 @@ put_error(struct request *r, enum kafka_error error)
 static void
 heartbeat_start(struct request *r)
 {
-	struct mp_span group = kt_text(&r->reader), member, instance;
-	int32_t generation = kt_i32(&r->reader);
-
-	member = kt_text(&r->reader);
-	instance = read_instance(r, 3);
-	if (!kt_done(&r->reader)) {
-		request_reject(r);
+	read_membership(r);
+	if (!field_end_request(r))
 		return;
-	}
-	r->error = rights_check_group(r, group);
-	if (r->error == KAFKA_NONE)
-		r->error = coordinator_heartbeat(
-		    r->kafka, group, generation, member, instance);
-	put_error(r, r->error);
+	r->error = rights_check_group(r, r->group);
+	put_error(r, r->error == KAFKA_NONE ? check_heartbeat(r) : r->error);
+	field_put_end(r, &r->out);
 	request_respond(r);
+}
+
+static void
+read_leaving_member(struct request *r, struct part *p)
+{
+	p->topic = field_name(r); /* member ID */
+	p->data = read_instance(r, 3);
+	if (r->version >= 5)
+		(void)field_text(r); /* reason */
+	field_end(r);
+}
+
+static void
+put_left_members(struct request *r)
+{
+	const uint32_t count = r->error == KAFKA_NONE ? r->parts : 0;
+
+	field_put_count(r, &r->out, count);
+	for (uint32_t i = 0; i < count; i++) {
+		field_put_text(r, &r->out, r->part[i].topic);
+		field_put_text(r, &r->out, r->part[i].data);
+		kt_put_i16(&r->out, (int16_t)r->part[i].error);
+		field_put_end(r, &r->out);
+	}
 }
 
 /*
@@ -313,39 +379,27 @@ heartbeat_start(struct request *r)
 static void
 leave_group_start(struct request *r)
 {
-	struct mp_span group = kt_text(&r->reader);
-	int32_t count = r->version >= 3 ? kt_count(&r->reader, 2 + 2) : 1;
-	enum kafka_error error = KAFKA_NONE;
+	const struct mp_span group = field_text(r);
+	const bool is_list = r->version >= 3;
 	struct part *p;
 
-	for (int32_t i = 0; i < count && !r->reader.is_bad; i++) {
-		p = request_add_part(r);
-		if (p == NULL)
-			return;
-		p->topic = kt_text(&r->reader); /* member ID */
-		p->data = read_instance(r, 3);
-	}
-	if (!kt_done(&r->reader)) {
-		request_reject(r);
+	if (is_list)
+		(void)request_read_list(r, 2 + 2, read_leaving_member);
+	else if ((p = request_add_part(r)) != NULL)
+		read_leaving_member(r, p);
+	if (r->is_done || !field_end_request(r))
 		return;
-	}
 	r->error = rights_check_group(r, group);
 	for (uint32_t i = 0; i < r->parts && r->error == KAFKA_NONE; i++) {
 		p = &r->part[i];
 		p->error = consumer_groups_leave(coordinator_change(r->kafka),
 		    group, p->topic, p->data, coordinator_now_ms(r->kafka));
-		error = p->error;
 	}
 	put_error(
-	    r, r->version >= 3 || r->error != KAFKA_NONE ? r->error : error);
-	if (r->version >= 3) {
-		kt_put_i32(&r->out, (int32_t)r->parts);
-		for (uint32_t i = 0; i < r->parts; i++) {
-			kt_put_text(&r->out, r->part[i].topic);
-			kt_put_text(&r->out, r->part[i].data);
-			kt_put_i16(&r->out, (int16_t)r->part[i].error);
-		}
-	}
+	    r, is_list || r->error != KAFKA_NONE ? r->error : r->part[0].error);
+	if (is_list)
+		put_left_members(r);
+	field_put_end(r, &r->out);
 	request_respond(r);
 }
 
@@ -373,411 +427,8 @@ consumer_group_heartbeat_start(struct request *r)
 	request_respond(r);
 }
 
-/* ---- ListGroups, DescribeGroups, DeleteGroups ---------------------------- */
-
-static const char *
-state_name(const struct group *g)
-{
-	static const char *const state[] = {
-	    [GROUP_EMPTY] = "Empty",
-	    [GROUP_PREPARING] = "PreparingRebalance",
-	    [GROUP_COMPLETING] = "CompletingRebalance",
-	    [GROUP_STABLE] = "Stable",
-	};
-
-	return state[g->state];
-}
-
-/*
- * Read one page of a stream.positions reply, which lists the consumer groups
- * that have committed offsets.  The list includes groups without members, which
- * consumer_group.c does not track.
- */
-static int
-read_reader_page(const struct client_reply *reply, struct mp_cur *list,
-    uint32_t *count, bool *more)
-{
-	struct mp_map m;
-
-	*more = false;
-	return reply->status != WIRE_OK || reply_map(reply, &m) < 0 ||
-		       mp_opt_bool(&m, "more", more) < 0 ||
-		       reply_list(&m, "readers", list, count) < 0
-		   ? -1
-		   : 0;
-}
-
-/*
- * Call as this process, because a client with a prefix rule may not list all
- * readers.  The caller checks the right for each consumer group.
- */
-static void
-query_readers(struct request *r, struct part *p, uint32_t group,
-    struct mp_span reader, struct mp_span after, request_cb *cb)
-{
-	struct mp_buf b;
-
-	slots_put_reader_query(&b, reader, after);
-	request_call_internal(
-	    r, p, group, "stream.positions", &b, CLIENT_READ, cb);
-}
-
-/*
- * Types of filters in ListGroups.  Each requested group state or group type is
- * stored as a part, with the filter type in `number`.
- */
-enum { BY_STATE, BY_TYPE };
-
-static void
-read_filter(struct request *r, int32_t number)
-{
-	struct part *p;
-
-	for (int32_t n = kt_compact_count(&r->reader, 1);
-	     n > 0 && !r->reader.is_bad; n--) {
-		p = request_add_part(r);
-		if (p == NULL)
-			return;
-		p->topic = kt_compact(&r->reader);
-		p->number = number;
-	}
-}
-
-static bool
-matches_filter(const struct request *r, int32_t number, const char *name)
-{
-	bool is_any = false;
-	const struct part *p;
-
-	for (uint32_t i = 0; i < r->parts; i++) {
-		p = &r->part[i];
-		if (p->number != number)
-			continue;
-		if (p->topic.len == strlen(name) &&
-		    strncasecmp((const char *)p->topic.p, name, p->topic.len) ==
-			0)
-			return true;
-		is_any = true;
-	}
-	return !is_any;
-}
-
-static void
-put_listed_group(struct request *r, struct mp_span id, struct mp_span type,
-    const char *state)
-{
-	if (!matches_filter(r, BY_STATE, state) ||
-	    !matches_filter(r, BY_TYPE, CLASSIC))
-		return;
-	r->listed++;
-	field_put_text(r, &r->out, id);
-	field_put_text(r, &r->out, type);
-	if (r->version >= 4)
-		field_put_str(r, &r->out, state);
-	if (r->version >= 5)
-		field_put_str(r, &r->out, CLASSIC);
-	field_put_end(r, &r->out);
-}
-
-/*
- * List the consumer groups that have committed offsets, but no members.  Skip a
- * consumer group unless it is assigned to the stream group that sent the reply.
- */
-static void
-on_listed_readers(
-    struct request *r, struct part *p, const struct client_reply *reply)
-{
-	struct mp_cur list, c = mp_cur_span(reply->result);
-	const struct kafka *k = r->kafka;
-	struct mp_span id = {NULL, 0};
-	const struct streams *s;
-	uint64_t group;
-	uint32_t count;
-	struct mp_map m;
-	bool more;
-
-	(void)p;
-	if (read_reader_page(reply, &list, &count, &more) < 0 ||
-	    mp_read_mapping(&c, &m) < 0 || mp_get_u64(&m, "group", &group) < 0)
-		return;
-	for (; count > 0; count--) {
-		if (mp_read_mapping(&list, &m) < 0 ||
-		    mp_get_bytes(&m, "reader", &id, SIZE_MAX) < 0)
-			return;
-		s = coordinator_streams(k, id);
-		if (s == NULL || s->group != group ||
-		    coordinator_find_group(k, id) != NULL ||
-		    !rights_owns_group(r, id))
-			continue;
-		put_listed_group(
-		    r, id, mp_span("consumer", strlen("consumer")), "Empty");
-	}
-	if (more && id.len > 0)
-		query_readers(r, NULL, (uint32_t)group, mp_span("", 0), id,
-		    on_listed_readers);
-}
-
-static void
-list_groups_start(struct request *r)
-{
-	const struct cluster *c = &r->kafka->cluster;
-	const struct group *g;
-
-	if (r->version >= 4)
-		read_filter(r, BY_STATE);
-	if (r->version >= 5)
-		read_filter(r, BY_TYPE);
-	field_end(r);
-	if (r->is_done || !kt_done(&r->reader)) {
-		if (!r->is_done)
-			request_reject(r);
-		return;
-	}
-	/* Clients ask each server for the groups that it coordinates, and merge
-	 * the lists. */
-	put_error(r, KAFKA_NONE);
-	r->list_at = r->out.len;
-	for (g = consumer_groups_first(r->kafka->groups); g != NULL;
-	     g = TAILQ_NEXT(g, link)) {
-		if (g->count == 0 || !rights_may_join(r, g))
-			continue;
-		put_listed_group(r, consumer_groups_text(&g->id),
-		    consumer_groups_text(&g->type), state_name(g));
-	}
-	for (unsigned i = 0; i < c->groups; i++)
-		if (coordinator_leads(r->kafka, &c->streams[i]) &&
-		    rights_may_read_in(r, mp_span(NULL, 0), &c->streams[i]))
-			query_readers(r, NULL, c->streams[i].group,
-			    mp_span("", 0), mp_span(NULL, 0),
-			    on_listed_readers);
-}
-
-static void
-list_groups_respond(struct request *r)
-{
-	struct mp_buf list;
-
-	mp_buf_init(&list);
-	if (r->out.failed) {
-		request_respond(r);
-		return;
-	}
-	mp_put_raw(&list, r->out.data + r->list_at, r->out.len - r->list_at);
-	r->out.len = r->list_at;
-	field_put_list(r, &r->out, (uint32_t)r->listed, &list);
-	field_put_end(r, &r->out);
-	mp_buf_release(&list);
-	request_respond(r);
-}
-
-static void
-read_group_name(struct request *r, struct part *p)
-{
-	p->topic = kt_text(&r->reader);
-	p->error = p->topic.len == 0 ? KAFKA_INVALID_GROUP_ID
-				     : rights_check_group(r, p->topic);
-	if (p->error == KAFKA_NONE)
-		p->group = coordinator_streams(r->kafka, p->topic)->group;
-}
-
-/*
- * Process the reply for a consumer group without members.  Set p->is_due if the
- * group has committed offsets.
- */
-static void
-on_described_reader(
-    struct request *r, struct part *p, const struct client_reply *reply)
-{
-	struct mp_cur list;
-	uint32_t count;
-	bool more;
-
-	(void)r;
-	if (reply->status != WIRE_OK)
-		p->error = kafka_group_error_of(reply->error);
-	else if (read_reader_page(reply, &list, &count, &more) == 0)
-		p->is_due = count > 0;
-}
-
-static void
-describe_groups_start(struct request *r)
-{
-	struct part *p;
-
-	if (!request_read_list(r, 2, read_group_name))
-		return;
-	if (r->version >= 3)
-		r->wants_operations = kt_i8(&r->reader) != 0;
-	if (!kt_done(&r->reader)) {
-		request_reject(r);
-		return;
-	}
-	for (uint32_t i = 0; i < r->parts; i++) {
-		p = &r->part[i];
-		if (p->error != KAFKA_NONE ||
-		    coordinator_find_group(r->kafka, p->topic) != NULL)
-			continue;
-		if (rights_owns_group(r, p->topic))
-			query_readers(r, p, p->group, p->topic,
-			    mp_span(NULL, 0), on_described_reader);
-		else
-			p->error = rights_refuse_group(r, p->topic);
-	}
-}
-
-/* Write the address of a member as Kafka does, with a leading slash. */
-static void
-put_host(struct request *r, const struct member *m)
-{
-	const struct mp_span address = consumer_groups_text(&m->host);
-	char text[CONN_ADDRESS_MAX + 1];
-
-	(void)snprintf(text, sizeof(text), "/%.*s", (int)address.len,
-	    (const char *)address.p);
-	kt_put_str(&r->out, text);
-}
-
-static void
-put_group(struct request *r, const struct part *p, const struct group *g)
-{
-	const struct member *m;
-
-	kt_put_i16(&r->out, (int16_t)p->error);
-	kt_put_text(&r->out, p->topic);
-	if (g == NULL) {
-		kt_put_str(&r->out, p->error != KAFKA_NONE ? ""
-				    : p->is_due		   ? "Empty"
-							   : "Dead");
-		kt_put_str(&r->out, p->is_due ? "consumer" : "");
-		kt_put_str(&r->out, "");
-		kt_put_i32(&r->out, 0);
-	} else {
-		kt_put_str(&r->out, state_name(g));
-		kt_put_text(&r->out, consumer_groups_text(&g->type));
-		kt_put_text(&r->out, consumer_groups_text(&g->protocol));
-		kt_put_i32(&r->out, (int32_t)g->count);
-		TAILQ_FOREACH (m, &g->members, link) {
-			kt_put_text(&r->out, consumer_groups_text(&m->id));
-			if (r->version >= 4)
-				kt_put_text(&r->out,
-				    m->instance.len == 0
-					? mp_span(NULL, 0)
-					: consumer_groups_text(&m->instance));
-			kt_put_text(&r->out, consumer_groups_text(&m->client));
-			put_host(r, m);
-			kt_put_bytes(&r->out, member_metadata(g, m));
-			kt_put_bytes(
-			    &r->out, consumer_groups_text(&m->assignment));
-		}
-	}
-	if (r->version >= 3)
-		kt_put_i32(&r->out, r->wants_operations ? ALLOWED : INT32_MIN);
-}
-
-/*
- * Describe each group only once, and refuse repeated names.  Otherwise a small
- * request could produce a response that exhausts memory.
- */
-static void
-describe_groups_respond(struct request *r)
-{
-	struct consumer_groups *groups = r->kafka->groups;
-	uint64_t list_id = ++r->kafka->last_list_id;
-	const struct group *g;
-	struct part *p;
-
-	request_put_throttle_time(r, 1);
-	kt_put_i32(&r->out, (int32_t)r->parts);
-	for (uint32_t i = 0; i < r->parts; i++) {
-		p = &r->part[i];
-		/* Members may have joined since the right was checked. */
-		g = consumer_groups_find(groups, p->topic);
-		if (p->error == KAFKA_NONE && g != NULL &&
-		    !rights_may_join(r, g))
-			p->error = KAFKA_GROUP_AUTHORIZATION_FAILED;
-		g = p->error == KAFKA_NONE ? consumer_groups_find_unlisted(
-						 groups, p->topic, list_id)
-					   : NULL;
-		if (g == NULL && p->error == KAFKA_NONE &&
-		    consumer_groups_find(groups, p->topic) != NULL)
-			p->error = KAFKA_INVALID_REQUEST;
-		put_group(r, p, g);
-	}
-	request_respond(r);
-}
-
-static void
-on_group_deleted(
-    struct request *r, struct part *p, const struct client_reply *reply)
-{
-	uint64_t rev;
-
-	if (reply->status == WIRE_CONDITION)
-		p->error = KAFKA_NOT_COORDINATOR;
-	else if (reply->status != WIRE_OK)
-		p->error = kafka_group_error_of(reply->error);
-	else if (coordinator_is_fenced(r->kafka, p->topic, reply))
-		p->error = KAFKA_COORDINATOR_LOADING;
-	else if (!own_keys_succeeded(reply, &rev))
-		p->error = KAFKA_GROUP_NOT_FOUND;
-}
-
-static void
-delete_group(struct request *r, struct part *p)
-{
-	const bool has_fences = coordinator_has_fences(r->kafka, p->topic);
-	struct mp_buf b;
-
-	/* Raise the fence, so that no earlier commit revives the group. */
-	(void)coordinator_change(r->kafka);
-	mp_buf_init(&b);
-	mp_put_array(&b, 1 + has_fences);
-	mp_put_bin(&b, p->topic.p, p->topic.len);
-	if (has_fences)
-		coordinator_put_fence(&b, r->kafka, p->topic, 0);
-	request_call(r, p, p->group, "stream.forget", &b, 0, REQUEST_MS,
-	    on_group_deleted);
-}
-
-static void
-delete_groups_start(struct request *r)
-{
-	struct part *p;
-
-	if (!request_read_list(r, 2, read_group_name))
-		return;
-	if (!kt_done(&r->reader)) {
-		request_reject(r);
-		return;
-	}
-	for (uint32_t i = 0; i < r->parts; i++) {
-		p = &r->part[i];
-		if (p->error == KAFKA_NONE &&
-		    coordinator_find_group(r->kafka, p->topic) != NULL)
-			p->error = KAFKA_NON_EMPTY_GROUP;
-		if (p->error == KAFKA_NONE)
-			delete_group(r, p);
-	}
-}
-
-static void
-delete_groups_respond(struct request *r)
-{
-	request_put_throttle_time(r, 0);
-	kt_put_i32(&r->out, (int32_t)r->parts);
-	for (uint32_t i = 0; i < r->parts; i++) {
-		kt_put_text(&r->out, r->part[i].topic);
-		kt_put_i16(&r->out, (int16_t)r->part[i].error);
-	}
-	request_respond(r);
-}
-
 const struct consumer_groups_events consumer_responses = {
     respond_join_group, respond_sync_group};
-
-const struct api_handler find_coordinator_handler = {
-    .start = find_coordinator_start,
-};
 
 const struct api_handler join_group_handler = {
     .start = join_group_start,
@@ -797,21 +448,6 @@ const struct api_handler sync_group_handler = {
     .start = sync_group_start,
     .end_wait = sync_group_end_wait,
     .release = join_or_sync_release,
-};
-
-const struct api_handler describe_groups_handler = {
-    .start = describe_groups_start,
-    .respond = describe_groups_respond,
-};
-
-const struct api_handler list_groups_handler = {
-    .start = list_groups_start,
-    .respond = list_groups_respond,
-};
-
-const struct api_handler delete_groups_handler = {
-    .start = delete_groups_start,
-    .respond = delete_groups_respond,
 };
 
 const struct api_handler consumer_group_heartbeat_handler = {

@@ -107,6 +107,8 @@ rights_check_group(struct request *r, struct mp_span group)
 
 	assert((needs & (NEEDS_JOIN_GROUP | NEEDS_READ_GROUP |
 			    NEEDS_WRITE_GROUP)) != 0);
+	if (group.len == 0 || group.len > GROUPS_NAME_MAX)
+		return KAFKA_INVALID_GROUP_ID;
 	if (!coordinator_is_here(r->kafka, group))
 		return KAFKA_NOT_COORDINATOR;
 	if ((needs & NEEDS_JOIN_GROUP) == 0)

@@ -16,8 +16,8 @@ struct join;
 struct request;
 
 /*
- * Check that this server coordinates the consumer group, and then the right for
- * the group.
+ * Check the name of the consumer group, then that this server coordinates it,
+ * and then the right for the group.
  */
 enum kafka_error rights_check_group(struct request *, struct mp_span group);
 /* Log a refusal for a consumer group, and return its error. */

@@ -15,6 +15,7 @@
 
 /* limit for the metadata of a commit, as in Kafka */
 #define METADATA_LEN_MAX 4096
+#define OFFSETS_MAX 4096 /* of a consumer group, as in raftd */
 /* size of an offset without its topic and metadata */
 #define OFFSET_HEAD_MAX 32
 /* size of a commit without its offsets and group name */
@@ -33,10 +34,10 @@ read_offset_to_commit(struct request *r, struct part *p)
 {
 	p->offset = kt_i64(&r->reader);
 	if (r->version >= 6)
-		(void)kt_i32(&r->reader); /* epoch */
+		p->committed_epoch = kt_i32(&r->reader);
 	if (r->version == 1)
 		(void)kt_i64(&r->reader); /* time of the commit */
-	p->data = kt_text(&r->reader);
+	p->data = field_text(r);
 }
 
 static enum kafka_error
@@ -94,17 +95,21 @@ static void
 put_committed_offset(struct mp_buf *b, const struct part *p)
 {
 	const struct request *r = p->request;
-	const uint64_t id = cluster_topic_id(r->kafka,
-	    coordinator_streams(r->kafka, r->group)->group, p->topic_id);
+	const struct streams *s = coordinator_streams(r->kafka, r->group);
+	const uint64_t id = cluster_topic_id(r->kafka, s->group, p->topic_id);
+	const bool has_epoch =
+	    p->committed_epoch >= 0 && s->level >= FSM_LEVEL_TIMERS;
 
-	mp_put_array(b, 4 + (id != 0));
+	mp_put_array(b, has_epoch ? 6 : 4 + (id != 0));
 	mp_put_strn(b, p->topic.p, p->topic.len);
 	mp_put_u64(b, (uint64_t)p->number);
 	mp_put_u64(b, (uint64_t)p->offset);
 	mp_put_bin(
 	    b, p->data.p == NULL ? (const void *)"" : p->data.p, p->data.len);
-	if (id != 0)
+	if (id != 0 || has_epoch)
 		mp_put_u64(b, id);
+	if (has_epoch)
+		mp_put_u64(b, (uint64_t)p->committed_epoch);
 }
 
 /* r->state points to the counter of pending commits of a coordinator slot. */
@@ -274,10 +279,12 @@ wait_for_store(struct request *r)
 static void
 check_and_commit(struct request *r)
 {
-	enum kafka_error error = r->group.len == 0
-				     ? KAFKA_INVALID_GROUP_ID
-				     : rights_check_group(r, r->group);
+	enum kafka_error error = rights_check_group(r, r->group);
+	uint32_t next;
 
+	if (error == KAFKA_NONE &&
+	    count_offsets(r, 0, SIZE_MAX, &next) > OFFSETS_MAX)
+		error = KAFKA_INVALID_COMMIT_SIZE;
 	if (error == KAFKA_NONE)
 		error = check_member_and_producer(r);
 	if (error == KAFKA_NONE && r->generation >= 0 &&
@@ -305,17 +312,18 @@ commit_valid_offsets(struct request *r)
 static void
 offset_commit_start(struct request *r)
 {
-	r->group = kt_text(&r->reader);
+	r->group = field_text(r);
 	r->generation = -1;
 	if (r->version >= 1) {
 		r->generation = kt_i32(&r->reader);
-		r->member = kt_text(&r->reader);
+		r->member = field_text(r);
 	}
 	if (r->version >= 7)
-		r->instance = kt_text(&r->reader);
+		r->instance = field_text(r);
 	if (r->version >= 2 && r->version <= 4)
 		(void)kt_i64(&r->reader); /* retention time */
-	if (request_read_parts(r, 4 + 8 + 2, read_offset_to_commit))
+	if (request_read_parts(r, 4 + 8 + 2, read_offset_to_commit) &&
+	    field_end_request(r))
 		offset_commit_look_up(r, commit_valid_offsets);
 }
 
@@ -330,6 +338,7 @@ offset_commit_respond(struct request *r)
 {
 	request_put_throttle_time(r, 3);
 	request_put_parts(r, offset_commit_put_error);
+	field_put_end(r, &r->out);
 	request_respond(r);
 }
 
@@ -340,7 +349,7 @@ read_transactional_offset(struct request *r, struct part *p)
 {
 	p->offset = kt_i64(&r->reader);
 	if (r->version >= 2)
-		(void)kt_i32(&r->reader); /* epoch */
+		p->committed_epoch = kt_i32(&r->reader);
 	p->data = field_text(r);
 }
 

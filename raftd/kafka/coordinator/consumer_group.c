@@ -552,7 +552,8 @@ has_same_topics(const struct member *m, const struct join *j)
  * new member subscribes to the same topics, no rebalance is necessary.  If the
  * old member was the leader, the response names the old member ID as the
  * leader.  The client therefore does not assign partitions again, but fetches
- * its assignment like any other member.
+ * its assignment like any other member.  A client that can skip the assignment
+ * learns that it leads, so that it watches for new partitions (KIP-814).
  */
 static void
 replace_instance(struct consumer_groups *gs, struct group *g, struct member *m,
@@ -574,8 +575,9 @@ replace_instance(struct consumer_groups *gs, struct group *g, struct member *m,
 		m->joining = NULL;
 		g->is_unstored = true;
 		respond_join(gs, waiter, KAFKA_NONE, g, m,
-		    is_leader ? consumer_groups_text(&old)
-			      : consumer_groups_text(&g->leader->id));
+		    is_leader && !j->can_skip_assignment
+			? consumer_groups_text(&old)
+			: consumer_groups_text(&g->leader->id));
 	} else {
 		start_rebalance(gs, g, now);
 		start_if_ready(gs, g, now);

@@ -47,6 +47,7 @@
 #define GROUPS_MAX 10000
 #define GROUPS_BYTES_MAX (256u << 20)
 #define GROUPS_ID_MAX 256
+#define GROUPS_NAME_MAX 255 /* raftd stores no longer name of a reader */
 /* The limit leaves new groups enough generations. */
 #define GROUPS_FLOOR_MAX (INT32_MAX / 4)
 #define GROUPS_SESSION_MS_MIN 1000
@@ -119,6 +120,7 @@ struct join {
 	struct mp_span who;    /* see member_who() */
 	struct mp_span new_id; /* member ID to use if the client has none */
 	bool needs_id;	       /* the client must join again with the new ID */
+	bool can_skip_assignment;
 	struct mp_span protocols;
 	int32_t protocol_count;
 	uint64_t session_ms, rebalance_ms;
@@ -127,7 +129,8 @@ struct join {
 struct consumer_groups_events {
 	/* Report the result of a JoinGroup request.  After an error, the member
 	 * is NULL.  After MEMBER_ID_REQUIRED, the client must use the new ID.
-	 * `leader` is the member ID of the leader. */
+	 * `leader` is the member ID of the leader.  If the group is stable,
+	 * the leader must not assign partitions. */
 	void (*joined)(void *waiter, enum kafka_error, const struct group *,
 	    const struct member *, struct mp_span leader);
 	void (*synced)(
@@ -257,6 +260,14 @@ static inline struct mp_span
 consumer_groups_text(const struct mp_buf *b)
 {
 	return mp_span(b->data == NULL ? (const uint8_t *)"" : b->data, b->len);
+}
+
+/* Return group.instance.id.  The pointer is NULL if the member has none. */
+static inline struct mp_span
+member_instance(const struct member *m)
+{
+	return m->instance.len > 0 ? consumer_groups_text(&m->instance)
+				   : mp_span(NULL, 0);
 }
 
 /*

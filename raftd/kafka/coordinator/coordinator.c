@@ -353,14 +353,11 @@ update_homes(struct kafka *k)
 }
 
 bool
-coordinator_recheck(struct request *r)
+coordinator_recheck_group(struct request *r, struct mp_span group)
 {
 	struct kafka *k = r->kafka;
-	const struct kt_reader unread = r->reader;
-	const struct mp_span group = field_text(r);
 	const struct streams *s = coordinator_streams(k, group);
 
-	r->reader = unread;
 	update_homes(k);
 	if (s == NULL || coordinator_is_here(k, group))
 		return false;
@@ -372,6 +369,41 @@ coordinator_recheck(struct request *r)
 	r->is_rechecked = true;
 	cluster_refresh(r, s->group);
 	return true;
+}
+
+bool
+coordinator_recheck(struct request *r)
+{
+	const struct kt_reader unread = r->reader;
+	const struct mp_span group = field_text(r);
+
+	r->reader = unread;
+	return coordinator_recheck_group(r, group);
+}
+
+uint64_t
+coordinator_list_version(struct kafka *k)
+{
+	uint64_t version = 1;
+
+	update_homes(k);
+	for (unsigned i = 0; i < k->cluster.groups; i++) {
+		const struct streams *s = &k->cluster.streams[i];
+		const struct home *h = home_of(k, s);
+
+		if (!s->is_deleted &&
+		    (s->leader == -1 || (h->leads && !h->is_loaded)))
+			return 0;
+		version += 2 * h->tenure - h->leads;
+	}
+	return version;
+}
+
+bool
+coordinator_delays_list(struct request *r)
+{
+	return coordinator_list_version(r->kafka) == 0 &&
+	       request_may_retry(r, WAIT_MS) && request_delay(r, PAUSE_MS);
 }
 
 /* ---- storing ------------------------------------------------------------- */
@@ -459,8 +491,7 @@ is_deposed(const struct client_reply *r)
 static enum store_result
 result_of_store(const struct client_reply *r)
 {
-	/* A group whose name raftd refuses can never be stored. */
-	if (r->status == WIRE_OK || r->status == WIRE_USAGE)
+	if (r->status == WIRE_OK)
 		return STORE_DONE;
 	return is_refused(r) ? STORE_REFUSED : STORE_FAILED;
 }

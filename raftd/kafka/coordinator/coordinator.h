@@ -73,6 +73,17 @@ struct consumer_groups *coordinator_change(struct kafka *);
  * request now has to wait for the check.
  */
 bool coordinator_recheck(struct request *);
+bool coordinator_recheck_group(struct request *, struct mp_span group);
+/*
+ * Clients ask each server for the groups or transactional IDs that it
+ * coordinates, and merge the lists.  Return 0 if the result could be
+ * incomplete: this server is loading, or a stream group has no leader.
+ * Otherwise return a number that changes when this server gains or loses a
+ * stream group.
+ */
+uint64_t coordinator_list_version(struct kafka *);
+/* Return true if the request now waits briefly for a version other than 0. */
+bool coordinator_delays_list(struct request *);
 /* Process the polled value of OWN_KEYS_GENERATION. */
 void coordinator_read_floor(struct kafka *, struct mp_span value, uint64_t rev);
 /* Mark the slots (coordinator_slots.h) of all consumer groups with members. */

@@ -182,6 +182,15 @@ transaction_has_target(const struct transaction_record *t, uint64_t target)
 	return !t->lists_targets || (i < t->targets && t->target[i] == target);
 }
 
+bool
+transaction_lists_partitions(const struct transaction_record *t)
+{
+	for (unsigned i = 0; i < t->targets; i++)
+		if (t->target[i] % (1u << TARGET_NUMBER_BITS) <= UINT16_MAX)
+			return true;
+	return false;
+}
+
 void
 transaction_add_target(
     struct transaction_record *t, uint64_t target, size_t len_max)
@@ -234,14 +243,14 @@ transaction_has_timed_out(
 
 static void
 put_record(struct mp_buf *b, struct mp_span id,
-    const struct transaction_record *t, uint64_t now_ms)
+    const struct transaction_record *t, int64_t time)
 {
 	const bool lists = t->state == TRANSACTION_OPEN && t->lists_targets;
 	char text[TEXT_MAX];
 	size_t len = (size_t)snprintf(text, sizeof(text),
 	    "%" PRId64 " %d %" PRId64 " %d %" PRId32 " %lld %s %" PRIu64,
 	    t->producer, t->epoch, t->old_producer, t->old_epoch, t->timeout_ms,
-	    (long long)(now_ms / 1000), state_names[t->state], t->number);
+	    (long long)time, state_names[t->state], t->number);
 
 	for (unsigned i = 0; i < t->groups.count; i++)
 		len += (size_t)snprintf(text + len, sizeof(text) - len,
@@ -285,7 +294,8 @@ transaction_put_write(struct mp_buf *b, struct mp_span id,
 	if (to == NULL)
 		own_keys_delete(b, record_key(id));
 	else
-		put_record(b, id, to, now_ms);
+		put_record(b, id, to,
+		    is_open && !ends ? from->time : (int64_t)(now_ms / 1000));
 	if (ends)
 		put_notes(b, id, from,
 		    to != NULL && to->state == TRANSACTION_COMMITTED);

@@ -62,7 +62,9 @@ struct transaction_record {
 	int64_t old_producer;
 	int16_t old_epoch;
 	int32_t timeout_ms;
-	int64_t time; /* of the last write, in seconds since 1970 */
+	/* seconds since 1970: the start of an open transaction, or else the
+	 * last write */
+	int64_t time;
 	enum transaction_state state;
 	/* revision of the record before the transaction began */
 	uint64_t number;
@@ -95,6 +97,11 @@ void transaction_add_group(struct transaction_groups *, uint32_t group);
 uint64_t transaction_partition_target(struct mp_span topic, uint16_t number);
 uint64_t transaction_offsets_target(struct mp_span consumers);
 bool transaction_has_target(const struct transaction_record *, uint64_t target);
+/*
+ * Return true if the record lists the partitions of its open transaction.  With
+ * transaction version 2, the client does not announce them.
+ */
+bool transaction_lists_partitions(const struct transaction_record *);
 /* Add a target.  Drop the list if the record could exceed len_max bytes. */
 void transaction_add_target(
     struct transaction_record *, uint64_t target, size_t len_max);
