@@ -187,6 +187,25 @@ check_transactional(
 		   : error;
 }
 
+/*
+ * Refuse a batch without the transactional flag if the request names the ID of
+ * its producer, and that producer is fenced or has an open transaction.
+ */
+static enum kafka_error
+check_plain(const struct transaction *t, const struct batch *batch)
+{
+	const enum kafka_error error =
+	    transaction_check_producer(t, batch->producer, batch->epoch);
+
+	if (batch->producer < 0 || error == KAFKA_INVALID_PRODUCER_MAPPING)
+		return KAFKA_NONE;
+	if (error == KAFKA_NONE && t->record.state == TRANSACTION_OPEN)
+		return KAFKA_INVALID_TRANSACTION_STATE;
+	return error == KAFKA_COORDINATOR_NOT_AVAILABLE
+		   ? KAFKA_NOT_ENOUGH_REPLICAS
+		   : error;
+}
+
 static void
 append_batch(struct request *r, struct part *p, size_t *work)
 {
@@ -204,6 +223,8 @@ append_batch(struct request *r, struct part *p, size_t *work)
 		p->error = correct_time(&data, &batch, last_time, &made);
 	if (p->error == KAFKA_NONE && batch.is_transactional)
 		p->error = check_transactional(r, p, &batch);
+	else if (p->error == KAFKA_NONE && r->transaction != NULL)
+		p->error = check_plain(r->transaction, &batch);
 	if (p->error != KAFKA_NONE) {
 		mp_buf_release(&made);
 		return;
