@@ -100,7 +100,7 @@ compare_parts(const void *a, const void *b)
 
 /*
  * Copy each offset in `list` to the matching partition in r->part[].  If an
- * open transaction has written the offsets, report an error instead.
+ * open transaction has written the offsets, also set is_due.
  */
 static int
 copy_offsets(
@@ -124,11 +124,15 @@ copy_offsets(
 				      sizeof(struct part *), compare_parts);
 		if (found == NULL)
 			continue;
-		if (is_pending)
-			(*found)->error = KAFKA_UNSTABLE_OFFSET_COMMIT;
-		(*found)->offset = is_pending ? NO_OFFSET : (int64_t)at.offset;
-		(*found)->committed_epoch = is_pending ? -1 : at.epoch;
-		(*found)->data = at.metadata;
+		while (found > sorted && compare_parts(found - 1, &key) == 0)
+			found--;
+		for (; *found != NULL && compare_parts(found, &key) == 0;
+		     found++) {
+			(*found)->is_due = is_pending;
+			(*found)->offset = (int64_t)at.offset;
+			(*found)->committed_epoch = at.epoch;
+			(*found)->data = at.metadata;
+		}
 	}
 	free(sorted);
 	return ret;
@@ -185,12 +189,65 @@ add_all_offsets(struct request *r, struct mp_cur *list, uint32_t count)
 static void
 put_fetched_offset(struct request *r, const struct part *p)
 {
-	kt_put_i64(&r->out, p->offset);
+	const enum kafka_error error = p->error == KAFKA_NONE && p->is_due
+					   ? KAFKA_UNSTABLE_OFFSET_COMMIT
+					   : p->error;
+	const bool has_data = error == KAFKA_NONE && p->data.p != NULL;
+
+	kt_put_i64(&r->out, has_data ? p->offset : NO_OFFSET);
 	if (r->version >= 5)
-		kt_put_i32(&r->out, p->committed_epoch);
-	field_put_text(
-	    r, &r->out, p->data.p == NULL ? mp_span("", 0) : p->data);
-	kt_put_i16(&r->out, (int16_t)p->error);
+		kt_put_i32(&r->out, has_data ? p->committed_epoch : -1);
+	field_put_text(r, &r->out, has_data ? p->data : mp_span("", 0));
+	kt_put_i16(&r->out, (int16_t)error);
+}
+
+/* Give the parts of all offsets their UUIDs, and drop deleted topics. */
+static void
+add_uuids(struct request *r)
+{
+	struct mp_buf uuid;
+	uint32_t kept = 0;
+
+	mp_buf_init(&uuid);
+	for (uint32_t i = 0; i < r->parts; i++) {
+		const struct topic *t = partitions_topic_of(&r->part[i]);
+		struct part *p = &r->part[kept];
+
+		if (t == NULL)
+			continue;
+		*p = r->part[i];
+		mp_buf_reset(&uuid);
+		topic_uuid_put(&uuid, p->topic, t->id);
+		if (kept++ > 0 && p[-1].topic_number == p->topic_number)
+			p->uuid = p[-1].uuid;
+		else if (!uuid.failed)
+			p->uuid =
+			    request_copy(r, consumer_groups_text(&uuid)).p;
+		if (p->uuid == NULL)
+			r->error = KAFKA_COORDINATOR_LOADING;
+	}
+	r->parts = kept;
+	mp_buf_release(&uuid);
+}
+
+/*
+ * Check the UUIDs after the offsets were read by name.  The offsets could
+ * otherwise belong to a later topic with the same name.
+ */
+static void
+check_uuids(struct request *r)
+{
+	for (uint32_t i = 0; i < r->parts; i++) {
+		struct part *p = &r->part[i];
+
+		if (p->error != KAFKA_NONE &&
+		    p->error != KAFKA_UNKNOWN_TOPIC_ID)
+			r->error = KAFKA_COORDINATOR_LOADING;
+		else if (!r->wants_all && partitions_topic_of(p) == NULL)
+			p->error = KAFKA_UNKNOWN_TOPIC_ID;
+	}
+	if (r->wants_all)
+		add_uuids(r);
 }
 
 static void
@@ -221,6 +278,8 @@ on_offsets_to_fetch(
 		ret = copy_offsets(r, &list, count, true);
 	if (ret < 0)
 		r->error = KAFKA_UNKNOWN_SERVER_ERROR;
+	else if (!r->is_done && request_has_uuids(r))
+		partitions_look_up(r, PARTITIONS_LOCAL, check_uuids);
 }
 
 /*
@@ -306,7 +365,7 @@ fetch_next_group(struct request *r)
 	if (r->version >= GROUPS_SINCE && request_is_exhausted(r))
 		r->error = KAFKA_COORDINATOR_LOADING;
 	else
-		fetch_group(r);
+		topic_ids_resolve(r, fetch_group);
 }
 
 /* Read the whole request once, because its last field applies to all groups. */

@@ -196,7 +196,8 @@ offset_commit_look_up(struct request *r, void (*next)(struct request *))
 
 		p->skips_lookup = i > 0 && p->topic_number == p[-1].topic_number
 				      ? p[-1].skips_lookup
-				      : !rights_may_read(r, p->topic, NULL);
+				      : p->uuid == NULL &&
+					    !rights_may_read(r, p->topic, NULL);
 	}
 	partitions_look_up(r, PARTITIONS_LOCAL, next);
 }
@@ -206,7 +207,7 @@ offset_commit_take_ids(struct request *r)
 {
 	for (uint32_t i = 0; i < r->parts; i++) {
 		struct part *p = &r->part[i];
-		const struct topic *t = partitions_find(r->kafka, p->topic);
+		const struct topic *t = partitions_topic_of(p);
 
 		p->topic_id = t == NULL || p->skips_lookup ? 0 : t->id;
 	}
@@ -218,12 +219,14 @@ offset_commit_take_ids(struct request *r)
  * name.
  */
 static enum kafka_error
-check_offset(const struct request *r, const struct part *p)
+check_offset(const struct part *p)
 {
-	const struct topic *t = partitions_find(r->kafka, p->topic);
+	const struct topic *t = partitions_topic_of(p);
 
-	if (p->error != KAFKA_NONE)
+	if (p->error != KAFKA_NONE && p->error != KAFKA_UNKNOWN_TOPIC_ID)
 		return KAFKA_COORDINATOR_NOT_AVAILABLE;
+	if (p->uuid != NULL && t == NULL)
+		return KAFKA_UNKNOWN_TOPIC_ID;
 	if (!part_is_valid(p) ||
 	    (!p->skips_lookup &&
 		(t == NULL || (uint32_t)p->number >= t->layout.parts)))
@@ -302,11 +305,17 @@ commit_valid_offsets(struct request *r)
 	for (uint32_t i = 0; i < r->parts; i++) {
 		struct part *p = &r->part[i];
 
-		p->error = check_offset(r, p);
+		p->error = check_offset(p);
 		p->is_due = p->error == KAFKA_NONE;
 	}
 	offset_commit_take_ids(r);
 	check_and_commit(r);
+}
+
+static void
+look_up_and_commit(struct request *r)
+{
+	offset_commit_look_up(r, commit_valid_offsets);
 }
 
 static void
@@ -324,7 +333,7 @@ offset_commit_start(struct request *r)
 		(void)kt_i64(&r->reader); /* retention time */
 	if (request_read_parts(r, 4 + 8 + 2, read_offset_to_commit) &&
 	    field_end_request(r))
-		offset_commit_look_up(r, commit_valid_offsets);
+		topic_ids_resolve(r, look_up_and_commit);
 }
 
 void

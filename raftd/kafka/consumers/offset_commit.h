@@ -19,7 +19,8 @@ void offset_commit_release(struct request *);
 void offset_commit_put_error(struct request *, const struct part *);
 /*
  * Look up the topics that the client may read.  It can also commit offsets of
- * other topics, but must not learn whether they exist.
+ * other topics, but must not learn whether they exist, unless it knows their
+ * UUIDs.
  */
 void offset_commit_look_up(struct request *, void (*next)(struct request *));
 /* Store the IDs of these topics in r->part[], for the commit. */
