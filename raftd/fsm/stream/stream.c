@@ -308,7 +308,7 @@ stream_apply_other(struct fsm *f, const struct fsm_command *c,
 	}
 	if (error == -EFBIG && f->rules.level >= FSM_LEVEL_TIMERS)
 		return kvargs_fail(err, WIRE_TOO_LARGE,
-		    "a reader can have %d positions, and a transaction %d "
+		    "a reader can have %u positions, and a transaction %u "
 		    "readers",
 		    STREAM_POSITIONS_MAX, STREAM_TXN_READERS_MAX);
 	if (error == -EFBIG)
