@@ -15,6 +15,34 @@ struct member_list {
 	char id[MEMBERS_MAX][MEMBER_ID_MAX];
 };
 
+/*
+ * Begin a request in an old or in a compact version, and return true for the
+ * latter.  A member changes between them when it gets a new connection.
+ */
+static bool
+begin_request(struct member *m, enum api_key key, int old, int compact)
+{
+	const bool is_new = kafka_prefers_new(m->client);
+
+	kafka_begin(m->client, key, is_new ? compact : old, is_new);
+	return is_new;
+}
+
+static void
+put_bytes(struct kafka_client *c, const void *data, size_t len)
+{
+	if (c->is_compact)
+		kt_put_compact(&c->out, mp_span(data, len));
+	else
+		kt_put_bytes(&c->out, mp_span(data, len));
+}
+
+static struct mp_span
+read_bytes(struct kafka_client *c)
+{
+	return c->is_compact ? kt_compact(&c->in) : kt_bytes(&c->in);
+}
+
 static int
 find_coordinator(struct member *m)
 {
@@ -78,11 +106,13 @@ join_group(struct member *m, int32_t *generation, struct member_list *list)
 {
 	struct kafka_client *c = m->client;
 	const int node = find_coordinator(m);
+	struct mp_span leader;
+	bool is_new, skips;
 	int error;
 
 	if (m->id[0] == '\0')
 		m->id_requested = ++m->history->joins;
-	kafka_begin(c, API_JOIN_GROUP, 5, false);
+	is_new = begin_request(m, API_JOIN_GROUP, 5, 9);
 	kafka_put_text(c, c->group);
 	kt_put_i32(&c->out, MEMBER_SESSION_MS);
 	kt_put_i32(&c->out, REBALANCE_MS);
@@ -91,13 +121,19 @@ join_group(struct member *m, int32_t *generation, struct member_list *list)
 	kafka_put_text(c, "sim"); /* type, and one protocol without data */
 	kafka_put_count(c, 1);
 	kafka_put_text(c, "bits");
-	kt_put_bytes(&c->out, mp_span("", 0));
+	put_bytes(c, "", 0);
+	kafka_put_tags(c);
+	if (is_new)
+		kafka_put_text(c, NULL); /* reason */
 	if (!kafka_send(c, node) || !kafka_receive(c, node, REBALANCE_MS, NULL))
 		return NO_ANSWER;
 	error = kafka_read_code(c);
 	*generation = kt_i32(&c->in);
-	(void)kafka_text(c); /* protocol and leader */
+	if (is_new)
+		(void)kafka_text(c); /* type and protocol */
 	(void)kafka_text(c);
+	leader = kafka_text(c);
+	skips = is_new && kt_i8(&c->in) != 0;
 	if (error != KAFKA_NONE && error != KAFKA_MEMBER_ID_REQUIRED)
 		return error;
 	if (m->id[0] == '\0')
@@ -107,8 +143,15 @@ join_group(struct member *m, int32_t *generation, struct member_list *list)
 	     n--) {
 		read_id(c, list->id[list->count++]);
 		(void)kafka_text(c); /* instance and data */
-		(void)kt_bytes(&c->in);
+		(void)read_bytes(c);
+		if (is_new)
+			kt_skip_tags(&c->in);
 	}
+	if (skips && (m->instance == NULL || !mp_span_eq(leader, m->id)))
+		world_fail(m->history->world,
+		    "kafka: only a static leader may skip the assignment");
+	if (skips)
+		list->count = 0;
 	return error;
 }
 
@@ -127,9 +170,12 @@ put_assignments(struct member *m, const struct member_list *list)
 			bits |= (unsigned)((number + p) % list->count == i)
 				<< p;
 		kafka_put_text(c, list->id[i]);
-		kt_put_i32(&c->out, 1 + 4);
-		kt_put_i8(&c->out, (int8_t)bits);
-		kt_put_i32(&c->out, (int32_t)number);
+		put_bytes(c,
+		    (const uint8_t[]){(uint8_t)bits, (uint8_t)(number >> 24),
+			(uint8_t)(number >> 16), (uint8_t)(number >> 8),
+			(uint8_t)number},
+		    1 + 4);
+		kafka_put_tags(c);
 	}
 }
 
@@ -142,15 +188,28 @@ sync_group(struct member *m, int32_t generation, const struct member_list *list)
 	struct kt_reader assignment;
 	int error;
 
-	kafka_begin(c, API_SYNC_GROUP, 3, false);
+	(void)begin_request(m, API_SYNC_GROUP, 3, 5);
 	put_membership(m, generation);
+	if (c->is_compact) {
+		kafka_put_text(c, "sim");
+		kafka_put_text(c, "bits");
+	}
 	put_assignments(m, list);
 	if (!kafka_send(c, node) || !kafka_receive(c, node, REBALANCE_MS, NULL))
 		return NO_ANSWER;
 	error = kafka_read_code(c);
 	if (error != KAFKA_NONE)
 		return error;
-	assignment = kt_reader(kt_bytes(&c->in));
+	if (c->is_compact) {
+		(void)kafka_text(c); /* type and protocol */
+		(void)kafka_text(c);
+	}
+	assignment = kt_reader(read_bytes(c));
+	if (assignment.p == assignment.end)
+		world_fail(m->history->world,
+		    "kafka: a member of generation %" PRId32
+		    " has no assignment",
+		    generation);
 	m->generation = generation;
 	m->partitions = (uint8_t)kt_i8(&assignment);
 	world_log(m->history->world,
@@ -179,7 +238,7 @@ member_heartbeat(struct member *m)
 	struct kafka_client *c = m->client;
 	const int node = find_coordinator(m);
 
-	kafka_begin(c, API_HEARTBEAT, 3, false);
+	(void)begin_request(m, API_HEARTBEAT, 3, 4);
 	put_membership(m, m->generation);
 	return handle_code(
 	    m, kafka_exchange(c, node, NULL) ? kafka_read_code(c) : NO_ANSWER);
@@ -191,9 +250,16 @@ member_leave(struct member *m)
 	struct kafka_client *c = m->client;
 	const int node = find_coordinator(m);
 
-	kafka_begin(c, API_LEAVE_GROUP, 1, false);
+	(void)begin_request(m, API_LEAVE_GROUP, 1, 5);
 	kafka_put_text(c, c->group);
+	if (c->is_compact)
+		kafka_put_count(c, 1);
 	kafka_put_text(c, m->id);
+	if (c->is_compact) {
+		kafka_put_text(c, NULL); /* instance and reason */
+		kafka_put_text(c, "done");
+		kafka_put_tags(c);
+	}
 	if (m->instance == NULL)
 		(void)kafka_exchange(c, node, NULL);
 	else
@@ -204,6 +270,18 @@ member_leave(struct member *m)
 
 /* ---- offsets ------------------------------------------------------------- */
 
+/* Read OffsetFetch up to the topics of its group.  An error has no topics. */
+static int
+read_batched_group(struct kafka_client *c)
+{
+	struct kt_reader topics;
+
+	(void)kafka_count(c);
+	(void)kafka_text(c);
+	topics = c->in;
+	return kt_compact_count(&topics, 1) > 0 ? KAFKA_NONE : kt_i16(&topics);
+}
+
 bool
 member_read_offset(struct member *m, unsigned partition)
 {
@@ -211,22 +289,35 @@ member_read_offset(struct member *m, unsigned partition)
 	const int node = find_coordinator(m);
 	const struct offset_read read =
 	    check_begin_offset_read(m->history, partition);
+	const bool is_batch = kafka_prefers_new(c);
 	int64_t offset;
+	int32_t epoch;
 
-	kafka_begin(c, API_OFFSET_FETCH, 7, true);
+	kafka_begin(c, API_OFFSET_FETCH, is_batch ? 8 : 7, true);
+	if (is_batch)
+		kafka_put_count(c, 1);
 	kafka_put_text(c, c->group);
 	kafka_put_partition(c, partition);
 	kafka_put_tags(c);
+	if (is_batch)
+		kafka_put_tags(c);
 	kt_put_i8(&c->out, true); /* stable */
 	if (!kafka_exchange(c, node, NULL))
 		return handle_code(m, NO_ANSWER);
 	(void)kt_i32(&c->in);
+	if (is_batch && !handle_code(m, read_batched_group(c)))
+		return false;
 	kafka_skip_partition(c);
 	offset = kt_i64(&c->in);
-	(void)kt_i32(&c->in); /* epoch and metadata */
-	(void)kafka_text(c);
+	epoch = kt_i32(&c->in);
+	(void)kafka_text(c); /* metadata */
 	if (!handle_code(m, kt_i16(&c->in)))
 		return false;
+	/* Each commit sends its offset as the epoch.  Low levels drop it. */
+	if (epoch != -1 && epoch != offset)
+		world_fail(m->history->world,
+		    "kafka: offset %" PRId64 " has the epoch %" PRId32, offset,
+		    epoch);
 	world_log(m->history->world, "c%u: partition %u has offset %" PRId64,
 	    c->task->number, partition, offset);
 	check_offset_read(
@@ -237,7 +328,7 @@ member_read_offset(struct member *m, unsigned partition)
 static void
 put_plain_commit(struct member *m)
 {
-	kafka_begin(m->client, API_OFFSET_COMMIT, 7, false);
+	(void)begin_request(m, API_OFFSET_COMMIT, 7, 9);
 	put_membership(m, m->generation);
 }
 
@@ -277,7 +368,7 @@ member_commit(struct member *m, unsigned partition, struct producer *p)
 		put_plain_commit(m);
 	kafka_put_partition(c, partition);
 	kt_put_i64(&c->out, n);
-	kt_put_i32(&c->out, -1); /* epoch and metadata */
+	kt_put_i32(&c->out, (int32_t)n); /* epoch and metadata */
 	kafka_put_text(c, "");
 	kafka_end_partition(c);
 	if (!kafka_exchange(c, node,

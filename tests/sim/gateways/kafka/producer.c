@@ -180,15 +180,18 @@ add_once(struct producer *p, unsigned target)
 	struct kafka_client *c = p->client;
 	const bool is_offsets = target == TARGET_OFFSETS;
 	const int node = find_coordinator(p);
+	const bool is_new = kafka_prefers_new(c);
 	int error;
 
-	kafka_begin(
-	    c, is_offsets ? API_ADD_OFFSETS : API_ADD_PARTITIONS, 0, false);
+	kafka_begin(c, is_offsets ? API_ADD_OFFSETS : API_ADD_PARTITIONS,
+	    is_new ? 3 + is_offsets : 0, is_new);
 	producer_put_identity(p);
 	if (is_offsets)
 		kafka_put_text(c, c->group);
 	else
 		kafka_put_partition(c, target);
+	if (!is_offsets)
+		kafka_put_tags(c);
 	if (!kafka_exchange(c, node, &p->epoch->stray_adds[target]))
 		return NO_ANSWER;
 	error = is_offsets ? kafka_read_code(c) : kafka_read_partition_code(c);

@@ -342,6 +342,32 @@ kafka_leader(struct kafka_client *c, unsigned partition)
 	return c->leader[partition];
 }
 
+bool
+kafka_prefers_new(const struct kafka_client *c)
+{
+	return (c->task->number + c->connections) % 2 == 0;
+}
+
+/* Send FindCoordinator with a list of names.  Return the node, or NO_NODE. */
+static int
+find_in_batch(
+    struct kafka_client *c, enum coordinator_kind kind, const char *name)
+{
+	struct kt_reader broker;
+
+	kafka_begin(c, API_FIND_COORDINATOR, 6, true);
+	kt_put_i8(&c->out, (int8_t)kind);
+	kafka_put_count(c, 1);
+	kafka_put_text(c, name);
+	if (!kafka_exchange(c, kafka_any_node(c), NULL))
+		return NO_NODE;
+	(void)kt_i32(&c->in);
+	(void)kafka_count(c);
+	(void)kafka_text(c);
+	broker = c->in;
+	return kt_i32(&broker) == -1 ? NO_NODE : read_broker(c);
+}
+
 int
 kafka_coordinator(
     struct kafka_client *c, enum coordinator_kind kind, const char *name)
@@ -350,6 +376,8 @@ kafka_coordinator(
 		return c->coordinator[kind];
 	c->coordinator[kind] = NO_NODE;
 	c->coordinated[kind] = name;
+	if (kafka_prefers_new(c))
+		return c->coordinator[kind] = find_in_batch(c, kind, name);
 	kafka_begin(c, API_FIND_COORDINATOR, 1, false);
 	kafka_put_text(c, name);
 	kt_put_i8(&c->out, (int8_t)kind);

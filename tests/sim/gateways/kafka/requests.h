@@ -70,6 +70,8 @@ int kafka_any_node(struct kafka_client *);
 int kafka_leader(struct kafka_client *, unsigned partition);
 int kafka_coordinator(
     struct kafka_client *, enum coordinator_kind, const char *name);
+/* Return true if the next request to a coordinator uses a new version. */
+bool kafka_prefers_new(const struct kafka_client *);
 
 /* Write a request.  The functions choose the encoding of its version. */
 void kafka_begin(
