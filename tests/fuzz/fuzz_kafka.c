@@ -110,10 +110,48 @@ gets_key(const struct frame *f, const char *prefix)
 	       memcmp(key.p, prefix, strlen(prefix)) == 0;
 }
 
+/* Write the reply for a survey of transactions.  Return false for others. */
+static bool
+put_survey(struct mp_buf *b, const struct frame *f)
+{
+	static const char records[] = TRANSACTION_RECORDS;
+
+	if (mp_span_eq(f->method, "stream.producers")) {
+		mp_put_map(b, 2);
+		mp_put_kv_bool(b, "exists", true);
+		mp_put_str(b, "producers");
+		mp_put_array(b, 1);
+		mp_put_map(b, 2);
+		mp_put_kv_u64(b, "producer", 7);
+		mp_put_kv_u64(b, "first", 3);
+	} else if (mp_span_eq(f->method, "stream.held") &&
+		   memchr(f->params.p, 't', f->params.len) != NULL) {
+		mp_put_map(b, 1);
+		mp_put_str(b, "partitions");
+		mp_put_array(b, 1);
+		mp_put_array(b, 2);
+		mp_put_str(b, "t");
+		mp_put_u64(b, 0);
+	} else if (mp_span_eq(f->method, "list") &&
+		   memmem(f->params.p, f->params.len, records,
+		       sizeof(records) - 1) != NULL) {
+		mp_put_map(b, 2);
+		mp_put_kv_bool(b, "more", false);
+		mp_put_str(b, "records");
+		mp_put_array(b, 1);
+		put_record(b, TRANSACTION_RECORDS "t", TRANSACTION);
+	} else {
+		return false;
+	}
+	return true;
+}
+
 static void
 put_reply(struct mp_buf *b, const struct frame *f)
 {
 	frame_put_ok(b, f->msgid);
+	if (put_survey(b, f))
+		return;
 	/* Topics and transactional IDs that begin with n do not exist. */
 	if (gets_key(f, OWN_KEYS_TOPICS "n") ||
 	    gets_key(f, TRANSACTION_RECORDS "n")) {
@@ -245,7 +283,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	kafka.rules.wanted = memmem(data, size, "rules", 5) != NULL;
 	kafka.cluster.level = kafka.cluster.streams[0].level =
 	    memmem(data, size, "old", 3) != NULL ? FSM_LEVEL_TRANSACTIONS
-						 : FSM_LEVEL_FENCES;
+						 : FSM_LEVEL_LAST;
 	mp_buf_init(&in);
 	mp_buf_init(&out);
 	count = write_requests(&in, data, size);

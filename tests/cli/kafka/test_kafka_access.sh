@@ -74,6 +74,9 @@ is "a commit does not reveal whether a hidden partition exists" \
 topics="['shop-a', 'shop-a.b', 'shop-ab', 'shop-b', 'stock']"
 is "each list has exactly the topics and groups that prefix rules allow" \
     "$(run_case lists)" "[$topics, $topics, ['shop-app'], ['shop-a']]"
+is "rights apply to each group and transactional ID of a request" \
+    "$(run_case batches)" \
+    "([(30, []), (0, ['shop-a'])], [(53, []), (0, ['shop-a'])], ['shop-id'])"
 
 cp access rules
 kill -s HUP $server

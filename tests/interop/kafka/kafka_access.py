@@ -14,6 +14,8 @@ probe      commit offsets of topics that the client may not read
 relay      commit an offset in a transaction, without a right for its topic
 topics     manage topics with the right for one stream group
 lists      list topics, log directories, groups and offsets with prefix rules
+batches    fetch offsets of several groups, and list and describe transactions,
+           with prefix rules
 revoked    send changes that raftd-kafka reads before it learns of a reload;
            without TLS; CLIENT is the process ID of raftd
 waiting    remove the right of a client whose Fetch waits, and write a record
@@ -42,6 +44,7 @@ REFUSALS = {
     22: ID_DENIED, 24: TOPIC_DENIED, 25: ID_DENIED, 26: ID_DENIED,
     28: GROUP_DENIED, 32: TOPIC_DENIED, 33: TOPIC_DENIED, 35: EMPTY,
     37: TOPIC_DENIED, 42: GROUP_DENIED, 44: TOPIC_DENIED, 47: GROUP_DENIED,
+    29: OPEN, 30: OPEN, 31: OPEN, 61: TOPIC_DENIED, 65: ID_DENIED, 66: EMPTY,
     68: OPEN}
 
 
@@ -201,6 +204,21 @@ def lists():
         [t[0] for d in shop.ask(35, 1, [None])[1] for t in d[2]],
         [g[0] for g in shop.ask(16, 0)[1]],
         [t[0] for t in shop.ask(9, 2, ["shop-app", None])[0]])]
+
+
+def batches():
+    owner, shop = Client("owner"), Client("shop")
+    for name in "shop-id", "other-id":
+        producer = owner.ask(22, 0, [name, 600000, -1, -1])[2:]
+        for topic in "shop-a", "shoq":
+            owner.ask(24, 0, [name, *producer, [[topic, [[0]]]]])
+            batch = kafka_raw.produce(owner, topic, [1], (*producer, 0), 0, name)
+            assert batch[1] == 0, batch
+    groups = shop.ask(9, 8, [[["other-app", None], ["shop-app", None]]])[1]
+    states = shop.ask(65, 0, [[["other-id"], ["shop-id"]]])[1]
+    return ([(g[2], [t[0].decode() for t in g[1]]) for g in groups],
+            [(s[0], [t[0].decode() for t in s[7]]) for s in states],
+            [s[0].decode() for s in shop.ask(66, 0)[3]])
 
 
 def wait_until(condition):

@@ -66,6 +66,7 @@ import time
 # From the version in COMPACT on, lengths are varints.  Tagged fields then
 # follow the message and each list element that has several fields.
 TOPIC = "versions"
+ACL = [2, TOPIC, 3, "User:a", "*", 3, 3]
 APIS = {
     0: ("s@3 h i [ s [ i B ] ]", [None, 1, 1000, [[TOPIC, [[0, None]]]]],
         "[ s [ i h q q@2 q@5 [ i s ]@8 s@8 ] ] i@1"),
@@ -78,20 +79,22 @@ APIS = {
     3: ("[ U@10 s ] b@4 F@8 F@8", [[[TOPIC]], 1],
         "i@3 [ i s i s@1 ] s@2 i@1 [ h s q@10 q@10 b@1 "
         "[ h i i i@7 [ i ] [ i ] [ i ]@5 ] i@8 ] i@8"),
-    8: ("s i@1 s@1 s@7 q@2-4 [ s [ i q i@6 q@1-1 s ] ]",
+    8: ("s i@1 s@1 s@7 q@2-4 [ s@0-9 U@10 [ i q i@6 q@1-1 s ] ]",
         ["g", -1, "", None, -1, [[TOPIC, [[0, 0, -1, -1, ""]]]]],
-        "i@3 [ s [ i h ] ]"),
+        "i@3 [ s@0-9 q@10 q@10 [ i h ] ]"),
     9: ("s [ s [ i ] ] T@7", ["g", [[TOPIC, [[0]]]]],
         "i@3 [ s [ i q i@5 s h ] ] h@2"),
     10: ("s b@1", ["g", 0], "i@1 h s@1 i s i"),
-    11: ("s i i@1 s s@5 s [ s B ]",
+    11: ("s i i@1 s s@5 s [ s B ] N@8",
          ["joins", 2000, 2000, "", None, "consumer", [["range", b""]]],
-         "i@2 h i s s s [ s s@5 B ]"),
+         "i@2 h i s@7 s s b@9 s [ s s@5 B ]"),
     12: ("s i s s@3", ["g", 1, "m", None], "i@1 h"),
-    13: ("s s@0-2 [ s s ]@3", ["g", "m", [["m", None]]], "i@1 h [ s s h ]@3"),
-    14: ("s i s s@3 [ s B ]", ["g", 1, "", None, [["", b"part"]]], "i@1 h B"),
+    13: ("s s@0-2 [ s s N@5 ]@3", ["g", "m", [["m", None]]],
+         "i@1 h [ s s h ]@3"),
+    14: ("s i s s@3 N@5 N@5 [ s B ]", ["g", 1, "", None, [["", b"part"]]],
+         "i@1 h s@5 s@5 B"),
     15: ("[ s ] b@3", [[["joins"], ["none"]], 0],
-         "i@1 [ h s s s s [ s s@4 s s B B ] i@3 ]"),
+         "i@1 [ h s@6 s s s s [ s s@4 s s B B ] i@3 ]"),
     16: ("[ s ]@4 [ s ]@5", [[], []], "i@1 h [ s s s@4 s@5 ]"),
     18: ("", [], "h [ h h h ] i@1"),
     19: ("[ s i h [ i [ i ] ] [ s s ] ] i b@1",
@@ -107,6 +110,9 @@ APIS = {
     28: ("s s q h i@3 s@3 s@3 [ s [ i q i@2 s ] ]",
          ["id", "g", 1, 0, -1, "", None, [[TOPIC, [[0, 0, -1, ""]]]]],
          "i [ s [ i h ] ]"),
+    29: ("b s b@1 s s b b", ACL, "i h s [ b s b@1 [ s s b b ] ]"),
+    30: ("[ b s b@1 s s b b ]", [[ACL]], "i [ h s ]"),
+    31: ("[ b s b@1 s s b b ]", [[ACL]], "i [ h s [ h s b s b@1 s s b b ] ]"),
     32: ("[ b s [ s ] ] b@1", [[[2, TOPIC, None], [4, "1", []]], 1],
          "i [ h s b s [ s s b b b [ s s b ]@1 ] ]"),
     33: ("[ b s [ s s ] ] b", [[[2, TOPIC, [["retention.ms", "1000"]]]], 1],
@@ -116,6 +122,10 @@ APIS = {
          "i [ s h s ]"),
     42: ("[ s ]", [[["none"]]], "i [ s h ]"),
     47: ("s [ s [ i ] ]", ["g", [[TOPIC, [[0]]]]], "h i [ s [ i h ] ]"),
+    61: ("[ s [ i ] ]", [[[TOPIC, [[0]]]]],
+         "i [ s [ i h s [ q i i q i q ] ] ]"),
+    65: ("[ s ]", [[["id"]]], "i [ h s s i q q h [ s [ i ] ] ]"),
+    66: ("[ s ] [ q ] q@1 s@2", [[], [], -1, None], "i h [ s ] [ s q s ]"),
     68: ("s s i s s i [ s ] s@1 s [ s [ i ] ]",
          ["g", "m", 0, None, None, 1000, [[TOPIC]], None, None, []],
          "i h s s i i b"),
@@ -124,9 +134,24 @@ APIS = {
 }
 COMPACT = {0: 9, 2: 6, 3: 9, 9: 6, 16: 3, 22: 2, 24: 3, 25: 3, 26: 3, 28: 3,
            35: 2, 68: 0}
+COMPACT.update({8: 8, 10: 3, 11: 6, 12: 4, 13: 4, 14: 4, 15: 5, 29: 2, 30: 2,
+                31: 2, 42: 2, 61: 0, 65: 0, 66: 0})
+# From these versions on, a request has a list of groups, and other formats.
+BATCHED = {
+    9: (8, ("[ s N@9 E@9 [ s@8-9 U@10 [ i ] ] ] T",
+            [[["g", [[TOPIC, [[0]]]]]]],
+            "i [ s [ s@8-9 q@10 q@10 [ i q i s h ] ] h ]")),
+    10: (4, ("b [ s ]", [0, [["g"]]], "i [ s i s i h s ]")),
+}
 # no leader epoch, no topic ID, false, true
 FIXED = {"E": b"\xff" * 4, "U": bytes(16), "F": b"\0", "T": b"\1"}
+FIXED["N"] = b"\0"  # null in the compact encoding
 NUMBERS = {"b": ">b", "h": ">h", "i": ">i", "q": ">q"}
+
+
+def formats(key, version):
+    since, batched = BATCHED.get(key, (100, None))
+    return batched if version >= since else APIS[key]
 
 
 def shape(text, version):
@@ -228,7 +253,7 @@ class Client:
         self.number = 0
 
     def pack(self, key, version, values=None):
-        fields, usual, _ = APIS[key]
+        fields, usual, _ = formats(key, version)
         compact = version >= COMPACT.get(key, 100)
         body = b"\0" * compact + put(shape(fields, version), usual
                                      if values is None else values, compact)
@@ -259,8 +284,8 @@ class Client:
         self.send(key, version, values)
         data = self.answer()
         compact = version >= COMPACT.get(key, 100)
-        got, end = take(shape(APIS[key][2], version), data, int(compact),
-                        compact)
+        got, end = take(shape(formats(key, version)[2], version), data,
+                        int(compact), compact)
         if end != len(data):
             raise ValueError("%d bytes too many" % (len(data) - end))
         return got

@@ -32,6 +32,7 @@ enum {
 	FIND_COORDINATOR = 10,
 	JOIN_GROUP = 11,
 	SYNC_GROUP = 14,
+	LIST_GROUPS = 16,
 	DELETE_RECORDS = 21
 };
 
@@ -401,6 +402,62 @@ START_TEST(test_offsets_of_a_stored_group_need_no_write)
 }
 END_TEST
 
+/* ---- ListGroups ---------------------------------------------------------- */
+
+static void
+list_groups(void)
+{
+	struct mp_buf b;
+
+	begin_request(&b, LIST_GROUPS, 0);
+	send_request(&b);
+}
+
+static void
+expect_list(enum kafka_error error, int32_t groups)
+{
+	struct kt_reader r = read_response();
+
+	ck_assert_int_eq(kt_i16(&r), error);
+	ck_assert_int_eq(kt_i32(&r), groups);
+}
+
+START_TEST(test_list_fails_if_a_stream_group_does_not_answer)
+{
+	(void)load_coordinator();
+	form_group();
+	list_groups();
+	refuse_write(await_call("stream.positions"));
+	expect_list(KAFKA_COORDINATOR_NOT_AVAILABLE, 0);
+	list_groups();
+	send_no_readers();
+	expect_list(KAFKA_NONE, 1);
+}
+END_TEST
+
+START_TEST(test_list_fails_while_the_groups_are_unknown)
+{
+	if (_i == 1) {
+		(void)load_coordinator();
+		kafka.cluster.streams[0].leader = -1;
+	}
+	list_groups();
+	now_ns += WAIT_MS * TIMER_MS;
+	expect_list(KAFKA_COORDINATOR_LOADING, 0);
+}
+END_TEST
+
+START_TEST(test_list_fails_if_the_coordinator_changes_meanwhile)
+{
+	(void)load_coordinator();
+	form_group();
+	list_groups();
+	kafka.cluster.streams[0].leader = 2;
+	send_no_readers();
+	expect_list(KAFKA_COORDINATOR_LOADING, 0);
+}
+END_TEST
+
 /* ---- two coordinators ---------------------------------------------------- */
 
 /* Server 2 leads and has no known Kafka address.  It is down, or up. */
@@ -675,6 +732,10 @@ main(void)
 	tcase_add_test(t, test_batch_after_a_gap_is_refused);
 	tcase_add_test(t, test_successor_reads_offsets_after_a_fence);
 	tcase_add_test(t, test_offsets_of_a_stored_group_need_no_write);
+	tcase_add_test(t, test_list_fails_if_a_stream_group_does_not_answer);
+	tcase_add_loop_test(
+	    t, test_list_fails_while_the_groups_are_unknown, 0, 2);
+	tcase_add_test(t, test_list_fails_if_the_coordinator_changes_meanwhile);
 	tcase_add_loop_test(
 	    t, test_only_a_leader_known_to_lack_kafka_is_replaced, 0, 2);
 	tcase_add_loop_test(

@@ -592,6 +592,75 @@ START_TEST(test_transaction_deletes_a_position)
 }
 END_TEST
 
+/* Commit a position in the topic "t" with an epoch. */
+static enum wire_status
+commit_with_epoch(uint64_t epoch)
+{
+	struct mp_buf *b = &params[++last];
+
+	mp_buf_init(b);
+	mp_put_array(b, 2);
+	mp_put_str(b, "reader");
+	mp_put_array(b, 1);
+	mp_put_array(b, 6);
+	mp_put_str(b, "t");
+	mp_put_u64(b, 0);
+	mp_put_u64(b, 5);
+	mp_put_str(b, "");
+	mp_put_u64(b, 0);
+	mp_put_u64(b, epoch);
+	return apply_last("stream.commit");
+}
+
+START_TEST(test_epoch_of_a_position_is_saved_and_digested)
+{
+	struct fsm_digest before;
+	struct fsm_traits traits;
+
+	set_level(FSM_LEVEL_TIMERS);
+	ck_assert_int_eq(commit_with_epoch(0), WIRE_OK);
+	ck_assert_int_eq(replica->reader[0]->position[0]->epoch, 0);
+	ck_assert_int_eq(
+	    stream_ops.accept(&entry[last], &traits, NULL, NULL), WIRE_OK);
+	ck_assert_uint_eq(traits.level, FSM_LEVEL_TIMERS);
+	before = f->sum;
+	ck_assert_int_eq(commit_with_epoch(INT32_MAX), WIRE_OK);
+	ck_assert_int_eq(replica->reader[0]->position[0]->epoch, INT32_MAX);
+	ck_assert_uint_ne(f->sum.lo, before.lo);
+	ck_assert_int_eq(commit_with_epoch(1ull << 31), WIRE_USAGE);
+}
+END_TEST
+
+START_TEST(test_hold_saves_its_producer_from_level_13_on)
+{
+	set_level(FSM_LEVEL_MARKS);
+	MUST("stream.append", "# d producer epoch seq" OPTIONS, 0, 9, 0, 0,
+	    IN("a", 1));
+	ck_assert_uint_eq(
+	    TAILQ_FIRST(&part()->txns.holds)->producer, STREAM_NO_PRODUCER);
+	set_level(FSM_LEVEL_TIMERS);
+	MUST("stream.append", "# d producer epoch seq" OPTIONS, 0, 9, 0, 1,
+	    IN("a", 1));
+	ck_assert_uint_eq(
+	    TAILQ_FIRST(&replica->topic[0]->part[0]->txns.holds)->producer, 9);
+}
+END_TEST
+
+START_TEST(test_expired_readers_do_not_fill_a_page)
+{
+	subject = "a";
+	MUST("stream.commit", "c", 1);
+	pass_time(STREAM_IDLE_MS - 1);
+	subject = "b";
+	MUST("stream.commit", "c", 1);
+	pass_time(1);
+	ck_assert_uint_eq(f->readers, 2);
+	subject = "";
+	ck_assert_int_eq(query("stream.positions", "limit", 1), WIRE_OK);
+	ck_assert_ptr_nonnull(memmem(reply.data, reply.len, "positions", 9));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -631,6 +700,9 @@ main(void)
 	tcase_add_test(tc, test_aborted_position_replaces_no_earlier_one);
 	tcase_add_test(tc, test_last_commit_wins_below_level_8);
 	tcase_add_test(tc, test_transaction_deletes_a_position);
+	tcase_add_test(tc, test_epoch_of_a_position_is_saved_and_digested);
+	tcase_add_test(tc, test_hold_saves_its_producer_from_level_13_on);
+	tcase_add_test(tc, test_expired_readers_do_not_fill_a_page);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
 }

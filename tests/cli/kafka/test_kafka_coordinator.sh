@@ -1,0 +1,62 @@
+#!/bin/sh
+# test_kafka_coordinator.sh: all versions of Kafka's requests about consumer
+# groups and transactions.
+. "$(dirname "$0")/../../common/lib.sh"
+small_segments
+
+python=$(find_python confluent_kafka,kafka,msgpack)
+if [ -z "$python" ]; then
+	skip "coordinator" "python3-kafka or python3-confluent-kafka is missing"
+	end
+fi
+export RAFT_ENDPOINTS="$T/d/raftd.sock"
+has_level() { # GROUP LEVEL
+	raftctl -t 10s -g "$1" status -j | jq_true ".level >= $2"
+}
+serve() { # LEVEL OPTION...
+	level=$1
+	shift
+	raftd -n 1 -d "$T/d" -p "unix:$T/p" --bootstrap "1=unix:$T/p" \
+	    --kafka 127.0.0.1:0 "$@" 2>>"$T/log" &
+	server=$!
+	child $server
+	raftctl -t 20s wait healthy >/dev/null
+	wait_for 60 has_level 1 "$level"
+	wait_for 60 has_level streams "$level"
+	broker=$(raftctl -t 20s status -j | jq -r .kafka)
+}
+steps() { # STEP...
+	SOCKET="unix:$RAFT_ENDPOINTS" "$python" -B \
+	    "$top/tests/interop/kafka/kafka_coordinator.py" "$broker" "$@" \
+	    >"$T/steps" 2>&1
+}
+passed() { # STEP DESCRIPTION
+	is "$2" "$(grep "^$1 " "$T/steps" || cat "$T/steps")" "$1 ok"
+}
+
+serve 12 --level-max 12
+steps before_upgrade
+passed before_upgrade "below level 13, no epoch and no producer is stored"
+kill "$server"
+wait "$server"
+serve 13
+steps after_upgrade offered find lifetimes static offsets batches recreated \
+    limits large acls transactions plain hanging filters ending pages
+passed after_upgrade "a transaction from before the upgrade is described"
+passed offered "the versions of Kafka 4.2 are offered"
+passed find "FindCoordinator returns a server for each key"
+passed lifetimes "a group is joined, described and left in each version"
+passed static "a restarted static leader leads, and keeps its assignment"
+passed offsets "each version fetches the offsets and epochs of each version"
+passed batches "OffsetFetch answers for each group"
+passed recreated "the ID of a deleted topic has no offsets"
+passed limits "a long name and too many offsets get permanent errors"
+passed large "the groups beyond a large response can be fetched again"
+passed acls "the ACL requests get SECURITY_DISABLED"
+passed transactions "a transaction commits offsets and epochs in each version"
+passed plain "a batch without the transactional flag is checked"
+passed hanging "a transaction hangs only if its record has lost it"
+passed filters "ListTransactions applies its filters"
+passed ending "DescribeTransactions follows a transaction to its end"
+passed pages "long lists of producers and IDs are complete"
+end
