@@ -70,8 +70,8 @@ ok "the server answers all versions of all Kafka requests, at least 138" awk '
     "$T/versions" || show "$T/versions"
 is "the newest versions have a topic ID, but no leader epoch" "$(raw newest)" \
     "([0, 3], True, -1, True, True, [[0, 7, -1, b'note', 0]], [0, True, 0])"
-is "an unknown producer continues with its oldest batch, when it repeats it" \
-    "$(raw forgotten)" "[19, 19, 19, 0, 0, 45]"
+is "an unknown producer gets a temporary error, and can raise its epoch" \
+    "$(raw forgotten)" "(19, 0, 0)"
 is "ListOffsets finds the largest timestamp" "$(raw times)" \
     "-1@-1 0@1000 2@9000 2@9000 2@9000 4@8000"
 

@@ -39,8 +39,8 @@ least      list all topics repeatedly until stdin is readable, and print the
 end_offset print the end offset of partition 0 of TOPIC, or the error code
 newest     use the newest versions of Metadata, OffsetFetch and InitProducerId,
            and print their results
-forgotten  continue the sequence of an unknown producer, with a batch that
-           overtakes; print the error codes
+forgotten  continue the sequence of an unknown producer; print the error code and
+           the start of the partition
 refusal    write a record to TOPIC, and print the error code and message
 times      print the offset and time of the largest timestamp, for an empty
            partition and after each change
@@ -675,8 +675,9 @@ def refusal(broker, topic):
 def forgotten(broker):
     client = Client(broker)
     create(client, "forgotten")
-    return [produce(client, "forgotten", [1], (77, 0, sequence))[1]
-            for sequence in (6, 5, 6, 5, 6, 8)]
+    refused = produce(client, "forgotten", [1], (77, 0, 5))
+    accepted = produce(client, "forgotten", [1], (77, 1, 0))
+    return refused[1], refused[4], accepted[1]
 
 
 def times(broker):

@@ -300,6 +300,14 @@ def replaced():
     expect(fetch(new), error=0, end=1)
 
 
+def resumed():
+    """Print the errors of a producer that the topic does not know.  Its second
+    batch arrives first, and again before the first one is repeated."""
+    topic = create("resumed")
+    return [produce(topic, pack_batch([NOW], (7, 0, sequence)))["error"]
+            for sequence in (6, 5, 6, 5, 6, 8)]
+
+
 def limit():
     """Print how many batches each partition has in responses with a limit."""
     topic, batch = create("limit", 3), pack_batch([NOW] * 10)
@@ -347,8 +355,8 @@ def denied(uuid):
     expect_refused(bytes.fromhex(uuid), DENIED)
 
 
-CASES = (records, topics, replaced, limit, trimmed, offered, uuid_of, epoch,
-         denied)
+CASES = (records, topics, replaced, resumed, limit, trimmed, offered, uuid_of,
+         epoch, denied)
 
 if __name__ == "__main__":
     CLIENT = Client(sys.argv[2])
