@@ -88,6 +88,10 @@
  *	13	Claims and delays of jobs have timers, which are not listed and
  *		do not count as leases (job_timers.h).  A worker can limit the
  *		running jobs and give up on a job.  One command retries jobs.
+ *		A topic can limit the time until its compaction (streamclean.c).
+ *		The record of a Kafka topic has all its settings
+ *		(topic_settings.h), and compacted batches can have append times
+ *		(raftd/kafka/protocol/merged_times.h).
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
