@@ -4,10 +4,9 @@
  * Clients use this list to decide which features to enable.  The version range
  * of each request starts at 0, because some clients would otherwise disable
  * compression.  A request is refused if its version is too old for a feature
- * that the request needs.  The ranges usually end before the first version with
- * Kafka's compact encoding.  This process supports that encoding only for
- * requests where clients need it.  sarama before 1.46 ignores this list, and
- * sends the versions of the Kafka release in its configuration.
+ * that the request needs.  The ranges usually end where those of Kafka 4.2 do.
+ * sarama before 1.46 ignores this list, and sends the versions of the Kafka
+ * release in its configuration.
  *
  * To support another request, define its handler in a file in the folder of its
  * subject, as records/delete_records.c does.  Then declare the handler here,
@@ -43,6 +42,11 @@ extern const struct api_handler list_groups_handler;
 extern const struct api_handler delete_groups_handler;
 extern const struct api_handler consumer_group_heartbeat_handler;
 
+/* cluster/acl_requests.c */
+extern const struct api_handler describe_acls_handler;
+extern const struct api_handler create_acls_handler;
+extern const struct api_handler delete_acls_handler;
+
 /* records/ */
 extern const struct api_handler delete_records_handler;
 extern const struct api_handler fetch_handler;
@@ -64,6 +68,9 @@ extern const struct api_handler init_producer_id_handler;
 extern const struct api_handler add_partitions_to_txn_handler;
 extern const struct api_handler add_offsets_to_txn_handler;
 extern const struct api_handler end_txn_handler;
+extern const struct api_handler describe_producers_handler;
+extern const struct api_handler describe_transactions_handler;
+extern const struct api_handler list_transactions_handler;
 
 static void api_versions_start(struct request *);
 static const struct api_handler api_versions_handler = {
@@ -74,76 +81,87 @@ const struct api api_table[] = {
     {.name = "Produce",
 	.needs = NEEDS_WRITE_TOPIC | NEEDS_TRANSACTION,
 	.key = 0,
-	.version_max = 12,
+	.version_max = 13,
 	.compact_from = 9,
+	.uuids_from = 13,
 	.changes = true,
 	.overlaps = true,
 	.handler = &produce_handler},
     {.name = "Fetch",
 	.needs = NEEDS_READ_TOPIC,
 	.key = 1,
-	.version_max = 11,
+	.version_max = 18,
+	.compact_from = 12,
+	.uuids_from = 13,
 	.handler = &fetch_handler},
     {.name = "ListOffsets",
 	.needs = NEEDS_READ_TOPIC,
 	.key = 2,
-	.version_max = 7,
+	.version_max = 11,
 	.compact_from = 6,
 	.handler = &list_offsets_handler},
     {.name = "Metadata",
 	.needs = NEEDS_READ_TOPIC,
 	.key = 3,
-	.version_max = 10,
+	.version_max = 13,
 	.compact_from = 9,
 	.handler = &metadata_handler},
     {.name = "OffsetCommit",
 	.needs = NEEDS_WRITE_GROUP,
 	.key = 8,
-	.version_max = 7,
+	.version_max = 10,
+	.compact_from = 8,
+	.uuids_from = 10,
 	.changes = true,
 	.names_group = true,
 	.handler = &offset_commit_handler},
     {.name = "OffsetFetch",
 	.needs = NEEDS_READ_GROUP,
 	.key = 9,
-	.version_max = 7,
+	.version_max = 10,
 	.compact_from = 6,
-	.names_group = true,
+	.uuids_from = 10,
 	.handler = &offset_fetch_handler},
     {.name = "FindCoordinator",
 	.needs = NEEDS_NOTHING,
 	.key = 10,
-	.version_max = 2,
+	.version_max = 6,
+	.compact_from = 3,
 	.handler = &find_coordinator_handler},
     {.name = "JoinGroup",
 	.needs = NEEDS_JOIN_GROUP,
 	.key = 11,
-	.version_max = 5,
+	.version_max = 9,
+	.compact_from = 6,
 	.names_group = true,
 	.handler = &join_group_handler},
     {.name = "Heartbeat",
 	.needs = NEEDS_JOIN_GROUP,
 	.key = 12,
-	.version_max = 3,
+	.version_max = 4,
+	.compact_from = 4,
 	.names_group = true,
 	.handler = &heartbeat_handler},
     {.name = "LeaveGroup",
 	.needs = NEEDS_JOIN_GROUP,
 	.key = 13,
-	.version_max = 3,
+	.version_max = 5,
+	.compact_from = 4,
 	.changes = true,
 	.names_group = true,
 	.handler = &leave_group_handler},
     {.name = "SyncGroup",
 	.needs = NEEDS_JOIN_GROUP,
 	.key = 14,
-	.version_max = 3,
+	.version_max = 5,
+	.compact_from = 4,
 	.names_group = true,
 	.handler = &sync_group_handler},
     {.name = "DescribeGroups",
 	.needs = NEEDS_JOIN_GROUP,
 	.key = 15,
-	.version_max = 4,
+	.version_max = 6,
+	.compact_from = 5,
 	.handler = &describe_groups_handler},
     {.name = "ListGroups",
 	.needs = NEEDS_JOIN_GROUP,
@@ -160,19 +178,22 @@ const struct api api_table[] = {
     {.name = "CreateTopics",
 	.needs = NEEDS_WRITE_TOPIC,
 	.key = 19,
-	.version_max = 4,
+	.version_max = 7,
+	.compact_from = 5,
 	.changes = true,
 	.handler = &create_topics_handler},
     {.name = "DeleteTopics",
 	.needs = NEEDS_WHOLE_TOPIC,
 	.key = 20,
-	.version_max = 3,
+	.version_max = 6,
+	.compact_from = 4,
 	.changes = true,
 	.handler = &delete_topics_handler},
     {.name = "DeleteRecords",
 	.needs = NEEDS_WRITE_TOPIC,
 	.key = 21,
-	.version_max = 1,
+	.version_max = 2,
+	.compact_from = 2,
 	.changes = true,
 	.handler = &delete_records_handler},
     {.name = "InitProducerId",
@@ -181,6 +202,7 @@ const struct api api_table[] = {
 	.version_max = 5,
 	.compact_from = 2,
 	.handler = &init_producer_id_handler},
+    /* Later versions are only for requests between Kafka's brokers. */
     {.name = "AddPartitionsToTxn",
 	.needs = NEEDS_WRITE_TOPIC | NEEDS_TRANSACTION,
 	.key = 24,
@@ -208,38 +230,61 @@ const struct api api_table[] = {
 	.version_max = 5,
 	.compact_from = 3,
 	.handler = &txn_offset_commit_handler},
+    {.name = "DescribeAcls",
+	.needs = NEEDS_NOTHING,
+	.key = 29,
+	.version_max = 3,
+	.compact_from = 2,
+	.handler = &describe_acls_handler},
+    {.name = "CreateAcls",
+	.needs = NEEDS_NOTHING,
+	.key = 30,
+	.version_max = 3,
+	.compact_from = 2,
+	.handler = &create_acls_handler},
+    {.name = "DeleteAcls",
+	.needs = NEEDS_NOTHING,
+	.key = 31,
+	.version_max = 3,
+	.compact_from = 2,
+	.handler = &delete_acls_handler},
     {.name = "DescribeConfigs",
 	.needs = NEEDS_READ_TOPIC | NEEDS_READ_ANY,
 	.key = 32,
-	.version_max = 2,
+	.version_max = 4,
+	.compact_from = 4,
 	.handler = &describe_configs_handler},
     {.name = "AlterConfigs",
 	.needs = NEEDS_WHOLE_TOPIC,
 	.key = 33,
-	.version_max = 1,
+	.version_max = 2,
+	.compact_from = 2,
 	.handler = &alter_configs_handler},
     {.name = "DescribeLogDirs",
 	.needs = NEEDS_READ_ANY,
 	.key = 35,
-	.version_max = 2,
+	.version_max = 4,
 	.compact_from = 2,
 	.handler = &describe_log_dirs_handler},
     {.name = "CreatePartitions",
 	.needs = NEEDS_WHOLE_TOPIC,
 	.key = 37,
-	.version_max = 1,
+	.version_max = 3,
+	.compact_from = 2,
 	.changes = true,
 	.handler = &create_partitions_handler},
     {.name = "DeleteGroups",
 	.needs = NEEDS_WRITE_GROUP,
 	.key = 42,
-	.version_max = 1,
+	.version_max = 2,
+	.compact_from = 2,
 	.changes = true,
 	.handler = &delete_groups_handler},
     {.name = "IncrementalAlterConfigs",
 	.needs = NEEDS_WHOLE_TOPIC,
 	.key = 44,
-	.version_max = 0,
+	.version_max = 1,
+	.compact_from = 1,
 	.handler = &incremental_alter_configs_handler},
     {.name = "OffsetDelete",
 	.needs = NEEDS_WRITE_GROUP,
@@ -248,6 +293,24 @@ const struct api api_table[] = {
 	.changes = true,
 	.names_group = true,
 	.handler = &offset_delete_handler},
+    {.name = "DescribeProducers",
+	.needs = NEEDS_READ_TOPIC,
+	.key = 61,
+	.version_max = 0,
+	.compact_from = COMPACT_ALWAYS,
+	.handler = &describe_producers_handler},
+    {.name = "DescribeTransactions",
+	.needs = NEEDS_READ_TRANSACTION,
+	.key = 65,
+	.version_max = 0,
+	.compact_from = COMPACT_ALWAYS,
+	.handler = &describe_transactions_handler},
+    {.name = "ListTransactions",
+	.needs = NEEDS_READ_TRANSACTION,
+	.key = 66,
+	.version_max = 2,
+	.compact_from = COMPACT_ALWAYS,
+	.handler = &list_transactions_handler},
     {.name = "ConsumerGroupHeartbeat",
 	.needs = NEEDS_NOTHING,
 	.key = 68,
@@ -277,8 +340,8 @@ put_feature(struct mp_buf *b, unsigned tag, int16_t first, int16_t second)
 
 /*
  * Write the tagged fields.  Clients use transaction version 2 only once it is
- * finalized, which needs all servers.  The list of requests does not depend on
- * the level, because a client keeps that list for the life of a connection.
+ * finalized, which needs all servers.  The versions of its requests are
+ * always offered, because a client keeps the list for the life of a connection.
  */
 static void
 put_features(struct request *r)
@@ -300,6 +363,19 @@ put_features(struct request *r)
 }
 
 /*
+ * Return the highest version to offer.  A client may take its metadata from an
+ * older server, which reports no UUIDs, and some clients would then send zeros.
+ * Versions without names are therefore offered only once all servers have UUIDs.
+ */
+static int16_t
+offered_version(const struct kafka *k, const struct api *a)
+{
+	if (a->uuids_from != 0 && k->cluster.level < FSM_LEVEL_TIMERS)
+		return (int16_t)(a->uuids_from - 1);
+	return a->version_max;
+}
+
+/*
  * Send the list of versions.  If this ApiVersions request has an unsupported
  * version, use the oldest format, which all clients understand.  The content of
  * the request is ignored.
@@ -318,7 +394,7 @@ api_versions_start(struct request *r)
 	for (const struct api *a = api_table; a->name != NULL; a++) {
 		kt_put_i16(&r->out, a->key);
 		kt_put_i16(&r->out, 0);
-		kt_put_i16(&r->out, a->version_max);
+		kt_put_i16(&r->out, offered_version(r->kafka, a));
 		if (is_compact)
 			kt_put_varint(&r->out, 0); /* no tagged fields */
 	}

@@ -87,6 +87,7 @@ static const struct option {
     {5, "cleanup", POLICY, NUMBER, STREAM_CLEANUP_BOTH, 0, 0, AT(cleanup)},
     {5, "lag_ms", POLICY, NUMBER, INT64_MAX, 0, 0, AT(lag_ms)},
     {5, "tombstone_ms", POLICY, NUMBER, INT64_MAX, 0, 0, AT(tombstone_ms)},
+    {13, "lag_max_ms", POLICY, NUMBER, INT64_MAX, 0, 0, AT(lag_max_ms)},
     {5, "run", STREAM_REWRITE | STREAM_REPLACE, NUMBER, UINT64_MAX, 0, 0,
 	AT(run)},
     {5, "count", STREAM_REWRITE, NUMBER, SEQ_MAX, STREAM_HAS_COUNT, 0,
@@ -121,6 +122,10 @@ static const struct option {
     {12, "compacted", STREAM_APPEND_DATA, NUMBER, 1, 0, 0, AT(compacted)},
     {12, "hidden", STREAM_TOPICS, NUMBER, 1, 0, 0, AT(hidden)},
     {12, "exact", STREAM_TOPICS, NUMBER, 1, 0, 0, AT(exact)},
+    {13, "resume", STREAM_APPEND_DATA, NUMBER, 1, 0, 0, AT(resume)},
+    {13, "topic_id", STREAM_READ | STREAM_FIND, NUMBER, INT64_MAX, 0, 0,
+	AT(topic_id)},
+    {13, "from", STREAM_FIND, NUMBER, UINT64_MAX, 0, 0, AT(from)},
 #undef AT
 };
 
@@ -231,14 +236,15 @@ are_partitions(const struct stream_args *a)
 	return true;
 }
 
-/* Read a position.  Raise *level if it has the ID of its topic. */
+/* Read a position.  Raise *level if it has the ID of its topic, or an epoch. */
 static bool
 read_position(struct mp_cur *c, struct listed_position *p, uint32_t *level)
 {
+	uint64_t epoch;
 	uint32_t count;
 
-	*p = (struct listed_position){.topic_id = 0};
-	if (mp_read_array(c, &count) < 0 || count < 4 || count > 5 ||
+	*p = (struct listed_position){.epoch = STREAM_NO_EPOCH};
+	if (mp_read_array(c, &count) < 0 || count < 4 || count > 6 ||
 	    mp_read_bytes(c, &p->topic) < 0 ||
 	    mp_read_u64(c, &p->partition) < 0 ||
 	    mp_read_u64(c, &p->offset) < 0 ||
@@ -246,15 +252,24 @@ read_position(struct mp_cur *c, struct listed_position *p, uint32_t *level)
 		return false;
 	if (count == 4)
 		return true;
-	*level = FSM_LEVEL_IDENTITY;
-	return mp_read_u64(c, &p->topic_id) == 0;
+	if (*level < FSM_LEVEL_IDENTITY)
+		*level = FSM_LEVEL_IDENTITY;
+	if (mp_read_u64(c, &p->topic_id) < 0)
+		return false;
+	if (count == 5)
+		return true;
+	*level = FSM_LEVEL_TIMERS;
+	if (mp_read_u64(c, &epoch) < 0 || epoch > INT32_MAX)
+		return false;
+	p->epoch = (int32_t)epoch;
+	return true;
 }
 
 struct listed_position
 streamargs_next_position(struct mp_cur *c)
 {
 	struct listed_position p;
-	uint32_t level;
+	uint32_t level = 0;
 
 	(void)read_position(c, &p, &level);
 	return p;

@@ -96,7 +96,8 @@ static const struct stream_row rows[] = {
 	 "bytes, integer, bytes, {count: integer, time: integer, "
 	 "producer: integer, epoch: integer, seq: integer, owner: bytes, "
 	 "transaction: integer, timeout_ms: integer, topic_id: integer, "
-	 "restore: integer, at: integer, aborted: integer, compacted: integer}",
+	 "restore: integer, at: integer, aborted: integer, compacted: integer, "
+	 "resume: integer}",
 	 "append bytes that contain `count` records to a partition"},
 	{1, STREAM_APPEND_DATA, "tnd", "topic, partition, data, {}"},
 	appends_to_topic, .apply = stream_apply_append, .grows = always_grows},
@@ -104,6 +105,7 @@ static const struct stream_row rows[] = {
 	 "topic, [partition, ...], {options}",
 	 "bytes, array, {retention_ms: integer, retention_bytes: integer, "
 	 "version: integer, cleanup: integer, lag_ms: integer, "
+	 "lag_max_ms: integer, "
 	 "tombstone_ms: integer, topic_id: integer, restore: integer, "
 	 "session: string, seq: integer, ack: integer, since: integer}",
 	 "create partitions; the options limit the age and size of each"},
@@ -168,6 +170,7 @@ static const struct stream_row rows[] = {
     {{"stream.configure", FSM_COMMAND, FSM_RIGHT_TOUCHED, "topic, {options}",
 	 "bytes, {retention_ms: integer, retention_bytes: integer, "
 	 "version: integer, cleanup: integer, lag_ms: integer, "
+	 "lag_max_ms: integer, "
 	 "tombstone_ms: integer, topic_id: integer, restore: integer}",
 	 "replace the settings of a topic"},
 	{5, STREAM_CONFIGURE, "t", "topic, {}"}, changes_topic,
@@ -200,6 +203,18 @@ static const struct stream_row rows[] = {
 	 "a transaction that is still open after its timeout"},
 	{6, STREAM_OVERDUE, "e", "owner, {}"}, changes_name,
 	.query = stream_query_overdue},
+    {{"stream.held", FSM_QUERY, FSM_RIGHT_READ_ALL,
+	 "owner, transaction, {options}",
+	 "bytes, integer, {read: string, max_stale: integer}",
+	 "the partitions that an open transaction has written to"},
+	{13, STREAM_HELD, "to", "owner, transaction, {}"}, touches_nothing,
+	.query = stream_query_held},
+    {{"stream.producers", FSM_QUERY, FSM_RIGHT_TOUCHED,
+	 "topic, partition, producer, {options}",
+	 "bytes, integer, integer, {read: string, max_stale: integer}",
+	 "the producers of a partition, from this number on"},
+	{13, STREAM_PRODUCERS, "tno", "topic, partition, producer, {}"},
+	reads_topic, .query = stream_query_producers},
     {{"stream.dirty", FSM_QUERY, FSM_RIGHT_ADMIN, "topic, partition, {options}",
 	 "bytes, integer, {read: string, max_stale: integer}",
 	 "the next partition that needs compaction"},
@@ -214,15 +229,15 @@ static const struct stream_row rows[] = {
     {{"stream.read", FSM_QUERY, FSM_RIGHT_TOUCHED,
 	 "topic, partition, offset, {options}",
 	 "bytes, integer, integer, {bytes: integer, wait: integer, "
-	 "least: integer, brief: integer, uncommitted: integer, read: string, "
-	 "max_stale: integer}",
+	 "least: integer, brief: integer, uncommitted: integer, "
+	 "topic_id: integer, read: string, max_stale: integer}",
 	 "records from an offset on; options bytes, wait, least"},
 	{1, STREAM_READ, "tno", "topic, partition, offset, {}"}, reads_topic,
 	.query = NULL},
     {{"stream.find", FSM_QUERY, FSM_RIGHT_TOUCHED,
 	 "topic, partition, time, {options}",
-	 "bytes, integer, integer, {uncommitted: integer, read: string, "
-	 "max_stale: integer}",
+	 "bytes, integer, integer, {uncommitted: integer, from: integer, "
+	 "topic_id: integer, read: string, max_stale: integer}",
 	 "the first offset whose time stamp is at least this time"},
 	{1, STREAM_FIND, "tno", "topic, partition, time, {}"}, reads_topic,
 	.query = NULL},

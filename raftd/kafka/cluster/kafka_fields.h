@@ -16,6 +16,8 @@
 struct request;
 
 struct mp_span field_text(struct request *);
+/* Read a string that the response repeats.  Null is read as empty. */
+struct mp_span field_name(struct request *);
 struct mp_span field_bytes(struct request *);
 /*
  * Read the length of a list, or -1 for null.  element_len_min applies to the
@@ -24,6 +26,8 @@ struct mp_span field_bytes(struct request *);
 int32_t field_count(struct request *, size_t element_len_min);
 /* Return the length of the next list, and leave it unread. */
 int32_t field_peek_count(const struct request *);
+/* Skip a list of 32-bit numbers. */
+void field_skip_numbers(struct request *);
 /* Skip the tagged fields at the end of a structure. */
 void field_end(struct request *);
 /*

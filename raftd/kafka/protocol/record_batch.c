@@ -59,10 +59,14 @@ seal(struct mp_buf *b, size_t at)
 }
 
 void
-batch_set_last_time(struct mp_buf *b, int64_t time)
+batch_set_last_time(struct mp_buf *b, int64_t time, bool is_append_time)
 {
-	if (!b->failed)
-		b->data[BATCH_SUM_FROM + 1] &= (uint8_t)~BATCH_APPEND_TIME;
+	if (b->failed)
+		return;
+	b->data[BATCH_SUM_FROM] &= (uint8_t) ~(BATCH_MERGED_TIMES >> 8);
+	b->data[BATCH_SUM_FROM + 1] &= (uint8_t)~BATCH_APPEND_TIME;
+	if (is_append_time)
+		b->data[BATCH_SUM_FROM + 1] |= BATCH_APPEND_TIME;
 	kt_set_i64(b, BATCH_TIMES_AT + 8, time);
 	seal(b, 0);
 }
@@ -86,6 +90,40 @@ batch_put_stored(struct mp_buf *b, struct mp_span batch, uint64_t offset)
 		memcpy(b->data + at, &first, sizeof(first));
 }
 
+void
+batch_set_leader_epochs(struct mp_buf *b, int32_t epoch)
+{
+	struct kt_reader f = kt_reader(mp_span(b->data, b->len));
+	struct mp_span rest;
+
+	while (f.p < f.end && !f.is_bad) {
+		(void)kt_i64(&f); /* offset */
+		rest = kt_bytes(&f);
+		if (rest.len >= sizeof(epoch))
+			kt_set_i32(b, (size_t)(rest.p - b->data), epoch);
+	}
+}
+
+size_t
+batch_fitting_len(struct mp_span s, size_t len_max, bool needs_one)
+{
+	struct kt_reader f = kt_reader(s);
+	size_t len = 0, next;
+
+	if (s.len <= len_max)
+		return s.len;
+	while (len < s.len) {
+		(void)kt_i64(&f); /* offset */
+		(void)kt_bytes(&f);
+		/* raftd also stores data that is no batch. */
+		next = f.is_bad ? s.len : (size_t)(f.p - s.p);
+		if (next > len_max && (len > 0 || !needs_one))
+			break;
+		len = next;
+	}
+	return len;
+}
+
 /* Write the header.  batch_end() sets the fields that are still unknown. */
 void
 batch_begin(struct batch_maker *m, struct mp_buf *b, uint64_t offset)
@@ -105,6 +143,15 @@ batch_begin(struct batch_maker *m, struct mp_buf *b, uint64_t offset)
 	kt_put_i16(b, -1);
 	kt_put_i32(b, -1);
 	kt_put_i32(b, 0); /* number of records */
+}
+
+void
+batch_add_attributes(struct batch_maker *m, uint16_t attributes)
+{
+	if (m->b->failed)
+		return;
+	m->b->data[m->at + BATCH_SUM_FROM] |= (uint8_t)(attributes >> 8);
+	m->b->data[m->at + BATCH_SUM_FROM + 1] |= (uint8_t)attributes;
 }
 
 void
@@ -185,9 +232,7 @@ batch_put_abort_marker(struct mp_buf *b, uint64_t offset, uint64_t time)
 	struct batch_maker m;
 
 	batch_begin(&m, b, offset);
-	if (!b->failed)
-		b->data[m.at + BATCH_SUM_FROM + 1] =
-		    BATCH_CONTROL | BATCH_TRANSACTION;
+	batch_add_attributes(&m, BATCH_CONTROL | BATCH_TRANSACTION);
 	batch_add(&m, (int64_t)time, mp_span(key, sizeof(key)),
 	    mp_span(value, sizeof(value)));
 	batch_end(&m);

@@ -68,10 +68,10 @@ raw versions >"$T/versions"
 ok "the server answers all versions of all Kafka requests, at least 138" awk '
     $2 == "versions" && $1 >= 138 { found = 1 } END { exit !found }' \
     "$T/versions" || show "$T/versions"
-is "the newest versions have no topic ID and no leader epoch" "$(raw newest)" \
-    "([0, 3], [0, 0], -1, True, True, [[0, 7, -1, b'note', 0]], [0, True, 0])"
-is "an unknown producer gets the start of the partition, and can recover" \
-    "$(raw forgotten)" "(59, 0, 0)"
+is "the newest versions have a topic ID, but no leader epoch" "$(raw newest)" \
+    "([0, 3], True, -1, True, True, [[0, 7, -1, b'note', 0]], [0, True, 0])"
+is "an unknown producer gets a temporary error, and can raise its epoch" \
+    "$(raw forgotten)" "(19, 0, 0)"
 is "ListOffsets finds the largest timestamp" "$(raw times)" \
     "-1@-1 0@1000 2@9000 2@9000 2@9000 4@8000"
 
@@ -97,7 +97,7 @@ is "DescribeLogDirs reports the sizes of the requested partitions" \
 is "the server handles 50 commits of a client that disconnected" \
     "$(raw commit)" 50
 is "a change of topic settings accepts valid values only" \
-    "$(raw alter)" "(['cleanup.policy', 'delete.retention.ms', 'min.compaction.lag.ms', 'retention.bytes', 'retention.ms'], [0, 0, 0, 0, 0, 0, 0, 0, 40])"
+    "$(raw alter)" "(['cleanup.policy', 'compression.type', 'delete.retention.ms', 'max.compaction.lag.ms', 'max.message.bytes', 'message.timestamp.type', 'min.compaction.lag.ms', 'min.insync.replicas', 'retention.bytes', 'retention.ms'], [0, 0, 0, 0, 0, 0, 0, 0, 40])"
 
 is "a consumer group can commit the offsets -1 and -2" "$(raw unset)" "7 -1 -2"
 
