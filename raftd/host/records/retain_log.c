@@ -320,6 +320,22 @@ get_base_limit(const struct host *h)
 	return goal != 0 && goal - 1 > limit ? goal - 1 : limit;
 }
 
+/*
+ * Archive the log up to the snapshot that lets the base pass a lost entry.  The
+ * base cannot enter wal/, and an idle group takes no snapshot to cut it.
+ */
+static void
+archive_for_repair(struct host *h)
+{
+	const uint64_t goal = repair_copy_goal(h);
+
+	/* Wait for the copies, because a start cannot use an older snapshot
+	 * after the cut. */
+	if (goal > h->records.log_from + 1 && goal <= h->st.durable + 1 &&
+	    goal <= h->ops->log->needs(h->fsm))
+		retain_archive_to(h, goal - 1);
+}
+
 uint64_t
 retain_save_next_base(struct host *h, const struct transfers *t)
 {
@@ -340,6 +356,7 @@ retain_save_next_base(struct host *h, const struct transfers *t)
 	if (h->st.first > 1 &&
 	    (h->records.base_check_ns == 0 || h->log.space.is_short))
 		drop_archived(h);
+	archive_for_repair(h);
 	h->records.base_check_ns = h->now.mono_ns;
 	h->records.release.asked = 0; /* the last lookup may have failed */
 	held = retain_find_next_base(h, get_base_limit(h));

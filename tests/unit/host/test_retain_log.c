@@ -365,6 +365,64 @@ START_TEST(test_damage_in_deleted_records_heals)
 }
 END_TEST
 
+/* Leave only the newest snapshot, which ends after the start of wal/. */
+static void
+lose_older_snapshots(void)
+{
+	const struct records_state *kept = &server.host->records;
+
+	for (unsigned i = 1; i < kept->count; i++) {
+		const char *path = kept->held[i].file.path;
+
+		ck_assert_int_eq(
+		    server.disk.ops->unlink(server.disk.ctx, path), 0);
+	}
+	restart();
+	ck_assert(becomes_leader(&server));
+	kept = &server.host->records;
+	ck_assert_uint_gt(kept->held[0].file.index, kept->log_from);
+}
+
+/* The deleted record precedes all others, or is between two of them. */
+START_TEST(test_idle_group_heals_with_a_snapshot_inside_wal)
+{
+	const struct scrub_limit limit = {.fetch = fetch_nothing};
+	uint64_t lost;
+
+	archive_deleted_record(FSM_LEVEL_COPIES);
+	lose_older_snapshots();
+	damage(_i == 0 ? "deleted record" : "surrounded record");
+	lost = scrub(limit).first_lost;
+	ck_assert_uint_ne(lost, 0);
+	pass_seconds(11);
+	ck_assert_uint_gt(server.host->st.first, lost);
+	ck_assert_uint_eq(scrub(limit).left, 0);
+	ck_assert(!has_problem("damaged"));
+	restart();
+	pass_seconds(6);
+	ck_assert(!has_problem("damaged"));
+	must(&anyone, "stream.read", "[`orders`,0,0]");
+	ck_assert(last_reply_has("first order"));
+	ck_assert(last_reply_has("second order"));
+}
+END_TEST
+
+START_TEST(test_hopeless_repair_leaves_wal_alone)
+{
+	const struct scrub_limit limit = {.fetch = fetch_nothing};
+	uint64_t log_from;
+
+	archive_deleted_record(FSM_LEVEL_COPIES);
+	lose_older_snapshots();
+	log_from = server.host->records.log_from;
+	damage("first order");
+	ck_assert_uint_ne(scrub(limit).first_lost, 0);
+	pass_seconds(11);
+	ck_assert(has_problem("damaged"));
+	ck_assert_uint_eq(server.host->records.log_from, log_from);
+}
+END_TEST
+
 /*
  * A follower of a quiet group applies no entry after its start, and the base
  * cannot pass the last entry that the core regards as applied.
@@ -594,6 +652,9 @@ main(void)
 	tcase_add_loop_test(
 	    t, test_only_damage_in_needed_entries_ends_the_sync, 0, 2);
 	tcase_add_loop_test(t, test_damage_in_deleted_records_heals, 0, 2);
+	tcase_add_loop_test(
+	    t, test_idle_group_heals_with_a_snapshot_inside_wal, 0, 2);
+	tcase_add_test(t, test_hopeless_repair_leaves_wal_alone);
 	tcase_add_test(t, test_core_learns_what_the_start_has_applied);
 	tcase_add_test(t, test_unreadable_identity_fails_the_scrub);
 	tcase_add_test(t, test_continued_pass_skips_only_intact_segments);
