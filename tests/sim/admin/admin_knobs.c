@@ -61,5 +61,5 @@ admin_draw_knobs(struct swarm *s, uint64_t seed)
 	/* With the default, the lag of a voter can be most of the run. */
 	s->in_sync_entries = ONE_OF(&p, 8, 8, 1024);
 	/* Leave half of the runs with a group 1 that can be idle. */
-	s->stranger_ms = seed % 2 * 10000;
+	s->stranger_ms = ONE_OF(&p, 0, 10000);
 }
