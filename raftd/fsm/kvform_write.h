@@ -33,6 +33,7 @@ enum kvform_section {
 	KVFORM_SESSIONS = 1,
 	KVFORM_LEASES = 2,
 	KVFORM_LOCKS = 3,
+	KVFORM_CHANGES = 4,
 };
 
 static inline void

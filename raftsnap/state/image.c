@@ -30,6 +30,7 @@ image_open(struct image *im, struct snap_reader *r)
 	    .keys = h.keys,
 	    .left = h.keys,
 	    .bytes = h.bytes,
+	    .has_changes = h.level >= FSM_LEVEL_TIMERS,
 	    .tables = h.version <= 2 ? h.version - 1 : IMAGE_TABLES};
 	return 0;
 }
@@ -91,7 +92,7 @@ skip_session(const struct kvform_input *in)
 	return error;
 }
 
-/* Skip a lease or a lock. */
+/* Skip an item that begins with its length. */
 static int
 skip_item(const struct kvform_input *in)
 {
@@ -148,6 +149,8 @@ read_tables(struct image *im)
 		memcpy(im->table[i].hash, out.digest, sizeof(out.digest));
 		im->table[i].items = t.items;
 	}
+	if (error == 0 && im->has_changes)
+		error = read_table(&t, KVFORM_CHANGES);
 	(void)XXH3_freeState(t.hash);
 	return error;
 }

@@ -396,7 +396,7 @@ kvload(struct fsm *f, int (*read)(void *ctx, void *, size_t), void *ctx)
 	uint8_t trailer[KVFORM_TRAILER_LEN];
 	struct kvform_header h;
 	struct fsm_digest digest;
-	uint64_t i;
+	uint64_t i, puts = 0;
 	int r;
 
 	assert(f->tree.count == 0 && f->rev == 0);
@@ -408,8 +408,10 @@ kvload(struct fsm *f, int (*read)(void *ctx, void *, size_t), void *ctx)
 	f->time = h.time;
 	f->applied = h.applied;
 	f->slab.is_loading = true;
-	for (i = 0; r == 0 && i < h.keys; i++)
+	for (i = 0; r == 0 && i < h.keys; i++) {
 		r = load_record(&in, f, &last);
+		puts += r == 0 && record_mod_rev(last) == f->rev;
+	}
 	f->slab.is_loading = false;
 	if (r == 0)
 		r = load_sessions(&in, f);
@@ -417,6 +419,8 @@ kvload(struct fsm *f, int (*read)(void *ctx, void *, size_t), void *ctx)
 		r = load_leases(&in, f, h.version);
 	if (r == 0 && h.version >= 3)
 		r = load_locks(&in, f);
+	if (r == 0 && h.level >= FSM_LEVEL_TIMERS)
+		r = kvload_last_revision(f, &in, puts);
 	if (r == 0)
 		r = kvform_read(&in, trailer, sizeof(trailer));
 	if (r == 0 && f->broken)

@@ -5,7 +5,7 @@
  * kvstore.h describes the format.  An image contains the state at the time when
  * the image began:
  *
- *  - Locks and the digest are packed when the image begins.
+ *  - Locks, the last revision and the digest are packed when the image begins.
  *  - Sessions and leases have their own images.
  *  - Records are read from the tree of the store, in the order of their keys.
  *    If a record changes before it was read, the image keeps a copy of the old
@@ -272,6 +272,8 @@ put_end(struct mp_buf *b, const struct fsm *f, bool has_locks)
 
 	if (has_locks)
 		put_locks(b, f);
+	if (f->rules.level >= FSM_LEVEL_TIMERS)
+		kvsave_last_revision(f, b);
 	kvform_put64(trailer, digest.lo);
 	kvform_put64(trailer + 8, digest.hi);
 	mp_put_raw(b, trailer, sizeof(trailer));

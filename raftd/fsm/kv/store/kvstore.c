@@ -221,6 +221,7 @@ history_pop(struct fsm *f)
 	h->bytes -= history_charge(r);
 	ring_pop(&h->changes);
 	f->floor = record_mod_rev(r);
+	f->has_floor_changes = false;
 	if ((r->flags & RECORD_HAS_OLDER) != 0) {
 		kvstore_record_free(f, record_older(r));
 		record_set_older(r, NULL);
@@ -297,6 +298,8 @@ must_remove_first(const struct fsm *f, unsigned *removable)
 	const struct kv_history *h = &f->history;
 	uint64_t rev = record_mod_rev(change_at(h, 0));
 
+	if (rev == f->rev)
+		return false;
 	/* Also count the changes, because revisions can jump (entry_ids.h). */
 	if (h->bytes <= KV_HISTORY_BYTES_MAX &&
 	    (f->rev - rev < KV_HISTORY_REVS_MAX ||
@@ -558,14 +561,26 @@ kvstore_add_record(struct fsm *f, struct record *r)
 	return 0;
 }
 
+int
+kvstore_add_change(struct fsm *f, struct record *r)
+{
+	if (ring_reserve(&f->history.changes, r) < 0)
+		return -ENOMEM;
+	history_push(&f->history, r);
+	return 0;
+}
+
 void
 kvstore_advance(struct fsm *f, uint64_t revs)
 {
 	bool has_leases =
 	    kvstore_has_leases(f) || f->rules.level >= FSM_LEVEL_SECOND;
 
-	assert(f->history.changes.count == 0);
 	assert(revs <= INT64_MAX - f->rev);
+	if (revs > 0) {
+		kvstore_drop_history(f);
+		f->has_floor_changes = true; /* the new revision has none */
+	}
 	f->rev += revs;
 	f->floor = f->rev;
 	/* A new lease must not get the ID of a lease that was lost. */
@@ -588,7 +603,7 @@ kvstore_rewrite(struct fsm *f, struct mp_span key, struct mp_span value)
 	struct record_info info;
 	struct tree_path path;
 
-	assert(f->history.changes.count == 0);
+	kvstore_drop_history(f);
 	cur = kvstore_find(f, key, &path);
 	if (cur == NULL || (cur->flags & RECORD_LEASED) != 0)
 		return -ENOENT;

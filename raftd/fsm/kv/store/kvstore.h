@@ -8,7 +8,8 @@
  *    versions of a key therefore form a chain that begins with the newest
  *    version.
  *  - `history` contains all changes after the revision `floor`, in the order of
- *    their revisions.
+ *    their revisions.  If has_floor_changes is set, it begins with all changes
+ *    of `floor` itself, but lacks the versions that they replaced.
  *  - A reader can see the store at any revision r >= floor.  The content of a
  *    key at r is the first version in its chain whose mod_rev is at most r.
  *  - `sum` is the sum of the digests of all live records, see digest.h.
@@ -16,7 +17,7 @@
  *    keys and values.
  *
  * Neither the results of commands nor the digest depend on the length of the
- * history, because a server has no history after kvload().  However,
+ * history, because kvload() loads only the last revision.  However,
  * `compacted` is part of the state.  It is the revision before which the
  * history was discarded at the request of a client.
  *
@@ -100,6 +101,12 @@
  *			2	length of the host
  *			2	length of the holder
  *			...	host, holder
+ *	type 4	the changes of the last revision, from feature level 13 on.  Its
+ *		items begin with their lengths, too.  The first item is
+ *		1	1: the changes follow; 0: they are unknown
+ *		and the others, in the order of the history, are
+ *		1	0 put, 1 delete, 2 expire
+ *		...	key
  *	end	16	digest of the state, low half first
  *
  * A saved state is valid if these conditions are true: the keys are strictly
@@ -150,6 +157,7 @@ struct fsm {
 	uint64_t time;		/* largest stamp of all entries, ms */
 	uint64_t rev;		/* revision of the last change */
 	uint64_t floor;		/* oldest revision in this server's history */
+	bool has_floor_changes; /* see the invariants */
 	/* a client compacted the history before this revision */
 	uint64_t compacted;
 	uint64_t keys, bytes;
@@ -207,7 +215,7 @@ void kvstore_set_history(struct fsm *, uint64_t bytes_max, uint64_t ms_max);
  * Remove changes that exceed the limits of kvstore_set_history(), or that a
  * client has compacted.  Call this before an entry is applied, never after it.
  * This order lets watchers receive all changes of an entry, even if these
- * changes exceed the limits.
+ * changes exceed the limits.  The current revision is always kept.
  */
 void kvstore_trim(struct fsm *);
 
@@ -264,6 +272,17 @@ void kvsave_copy_record(struct fsm *, const struct record *);
 int kvload(struct fsm *, int (*read)(void *ctx, void *, size_t), void *ctx);
 
 /*
+ * last_revision.c: write and read the section with the changes of the last
+ * revision.  `puts` is the number of loaded records of this revision.
+ */
+struct kvform_input;
+void kvsave_last_revision(const struct fsm *, struct mp_buf *);
+int kvload_last_revision(
+    struct fsm *, const struct kvform_input *, uint64_t puts);
+/* Append a loaded record to the history.  Return 0 or -ENOMEM. */
+int kvstore_add_change(struct fsm *, struct record *);
+
+/*
  * For kvload.c: add a record without history.  Return 0 and take ownership of
  * the record, or return -ENOMEM.
  */
@@ -297,7 +316,7 @@ void kvstore_drop_history(struct fsm *);
 void kvstore_advance(struct fsm *, uint64_t revs);
 /*
  * Replace the value of a record, but keep its revisions.  Used when a cluster
- * is restored from the state of another cluster.  The history must be empty.
+ * is restored from the state of another cluster.  This removes the history.
  * Return -ENOENT if the record does not exist or has a lease.
  */
 int kvstore_rewrite(struct fsm *, struct mp_span key, struct mp_span value);
