@@ -59,6 +59,7 @@ struct fsm_rules {
 struct fsm_watch {
 	struct mp_span key;
 	bool prefix, prev;
+	bool needs_prev; /* end the watch if a previous record is unknown */
 	bool state, stale, checkpoints; /* options of `watch`, see raftrpc(5) */
 	/* only changes after this revision; UINT64_MAX: only new changes */
 	uint64_t since;
@@ -249,7 +250,7 @@ struct fsm_history_ops {
 	    uint64_t *since, bool now, struct mp_buf *reply,
 	    struct wire_error *err);
 	/* Return the number of the first change after revision `rev`, which
-	 * must be at least floor(). */
+	 * must be at least a floor(). */
 	size_t (*since)(const struct fsm *, uint64_t rev);
 	/* Read change number `i`, or return false after the last change. */
 	bool (*event)(const struct fsm *, size_t i, struct fsm_event *);
@@ -263,6 +264,11 @@ struct fsm_watch_ops {
 	/* Pack change number `i` of the history. */
 	void (*put_event)(
 	    const struct fsm *, size_t i, bool prev, struct mp_buf *);
+	/*
+	 * Return the oldest revision after which a watch can get all changes.
+	 * It can be one less than fsm_history_ops.floor().
+	 */
+	uint64_t (*floor)(const struct fsm *, bool needs_prev);
 	/*
 	 * Set *rev to the revision after which a watch begins.  This is
 	 * normally want->since.  It can be a later revision if no matching

@@ -635,6 +635,7 @@ static const struct fsm_history_ops history_ops = {
 static const struct fsm_watch_ops watch_ops = {
     .args = watch_args,
     .put_event = watch_put_event,
+    .floor = watch_oldest,
     .resume = watch_resume,
     .weight = kv_weight,
     .keep = kvstore_set_history,

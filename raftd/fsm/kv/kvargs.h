@@ -123,6 +123,7 @@ struct kv_args {
 	unsigned given; /* options in the request: enum kv_option */
 	bool if_absent, if_changed, append, prev;
 	bool reverse, keys_only, count, prefix, state, stale, checkpoints;
+	bool prev_optional;
 	uint64_t if_rev, rev, limit;
 	struct mp_span if_value, from, to, after;
 	enum kv_sort sort;

@@ -116,6 +116,7 @@ watch_args(
 	want->key = a.key;
 	want->prefix = a.prefix;
 	want->prev = a.prev;
+	want->needs_prev = a.prev && !a.prev_optional;
 	want->state = a.state;
 	want->stale = a.stale;
 	want->checkpoints = a.checkpoints;
@@ -148,10 +149,19 @@ watch_floor(const struct fsm *f)
 	return f->floor;
 }
 
+uint64_t
+watch_oldest(const struct fsm *f, bool needs_prev)
+{
+	if (!f->has_floor_changes ||
+	    (needs_prev && kvstore_since(f, f->floor) > 0))
+		return f->floor;
+	return f->floor - 1;
+}
+
 bool
 watch_resume(const struct fsm *f, const struct fsm_watch *want, uint64_t *rev)
 {
-	uint64_t oldest = f->floor;
+	uint64_t oldest = watch_oldest(f, want->needs_prev);
 	const struct record *r;
 	struct tree_path path;
 
@@ -180,8 +190,9 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 	struct kv_args a;
 	enum wire_status st =
 	    kvargs_read(KV_WATCH, &kvargs_watched, params, &a, err);
-	struct fsm_watch want = {.key = a.key, .prefix = a.prefix};
-	uint64_t from = *since, rev = f->floor;
+	struct fsm_watch want = {
+	    .key = a.key, .prefix = a.prefix, .needs_prev = a.prev};
+	uint64_t from = *since, rev = watch_oldest(f, a.prev);
 	bool begins = from == UINT64_MAX;
 	uint32_t count = 0;
 	size_t i, end;
@@ -192,17 +203,18 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 		return kvargs_fail(err, WIRE_USAGE,
 		    "option 'progress' is valid for method 'watch', but not "
 		    "for 'watch.next'");
-	if (a.state || a.stale || a.checkpoints)
+	if (a.state || a.stale || a.checkpoints || a.prev_optional)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "options 'state', 'stale' and 'checkpoints' are valid for "
-		    "method 'watch', but not for 'watch.next'");
+		    "options 'state', 'stale', 'checkpoints' and "
+		    "'prev_optional' are valid for method 'watch', but not for "
+		    "'watch.next'");
 	if (from == UINT64_MAX)
 		from = (a.given & KV_OPT_SINCE) != 0 ? a.since : f->rev;
 	now = now || (a.given & KV_OPT_SINCE) == 0;
 	want.since = from;
 	/* A watch that has already started ignores compaction, as long as this
 	 * server still has the changes that the watch needs. */
-	if (begins ? !watch_resume(f, &want, &rev) : from < f->floor)
+	if (begins ? !watch_resume(f, &want, &rev) : from < rev)
 		return kvargs_fail(err, WIRE_COMPACTED,
 		    "revision %llu is no longer kept, the oldest is %llu",
 		    (unsigned long long)from, (unsigned long long)rev);

@@ -77,9 +77,10 @@ static const struct method own[] = {
     {{"watch", HOST, FSM_RIGHT_TOUCHED, "key, {options}",
 	 "bytes, {prefix: boolean, since: integer, prev: boolean, "
 	 "progress: integer, state: boolean, stale: boolean, "
-	 "checkpoints: boolean}",
+	 "checkpoints: boolean, prev_optional: boolean}",
 	 "return an ID, then send a notification watch.event for each change; "
-	 "options prefix, since, prev, progress, state, stale, checkpoints"},
+	 "options prefix, since, prev, progress, state, stale, checkpoints, "
+	 "prev_optional"},
 	.kind = REQUEST_SUBSCRIBE, .parsed_as = "watch.next",
 	.begin = watchers_request},
     {{"watch.cancel", HOST, ANY, "id", "integer", "end a watch"},

@@ -30,13 +30,14 @@ struct watcher {
 	struct interested interest;
 	struct share_user *taker; /* user who owns the watcher */
 	uint64_t client, id;
-	uint64_t pos;  /* all changes up to here were sent, see watchers.h */
-	uint32_t part; /* events of the next revision that were already sent */
+	uint32_t count; /* of the client's watchers; valid in its first one */
+	uint64_t pos;	/* all changes up to here were sent, see watchers.h */
+	uint32_t part;	/* events of the next revision that were already sent */
 	uint64_t progress_ns, progress_at;
 	/* when the client began to read too slowly; 0: it is fast enough */
 	uint64_t slow_since;
 	struct blob *pending;
-	bool live, synced, prev;
+	bool live, synced, prev, needs_prev;
 	bool stale; /* the watch continues without a leader */
 	bool wants_checkpoints;
 	bool missed_checkpoint; /* send a checkpoint when the watcher is live */
@@ -96,15 +97,37 @@ watchers_new(void)
 	return ws;
 }
 
+/* Return the first watcher of a client, or NULL. */
+static struct watcher *
+find_first(struct watchers *ws, uint64_t client)
+{
+	struct watcher probe = {.client = client};
+	struct watcher *w = RB_NFIND(watcher_tree, &ws->all, &probe);
+
+	return w != NULL && w->client == client ? w : NULL;
+}
+
+static uint32_t
+count_watchers(struct watchers *ws, uint64_t client)
+{
+	const struct watcher *first = find_first(ws, client);
+
+	return first != NULL ? first->count : 0;
+}
+
 static void
 remove_watcher(struct watchers *ws, struct watcher *w)
 {
+	const uint32_t left = count_watchers(ws, w->client) - 1;
+
 	if (!w->live)
 		TAILQ_REMOVE(&ws->behind, w, wait);
 	else if (w->pending != NULL)
 		TAILQ_REMOVE(&ws->sending, w, wait);
 	blob_unref(w->pending);
 	RB_REMOVE(watcher_tree, &ws->all, w);
+	if (left > 0)
+		find_first(ws, w->client)->count = left;
 	interests_remove(ws->interests, &w->interest);
 	share_give(&ws->takers, w->taker);
 	ws->stale_count -= w->stale;
@@ -128,16 +151,6 @@ watchers_free(struct watchers *ws)
 		remove_watcher(ws, w);
 	interests_free(ws->interests);
 	free(ws);
-}
-
-/* Return the first watcher of a client, or NULL. */
-static struct watcher *
-find_first(struct watchers *ws, uint64_t client)
-{
-	struct watcher probe = {.client = client};
-	struct watcher *w = RB_NFIND(watcher_tree, &ws->all, &probe);
-
-	return w != NULL && w->client == client ? w : NULL;
 }
 
 void
@@ -294,18 +307,6 @@ watchers_review(struct host *h, host_review_cb *allows, void *ctx)
 
 /* ---- requests ---------------------------------------------------------- */
 
-static uint32_t
-count_watchers(struct watchers *ws, uint64_t client)
-{
-	struct watcher *w = find_first(ws, client);
-	uint32_t n = 0;
-
-	for (; w != NULL && w->client == client;
-	     w = RB_NEXT(watcher_tree, &ws->all, w))
-		n++;
-	return n;
-}
-
 static void
 set_start(struct host *h, struct watcher *w, const struct fsm_watch *want)
 {
@@ -354,6 +355,7 @@ watcher_new(struct host *h, const struct request *r,
 	w->has_auth = g.has_auth;
 	w->auth = g.auth;
 	w->prev = want->prev;
+	w->needs_prev = want->needs_prev;
 	w->stale = want->stale;
 	ws->stale_count += w->stale;
 	w->wants_checkpoints = want->checkpoints;
@@ -368,6 +370,7 @@ watcher_new(struct host *h, const struct request *r,
 		ws->look_ns = w->progress_at;
 	TAILQ_INSERT_TAIL(&ws->behind, w, wait);
 	RB_INSERT(watcher_tree, &ws->all, w);
+	find_first(ws, w->client)->count++;
 	*out = w;
 	return 0;
 }
@@ -789,7 +792,7 @@ catch_up(struct host *h, struct watcher *w, uint32_t *scan)
 static bool
 check_behind(struct host *h, struct watcher *w)
 {
-	uint64_t oldest = h->ops->history->floor(h->fsm);
+	uint64_t oldest = h->ops->watch->floor(h->fsm, w->needs_prev);
 
 	if (w->pos < oldest || w->too_old != 0) {
 		send_notice(h, w, "compacted",

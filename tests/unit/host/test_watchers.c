@@ -100,6 +100,13 @@ fake_floor(const struct fsm *f)
 	return oldest;
 }
 
+static uint64_t
+fake_watch_floor(const struct fsm *f, bool needs_prev)
+{
+	(void)needs_prev;
+	return fake_floor(f);
+}
+
 static bool
 fake_resume(const struct fsm *f, const struct fsm_watch *want, uint64_t *rev)
 {
@@ -120,6 +127,7 @@ static const struct fsm_history_ops history_ops = {
     .since = fake_since, .event = fake_event, .floor = fake_floor};
 static const struct fsm_watch_ops watch_ops = {.args = fake_args,
     .put_event = fake_put_event,
+    .floor = fake_watch_floor,
     .resume = fake_resume,
     .weight = fake_weight};
 static const struct fsm_ops ops = {
