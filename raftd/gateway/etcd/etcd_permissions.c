@@ -10,6 +10,7 @@
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/etcd_auth_messages.h"
 #include "raftd/gateway/grpc/rpc.h"
+#include "raftd/gateway/watch/etcd_watch.h"
 
 /* ---- keys ---------------------------------------------------------------- */
 
@@ -261,16 +262,10 @@ static void
 refuse_watch(struct exchange *x, const char *code, const char *message)
 {
 	char reason[128];
-	struct mp_buf b;
 
 	(void)snprintf(reason, sizeof(reason), "rpc error: code = %s desc = %s",
 	    code, message);
-	rpc_begin(x, &b, 0);
-	pb_put_u64(&b, WATCHED_ID, UINT64_MAX);
-	pb_put_u64(&b, WATCHED_CREATED, true);
-	pb_put_u64(&b, WATCHED_CANCELED, true);
-	pb_put_text(&b, WATCHED_REASON, reason);
-	rpc_send(x, &b);
+	etcd_watch_refuse(x, reason);
 }
 
 static void

@@ -11,6 +11,11 @@
 #include "raftd/gateway_common/connection.h"
 
 #define STREAM_WATCHES_MAX 20000 /* per call */
+/*
+ * Limit for the answers that wait for their turn, and for those that a slow
+ * client has not read.  Further requests wait in the input.
+ */
+#define STREAM_ANSWERS_MAX (2 * STREAM_WATCHES_MAX)
 
 /* ---- requests ------------------------------------------------------------ */
 
@@ -29,6 +34,8 @@ stream_of(struct exchange *x)
 	}
 	s->x = x;
 	RB_INIT(&s->watches);
+	STAILQ_INIT(&s->answers);
+	mp_buf_init(&s->held);
 	r->stream = s;
 	return s;
 }
@@ -43,20 +50,23 @@ find_watch_by_id(struct stream *s, int64_t id)
 
 /* Return the length of the longest common prefix of all keys in the range. */
 static size_t
-common_prefix(struct mp_span key, struct mp_span end)
+common_prefix(const struct watch *w)
 {
-	size_t n = 0, len = key.len;
+	const struct mp_span key = w->key, end = w->end;
+	size_t n = 0;
 
-	while (n < key.len && n < end.len && key.p[n] == end.p[n])
+	if (w->has_end) {
+		while (n < key.len && n < end.len && key.p[n] == end.p[n])
+			n++;
+		/* The range excludes its end.  For example, all keys from "abc"
+		 * to "ac" begin with "ab". */
+		if (n == key.len || end.len != n + 1 ||
+		    end.p[n] != key.p[n] + 1)
+			return n;
 		n++;
-	/* To watch a prefix, a client computes the end of the range: it removes
-	 * trailing 0xff bytes from the prefix and increments the last remaining
-	 * byte. */
-	while (len > 0 && key.p[len - 1] == 0xff)
-		len--;
-	if (len > 0 && end.len == len && n == len - 1 &&
-	    end.p[n] == key.p[n] + 1)
-		return key.len;
+	}
+	while (n < key.len && key.p[n] == 0xff)
+		n++;
 	return n;
 }
 
@@ -127,7 +137,7 @@ watch_new(struct stream *s, struct pb m, int64_t id)
 	w->end = mp_span(w->text + key.len, end.len);
 	w->is_single = end.len == 0;
 	w->has_end = !(end.len == 1 && end.p[0] == 0);
-	w->prefix_len = w->has_end ? common_prefix(key, end) : 0;
+	w->prefix_len = common_prefix(w);
 	w->has_sent_rev = start != 0;
 	w->sent_rev = start > 0 ? (uint64_t)start - 1 : 0;
 	w->reported_rev = w->sent_rev;
@@ -146,23 +156,6 @@ watch_new(struct stream *s, struct pb m, int64_t id)
 	return w;
 }
 
-/*
- * Refuse to create a watch.  The response reports that the watch was created
- * and immediately canceled.
- */
-static void
-refuse_create(struct stream *s, const char *why)
-{
-	struct mp_buf b;
-
-	rpc_begin(s->x, &b, 0);
-	pb_put_u64(&b, WATCHED_ID, UINT64_MAX);
-	pb_put_u64(&b, WATCHED_CREATED, true);
-	pb_put_u64(&b, WATCHED_CANCELED, true);
-	pb_put_text(&b, WATCHED_REASON, why);
-	watch_send(s, &b);
-}
-
 static void
 create_watch(struct stream *s, struct pb m)
 {
@@ -172,12 +165,12 @@ create_watch(struct stream *s, struct pb m)
 	if (!exchange_check_limits(s->x))
 		return;
 	if (is_empty_range(m)) {
-		refuse_create(s, "mvcc: watcher range is empty");
+		watch_answer_refusal(s, "mvcc: watcher range is empty");
 		return;
 	}
 	if (id != 0 && find_watch_by_id(s, id) != NULL) {
-		refuse_create(s, "mvcc: duplicate watch ID provided on the "
-				 "WatchStream");
+		watch_answer_refusal(
+		    s, "mvcc: duplicate watch ID provided on the WatchStream");
 		return;
 	}
 	while (id == 0 && find_watch_by_id(s, s->next_id) != NULL)
@@ -187,9 +180,15 @@ create_watch(struct stream *s, struct pb m)
 	if (pb_bytes(m, CREATE_KEY).len > WIRE_KEY_LEN_MAX ||
 	    s->count == STREAM_WATCHES_MAX ||
 	    (w = watch_new(s, m, id)) == NULL) {
-		refuse_create(s, "etcdserver: too many requests");
+		watch_answer_refusal(s, "etcdserver: too many requests");
 		return;
 	}
+	w->answer = watch_add_answer(s);
+	if (w->answer == NULL) {
+		watch_end(w, true);
+		return;
+	}
+	w->answer->watch = w;
 	watch_start_remote(w);
 }
 
@@ -200,9 +199,17 @@ cancel_watch(struct stream *s, int64_t id)
 
 	if (w == NULL)
 		return;
-	w->is_created = true; /* the client already knows the ID of the watch */
-	watch_send_canceled(w, 0, "");
+	watch_answer_cancel(w);
 	watch_end(w, false);
+}
+
+/* Take further requests only if their answers have room. */
+static void
+update_flow(struct stream *s)
+{
+	rpc_of(s->x)->is_input_paused =
+	    s->answer_count >= STREAM_ANSWERS_MAX ||
+	    (s->requests >= STREAM_ANSWERS_MAX && watch_has_much_unread(s));
 }
 
 /* ---- methods ------------------------------------------------------------- */
@@ -221,6 +228,20 @@ etcd_watch(struct exchange *x, struct pb m)
 		cancel_watch(s, (int64_t)pb_u64(part, CANCEL_ID));
 	else if (pb_message(m, WATCH_PROGRESS, &part))
 		watch_request_progress(s);
+	s->requests++;
+	update_flow(s);
+}
+
+void
+etcd_watch_refuse(struct exchange *x, const char *reason)
+{
+	struct stream *s = stream_of(x);
+
+	if (s == NULL)
+		return;
+	watch_answer_refusal(s, reason);
+	s->requests++;
+	update_flow(s);
 }
 
 void
@@ -244,20 +265,33 @@ etcd_watch_internal(struct exchange *x, struct mp_span key, struct mp_span end,
 	mp_buf_release(&b);
 }
 
-void
-etcd_watch_resume(struct exchange *x)
+static void
+resume_watches(struct stream *s)
 {
-	struct stream *s = rpc_of(x)->stream;
 	struct watch *w;
 
-	if (s == NULL || s->paused == 0)
-		return;
 	s->paused = 0;
 	RB_FOREACH (w, watch_tree, &s->watches)
 		if (w->is_paused) {
 			w->is_paused = false;
 			watch_set_due(w, 0);
 		}
+}
+
+void
+etcd_watch_resume(struct exchange *x)
+{
+	struct stream *s = rpc_of(x)->stream;
+
+	if (s == NULL)
+		return;
+	if (s->paused > 0)
+		resume_watches(s);
+	s->requests = 0;
+	if (rpc_of(x)->is_input_paused) {
+		update_flow(s);
+		x->handler->input(x);
+	}
 }
 
 void

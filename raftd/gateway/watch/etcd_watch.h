@@ -9,6 +9,8 @@
 struct exchange;
 
 void etcd_watch(struct exchange *, struct pb);
+/* Refuse the current request to create a watch, and keep the other watches. */
+void etcd_watch_refuse(struct exchange *, const char *reason);
 void etcd_watch_resume(struct exchange *);
 void etcd_watch_close(struct exchange *);
 /*

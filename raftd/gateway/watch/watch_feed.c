@@ -5,7 +5,8 @@
  * Limits: FEED_WATCHES_MAX per connection.  If a client leaves more than
  * STREAM_UNREAD_MAX bytes unread, its watches pause until the client has read
  * these bytes.  While the total output for all clients is large,
- * STREAM_UNREAD_MIN applies instead.
+ * STREAM_UNREAD_MIN applies instead.  Each watch may still send one response,
+ * so that none starves, unless UNREAD_FACTOR_MAX times the limit is unread.
  */
 #include "raftd/gateway/watch/watch_internal.h"
 
@@ -21,6 +22,7 @@
 #define FEED_WATCHES_MAX 4000 /* a little less than raftd's limit of 4096 */
 #define STREAM_UNREAD_MAX (4u << 20)
 #define STREAM_UNREAD_MIN (64u << 10)
+#define UNREAD_FACTOR_MAX 16
 #define BATCH_LEN (64u << 10) /* bytes of past events per message */
 #define RETRY_MS 200
 /*
@@ -124,6 +126,8 @@ watch_end(struct watch *w, bool has_ended)
 	w->stream->count--;
 	w->stream->paused -= w->is_paused;
 	w->stream = NULL;
+	if (w->answer != NULL)
+		w->answer->watch = NULL;
 	if (has_ended)
 		detach_remote(w);
 	if (w->is_starting) { /* on_watch_started() will free it */
@@ -205,12 +209,14 @@ watch_start_remote(struct watch *w)
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, w->key.p, w->is_single ? w->key.len : w->prefix_len);
-	mp_put_map(&b, 5 + w->has_sent_rev + w->progress);
+	mp_put_map(&b, 5 + w->prev + w->has_sent_rev + w->progress);
 	mp_put_kv_bool(&b, "state", true);
 	mp_put_kv_bool(&b, "stale", !needs_leader(w));
 	mp_put_kv_bool(&b, "checkpoints", w->stream->on_response == NULL);
 	mp_put_kv_bool(&b, "prefix", !w->is_single);
 	mp_put_kv_bool(&b, "prev", w->prev);
+	if (w->prev)
+		mp_put_kv_bool(&b, "prev_optional", true);
 	if (w->has_sent_rev)
 		mp_put_kv_u64(&b, "since", w->sent_rev);
 	w->progress_ms = w->stream->x->gateway->progress_ms;
@@ -219,6 +225,13 @@ watch_start_remote(struct watch *w)
 	w->is_starting = auth_begin_call(w->stream->x, &watch, &b);
 	if (!w->is_starting)
 		watch_set_due(w, RETRY_MS);
+}
+
+/* Return true if the watch waits for the answers to earlier requests. */
+static bool
+awaits_turn(const struct watch *w)
+{
+	return w->answer != NULL && w->answer->is_ready;
 }
 
 static void
@@ -242,7 +255,7 @@ wake_cb(void *arg)
 		if (w->stream == NULL && !w->is_starting)
 			watch_free(w);
 		else if (w->stream != NULL && w->remote == 0 &&
-			 !w->is_starting && !w->is_paused &&
+			 !w->is_starting && !w->is_paused && !awaits_turn(w) &&
 			 !w->stream->x->out_ended)
 			watch_start_remote(w);
 	}
@@ -337,6 +350,11 @@ handle_event(struct watch *w, struct mp_cur event, bool more)
 	    mp_get_u64(&m, "rev", &rev) < 0 ||
 	    mp_get_bytes(&m, "type", &type, 16) < 0)
 		return;
+	/* The notice "sync" alone causes no response. */
+	if (awaits_turn(w) && !mp_span_eq(type, "sync")) {
+		restart_watch(w);
+		return;
+	}
 	if (mp_span_eq(type, "compacted")) {
 		watch_send_canceled(w, rev + 1, "");
 		watch_end(w, true);
@@ -380,14 +398,22 @@ detach_all(struct feed *f)
 		}
 }
 
+/* Return true if the unread output exceeds `factor` times its limit. */
 static bool
-has_much_unread(const struct exchange *x)
+exceeds_unread(const struct stream *s, size_t factor)
 {
+	const struct exchange *x = s->x;
 	bool is_short =
 	    x->gateway->process.output_bytes > PROCESS_OUTPUT_MAX / 2;
 
-	return x->out.len - x->out_sent >
-	       (is_short ? STREAM_UNREAD_MIN : STREAM_UNREAD_MAX);
+	return x->out.len - x->out_sent + s->held.len >
+	       factor * (is_short ? STREAM_UNREAD_MIN : STREAM_UNREAD_MAX);
+}
+
+bool
+watch_has_much_unread(const struct stream *s)
+{
+	return exceeds_unread(s, 1);
 }
 
 /*
@@ -435,9 +461,13 @@ on_notification(const struct frame *frame, void *ctx)
 	if (w->stream == NULL || w->is_restarting || mp_skip(&c) < 0 ||
 	    mp_read_bool(&c, &more) < 0)
 		return;
+	if (exceeds_unread(w->stream, UNREAD_FACTOR_MAX)) {
+		pause_watch(w);
+		return;
+	}
 	handle_event(w, event, more);
 	if (!more && (w = find_watch(f, remote)) != NULL && w->stream != NULL &&
-	    has_much_unread(w->stream->x))
+	    watch_has_much_unread(w->stream))
 		pause_watch(w);
 }
 

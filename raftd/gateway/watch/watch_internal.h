@@ -8,6 +8,18 @@
  * the watch resumes from this revision.  The client therefore does not notice
  * if the connection to raftd broke, or if the client itself was too slow.
  *
+ * The watches of a stream can be in several feeds, and raftd's replies can
+ * arrive in any order.  Therefore all responses pass through watch_responses.c,
+ * which orders them:
+ *
+ *  - Each request to create or cancel a watch takes a place in the queue
+ *    `answers`.  The calls to raftd overlap, but the answers leave in order.
+ *  - A watch sends nothing before its answer.  If an event arrives earlier, the
+ *    watch restarts after the answer.
+ *  - Progress is never below a revision that the stream has reported.  If a
+ *    feed has overtaken the others, newer events wait in `held` while the
+ *    gateway asks all feeds again.
+ *
  *	etcd_watch.c		requests that create and cancel watches
  *	watch_feed.c		watches in raftd, and their events
  *	watch_responses.c	responses to the client
@@ -28,6 +40,14 @@
 struct upstream;
 struct stream;
 
+/* The answer to a request that creates or cancels a watch. */
+struct answer {
+	struct watch *watch; /* the watch to be announced, or NULL */
+	struct mp_buf message;
+	bool is_ready;
+	STAILQ_ENTRY(answer) link;
+};
+
 struct watch {
 	/* NULL: the watch has ended, but raftd or a call still refers to it */
 	struct stream *stream;
@@ -46,7 +66,8 @@ struct watch {
 	bool prev, progress, no_put, no_delete;
 	/* the client accepts the events of one revision in several messages */
 	bool takes_fragments;
-	bool is_starting, is_created, is_due;
+	struct answer *answer; /* NULL: the client knows the watch */
+	bool is_starting, is_due;
 	bool is_paused; /* the client must read its output first */
 	/* drop the events of the current watch in raftd, and start a new one */
 	bool is_restarting;
@@ -68,6 +89,14 @@ struct stream {
 	struct watch_tree watches; /* sorted by ID */
 	unsigned count, paused;
 	int64_t next_id;
+	STAILQ_HEAD(, answer) answers;
+	unsigned answer_count;
+	size_t requests; /* since the client had read all output */
+	/* highest revision of all events and progress that were sent or held */
+	uint64_t reported_rev;
+	/* responses above this revision wait in `held`; 0: none wait */
+	uint64_t hold_rev;
+	struct mp_buf held;
 	/* State of a progress request, which needs a response from each
 	 * feed. */
 	struct timer *retry;
@@ -109,6 +138,8 @@ RB_GENERATE_INTERNAL(
 /* Return a feed with room for another watch, or NULL if out of memory. */
 struct feed *watch_feed_get(struct upstream *);
 void watch_start_remote(struct watch *);
+/* Return true if the client must read its output before it gets more. */
+bool watch_has_much_unread(const struct stream *);
 /* Start or cancel the watch in raftd after `ms` milliseconds. */
 void watch_set_due(struct watch *, unsigned ms);
 /*
@@ -119,12 +150,26 @@ void watch_end(struct watch *, bool has_ended);
 
 /* ---- watch_responses.c --------------------------------------------------- */
 
-/* Send a message and release it. */
-void watch_send(struct stream *, struct mp_buf *);
-/* Report that the watch exists, unless the client already knows this. */
+/*
+ * Take the next place in the queue of answers.  If out of memory, end the call
+ * and return NULL.
+ */
+struct answer *watch_add_answer(struct stream *);
+/* Answer that a watch was refused.  The answer names no watch. */
+void watch_answer_refusal(struct stream *, const char *reason);
+/* Answer the request that canceled this watch. */
+void watch_answer_cancel(struct watch *);
+/* Report that the watch exists, unless this was done before. */
 void watch_send_created(struct watch *, uint64_t rev);
+/* Report that the server ends the watch. */
 void watch_send_canceled(
     struct watch *, uint64_t compacted, const char *reason);
+/* Report the progress of all watches. */
+void watch_send_stream_progress(struct stream *, uint64_t rev);
+/* Send the held responses, and hold no further ones. */
+void watch_release_held(struct stream *);
+/* Free the responses that wait, because the client has disconnected. */
+void watch_discard_responses(struct stream *);
 void watch_send_progress(struct watch *, uint64_t rev);
 /* Send the events in watch.events, if there are any. */
 void watch_send_events(struct watch *, uint64_t rev);

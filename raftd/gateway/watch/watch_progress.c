@@ -32,8 +32,33 @@ stream_free(struct stream *s)
 static void
 retry_progress(struct stream *s)
 {
+	if (s->open_calls == 0)
+		watch_release_held(s);
 	if (s->tries++ < PROGRESS_TRIES && s->retry != NULL)
 		(void)timer_start(s->retry, PROGRESS_RETRY_MS * TIMER_MS);
+}
+
+static void try_progress(struct stream *);
+
+/* Handle the replies of all feeds. */
+static void
+report_progress(struct stream *s)
+{
+	const uint64_t rev = s->hold_rev != 0 ? s->hold_rev : s->reported_rev;
+
+	if (s->is_synced && s->progress >= rev) {
+		watch_send_stream_progress(
+		    s, s->hold_rev != 0 ? s->hold_rev : s->progress);
+		watch_release_held(s);
+	} else if (s->is_synced && s->hold_rev == 0 &&
+		   s->tries++ < PROGRESS_TRIES) {
+		/* One feed has sent newer events after another one replied.
+		 * With constant writes, this could happen each time. */
+		s->hold_rev = rev;
+		try_progress(s);
+	} else {
+		retry_progress(s);
+	}
 }
 
 static void
@@ -41,7 +66,6 @@ on_progress(const struct client_reply *r, void *ctx)
 {
 	struct stream *s = ctx;
 	struct mp_map m;
-	struct mp_buf b;
 	uint64_t rev;
 	bool synced;
 
@@ -52,12 +76,8 @@ on_progress(const struct client_reply *r, void *ctx)
 		s->is_synced = false;
 	else if (rev < s->progress)
 		s->progress = rev;
-	if (s->open_calls == 0 && !s->is_closed && s->is_synced) {
-		rpc_begin(s->x, &b, s->progress);
-		pb_put_u64(&b, WATCHED_ID, UINT64_MAX);
-		watch_send(s, &b);
-	} else if (s->open_calls == 0 && !s->is_closed)
-		retry_progress(s);
+	if (s->open_calls == 0 && !s->is_closed)
+		report_progress(s);
 	stream_free(s);
 }
 
@@ -103,7 +123,7 @@ try_progress(struct stream *s)
 	struct feed *f = watch_feed_get(s->x->conn->upstream);
 	struct watch *w;
 
-	if (f == NULL || s->open_calls > 0) {
+	if (f == NULL || s->open_calls > 0 || s->answer_count > 0) {
 		retry_progress(s);
 		return;
 	}
@@ -143,6 +163,7 @@ void
 watch_stream_close(struct stream *s)
 {
 	timer_free(s->retry);
+	watch_discard_responses(s);
 	s->is_closed = true;
 	stream_free(s);
 }

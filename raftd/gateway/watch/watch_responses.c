@@ -1,14 +1,20 @@
 /*
- * watch_responses.c - send the responses of a watch to an etcd client.
+ * watch_responses.c - send the responses of a stream to an etcd client, in
+ * order.
  */
 #include "raftd/gateway/watch/watch_internal.h"
 
+#include <assert.h>
+#include <stdlib.h>
+
+#include "raftd/gateway/gateway.h"
 #include "raftd/gateway_common/connection.h"
 
 #define FRAGMENT_LEN (1536u << 10) /* largest part of a message, as in etcd */
 
-void
-watch_send(struct stream *s, struct mp_buf *b)
+/* Send a message now, and release it. */
+static void
+send_message(struct stream *s, struct mp_buf *b)
 {
 	if (s->on_response == NULL) {
 		rpc_send(s->x, b);
@@ -28,31 +34,182 @@ begin_response(struct watch *w, struct mp_buf *b, uint64_t rev)
 	pb_put_u64(b, WATCHED_ID, (uint64_t)w->id);
 }
 
+/* ---- responses that wait for a progress notification --------------------- */
+
+/* Send or hold the events or the progress up to `rev`.  Release the message. */
+static void
+send_revision(struct stream *s, struct mp_buf *b, uint64_t rev)
+{
+	const size_t before = s->held.len;
+
+	if (rev > s->reported_rev)
+		s->reported_rev = rev;
+	if (s->hold_rev == 0 || rev <= s->hold_rev || b->failed) {
+		send_message(s, b);
+		return;
+	}
+	mp_put_bin(&s->held, b->data, b->len);
+	mp_buf_release(b);
+	s->x->gateway->process.output_bytes += s->held.len - before;
+	if (s->held.failed)
+		rpc_end(s->x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
+}
+
+/* Return the held responses.  The caller must release the buffer. */
+static struct mp_buf
+take_held(struct stream *s)
+{
+	const struct mp_buf held = s->held;
+
+	s->x->gateway->process.output_bytes -= held.len;
+	mp_buf_init(&s->held);
+	s->hold_rev = 0;
+	return held;
+}
+
 void
-watch_send_created(struct watch *w, uint64_t rev)
+watch_release_held(struct stream *s)
+{
+	struct mp_buf held = take_held(s), b;
+	struct mp_span message;
+	struct mp_cur c;
+
+	if (held.len > 0) {
+		c = mp_cur(held.data, held.len);
+		while (mp_read_bytes(&c, &message) == 0) {
+			mp_buf_init(&b);
+			mp_put_raw(&b, message.p, message.len);
+			send_message(s, &b);
+		}
+	}
+	mp_buf_release(&held);
+}
+
+void
+watch_send_stream_progress(struct stream *s, uint64_t rev)
 {
 	struct mp_buf b;
 
-	if (w->is_created)
+	rpc_begin(s->x, &b, rev);
+	pb_put_u64(&b, WATCHED_ID, UINT64_MAX);
+	send_revision(s, &b, rev);
+}
+
+/* ---- answers to requests ------------------------------------------------- */
+
+struct answer *
+watch_add_answer(struct stream *s)
+{
+	struct answer *a = calloc(1, sizeof(*a));
+
+	if (a == NULL) {
+		rpc_end(s->x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
+		return NULL;
+	}
+	mp_buf_init(&a->message);
+	STAILQ_INSERT_TAIL(&s->answers, a, link);
+	s->answer_count++;
+	return a;
+}
+
+/* Mark an answer as complete, and send the answers that are next in order. */
+static void
+complete_answer(struct stream *s, struct answer *a)
+{
+	a->is_ready = true;
+	while ((a = STAILQ_FIRST(&s->answers)) != NULL && a->is_ready) {
+		STAILQ_REMOVE_HEAD(&s->answers, link);
+		s->answer_count--;
+		/* No event of a watch may follow its end. */
+		watch_release_held(s);
+		send_message(s, &a->message);
+		if (a->watch != NULL) {
+			a->watch->answer = NULL;
+			if (a->watch->remote == 0)
+				watch_set_due(a->watch, 0);
+		}
+		free(a);
+	}
+}
+
+void
+watch_answer_refusal(struct stream *s, const char *reason)
+{
+	struct answer *a = watch_add_answer(s);
+
+	if (a == NULL)
 		return;
-	w->is_created = true;
-	begin_response(w, &b, rev);
-	pb_put_u64(&b, WATCHED_CREATED, true);
-	watch_send(w->stream, &b);
+	rpc_begin(s->x, &a->message, 0);
+	pb_put_u64(&a->message, WATCHED_ID, UINT64_MAX);
+	pb_put_u64(&a->message, WATCHED_CREATED, true);
+	pb_put_u64(&a->message, WATCHED_CANCELED, true);
+	pb_put_text(&a->message, WATCHED_REASON, reason);
+	complete_answer(s, a);
+}
+
+void
+watch_send_created(struct watch *w, uint64_t rev)
+{
+	struct answer *a = w->answer;
+
+	if (a == NULL || a->is_ready)
+		return;
+	begin_response(w, &a->message, rev);
+	pb_put_u64(&a->message, WATCHED_CREATED, true);
+	complete_answer(w->stream, a);
+}
+
+void
+watch_answer_cancel(struct watch *w)
+{
+	struct answer *a;
+
+	/* Do not wait for raftd, because the watch sends no event anyway. */
+	watch_send_created(w, 0);
+	a = watch_add_answer(w->stream);
+	if (a == NULL)
+		return;
+	begin_response(w, &a->message, 0);
+	pb_put_u64(&a->message, WATCHED_CANCELED, true);
+	complete_answer(w->stream, a);
 }
 
 void
 watch_send_canceled(struct watch *w, uint64_t compacted, const char *reason)
 {
+	struct answer *a = w->answer;
 	struct mp_buf b;
 
 	begin_response(w, &b, 0);
-	pb_put_u64(&b, WATCHED_CREATED, !w->is_created);
+	pb_put_u64(&b, WATCHED_CREATED, a != NULL);
 	pb_put_u64(&b, WATCHED_CANCELED, true);
 	pb_put_u64(&b, WATCHED_COMPACTED, compacted);
 	pb_put_text(&b, WATCHED_REASON, reason);
-	watch_send(w->stream, &b);
+	if (a != NULL) {
+		assert(!a->is_ready);
+		a->message = b;
+		complete_answer(w->stream, a);
+		return;
+	}
+	watch_release_held(w->stream);
+	send_message(w->stream, &b);
 }
+
+void
+watch_discard_responses(struct stream *s)
+{
+	struct mp_buf held = take_held(s);
+	struct answer *a;
+
+	mp_buf_release(&held);
+	while ((a = STAILQ_FIRST(&s->answers)) != NULL) {
+		STAILQ_REMOVE_HEAD(&s->answers, link);
+		mp_buf_release(&a->message);
+		free(a);
+	}
+}
+
+/* ---- events -------------------------------------------------------------- */
 
 void
 watch_send_progress(struct watch *w, uint64_t rev)
@@ -61,7 +218,7 @@ watch_send_progress(struct watch *w, uint64_t rev)
 
 	w->reported_rev = rev;
 	begin_response(w, &b, rev);
-	watch_send(w->stream, &b);
+	send_revision(w->stream, &b, rev);
 }
 
 /*
@@ -101,7 +258,7 @@ watch_send_events(struct watch *w, uint64_t rev)
 		pb_put_u64(&b, WATCHED_IS_FRAGMENT, left.p < left.end);
 		mp_put_raw(&b, part.p, part.len);
 		b.failed |= w->events.failed;
-		watch_send(w->stream, &b);
+		send_revision(w->stream, &b, w->events_rev);
 	} while (left.p < left.end);
 	if (w->events.cap > CONN_OUT_HIGH)
 		mp_buf_release(&w->events);

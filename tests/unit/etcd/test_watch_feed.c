@@ -1,6 +1,6 @@
 /*
  * test_watch_feed.c - an etcd watch gets each revision once and whole, even if
- * raftd interrupts it.  The test acts as raftd.
+ * raftd interrupts it, and the responses of a stream are in order.  The test acts as raftd.
  */
 #include <check.h>
 #include <stdio.h>
@@ -8,10 +8,15 @@
 
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/startup.h"
+#include "raftd/gateway/watch/watch_internal.h"
 #include "tests/common/recorded_calls.h"
 #include "tests/common/suite.h"
 
 #define WATCH "{\"create_request\": {\"key\": \"YQ==\"}}"
+
+#define EMPTY_RANGE \
+	"{\"create_request\": {\"key\": \"Yg==\", \"range_end\": \"YQ==\"}}"
+#define PROGRESS "{\"progress_request\": {}}"
 
 static struct gateway gateway;
 static int client;
@@ -34,6 +39,7 @@ static void
 setup(void)
 {
 	memset(&gateway, 0, sizeof(gateway));
+	remote = 0;
 	recorded_open(&gateway.process, &gateway_service);
 	gateway.process.connections_max = 1;
 	gateway.in_max = gateway.process.value_len_max = 4096;
@@ -172,16 +178,241 @@ START_TEST(test_watch_that_ends_after_a_revision_sends_it)
 }
 END_TEST
 
+/* ---- the order of responses ---------------------------------------------- */
+
+static void
+open_stream(void)
+{
+	ck_assert_int_gt(
+	    dprintf(client, "POST /v3/watch HTTP/1.1\r\nHost: x\r\n"
+			    "Transfer-Encoding: chunked\r\n\r\n"),
+	    0);
+}
+
+static void
+send_requests(const char *text)
+{
+	ck_assert_int_gt(
+	    dprintf(client, "%zx\r\n%s\r\n", strlen(text), text), 0);
+	run_events();
+}
+
+static long
+find_number(const char *line, const char *field)
+{
+	const char *p = strstr(line, field);
+
+	return p != NULL ? strtol(p + strlen(field) + 3, NULL, 10) : 0;
+}
+
+/* Describe the new responses, such as "0 created;0 event 11;-1 progress 11;". */
+static const char *
+responses(void)
+{
+	static char all[256];
+	char text[8192] = "", *rest = text, *line;
+	FILE *out = fmemopen(all, sizeof(all), "w");
+
+	all[0] = '\0';
+	run_events();
+	(void)read(client, text, sizeof(text) - 1);
+	while ((line = strsep(&rest, "\n")) != NULL) {
+		const bool is_created = strstr(line, "\"created\"") != NULL;
+		const long rev = find_number(line, "revision");
+
+		if (line[0] != '{')
+			continue;
+		fprintf(out, "%ld ", find_number(line, "watch_id"));
+		if (strstr(line, "\"canceled\"") != NULL)
+			fputs(is_created ? "refused;" : "canceled;", out);
+		else if (is_created)
+			fputs("created;", out);
+		else
+			fprintf(out, "%s %ld;",
+			    strstr(line, "events") ? "event" : "progress", rev);
+	}
+	ck_assert_int_eq(fclose(out), 0);
+	return all;
+}
+
+/* Accept the watch of the newest call, which overtakes older calls. */
+static void
+accept_newest_watch(void)
+{
+	struct mp_buf b = {0};
+
+	mp_put_map(&b, 2);
+	mp_put_kv_u64(&b, "rev", 10);
+	mp_put_kv_u64(&b, "id", ++remote);
+	answer(&calls[call_count - 1], &b);
+}
+
+START_TEST(test_answers_follow_the_order_of_requests)
+{
+	static const struct wire_error denied = {.status = WIRE_DENIED};
+
+	open_stream();
+	send_requests(WATCH WATCH EMPTY_RANGE WATCH
+	    "{\"cancel_request\": {\"watch_id\": 2}}" WATCH);
+	/* All four calls are open at the same time. */
+	accept_newest_watch();
+	send_event("sync", 10, false);
+	end_call(&calls[call_count - 3],
+	    &(struct client_reply){.status = WIRE_DENIED, .error = &denied});
+	ck_assert_str_eq(responses(), "");
+	(void)accept_watch();
+	ck_assert_str_eq(responses(), "0 created;1 refused;-1 refused;"
+				      "2 created;2 canceled;3 created;");
+	ck_assert_ptr_null(find_call("watch.cancel"));
+	(void)accept_watch();
+	ck_assert_ptr_nonnull(find_call("watch.cancel"));
+}
+END_TEST
+
+START_TEST(test_no_event_precedes_the_answer)
+{
+	open_stream();
+	send_requests(WATCH WATCH);
+	accept_newest_watch();
+	send_event("put", 11, false);
+	ck_assert_str_eq(responses(), "");
+	ck_assert_uint_eq(accept_watch(), 0);
+	ck_assert_str_eq(responses(), "0 created;1 created;");
+	ck_assert_uint_eq(accept_watch(), 10);
+	send_event("put", 11, false);
+	send_event("sync", 11, false);
+	ck_assert_str_eq(responses(), "1 event 11;");
+}
+END_TEST
+
+static void
+answer_progress(uint64_t rev)
+{
+	struct mp_buf b = {0};
+
+	mp_put_map(&b, 2);
+	mp_put_kv_u64(&b, "rev", rev);
+	mp_put_kv_bool(&b, "synced", true);
+	answer(find_call("watch.progress"), &b);
+}
+
+/* Create watches in two feeds.  Let the second feed overtake the first. */
+static void
+overtake_progress(void)
+{
+	struct feed *first;
+
+	open_stream();
+	send_requests(WATCH);
+	(void)accept_watch();
+	first = feed;
+	first->count += 10000;
+	send_requests(WATCH);
+	first->count -= 10000;
+	ck_assert_ptr_ne(feed, first);
+	(void)accept_watch();
+	send_requests(PROGRESS);
+	answer_progress(10);
+	send_event("put", 11, false);
+	answer_progress(10);
+	ck_assert_str_eq(responses(), "0 created;1 created;1 event 11;");
+	answer_progress(11);
+	send_event("put", 12, false);
+	ck_assert_str_eq(responses(), "");
+}
+
+START_TEST(test_constant_writes_do_not_prevent_progress)
+{
+	overtake_progress();
+	answer_progress(12);
+	ck_assert_str_eq(responses(), "-1 progress 11;1 event 12;");
+}
+END_TEST
+
+START_TEST(test_held_events_precede_the_end_of_their_watch)
+{
+	overtake_progress();
+	send_requests("{\"cancel_request\": {\"watch_id\": 1}}");
+	answer_progress(11);
+	ck_assert_str_eq(responses(), "1 event 12;1 canceled;");
+	answer_progress(12);
+	ck_assert_str_eq(responses(), "-1 progress 12;");
+}
+END_TEST
+
+/* ---- limits and ranges --------------------------------------------------- */
+
+START_TEST(test_waiting_answers_are_limited)
+{
+	struct stream *s;
+
+	open_stream();
+	send_requests(WATCH);
+	(void)accept_watch();
+	s = TAILQ_FIRST(&((struct feed *)feed)->slot[remote])->stream;
+	s->answer_count += 39999;
+	send_requests(WATCH EMPTY_RANGE);
+	ck_assert_uint_eq(s->answer_count, 40000);
+	(void)accept_watch();
+	ck_assert_str_eq(responses(), "0 created;1 created;-1 refused;");
+}
+END_TEST
+
+static const struct {
+	const char *key, *end, *prefix; /* the first two in base64 */
+} ranges[] = {
+    {"YXBwLw==", "YXBwMA==", "app/"}, /* app/ to app0 */
+    {"YXBwL20=", "YXBwMA==", "app/"}, /* app/m to app0 */
+    {"YXBwL20=", "YXBwL3g=", "app/"}, /* app/m to app/x */
+    {"YXBwL20=", "YXBwMAA=", "app"},  /* app/m to app0 and NUL */
+    {"YXBwL20=", "YXBwMQ==", "app"},  /* app/m to app1 */
+    {"Yf9t", "Yg==", "a\xff"},	      /* a, 0xff and m to b */
+    {"/20=", "AA==", "\xff"},	      /* from 0xff and m on */
+    {"YXBw", "AA==", ""},	      /* from app on */
+    {"YXBw", "YXBwLw==", "app"},      /* app to app/ */
+};
+
+/* The access rules of raftd apply to this prefix. */
+START_TEST(test_range_uses_its_longest_prefix)
+{
+	struct seen_call *s;
+	struct mp_span prefix;
+	struct mp_cur c;
+	uint32_t count;
+	char text[128];
+
+	(void)snprintf(text, sizeof(text),
+	    "{\"create_request\": {\"key\": \"%s\", \"range_end\": \"%s\"}}",
+	    ranges[_i].key, ranges[_i].end);
+	open_stream();
+	send_requests(text);
+	s = find_call("watch");
+	c = mp_cur(s->params.data, s->params.len);
+	ck_assert(mp_read_array(&c, &count) == 0 && mp_skip(&c) == 0 &&
+		  mp_read_array(&c, &count) == 0 &&
+		  mp_read_bytes(&c, &prefix) == 0);
+	ck_assert(mp_span_eq(prefix, ranges[_i].prefix));
+	(void)accept_watch();
+}
+END_TEST
+
 int
 main(void)
 {
 	Suite *s = suite_create("watch_feed");
-	TCase *t = tcase_create("interruptions");
+	TCase *t = tcase_create("streams");
 
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_test(t, test_watch_that_ends_within_a_revision_sends_no_part);
 	tcase_add_test(t, test_dropped_revisions_are_requested_again);
 	tcase_add_test(t, test_watch_that_ends_after_a_revision_sends_it);
+	tcase_add_test(t, test_answers_follow_the_order_of_requests);
+	tcase_add_test(t, test_no_event_precedes_the_answer);
+	tcase_add_test(t, test_constant_writes_do_not_prevent_progress);
+	tcase_add_test(t, test_held_events_precede_the_end_of_their_watch);
+	tcase_add_test(t, test_waiting_answers_are_limited);
+	tcase_add_loop_test(t, test_range_uses_its_longest_prefix, 0,
+	    sizeof(ranges) / sizeof(ranges[0]));
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
