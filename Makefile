@@ -504,6 +504,7 @@ sim: $(call exes_of,tests/sim)
 	@$(B)/tests/sim/sim --hours $(HOURS) --marks
 	@$(B)/tests/sim/sim --profile gateways --hours $(HOURS)
 	@$(B)/tests/sim/sim --profile jobs --hours $(HOURS)
+	@$(B)/tests/sim/sim --profile watches --hours $$(awk 'BEGIN { print $(HOURS) / 10 }')
 	@$(B)/tests/sim/sim --profile admin --hours $$(awk 'BEGIN { print 8 * $(HOURS) }')
 
 soak: $(call exes_of,tests/sim)

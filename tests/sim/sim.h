@@ -94,6 +94,8 @@ struct sim_owner {
 	/* Send a message to a connection of the kind CONN_OWNER. */
 	void (*send)(
 	    void *ctx, uint64_t conn, const struct piece *, unsigned count);
+	/* If not NULL, return the unread bytes of such a connection. */
+	size_t (*backlog)(void *ctx, uint64_t conn);
 	void (*server_down)(void *ctx, const struct server *);
 	/* Report the next committed entry; payload.p is NULL for no command. */
 	void (*committed)(void *ctx, uint32_t group, struct fsm_command *,

@@ -189,6 +189,9 @@ env_client_backlog(void *ctx, uint64_t client)
 {
 	const struct server *s = ctx;
 
+	if (client != 0 && conn_kind(client) == CONN_OWNER &&
+	    s->sim->owner.backlog != NULL)
+		return s->sim->owner.backlog(s->sim->owner.ctx, client);
 	return watches_sim_backlog(s->sim, client);
 }
 
@@ -625,6 +628,8 @@ add_gateways(const struct server *s, struct host_options *o)
 {
 	if (!server_is_upgraded(s))
 		o->level_max = FSM_LEVEL_FENCES - 1;
+	if (s->sim->conf.unread_scale != 0)
+		o->client_output_max = 65536;
 	if (s->number + 1 != s->sim->conf.node_without_kafka)
 		snprintf(
 		    o->kafka, sizeof(o->kafka), "kafka%u:1", s->number + 1);

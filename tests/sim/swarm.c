@@ -41,7 +41,7 @@ const char *
 profile_name(enum profile p)
 {
 	static const char *const names[] = {
-	    "normal", "beyond", "gateways", "jobs", "admin"};
+	    "normal", "beyond", "gateways", "jobs", "watches", "admin"};
 
 	return names[p];
 }
@@ -552,6 +552,8 @@ swarm_draw(struct swarm *s, const struct swarm_options *o)
 		world_draw_knobs(s, o->seed);
 	if (o->profile == PROFILE_JOBS)
 		world_draw_job_knobs(s, o->seed);
+	if (o->profile == PROFILE_WATCHES)
+		world_draw_watch_knobs(s, o->seed);
 	if (o->profile == PROFILE_ADMIN)
 		admin_draw_knobs(s, o->seed);
 	for (unsigned i = 0; i < o->set_count; i++) {

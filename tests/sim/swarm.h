@@ -36,7 +36,8 @@ enum profile {
 	PROFILE_BEYOND,	  /* more faults: raftd may halt, but must stay safe */
 	PROFILE_GATEWAYS, /* several groups, see gateways/world.h */
 	PROFILE_JOBS, /* the same, with job queues instead of gateway clients */
-	PROFILE_ADMIN, /* damage and an administrator, see admin/admin.h */
+	PROFILE_WATCHES, /* the same, with streams of etcd's Watch */
+	PROFILE_ADMIN,	 /* damage and an administrator, see admin/admin.h */
 	PROFILE_COUNT
 };
 

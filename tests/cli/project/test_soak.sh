@@ -35,7 +35,8 @@ is "each profile gets its own seeds" "$(sed 's/ --keep.*//' "$LOG" | sort)" \
 --seeds 120..129 --profile normal --set streams=1
 --seeds 130..139 --profile gateways
 --seeds 140..149 --profile jobs
---seeds 150..159 --profile admin"
+--seeds 150..159 --profile admin
+--seeds 160..169 --profile watches"
 ok "each search begins with another seed" test \
     "$("$soak" -t 0 | grep '^first seed [0-9]')" != \
     "$("$soak" -t 0 | grep '^first seed [0-9]')"
@@ -45,12 +46,12 @@ like "the search prints a command and continues" "$(cat "$T/out")" \
     "first seed 1000, *
 FAILED seed 1010 at 1.5 s: two leaders
     $sim --seed 1010 --profile beyond # commit ?*
-seeds 60 failed 1"
+seeds 70 failed 1"
 
 must_fail "a simulator that dies fails the search" 1 "$soak" -j 1 -s 2000 -t 0
 like "the search prints the command of the batch" "$(cat "$T/out")" \
     "*died*$sim --seeds 2020..2029 --profile normal --set streams=1 # commit*
-seeds 50 failed 1"
+seeds 60 failed 1"
 
 # A background job ignores SIGINT unless env(1) restores it.
 env --default-signal=INT "$soak" -j 2 -s 3000 -t 600 >"$T/long" 2>&1 &

@@ -25,6 +25,7 @@ discard_messages(struct link_end *e)
 		STAILQ_REMOVE_HEAD(&e->input, entry);
 		free(m);
 	}
+	e->unread = 0;
 	alarm_stop(&e->alarm);
 }
 
@@ -46,10 +47,12 @@ deliver_message(struct link_end *e)
 	struct link_message *m = STAILQ_FIRST(&e->input);
 
 	STAILQ_REMOVE_HEAD(&e->input, entry);
+	e->unread -= m->len;
 	if (m->len == 0) {
 		e->handler->closed(e->ctx);
 	} else if (!e->handler->receive(e->ctx, m->data, m->len)) {
 		STAILQ_INSERT_HEAD(&e->input, m, entry);
+		e->unread += m->len;
 		return false;
 	}
 	free(m);
@@ -132,6 +135,7 @@ link_send(struct link_end *from, const void *data, size_t len)
 	if (STAILQ_EMPTY(&to->input))
 		alarm_set(&to->alarm, m->at);
 	STAILQ_INSERT_TAIL(&to->input, m, entry);
+	to->unread += len;
 }
 
 void

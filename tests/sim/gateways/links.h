@@ -22,6 +22,7 @@ struct link_end {
 	const struct link_handler *handler; /* NULL: this end has closed */
 	void *ctx;
 	STAILQ_HEAD(, link_message) input;
+	size_t unread;	  /* bytes in `input` */
 	uint64_t last_at; /* arrival of the last message */
 	struct alarm alarm;
 };

@@ -17,6 +17,8 @@
 #define JOB_NS (20 * SIM_MS)	/* mean time of a password hash */
 #define CLOCK_BASE_NS (1000 * SIM_S)
 #define CONNECTIONS_MAX 1000
+#define SMALL_SOCKET_LEN 4096
+#define FULL_SOCKET_NS (10 * SIM_MS) /* until the next attempt to write */
 
 struct sim_process {
 	struct process_env env; /* first member, see sim_of() */
@@ -185,7 +187,7 @@ struct linked_conn {
 	char who[CONN_WHO_MAX];
 	bool reads;
 	bool has_ended; /* the client has closed; not reported yet */
-	struct alarm ended;
+	struct alarm ended, writable;
 };
 
 static struct linked_conn *
@@ -228,9 +230,24 @@ set_reading(struct conn *c, bool reads)
 	return true;
 }
 
+static void
+on_writable(void *conn)
+{
+	conn_writable(conn);
+}
+
 static ssize_t
 write_output(struct conn *c, const uint8_t *data, size_t len)
 {
+	const struct link *link = linked_of(c)->end->link;
+
+	if (link->world->conf.small_buffers != 0 &&
+	    link->client.unread > SMALL_SOCKET_LEN) {
+		mark(MARK_WATCHES_SOCKET_FULL);
+		alarm_set(
+		    &linked_of(c)->writable, link->world->now + FULL_SOCKET_NS);
+		return 0;
+	}
 	link_send(linked_of(c)->end, data, len);
 	return (ssize_t)len;
 }
@@ -261,6 +278,7 @@ free_conn(struct conn *c)
 	struct linked_conn *l = linked_of(c);
 
 	alarm_stop(&l->ended);
+	alarm_stop(&l->writable);
 	link_close(l->end);
 	free(l);
 }
@@ -288,6 +306,7 @@ process_connect(
 	l->end = &link->server;
 	snprintf(l->who, sizeof(l->who), "%s", who);
 	alarm_init(&l->ended, w, &p->stalled_until, on_input_end, l);
+	alarm_init(&l->writable, w, &p->stalled_until, on_writable, l);
 	link_attach(l->end, &handler, l, &p->stalled_until);
 	conn_start(p->process, &l->conn);
 	return link;
@@ -368,7 +387,8 @@ on_start_alarm(void *ctx)
 	const bool is_kafka = p->service == SERVICE_KAFKA;
 	struct process *d;
 
-	if (is_kafka && p->node + 1 == w->conf.node_without_kafka)
+	if (is_kafka && (p->node + 1 == w->conf.node_without_kafka ||
+			    w->conf.watch_streams != 0))
 		return;
 	if (!w->is_registered || !server_is_up(w->group[1]->server[p->node])) {
 		alarm_set(&p->start, w->now + START_NS);
@@ -380,6 +400,9 @@ on_start_alarm(void *ctx)
 	d->env = &p->env;
 	d->value_len_max = WIRE_VALUE_LEN_DEFAULT;
 	d->connections_max = CONNECTIONS_MAX;
+	/* With this much output, the gateway lowers its limits. */
+	if (w->conf.small_buffers != 0)
+		d->output_bytes = PROCESS_OUTPUT_MAX / 2 + 1;
 	world_log(w, "n%u starts %s", p->node + 1, d->service->program);
 	send_settings(p);
 	if (!process_open(d))

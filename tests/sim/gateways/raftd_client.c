@@ -322,7 +322,8 @@ is_often_late(const struct raftd_call *c)
 {
 	static const char *const methods[] = {"stream.append", "stream.commit",
 	    "stream.members", "stream.end", "stream.fence", "txn", "guarded",
-	    "stream.create", "stream.delete", "stream.reset", "stream.trim"};
+	    "stream.create", "stream.delete", "stream.reset", "stream.trim",
+	    "watch.progress"};
 
 	for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++)
 		if ((c->client->world->conf.late_methods >> i & 1) != 0 &&

@@ -233,6 +233,16 @@ raftd_service_send(
 	mp_buf_release(&b);
 }
 
+size_t
+raftd_service_backlog(void *world, uint64_t conn)
+{
+	const struct world *w = world;
+	const struct raftd_conn *c = w->raftd_conn[conn_epoch(conn)];
+
+	return c != NULL ? c->end->link->client.unread * w->conf.unread_scale
+			 : 0;
+}
+
 void
 raftd_service_close_all(struct world *w, const struct server *s)
 {

@@ -23,6 +23,8 @@ struct link *raftd_service_connect(
     struct world *, const struct raftd_hello *, enum wire_status *why);
 void raftd_service_send(
     void *world, uint64_t conn, const struct piece *, unsigned count);
+/* Return the unread bytes of a connection, times conf.unread_scale. */
+size_t raftd_service_backlog(void *world, uint64_t conn);
 /* Replace the access rules of a node.  Take ownership of them. */
 void raftd_service_reload(struct world *, unsigned node, struct access *);
 /* Close the connections of a server that has stopped. */

@@ -13,6 +13,7 @@
 #include "tests/sim/gateways/raftd_service.h"
 #include "tests/sim/gateways/rights/rights.h"
 #include "tests/sim/gateways/tasks.h"
+#include "tests/sim/gateways/watches/watches.h"
 #include "tests/sim/gateways/world_faults.h"
 #include "tests/sim/sim_faults.h"
 
@@ -20,7 +21,7 @@
 #define ENDING_NS (180 * SIM_S)
 
 static const struct workload *const workloads[] = {
-    &kafka_workload, &rights_workload, &jobs_workload, NULL};
+    &kafka_workload, &rights_workload, &watches_workload, &jobs_workload, NULL};
 
 void
 alarm_init(struct alarm *a, struct world *w, const uint64_t *stalled_until,
@@ -213,6 +214,7 @@ world_run(const struct swarm_options *o, unsigned verbose, struct run_result *r)
 	struct world w = {.options = o};
 	const struct sim_owner owner = {.ctx = &w,
 	    .send = raftd_service_send,
+	    .backlog = raftd_service_backlog,
 	    .server_down = on_server_down,
 	    .committed = on_commit};
 

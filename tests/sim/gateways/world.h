@@ -16,6 +16,7 @@
  *	task_socket.c	their connections to the gateway processes
  *	kafka/		Kafka clients, and the checks of their results
  *	rights/		clients whose rights change, and the checks of them
+ *	watches/	streams of etcd's Watch, in the profile "watches"
  *	jobs/		job queues and their workers, in the profile "jobs"
  *
  * A run has faults for conf.duration_ms.  Then the faults end, and all tasks
@@ -52,7 +53,7 @@ struct workload {
 	void (*committed)(
 	    void *state, struct fsm_command *, struct mp_span payload);
 };
-#define WORLD_WORKLOADS_MAX 4
+#define WORLD_WORKLOADS_MAX 8
 
 struct world {
 	const struct swarm_options *options;

@@ -11,6 +11,7 @@
 /* bits of late_methods, see is_often_late() in raftd_client.c */
 #define LATE_COMMIT 2
 #define LATE_MEMBERS 4
+#define LATE_PROGRESS (1u << 11)
 
 /* Faults that each group has on its own, apart from those of disks. */
 static const enum fault group_faults[] = {FAULT_KILL, FAULT_POWER,
@@ -149,6 +150,36 @@ world_draw_knobs(struct swarm *s, uint64_t seed)
 		s->node_without_kafka = prng_range(&p, 1, s->servers);
 	s->busy_claim_ppm = ONE_OF(&p, 0, 0, 200000);
 	draw_disk_faults(s, &p);
+}
+
+void
+world_draw_watch_knobs(struct swarm *s, uint64_t seed)
+{
+	struct prng p;
+
+	prng_init(&p, seed, PRNG_WORLD_KNOBS);
+	draw_groups(s, &p);
+	draw_faults(s, &p);
+	s->stream_groups = 0;
+	s->partitions = 1;
+	s->levels = 1u << 31;
+	s->duration_ms = prng_range(&p, 10000, 20000);
+	s->snapshot_entries = ONE_OF(&p, 20, 100, 5000);
+	s->think_us = ONE_OF(&p, 20000, 100000);
+	s->late_methods = LATE_PROGRESS;
+	s->watch_streams = prng_range(&p, 1, 3);
+	s->unread_scale = ONE_OF(&p, 1, 32, 32);
+	s->small_buffers = prng_below(&p, 2);
+	s->users_ms = ONE_OF(&p, 0, 200, 1000);
+	s->reload_ms = ONE_OF(&p, 0, 1000, 5000);
+	if (prng_below(&p, 4) != 0)
+		return;
+	/* A feed has room for 4000.  Each new role restarts all of them. */
+	s->idle_watches = ONE_OF(&p, 3990, 4200);
+	s->users_ms = ONE_OF(&p, 0, 5000);
+	s->snapshot_entries = 5000;
+	s->late_call_ppm /= 100;
+	s->late_ms = 100;
 }
 
 void
