@@ -358,6 +358,25 @@ START_TEST(test_waiting_answers_are_limited)
 }
 END_TEST
 
+/* While memory is short, the limits are 64 KiB and 1 MiB. */
+START_TEST(test_unread_events_are_limited)
+{
+	static const char unread[(1 << 20) + 1];
+	struct watch *w;
+	size_t len;
+
+	start_watch();
+	w = TAILQ_FIRST(&((struct feed *)feed)->slot[remote]);
+	gateway.process.output_bytes += PROCESS_OUTPUT_MAX / 2;
+	exchange_put(w->stream->x, unread, sizeof(unread) >> _i);
+	len = w->stream->x->out.len;
+	send_event("put", 11, false);
+	ck_assert(w->is_paused);
+	ck_assert_int_eq(w->stream->x->out.len > len, _i);
+	ck_assert_uint_eq(w->sent_rev, 10 + (uint64_t)_i);
+}
+END_TEST
+
 static const struct {
 	const char *key, *end, *prefix; /* the first two in base64 */
 } ranges[] = {
@@ -411,6 +430,7 @@ main(void)
 	tcase_add_test(t, test_constant_writes_do_not_prevent_progress);
 	tcase_add_test(t, test_held_events_precede_the_end_of_their_watch);
 	tcase_add_test(t, test_waiting_answers_are_limited);
+	tcase_add_loop_test(t, test_unread_events_are_limited, 0, 2);
 	tcase_add_loop_test(t, test_range_uses_its_longest_prefix, 0,
 	    sizeof(ranges) / sizeof(ranges[0]));
 	suite_add_tcase(s, t);

@@ -104,7 +104,7 @@ int
 kvload_last_revision(
     struct fsm *f, const struct kvform_input *in, uint64_t puts)
 {
-	uint8_t head[ITEM_HEAD_LEN];
+	uint8_t head[ITEM_HEAD_LEN] = {0};
 	uint64_t items = 0, len = 0;
 	int error = kvform_read_section(in, KVFORM_CHANGES, &items);
 
