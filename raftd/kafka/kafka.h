@@ -22,6 +22,7 @@
 #include "raftd/kafka/topics/partition_cache.h"
 #include "raftd/kafka/topics/remove_topics.h"
 #include "raftd/kafka/topics/spread_settings.h"
+#include "raftd/kafka/topics/topic_ids.h"
 #include "raftd/kafka/transactions/transaction_expiry.h"
 #include "raftd/kafka/transactions/transaction_notes.h"
 
@@ -45,6 +46,7 @@ struct kafka {
 	struct process process; /* must be first, see kafka_of() */
 	size_t in_max;		/* size limit for a request */
 	uint64_t partitions;	/* default number of partitions of a topic */
+	uint64_t election_ms;	/* --election of raftd */
 	bool creates_topics;	/* auto-create missing topics */
 	/* --client-output of raftd; 0: unknown */
 	uint64_t client_output_max;
@@ -58,6 +60,7 @@ struct kafka {
 	struct access_rules rules;
 	struct cluster cluster;
 	struct partition_cache cache;
+	struct topic_index index;
 	struct coordinator_slots slots;
 	struct removal removal;
 	struct spread spread;

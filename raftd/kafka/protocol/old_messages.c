@@ -124,6 +124,7 @@ messages_to_batch(struct mp_span list, size_t len_max, struct mp_buf *b)
 struct record {
 	uint64_t offset;
 	int64_t time;
+	bool has_append_time;
 	struct mp_span key, value;
 };
 
@@ -140,7 +141,9 @@ read_record(struct mp_cur *f, const struct batch *batch, uint64_t first,
 
 	if (!batch_parse_record(f, batch->first_time, &r))
 		return false;
-	out->time = r.time;
+	out->time = batch_record_time(batch, &r);
+	out->has_append_time =
+	    batch->has_append_time || batch->has_merged_times;
 	out->offset =
 	    first + (batch->count == batch->offsets ? i : (uint64_t)r.place);
 	out->key = r.key;
@@ -157,7 +160,8 @@ put_message(struct mp_buf *b, const struct record *r, int8_t format)
 	kt_put_i32(b, 0); /* length */
 	kt_put_i32(b, 0); /* checksum */
 	kt_put_i8(b, format);
-	kt_put_i8(b, 0);
+	/* The attribute is the same as in a batch. */
+	kt_put_i8(b, format > 0 && r->has_append_time ? BATCH_APPEND_TIME : 0);
 	if (format > 0)
 		kt_put_i64(b, r->time);
 	kt_put_bytes(b, r->key);
@@ -226,30 +230,31 @@ messages_from_batch(struct mp_buf *b, struct mp_span stored, uint64_t offset,
 	return error;
 }
 
-bool
-messages_find_time(struct mp_span stored, uint64_t *offset, int64_t *time)
+int
+messages_find_time(
+    struct mp_span stored, uint64_t base, uint64_t *offset, int64_t *time)
 {
 	struct record r = {.offset = 0};
-	bool is_found = false;
 	struct mp_buf plain;
 	struct batch batch;
 	struct mp_cur f;
+	int ret = -ENOENT;
 
 	mp_buf_init(&plain);
 	if (open_batch(stored, &batch, &plain) != KAFKA_NONE) {
 		mp_buf_release(&plain);
-		return false;
+		return -EBADMSG;
 	}
 	f = mp_cur_span(batch.records);
-	for (uint32_t i = 0; i < batch.count && !is_found; i++) {
-		if (!read_record(&f, &batch, *offset, i, &r))
-			break;
-		is_found = r.time >= *time;
-	}
-	if (is_found) {
+	for (uint32_t i = 0; i < batch.count && ret == -ENOENT; i++)
+		if (!read_record(&f, &batch, base, i, &r))
+			ret = -EBADMSG;
+		else if (r.offset >= *offset && r.time >= *time)
+			ret = 0;
+	if (ret == 0) {
 		*offset = r.offset;
 		*time = r.time;
 	}
 	mp_buf_release(&plain);
-	return is_found;
+	return ret;
 }

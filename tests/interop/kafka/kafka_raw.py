@@ -66,38 +66,45 @@ import time
 # From the version in COMPACT on, lengths are varints.  Tagged fields then
 # follow the message and each list element that has several fields.
 TOPIC = "versions"
+ACL = [2, TOPIC, 3, "User:a", "*", 3, 3]
 APIS = {
-    0: ("s@3 h i [ s [ i B ] ]", [None, 1, 1000, [[TOPIC, [[0, None]]]]],
-        "[ s [ i h q q@2 q@5 [ i s ]@8 s@8 ] ] i@1"),
-    1: ("i i i i@3 b@4 i@7 i@7 [ s [ i i@9 q q@5 i ] ] [ s [ i ] ]@7 s@11",
+    0: ("s@3 h i [ s@0-12 I@13 [ i B ] ]",
+        [None, 1, 1000, [[TOPIC, [[0, None]]]]],
+        "[ s@0-12 q@13 q@13 [ i h q q@2 q@5 [ i s ]@8 s@8 ] ] i@1"),
+    1: ("i@0-14 i i i@3 b@4 i@7 i@7 [ s@0-12 I@13 [ i i@9 q E@12 q@5 i ] ] "
+        "[ s [ i ] ]@7 s@11",
         [-1, 0, 1, 1000000, 0, 0, -1, [[TOPIC, [[0, -1, 0, -1, 1000000]]]], [],
          ""],
-        "i@1 h@7 i@7 [ s [ i h q q@4 q@5 [ q q ]@4 i@11 B ] ]"),
-    2: ("i b@2 [ s [ i E@4 q i@0-0 ] ]", [-1, 0, [[TOPIC, [[0, -1, 1]]]]],
+        "i@1 h@7 i@7 [ s@0-12 q@13 q@13 "
+        "[ i h q q@4 q@5 [ q q ]@4 i@11 B ] ]"),
+    2: ("i b@2 [ s [ i E@4 q i@0-0 ] ] E@10",
+        [-1, 0, [[TOPIC, [[0, -1, 1]]]]],
         "i@2 [ s [ i h [ q ]@0-0 q@1 q@1 i@4 ] ]"),
-    3: ("[ U@10 s ] b@4 F@8 F@8", [[[TOPIC]], 1],
+    3: ("[ U@10 s ] b@4 F@8-10 F@8", [[[TOPIC]], 1],
         "i@3 [ i s i s@1 ] s@2 i@1 [ h s q@10 q@10 b@1 "
-        "[ h i i i@7 [ i ] [ i ] [ i ]@5 ] i@8 ] i@8"),
-    8: ("s i@1 s@1 s@7 q@2-4 [ s [ i q i@6 q@1-1 s ] ]",
+        "[ h i i i@7 [ i ] [ i ] [ i ]@5 ] i@8 ] i@8-10 h@13"),
+    8: ("s i@1 s@1 s@7 q@2-4 [ s@0-9 U@10 [ i q i@6 q@1-1 s ] ]",
         ["g", -1, "", None, -1, [[TOPIC, [[0, 0, -1, -1, ""]]]]],
-        "i@3 [ s [ i h ] ]"),
+        "i@3 [ s@0-9 q@10 q@10 [ i h ] ]"),
     9: ("s [ s [ i ] ] T@7", ["g", [[TOPIC, [[0]]]]],
         "i@3 [ s [ i q i@5 s h ] ] h@2"),
     10: ("s b@1", ["g", 0], "i@1 h s@1 i s i"),
-    11: ("s i i@1 s s@5 s [ s B ]",
+    11: ("s i i@1 s s@5 s [ s B ] N@8",
          ["joins", 2000, 2000, "", None, "consumer", [["range", b""]]],
-         "i@2 h i s s s [ s s@5 B ]"),
+         "i@2 h i s@7 s s b@9 s [ s s@5 B ]"),
     12: ("s i s s@3", ["g", 1, "m", None], "i@1 h"),
-    13: ("s s@0-2 [ s s ]@3", ["g", "m", [["m", None]]], "i@1 h [ s s h ]@3"),
-    14: ("s i s s@3 [ s B ]", ["g", 1, "", None, [["", b"part"]]], "i@1 h B"),
+    13: ("s s@0-2 [ s s N@5 ]@3", ["g", "m", [["m", None]]],
+         "i@1 h [ s s h ]@3"),
+    14: ("s i s s@3 N@5 N@5 [ s B ]", ["g", 1, "", None, [["", b"part"]]],
+         "i@1 h s@5 s@5 B"),
     15: ("[ s ] b@3", [[["joins"], ["none"]], 0],
-         "i@1 [ h s s s s [ s s@4 s s B B ] i@3 ]"),
+         "i@1 [ h s@6 s s s s [ s s@4 s s B B ] i@3 ]"),
     16: ("[ s ]@4 [ s ]@5", [[], []], "i@1 h [ s s s@4 s@5 ]"),
     18: ("", [], "h [ h h h ] i@1"),
     19: ("[ s i h [ i [ i ] ] [ s s ] ] i b@1",
          [[["made", 1, 1, [], [["retention.ms", "1000"]]]], 1000, 1],
-         "i@2 [ s h s@1 ]"),
-    20: ("[ s ] i", [[["none"]], 1000], "i@1 [ s h ]"),
+         "i@2 [ s q@7 q@7 h s@1 i@5 h@5 [ s s b b b ]@5 ]"),
+    20: ("[ s W@6 ] i", [[["none"]], 1000], "i@1 [ s q@6 q@6 h s@5 ]"),
     21: ("[ s [ i q ] ] i", [[[TOPIC, [[0, 0]]]], 1000], "i [ s [ i q h ] ]"),
     22: ("s i q@3 h@3", [None, 1000, -1, -1], "i h q h"),
     24: ("s q h [ s [ i ] ]", ["id", 1, 0, [[TOPIC, [[0]]]]],
@@ -107,15 +114,23 @@ APIS = {
     28: ("s s q h i@3 s@3 s@3 [ s [ i q i@2 s ] ]",
          ["id", "g", 1, 0, -1, "", None, [[TOPIC, [[0, 0, -1, ""]]]]],
          "i [ s [ i h ] ]"),
-    32: ("[ b s [ s ] ] b@1", [[[2, TOPIC, None], [4, "1", []]], 1],
-         "i [ h s b s [ s s b b b [ s s b ]@1 ] ]"),
+    29: ("b s b@1 s s b b", ACL, "i h s [ b s b@1 [ s s b b ] ]"),
+    30: ("[ b s b@1 s s b b ]", [[ACL]], "i [ h s ]"),
+    31: ("[ b s b@1 s s b b ]", [[ACL]], "i [ h s [ h s b s b@1 s s b b ] ]"),
+    32: ("[ b s [ s ] ] b@1 b@3",
+         [[[2, TOPIC, None], [4, "1", []]], 1, 1],
+         "i [ h s b s [ s s b b b [ s s b ]@1 b@3 s@3 ] ]"),
     33: ("[ b s [ s s ] ] b", [[[2, TOPIC, [["retention.ms", "1000"]]]], 1],
          "i [ h s b s ]"),
-    35: ("[ s [ i ] ]", [None], "i [ h s [ s [ i q q b ] ] ]"),
+    35: ("[ s [ i ] ]", [None], "i h@3 [ h s [ s [ i q q b ] ] q@4 q@4 ]"),
     37: ("[ s i [ [ i ] ] ] i b", [[["none", 2, None]], 1000, 0],
          "i [ s h s ]"),
     42: ("[ s ]", [[["none"]]], "i [ s h ]"),
     47: ("s [ s [ i ] ]", ["g", [[TOPIC, [[0]]]]], "h i [ s [ i h ] ]"),
+    61: ("[ s [ i ] ]", [[[TOPIC, [[0]]]]],
+         "i [ s [ i h s [ q i i q i q ] ] ]"),
+    65: ("[ s ]", [[["id"]]], "i [ h s s i q q h [ s [ i ] ] ]"),
+    66: ("[ s ] [ q ] q@1 s@2", [[], [], -1, None], "i h [ s ] [ s q s ]"),
     68: ("s s i s s i [ s ] s@1 s [ s [ i ] ]",
          ["g", "m", 0, None, None, 1000, [[TOPIC]], None, None, []],
          "i h s s i i b"),
@@ -123,10 +138,30 @@ APIS = {
          [[[2, TOPIC, [["retention.ms", 0, "1000"]]]], 1], "i [ h s b s ]"),
 }
 COMPACT = {0: 9, 2: 6, 3: 9, 9: 6, 16: 3, 22: 2, 24: 3, 25: 3, 26: 3, 28: 3,
+           32: 4, 33: 2, 44: 1,
            35: 2, 68: 0}
+COMPACT.update({1: 12, 19: 5, 20: 4, 21: 2, 37: 2})
+COMPACT.update({8: 8, 10: 3, 11: 6, 12: 4, 13: 4, 14: 4, 15: 5, 29: 2, 30: 2,
+                31: 2, 42: 2, 61: 0, 65: 0, 66: 0})
+# From these versions on, a request has a list of groups, and other formats.
+BATCHED = {
+    9: (8, ("[ s N@9 E@9 [ s@8-9 U@10 [ i ] ] ] T",
+            [[["g", [[TOPIC, [[0]]]]]]],
+            "i [ s [ s@8-9 q@10 q@10 [ i q i s h ] ] h ]")),
+    10: (4, ("b [ s ]", [0, [["g"]]], "i [ s i s i h s ]")),
+}
 # no leader epoch, no topic ID, false, true
 FIXED = {"E": b"\xff" * 4, "U": bytes(16), "F": b"\0", "T": b"\1"}
+FIXED["N"] = b"\0"  # null in the compact encoding
+# I is the ID of TOPIC, see learn_id().  W is no ID, and turns the strings of a
+# list into structures.
+FIXED.update({"I": bytes(16), "W": bytes(16)})
 NUMBERS = {"b": ">b", "h": ">h", "i": ">i", "q": ">q"}
+
+
+def formats(key, version):
+    since, batched = BATCHED.get(key, (100, None))
+    return batched if version >= since else APIS[key]
 
 
 def shape(text, version):
@@ -143,6 +178,8 @@ def shape(text, version):
         elif word[0] == "]":
             done = tree.pop()
             tree[-1].append(done if is_there(word) else None)
+        elif word[0] == "W" and not is_there(word):
+            continue
         elif word[0] in FIXED:
             tree[-1].append(FIXED[word[0]] if is_there(word) else b"")
         else:
@@ -228,7 +265,7 @@ class Client:
         self.number = 0
 
     def pack(self, key, version, values=None):
-        fields, usual, _ = APIS[key]
+        fields, usual, _ = formats(key, version)
         compact = version >= COMPACT.get(key, 100)
         body = b"\0" * compact + put(shape(fields, version), usual
                                      if values is None else values, compact)
@@ -259,8 +296,8 @@ class Client:
         self.send(key, version, values)
         data = self.answer()
         compact = version >= COMPACT.get(key, 100)
-        got, end = take(shape(APIS[key][2], version), data, int(compact),
-                        compact)
+        got, end = take(shape(formats(key, version)[2], version), data,
+                        int(compact), compact)
         if end != len(data):
             raise ValueError("%d bytes too many" % (len(data) - end))
         return got
@@ -272,6 +309,12 @@ def create(client, *topics, partitions=1):
                        10000, 0])
 
 
+def learn_id(client):
+    """Create TOPIC, and use its ID in the requests that have no name."""
+    topic = client.ask(3, 10, [[[TOPIC]], 1])[4][0]
+    FIXED["I"] = struct.pack(">qq", *topic[2:4])
+
+
 def compacted(broker):
     topic = ["first", 1, 1, [], [["cleanup.policy", "compact"]]]
     return Client(broker).ask(19, 0, [[topic], 10000, 0])[0][0][1]
@@ -281,7 +324,7 @@ def versions(broker):
     offered = Client(broker).ask(18, 0)[1]
     bad = sorted({key for key, _, _ in offered} ^ set(APIS))
     count = 0
-    Client(broker).ask(3, 6)
+    learn_id(Client(broker))
     for key, first, last in offered:
         for version in range(first, last + 1):
             if key == 18 and version >= 3:  # uses a different encoding
@@ -334,7 +377,7 @@ def alter(broker):
     def change(key, *settings):
         return client.ask(key, 0, [[[2, "kept", settings]], 0])[1][0][0]
 
-    settings = client.ask(32, 0, [[[2, "kept", None]], 0])[1][0][4]
+    settings = client.ask(32, 0, [[[2, "kept", None]], 0, 0])[1][0][4]
     return [s[0].decode() for s in settings if not s[2]], [
         change(33, ["retention.ms", "5000"]),
         change(33, ["retention.ms", "5000"], ["cleanup.policy", "delete"]),
@@ -585,7 +628,7 @@ def newest(broker):
     offsets = [client.ask(9, 7, ["newest", topics])[1]
                for topics in (None, [["newest", [[0]]]])]
     _, error, producer, epoch = client.ask(22, 4, [None, 1000, 5, 3])
-    return ([topic[0], missing[0]], topic[2:4], topic[5][0][3],
+    return ([topic[0], missing[0]], all(topic[2:4]), topic[5][0][3],
             {b"newest", b"padded"} <= set(listed),
             offsets[0] == offsets[1], offsets[0][0][1],
             [error, producer > 5, epoch])

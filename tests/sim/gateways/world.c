@@ -7,6 +7,7 @@
 
 #include "tests/sim/check_storage.h"
 #include "tests/sim/gateways/jobs/workload.h"
+#include "tests/sim/gateways/kafka/cut_off.h"
 #include "tests/sim/gateways/kafka/workload.h"
 #include "tests/sim/gateways/links.h"
 #include "tests/sim/gateways/processes.h"
@@ -20,8 +21,9 @@
 /* time for the clients to finish after the faults have ended */
 #define ENDING_NS (180 * SIM_S)
 
-static const struct workload *const workloads[] = {
-    &kafka_workload, &rights_workload, &watches_workload, &jobs_workload, NULL};
+static const struct workload *const workloads[] = {&kafka_workload,
+    &rights_workload, &jobs_workload, &cut_off_workload, &watches_workload,
+    NULL};
 
 void
 alarm_init(struct alarm *a, struct world *w, const uint64_t *stalled_until,
