@@ -164,7 +164,7 @@ START_TEST(test_restored_revision_has_no_changes)
 {
 	set_level(FSM_LEVEL_TIMERS);
 	restart();
-	kvstore_advance(h.f, 100);
+	kvstore_advance(h.f, 100, 100);
 	for (int i = 0; i < 2; i++) {
 		ck_assert_str_eq(watch_from(103, true), "");
 		ck_assert_str_eq(watch_from(102, false), "compacted");
