@@ -1,6 +1,7 @@
 /*
  * test_watch_feed.c - an etcd watch gets each revision once and whole, even if
- * raftd interrupts it, and the responses of a stream are in order.  The test acts as raftd.
+ * raftd interrupts it.  The responses of a stream are in order.  The test acts
+ * as raftd.
  */
 #include <check.h>
 #include <stdio.h>
