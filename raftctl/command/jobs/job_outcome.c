@@ -197,8 +197,13 @@ read_whole_history(struct awaited *j, uint64_t rev)
 		st = search_history(j, rev);
 	if (st != WIRE_COMPACTED)
 		return st;
-	j->since++; /* the search has ended before the oldest revision */
-	st = explain_absence(j, rev);
+	/* The search has ended just before the oldest revision.  A busy cluster
+	 * keeps discarding revisions, so the steps must grow. */
+	for (uint64_t step = 1; st == WIRE_COMPACTED && j->since < rev;
+	     step *= 2) {
+		j->since += step < rev - j->since ? step : rev - j->since;
+		st = explain_absence(j, rev);
+	}
 	if (j->row.state == job_state_missing)
 		j->row.state = job_state_unknown;
 	return st;

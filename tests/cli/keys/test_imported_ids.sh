@@ -63,6 +63,23 @@ for _ in 1 2 3 4 5 6 7 8 9; do rev >/dev/null; done
 is "wait searches the rest of the history" "$(state q "$next" "$id" "$next")" \
     "done unknown done"
 
+# A busy cluster discards its oldest revisions while wait searches them.
+first=$(rev)
+seq 200 | sed 's/^/put mark /' | raftctl shell >/dev/null
+last=$(raftctl -j job add q last | jq -r .id)
+raftctl job run --drain q -- true
+{
+	seq "$first" $((first + 60)) | sed 's/^/compact /' | raftctl shell
+	touch compacted
+} >/dev/null &
+child $!
+for _ in 1 2 3; do
+	yes "$last" | head -n 200 | xargs raftctl job wait q | jq -r .state
+	[ ! -e compacted ] || break
+done >states
+is "wait finds a job while the history shrinks" "$(sort -u states)" "done"
+wait $!
+
 # ---- a restore
 
 raftsnap save keys.snap >/dev/null 2>&1
