@@ -26,6 +26,12 @@ static_assert(LEADS_LEN + KV_TOPIC_LEN_MAX <= WIRE_KEY_LEN_MAX,
 static_assert(FOLLOWED_MAX < FSM_NUMBER_MAX, "JSON can represent the numbers");
 
 /*
+ * Number of leads from which a put creates no more, except for a queue.  Keys
+ * that only resemble entries would otherwise fill the store with leads.
+ */
+#define PUT_LEADS_MAX 10000
+
+/*
  * Maximum number of keys that an append examines to find the last entry.  Other
  * keys can sort after the entries, for example those of the topic TOPIC/2026.
  * The same limit applies to the positions of readers.
@@ -173,16 +179,37 @@ raise_lead(struct fsm *f, struct mp_span topic, uint64_t number)
 	    false, NULL);
 }
 
-/* Return the topic of an entry.  All keys of a job belong to the open jobs. */
-static struct mp_span
-get_topic(struct mp_span key, char text[JOB_KEY_MAX])
+static bool
+has_room_for_lead(const struct fsm *f, struct mp_span topic)
 {
+	uint8_t key[WIRE_KEY_LEN_MAX], high[] = REGISTRY_LEADS;
+	const struct range g = {.low = mp_span(REGISTRY_LEADS, LEADS_LEN),
+	    .high = mp_span(high, LEADS_LEN),
+	    .bounded = true};
+	struct tree_path path;
+
+	high[LEADS_LEN - 1]++;
+	return find_lead(f, topic, key, &path) != NULL ||
+	       range_count(f, &g) < PUT_LEADS_MAX;
+}
+
+/* Raise the lead for an entry.  All keys of a job count for the open jobs. */
+static int
+follow_entry(struct fsm *f, struct mp_span key)
+{
+	char text[JOB_KEY_MAX];
 	struct job_name name;
 	enum job_part part;
+	struct mp_span topic;
+	const bool is_job =
+	    job_key_read(key, &name, &part) && name.id.len == KV_ENTRY_ID_LEN;
 
-	if (job_key_read(key, &name, &part) && name.id.len == KV_ENTRY_ID_LEN)
+	if (is_job)
 		key = job_key_write(name, JOB_PART_OPEN, text);
-	return mp_span(key.p, key.len - KV_ENTRY_ID_LEN - 1);
+	topic = mp_span(key.p, key.len - KV_ENTRY_ID_LEN - 1);
+	return is_job || has_room_for_lead(f, topic)
+		   ? raise_lead(f, topic, read_key(key))
+		   : 0;
 }
 
 static bool
@@ -209,7 +236,6 @@ entry_raise_leads(struct fsm *f, size_t first_change)
 {
 	const size_t end = f->history.changes.count;
 	struct mp_span *keys;
-	char text[JOB_KEY_MAX];
 	size_t i = first_change, count = 0;
 	int error = 0;
 
@@ -229,8 +255,7 @@ entry_raise_leads(struct fsm *f, size_t first_change)
 	if (error == 0)
 		qsort(keys, count, sizeof(*keys), compare_keys);
 	for (i = 0; error == 0 && i < count; i++)
-		error =
-		    raise_lead(f, get_topic(keys[i], text), read_key(keys[i]));
+		error = follow_entry(f, keys[i]);
 	free(keys);
 	f->broken |= error < 0;
 	return error;

@@ -268,6 +268,31 @@ START_TEST(test_queue_has_one_lead)
 }
 END_TEST
 
+/* A client cannot delete the leads that its keys leave behind. */
+START_TEST(test_keys_leave_a_limited_number_of_leads)
+{
+	char key[64];
+
+	set_level(FSM_LEVEL_TIMERS);
+	for (unsigned i = 0; i < 10002; i++) {
+		(void)snprintf(key, sizeof(key), "u/%u/" ID_RESTORED, i);
+		put(key, "");
+	}
+	ck_assert_uint_eq(h.f->keys, 10002 + 10000);
+	/* Existing leads still grow, and appends and queues get new ones. */
+	put("u/0/1900000000000000-0000", "");
+	put("jobs/q/open/" ID_RESTORED, "");
+	assert_append("u/10001", 1800000000000001);
+	ck_assert_int_eq(apply("delete", "[['u/0/1900000000000000-0000',"
+					 "'jobs/q/open/" ID_RESTORED "',"
+					 "'u/10001/1800000000000001-0000']]"),
+	    WIRE_OK);
+	assert_append("u/0", 1900000000000004);
+	assert_append("jobs/q/open", 1800000000000004);
+	assert_append("u/10001", 1800000000000005);
+}
+END_TEST
+
 START_TEST(test_entries_of_a_lower_level_give_a_lead)
 {
 	put("t/" ID_500, "old");
@@ -325,6 +350,7 @@ main(void)
 	    test_reader_cannot_stop_the_appends,
 	    test_huge_id_stops_only_its_topic_until_it_is_deleted,
 	    test_queue_has_one_lead,
+	    test_keys_leave_a_limited_number_of_leads,
 	    test_entries_of_a_lower_level_give_a_lead,
 	    test_transaction_can_delete_the_lead_of_its_entry,
 	    test_ids_grow_with_a_restore,
