@@ -14,7 +14,7 @@
 #define LAST_MS UINT64_C(2671833600000)	    /* 2054-09-01 */
 #define DIGITS_15 UINT64_C(100000000000000) /* lowest such number */
 #define REVS_A_SECOND UINT64_C(100000)
-#define LEASES_A_SECOND UINT64_C(1000000)
+#define FASTEST_A_SECOND UINT64_C(1000000) /* for any counter */
 
 struct backup {
 	uint32_t level;
@@ -93,22 +93,33 @@ START_TEST(test_lease_ids_do_not_depend_on_the_schedule)
 	const struct backup second = restore(first, NOW_MS);
 
 	ck_assert_uint_ge(restore(first, NOW_MS + SECOND_MS).lease,
-	    second.lease + LEASES_A_SECOND);
+	    second.lease + FASTEST_A_SECOND);
 	ck_assert_uint_ge(restore(second, NOW_MS + SECOND_MS).lease,
-	    second.lease + LEASES_A_SECOND);
+	    second.lease + FASTEST_A_SECOND);
 }
 END_TEST
 
 START_TEST(test_revisions_grow_despite_a_wrong_clock)
 {
 	const struct backup ahead = restore(first, NOW_MS + 3650 * DAY_MS);
-	const uint64_t rev = restore(ahead, NOW_MS).rev;
 
 	ck_assert_uint_ge(restore(first, 1).rev, first.rev + 1000000000);
-	ck_assert_uint_eq(
-	    rev, ahead.rev + 1000000000 + 24 * 3600 * REVS_A_SECOND);
-	ck_assert_uint_eq(
-	    restore(ahead, NOW_MS + SECOND_MS).rev, rev + REVS_A_SECOND);
+	ck_assert_uint_gt(restore(ahead, NOW_MS).rev, ahead.rev);
+}
+END_TEST
+
+/* The cluster of such a backup may have stayed faster than the schedule. */
+START_TEST(test_backup_above_the_schedule_allows_for_full_load)
+{
+	struct backup b = first;
+
+	b.rev = NOW_REV + 5;
+	ck_assert_uint_eq(restore(b, NOW_MS).rev,
+	    b.rev + 1000000000 + 24 * 3600 * FASTEST_A_SECOND);
+	b.time = 0;
+	ck_assert_uint_lt(restore(b, NOW_MS).rev, DIGITS_15);
+	ck_assert_uint_gt(
+	    restore(b, NOW_MS).rev, restore(b, NOW_MS - SECOND_MS).rev);
 }
 END_TEST
 
@@ -144,6 +155,7 @@ main(void)
 	    test_any_backup_starts_above_all_earlier_clusters,
 	    test_lease_ids_do_not_depend_on_the_schedule,
 	    test_revisions_grow_despite_a_wrong_clock,
+	    test_backup_above_the_schedule_allows_for_full_load,
 	    test_backup_of_a_lower_level_starts_at_the_microseconds,
 	    test_long_revisions_continue,
 	};

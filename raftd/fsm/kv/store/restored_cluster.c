@@ -38,7 +38,6 @@ get_scheduled_rev(uint64_t ms)
 struct restored_jump
 restored_plan_jump(const struct fsm *f, uint64_t start_ms)
 {
-	const uint64_t then = get_scheduled_rev(f->time);
 	const uint64_t now = get_scheduled_rev(start_ms);
 	struct restored_jump j = {0};
 
@@ -52,10 +51,13 @@ restored_plan_jump(const struct fsm *f, uint64_t start_ms)
 	j.ids = get_distance_to_us(f, f->leases.last_id, start_ms);
 	j.is_ahead = f->rev >= now;
 	/* NOTE: add no margin to the schedule.  A margin would put this cluster
-	 * above the next one that is restored from an older backup. */
-	j.revs = !j.is_ahead
-		     ? now - f->rev
-		     : fsm_issued_max(0, 0) + (now > then ? now - then : 0);
+	 * above the next one that is restored from another backup. */
+	if (!j.is_ahead)
+		j.revs = now - f->rev;
+	else if (f->time != 0)
+		j.revs = fsm_issued_max(f->time, start_ms);
+	else /* an imported state has no age */
+		j.revs = fsm_issued_max(0, 0) + now;
 	return j;
 }
 
