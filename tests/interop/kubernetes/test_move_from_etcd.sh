@@ -67,7 +67,9 @@ spec:
   accessModes: [ReadWriteOnce]
   resources: {requests: {storage: 1Gi}}
 CLAIM
-ok "the claim is bound" wait_for 120 has_phase pvc/data Bound ||
+# After the outage, a controller pauses for up to a minute before each attempt
+# to watch or to list, and it needs both.
+ok "the claim is bound" wait_for 240 has_phase pvc/data Bound ||
     show controllers.log
 is "raftkit has the claim, at a revision of 14 digits" \
     "$(raftctl get -j /registry/persistentvolumeclaims/default/data |
