@@ -50,11 +50,11 @@ put_key_comparison(
 	mp_put_kv_u64(b, what, rev);
 }
 
+/* Append a transaction up to its only operation. */
 static void
-begin_txn(struct mp_buf *b, struct mp_span key, const char *what, uint64_t rev)
+put_txn_head(
+    struct mp_buf *b, struct mp_span key, const char *what, uint64_t rev)
 {
-	mp_buf_init(b);
-	mp_put_array(b, 2);
 	mp_put_map(b, 2);
 	mp_put_str(b, "if");
 	mp_put_array(b, 1);
@@ -66,7 +66,9 @@ begin_txn(struct mp_buf *b, struct mp_span key, const char *what, uint64_t rev)
 void
 lock_queue_begin_txn(struct mp_buf *b, struct mp_span key, uint64_t created)
 {
-	begin_txn(b, key, "create_rev", created);
+	mp_buf_init(b);
+	mp_put_array(b, 2);
+	put_txn_head(b, key, "create_rev", created);
 }
 
 void
@@ -137,10 +139,30 @@ on_entry_deleted(const struct client_reply *r, void *ctx)
 	d->cleanups--;
 }
 
+/* Begin a transaction that runs a nested one unless the key is the first. */
+static void
+put_unless_first(struct mp_buf *b, const struct queued_client *t)
+{
+	const struct mp_span prefix = prefix_of(t);
+
+	mp_put_map(b, 2);
+	mp_put_str(b, "if");
+	mp_put_array(b, 1);
+	mp_put_map(b, 3);
+	mp_put_kv_bin(b, "prefix", prefix.p, prefix.len);
+	mp_put_kv_str(b, "op", ">");
+	mp_put_kv_u64(b, "create_rev", t->created - 1);
+	mp_put_str(b, "else");
+	mp_put_array(b, 1);
+	mp_put_map(b, 1);
+	mp_put_str(b, "txn");
+}
+
 /*
  * Delete the client's key from the queue, unless a later call has rewritten the
- * key.  The call has no guard, because the key of a client that has lost its
- * right would otherwise block the queue.
+ * key, or an earlier call can have received the lock with it.  The call has no
+ * guard, because the key of a client that has lost its right would otherwise
+ * block the queue.
  */
 static void
 delete_entry(const struct queued_client *t)
@@ -148,7 +170,11 @@ delete_entry(const struct queued_client *t)
 	struct process *d = t->upstream->process;
 	struct mp_buf b;
 
-	begin_txn(&b, key_of(t), "rev", t->entered);
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	if (t->shares_key)
+		put_unless_first(&b, t);
+	put_txn_head(&b, key_of(t), "rev", t->entered);
 	lock_queue_delete(&b, key_of(t));
 	mp_put_map(&b, 0);
 	if (!b.failed &&
@@ -193,10 +219,10 @@ inherits_key(const struct queued_client *t)
 static void
 lock_queue_free(struct queued_client *t)
 {
-	if (t->owns_key) {
+	if (t->owns_key && !t->shares_key)
 		hand_over_key(t);
+	if (t->owns_key)
 		delete_entry(t);
-	}
 	t->upstream->process->cleanups--;
 	mp_buf_release(&t->key);
 	free(t);
@@ -409,11 +435,10 @@ on_entry_written(const struct client_reply *r, void *ctx)
 
 	t->is_writing = false;
 	LIST_REMOVE(t, link);
-	/* If the key existed before this call and is first in the queue, the
-	 * client may already hold the lock from an earlier call.  Do not delete
-	 * such a key. */
-	t->owns_key = is_read && (t->created == t->entered ||
-				     first != t->created || inherits_key(t));
+	t->shares_key = t->created != t->entered && !inherits_key(t);
+	/* If a shared key is first in the queue, the client may already hold
+	 * the lock from an earlier call.  Do not delete such a key. */
+	t->owns_key = is_read && (!t->shares_key || first != t->created);
 	if (t->x == NULL) {
 		lock_queue_free(t);
 		return;

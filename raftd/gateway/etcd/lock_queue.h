@@ -10,8 +10,9 @@
  *
  * Limits: a waiting client costs one key and one watch; there is no polling.
  * If a client leaves or reaches its deadline before its turn, the gateway
- * deletes the client's key.  If the gateway is killed, the key exists until the
- * lease expires.
+ * deletes the client's key.  It keeps a key that is first in the queue and that
+ * an earlier call has written, too.  If the gateway is killed, the key exists
+ * until the lease expires.
  */
 #ifndef RAFTD_GATEWAY_ETCD_LOCK_QUEUE_H
 #define RAFTD_GATEWAY_ETCD_LOCK_QUEUE_H
@@ -50,6 +51,7 @@ struct queued_client {
 	bool has_value;
 	bool is_writing; /* the write of the key is outstanding */
 	bool owns_key;	 /* delete the key if the client leaves */
+	bool shares_key; /* an earlier call can still wait with this key */
 	LIST_ENTRY(queued_client) link; /* in gateway.lock_writes */
 };
 

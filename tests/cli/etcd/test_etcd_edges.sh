@@ -13,6 +13,10 @@ page() { # URL: print the status
 	curl -s -m 30 -o "$T/body" -w '%{http_code}' "http://$1"
 }
 has_page() { [ "$(page "$1")" = "$2" ]; } # URL STATUS
+# During a stall, Status can have one more error, or lack the text of an alarm.
+has_status() { # FILTER TEXT
+	[ "$(etcd maintenance/status '{}' "$1")" = "$2" ]
+}
 
 lab -n 3 -- --gateway 127.0.0.1:0 --http 127.0.0.1:0
 ok "the cluster becomes healthy" raftctl -t 30s wait healthy
@@ -26,9 +30,8 @@ version=$(jq -r .etcdserver "$T/body")
 like "/version has the versions of server, cluster and storage" \
     "$(jq -c '[.etcdserver, .etcdcluster, .storage]' "$T/body")" \
     '?"3.6.*","3.6.0","3.6.0"?'
-is "Status has the same versions, no downgrade and no error" \
-    "$(etcd maintenance/status '{}' \
-    '[.version, .storageVersion, .downgradeInfo, .errors]')" \
+ok "Status has the same versions, no downgrade and no error" wait_for 30 \
+    has_status '[.version, .storageVersion, .downgradeInfo, .errors]' \
     "[\"$version\",\"3.6.0\",{},null]"
 is "the size of an empty store is above 0, because etcdctl divides by it" \
     "$(etcd maintenance/status '{}' '.dbSize | tonumber > 0')" true
@@ -48,7 +51,9 @@ is "each part of a snapshot has the storage version" \
 
 # ---- deadlines --------------------------------------------------------------
 
-for id in 1 2; do etcd lease/grant "{\"ID\": $id, \"TTL\": 900}" . >"$T/out"; done
+for id in 1 2 3; do
+	etcd lease/grant "{\"ID\": $id, \"TTL\": 900}" . >"$T/out"
+done
 has_only_holder() { [ "$(raftctl ls -j l/ | jq -r .key)" = l/1 ]; }
 etcd lock/lock '{"name": "bA==", "lease": 1}' . >"$T/out"
 for call in lock/lock election/campaign; do
@@ -61,6 +66,48 @@ is "a deadline ends a watch" "$(etcd watch '{"create_request": {"key": "YQ=="}}'
     '.code // empty' -H 'Grpc-Timeout: 300m')" 4
 is "an invalid deadline is refused" \
     "$(etcd kv/put '{"key": "Yw=="}' .code -H 'Grpc-Timeout: 5s')" 3
+
+# ---- two calls with one lease, which share a key ----------------------------
+
+other=2
+[ "$(leader)" != 2 ] || other=3
+other_at=$(gateway_of "$other")
+has_version() { # VERSION of the key l/3
+	[ "$(etcd kv/range '{"key": "bC8z"}' '.kvs[0].version')" = "$1" ]
+}
+wait_for_lock() { # ADDRESS VERSION: set $waiter
+	curl -s -m 120 -d '{"name": "bA==", "lease": 3}' \
+	    "http://$1/v3/lock/lock" >"$T/lock$2" 2>&1 &
+	waiter=$!
+	child "$waiter"
+	ok "call $2 with the same lease waits" wait_for 30 has_version "$2"
+}
+wait_for_lock "$at" 1
+earlier=$waiter
+wait_for_lock "$other_at" 2
+kill "$waiter"
+ok "a later call that ends before its turn deletes the key" \
+    wait_for 30 has_only_holder
+kill "$earlier"
+wait_for_lock "$at" 1
+earlier=$waiter
+wait_for_lock "$other_at" 2
+# The later call ends after the earlier one has received the lock.
+raftlab pause "$other"
+raftctl -t 30s -s "$(client_of 1)" del l/1 >"$T/out"
+wait_for 60 gone "$earlier"
+is "the earlier call gets the lock" "$(jq -r .key "$T/lock1")" bC8z
+kill "$waiter"
+wait_for 30 gone "$waiter"
+raftlab resume "$other"
+# Wait until the server has finished the cancelled call.
+for name in bQ== bg==; do
+	curl -s -m 60 -d "{\"name\": \"$name\", \"lease\": 1}" \
+	    "http://$other_at/v3/lock/lock" >"$T/out"
+done
+ok "the end of the later call does not release the lock" \
+    wait_for 30 has_version 2
+ok "the cluster is healthy after the pause" raftctl -t 30s wait healthy
 
 # ---- transactions -----------------------------------------------------------
 
@@ -80,8 +127,7 @@ alarm() { # ACTION
 	etcd kv/range '{"key": "YQ=="}' . >"$T/out"
 }
 alarm ACTIVATE
-is "Status names alarms as etcd does" \
-    "$(etcd maintenance/status '{}' '.errors[-2:]')" \
+ok "Status names alarms as etcd does" wait_for 30 has_status '.errors[-2:]' \
     '["alarm:NOSPACE ","memberID:2 alarm:NOSPACE "]'
 is "/health of --http fails if another alarm is excluded" \
     "$(page "$monitor/health?exclude=CORRUPT&serializable=true")" 503
