@@ -229,6 +229,8 @@ struct fsm_supply {
 	bool is_urgent; /* this command has a result even without work */
 	bool is_empty;	/* no work is in progress or delayed, either */
 	bool is_over;	/* is_empty, and this command does not wait then */
+	/* this command has a limit, so another one can have a higher count */
+	bool is_limited;
 };
 
 /*

@@ -717,7 +717,8 @@ jobmethods_supply(
 	if (q != NULL)
 		s.count =
 		    q->count[JOB_IS_WAITING] + (q->count[JOB_IS_STUCK] > 0);
-	if (s.count > 0)
+	s.is_limited = s.count > 0 && a.max_running != 0;
+	if (s.is_limited)
 		s.count = min_u64(s.count, count_free_slots(f, &a));
 	put_result(f, nothing, &a, false, (struct take_result){0});
 	return s;

@@ -96,7 +96,7 @@ check_parked(struct host *h)
 			release(h, r);
 		else if (s.is_over)
 			parked_answer_no_work(h, r);
-		else if (!s.is_empty)
+		else if (!s.is_empty && !s.is_limited)
 			used_up = get_supply_name(r);
 	}
 }

@@ -182,6 +182,21 @@ START_TEST(test_worker_waits_for_the_limit_without_an_entry)
 }
 END_TEST
 
+START_TEST(test_limit_of_one_worker_does_not_hold_back_the_next)
+{
+	add_jobs("a", "'x'");
+	take("a", 1, "");
+	take("a", 2, ",'max_running':1");
+	take("a", 3, ",'max_running':2");
+	settle();
+	ck_assert_uint_eq(count_parked(), 2);
+	add_jobs("a", "'y'");
+	ck_assert_uint_eq(count_parked(), 1);
+	must(&anyone, "list", "['jobs/a/taken/']");
+	ck_assert(last_reply_has("c3"));
+}
+END_TEST
+
 /* ---- rights -------------------------------------------------------------- */
 
 static bool
@@ -241,6 +256,7 @@ main(void)
 	tcase_add_test(t, test_stop_ends_the_wait);
 	tcase_add_test(t, test_full_store_hands_out_jobs);
 	tcase_add_test(t, test_worker_waits_for_the_limit_without_an_entry);
+	tcase_add_test(t, test_limit_of_one_worker_does_not_hold_back_the_next);
 	tcase_add_loop_test(t, test_wait_ends_with_the_right, 0, 2);
 	tcase_add_loop_test(
 	    t, test_claim_without_its_key_needs_the_right_for_its_queue, 0, 3);
