@@ -378,13 +378,20 @@ get_needed_level(const struct slot_options *o)
 	return needs_timers ? FSM_LEVEL_TIMERS : 0;
 }
 
-/* Wait a while, because a new cluster raises its level after the start. */
+/*
+ * Wait a while, because a new cluster raises its level after the start.  Count
+ * the time without a leader only if the user has set a time limit.
+ */
 static void
-await_level(struct job_slot *s)
+await_level(struct job_slot *s, bool has_leader)
 {
+	const uint64_t waited_ms = s->options->gives_up
+				       ? (now_ns(s) - s->start_ns) / MS_NS
+				       : s->level_wait_ms;
 	struct wire_error e = {.status = WIRE_BUSY};
 
-	if (now_ns(s) - s->start_ns < s->options->call_ms * MS_NS) {
+	if (waited_ms < s->options->call_ms) {
+		s->level_wait_ms += has_leader ? RETRY_MS : 0;
 		slot_pause(s, RETRY_MS, slot_take_next);
 		return;
 	}
@@ -398,11 +405,13 @@ await_level(struct job_slot *s)
 static void
 handle_level(struct job_slot *s, struct mp_cur result)
 {
-	uint64_t level = FSM_LEVEL_FIRST;
+	uint64_t level = FSM_LEVEL_FIRST, leader = 0;
 	struct mp_map m;
 
-	if (mp_read_mapping(&result, &m) == 0)
+	if (mp_read_mapping(&result, &m) == 0) {
 		(void)mp_opt_u64(&m, "level", &level);
+		(void)mp_opt_u64(&m, "leader", &leader);
+	}
 	/* A server that lags can report an older level. */
 	if (level > s->level)
 		s->level = level;
@@ -412,7 +421,7 @@ handle_level(struct job_slot *s, struct mp_cur result)
 	else if (s->is_stopping)
 		finish(s, SLOT_STOPPED, NULL);
 	else
-		await_level(s);
+		await_level(s, leader != 0);
 }
 
 void

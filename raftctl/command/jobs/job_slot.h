@@ -29,9 +29,8 @@ struct slot_options {
 	uint64_t ttl_ms;
 	uint64_t grace_ms; /* between SIGTERM and SIGKILL for a removed job */
 	uint64_t running_max; /* jobs of the queue on all machines; 0: any */
-	bool
-	    is_final[SLOT_STATUSES]; /* these statuses allow no other attempt */
-	uint32_t call_ms;	     /* time limit of one call */
+	bool is_final[SLOT_STATUSES]; /* statuses that end the attempts */
+	uint32_t call_ms;	      /* time limit of one call */
 	bool overrides; /* `attempts` wins over that of a job's first worker */
 	bool gives_up;	/* stop if a request fails for that long */
 	bool drain;	/* stop when no job is open */
@@ -104,6 +103,7 @@ struct job_slot {
 	const struct slot_protocol *protocol;
 	uint64_t level; /* the last known feature level of the cluster */
 	uint64_t start_ns;
+	uint64_t level_wait_ms; /* time with a leader, but too low a level */
 	enum slot_state state;
 	char worker[JOB_NAME_MAX - 20];
 	uint64_t claim_number;
