@@ -205,8 +205,8 @@ void host_client_traced(struct host *, uint64_t client, const struct frame *,
 void host_client_gone(struct host *, uint64_t client);
 /*
  * End the open reads, long polls and watches for which allows() returns false,
- * with WIRE_DENIED.  Also end such commands that wait for work.  Call this when
- * the rights of clients have changed.
+ * with WIRE_DENIED.  Do the same for commands that wait for work.  Call this
+ * when the rights of clients have changed.
  */
 typedef bool host_review_cb(
     uint64_t client, struct mp_span method, struct mp_span params, void *ctx);
