@@ -172,7 +172,8 @@ spec:
                 properties:
                   enabled:
                     description: Encrypt all connections, and admit only clients
-                      with a certificate.
+                      with a certificate, or with a password if the setting
+                      kafka-login or gateway-login allows that.
                     type: boolean
                     default: true
                     x-kubernetes-validations:

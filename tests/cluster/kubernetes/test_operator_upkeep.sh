@@ -9,7 +9,8 @@ export VOLUMES=12
 # shellcheck source=tests/cluster/kubernetes/node.sh
 . "$top/tests/cluster/kubernetes/node.sh"
 
-create main '{storage: {size: "2Gi"}}' >out
+create main '{storage: {size: "2Gi"},
+    settings: {"kafka-login": "yes", "gateway-login": "yes"}}' >out
 create single '{replicas: 1, kafka: false, storage: {keepOnDeletion: false},
     settings: {connections: 500}}' >out
 kubectl create namespace old >out
@@ -76,6 +77,22 @@ seq 100 >records
 ok "a Kafka client writes from another namespace" kafka_client -P <records
 is "a Kafka client reads the records" \
     "$(kafka_client -C -e -q </dev/null | sort -n | cmp - records 2>&1)" ""
+
+kafka_user() { # PASSWORD ARGUMENT...
+	password=$1
+	shift
+	timeout 60 kubectl -n apps exec app -- kcat -t events \
+	    -b main-client.default:9092 -X security.protocol=sasl_ssl \
+	    -X ssl.ca.location=/tls/ca -X sasl.mechanism=SCRAM-SHA-512 \
+	    -X sasl.username=alice -X "sasl.password=$password" "$@"
+}
+echo correct-horse >password
+ok "a user is added in a pod" \
+    kubectl exec -i main-0 -- raftctl -t 30s user add alice <password
+is "a Kafka client reads with a password and without a certificate" \
+    "$(kafka_user correct-horse -C -e -q | sort -n | cmp - records 2>&1)" ""
+like "a wrong password is refused" "$(kafka_user wrong -L 2>&1)" \
+    '*SASL authentication error*'
 
 # ---- certificates -----------------------------------------------------------
 
