@@ -45,7 +45,9 @@
 #define SEGMENT_LOG (64u << 20)
 /* From level 9 on, a larger batch begins a segment, so that copies fit. */
 #define SEGMENT_BATCH_MAX (32u << 20)
-#define SEGMENTS_PER_AGE 32  /* segments per retention time */
+#define SEGMENTS_PER_AGE 32 /* segments per retention time */
+/* A lower lag_max_ms would rewrite a busy partition without a pause. */
+#define LAG_MAX_MS_MIN 5000
 #define ENTRY_EXTRA 48	     /* overhead of an entry in the log, in bytes */
 #define TERMS_MAX (1u << 20) /* maximum number of stored terms */
 #define CHANGES 1024	     /* changes that are kept for long polls */
@@ -143,9 +145,10 @@ struct stream_retention {
 };
 
 struct stream_policy {
-	uint64_t version;      /* older settings are refused */
-	uint64_t cleanup;      /* enum stream_cleanup */
-	uint64_t lag_ms;       /* younger records are not compacted */
+	uint64_t version;    /* older settings are refused */
+	uint64_t cleanup;    /* enum stream_cleanup */
+	uint64_t lag_ms;     /* younger records are not compacted */
+	uint64_t lag_max_ms; /* older records must be compacted; 0: no limit */
 	uint64_t tombstone_ms; /* minimum life of a clean tombstone */
 };
 
@@ -165,6 +168,7 @@ struct stream_position {
 	/* In a transaction: the entry that wrote the position.  0 if it is
 	 * committed, or was written below feature level 8. */
 	uint64_t index;
+	int32_t epoch; /* or STREAM_NO_EPOCH */
 	uint32_t topic_len, metadata_len;
 	uint8_t data[]; /* topic, metadata */
 };
@@ -294,7 +298,17 @@ static inline bool
 stream_has_policy(const struct stream_topic *t)
 {
 	return (t->policy.version | t->policy.cleanup | t->policy.lag_ms |
-		   t->policy.tombstone_ms | t->restore) != 0;
+		   t->policy.lag_max_ms | t->policy.tombstone_ms |
+		   t->restore) != 0;
+}
+
+/* Return the age at which the records of a topic must be compacted, or 0. */
+static inline uint64_t
+stream_lag_max_ms(const struct stream_topic *t)
+{
+	const uint64_t ms = t->policy.lag_max_ms;
+
+	return ms == 0 || ms > LAG_MAX_MS_MIN ? ms : LAG_MAX_MS_MIN;
 }
 
 /* Return true if a run has changed the partition, or is in progress. */
@@ -418,6 +432,9 @@ struct stream_producer *stream_producer_new(
 /* Return the producer with the next ID, or the first one after NULL. */
 struct stream_producer *stream_producer_next(
     const struct stream_part *, struct stream_producer *);
+/* Return the first producer whose ID is at least `id`, or NULL. */
+struct stream_producer *stream_producer_from(
+    const struct stream_part *, uint64_t id);
 /* Remove the idle producers of partitions that use shared room. */
 void stream_producers_purge(struct fsm *);
 
@@ -433,7 +450,10 @@ bool stream_reader_has_expired(
  * The empty name means all readers, and needs a generation that is new.
  */
 bool stream_reader_fence(struct fsm *, const struct stream_args *);
-/* Apply stream.commit.  Return 0, -E2BIG or -ENOMEM. */
+/*
+ * Apply stream.commit.  Return 0, -E2BIG if the group has too many readers,
+ * -EFBIG if the reader has too many positions, or -ENOMEM.
+ */
 int stream_reader_commit(struct fsm *, const struct stream_args *);
 /*
  * Create the reader of stream.commit.  Check that it has room for the listed
@@ -472,8 +492,7 @@ void stream_readers_purge(struct fsm *);
 void stream_reader_free(struct stream_reader *);
 /* Create a reader or a position.  Return NULL if out of memory. */
 struct stream_reader *stream_reader_new(struct mp_span name);
-struct stream_position *stream_position_new(struct mp_span topic,
-    uint64_t partition, uint64_t offset, struct mp_span metadata);
+struct stream_position *stream_position_new(const struct listed_position *);
 /* For streamsave.c: add a reader.  Return 0 or -ENOMEM. */
 int stream_reader_add(struct fsm *, struct stream_reader *);
 

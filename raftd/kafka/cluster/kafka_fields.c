@@ -22,6 +22,14 @@ field_text(struct request *r)
 }
 
 struct mp_span
+field_name(struct request *r)
+{
+	const struct mp_span s = field_text(r);
+
+	return s.p != NULL ? s : mp_span("", 0);
+}
+
+struct mp_span
 field_bytes(struct request *r)
 {
 	return request_is_compact(r) ? kt_compact(&r->reader)
@@ -42,6 +50,13 @@ field_peek_count(const struct request *r)
 
 	return request_is_compact(r) ? kt_compact_count(&f, 1)
 				     : kt_count(&f, 1);
+}
+
+void
+field_skip_numbers(struct request *r)
+{
+	for (int32_t n = field_count(r, 4); n > 0 && !r->reader.is_bad; n--)
+		(void)kt_i32(&r->reader);
 }
 
 void

@@ -17,13 +17,19 @@
  *
  * For read_committed, raftd omits the data of aborted transactions.  Clients
  * therefore need no list of these transactions, and the log needs no markers.
+ *
+ * All batches are served with the same leader epoch, because some consumers
+ * compare epochs before offsets.  Older servers return the producer's value, 0
+ * or -1.  The epoch is therefore 0, and is set only once all servers do so.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/protocol/merged_times.h"
 #include "raftd/kafka/protocol/old_messages.h"
 #include "raftd/kafka/protocol/record_batch.h"
 #include "raftd/kafka/records/fetch_list.h"
@@ -38,6 +44,7 @@
 #define BYTES_MAX (16u << 20)
 /* size limit for a response while over half of PROCESS_OUTPUT_MAX is in use */
 #define BYTES_MAX_SHORT (1u << 20)
+#define LEADER_EPOCH 0
 #define WAIT_MS_MAX 60000
 #define PAUSE_MS 20 /* delay to collect more records in one read */
 #define QUEUE_CHECK_NS (100 * TIMER_MS) /* see wait_for_turn() */
@@ -77,9 +84,10 @@ mark_due(struct part *p)
 #define TIMES_VERSION 2
 
 /*
- * Append a batch to p->records in the old message format.  If the conversion
- * fails and p->records already contains messages, ignore the error.  The client
- * gets the error later, because its next request starts at the faulty batch.
+ * Append a batch to p->records in the old message format, or split by time.  If
+ * the conversion fails and p->records already contains messages, ignore the
+ * error.  The client gets the error later, because its next request starts at
+ * the faulty batch.
  */
 static void
 append_messages(struct part *p, struct mp_span batch, uint64_t offset,
@@ -87,7 +95,9 @@ append_messages(struct part *p, struct mp_span batch, uint64_t offset,
 {
 	size_t before = p->records.len;
 	enum kafka_error error =
-	    messages_from_batch(&p->records, batch, offset, old);
+	    p->request->version < BATCHES_VERSION
+		? messages_from_batch(&p->records, batch, offset, old)
+		: merged_times_split(&p->records, batch, offset, old);
 
 	if (error == KAFKA_NONE)
 		return;
@@ -135,12 +145,14 @@ skip_aborted(struct part *p, uint64_t end, uint64_t time, bool is_old)
 }
 
 /*
- * Append the next entry of `list` to p->records.  `old` is NULL unless the
- * client needs the old message format.
+ * Append the next entry of `list` to p->records.
  */
 static int
-append_entry(struct part *p, struct mp_cur *list, struct messages_wanted *old)
+append_entry(
+    struct part *p, struct mp_cur *list, struct messages_wanted *wanted)
 {
+	struct messages_wanted *old =
+	    p->request->version < BATCHES_VERSION ? wanted : NULL;
 	struct mp_span data = {NULL, 0};
 	uint64_t offset, count, time = 0;
 	struct mp_cur values;
@@ -158,10 +170,10 @@ append_entry(struct part *p, struct mp_cur *list, struct messages_wanted *old)
 	if (data.len == 0 && mp_get(&m, "aborted", &values) == 0 &&
 	    mp_get_u64(&m, "count", &count) == 0)
 		skip_aborted(p, offset + count, time, old != NULL);
-	else if (old == NULL)
+	else if (old == NULL && !merged_times_are_in(data))
 		batch_put_stored(&p->records, data, offset);
 	else
-		append_messages(p, data, offset, old);
+		append_messages(p, data, offset, wanted);
 	return 0;
 }
 
@@ -186,8 +198,10 @@ append_records(
 	    reply_list(&m, "entries", &entries, &count) < 0)
 		ret = -1;
 	while (ret == 0 && count-- > 0 && !old.is_full)
-		ret = append_entry(
-		    p, &entries, r->version < BATCHES_VERSION ? &old : NULL);
+		ret = append_entry(p, &entries, &old);
+	if (r->version >= BATCHES_VERSION &&
+	    cluster_has_level(r->kafka, p->group, FSM_LEVEL_TIMERS))
+		batch_set_leader_epochs(&p->records, LEADER_EPOCH);
 	if (ret < 0 || p->records.failed) {
 		p->error = KAFKA_UNKNOWN_SERVER_ERROR;
 		mp_buf_release(&p->records);
@@ -248,11 +262,14 @@ static void
 read_partition(struct request *r, struct part *p, bool from_leader)
 {
 	const bool is_uncommitted = part_reads_uncommitted(p);
+	const uint64_t id = part_read_id(p);
 	struct mp_buf b;
 
 	request_put_partition(&b, p, 4);
 	mp_put_u64(&b, (uint64_t)p->offset);
-	mp_put_map(&b, 1 + !from_leader + is_uncommitted);
+	mp_put_map(&b, 1 + !from_leader + is_uncommitted + (id != 0));
+	if (id != 0)
+		mp_put_kv_u64(&b, "topic_id", id);
 	if (is_uncommitted)
 		mp_put_kv_u64(&b, "uncommitted", 1);
 	mp_put_kv_u64(&b, "bytes", p->bytes_asked);
@@ -285,18 +302,29 @@ queue_read(struct request *r, struct part *p)
 
 /* ---- request ------------------------------------------------------------- */
 
+/* Skip the partitions that a fetch session is to forget. */
+static void
+skip_forgotten(struct request *r)
+{
+	for (int32_t n = field_count(r, 2 + 4); n > 0 && !r->reader.is_bad;
+	     n--) {
+		if (request_has_uuids(r))
+			(void)kt_uuid(&r->reader);
+		else
+			(void)field_text(r);
+		field_skip_numbers(r);
+		field_end(r);
+	}
+}
+
 static bool
 read_fetch_end(struct request *r)
 {
 	if (r->version >= 7)
-		for (int32_t n = kt_count(&r->reader, 2 + 4);
-		     n > 0 && !r->reader.is_bad; n--) {
-			(void)kt_text(&r->reader);
-			for (int32_t i = kt_count(&r->reader, 4); i > 0; i--)
-				(void)kt_i32(&r->reader);
-		}
+		skip_forgotten(r);
 	if (r->version >= 11)
-		(void)kt_text(&r->reader); /* rack */
+		(void)field_text(r); /* rack */
+	field_end(r);
 	return kt_done(&r->reader);
 }
 
@@ -354,6 +382,12 @@ check_partitions(struct request *r)
 	    f->list.entries > 1 && f->list.groups != 0 && refresh_groups(r);
 }
 
+static void
+look_up_fetched(struct request *r)
+{
+	partitions_look_up(r, PARTITIONS_CACHED, check_partitions);
+}
+
 static bool
 is_memory_short(const struct request *r)
 {
@@ -379,7 +413,8 @@ fetch_start(struct request *r)
 	r->state = f;
 	if (f != NULL)
 		f->timer = timer_new(&r->kafka->process, fetch_timer_cb, r);
-	(void)kt_i32(&r->reader); /* replica */
+	if (r->version < 15)
+		(void)kt_i32(&r->reader); /* replica */
 	wait = kt_i32(&r->reader);
 	least = kt_i32(&r->reader);
 	if (r->version >= 3)
@@ -401,7 +436,7 @@ fetch_start(struct request *r)
 		most = 1; /* raftd always returns at least one complete batch */
 	if ((size_t)most < f->bytes_max)
 		f->bytes_max = (size_t)most;
-	partitions_look_up(r, PARTITIONS_CACHED, check_partitions);
+	topic_ids_resolve(r, look_up_fetched);
 }
 
 static void
@@ -433,7 +468,8 @@ send_records(struct request *r)
 		kt_put_i16(&r->out, KAFKA_NONE);
 		kt_put_i32(&r->out, 0); /* no session */
 	}
-	fetch_list_put(&f->list, r);
+	fetch_list_put(&f->list, r, f->bytes_max);
+	field_put_end(r, &r->out);
 	for (uint32_t i = 0; i < r->parts; i++)
 		drop_records(r, &r->part[i]);
 	request_respond(r);
