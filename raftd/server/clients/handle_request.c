@@ -108,13 +108,24 @@ conn_log_denial(
 		    mp_span(why->message, strlen(why->message)));
 }
 
+/* Return true for the calls with which raftd-kafka compacts topics. */
+static bool
+is_upkeep(const struct conn *c, const struct frame *f)
+{
+	return strcmp(c->who, WIRE_SERVER) == 0 &&
+	       (mp_span_eq(f->method, "stream.dirty") ||
+		   mp_span_eq(f->method, "stream.clean") ||
+		   mp_span_eq(f->method, "stream.rewrite") ||
+		   mp_span_eq(f->method, "stream.replace"));
+}
+
 /* Log a request that requires the right `admin`. */
 static void
 log_admin(struct conn *c, const struct frame *f)
 {
 	char who[400], method[160];
 
-	if (!continues_download(c, f))
+	if (!continues_download(c, f) && !is_upkeep(c, f))
 		log_event(HOST_INFO, "event=admin who=%s method=%s",
 		    log_quote(who, sizeof(who), c->who),
 		    quote_span(method, sizeof(method), f->method, 32));
@@ -426,7 +437,7 @@ answer_hello(struct conn *c, uint64_t msgid)
 	(void)hex_encode(id->cluster, IDENTITY_ID_LEN, cluster);
 	mp_buf_init(&b);
 	frame_put_ok(&b, msgid);
-	mp_put_map(&b, 8 + c->explains);
+	mp_put_map(&b, 9 + c->explains);
 	if (c->explains)
 		mp_put_kv_bool(&b, "explain", true);
 	mp_put_kv_u64(&b, "protocol", WIRE_PROTOCOL);
@@ -439,6 +450,7 @@ answer_hello(struct conn *c, uint64_t msgid)
 		mp_put_kv_nil(&b, "leader");
 	mp_put_kv_u64(&b, "group", c->service->opt.group);
 	mp_put_kv_u64(&b, "time", host_replicated_ms(c->service->host));
+	mp_put_kv_u64(&b, "now", host_replicated_now(c->service->host));
 	mp_put_kv_bool(&b, TRACE_METHOD, true);
 	conn_send_answer(c, &b);
 }

@@ -294,15 +294,16 @@ START_TEST(test_later_restore_has_higher_revisions)
 	import_some("a.snap");
 	rev[0] = restored_rev(
 	    "restore a.snap one -m 1=h:1 -m 2=h:2", "one/2", cluster[0]);
-	ck_assert_uint_ge(rev[0], before * 1000);
+	ck_assert_uint_ge(rev[0], (before - 1672531200000) * 100);
+	ck_assert_uint_le(rev[0], (wall_ms() - 1672531200000) * 100);
 	(void)usleep(2000);
 	rev[1] =
 	    restored_rev("restore a.snap two -n 1 -m 1=h:1", "two", cluster[1]);
-	ck_assert_uint_ge(rev[1], rev[0] + 1000);
+	ck_assert_uint_ge(rev[1], rev[0] + 100);
 	(void)usleep(2000);
 	rev[2] = restored_rev(
 	    "restore a.snap three -n 1 -m 1=h:1", "three", cluster[2]);
-	ck_assert_uint_ge(rev[2], rev[1] + 1000);
+	ck_assert_uint_ge(rev[2], rev[1] + 100);
 	ck_assert_mem_ne(cluster[1], cluster[2], SNAP_ID_LEN);
 	/* A revision that is ahead of the clock stays ahead. */
 	ck_assert_int_eq(
@@ -333,7 +334,7 @@ START_TEST(test_separate_restores_with_the_same_start_agree)
 	    "three", cluster[2]);
 	ck_assert_uint_eq(rev[0], rev[1]);
 	ck_assert_mem_eq(cluster[0], cluster[1], SNAP_ID_LEN);
-	ck_assert_uint_eq(rev[2], rev[1] + 1000000);
+	ck_assert_uint_eq(rev[2], rev[1] + 100000);
 	ck_assert_mem_ne(cluster[2], cluster[1], SNAP_ID_LEN);
 	ck_assert_int_eq(
 	    run("restore a.snap four -m 1=h:1 --start rev:5"), TOOL_USAGE);
@@ -706,8 +707,8 @@ START_TEST(test_restore_keeps_leases_and_advances_their_ids)
 	import_some("a.snap");
 	ck_assert_int_eq(state_load("a.snap", &s), TOOL_OK);
 	s.fsm->leases.last_id = 7;
-	ck_assert_ptr_nonnull(
-	    lease_add(&s.fsm->leases, 5, 1000, s.fsm->time + 900, false));
+	ck_assert_ptr_nonnull(lease_add(&s.fsm->leases, LEASE_OF_CLIENT, 5,
+	    1000, s.fsm->time + 900, false));
 	state_update_meta(&s);
 	write_snap(&s, state_fill);
 	state_release(&s);
