@@ -453,16 +453,12 @@ import_objects(struct cli *cli, struct import *im)
 		    "'%.100s' is incomplete: etcd has more keys; run etcdctl "
 		    "without --limit",
 		    im->name);
-	} else if (status < 0 && (im->etcd.pages.missing > 0 ||
-				     (im->etcd.pages.maybe_missing > 0 &&
-					 im->prune.prefix != NULL))) {
+	} else if (status < 0 && im->etcd.pages.missing > 0 &&
+		   im->prune.prefix != NULL) {
 		status = cli_fail(cli, WIRE_DATA,
-		    "%s'%.100s' is incomplete: %llu keys are missing between "
-		    "the pages of etcd's output",
-		    im->prune.prefix != NULL ? "nothing was deleted: " : "",
-		    im->name,
-		    (unsigned long long)(im->etcd.pages.missing +
-					 im->etcd.pages.maybe_missing));
+		    "nothing was deleted: '%.100s' is incomplete: %llu keys "
+		    "are missing between the pages of etcd's output",
+		    im->name, (unsigned long long)im->etcd.pages.missing);
 	} else if (status < 0 && im->has_failed_export) {
 		status = cli_fail(cli, WIRE_DATA,
 		    "%s'%.100s' is truncated: the export has failed",
@@ -555,11 +551,11 @@ print_warnings(const struct import *im, int status)
 		    "raftctl: '%.100s' lacks the last line of its export: keys "
 		    "are missing, unless you have filtered it\n",
 		    im->name);
-	if (im->etcd.pages.maybe_missing > 0 && status < 0)
+	if (im->etcd.pages.missing > 0 && status < 0)
 		fprintf(stderr,
 		    "raftctl: %llu keys are missing between the pages of "
-		    "etcd's output, unless they were deleted in the meantime\n",
-		    (unsigned long long)im->etcd.pages.maybe_missing);
+		    "etcd's output, unless they were filtered or deleted\n",
+		    (unsigned long long)im->etcd.pages.missing);
 	/* This is no error, because an export of no keys is empty, too. */
 	if (!im->has_input && status < 0)
 		fprintf(stderr,

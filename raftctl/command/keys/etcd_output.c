@@ -85,24 +85,16 @@ etcd_output_convert(json_t *kv)
 	    json_object_get(kv, "lease"));
 }
 
-/* etcdctl prints numbers, but etcd's JSON interface prints strings. */
-static void
-read_number_field(json_t *j, const char *name, double *out)
-{
-	json_t *field = json_object_get(j, name);
-
-	if (json_is_number(field))
-		*out = json_number_value(field);
-	else if (json_is_string(field))
-		*out = strtod(json_string_value(field), NULL);
-}
-
 void
 etcd_pages_read(struct etcd_pages *p, json_t *j)
 {
-	read_number_field(j, "count", &p->count);
-	read_number_field(
-	    json_object_get(j, "header"), "revision", &p->revision);
+	json_t *count = json_object_get(j, "count");
+
+	/* etcdctl prints numbers, but etcd's JSON interface prints strings. */
+	if (json_is_number(count))
+		p->count = json_number_value(count);
+	else if (json_is_string(count))
+		p->count = strtod(json_string_value(count), NULL);
 }
 
 void
@@ -113,11 +105,8 @@ etcd_pages_end(struct etcd_pages *p, bool has_more)
 	const double gap = has_count ? p->left - p->count : 0;
 
 	if (gap >= 1)
-		*(p->revision == p->last_revision ? &p->missing
-						  : &p->maybe_missing) +=
-		    gap < UINT32_MAX ? (uint64_t)gap : UINT32_MAX;
+		p->missing += gap < UINT32_MAX ? (uint64_t)gap : UINT32_MAX;
 	p->left = has_more && p->count > 0 ? p->count - (double)p->keys : 0;
-	p->last_revision = p->revision;
-	p->revision = p->count = 0;
+	p->count = 0;
 	p->keys = 0;
 }

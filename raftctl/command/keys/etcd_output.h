@@ -22,13 +22,12 @@
  */
 struct etcd_pages {
 	/* the current page; the command counts its keys */
-	double revision, count;
+	double count;
 	uint64_t keys;
-	/* the previous page, and the number of keys that must follow it */
-	double last_revision, left;
-	/* keys between two pages that the input lacks: certainly, or unless
-	 * they were deleted from etcd in the meantime */
-	uint64_t missing, maybe_missing;
+	double left; /* keys that must follow the previous page */
+	/* keys between two pages that the input lacks; a script can also have
+	 * filtered them, or a client can have deleted them meanwhile */
+	uint64_t missing;
 };
 
 /* Return true for a response up to the '[' of "kvs"; see struct jsonsplit. */

@@ -17,15 +17,13 @@ page() { # REVISION COUNT KEY [VALUE]
 is "import accepts complete pages silently" \
     "$(raftctl import --prune e/ "$T/all" 2>&1; echo $?)" 0
 sed 2d "$T/all" >"$T/gap"
-must_fail "import refuses pages with a gap" 65 raftctl import "$T/gap"
+like "a gap between pages is a warning" \
+    "$(raftctl import "$T/gap" 2>&1; echo $?)" '*1 keys are missing*0'
+must_fail "a gap prevents --prune" 65 raftctl import --prune e/ "$T/gap"
 like "the error counts the missing keys" "$(cat "$T/err")" '*1 keys are missing*'
 jq -S . "$T/gap" >"$T/sorted"
 must_fail "import finds the gap if the count precedes the keys" 65 \
-    raftctl import "$T/sorted"
-{ page 9 3 e/a 1; page 10 1 e/c 3; } >"$T/changed"
-like "a gap between two revisions is a warning" \
-    "$(raftctl import "$T/changed" 2>&1; echo $?)" '*1 keys are missing*0'
-must_fail "that gap prevents --prune" 65 raftctl import --prune e/ "$T/changed"
+    raftctl import --prune e/ "$T/sorted"
 is "no gap has deleted a key" "$(raftctl get e/b)" 2
 
 { page 9 1 e/a 4; page 9 1 e/b; page 9 1 e/c 5; } | raftctl import 2>"$T/err"
