@@ -93,14 +93,18 @@ batch_put_stored(struct mp_buf *b, struct mp_span batch, uint64_t offset)
 void
 batch_set_leader_epochs(struct mp_buf *b, int32_t epoch)
 {
-	struct kt_reader f = kt_reader(mp_span(b->data, b->len));
-	struct mp_span rest;
+	const uint32_t big = htobe32((uint32_t)epoch);
+	size_t at = BATCH_LENGTH_FROM; /* the epoch follows the length */
+	uint32_t len;
 
-	while (f.p < f.end && !f.is_bad) {
-		(void)kt_i64(&f); /* offset */
-		rest = kt_bytes(&f);
-		if (rest.len >= sizeof(epoch))
-			kt_set_i32(b, (size_t)(rest.p - b->data), epoch);
+	while (at + sizeof(big) <= b->len) {
+		memcpy(&len, b->data + at - sizeof(len), sizeof(len));
+		len = be32toh(len);
+		/* raftd also stores data that is no batch. */
+		if (len < sizeof(big) || len > b->len - at)
+			return;
+		memcpy(b->data + at, &big, sizeof(big));
+		at += (size_t)len + BATCH_LENGTH_FROM;
 	}
 }
 

@@ -240,7 +240,7 @@ struct fetched {
 	int32_t number;
 	enum kafka_error error;
 	int64_t start, stable, end;
-	struct mp_span records;
+	bool has_records; /* the caller writes them, and ends the partition */
 };
 
 static uint8_t *
@@ -252,7 +252,7 @@ store_number(uint8_t *at, int64_t n, size_t len)
 	return at + len;
 }
 
-static void
+static inline void
 put_fields(struct request *r, const struct fetched *h)
 {
 	const bool is_compact = request_is_compact(r);
@@ -274,16 +274,11 @@ put_fields(struct request *r, const struct fetched *h)
 		at = store_number(at, -1, 4);
 	if (version >= 11)
 		at = store_number(at, -1, 4); /* no preferred replica */
-	if (h->records.len == 0) {
-		/* the length, and no tagged fields in the compact encoding */
-		at = is_compact ? store_number(at, 0x0100, 2)
-				: store_number(at, 0, 4);
-	}
+	if (is_compact && !h->has_records)
+		at = store_number(at, 0x0100, 2); /* length, and no tags */
+	else if (!h->has_records)
+		at = store_number(at, 0, 4);
 	r->out.len = (size_t)(at - r->out.data);
-	if (h->records.len > 0) {
-		field_put_bytes(r, &r->out, h->records);
-		field_put_end(r, &r->out);
-	}
 }
 
 /* Write a partition with the first `len` bytes of its records. */
@@ -303,7 +298,11 @@ put_fetched(struct request *r, const struct part *p, size_t len)
 			  .start = p->start,
 			  .stable = p->stable >= 0 ? p->stable : end,
 			  .end = end,
-			  .records = mp_span(p->records.data, len)});
+			  .has_records = len > 0});
+	if (len == 0)
+		return;
+	field_put_bytes(r, &r->out, mp_span(p->records.data, len));
+	field_put_end(r, &r->out);
 }
 
 static void
