@@ -87,7 +87,9 @@ on_offset(struct request *r, struct part *p, const struct client_reply *reply)
 		p->error = KAFKA_UNKNOWN_SERVER_ERROR;
 		return;
 	}
-	p->offset = (int64_t)offset;
+	/* A continued search must not go back, or it might never end. */
+	if (p->offset < (int64_t)offset)
+		p->offset = (int64_t)offset;
 	if (p->time >= 0)
 		want_batch(r, p);
 	else
@@ -133,9 +135,10 @@ find_record(struct request *r, struct part *p, const struct mp_map *entry)
 		p->offset = (int64_t)offset;
 	} else if (ret == -EBADMSG && (int64_t)time >= p->time) {
 		p->time = (int64_t)time;
-	} else {
-		search_from(
-		    r, p, base + count > offset ? base + count : offset + 1);
+	} else if (base + count > offset) {
+		search_from(r, p, base + count);
+	} else { /* no batch follows the offset */
+		p->offset = p->time = -1;
 	}
 }
 
@@ -199,6 +202,7 @@ query_batches(struct request *r)
 static void
 query_time(struct request *r, struct part *p)
 {
+	p->offset = -1;
 	offsets_query(r, p,
 	    p->time == LATEST	  ? UINT64_MAX
 	    : p->time == EARLIEST ? 0
