@@ -3,6 +3,7 @@
  */
 #include "raftctl/command/keys/etcd_output.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "raftctl/lib/wire/mp.h"
@@ -36,6 +37,12 @@ has_only_known_fields(json_t *j)
 	return known == json_object_size(j);
 }
 
+json_t *
+etcd_output_parse_head(const char *text, size_t len)
+{
+	return parse_joined(text, len, "]}", 2);
+}
+
 bool
 etcd_output_is_head(const char *text, size_t len)
 {
@@ -44,7 +51,7 @@ etcd_output_is_head(const char *text, size_t len)
 
 	if (memmem(text, len, "\"kvs\"", 5) == NULL)
 		return false;
-	j = parse_joined(text, len, "]}", 2);
+	j = etcd_output_parse_head(text, len);
 	is_head = json_is_object(json_object_get(j, "header")) &&
 		  json_is_array(json_object_get(j, "kvs")) &&
 		  has_only_known_fields(j);
@@ -76,4 +83,30 @@ etcd_output_convert(json_t *kv)
 	    json_object_get(kv, "key"), "value_b64",
 	    value != NULL ? json_incref(value) : json_string(""), "lease",
 	    json_object_get(kv, "lease"));
+}
+
+void
+etcd_pages_read(struct etcd_pages *p, json_t *j)
+{
+	json_t *count = json_object_get(j, "count");
+
+	/* etcdctl prints numbers, but etcd's JSON interface prints strings. */
+	if (json_is_number(count))
+		p->count = json_number_value(count);
+	else if (json_is_string(count))
+		p->count = strtod(json_string_value(count), NULL);
+}
+
+void
+etcd_pages_end(struct etcd_pages *p, bool has_more)
+{
+	/* A script can have removed the count. */
+	const bool has_count = p->count > 0 || p->keys == 0;
+	const double gap = has_count ? p->left - p->count : 0;
+
+	if (gap >= 1)
+		p->missing += gap < UINT32_MAX ? (uint64_t)gap : UINT32_MAX;
+	p->left = has_more && p->count > 0 ? p->count - (double)p->keys : 0;
+	p->count = 0;
+	p->keys = 0;
 }

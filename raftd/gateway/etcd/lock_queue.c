@@ -50,11 +50,11 @@ put_key_comparison(
 	mp_put_kv_u64(b, what, rev);
 }
 
+/* Append a transaction up to its only operation. */
 static void
-begin_txn(struct mp_buf *b, struct mp_span key, const char *what, uint64_t rev)
+put_txn_head(
+    struct mp_buf *b, struct mp_span key, const char *what, uint64_t rev)
 {
-	mp_buf_init(b);
-	mp_put_array(b, 2);
 	mp_put_map(b, 2);
 	mp_put_str(b, "if");
 	mp_put_array(b, 1);
@@ -66,7 +66,9 @@ begin_txn(struct mp_buf *b, struct mp_span key, const char *what, uint64_t rev)
 void
 lock_queue_begin_txn(struct mp_buf *b, struct mp_span key, uint64_t created)
 {
-	begin_txn(b, key, "create_rev", created);
+	mp_buf_init(b);
+	mp_put_array(b, 2);
+	put_txn_head(b, key, "create_rev", created);
 }
 
 void
@@ -137,10 +139,30 @@ on_entry_deleted(const struct client_reply *r, void *ctx)
 	d->cleanups--;
 }
 
+/* Begin a transaction that runs a nested one unless the key is the first. */
+static void
+put_unless_first(struct mp_buf *b, const struct queued_client *t)
+{
+	const struct mp_span prefix = prefix_of(t);
+
+	mp_put_map(b, 2);
+	mp_put_str(b, "if");
+	mp_put_array(b, 1);
+	mp_put_map(b, 3);
+	mp_put_kv_bin(b, "prefix", prefix.p, prefix.len);
+	mp_put_kv_str(b, "op", ">");
+	mp_put_kv_u64(b, "create_rev", t->created - 1);
+	mp_put_str(b, "else");
+	mp_put_array(b, 1);
+	mp_put_map(b, 1);
+	mp_put_str(b, "txn");
+}
+
 /*
  * Delete the client's key from the queue, unless a later call has rewritten the
- * key.  The call has no guard, because the key of a client that has lost its
- * right would otherwise block the queue.
+ * key, or an earlier call can have received the lock with it.  The call has no
+ * guard, because the key of a client that has lost its right would otherwise
+ * block the queue.
  */
 static void
 delete_entry(const struct queued_client *t)
@@ -148,7 +170,11 @@ delete_entry(const struct queued_client *t)
 	struct process *d = t->upstream->process;
 	struct mp_buf b;
 
-	begin_txn(&b, key_of(t), "rev", t->entered);
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	if (t->shares_key)
+		put_unless_first(&b, t);
+	put_txn_head(&b, key_of(t), "rev", t->entered);
 	lock_queue_delete(&b, key_of(t));
 	mp_put_map(&b, 0);
 	if (!b.failed &&
@@ -158,9 +184,43 @@ delete_entry(const struct queued_client *t)
 	mp_buf_release(&b);
 }
 
+static struct queued_clients *
+writers_of(const struct queued_client *t)
+{
+	struct gateway *g = gateway_of(t->upstream->process);
+
+	return &g->lock_writes[t->lease % GATEWAY_LOCK_LISTS];
+}
+
+/*
+ * Pass an abandoned key to the calls that are writing it again.  This happens
+ * if a client retries while there is no leader.  delete_entry() then comes too
+ * late, and the next call would assume that the client holds the lock already.
+ */
+static void
+hand_over_key(const struct queued_client *t)
+{
+	struct queued_client *next;
+
+	LIST_FOREACH (next, writers_of(t), link)
+		if (mp_span_compare(key_of(next), key_of(t)) == 0) {
+			next->abandoned_created = t->created;
+			next->abandoned_version = t->version;
+		}
+}
+
+static bool
+inherits_key(const struct queued_client *t)
+{
+	return t->created == t->abandoned_created &&
+	       t->version == t->abandoned_version + 1;
+}
+
 static void
 lock_queue_free(struct queued_client *t)
 {
+	if (t->owns_key && !t->shares_key)
+		hand_over_key(t);
 	if (t->owns_key)
 		delete_entry(t);
 	t->upstream->process->cleanups--;
@@ -359,6 +419,7 @@ read_entry(struct queued_client *t, struct mp_span result, uint64_t *first)
 	       reply_list(&m, "results", &list, &count) == 0 && count == 2 &&
 	       mp_read_mapping(&list, &own) == 0 &&
 	       mp_get_u64(&own, "create_rev", &t->created) == 0 &&
+	       mp_get_u64(&own, "version", &t->version) == 0 &&
 	       mp_read_mapping(&list, &range) == 0 &&
 	       reply_list(&range, "records", &records, &count) == 0 &&
 	       count > 0 && mp_read_mapping(&records, &record) == 0 &&
@@ -373,11 +434,11 @@ on_entry_written(const struct client_reply *r, void *ctx)
 	bool is_read = r->status == WIRE_OK && read_entry(t, r->result, &first);
 
 	t->is_writing = false;
-	/* If the key existed before this call and is first in the queue, the
-	 * client may already hold the lock from an earlier call.  Do not delete
-	 * such a key. */
-	t->owns_key =
-	    is_read && (t->created == t->entered || first != t->created);
+	LIST_REMOVE(t, link);
+	t->shares_key = t->created != t->entered && !inherits_key(t);
+	/* If a shared key is first in the queue, the client may already hold
+	 * the lock from an earlier call.  Do not delete such a key. */
+	t->owns_key = is_read && (!t->shares_key || first != t->created);
 	if (t->x == NULL) {
 		lock_queue_free(t);
 		return;
@@ -421,7 +482,9 @@ write_entry(struct exchange *x, uint64_t lease)
 	put_entry(&b, t);
 	b.failed |= t->key.failed;
 	t->is_writing = auth_begin_call(x, &txn, &b);
-	if (!t->is_writing)
+	if (t->is_writing)
+		LIST_INSERT_HEAD(writers_of(t), t, link);
+	else
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
 }
 

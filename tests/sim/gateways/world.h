@@ -14,6 +14,7 @@
  *	processes.c	the process_env of the gateway processes
  *	tasks.c		clients as sequential code
  *	task_socket.c	their connections to the gateway processes
+ *	stranger.c	a client that tries to disturb others without a right
  *	kafka/		Kafka clients, and the checks of their results
  *	rights/		clients whose rights change, and the checks of them
  *	jobs/		job queues and their workers, in the profile "jobs"
@@ -76,8 +77,7 @@ struct world {
 	bool is_registered;
 	bool is_ending; /* the faults have ended; clients finish their work */
 	bool is_over;	/* after a failure: tasks return at once */
-	uint64_t ending_extra_ns; /* extends the time limit of the tasks */
-	uint64_t requests;	  /* of all clients */
+	uint64_t requests; /* of all clients */
 	uint32_t fault_steps;
 	/* A read of the floor has failed, so Kafka's generations may repeat. */
 	bool has_missed_floor;

@@ -12,7 +12,7 @@ static struct job_slot slot;
 static struct slot_options options;
 static uint64_t now_ms = 1, level;
 static uint64_t kill_ns; /* the last deadline that the command has got */
-static bool has_started, is_lost, has_claim;
+static bool has_started, is_lost, has_claim, has_leader;
 
 static uint64_t
 get_now_ns(const struct job_slot *s)
@@ -56,8 +56,7 @@ note_deadlines(struct job_slot *s)
 static void
 note_event(struct job_slot *s, enum slot_event e, const struct wire_error *why)
 {
-	(void)s;
-	ck_assert_ptr_null(why);
+	ck_assert(why == NULL || s->options->running_max != 0);
 	is_lost |= e == SLOT_LOST;
 }
 
@@ -67,7 +66,9 @@ respond(uint64_t ms)
 {
 	struct mp_buf b = {0};
 
-	mp_put_map(&b, 5);
+	mp_put_map(&b, 5 + has_leader);
+	if (has_leader)
+		mp_put_kv_u64(&b, "leader", 1);
 	mp_put_kv_u64(&b, "level", level);
 	mp_put_kv_bool(&b, "succeeded", has_claim);
 	mp_put_kv_u64(&b, "open", 1);
@@ -100,7 +101,7 @@ setup(void)
 	options = (struct slot_options){
 	    .attempts = 3, .overrides = true, .ttl_ms = 1000};
 	options.queue = mp_span("jobs/q/", strlen("jobs/q/"));
-	has_started = is_lost = false;
+	has_started = is_lost = has_leader = false;
 	has_claim = true;
 	slot_start(&slot, &env, &options, "worker 1");
 	respond(0);
@@ -165,6 +166,37 @@ START_TEST(test_command_is_killed_when_a_renewal_finds_no_claim)
 }
 END_TEST
 
+START_TEST(test_grace_period_ends_before_the_claim)
+{
+	uint64_t before;
+
+	options.grace_ms = 500;
+	respond(1);
+	before = slot.kill_ns;
+	has_claim = false;
+	now_ms += _i == 0 ? 0 : 500;
+	renew_while_running();
+	ck_assert_uint_le(slot.term_ns, get_now_ns(&slot));
+	ck_assert_uint_eq(kill_ns, _i == 0 ? (now_ms + 500) * MS_NS : before);
+}
+END_TEST
+
+START_TEST(test_delay_doubles_up_to_its_limit)
+{
+	static const uint64_t delays[][2] = {
+	    {1, 100}, {2, 200}, {3, 400}, {4, 700}, {UINT64_C(1) << 53, 700}};
+
+	options.delay_ms = 100;
+	slot.job.attempt = 3;
+	ck_assert_uint_eq(slot_delay_ms(&slot), 100);
+	options.delay_ms_max = 700;
+	for (size_t i = 0; i < sizeof(delays) / sizeof(delays[0]); i++) {
+		slot.job.attempt = delays[i][0];
+		ck_assert_uint_eq(slot_delay_ms(&slot), delays[i][1]);
+	}
+}
+END_TEST
+
 static bool
 sends_override(void)
 {
@@ -185,6 +217,33 @@ START_TEST(test_override_is_sent_after_the_level_has_risen)
 }
 END_TEST
 
+/* Report a low level five times a second. */
+static void
+keep_low_level(unsigned seconds)
+{
+	for (unsigned i = 0; i < 5 * seconds && slot.state != SLOT_DONE; i++) {
+		respond(200);
+		if (slot.state != SLOT_DONE)
+			slot_handle_timer(&slot);
+	}
+}
+
+/* Only a time limit of the user includes the time without a leader. */
+START_TEST(test_worker_with_a_limit_waits_for_a_cluster_that_starts_late)
+{
+	options.running_max = 1;
+	options.call_ms = 5000;
+	options.gives_up = _i == 1;
+	slot_found_none(&slot, false, 0);
+	keep_low_level(60);
+	has_leader = true;
+	keep_low_level(4);
+	ck_assert_int_eq(slot.state, _i == 1 ? SLOT_DONE : SLOT_TAKING);
+	keep_low_level(2);
+	ck_assert_int_eq(slot.state, SLOT_DONE);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -197,6 +256,11 @@ main(void)
 	tcase_add_test(t, test_job_is_returned_if_no_renewal_leaves_time);
 	tcase_add_test(t, test_command_is_killed_when_a_renewal_finds_no_claim);
 	tcase_add_test(t, test_override_is_sent_after_the_level_has_risen);
+	tcase_add_loop_test(t, test_grace_period_ends_before_the_claim, 0, 2);
+	tcase_add_test(t, test_delay_doubles_up_to_its_limit);
+	tcase_add_loop_test(t,
+	    test_worker_with_a_limit_waits_for_a_cluster_that_starts_late, 0,
+	    2);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
