@@ -164,7 +164,8 @@ put_reply(struct mp_buf *b, const struct frame *f)
 		mp_put_nil(b);
 		return;
 	}
-	mp_put_map(b, 18);
+	mp_put_map(b, 19);
+	mp_put_kv_u64(b, "leader", 1);
 	mp_put_kv_u64(b, "create_rev", 9);
 	mp_put_str(b, "events");
 	mp_put_array(b, 1);
@@ -230,6 +231,7 @@ start_gateway(void)
 	kafka.cluster.is_ready = true;
 	kafka.cluster.self = s->leader = s->replica[0].node = 1;
 	s->replicas = kafka.cluster.groups = kafka.cluster.brokers = 1;
+	s->member = s->replica[0].member = 1;
 	s->group = 2;
 	s->has_replica = true;
 	kafka.cluster.level = s->level = FSM_LEVEL_TRANSACTIONS;
