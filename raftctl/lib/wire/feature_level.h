@@ -95,6 +95,9 @@
  *		The record of a Kafka topic has all its settings
  *		(topic_settings.h), and compacted batches can have append times
  *		(raftd/kafka/protocol/merged_times.h).
+ *		An unknown producer can begin at any sequence number
+ *		(raftd/kafka/records/resume_sequence.h).  A read of a stream
+ *		group can give the ID of its topic (streamids.h).
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
