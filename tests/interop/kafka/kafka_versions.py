@@ -51,7 +51,8 @@ APIS = {
         "topics:[ name:s count:i replicas:h assigned:[ part:i nodes:I ] "
         "configs:[ name:s value:s ] ] timeout:i validate:b@1",
         "throttle:i@2 topics:[ name:s id:u@7 error:h text:s@1 count:i@5 "
-        "replicas:h@5 configs:[@5 name:s value:s fixed:b source:b secret:b ] ]"),
+        "replicas:h@5 configs:[@5 name:s value:s fixed:b source:b secret:b ] "
+        "]"),
     "DeleteTopics": (
         20, 4, 6, "topics:[@6 name:s id:u ] names:S@0-5 timeout:i",
         "throttle:i@1 topics:[ name:s id:u@6 error:h text:s@5 ]"),
