@@ -97,6 +97,9 @@
  *		(raftd/kafka/protocol/merged_times.h).
  *		The saved state of the store has the changes of its last
  *		revision (kvstore.h).
+ *		An unknown producer can begin at any sequence number
+ *		(raftd/kafka/records/resume_sequence.h).  A read of a stream
+ *		group can give the ID of its topic (streamids.h).
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
