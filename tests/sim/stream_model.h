@@ -30,6 +30,7 @@
 #define TOPICS_LEVEL_IDS 11
 #define TOPICS_LEVEL_MERGES 12
 #define TOPICS_LEVEL_EPOCHS 13
+#define TOPICS_LEVEL_RESUME 13
 
 struct expected;
 struct topics;

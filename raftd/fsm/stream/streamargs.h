@@ -79,6 +79,8 @@ struct stream_args {
 	uint32_t list_count;
 	unsigned given;
 	uint64_t count, time, producer, epoch, seq;
+	uint64_t resume; /* not 0: an unknown producer may have any `seq` */
+	uint64_t from;	 /* a search ignores the records before this offset */
 	uint64_t retention_ms, retention_bytes;
 	uint64_t bytes_max, wait, bytes_min, limit;
 	struct mp_span after;
@@ -86,7 +88,7 @@ struct stream_args {
 	uint64_t topic_id;   /* 0: none, see streamids.h */
 	uint64_t generation; /* 0: none, see stream_reader_fence() */
 	uint64_t members; /* not 0: list the members instead of the positions */
-	uint64_t version, cleanup, lag_ms, tombstone_ms;
+	uint64_t version, cleanup, lag_ms, lag_max_ms, tombstone_ms;
 	uint64_t run, pieces, tombstones;
 	uint64_t brief; /* not 0: a read may stop at the end of a segment */
 	/* options of transactions, for streamtxn.h */
