@@ -45,7 +45,7 @@ shown() { # TOPIC FILTER
 	raftctl topic show "$1" | jq -c "$2"
 }
 has_level() { # GROUP
-	raftctl -g "$1" status -j | jq_true '.level >= 12'
+	raftctl -g "$1" status -j | jq_true '.level >= 13'
 }
 add_group() { # NAME
 	raftctl group add --streams "$1" >/dev/null
@@ -64,6 +64,8 @@ kafka create orders 3 retention.ms=-1 retention.bytes=900000000
 kafka transactions orders
 echo after | kcat -b "$broker" -t orders -p 0 -P
 kafka commit billing orders 1 2
+call streams stream.commit '["epochs", [["orders", 1, 2, "", 0, 7077]]]' \
+    >/dev/null
 kafka create users 1 cleanup.policy=compact
 { echo a:1; echo b:1; seq -f 'c:%0100.0f' 300; } |
     kcat -b "$broker" -t users -K : -P
@@ -135,6 +137,9 @@ is "the settings are restored" \
     "$(kafka settings orders retention.ms retention.bytes)" "-1 900000000"
 is "the offsets of a consumer group are restored" \
     "$(kafka committed billing orders 1)" 2
+like "so are their leader epochs" "$(for group in streams logs; do
+	call $group stream.positions '["epochs"]'
+done)" '*, 7077]*'
 echo new | kcat -b "$broker" -t orders -p 1 -P
 kafka commit billing orders 1 5
 ok "load can be repeated" load --topic orders backup
