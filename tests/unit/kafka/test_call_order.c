@@ -93,7 +93,8 @@ send_no_readers(void)
 {
 	struct mp_buf b = {0};
 
-	mp_put_map(&b, 3);
+	mp_put_map(&b, 4);
+	mp_put_kv_u64(&b, "group", STREAM_GROUP);
 	mp_put_kv_u64(&b, "generation", highest_fence);
 	mp_put_kv_bool(&b, "more", false);
 	mp_put_str(&b, "readers");
