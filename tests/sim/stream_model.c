@@ -462,6 +462,8 @@ level_of(const struct stream_command *c)
 {
 	if (option_of(c, "resume") != 0)
 		return TOPICS_LEVEL_RESUME;
+	if (option_of(c, "lag_max_ms") != 0)
+		return TOPICS_LEVEL_LAG_MAX;
 	if (option_of(c, "restore") != 0)
 		return RESTORE_LEVEL;
 	if (c->topic_id != 0)

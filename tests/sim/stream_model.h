@@ -29,8 +29,9 @@
 #define TOPICS_LEVEL_FENCES 8
 #define TOPICS_LEVEL_IDS 11
 #define TOPICS_LEVEL_MERGES 12
-#define TOPICS_LEVEL_EPOCHS 13
 #define TOPICS_LEVEL_RESUME 13
+#define TOPICS_LEVEL_LAG_MAX 13
+#define TOPICS_LEVEL_EPOCHS 13
 
 struct expected;
 struct topics;
