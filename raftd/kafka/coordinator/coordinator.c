@@ -393,8 +393,8 @@ coordinator_list_version(struct kafka *k)
 		const struct streams *s = &k->cluster.streams[i];
 		const struct home *h = home_of(k, s);
 
-		if (!s->is_deleted &&
-		    (s->leader == -1 || (h->leads && !h->is_loaded)))
+		if (!s->is_deleted && (s->leader == -1 || s->contact.is_lost ||
+					  (h->leads && !h->is_loaded)))
 			return 0;
 		version += 2 * h->tenure - h->leads;
 	}

@@ -6,6 +6,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "raftd/kafka/topics/topic_ids.h"
+
 #define REBALANCE_MS 2000
 #define MEMBERS_MAX 64 /* includes members whose client has given up */
 
@@ -270,6 +272,13 @@ member_leave(struct member *m)
 
 /* ---- offsets ------------------------------------------------------------- */
 
+/* Return the newest version of OffsetCommit and OffsetFetch that can be used. */
+static int
+offsets_version(const struct kafka_client *c)
+{
+	return topic_uuid_is_null(c->uuid) ? 9 : 10;
+}
+
 /* Read OffsetFetch up to the topics of its group.  An error has no topics. */
 static int
 read_batched_group(struct kafka_client *c)
@@ -293,10 +302,15 @@ member_read_offset(struct member *m, unsigned partition)
 	int64_t offset;
 	int32_t epoch;
 
-	kafka_begin(c, API_OFFSET_FETCH, is_batch ? 8 : 7, true);
+	kafka_begin(
+	    c, API_OFFSET_FETCH, is_batch ? offsets_version(c) : 7, true);
 	if (is_batch)
 		kafka_put_count(c, 1);
 	kafka_put_text(c, c->group);
+	if (is_batch) {
+		kafka_put_text(c, NULL); /* member and its epoch */
+		kt_put_i32(&c->out, -1);
+	}
 	kafka_put_partition(c, partition);
 	kafka_put_tags(c);
 	if (is_batch)
@@ -328,7 +342,8 @@ member_read_offset(struct member *m, unsigned partition)
 static void
 put_plain_commit(struct member *m)
 {
-	(void)begin_request(m, API_OFFSET_COMMIT, 7, 9);
+	(void)begin_request(
+	    m, API_OFFSET_COMMIT, 7, offsets_version(m->client));
 	put_membership(m, m->generation);
 }
 

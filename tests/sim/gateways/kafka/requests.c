@@ -90,7 +90,10 @@ kafka_begin(struct kafka_client *c, enum api_key key, int version, bool compact)
 	c->key = key;
 	c->version = version;
 	c->is_compact = compact;
-	c->has_uuid = (key == API_PRODUCE || key == API_FETCH) && version >= 13;
+	c->has_uuid =
+	    ((key == API_PRODUCE || key == API_FETCH) && version >= 13) ||
+	    ((key == API_OFFSET_COMMIT || key == API_OFFSET_FETCH) &&
+		version >= 10);
 	mp_buf_reset(&c->out);
 	kt_put_i32(&c->out, 0); /* length */
 	kt_put_i16(&c->out, (int16_t)key);
