@@ -81,7 +81,8 @@ find_coordinator_start(struct request *r)
 {
 	const bool is_batch = r->version >= BATCHED_SINCE;
 	const struct mp_span name = is_batch ? mp_span("", 0) : field_name(r);
-	const int8_t type = r->version >= 1 ? kt_i8(&r->reader) : FIND_GROUP;
+	const int8_t type =
+	    (int8_t)(r->version >= 1 ? kt_i8(&r->reader) : FIND_GROUP);
 
 	if ((is_batch && !request_read_list(r, 1, read_key)) ||
 	    !field_end_request(r))

@@ -353,9 +353,9 @@ put_group(struct request *r, const struct part *p, const struct group *g)
 	const bool is_dead = p->error == KAFKA_NONE && g == NULL && !p->is_due;
 	const struct member *m;
 
-	kt_put_i16(&r->out, is_dead && r->version >= NOT_FOUND_SINCE
-				? KAFKA_GROUP_NOT_FOUND
-				: (int16_t)p->error);
+	kt_put_i16(&r->out, (int16_t)(is_dead && r->version >= NOT_FOUND_SINCE
+					  ? KAFKA_GROUP_NOT_FOUND
+					  : p->error));
 	if (r->version >= NOT_FOUND_SINCE)
 		field_put_str(r, &r->out,
 		    is_dead ? "the group has no members and no offsets" : NULL);

@@ -171,7 +171,8 @@ def lifetime(v, c, got):
     expect({"own": [g for g in listed if g["group"] == c.name]},
            own=[{"type": "consumer", "state": "Stable", "kind": "classic"}])
     c.repeat("DeleteGroups", v, {"groups": [c.name, "none"]},
-             groups=[{"group": c.name, "error": NOT_EMPTY}, {"error": NO_GROUP}])
+             groups=[{"group": c.name, "error": NOT_EMPTY},
+                     {"error": NO_GROUP}])
     expect(c.call("LeaveGroup", v, **me, members=[
         {"member": "x"}, {"member": me["member"], "reason": "done"}]), error=0,
            members=[{"member": "x", "error": UNKNOWN_MEMBER}, {"error": 0}])
@@ -250,7 +251,8 @@ def recreated():
     for uuid, error in (new, 0), (old, UNKNOWN_UUID), (bytes(16), UNKNOWN_UUID):
         check(c.commit(10, c.name, {"number": 0, "offset": 5 + error},
                        uuid=uuid), {error})
-    expect(c.fetch(10, c.name, [{"uuid": u, "numbers": [0]} for u in (old, new)]),
+    asked = [{"uuid": uuid, "numbers": [0]} for uuid in (old, new)]
+    expect(c.fetch(10, c.name, asked),
            topics=[{"parts": [{"offset": -1, "error": UNKNOWN_UUID}]},
                    {"parts": [{"offset": 5, "error": 0}]}])
 
@@ -275,7 +277,8 @@ def large():
     names = ["large%d" % n for n in range(3)]
     for name in names:
         check(c.commit(9, name, *parts), {0})
-    got = c.call("OffsetFetch", 8, groups=[{"group": names[0], "topics": None}] * 30)
+    got = c.call("OffsetFetch", 8,
+                 groups=[{"group": names[0], "topics": None}] * 30)
     check([got["groups"][n]["error"] for n in (0, -1)], [0, LOADING])
     listed = [g["group"] for g in c.call("ListGroups")["groups"]]
     check([name for name in listed if name in names], names)
@@ -327,8 +330,8 @@ def find_hanging(p):
         for w in expect(part, error=0)["producers"]:
             if w["first"] < 0:
                 continue
-            listed = expect(p.call("ListTransactions", producers=[w["producer"]]),
-                            error=0)["states"]
+            got = p.call("ListTransactions", producers=[w["producer"]])
+            listed = expect(got, error=0)["states"]
             states = p.call("DescribeTransactions",
                             ids=[s["id"] for s in listed])["states"]
             if not any(t["name"] == p.name and part["number"] in t["numbers"]

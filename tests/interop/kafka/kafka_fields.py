@@ -202,7 +202,7 @@ def body(name, version, fields):
 
 
 def ask(client, request, version=None, **fields):
-    """Send a request with a kafka_raw.Client, by default in the last version."""
+    """Send a request with a kafka_raw.Client; by default its last version."""
     key, last, compact_from, _, response = MESSAGES[request]
     version = last if version is None else min(version, last)
     client.number += 1

@@ -272,7 +272,7 @@ member_leave(struct member *m)
 
 /* ---- offsets ------------------------------------------------------------- */
 
-/* Return the newest version of OffsetCommit and OffsetFetch that can be used. */
+/* Return the newest usable version of OffsetCommit and OffsetFetch. */
 static int
 offsets_version(const struct kafka_client *c)
 {
