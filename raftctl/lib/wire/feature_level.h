@@ -95,6 +95,9 @@
  *		The record of a Kafka topic has all its settings
  *		(topic_settings.h), and compacted batches can have append times
  *		(raftd/kafka/protocol/merged_times.h).
+ *		A position can have an epoch, and a transaction records its
+ *		producer in each partition (streamtxn.h).  Too many positions
+ *		are TOO_LARGE, not BUSY.
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
