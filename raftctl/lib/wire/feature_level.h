@@ -98,6 +98,9 @@
  *		A position can have an epoch, and a transaction records its
  *		producer in each partition (streamtxn.h).  Too many positions
  *		are TOO_LARGE, not BUSY.
+ *		An unknown producer can begin at any sequence number
+ *		(raftd/kafka/records/resume_sequence.h).  A read of a stream
+ *		group can give the ID of its topic (streamids.h).
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
