@@ -97,6 +97,9 @@
  *		(raftd/kafka/protocol/merged_times.h).
  *		The saved state of the store has the changes of its last
  *		revision (kvstore.h).
+ *		A position can have an epoch, and a transaction records its
+ *		producer in each partition (streamtxn.h).  Too many positions
+ *		are TOO_LARGE, not BUSY.
  *		An unknown producer can begin at any sequence number
  *		(raftd/kafka/records/resume_sequence.h).  A read of a stream
  *		group can give the ID of its topic (streamids.h).
