@@ -96,7 +96,8 @@ LIBS_faults = -lnetfilter_queue -lnfnetlink
 LIBS_raftctl = -ledit
 LIBS_raftstep = -ledit
 LIBS_unpack = -lz -llz4 -lsnappy -lzstd
-TEST_LIBS = -Wl,--as-needed -lnghttp2 -lcrypt $(LIBS_unpack) -lcheck -lsubunit -lrt -Wl,--no-as-needed
+LIBS_password = -lcrypt -lcrypto
+TEST_LIBS = -Wl,--as-needed -lnghttp2 $(LIBS_password) $(LIBS_unpack) -lcheck -lsubunit -lrt -Wl,--no-as-needed
 
 # Packages in Debian 12 and 13 and Ubuntu 24.04.  DEPS is only for building and
 # running the programs, and for the demo.
@@ -132,6 +133,8 @@ GO_CLIENT = $(patsubst %,golang-%-dev,etcd-server github-coreos-go-semver \
 	google-genproto google-grpc)
 # Debian does not have these, so they come from conda-forge.
 CONDA_DEPS = kubernetes-server kubernetes-client kubernetes-node coredns seaweedfs
+# Debian's kcat also runs with this current library.
+CONDA_KAFKA_DEPS = librdkafka
 
 # LAYERS has a word "LAYER=USED" for each layer in tests/layers.txt and each
 # layer that it may use, itself included.
@@ -206,6 +209,9 @@ AGENT = lib/raftkit/raftctl-tls
 # The module that raftctl loads to decompress records: raftctl/lib/unpack.
 UNPACK = lib/raftkit/unpack.so
 
+# The module that raftctl loads to hash a password: raftctl/lib/users.
+PASSWORD = lib/raftkit/password.so
+
 # The programs that raftd starts for HTTP, etcd and Kafka clients.  See
 # raftd/server/children/start_gateways.h.
 GATEWAY = lib/raftkit/raftd-gateway
@@ -219,8 +225,8 @@ OBJECTS = lib/raftkit/operator-objects.json
 WORDS = lib/raftkit/words
 
 # All files that the programs need at run time.
-HELPERS = $(SHIM) $(DISK) $(VIEW) $(TLS) $(AGENT) $(UNPACK) $(GATEWAY) \
-	$(KAFKA) $(OPERATOR) $(OBJECTS) $(WORDS)
+HELPERS = $(SHIM) $(DISK) $(VIEW) $(TLS) $(AGENT) $(UNPACK) $(PASSWORD) \
+	$(GATEWAY) $(KAFKA) $(OPERATOR) $(OBJECTS) $(WORDS)
 
 # The client library, see libraftkit(3).  Its interface only grows, so the
 # number in SONAME stays.
@@ -241,7 +247,7 @@ $(B)/$(SHIM): faults/shim/clock.c $(B)/flags
 # second flag keeps their calls as fast as in a program.
 SHARED = $(addprefix raftctl/lib/,base wire tls client)
 PIC = -fPIC -fno-semantic-interposition
-$(foreach d,$(SHARED) $(PUBLIC),$(B)/$(d)/%.o): private CFLAGS_ALL += $(PIC)
+$(foreach d,$(SHARED) $(PUBLIC) raftctl/lib/users,$(B)/$(d)/%.o): private CFLAGS_ALL += $(PIC)
 
 LIBS_tls = -levent_core -lssl -lcrypto
 $(B)/$(TLS): $(call obj_of,$(TLS_SOURCES) raftctl/lib/base/thread.c \
@@ -265,6 +271,12 @@ $(B)/$(UNPACK): raftctl/lib/unpack/unpack.c raftctl/lib/wire/mp.c $(B)/flags \
 	$(call say,link $@)
 	$(Q)$(CC) $(CPPFLAGS_ALL) $(filter-out -MMD -MP,$(CFLAGS_ALL)) -fPIC \
 		-shared -o $@ $(filter %.c,$^) $(LDFLAGS_ALL) $(LIBS_unpack)
+
+$(B)/$(PASSWORD): $(call obj_of,$(call src_of,raftctl/lib/users)) \
+    $(call lib_of,raftctl/lib/wire)
+	@mkdir -p $(@D)
+	$(call say,link $@)
+	$(LINK) -shared $(LIBS_password) $(MSGPACK)
 
 $(B)/$(WORDS): raftctl/words
 $(B)/$(OBJECTS): raftd/operator/objects.json
@@ -290,12 +302,12 @@ $(B)/$(AGENT): $(call parts_of,raftctl/agent/main.c)
 $(B)/$(GATEWAY): $(call parts_of,raftd/gateway/main.c)
 	@mkdir -p $(@D)
 	$(call say,link $@)
-	$(LINK) -lnghttp2 -lcrypt $(LIBS)
+	$(LINK) -lnghttp2 $(LIBS_password) $(LIBS)
 
 $(B)/$(KAFKA): $(call parts_of,raftd/kafka/main.c)
 	@mkdir -p $(@D)
 	$(call say,link $@)
-	$(LINK) $(LIBS_unpack) $(LIBS)
+	$(LINK) $(LIBS_unpack) $(LIBS_password) $(LIBS)
 
 $(B)/$(OPERATOR): $(call parts_of,raftd/operator/main.c)
 	@mkdir -p $(@D)
@@ -414,6 +426,7 @@ deps-long-debian:
 	@tests/fetch npm
 deps-long-conda:
 	@tests/fetch conda $(CONDA_DEPS)
+	@tests/fetch conda-kafka $(CONDA_KAFKA_DEPS)
 
 # The linters for Go and JavaScript are large, so install each only if a file
 # needs it.

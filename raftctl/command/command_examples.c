@@ -81,6 +81,9 @@ const struct command_examples cli_example_table[] = {
 	     "raftctl cert -d certs server db1 db1.example.org 10.0.0.1\n"
 	     "raftctl cert -d certs client alice\n"
 	     "raftctl cert -d certs ls\n"},
+    {"user", "raftctl user add billing --password-file billing.password\n"
+	     "raftctl user ls\n"
+	     "raftctl user rm billing\n"},
     {"wait", "raftctl -t 30s wait healthy\n"
 	     "raftctl -t 1m wait key app/port\n"},
     {"health", "raftctl health\n"},

@@ -10,6 +10,7 @@
 #include "raftctl/command/locks/commands.h"
 #include "raftctl/command/members/commands.h"
 #include "raftctl/command/topics/commands.h"
+#include "raftctl/command/users/commands.h"
 
 static const struct program_option cmd_none_options[] = {{0}};
 
@@ -121,6 +122,9 @@ const struct command cli_command_table[] = {
 	"rotate STEP",
 	"create, list and renew the TLS certificates of a cluster", cmd_cert,
 	cmd_cert_options},
+    {"user", "add NAME | ls | passwd NAME | rm NAME",
+	"manage the users and passwords of Kafka and etcd clients", cmd_user,
+	cmd_user_options},
     {"status", "", "print the status of one server, or of all members with -a",
 	cmd_status, cmd_all_options},
     {"wait",

@@ -64,6 +64,7 @@ static const struct words {
     {"topic", NULL, "ls show set rm"},
     {"group", NULL, "add ls keep rm grow move drain balance"},
     {"cert", NULL, "init server client ls renew rotate"},
+    {"user", NULL, "add ls passwd rm"},
 };
 
 /*

@@ -3,6 +3,7 @@
  */
 #include "raftd/gateway_common/connection.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "raftd/gateway_common/upstream.h"
@@ -36,6 +37,14 @@ conn_abort(struct conn *c)
 	if (c->is_dead)
 		return;
 	c->is_dead = true;
+	(void)conn_set_reading(c, false);
+	conn_mark_dirty(c);
+}
+
+void
+conn_finish(struct conn *c)
+{
+	c->is_input_ended = c->is_closing = true;
 	(void)conn_set_reading(c, false);
 	conn_mark_dirty(c);
 }
@@ -113,6 +122,20 @@ conn_close_all(struct process *d)
 
 /* ---- input --------------------------------------------------------------- */
 
+bool
+conn_format_login(char who[CONN_WHO_MAX], struct mp_span user)
+{
+	_Static_assert(sizeof(AUTH_LOGIN) + AUTH_LOGIN_NAME_MAX <= CONN_WHO_MAX,
+	    "it fits");
+
+	if (user.len == 0 || user.len > AUTH_LOGIN_NAME_MAX ||
+	    memchr(user.p, '\0', user.len) != NULL)
+		return false;
+	(void)snprintf(who, CONN_WHO_MAX, AUTH_LOGIN "%.*s", (int)user.len,
+	    (const char *)user.p);
+	return true;
+}
+
 /* Determine the identity of the client, see raftd.access(5). */
 static bool
 find_identity(struct conn *c)
@@ -120,7 +143,8 @@ find_identity(struct conn *c)
 	if (c->has_who)
 		return c->upstream != NULL;
 	c->has_who = true;
-	c->process->env->conn_identify(c);
+	if (c->process->env->conn_identify(c))
+		c->needs_login = false;
 	c->upstream = upstream_get(c->process, c->who, "1");
 	return c->upstream != NULL;
 }
@@ -158,9 +182,7 @@ conn_input_ended(struct conn *c)
 	}
 	if (c->protocol->may_still_read != NULL &&
 	    c->protocol->may_still_read(c)) {
-		(void)conn_set_reading(c, false);
-		c->is_input_ended = c->is_closing = true;
-		conn_mark_dirty(c);
+		conn_finish(c);
 		return;
 	}
 	if (c->protocol->on_disconnect == NULL) {
@@ -190,11 +212,8 @@ conn_input(struct conn *c, const uint8_t *data, size_t len)
 		return false;
 	}
 	c->active_ns = process_now(c->process);
-	if (!c->protocol->input(c, data, len)) {
-		c->is_input_ended = c->is_closing = true;
-		(void)conn_set_reading(c, false);
-		conn_mark_dirty(c);
-	}
+	if (!c->protocol->input(c, data, len))
+		conn_finish(c);
 	return conn_wants_input(c);
 }
 
@@ -304,14 +323,34 @@ conn_flush_all(struct process *d)
 
 /* ---- new connections and timeouts ---------------------------------------- */
 
+static bool
+is_stranger(const struct conn *c)
+{
+	return c->needs_login && !c->has_login;
+}
+
+static bool
+has_many_strangers(const struct process *d)
+{
+	const struct conn *c;
+	uint32_t count = 0;
+
+	TAILQ_FOREACH (c, &d->conns, link)
+		count += !c->is_dead && is_stranger(c);
+	return count > d->connections_max / 4;
+}
+
 static void
 abort_oldest(struct process *d)
 {
+	const bool takes_stranger = d->has_logins && has_many_strangers(d);
 	struct conn *c, *oldest = NULL;
 
 	TAILQ_FOREACH (c, &d->conns, link)
 		if (!c->is_dead &&
-		    (c->protocol == NULL || c->protocol->is_idle(c)) &&
+		    (takes_stranger
+			    ? is_stranger(c)
+			    : c->protocol == NULL || c->protocol->is_idle(c)) &&
 		    (oldest == NULL || c->active_ns < oldest->active_ns))
 			oldest = c;
 	if (oldest != NULL)
@@ -330,6 +369,7 @@ void
 conn_start(struct process *d, struct conn *c)
 {
 	c->process = d;
+	c->needs_login = d->has_logins;
 	c->active_ns = c->head_ns = process_now(c->process);
 	mp_buf_init(&c->out);
 	TAILQ_INSERT_TAIL(&d->conns, c, link);

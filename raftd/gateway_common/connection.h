@@ -9,7 +9,8 @@
  * CONN_STALL_NS is disconnected.  If the connection limit is reached or the
  * total unread output is large, the timeout is CONN_STALL_SHORT_NS instead.  At
  * the connection limit, a new connection replaces the one that has been idle
- * longest.
+ * longest.  Clients that have yet to log in replace each other as soon as they
+ * have a quarter of the connections.
  */
 #ifndef RAFTD_GATEWAY_COMMON_CONNECTION_H
 #define RAFTD_GATEWAY_COMMON_CONNECTION_H
@@ -106,11 +107,19 @@ struct conn {
 	bool is_dead, is_dirty, is_writing;
 	char address[CONN_ADDRESS_MAX]; /* IP address of the client, or "" */
 	bool has_who;
+	/* the process has logins, and the client has shown no certificate */
+	bool needs_login;
+	bool has_login; /* the client has proved that it is a user */
 	char who[CONN_WHO_MAX];
 	struct upstream *upstream; /* calls to raftd for this client */
 	TAILQ_ENTRY(conn) link, dirty;
 };
 
+/*
+ * Write the name that a user has in raftd.access(5).  Return false if the user
+ * has none, because its name is too long or contains a NUL.
+ */
+bool conn_format_login(char who[CONN_WHO_MAX], struct mp_span user);
 /* Change the protocol of the connection.  Return 0 or -ENOMEM. */
 int conn_set_protocol(struct conn *, const struct conn_protocol *);
 /*
@@ -123,6 +132,8 @@ void conn_resume(struct conn *);
 bool conn_set_reading(struct conn *, bool reads);
 /* Schedule a write.  Call this when the connection has new output. */
 void conn_mark_dirty(struct conn *);
+/* Stop reading, and close after all responses were written. */
+void conn_finish(struct conn *);
 void conn_abort(struct conn *); /* close now, without writing the rest */
 /*
  * Choose whether the client sees the end of the connection as an error, even if

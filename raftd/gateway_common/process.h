@@ -76,6 +76,8 @@ struct process {
 	struct timer tick, flush;
 	bool is_unix; /* the listening socket is a Unix socket */
 	bool has_tls; /* clients over TCP use TLS */
+	/* a client without a certificate must log in with a password */
+	bool has_logins;
 	bool is_open; /* the process accepts clients */
 	bool is_draining;
 	uint64_t drain_ns; /* time when the draining began */

@@ -16,6 +16,7 @@
 #include <sys/types.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftctl/lib/users/password.h"
 
 struct caller;
 struct conn;
@@ -68,8 +69,11 @@ struct process_env {
 	 * broken.  After returning 0, call conn_writable() when there is room.
 	 */
 	ssize_t (*conn_write)(struct conn *, const uint8_t *, size_t);
-	/* Write the name of the client to conn->who, if it is known. */
-	void (*conn_identify)(struct conn *);
+	/*
+	 * Write the name of the client to conn->who, if it is known.  Return
+	 * true if the client has a certificate or is a Unix user.
+	 */
+	bool (*conn_identify)(struct conn *);
 	void (*conn_set_reset)(struct conn *, bool resets);
 	bool (*conn_shutdown)(struct conn *); /* end the output */
 	void (*conn_free)(struct conn *);
@@ -78,8 +82,7 @@ struct process_env {
 	bool (*job_start)(struct process *, const struct process_job *);
 	/* Wait until work() is not running, and never call done(). */
 	void (*job_cancel)(struct process *);
-	/* method for new password hashes, as a prefix for crypt_gensalt(3) */
-	const char *password_method;
+	struct password_cost password_cost;
 };
 
 #endif

@@ -43,6 +43,10 @@ extern const struct api_handler list_groups_handler;
 extern const struct api_handler delete_groups_handler;
 extern const struct api_handler consumer_group_heartbeat_handler;
 
+/* login/ */
+extern const struct api_handler sasl_authenticate_handler;
+extern const struct api_handler sasl_handshake_handler;
+
 /* records/ */
 extern const struct api_handler delete_records_handler;
 extern const struct api_handler fetch_handler;
@@ -151,11 +155,19 @@ const struct api api_table[] = {
 	.version_max = 5,
 	.compact_from = 3,
 	.handler = &list_groups_handler},
+    {.name = "SaslHandshake",
+	.needs = NEEDS_NOTHING,
+	.key = 17,
+	.version_max = 1,
+	.needs_no_cluster = true,
+	.precedes_login = true,
+	.handler = &sasl_handshake_handler},
     {.name = "ApiVersions",
 	.needs = NEEDS_NOTHING,
 	.key = API_VERSIONS_KEY,
 	.version_max = 4,
 	.needs_no_cluster = true,
+	.precedes_login = true,
 	.handler = &api_versions_handler},
     {.name = "CreateTopics",
 	.needs = NEEDS_WRITE_TOPIC,
@@ -224,6 +236,14 @@ const struct api api_table[] = {
 	.version_max = 2,
 	.compact_from = 2,
 	.handler = &describe_log_dirs_handler},
+    {.name = "SaslAuthenticate",
+	.needs = NEEDS_NOTHING,
+	.key = 36,
+	.version_max = 2,
+	.compact_from = 2,
+	.needs_no_cluster = true,
+	.precedes_login = true,
+	.handler = &sasl_authenticate_handler},
     {.name = "CreatePartitions",
 	.needs = NEEDS_WHOLE_TOPIC,
 	.key = 37,
@@ -257,7 +277,23 @@ const struct api api_table[] = {
     {.name = NULL},
 };
 
-#define APIS (sizeof(api_table) / sizeof(api_table[0]) - 1)
+/* Offer the requests for SASL only if clients can log in. */
+static bool
+is_offered(const struct kafka *k, const struct api *a)
+{
+	return k->process.has_logins || !a->precedes_login ||
+	       a->key == API_VERSIONS_KEY;
+}
+
+static uint32_t
+count_offered(const struct kafka *k)
+{
+	uint32_t count = 0;
+
+	for (const struct api *a = api_table; a->name != NULL; a++)
+		count += is_offered(k, a);
+	return count;
+}
 
 /* Write a tagged field whose list contains only TRANSACTION_FEATURE. */
 static void
@@ -312,10 +348,12 @@ api_versions_start(struct request *r)
 
 	kt_put_i16(&r->out, is_known ? KAFKA_NONE : KAFKA_UNSUPPORTED_VERSION);
 	if (is_compact)
-		kt_put_varint(&r->out, APIS + 1);
+		kt_put_varint(&r->out, count_offered(r->kafka) + 1);
 	else
-		kt_put_i32(&r->out, APIS);
+		kt_put_i32(&r->out, (int32_t)count_offered(r->kafka));
 	for (const struct api *a = api_table; a->name != NULL; a++) {
+		if (!is_offered(r->kafka, a))
+			continue;
 		kt_put_i16(&r->out, a->key);
 		kt_put_i16(&r->out, 0);
 		kt_put_i16(&r->out, a->version_max);

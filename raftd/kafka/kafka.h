@@ -18,6 +18,7 @@
 #include "raftd/kafka/cluster/kafka_cluster.h"
 #include "raftd/kafka/cluster/spread_leaders.h"
 #include "raftd/kafka/coordinator/coordinator_slots.h"
+#include "raftd/kafka/login/users.h"
 #include "raftd/kafka/records/cleaner.h"
 #include "raftd/kafka/topics/partition_cache.h"
 #include "raftd/kafka/topics/remove_topics.h"
@@ -56,6 +57,8 @@ struct kafka {
 	uint64_t last_list_id;
 	LIST_HEAD(, call) calls; /* open calls, see kafka_request.c */
 	struct access_rules rules;
+	struct users_copy users;
+	bool is_insecure; /* accept a password without TLS */
 	struct cluster cluster;
 	struct partition_cache cache;
 	struct coordinator_slots slots;

@@ -18,6 +18,7 @@
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/login/sasl.h"
 
 #define HEAD_LEN 8 /* key, version and correlation ID */
 #define PAUSE_MS 20
@@ -110,7 +111,8 @@ start_requests(struct request_queue *q)
 		if (q->conn->is_dead || unsent >= CONN_OUT_HIGH)
 			break;
 		if (!r->is_started &&
-		    (is_free || (only_overlapping && r->api->overlaps)))
+		    (is_free || (only_overlapping && r->api->overlaps)) &&
+		    sasl_may_start(r))
 			start_request(r);
 		if (r->is_done) {
 			unsent += r->out.len;
@@ -151,13 +153,18 @@ read_header(struct request *r)
 {
 	int16_t key;
 
+	kt_put_i32(&r->out, 0); /* length, see move_response() */
+	if (sasl_expects_raw(r->queue)) {
+		r->api = find_api(SASL_AUTHENTICATE_KEY);
+		r->version = SASL_RAW_VERSION;
+		return true;
+	}
 	r->reader = kt_reader(mp_span(
 	    r->in.data + REQUEST_LENGTH_LEN, r->in.len - REQUEST_LENGTH_LEN));
 	key = kt_i16(&r->reader);
 	r->version = kt_i16(&r->reader);
 	r->correlation = kt_i32(&r->reader);
 	r->client = kt_text(&r->reader);
-	kt_put_i32(&r->out, 0); /* length, see move_response() */
 	kt_put_i32(&r->out, r->correlation);
 	r->api = find_api(key);
 	if (r->api != NULL && request_is_compact(r)) {
@@ -210,7 +217,7 @@ accept_request(struct request_queue *q)
 	q->next = NULL;
 	if (r->kafka->allowed_request == r)
 		r->kafka->allowed_request = NULL;
-	if (!read_header(r)) {
+	if (!read_header(r) || !sasl_accept_request(r)) {
 		kafka_request_free(r);
 		return false;
 	}
@@ -244,7 +251,10 @@ count_missing(struct request *r)
 	if (r->in_len == 0) {
 		f = kt_reader(mp_span(r->in.data, REQUEST_LENGTH_LEN));
 		len = kt_i32(&f);
-		if (len < HEAD_LEN || (size_t)len > r->kafka->in_max)
+		if (len < (sasl_expects_raw(r->queue) ? 1 : HEAD_LEN) ||
+		    (size_t)len > (sasl_is_pending(r->queue)
+					  ? SASL_REQUEST_LEN_MAX
+					  : r->kafka->in_max))
 			return 0;
 		r->in_len = REQUEST_LENGTH_LEN + (size_t)len;
 	}
@@ -323,7 +333,8 @@ queue_output(struct conn *c)
 	struct request *r;
 
 	while ((r = TAILQ_FIRST(&q->open)) != NULL && r->is_done &&
-	       r->calls == 0 && c->out.len < CONN_OUT_HIGH) {
+	       r->calls == 0 && c->out.len < CONN_OUT_HIGH &&
+	       sasl_may_respond(r)) {
 		if (!r->is_silent) {
 			move_response(c, r);
 			q->responded_ns = process_now(c->process);
@@ -339,13 +350,15 @@ queue_output(struct conn *c)
 
 /*
  * Return true if the connection has an incomplete request and the memory limit
- * for input has been reached.
+ * for input has been reached, or if it is the client's turn to log in.
  */
 static bool
 queue_has_partial_head(const struct conn *c)
 {
 	const struct request_queue *q = c->state;
 
+	if (sasl_is_pending(q) && TAILQ_EMPTY(&q->open))
+		return true;
 	return q->next != NULL &&
 	       kafka_of(c->process)->input_bytes >= REQUEST_INPUT_MAX;
 }
@@ -431,6 +444,7 @@ queue_close(struct conn *c)
 		remove_request(q, r);
 		detach_request(r);
 	}
+	sasl_release(q);
 	free(q);
 }
 

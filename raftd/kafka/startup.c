@@ -23,6 +23,7 @@ read_kafka_settings(struct process *d, const struct mp_map *m)
 		k->in_max = KAFKA_REQUEST_LEN;
 	return mp_get_u64(m, "partitions", &k->partitions) == 0 &&
 	       mp_opt_u64(m, "client_output", &k->client_output_max) == 0 &&
+	       mp_opt_bool(m, "insecure", &k->is_insecure) == 0 &&
 	       mp_get_u64(m, "access", &k->rules.wanted) == 0 &&
 	       mp_get_bool(m, "creates", &k->creates_topics) == 0;
 }
@@ -38,11 +39,19 @@ resume_paused(struct process *d)
 			conn_mark_dirty(c);
 }
 
+static void
+tick_kafka(struct process *d)
+{
+	resume_paused(d);
+	users_tick(kafka_of(d));
+}
+
 static bool
 start_kafka(struct process *d)
 {
 	struct kafka *k = kafka_of(d);
 
+	users_open(k);
 	k->reads = reads_new(k);
 	k->tails = tails_new(k);
 	return k->reads != NULL && k->tails != NULL &&
@@ -54,6 +63,7 @@ stop_kafka(struct process *d)
 {
 	struct kafka *k = kafka_of(d);
 
+	users_close(k);
 	request_free_calls(k);
 	poll_close(k);
 	partitions_close(k);
@@ -72,5 +82,5 @@ const struct process_service kafka_service = {
     .settings = read_kafka_settings,
     .start = start_kafka,
     .stop = stop_kafka,
-    .tick = resume_paused,
+    .tick = tick_kafka,
 };

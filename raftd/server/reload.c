@@ -170,6 +170,9 @@ reload_get_gateway_options(
 	    .txn_ops_max = c->host.txn_ops_max,
 	    .partitions = c->kafka_partitions,
 	    .creates = !c->kafka_no_create,
+	    .has_logins =
+		f == GATEWAY_KAFKA ? c->kafka_login : c->gateway_login,
+	    .is_insecure = c->insecure,
 	    .access_version = s->access_version,
 	    .value_len_max = c->host.value_len_max,
 	    .client_output_max = c->client_output_max,

@@ -12,9 +12,9 @@
 
 #include "raftctl/command/keys/etcd_output.h"
 #include "raftctl/command/topics/kafka_batch.h"
+#include "raftctl/lib/users/auth_table.h"
 #include "raftctl/lib/wire/partition_record.h"
 #include "raftctl/lib/wire/registry.h"
-#include "raftd/gateway/auth/auth_table.h"
 #include "raftd/gateway/auth/auth_token.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/coordinator/group_record.h"

@@ -42,11 +42,13 @@ static const struct {
     {"timeout", "topic"},
     /* raftd */
     {"gateway", "gateway-advertise"},
+    {"gateway", "gateway-login"},
     {"gateway", "gateway-progress"},
     {"gateway", "gateway-request-max"},
     {"insecure", "insecure-http"},
     {"key-max", "kafka"},
     {"key-max", "kafka-advertise"},
+    {"key-max", "kafka-login"},
     {"key-max", "kafka-no-create"},
     {"key-max", "kafka-partitions"},
     {"lease-drift", "level-max"},

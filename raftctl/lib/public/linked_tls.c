@@ -15,5 +15,5 @@ linked_tls(const char *file, const char *name, struct errtext *et)
 	(void)file;
 	(void)name;
 	(void)et;
-	return &tls_calls_2;
+	return &tls_calls_3;
 }

@@ -282,7 +282,9 @@ authority_use(SSL_CTX *ctx, const struct tls_files *f, struct errtext *et)
 	if (has_revocations(ctx))
 		flags |= X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL;
 	(void)X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ctx), flags);
-	SSL_CTX_set_verify(
-	    ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, verify_cb);
+	SSL_CTX_set_verify(ctx,
+	    SSL_VERIFY_PEER |
+		(f->admits_anybody ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT),
+	    verify_cb);
 	return f->strangers != NULL ? refuse_foreign(ctx, f, et) : 0;
 }

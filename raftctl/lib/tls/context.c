@@ -237,7 +237,7 @@ calls_free(struct tls *t)
 	free(t);
 }
 
-const struct tls_calls tls_calls_2 = {
+const struct tls_calls tls_calls_3 = {
     .new = calls_new,
     .renew = calls_renew,
     .free = calls_free,
@@ -247,6 +247,7 @@ const struct tls_calls tls_calls_2 = {
     .handshake = handshake_continue,
     .start = worker_start_handshake,
     .refusal = handshake_refusal,
+    .has_certificate = handshake_has_certificate,
     .name = handshake_name,
     .read = transfer_read,
     .writev = transfer_writev,

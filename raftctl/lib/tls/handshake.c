@@ -259,6 +259,12 @@ common_name(const X509 *cert, char text[TLS_NAME_MAX])
 	    subject, NID_commonName, text, TLS_NAME_MAX);
 }
 
+bool
+handshake_has_certificate(const struct tls_conn *c)
+{
+	return c->is_open && SSL_get0_peer_certificate(c->ssl) != NULL;
+}
+
 /*
  * Ignore a name that contains whitespace, because names in a configuration file
  * are single words.

@@ -96,6 +96,7 @@ enum tls_step handshake_step(struct tls_conn *);
 enum tls_step handshake_continue(struct tls_conn *);
 enum tls_step handshake_refuse(struct tls_conn *, const char *why);
 const char *handshake_refusal(const struct tls_conn *);
+bool handshake_has_certificate(const struct tls_conn *);
 bool handshake_name(const struct tls_conn *, char name[TLS_NAME_MAX]);
 
 /* transfer.c */

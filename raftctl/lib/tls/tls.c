@@ -84,6 +84,12 @@ tls_refusal(const struct tls_conn *c)
 }
 
 bool
+tls_has_certificate(const struct tls_conn *c)
+{
+	return calls->has_certificate(c);
+}
+
+bool
 tls_name(const struct tls_conn *c, char name[TLS_NAME_MAX])
 {
 	return calls->name(c, name);

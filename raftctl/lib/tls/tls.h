@@ -13,7 +13,8 @@
  *
  * Each side has a certificate and accepts a peer's certificate only if a
  * trusted authority has signed it.  The connecting side also checks the name or
- * IP address in the certificate.
+ * IP address in the certificate.  A server that asks for passwords can admit
+ * clients without a certificate.
  *
  * An established connection cannot move to another process.  The connecting
  * side therefore names its Raft group in its first message, so that a server
@@ -58,6 +59,8 @@ struct tls_files {
 	const char *strangers; /* authorities that are refused; can be NULL */
 	/* refuse an encrypted key instead of asking for its passphrase */
 	bool never_prompts;
+	/* accept a client without a certificate; refuse a bad one as usual */
+	bool admits_anybody;
 };
 
 /*
@@ -148,6 +151,8 @@ int tls_start(
  */
 const char *tls_refusal(const struct tls_conn *);
 
+/* Return true if the peer has a certificate, which may have no name. */
+bool tls_has_certificate(const struct tls_conn *);
 /* Get the common name in the peer's certificate.  Return false if none. */
 bool tls_name(const struct tls_conn *, char name[TLS_NAME_MAX]);
 

@@ -8,7 +8,7 @@
 #include "raftctl/lib/tls/tls.h"
 
 /* Change this name with the struct, because an old raftd may still run. */
-#define TLS_CALLS "tls_calls_2"
+#define TLS_CALLS "tls_calls_3"
 
 struct tls_calls {
 	int (*new)(const struct tls_files *, struct tls **, struct errtext *);
@@ -23,6 +23,7 @@ struct tls_calls {
 	int (*start)(
 	    struct tls_conn *, struct event_base *, const struct tls_waiter *);
 	const char *(*refusal)(const struct tls_conn *);
+	bool (*has_certificate)(const struct tls_conn *);
 	bool (*name)(const struct tls_conn *, char name[TLS_NAME_MAX]);
 	ssize_t (*read)(struct tls_conn *, void *, size_t room);
 	ssize_t (*writev)(struct tls_conn *, const struct iovec *, int count);
@@ -32,6 +33,6 @@ struct tls_calls {
 	unsigned (*relays)(const struct tls *);
 };
 
-extern const struct tls_calls tls_calls_2;
+extern const struct tls_calls tls_calls_3;
 
 #endif

@@ -344,7 +344,7 @@ auth_begin_call(struct exchange *x, const struct auth_call_options *opt,
 		return false;
 	}
 	*c = (struct auth_call){.x = x,
-	    .upstream = x->conn->upstream,
+	    .upstream = x->upstream,
 	    .opt = *opt,
 	    .message = *params,
 	    .guard_at = params->len,

@@ -8,6 +8,7 @@
 #include "raftd/gateway/auth/auth_log.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway_common/connection.h"
+#include "raftd/gateway_common/upstream.h"
 
 #define BEARER "Bearer "
 #define CERTIFICATE "cn:"
@@ -53,6 +54,28 @@ find_user(const struct exchange *x, struct mp_span *name)
 		return token != NULL ? AUTH_BAD_TOKEN : AUTH_DENIED;
 	*name = user->name;
 	return AUTH_ALLOWED;
+}
+
+/*
+ * Let the request of a client without a certificate act as `login:NAME`.  One
+ * connection can carry the requests of several users.
+ */
+static bool
+use_login(struct exchange *x, struct mp_span user)
+{
+	char who[CONN_WHO_MAX];
+	struct upstream *u;
+
+	if (x->auth.has_login)
+		return true;
+	if (!conn_format_login(who, user))
+		return false;
+	u = upstream_get(&x->gateway->process, who, "1");
+	if (u == NULL)
+		return false;
+	x->upstream = u;
+	x->auth.has_login = x->conn->has_login = true;
+	return true;
 }
 
 /* ---- the needs of a request ---------------------------------------------- */
@@ -133,8 +156,11 @@ check_request(
 
 	*user = mp_span(NULL, 0);
 	if (!c.table->is_enabled)
-		return AUTH_ALLOWED;
+		return x->conn->needs_login ? AUTH_NO_TOKEN : AUTH_ALLOWED;
 	verdict = find_user(x, user);
+	if (verdict == AUTH_ALLOWED && x->conn->needs_login &&
+	    !use_login(x, *user))
+		return AUTH_DENIED;
 	if (verdict != AUTH_ALLOWED || auth_is_root(c.table, *user))
 		return verdict;
 	c.user = *user;
@@ -246,7 +272,7 @@ auth_review_streams(struct auth_state *s, const struct auth_table *before)
 		if (x->out_ended)
 			continue;
 		user = mp_span(NULL, 0);
-		if (!s->table.is_enabled ||
+		if ((!s->table.is_enabled && !x->conn->needs_login) ||
 		    (find_user(x, &user) == AUTH_ALLOWED &&
 			auth_keeps_rights(before, &s->table, user)))
 			permit(x, user);

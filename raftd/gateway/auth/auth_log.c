@@ -52,7 +52,7 @@ auth_log_refusal(struct exchange *x, struct mp_span user, const char *why)
 	s->logged++;
 	mp_buf_init(&b);
 	mp_put_array(&b, 3);
-	mp_put_bin(&b, x->conn->who, strlen(x->conn->who));
+	mp_put_bin(&b, x->upstream->who, strlen(x->upstream->who));
 	put_method(&b, x);
 	put_cause(&b, x->conn, user, why);
 	if (!b.failed)

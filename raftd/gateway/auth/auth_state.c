@@ -147,19 +147,11 @@ static bool
 use_result(struct auth_state *s, const struct client_reply *r)
 {
 	struct auth_table t = {.count = 0};
-	uint64_t store_rev, table_rev = 0;
-	struct mp_span value = {NULL, 0};
-	struct mp_cur record;
-	struct mp_map m;
+	uint64_t store_rev, table_rev;
+	struct mp_span value;
 
-	if (r->status != WIRE_OK || reply_map(r, &m) < 0 ||
-	    mp_get_u64(&m, "rev", &store_rev) < 0 ||
-	    mp_get(&m, "record", &record) < 0)
-		return false;
-	if (mp_peek(&record) != MP_NIL &&
-	    (mp_read_mapping(&record, &m) < 0 ||
-		mp_get_u64(&m, "mod_rev", &table_rev) < 0 ||
-		mp_get_bytes(&m, "value", &value, SIZE_MAX) < 0))
+	if (r->status != WIRE_OK ||
+	    !auth_read_result(r->result, &store_rev, &table_rev, &value))
 		return false;
 	if (store_rev < s->store_rev)
 		return true;

@@ -14,9 +14,9 @@
 #ifndef RAFTD_GATEWAY_AUTH_AUTH_STATE_H
 #define RAFTD_GATEWAY_AUTH_AUTH_STATE_H
 
-#include "raftd/gateway/auth/auth_table.h"
+#include "raftctl/lib/users/auth_table.h"
 #include "raftd/gateway/auth/auth_token.h"
-#include "raftd/gateway/auth/password_hash.h"
+#include "raftd/gateway_common/password_queue.h"
 #include "raftd/gateway_common/process.h"
 
 #define AUTH_CURRENT_NS 3000000000ull

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/users/password.h"
 
 #define MAC_LEN SHA256_DIGEST_LENGTH
 
@@ -48,16 +49,6 @@ sign_token(const struct auth_table *t, const struct auth_row *user,
 	begin_hmac(&c, t->row[0].key, 0x5c);
 	SHA256Update(&c, mac, MAC_LEN);
 	SHA256Final(mac, &c);
-}
-
-bool
-secrets_are_equal(struct mp_span a, struct mp_span b)
-{
-	volatile uint8_t difference = a.len != b.len;
-
-	for (size_t i = 0; i < a.len && i < b.len; i++)
-		difference |= a.p[i] ^ b.p[i];
-	return difference == 0;
 }
 
 /* ---- recent uses --------------------------------------------------------- */

@@ -16,7 +16,7 @@
 
 #include <sys/queue.h>
 
-#include "raftd/gateway/auth/auth_table.h"
+#include "raftctl/lib/users/auth_table.h"
 
 #define TOKEN_LIFE_S 3600
 #define TOKEN_IDLE_S 600
@@ -43,8 +43,5 @@ void token_create(const struct auth_table *, const struct auth_row *user,
  */
 const struct auth_row *token_check(const struct auth_table *, const char *token,
     struct token_uses *uses, uint64_t now_s);
-
-/* Compare secrets in a time that does not depend on their content. */
-bool secrets_are_equal(struct mp_span, struct mp_span);
 
 #endif

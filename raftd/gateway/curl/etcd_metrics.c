@@ -13,6 +13,7 @@
 #include "raftd/gateway/curl/process_usage.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/rpc.h"
+#include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/reply.h"
 
 #define STATUS_MS 5000 /* less than the 10 seconds that Prometheus waits */
@@ -306,6 +307,11 @@ metrics_input(struct exchange *x)
 
 	if (!x->in_ended)
 		return;
+	if (x->conn->needs_login) {
+		exchange_refuse(
+		    x, WIRE_DENIED, "this page needs a client certificate");
+		return;
+	}
 	mp_buf_init(&b);
 	mp_put_array(&b, 0);
 	auth_call(x, "status", &b, CLIENT_READ, STATUS_MS, on_metrics_status);

@@ -8,7 +8,7 @@
  * The methods keep their progress in struct rpc:
  *
  *	tries	1 after the checks of get_table()
- *	answer	the hash of the password in the request, or empty
+ *	answer	the result of get_hash(), or empty
  *
  * NOTE: clients compare messages that begin with "etcdserver:" with the
  * messages of etcd.
@@ -23,6 +23,7 @@
 #include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/etcd/etcd_permissions.h"
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway_common/connection.h"
 
 /* The limit allows two keys.  It bounds the memory of waiting requests. */
 #define REQUEST_LEN_MAX 16384
@@ -98,6 +99,11 @@ get_table(struct exchange *x)
 	if (is_invalid(x, x->in.len > REQUEST_LEN_MAX,
 		"etcdserver: request is too large"))
 		return NULL;
+	/* A client that logs in has no name for the access rules yet. */
+	if (x->auth.is_public && x->conn->needs_login) {
+		on_access(x, NULL);
+		return NULL;
+	}
 	mp_buf_init(&b);
 	mp_put_array(&b, 0);
 	rpc_call(x, "members", &b, CLIENT_READ, on_access);
@@ -132,17 +138,36 @@ on_written(struct exchange *x, bool is_done)
 		restart_with_latest(x);
 }
 
+static bool
+is_too_long(const struct exchange *x, size_t table_len)
+{
+	return table_len > x->gateway->process.value_len_max ||
+	       table_len > AUTH_TABLE_LEN_MAX;
+}
+
+static bool
+has_room_for(const struct exchange *x, const struct auth_change *c)
+{
+	struct mp_buf b;
+	bool has_room;
+
+	mp_buf_init(&b);
+	auth_table_write(&x->gateway->auth.table, c, &b);
+	has_room = !is_too_long(x, b.len);
+	mp_buf_release(&b);
+	return has_room;
+}
+
 static void
 change_table(struct exchange *x, const struct auth_change *c)
 {
-	size_t max = x->gateway->process.value_len_max;
 	struct mp_buf b;
 
 	mp_buf_init(&b);
 	auth_table_write(&x->gateway->auth.table, c, &b);
 	if (b.failed)
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
-	else if (c->has_add && (b.len > max || b.len > AUTH_TABLE_LEN_MAX))
+	else if (c->has_add && is_too_long(x, b.len))
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED,
 		    "too many users, roles and permissions: their total size "
 		    "is limited to 512 KiB and by --value-max");
@@ -182,47 +207,83 @@ send_names(struct exchange *x, struct auth_row pattern)
 
 /* ---- passwords ----------------------------------------------------------- */
 
-static void
-on_hash(struct exchange *x, struct mp_span hash)
+static const struct conn *
+conn_of(void *ctx)
 {
-	mp_put_raw(&rpc_of(x)->answer, hash.p, hash.len);
-	if (rpc_count_answer(x))
-		etcd_dispatch(x);
+	return ((struct exchange *)ctx)->conn;
 }
 
-/* Set *hash to the hash of the password.  Return false if it is not ready. */
-static bool
-get_hash(struct exchange *x, struct mp_span password, struct mp_span old_hash,
-    struct mp_span *hash)
+static void
+hashed_cb(const struct password_work *w, void *ctx)
 {
-	*hash = mp_span(rpc_of(x)->answer.data, rpc_of(x)->answer.len);
-	if (hash->len == 0 &&
-	    !is_invalid(x, !password_is_valid(password),
-		"invalid password: it is longer than 511 bytes or contains a "
-		"NUL byte"))
-		password_hash(x, password, old_hash, on_hash);
-	return hash->len > 0;
+	struct exchange *x = ctx;
+
+	if (w == NULL)
+		exchange_refuse(x, WIRE_BUSY, "cannot hash the password");
+	if (exchange_end_wait(x) && w != NULL) {
+		struct mp_buf *answer = &rpc_of(x)->answer;
+
+		mp_put_raw(answer, w->hash, strlen(w->hash));
+		if (w->has_secrets)
+			mp_put_raw(answer, w->secrets, sizeof(w->secrets));
+		if (rpc_count_answer(x))
+			etcd_dispatch(x);
+	}
+	exchange_resume(x);
 }
 
 /*
- * Do the same for a new password.  Replace an empty password by a random one,
- * because older servers in the cluster accept empty passwords.  An empty hash
- * would prevent later changes of the password.
+ * Set *hash to the hash of the password, followed by the secrets if it is new.
+ * Return false if it is not ready.
  */
 static bool
-get_new_hash(struct exchange *x, struct pb m, struct mp_span *hash)
+get_hash(struct exchange *x, struct password_input in, struct mp_span *hash)
 {
-	struct mp_span password = pb_bytes(m, AUTH_PASSWORD);
+	const struct password_waiter waiter = {conn_of, hashed_cb, x};
+	struct gateway *g = x->gateway;
+
+	*hash = mp_span(rpc_of(x)->answer.data, rpc_of(x)->answer.len);
+	if (hash->len > 0)
+		return true;
+	if (is_invalid(x, !password_is_valid(in.password),
+		"invalid password: it is longer than 511 bytes or contains a "
+		"NUL byte") ||
+	    !exchange_begin_wait(x))
+		return false;
+	in.table = &g->auth.table;
+	if (!password_queue_add(&g->auth.hashes, &g->process, in, &waiter)) {
+		exchange_refuse(x, WIRE_BUSY, "too many password checks");
+		(void)exchange_end_wait(x);
+		exchange_unref(x);
+	}
+	return false;
+}
+
+/*
+ * Put a new password into the row of a user.  Replace an empty password by a
+ * random one, because older servers in the cluster accept empty passwords.  An
+ * empty hash would prevent later changes of the password.
+ */
+static bool
+get_new_hash(struct exchange *x, struct pb m, struct auth_row *user)
+{
+	struct password_input in = {.user = user->name,
+	    .password = pb_bytes(m, AUTH_PASSWORD),
+	    .is_new = true};
 	uint8_t random[TOKEN_SECRET_LEN];
 	char text[2 * sizeof(random) + 1];
 
-	if (password.len == 0) {
+	if (in.password.len == 0) {
 		if (!get_random(x, random, sizeof(random)))
 			return false;
 		(void)hex_encode(random, sizeof(random), text);
-		password = mp_span(text, 2 * sizeof(random));
+		in.password = mp_span(text, 2 * sizeof(random));
 	}
-	return get_hash(x, password, mp_span(NULL, 0), hash);
+	if (!get_hash(x, in, &user->key))
+		return false;
+	user->key.len -= SCRAM_SECRETS_LEN;
+	user->end = mp_span(user->key.p + user->key.len, SCRAM_SECRETS_LEN);
+	return true;
 }
 
 /* Issue a token.  An empty password fails, even if it matches the hash. */
@@ -245,7 +306,9 @@ etcd_authenticate(struct exchange *x, struct pb m)
 	user = auth_user(t, name);
 	if (user != NULL)
 		stored = user->key;
-	if (!get_hash(x, password, stored, &hash))
+	if (!get_hash(x,
+		(struct password_input){.user = name, .password = password},
+		&hash))
 		return;
 	if (password.len == 0 || !secrets_are_equal(hash, stored)) {
 		auth_log_refusal(
@@ -345,10 +408,13 @@ store_user(
 
 	if (is_invalid(x, pb_bytes(m, hash_field).len > 0,
 		"hashedPassword is not supported: send the password") ||
-	    (has_password && !get_new_hash(x, m, &c.add.key)))
+	    (has_password && !get_new_hash(x, m, &c.add)) ||
+	    !get_random(x, &c.add.number, sizeof(c.add.number)))
 		return;
-	if (get_random(x, &c.add.number, sizeof(c.add.number)))
-		change_table(x, &c);
+	/* A new password must also lock out a client if the table is full. */
+	if (!has_room_for(x, &c))
+		c.add.end.len = 0;
+	change_table(x, &c);
 }
 
 void

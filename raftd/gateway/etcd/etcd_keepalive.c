@@ -34,10 +34,9 @@ update_flow(struct exchange *x)
 {
 	struct rpc *r = rpc_of(x);
 	const struct keepalive *k = r->stream;
-	unsigned max =
-	    renewal_queue_count(x->conn->upstream) < QUEUE_RENEWALS_MAX
-		? STREAM_RENEWALS_MAX
-		: 1;
+	unsigned max = renewal_queue_count(x->upstream) < QUEUE_RENEWALS_MAX
+			   ? STREAM_RENEWALS_MAX
+			   : 1;
 
 	r->is_input_paused =
 	    k->count >= max || x->out.len - x->out_sent > EXCHANGE_OUT_HIGH;

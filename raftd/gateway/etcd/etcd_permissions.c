@@ -10,6 +10,7 @@
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/etcd_auth_messages.h"
 #include "raftd/gateway/grpc/rpc.h"
+#include "raftd/gateway_common/connection.h"
 
 /* ---- keys ---------------------------------------------------------------- */
 
@@ -200,6 +201,9 @@ need_own_role(struct auth_check *c, struct pb m)
 
 /* ---- the methods --------------------------------------------------------- */
 
+/* Only a client that must log in needs a user.  This is no flag of a guard. */
+#define OPEN_TO_KNOWN 0x100u
+
 /* A method without a row requires the role root. */
 static const struct rule {
 	const char *method; /* the end of the method's name */
@@ -224,14 +228,14 @@ static const struct rule {
     {"Election/Resign", need_leader_key, 0},
     {"Election/Leader", need_election, 0},
     {"Election/Observe", need_election, 0},
-    {"Cluster/MemberList", NULL, 0},
-    {"Maintenance/Status", NULL, 0},
+    {"Cluster/MemberList", need_user, OPEN_TO_KNOWN},
+    {"Maintenance/Status", need_user, OPEN_TO_KNOWN | GUARD_LOCAL},
     {"Maintenance/Alarm", need_alarm, GUARD_LOCAL},
     {"Maintenance/Hash", need_root, GUARD_LOCAL},
     {"Maintenance/HashKV", need_root, GUARD_LOCAL},
     {"Maintenance/Defragment", need_root, GUARD_LOCAL},
     {"Auth/Authenticate", NULL, 0},
-    {"Auth/AuthStatus", NULL, 0},
+    {"Auth/AuthStatus", need_user, OPEN_TO_KNOWN},
     {"Auth/UserGet", need_own_user, 0},
     {"Auth/RoleGet", need_own_role, 0},
     {"Health/Check", NULL, 0},
@@ -336,7 +340,9 @@ is_allowed(struct exchange *x)
 	const struct rule *rule = find_rule(m);
 
 	r->checked = r->request;
-	x->auth.is_public = rule->need == NULL;
+	x->auth.is_public =
+	    rule->need == NULL ||
+	    ((rule->flags & OPEN_TO_KNOWN) != 0 && !x->conn->needs_login);
 	if (rule->need == need_range &&
 	    pb_u64(r->request, RANGE_SERIALIZABLE) != 0)
 		flags |= GUARD_LOCAL;

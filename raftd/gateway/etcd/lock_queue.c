@@ -439,7 +439,7 @@ lock_queue_wait(struct exchange *x, struct mp_span name, uint64_t lease,
 		return;
 	}
 	t->x = x;
-	t->upstream = x->conn->upstream;
+	t->upstream = x->upstream;
 	t->on_turn = on_turn;
 	t->name_len = name.len;
 	t->has_value = value != NULL;

@@ -262,7 +262,7 @@ queue_of(struct upstream *u)
 struct renewal *
 renewal_add(struct exchange *x, uint64_t id, renewal_cb *on_done)
 {
-	struct renewal_queue *q = queue_of(x->conn->upstream);
+	struct renewal_queue *q = queue_of(x->upstream);
 	struct renewal *n = q != NULL ? malloc(sizeof(*n)) : NULL;
 
 	if (n == NULL)

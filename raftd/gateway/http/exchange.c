@@ -58,6 +58,8 @@ exchange_new(struct gateway *g, struct conn *c, exchange_ready_cb *ready)
 		return NULL;
 	*x = (struct exchange){
 	    .gateway = g, .conn = c, .ready = ready, .refs = 1};
+	if (c != NULL)
+		x->upstream = c->upstream;
 	mp_buf_init(&x->in);
 	mp_buf_init(&x->auth.leases);
 	mp_buf_init(&x->out_headers);
@@ -144,6 +146,8 @@ exchange_detach(struct exchange *x)
 	forget_guarded_stream(x);
 	if (x->handler != NULL && x->handler->close != NULL)
 		x->handler->close(x);
+	if (x->auth.has_login)
+		upstream_release(x->upstream);
 	exchange_unref(x);
 }
 
@@ -587,8 +591,8 @@ exchange_check_limits(struct exchange *x)
 
 	if (x->is_accepted)
 		return true;
-	calls = caller_pending(&x->conn->upstream->caller) +
-		g->orphaned_watches + g->waiting;
+	calls = caller_pending(&x->upstream->caller) + g->orphaned_watches +
+		g->waiting;
 	x->is_accepted =
 	    calls < GATEWAY_CALLS_MAX && g->call_bytes < GATEWAY_CALL_BYTES_MAX;
 	if (!x->is_accepted)

@@ -112,6 +112,7 @@ struct exchange_auth {
 	bool is_public; /* the request needs no right */
 	/* NULL until auth_allows() has permitted the request */
 	const struct auth_guard *guard;
+	bool has_login; /* the request holds the upstream of its user */
 	bool is_local;	/* the request works without a leader */
 	bool is_stream; /* the request is in the list auth_state.streams */
 	TAILQ_ENTRY(exchange) link;
@@ -130,6 +131,8 @@ struct exchange {
 	struct gateway *gateway;
 	/* NULL: the client has disconnected or has the whole response */
 	struct conn *conn;
+	/* calls to raftd with the client's rights; valid as long as `conn` */
+	struct upstream *upstream;
 	exchange_ready_cb *ready; /* callback of the connection */
 	unsigned refs;
 	const struct handler *handler;

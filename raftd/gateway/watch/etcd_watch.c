@@ -112,7 +112,7 @@ watch_new(struct stream *s, struct pb m, int64_t id)
 {
 	struct mp_span key = first_key(m);
 	struct mp_span end = pb_bytes(m, CREATE_END);
-	struct feed *f = watch_feed_get(s->x->conn->upstream);
+	struct feed *f = watch_feed_get(s->x->upstream);
 	int64_t start = (int64_t)pb_u64(m, CREATE_START);
 	struct watch *w = calloc(1, sizeof(*w) + key.len + end.len + 1);
 

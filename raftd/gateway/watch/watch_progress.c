@@ -100,7 +100,7 @@ is_active(const struct watch *w)
 static void
 try_progress(struct stream *s)
 {
-	struct feed *f = watch_feed_get(s->x->conn->upstream);
+	struct feed *f = watch_feed_get(s->x->upstream);
 	struct watch *w;
 
 	if (f == NULL || s->open_calls > 0) {
@@ -117,7 +117,7 @@ try_progress(struct stream *s)
 	if (RB_EMPTY(&s->watches))
 		query_progress(s, f);
 	else
-		LIST_FOREACH (f, &s->x->conn->upstream->feeds, link)
+		LIST_FOREACH (f, &s->x->upstream->feeds, link)
 			query_progress(s, f);
 	if (s->open_calls == 0)
 		retry_progress(s);

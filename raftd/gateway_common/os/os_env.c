@@ -209,7 +209,7 @@ os_env_init(struct process_env *env)
 	    .pending = count_pending,
 	    .job_start = start_job,
 	    .job_cancel = join_job,
-	    .password_method = "$y$", /* yescrypt */
+	    .password_cost = PASSWORD_COST,
 	};
 	sockets_init_env(env);
 }

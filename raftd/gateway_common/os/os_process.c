@@ -41,8 +41,10 @@ static void
 read_tls(struct process *d, const struct mp_map *m)
 {
 	char ca[512], cert[512], key[512];
-	const struct tls_files f = {
-	    .authority = ca, .certificate = cert, .key = key};
+	const struct tls_files f = {.authority = ca,
+	    .certificate = cert,
+	    .key = key,
+	    .admits_anybody = d->has_logins};
 	struct errtext et = {""};
 	struct os_process *os = os_of(d);
 	int ret;
@@ -87,6 +89,7 @@ read_settings(struct process *d, const uint8_t *data, size_t len)
 	if (mp_read_mapping(&c, &m) < 0 ||
 	    mp_get_u64(&m, "value_max", &value_max) < 0 ||
 	    mp_get_u64(&m, "connections", &connections) < 0 ||
+	    mp_opt_bool(&m, "login", &d->has_logins) < 0 ||
 	    !read_text(&m, "socket", os->socket, sizeof(os->socket)))
 		return false;
 	d->value_len_max = (size_t)value_max;

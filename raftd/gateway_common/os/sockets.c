@@ -101,7 +101,7 @@ write_bytes(struct conn *c, const uint8_t *data, size_t len)
 	return n;
 }
 
-static void
+static bool
 identify(struct conn *c)
 {
 	const struct process *d = c->process;
@@ -116,6 +116,8 @@ identify(struct conn *c)
 		    c->who, sizeof(c->who), "uid:%lu", (unsigned long)u.uid);
 	else if (s->tls != NULL && tls_name(s->tls, name))
 		(void)snprintf(c->who, sizeof(c->who), "cn:%s", name);
+	return c->who[0] != '\0' ||
+	       (s->tls != NULL && tls_has_certificate(s->tls));
 }
 
 static void

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/wire/guard.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
@@ -317,8 +318,10 @@ call_cb(const struct client_reply *reply, void *ctx)
 	r->calls++;
 	if (call.part != NULL && reply->status != WIRE_OK)
 		call.part->error = kafka_error_of(reply->error);
-	if (call.is_checked && reply->status == WIRE_CONDITION) {
-		rules_expire(&r->kafka->rules, r->rules_version);
+	if (reply->status == WIRE_CONDITION &&
+	    (call.is_checked || reply->error->reason == WIRE_REASON_GUARD)) {
+		if (reply->error->reason != WIRE_REASON_GUARD)
+			rules_expire(&r->kafka->rules, r->rules_version);
 		/* An earlier attempt may have been accepted. */
 		if (call.part != NULL)
 			call.part->error = KAFKA_REQUEST_TIMED_OUT;
@@ -402,16 +405,38 @@ request_call_internal(struct request *r, struct part *p, uint32_t group,
 	call_raftd(r, p, NULL, group, method, params, flags, REQUEST_MS, cb);
 }
 
+/* Turn the parameters of a `txn` into those of a guarded request. */
+static void
+add_guard(struct mp_buf *params, uint64_t table_rev)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 3);
+	mp_put_str(&b, "txn");
+	mp_put_raw(&b, params->data, params->len);
+	guard_put(&b, &(struct guard){.has_auth = true, .auth = table_rev});
+	b.failed |= params->failed;
+	mp_buf_release(params);
+	*params = b;
+}
+
 void
 request_call_checked(
     struct request *r, struct part *p, struct mp_buf *params, request_cb *cb)
 {
+	const bool has_login = r->queue->conn->has_login;
 	char who[sizeof(WIRE_SERVER_CHECKED) + 20];
 
+	/* A closed connection may have lost its user with the current copy.
+	 * Revision 0 means that there are no users, so its guard fails. */
+	if (has_login)
+		add_guard(params,
+		    r->queue->conn->is_dead ? 0 : r->kafka->users.table_rev);
 	(void)snprintf(who, sizeof(who), WIRE_SERVER_CHECKED "%llu",
 	    (unsigned long long)r->rules_version);
-	call_raftd(r, p, r->rules_version != 0 ? who : NULL, 1, "txn", params,
-	    0, REQUEST_MS, cb);
+	call_raftd(r, p, r->rules_version != 0 ? who : NULL, 1,
+	    has_login ? GUARD_METHOD : "txn", params, 0, REQUEST_MS, cb);
 }
 
 void

@@ -106,9 +106,30 @@ struct api {
 	bool overlaps; /* requests of this kind may run in parallel */
 	bool changes;  /* a write: it continues if the client disconnects */
 	bool needs_no_cluster; /* needs no information about the cluster */
+	bool precedes_login; /* a client may send it before it has logged in */
 	/* the request begins with a consumer group or a transactional ID */
 	bool names_group;
 	const struct api_handler *handler;
+};
+
+/* The login of a connection, see login/sasl.h. */
+struct login {
+	enum {
+		LOGIN_OPEN,    /* the client can still begin a login */
+		LOGIN_FIRST,   /* it has chosen a mechanism */
+		LOGIN_FINAL,   /* it has sent the first message of SCRAM */
+		LOGIN_SETTLED, /* it has logged in, or does without a login */
+		LOGIN_FAILED,
+	} step;
+	unsigned mechanism;
+	unsigned requests; /* received before the login was complete */
+	bool is_raw;	   /* the messages have no header */
+	/* what the mechanism needs later; SCRAM: the first message's length */
+	struct mp_buf messages;
+	size_t first_len;
+	uint64_t number; /* of the user, see auth_table.h */
+	bool is_waiting; /* for a read of the users, see login/users.h */
+	LIST_ENTRY(request_queue) link;
 };
 
 /* The requests of a connection. */
@@ -124,6 +145,7 @@ struct request_queue {
 	uint64_t transaction_number;
 	uint64_t responded_ns; /* last time that a response was being sent */
 	bool is_output_ended;
+	struct login login;
 };
 
 /* The state of a read, see read_queue.h. */
@@ -217,6 +239,9 @@ struct request {
 	bool is_rechecked;
 	bool is_refusal_logged;
 	uint64_t rules_version; /* of the access rules at the start; 0: none */
+	/* the read of the users that the request or its response waits for */
+	uint64_t users_read;
+	bool awaits_second_read;
 	/* JoinGroup: see offsets_check_topics() */
 	bool are_offsets_checked;
 	/* OffsetFetch and DescribeLogDirs: report all partitions */
@@ -333,8 +358,9 @@ void request_call(struct request *, struct part *, uint32_t group,
 /*
  * Run a `txn` in the first group as this process, for a change that the client
  * has requested.  Its right was checked against the copy of the access rules,
- * so raftd refuses the call if it has reloaded them since then.  The client
- * then gets an error that it can retry.
+ * so raftd refuses the call if it has reloaded them since then.  The same holds
+ * for a login and the table of users.  The client then gets an error that it
+ * can retry.
  */
 void request_call_checked(
     struct request *, struct part *, struct mp_buf *params, request_cb *);

@@ -39,7 +39,7 @@ pack_settings(struct mp_buf *b, const struct gateway_options *o)
 	bool tls = o->tls.authority != NULL;
 
 	mp_buf_reset(b);
-	mp_put_map(b, 10 + (tls ? 3 : 0));
+	mp_put_map(b, 12 + (tls ? 3 : 0));
 	mp_put_kv_str(b, "socket", o->socket);
 	mp_put_kv_u64(b, "value_max", o->value_len_max);
 	mp_put_kv_u64(b, "connections", o->connections_max);
@@ -50,6 +50,8 @@ pack_settings(struct mp_buf *b, const struct gateway_options *o)
 	mp_put_kv_u64(b, "partitions", o->partitions);
 	mp_put_kv_bool(b, "creates", o->creates);
 	mp_put_kv_u64(b, "access", o->access_version);
+	mp_put_kv_bool(b, "login", o->has_logins);
+	mp_put_kv_bool(b, "insecure", o->is_insecure);
 	if (tls) {
 		mp_put_kv_str(b, "ca", o->tls.authority);
 		mp_put_kv_str(b, "cert", o->tls.certificate);

@@ -23,6 +23,8 @@
  *	partitions	default number of partitions of a Kafka topic
  *	creates		true: create a missing Kafka topic when a client uses it
  *	access		version of the access rules; 0: there are none
+ *	login		true: a client without a certificate must log in
+ *	insecure	true: accept passwords without TLS
  *	ca, cert, key	TLS files; missing without TLS
  * A packet with the key `drain` has no settings.  It makes the gateway refuse
  * new clients, finish its requests and exit.  The gateway exits immediately
@@ -58,6 +60,7 @@ struct gateway_options {
 	uint64_t progress_ms, request_max, txn_ops_max;
 	uint64_t partitions;
 	bool creates;
+	bool has_logins, is_insecure;
 	uint64_t access_version;
 	struct tls_files tls;
 };

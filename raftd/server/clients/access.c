@@ -11,6 +11,7 @@
 
 #include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/base/units.h"
+#include "raftctl/lib/users/auth_table.h"
 #include "raftctl/lib/wire/guard.h"
 #include "raftctl/lib/wire/kafka_keys.h"
 #include "raftctl/lib/wire/registry.h"
@@ -102,6 +103,18 @@ next_word(char **at)
 #define ROOT "uid:0"
 #define NO_CLIENT "-" /* name that matches no client */
 
+/* Return the name that a certificate or a password proves, or "". */
+static const char *
+proved_name(const char *who)
+{
+	if (strncmp(who, "cn:", 3) == 0)
+		return who + 3;
+	if (strncmp(who, AUTH_LOGIN, strlen(AUTH_LOGIN)) == 0 &&
+	    strlen(who) - strlen(AUTH_LOGIN) <= AUTH_LOGIN_NAME_MAX)
+		return who + strlen(AUTH_LOGIN);
+	return "";
+}
+
 /*
  * Normalize a client name from the access file: replace "user:NAME" by
  * "uid:NUMBER", and remove leading zeros from a number.  If this machine has no
@@ -131,11 +144,10 @@ parse_client(const char *word, struct errtext *et)
 		return strdup(text);
 	}
 	if (strlen(word) >= ACCESS_WHO_MAX ||
-	    (strcmp(word, "*") != 0 &&
-		(strncmp(word, "cn:", 3) != 0 || word[3] == '\0'))) {
+	    (strcmp(word, "*") != 0 && *proved_name(word) == '\0')) {
 		(void)errtext(et, 0,
 		    "invalid client '%.64s': use cn:NAME, uid:NUMBER, "
-		    "user:NAME or *",
+		    "user:NAME, login:NAME or *",
 		    word);
 		return NULL;
 	}
@@ -153,7 +165,7 @@ is_quoted(const char *text)
 static void
 check_literals(const char *who, const char *keys, struct errtext *et)
 {
-	const char *name = strncmp(who, "cn:", 3) == 0 ? who + 3 : "";
+	const char *name = proved_name(who);
 
 	if (is_quoted(name))
 		(void)errtext(et, 0,

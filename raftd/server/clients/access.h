@@ -3,7 +3,8 @@
  *
  * A client's name depends on how it connects.  Over TLS, the name comes from
  * the client's certificate.  Over a Unix socket, the name is the user ID.  Over
- * TCP without TLS, the client has no name.
+ * TCP without TLS, the client has no name.  A gateway also names the clients
+ * that have logged in with a password.
  *
  * Each line of the file grants a right to a client, in one group or in all
  * groups.  The right covers all keys, or only the keys with a given prefix.  A

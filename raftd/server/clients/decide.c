@@ -3,7 +3,9 @@
  */
 #include "raftd/server/clients/decide.h"
 
+#include "raftctl/lib/users/auth_table.h"
 #include "raftctl/lib/wire/guard.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/args.h"
 
 bool
@@ -55,6 +57,50 @@ add_to_guard(struct frame *f, const struct access_verdict *v,
 	return WIRE_OK;
 }
 
+static bool
+is_about_users(const struct frame *f)
+{
+	return mp_span_eq(f->method, USERS_GET) ||
+	       mp_span_eq(f->method, USERS_PUT);
+}
+
+/*
+ * Write the call for the table of users to `room`.  Only a server may name its
+ * key.  The params of USERS_PUT are those of a put after the key.
+ */
+static enum wire_status
+name_table(struct frame *f, struct mp_buf *room, struct decision *d)
+{
+	const struct mp_span guard = guard_of_call(f->call, f->params);
+	const bool is_put = mp_span_eq(f->method, USERS_PUT);
+	struct mp_cur c = mp_cur_span(f->params);
+	size_t params_at, guard_at;
+	uint32_t count;
+
+	if (mp_read_array(&c, &count) < 0 || count != (is_put ? 2 : 1))
+		return kvargs_fail(&d->why, WIRE_USAGE,
+		    "invalid parameters: see raftkit-internals(5)");
+	mp_put_str(room, is_put ? "put" : "get");
+	params_at = room->len;
+	mp_put_array(room, is_put ? 3 : 2);
+	mp_put_str(room, REGISTRY_AUTH);
+	if (is_put)
+		mp_put_raw(room, c.p, (size_t)(c.end - c.p));
+	else {
+		mp_put_map(room, 1);
+		mp_put_kv_bool(room, "state", true);
+	}
+	guard_at = room->len;
+	mp_put_raw(room, guard.p, guard.len);
+	if (room->failed)
+		return kvargs_fail(&d->why, WIRE_BUSY, "out of memory");
+	f->method = mp_span(room->data + 1, params_at - 1);
+	f->params = mp_span(room->data + params_at, guard_at - params_at);
+	f->call = mp_span(room->data, room->len);
+	d->flags = HOST_SERVER;
+	return WIRE_OK;
+}
+
 enum wire_status
 decide_request(const struct host *h, const struct sender *s, struct frame *f,
     struct mp_buf *room, struct decision *d)
@@ -68,8 +114,9 @@ decide_request(const struct host *h, const struct sender *s, struct frame *f,
 	d->is_admin = false;
 	if (guard_unwrap(f) < 0)
 		return kvargs_fail(&d->why, WIRE_USAGE, "%s", GUARD_USAGE);
+	d->method = f->method;
 	if (s->grants == NULL)
-		return WIRE_OK;
+		return is_about_users(f) ? name_table(f, room, d) : WIRE_OK;
 	if (!access_reads_all(s->grants))
 		d->flags |= HOST_LIMITED;
 	st = check_rights(h, s, f, &v, &d->why);
@@ -77,7 +124,8 @@ decide_request(const struct host *h, const struct sender *s, struct frame *f,
 	if (st == WIRE_OK && v.set.len > 0)
 		st = add_to_guard(f, &v, room, &d->why);
 	access_verdict_release(&v);
-	return st;
+	/* The host does not know these methods, so only admins get here. */
+	return st == WIRE_OK && is_about_users(f) ? name_table(f, room, d) : st;
 }
 
 bool

@@ -23,6 +23,7 @@ struct sender {
 struct decision {
 	unsigned flags;	       /* for host_client_request() */
 	bool is_admin;	       /* only an administrator may send the request */
+	struct mp_span method; /* as the client has named it, for the log */
 	struct wire_error why; /* set only for a refusal */
 };
 
@@ -38,6 +39,7 @@ bool decide_is_server(const struct sender *);
  *
  * The function removes the envelope of a guarded request from *f.  If the
  * request names a lease, the function adds the sender's ranges to its guard.
+ * It turns USERS_GET and USERS_PUT into a get and a put of the server itself.
  * *f then points into `room`, which the caller releases after the host's call.
  */
 enum wire_status decide_request(const struct host *, const struct sender *,

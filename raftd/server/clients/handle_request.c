@@ -110,14 +110,14 @@ conn_log_denial(
 
 /* Log a request that requires the right `admin`. */
 static void
-log_admin(struct conn *c, const struct frame *f)
+log_admin(struct conn *c, const struct frame *f, struct mp_span name)
 {
 	char who[400], method[160];
 
 	if (!continues_download(c, f))
 		log_event(HOST_INFO, "event=admin who=%s method=%s",
 		    log_quote(who, sizeof(who), c->who),
-		    quote_span(method, sizeof(method), f->method, 32));
+		    quote_span(method, sizeof(method), name, 32));
 }
 
 /*
@@ -190,7 +190,7 @@ is_allowed(
 		    "the remaining ones are reserved for other users");
 	if (st == WIRE_OK) {
 		if (d.is_admin)
-			log_admin(c, f);
+			log_admin(c, f, d.method);
 		*flags = d.flags;
 		return true;
 	}

@@ -85,6 +85,8 @@ const struct conf_setting conf_settings[] = {
     {"gateway-advertise", 0, "RAFT_GATEWAY_ADVERTISE", CONF_ADDRESS,
 	TEXT(gateway_advertise), .argument = "ADDR",
 	.help = "gateway address to report to clients"},
+    {"gateway-login", 0, "RAFT_GATEWAY_LOGIN", CONF_BOOL, AT(gateway_login),
+	.help = "etcd clients: password or certificate"},
     {"gateway-progress", 0, "RAFT_GATEWAY_PROGRESS", CONF_DURATION,
 	AT(gateway_progress_ns), .min = 100 * MS, .max = 3600 * SEC,
 	.value = "5s", .argument = "D",
@@ -100,6 +102,8 @@ const struct conf_setting conf_settings[] = {
     {"kafka-advertise", 0, "RAFT_KAFKA_ADVERTISE", CONF_ADDRESS,
 	TEXT(kafka_advertise), .argument = "ADDR",
 	.help = "Kafka address to report to clients"},
+    {"kafka-login", 0, "RAFT_KAFKA_LOGIN", CONF_BOOL, AT(kafka_login),
+	.help = "Kafka clients: password or certificate"},
     {"kafka-partitions", 0, "RAFT_KAFKA_PARTITIONS", CONF_NUMBER,
 	AT(kafka_partitions), .min = 1, .max = 10000, .value = "1",
 	.argument = "N", .help = "number of partitions in a new topic",
@@ -431,6 +435,16 @@ check_gateway_advertised(const char *gateway, const char *listening,
 	return 0;
 }
 
+static int
+check_login(const char *gateway, const char *listening, bool has_login,
+    struct errtext *et)
+{
+	if (!has_login || listening[0] != '\0')
+		return 0;
+	return errtext(et, -EINVAL, "'%s-login' is set, but '%s' is not",
+	    gateway, gateway);
+}
+
 /* Check the Kafka address.  Kafka clients do not support Unix sockets. */
 static int
 check_kafka(const struct conf *c, struct errtext *et)
@@ -516,6 +530,9 @@ check_addresses(const struct conf *c, struct errtext *et)
 		"gateway", c->gateway, c->gateway_advertise, et) < 0 ||
 	    check_gateway_advertised(
 		"kafka", c->kafka, c->kafka_advertise, et) < 0)
+		return -EINVAL;
+	if (check_login("gateway", c->gateway, c->gateway_login, et) < 0 ||
+	    check_login("kafka", c->kafka, c->kafka_login, et) < 0)
 		return -EINVAL;
 	if ((c->gateway[0] != '\0' || c->kafka[0] != '\0') &&
 	    strlen(c->dir) + sizeof(CONF_GATEWAY_SOCKET) > SOCKET_PATH_MAX)

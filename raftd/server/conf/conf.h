@@ -79,6 +79,7 @@ struct conf {
 	char kafka[HOST_ADDR_MAX]; /* address for Kafka clients; "": off */
 	uint64_t kafka_partitions;
 	bool kafka_no_create;
+	bool gateway_login, kafka_login;
 	struct host_member bootstrap[HOST_MEMBERS_MAX];
 	unsigned bootstrap_count;
 	char join[HOST_MEMBERS_MAX][HOST_ADDR_MAX];

@@ -235,10 +235,11 @@ write_output(struct conn *c, const uint8_t *data, size_t len)
 	return (ssize_t)len;
 }
 
-static void
+static bool
 identify(struct conn *c)
 {
 	memcpy(c->who, linked_of(c)->who, sizeof(c->who));
+	return strcmp(linked_of(c)->who, WITHOUT_CERTIFICATE) != 0;
 }
 
 static void
@@ -317,7 +318,7 @@ static const struct process_env simulated_env = {
     .conn_free = free_conn,
     .job_start = start_job,
     .job_cancel = cancel_job,
-    .password_method = "$1$", /* MD5, because it is fast */
+    .password_cost = {"$1$", 1}, /* MD5, because it is fast */
 };
 
 /* Pass the settings of both services, as start_gateways.c does. */
@@ -329,13 +330,14 @@ send_settings(struct sim_process *p)
 	struct mp_map m;
 
 	mp_buf_init(&b);
-	mp_put_map(&b, 5);
+	mp_put_map(&b, 6);
 	/* With room for only a few reads, other reads wait in a queue. */
 	mp_put_kv_u64(&b, "client_output",
 	    (p->node + 1) * 3 * (uint64_t)WIRE_VALUE_LEN_DEFAULT);
 	mp_put_kv_u64(&b, "partitions", p->world->conf.partitions);
 	mp_put_kv_u64(&b, "access", p->world->access_version[p->node]);
 	mp_put_kv_bool(&b, "creates", true);
+	mp_put_kv_bool(&b, "insecure", true);
 	mp_put_kv_u64(&b, "progress_ms", 5000);
 	cur = mp_cur(b.data, b.len);
 	if (mp_read_mapping(&cur, &m) < 0 ||
@@ -380,6 +382,7 @@ on_start_alarm(void *ctx)
 	d->env = &p->env;
 	d->value_len_max = WIRE_VALUE_LEN_DEFAULT;
 	d->connections_max = CONNECTIONS_MAX;
+	d->has_logins = is_kafka && has_kafka_logins(w);
 	world_log(w, "n%u starts %s", p->node + 1, d->service->program);
 	send_settings(p);
 	if (!process_open(d))

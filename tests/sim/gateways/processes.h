@@ -10,6 +10,17 @@
 #include "raftd/gateway_common/process.h"
 #include "tests/sim/gateways/links.h"
 
+/* The name of a client that must log in, for process_connect(). */
+#define WITHOUT_CERTIFICATE "stranger"
+
+/* Return true if the rights workload has Kafka clients that log in. */
+static inline bool
+has_kafka_logins(const struct world *w)
+{
+	return w->conf.rights_clients != 0 && w->conf.users_ms != 0 &&
+	       w->conf.reload_ms != 0;
+}
+
 void processes_init(struct world *);
 void processes_free(struct world *);
 

@@ -52,7 +52,7 @@ module_load(const char *file, const char *name, struct errtext *et)
 	(void)file;
 	(void)name;
 	(void)et;
-	return &tls_calls_2;
+	return &tls_calls_3;
 }
 
 static char *

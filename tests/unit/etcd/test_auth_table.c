@@ -3,7 +3,7 @@
  */
 #include <check.h>
 
-#include "raftd/gateway/auth/auth_table.h"
+#include "raftctl/lib/users/auth_table.h"
 #include "raftd/gateway/auth/auth_token.h"
 #include "tests/common/suite.h"
 

@@ -1,5 +1,5 @@
 /*
- * auth_table.h - the users, roles and permissions of etcd clients.
+ * auth_table.h - the users of both gateways, and the roles of etcd clients.
  *
  * The table is the value of one key, REGISTRY_AUTH.  Therefore each change is
  * atomic, and snapshots and backups contain the table.  raftd reads only the
@@ -8,25 +8,34 @@
  *
  *	kind		name	key		end	number
  *	ENABLED			token secret
- *	USER		user	password hash		random number
+ *	USER		user	password hash	secrets	random number
  *	ROLE		role
  *	MEMBER		user	role
  *	PERMISSION	role	key		end	enum auth_right
  *
  * A user without a password has an empty hash.  The user's random number
- * changes with the password, and is part of the signature of each token.
+ * changes with the password, and is part of the signature of each token.  The
+ * secrets are for SCRAM, see password.h, and can be empty.  Every release
+ * replaces the whole row with a new password, so they are never outdated.
  *
  * Ownership: the spans in a table's rows point into the table.
  */
-#ifndef RAFTD_GATEWAY_AUTH_AUTH_TABLE_H
-#define RAFTD_GATEWAY_AUTH_AUTH_TABLE_H
+#ifndef RAFTCTL_LIB_USERS_AUTH_TABLE_H
+#define RAFTCTL_LIB_USERS_AUTH_TABLE_H
 
 #include "raftctl/lib/wire/mp.h"
 
 /* The limit is low because each gateway reads the table once per second. */
 #define AUTH_TABLE_LEN_MAX (512u * 1024)
 #define AUTH_NAME_MAX 255 /* longest name of a user or role */
-#define AUTH_ROOT "root"  /* name of a user, and of the role with all rights */
+/* A client that has logged in has this prefix in raftd.access(5). */
+#define AUTH_LOGIN "login:"
+#define AUTH_LOGIN_NAME_MAX 64 /* a user with a longer name has no such login */
+#define AUTH_ROOT "root" /* name of a user, and of the role with all rights */
+
+/* The methods with which an administrator reads and writes the table. */
+#define USERS_GET "users.get"
+#define USERS_PUT "users.put"
 
 enum auth_kind {
 	AUTH_ENABLED,
@@ -70,6 +79,13 @@ struct auth_change {
  */
 int auth_table_read(struct auth_table *, struct mp_span value);
 void auth_table_release(struct auth_table *);
+/*
+ * Read the result of a `get` of the table with the option `state`: the revision
+ * of the store, and the revision and value of the table.  Without a table, they
+ * are 0 and empty.  Return false if the result is invalid.
+ */
+bool auth_read_result(struct mp_span result, uint64_t *store_rev,
+    uint64_t *table_rev, struct mp_span *value);
 /* Append the value that the table has after a change. */
 void auth_table_write(
     const struct auth_table *, const struct auth_change *, struct mp_buf *);

@@ -1,7 +1,7 @@
 /*
- * auth_table.c - the users, roles and permissions of etcd clients.
+ * auth_table.c - the users of both gateways, and the roles of etcd clients.
  */
-#include "raftd/gateway/auth/auth_table.h"
+#include "raftctl/lib/users/auth_table.h"
 
 #include <stdlib.h>
 
@@ -149,6 +149,25 @@ auth_table_release(struct auth_table *t)
 	free(t->data);
 	free(t->row);
 	*t = (struct auth_table){.count = 0};
+}
+
+bool
+auth_read_result(struct mp_span result, uint64_t *store_rev,
+    uint64_t *table_rev, struct mp_span *value)
+{
+	struct mp_cur c = mp_cur_span(result), record;
+	struct mp_map m;
+
+	*table_rev = 0;
+	*value = mp_span(NULL, 0);
+	if (mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_u64(&m, "rev", store_rev) < 0 ||
+	    mp_get(&m, "record", &record) < 0)
+		return false;
+	return mp_peek(&record) == MP_NIL ||
+	       (mp_read_mapping(&record, &m) == 0 &&
+		   mp_get_u64(&m, "mod_rev", table_rev) == 0 &&
+		   mp_get_bytes(&m, "value", value, SIZE_MAX) == 0);
 }
 
 static bool
