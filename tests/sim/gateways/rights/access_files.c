@@ -16,7 +16,7 @@ access_file_zones(const struct access_file *f, const struct request *q)
 {
 	struct zones z = f->zones[EVERYBODY];
 
-	if (q->has_certificate) {
+	if (q->has_certificate || q->has_login) {
 		z.read |= f->zones[q->user].read;
 		z.write |= f->zones[q->user].write;
 	}
@@ -51,6 +51,11 @@ parse_file(const struct world *w, const struct access_file *f)
 			fprintf(out, "* write %u %c\n", g, *p);
 	for (unsigned i = 0; i <= USERS; i++) {
 		snprintf(who, sizeof(who), i == EVERYBODY ? "*" : "cn:u%u", i);
+		print_rules(out, who, "read", f->zones[i].read);
+		print_rules(out, who, "write", f->zones[i].write);
+	}
+	for (unsigned i = 0; i < USERS; i++) {
+		snprintf(who, sizeof(who), "login:u%u", i);
 		print_rules(out, who, "read", f->zones[i].read);
 		print_rules(out, who, "write", f->zones[i].write);
 	}

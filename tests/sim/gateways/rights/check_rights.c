@@ -77,11 +77,20 @@ has_user(const struct users *t, const struct request *q)
 	       t->secret == q->token.secret;
 }
 
+static bool
+has_password(const struct users *t, const struct request *q)
+{
+	return t->user[q->user].exists &&
+	       t->user[q->user].password == q->token.password;
+}
+
 /* `held` has the zones of the request's lease. */
 static bool
 table_allows(const struct users *t, const struct request *q, struct zones need,
     unsigned held)
 {
+	if (q->has_login)
+		return has_password(t, q);
 	if (q->api == API_RAFTD || q->api == API_KAFKA || t->secret == 0)
 		return true;
 	if (q->kind == REQUEST_SHOW)
@@ -167,7 +176,7 @@ is_write(const struct request *q)
 static bool
 is_local(const struct request *q)
 {
-	return q->is_stale || q->kind == REQUEST_WATCH;
+	return !q->has_login && (q->is_stale || q->kind == REQUEST_WATCH);
 }
 
 /*
@@ -191,7 +200,7 @@ window_of(const struct rights *r, const struct request *q)
 	    .since_ns = q->began_ns,
 	    .checks_lease = true};
 
-	if (is_local(q) || (!q->has_fences && is_write(q)))
+	if (is_local(q) || (!q->has_fences && is_write(q) && !q->has_login))
 		w.first = oldest_applied(r, q);
 	/* A new server must not rely on entries from before its start. */
 	if (w.first < r->joined[q->node])
@@ -341,6 +350,19 @@ check_login(struct rights *r, unsigned user, uint64_t since, struct token *k)
 	return is_unique;
 }
 
+void
+check_kafka_login(
+    struct rights *r, const struct request *q, uint64_t since, bool is_accepted)
+{
+	mark(MARK_RIGHTS_LOGIN);
+	for (uint64_t i = since; i <= r->ledger->last; i++)
+		if (has_password(&r->ledger->moment[i].users, q) == is_accepted)
+			return;
+	world_fail(r->world, "rights: the Kafka login of u%u %s", q->user,
+	    is_accepted ? "succeeds with an invalid password"
+			: "fails with a valid password");
+}
+
 /* ---- watches ------------------------------------------------------------- */
 
 bool
@@ -394,6 +416,8 @@ check_fetched_record(struct rights *r, struct request *q, uint64_t id)
 		fail(r, put, "takes effect without the right");
 	if (put->began_ns > w.since_ns)
 		w.since_ns = put->began_ns;
+	if (q->has_login && put->committed > w.first)
+		w.first = put->committed;
 	check_revealed(r, q, (struct revealed){0, 0}, w);
 }
 

@@ -51,4 +51,8 @@ bool check_login(
 /* Return the index of the last entry that the node has applied. */
 uint64_t node_applied(const struct rights *, unsigned node);
 
+/* Check the result of a Kafka login that began after the entry `since`. */
+void check_kafka_login(
+    struct rights *, const struct request *, uint64_t since, bool is_accepted);
+
 #endif

@@ -14,11 +14,11 @@
 #define FETCH_LEN_MAX 4096
 #define RECORD_TAIL_LEN 5 /* the value, and the number of headers */
 
+static const char *const topics[ZONES] = {"za", "zb", "zc"};
+
 static void
 open_client(struct kafka_client *c, struct task *t, const struct request *q)
 {
-	static const char *const topics[ZONES] = {"za", "zb", "zc"};
-
 	kafka_client_init(c, t);
 	snprintf(c->who, sizeof(c->who), "%s", request_who(q));
 	c->topic = topics[q->zone];
@@ -123,17 +123,26 @@ fetch(struct rights *r, struct kafka_client *c, struct request *q)
 	return KAFKA_NONE;
 }
 
-void
-kafka_send_request(struct rights *r, struct task *t, struct request *q)
+int
+kafka_send_on(struct rights *r, struct kafka_client *c, struct request *q)
 {
-	struct kafka_client c;
 	int error;
 
-	open_client(&c, t, q);
-	error = q->kind == REQUEST_PUT ? produce(r, &c, q) : fetch(r, &c, q);
+	c->topic = topics[q->zone];
+	error = q->kind == REQUEST_PUT ? produce(r, c, q) : fetch(r, c, q);
 	if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED)
 		check_request_denied(r, q);
 	else if (error != KAFKA_NONE)
 		r->topic[q->zone].has_leader = false;
+	return error;
+}
+
+void
+kafka_send_request(struct rights *r, struct task *t, struct request *q)
+{
+	struct kafka_client c;
+
+	open_client(&c, t, q);
+	(void)kafka_send_on(r, &c, q);
 	kafka_client_release(&c);
 }

@@ -12,6 +12,7 @@
  *	gateway_requests.c	send a request as etcd's JSON, or like curl
  *	raftd_requests.c	send a request to raftd itself
  *	kafka_requests.c	send a request as a Kafka client
+ *	kafka_login.c		log in as a Kafka client
  *	change_users.c		root, which changes the table of users
  *	rights_clients.c	the other clients, and the start of all tasks
  */
@@ -26,7 +27,8 @@
 #define ZONE_LEN 3 /* "za/"; three bytes are a prefix in base64, too */
 #define NAME_LEN_MAX 32
 
-/* Client n is the user "un" with the role "rn".  Its certificate is "cn:un". */
+/* Client n is the user "un" with the role "rn".  Its certificate is "cn:un".
+ * The access file has the same rules for "login:un". */
 #define USERS 5
 #define STEADY_USER 0 /* never loses a right that it has */
 #define TOKEN_LEN_MAX 256
@@ -65,6 +67,7 @@ struct request {
 	enum api api;
 	unsigned user, node;
 	bool has_certificate;
+	bool has_login; /* a Kafka client has logged in with token.password */
 	struct token token;
 	unsigned zone, other_zone;
 	char key[NAME_LEN_MAX]; /* a key or a lock in `zone` */
@@ -102,7 +105,7 @@ struct rights {
 	struct request **request;
 	size_t request_count, request_cap;
 	struct task *client[USERS]; /* NULL: not running */
-	unsigned client_count, watcher_count, kafka_count;
+	unsigned client_count, watcher_count, kafka_count, login_count;
 	uint64_t newest_lease;
 	struct topic_view topic[ZONES];
 	unsigned watched_zone[USERS];

@@ -5,6 +5,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "tests/sim/gateways/kafka/requests.h"
+#include "tests/sim/gateways/processes.h"
 #include "tests/sim/gateways/rights/access_files.h"
 #include "tests/sim/gateways/rights/change_users.h"
 #include "tests/sim/gateways/rights/check_rights.h"
@@ -273,6 +275,46 @@ run_kafka_client(struct task *t, void *ctx)
 	}
 }
 
+/* Send requests on one connection, until it fails. */
+static void
+use_kafka_login(struct client *c, struct request q)
+{
+	struct rights *r = c->rights;
+	struct kafka_client k;
+	bool is_open;
+
+	kafka_client_init(&k, c->task);
+	is_open = kafka_log_in(r, &k, &q);
+	while (is_open && task_continues(c->task)) {
+		q.kind = (enum request_kind)ONE_OF(
+		    c->prng, REQUEST_READ, REQUEST_WATCH, REQUEST_PUT);
+		is_open =
+		    kafka_send_on(r, &k, start_request(r, &q)) == KAFKA_NONE;
+		task_think(c->task);
+	}
+	kafka_client_release(&k);
+}
+
+/* Log in with the current password, or sometimes with the previous one. */
+static void
+run_kafka_user(struct task *t, void *ctx)
+{
+	struct rights *r = ctx;
+	struct client c = {r, t, &t->prng, r->login_count++, {.text = ""}};
+	struct request q = {
+	    .api = API_KAFKA, .user = c.user, .has_login = true};
+
+	for (task_think(t); task_continues(t); task_think(t)) {
+		if (prng_below(c.prng, 4) != 0)
+			q.token.password =
+			    ledger_now(r->ledger)->users.user[c.user].password;
+		q.node = draw_node(&c);
+		q.zone = draw_zone(&c, &q);
+		kafka_choose_node(r, t, &q);
+		use_kafka_login(&c, q);
+	}
+}
+
 /* ---- the workload -------------------------------------------------------- */
 
 /* Start the spare server, which serves clients until the operator adds it. */
@@ -308,6 +350,8 @@ start_clients(struct world *w)
 		task_start(w, "watcher", run_watcher, r);
 		if (w->conf.reload_ms != 0)
 			task_start(w, "Kafka client", run_kafka_client, r);
+		if (has_kafka_logins(w))
+			task_start(w, "Kafka user", run_kafka_user, r);
 	}
 	return r;
 }

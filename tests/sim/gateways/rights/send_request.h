@@ -40,6 +40,12 @@ bool raftd_watch(
 void kafka_choose_node(struct rights *, struct task *, struct request *);
 /* Send a put as Produce, and a read or a watch as Fetch. */
 void kafka_send_request(struct rights *, struct task *, struct request *);
+/* Do the same on the connection of a client.  Return the error code. */
+struct kafka_client;
+int kafka_send_on(struct rights *, struct kafka_client *, struct request *);
+/* Connect a new client to q->node, and log in with q->token.password. */
+bool kafka_log_in(
+    struct rights *, struct kafka_client *, const struct request *q);
 /* Log in with token->password.  After a failure, the token is empty. */
 void gateway_login(struct rights *, struct task *, const struct request *as,
     struct token *token);
