@@ -8,7 +8,9 @@
  * be free.  Each response must belong to a request.
  *
  * If the input contains the word "rules", the client may use only names that
- * begin with t.  With the word "old", the cluster has no fences yet.
+ * begin with t.  With the word "old", the cluster has no fences yet.  With
+ * the word "login", clients can log in; with "stranger", they must.  The user u
+ * has the password p.
  */
 #include <assert.h>
 #include <event2/event.h>
@@ -22,17 +24,23 @@
 #include "raftd/gateway_common/os/os_process.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/login/sasl.h"
 #include "raftd/kafka/protocol/kafka_types.h"
 #include "tests/fuzz/fake_raftd.h"
 
 #define TURNS 24
 #define REQUESTS_MAX 16
+#define RAW_MARK 0xff	/* begins a message of SASL without a header */
 #define PLACE "0 0 1=2" /* one partition, in group 2 */
 #define TRANSACTION "7 1 7 0 1000 0 open 5 2 +1,2" /* producer 7, epoch 1 */
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static struct kafka kafka;
+static bool is_stranger;
+static struct process_job job;
+static struct timer job_timer;
+static bool (*start_real_timer)(struct timer *, uint64_t ns);
 
 static void
 put_topics(struct mp_buf *b)
@@ -160,6 +168,88 @@ load_rules(void)
 }
 
 static void
+add_user(void)
+{
+	struct password_input in = {.table = &kafka.users.table,
+	    .user = mp_span("u", 1),
+	    .password = mp_span("p", 1),
+	    .is_new = true,
+	    .cost = {"$1$", 1}};
+	struct auth_change c = {.has_add = true};
+	struct password_work w;
+	struct mp_buf b;
+
+	kafka.process.env->password_cost = in.cost;
+	assert(password_prepare(&w, &in));
+	password_compute(&w);
+	c.add = (struct auth_row){AUTH_USER, in.user,
+	    mp_span(w.hash, strlen(w.hash)),
+	    mp_span(w.secrets, sizeof(w.secrets)), 1};
+	mp_buf_init(&b);
+	auth_table_write(in.table, &c, &b);
+	assert(
+	    auth_table_read(&kafka.users.table, mp_span(b.data, b.len)) == 0);
+	mp_buf_release(&b);
+}
+
+static bool
+identify_stranger(struct conn *c)
+{
+	return !c->process->has_logins || !is_stranger;
+}
+
+/* Use no thread and no random nonce, so that an input has one outcome. */
+static void
+finish_job(void *ctx)
+{
+	(void)ctx;
+	job.work(job.ctx);
+	job.done(job.ctx);
+}
+
+static bool
+start_job(struct process *d, const struct process_job *j)
+{
+	(void)d;
+	job = *j;
+	timer_fire(&job_timer);
+	return true;
+}
+
+static bool
+read_zeros(const struct process *d, void *out, size_t len)
+{
+	(void)d;
+	memset(out, 0, len);
+	return true;
+}
+
+/* Skip the delay of a failed login, during which requests would pile up. */
+static bool
+start_timer(struct timer *t, uint64_t ns)
+{
+	const bool skips = kafka.process.has_logins && t->period_ns == 0 &&
+			   ns == SASL_FAILURE_DELAY_MS * TIMER_MS;
+
+	return start_real_timer(t, skips ? 0 : ns);
+}
+
+static void
+allow_logins(void)
+{
+	struct process_env *env = kafka.process.env;
+
+	add_user();
+	timer_init(&job_timer, &kafka.process, finish_job, NULL);
+	env->conn_identify = identify_stranger;
+	env->job_start = start_job;
+	start_real_timer = env->timer_start;
+	env->timer_start = start_timer;
+	env->random = read_zeros;
+	kafka.is_insecure = true;
+}
+
+static void
 start_gateway(void)
 {
 	struct streams *s = &kafka.cluster.streams[0];
@@ -170,6 +260,7 @@ start_gateway(void)
 	    fake_raftd_start(os_of(&kafka.process)->base, put_reply));
 	timer_stop(kafka.cluster.timer);
 	load_rules();
+	allow_logins();
 	kafka.process.is_unix = true;
 	kafka.process.connections_max = 4;
 	kafka.process.value_len_max = 4096;
@@ -203,12 +294,26 @@ write_requests(struct mp_buf *b, const uint8_t *data, size_t size)
 		s = kt_text(&f);
 		if (f.is_bad || s.len < 4)
 			break;
+		if (s.p[0] == RAW_MARK && kafka.process.has_logins) {
+			kt_put_i32(b, (int32_t)s.len - 1);
+			mp_put_raw(b, s.p + 1, s.len - 1);
+			continue;
+		}
 		kt_put_i32(b, (int32_t)s.len + 4);
 		mp_put_raw(b, s.p, 4);
 		kt_put_i32(b, count++);
 		mp_put_raw(b, s.p + 4, s.len - 4);
 	}
 	return count;
+}
+
+/* Return true if the input may contain messages without a header. */
+static bool
+has_raw_messages(const uint8_t *data, size_t size)
+{
+	return kafka.process.has_logins &&
+	       (memmem(data, size, "\0\x11\0\0", 4) != NULL ||
+		   memchr(data, RAW_MARK, size) != NULL);
 }
 
 /* Check that the responses are complete and in the order of the requests. */
@@ -242,6 +347,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		start_gateway();
 	if (size > 60000)
 		return 0;
+	is_stranger = memmem(data, size, "stranger", 8) != NULL;
+	kafka.process.has_logins =
+	    is_stranger || memmem(data, size, "login", 5) != NULL;
 	kafka.rules.wanted = memmem(data, size, "rules", 5) != NULL;
 	kafka.cluster.level = kafka.cluster.streams[0].level =
 	    memmem(data, size, "old", 3) != NULL ? FSM_LEVEL_TRANSACTIONS
@@ -269,7 +377,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	assert(kafka.process.connections == 0);
 	assert(kafka.input_bytes < 4 * kafka.in_max);
 	/* The end of the connection may have cut off a response. */
-	if (out.len < 65536)
+	if (out.len < 65536 && !has_raw_messages(data, size))
 		check_replies(&out, count);
 	mp_buf_release(&in);
 	mp_buf_release(&out);

@@ -20,6 +20,7 @@ jq '.members[0].address = "unix:/elsewhere"' "$T/wanted" >"$T/moved"
 members=$(raftctl members -j | jq -r '"\(.id)=\(.address)"' | paste -sd ,)
 printf '#!/bin/sh\necho edited >"$1"\n' >"$T/editor"
 chmod +x "$T/editor"
+echo secret >"$T/password"
 EDITOR=$T/editor
 export EDITOR
 
@@ -77,6 +78,11 @@ cat >"$T/verbs" <<END
 1 group drain 9
 0 group rm orders
 1 group rm orders
+0 user add u --password-file $T/password
+0 user passwd u --password-file $T/password
+0 user ls
+0 user rm u
+1 user rm u
 0 status
 0 status --all
 0 members

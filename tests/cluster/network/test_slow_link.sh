@@ -228,6 +228,13 @@ run_certificates() {
 	far '*alice*' raftctl cert ls
 }
 
+run_users() {
+	echo secret | far '' raftctl user add alice
+	echo other | far '' raftctl user passwd alice
+	far '*alice*' raftctl user ls
+	far '' raftctl user rm alice
+}
+
 run_loadgen() {
 	far '{"ops":4,*"errors":{}*' loadgen run -j --clients 2 --ops 4
 }
@@ -253,7 +260,7 @@ lease=$(raftctl -t 60s lease grant 2m)
 ok "the first cluster is healthy" raftctl -t 60s wait healthy
 slow_down 1,2,3
 for name in keys bulk topics topic_settings topic_removal topic_restore locks \
-    jobs monitoring waits backups certificates loadgen; do
+    jobs monitoring waits backups certificates users loadgen; do
 	start run_$name
 done
 
