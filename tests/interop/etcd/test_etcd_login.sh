@@ -1,0 +1,33 @@
+#!/bin/sh
+# test_etcd_login.sh: etcdctl uses TLS with a password instead of a certificate.
+# long: needs etcdctl
+. "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/fetched.sh"
+needs_programs "etcdctl with a password" etcdctl
+
+printf '%s\n' "uid:$(id -u) admin" 'cn:admin admin' 'login:root write * a' \
+    >"$T/access"
+lab -n 1 --tls -- --gateway 127.0.0.1:0 --gateway-login --access "$T/access"
+raftctl -t 60s wait healthy >/dev/null
+url=https://$(raftctl -t 10s status -j | jq -r .gateway)
+etcd_client() { # ARGUMENT...
+	ETCDCTL_API=3 etcdctl --endpoints "$url" --cacert "$RAFT_TLS_CA" \
+	    --dial-timeout 30s --command-timeout 30s "$@" 2>&1
+}
+echo secret | raftctl -t 30s user add root
+for command in 'user grant-role root root' 'auth enable'; do
+	# shellcheck disable=SC2086 # the command has several words
+	ok "a certificate allows '$command'" etcd_client \
+	    --cert "$RAFT_TLS_CERT" --key "$RAFT_TLS_KEY" $command
+done
+is "a password allows what its rule allows" \
+    "$(etcd_client --user root:secret put a 1)" OK
+like "the rule limits the role root" \
+    "$(etcd_client --user root:secret put b 1)" "*permission denied*"
+like "a user can list the members" \
+    "$(etcd_client --user root:secret member list)" "*$url*"
+like "a wrong password fails" "$(etcd_client --user root:wrong get a)" \
+    "*authentication failed*"
+like "a client without a password gets nothing" "$(etcd_client get a)" \
+    "*user name is empty*"
+end
