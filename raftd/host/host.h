@@ -205,7 +205,8 @@ void host_client_traced(struct host *, uint64_t client, const struct frame *,
 void host_client_gone(struct host *, uint64_t client);
 /*
  * End the open reads, long polls and watches for which allows() returns false,
- * with WIRE_DENIED.  Call this when the rights of clients have changed.
+ * with WIRE_DENIED.  Also end such commands that wait for work.  Call this when
+ * the rights of clients have changed.
  */
 typedef bool host_review_cb(
     uint64_t client, struct mp_span method, struct mp_span params, void *ctx);
@@ -502,6 +503,8 @@ struct raft_status;
 const struct fsm_ops *host_machine(const struct host *);
 /* Return the replicated time of the applied state, in ms. */
 uint64_t host_replicated_ms(const struct host *);
+/* Return the current replicated time, which also advances without entries. */
+uint64_t host_replicated_now(const struct host *);
 /*
  * Call fsm_key_ops.visit_client_lease on the applied state, and return its
  * result.  On a leader that has applied all committed entries, return -ENOENT

@@ -444,6 +444,7 @@ queue_close(struct conn *c)
 		remove_request(q, r);
 		detach_request(r);
 	}
+	free(q->refused);
 	sasl_release(q);
 	free(q);
 }

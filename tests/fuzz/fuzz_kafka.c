@@ -32,6 +32,10 @@
 #define REQUESTS_MAX 16
 #define RAW_MARK 0xff	/* begins a message of SASL without a header */
 #define PLACE "0 0 1=2" /* one partition, in group 2 */
+/* the same for topics that begin with s, with all settings of producers */
+#define SETTINGS                           \
+	"0 0 given=max.message.bytes:200;" \
+	"message.timestamp.type:LogAppendTime; 1=2"
 #define TRANSACTION "7 1 7 0 1000 0 open 5 2 +1,2" /* producer 7, epoch 1 */
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -60,7 +64,8 @@ put_entries(struct mp_buf *b)
 {
 	mp_put_str(b, "entries");
 	mp_put_array(b, 1);
-	mp_put_map(b, 3);
+	mp_put_map(b, 4);
+	mp_put_kv_u64(b, "count", 1);
 	mp_put_kv_u64(b, "offset", 3);
 	mp_put_kv_u64(b, "time", 5);
 	mp_put_str(b, "values");
@@ -89,7 +94,8 @@ put_readers(struct mp_buf *b)
 static void
 put_record(struct mp_buf *b, const char *key, const char *value)
 {
-	mp_put_map(b, 3);
+	mp_put_map(b, 4);
+	mp_put_kv_u64(b, "create_rev", 9);
 	mp_put_kv_str(b, "key", key);
 	mp_put_kv_str(b, "value", value);
 	mp_put_kv_u64(b, "mod_rev", 9);
@@ -118,23 +124,68 @@ gets_key(const struct frame *f, const char *prefix)
 	       memcmp(key.p, prefix, strlen(prefix)) == 0;
 }
 
+/* Write the reply for a survey of transactions.  Return false for others. */
+static bool
+put_survey(struct mp_buf *b, const struct frame *f)
+{
+	static const char records[] = TRANSACTION_RECORDS;
+
+	if (mp_span_eq(f->method, "stream.producers")) {
+		mp_put_map(b, 2);
+		mp_put_kv_bool(b, "exists", true);
+		mp_put_str(b, "producers");
+		mp_put_array(b, 1);
+		mp_put_map(b, 2);
+		mp_put_kv_u64(b, "producer", 7);
+		mp_put_kv_u64(b, "first", 3);
+	} else if (mp_span_eq(f->method, "stream.held") &&
+		   memchr(f->params.p, 't', f->params.len) != NULL) {
+		mp_put_map(b, 1);
+		mp_put_str(b, "partitions");
+		mp_put_array(b, 1);
+		mp_put_array(b, 2);
+		mp_put_str(b, "t");
+		mp_put_u64(b, 0);
+	} else if (mp_span_eq(f->method, "list") &&
+		   memmem(f->params.p, f->params.len, records,
+		       sizeof(records) - 1) != NULL) {
+		mp_put_map(b, 2);
+		mp_put_kv_bool(b, "more", false);
+		mp_put_str(b, "records");
+		mp_put_array(b, 1);
+		put_record(b, TRANSACTION_RECORDS "t", TRANSACTION);
+	} else {
+		return false;
+	}
+	return true;
+}
+
 static void
 put_reply(struct mp_buf *b, const struct frame *f)
 {
 	frame_put_ok(b, f->msgid);
+	if (put_survey(b, f))
+		return;
 	/* Topics and transactional IDs that begin with n do not exist. */
 	if (gets_key(f, OWN_KEYS_TOPICS "n") ||
 	    gets_key(f, TRANSACTION_RECORDS "n")) {
 		mp_put_nil(b);
 		return;
 	}
-	mp_put_map(b, 15);
+	mp_put_map(b, 18);
+	mp_put_kv_u64(b, "create_rev", 9);
+	mp_put_str(b, "events");
+	mp_put_array(b, 1);
+	put_record(b, "raftkit/topics/t", PLACE);
 	mp_put_kv_u64(b, "rev", 9);
 	mp_put_kv_u64(b, "mod_rev", 9);
 	mp_put_kv_u64(b, "group", 2);
 	mp_put_kv_bool(b, "more", false);
-	mp_put_kv_str(
-	    b, "value", gets_key(f, TRANSACTION_RECORDS) ? TRANSACTION : PLACE);
+	mp_put_kv_str(b, "value",
+	    gets_key(f, TRANSACTION_RECORDS)   ? TRANSACTION
+	    : gets_key(f, OWN_KEYS_TOPICS "s") ? SETTINGS
+					       : PLACE);
+	mp_put_kv_bool(b, "duplicate", true);
 	put_records(b);
 	mp_put_kv_bool(b, "succeeded", true);
 	mp_put_kv_u64(b, "offset", 3);
@@ -353,7 +404,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	kafka.rules.wanted = memmem(data, size, "rules", 5) != NULL;
 	kafka.cluster.level = kafka.cluster.streams[0].level =
 	    memmem(data, size, "old", 3) != NULL ? FSM_LEVEL_TRANSACTIONS
-						 : FSM_LEVEL_FENCES;
+						 : FSM_LEVEL_LAST;
 	mp_buf_init(&in);
 	mp_buf_init(&out);
 	count = write_requests(&in, data, size);
@@ -370,10 +421,13 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	(void)close(pair[1]);
 	/* The gateway completes the client's requested changes one after the
-	 * other. */
-	for (int i = 0; i < 2000 && kafka.process.connections > 0; i++)
+	 * other.  Some of them wait for a timer. */
+	for (int i = 0; i < 7000 && kafka.process.connections > 0; i++) {
+		if (i >= 2000)
+			(void)usleep(1000);
 		(void)event_base_loop(
 		    os_of(&kafka.process)->base, EVLOOP_NONBLOCK);
+	}
 	assert(kafka.process.connections == 0);
 	assert(kafka.input_bytes < 4 * kafka.in_max);
 	/* The end of the connection may have cut off a response. */

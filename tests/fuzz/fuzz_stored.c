@@ -13,8 +13,8 @@
 #include "raftctl/command/keys/etcd_output.h"
 #include "raftctl/command/topics/kafka_batch.h"
 #include "raftctl/lib/users/auth_table.h"
-#include "raftctl/lib/wire/partition_record.h"
 #include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/wire/topic_settings.h"
 #include "raftd/gateway/auth/auth_token.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/coordinator/group_record.h"
@@ -107,7 +107,7 @@ parse_topic(struct mp_span value)
 	partition_record_change(&b, value, &p.settings);
 	assert(partition_record_read(span_of(&b), &again) == 0);
 	assert(again.parts == p.parts);
-	assert(memcmp(&again.settings, &p.settings, sizeof(p.settings)) == 0);
+	assert(settings_equal(&again.settings, &p.settings));
 	assert(p.parts == 0 || memcmp(again.at, p.at, p.parts) == 0);
 	partition_record_release(&again);
 	partition_record_release(&p);
@@ -262,7 +262,7 @@ compact_batch(struct mp_span value)
 		return;
 	mp_buf_init(&b);
 	mp_put_raw(&b, value.p, value.len);
-	batch_set_last_time(&b, 1);
+	batch_set_last_time(&b, 1, false);
 	stored.data = span_of(&b);
 	stored.stored_len = b.len;
 	if (batch_read_stored(stored.data, &head) == KAFKA_NONE)

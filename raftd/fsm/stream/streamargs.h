@@ -37,6 +37,8 @@ enum stream_method {		       /* bits */
 	STREAM_END = 1 << 20,
 	STREAM_OVERDUE = 1 << 21,
 	STREAM_FENCE = 1 << 22,
+	STREAM_PRODUCERS = 1 << 28,
+	STREAM_HELD = 1 << 29,
 	STREAM_CHANGES = 1 << 30,
 };
 /* commands of streamclean.c */
@@ -70,13 +72,15 @@ struct stream_args {
 	enum stream_method method;
 	struct mp_span topic; /* topic, reader, owner or prefix */
 	uint64_t partition;
-	uint64_t offset; /* also a time, or the number of a transaction */
+	uint64_t offset; /* also a time, a producer, or a transaction */
 	struct mp_span data;
 	struct mp_span raw; /* array of values, partitions or positions */
 	struct mp_cur list; /* cursor at the first element of raw */
 	uint32_t list_count;
 	unsigned given;
 	uint64_t count, time, producer, epoch, seq;
+	uint64_t resume; /* not 0: an unknown producer may have any `seq` */
+	uint64_t from;	 /* a search ignores the records before this offset */
 	uint64_t retention_ms, retention_bytes;
 	uint64_t bytes_max, wait, bytes_min, limit;
 	struct mp_span after;
@@ -84,7 +88,7 @@ struct stream_args {
 	uint64_t topic_id;   /* 0: none, see streamids.h */
 	uint64_t generation; /* 0: none, see stream_reader_fence() */
 	uint64_t members; /* not 0: list the members instead of the positions */
-	uint64_t version, cleanup, lag_ms, tombstone_ms;
+	uint64_t version, cleanup, lag_ms, lag_max_ms, tombstone_ms;
 	uint64_t run, pieces, tombstones;
 	uint64_t brief; /* not 0: a read may stop at the end of a segment */
 	/* options of transactions, for streamtxn.h */
@@ -105,6 +109,7 @@ struct listed_position {
 	struct mp_span topic, metadata;
 	uint64_t partition, offset;
 	uint64_t topic_id; /* 0: none */
+	int32_t epoch;	   /* STREAM_NO_EPOCH: none */
 };
 
 /* The parameters of a method before its options. */

@@ -51,7 +51,9 @@ struct conn;
 struct fetch_entry;
 struct kafka;
 struct part;
+struct refused_batch;
 struct request;
+struct request_copy;
 struct transaction;
 TAILQ_HEAD(request_list, request);
 
@@ -73,6 +75,7 @@ enum {
 	NEEDS_READ_GROUP = 1 << 5,  /* read its name */
 	NEEDS_WRITE_GROUP = 1 << 6, /* write its name */
 	NEEDS_TRANSACTION = 1 << 7, /* write the transactional ID */
+	NEEDS_READ_TRANSACTION = 1 << 10,
 	/* without an object: the right for at least one key */
 	NEEDS_READ_ANY = 1 << 8,
 	NEEDS_WRITE_ANY = 1 << 9,
@@ -103,6 +106,8 @@ struct api {
 	/* First version with the compact encoding (kt_compact()).  0: no
 	 * supported version uses it; COMPACT_ALWAYS: all versions use it. */
 	int16_t compact_from;
+	/* First version that names topics only by UUID (topic_ids.h), or 0. */
+	int16_t uuids_from;
 	bool overlaps; /* requests of this kind may run in parallel */
 	bool changes;  /* a write: it continues if the client disconnects */
 	bool needs_no_cluster; /* needs no information about the cluster */
@@ -143,6 +148,8 @@ struct request_queue {
 	 * hash of its ID, and its number or 0. */
 	uint32_t transaction_id;
 	uint64_t transaction_number;
+	struct refused_batch *refused; /* see resume_sequence.h */
+	unsigned refusals;
 	uint64_t responded_ns; /* last time that a response was being sent */
 	bool is_output_ended;
 	struct login login;
@@ -163,6 +170,8 @@ struct part {
 	uint32_t topic_number;
 	struct mp_span topic; /* points into the request, like `data` */
 	struct mp_span data;
+	/* UUID of the topic, in the request; NULL: the request has a name */
+	const uint8_t *uuid;
 	int32_t number;
 	int64_t offset, time;
 	int64_t start, end; /* offsets of the partition; -1: unknown */
@@ -181,7 +190,8 @@ struct part {
 	bool has_created_without_id; /* see write_removal() */
 	/* For add_partitions.c: the new total number of partitions. */
 	uint32_t parts_wanted;
-	bool is_new; /* the topic is to be created */
+	bool is_new;		 /* the topic is to be created */
+	int32_t committed_epoch; /* leader epoch of a committed offset */
 	/* For add_partitions.c and find_partitions.c: `attempts` counts the
 	 * waits for the removal of a deleted topic.  The next wait watches the
 	 * first group for changes after revision `rev`. */
@@ -194,6 +204,7 @@ struct part {
 	 * numbers its batches, and does its own retries.  may_overtake: an
 	 * earlier request was open when the append was sent. */
 	bool is_forwarded, is_idempotent, may_overtake;
+	bool may_resume;    /* see resume_sequence.h */
 	uint32_t bytes_max; /* this and the following members are for fetch.c */
 	uint32_t count;	    /* number of records */
 	/* first offset of an open transaction, and the offset after the last
@@ -257,13 +268,18 @@ struct request {
 	uint32_t next_part; /* the search for parts to read resumes here */
 	/* Called once instead of respond() when no call is open. */
 	void (*next)(struct request *);
+	/* for topic_ids_resolve() */
+	struct {
+		void (*next)(struct request *);
+		uint64_t updates;    /* of the index, before the wait */
+		uint64_t leader_rev; /* UINT64_MAX: not asked yet */
+	} ids;
+	struct request_copy *copies; /* see request_copy() */
 	/* for partitions_look_up() */
 	enum partitions_lookup lookup;
 	bool creates_all;
 	uint32_t timeout_ms; /* time limit from the request */
 	uint64_t began_ns;
-	size_t list_at; /* a list with `listed` elements begins here in `out` */
-	int32_t listed;
 	void *state; /* private to the API */
 	TAILQ_ENTRY(request) entry;
 };
@@ -288,6 +304,9 @@ void request_count_output(struct request *, int64_t len);
  */
 enum kafka_error request_count_unpacked(struct request *, size_t len);
 
+/* Return a copy that belongs to the request, or {NULL, 0} if out of memory. */
+struct mp_span request_copy(struct request *, struct mp_span);
+
 /* Return true if the client has disconnected, and gets no response. */
 bool request_is_abandoned(const struct request *);
 /* Return the name of the client, as in raftd.access(5). */
@@ -300,11 +319,20 @@ request_is_compact(const struct request *r)
 	return r->api->compact_from != 0 && r->version >= r->api->compact_from;
 }
 
+/* Return true if the request and its response have UUIDs instead of names. */
+static inline bool
+request_has_uuids(const struct request *r)
+{
+	return r->api->uuids_from != 0 && r->version >= r->api->uuids_from;
+}
+
 /* Write the throttle time if the version of the request is at least `since`. */
 void request_put_throttle_time(struct request *, int16_t since);
 
 /* Return true if a read of this partition needs the option `uncommitted`. */
 bool part_reads_uncommitted(const struct part *);
+/* Return the option `topic_id` for a read of this partition, or 0. */
+uint64_t part_read_id(const struct part *);
 /* Return true if the part's `topic` and `number` are valid for raftd. */
 bool part_is_valid(const struct part *);
 /* Compare two parts by topic and number, for qsort() and bsearch(). */
@@ -326,6 +354,7 @@ bool request_reserve_parts(struct request *, uint32_t count);
  * partition.  The callback `read` reads the fields that follow the partition
  * number; it is NULL if the list contains only numbers.  Return false if the
  * request was rejected.  A null list has no parts, and r->part is then NULL.
+ * If the request has UUIDs, the parts have no names until topic_ids_resolve().
  */
 bool request_read_parts(struct request *, size_t part_len_min,
     void (*read)(struct request *, struct part *));
@@ -394,6 +423,14 @@ void request_put_options(struct mp_buf *, const struct part *, uint32_t more);
  * Return false if out of memory.
  */
 bool request_delay(struct request *, uint32_t ms);
+/* Continue with next() after the other events, or reject the request. */
+void request_yield(struct request *, void (*next)(struct request *));
+/*
+ * Return true if a request that handles its elements one by one has used its
+ * time, or if its response is large.  The remaining elements then get an error
+ * that the client retries.
+ */
+bool request_is_exhausted(const struct request *);
 /* Return true if a later request of the connection has started. */
 bool request_is_followed(const struct request *);
 bool request_is_younger(const struct request *, uint32_t limit_ms);

@@ -312,15 +312,16 @@ load_page(struct kafka *k, const struct streams *s)
 }
 
 /*
- * Update the state of a stream group whose leader is known.  Drop its consumer
- * groups after each election, even if this server has won again, because
- * another server may have changed them in between.
+ * Update the state of a stream group that is lost or has a known leader.  Drop
+ * its consumer groups after each election, even if this server has won again,
+ * because another server may have changed them in between.
  */
 static void
 update_home(struct kafka *k, const struct streams *s)
 {
 	struct home *h = home_of(k, s);
-	const bool leads = !s->is_deleted && s->leader == k->cluster.self;
+	const bool leads = !s->is_deleted && !s->contact.is_lost &&
+			   s->leader == k->cluster.self;
 
 	if (s->level < FSM_LEVEL_GATEWAYS) /* there is nothing to load */
 		h->term = s->term;
@@ -348,19 +349,17 @@ static void
 update_homes(struct kafka *k)
 {
 	for (unsigned i = 0; i < k->cluster.groups; i++)
-		if (k->cluster.streams[i].leader != -1)
+		if (k->cluster.streams[i].leader != -1 ||
+		    k->cluster.streams[i].contact.is_lost)
 			update_home(k, &k->cluster.streams[i]);
 }
 
 bool
-coordinator_recheck(struct request *r)
+coordinator_recheck_group(struct request *r, struct mp_span group)
 {
 	struct kafka *k = r->kafka;
-	const struct kt_reader unread = r->reader;
-	const struct mp_span group = field_text(r);
 	const struct streams *s = coordinator_streams(k, group);
 
-	r->reader = unread;
 	update_homes(k);
 	if (s == NULL || coordinator_is_here(k, group))
 		return false;
@@ -372,6 +371,41 @@ coordinator_recheck(struct request *r)
 	r->is_rechecked = true;
 	cluster_refresh(r, s->group);
 	return true;
+}
+
+bool
+coordinator_recheck(struct request *r)
+{
+	const struct kt_reader unread = r->reader;
+	const struct mp_span group = field_text(r);
+
+	r->reader = unread;
+	return coordinator_recheck_group(r, group);
+}
+
+uint64_t
+coordinator_list_version(struct kafka *k)
+{
+	uint64_t version = 1;
+
+	update_homes(k);
+	for (unsigned i = 0; i < k->cluster.groups; i++) {
+		const struct streams *s = &k->cluster.streams[i];
+		const struct home *h = home_of(k, s);
+
+		if (!s->is_deleted &&
+		    (s->leader == -1 || (h->leads && !h->is_loaded)))
+			return 0;
+		version += 2 * h->tenure - h->leads;
+	}
+	return version;
+}
+
+bool
+coordinator_delays_list(struct request *r)
+{
+	return coordinator_list_version(r->kafka) == 0 &&
+	       request_may_retry(r, WAIT_MS) && request_delay(r, PAUSE_MS);
 }
 
 /* ---- storing ------------------------------------------------------------- */
@@ -459,8 +493,7 @@ is_deposed(const struct client_reply *r)
 static enum store_result
 result_of_store(const struct client_reply *r)
 {
-	/* A group whose name raftd refuses can never be stored. */
-	if (r->status == WIRE_OK || r->status == WIRE_USAGE)
+	if (r->status == WIRE_OK)
 		return STORE_DONE;
 	return is_refused(r) ? STORE_REFUSED : STORE_FAILED;
 }

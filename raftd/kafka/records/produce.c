@@ -22,6 +22,8 @@
 #include "raftd/kafka/protocol/batch_records.h"
 #include "raftd/kafka/protocol/old_messages.h"
 #include "raftd/kafka/protocol/record_batch.h"
+#include "raftd/kafka/records/produce_settings.h"
+#include "raftd/kafka/records/resume_sequence.h"
 #include "raftd/kafka/transactions/transaction_steps.h"
 
 #define APPEND_MS_MIN 1000 /* a shorter timeout would not cover an election */
@@ -59,7 +61,7 @@ on_append(struct request *r, struct part *p, const struct client_reply *reply)
 {
 	struct mp_span cause = {NULL, 0};
 	uint64_t offset = 0, start = 0;
-	bool succeeded;
+	bool succeeded, is_duplicate;
 	struct mp_map m;
 
 	partitions_check_reply(r, p, reply);
@@ -88,9 +90,14 @@ on_append(struct request *r, struct part *p, const struct client_reply *reply)
 		p->error = KAFKA_NOT_ENOUGH_REPLICAS;
 		p->is_due = true;
 	}
+	if (p->error == KAFKA_UNKNOWN_PRODUCER && resume_remember(p))
+		p->error = KAFKA_NOT_ENOUGH_REPLICAS;
 	/* Java's producer needs the start to recover from UNKNOWN_PRODUCER.
 	 * Without it, the producer repeats the batch until its timeout. */
 	p->start = (int64_t)start;
+	if (p->time >= 0 && p->error == KAFKA_NONE &&
+	    mp_get_bool(&m, "duplicate", &is_duplicate) == 0 && is_duplicate)
+		produce_recall_time(p);
 }
 
 /*
@@ -123,11 +130,10 @@ convert_batch(struct request *r, struct mp_span *data, struct batch *batch,
  * remaining batches again.
  */
 static enum kafka_error
-check_records(const struct part *p, const struct batch *batch, size_t *work,
-    int64_t *last_time)
+check_records(const struct part *p, const struct topic *t,
+    const struct batch *batch, size_t *work, int64_t *last_time)
 {
 	const struct kafka *k = p->request->kafka;
-	const struct topic *t = partitions_find(k, p->topic);
 	bool is_compacted =
 	    t != NULL && t->layout.settings.cleanup != CLEANUP_DELETE;
 	struct batch_records records;
@@ -147,18 +153,21 @@ check_records(const struct part *p, const struct batch *batch, size_t *work,
 
 /*
  * Correct the largest time and the timestamp type in the header, as Kafka does,
- * because searches by time rely on them.  The new batch is stored in `made`.
+ * because searches by time rely on them.  append_time is -1 for CreateTime.
+ * The new batch is stored in `made`.
  */
 static enum kafka_error
 correct_time(struct mp_span *data, struct batch *batch, int64_t last_time,
-    struct mp_buf *made)
+    int64_t append_time, struct mp_buf *made)
 {
-	if (!batch->has_append_time &&
+	if (append_time < 0 && !batch->has_append_time &&
+	    !batch->has_merged_times &&
 	    batch->time == (last_time > 0 ? (uint64_t)last_time : 0))
 		return KAFKA_NONE;
 	if (made->len == 0)
 		mp_put_raw(made, data->p, data->len);
-	batch_set_last_time(made, last_time);
+	batch_set_last_time(
+	    made, append_time < 0 ? last_time : append_time, append_time >= 0);
 	if (made->failed)
 		return KAFKA_NOT_ENOUGH_REPLICAS;
 	*data = mp_span(made->data, made->len);
@@ -187,29 +196,56 @@ check_transactional(
 		   : error;
 }
 
+/*
+ * Refuse a batch without the transactional flag if the request names the ID of
+ * its producer, and that producer is fenced or has an open transaction.
+ */
+static enum kafka_error
+check_plain(const struct transaction *t, const struct batch *batch)
+{
+	const enum kafka_error error =
+	    transaction_check_producer(t, batch->producer, batch->epoch);
+
+	if (batch->producer < 0 || error == KAFKA_INVALID_PRODUCER_MAPPING)
+		return KAFKA_NONE;
+	if (error == KAFKA_NONE && t->record.state == TRANSACTION_OPEN)
+		return KAFKA_INVALID_TRANSACTION_STATE;
+	return error == KAFKA_COORDINATOR_NOT_AVAILABLE
+		   ? KAFKA_NOT_ENOUGH_REPLICAS
+		   : error;
+}
+
 static void
 append_batch(struct request *r, struct part *p, size_t *work)
 {
+	const struct topic *t = partitions_find(r->kafka, p->topic);
 	struct mp_span data = p->data;
+	const bool resumes = p->may_resume && resume_is_supported(p);
 	bool has_producer, has_time;
 	struct mp_buf b, made;
 	struct batch batch;
 	int64_t last_time = -1;
 
 	mp_buf_init(&made);
-	p->error = convert_batch(r, &data, &batch, &made);
+	p->error = produce_apply_settings(p, t);
 	if (p->error == KAFKA_NONE)
-		p->error = check_records(p, &batch, work, &last_time);
+		p->error = convert_batch(r, &data, &batch, &made);
 	if (p->error == KAFKA_NONE)
-		p->error = correct_time(&data, &batch, last_time, &made);
+		p->error = check_records(p, t, &batch, work, &last_time);
+	if (p->error == KAFKA_NONE)
+		p->error =
+		    correct_time(&data, &batch, last_time, p->time, &made);
 	if (p->error == KAFKA_NONE && batch.is_transactional)
 		p->error = check_transactional(r, p, &batch);
+	else if (p->error == KAFKA_NONE && r->transaction != NULL)
+		p->error = check_plain(r->transaction, &batch);
 	if (p->error != KAFKA_NONE) {
 		mp_buf_release(&made);
 		return;
 	}
 	has_producer = batch.producer >= 0;
 	p->is_idempotent = has_producer;
+	p->count = batch.count;
 	p->may_overtake = has_producer && follows_open_request(r);
 	has_time = batch.time > 0;
 	if (has_producer && p->is_forwarded) {
@@ -221,7 +257,7 @@ append_batch(struct request *r, struct part *p, size_t *work)
 	mp_put_bin(&b, data.p, data.len);
 	mp_buf_release(&made);
 	request_put_options(&b, p,
-	    1 + has_time + (has_producer ? 3 : 0) +
+	    1 + has_time + resumes + (has_producer ? 3 : 0) +
 		(batch.is_transactional ? TRANSACTION_OPTIONS : 0));
 	if (batch.is_transactional)
 		transaction_put_options(&b, r->transaction);
@@ -233,6 +269,8 @@ append_batch(struct request *r, struct part *p, size_t *work)
 		mp_put_kv_u64(&b, "epoch", (uint64_t)batch.epoch);
 		mp_put_kv_u64(&b, "seq", (uint64_t)batch.sequence);
 	}
+	if (resumes)
+		mp_put_kv_u64(&b, "resume", 1);
 	request_call(r, p, p->group, "stream.append", &b, CLIENT_ONCE,
 	    r->timeout_ms, on_append);
 }
@@ -245,15 +283,15 @@ read_produce_partition(struct request *r, struct part *p)
 
 /*
  * Return true if the topic of an earlier attempt was replaced, and the request
- * may be older than the new topic.
+ * may be older than the new topic.  partitions_check() handles UUIDs.
  */
 static bool
 is_for_deleted_topic(const struct request *r, const struct part *p)
 {
 	const struct topic *t = partitions_find(r->kafka, p->topic);
 
-	return p->topic_id != 0 && t != NULL && t->id != p->topic_id &&
-	       !request_is_younger(r, SUCCESSOR_MS);
+	return p->uuid == NULL && p->topic_id != 0 && t != NULL &&
+	       t->id != p->topic_id && !request_is_younger(r, SUCCESSOR_MS);
 }
 
 /*
@@ -305,10 +343,16 @@ join_and_append(struct request *r)
 }
 
 static void
-produce_look_up(struct request *r)
+look_up_names(struct request *r)
 {
 	partitions_look_up(r, PARTITIONS_CACHED,
 	    r->transaction != NULL ? join_and_append : append_due);
+}
+
+static void
+produce_look_up(struct request *r)
+{
+	topic_ids_resolve(r, look_up_names);
 }
 
 /*
@@ -401,6 +445,7 @@ produce_start(struct request *r)
 	for (uint32_t i = 0; i < r->parts; i++) {
 		r->part[i].error = error;
 		r->part[i].is_due = error == KAFKA_NONE;
+		r->part[i].may_resume = resume_check(&r->part[i]);
 	}
 	produce_look_up(r);
 }
@@ -416,7 +461,7 @@ put_appended(struct request *r, const struct part *p)
 	    &r->out, (int16_t)(is_unknown ? KAFKA_NOT_LEADER : p->error));
 	kt_put_i64(&r->out, p->offset);
 	if (r->version >= 2)
-		kt_put_i64(&r->out, -1); /* the producer's time is used */
+		kt_put_i64(&r->out, p->error == KAFKA_NONE ? p->time : -1);
 	if (r->version >= 5)
 		kt_put_i64(&r->out, p->start);
 	if (r->version >= 8) {
@@ -424,6 +469,8 @@ put_appended(struct request *r, const struct part *p)
 		field_put_str(r, &r->out,
 		    p->error == KAFKA_STORAGE_ERROR
 			? "the disk of the stream group is full"
+		    : p->error == KAFKA_MESSAGE_TOO_LARGE
+			? produce_explain_size(p)
 			: NULL);
 	}
 }

@@ -77,9 +77,12 @@
  *		8	time to live, ms
  *		8	deadline, in replicated time
  *		1	1: automatic
- *		3	0
+ *		1	1: a timer
+ *		1	1: a timer with a name
+ *		1	0
  *		4	number of keys
  *		...	the keys, ascending: 2 bytes of length, and the key
+ *		...	the key and the holder of the name, in the same form
  *	type 3	locks (lock.h).  The first item is
  *		8	number of changes
  *		8	last order number that was assigned
@@ -290,11 +293,11 @@ void kvstore_reset(struct fsm *);
  */
 void kvstore_drop_history(struct fsm *);
 /*
- * Increase the revision, the last lease ID and the change number of locks by
- * `revs`, so that the cluster never issues the numbers in between.  Used when a
- * cluster is restored or recovered.
+ * Increase the revision by `revs`, and the last lease ID and the counters of
+ * locks by `ids`, so that the cluster never issues the numbers in between.
+ * Used when a cluster is restored or recovered.
  */
-void kvstore_advance(struct fsm *, uint64_t revs);
+void kvstore_advance(struct fsm *, uint64_t revs, uint64_t ids);
 /*
  * Replace the value of a record, but keep its revisions.  Used when a cluster
  * is restored from the state of another cluster.  The history must be empty.
