@@ -130,7 +130,7 @@ registry_is_spared(struct mp_span key, size_t prefix_len)
 
 /*
  * Return true if this value of REGISTRY_AUTH enables authentication.  Only its
- * first row is read; raftd/gateway/auth/auth_table.h defines the format.
+ * first row is read; raftctl/lib/users/auth_table.h defines the format.
  */
 bool registry_enables_auth(struct mp_span value);
 
