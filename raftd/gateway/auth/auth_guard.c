@@ -74,6 +74,8 @@ use_login(struct exchange *x, struct mp_span user)
 	if (u == NULL)
 		return false;
 	x->upstream = u;
+	if (!x->conn->has_login)
+		conn_mark_dirty(x->conn); /* HTTP/2 raises its limit */
 	x->auth.has_login = x->conn->has_login = true;
 	return true;
 }

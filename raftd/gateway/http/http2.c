@@ -31,7 +31,9 @@
 /* Flow control window of a connection, which all its streams share. */
 #define CONNECTION_WINDOW (16 << 20)
 #define STREAMS_MAX 16384 /* open streams per client */
-#define FIELDS_MAX 16	  /* headers in a response */
+/* The limit before a login.  RFC 9113, 6.5.2, recommends at least 100. */
+#define STRANGER_STREAMS_MAX 100
+#define FIELDS_MAX 16 /* headers in a response */
 #define PING_LEN 8
 #define PING_WAIT_NS 10000000ull
 
@@ -43,7 +45,8 @@ struct http2 {
 	/* exchanges that have sent all their output so far and can write
 	 * more */
 	struct exchange_list drained;
-	bool is_pinged; /* the last ping was not answered yet */
+	bool is_limited; /* to STRANGER_STREAMS_MAX streams */
+	bool is_pinged;	 /* the last ping was not answered yet */
 	/* exchange whose headers are incomplete */
 	struct exchange *heading;
 	uint8_t ping[PING_LEN];
@@ -501,12 +504,29 @@ put_frames(struct conn *c)
 	return n < 0 ? (int)n : 0;
 }
 
+/* Raise the limit of streams after a login.  Return 0 or an error. */
+static int
+raise_limit(struct conn *c)
+{
+	const nghttp2_settings_entry setting = {
+	    NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, STREAMS_MAX};
+	struct http2 *h = c->state;
+
+	if (!h->is_limited || !c->has_login)
+		return 0;
+	h->is_limited = false;
+	return nghttp2_submit_settings(
+	    h->session, NGHTTP2_FLAG_NONE, &setting, 1);
+}
+
 static void
 http2_output(struct conn *c)
 {
 	struct http2 *h = c->state;
-	int ret = put_frames(c);
+	int ret = raise_limit(c);
 
+	if (ret == 0)
+		ret = put_frames(c);
 	/* Answer a pending ping after the response, not before.  A gRPC client
 	 * sends no new ping while its last one is unanswered.  The response
 	 * therefore does not trigger another ping. */
@@ -596,7 +616,8 @@ static int
 open_session(struct conn *c, struct http2 *h)
 {
 	const nghttp2_settings_entry settings[] = {
-	    {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, STREAMS_MAX},
+	    {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
+		h->is_limited ? STRANGER_STREAMS_MAX : STREAMS_MAX},
 	    {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, STREAM_WINDOW},
 	    {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, CONN_HEAD_MAX},
 	};
@@ -651,6 +672,7 @@ http2_open(struct conn *c)
 
 	if (h == NULL)
 		return -ENOMEM;
+	h->is_limited = c->needs_login;
 	TAILQ_INIT(&h->open);
 	TAILQ_INIT(&h->drained);
 	timer_init(&h->ping_timer, c->process, ping_timer_cb, c);

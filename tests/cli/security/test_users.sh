@@ -163,6 +163,43 @@ like "each request on a connection has the rights of its own token" "$(
 	"$url/v1/kv/web/b" --next -s --cacert certs/1/client-ca.pem -o body \
 	-w ' %{num_connects} %{http_code}' -X PUT -d x -H "Authorization: $web"
     )" "403 0 20?"
+# Print the limits of HTTP/2 streams that a client gets until its response.
+stream_limits() { # TOKEN [CERTIFICATE]
+	timeout 60 "$(find_python ssl)" - "${url##*:}" "$@" <<'END'
+import socket, ssl, struct, sys
+HEADERS, SETTINGS, END_STREAM_AND_HEADERS, MAX_STREAMS = 1, 4, 5, 3
+tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+tls.load_verify_locations("certs/1/client-ca.pem")
+tls.set_alpn_protocols(["h2"])
+for certificate in sys.argv[3:]:
+    tls.load_cert_chain(certificate)
+stream = tls.wrap_socket(socket.create_connection(("127.0.0.1", sys.argv[1])),
+                         server_hostname="127.0.0.1").makefile("rwb")
+def text(s):
+    assert len(s) < 127
+    return bytes([len(s)]) + s.encode()
+def frame(kind, flags, number, data):
+    return struct.pack(">IBI", len(data) << 8 | kind, flags, number) + data
+fields = {":method": "GET", ":scheme": "https", ":authority": "localhost",
+          ":path": "/v1/kv/web/a", "authorization": sys.argv[2]}
+block = b"".join(b"\0" + text(k) + text(v) for k, v in fields.items())
+stream.write(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(SETTINGS, 0, 0, b"") +
+             frame(HEADERS, END_STREAM_AND_HEADERS, 1, block))
+stream.flush()
+kind, limits = None, []
+while kind != HEADERS:
+    length, kind = divmod(struct.unpack(">IBI", stream.read(9))[0], 256)
+    data = stream.read(length)
+    if kind == SETTINGS:
+        limits += [v for k, v in struct.iter_unpack(">HI", data)
+                   if k == MAX_STREAMS]
+print(limits)
+END
+}
+is "a client has few streams until it has logged in" \
+    "$(stream_limits wrong) $(stream_limits "$web")" "[100] [100, 16384]"
+is "a client with a certificate has all streams at once" \
+    "$(stream_limits wrong certs/root/client.pem)" "[16384]"
 must_fail "root stays while authentication is enabled" 1 user rm root
 user passwd web <password
 like "a new password ends the token, and keeps the roles" \
