@@ -66,6 +66,27 @@ is_call_of(const struct upstream_call *a, const char *method, const char *first)
 	       mp_span_eq(key, first);
 }
 
+/* Return the generation that a call of stream.members stores, or 0. */
+static uint64_t
+generation_of(const struct upstream_call *a)
+{
+	struct mp_cur c = mp_cur_span(a->params);
+	struct mp_span group, record;
+	uint64_t generation;
+	struct mp_map m;
+	uint32_t count;
+
+	if (strcmp(a->method, "stream.members") != 0 ||
+	    mp_read_array(&c, &count) < 0 || mp_read_bytes(&c, &group) < 0 ||
+	    mp_read_bytes(&c, &record) < 0)
+		return 0;
+	c = mp_cur_span(record);
+	if (mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_u64(&m, "generation", &generation) < 0)
+		return 0;
+	return generation;
+}
+
 static void
 end_call(
     struct raftd_call *c, struct mp_span result, const struct wire_error *e)
@@ -78,11 +99,15 @@ end_call(
 	    .attempts = c->attempts,
 	    .sent_ns = c->sent_ns,
 	    .is_answered = c->is_answered};
+	struct world *w = c->client->world;
 
 	if (reply.status == WIRE_UNKNOWN)
 		mark(MARK_WORLD_CALL_UNKNOWN);
 	if (e != NULL && is_call_of(&args, "get", OWN_KEYS_GENERATION))
-		c->client->world->has_missed_floor = true;
+		w->has_missed_floor = true;
+	if ((reply.status == WIRE_NOSPACE || reply.status == WIRE_BUSY) &&
+	    generation_of(&args) > w->refused_generation)
+		w->refused_generation = generation_of(&args);
 	free_call(c);
 	args.cb(&reply, args.ctx);
 }

@@ -82,6 +82,8 @@ struct world {
 	uint32_t fault_steps;
 	/* A read of the floor has failed, so Kafka's generations may repeat. */
 	bool has_missed_floor;
+	/* the highest generation that a full stream group refused to store */
+	uint64_t refused_generation;
 };
 
 void world_run(

@@ -38,6 +38,17 @@ check_begin_offset_read(struct kafka_history *h, unsigned partition)
 	    partition, newest, p->reader_rank, p->read_commit};
 }
 
+/*
+ * Return true if the next coordinator may not know of a generation.  See
+ * "Delayed requests" in raftkit-kafka(7).
+ */
+static bool
+may_be_forgotten(const struct kafka_history *h, uint64_t generation)
+{
+	return h->world->has_missed_floor ||
+	       generation <= h->world->refused_generation;
+}
+
 static void
 check_commit(struct kafka_history *h, const struct offset_read *r, uint32_t n)
 {
@@ -53,7 +64,7 @@ check_commit(struct kafka_history *h, const struct offset_read *r, uint32_t n)
 		    " in partition %u",
 		    r->newest, n, r->partition);
 	if (w->is_fenced && w->rank < r->reader_rank && n != r->read_commit &&
-	    !h->world->has_missed_floor)
+	    !may_be_forgotten(h, r->reader_rank >> 32))
 		world_fail(h->world,
 		    "kafka: expelled member: its offset %" PRIu32
 		    " lands after its successor has read offset %" PRIu32,
@@ -87,7 +98,8 @@ check_assignment(struct kafka_history *h, int32_t generation, unsigned assigner)
 	h->assigner = grow_array(h->assigner, &h->assigner_cap,
 	    (uint64_t)generation, sizeof(h->assigner[0]));
 	if (h->assigner[generation] != 0 &&
-	    h->assigner[generation] != assigner && !h->world->has_missed_floor)
+	    h->assigner[generation] != assigner &&
+	    !may_be_forgotten(h, (uint64_t)generation))
 		world_fail(h->world,
 		    "kafka: generation %" PRId32 " has two assignments",
 		    generation);
