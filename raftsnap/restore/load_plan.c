@@ -672,6 +672,26 @@ check_group(struct load *l, struct topic_group *g)
 					  : st;
 }
 
+/* Refuse to write a record of a topic that older servers could not read. */
+static enum wire_status
+check_settings(struct load *l, const struct load_job *j)
+{
+	struct topic_group *first = l->cluster.first;
+	enum wire_status st = WIRE_OK;
+
+	if (j->parts == 0 || j->mode != LOAD_NEW ||
+	    j->saved.layout.settings.given == NULL)
+		return WIRE_OK;
+	if (first->level < FSM_LEVEL_TIMERS)
+		st = topic_read_status(&l->cluster, first);
+	if (st == WIRE_OK && first->level < FSM_LEVEL_TIMERS)
+		return topic_fail(&l->cluster, WIRE_BUSY,
+		    "the settings of topic '%.*s' need feature level %d, but "
+		    "the cluster has %u: upgrade all servers, and try again",
+		    NAME(j->name), FSM_LEVEL_TIMERS, (unsigned)first->level);
+	return st;
+}
+
 int
 load_plan(struct load *l)
 {
@@ -681,6 +701,9 @@ load_plan(struct load *l)
 	for (struct load_job *j = l->jobs; j != NULL && status == TOOL_OK;
 	     j = j->next)
 		status = plan_job(l, j);
+	for (struct load_job *j = l->jobs; j != NULL && status == TOOL_OK;
+	     j = j->next)
+		status = load_status(l, check_settings(l, j));
 	STAILQ_FOREACH (g, &l->cluster.groups, link)
 		if (status == TOOL_OK && is_target(l, g))
 			status = load_status(l, check_group(l, g));

@@ -253,4 +253,16 @@ wait $loader
 is "the offsets follow their consumer group" \
     "$? $(call second stream.positions '["billing"]' | grep -c moved)" "0 1"
 
+# ---- a cluster with older servers -------------------------------------------
+
+kill "$server"
+wait "$server"
+rm -r "$T/d"
+serve --kafka 127.0.0.1:0 --level-max 12
+wait_for 60 raftctl -g streams wait healthy >/dev/null
+must_fail "load refuses settings that older servers cannot read" 75 \
+    load --topic orders --into streams backup
+like "the error names the level" "$(cat "$T/err")" '*feature level 13*'
+must_fail "the refused topic does not exist" 1 raftctl topic show orders
+
 end
