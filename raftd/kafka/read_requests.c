@@ -339,6 +339,7 @@ queue_output(struct conn *c)
 			move_response(c, r);
 			q->responded_ns = process_now(c->process);
 		}
+		q->is_past_handshake |= !r->api->needs_no_cluster;
 		remove_request(q, r);
 		kafka_request_free(r);
 	}

@@ -26,13 +26,16 @@ end_fetches(struct request_queue *q)
 			r->api->handler->end_wait(r);
 }
 
-/* Return true if a client has its responses, and had time to read them. */
+/*
+ * Return true if a client has its responses, and had time to read them.  A
+ * client on a slow link needs longer to get from its handshake to Metadata.
+ */
 static bool
 is_served(const struct conn *c, uint64_t now)
 {
 	const struct request_queue *q = c->state;
 
-	return q->responded_ns != 0 && TAILQ_EMPTY(&q->open) &&
+	return q->is_past_handshake && TAILQ_EMPTY(&q->open) &&
 	       q->next == NULL && c->out.len == 0 &&
 	       now - c->active_ns >= PROCESS_REACTION_NS;
 }

@@ -150,7 +150,8 @@ struct request_queue {
 	uint64_t transaction_number;
 	struct refused_batch *refused; /* see resume_sequence.h */
 	unsigned refusals;
-	uint64_t responded_ns; /* last time that a response was being sent */
+	uint64_t responded_ns;	/* last time that a response was being sent */
+	bool is_past_handshake; /* it has more than versions and a login */
 	bool is_output_ended;
 	struct login login;
 };

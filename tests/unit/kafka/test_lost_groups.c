@@ -1,0 +1,188 @@
+/*
+ * test_lost_groups.c - where a server sends its clients while it or another
+ * server has no majority.  The test acts as raftd, and controls the time.
+ */
+#include <check.h>
+#include <unistd.h>
+
+#include "raftd/gateway_common/connection.h"
+#include "raftd/kafka/kafka.h"
+#include "raftd/kafka/protocol/kafka_types.h"
+#include "raftd/kafka/send_away.h"
+#include "tests/common/recorded_calls.h"
+#include "tests/common/suite.h"
+
+#define TRIES_MAX 10000
+#define SERVERS 3
+#define SELF 2
+#define LEADER 3 /* has no Kafka address */
+#define ELECTION_MS 1000
+#define LOST_MS (CLUSTER_LOST_ELECTIONS * ELECTION_MS)
+#define METADATA 3
+#define API_VERSIONS 18
+
+static struct kafka kafka;
+static struct streams *const group = &kafka.cluster.streams[0];
+static uint64_t now_ms;
+
+static uint64_t
+get_test_time(const struct process *d)
+{
+	(void)d;
+	return now_ms * TIMER_MS;
+}
+
+static void
+answer_status(uint64_t leader)
+{
+	struct mp_buf b = {0};
+
+	mp_put_map(&b, 3);
+	mp_put_kv_u64(&b, "id", SELF);
+	mp_put_kv_str(&b, "cluster", "test");
+	mp_put_kv_u64(&b, "leader", leader);
+	ck_assert_ptr_nonnull(find_call("status"));
+	answer(find_call("status"), &b);
+}
+
+/* Let both groups report this leader after a pause.  0 means no leader. */
+static void
+report_leader(uint64_t pause_ms, uint64_t leader)
+{
+	now_ms += pause_ms;
+	cluster_poll_servers(&kafka, false);
+	answer_status(leader);
+	cluster_poll_streams(&kafka, false);
+	answer_status(leader);
+}
+
+/* Report the members of the stream group.  Only one can be out of sync. */
+static void
+report_members(unsigned behind)
+{
+	struct mp_buf b = {0};
+
+	mp_put_array(&b, SERVERS);
+	for (unsigned id = 1; id <= SERVERS; id++) {
+		mp_put_map(&b, 4);
+		mp_put_kv_u64(&b, "id", id);
+		mp_put_kv_bool(&b, "in_sync", id != behind);
+		mp_put_kv_bool(&b, "voter", true);
+		mp_put_kv_str(&b, "address", kafka.cluster.broker[id - 1].peer);
+	}
+	ck_assert_ptr_nonnull(find_call("members"));
+	answer(find_call("members"), &b);
+}
+
+/* Send ApiVersions 0 or Metadata 1, and wait for the response. */
+static void
+exchange(int client, int16_t key)
+{
+	struct mp_buf b = {0};
+	uint8_t data[4096];
+	ssize_t len = -1;
+
+	kt_put_i32(&b, 0); /* length */
+	kt_put_i16(&b, key);
+	kt_put_i16(&b, key == METADATA);
+	kt_put_i32(&b, 1); /* correlation */
+	kt_put_i16(&b, 0); /* name of the client */
+	if (key == METADATA)
+		kt_put_i32(&b, 0); /* no topics */
+	kt_set_i32(&b, 0, (int32_t)b.len - 4);
+	ck_assert_int_eq(write(client, b.data, b.len), b.len);
+	mp_buf_release(&b);
+	for (int i = 0; i < TRIES_MAX && len < 0; i++) {
+		(void)usleep(1000);
+		run_events();
+		if (find_call("status") != NULL)
+			answer_status(0);
+		len = read(client, data, sizeof(data));
+	}
+	ck_assert_int_gt(len, 0);
+}
+
+static bool
+is_closed_after(uint64_t pause_ms)
+{
+	now_ms += pause_ms;
+	send_clients_away(&kafka);
+	return TAILQ_FIRST(&kafka.process.conns)->is_dead;
+}
+
+static void
+setup(void)
+{
+	struct cluster *c = &kafka.cluster;
+
+	memset(&kafka, 0, sizeof(kafka));
+	now_ms = 1;
+	recorded_open(&kafka.process, &kafka_service);
+	os_of(&kafka.process)->env.now_ns = get_test_time;
+	timer_stop(c->timer);
+	kafka.process.connections_max = 1;
+	kafka.in_max = kafka.process.value_len_max = 4096;
+	kafka.election_ms = ELECTION_MS;
+	c->is_ready = true;
+	c->self = SELF;
+	c->groups = 1;
+	*group = (struct streams){.group = 2, .leader = -1};
+	for (int32_t id = 1; id <= SERVERS; id++)
+		c->broker[c->brokers++] = (struct broker){.node = id,
+		    .port = id == LEADER ? 0 : 9092,
+		    .is_up = true,
+		    .peer = {(char)('0' + id)}};
+}
+
+START_TEST(test_replica_in_sync_replaces_a_leader_without_kafka)
+{
+	report_leader(0, LEADER);
+	report_members(_i);
+	ck_assert_int_eq(group->leader, _i == 1 ? SELF : 1);
+}
+END_TEST
+
+START_TEST(test_separate_elections_do_not_add_up)
+{
+	for (int i = 0; i < 3; i++) {
+		report_leader(LOST_MS, 0);
+		report_leader(LOST_MS - 1, 0);
+		ck_assert(cluster_leads(&kafka, group));
+		ck_assert(!kafka.cluster.is_cut_off);
+		report_leader(LOST_MS, SELF);
+		report_members(0);
+	}
+}
+END_TEST
+
+START_TEST(test_slow_client_gets_its_metadata)
+{
+	const int client = recorded_connect();
+
+	report_leader(0, 0);
+	report_leader(LOST_MS, 0);
+	ck_assert(kafka.cluster.is_cut_off);
+	exchange(client, API_VERSIONS);
+	ck_assert(!is_closed_after(1000));
+	exchange(client, METADATA);
+	ck_assert(!is_closed_after(1));
+	ck_assert(is_closed_after(1000));
+	(void)close(client);
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("lost groups");
+	TCase *t = tcase_create("directions");
+
+	tcase_set_timeout(t, 60);
+	tcase_add_checked_fixture(t, setup, recorded_close);
+	tcase_add_loop_test(t,
+	    test_replica_in_sync_replaces_a_leader_without_kafka, 0, SERVERS);
+	tcase_add_test(t, test_separate_elections_do_not_add_up);
+	tcase_add_test(t, test_slow_client_gets_its_metadata);
+	suite_add_tcase(s, t);
+	return run_suite(s);
+}
