@@ -29,7 +29,7 @@
  * lost to this server: the others may have elected a leader.  The server then
  * refuses the group's requests, and follows the note.  If all groups are lost,
  * including the first, the server is cut off, and its notes are outdated, too.
- * It then names no leaders, and omits itself from the brokers (send_away.h).
+ * It then refers clients to another server, and omits itself (send_away.h).
  */
 #ifndef RAFTD_KAFKA_CLUSTER_KAFKA_CLUSTER_H
 #define RAFTD_KAFKA_CLUSTER_KAFKA_CLUSTER_H

@@ -58,6 +58,10 @@ put_partition(
 	    s == NULL ? NULL : cluster_reachable_broker(r->kafka, s->leader);
 	int32_t leader = node != NULL ? node->node : -1;
 
+	/* Name any other server, which corrects the client.  kafkajs ignores a
+	 * whole response if a partition has an error, and would stay here. */
+	if (r->kafka->cluster.is_cut_off)
+		leader = cluster_controller(r->kafka);
 	kt_put_i16(b, leader == -1 ? KAFKA_LEADER_NOT_AVAILABLE : KAFKA_NONE);
 	kt_put_i32(b, number);
 	kt_put_i32(b, leader);

@@ -48,8 +48,17 @@ ok "the server that is cut off lists only the other servers" \
 ok "a new producer finds them through this server" write "$broker" after
 ok "both consumers move, and read the new record" wait_for 40 has_read after ||
     show "$T/err"
+if npm_packages; then
+	ok "a new producer of kafkajs also finds the other servers" \
+	    timeout 60 node "$top/tests/interop/kafka/kafka_send.js" \
+	    "$broker" news node
+else
+	skip "kafkajs" "it is not installed"
+fi
 
 faults heal >/dev/null
-ok "the server serves clients again after the fault" \
-    wait_for 60 leader_of "$broker"
+lists_itself() {
+	timeout 20 kcat -b "$broker" -L -J | jq_true '.brokers | length == 3'
+}
+ok "the server serves clients again after the fault" wait_for 60 lists_itself
 end
