@@ -84,7 +84,7 @@ exchange(int client, int16_t key)
 
 	kt_put_i32(&b, 0); /* length */
 	kt_put_i16(&b, key);
-	kt_put_i16(&b, key == METADATA);
+	kt_put_i16(&b, (int16_t)(key == METADATA));
 	kt_put_i32(&b, 1); /* correlation */
 	kt_put_i16(&b, 0); /* name of the client */
 	if (key == METADATA)
