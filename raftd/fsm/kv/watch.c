@@ -161,7 +161,10 @@ watch_oldest(const struct fsm *f, bool needs_prev)
 bool
 watch_resume(const struct fsm *f, const struct fsm_watch *want, uint64_t *rev)
 {
-	uint64_t oldest = watch_oldest(f, want->needs_prev);
+	/* Only the current revision may lack previous records.  Kubernetes
+	 * repeats a watch after such an event, until it ends as compacted. */
+	uint64_t oldest = watch_oldest(
+	    f, want->needs_prev || (want->prev && f->floor < f->rev));
 	const struct record *r;
 	struct tree_path path;
 

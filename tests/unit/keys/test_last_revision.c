@@ -150,6 +150,21 @@ START_TEST(test_lost_previous_records_are_not_concealed)
 }
 END_TEST
 
+START_TEST(test_only_the_current_revision_lacks_previous_records)
+{
+	const struct fsm_watch want = {
+	    .prefix = true, .since = 2, .prev = true};
+	uint64_t rev;
+
+	set_level(FSM_LEVEL_TIMERS);
+	restart();
+	ck_assert(kv_ops.watch->resume(h.f, &want, &rev));
+	apply("put", "['b','again']");
+	ck_assert(!kv_ops.watch->resume(h.f, &want, &rev));
+	ck_assert_uint_eq(rev, 3);
+}
+END_TEST
+
 START_TEST(test_old_snapshot_does_not_claim_an_empty_revision)
 {
 	restart();
@@ -222,6 +237,8 @@ main(void)
 	tcase_set_timeout(t, 120);
 	tcase_add_test(t, test_snapshot_keeps_the_changes_in_order);
 	tcase_add_test(t, test_lost_previous_records_are_not_concealed);
+	tcase_add_test(
+	    t, test_only_the_current_revision_lacks_previous_records);
 	tcase_add_test(t, test_old_snapshot_does_not_claim_an_empty_revision);
 	tcase_add_test(t, test_restored_revision_has_no_changes);
 	tcase_add_test(t, test_revision_larger_than_the_history_is_kept);
