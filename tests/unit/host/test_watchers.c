@@ -22,11 +22,12 @@ static struct past {
 } history[CHANGES_MAX];
 static size_t changes;
 static uint64_t rev_now, oldest;
+static bool has_floor_changes; /* the history includes revision `oldest` */
 
 static struct host host;
-static bool stale, checkpoints;	       /* options of new watches */
-static size_t all, backlog, event_len; /* simulated sizes */
-static char sent[SENT_MAX][48];	       /* "1 put a 5+", "at 5" */
+static bool stale, checkpoints, needs_prev; /* options of new watches */
+static size_t all, backlog, event_len;	    /* simulated sizes */
+static char sent[SENT_MAX][48];		    /* "1 put a 5+", "at 5" */
 static unsigned sents;
 
 /* ---- the history ------------------------------------------------------- */
@@ -50,6 +51,7 @@ fake_args(struct mp_span params, struct fsm_watch *want, struct wire_error *err)
 	want->progress_ms = progress;
 	want->stale = stale;
 	want->checkpoints = checkpoints;
+	want->needs_prev = needs_prev;
 	return WIRE_OK;
 }
 
@@ -101,10 +103,9 @@ fake_floor(const struct fsm *f)
 }
 
 static uint64_t
-fake_watch_floor(const struct fsm *f, bool needs_prev)
+fake_watch_floor(const struct fsm *f, bool with_prev)
 {
-	(void)needs_prev;
-	return fake_floor(f);
+	return fake_floor(f) - (has_floor_changes && !with_prev);
 }
 
 static bool
@@ -202,7 +203,7 @@ setup(void)
 {
 	memset(&host, 0, sizeof(host));
 	host.state.index_at = 0;
-	stale = checkpoints = false;
+	stale = checkpoints = needs_prev = has_floor_changes = false;
 	changes = 0;
 	rev_now = oldest = 0;
 	all = backlog = event_len = 0;
@@ -522,6 +523,25 @@ START_TEST(test_loaded_state_ends_running_watches)
 }
 END_TEST
 
+/* The leader sends a snapshot that is one revision ahead of the watches. */
+START_TEST(test_running_watch_gets_the_revision_of_a_snapshot)
+{
+	watch("a", false, 0, 0);
+	needs_prev = true;
+	watch("a", false, 0, 0);
+	turn(1);
+	sents = 0;
+	put("a", false);
+	oldest = 1;
+	has_floor_changes = true;
+	turn(1);
+	EXPECT("1 put a 1", "2 compacted 1");
+	put("a", false);
+	turn(1);
+	EXPECT("1 put a 2");
+}
+END_TEST
+
 START_TEST(test_lagging_server_repeats_no_event)
 {
 	put("a", false);
@@ -715,6 +735,7 @@ main(void)
 	tcase_add_test(t, test_watcher_that_never_reads_is_ended);
 	tcase_add_test(t, test_watch_from_a_deleted_revision_is_refused);
 	tcase_add_test(t, test_loaded_state_ends_running_watches);
+	tcase_add_test(t, test_running_watch_gets_the_revision_of_a_snapshot);
 	tcase_add_test(t, test_lagging_server_repeats_no_event);
 	tcase_add_test(t, test_progress_messages_are_sent_regularly);
 	tcase_add_test(t, test_watches_end_without_a_leader);
