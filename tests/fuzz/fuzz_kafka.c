@@ -116,12 +116,16 @@ gets_key(const struct frame *f, const char *prefix)
 	       memcmp(key.p, prefix, strlen(prefix)) == 0;
 }
 
+static bool
+contains(struct mp_span s, const char *text)
+{
+	return memmem(s.p, s.len, text, strlen(text)) != NULL;
+}
+
 /* Write the reply for a survey of transactions.  Return false for others. */
 static bool
 put_survey(struct mp_buf *b, const struct frame *f)
 {
-	static const char records[] = TRANSACTION_RECORDS;
-
 	if (mp_span_eq(f->method, "stream.producers")) {
 		mp_put_map(b, 2);
 		mp_put_kv_bool(b, "exists", true);
@@ -131,7 +135,7 @@ put_survey(struct mp_buf *b, const struct frame *f)
 		mp_put_kv_u64(b, "producer", 7);
 		mp_put_kv_u64(b, "first", 3);
 	} else if (mp_span_eq(f->method, "stream.held") &&
-		   memchr(f->params.p, 't', f->params.len) != NULL) {
+		   contains(f->params, "t")) {
 		mp_put_map(b, 1);
 		mp_put_str(b, "partitions");
 		mp_put_array(b, 1);
@@ -139,13 +143,17 @@ put_survey(struct mp_buf *b, const struct frame *f)
 		mp_put_str(b, "t");
 		mp_put_u64(b, 0);
 	} else if (mp_span_eq(f->method, "list") &&
-		   memmem(f->params.p, f->params.len, records,
-		       sizeof(records) - 1) != NULL) {
+		   contains(f->params, TRANSACTION_RECORDS)) {
+		/* The search for unused IDs continues after the only one. */
+		const bool is_past =
+		    contains(f->params, TRANSACTION_RECORDS "t");
+
 		mp_put_map(b, 2);
 		mp_put_kv_bool(b, "more", false);
 		mp_put_str(b, "records");
-		mp_put_array(b, 1);
-		put_record(b, TRANSACTION_RECORDS "t", TRANSACTION);
+		mp_put_array(b, !is_past);
+		if (!is_past)
+			put_record(b, TRANSACTION_RECORDS "t", TRANSACTION);
 	} else {
 		return false;
 	}
