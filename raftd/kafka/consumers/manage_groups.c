@@ -193,8 +193,8 @@ query_all_readers(struct request *r)
 		return;
 	}
 	l->version = coordinator_list_version(r->kafka);
-	for (unsigned i = 0; l->version != 0 && i < c->groups; i++)
-		if (coordinator_leads(r->kafka, &c->streams[i]) &&
+	for (unsigned i = 0; i < c->groups; i++)
+		if (coordinator_can_list(r->kafka, &c->streams[i]) &&
 		    rights_may_read_in(r, mp_span(NULL, 0), &c->streams[i]))
 			query_readers(r, NULL, c->streams[i].group,
 			    mp_span("", 0), mp_span(NULL, 0),
@@ -233,12 +233,19 @@ add_listed_groups(struct request *r)
 	while (!kt_done(&names) && !names.is_bad) {
 		const struct mp_span id = kt_text(&names);
 
-		if (coordinator_find_group(r->kafka, id) == NULL)
+		/* After a change of the coordinator, it may have members. */
+		if (coordinator_find_group(r->kafka, id) == NULL &&
+		    (r->error == KAFKA_NONE ||
+			coordinator_is_here(r->kafka, id)))
 			add_listed_group(r, id,
 			    mp_span("consumer", strlen("consumer")), "Empty");
 	}
 }
 
+/*
+ * Send the known groups even with an error, as Kafka does.  Programs such as
+ * kafka_exporter ignore the error, and would otherwise see no group at all.
+ */
 static void
 list_groups_respond(struct request *r)
 {
@@ -247,8 +254,7 @@ list_groups_respond(struct request *r)
 	if (l->version == 0 || l->readers.failed ||
 	    l->version != coordinator_list_version(r->kafka))
 		r->error = KAFKA_COORDINATOR_LOADING;
-	if (r->error == KAFKA_NONE)
-		add_listed_groups(r);
+	add_listed_groups(r);
 	request_put_throttle_time(r, 1);
 	kt_put_i16(&r->out, (int16_t)r->error);
 	field_put_list(r, &r->out, l->count, &l->groups);

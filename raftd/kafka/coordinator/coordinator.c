@@ -402,6 +402,13 @@ coordinator_list_version(struct kafka *k)
 }
 
 bool
+coordinator_can_list(const struct kafka *k, const struct streams *s)
+{
+	return coordinator_leads(k, s) && home_of(k, s)->is_loaded &&
+	       s->leader != -1;
+}
+
+bool
 coordinator_delays_list(struct request *r)
 {
 	return coordinator_list_version(r->kafka) == 0 &&

@@ -82,6 +82,8 @@ bool coordinator_recheck_group(struct request *, struct mp_span group);
  * stream group.
  */
 uint64_t coordinator_list_version(struct kafka *);
+/* Return true if this server leads the stream group and has loaded it. */
+bool coordinator_can_list(const struct kafka *, const struct streams *);
 /* Return true if the request now waits briefly for a version other than 0. */
 bool coordinator_delays_list(struct request *);
 /* Process the polled value of OWN_KEYS_GENERATION. */

@@ -15,6 +15,7 @@
 
 #define S(text) mp_span(text, sizeof(text) - 1)
 #define WAIT_MS 10000
+#define LIST_WAIT_MS 2500 /* longer than ListGroups waits for a leader */
 #define STREAM_GROUP 2
 #define TOPIC_ID 5
 #define NOTE_REV 20
@@ -429,7 +430,7 @@ START_TEST(test_list_fails_if_a_stream_group_does_not_answer)
 	form_group();
 	list_groups();
 	refuse_write(await_call("stream.positions"));
-	expect_list(KAFKA_COORDINATOR_NOT_AVAILABLE, 0);
+	expect_list(KAFKA_COORDINATOR_NOT_AVAILABLE, 1);
 	list_groups();
 	send_no_readers();
 	expect_list(KAFKA_NONE, 1);
@@ -445,6 +446,19 @@ START_TEST(test_list_fails_while_the_groups_are_unknown)
 	list_groups();
 	now_ns += WAIT_MS * TIMER_MS;
 	expect_list(KAFKA_COORDINATOR_LOADING, 0);
+}
+END_TEST
+
+START_TEST(test_incomplete_list_has_the_known_groups)
+{
+	(void)load_coordinator();
+	form_group();
+	kafka.cluster.streams[kafka.cluster.groups++] =
+	    (struct streams){.group = STREAM_GROUP + 1, .leader = -1};
+	list_groups();
+	now_ns += LIST_WAIT_MS * TIMER_MS;
+	send_no_readers();
+	expect_list(KAFKA_COORDINATOR_LOADING, 1);
 }
 END_TEST
 
@@ -736,6 +750,7 @@ main(void)
 	tcase_add_test(t, test_list_fails_if_a_stream_group_does_not_answer);
 	tcase_add_loop_test(
 	    t, test_list_fails_while_the_groups_are_unknown, 0, 2);
+	tcase_add_test(t, test_incomplete_list_has_the_known_groups);
 	tcase_add_test(t, test_list_fails_if_the_coordinator_changes_meanwhile);
 	tcase_add_loop_test(
 	    t, test_only_a_leader_known_to_lack_kafka_is_replaced, 0, 2);
