@@ -171,6 +171,9 @@ reload_get_gateway_options(
 	    .partitions = c->kafka_partitions,
 	    .election_ms = c->host.election_ns / 1000000,
 	    .creates = !c->kafka_no_create,
+	    .has_logins =
+		f == GATEWAY_KAFKA ? c->kafka_login : c->gateway_login,
+	    .is_insecure = c->insecure,
 	    .access_version = s->access_version,
 	    .value_len_max = c->host.value_len_max,
 	    .client_output_max = c->client_output_max,
