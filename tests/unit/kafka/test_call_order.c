@@ -453,6 +453,8 @@ START_TEST(test_incomplete_list_has_the_known_groups)
 {
 	(void)load_coordinator();
 	form_group();
+	/* Moving slots to the new group would also call stream.positions. */
+	kafka.slots.next_ns = UINT64_MAX;
 	kafka.cluster.streams[kafka.cluster.groups++] =
 	    (struct streams){.group = STREAM_GROUP + 1, .leader = -1};
 	list_groups();
