@@ -5,14 +5,6 @@
 
 #include "raftd/kafka/protocol/batch_records.h"
 
-bool
-merged_times_are_in(struct mp_span stored)
-{
-	struct batch head;
-
-	return batch_parse_head(stored, &head) == 0 && head.has_merged_times;
-}
-
 /*
  * Append a batch with *r and the following records of its time.  Return true if
  * *r is then the first record of another time.
