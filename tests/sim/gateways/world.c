@@ -16,6 +16,7 @@
 #include "tests/sim/gateways/tasks.h"
 #include "tests/sim/gateways/world_faults.h"
 #include "tests/sim/sim_faults.h"
+#include "tests/sim/sim_server.h"
 
 /* time for the clients to finish after the faults have ended */
 #define ENDING_NS (180 * SIM_S)
@@ -68,6 +69,25 @@ on_server_down(void *ctx, const struct server *s)
 	/* The gateway processes are children of the process of group 1. */
 	for (int i = 0; i < SERVICE_COUNT && s->sim->group == 1; i++)
 		process_kill(ctx, s->number, (enum service)i);
+}
+
+/*
+ * Stop the other groups of a node whose first group refuses to start.  Their
+ * processes are children of the process of that group, too.
+ */
+static void
+halt_children(struct world *w)
+{
+	for (unsigned n = 0; n < w->nodes; n++) {
+		if (w->group[1]->server[n]->state != SERVER_HALTED)
+			continue;
+		for (unsigned g = 2; g <= w->groups; g++) {
+			struct server *s = w->group[g]->server[n];
+
+			server_crash(s, false, false);
+			s->state = SERVER_HALTED;
+		}
+	}
 }
 
 static void
@@ -174,6 +194,7 @@ run_events(struct world *w)
 			    "faults ended",
 			    LIST_FIRST(&w->tasks)->name);
 		world_run_next_event(w);
+		halt_children(w);
 	}
 }
 
