@@ -51,6 +51,7 @@ extern const struct api_handler delete_acls_handler;
 extern const struct api_handler delete_records_handler;
 extern const struct api_handler fetch_handler;
 extern const struct api_handler list_offsets_handler;
+extern const struct api_handler offset_for_leader_epoch_handler;
 extern const struct api_handler produce_handler;
 
 /* topics/ */
@@ -202,6 +203,12 @@ const struct api api_table[] = {
 	.version_max = 5,
 	.compact_from = 2,
 	.handler = &init_producer_id_handler},
+    {.name = "OffsetForLeaderEpoch",
+	.needs = NEEDS_READ_TOPIC,
+	.key = 23,
+	.version_max = 4,
+	.compact_from = 4,
+	.handler = &offset_for_leader_epoch_handler},
     /* Later versions are only for requests between Kafka's brokers. */
     {.name = "AddPartitionsToTxn",
 	.needs = NEEDS_WRITE_TOPIC | NEEDS_TRANSACTION,

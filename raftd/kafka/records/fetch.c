@@ -17,10 +17,6 @@
  *
  * For read_committed, raftd omits the data of aborted transactions.  Clients
  * therefore need no list of these transactions, and the log needs no markers.
- *
- * All batches are served with the same leader epoch, because some consumers
- * compare epochs before offsets.  Older servers return the producer's value, 0
- * or -1.  The epoch is therefore 0, and is set only once all servers do so.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -33,6 +29,7 @@
 #include "raftd/kafka/protocol/old_messages.h"
 #include "raftd/kafka/protocol/record_batch.h"
 #include "raftd/kafka/records/fetch_list.h"
+#include "raftd/kafka/records/leader_epochs.h"
 #include "raftd/kafka/records/offsets_by_time.h"
 #include "raftd/kafka/records/read_queue.h"
 #include "raftd/kafka/records/wait_for_records.h"
@@ -44,7 +41,6 @@
 #define BYTES_MAX (16u << 20)
 /* size limit for a response while over half of PROCESS_OUTPUT_MAX is in use */
 #define BYTES_MAX_SHORT (1u << 20)
-#define LEADER_EPOCH 0
 #define WAIT_MS_MAX 60000
 #define PAUSE_MS 20 /* delay to collect more records in one read */
 #define QUEUE_CHECK_NS (100 * TIMER_MS) /* see wait_for_turn() */

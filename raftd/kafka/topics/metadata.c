@@ -3,11 +3,11 @@
  * of their partitions.  If a client names a missing topic, the topic can be
  * created.
  *
- * The leader epoch of each partition is "unknown".  With an epoch, a consumer
- * would send OffsetForLeaderEpoch to detect a truncated log, but consumers read
- * only committed records here.  Clients also ignore metadata whose epoch is
- * lower than one that they have seen or committed.  The Raft term would not do,
- * because it goes back with a restore.
+ * The leader epoch of each partition is "unknown".  A new epoch would make a
+ * consumer check for a truncated log, but consumers read only committed records
+ * here.  Clients also ignore metadata whose epoch is lower than one that they
+ * have seen or committed.  The Raft term is not suitable, because it decreases
+ * with a restore.
  */
 #include <stdlib.h>
 #include <string.h>

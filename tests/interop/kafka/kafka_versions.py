@@ -59,6 +59,11 @@ APIS = {
     "DeleteRecords": (
         21, 2, 2, "topics:[ name:s parts:[ part:i offset:q ] ] timeout:i",
         "throttle:i topics:[ name:s parts:[ part:i start:q error:h ] ]"),
+    "OffsetForLeaderEpoch": (
+        23, 4, 4,
+        "replica:i@3 topics:[ name:s parts:[ part:i current:i@2 epoch:i ] ]",
+        "throttle:i@2 topics:[ name:s parts:[ error:h part:i epoch:i@1 end:q "
+        "] ]"),
     "DescribeLogDirs": (
         35, 2, 4, "topics:[ name:s parts:I ]",
         "throttle:i error:h@3 dirs:[ error:h path:s topics:[ name:s parts:[ "
@@ -235,6 +240,11 @@ def records():
             expect(search(topic, stamp, v), time=-1,
                    error=0 if v >= since else UNSUPPORTED,
                    offset=offset if v >= since else -1)
+    for v in each_version("OffsetForLeaderEpoch"):
+        expect(ask_part("OffsetForLeaderEpoch", topic, dict(part=1), v),
+               part=1, error=0, epoch=0, end=2**63 - 1)
+        expect(ask_part("OffsetForLeaderEpoch", topic, dict(part=2), v),
+               part=2, error=UNKNOWN_TOPIC, epoch=-1, end=-1)
     for v in each_version("DescribeLogDirs"):
         got = ask("DescribeLogDirs", v, topics=[dict(topic, parts=[1])])
         expect(got, error=0)
