@@ -88,13 +88,18 @@
  *	13	Claims and delays of jobs have timers, which are not listed and
  *		do not count as leases (job_timers.h).  A worker can limit the
  *		running jobs and give up on a job.  One command retries jobs.
- *	13	Imported IDs give their topic a lead, and no longer move the
+ *		Imported IDs give their topic a lead, and no longer move the
  *		revision (entry_ids.h).  A restored or recovered cluster starts
  *		at a revision of 14 digits (restored_cluster.h).
  *		A topic can limit the time until its compaction (streamclean.c).
  *		The record of a Kafka topic has all its settings
  *		(topic_settings.h), and compacted batches can have append times
  *		(raftd/kafka/protocol/merged_times.h).
+ *		The saved state of the store has the changes of its last
+ *		revision (kvstore.h).
+ *		A position can have an epoch, and a transaction records its
+ *		producer in each partition (streamtxn.h).  Too many positions
+ *		are TOO_LARGE, not BUSY.
  *		An unknown producer can begin at any sequence number
  *		(raftd/kafka/records/resume_sequence.h).  A read of a stream
  *		group can give the ID of its topic (streamids.h).
