@@ -3,11 +3,11 @@
  * of their partitions.  If a client names a missing topic, the topic can be
  * created.
  *
- * The leader epoch of each partition is "unknown".  With an epoch, a consumer
- * would send OffsetForLeaderEpoch to detect a truncated log, but consumers read
- * only committed records here.  Clients also ignore metadata whose epoch is
- * lower than one that they have seen or committed.  The Raft term would not do,
- * because it goes back with a restore.
+ * The leader epoch of each partition is "unknown".  A new epoch would make a
+ * consumer check for a truncated log, but consumers read only committed records
+ * here.  Clients also ignore metadata whose epoch is lower than one that they
+ * have seen or committed.  The Raft term is not suitable, because it decreases
+ * with a restore.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -58,6 +58,10 @@ put_partition(
 	    s == NULL ? NULL : cluster_reachable_broker(r->kafka, s->leader);
 	int32_t leader = node != NULL ? node->node : -1;
 
+	/* Name any other server, which corrects the client.  kafkajs ignores a
+	 * whole response if a partition has an error, and would stay here. */
+	if (r->kafka->cluster.is_cut_off)
+		leader = cluster_controller(r->kafka);
 	kt_put_i16(b, leader == -1 ? KAFKA_LEADER_NOT_AVAILABLE : KAFKA_NONE);
 	kt_put_i32(b, number);
 	kt_put_i32(b, leader);
