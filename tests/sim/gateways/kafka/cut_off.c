@@ -42,8 +42,9 @@ ask(struct stubborn *s)
 {
 	struct kafka_client *c = &s->client;
 	const struct task_socket *socket = &c->socket[s->node];
+	const bool has_failed = socket->end != NULL && socket->has_ended;
 
-	if (!socket->has_ended && kafka_exchange(c, s->node, NULL))
+	if (!has_failed && kafka_exchange(c, s->node, NULL))
 		return true;
 	socket_close(&c->socket[s->node], NULL);
 	do
