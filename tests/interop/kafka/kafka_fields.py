@@ -1,9 +1,13 @@
-"""kafka_fields.py: Kafka's requests about groups and transactions, by field.
+"""kafka_fields.py: encode and decode Kafka's messages by the names of fields.
+
+MESSAGES describes the requests about groups and transactions.
+kafka_versions.py describes those about records and topics.
 
 The descriptions follow the message definitions of Kafka 4.2.  A field is
 NAME:TYPE, with @3 if it exists since version 3, or @2-4 for a range.  The types
 are b, h, i and q for integers, s for a string, B for bytes, and U for a UUID.
 "?" allows null, "*" makes a list, and NAME[ ... ] is a list of structures.
+After "]?", a response can have null in place of that list.
 
 Requests carry an unknown tagged field wherever they can.  A response must end
 with its last field.
@@ -112,7 +116,7 @@ def versions(name):
 
 def parse(text, version):
     """Return the fields of a version as pairs of a name and a type.  The type
-    of a list is a list with the type of its elements."""
+    of a list is a list with the type of its elements, and "?" or ""."""
     tree, names = [[]], []
     for word in text.split():
         word, _, limits = word.partition("@")
@@ -121,34 +125,36 @@ def parse(text, version):
             names.append(word[:-1])
             tree.append([])
             continue
-        if word == "]":
-            name, kind = names.pop(), [tuple(tree.pop())]
+        if word.startswith("]"):
+            name, kind = names.pop(), [tuple(tree.pop()), word[1:]]
         else:
             name, kind = word.split(":")
-            kind = [kind[0]] if kind.endswith("*") else kind
+            kind = [kind[0], ""] if kind.endswith("*") else kind
         if int(first or 0) <= version <= int(last or version):
             tree[-1].append((name, kind))
     return tuple(tree[0])
 
 
-def encode(kind, value, compact):
-    """Encode a value.  A missing field (...) is -1, empty, or null."""
+def encode(kind, value, compact, missing):
+    """Encode a value.  A field without one (...) is empty, null or zero, except
+    that the integers h, i and q are `missing`."""
     def length(form):
         n = -1 if value is None else len(value)
         return raw.varint(n + 1) if compact else struct.pack(form, n)
 
     if isinstance(kind, tuple):
-        return b"".join(encode(k, value.get(name, ...), compact)
+        return b"".join(encode(k, value.get(name, ...), compact, missing)
                         for name, k in kind) + UNKNOWN_TAG * compact
     if isinstance(kind, list):
         value = [] if value is ... else value
         return length(">i") + b"".join(
-            encode(kind[0], v, compact) for v in value or [])
+            encode(kind[0], v, compact, missing) for v in value or [])
     if kind in raw.NUMBERS:
-        return struct.pack(raw.NUMBERS[kind],
-                           value if value is not ... else -(kind != "b"))
+        if value is ...:
+            value = 0 if kind == "b" else missing
+        return struct.pack(raw.NUMBERS[kind], value)
     if kind == "U":
-        return value
+        return bytes(16) if value is ... else value
     if value is ...:
         value = None if "?" in kind else ""
     value = value.encode() if isinstance(value, str) else value
@@ -185,7 +191,8 @@ class Decoder:
             self.tags()
             return fields
         if isinstance(kind, list):
-            return [self.value(kind[0]) for _ in range(self.length(">i"))]
+            n = self.length(">i", "?" in kind)
+            return None if n < 0 else [self.value(kind[0]) for _ in range(n)]
         if kind in raw.NUMBERS:
             return self.number(raw.NUMBERS[kind])
         if kind in "UB":
@@ -194,27 +201,27 @@ class Decoder:
         return None if size < 0 else self.take(size).decode()
 
 
-def body(name, version, fields):
-    """Encode the part of a request that follows its correlation ID."""
-    compact = version >= MESSAGES[name][2]
-    return b"\0\3raw" + UNKNOWN_TAG * compact + encode(
-        parse(MESSAGES[name][3], version), fields, compact)
-
-
-def ask(client, request, version=None, **fields):
-    """Send a request with a kafka_raw.Client; by default its last version."""
-    key, last, compact_from, _, response = MESSAGES[request]
+def exchange(client, message, version, fields, client_id="raw", missing=-1):
+    """Send a request with a kafka_raw.Client, and return the response.
+    `message` is a row as in MESSAGES.  The version None is its last one."""
+    key, last, compact_from, request, response = message
     version = last if version is None else min(version, last)
+    compact = version >= compact_from
     client.number += 1
     data = struct.pack(">hhi", key, version, client.number)
-    data += body(request, version, fields)
+    data += encode("s?", client_id, False, missing) + UNKNOWN_TAG * compact
+    data += encode(parse(request, version), fields, compact, missing)
     client.socket.sendall(struct.pack(">i", len(data)) + data)
-    decoder = Decoder(client.answer(), version >= compact_from)
+    decoder = Decoder(client.answer(), compact)
     decoder.tags()
     result = decoder.value(parse(response, version))
     assert decoder.at == len(decoder.data), "the response is too long"
     assert result.pop("throttle", 0) == 0
     return result
+
+
+def ask(client, request, version=None, **fields):
+    return exchange(client, MESSAGES[request], version, fields)
 
 
 def holds(got, wanted):

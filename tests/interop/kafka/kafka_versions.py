@@ -9,165 +9,80 @@ import struct
 import sys
 import time
 
-from kafka_raw import Client, pack_batch, varint
+from kafka_fields import exchange, expect
+from kafka_raw import Client, pack_batch
 
-# Each request has its key, its first compact version, its highest version, and
-# the fields of the request and the response, from Kafka's message definitions.
-# A field is NAME:TYPE, followed by @FIRST or @FIRST-LAST for its versions.  b,
-# h, i and q are integers, s is a string, B bytes, u a UUID, I and S are lists
-# of i and s, and [ begins a list of structures.
-TOPIC = "name:s@0-12 id:u@13"
+# The rows have the format of MESSAGES in kafka_fields.py.
+TOPIC = "name:s@0-12 id:U@13"
 APIS = {
     "Produce": (
-        0, 9, 13,
-        f"txn:s@3 acks:h timeout:i topics:[ {TOPIC} parts:[ part:i data:B ] ]",
-        f"topics:[ {TOPIC} parts:[ part:i error:h offset:q time:q@2 start:q@5 "
-        "faults:[@8 index:i text:s ] text:s@8 ] ] throttle:i@1"),
+        0, 13, 9,
+        f"txn:s?@3 acks:h timeout:i topics[ {TOPIC} parts[ part:i data:B ] ]",
+        f"topics[ {TOPIC} parts[ part:i error:h offset:q time:q@2 start:q@5 "
+        "faults[ index:i text:s? ]@8 text:s?@8 ] ] throttle:i@1"),
     "Fetch": (
-        1, 12, 18,
+        1, 18, 12,
         "replica:i@0-14 wait:i least:i most:i@3 isolation:b@4 session:i@7 "
-        f"session_epoch:i@7 topics:[ {TOPIC} parts:[ part:i epoch:i@9 offset:q "
-        f"last_epoch:i@12 start:q@5 most:i ] ] forgotten:[@7 {TOPIC} parts:I ] "
+        f"session_epoch:i@7 topics[ {TOPIC} parts[ part:i epoch:i@9 offset:q "
+        f"last_epoch:i@12 start:q@5 most:i ] ] forgotten[ {TOPIC} parts:i* ]@7 "
         "rack:s@11",
-        f"throttle:i@1 error:h@7 session:i@7 topics:[ {TOPIC} parts:[ part:i "
-        "error:h end:q stable:q@4 start:q@5 aborted:[@4 producer:q first:q ] "
+        f"throttle:i@1 error:h@7 session:i@7 topics[ {TOPIC} parts[ part:i "
+        "error:h end:q stable:q@4 start:q@5 aborted[ producer:q first:q ]?@4 "
         "preferred:i@11 data:B ] ]"),
     "ListOffsets": (
-        2, 6, 11,
-        "replica:i isolation:b@2 topics:[ name:s parts:[ part:i epoch:i@4 "
+        2, 11, 6,
+        "replica:i isolation:b@2 topics[ name:s parts[ part:i epoch:i@4 "
         "time:q count:i@0-0 ] ] timeout:i@10",
-        "throttle:i@2 topics:[ name:s parts:[ part:i error:h "
-        "offsets:[@0-0 offset:q ] time:q@1 offset:q@1 epoch:i@4 ] ]"),
+        "throttle:i@2 topics[ name:s parts[ part:i error:h offsets:q*@0-0 "
+        "time:q@1 offset:q@1 epoch:i@4 ] ]"),
     "Metadata": (
-        3, 9, 13,
-        "topics:[ id:u@10 name:s ] create:b@4 cluster_operations:b@8-10 "
+        3, 13, 9,
+        "topics[ id:U@10 name:s ] create:b@4 cluster_operations:b@8-10 "
         "operations:b@8",
-        "throttle:i@3 brokers:[ node:i host:s port:i rack:s@1 ] cluster:s@2 "
-        "controller:i@1 topics:[ error:h name:s id:u@10 internal:b@1 parts:[ "
-        "error:h part:i leader:i epoch:i@7 replicas:I insync:I offline:I@5 ] "
-        "operations:i@8 ] operations:i@8-10 error:h@13"),
+        "throttle:i@3 brokers[ node:i host:s port:i rack:s?@1 ] cluster:s?@2 "
+        "controller:i@1 topics[ error:h name:s? id:U@10 internal:b@1 parts[ "
+        "error:h part:i leader:i epoch:i@7 replicas:i* insync:i* offline:i*@5 "
+        "] operations:i@8 ] operations:i@8-10 error:h@13"),
     "CreateTopics": (
-        19, 5, 7,
-        "topics:[ name:s count:i replicas:h assigned:[ part:i nodes:I ] "
-        "configs:[ name:s value:s ] ] timeout:i validate:b@1",
-        "throttle:i@2 topics:[ name:s id:u@7 error:h text:s@1 count:i@5 "
-        "replicas:h@5 configs:[@5 name:s value:s fixed:b source:b secret:b ] "
+        19, 7, 5,
+        "topics[ name:s count:i replicas:h assigned[ part:i nodes:i* ] "
+        "configs[ name:s value:s? ] ] timeout:i validate:b@1",
+        "throttle:i@2 topics[ name:s id:U@7 error:h text:s?@1 count:i@5 "
+        "replicas:h@5 configs[ name:s value:s? fixed:b source:b secret:b ]?@5 "
         "]"),
     "DeleteTopics": (
-        20, 4, 6, "topics:[@6 name:s id:u ] names:S@0-5 timeout:i",
-        "throttle:i@1 topics:[ name:s id:u@6 error:h text:s@5 ]"),
+        20, 6, 4, "topics[ name:s? id:U ]@6 names:s*@0-5 timeout:i",
+        "throttle:i@1 topics[ name:s? id:U@6 error:h text:s?@5 ]"),
     "DeleteRecords": (
-        21, 2, 2, "topics:[ name:s parts:[ part:i offset:q ] ] timeout:i",
-        "throttle:i topics:[ name:s parts:[ part:i start:q error:h ] ]"),
+        21, 2, 2, "topics[ name:s parts[ part:i offset:q ] ] timeout:i",
+        "throttle:i topics[ name:s parts[ part:i start:q error:h ] ]"),
     "OffsetForLeaderEpoch": (
         23, 4, 4,
-        "replica:i@3 topics:[ name:s parts:[ part:i current:i@2 epoch:i ] ]",
-        "throttle:i@2 topics:[ name:s parts:[ error:h part:i epoch:i@1 end:q "
-        "] ]"),
+        "replica:i@3 topics[ name:s parts[ part:i current:i@2 epoch:i ] ]",
+        "throttle:i@2 topics[ name:s parts[ error:h part:i epoch:i@1 end:q ] ]"
+    ),
     "DescribeLogDirs": (
-        35, 2, 4, "topics:[ name:s parts:I ]",
-        "throttle:i error:h@3 dirs:[ error:h path:s topics:[ name:s parts:[ "
+        35, 4, 2, "topics[ name:s parts:i* ]",
+        "throttle:i error:h@3 dirs[ error:h path:s topics[ name:s parts[ "
         "part:i size:q lag:q future:b ] ] total:q@4 usable:q@4 ]"),
     "CreatePartitions": (
-        37, 2, 3,
-        "topics:[ name:s count:i assigned:[ nodes:I ] ] timeout:i validate:b",
-        "throttle:i topics:[ name:s error:h text:s ]"),
+        37, 3, 2,
+        "topics[ name:s count:i assigned[ nodes:i* ] ] timeout:i validate:b",
+        "throttle:i topics[ name:s error:h text:s? ]"),
 }
 NO_ID = bytes(16)
-DEFAULTS = {"s": "", "B": None, "u": NO_ID, "I": [], "S": [], "[": []}
-# Each structure of a compact request ends with a tag that no server knows.
-UNKNOWN_TAG = b"\1\x63\3abc"
 UNKNOWN_TOPIC, DENIED, UNSUPPORTED, UNKNOWN_ID = 3, 29, 35, 100
 NOW = int(time.time()) * 1000
 
 
-def parse(words, version):
-    """Return the fields of a version as (name, type, inner fields)."""
-    fields = []
-    while words and (word := words.pop(0)) != "]":
-        name, _, kind = word.partition(":")
-        first, _, last = kind.partition("@")[2].partition("-")
-        inner = parse(words, version) if kind[0] == "[" else None
-        if int(first or 0) <= version <= int(last or version):
-            fields.append((name, kind[0], inner))
-    return fields
-
-
-def encode(kind, inner, value, compact):
-    if kind in "bhiq":
-        return struct.pack(">" + kind, value)
-    if kind == "u":
-        return value
-    if kind == "{":
-        return b"".join(encode(k, i, value.get(n, DEFAULTS.get(k, 0)), compact)
-                        for n, k, i in inner) + UNKNOWN_TAG * compact
-    size = -1 if value is None else len(value)
-    head = (varint(size + 1) if compact
-            else struct.pack(">h" if kind == "s" else ">i", size))
-    if kind in "sB":
-        return head + (value.encode() if isinstance(value, str)
-                       else value or b"")
-    each = "{" if kind == "[" else kind.lower()
-    return head + b"".join(encode(each, inner, v, compact) for v in value or [])
-
-
-class Reader:
-    def __init__(self, data, compact):
-        self.data, self.compact = data, compact
-
-    def take(self, size):
-        assert size <= len(self.data), "the response is too short"
-        part, self.data = self.data[:size], self.data[size:]
-        return part
-
-    def varint(self):
-        byte = self.take(1)[0]
-        return byte if byte < 128 else byte - 128 + (self.varint() << 7)
-
-    def read(self, kind, inner=None):
-        if kind in "bhiq":
-            return struct.unpack(">" + kind,
-                                 self.take(struct.calcsize(kind)))[0]
-        if kind == "u":
-            return self.take(16)
-        if kind == "{":
-            value = {n: self.read(k, i) for n, k, i in inner}
-            assert not self.compact or self.varint() == 0, "tagged fields"
-            return value
-        size = (self.varint() - 1 if self.compact
-                else self.read("h" if kind == "s" else "i"))
-        if size < 0:
-            return None
-        if kind in "sB":
-            return self.take(size).decode() if kind == "s" else self.take(size)
-        return [self.read("{" if kind == "[" else kind.lower(), inner)
-                for _ in range(size)]
-
-
 def ask(api, version=None, **values):
     """Send a request, by default in its highest version."""
-    key, compact_from, highest, request, response = APIS[api]
-    version = highest if version is None else version
-    compact = version >= compact_from
-    CLIENT.number += 1
-    data = struct.pack(">hhih", key, version, CLIENT.number, -1)
-    data += UNKNOWN_TAG * compact
-    data += encode("{", parse(request.split(), version), values, compact)
-    CLIENT.socket.sendall(struct.pack(">i", len(data)) + data)
-    reader = Reader(CLIENT.answer()[compact:], compact)
-    got = reader.read("{", parse(response.split(), version))
-    assert not reader.data, f"{api} {version}: the response is too long"
-    return got
-
-
-def expect(got, **wanted):
-    """Compare those of the fields that the version has."""
-    wrong = {k: got[k] for k in wanted if k in got and got[k] != wanted[k]}
-    assert not wrong, f"{wrong} instead of {wanted}"
+    return exchange(CLIENT, APIS[api], version, values, client_id=None,
+                    missing=0)
 
 
 def each_version(api):
-    return range(APIS[api][2] + 1)
+    return range(APIS[api][1] + 1)
 
 
 def create(name, count=1):
@@ -222,7 +137,7 @@ def records():
                  dict(part=2)]
         got = ask("Fetch", v, most=999, forgotten=[dict(topic, parts=[1, 2])],
                   topics=[dict(topic, parts=[]), dict(topic, parts=parts)])
-        expect(got, throttle=0, error=0, session=0)
+        expect(got, error=0, session=0)
         expect(got["topics"][0], **topic)
         idle, full, missing = got["topics"][0]["parts"]
         expect(idle, part=1, error=0, end=0, stable=0, start=0, data=b"")
@@ -233,7 +148,7 @@ def records():
         assert v < 4 or full["data"][12:] == bytes(4) + last[16:], "epoch"
     for v in each_version("ListOffsets"):
         expect(search(topic, NOW + 5, v), error=0, offset=5, time=NOW + 5,
-               offsets=[dict(offset=5)], epoch=-1)
+               offsets=[5], epoch=-1)
         for stamp, since, offset in ((-1, 0, end), (-2, 0, start),
                                      (-4, 8, start), (-5, 9, -1), (-6, 11, -1),
                                      (-7, 99, -1)):
@@ -349,7 +264,7 @@ def offered():
     """Print the requests whose highest version is not that of the table."""
     highest = {key: last for key, _, last in CLIENT.ask(18, 0)[1]}
     return [f"{name} {highest[api[0]]}" for name, api in APIS.items()
-            if highest[api[0]] != api[2]]
+            if highest[api[0]] != api[1]]
 
 
 def uuid_of(name):
