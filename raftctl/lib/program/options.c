@@ -33,6 +33,8 @@ static const struct {
     {"value-size", "values"},
     {"warmup", "watchers"},
     /* raftctl */
+    {"group", "grace"},
+    {"null", "no-retry"},
     {"partition", "progress"},
     {"prefix", "progress"},
     {"priority", "progress"},
