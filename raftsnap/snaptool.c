@@ -116,8 +116,8 @@ usage(FILE *f)
 	    "$RAFT_ENDPOINTS\n"
 	    "  With 'load', --endpoints names the cluster that gets the "
 	    "topics\n"
-	    "  By default, 'restore' raises the revision to the current time "
-	    "in microseconds\n");
+	    "  By default, 'restore' derives the revision from the "
+	    "current time\n");
 	options_print(f, options);
 }
 
