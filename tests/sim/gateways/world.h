@@ -80,6 +80,7 @@ struct world {
 	bool is_over;	/* after a failure: tasks return at once */
 	uint64_t requests; /* of all clients */
 	uint32_t fault_steps;
+	bool may_have_spare; /* the spare node may have become a member */
 	/* A read of the floor has failed, so Kafka's generations may repeat. */
 	bool has_missed_floor;
 	/* the highest generation that a full stream group refused to store */

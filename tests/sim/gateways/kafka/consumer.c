@@ -215,7 +215,8 @@ read_fetched(struct kafka_client *c, struct kafka_history *h,
 		handle_out_of_range(h, at);
 	if (error != KAFKA_NONE || end < 0) /* or it was not read */
 		return error;
-	if (end < known_end && h->world->conf.servers == 1)
+	if (end < known_end && h->world->conf.servers == 1 &&
+	    !h->world->may_have_spare)
 		world_fail(h->world,
 		    "kafka: stale end: %" PRId64 " instead of %" PRId64
 		    " in partition %u",
