@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "raftctl/lib/wire/feature_level.h"
+#include "tests/sim/sim_server.h"
 
 #define BATCH_CONTROL 0x20
 /* from the times to the sequence number, in the head of a batch */
@@ -159,7 +160,28 @@ consumer_read_partition(struct kafka_client *c, unsigned partition,
 struct fetch_check {
 	size_t len, len_max;
 	bool has_epochs; /* all servers set the leader epoch */
+	uint64_t terms;	 /* sum_lone_terms() before the request */
 };
+
+/*
+ * Return the sum of the terms of the stream groups, if a single server leads
+ * them and has committed its whole earlier log.  Otherwise return 0.
+ */
+static uint64_t
+sum_lone_terms(const struct world *w)
+{
+	struct raft_status st;
+	uint64_t sum = 0;
+
+	if (w->conf.servers != 1 || w->may_have_spare)
+		return 0;
+	for (unsigned g = 2; g <= w->groups; g++) {
+		if (!server_status(w->group[g]->server[0], &st) || !st.ready)
+			return 0;
+		sum += st.hard.term;
+	}
+	return sum;
+}
 
 static void
 check_batches(struct world *w, struct fetch_check *check, struct mp_span s)
@@ -197,8 +219,8 @@ handle_out_of_range(struct kafka_history *h, struct position *at)
 
 /*
  * Read one partition of the response, and return its error.  `known_end` is the
- * end that clients knew before the request.  Only with several servers can a
- * former leader report an earlier end.
+ * end that clients knew before the request.  Only a former leader, or a server
+ * that has just restarted, can report an earlier end.
  */
 static int
 read_fetched(struct kafka_client *c, struct kafka_history *h,
@@ -215,8 +237,8 @@ read_fetched(struct kafka_client *c, struct kafka_history *h,
 		handle_out_of_range(h, at);
 	if (error != KAFKA_NONE || end < 0) /* or it was not read */
 		return error;
-	if (end < known_end && h->world->conf.servers == 1 &&
-	    !h->world->may_have_spare)
+	if (end < known_end && check->terms != 0 &&
+	    check->terms == sum_lone_terms(h->world))
 		world_fail(h->world,
 		    "kafka: stale end: %" PRId64 " instead of %" PRId64
 		    " in partition %u",
@@ -233,7 +255,8 @@ fetch_from(struct kafka_client *c, struct kafka_history *h, int node,
 {
 	struct fetch_check check = {
 	    .len_max = ONE_OF(&c->task->prng, 1, 500, 1 << 20),
-	    .has_epochs = history_knows_level(h, FSM_LEVEL_TIMERS)};
+	    .has_epochs = history_knows_level(h, FSM_LEVEL_TIMERS),
+	    .terms = sum_lone_terms(h->world)};
 	int64_t known_end[SIM_PARTITIONS_MAX];
 	int error = KAFKA_NONE, one;
 
