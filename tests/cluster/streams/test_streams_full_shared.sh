@@ -22,13 +22,14 @@ for part in $(seq 1 20); do
 	seq -f "$part.%099990.0f" 6 | tee -a kept | raftctl -g logs append kept
 done
 seq -f '%099999.0f' 6 >part
-# A disk can be full for a moment, until its segments are archived.
+# A disk can be full for a moment, until its segments are archived.  In the end,
+# each archive has 38 to 41 MB.
 is_full() {
 	for _ in $(seq 1 100); do
 		raftctl -g logs append busy <part 2>err || break
 	done
 	[ "$(du -scm "$RAFT_LAB"/[123]/groups/2/archive | tail -n 1 |
-	    cut -f 1)" -gt 100 ]
+	    cut -f 1)" -gt 116 ]
 }
 wait_for 60 is_full
 like "the disks become full" "$(cat err)" '*full*'
