@@ -21,7 +21,9 @@
 #include "raftwal/file/disk.h"
 #include "tests/common/random.h"
 
-#define MEM_FILES_MAX 512
+#ifndef MEM_FILES_MAX
+#define MEM_FILES_MAX 512 /* deleted files count, too */
+#endif
 #define MEM_SECTOR 512u
 #define MEM_PATH 96
 

@@ -538,6 +538,20 @@ get_growth(const struct host *h)
 	return disk > applied ? disk : applied;
 }
 
+/*
+ * Return true if a full disk should archive what was written into its reserve.
+ * Only the archive frees the unused ends of segments.  Large copies leave so
+ * much unused that the next ones would not fit.
+ */
+static bool
+wastes_reserve(const struct host *h)
+{
+	const uint64_t reserve = pressure_reserve(h);
+
+	return h->log.space.is_short && h->opt.snapshot_bytes != 0 &&
+	       reserve != 0 && get_growth(h) >= reserve / 4;
+}
+
 static bool
 is_due(const struct host *h)
 {
@@ -558,7 +572,7 @@ is_due(const struct host *h)
 		return true;
 	if (h->now.mono_ns < s->retry_ns)
 		return false;
-	return can_free_log(h) || is_urgent(h) ||
+	return can_free_log(h) || wastes_reserve(h) || is_urgent(h) ||
 	       snapshot_is_due(&pace, get_growth(h), h->now.mono_ns) ||
 	       (o->snapshot_entries != 0 &&
 		   h->applied - h->state.index_at >= o->snapshot_entries);

@@ -1,6 +1,8 @@
 /*
  * test_copy_forward.c - when a leader copies old records, and what that frees.
  */
+#define MEM_FILES_MAX 1024
+
 #include "raftd/host/records/log_sizes.h"
 #include "raftd/host/records/records.h"
 #include "raftd/host/records/retain_log.h"
@@ -16,6 +18,7 @@
 static uint64_t rounds, copied, failures, releases;
 static uint32_t level;
 static bool reports_space, takes_snapshots;
+static uint64_t segment_size;
 static uint64_t disk_size; /* unless 0: the size of a disk that has holes */
 
 static void
@@ -81,7 +84,7 @@ open_group(void)
 
 	o.level_max = level;
 	o.streams = true;
-	o.wal_segment_size = SEGMENT;
+	o.wal_segment_size = segment_size;
 	if (takes_snapshots)
 		o.snapshot_bytes = 2 * SEGMENT;
 	else
@@ -95,15 +98,22 @@ open_group(void)
 }
 
 static void
-start_at(uint32_t first_level)
+start_with_segments(uint32_t first_level, uint64_t size)
 {
 	mem = mem_new();
 	level = first_level;
+	segment_size = size;
 	rounds = copied = failures = releases = disk_size = 0;
 	reports_space = false;
 	takes_snapshots = true;
 	open_group();
 	must(&anyone, "stream.create", "[`busy`,[0]]");
+}
+
+static void
+start_at(uint32_t first_level)
+{
+	start_with_segments(first_level, SEGMENT);
 }
 
 static void
@@ -588,6 +598,30 @@ START_TEST(test_deletion_frees_the_disk_whatever_remains)
 }
 END_TEST
 
+/* Each copy has 600 KB, and leaves the rest of its segment unused. */
+START_TEST(test_unused_ends_of_segments_do_not_stop_the_copies)
+{
+	start_with_segments(FSM_LEVEL_IDENTITY, MB);
+	server.host->opt.snapshot_bytes = LARGE_DISK / 4;
+	disk_size = LARGE_DISK;
+	reports_space = true;
+	for (unsigned i = 0, refused = 0; refused < 5; i++) {
+		ck_assert_uint_lt(i, LARGE_DISK / LARGE_BATCH + 50);
+		if (append_and_report(i < 100 ? "kept" : "busy")) {
+			refused = 0;
+		} else {
+			refused++;
+			pass_seconds(1);
+		}
+	}
+	ck_assert_int_eq(last_status(), WIRE_NOSPACE);
+	must(&anyone, "stream.delete", "[`busy`]");
+	pass_seconds(150);
+	ck_assert_uint_gt(releases, 0);
+	ck_assert_uint_gt(mem->space_left, LARGE_DISK / 2);
+}
+END_TEST
+
 START_TEST(test_deletion_waits_for_the_copies_on_a_full_disk)
 {
 	(void)share_disk(2, false);
@@ -682,6 +716,7 @@ main(void)
 	tcase_add_test(t, test_full_disk_keeps_room_for_deletions);
 	tcase_add_loop_test(
 	    t, test_deletion_frees_the_disk_whatever_remains, 0, 3);
+	tcase_add_test(t, test_unused_ends_of_segments_do_not_stop_the_copies);
 	tcase_add_test(t, test_deletion_waits_for_the_copies_on_a_full_disk);
 	tcase_add_loop_test(t, test_base_stays_if_nothing_can_be_freed, 0, 2);
 	tcase_add_loop_test(t, test_each_disk_has_its_own_reserve, 0, 3);
