@@ -11,8 +11,10 @@ mkdir disk
 mount -t tmpfs -o size=32m none disk || exit 71
 trap 'umount -l "$T/disk"; finish' EXIT
 export RAFT_ENDPOINTS="unix:$T/client" RAFT_TIMEOUT=60s
+# With smaller segments, the stream group can begin to copy its records when the
+# disk is full.  The copies use up its room, and group 1 takes all the rest.
 raftd -n 1 -d disk/d --bootstrap "1=unix:$T/peer" -c "$RAFT_ENDPOINTS" \
-    --kafka 127.0.0.1:0 --wal-segment 256K --snapshot-size 1M 2>log &
+    --kafka 127.0.0.1:0 --wal-segment 1M --snapshot-size 1M 2>log &
 child $!
 raftctl wait healthy >/dev/null
 broker=$(raftctl status -j | jq -r .kafka)
