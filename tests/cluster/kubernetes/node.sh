@@ -63,6 +63,9 @@ fi
 
 explain() {
 	kubectl get raftclusters,pods -A 2>&1 | sed 's/^/# /'
+	kubectl get raftclusters -o json | jq -r '.items[] | .metadata.name as $n |
+	    .status.conditions[]? | select(.type == "BackedUp" and
+	    .reason != "NoSchedule") | "# \($n): \(.reason): \(.message)"'
 	kubectl -n raftkit-system logs --tail 12 deploy/raftd-operator 2>&1 |
 	    cut -c 1-300 | sed 's/^/# /'
 }

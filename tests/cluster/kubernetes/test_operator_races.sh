@@ -195,9 +195,12 @@ restart_during_stalled_update() {
 # ---- a mistyped image, a restart of the kubelet, and backups ----------------
 
 backed_up='jsonpath={.status.conditions[?(@.type=="BackedUp")].reason}'
+set_schedule() { # MINUTE
+	change single "{\"backup\": {\"schedule\": \"$(schedule "$1")\"}}"
+}
 # Kubernetes looks for a missed time only at the next change of the CronJob.
 make_job_due() { # MINUTE
-	change single "{\"backup\": {\"schedule\": \"$(schedule "$1")\"}}" &&
+	set_schedule "$1" &&
 	    await cronjob/single-backup \
 		"jsonpath={.spec.schedule}=$(schedule "$1")" &&
 	    kubectl annotate --overwrite cronjob single-backup "due=$1"
@@ -221,7 +224,11 @@ mistakes_with_backups() {
 	report_truth single-0 >out
 
 	change single '{"image": "localhost/raftkit:old"}'
-	must "single: backups continue after the way back" start_job 2
+	# The deletion of the stuck job wakes Kubernetes.  Do not also change the
+	# CronJob: Kubernetes 1.34 can then fail to record the new job for good.
+	set_schedule 2
+	must "single: backups continue after the way back" \
+	    await "$(job_at 2)" create
 	must "single: that job succeeds" await "$(job_at 2)" condition=Complete
 	must "single: the condition reports that backup" \
 	    await raftcluster/single "$backed_up=BackupMade"
