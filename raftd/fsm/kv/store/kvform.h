@@ -43,6 +43,10 @@ kvform_get64(const uint8_t *p)
 	return le64toh(v);
 }
 
+/* An item of the section KVFORM_CHANGES. */
+#define KVFORM_CHANGE_HEAD_LEN 5
+enum kvform_change { KVFORM_PUT, KVFORM_DELETE, KVFORM_EXPIRE };
+
 /* Source of a saved state.  read() fills the whole buffer or returns -errno. */
 struct kvform_input {
 	int (*read)(void *ctx, void *, size_t);

@@ -265,6 +265,40 @@ put_image_header(uint8_t *p, const struct fsm *f)
 }
 
 static void
+put_change(struct mp_buf *b, unsigned type, struct mp_span key)
+{
+	uint8_t head[KVFORM_CHANGE_HEAD_LEN];
+
+	kvform_put32(head, (uint32_t)(1 + key.len));
+	head[4] = (uint8_t)type;
+	mp_put_raw(b, head, sizeof(head));
+	mp_put_raw(b, key.p, key.len);
+}
+
+static enum kvform_change
+get_change_type(const struct record *r)
+{
+	if (record_is_live(r))
+		return KVFORM_PUT;
+	return (r->flags & RECORD_EXPIRED) != 0 ? KVFORM_EXPIRE : KVFORM_DELETE;
+}
+
+/* Omit the replaced versions, so that a deletion makes the snapshot smaller. */
+static void
+put_last_revision(const struct fsm *f, struct mp_buf *b)
+{
+	const bool is_known = f->floor < f->rev || f->has_floor_changes;
+	const size_t count = f->history.changes.count;
+	size_t i = is_known ? kvstore_since(f, f->rev - 1) : count;
+	const struct record *r;
+
+	kvform_put_section(b, KVFORM_CHANGES, 1 + count - i);
+	put_change(b, is_known, mp_span("", 0));
+	while ((r = kvstore_change(f, i++)) != NULL)
+		put_change(b, get_change_type(r), record_key_span(r));
+}
+
+static void
 put_end(struct mp_buf *b, const struct fsm *f, bool has_locks)
 {
 	struct fsm_digest digest = kvstore_digest(f);
@@ -273,7 +307,7 @@ put_end(struct mp_buf *b, const struct fsm *f, bool has_locks)
 	if (has_locks)
 		put_locks(b, f);
 	if (f->rules.level >= FSM_LEVEL_TIMERS)
-		kvsave_last_revision(f, b);
+		put_last_revision(f, b);
 	kvform_put64(trailer, digest.lo);
 	kvform_put64(trailer + 8, digest.hi);
 	mp_put_raw(b, trailer, sizeof(trailer));

@@ -275,11 +275,10 @@ void kvsave_copy_record(struct fsm *, const struct record *);
 int kvload(struct fsm *, int (*read)(void *ctx, void *, size_t), void *ctx);
 
 /*
- * last_revision.c: write and read the section with the changes of the last
- * revision.  `puts` is the number of loaded records of this revision.
+ * last_revision.c: read the section with the changes of the last revision.
+ * `puts` is the number of loaded records of this revision.
  */
 struct kvform_input;
-void kvsave_last_revision(const struct fsm *, struct mp_buf *);
 int kvload_last_revision(
     struct fsm *, const struct kvform_input *, uint64_t puts);
 /* Append a loaded record to the history.  Return 0 or -ENOMEM. */

@@ -1,9 +1,6 @@
 /*
- * last_revision.c - save and load the changes of the last revision, so that the
- * current revision can be watched after a restart.
- *
- * kvstore.h describes the format.  The replaced versions are not saved, because
- * a deletion must make the snapshot smaller.
+ * last_revision.c - load the changes of the last revision, so that the current
+ * revision can be watched after a restart.  kvstore.h describes the format.
  */
 #include <errno.h>
 #include <string.h>
@@ -11,54 +8,17 @@
 #include "raftd/fsm/kv/store/kvform.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 
-#define ITEM_HEAD_LEN 5
-
-enum change_type { CHANGE_PUT, CHANGE_DELETE, CHANGE_EXPIRE };
-
-static void
-put_item(struct mp_buf *b, unsigned type, struct mp_span key)
-{
-	uint8_t head[ITEM_HEAD_LEN];
-
-	kvform_put32(head, (uint32_t)(1 + key.len));
-	head[4] = (uint8_t)type;
-	mp_put_raw(b, head, sizeof(head));
-	mp_put_raw(b, key.p, key.len);
-}
-
-static enum change_type
-get_type(const struct record *r)
-{
-	if (record_is_live(r))
-		return CHANGE_PUT;
-	return (r->flags & RECORD_EXPIRED) != 0 ? CHANGE_EXPIRE : CHANGE_DELETE;
-}
-
-void
-kvsave_last_revision(const struct fsm *f, struct mp_buf *b)
-{
-	const bool is_known = f->floor < f->rev || f->has_floor_changes;
-	const size_t count = f->history.changes.count;
-	size_t i = is_known ? kvstore_since(f, f->rev - 1) : count;
-	const struct record *r;
-
-	kvform_put_section(b, KVFORM_CHANGES, 1 + count - i);
-	put_item(b, is_known, mp_span("", 0));
-	while ((r = kvstore_change(f, i++)) != NULL)
-		put_item(b, get_type(r), record_key_span(r));
-}
-
 /* Insert the tombstone of a key that the last revision has deleted. */
 static struct record *
 add_tombstone(struct fsm *f, struct tree_path *path, struct mp_span key,
-    enum change_type type)
+    enum kvform_change type)
 {
 	const struct record_info info = {.create_rev = f->rev,
 	    .mod_rev = f->rev,
 	    .version = 1,
 	    .key_len = key.len,
 	    .flags = RECORD_TOMBSTONE |
-		     (type == CHANGE_EXPIRE ? RECORD_EXPIRED : 0)};
+		     (type == KVFORM_EXPIRE ? RECORD_EXPIRED : 0)};
 	struct record *r = kvstore_record_new(f, &info);
 
 	if (r == NULL)
@@ -74,7 +34,7 @@ add_tombstone(struct fsm *f, struct tree_path *path, struct mp_span key,
 static int
 load_change(const struct kvform_input *in, struct fsm *f)
 {
-	uint8_t head[ITEM_HEAD_LEN], key[WIRE_KEY_LEN_MAX];
+	uint8_t head[KVFORM_CHANGE_HEAD_LEN], key[WIRE_KEY_LEN_MAX];
 	struct tree_path path;
 	struct record *r;
 	uint64_t len = 0;
@@ -82,13 +42,13 @@ load_change(const struct kvform_input *in, struct fsm *f)
 
 	if (error < 0)
 		return error;
-	if (len == 0 || len > sizeof(key) || head[4] > CHANGE_EXPIRE)
+	if (len == 0 || len > sizeof(key) || head[4] > KVFORM_EXPIRE)
 		return -EBADMSG;
 	error = kvform_read(in, key, len);
 	if (error < 0)
 		return error;
 	tree_find(&f->tree, key, len, &path);
-	if (path.found != (head[4] == CHANGE_PUT))
+	if (path.found != (head[4] == KVFORM_PUT))
 		return -EBADMSG;
 	r = path.found ? tree_record(&f->tree, &path)
 		       : add_tombstone(f, &path, mp_span(key, len), head[4]);
@@ -104,7 +64,7 @@ int
 kvload_last_revision(
     struct fsm *f, const struct kvform_input *in, uint64_t puts)
 {
-	uint8_t head[ITEM_HEAD_LEN] = {0};
+	uint8_t head[KVFORM_CHANGE_HEAD_LEN] = {0};
 	uint64_t items = 0, len = 0;
 	int error = kvform_read_section(in, KVFORM_CHANGES, &items);
 
