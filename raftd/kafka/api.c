@@ -408,7 +408,7 @@ put_features(struct request *r)
 /*
  * Return the highest version to offer.  A client may take its metadata from an
  * older server, which reports no UUIDs, and some clients would then send zeros.
- * Versions without names are therefore offered only once all servers have UUIDs.
+ * Versions without names therefore wait until all servers have UUIDs.
  */
 static int16_t
 offered_version(const struct kafka *k, const struct api *a)

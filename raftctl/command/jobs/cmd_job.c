@@ -28,7 +28,7 @@ const struct program_option cmd_job_options[] = {
     {"max-delay", 0, "TIME", "run: double the delay each time, up to TIME"},
     {"no-retry", 0, "STATUS,...", "run: give up after these exit statuses"},
     {"max-running", 0, "N", "run: at most N jobs at once on all machines"},
-    {"grace", 0, "TIME", "run: SIGTERM for a removed job, SIGKILL after TIME"},
+    {"grace", 0, "TIME", "run: time from SIGTERM to SIGKILL after a removal"},
     {"ttl", 0, "TIME", "run: time to live of a claim; default 10s"},
     {"drain", 0, NULL, "run: exit when no job is open"},
     {"parallel", 'P', "N", "run: run up to N jobs at once; default 1"},

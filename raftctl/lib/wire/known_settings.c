@@ -113,7 +113,7 @@ is_replica(const char *s)
 #define REPLICAS(name)                       \
 	TEXT(name, SETTING_LIST, is_replica, \
 	    "'*' or a list of PARTITION:BROKER", NULL)
-/* These settings promise a check that this server does not make. */
+/* Describe a setting that promises a check which this server does not make. */
 #define UNLIMITED(name)                                                    \
 	{                                                                  \
 		name, SETTING_LONG, INT64_MAX, INT64_MAX, NULL,            \

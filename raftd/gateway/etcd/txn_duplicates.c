@@ -111,7 +111,7 @@ skip_checked(struct write *put, size_t count, size_t at)
 	return found;
 }
 
-/* As in etcd's check, a range without an upper bound covers no key. */
+/* Return false for a range without an upper bound, as etcd's check does. */
 static bool
 covers(const struct write *del, struct mp_span key)
 {

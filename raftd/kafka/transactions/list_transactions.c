@@ -13,7 +13,7 @@
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/transactions/transaction_survey.h"
 
-/* These limits keep a pattern from blocking the other clients. */
+/* Keep a pattern from blocking the other clients. */
 #define PATTERN_LEN_MAX 1024
 #define PATTERN_STEPS_MAX 50000 /* for each ID */
 #define PATTERN_HEAP_KIB 1024

@@ -200,7 +200,7 @@ run_stranger(struct task *t, void *ctx)
 			check_start(a, rev);
 			a->renewal.is_unchecked = false;
 		}
-		/* At a lower feature level, the keys would move the revision. */
+		/* At a lower level, the keys would move the revision. */
 		if (!t->world->conf.old_release)
 			try_to_disturb(t);
 	}

@@ -206,7 +206,7 @@ find_number(const char *line, const char *field)
 	return p != NULL ? strtol(p + strlen(field) + 3, NULL, 10) : 0;
 }
 
-/* Describe the new responses, such as "0 created;0 event 11;-1 progress 11;". */
+/* Describe the new responses, as in "0 created;0 event 11;-1 progress 11;". */
 static const char *
 responses(void)
 {

@@ -11,7 +11,7 @@
 #include "tests/sim/gateways/world_faults.h"
 #include "tests/sim/sim_server.h"
 
-#define NAME "cut" /* of the topic and the consumer group */
+#define NAME "cut"  /* of the topic and the consumer group */
 #define OTHERS_S 60 /* wait for the other tasks; a run has 180 s to end */
 #define PREPARE_NS (20 * SIM_S)
 /* time for the leader to step down, four election timeouts, and retries */
