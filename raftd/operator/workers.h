@@ -1,9 +1,10 @@
 /*
  * workers.h - run the passes of all RaftClusters, each in a new process.
  *
- * A cluster that does not respond therefore delays no other cluster.  A name
- * has at most one pass at a time.  This module only remembers when the next
- * pass of a resource is due, and forgets that if the name gets a new resource.
+ * A cluster that does not respond therefore delays the others only if all
+ * workers are busy.  A name has at most one pass at a time.  This module only
+ * remembers when the next pass of a resource is due, and forgets that if the
+ * name gets a new resource.
  */
 #ifndef RAFTD_OPERATOR_WORKERS_H
 #define RAFTD_OPERATOR_WORKERS_H
