@@ -6,13 +6,15 @@
  * return the same responses.  A saved state must be the same after loading.  A
  * reader must find exactly the records in the log that the state counts.
  *
- * The length of the input selects the command at which the level rises.
+ * The length of the input selects the command at which the level rises, unless
+ * an earlier command needs that.
  */
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftd/fsm/stream/streammethods.h"
 #include "raftd/fsm/stream/streamstate.h"
 
 #define COMMANDS_MAX 64
@@ -157,6 +159,20 @@ check_state(struct fsm *f)
 	mp_buf_release(&out);
 }
 
+/*
+ * Return true if a leader accepts the command only at FSM_LEVEL_TIMERS.  The
+ * saved form of lower levels has no room for the effect of such a command.
+ */
+static bool
+needs_timers_level(const struct fsm_command *c)
+{
+	struct stream_args a;
+
+	return streammethods_read(c->method, c->params, NULL, &a, NULL) ==
+		   WIRE_OK &&
+	       a.level >= FSM_LEVEL_TIMERS;
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -168,8 +184,6 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	for (unsigned n = 1; n <= COMMANDS_MAX && size >= 3; n++) {
 		const char *method = methods[data[0] % count];
 
-		if (n == upgrade_at)
-			a->rules.level = b->rules.level = FSM_LEVEL_LAST;
 		stamp += data[0] / count * 1000;
 		len = (size_t)data[1] << 8 | data[2];
 		data += 3;
@@ -183,6 +197,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		    .params = mp_span(data, len)};
 		data += len;
 		size -= len;
+		if (n == upgrade_at || needs_timers_level(&entry[n]))
+			a->rules.level = b->rules.level = FSM_LEVEL_LAST;
 		run_command(a, b, &entry[n]);
 	}
 	check_state(a);
