@@ -139,7 +139,8 @@ is "the settings are restored" \
     "-1 900000000 70000"
 is "the offsets of a consumer group are restored" \
     "$(kafka committed billing orders 1)" 2
-like "so are their leader epochs" "$(for group in streams logs; do
+# The coordinator of the consumer group can be in any stream group.
+like "so are their leader epochs" "$(for group in streams logs plain; do
 	call $group stream.positions '["epochs"]'
 done)" '*, 7077]*'
 echo new | kcat -b "$broker" -t orders -p 1 -P
