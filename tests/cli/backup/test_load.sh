@@ -65,8 +65,10 @@ kafka create orders 3 retention.ms=-1 retention.bytes=900000000 \
 kafka transactions orders
 echo after | kcat -b "$broker" -t orders -p 0 -P
 kafka commit billing orders 1 2
-call streams stream.commit '["epochs", [["orders", 1, 2, "", 0, 7077]]]' \
-    >/dev/null
+# Either group can have the coordinator.
+for group in streams logs; do
+	call $group stream.commit '["epochs", [["orders", 1, 2, "", 0, 7077]]]'
+done >/dev/null
 kafka create users 1 cleanup.policy=compact max.compaction.lag.ms=3600000
 { echo a:1; echo b:1; seq -f 'c:%0100.0f' 300; } |
     kcat -b "$broker" -t users -K : -P
