@@ -40,7 +40,8 @@ DESTDIR =
 FUZZ =
 # The build for the fuzzers can run all other tests, too.
 SAN = $(if $(FUZZ),address$(,)undefined)
-VERSION = 1.0.0
+# The second number is the highest feature level, see raftkit-upgrades(7).
+VERSION = 1.13.0
 # The commit for --version; empty outside a git repository.
 ifndef COMMIT
 COMMIT := $(shell [ ! -e .git ] || git --no-optional-locks -c safe.directory='*' \

@@ -5,7 +5,7 @@
 #define RAFTCTL_LIB_PROGRAM_VERSION_H
 
 /*
- * The release and the commit, for example "1.0.0+6f8e929".  The suffix "-dirty"
+ * The release and the commit, for example "1.13.0+6f8e929".  The suffix "-dirty"
  * means that files differed from the commit.  If the commit is unknown, the
  * text contains only the release.
  */
