@@ -95,6 +95,23 @@ debian_groups() { # DIR
 	done </proc/self/cgroup
 }
 
+debian_remove_groups() { # DIR
+	for debian_group in $(debian_groups "$1"); do
+		find "$debian_group" -depth -type d -exec rmdir {} \;
+	done
+}
+
+# Replace the shell by a process that runs the system in a separate network.
+# Without --register and --keep-unit, systemd-nspawn needs a running systemd on
+# this machine.  A 0 in cgroup.procs means the process that writes it.
+debian_exec() { # DIR SECONDS
+	for debian_group in $(debian_groups "$1"); do
+		mkdir -p "$debian_group" && echo 0 >"$debian_group/cgroup.procs"
+	done
+	exec timeout -k 10 "$2" systemd-nspawn -q -D "$1" --boot \
+	    --private-network --register=no --keep-unit --console=pipe </dev/null
+}
+
 debian_boot() { # DIR SCRIPT SECONDS
 	cp "$2" "$1/script"
 	cat >"$1/etc/systemd/system/script.service" <<-'END'
@@ -111,28 +128,14 @@ debian_boot() { # DIR SCRIPT SECONDS
 	END
 	mkdir -p "$1/etc/systemd/system/multi-user.target.wants"
 	ln -sf ../script.service "$1/etc/systemd/system/multi-user.target.wants/"
-	debian_all=$(debian_groups "$1")
 	debian_end=$(($(date +%s) + $3))
 	debian_status=133	# systemd-nspawn returns it for a reboot, too
 	while [ $debian_status -eq 133 ]; do
 		debian_left=$((debian_end - $(date +%s)))
 		[ $debian_left -gt 0 ] || return 124
-		# Without --register and --keep-unit, systemd-nspawn needs a
-		# running systemd on this machine.  A 0 in cgroup.procs means
-		# the process that writes it.
-		(
-			for debian_group in $debian_all; do
-				mkdir -p "$debian_group" &&
-				    echo 0 >"$debian_group/cgroup.procs"
-			done
-			exec timeout -k 10 $debian_left systemd-nspawn -q \
-			    -D "$1" --boot --private-network --register=no \
-			    --keep-unit --console=pipe </dev/null
-		)
+		(debian_exec "$1" $debian_left)
 		debian_status=$?
 	done
-	for debian_group in $debian_all; do
-		find "$debian_group" -depth -type d -exec rmdir {} \;
-	done
+	debian_remove_groups "$1"
 	return $debian_status
 }

@@ -1,0 +1,309 @@
+# stories.sh: cause the situation of each runbook, and follow the runbook.
+#
+# Each story but set_up begins and ends with a healthy cluster of three servers.
+# Those that replace or restore something do so at least twice.
+
+# shellcheck shell=sh disable=SC2034 # for follow.sh
+
+# ---- raftkit-setup(7) -------------------------------------------------------
+
+set_up() {
+	s1=1 s2=2 s3=3 s4= unused=4 marks=0
+	m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3 m4=10.0.0.4
+	: >"$T/expected"
+	ok "five machines boot" reinstall admin $m1 $m2 $m3 $m4 || end
+	cp "$here/data" "$(file_of admin /home/admin)"
+	follow raftkit-setup "Set up three machines"
+	follow raftkit-setup "Give a user access"
+	follow raftkit-setup "Restrict what clients can do"
+	must "root can still make a backup" \
+	    inside $m1 root raftsnap -t 100s save --streams first
+	follow raftkit-setup "Add a group"
+	follow raftkit-setup "Serve etcd and Kafka clients"
+	follow raftkit-setup "Enable etcd's authentication"
+	must "the cluster accepts writes" add_mark
+	check_cluster
+}
+
+alice_certificate() {
+	admin cksum certs/alice/client.pem
+}
+
+maintain() {
+	before=$(alice_certificate)
+	follow raftkit-setup "Renew the certificates"
+	must "the certificates are new" [ "$(alice_certificate)" != "$before" ]
+	follow raftkit-setup "The service"
+	follow raftkit-setup "Run a single server, or a container"
+	check_cluster
+}
+
+# ---- raftkit-operations(7) --------------------------------------------------
+
+# These runbooks need the first IDs, for their loops and their output.
+operate() {
+	follow raftkit-operations "Check a cluster"
+	follow raftkit-operations "Find out why a request is slow"
+	follow raftkit-operations "Restart servers"
+	check_cluster
+	follow raftkit-operations "Stop and start the whole cluster"
+	check_cluster
+	follow raftkit-operations "Choose the leader"
+	must "the chosen server leads" wait_for 100 leads 3
+	follow raftkit-operations "Declare the members"
+	check_cluster
+}
+
+leads() { # ID
+	admin raftctl -j status | jq_true ".leader == $1"
+}
+
+add_server() {
+	follow raftkit-operations "Add a server"
+	s4=$unused
+	check_cluster
+}
+
+grow_and_shrink() {
+	add_server
+	follow raftkit-operations "Remove a server"
+	s4= unused=$((unused + 1))
+	check_cluster
+	must "the spare machine is reinstalled" reinstall $m4
+}
+
+# Move a machine to its address in the other network, and print that address.
+move() { # ADDRESS
+	set -- "$(echo "$1" | sed 's/^10\.0\./10.1./; t; s/^10\.1\./10.0./')"
+	set_address "$1" && echo "$1"
+}
+
+change_addresses() {
+	for _ in 1 2; do
+		new1=$(move "$m1")
+		follow raftkit-operations "Change the address of a server"
+		m1=$new1
+		check_cluster
+	done
+	for _ in 1 2; do
+		new1=$(move "$m1") new2=$(move "$m2") new3=$(move "$m3")
+		follow raftkit-operations "Change all addresses"
+		m1=$new1 m2=$new2 m3=$new3
+		check_cluster
+	done
+}
+
+# ---- raftkit-backup(7) ------------------------------------------------------
+
+make_backup() {
+	follow raftkit-backup "Make a backup"
+	cp "$T/expected" "$T/saved"
+}
+
+# Expect the lines of the backup for the places that match a pattern.
+expect_backup() { # PATTERN
+	{ grep -vE "^($1)" "$T/expected"; grep -E "^($1)" "$T/saved"; } >"$T/lines"
+	mv "$T/lines" "$T/expected"
+}
+
+# The second backup is that of the timer, so it must have the topics, too.
+restore_cluster() {
+	make_backup
+	follow raftkit-backup "Regular backups"
+	must "the cluster accepts writes after the backup" add_mark
+	for _ in 1 2; do
+		follow raftkit-backup "Restore a cluster"
+		expect_backup .
+		check_cluster
+		admin sh -c "ssh root@$m1 'cat \$(ls -tr /var/backups/raftkit.?? |
+		    head -n 1)' >backup"
+	done
+	inside "$m1" root systemctl -q disable --now raftkit-backup.timer
+}
+
+restore_topics() {
+	for _ in 1 2; do
+		make_backup
+		must "a Kafka topic is deleted" admin raftctl topic rm clicks
+		follow raftkit-backup "Restore a deleted topic"
+		must "a topic of group 1 is deleted" admin raftctl topic rm events
+		follow raftkit-backup "Restore a topic of a key-value group"
+		check_cluster
+	done
+}
+
+restore_groups() {
+	for _ in 1 2; do
+		make_backup
+		must "a group loses its keys" \
+		    admin raftctl -g orders del --prefix marks/
+		follow raftkit-backup "Restore a key-value group"
+		follow raftkit-backup "Restore a stream group"
+		check_cluster
+	done
+	must "a backup has only group 1" admin raftsnap save backup
+	fails_to_follow raftkit-backup "Restore a key-value group"
+	fails_to_follow raftkit-backup "Restore a stream group"
+	check_cluster
+}
+
+fails_to_follow() { # PAGE SECTION
+	runbook="$1(7), $2, where it cannot work"
+	do_steps "$1" "$2" >/dev/null 2>&1
+	must "$runbook: a command fails" [ $? -ne 0 ]
+}
+
+# The runbook reads the log of server 1, which needs a later write to show that
+# the change is committed.
+change_config() { # RAFTCTL-ARGUMENT...
+	admin raftctl -s "$m1:7000" "$@" && wait_for 100 logs_change
+}
+
+logs_change() {
+	admin raftctl put tick tock &&
+	    inside "$m1" root raftwal export "/var/lib/raftkit/$s1" |
+	    jq -s 'map(select(.op.key == "config")) | last' | jq_true .committed
+}
+
+undo_mistakes() {
+	must "a key is created" change_config put config good
+	do_steps raftkit-backup "Undo a mistake" >/dev/null 2>&1
+	must "undoing to a moment without the key keeps its value" \
+	    [ "$(admin raftctl get config)" = good ]
+	for mistake in "put config oops" "del config"; do
+		# shellcheck disable=SC2086 # words
+		must "the mistake is $mistake" change_config $mistake
+		follow raftkit-backup "Undo a mistake"
+		must "the value is back" [ "$(admin raftctl get config)" = good ]
+	done
+	check_cluster
+}
+
+# ---- raftkit-recovery(7) ----------------------------------------------------
+
+# Cut the power of server 2, and keep it from restarting.
+crash() {
+	inside "$m2" root sh -c "systemctl kill -s KILL raftd@$s2
+	    systemctl stop raftd@$s2"
+}
+
+# The runbook must keep what is left of each directory, and never reuse it.
+lose_disks() {
+	data=$(file_of "$m2" "/var/lib/raftkit/$s2")
+	for round in 1 2 3; do
+		crash
+		rm -r "$data/wal" && : >"$data/round$round"
+		follow raftkit-recovery "A disk is lost"
+		check_cluster
+	done
+	must "the three old directories are kept side by side" \
+	    ls "$data".*/round1 "$data".*/round2 "$data".*/round3
+}
+
+# The first new machine has a new address, and the second the old one.
+lose_machines() {
+	must "a machine is lost" destroy "$m2"
+	follow raftkit-recovery "A machine is lost"
+	spare=$m2 m2=$m4 m4=$spare s2=$unused unused=$((unused + 1))
+	must "the lost machine is now the spare one" boot "$m4"
+	check_cluster
+
+	must "a machine is reinstalled" reinstall "$m2"
+	spare=$m4 m4=$m2
+	follow raftkit-recovery "A machine is lost"
+	m4=$spare s2=$unused unused=$((unused + 1))
+	check_cluster
+}
+
+# A file system in memory has no bad sectors, so overwrite a block of the log,
+# as the runbook does first.  tests/cli/storage covers the read errors.
+damage_logs() {
+	data=$(file_of "$m2" "/var/lib/raftkit/$s2")
+	for _ in 1 2; do
+		crash
+		inside "$m2" root raftwal dump --type entry "/var/lib/raftkit/$s2" \
+		    2>/dev/null | tail -n 3 | head -n 1 |
+		    jq -r '"\(.file) \(.offset / 4096 | floor)"' >"$T/block"
+		read -r file block <"$T/block"
+		dd if=/dev/zero of="$data/$file" bs=4096 seek="$block" count=1 \
+		    conv=notrunc status=none
+		inside "$m2" root raftwal check "/var/lib/raftkit/$s2" >/dev/null 2>&1
+		must "the log is damaged" [ $? -eq 4 ]
+		follow raftkit-recovery "A disk cannot read a file"
+		check_cluster
+	done
+}
+
+# A recovery keeps only what the remaining servers have received.
+has_no_lag() {
+	for group in 1 $(admin raftctl -j group ls | jq -r .name); do
+		wait_for 100 is_replicated "$group" || return
+	done
+}
+
+is_replicated() { # GROUP
+	admin raftctl -g "$1" -j members | jq -s . |
+	    jq_true 'length > 2 and all(.[]; .lag_entries == 0)'
+}
+
+lose_majority() {
+	for _ in 1 2; do
+		must "all servers have all writes" has_no_lag
+		must "two of three machines are reinstalled" reinstall "$m1" "$m2"
+		follow raftkit-recovery "The majority is lost"
+		s1=$unused s2=$((unused + 1)) unused=$((unused + 2))
+		check_cluster
+	done
+}
+
+lose_half() {
+	for _ in 1 2; do
+		add_server
+		must "all servers have all writes" has_no_lag
+		must "two of four machines are reinstalled" reinstall "$m1" "$m2"
+		follow raftkit-recovery "Several servers remain"
+		spare=$m2 m2=$m4 m4=$spare
+		s1=$((unused + 1)) s2=$s4 s4= unused=$((unused + 2))
+		check_cluster
+	done
+}
+
+# ---- raftkit-upgrades(7) ----------------------------------------------------
+
+# Succeed if all servers and all groups are at the expected levels.
+runs() { # FOLDER LEVEL: the folder of the package
+	version=$(inside admin root sh -c "dpkg-deb -f $1/*.deb Version")
+	for group in 1 $(admin raftctl -j group ls | jq -r .name); do
+		admin raftctl -g "$group" -j status --all | jq -s . |
+		    jq_true "length == 3 and all(.[]; .level == $2 and
+		    (.version | startswith(\"${version%%+*}\")))" || return
+	done
+}
+
+# The programs of the last release need the first story to get a cluster.
+downgrade_late() {
+	follow raftkit-upgrades "Downgrade after the level has risen"
+	must "$runbook: the gateway asks for a password" admin sh -c "
+	    ! curl -sf --retry 5 --cacert certs/shop/client-ca.pem \
+	    --cert certs/shop/client.pem https://$m1:2379/v1/kv/shop/open"
+	sed -i '/^clicks/d' "$T/expected"
+	must "the Kafka topic is created again" add_mark
+	check_cluster
+}
+
+upgrade_and_return() {
+	downgrade_late
+	old=$(admin raftctl -j status | jq .level)
+	new=$(sed -n 's/^#define FSM_LEVEL_LAST \([0-9]*\).*/\1/p' \
+	    "$top/raftctl/lib/wire/feature_level.h")
+	follow raftkit-upgrades "Upgrade"
+	check_cluster
+	must "the new release keeps the old level" wait_for 100 runs new "$old"
+	follow raftkit-upgrades "Downgrade"
+	check_cluster
+	must "the old release runs again" wait_for 100 runs old "$old"
+	follow raftkit-upgrades "Upgrade"
+	follow raftkit-upgrades "Raise the level"
+	must "the level rises" wait_for 100 runs new "$new"
+	check_cluster
+}

@@ -1,0 +1,28 @@
+#!/bin/sh
+# test_runbooks.sh: follow all runbooks of the manual on machines with the
+# package, systemd and TLS, and check the data and the rights after each.
+#
+#	test_runbooks.sh [STORY...]	default: all of stories.sh
+#
+# long: boots five machines, and replaces their servers many times
+# seconds: 2500 with a slow mirror
+# no-tls: the runbooks set up TLS
+if [ -z "${OWN_MOUNTS-}" ] && unshare -m true 2>/dev/null; then
+	OWN_MOUNTS=1 exec unshare -m "$0" "$@"
+fi
+. "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/debian.sh"
+. "$top/tests/cluster/runbooks/machines.sh"
+. "$top/tests/cluster/runbooks/follow.sh"
+. "$top/tests/cluster/runbooks/stories.sh"
+
+[ $# -gt 0 ] || set -- maintain operate grow_and_shrink change_addresses \
+    restore_cluster restore_topics restore_groups undo_mistakes \
+    lose_disks lose_machines damage_logs lose_majority lose_half \
+    upgrade_and_return
+make_image
+set_up
+for story; do
+	"$story"
+done
+end
