@@ -11,9 +11,9 @@
 #
 #	all		the programs and libraftkit (the default)
 #	deps		install the packages of Debian or Ubuntu for the build
-#	deps-check deps-long deps-lint deps-clang
-#			install the packages for the tests, the linters or clang;
-#			check, long, rights, lint and fuzz do this themselves
+#	deps-check deps-long deps-lint deps-clang deps-deb
+#			install the packages for these targets or for clang;
+#			check, long, rights, lint, fuzz and deb do this themselves
 #	check		run the tests that every change must pass
 #	long		run the tests that take longer
 #	rights		run the tests that depend on root or capabilities
@@ -41,6 +41,7 @@ FUZZ =
 # The build for the fuzzers can run all other tests, too.
 SAN = $(if $(FUZZ),address$(,)undefined)
 # The second number is the highest feature level, see raftkit-upgrades(7).
+# bin/raftlab has a copy.  tests/cli/project/test_version.sh checks both.
 VERSION = 1.13.0
 # The commit for --version; empty outside a git repository.
 ifndef COMMIT
@@ -107,6 +108,7 @@ DEPS = make gcc libc6-dev \
 	libzstd-dev zlib1g-dev liblz4-dev libsnappy-dev libxxhash-dev libpcre2-dev \
 	libc-ares-dev libcurl4-openssl-dev libssl-dev libnetfilter-queue-dev \
 	libfuse3-dev libnghttp2-dev libcrypt-dev libedit-dev curl iproute2 jq
+DEB_DEPS = $(DEPS) build-essential debhelper dpkg-dev
 LINT_DEPS = $(DEPS) check git clang-format clang-tidy shellcheck pyflakes3 mandoc
 # `make check` also tests the linters.
 CHECK_DEPS = $(LINT_DEPS) libsubunit-dev openssl xxd zstd iptables procps \
@@ -115,7 +117,8 @@ CHECK_DEPS = $(LINT_DEPS) libsubunit-dev openssl xxd zstd iptables procps \
 	python3-yaml g++ pkgconf
 # The packages for `make long` have their names in Debian 12.  Other builds of
 # Node.js include npm, and Debian's package would replace them.
-LONG_DEPS = $(CHECK_DEPS) debootstrap systemd-container conntrack tzdata spin \
+LONG_DEPS = $(CHECK_DEPS) $(DEB_DEPS) \
+	debootstrap systemd-container conntrack tzdata spin \
 	golang-go wget httpie apache2-utils nghttp2-client \
 	python3-requests python3-httpx python3-h2 python3-etcd3 python3-etcd3gw \
 	$(if $(shell command -v npm),,npm)
@@ -185,7 +188,7 @@ exes_of = $(foreach s,$(call prog_of,$(1)),$(call exe_of,$(s)))
 TESTS_BUILT = $(foreach d,tests/unit $(TEST_DIRS),$(call exes_of,$(d)))
 
 .PHONY: deps deps-check deps-long deps-long-debian deps-long-conda deps-lint \
-	deps-clang
+	deps-clang deps-deb
 .PHONY: all check long rights lint format demo install uninstall deb clean tests FORCE \
 	unit script crash cli interop cluster fuzz fuzzers sim soak mutants bench torture
 .DELETE_ON_ERROR:
@@ -420,6 +423,8 @@ deps:
 	$(call install_packages,$(DEPS))
 deps-check:
 	$(call install_packages,$(CHECK_DEPS))
+deps-deb:
+	$(call install_packages,$(DEB_DEPS))
 deps-long: deps-long-debian deps-long-conda
 deps-long-debian:
 	@tests/fetch debian $(UNPACKED_DEPS)
@@ -568,6 +573,9 @@ CONTROLLER = raftd/kubernetes/controller.yaml
 # Tell the dynamic linker about libraftkit after a real installation.
 LDCONFIG = $(if $(DESTDIR),,[ "$$(id -u)" != 0 ] || PATH="$$PATH:/sbin" ldconfig)
 LIB_ROOT = $(DESTDIR)$(PREFIX)/$(LIBDIR)
+# Each version has its own file, and ldconfig would link to the highest one.
+REMOVE_OTHER_LIBRARIES = for f in "$(LIB_ROOT)"/$(SONAME).*; do \
+	[ "$${f$(HASH)$(HASH)*/}" = $(LIBRARY) ] || rm -f "$$f" || exit 1; done
 
 install: all
 	install -d "$(DESTDIR)$(PREFIX)/bin"
@@ -604,6 +612,7 @@ install: all
 	install -m 644 $(B)/lib/$(LIBRARY) "$(LIB_ROOT)"
 	ln -sf $(LIBRARY) "$(LIB_ROOT)/$(SONAME)"
 	ln -sf $(SONAME) "$(LIB_ROOT)/libraftkit.so"
+	$(REMOVE_OTHER_LIBRARIES)
 	sed 's|@PREFIX@|$(PREFIX)|; s|@LIBDIR@|$(LIBDIR)|; s|@VERSION@|$(VERSION)|' \
 		$(PUBLIC)/raftkit.pc | \
 		install -m 644 /dev/stdin "$(LIB_ROOT)/pkgconfig/raftkit.pc"
@@ -621,10 +630,11 @@ uninstall:
 		rm -f "$(DESTDIR)$(PREFIX)/share/$${c#*=}"; done
 	@for f in $(LIBRARY) $(SONAME) libraftkit.so pkgconfig/raftkit.pc; do \
 		rm -f "$(LIB_ROOT)/$$f"; done
+	$(REMOVE_OTHER_LIBRARIES)
 	rm -f "$(DESTDIR)$(PREFIX)/include/raftkit.h"
 	$(LDCONFIG)
 
-deb:
+deb: deps-deb
 	@.debian/build $(VERSION) $(COMMIT)
 
 clean:
