@@ -146,6 +146,42 @@ planted "a test that installs from npm during make check" 'needs a line' \
     tests/cli/planted.sh \
     '#!/bin/sh\n# planted.sh: a fault.\nif npm_packages; then :; fi\n'
 
+# ---- the dates of pages -----------------------------------------------------
+
+# dated NAME DATE: write the page NAME(7).
+dated() {
+	printf '.Dd %s\n.Dt A 7\n.Os\n.Sh NAME\n.Nm a\n.Nd a page\n' "$2" \
+	    >"$T/dates/man/$1.7"
+}
+commit_on() { # DAY
+	git -C "$T/dates" add -A
+	git -C "$T/dates" -c user.name=test -c user.email=test@example.org \
+	    -c commit.gpgsign=false commit -q -m pages --date "$1T23:30:00-0800"
+}
+outdated() { # FOLDER: print the pages that lint reports
+	RAFTKIT_BUILD=none "$1/tests/lint" 2>&1 |
+	    sed -n 's|^man/\(.*\)\.7:1: the date is before .*|\1|p' | xargs
+}
+mkdir -p "$T/dates/man" "$T/dates/tests"
+cp "$top/tests/lint" "$T/dates/tests"
+git init -q "$T/dates" 2>/dev/null
+for page in edited kept; do
+	dated $page 'September 9, 2020'
+done
+dated stale 'September 8, 2020'
+commit_on 2020-09-09
+dated stale 'September 30, 2020'
+dated current 'October 1, 2020'
+commit_on 2020-10-01
+echo text >>"$T/dates/man/edited.7"
+dated new 'October 1, 2020'
+is "lint finds the pages whose date is before their last change" \
+    "$(outdated "$T/dates")" "edited new stale"
+git clone -q --depth 1 "file://$T/dates" "$T/shallow"
+cp "$T/dates/man/edited.7" "$T/shallow/man"
+is "in a shallow clone, lint checks only the dates of edited pages" \
+    "$(outdated "$T/shallow")" edited
+
 # ---- the owners in the host -------------------------------------------------
 
 # in_host FILE TEXT: print the findings of lint-host for a file with this text.
