@@ -56,8 +56,9 @@ for program in "$build"/bin/* "$top/bin/raftlab"; do
 done
 
 # Print the literal blocks in the EXAMPLES section of a page.  The loop below
-# runs them, with a new shell and scratch directory for each page.  All pages
-# share a cluster of three servers.
+# runs them, with a new shell and scratch directory for each page, so an example
+# must create each file that it reads.  All pages share a cluster of three
+# servers.
 examples() { # PAGE
 	awk '
 	/^\.Sh/ { here = /^\.Sh EXAMPLES/ }
@@ -69,7 +70,6 @@ examples() { # PAGE
 # The long election timeout keeps the leader during a short stall.
 export RAFT_ELECTION=1s RAFT_TIMEOUT=30s
 lab -n 3
-printf 'a value\n' >"$T/file"
 for page in "$top"/man/*.[178] "$top/man/raftd.conf.5" "$top/man/raftrpc.5"; do
 	name=${page##*/}
 	examples "$page" >"$T/examples"
@@ -83,7 +83,6 @@ for page in "$top"/man/*.[178] "$top/man/raftd.conf.5" "$top/man/raftrpc.5"; do
 		;;
 	esac
 	mkdir "$T/$name"
-	cp "$T/file" "$T/$name/file"
 	ln -s "$top/.build" "$T/$name/.build"
 	{
 		# shellcheck disable=SC2016
