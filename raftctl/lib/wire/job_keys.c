@@ -14,18 +14,6 @@ static const char *const parts[] = {
     [JOB_PART_FAILED] = "failed/",
 };
 
-/* Remove `text` from the beginning of *s, or return false. */
-static bool
-skip_text(struct mp_span *s, const char *text)
-{
-	const size_t len = strlen(text);
-
-	if (s->len < len || memcmp(s->p, text, len) != 0)
-		return false;
-	*s = mp_span(s->p + len, s->len - len);
-	return true;
-}
-
 static char *
 copy_bytes(char *to, const void *from, size_t len)
 {
@@ -56,7 +44,7 @@ skip_queue(struct mp_span *s, struct mp_span *queue)
 	struct mp_span rest = *s;
 	const uint8_t *slash;
 
-	if (!skip_text(&rest, JOBS_PREFIX))
+	if (!mp_span_skip(&rest, JOBS_PREFIX))
 		return false;
 	slash = memchr(rest.p, '/', rest.len);
 	if (slash == NULL ||
@@ -87,7 +75,7 @@ job_key_read(struct mp_span key, struct job_name *name, enum job_part *part)
 	if (!skip_queue(&key, &name->queue))
 		return false;
 	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
-		if (skip_text(&key, parts[i])) {
+		if (mp_span_skip(&key, parts[i])) {
 			*part = (enum job_part)i;
 			name->id = key;
 			return job_key_is_name(key);
@@ -136,7 +124,7 @@ read_digits(struct mp_span s)
 	const uint64_t max = UINT64_C(1) << 53;
 	uint64_t n = 0;
 
-	(void)skip_text(&s, " ");
+	(void)mp_span_skip(&s, " ");
 	for (size_t i = 0; i < s.len && s.p[i] >= '0' && s.p[i] <= '9'; i++) {
 		n = n * 10 + (uint64_t)(s.p[i] - '0');
 		if (n > max)
@@ -157,7 +145,7 @@ job_attempts_read(struct mp_span text)
 			struct mp_span s = mp_span(text.p + at, text.len - at);
 			uint64_t n;
 
-			if (!skip_text(&s, fields[i].name))
+			if (!mp_span_skip(&s, fields[i].name))
 				continue;
 			n = read_digits(s);
 			memcpy((char *)&a + fields[i].at, &n, sizeof(n));

@@ -65,6 +65,17 @@ mp_span(const void *p, size_t len)
 {
 	return (struct mp_span){p, len};
 }
+/* Remove `prefix` from the beginning of *s, or return false. */
+static inline bool
+mp_span_skip(struct mp_span *s, const char *prefix)
+{
+	const size_t len = strlen(prefix);
+
+	if (s->len < len || memcmp(s->p, prefix, len) != 0)
+		return false;
+	*s = mp_span(s->p + len, s->len - len);
+	return true;
+}
 
 enum mp_type {
 	MP_NIL,

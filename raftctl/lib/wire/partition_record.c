@@ -81,18 +81,6 @@ read_run(struct mp_span *s, struct partition_record *p)
 	return 0;
 }
 
-/* Advance past a prefix.  Return false if `s` does not begin with it. */
-static bool
-skip_prefix(struct mp_span *s, const char *prefix)
-{
-	const size_t len = strlen(prefix);
-
-	if (s->len < len || memcmp(s->p, prefix, len) != 0)
-		return false;
-	*s = mp_span(s->p + len, s->len - len);
-	return true;
-}
-
 /* Read the value of the field `given`, and the space after it. */
 static int
 read_given(struct mp_span *s, struct partition_record *p)
@@ -124,12 +112,12 @@ read_settings(struct mp_span *s, struct partition_record *p)
 	if (read_decimal(s, ' ', UINT64_MAX, &out->retention_ms) < 0 ||
 	    read_decimal(s, ' ', UINT64_MAX, &out->retention_bytes) < 0)
 		return -EBADMSG;
-	if (skip_prefix(s, POLICY) &&
+	if (mp_span_skip(s, POLICY) &&
 	    (read_decimal(s, ',', CLEANUP_BOTH, &out->cleanup) < 0 ||
 		read_decimal(s, ',', INT64_MAX, &out->tombstone_ms) < 0 ||
 		read_decimal(s, ' ', INT64_MAX, &out->lag_ms) < 0))
 		return -EBADMSG;
-	return skip_prefix(s, GIVEN) ? read_given(s, p) : 0;
+	return mp_span_skip(s, GIVEN) ? read_given(s, p) : 0;
 }
 
 static int
