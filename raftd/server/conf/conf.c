@@ -14,6 +14,7 @@
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/core/raft.h"
 #include "raftd/fsm/fsm.h"
+#include "raftd/server/conf/dependent_limits.h"
 #include "raftd/server/os/net.h"
 #include "raftwal/log/wal.h"
 
@@ -615,30 +616,5 @@ conf_validate(struct conf *c, struct errtext *et)
 		return errtext(et, -EINVAL,
 		    "setting 'election' must be at least as long as two "
 		    "heartbeats");
-	if (c->host.uncommitted_bytes_max <
-	    c->host.value_len_max + WIRE_OVERHEAD_MAX)
-		return errtext(et, -EINVAL,
-		    "setting 'uncommitted' is too small to hold a value of "
-		    "size "
-		    "'value-max'");
-	if (c->client_output_max < c->host.value_len_max + WIRE_OVERHEAD_MAX)
-		return errtext(et, -EINVAL,
-		    "setting 'client-output' is too small to hold a value of "
-		    "size "
-		    "'value-max'");
-	if (c->peer_backlog_max <
-	    2 * (c->host.value_len_max + WIRE_OVERHEAD_MAX))
-		return errtext(et, -EINVAL,
-		    "setting 'peer-backlog' is too small to hold two values of "
-		    "size "
-		    "'value-max'");
-	if (c->host.uncommitted_bytes_max < host_request_len_max(&c->host))
-		return errtext(et, -EINVAL,
-		    "setting 'uncommitted' is too small to hold a request of "
-		    "size 'gateway-request-max'");
-	if (c->peer_backlog_max < 2 * host_request_len_max(&c->host))
-		return errtext(et, -EINVAL,
-		    "setting 'peer-backlog' is too small to hold two requests "
-		    "of size 'gateway-request-max'");
-	return 0;
+	return conf_fit_limits(c, et);
 }

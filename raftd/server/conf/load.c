@@ -10,13 +10,13 @@
 
 #include "raftctl/lib/program/flush_output.h"
 #include "raftctl/lib/program/version.h"
-#include "raftctl/lib/wire/wire.h"
 #include "raftd/server/clients/access.h"
 #include "raftd/server/conf/conf_check.h"
 #include "raftd/server/conf/conf_file.h"
 #include "raftd/server/conf/conf_mistakes.h"
 #include "raftd/server/conf/conf_print.h"
 #include "raftd/server/conf/conf_usage.h"
+#include "raftd/server/conf/dependent_limits.h"
 #include "raftd/server/conf/parse_values.h"
 
 static int
@@ -176,20 +176,18 @@ add_name(char *list, size_t size, const char *name)
 
 /*
  * Return true if the new value of setting `s` is too low for the largest values
- * that the running server accepts (`value-max`).  Only `client-output` and
- * `peer-backlog` can be too low.
+ * and requests that the running server accepts.
  */
 static bool
 is_too_low(const struct conf *running, const struct conf *new,
     const struct conf_setting *s)
 {
-	uint64_t value = running->host.value_len_max + WIRE_OVERHEAD_MAX;
+	uint64_t needed = conf_needed_size(running, s), size;
 
-	return (s->offset == offsetof(struct conf, client_output_max) &&
-		   new->client_output_max < value) ||
-	       (s->offset == offsetof(struct conf, peer_backlog_max) &&
-		   new->peer_backlog_max <
-		       2 * host_request_len_max(&running->host));
+	if (needed == 0)
+		return false;
+	memcpy(&size, (const char *)new + s->offset, sizeof(size));
+	return size < needed;
 }
 
 int
@@ -210,6 +208,11 @@ conf_reload(struct conf *running, int argc, char **argv, char *restart_for,
 	restart_for[0] = '\0';
 	for (i = 0; i < conf_settings_count(); i++) {
 		s = &conf_settings[i];
+		/* Such a default follows settings that need a restart. */
+		if (conf_needed_size(running, s) != 0 &&
+		    running->source[i] == CONF_DEFAULT &&
+		    c.source[i] == CONF_DEFAULT)
+			continue;
 		if (is_too_low(running, &c, s) ||
 		    (!s->reload && !s->flag_only &&
 			!is_equal(running, &c, s))) {

@@ -357,7 +357,6 @@ static const struct {
     {"gateway", "127.0.0.1:7001", "'peer' and 'gateway' have the same address"},
     {"client", "/a,/b,/a", "'client' and 'client' have the same address"},
     {"heartbeat", "400ms", "two heartbeats"},
-    {"value-max", "64M", "too small"},
     {"peer-backlog", "2M", "too small"},
 };
 
@@ -369,6 +368,52 @@ START_TEST(test_contradictions_are_refused)
 	    0);
 	ck_assert_int_eq(conf_validate(&conf, &et), -EINVAL);
 	ck_assert_ptr_nonnull(strstr(et.text, contradictions[_i].complaint));
+}
+END_TEST
+
+static void
+set_flag(const char *name, const char *value)
+{
+	ck_assert_int_eq(conf_set(&conf, name, value, CONF_FLAG, &et), 0);
+}
+
+static const struct {
+	const char *name, *value;
+	uint64_t uncommitted_kb, backlog_kb;
+} largest[] = {
+    {"value-max", "1M", 65536, 65536},
+    {"value-max", "32M", 65536, 65664},
+    {"value-max", "64M", 65600, 131200},
+    {"gateway-request-max", "64M", 65600, 131200},
+};
+
+START_TEST(test_defaults_have_room_for_the_largest_request)
+{
+	set_required();
+	set_flag(largest[_i].name, largest[_i].value);
+	ck_assert_int_eq(conf_validate(&conf, &et), 0);
+	ck_assert_uint_eq(
+	    conf.host.uncommitted_bytes_max, largest[_i].uncommitted_kb << 10);
+	ck_assert_uint_eq(conf.peer_backlog_max, largest[_i].backlog_kb << 10);
+}
+END_TEST
+
+START_TEST(test_one_error_names_all_needed_sizes)
+{
+	set_required();
+	set_flag("value-max", "64M");
+	set_flag("uncommitted", "64M");
+	set_flag("client-output", "64M");
+	set_flag("peer-backlog", "128M");
+	ck_assert_int_eq(conf_validate(&conf, &et), -EINVAL);
+	ck_assert_str_eq(et.text,
+	    "too small for 'value-max': 'uncommitted' needs at least 65600K, "
+	    "'client-output' needs at least 65600K, 'peer-backlog' needs at "
+	    "least 131200K; the defaults are always large enough");
+	set_flag("uncommitted", "65600K");
+	set_flag("client-output", "65600K");
+	set_flag("peer-backlog", "131200K");
+	ck_assert_int_eq(conf_validate(&conf, &et), 0);
 }
 END_TEST
 
@@ -489,6 +534,30 @@ START_TEST(test_reload_keeps_space_for_values_of_the_old_size)
 	ck_assert_str_eq(names, "value-max,client-output,peer-backlog");
 	ck_assert_uint_eq(conf.client_output_max, 66 << 20);
 	ck_assert_uint_eq(conf.peer_backlog_max, 64 << 20);
+	(void)close(fd);
+	(void)unlink(path);
+}
+END_TEST
+
+START_TEST(test_reload_keeps_defaults_that_follow_value_max)
+{
+	char path[] = "/tmp/test_conf.XXXXXX";
+	char name[] = "raftd", f[] = "-f", *argv[] = {name, f, path, NULL};
+	static const char first[] = "id = 1\ndir = /d\npeer = /p\n"
+				    "value-max = 64M\n";
+	static const char second[] = "id = 1\ndir = /d\npeer = /p\n"
+				     "value-max = 01M\n";
+	int fd = mkstemp(path);
+	char names[100];
+
+	ck_assert_int_ge(fd, 0);
+	ck_assert_int_gt(write(fd, first, sizeof(first) - 1), 0);
+	ck_assert_int_eq(conf_load(&conf, 3, argv), -1);
+	ck_assert_int_gt(pwrite(fd, second, sizeof(second) - 1, 0), 0);
+	ck_assert_int_eq(
+	    conf_reload(&conf, 3, argv, names, sizeof(names), &et), 0);
+	ck_assert_str_eq(names, "value-max");
+	ck_assert_uint_eq(conf.peer_backlog_max, 131200 << 10);
 	(void)close(fd);
 	(void)unlink(path);
 }
@@ -623,6 +692,9 @@ suite(void)
 	tcase_add_loop_test(t, test_contradictions_are_refused, 0,
 	    (int)(sizeof(contradictions) / sizeof(contradictions[0])));
 	tcase_add_test(t, test_insecure_allows_other_machines);
+	tcase_add_loop_test(t, test_defaults_have_room_for_the_largest_request,
+	    0, sizeof(largest) / sizeof(largest[0]));
+	tcase_add_test(t, test_one_error_names_all_needed_sizes);
 	tcase_add_test(t, test_several_listeners_may_use_port_0);
 	tcase_add_test(t, test_insecure_http_opens_only_the_http_port);
 	tcase_add_test(t, test_missing_required_setting_is_reported);
@@ -631,6 +703,7 @@ suite(void)
 	tcase_add_test(t, test_help_has_a_line_for_each_option);
 	tcase_add_test(t, test_reload_changes_only_reloadable_settings);
 	tcase_add_test(t, test_reload_keeps_space_for_values_of_the_old_size);
+	tcase_add_test(t, test_reload_keeps_defaults_that_follow_value_max);
 	suite_add_tcase(s, t);
 	return s;
 }
