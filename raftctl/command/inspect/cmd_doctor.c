@@ -225,6 +225,33 @@ check_versions(struct findings *f, const struct member_answers *s)
 	}
 }
 
+/*
+ * Report servers whose `level-max` keeps the feature level from rising.  That
+ * is intended during an upgrade, so it does not change the exit status.
+ */
+static void
+check_levels(struct findings *f, const struct member_answers *s)
+{
+	for (unsigned i = 0; i < s->count; i++) {
+		json_t *status = s->rows[i].status;
+		long long level = jsontext_integer(status, "level");
+		long long max = jsontext_integer(status, "level_max");
+		/* 0 for a server of an earlier release */
+		long long known = jsontext_integer(status, "level_known");
+
+		if (max < known && level < known)
+			add_finding(f, "level", true,
+			    "the cluster has feature level %lld, and server "
+			    "%llu "
+			    "supports %lld but has 'level-max = %lld'; to use "
+			    "newer features, remove the setting and restart "
+			    "the server, which rules out a downgrade: see "
+			    "raftkit-upgrades(7)",
+			    level, (unsigned long long)s->rows[i].id, known,
+			    max);
+	}
+}
+
 /* Check the network between the servers, as measured by the leader. */
 static void
 check_network(struct cli *cli, struct findings *f)
@@ -363,6 +390,7 @@ check_cluster(
 	check_digests(f, s);
 	check_clocks(f, s);
 	check_versions(f, s);
+	check_levels(f, s);
 	check_leadership(cli, f, &e);
 	check_network(cli, f);
 	check_groups(cli, f, s, CHECK_ALL);

@@ -301,6 +301,12 @@ echo '{"then":[{"put":{"key":"soon","value":"gone","ttl":100}}]}' >"$T/txn"
 # shellcheck disable=SC2086
 ok "a server starts with --level-max 1" server $me --level-max 1
 ok "--level-max 1 keeps the feature level at 1" is_level 1
+level_note() {
+	raftctl -t 10s doctor -j |
+	    jq -r 'select(.what == "level") | "\(.ok) \(.detail)"'
+}
+like "doctor names level-max in a row that is ok" "$(level_note)" \
+    "true the cluster has feature level 1, *'level-max = 1'*"
 # Send a single request.  raftctl would retry until its timeout, and a slow
 # response to the last retry would leave the outcome unknown.
 "$(find_python msgpack || echo false)" "$top/tests/common/rpc.py" "$client" \
@@ -313,6 +319,7 @@ stop
 # shellcheck disable=SC2086
 ok "the server starts without --level-max" server $me
 ok "the feature level rises to 13 without --level-max" wait_for 10 is_level 13
+is "doctor has no note on the highest level" "$(level_note)" ""
 ok "a transaction with a TTL succeeds at feature level 13" \
     sh -c 'raftctl txn <"$1"' _ "$T/txn"
 ok "a key with a TTL expires" wait_for 10 sh -c '! raftctl get soon'
