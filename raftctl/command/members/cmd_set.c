@@ -53,7 +53,9 @@ cmd_set(struct cli *cli, int argc, char **argv)
 
 	status = change_parse_options(cli, argc, argv, &a);
 	if (status < 0 && argc - optind != 1)
-		status = cli_usage(cli, "'set' takes one operand: ID=ADDR,...");
+		status = cli_usage(cli,
+		    "'set' changes the members, and takes one operand: "
+		    "ID=ADDR,...; to set a key, use 'put'");
 	if (status < 0)
 		status = parse_member_list(cli, argv[optind], m, &count);
 	if (status < 0 && read_members(cli, &now, &e) != WIRE_OK)
