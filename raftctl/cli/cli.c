@@ -13,7 +13,9 @@
 #include <string.h>
 #include <time.h>
 
+#include "raftctl/cli/hidden_options.h"
 #include "raftctl/cli/late_options.h"
+#include "raftctl/cli/unknown_command.h"
 #include "raftctl/cli/use_agent.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/units.h"
@@ -115,7 +117,7 @@ print_help(const struct cli *cli)
 			printf("\noptions of %s:\n", c->name);
 		options_print(stdout, c->options);
 		printf("\noptions of raftctl:\n");
-		options_print(stdout, globals);
+		hidden_print_globals(c);
 		print_examples(find_examples(cli));
 		return;
 	}
@@ -359,16 +361,20 @@ cli_next_option(struct cli *cli, int argc, char **argv)
 	int i;
 
 	for (;;) {
+		const char *word = argv[optind > 0 ? optind : 1];
+
 		i = options_next(
 		    cli->command == NULL ? NULL : cli->command->options,
 		    globals, false, argc, argv, error);
 		if (i == OPTIONS_END)
 			return CLI_OPERANDS;
-		if (i >= 0 && i < OPTIONS_COMMON)
+		if (i >= 0 && i < OPTIONS_COMMON) {
+			hidden_record_use(cli, &cli->command->options[i], word);
 			return i;
+		}
 		cli->status =
 		    i == OPTIONS_ERROR
-			? cli_usage(cli, "%s", error)
+			? cli_usage(cli, "%s%s", error, hidden_explain(cli))
 			: apply_global_option(cli, i - OPTIONS_COMMON, optarg);
 		if (cli->status >= 0)
 			return CLI_EXIT;
@@ -401,6 +407,19 @@ cli_expect_no_operands(struct cli *cli, int argc, char **argv)
 	return -1;
 }
 
+/* Refuse the word argv[at], which is where "--" should be. */
+static int
+fail_missing_dashes(struct cli *cli, int argc, char **argv, int at)
+{
+	for (int i = at + 1; i < argc; i++)
+		if (strcmp(argv[i], "--") == 0)
+			return cli_usage(cli,
+			    "unexpected operand '%.60s' before '--'%s",
+			    argv[at], hidden_explain(cli));
+	return cli_usage(
+	    cli, "put '--' before the command to run%s", hidden_explain(cli));
+}
+
 int
 cli_read_command(
     struct cli *cli, int argc, char **argv, int at, char ***command)
@@ -408,7 +427,7 @@ cli_read_command(
 	if (at == argc)
 		return -1;
 	if (strcmp(argv[at], "--") != 0)
-		return cli_usage(cli, "put '--' before the command to run");
+		return fail_missing_dashes(cli, argc, argv, at);
 	if (at + 1 == argc)
 		return cli_usage(cli, "no command after '--'");
 	*command = argv + at + 1;
@@ -749,56 +768,13 @@ cli_find_command(const struct cli *cli, const char *name)
 	return NULL;
 }
 
-/*
- * Return true if `word` is `name` with one typo: a wrong, missing or extra
- * letter, or two swapped letters.
- */
-static bool
-is_typo(const char *word, const char *name)
-{
-	size_t a = strlen(word), b = strlen(name);
-
-	for (; a > 0 && b > 0 && *word == *name; a--, b--) {
-		word++;
-		name++;
-	}
-	while (a > 0 && b > 0 && word[a - 1] == name[b - 1]) {
-		a--;
-		b--;
-	}
-	return (a <= 1 && b <= 1) ||
-	       (a == 2 && b == 2 && word[0] == name[1] && word[1] == name[0]);
-}
-
-static int
-fail_unknown_command(struct cli *cli, const char *word)
-{
-	/* Command names from other programs, with their raftctl equivalents.
-	 * Without a hint, a user who typed 'rm' might try 'remove', which
-	 * removes a server. */
-	static const char *const known[][2] = {{"rm", "del"}, {"delete", "del"},
-	    {"cat", "get"}, {"list", "ls"}, {"keys", "ls"}};
-	const char *name = NULL;
-
-	for (const struct command *c = cli->commands; c->name != NULL; c++)
-		if (name == NULL && is_typo(word, c->name))
-			name = c->name;
-	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
-		if (strcmp(word, known[i][0]) == 0)
-			name = known[i][1];
-	if (name == NULL)
-		return cli_usage(cli, "unknown command '%s'", word);
-	return cli_usage(
-	    cli, "unknown command '%s'; did you mean '%s'?", word, name);
-}
-
 /* Run `help` or `help COMMAND`. */
 static int
 print_command_help(struct cli *cli, const char *name)
 {
 	if (name != NULL &&
 	    (cli->command = cli_find_command(cli, name)) == NULL)
-		return fail_unknown_command(cli, name);
+		return cli_fail_unknown_command(cli, name);
 	print_help(cli);
 	return output_close();
 }
@@ -816,7 +792,7 @@ run_command(struct cli *cli, int argc, char **argv)
 		return print_command_help(cli, argv[optind + 1]);
 	cli->command = cli_find_command(cli, argv[optind]);
 	if (cli->command == NULL)
-		return fail_unknown_command(cli, argv[optind]);
+		return cli_fail_unknown_command(cli, argv[optind]);
 	first = optind;
 	status = late_options_move(cli, argc - first, argv + first);
 	if (status >= 0)

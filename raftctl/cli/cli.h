@@ -25,6 +25,8 @@ struct cli {
 	const struct command_subject *subjects;
 	const struct command_examples *examples;
 	const struct command *command;
+	/* option that was given with the letter of a global one, or NULL */
+	const struct program_option *hiding;
 	const char *endpoints;
 	const char *group;   /* name or number of the group; NULL: not given */
 	uint64_t timeout_ms; /* see cli_limit_ms() */

@@ -4,6 +4,7 @@
 #include <getopt.h>
 #include <string.h>
 
+#include "raftctl/cli/hidden_options.h"
 #include "raftctl/command/locks/commands.h"
 #include "raftctl/command/locks/lock_options.h"
 #include "raftctl/lib/base/units.h"
@@ -161,6 +162,10 @@ cmd_lock(struct cli *cli, int argc, char **argv)
 	}
 	if (option == CLI_EXIT)
 		return cli->status;
+	/* Do not treat the address in `--list -s ADDR` as a prefix. */
+	if (has_list && cli->hiding != NULL && optind < argc)
+		return cli_usage(cli, "--list cannot be combined with -s%s",
+		    hidden_explain(cli));
 	if (has_list && argc - optind > 1)
 		return cli_usage(cli, "--list takes at most one prefix");
 	if (has_list)

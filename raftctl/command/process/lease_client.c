@@ -21,7 +21,7 @@ lease_client_open(struct cli *cli, struct event_base *base, uint64_t ttl_ms,
 
 	if (config.endpoints == NULL || config.endpoints[0] == '\0')
 		return cli_fail(cli, WIRE_USAGE,
-		    "no server given: use -s ADDR or set RAFT_ENDPOINTS");
+		    "no server given: use --endpoints or set RAFT_ENDPOINTS");
 	r = client_set_new(base, &config, set, &et);
 	if (r < 0)
 		return cli_fail(cli, cli_client_status(r), "%s",

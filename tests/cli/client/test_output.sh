@@ -130,6 +130,13 @@ hint() {
 is "raftctl suggests 'del' for the unknown command 'rm'" "$(hint rm 3)" "'del'?"
 is "raftctl help suggests 'del' for 'delete'" "$(hint help delete)" "'del'?"
 is "raftctl suggests 'status' for 'statsu'" "$(hint statsu)" "'status'?"
+is "raftctl suggests --version for 'version'" "$(hint version)" "'--version'?"
+is "raftctl suggests raftsnap for 'backup'" "$(hint backup)" "'raftsnap save'?"
+is "raftctl suggests 'transfer' for etcdctl's 'move-leader'" \
+    "$(hint move-leader 2)" "'transfer'?"
+like "snapshot save points to raftsnap" \
+    "$(raftctl snapshot save file 2>&1)" "*'raftsnap save'*"
+like "set KEY VALUE points to put" "$(raftctl set k v 2>&1)" "*use 'put'*"
 is "raftctl suggests nothing for an unrelated word" "$(hint move 3)" ""
 
 # Restrict the socket to its owner.  Connect as another user, because root can

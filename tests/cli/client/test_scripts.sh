@@ -110,6 +110,16 @@ said() {
 	    "$(head -n 1 "$T/err")" "*$said_pattern"
 }
 said "put '--' before the command to run" lock x sh -c true
+said "unexpected operand 'b' before '--'" watch a b -- true
+conflict="after 'lock', -s means --shared: write --endpoints, or put -s before"
+said "'x' before '--'; $conflict 'lock'" lock -s host:1 x -- true
+said "$conflict 'lock'" lock x -ns host:1 -- true
+said "$conflict 'lock'" lock -s host:1 x
+said "$conflict 'lock'" lock -s/run/socket x
+said "$conflict 'lock'" lock --list -s host:1
+said "before the command to run" lock --shared -t5s x true
+ok "lock accepts --endpoints" env RAFT_ENDPOINTS="unix:$T/none" \
+    raftctl lock --endpoints "$RAFT_ENDPOINTS" -s x -- true
 said "--rev=3" get --rev 3 k
 said "option '--json' takes no argument" get --json=1 k
 said "option '--re' is ambiguous: --read or --rev" get --re k

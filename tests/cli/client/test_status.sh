@@ -45,6 +45,13 @@ ok "get --help exits with 0" raftctl get --help
 is "help prints the same text as --help" "$(raftctl help)" "$(raftctl --help)"
 is "help get prints the same text as get --help" \
     "$(raftctl help get)" "$(raftctl get --help)"
+for command in $("$top/tests/common/help" -c raftctl); do
+	raftctl help "$command" | grep -oE '^  (-.,|   ) --[a-z-]+' |
+	    grep -oE -e '-[^ ,]+' | sort | uniq -d | sed "s/^/$command /"
+done >"$T/twice"
+is "no help lists an option with two meanings" "$(cat "$T/twice")" ""
+like "the help of lock lists --endpoints without a letter" \
+    "$(raftctl help lock)" "*      --endpoints *"
 must_fail "help rejects an unknown command" 64 raftctl help frobnicate
 
 # ---- unreachable servers: 69 ------------------------------------------------
