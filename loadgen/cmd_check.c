@@ -231,7 +231,7 @@ parse_check_options(struct check *c, int argc, char **argv)
 			return 0;
 		}
 		err = set_check_option(c, opt);
-		if (err == -EINVAL)
+		if (err == -EINVAL || err == -ERANGE)
 			warnx("invalid value '%s' for --%s", optarg,
 			    check_options[opt].name);
 		if (err < 0) {

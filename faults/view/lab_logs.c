@@ -41,7 +41,11 @@ logs_close(struct logs_file *l)
 	memset(l, 0, sizeof(*l));
 }
 
-const char *
+/*
+ * Parse the time of a line, such as "2031-01-31T12:00:00.123Z".  Return the
+ * rest of the text, or NULL if the time is invalid.
+ */
+static const char *
 logs_parse_time(const char *text, int64_t *ms)
 {
 	struct tm tm = {0};

@@ -31,12 +31,6 @@ void logs_close(struct logs_file *);
 int logs_next(struct logs_file *, const struct actions *, bool whole_only);
 
 /*
- * Parse a time such as "2031-01-31T12:00:00.123Z"; the milliseconds are
- * optional.  Return the rest of the text, or NULL if the time is invalid.
- */
-const char *logs_parse_time(const char *text, int64_t *ms);
-
-/*
  * Copy the value of a field, truncated to `size`.  Return false if the line
  * does not have this field.
  */

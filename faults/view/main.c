@@ -16,6 +16,7 @@
 
 #include "faults/view/lab_logs.h"
 #include "faults/view/print_timeline.h"
+#include "raftctl/lib/base/point_in_time.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/flush_output.h"
@@ -66,9 +67,7 @@ struct options {
 	const char *dir, *html, *clients[RUNS_MAX];
 	unsigned clients_count;
 	uint32_t group;
-	/* --since, as a duration before the end or as a time; 0: not given */
-	uint64_t last_ms;
-	int64_t since;
+	struct point_in_time since; /* an age counts from the end of a run */
 	bool json;
 };
 
@@ -122,9 +121,10 @@ print_timelines(
 static int64_t
 first_shown(const struct options *o, const struct timeline *s)
 {
-	if (o->last_ms > 0 && o->last_ms < (uint64_t)s->end)
-		return s->end - (int64_t)o->last_ms;
-	return o->since < s->end ? o->since : s->end;
+	const int64_t since =
+	    (int64_t)point_in_time_ms(&o->since, (uint64_t)s->end);
+
+	return since < s->end ? since : s->end;
 }
 
 static int
@@ -159,16 +159,11 @@ enum { DIR, JSON, OUTPUT, HTML, CLIENTS, GROUP, SINCE };
 static int
 take_since(struct options *o, const char *value)
 {
-	const char *rest = logs_parse_time(value, &o->since);
-
-	o->last_ms = 0;
-	if (rest != NULL && *rest == '\0')
-		return 0;
-	o->since = 0;
-	if (units_duration_ms(value, &o->last_ms) == 0 && o->last_ms > 0)
+	if (point_in_time_parse(value, &o->since) == 0 &&
+	    (!o->since.is_age || o->since.ms > 0))
 		return 0;
 	return bad_usage("--since needs a duration such as 5m, or a time such "
-			 "as 2026-12-21T08:00:00Z, not",
+			 "as 2026-12-21T10:30, not",
 	    value);
 }
 

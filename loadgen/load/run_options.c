@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "loadgen/load/probes.h"
+#include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/discover.h"
 #include "raftctl/lib/client/endpoint.h"
 #include "raftctl/lib/client/settings.h"
@@ -18,6 +19,9 @@
 #include "raftctl/lib/program/options.h"
 #include "raftctl/lib/tls/tls.h"
 #include "raftctl/lib/wire/wire.h"
+
+/* A run counts its time in nanoseconds, which must not overflow. */
+#define DURATION_MS_MAX (100000 * UINT64_C(86400000))
 
 const char *const run_read_names[RUN_READS] = {
     "linearizable", "lease", "stale"};
@@ -182,25 +186,16 @@ parse_count32(const char *name, const char *arg, uint32_t min, uint32_t max,
 static int
 parse_duration(const char *name, const char *arg, uint64_t *ms)
 {
-	static const struct {
-		const char *unit;
-		uint64_t ms;
-	} units[] = {{"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}};
-	const char *rest;
 	uint64_t v;
-	size_t i;
+	const int error = units_duration_ms(arg, &v);
 
-	if (parse_integer(arg, &v, &rest) < 0 || v > UINT32_MAX)
+	if (error == -EINVAL)
 		return option_error(
-		    name, arg, "a duration such as 250ms or 5s");
-	for (i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
-		if (strcmp(rest, units[i].unit) == 0) {
-			*ms = v * units[i].ms;
-			return -1;
-		}
-	}
-	return option_error(
-	    name, arg, "a duration with a unit (ms, s, m or h)");
+		    name, arg, "a duration with a unit, such as 5s or 1h30m");
+	if (error < 0 || v > DURATION_MS_MAX)
+		return option_error(name, arg, "at most 100000d");
+	*ms = v;
+	return -1;
 }
 
 static int

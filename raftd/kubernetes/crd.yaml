@@ -148,9 +148,10 @@ spec:
                 default: {}
                 properties:
                   cooldown:
-                    description: The shortest time between two changes.
+                    description: The shortest time between two changes, such
+                      as 5s or 1h30m.
                     type: string
-                    pattern: '^[0-9]{1,6}(ms|s|m|h|d)$'
+                    pattern: '^[0-9]{1,6}(ms|(s|(m|(h|d([0-9]{1,6}h)?)([0-9]{1,6}m)?)([0-9]{1,6}s)?)([0-9]{1,6}ms)?)$'
                     default: 5s
                   rate:
                     description: The most changes within a time.
@@ -160,7 +161,7 @@ spec:
                       changes: {type: integer, minimum: 1, maximum: 64}
                       window:
                         type: string
-                        pattern: '^[1-9][0-9]{0,5}(ms|s|m|h|d)$'
+                        pattern: '^[1-9][0-9]{0,5}(ms|(s|(m|(h|d([0-9]{1,6}h)?)([0-9]{1,6}m)?)([0-9]{1,6}s)?)([0-9]{1,6}ms)?)$'
                   catchUpEntries:
                     description: A learner becomes a voter only if it lacks at
                       most this many entries.
@@ -181,10 +182,10 @@ spec:
                       message: TLS cannot be switched on or off in a running
                         cluster
                   validity:
-                    description: The lifetime of the certificates, in hours or
-                      days.
+                    description: The lifetime of the certificates. It begins
+                      with days or hours, such as 365d or 1h30m.
                     type: string
-                    pattern: '^[1-9][0-9]{0,3}[hd]$'
+                    pattern: '^[1-9][0-9]{0,3}(h|d([0-9]{1,4}h)?)([0-9]{1,4}m)?([0-9]{1,4}s)?$'
                     default: 365d
                   extraNames:
                     description: Further DNS names and IP addresses in the

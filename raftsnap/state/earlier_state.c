@@ -7,9 +7,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/point_in_time.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftd/fsm/kv/kv.h"
@@ -21,99 +21,18 @@
 #include "raftwal/log/scan.h"
 
 #define SNAPSHOTS_MAX 4096 /* maximum number of snapshots per group */
-#define MINUTE 60
-#define REACHED 1	  /* return value that stops a replay */
-#define CANDIDATES_MAX 5  /* number of candidates that fit into a warning */
-#define PRECISION_MS 1000 /* precision of the time of an entry */
+#define REACHED 1	   /* return value that stops a replay */
+#define CANDIDATES_MAX 5   /* number of candidates that fit into a warning */
+#define PRECISION_MS 1000  /* precision of the time of an entry */
 /* A time is in the future if it is this far ahead of the local clock. */
 #define FUTURE_MS 60000
 
 /* ---- parsing ----------------------------------------------------------- */
 
-/*
- * Parse a fraction of a second, such as ".5", and return milliseconds.  Set
- * *end to the text after the fraction.
- */
-static uint64_t
-parse_fraction(const char *s, const char **end)
-{
-	uint64_t ms = 0, unit = 100;
-
-	if (*s == '.')
-		for (s++; *s >= '0' && *s <= '9'; s++, unit /= 10)
-			ms += unit * (uint64_t)(*s - '0');
-	*end = s;
-	return ms;
-}
-
-/*
- * Parse a time zone such as "Z", "+01:00" or "-0130" as seconds east of
- * Greenwich.  Return 0, or -EINVAL if the time zone is invalid.
- */
-static int
-parse_zone(const char *s, long *east)
-{
-	int h, m, n = 0;
-
-	*east = 0;
-	if (strcmp(s, "Z") == 0)
-		return 0;
-	if ((*s != '+' && *s != '-') ||
-	    (sscanf(s + 1, "%2d:%2d%n", &h, &m, &n) != 2 &&
-		sscanf(s + 1, "%2d%2d%n", &h, &m, &n) != 2) ||
-	    s[1 + n] != '\0' || h > 23 || m > 59)
-		return -EINVAL;
-	*east = (*s == '-' ? -1 : 1) * (long)(h * 60 + m) * MINUTE;
-	return 0;
-}
-
-static int
-parse_date(const char *s, uint64_t *ms)
-{
-	struct tm tm = {.tm_isdst = -1};
-	const char *rest = strptime(s, "%Y-%m-%d", &tm);
-	uint64_t part;
-	long east;
-	time_t t;
-
-	if (rest == NULL || (*rest != 'T' && *rest != ' '))
-		return -EINVAL;
-	rest = strptime(rest + 1, "%H:%M:%S", &tm);
-	if (rest == NULL)
-		return -EINVAL;
-	part = parse_fraction(rest, &rest);
-	if (*rest == '\0') {
-		t = mktime(&tm);
-	} else {
-		if (parse_zone(rest, &east) < 0)
-			return -EINVAL;
-		t = timegm(&tm) - east;
-	}
-	if (t < 0)
-		return -EINVAL;
-	*ms = (uint64_t)t * 1000 + part;
-	return 0;
-}
-
-static int
-parse_epoch(const char *s, uint64_t *ms)
-{
-	char *end;
-	const char *rest;
-	unsigned long long n;
-
-	errno = 0;
-	n = strtoull(s, &end, 10);
-	if (*s < '0' || *s > '9' || errno != 0 || n > UINT32_MAX * 1000ull)
-		return -EINVAL;
-	*ms = n * 1000 + parse_fraction(end, &rest);
-	return *rest == '\0' ? 0 : -EINVAL;
-}
-
 int
 earlier_state_parse(const char *s, uint64_t now_ms, struct moment *m)
 {
-	uint64_t ago;
+	struct point_in_time p;
 
 	m->kind = MOMENT_REV;
 	if (strncmp(s, "rev:", 4) == 0)
@@ -122,14 +41,9 @@ earlier_state_parse(const char *s, uint64_t now_ms, struct moment *m)
 	if (strncmp(s, "index:", 6) == 0)
 		return units_u64(s + 6, &m->n);
 	m->kind = MOMENT_TIME;
-	if (*s == '@') {
-		if (parse_epoch(s + 1, &m->n) < 0)
-			return -EINVAL;
-	} else if (units_duration_ms(s, &ago) == 0) {
-		m->n = ago < now_ms ? now_ms - ago : 0;
-	} else if (parse_date(s, &m->n) < 0) {
+	if (point_in_time_parse(s, &p) < 0)
 		return -EINVAL;
-	}
+	m->n = point_in_time_ms(&p, now_ms);
 	return m->n > now_ms ? -ERANGE : 0;
 }
 

@@ -16,6 +16,7 @@
 #include "raftctl/command/topics/kafka_batch.h"
 #include "raftctl/command/topics/kafka_topic.h"
 #include "raftctl/lib/base/array.h"
+#include "raftctl/lib/base/point_in_time.h"
 #include "raftctl/lib/base/units.h"
 
 #define WAIT_MS 500  /* how long a server may wait for new records */
@@ -417,37 +418,6 @@ server_time_ms(struct tail *t)
 	return ms;
 }
 
-/*
- * Convert a time to milliseconds since 1970.  The text is either an age such as
- * 90m or a date such as 2026-12-21.  A date may include hours, minutes and
- * seconds.
- */
-static bool
-parse_time(struct tail *t, const char *s, uint64_t *ms)
-{
-	static const char *const forms[] = {"%Y-%m-%dT%H:%M:%S",
-	    "%Y-%m-%d %H:%M:%S", "%Y-%m-%dT%H:%M", "%Y-%m-%d %H:%M",
-	    "%Y-%m-%d"};
-	uint64_t now, age;
-
-	if (units_duration_ms(s, &age) == 0) {
-		now = server_time_ms(t);
-		*ms = age < now ? now - age : 0;
-		return true;
-	}
-	for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
-		struct tm tm = {.tm_isdst = -1};
-		const char *end = strptime(s, forms[i], &tm);
-
-		if (end == NULL || (*end != '\0' && strcmp(end, "Z") != 0))
-			continue;
-		*ms =
-		    (uint64_t)(*end == 'Z' ? timegm(&tm) : mktime(&tm)) * 1000;
-		return true;
-	}
-	return false;
-}
-
 static int
 find_offset_at(struct tail *t, struct part *p, uint64_t ms)
 {
@@ -476,6 +446,7 @@ find_offset_at(struct tail *t, struct part *p, uint64_t ms)
 static int
 set_first_offsets(struct tail *t)
 {
+	struct point_in_time from;
 	uint64_t offset, ms;
 	int status = -1;
 
@@ -493,11 +464,12 @@ set_first_offsets(struct tail *t)
 			t->part[0].next = offset;
 		return -1;
 	}
-	if (!parse_time(t, t->options->from, &ms))
+	if (point_in_time_parse(t->options->from, &from) < 0)
 		return cli_usage(t->cli,
 		    "--from must be an offset, an age such as 90m, or a time "
 		    "such as 2026-12-21T10:30, not '%s'",
 		    t->options->from);
+	ms = point_in_time_ms(&from, from.is_age ? server_time_ms(t) : 0);
 	for (size_t i = 0; i < t->parts && status < 0; i++)
 		status = find_offset_at(t, &t->part[i], ms);
 	return status;

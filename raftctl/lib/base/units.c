@@ -7,6 +7,8 @@
 #include <stddef.h>
 #include <string.h>
 
+#define SECOND_NS UINT64_C(1000000000)
+
 /* Parse the digits at s, and set *end to the text after them. */
 static int
 parse_digits(const char *s, uint64_t *v, const char **end)
@@ -57,13 +59,57 @@ units_u64(const char *s, uint64_t *v)
 	return parse_scaled(s, units, 1, v);
 }
 
+/*
+ * Parse a duration, and return it in multiples of `tick_ns`, which must divide
+ * a millisecond.
+ */
+static int
+parse_duration(const char *s, uint64_t tick_ns, uint64_t *v)
+{
+	static const struct unit units[] = {{"d", 86400 * SECOND_NS},
+	    {"h", 3600 * SECOND_NS}, {"m", 60 * SECOND_NS}, {"s", SECOND_NS},
+	    {"ms", 1000000}, {"us", 1000}};
+	const size_t count = sizeof(units) / sizeof(units[0]);
+	uint64_t sum = 0, n;
+	size_t i = 0, len;
+
+	do {
+		if (parse_digits(s, &n, &s) < 0)
+			return *s >= '0' && *s <= '9' ? -ERANGE : -EINVAL;
+		/* Each unit must be smaller than the previous one. */
+		len = strcspn(s, "0123456789");
+		while (i < count && (strlen(units[i].name) != len ||
+					strncmp(s, units[i].name, len) != 0))
+			i++;
+		if (i == count)
+			return -EINVAL;
+		if (units[i].factor < tick_ns) {
+			if (n % (tick_ns / units[i].factor) != 0)
+				return -EINVAL;
+			n /= tick_ns / units[i].factor;
+		} else if (__builtin_mul_overflow(
+			       n, units[i].factor / tick_ns, &n)) {
+			return -ERANGE;
+		}
+		if (__builtin_add_overflow(sum, n, &sum) || sum > INT64_MAX)
+			return -ERANGE;
+		s += len;
+		i++;
+	} while (*s != '\0');
+	*v = sum;
+	return 0;
+}
+
 int
 units_duration_ms(const char *s, uint64_t *v)
 {
-	static const struct unit units[] = {{"ms", 1}, {"s", 1000},
-	    {"m", 60000}, {"h", 3600000}, {"d", 86400000}};
+	return parse_duration(s, 1000000, v);
+}
 
-	return parse_scaled(s, units, sizeof(units) / sizeof(units[0]), v);
+int
+units_duration_ns(const char *s, uint64_t *v)
+{
+	return parse_duration(s, 1, v);
 }
 
 int

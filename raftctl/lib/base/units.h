@@ -13,8 +13,13 @@
  */
 
 int units_u64(const char *, uint64_t *);
-/* Parse "250ms" "5s" "2m" "1h" "7d" into ms.  The unit is required. */
+/*
+ * Parse a duration of raftkit(7), such as "250ms" or "1h30m".  The result must
+ * be a whole number.  Return -ERANGE above INT64_MAX, so that callers can add
+ * the time of a clock.
+ */
 int units_duration_ms(const char *, uint64_t *);
+int units_duration_ns(const char *, uint64_t *);
 /* Parse "64K" "8M" "1G" "1T" "100B", or a number of bytes. */
 int units_size(const char *, uint64_t *);
 

@@ -44,14 +44,13 @@ static const struct unit unit_size[] = {
     {NULL, 0, false},
 };
 
-/* A duration requires a unit, because a plain number would be ambiguous. */
+/* The units in which a duration is printed. */
 static const struct unit unit_duration[] = {
     {"us", 1000, false},
     {"ms", MS, false},
     {"s", SEC, false},
     {"m", 60 * SEC, false},
     {"h", 3600 * SEC, false},
-    {"d", 24 * 3600 * SEC, true},
     {NULL, 0, false},
 };
 
@@ -79,12 +78,40 @@ conf_format_quantity(char *buf, size_t size, enum conf_type type, uint64_t n)
 }
 
 static int
+fail_range(const struct conf_setting *s, const char *value, struct errtext *et)
+{
+	char low[32], high[32];
+
+	return errtext(et, -EINVAL, "'%.64s' is out of range: use %s to %s",
+	    value, conf_format_quantity(low, sizeof(low), s->type, s->min),
+	    conf_format_quantity(high, sizeof(high), s->type, s->max));
+}
+
+static int
+parse_duration(const struct conf_setting *s, const char *value, uint64_t *out,
+    struct errtext *et)
+{
+	uint64_t ns;
+	const int error = units_duration_ns(value, &ns);
+
+	if (error == -EINVAL)
+		return errtext(et, -EINVAL,
+		    "invalid duration '%.64s': each whole number needs a unit, "
+		    "the largest first, as in 250ms or 1h30m",
+		    value);
+	if (error < 0 || ns < s->min || ns > s->max)
+		return fail_range(s, value, et);
+	*out = ns;
+	return 0;
+}
+
+static int
 parse_quantity(const struct conf_setting *s, const char *value, uint64_t *out,
     struct errtext *et)
 {
 	const struct unit *u;
 	unsigned long long n;
-	char *end, low[32], high[32];
+	char *end;
 	uint64_t v;
 
 	errno = 0;
@@ -94,9 +121,6 @@ parse_quantity(const struct conf_setting *s, const char *value, uint64_t *out,
 	for (u = units_of(s->type); u->name != NULL; u++)
 		if (strcmp(end, u->name) == 0)
 			break;
-	if (u->name == NULL && s->type == CONF_DURATION)
-		return errtext(et, -EINVAL,
-		    "'%.64s' needs a unit: us, ms, s, m, h or d", value);
 	if (u->name == NULL && s->type == CONF_SIZE)
 		return errtext(et, -EINVAL,
 		    "invalid size '%.64s': use for example 4096, 64K, 16M or "
@@ -106,10 +130,7 @@ parse_quantity(const struct conf_setting *s, const char *value, uint64_t *out,
 		return errtext(et, -EINVAL, "'%.64s' is not a number", value);
 	if (__builtin_mul_overflow((uint64_t)n, u->factor, &v) || v < s->min ||
 	    v > s->max)
-		return errtext(et, -EINVAL,
-		    "'%.64s' is out of range: use %s to %s", value,
-		    conf_format_quantity(low, sizeof(low), s->type, s->min),
-		    conf_format_quantity(high, sizeof(high), s->type, s->max));
+		return fail_range(s, value, et);
 	*out = v;
 	return 0;
 }
@@ -288,8 +309,9 @@ parse_value(struct conf *c, const struct conf_setting *s, const char *value,
 		return add_members(c, value, et);
 	case CONF_JOIN:
 		return add_join_addresses(c, value, et);
-	case CONF_NUMBER:
 	case CONF_DURATION:
+		return parse_duration(s, value, field, et);
+	case CONF_NUMBER:
 	case CONF_SIZE:
 		return parse_quantity(s, value, field, et);
 	case CONF_WORD:

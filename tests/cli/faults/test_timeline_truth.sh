@@ -121,6 +121,9 @@ is "--since omits a loss that ended earlier" \
     "$(events lost --since 10m)" "2@600000"
 is "--since accepts a time from the logs" \
     "$(events lost --since 2026-12-21T08:05:00.000Z)" "2@600000"
+is "--since treats a time without a zone as local" \
+    "$(TZ=XYZ-1 && export TZ && events lost --since 2026-12-21T09:05)" \
+    "2@600000"
 is "--since keeps only the current voters" \
     "$(events config --since 2m)" "2@300000"
 is "--since with more than the whole run changes nothing" \

@@ -52,4 +52,6 @@ is "raftctl tail prints the offsets and times of the survivors" \
 is "raftctl tail starts in a gap" "$(tailed --from 50 --count 1)" "93:93"
 is "raftctl tail starts at a time in a compacted range" \
     "$(tailed --from 2023-11-14T22:13:20Z --count 1)" "3:3"
+is "raftctl tail accepts a time with an offset" \
+    "$(tailed --from 2023-11-14T23:13+01:00 --count 1)" "3:3"
 end

@@ -9,6 +9,10 @@ must_fail "run with an incomplete --mix exits with 64" 64 \
     loadgen run -s /none --mix put
 must_fail "run with a --time without a unit exits with 64" 64 \
     loadgen run -s /none --time 5
+like "--timeout adds the parts of a duration" \
+    "$(loadgen run -s /none --timeout 1h1ms 2>&1)" '*from 1ms to 1h*'
+must_fail "--time rejects a duration that overflows" 64 \
+    loadgen run -s /none --time 4294967295h
 must_fail "run with a malformed address exits with 64" 64 \
     loadgen run -s 'host:port:x' --ops 1
 must_fail "run without a reachable server exits with 69" 69 \

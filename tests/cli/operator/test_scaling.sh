@@ -37,13 +37,13 @@ ok "the groups have different leaders" wait_for 60 are_leaders_spread
 ok "the servers were promoted together" has_event 'from 1 to 4 voters'
 ok "the phases of a change are events" has_event '"reason":"Reconcile"'
 
-ch a 'replicas: 3, reconfigPolicy: {cooldown: 1d}'
+ch a 'replicas: 3, reconfigPolicy: {cooldown: 1h30m}'
 ok "a removal waits for the cooldown" \
     await raft/a status.conditions.Progressing.reason Cooldown
 ok "the step names the removal" await raft/a status.step 'reduce group 1 *'
 is "the server keeps its vote and its volume meanwhile" \
     "$(get raft/a status.voters) $(get pvc '#')" "4 4"
-ch a 'reconfigPolicy: {cooldown: 0s, rate: {changes: 1, window: 1d}}'
+ch a 'reconfigPolicy: {cooldown: 0s, rate: {changes: 1, window: 1d12h}}'
 ok "it also waits for the limit of the rate" \
     await raft/a status.conditions.Progressing.reason RateLimit
 ch a 'reconfigPolicy: {rate: null}'

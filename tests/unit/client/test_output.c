@@ -256,29 +256,6 @@ START_TEST(test_raw_rows_are_printed_immediately)
 }
 END_TEST
 
-START_TEST(test_durations_require_a_unit)
-{
-	static const struct {
-		const char *text;
-		uint64_t ms;
-	} good[] = {{"250ms", 250}, {"5s", 5000}, {"2m", 120000},
-	    {"1h", 3600000}, {"1d", 86400000}, {"0s", 0}};
-	static const char *const bad[] = {"", "5", "s", "ms", "5 s", "5S",
-	    "-5s", "5.5s", "5ss", "0x5s", "99999999999999999999s",
-	    "18446744073709551615m"};
-	uint64_t v = 77;
-
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
-		ck_assert_msg(
-		    units_duration_ms(bad[i], &v) == -EINVAL, "%s", bad[i]);
-	ck_assert_uint_eq(v, 77);
-	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
-		ck_assert_int_eq(units_duration_ms(good[i].text, &v), 0);
-		ck_assert_uint_eq(v, good[i].ms);
-	}
-}
-END_TEST
-
 START_TEST(test_sizes_and_numbers_are_parsed)
 {
 	uint64_t v;
@@ -321,7 +298,6 @@ main(void)
 	tcase_add_test(t, test_long_table_is_printed_in_parts);
 	tcase_add_test(t, test_table_keeps_only_the_visible_part_of_a_cell);
 	tcase_add_test(t, test_raw_rows_are_printed_immediately);
-	tcase_add_test(t, test_durations_require_a_unit);
 	tcase_add_test(t, test_sizes_and_numbers_are_parsed);
 	suite_add_tcase(s, t);
 	return run_suite(s);

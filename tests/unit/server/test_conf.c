@@ -148,7 +148,10 @@ static const struct {
     {"heartbeat", "250ms", 0},
     {"heartbeat", "5s", 0},
     {"election", "2m", 0},
-    {"heartbeat", "250", -EINVAL}, /* a unit is required */
+    {"election", "1m30s", 0},
+    {"heartbeat", "2ms500us", 0},
+    {"election", "18446744074s", -EINVAL}, /* wraps to 290ms */
+    {"heartbeat", "250", -EINVAL},	   /* a unit is required */
     {"heartbeat", "250 ms", -EINVAL},
     {"heartbeat", "1.5s", -EINVAL},
     {"heartbeat", "-5s", -EINVAL},

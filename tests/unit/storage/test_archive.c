@@ -382,15 +382,17 @@ assert_parsed(const char *text, enum earlier_state_kind kind, uint64_t n)
 START_TEST(test_points_in_time_are_parsed)
 {
 	static const char *const bad[] = {"", "yesterday", "rev:", "rev:x",
-	    "rev:-1", "index:1x", "@", "@x", "@1x", "10", "2026-12-20",
-	    "2026-12-20T", "2026-12-20T07:00", "2026-12-20T07:00:00Q",
-	    "2026-12-20T07:00:00+1", "2026-12-20T07:00:00+01:99",
-	    "2026-13-20T07:00:00Z", "@99999999999999999999"};
+	    "rev:-1", "index:1x", "@", "@x", "@1x", "10", "2026-12-20T",
+	    "2026-12-20T07:00:00Q", "2026-12-20T07:00:00+1",
+	    "2026-12-20T07:00:00+01:99", "2026-13-20T07:00:00Z",
+	    "@99999999999999999999"};
 	struct moment m;
 
 	assert_parsed("rev:5", MOMENT_REV, 5);
 	assert_parsed("index:77", MOMENT_INDEX, 77);
 	assert_parsed("10m", MOMENT_TIME, NOW - 600000);
+	assert_parsed("1h30m", MOMENT_TIME, NOW - 5400000);
+	assert_parsed("2023-11-14T22:13Z", MOMENT_TIME, 1699999980000);
 	assert_parsed("@1700000000", MOMENT_TIME, 1700000000000);
 	assert_parsed("@1700000000.25", MOMENT_TIME, 1700000000250);
 	assert_parsed("2023-11-14T22:13:20Z", MOMENT_TIME, 1700000000000);
