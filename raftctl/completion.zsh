@@ -2,8 +2,9 @@
 # completion.zsh - completion of raftctl commands in zsh.
 _raftctl() {
 	local -a found
-	found=(${(f)"$("${words[1]}" complete "${(@)words[2,CURRENT]}" 2>/dev/null)"})
-	(( ${#found} )) && compadd -Q -- "${found[@]}"
+	found=(${(f)"$(RAFT_COMPLETE_QUOTES=1 "${words[1]}" complete \
+	    "${(@Q)words[2,CURRENT-1]}" "${(Q)PREFIX}" 2>/dev/null)"})
+	(( ${#found} )) && compadd -- "${found[@]}"
 }
 if [ "$funcstack[1]" = "_raftctl" ]; then
 	_raftctl "$@"

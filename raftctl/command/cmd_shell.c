@@ -238,7 +238,7 @@ complete_line(EditLine *el, int ch)
 		if (words[i] != NULL && i == word)
 			words[i][at] = '\0';
 	}
-	complete_words(s->cli, word + 1, words, found_cb, &f);
+	complete_words(s->cli, word + 1, words, false, found_cb, &f);
 	ret = insert_completion(el, &f, (size_t)at);
 	for (int i = 0; i <= word; i++)
 		free(words[i]);

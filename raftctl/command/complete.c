@@ -2,23 +2,45 @@
  * complete.c - complete a word on the command line, for shells and for `raftctl
  * shell`.
  *
- * Command and option names are looked up in their tables.  Keys, members and
- * leases are fetched from the servers, which must respond within COMPLETE_MS.
- * Candidates that a shell would have to quote are omitted.
+ * Command and option names are looked up in their tables.  The names of keys,
+ * members and other objects are fetched from the servers, which must respond
+ * within COMPLETE_MS.  Other clients choose these names, so a name must never
+ * become an option, or code for the shell.
  */
 #include "raftctl/command/complete.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "raftctl/cli/late_options.h"
+#include "raftctl/command/cert/cert_holder.h"
 #include "raftctl/command/members/placement.h"
 #include "raftctl/command/topics/list_topics.h"
+#include "raftctl/lib/users/auth_table.h"
+#include "raftctl/lib/wire/job_keys.h"
 
 #define COMPLETE_MS 400
 
-enum kind { NOTHING, KEYS, MEMBERS, LEASES, LOCKS, GROUPS, TOPICS, COMMANDS };
+enum kind {
+	NOTHING,
+	KEYS,
+	MEMBERS,
+	LEASES,
+	LOCKS,
+	GROUPS,
+	TOPICS,	      /* of all groups, unless -g selects one */
+	GROUP_TOPICS, /* of one group */
+	QUEUES,
+	JOBS,
+	FAILED_JOBS,
+	USERS,
+	CERTIFICATES,
+	STEPS, /* of `cert rotate` */
+	COMMANDS
+};
 
 /*
  * The kinds of a command's operands.  kind[2] applies to the third operand and
@@ -37,6 +59,10 @@ static const struct operands {
     {"incr", {KEYS}},
     {"edit", {KEYS}},
     {"watch", {KEYS}},
+    {"append", {GROUP_TOPICS}},
+    {"tail", {GROUP_TOPICS}},
+    {"replicate", {GROUP_TOPICS}},
+    {"ask", {GROUP_TOPICS}},
     {"lock", {LOCKS}},
     {"elect", {LOCKS}},
     {"promote", {MEMBERS}},
@@ -58,34 +84,50 @@ static const struct words {
     {NULL, "--encoding", "auto base64 hex"},
     {NULL, "--read", "linearizable lease stale"},
     {NULL, "--on-compacted", "fail resync"},
+    {NULL, "--sort", "version create_rev mod_rev value"},
     {"wait", NULL, "leader ready healthy applied member key"},
     {"lease", NULL, "grant ls show renew revoke"},
     {"job", NULL, "add run ls queues wait retry rm"},
     {"topic", NULL, "ls show set rm"},
     {"group", NULL, "add ls keep rm grow move drain balance"},
     {"cert", NULL, "init server client ls renew rotate"},
+    {"recover", NULL, "plan"},
     {"user", NULL, "add ls passwd rm"},
 };
 
 /*
- * Commands whose first operand determines how the second operand is completed.
+ * The kinds of the operands after a subcommand.  kind[3] applies to the fourth
+ * of them and all later ones.
  */
-static const struct second {
-	const char *command, *first;
-	enum kind kind;
-} seconds[] = {
-    {"wait", "member", MEMBERS},
-    {"wait", "key", KEYS},
-    {"lease", "show", LEASES},
-    {"lease", "renew", LEASES},
-    {"lease", "revoke", LEASES},
-    {"topic", "show", TOPICS},
-    {"topic", "set", TOPICS},
-    {"topic", "rm", TOPICS},
-    {"group", "keep", GROUPS},
-    {"group", "rm", GROUPS},
-    {"group", "grow", GROUPS},
-    {"group", "move", GROUPS},
+static const struct subcommand {
+	const char *command, *name;
+	enum kind kind[4];
+} subcommands[] = {
+    {"wait", "member", {MEMBERS}},
+    {"wait", "key", {KEYS}},
+    {"lease", "show", {LEASES}},
+    {"lease", "renew", {LEASES}},
+    {"lease", "revoke", {LEASES}},
+    {"job", "add", {QUEUES}},
+    {"job", "run", {QUEUES}},
+    {"job", "ls", {QUEUES}},
+    {"job", "queues", {QUEUES}},
+    {"job", "wait", {QUEUES, JOBS, JOBS, JOBS}},
+    {"job", "retry", {QUEUES, FAILED_JOBS, FAILED_JOBS, FAILED_JOBS}},
+    {"job", "rm", {QUEUES, JOBS, JOBS, JOBS}},
+    {"topic", "ls", {TOPICS}},
+    {"topic", "show", {TOPICS}},
+    {"topic", "set", {TOPICS}},
+    {"topic", "rm", {TOPICS}},
+    {"group", "keep", {GROUPS}},
+    {"group", "rm", {GROUPS}},
+    {"group", "grow", {GROUPS, MEMBERS}},
+    {"group", "move", {GROUPS, MEMBERS, MEMBERS}},
+    {"group", "drain", {MEMBERS}},
+    {"cert", "renew", {CERTIFICATES, CERTIFICATES, CERTIFICATES, CERTIFICATES}},
+    {"cert", "rotate", {STEPS}},
+    {"user", "passwd", {USERS}},
+    {"user", "rm", {USERS}},
 };
 
 /*
@@ -108,17 +150,28 @@ struct completion {
 	void *ctx;
 	const char *word; /* the word to complete */
 	const char *head; /* text before each candidate, such as "--read=" */
+	const char *operand[2]; /* the first operands before the word, or "" */
+	const char *cert_dir;
+	bool caller_quotes;
+	bool allows_dash; /* a candidate may begin with '-' */
 	unsigned count;
 };
 
+/* Return true if a shell will pass the candidate on as this operand. */
 static bool
-is_plain(const char *s, size_t len)
+is_safe(const struct completion *st, const char *s, size_t len)
 {
+	if (len == 0 || (s[0] == '-' && !st->allows_dash))
+		return false;
+	/* fish does not quote a leading tilde, and zsh expands "=NAME". */
+	if (s[0] == '~' || (s[0] == '=' && !st->caller_quotes))
+		return false;
 	for (size_t i = 0; i < len; i++)
-		if ((unsigned char)s[i] <= ' ' || s[i] == 0x7f ||
-		    strchr("'\"\\$`;&|<>()*?[]{}!#~", s[i]) != NULL)
+		if ((unsigned char)s[i] < ' ' || s[i] == 0x7f ||
+		    (!st->caller_quotes &&
+			strchr(" '\"\\$`;&|<>()*?[]{}!#~", s[i]) != NULL))
 			return false;
-	return len > 0;
+	return true;
 }
 
 static void
@@ -127,7 +180,8 @@ offer(struct completion *st, const char *s, size_t len)
 	char text[WIRE_KEY_LEN_MAX + 64];
 
 	if (st->count == COMPLETE_MAX || len < strlen(st->word) ||
-	    strncmp(s, st->word, strlen(st->word)) != 0 || !is_plain(s, len) ||
+	    strncmp(s, st->word, strlen(st->word)) != 0 ||
+	    !is_safe(st, s, len) ||
 	    (size_t)snprintf(text, sizeof(text), "%s%.*s", st->head, (int)len,
 		s) >= sizeof(text))
 		return;
@@ -160,6 +214,7 @@ offer_options(struct completion *st, const struct program_option *o)
 {
 	char text[64];
 
+	st->allows_dash = true;
 	for (; o != NULL && o->name != NULL; o++) {
 		(void)snprintf(text, sizeof(text), "--%s", o->name);
 		offer(st, text, strlen(text));
@@ -179,10 +234,11 @@ request_candidates(struct completion *st, const char *method,
 
 /*
  * Add the value of `field` in each record to the completion candidates.
- * `records` is an array of maps.
+ * `records` is an array of maps.  Omit the first `skip` bytes of each value.
  */
 static void
-offer_fields(struct completion *st, struct mp_cur records, const char *field)
+offer_fields(struct completion *st, struct mp_cur records, const char *field,
+    size_t skip)
 {
 	struct mp_span text;
 	char number[24];
@@ -194,7 +250,9 @@ offer_fields(struct completion *st, struct mp_cur records, const char *field)
 		return;
 	while (count-- > 0 && mp_read_mapping(&records, &m) == 0) {
 		if (mp_get_bytes(&m, field, &text, SIZE_MAX) == 0) {
-			offer(st, (const char *)text.p, text.len);
+			if (text.len > skip)
+				offer(st, (const char *)text.p + skip,
+				    text.len - skip);
 		} else if (mp_get_u64(&m, field, &n) == 0) {
 			(void)snprintf(number, sizeof(number), "%llu",
 			    (unsigned long long)n);
@@ -203,86 +261,117 @@ offer_fields(struct completion *st, struct mp_cur records, const char *field)
 	}
 }
 
-static void
-offer_keys(struct completion *st)
-{
-	struct client_answer a;
-	struct mp_cur c, records;
-	struct mp_buf b;
-	struct mp_map m;
-
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_bin(&b, st->word, strlen(st->word));
-	mp_put_map(&b, 3);
-	mp_put_kv_bool(&b, "keys_only", true);
-	mp_put_kv_str(&b, "read", "stale");
-	mp_put_kv_u64(&b, "limit", COMPLETE_MAX);
-	if (request_candidates(st, "list", &b, &a)) {
-		c = mp_cur(a.result.data, a.result.len);
-		if (mp_read_mapping(&c, &m) == 0 &&
-		    mp_get(&m, "records", &records) == 0)
-			offer_fields(st, records, "key");
-	}
-	mp_buf_release(&a.result);
-	mp_buf_release(&b);
-}
-
-static void
-offer_members(struct completion *st)
-{
-	struct client_answer a;
-	struct mp_map m;
-	struct mp_cur c;
-	uint32_t count;
-	uint64_t id;
-	char text[24];
-
-	if (request_candidates(st, "members", NULL, &a)) {
-		c = mp_cur(a.result.data, a.result.len);
-		if (mp_read_array(&c, &count) < 0)
-			count = 0;
-		while (count-- > 0 && mp_read_mapping(&c, &m) == 0) {
-			if (mp_get_u64(&m, "id", &id) < 0)
-				continue;
-			(void)snprintf(
-			    text, sizeof(text), "%llu", (unsigned long long)id);
-			offer(st, text, strlen(text));
-		}
-	}
-	mp_buf_release(&a.result);
-}
-
 /*
- * Request the first page of a list.  Add each item's `field` to the completion
- * candidates.  The argument `number` is true if the method identifies the items
- * by number, not by name.
+ * Send a request for a list, and offer `field` of each item.  The items are the
+ * result, or its member `array`.  Return false if the request fails.
  */
-static void
-offer_named(struct completion *st, const char *method, bool number,
-    const char *array, const char *field)
+static bool
+offer_list(struct completion *st, const char *method,
+    const struct mp_buf *params, const char *array, const char *field,
+    size_t skip)
 {
 	struct client_answer a;
 	struct mp_cur c, records;
-	struct mp_buf b;
 	struct mp_map m;
+	const bool ok = request_candidates(st, method, params, &a);
 
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	if (number)
-		mp_put_u64(&b, 0);
-	else
-		mp_put_bin(&b, "", 0);
-	mp_put_map(&b, 0);
-	if (request_candidates(st, method, &b, &a)) {
+	if (ok) {
 		c = records = mp_cur(a.result.data, a.result.len);
 		if (mp_peek(&c) != MP_MAP ||
 		    (mp_read_mapping(&c, &m) == 0 &&
 			mp_get(&m, array, &records) == 0))
-			offer_fields(st, records, field);
+			offer_fields(st, records, field, skip);
 	}
 	mp_buf_release(&a.result);
+	return ok;
+}
+
+/*
+ * Begin the parameters of a list of the names that begin with `prefix` and the
+ * word.  The caller adds `options` further options.
+ */
+static void
+begin_list(const struct completion *st, struct mp_buf *b, const char *prefix,
+    uint32_t options)
+{
+	char text[WIRE_KEY_LEN_MAX + 2]; /* a truncated text matches no key */
+
+	(void)snprintf(text, sizeof(text), "%s%s", prefix, st->word);
+	mp_buf_init(b);
+	mp_put_array(b, 2);
+	mp_put_bin(b, text, strlen(text));
+	mp_put_map(b, 1 + options);
+	mp_put_kv_u64(b, "limit", COMPLETE_MAX);
+}
+
+/* Offer the keys below `prefix`, without it.  Return false after a failure. */
+static bool
+offer_keys(struct completion *st, const char *prefix)
+{
+	struct mp_buf b;
+	bool ok;
+
+	begin_list(st, &b, prefix, 2);
+	mp_put_kv_bool(&b, "keys_only", true);
+	mp_put_kv_str(&b, "read", "stale");
+	ok = offer_list(st, "list", &b, "records", "key", strlen(prefix));
 	mp_buf_release(&b);
+	return ok;
+}
+
+/* Offer the IDs of the "open" or "failed" jobs of the queue in operand[1]. */
+static bool
+offer_jobs(struct completion *st, const char *state)
+{
+	char prefix[WIRE_KEY_LEN_MAX];
+
+	(void)snprintf(prefix, sizeof(prefix), JOBS_PREFIX "%s/%s/",
+	    st->operand[1], state);
+	return offer_keys(st, prefix);
+}
+
+static void
+offer_names(struct completion *st, const char *method, const char *prefix,
+    const char *array)
+{
+	struct mp_buf b;
+
+	begin_list(st, &b, prefix, 0);
+	(void)offer_list(st, method, &b, array, "name", 0);
+	mp_buf_release(&b);
+}
+
+static void
+offer_leases(struct completion *st)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_u64(&b, 0);
+	mp_put_map(&b, 0);
+	(void)offer_list(st, "lease.list", &b, "leases", "lease", 0);
+	mp_buf_release(&b);
+}
+
+static void
+offer_users(struct completion *st)
+{
+	const struct auth_row all = {.kind = AUTH_USER};
+	struct auth_table t = {0};
+	uint64_t store_rev, table_rev;
+	struct client_answer a;
+	struct mp_span value;
+
+	if (request_candidates(st, USERS_GET, NULL, &a) &&
+	    auth_read_result(mp_span(a.result.data, a.result.len), &store_rev,
+		&table_rev, &value) &&
+	    table_rev != 0 && auth_table_read(&t, value) == 0)
+		for (const struct auth_row *r = auth_first(&t, all); r != NULL;
+		     r = auth_next(&t, all, r))
+			offer(st, (const char *)r->name.p, r->name.len);
+	auth_table_release(&t);
+	mp_buf_release(&a.result);
 }
 
 /*
@@ -320,11 +409,40 @@ offer_topic_cb(struct mp_span name, void *ctx)
 	offer(ctx, (const char *)name.p, name.len);
 }
 
+/* Offer the topics of the selected group, or else of `group`; NULL: of all. */
 static void
-offer_topics(struct completion *st)
+offer_topics(struct completion *st, const char *group)
 {
-	list_topic_names(st->cli, mp_span(st->word, strlen(st->word)),
-	    COMPLETE_MS, offer_topic_cb, st);
+	struct cli in = *st->cli;
+
+	if (in.group == NULL || in.group[0] == '\0')
+		in.group = group;
+	list_topic_names(&in, mp_span(st->word, strlen(st->word)), COMPLETE_MS,
+	    offer_topic_cb, st);
+}
+
+/* ---- words of any kind ------------------------------------------------ */
+
+static int
+offer_holder_cb(struct cert_directory *d, const char *name, void *ctx)
+{
+	(void)d;
+	offer(ctx, name, strlen(name));
+	return -1;
+}
+
+/* Read the directory without its lock, which another command could hold. */
+static void
+offer_certificates(struct completion *st)
+{
+	struct cert_directory d = {.cli = st->cli,
+	    .name = st->cert_dir,
+	    .fd = open(st->cert_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+
+	if (d.fd < 0)
+		return;
+	(void)cert_each_holder(&d, offer_holder_cb, st);
+	(void)close(d.fd);
 }
 
 static void
@@ -332,22 +450,44 @@ offer_kind(struct completion *st, enum kind kind)
 {
 	switch (kind) {
 	case KEYS:
-		offer_keys(st);
+		(void)offer_keys(st, "");
 		break;
 	case MEMBERS:
-		offer_members(st);
+		(void)offer_list(st, "members", NULL, "members", "id", 0);
 		break;
 	case LEASES:
-		offer_named(st, "lease.list", true, "leases", "lease");
+		offer_leases(st);
 		break;
 	case LOCKS:
-		offer_named(st, "lock.list", false, "locks", "name");
+		offer_names(st, "lock.list", "", "locks");
 		break;
 	case GROUPS:
 		offer_groups(st);
 		break;
 	case TOPICS:
-		offer_topics(st);
+		offer_topics(st, NULL);
+		break;
+	case GROUP_TOPICS:
+		offer_topics(st, "1");
+		break;
+	case QUEUES:
+		offer_names(st, "job.queues", JOBS_PREFIX, "queues");
+		break;
+	case JOBS:
+		if (offer_jobs(st, "open"))
+			(void)offer_jobs(st, "failed");
+		break;
+	case FAILED_JOBS:
+		(void)offer_jobs(st, "failed");
+		break;
+	case USERS:
+		offer_users(st);
+		break;
+	case CERTIFICATES:
+		offer_certificates(st);
+		break;
+	case STEPS:
+		offer_words(st, "begin switch finish");
 		break;
 	case COMMANDS:
 		offer_commands(st);
@@ -408,8 +548,7 @@ offer_values(struct completion *st, const struct program_option *o)
 }
 
 static void
-offer_operand(struct completion *st, const struct command *c, int place,
-    const char *first)
+offer_operand(struct completion *st, const struct command *c, int place)
 {
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
 		if (place == 0 && words[i].command != NULL &&
@@ -418,33 +557,41 @@ offer_operand(struct completion *st, const struct command *c, int place,
 	for (size_t i = 0; i < sizeof(operands) / sizeof(operands[0]); i++)
 		if (strcmp(operands[i].command, c->name) == 0)
 			offer_kind(st, operands[i].kind[place < 2 ? place : 2]);
-	for (size_t i = 0; i < sizeof(seconds) / sizeof(seconds[0]); i++)
-		if (place == 1 && strcmp(seconds[i].command, c->name) == 0 &&
-		    strcmp(seconds[i].first, first) == 0)
-			offer_kind(st, seconds[i].kind);
+	for (size_t i = 0; i < sizeof(subcommands) / sizeof(subcommands[0]);
+	     i++)
+		if (place > 0 && strcmp(subcommands[i].command, c->name) == 0 &&
+		    strcmp(subcommands[i].name, st->operand[0]) == 0)
+			offer_kind(
+			    st, subcommands[i].kind[place < 4 ? place - 1 : 3]);
 }
 
-/* Apply the option -s or -g from the command line that is being completed. */
+/* Apply an option that says where to look for names. */
 static void
-apply_connection_option(
-    struct cli *cli, const struct program_option *o, const char *value)
+apply_option(
+    struct completion *st, const struct program_option *o, const char *value)
 {
 	if (o->letter == 's')
-		cli->endpoints = value;
+		st->cli->endpoints = value;
 	else if (o->letter == 'g')
-		cli->group = value;
+		st->cli->group = value;
+	else if (strcmp(o->name, "dir") == 0)
+		st->cert_dir = value;
 }
 
 void
-complete_words(
-    struct cli *cli, int argc, char **argv, complete_cb *add, void *ctx)
+complete_words(struct cli *cli, int argc, char **argv, bool caller_quotes,
+    complete_cb *add, void *ctx)
 {
 	struct cli own = *cli;
-	struct completion st = {
-	    .cli = &own, .add = add, .ctx = ctx, .head = ""};
+	struct completion st = {.cli = &own,
+	    .add = add,
+	    .ctx = ctx,
+	    .head = "",
+	    .operand = {"", ""},
+	    .cert_dir = "certs",
+	    .caller_quotes = caller_quotes};
 	const struct program_option *o = NULL;
 	const struct command *c = NULL;
-	const char *first = "";
 	char head[80];
 	int place = 0;
 	bool ended = false;
@@ -462,19 +609,21 @@ complete_words(
 				offer_values(&st, o);
 				goto out;
 			}
-			apply_connection_option(&own, o, argv[++i]);
+			apply_option(&st, o, argv[++i]);
 		} else if (wants_value(o)) {
-			apply_connection_option(
-			    &own, o, strchr(argv[i], '=') + 1);
+			apply_option(&st, o, strchr(argv[i], '=') + 1);
 		} else if (strcmp(argv[i], "--") == 0) {
-			ended = true;
-		} else if (o == NULL && argv[i][0] != '-') {
+			ended = st.allows_dash = true;
+		} else if (ended || argv[i][0] != '-') {
 			if (c == NULL) {
 				c = cli_find_command(cli, argv[i]);
+				if (i == argc - 2 &&
+				    strcmp(argv[i], "help") == 0)
+					offer_commands(&st);
 				if (c == NULL)
 					goto out;
-			} else if (place++ == 0) {
-				first = argv[i];
+			} else if (place++ < 2) {
+				st.operand[place - 1] = argv[i];
 			}
 		}
 	}
@@ -492,8 +641,9 @@ complete_words(
 		offer_options(&st, cli_globals());
 	} else if (c == NULL) {
 		offer_commands(&st);
+		offer_words(&st, "help");
 	} else {
-		offer_operand(&st, c, place, first);
+		offer_operand(&st, c, place);
 	}
 out:
 	if (own.sync != cli->sync)

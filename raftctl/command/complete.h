@@ -14,9 +14,10 @@ typedef void complete_cb(const char *candidate, void *ctx);
  * Complete the last word of argv.  That word may be empty.  argv contains the
  * words after the name of the program.  If necessary, query the servers with a
  * short timeout, and ignore failures.  Options in argv or the settings in *cli
- * determine which servers are queried.
+ * determine which servers are queried.  Unless the caller quotes the
+ * candidates, omit those with blanks or special characters of a shell.
  */
-void complete_words(
-    struct cli *, int argc, char **argv, complete_cb *, void *ctx);
+void complete_words(struct cli *, int argc, char **argv, bool caller_quotes,
+    complete_cb *, void *ctx);
 
 #endif

@@ -4,6 +4,7 @@
 #include "raftctl/command/topics/key_topics.h"
 
 #include "raftctl/command/keys/watch_changes.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/wire/job_keys.h"
 
 #define ID_DASH_AT 16
@@ -17,6 +18,7 @@ struct pass {
 	struct mp_buf prefix, after;
 	uint64_t rev; /* of the first page */
 	bool has_more;
+	uint64_t until_ms; /* 0, or the deadline of key_topics_sample() */
 	/* Without a callback, the pass deletes the keys. */
 	key_topic_cb *cb;
 	void *ctx;
@@ -91,7 +93,13 @@ take_records(struct pass *p, struct mp_cur records, uint32_t count)
 		}
 	}
 	mp_buf_reset(&p->after);
-	mp_put_raw(&p->after, key.p, key.len);
+	if (p->until_ms != 0 && topic_of(key).len > 0) {
+		/* Skip the other entries: ':' follows the digits of all IDs. */
+		mp_put_raw(&p->after, key.p, key.len - ENTRY_ID_LEN);
+		mp_put_raw(&p->after, ":", 1);
+	} else {
+		mp_put_raw(&p->after, key.p, key.len);
+	}
 	return p->after.failed || p->doomed.failed
 		   ? topic_fail_memory(p->cluster)
 		   : WIRE_OK;
@@ -152,7 +160,8 @@ run_pass(struct pass p, struct mp_span prefix, const char *separator)
 		st = read_keys(&p);
 		if (st == WIRE_OK && p.doomed_count > 0)
 			st = delete_doomed(&p);
-	} while (st == WIRE_OK && p.has_more);
+	} while (st == WIRE_OK && p.has_more &&
+		 (p.until_ms == 0 || mono_ms() < p.until_ms));
 	mp_buf_release(&p.prefix);
 	mp_buf_release(&p.after);
 	mp_buf_release(&p.doomed);
@@ -164,6 +173,19 @@ key_topics_scan(struct topic_cluster *c, struct topic_group *g,
     struct mp_span prefix, key_topic_cb *cb, void *ctx)
 {
 	const struct pass p = {.cluster = c, .group = g, .cb = cb, .ctx = ctx};
+
+	return run_pass(p, prefix, "");
+}
+
+enum wire_status
+key_topics_sample(struct topic_cluster *c, struct topic_group *g,
+    struct mp_span prefix, uint64_t until_ms, key_topic_cb *cb, void *ctx)
+{
+	const struct pass p = {.cluster = c,
+	    .group = g,
+	    .until_ms = until_ms,
+	    .cb = cb,
+	    .ctx = ctx};
 
 	return run_pass(p, prefix, "");
 }

@@ -15,6 +15,12 @@ typedef bool key_topic_cb(struct mp_span topic, struct mp_span id, void *ctx);
 /* Run the callback for each entry of the topics that begin with a prefix. */
 enum wire_status key_topics_scan(struct topic_cluster *, struct topic_group *,
     struct mp_span prefix, key_topic_cb *, void *ctx);
+/*
+ * The same, but skip most entries of a large topic, and send no further request
+ * once mono_ms() has reached until_ms.
+ */
+enum wire_status key_topics_sample(struct topic_cluster *, struct topic_group *,
+    struct mp_span prefix, uint64_t until_ms, key_topic_cb *, void *ctx);
 /* Run the callback for each entry of one topic. */
 enum wire_status key_topic_scan(struct topic_cluster *, struct topic_group *,
     struct mp_span topic, key_topic_cb *, void *ctx);

@@ -52,7 +52,7 @@ struct survey {
 	uint32_t *failed;   /* groups that could not be read */
 	size_t failures, failed_cap;
 	int status;	   /* exit status of the first error */
-	uint64_t until_ms; /* end of a scan of keys; 0: none */
+	uint64_t until_ms; /* deadline of a search for names; 0: none */
 	/* only for `show`: */
 	json_t *ranges, *settings;
 };
@@ -117,7 +117,7 @@ count_entry_cb(struct mp_span topic, struct mp_span id, void *ctx)
 		s = add_share(v, topic, v->group);
 	if (s != NULL)
 		s->records++;
-	return s != NULL && (v->until_ms == 0 || mono_ms() < v->until_ms);
+	return s != NULL;
 }
 
 static json_t *
@@ -168,7 +168,8 @@ add_streams(struct survey *v, struct topic_group *g, struct mp_span prefix)
 	struct mp_span after = {NULL, 0};
 	enum wire_status st = WIRE_OK;
 
-	while (st == WIRE_OK && page.has_more) {
+	while (st == WIRE_OK && page.has_more &&
+	       (v->until_ms == 0 || mono_ms() < v->until_ms)) {
 		struct topic_listing t;
 
 		st = topic_list(v->cluster, g, prefix, after, &page);
@@ -394,9 +395,12 @@ static enum wire_status
 add_group(struct survey *v, struct topic_group *g, struct mp_span prefix)
 {
 	v->group = g;
-	return g->is_streams
-		   ? add_streams(v, g, prefix)
-		   : key_topics_scan(v->cluster, g, prefix, count_entry_cb, v);
+	if (g->is_streams)
+		return add_streams(v, g, prefix);
+	if (v->until_ms != 0)
+		return key_topics_sample(
+		    v->cluster, g, prefix, v->until_ms, count_entry_cb, v);
+	return key_topics_scan(v->cluster, g, prefix, count_entry_cb, v);
 }
 
 static void

@@ -12,6 +12,9 @@ raftctl put first/key alpha
 raftctl put first/other beta
 raftctl put second gamma
 raftctl put 'has blank' delta
+# A shell that evaluates this key does not find its value.
+raftctl put 'odd $(echo x) `y`; "a" '\''b'\'' \c *!:=' epsilon
+raftctl put -- --all zeta
 
 # ---- raftctl shell with input from a file ------------------------------------
 
@@ -103,6 +106,38 @@ servers=$RAFT_ENDPOINTS
 is "complete reads keys from the servers in option -s" \
     "$(RAFT_ENDPOINTS='' raftctl complete -s "$servers" get sec)" second
 
+is "complete lists help, and commands after it" "$(may hel)$(may help ge)" \
+    'help get '
+is "complete lists a key that looks like an option only after --" \
+    "$(may del '' | grep -c -e --all) $(may del -- -)" '0 --all '
+is "complete lists the ID of group drain" "$(may group drain '')" '1 2 3 '
+is "complete lists both IDs of group move" \
+    "$(may group move g 1)$(may group move g 1 2)$(may group move g 1 2 '')" \
+    '1 2 '
+raftctl job add zip bad
+raftctl job run --drain --attempts 1 zip -- false 2>"$T/err"
+raftctl job add zip good
+raftctl job add mail x
+echo secret-password | raftctl user add alice
+# The topic `big` has more entries than one response.
+seq 1500 | raftctl append big
+raftctl append bigger x
+wait_for 20 same_digest
+ids() { raftctl -j job ls "$@" | jq -j '.id + " "'; }
+is "complete lists queues" "$(may job ls '')$(may job run z)" 'mail zip zip '
+is "complete lists jobs" "$(may job rm zip '')" "$(ids zip)"
+is "complete lists only failed jobs for retry" "$(may job retry zip '')" \
+    "$(ids --failed zip)"
+is "complete lists topics" "$(may tail b)$(may append bigg)" \
+    'big bigger bigger '
+is "complete lists users" "$(may user rm '')" 'alice '
+is "complete lists locks" \
+    "$(raftctl lock deploy -- raftctl complete lock de)" deploy
+raftctl cert init -d "$T/certs" >"$T/out"
+raftctl cert client -d "$T/certs" bob >"$T/out"
+is "complete lists certificates" "$(cd "$T" && may cert renew '')$(
+	may cert renew -d "$T/certs" x b)" 'bob bob '
+
 # ---- completion at a terminal ------------------------------------------------
 
 if [ -z "$python" ]; then
@@ -168,6 +203,9 @@ if command -v bash >/dev/null; then
 	} >"$T/bashrc"
 	ok "bash completes keys and options" "$python" "$terminal" 'ready ' \
 	    'raftctl get first/k\t\r' 'alpha' '' 'ready ' \
+	    'raftctl get od\t\r' 'epsilon' '' 'ready ' \
+	    'raftctl get has\\ b\t\r' 'delta' '' 'ready ' \
+	    'raftctl get "has b\t\r' 'delta' '' 'ready ' \
 	    'raftctl get --read=st\tsecon\t\r' 'gamma' '' 'ready ' \
 	    'raftsnap --vers\t\r' 'raftsnap 1' 'exit\r' '' -- \
 	    bash --noprofile --rcfile "$T/bashrc" -i
@@ -185,6 +223,9 @@ END
 	ok "zsh completes keys and options" \
 	    env ZDOTDIR="$T/zsh" "$python" "$terminal" 'ready ' \
 	    'raftctl get first/k\t\r' 'alpha' '' 'ready ' \
+	    'raftctl get od\t\r' 'epsilon' '' 'ready ' \
+	    'raftctl get has\\ b\t\r' 'delta' '' 'ready ' \
+	    'raftctl get "has b\t\r' 'delta' '' 'ready ' \
 	    'raftctl transf\t\t' '1' '\x15raftsnap --vers\t\r' 'raftsnap 1' \
 	    'exit\r' '' -- zsh -i
 else
@@ -193,6 +234,9 @@ fi
 if command -v fish >/dev/null; then
 	ok "fish completes keys and options" "$python" "$terminal" 'ready ' \
 	    'raftctl get first/k\t\r' 'alpha' '' 'ready ' \
+	    'raftctl get od\t\r' 'epsilon' '' 'ready ' \
+	    'raftctl get has\\ b\t\r' 'delta' '' 'ready ' \
+	    'raftctl get "has b\t\r' 'delta' '' 'ready ' \
 	    'raftsnap --vers\t\r' 'raftsnap 1' 'exit\r' '' -- \
 	    env XDG_DATA_DIRS="$share" fish -i \
 	    -C 'function fish_prompt; echo "ready "; end'
