@@ -141,7 +141,7 @@ is "--since does not revive a leader that was lost earlier" \
     "$(bars leader | wc -l) $(grep -c 'server 2, term 3' "$T/words")" "1 0"
 ok "--since accepts a time after the end" \
     raftlab timeline --html - --since 2030-01-01T00:00:00Z "$lab"
-for bad in 5 0s yesterday 2026-12-21T08:05:00; do
+for bad in 5 0s yesterday 2026-02-31T08:05:00Z; do
 	must_fail "--since rejects '$bad'" 64 \
 	    raftlab timeline --since "$bad" "$lab"
 done
