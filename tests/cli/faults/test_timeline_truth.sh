@@ -121,6 +121,9 @@ is "--since omits a loss that ended earlier" \
     "$(events lost --since 10m)" "2@600000"
 is "--since accepts a time from the logs" \
     "$(events lost --since 2026-12-21T08:05:00.000Z)" "2@600000"
+is "--since treats a time without a zone as local" \
+    "$(TZ=XYZ-1 && export TZ && events lost --since 2026-12-21T09:05)" \
+    "2@600000"
 is "--since keeps only the current voters" \
     "$(events config --since 2m)" "2@300000"
 is "--since with more than the whole run changes nothing" \
@@ -138,7 +141,7 @@ is "--since does not revive a leader that was lost earlier" \
     "$(bars leader | wc -l) $(grep -c 'server 2, term 3' "$T/words")" "1 0"
 ok "--since accepts a time after the end" \
     raftlab timeline --html - --since 2030-01-01T00:00:00Z "$lab"
-for bad in 5 0s yesterday 2026-12-21T08:05:00; do
+for bad in 5 0s yesterday 2026-02-31T08:05:00Z; do
 	must_fail "--since rejects '$bad'" 64 \
 	    raftlab timeline --since "$bad" "$lab"
 done
