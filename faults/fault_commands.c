@@ -12,6 +12,7 @@
 
 #include "faults/child_work.h"
 #include "faults/fault.h"
+#include "faults/leader_word.h"
 #include "faults/plan.h"
 #include "faults/repro.h"
 #include "faults/spawn.h"
@@ -113,7 +114,9 @@ usage(FILE *to)
 	    "LINKS selects packets: N (sent by server N), A>B (from A to B),\n"
 	    "or A,B|C,D (between two groups of servers, in both directions).\n"
 	    "In LINKS, the word 'clients' can replace the servers on one "
-	    "side.\n\n",
+	    "side.\n"
+	    "The word 'leader' can replace the ID of a server.\n"
+	    "In a shell, quote arguments that contain | or >.\n\n",
 	    to);
 	for (const struct kind *k = kinds; k->name != NULL; k++)
 		(void)fprintf(
@@ -371,6 +374,18 @@ cmd_probe(struct options *o, int argc, char **argv)
 	return 0;
 }
 
+/* Replace the word "leader" in the operands, and report the chosen server. */
+static int
+name_leader(const struct options *o, int argc, char **argv, struct errtext *et)
+{
+	unsigned id;
+	int ret = leader_resolve(&o->lab, argc, argv, &id, et);
+
+	if (ret == 0 && id != 0)
+		(void)fprintf(stderr, "faults: the leader is server %u\n", id);
+	return ret;
+}
+
 static int
 parse_server(struct options *o, const char *what, int argc, char **argv,
     unsigned *id, int *status)
@@ -383,7 +398,9 @@ parse_server(struct options *o, const char *what, int argc, char **argv,
 				    : fail_usage(what, argv[1]);
 		return -EINVAL;
 	}
-	ret = links_server(o->lab.count, argv[0], id, &et);
+	ret = name_leader(o, 1, argv, &et);
+	if (ret == 0)
+		ret = links_server(o->lab.count, argv[0], id, &et);
 	if (ret < 0)
 		*status = report_error(ret, &et);
 	return ret;
@@ -396,6 +413,11 @@ cmd_resume(struct options *o, int argc, char **argv)
 	unsigned ended;
 	int status;
 
+	/* The others soon replace a paused leader, so the word would mean a
+	 * server that is not paused. */
+	if (argc == 1 && strcmp(argv[0], "leader") == 0)
+		return fail_usage(
+		    "resume: give the ID of the paused server, not", argv[0]);
 	if (parse_server(o, "resume: unexpected argument", argc, argv,
 		&filter.server, &status) < 0)
 		return status;
@@ -464,12 +486,10 @@ check_with_leader(const struct lab *lab, const struct action *a, unsigned id,
 	char copies[PLAN_WORDS_MAX][PLAN_WORD_LEN], *argv[PLAN_WORDS_MAX + 1];
 
 	memcpy(copies, a->word, sizeof(copies));
-	for (int i = 0; i < a->argc; i++) {
+	for (int i = 0; i < a->argc; i++)
 		argv[i] = copies[i];
-		if (strcmp(argv[i], "leader") == 0)
-			(void)snprintf(argv[i], PLAN_WORD_LEN, "%u", id);
-	}
 	argv[a->argc] = NULL;
+	leader_replace(a->argc - 1, argv + 1, id);
 	if (strcmp(argv[0], "heal") != 0)
 		return fault_check(lab, a->argc, argv, et);
 	if (a->argc == 1 && a->for_ms == 0)
@@ -644,6 +664,9 @@ run_fault(struct options *o, int argc, char **argv)
 			return fail_usage("pause: invalid time", argv[2]);
 		argc--;
 	}
+	ret = name_leader(o, argc - 1, argv + 1, &et);
+	if (ret < 0)
+		return report_error(ret, &et);
 	if (o->for_ms > 0)
 		ret = run_timed_fault(&o->lab, argc, argv, o->for_ms, &et);
 	else

@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <jansson.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -15,9 +14,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "faults/spawn.h"
+#include "faults/leader_word.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/program/program_files.h"
 
 /*
  * Time limit for beginning or ending a fault.  Either step may have to start a
@@ -189,54 +187,25 @@ run_timed_fault(const struct lab *lab, int argc, char *const argv[],
 
 /* ---- scenarios ----------------------------------------------------------- */
 
-/* Write the ID of the current leader to `word`. */
-static int
-find_leader_id(const struct lab *lab, char word[16], struct errtext *et)
-{
-	static char endpoints[LAB_ENDPOINTS_MAX], out[4096];
-	char path[PATH_MAX];
-	const char *argv[] = {
-	    path, "-s", endpoints, "-t", "3s", "status", "-j", NULL};
-	struct spawn with = {
-	    .hold_fd = -1, .out = out, .out_size = sizeof(out)};
-	json_int_t id = 0;
-	json_t *j;
-
-	lab_endpoints(lab, endpoints);
-	(void)self_program("raftctl", path);
-	if (spawn_wait(&with, argv) != 0)
-		return errtext(et, -ESRCH, "no leader is known");
-	j = json_loads(out, JSON_DISABLE_EOF_CHECK, NULL);
-	if (j != NULL)
-		id = json_integer_value(json_object_get(j, "leader"));
-	json_decref(j);
-	if (id < 1 || id > (json_int_t)lab->count)
-		return errtext(et, -ESRCH, "no leader is known");
-	(void)snprintf(word, 16, "%d", (int)id);
-	return 0;
-}
-
 static int
 begin_action(const struct lab *lab, const struct action *a, uint64_t *id,
     struct errtext *et)
 {
-	char leader[16], copies[PLAN_WORDS_MAX][PLAN_WORD_LEN];
+	char copies[PLAN_WORDS_MAX][PLAN_WORD_LEN];
 	char *argv[PLAN_WORDS_MAX + 1];
 	struct lab now = *lab;
+	unsigned leader;
 	int ret = lab_read_again(&now, et);
 
 	if (ret < 0)
 		return ret;
 	memcpy(copies, a->word, sizeof(copies));
-	for (int i = 0; i < a->argc; i++) {
+	for (int i = 0; i < a->argc; i++)
 		argv[i] = copies[i];
-		if (strcmp(argv[i], "leader") != 0)
-			continue;
-		if ((ret = find_leader_id(&now, leader, et)) < 0)
-			return ret;
-		argv[i] = leader;
-	}
 	argv[a->argc] = NULL;
+	ret = leader_resolve(&now, a->argc - 1, argv + 1, &leader, et);
+	if (ret < 0)
+		return ret;
 	return fault_begin(&now, a->argc, argv, a->for_ms, true, id, et);
 }
 

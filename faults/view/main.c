@@ -1,11 +1,12 @@
 /*
- * main.c - raftlab-view: implements `raftlab logs` and `raftlab timeline`.
+ * main.c - raftlab-view: the parts of raftlab that are written in C.
  *
  *	raftlab-view logs [-f] DIR [ID ...]
  *	raftlab-view timeline [-d DIR] [options] [RUN ...]
+ *	raftlab-view leader DIR RAFTCTL
  *
- * raftlab(1) documents both commands, and checks the IDs before it runs this
- * program.
+ * raftlab(1) documents `logs` and `timeline`, and checks the IDs before it runs
+ * this program.  `leader` prints the ID that the operand "leader" means.
  */
 #include <errno.h>
 #include <signal.h>
@@ -14,6 +15,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#include "faults/leader_word.h"
 #include "faults/view/lab_logs.h"
 #include "faults/view/print_timeline.h"
 #include "raftctl/lib/base/units.h"
@@ -31,6 +33,7 @@ report_error(int err, const struct errtext *et)
 	    et->text[0] != '\0' ? et->text : strerror(-err));
 	return err == -ENOENT || err == -EACCES ? EX_NOINPUT
 	       : err == -EBADMSG		? EX_DATAERR
+	       : err == -ESRCH			? EX_TEMPFAIL
 	       : err == -EIO			? EX_IOERR
 						: EX_OSERR;
 }
@@ -60,6 +63,22 @@ cmd_logs(int argc, char **argv)
 	if (ret == 0)
 		ret = logs_print(&lab, servers, follow, &et);
 	return ret < 0 ? report_error(ret, &et) : 0;
+}
+
+static int
+cmd_leader(const char *dir, const char *raftctl)
+{
+	struct errtext et = {""};
+	static struct lab lab;
+	unsigned id = 0;
+	int ret = lab_open(&lab, dir, &et);
+
+	if (ret == 0)
+		ret = leader_find(&lab, raftctl, &id, &et);
+	if (ret < 0)
+		return report_error(ret, &et);
+	(void)printf("%u\n", id);
+	return flush_output() < 0 ? EX_IOERR : 0;
 }
 
 struct options {
@@ -267,6 +286,8 @@ main(int argc, char **argv)
 		return cmd_logs(argc - 1, argv + 1);
 	if (argc > 1 && strcmp(argv[1], "timeline") == 0)
 		return cmd_timeline(argc - 1, argv + 1);
+	if (argc == 4 && strcmp(argv[1], "leader") == 0)
+		return cmd_leader(argv[2], argv[3]);
 	(void)fprintf(stderr,
 	    "raftlab-view: do not run this program directly, use raftlab(1)\n");
 	return EX_USAGE;
