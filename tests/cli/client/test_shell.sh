@@ -157,6 +157,16 @@ is "commands of faults are completed" \
     "$(words "$build/bin/faults" pa)" "partition pause "
 is "commands of raftlab are completed" \
     "$(words "$top/bin/raftlab" st)" "stop start "
+for line in "faults kill" "faults --for 1s cut 1" "faults disk full" \
+    "raftlab -d lab kill 1" "raftlab replace"; do
+	# shellcheck disable=SC2086 # words
+	is "'leader' is completed after $line" "$(words $line le)" "leader "
+done
+for line in faults "faults kill 1" "faults kill --for" "faults disk" \
+    "faults resume" "faults cut 1 2" "raftlab start"; do
+	# shellcheck disable=SC2086 # words
+	is "'leader' is not completed after $line" "$(words $line le)" ""
+done
 is "completion offers nothing for an operand of raftsnap info" \
     "$(words "$build/bin/raftsnap" info x)" ""
 
