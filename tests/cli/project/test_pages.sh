@@ -17,6 +17,7 @@ pages() { # PROGRAM
 	cat "$top/man/$1".[18]
 	case $1 in
 	raftctl) cat "$top"/man/raftctl-*.1 "$top/man/raftkit-jobs.7" ;;
+	loadgen) cat "$top/man/loadgen-check.1" ;;
 	raftd) sed -n 's/^\.It Cm /.Fl -/p' "$top/man/raftd.conf.5" ;;
 	esac
 }
