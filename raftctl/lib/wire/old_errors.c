@@ -5,7 +5,10 @@
  * NOTE: earlier releases search for the same texts in the errors of this one.
  * While they are supported, keep these texts, and let no new text match.
  */
+#include "raftctl/lib/wire/old_errors.h"
+
 #include <fnmatch.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "raftctl/lib/wire/wire.h"
@@ -66,6 +69,16 @@ wire_reason_of_text(enum wire_status status, const char *text)
 		    fnmatch(texts[i].pattern, text, 0) == 0)
 			return texts[i].reason;
 	return WIRE_REASON_NONE;
+}
+
+uint64_t
+wire_other_id_of_text(const char *link_error)
+{
+	static const char head[] = "refused: this address belongs to server ";
+
+	return strncmp(link_error, head, strlen(head)) == 0
+		   ? strtoull(link_error + strlen(head), NULL, 10)
+		   : 0;
 }
 
 /*

@@ -14,6 +14,7 @@
 #define LINK_NO_HELLO "timeout: connected, but no response to the handshake"
 #define LINK_CLOSED "closed by peer"
 #define LINK_CLIENT_PORT "this is an address for clients, not for other servers"
+/* NOTE: raftctl reads the ID after this text, see old_errors.c. */
 #define LINK_OTHER_ID "this address belongs to server "
 
 /* Facts about a failed attempt that narrow down its cause. */
