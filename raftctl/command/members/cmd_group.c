@@ -40,6 +40,19 @@ const struct output_column group_columns[] = {
     {0},
 };
 
+/* Scripts select raw columns by number, so only a table has KIND. */
+static const struct output_column table_columns[] = {
+    {"GROUP", "group"},
+    {"NAME", "name"},
+    {"KIND", "kind"},
+    {"LEADER", "leader"},
+    {"SERVERS", "servers"},
+    {"OK", "ok"},
+    {"ERROR", "error.message"},
+    {"CAUSE", "error.cause"},
+    {0},
+};
+
 /* ---- ls ---------------------------------------------------------------- */
 
 static json_t *
@@ -98,7 +111,8 @@ group_ls(struct cli *cli, const struct group_args *a)
 	status = placement_load(cli, &p);
 	if (status < 0) {
 		placement_ask_replicas(cli, &p);
-		output_begin(&t, cli->format, group_columns);
+		output_begin(&t, cli->format,
+		    cli->format == OUTPUT_RAW ? group_columns : table_columns);
 		for (unsigned i = 0; i < p.count; i++)
 			output_record(&t, group_json(&p, &p.group[i]));
 		output_end(&t);
