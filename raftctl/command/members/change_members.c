@@ -166,14 +166,49 @@ try_change_members(
 	return status;
 }
 
+/* If a server was refused because a member has its address, say what to do. */
+static void
+advise_on_address(struct cli *cli, const json_t *change, struct wire_error *e)
+{
+	const char *address =
+	    json_string_value(json_object_get(change, "address"));
+	const unsigned long long id = jsontext_u64(change, "id");
+	const struct member *m;
+	struct members now;
+	const char *advice;
+
+	if (address == NULL || e->status != WIRE_CONDITION ||
+	    client_group(cli->group) != NULL ||
+	    read_members(cli, &now, &(struct wire_error){0}) != WIRE_OK ||
+	    find_member(&now, id) != NULL ||
+	    (m = find_member_at(&now, address)) == NULL)
+		return;
+	advice = m->link_error[0] == '\0'
+		     ? ", which still runs: to replace it, stop it, and run"
+		     : ": to replace it, run";
+	if (m->voter)
+		(void)wire_fail(e, e->status, e->reason,
+		    "address %s already belongs to member %llu%s 'raftctl "
+		    "replace %llu %llu=%s'",
+		    address, (unsigned long long)m->id, advice,
+		    (unsigned long long)m->id, id, address);
+	else
+		(void)wire_fail(e, e->status, e->reason,
+		    "address %s already belongs to member %llu%s 'raftctl "
+		    "remove --keep-replicas %llu' before this command",
+		    address, (unsigned long long)m->id, advice,
+		    (unsigned long long)m->id);
+}
+
 int
 change_members(struct cli *cli, const json_t *change, json_t **answer)
 {
 	struct wire_error e = {0};
 
-	return try_change_members(cli, change, answer, &e) == WIRE_OK
-		   ? 0
-		   : cli_error(cli, &e);
+	if (try_change_members(cli, change, answer, &e) == WIRE_OK)
+		return 0;
+	advise_on_address(cli, change, &e);
+	return cli_error(cli, &e);
 }
 
 int
@@ -378,21 +413,40 @@ change_retry_limit(const struct change_args *a)
 	return a->dry_run ? RETRY_NEVER : RETRY_NEW_MEMBERS;
 }
 
+uint64_t
+member_added_meanwhile(
+    struct cli *cli, const char *address, const struct wire_error *e)
+{
+	const struct member *m;
+	struct members now;
+
+	if (e->status != WIRE_CONDITION ||
+	    read_members(cli, &now, &(struct wire_error){0}) != WIRE_OK)
+		return 0;
+	m = find_member_at(&now, address);
+	return m != NULL && !m->voter ? m->id : 0;
+}
+
 int
 member_add_learner(
     struct cli *cli, const struct members *now, const struct member *m)
 {
-	json_t *change, *answer;
-	int status;
+	struct wire_error e = {0};
+	json_t *change, *answer = NULL;
+	bool is_added;
 
 	if (find_member(now, m->id) == NULL) {
 		change = json_pack("{s:s, s:I, s:s, s:b}", "op", "add", "id",
 		    (json_int_t)m->id, "address", m->address, "learner", 1);
-		status = change_members(cli, change, &answer);
+		is_added =
+		    try_change_members(cli, change, &answer, &e) == WIRE_OK ||
+		    member_added_meanwhile(cli, m->address, &e) == m->id;
+		if (!is_added)
+			advise_on_address(cli, change, &e);
 		json_decref(change);
-		if (status != 0)
-			return status;
 		json_decref(answer);
+		if (!is_added)
+			return cli_error(cli, &e);
 	}
 	return member_wait(cli, m->id, false);
 }

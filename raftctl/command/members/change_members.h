@@ -45,6 +45,13 @@ int member_wait(struct cli *, uint64_t id, bool voter);
 int member_add_learner(
     struct cli *, const struct members *now, const struct member *);
 /*
+ * If the error is a refusal to add a learner, and a learner has that address by
+ * now, return its ID, else 0.  The last request of an interrupted command can
+ * take effect after the next command has read the members.
+ */
+uint64_t member_added_meanwhile(
+    struct cli *, const char *address, const struct wire_error *);
+/*
  * Check that the servers being removed hold no replicas of other groups.  Skip
  * this check if `keep` is true.
  */

@@ -1,64 +1,328 @@
 /*
- * cmd_replace.c - replace: replace one server with another.
+ * cmd_replace.c - replace: replace one server with another, in all groups.
+ *
+ * A server with a new address becomes a learner, gets the replicas, and then
+ * takes the old server's vote.  A server with the old address can join only
+ * after the old server has been removed.
+ *
+ * The command keeps no state.  It derives the next step from the members, so a
+ * repetition continues after an interruption.
  */
 #include <getopt.h>
+#include <string.h>
 
 #include "raftctl/command/members/change_members.h"
 #include "raftctl/command/members/commands.h"
+#include "raftctl/command/members/group_commands.h"
 #include "raftctl/command/members/plan_voters.h"
 
-/* Print the plan for replacing a voter with a server that is not a member. */
+#define ULL(n) ((unsigned long long)(n))
+#define POLL_MS 50
+
+struct replacement {
+	uint64_t old;
+	struct member with;
+	struct change_args args;
+	struct members now;
+	bool moves_replicas;
+};
+
+/*
+ * Unless its comment says otherwise, each function returns a negative number if
+ * the command should continue, else the exit status.
+ */
+
+/* Read the members when no change of voters is in progress. */
 static int
-plan_replacement(struct cli *cli, const struct members *now, uint64_t old,
-    const struct member *with)
-{
-	struct member voters[MEMBERS_MAX];
-	unsigned count = 0;
-
-	if (!find_member(now, old)->voter)
-		return cli_fail(cli, WIRE_CONDITION,
-		    "member %llu must be a voter", (unsigned long long)old);
-	for (unsigned i = 0; i < now->count; i++)
-		if (now->member[i].voter)
-			voters[count++] =
-			    now->member[i].id == old ? *with : now->member[i];
-	return plan_voters(cli, now, voters, count, now->count - count);
-}
-
-int
-cmd_replace(struct cli *cli, int argc, char **argv)
+read_settled(struct cli *cli, struct members *now)
 {
 	struct wire_error e = {0};
-	struct members now;
-	struct member m;
-	struct change_args a;
-	uint64_t old;
+
+	while (read_members(cli, now, &e) == WIRE_OK) {
+		if (!now->joint)
+			return -1;
+		cli_sleep(POLL_MS);
+		if (cli_timed_out(cli))
+			return cli_fail(cli, WIRE_TIMEOUT,
+			    "timeout: a change of voters is still in progress");
+	}
+	return cli_error(cli, &e);
+}
+
+/* Ask the leader if it would accept this ID for a new member. */
+static enum wire_status
+try_id(struct cli *cli, uint64_t id, struct wire_error *e)
+{
+	json_t *answer = NULL,
+	       *change = json_pack("{s:s, s:I, s:s, s:b}", "op", "add", "id",
+		   (json_int_t)id, "address", "-", "dry_run", 1);
+	const enum wire_status status =
+	    try_change_members(cli, change, &answer, e);
+
+	json_decref(change);
+	json_decref(answer);
+	return status;
+}
+
+/* Print the plan for a new server that is not a member.  Return the status. */
+static int
+print_plan(struct cli *cli, const struct replacement *r)
+{
+	const struct member *old = find_member(&r->now, r->old);
+	struct member voters[MEMBERS_MAX + 1];
+	unsigned count = 0, learners = 0;
+
+	for (unsigned i = 0; i < r->now.count; i++)
+		if (!r->now.member[i].voter)
+			learners++;
+		else if (r->now.member[i].id != r->old)
+			voters[count++] = r->now.member[i];
+	voters[count++] = r->with;
+	if (old != NULL && strcmp(old->address, r->with.address) == 0)
+		return plan_voters_in_turn(cli, &r->now, voters, count, r->old);
+	return plan_voters(cli, &r->now, voters, count, learners);
+}
+
+static int
+hand_over(struct cli *cli, const struct replacement *r)
+{
+	return r->moves_replicas
+		   ? replicas_hand_over(cli, r->old, &r->with, r->args.dry_run)
+		   : -1;
+}
+
+/* Print the steps and the plan of a dry run.  Return the exit status. */
+static int
+plan_all(struct cli *cli, const struct replacement *r)
+{
+	const int status = hand_over(cli, r);
+
+	return status >= 0 ? status : print_plan(cli, r);
+}
+
+/* Change one member of group 1, and print nothing but errors. */
+static int
+change_silently(
+    struct cli *cli, const struct replacement *r, const char *op, uint64_t id)
+{
+	struct cli in = placement_select_group(cli, cli->group);
 	int status;
 
-	status = change_parse_options(cli, argc, argv, &a);
+	in.format = OUTPUT_DEFAULT;
+	status = change_run(&in,
+	    json_pack("{s:s, s:I}", "op", op, "id", (json_int_t)id),
+	    change_retry_limit(&r->args), false);
+	client_sync_close(in.sync);
+	cli_restart_timeout(cli);
+	return status == 0 ? -1 : status;
+}
+
+/* ---- a new address ------------------------------------------------------ */
+
+/* Exchange the two servers in one change.  Return the exit status. */
+static int
+exchange(struct cli *cli, const struct replacement *r)
+{
+	int status = -1;
+
+	if (r->args.dry_run && find_member(&r->now, r->with.id) == NULL)
+		return plan_all(cli, r);
+	if (!r->args.dry_run)
+		status = member_add_learner(cli, &r->now, &r->with);
+	if (status < 0)
+		status = hand_over(cli, r);
+	/* A group may have been created on the old server meanwhile. */
+	if (status < 0 && r->moves_replicas && !r->args.dry_run)
+		status = placement_check_removal(cli, r->old);
+	if (status >= 0)
+		return status;
+	return change_run(cli,
+	    json_pack("{s:s, s:I, s:I}", "op", "replace", "id",
+		(json_int_t)r->old, "with", (json_int_t)r->with.id),
+	    change_retry_limit(&r->args), r->args.dry_run);
+}
+
+/* ---- the same address --------------------------------------------------- */
+
+/*
+ * Wait until the leader finds the new server when it connects to the old one.
+ * This proves that the old server has lost its address, and that the new server
+ * accepts the leader.
+ */
+static int
+wait_for_successor(struct cli *cli, struct replacement *r)
+{
+	const struct member *old;
+	int status = -1;
+
+	while (status < 0 && (old = find_member(&r->now, r->old)) != NULL) {
+		const uint64_t found = old->other_id;
+
+		if (old->link_error[0] == '\0' && old->in_sync)
+			return cli_fail(cli, WIRE_CONDITION,
+			    "server %llu still runs at %s: stop it, start "
+			    "server %llu, and repeat this command",
+			    ULL(r->old), old->address, ULL(r->with.id));
+		if (found != 0 && found != r->with.id)
+			return cli_fail(cli, WIRE_CONDITION,
+			    "the server at %s has the ID %llu, not %llu",
+			    old->address, ULL(found), ULL(r->with.id));
+		if (found != 0 || r->args.dry_run)
+			return -1;
+		if (cli_left_ms(cli) < 4 * POLL_MS)
+			return cli_fail(cli, WIRE_UNREACHABLE,
+			    "start server %llu at %s with 'peer' and 'join', "
+			    "and repeat this command; the leader reports: %s",
+			    ULL(r->with.id), old->address,
+			    old->link_error[0] != '\0'
+				? old->link_error
+				: "the old server is still connected");
+		cli_sleep(POLL_MS);
+		status = read_settled(cli, &r->now);
+	}
+	return status >= 0 ? status : change_fail_no_member(cli, r->old);
+}
+
+/*
+ * Complete the replacement after the old server has been removed.  Return the
+ * exit status.
+ */
+static int
+complete(struct cli *cli, const struct replacement *r)
+{
+	const struct member *joined = find_member(&r->now, r->with.id);
+	bool votes = joined != NULL && joined->voter;
+	int status = -1;
+
+	if (!r->args.dry_run) {
+		status = member_add_learner(cli, &r->now, &r->with);
+		if (status < 0 && !votes)
+			status = change_silently(cli, r, "promote", r->with.id);
+		votes = true;
+	}
+	if (status < 0)
+		status = hand_over(cli, r);
+	if (status >= 0)
+		return status;
+	/* Without attributes, `tune` only returns the configuration. */
+	return change_run(cli,
+	    json_pack("{s:s, s:I}", "op", votes ? "tune" : "promote", "id",
+		(json_int_t)r->with.id),
+	    change_retry_limit(&r->args), r->args.dry_run);
+}
+
+/* Remove the old server, and then add the new one.  Return the exit status. */
+static int
+take_address(struct cli *cli, struct replacement *r)
+{
+	struct wire_error e = {0};
+	int status;
+
+	/* The leader of a full cluster refuses every ID. */
+	if (r->now.count < MEMBERS_MAX &&
+	    try_id(cli, r->with.id, &e) != WIRE_OK)
+		return cli_error(cli, &e);
+	status = wait_for_successor(cli, r);
+	cli_restart_timeout(cli);
+	if (status < 0 && r->args.dry_run)
+		return plan_all(cli, r);
+	if (status < 0 && r->moves_replicas)
+		status = replicas_check(cli, r->old, &r->with);
+	if (status < 0)
+		status = change_silently(cli, r, "remove", r->old);
+	return status >= 0 ? status : complete(cli, r);
+}
+
+/* Continue if the old server was a member once.  Return the exit status. */
+static int
+resume(struct cli *cli, const struct replacement *r)
+{
+	const struct member *joined = find_member(&r->now, r->with.id);
+	struct wire_error e = {0};
+	int status = -1;
+
+	if (try_id(cli, r->old, &e) == WIRE_OK ||
+	    (joined == NULL && r->now.count == MEMBERS_MAX))
+		return change_fail_no_member(cli, r->old);
+	if (e.status != WIRE_CONDITION)
+		return cli_error(cli, &e);
+	if (joined != NULL && strcmp(joined->address, r->with.address) != 0)
+		return cli_fail(cli, WIRE_CONDITION,
+		    "server %llu is already a member, at %s", ULL(joined->id),
+		    joined->address);
+	if (joined == NULL && r->args.dry_run)
+		return plan_all(cli, r);
+	if (joined == NULL && r->moves_replicas)
+		status = replicas_check(cli, r->old, &r->with);
+	return status >= 0 ? status : complete(cli, r);
+}
+
+/* ---- the command -------------------------------------------------------- */
+
+/* Check that a voter is replaced by a learner or a new server. */
+static int
+check_roles(struct cli *cli, const struct replacement *r)
+{
+	const struct member *joined = find_member(&r->now, r->with.id);
+	const bool is_first = client_group(cli->group) == NULL;
+
+	if (!find_member(&r->now, r->old)->voter)
+		return cli_fail(cli, WIRE_CONDITION,
+		    "member %llu must be a voter: remove a learner with "
+		    "'raftctl remove', and add another with 'raftctl add "
+		    "--learner'",
+		    ULL(r->old));
+	if (r->old == r->with.id)
+		return cli_fail(cli, WIRE_CONDITION,
+		    "the new server needs a new ID, not %llu", ULL(r->old));
+	if (joined != NULL && joined->voter && is_first)
+		return cli_fail(cli, WIRE_CONDITION,
+		    "server %llu votes already: run 'raftctl group drain %llu' "
+		    "and 'raftctl remove %llu' instead",
+		    ULL(joined->id), ULL(r->old), ULL(r->old));
+	return -1;
+}
+
+static int
+parse_replacement(struct cli *cli, int argc, char **argv, struct replacement *r)
+{
+	int status = change_parse_options(cli, argc, argv, &r->args);
+
 	if (status >= 0)
 		return status;
 	if (argc - optind != 2)
 		return cli_usage(
 		    cli, "'replace' takes two operands: OLD and NEW=ADDR");
-	status = member_parse_id(cli, argv[optind], &old);
+	status = member_parse_id(cli, argv[optind], &r->old);
+	return status >= 0 ? status
+			   : member_parse(cli, argv[optind + 1], &r->with);
+}
+
+int
+cmd_replace(struct cli *cli, int argc, char **argv)
+{
+	struct replacement r = {.old = 0};
+	const struct member *old, *joined;
+	int status = parse_replacement(cli, argc, argv, &r);
+	/* In another group, the command replaces only one replica. */
+	const bool is_first = client_group(cli->group) == NULL;
+
 	if (status < 0)
-		status = member_parse(cli, argv[optind + 1], &m);
+		status = read_settled(cli, &r.now);
 	if (status >= 0)
 		return status;
-	if (read_members(cli, &now, &e) != WIRE_OK)
-		return cli_error(cli, &e);
-	if (find_member(&now, old) == NULL)
-		return change_fail_no_member(cli, old);
-	status = change_check_leaving(cli, a.keep, &old, 1);
-	if (status < 0 && a.dry_run && find_member(&now, m.id) == NULL)
-		return plan_replacement(cli, &now, old, &m);
-	if (status < 0 && !a.dry_run)
-		status = member_add_learner(cli, &now, &m);
+	r.moves_replicas = is_first && !r.args.keep;
+	old = find_member(&r.now, r.old);
+	if (old == NULL)
+		return is_first ? resume(cli, &r)
+				: change_fail_no_member(cli, r.old);
+	status = check_roles(cli, &r);
 	if (status >= 0)
 		return status;
-	return change_run(cli,
-	    json_pack("{s:s, s:I, s:I}", "op", "replace", "id", (json_int_t)old,
-		"with", (json_int_t)m.id),
-	    change_retry_limit(&a), a.dry_run);
+	joined = find_member(&r.now, r.with.id);
+	if (joined != NULL)
+		r.with = *joined;
+	else if (is_first && strcmp(old->address, r.with.address) == 0)
+		return take_address(cli, &r);
+	return exchange(cli, &r);
 }

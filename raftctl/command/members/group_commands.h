@@ -40,6 +40,31 @@ int group_set_keep(
     struct cli *, const char *group, uint64_t ms, uint64_t bytes);
 
 /*
+ * Replace a member of a group by one on the server with index `to`.  `begun` is the
+ * member that an interrupted move has added there, or NULL.  Return a negative number on
+ * success, else the exit status.
+ */
+int group_move_member(struct cli *, const struct placement *,
+    const struct placed_group *, const struct member *old,
+    const struct member *begun, int to);
+/* Wait until a member of a group is in sync.  The result is as above. */
+int group_wait_for_member(
+    struct cli *, const struct placed_group *, uint64_t member);
+
+/*
+ * The part of `raftctl replace` that concerns the other groups.  The server
+ * `old` may have left group 1 already.  Both functions return a negative number
+ * on success, else the exit status.
+ *
+ * replicas_check() checks that each group can do without the old server.
+ * replicas_hand_over() gives the replicas to the new server, which must be a
+ * member unless this is a dry run.
+ */
+int replicas_check(struct cli *, uint64_t old, const struct member *with);
+int replicas_hand_over(
+    struct cli *, uint64_t old, const struct member *with, bool dry_run);
+
+/*
  * Run the subcommands that are implemented outside cmd_group.c.  Return the
  * exit status.
  */

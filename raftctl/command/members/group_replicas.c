@@ -106,9 +106,13 @@ is_member(struct cli *in, uint64_t id)
  * got the request has exited.  The retry is safe, because only this command
  * uses the member ID.  The first request may have succeeded, so check whether
  * the member exists.
+ *
+ * If an interrupted command has just added a learner on that server, store its
+ * ID in *other, unless `other` is NULL.
  */
 static int
-add_learner(struct cli *in, const struct placement *p, int to, uint64_t id)
+add_learner(struct cli *in, const struct placement *p, int to, uint64_t id,
+    uint64_t *other)
 {
 	json_t *change = json_pack("{s:s, s:I, s:s, s:b}", "op", "add", "id",
 		   (json_int_t)id, "address", p->servers.member[to].address,
@@ -131,48 +135,96 @@ add_learner(struct cli *in, const struct placement *p, int to, uint64_t id)
 	} while (!cli_timed_out(in));
 	json_decref(answer);
 	json_decref(change);
+	if (!is_added && other != NULL) {
+		*other = member_added_meanwhile(
+		    in, p->servers.member[to].address, &e);
+		is_added = *other != 0;
+	}
 	if (is_added)
 		return -1;
 	/* A later refusal does not prove that the unanswered request failed. */
 	return cli_error(in, unknown.status == WIRE_UNKNOWN ? &unknown : &e);
 }
 
+/* Remove the member `old` when its successor is in sync. */
+static int
+remove_after(struct cli *in, uint64_t old, uint64_t successor)
+{
+	const int status = member_wait(in, successor, false);
+
+	if (status >= 0)
+		return status;
+	return change_run(in,
+	    json_pack("{s:s, s:I}", "op", "remove", "id", (json_int_t)old),
+	    RETRY_NEW_MEMBERS, false);
+}
+
+int
+group_move_member(struct cli *cli, const struct placement *p,
+    const struct placed_group *g, const struct member *old,
+    const struct member *begun, int to)
+{
+	const char *address = p->servers.member[to].address;
+	char old_id[24], with[192], group[12], name[] = "replace";
+	char *argv[] = {name, old_id, with, NULL};
+	uint64_t id = begun != NULL ? begun->id : 0;
+	struct cli in;
+	int status = -1;
+
+	/* the time limit applies to each replica */
+	cli_restart_timeout(cli);
+	if (begun == NULL)
+		status = assign_member_id(cli, to, &id);
+	if (status >= 0)
+		return status;
+	in = prepare_command(cli, g, name, group);
+	if (begun == NULL)
+		status = add_learner(&in, p, to, id, &id);
+	(void)snprintf(
+	    old_id, sizeof(old_id), "%llu", (unsigned long long)old->id);
+	(void)snprintf(
+	    with, sizeof(with), "%llu=%s", (unsigned long long)id, address);
+	optind = 0;
+	if (status < 0 && old->voter && (begun == NULL || !begun->voter))
+		status = cmd_replace(&in, 3, argv);
+	else if (status < 0)
+		status = remove_after(&in, old->id, id);
+	client_sync_close(in.sync);
+	return status == 0 ? -1 : status;
+}
+
+int
+group_wait_for_member(
+    struct cli *cli, const struct placed_group *g, uint64_t member)
+{
+	char group[12];
+	struct cli in;
+	int status;
+
+	cli_restart_timeout(cli);
+	in = prepare_command(cli, g, "replace", group);
+	status = member_wait(&in, member, false);
+	client_sync_close(in.sync);
+	return status;
+}
+
 /*
- * Move a replica by running `raftctl replace` in group `g`.  Return a negative
- * number on success, else the exit status.
+ * Move a replica, and update the counts.  Return a negative number on success,
+ * else the exit status.
  */
 static int
 move_replica(struct cli *cli, struct placement *p, struct placed_group *g,
     int from, int to, bool dry_run)
 {
-	char old[24], with[192], group[12], name[] = "replace";
-	char *argv[] = {name, old, with, NULL};
-	struct cli in;
-	uint64_t id;
-	int status;
+	int status = -1;
 
 	if (cli_wants_record(cli) || dry_run)
 		print_step(cli, p, "move", g, from, to);
-	if (!dry_run) {
-		/* the time limit applies to each replica */
-		cli_restart_timeout(cli);
-		status = assign_member_id(cli, to, &id);
-		if (status >= 0)
-			return status;
-		(void)snprintf(old, sizeof(old), "%llu",
-		    (unsigned long long)g->members.member[member_index(g, from)]
-			.id);
-		(void)snprintf(with, sizeof(with), "%llu=%s",
-		    (unsigned long long)id, p->servers.member[to].address);
-		in = prepare_command(cli, g, name, group);
-		status = add_learner(&in, p, to, id);
-		optind = 0;
-		if (status < 0)
-			status = cmd_replace(&in, 3, argv);
-		client_sync_close(in.sync);
-		if (status != 0)
-			return status;
-	}
+	if (!dry_run)
+		status = group_move_member(cli, p, g,
+		    &g->members.member[member_index(g, from)], NULL, to);
+	if (status >= 0)
+		return status;
 	g->server[member_index(g, from)] = to;
 	p->replicas[from]--;
 	p->replicas[to]++;
@@ -238,7 +290,7 @@ add_replica(struct cli *cli, const struct placement *p,
 		return status;
 	(void)snprintf(member, sizeof(member), "%llu", (unsigned long long)id);
 	in = prepare_command(cli, g, name, group);
-	status = add_learner(&in, p, to, id);
+	status = add_learner(&in, p, to, id, NULL);
 	optind = 0;
 	if (status < 0)
 		status = cmd_promote(&in, 3, argv);
@@ -295,8 +347,16 @@ group_grow(struct cli *cli, const struct group_args *a)
  */
 static int
 fail_no_server(struct cli *cli, const struct placement *p,
-    const struct placed_group *g, const bool has[MEMBERS_MAX])
+    const struct placed_group *g, const bool has[MEMBERS_MAX], int from)
 {
+	const struct member *m = &p->servers.member[from];
+	char command[MEMBER_COMMAND_MAX];
+
+	if (m->voter && m->other_id != 0)
+		return cli_fail(cli, WIRE_CONDITION,
+		    "no other member can take the replica of group '%s': move "
+		    "it to the new server with '%s'",
+		    g->record.name, member_replace_command(m, command));
 	for (unsigned i = 0; i < p->servers.count; i++)
 		if (!has[i] && !p->servers.member[i].leaving)
 			return cli_fail(cli, WIRE_CONDITION,
@@ -306,8 +366,10 @@ fail_no_server(struct cli *cli, const struct placement *p,
 			    (unsigned long long)p->servers.member[i].id);
 	return cli_fail(cli, WIRE_CONDITION,
 	    "all other servers already have a replica of group '%s': add a new "
-	    "server first, with 'raftctl add'",
-	    g->record.name);
+	    "server first, with 'raftctl add'%s%s%s",
+	    g->record.name, m->voter ? ", or run '" : "",
+	    m->voter ? member_replace_command(m, command) : "",
+	    m->voter ? "'" : "");
 }
 
 /*
@@ -329,7 +391,7 @@ drain_group(struct cli *cli, struct placement *p, struct placed_group *g,
 	get_servers(g, has);
 	to = placement_choose(p, has, from);
 	return to == PLACEMENT_NOWHERE
-		   ? fail_no_server(cli, p, g, has)
+		   ? fail_no_server(cli, p, g, has, from)
 		   : move_replica(cli, p, g, from, to, dry_run);
 }
 

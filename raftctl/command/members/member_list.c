@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/wire/old_errors.h"
 
 static void
 copy_member_text(char *out, size_t size, json_t *row, const char *key)
@@ -34,6 +35,9 @@ read_member_row(json_t *row, struct member *m)
 	copy_member_text(m->address, sizeof(m->address), row, "address");
 	copy_member_text(m->name, sizeof(m->name), row, "name");
 	copy_member_text(m->zone, sizeof(m->zone), row, "zone");
+	copy_member_text(
+	    m->link_error, sizeof(m->link_error), row, "link_error");
+	m->other_id = wire_other_id_of_text(m->link_error);
 	m->voter = json_is_true(json_object_get(row, "voter"));
 	/* Also check the connection, because the leader briefly keeps reporting
 	 * a stopped member as in sync. */
@@ -116,4 +120,27 @@ find_member(const struct members *m, uint64_t id)
 		if (m->member[i].id == id)
 			return &m->member[i];
 	return NULL;
+}
+
+const struct member *
+find_member_at(const struct members *m, const char *address)
+{
+	for (unsigned i = 0; i < m->count; i++)
+		if (strcmp(m->member[i].address, address) == 0)
+			return &m->member[i];
+	return NULL;
+}
+
+const char *
+member_replace_command(const struct member *m, char text[MEMBER_COMMAND_MAX])
+{
+	const unsigned long long id = m->id, other = m->other_id;
+
+	if (other != 0)
+		(void)snprintf(text, MEMBER_COMMAND_MAX,
+		    "raftctl replace %llu %llu=%s", id, other, m->address);
+	else
+		(void)snprintf(text, MEMBER_COMMAND_MAX,
+		    "raftctl replace %llu ID=ADDR", id);
+	return text;
 }

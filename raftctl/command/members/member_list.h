@@ -18,6 +18,9 @@ struct member {
 	uint64_t snapshot_sent, snapshot_total;
 	char address[128];
 	char name[64], zone[32];
+	char link_error[200]; /* why the leader cannot connect, or "" */
+	/* the server that the leader finds at the address instead, or 0 */
+	uint64_t other_id;
 	bool voter, in_sync, leader, leaving, quarantined;
 };
 
@@ -48,5 +51,15 @@ member_has_caught_up(const struct member *m)
 }
 /* Return a member, or NULL. */
 const struct member *find_member(const struct members *, uint64_t id);
+/* Return the member with this peer address, or NULL. */
+const struct member *find_member_at(const struct members *, const char *);
+
+#define MEMBER_COMMAND_MAX 200
+/*
+ * Return the command that replaces a voter, for an error message.  The command
+ * names the new server if that server already runs at the voter's address.
+ */
+const char *member_replace_command(
+    const struct member *, char text[MEMBER_COMMAND_MAX]);
 
 #endif

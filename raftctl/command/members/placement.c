@@ -441,13 +441,69 @@ placement_release(struct placement *p)
 	p->group = NULL;
 }
 
+/* Return true if a running server has no replica of the group. */
+static bool
+has_spare_server(const struct placement *p, const struct placed_group *g)
+{
+	for (int i = 0; i < (int)p->servers.count; i++)
+		if (!placement_has_replica(g, i) &&
+		    p->servers.member[i].link_error[0] == '\0')
+			return true;
+	return false;
+}
+
+/* Refuse if the server has replicas, and name a command that works instead. */
+static int
+check_replicas(struct cli *cli, const struct placement *p, int at)
+{
+	const struct member *m = &p->servers.member[at];
+	const unsigned long long id = m->id;
+	char names[60], advice[MEMBER_COMMAND_MAX + 64];
+	char command[MEMBER_COMMAND_MAX];
+	const char *silent = NULL;
+	bool can_drain = true;
+	size_t len = 0;
+
+	for (unsigned i = 0; i < p->count; i++) {
+		const struct placed_group *g = &p->group[i];
+
+		if (!placement_has_replica(g, at))
+			continue;
+		if (len < sizeof(names))
+			len +=
+			    (size_t)snprintf(names + len, sizeof(names) - len,
+				"%s%s", len > 0 ? ", " : "", g->record.name);
+		if (g->members.count == 0)
+			silent = g->record.name;
+		can_drain = can_drain && has_spare_server(p, g);
+	}
+	if (len == 0)
+		return -1;
+	if (len >= sizeof(names))
+		memcpy(names + sizeof(names) - 4, "...", 4);
+	if (silent != NULL)
+		(void)snprintf(advice, sizeof(advice),
+		    "group '%s' does not respond; repair it, or give up these "
+		    "replicas with 'raftctl remove --keep-replicas %llu'",
+		    silent, id);
+	else if (can_drain || !m->voter)
+		(void)snprintf(advice, sizeof(advice),
+		    "%smove them first with 'raftctl group drain %llu'",
+		    can_drain ? "" : "add another server, and ", id);
+	else
+		(void)snprintf(advice, sizeof(advice),
+		    "move them to a new server with '%s'",
+		    member_replace_command(m, command));
+	return cli_fail(cli, WIRE_CONDITION,
+	    "server %llu has replicas of other groups (%s): %s", id, names,
+	    advice);
+}
+
 int
 placement_check_removal(struct cli *cli, uint64_t server)
 {
 	struct cli first;
 	struct placement p;
-	size_t len = 0;
-	char names[160];
 	int at, status;
 
 	if (client_group(cli->group) != NULL)
@@ -457,24 +513,14 @@ placement_check_removal(struct cli *cli, uint64_t server)
 	if (status < 0)
 		placement_ask_replicas(&first, &p);
 	at = placement_find_server(&p, server);
-	for (unsigned i = 0; i < p.count && at != PLACEMENT_NOWHERE; i++)
-		if (placement_has_replica(&p.group[i], at) &&
-		    len < sizeof(names))
-			len += (size_t)snprintf(names + len,
-			    sizeof(names) - len, "%s%s", len > 0 ? ", " : "",
-			    p.group[i].record.name);
+	if (status < 0 && at != PLACEMENT_NOWHERE)
+		status = check_replicas(cli, &p, at);
 	placement_release(&p);
 	client_sync_close(first.sync);
 	/* Restart the time limit, because a group that does not respond may
 	 * have used up the time. */
 	cli_restart_timeout(cli);
-	return status < 0 && len > 0
-		   ? cli_fail(cli, WIRE_CONDITION,
-			 "server %llu has replicas of other groups (%s): move "
-			 "them first with 'raftctl group drain %llu'",
-			 (unsigned long long)server, names,
-			 (unsigned long long)server)
-		   : status;
+	return status;
 }
 
 /* ---- choice of a server ----------------------------------------------- */

@@ -125,6 +125,26 @@ check_majority(struct cli *cli, const json_t *majority, const char *when)
 }
 
 int
+plan_voters_in_turn(struct cli *cli, const struct members *now,
+    const struct member *voters, unsigned count, uint64_t old)
+{
+	json_t *answer = NULL, *plan, *before,
+	       *change = json_pack("{s:s, s:I, s:b}", "op", "remove", "id",
+		   (json_int_t)old, "dry_run", 1);
+	const int status = change_members(cli, change, &answer);
+
+	json_decref(change);
+	if (status != 0)
+		return status;
+	plan = json_object_get(answer, "plan");
+	before = json_object_get(plan, "before");
+	(void)json_object_set_new(plan, "after",
+	    future_majority(now, voters, count, jsontext_u64(before, "reach")));
+	(void)json_object_set_new(answer, "members", json_integer(now->count));
+	return change_print(cli, answer, true);
+}
+
+int
 plan_voters(struct cli *cli, const struct members *now,
     const struct member *voters, unsigned count, unsigned learners)
 {

@@ -17,5 +17,11 @@
  */
 int plan_voters(struct cli *, const struct members *now,
     const struct member *voters, unsigned count, unsigned learners);
+/*
+ * Do the same if the voter `old` is removed before its successor is added.  The
+ * majorities during the change are those of the removal.
+ */
+int plan_voters_in_turn(struct cli *, const struct members *now,
+    const struct member *voters, unsigned count, uint64_t old);
 
 #endif

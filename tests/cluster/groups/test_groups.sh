@@ -337,8 +337,8 @@ ok "the cluster is healthy after a member lost its files" \
 at=$(servers carts | jq '.[0]')
 must_fail "remove exits with 1 if the server has replicas of groups" 1 \
     raftctl -t 10s remove "$at"
-like "the error message of remove suggests group drain" \
-    "$(cat "$T/err")" '*carts*group drain*'
+like "remove suggests replace, because all servers have the group solo" \
+    "$(cat "$T/err")" "*carts*'raftctl replace $at ID=ADDR'"
 
 # ---- remove groups ----------------------------------------------------------
 
