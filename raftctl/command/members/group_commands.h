@@ -40,9 +40,9 @@ int group_set_keep(
     struct cli *, const char *group, uint64_t ms, uint64_t bytes);
 
 /*
- * Replace a member of a group by one on the server with index `to`.  `begun` is the
- * member that an interrupted move has added there, or NULL.  Return a negative number on
- * success, else the exit status.
+ * Replace a member of a group by one on the server with index `to`.  `begun` is
+ * the member that an interrupted move has added there, or NULL.  Return a
+ * negative number on success, else the exit status.
  */
 int group_move_member(struct cli *, const struct placement *,
     const struct placed_group *, const struct member *old,

@@ -10,7 +10,7 @@
 #include "raftctl/command/members/group_commands.h"
 #include "raftctl/lib/base/clock.h"
 
-/* Return true if the ID of a member names this server, see raftkit-groups(7). */
+/* Return true if a member's ID names this server, see raftkit-groups(7). */
 static bool
 is_id_of(uint64_t member, uint64_t server)
 {
