@@ -100,7 +100,8 @@ change_fail_no_member(struct cli *cli, uint64_t id)
 /*
  * Do not retry if the server being added has refused to join.  If that server
  * does not respond, it may still be starting, so retry as long as enough time
- * is left for another attempt.
+ * is left for another attempt.  After a server without a leader, try the next
+ * one: the server may be cut off, or may be waiting for this change itself.
  */
 bool
 change_pause_for_retry(const struct cli *cli, const struct wire_error *e)
@@ -111,9 +112,12 @@ change_pause_for_retry(const struct cli *cli, const struct wire_error *e)
 			       e->reason != WIRE_REASON_TURNED &&
 			       !cli_timed_out(cli);
 
-	if (again)
-		cli_sleep(RETRY_MS);
-	return again;
+	if (!again)
+		return false;
+	if (e->status == WIRE_NO_LEADER || e->status == WIRE_NO_QUORUM)
+		client_sync_leave(cli->sync);
+	cli_sleep(RETRY_MS);
+	return true;
 }
 
 enum wire_status

@@ -1,6 +1,6 @@
 #!/bin/sh
-# test_reinstalled.sh: follow the runbooks of raftkit-recovery(7) for two
-# reinstalled machines and for a lost majority in several groups.
+# test_reinstalled.sh: recover all groups after two of three machines were
+# reinstalled, with the loop of raftkit-recovery(7).
 # no-tls: starts raftd by hand, on Unix sockets
 . "$(dirname "$0")/../../common/lib.sh"
 small_segments
@@ -45,13 +45,14 @@ must_fail "the reinstalled machines accept no write" 69 \
     raftctl -t 300ms -s "unix:$T/c1" incr lost
 stop 3
 
-sed -n '/^\.\\" recover$/,/^\.Ed/ { /^\./d; s/\\e$/\\/; s,^data=.*,data=3,; p }' \
+sed -n '/^for dir in "$data"/,/^done/ { s/\\e$/\\/; p }' \
     "$top/man/raftkit-recovery.7" >recover.sh
 is "the loop of the runbook recovers both groups" \
-    "$(sh recover.sh | jq -r .role | xargs)" "donor donor"
+    "$(data=3 sh recover.sh | jq -r .role | xargs)" "donor donor"
 start 3 3 --bootstrap "$first"
-ok "the new servers are added" sh -ec "export RAFT_ENDPOINTS=unix:$T/c3
-	raftctl wait ready
+ok "the new servers are added, although they are the first endpoints" sh -ec "
+	export RAFT_ENDPOINTS=unix:$T/c1,unix:$T/c2,unix:$T/c3
+	raftctl -s unix:$T/c3 wait ready
 	raftctl add --wait 4=unix:$T/p1
 	raftctl add --wait 5=unix:$T/p2"
 for i in 1 2; do
