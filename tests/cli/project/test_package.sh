@@ -22,6 +22,10 @@ cd "$T" || exit 71
 is "the example has the five lines that the manual asks to edit" \
     "$(sed -n '/^edit these lines/,/^\.Ed/p' "$top/man/raftkit-setup.7" |
     grep -cxFf "$top/raftd/example.conf")" 5
+is "the examples have the nine lines for TLS that the manual shows" \
+    "$(sed -n '/^# raftd.conf/,/^\.Ed/p' "$top/man/raftkit-setup.7" | grep tls- |
+    grep -cxF -f "$top/raftd/example.conf" \
+	-f "$top/raftctl/lib/client/example.conf")" 9
 raftctl cert client me
 is "the client example names the files of raftctl cert" \
     "$(sed -n 's/^tls-.* = //p' "$top/raftctl/lib/client/example.conf" | sort -u)" \
@@ -34,6 +38,8 @@ ok "the client example is valid" \
 # ---- the crontab lines of raftkit-backup(7) ---------------------------------
 
 mkdir local backups
+raftctl -t 30s group add --streams logs >/dev/null
+raftctl -t 30s -g logs append web hello >/dev/null
 ln -s "$build/bin/raftsnap" local
 sed -n '/crontab of root/,/^To store/ s/^\.Dl //p' \
     "$top/man/raftkit-backup.7" |
@@ -46,6 +52,8 @@ ok "the crontab lines work in the environment of cron" env -i \
     PATH=/usr/bin:/bin RAFT_CLIENT_CONFIG= RAFT_ENDPOINTS="$RAFT_ENDPOINTS" \
     $(grep '^[A-Z]*=' lines) /bin/sh -c "$job"
 ok "the backup of cron is valid" raftsnap verify backups/raftkit.[0-2][0-9]
+is "the backup of cron has the topics" \
+    "$(raftsnap -g logs -j info backups/raftkit.[0-2][0-9] | jq .topics)" 1
 
 # ---- removal ----------------------------------------------------------------
 

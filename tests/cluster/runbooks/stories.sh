@@ -1,7 +1,7 @@
 # stories.sh: cause the situation of each runbook, and follow the runbook.
 #
 # Each story but set_up begins and ends with a healthy cluster of three servers.
-# Those that replace or restore something do so at least twice.
+# Each runbook that replaces or restores something is followed at least twice.
 
 # shellcheck shell=sh disable=SC2034 # for follow.sh
 
@@ -200,14 +200,16 @@ lose_disks() {
 	    ls "$data".*/round1 "$data".*/round2 "$data".*/round3
 }
 
-# The first new machine has a new address, and the second the old one.
-lose_machines() {
+lose_machine() {
 	must "a machine is lost" destroy "$m2"
 	follow raftkit-recovery "A machine is lost"
 	spare=$m2 m2=$m4 m4=$spare s2=$unused unused=$((unused + 1))
 	must "the lost machine is now the spare one" boot "$m4"
 	check_cluster
+}
 
+# The same runbook must work if the new server has the old address.
+reinstall_machine() {
 	must "a machine is reinstalled" reinstall "$m2"
 	spare=$m4 m4=$m2
 	follow raftkit-recovery "A machine is lost"
@@ -280,7 +282,6 @@ runs() { # FOLDER LEVEL: the folder of the package
 	done
 }
 
-# The programs of the last release need the first story to get a cluster.
 downgrade_late() {
 	follow raftkit-upgrades "Downgrade after the level has risen"
 	must "$runbook: the gateway asks for a password" admin sh -c "
@@ -291,6 +292,7 @@ downgrade_late() {
 	check_cluster
 }
 
+# The downgrade provides the cluster of the last release.
 upgrade_and_return() {
 	downgrade_late
 	old=$(admin raftctl -j status | jq .level)

@@ -8,7 +8,7 @@
 
 /* Destroy a majority of the machines, if a minority has all data. */
 void recovery_lose_majority(struct admin *);
-/* Follow "The majority is lost in several groups" in raftkit-recovery(7). */
+/* Follow "Several servers remain" in raftkit-recovery(7). */
 void recovery_run(struct admin *);
 
 #endif
