@@ -20,6 +20,8 @@ old_errors.c is_later_word
 session.c repeat_error
 wire.c complete_reason
 wire.c is_reason_implied
+# the ID of another server at a member's address, which is in no field
+old_errors.c wire_other_id_of_text
 # advice for humans, mostly for texts of libc and OpenSSL
 conf_check.c conf_check_name_user
 link_advice.c link_advice
