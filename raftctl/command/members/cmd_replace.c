@@ -100,23 +100,6 @@ plan_all(struct cli *cli, const struct replacement *r)
 	return status >= 0 ? status : print_plan(cli, r);
 }
 
-/* Change one member of group 1, and print nothing but errors. */
-static int
-change_silently(
-    struct cli *cli, const struct replacement *r, const char *op, uint64_t id)
-{
-	struct cli in = placement_select_group(cli, cli->group);
-	int status;
-
-	in.format = OUTPUT_DEFAULT;
-	status = change_run(&in,
-	    json_pack("{s:s, s:I}", "op", op, "id", (json_int_t)id),
-	    change_retry_limit(&r->args), false);
-	client_sync_close(in.sync);
-	cli_restart_timeout(cli);
-	return status == 0 ? -1 : status;
-}
-
 /* ---- a new address ------------------------------------------------------ */
 
 /* Exchange the two servers in one change.  Return the exit status. */
@@ -184,34 +167,51 @@ wait_for_successor(struct cli *cli, struct replacement *r)
 }
 
 /*
- * Complete the replacement after the old server has been removed.  Return the
- * exit status.
+ * Remove the old server, and add the new one.  The leader promotes it by
+ * itself, so a repetition can tell it from a server that should stay a learner.
+ */
+static int
+remove_and_add(struct cli *cli, const struct replacement *r)
+{
+	const enum retry_limit retry = change_retry_limit(&r->args);
+	struct cli in = placement_select_group(cli, cli->group);
+	int status;
+
+	in.format = OUTPUT_DEFAULT;
+	status = change_run(&in,
+	    json_pack("{s:s, s:I}", "op", "remove", "id", (json_int_t)r->old),
+	    retry, false);
+	cli_restart_timeout(&in);
+	if (status == 0)
+		status = change_run(&in,
+		    json_pack("{s:s, s:I, s:s}", "op", "add", "id",
+			(json_int_t)r->with.id, "address", r->with.address),
+		    retry, false);
+	client_sync_close(in.sync);
+	cli_restart_timeout(cli);
+	return status == 0 ? -1 : status;
+}
+
+/*
+ * Complete the replacement after the new server has taken the old server's
+ * place in group 1.  Return the exit status.
  */
 static int
 complete(struct cli *cli, const struct replacement *r)
 {
-	const struct member *joined = find_member(&r->now, r->with.id);
-	bool votes = joined != NULL && joined->voter;
-	int status = -1;
+	int status = r->args.dry_run ? -1 : member_wait(cli, r->with.id, true);
 
-	if (!r->args.dry_run) {
-		status = member_add_learner(cli, &r->now, &r->with);
-		if (status < 0 && !votes)
-			status = change_silently(cli, r, "promote", r->with.id);
-		votes = true;
-	}
 	if (status < 0)
 		status = hand_over(cli, r);
 	if (status >= 0)
 		return status;
 	/* Without attributes, `tune` only returns the configuration. */
 	return change_run(cli,
-	    json_pack("{s:s, s:I}", "op", votes ? "tune" : "promote", "id",
-		(json_int_t)r->with.id),
+	    json_pack("{s:s, s:I}", "op", "tune", "id", (json_int_t)r->with.id),
 	    change_retry_limit(&r->args), r->args.dry_run);
 }
 
-/* Remove the old server, and then add the new one.  Return the exit status. */
+/* Give the old server's address to the new one.  Return the exit status. */
 static int
 take_address(struct cli *cli, struct replacement *r)
 {
@@ -229,20 +229,22 @@ take_address(struct cli *cli, struct replacement *r)
 	if (status < 0 && r->moves_replicas)
 		status = replicas_check(cli, r->old, &r->with);
 	if (status < 0)
-		status = change_silently(cli, r, "remove", r->old);
+		status = remove_and_add(cli, r);
 	return status >= 0 ? status : complete(cli, r);
 }
 
-/* Continue if the old server was a member once.  Return the exit status. */
+/*
+ * Continue if the old server was a member once.  Never add a voter, because
+ * another server may have replaced the old one long ago.  Return the exit
+ * status.
+ */
 static int
 resume(struct cli *cli, const struct replacement *r)
 {
 	const struct member *joined = find_member(&r->now, r->with.id);
 	struct wire_error e = {0};
-	int status = -1;
 
-	if (try_id(cli, r->old, &e) == WIRE_OK ||
-	    (joined == NULL && r->now.count == MEMBERS_MAX))
+	if (try_id(cli, r->old, &e) == WIRE_OK)
 		return change_fail_no_member(cli, r->old);
 	if (e.status != WIRE_CONDITION)
 		return cli_error(cli, &e);
@@ -250,11 +252,14 @@ resume(struct cli *cli, const struct replacement *r)
 		return cli_fail(cli, WIRE_CONDITION,
 		    "server %llu is already a member, at %s", ULL(joined->id),
 		    joined->address);
-	if (joined == NULL && r->args.dry_run)
-		return plan_all(cli, r);
-	if (joined == NULL && r->moves_replicas)
-		status = replicas_check(cli, r->old, &r->with);
-	return status >= 0 ? status : complete(cli, r);
+	if (joined != NULL && (joined->voter || joined->will_vote))
+		return complete(cli, r);
+	(void)wire_fail(&e, WIRE_CONDITION, WIRE_REASON_NO_MEMBER,
+	    "%llu is not a member: if no server has replaced it yet, run "
+	    "'raftctl %s %llu%s%s', and repeat this command",
+	    ULL(r->old), joined != NULL ? "promote" : "add", ULL(r->with.id),
+	    joined != NULL ? "" : "=", joined != NULL ? "" : r->with.address);
+	return cli_error(cli, &e);
 }
 
 /* ---- the command -------------------------------------------------------- */

@@ -185,7 +185,7 @@ group_move_member(struct cli *cli, const struct placement *p,
 	(void)snprintf(
 	    with, sizeof(with), "%llu=%s", (unsigned long long)id, address);
 	optind = 0;
-	if (status < 0 && old->voter && (begun == NULL || !begun->voter))
+	if (status < 0 && old->voter)
 		status = cmd_replace(&in, 3, argv);
 	else if (status < 0)
 		status = remove_after(&in, old->id, id);

@@ -43,6 +43,7 @@ read_member_row(json_t *row, struct member *m)
 	 * a stopped member as in sync. */
 	m->in_sync = json_is_true(json_object_get(row, "in_sync")) &&
 		     !json_is_string(json_object_get(row, "link_error"));
+	m->will_vote = json_is_true(json_object_get(row, "promote"));
 	m->leaving = json_is_true(json_object_get(row, "leaving"));
 	m->quarantined = json_is_true(json_object_get(row, "quarantined"));
 	m->leader = role != NULL && strcmp(role, "leader") == 0;

@@ -83,10 +83,14 @@ find_obstacle(const struct placement *p, const struct placed_group *g,
 		return "no leader responds";
 	if (g->members.joint || !g->members.config_committed)
 		return "a change of its members is not complete";
-	if (lost != NULL && find_member(&p->servers, with->id) == NULL &&
-	    !can_spare(&g->members, lost))
-		return "no majority is in sync without the old server";
-	return NULL;
+	if (lost == NULL || find_member(&p->servers, with->id) != NULL)
+		return NULL;
+	/* The address can lead to different machines from different servers. */
+	if (lost->in_sync)
+		return "the old server still runs, and must be stopped";
+	return can_spare(&g->members, lost)
+		   ? NULL
+		   : "no majority is in sync without the old server";
 }
 
 static int
@@ -98,8 +102,8 @@ fail_group(struct cli *cli, const struct placed_group *g, const char *obstacle)
 	if (g->members.count == 0 && g->error.status == WIRE_DENIED)
 		return cli_error(&in, &g->error);
 	return cli_fail(&in, WIRE_UNREACHABLE,
-	    "%s; repair the group and repeat this command, or skip all groups "
-	    "with --keep-replicas",
+	    "%s; repair the group, and repeat this command; see "
+	    "raftctl-members(1)",
 	    obstacle);
 }
 
@@ -147,6 +151,27 @@ replicas_check(struct cli *cli, uint64_t old, const struct member *with)
 	return status >= 0 ? status : failed;
 }
 
+/*
+ * Fail if a member may have been on the old server, which has left group 1.  A
+ * member that the old server has inherited has the ID of an earlier server.
+ */
+static int
+check_unplaced(struct cli *cli, const struct placement *p,
+    const struct placed_group *g, uint64_t old)
+{
+	if (placement_find_server(p, old) != PLACEMENT_NOWHERE)
+		return -1;
+	for (unsigned i = 0; i < g->members.count; i++)
+		if (g->server[i] == PLACEMENT_NOWHERE)
+			return cli_fail(cli, WIRE_CONDITION,
+			    "member %llu of group '%s' is on a removed server: "
+			    "see \"Complete the groups\" in "
+			    "raftkit-recovery(7)",
+			    (unsigned long long)g->members.member[i].id,
+			    g->record.name);
+	return -1;
+}
+
 static int
 hand_over_group(struct cli *cli, const struct placement *p,
     const struct placed_group *g, uint64_t old, const struct member *with,
@@ -159,7 +184,19 @@ hand_over_group(struct cli *cli, const struct placement *p,
 
 	if (obstacle != NULL)
 		return fail_group(cli, g, obstacle);
-	if (from == NULL && (here == NULL || here->in_sync))
+	if (from != NULL && here != NULL && here != from && from->voter &&
+	    here->voter)
+		return cli_fail(cli, WIRE_CONDITION,
+		    "server %llu already has a replica of group '%s', which "
+		    "would lose a voter: add another with 'raftctl group grow "
+		    "%s' if necessary, run 'raftctl -g %s remove %llu', and "
+		    "repeat this command",
+		    (unsigned long long)with->id, g->record.name,
+		    g->record.name, g->record.name,
+		    (unsigned long long)from->id);
+	if (from == NULL && here == NULL)
+		return check_unplaced(cli, p, g, old);
+	if (from == NULL && here->in_sync)
 		return -1;
 	if (cli_wants_record(cli) || dry_run)
 		cli_print_record(cli,

@@ -89,7 +89,11 @@ reinstall 3 13
 must_fail "a removed ID is refused before any change" 1 \
     raftctl replace 3 2="$peer3"
 raftctl remove -w --keep-replicas 3 2>/dev/null
-ok "replace continues after the removal" raftctl replace 3 13="$peer3"
+like "replace adds no voter for a server that was removed earlier" \
+    "$(raftctl replace 3 13="$peer3" 2>&1; echo " $?")" \
+    "*'raftctl add 13=$peer3'* 1"
+raftctl add 13="$peer3"
+ok "replace continues after that command" raftctl replace 3 13="$peer3"
 is_placed "both new servers vote" '[1,12,13] [1,12,13] [1,12,13]'
 
 # ---- a new address ----------------------------------------------------------
@@ -97,6 +101,13 @@ is_placed "both new servers vote" '[1,12,13] [1,12,13] [1,12,13]'
 ok "a server with a new address joins" raftlab add -- --learner --wait
 RAFT_ENDPOINTS=$RAFT_ENDPOINTS,$(client_of 4)
 peer4=$(server_field 4 peer)
+must_fail "an outdated command promotes no learner" 1 \
+    raftctl replace 2 4="$peer4"
+raftctl group add --on 1,4,12 shared >/dev/null
+like "replace takes no voter from a group" \
+    "$(raftctl replace -n 1 4="$peer4" 2>&1; echo " $?")" \
+    "*'raftctl -g shared remove 1'* 1"
+raftctl group rm shared
 ok "remove names group drain if a server is free" wait_for 30 sh -c \
     "raftctl remove 1 2>&1 | grep -F \"'raftctl group drain 1'\""
 ok "a move stops after its first step" \
@@ -109,10 +120,18 @@ ok "a repetition succeeds" raftctl replace 1 4="$peer4"
 raftlab add -- -n >/dev/null
 raftlab kill 4
 raftctl remove -w --keep-replicas 4 2>/dev/null
-ok "replace finds the replicas of a removed server" \
-    raftctl replace 4 5="$(server_field 5 peer)"
+peer5=$(server_field 5 peer)
+raftctl add 5="$peer5"
+ok "replace finds the replicas of a removed server" raftctl replace 4 5="$peer5"
 is_placed "it has moved them" '[5,12,13] [5,12,13] [5,12,13]'
 ok "the cluster is healthy at the end" raftctl wait healthy
 is "all data is there" \
     "$(raftctl -g orders get k) $(raftctl -g logs tail -n 1 t)" "v record"
+
+# Server 12 has inherited member 2, whose ID does not name it.
+raftlab add -- --wait >/dev/null
+raftctl remove -w --keep-replicas 12 2>/dev/null
+like "replace reports a replica whose server it cannot identify" \
+    "$(raftctl replace 12 6="$(server_field 6 peer)" 2>&1; echo " $?")" \
+    "*member 2 of group 'orders' is on a removed server* 1"
 end
