@@ -64,7 +64,7 @@ class Lab:
 
 
 @contextlib.contextmanager
-def cluster(servers):
+def cluster(servers, *options):
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     for name in ("RAFT_LAB", "RAFT_ENDPOINTS", "RAFT_OUTPUT", "RAFT_GROUP"):
         os.environ.pop(name, None)
@@ -74,7 +74,7 @@ def cluster(servers):
         try:
             # With the long election timeout, a stall does not change a leader.
             exports = lab.raftlab("up", "-n", str(servers), "--", "--kafka",
-                                  "127.0.0.1:0", "--election", "3s")
+                                  "127.0.0.1:0", "--election", "3s", *options)
             status = output("sh", "-c", exports + "\nraftctl -t 30s wait "
                             "healthy >/dev/null && raftctl -t 10s status -j")
             lab.broker = json.loads(status)["kafka"]

@@ -20,13 +20,13 @@ import contextlib
 import glob
 import json
 import os
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 
-import msgpack
+sys.dont_write_bytecode = True
+from rpc_link import Link, wait_for  # noqa: E402
 
 TOP = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
 BIN = os.path.join(TOP, os.environ.get("RAFTKIT_BUILD", ".build/gcc"), "bin")
@@ -34,18 +34,9 @@ MB = 1000 * 1000
 RECORD = b"x" * 1000
 QUIET = 1000
 RATIO_MAX = 1.5
-WAIT_SECONDS = 600
 
 
-def wait_for(what, condition):
-    end = time.monotonic() + WAIT_SECONDS
-    while not condition():
-        if time.monotonic() > end:
-            sys.exit("stream_costs.py: timeout: " + what)
-        time.sleep(0.02)
-
-
-class Group:
+class Group(Link):
     """The stream group of a lab with one server."""
 
     def __init__(self, lab, run):
@@ -56,25 +47,7 @@ class Group:
         self.files = os.path.join(lab, "1", "groups", "2")
         server = json.loads(run("raftlab", "ps", "-j"))["pid"]
         self.pid = int(run("pgrep", "-P", str(server)))
-        self.link = socket.socket(socket.AF_UNIX)
-        self.link.connect(os.path.join(lab, "1.sock"))
-        self.replies = msgpack.Unpacker()
-        self.call("hello", {"group": "logs"})
-
-    def call_all(self, calls):
-        """Send all calls at once, and return the result of the last."""
-        self.link.sendall(b"".join(
-            msgpack.packb([0, i, *call]) for i, call in enumerate(calls)))
-        for _ in calls:
-            while (reply := next(self.replies, None)) is None:
-                self.replies.feed(self.link.recv(1 << 20) or
-                                  sys.exit("stream_costs.py: no reply"))
-            if reply[2] is not None:
-                sys.exit("stream_costs.py: %s" % reply[2])
-        return reply[3]
-
-    def call(self, method, *params):
-        return self.call_all([(method, params)])
+        super().__init__(lab, "logs")
 
     def append_quiet(self, step=0):
         """Append to the partitions whose turn it is.  They have four rates."""
