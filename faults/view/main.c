@@ -1,11 +1,12 @@
 /*
- * main.c - raftlab-view: implements `raftlab logs` and `raftlab timeline`.
+ * main.c - raftlab-view: the parts of raftlab that are written in C.
  *
  *	raftlab-view logs [-f] DIR [ID ...]
  *	raftlab-view timeline [-d DIR] [options] [RUN ...]
+ *	raftlab-view leader DIR RAFTCTL
  *
- * raftlab(1) documents both commands, and checks the IDs before it runs this
- * program.
+ * raftlab(1) documents `logs` and `timeline`, and checks the IDs before it runs
+ * this program.  `leader` prints the ID that the operand "leader" means.
  */
 #include <errno.h>
 #include <signal.h>
@@ -14,8 +15,10 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#include "faults/leader_word.h"
 #include "faults/view/lab_logs.h"
 #include "faults/view/print_timeline.h"
+#include "raftctl/lib/base/point_in_time.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/flush_output.h"
@@ -31,6 +34,7 @@ report_error(int err, const struct errtext *et)
 	    et->text[0] != '\0' ? et->text : strerror(-err));
 	return err == -ENOENT || err == -EACCES ? EX_NOINPUT
 	       : err == -EBADMSG		? EX_DATAERR
+	       : err == -ESRCH			? EX_TEMPFAIL
 	       : err == -EIO			? EX_IOERR
 						: EX_OSERR;
 }
@@ -62,13 +66,27 @@ cmd_logs(int argc, char **argv)
 	return ret < 0 ? report_error(ret, &et) : 0;
 }
 
+static int
+cmd_leader(const char *dir, const char *raftctl)
+{
+	struct errtext et = {""};
+	static struct lab lab;
+	unsigned id = 0;
+	int ret = lab_open(&lab, dir, &et);
+
+	if (ret == 0)
+		ret = leader_find(&lab, raftctl, &id, &et);
+	if (ret < 0)
+		return report_error(ret, &et);
+	(void)printf("%u\n", id);
+	return flush_output() < 0 ? EX_IOERR : 0;
+}
+
 struct options {
 	const char *dir, *html, *clients[RUNS_MAX];
 	unsigned clients_count;
 	uint32_t group;
-	/* --since, as a duration before the end or as a time; 0: not given */
-	uint64_t last_ms;
-	int64_t since;
+	struct point_in_time since; /* an age counts from the end of a run */
 	bool json;
 };
 
@@ -122,9 +140,10 @@ print_timelines(
 static int64_t
 first_shown(const struct options *o, const struct timeline *s)
 {
-	if (o->last_ms > 0 && o->last_ms < (uint64_t)s->end)
-		return s->end - (int64_t)o->last_ms;
-	return o->since < s->end ? o->since : s->end;
+	const int64_t since =
+	    (int64_t)point_in_time_ms(&o->since, (uint64_t)s->end);
+
+	return since < s->end ? since : s->end;
 }
 
 static int
@@ -159,16 +178,11 @@ enum { DIR, JSON, OUTPUT, HTML, CLIENTS, GROUP, SINCE };
 static int
 take_since(struct options *o, const char *value)
 {
-	const char *rest = logs_parse_time(value, &o->since);
-
-	o->last_ms = 0;
-	if (rest != NULL && *rest == '\0')
-		return 0;
-	o->since = 0;
-	if (units_duration_ms(value, &o->last_ms) == 0 && o->last_ms > 0)
+	if (point_in_time_parse(value, &o->since) == 0 &&
+	    (!o->since.is_age || o->since.ms > 0))
 		return 0;
 	return bad_usage("--since needs a duration such as 5m, or a time such "
-			 "as 2026-12-21T08:00:00Z, not",
+			 "as 2026-12-21T10:30, not",
 	    value);
 }
 
@@ -267,6 +281,8 @@ main(int argc, char **argv)
 		return cmd_logs(argc - 1, argv + 1);
 	if (argc > 1 && strcmp(argv[1], "timeline") == 0)
 		return cmd_timeline(argc - 1, argv + 1);
+	if (argc == 4 && strcmp(argv[1], "leader") == 0)
+		return cmd_leader(argv[2], argv[3]);
 	(void)fprintf(stderr,
 	    "raftlab-view: do not run this program directly, use raftlab(1)\n");
 	return EX_USAGE;
