@@ -99,6 +99,7 @@ read_all(int fd, void *buf, size_t len)
 	return 0;
 }
 
+/* Write all bytes, unless the other side has closed the connection. */
 static void
 write_all(int fd, const void *buf, size_t len)
 {
@@ -107,6 +108,8 @@ write_all(int fd, const void *buf, size_t len)
 	while (len > 0) {
 		ssize_t n = write(fd, p, len);
 
+		if (n < 0 && (errno == EPIPE || errno == ECONNRESET))
+			return;
 		if (n <= 0)
 			die("write");
 		p += n;
@@ -171,8 +174,8 @@ wait_for_one(const int *follower, uint64_t *has, uint64_t n)
 				? 0
 				: read(follower[i], bytes, sizeof(bytes));
 
-			if (got < 0)
-				die("read");
+			if (got < 0 || (p[i].revents & POLLHUP) != 0)
+				die("a follower has failed");
 			has[i] += (uint64_t)got;
 		}
 	}
