@@ -162,12 +162,13 @@ cmd_lock(struct cli *cli, int argc, char **argv)
 	}
 	if (option == CLI_EXIT)
 		return cli->status;
-	/* Do not treat the address in `--list -s ADDR` as a prefix. */
-	if (has_list && cli->hiding != NULL && optind < argc)
-		return cli_usage(cli, "--list cannot be combined with -s%s",
-		    hidden_explain(cli));
 	if (has_list && argc - optind > 1)
-		return cli_usage(cli, "--list takes at most one prefix");
+		return cli_usage(cli, "--list takes at most one prefix%s",
+		    hidden_explain(cli));
+	/* The user may have meant an address, as in `--list -s ADDR`. */
+	if (has_list && cli->hiding != NULL && optind < argc)
+		cli_warn(cli, "the operand of --list is a prefix of names%s",
+		    hidden_explain(cli));
 	if (has_list)
 		return list_locks(cli, optind < argc ? argv[optind] : "");
 	if (optind == argc)

@@ -116,7 +116,11 @@ said "'x' before '--'; $conflict 'lock'" lock -s host:1 x -- true
 said "$conflict 'lock'" lock x -ns host:1 -- true
 said "$conflict 'lock'" lock -s host:1 x
 said "$conflict 'lock'" lock -s/run/socket x
-said "$conflict 'lock'" lock --list -s host:1
+is "lock --list -s takes the next word as a prefix" \
+    "$(raftctl lock app/x -- raftctl -o raw lock --list -s app/ 2>"$T/err" |
+    cut -f 1)" app/x
+like "lock --list -s warns that the word is no address" "$(cat "$T/err")" \
+    "*$conflict 'lock'"
 said "before the command to run" lock --shared -t5s x true
 ok "lock accepts --endpoints" env RAFT_ENDPOINTS="unix:$T/none" \
     raftctl lock --endpoints "$RAFT_ENDPOINTS" -s x -- true
