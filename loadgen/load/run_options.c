@@ -20,7 +20,7 @@
 #include "raftctl/lib/tls/tls.h"
 #include "raftctl/lib/wire/wire.h"
 
-/* A run counts its time in nanoseconds, which must not overflow. */
+/* A longer duration is reduced, because a run counts in nanoseconds. */
 #define DURATION_MS_MAX (100000 * UINT64_C(86400000))
 
 const char *const run_read_names[RUN_READS] = {
@@ -187,14 +187,11 @@ static int
 parse_duration(const char *name, const char *arg, uint64_t *ms)
 {
 	uint64_t v;
-	const int error = units_duration_ms(arg, &v);
 
-	if (error == -EINVAL)
+	if (units_duration_ms(arg, &v) < 0)
 		return option_error(
 		    name, arg, "a duration with a unit, such as 5s or 1h30m");
-	if (error < 0 || v > DURATION_MS_MAX)
-		return option_error(name, arg, "at most 100000d");
-	*ms = v;
+	*ms = v < DURATION_MS_MAX ? v : DURATION_MS_MAX;
 	return -1;
 }
 

@@ -11,6 +11,7 @@
 #include "raftctl/lib/base/units.h"
 
 #define DIGITS "0123456789"
+#define SPACES " \t\n\v\f\r" /* strptime() skips them before a number */
 #define EPOCH_S_MAX (UINT32_MAX * UINT64_C(1000))
 
 /* Read an optional fraction of a second, and return the text after it. */
@@ -67,7 +68,7 @@ read_day(const char *s, struct tm *tm)
 	struct tm normal = *tm;
 
 	/* strptime() also accepts a year of two digits, and February 31. */
-	if (rest == NULL || strspn(s + strspn(s, " \t"), DIGITS) != 4)
+	if (rest == NULL || strspn(s + strspn(s, SPACES), DIGITS) != 4)
 		return NULL;
 	(void)timegm(&normal);
 	return normal.tm_mday == tm->tm_mday ? rest : NULL;
@@ -77,9 +78,7 @@ read_day(const char *s, struct tm *tm)
 static const char *
 read_time_of_day(const char *s, struct tm *tm, uint64_t *ms)
 {
-	if (*s != 'T' && *s != ' ' && *s != '\t')
-		return NULL;
-	s = strptime(s + 1, "%H:%M", tm);
+	s = strptime(s, *s == 'T' ? "T%H:%M" : "%H:%M", tm);
 	if (s == NULL || *s != ':')
 		return s;
 	s = strptime(s, ":%S", tm);

@@ -91,12 +91,12 @@ parse_duration(const char *s, uint64_t tick_ns, uint64_t *v)
 			       n, units[i].factor / tick_ns, &n)) {
 			return -ERANGE;
 		}
-		if (__builtin_add_overflow(sum, n, &sum) || sum > INT64_MAX)
+		if (__builtin_add_overflow(sum, n, &sum))
 			return -ERANGE;
 		s += len;
 		i++;
 	} while (*s != '\0');
-	*v = sum;
+	*v = sum < INT64_MAX ? sum : INT64_MAX;
 	return 0;
 }
 

@@ -15,8 +15,8 @@
 int units_u64(const char *, uint64_t *);
 /*
  * Parse a duration of raftkit(7), such as "250ms" or "1h30m".  The result must
- * be a whole number.  Return -ERANGE above INT64_MAX, so that callers can add
- * the time of a clock.
+ * be a whole number.  Return -ERANGE if it needs more than 64 bits.  Reduce it
+ * to INT64_MAX, so that callers can add the time of a clock.
  */
 int units_duration_ms(const char *, uint64_t *);
 int units_duration_ns(const char *, uint64_t *);

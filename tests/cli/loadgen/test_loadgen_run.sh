@@ -11,8 +11,10 @@ must_fail "run with a --time without a unit exits with 64" 64 \
     loadgen run -s /none --time 5
 like "--timeout adds the parts of a duration" \
     "$(loadgen run -s /none --timeout 1h1ms 2>&1)" '*from 1ms to 1h*'
+must_fail "--time accepts a practically endless duration" 69 \
+    loadgen run -s /none --time 4294967295h --ops 1
 must_fail "--time rejects a duration that overflows" 64 \
-    loadgen run -s /none --time 4294967295h
+    loadgen run -s /none --time 99999999999999999999h
 must_fail "run with a malformed address exits with 64" 64 \
     loadgen run -s 'host:port:x' --ops 1
 must_fail "run without a reachable server exits with 69" 69 \
