@@ -108,7 +108,7 @@ DEPS = make gcc libc6-dev \
 	libzstd-dev zlib1g-dev liblz4-dev libsnappy-dev libxxhash-dev libpcre2-dev \
 	libc-ares-dev libcurl4-openssl-dev libssl-dev libnetfilter-queue-dev \
 	libfuse3-dev libnghttp2-dev libcrypt-dev libedit-dev curl iproute2 jq
-DEB_DEPS = $(DEPS) build-essential debhelper dpkg-dev
+DEB_DEPS = $(filter-out curl iproute2 jq,$(DEPS)) build-essential debhelper dpkg-dev
 LINT_DEPS = $(DEPS) check git clang-format clang-tidy shellcheck pyflakes3 mandoc
 # `make check` also tests the linters.
 CHECK_DEPS = $(LINT_DEPS) libsubunit-dev openssl xxd zstd iptables procps \

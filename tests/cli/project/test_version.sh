@@ -75,6 +75,8 @@ is "make deb installs all that the build of the package needs" \
     "$({ printf '%s\n' build-essential debhelper dpkg-dev
     sed -n 's/^ \(.*-dev\),$/\1/p' "$top/.debian/control"; } |
     grep -vxFf installed)" ""
+is "make deb needs no package that only the programs use" \
+    "$(grep -xE 'curl|iproute2|jq' installed)" ""
 changelog=tree/.build/deb/raftkit-$version/debian/changelog
 packaged=$(sed -n '1s/.*(\(.*\)).*/\1/p' "$changelog")
 like "the package has the version and a date" "$packaged" "$version+2*"
