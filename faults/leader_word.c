@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -30,38 +31,63 @@ newest_report(const struct lab *lab, const struct leader_report *report)
 	return newest;
 }
 
+/* Return the server of a member, or 0 if it is not known. */
+static unsigned
+server_of(
+    const struct lab *lab, const struct leader_report *report, uint64_t member)
+{
+	for (unsigned i = 1; i <= lab->count; i++)
+		if (report[i].member == member)
+			return i;
+	/* The first members of a group have the IDs of their servers. */
+	return member <= lab->count ? (unsigned)member : 0;
+}
+
 int
 leader_choose(const struct lab *lab,
     const struct leader_report report[LAB_SERVERS_MAX + 1], unsigned *id,
     struct errtext *et)
 {
-	unsigned newest = newest_report(lab, report), leader, ahead = 0;
-	uint64_t term;
+	const struct leader_report *newest =
+	    &report[newest_report(lab, report)];
+	unsigned leader, ahead = 0;
 
-	if (newest == 0)
+	if (newest->leader == 0)
 		return errtext(et, -ESRCH, "no leader is known");
-	leader = report[newest].leader;
-	term = report[newest].term;
-	for (unsigned i = 1; i <= lab->count; i++) {
-		if (i != leader && report[i].leader == i)
-			return errtext(et, -ESRCH,
-			    "'leader' is ambiguous: server %u leads term "
-			    "%" PRIu64 ", but server %u still believes that it "
-			    "leads term %" PRIu64 "; give an ID",
-			    leader, term, i, report[i].term);
-		ahead += report[i].term > term;
-	}
-	if (report[leader].has_responded && report[leader].leader != leader)
+	leader = server_of(lab, report, newest->leader);
+	if (leader == 0)
+		return errtext(et, -ESRCH,
+		    "no leader is known: member %" PRIu64 " does not respond",
+		    newest->leader);
+	if (report[leader].member != 0 &&
+	    report[leader].leader != newest->leader)
 		return errtext(et, -ESRCH,
 		    "no leader is known: server %u has stepped down", leader);
+	for (unsigned i = 1; i <= lab->count; i++)
+		ahead += report[i].term > newest->term;
 	/* A single server with a higher term may be cut off from the others. */
-	if (ahead * 2 > lab_size(lab))
+	if (ahead * 2 > newest->members)
 		return errtext(et, -ESRCH,
 		    "no leader is known: server %u led term %" PRIu64
 		    ", but a majority is in a later term",
-		    leader, term);
+		    leader, newest->term);
 	*id = leader;
 	return 0;
+}
+
+/* Return true if a majority of the group names the same server as leader. */
+static bool
+has_agreement(const struct lab *lab, const struct leader_report *report)
+{
+	const struct leader_report *newest =
+	    &report[newest_report(lab, report)];
+	unsigned count = 0;
+
+	for (unsigned i = 1; i <= lab->count; i++)
+		count += report[i].term == newest->term &&
+			 report[i].leader == newest->leader;
+	return newest->leader != 0 && count * 2 > newest->members &&
+	       server_of(lab, report, newest->leader) != 0;
 }
 
 /*
@@ -81,30 +107,33 @@ can_respond(const struct lab *lab, unsigned id)
 	       (state != 'T' || lab_size(lab) == 1);
 }
 
+static uint64_t
+number_of(const json_t *status, const char *key)
+{
+	return (uint64_t)json_integer_value(json_object_get(status, key));
+}
+
 /* Ask one server.  If raftctl fails, put its message into `why`. */
 static struct leader_report
 ask_server(const struct lab *lab, const char *raftctl, unsigned id,
-    struct errtext *why)
+    const char *limit, struct errtext *why)
 {
 	static char out[STATUS_LEN_MAX];
-	const char *argv[] = {raftctl, "-s", lab->server[id].client, "-t", "3s",
-	    "-j", "status", NULL};
+	const char *argv[] = {raftctl, "-s", lab->server[id].client, "-t",
+	    limit, "-j", "status", NULL};
 	struct spawn with = {
 	    .hold_fd = -1, .out = out, .out_size = sizeof(out)};
 	struct leader_report report = {0};
 	const char *message = "raftctl printed no status";
 	json_t *j = NULL;
-	json_int_t leader;
 
 	if (spawn_wait(&with, argv) >= 0 && strchr(out, '{') != NULL)
 		j = json_loads(strchr(out, '{'), JSON_DISABLE_EOF_CHECK, NULL);
-	leader = json_integer_value(json_object_get(j, "leader"));
-	if (json_integer_value(json_object_get(j, "id")) == id && leader >= 0 &&
-	    leader <= lab->count) {
-		report.has_responded = true;
-		report.leader = (unsigned)leader;
-		report.term =
-		    (uint64_t)json_integer_value(json_object_get(j, "term"));
+	report.member = number_of(j, "id");
+	if (report.member != 0) {
+		report.term = number_of(j, "term");
+		report.leader = number_of(j, "leader");
+		report.members = number_of(j, "members");
 	} else {
 		(void)json_unpack(j, "{s:{s:s}}", "error", "message", &message);
 		(void)errtext(why, -ESRCH, "server %u: %s", id, message);
@@ -113,22 +142,40 @@ ask_server(const struct lab *lab, const char *raftctl, unsigned id,
 	return report;
 }
 
+/*
+ * Ask the servers that have not responded yet, until a majority agrees.  Return
+ * the number of new responses.
+ */
+static unsigned
+ask_servers(const struct lab *lab, const char *raftctl, const char *limit,
+    struct leader_report *report, struct errtext *why)
+{
+	unsigned responses = 0;
+
+	for (unsigned i = 1; i <= lab->count && !has_agreement(lab, report);
+	     i++) {
+		if (report[i].member != 0 || !can_respond(lab, i))
+			continue;
+		report[i] = ask_server(lab, raftctl, i, limit, why);
+		responses += report[i].member != 0;
+	}
+	return responses;
+}
+
 int
 leader_find(const struct lab *lab, const char *raftctl, unsigned *id,
     struct errtext *et)
 {
 	struct leader_report report[LAB_SERVERS_MAX + 1] = {0};
 	struct errtext why = {"all servers are down or suspended"};
-	unsigned responses = 0, leader = 0;
+	unsigned responses, leader = 0;
 	uint64_t start;
 	pid_t pid;
 	int ret;
 
-	for (unsigned i = 1; i <= lab->count; i++) {
-		if (can_respond(lab, i))
-			report[i] = ask_server(lab, raftctl, i, &why);
-		responses += report[i].has_responded;
-	}
+	/* Wait only briefly at first, because the wait delays the fault. */
+	responses = ask_servers(lab, raftctl, "200ms", report, &why);
+	responses += ask_servers(lab, raftctl, "3s", report, &why);
 	if (responses == 0)
 		return errtext(et, -ESRCH, "no leader is known: %s", why.text);
 	ret = leader_choose(lab, report, &leader, et);

@@ -6,29 +6,31 @@
 #ifndef FAULTS_LEADER_WORD_H
 #define FAULTS_LEADER_WORD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "faults/lab.h"
 #include "raftctl/lib/base/errtext.h"
 
-/* The status of one server.  All fields are 0 if it did not respond. */
+/*
+ * The status of one server.  All fields are 0 if it did not respond.  Outside
+ * group 1, the ID of a member can differ from that of its server.
+ */
 struct leader_report {
 	uint64_t term;
-	unsigned leader; /* 0: the server knows no leader */
-	bool has_responded;
+	uint64_t leader;  /* member ID; 0: the server knows no leader */
+	uint64_t member;  /* the server's own member ID */
+	uint64_t members; /* size of the group */
 };
 
 /*
- * Choose the leader from the reports of the lab's servers, which are indexed by
- * ID.  Return -ESRCH if there is no leader, or if a deposed leader still
- * believes that it leads.
+ * Choose the server that leads the highest term, from the reports of the lab's
+ * servers, which are indexed by ID.  Return -ESRCH if there is no leader.
  */
 int leader_choose(const struct lab *,
     const struct leader_report report[LAB_SERVERS_MAX + 1], unsigned *id,
     struct errtext *);
 /*
- * Ask each server with the program `raftctl`, and choose the leader of the
+ * Ask the servers with the program `raftctl`, and choose the leader of the
  * group in RAFT_GROUP.  Do not wait for an election.  Return 0 or -ESRCH.
  */
 int leader_find(

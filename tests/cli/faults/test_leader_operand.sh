@@ -26,6 +26,17 @@ echo 'at 0 delay leader>clients 5ms' >"$T/scenario"
 ok "a scenario accepts the word in a link" faults run --dry-run "$T/scenario"
 like "raftlab logs prints the log of the leader" \
     "$(raftlab logs leader 2>/dev/null)" "$(head -n 1 "$RAFT_LAB/$id.log")*"
+# Replace raftctl by a script that records its time limit, and fails once.
+cat >"$T/raftctl" <<END
+#!/bin/sh
+echo "\$4" >>"$T/limits"
+[ "\$(wc -l <"$T/limits")" -gt 1 ] || exit 69
+echo '{"id": 2, "term": 5, "leader": 2, "members": 3}'
+END
+chmod +x "$T/raftctl"
+is "a silent server delays the choice only briefly" \
+    "$("$build/lib/raftkit/raftlab-view" leader "$RAFT_LAB" "$T/raftctl") $(
+	xargs <"$T/limits")" "2 200ms 200ms 200ms"
 must_fail "faults resume refuses the word" 64 faults resume leader
 must_fail "raftlab resume refuses the word" 64 raftlab resume leader
 must_fail "raftlab start refuses the word" 64 raftlab start leader
@@ -36,6 +47,12 @@ raftctl -t 30s -g orders wait leader >/dev/null
 is "RAFT_GROUP selects the group" \
     "$(RAFT_GROUP=orders raftlab logs leader 2>&1 >/dev/null)" \
     "raftlab: the leader is server $other"
+third=$(seq 3 | grep -vx "$other" | tail -n 1)
+raftctl -t 30s group move orders "$other" "$third" >/dev/null 2>&1
+raftctl -t 30s -g orders wait leader >/dev/null
+is "the word means the server of a member that has another ID" \
+    "$(RAFT_GROUP=orders raftlab logs leader 2>&1 >/dev/null)" \
+    "raftlab: the leader is server $third"
 must_fail "an unknown group has no leader" 75 \
     env RAFT_GROUP=none faults kill leader
 like "the error names the group" "$(cat "$T/err")" "*no leader*'none'*"

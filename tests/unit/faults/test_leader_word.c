@@ -10,7 +10,10 @@
 #include "tests/common/suite.h"
 
 /* A report of a server in this term that knows this leader, or 0. */
-#define SAYS(term, leader) ((struct leader_report){term, leader, true})
+#define SAYS(term, leader) ((struct leader_report){term, leader, 0, 3})
+/* The same for a server whose member ID is not its own ID. */
+#define MEMBER_SAYS(member, term, leader) \
+	((struct leader_report){term, leader, member, 3})
 #define SILENT ((struct leader_report){0})
 
 static struct errtext et;
@@ -21,11 +24,15 @@ choose(struct leader_report a, struct leader_report b, struct leader_report c)
 {
 	static const struct lab lab = {.count = 3,
 	    .server = {[1].client = "a", [2].client = "b", [3].client = "c"}};
-	const struct leader_report report[LAB_SERVERS_MAX + 1] = {
+	struct leader_report report[LAB_SERVERS_MAX + 1] = {
 	    [1] = a, [2] = b, [3] = c};
 	unsigned id = 0;
-	int ret = leader_choose(&lab, report, &id, &et);
+	int ret;
 
+	for (unsigned i = 1; i <= lab.count; i++)
+		if (report[i].term != 0 && report[i].member == 0)
+			report[i].member = i;
+	ret = leader_choose(&lab, report, &id, &et);
 	return ret < 0 ? ret : (int)id;
 }
 
@@ -57,12 +64,18 @@ START_TEST(test_an_election_has_no_leader)
 }
 END_TEST
 
-START_TEST(test_a_deposed_leader_is_refused)
+START_TEST(test_the_word_means_the_server_of_a_member)
 {
-	ck_assert_int_eq(choose(SAYS(2, 1), SAYS(3, 3), SAYS(3, 3)), -ESRCH);
-	ck_assert_ptr_nonnull(strstr(et.text,
-	    "server 3 leads term 3, but server 1 still believes that it leads "
-	    "term 2"));
+	ck_assert_int_eq(
+	    choose(SAYS(2, 4002), MEMBER_SAYS(4002, 2, 4002), SILENT), 2);
+	ck_assert_int_eq(choose(SAYS(2, 4002), SILENT, SAYS(2, 4002)), -ESRCH);
+	ck_assert_ptr_nonnull(strstr(et.text, "member 4002 does not respond"));
+}
+END_TEST
+
+START_TEST(test_a_deposed_leader_is_never_chosen)
+{
+	ck_assert_int_eq(choose(SAYS(2, 1), SAYS(3, 3), SAYS(3, 3)), 3);
 	ck_assert_int_eq(choose(SAYS(2, 1), SAYS(3, 0), SAYS(3, 0)), -ESRCH);
 	ck_assert_ptr_nonnull(strstr(et.text, "a majority is in a later term"));
 }
@@ -96,7 +109,8 @@ main(void)
 	tcase_add_test(tc, test_followers_name_a_silent_leader);
 	tcase_add_test(tc, test_one_candidate_deposes_no_leader);
 	tcase_add_test(tc, test_an_election_has_no_leader);
-	tcase_add_test(tc, test_a_deposed_leader_is_refused);
+	tcase_add_test(tc, test_the_word_means_the_server_of_a_member);
+	tcase_add_test(tc, test_a_deposed_leader_is_never_chosen);
 	tcase_add_test(tc, test_only_whole_items_are_replaced);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
