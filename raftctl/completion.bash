@@ -20,6 +20,9 @@ _raftctl() {
 		[:=])
 			word+=$c
 			[[ $COMP_WORDBREAKS != *$c* ]] || kept=${#word} ;;
+		@)	# bash splits before it, and replaces it with the rest
+			[[ $COMP_WORDBREAKS != *@* ]] || kept=${#word}
+			word+=$c ;;
 		*) word+=$c ;;
 		esac
 	done

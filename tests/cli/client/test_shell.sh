@@ -15,6 +15,7 @@ raftctl put 'has blank' delta
 # A shell that evaluates this key does not find its value.
 raftctl put 'odd $(echo x) `y`; "a" '\''b'\'' \c *!:=' epsilon
 raftctl put -- --all zeta
+raftctl put user@host theta
 
 # ---- raftctl shell with input from a file ------------------------------------
 
@@ -216,6 +217,7 @@ if command -v bash >/dev/null; then
 	    'raftctl get od\t\r' 'epsilon' '' 'ready ' \
 	    'raftctl get has\\ b\t\r' 'delta' '' 'ready ' \
 	    'raftctl get "has b\t\r' 'delta' '' 'ready ' \
+	    'raftctl get user@h\t\r' 'theta' '' 'ready ' \
 	    'raftctl get --read=st\tsecon\t\r' 'gamma' '' 'ready ' \
 	    'raftsnap --vers\t\r' 'raftsnap 1' 'exit\r' '' -- \
 	    bash --noprofile --rcfile "$T/bashrc" -i
