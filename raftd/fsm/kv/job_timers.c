@@ -11,7 +11,8 @@
 
 /* The hashed IDs of claims are from here to FSM_NUMBER_MAX. */
 #define HASHED_ID_MIN (FSM_NUMBER_MAX / 2)
-/* A stand-in has this key and a hashed ID as its name.  No queue has it. */
+/* The name of a stand-in timer (see adopt_lease()) is this prefix and a hashed
+ * ID.  No queue has this prefix. */
 #define STAND_IN_PREFIX JOBS_PREFIX "/"
 #define STAND_IN_KEY_LEN (sizeof(STAND_IN_PREFIX) - 1 + sizeof(uint64_t))
 #define STAND_IN_MS_MAX (UINT64_C(24) * 3600 * 1000) /* as raftctl's --ttl */
@@ -80,7 +81,7 @@ job_timers_find(const struct fsm *f, struct mp_span key)
 	return l != NULL ? l : timer_find(f, write_stand_in_key(id, text));
 }
 
-/* Return the `taken` record whose claim a lease holds, or NULL. */
+/* If the lease is a claim, return its `taken` record; otherwise NULL. */
 static const struct record *
 find_claim_record(const struct fsm *f, const struct lease *l)
 {
@@ -95,9 +96,12 @@ find_claim_record(const struct fsm *f, const struct lease *l)
 }
 
 /*
- * Convert a lease with an ID in the range of claims.  An empty one can be a
- * claim whose key was deleted, or any client's lease.  It stays, and a stand-in
- * timer takes its effect on the job, so that no client can prolong that.
+ * Convert a lease with an ID in the range of claims into a timer.
+ *
+ * A lease without keys is ambiguous: it can be a claim that has lost its key,
+ * or an ordinary lease of a client.  Keep such a lease, and create a stand-in
+ * timer that blocks the job instead.  Renewing the lease does not extend that
+ * timer.
  */
 static int
 adopt_lease(struct fsm *f, struct lease *l)

@@ -95,7 +95,7 @@ may_own(const struct stranger *s, uint64_t id)
 	return false;
 }
 
-/* Grant the ID of a lease that may have ended, or of one that may come. */
+/* Grant a lease with an ID that was in use before, or may be assigned soon. */
 static void
 grant_lease(struct stranger *s, uint64_t id)
 {

@@ -113,7 +113,7 @@ draw_rights_clients(struct swarm *s, struct prng *p)
 		s->reload_ms = 2000;
 }
 
-/* Some races need several knobs at once, which few seeds would draw. */
+/* Set several knobs together.  Few seeds would draw these combinations. */
 static void
 draw_focus(struct swarm *s, struct prng *p)
 {

@@ -347,7 +347,7 @@ START_TEST(test_imported_job_keeps_its_delay)
 }
 END_TEST
 
-/* Replace the jobs by one whose `taken` key an import has not stored yet. */
+/* Delete all jobs, and import one job up to, but without, its `taken` key. */
 static void
 begin_import(struct job_attempts a)
 {
