@@ -360,6 +360,18 @@ is_repeatable(const struct sim *sim, const struct op *op)
 	       (sim->conf.streams != 0 && streams_sim_is_repeatable(op));
 }
 
+/*
+ * Return true if a server has refused an attempt while the last responses are
+ * due.  A refusal can be permanent, for example with fewer voters than
+ * min-insync, and the pauses between attempts could outlast that phase.
+ */
+static bool
+is_final_refusal(const struct sim *sim, enum op_outcome outcome)
+{
+	return outcome == OUTCOME_NOT_APPLIED && sim->clients->stopped &&
+	       sim->phase == PHASE_RESPONSES;
+}
+
 static void
 finish_attempt(struct sim *sim, unsigned i, enum op_outcome outcome)
 {
@@ -369,7 +381,7 @@ finish_attempt(struct sim *sim, unsigned i, enum op_outcome outcome)
 	/* Each attempt may have been executed, not only the last one. */
 	op->maybe_applied |= outcome == OUTCOME_UNKNOWN;
 	if (is_repeatable(sim, op) && outcome != OUTCOME_DONE &&
-	    op->tries < TRIES_MAX) {
+	    op->tries < TRIES_MAX && !is_final_refusal(sim, outcome)) {
 		mark(MARK_SESSION_AGAIN);
 		c->retrying = true;
 		c->delivered = false;
