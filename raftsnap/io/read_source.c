@@ -131,8 +131,8 @@ snaptool_reader(
 
 	if (backup_at_stream(in))
 		return errtext(et, -EINVAL,
-		    "'%s' is a stream group, which has no keys: it can only be "
-		    "restored or copied with the whole backup",
+		    "'%s' is a stream group, which has no keys: restore its "
+		    "topics with 'raftsnap load', or use the whole backup",
 		    in->entry.name);
 	error = snap_reader_new(snaptool_get, in, r, et);
 	if (error == 0 && in->is_backup &&
