@@ -468,7 +468,8 @@ SLOWEST = $(addprefix %/,test_release_data.sh test_memory.sh test_kafka_raw.sh \
 	test_house.sh test_change.sh explore test_promises.sh test_gateway.sh \
 	test_etcd.sh test_patroni.sh test_etcd_go.sh \
 	timed test_orderbrute test_plan test_operator_unsafe.sh \
-	test_operator_upkeep.sh test_service.sh test_kubernetes.sh test_kafka.sh)
+	test_operator_upkeep.sh test_service.sh test_kubernetes.sh test_kafka.sh \
+	test_runbooks.sh)
 # The order of the names mixes programs that compute with scripts that wait.
 by_name = $(foreach n,$(sort $(notdir $(1))),$(filter %/$(n),$(1)))
 slowest_first = $(filter $(SLOWEST),$(1)) $(call by_name,$(filter-out $(SLOWEST),$(1)))
