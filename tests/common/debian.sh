@@ -103,12 +103,14 @@ debian_remove_groups() { # DIR
 
 # Replace the shell by a process that runs the system in a separate network.
 # Without --register and --keep-unit, systemd-nspawn needs a running systemd on
-# this machine.  A 0 in cgroup.procs means the process that writes it.
+# this machine.  A 0 in cgroup.procs means the process that writes it.  The
+# system shuts down if the parent of the shell is killed.
 debian_exec() { # DIR SECONDS
 	for debian_group in $(debian_groups "$1"); do
 		mkdir -p "$debian_group" && echo 0 >"$debian_group/cgroup.procs"
 	done
-	exec timeout -k 10 "$2" systemd-nspawn -q -D "$1" --boot \
+	exec setpriv --pdeathsig TERM \
+	    timeout -k 10 "$2" systemd-nspawn -q -D "$1" --boot \
 	    --private-network --register=no --keep-unit --console=pipe </dev/null
 }
 
