@@ -13,11 +13,14 @@ here=$top/tests/cluster/runbooks
 pages=$top/man
 
 # Run a script as if it were pasted into a shell: a failed command fails the
-# script, but does not end it.
+# script, but does not end it.  The default time limits of the programs are too
+# short for an overloaded machine, so raise them.
 paste_into() { # MACHINE USER FILE
 	# shellcheck disable=SC2016 # for the shell inside
 	inside "$1" "$2" timeout "${RUNBOOKS_STEP:-200}" bash -o pipefail -E -c '
 	    trap "echo \"status \$?: \$BASH_COMMAND\" >&9" ERR
+	    export RAFT_TIMEOUT=100s ETCDCTL_{DIAL,COMMAND}_TIMEOUT=100s
+	    raftsnap() { command raftsnap -t 100s "$@"; }
 	    eval "$1"' - "$(cat "$3")" </dev/null 9>"$T/failed" &&
 	    [ ! -s "$T/failed" ] && return
 	cat "$T/failed" >&2
@@ -117,8 +120,14 @@ has_services() {
 	echo "$s1 $s2 $s3${s4:+ $s4}" | diff - "$T/services"
 }
 
+# Repeat a failed check, because a server can be too slow to answer, and a
+# learner can still wait for its promotion.
 is_complete() {
-	is_healthy && has_members && has_services
+	wait_for 100 has_healthy_members || has_healthy_members && has_services
+}
+
+has_healthy_members() {
+	is_healthy && has_members
 }
 
 check_cluster() {

@@ -44,7 +44,10 @@ maintain() {
 operate() {
 	follow raftkit-operations "Check a cluster"
 	follow raftkit-operations "Find out why a request is slow"
+	before=$(starts)
 	follow raftkit-operations "Restart servers"
+	must "each server has restarted" \
+	    [ "$({ echo "$before" && starts; } | sort -u | wc -l)" -eq 6 ]
 	check_cluster
 	follow raftkit-operations "Stop and start the whole cluster"
 	check_cluster
@@ -52,6 +55,13 @@ operate() {
 	must "the chosen server leads" wait_for 100 leads 3
 	follow raftkit-operations "Declare the members"
 	check_cluster
+}
+
+# Print an ID of the last start of each server.
+starts() {
+	for id in 1 2 3; do
+		inside "10.0.0.$id" root systemctl show -p InvocationID "raftd@$id"
+	done
 }
 
 leads() { # ID
@@ -107,18 +117,22 @@ expect_backup() { # PATTERN
 }
 
 # The second backup is that of the timer, so it must have the topics, too.
+# Copy it before the next write, because the timer can replace it at any time.
 restore_cluster() {
 	make_backup
 	follow raftkit-backup "Regular backups"
+	must "the timer has made a backup" admin sh -c "ssh root@$m1 '
+	    systemctl -q is-active raftkit-backup.timer &&
+	    systemctl -q disable --now raftkit-backup.timer &&
+	    cat \$(ls /var/backups/raftkit.?? | head -n 1)' >hourly"
 	must "the cluster accepts writes after the backup" add_mark
-	for _ in 1 2; do
+	for round in 1 2; do
+		[ $round -eq 1 ] || must "the backup of the timer is next" \
+		    admin mv hourly backup
 		follow raftkit-backup "Restore a cluster"
 		expect_backup .
 		check_cluster
-		admin sh -c "ssh root@$m1 'cat \$(ls -tr /var/backups/raftkit.?? |
-		    head -n 1)' >backup"
 	done
-	inside "$m1" root systemctl -q disable --now raftkit-backup.timer
 }
 
 restore_topics() {
@@ -154,15 +168,16 @@ fails_to_follow() { # PAGE SECTION
 }
 
 # The runbook reads the log of server 1, which needs a later write to show that
-# the change is committed.
+# the change is committed.  That log can lag, so look for a new key.
 change_config() { # RAFTCTL-ARGUMENT...
-	admin raftctl -s "$m1:7000" "$@" && wait_for 100 logs_change
+	changes=$((${changes:-0} + 1))
+	admin raftctl -s "$m1:7000" "$@" && wait_for 100 logs_key "tick$changes"
 }
 
-logs_change() {
-	admin raftctl put tick tock &&
-	    inside "$m1" root raftwal export "/var/lib/raftkit/$s1" |
-	    jq -s 'map(select(.op.key == "config")) | last' | jq_true .committed
+logs_key() { # KEY
+	admin raftctl put "$1" tock &&
+	    inside "$m1" root raftwal export "/var/lib/raftkit/$s1" | jq -s . |
+	    jq_true "any(.[]; .op.key == \"$1\" and .committed)"
 }
 
 undo_mistakes() {
@@ -218,14 +233,17 @@ reinstall_machine() {
 }
 
 # A file system in memory has no bad sectors, so overwrite a block of the log,
-# as the runbook does first.  tests/cli/storage covers the read errors.
+# as the runbook does first.  tests/cli/storage covers the read errors.  One
+# write can have several entries, and the loss of the last write is no damage,
+# so count blocks.
 damage_logs() {
 	data=$(file_of "$m2" "/var/lib/raftkit/$s2")
 	for _ in 1 2; do
 		crash
 		inside "$m2" root raftwal dump --type entry "/var/lib/raftkit/$s2" \
-		    2>/dev/null | tail -n 3 | head -n 1 |
-		    jq -r '"\(.file) \(.offset / 4096 | floor)"' >"$T/block"
+		    2>/dev/null | jq -r 'select(.checksum == "ok") |
+		    "\(.file) \(.offset / 4096 | floor)"' |
+		    uniq | tail -n 3 | head -n 1 >"$T/block"
 		read -r file block <"$T/block"
 		dd if=/dev/zero of="$data/$file" bs=4096 seek="$block" count=1 \
 		    conv=notrunc status=none
@@ -285,8 +303,9 @@ runs() { # FOLDER LEVEL: the folder of the package
 downgrade_late() {
 	follow raftkit-upgrades "Downgrade after the level has risen"
 	must "$runbook: the gateway asks for a password" admin sh -c "
-	    ! curl -sf --retry 5 --cacert certs/shop/client-ca.pem \
-	    --cert certs/shop/client.pem https://$m1:2379/v1/kv/shop/open"
+	    curl -sSf --retry 5 --cacert certs/shop/client-ca.pem \
+	    --cert certs/shop/client.pem https://$m1:2379/v1/kv/shop/open 2>&1 |
+	    grep 'error: 40[13]'"
 	sed -i '/^clicks/d' "$T/expected"
 	must "the Kafka topic is created again" add_mark
 	check_cluster
