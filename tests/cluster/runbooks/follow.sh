@@ -17,7 +17,7 @@ pages=$top/man
 # short for an overloaded machine, so raise them.
 paste_into() { # MACHINE USER FILE
 	# shellcheck disable=SC2016 # for the shell inside
-	inside "$1" "$2" timeout "${RUNBOOKS_STEP:-200}" bash -o pipefail -E -c '
+	inside "$1" "$2" timeout 300 bash -o pipefail -E -c '
 	    trap "echo \"status \$?: \$BASH_COMMAND\" >&9" ERR
 	    export RAFT_TIMEOUT=100s ETCDCTL_{DIAL,COMMAND}_TIMEOUT=100s
 	    raftsnap() { command raftsnap -t 100s "$@"; }
@@ -53,7 +53,6 @@ give_up() {
 		inside "$machine" root journalctl -q -o cat -n 25 -u 'raftd@*' 2>&1 |
 		    cut -c 1-250 | sed "s/^/# $machine: /"
 	done
-	[ -z "${RUNBOOKS_PAUSE-}" ] || sleep "$RUNBOOKS_PAUSE"
 	end
 }
 

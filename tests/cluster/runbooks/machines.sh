@@ -38,7 +38,7 @@ fill_image() {
 	apt-get satisfy -qq -y --no-install-recommends \
 	    "$(dpkg-deb -f /root/new/*.deb Depends)" \
 	    "$(dpkg-deb -f /root/old/*.deb Depends)" \
-	    "adduser, etcd-client, jq, kcat, openssh-server"
+	    "adduser, etcd-client, jq, kcat, openssh-server, openssl"
 	rm -r /var/lib/apt/lists/* /etc/apt/sources.list
 	echo "APT::Get::Assume-Yes true;" >/etc/apt/apt.conf.d/yes
 	useradd -m alice

@@ -25,14 +25,22 @@ set_up() {
 	check_cluster
 }
 
-alice_certificate() {
-	admin cksum certs/alice/client.pem
+# Succeed if a server presents the certificate that is in the folder `certs`.
+presents_certificate() { # ID
+	admin sh -c "openssl s_client -connect 10.0.0.$1:7000 \
+	    -cert certs/admin/client.pem </dev/null | openssl x509 >presented &&
+	    openssl x509 -in certs/$1/server.pem | cmp - presented"
 }
 
 maintain() {
-	before=$(alice_certificate)
+	before=$(admin cksum certs/1/server.pem)
 	follow raftkit-setup "Renew the certificates"
-	must "the certificates are new" [ "$(alice_certificate)" != "$before" ]
+	must "the certificates are new" \
+	    [ "$(admin cksum certs/1/server.pem)" != "$before" ]
+	for id in 1 2 3; do
+		must "server $id uses its new certificate" \
+		    wait_for 100 presents_certificate $id
+	done
 	follow raftkit-setup "The service"
 	follow raftkit-setup "Run a single server, or a container"
 	check_cluster
