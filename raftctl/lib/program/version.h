@@ -5,9 +5,9 @@
 #define RAFTCTL_LIB_PROGRAM_VERSION_H
 
 /*
- * The release and the commit, for example "1.13.0+6f8e929".  The suffix "-dirty"
- * means that files differed from the commit.  If the commit is unknown, the
- * text contains only the release.
+ * The release and the commit, for example "1.13.0+6f8e929".  The suffix
+ * "-dirty" means that files differed from the commit.  If the commit is
+ * unknown, the text contains only the release.
  */
 extern const char raftkit_version[];
 
