@@ -53,6 +53,11 @@ like "lint refuses an exception without a reason" \
 like "lint refuses a runbook that no story follows" \
     "$(lint_after '/follow/d')" '*story does not follow "Inner"'
 
+is "the pages of the runbooks pass all checks of mandoc" "$(
+	for page in setup operations backup recovery upgrades; do
+		mandoc -Tlint "$top/man/raftkit-$page.7" 2>/dev/null
+	done | grep -v 'referenced manual')" ""
+
 # ---- the rolling restart stops at an unhealthy server -----------------------
 
 "$examples" steps raftkit-operations "Restart servers" 1,2,3 \
