@@ -438,6 +438,7 @@ struct fsm_ops {
 	    struct fsm *, int (*read)(void *ctx, void *, size_t), void *ctx);
 
 	/* The remaining members are optional, and can be NULL. */
+	uint32_t level_last; /* a group of this kind gets no higher level */
 	/* For tools: return the last index, and write a whole image. */
 	uint64_t (*applied)(const struct fsm *);
 	int (*save)(struct fsm *, int (*write)(void *ctx, const void *, size_t),

@@ -104,6 +104,10 @@
  *		(raftd/kafka/records/resume_sequence.h).  A read of a stream
  *		group can give the ID of its topic (streamids.h).
  *
+ *	14	A group that is created again continues above the revisions and
+ *		lock tokens of its predecessor.
+ *		The table of users can be larger (raftctl/lib/users).
+ *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
  * level of each of them.
@@ -129,6 +133,12 @@
 #define FSM_LEVEL_IDENTITY 11
 #define FSM_LEVEL_MARKS 12
 #define FSM_LEVEL_TIMERS 13
-#define FSM_LEVEL_LAST 13 /* highest level that this program knows */
+#define FSM_LEVEL_CLUSTER 14
+#define FSM_LEVEL_LAST 14 /* highest level that this program knows */
+/*
+ * Stream groups stay at this level.  raftsnap applies their entries while it
+ * saves them, so a higher level would stop the backups of version 1.13.
+ */
+#define FSM_LEVEL_LAST_STREAMS FSM_LEVEL_TIMERS
 
 #endif

@@ -1000,6 +1000,7 @@ static const struct fsm_history_ops history_ops = {
 const struct fsm_ops stream_ops = {
     .name = "streams",
     .noun = "a stream group",
+    .level_last = FSM_LEVEL_LAST_STREAMS,
     .method = streammethods_describe,
     .new = stream_new,
     .free = stream_free,

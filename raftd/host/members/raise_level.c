@@ -81,6 +81,8 @@ get_level_limit(const struct host *h)
 {
 	uint32_t level = get_allowed_level(h), first;
 
+	if (h->ops->level_last != 0 && h->ops->level_last < level)
+		level = h->ops->level_last;
 	if (h->env.first_group_level == NULL)
 		return level;
 	first = h->env.first_group_level(h->env.ctx);
