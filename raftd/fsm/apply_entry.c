@@ -70,7 +70,7 @@ fsm_read_rules(struct mp_span params, struct fsm_rules *out,
     struct fsm_start *start, struct wire_error *err)
 {
 	struct mp_cur c = mp_cur_span(params);
-	uint64_t level, value_max;
+	uint64_t level = 0, value_max;
 	uint32_t count;
 
 	if (mp_read_array(&c, &count) < 0 || count < 2 ||
@@ -78,8 +78,11 @@ fsm_read_rules(struct mp_span params, struct fsm_rules *out,
 	    level > FSM_LEVEL_LAST)
 		return kvargs_fail(err, WIRE_BUG,
 		    "the cluster's feature level is too high: this version "
-		    "supports levels up to %u",
-		    (unsigned)FSM_LEVEL_LAST);
+		    "supports levels up to %u; use version 1.%llu or later",
+		    (unsigned)FSM_LEVEL_LAST,
+		    (unsigned long long)(level > FSM_LEVEL_LAST
+					     ? level
+					     : FSM_LEVEL_LAST + 1));
 	if (value_max == 0 || value_max > WIRE_VALUE_LEN_MAX)
 		value_max = WIRE_VALUE_LEN_MAX;
 	*out = (struct fsm_rules){(uint32_t)level, (uint32_t)value_max, false};

@@ -135,6 +135,8 @@ snaptool_reader(
 		    "topics with 'raftsnap load', or use the whole backup",
 		    in->entry.name);
 	error = snap_reader_new(snaptool_get, in, r, et);
+	if (error == 0 && snap_reader_meta(*r)->level > in->level)
+		in->level = snap_reader_meta(*r)->level;
 	if (error == 0 && in->is_backup &&
 	    snap_reader_meta(*r)->group != in->entry.group)
 		error = errtext(et, -EBADMSG,
@@ -170,6 +172,8 @@ snaptool_fail_over(struct tool_input *in, uint64_t index, int *status)
 int
 snaptool_input_fail(const struct tool_input *in, int error, const char *why)
 {
+	struct errtext newer = {""};
+
 	if (in->remote != NULL && download_status(in->remote) != TOOL_OK) {
 		fprintf(stderr, "raftsnap: '%s': %s\n", in->name,
 		    download_error(in->remote));
@@ -183,5 +187,7 @@ snaptool_input_fail(const struct tool_input *in, int error, const char *why)
 	/* Print no error: the user has interrupted the program. */
 	if (error == -EINTR && snaptool_signal != 0)
 		return TOOL_IO;
-	return snaptool_fail(error, in->name, why);
+	error = snap_check_level(in->level, error, &newer);
+	return snaptool_fail(
+	    error, in->name, newer.text[0] != '\0' ? newer.text : why);
 }

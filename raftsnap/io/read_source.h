@@ -32,6 +32,7 @@ struct tool_input {
 	bool is_backup;		   /* false: a single snapshot */
 	struct backup_entry entry; /* current entry of a backup */
 	uint64_t left;		   /* unread bytes of the current entry */
+	uint32_t level;		   /* highest feature level in the headers */
 };
 
 void snaptool_close(struct tool_input *);

@@ -363,8 +363,11 @@ load_base(struct copy *c)
 	if (error == 0)
 		error = stream_backup_load(&c->state, r, &sum, &et);
 	/* Damage is the likely cause of a state that does not load. */
-	if (error < 0 && r != NULL)
+	if (error < 0 && r != NULL) {
 		(void)snap_reader_finish(r, NULL, &et);
+		error =
+		    snap_check_level(snap_reader_meta(r)->level, error, &et);
+	}
 	snap_reader_free(r);
 	if (error == 0) {
 		memcpy(c->base_id, sum.id, SNAP_ID_LEN);
@@ -372,7 +375,7 @@ load_base(struct copy *c)
 	}
 	(void)errtext(&why, error,
 	    "cannot load the snapshot before the log: %.200s",
-	    error == -EBADMSG ? et.text : strerror(-error));
+	    error == -EBADMSG || error == -EPROTO ? et.text : strerror(-error));
 	return snaptool_fail(error, c->source->in.name, why.text);
 }
 

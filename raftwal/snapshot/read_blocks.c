@@ -8,6 +8,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "raftctl/lib/wire/feature_level.h"
 #include "raftwal/snapshot/snapshot_internal.h"
 
 struct snap_reader {
@@ -46,6 +47,17 @@ read_exactly(struct snap_reader *r, void *buf, size_t len)
 	return 0;
 }
 
+int
+snap_check_level(uint32_t level, int error, struct errtext *et)
+{
+	if (level <= FSM_LEVEL_LAST || (error != -EBADMSG && error != -EPROTO))
+		return error;
+	return errtext(et, -EPROTO,
+	    "the data has feature level %u, which is newer than this program: "
+	    "use version 1.%u or later",
+	    level, level);
+}
+
 static int
 read_header(struct snap_reader *r, struct errtext *et)
 {
@@ -65,11 +77,13 @@ read_header(struct snap_reader *r, struct errtext *et)
 	error = read_exactly(r, r->header + sizeof(fixed), len - sizeof(fixed));
 	if (error == 0)
 		error = header_read(r->header, len, &r->meta);
-	if (error == -EPROTO)
-		return errtext(et, error,
+	if (error == -EPROTO) {
+		(void)errtext(et, error,
 		    "the format of the snapshot is newer than this program, "
 		    "which supports formats up to %d",
 		    SNAP_FORMAT);
+		return snap_check_level(header_level(r->header), error, et);
+	}
 	if (error < 0)
 		return errtext(et, error, "cannot read the header: %s",
 		    error == -EBADMSG ? "wrong checksum" : strerror(-error));

@@ -101,6 +101,12 @@ int snap_reader_new(
     snap_get, void *ctx, struct snap_reader **, struct errtext *);
 const struct snap_meta *snap_reader_meta(const struct snap_reader *);
 /*
+ * Call this after data of this feature level could not be decoded.  If the
+ * level is too high for this program, name the needed version in *et and return
+ * -EPROTO.  Otherwise return `error`, and leave *et unchanged.
+ */
+int snap_check_level(uint32_t level, int error, struct errtext *et);
+/*
  * Read exactly `len` bytes of the state.  Return -EBADMSG if the state has
  * fewer bytes.  This is the callback for fsm_ops.load.
  */

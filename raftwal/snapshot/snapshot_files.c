@@ -253,6 +253,7 @@ read_snapshot_file(struct disk *d, const char *path, snap_use use, void *ctx,
 		if (error < 0)
 			(void)errtext(
 			    et, error, "'%s': cannot load the state", path);
+		error = snap_check_level(snap_reader_meta(r)->level, error, et);
 	}
 	if (error == 0)
 		error = snap_reader_finish(r, sum, et);

@@ -62,6 +62,12 @@ header_peek(const uint8_t p[HEADER_FIXED], size_t *len)
 	return 0;
 }
 
+uint32_t
+header_level(const uint8_t p[HEADER_FIXED])
+{
+	return get_le32(p + 8) == 1 ? 1 : get_le32(p + 104);
+}
+
 int
 header_read(const uint8_t *p, size_t len, struct snap_meta *out)
 {
@@ -73,7 +79,7 @@ header_read(const uint8_t *p, size_t len, struct snap_meta *out)
 	 * newer format. */
 	if (get_le32(p + 8) > SNAP_FORMAT)
 		return -EPROTO;
-	m.level = get_le32(p + 8) == 1 ? 1 : get_le32(p + 104);
+	m.level = header_level(p);
 	if (get_le32(p + 8) != snap_format(&m))
 		return -EBADMSG;
 	memcpy(m.cluster, p + 16, SNAP_ID_LEN);

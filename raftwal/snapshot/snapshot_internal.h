@@ -35,6 +35,8 @@ int header_peek(const uint8_t fixed[HEADER_FIXED], size_t *len);
  * for this program.
  */
 int header_read(const uint8_t *, size_t len, struct snap_meta *);
+/* Return the feature level.  Its place is the same in all future formats. */
+uint32_t header_level(const uint8_t p[HEADER_FIXED]);
 
 void block_seal(uint8_t *block, uint32_t packed, uint32_t plain, uint32_t num);
 void block_head_read(const uint8_t *, struct block_head *);

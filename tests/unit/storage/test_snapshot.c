@@ -233,6 +233,11 @@ START_TEST(test_newer_format_is_refused_with_a_reason)
 	ck_assert_int_eq(
 	    snap_load(&disk, PATH, NULL, NULL, NULL, NULL, &et), -EPROTO);
 	ck_assert_ptr_nonnull(strstr(et.text, "newer"));
+	put_le32(f->data + 104, 99);
+	put_le32(f->data + len - 4, crc32c(0, f->data, len - 4));
+	ck_assert_int_eq(
+	    snap_load(&disk, PATH, NULL, NULL, NULL, NULL, &et), -EPROTO);
+	ck_assert_ptr_nonnull(strstr(et.text, "use version 1.99 or later"));
 }
 END_TEST
 
