@@ -1,0 +1,63 @@
+#!/bin/sh
+# test_old_raftsnap.sh: the raftsnap of release c820b0a5 saves the groups of a
+# current cluster, and the current programs restore them.
+# long: builds an earlier release
+. "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/restored.sh"
+
+if ! git -C "$top" cat-file -e c820b0a5 2>/dev/null; then
+	skip "backups by an earlier raftsnap" "the Git history is missing"
+	end
+fi
+old=$("$top/tests/release/build" c820b0a5)/raftsnap || exit 1
+export RAFT_TIMEOUT=30s
+has_level() { # GROUP LEVEL
+	raftctl -g "$1" status -j | jq_true ".level >= $2"
+}
+# Create each group twice, so that the backup has traces of the removals.
+fill() {
+	raftctl group add orders && raftctl -g orders put item 1 &&
+	    raftctl group add --streams events &&
+	    raftctl group rm orders && raftctl group rm events &&
+	    raftctl group add orders && raftctl -g orders put item 2 &&
+	    raftctl group add --streams events &&
+	    raftctl -g events append web one && raftctl put k v
+}
+# Save with the old raftsnap, and read from the restored cluster.
+check_backup() { # NAME RECORDS
+	ok "$1: the old raftsnap saves all groups" "$old" save --streams "$T/$1.tar"
+	ok "$1: the backup can be restored" restore_cluster "$T/$1.tar" "$1" 1
+	start_restored "$1" --wal-segment 1M
+	is "$1: the restored cluster has the keys and records" "$({
+		raftctl -s "$restored" get k && echo
+		raftctl -s "$restored" -g orders get item && echo
+		raftctl -s "$restored" -g events tail --all web
+	} | xargs)" "v 2 $2"
+	stop_restored
+}
+
+lab -n 1 -- --wal-segment 1M
+ok "group 1 reaches the current level" wait_for 30 has_level 1 14
+ok "the groups get their data" fill
+ok "the second group reaches the current level" wait_for 30 has_level orders 14
+ok "the stream group reaches its last level" wait_for 30 has_level events 13
+
+ok "the old raftsnap saves group 1" "$old" save "$T/first"
+ok "the snapshot is valid" raftsnap verify "$T/first"
+ok "the old raftsnap saves the key-value groups" "$old" save --all "$T/keys"
+is "the backup has the second group" \
+    "$(raftsnap -g orders export "$T/keys" | jq -r .value)" 2
+
+# raftsnap first replays the whole log of the stream, and then its snapshot.
+check_backup log one
+seq -f '%0999.0f' 3000 | raftctl -g events append scratch
+has_base() {
+	raftctl -g events compact && raftctl -g events status -j |
+	    jq_true '.first > 1'
+}
+raftctl -g events topic rm scratch
+raftctl -g events topic rm web
+ok "the stream group frees the start of its log" wait_for 60 has_base
+raftctl -g events append web two
+check_backup base two
+end
