@@ -507,6 +507,8 @@ handle_done_jobs(struct host *h)
 			repair_compact_done(h, j->from);
 		} else if (j->kind == JOB_ROLL) {
 			repair_roll_done(h, j);
+		} else if (j->kind == JOB_FIND_DELETED) {
+			repair_search_done(h, j);
 		} else if (j->kind == JOB_RETRY) {
 			pressure_retry_done(h, j);
 		} else if (j->kind == JOB_DROP_ARCHIVED) {

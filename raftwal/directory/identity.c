@@ -43,7 +43,7 @@
 #include "raftwal/file/bytes.h"
 #include "raftwal/file/crc32c.h"
 
-#define PATH "identity"
+#define PATH IDENTITY_PATH
 #define MAGIC "raftkid1"
 #define COPIES 2
 

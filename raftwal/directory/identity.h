@@ -20,6 +20,7 @@
 #include "raftctl/lib/base/errtext.h"
 #include "raftwal/file/disk.h"
 
+#define IDENTITY_PATH "identity"
 #define IDENTITY_ID_LEN 16
 #define IDENTITY_BLOCK_LEN 4096
 #define IDENTITY_FORMAT 1

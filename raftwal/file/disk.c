@@ -660,6 +660,17 @@ disk_read_failed(struct errtext *et, int error, const char *path)
 			  : "");
 }
 
+bool
+disk_is_missing(struct disk *d, const char *path)
+{
+	struct disk_file *f;
+	const int error = d->ops->open(d->ctx, path, DISK_READ, &f);
+
+	if (error == 0)
+		d->ops->close(d->ctx, f);
+	return error == -ENOENT;
+}
+
 int
 disk_read_file(struct disk *disk, const char *path, size_t len_max,
     uint8_t **data, size_t *len)

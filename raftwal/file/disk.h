@@ -157,6 +157,8 @@ int disk_shorten(struct disk *, const char *path, uint64_t max, uint64_t *left);
  * how to repair a bad sector.  Return `error`.
  */
 int disk_read_failed(struct errtext *, int error, const char *path);
+/* Return true if the file does not exist, and false after any other error. */
+bool disk_is_missing(struct disk *, const char *path);
 /* Read a whole file of at most len_max bytes.  The caller frees *data. */
 int disk_read_file(struct disk *, const char *path, size_t len_max,
     uint8_t **data, size_t *len);

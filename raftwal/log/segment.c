@@ -110,6 +110,13 @@ raise_segment_size(struct wal *w, uint64_t size)
 }
 
 static int
+prepare_create(struct wal *w)
+{
+	return w->disk.ops->open(w->disk.ctx, PREPARE_PATH,
+	    DISK_WRITE | DISK_CREATE | DISK_DIRECT, &w->next.file);
+}
+
+static int
 prepare_open(struct wal *w)
 {
 	int error = prepare_remove(w);
@@ -118,8 +125,10 @@ prepare_open(struct wal *w)
 		return error;
 	w->next.filled = 0;
 	w->next.size = choose_next_size(w);
-	error = w->disk.ops->open(w->disk.ctx, PREPARE_PATH,
-	    DISK_WRITE | DISK_CREATE | DISK_DIRECT, &w->next.file);
+	error = prepare_create(w);
+	/* The directory was deleted from outside, see wal_find_deleted(). */
+	if (error == -ENOENT && (error = disk_mkdir(&w->disk, "wal")) == 0)
+		error = prepare_create(w);
 	if (error < 0)
 		w->next.file = NULL;
 	return error;
@@ -534,7 +543,7 @@ segment_advance(struct wal *w, uint64_t room, bool small)
 	error = open_next(w, small, &f, &h, &size);
 	/* The next segment has no data yet, so a new file can replace it.  A
 	 * failed write or sync has set w->error, and is never repeated. */
-	if (is_damage(error) && w->error == 0) {
+	if ((is_damage(error) || error == -ENOENT) && w->error == 0) {
 		w->next_ready = false;
 		error = open_next(w, small, &f, &h, &size);
 	}

@@ -845,17 +845,6 @@ wal_unneeded(const struct wal *w)
 	return keep > w->number_first ? keep - w->number_first : 0;
 }
 
-static bool
-is_lost(const struct wal *w, const char *path)
-{
-	struct disk_file *f;
-	const int error = w->disk.ops->open(w->disk.ctx, path, DISK_READ, &f);
-
-	if (error == 0)
-		w->disk.ops->close(w->disk.ctx, f);
-	return error == -ENOENT;
-}
-
 int
 wal_compact(struct wal *w, uint64_t *dropped)
 {
@@ -880,7 +869,8 @@ wal_compact(struct wal *w, uint64_t *dropped)
 		error = k != NULL ? k->take(k->ctx, path) : -ENOENT;
 		/* The check of the archive finds the gap that a lost segment
 		 * leaves, and rebuilds the segment. */
-		if (error < 0 && k != NULL && k->keeps_all && !is_lost(w, path))
+		if (error < 0 && k != NULL && k->keeps_all &&
+		    !disk_is_missing(&w->disk, path))
 			return error;
 		if (error < 0)
 			error = ops->unlink(w->disk.ctx, path);
@@ -925,6 +915,30 @@ wal_roll(struct wal *w)
 	     n <= w->number + w->next_ready && error == 0; n++)
 		error = segment_repair_header(w, n);
 	return error;
+}
+
+/* Count up to the first missing segment.  The names come in ascending order. */
+static int
+skip_existing_cb(void *expected, const char *name)
+{
+	uint64_t number;
+
+	if (segment_name_parse(name, &number) &&
+	    number == *(uint64_t *)expected)
+		++*(uint64_t *)expected;
+	return 0;
+}
+
+uint64_t
+wal_find_deleted(const struct wal *w)
+{
+	uint64_t expected = w->number_first;
+	const int error =
+	    w->disk.ops->list(w->disk.ctx, "wal", skip_existing_cb, &expected);
+
+	if (error < 0 && error != -ENOENT)
+		return 0;
+	return expected <= w->number ? expected : 0;
 }
 
 uint64_t

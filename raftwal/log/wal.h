@@ -262,6 +262,12 @@ uint64_t wal_last_segment(const struct wal *);
  * from the new segment.
  */
 int wal_roll(struct wal *);
+/*
+ * Return the first segment that was deleted from outside, or 0 if none is found.
+ * wal_roll() then still works, or returns -ENOENT if the data directory itself
+ * was deleted.
+ */
+uint64_t wal_find_deleted(const struct wal *);
 
 /*
  * Copy entries [from..to] of a group to buf, as sealed records without gaps.

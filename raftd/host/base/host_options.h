@@ -91,6 +91,7 @@ struct host_options {
 	unsigned join_count;
 	/* highest feature level that this server allows; 0: FSM_LEVEL_FIRST */
 	uint64_t level_max;
+	uint64_t search_deleted_ns; /* how often to look for deleted files */
 	uint64_t priority; /* priority if the configuration sets none */
 	/* number of in-sync voters that writes require; 0: off */
 	uint64_t min_insync;

@@ -7,6 +7,9 @@
  * the damaged one.  A damaged snapshot is moved to quarantine/ and replaced by
  * a new one.  The log itself repairs damaged segment headers (wal_roll()).
  *
+ * Writes to a deleted file succeed, so a job regularly checks that the files
+ * exist.  A deleted segment or snapshot gets the same repair as a damaged one.
+ *
  * If the server stops before the repair is complete, it finds the damage at the
  * next startup.  The server then gets the lost entries from the other members
  * (snapshot_boot.c, raftwal(5)), takes a snapshot, and deletes the damaged
@@ -18,10 +21,12 @@
  * the entries that the state machine lacks, not the whole segment.
  */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "raftd/host/disk/repair_online.h"
 
+#include "raftd/host/log/log.h"
 #include "raftd/host/snapshots/snapshots.h"
 
 #define RETRY_NS UINT64_C(5000000000) /* time between two attempts */
@@ -32,6 +37,8 @@ repair_roll_done(struct host *h, const struct job *j)
 	struct online_repair *m = &h->disk_state.repair;
 
 	h->records.damage.rolling = false;
+	if (j->error == -ENOENT)
+		host_fail(h, 74, "the data directory was deleted");
 	if (j->error < 0) {
 		/* There is probably no space.  The next scrub finds the damage
 		 * again and restarts the repair. */
@@ -81,11 +88,40 @@ can_repair_planned(const struct host *h)
 	       !h->log.damaged;
 }
 
+static uint64_t
+next_search_ns(const struct host *h)
+{
+	const struct online_repair *m = &h->disk_state.repair;
+
+	return h->opt.search_deleted_ns == 0 || m->is_searching ||
+		       h->stopping || h->broken
+		   ? UINT64_MAX
+		   : m->search_ns;
+}
+
+static void
+search_deleted(struct host *h)
+{
+	struct online_repair *m = &h->disk_state.repair;
+	struct job *j;
+
+	m->search_ns = h->now.mono_ns + h->opt.search_deleted_ns;
+	if (h->log.jobs_out >= JOB_JOBS_MAX ||
+	    (j = host_new_job(h, JOB_FIND_DELETED)) == NULL)
+		return;
+	(void)snprintf(j->path, sizeof(j->path), "%s",
+	    h->records.count > 0 ? h->records.held[0].file.path : "");
+	m->is_searching = true;
+	host_submit_job(h, j);
+}
+
 void
 repair_turn(struct host *h)
 {
 	struct online_repair *m = &h->disk_state.repair;
 
+	if (h->now.mono_ns >= next_search_ns(h))
+		search_deleted(h);
 	if (h->records.damage.suspects_archive) {
 		h->records.damage.suspects_archive = false;
 		repair_archived(h, h->st.first, h->st.last);
@@ -104,23 +140,51 @@ uint64_t
 repair_deadline(const struct host *h)
 {
 	const struct online_repair *m = &h->disk_state.repair;
+	const uint64_t search_ns = next_search_ns(h);
 
-	if (can_repair_planned(h))
-		return m->next_ns;
 	/* can_cut_damage() only becomes true during a turn, so no deadline is
 	 * needed while it is false. */
-	return can_cut_damage(h) ? m->next_ns : UINT64_MAX;
+	if (!can_repair_planned(h) && !can_cut_damage(h))
+		return search_ns;
+	return m->next_ns < search_ns ? m->next_ns : search_ns;
 }
 
-static bool
-is_missing(struct disk *d, const char *path)
+static void
+drop_deleted_snapshots(struct host *h)
 {
-	struct disk_file *f;
-	int error = d->ops->open(d->ctx, path, DISK_READ, &f);
+	for (unsigned i = h->records.count; i > 0; i--) {
+		if (!disk_is_missing(h->disk, h->records.held[i - 1].file.path))
+			continue;
+		h->disk_state.repair.problems++;
+		snapshot_replace_lost(h, i - 1);
+	}
+}
 
-	if (error == 0)
-		d->ops->close(d->ctx, f);
-	return error == -ENOENT;
+void
+repair_search_done(struct host *h, const struct job *j)
+{
+	struct online_repair *m = &h->disk_state.repair;
+	struct damage *d = &h->records.damage;
+
+	m->is_searching = false;
+	if (h->broken)
+		return;
+	if (j->to != 0 && !d->identity_damaged) {
+		d->identity_damaged = true;
+		m->problems++;
+		host_log(h, HOST_ERROR,
+		    "event=rot file=identity group=%u problem=deleted",
+		    h->group_id);
+	}
+	if (j->last != 0)
+		drop_deleted_snapshots(h);
+	if (j->from == 0 || d->segment != 0)
+		return;
+	m->problems++;
+	host_log(h, HOST_ERROR,
+	    "event=rot segment=%llu group=%u problem=deleted",
+	    (unsigned long long)j->from, h->group_id);
+	repair_log(h);
 }
 
 /* Give up the snapshots that are damaged, and those whose file was deleted. */
@@ -131,12 +195,7 @@ drop_bad_snapshots(struct host *h, const struct scrub_result *r)
 		h->disk_state.repair.problems++;
 		snapshot_replace_damaged(h, r->snapshot[i]);
 	}
-	for (unsigned i = h->records.count; i > 0; i--) {
-		if (!is_missing(h->disk, h->records.held[i - 1].file.path))
-			continue;
-		h->disk_state.repair.problems++;
-		snapshot_replace_lost(h, i - 1);
-	}
+	drop_deleted_snapshots(h);
 }
 
 void
@@ -166,8 +225,10 @@ host_scrubbed(struct host *h, const struct scrub_result *r)
 	    "event=scrub bytes=%llu ms=%llu log=%s snapshots_damaged=%u "
 	    "result=\"%s\"",
 	    (unsigned long long)r->bytes, (unsigned long long)r->ms,
-	    r->log_damaged ? "damaged" : "whole", r->snapshots,
-	    strerror(-r->error));
+	    r->log_damaged ? "damaged"
+	    : r->error < 0 ? "unknown"
+			   : "whole",
+	    r->snapshots, strerror(-r->error));
 	if (h->broken)
 		return;
 	drop_bad_snapshots(h, r);

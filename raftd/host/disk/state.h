@@ -25,6 +25,8 @@ struct online_repair {
 	/* the new snapshot must contain the entries up to this index */
 	uint64_t snapshot_min;
 	uint64_t next_ns;
+	bool is_searching;  /* a job looks for deleted files */
+	uint64_t search_ns; /* time of the next search */
 	/* number of scrubs, and of the problems that they found */
 	uint64_t scrubs, problems;
 };

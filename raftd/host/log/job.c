@@ -7,6 +7,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "raftwal/directory/identity.h"
+
 /* Maximum number of pieces in one batch, enough for all queued jobs. */
 #define PIECES_MAX (JOB_JOBS_MAX * JOB_PIECES_MAX)
 #define BATCH_BYTES_MAX JOB_WRITE_MAX /* limits the log's batch buffer */
@@ -295,6 +297,14 @@ job_drop_archived(struct job *j)
 }
 
 static void
+job_find_deleted(struct wal *wal, struct job *j)
+{
+	j->from = wal_find_deleted(wal);
+	j->to = disk_is_missing(j->disk, IDENTITY_PATH);
+	j->last = j->path[0] != '\0' && disk_is_missing(j->disk, j->path);
+}
+
+static void
 run_other_job(struct wal *wal, struct job *j, int error)
 {
 	/* A write that failed for lack of space does not prevent jobs of other
@@ -321,6 +331,9 @@ run_other_job(struct wal *wal, struct job *j, int error)
 	case JOB_ROLL:
 		j->error = error < 0 ? error : wal_roll(wal);
 		j->last = wal_last_segment(wal);
+		return;
+	case JOB_FIND_DELETED:
+		job_find_deleted(wal, j);
 		return;
 	case JOB_RETRY:
 		j->error = error < 0 ? error : job_retry(wal, j);

@@ -63,6 +63,10 @@ enum job_kind {
 	 * up to which the result is complete, see index_reader_read(). */
 	JOB_READ_KEY,
 	JOB_STORE_INDEX, /* store the index `into` of a complete segment */
+	/* Look for deleted files.  Set `from` to the first missing segment or
+	 * to 0, `to` to nonzero if the identity is missing, and `last` to
+	 * nonzero if the snapshot `path` is missing.  `path` can be empty. */
+	JOB_FIND_DELETED,
 };
 
 struct job {
