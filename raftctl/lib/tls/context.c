@@ -173,7 +173,6 @@ context_new(const struct tls_files *f, SSL_CTX **out, struct errtext *et)
 	(void)SSL_CTX_set_num_tickets(ctx, 0);
 	(void)SSL_CTX_set_options(
 	    ctx, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
-	(void)SSL_CTX_set_mode(ctx, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
 	SSL_CTX_set_default_read_buffer_len(ctx, READ_BUFFER_LEN);
 	prefer_fast_curve(ctx);
 	prefer_fast_cipher(ctx);

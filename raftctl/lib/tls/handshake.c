@@ -218,9 +218,7 @@ handshake_step(struct tls_conn *c)
 	c->read_len_max = SIZE_MAX;
 	error = SSL_get_error(c->ssl, SSL_do_handshake(c->ssl));
 	if (error == SSL_ERROR_NONE) {
-		/* Reading ahead any earlier would take the first data from the
-		 * socket, and no event would announce that data. */
-		SSL_set_read_ahead(c->ssl, 1);
+		transfer_begin(c);
 		return TLS_DONE;
 	}
 	if (error == SSL_ERROR_WANT_READ && !c->has_ended)

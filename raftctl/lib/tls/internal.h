@@ -42,7 +42,13 @@ struct tls_conn {
 	bool is_broken;		   /* OpenSSL has reported a fatal error */
 	bool has_more_output;	   /* another record follows at once */
 	int read_error, write_error;
-	size_t read_len_max; /* bytes that OpenSSL may take from the socket */
+	size_t read_len_max;   /* bytes that OpenSSL may take from the socket */
+	size_t record_len_max; /* bytes of data in a record that we send */
+	/* Encrypted bytes that the socket has not taken.  The first
+	 * record_rest_len of them finish a record with uncounted_len bytes of
+	 * the caller's data.  All others are messages of TLS itself. */
+	uint8_t *unsent;
+	size_t unsent_len, record_rest_len, uncounted_len;
 	/* why the peer's certificate was refused, see authority.c; later the
 	 * result of tls_refusal(), or "" */
 	char refusal[TLS_REASON_MAX];
@@ -102,6 +108,8 @@ bool handshake_name(const struct tls_conn *, char name[TLS_NAME_MAX]);
 /* transfer.c */
 /* Connect the SSL object to the socket.  Return false if out of memory. */
 bool transfer_init(struct tls_conn *);
+/* Prepare for data, after the handshake. */
+void transfer_begin(struct tls_conn *);
 ssize_t transfer_read(struct tls_conn *, void *, size_t room);
 ssize_t transfer_writev(struct tls_conn *, const struct iovec *, int count);
 bool transfer_end_output(struct tls_conn *);

@@ -5,10 +5,17 @@
  * error and the end of the input as "try again", and keep the real cause in the
  * connection.  A failure in one direction therefore leaves the other direction
  * usable, as with TCP.
+ *
+ * After the handshake, OpenSSL never has to repeat a write: the connection keeps
+ * the bytes that the socket does not take.  OpenSSL would otherwise finish a
+ * record at a time of its own choice, and fail if it must answer the peer in
+ * the middle of a record.  Only transfer_writev() finishes a record with data,
+ * and counts it in the same call.
  */
 #include <errno.h>
 #include <openssl/err.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -20,6 +27,11 @@
  * they are idle.  All others allocate them for each message.
  */
 #define KEEPING_FD_MAX 128
+/*
+ * One record, and the answers to hundreds of key updates.  Writing fails if a
+ * peer asks for more of them without reading.
+ */
+#define UNSENT_LEN_MAX (2 * RECORD_LEN_MAX)
 
 /* ---- the socket ---------------------------------------------------------- */
 
@@ -51,22 +63,71 @@ receive_cb(BIO *bio, char *data, size_t room, size_t *len)
 	return 0;
 }
 
+/* Return the number of bytes that the socket has taken. */
+static size_t
+send_bytes(struct tls_conn *c, const void *data, size_t len)
+{
+	ssize_t n;
+
+	if (c->write_error != 0)
+		return 0;
+	n = send(c->fd, data, len,
+	    MSG_NOSIGNAL | (c->has_more_output ? MSG_MORE : 0));
+	if (n < 0 && errno != EAGAIN && errno != EINTR)
+		c->write_error = errno;
+	return n < 0 ? 0 : (size_t)n;
+}
+
+static void
+send_unsent(struct tls_conn *c)
+{
+	const size_t n = send_bytes(c, c->unsent, c->unsent_len);
+
+	c->record_rest_len -= n < c->record_rest_len ? n : c->record_rest_len;
+	c->unsent_len -= n;
+	if (c->unsent_len == 0) {
+		free(c->unsent);
+		c->unsent = NULL;
+	} else if (n > 0) {
+		memmove(c->unsent, c->unsent + n, c->unsent_len);
+	}
+}
+
+static void
+keep_unsent(struct tls_conn *c, const char *data, size_t len)
+{
+	uint8_t *all = len <= UNSENT_LEN_MAX - c->unsent_len
+			   ? realloc(c->unsent, c->unsent_len + len)
+			   : NULL;
+
+	if (all == NULL) {
+		c->write_error = ENOBUFS;
+		return;
+	}
+	memcpy(all + c->unsent_len, data, len);
+	c->unsent = all;
+	c->unsent_len += len;
+}
+
 static int
-send_cb(BIO *bio, const char *data, size_t len, size_t *sent)
+send_cb(BIO *bio, const char *data, size_t len, size_t *taken)
 {
 	struct tls_conn *c = BIO_get_data(bio);
-	ssize_t n = send(c->fd, data, len,
-	    MSG_NOSIGNAL | (c->has_more_output ? MSG_MORE : 0));
+	size_t sent;
 
-	BIO_clear_retry_flags(bio);
-	if (n >= 0) {
-		*sent = (size_t)n;
-		return 1;
+	if (c->unsent_len > 0 && c->uncounted_len == 0)
+		send_unsent(c);
+	sent = c->unsent_len == 0 ? send_bytes(c, data, len) : 0;
+	if (sent < len && c->is_open) {
+		if (c->write_error == 0)
+			keep_unsent(c, data + sent, len - sent);
+		sent = len;
 	}
-	if (errno != EAGAIN && errno != EINTR)
-		c->write_error = errno;
-	BIO_set_retry_write(bio);
-	return 0;
+	BIO_clear_retry_flags(bio);
+	if (sent == 0)
+		BIO_set_retry_write(bio);
+	*taken = sent;
+	return sent > 0;
 }
 
 static long
@@ -104,6 +165,23 @@ transfer_init(struct tls_conn *c)
 	if (c->fd >= KEEPING_FD_MAX)
 		(void)SSL_set_mode(c->ssl, SSL_MODE_RELEASE_BUFFERS);
 	return true;
+}
+
+void
+transfer_begin(struct tls_conn *c)
+{
+	const unsigned code =
+	    SSL_SESSION_get_max_fragment_length(SSL_get0_session(c->ssl));
+
+	/* RFC 6066, 4: a client can ask for shorter records.  OpenSSL must not
+	 * split our records, because a part would arrive without its count. */
+	c->record_len_max = code >= TLSEXT_max_fragment_length_512 &&
+				    code <= TLSEXT_max_fragment_length_4096
+				? (size_t)256 << code
+				: RECORD_LEN_MAX;
+	/* Reading ahead any earlier would take the first data from the socket,
+	 * and no event would announce that data. */
+	SSL_set_read_ahead(c->ssl, 1);
 }
 
 static ssize_t
@@ -148,7 +226,7 @@ check_read_failure(struct tls_conn *c)
 {
 	int error = SSL_get_error(c->ssl, 0);
 
-	if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE)
+	if (error == SSL_ERROR_WANT_READ)
 		return;
 	c->has_ended = true;
 	if (error == SSL_ERROR_ZERO_RETURN)
@@ -230,16 +308,16 @@ take_bytes(struct pieces *p, size_t room, const uint8_t **data)
  * in `joined`, because each record costs a system call.
  */
 static size_t
-take_record(
-    struct pieces *p, uint8_t joined[RECORD_LEN_MAX], const uint8_t **data)
+take_record(struct pieces *p, size_t room, uint8_t joined[RECORD_LEN_MAX],
+    const uint8_t **data)
 {
-	size_t len = take_bytes(p, RECORD_LEN_MAX, data), more;
+	size_t len = take_bytes(p, room, data), more;
 
-	if (len == RECORD_LEN_MAX || p->at == p->end)
+	if (len == room || p->at == p->end)
 		return len;
 	memcpy(joined, *data, len);
-	while (len < RECORD_LEN_MAX && p->at < p->end) {
-		more = take_bytes(p, RECORD_LEN_MAX - len, data);
+	while (len < room && p->at < p->end) {
+		more = take_bytes(p, room - len, data);
 		memcpy(joined + len, *data, more);
 		len += more;
 	}
@@ -248,34 +326,65 @@ take_record(
 }
 
 /*
- * Count only whole records as written.  OpenSSL keeps the rest of a record that
- * the socket has not taken, and sends it when the caller repeats these bytes.
+ * Continue the record that the last call has left unfinished, and skip its data
+ * in the vector.  Return the length of this data once the record is complete,
+ * else 0.
  */
+static size_t
+finish_record(struct tls_conn *c, struct pieces *p)
+{
+	const uint8_t *data;
+	size_t len = 0;
+
+	while (len < c->uncounted_len && p->at < p->end)
+		len += take_bytes(p, c->uncounted_len - len, &data);
+	if (len < c->uncounted_len) {
+		c->write_error = EINVAL;
+		return 0;
+	}
+	c->has_more_output = p->at < p->end;
+	send_unsent(c);
+	if (c->record_rest_len > 0)
+		return 0;
+	c->uncounted_len = 0;
+	return len;
+}
+
+/* Return `len` if the socket has taken the whole record, else 0. */
+static size_t
+write_record(struct tls_conn *c, const uint8_t *data, size_t len)
+{
+	if (SSL_write_ex(c->ssl, data, len, &len) != 1) {
+		c->write_error = EPIPE;
+		ERR_clear_error();
+	}
+	if (c->write_error != 0)
+		return 0;
+	if (c->unsent_len == 0)
+		return len;
+	c->uncounted_len = len;
+	c->record_rest_len = c->unsent_len;
+	return 0;
+}
+
+/* Count only whole records, because the peer cannot decrypt a part of one. */
 ssize_t
 transfer_writev(struct tls_conn *c, const struct iovec *piece, int count)
 {
 	struct pieces p = {piece, piece + count, 0};
 	uint8_t joined[RECORD_LEN_MAX];
 	const uint8_t *data;
-	size_t total = 0, len;
+	size_t total, len;
 
 	if (!c->is_open)
 		return fail(ENOTCONN);
 	if (c->is_broken)
 		return fail(EPIPE);
-	clear_errors();
-	while (p.at < p.end && c->write_error == 0) {
-		len = take_record(&p, joined, &data);
+	total = c->uncounted_len > 0 ? finish_record(c, &p) : 0;
+	while (p.at < p.end && c->write_error == 0 && c->uncounted_len == 0) {
+		len = take_record(&p, c->record_len_max, joined, &data);
 		c->has_more_output = p.at < p.end;
-		if (SSL_write_ex(c->ssl, data, len, &len) == 1) {
-			total += len;
-			continue;
-		}
-		if (SSL_get_error(c->ssl, 0) != SSL_ERROR_WANT_WRITE) {
-			c->write_error = EPIPE;
-			ERR_clear_error();
-		}
-		break;
+		total += write_record(c, data, len);
 	}
 	c->has_more_output = false;
 	if (total > 0)

@@ -24,6 +24,7 @@ free_conn(struct tls_conn *c)
 {
 	SSL_free(c->ssl);
 	(void)close(c->fd);
+	free(c->unsent);
 	free(c);
 }
 

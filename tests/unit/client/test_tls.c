@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/program/module.h"
+#include "raftctl/lib/tls/internal.h"
 #include "raftctl/lib/tls/issue.h"
 #include "raftctl/lib/tls/tls_module.h"
 #include "raftctl/lib/wire/frame.h"
@@ -367,6 +368,149 @@ START_TEST(test_close_with_unread_input_delivers_the_output)
 }
 END_TEST
 
+/*
+ * Return a socket that holds the server's output, so that the test alone
+ * decides when there is room.  forward() passes the output on.
+ */
+static int
+divert_output(int *real)
+{
+	int pair[2], small = 1;
+
+	*real = dup(server.fd);
+	ck_assert_int_eq(
+	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
+	setsockopt(pair[0], SOL_SOCKET, SO_SNDBUF, &small, sizeof(small));
+	ck_assert_int_eq(dup2(pair[0], server.fd), server.fd);
+	close(pair[0]);
+	return pair[1];
+}
+
+static void
+forward(int from, int to)
+{
+	uint8_t data[TLS_ROOM_MIN];
+	ssize_t n = read(from, data, sizeof(data));
+
+	if (n > 0)
+		ck_assert_int_eq(write(to, data, (size_t)n), n);
+}
+
+/* Write small records until the socket is full, and return the count. */
+static size_t
+fill_with_records(size_t len)
+{
+	size_t sent = 0;
+	ssize_t n;
+
+	while ((n = tls_write(server.conn, want + sent, len)) > 0)
+		sent += (size_t)n;
+	ck_assert_int_eq(errno, EAGAIN);
+	return sent;
+}
+
+enum after_full { LONGER_WRITE, SHORTER_WRITE, NO_WRITE, SHORT_RECORDS };
+
+/* A client relies on this when it reports a request as not sent. */
+START_TEST(test_peer_gets_only_the_counted_bytes)
+{
+	int real, held;
+	size_t sent;
+	ssize_t n;
+
+	set_up(false);
+	if (_i == SHORT_RECORDS)
+		SSL_CTX_set_tlsext_max_fragment_length(
+		    client.tls->ctx, TLSEXT_max_fragment_length_512);
+	start_server();
+	start_client(NULL);
+	finish_client();
+	ck_assert_int_eq(finish_server(), TLS_DONE);
+	held = divert_output(&real);
+	sent = fill_with_records(_i == SHORT_RECORDS ? 16000 : 100);
+	forward(held, real);
+	if (_i == LONGER_WRITE) {
+		n = tls_write(server.conn, want + sent, 16000);
+		sent += n > 0 ? (size_t)n : 0;
+	} else if (_i == SHORTER_WRITE) {
+		ck_assert_int_eq(tls_write(server.conn, want + sent, 99), -1);
+		ck_assert_int_eq(errno, EINVAL);
+	}
+	forward(held, real);
+	close_side(&server);
+	forward(held, real);
+	close(held);
+	close(real);
+	receive_until_end(&client, sent);
+}
+END_TEST
+
+/* Ask for new keys, and let the server read up to the data that follows. */
+static void
+update_keys(int count)
+{
+	for (int i = 0; i < count; i++) {
+		ck_assert_int_eq(
+		    SSL_key_update(client.conn->ssl, SSL_KEY_UPDATE_REQUESTED),
+		    1);
+		ck_assert_int_eq(SSL_do_handshake(client.conn->ssl), 1);
+	}
+	ck_assert_int_eq(tls_write(client.conn, want, 10), 10);
+	got_len = 0;
+	receive_exactly(&server, 10);
+	got_len = 0;
+}
+
+/* Write until the server keeps a part of a record. */
+static size_t
+block_output(void)
+{
+	int small = 40000;
+
+	establish();
+	setsockopt(server.fd, SOL_SOCKET, SO_SNDBUF, &small, sizeof(small));
+	return fill(&server, 0, DATA_LEN);
+}
+
+START_TEST(test_key_updates_do_not_disturb_blocked_output)
+{
+	size_t sent = block_output();
+
+	ck_assert_uint_lt(sent, DATA_LEN);
+	update_keys(4);
+	for (int i = 0; i < ROUNDS_MAX && got_len < DATA_LEN; i++) {
+		receive_exactly(&client, sent);
+		sent = fill(&server, sent, DATA_LEN);
+	}
+	ck_assert_uint_eq(got_len, DATA_LEN);
+}
+END_TEST
+
+START_TEST(test_key_updates_send_no_uncounted_bytes)
+{
+	size_t sent = block_output();
+
+	receive_exactly(&client, sent);
+	update_keys(4);
+	close_side(&server);
+	got_len = sent;
+	memcpy(got, want, sent);
+	receive_until_end(&client, sent);
+}
+END_TEST
+
+START_TEST(test_unread_key_updates_are_limited)
+{
+	size_t sent = block_output();
+
+	for (int i = 0; i < 30; i++)
+		update_keys(100);
+	ck_assert_int_eq(
+	    tls_write(server.conn, want + sent, DATA_LEN - sent), -1);
+	ck_assert_int_eq(errno, ENOBUFS);
+}
+END_TEST
+
 START_TEST(test_changed_record_is_an_error)
 {
 	static const uint8_t forged[5 + 32] = {23, 3, 3, 0, 32};
@@ -548,6 +692,11 @@ suite(void)
 	tcase_add_loop_test(t, test_half_closed_client_gets_its_answer, 0, 2);
 	tcase_add_test(t, test_end_of_tls_alone_raises_an_event);
 	tcase_add_test(t, test_close_with_unread_input_delivers_the_output);
+	tcase_add_loop_test(
+	    t, test_peer_gets_only_the_counted_bytes, 0, SHORT_RECORDS + 1);
+	tcase_add_test(t, test_key_updates_do_not_disturb_blocked_output);
+	tcase_add_test(t, test_key_updates_send_no_uncounted_bytes);
+	tcase_add_test(t, test_unread_key_updates_are_limited);
 	tcase_add_test(t, test_changed_record_is_an_error);
 	tcase_add_test(t, test_small_frame_buffer_grows_enough);
 	tcase_add_test(t, test_handshake_needs_no_turn_of_the_loop);
