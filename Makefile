@@ -369,8 +369,9 @@ SIM_WRAPPED = child_start child_wait connect fdatasync fsync getrandom \
 	nanosleep poll sigaction time
 $(B)/tests/sim/sim: private TEST_LIBS += $(SIM_WRAPPED:%=-Wl,--wrap=%) \
 	$(LIBS_raftctl)
-$(B)/tests/unit/test_tls: $(call obj_of,$(TLS_SOURCES))
-$(B)/tests/unit/test_tls: private TEST_LIBS += $(LIBS_tls)
+TLS_UNITS = $(addprefix $(B)/tests/unit/,test_tls test_revocation)
+$(TLS_UNITS): $(call obj_of,$(TLS_SOURCES))
+$(TLS_UNITS): private TEST_LIBS += $(LIBS_tls)
 # Instrumented code compiles slowly, so omit the layers that no fuzzer calls.
 UNFUZZED = faults faults/% loadgen loadgen/load raftd/operator raftwal/tool \
 	$(PUBLIC)
