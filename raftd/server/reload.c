@@ -84,7 +84,7 @@ reload_set_limits(struct server *s)
 
 /*
  * Create the TLS context, or read its files again.  Existing connections keep
- * using the old certificates.
+ * using the old certificates, unless these are revoked.
  */
 static int
 load_tls(const struct tls_files *f, struct tls **tls, struct errtext *et)

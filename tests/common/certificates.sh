@@ -12,6 +12,8 @@
 #		may exceed the usual limit of 64 characters
 #	below AUTHORITY NAME
 #		create an intermediate CA
+#	revocations AUTHORITY [NAME...]
+#		print a list that revokes these certificates
 
 authority() {
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 \
@@ -38,3 +40,14 @@ titled() {
 below() {
 	signed "$1" "$2" basicConstraints=critical,CA:TRUE
 }
+revocations() (
+	printf '%s\n' '[ca]' 'default_ca = own' '[own]' 'database = index.txt' \
+	    'default_md = sha256' 'default_crl_days = 1' "certificate = $1.pem" \
+	    "private_key = $1.key" >list.cnf
+	: >index.txt
+	shift
+	for name; do
+		openssl ca -config list.cnf -revoke "$name.pem" >&2 || exit
+	done
+	openssl ca -config list.cnf -gencrl
+)

@@ -8,6 +8,7 @@
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 #include <pthread.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "raftctl/lib/tls/certificate.h"
@@ -117,6 +118,212 @@ has_common_authority(const STACK_OF(X509) * some, const STACK_OF(X509) * others,
 	return false;
 }
 
+/* ---- revocation ---------------------------------------------------------- */
+
+/*
+ * The revocation lists of a file of authorities.  OpenSSL's own check does not
+ * fit: it stops at the first trusted authority, uses only one list of each
+ * issuer, and needs a current list for every certificate.  The lists need no
+ * valid signature, because their file is trusted.
+ */
+struct revocations {
+	STACK_OF(X509_CRL) * lists;
+	STACK_OF(X509) * authorities; /* all of the file */
+	STACK_OF(X509) * revoked;     /* those that are not trusted any more */
+};
+
+static bool
+names_other_key(const X509_CRL *list, X509 *x)
+{
+	const ASN1_OCTET_STRING *id = X509_get0_authority_key_id(x);
+	AUTHORITY_KEYID *signer = X509_CRL_get_ext_d2i(
+	    list, NID_authority_key_identifier, NULL, NULL);
+	bool is_other = id != NULL && signer != NULL && signer->keyid != NULL &&
+			ASN1_OCTET_STRING_cmp(id, signer->keyid) != 0;
+
+	AUTHORITY_KEYID_free(signer);
+	return is_other;
+}
+
+/*
+ * Return true if the list is from the issuer of `x`.  Another authority can
+ * have the same name and use the same serial numbers.  If neither key
+ * identifiers nor signatures tell them apart, the name decides.
+ */
+static bool
+is_from_issuer(const struct revocations *r, X509_CRL *list, X509 *x)
+{
+	const X509_NAME *name = X509_CRL_get_issuer(list);
+
+	if (X509_NAME_cmp(name, X509_get_issuer_name(x)) != 0)
+		return false;
+	for (int i = 0; i < sk_X509_num(r->authorities); i++) {
+		const X509 *k = sk_X509_value(r->authorities, i);
+
+		if (X509_NAME_cmp(name, X509_get_subject_name(k)) == 0 &&
+		    X509_CRL_verify(list, X509_get0_pubkey(k)) == 1)
+			return X509_verify(x, X509_get0_pubkey(k)) == 1;
+	}
+	return !names_other_key(list, x);
+}
+
+/* Return the reason code of the entry for `x`, or CRL_REASON_NONE. */
+static long
+find_reason(X509_CRL *list, X509 *x)
+{
+	long reason = CRL_REASON_UNSPECIFIED;
+	X509_REVOKED *entry;
+	ASN1_ENUMERATED *code;
+
+	if (X509_CRL_get0_by_cert(list, &entry, x) == 0)
+		return CRL_REASON_NONE;
+	code = X509_REVOKED_get_ext_d2i(entry, NID_crl_reason, NULL, NULL);
+	if (code != NULL && ASN1_ENUMERATED_get(code) > 0)
+		reason = ASN1_ENUMERATED_get(code);
+	ASN1_ENUMERATED_free(code);
+	return reason;
+}
+
+/* Return the value of an extension of the list, or NULL. */
+static const ASN1_OCTET_STRING *
+find_extension(const X509_CRL *list, int nid)
+{
+	const int at = X509_CRL_get_ext_by_NID(list, nid, -1);
+
+	return at < 0 ? NULL
+		      : X509_EXTENSION_get_data(X509_CRL_get_ext(list, at));
+}
+
+/* Return true if `list` is complete for the certificates that `old` covers. */
+static bool
+is_complete_for(const X509_CRL *list, const X509_CRL *old)
+{
+	const ASN1_OCTET_STRING *scope =
+	    find_extension(list, NID_issuing_distribution_point);
+	const ASN1_OCTET_STRING *old_scope =
+	    find_extension(old, NID_issuing_distribution_point);
+
+	return find_extension(list, NID_delta_crl) == NULL &&
+	       (scope == NULL ||
+		   (old_scope != NULL &&
+		       ASN1_OCTET_STRING_cmp(scope, old_scope) == 0));
+}
+
+/* RFC 5280, 5.3.1: a later list can end a hold, but no other revocation. */
+static bool
+has_hold_ended(const struct revocations *r, const X509_CRL *hold, X509 *x)
+{
+	for (int i = 0; i < sk_X509_CRL_num(r->lists); i++) {
+		X509_CRL *list = sk_X509_CRL_value(r->lists, i);
+		const long reason = find_reason(list, x);
+
+		if (ASN1_TIME_compare(X509_CRL_get0_lastUpdate(list),
+			X509_CRL_get0_lastUpdate(hold)) == 1 &&
+		    (reason == CRL_REASON_REMOVE_FROM_CRL ||
+			(reason == CRL_REASON_NONE &&
+			    is_complete_for(list, hold))) &&
+		    is_from_issuer(r, list, x))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Return true if any list revokes `x`.  Ignore the dates of the lists: if an
+ * expired list were an error, renewing it too late would disconnect all
+ * servers.
+ */
+static bool
+is_listed(const struct revocations *r, X509 *x)
+{
+	for (int i = 0; i < sk_X509_CRL_num(r->lists); i++) {
+		X509_CRL *list = sk_X509_CRL_value(r->lists, i);
+		const long reason = find_reason(list, x);
+
+		if (reason != CRL_REASON_NONE &&
+		    reason != CRL_REASON_REMOVE_FROM_CRL &&
+		    is_from_issuer(r, list, x) &&
+		    (reason != CRL_REASON_CERTIFICATE_HOLD ||
+			!has_hold_ended(r, list, x)))
+			return true;
+	}
+	return false;
+}
+
+static bool
+is_revoked(const struct revocations *r, X509 *x)
+{
+	bool found;
+
+	/* A signature of another authority is no error of the connection. */
+	(void)ERR_set_mark();
+	found = is_listed(r, x) || has_authority(r->revoked, x) ||
+		find_issuer(r->revoked, x) != NULL;
+	(void)ERR_pop_to_mark();
+	return found;
+}
+
+/*
+ * Collect the revoked authorities and all that descend from them.  A peer's
+ * chain ends at the lowest authority of the file, so it does not show the
+ * others.  Return false if out of memory.
+ */
+static bool
+find_revoked_authorities(struct revocations *r)
+{
+	int count;
+
+	do {
+		count = sk_X509_num(r->revoked);
+		for (int i = 0; i < sk_X509_num(r->authorities); i++) {
+			X509 *x = sk_X509_value(r->authorities, i);
+
+			if (!has_authority(r->revoked, x) && is_revoked(r, x) &&
+			    X509_add_cert(
+				r->revoked, x, X509_ADD_FLAG_NO_DUP) != 1)
+				return false;
+		}
+	} while (sk_X509_num(r->revoked) > count);
+	return true;
+}
+
+/* Borrow the objects of the store.  Return false if out of memory. */
+static bool
+init_revocations(struct revocations *r, X509_STORE *store)
+{
+	STACK_OF(X509_OBJECT) *all = X509_STORE_get0_objects(store);
+
+	r->lists = sk_X509_CRL_new_null();
+	r->authorities = sk_X509_new_null();
+	r->revoked = sk_X509_new_null();
+	if (r->lists == NULL || r->authorities == NULL || r->revoked == NULL)
+		return false;
+	for (int i = 0; i < sk_X509_OBJECT_num(all); i++) {
+		const X509_OBJECT *object = sk_X509_OBJECT_value(all, i);
+		X509_CRL *list = X509_OBJECT_get0_X509_CRL(object);
+		X509 *x = X509_OBJECT_get0_X509(object);
+
+		if ((x != NULL && sk_X509_push(r->authorities, x) <= 0) ||
+		    (list != NULL && sk_X509_CRL_push(r->lists, list) <= 0))
+			return false;
+		/* The first search would sort, while another thread searches. */
+		if (list != NULL)
+			sk_X509_REVOKED_sort(X509_CRL_get_REVOKED(list));
+	}
+	return find_revoked_authorities(r);
+}
+
+static void
+free_revocations(struct revocations *r)
+{
+	if (r == NULL)
+		return;
+	sk_X509_CRL_free(r->lists);
+	sk_X509_free(r->authorities);
+	sk_X509_free(r->revoked);
+	free(r);
+}
+
 /* ---- verification ------------------------------------------------------ */
 
 /*
@@ -124,6 +331,7 @@ has_common_authority(const STACK_OF(X509) * some, const STACK_OF(X509) * others,
  * authorities to refuse, from tls_files.strangers.
  */
 static int strangers_at = -1;
+static int revocations_at = -1; /* the same for its struct revocations */
 
 static void
 free_foreign_cb(
@@ -138,31 +346,70 @@ free_foreign_cb(
 }
 
 static void
+free_revocations_cb(
+    void *parent, void *r, CRYPTO_EX_DATA *ad, int at, long l, void *arg)
+{
+	(void)parent;
+	(void)ad;
+	(void)at;
+	(void)l;
+	(void)arg;
+	free_revocations(r);
+}
+
+static void
 init_context_index(void)
 {
+	revocations_at =
+	    SSL_CTX_get_ex_new_index(0, NULL, NULL, NULL, free_revocations_cb);
 	strangers_at =
 	    SSL_CTX_get_ex_new_index(0, NULL, NULL, NULL, free_foreign_cb);
 }
 
 /*
- * Return true if the error only means that there is no current revocation list.
- * The caller ignores such an error, because revocation lists are optional and
- * remain in use after they expire.  If an expired list were an error, renewing
- * the list too late would disconnect all servers.
+ * Like find_issuer(), but check no signature, because a reload calls this for
+ * each connection.  After a wrong guess, a peer only has to connect again.
  */
-static bool
-is_about_missing_list(int error)
+static X509 *
+guess_issuer(const STACK_OF(X509) * known, X509 *x)
 {
-	return error == X509_V_ERR_UNABLE_TO_GET_CRL ||
-	       error == X509_V_ERR_CRL_HAS_EXPIRED ||
-	       error == X509_V_ERR_CRL_NOT_YET_VALID;
+	for (int i = 0; i < sk_X509_num(known); i++) {
+		X509 *k = sk_X509_value(known, i);
+
+		if (!is_same_authority(k, x) &&
+		    X509_check_issued(k, x) == X509_V_OK)
+			return k;
+	}
+	return NULL;
+}
+
+/* Continue the chain with the old file, because the new one may lack a CA. */
+bool
+authority_revokes(const SSL_CTX *ctx, const SSL *ssl)
+{
+	const struct revocations *r = SSL_CTX_get_ex_data(ctx, revocations_at);
+	const struct revocations *old =
+	    SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), revocations_at);
+	const STACK_OF(X509) *chain = SSL_get0_verified_chain(ssl);
+	const int count = sk_X509_num(chain);
+	X509 *x = NULL;
+
+	if (count <= 0 || sk_X509_CRL_num(r->lists) == 0)
+		return false;
+	for (int i = 0; i < count + CHAIN_MAX; i++) {
+		x = i < count ? sk_X509_value(chain, i)
+			      : guess_issuer(old->authorities, x);
+		if (x == NULL || is_revoked(r, x))
+			return x != NULL;
+	}
+	return false;
 }
 
 /*
- * Refuse a peer whose certificate chain contains an authority from
- * tls_files.strangers.  OpenSSL calls this function for each certificate in the
- * chain.  The check in refuse_foreign() is not enough, because the local files
- * may lack intermediate certificates.  Without those certificates,
+ * Refuse a peer whose chain contains a revoked certificate, or an authority
+ * from tls_files.strangers.  OpenSSL calls this function for each certificate
+ * in the chain.  The check in refuse_foreign() is not enough, because the local
+ * files may lack intermediate certificates.  Without those certificates,
  * refuse_foreign() cannot see that a refused authority descends from a trusted
  * authority.
  *
@@ -176,12 +423,13 @@ verify_cb(int is_good, X509_STORE_CTX *store)
 	    store, SSL_get_ex_data_X509_STORE_CTX_idx());
 	const STACK_OF(X509) *strangers =
 	    SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), strangers_at);
+	const struct revocations *r =
+	    SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), revocations_at);
 	X509 *x = X509_STORE_CTX_get_current_cert(store);
 
-	if (is_good == 0 &&
-	    is_about_missing_list(X509_STORE_CTX_get_error(store))) {
-		X509_STORE_CTX_set_error(store, X509_V_OK);
-		is_good = 1;
+	if (is_good != 0 && is_revoked(r, x)) {
+		X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
+		is_good = 0;
 	}
 	if (is_good != 0 && has_authority(strangers, x)) {
 		X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
@@ -233,15 +481,14 @@ refuse_foreign(SSL_CTX *ctx, const struct tls_files *f, struct errtext *et)
 }
 
 static bool
-has_revocations(SSL_CTX *ctx)
+use_revocations(SSL_CTX *ctx)
 {
-	STACK_OF(X509_OBJECT) *all =
-	    X509_STORE_get0_objects(SSL_CTX_get_cert_store(ctx));
+	struct revocations *r = calloc(1, sizeof(*r));
 
-	for (int i = 0; i < sk_X509_OBJECT_num(all); i++)
-		if (X509_OBJECT_get_type(sk_X509_OBJECT_value(all, i)) ==
-		    X509_LU_CRL)
-			return true;
+	if (r != NULL && init_revocations(r, SSL_CTX_get_cert_store(ctx)) &&
+	    SSL_CTX_set_ex_data(ctx, revocations_at, r) == 1)
+		return true;
+	free_revocations(r);
 	return false;
 }
 
@@ -269,7 +516,6 @@ int
 authority_use(SSL_CTX *ctx, const struct tls_files *f, struct errtext *et)
 {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
-	unsigned long flags = X509_V_FLAG_PARTIAL_CHAIN;
 	STACK_OF(X509_NAME) * names;
 
 	(void)pthread_once(&once, init_context_index);
@@ -279,9 +525,10 @@ authority_use(SSL_CTX *ctx, const struct tls_files *f, struct errtext *et)
 	SSL_CTX_set_client_CA_list(ctx, names);
 	if (!has_intermediates(ctx))
 		(void)SSL_CTX_set_mode(ctx, SSL_MODE_NO_AUTO_CHAIN);
-	if (has_revocations(ctx))
-		flags |= X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL;
-	(void)X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ctx), flags);
+	if (!use_revocations(ctx))
+		return errtext(et, -ENOMEM, "out of memory");
+	(void)X509_VERIFY_PARAM_set_flags(
+	    SSL_CTX_get0_param(ctx), X509_V_FLAG_PARTIAL_CHAIN);
 	SSL_CTX_set_verify(ctx,
 	    SSL_VERIFY_PEER |
 		(f->admits_anybody ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT),

@@ -1,9 +1,10 @@
 /*
- * authority.h - verify certificates, for context.c.
+ * authority.h - verify certificates.
  *
  * An authority in the file tls_files.authority is trusted even if it is not a
  * root authority.  Users can therefore limit their trust to one branch of a
- * larger hierarchy.
+ * larger hierarchy.  The revocation lists in the same file apply to the peer's
+ * chain and to the authorities of the file, see raftd.conf(5).
  *
  * Servers and clients can have different authorities.  A server's certificate
  * is refused if its chain contains an authority for clients.  A client's
@@ -24,6 +25,12 @@
  * -ENOMEM with a reason.
  */
 int authority_use(SSL_CTX *, const struct tls_files *, struct errtext *);
+
+/*
+ * Return true if the lists of this context revoke the peer of an established
+ * connection, which may have been verified with an older context.
+ */
+bool authority_revokes(const SSL_CTX *, const SSL *);
 
 /*
  * Write the last error of OpenSSL and the name of this file to the error text.

@@ -205,6 +205,10 @@ explain_issuer(
 	case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
 	case X509_V_ERR_CERT_SIGNATURE_FAILURE:
 		remark = ", a CA that is not trusted here";
+		break;
+	case X509_V_ERR_CERT_REVOKED:
+		if (X509_STORE_CTX_get_error_depth(store) > 0)
+			remark = ", and this CA or one above it is revoked";
 	}
 	(void)snprintf(why, TLS_REASON_MAX,
 	    "%.70s: the certificate '%s' is signed by '%s'%s", error,

@@ -199,6 +199,8 @@ calls_new(const struct tls_files *f, struct tls **out, struct errtext *et)
 		return errtext(et, -ENOMEM, "out of memory");
 	}
 	t->ctx = ctx;
+	t->lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+	TAILQ_INIT(&t->open);
 	*out = t;
 	return 0;
 }
@@ -213,6 +215,7 @@ calls_renew(struct tls *t, const struct tls_files *f, struct errtext *et)
 		return r;
 	SSL_CTX_free(t->ctx); /* existing connections still have a reference */
 	t->ctx = ctx;
+	handshake_end_revoked(t);
 	return 0;
 }
 

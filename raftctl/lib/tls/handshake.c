@@ -8,7 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
+#include "raftctl/lib/tls/authority.h"
 #include "raftctl/lib/tls/certificate.h"
 #include "raftctl/lib/tls/internal.h"
 
@@ -158,6 +160,61 @@ send_alert(int fd, uint8_t first)
 	    MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
+/* ---- open connections ---------------------------------------------------- */
+
+/* The shutdown wakes the owner, whose next read or write fails. */
+static void
+end_if_revoked(struct tls_conn *c)
+{
+	if (SSL_get_SSL_CTX(c->ssl) == c->tls->ctx ||
+	    !authority_revokes(c->tls->ctx, c->ssl))
+		return;
+	__atomic_store_n(&c->is_revoked, true, __ATOMIC_SEQ_CST);
+	(void)shutdown(c->fd, SHUT_RDWR);
+}
+
+void
+handshake_finish(struct tls_conn *c)
+{
+	struct tls *t = c->tls;
+
+	if (c->step != TLS_DONE || c->is_open)
+		return;
+	c->is_open = true;
+	/* The files can have changed during the handshake. */
+	end_if_revoked(c);
+	(void)pthread_mutex_lock(&t->lock);
+	TAILQ_INSERT_TAIL(&t->open, c, open_link);
+	(void)pthread_mutex_unlock(&t->lock);
+}
+
+void
+handshake_end_revoked(struct tls *t)
+{
+	struct tls_conn *c;
+
+	(void)pthread_mutex_lock(&t->lock);
+	TAILQ_FOREACH (c, &t->open, open_link)
+		end_if_revoked(c);
+	(void)pthread_mutex_unlock(&t->lock);
+}
+
+void
+handshake_free(struct tls_conn *c)
+{
+	struct tls *t = c->tls;
+
+	if (c->is_open) {
+		(void)pthread_mutex_lock(&t->lock);
+		TAILQ_REMOVE(&t->open, c, open_link);
+		(void)pthread_mutex_unlock(&t->lock);
+	}
+	SSL_free(c->ssl);
+	(void)close(c->fd);
+	free(c->unsent);
+	free(c);
+}
+
 /* ---- steps --------------------------------------------------------------- */
 
 /*
@@ -234,7 +291,7 @@ handshake_continue(struct tls_conn *c)
 	do
 		c->step = handshake_step(c);
 	while (c->step == TLS_PASSED);
-	c->is_open = c->step == TLS_DONE;
+	handshake_finish(c);
 	return c->step;
 }
 

@@ -33,6 +33,9 @@ struct tls_conn {
 	bool is_away;	   /* the thread runs the handshake */
 	bool is_abandoned; /* closed during this time */
 	bool is_open;	   /* the handshake has succeeded */
+	/* Used by both. */
+	bool is_revoked; /* atomic: new files revoke the peer's certificate */
+	TAILQ_ENTRY(tls_conn) open_link; /* if is_open */
 	/* Used by the owner. */
 	enum tls_step step;	   /* last result of the handshake */
 	char group[TLS_GROUP_MAX]; /* with TLS_PASSED: named by the peer */
@@ -73,7 +76,8 @@ struct tls {
 	struct tls_conns held;
 	bool is_stopping;
 	/* Protected by lock. */
-	pthread_mutex_t lock;
+	pthread_mutex_t lock;  /* exists without the thread, too */
+	struct tls_conns open; /* established connections of both owners */
 	struct tls_conns submitted, returned;
 	bool must_stop;
 };
@@ -100,6 +104,12 @@ struct tls_conn *handshake_new(struct tls *, int fd, const struct tls_target *);
  */
 enum tls_step handshake_step(struct tls_conn *);
 enum tls_step handshake_continue(struct tls_conn *);
+/* Open the connection if its handshake has succeeded.  Not in the thread. */
+void handshake_finish(struct tls_conn *);
+/* End the connections that the current lists revoke.  Not in the thread. */
+void handshake_end_revoked(struct tls *);
+/* Free the connection and close its socket, in any thread. */
+void handshake_free(struct tls_conn *);
 enum tls_step handshake_refuse(struct tls_conn *, const char *why);
 const char *handshake_refusal(const struct tls_conn *);
 bool handshake_has_certificate(const struct tls_conn *);

@@ -69,8 +69,10 @@ struct tls_files {
  */
 int tls_new(const struct tls_files *, struct tls **, struct errtext *);
 /*
- * Read the files again, and use their contents for new connections.  After an
- * error, keep the previous contents.
+ * Read the files again, and use their contents for new connections.  If they
+ * revoke the peer of an existing connection, its socket becomes ready, and
+ * reads and writes fail with EKEYREVOKED.  After an error, keep the previous
+ * contents.
  */
 int tls_renew(struct tls *, const struct tls_files *, struct errtext *);
 /*

@@ -6,11 +6,11 @@
  * connection.  A failure in one direction therefore leaves the other direction
  * usable, as with TCP.
  *
- * After the handshake, OpenSSL never has to repeat a write: the connection keeps
- * the bytes that the socket does not take.  OpenSSL would otherwise finish a
- * record at a time of its own choice, and fail if it must answer the peer in
- * the middle of a record.  Only transfer_writev() finishes a record with data,
- * and counts it in the same call.
+ * After the handshake, OpenSSL never has to repeat a write: the connection
+ * keeps the bytes that the socket does not take.  OpenSSL would otherwise
+ * finish a record at a time of its own choice, and fail if it must answer the
+ * peer in the middle of a record.  Only transfer_writev() finishes a record
+ * with data, and counts it in the same call.
  */
 #include <errno.h>
 #include <openssl/err.h>
@@ -253,6 +253,8 @@ transfer_read(struct tls_conn *c, void *data, size_t room)
 
 	if (!c->is_open)
 		return fail(ENOTCONN);
+	if (__atomic_load_n(&c->is_revoked, __ATOMIC_SEQ_CST))
+		return fail(EKEYREVOKED);
 	if (room < TLS_ROOM_MIN)
 		return fail(ENOBUFS);
 	clear_errors();
@@ -378,6 +380,8 @@ transfer_writev(struct tls_conn *c, const struct iovec *piece, int count)
 
 	if (!c->is_open)
 		return fail(ENOTCONN);
+	if (__atomic_load_n(&c->is_revoked, __ATOMIC_SEQ_CST))
+		return fail(EKEYREVOKED);
 	if (c->is_broken)
 		return fail(EPIPE);
 	total = c->uncounted_len > 0 ? finish_record(c, &p) : 0;

@@ -6,7 +6,6 @@
  * output, and discards input until the peer closes, too.
  */
 #include <errno.h>
-#include <stdlib.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -18,15 +17,6 @@
 /* Lingering connections use the descriptors that a server keeps in reserve. */
 #define LINGERING_MAX 32
 #define DISCARD_LEN 16384
-
-static void
-free_conn(struct tls_conn *c)
-{
-	SSL_free(c->ssl);
-	(void)close(c->fd);
-	free(c->unsent);
-	free(c);
-}
 
 /* ---- moving connections between the threads ------------------------------ */
 
@@ -105,7 +95,7 @@ linger_cb(evutil_socket_t fd, short what, void *ctx)
 		return;
 	(void)__atomic_sub_fetch(&c->tls->lingering, 1, __ATOMIC_RELAXED);
 	let_go(c);
-	free_conn(c);
+	handshake_free(c);
 }
 
 static void
@@ -152,7 +142,7 @@ worker_finish(struct tls_conn *c)
 		return;
 	}
 	let_go(c);
-	free_conn(c);
+	handshake_free(c);
 }
 
 void
@@ -165,7 +155,7 @@ worker_close(struct tls_conn *c)
 	} else if (end_output(c)) {
 		worker_submit(c, begin_lingering);
 	} else {
-		free_conn(c);
+		handshake_free(c);
 	}
 }
 
@@ -219,14 +209,14 @@ return_cb(evutil_socket_t fd, short what, void *ctx)
 		const struct tls_waiter *w = &c->waiter;
 
 		if (c->is_abandoned) {
-			free_conn(c);
+			handshake_free(c);
 		} else if (c->step == TLS_PASSED &&
 			   (w->pass_cb == NULL ||
 			       !w->pass_cb(c->group, w->ctx))) {
 			worker_submit(c, begin_handshake);
 		} else {
 			c->is_away = false;
-			c->is_open = c->step == TLS_DONE;
+			handshake_finish(c);
 			w->done_cb(c->step, w->ctx);
 		}
 	}
@@ -281,7 +271,7 @@ thread_main(void *arg)
 		if (c->relay != NULL)
 			c->end_relay(c);
 		let_go(c);
-		free_conn(c);
+		handshake_free(c);
 	}
 	return NULL;
 }
@@ -314,7 +304,6 @@ start_thread(struct tls *t, struct event_base *callers)
 	TAILQ_INIT(&t->held);
 	TAILQ_INIT(&t->submitted);
 	TAILQ_INIT(&t->returned);
-	t->lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
 	t->base = event_loop_new();
 	if (t->base == NULL)
 		return false;
@@ -360,7 +349,7 @@ worker_stop(struct tls *t)
 	wake(&t->on_wake);
 	(void)pthread_join(t->thread, NULL);
 	while ((c = take(t, &t->returned)) != NULL)
-		free_conn(c);
+		handshake_free(c);
 	close_wake_event(&t->on_return);
 	close_wake_event(&t->on_wake);
 	event_base_free(t->base);
