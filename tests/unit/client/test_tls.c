@@ -465,9 +465,10 @@ update_keys(int count)
 static size_t
 block_output(void)
 {
-	int small = 40000;
+	int small = 40000, window = 100000;
 
 	establish();
+	setsockopt(client.fd, SOL_SOCKET, SO_RCVBUF, &window, sizeof(window));
 	setsockopt(server.fd, SOL_SOCKET, SO_SNDBUF, &small, sizeof(small));
 	return fill(&server, 0, DATA_LEN);
 }
@@ -503,8 +504,9 @@ START_TEST(test_unread_key_updates_are_limited)
 {
 	size_t sent = block_output();
 
-	for (int i = 0; i < 30; i++)
-		update_keys(100);
+	/* More at once could fill the client's socket. */
+	for (int i = 0; i < 1500; i++)
+		update_keys(2);
 	ck_assert_int_eq(
 	    tls_write(server.conn, want + sent, DATA_LEN - sent), -1);
 	ck_assert_int_eq(errno, ENOBUFS);
