@@ -16,6 +16,7 @@
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
 #include "raftsnap/restore/load_records.h"
+#include "raftsnap/restore/load_room.h"
 #include "raftsnap/state/open_snapshot.h"
 
 static const struct output_column columns[] = {
@@ -215,14 +216,26 @@ write_record(struct load *l, struct load_job *j)
 	return st;
 }
 
+static bool
+adds_bytes(const struct load_job *j, const struct topic_group *g)
+{
+	for (const struct load_part *p = j->part; p < j->part + j->parts; p++)
+		if (p->to == g && p->final_bytes > 0)
+			return true;
+	return false;
+}
+
 static int
 fill_topic(struct load *l, struct load_job *j)
 {
+	bool is_done = true, grows[PARTITION_GROUPS_MAX] = {false};
 	int status = TOOL_OK;
-	bool is_done = true;
 
-	for (unsigned i = 0; i < j->targets && status == TOOL_OK; i++)
+	l->has_begun = true;
+	for (unsigned i = 0; i < j->targets && status == TOOL_OK; i++) {
+		grows[i] = adds_bytes(j, j->target[i]);
 		status = create_hidden(l, j, j->target[i]);
+	}
 	meter_begin("load", 0);
 	for (uint32_t i = 0; i < j->parts && status == TOOL_OK; i++)
 		if (j->part[i].to != NULL && !j->part[i].is_done) {
@@ -230,31 +243,81 @@ fill_topic(struct load *l, struct load_job *j)
 			status = load_records(l, j, &j->part[i]);
 		}
 	meter_end();
-	for (unsigned i = 0; i < j->targets && status == TOOL_OK; i++)
+	for (unsigned i = 0; i < j->targets && status == TOOL_OK; i++) {
 		status = check_target(l, j, j->target[i]);
+		if (status == TOOL_OK && grows[i])
+			status = load_check_room(l, j->target[i]);
+	}
 	return status == TOOL_OK && !is_done ? load_positions(l, j) : status;
 }
 
+/* The offsets that a topic has in the backup. */
+struct record_count {
+	uint64_t saved;
+	uint64_t present; /* those that the cluster has, too */
+};
+
+static struct record_count
+count_records(const struct load_job *j)
+{
+	struct record_count n = {0, 0};
+
+	for (const struct load_part *p = j->part; p < j->part + j->parts; p++) {
+		const struct stream_part *s = p->source;
+		uint64_t start, end;
+
+		if (p->to == NULL || s == NULL)
+			continue;
+		start = p->live.start > s->start ? p->live.start : s->start;
+		end = p->live.end < s->end ? p->live.end : s->end;
+		n.saved += s->end - s->start;
+		n.present += end > start ? end - start : 0;
+	}
+	return n;
+}
+
 static json_t *
-job_json(const struct load_job *j)
+job_json(const struct load_job *j, struct record_count n)
 {
 	json_t *row = json_object(), *groups = json_array();
-	json_int_t parts = 0, records = 0;
+	json_int_t parts = 0;
 
 	for (unsigned i = 0; i < j->targets; i++)
 		(void)json_array_append_new(
 		    groups, json_string(j->target[i]->name));
-	for (const struct load_part *p = j->part; p < j->part + j->parts; p++) {
+	for (const struct load_part *p = j->part; p < j->part + j->parts; p++)
 		parts += p->to != NULL;
-		if (p->to != NULL && p->source != NULL)
-			records +=
-			    (json_int_t)(p->source->end - p->source->start);
-	}
 	(void)output_set_bytes(row, "topic", load_span(&j->name), OUTPUT_AUTO);
 	(void)json_object_update_new(
 	    row, json_pack("{s:o, s:I, s:I, s:b}", "groups", groups,
-		     "partitions", parts, "records", records, "ok", 1));
+		     "partitions", parts, "records", (json_int_t)n.present,
+		     "ok", n.present == n.saved));
 	return row;
+}
+
+/*
+ * Print the result for a complete topic.  Its limits apply from the moment at
+ * which it is shown, and that moment may have been in an earlier run.
+ */
+static void
+report_topic(struct load *l, const struct load_job *j, bool was_done,
+    struct output_table *table)
+{
+	const struct record_count n = count_records(j);
+
+	output_record(table, job_json(j, n));
+	if (n.present == n.saved)
+		return;
+	l->is_partial = true;
+	fprintf(stderr,
+	    "raftsnap: topic '%.*s' lacks %llu of the %llu records of the "
+	    "backup: %s\n",
+	    (int)j->name.len, j->name.text,
+	    (unsigned long long)(n.saved - n.present),
+	    (unsigned long long)n.saved,
+	    was_done ? "they were deleted after an earlier restore; delete the "
+		       "topic and repeat the command, or use --topic with --as"
+		     : "its own limits have deleted the oldest ones");
 }
 
 static int
@@ -306,6 +369,40 @@ note_group_limits(const struct load *l)
 	}
 }
 
+/* Check the size limits of all groups before the first change. */
+static int
+check_sizes(struct load *l)
+{
+	struct topic_group *g;
+	int status = TOOL_OK;
+
+	for (struct load_job *j = l->jobs; j != NULL; j = j->next)
+		for (uint32_t i = 0; i < j->parts && status == TOOL_OK; i++)
+			status = load_measure(l, j, &j->part[i]);
+	STAILQ_FOREACH (g, &l->cluster.groups, link) {
+		const struct load_job *j = l->jobs;
+
+		while (j != NULL && !adds_bytes(j, g))
+			j = j->next;
+		if (j != NULL && status == TOOL_OK)
+			status = load_check_room(l, g);
+	}
+	return status;
+}
+
+/* Restore the offsets in the topics of other groups, which may be in use. */
+static int
+load_other_offsets(struct load *l)
+{
+	int status = TOOL_OK;
+
+	for (struct load_job *j = l->jobs; j != NULL && status == TOOL_OK;
+	     j = j->next)
+		if (j->offsets_from != NULL)
+			status = load_positions(l, j);
+	return status;
+}
+
 static int
 load_topics(struct load *l)
 {
@@ -316,16 +413,19 @@ load_topics(struct load *l)
 	    &table, snaptool.json ? OUTPUT_JSON : OUTPUT_DEFAULT, columns);
 	for (struct load_job *j = l->jobs; j != NULL && status == TOOL_OK;
 	     j = j->next) {
+		bool was_done;
+
 		if (j->targets == 0)
 			continue;
+		was_done = part_in(j, j->target[0])->is_done;
 		status = snaptool_signal == 0 ? load_topic(l, j) : TOOL_IO;
 		if (status == TOOL_OK)
-			output_record(&table, job_json(j));
+			report_topic(l, j, was_done, &table);
 	}
 	output_end(&table);
 	if (status == TOOL_OK && l->source.topic == NULL)
 		note_group_limits(l);
-	return status == TOOL_OK && l->has_skipped ? TOOL_NO : status;
+	return status == TOOL_OK && l->is_partial ? TOOL_NO : status;
 }
 
 /* Connect, or connect again to see the current groups. */
@@ -421,6 +521,10 @@ snapcmd_load(int argc, char **argv)
 		status = open_cluster(&l);
 	if (status == TOOL_OK)
 		status = load_plan(&l);
+	if (status == TOOL_OK)
+		status = check_sizes(&l);
+	if (status == TOOL_OK)
+		status = load_other_offsets(&l);
 	if (status == TOOL_OK)
 		status = load_topics(&l);
 	load_release_jobs(&l);

@@ -152,7 +152,7 @@ add_kafka_job(struct load *l, struct mp_span name, struct topic_record *saved,
 		    "raftsnap: skipping topic '%.*s', which was being restored "
 		    "during the backup: use an earlier backup\n",
 		    (int)name.len, (const char *)name.p);
-		l->has_skipped = true;
+		l->is_partial = true;
 		topic_record_release(saved);
 		return TOOL_OK;
 	}
@@ -232,6 +232,33 @@ add_named_topic(struct load *l)
 	return status == TOOL_OK ? find_plain_topic(l, name) : status;
 }
 
+static bool
+has_positions_in(const struct source_group *g, struct mp_span topic)
+{
+	for (uint32_t i = 0; i < g->fsm->readers; i++) {
+		const struct stream_reader *r = g->fsm->reader[i];
+
+		for (uint32_t k = 0; k < r->positions; k++)
+			if (stream_compare(topic, r->position[k]->data,
+				r->position[k]->topic_len) == 0)
+				return true;
+	}
+	return false;
+}
+
+/* Add a job for the offsets that a group has stored for another's topic. */
+static int
+add_offsets_job(struct load *l, struct mp_span name, struct topic_record *saved,
+    const struct source_group *g)
+{
+	struct load_job *j = add_job(l, name, saved, 1);
+
+	if (j == NULL)
+		return snaptool_fail(-ENOMEM, l->source.name, NULL);
+	j->offsets_from = g;
+	return TOOL_OK;
+}
+
 static int
 add_record_cb(struct mp_span name, void *ctx)
 {
@@ -242,6 +269,11 @@ add_record_cb(struct mp_span name, void *ctx)
 
 	if (status == TOOL_OK && topic_record_has_group(&saved, g->id))
 		return add_kafka_job(l, name, &saved, g);
+	/* While the group exists, it has its offsets, or they were deleted. */
+	if (status == TOOL_OK &&
+	    topic_group_by_id(&l->cluster, g->id) == NULL &&
+	    has_positions_in(g, name))
+		return add_offsets_job(l, name, &saved, g);
 	topic_record_release(&saved);
 	return status;
 }
@@ -515,7 +547,7 @@ plan_without_record(struct load *l, struct load_job *j)
 	    "raftsnap: skipping topic '%.*s', which also has partitions in "
 	    "other groups: to restore it, use --topic\n",
 	    NAME(j->name));
-	l->has_skipped = true;
+	l->is_partial = true;
 	j->parts = 0;
 	return TOOL_OK;
 }
@@ -559,6 +591,29 @@ check_own_record(struct load *l, const struct load_job *j)
 	return is_own ? TOOL_OK : fail_exists(l, j);
 }
 
+/*
+ * Offsets are valid in the saved topic, and in a topic that was restored from
+ * it, but in no other topic with this name.
+ */
+static int
+plan_offsets(struct load *l, struct load_job *j)
+{
+	struct topic_listing t = {.restore = 0};
+	struct topic_group *g = NULL;
+	enum wire_status st = WIRE_OK;
+
+	if (is_same_topic(j))
+		return TOOL_OK;
+	if (j->live.rev != 0)
+		g = topic_group_by_id(
+		    &l->cluster, partition_record_group(&j->live.layout, 0));
+	if (g != NULL)
+		st = topic_describe(&l->cluster, g, load_span(&j->name), &t);
+	if (t.restore != j->restore)
+		j->offsets_from = NULL;
+	return load_status(l, st);
+}
+
 static int
 plan_job(struct load *l, struct load_job *j)
 {
@@ -568,6 +623,8 @@ plan_job(struct load *l, struct load_job *j)
 
 	if (status != TOOL_OK)
 		return status;
+	if (j->offsets_from != NULL)
+		return plan_offsets(l, j);
 	if (j->saved.rev != 0 && snaptool.as != NULL && !topics_is_name(name))
 		return load_status(
 		    l, topic_fail(&l->cluster, WIRE_USAGE,
@@ -590,55 +647,6 @@ plan_job(struct load *l, struct load_job *j)
 
 /* ---- groups -------------------------------------------------------------- */
 
-/* Return the size of the records that the jobs still add to a group. */
-static uint64_t
-count_missing_bytes(const struct load *l, const struct topic_group *g)
-{
-	uint64_t bytes = 0;
-
-	for (const struct load_job *j = l->jobs; j != NULL; j = j->next)
-		for (const struct load_part *p = j->part;
-		     p < j->part + j->parts; p++)
-			if (p->to == g && !p->is_done && p->source != NULL &&
-			    stream_bytes(p->source) > p->live.bytes)
-				bytes +=
-				    stream_bytes(p->source) - p->live.bytes;
-	return bytes;
-}
-
-/* Refuse to exceed a size limit, which would delete records of any topic. */
-static enum wire_status
-check_room(struct topic_cluster *c, struct topic_group *g, uint64_t bytes)
-{
-	struct topic_page page = {.has_more = true};
-	struct own_key after = {.len = 0};
-	enum wire_status st = WIRE_OK;
-
-	while (st == WIRE_OK && (page.left > 0 || page.has_more)) {
-		struct topic_listing t = {.parts = 0};
-		struct topic_part p;
-
-		if (page.left == 0)
-			st = topic_list(
-			    c, g, mp_span("", 0), load_span(&after), &page);
-		if (st != WIRE_OK || page.retention_bytes == 0)
-			return st;
-		if (page.left > 0)
-			st = topic_next(c, &page, &t);
-		after = own_key_add(own_key(""), t.name);
-		while (st == WIRE_OK && t.parts > 0) {
-			st = topic_next_part(c, &t, &p);
-			bytes += p.bytes;
-		}
-	}
-	if (st != WIRE_OK || bytes <= page.retention_bytes)
-		return st;
-	return topic_fail(c, WIRE_CONDITION,
-	    "group '%s' would exceed its size limit, and delete records: it "
-	    "needs %llu bytes; raise the limit with 'raftctl group keep'",
-	    g->name, (unsigned long long)bytes);
-}
-
 static bool
 is_target(const struct load *l, const struct topic_group *g)
 {
@@ -649,12 +657,13 @@ is_target(const struct load *l, const struct topic_group *g)
 	return false;
 }
 
-static enum wire_status
-check_group(struct load *l, struct topic_group *g)
+enum wire_status
+load_await_level(struct load *l, struct topic_group *g)
 {
-	const uint64_t bytes = count_missing_bytes(l, g);
 	const uint64_t until_ms = mono_ms() + l->cluster.timeout_ms;
-	enum wire_status st = topic_read_status(&l->cluster, g);
+	enum wire_status st = g->level < FSM_LEVEL_MARKS
+				  ? topic_read_status(&l->cluster, g)
+				  : WIRE_OK;
 
 	/* A new group needs a moment to raise its level. */
 	while (st == WIRE_OK && g->level < FSM_LEVEL_MARKS &&
@@ -668,8 +677,7 @@ check_group(struct load *l, struct topic_group *g)
 		    "all "
 		    "servers, and try again",
 		    g->name, (unsigned)g->level, FSM_LEVEL_MARKS);
-	return st == WIRE_OK && bytes > 0 ? check_room(&l->cluster, g, bytes)
-					  : st;
+	return st;
 }
 
 /* Refuse to write a record of a topic that older servers could not read. */
@@ -706,6 +714,6 @@ load_plan(struct load *l)
 		status = load_status(l, check_settings(l, j));
 	STAILQ_FOREACH (g, &l->cluster.groups, link)
 		if (status == TOOL_OK && is_target(l, g))
-			status = load_status(l, check_group(l, g));
+			status = load_status(l, load_await_level(l, g));
 	return status;
 }

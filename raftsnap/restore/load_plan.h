@@ -22,7 +22,9 @@ struct load_part {
 	const struct stream_part *source;
 	struct topic_group *to; /* NULL: the partition is not restored */
 	struct topic_part live; /* its state in the cluster */
-	bool exists, is_done;	/* in the cluster: at all, and not hidden */
+	/* Its size after the last append, or 0 if no append is missing. */
+	uint64_t final_bytes;
+	bool exists, is_done; /* in the cluster: at all, and not hidden */
 };
 
 /* A topic to restore. */
@@ -35,6 +37,9 @@ struct load_job {
 	uint32_t parts;
 	struct topic_group *target[PARTITION_GROUPS_MAX];
 	unsigned targets;
+	/* If not NULL, the job has no partitions.  It restores the offsets that
+	 * this group has stored for a topic of other groups. */
+	const struct source_group *offsets_from;
 	struct load_job *next;
 };
 
@@ -43,7 +48,8 @@ struct load {
 	struct topic_cluster cluster;
 	struct topic_group *into; /* the group of --into, or NULL */
 	struct load_job *jobs, **last;
-	bool has_skipped; /* a topic of the group is not restored */
+	bool has_begun;	 /* a hidden topic exists */
+	bool is_partial; /* a topic was skipped, or lacks records */
 };
 
 static inline struct mp_span
@@ -69,6 +75,8 @@ void load_release_jobs(struct load *);
 struct load_part *load_find_part(const struct load_job *, uint64_t number);
 /* Read the state of the partitions in one target, and check their origin. */
 int load_read_target(struct load *, struct load_job *, struct topic_group *);
+/* Wait until a group has the feature level that a restore needs. */
+enum wire_status load_await_level(struct load *, struct topic_group *);
 /* Write the record that a Kafka topic needs after its restore. */
 void load_put_record(
     const struct load *, const struct load_job *, struct mp_buf *);

@@ -4,27 +4,63 @@
  * A reader of raftctl has the name TOPIC@NAME, and keeps its positions in the
  * group of the partition.  A consumer group of Kafka keeps all its positions in
  * the group of its coordinator.
+ *
+ * A reader may commit while this runs, and its own position must win.  A commit
+ * has no condition, but a transaction has the same effect: any later commit
+ * removes the positions that a transaction has staged (streamtxn.h).  So the
+ * missing positions are staged, and the reader is read again.  The transaction
+ * commits only if they are still missing.
  */
-#include <stdlib.h>
+#include <poll.h>
+#include <stdio.h>
 
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/wire/feature_level.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/restore/load_records.h"
 
 #define COMMIT_POSITIONS 64 /* per request; each can have 4 KiB of metadata */
 #define ROUNDS_MAX 8
+#define CONFLICT_PAUSE_MS 100
+/* raftd-kafka aborts the transaction of a killed command after this time. */
+#define TRANSACTION_MS 60000
+
+/* A set of the partitions of a topic. */
+struct partitions {
+	uint8_t bit[(STREAM_PARTITION_MAX + 1) / 8];
+};
 
 struct committer {
 	struct load *load;
 	const struct load_job *job;
 	uint32_t slot[COORDINATOR_SLOTS];
+	/* A repeated command has the same owner and higher numbers, so it
+	 * aborts the transaction of an interrupted one. */
+	char owner[40];
+	uint64_t transaction;
 	/* the current reader: */
+	const struct source_group *from;
+	const struct stream_reader *saved;
+	bool is_of_raftctl;
 	struct own_key reader;
 	struct topic_group *group;
-	uint8_t has[(STREAM_PARTITION_MAX + 1) / 8]; /* a bit per partition */
+	struct partitions committed, staged, pending;
+	bool has_conflict; /* the reader has written a staged position, too */
 	struct mp_buf list;
 	uint32_t count;
 };
+
+static bool
+has_partition(const struct partitions *set, uint64_t number)
+{
+	return (set->bit[number / 8] & 1U << number % 8) != 0;
+}
+
+static void
+add_partition(struct partitions *set, uint64_t number)
+{
+	set->bit[number / 8] |= 1U << number % 8;
+}
 
 static struct topic_group *
 find_coordinator(const struct committer *c, struct mp_span reader)
@@ -43,9 +79,37 @@ find_coordinator(const struct committer *c, struct mp_span reader)
 	return first;
 }
 
-static enum wire_status
-note_positions(struct committer *c, struct mp_cur list, uint32_t count)
+/* Return the group that gets a position of the current reader, or NULL. */
+static struct topic_group *
+place_position(const struct committer *c, const struct stream_position *p)
 {
+	const struct load_job *j = c->job;
+	const struct load_part *part;
+
+	if (mp_span_compare(
+		mp_span(p->data, p->topic_len), load_span(&j->old_name)) != 0)
+		return NULL;
+	/* Below feature level 8, a deletion was stored like a position. */
+	if (p->offset == STREAM_NO_POSITION && p->metadata_len == 0)
+		return NULL;
+	part = load_find_part(j, p->partition);
+	if (c->is_of_raftctl || j->saved.rev == 0)
+		return part != NULL && part->from == c->from ? part->to : NULL;
+	if (j->mode == LOAD_COPY || p->partition >= j->saved.layout.parts)
+		return NULL;
+	return find_coordinator(c, load_span(&c->reader));
+}
+
+/* ---- positions in the cluster -------------------------------------------- */
+
+/* Add the positions of a list that are in the topic to a set. */
+static enum wire_status
+note_positions(struct committer *c, struct mp_cur list, struct partitions *set)
+{
+	uint32_t count;
+
+	if (mp_read_array(&list, &count) < 0)
+		return topic_fail_response(&c->load->cluster);
 	for (; count > 0; count--) {
 		struct mp_cur one = list;
 		struct mp_span topic;
@@ -57,42 +121,72 @@ note_positions(struct committer *c, struct mp_cur list, uint32_t count)
 		    mp_read_u64(&one, &number) < 0 ||
 		    number > STREAM_PARTITION_MAX)
 			return topic_fail_response(&c->load->cluster);
-		if (mp_span_compare(topic, load_span(&c->job->name)) == 0)
-			c->has[number / 8] |= 1u << number % 8;
+		if (mp_span_compare(topic, load_span(&c->job->name)) != 0)
+			continue;
+		/* One of the pending positions is the staged one. */
+		if (has_partition(&c->staged, number) &&
+		    (set == &c->committed || has_partition(set, number)))
+			c->has_conflict = true;
+		add_partition(set, number);
 	}
 	return WIRE_OK;
 }
 
-/* Find the partitions in which the reader already has a position. */
+/* Find the partitions in which the reader has a position, and any conflict. */
 static enum wire_status
 read_positions(struct committer *c)
 {
 	struct topic_cluster *cluster = &c->load->cluster;
+	struct mp_cur readers, list;
 	enum wire_status st;
-	struct mp_cur list;
 	struct mp_buf b;
 	struct mp_map m;
 	uint32_t count;
 
-	memset(c->has, 0, sizeof(c->has));
+	c->committed = c->pending = (struct partitions){{0}};
+	c->has_conflict = false;
 	mp_buf_init(&b);
-	mp_put_array(&b, 1);
+	mp_put_array(&b, 2);
 	mp_put_bin(&b, c->reader.text, c->reader.len);
+	mp_put_map(&b, 1);
+	mp_put_kv_u64(&b, "pending", 1);
 	st = topic_call(
 	    cluster, c->group, "stream.positions", &b, CLIENT_READ, &m);
 	if (st != WIRE_OK)
 		return st;
-	if (mp_get(&m, "readers", &list) < 0 ||
-	    mp_read_array(&list, &count) < 0 ||
-	    (count > 0 && (mp_read_mapping(&list, &m) < 0 ||
-			      mp_get(&m, "positions", &list) < 0 ||
-			      mp_read_array(&list, &count) < 0)))
+	if (mp_get(&m, "pending", &list) < 0 ||
+	    mp_get(&m, "readers", &readers) < 0 ||
+	    mp_read_array(&readers, &count) < 0)
 		return topic_fail_response(cluster);
-	return note_positions(c, list, count);
+	st = note_positions(c, list, &c->pending);
+	if (st != WIRE_OK || count == 0)
+		return st;
+	if (mp_read_mapping(&readers, &m) < 0 ||
+	    mp_get(&m, "positions", &list) < 0)
+		return topic_fail_response(cluster);
+	return note_positions(c, list, &c->committed);
 }
 
+static bool
+is_missing(const struct committer *c, const struct stream_position *p)
+{
+	return !has_partition(&c->committed, p->partition) &&
+	       place_position(c, p) != NULL;
+}
+
+static bool
+has_missing(const struct committer *c)
+{
+	for (uint32_t i = 0; i < c->saved->positions; i++)
+		if (is_missing(c, c->saved->position[i]))
+			return true;
+	return false;
+}
+
+/* ---- transactions -------------------------------------------------------- */
+
 static enum wire_status
-commit_list(struct committer *c)
+stage_list(struct committer *c)
 {
 	struct mp_buf b;
 
@@ -103,7 +197,10 @@ commit_list(struct committer *c)
 	mp_put_bin(&b, c->reader.text, c->reader.len);
 	mp_put_array(&b, c->count);
 	mp_put_raw(&b, c->list.data, c->list.len);
-	mp_put_map(&b, 0);
+	mp_put_map(&b, 3);
+	mp_put_kv_str(&b, "owner", c->owner);
+	mp_put_kv_u64(&b, "transaction", c->transaction);
+	mp_put_kv_u64(&b, "timeout_ms", TRANSACTION_MS);
 	b.failed |= c->list.failed;
 	mp_buf_reset(&c->list);
 	c->count = 0;
@@ -111,96 +208,126 @@ commit_list(struct committer *c)
 	    CLIENT_SESSION, NULL);
 }
 
-static enum wire_status
-add_position(struct committer *c, struct topic_group *group,
-    const struct stream_position *p)
+static void
+add_position(struct committer *c, const struct stream_position *p)
 {
-	enum wire_status st = WIRE_OK;
-	bool has_epoch;
+	const struct load_job *j = c->job;
+	const bool has_epoch =
+	    p->epoch != STREAM_NO_EPOCH && c->group->level >= FSM_LEVEL_TIMERS;
 
-	if (group != c->group || c->count == COMMIT_POSITIONS)
-		st = commit_list(c);
-	if (group != c->group && st == WIRE_OK) {
-		c->group = group;
-		st = read_positions(c);
-	}
-	if (st != WIRE_OK ||
-	    (c->has[p->partition / 8] & 1u << p->partition % 8) != 0)
-		return st;
-	if (p->epoch != STREAM_NO_EPOCH && group->level == 0)
-		st = topic_read_status(&c->load->cluster, group);
-	if (st != WIRE_OK)
-		return st;
-	has_epoch =
-	    p->epoch != STREAM_NO_EPOCH && group->level >= FSM_LEVEL_TIMERS;
-	mp_put_array(&c->list, has_epoch ? 6 : 4);
-	mp_put_bin(&c->list, c->job->name.text, c->job->name.len);
+	mp_put_array(&c->list, 5 + has_epoch);
+	mp_put_bin(&c->list, j->name.text, j->name.len);
 	mp_put_u64(&c->list, p->partition);
 	mp_put_u64(&c->list, p->offset);
 	mp_put_bin(&c->list, p->data + p->topic_len, p->metadata_len);
-	if (has_epoch) {
-		mp_put_u64(&c->list, 0); /* no topic ID */
+	/* With the ID, the group refuses a topic that was deleted meanwhile. */
+	mp_put_u64(&c->list, j->offsets_from != NULL ? j->live.id : 0);
+	if (has_epoch)
 		mp_put_u64(&c->list, (uint64_t)p->epoch);
-	}
+	add_partition(&c->staged, p->partition);
 	c->count++;
-	return WIRE_OK;
 }
 
-/* Return the group that gets a position from the group `g`, or NULL. */
-static struct topic_group *
-place_position(const struct committer *c, const struct source_group *g,
-    bool is_of_raftctl, const struct stream_position *p)
+static enum wire_status
+end_transaction(struct committer *c, bool commits)
 {
-	const struct load_job *j = c->job;
-	const struct load_part *part = load_find_part(j, p->partition);
+	struct mp_buf b;
 
-	if (mp_span_compare(
-		mp_span(p->data, p->topic_len), load_span(&j->old_name)) != 0)
-		return NULL;
-	if (is_of_raftctl || j->saved.rev == 0)
-		return part != NULL && part->from == g ? part->to : NULL;
-	if (j->mode == LOAD_COPY || p->partition >= j->saved.layout.parts)
-		return NULL;
-	return find_coordinator(c, load_span(&c->reader));
+	mp_buf_init(&b);
+	mp_put_array(&b, 3);
+	mp_put_str(&b, c->owner);
+	mp_put_u64(&b, c->transaction);
+	mp_put_map(&b, 1);
+	mp_put_kv_u64(&b, "commit", commits);
+	return topic_call(&c->load->cluster, c->group, "stream.end", &b,
+	    CLIENT_IDEMPOTENT, NULL);
 }
+
+/* Commit the missing positions, or none if the reader writes one of them. */
+static enum wire_status
+try_commit(struct committer *c)
+{
+	const uint64_t now_us = clock_ns(CLOCK_REALTIME) / 1000;
+	enum wire_status st = WIRE_OK;
+
+	c->transaction = now_us > c->transaction ? now_us : c->transaction + 1;
+	for (uint32_t i = 0; i < c->saved->positions && st == WIRE_OK; i++) {
+		if (is_missing(c, c->saved->position[i]))
+			add_position(c, c->saved->position[i]);
+		if (c->count == COMMIT_POSITIONS)
+			st = stage_list(c);
+	}
+	if (st == WIRE_OK)
+		st = stage_list(c);
+	if (st == WIRE_OK)
+		st = read_positions(c);
+	c->staged = (struct partitions){{0}};
+	return st == WIRE_OK ? end_transaction(c, !c->has_conflict) : st;
+}
+
+/* Try until the reader has all positions.  Wait for its own transactions. */
+static enum wire_status
+commit_missing(struct committer *c)
+{
+	struct topic_cluster *cluster = &c->load->cluster;
+	const uint64_t until_ms = mono_ms() + cluster->timeout_ms;
+	enum wire_status st = load_await_level(c->load, c->group);
+
+	for (int round = 0; st == WIRE_OK && snaptool_signal == 0; round++) {
+		st = read_positions(c);
+		if (st != WIRE_OK || !has_missing(c))
+			break;
+		if (round >= ROUNDS_MAX && mono_ms() >= until_ms)
+			return topic_fail(cluster, WIRE_BUSY,
+			    "reader '%.*s' has offsets in an open transaction: "
+			    "repeat the command",
+			    (int)c->reader.len, c->reader.text);
+		if (round > 0)
+			(void)poll(NULL, 0, CONFLICT_PAUSE_MS);
+		st = try_commit(c);
+	}
+	return st;
+}
+
+/* ---- readers ------------------------------------------------------------- */
 
 static enum wire_status
 load_reader(struct committer *c, const struct source_group *g,
     const struct stream_reader *r)
 {
 	const struct own_key *old = &c->job->old_name;
-	const bool is_of_raftctl = r->len > old->len &&
-				   memcmp(r->name, old->text, old->len) == 0 &&
-				   r->name[old->len] == '@';
-	const size_t skip = is_of_raftctl ? old->len : 0;
-	enum wire_status st = WIRE_OK;
+	size_t skip;
 
-	c->reader = own_key_add(is_of_raftctl ? c->job->name : own_key(""),
+	c->from = g;
+	c->saved = r;
+	c->is_of_raftctl = r->len > old->len &&
+			   memcmp(r->name, old->text, old->len) == 0 &&
+			   r->name[old->len] == '@';
+	skip = c->is_of_raftctl ? old->len : 0;
+	c->reader = own_key_add(c->is_of_raftctl ? c->job->name : own_key(""),
 	    mp_span(r->name + skip, r->len - skip));
-	c->group = NULL;
 	/* No reader could use a longer name. */
 	if (c->reader.len > STREAM_TOPIC_LEN_MAX ||
 	    stream_reader_has_expired(g->fsm, r))
 		return WIRE_OK;
-	for (uint32_t i = 0; i < r->positions && st == WIRE_OK; i++) {
-		struct topic_group *to =
-		    place_position(c, g, is_of_raftctl, r->position[i]);
-
-		if (to != NULL)
-			st = add_position(c, to, r->position[i]);
-	}
-	return st == WIRE_OK ? commit_list(c) : st;
+	/* All positions of a saved reader go to the same group. */
+	c->group = NULL;
+	for (uint32_t i = 0; i < r->positions && c->group == NULL; i++)
+		c->group = place_position(c, r->position[i]);
+	return c->group != NULL ? commit_missing(c) : WIRE_OK;
 }
 
 static enum wire_status
 load_readers(struct committer *c)
 {
+	const struct source_group *only = c->job->offsets_from;
 	enum wire_status st = WIRE_OK;
 
 	for (const struct source_group *g = c->load->source.groups; g != NULL;
 	     g = g->next)
 		for (uint32_t i = 0; i < g->fsm->readers; i++)
-			if (st == WIRE_OK && snaptool_signal == 0)
+			if (st == WIRE_OK && snaptool_signal == 0 &&
+			    (only == NULL || g == only))
 				st = load_reader(c, g, g->fsm->reader[i]);
 	return st;
 }
@@ -237,8 +364,11 @@ int
 load_positions(struct load *l, const struct load_job *j)
 {
 	struct committer c = {.load = l, .job = j};
-	const enum wire_status st = follow_coordinators(&c);
+	enum wire_status st;
 
+	(void)snprintf(c.owner, sizeof(c.owner), "raftsnap load %016llx",
+	    (unsigned long long)j->restore);
+	st = follow_coordinators(&c);
 	mp_buf_release(&c.list);
 	return snaptool_signal != 0 ? TOOL_IO : load_status(l, st);
 }

@@ -8,7 +8,9 @@
 #include "raftsnap/restore/load_records.h"
 
 #include "raftctl/lib/program/progress_meter.h"
+#include "raftd/fsm/stream/streamstate.h"
 #include "raftsnap/base/errors.h"
+#include "raftsnap/restore/load_room.h"
 
 #define WINDOW_CALLS 256
 #define WINDOW_BYTES (1u << 20)
@@ -18,9 +20,10 @@
 struct sender {
 	struct load *load;
 	const struct load_job *job;
-	const struct load_part *part;
-	uint64_t next; /* offset after the last append that was sent */
-	uint64_t time; /* of the last batch */
+	struct load_part *part;
+	bool only_counts; /* add to part->final_bytes, and send nothing */
+	uint64_t next;	  /* offset after the last append that was sent */
+	uint64_t time;	  /* of the last batch */
 	size_t calls, bytes, bytes_max; /* of the window */
 	bool is_reordered;
 	struct wire_error error; /* the first one */
@@ -48,17 +51,18 @@ finish_window(struct sender *s)
 	client_sync_finish(s->part->to->sync);
 	meter_add(s->bytes);
 	meter_poke();
+	/* After a failure, send_all() reads the size from the group. */
+	s->part->live.bytes += s->bytes + s->calls * ENTRY_EXTRA;
 	s->calls = s->bytes = 0;
 	if (snaptool_signal != 0)
 		return TOOL_IO;
 	return s->is_reordered ? STOPPED : TOOL_OK;
 }
 
-/* Send a batch.  A batch without data.p only fills its offsets. */
-static int
-send_batch(struct sender *s, const struct source_batch *b)
+/* Write the parameters of an append.  Without data.p, it only fills offsets. */
+static void
+put_batch(struct sender *s, const struct source_batch *b)
 {
-	struct topic_cluster *c = &s->load->cluster;
 	const bool is_filler = b->data.p == NULL;
 	struct mp_buf *p = &s->params;
 
@@ -82,12 +86,33 @@ send_batch(struct sender *s, const struct source_batch *b)
 	mp_put_kv_u64(p, "time", b->time);
 	mp_put_kv_u64(p, "restore", s->job->restore);
 	mp_put_kv_u64(p, "at", b->offset);
-	if (p->failed || client_call(client_sync_client(s->part->to->sync),
-			     b->is_values ? "append" : "stream.append",
-			     mp_span(p->data, p->len), CLIENT_IDEMPOTENT,
-			     c->timeout_ms, appended_cb, s) < 0)
+}
+
+static int
+send_batch(struct sender *s, const struct source_batch *b)
+{
+	struct topic_cluster *c = &s->load->cluster;
+	const struct mp_buf *p = &s->params;
+	int status;
+
+	put_batch(s, b);
+	if (p->failed)
 		return load_status(s->load, topic_fail_memory(c));
 	s->next = b->offset + b->count;
+	if (s->only_counts) {
+		s->part->final_bytes += p->len + ENTRY_EXTRA;
+		return TOOL_OK;
+	}
+	/* Other clients may have used the room since the last window. */
+	status =
+	    s->calls == 0 ? load_check_room(s->load, s->part->to) : TOOL_OK;
+	if (status != TOOL_OK)
+		return status;
+	if (client_call(client_sync_client(s->part->to->sync),
+		b->is_values ? "append" : "stream.append",
+		mp_span(p->data, p->len), CLIENT_IDEMPOTENT, c->timeout_ms,
+		appended_cb, s) < 0)
+		return load_status(s->load, topic_fail_memory(c));
 	s->bytes += p->len;
 	return ++s->calls == WINDOW_CALLS || s->bytes >= s->bytes_max
 		   ? finish_window(s)
@@ -121,22 +146,43 @@ send_batch_cb(const struct source_batch *b, void *ctx)
 	return status == TOOL_OK ? send_batch(s, b) : status;
 }
 
-/* Send everything after the end that the partition has in the cluster. */
+/* Process everything after the end that the partition has in the cluster. */
 static int
-send_rest(struct sender *s)
+walk_rest(struct sender *s)
 {
 	const struct load_part *p = s->part;
 	const uint64_t start = p->source->start;
-	int status, last;
+	int status;
 
 	s->next = p->live.end;
-	s->is_reordered = false;
-	s->error.status = WIRE_OK;
-	client_sync_catch_up(p->to->sync);
 	status = source_each_batch(&s->load->source, p->from, p->source,
 	    s->next > start ? s->next : start, send_batch_cb, s);
-	if (status == TOOL_OK)
-		status = fill_to(s, load_end(p));
+	return status == TOOL_OK ? fill_to(s, load_end(p)) : status;
+}
+
+int
+load_measure(struct load *l, const struct load_job *j, struct load_part *p)
+{
+	struct sender s = {.load = l, .job = j, .part = p, .only_counts = true};
+	int status;
+
+	if (p->to == NULL || p->is_done || p->live.end >= load_end(p))
+		return TOOL_OK;
+	p->final_bytes = p->live.bytes;
+	status = walk_rest(&s);
+	mp_buf_release(&s.params);
+	return status;
+}
+
+static int
+send_rest(struct sender *s)
+{
+	int status, last;
+
+	s->is_reordered = false;
+	s->error.status = WIRE_OK;
+	client_sync_catch_up(s->part->to->sync);
+	status = walk_rest(s);
 	last = finish_window(s);
 	return status != TOOL_OK ? status : last;
 }
@@ -215,6 +261,7 @@ load_records(struct load *l, struct load_job *j, struct load_part *p)
 		return TOOL_OK;
 	status = send_all(&s, j);
 	mp_buf_release(&s.params);
+	p->final_bytes = 0;
 	return status == TOOL_OK && p->source->start > 0
 		   ? trim_to_start(l, j, p)
 		   : status;
