@@ -129,6 +129,25 @@ parse_append_option(struct cli *cli, int option, struct append *a)
 	return -1;
 }
 
+static json_t *
+make_id(uint64_t number, uint32_t position)
+{
+	return json_sprintf(
+	    "%016llu-%04u", (unsigned long long)number, position);
+}
+
+/* Return the ID of the first new entry, as `tail` prints it. */
+static json_t *
+make_first_id(const struct mp_map *result, uint64_t number)
+{
+	uint64_t offset;
+
+	/* Only a stream group returns an offset. */
+	return mp_get_u64(result, "offset", &offset) == 0
+		   ? json_sprintf("%llu", (unsigned long long)offset)
+		   : make_id(number, 0);
+}
+
 /* Print the outcome once for each new job, with the ID of the job. */
 static void
 print_jobs(struct append *a, json_t *outcome, uint64_t number, uint32_t count)
@@ -136,9 +155,7 @@ print_jobs(struct append *a, json_t *outcome, uint64_t number, uint32_t count)
 	for (uint32_t i = 0; i < count; i++) {
 		json_t *job = json_copy(outcome);
 
-		(void)json_object_set_new(job, "id",
-		    json_sprintf(
-			"%016llu-%04u", (unsigned long long)number, i));
+		(void)json_object_set_new(job, "id", make_id(number, i));
 		cli_print_record(a->cli, job, NULL);
 	}
 	json_decref(outcome);
@@ -177,6 +194,8 @@ print_append(struct append *a, uint32_t count, struct mp_span raw)
 		return print_replica_answers(a->cli, a->topic, number, count);
 	if (cli_wants_record(a->cli)) {
 		outcome = make_outcome(a->cli, raw);
+		(void)json_object_set_new(outcome, "id",
+		    succeeded ? make_first_id(&m, number) : json_null());
 		if (a->jobs != NULL)
 			print_jobs(a, outcome, number, count);
 		else

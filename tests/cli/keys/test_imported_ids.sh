@@ -30,6 +30,14 @@ is "the reader gets the entry after a deleted one" \
 is "other topics keep their IDs" \
     "$(raftctl append other x && raftctl -j tail other | jq -r .id)" \
     "$(printf '%016d-0000' $((before + 5)))"
+id=$(raftctl -j append --request-id once log newer | jq -r .id)
+is "append prints the ID of the entry" "$(raftctl get "log/$id")" newer
+is "a repeated append prints the same ID" \
+    "$(raftctl -j append --request-id once log newer | jq -r .id)" "$id"
+id=$(printf 'a\nb\n' | raftctl -j append log | jq -rs '.[0].id')
+is "the ID is that of the first line" "$(raftctl get "log/$id")" a
+is "a refused append has no ID" "$(raftctl -j append --if-lock none=1 log x |
+    jq -c '[has("id"), .id]')" '[true,null]'
 is "an export neither has the lead nor warns of it" \
     "$(raftctl export 2>&1 | grep raftkit/)" ""
 raftctl del --prefix log/ >/dev/null

@@ -45,6 +45,8 @@ is "tail -j prints the same JSON fields as for a key-value group" \
 is "append -j prints the same JSON fields as for a key-value group" \
     "$(raftctl append -j same x |
     jq -c '["rev", "group", "duplicate", "succeeded", "prev"] - keys')" '[]'
+is "append -j prints the offset as the ID" \
+    "$(raftctl append -j same y | jq .id)" '"1"'
 printf 'a\0b\n\nlast' | raftctl append odd
 is "append stores any bytes, empty lines and a line without newline" \
     "$(raftctl tail --all odd | od -An -c | tr -d ' \n')" 'a\0b\n\nlast\n'
