@@ -153,7 +153,8 @@ struct completion {
 	const char *operand[2]; /* the first operands before the word, or "" */
 	const char *cert_dir;
 	bool caller_quotes;
-	bool allows_dash; /* a candidate may begin with '-' */
+	bool allows_dash;   /* a candidate may begin with '-' */
+	bool wants_delayed; /* `job retry` has the option --delayed */
 	unsigned count;
 };
 
@@ -478,7 +479,7 @@ offer_kind(struct completion *st, enum kind kind)
 			(void)offer_jobs(st, "failed");
 		break;
 	case FAILED_JOBS:
-		(void)offer_jobs(st, "failed");
+		(void)offer_jobs(st, st->wants_delayed ? "open" : "failed");
 		break;
 	case USERS:
 		offer_users(st);
@@ -612,6 +613,8 @@ complete_words(struct cli *cli, int argc, char **argv, bool caller_quotes,
 			apply_option(&st, o, argv[++i]);
 		} else if (wants_value(o)) {
 			apply_option(&st, o, strchr(argv[i], '=') + 1);
+		} else if (o != NULL && strcmp(o->name, "delayed") == 0) {
+			st.wants_delayed = true;
 		} else if (strcmp(argv[i], "--") == 0) {
 			ended = st.allows_dash = true;
 		} else if (ended || argv[i][0] != '-') {

@@ -1,7 +1,7 @@
 /*
- * change_jobs.c - job retry and job rm.
+ * change_jobs.c - job retry, job retry --delayed and job rm.
  *
- * Both commands work on batches of jobs.  They send all reads of a batch
+ * These commands work on batches of jobs.  They send all reads of a batch
  * together, and then all its transactions.
  */
 #include <stdlib.h>
@@ -16,11 +16,14 @@
  */
 #define TXN_BYTES_MAX (60 * 1024)
 #define BATCH_JOBS_MAX (12 * TXN_JOBS_MAX)
+/* Workers change a job only a few times before its next attempt. */
+#define START_ROUNDS_MAX 8
 
 struct job {
 	struct mp_span id;
 	struct job_record failed;
 	struct job_attempts attempts;
+	uint64_t attempts_rev, taken_rev; /* 0: no such key */
 	bool is_found, is_changed;
 	struct mp_buf memory; /* for `id` and `failed` */
 	struct cli_request read;
@@ -38,8 +41,9 @@ struct batch {
 struct change {
 	/* If not NULL, send the IDs to this method instead of a transaction. */
 	const char *method;
-	bool has_condition; /* the job must still be the same failed job */
-	uint32_t operations;
+	uint32_t conditions, operations; /* for each job */
+	void (*put_if)(
+	    struct mp_buf *, const struct queue *, const struct job *);
 	void (*put)(struct mp_buf *, const struct queue *, const struct job *);
 };
 
@@ -74,6 +78,14 @@ put_deletion(struct mp_buf *b, struct job_name name, enum job_part part)
 	put_key(b, name, part, 0);
 }
 
+static void
+put_condition(
+    struct mp_buf *b, struct job_name name, enum job_part part, uint64_t rev)
+{
+	put_key(b, name, part, 1);
+	mp_put_kv_u64(b, "rev", rev);
+}
+
 struct txn {
 	struct job *const *jobs;
 	uint32_t count;
@@ -103,12 +115,9 @@ put_txn(struct txn *t, const struct queue *q, const struct change *change)
 	mp_put_array(b, 2);
 	mp_put_map(b, 2);
 	mp_put_str(b, "if");
-	mp_put_array(b, change->has_condition ? t->count : 0);
-	for (uint32_t i = 0; i < t->count && change->has_condition; i++) {
-		put_key(b, (struct job_name){q->prefix, t->jobs[i]->id},
-		    JOB_PART_FAILED, 1);
-		mp_put_kv_u64(b, "rev", t->jobs[i]->failed.rev);
-	}
+	mp_put_array(b, t->count * change->conditions);
+	for (uint32_t i = 0; i < t->count && change->conditions > 0; i++)
+		change->put_if(b, q, t->jobs[i]);
 	mp_put_str(b, "then");
 	mp_put_array(b, t->count * change->operations);
 	for (uint32_t i = 0; i < t->count; i++)
@@ -138,9 +147,8 @@ count_fitting(
 	return n;
 }
 
-/* Return true if a smaller transaction may succeed where this one has not. */
 static bool
-is_worth_splitting(const struct client_answer *a)
+has_false_condition(const struct client_answer *a)
 {
 	struct mp_cur c = mp_cur(a->result.data, a->result.len);
 	bool succeeded = true;
@@ -148,7 +156,14 @@ is_worth_splitting(const struct client_answer *a)
 
 	if (mp_read_mapping(&c, &m) == 0)
 		(void)mp_get_bool(&m, "succeeded", &succeeded);
-	return !succeeded || a->status == WIRE_TOO_LARGE ||
+	return !succeeded;
+}
+
+/* Return true if a smaller transaction may succeed where this one has not. */
+static bool
+is_worth_splitting(const struct client_answer *a)
+{
+	return has_false_condition(a) || a->status == WIRE_TOO_LARGE ||
 	       a->status == WIRE_NOSPACE;
 }
 
@@ -182,7 +197,8 @@ commit_jobs(const struct queue *q, struct job *const *jobs, size_t count,
 		const struct client_answer *a = &t->request.answer;
 
 		for (uint32_t i = 0; i < t->count; i++)
-			t->jobs[i]->is_changed = a->status == WIRE_OK;
+			t->jobs[i]->is_changed =
+			    a->status == WIRE_OK && !has_false_condition(a);
 		if (status < 0 && t->count > 1 && is_worth_splitting(a))
 			status = commit_jobs(
 			    q, t->jobs, t->count, (t->count + 3) / 4, change);
@@ -261,6 +277,19 @@ get_record(const struct mp_buf *result)
 	return job_record_read(mp_span(result->data, result->len));
 }
 
+/* Set is_found for the jobs that have this key. */
+static int
+find_jobs(struct batch *b, enum job_part part)
+{
+	const int status = read_part(b, part, false, false);
+	uint64_t rev = 0;
+
+	for (struct job *j = b->job; j < b->job + b->count; j++)
+		j->is_found |=
+		    job_record_is_counted(&j->read.answer.result, &rev);
+	return status;
+}
+
 static void
 report_missing(struct batch *b, const char *kind)
 {
@@ -330,6 +359,13 @@ run_batches(const struct queue *q, char *const *ids,
 /* ---- job retry ----------------------------------------------------------- */
 
 static void
+put_if_failed(struct mp_buf *b, const struct queue *q, const struct job *j)
+{
+	put_condition(b, (struct job_name){q->prefix, j->id}, JOB_PART_FAILED,
+	    j->failed.rev);
+}
+
+static void
 put_reopening(struct mp_buf *b, const struct queue *q, const struct job *j)
 {
 	const struct job_name name = {q->prefix, j->id};
@@ -364,7 +400,10 @@ read_level(struct batch *b)
 static int
 reopen_jobs(struct batch *b)
 {
-	static const struct change reopening = {NULL, true, 3, put_reopening};
+	static const struct change reopening = {.conditions = 1,
+	    .operations = 3,
+	    .put_if = put_if_failed,
+	    .put = put_reopening};
 	static const struct change call = {.method = "job.retry"};
 	int status = b->level == 0 ? read_level(b) : -1;
 	uint64_t now;
@@ -407,7 +446,7 @@ reopen_named(struct batch *b)
 
 /* Copy a record of a listing into the batch. */
 static int
-add_failed(struct batch *b, const struct job_record *r)
+add_listed(struct batch *b, const struct job_record *r)
 {
 	struct job *j = &b->job[b->count++];
 
@@ -433,7 +472,7 @@ retry_batches(struct batch *b, char *const *ids)
 		return change_named(b, ids, reopen_named);
 	status = job_walk_open(&failed, b->queue, JOB_PART_FAILED, 0);
 	while (status < 0 && failed.record.exists) {
-		status = add_failed(b, &failed.record);
+		status = add_listed(b, &failed.record);
 		if (status < 0)
 			status = job_walk_next(&failed);
 		if (status < 0 &&
@@ -451,6 +490,182 @@ int
 retry_jobs(const struct queue *q, char *const *ids)
 {
 	return run_batches(q, ids, retry_batches);
+}
+
+/* ---- job retry --delayed ------------------------------------------------- */
+
+/*
+ * Return true unless a job runs or can be taken now.  An imported job has a
+ * `taken` key without a lease, or none.  The servers delay it when a worker
+ * finds it, if it is not due yet or was running during the export.
+ */
+static bool
+is_delayed(
+    const struct job_attempts *a, const struct job_record *taken, uint64_t now)
+{
+	if (taken->exists)
+		return taken->value.len == 0 || taken->lease == 0;
+	return a->due > now || (a->started != 0 && a->ended == 0);
+}
+
+/* A worker that takes or delays the job changes at least one of these keys. */
+static void
+put_if_delayed(struct mp_buf *b, const struct queue *q, const struct job *j)
+{
+	const struct job_name name = {q->prefix, j->id};
+
+	put_condition(b, name, JOB_PART_ATTEMPTS, j->attempts_rev);
+	put_condition(b, name, JOB_PART_TAKEN, j->taken_rev);
+}
+
+static void
+put_start(struct mp_buf *b, const struct queue *q, const struct job *j)
+{
+	const struct job_name name = {q->prefix, j->id};
+	char text[JOB_ATTEMPTS_LEN_MAX];
+	const struct mp_span value = job_attempts_write(&j->attempts, text);
+
+	put_deletion(b, name, JOB_PART_TAKEN);
+	if (j->attempts_rev == 0) {
+		put_deletion(b, name, JOB_PART_ATTEMPTS); /* has no effect */
+		return;
+	}
+	mp_put_map(b, 1);
+	mp_put_str(b, "put");
+	put_key(b, name, JOB_PART_ATTEMPTS, 2);
+	mp_put_kv_bin(b, "value", value.p, value.len);
+	mp_put_kv_bool(b, "keep_lease", true); /* the job's time to live */
+}
+
+/* Read the keys of the found jobs, and keep only the delayed jobs. */
+static int
+select_delayed(struct batch *b, bool is_repeated)
+{
+	int status = read_part(b, JOB_PART_ATTEMPTS, true, true);
+	uint64_t now = 0;
+
+	for (struct job *j = b->job; j < b->job + b->count; j++) {
+		const struct job_record r = get_record(&j->read.answer.result);
+		const struct job_attempts a = job_attempts_read(r.value);
+
+		/* The job has started meanwhile, so a new delay must stay. */
+		if (is_repeated && a.count != j->attempts.count)
+			j->is_found = false;
+		j->attempts = a;
+		j->attempts_rev = r.rev;
+	}
+	if (status < 0)
+		status = read_part(b, JOB_PART_TAKEN, true, true);
+	if (status < 0)
+		status = job_read_clock(b->queue->cli, &now);
+	for (struct job *j = b->job; j < b->job + b->count; j++) {
+		const struct job_record r = get_record(&j->read.answer.result);
+
+		j->is_found &= is_delayed(&j->attempts, &r, now);
+		j->taken_rev = r.rev;
+		j->attempts.due = now;
+	}
+	return status;
+}
+
+/* End the delays of the jobs that were found. */
+static int
+start_batch(struct batch *b)
+{
+	static const struct change start = {.conditions = 2,
+	    .operations = 2,
+	    .put_if = put_if_delayed,
+	    .put = put_start};
+
+	for (int round = 0; round < START_ROUNDS_MAX; round++) {
+		int status = select_delayed(b, round > 0);
+		bool is_done = true;
+
+		if (status < 0)
+			status = commit_batch(b, &start);
+		for (struct job *j = b->job; j < b->job + b->count; j++) {
+			j->is_found &= !j->is_changed;
+			is_done &= !j->is_found;
+		}
+		if (status >= 0 || is_done)
+			return status;
+	}
+	return cli_fail(b->queue->cli, WIRE_BUSY,
+	    "another client keeps changing delayed jobs of queue '%s': repeat "
+	    "the command",
+	    b->queue->name);
+}
+
+static int
+start_named(struct batch *b)
+{
+	const int status = find_jobs(b, JOB_PART_OPEN);
+
+	if (status >= 0)
+		return status;
+	report_missing(b, "open job");
+	return start_batch(b);
+}
+
+/* Add an open job to the batch if it is delayed. */
+static int
+add_if_delayed(struct batch *b, struct mp_span id, struct job_walk *attempts,
+    struct job_walk *taken, uint64_t now)
+{
+	struct job_record counted, claim;
+	struct job_attempts a;
+	int status = job_walk_find(attempts, id, &counted);
+
+	if (status < 0)
+		status = job_walk_find(taken, id, &claim);
+	if (status >= 0)
+		return status;
+	a = job_attempts_read(counted.value);
+	return is_delayed(&a, &claim, now)
+		   ? add_listed(b, &(struct job_record){.id = id})
+		   : -1;
+}
+
+static int
+start_batches(struct batch *b, char *const *ids)
+{
+	struct job_walk open, attempts = {0}, taken = {0};
+	const struct queue *q = b->queue;
+	uint64_t now = 0;
+	int status;
+
+	if (*ids != NULL)
+		return change_named(b, ids, start_named);
+	status = job_walk_open(&open, q, JOB_PART_OPEN, 0);
+	if (status < 0)
+		status = job_walk_open(
+		    &attempts, q, JOB_PART_ATTEMPTS, open.pages.rev);
+	if (status < 0)
+		status =
+		    job_walk_open(&taken, q, JOB_PART_TAKEN, open.pages.rev);
+	if (status < 0)
+		status = job_read_clock(q->cli, &now);
+	while (status < 0 && open.record.exists) {
+		status =
+		    add_if_delayed(b, open.record.id, &attempts, &taken, now);
+		if (status < 0)
+			status = job_walk_next(&open);
+		if (status < 0 &&
+		    (b->count == BATCH_JOBS_MAX || !open.record.exists)) {
+			status = start_batch(b);
+			clear_batch(b);
+		}
+	}
+	job_walk_close(&open);
+	job_walk_close(&attempts);
+	job_walk_close(&taken);
+	return status;
+}
+
+int
+start_jobs(const struct queue *q, char *const *ids)
+{
+	return run_batches(q, ids, start_batches);
 }
 
 /* ---- job rm -------------------------------------------------------------- */
@@ -471,19 +686,6 @@ put_claim_removal(struct mp_buf *b, const struct queue *q, const struct job *j)
 	put_deletion(b, (struct job_name){q->prefix, j->id}, JOB_PART_TAKEN);
 }
 
-/* Set is_found for the jobs that have this key. */
-static int
-find_jobs(struct batch *b, enum job_part part)
-{
-	const int status = read_part(b, part, false, false);
-	uint64_t rev = 0;
-
-	for (struct job *j = b->job; j < b->job + b->count; j++)
-		j->is_found |=
-		    job_record_is_counted(&j->read.answer.result, &rev);
-	return status;
-}
-
 /*
  * Delete jobs, and then their claims.  Only a job that is done loses both in
  * one revision, see job_outcome.h.
@@ -491,8 +693,10 @@ find_jobs(struct batch *b, enum job_part part)
 static int
 remove_named(struct batch *b)
 {
-	static const struct change removal = {NULL, false, 3, put_removal};
-	static const struct change claims = {NULL, false, 1, put_claim_removal};
+	static const struct change removal = {
+	    .operations = 3, .put = put_removal};
+	static const struct change claims = {
+	    .operations = 1, .put = put_claim_removal};
 	int status = find_jobs(b, JOB_PART_OPEN), second;
 
 	if (status < 0)

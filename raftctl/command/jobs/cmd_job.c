@@ -35,6 +35,7 @@ const struct program_option cmd_job_options[] = {
     {"xargs", 0, NULL, "run: pass the value as the last argument"},
     {"insert", 'I', "TEXT", "run: replace TEXT in the arguments by the value"},
     {"failed", 0, NULL, "ls: list only the failed jobs"},
+    {"delayed", 0, NULL, "retry: start delayed jobs now, not failed ones"},
     {0},
 };
 enum {
@@ -53,6 +54,7 @@ enum {
 	XARGS,
 	INSERT,
 	FAILED,
+	DELAYED,
 	OPTIONS
 };
 
@@ -196,7 +198,8 @@ job_wait(struct job_args *a)
 static int
 job_retry(struct job_args *a)
 {
-	return retry_jobs(&a->queue, a->argv);
+	return is_given(a, DELAYED) ? start_jobs(&a->queue, a->argv)
+				    : retry_jobs(&a->queue, a->argv);
 }
 
 static int
@@ -225,7 +228,7 @@ static const struct verb {
     {"ls", job_ls, 1u << FAILED, QUEUE},
     {"queues", job_queues, 0, OPTIONAL_QUEUE},
     {"wait", job_wait, 0, IDS},
-    {"retry", job_retry, 0, OPTIONAL_IDS},
+    {"retry", job_retry, 1u << DELAYED, OPTIONAL_IDS},
     {"rm", job_rm, 0, IDS},
     {0},
 };

@@ -14,6 +14,7 @@ int list_queues(struct cli *, struct mp_span prefix);
 
 /* change_jobs.c.  A list of IDs ends with NULL. */
 int retry_jobs(const struct queue *, char *const *ids); /* none: all failed */
+int start_jobs(const struct queue *, char *const *ids); /* none: all delayed */
 int remove_jobs(const struct queue *, char *const *ids);
 
 /* await_jobs.c */

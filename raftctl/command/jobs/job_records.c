@@ -183,6 +183,20 @@ job_walk_open(
 	return job_walk_next(w);
 }
 
+int
+job_walk_find(struct job_walk *w, struct mp_span id, struct job_record *r)
+{
+	int status = -1;
+
+	while (status < 0 && w->record.exists &&
+	       mp_span_compare(w->record.id, id) < 0)
+		status = job_walk_next(w);
+	*r = w->record.exists && mp_span_compare(w->record.id, id) == 0
+		 ? w->record
+		 : (struct job_record){0};
+	return status;
+}
+
 void
 job_walk_close(struct job_walk *w)
 {

@@ -73,6 +73,8 @@ struct job_walk {
 int job_walk_open(
     struct job_walk *, const struct queue *, enum job_part, uint64_t rev);
 int job_walk_next(struct job_walk *);
+/* Advance to the job with this ID.  Set *r to its record, if it has one. */
+int job_walk_find(struct job_walk *, struct mp_span id, struct job_record *r);
 void job_walk_close(struct job_walk *);
 
 /* A page of the changes of `open` keys. */

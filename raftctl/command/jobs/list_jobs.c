@@ -11,31 +11,16 @@ struct listing {
 	uint64_t rev, now;
 };
 
-/* Advance to the job with this ID.  Set *r to its record, if it has one. */
-static int
-find_record(struct job_walk *w, struct mp_span id, struct job_record *r)
-{
-	int status = -1;
-
-	while (status < 0 && w->record.exists &&
-	       mp_span_compare(w->record.id, id) < 0)
-		status = job_walk_next(w);
-	*r = w->record.exists && mp_span_compare(w->record.id, id) == 0
-		 ? w->record
-		 : (struct job_record){0};
-	return status;
-}
-
 static int
 print_job(struct listing *l, const struct job_record *job, bool is_failed,
     struct job_walk *attempts, struct job_walk *taken)
 {
 	struct job_row row = {.id = job->id, .value = job->value};
 	struct job_record counted, claim;
-	int status = find_record(attempts, job->id, &counted);
+	int status = job_walk_find(attempts, job->id, &counted);
 
 	if (status < 0)
-		status = find_record(taken, job->id, &claim);
+		status = job_walk_find(taken, job->id, &claim);
 	if (status >= 0)
 		return status;
 	row.attempts = job_attempts_read(counted.value);

@@ -21,6 +21,8 @@
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/program/json_input.h"
 #include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/wire/feature_level.h"
+#include "raftctl/lib/wire/job_keys.h"
 #include "raftctl/lib/wire/registry.h"
 
 /*
@@ -50,6 +52,11 @@ struct import {
 	struct import_queue queue;
 	uint64_t skipped, leased;
 	bool skip_leased;
+	struct { /* jobs whose claim or delay was skipped */
+		uint64_t count;
+		char queue[JOB_NAME_MAX + 1]; /* of the first one */
+		bool has_other_queue;
+	} jobs;
 	bool is_offline; /* a dry run without a server checks only the input */
 	struct wire_error
 	    outage; /* why no server was found; WIRE_OK: no error */
@@ -231,6 +238,22 @@ count_undecoded(struct import *im, json_t *j)
 		im->first_undecoded_line = jsonreader_line(&im->in);
 }
 
+static void
+count_skipped_job(struct import *im, struct mp_span key)
+{
+	char queue[sizeof(im->jobs.queue)];
+	struct job_name name;
+	enum job_part part;
+
+	if (!job_key_read(key, &name, &part) || part != JOB_PART_TAKEN)
+		return;
+	wire_copy_text(queue, sizeof(queue), name.queue.p + JOBS_PREFIX_LEN,
+	    name.queue.len - JOBS_PREFIX_LEN - 1);
+	if (im->jobs.count++ == 0)
+		memcpy(im->jobs.queue, queue, sizeof(queue));
+	im->jobs.has_other_queue |= strcmp(im->jobs.queue, queue) != 0;
+}
+
 /* Count a valid object, and return true if the command must store it. */
 static bool
 accept_object(struct import *im, json_t *j, struct mp_span key)
@@ -244,8 +267,10 @@ accept_object(struct import *im, json_t *j, struct mp_span key)
 	prune_keep(&im->prune, key);
 	im->leased += had_lease(j);
 	im->etcd.leased += im->etcd.is_key && had_lease(j);
-	if ((im->skip_leased || im->etcd.is_key) && had_lease(j))
+	if ((im->skip_leased || im->etcd.is_key) && had_lease(j)) {
+		count_skipped_job(im, key);
 		return false;
+	}
 	count_undecoded(im, j);
 	im->queue.keys += im->is_offline;
 	return !im->is_offline;
@@ -570,6 +595,40 @@ print_warnings(const struct import *im, int status)
 		    (unsigned long long)im->etcd.unsure);
 }
 
+/* Return false if the group is known to start a job without a `taken` key. */
+static bool
+keeps_delays(struct cli *cli, const struct import *im)
+{
+	uint64_t level = FSM_LEVEL_IDENTITY;
+	struct client_answer a;
+	struct mp_cur c;
+	struct mp_map m;
+
+	if (im->is_offline)
+		return true;
+	cli_restart_timeout(cli);
+	(void)cli_try_call(cli, "status", NULL, CLIENT_READ, UINT32_MAX, &a);
+	c = mp_cur(a.result.data, a.result.len);
+	if (a.status == WIRE_OK && mp_read_mapping(&c, &m) == 0)
+		(void)mp_opt_u64(&m, "level", &level);
+	mp_buf_release(&a.result);
+	return level >= FSM_LEVEL_IDENTITY;
+}
+
+static void
+warn_of_delays(struct cli *cli, const struct import *im)
+{
+	if (im->jobs.count == 0 || !keeps_delays(cli, im))
+		return;
+	fprintf(stderr,
+	    "raftctl: %llu jobs were delayed or running, and keep their "
+	    "delays: to start them now, run 'raftctl job retry --delayed "
+	    "%s'%s\n",
+	    (unsigned long long)im->jobs.count,
+	    im->jobs.has_other_queue ? "QUEUE" : im->jobs.queue,
+	    im->jobs.has_other_queue ? " for each queue" : "");
+}
+
 static int
 parse_import_option(struct cli *cli, int option, struct import *im)
 {
@@ -710,6 +769,7 @@ cmd_import(struct cli *cli, int argc, char **argv)
 		print_notes(&im, status);
 	if (status >= 0)
 		return status;
+	warn_of_delays(cli, &im);
 	if (cli_wants_record(cli) && !im.changes.prints_records)
 		print_summary(cli, &im);
 	return 0;

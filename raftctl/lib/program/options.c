@@ -33,6 +33,7 @@ static const struct {
     {"value-size", "values"},
     {"warmup", "watchers"},
     /* raftctl */
+    {"delay", "delayed"},
     {"group", "grace"},
     {"null", "no-retry"},
     {"partition", "progress"},
