@@ -622,9 +622,11 @@ warn_of_delays(struct cli *cli, const struct import *im)
 		return;
 	fprintf(stderr,
 	    "raftctl: %llu jobs were delayed or running, and keep their "
-	    "delays: to start them now, run 'raftctl job retry --delayed "
+	    "delays: to start them now, run 'raftctl%s%s job retry --delayed "
 	    "%s'%s\n",
 	    (unsigned long long)im->jobs.count,
+	    cli->group != NULL ? " -g " : "",
+	    cli->group != NULL ? cli->group : "",
 	    im->jobs.has_other_queue ? "QUEUE" : im->jobs.queue,
 	    im->jobs.has_other_queue ? " for each queue" : "");
 }
