@@ -173,7 +173,6 @@ context_new(const struct tls_files *f, SSL_CTX **out, struct errtext *et)
 	(void)SSL_CTX_set_num_tickets(ctx, 0);
 	(void)SSL_CTX_set_options(
 	    ctx, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
-	(void)SSL_CTX_set_mode(ctx, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
 	SSL_CTX_set_default_read_buffer_len(ctx, READ_BUFFER_LEN);
 	prefer_fast_curve(ctx);
 	prefer_fast_cipher(ctx);
@@ -200,6 +199,8 @@ calls_new(const struct tls_files *f, struct tls **out, struct errtext *et)
 		return errtext(et, -ENOMEM, "out of memory");
 	}
 	t->ctx = ctx;
+	t->lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+	TAILQ_INIT(&t->open);
 	*out = t;
 	return 0;
 }
@@ -214,6 +215,7 @@ calls_renew(struct tls *t, const struct tls_files *f, struct errtext *et)
 		return r;
 	SSL_CTX_free(t->ctx); /* existing connections still have a reference */
 	t->ctx = ctx;
+	handshake_end_revoked(t);
 	return 0;
 }
 

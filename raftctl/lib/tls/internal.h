@@ -33,6 +33,9 @@ struct tls_conn {
 	bool is_away;	   /* the thread runs the handshake */
 	bool is_abandoned; /* closed during this time */
 	bool is_open;	   /* the handshake has succeeded */
+	/* Used by both. */
+	bool is_revoked; /* atomic: new files revoke the peer's certificate */
+	TAILQ_ENTRY(tls_conn) open_link; /* if is_open */
 	/* Used by the owner. */
 	enum tls_step step;	   /* last result of the handshake */
 	char group[TLS_GROUP_MAX]; /* with TLS_PASSED: named by the peer */
@@ -42,7 +45,13 @@ struct tls_conn {
 	bool is_broken;		   /* OpenSSL has reported a fatal error */
 	bool has_more_output;	   /* another record follows at once */
 	int read_error, write_error;
-	size_t read_len_max; /* bytes that OpenSSL may take from the socket */
+	size_t read_len_max;   /* bytes that OpenSSL may take from the socket */
+	size_t record_len_max; /* bytes of data in a record that we send */
+	/* Encrypted bytes that the socket has not taken.  The first
+	 * record_rest_len of them finish a record with uncounted_len bytes of
+	 * the caller's data.  All others are messages of TLS itself. */
+	uint8_t *unsent;
+	size_t unsent_len, record_rest_len, uncounted_len;
 	/* why the peer's certificate was refused, see authority.c; later the
 	 * result of tls_refusal(), or "" */
 	char refusal[TLS_REASON_MAX];
@@ -67,7 +76,8 @@ struct tls {
 	struct tls_conns held;
 	bool is_stopping;
 	/* Protected by lock. */
-	pthread_mutex_t lock;
+	pthread_mutex_t lock;  /* exists without the thread, too */
+	struct tls_conns open; /* established connections of both owners */
 	struct tls_conns submitted, returned;
 	bool must_stop;
 };
@@ -94,6 +104,12 @@ struct tls_conn *handshake_new(struct tls *, int fd, const struct tls_target *);
  */
 enum tls_step handshake_step(struct tls_conn *);
 enum tls_step handshake_continue(struct tls_conn *);
+/* Open the connection if its handshake has succeeded.  Not in the thread. */
+void handshake_finish(struct tls_conn *);
+/* End the connections that the current lists revoke.  Not in the thread. */
+void handshake_end_revoked(struct tls *);
+/* Free the connection and close its socket, in any thread. */
+void handshake_free(struct tls_conn *);
 enum tls_step handshake_refuse(struct tls_conn *, const char *why);
 const char *handshake_refusal(const struct tls_conn *);
 bool handshake_has_certificate(const struct tls_conn *);
@@ -102,6 +118,8 @@ bool handshake_name(const struct tls_conn *, char name[TLS_NAME_MAX]);
 /* transfer.c */
 /* Connect the SSL object to the socket.  Return false if out of memory. */
 bool transfer_init(struct tls_conn *);
+/* Prepare for data, after the handshake. */
+void transfer_begin(struct tls_conn *);
 ssize_t transfer_read(struct tls_conn *, void *, size_t room);
 ssize_t transfer_writev(struct tls_conn *, const struct iovec *, int count);
 bool transfer_end_output(struct tls_conn *);

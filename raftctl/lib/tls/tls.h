@@ -69,8 +69,10 @@ struct tls_files {
  */
 int tls_new(const struct tls_files *, struct tls **, struct errtext *);
 /*
- * Read the files again, and use their contents for new connections.  After an
- * error, keep the previous contents.
+ * Read the files again, and use their contents for new connections.  If they
+ * revoke the peer of an existing connection, its socket becomes ready, and
+ * reads and writes fail with EKEYREVOKED.  After an error, keep the previous
+ * contents.
  */
 int tls_renew(struct tls *, const struct tls_files *, struct errtext *);
 /*
@@ -172,9 +174,11 @@ tls_expects_more(const struct tls_conn *c, size_t len, size_t room)
 }
 
 /*
- * Write like writev(2), but without SIGPIPE.  The peer cannot read any byte
- * beyond the returned count.  NOTE: the next call must begin with all bytes
- * that were not written, because some of them are already encrypted.
+ * Write like writev(2), but without SIGPIPE.  The socket has all counted bytes,
+ * so nothing needs a flush.  The peer cannot read any other byte, not even
+ * after tls_read() or tls_close().  NOTE: the next call must begin with the
+ * bytes that were not written, because up to 16 KiB of them are already
+ * encrypted.  It fails with EINVAL if it has fewer bytes than those.
  */
 ssize_t tls_writev(struct tls_conn *, const struct iovec *, int count);
 
