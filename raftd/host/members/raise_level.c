@@ -75,14 +75,20 @@ level_read_hello(struct peer *p, const struct host_hello *hello)
 							    : FSM_LEVEL_LAST);
 }
 
+uint32_t
+level_limit_for_kind(const struct host *h, uint64_t level)
+{
+	const uint32_t last = h->ops->level_last;
+
+	return last != 0 && last < level ? last : (uint32_t)level;
+}
+
 /* Return the highest feature level that this server may propose. */
 static uint32_t
 get_level_limit(const struct host *h)
 {
-	uint32_t level = get_allowed_level(h), first;
+	uint32_t level = level_limit_for_kind(h, get_allowed_level(h)), first;
 
-	if (h->ops->level_last != 0 && h->ops->level_last < level)
-		level = h->ops->level_last;
 	if (h->env.first_group_level == NULL)
 		return level;
 	first = h->env.first_group_level(h->env.ctx);
