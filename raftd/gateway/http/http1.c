@@ -495,22 +495,42 @@ put_head(struct conn *c, struct exchange *x)
 			: "");
 }
 
-static void
-put_body(struct conn *c, struct exchange *x)
+/*
+ * Return the length of the next part of the body.  Each message of a JSON
+ * stream is a line, and gets its own chunk, as in etcd.  lua-resty-etcd can
+ * lose an event that shares a chunk with another message.
+ */
+static size_t
+measure_part(const struct http1 *h, const struct exchange *x)
 {
-	struct http1 *h = c->state;
+	const uint8_t *p = x->out.data + x->out_sent, *newline = NULL;
 	size_t n = x->out.len - x->out_sent;
 
 	if (n > CONN_OUT_HIGH)
 		n = CONN_OUT_HIGH;
-	if (n > 0) {
+	if (h->is_chunked && x->type != NULL &&
+	    strcmp(x->type, "application/json") == 0)
+		newline = memchr(p, '\n', n);
+	return newline != NULL ? (size_t)(newline - p) + 1 : n;
+}
+
+static void
+put_body(struct conn *c, struct exchange *x)
+{
+	struct http1 *h = c->state;
+	const size_t begun = x->out_sent;
+
+	while (
+	    x->out_sent < x->out.len && x->out_sent - begun < CONN_OUT_HIGH) {
+		const size_t n = measure_part(h, x);
+
 		if (h->is_chunked)
 			mp_put_fmt(&c->out, "%zx\r\n", n);
 		mp_put_raw(&c->out, x->out.data + x->out_sent, n);
 		if (h->is_chunked)
 			mp_put_raw(&c->out, "\r\n", 2);
+		x->out_sent += n;
 	}
-	x->out_sent += n;
 }
 
 /* Write the next part of the body.  Return true if the body has ended. */

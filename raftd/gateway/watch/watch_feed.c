@@ -195,6 +195,18 @@ on_watch_started(const struct client_reply *r, void *ctx)
 	watch_send_created(w, rev);
 }
 
+/*
+ * Return true if the watch gets progress notifications that keep it resumable.
+ * JSON clients must ask for progress: APISIX fails on a response without
+ * events, and loses an event that a proxy delivers together with one.
+ */
+static bool
+takes_checkpoints(const struct watch *w)
+{
+	return w->stream->on_response == NULL &&
+	       (w->progress || w->stream->x->is_grpc);
+}
+
 void
 watch_start_remote(struct watch *w)
 {
@@ -212,10 +224,10 @@ watch_start_remote(struct watch *w)
 	mp_put_map(&b, 5 + w->prev + w->has_sent_rev + w->progress);
 	mp_put_kv_bool(&b, "state", true);
 	mp_put_kv_bool(&b, "stale", !needs_leader(w));
-	mp_put_kv_bool(&b, "checkpoints", w->stream->on_response == NULL);
+	mp_put_kv_bool(&b, "checkpoints", takes_checkpoints(w));
 	mp_put_kv_bool(&b, "prefix", !w->is_single);
 	mp_put_kv_bool(&b, "prev", w->prev);
-	if (w->prev)
+	if (w->prev) /* put_event() decides for each event */
 		mp_put_kv_bool(&b, "prev_optional", true);
 	if (w->has_sent_rev)
 		mp_put_kv_u64(&b, "since", w->sent_rev);
@@ -271,7 +283,11 @@ is_in_range(const struct watch *w, struct mp_span key)
 		   (!w->has_end || mp_span_compare(key, w->end) < 0));
 }
 
-static void
+/*
+ * Collect an event, unless the watch filters it.  Return false if the client
+ * wants its previous record, and the server no longer has that record.
+ */
+static bool
 put_event(struct watch *w, const struct mp_map *m, bool is_put, uint64_t rev)
 {
 	struct mp_span key, value = {NULL, 0}, record;
@@ -279,14 +295,19 @@ put_event(struct watch *w, const struct mp_map *m, bool is_put, uint64_t rev)
 	struct mp_buf *b = &w->events;
 	struct mp_cur prev;
 	size_t begun, kv;
+	bool has_prev;
 
 	if (mp_get_bytes(m, "key", &key, SIZE_MAX) < 0 ||
 	    !is_in_range(w, key) || (is_put ? w->no_put : w->no_delete))
-		return;
+		return true;
 	(void)mp_opt_bytes(m, "value", &value, SIZE_MAX);
 	(void)mp_opt_u64(m, "create_rev", &create);
 	(void)mp_opt_u64(m, "version", &version);
 	(void)mp_opt_u64(m, "lease", &lease);
+	has_prev = w->prev && mp_get(m, "prev", &prev) == 0 &&
+		   mp_peek(&prev) == MP_MAP && mp_read_raw(&prev, &record) == 0;
+	if (w->prev && !has_prev && (!is_put || version > 1))
+		return false;
 	begun = pb_begin(b, WATCHED_EVENTS);
 	pb_put_u64(b, EVENT_TYPE, is_put ? EVENT_PUT : EVENT_DELETE);
 	kv = pb_begin(b, EVENT_KV);
@@ -298,11 +319,11 @@ put_event(struct watch *w, const struct mp_map *m, bool is_put, uint64_t rev)
 	pb_put_u64(b, KV_LEASE, lease);
 	pb_end(b, kv);
 	/* etcd cannot return a previous value that it has compacted. */
-	if (w->prev && mp_get(m, "prev_compacted", &prev) < 0 &&
-	    mp_get(m, "prev", &prev) == 0 && mp_read_raw(&prev, &record) == 0)
+	if (has_prev && mp_get(m, "prev_compacted", &prev) < 0)
 		(void)rpc_put_record(b, EVENT_PREV, record);
 	pb_end(b, begun);
 	w->events_rev = rev;
+	return true;
 }
 
 /* Drop the events of the current watch in raftd, and start a new watch. */
@@ -361,10 +382,14 @@ handle_event(struct watch *w, struct mp_cur event, bool more)
 		return;
 	}
 	is_put = mp_span_eq(type, "put");
-	if (is_put || mp_span_eq(type, "delete") || mp_span_eq(type, "expire"))
-		put_event(w, &m, is_put, rev);
-	else
+	if (!is_put && !mp_span_eq(type, "delete") &&
+	    !mp_span_eq(type, "expire")) {
 		w->is_catching_up = false; /* the event is not a change */
+	} else if (!put_event(w, &m, is_put, rev)) {
+		watch_send_canceled(w, rev + 1, "");
+		watch_end(w, false);
+		return;
+	}
 	/* Collect the events of a revision, and send them together.  If the
 	 * watch is interrupted before all events of the revision have arrived,
 	 * raftd sends these events again. */

@@ -47,17 +47,35 @@ ok "--gateway-progress sets the interval of progress notifications" \
 is "a watch gets no notifications unless it asks for them" \
     "$(wc -l <"$T/resumed")" 1
 
-# The filter drops every event, so this watch is quiet, too.
-watch filtered ', "filters": ["NOPUT"]'
+# Watch one key with gRPC.
+grpc_watch() { # NAME LETTER
+	printf '\0\0\0\0\5\n\3\n\1%s' "$2" >"$T/$1.request"
+	: >"$T/$1"
+	curl -sN -m 120 --http2-prior-knowledge --data-binary "@$T/$1.request" \
+	    -H 'Content-Type: application/grpc' "$at/etcdserverpb.Watch/Watch" \
+	    >>"$T/$1" &
+	child $!
+}
+has_messages() { # NAME COUNT: for gRPC messages of up to 255 bytes
+	od -An -v -tu1 -w1 "$T/$1" | awk -v want="$2" '
+	    NR == end + 5 { end = NR + $1; count++ } END { exit count != want }'
+}
+grpc_watch quiet q
+grpc_watch current c
+ok "a watch with gRPC is created" wait_for 30 has_messages quiet 1
+ok "a second one is created" wait_for 30 has_messages current 1
 watch busy ''
 put a2
-wait_for 30 has busy 'length == 2'
+put c
 ok "the server takes a snapshot" raftctl -s "$here" compact
 ok "a quiet watch gets a newer revision when the server takes a snapshot" \
-    wait_for 30 has filtered ".[1].header.revision | tonumber >= $rev"
+    wait_for 30 has_messages quiet 2
+raftctl put c marker
 put a3
-wait_for 30 grep -q YTM= "$T/busy"
-ok "a watch that is up to date gets only events" \
+ok "a gRPC watch gets the next event" wait_for 30 grep -q marker "$T/current"
+ok "a watch that is up to date gets only events" has_messages current 3
+ok "a JSON watch gets the next event" wait_for 30 grep -q YTM= "$T/busy"
+ok "a JSON watch gets no progress that it has not asked for" \
     has busy 'length == 3 and all(.[1:][]; .events)'
 
 # ---- without a leader -------------------------------------------------------

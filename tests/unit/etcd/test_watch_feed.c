@@ -24,7 +24,8 @@ static int client;
 static bool (*open_caller)(struct caller *, client_notify_cb *, void *ctx);
 static client_notify_cb *notify;
 static void *feed;
-static uint64_t remote; /* ID of the newest watch in raftd */
+static uint64_t remote;	 /* ID of the newest watch in raftd */
+static uint64_t version; /* of the key in the next event */
 
 static bool
 record_feed(struct caller *c, client_notify_cb *cb, void *ctx)
@@ -40,7 +41,7 @@ static void
 setup(void)
 {
 	memset(&gateway, 0, sizeof(gateway));
-	remote = 0;
+	remote = version = 0;
 	recorded_open(&gateway.process, &gateway_service);
 	gateway.process.connections_max = 1;
 	gateway.in_max = gateway.process.value_len_max = 4096;
@@ -91,8 +92,10 @@ send_event(const char *type, uint64_t rev, bool more)
 
 	mp_put_array(&b, 3);
 	mp_put_u64(&b, remote);
-	mp_put_map(&b, 4);
+	mp_put_map(&b, 6);
 	mp_put_kv_str(&b, "type", type);
+	mp_put_kv_u64(&b, "version", version);
+	mp_put_kv_nil(&b, "prev");
 	mp_put_kv_u64(&b, "rev", rev);
 	mp_put_kv_str(&b, "key", "a");
 	mp_put_kv_str(&b, "code", "CONDITION");
@@ -247,6 +250,61 @@ accept_newest_watch(void)
 	mp_put_kv_u64(&b, "id", ++remote);
 	answer(&calls[call_count - 1], &b);
 }
+
+START_TEST(test_each_response_has_its_own_chunk)
+{
+	char text[1024] = "", *p = text;
+	unsigned long len;
+
+	start_watch();
+	ck_assert_str_eq(responses(), "0 created;");
+	send_event("put", 11, false);
+	send_event("compacted", 12, false);
+	run_events();
+	ck_assert_int_gt(read(client, text, sizeof(text) - 1), 0);
+	for (int i = 0; i < 2; i++) {
+		len = strtoul(p, &p, 16);
+		ck_assert_uint_eq(strcspn(p + 2, "\n") + 1, len);
+		p += 2 + len + 2;
+	}
+	ck_assert_str_eq(p, "");
+}
+END_TEST
+
+/* Events without a previous record, as after the loading of a snapshot. */
+static const struct {
+	const char *options, *type;
+	uint64_t version;
+	const char *responses;
+} bare_events[] = {
+    {"\"prev_kv\": true", "put", 2, "0 canceled;"},
+    {"\"prev_kv\": true", "delete", 0, "0 canceled;"},
+    {"\"prev_kv\": true", "expire", 0, "0 canceled;"},
+    {"\"prev_kv\": true", "put", 1, "0 event 11;"},
+    {"\"prev_kv\": true, \"filters\": [\"NOPUT\"]", "put", 2, ""},
+    {"\"prev_kv\": false", "put", 2, "0 event 11;"},
+};
+
+START_TEST(test_watch_ends_if_a_previous_record_is_lost)
+{
+	char request[128];
+
+	snprintf(request, sizeof(request),
+	    "{\"create_request\": {\"key\": \"YQ==\", %s}}",
+	    bare_events[_i].options);
+	open_stream();
+	send_requests(request);
+	(void)accept_watch();
+	ck_assert_str_eq(responses(), "0 created;");
+	version = 1;
+	send_event("put", 11, true);
+	version = bare_events[_i].version;
+	send_event(bare_events[_i].type, 11, false);
+	ck_assert_str_eq(responses(), bare_events[_i].responses);
+	ck_assert_int_eq(find_call("watch.cancel") != NULL,
+	    strstr(bare_events[_i].responses, "canceled") != NULL);
+}
+END_TEST
 
 START_TEST(test_answers_follow_the_order_of_requests)
 {
@@ -426,6 +484,9 @@ main(void)
 	tcase_add_test(t, test_watch_that_ends_within_a_revision_sends_no_part);
 	tcase_add_test(t, test_dropped_revisions_are_requested_again);
 	tcase_add_test(t, test_watch_that_ends_after_a_revision_sends_it);
+	tcase_add_test(t, test_each_response_has_its_own_chunk);
+	tcase_add_loop_test(t, test_watch_ends_if_a_previous_record_is_lost, 0,
+	    sizeof(bare_events) / sizeof(bare_events[0]));
 	tcase_add_test(t, test_answers_follow_the_order_of_requests);
 	tcase_add_test(t, test_no_event_precedes_the_answer);
 	tcase_add_test(t, test_constant_writes_do_not_prevent_progress);
