@@ -318,8 +318,7 @@ put_event(struct watch *w, const struct mp_map *m, bool is_put, uint64_t rev)
 	pb_put_bytes(b, KV_VALUE, value);
 	pb_put_u64(b, KV_LEASE, lease);
 	pb_end(b, kv);
-	/* etcd cannot return a previous value that it has compacted. */
-	if (has_prev && mp_get(m, "prev_compacted", &prev) < 0)
+	if (has_prev)
 		(void)rpc_put_record(b, EVENT_PREV, record);
 	pb_end(b, begun);
 	w->events_rev = rev;

@@ -177,8 +177,8 @@ child $!
 has_prev() { jq -sc '[.[].result.events[]? | has("prev_kv")]' "$T/events"; }
 has_two_events() { [ "$(has_prev | jq length)" = 2 ]; }
 wait_for 20 has_two_events
-is "a watch omits the value from before the compacted revision" \
-    "$(has_prev)" '[false,true]'
+is "a watch gets the value from before the compacted revision" \
+    "$(has_prev)" '[true,true]'
 
 # ---- alarms -----------------------------------------------------------------
 
