@@ -114,7 +114,7 @@ check_event(
 		get_number(previous, "mod_revision") != r[-1].mod_rev[k]))
 		FAIL(s, "an event has the wrong previous record");
 	if (previous == NULL && w->wants_previous && r[-1].mod_rev[k] != 0)
-		mark(MARK_WATCHES_NO_PREVIOUS);
+		FAIL(s, "an event lacks its previous record");
 	return 1ull << k;
 }
 
@@ -169,6 +169,20 @@ check_order(struct client_stream *s, enum answer_kind kind, size_t id)
 		s->answered = (size_t)(a + 1 - s->answer);
 }
 
+/* Return true if the watch needs a previous record for this revision. */
+static bool
+needs_previous(
+    const struct client_stream *s, const struct client_watch *w, uint64_t rev)
+{
+	const uint64_t keys = get_expected_keys(s, w, rev);
+
+	for (unsigned k = 0; k < WATCHED_KEYS && w->wants_previous; k++)
+		if ((keys >> k & 1) != 0 &&
+		    s->history->revision[rev - 1].mod_rev[k] != 0)
+			return true;
+	return false;
+}
+
 static void
 check_end(struct client_stream *s, struct client_watch *w, const json_t *m)
 {
@@ -176,9 +190,16 @@ check_end(struct client_stream *s, struct client_watch *w, const json_t *m)
 	const uint64_t compacted = get_number(m, "compact_revision");
 
 	if (compacted != 0) {
-		if (compacted > h->rev || compacted <= w->position + 1)
+		/* The current revision can lack only its previous records. */
+		const bool lacks_previous =
+		    compacted == h->rev + 1 && needs_previous(s, w, h->rev);
+
+		if ((compacted > h->rev && !lacks_previous) ||
+		    compacted <= w->position + 1)
 			FAIL(s, "watch %td is wrongly compacted at %" PRIu64,
 			    w - s->watch, compacted);
+		if (lacks_previous)
+			mark(MARK_WATCHES_NO_PREVIOUS);
 		mark(MARK_WATCHES_COMPACTED);
 	} else if (has_field(m, "cancel_reason")) {
 		if ((h->readable >> w->zone & 1) != 0 &&
