@@ -418,6 +418,21 @@ produce_is_silent(const struct request *r)
 	return kt_i16(&unread) == 0 && !unread.is_bad; /* acks */
 }
 
+/*
+ * Return true if a topic ID consists of zeros.  Java's producer sends this ID
+ * while its metadata is from an older server, and cannot match any response to
+ * the batch.  After a disconnect, it updates its metadata and retries.
+ */
+static bool
+lacks_topic_id(const struct request *r)
+{
+	for (uint32_t i = 0; i < r->parts; i++)
+		if (r->part[i].uuid != NULL &&
+		    topic_uuid_is_null(r->part[i].uuid))
+			return true;
+	return false;
+}
+
 static void
 produce_start(struct request *r)
 {
@@ -433,6 +448,10 @@ produce_start(struct request *r)
 	if (!request_read_parts(r, 4 + 4, read_produce_partition) ||
 	    (transaction.p != NULL && !transaction_new(r, transaction)))
 		return;
+	if (lacks_topic_id(r)) {
+		request_reject(r);
+		return;
+	}
 	if (r->transaction != NULL)
 		prepare_transaction(r);
 	if (acks < -1 || acks > 1)

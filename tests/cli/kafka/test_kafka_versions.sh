@@ -57,6 +57,8 @@ is "each version writes, finds and reads records" "$(run_case records)" ok
 is "each version creates, describes and deletes topics" "$(run_case topics)" ok
 is "the ID of a deleted topic does not reach its successor" \
     "$(run_case replaced)" ok
+is "a Produce with an ID of zeros ends the connection, and writes nothing" \
+    "$(run_case without_id)" ok
 is "an unknown producer continues with its oldest batch" \
     "$(run_case resumed)" "[19, 19, 19, 0, 0, 45]"
 is "only the first batch of a Fetch can exceed its limit" \

@@ -226,6 +226,19 @@ def replaced():
     expect(fetch(new), error=0, end=1)
 
 
+def without_id():
+    """Java's producer cannot match a response to a batch without an ID."""
+    topic = create("without_id")
+    part = dict(part=0, data=pack_batch([NOW]))
+    request = dict(txn=None, acks=-1, timeout=30000, topics=[
+        dict(id=uuid, parts=[part]) for uuid in (topic["id"], NO_ID)])
+    try:
+        return exchange(Client(sys.argv[2]), APIS["Produce"], None, request,
+                        client_id=None, missing=0)
+    except (EOFError, ConnectionError):
+        expect(produce(topic, part["data"]), error=0, offset=0)
+
+
 def resumed():
     """Print the errors of a producer that the topic does not know.  Its second
     batch arrives first, and again before the first one is repeated."""
@@ -281,8 +294,8 @@ def denied(uuid):
     expect_refused(bytes.fromhex(uuid), DENIED)
 
 
-CASES = (records, topics, replaced, resumed, limit, trimmed, offered, uuid_of,
-         epoch, denied)
+CASES = (records, topics, replaced, without_id, resumed, limit, trimmed,
+         offered, uuid_of, epoch, denied)
 
 if __name__ == "__main__":
     CLIENT = Client(sys.argv[2])
