@@ -420,15 +420,21 @@ offered_version(const struct kafka *k, const struct api *a)
 
 /*
  * Send the list of versions.  If this ApiVersions request has an unsupported
- * version, use the oldest format, which all clients understand.  The content of
- * the request is ignored.
+ * version, use the oldest format, which all clients understand.  Only the name
+ * of the client's software is read from the request, and it may be invalid.
  */
 static void
 api_versions_start(struct request *r)
 {
 	bool is_known = r->version <= r->api->version_max;
 	bool is_compact = is_known && r->version >= COMPACT_SINCE;
+	struct kt_reader unread = r->reader;
 
+	if (is_compact) {
+		kt_skip_tags(&unread); /* of the header */
+		r->queue->is_java =
+		    mp_span_eq(kt_compact(&unread), "apache-kafka-java");
+	}
 	kt_put_i16(&r->out, is_known ? KAFKA_NONE : KAFKA_UNSUPPORTED_VERSION);
 	if (is_compact)
 		kt_put_varint(&r->out, count_offered(r->kafka) + 1);

@@ -110,11 +110,7 @@ void transaction_add_target(
 void transaction_begin(struct transaction_record *, bool lists_targets);
 /* Abort the open transaction after its timeout, and raise the epoch. */
 void transaction_fence(struct transaction_record *);
-/*
- * Return true if the producer's transaction was aborted at its timeout.  With
- * transaction version 2, the producer then gets TRANSACTION_ABORTABLE.  Kafka's
- * errors would be fatal for a client that could recover with version 1.
- */
+/* Return true if the producer's transaction was aborted at its timeout. */
 bool transaction_has_timed_out(
     const struct transaction_record *, int64_t producer, int16_t epoch);
 

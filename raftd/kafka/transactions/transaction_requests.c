@@ -228,7 +228,7 @@ end_with_next_epoch(struct request *r)
 	if (t->error == KAFKA_NONE && has_just_ended(t)) {
 		if (t->commits &&
 		    transaction_has_timed_out(&to, t->producer, t->epoch))
-			t->error = KAFKA_TRANSACTION_ABORTABLE;
+			t->error = transaction_timeout_error(t);
 		else if (to.state != wanted_outcome(t))
 			t->error = KAFKA_INVALID_TRANSACTION_STATE;
 		return;

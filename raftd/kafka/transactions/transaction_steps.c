@@ -23,6 +23,7 @@ transaction_new(struct request *r, struct mp_span id)
 		return false;
 	}
 	r->transaction->id = id;
+	r->transaction->is_java = r->queue != NULL && r->queue->is_java;
 	r->transaction->producer = r->transaction->new_producer = -1;
 	return true;
 }
@@ -119,6 +120,13 @@ transaction_check_producer(
 		return KAFKA_INVALID_PRODUCER_MAPPING;
 	return t->record.epoch == epoch ? KAFKA_NONE
 					: KAFKA_INVALID_PRODUCER_EPOCH;
+}
+
+enum kafka_error
+transaction_timeout_error(const struct transaction *t)
+{
+	return t->is_java ? KAFKA_INVALID_PRODUCER_EPOCH
+			  : KAFKA_TRANSACTION_ABORTABLE;
 }
 
 /* ---- the end of a transaction -------------------------------------------- */
@@ -356,7 +364,7 @@ transaction_check_write(const struct transaction *t, int64_t producer,
 		return KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (error == KAFKA_INVALID_PRODUCER_EPOCH && t->is_implicit &&
 	    transaction_has_timed_out(&t->record, producer, epoch))
-		return KAFKA_TRANSACTION_ABORTABLE;
+		return transaction_timeout_error(t);
 	if (error != KAFKA_NONE)
 		return error;
 	if (t->record.state != TRANSACTION_OPEN ||

@@ -28,6 +28,7 @@ struct transaction {
 	bool commits;
 	/* the version of the request knows TRANSACTION_ABORTABLE */
 	bool knows_abortable;
+	bool is_java; /* see transaction_timeout_error() */
 	/* transaction version 2: the write itself can begin a transaction */
 	bool is_implicit;
 	/* number of the transaction that the write has joined; 0: none yet */
@@ -63,6 +64,13 @@ void transaction_store(struct request *, const struct transaction_record *,
 /* Check that the loaded record belongs to this producer and epoch. */
 enum kafka_error transaction_check_producer(
     const struct transaction *, int64_t producer, int16_t epoch);
+/*
+ * Return the error for a write or a commit of transaction version 2 whose
+ * transaction has timed out.  No error suits all clients.  franz-go recovers
+ * only from TRANSACTION_ABORTABLE, which is fatal for Kafka Streams.  Java
+ * therefore gets the error of a fenced producer, as from Kafka.
+ */
+enum kafka_error transaction_timeout_error(const struct transaction *);
 
 /* Return the loaded record.  If no transaction is open, begin one in it. */
 struct transaction_record transaction_opened(const struct request *);

@@ -117,12 +117,17 @@ def many_targets():
 
 # ---- transaction version 2 --------------------------------------------------
 
+def introduce(client, software):
+    """Send ApiVersions with the name of a program, and return the response."""
+    request = struct.pack(">hhihBB", 18, 4, client.number, 0, 0,
+                          len(software) + 1) + software + b"\2b\0"
+    client.socket.sendall(struct.pack(">i", len(request)) + request)
+    return client.answer()
+
+
 def feature():
     """Print the finalized transaction version."""
-    client = raw.Client(BROKERS)
-    request = struct.pack(">hhih", 18, 4, 0, 0) + b"\0\2a\2b\0"
-    client.socket.sendall(struct.pack(">i", len(request)) + request)
-    data = client.answer()
+    data = introduce(raw.Client(BROKERS), b"a")
     tags = data[3 + (data[2] - 1) * 7 + 4:]
     name = b"\x1a\2\x14transaction.version"
     supported = b"\0" + name + b"\0\0\0\2\0"
@@ -189,12 +194,24 @@ def overflow():
     check(p.values(), "a b")
 
 
-def timeout():
-    p = Producer("v2_timeout", 1000)
+def errors_after_timeout(p):
     check(p.send(p.request("a")), 0)
     wait_until(lambda: read(p.name), ("", 1))
-    check([p.send(p.request("b", 1)), p.finish(True)[0]],
-          [ABORTABLE, ABORTABLE])
+    return [p.send(p.request("b", 1)), p.commit_offset(5, version=5),
+            p.finish(True)[0]]
+
+
+def java_timeout():
+    p = Producer("v2_java_timeout", 1000)
+    introduce(p.client, b"apache-kafka-java")
+    check(errors_after_timeout(p), [EPOCH, EPOCH, FENCED])
+    p.advance(False)
+
+
+def timeout():
+    p = Producer("v2_timeout", 1000)
+    introduce(p.client, b"kgo")
+    check(errors_after_timeout(p), [ABORTABLE] * 3)
     p.advance(False)
     # franz-go recovers with InitProducerId instead.
     check(p.send(p.request("c")), 0)
