@@ -306,7 +306,8 @@ change_user(struct cli *cli, struct user_args *a, const struct auth_table *t,
 	auth_table_write(t, &c, &b);
 	if (b.failed)
 		status = cli_fail(cli, WIRE_BUG, "out of memory");
-	else if (c.has_add && b.len > AUTH_TABLE_LEN_MAX)
+	else if (c.has_add &&
+		 !auth_size_fits(auth_table_measure(t, &c), WIRE_VALUE_LEN_MAX))
 		status = cli_fail(cli, WIRE_TOO_LARGE,
 		    "too many users, roles and permissions: their total size "
 		    "is limited to 512 KiB");

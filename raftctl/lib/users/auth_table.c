@@ -212,6 +212,49 @@ auth_table_write(
 		put_row(b, &c->add);
 }
 
+/* ---- limits -------------------------------------------------------------- */
+
+static size_t
+measure_secrets(const struct auth_row *r)
+{
+	return r != NULL && r->kind == AUTH_USER ? r->end.len : 0;
+}
+
+struct auth_size
+auth_table_measure(const struct auth_table *t, const struct auth_change *c)
+{
+	struct auth_size s = {0, c->has_add ? measure_secrets(&c->add) : 0};
+	struct mp_buf b;
+
+	for (size_t i = 0; i < t->count; i++)
+		if (!is_removed(&t->row[i], c))
+			s.secrets_len += measure_secrets(&t->row[i]);
+	mp_buf_init(&b);
+	auth_table_write(t, c, &b);
+	s.len = b.failed ? SIZE_MAX : b.len;
+	mp_buf_release(&b);
+	return s;
+}
+
+bool
+auth_size_fits(struct auth_size s, size_t value_len_max)
+{
+	return s.len <= value_len_max &&
+	       s.len - s.secrets_len <= AUTH_TABLE_LEN_MAX;
+}
+
+bool
+auth_has_room_for_secrets(const struct auth_table *t,
+    const struct auth_change *c, size_t value_len_max)
+{
+	const struct auth_size s = auth_table_measure(t, c);
+
+	return auth_size_fits(s, value_len_max) &&
+	       (s.len <= AUTH_TABLE_LEN_MAX ||
+		   s.secrets_len + AUTH_TABLE_LEN_MAX <= value_len_max ||
+		   measure_secrets(auth_user(t, c->add.name)) > 0);
+}
+
 /* ---- permissions --------------------------------------------------------- */
 
 /* A position between keys: before `key`, after `key`, or after all keys. */

@@ -25,7 +25,10 @@
 
 #include "raftctl/lib/wire/mp.h"
 
-/* The limit is low because each gateway reads the table once per second. */
+/*
+ * The limit is low because each gateway reads the table once per second.  It
+ * does not count the secrets, because releases without them had the same limit.
+ */
 #define AUTH_TABLE_LEN_MAX (512u * 1024)
 #define AUTH_NAME_MAX 255 /* longest name of a user or role */
 /* A client that has logged in has this prefix in raftd.access(5). */
@@ -89,6 +92,24 @@ bool auth_read_result(struct mp_span result, uint64_t *store_rev,
 /* Append the value that the table has after a change. */
 void auth_table_write(
     const struct auth_table *, const struct auth_change *, struct mp_buf *);
+
+/* The length of the value, and the part of it that the secrets take. */
+struct auth_size {
+	size_t len, secrets_len;
+};
+
+/* Return the size after a change.  Out of memory, `len` is SIZE_MAX. */
+struct auth_size auth_table_measure(
+    const struct auth_table *, const struct auth_change *);
+/* Return true if the size respects AUTH_TABLE_LEN_MAX and raftd's value-max. */
+bool auth_size_fits(struct auth_size, size_t value_len_max);
+/*
+ * Return true if a change that sets a password can store its secrets.  Once the
+ * value exceeds AUTH_TABLE_LEN_MAX, additional secrets must leave room for the
+ * rest of the table to reach that limit.
+ */
+bool auth_has_room_for_secrets(const struct auth_table *,
+    const struct auth_change *, size_t value_len_max);
 
 /*
  * Return the first or next row that matches a pattern, or NULL.  Only the last

@@ -138,36 +138,18 @@ on_written(struct exchange *x, bool is_done)
 		restart_with_latest(x);
 }
 
-static bool
-is_too_long(const struct exchange *x, size_t table_len)
-{
-	return table_len > x->gateway->process.value_len_max ||
-	       table_len > AUTH_TABLE_LEN_MAX;
-}
-
-static bool
-has_room_for(const struct exchange *x, const struct auth_change *c)
-{
-	struct mp_buf b;
-	bool has_room;
-
-	mp_buf_init(&b);
-	auth_table_write(&x->gateway->auth.table, c, &b);
-	has_room = !is_too_long(x, b.len);
-	mp_buf_release(&b);
-	return has_room;
-}
-
 static void
 change_table(struct exchange *x, const struct auth_change *c)
 {
+	const struct auth_table *t = &x->gateway->auth.table;
 	struct mp_buf b;
 
 	mp_buf_init(&b);
-	auth_table_write(&x->gateway->auth.table, c, &b);
+	auth_table_write(t, c, &b);
 	if (b.failed)
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
-	else if (c->has_add && is_too_long(x, b.len))
+	else if (c->has_add && !auth_size_fits(auth_table_measure(t, c),
+				   x->gateway->process.value_len_max))
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED,
 		    "too many users, roles and permissions: their total size "
 		    "is limited to 512 KiB and by --value-max");
@@ -412,7 +394,8 @@ store_user(
 	    !get_random(x, &c.add.number, sizeof(c.add.number)))
 		return;
 	/* A new password must also lock out a client if the table is full. */
-	if (!has_room_for(x, &c))
+	if (!auth_has_room_for_secrets(
+		&x->gateway->auth.table, &c, x->gateway->process.value_len_max))
 		c.add.end.len = 0;
 	change_table(x, &c);
 }

@@ -113,6 +113,36 @@ is "clients without a login do not displace a user" "$(run_case crowd)" \
     "(0, 'closed')"
 is "insecure allows PLAIN without TLS" "$(run_case login bills 'b secret')" \
     "[0, 0, 0]"
+
+# ---- a full table ------------------------------------------------------------
+
+etcd_role=${etcd_user%/user}/role
+# Grant keys of a length until the table is full.
+fill() { # LENGTH
+	for i in $(seq 70); do
+		key=$(printf "%0$1d" "$i" | base64 -w 0)
+		$etcd_role/grant -o out -d "{\"name\": \"r\",
+		    \"perm\": {\"key\": \"$key\"}}" || return 0
+	done
+	return 1
+}
+$etcd_role/add -o out -d '{"name": "r"}'
+# This key keeps room for three users, but not for their secrets.
+spare=$(printf %0300d 0 | base64 -w 0)
+$etcd_role/grant -o out -d "{\"name\": \"r\", \"perm\": {\"key\": \"$spare\"}}"
+for length in 8000 500 50; do
+	ok "the table becomes too full for $length bytes" fill $length
+done
+$etcd_role/revoke -o out -d "{\"role\": \"r\", \"key\": \"$spare\"}"
+for name in a b; do
+	ok "secrets do not count for etcd's API: user $name" \
+	    $etcd_user/add -d "{\"name\": \"$name\", \"password\": \"p\"}"
+done
+ok "secrets do not count for raftctl" add c p
+must_fail "the rest of the table keeps its limit" 64 add d p
+is "the last users can use all mechanisms" \
+    "$(run_case login b p) $(run_case login c p)" "[0, 0, 0] [0, 0, 0]"
+
 must_fail "kafka-login needs a Kafka address" 78 \
     raftd -n 1 -d "$T/e" --kafka-login --check-config
 ok "the log has no sanitizer report or failed assertion" sh -c \

@@ -1,5 +1,6 @@
 /*
- * test_auth_table.c - permissions on ranges, and the lifetime of tokens.
+ * test_auth_table.c - permissions on ranges, the lifetime of tokens, and the
+ * limits of the table.
  */
 #include <check.h>
 
@@ -146,6 +147,77 @@ START_TEST(test_each_character_of_a_token_is_checked)
 }
 END_TEST
 
+/* ---- limits -------------------------------------------------------------- */
+
+#define VALUE_MAX (2 * (size_t)AUTH_TABLE_LEN_MAX)
+#define LONG_SECRETS_LEN 60000 /* fill the table in a few steps */
+
+static struct auth_change
+set_password(const char *name, size_t hash_len, size_t secrets_len)
+{
+	static const char zeros[LONG_SECRETS_LEN];
+	const struct auth_row user = {AUTH_USER, .name = mp_span(name, 1)};
+	struct auth_change c = {{user}, 1, .add = user, .has_add = true};
+
+	c.add.key = mp_span(zeros, hash_len);
+	c.add.end = mp_span(zeros, secrets_len);
+	return c;
+}
+
+/* Add users as etcd's API does.  Return their number. */
+static unsigned
+fill_table(size_t secrets_len, size_t value_len_max)
+{
+	for (unsigned i = 0; i < 26; i++) {
+		const char name = (char)('A' + i);
+		struct auth_change c = set_password(&name, 25000, secrets_len);
+
+		if (!auth_has_room_for_secrets(&table, &c, value_len_max))
+			c.add.end.len = 0;
+		if (!auth_size_fits(
+			auth_table_measure(&table, &c), value_len_max))
+			return i;
+		add(c.add);
+	}
+	return 0;
+}
+
+START_TEST(test_secrets_do_not_reduce_the_number_of_users)
+{
+	const size_t len = _i == 0 ? 0 : LONG_SECRETS_LEN;
+
+	ck_assert_uint_eq(fill_table(len, VALUE_MAX), 20);
+	ck_assert_uint_eq(auth_user(&table, S("H"))->end.len, len);
+	ck_assert_uint_eq(auth_user(&table, S("I"))->end.len, 0);
+}
+END_TEST
+
+START_TEST(test_larger_values_have_room_for_all_secrets)
+{
+	ck_assert_uint_eq(fill_table(LONG_SECRETS_LEN, 2 * VALUE_MAX), 20);
+	ck_assert_uint_gt(auth_user(&table, S("T"))->end.len, 0);
+}
+END_TEST
+
+START_TEST(test_small_values_have_secrets_and_respect_their_limit)
+{
+	ck_assert_uint_eq(fill_table(LONG_SECRETS_LEN, 200000), 3);
+	ck_assert_uint_gt(auth_user(&table, S("B"))->end.len, 0);
+}
+END_TEST
+
+START_TEST(test_new_password_replaces_existing_secrets)
+{
+	struct auth_change c = set_password("J", 1, LONG_SECRETS_LEN);
+
+	for (const char *name = "ABCDEFGHI"; *name != '\0'; name++)
+		add(set_password(name, 1, LONG_SECRETS_LEN).add);
+	ck_assert(!auth_has_room_for_secrets(&table, &c, VALUE_MAX));
+	c = set_password("A", 2, LONG_SECRETS_LEN);
+	ck_assert(auth_has_room_for_secrets(&table, &c, VALUE_MAX));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -159,6 +231,12 @@ main(void)
 	tcase_add_test(t, test_unused_token_expires);
 	tcase_add_test(t, test_token_stays_valid_while_it_is_used);
 	tcase_add_test(t, test_each_character_of_a_token_is_checked);
+	tcase_add_loop_test(
+	    t, test_secrets_do_not_reduce_the_number_of_users, 0, 2);
+	tcase_add_test(t, test_larger_values_have_room_for_all_secrets);
+	tcase_add_test(
+	    t, test_small_values_have_secrets_and_respect_their_limit);
+	tcase_add_test(t, test_new_password_replaces_existing_secrets);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
