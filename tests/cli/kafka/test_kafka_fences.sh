@@ -64,7 +64,7 @@ passed parallel "parallel writes begin one transaction"
 passed zombie "a fenced producer does not learn the new epoch"
 passed overflow "the end of the last epoch returns a new producer ID"
 passed timeout "a producer can abort after a timeout, and gets the new epoch"
-passed java_timeout "after a timeout, Java gets errors that Kafka Streams handles"
+passed java_timeout "after a timeout, Java is treated as fenced"
 
 is "the write of a client that gave up during a stall is dropped" \
     "$(step stalled_write)" ok
