@@ -8,15 +8,18 @@
 #include <errno.h>
 #include <histedit.h>
 #include <locale.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <wchar.h>
 
 #include "raftctl/command/commands.h"
 #include "raftctl/command/complete.h"
+#include "raftctl/command/shell_words.h"
 #include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/program/child.h"
 
@@ -47,7 +50,8 @@ run_child(struct shell *s, int argc, char **argv)
 		return cli_fail(
 		    s->cli, WIRE_BUG, "cannot fork: %s", strerror(errno));
 	if (pid == 0) {
-		child_catch(SIGINT, SIG_DFL);
+		(void)signal(
+		    SIGINT, child_was_ignored(SIGINT) ? SIG_IGN : SIG_DFL);
 		_exit(cli_run_line(s->cli, argc, argv));
 	}
 	status = child_wait(pid);
@@ -55,88 +59,90 @@ run_child(struct shell *s, int argc, char **argv)
 }
 
 static void
-run_words(struct shell *s, int argc, const char **argv)
+run_words(struct shell *s, int argc, char **argv)
 {
-	char **words;
-
-	if (argc == 0)
-		return;
-	if (strcmp(argv[0], "exit") == 0 || strcmp(argv[0], "quit") == 0) {
+	if (strcmp(argv[1], "exit") == 0 || strcmp(argv[1], "quit") == 0)
 		s->quit = true;
-		return;
-	}
-	if (strcmp(argv[0], "shell") == 0) {
+	else if (strcmp(argv[1], "shell") == 0)
 		s->status = cli_usage(
 		    s->cli, "'shell' cannot run inside a raftctl shell");
-		return;
-	}
-	words = calloc((size_t)argc + 2, sizeof(*words));
-	if (words == NULL)
-		return;
-	words[0] = strdup("raftctl");
-	for (int i = 0; i < argc; i++)
-		words[i + 1] = strdup(argv[i]);
-	s->status = run_child(s, argc + 1, words);
-	for (int i = 0; i <= argc; i++)
-		free(words[i]);
-	free(words);
-}
-
-/*
- * Convert quotes and backslashes from sh(1) syntax to the syntax of libedit's
- * tokenizer.  In double quotes, sh(1) removes a backslash before $ and `, and
- * keeps it before a single quote.  The tokenizer does the opposite.  The caller
- * frees the result.
- */
-static char *
-convert_quotes(const char *line)
-{
-	char *out = malloc(2 * strlen(line) + 1), *to = out, quote = '\0';
-
-	for (; out != NULL && *line != '\0'; *to++ = *line++) {
-		if (*line == '\\' && quote != '\'' && line[1] != '\0') {
-			if (quote == '\0' || strchr("$`", line[1]) == NULL)
-				*to++ = '\\';
-			if (quote == '"' && line[1] == '\'')
-				*to++ = '\\';
-			line++;
-		} else if (*line == quote) {
-			quote = '\0';
-		} else if (quote == '\0' && (*line == '"' || *line == '\'')) {
-			quote = *line;
-		}
-	}
-	if (out != NULL)
-		*to = '\0';
-	return out;
-}
-
-/*
- * Run a complete line.  An open quote is an error, because a line cannot be
- * continued.
- */
-static void
-run_line(struct shell *s, const char *raw)
-{
-	Tokenizer *t = tok_init(NULL);
-	char *line = convert_quotes(raw);
-	const char **argv;
-	int argc;
-
-	if (t == NULL || line == NULL)
-		s->status = cli_fail(s->cli, WIRE_BUG, "out of memory");
-	else if (line[strspn(line, " \t")] == '#')
-		; /* a comment */
-	else if (tok_str(t, line, &argc, &argv) == 0)
-		run_words(s, argc, argv);
 	else
-		s->status = cli_usage(s->cli, "missing closing quote");
-	free(line);
-	if (t != NULL)
-		tok_end(t);
+		s->status = run_child(s, argc, argv);
+}
+
+static void
+run_line(struct shell *s, const char *line)
+{
+	struct errtext et = {""};
+	struct shell_words words;
+	const int error = shell_words_split(&words, line, &et);
+
+	if (error == -ENOMEM)
+		s->status = cli_fail(s->cli, WIRE_BUG, "out of memory");
+	else if (error < 0)
+		s->status = cli_usage(s->cli, "%s", et.text);
+	else if (words.argc > 1)
+		run_words(s, words.argc, words.argv);
+	shell_words_release(&words);
 }
 
 /* ---- at a terminal ---------------------------------------------------- */
+
+/* ^C was typed since the prompt appeared. */
+static volatile sig_atomic_t is_interrupted;
+
+static void
+interrupt_cb(int sig)
+{
+	(void)sig;
+	is_interrupted = 1;
+}
+
+/* Wait for input.  Return false after ^C, even if it came before the call. */
+static bool
+wait_for_input(void)
+{
+	struct pollfd p = {.fd = STDIN_FILENO, .events = POLLIN};
+	sigset_t set, old;
+
+	(void)sigemptyset(&set);
+	(void)sigaddset(&set, SIGINT);
+	(void)sigprocmask(SIG_BLOCK, &set, &old);
+	while (
+	    !is_interrupted && ppoll(&p, 1, NULL, &old) < 0 && errno == EINTR)
+		continue;
+	(void)sigprocmask(SIG_SETMASK, &old, NULL);
+	return !is_interrupted;
+}
+
+/*
+ * Read a character for libedit, and skip invalid bytes.  libedit's own function
+ * misses a ^C that arrives between two reads, such as during a completion.
+ */
+static int
+read_character(EditLine *el, wchar_t *c)
+{
+	mbstate_t state = {0};
+	size_t len;
+	ssize_t n;
+	char byte;
+
+	(void)el;
+	do {
+		n = wait_for_input() ? read(STDIN_FILENO, &byte, 1) : -1;
+		if (n != 1)
+			return (int)n;
+		len = mbrtowc(c, &byte, 1, &state);
+		if (len == (size_t)-1) {
+			/* The byte may begin the next character. */
+			state = (mbstate_t){0};
+			len = mbrtowc(c, &byte, 1, &state);
+		}
+		if (len == (size_t)-1)
+			state = (mbstate_t){0};
+	} while (len > 1);
+	return 1;
+}
 
 static char *
 get_prompt(EditLine *el)
@@ -159,6 +165,7 @@ get_prompt(EditLine *el)
 struct found {
 	char *text[COMPLETE_MAX];
 	size_t count, common;
+	char quote[2]; /* open quote before the word, or empty */
 };
 
 static void
@@ -167,6 +174,9 @@ found_cb(const char *text, void *ctx)
 	struct found *f = ctx;
 	size_t n = 0;
 
+	/* Skip names that would need an escape inside the quotes. */
+	if (strpbrk(text, f->quote[0] == '"' ? "\"\\" : f->quote) != NULL)
+		return;
 	if (f->count == COMPLETE_MAX ||
 	    (f->text[f->count] = strdup(text)) == NULL)
 		return;
@@ -207,46 +217,43 @@ insert_completion(EditLine *el, const struct found *f, size_t len)
 	/* Insert no space after '=', because a value must follow. */
 	if (is_complete && f->text[0][f->common - 1] == '=')
 		is_complete = false;
-	(void)snprintf(rest, sizeof(rest), "%.*s%s", (int)(f->common - len),
-	    f->text[0] + len, is_complete ? " " : "");
+	(void)snprintf(rest, sizeof(rest), "%.*s%s%s", (int)(f->common - len),
+	    f->text[0] + len, is_complete ? f->quote : "",
+	    is_complete ? " " : "");
 	return rest[0] != '\0' && el_insertstr(el, rest) < 0 ? CC_ERROR
 							     : CC_REFRESH;
 }
 
+/* Complete the word before the cursor, unless it is in a comment. */
 static unsigned char
 complete_line(EditLine *el, int ch)
 {
 	const LineInfo *line = el_line(el);
-	Tokenizer *t = tok_init(NULL);
+	char *begun =
+	    strndup(line->buffer, (size_t)(line->cursor - line->buffer));
+	struct shell_words words = {.argc = 0};
 	struct found f = {.count = 0};
 	unsigned char ret = CC_ERROR;
-	const char **argv;
-	int argc, word, at;
+	char none[] = "";
 	struct shell *s;
-	char **words;
 
 	(void)ch;
 	(void)el_get(el, EL_CLIENTDATA, &s);
-	if (t == NULL || tok_line(t, line, &argc, &argv, &word, &at) < 0)
-		goto out;
-	/* Copy the words up to the cursor. */
-	words = calloc((size_t)word + 2, sizeof(*words));
-	if (words == NULL)
-		goto out;
-	for (int i = 0; i <= word; i++) {
-		words[i] = strdup(i < argc ? argv[i] : "");
-		if (words[i] != NULL && i == word)
-			words[i][at] = '\0';
+	if (begun != NULL && (shell_words_split(&words, begun, NULL) == 0
+				     ? !words.has_comment
+				     : words.open_quote != '\0')) {
+		f.quote[0] = words.open_quote;
+		if (!words.ends_in_word)
+			words.argv[words.argc++] = none;
+		complete_words(s->cli, words.argc - 1, words.argv + 1,
+		    words.open_quote != '\0', found_cb, &f);
+		ret = insert_completion(
+		    el, &f, strlen(words.argv[words.argc - 1]));
 	}
-	complete_words(s->cli, word + 1, words, false, found_cb, &f);
-	ret = insert_completion(el, &f, (size_t)at);
-	for (int i = 0; i <= word; i++)
-		free(words[i]);
-	free(words);
-out:
 	for (size_t i = 0; i < f.count; i++)
 		free(f.text[i]);
-	tok_end(t);
+	shell_words_release(&words);
+	free(begun);
 	return ret;
 }
 
@@ -270,6 +277,7 @@ open_terminal(struct shell *s)
 	(void)el_set(s->el, EL_CLIENTDATA, s);
 	(void)el_set(s->el, EL_EDITOR, "emacs");
 	(void)el_set(s->el, EL_PROMPT, get_prompt);
+	(void)el_set(s->el, EL_GETCFN, read_character);
 	(void)el_set(s->el, EL_HIST, history, s->history);
 	(void)el_set(
 	    s->el, EL_ADDFN, "raft-complete", "complete", complete_line);
@@ -299,15 +307,30 @@ save_history(struct shell *s)
 	(void)umask(mask);
 }
 
+/* Return the next line that ^C has not discarded, or NULL at the end. */
+static const char *
+read_terminal_line(struct shell *s)
+{
+	const char *line;
+	int len;
+
+	do {
+		if (is_interrupted)
+			putchar('\n');
+		is_interrupted = 0;
+		line = el_gets(s->el, &len);
+	} while (is_interrupted);
+	return len > 0 ? line : NULL;
+}
+
 static void
 read_terminal_lines(struct shell *s)
 {
 	const char *line;
 	char *copy;
 	HistEvent ev;
-	int len;
 
-	while (!s->quit && (line = el_gets(s->el, &len)) != NULL && len > 0) {
+	while (!s->quit && (line = read_terminal_line(s)) != NULL) {
 		copy = strdup(line);
 		if (copy == NULL)
 			return;
@@ -412,7 +435,8 @@ cmd_shell(struct cli *cli, int argc, char **argv)
 		read_input_lines(&s);
 		return s.status;
 	}
-	child_ignore(SIGINT);
+	/* ^C must discard the line even if SIGINT was ignored at the start. */
+	(void)signal(SIGINT, interrupt_cb);
 	(void)setlocale(LC_CTYPE, "");
 	if (open_terminal(&s) < 0)
 		s.status = cli_fail(cli, WIRE_BUG, "out of memory");

@@ -49,6 +49,24 @@ ok "raftctl shell parses quoting as sh does" diff "$T/want" "$T/got"
 echo 'get "a' >"$T/script"
 must_fail "an unclosed quote is rejected" 64 \
     sh -c 'raftctl shell <"$1"' _ "$T/script"
+printf '%s\n' 'put old 1 # a note' 'put new 2' "del old	# see new, it's newer" |
+    raftctl shell
+is "the words of a comment are no operands" \
+    "$(raftctl get old 2>/dev/null)/$(raftctl get new)" /2
+for line in 'del old && get new' 'del old; get new' 'del old;get new' \
+    'del old|grep new' 'del old > new' 'del new &' 'del old #not new' \
+    'del $(echo old new )' 'del `echo new `' 'put new <file' "put new \\"; do
+	printf '%s\n' "$line" | raftctl shell 2>"$T/err"
+	is "raftctl shell refuses: $line" "$? $(raftctl get new)" "64 2"
+done
+# shellcheck disable=SC2016 # the shell of raftctl has no variables
+printf '%s\n' 'put w/1 a#b' 'put w/2 #red' 'put w/3|x http://h/?a&b # c' \
+    'put w/4 $HOME' "put w/5 '&&'" 'put w/6 \;' 'put w/7 "# x"' "put w/8 ''" \
+    'put w/9 f(x)' | raftctl shell
+# shellcheck disable=SC2016
+is "special characters in quotes or inside a word are ordinary" \
+    "$(raftctl get -j --prefix w/ | jq -r .value | paste -sd ,)" \
+    'a#b,#red,http://h/?a&b,$HOME,&&,;,# x,,f(x)'
 is "options of raftctl shell apply to all lines" \
     "$(echo 'get a' | raftctl -j shell |
     jq -r .value)" 1
@@ -157,6 +175,18 @@ ok "the prompt shows the status of a failed command" "$python" "$terminal" \
     'raftctl> ' 'get none\r' '1 raftctl> ' 'exit\r' '' -- raftctl shell
 ok "pressing Tab twice lists the matching keys" "$python" "$terminal" \
     'raftctl> ' 'get first/\t\t' 'first/other' '\x15exit\r' '' -- raftctl shell
+ok "the prompt completes a key in open quotes" "$python" "$terminal" \
+    'raftctl> ' "get 'has b\\t\\r" 'delta' '' 'raftctl> ' \
+    'get "has b\t\r' 'delta' '' 'raftctl> ' 'exit\r' '' -- raftctl shell
+for signals in --default-signal=INT --ignore-signal=INT; do
+	ok "^C discards the line, with $signals" "$python" "$terminal" \
+	    'raftctl> ' 'del second ' 'second' '\x03' 'raftctl> ' '\r' \
+	    'raftctl> ' 'get second\r' 'gamma' '' 'raftctl> ' 'exit\r' '' -- \
+	    env "$signals" raftctl shell
+done
+"$python" "$terminal" 'raftctl> ' 'put utf é€\r' 'raftctl> ' 'exit\r' '' -- \
+    raftctl shell >"$T/out"
+is "the prompt reads UTF-8" "$(raftctl get utf)" 'é€'
 ok "raftctl shell saves its history" grep -q 'first/key' "$T/.raftctl_history"
 is "the history file has mode 600" "$(stat -c %a "$T/.raftctl_history")" 600
 # Use a copy of the null device in place of /dev/null.

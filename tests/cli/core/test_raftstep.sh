@@ -53,6 +53,7 @@ wrong "an unknown command" "*'frobnicate'*help*" frobnicate
 wrong "an unknown server" "*'4'*1 to 3*" 'timeout 4'
 wrong "a missing operand" "*timeout requires: ID*" timeout
 wrong "an extra operand" "*'x'*" 'settle x'
+wrong "a comment after a command" "*'#'*" 'crash 1 # 2'
 wrong "a malformed number" "*'many'*number*" 'propose 1 many'
 wrong "a number above the limit of propose" "*'1001'*1000*" 'propose 1 1001'
 wrong "a number above the limit of read" "*'256'*255*" 'read 1 256'

@@ -1,0 +1,135 @@
+/*
+ * shell_words.c - split a line of `raftctl shell` into words.
+ */
+#include "raftctl/command/shell_words.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PROGRAM "raftctl"
+#define BLANKS " \t"
+#define OPERATORS ";&|<>`"
+
+/* A word of the line, before its quotes are removed. */
+struct word {
+	const char *begin, *end;
+	/* the first and the last unquoted operator, or NULL */
+	const char *first_operator, *last_operator;
+	char open_quote;
+};
+
+static bool
+ends_word(char c)
+{
+	return c == '\0' || strchr(BLANKS, c) != NULL;
+}
+
+/* Return true if only a comment, or nothing, follows the blanks at `p`. */
+static bool
+ends_command(const char *p)
+{
+	p += strspn(p, BLANKS);
+	return *p == '\0' || (*p == '#' && ends_word(p[strspn(p, "#")]));
+}
+
+/* Copy the word at w->begin without its quotes to *to, and advance *to. */
+static int
+read_word(struct word *w, char **to, struct errtext *et)
+{
+	const char *p = w->begin;
+	char quote = '\0';
+
+	for (; quote == '\0' ? !ends_word(*p) : *p != '\0'; p++) {
+		if (*p == '\\' && quote == '\0' && p[1] == '\0')
+			return errtext(et, -EINVAL,
+			    "the line ends with a backslash, but a command "
+			    "cannot continue on the next line");
+		if (*p == '\\' && quote != '\'' && p[1] != '\0' &&
+		    (quote == '\0' || strchr("$`\"\\", p[1]) != NULL)) {
+			*(*to)++ = *++p;
+		} else if (*p == quote) {
+			quote = '\0';
+		} else if (quote == '\0' && (*p == '"' || *p == '\'')) {
+			quote = *p;
+		} else {
+			if (quote == '\0' && (strchr(OPERATORS, *p) != NULL ||
+						 strncmp(p, "$(", 2) == 0))
+				w->last_operator = p;
+			if (w->first_operator == NULL)
+				w->first_operator = w->last_operator;
+			*(*to)++ = *p;
+		}
+	}
+	*(*to)++ = '\0';
+	w->end = p;
+	w->open_quote = quote;
+	return quote == '\0' ? 0
+			     : errtext(et, -EINVAL, "missing closing quote");
+}
+
+/*
+ * Refuse the newest word if it may be syntax of sh(1).  Scripts have unquoted
+ * values such as #ff0000 and http://host/?a&b.  Accept them where a misreading
+ * cannot add operands: at the end of the command, and in `put`, which takes
+ * exactly two.
+ */
+static int
+check_word(
+    const struct shell_words *s, const struct word *w, struct errtext *et)
+{
+	const bool is_put = strcmp(s->argv[1], "put") == 0;
+	const bool is_last = ends_command(w->end);
+	const bool is_only_operand = is_last && s->argc == 3;
+
+	if (*w->begin == '#' && !is_put && !is_only_operand)
+		return errtext(et, -EINVAL,
+		    "'%.60s' may be a comment or an operand: add a blank after "
+		    "the '#', or quote the word",
+		    s->argv[s->argc - 1]);
+	if (w->first_operator == NULL)
+		return 0;
+	if (w->first_operator == w->begin || w->last_operator + 1 == w->end ||
+	    !(is_put || is_last))
+		return errtext(et, -EINVAL,
+		    "'%.60s' looks like syntax of sh, which is not supported: "
+		    "write one command per line, or quote the word",
+		    s->argv[s->argc - 1]);
+	return 0;
+}
+
+int
+shell_words_split(struct shell_words *s, const char *line, struct errtext *et)
+{
+	const size_t len = strlen(line);
+	const char *p = line + strspn(line, BLANKS);
+	int error = 0;
+	char *to;
+
+	*s = (struct shell_words){.argv = calloc(len / 2 + 3, sizeof(char *)),
+	    .text = malloc(sizeof(PROGRAM) + len + 1)};
+	if (s->argv == NULL || s->text == NULL)
+		return -ENOMEM;
+	s->argv[s->argc++] = s->text;
+	to = mempcpy(s->text, PROGRAM, sizeof(PROGRAM));
+	while (error == 0 && !ends_command(p) && !(s->argc == 1 && *p == '#')) {
+		struct word w = {.begin = p, .end = p};
+
+		s->argv[s->argc++] = to;
+		error = read_word(&w, &to, et);
+		if (error == 0)
+			error = check_word(s, &w, et);
+		s->open_quote = w.open_quote;
+		s->ends_in_word = *w.end == '\0';
+		p = w.end + strspn(w.end, BLANKS);
+	}
+	s->has_comment = *p == '#';
+	return error;
+}
+
+void
+shell_words_release(struct shell_words *s)
+{
+	free(s->argv);
+	free(s->text);
+}
