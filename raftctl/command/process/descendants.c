@@ -92,7 +92,7 @@ is_descendant(const struct process *p, size_t count, pid_t root, pid_t pid)
 }
 
 void
-descendants_signal(pid_t root, int sig)
+descendants_signal(pid_t root, pid_t spared_group, int sig)
 {
 	size_t count;
 	struct process *p = list_processes(&count);
@@ -111,7 +111,8 @@ descendants_signal(pid_t root, int sig)
 		}
 	}
 	for (size_t i = 0; i < count; i++)
-		if (p[i].is_below)
+		if (p[i].is_below &&
+		    (spared_group == 0 || getpgid(p[i].pid) != spared_group))
 			(void)kill(p[i].pid, sig);
 	free(p);
 }

@@ -70,7 +70,8 @@ struct guard_state {
 	bool sigterm_sent; /* term_ns has passed, and SIGTERM was sent */
 	/* a termination signal was forwarded to the command */
 	bool end_requested;
-	bool has_sent_all_sigterm; /* as such a signal */
+	/* SIGTERM was sent to all processes, or to the command's group */
+	bool has_sent_all_sigterm, has_sent_group_sigterm;
 	bool is_terminating; /* the remaining processes are being terminated */
 	bool is_killing;     /* all processes are being killed */
 	bool has_ended;	     /* the command has ended */
@@ -107,9 +108,24 @@ send_event(struct guard_state *w, enum guard_event event, int status)
 static void
 signal_all(int sig)
 {
-	descendants_signal(getpid(), sig);
+	descendants_signal(getpid(), 0, sig);
 	if (sig == SIGTERM)
-		descendants_signal(getpid(), SIGCONT);
+		descendants_signal(getpid(), 0, SIGCONT);
+}
+
+/*
+ * Send SIGTERM to the processes that have not got it yet.  A second one would
+ * interrupt their cleanup.
+ */
+static void
+send_first_sigterm(struct guard_state *w)
+{
+	if (w->has_sent_all_sigterm)
+		return;
+	w->has_sent_all_sigterm = true;
+	descendants_signal(
+	    getpid(), w->has_sent_group_sigterm ? w->command : 0, SIGTERM);
+	signal_all(SIGCONT);
 }
 
 static void
@@ -120,8 +136,10 @@ signal_command(struct guard_state *w, int sig)
 		return;
 	}
 	(void)kill(-w->command, sig);
-	if (sig == SIGTERM)
+	if (sig == SIGTERM) {
+		w->has_sent_group_sigterm = true;
 		(void)kill(-w->command, SIGCONT);
+	}
 }
 
 static void
@@ -148,13 +166,14 @@ check_deadlines(struct guard_state *w)
 
 	if (!w->sigterm_sent && now >= w->term_ns) {
 		send_event(w, GUARD_TIME_UP, 0);
-		w->sigterm_sent = true;
+		/* A script exits at once, but the program that it has started
+		 * needs the grace time, too. */
+		w->sigterm_sent = w->wait_for_all = true;
+		w->has_sent_all_sigterm = true;
 		if (now < w->kill_ns)
 			signal_all(SIGTERM);
 	}
-	/* Kill all processes at the SIGKILL deadline.  Kill them earlier if the
-	 * SIGTERM deadline has passed and the command has ended. */
-	if (now >= w->kill_ns || (w->sigterm_sent && w->has_ended))
+	if (now >= w->kill_ns)
 		w->is_killing = true;
 	set_timer(w);
 }
@@ -250,9 +269,7 @@ reap_children(struct guard_state *w)
 	if (!w->wait_for_all)
 		return;
 	if (w->end_requested && !w->is_terminating) {
-		/* The processes may have got no signal yet, or another one. */
-		if (!w->has_sent_all_sigterm)
-			signal_all(SIGTERM);
+		send_first_sigterm(w);
 		terminate_rest(w);
 	}
 	send_event(w,
@@ -461,7 +478,7 @@ run_outer_guard(struct guard_state *w)
 			continue;
 		if (pid < 0 && errno == ECHILD)
 			_exit(1);
-		descendants_signal(getpid(), SIGKILL);
+		descendants_signal(getpid(), 0, SIGKILL);
 		(void)poll(NULL, 0, ms);
 		ms = ms * 2 < KILL_MS_MAX ? ms * 2 : KILL_MS_MAX;
 	}

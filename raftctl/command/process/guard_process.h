@@ -9,7 +9,8 @@
  * The owner of the guard is the process that talks to the cluster.  The owner
  * sets the times at which the guard sends SIGTERM and then SIGKILL.  After each
  * renewal of the lock, the owner postpones these times.  The times use
- * CLOCK_BOOTTIME, which keeps running while the machine sleeps.
+ * CLOCK_BOOTTIME, which keeps running while the machine sleeps.  After that
+ * SIGTERM, the job lasts until all its processes have ended, in every mode.
  *
  * If the owner is stopped, the guard still acts in time.  If the owner dies,
  * the guard immediately kills all processes.  If the guard itself is killed,
