@@ -11,9 +11,11 @@
 #include <unistd.h>
 
 #include "raftctl/command/keys/position_file.h"
+#include "raftctl/command/keys/topic_position.h"
 #include "raftctl/command/keys/watch_batch.h"
 #include "raftctl/command/process/defer_signals.h"
 #include "raftctl/lib/base/units.h"
+#include "raftctl/lib/client/watch_check.h"
 
 uint64_t
 elapsed_ms(const struct timespec *then)
@@ -366,6 +368,38 @@ report_event(struct watch *w, const char *type)
 
 /* ---- subscription ----------------------------------------------------- */
 
+/* Return WIRE_COMPACTED if the server, or the cluster, lacks the position. */
+static enum wire_status
+compare_position(struct watch *w, bool is_local, struct client_answer *a)
+{
+	struct mp_buf b = {0};
+	const char *method = watch_put_rev_query(
+	    &b, mp_span(w->key, strlen(w->key)), w->prefix, is_local);
+
+	cli_restart_timeout(w->cli);
+	if (cli_try_call(w->cli, method, &b,
+		CLIENT_READ | (is_local ? 0 : CLIENT_ONCE), UINT32_MAX,
+		a) == WIRE_OK &&
+	    !watch_check_rev(watch_stream_seen_rev(&w->stream),
+		mp_span(a->result.data, a->result.len), &a->error))
+		a->status = a->error.status;
+	mp_buf_release(&b);
+	mp_buf_release(&a->result);
+	return a->status;
+}
+
+/* Return WIRE_COMPACTED if the position is ahead of the whole cluster. */
+static enum wire_status
+check_position(struct watch *w, struct client_answer *a)
+{
+	if (watch_stream_seen_rev(&w->stream) == 0)
+		return WIRE_OK;
+	if (compare_position(w, true, a) != WIRE_COMPACTED)
+		return a->status;
+	return compare_position(w, false, a) == WIRE_COMPACTED ? WIRE_COMPACTED
+							       : WIRE_OK;
+}
+
 /* Start a watch at the current position. */
 static enum wire_status
 subscribe(struct watch *w, struct client_answer *a)
@@ -589,6 +623,8 @@ report_all_keys(struct watch *w)
 	}
 	mp_buf_release(&l.from);
 	mp_buf_release(&l.after);
+	if (status < 0 && w->is_topic)
+		status = topic_check_position(w, l.rev);
 	if (status >= 0)
 		return status;
 	w->synced = true;
@@ -608,6 +644,39 @@ handle_compaction(struct watch *w, const struct wire_error *e)
 	if (status >= 0)
 		return status;
 	return w->resync ? report_all_keys(w) : cli_error(w->cli, e);
+}
+
+/* Handle a position that is ahead of the cluster like a compacted one. */
+static int
+handle_replaced_store(struct watch *w, const struct wire_error *e)
+{
+	int status = report_event(w, "compacted");
+
+	if (status >= 0 || !w->resync)
+		return status >= 0 ? status : cli_error(w->cli, e);
+	/* Store this position now.  After an interrupted listing, the old one
+	 * would look valid once the new store has passed it. */
+	w->stream = (struct watch_stream){.has_since = true};
+	status = store_revision(w);
+	return status >= 0 ? status : report_all_keys(w);
+}
+
+/* Check the position and subscribe, or wait for a server. */
+static int
+resume_watch(struct watch *w)
+{
+	struct client_answer a = {.status = WIRE_OK};
+	enum wire_status st = check_position(w, &a);
+
+	if (st == WIRE_COMPACTED)
+		return handle_replaced_store(w, &a.error);
+	if (st == WIRE_OK) {
+		st = subscribe(w, &a);
+		mp_buf_release(&a.result);
+	}
+	return st == WIRE_OK || wait_for_server(w, st)
+		   ? -1
+		   : cli_error(w->cli, &a.error);
 }
 
 /* Return the time to wait for the next notification. */
@@ -661,7 +730,6 @@ handle_batch(struct watch *w)
 static int
 watch_for_changes(struct watch *w)
 {
-	struct client_answer a;
 	int status = -1;
 
 	while (status < 0 && pending_signal(w) == 0) {
@@ -673,10 +741,7 @@ watch_for_changes(struct watch *w)
 			/* The server was lost within a revision. */
 			status = write_position(w);
 		} else {
-			if (subscribe(w, &a) != WIRE_OK &&
-			    !wait_for_server(w, a.error.status))
-				status = cli_error(w->cli, &a.error);
-			mp_buf_release(&a.result);
+			status = resume_watch(w);
 		}
 		if (status < 0 && watch_batch_wait_ms(w) == 0)
 			status = handle_batch(w);

@@ -7,6 +7,7 @@
 
 #include "raftctl/command/locks/commands.h"
 #include "raftctl/command/locks/lock_options.h"
+#include "raftctl/command/locks/observe_check.h"
 #include "raftctl/lib/base/units.h"
 
 /*
@@ -135,6 +136,8 @@ static int
 observe_leaders(
     struct cli *cli, const char *name, bool has_since, uint64_t since)
 {
+	struct observe_check check = {
+	    .cli = cli, .name = name, .is_due = has_since};
 	struct client_answer a;
 	bool begun = false, outage_reported = false;
 	int status = -1;
@@ -156,6 +159,8 @@ observe_leaders(
 			    "the response does not contain the leaders");
 		has_since = true;
 		mp_buf_release(&a.result);
+		if (status < 0)
+			status = observe_check_since(&check, since);
 	}
 	return status < 0 ? 0 : status;
 }

@@ -12,6 +12,12 @@
 #define SILENCE_TRIPS 4 /* a slow link needs them to repeat lost packets */
 #define TYPE_LEN_MAX 15
 
+uint64_t
+watch_stream_seen_rev(const struct watch_stream *s)
+{
+	return s->since + (s->handled > 0 && s->since < UINT64_MAX);
+}
+
 void
 watch_stream_put_params(const struct watch_stream *s, struct mp_buf *b,
     struct mp_span key, bool prefix, bool prev)

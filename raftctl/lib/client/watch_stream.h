@@ -5,7 +5,7 @@
  * The position of a watch has two parts: the last completely handled revision,
  * and the number of changes already handled in the next revision.  Whenever
  * `subscribed` is false, the owner sends a `watch` request, which continues
- * from that position.
+ * from that position.  Before that, it checks the position, see watch_check.h.
  */
 #ifndef RAFTCTL_LIB_CLIENT_WATCH_STREAM_H
 #define RAFTCTL_LIB_CLIENT_WATCH_STREAM_H
@@ -47,6 +47,9 @@ struct watch_news {
 	struct wire_error error; /* for WATCH_FAILED */
 	struct client_notice notice;
 };
+
+/* Return the revision that the store must have reached; 0: skip the check. */
+uint64_t watch_stream_seen_rev(const struct watch_stream *);
 
 /* Append the params of the `watch` request.  `prev` adds the old records. */
 void watch_stream_put_params(const struct watch_stream *, struct mp_buf *,

@@ -1,13 +1,15 @@
 /*
  * watch.c - the watches of libraftkit.
  *
- * The `watch` request runs in the background of raftkit_watch_next().
- * Therefore, a watch also resumes if each wait is shorter than that request.
+ * The check of the position and the `watch` request run in the background of
+ * raftkit_watch_next().  Therefore, a watch also resumes if each wait is
+ * shorter than these requests.
  */
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/client/watch_check.h"
 #include "raftctl/lib/client/watch_stream.h"
 #include "raftctl/lib/public/handle.h"
 #include "raftctl/lib/public/result.h"
@@ -21,7 +23,7 @@ struct raftkit_watch {
 	bool prefix;
 	struct watch_stream stream;
 	bool is_requesting;
-	/* error of the last `watch` request; WIRE_OK: none */
+	/* error of the last request; WIRE_OK: none */
 	struct wire_error failure;
 	struct raftkit_result changes; /* received, but not yet returned */
 };
@@ -42,18 +44,73 @@ subscribed_cb(const struct client_reply *reply, void *ctx)
 		    &w->stream, w->rk.sync, reply->result, &w->failure);
 }
 
-static int
-subscribe(struct raftkit_watch *w)
+/* Begin a read, and release its params.  Without memory, receive() retries. */
+static void
+begin_request(struct raftkit_watch *w, const char *method, struct mp_buf *b,
+    unsigned flags, client_cb *cb)
+{
+	w->is_requesting =
+	    !b->failed && client_call(client_sync_client(w->rk.sync), method,
+			      mp_span(b->data, b->len), CLIENT_READ | flags,
+			      handle_timeout_ms(&w->rk), cb, w) == 0;
+	mp_buf_release(b);
+}
+
+static void
+request_watch(struct raftkit_watch *w)
 {
 	struct mp_buf b = {0};
 
 	watch_stream_put_params(
 	    &w->stream, &b, mp_span(w->key.data, w->key.len), w->prefix, false);
-	w->is_requesting =
-	    !b.failed && client_call(client_sync_client(w->rk.sync), "watch",
-			     mp_span(b.data, b.len), CLIENT_READ,
-			     handle_timeout_ms(&w->rk), subscribed_cb, w) == 0;
-	mp_buf_release(&b);
+	begin_request(w, "watch", &b, 0, subscribed_cb);
+}
+
+static void
+request_rev(struct raftkit_watch *w, bool is_local, client_cb *cb)
+{
+	struct mp_buf b = {0};
+	const char *method = watch_put_rev_query(
+	    &b, mp_span(w->key.data, w->key.len), w->prefix, is_local);
+
+	begin_request(w, method, &b, is_local ? 0 : CLIENT_ONCE, cb);
+}
+
+static void
+cluster_rev_cb(const struct client_reply *reply, void *ctx)
+{
+	struct raftkit_watch *w = ctx;
+
+	w->is_requesting = false;
+	if (reply->status != WIRE_OK ||
+	    watch_check_rev(
+		watch_stream_seen_rev(&w->stream), reply->result, &w->failure))
+		request_watch(w);
+}
+
+static void
+server_rev_cb(const struct client_reply *reply, void *ctx)
+{
+	struct raftkit_watch *w = ctx;
+	struct wire_error lag;
+
+	w->is_requesting = false;
+	if (reply->status != WIRE_OK)
+		w->failure = *reply->error;
+	else if (watch_check_rev(
+		     watch_stream_seen_rev(&w->stream), reply->result, &lag))
+		request_watch(w);
+	else
+		request_rev(w, false, cluster_rev_cb);
+}
+
+static int
+subscribe(struct raftkit_watch *w)
+{
+	if (watch_stream_seen_rev(&w->stream) == 0)
+		request_watch(w);
+	else
+		request_rev(w, true, server_rev_cb);
 	return w->is_requesting ? RAFTKIT_OK : status_no_memory();
 }
 
@@ -72,7 +129,7 @@ add_change(struct raftkit_watch *w, const struct watch_news *n)
 	return RAFTKIT_OK;
 }
 
-/* Report and forget a final error of the `watch` request. */
+/* Report and forget a final error of a request. */
 static int
 take_refusal(struct raftkit_watch *w)
 {

@@ -430,12 +430,24 @@ put_event(struct mp_buf *b, const char *type, uint64_t rev, const char *key,
 	mp_put_bool(b, more);
 }
 
+/* Respond to the read that checks the position of a watch, if `f` is one. */
+static bool
+respond_to_check(const struct frame *f, struct mp_buf *b)
+{
+	if (mp_span_eq(f->method, "watch"))
+		return false;
+	put_number_map(f, b, "rev", 9);
+	return true;
+}
+
 /* Disconnect within revision 5 and after it.  Then report a compaction. */
 static bool
 respond_with_events(const struct frame *f, struct mp_buf *b)
 {
 	const uint64_t since = get_option(f, "since");
 
+	if (respond_to_check(f, b))
+		return true;
 	frame_put_ok(b, f->msgid);
 	mp_put_u64(b, 1);
 	if (mock.requests == 1) {
@@ -492,12 +504,73 @@ START_TEST(test_watch_neither_skips_nor_repeats)
 }
 END_TEST
 
+/* Start a watch at revision 10 and disconnect.  Then be at revision 9. */
+static bool
+respond_as_new_cluster(const struct frame *f, struct mp_buf *b)
+{
+	if (respond_to_check(f, b))
+		return true;
+	frame_put_ok(b, f->msgid);
+	mp_put_u64(b, 1);
+	put_event(b, mock.requests == 1 ? "sync" : "put", 9 + mock.requests,
+	    "a", false);
+	return false;
+}
+
+START_TEST(test_watch_reports_a_position_ahead_of_the_cluster)
+{
+	struct raftkit_result *r;
+	struct raftkit_watch *w;
+
+	mock.respond = respond_as_new_cluster;
+	ck_assert_int_eq(
+	    raftkit_watch_open(rk, BYTES("a"), 0, RAFTKIT_NOW, &w), RAFTKIT_OK);
+	ck_assert_int_eq(next_result(w, LONG_MS, &r), RAFTKIT_COMPACTED);
+	raftkit_watch_close(w);
+	ck_assert_int_eq(
+	    raftkit_watch_open(rk, BYTES("a"), 0, 10, &w), RAFTKIT_COMPACTED);
+}
+END_TEST
+
+/* Lag at revision 3.  The cluster has revision 9, or refuses to tell. */
+static bool
+respond_as_follower(const struct frame *f, struct mp_buf *b)
+{
+	if (mp_span_eq(f->method, "watch.next")) {
+		put_number_map(f, b, "rev", 3);
+	} else if (mp_span_eq(f->method, "list")) {
+		put_error(f, b, WIRE_NO_LEADER);
+	} else if (!respond_to_check(f, b)) {
+		frame_put_ok(b, f->msgid);
+		mp_put_u64(b, 1);
+		put_event(b, "put", 9, "a", false);
+	}
+	return true;
+}
+
+START_TEST(test_watch_waits_for_a_lagging_server)
+{
+	const unsigned flags = _i == 0 ? 0 : RAFTKIT_WATCH_PREFIX;
+	struct raftkit_result *r;
+	struct raftkit_watch *w;
+
+	mock.respond = respond_as_follower;
+	ck_assert_int_eq(
+	    raftkit_watch_open(rk, BYTES("a"), flags, 8, &w), RAFTKIT_OK);
+	ck_assert_int_eq(next_result(w, LONG_MS, &r), RAFTKIT_OK);
+	raftkit_result_free(r);
+	raftkit_watch_close(w);
+}
+END_TEST
+
 /* Send a change so slowly that it takes longer than a server may be silent. */
 static bool
 respond_slowly(const struct frame *f, struct mp_buf *b)
 {
-	const bool is_hopeless = mock.requests > 3;
+	const bool is_hopeless = mock.requests > 6;
 
+	if (respond_to_check(f, b))
+		return true;
 	frame_put_ok(b, f->msgid);
 	mp_put_u64(b, 1);
 	(void)send(mock.fd, b->data, b->len, MSG_NOSIGNAL);
@@ -652,6 +725,8 @@ main(void)
 	    sizeof(bad_calls) / sizeof(bad_calls[0]));
 	tcase_add_test(tc, test_list_has_one_revision);
 	tcase_add_loop_test(tc, test_watch_neither_skips_nor_repeats, 0, 2);
+	tcase_add_test(tc, test_watch_reports_a_position_ahead_of_the_cluster);
+	tcase_add_loop_test(tc, test_watch_waits_for_a_lagging_server, 0, 2);
 	tcase_add_test(tc, test_watch_waits_for_the_rest_of_a_change);
 	tcase_add_test(tc, test_short_acquire_leaves_a_stalled_server);
 	tcase_add_test(tc, test_loss_is_reported_before_the_expiry);

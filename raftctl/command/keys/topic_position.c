@@ -1,0 +1,88 @@
+/*
+ * topic_position.c - detect a position in a topic that is from another store.
+ *
+ * The ID of a new entry is above the revision plus the lead of its topic, above
+ * the existing entries, and above the positions of --reader.  See `append` in
+ * raftrpc(5).
+ */
+#include "raftctl/command/keys/topic_position.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/lib/wire/registry.h"
+
+#define KEY_LEN_MAX (WIRE_KEY_LEN_MAX + ENTRY_ID_LEN)
+
+/* Read the number at the start of a key's value; 0 if there is none. */
+static enum wire_status
+get_number(
+    struct cli *cli, const char *key, uint64_t *number, struct client_answer *a)
+{
+	char text[ENTRY_ID_LEN + 1] = "";
+	struct mp_span value;
+	struct mp_cur c;
+	struct mp_map m;
+
+	(void)cli_try_get(cli, key, UINT32_MAX, a);
+	c = mp_cur(a->result.data, a->result.len);
+	if (a->status == WIRE_OK && mp_read_mapping(&c, &m) == 0 &&
+	    mp_get_bytes(&m, "value", &value, ENTRY_ID_LEN) == 0)
+		memcpy(text, value.p, value.len);
+	*number = strtoull(text, NULL, 10);
+	mp_buf_release(&a->result);
+	return a->status;
+}
+
+/* Find out whether the entry at the position exists. */
+static enum wire_status
+find_entry(const struct watch *w, bool *exists, struct client_answer *a)
+{
+	char key[KEY_LEN_MAX + 1];
+	struct mp_cur c;
+
+	(void)snprintf(key, sizeof(key), "%s%s", w->key, w->last_id);
+	(void)cli_try_get(w->cli, key, UINT32_MAX, a);
+	c = mp_cur(a->result.data, a->result.len);
+	*exists = a->status == WIRE_OK && mp_peek(&c) != MP_NIL;
+	mp_buf_release(&a->result);
+	return a->status;
+}
+
+int
+topic_check_position(const struct watch *w, uint64_t rev)
+{
+	const uint64_t number = strtoull(w->last_id, NULL, 10);
+	const int topic_len = (int)strlen(w->key) - 1;
+	uint64_t lead = 0, stored = 0;
+	char key[KEY_LEN_MAX + 1];
+	struct client_answer a;
+	bool exists;
+
+	if (strlen(w->last_id) != ENTRY_ID_LEN || number <= rev)
+		return -1;
+	cli_restart_timeout(w->cli);
+	if (find_entry(w, &exists, &a) == WIRE_OK && !exists &&
+	    w->position_key != NULL)
+		(void)get_number(w->cli, w->position_key, &stored, &a);
+	if (exists || stored >= number)
+		return -1;
+	(void)snprintf(
+	    key, sizeof(key), REGISTRY_LEADS "%.*s", topic_len, w->key);
+	if (a.status != WIRE_OK ||
+	    get_number(w->cli, key, &lead, &a) != WIRE_OK) {
+		/* The position may be valid, so do not stop the reader. */
+		fprintf(stderr,
+		    "raftctl: cannot check whether position %s is ahead of "
+		    "topic '%.*s': %s\n",
+		    w->last_id, topic_len, w->key, a.error.message);
+		return -1;
+	}
+	if (number - rev <= lead)
+		return -1;
+	return cli_fail(w->cli, WIRE_COMPACTED,
+	    "position %s is ahead of topic '%.*s': the store may have been "
+	    "replaced; start again without the saved position",
+	    w->last_id, topic_len > 100 ? 100 : topic_len, w->key);
+}

@@ -1,0 +1,16 @@
+/*
+ * topic_position.h - detect a position in a topic that is from another store.
+ */
+#ifndef RAFTCTL_COMMAND_KEYS_TOPIC_POSITION_H
+#define RAFTCTL_COMMAND_KEYS_TOPIC_POSITION_H
+
+#include "raftctl/command/keys/watch_changes.h"
+
+/*
+ * Fail if new entries would get IDs below the watch's position, because the
+ * watch would skip them.  `rev` is the revision of a linearizable read.  Return
+ * a negative number if the command should continue, else the exit status.
+ */
+int topic_check_position(const struct watch *, uint64_t rev);
+
+#endif
