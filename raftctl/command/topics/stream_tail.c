@@ -744,6 +744,12 @@ update_parts(struct tail *t)
 			if (t->part[i].number != before[k].number)
 				continue;
 			t->part[i].from_ms = before[k].from_ms;
+			if (before[k].next > t->part[i].end)
+				fprintf(stderr,
+				    "raftctl: offset %" PRIu64
+				    " is ahead of partition %" PRIu64
+				    ": starting again at its first record\n",
+				    before[k].next, before[k].number);
 			if (before[k].next > t->part[i].start &&
 			    before[k].next <= t->part[i].end)
 				t->part[i].next = before[k].next;
