@@ -12,6 +12,7 @@
 
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/client.h"
+#include "raftctl/lib/client/watch_check.h"
 #include "raftctl/lib/program/output.h"
 #include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/auth/auth_guard.h"
@@ -856,6 +857,63 @@ drain_get(struct exchange *x)
 	}
 }
 
+/* Continue a GET with the changes after p->since. */
+static void
+get_changes(struct exchange *x)
+{
+	struct kv_request *p = x->state;
+
+	if (accepts_events(x)) {
+		query_events(x);
+		return;
+	}
+	x->handles_errors = true;
+	p->unchanged_status = 304;
+	p->unchanged_rev = p->since;
+	wait_for_change(x, p->since, on_prefix_change);
+}
+
+static void
+on_cluster_rev(struct exchange *x, const struct client_reply *r)
+{
+	const struct kv_request *p = x->state;
+	struct wire_error e;
+
+	x->handles_errors = false;
+	if (r->status != WIRE_OK || watch_check_rev(p->since, r->result, &e))
+		get_changes(x);
+	else if (accepts_events(x))
+		exchange_fail(x, &e);
+	else
+		query_key_page(x);
+}
+
+static void
+query_rev(struct exchange *x, bool is_local, exchange_reply_cb *cb)
+{
+	const struct kv_request *p = x->state;
+	struct mp_buf b = {0};
+	const char *method = watch_put_rev_query(
+	    &b, mp_span(p->key, p->len), p->is_prefix, is_local);
+
+	x->handles_errors = !is_local;
+	auth_call(x, method, &b, CLIENT_READ | (is_local ? 0 : CLIENT_ONCE),
+	    GATEWAY_REQUEST_MS, cb);
+}
+
+/* Check the client's revision, see watch_check.h. */
+static void
+on_server_rev(struct exchange *x, const struct client_reply *r)
+{
+	const struct kv_request *p = x->state;
+	struct wire_error lag;
+
+	if (watch_check_rev(p->since, r->result, &lag))
+		get_changes(x);
+	else
+		query_rev(x, false, on_cluster_rev);
+}
+
 static void
 run_get(struct exchange *x)
 {
@@ -868,15 +926,15 @@ run_get(struct exchange *x)
 		if (last != NULL && !parse_number(last, &p->since))
 			exchange_refuse(
 			    x, WIRE_USAGE, "Last-Event-ID must be a revision");
+		else if (p->since > 0)
+			query_rev(x, true, on_server_rev);
 		else
 			query_events(x);
 	} else if (!p->is_prefix)
 		get_key(x);
 	else if (p->has_none_match && !p->is_any) {
-		x->handles_errors = true;
-		p->unchanged_status = 304;
-		p->unchanged_rev = p->none_match;
-		wait_for_change(x, p->none_match, on_prefix_change);
+		p->since = p->none_match;
+		query_rev(x, true, on_server_rev);
 	} else
 		query_key_page(x);
 }
