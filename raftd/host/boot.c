@@ -379,6 +379,7 @@ create_joining(struct host *h, struct replay *rp)
 	get_random_id(h, h->identity.uuid);
 	h->identity.id = h->opt.id;
 	h->identity.format = IDENTITY_FORMAT;
+	h->identity.joining = !h->opt.early_vote;
 	return write_empty_state(h, rp);
 }
 
@@ -693,6 +694,9 @@ boot_open(struct host *h, struct errtext *et)
 			  ? errtext(et, -EBADMSG, "the log is missing")
 			  : write_empty_state(h, &rp);
 	h->identity.has_own_entries = false;
+	/* Only raftsnap creates an identity without a start. */
+	if (!fresh && h->identity.boot == 0)
+		h->identity.restored = h->log.last;
 	if (err == 0) {
 		/* If one copy of the identity was lost, the other copy may lack
 		 * the nonce of the last start.  Mark that nonce as unknown. */

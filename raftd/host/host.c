@@ -276,6 +276,8 @@ host_peer_message(struct host *h, uint64_t peer, const struct frame *f)
 	}
 	if (mp_span_eq(f->method, "life"))
 		return data_loss_handle_life(h, p, f);
+	if (mp_span_eq(f->method, "vouch"))
+		return data_loss_handle_vouch(h, p, f);
 	if (mp_span_eq(f->method, "lack"))
 		return replica_handle_report(h, p, f);
 	if (mp_span_eq(f->method, "space")) {

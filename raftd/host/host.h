@@ -267,6 +267,8 @@ struct host_hello {
 	struct host_peer_record known;
 	/* the sender may have lost data, so it follows but does not vote */
 	bool untrusted;
+	/* the sender began with an empty directory, and is not trusted yet */
+	bool joining;
 	/* The sender is trying an alternative address of member `to`, so the
 	 * receiver may be a different server.  A server that has not joined a
 	 * cluster yet must refuse a hello with this flag. */

@@ -80,7 +80,8 @@ put_config(
  *
  * The ID is then calculated from all options that determine the initial state.
  * Servers that were restored with different options therefore refuse each
- * other's connections.
+ * other's connections.  Two restores with the same options get the same ID, and
+ * data_loss_is_other_restore() keeps their servers apart.
  */
 static bool
 is_id_fixed(uint64_t self, unsigned members)

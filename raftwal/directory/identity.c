@@ -19,7 +19,8 @@
  *	    88  256 former ids, 16 bytes each
  *	   344    8 life	     first field of format 3
  *	   352    4 flags	     1: forgetful, 2: streams (format 4),
- *				     4: entries that no other server has
+ *				     4: entries that no other server has,
+ *				     8: joining
  *	   356    4 zero
  *	   360  128 nonces, 8 bytes each
  *	   488    8 boot in which the life began
@@ -27,6 +28,7 @@
  *	   504    8 kept	     first field of format 4
  *	   512    8 term of entry kept
  *	   520    8 store room	     part of format 3; 0: not stored
+ *	   528    8 restored index   part of format 3; 0: none
  *
  * Copy 0 is at offset 0, copy 1 at offset IDENTITY_BLOCK_LEN.  An update
  * overwrites the older copy, so that a crash during the write leaves the newer
@@ -87,7 +89,8 @@ block_put(uint8_t *b, uint64_t sequence, const struct identity *id)
 	memcpy(b + 88, id->former, sizeof(id->former));
 	put_le64(b + 344, id->life);
 	put_le32(b + 352, id->forgetful | (uint32_t)id->streams << 1 |
-			      (uint32_t)id->has_own_entries << 2);
+			      (uint32_t)id->has_own_entries << 2 |
+			      (uint32_t)id->joining << 3);
 	for (int i = 0; i < IDENTITY_NONCES_MAX; i++)
 		put_le64(b + 360 + 8 * i, id->nonce[i]);
 	put_le64(b + 488, id->life_boot);
@@ -95,6 +98,7 @@ block_put(uint8_t *b, uint64_t sequence, const struct identity *id)
 	put_le64(b + 504, id->kept);
 	put_le64(b + 512, id->kept_term);
 	put_le64(b + 520, id->store_room);
+	put_le64(b + 528, id->restored);
 	put_le32(b + 8, crc32c(0, b + 12, IDENTITY_BLOCK_LEN - 12));
 }
 
@@ -126,11 +130,13 @@ block_read(struct copy *c)
 	c->id.life = get_le64(b + 344);
 	c->id.forgetful = (get_le32(b + 352) & 1) != 0;
 	c->id.has_own_entries = (get_le32(b + 352) & 4) != 0;
+	c->id.joining = (get_le32(b + 352) & 8) != 0;
 	for (int i = 0; i < IDENTITY_NONCES_MAX; i++)
 		c->id.nonce[i] = get_le64(b + 360 + 8 * i);
 	c->id.life_boot = get_le64(b + 488);
 	c->id.promise_ns = get_le64(b + 496);
 	c->id.store_room = get_le64(b + 520);
+	c->id.restored = get_le64(b + 528);
 	if (c->format < IDENTITY_FORMAT_STREAMS)
 		return;
 	c->id.streams = (get_le32(b + 352) & 2) != 0;
@@ -162,8 +168,8 @@ identity_set_cluster(
 	/* Clear the quarantine state.  The servers of the new cluster know
 	 * nothing about this server, so they could never end a quarantine that
 	 * began in the old cluster. */
-	id->life = id->life_boot = 0;
-	id->forgetful = id->has_own_entries = false;
+	id->life = id->life_boot = id->restored = 0;
+	id->forgetful = id->has_own_entries = id->joining = false;
 }
 
 /* Return the number of the newer valid copy, or -1 if both are damaged. */

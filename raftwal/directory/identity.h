@@ -46,7 +46,7 @@ struct identity {
 	uint64_t epoch;
 	uint32_t former_count;
 	uint8_t former[IDENTITY_FORMERS_MAX][IDENTITY_ID_LEN];
-	/* The next three fields help to detect that the directory was replaced,
+	/* The next fields help to detect that the directory was replaced,
 	 * or restored from an old copy: see raftd/host/members/data_loss.c. */
 	/* After a possible loss of data, a server is quarantined until a leader
 	 * trusts it again.  `life` is the commit index at which the last
@@ -55,6 +55,12 @@ struct identity {
 	uint64_t life;
 	uint64_t life_boot; /* boot number at which `life` was set */
 	bool forgetful;	    /* the server may have lost more state since then */
+	/* The directory was created empty, to join a group, and no server has
+	 * trusted it yet.  Older raftkit versions clear this flag. */
+	bool joining;
+	/* The last index of a directory that raftsnap has restored.  0: it was
+	 * not restored, or has been quarantined since. */
+	uint64_t restored;
 	/* The log may contain entries that no other server has, so the next
 	 * start moves the log to quarantine/.  Older raftkit versions do not
 	 * know this flag and clear it. */

@@ -42,12 +42,18 @@ struct peer {
 	/* The fields below are not saved in the log. */
 	/* nonce in the peer's last hello message; 0: none received yet */
 	uint64_t nonce;
-	/* the peer reported in its hello message that it may have lost data */
+	/* The peer reported in its hello message that it may have lost data,
+	 * and has not reported a new life since. */
 	bool untrusted;
+	bool joining; /* as in its hello, until it is trusted */
+	/* The record from the last hello that may replace `known`.  It waits
+	 * here while the peer is untrusted. */
+	struct host_peer_record offered;
 	bool reads_life;    /* the peer knows the message "life" */
 	uint64_t told_life; /* in the last such message to the peer */
 	/* in the last such message from the process with `nonce` */
 	uint64_t heard_life;
+	uint64_t hello_life; /* in its last hello */
 	/* highest feature level that the peer accepts, see raise_level.c */
 	uint32_t level;
 	char client[4 * HOST_ADDR_MAX];

@@ -528,14 +528,26 @@ lack_read(const struct frame *f, uint32_t *group_out, struct replica_lack *out)
 	return 0;
 }
 
+static void
+put_number(struct mp_buf *b, const char *method, uint32_t group, uint64_t n)
+{
+	size_t start = checksum_begin(b, method, 2);
+
+	mp_put_u64(b, group);
+	mp_put_u64(b, n);
+	checksum_put(b, start);
+}
+
 void
 life_put(struct mp_buf *b, uint32_t group, uint64_t life)
 {
-	size_t start = checksum_begin(b, "life", 2);
+	put_number(b, "life", group, life);
+}
 
-	mp_put_u64(b, group);
-	mp_put_u64(b, life);
-	checksum_put(b, start);
+void
+vouch_put(struct mp_buf *b, uint32_t group, uint64_t nonce)
+{
+	put_number(b, "vouch", group, nonce);
 }
 
 int
@@ -552,6 +564,12 @@ life_read(const struct frame *f, uint32_t *group_out, uint64_t *life_out)
 	*group_out = (uint32_t)group;
 	*life_out = life;
 	return 0;
+}
+
+int
+vouch_read(const struct frame *f, uint32_t *group, uint64_t *nonce)
+{
+	return life_read(f, group, nonce); /* the layout is the same */
 }
 
 /* ---- removed members, forwarded requests ------------------------------- */

@@ -149,6 +149,10 @@ int lack_read(const struct frame *, uint32_t *group, struct replica_lack *);
 void life_put(struct mp_buf *, uint32_t group, uint64_t life);
 int life_read(const struct frame *, uint32_t *group, uint64_t *life);
 
+/* Encode and decode "vouch": the joining process with this nonce may vote. */
+void vouch_put(struct mp_buf *, uint32_t group, uint64_t nonce);
+int vouch_read(const struct frame *, uint32_t *group, uint64_t *nonce);
+
 /*
  * Encode and decode "removed", which says that the receiver is no longer a
  * member.  removed_put() appends a whole frame.

@@ -23,7 +23,9 @@
  *     old record.  As proof, the sender echoes the receiver's nonce
  *     (host_hello.heard).  A server therefore sees the record about itself
  *     before its own hello can replace that record.  The recorded life number
- *     never decreases.
+ *     never decreases.  The record about a server that has lost data stays
+ *     until its doubt ends.  Until then it has promised nothing, so its proper
+ *     directory may still return, such as a volume that was mounted late.
  *  2. A server has lost data if a record about it does not match its own
  *     directory.  A mismatch is a different uuid, a start that is not in the
  *     server's list of starts, or an acknowledged entry beyond the end of the
@@ -55,11 +57,25 @@
  *     notice.  The restart has one exception: if only learners from its own
  *     configuration have connected, the server keeps its log until a leader
  *     contacts it.
+ *  7. A server that joins with an empty directory needs no record: it is in
+ *     doubt until a leader ends the doubt, also after a restart.  It cannot
+ *     know whether it is new, or was a voter before.  A new server is a
+ *     learner, so its doubt ends before its vote is needed.  The option
+ *     --unsafe-early-vote switches this rule off.
+ *  8. The first voters of a group can join, too, if they have missed its
+ *     creation.  If no majority exists without them, no leader could end their
+ *     doubt.  A voter that has never had a leader then vouches for them, which
+ *     ends the doubt of rule 7.  This is safe if at most one of them has lost
+ *     data, because each earlier majority would have included that voter.
  *
- * Safety: A server that has lost data must detect the loss before its vote
- * counts towards a majority.  A peer is "aware" if its record shows the loss.
- * For an empty directory, any record does.  For a copy, the record must be of a
- * later start, and the peer must have been linked in the copy's life or a later
+ * Safety: A server that has lost data must be in doubt before its vote counts
+ * towards a majority.  Rule 7 guarantees this for a server that joins.  The
+ * rest of this section is about a copy, and about an empty directory that is
+ * bootstrapped again, which looks like the first start of a member.
+ *
+ * A peer is "aware" if its record shows the loss.  For an empty directory, any
+ * record does.  For a copy, the record must be of a later start outside a
+ * quarantine, and the peer must have been linked in the copy's life or a later
  * one.  If the copy was made while the server was running, a recorded term or
  * entry can also show the loss.
  *
@@ -92,6 +108,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "raftd/core/quorum.h"
 #include "raftd/host/base/message.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
@@ -178,6 +195,29 @@ has_heard_quorum(const struct host *h)
 	 * candidate asks this server for its vote, and another server will send
 	 * the quorum size in its hello. */
 	return now.quorum != 0 && heard >= now.quorum;
+}
+
+/* Return true if hellos alone cannot end the doubt of this server. */
+static bool
+needs_leader(const struct host *h)
+{
+	return h->identity.forgetful || h->identity.joining;
+}
+
+static bool
+is_voter(const struct host *h, uint64_t id)
+{
+	const struct config_entry *e = group_config(h);
+	const int at = config_find_member(e, id);
+
+	return at >= 0 && e->config.member[at].voter != 0;
+}
+
+bool
+data_loss_is_quarantined(const struct host *h)
+{
+	return h->identity.forgetful ||
+	       (h->identity.joining && is_voter(h, h->opt.id));
 }
 
 /* ---- records about this server ----------------------------------------- */
@@ -276,6 +316,27 @@ members_have_changed(
 	       hello->config > h->group.config[h->group.config_count - 1].index;
 }
 
+/*
+ * Two restores of one backup can get the same cluster ID, see is_id_fixed() in
+ * raftsnap/restore/restore.c.  A server of the other restore remembers another
+ * directory in place of this one, and this server has never met its directory.
+ * Once both clusters have had a leader, their logs differ at the same index and
+ * term, so they must not link.  Before that, this server may just have replaced
+ * a lost disk, and rule 2 applies.
+ */
+bool
+data_loss_is_other_restore(
+    const struct host *h, const struct host_hello *hello, const struct peer *p)
+{
+	const struct identity *id = &h->identity;
+
+	return id->restored != 0 && h->log.last > id->restored &&
+	       !group_config_self_is_quorum(h) && hello->known.boot != 0 &&
+	       memcmp(hello->known.uuid, id->uuid, IDENTITY_ID_LEN) != 0 &&
+	       (p == NULL ||
+		   memcmp(p->known.uuid, hello->uuid, IDENTITY_ID_LEN) != 0);
+}
+
 void
 data_loss_check_hello(
     struct host *h, const struct host_hello *hello, bool is_known_here)
@@ -286,6 +347,8 @@ data_loss_check_hello(
 	if (id.forgetful || !has_lost_data(h, hello, is_known_here))
 		return;
 	id.forgetful = true;
+	id.joining = false;
+	id.restored = 0;
 	h->members.wrote_alone = may_have_written_alone(h);
 	id.has_own_entries = h->members.wrote_alone &&
 			     members_have_changed(h, hello, is_known_here);
@@ -320,33 +383,66 @@ data_loss_start(struct host *h)
 	h->members.wrote_alone =
 	    h->identity.forgetful && may_have_written_alone(h);
 	h->members.doubt =
-	    h->identity.forgetful || !has_heard_quorum(h) ? h->nonce : 0;
+	    needs_leader(h) || !has_heard_quorum(h) ? h->nonce : 0;
 	return h->members.doubt;
 }
 
 /* ---- records about other servers --------------------------------------- */
 
+/* Replace the record about a peer by the one from its hello (rule 1). */
+static void
+accept_record(struct host *h, struct peer *p)
+{
+	struct host_peer_record now = p->offered;
+
+	/* Without a report of its new life, the end of the peer's doubt would
+	 * go unnoticed. */
+	if (now.nonce != p->nonce || now.boot == 0 ||
+	    (p->untrusted && p->reads_life))
+		return;
+	/* A report uses another connection, and can overtake the hello. */
+	if (now.life < p->heard_life)
+		now.life = p->heard_life;
+	/* Acknowledgements from before the loss of data no longer count. */
+	if (!p->untrusted && now.life == p->known.life) {
+		now.term = p->known.term;
+		now.last = p->known.last;
+	}
+	/*
+	 * The life number is 0 in an empty directory, and outdated in an old
+	 * copy.  Keep the highest number seen, so that another old copy is
+	 * detected as well.
+	 */
+	if (now.life < p->known.life)
+		now.life = p->known.life;
+	if (memcmp(&now, &p->known, sizeof(now)) == 0)
+		return;
+	p->known = now;
+	records_put_peer(h, p);
+}
+
 void
 data_loss_update_peer(
     struct host *h, struct peer *p, const struct host_hello *hello)
 {
-	struct host_peer_record now = {.life = hello->life,
-	    .boot = hello->boot,
-	    .nonce = hello->nonce,
-	    .term = p->known.term,
-	    .last = p->known.last};
+	const bool is_restarted = p->nonce != hello->nonce;
+	const bool was_untrusted = p->untrusted || p->joining;
 
+	if (is_restarted)
+		p->heard_life = 0;
+	p->nonce = hello->nonce;
+	p->hello_life = hello->life;
+	p->untrusted = hello->untrusted && p->heard_life <= hello->life;
+	p->joining = hello->joining && p->heard_life == 0;
 	/* Log this warning again after each restart of the peer, because no
 	 * hello announces the end of the previous doubt. */
-	if (hello->untrusted && (!p->untrusted || p->nonce != hello->nonce))
+	if ((p->untrusted || (p->joining && is_voter(h, p->id))) &&
+	    (!was_untrusted || is_restarted))
 		host_log(h, HOST_WARN,
 		    "event=quarantined group=%u peer=%llu text=\"the other "
 		    "server started with an empty or an old data directory: it "
 		    "has no vote until it has caught up\"",
 		    h->group_id, ULL(p->id));
-	p->untrusted = hello->untrusted;
-	if (p->nonce != hello->nonce)
-		p->heard_life = 0;
 	/* Releases up to this level do not know the message. */
 	p->reads_life = hello->level_known > FSM_LEVEL_IDENTITY;
 	update_quorum(&h->members.hello_config, &h->members.hello_quorum,
@@ -355,24 +451,10 @@ data_loss_update_peer(
 	 * it. */
 	if (hello->heard != h->nonce)
 		return;
-	memcpy(now.uuid, hello->uuid, IDENTITY_ID_LEN);
-	/*
-	 * The life number is 0 in an empty directory, and outdated in an old
-	 * copy.  Keep the highest number seen, so that another old copy is
-	 * detected as well.
-	 */
-	if (now.life < p->known.life)
-		now.life = p->known.life;
-	/* A report uses another connection, and can overtake this hello. */
-	if (now.life < p->heard_life)
-		now.life = p->heard_life;
-	/* Acknowledgements from before the loss of data no longer count. */
-	if (hello->untrusted || hello->life != p->known.life)
-		now.term = now.last = 0;
-	if (memcmp(&now, &p->known, sizeof(now)) == 0)
-		return;
-	p->known = now;
-	records_put_peer(h, p);
+	p->offered = (struct host_peer_record){
+	    .life = hello->life, .boot = hello->boot, .nonce = hello->nonce};
+	memcpy(p->offered.uuid, hello->uuid, IDENTITY_ID_LEN);
+	accept_record(h, p);
 }
 
 int
@@ -386,12 +468,9 @@ data_loss_handle_life(struct host *h, struct peer *p, const struct frame *f)
 	if (group != h->group_id)
 		return 0;
 	p->heard_life = life;
-	/* A record of an earlier start must keep its earlier life. */
-	if (p->known.boot != 0 && p->known.nonce == p->nonce &&
-	    life > p->known.life) {
-		p->known.life = life;
-		records_put_peer(h, p);
-	}
+	if (life > p->hello_life)
+		p->untrusted = p->joining = false;
+	accept_record(h, p);
 	return 0;
 }
 
@@ -435,8 +514,74 @@ data_loss_peer_in_doubt(const struct host *h, const struct peer *p)
 {
 	struct raft_peer_status ps;
 
-	return p->untrusted &&
-	       (raft_peer_status(h->raft, p->id, &ps) < 0 || ps.doubt != 0);
+	if (raft_peer_status(h->raft, p->id, &ps) < 0)
+		return p->untrusted;
+	return ps.doubt != 0 &&
+	       (p->untrusted || (p->joining && is_voter(h, p->id)));
+}
+
+/* ---- first voters that join -------------------------------------------- */
+
+/* Return true if the log is still as it was bootstrapped or restored. */
+static bool
+never_had_leader(const struct host *h)
+{
+	return !needs_leader(h) &&
+	       h->log.last ==
+		   (h->identity.restored != 0 ? h->identity.restored : 1);
+}
+
+/*
+ * Vouch for the joining voters if no majority exists without them (rule 8).
+ * A leader with --unsafe-early-vote can create such voters at any time.
+ */
+static void
+vouch_for_joiners(struct host *h)
+{
+	const struct raft_config *c = &group_config(h)->config;
+	uint32_t others = 0;
+
+	if (!(never_had_leader(h) || h->opt.early_vote) ||
+	    !is_voter(h, h->opt.id))
+		return;
+	for (uint32_t i = 0; i < c->count; i++) {
+		const struct peer *p = host_peer(h, c->member[i].id);
+
+		if (p == NULL || !p->joining || !p->link_up)
+			others |= UINT32_C(1) << i;
+	}
+	if (quorum_reached(c, others))
+		return;
+	for (uint32_t i = 0; i < c->count; i++) {
+		struct peer *p = host_peer(h, c->member[i].id);
+
+		if ((others >> i & 1) != 0 || c->member[i].voter == 0)
+			continue;
+		p->joining = false;
+		mp_buf_reset(&h->wire);
+		vouch_put(&h->wire, h->group_id, p->nonce);
+		host_send_wire(h, p->id);
+	}
+}
+
+int
+data_loss_handle_vouch(
+    struct host *h, const struct peer *p, const struct frame *f)
+{
+	struct identity id = h->identity;
+	uint32_t group;
+	uint64_t nonce;
+
+	if (vouch_read(f, &group, &nonce) < 0)
+		return -EPROTO;
+	if (group != h->group_id || nonce != h->nonce || !id.joining)
+		return 0;
+	id.joining = false;
+	host_save_identity(h, &id);
+	host_log(h, HOST_INFO,
+	    "event=trusted group=%u by=%llu term=%llu last=%llu", h->group_id,
+	    ULL(p->id), ULL(h->hard.term), ULL(h->log.last));
+	return 0;
 }
 
 /* ---- the turn ---------------------------------------------------------- */
@@ -448,7 +593,7 @@ end_doubt(struct host *h)
 
 	id.life = h->replicate.cleared;
 	id.life_boot = id.boot;
-	id.forgetful = false;
+	id.forgetful = id.joining = false;
 	host_save_identity(h, &id);
 	if (h->broken)
 		return;
@@ -510,11 +655,12 @@ data_loss_turn(struct host *h)
 	} else if (h->members.doubt != 0 && h->members.doubt == h->st.doubt) {
 		if (h->replicate.cleared != 0 && !h->identity.has_own_entries)
 			end_doubt(h);
-		else if (!h->identity.forgetful && has_heard_quorum(h))
+		else if (!needs_leader(h) && has_heard_quorum(h))
 			h->members.doubt = 0;
 	}
 	h->replicate.cleared = 0;
 	if (h->members.doubt != h->st.doubt)
 		report_doubt(h);
 	report_life(h);
+	vouch_for_joiners(h);
 }

@@ -40,6 +40,17 @@ void data_loss_update_peer(
     struct host *, struct peer *, const struct host_hello *);
 /* Handle the message "life" of a peer.  Return 0 or -EPROTO. */
 int data_loss_handle_life(struct host *, struct peer *, const struct frame *);
+/* Handle the message "vouch" of a peer.  Return 0 or -EPROTO. */
+int data_loss_handle_vouch(
+    struct host *, const struct peer *, const struct frame *);
+/*
+ * Return true if the sender of a hello belongs to another restore of the same
+ * backup.  The peer may be NULL.
+ */
+bool data_loss_is_other_restore(
+    const struct host *, const struct host_hello *, const struct peer *);
+/* Return true if this server must report that it has lost data. */
+bool data_loss_is_quarantined(const struct host *);
 /*
  * Save the last index that a peer has acknowledged, together with the current
  * term.  Call this before the core forgets the peer's progress.

@@ -130,10 +130,20 @@ unreachable_status(const struct host *h)
 	return is_new ? WIRE_BUSY : WIRE_CONDITION;
 }
 
+/* Return true if a peer responds, even if it is in doubt. */
+static bool
+is_responding(const struct host *h, uint64_t id)
+{
+	struct raft_peer_status ps;
+
+	return raft_peer_status(h->raft, id, &ps) == 0 && ps.heard.ns != 0 &&
+	       h->now.mono_ns - ps.heard.ns < h->opt.election_ns;
+}
+
 static const char *
 describe_obstacle(const struct host *h, uint64_t id)
 {
-	if (!members_is_reachable(h, id))
+	if (!is_responding(h, id))
 		return " and cannot be reached";
 	return replica_lack_of(h, id).records ? " and lacks old records" : "";
 }
@@ -181,6 +191,24 @@ is_ready_to_vote(const struct host *h, uint64_t id)
 }
 
 /*
+ * Return the error code for a learner that cannot vote yet.  A new learner that
+ * has caught up stays in doubt for a few more heartbeats (rule 7 in
+ * data_loss.c), so let the client retry.
+ */
+static enum wire_status
+behind_status(const struct host *h, uint64_t id)
+{
+	if (!is_responding(h, id))
+		return unreachable_status(h);
+	return !members_is_reachable(h, id) &&
+		       members_lag(h, id) <= CATCH_UP_ENTRIES &&
+		       !replica_lack_of(h, id).records &&
+		       !replica_needs_old_entries(h, members_match(h, id))
+		   ? WIRE_BUSY
+		   : WIRE_CONDITION;
+}
+
+/*
  * Check that the change is safe.  New voters must have caught up, so that they
  * can use their votes immediately.
  */
@@ -205,10 +233,7 @@ quorums_check(struct host *h, const struct change *c,
 		if (at >= 0 && now->config.member[at].voter == 0 &&
 		    !quorums_early_vote(h, c) &&
 		    !is_ready_to_vote(h, after.id[i])) {
-			return wire_fail(err,
-			    members_is_reachable(h, after.id[i])
-				? WIRE_CONDITION
-				: unreachable_status(h),
+			return wire_fail(err, behind_status(h, after.id[i]),
 			    WIRE_REASON_BEHIND,
 			    "unsafe: member %llu has not caught up: it is "
 			    "%llu entries behind%s",

@@ -30,8 +30,8 @@ members_match(const struct host *h, uint64_t id)
 	/* The core forgets the position of a member when the link closes.  In
 	 * that case use the last acknowledged position, unless the member has
 	 * since rejected an append at that position. */
-	if (ps.match == 0 && p != NULL && p->known.term == h->hard.term &&
-	    p->known.last < ps.next)
+	if (ps.match == 0 && p != NULL && !p->untrusted &&
+	    p->known.term == h->hard.term && p->known.last < ps.next)
 		return p->known.last;
 	return ps.match;
 }

@@ -95,7 +95,7 @@ host_health(const struct host *h, struct host_health *out)
 	out->ready = status_ready(h, &st);
 	out->in_sync = out->ready && st.member && !is_behind(h, &st) &&
 		       strcmp(disk, "ok") == 0 && !st.damaged &&
-		       !h->identity.forgetful;
+		       !data_loss_is_quarantined(h);
 	leads = st.role == RAFT_LEADER && out->ready;
 	add_problem(out, HEALTH_OWN, h->stopping, "the server is stopping");
 	add_problem(out, HEALTH_OWN, h->removed,
@@ -133,6 +133,6 @@ host_health(const struct host *h, struct host_health *out)
 	add_problem(out, HEALTH_CORRUPT,
 	    strcmp(disk, "damaged") == 0 || st.damaged,
 	    replica_describe_damage(h));
-	add_problem(out, HEALTH_CLUSTER, h->identity.forgetful,
+	add_problem(out, HEALTH_CLUSTER, data_loss_is_quarantined(h),
 	    "the server started with an empty or an old data directory");
 }

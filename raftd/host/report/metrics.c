@@ -9,6 +9,7 @@
 #include "raftctl/lib/base/hex.h"
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/disk/store_limit.h"
+#include "raftd/host/members/group_members.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/report/health.h"
 #include "raftd/host/report/job_metrics.h"
@@ -326,7 +327,7 @@ put_unsafe(const struct host *h, struct mp_buf *b)
 	metric_gauge(b, "raftd_quarantined",
 	    "1 while the server cannot vote because it started with an empty "
 	    "or outdated data directory.",
-	    h->identity.forgetful);
+	    data_loss_is_quarantined(h));
 }
 
 static void

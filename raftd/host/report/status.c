@@ -350,7 +350,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 		mp_put_str(b, "no-joint");
 	mp_put_kv_bool(b, "removed", h->removed);
 	mp_put_kv_str(b, "disk", pressure_disk_state(h));
-	mp_put_kv_bool(b, "quarantined", h->identity.forgetful);
+	mp_put_kv_bool(b, "quarantined", data_loss_is_quarantined(h));
 	mp_put_kv_u64(b, "store_bytes", h->ops->used(h->fsm));
 	if (store_limit(h) != 0)
 		mp_put_kv_u64(b, "store_max", store_limit(h));
@@ -548,7 +548,7 @@ put_member(
 	mp_put_kv_bool(b, "promote", e->info[i].promote);
 	mp_put_kv_bool(b, "leaving", e->info[i].leaving);
 	mp_put_kv_bool(b, "quarantined",
-	    id == h->opt.id ? h->identity.forgetful
+	    id == h->opt.id ? data_loss_is_quarantined(h)
 			    : p != NULL && data_loss_peer_in_doubt(h, p));
 	put_config(h, b); /* appends 4 keys */
 	put_changes(h, b, id == h->opt.id);

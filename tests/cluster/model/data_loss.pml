@@ -29,7 +29,7 @@ inline take_quorum_of(i)
 inline check_heard()
 {
 	if
-	:: in_doubt && !(forgetful && votes4_leader_ends) &&
+	:: in_doubt && !(forgetful && votes4_leader_ends) && !id.joining &&
 	    !(is_removed && loss5_removed) ->
 		take_quorum_of(V);
 		in_doubt = loss3_wait && 1 + COUNT(heard) < hello_quorum;
@@ -86,6 +86,7 @@ inline close_links()
 		fi
 	}
 	heard = 0;
+	offered = 0;
 	following = 0;
 }
 
@@ -142,10 +143,9 @@ inline has_lost_data(p)
 	fi
 }
 
-/* data_loss_update_peer(): p receives a hello of V. */
-inline update_record(p)
+/* Note in the history that p has seen V outside a quarantine. */
+inline note_seen(p)
 {
-	printf("%d updates its record about V\n", p);
 	if
 	:: HAS(heard, p) && loss_kinds[losses] != 0 ->
 		seen_ever = seen_ever | S(p);
@@ -154,7 +154,13 @@ inline update_record(p)
 		    (is_later_start || id.life > copied_id.life) &&
 		    seen_life[p] >= copied_id.life -> S(p) : 0);
 	:: else
-	fi;
+	fi
+}
+
+/* accept_record() */
+inline accept_record(p)
+{
+	printf("%d updates its record about V\n", p);
 	if
 	:: forgetful || id.life != record[p].life ->
 		record[p].term = 0;
@@ -166,6 +172,53 @@ inline update_record(p)
 	record[p].nonce = id.nonce[id.boot];
 	record[p].life =
 	    (loss1_keep_life -> MAX(record[p].life, id.life) : id.life);
+}
+
+/* data_loss_update_peer(): p receives a hello of V. */
+inline update_record(p)
+{
+	if
+	:: forgetful && loss1_wait && !has_old_peers ->
+		offered = offered | S(p);
+	:: else -> note_seen(p); accept_record(p);
+	fi
+}
+
+/* report_life() and data_loss_handle_life() */
+inline report_life()
+{
+	for (k : 1 .. servers - 1) {
+		if
+		:: HAS(offered, k) ->
+			note_seen(k);
+			if
+			:: loss4_report -> accept_record(k);
+			:: else
+			fi
+		:: HAS(heard, k) && record[k].nonce == id.nonce[id.boot] ->
+			record[k].life = (loss4_report ->
+			    MAX(record[k].life, id.life) : record[k].life);
+			seen_life[k] = (loss_kinds[losses] != 0 ->
+			    MAX(seen_life[k], id.life) : 0);
+		:: else
+		fi
+	}
+	offered = 0;
+}
+
+#define MAY_VOUCH(p) (id.joining && HAS(heard, p) && \
+	HAS(VOTERS(disk[p].config), p) && HAS(VOTERS(disk[p].config), V) && \
+	(!loss8_needed || !IS_QUORUM(FIVE & ~S(V), disk[p].config)))
+
+/*
+ * vouch_for_joiners() and data_loss_handle_vouch().  Each scope begins after an
+ * election, so p vouches even if it has had a leader.
+ */
+inline vouch(p)
+{
+	printf("%d vouches for V\n", p);
+	id.joining = false;
+	check_heard();
 }
 
 #define HAS_REMOVED_V(p) (disk[p].settled == FINAL && !HAS(members[FINAL], V))
@@ -198,13 +251,15 @@ inline receive_hello(p)
 			CHECK(no_false_alarm, has_lost);
 			forgetful = true;
 			id.forgetful = loss2_save;
+			id.joining = false;
 			wrote_alone = IS_ALONE && disk[V].last > 0;
 			begin_doubt();
 		:: else -> is_lost = false;
 		fi;
 		check_heard();
 		/* Further hellos would only open links, so open all at once. */
-		heard = (forgetful && !WILL_RESTART -> FIVE & ~S(V) : heard);
+		heard = ((forgetful || id.joining) && !WILL_RESTART ->
+		    FIVE & ~S(V) : heard);
 		if
 		:: is_lost && wrote_alone && loss6_discard &&
 		    (!is_known || SURE(p) > disk[V].config || !loss6_keep) ->

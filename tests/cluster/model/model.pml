@@ -19,11 +19,12 @@
  * without it.
  *
  * A loss happens only if it meets the premise of the guarantee.  The premise is
- * computed from the history, so it stays the same when a rule is removed.
+ * computed from the history, so it stays the same when a rule is removed.  A
+ * loss after which V joins has no premise.
  *
  * The model describes the code with these checksums, see test_model_source.sh:
  *
- * source raftd/host/members/data_loss.c 815127925
+ * source raftd/host/members/data_loss.c 1784540764
  * source raftd/core/forgotten_votes.c 1745118551
  */
 
@@ -55,8 +56,10 @@ inline check_premise(kind)
 		m = m || members[sure] != VOTERS(sure);
 		set = set | members[disk[k].config] & ~S(V);
 	}
-	n = needs_contact || (n && (!m || (set & ~aware) == 0 ||
-	    !premise_learners));
+	n = needs_contact || kind == JOIN || kind == VOLUME ||
+	    (n && (!m || (set & ~aware) == 0 || !premise_learners));
+	/* A volume is its own only until another directory was trusted. */
+	n = n && (kind != VOLUME || has_lost);
 }
 
 /* Until the change is complete, no majority exists without an only voter. */
@@ -67,19 +70,27 @@ inline lose(kind)
 {
 	printf("V loses its directory\n");
 	close_links();
+	if
+	:: loss_kinds[losses + 1] == VOLUME ->
+		copy_log(COPIED, V);
+		copy_identity(copied_id, id);
+	:: else
+	fi;
 	/* A record about the new directory counts only in the copy's life. */
 	for (k : 1 .. servers - 1) {
 		seen_since = seen_since &
 		    ~(seen_life[k] < copied_id.life -> S(k) : 0);
 	}
 	if
-	:: kind == COPY ->
+	:: kind == COPY || kind == VOLUME ->
 		copy_log(V, COPIED);
 		copy_identity(id, copied_id);
 	:: else ->
 		empty_log(V);
 		empty_identity(id);
 		id.uuid = starts + 1;
+		id.joining = kind == JOIN && loss7_join;
+		disk[V].entry[0] = (kind == JOIN -> NO_CONFIG : 0);
 	fi;
 	losses++;
 	if
@@ -95,7 +106,7 @@ inline lose(kind)
 		seen_ever = (needs_contact -> seen_ever : 0);
 	:: else
 	fi;
-	has_lost = true;
+	has_lost = loss_kinds[losses - 1] != VOLUME;
 	is_warned = false;
 	start();
 }
@@ -156,10 +167,11 @@ end:	do
 	:: STEP(MAY_ASK(i, j), ask_for_vote(i, j))
 	:: STEP(MAY_APPEND(i, j), deliver_append(i, j))
 	:: STEP(j == V && MAY_GREET(i), greet(i))
-	:: STEP(i == V && !HAS_REMOVED_V(j) &&
+	:: STEP(j == V && MAY_VOUCH(i), vouch(i))
+	:: STEP(i == V && !HAS_REMOVED_V(j) && !HAS(offered, j) &&
 	    (record[j].nonce != id.nonce[id.boot] ||
 	    record[j].life < id.life) &&
-	    (HAS(heard, j) -> WILL_RESTART : !loss1_echo), update_record(j))
+	    (HAS(heard, j) -> KEEPS_RECORDS : !loss1_echo), update_record(j))
 	od
 }
 
@@ -179,7 +191,7 @@ end:	do
 	:: STEP(i == V && !has_copy && loss_kinds[losses] != 0 &&
 	    (loss_kinds[losses] | loss_kinds[losses + 1]) & COPY, make_copy())
 	:: STEP(i == V && loss_kinds[losses] != 0 && !IS_ONLY_COPY &&
-	    (loss_kinds[losses] == EMPTY || has_copy),
+	    (loss_kinds[losses] != COPY || has_copy),
 	    try_loss(loss_kinds[losses]))
 	od
 }
@@ -218,7 +230,8 @@ inline set_first_state()
 	fi;
 	for (m : 1 .. servers - 1) {
 		if
-		:: !HAS(strangers, m) ->
+		:: has_no_records -> heard = heard | S(m);
+		:: !has_no_records && !HAS(strangers, m) ->
 			heard = heard | S(m);
 			update_record(m);
 		:: else

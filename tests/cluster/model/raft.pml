@@ -30,7 +30,7 @@ inline begin_doubt()
 }
 
 /* Other acknowledgements of committed entries have no effect, so drop them. */
-#define RECORDS_MATCH(j) (j == V && WILL_RESTART)
+#define RECORDS_MATCH(j) (j == V && KEEPS_RECORDS)
 
 inline advance_commit(i)
 {
@@ -161,27 +161,13 @@ inline take_entries(i, j)
 	disk[j].settled = MAX(disk[j].settled, disk[i].settled);
 }
 
-/* report_life() and data_loss_handle_life() */
-inline report_life()
-{
-	for (k : 1 .. servers - 1) {
-		if
-		:: HAS(heard, k) && record[k].nonce == id.nonce[id.boot] ->
-			record[k].life = (loss4_report ->
-			    MAX(record[k].life, id.life) : record[k].life);
-			seen_life[k] = (loss_kinds[losses] != 0 ->
-			    MAX(seen_life[k], id.life) : 0);
-		:: else
-		fi
-	}
-}
-
 /* end_doubt() */
 inline end_doubt(i)
 {
 	id.life = server[i].commit;
 	id.life_boot = id.boot;
 	id.forgetful = false;
+	id.joining = false;
 	forgetful = false;
 	in_doubt = false;
 	has_lost = false;
@@ -224,6 +210,6 @@ inline append(i, j)
 	:: j == V && in_doubt -> hear_doubt(i);
 	:: else -> server[i].match[j] = disk[i].last;
 	fi;
-	following = following | (i == V && WILL_RESTART -> S(j) : 0);
+	following = following | (i == V && KEEPS_RECORDS -> S(j) : 0);
 	advance_commit(i);
 }

@@ -23,7 +23,8 @@ hidden byte loss4_earlier_life, loss4_same_start, loss5_removed;
 hidden byte loss6_unknown, loss6_config, loss6_discard, loss6_keep;
 hidden byte loss6_leader, votes1_no_vote, votes1_no_campaign, votes2_no_count;
 hidden byte votes3_new_entry, votes4_leader_ends, premise_voters;
-hidden byte premise_learners, loss4_report;
+hidden byte premise_learners, loss4_report, loss1_wait, loss7_join;
+hidden byte loss8_needed;
 
 #define RULE(name) c_code { name = !is_chosen("WITHOUT", #name); }
 
@@ -36,15 +37,16 @@ hidden byte premise_learners, loss4_report;
 inline choose_rules()
 {
 	RULE(loss1_echo);		/* empty commits_are_kept */
-	RULE(loss1_keep_life);		/* twice commits_are_kept */
+	RULE(loss1_keep_life);		/* older commits_are_kept */
 	RULE(loss1_save_acked);		/* running commits_are_kept */
 	RULE(loss1_save_term);		/* terms one_leader_per_term */
+	RULE(loss1_wait);		/* late no_false_alarm */
 	RULE(loss2_uuid);		/* empty commits_are_kept */
 	RULE(loss2_boot);		/* restarts commits_are_kept */
 	RULE(loss2_nonce);		/* copy commits_are_kept */
 	RULE(loss2_term);		/* terms one_leader_per_term */
 	RULE(loss2_last);		/* running commits_are_kept */
-	RULE(loss2_save);		/* empty commits_are_kept */
+	RULE(loss2_save);		/* rerun commits_are_kept */
 	RULE(loss3_wait);		/* five one_leader_per_term */
 	RULE(loss3_peer_quorum);	/* five one_leader_per_term */
 	RULE(loss4_higher_life);	/* again commits_are_kept */
@@ -57,6 +59,8 @@ inline choose_rules()
 	RULE(loss6_discard);		/* alone logs_match */
 	RULE(loss6_keep);		/* alone only_log_is_kept */
 	RULE(loss6_leader);		/* alone logs_match */
+	RULE(loss7_join);		/* unmet commits_are_kept */
+	RULE(loss8_needed);		/* unmet commits_are_kept */
 	RULE(votes1_no_vote);		/* empty commits_are_kept */
 	RULE(votes1_no_campaign);	/* empty one_leader_per_term */
 	RULE(votes2_no_count);		/* empty commits_are_kept */
@@ -69,8 +73,10 @@ inline choose_rules()
 /* ---- the scopes ---------------------------------------------------------- */
 
 /* Kinds of a loss. */
-#define EMPTY 1
+#define EMPTY 1 /* and V is bootstrapped again */
 #define COPY 2
+#define JOIN 4	 /* V joins with an empty directory */
+#define VOLUME 8 /* the directory from before the last loss returns */
 
 hidden byte servers, old_voters[3], new_voters[3], members[3];
 hidden byte first_leader;    /* leads term 1 at the beginning */
@@ -80,6 +86,8 @@ hidden byte has_old_copy;    /* from before the first start of the scope */
 hidden byte first_life;      /* has begun after V was linked */
 hidden byte loses_report;    /* no peer has heard of first_life */
 hidden byte strangers;       /* have never linked with V */
+hidden byte has_no_records;  /* no server remembers V */
+hidden byte has_old_peers;   /* they replace a record during a quarantine */
 hidden byte candidates[4];   /* of each election; 0: no more elections */
 hidden byte loss_kinds[3];   /* of each loss; 0: no more losses */
 hidden byte restarts_max, writes_max;
@@ -133,6 +141,43 @@ inline choose_scope()
 		loss_kinds[0] = EMPTY;
 		restarts_max = 1;
 		nonces_kept = 1;
+	:: SCOPE(unmet) ->
+		/* B has never met V. */
+		strangers = S(B);
+		loss_kinds[0] = JOIN;
+		restarts_max = 1;
+		writes_max = 1;
+		candidates[0] = S(B);
+		candidates[1] = 0;
+	:: SCOPE(learner) ->
+		/* As `change`, but no server remembers V. */
+		set_change(THREE, S(C), S(V) | S(A) | S(C));
+		may_change = true;
+		has_no_records = true;
+		loss_kinds[0] = JOIN;
+		candidates[0] = S(B);
+		candidates[1] = S(C);
+	:: SCOPE(promoted) ->
+		/* V is a learner, and becomes the third voter. */
+		set_change(S(A) | S(B), S(V), THREE);
+		may_change = true;
+		has_no_records = true;
+		loss_kinds[0] = JOIN;
+		writes_max = 1;
+		candidates[0] = S(B);
+		candidates[1] = 0;
+	:: SCOPE(pair) ->
+		/* No majority exists without V, so A vouches for it. */
+		set_change(S(V) | S(A), 0, S(V) | S(A));
+		has_no_records = true;
+		loss_kinds[0] = JOIN;
+		writes_max = 1;
+	:: SCOPE(late) ->
+		/* V runs once before its volume is mounted. */
+		loss_kinds[0] = EMPTY;
+		loss_kinds[1] = VOLUME;
+		candidates[0] = S(B);
+		candidates[1] = S(V);
 	:: SCOPE(copy) ->
 		loss_kinds[0] = COPY;
 		restarts_max = 1;
@@ -164,6 +209,21 @@ inline choose_scope()
 		loss_kinds[0] = EMPTY;
 		loss_kinds[1] = COPY;
 		first_life = 1;
+		candidates[0] = S(B);
+		candidates[1] = S(A);
+	:: SCOPE(older) ->
+		/* As `twice`, with peers of an earlier release. */
+		has_old_peers = true;
+		loss_kinds[0] = EMPTY;
+		loss_kinds[1] = COPY;
+		first_life = 1;
+		candidates[0] = S(B);
+		candidates[1] = S(A);
+	:: SCOPE(rerun) ->
+		/* V restarts among such peers. */
+		has_old_peers = true;
+		loss_kinds[0] = EMPTY;
+		restarts_max = 1;
 		candidates[0] = S(B);
 		candidates[1] = S(A);
 	:: SCOPE(again) ->

@@ -51,7 +51,7 @@ typedef Log {
 typedef Identity {
 	byte uuid, boot, life, life_boot;
 	byte nonce[BOOTS];
-	bool forgetful;
+	bool forgetful, joining;
 }
 
 /* A server's record about V. */
@@ -76,6 +76,7 @@ Identity id, copied_id;
 /* The process of V. */
 bool in_doubt, forgetful, wrote_alone, is_removed;
 byte heard;	/* V has received the hello of these servers */
+byte offered;	/* these servers wait with a record until the doubt ends */
 byte following; /* these servers know V as their leader */
 byte hello_config, hello_quorum;
 
@@ -106,7 +107,8 @@ hidden byte only_log_is_kept;
 #define IS_EXCUSED(i) (i == V && has_lost && !is_warned && IS_ALONE)
 #define IS_LINKED(i, j) ((i != V || HAS(heard, j)) && (j != V || HAS(heard, i)))
 #define WILL_RESTART (restarts < restarts_max || loss_kinds[losses] != 0)
-#define NO_CONFIG 1 /* in entry[0]: the log was discarded */
+#define KEEPS_RECORDS (WILL_RESTART && !has_no_records)
+#define NO_CONFIG 1 /* in entry[0]: the log is empty */
 
 inline copy_log(to, from)
 {
@@ -139,6 +141,7 @@ inline copy_identity(to, from)
 	to.life = from.life;
 	to.life_boot = from.life_boot;
 	to.forgetful = from.forgetful;
+	to.joining = from.joining;
 	for (k : 0 .. BOOTS - 1) {
 		to.nonce[k] = from.nonce[k];
 	}
@@ -151,6 +154,7 @@ inline empty_identity(x)
 	x.life = 0;
 	x.life_boot = 0;
 	x.forgetful = false;
+	x.joining = false;
 	for (k : 0 .. BOOTS - 1) {
 		x.nonce[k] = 0;
 	}

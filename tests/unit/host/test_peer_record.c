@@ -14,6 +14,7 @@
 static struct memdisk *mem;
 static struct server server;
 static uint64_t peer_level; /* level_known in the peer's hello */
+static bool is_untrusted;   /* in the peer's hello */
 static unsigned life_count; /* messages "life" to the peer */
 static uint64_t last_life;
 
@@ -25,6 +26,7 @@ setup(void)
 	mem = mem_new();
 	peer_level = FSM_LEVEL_IDENTITY + 1;
 	life_count = 0;
+	is_untrusted = false;
 	ck_assert_msg(server_open_of(&server, mem, 3, &et) == 0, "%s", et.text);
 }
 
@@ -48,6 +50,7 @@ link_peer(uint64_t boot, uint64_t life)
 	theirs.nonce = 100 + boot;
 	theirs.boot = boot;
 	theirs.life = life;
+	theirs.untrusted = is_untrusted;
 	theirs.level_known = peer_level;
 	theirs.known = (struct host_peer_record){0};
 	(void)snprintf(theirs.address, HOST_ADDR_MAX, "peer:2");
@@ -162,6 +165,36 @@ START_TEST(test_report_can_overtake_a_hello)
 }
 END_TEST
 
+/*
+ * The peer's own volume may still return.  In case 1, the peer runs a release
+ * that does not report the end of its quarantine.
+ */
+START_TEST(test_record_stays_until_a_quarantine_ends)
+{
+	link_peer(5, 0);
+	unlink_peer();
+	peer_level -= (uint64_t)_i;
+	is_untrusted = true;
+	link_peer(1, 0);
+	ck_assert_uint_eq(get_record().boot, _i == 0 ? 5 : 1);
+	receive_life(40);
+	ck_assert_uint_eq(get_record().boot, 1);
+	ck_assert_uint_eq(get_record().life, 40);
+}
+END_TEST
+
+/* The report is of an earlier quarantine in the same run of the peer. */
+START_TEST(test_known_life_does_not_end_a_quarantine)
+{
+	link_peer(5, 0);
+	unlink_peer();
+	is_untrusted = true;
+	link_peer(1, 30);
+	receive_life(30);
+	ck_assert_uint_eq(get_record().boot, 5);
+}
+END_TEST
+
 static void
 note_life_cb(void *ctx, uint64_t peer, const struct piece *p, unsigned count)
 {
@@ -206,6 +239,8 @@ main(void)
 	tcase_add_test(t, test_record_of_an_earlier_start_keeps_its_life);
 	tcase_add_loop_test(t, test_report_can_overtake_a_hello, 0, 2);
 	tcase_add_loop_test(t, test_new_life_is_reported_once, 0, 2);
+	tcase_add_loop_test(t, test_record_stays_until_a_quarantine_ends, 0, 2);
+	tcase_add_test(t, test_known_life_does_not_end_a_quarantine);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
