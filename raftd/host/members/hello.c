@@ -68,7 +68,8 @@ host_hello_fill(const struct host *h, uint64_t to, struct host_hello *hello)
 	    .nonce = h->nonce,
 	    .priority = h->opt.priority,
 	    .life = h->identity.life,
-	    .untrusted = h->identity.forgetful};
+	    .untrusted = h->identity.forgetful,
+	    .joining = h->identity.joining};
 	data_loss_put_quorum(h, hello);
 	level_fill_hello(h, hello);
 	store_limit_fill_hello(h, hello);
@@ -213,6 +214,10 @@ check_hello(const struct host *h, const struct host_hello *hello,
 		return other_id;
 	if (hello->id == h->opt.id)
 		return "both servers have the same ID: one of them is a clone";
+	if (data_loss_is_other_restore(h, hello, p))
+		return "another cluster: the same backup was restored twice, "
+		       "and "
+		       "the two servers are from different restores";
 	why = check_member(h, hello, p, now);
 	if (why == NULL)
 		why = level_check_hello(h, hello);
@@ -336,7 +341,7 @@ host_hello_put(struct mp_buf *b, const struct host_hello *h)
 
 	mp_put_map(b, 17 + (h->known.boot != 0) + (h->priority != 0) +
 			  (h->store_max != 0) + h->store_is_default +
-			  h->untrusted + h->seeks + other +
+			  h->untrusted + h->joining + h->seeks + other +
 			  (h->gateway[0] != '\0') + (h->kafka[0] != '\0') +
 			  (h->http[0] != '\0') + (h->name[0] != '\0') +
 			  (h->ip[0] != '\0'));
@@ -368,6 +373,8 @@ host_hello_put(struct mp_buf *b, const struct host_hello *h)
 		mp_put_kv_u64(b, "store_room", h->store_room);
 	if (h->untrusted)
 		mp_put_kv_bool(b, "untrusted", true);
+	if (h->joining)
+		mp_put_kv_bool(b, "joining", true);
 	if (h->seeks)
 		mp_put_kv_bool(b, "seeks", true);
 	if (other)
@@ -484,6 +491,7 @@ host_hello_read(struct mp_span params, struct host_hello *out)
 	    mp_opt_u64(&m, "level_known", &h.level_known) < 0 ||
 	    get_peer_record(&m, &h.known) < 0 ||
 	    mp_opt_bool(&m, "untrusted", &h.untrusted) < 0 ||
+	    mp_opt_bool(&m, "joining", &h.joining) < 0 ||
 	    mp_opt_bool(&m, "seeks", &h.seeks) < 0 ||
 	    mp_opt_u64(&m, "priority", &h.priority) < 0 ||
 	    mp_opt_u64(&m, "store_max", &h.store_max) < 0 ||
