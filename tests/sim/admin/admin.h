@@ -27,6 +27,7 @@
  *	check_replicas.c	the rules 1 and 2, by reading the disks
  *	administrator.c		the daily work, and the treatment of problems
  *	members.c		changes of servers and replicas
+ *	empty_disks.c		lost disks without witnesses, and late volumes
  *	backups.c		backups and restores, and rule 3
  *	recovery.c		the recovery after a lost majority, and rule 4
  *	revisions.c		a client with odd requests, and rule 5
@@ -66,6 +67,7 @@ struct node {
 	bool is_on;				  /* its service is started */
 	bool is_upgraded;
 	bool has_lost_disk;
+	bool joins;	  /* its settings have `join` instead of `bootstrap` */
 	uint64_t left_id; /* of its last removed replica */
 	/* ends of its current faults */
 	uint64_t down_until, cut_until, full_until;

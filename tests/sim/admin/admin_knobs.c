@@ -62,4 +62,5 @@ admin_draw_knobs(struct swarm *s, uint64_t seed)
 	s->in_sync_entries = ONE_OF(&p, 8, 8, 1024);
 	/* Leave half of the runs with a group 1 that can be idle. */
 	s->stranger_ms = ONE_OF(&p, 0, 10000);
+	s->old_release *= ONE_OF(&p, 1, 2);
 }

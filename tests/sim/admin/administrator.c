@@ -9,6 +9,7 @@
 #include "raftctl/command/inspect/find_problems.h"
 #include "tests/sim/admin/backups.h"
 #include "tests/sim/admin/check_replicas.h"
+#include "tests/sim/admin/empty_disks.h"
 #include "tests/sim/admin/harm.h"
 #include "tests/sim/admin/items.h"
 #include "tests/sim/admin/members.h"
@@ -43,6 +44,7 @@ replace_disk(struct admin *a, unsigned node)
 		node_empty(a, node, KEY_GROUP);
 		node_empty(a, node, STREAM_GROUP);
 		a->node[node].has_lost_disk = false;
+		a->node[node].joins |= prng_below(&a->task->prng, 4) != 0;
 	}
 	if (!a->node[node].has_lost_disk)
 		node_switch_on(a, node);
@@ -235,6 +237,22 @@ upgrade_server(struct admin *a)
 }
 
 static void
+lose_unmet_disk(struct admin *a)
+{
+	harm_calm_down(a);
+	make_healthy(a, false);
+	empty_disks_lose_unmet(a);
+}
+
+static void
+mount_late(struct admin *a)
+{
+	harm_calm_down(a);
+	make_healthy(a, false);
+	empty_disks_mount_late(a);
+}
+
+static void
 read_all(struct admin *a)
 {
 	(void)items_read_all(a);
@@ -255,6 +273,8 @@ static const struct {
     {"restore", 4, backups_restore},
     {"lose-majority", 8, recovery_lose_majority},
     {"read-all", 5, read_all},
+    {"lose-unmet-disk", 6, lose_unmet_disk},
+    {"mount-late", 4, mount_late},
 };
 #define STEPS (sizeof(steps) / sizeof(steps[0]))
 

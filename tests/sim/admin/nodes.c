@@ -18,12 +18,15 @@ nodes_configure_cb(void *ctx, const struct server *s, struct host_options *o)
 	const struct admin *a = ctx;
 	const bool is_first = s->sim->group == KEY_GROUP;
 
-	o->level_max = FSM_LEVEL_LAST - !a->node[s->number].is_upgraded;
+	o->level_max = FSM_LEVEL_LAST;
+	if (!a->node[s->number].is_upgraded)
+		o->level_max -= (uint32_t)a->world.conf.old_release;
 	o->in_sync_entries = a->world.conf.in_sync_entries;
 	o->kafka[0] = o->gateway[0] = '\0';
 	snprintf(
 	    o->client[0], sizeof(o->client[0]), SOCKET_PATH, s->number + 1);
-	if (is_first ? !a->is_renewed : s->starts == 1 && s->sim->now < SIM_S)
+	if (is_first ? !a->is_renewed && !a->node[s->number].joins
+		     : s->starts == 1 && s->sim->now < SIM_S)
 		return;
 	o->bootstrap_count = o->join_count = 0;
 	FOR_EACH_NODE (n, a->used & ~a->lost & ~NODE_BIT(s->number))
