@@ -271,7 +271,7 @@ static const struct {
     {"backup", 20, backups_save},
     {"save-offline", 2, backups_save_offline},
     {"restore", 4, backups_restore},
-    {"lose-majority", 8, recovery_lose_majority},
+    {"lose-majority", 10, recovery_lose_majority},
     {"read-all", 5, read_all},
     {"lose-unmet-disk", 6, lose_unmet_disk},
     {"mount-late", 4, mount_late},

@@ -299,7 +299,7 @@ recovery_lose_majority(struct admin *a)
 	intact = node_choose(p, a->intact & a->wanted_replicas);
 	others = a->wanted & ~NODE_BIT(intact);
 	node_set_cut(a, intact, true);
-	if (prng_below(p, 5) == 0) {
+	if (prng_below(p, 2) == 0) {
 		let_install_base(a, intact);
 	} else {
 		/* Give the other survivors damage, and a longer log. */
