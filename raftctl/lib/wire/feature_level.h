@@ -136,8 +136,9 @@
 #define FSM_LEVEL_CLUSTER 14
 #define FSM_LEVEL_LAST 14 /* highest level that this program knows */
 /*
- * Stream groups stay at this level.  raftsnap applies their entries while it
- * saves them, so a higher level would stop the backups of version 1.13.
+ * The state of a stream group stays at this level.  raftsnap applies its
+ * entries while it saves them, so a higher level would stop the backups of
+ * version 1.13.
  */
 #define FSM_LEVEL_LAST_STREAMS FSM_LEVEL_TIMERS
 

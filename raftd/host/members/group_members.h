@@ -139,8 +139,11 @@ void members_set_removed(struct host *, uint64_t by);
 
 /* ---- raise_level.c ------------------------------------------------------- */
 
-/* Lower a feature level to the highest one that this kind of group uses. */
-uint32_t level_limit_for_kind(const struct host *, uint64_t level);
+/*
+ * Return the level for the status.  Levels above fsm_ops.level_last change
+ * nothing in this group, so it has them as soon as group 1 does.
+ */
+uint32_t level_reported(const struct host *);
 /* Put this server's feature levels into its hello message. */
 void level_fill_hello(const struct host *, struct host_hello *);
 /*

@@ -76,19 +76,25 @@ level_read_hello(struct peer *p, const struct host_hello *hello)
 }
 
 uint32_t
-level_limit_for_kind(const struct host *h, uint64_t level)
+level_reported(const struct host *h)
 {
-	const uint32_t last = h->ops->level_last;
+	const uint32_t level = h->ops->rules(h->fsm).level;
+	uint32_t first;
 
-	return last != 0 && last < level ? last : (uint32_t)level;
+	if (level != h->ops->level_last || h->env.first_group_level == NULL)
+		return level;
+	first = h->env.first_group_level(h->env.ctx);
+	return first > level ? first : level;
 }
 
 /* Return the highest feature level that this server may propose. */
 static uint32_t
 get_level_limit(const struct host *h)
 {
-	uint32_t level = level_limit_for_kind(h, get_allowed_level(h)), first;
+	uint32_t level = get_allowed_level(h), first;
 
+	if (h->ops->level_last != 0 && h->ops->level_last < level)
+		level = h->ops->level_last;
 	if (h->env.first_group_level == NULL)
 		return level;
 	first = h->env.first_group_level(h->env.ctx);

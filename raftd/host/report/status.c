@@ -318,10 +318,9 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	put_hex(b, "cluster", h->identity.cluster);
 	mp_put_kv_str(b, "version", h->opt.version);
 	mp_put_kv_u64(b, "protocol", WIRE_PROTOCOL);
-	mp_put_kv_u64(b, "level", h->ops->rules(h->fsm).level);
-	mp_put_kv_u64(b, "level_max", level_limit_for_kind(h, self.level));
-	mp_put_kv_u64(
-	    b, "level_known", level_limit_for_kind(h, self.level_known));
+	mp_put_kv_u64(b, "level", level_reported(h));
+	mp_put_kv_u64(b, "level_max", self.level);
+	mp_put_kv_u64(b, "level_known", self.level_known);
 	mp_put_kv_u64(b, "group", h->group_id);
 	mp_put_kv_str(b, "kind", h->ops->name);
 	put_log(h, digest, b); /* appends 11 keys */

@@ -40,10 +40,7 @@ lab -n 1 -- --wal-segment 1M
 ok "group 1 reaches the current level" wait_for 30 has_level 1 14
 ok "the groups get their data" fill
 ok "the second group reaches the current level" wait_for 30 has_level orders 14
-ok "the stream group reaches its last level" wait_for 30 has_level events 13
-is "the stream group reports that level as its highest" \
-    "$(raftctl -g events status -j | jq -c '[.level, .level_max, .level_known]')" \
-    '[13,13,13]'
+ok "the stream group reports the current level" wait_for 30 has_level events 14
 
 ok "the old raftsnap saves group 1" "$old" save "$T/first"
 ok "the snapshot is valid" raftsnap verify "$T/first"

@@ -303,8 +303,7 @@ runs() { # FOLDER LEVEL: the folder of the package
 	version=$(inside admin root sh -c "dpkg-deb -f $1/*.deb Version")
 	for group in 1 $(admin raftctl -j group ls | jq -r .name); do
 		admin raftctl -g "$group" -j status --all | jq -s . |
-		    jq_true "length == 3 and all(.[];
-		    .level == ([$2, .level_known] | min) and
+		    jq_true "length == 3 and all(.[]; .level == $2 and
 		    (.version | startswith(\"${version%%+*}\")))" || return
 	done
 }
