@@ -253,6 +253,8 @@ struct host_hello {
 	uint8_t cluster[IDENTITY_ID_LEN];
 	uint8_t uuid[IDENTITY_ID_LEN];
 	uint32_t group;
+	/* for groups other than 1; earlier releases do not send it */
+	struct host_cluster server_cluster;
 	uint64_t id, to; /* IDs of the sender and of the expected receiver */
 	uint64_t boot;	 /* boot counter */
 	uint64_t nonce;	 /* random number that the sender chose at startup */
@@ -291,6 +293,11 @@ struct host_hello {
 void host_hello_fill(const struct host *, uint64_t to, struct host_hello *);
 const char *host_hello_check(
     struct host *, const struct host_hello *, struct host_time);
+/*
+ * Return true if the hello of another group comes from a server of this
+ * cluster, which may therefore create a replica here.  The host serves group 1.
+ */
+bool host_hello_is_from_cluster(const struct host *, const struct host_hello *);
 /* Return the reason that belongs to a result of host_hello_check(). */
 enum wire_reason host_hello_reason(const char *why);
 /*
@@ -308,6 +315,8 @@ void host_hello_put_removed(
     const struct host *, const char *why, struct mp_buf *b);
 void host_hello_put(struct mp_buf *, const struct host_hello *);
 int host_hello_read(struct mp_span params, struct host_hello *);
+/* Read the optional key "server_cluster" of a map.  Return 0 or -EPROTO. */
+int host_cluster_read(const struct mp_map *, struct host_cluster *);
 
 /*
  * Report that the peer's handshake was accepted, so the link from the peer to

@@ -307,6 +307,7 @@ get_host_options(const struct server *s, struct host_options *o)
 	o->client_count = s->clients;
 	if (s->group_process != NULL) {
 		o->group = s->group_process->group;
+		o->server_cluster = s->group_process->server_cluster;
 		memcpy(o->client, s->group_process->client, sizeof(o->client));
 		o->client_count = s->group_process->client_count;
 		memcpy(o->moved, s->group_process->moved, sizeof(o->moved));

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/wire/wire.h"
+#include "raftwal/directory/identity.h"
 
 #define HOST_GROUP_DEFAULT 1
 #define HOST_MEMBERS_MAX 16
@@ -28,6 +29,16 @@ struct host_move {
 	char from[HOST_ADDR_MAX], to[HOST_ADDR_MAX];
 };
 
+/*
+ * The cluster of a server is that of its group 1.  id[0] is the current ID, and
+ * has only zeroes until the server has joined.  The IDs from before recoveries
+ * follow.
+ */
+struct host_cluster {
+	unsigned count; /* 0: unknown */
+	uint8_t id[1 + IDENTITY_FORMERS_MAX][IDENTITY_ID_LEN];
+};
+
 /* How a follower handles linearizable reads. */
 enum follower_reads {
 	FOLLOWER_READS_LOCAL,	/* read here after the leader confirms */
@@ -39,6 +50,7 @@ enum follower_reads {
 struct host_options {
 	uint64_t id;
 	uint32_t group; /* group to serve; 0: HOST_GROUP_DEFAULT */
+	struct host_cluster server_cluster; /* for groups other than 1 */
 	char name[HOST_TITLE_MAX];
 	char address[HOST_ADDR_MAX];   /* address for peers */
 	char client[4][HOST_ADDR_MAX]; /* addresses for clients */

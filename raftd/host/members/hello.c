@@ -62,6 +62,7 @@ host_hello_fill(const struct host *h, uint64_t to, struct host_hello *hello)
 	*hello = (struct host_hello){.protocol_min = PEER_PROTOCOL_MIN,
 	    .protocol_max = PEER_PROTOCOL,
 	    .group = h->opt.group,
+	    .server_cluster = h->opt.server_cluster,
 	    .id = h->opt.id,
 	    .to = to,
 	    .boot = h->identity.boot,
@@ -128,6 +129,59 @@ is_invited(const struct host *h, const struct host_hello *hello)
 		if (strcmp(h->opt.join[i], hello->address) == 0)
 			return true;
 	return false;
+}
+
+static bool
+is_known_cluster(const struct host_cluster *c)
+{
+	return c->count > 0 && !hello_is_unbound(c->id[0]);
+}
+
+/*
+ * Return true if two servers belong to clusters that never had the same ID.
+ * A server that was left out of a recovery, or has yet to join again, keeps its
+ * links: its replicas can be needed for a majority.
+ */
+static bool
+are_unrelated(const struct host_cluster *a, const struct host_cluster *b)
+{
+	if (!is_known_cluster(a) || !is_known_cluster(b))
+		return false;
+	for (unsigned i = 0; i < a->count; i++)
+		for (unsigned k = 0; k < b->count; k++)
+			if (memcmp(a->id[i], b->id[k], IDENTITY_ID_LEN) == 0)
+				return false;
+	return true;
+}
+
+bool
+host_hello_is_from_cluster(const struct host *h, const struct host_hello *hello)
+{
+	const struct host_cluster *c = &hello->server_cluster;
+
+	if (c->count > 0)
+		return is_known_cluster(c) &&
+		       memcmp(c->id[0], h->identity.cluster, IDENTITY_ID_LEN) ==
+			   0;
+	/* An earlier release shows its cluster only in the hello of group 1. */
+	for (unsigned i = 0; i < h->peer_count; i++)
+		if (h->peer[i].linked_in &&
+		    strcmp(h->peer[i].address, hello->address) == 0)
+			return true;
+	return false;
+}
+
+/* Return why this process refuses the hello of another group. */
+static const char *
+refuse_other_group(const struct host *h, const struct host_hello *hello)
+{
+	if (h->opt.group == HOST_GROUP_DEFAULT &&
+	    !hello_is_unbound(h->identity.cluster) &&
+	    is_known_cluster(&hello->server_cluster) &&
+	    !host_hello_is_from_cluster(h, hello))
+		return foreign;
+	return "the process that received the hello message serves a "
+	       "different group";
 }
 
 static const char *
@@ -204,8 +258,9 @@ check_hello(const struct host *h, const struct host_hello *hello,
 	    hello->protocol_min > PEER_PROTOCOL)
 		return "the two servers have no common protocol version";
 	if (hello->group != h->opt.group)
-		return "the process that received the hello message serves a "
-		       "different group";
+		return refuse_other_group(h, hello);
+	if (are_unrelated(&h->opt.server_cluster, &hello->server_cluster))
+		return foreign;
 	why = check_cluster(h, hello);
 	if (why != NULL)
 		return why;
@@ -339,7 +394,7 @@ host_hello_put(struct mp_buf *b, const struct host_hello *h)
 			  h->untrusted + h->seeks + other +
 			  (h->gateway[0] != '\0') + (h->kafka[0] != '\0') +
 			  (h->http[0] != '\0') + (h->name[0] != '\0') +
-			  (h->ip[0] != '\0'));
+			  (h->ip[0] != '\0') + (h->server_cluster.count > 0));
 	mp_put_kv_u64(b, "protocol_min", h->protocol_min);
 	mp_put_kv_u64(b, "protocol_max", h->protocol_max);
 	mp_put_kv_bin(b, "cluster", h->cluster, IDENTITY_ID_LEN);
@@ -372,6 +427,9 @@ host_hello_put(struct mp_buf *b, const struct host_hello *h)
 		mp_put_kv_bool(b, "seeks", true);
 	if (other)
 		mp_put_kv_u64(b, "group", h->group);
+	if (h->server_cluster.count > 0)
+		mp_put_kv_bin(b, "server_cluster", h->server_cluster.id,
+		    (size_t)h->server_cluster.count * IDENTITY_ID_LEN);
 	if (h->gateway[0] != '\0')
 		mp_put_kv_str(b, "gateway", h->gateway);
 	if (h->kafka[0] != '\0')
@@ -408,6 +466,19 @@ get_id(const struct mp_map *m, const char *key, uint8_t *out)
 	    s.len != IDENTITY_ID_LEN)
 		return -EPROTO;
 	memcpy(out, s.p, IDENTITY_ID_LEN);
+	return 0;
+}
+
+int
+host_cluster_read(const struct mp_map *m, struct host_cluster *out)
+{
+	struct mp_span s = mp_span("", 0);
+
+	if (mp_opt_bytes(m, "server_cluster", &s, sizeof(out->id)) < 0 ||
+	    s.len % IDENTITY_ID_LEN != 0)
+		return -EPROTO;
+	memcpy(out->id, s.p, s.len);
+	out->count = (unsigned)(s.len / IDENTITY_ID_LEN);
 	return 0;
 }
 
@@ -483,6 +554,7 @@ host_hello_read(struct mp_span params, struct host_hello *out)
 	    mp_opt_u64(&m, "level", &h.level) < 0 ||
 	    mp_opt_u64(&m, "level_known", &h.level_known) < 0 ||
 	    get_peer_record(&m, &h.known) < 0 ||
+	    host_cluster_read(&m, &h.server_cluster) < 0 ||
 	    mp_opt_bool(&m, "untrusted", &h.untrusted) < 0 ||
 	    mp_opt_bool(&m, "seeks", &h.seeks) < 0 ||
 	    mp_opt_u64(&m, "priority", &h.priority) < 0 ||

@@ -99,6 +99,7 @@ read_setup(struct group_process *w, struct mp_span raw, struct setup *s)
 	    mp_get_u64(&m, "share", &w->share) < 0 || w->share == 0 ||
 	    mp_get_u64(&m, "level", &level) < 0 || level > UINT32_MAX ||
 	    mp_get_bytes(&m, "join", &join, sizeof(s->join) - 1) < 0 ||
+	    host_cluster_read(&m, &w->server_cluster) < 0 ||
 	    read_moved(w, &m) < 0)
 		return -EPROTO;
 	w->first_level = (uint32_t)level;

@@ -21,6 +21,7 @@
  *	share		number of groups that share the memory; FDPASS_SHARE
  *			reports changes
  *	level		feature level of group 1; FDPASS_LEVEL reports changes
+ *	server_cluster	IDs of the cluster of group 1, as in a hello
  */
 #ifndef RAFTD_SERVER_CHILDREN_GROUP_PROCESS_H
 #define RAFTD_SERVER_CHILDREN_GROUP_PROCESS_H
@@ -50,6 +51,7 @@ struct group_process {
 	unsigned client_count;
 	struct host_move moved[HOST_MEMBERS_MAX];
 	unsigned moved_count;
+	struct host_cluster server_cluster;
 };
 
 /*

@@ -61,6 +61,7 @@ struct local_group {
 struct groups {
 	struct host *host;
 	struct groups_options opt;
+	struct host_cluster cluster; /* as the running processes know it */
 	/* revision of the store when this process started; UINT64_MAX:
 	 * unknown */
 	uint64_t start_rev;
@@ -208,7 +209,9 @@ pack_setup(const struct groups *gs, const struct local_group *p, uint64_t to,
 
 	if (p->known)
 		len = registry_print(&p->record, record);
-	mp_put_map(b, 9);
+	mp_put_map(b, 10);
+	mp_put_kv_bin(b, "server_cluster", gs->cluster.id,
+	    (size_t)gs->cluster.count * IDENTITY_ID_LEN);
 	mp_put_kv_u64(b, "share", p->share);
 	mp_put_kv_u64(b, "level", p->level);
 	mp_put_kv_u64(b, "group", p->record.id);
@@ -711,7 +714,7 @@ move_damaged_files(struct groups *gs, struct local_group *p, uint64_t to)
 /*
  * Return true if a connection from another member allows this server to create
  * a replica.  Return false if the member is only searching for an existing
- * replica.
+ * replica, or belongs to another cluster, which can use the same group number.
  *
  * Also return false if this server has moved to a new address, and the member
  * has already seen a replica at that address.  That replica belongs to the
@@ -720,7 +723,8 @@ move_damaged_files(struct groups *gs, struct local_group *p, uint64_t to)
 static bool
 may_create_replica(const struct groups *gs, const struct host_hello *h)
 {
-	return !h->seeks && !(gs->opt.has_moved && h->known.boot != 0);
+	return host_hello_is_from_cluster(gs->host, h) && !h->seeks &&
+	       !(gs->opt.has_moved && h->known.boot != 0);
 }
 
 bool
@@ -809,6 +813,24 @@ groups_request_pages(const struct groups *gs, const char *page,
 
 /* ---- all groups -------------------------------------------------------- */
 
+/*
+ * Note the cluster of this server.  If it has just joined one, restart the
+ * groups, because their links may lead to another cluster.
+ */
+static void
+update_cluster(struct groups *gs)
+{
+	const struct identity *id = host_identity(gs->host);
+	struct host_cluster *c = &gs->cluster;
+
+	if (c->count > 0 && memcmp(c->id[0], id->cluster, IDENTITY_ID_LEN) == 0)
+		return;
+	memcpy(c->id[0], id->cluster, IDENTITY_ID_LEN);
+	memcpy(&c->id[1], id->former, sizeof(id->former));
+	c->count = 1 + id->former_count;
+	groups_signal(gs, SIGTERM);
+}
+
 int
 groups_new(struct event_base *base, struct host *host,
     const struct groups_options *opt, struct groups **out)
@@ -826,6 +848,7 @@ groups_new(struct event_base *base, struct host *host,
 		groups_free(gs);
 		return -ENOMEM;
 	}
+	update_cluster(gs);
 	find_groups_on_disk(gs);
 	read_registry(gs);
 	*out = gs;
@@ -865,6 +888,7 @@ groups_tick(struct groups *gs, struct host_time t)
 
 	if (gs->stopping)
 		return next;
+	update_cluster(gs);
 	if (gs->start_rev == UINT64_MAX) {
 		gs->start_rev = host_current_rev(gs->host);
 		if (gs->start_rev != UINT64_MAX)

@@ -17,9 +17,9 @@
  * Invariants: a group whose directory contains the file `identity` is served
  * until the registry marks the group as removed.  If this file is missing, a
  * replica is created only in two cases: the record of the group lists this
- * server as an initial member, or another member connects in order to add the
- * replica.  The file GROUP_PROCESS_LEFT records the removal of a replica, so
- * that the replica is not created again.
+ * server as an initial member, or a member on another server of this cluster
+ * connects in order to add the replica.  The file GROUP_PROCESS_LEFT records
+ * the removal of a replica, so that the replica is not created again.
  *
  * All group processes exit when the first process exits or is killed.  A group
  * process that exits on its own is restarted.
