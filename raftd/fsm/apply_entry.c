@@ -83,11 +83,13 @@ fsm_read_rules(struct mp_span params, struct fsm_rules *out,
 	if (value_max == 0 || value_max > WIRE_VALUE_LEN_MAX)
 		value_max = WIRE_VALUE_LEN_MAX;
 	*out = (struct fsm_rules){(uint32_t)level, (uint32_t)value_max, false};
-	*start = (struct fsm_start){FSM_NO_START, false};
+	*start = (struct fsm_start){.ms = FSM_NO_START};
 	if (count >= 3 && mp_read_u64(&c, &start->ms) < 0)
 		start->ms = FSM_NO_START;
 	if (count >= 4 && mp_read_bool(&c, &start->recovered) < 0)
 		start->recovered = false;
+	if (count >= 5 && mp_read_u64(&c, &start->former_rev) < 0)
+		start->former_rev = 0;
 	return WIRE_OK;
 }
 

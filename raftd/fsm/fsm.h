@@ -484,6 +484,7 @@ enum wire_status fsm_run(const struct fsm_ops *, struct fsm *,
 struct fsm_start {
 	uint64_t ms;	/* time since 1970; FSM_NO_START: unknown */
 	bool recovered; /* by `raftwal recover`; entries may have been lost */
+	uint64_t former_rev; /* of a removed group with the same name, or 0 */
 };
 
 /*
@@ -546,7 +547,8 @@ enum fsm_method_kind {
  * Command that changes the rules: [level, value_max].  At FSM_LEVEL_CLOCK or
  * higher, and at the start of a restored cluster, a third element contains the
  * wall-clock time in ms since 1970.  If there is a fourth element and it is
- * true, the cluster was recovered (raftkit-recover(5)).
+ * true, the cluster was recovered (raftkit-recover(5)).  From FSM_LEVEL_CLUSTER
+ * on, a fifth element can contain fsm_start.former_rev.
  */
 #define FSM_RULES "rules"
 #define FSM_NO_START UINT64_MAX /* the entry has no clock */

@@ -74,7 +74,8 @@ replay_commit(struct host *h, uint64_t commit, struct errtext *et)
 		/* the missing entries follow in the same batch */
 		commit = h->recent.last;
 	/* Apply nothing if there is a gap between snapshot and log. */
-	while (h->applied < commit && h->recent.first <= h->applied + 1) {
+	while (h->applied < commit && h->recent.first <= h->applied + 1 &&
+	       !h->group.is_ended) {
 		s = recent_at(&h->recent, h->applied + 1);
 		if (s == NULL ||
 		    record_read(s->blob->data + s->offset, s->size, &r) == 0 ||

@@ -196,6 +196,7 @@ enum host_request_flags {
 	HOST_SERVER = 4,	/* sent by a process of this server */
 	HOST_GATEWAY = 8,	/* sent by a gateway in the name of a client */
 	HOST_LIMITED = 16,	/* the client may not read all keys */
+	HOST_AT_LEADER = 32,	/* a follower forwards this read */
 };
 void host_client_request(
     struct host *, uint64_t client, const struct frame *, unsigned flags);

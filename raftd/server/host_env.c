@@ -7,6 +7,7 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftd/server/children/group_process.h"
+#include "raftd/server/children/start_groups.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/conf/setup_hints.h"
 #include "raftd/server/monitor/monitor.h"
@@ -62,7 +63,9 @@ env_client_send(void *ctx, uint64_t client, const struct host_reply *reply)
 {
 	struct server *s = ctx;
 
-	if (s->service != NULL)
+	if (client == HELD_CLIENT_ID)
+		groups_handle_reply(s->groups, reply);
+	else if (s->service != NULL)
 		service_send(s->service, client, reply);
 }
 

@@ -316,9 +316,10 @@ set_share(struct server *s, uint32_t groups)
 	host_set_history(s->host, server_history_bytes(s));
 }
 
-static void
-handle_message(struct server *s, struct fdpass_message *h)
+void
+server_handle_message(void *server, struct fdpass_message *h)
 {
+	struct server *s = server;
 	uint32_t share;
 
 	switch (h->kind) {
@@ -368,7 +369,7 @@ channel_cb(evutil_socket_t fd, short what, void *arg)
 
 	(void)what;
 	while ((ret = fdpass_receive(fd, &h)) > 0)
-		handle_message(s, &h);
+		server_handle_message(s, &h);
 	if (ret != -EPIPE)
 		return;
 	/* The first process has exited.  Normally the kernel would have killed

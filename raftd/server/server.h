@@ -19,6 +19,7 @@
 #include "raftd/server/conf/conf.h"
 #include "raftd/server/monitor/monitor.h"
 #include "raftd/server/open_port.h"
+#include "raftd/server/os/fdpass.h"
 #include "raftd/server/os/net.h"
 
 #define SERVER_SIGNALS 5
@@ -100,6 +101,8 @@ struct server {
 int server_open_base(struct server *);
 int server_open_signals(struct server *);
 int server_open_channel(struct server *);
+/* Handle a message of a channel.  Take ownership of its descriptor and data. */
+void server_handle_message(void *server, struct fdpass_message *);
 /* After startup, let the event loop handle SIGTERM and SIGINT. */
 int server_handle_stop_signals(struct server *);
 /*

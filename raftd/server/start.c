@@ -60,7 +60,11 @@ static_assert(SERVER_PEER_LEN_MAX >=
 static int
 open_groups(struct server *s)
 {
-	struct groups_options opt = {.dir = s->conf->dir, .argv = s->argv};
+	struct groups_options opt = {.dir = s->conf->dir,
+	    .argv = s->argv,
+	    .election_ns = s->conf->host.election_ns,
+	    .take_back = server_handle_message,
+	    .ctx = s};
 	struct host_hello self;
 
 	host_hello_fill(s->host, 0, &self);
@@ -307,6 +311,8 @@ get_host_options(const struct server *s, struct host_options *o)
 	o->client_count = s->clients;
 	if (s->group_process != NULL) {
 		o->group = s->group_process->group;
+		o->born = s->group_process->born;
+		o->former_rev = s->group_process->former_rev;
 		o->server_cluster = s->group_process->server_cluster;
 		memcpy(o->client, s->group_process->client, sizeof(o->client));
 		o->client_count = s->group_process->client_count;

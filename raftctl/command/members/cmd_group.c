@@ -11,6 +11,10 @@
 #include "raftctl/command/members/group_commands.h"
 #include "raftctl/lib/base/units.h"
 
+/* Timeouts of `group rm` for a group with a leader, and for one without. */
+#define END_MS 5000
+#define SILENT_MS 500
+
 enum {
 	GROUP_ON,
 	GROUP_REPLICAS,
@@ -130,37 +134,113 @@ group_ls(struct cli *cli, const struct group_args *a)
 
 /* ---- rm ---------------------------------------------------------------- */
 
+/* Write a key of the registry.  Return -1, or the exit status. */
+static int
+put_record(struct cli *cli, uint32_t group, const char *suffix,
+    const char *value, size_t len)
+{
+	struct client_answer a;
+	struct mp_buf b;
+	char key[48];
+
+	(void)snprintf(key, sizeof(key), REGISTRY_PREFIX "%u%s", group, suffix);
+	mp_buf_init(&b);
+	mp_put_array(&b, 3);
+	mp_put_str(&b, key);
+	mp_put_strn(&b, value, len);
+	mp_put_map(&b, 0);
+	(void)cli_write(cli, "put", &b, NULL, &a);
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+	return a.status == WIRE_OK ? -1 : wire_status_info(a.status)->exit;
+}
+
+/* Return a number from the status of a server, or 0 if none responds. */
+static uint64_t
+read_status(struct cli *cli, const char *key, uint64_t limit_ms)
+{
+	struct client_answer a;
+	struct mp_buf b;
+	struct mp_cur c;
+	struct mp_map m;
+	uint64_t n = 0;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 0);
+	(void)cli_try_call(cli, "status", &b, CLIENT_READ, limit_ms, &a);
+	c = mp_cur(a.result.data, a.result.len);
+	if (a.status == WIRE_OK && mp_read_mapping(&c, &m) == 0)
+		(void)mp_get_u64(&m, key, &n);
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+	return n;
+}
+
+/*
+ * Note the revision of a group for its successor, and end the group in its own
+ * log.  The note comes first, so that the group stays intact if group 1 refuses
+ * this client's writes.  A group that does not respond must be removable, too,
+ * so only errors of group 1 count.  Return -1, or the exit status.
+ */
+static int
+end_group(struct cli *cli, const struct placed_group *g)
+{
+	struct client_answer a = {.status = WIRE_OK};
+	char number[12], rev[24];
+	struct mp_buf b;
+	struct cli in;
+	int status;
+
+	(void)snprintf(number, sizeof(number), "%u", g->record.id);
+	in = placement_select_group(cli, number);
+	(void)snprintf(rev, sizeof(rev), "%llu",
+	    (unsigned long long)read_status(
+		&in, "rev", g->members.count > 0 ? END_MS : SILENT_MS));
+	cli_restart_timeout(cli);
+	status = put_record(
+	    cli, g->record.id, REGISTRY_REV_SUFFIX, rev, strlen(rev));
+	mp_buf_init(&b);
+	mp_put_array(&b, 1);
+	mp_put_u64(&b, g->record.born);
+	cli_restart_timeout(&in);
+	if (status < 0 && g->members.count > 0)
+		(void)cli_try_call(
+		    &in, "group.remove", &b, CLIENT_READ, END_MS, &a);
+	cli_restart_timeout(cli);
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+	client_sync_close(in.sync);
+	return status;
+}
+
+static int
+remove_group(struct cli *cli, struct placed_group *g)
+{
+	char value[REGISTRY_VALUE_MAX];
+	int status = -1;
+
+	if (read_status(cli, "level", UINT32_MAX) >= FSM_LEVEL_CLUSTER)
+		status = end_group(cli, g);
+	g->record.removed = true;
+	return status >= 0 ? status
+			   : put_record(cli, g->record.id, "", value,
+				 registry_print(&g->record, value));
+}
+
 static int
 group_rm(struct cli *cli, const struct group_args *a)
 {
-	struct client_answer answer;
 	struct placed_group *g = NULL;
 	struct placement p;
-	struct mp_buf b;
-	char key[48], value[REGISTRY_VALUE_MAX];
 	int status;
 
 	if (a->operands != 1)
 		return cli_usage(cli, "'group rm' takes one GROUP");
 	status = placement_load_group(cli, a->operand[0], &p, &g);
-	if (status < 0 && a->dry_run) {
+	if (status < 0 && !a->dry_run)
+		status = remove_group(cli, g);
+	if (status < 0 && (a->dry_run || cli_wants_record(cli)))
 		cli_print_record(cli, group_json(&p, g), group_columns);
-	} else if (status < 0) {
-		(void)snprintf(
-		    key, sizeof(key), REGISTRY_PREFIX "%u", g->record.id);
-		mp_buf_init(&b);
-		mp_put_array(&b, 3);
-		mp_put_str(&b, key);
-		g->record.removed = true;
-		mp_put_strn(&b, value, registry_print(&g->record, value));
-		mp_put_map(&b, 0);
-		if (cli_write(cli, "put", &b, NULL, &answer) != WIRE_OK)
-			status = wire_status_info(answer.status)->exit;
-		else if (cli_wants_record(cli))
-			cli_print_record(cli, group_json(&p, g), group_columns);
-		mp_buf_release(&b);
-		mp_buf_release(&answer.result);
-	}
 	placement_release(&p);
 	return status < 0 ? 0 : status;
 }

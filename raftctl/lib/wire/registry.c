@@ -146,28 +146,45 @@ bool
 registry_read_note(struct mp_span file, struct registry_note *n)
 {
 	char text[REGISTRY_NOTE_MAX + 1] = "";
-	unsigned long long born, member;
+	unsigned long long born, member, former_rev = 0;
 
 	if (file.len > REGISTRY_NOTE_MAX)
 		return false;
 	memcpy(text, file.p, file.len);
-	if (sscanf(text, "%32s %llu %llu", n->name, &born, &member) != 3 ||
+	if (sscanf(text, "%32s %llu %llu %llu", n->name, &born, &member,
+		&former_rev) < 3 ||
 	    !registry_is_name(n->name))
 		return false;
 	n->born = born;
 	n->member = member;
+	n->former_rev = former_rev;
 	return true;
 }
 
 size_t
 registry_print_note(const struct registry_note *n, char text[REGISTRY_NOTE_MAX])
 {
-	return (size_t)snprintf(text, REGISTRY_NOTE_MAX, "%s %llu %llu\n",
-	    n->name, (unsigned long long)n->born,
-	    (unsigned long long)n->member);
+	char rev[24] = "";
+
+	if (n->former_rev != 0)
+		(void)snprintf(rev, sizeof(rev), " %llu",
+		    (unsigned long long)n->former_rev);
+	return (size_t)snprintf(text, REGISTRY_NOTE_MAX, "%s %llu %llu%s\n",
+	    n->name, (unsigned long long)n->born, (unsigned long long)n->member,
+	    rev);
 }
 
 /* ---- pages of a listing -------------------------------------------------- */
+
+void
+registry_put_list(struct mp_buf *b, struct mp_span after)
+{
+	mp_put_array(b, 2);
+	mp_put_str(b, REGISTRY_PREFIX);
+	mp_put_map(b, after.len > 0);
+	if (after.len > 0)
+		mp_put_kv_bin(b, "after", after.p, after.len);
+}
 
 int
 registry_page(struct mp_span answer, struct registry_page *p)

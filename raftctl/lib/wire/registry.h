@@ -9,6 +9,7 @@
  *	raftkit/groups/ID	NAME BORN MEMBER=ADDRESS,...
  *				or NAME BORN streams MEMBER=ADDRESS,...
  *				or NAME BORN removed
+ *	raftkit/groups/ID/rev	the revision of a group before its removal
  *	raftkit/groups/1	drained 0 ,SERVER,...,
  *
  * The word "streams" marks a stream group.  Servers without stream support
@@ -20,6 +21,11 @@
  * clock of a server; an older raftctl uses its own clock.  BORN distinguishes
  * the group from an older group with the same name and number.  The older group
  * may be left over from an earlier cluster, or from a registry that was lost.
+ *
+ * A key-value group with the name of removed groups has a "former revision",
+ * above which it starts.  This is the highest of their keys ID/rev, and of the
+ * revisions of their records.  The latter help if no replica could be asked,
+ * because a restore moves the revisions of all groups alike.
  *
  * Documented in raftkit-internals(5).
  */
@@ -50,6 +56,7 @@
 #define REGISTRY_AUTH REGISTRY_OURS "etcd/auth"
 /* prefix of the leads of topics, see raftd/fsm/kv/entry_ids.h */
 #define REGISTRY_LEADS REGISTRY_OURS "ids/"
+#define REGISTRY_REV_SUFFIX "/rev"
 #define REGISTRY_REMOVED "removed"
 #define REGISTRY_STREAMS "streams"
 #define REGISTRY_FIRST 2 /* lowest group number to assign */
@@ -157,15 +164,16 @@ size_t registry_print(
 
 /*
  * Each group directory contains a file REGISTRY_NOTE with the text "NAME BORN
- * MEMBER".  The file identifies the group that owns the directory.  The
- * registry alone cannot identify the owner, because the registry may have been
- * lost or may belong to a newer cluster.
+ * MEMBER", followed by the former revision if there is one.  The file
+ * identifies the group that owns the directory.  The registry alone cannot
+ * identify the owner, because the registry may have been lost or may belong to
+ * a newer cluster.
  */
 #define REGISTRY_NOTE "group"
 #define REGISTRY_NOTE_MAX 128
 struct registry_note {
 	char name[REGISTRY_NAME_MAX + 1];
-	uint64_t born, member;
+	uint64_t born, member, former_rev;
 };
 /* Return false if the text is invalid. */
 bool registry_read_note(struct mp_span text, struct registry_note *);
@@ -184,6 +192,8 @@ struct registry_page {
 	bool more;	     /* further records follow the last key */
 	struct mp_span last; /* the last key; points into the response */
 };
+/* Write the params of `list` for the page after a key, which can be empty. */
+void registry_put_list(struct mp_buf *, struct mp_span after);
 int registry_page(struct mp_span answer, struct registry_page *);
 int registry_next(struct registry_page *, struct registry_group *);
 

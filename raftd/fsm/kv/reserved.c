@@ -71,6 +71,27 @@ is_registry_record(struct mp_span key, struct mp_span value)
 	return is_number(mp_span(value.p, len)) && rest.len > 0;
 }
 
+/* Return true for a valid record of the revision of a removed group. */
+static bool
+is_revision_record(struct mp_span key, struct mp_span value)
+{
+	const size_t prefix = strlen(REGISTRY_PREFIX);
+	const size_t suffix = strlen(REGISTRY_REV_SUFFIX);
+
+	return key.len > prefix + suffix && is_number(value) &&
+	       is_number(mp_span(key.p + prefix, key.len - prefix - suffix)) &&
+	       mp_span_eq(mp_span(key.p + key.len - suffix, suffix),
+		   REGISTRY_REV_SUFFIX);
+}
+
+static bool
+is_registry_value(struct mp_span key, struct mp_span value)
+{
+	if (mp_span_eq(key, REGISTRY_LAST))
+		return is_number(value);
+	return is_registry_record(key, value) || is_revision_record(key, value);
+}
+
 /*
  * Return true if the key was packed as a string, not as bytes.  In MessagePack,
  * a string shorter than 32 bytes has a one-byte header with its type and
@@ -135,9 +156,7 @@ writer_of_put(const struct fsm_touch *t)
 		return FSM_WRITER_GATEWAY;
 	if (!is_registry_key(key))
 		return FSM_WRITER_SERVER;
-	if (!t->is_plain ||
-	    (mp_span_eq(key, REGISTRY_LAST) ? !is_number(value)
-					    : !is_registry_record(key, value)))
+	if (!t->is_plain || !is_registry_value(key, value))
 		return FSM_WRITER_NONE;
 	return is_packed_text(key) ? FSM_WRITER_CLIENT : FSM_WRITER_SERVER;
 }

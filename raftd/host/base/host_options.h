@@ -50,7 +50,10 @@ enum follower_reads {
 struct host_options {
 	uint64_t id;
 	uint32_t group; /* group to serve; 0: HOST_GROUP_DEFAULT */
-	struct host_cluster server_cluster; /* for groups other than 1 */
+	/* The next three fields are for groups other than 1.  registry.h
+	 * explains `born` and `former_rev`. */
+	struct host_cluster server_cluster;
+	uint64_t born, former_rev;
 	char name[HOST_TITLE_MAX];
 	char address[HOST_ADDR_MAX];   /* address for peers */
 	char client[4][HOST_ADDR_MAX]; /* addresses for clients */

@@ -6,8 +6,10 @@
 #include <string.h>
 
 #include "raftd/host/dispatch/dispatch.h"
+#include "raftd/host/dispatch/group_removal.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/host/dispatch/parked_commands.h"
+#include "raftd/host/group/group.h"
 #include "raftd/host/records/log_scans.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/requests/guards.h"
@@ -82,6 +84,8 @@ apply_entry(struct host *h, const struct record *r)
 	struct wire_error err = {0};
 
 	assert(r->index == h->applied + 1);
+	if (removal_check_entry(h, r))
+		return 0;
 	if (apply_record(h, r, NULL, &err) == WIRE_BUG)
 		return -1;
 	set_applied(h, r);
@@ -204,6 +208,8 @@ apply_committed(struct host *h)
 		if (s == NULL ||
 		    record_read(s->blob->data + s->offset, s->size, &r) == 0)
 			return -1;
+		if (removal_check_entry(h, &r))
+			break;
 		if (apply_and_answer(h, &r) < 0)
 			return -1;
 		if (watchers_pass_is_due(h)) {
@@ -215,6 +221,7 @@ apply_committed(struct host *h)
 			h->requests.done_ns = h->env.clock(h->env.ctx);
 		}
 	}
+	removal_answer_requests(h);
 	/* Also report the entries that were applied at the start.  The core
 	 * frees no log before that, and a new entry may never come. */
 	if (h->applied > before ||
@@ -449,8 +456,8 @@ apply_polls(struct host *h, bool late)
 	struct request *r;
 	bool more = false;
 
-	if (h->stopping) {
-		end_polls(h, WIRE_STOPPING, "the server is stopping");
+	if (group_get_refusal(h) != NULL) {
+		end_polls(h, WIRE_STOPPING, group_get_refusal(h));
 		return false;
 	}
 	if (h->now.mono_ns - h->requests.leader_seen_ns >

@@ -13,10 +13,12 @@
 #include "raftd/fsm/args.h"
 #include "raftd/host/disk/store_limit.h"
 #include "raftd/host/dispatch/dispatch.h"
+#include "raftd/host/dispatch/group_removal.h"
 #include "raftd/host/dispatch/key_limits.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/host/dispatch/parked_commands.h"
 #include "raftd/host/dispatch/repeated_fields.h"
+#include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/records/copy_forward.h"
@@ -319,8 +321,9 @@ dispatch_call(struct host *h, struct request *r, struct mp_span call)
 		    h->group_id);
 		return;
 	}
-	if (h->stopping && (r->own == NULL || !r->own->always)) {
-		answer_error(h, r, WIRE_STOPPING, "the server is stopping");
+	if (group_get_refusal(h) != NULL &&
+	    (r->own == NULL || !r->own->always)) {
+		answer_error(h, r, WIRE_STOPPING, "%s", group_get_refusal(h));
 		return;
 	}
 	err.status = check_request(h, r, m, &err);
@@ -403,6 +406,7 @@ forward_waiting(struct host *h)
 		 * gets no new entries. */
 		if (r->retry_ns > h->now.mono_ns ||
 		    (r->kind == REQUEST_QUERY && !h->log.space.is_short &&
+			!r->is_for_leader &&
 			h->opt.follower_reads == FOLLOWER_READS_LOCAL))
 			continue;
 		if (r->client == 0) {
@@ -485,6 +489,8 @@ process_as_leader(struct host *h)
 		if (r->kind == REQUEST_LEADER) {
 			r->index = 0;
 			request_move(h, r, REQUEST_READY);
+		} else if (r->kind == REQUEST_REMOVAL) {
+			removal_propose(h);
 		}
 	}
 	if (!members_enough_in_sync(h))
@@ -646,6 +652,7 @@ dispatch_turn(struct host *h)
 {
 	bool leads = h->st.role == RAFT_LEADER;
 
+	removal_answer_requests(h);
 	check_ages(h);
 	parked_turn(h);
 	h->dispatch.is_gathering = false;

@@ -41,7 +41,10 @@ void dispatch_handle_answer(
  * or <0 if applying fails.
  */
 int apply_committed(struct host *);
-/* Apply one entry during replay.  No request is waiting for the result. */
+/*
+ * Apply one entry during replay, unless it removes the group.  No request is
+ * waiting for the result.
+ */
 int apply_entry(struct host *, const struct record *);
 /*
  * Answer the reads that are ready.  Return true if a read is unfinished and

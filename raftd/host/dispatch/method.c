@@ -3,6 +3,7 @@
  */
 #include "raftd/host/dispatch/method.h"
 
+#include "raftd/host/dispatch/group_removal.h"
 #include "raftd/host/records/serve_backup.h"
 #include "raftd/host/report/report.h"
 #include "raftd/host/requests/watchers.h"
@@ -77,6 +78,9 @@ static const struct method own[] = {
 	.kind = REQUEST_CHANGE},
     {{"transfer", HOST, ADMIN, "[id]", "integer", "transfer leadership"},
 	.kind = REQUEST_TRANSFER},
+    {{"group.remove", HOST, ADMIN, "born", "integer",
+	 "end this group permanently; the first step of 'raftctl group rm'"},
+	.kind = REQUEST_REMOVAL, .always = true, .begin = removal_request},
     {{"watch", HOST, FSM_RIGHT_TOUCHED, "key, {options}",
 	 "bytes, {prefix: boolean, since: integer, prev: boolean, "
 	 "progress: integer, state: boolean, stale: boolean, "

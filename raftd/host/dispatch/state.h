@@ -21,6 +21,7 @@ struct dispatch_state {
 	uint64_t fresh_ns;
 	uint64_t polls_rev; /* revision up to which long polls were checked */
 	uint64_t supply_changes; /* at the last check of parked commands */
+	uint64_t removal_term;	 /* in which this server proposed the removal */
 };
 
 #endif

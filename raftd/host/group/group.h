@@ -41,4 +41,16 @@ void host_update_links(struct host *);
 /* Return true if the configuration in host->st contains this server. */
 bool group_has_member(const struct host *, uint64_t peer);
 
+#define GROUP_ENDED_TEXT \
+	"the group is being removed: if this lasts, repeat 'raftctl group rm'"
+
+/* Return why this server refuses all requests with WIRE_STOPPING, or NULL. */
+static inline const char *
+group_get_refusal(const struct host *h)
+{
+	if (h->group.is_ended)
+		return GROUP_ENDED_TEXT;
+	return h->stopping ? "the server is stopping" : NULL;
+}
+
 #endif

@@ -52,6 +52,9 @@ struct transfer_state {
 };
 
 struct group_state {
+	/* The next entry is committed and removes the group, see
+	 * raftd/host/dispatch/group_removal.h. */
+	bool is_ended;
 	/* Configurations, sorted by index.  The first one is in force at the
 	 * commit index. */
 	struct config_at config[GROUP_CONFIGS_MAX];

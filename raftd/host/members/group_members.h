@@ -137,11 +137,13 @@ void level_fill_hello(const struct host *, struct host_hello *);
 const char *level_check_hello(const struct host *, const struct host_hello *);
 /* Save the feature level from a peer's hello message. */
 void level_read_hello(struct peer *, const struct host_hello *);
+/* Return the highest level that this server and its group 1 allow. */
+uint32_t level_of_servers(const struct host *);
 /* Raise the feature level if all members agree. */
 void level_turn(struct host *);
 /*
- * Write the entry with which a restored cluster starts.  Call this before
- * commands are proposed.
+ * Write the entry with which a restored cluster starts, or a group that has a
+ * former revision.  Call this before commands are proposed.
  */
 void level_start_restored(struct host *);
 /*

@@ -22,7 +22,8 @@
  * At level FSM_LEVEL_CLOCK and higher, the entry also contains the wall-clock
  * time (tick.c).  In a restored cluster, the leader writes an entry with the
  * level and the time before it accepts any command
- * (raftd/fsm/kv/store/restored_cluster.h).
+ * (raftd/fsm/kv/store/restored_cluster.h).  So does the leader of a group that
+ * has the name of a removed one.
  */
 #include <stdio.h>
 
@@ -75,18 +76,24 @@ level_read_hello(struct peer *p, const struct host_hello *hello)
 							    : FSM_LEVEL_LAST);
 }
 
-/* Return the highest feature level that this server may propose. */
-static uint32_t
-get_level_limit(const struct host *h)
+uint32_t
+level_of_servers(const struct host *h)
 {
 	uint32_t level = get_allowed_level(h), first;
 
-	if (h->ops->level_last != 0 && h->ops->level_last < level)
-		level = h->ops->level_last;
 	if (h->env.first_group_level == NULL)
 		return level;
 	first = h->env.first_group_level(h->env.ctx);
 	return first < level ? first : level;
+}
+
+/* Return the highest feature level that this server may propose. */
+static uint32_t
+get_level_limit(const struct host *h)
+{
+	const uint32_t level = level_of_servers(h), last = h->ops->level_last;
+
+	return last != 0 && last < level ? last : level;
 }
 
 /*
@@ -116,19 +123,31 @@ get_common_level(const struct host *h)
 	return level;
 }
 
+static uint32_t
+get_value_max(const struct host *h)
+{
+	return (uint32_t)(h->opt.append_len_max != 0 ? h->opt.append_len_max
+						     : h->opt.value_len_max);
+}
+
 static void
-propose_rules(struct host *h, const struct fsm_rules *rules)
+propose_rules(
+    struct host *h, const struct fsm_rules *rules, uint64_t former_rev)
 {
 	bool has_clock = rules->unstarted || rules->level >= FSM_LEVEL_CLOCK;
 	struct mp_buf b;
 
 	mp_buf_init(&b);
 	mp_put_str(&b, FSM_RULES);
-	mp_put_array(&b, 2 + has_clock);
+	mp_put_array(&b, former_rev != 0 ? 5 : 2 + has_clock);
 	mp_put_u64(&b, rules->level);
 	mp_put_u64(&b, rules->value_max);
 	if (has_clock)
 		mp_put_u64(&b, h->now.wall_ms);
+	if (former_rev != 0) {
+		mp_put_bool(&b, false);
+		mp_put_u64(&b, former_rev);
+	}
 	if (core_propose_own(h, &b)) {
 		h->members.raise.index = h->log.last;
 		h->members.raise.term = h->hard.term;
@@ -146,8 +165,16 @@ level_start_restored(struct host *h)
 	    h->members.raise.term == h->hard.term || h->broken)
 		return;
 	now = h->ops->rules(h->fsm);
-	if (now.unstarted)
-		propose_rules(h, &now);
+	if (now.unstarted) {
+		propose_rules(h, &now, 0);
+	} else if (h->opt.former_rev != 0 && h->ops->rev(h->fsm) == 0 &&
+		   get_level_limit(h) >= FSM_LEVEL_CLUSTER) {
+		/* Do not wait for all members: the level of group 1 proves
+		 * that they support this level. */
+		now.level = get_level_limit(h);
+		now.value_max = get_value_max(h);
+		propose_rules(h, &now, h->opt.former_rev);
+	}
 }
 
 void
@@ -174,12 +201,10 @@ level_turn(struct host *h)
 	if (want.level < now.level)
 		want.level = now.level;
 	if (want.level > FSM_LEVEL_FIRST)
-		want.value_max = (uint32_t)(h->opt.append_len_max != 0
-						? h->opt.append_len_max
-						: h->opt.value_len_max);
+		want.value_max = get_value_max(h);
 	if ((want.level != now.level || want.value_max != now.value_max) &&
 	    raft_has_quorum(h->raft))
-		propose_rules(h, &want);
+		propose_rules(h, &want, 0);
 }
 
 enum wire_status

@@ -812,7 +812,8 @@ may_copy(const struct host *h)
 {
 	return h->st.role == RAFT_LEADER &&
 	       raft_term_at(h->raft, h->applied) == h->hard.term &&
-	       !h->stopping && !h->broken && host_level(h) >= FSM_LEVEL_COPIES;
+	       !h->stopping && !h->broken && !h->group.is_ended &&
+	       host_level(h) >= FSM_LEVEL_COPIES;
 }
 
 static bool

@@ -7,6 +7,7 @@
 
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/disk/store_limit.h"
+#include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/records/records.h"
@@ -98,6 +99,7 @@ host_health(const struct host *h, struct host_health *out)
 		       !h->identity.forgetful;
 	leads = st.role == RAFT_LEADER && out->ready;
 	add_problem(out, HEALTH_OWN, h->stopping, "the server is stopping");
+	add_problem(out, HEALTH_CLUSTER, h->group.is_ended, GROUP_ENDED_TEXT);
 	add_problem(out, HEALTH_OWN, h->removed,
 	    "the server was removed from its cluster");
 	add_problem(out, HEALTH_CLUSTER, waits,

@@ -72,6 +72,7 @@ enum request_kind {
 	REQUEST_LEADER, /* answered by the leader only */
 	REQUEST_CHANGE, /* change of members, by the leader */
 	REQUEST_TRANSFER,
+	REQUEST_REMOVAL,     /* of the group, see group_removal.h */
 	REQUEST_SUBSCRIBE,   /* watch: watchers.h */
 	REQUEST_UNSUBSCRIBE, /* watch.cancel */
 	REQUEST_PROGRESS,    /* watch.progress */
@@ -120,13 +121,14 @@ struct request {
 	uint64_t client; /* ID of the client; 0: sent by a peer */
 	uint64_t msgid;	 /* ID of the request, chosen by the sender */
 	uint64_t peer, peer_nonce;
-	bool as_map;	 /* return errors as maps */
-	bool is_notify;	 /* the sender expects no answer */
-	bool is_server;	 /* internal request from a process of this server */
-	bool is_gateway; /* a gateway sends it in the name of a client */
-	bool is_limited; /* the client may not read all keys */
-	bool grows;	 /* a command that may add to the store */
-	bool names_auth; /* a command that may change REGISTRY_AUTH */
+	bool as_map;	    /* return errors as maps */
+	bool is_notify;	    /* the sender expects no answer */
+	bool is_server;	    /* internal request from a process of this server */
+	bool is_gateway;    /* a gateway sends it in the name of a client */
+	bool is_limited;    /* the client may not read all keys */
+	bool is_for_leader; /* a read that a follower always forwards */
+	bool grows;	    /* a command that may add to the store */
+	bool names_auth;    /* a command that may change REGISTRY_AUTH */
 	/* the call: method, params and guard, at blob->data + offset */
 	struct blob *blob;
 	uint32_t offset, len;

@@ -29,7 +29,7 @@
 struct setup {
 	struct registry_group record; /* id 0: no record */
 	char address[HOST_ADDR_MAX];
-	uint64_t to;
+	uint64_t to, former_rev;
 	char join[HOST_ADDR_MAX];
 };
 
@@ -96,6 +96,7 @@ read_setup(struct group_process *w, struct mp_span raw, struct setup *s)
 	    mp_get_bytes(&m, "record", &record, REGISTRY_VALUE_MAX) < 0 ||
 	    mp_get_bytes(&m, "client", &client, SIZE_MAX) < 0 ||
 	    mp_get_u64(&m, "to", &s->to) < 0 ||
+	    mp_get_u64(&m, "former_rev", &s->former_rev) < 0 ||
 	    mp_get_u64(&m, "share", &w->share) < 0 || w->share == 0 ||
 	    mp_get_u64(&m, "level", &level) < 0 || level > UINT32_MAX ||
 	    mp_get_bytes(&m, "join", &join, sizeof(s->join) - 1) < 0 ||
@@ -276,7 +277,9 @@ static int
 write_registry_note(
     const struct conf *c, struct disk *disk, const struct setup *s)
 {
-	struct registry_note n = {.born = s->record.born, .member = c->id};
+	struct registry_note n = {.born = s->record.born,
+	    .member = c->id,
+	    .former_rev = s->former_rev};
 	char text[REGISTRY_NOTE_MAX];
 
 	memcpy(n.name, s->record.name, sizeof(n.name));
@@ -564,5 +567,10 @@ group_process_begin(struct group_process *w, struct conf *c)
 		group_process_erase(c, ERASE_GROUP_REMOVED);
 		return EXIT_OK;
 	}
-	return prepare_directory(c, &s);
+	ret = prepare_directory(c, &s);
+	if (ret < 0 && note_read(c->dir, &note)) {
+		w->born = note.born;
+		w->former_rev = note.former_rev;
+	}
+	return ret;
 }

@@ -21,6 +21,7 @@
  *	share		number of groups that share the memory; FDPASS_SHARE
  *			reports changes
  *	level		feature level of group 1; FDPASS_LEVEL reports changes
+ *	former_rev	see registry.h; 0 if there is none
  *	server_cluster	IDs of the cluster of group 1, as in a hello
  */
 #ifndef RAFTD_SERVER_CHILDREN_GROUP_PROCESS_H
@@ -52,6 +53,7 @@ struct group_process {
 	struct host_move moved[HOST_MEMBERS_MAX];
 	unsigned moved_count;
 	struct host_cluster server_cluster;
+	uint64_t born, former_rev; /* from the file REGISTRY_NOTE */
 };
 
 /*

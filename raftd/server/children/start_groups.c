@@ -21,6 +21,7 @@
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/server/children/group_process.h"
+#include "raftd/server/children/local_registry.h"
 #include "raftd/server/children/restart_delay.h"
 #include "raftd/server/os/fdpass.h"
 #include "raftd/server/os/log.h"
@@ -53,6 +54,7 @@ struct local_group {
 	bool damaged;	/* the process reported damaged files */
 	bool foreign; /* the files belong to another group: ignore the record */
 	bool lost;    /* the files are missing: wait for a member to connect */
+	bool is_gone; /* removed, although this server's registry may lag */
 	bool known;   /* the record of the group was read */
 	struct restart_delay delay;
 	uint64_t retry_ns;
@@ -66,6 +68,7 @@ struct groups {
 	 * unknown */
 	uint64_t start_rev;
 	struct service_route route;
+	struct held_clients *held;
 	struct event *child;
 	struct local_group *group[GROUPS_MAX];
 	unsigned count;
@@ -87,6 +90,12 @@ find_group(const struct groups *gs, uint32_t id)
 	return NULL;
 }
 
+static bool
+is_removed(const struct local_group *p)
+{
+	return p->record.removed || p->is_gone;
+}
+
 static struct local_group *
 find_group_by_text(const struct groups *gs, const char *text)
 {
@@ -95,7 +104,7 @@ find_group_by_text(const struct groups *gs, const char *text)
 	if (units_u64(text, &id) == 0)
 		return id <= UINT32_MAX ? find_group(gs, (uint32_t)id) : NULL;
 	for (unsigned i = 0; i < gs->count; i++)
-		if (!gs->group[i]->record.removed &&
+		if (!is_removed(gs->group[i]) &&
 		    strcmp(gs->group[i]->record.name, text) == 0)
 			return gs->group[i];
 	return NULL;
@@ -209,7 +218,9 @@ pack_setup(const struct groups *gs, const struct local_group *p, uint64_t to,
 
 	if (p->known)
 		len = registry_print(&p->record, record);
-	mp_put_map(b, 10);
+	mp_put_map(b, 11);
+	mp_put_kv_u64(
+	    b, "former_rev", local_registry_former_rev(gs->host, &p->record));
 	mp_put_kv_bin(b, "server_cluster", gs->cluster.id,
 	    (size_t)gs->cluster.count * IDENTITY_ID_LEN);
 	mp_put_kv_u64(b, "share", p->share);
@@ -424,8 +435,9 @@ has_lost_files(const struct groups *gs, const struct registry_group *g)
  * records that have not changed.
  */
 static void
-handle_record(struct groups *gs, const struct registry_group *g)
+handle_record_cb(const struct registry_group *g, void *ctx)
 {
+	struct groups *gs = ctx;
 	struct local_group *p = find_group(gs, g->id);
 	bool here = has_file(gs, g->id, g->removed ? "" : "identity");
 	char path[512];
@@ -473,58 +485,9 @@ handle_record(struct groups *gs, const struct registry_group *g)
 }
 
 static void
-pack_list_params(struct mp_span after, struct mp_buf *b)
-{
-	mp_put_array(b, 2);
-	mp_put_str(b, REGISTRY_PREFIX);
-	mp_put_map(b, after.p != NULL);
-	if (after.p != NULL)
-		mp_put_kv_bin(b, "after", after.p, after.len);
-}
-
-/*
- * Read one page of records from the group registry, starting after the key
- * *after.  If there are more pages, set *after to the last key of this page,
- * and return true.
- */
-static bool
-read_registry_page(struct groups *gs, struct mp_buf *after)
-{
-	struct registry_page page = {.left = 0};
-	struct mp_buf params, reply;
-	struct registry_group g;
-	bool more = false;
-
-	mp_buf_init(&params);
-	mp_buf_init(&reply);
-	pack_list_params(
-	    mp_span(after->len > 0 ? after->data : NULL, after->len), &params);
-	if (!params.failed &&
-	    host_query(gs->host, "list", mp_span(params.data, params.len),
-		&reply) == WIRE_OK &&
-	    !reply.failed &&
-	    registry_page(mp_span(reply.data, reply.len), &page) == 0) {
-		while (registry_next(&page, &g) > 0)
-			handle_record(gs, &g);
-		more = page.more && page.last.len > 0;
-	}
-	mp_buf_reset(after);
-	if (more)
-		mp_put_raw(after, page.last.p, page.last.len);
-	mp_buf_release(&params);
-	mp_buf_release(&reply);
-	return more && !after->failed;
-}
-
-static void
 read_registry(struct groups *gs)
 {
-	struct mp_buf after;
-
-	mp_buf_init(&after);
-	while (read_registry_page(gs, &after))
-		;
-	mp_buf_release(&after);
+	local_registry_visit(gs->host, handle_record_cb, gs);
 }
 
 /*
@@ -583,12 +546,52 @@ set_refusal(struct wire_error *why, enum wire_status status, const char *group,
 	return status;
 }
 
+/* Note that the leader of group 1 has reported a group as removed. */
+static void
+note_removal_cb(void *ctx, const struct registry_group *g)
+{
+	struct local_group *p = find_group(ctx, g->id);
+	char path[512];
+
+	if (p == NULL || p->is_gone)
+		return;
+	get_path(ctx, g->id, "", path);
+	p->is_gone = group_process_is_same_group(path, g);
+}
+
+/* Pass a held client to its group, or let this process look at it again. */
+static bool
+release_client_cb(void *ctx, uint32_t group, struct fdpass_message *m)
+{
+	struct groups *gs = ctx;
+	const struct local_group *p = find_group(gs, group);
+	int error;
+
+	if (p == NULL || is_removed(p) || p->pid == 0) {
+		gs->opt.take_back(gs->opt.ctx, m);
+		return true;
+	}
+	error = fdpass_send(p->channel, m->kind, m->fd, m->data, m->len);
+	/* After EPIPE, the exit of the process is about to be noticed. */
+	if (error == -EAGAIN || error == -EPIPE)
+		return false;
+	(void)close(m->fd);
+	free(m->data);
+	return true;
+}
+
+void
+groups_handle_reply(struct groups *gs, const struct host_reply *reply)
+{
+	held_handle_reply(gs->held, reply);
+}
+
 /*
- * Pass a client to the process of a group.  The message contains the client's
+ * Hold a client for the process of a group.  The message contains the client's
  * NUL-terminated name, followed by the bytes already read from the connection.
  */
 static int
-send_client(const struct local_group *p, const char *who, int fd,
+hold_client(struct groups *gs, uint32_t group, const char *who, int fd,
     const void *data, size_t len)
 {
 	struct mp_buf b;
@@ -597,9 +600,9 @@ send_client(const struct local_group *p, const char *who, int fd,
 	mp_buf_init(&b);
 	mp_put_raw(&b, who, strlen(who) + 1);
 	mp_put_raw(&b, data, len);
-	error = b.failed
-		    ? -ENOMEM
-		    : fdpass_send(p->channel, FDPASS_CLIENT, fd, b.data, b.len);
+	error = b.failed ? -ENOMEM
+			 : held_add(gs->held, group, FDPASS_CLIENT, fd, b.data,
+			       b.len);
 	mp_buf_release(&b);
 	return error;
 }
@@ -611,7 +614,7 @@ pass_client(void *ctx, const char *group, const char *who, int fd,
 	struct groups *gs = ctx;
 	const struct local_group *p = find_group_by_text(gs, group);
 
-	if (p == NULL || p->record.removed)
+	if (p == NULL || is_removed(p))
 		return 0;
 	if (p->pid == 0) {
 		/* Return 0 (unknown group) and not an error, because the
@@ -623,35 +626,37 @@ pass_client(void *ctx, const char *group, const char *who, int fd,
 		why->reason = WIRE_REASON_NOT_RUNNING;
 		return -ECONNREFUSED;
 	}
-	if (send_client(p, who, fd, data, len) == 0)
+	if (hold_client(gs, p->record.id, who, fd, data, len) == 0)
 		return 1;
 	(void)set_refusal(
 	    why, WIRE_BUSY, group, "accepts no connections at the moment");
 	return -EBUSY;
 }
 
-static bool
-pass_socket(
-    const struct groups *gs, const char *group, enum fdpass_kind kind, int fd)
+static const struct local_group *
+find_running(const struct groups *gs, const char *group)
 {
 	const struct local_group *p =
 	    find_group_by_text(gs, registry_group_text(group));
 
-	return p != NULL && !p->record.removed && p->pid > 0 &&
-	       fdpass_send(p->channel, kind, fd, "", 0) == 0;
+	return p != NULL && !is_removed(p) && p->pid > 0 ? p : NULL;
 }
 
 static bool
 pass_client_socket(void *ctx, const char *group, int fd)
 {
-	return pass_socket(ctx, group, FDPASS_TLS_CLIENT, fd);
+	struct groups *gs = ctx;
+	const struct local_group *p = find_running(gs, group);
+
+	return p != NULL && held_add(gs->held, p->record.id, FDPASS_TLS_CLIENT,
+				fd, "", 0) == 0;
 }
 
 static void
 pack_group_lookup(void *ctx, struct mp_span after, struct mp_buf *params)
 {
 	(void)ctx;
-	pack_list_params(after, params);
+	registry_put_list(params, after);
 }
 
 static int
@@ -762,7 +767,10 @@ groups_pass_peer(
 bool
 groups_pass_peer_socket(struct groups *gs, const char *group, int fd)
 {
-	return !gs->stopping && pass_socket(gs, group, FDPASS_TLS_PEER, fd);
+	const struct local_group *p = find_running(gs, group);
+
+	return !gs->stopping && p != NULL &&
+	       fdpass_send(p->channel, FDPASS_TLS_PEER, fd, "", 0) == 0;
 }
 
 /* Pass requests for /groups/NAME/... to the process of that group. */
@@ -836,6 +844,8 @@ groups_new(struct event_base *base, struct host *host,
     const struct groups_options *opt, struct groups **out)
 {
 	struct groups *gs = calloc(1, sizeof(*gs));
+	const struct held_calls calls = {
+	    note_removal_cb, release_client_cb, gs};
 
 	if (gs == NULL)
 		return -ENOMEM;
@@ -844,7 +854,9 @@ groups_new(struct event_base *base, struct host *host,
 	gs->start_rev = host_current_rev(host);
 	gs->rev = UINT64_MAX;
 	gs->child = evsignal_new(base, SIGCHLD, child_cb, gs);
-	if (gs->child == NULL || event_add(gs->child, NULL) < 0) {
+	gs->held = held_new(host, opt->election_ns, &calls);
+	if (gs->held == NULL || gs->child == NULL ||
+	    event_add(gs->child, NULL) < 0) {
 		groups_free(gs);
 		return -ENOMEM;
 	}
@@ -870,6 +882,7 @@ groups_free(struct groups *gs)
 	}
 	if (gs->child != NULL)
 		event_free(gs->child);
+	held_free(gs->held);
 	free(gs);
 }
 
@@ -883,7 +896,7 @@ uint64_t
 groups_tick(struct groups *gs, struct host_time t)
 {
 	uint32_t share = groups_count(gs);
-	uint64_t next = UINT64_MAX;
+	uint64_t next = held_tick(gs->held, t.mono_ns);
 	struct local_group *p;
 
 	if (gs->stopping)
@@ -899,7 +912,7 @@ groups_tick(struct groups *gs, struct host_time t)
 			gs->read_ns = t.mono_ns;
 			gs->rev = host_rev(gs->host);
 			read_registry(gs);
-		} else
+		} else if (gs->read_ns + GROUPS_READ_NS < next)
 			next = gs->read_ns + GROUPS_READ_NS;
 	}
 	for (unsigned i = 0; i < gs->count; i++) {
@@ -933,6 +946,7 @@ void
 groups_stop(struct groups *gs)
 {
 	gs->stopping = true;
+	held_stop(gs->held);
 	groups_signal(gs, SIGTERM);
 }
 

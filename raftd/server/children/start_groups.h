@@ -7,7 +7,8 @@
  * every other group with a replica on this server, the first process starts a
  * separate raftd process, which uses the directory DIR/groups/ID
  * (group_process.h).  The first process passes new connections for a group to
- * the process of that group (fdpass.h).
+ * the process of that group (fdpass.h).  Clients first wait until group 1 has
+ * confirmed that their group still exists (held_clients.h).
  *
  * Separate processes have three advantages.  A group with a damaged log, a
  * failing disk or a large state does not stop or delay other groups.  Each
@@ -34,6 +35,7 @@
 #include <stdbool.h>
 
 #include "raftd/host/host.h"
+#include "raftd/server/children/held_clients.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/conf/conf.h"
 #include "raftd/server/monitor/group_pages.h"
@@ -57,6 +59,11 @@ struct groups_options {
 	 * used the new address before */
 	bool has_moved;
 	bool has_joined; /* the server was started with --join */
+	uint64_t election_ns;
+	/* Serve a held client whose group is gone.  Take ownership of the
+	 * descriptor and the data. */
+	void (*take_back)(void *ctx, struct fdpass_message *);
+	void *ctx;
 };
 
 struct event_base;
@@ -101,6 +108,8 @@ void groups_signal(struct groups *, int signal);
 const struct service_route *groups_route(struct groups *);
 bool groups_pass_peer(
     void *ctx, const struct host_hello *, int fd, const void *, size_t len);
+/* Handle the host's reply to HELD_CLIENT_ID. */
+void groups_handle_reply(struct groups *, const struct host_reply *);
 /* Pass the socket of a server before its TLS handshake.  Start no process. */
 bool groups_pass_peer_socket(struct groups *, const char *group, int fd);
 /*

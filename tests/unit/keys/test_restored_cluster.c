@@ -146,6 +146,34 @@ START_TEST(test_long_revisions_continue)
 }
 END_TEST
 
+static void
+apply_former_rev(struct kvhelp *h, uint64_t former_rev, uint64_t start_ms)
+{
+	mp_buf_reset(&h->params);
+	mp_put_array(&h->params, 5);
+	mp_put_u64(&h->params, FSM_LEVEL_CLUSTER);
+	mp_put_u64(&h->params, 0);
+	mp_put_u64(&h->params, start_ms);
+	mp_put_bool(&h->params, false);
+	mp_put_u64(&h->params, former_rev);
+	ck_assert_int_eq(kvhelp_apply(h, FSM_RULES), WIRE_OK);
+}
+
+START_TEST(test_successor_of_a_group_jumps_once)
+{
+	struct kvhelp h;
+
+	kvhelp_init(&h);
+	h.stamp = NOW_MS;
+	apply_former_rev(&h, 70, NOW_MS);
+	ck_assert_uint_eq(h.f->rev, NOW_REV);
+	ck_assert_uint_eq(h.f->leases.last_id, NOW_MS * 1000);
+	apply_former_rev(&h, 70, NOW_MS + SECOND_MS);
+	ck_assert_uint_eq(h.f->rev, NOW_REV);
+	kvhelp_release(&h);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -158,6 +186,7 @@ main(void)
 	    test_backup_above_the_schedule_allows_for_full_load,
 	    test_backup_of_a_lower_level_starts_at_the_microseconds,
 	    test_long_revisions_continue,
+	    test_successor_of_a_group_jumps_once,
 	};
 	Suite *s = suite_create("restored_cluster");
 	TCase *tc = tcase_create("start");

@@ -53,5 +53,7 @@ level_apply(struct fsm *f, struct mp_span params, struct wire_error *err)
 		restored_start(f, start.ms);
 	rules.unstarted = f->rules.unstarted;
 	level_enter(f, rules);
+	if (rules.level >= FSM_LEVEL_CLUSTER && start.former_rev != 0)
+		restored_succeed(f, start.former_rev, start.ms);
 	return WIRE_OK;
 }

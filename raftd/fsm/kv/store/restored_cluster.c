@@ -96,3 +96,13 @@ restored_recover(struct fsm *f, uint64_t start_ms)
 		start_ms = 0;
 	restored_start(f, start_ms);
 }
+
+void
+restored_succeed(struct fsm *f, uint64_t former_rev, uint64_t start_ms)
+{
+	if (f->rev != 0)
+		return;
+	if (former_rev < RESTORED_REV_MAX)
+		kvstore_advance(f, former_rev, 0);
+	restored_recover(f, start_ms);
+}

@@ -21,6 +21,10 @@
  * IDs and lock tokens that are missing from the surviving data.  Therefore
  * `raftwal recover` writes an entry that increases these numbers on each
  * server.
+ *
+ * Clients also remember the numbers of a removed group.  A new group with its
+ * name therefore starts as if it were restored from an empty state with the old
+ * group's revision.
  */
 #ifndef RAFTD_FSM_KV_STORE_RESTORED_CLUSTER_H
 #define RAFTD_FSM_KV_STORE_RESTORED_CLUSTER_H
@@ -50,5 +54,10 @@ void restored_start(struct fsm *, uint64_t start_ms);
  * lost.
  */
 void restored_recover(struct fsm *, uint64_t start_ms);
+/*
+ * Continue above a removed group, which had at least this revision.  Do nothing
+ * if the state has a revision, because several leaders can write the entry.
+ */
+void restored_succeed(struct fsm *, uint64_t former_rev, uint64_t start_ms);
 
 #endif

@@ -1,0 +1,206 @@
+/*
+ * held_clients.c - hold new clients of other groups until the leader of group 1
+ * has sent the current registry.
+ */
+#include "raftd/server/children/held_clients.h"
+
+#include <bsd/sys/queue.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "raftctl/lib/base/clock.h"
+#include "raftd/core/raft.h"
+
+#define RETRY_NS 10000000ull /* after a failed read, or a full channel */
+
+struct held {
+	TAILQ_ENTRY(held) link;
+	uint32_t group;
+	uint64_t
+	    read; /* number of the first read that began after it arrived */
+	struct fdpass_message message;
+};
+
+struct held_clients {
+	struct host *host;
+	struct held_calls calls;
+	TAILQ_HEAD(held_queue, held) queue;
+	unsigned count;
+	uint64_t begun, done; /* numbers of the last read, and last good read */
+	bool is_asking;	      /* the host has an open request */
+	struct mp_buf
+	    after; /* key before the next page; empty: the first page */
+	uint64_t retry_ns;
+	uint64_t wait_ns;
+	uint64_t silent_ns; /* since when group 1 has not answered, or 0 */
+	bool is_stopping;
+};
+
+static bool
+has_leader(const struct held_clients *hc)
+{
+	struct raft_status st;
+
+	raft_status(host_core(hc->host, HOST_GROUP_DEFAULT), &st);
+	return st.leader != RAFT_NONE;
+}
+
+static bool
+is_read_needed(const struct held_clients *hc)
+{
+	return hc->count > 0 &&
+	       TAILQ_LAST(&hc->queue, held_queue)->read > hc->done;
+}
+
+/* Request the next page if a client needs it.  Return true if it did so. */
+static bool
+request_page(struct held_clients *hc, uint64_t now_ns)
+{
+	struct frame f;
+	struct mp_buf b;
+
+	if (hc->is_asking || hc->is_stopping || now_ns < hc->retry_ns ||
+	    !is_read_needed(hc) || !has_leader(hc))
+		return false;
+	hc->begun += hc->after.len == 0;
+	mp_buf_init(&b);
+	frame_put_request(&b, 1, "list");
+	registry_put_list(&b, mp_span(hc->after.data, hc->after.len));
+	hc->is_asking = !b.failed && frame_parse(b.data, b.len, &f) == 0;
+	if (hc->is_asking)
+		host_client_request(
+		    hc->host, HELD_CLIENT_ID, &f, HOST_SERVER | HOST_AT_LEADER);
+	mp_buf_release(&b);
+	return hc->is_asking;
+}
+
+void
+held_handle_reply(struct held_clients *hc, const struct host_reply *reply)
+{
+	struct registry_page page;
+	struct registry_group g;
+
+	hc->is_asking = false;
+	mp_buf_reset(&hc->after);
+	if (reply->type == REPLY_ERROR ||
+	    registry_page(mp_span(reply->value.p, reply->value.len), &page) <
+		0) {
+		hc->retry_ns = boot_ns() + RETRY_NS;
+		return;
+	}
+	while (registry_next(&page, &g) > 0)
+		if (g.removed)
+			hc->calls.removed(hc->calls.ctx, &g);
+	if (page.more && page.last.len > 0) {
+		mp_put_raw(&hc->after, page.last.p, page.last.len);
+		return;
+	}
+	hc->done = hc->begun;
+	hc->silent_ns = 0;
+}
+
+int
+held_add(struct held_clients *hc, uint32_t group, enum fdpass_kind kind, int fd,
+    const void *data, size_t len)
+{
+	struct held *c;
+	uint8_t *copy;
+
+	if (hc->count == HELD_CLIENTS_MAX)
+		return -EBUSY;
+	c = malloc(sizeof(*c));
+	copy = malloc(len + 1);
+	fd = c != NULL && copy != NULL ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
+	if (fd < 0) {
+		free(c);
+		free(copy);
+		return -ENOBUFS;
+	}
+	memcpy(copy, data, len);
+	*c = (struct held){.group = group,
+	    .read = hc->begun + 1,
+	    .message = {kind, fd, copy, len}};
+	TAILQ_INSERT_TAIL(&hc->queue, c, link);
+	hc->count++;
+	return 0;
+}
+
+/* Release the clients that wait for the read `read` or an earlier one. */
+static void
+release_clients(struct held_clients *hc, uint64_t read)
+{
+	struct held *c, *tmp;
+
+	TAILQ_FOREACH_SAFE (c, &hc->queue, link, tmp) {
+		if (c->read > read)
+			break;
+		if (!hc->calls.release(hc->calls.ctx, c->group, &c->message))
+			continue;
+		TAILQ_REMOVE(&hc->queue, c, link);
+		hc->count--;
+		free(c);
+	}
+}
+
+uint64_t
+held_tick(struct held_clients *hc, uint64_t now_ns)
+{
+	const unsigned count = hc->count;
+	const bool has_asked = request_page(hc, now_ns);
+	bool is_over;
+
+	if (!is_read_needed(hc) && !hc->is_asking && has_leader(hc))
+		hc->silent_ns = 0;
+	else if (hc->silent_ns == 0)
+		hc->silent_ns = now_ns;
+	is_over = hc->is_stopping ||
+		  (hc->silent_ns != 0 && now_ns - hc->silent_ns >= hc->wait_ns);
+	release_clients(hc, is_over ? hc->begun + 1 : hc->done);
+	/* The host needs a turn for the read, or for a client taken back. */
+	if (has_asked || hc->count != count)
+		return now_ns;
+	return hc->count > 0 ? now_ns + RETRY_NS : UINT64_MAX;
+}
+
+void
+held_stop(struct held_clients *hc)
+{
+	hc->is_stopping = true;
+	host_client_gone(hc->host, HELD_CLIENT_ID);
+}
+
+struct held_clients *
+held_new(
+    struct host *host, uint64_t election_ns, const struct held_calls *calls)
+{
+	struct held_clients *hc = calloc(1, sizeof(*hc));
+
+	if (hc == NULL)
+		return NULL;
+	hc->host = host;
+	hc->calls = *calls;
+	hc->wait_ns = 2 * election_ns > HELD_WAIT_MIN_NS ? 2 * election_ns
+							 : HELD_WAIT_MIN_NS;
+	TAILQ_INIT(&hc->queue);
+	mp_buf_init(&hc->after);
+	return hc;
+}
+
+void
+held_free(struct held_clients *hc)
+{
+	struct held *c, *tmp;
+
+	if (hc == NULL)
+		return;
+	TAILQ_FOREACH_SAFE (c, &hc->queue, link, tmp) {
+		(void)close(c->message.fd);
+		free(c->message.data);
+		free(c);
+	}
+	mp_buf_release(&hc->after);
+	free(hc);
+}

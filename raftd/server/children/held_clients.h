@@ -1,0 +1,53 @@
+/*
+ * held_clients.h - hold new clients of other groups until the leader of group 1
+ * has sent the current registry.
+ *
+ * This server's copy of the registry can be old, above all after a restart or a
+ * pause.  It may then still run a group that was removed without a majority,
+ * and so without an entry in its own log.  All clients that wait at the same
+ * time share one linearizable read.
+ *
+ * The other groups must also work without group 1.  If it has had no leader, or
+ * has not answered, for two election timeouts, no client waits any more.
+ *
+ * Threads: the event thread.
+ */
+#ifndef RAFTD_SERVER_CHILDREN_HELD_CLIENTS_H
+#define RAFTD_SERVER_CHILDREN_HELD_CLIENTS_H
+
+#include "raftctl/lib/wire/registry.h"
+#include "raftd/host/host.h"
+#include "raftd/server/os/fdpass.h"
+
+#define HELD_CLIENT_ID \
+	UINT64_MAX	      /* sender of the reads; no connection has it */
+#define HELD_CLIENTS_MAX 4096 /* further clients are refused as busy */
+/* shortest patience with group 1: a restarted server needs time to connect */
+#define HELD_WAIT_MIN_NS 1000000000ull
+
+struct held_calls {
+	/* Report a record that marks a group as removed. */
+	void (*removed)(void *ctx, const struct registry_group *);
+	/* Take ownership of a client's descriptor and data, or return false to
+	 * be called again soon. */
+	bool (*release)(void *ctx, uint32_t group, struct fdpass_message *);
+	void *ctx;
+};
+
+struct held_clients;
+
+/* Return NULL if out of memory.  The host serves group 1. */
+struct held_clients *held_new(
+    struct host *, uint64_t election_ns, const struct held_calls *);
+/* Close the remaining connections.  The argument can be NULL. */
+void held_free(struct held_clients *);
+/* Hold copies of a client's descriptor and data.  Return 0 or -errno. */
+int held_add(struct held_clients *, uint32_t group, enum fdpass_kind, int fd,
+    const void *, size_t len);
+void held_handle_reply(struct held_clients *, const struct host_reply *);
+/* Release the clients that are due.  Return the next deadline (mono_ns). */
+uint64_t held_tick(struct held_clients *, uint64_t now_ns);
+/* Let no client wait any more, because the server stops. */
+void held_stop(struct held_clients *);
+
+#endif

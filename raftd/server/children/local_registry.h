@@ -1,0 +1,17 @@
+/*
+ * local_registry.h - read this server's copy of the registry, which can lag.
+ * The host serves group 1.
+ */
+#ifndef RAFTD_SERVER_CHILDREN_LOCAL_REGISTRY_H
+#define RAFTD_SERVER_CHILDREN_LOCAL_REGISTRY_H
+
+#include "raftctl/lib/wire/registry.h"
+#include "raftd/host/host.h"
+
+typedef void local_registry_cb(const struct registry_group *, void *ctx);
+void local_registry_visit(const struct host *, local_registry_cb *, void *ctx);
+/* Return the former revision of a group (registry.h), or 0 if it has none. */
+uint64_t local_registry_former_rev(
+    const struct host *, const struct registry_group *);
+
+#endif
