@@ -910,7 +910,7 @@ watchers_turn(struct host *h)
 		send_checkpoints(h);
 	if (ws->takers.count == 0)
 		return UINT64_MAX;
-	if (h->stopping)
+	if (h->stopping || h->group.is_ended)
 		end_all(h, WIRE_STOPPING);
 	else if (ws->takers.count > ws->stale_count && has_lost_leader(h))
 		end_all(h, WIRE_NO_LEADER);
