@@ -30,6 +30,7 @@
  *	backups.c		backups and restores, and rule 3
  *	recovery.c		the recovery after a lost majority, and rule 4
  *	revisions.c		a client with odd requests, and rule 5
+ *	removal.c		the removal of a group, and its successor
  *	programs.c		the programs, with a simulated clock
  *	sockets.c		their connections to the servers
  *	directories.c		copies of disks in real directories

@@ -15,6 +15,7 @@
 #include "tests/sim/admin/nodes.h"
 #include "tests/sim/admin/programs.h"
 #include "tests/sim/admin/recovery.h"
+#include "tests/sim/admin/removal.h"
 
 #define POLL_NS (15 * SIM_S)	/* while the cluster is not healthy */
 #define ELECTION_NS (8 * SIM_S) /* until the other servers have a leader */
@@ -292,5 +293,6 @@ administrator_run(struct task *t, void *ctx)
 	}
 	harm_calm_down(a);
 	make_healthy(a, true);
+	removal_run(a);
 	a->is_done = true;
 }
