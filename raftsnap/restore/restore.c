@@ -168,6 +168,22 @@ warn_of_early_clock(const struct state *s)
 	    (unsigned long long)s->meta.rev, (unsigned)s->meta.group);
 }
 
+/* Warn now, because a later restore cannot know about this one. */
+static void
+warn_of_old_level(const struct state *s)
+{
+	if (s->fsm->rules.level >= FSM_LEVEL_TIMERS ||
+	    snaptool.advance != ADVANCE_BY_TIME ||
+	    strcmp(snaptool.command, "restore") != 0)
+		return;
+	fprintf(stderr,
+	    "raftsnap: group %u was saved below feature level %d, so its "
+	    "revisions get 16 digits: if you later restore a newer backup of "
+	    "the old cluster, use --advance, or lock tokens fall; see "
+	    "\"Revisions after a restore\" in raftkit-backup(7)\n",
+	    (unsigned)s->meta.group, FSM_LEVEL_TIMERS);
+}
+
 /* ---- the command ------------------------------------------------------- */
 
 struct restoring {
@@ -201,6 +217,7 @@ make_initial_state(struct state *s, uint32_t group, const struct mp_buf *config,
 		return -EOVERFLOW;
 	if (jump.is_ahead)
 		warn_of_early_clock(s);
+	warn_of_old_level(s);
 	error = cluster_id(
 	    s->sum.id, config, r->lost, r->fixed_id, s->meta.cluster);
 	if (error < 0)
