@@ -55,7 +55,7 @@ commit_error(struct request *r, const struct client_reply *reply)
 	/* The commit does not succeed if its transaction has ended. */
 	if (reply_map(reply, &m) == 0)
 		(void)mp_opt_bool(&m, "succeeded", &succeeded);
-	return succeeded ? KAFKA_NONE : KAFKA_INVALID_PRODUCER_EPOCH;
+	return succeeded ? KAFKA_NONE : transaction_ended_error(r->transaction);
 }
 
 static void

@@ -79,8 +79,10 @@ on_append(struct request *r, struct part *p, const struct client_reply *reply)
 		p->offset = (int64_t)offset;
 	else if (mp_span_eq(cause, "sequence"))
 		p->error = KAFKA_OUT_OF_ORDER_SEQUENCE;
-	else if (mp_span_eq(cause, "epoch") || mp_span_eq(cause, "ended"))
+	else if (mp_span_eq(cause, "epoch"))
 		p->error = KAFKA_INVALID_PRODUCER_EPOCH;
+	else if (mp_span_eq(cause, "ended"))
+		p->error = transaction_ended_error(r->transaction);
 	else if (mp_span_eq(cause, "transactions"))
 		p->error = KAFKA_NOT_ENOUGH_REPLICAS;
 	else

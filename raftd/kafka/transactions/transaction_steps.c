@@ -129,6 +129,13 @@ transaction_timeout_error(const struct transaction *t)
 			  : KAFKA_TRANSACTION_ABORTABLE;
 }
 
+enum kafka_error
+transaction_ended_error(const struct transaction *t)
+{
+	return t != NULL && t->is_implicit ? transaction_timeout_error(t)
+					   : KAFKA_INVALID_PRODUCER_EPOCH;
+}
+
 /* ---- the end of a transaction -------------------------------------------- */
 
 static void

@@ -71,6 +71,12 @@ enum kafka_error transaction_check_producer(
  * therefore gets the error of a fenced producer, as from Kafka.
  */
 enum kafka_error transaction_timeout_error(const struct transaction *);
+/*
+ * Return the error for a write whose transaction has ended after the write was
+ * checked.  The cause may be a timeout.  If the producer was replaced instead,
+ * it learns that when it aborts.
+ */
+enum kafka_error transaction_ended_error(const struct transaction *);
 
 /* Return the loaded record.  If no transaction is open, begin one in it. */
 struct transaction_record transaction_opened(const struct request *);

@@ -45,7 +45,7 @@ is "a transaction continues after the upgrade" "$(step after_upgrade)" ok
 
 pids=
 for name in late_write late_end many_targets epochs parallel zombie overflow \
-    timeout java_timeout reused_sequence; do
+    timeout java_timeout ended_after_check reused_sequence; do
 	step $name >"$T/$name" &
 	child $!
 	pids="$pids $!"
@@ -65,6 +65,7 @@ passed zombie "a fenced producer does not learn the new epoch"
 passed overflow "the end of the last epoch returns a new producer ID"
 passed timeout "a producer can abort after a timeout, and gets the new epoch"
 passed java_timeout "after a timeout, Java is treated as fenced"
+passed ended_after_check "a timeout during a write causes the same errors"
 
 is "the write of a client that gave up during a stall is dropped" \
     "$(step stalled_write)" ok

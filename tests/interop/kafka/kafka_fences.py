@@ -220,6 +220,21 @@ def timeout():
     wait_until(lambda: p.client.ask(22, 5, again)[1:], [0, p.id, p.epoch + 1])
 
 
+def ended_after_check():
+    """End the transaction only in the stream group.  A write then has the same
+    fate as one that is checked just before the timeout."""
+    p = Producer("v2_ended_after_check")
+    check(p.send(p.request("a")), 0)
+    call("stream.end", p.name, int(edit_record(p.name, list)[7]), {"commit": 0})
+    for software, error in (b"kgo", ABORTABLE), (b"apache-kafka-java", EPOCH):
+        introduce(p.client, software)
+        check([p.send(p.request("b", 1)), p.commit_offset(5, version=5)],
+              [error] * 2)
+    check([p.add(1), p.send(p.request("b", 1), 11)], [[0], EPOCH])
+    p.advance(False)
+    check([p.values(0), p.values(1), p.offset()], ["", "", [-1, 0]])
+
+
 # ---- upgrade ----------------------------------------------------------------
 
 def before_upgrade():
