@@ -369,7 +369,40 @@ note_group_limits(const struct load *l)
 	}
 }
 
-/* Check the size limits of all groups before the first change. */
+/* Return the size limit that show_target() gives a partition, or 0. */
+static uint64_t
+own_limit(const struct load_job *j, const struct load_part *p)
+{
+	const struct topic_settings *s = j->mode == LOAD_REPAIR
+					     ? &j->live.layout.settings
+					     : &j->saved.layout.settings;
+
+	if (j->saved.rev == 0)
+		return p->source->topic->retention.bytes;
+	return s->cleanup != CLEANUP_COMPACT ? s->retention_bytes : 0;
+}
+
+/* Only warn: a full partition exceeds its limit by up to a segment anyway. */
+static void
+warn_of_own_limit(const struct load_job *j)
+{
+	for (const struct load_part *p = j->part; p < j->part + j->parts; p++) {
+		const uint64_t limit = p->final_bytes > 0 ? own_limit(j, p) : 0;
+
+		if (limit == 0 || p->final_bytes <= limit)
+			continue;
+		fprintf(stderr,
+		    "raftsnap: the size limit of topic '%.*s' may delete its "
+		    "oldest records: partition %u needs %llu bytes, and the "
+		    "limit is %llu\n",
+		    (int)j->name.len, j->name.text, p->number,
+		    (unsigned long long)p->final_bytes,
+		    (unsigned long long)limit);
+		return;
+	}
+}
+
+/* Check the size limits of all groups and topics before the first change. */
 static int
 check_sizes(struct load *l)
 {
@@ -387,6 +420,9 @@ check_sizes(struct load *l)
 		if (j != NULL && status == TOOL_OK)
 			status = load_check_room(l, g);
 	}
+	for (const struct load_job *j = l->jobs; j != NULL && status == TOOL_OK;
+	     j = j->next)
+		warn_of_own_limit(j);
 	return status;
 }
 

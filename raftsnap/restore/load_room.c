@@ -16,7 +16,7 @@ count_missing_bytes(const struct load *l, const struct topic_group *g)
 	return bytes;
 }
 
-/* Add the size of all records of a group to *bytes. */
+/* Add the size of all records to *bytes, for a server that reports no sum. */
 static enum wire_status
 add_used_bytes(struct topic_cluster *c, struct topic_group *g, uint64_t *bytes)
 {
@@ -43,29 +43,24 @@ add_used_bytes(struct topic_cluster *c, struct topic_group *g, uint64_t *bytes)
 	return st;
 }
 
-/* Read the size limit.  The unusual prefix keeps the listing short. */
-static enum wire_status
-read_limit(struct topic_cluster *c, struct topic_group *g, uint64_t *limit)
-{
-	struct topic_page page;
-	const enum wire_status st =
-	    topic_list(c, g, mp_span("\xff", 1), mp_span(NULL, 0), &page);
-
-	*limit = page.retention_bytes;
-	return st;
-}
-
 int
 load_check_room(struct load *l, struct topic_group *g)
 {
 	struct topic_cluster *c = &l->cluster;
-	uint64_t limit, bytes;
-	enum wire_status st = read_limit(c, g, &limit);
+	struct topic_page page;
+	/* The unusual prefix keeps the listing short. */
+	enum wire_status st =
+	    topic_list(c, g, mp_span("\xff", 1), mp_span(NULL, 0), &page);
+	const uint64_t limit = page.retention_bytes;
+	uint64_t bytes;
 
 	if (st != WIRE_OK || limit == 0)
 		return load_status(l, st);
 	bytes = count_missing_bytes(l, g);
-	st = add_used_bytes(c, g, &bytes);
+	if (page.bytes != UINT64_MAX)
+		bytes += page.bytes;
+	else
+		st = add_used_bytes(c, g, &bytes);
 	if (st != WIRE_OK || bytes <= limit)
 		return load_status(l, st);
 	return load_status(l,

@@ -367,7 +367,7 @@ read_page(struct topic_cluster *c, struct topic_group *g, struct mp_span prefix,
 	struct mp_buf b;
 	struct mp_map m;
 
-	*p = (struct topic_page){.left = 0};
+	*p = (struct topic_page){.bytes = UINT64_MAX};
 	put_listing(&b, prefix, after, is_exact, false);
 	st = topic_call(c, g, "stream.topics", &b, CLIENT_READ, &m);
 	if (st == WIRE_USAGE) { /* an earlier release lacks the two options */
@@ -377,6 +377,7 @@ read_page(struct topic_cluster *c, struct topic_group *g, struct mp_span prefix,
 	if (st == WIRE_OK &&
 	    (mp_opt_u64(&m, "retention_ms", &p->retention_ms) < 0 ||
 		mp_opt_u64(&m, "retention_bytes", &p->retention_bytes) < 0 ||
+		mp_opt_u64(&m, "bytes", &p->bytes) < 0 ||
 		mp_get_bool(&m, "more", &p->has_more) < 0 ||
 		mp_get(&m, "topics", &p->at) < 0 ||
 		mp_read_array(&p->at, &p->left) < 0 ||

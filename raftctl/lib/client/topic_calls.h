@@ -71,6 +71,8 @@ struct topic_part {
 /* A page of the topics of a stream group, and the group's limits. */
 struct topic_page {
 	uint64_t retention_ms, retention_bytes;
+	uint64_t
+	    bytes; /* of the whole group; UINT64_MAX from an older server */
 	bool has_more;
 	uint32_t left;
 	struct mp_cur at;

@@ -676,9 +676,11 @@ stream_query_topics(
 
 	for (; end < f->topics && count < topics_limit(a); count++)
 		end = next_listed(f, a, end + 1);
-	mp_put_map(b, 5);
+	mp_put_map(b, 5 + (a->hidden != 0));
 	mp_put_kv_u64(b, "group", f->group);
 	mp_put_kv_bool(b, "more", end < f->topics);
+	if (a->hidden != 0)
+		mp_put_kv_u64(b, "bytes", f->bytes);
 	put_number(b, "retention_ms", f->retention.ms, f->retention.has_ms);
 	put_number(
 	    b, "retention_bytes", f->retention.bytes, f->retention.bytes != 0);

@@ -81,6 +81,9 @@ must_fail "the refused command has created nothing" 1 raftctl topic show small
 is "the other topic has its record" "$(listed old records)" 1
 limit $needed
 ok "load uses the last byte" load --topic small backup
+call logs stream.topics '["none", {"hidden": 1}]'
+is "the group reports its size, so that load need not list all topics" \
+    "$(jq '.. | .bytes? // empty' reply)" $needed
 raftctl topic rm small
 
 # The first window fits in addition to the new record, but not the rest.
@@ -119,6 +122,12 @@ load --topic bounded --as shorter limited >out 2>err
 is "load fails if the topic's own limit deletes records" \
     "$? $(jq -c '[.records, .ok]' out)" "1 [1,false]"
 like "it names that limit" "$(cat err)" "*lacks 1 of the 2 records*own limits*"
+like "it has warned before the load" "$(head -n 1 err)" \
+    "*limit of topic 'shorter' may delete*the limit is 80"
+raftctl topic set --keep-size 1M bounded
+raftsnap -t 30s save --streams roomy
+is "it does not warn if the records fit" \
+    "$(load --topic bounded --as whole roomy 2>&1 >out)" ""
 
 # ---- offsets in the topics of other groups ----------------------------------
 
