@@ -105,8 +105,9 @@
  *		group can give the ID of its topic (streamids.h).
  *
  *	14	A group that is created again continues above the revisions and
- *		lock tokens of its predecessor.
- *		The table of users can be larger (raftctl/lib/users).
+ *		lock tokens of its predecessor (restored_cluster.h).
+ *		A group can end in its own log
+ *		(raftd/host/dispatch/group_removal.h).
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
