@@ -11,6 +11,7 @@
 #include "raftd/server/children/start_groups.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/conf/certificates.h"
+#include "raftd/server/conf/conf_check.h"
 #include "raftd/server/conf/load.h"
 #include "raftd/server/conf/setup_hints.h"
 #include "raftd/server/host_env.h"
@@ -194,6 +195,26 @@ update_gateways(struct server *s)
 	}
 }
 
+/* Apply the certificates, and then the access rules. */
+static int
+reload_files(struct server *s, struct errtext *et)
+{
+	/* Change the certificates of all addresses, or of none. */
+	int ret = conf_check_tls_files(s->conf, et);
+
+	if (ret == 0)
+		ret = reload_tls(s, et);
+	if (ret == 0) {
+		reload_check_setup(s);
+		ret = reload_access_rules(s, et);
+		/* Gateways need the new certificates even after an error. */
+		update_gateways(s);
+	}
+	if (ret < 0)
+		conf_check_name_user(et);
+	return ret;
+}
+
 void
 reload_conf(struct server *s)
 {
@@ -215,14 +236,8 @@ reload_conf(struct server *s)
 	}
 	if (ret == 0) {
 		reload_set_limits(s);
-		ret = reload_tls(s, &et);
+		ret = reload_files(s, &et);
 	}
-	if (ret == 0)
-		reload_check_setup(s);
-	if (ret == 0)
-		ret = reload_access_rules(s, &et);
-	if (ret == 0)
-		update_gateways(s);
 	if (ret < 0)
 		log_event(HOST_ERROR, "event=reload.failed cause=%s",
 		    log_quote(quoted, sizeof(quoted), et.text));

@@ -29,8 +29,8 @@ check_tls_files(const struct tls_files *files, struct errtext *et)
 	return ret;
 }
 
-static int
-check_all_tls_files(const struct conf *c, struct errtext *et)
+int
+conf_check_tls_files(const struct conf *c, struct errtext *et)
 {
 	struct tls_files client, peer;
 	int ret;
@@ -51,8 +51,36 @@ check_access_rules(const struct conf *c, struct errtext *et)
 	return ret;
 }
 
+static bool
+has_same_tls_files(const struct conf_tls *a, const struct conf_tls *b)
+{
+	return strcmp(a->ca, b->ca) == 0 && strcmp(a->cert, b->cert) == 0 &&
+	       strcmp(a->key, b->key) == 0;
+}
+
+/*
+ * Do not check the files that the `running` server uses.  It reads them later,
+ * so that an error in them does not hold back the earlier parts of a reload.
+ */
 static int
-read_sources(struct conf *c, struct errtext *et)
+check_files(
+    const struct conf *c, const struct conf *running, struct errtext *et)
+{
+	int ret = 0;
+
+	if (running == NULL ||
+	    !has_same_tls_files(&c->client_tls, &running->client_tls) ||
+	    !has_same_tls_files(&c->peer_tls, &running->peer_tls))
+		ret = conf_check_tls_files(c, et);
+	if (ret == 0 && c->access[0] != '\0' &&
+	    (running == NULL || strcmp(c->access, running->access) != 0))
+		ret = check_access_rules(c, et);
+	return ret;
+}
+
+/* `running` is NULL at startup. */
+static int
+read_sources(struct conf *c, const struct conf *running, struct errtext *et)
 {
 	int ret;
 
@@ -66,9 +94,7 @@ read_sources(struct conf *c, struct errtext *et)
 	if (ret == 0)
 		ret = conf_check_members(c, et);
 	if (ret == 0)
-		ret = check_all_tls_files(c, et);
-	if (ret == 0 && c->access[0] != '\0')
-		ret = check_access_rules(c, et);
+		ret = check_files(c, running, et);
 	if (ret < 0)
 		conf_check_name_user(et);
 	return ret;
@@ -108,7 +134,7 @@ conf_load(struct conf *c, int argc, char **argv)
 		return EXIT_OK;
 	}
 	c->check |= c->print;
-	if (read_sources(c, &et) < 0) {
+	if (read_sources(c, NULL, &et) < 0) {
 		(void)fprintf(stderr, "raftd: %s\n", et.text);
 		return EXIT_CONFIG;
 	}
@@ -202,7 +228,7 @@ conf_reload(struct conf *running, int argc, char **argv, char *restart_for,
 	conf_init(&c);
 	ret = conf_parse_options(&c, argc, argv, et);
 	if (ret == 0)
-		ret = read_sources(&c, et);
+		ret = read_sources(&c, running, et);
 	if (ret < 0)
 		return ret;
 	restart_for[0] = '\0';

@@ -11,7 +11,8 @@ fi
 export RAFT_TLS_AGENT=no RAFT_TIMEOUT=30s
 cd "$T" || exit 71
 
-lab -n 2 --tls -- --gateway 127.0.0.1:0 --kafka 127.0.0.1:0
+echo '* admin' >access
+lab -n 2 --tls -- --gateway 127.0.0.1:0 --kafka 127.0.0.1:0 --access "$T/access"
 ok "a group is added" raftctl group add orders
 ok "the group accepts writes" raftctl -g orders put k v
 tls=$RAFT_LAB/tls one=$(client_of 1)
@@ -31,6 +32,8 @@ cp clients.pem clients.key
 # ---- a revoked client -------------------------------------------------------
 
 ok "the gateway is ready" wait_for 30 curl_gateway 1 /version -sf
+# A mistake in the access file must not hold back the list.
+echo 'bob read' >>access
 CA=$tls/1/client-ca.pem "$python" "$top/tests/cli/security/revoked_client.py" \
     "$tls/thief/client.pem" "cat thief.list >>\"\$CA\" && kill -s HUP $(pid_of 1)" \
     "client=$one" "group=$one" "relay=$one" "gateway=$(gateway_of 1)" \
@@ -39,6 +42,8 @@ for kind in client group relay gateway kafka; do
 	is "$kind: a reload locks out the revoked certificate, and no other" \
 	    "$(grep "^$kind " results)" "$kind closed served refused"
 done
+ok "the log reports the mistake in the access file" \
+    wait_for 30 grep -q 'event=reload.failed.*bob' "$RAFT_LAB/1.log"
 
 # ---- a revoked server -------------------------------------------------------
 
