@@ -40,9 +40,10 @@ repair_roll_done(struct host *h, const struct job *j)
 	if (j->error == -ENOENT)
 		host_fail(h, 74, "the data directory was deleted");
 	if (j->error < 0) {
-		/* There is probably no space.  The next scrub finds the damage
-		 * again and restarts the repair. */
+		/* There is probably no space.  The damage remains. */
 		h->records.damage.segment = 0;
+		h->records.damage.planned_from = h->records.damage.from + 1;
+		m->next_ns = h->now.mono_ns + RETRY_NS;
 		return;
 	}
 	h->records.damage.segment = j->last - 1;
@@ -79,7 +80,7 @@ can_cut_damage(const struct host *h)
 	return m->rolled && !h->snap->running && h->applied >= m->snapshot_min;
 }
 
-/* Return true if the damage that was found at startup can be repaired now. */
+/* Return true if a repair that had to wait can begin now. */
 static bool
 can_repair_planned(const struct host *h)
 {
@@ -178,7 +179,7 @@ repair_search_done(struct host *h, const struct job *j)
 	}
 	if (j->last != 0)
 		drop_deleted_snapshots(h);
-	if (j->from == 0 || d->segment != 0)
+	if (j->from == 0 || d->segment != 0 || d->planned_from != 0)
 		return;
 	m->problems++;
 	host_log(h, HOST_ERROR,

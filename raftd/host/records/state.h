@@ -39,8 +39,8 @@ struct damage {
 	bool rolling;	  /* a job is starting a new segment */
 	/* the damaged segments contain the entries after this index */
 	uint64_t from;
-	/* If damage was found in the log at startup: index of the first entry
-	 * of the log.  Otherwise 0. */
+	/* If damage in the log was found at startup, or its repair could not
+	 * begin: index of the first entry of the log.  Otherwise 0. */
 	uint64_t planned_from;
 	/* The archive has damaged records that still need to be fetched from
 	 * another member. */

@@ -851,6 +851,29 @@ START_TEST(test_delayed_repair_does_not_spin)
 }
 END_TEST
 
+/* The damage must not be forgotten until the next scrub. */
+START_TEST(test_repair_waits_for_space)
+{
+	struct scrub_result rot = {.log_damaged = true,
+	    .problem = {.file = "wal/1", .problem = "damaged"}};
+	struct job *j;
+
+	host_scrubbed(server.host, &rot);
+	j = STAILQ_FIRST(&server.jobs);
+	ck_assert_int_eq(j->kind, JOB_ROLL);
+	STAILQ_REMOVE_HEAD(&server.jobs, link);
+	j->error = -ENOSPC;
+	host_stored(server.host, j);
+	ck_assert_uint_gt(turn_without_disk(), server.now_ns);
+	ck_assert_str_eq(pressure_disk_state(server.host), "damaged");
+	server.now_ns += UINT64_C(5000000000);
+	for (int i = 0; i < 10; i++)
+		turn(&server);
+	ck_assert_uint_gt(wal_first_segment(host_wal(server.host)), 1);
+	ck_assert_str_eq(pressure_disk_state(server.host), "ok");
+}
+END_TEST
+
 START_TEST(test_start_continues_a_repair)
 {
 	repair_plan(server.host);
@@ -2860,6 +2883,7 @@ main(void)
 	tcase_add_test(t, test_disabled_snapshots_never_start);
 	tcase_add_test(t, test_write_waits_while_a_snapshot_needs_the_space);
 	tcase_add_test(t, test_delayed_repair_does_not_spin);
+	tcase_add_test(t, test_repair_waits_for_space);
 	tcase_add_test(t, test_start_continues_a_repair);
 	tcase_add_test(t, test_quarantine_of_an_old_directory_continues);
 	tcase_add_test(t, test_doubt_ends_after_the_hello_of_a_majority);
