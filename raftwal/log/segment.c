@@ -136,7 +136,8 @@ prepare_open(struct wal *w)
 
 /*
  * Complete a segment that is filled with zeroes: write its header, sync it,
- * rename it, and sync the directory.
+ * rename it, and sync the directory.  Return 1 if the file was deleted from
+ * outside, so that the next step creates another one.
  */
 static int
 prepare_finish(struct wal *w)
@@ -156,7 +157,7 @@ prepare_finish(struct wal *w)
 	error = ops->rename(w->disk.ctx, PREPARE_PATH, path);
 	if (error == 0)
 		error = ops->sync_dir(w->disk.ctx, "wal");
-	return error;
+	return error == -ENOENT ? 1 : error;
 }
 
 /*

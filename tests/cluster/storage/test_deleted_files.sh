@@ -35,11 +35,6 @@ has_snapshot() { ls "$dir"/snap/*.snap; }
 ok "the server takes another snapshot" wait_for 30 has_snapshot
 ok "no key is lost with the snapshots" survives b
 
-# The server would exit if the directory vanished while it prepares a segment.
-has_next_segment() {
-	[ "$(printf '%s\n' "$dir"/wal/*.wal | tail -n 1)" != "$(current_segment)" ]
-}
-ok "the server has prepared its next segment" wait_for 30 has_next_segment
 mv "$dir/wal" "$dir/snap" "$T"
 ok "the server repairs the loss of its log and its snapshots" \
     wait_for 30 said event=mended 2

@@ -450,6 +450,19 @@ START_TEST(test_failed_sync_of_the_next_segment_is_permanent)
 }
 END_TEST
 
+START_TEST(test_deleted_next_segment_is_prepared_again)
+{
+	int more, steps = 0;
+
+	ck_assert_int_eq(wal_prepare(wal), 1);
+	ck_assert_int_eq(disk.ops->unlink(disk.ctx, "wal/prepare.tmp"), 0);
+	while ((more = wal_prepare(wal)) == 1)
+		ck_assert_int_lt(++steps, 1000);
+	ck_assert_int_eq(more, 0);
+	ck_assert_ptr_nonnull(mem_find(mem, "wal/0000000000000002.wal"));
+}
+END_TEST
+
 /* Writes continue when there is space again. */
 START_TEST(test_full_disk_is_not_a_permanent_error)
 {
@@ -947,6 +960,7 @@ main(void)
 	tcase_add_test(t, test_damage_record_survives_truncation);
 	tcase_add_test(t, test_failed_sync_is_permanent);
 	tcase_add_test(t, test_failed_sync_of_the_next_segment_is_permanent);
+	tcase_add_test(t, test_deleted_next_segment_is_prepared_again);
 	tcase_add_test(t, test_failed_write_is_permanent);
 	tcase_add_test(t, test_full_disk_is_not_a_permanent_error);
 	tcase_add_loop_test(
