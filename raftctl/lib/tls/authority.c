@@ -167,6 +167,18 @@ is_from_issuer(const struct revocations *r, X509_CRL *list, X509 *x)
 	return !names_other_key(list, x);
 }
 
+/*
+ * Return true if the list's entry for `x` counts.  A list with another name has
+ * such an entry only if the entry names the issuer of `x` (RFC 5280, 5.3.3).
+ */
+static bool
+does_entry_count(const struct revocations *r, X509_CRL *list, X509 *x)
+{
+	return X509_NAME_cmp(
+		   X509_CRL_get_issuer(list), X509_get_issuer_name(x)) != 0 ||
+	       is_from_issuer(r, list, x);
+}
+
 /* Return the reason code of the entry for `x`, or CRL_REASON_NONE. */
 static long
 find_reason(X509_CRL *list, X509 *x)
@@ -242,7 +254,7 @@ is_listed(const struct revocations *r, X509 *x)
 
 		if (reason != CRL_REASON_NONE &&
 		    reason != CRL_REASON_REMOVE_FROM_CRL &&
-		    is_from_issuer(r, list, x) &&
+		    does_entry_count(r, list, x) &&
 		    (reason != CRL_REASON_CERTIFICATE_HOLD ||
 			!has_hold_ended(r, list, x)))
 			return true;

@@ -589,6 +589,40 @@ START_TEST(test_any_revoked_certificate_of_a_ca_counts)
 }
 END_TEST
 
+/* RFC 5280, 5.3.3: an entry of an indirect list names the issuer. */
+START_TEST(test_indirect_list_applies_to_the_named_ca)
+{
+	const unsigned peers = ALL_LEVELS << ROOT_PEER;
+	ASN1_TIME *t = X509_gmtime_adj(NULL, -HOUR);
+	GENERAL_NAMES *names = GENERAL_NAMES_new();
+	GENERAL_NAME *name = GENERAL_NAME_new();
+	FILE *f = begin_file("ca", ALL_LEVELS);
+	X509_CRL *l = X509_CRL_new();
+
+	X509_CRL_set_version(l, X509_CRL_VERSION_2);
+	X509_CRL_set_issuer_name(
+	    l, X509_get_subject_name(holders[ROOT].certificate));
+	X509_CRL_set1_lastUpdate(l, t);
+	extend_list(
+	    l, ROOT, "issuingDistributionPoint", "critical,indirectCRL:TRUE");
+	add_entry(l, ISSUING_PEER, REVOKES, t);
+	GENERAL_NAME_set0_value(name, GEN_DIRNAME,
+	    X509_NAME_dup(X509_get_subject_name(holders[ISSUING].certificate)));
+	ck_assert(sk_GENERAL_NAME_push(names, name));
+	ck_assert(X509_REVOKED_add1_ext_i2d(
+	    sk_X509_REVOKED_value(X509_CRL_get_REVOKED(l), 0),
+	    NID_certificate_issuer, names, 1, 0));
+	ck_assert(X509_CRL_sign(l, holders[ROOT].key, EVP_sha256()));
+	ck_assert(PEM_write_X509_CRL(f, l));
+	end_file(f);
+	GENERAL_NAMES_free(names);
+	X509_CRL_free(l);
+	ASN1_TIME_free(t);
+	ck_assert_uint_eq(
+	    ask_us(ALL_LEVELS, peers), BIT(ROOT_PEER) | BIT(MIDDLE_PEER));
+}
+END_TEST
+
 START_TEST(test_reload_during_a_handshake)
 {
 	struct link l;
@@ -637,6 +671,7 @@ suite(void)
 	tcase_add_loop_test(t, test_list_of_a_namesake_does_not_apply, 0, 3);
 	tcase_add_loop_test(
 	    t, test_any_revoked_certificate_of_a_ca_counts, 0, 2);
+	tcase_add_test(t, test_indirect_list_applies_to_the_named_ca);
 	tcase_add_loop_test(t, test_reload_during_a_handshake, 0, 2);
 	tcase_add_loop_test(t, test_ca_is_revoked_and_removed_at_once, 0, 3);
 	suite_add_tcase(s, t);
