@@ -199,9 +199,13 @@ update_gateways(struct server *s)
 static int
 reload_files(struct server *s, struct errtext *et)
 {
-	/* Change the certificates of all addresses, or of none. */
-	int ret = conf_check_tls_files(s->conf, et);
+	struct tls_files client, peer;
+	int ret;
 
+	/* Change all certificates or none.  reload_tls() begins with those for
+	 * clients, so their lists, which can be long, are read only once. */
+	conf_tls(s->conf, &client, &peer);
+	ret = conf_check_tls_files(&peer, et);
 	if (ret == 0)
 		ret = reload_tls(s, et);
 	if (ret == 0) {

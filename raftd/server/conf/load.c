@@ -19,8 +19,8 @@
 #include "raftd/server/conf/dependent_limits.h"
 #include "raftd/server/conf/parse_values.h"
 
-static int
-check_tls_files(const struct tls_files *files, struct errtext *et)
+int
+conf_check_tls_files(const struct tls_files *files, struct errtext *et)
 {
 	struct tls *tls = NULL;
 	int ret = files->authority != NULL ? tls_new(files, &tls, et) : 0;
@@ -29,15 +29,15 @@ check_tls_files(const struct tls_files *files, struct errtext *et)
 	return ret;
 }
 
-int
-conf_check_tls_files(const struct conf *c, struct errtext *et)
+static int
+check_all_tls_files(const struct conf *c, struct errtext *et)
 {
 	struct tls_files client, peer;
 	int ret;
 
 	conf_tls(c, &client, &peer);
-	ret = check_tls_files(&client, et);
-	return ret == 0 ? check_tls_files(&peer, et) : ret;
+	ret = conf_check_tls_files(&client, et);
+	return ret == 0 ? conf_check_tls_files(&peer, et) : ret;
 }
 
 static int
@@ -71,7 +71,7 @@ check_files(
 	if (running == NULL ||
 	    !has_same_tls_files(&c->client_tls, &running->client_tls) ||
 	    !has_same_tls_files(&c->peer_tls, &running->peer_tls))
-		ret = conf_check_tls_files(c, et);
+		ret = check_all_tls_files(c, et);
 	if (ret == 0 && c->access[0] != '\0' &&
 	    (running == NULL || strcmp(c->access, running->access) != 0))
 		ret = check_access_rules(c, et);
