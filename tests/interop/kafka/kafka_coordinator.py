@@ -396,7 +396,9 @@ def ending():
     expect(p.as_producer("AddPartitionsToTxn", topics=p.topic(numbers=[1])),
            topics=p.topic(parts=[{"error": 0}]))
     expect(p.describe(), start=began * 1000, topics=p.topic(numbers=[0]))
-    # Group 99 cannot be asked for its partitions, and its note stays.
+    # Group 99 cannot be asked for its partitions, and its note stays.  Without
+    # a record of the group, the next poll would delete the note.
+    as_server("put", "raftkit/groups/99", "far 1 7=unix:/nowhere")
     as_server("put", "raftkit/topics/far", "0 0 3=99")
     edit_record(p.name, lambda f: f[:8] + ["99"] + f[8:])
     near = p.topic(numbers=[0])
