@@ -531,10 +531,13 @@ prepare_directory(struct conf *c, const struct setup *s)
 	} else {
 		/* If the file `identity` contains no cluster ID, this replica
 		 * has not been added to the group yet.  Delete its files and
-		 * create the replica again. */
+		 * create the replica again.  It was joining, perhaps after a
+		 * loss of data, so it must not bootstrap now. */
 		if (ret == 0 || is_partly_deleted(c->dir, &disk))
 			delete_files(c, GROUP_PROCESS_LEFT);
-		status = begin_replica(c, s, &disk);
+		status = ret == 0 && s->join[0] == '\0'
+			     ? EXIT_OK
+			     : begin_replica(c, s, &disk);
 	}
 	disk_real_close(&disk);
 	return status;

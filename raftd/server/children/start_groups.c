@@ -56,6 +56,8 @@ struct local_group {
 	bool lost;    /* the files are missing: wait for a member to connect */
 	bool is_gone; /* removed, although this server's registry may lag */
 	bool known;   /* the record of the group was read */
+	/* The replica has had files, so it must not bootstrap again. */
+	bool has_begun;
 	struct restart_delay delay;
 	uint64_t retry_ns;
 };
@@ -430,6 +432,33 @@ has_lost_files(const struct groups *gs, const struct registry_group *g)
 	       (age_ms > LOST_MS || gs->opt.has_joined);
 }
 
+static void
+wait_for_member(struct local_group *p)
+{
+	log_event(HOST_ERROR,
+	    "event=group.lost group=%u name=%s text=\"the files of this group "
+	    "are missing: waiting until another member connects\"",
+	    p->record.id, p->record.name);
+	p->lost = p->has_begun = true;
+	p->wanted = false;
+}
+
+/*
+ * Notice files that were lost while this server ran.  The next process would
+ * bootstrap the replica again, which could then vote although it has lost data.
+ */
+static void
+check_files(const struct groups *gs, struct local_group *p, uint64_t now_ns)
+{
+	if (!p->has_begun)
+		p->has_begun = has_file(gs, p->record.id, "identity");
+	else if (p->pid == 0 && !p->lost && !is_removed(p) &&
+		 (!p->wanted || now_ns >= p->retry_ns) &&
+		 should_begin(gs, &p->record) &&
+		 !has_file(gs, p->record.id, "identity"))
+		wait_for_member(p);
+}
+
 /*
  * Handle a record that was read from the registry.  This is also called for
  * records that have not changed.
@@ -469,12 +498,7 @@ handle_record_cb(const struct registry_group *g, void *ctx)
 	p->wanted = here || should_begin(gs, g);
 	p->lost = !here && p->wanted && has_lost_files(gs, g);
 	if (p->lost) {
-		log_event(HOST_ERROR,
-		    "event=group.lost group=%u name=%s text=\"the files of "
-		    "this group are missing: waiting until another member "
-		    "connects\"",
-		    g->id, g->name);
-		p->wanted = false;
+		wait_for_member(p);
 		return;
 	}
 	/* Tell the process of a removed group to delete its files.  If some
@@ -917,6 +941,7 @@ groups_tick(struct groups *gs, struct host_time t)
 	}
 	for (unsigned i = 0; i < gs->count; i++) {
 		p = gs->group[i];
+		check_files(gs, p, t.mono_ns);
 		if (is_unused(p)) {
 			remove_group(gs, p);
 			i--;
