@@ -17,6 +17,9 @@ forget_log() { # ID
 is_trusted() { # ID
 	[ "$(status_of "$1" .quarantined)" = false ] && log_has "$1" event=trusted
 }
+is_unavailable() { # STATUS
+	[ "$1" = 3 ] || [ "$1" = 69 ] || [ "$1" = 75 ]
+}
 
 # A long election timeout keeps the leader in place if a disk stalls.
 lab -n 3 -- --election 2s
@@ -49,8 +52,9 @@ like "the log message suggests replacing the quarantined server" \
     '*remove it and add it with a new ID*'
 is "status reports that the server is quarantined" \
     "$(status_of "$old" .quarantined)" true
-must_fail "a put exits with 3 if it needs a quarantined server" 3 \
-    raftctl -t 2s put alone x
+# The status is 3 until the leader steps down, and then 69 or 75.
+raftctl -t 2s put alone x 2>"$T/err"
+ok "a put fails if it needs a quarantined server" is_unavailable $?
 is "the server remains quarantined without a majority" \
     "$(status_of "$old" .quarantined)" true
 ok "a quarantined server does not become leader" \

@@ -214,9 +214,9 @@ is_next() { # PHASE
 said() { # PHASE:STEP
 	phases "$T/joint" | grep -q "$1"
 }
+# Server 5 steps down while the new servers are paused.  Status needs no leader.
 is_joint() {
-	raftctl -t 5s -s "unix:$T/j/5.sock" members -j |
-	    jq -e -s 'any(.[]; .joint)'
+	raftctl -t 5s -s "unix:$T/j/5.sock" status -j | jq -e .config.joint
 }
 id=9
 i=0
