@@ -31,6 +31,7 @@
 #define BEYOND_EVERY 10 /* one of this many seeds uses PROFILE_BEYOND */
 /* With this many hours, the profile "admin" must reach each of its marks. */
 #define ALL_STEPS_HOURS 8
+#define ALL_STEPS_HOURS_MAX 48 /* it continues this long to reach them */
 
 struct worker {
 	pid_t pid; /* 0: not running */
@@ -353,22 +354,32 @@ is_complete(const struct run_plan *plan, const struct totals *t)
 	       t->failures >= plan->keep_going;
 }
 
-/* Return false if a long run has never taken some step of the administrator. */
-static bool
-has_all_steps(const struct run_plan *plan, const struct totals *t)
+/*
+ * Return a step of the administrator that a long run has never taken, or
+ * MARK_COUNT.
+ */
+static enum mark
+find_missing_step(const struct run_plan *plan, const struct totals *t)
 {
-	bool has_all = true;
-
 	if (plan->options.profile != PROFILE_ADMIN ||
 	    plan->options.set_count > 0 || plan->hours < ALL_STEPS_HOURS ||
 	    t->failures > 0)
-		return true;
+		return MARK_COUNT;
 	for (enum mark m = MARK_ADMIN_HEALTHY; m <= MARK_ADMIN_CRASHED; m++)
-		if (mark_count(m) == 0) {
-			printf("FAILED: mark %s is zero\n", mark_name(m));
-			has_all = false;
-		}
-	return has_all;
+		if (mark_count(m) == 0)
+			return m;
+	return MARK_COUNT;
+}
+
+/* Some steps happen only once in five hours, so a run can miss them. */
+static bool
+needs_overtime(const struct run_plan *plan, const struct totals *t)
+{
+	struct run_plan longer = *plan;
+
+	longer.hours = ALL_STEPS_HOURS_MAX;
+	return find_missing_step(plan, t) != MARK_COUNT &&
+	       !is_complete(&longer, t);
 }
 
 int
@@ -377,6 +388,7 @@ run_many(const struct run_plan *plan)
 	struct swarm_options *o = malloc(sizeof(*o));
 	struct worker w = {.runs = 0};
 	struct totals t = {0};
+	enum mark missing;
 
 	if (o == NULL)
 		err(71, "malloc");
@@ -384,7 +396,7 @@ run_many(const struct run_plan *plan)
 	(void)signal(SIGPIPE, SIG_IGN);
 	marks_reset();
 	*o = plan->options;
-	for (; !is_complete(plan, &t); o->seed++) {
+	for (; !is_complete(plan, &t) || needs_overtime(plan, &t); o->seed++) {
 		struct run_result r;
 
 		if (plan->mixed)
@@ -407,5 +419,8 @@ run_many(const struct run_plan *plan)
 	(void)worker_end(&w);
 	print_totals(&t, plan);
 	free(o);
-	return t.failures == 0 && has_all_steps(plan, &t) ? 0 : 1;
+	missing = find_missing_step(plan, &t);
+	if (missing != MARK_COUNT)
+		printf("FAILED: mark %s is zero\n", mark_name(missing));
+	return t.failures == 0 && missing == MARK_COUNT ? 0 : 1;
 }
