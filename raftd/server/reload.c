@@ -26,7 +26,8 @@
 /*
  * Descriptors that are reserved for the log, other servers, the resolver and
  * the process itself.  This reserve also covers the extra connections of
- * administrators, and connections that are about to be closed.
+ * administrators, connections that are about to be closed, and
+ * HELD_CLIENTS_MIN.
  */
 #define SERVER_RESERVED_FDS 160
 
@@ -35,7 +36,7 @@ reload_set_limits(struct server *s)
 {
 	const struct conf *c = s->conf;
 	uint64_t fds = net_raise_descriptor_limit(),
-		 clients = c->connections_max;
+		 clients = c->connections_max, spare = 0;
 	uint64_t each = s->client_tls != NULL && s->group_process == NULL
 			    ? TLS_DESCRIPTORS
 			    : 1;
@@ -69,7 +70,11 @@ reload_set_limits(struct server *s)
 		    "clients; if you need more, raise LimitNOFILE or ulimit "
 		    "-n\"",
 		    (unsigned long long)clients, (unsigned long long)fds);
+	} else {
+		spare = fds - clients * each - SERVER_RESERVED_FDS;
 	}
+	if (s->groups != NULL)
+		groups_set_spare_fds(s->groups, spare);
 	opt.connections_max = (uint32_t)clients;
 	opt.admins_max = ADMIN_CONNECTIONS;
 	service_set_options(s->service, &opt);

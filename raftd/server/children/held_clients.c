@@ -14,13 +14,13 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftd/core/raft.h"
 
-#define RETRY_NS 10000000ull /* after a failed read, or a full channel */
+#define RETRY_NS 10000000ull /* after a failed read, or a failed release */
 
 struct held {
 	TAILQ_ENTRY(held) link;
 	uint32_t group;
-	uint64_t
-	    read; /* number of the first read that began after it arrived */
+	/* number of the first read that began after it arrived */
+	uint64_t read;
 	struct fdpass_message message;
 };
 
@@ -28,11 +28,13 @@ struct held_clients {
 	struct host *host;
 	struct held_calls calls;
 	TAILQ_HEAD(held_queue, held) queue;
-	unsigned count;
+	unsigned count, count_max;
 	uint64_t begun, done; /* numbers of the last read, and last good read */
 	bool is_asking;	      /* the host has an open request */
-	struct mp_buf
-	    after; /* key before the next page; empty: the first page */
+	/* key before the next page; empty: the first page */
+	struct mp_buf after;
+	uint64_t known_rev;
+	bool has_failed; /* the last read */
 	uint64_t retry_ns;
 	uint64_t wait_ns;
 	uint64_t silent_ns; /* since when group 1 has not answered, or 0 */
@@ -55,6 +57,22 @@ is_read_needed(const struct held_clients *hc)
 	       TAILQ_LAST(&hc->queue, held_queue)->read > hc->done;
 }
 
+/*
+ * Write the params of `list`.  Omit the filter after a failure, because the
+ * first release does not know it, and a huge registry exceeds its limit.
+ */
+static void
+put_params(const struct held_clients *hc, struct mp_buf *b)
+{
+	mp_put_array(b, 2);
+	mp_put_str(b, REGISTRY_PREFIX);
+	mp_put_map(b, (uint32_t)!hc->has_failed + (hc->after.len > 0));
+	if (!hc->has_failed)
+		mp_put_kv_u64(b, "min_mod_rev", hc->known_rev + 1);
+	if (hc->after.len > 0)
+		mp_put_kv_bin(b, "after", hc->after.data, hc->after.len);
+}
+
 /* Request the next page if a client needs it.  Return true if it did so. */
 static bool
 request_page(struct held_clients *hc, uint64_t now_ns)
@@ -68,7 +86,7 @@ request_page(struct held_clients *hc, uint64_t now_ns)
 	hc->begun += hc->after.len == 0;
 	mp_buf_init(&b);
 	frame_put_request(&b, 1, "list");
-	registry_put_list(&b, mp_span(hc->after.data, hc->after.len));
+	put_params(hc, &b);
 	hc->is_asking = !b.failed && frame_parse(b.data, b.len, &f) == 0;
 	if (hc->is_asking)
 		host_client_request(
@@ -89,6 +107,7 @@ held_handle_reply(struct held_clients *hc, const struct host_reply *reply)
 	    registry_page(mp_span(reply->value.p, reply->value.len), &page) <
 		0) {
 		hc->retry_ns = boot_ns() + RETRY_NS;
+		hc->has_failed = true;
 		return;
 	}
 	while (registry_next(&page, &g) > 0)
@@ -100,6 +119,21 @@ held_handle_reply(struct held_clients *hc, const struct host_reply *reply)
 	}
 	hc->done = hc->begun;
 	hc->silent_ns = 0;
+	hc->has_failed = false;
+}
+
+void
+held_set_known_rev(struct held_clients *hc, uint64_t rev)
+{
+	hc->known_rev = rev;
+}
+
+void
+held_set_limit(struct held_clients *hc, uint64_t spare_fds)
+{
+	hc->count_max = spare_fds < HELD_CLIENTS_MAX - HELD_CLIENTS_MIN
+			    ? HELD_CLIENTS_MIN + (unsigned)spare_fds
+			    : HELD_CLIENTS_MAX;
 }
 
 int
@@ -109,7 +143,7 @@ held_add(struct held_clients *hc, uint32_t group, enum fdpass_kind kind, int fd,
 	struct held *c;
 	uint8_t *copy;
 
-	if (hc->count == HELD_CLIENTS_MAX)
+	if (hc->count >= hc->count_max)
 		return -EBUSY;
 	c = malloc(sizeof(*c));
 	copy = malloc(len + 1);
@@ -182,6 +216,7 @@ held_new(
 		return NULL;
 	hc->host = host;
 	hc->calls = *calls;
+	hc->count_max = HELD_CLIENTS_MIN;
 	hc->wait_ns = 2 * election_ns > HELD_WAIT_MIN_NS ? 2 * election_ns
 							 : HELD_WAIT_MIN_NS;
 	TAILQ_INIT(&hc->queue);

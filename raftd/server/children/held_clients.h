@@ -5,7 +5,7 @@
  * This server's copy of the registry can be old, above all after a restart or a
  * pause.  It may then still run a group that was removed without a majority,
  * and so without an entry in its own log.  All clients that wait at the same
- * time share one linearizable read.
+ * time share one linearizable read, which returns only the newer records.
  *
  * The other groups must also work without group 1.  If it has had no leader, or
  * has not answered, for two election timeouts, no client waits any more.
@@ -19,9 +19,12 @@
 #include "raftd/host/host.h"
 #include "raftd/server/os/fdpass.h"
 
-#define HELD_CLIENT_ID \
-	UINT64_MAX	      /* sender of the reads; no connection has it */
-#define HELD_CLIENTS_MAX 4096 /* further clients are refused as busy */
+/* sender of the reads; no connection has this ID */
+#define HELD_CLIENT_ID UINT64_MAX
+/* Range of the limit of held clients.  The lowest fits into the descriptors
+ * that the server reserves for itself. */
+#define HELD_CLIENTS_MIN 32
+#define HELD_CLIENTS_MAX 4096
 /* shortest patience with group 1: a restarted server needs time to connect */
 #define HELD_WAIT_MIN_NS 1000000000ull
 
@@ -41,6 +44,10 @@ struct held_clients *held_new(
     struct host *, uint64_t election_ns, const struct held_calls *);
 /* Close the remaining connections.  The argument can be NULL. */
 void held_free(struct held_clients *);
+/* Limit the clients by the number of descriptors that nothing else needs. */
+void held_set_limit(struct held_clients *, uint64_t spare_fds);
+/* Note that the owner knows all records up to this revision. */
+void held_set_known_rev(struct held_clients *, uint64_t rev);
 /* Hold copies of a client's descriptor and data.  Return 0 or -errno. */
 int held_add(struct held_clients *, uint32_t group, enum fdpass_kind, int fd,
     const void *, size_t len);

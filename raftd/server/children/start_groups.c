@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <event2/event.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,6 +57,7 @@ struct local_group {
 	bool lost;    /* the files are missing: wait for a member to connect */
 	bool is_gone; /* removed, although this server's registry may lag */
 	bool known;   /* the record of the group was read */
+	bool is_full; /* the channel had no room for a client */
 	struct restart_delay delay;
 	uint64_t retry_ns;
 };
@@ -488,6 +490,7 @@ static void
 read_registry(struct groups *gs)
 {
 	local_registry_visit(gs->host, handle_record_cb, gs);
+	held_set_known_rev(gs->held, host_rev(gs->host));
 }
 
 /*
@@ -559,25 +562,44 @@ note_removal_cb(void *ctx, const struct registry_group *g)
 	p->is_gone = group_process_is_same_group(path, g);
 }
 
+/*
+ * Return false while a process does not take its clients.  They must be refused
+ * then, or they would use up the places of the held clients of all groups.
+ */
+static bool
+has_room(const struct local_group *p)
+{
+	struct pollfd channel = {.fd = p->channel, .events = POLLOUT};
+
+	return !p->is_full || poll(&channel, 1, 0) > 0;
+}
+
 /* Pass a held client to its group, or let this process look at it again. */
 static bool
 release_client_cb(void *ctx, uint32_t group, struct fdpass_message *m)
 {
 	struct groups *gs = ctx;
-	const struct local_group *p = find_group(gs, group);
+	struct local_group *p = find_group(gs, group);
 	int error;
 
-	if (p == NULL || is_removed(p) || p->pid == 0) {
+	if (p == NULL || is_removed(p) || p->pid == 0 || !has_room(p)) {
 		gs->opt.take_back(gs->opt.ctx, m);
 		return true;
 	}
 	error = fdpass_send(p->channel, m->kind, m->fd, m->data, m->len);
+	p->is_full = error == -EAGAIN;
 	/* After EPIPE, the exit of the process is about to be noticed. */
 	if (error == -EAGAIN || error == -EPIPE)
 		return false;
 	(void)close(m->fd);
 	free(m->data);
 	return true;
+}
+
+void
+groups_set_spare_fds(struct groups *gs, uint64_t count)
+{
+	held_set_limit(gs->held, count);
 }
 
 void
@@ -626,7 +648,8 @@ pass_client(void *ctx, const char *group, const char *who, int fd,
 		why->reason = WIRE_REASON_NOT_RUNNING;
 		return -ECONNREFUSED;
 	}
-	if (hold_client(gs, p->record.id, who, fd, data, len) == 0)
+	if (has_room(p) &&
+	    hold_client(gs, p->record.id, who, fd, data, len) == 0)
 		return 1;
 	(void)set_refusal(
 	    why, WIRE_BUSY, group, "accepts no connections at the moment");
@@ -648,8 +671,9 @@ pass_client_socket(void *ctx, const char *group, int fd)
 	struct groups *gs = ctx;
 	const struct local_group *p = find_running(gs, group);
 
-	return p != NULL && held_add(gs->held, p->record.id, FDPASS_TLS_CLIENT,
-				fd, "", 0) == 0;
+	return p != NULL && has_room(p) &&
+	       held_add(gs->held, p->record.id, FDPASS_TLS_CLIENT, fd, "", 0) ==
+		   0;
 }
 
 static void

@@ -60,8 +60,8 @@ struct groups_options {
 	bool has_moved;
 	bool has_joined; /* the server was started with --join */
 	uint64_t election_ns;
-	/* Serve a held client whose group is gone.  Take ownership of the
-	 * descriptor and the data. */
+	/* Serve a held client that its group cannot take.  Take ownership of
+	 * the descriptor and the data. */
 	void (*take_back)(void *ctx, struct fdpass_message *);
 	void *ctx;
 };
@@ -108,6 +108,8 @@ void groups_signal(struct groups *, int signal);
 const struct service_route *groups_route(struct groups *);
 bool groups_pass_peer(
     void *ctx, const struct host_hello *, int fd, const void *, size_t len);
+/* Set the number of descriptors that held clients may use. */
+void groups_set_spare_fds(struct groups *, uint64_t count);
 /* Handle the host's reply to HELD_CLIENT_ID. */
 void groups_handle_reply(struct groups *, const struct host_reply *);
 /* Pass the socket of a server before its TLS handshake.  Start no process. */
