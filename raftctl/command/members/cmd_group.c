@@ -11,9 +11,9 @@
 #include "raftctl/command/members/group_commands.h"
 #include "raftctl/lib/base/units.h"
 
-/* Timeouts of `group rm` for a group with a leader, and for one without. */
+/* Timeouts of `group rm` for a group that has responded, and for others. */
 #define END_MS 5000
-#define SILENT_MS 500
+#define SILENT_MS 2000
 
 enum {
 	GROUP_ON,
@@ -155,25 +155,25 @@ put_record(struct cli *cli, uint32_t group, const char *suffix,
 	return a.status == WIRE_OK ? -1 : wire_status_info(a.status)->exit;
 }
 
-/* Return a number from the status of a server, or 0 if none responds. */
-static uint64_t
-read_status(struct cli *cli, const char *key, uint64_t limit_ms)
+/* Read a number from the status of a server.  Return false if none responds. */
+static bool
+read_status(struct cli *cli, const char *key, uint64_t limit_ms, uint64_t *n)
 {
 	struct client_answer a;
 	struct mp_buf b;
 	struct mp_cur c;
 	struct mp_map m;
-	uint64_t n = 0;
 
+	*n = 0;
 	mp_buf_init(&b);
 	mp_put_array(&b, 0);
 	(void)cli_try_call(cli, "status", &b, CLIENT_READ, limit_ms, &a);
 	c = mp_cur(a.result.data, a.result.len);
 	if (a.status == WIRE_OK && mp_read_mapping(&c, &m) == 0)
-		(void)mp_get_u64(&m, key, &n);
+		(void)mp_get_u64(&m, key, n);
 	mp_buf_release(&b);
 	mp_buf_release(&a.result);
-	return n;
+	return a.status == WIRE_OK;
 }
 
 /*
@@ -186,24 +186,27 @@ static int
 end_group(struct cli *cli, const struct placed_group *g)
 {
 	struct client_answer a = {.status = WIRE_OK};
-	char number[12], rev[24];
+	bool responds = g->members.count > 0;
+	char number[12], text[24];
 	struct mp_buf b;
 	struct cli in;
+	uint64_t rev;
 	int status;
 
 	(void)snprintf(number, sizeof(number), "%u", g->record.id);
 	in = placement_select_group(cli, number);
-	(void)snprintf(rev, sizeof(rev), "%llu",
-	    (unsigned long long)read_status(
-		&in, "rev", g->members.count > 0 ? END_MS : SILENT_MS));
+	/* A group without a leader may be about to elect one. */
+	if (read_status(&in, "rev", responds ? END_MS : SILENT_MS, &rev))
+		responds = true;
+	(void)snprintf(text, sizeof(text), "%llu", (unsigned long long)rev);
 	cli_restart_timeout(cli);
 	status = put_record(
-	    cli, g->record.id, REGISTRY_REV_SUFFIX, rev, strlen(rev));
+	    cli, g->record.id, REGISTRY_REV_SUFFIX, text, strlen(text));
 	mp_buf_init(&b);
 	mp_put_array(&b, 1);
 	mp_put_u64(&b, g->record.born);
 	cli_restart_timeout(&in);
-	if (status < 0 && g->members.count > 0)
+	if (status < 0 && responds)
 		(void)cli_try_call(
 		    &in, "group.remove", &b, CLIENT_READ, END_MS, &a);
 	cli_restart_timeout(cli);
@@ -217,9 +220,11 @@ static int
 remove_group(struct cli *cli, struct placed_group *g)
 {
 	char value[REGISTRY_VALUE_MAX];
+	uint64_t level;
 	int status = -1;
 
-	if (read_status(cli, "level", UINT32_MAX) >= FSM_LEVEL_CLUSTER)
+	if (read_status(cli, "level", UINT32_MAX, &level) &&
+	    level >= FSM_LEVEL_CLUSTER)
 		status = end_group(cli, g);
 	g->record.removed = true;
 	return status >= 0 ? status

@@ -61,6 +61,18 @@ must_fail "a watch of the old group cannot resume" 75 \
     raftctl -g orders watch --once --cursor "$T/cursor" stock
 like "the watch names the cause" "$(cat "$T/err")" '*is no longer kept*'
 
+# ---- a group that must first elect a leader ---------------------------------
+
+raftctl group add stalled >/dev/null
+id=$(raftctl group ls -j | jq 'select(.name == "stalled").leader')
+stalled=$(sed -n 's/.*event=group.start .*name=stalled pid=//p' \
+    "$RAFT_LAB/$id.log")
+kill -s STOP "$stalled"
+ok "group rm succeeds while the leader hangs" \
+    raftctl -s "$(client_of $((id % 3 + 1)))" group rm stalled
+kill -s CONT "$stalled"
+ok "this group has also ended in its own log" test "$(count_endings)" -gt 1
+
 # ---- a group without a majority ---------------------------------------------
 
 raftctl group add --on "$away" lone >/dev/null
@@ -87,6 +99,36 @@ raftlab resume $others
 wait $greeter
 like "the client does not reach the old group" "$(cat "$T/answer")" \
     "*group 'lone' has no replica on this server*"
+
+# ---- a large registry -------------------------------------------------------
+
+read_bytes() { # PID
+	sed -n 's/^rchar: //p' "/proc/$1/io"
+}
+"$python" - "$address" <<'END'
+import msgpack, socket, sys
+s = socket.socket(socket.AF_UNIX)
+s.settimeout(60)
+s.connect(sys.argv[1][len("unix:"):])
+ops = [{"put": {"key": "raftkit/groups/%d" % n, "value": "old 1 removed"}}
+       for n in range(100, 2100)]
+answers = msgpack.Unpacker(s.makefile("rb", 0))
+for i in range(0, len(ops), 100):
+    s.sendall(msgpack.packb([0, 1, "txn", [{"then": ops[i:i + 100]}, {}]]))
+    assert next(answers)[2] is None
+END
+is "the registry gets 2000 removed groups" $? 0
+id=$(follower)
+raftctl group add --on "$id" small >/dev/null
+read -r pid _ <"$RAFT_LAB/$id.pid"
+before=$(read_bytes "$pid")
+ok "the server has a counter of read bytes" test "$before" -gt 0
+for _ in $(seq 10); do
+	greet "$(client_of "$id")" small "$T/sent"
+done >"$T/answer"
+is "a follower accepts ten clients" "$(grep -c None "$T/answer")" 10
+ok "it does not fetch the registry for each" \
+    test $(($(read_bytes "$pid") - before)) -lt 1000000
 
 # ---- a cluster that is ahead of the clock -----------------------------------
 
