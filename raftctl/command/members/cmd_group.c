@@ -185,7 +185,8 @@ read_status(struct cli *cli, const char *key, uint64_t limit_ms, uint64_t *n)
 static int
 end_group(struct cli *cli, const struct placed_group *g)
 {
-	struct client_answer a = {.status = WIRE_OK};
+	struct client_answer a = {
+	    .status = WIRE_NO_LEADER, .error.message = "no replica responds"};
 	bool responds = g->members.count > 0;
 	char number[12], text[24];
 	struct mp_buf b;
@@ -209,6 +210,11 @@ end_group(struct cli *cli, const struct placed_group *g)
 	if (status < 0 && responds)
 		(void)cli_try_call(
 		    &in, "group.remove", &b, CLIENT_READ, END_MS, &a);
+	if (status < 0 && a.status != WIRE_OK)
+		fprintf(stderr,
+		    "raftctl: group '%s' has not confirmed its removal, so it "
+		    "can still run on servers that are cut off: %s\n",
+		    g->record.name, a.error.message);
 	cli_restart_timeout(cli);
 	mp_buf_release(&b);
 	mp_buf_release(&a.result);

@@ -52,6 +52,7 @@ is "a group with a new name starts at revision 0" "$old" 1
 raftctl -g orders put stock 1
 raftctl -g orders watch --initial --once --cursor "$T/cursor" stock >/dev/null
 ok "group rm succeeds" raftctl group rm orders
+is "group rm prints no warning" "$(cat "$T/tap.err")" ""
 is "the group has ended in its own log" "$(count_endings)" 1
 raftctl group add --on "$near" orders >/dev/null
 new=$(token orders)
@@ -80,6 +81,8 @@ old=$(token lone)
 address=$(client_of "$away")
 raftlab kill "$away"
 ok "group rm removes a group without a majority" raftctl group rm lone
+like "it warns that the group has not confirmed this" "$(cat "$T/tap.err")" \
+    '*has not confirmed its removal*'
 raftctl group add --on "$near" lone >/dev/null
 ok "its successor has higher tokens, too" test "$(token lone)" -gt "$old"
 
