@@ -263,7 +263,7 @@ uint64_t wal_last_segment(const struct wal *);
  */
 int wal_roll(struct wal *);
 /*
- * Return the first segment that was deleted from outside, or 0 if none is found.
+ * Return the first segment that was deleted from outside, or 0.
  * wal_roll() then still works, or returns -ENOENT if the data directory itself
  * was deleted.
  */

@@ -318,7 +318,7 @@ init_revocations(struct revocations *r, X509_STORE *store)
 		if ((x != NULL && sk_X509_push(r->authorities, x) <= 0) ||
 		    (list != NULL && sk_X509_CRL_push(r->lists, list) <= 0))
 			return false;
-		/* The first search would sort, while another thread searches. */
+		/* The first search would sort while another thread reads. */
 		if (list != NULL)
 			sk_X509_REVOKED_sort(X509_CRL_get_REVOKED(list));
 	}

@@ -28,8 +28,8 @@
  */
 #define KEEPING_FD_MAX 128
 /*
- * One record, and the answers to hundreds of key updates.  Writing fails if a
- * peer asks for more of them without reading.
+ * Room for one record and the answers to hundreds of key updates.  Writing
+ * fails if a peer asks for more of them without reading.
  */
 #define UNSENT_LEN_MAX (2 * RECORD_LEN_MAX)
 

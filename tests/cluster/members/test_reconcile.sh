@@ -216,7 +216,7 @@ said() { # PHASE:STEP
 }
 # Server 5 steps down while the new servers are paused.  Status needs no leader.
 is_joint() {
-	raftctl -t 5s -s "unix:$T/j/5.sock" status -j | jq -e .config.joint
+	raftctl -t 5s -s "unix:$T/j/5.sock" status -j | jq_true .config.joint
 }
 id=9
 i=0

@@ -78,7 +78,7 @@ struct list {
 
 static bool has_key_ids; /* in the lists */
 
-/* This test is linked with the objects of tls.so. */
+/* Return the functions of tls.so, whose objects are linked into this test. */
 const void *
 module_load(const char *file, const char *name, struct errtext *et)
 {
