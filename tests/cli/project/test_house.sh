@@ -8,7 +8,7 @@
 copy=$T/copy
 mkdir "$copy"
 (cd "$top" && cp --parents -t "$copy" .clang-format .clang-tidy \
-    .eslintrc.json Makefile tests/lint tests/lint-calls tests/lint-new \
+    .eslintrc.json .gitignore Makefile tests/lint tests/lint-calls tests/lint-new \
     tests/lint-host tests/common/help tests/layers.txt \
     raftctl/lib/base/errtext.h raftctl/lib/wire/mp.h raftwal/file/crc32c.h)
 printf '%s\n' raftctl/lib/base/errtext.h raftctl/lib/wire/mp.h \
@@ -153,10 +153,10 @@ dated() {
 	printf '.Dd %s\n.Dt A 7\n.Os\n.Sh NAME\n.Nm a\n.Nd a page\n' "$2" \
 	    >"$T/dates/man/$1.7"
 }
-commit_on() { # DAY
-	git -C "$T/dates" add -A
-	git -C "$T/dates" -c user.name=test -c user.email=test@example.org \
-	    -c commit.gpgsign=false commit -q -m pages --date "$1T23:30:00-0800"
+git_commit() { # FOLDER DAY
+	git -C "$1" add -A
+	git -C "$1" -c user.name=test -c user.email=test@example.org \
+	    -c commit.gpgsign=false commit -q -m x --date "$2T23:30:00-0800"
 }
 outdated() { # FOLDER: print the pages that lint reports
 	RAFTKIT_BUILD=none "$1/tests/lint" 2>&1 |
@@ -169,10 +169,10 @@ for page in edited kept; do
 	dated $page 'September 9, 2020'
 done
 dated stale 'September 8, 2020'
-commit_on 2020-09-09
+git_commit "$T/dates" 2020-09-09
 dated stale 'September 30, 2020'
 dated current 'October 1, 2020'
-commit_on 2020-10-01
+git_commit "$T/dates" 2020-10-01
 echo text >>"$T/dates/man/edited.7"
 dated new 'October 1, 2020'
 is "lint finds the pages whose date is before their last change" \
@@ -232,7 +232,30 @@ printf '%b' "$null" >"$copy/$file"
 echo $file >>"$copy/tests/lint-exempt.txt"
 ok "lint does not analyze an exempt file" \
     env RAFTKIT_BUILD=none "$copy/tests/lint"
+
+# ---- only the files that a change can affect --------------------------------
+
+# Commit a fault that comes from a header.
+header=raftctl/planted.h
+printf '%b' "$head#include \"$header\"\n\nint\nf(void)\n{\n\tint *p = P;\n\n" \
+    "\treturn *p;\n}\n" >"$copy/$file"
+printf '/*\n * planted.h - a fault.\n */\n#define P 0\n' >"$copy/$header"
+git_commit "$copy" 2020-01-01
+# Print how often lint reports the fault after the last commit.
+found_since_commit() {
+	LINT_BASE=HEAD RAFTKIT_BUILD=none "$copy/tests/lint" 2>&1 |
+	    grep -c 'planted.c.*NullDereference'
+}
 sed -i '$d' "$copy/tests/lint-exempt.txt"
+is "with a base, lint analyzes a file that has lost its exemption" \
+    "$(found_since_commit)" 1
+git_commit "$copy" 2020-01-01
+is "it leaves out an unchanged file" "$(found_since_commit)" 0
+echo '/* changed */' >>"$copy/$header"
+is "it analyzes a file whose header has changed" "$(found_since_commit)" 1
+git_commit "$copy" 2020-01-01
+echo '# changed' >>"$copy/.clang-tidy"
+is "it analyzes all files if the rules have changed" "$(found_since_commit)" 1
 
 mkdir "$T/path"
 ln -s /usr/bin/* "$T/path"
@@ -241,7 +264,7 @@ must_fail "lint fails without its linters" 1 \
     env PATH="$T/path" RAFTKIT_BUILD=none "$copy/tests/lint"
 like "lint names the missing linters" "$(cat "$T/err")" \
     "*clang-tidy is missing*shellcheck is missing*"
-rm "$copy/$file"
+rm "$copy/$file" "$copy/$header"
 
 # ---- objects ----------------------------------------------------------------
 
