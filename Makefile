@@ -193,6 +193,7 @@ TESTS_BUILT = $(foreach d,tests/unit $(TEST_DIRS),$(call exes_of,$(d)))
 	unit script crash cli interop cluster fuzz fuzzers sim soak mutants bench torture
 .DELETE_ON_ERROR:
 .SECONDARY:
+.SUFFIXES:
 
 # The library that faults(8) preloads into servers.  It is built without
 # sanitizers, because the server may have none.
@@ -474,19 +475,22 @@ SLOWEST = $(addprefix %/,test_release_data.sh test_memory.sh test_kafka_raw.sh \
 # The order of the names mixes programs that compute with scripts that wait.
 by_name = $(foreach n,$(sort $(notdir $(1))),$(filter %/$(n),$(1)))
 slowest_first = $(filter $(SLOWEST),$(1)) $(call by_name,$(filter-out $(SLOWEST),$(1)))
+# ONLY selects tests by the names that tests/run prints.
+ONLY =
+only = $(if $(ONLY),$(filter $(ONLY) $(ONLY:%=$(B)/%),$(1)),$(1))
 
-# Most of these tests wait for servers and clocks, so run several per processor.
+# Many tests wait for servers and clocks, so run several per processor.
 check: AT_ONCE = $(shell echo $$(($(JOBS) * 4)))
 rights: AT_ONCE = $(shell echo $$(($(JOBS) * 3)))
+CHECK_TESTS = $(filter-out $(LONG),$(call scripts_of,cluster cli interop)) \
+	$(foreach d,crash script unit,$(call exes_of,tests/$(d)))
 check: deps-check
 	@+$(MAKE) --no-print-directory all tests
-	@$(RUN) $(call slowest_first, \
-		$(filter-out $(LONG),$(call scripts_of,cluster cli interop)) \
-		$(foreach d,crash script unit,$(call exes_of,tests/$(d))))
+	@$(RUN) $(call slowest_first,$(call only,$(CHECK_TESTS)))
 long: AT_ONCE = $(shell echo $$(($(JOBS) * 3 / 2)))
 long: deps-long
 	@+$(MAKE) --no-print-directory all
-	@$(RUN) $(call slowest_first,$(LONG))
+	@$(RUN) $(call slowest_first,$(call only,$(LONG)))
 
 # Select the scripts of `make check` that use privileged commands.  Some users
 # and containers lack these privileges.
@@ -497,13 +501,6 @@ RIGHTS = $(filter-out $(LONG) tests/cli/operator/%,$(shell \
 rights: deps-check
 	@+$(MAKE) --no-print-directory all
 	@$(RUN) $(call slowest_first,$(RIGHTS))
-
-# CI runs the quick tests with sanitizers, and a share of the slow ones.  A slow
-# test is a script, or PROGRAM:SOURCE.
-QUICK_TESTS = $(foreach s,$(filter-out $(BUSY_TESTS),$(call prog_of,tests/unit)),$(call exe_of,$(s)))
-SLOW_TESTS = $(foreach s,$(call prog_of,tests/crash) $(call prog_of,tests/script) \
-	$(filter $(BUSY_TESTS),$(call prog_of,tests/unit)),$(call exe_of,$(s)):$(s)) \
-	$(filter-out $(LONG),$(call scripts_of,cli))
 
 unit: $(call exes_of,tests/unit)
 	@$(RUN) $(call slowest_first,$^)
@@ -519,14 +516,24 @@ fuzz: deps-clang
 	@+$(MAKE) --no-print-directory CC=clang FUZZ=1 fuzzers
 	@tests/fuzz/run -j $(JOBS) -t $(TIME)
 
-sim: $(call exes_of,tests/sim)
+# `make -j sim` runs these parts at the same time.
+SIM_PARTS = $(addprefix sim-,kept mixed gateways jobs watches admin)
+SIM = $(B)/tests/sim/sim
+hours = --hours $$(awk 'BEGIN { print $(1) * $(HOURS) }')
+.PHONY: $(SIM_PARTS)
+sim: $(SIM_PARTS)
+$(SIM_PARTS): $(SIM)
+sim-kept:
 	@sed -n 's/^[0-9][0-9]* //p' tests/sim/kept | \
-	    xargs -L 1 $(B)/tests/sim/sim --quiet --no-shrink
-	@$(B)/tests/sim/sim --hours $(HOURS) --marks
-	@$(B)/tests/sim/sim --profile gateways --hours $(HOURS)
-	@$(B)/tests/sim/sim --profile jobs --hours $(HOURS)
-	@$(B)/tests/sim/sim --profile watches --hours $$(awk 'BEGIN { print $(HOURS) / 10 }')
-	@$(B)/tests/sim/sim --profile admin --hours $$(awk 'BEGIN { print 8 * $(HOURS) }')
+	    xargs -L 1 $(SIM) --quiet --no-shrink
+sim-mixed:
+	@$(SIM) $(call hours,1) --marks
+sim-gateways sim-jobs:
+	@$(SIM) $(call hours,1) --profile $(@:sim-%=%)
+sim-watches:
+	@$(SIM) $(call hours,0.1) --profile watches
+sim-admin:
+	@$(SIM) $(call hours,8) --profile admin
 
 soak: $(call exes_of,tests/sim)
 	@RAFTKIT_BUILD=$(B) tests/sim/soak -j $(JOBS) -t $(TIME)
@@ -643,4 +650,6 @@ clean:
 	rm -rf .build
 	rm -f $(PROGRAMS:%=bin/%)
 
+# The empty rule keeps make from searching a rule for each of these files.
+$(B)/%.d: ;
 -include $(shell find $(B) -name '*.d' 2>/dev/null)

@@ -13,7 +13,7 @@
 
 machines=$T/machines
 image=$machines/image
-last_release=$(sed -n 's/^last_release=//p' "$top/.ci/run")
+last_release=$(sed -n 's/^last_release=//p' "$top/.ci/step")
 
 # Build the package from the objects of a tree, and copy it to a folder.
 build_package() { # TREE FOLDER

@@ -1,0 +1,130 @@
+#!/bin/sh
+# test_complete.sh: .ci/complete has every test, continues after a kill, and
+# shows what has run on which commit.
+. "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/cli/project/tiny_tree.sh"
+
+# ---- every test is in the complete run --------------------------------------
+
+cd "$top" || exit 71
+for step in $(.ci/step -l); do
+	# The step "retest" has the scripts of a release.
+	[ "$step" = retest ] || .ci/step -l "$step" | cut -f 1 |
+	    sed "s/^/$step /"
+done >"$T/checks"
+missing_in() { # STEP-PATTERN <CHECKS
+	grep -E "^($1) " "$T/checks" | cut -d ' ' -f 2 >"$T/listed"
+	grep . >"$T/wanted" || echo "nothing to look for"
+	grep -vxFf "$T/listed" "$T/wanted"
+}
+is "each test script is in the complete run" \
+    "$(find tests -name 'test_*.sh' | missing_in 'check|long')" ""
+is "each unit test is in it" "$(find tests -name 'test_*.c' |
+    sed 's|.*/\(.*\)\.c$|tests/unit/\1|' | missing_in check)" ""
+is "each fuzzer is in it" "$(find tests -name 'fuzz_*.c' |
+    sed 's|.*/\(.*\)\.c$|\1|' | missing_in fuzz)" ""
+is "each mutant is in it" "$(cat tests/mutants/list/*.txt |
+    grep -oE '^[0-9]+' | missing_in mutants)" ""
+is "each release is in it" "$(basename -s .tar.zst tests/release/*.tar.zst |
+    missing_in upgrade)" "$(sed -n 's/^last_release=//p' .ci/step)"
+is "a script with checks and another name is in it, too" "$(
+    find tests -type f -perm -u+x ! -name 'test_*' -exec grep -lx end {} + |
+    while read -r script; do grep -q "$script\>" .ci/step || echo "$script"; done
+)" ""
+cd "$tree" || exit 71
+
+# ---- a kill -----------------------------------------------------------------
+
+stand_in tests/cli/a/test_1.sh "echo \$SEED >>$T/seeds"
+stand_in tests/cli/a/test_2.sh \
+    "[ ! -e $T/hang ] || { echo \$\$ >$T/pid; exec sleep 200; }"
+stand_in tests/cli/a/test_3.sh "echo \$SEED >>$T/seeds; [ ! -e $T/fail ]"
+commit
+first=$(git rev-parse --short=8 HEAD)
+
+row() { # print the table's line for the long tests, with single blanks
+	grep '^long  ' "$T/out" | xargs
+}
+ran() {
+	sed 's/.*_\(.*\)\.sh/\1/' "$T/ran" | xargs
+	: >"$T/ran"
+}
+# Start a run, and wait until its first test has a result and the second hangs.
+start_hanging() {
+	rm -f "$T/pid"
+	: >"$T/hang"
+	: >"$T/progress"
+	.ci/complete long >>"$T/progress" 2>&1 &
+	run=$!
+	child $run
+	wait_for 60 test -s "$T/pid"
+	wait_for 60 grep -q '^long: ok .*test_1' "$T/progress"
+	rm "$T/hang"
+}
+
+start_hanging
+must_fail "a second run at the same time is refused" 75 .ci/complete long
+kill -s KILL $run
+wait $run 2>/dev/null
+kill "$(cat "$T/pid")"
+must_fail "after a kill, the run is not complete" 1 .ci/complete -n long
+is "the table shows what is missing" "$(row)" "long 3 1 0 2 never (2)"
+is "-l names the missing checks" \
+    "$(.ci/complete -l long | awk '$3 == "missing" { print $2 }' | xargs)" \
+    "tests/cli/a/test_2.sh tests/cli/a/test_3.sh"
+has_ended() {
+	! pgrep -f "$tree/tests/run"
+}
+wait_for 60 has_ended
+ran >/dev/null
+ok "the same command continues" .ci/complete long
+cp "$T/tap.out" "$T/out"
+is "it runs only the missing checks" "$(ran)" "2 3"
+is "the table is complete" "$(row)" "long 3 3 0 0"
+ok "a complete run has nothing left to do" .ci/complete long
+is "it runs nothing" "$(ran)" ""
+ok "each start has a new seed" [ "$(sort -u "$T/seeds" | wc -l)" -gt 1 ]
+
+# ---- another commit ---------------------------------------------------------
+
+echo '# changed' >>Makefile
+must_fail "changed files are refused" 65 .ci/complete long
+commit
+start_hanging
+kill $run
+wait $run
+ok "SIGTERM ends the running check" wait_for 60 gone "$(cat "$T/pid")"
+must_fail "results of another commit do not count" 1 .ci/complete -n long
+is "the interrupted check has not failed, and the table names that commit" \
+    "$(row)" "long 3 1 0 2 $first (2)"
+
+: >"$T/fail"
+must_fail "a failed check fails the run" 1 .ci/complete long
+is "the table counts it" "$(row)" "long 3 2 1 0"
+seed=$(tail -n 1 "$T/seeds")
+repeat=$(sed -n 's/^repeat: //p' "$T/out")
+must_fail "the printed command repeats the failure" 1 sh -c "$repeat"
+is "it uses the same seed" "$(tail -n 2 "$T/seeds" | xargs)" "$seed $seed"
+rm "$T/fail"
+must_fail "a second try does not hide the failure" 1 .ci/complete long
+
+second=$(git rev-parse --short=8 HEAD)
+stand_in tests/cli/a/test_1.sh 'echo "ok 1 # SKIP no reason"; echo 1..1'
+stand_in tests/cli/a/test_2.sh "echo >>Makefile"
+commit
+must_fail "a change of the files ends the run" 75 .ci/complete long
+wait_for 60 has_ended
+git checkout -q Makefile
+.ci/complete -n long >"$T/out"
+like "the table marks a failure on an earlier commit" "$(row)" "*$second! (1)"
+
+stand_in tests/cli/a/test_2.sh true
+commit
+must_fail "a skip that is not allowed fails the run" 1 .ci/complete long
+is "the table counts it as a failure" "$(row)" "long 3 2 1 0"
+
+commit broken
+must_fail "a failed build fails the run" 1 .ci/complete long
+like "the run shows the cause" "$(cat "$T/out")" "*cannot compile*"
+must_fail "an unknown step is a usage error" 64 .ci/complete nothing
+end
