@@ -62,6 +62,10 @@ build=${RAFTKIT_BUILD:-.build/gcc}
 case $build in /*) ;; *) build=$top/$build ;; esac
 RAFTLAB_BIN=$build/bin
 PATH=$build/bin:$top/tests/common/bin:$top/bin:$PATH
+# Let the system's jq start faster, see tests/jq/quick_start.c.
+case $(command -v jq) in
+/usr/bin/jq | /bin/jq) PATH=$build/tests/jq:$PATH ;;
+esac
 export RAFTLAB_BIN PATH
 # Sanitizers exit with 99, which no test can mistake for a documented status.
 ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}exitcode=99:detect_leaks=1
@@ -373,7 +377,6 @@ gone() { # PID...
 }
 
 # Print a number or a string from the line of a server in `raftlab ps`.
-# Frequently used functions avoid jq, because jq 1.6 needs 25 ms to start.
 server_field() { # ID KEY
 	raftlab ps -j | sed -n "/^{\"id\":$1,/s/.*\"$2\":\"*\([^\",]*\).*/\1/p"
 }
