@@ -238,14 +238,20 @@ SONAME = libraftkit.so.1
 LIBRARY = $(SONAME).$(subst $() ,.,$(wordlist 2,3,$(subst ., ,$(VERSION))))
 PUBLIC = raftctl/lib/public
 
-all: $(PROGS_BUILT) $(HELPERS:%=$(B)/%) $(B)/lib/$(LIBRARY) \
+# The tests run jq through this script, see tests/jq/quick_start.c.  It belongs
+# to `all`, because the test scripts need no other target.
+QUICK_JQ = tests/jq/jq
+
+all: $(PROGS_BUILT) $(HELPERS:%=$(B)/%) $(B)/lib/$(LIBRARY) $(B)/$(QUICK_JQ) \
 	$(if $(filter gcc,$(VARIANT)),$(PROGRAMS:%=bin/%))
 
 $(B)/$(SHIM): faults/shim/clock.c $(B)/flags
+$(B)/tests/jq/quick_start.so: tests/jq/quick_start.c $(B)/flags
+$(B)/$(SHIM) $(B)/tests/jq/quick_start.so:
 	@mkdir -p $(@D)
 	$(call say,link $@)
 	$(Q)$(CC) -D_GNU_SOURCE -std=c11 $(WARN) -O2 $(CFLAGS) -fPIC -shared \
-		-o $@ $< $(LDFLAGS)
+		-o $@ $(filter %.c,$^) $(LDFLAGS)
 
 # Programs and shared libraries use the same objects of these layers.  The
 # second flag keeps their calls as fast as in a program.
@@ -284,7 +290,8 @@ $(B)/$(PASSWORD): $(call obj_of,$(call src_of,raftctl/lib/users)) \
 
 $(B)/$(WORDS): raftctl/words
 $(B)/$(OBJECTS): raftd/operator/objects.json
-$(B)/$(WORDS) $(B)/$(OBJECTS):
+$(B)/$(QUICK_JQ): $(QUICK_JQ) | $(B)/tests/jq/quick_start.so
+$(B)/$(WORDS) $(B)/$(OBJECTS) $(B)/$(QUICK_JQ):
 	@mkdir -p $(@D)
 	@cp -f $< $@
 
