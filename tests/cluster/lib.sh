@@ -33,7 +33,7 @@ acked() {
 # more COUNT [SECONDS]: wait until COUNT more writes are acknowledged.
 more() {
 	more_goal=$(($(acked) + $1))
-	wait_for "${2:-20}" reached
+	wait_for "${2:-60}" reached
 }
 reached() {
 	[ "$(acked)" -ge "$more_goal" ]

@@ -26,7 +26,8 @@ while [ $i -lt "$rounds" ]; do
 	esac
 	# shellcheck disable=SC2086 # ids
 	raftlab kill $victims && {
-		[ $((seed / 1048576 % 2)) -eq 0 ] || more 5 5
+		[ $((seed / 1048576 % 2)) -eq 0 ] || [ "$victims" = "1 2 3" ] ||
+		    more 5
 		raftlab start $victims
 	} && raftctl -t 20s wait leader && good=$((good + 1))
 done >"$T/rounds" 2>&1

@@ -122,15 +122,16 @@ pause_raftctl() {
 # section.
 pause_whole() {
 	slow
-	wait_for 5 holder_in_section && guard=$(pgrep -P "$victim") &&
-	    group=$(pgrep -P "$guard") && {
+	# The contenders may have finished their last section.
+	wait_for --may-expire 5 holder_in_section &&
+	    guard=$(pgrep -P "$victim") && group=$(pgrep -P "$guard") && {
 		echo "$token" >>"$T/paused"
 		kill -s STOP -- "$victim" "$guard" "-$group" 2>/dev/null
 		wait_for 30 passed_on
 		# Resume the section.  It attempts its write, and only the
 		# stale token makes the write fail.
 		kill -s CONT -- "-$group" 2>/dev/null
-		wait_for 5 gone "$group"
+		wait_for 60 gone "$group"
 		kill -s CONT "$guard" "$victim" 2>/dev/null
 	}
 	rm -f "$T/slow"

@@ -70,8 +70,10 @@ def stop(pid, addresses):
                 client = None
                 time.sleep(0.005)
 
-    def wait_for(condition):
-        while not condition() and time.monotonic() < end[0]:
+    def wait_for(what, condition):
+        while not condition():
+            if time.monotonic() > end[0]:
+                sys.exit("timeout: " + what)
             time.sleep(0.005)
 
     threads = [
@@ -79,16 +81,16 @@ def stop(pid, addresses):
     ]
     for t in threads:
         t.start()
-    wait_for(lambda: len(done) >= 100)
+    wait_for("the first writes", lambda: len(done) >= 100)
     # Measure a baseline, so that delays from other processes do not count.
     before = time.monotonic()
     time.sleep(0.3)
     os.kill(pid, signal.SIGTERM)
     start = time.monotonic()
-    wait_for(lambda: not is_running(pid))
+    wait_for("the exit of the leader", lambda: not is_running(pid))
     # The old leader may have answered one more write of each thread.
     goal = len(done) + len(threads) + 1
-    wait_for(lambda: len(done) >= goal)
+    wait_for("writes without the leader", lambda: len(done) >= goal)
     end[0] = time.monotonic()
     for t in threads:
         t.join()

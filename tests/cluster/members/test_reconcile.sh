@@ -244,7 +244,8 @@ while [ $i -lt "$joints" ]; do
 		raftctl reconcile --watch "$T/file" >"$T/joint" \
 		    2>>"$T/lines.err" &
 		pid=$!
-		wait_for 10 said enter-joint:done && is_joint >/dev/null
+		wait_for --may-expire 10 said enter-joint:done &&
+		    is_joint >/dev/null
 		entered=$?
 		kill -s KILL $pid
 		wait $pid 2>/dev/null

@@ -25,7 +25,10 @@ wait_for() { # SECONDS COMMAND...
 	end=$(($(date +%s) + $1))
 	shift
 	until "$@"; do
-		[ "$(date +%s)" -lt "$end" ] || return 1
+		if [ "$(date +%s)" -ge "$end" ]; then
+			echo "failed the time ran out: wait_for $*" >>/out
+			return 1
+		fi
 		sleep 0.2
 	done
 }

@@ -181,7 +181,7 @@ in_sync() {
 # If one disk filled up before the others, its server lacks the last entries.
 # The next leader then cannot commit its log, and reads wait for disk space.
 level=yes
-wait_for 10 in_sync || level=
+wait_for --may-expire 10 in_sync || level=
 raftlab kill "$last"
 ok "servers with full disks elect a leader" wait_for 20 new_leader "$last"
 if [ -n "$level" ]; then

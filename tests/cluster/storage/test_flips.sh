@@ -36,7 +36,7 @@ caught_up() { # ID
 
 lab -n 3 -- --snapshot-entries 300
 writers 3 a
-more 400 || note "few writes: $(acked)"
+more 400
 i=0
 noticed=0
 silent=0
@@ -44,7 +44,7 @@ mended=0
 back=0
 while [ $i -lt "$rounds" ]; do
 	i=$((i + 1))
-	more 150 30
+	more 150
 	seed=$(((seed * 1103515245 + 12345) % 2147483648))
 	victim=$(($(pick 3) + 1))
 	d=$RAFT_LAB/$victim

@@ -13,6 +13,7 @@ noticed    rebalance callbacks of the first two during that restart
 times      offsets for a time before, in the middle of, and after all records
 seen       number of records that the group has read"""
 import json
+import os
 import sys
 import threading
 import time
@@ -64,7 +65,11 @@ class Member(threading.Thread):
 
 def wait(condition):
     end = time.monotonic() + 60
-    while not condition() and time.monotonic() < end:
+    while not condition():
+        if time.monotonic() > end:
+            print("timeout: the members have", [m.has for m in members],
+                  "and saw", len(Member.seen), file=sys.stderr, flush=True)
+            os._exit(1)  # the threads of the members would keep running
         time.sleep(0.05)
 
 
