@@ -12,8 +12,10 @@
  *			127.0.0.0 plus the process ID
  *	POD_CLOCK	a file; each of its bytes advances the monotonic clock
  *			of this process, but not of its children, by a second
+ *	POD_PATIENT	if set, the requests of libcurl have no time limit
  */
 #include <arpa/inet.h>
+#include <curl/curl.h>
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -67,6 +69,22 @@ clock_gettime(clockid_t id, struct timespec *now)
 	if (id == CLOCK_MONOTONIC)
 		now->tv_sec += clock_offset;
 	return result;
+}
+
+#undef curl_easy_setopt
+/* Each option has one argument, which is passed like a pointer. */
+CURLcode
+curl_easy_setopt(CURL *curl, CURLoption option, ...)
+{
+	void *value;
+	va_list ap;
+
+	if (option == CURLOPT_TIMEOUT_MS && getenv("POD_PATIENT") != NULL)
+		return CURLE_OK;
+	va_start(ap, option);
+	value = va_arg(ap, void *);
+	va_end(ap);
+	return NEXT(curl_easy_setopt)(curl, option, value);
 }
 
 int
