@@ -39,6 +39,8 @@ mk_large applied "\"annotations\": {
     "\"metadata\": {\"annotations\": {\"a\": \"$(repeat 25000 0123456789)\"}}"
 space=default
 mk good "$stopped"
+# With sanitizers on a busy machine, a large list exceeds a request's time limit.
+export POD_PATIENT=1
 start_operator
 ok "the operator manages the resource next to odd ones" has_reason good Stopped
 
@@ -91,6 +93,7 @@ done
 # ---- many slow resources ----------------------------------------------------
 
 stop_operator
+unset POD_PATIENT
 space=crowd
 for n in $(seq 17); do
 	mk "slow$n" "$stopped"
