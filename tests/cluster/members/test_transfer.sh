@@ -3,14 +3,14 @@
 # the leader receives SIGTERM.
 #
 # TRANSFERS is the number of transfers under load (default 20).  Each must end
-# within one election timeout.  STOPS is the number of SIGTERMs (default 5).
-# Each must pause writes for less than one election timeout.  Only the shortest
-# pause must be below 50 ms, because the machine may stall during the others.
+# within one election timeout.  STOPS is the number of SIGTERMs (default 9).
+# Each must pause writes for less than one election timeout.  The median must be
+# below 50 ms, and the SIGTERMs end as soon as that is certain.
 # alone: measures milliseconds
 . "$(dirname "$0")/../lib.sh"
 
 transfers=${TRANSFERS:-20}
-stops=${STOPS:-5}
+stops=${STOPS:-9}
 handover=$top/tests/cluster/members/handover.py
 election=2000 # ms; long enough that a stalled disk does not change the leader
 
@@ -46,8 +46,12 @@ ok "the history is linearizable after the transfers" loadgen check "$T/history"
 
 # ---- a leader that stops ----------------------------------------------------
 
+is_median_short() {
+	[ $(($(count_below 50 "$T/stops") * 2)) -gt "$stops" ]
+}
+: >"$T/stops"
 i=0
-while [ $i -lt "$stops" ]; do
+until [ $i -eq "$stops" ] || is_median_short; do
 	i=$((i + 1))
 	wait_for 20 raftctl -t 5s wait healthy
 	id=$(leader)
@@ -60,9 +64,8 @@ while [ $i -lt "$stops" ]; do
 	raftlab start "$id"
 done
 is "each SIGTERM of the leader stops writes for under $election ms" \
-    "$(count_below $election "$T/stops")" "$stops"
-ok "SIGTERM of the leader stops writes for under 50 ms (best case)" \
-    [ "$(count_below 50 "$T/stops")" -gt 0 ]
+    "$(count_below $election "$T/stops")" $i
+ok "SIGTERM of the leader stops writes for under 50 ms (median)" is_median_short
 note "$(sort -n "$T/stops" | awk '{ t[NR] = $1; n += $1 < 50 } END {
 	printf "gap: median %.1f ms, worst %.1f ms, %d of %d below 50",
 	    t[int((NR + 1) / 2)], t[NR], n, NR }');$(uptime | sed 's/.*load/ load/')"
