@@ -39,12 +39,24 @@
 #	small_segments			let servers create log segments of 1 MiB
 #	leader				print the id of the leader
 #	gone PID...			succeed if all the processes have exited
-#	complaints			print the problems that raftctl doctor
+#	status_shows FILTER [OPTION...]	apply jq_true to the status of a server;
+#					statuses_show and members_show apply it
+#					to a list; the options are for raftctl
+#	is_calm [OPTION...]		succeed if all members are ready,
+#					connected, in sync and without problems
+#	patient ARGUMENT...		run raftctl with longer time limits
+#	same_hash [OPTION...]		wait for all members, then compare them
+#					once with raftctl hash
+#	complaints [patient]		print the problems that raftctl doctor
 #					finds, except for slowness
 #	child PID			register a process to kill at exit
 #	end				stop all labs, check their logs, print
 #					the TAP plan and exit; call it on the
 #					last line of each test
+#
+# Never repeat the command under test until it gives the wanted verdict, because
+# a command that is usually wrong would pass.  Wait for the state by other
+# means, such as status_shows, and then ask once, with `patient`.
 
 set -u
 LC_ALL=C.UTF-8
@@ -438,10 +450,46 @@ restart_in_turn() { # ID...
 	done
 }
 
+status_shows() { # FILTER [OPTION...]
+	tap_filter=$1
+	shift
+	raftctl -t 5s "$@" status -j | jq_true "$tap_filter"
+}
+
+statuses_show() { # FILTER [OPTION...]
+	tap_filter=$1
+	shift
+	raftctl -t 5s "$@" status --all -j | jq_true -s "length > 0 and ($tap_filter)"
+}
+
+members_show() { # FILTER [OPTION...]
+	tap_filter=$1
+	shift
+	raftctl -t 5s "$@" members -j | jq_true -s "length > 0 and ($tap_filter)"
+}
+
+is_calm() { # [OPTION...]
+	members_show 'all(.in_sync and .link_error == null)' "$@" &&
+	    statuses_show 'all(.ok and .ready and .problems == [] and
+		all(.links[]; .incoming and .outgoing))' "$@"
+}
+
+# health, doctor and hash give each request only a second or two, which a stall
+# of a busy machine can exceed.  Triple all time limits, including that of -t.
+patient() { # ARGUMENT...
+	RAFTLAB_BIN=$build/bin "$top/tests/common/slow_clock" 3 raftctl "$@"
+}
+
+same_hash() { # [OPTION...]
+	wait_for 60 statuses_show 'all(.ok and .ready)' "$@" &&
+	    patient -t 20s "$@" hash --all
+}
+
 # Print the problems that raftctl doctor finds.  Ignore slowness, because the
 # disk and the servers of a busy machine may be slow for a while.
-complaints() {
-	raftctl -t 10s -j doctor | jq -rs 'if . == [] then "no finding" else .[] |
+complaints() { # [patient]
+	"${1-raftctl}" -t 10s -j doctor |
+	    jq -rs 'if . == [] then "no finding" else .[] |
 	    select(.ok or (.detail | startswith("slow ")) | not) |
 	    "\(.what): \(.detail)" end'
 }

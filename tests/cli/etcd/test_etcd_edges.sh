@@ -12,7 +12,6 @@ etcd() { # PATH REQUEST FILTER [CURL'S ARGUMENTS]
 page() { # URL: print the status
 	curl -s -m 30 -o "$T/body" -w '%{http_code}' "http://$1"
 }
-has_page() { [ "$(page "$1")" = "$2" ]; } # URL STATUS
 # During a stall, Status can have one more error, or lack the text of an alarm.
 has_status() { # FILTER TEXT
 	[ "$(etcd maintenance/status '{}' "$1")" = "$2" ]
@@ -131,17 +130,19 @@ ok "Status names alarms as etcd does" wait_for 30 has_status '.errors[-2:]' \
     '["alarm:NOSPACE ","memberID:2 alarm:NOSPACE "]'
 is "/health of --http fails if another alarm is excluded" \
     "$(page "$monitor/health?exclude=CORRUPT&serializable=true")" 503
-ok "/health of --http can exclude the alarm" \
-    wait_for 30 has_page "$monitor/health?exclude=NOSPACE" 200
+wait_for 30 status_shows '.problems | all(test("NOSPACE"))' -s "$(client_of 1)"
+is "/health of --http can exclude the alarm" \
+    "$(page "$monitor/health?exclude=NOSPACE")" 200
 alarm DEACTIVATE
 
 # ---- learners ---------------------------------------------------------------
 
 is "a voter passes /readyz/non_learner" "$(page "$at/readyz/non_learner")" 200
 raftctl -t 30s demote -w 3
-ok "a learner fails /readyz/non_learner" \
-    wait_for 30 has_page "$(gateway_of 3)/readyz/non_learner" 503
-ok "a learner is ready" wait_for 30 has_page "$(gateway_of 3)/readyz" 200
+wait_for 30 status_shows '.ready and .role == "learner"' -s "$(client_of 3)"
+is "a learner fails /readyz/non_learner" \
+    "$(page "$(gateway_of 3)/readyz/non_learner")" 503
+is "a learner is ready" "$(page "$(gateway_of 3)/readyz")" 200
 
 # ---- no majority ------------------------------------------------------------
 

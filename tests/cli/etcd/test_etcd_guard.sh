@@ -179,9 +179,9 @@ head -c 500000 /dev/zero >"$T/big"
 like "the store is full" "$(curl -s -o /dev/null -w '%{http_code}\n' -X PUT \
     -H "Authorization: $root" --data-binary "@$T/big" "$one/v1/kv/big[1-8]" |
     tail -n 1)" "*507"
-is_full() { curl -s -m 20 "$one/health" | grep -q 'ALARM NOSPACE'; }
-ok "/health reports a full store to a client without a token" \
-    wait_for 20 is_full
+wait_for 20 status_shows '.alarms == ["NOSPACE"]' -s "$(client_of "$first")"
+like "/health reports a full store to a client without a token" \
+    "$(curl -s -m 20 "$one/health")" '*ALARM NOSPACE*'
 is "root can lock a user out in a full store, and during an alarm" "$({
 	try "$one" "$root" auth/user/revoke '{"name": "wide", "role": "wide"}'
 	try "$one" "$root" maintenance/alarm \

@@ -409,15 +409,12 @@ ok "the database size is known before the first snapshot" \
 is "/readyz returns 200 on a healthy server" \
     "$(http "$at/readyz") $(cat "$T/body")" "200 ok"
 raftlab stop 2
-is_unready() { [ "$(http "$at/readyz")" = 503 ]; }
-ok "/readyz returns 503 without a majority" wait_for 30 is_unready
+wait_for 30 status_shows '.id == 1 and .leader == null' -s "$(client_of 1)"
+is "/readyz returns 503 without a majority" "$(http "$at/readyz")" 503
 is "/livez returns 200 without a majority" \
     "$(http "$at/livez") $(cat "$T/body")" "200 ok"
-has_no_leader() {
-	[ "$(http "$at/health") $(jq -r .reason "$T/body")" = \
-	    "503 RAFT NO LEADER" ]
-}
-ok "/health reports the missing leader" wait_for 30 has_no_leader
+is "/health reports the missing leader" \
+    "$(http "$at/health") $(jq -r .reason "$T/body")" "503 RAFT NO LEADER"
 is "/health?serializable=true returns 200 without a majority" \
     "$(http "$at/health?serializable=true")" 200
 is "/readyz returns 200 without a majority if that check is excluded" \

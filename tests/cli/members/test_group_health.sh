@@ -21,11 +21,17 @@ unhide() { # ID
 	mv "$RAFT_LAB/$1.hidden" "$RAFT_LAB/$1.sock"
 }
 # Succeed if a command reports exactly these findings about other groups.
-reports() { # FINDINGS RAFTCTL-ARGUMENT...
+reports() { # FINDINGS COMMAND...
 	want=$1
 	shift
-	[ "$(raftctl -j "$@" | jq -rs 'map(select(.what | startswith("group")) |
-	    "\(.what) \(.ok)") | join(", ")')" = "$want" ]
+	"$@" -j | tee "$T/findings" | jq_true -s --arg want "$want" '
+	    map(select(.what | startswith("group")) | "\(.what) \(.ok)") |
+	    join(", ") == $want' || ! cat "$T/findings"
+}
+settle() { # GROUP...
+	for group; do
+		wait_for 60 is_calm -g "$group"
+	done
 }
 
 # ---- feature levels ---------------------------------------------------------
@@ -58,7 +64,8 @@ done
 # ---- health -----------------------------------------------------------------
 
 fine="group orders true, group events true"
-ok "health lists the groups" wait_for 30 reports "$fine" health
+settle 1 orders events
+ok "health lists the groups" reports "$fine" patient health
 ok "wait healthy accepts an endpoint without a replica" \
     raftctl -s "$(client_of 3)" wait healthy
 
@@ -68,7 +75,7 @@ hide 1
 ok "wait healthy accepts a group that only this client cannot reach" \
     raftctl wait healthy
 ok "health warns of that group" \
-    wait_for 30 sh -c 'raftctl health | grep "group events.*not checked"'
+    eval 'patient health | grep "group events.*not checked"'
 unhide 1
 
 # A member is briefly out of sync, like the members of a new group.
@@ -76,30 +83,29 @@ raftctl group add late >/dev/null
 lags() {
 	raftctl -t 2s -g late members -j | jq_true 'select(.in_sync | not)'
 }
-survives_lag() {
-	raftctl wait healthy || return
-	pid=$(sed -n 's/.*=group.start .* name=late pid=//p' "$RAFT_LAB/3.log")
-	kill -s STOP "$pid"
-	(wait_for 30 lags) # in a subshell, because the caller also uses wait_for
-	{ sleep 0.3 && kill -s CONT "$pid"; } &
-	raftctl health
-}
-ok "health gives a member a moment to catch up" wait_for 30 survives_lag
+settle 1 orders events late
+pid=$(sed -n 's/.*=group.start .* name=late pid=//p' "$RAFT_LAB/3.log")
+kill -s STOP "$pid"
+wait_for 30 lags
+{ sleep 0.3 && kill -s CONT "$pid"; } &
+ok "health gives a member a moment to catch up" patient health
 raftctl group rm late
 
-# A distant client needs half a second for each new connection.
+# A distant client needs half a second for each new connection.  Its clock runs
+# at half the speed, so that a stall counts only half.
 if python=$(find_python asyncio); then
+	settle 1 orders events
 	proxies=
 	for id in 1 2 3; do
 		hide $id
-		"$python" "$top/tests/common/slow_proxy.py" 0.5 \
+		"$python" "$top/tests/common/slow_proxy.py" 1 \
 		    "$RAFT_LAB/$id.sock" "$RAFT_LAB/$id.hidden" &
 		child $!
 		proxies="$proxies $!"
 		wait_for 30 test -S "$RAFT_LAB/$id.sock"
 	done
 	ok "health checks the groups for a distant client" \
-	    wait_for 30 reports "$fine" health
+	    reports "$fine" "$top/tests/common/slow_clock" 2 raftctl health
 	# shellcheck disable=SC2086 # a list
 	kill $proxies
 	for id in 1 2 3; do unhide $id; done
@@ -113,13 +119,15 @@ raftlab stop 1
 mkdir "$directory/left"
 raftlab start 1
 down="group orders true, group events false"
-ok "health reports a group that is down" wait_for 30 reports "$down" health
-ok "doctor reports the same" wait_for 30 reports "$down" doctor
+wait_for 30 grep -q "event=group.end group=${directory##*/} " "$RAFT_LAB/1.log"
+settle 1 orders
+ok "health reports a group that is down" reports "$down" patient health
+ok "doctor reports the same" reports "$down" patient doctor
 must_fail "health exits with 1" 1 raftctl health
 must_fail "wait healthy exits with 124" 124 raftctl -t 2s wait healthy
 hide 3
 ok "a server that the client cannot reach does not excuse the group" \
-    wait_for 30 reports "$down" health
+    reports "$down" patient health
 unhide 3
 ok "wait ready ignores other groups" raftctl wait ready
 ok "wait healthy -g checks only that group" raftctl -g orders wait healthy

@@ -123,8 +123,9 @@ all_healthy() {
 	    'All servers are healthy|"state warn"><li>slow disk[^<]*</ul>' \
 	    "$T/body"
 }
+wait_for 20 is_calm
 ok "the status page of a healthy cluster says that it is healthy" \
-    wait_for 20 all_healthy || show "$T/body"
+    all_healthy || show "$T/body"
 ok "the status page escapes the name of a server" \
     grep -q 'say &#34;hi&#34;' "$T/body"
 is "the status page loads no external resources" \
@@ -134,8 +135,9 @@ behind() {
 	page "$l" / && grep -q \
 	    "this server cannot connect to server $f: .*refused" "$T/body"
 }
-ok "the status page shows an unreachable server and the cause" \
-    wait_for 20 behind ||
+wait_for 20 members_show "any(.id == $f and (.in_sync | not) and
+    (.link_error // \"\" | test(\"refused\")))"
+ok "the status page shows an unreachable server and the cause" behind ||
     note "$(sed 's/.*<body>//; s/<[^>]*>/ /g' "$T/body")"
 raftlab start "$f"
 rm -f "$T/http.$f"

@@ -9,19 +9,18 @@ cd "$T" || exit 71
 prints() { # STATUS PATTERN ARGUMENT...
 	want=$1 pattern=$2
 	shift 2
-	raftctl "$@" >printed 2>&1
+	patient "$@" >printed 2>&1
 	[ $? -eq "$want" ] && grep -q "$pattern" printed
 }
-# The commands give each request only a second or two, so repeat them.
 says() { # NAME STATUS PATTERN ARGUMENT...
 	name=$1
 	shift
-	ok "$name" wait_for 20 prints "$@" || show printed
+	ok "$name" prints "$@" || show printed
 }
 all_fail() { # NAME PATTERN
 	says "health fails for $1" 1 "$2" health
 	says "doctor fails for $1" 1 "$2" doctor
-	says "wait healthy fails for $1" 124 "$2" -t 300ms wait healthy
+	says "wait healthy fails for $1" 124 "$2" -t 500ms wait healthy
 }
 
 # ---- two clusters -----------------------------------------------------------
@@ -57,9 +56,10 @@ covers() { # PATH GROUP
 	    jq_true ".ok and .group == $2"
 }
 raftctl -t 30s group add --streams events >/dev/null
-ok "/health names the group that it covers" wait_for 20 covers /health 1
-ok "/readyz of another group names that group" \
-    wait_for 20 covers /groups/events/readyz 2
+wait_for 30 is_calm
+wait_for 30 is_calm -g events
+ok "/health names the group that it covers" covers /health 1
+ok "/readyz of another group names that group" covers /groups/events/readyz 2
 says "hash says that it skips the records of a stream group" 0 \
     'not checked: the stored records' -g events hash
 
@@ -94,9 +94,9 @@ says "health fails for a replica that returns no status" 1 \
 change '"status 2 3": "DENIED: no right"'
 says "health names a replica that it may not ask" 0 \
     'not checked: the disk of its member on server 3' health
-change "\"status 1 3\": {$damaged, \"delay\": 0.4}"
+change "\"status 1 3\": {$damaged, \"delay\": 1.8}"
 says "wait healthy does not skip a server when its time ends" 124 \
-    'server 3: .*damaged' -t 300ms wait healthy
+    'server 3: .*damaged' -t 500ms wait healthy
 groups=$(jq -nc '[range(2; 22) | {key: "raftkit/groups/\(.)",
     value: "g\(.) 5 streams 11=unix:/peer1"}]')
 change "\"list 1 1\": {\"records\": $groups},
@@ -122,7 +122,7 @@ change '"status 1 3": {"applied": 8}'
 says "doctor says how many states it has compared" 0 'compared 2 of 3' doctor
 change '"members 1 3": {"config_committed": false}'
 says "wait member waits until the configuration is committed" 124 \
-    'uncommitted' -t 300ms wait member 3 voter
+    'uncommitted' -t 500ms wait member 3 voter
 
 change ''
 says "hash --all says that it skips other groups" 0 \

@@ -144,10 +144,10 @@ raftd -n 2 -d "$T/d2" -c "unix:$T/c2" -p "unix:$T/p2" --bootstrap "$members" \
     2>"$T/log2" &
 child $!
 lists_members() {
-	raftctl -t 2s -j -s "unix:$T/c2" doctor | grep -F "$members"
+	patient -t 2s -j -s "unix:$T/c2" doctor | grep -F "$members"
 }
-ok "doctor lists the members if a peer belongs to another cluster" \
-    wait_for 60 lists_members
+wait_for 60 status_shows 'any(.links[]; .detail == "FOREIGN")' -s "unix:$T/c2"
+ok "doctor lists the members if a peer belongs to another cluster" lists_members
 
 # ---- the requests that need a higher level ----------------------------------
 

@@ -186,8 +186,7 @@ for release in "$top"/tests/release/*.tar.zst; do
 	    "$(raftctl -t 10s members -j |
 	    jq -sc 'map([.id, .voter])')" \
 	    '[[1,true],[2,true],[3,true],[4,false]]'
-	ok "$name: all servers have the same digest" \
-	    wait_for 30 raftctl -t 5s hash --all
+	ok "$name: all servers have the same digest" same_hash
 	# Ignore the keys with a lease, because all leases expire some day.
 	kept='select(.key | tostring | test("^(leased|raftkit/)") | not) |
 	    [.key, .key_b64, .value, .value_b64, .mod_rev]'

@@ -14,8 +14,13 @@ serve() { # ID OPTION...
 	server=$!
 	child $server
 }
-warned() { # SERVERS: succeed if doctor warns of exactly these servers
-	[ "$(raftctl -t 10s doctor -j |
+# Wait until exactly these servers have a warning in their status.  Succeed if
+# doctor then warns of the same servers.
+warned() { # SERVERS
+	wait_for 30 statuses_show "length == 3 and all(.ok and .ready) and
+	    (map(select(.warnings | any(test(\"admits everybody\"))) |
+	    \"server \(.id) true;\") | join(\"\")) == \"$1\"" || return
+	[ "$(patient -t 10s doctor -j |
 	    jq -j 'select(.detail | test("admits everybody")) |
 		"\(.what) \(.ok);"')" = "$1" ]
 }
@@ -48,20 +53,18 @@ call user/add "$root" >/dev/null
 call user/grant '{"user": "root", "role": "root"}' >/dev/null
 ok "users alone cause no warning about ports" warned ""
 call enable '{}' >/dev/null
-ok "doctor names the member whose port is open" \
-    wait_for 30 warned "server 2 true;"
+ok "doctor names the member whose port is open" warned "server 2 true;"
 ok "that member logs the warning once" wait_for 30 logged 2 1
 like "the warning names the port and says what to do" "$(cat log2)" \
     "*port 127.0.0.1:[1-9]*set 'access'*"
 
 echo '* read * public/' >>access
 kill -s HUP $guarded
-ok "a reload can open a port" \
-    wait_for 30 warned "server 2 true;server 3 true;"
+ok "a reload can open a port" warned "server 2 true;server 3 true;"
 ok "the log names the rule" wait_for 30 grep -q "open_port.*rules for '\*'" log3
 echo "uid:$(id -u) admin" >access
 kill -s HUP $guarded
-ok "a reload can protect a port" wait_for 30 warned "server 2 true;"
+ok "a reload can protect a port" warned "server 2 true;"
 
 kill $open
 wait $open
@@ -92,7 +95,7 @@ is "other entries have no warning" \
     "$(raftwal -d d1 dump --to 2 2>&1 >/dev/null)" ""
 
 call disable '{}' "$(call authenticate "$root" | jq -r .token)" >/dev/null
-ok "the warning ends with authentication" wait_for 30 warned ""
+ok "the warning ends with authentication" warned ""
 
 {
 	raftctl cert init
@@ -107,7 +110,6 @@ raftctl -t 30s wait healthy >/dev/null
 echo '* read' >>access
 kill -s HUP $guarded
 call enable '{}' >/dev/null
-ok "a port that needs certificates has no warning" \
-    wait_for 30 warned "server 3 true;"
+ok "a port that needs certificates has no warning" warned "server 3 true;"
 ok "protected servers log no warning" eval 'logged 1 0 && logged 2 2'
 end

@@ -203,9 +203,10 @@ unshare -m sh -c 'mount -t tmpfs -o size=64m none disk &&
     --wal-segment 1M' - "$T" 2>disk.log &
 child $!
 warns() {
-	raftctl -t 5s -s "$T/c" doctor | grep -q 'the disk is nearly full'
+	patient -t 5s -s "$T/c" doctor | grep -q 'the disk is nearly full'
 }
-ok "doctor warns of a nearly full disk" wait_for 30 warns || show disk.log
+wait_for 30 status_shows '.warnings != []' -s "$T/c"
+ok "doctor warns of a nearly full disk" warns || show disk.log
 is "the log warns once of a nearly full disk" \
     "$(grep -c 'level=warn event=disk_low' disk.log)" 1
 end

@@ -102,6 +102,6 @@ is "each record has its offset and time, and none is repeated" \
     "$(summed web)" "$web"
 raftlab start "$victim"
 ok "the cluster becomes healthy" raftctl -t 120s wait healthy
-ok "all replicas have the same state" wait_for 60 raftctl -g logs hash --all
+ok "all replicas have the same state" same_hash -g logs
 
 end

@@ -24,8 +24,12 @@ process() { # ID GROUP
 all_respond() {
 	raftctl -t 10s group ls -j | jq -se 'length > 0 and all(.ok)'
 }
-doctor_reports() { # PROBLEMS
-	[ "$(complaints)" = "$1" ]
+# Succeed if group 1 is calm, and exactly these replicas are not in sync.
+lag_behind() { # 'GROUP SERVER,...'
+	is_calm && raftctl -t 10s group ls -j | jq_true -s --arg want "$1" '
+	    length > 0 and all(.leader > 0) and $want == (map(.name as $name |
+	    .members[] | select((.in_sync | not) or .quarantined) |
+	    "\($name) \(.server)") | join(","))'
 }
 
 # ---- create groups ----------------------------------------------------------
@@ -84,13 +88,13 @@ is "status --all shows the three replicas of a group" \
 ok "loadgen -g writes to a group" \
     loadgen run -g orders --clients 8 --ops 2000 --progress none
 is "loadgen -g writes no keys to the first group" "$(raftctl ls k | wc -l)" 1
-ok "doctor finds no problem in healthy groups" wait_for 20 doctor_reports "" ||
-    note "$(complaints)"
+wait_for 30 lag_behind ""
+is "doctor finds no problem in healthy groups" "$(complaints patient)" ""
 like "doctor checks all groups" \
     "$(raftctl -t 10s doctor)" '*group carts*group solo*'
 for page in metrics health readyz; do
 	ok "the HTTP page $page of a group responds" \
-	    wait_for 20 sh -c 'curl -fs "http://$1/groups/orders/$2" |
+	    sh -c 'curl -fs "http://$1/groups/orders/$2" |
 	    grep -q .' - "$(raftctl -s "$(client_of 2)" status -j |
 	    jq -r .http)" $page
 done
@@ -154,9 +158,10 @@ ok "the first group accepts writes on the server with the damaged group" \
 ended() { grep -q "event=group.end group=$orders .*status=65" \
     "$RAFT_LAB/$on.log"; }
 ok "the server logs that the damaged group exited with 65" wait_for 10 ended
-ok "doctor names the group and server of the damaged replica" wait_for 20 \
-    doctor_reports "group orders: its member on server $on is not in sync" ||
-    note "$(complaints)"
+wait_for 30 lag_behind "orders $on"
+is "doctor names the group and server of the damaged replica" \
+    "$(complaints patient)" \
+    "group orders: its member on server $on is not in sync"
 must_fail "doctor exits with 1 if a replica is damaged" 1 raftctl -t 10s doctor
 is "the other replicas of the damaged group serve reads" \
     "$(raftctl -t 10s -g orders get k)" third

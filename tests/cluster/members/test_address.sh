@@ -31,7 +31,7 @@ has_address() { # ID ADDRESS
 	    jq_true "select(.id == $1).address == \"$2\""
 }
 finds() {
-	raftctl -t 2s doctor >"$T/doctor"
+	patient -t 2s doctor >"$T/doctor"
 	grep -q "address is unix:$T/b, but .* unix:$T/a;" "$T/doctor"
 }
 
@@ -48,7 +48,10 @@ halt 1 2 3
 for id in 1 2 3; do
 	serve $id -p "$(of "$new" $id)"
 done
-ok "doctor names the old and the new address of a server" wait_for 10 finds ||
+for id in 1 2 3; do
+	wait_for 30 status_shows ".id == $id" -s "unix:$T/$id.c"
+done
+ok "doctor names the old and the new address of a server" finds ||
     show "$T/doctor"
 halt 1 2 3
 for id in 1 2 3; do

@@ -134,9 +134,9 @@ is "a join sends at most 1.2 times the snapshot: $worst of $total" \
     "$([ $((worst * 10)) -le $((total * 12)) ] && echo yes)" yes
 end_writers
 same_as_joiner() {
-	raftctl -t 5s hash --all -j | jq -se 'length == 4 and
+	same_hash -j | jq -se 'length == 4 and
 	    all(.[]; .ok) and (map(.digest) | unique | length) == 1'
 }
-ok "the new server has the same state as the others" wait_for 30 same_as_joiner
+ok "the new server has the same state as the others" same_as_joiner
 nothing_lost "after $rounds joins"
 end

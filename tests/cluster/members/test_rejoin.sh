@@ -42,7 +42,7 @@ advises() { # MACHINE CAUSE STEP
 	grep -q "$2.* advice=\".*$3.*\"" "$1.log"
 }
 doctor_names_join() {
-	raftctl -t 5s -j doctor | grep "not in the same cluster.*'join'"
+	patient -t 5s -j doctor | grep "not in the same cluster.*'join'"
 }
 has_key() { # MACHINE GROUP
 	raftctl -t 5s -s "unix:$T/c$1" -g "$2" get --read stale k
@@ -57,7 +57,8 @@ replace_disk() { # EVENT
 	bootstrap 3
 	ok "after $1, the log of an empty server names join" \
 	    wait_for 60 advises 3 "another cluster" "'peer' and 'join' instead"
-	ok "after $1, doctor names join" wait_for 60 doctor_names_join
+	wait_for 60 status_shows '.id == 3' -s "unix:$T/c3"
+	ok "after $1, doctor names join" doctor_names_join
 	stop 3
 	move_away data/3
 	join 3 3

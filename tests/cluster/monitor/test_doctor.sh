@@ -11,20 +11,33 @@ cd "$T" || exit 71
 
 timeout=5s
 finds() { # PATTERN
-	raftctl -t $timeout -j doctor >doctor 2>doctor.err
+	patient -t $timeout -j doctor >doctor 2>doctor.err
 	jq -r 'select(.ok | not) | .what + ": " + .detail' doctor |
 	    grep -qE -- "$1"
 }
 named() { # FAULT PATTERN
-	ok "$1" wait_for 20 finds "$2" || show doctor doctor.err
+	ok "$1" finds "$2" || show doctor doctor.err
 }
-is_well() {
-	[ -z "$(complaints)" ]
+well() { # CHECK
+	wait_for 60 is_calm
+	is "$1" "$(complaints patient)" ""
+}
+# Succeed if the leader's connection to a member fails with this error.
+is_cut_off() { # ID PATTERN
+	members_show "any(.id == $1 and (.link_error // \"\" | test(\"$2\")))"
+}
+# Succeed if the status of the servers shows the effect of a fault.
+has_effect() { # FAULT ID
+	case $1 in
+	kill | isolate) is_cut_off "$2" . ;;
+	pause) members_show "any(.id == $2 and (.in_sync | not))" ;;
+	delay) members_show "any(.id == $2 and .rtt_ms > 140)" ;;
+	clock) statuses_show 'all(.ok) and (map(.time_ms) | max - min > 3e6)' ;;
+	esac
 }
 healed() {
 	faults heal >heal 2>&1 || show heal
-	ok "doctor reports no problem after faults heal" \
-	    wait_for 30 is_well || note "$(complaints)"
+	well "doctor reports no problem after faults heal"
 }
 
 # ---- faults of a server, its connections and its clock ----------------------
@@ -32,8 +45,7 @@ healed() {
 # The expected findings are those for a follower.  The long election timeout
 # keeps the leader during short stalls.
 lab -n 3 --tcp -- --election 2s
-ok "doctor reports no problem in a healthy cluster" \
-    wait_for 20 is_well || note "$(complaints)"
+well "doctor reports no problem in a healthy cluster"
 at=$(leader)
 id=$(follower)
 while IFS='|' read -r fault finding; do
@@ -43,6 +55,7 @@ while IFS='|' read -r fault finding; do
 		skip "doctor finds the fault '$fault'" "$(head -n 1 out)"
 		continue
 	fi
+	wait_for 30 has_effect "${fault%% *}" "$id"
 	named "doctor finds the fault '$fault'" "$finding"
 	healed
 done <<-END
@@ -54,13 +67,15 @@ done <<-END
 	clock $id -1h|^server $id: its clock is 3[56][0-9][0-9] s behind the others
 END
 faults isolate "$at" >out 2>&1
+wait_for 30 status_shows '.ready == false' -s "$(client_of "$at")"
 named "doctor finds an isolated leader" "^(server|member|leader)"
 healed
 raftlab kill 1 2
+wait_for 30 status_shows '.ready == false' -s "$(client_of 3)"
 named "doctor reports that the majority is missing" \
     "^quorum: 1 of 3 servers respond, 2 are needed"
 raftlab start 1 2
-ok "doctor reports no problem once the majority is back" wait_for 30 is_well
+well "doctor reports no problem once the majority is back"
 
 # ---- a server that was never added ------------------------------------------
 
@@ -69,11 +84,11 @@ raftd -n 4 -d new -p 127.0.0.1:7204 -c "$T/new.c" \
     --join "localhost:${first##*:}" 2>new.log &
 child $!
 new() {
-	raftctl -s "$T/new.c" -j doctor >doctor 2>doctor.err
+	patient -s "$T/new.c" -j doctor >doctor 2>doctor.err
 	jq -r 'select(.ok | not) | .detail' doctor | grep -q 'the server was not added'
 }
-ok "doctor reports that a server waits to be added" \
-    wait_for 20 new || show doctor doctor.err
+wait_for 30 status_shows '.id == 4' -s "$T/new.c"
+ok "doctor reports that a server waits to be added" new || show doctor doctor.err
 is "doctor reports no quorum for a server without a cluster" \
     "$(jq -r 'select(.what == "quorum").detail' doctor)" ""
 must_fail "add fails if --join does not list all members" 1 \
@@ -111,8 +126,7 @@ RAFT_ENDPOINTS=$T/tls1.c,$T/tls2.c,$T/tls3.c
 export RAFT_ENDPOINTS
 cp ours.pem ca.pem
 for i in 1 2 3; do serve $i good; done
-ok "doctor reports no problem in a cluster with certificates" \
-    wait_for 20 is_well || note "$(complaints)"
+well "doctor reports no problem in a cluster with certificates"
 is "status shows the remaining days of the certificates" \
     "$(raftctl status -j | jq -c '[.client_cert_days, .peer_cert_days]')" \
     '[null,29]'
@@ -125,9 +139,11 @@ is "doctor reports a quorum if only the client cannot connect" \
 mv away/* .
 raftctl -t 10s transfer 1 2>transfer.err || show transfer.err
 again 3 short
+wait_for 60 is_calm
 named "doctor finds a certificate that expires soon" \
     "^server 3: its certificate for other servers expires in 4 days"
 again 3 foreign
+wait_for 30 is_cut_off 3 certificate
 named "doctor finds a certificate from an unknown CA" \
     "^member 3: .*cannot connect to it: .*certificate"
 ok "a server logs that its own certificate is from an unknown CA" \
@@ -136,8 +152,7 @@ ok "a server logs that its own certificate is from an unknown CA" \
 # ---- a revocation list ------------------------------------------------------
 
 again 3 revoked
-ok "doctor reports no problem with a certificate that is not revoked yet" \
-    wait_for 20 is_well || note "$(complaints)"
+well "doctor reports no problem with a certificate that is not revoked yet"
 touch index.txt
 cat >ca.conf <<-END
 	[ca]
@@ -156,6 +171,7 @@ END
 cat ours.pem list.pem >ca.pem
 again 2 good
 again 1 good
+wait_for 30 is_cut_off 3 revoked
 named "doctor finds a revoked certificate" \
     "^member 3: .*cannot connect to it: .*revoked"
 ok "the other servers accept writes without the revoked one" \
@@ -169,7 +185,7 @@ raftd -n 4 -d alone --bootstrap 4=127.0.0.1:7201 -c 127.0.0.1:8201 \
 child $!
 ok "a server with TLS and HTTP ports starts" \
     raftctl -t 10s -s "$T/alone.c" wait ready || show alone.log
-timeout=2s # doctor retries a wrong address until the timeout expires
+timeout=1s # doctor retries a wrong address until the timeout expires
 while IFS='|' read -r where finding; do
 	RAFT_ENDPOINTS=$where
 	named "doctor explains the wrong address $where" "$finding"

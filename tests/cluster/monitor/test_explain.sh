@@ -49,6 +49,15 @@ finds() {
 		max_by(.ms) | .part == $part and .server == $server' \
 		"$T/explain"
 }
+# A stall of the machine can be the slowest part of a single request.  Succeed
+# if the command succeeds five times before it has failed three times.
+usually() { # COMMAND...
+	right=0 wrong=0
+	while [ $right -lt 5 ] && [ $wrong -lt 3 ]; do
+		if "$@"; then right=$((right + 1)); else wrong=$((wrong + 1)); fi
+	done
+	[ $right -eq 5 ]
+}
 
 ok "--explain explains a put" explain put k v
 ok "the parts of a put add up to its total time" adds_up || show "$T/explain"
@@ -75,7 +84,7 @@ ok "--explain prints readable text on standard error" \
 if strace -o /dev/null true 2>/dev/null; then
 	faults disk slow "$other" 150ms >/dev/null
 	ok "--explain finds the slow disk of a follower" \
-	    wait_for 20 finds follower_sync "$other" ||
+	    usually finds follower_sync "$other" ||
 	    show "$T/explain" "$T/explain.err"
 	ok "the parts of a put with a slow follower disk add up" adds_up
 	ok "--explain prints the sync time of the slow disk" \
@@ -96,32 +105,37 @@ if strace -o /dev/null true 2>/dev/null; then
 		    [ "$(ms follower_sync "$other")" -ge 140 ]
 	}
 	ok "--explain finds the slow disk for a put through the follower" \
-	    wait_for 20 finds_through_follower || show "$T/explain"
+	    usually finds_through_follower || show "$T/explain"
 	ok "--explain shows the network part of a put through the follower" \
 	    jq_true --argjson id "$at" '.parts |
 	    any(.part == "network" and .server == $id)' "$T/explain"
 	ok "the parts of a put through the follower add up" \
 	    adds_up || show "$T/explain"
+	has_slow_writes() {
+		keep_leader && explain put k v && status_shows '.spent_ms.write |
+		    .count >= 10 and .mean > 120 and
+		    .parts.follower_sync == ([.parts[]] | max)'
+	}
 	top_finds() {
-		keep_leader && explain put k v
 		raftctl -t 10s -j top --count 1 >"$T/top"
 		jq -s -e --argjson id "$at" 'any(.id == $id and
 		    .write_mostly == "follower_sync" and
 		    .spent_ms.write.mean > 100)' "$T/top"
 	}
 	doctor_finds() {
-		keep_leader && explain put k v
-		raftctl -t 10s -j doctor >"$T/doctor"
+		patient -t 10s -j doctor >"$T/doctor"
 		grep -q 'slow writes: .*follower_sync' "$T/doctor"
 	}
+	wait_for 40 has_slow_writes
 	ok "doctor finds the slow disk of the follower" \
-	    wait_for 40 doctor_finds || show "$T/doctor"
+	    doctor_finds || show "$T/doctor"
+	wait_for 40 has_slow_writes
 	ok "top shows that the disk of the follower slows down writes" \
-	    wait_for 20 top_finds || show "$T/top"
+	    top_finds || show "$T/top"
 	faults heal >/dev/null
 	faults disk slow "$at" 150ms >/dev/null
 	ok "--explain finds the slow disk of the leader" \
-	    wait_for 20 finds leader_sync "$at" ||
+	    usually finds leader_sync "$at" ||
 	    show "$T/explain" "$T/explain.err"
 	ok "the parts of a put with a slow leader disk add up" adds_up
 	faults heal >/dev/null
@@ -133,7 +147,7 @@ fi
 
 if faults delay "$other" 150ms >"$T/out" 2>&1; then
 	ok "--explain finds the slow connection to a follower" \
-	    wait_for 20 finds network "$other" ||
+	    usually finds network "$other" ||
 	    show "$T/explain" "$T/explain.err"
 	keep_leader && explain get k
 	ok "--explain shows that a get waits for the slow follower" test \

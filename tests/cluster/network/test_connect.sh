@@ -184,11 +184,11 @@ named "status names a different bootstrap list" 1 \
 named "the refusing server names a different bootstrap list" 1 \
     'server 1: it refuses server 12 \(127.0.0.12:7001\) when that .*another cluster'
 continues() {
-	raftctl -t 2s -s "$T/1.c" -o text doctor >doctor.txt 2>doctor.err
+	patient -t 2s -s "$T/1.c" -o text doctor >doctor.txt 2>doctor.err
 	grep -qE "^ +.* as the others instead\$" doctor.txt
 }
 ok "the table of doctor continues a long finding in the next row" \
-    wait_for 30 continues || show doctor.txt
+    continues || show doctor.txt
 is "the table of doctor omits the options of a restore" \
     "$(grep -c -e --advance doctor.txt)" 0
 ok "doctor explains the rows for members" \

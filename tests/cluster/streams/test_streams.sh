@@ -199,11 +199,7 @@ done
 ok "the group has a leader after kill -9 of all servers" \
     raftctl -t 60s wait ready
 ok "the group has all records after kill -9 of all servers" same big
-same_hash() {
-	raftctl -t 10s hash --all >/dev/null 2>&1
-}
-ok "all replicas have the same state after kill -9 of all servers" \
-    wait_for 30 same_hash
+ok "all replicas have the same state after kill -9 of all servers" same_hash
 
 # Damage an archived record that another member still has.  Its position
 # depends on how the writes were batched.
@@ -276,5 +272,5 @@ catches_up() {
 }
 ok "a server with an empty directory starts from a snapshot" \
     wait_for 60 catches_up
-ok "all replicas have the same state after the snapshot" wait_for 30 same_hash
+ok "all replicas have the same state after the snapshot" same_hash
 end

@@ -76,10 +76,7 @@ ok "the reader gets the last record" wait_for 60 is_all
 is "the reader gets each record once and in order" \
     "$(awk '$1 + 0 != last + 1 { n++ }
     { last = $1 + 0 } END { print n + 0 }' "$T/tail")" 0
-same_hash() {
-	raftctl -t 10s hash --all >/dev/null 2>&1
-}
-ok "all servers have the same state after the kills" wait_for 60 same_hash
+ok "all servers have the same state after the kills" same_hash
 for id in 1 2 3; do
 	raftctl -t 30s -s "$(client_of $id)" tail --all t | md5sum
 done >"$T/sums"
