@@ -60,7 +60,7 @@ B := .build/$(VARIANT)
 
 # Compile on all processors, unless this make or its caller has -j.  Other goals
 # stay in their order, as `make clean all` and `make check lint` need.
-ifeq ($(filter-out all tests fuzzers deps install,$(MAKECMDGOALS)),)
+ifeq ($(filter-out all tests check-programs fuzzers deps install,$(MAKECMDGOALS)),)
 ifeq ($(filter -j%,$(shell echo "$$MAKEFLAGS")),)
 MAKEFLAGS += -j$(JOBS)
 endif
@@ -191,6 +191,7 @@ TESTS_BUILT = $(foreach d,tests/unit $(TEST_DIRS),$(call exes_of,$(d)))
 	deps-clang deps-deb
 .PHONY: all check long rights lint format demo install uninstall deb clean tests FORCE \
 	unit script crash cli interop cluster fuzz fuzzers sim soak mutants bench torture
+.PHONY: check-programs
 .DELETE_ON_ERROR:
 .SECONDARY:
 
@@ -376,6 +377,9 @@ SIM_WRAPPED = child_start child_wait connect fdatasync fsync getrandom \
 	nanosleep poll sigaction time
 $(B)/tests/sim/sim: private TEST_LIBS += $(SIM_WRAPPED:%=-Wl,--wrap=%) \
 	$(LIBS_raftctl)
+# gold links the many unit tests twice as fast, if it is installed.
+GOLD = $(call once,GOLD,$(if $(SAN),,$(if $(shell command -v ld.gold),-fuse-ld=gold)))
+$(B)/tests/unit/test_%: private TEST_LIBS += $(GOLD)
 TLS_UNITS = $(addprefix $(B)/tests/unit/,test_tls test_revocation)
 $(TLS_UNITS): $(call obj_of,$(TLS_SOURCES))
 $(TLS_UNITS): private TEST_LIBS += $(LIBS_tls)
@@ -408,6 +412,8 @@ $(B)/flags: FORCE
 FORCE:
 
 tests: $(TESTS_BUILT)
+# `make check` does not run the simulator, which takes long to compile.
+check-programs: $(filter-out $(B)/tests/sim/%,$(TESTS_BUILT))
 
 # ---- packages -------------------------------------------------------------
 
@@ -486,7 +492,7 @@ slowest_first = $(filter $(SLOWEST),$(1)) $(call by_name,$(filter-out $(SLOWEST)
 check: AT_ONCE = $(shell echo $$(($(JOBS) * 4)))
 rights: AT_ONCE = $(shell echo $$(($(JOBS) * 3)))
 check: deps-check
-	@+$(MAKE) --no-print-directory all tests
+	@+$(MAKE) --no-print-directory all check-programs
 	@$(RUN) $(call slowest_first, \
 		$(filter-out $(LONG),$(call scripts_of,cluster cli interop)) \
 		$(foreach d,crash script unit,$(call exes_of,tests/$(d))))
