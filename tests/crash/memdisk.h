@@ -12,6 +12,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <malloc.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -112,7 +113,15 @@ static inline struct memdisk *
 mem_new(void)
 {
 	struct memdisk *m = mem_must(calloc(1, sizeof(*m)));
+	static bool keeps_memory;
 
+	/* Each case frees a disk and its buffers.  If malloc returned them to
+	 * the kernel, page faults would take a third of the time. */
+	if (!keeps_memory) {
+		keeps_memory = true;
+		(void)mallopt(M_TRIM_THRESHOLD, 256 << 20);
+		(void)mallopt(M_MMAP_THRESHOLD, 32 << 20);
+	}
 	m->space_left = UINT64_MAX;
 	return m;
 }
@@ -504,7 +513,7 @@ mem_list(void *ctx, const char *path, int (*fn)(void *arg, const char *name),
 		return error;
 	if (strcmp(path, ".") != 0 && mem_find(m, path) == NULL)
 		return -ENOENT;
-	found = mem_must(calloc(MEM_FILES_MAX, sizeof(*found)));
+	found = mem_must(malloc(MEM_FILES_MAX * sizeof(*found)));
 	for (unsigned i = 0; i < MEM_FILES_MAX; i++) {
 		char dir[MEM_PATH];
 		const char *base;
@@ -557,10 +566,13 @@ mem_clone(const struct memdisk *m)
 	c->files = m->files;
 	memcpy(c->name, m->name, sizeof(c->name));
 	for (unsigned i = 0; i < m->files; i++) {
-		mem_file_resize(&c->file[i], m->file[i].size);
-		if (m->file[i].size > 0)
-			memcpy(
-			    c->file[i].data, m->file[i].data, m->file[i].size);
+		const struct mem_file *f = &m->file[i];
+
+		if (f->size == 0)
+			continue;
+		c->file[i].size = c->file[i].cap = f->size;
+		c->file[i].data = mem_must(malloc(f->size));
+		memcpy(c->file[i].data, f->data, f->size);
 	}
 	return c;
 }

@@ -374,8 +374,11 @@ run_server(struct world *w, unsigned id)
 		    w->c, id, 1 + (unsigned)random_below(n->batch_count));
 	if (n->cleared)
 		cluster_doubt(w->c, id, 0);
-	cluster_get_status(w->c, id, &st);
-	s->damaged = st.damaged;
+	/* Only a restart can make a log damaged. */
+	if (s->damaged) {
+		cluster_get_status(w->c, id, &st);
+		s->damaged = st.damaged;
+	}
 }
 
 /* Deliver messages.  Most arrive soon, but sometimes a link delays them. */
