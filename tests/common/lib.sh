@@ -222,7 +222,7 @@ wait_for() { # [--may-expire] SECONDS COMMAND...
 		return
 	fi
 	poll_for "$@" && return
-	# A file reaches the main shell from a subshell or a background job, too.
+	# A file also reaches the main shell from a subshell or a job.
 	tap_report=$(mktemp "$T/tap.expired.XXXXXX")
 	{
 		printf 'wait_for %s' "$*" | tr '\n\t#' '   ' | cut -c 1-400
@@ -459,13 +459,15 @@ status_shows() { # FILTER [OPTION...]
 statuses_show() { # FILTER [OPTION...]
 	tap_filter=$1
 	shift
-	raftctl -t 5s "$@" status --all -j | jq_true -s "length > 0 and ($tap_filter)"
+	raftctl -t 5s "$@" status --all -j |
+	    jq_true -s "length > 0 and ($tap_filter)"
 }
 
 members_show() { # FILTER [OPTION...]
 	tap_filter=$1
 	shift
-	raftctl -t 5s "$@" members -j | jq_true -s "length > 0 and ($tap_filter)"
+	raftctl -t 5s "$@" members -j |
+	    jq_true -s "length > 0 and ($tap_filter)"
 }
 
 is_calm() { # [OPTION...]

@@ -39,7 +39,7 @@ mk_large applied "\"annotations\": {
     "\"metadata\": {\"annotations\": {\"a\": \"$(repeat 25000 0123456789)\"}}"
 space=default
 mk good "$stopped"
-# With sanitizers on a busy machine, a large list exceeds a request's time limit.
+# With sanitizers on a busy machine, a large list takes too long for a request.
 export POD_PATIENT=1
 start_operator
 ok "the operator manages the resource next to odd ones" has_reason good Stopped
