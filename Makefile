@@ -60,7 +60,7 @@ B := .build/$(VARIANT)
 
 # Compile on all processors, unless this make or its caller has -j.  Other goals
 # stay in their order, as `make clean all` and `make check lint` need.
-ifeq ($(filter-out all tests fuzzers deps install,$(MAKECMDGOALS)),)
+ifeq ($(filter-out all tests check-programs fuzzers deps install,$(MAKECMDGOALS)),)
 ifeq ($(filter -j%,$(shell echo "$$MAKEFLAGS")),)
 MAKEFLAGS += -j$(JOBS)
 endif
@@ -191,6 +191,7 @@ TESTS_BUILT = $(foreach d,tests/unit $(TEST_DIRS),$(call exes_of,$(d)))
 	deps-clang deps-deb
 .PHONY: all check long rights lint format demo install uninstall deb clean tests FORCE \
 	unit script crash cli interop cluster fuzz fuzzers sim soak mutants bench torture
+.PHONY: check-programs
 .DELETE_ON_ERROR:
 .SECONDARY:
 .SUFFIXES:
@@ -239,14 +240,20 @@ SONAME = libraftkit.so.1
 LIBRARY = $(SONAME).$(subst $() ,.,$(wordlist 2,3,$(subst ., ,$(VERSION))))
 PUBLIC = raftctl/lib/public
 
-all: $(PROGS_BUILT) $(HELPERS:%=$(B)/%) $(B)/lib/$(LIBRARY) \
+# The tests run jq through this script, see tests/jq/quick_start.c.  It belongs
+# to `all`, because the test scripts need no other target.
+QUICK_JQ = tests/jq/jq
+
+all: $(PROGS_BUILT) $(HELPERS:%=$(B)/%) $(B)/lib/$(LIBRARY) $(B)/$(QUICK_JQ) \
 	$(if $(filter gcc,$(VARIANT)),$(PROGRAMS:%=bin/%))
 
 $(B)/$(SHIM): faults/shim/clock.c $(B)/flags
+$(B)/tests/jq/quick_start.so: tests/jq/quick_start.c $(B)/flags
+$(B)/$(SHIM) $(B)/tests/jq/quick_start.so:
 	@mkdir -p $(@D)
 	$(call say,link $@)
 	$(Q)$(CC) -D_GNU_SOURCE -std=c11 $(WARN) -O2 $(CFLAGS) -fPIC -shared \
-		-o $@ $< $(LDFLAGS)
+		-o $@ $(filter %.c,$^) $(LDFLAGS)
 
 # Programs and shared libraries use the same objects of these layers.  The
 # second flag keeps their calls as fast as in a program.
@@ -285,7 +292,8 @@ $(B)/$(PASSWORD): $(call obj_of,$(call src_of,raftctl/lib/users)) \
 
 $(B)/$(WORDS): raftctl/words
 $(B)/$(OBJECTS): raftd/operator/objects.json
-$(B)/$(WORDS) $(B)/$(OBJECTS):
+$(B)/$(QUICK_JQ): $(QUICK_JQ) | $(B)/tests/jq/quick_start.so
+$(B)/$(WORDS) $(B)/$(OBJECTS) $(B)/$(QUICK_JQ):
 	@mkdir -p $(@D)
 	@cp -f $< $@
 
@@ -370,6 +378,9 @@ SIM_WRAPPED = child_start child_wait connect fdatasync fsync getrandom \
 	nanosleep poll sigaction time
 $(B)/tests/sim/sim: private TEST_LIBS += $(SIM_WRAPPED:%=-Wl,--wrap=%) \
 	$(LIBS_raftctl)
+# gold links the many unit tests twice as fast, if it is installed.
+GOLD = $(call once,GOLD,$(if $(SAN),,$(if $(shell command -v ld.gold),-fuse-ld=gold)))
+$(B)/tests/unit/test_%: private TEST_LIBS += $(GOLD)
 TLS_UNITS = $(addprefix $(B)/tests/unit/,test_tls test_revocation)
 $(TLS_UNITS): $(call obj_of,$(TLS_SOURCES))
 $(TLS_UNITS): private TEST_LIBS += $(LIBS_tls)
@@ -402,6 +413,8 @@ $(B)/flags: FORCE
 FORCE:
 
 tests: $(TESTS_BUILT)
+# `make check` does not run the simulator, which takes long to compile.
+check-programs: $(filter-out $(B)/tests/sim/%,$(TESTS_BUILT))
 
 # ---- packages -------------------------------------------------------------
 
@@ -485,7 +498,7 @@ rights: AT_ONCE = $(shell echo $$(($(JOBS) * 3)))
 CHECK_TESTS = $(filter-out $(LONG),$(call scripts_of,cluster cli interop)) \
 	$(foreach d,crash script unit,$(call exes_of,tests/$(d)))
 check: deps-check
-	@+$(MAKE) --no-print-directory all tests
+	@+$(MAKE) --no-print-directory all check-programs
 	@$(RUN) $(call slowest_first,$(call only,$(CHECK_TESTS)))
 long: AT_ONCE = $(shell echo $$(($(JOBS) * 3 / 2)))
 long: deps-long

@@ -20,8 +20,10 @@
 #					and that its manual page lists STATUS;
 #					for a STATUS above 1 it must also print
 #					a reason, saved in $T/err or $T/out
-#	wait_for SECONDS COMMAND...	retry the command until it succeeds;
-#					fail after SECONDS
+#	wait_for [--may-expire] SECONDS COMMAND...
+#					retry the command until it succeeds;
+#					after SECONDS, return 1 and, without
+#					the option, fail the test at its end
 #	jq_true FILTER [FILE]		like jq -e, but fail for an empty input
 #	into_closed_pipe COMMAND...	run the command with its output going to
 #					a pipe that has no reader
@@ -37,12 +39,24 @@
 #	small_segments			let servers create log segments of 1 MiB
 #	leader				print the id of the leader
 #	gone PID...			succeed if all the processes have exited
-#	complaints			print the problems that raftctl doctor
+#	status_shows FILTER [OPTION...]	apply jq_true to the status of a server;
+#					statuses_show and members_show apply it
+#					to a list; the options are for raftctl
+#	is_calm [OPTION...]		succeed if all members are ready,
+#					connected, in sync and without problems
+#	patient ARGUMENT...		run raftctl with longer time limits
+#	same_hash [OPTION...]		wait for all members, then compare them
+#					once with raftctl hash
+#	complaints [patient]		print the problems that raftctl doctor
 #					finds, except for slowness
 #	child PID			register a process to kill at exit
 #	end				stop all labs, check their logs, print
 #					the TAP plan and exit; call it on the
 #					last line of each test
+#
+# Never repeat the command under test until it gives the wanted verdict, because
+# a command that is usually wrong would pass.  Wait for the state by other
+# means, such as status_shows, and then ask once, with `patient`.
 
 set -u
 LC_ALL=C.UTF-8
@@ -60,6 +74,10 @@ build=${RAFTKIT_BUILD:-.build/gcc}
 case $build in /*) ;; *) build=$top/$build ;; esac
 RAFTLAB_BIN=$build/bin
 PATH=$build/bin:$top/tests/common/bin:$top/bin:$PATH
+# Let the system's jq start faster, see tests/jq/quick_start.c.
+case $(command -v jq) in
+/usr/bin/jq | /bin/jq) PATH=$build/tests/jq:$PATH ;;
+esac
 export RAFTLAB_BIN PATH
 # Sanitizers exit with 99, which no test can mistake for a documented status.
 ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}exitcode=99:detect_leaks=1
@@ -101,7 +119,11 @@ finish() {
 	trap '' INT TERM HUP
 	kill_children
 	stop_labs
+	tap_stops=
+	report_expired_waits
+	tap_status=$?
 	rm -rf "$T"
+	[ "$tap_status" -eq 0 ] || exit 1
 }
 trap finish EXIT
 trap 'exit 130' INT
@@ -193,14 +215,36 @@ documented() { # PROGRAM STATUS
 	END { exit !found }' "$top/man/$1".[18] 2>/dev/null
 }
 
-# Poll less often during a long wait, because each poll starts processes.
-wait_for() { # SECONDS COMMAND...
+wait_for() { # [--may-expire] SECONDS COMMAND...
+	if [ "$1" = --may-expire ]; then
+		shift
+		poll_for "$@"
+		return
+	fi
+	poll_for "$@" && return
+	# A file also reaches the main shell from a subshell or a job.
+	tap_report=$(mktemp "$T/tap.expired.XXXXXX")
+	{
+		printf 'wait_for %s' "$*" | tr '\n\t#' '   ' | cut -c 1-400
+		show "$tap_polled"
+	} >"$tap_report"
+	cat "$tap_polled" >&2
+	[ -z "$tap_stops" ] || kill $$
+	return 1
+}
+
+# Retry the command, and leave its last output in the file $tap_polled.  Poll
+# less often during a long wait, because each poll starts processes.
+poll_for() { # SECONDS COMMAND...
 	IFS=. read -r tap_now _ </proc/uptime
-	tap_end=$((tap_now + $1)) tap_polls=0
-	shift
-	until "$@" >/dev/null 2>&1; do
+	read -r tap_self _ </proc/self/stat
+	# The command may wait, too, so the deadline is not in a variable.
+	set -- $((tap_now + $1)) "$T/tap.polled.$tap_self" "$@"
+	tap_polls=0
+	until run_after_three "$@" >"$2" 2>&1; do
 		IFS=. read -r tap_now _ </proc/uptime
-		[ "$tap_now" -lt "$tap_end" ] || return 1
+		tap_polled=$2
+		[ "$tap_now" -lt "$1" ] || return 1
 		tap_polls=$((tap_polls + 1))
 		case $tap_polls in
 		[1-4]) sleep 0.05 ;;
@@ -208,6 +252,23 @@ wait_for() { # SECONDS COMMAND...
 		*) sleep 0.2 ;;
 		esac
 	done
+}
+
+run_after_three() { # WORD WORD WORD COMMAND...
+	shift 3
+	"$@"
+}
+
+# Print a failed check for each wait_for that has run out.  Fail if any has.
+report_expired_waits() {
+	set -- "$T"/tap.expired.*
+	[ -e "$1" ] || return 0
+	for tap_report; do
+		tap 1 "the time ran out: $(head -n 1 "$tap_report")"
+		tail -n +2 "$tap_report"
+		rm "$tap_report"
+	done
+	return 1
 }
 
 # Run a command whose standard output is a pipe without a reader, and return its
@@ -328,7 +389,6 @@ gone() { # PID...
 }
 
 # Print a number or a string from the line of a server in `raftlab ps`.
-# Frequently used functions avoid jq, because jq 1.6 needs 25 ms to start.
 server_field() { # ID KEY
 	raftlab ps -j | sed -n "/^{\"id\":$1,/s/.*\"$2\":\"*\([^\",]*\).*/\1/p"
 }
@@ -390,10 +450,48 @@ restart_in_turn() { # ID...
 	done
 }
 
+status_shows() { # FILTER [OPTION...]
+	tap_filter=$1
+	shift
+	raftctl -t 5s "$@" status -j | jq_true "$tap_filter"
+}
+
+statuses_show() { # FILTER [OPTION...]
+	tap_filter=$1
+	shift
+	raftctl -t 5s "$@" status --all -j |
+	    jq_true -s "length > 0 and ($tap_filter)"
+}
+
+members_show() { # FILTER [OPTION...]
+	tap_filter=$1
+	shift
+	raftctl -t 5s "$@" members -j |
+	    jq_true -s "length > 0 and ($tap_filter)"
+}
+
+is_calm() { # [OPTION...]
+	members_show 'all(.in_sync and .link_error == null)' "$@" &&
+	    statuses_show 'all(.ok and .ready and .problems == [] and
+		all(.links[]; .incoming and .outgoing))' "$@"
+}
+
+# health, doctor and hash give each request only a second or two, which a stall
+# of a busy machine can exceed.  Triple all time limits, including that of -t.
+patient() { # ARGUMENT...
+	RAFTLAB_BIN=$build/bin "$top/tests/common/slow_clock" 3 raftctl "$@"
+}
+
+same_hash() { # [OPTION...]
+	wait_for 60 statuses_show 'all(.ok and .ready)' "$@" &&
+	    patient -t 20s "$@" hash --all
+}
+
 # Print the problems that raftctl doctor finds.  Ignore slowness, because the
 # disk and the servers of a busy machine may be slow for a while.
-complaints() {
-	raftctl -t 10s -j doctor | jq -rs 'if . == [] then "no finding" else .[] |
+complaints() { # [patient]
+	"${1-raftctl}" -t 10s -j doctor |
+	    jq -rs 'if . == [] then "no finding" else .[] |
 	    select(.ok or (.detail | startswith("slow ")) | not) |
 	    "\(.what): \(.detail)" end'
 }
@@ -476,6 +574,7 @@ end() {
 		clean_logs "$KEPT_LOGS"
 		tap $? "no server logs a sanitizer or assertion error"
 	fi
+	report_expired_waits
 	echo "1..$tap_n"
 	[ "$tap_failed" -eq 0 ]
 	exit
