@@ -20,8 +20,10 @@
 #					and that its manual page lists STATUS;
 #					for a STATUS above 1 it must also print
 #					a reason, saved in $T/err or $T/out
-#	wait_for SECONDS COMMAND...	retry the command until it succeeds;
-#					fail after SECONDS
+#	wait_for [--may-expire] SECONDS COMMAND...
+#					retry the command until it succeeds;
+#					after SECONDS, return 1 and, without
+#					the option, fail the test at its end
 #	jq_true FILTER [FILE]		like jq -e, but fail for an empty input
 #	into_closed_pipe COMMAND...	run the command with its output going to
 #					a pipe that has no reader
@@ -101,7 +103,11 @@ finish() {
 	trap '' INT TERM HUP
 	kill_children
 	stop_labs
+	tap_stops=
+	report_expired_waits
+	tap_status=$?
 	rm -rf "$T"
+	[ "$tap_status" -eq 0 ] || exit 1
 }
 trap finish EXIT
 trap 'exit 130' INT
@@ -193,14 +199,36 @@ documented() { # PROGRAM STATUS
 	END { exit !found }' "$top/man/$1".[18] 2>/dev/null
 }
 
-# Poll less often during a long wait, because each poll starts processes.
-wait_for() { # SECONDS COMMAND...
+wait_for() { # [--may-expire] SECONDS COMMAND...
+	if [ "$1" = --may-expire ]; then
+		shift
+		poll_for "$@"
+		return
+	fi
+	poll_for "$@" && return
+	# A file reaches the main shell from a subshell or a background job, too.
+	tap_report=$(mktemp "$T/tap.expired.XXXXXX")
+	{
+		printf 'wait_for %s' "$*" | tr '\n\t#' '   ' | cut -c 1-400
+		show "$tap_polled"
+	} >"$tap_report"
+	cat "$tap_polled" >&2
+	[ -z "$tap_stops" ] || kill $$
+	return 1
+}
+
+# Retry the command, and leave its last output in the file $tap_polled.  Poll
+# less often during a long wait, because each poll starts processes.
+poll_for() { # SECONDS COMMAND...
 	IFS=. read -r tap_now _ </proc/uptime
-	tap_end=$((tap_now + $1)) tap_polls=0
-	shift
-	until "$@" >/dev/null 2>&1; do
+	read -r tap_self _ </proc/self/stat
+	# The command may wait, too, so the deadline is not in a variable.
+	set -- $((tap_now + $1)) "$T/tap.polled.$tap_self" "$@"
+	tap_polls=0
+	until run_after_three "$@" >"$2" 2>&1; do
 		IFS=. read -r tap_now _ </proc/uptime
-		[ "$tap_now" -lt "$tap_end" ] || return 1
+		tap_polled=$2
+		[ "$tap_now" -lt "$1" ] || return 1
 		tap_polls=$((tap_polls + 1))
 		case $tap_polls in
 		[1-4]) sleep 0.05 ;;
@@ -208,6 +236,23 @@ wait_for() { # SECONDS COMMAND...
 		*) sleep 0.2 ;;
 		esac
 	done
+}
+
+run_after_three() { # WORD WORD WORD COMMAND...
+	shift 3
+	"$@"
+}
+
+# Print a failed check for each wait_for that has run out.  Fail if any has.
+report_expired_waits() {
+	set -- "$T"/tap.expired.*
+	[ -e "$1" ] || return 0
+	for tap_report; do
+		tap 1 "the time ran out: $(head -n 1 "$tap_report")"
+		tail -n +2 "$tap_report"
+		rm "$tap_report"
+	done
+	return 1
 }
 
 # Run a command whose standard output is a pipe without a reader, and return its
@@ -476,6 +521,7 @@ end() {
 		clean_logs "$KEPT_LOGS"
 		tap $? "no server logs a sanitizer or assertion error"
 	fi
+	report_expired_waits
 	echo "1..$tap_n"
 	[ "$tap_failed" -eq 0 ]
 	exit
