@@ -193,22 +193,37 @@ check_request(struct host *h, struct request *r, const struct fsm_method *m,
 	return st != WIRE_OK ? st : check_writer(r, &t, err);
 }
 
+/* Return true if the applied state was up to date less than `ms` ago. */
+static bool
+is_fresh(const struct host *h, uint64_t ms)
+{
+	return h->dispatch.fresh_ns != 0 &&
+	       (h->now.mono_ns - h->dispatch.fresh_ns) / MS_NS < ms;
+}
+
 /*
  * Begin a long poll.  The option `wait` limits how long the poll waits for an
- * event.
+ * event.  In a stream group, refuse it if the state is older than `max_stale`.
  */
 static void
 start_long_poll(struct host *h, struct request *r)
 {
 	struct mp_cur cur = mp_cur_span(r->params);
-	uint64_t wait_ms = WATCH_WAIT_DEFAULT_MS;
+	uint64_t wait_ms = WATCH_WAIT_DEFAULT_MS, max_ms = UINT64_MAX;
 	struct mp_map opts;
 	uint32_t count;
 	int error;
 
 	if (mp_read_array(&cur, &count) == 0 && count >= 2 &&
-	    mp_skip(&cur) == 0 && mp_read_mapping(&cur, &opts) == 0)
+	    mp_skip(&cur) == 0 && mp_read_mapping(&cur, &opts) == 0) {
 		(void)mp_opt_u64(&opts, "wait", &wait_ms);
+		(void)mp_opt_u64(&opts, "max_stale", &max_ms);
+	}
+	if (h->opt.streams && max_ms != UINT64_MAX && !is_fresh(h, max_ms)) {
+		answer_error(
+		    h, r, WIRE_BUSY, "this replica may be out of date");
+		return;
+	}
 	if (wait_ms > WATCH_WAIT_MAX_MS)
 		wait_ms = WATCH_WAIT_MAX_MS;
 	r->until_ns = h->now.mono_ns + wait_ms * 1000000;
@@ -634,13 +649,11 @@ retry_forwarded(struct host *h)
 static void
 check_ages(struct host *h)
 {
-	uint64_t age_ms = (h->now.mono_ns - h->dispatch.fresh_ns) / MS_NS;
 	struct request *r, *tmp;
 
 	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp) {
 		if (r->kind != REQUEST_STALE || !r->is_bounded ||
-		    request_is_begun(r) ||
-		    (h->dispatch.fresh_ns != 0 && age_ms < r->max_stale_ms))
+		    request_is_begun(r) || is_fresh(h, r->max_stale_ms))
 			continue;
 		r->kind = REQUEST_QUERY;
 		request_move(h, r, REQUEST_WAITING);
