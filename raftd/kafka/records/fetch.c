@@ -13,7 +13,8 @@
  * Records are read from this server without asking the leader, because all
  * entries that this server has applied are committed.  If this server does not
  * have the requested offset, it may be lagging.  In this case, the records are
- * read from the leader.
+ * read from the leader.  The first read after a restart also asks the leader,
+ * see LOCAL_STALE_MS.
  *
  * For read_committed, raftd omits the data of aborted transactions.  Clients
  * therefore need no list of these transactions, and the log needs no markers.
@@ -263,14 +264,16 @@ read_partition(struct request *r, struct part *p, bool from_leader)
 
 	request_put_partition(&b, p, 4);
 	mp_put_u64(&b, (uint64_t)p->offset);
-	mp_put_map(&b, 1 + !from_leader + is_uncommitted + (id != 0));
+	mp_put_map(&b, 1 + 2 * !from_leader + is_uncommitted + (id != 0));
 	if (id != 0)
 		mp_put_kv_u64(&b, "topic_id", id);
 	if (is_uncommitted)
 		mp_put_kv_u64(&b, "uncommitted", 1);
 	mp_put_kv_u64(&b, "bytes", p->bytes_asked);
-	if (!from_leader)
+	if (!from_leader) {
 		mp_put_kv_str(&b, "read", "stale");
+		mp_put_kv_u64(&b, "max_stale", LOCAL_STALE_MS);
+	}
 	request_call(r, p, p->group, "stream.read", &b, CLIENT_READ, REQUEST_MS,
 	    from_leader ? handle_read : on_local_read);
 }

@@ -110,8 +110,9 @@ ask_for_changes(struct group_tails *g, struct changes_call *c, uint64_t wait_ms,
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_u64(&b, c->since);
-	mp_put_map(&b, 1);
+	mp_put_map(&b, 2);
 	mp_put_kv_u64(&b, "wait", wait_ms);
+	mp_put_kv_u64(&b, "max_stale", LOCAL_STALE_MS);
 	return own_call_run(&c->call, g->kafka, g->group, "stream.changes", &b,
 	    CLIENT_READ, cb);
 }

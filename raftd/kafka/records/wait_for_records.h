@@ -20,6 +20,13 @@
 
 #include "raftctl/lib/wire/mp.h"
 
+/*
+ * The option `max_stale` of local reads.  A replica that has restarted can lack
+ * records that it has acknowledged.  With any such limit, raftd first catches
+ * up with the leader, or refuses to report changes.
+ */
+#define LOCAL_STALE_MS UINT32_MAX
+
 struct kafka;
 struct request;
 struct tail;

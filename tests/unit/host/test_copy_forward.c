@@ -437,6 +437,20 @@ START_TEST(test_damage_in_deleted_records_does_not_stop_the_copies)
 }
 END_TEST
 
+/* Another member may have an intact copy of the record. */
+START_TEST(test_round_asks_the_members_for_a_damaged_record)
+{
+	start_at(FSM_LEVEL_COPIES);
+	write_quiet();
+	write_batches("busy", 3 * MB);
+	damage_text("the old record");
+	ck_assert_uint_eq(server.host->records.fetches_total, 0);
+	must(&anyone, "stream.delete", "[`busy`]");
+	pass_seconds(5);
+	ck_assert_uint_gt(server.host->records.fetches_total, 0);
+}
+END_TEST
+
 START_TEST(test_round_with_a_lost_segment_writes_nothing)
 {
 	uint64_t before;
@@ -484,6 +498,25 @@ START_TEST(test_full_disk_is_freed_despite_a_quiet_topic)
 END_TEST
 
 /* Many writes are in progress, and the old records fill half a segment. */
+/* These are the calls of a Kafka Fetch. */
+START_TEST(test_restarted_full_replica_reports_only_a_current_end)
+{
+	const char *changes = "[0,{'wait':0,'max_stale':1000000}]";
+
+	start_at(FSM_LEVEL_LAST_STREAMS);
+	write_quiet();
+	fill_disk();
+	server_close(&server);
+	open_group();
+	ck_assert_int_eq(ask(&anyone, "stream.changes", changes), WIRE_BUSY);
+	must(&anyone, "stream.changes", "[0,{'wait':0}]");
+	must(&anyone, "stream.read",
+	    "[`quiet`,0,0,{'read':'stale','max_stale':1000000}]");
+	ck_assert(last_reply_has("the old record"));
+	must(&anyone, "stream.changes", changes);
+}
+END_TEST
+
 START_TEST(test_reserve_lets_a_deletion_free_the_disk)
 {
 	start_at(FSM_LEVEL_COPIES);
@@ -711,7 +744,10 @@ main(void)
 	    t, test_damage_that_the_copier_finds_is_repaired, 0, 2);
 	tcase_add_loop_test(
 	    t, test_damage_in_deleted_records_does_not_stop_the_copies, 0, 2);
+	tcase_add_test(t, test_round_asks_the_members_for_a_damaged_record);
 	tcase_add_test(t, test_round_with_a_lost_segment_writes_nothing);
+	tcase_add_test(
+	    t, test_restarted_full_replica_reports_only_a_current_end);
 	tcase_add_test(t, test_reserve_lets_a_deletion_free_the_disk);
 	tcase_add_test(t, test_full_disk_keeps_room_for_deletions);
 	tcase_add_loop_test(

@@ -307,6 +307,22 @@ START_TEST(test_partitions_are_read_if_the_refresh_fails)
 }
 END_TEST
 
+static bool
+limits_age(const struct seen_call *s)
+{
+	return memmem(s->params.data, s->params.len, "max_stale", 9) != NULL;
+}
+
+/* Without a limit, a replica that has restarted would report earlier ends. */
+START_TEST(test_local_calls_limit_the_age_of_the_state)
+{
+	send_fetch(0, PARTS, 0);
+	ck_assert(limits_age(find_changes(false)));
+	fail_call(find_changes(false), WIRE_BUSY);
+	ck_assert(limits_age(find_call("stream.read")));
+}
+END_TEST
+
 START_TEST(test_former_leader_refuses_idle_partitions)
 {
 	fetch_idle(0, 0);
@@ -517,6 +533,7 @@ main(void)
 	tcase_add_test(t, test_each_fetch_refreshes_the_offsets);
 	tcase_add_test(t, test_earlier_refresh_does_not_count);
 	tcase_add_test(t, test_partitions_are_read_if_the_refresh_fails);
+	tcase_add_test(t, test_local_calls_limit_the_age_of_the_state);
 	tcase_add_test(t, test_former_leader_refuses_idle_partitions);
 	tcase_add_test(t, test_idle_partitions_need_the_right);
 	tcase_add_test(t, test_raftd_checks_the_rights_after_a_reload);
