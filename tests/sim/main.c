@@ -19,7 +19,7 @@ static const char usage_text[] =
     "           [--drop STEPS] [--without FAULT] ... [--twice N] [--keep-going "
     "N] [--no-shrink]\n"
     "           [--marks] [--traces] [--quiet] [--verbose] [--here]\n"
-    "       sim --selftest\n";
+    "       sim --profiles | --selftest\n";
 
 enum {
 	OPT_SEED = 256,
@@ -39,6 +39,7 @@ enum {
 	OPT_QUIET,
 	OPT_VERBOSE,
 	OPT_HERE,
+	OPT_PROFILES,
 	OPT_SELFTEST,
 	OPT_HELP,
 };
@@ -61,6 +62,7 @@ static const struct option long_options[] = {
     {"quiet", no_argument, NULL, OPT_QUIET},
     {"verbose", no_argument, NULL, OPT_VERBOSE},
     {"here", no_argument, NULL, OPT_HERE},
+    {"profiles", no_argument, NULL, OPT_PROFILES},
     {"selftest", no_argument, NULL, OPT_SELFTEST},
     {"help", no_argument, NULL, OPT_HELP},
     {NULL, 0, NULL, 0},
@@ -204,6 +206,10 @@ parse_option(struct arguments *a, int c)
 	case OPT_HERE:
 		a->here = true;
 		break;
+	case OPT_PROFILES:
+		for (enum profile i = 0; i < PROFILE_COUNT; i++)
+			puts(profile_name(i));
+		exit(0);
 	case OPT_SELFTEST:
 		a->selftest = true;
 		break;

@@ -43,6 +43,8 @@ profile_name(enum profile p)
 	static const char *const names[] = {
 	    "normal", "beyond", "gateways", "jobs", "watches", "admin"};
 
+	_Static_assert(sizeof(names) / sizeof(names[0]) == PROFILE_COUNT,
+	    "each profile has a name");
 	return names[p];
 }
 
