@@ -13,7 +13,7 @@
 #include "tests/sim/admin/items.h"
 #include "tests/sim/admin/nodes.h"
 
-/* A leader notices a silent member only after some election timeouts. */
+/* EXCUSE: "notices a silent member only after some election timeouts" */
 #define SILENCE_NS (20 * SIM_S)
 /* segments of a log beyond three times the size of its records */
 #define SLACK_SEGMENTS 30
@@ -115,6 +115,7 @@ has_base(const struct server *s)
 /*
  * Return the time before which a voter must have all acknowledged items.  It is
  * in sync although it has not received the newest entries yet.
+ * EXCUSE: "A voter counts as in sync although it lacks the newest entries"
  */
 static uint64_t
 find_due_time(const struct admin *a, const struct server *s, uint64_t begun_ns)
@@ -140,6 +141,7 @@ check_voter(struct admin *a, struct server *s, uint64_t begun_ns)
 	struct replica *r = &a->node[s->number].replica[s->sim->group];
 	struct errtext et = {"it has no base"};
 
+	/* EXCUSE: "damage counts only after a read or a scrub has found it" */
 	if (!server_is_up(s) || r->known_ns >= begun_ns)
 		return false;
 	/* The command may have asked this server before its disk filled. */
