@@ -553,6 +553,7 @@ check_turn(struct server *s)
 	struct raft_status st;
 	const char *broken;
 
+	/* EXCUSE: "Otherwise a term can have two leaders" */
 	if (sim->failed || s->unchecked || s->fatal != 0)
 		return;
 	core = host_core(s->host, s->sim->group);

@@ -124,6 +124,7 @@ check_lease_age(struct sim *sim, uint64_t id, const struct model_lease *l)
 	}
 	worked = now.leader_time - t->leader_time;
 	changes = now.leaders - t->leaders;
+	/* EXCUSE: "a lease can last longer than its time to live" */
 	most = lease_ns(l->ttl, -(int64_t)sim->conf.drift_ppm) +
 	       (changes + now.jumps - t->jumps + 1) * jump_allowance(sim) +
 	       (changes + 1) * 4 *
@@ -307,7 +308,8 @@ handle_expiry(struct sim *sim, struct holder *h)
 	    (sim->clock_jumps - h->jumps) * jump_allowance(sim);
 
 	least = lease_ns(h->ttl_ms, (int64_t)sim->conf.drift_ppm);
-	/* Time stamps are rounded to milliseconds.  Allow one at each end. */
+	/* Time stamps are rounded to milliseconds.  Allow one at each end.
+	 * EXCUSE: "by no more than the time that the clock has gained" */
 	if (age + allowance + 2 * SIM_MS < least)
 		sim_fail(sim,
 		    "lease %" PRIu64 " with a TTL of %" PRIu64 " ms expired "

@@ -435,7 +435,8 @@ is_repairing(struct sim *sim)
 	for (unsigned i = 0; i < sim->server_count; i++) {
 		const struct server *s = sim->server[i];
 
-		/* A server that lost its term or vote must be replaced. */
+		/* A server that lost its term or vote must be replaced.
+		 * EXCUSE: "A server whose identity file is damaged" */
 		if (s->state == SERVER_HALTED || (s->damaged && !s->repairable))
 			sim->to_repair &= ~(1u << i);
 		if ((sim->to_repair & (1u << i)) && s->damaged)

@@ -224,9 +224,12 @@ env_log(void *ctx, enum host_log_level level, const char *fields)
 		mark(MARK_STREAM_RELEASED);
 	if (strncmp(fields, "event=copy_failed", 17) == 0) {
 		simdisk_stat(s->disk, &disk);
-		/* The repair of another member's base can lack space. */
+		/* The repair of another member's base can lack space.
+		 * EXCUSE: "twice their size in free space" */
 		if (disk.faults == 0 && !s->damaged && !s->unchecked &&
-		    simdisk_free_space(s->disk) > simdisk_memory(s->disk) * 2)
+		    (strstr(fields, strerror(ENOSPC)) == NULL ||
+			simdisk_free_space(s->disk) >
+			    simdisk_memory(s->disk) * 2))
 			sim_fail(s->sim, "s%u: %s", s->number + 1, fields);
 	}
 	if (strncmp(fields, "event=quarantine g", 18) == 0) {

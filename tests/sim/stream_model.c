@@ -594,6 +594,7 @@ topics_check_start(
 	const struct batch *batch = p->appended.batch;
 	size_t i = batches_find(&p->appended, start);
 	size_t then = batches_find(&p->appended, topics_end(t, part, floor));
+	/* EXCUSE: "can outlast an age limit by a sixteenth" */
 	uint64_t pieces = t->level >= TOPICS_LEVEL_MERGES ? 2 : 1;
 	uint64_t keep = t->keep_ms + pieces * (t->keep_ms / PIECES) + 1;
 

@@ -440,6 +440,7 @@ static void
 on_list(struct sim *sim, struct op *op, struct mp_span result)
 {
 	struct mp_cur params = mp_cur(op->command.data, op->command.len);
+	/* EXCUSE: "a server returns its own state" */
 	uint64_t index = op->is_stale ? 0 : op->floor;
 	const char *wrong;
 

@@ -303,6 +303,7 @@ exceeds_history(const struct model *m, uint64_t rev)
 /*
  * Handle the report that changes before rev were discarded.  This happens after
  * a restart from a snapshot, and when the history is full.
+ * EXCUSE: "when their history is full or they load a snapshot"
  */
 static void
 on_compacted(struct sim *sim, struct watcher *x, uint64_t rev)

@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_guarantees.sh: each guarantee in raftkit-guarantees(7) names tests in
-# comments, and these files exist and are executable.
+# comments, and these files exist and are executable.  Each excuse of the
+# simulator quotes a limit of a guarantee that names its file.
 . "$(dirname "$0")/../../common/lib.sh"
 
 page=$top/man/raftkit-guarantees.7
@@ -33,4 +34,41 @@ like "the check finds a guarantee whose test file is missing" \
 sed '/ tests\/[a-z]*\/jobs\/test_lock/d' "$page" >"$T/page"
 is "the check finds a guarantee that names no test" "$(unproven "$T/page")" \
     "A lock never has more holders than it allows.: no test"
+
+limits() { # PAGE: print "FILE<TAB>LIMITS" for each file of each guarantee
+	awk '
+	/^\.(It|Sh) / { text = "" }
+	/^\.\\" tests\// { print $2 "\t" text }
+	/^\.\\"/ { next }
+	text != "" || /^Limits: / { text = text " " $0 }' "$1"
+}
+unstated() { # PAGE TREE: print the excuses that the page does not state
+	limits "$1" >"$T/limits"
+	(cd "$2" && grep -r EXCUSE tests/sim) | awk -F '\t' '
+	NR == FNR { limits[$1] = limits[$1] "\n" $2; next }
+	{
+		file = substr($0, 1, index($0, ":") - 1)
+		words = match($0, /EXCUSE: "[^"]+"/) ? \
+		    substr($0, RSTART + 9, RLENGTH - 10) : "(no quotation)"
+		if (!index(limits[file], words))
+			print file ": " words
+	}' "$T/limits" -
+}
+is "each excuse of the simulator is a stated limit" \
+    "$(unstated "$page" "$top")" ""
+
+sed '/can outlast an age limit/s/sixteenth/hundredth/' "$page" >"$T/page"
+is "the check finds an excuse whose limit has changed" \
+    "$(unstated "$T/page" "$top")" \
+    "tests/sim/stream_model.c: can outlast an age limit by a sixteenth"
+mkdir -p "$T/tests/sim"
+cat >"$T/tests/sim/stream_model.c" <<'END'
+/* EXCUSE: "a lease has no owner" */
+/* EXCUSE: "compaction or a client" */
+/* EXCUSE: it is rare */
+END
+is "an excuse needs a limit of its own guarantee" "$(unstated "$page" "$T")" \
+    "tests/sim/stream_model.c: a lease has no owner
+tests/sim/stream_model.c: compaction or a client
+tests/sim/stream_model.c: (no quotation)"
 end

@@ -66,25 +66,57 @@ is_call_of(const struct upstream_call *a, const char *method, const char *first)
 	       mp_span_eq(key, first);
 }
 
-/* Return the generation that a call of stream.members stores, or 0. */
-static uint64_t
-generation_of(const struct upstream_call *a)
+/*
+ * Return true for a call of stream.members.  Set the generation that it stores,
+ * or 0 if it deletes the consumer group.
+ */
+static bool
+read_generation(const struct upstream_call *a, uint64_t *generation)
 {
 	struct mp_cur c = mp_cur_span(a->params);
 	struct mp_span group, record;
-	uint64_t generation;
 	struct mp_map m;
 	uint32_t count;
 
 	if (strcmp(a->method, "stream.members") != 0 ||
 	    mp_read_array(&c, &count) < 0 || mp_read_bytes(&c, &group) < 0 ||
 	    mp_read_bytes(&c, &record) < 0)
-		return 0;
+		return false;
 	c = mp_cur_span(record);
-	if (mp_read_mapping(&c, &m) < 0 ||
-	    mp_get_u64(&m, "generation", &generation) < 0)
-		return 0;
-	return generation;
+	*generation = 0;
+	if (mp_read_mapping(&c, &m) == 0)
+		(void)mp_opt_u64(&m, "generation", generation);
+	return true;
+}
+
+static void
+note_generation(struct world *w, const struct upstream_call *a)
+{
+	uint64_t generation;
+
+	if (!read_generation(a, &generation))
+		return;
+	if (generation == 0)
+		w->generations.emptied = w->generations.highest;
+	else if (generation > w->generations.highest)
+		w->generations.highest = generation;
+}
+
+/* Note the generations that may repeat because this call has failed. */
+static void
+note_failure(
+    struct world *w, const struct upstream_call *a, enum wire_status status)
+{
+	uint64_t generation;
+
+	if (is_call_of(a, "get", OWN_KEYS_GENERATION))
+		w->generations.forgotten = w->generations.emptied;
+	if ((status != WIRE_NOSPACE && status != WIRE_BUSY) ||
+	    !read_generation(a, &generation) || generation == 0)
+		return;
+	w->generations.is_refused = grow_array(w->generations.is_refused,
+	    &w->generations.refused_cap, generation, sizeof(bool));
+	w->generations.is_refused[generation] = true;
 }
 
 static void
@@ -99,15 +131,11 @@ end_call(
 	    .attempts = c->attempts,
 	    .sent_ns = c->sent_ns,
 	    .is_answered = c->is_answered};
-	struct world *w = c->client->world;
 
 	if (reply.status == WIRE_UNKNOWN)
 		mark(MARK_WORLD_CALL_UNKNOWN);
-	if (e != NULL && is_call_of(&args, "get", OWN_KEYS_GENERATION))
-		w->has_missed_floor = true;
-	if ((reply.status == WIRE_NOSPACE || reply.status == WIRE_BUSY) &&
-	    generation_of(&args) > w->refused_generation)
-		w->refused_generation = generation_of(&args);
+	if (e != NULL)
+		note_failure(c->client->world, &args, e->status);
 	free_call(c);
 	args.cb(&reply, args.ctx);
 }
@@ -460,6 +488,7 @@ raftd_client_call(struct raftd_client *cl, const struct upstream_call *a)
 	alarm_init(&c->alarm, cl->world, cl->stalled_until, on_call_alarm, c);
 	TAILQ_INSERT_TAIL(&cl->calls, c, entry);
 	cl->pending++;
+	note_generation(cl->world, a);
 	if (is_busy(c))
 		retry_later(c, WIRE_BUSY);
 	else if (is_overtaken(c))

@@ -136,6 +136,7 @@ use_lease(struct stranger *s, uint64_t id)
 	st = call_as(s, WHO, methods[which], &b, NULL);
 	if (st == WIRE_DENIED)
 		mark(MARK_STRANGER_DENIED);
+	/* EXCUSE: "a lease has no owner" */
 	if (st == WIRE_OK && !may_own(s, id))
 		world_fail(s->task->world,
 		    "stranger: %s has used the foreign lease %" PRIu64,

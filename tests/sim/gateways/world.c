@@ -229,6 +229,7 @@ world_close(struct world *w)
 	for (unsigned g = 1; g <= w->groups; g++)
 		sim_free(w->group[g]);
 	deadlines_release(&w->alarms);
+	free(w->generations.is_refused);
 }
 
 void

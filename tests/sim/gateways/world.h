@@ -80,11 +80,16 @@ struct world {
 	bool is_over;	/* after a failure: tasks return at once */
 	uint64_t requests; /* of all clients */
 	uint32_t fault_steps;
-	bool may_have_spare; /* the spare node may have become a member */
-	/* A read of the floor has failed, so Kafka's generations may repeat. */
-	bool has_missed_floor;
-	/* the highest generation that a full stream group refused to store */
-	uint64_t refused_generation;
+	/* What raftd_client.c has seen of Kafka's consumer group. */
+	struct {
+		uint64_t highest; /* that a coordinator has tried to store */
+		uint64_t
+		    emptied; /* `highest` when the group was last deleted */
+		/* `emptied` when a coordinator last failed to read the floor */
+		uint64_t forgotten;
+		bool *is_refused; /* by generation: a write of it was refused */
+		size_t refused_cap;
+	} generations;
 };
 
 void world_run(

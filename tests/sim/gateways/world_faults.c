@@ -120,7 +120,6 @@ add_node(struct step *s)
 	char address[32];
 	struct mp_buf b;
 
-	w->may_have_spare = true;
 	snprintf(address, sizeof(address), "peer%u:1", spare + 1);
 	for (unsigned g = 1; g <= w->groups && spare < w->nodes; g++) {
 		struct server *server = w->group[g]->server[spare];

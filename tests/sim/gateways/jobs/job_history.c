@@ -84,6 +84,7 @@ job_read_record(
 
 /* ---- checks -------------------------------------------------------------- */
 
+/* EXCUSE: "An import can bring back an earlier number of attempts" */
 static bool
 is_exact(const struct job_history *h, unsigned queue)
 {
@@ -159,6 +160,7 @@ job_check_start(struct job_history *h, unsigned queue, const struct job_slot *s)
 		    "jobs: attempt %" PRIu64 " of job %u starts while another "
 		    "one runs",
 		    job->attempt, n);
+	/* EXCUSE: "Below feature level 11, a delayed job can start" */
 	if ((is_exact(h, queue) || !h->was_imported_early) &&
 	    w->now < h->job[QUEUE_FIRST][n].not_before_ns)
 		world_fail(
@@ -169,13 +171,12 @@ job_check_start(struct job_history *h, unsigned queue, const struct job_slot *s)
 	f->attempt = job->attempt;
 	f->started_ns = w->now;
 	check_retry(h, queue, n);
-	if (!is_exact(h, queue))
-		return f;
-	/* Level 10 has the methods job.*, but not their option `override`. */
+	/* Level 10 has the methods job.*, but not their option `override`.
+	 * EXCUSE: "a worker cannot change the number for a job" */
 	if (limit == 0 && s->options->overrides && s->level != FSM_LEVEL_JOBS)
 		limit = s->options->attempts;
 	if (job->attempt > job->attempts ||
-	    (limit != 0 && job->attempts != limit))
+	    (is_exact(h, queue) && limit != 0 && job->attempts != limit))
 		world_fail(w,
 		    "jobs: job %u gets attempt %" PRIu64 " of %" PRIu64, n,
 		    job->attempt, job->attempts);

@@ -179,7 +179,8 @@ env_report(
 		mark(MARK_JOB_CLAIM_LOST);
 	if (e == SLOT_GAVE_UP)
 		mark(MARK_JOB_GIVEN_UP);
-	/* A server that lags reports a level too low for the options. */
+	/* A server that lags reports a level too low for the options.
+	 * EXCUSE: "a server that lags can still refuse the request" */
 	k->lacks_level = error != NULL && error->status == WIRE_BUSY &&
 			 s->level < FSM_LEVEL_TIMERS;
 	if (e == SLOT_STOPPED && error != NULL && !s->is_hurried &&

@@ -39,14 +39,18 @@ check_begin_offset_read(struct kafka_history *h, unsigned partition)
 }
 
 /*
- * Return true if the next coordinator may not know of a generation.  See
- * "Delayed requests" in raftkit-kafka(7).
+ * Return true if the next coordinator may not know of a generation.
+ * EXCUSE: "partitions that a member gets while its stream group refuses writes"
+ * EXCUSE: "can repeat the generations from before the group was last empty"
  */
 static bool
 may_be_forgotten(const struct kafka_history *h, uint64_t generation)
 {
-	return h->world->has_missed_floor ||
-	       generation <= h->world->refused_generation;
+	const struct world *w = h->world;
+
+	return generation <= w->generations.forgotten ||
+	       (generation < w->generations.refused_cap &&
+		   w->generations.is_refused[generation]);
 }
 
 static void
@@ -56,7 +60,8 @@ check_commit(struct kafka_history *h, const struct offset_read *r, uint32_t n)
 
 	check_committed_read(h, n);
 	w->was_read = true;
-	/* Without the fences, a transaction overwrites later commits. */
+	/* Without the fences, a transaction overwrites later commits.
+	 * EXCUSE: "The guarantee needs feature level 8" */
 	if (w->acked_before != 0 && w->acked_before <= r->newest &&
 	    (w->is_fenced || w->transaction == 0))
 		world_fail(h->world,

@@ -6,6 +6,9 @@
 #include <inttypes.h>
 
 #include "raftctl/lib/wire/feature_level.h"
+#include "raftd/kafka/kafka.h"
+#include "tests/sim/check_storage.h"
+#include "tests/sim/gateways/processes.h"
 #include "tests/sim/sim_server.h"
 
 #define BATCH_CONTROL 0x20
@@ -159,28 +162,47 @@ consumer_read_partition(struct kafka_client *c, unsigned partition,
 /* What a consumer checks about all batches of a response. */
 struct fetch_check {
 	size_t len, len_max;
-	bool has_epochs; /* all servers set the leader epoch */
-	uint64_t terms;	 /* sum_lone_terms() before the request */
+	bool has_epochs;  /* all servers set the leader epoch */
+	unsigned lagging; /* find_lagging_groups() before the request */
 };
 
 /*
- * Return the sum of the terms of the stream groups, if a single server leads
- * them and has committed its whole earlier log.  Otherwise return 0.
+ * Return the stream groups, as bits, in which a running node lacks entries that
+ * were committed together with other servers.
+ * EXCUSE: "a server that lags behind the other replicas"
  */
-static uint64_t
-sum_lone_terms(const struct world *w)
+static unsigned
+find_lagging_groups(const struct world *w, int node)
 {
 	struct raft_status st;
-	uint64_t sum = 0;
+	unsigned groups = 0;
 
-	if (w->conf.servers != 1 || w->may_have_spare)
-		return 0;
-	for (unsigned g = 2; g <= w->groups; g++) {
-		if (!server_status(w->group[g]->server[0], &st) || !st.ready)
-			return 0;
-		sum += st.hard.term;
+	for (unsigned g = 2; g <= w->groups && node != NO_NODE; g++)
+		if (server_status(w->group[g]->server[node], &st) &&
+		    st.applied < check_committed(w->group[g]) &&
+		    check_config(w->group[g], 0)->count > 1)
+			groups |= 1u << g;
+	return groups;
+}
+
+/* Return the group of a partition as a bit, or all bits if no node knows it. */
+static unsigned
+find_group_bit(const struct kafka_client *c, unsigned partition)
+{
+	struct world *w = c->task->world;
+
+	for (unsigned n = 0; n < w->nodes; n++) {
+		struct process *d = process_find(w, n, SERVICE_KAFKA);
+		const struct topic *t =
+		    d == NULL ? NULL
+			      : partitions_find(kafka_of(d),
+				    mp_span(c->topic, strlen(c->topic)));
+
+		if (t != NULL && partition < t->layout.parts)
+			return 1u
+			       << partition_record_group(&t->layout, partition);
 	}
-	return sum;
+	return ~0u;
 }
 
 static void
@@ -219,8 +241,7 @@ handle_out_of_range(struct kafka_history *h, struct position *at)
 
 /*
  * Read one partition of the response, and return its error.  `known_end` is the
- * end that clients knew before the request.  Only a former leader, or a server
- * that has just restarted, can report an earlier end.
+ * end that clients knew before the request.
  */
 static int
 read_fetched(struct kafka_client *c, struct kafka_history *h,
@@ -237,8 +258,8 @@ read_fetched(struct kafka_client *c, struct kafka_history *h,
 		handle_out_of_range(h, at);
 	if (error != KAFKA_NONE || end < 0) /* or it was not read */
 		return error;
-	if (end < known_end && check->terms != 0 &&
-	    check->terms == sum_lone_terms(h->world))
+	if (end < known_end &&
+	    (check->lagging & find_group_bit(c, at->partition)) == 0)
 		world_fail(h->world,
 		    "kafka: stale end: %" PRId64 " instead of %" PRId64
 		    " in partition %u",
@@ -256,7 +277,7 @@ fetch_from(struct kafka_client *c, struct kafka_history *h, int node,
 	struct fetch_check check = {
 	    .len_max = ONE_OF(&c->task->prng, 1, 500, 1 << 20),
 	    .has_epochs = history_knows_level(h, FSM_LEVEL_TIMERS),
-	    .terms = sum_lone_terms(h->world)};
+	    .lagging = find_lagging_groups(h->world, node)};
 	int64_t known_end[SIM_PARTITIONS_MAX];
 	int error = KAFKA_NONE, one;
 
@@ -297,6 +318,38 @@ consumer_fetch_many(struct kafka_client *c, struct kafka_history *h,
 		if (p != first && c->leader[p] == node)
 			chosen[count++] = &at[p];
 	(void)fetch_from(c, h, node, chosen, count);
+}
+
+void
+consumer_list_end(
+    struct kafka_client *c, struct kafka_history *h, unsigned partition)
+{
+	const int node = kafka_leader(c, partition);
+	const int64_t known_end = h->partition[partition].end;
+	int64_t end;
+	int error;
+
+	kafka_begin(c, API_LIST_OFFSETS, 1, false);
+	kt_put_i32(&c->out, -1); /* replica */
+	kafka_put_partition(c, partition);
+	kt_put_i64(&c->out, -1); /* the latest offset */
+	if (!kafka_exchange(c, node, NULL)) {
+		kafka_back_off(c, NO_ANSWER);
+		return;
+	}
+	kafka_skip_partition(c);
+	error = kt_i16(&c->in);
+	(void)kt_i64(&c->in); /* time */
+	end = kt_i64(&c->in);
+	if (error != KAFKA_NONE)
+		kafka_back_off(c, error);
+	else if (end < known_end)
+		world_fail(h->world,
+		    "kafka: ListOffsets returns the end %" PRId64
+		    " instead of %" PRId64 " in partition %u",
+		    end, known_end, partition);
+	else
+		mark(MARK_KAFKA_END_LISTED);
 }
 
 void

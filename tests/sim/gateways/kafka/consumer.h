@@ -30,6 +30,9 @@ bool consumer_fetch(
 /* Fetch partition `first`, and all other partitions that have its leader. */
 void consumer_fetch_many(struct kafka_client *, struct kafka_history *,
     struct position all[], unsigned first);
+/* Check the latest offset that ListOffsets returns. */
+void consumer_list_end(
+    struct kafka_client *, struct kafka_history *, unsigned partition);
 void consumer_delete_records(struct kafka_client *, struct kafka_history *,
     unsigned partition, int64_t offset);
 

@@ -212,7 +212,9 @@ run_consumer(struct task *t, void *ctx)
 			if (one->offset < 0)
 				one->offset = 0;
 		}
-		if (is_chosen(t, 60))
+		if (is_chosen(t, 10))
+			consumer_list_end(&c, h, one->partition);
+		else if (is_chosen(t, 60))
 			consumer_fetch_many(&c, h, at, one->partition);
 		else
 			(void)consumer_fetch(&c, h, one);

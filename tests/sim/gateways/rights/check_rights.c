@@ -132,6 +132,7 @@ decide_with_lease(const struct rights *r, const struct request *q,
 		    table_allows(&r->ledger->moment[i].users, q, need, held)
 			? MAY_ALLOW
 			: MAY_DENY;
+	/* EXCUSE: "A write that the server has accepted before the reload" */
 	for (size_t n = r->files->count[q->node];
 	     n-- > 0 && file[n].replaced_ns >= w->since_ns;)
 		files |= file_allows(&file[n], q, need, held, w->may_lack_lease)
@@ -200,6 +201,8 @@ window_of(const struct rights *r, const struct request *q)
 	    .since_ns = q->began_ns,
 	    .checks_lease = true};
 
+	/* EXCUSE: "reads and watches follow the users of their server"
+	 * EXCUSE: "Below feature level 8, a write is checked" */
 	if (is_local(q) || (!q->has_fences && is_write(q) && !q->has_login))
 		w.first = oldest_applied(r, q);
 	/* A new server must not rely on entries from before its start. */
@@ -269,7 +272,10 @@ check_request_served(struct rights *r, struct request *q, struct revealed data)
 	check_revealed(r, q, data, w);
 }
 
-/* Return the window of a refusal, which can rely on an older state. */
+/*
+ * Return the window of a refusal, which can rely on an older state.
+ * EXCUSE: "A server can deny a request that has just become allowed"
+ */
 static struct window
 window_of_refusal(const struct rights *r, const struct request *q)
 {
@@ -410,6 +416,7 @@ check_fetched_record(struct rights *r, struct request *q, uint64_t id)
 		fail(r, q, "gets a record that was not sent to its topic");
 		return;
 	}
+	/* EXCUSE: "can therefore still write or delete records" */
 	written = window_of(r, put);
 	put->is_applied = true;
 	if (put->is_denied || (decide(r, put, &written) & MAY_ALLOW) == 0)
@@ -444,6 +451,7 @@ may_take_effect(const struct rights *r, const struct request *q)
  * Check an effect that does not name its request.  Some request of this kind
  * must have the right.  A lock of etcd can be denied while it is in the queue.
  * A renewal can be denied when the gateway repeats it after a timeout.
+ * EXCUSE: "A denied lock or renewal can have taken effect"
  */
 static void
 check_effect(

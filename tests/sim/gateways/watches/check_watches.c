@@ -190,7 +190,8 @@ check_end(struct client_stream *s, struct client_watch *w, const json_t *m)
 	const uint64_t compacted = get_number(m, "compact_revision");
 
 	if (compacted != 0) {
-		/* The current revision can lack only its previous records. */
+		/* The current revision can lack only its previous records.
+		 * EXCUSE: "needs the previous values of that revision" */
 		const bool lacks_previous =
 		    compacted == h->rev + 1 && needs_previous(s, w, h->rev);
 
