@@ -45,6 +45,8 @@
 #	requests PATTERN		count the operator's requests whose
 #					"METHOD URL STATUS BODY" matches
 #
+# A function that waits fails the test if its time runs out, like wait_for.
+#
 # $K/requests has those lines, $K/SPACE.POD.log the output of a pod, and
 # $K/pods/SPACE.POD its files.  An image with the tag TAG has the programs in
 # $K/images/TAG; the tags 1, 2 and latest exist.  The storage class "standard"
@@ -195,9 +197,10 @@ get() { # OBJECT [PATH]
 	control get "space=$space" "target=$mock_target" "path=${2-}"
 }
 
-# Run a command of the mock, and print its answer only if it fails.
+# Run a command of the mock once.  If it fails or its time runs out, print its
+# answer, and fail the test even if the caller ignores the status.
 quietly() { # COMMAND [NAME=VALUE...]
-	mock_answer=$(control "$@") || { echo "$mock_answer" >&2 && false; }
+	wait_for 0 control "$@"
 }
 
 await() { # OBJECT PATH PATTERN
@@ -230,10 +233,8 @@ compare() { # PORT CA [--types]
 
 # ---- clusters ---------------------------------------------------------------
 
-# Without the pass, a check that nothing has changed would succeed.
 next_pass() { # NAME
-	quietly pass "key=$space/$1" "clock=$K/$operator_name.clock" ||
-	    tap 1 "the cluster $1 gets a pass"
+	quietly pass "key=$space/$1" "clock=$K/$operator_name.clock"
 }
 
 # Let the operator list the clusters now, if it runs.

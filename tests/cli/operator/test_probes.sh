@@ -39,7 +39,8 @@ ok "the operator is alive while the API server hangs" \
 is "it is not ready before it has read the Lease" \
     "$(page 1 readyz -w '%{http_code}')" 503
 release
-ok "then it becomes ready" wait_for 60 page 1 readyz
+wait_for 60 grep 'this operator holds the lease' "$operator_log"
+ok "then it becomes ready" page 1 readyz
 is "it is active" "$(metric 1 active)" 1
 
 # ---- metrics ----------------------------------------------------------------
@@ -80,8 +81,8 @@ is "status 429 does not take the Lease away" \
 
 first=$operator
 start_with_pages 2
-ok "a standby is ready, so a rolling upgrade continues" \
-    wait_for 60 page 2 readyz
+wait_for 60 grep 'pod operator-1 holds the lease' "$operator_log"
+ok "a standby is ready, so a rolling upgrade continues" page 2 readyz
 is "it is not active" "$(metric 2 active)" 0
 kill "$first"
 ok "the old operator exits without an error" reap_operator "$first"

@@ -16,16 +16,12 @@ is_refused() { # POD
 	! evict "$1" 2>/dev/null && grep -q 'disruption budget' "$K/answer"
 }
 has_doubt() { # CLUSTER
-	get "pdb/$1" metadata.annotations | grep -q no-leader-since
+	await "pdb/$1" metadata.annotations '*no-leader-since*'
 }
 # Change the time of the operator's note, instead of relying on the clock.
 move_note() { # CLUSTER SECONDS
 	merge "pdb/$1" "{metadata: {annotations:
 	    {raftkit.io/no-leader-since: '$(($(date +%s) + $2))'}}}"
-}
-gives_up() { # CLUSTER
-	move_note "$1" -60 && next_pass "$1" &&
-	    [ "$(get "pdb/$1" $policy)" = AlwaysAllow ]
 }
 
 start_mock
@@ -45,11 +41,14 @@ ok "a new resource replaces the claim that has never had a volume" \
 
 # ---- a broken cluster -------------------------------------------------------
 
-ok "the operator notes that there is no leader" wait_for 90 has_doubt one
+ok "the operator notes that there is no leader" has_doubt one
 move_note one 3600
 await pods/one-0 status.containerStatuses.raftd.restartCount '[1-9]*'
 ok "at first, the budget protects the unready pod" is_refused one-0
-ok "after a minute, the budget gives up unready pods" wait_for 90 gives_up one
+move_note one -60
+next_pass one
+is "after a minute, the budget gives up unready pods" \
+    "$(get pdb/one $policy)" AlwaysAllow
 uid=$(get pods/one-0 metadata.uid)
 ok "a drain can evict the pod" evict one-0
 is_replaced() {

@@ -12,6 +12,7 @@
 #	reaches NAME REASON		wait until its conditions have this reason
 #	has_none KINDS NAME		succeed if it has no such objects
 #	connect NAME			let raftctl and loadgen use it
+#	is_served			wait until they reach a leader
 #	address_of POD			print the client address of a pod
 #	pod_field PATH POD...		print a field of pods
 #	start_writer NAME OPTION...	run loadgen in the background
@@ -124,6 +125,11 @@ connect() { # NAME
 	export RAFT_ENDPOINTS="$1-client:7002" RAFT_TIMEOUT=30s \
 	    RAFT_TLS_CA="$T/$1-client-ca.pem" RAFT_TLS_CERT="$T/$1-client.pem" \
 	    RAFT_TLS_KEY="$T/$1-client.pem"
+}
+
+# The rules for a Service and the answers of DNS follow the pods with a delay.
+is_served() {
+	eventually raftctl -t 5s wait leader
 }
 
 address_of() { # POD

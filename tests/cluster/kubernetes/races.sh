@@ -122,8 +122,9 @@ side_by_side() { # FUNCTION...
 	scenarios=
 	for scenario; do
 		mkdir "$T/$scenario"
-		(T=$T/$scenario && cd "$T" && "$scenario"; echo finished) \
-		    >"$T/$scenario.tap" 2>&1 &
+		(T=$T/$scenario && cd "$T" && "$scenario"
+		    report_expired_waits
+		    echo finished) >"$T/$scenario.tap" 2>&1 &
 		scenarios="$scenarios $!"
 	done
 	# shellcheck disable=SC2086 # words

@@ -128,7 +128,14 @@ must "the broken pod gets the new image first" wait_for 120 kubectl wait \
     --timeout 5s --for 'jsonpath={.spec.containers[0].image}=localhost/raftkit:2' \
     pod main-1
 must "the update waits for the broken pod" reaches main PodStarting
-sleep 5
+must "that pod fails with the new image, too" kubectl wait pod main-1 \
+    --for 'jsonpath={.status.containerStatuses[0].lastState.terminated.reason}' \
+    --timeout 120s
+# The status has a new generation when a pass has taken its step for it.
+change main '{"backup": {"keep": 6}}'
+must "the operator has seen that" kubectl wait raftcluster main --timeout 120s \
+    --for "jsonpath={.status.observedGeneration}=$(kubectl get raftcluster main \
+    -o 'jsonpath={.metadata.generation}')"
 is "no working pod is restarted meanwhile" \
     "$(pod_field .metadata.uid main-0 main-2)" "$before"
 repair_pod main-1 >out
@@ -169,8 +176,9 @@ is "the copy has all keys and records" "$(content | cmp - content 2>&1)" ""
 raftctl put only copy >out
 lose_volume copy-0 >out
 must "a pod of the copy joins again after it has lost its volume" rejoins copy-0
+must "it reaches the state of the others" wait_for 60 same_digest
 ok "that pod has the current data, not the backup" \
-    wait_for 30 raftctl -s "$(address_of copy-0)" get --read stale only
+    kubectl exec copy-0 -- raftctl -t 30s get --read stale only
 kubectl delete raftcluster copy >out
 stop_writer keys
 has_no_pause keys
@@ -198,7 +206,8 @@ break_pod main-2 >out
 { lose_volume main-0 & lose_volume main-1 && wait $!; } >out
 kill -s CONT "$(cat survivor.pid)"
 must "the operator reports a lost majority" reaches main MajorityLost
-kubectl wait pod main-0 main-1 --for jsonpath='{.status.phase}=Running' >out
+must "the two empty pods run" wait_for 120 kubectl wait pod main-0 main-1 \
+    --for jsonpath='{.status.phase}=Running' --timeout 5s
 must_fail "two empty volumes acknowledge no write" 69 \
     raftctl -t 8s -s main:7002 put lost yes
 repair_pod main-2 >out

@@ -50,7 +50,7 @@ list_states() {
 	    jq -r '.items[] | "\(.metadata.name) \(.reason) \(.message)"' | sort
 }
 read_origin() { # NAME
-	connect "$1" && eventually raftctl get origin && raftctl get origin
+	connect "$1" && is_served && raftctl get origin
 }
 is_writing() {
 	raftctl get --prefix k/ >written || return
@@ -58,7 +58,7 @@ is_writing() {
 }
 check_writer() { # CHECK
 	eventually sh -c 'raftctl get --prefix k/ >written.before'
-	ok "$1" eventually is_writing
+	ok "$1" eventually is_writing || show keys.err
 }
 
 # ---- a new operator ---------------------------------------------------------
@@ -95,7 +95,8 @@ clusters='again kept single stalled main'
 for cluster in $clusters; do
 	must "$cluster: the old operator creates it" converges "$cluster" 300
 	connect "$cluster"
-	must "$cluster: a client writes" eventually raftctl put origin old
+	must "$cluster: its Service leads to it" is_served
+	must "$cluster: a client writes" raftctl put origin old
 done
 start_writer keys --mix append=2,get=1 --keys 200 --prefix k/
 check_writer "a client writes under the old operator"
@@ -112,9 +113,15 @@ for cluster in $clusters; do
 	    wait_for 180 has_looked "$cluster"
 	must "$cluster: it is ready" converges "$cluster"
 done
+shows_name() { # HOST
+	timeout 10 openssl s_client -connect "$1:7002" </dev/null |
+	    openssl x509 -noout -ext subjectAltName | grep -F "$1"
+}
 for pod in main-0 main-1 main-2; do
-	must "$pod loads a certificate with its full name" eventually \
-	    raftctl -t 5s -s "$pod.main.default.svc.cluster.local:7002" status
+	host=$pod.main.default.svc.cluster.local
+	must "$pod loads a certificate with its full name" \
+	    eventually shows_name $host
+	must "$pod serves a client under that name" raftctl -s $host:7002 status
 done
 is "the new operator restarts no server" \
     "$(identify_servers | diff servers -)" ""
@@ -187,7 +194,8 @@ restart_during_stalled_update() {
 	must "stalled: its server may start" \
 	    eventually kubectl exec "$1" -- rm -f /tmp/slow
 	connect stalled
-	must "stalled: the two pods accept writes" eventually raftctl put a b
+	must "stalled: the two pods elect a leader" is_served
+	must "stalled: they accept writes" raftctl put a b
 	change stalled '{"settings": {"typo": null}}'
 	must "stalled: the change can be undone" converges stalled 400
 }

@@ -71,8 +71,9 @@ has_leader() { # POD
 }
 
 # Pods 2, 3 and 4 are a majority if the votes of learners count.
-early_vote() { # NAME SECONDS
+early_vote() { # NAME [--may-expire] SECONDS
 	begin "$1" 0
+	shift
 	# Prevent their election until the write is done: it would depose pod 0.
 	cut_off 2 3 4
 	cut_off 3 4
@@ -86,7 +87,7 @@ early_vote() { # NAME SECONDS
 	outcome=$(write 0)
 	firewall 2 -F
 	firewall 3 -F
-	wait_for "$2" has_leader 2
+	wait_for "$@" has_leader 2
 	cut_off 0 1
 	firewall 1 -F
 	outcome="$outcome, $(read_at 2)"
@@ -133,7 +134,7 @@ done
 early_vote early-vote 60
 has_outcome "learners that vote lose a write" "wrote new, read old"
 kubectl delete raftcluster "$name" >out
-early_vote early-vote-safe 10
+early_vote early-vote-safe --may-expire 10
 has_outcome "learners that do not vote lose nothing" "wrote new, read new"
 recovers new
 kubectl delete raftcluster "$name" >out

@@ -9,7 +9,9 @@ export VOLUMES=12
 # shellcheck source=tests/cluster/kubernetes/node.sh
 . "$top/tests/cluster/kubernetes/node.sh"
 
-create main '{storage: {size: "2Gi"},
+# With the usual request of 1m, a pod hardly runs while the operator is busy.
+create main '{storage: {size: "2Gi"}, podTemplate: {spec: {containers: [{name:
+    "raftd", resources: {requests: {cpu: "200m", memory: "1Mi"}}}]}},
     settings: {"kafka-login": "yes", "gateway-login": "yes"}}' >out
 create single '{replicas: 1, kafka: false, storage: {keepOnDeletion: false},
     settings: {connections: 500}}' >out
@@ -35,16 +37,17 @@ refuses "another storage class" '{"storage": {"className": "x"}}' \
 # ---- clients ----------------------------------------------------------------
 
 must "a cluster of three becomes ready" converges main
+must "a cluster of one becomes ready" converges single
+must "raftkit.yaml starts a cluster" \
+    kubectl -n old rollout status statefulset raftkit --timeout 120s
 connect main
-change main '{"tls": {"validity": "100d"}}'
-# Each server has only 1.5 s to respond, and pods get little processor time on
-# a busy machine.
-for command in 'status -a' 'hash -a'; do
-	# shellcheck disable=SC2086 # words
-	set -- kubectl exec main-1 -- raftctl -t 30s $command
-	ok "raftctl $command works in a pod" wait_for 60 "$@" ||
-	    note "$("$@" 2>&1 | tail -c 400)"
+must "the Service leads to the cluster" is_served
+# No pod starts any more, so each server responds within its 1.5 s.
+for command in status hash; do
+	ok "raftctl $command -a works in a pod" \
+	    kubectl exec main-1 -- raftctl -t 30s $command -a
 done
+change main '{"tls": {"validity": "100d"}}'
 is "doctor finds no problem" "$(complaints)" ""
 must_fail "a client without a certificate is refused" 69 \
     env -u RAFT_TLS_CA -u RAFT_TLS_CERT -u RAFT_TLS_KEY raftctl -t 2s get k
@@ -52,11 +55,12 @@ must_fail "a client without a certificate is refused" 69 \
 kubectl create namespace apps >out
 kubectl -n apps create secret generic tls --from-file "ca=$RAFT_TLS_CA" \
     --from-file "client=$RAFT_TLS_CERT" >out
-wait_for 60 kubectl -n apps run app --image localhost/raftkit:1 --overrides '{
+wait_for 60 kubectl -n apps get serviceaccount default
+kubectl -n apps run app --image localhost/raftkit:1 --overrides '{
     "spec": {"volumes": [{"name": "tls", "secret": {"secretName": "tls"}}],
     "containers": [{"name": "app", "image": "localhost/raftkit:1",
     "command": ["sleep", "900"],
-    "volumeMounts": [{"name": "tls", "mountPath": "/tls"}]}]}}'
+    "volumeMounts": [{"name": "tls", "mountPath": "/tls"}]}]}}' >out
 must "a pod starts in another namespace" \
     kubectl -n apps wait pod app --for condition=Ready --timeout 120s
 etcd_client() {
@@ -138,7 +142,6 @@ is "all claims request the larger size" "$(kubectl get pvc -l \
 
 # ---- one replica ------------------------------------------------------------
 
-must "a cluster of one becomes ready" converges single
 change single '{"image": "localhost/raftkit:2"}'
 must "the only pod is not restarted" reaches single RestartRefused
 kubectl delete pod single-0 >out
@@ -163,7 +166,8 @@ must "the pods get the gate" kubectl wait statefulset single --timeout 60s \
 kubectl delete pod single-0 >out
 connect single
 ok "the Service leads to pods that are not ready if there are no others" \
-    wait_for 120 raftctl -t 2s put not ready
+    is_served
+ok "such a pod accepts a write" raftctl put not ready
 
 # ---- stopping and deleting --------------------------------------------------
 
@@ -180,6 +184,7 @@ ok "a deletion removes all other objects" eventually has_none $all main
 create main '{storage: {size: "3Gi"}}' >out
 must "a new resource takes over the kept claims" converges main
 connect main
+must "its new Service leads to it" is_served
 is "it has the same ID and data" "$(field main clusterId) $(raftctl get from)" \
     "$id etcd"
 
@@ -188,9 +193,8 @@ is "it has the same ID and data" "$(field main clusterId) $(raftctl get from)" \
 old() {
 	kubectl -n old "$@"
 }
-must "raftkit.yaml starts a cluster" \
-    old rollout status statefulset raftkit --timeout 120s
-old exec raftkit-0 -- raftctl -t 30s -s localhost:7002 put old data >out
+ok "the cluster of raftkit.yaml accepts a write" \
+    old exec raftkit-0 -- raftctl -t 30s -s localhost:7002 put old data
 old delete deployment raftkit-operator >out
 old delete --cascade=foreground statefulset,service,poddisruptionbudget raftkit \
     >out
@@ -199,7 +203,7 @@ old label pvc data-raftkit-0 data-raftkit-1 data-raftkit-2 \
 cp "$KUBECONFIG" config
 export KUBECONFIG="$T/config"
 kubectl config set-context --current --namespace old >out
-create raftkit '{kafka: false}' >out
+create raftkit '{kafka: false, reconfigPolicy: {cooldown: "0s"}}' >out
 must "a RaftCluster adopts its volumes" converges raftkit
 kubectl scale raftcluster raftkit --replicas 4 >out
 must "the adopted cluster grows" converges raftkit

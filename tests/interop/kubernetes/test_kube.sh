@@ -62,7 +62,7 @@ server "$leader"
 ok "the cluster becomes healthy after the old leader restarts" \
     raftctl -t 60s wait healthy
 tell_pids
-while ! gone $kube; do sleep 1; done
+wait $kube
 is "caches get each event, and progress is never reported too early" \
     "$(tail -n 1 "$T/kube.out")" "all of it"
 grep -v '^all of it' "$T/kube.out" | tail -n 400 | sed 's/^/# /'

@@ -26,12 +26,14 @@ export HOME
 	certificate ca server IP:127.0.0.1
 	certificate ca kubernetes DNS:kubernetes
 } 2>openssl.log
+# A busy machine must not cause elections, in which a request may fail.
 server() { # ID
 	raftd -n "$1" -d "$1" -c "unix:$T/c$1" -p "unix:$T/p$1" \
 	    --bootstrap "1=unix:$T/p1" --bootstrap "2=unix:$T/p2" \
 	    --bootstrap "3=unix:$T/p3" --gateway "127.0.0.1:237$1" \
 	    --client-tls-ca ca.pem --client-tls-cert server.pem \
-	    --client-tls-key server.key --value-max 2M 2>>"$1.log" &
+	    --client-tls-key server.key --value-max 2M --election 2s \
+	    2>>"$1.log" &
 	child $!
 	eval "server$1=$!"
 }
@@ -82,14 +84,7 @@ controller() { # PROGRAM ARGUMENTS
 	    --leader-elect-renew-deadline 240s "$@" >>"$program.log" 2>&1 &
 	child $!
 }
-k() { kubectl --request-timeout 30s "$@"; }
-# Check that a kubectl command succeeds.  Retry, because a request may fail on a
-# busy machine or after an election.
-does() { # NAME KUBECTL'S ARGUMENTS
-	does_name=$1
-	shift
-	ok "$does_name" wait_for 90 k "$@" || k "$@" 2>&1 | tail -n 3 | sed 's/^/# /'
-}
+k() { kubectl --request-timeout 60s "$@"; }
 is_ready() { k get --raw /readyz; }
 
 api_server
@@ -122,6 +117,8 @@ spec:
   template:
     metadata: {labels: {app: web}}
     spec:
+      # No node would report that the containers have exited.
+      terminationGracePeriodSeconds: 0
       tolerations: [{operator: Exists}]
       containers: [{name: web, image: web}]
 ---
@@ -140,9 +137,9 @@ spec:
         x-kubernetes-preserve-unknown-fields: true}}
 OBJECTS
 applies() { k apply --validate=false -f "$1"; }
-ok "objects of several kinds are created" wait_for 90 applies objects || end
-does "the status of the node is set to Ready" \
-    patch node node1 --subresource status -p '{"status": {
+ok "objects of several kinds are created" applies objects || end
+ok "the status of the node is set to Ready" \
+    k patch node node1 --subresource status -p '{"status": {
     "allocatable": {"cpu": "64", "memory": "256Gi", "pods": "500"},
     "conditions": [{"type": "Ready", "status": "True"}]}}'
 has_pods() { # NUMBER
@@ -151,7 +148,7 @@ has_pods() { # NUMBER
 }
 # The controllers create pods, and the scheduler binds each to a node.
 scales_to() { # NUMBER
-	k scale deployment web -n shop --replicas "$1" && has_pods "$1"
+	k scale deployment web -n shop --replicas "$1" && wait_for 90 has_pods "$1"
 }
 ok "five pods are created and bound to a node" wait_for 90 has_pods 5
 
@@ -161,9 +158,8 @@ ok "five pods are created and bound to a node" wait_for 90 has_pods 5
 	head -c 1500000 /dev/zero | tr '\0' x
 	echo '"}'
 } >large
-is_there() { k get crate large -n shop -o name; }
-puts_large() { k create -f large || is_there; }
-ok "an object of 1.5 MB is stored" wait_for 60 puts_large
+ok "the new kind is served" wait_for 60 k get crates -n shop
+ok "an object of 1.5 MB is stored" k create -f large
 
 # ---- the leader dies ---------------------------------------------------------
 
@@ -173,22 +169,28 @@ seq 100 | while read -r n; do
 	echo "{\"apiVersion\": \"v1\", \"kind\": \"ConfigMap\", \"metadata\":
 	    {\"name\": \"n$n\", \"namespace\": \"shop\"}}"
 done >many
-wait_for 120 applies many &
+# Requests may fail when the leader dies, and kubectl then continues.
+applies many >created 2>refused &
 applying=$!
 child $applying
 are_coming() { grep -q /n5$ seen; }
 ok "a watch reports objects while they are created" wait_for 120 are_coming
 leader=$(leader)
 eval "kill -s KILL \$server$leader"
-ok "100 objects are created while the leader is killed" wait $applying
+wait $applying || note "$(grep -c '^Error\|^error' refused) requests have failed"
+ok "another server becomes leader" raftctl -t 60s wait leader
+ok "the API server reaches it" wait_for 120 is_ready
+k get configmaps -n shop -o name | sort >listed
+is "each object that was reported as created exists" \
+    "$(sed -n 's/ created$//p' created | sort | comm -23 - listed)" ""
+ok "the remaining objects are created at the first attempt" applies many
 has_seen_all() { [ "$(grep -c /n seen)" -ge 100 ]; }
 ok "a watch reports all 100 objects" wait_for 60 has_seen_all
 is "a watch reports each object once" \
     "$(grep /n seen | sort | uniq -d | head)" ""
 is "a list in pages of 30 returns all 100 objects" \
     "$(k get configmaps -n shop --chunk-size 30 -o name | grep -c /n)" 100
-ok "the controllers scale to 8 pods after the leader was killed" \
-    wait_for 90 scales_to 8
+ok "the controllers scale to 8 pods after the leader was killed" scales_to 8
 server "$leader"
 ok "the cluster becomes healthy after the old leader restarts" \
     raftctl -t 60s wait healthy
@@ -210,8 +212,8 @@ kill -s KILL "$server1" "$server2" "$server3"
 for i in 1 2 3; do server $i; done
 ok "the store becomes healthy after all servers were killed" \
     raftctl -t 60s wait healthy
-ok "the controllers scale to 11 pods after the restarts" \
-    wait_for 90 scales_to 11
+ok "the API server reaches the restarted store" wait_for 120 is_ready
+ok "the controllers scale to 11 pods after the restarts" scales_to 11
 k get all,configmaps,crates,nodes,secrets -A -o json | jq -r '.items[] |
     .metadata.uid' | sort >after
 is "all objects exist after the restarts" "$(comm -23 before after)" ""
@@ -235,11 +237,9 @@ is "no log of Kubernetes mentions RequestWatchProgress" \
 
 # ---- deletion ----------------------------------------------------------------
 
-does "kubectl deletes a namespace" delete namespace shop --wait=false
-# No node reports that the containers exited, so force the deletion of the pods.
+ok "kubectl deletes a namespace" k delete namespace shop --wait=false
 is_empty() {
-	k delete pods -n shop --all --force --grace-period 0
-	! raftctl ls /registry/ | grep /shop/
+	raftctl ls /registry/ >keys && ! grep /shop/ keys
 }
 ok "all objects of the deleted namespace are deleted" wait_for 120 is_empty
 end

@@ -48,8 +48,8 @@ is "a viewer may not create it, and no user may write its status" \
 
 # ---- the rules of the definition, which the mock does not evaluate ----------
 
-kubectl wait crd/raftclusters.raftkit.io --for condition=Established \
-    --timeout 120s >/dev/null
+ok "the definition is established" kubectl wait crd/raftclusters.raftkit.io \
+    --for condition=Established --timeout 120s
 try() { # SPEC
 	printf '{"apiVersion": "raftkit.io/v1", "kind": "RaftCluster",
 	    "metadata": {"name": "a"}, "spec": {"image": "x", %s}}' "$1" |
