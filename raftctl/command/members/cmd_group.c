@@ -9,11 +9,8 @@
 
 #include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/group_commands.h"
+#include "raftctl/command/members/query_members.h"
 #include "raftctl/lib/base/units.h"
-
-/* Timeouts of `group rm` for a group that has responded, and for others. */
-#define END_MS 5000
-#define SILENT_MS 2000
 
 enum {
 	GROUP_ON,
@@ -155,32 +152,12 @@ put_record(struct cli *cli, uint32_t group, const char *suffix,
 	return a.status == WIRE_OK ? -1 : wire_status_info(a.status)->exit;
 }
 
-/* Read a number from the status of a server.  Return false if none responds. */
-static bool
-read_status(struct cli *cli, const char *key, uint64_t limit_ms, uint64_t *n)
-{
-	struct client_answer a;
-	struct mp_buf b;
-	struct mp_cur c;
-	struct mp_map m;
-
-	*n = 0;
-	mp_buf_init(&b);
-	mp_put_array(&b, 0);
-	(void)cli_try_call(cli, "status", &b, CLIENT_READ, limit_ms, &a);
-	c = mp_cur(a.result.data, a.result.len);
-	if (a.status == WIRE_OK && mp_read_mapping(&c, &m) == 0)
-		(void)mp_get_u64(&m, key, n);
-	mp_buf_release(&b);
-	mp_buf_release(&a.result);
-	return a.status == WIRE_OK;
-}
-
 /*
  * Note the revision of a group for its successor, and end the group in its own
  * log.  The note comes first, so that the group stays intact if group 1 refuses
  * this client's writes.  A group that does not respond must be removable, too,
- * so only errors of group 1 count.  Return -1, or the exit status.
+ * so only errors of group 1 count, and the group gets only a part of the time.
+ * Return -1, or the exit status.
  */
 static int
 end_group(struct cli *cli, const struct placed_group *g)
@@ -191,25 +168,25 @@ end_group(struct cli *cli, const struct placed_group *g)
 	char number[12], text[24];
 	struct mp_buf b;
 	struct cli in;
-	uint64_t rev;
+	uint64_t rev = 0;
 	int status;
 
 	(void)snprintf(number, sizeof(number), "%u", g->record.id);
+	cli_restart_timeout(cli);
 	in = placement_select_group(cli, number);
 	/* A group without a leader may be about to elect one. */
-	if (read_status(&in, "rev", responds ? END_MS : SILENT_MS, &rev))
+	if (query_status_number(&in, "rev", cli_left_ms(cli) / 3, &rev) ==
+	    WIRE_OK)
 		responds = true;
 	(void)snprintf(text, sizeof(text), "%llu", (unsigned long long)rev);
-	cli_restart_timeout(cli);
 	status = put_record(
 	    cli, g->record.id, REGISTRY_REV_SUFFIX, text, strlen(text));
 	mp_buf_init(&b);
 	mp_put_array(&b, 1);
 	mp_put_u64(&b, g->record.born);
-	cli_restart_timeout(&in);
 	if (status < 0 && responds)
-		(void)cli_try_call(
-		    &in, "group.remove", &b, CLIENT_READ, END_MS, &a);
+		(void)cli_try_call(&in, "group.remove", &b, CLIENT_READ,
+		    cli_left_ms(cli) / 3 * 2, &a);
 	if (status < 0 && a.status != WIRE_OK)
 		fprintf(stderr,
 		    "raftctl: group '%s' has not confirmed its removal, so it "
@@ -226,11 +203,11 @@ static int
 remove_group(struct cli *cli, struct placed_group *g)
 {
 	char value[REGISTRY_VALUE_MAX];
-	uint64_t level;
+	uint64_t level = 0;
 	int status = -1;
 
-	if (read_status(cli, "level", UINT32_MAX, &level) &&
-	    level >= FSM_LEVEL_CLUSTER)
+	(void)query_status_number(cli, "level", UINT32_MAX, &level);
+	if (level >= FSM_LEVEL_CLUSTER)
 		status = end_group(cli, g);
 	g->record.removed = true;
 	return status >= 0 ? status

@@ -572,6 +572,22 @@ member_answers_release(struct member_answers *s)
 	json_decref(s->server_at);
 }
 
+enum wire_status
+query_status_number(
+    struct cli *cli, const char *key, uint64_t limit_ms, uint64_t *n)
+{
+	struct client_answer a;
+	struct mp_cur c;
+	struct mp_map m;
+
+	(void)cli_try_call(cli, "status", NULL, CLIENT_READ, limit_ms, &a);
+	c = mp_cur(a.result.data, a.result.len);
+	if (a.status == WIRE_OK && mp_read_mapping(&c, &m) == 0)
+		(void)mp_get_u64(&m, key, n);
+	mp_buf_release(&a.result);
+	return a.status;
+}
+
 const char *
 slowest_request_part(json_t *status, const char *kind, double *ms)
 {

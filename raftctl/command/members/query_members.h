@@ -49,6 +49,13 @@ enum wire_status query_members(struct cli *, const char *method,
 void member_answers_release(struct member_answers *);
 
 /*
+ * Read a number from the status of one server, with cli_try_call().  Leave *n
+ * unchanged after an error, or if the status lacks the key.
+ */
+enum wire_status query_status_number(
+    struct cli *, const char *key, uint64_t limit_ms, uint64_t *n);
+
+/*
  * Find the slowest processing stage of a server's recent requests.  `kind` is
  * "write" or "read".  Return the name of the stage, and set *ms to its mean
  * time.  Return NULL if there were no such requests.

@@ -12,6 +12,7 @@
 
 #include "raftctl/command/keys/position_file.h"
 #include "raftctl/command/keys/watch_changes.h"
+#include "raftctl/command/members/query_members.h"
 #include "raftctl/command/process/defer_signals.h"
 #include "raftctl/command/topics/kafka_batch.h"
 #include "raftctl/command/topics/kafka_topic.h"
@@ -402,19 +403,13 @@ static uint64_t
 server_time_ms(struct tail *t)
 {
 	uint64_t ms = (uint64_t)time(NULL) * 1000;
-	struct client_answer a;
-	struct mp_buf b;
-	struct mp_cur c;
-	struct mp_map m;
+	enum wire_status status;
 
-	mp_buf_init(&b);
-	mp_put_array(&b, 0);
-	if (call_stream(t, "status", &b, &a) < 0) {
-		c = mp_cur(a.result.data, a.result.len);
-		if (mp_read_mapping(&c, &m) == 0)
-			(void)mp_get_u64(&m, "time_ms", &ms);
-	}
-	mp_buf_release(&a.result);
+	do {
+		cli_restart_timeout(t->cli);
+		status =
+		    query_status_number(t->cli, "time_ms", UINT32_MAX, &ms);
+	} while (status != WIRE_OK && wait_for_retry(t, status));
 	return ms;
 }
 
