@@ -105,10 +105,19 @@ has_members() {
 # Root makes the backups, so check with the settings of a server's machine.
 is_healthy() {
 	for machine in $m1 $m2 $m3; do
-		inside "$machine" root raftctl -t 100s -j wait healthy \
-		    >"$T/health" 2>&1 && ! grep 'not checked' "$T/health" ||
-		    ! cat "$T/health" || return
+		is_healthy_from "$machine" || ! cat "$T/health" || return
 	done
+}
+
+# A bad verdict is final.  Ask again only if a server was too slow to be
+# checked.
+is_healthy_from() { # MACHINE
+	for _ in 1 2 3; do
+		inside "$1" root raftctl -t 100s -j wait healthy \
+		    >"$T/health" 2>&1 || return
+		grep -q 'not checked' "$T/health" || return 0
+	done
+	return 1
 }
 
 # Check that each member starts at the next boot, and no other server.
@@ -119,14 +128,9 @@ has_services() {
 	echo "$s1 $s2 $s3${s4:+ $s4}" | diff - "$T/services"
 }
 
-# Repeat a failed check, because a server can be too slow to answer, and a
-# learner can still wait for its promotion.
+# A learner can still wait for its promotion.
 is_complete() {
-	wait_for 100 has_healthy_members || has_healthy_members && has_services
-}
-
-has_healthy_members() {
-	is_healthy && has_members
+	wait_for 100 has_members && is_healthy && has_services
 }
 
 check_cluster() {
