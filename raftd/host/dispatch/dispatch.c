@@ -410,6 +410,29 @@ forward_request(struct host *h, struct request *r, uint64_t leader)
 	request_move(h, r, REQUEST_FORWARDED);
 }
 
+/*
+ * Return true if a follower serves this linearizable read itself.  It always
+ * does for a stale read whose data was too old, so that later ones are fresh.
+ */
+static bool
+is_local_read(const struct host *h, const struct request *r)
+{
+	return r->kind == REQUEST_QUERY &&
+	       (r->is_bounded || h->opt.follower_reads == FOLLOWER_READS_LOCAL);
+}
+
+static bool
+has_local_read(const struct host *h)
+{
+	const struct request *r;
+
+	TAILQ_FOREACH (r, &h->requests.queue[REQUEST_WAITING], link) {
+		if (is_local_read(h, r))
+			return true;
+	}
+	return false;
+}
+
 static void
 forward_waiting(struct host *h)
 {
@@ -420,9 +443,8 @@ forward_waiting(struct host *h)
 		 * them.  If its disk is full, forward them anyway, because it
 		 * gets no new entries. */
 		if (r->retry_ns > h->now.mono_ns ||
-		    (r->kind == REQUEST_QUERY && !h->log.space.is_short &&
-			!r->is_for_leader &&
-			h->opt.follower_reads == FOLLOWER_READS_LOCAL))
+		    (is_local_read(h, r) && !h->log.space.is_short &&
+			!r->is_for_leader))
 			continue;
 		if (r->client == 0) {
 			/* Forward a request only once.  Otherwise two servers
@@ -688,7 +710,7 @@ dispatch_turn(struct host *h)
 		return;
 	}
 	forward_waiting(h);
-	if (h->opt.follower_reads == FOLLOWER_READS_LOCAL)
+	if (has_local_read(h))
 		core_start_reads(h);
 }
 

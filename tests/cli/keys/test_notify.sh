@@ -115,6 +115,8 @@ must_fail "a follower with --follower-reads refuse rejects get" 69 \
 is "a follower with --follower-reads refuse answers a stale get" \
     "$(wait_for 5 raftctl -s "$at" get --read=stale k &&
     raftctl -s "$at" get --read=stale k)" v2
+is "it also answers a stale get for which its data is too old" \
+    "$(raftctl -s "$at" -t 10s get --max-stale 1ms k)" v2
 raftlab down
 lab -n 3 -- --follower-reads forward
 raftctl put k v3
