@@ -241,10 +241,12 @@ LIBRARY = $(SONAME).$(subst $() ,.,$(wordlist 2,3,$(subst ., ,$(VERSION))))
 PUBLIC = raftctl/lib/public
 
 # The tests run jq through this script, see tests/jq/quick_start.c.  It belongs
-# to `all`, because the test scripts need no other target.
+# to `all`, because the test scripts need no other target.  The source of the
+# package has no tests.
 QUICK_JQ = tests/jq/jq
 
-all: $(PROGS_BUILT) $(HELPERS:%=$(B)/%) $(B)/lib/$(LIBRARY) $(B)/$(QUICK_JQ) \
+all: $(PROGS_BUILT) $(HELPERS:%=$(B)/%) $(B)/lib/$(LIBRARY) \
+	$(addprefix $(B)/,$(wildcard $(QUICK_JQ))) \
 	$(if $(filter gcc,$(VARIANT)),$(PROGRAMS:%=bin/%))
 
 $(B)/$(SHIM): faults/shim/clock.c $(B)/flags
@@ -479,15 +481,16 @@ RUN = $(if $(SAN),CK_FORK=no )RAFTKIT_BUILD=$(B) tests/run -j $(AT_ONCE) \
 	$(if $(SAN),-t 900)
 AT_ONCE = $(JOBS)
 # A slow test that starts last would leave the other processors idle.
-SLOWEST = $(addprefix %/,test_release_data.sh test_memory.sh test_kafka_raw.sh \
+SLOWEST = $(addprefix %/,test_runbooks.sh test_operator_races.sh \
+	test_release_data.sh test_memory.sh test_kafka_raw.sh \
 	test_house.sh test_change.sh explore test_promises.sh test_gateway.sh \
 	test_etcd.sh test_patroni.sh test_etcd_go.sh \
 	timed test_orderbrute test_plan test_operator_unsafe.sh \
-	test_operator_upkeep.sh test_service.sh test_kubernetes.sh test_kafka.sh \
-	test_runbooks.sh)
+	test_operator_upkeep.sh test_service.sh test_kubernetes.sh test_kafka.sh)
 # The order of the names mixes programs that compute with scripts that wait.
 by_name = $(foreach n,$(sort $(notdir $(1))),$(filter %/$(n),$(1)))
-slowest_first = $(filter $(SLOWEST),$(1)) $(call by_name,$(filter-out $(SLOWEST),$(1)))
+slowest_first = $(foreach s,$(SLOWEST),$(filter $(s),$(1))) \
+	$(call by_name,$(filter-out $(SLOWEST),$(1)))
 # ONLY selects tests by the names that tests/run prints.
 ONLY =
 only = $(if $(ONLY),$(filter $(ONLY) $(ONLY:%=$(B)/%),$(1)),$(1))
