@@ -203,7 +203,7 @@ is_fresh(const struct host *h, uint64_t ms)
 
 /*
  * Begin a long poll.  The option `wait` limits how long the poll waits for an
- * event.  In a stream group, refuse it if the state is older than `max_stale`.
+ * event.  Refuse it if the state is older than the option `max_stale`.
  */
 static void
 start_long_poll(struct host *h, struct request *r)
@@ -219,7 +219,7 @@ start_long_poll(struct host *h, struct request *r)
 		(void)mp_opt_u64(&opts, "wait", &wait_ms);
 		(void)mp_opt_u64(&opts, "max_stale", &max_ms);
 	}
-	if (h->opt.streams && max_ms != UINT64_MAX && !is_fresh(h, max_ms)) {
+	if (max_ms != UINT64_MAX && !is_fresh(h, max_ms)) {
 		answer_error(
 		    h, r, WIRE_BUSY, "this replica may be out of date");
 		return;
