@@ -47,7 +47,7 @@ slots_read(struct kafka *k, struct mp_span record, uint64_t rev)
 	 * Ignore an outdated record.  A record can be outdated because the
 	 * local raftd may not yet have applied this process's last write.
 	 */
-	if (rev < cs->rev)
+	if (rev < cs->rev || rev < cs->written_rev)
 		return;
 	own_keys_read_slots(record, group);
 	for (unsigned i = 0; i < COORDINATOR_SLOTS; i++) {
@@ -129,7 +129,7 @@ on_slots_written(
 
 	(void)call;
 	if (own_keys_succeeded(r, &rev)) {
-		k->slots.rev = rev;
+		k->slots.written_rev = rev;
 		k->slots.from = 0;
 	} else
 		reopen_slots(&k->slots);
@@ -285,6 +285,9 @@ slots_rebalance(struct kafka *k)
 			query_slot_readers(k);
 		return;
 	}
+	/* `group` does not show the last move yet. */
+	if (cs->rev < cs->written_rev)
+		return;
 	cs->from = find_overloaded(k);
 	if (cs->from == 0)
 		return;

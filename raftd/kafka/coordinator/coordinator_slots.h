@@ -29,7 +29,8 @@ struct streams;
 struct coordinator_slots {
 	/* stream group of each slot; 0: the first stream group */
 	uint32_t group[COORDINATOR_SLOTS];
-	uint64_t rev; /* revision of the record, or 0 */
+	uint64_t rev;	      /* of the record in `group`, or 0 */
+	uint64_t written_rev; /* of this process's last write, or 0 */
 	/*
 	 * is_closed: the slot is about to move away from the stream group
 	 * `from`; is_used: the slot has consumers or committed offsets
