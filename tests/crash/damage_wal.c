@@ -306,7 +306,9 @@ check_damaged_log(
 static void
 test_flips(uint64_t stride)
 {
-	for (uint64_t at = 0; at < log_end + 1024; at += stride) {
+	const uint64_t size = pristine->file[0].size;
+
+	for (uint64_t at = 0; at < log_end + 1024 && at < size; at += stride) {
 		struct memdisk *m = mem_clone(pristine);
 
 		m->file[0].data[at] ^= (uint8_t)(1 << (at / stride % 8));

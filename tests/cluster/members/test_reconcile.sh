@@ -168,13 +168,14 @@ ok "reconcile succeeds in safe mode" raftctl -t 20s reconcile "$T/file"
 
 # ---- no quorum of the new members --------------------------------------------
 
-# Succeed if the leader has not heard from the server for an election timeout.
-is_silent() { # ID
-	raftctl -t 5s members -j | jq_true "select(.id == $1).contact_ms > 2000"
+# Succeed if the leader last heard from the server at least this long ago.
+was_heard() { # ID MS
+	raftctl -t 5s members -j | jq_true "select(.id == $1).contact_ms >= $2"
 }
 raftctl -t 10s transfer 3 >/dev/null
+wait_for 20 was_heard 5 0
 kill -s STOP "$pid_5"
-wait_for 20 is_silent 5
+wait_for 20 was_heard 5 2000 # an election timeout
 declare_members 3 5 # server 5 is paused
 must_fail "reconcile exits with 1 if the new members have no majority" 1 \
     raftctl -t 10s reconcile "$T/file"
