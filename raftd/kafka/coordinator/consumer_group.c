@@ -705,6 +705,25 @@ consumer_groups_join(struct consumer_groups *gs, const struct join *j,
 
 /* ---- other requests ------------------------------------------------------ */
 
+/*
+ * Return true if the leader's list names a member that is not in the group.
+ * It then belongs to an earlier generation with the same number, which a
+ * previous coordinator had begun but not stored.
+ */
+static bool
+has_stranger(const struct group *g, struct mp_span list, int32_t count)
+{
+	struct kt_reader f = kt_reader(list);
+
+	for (int32_t i = 0; i < count; i++) {
+		const struct member *m = find_member(g, kt_text(&f));
+
+		if (kt_bytes(&f).len > 0 && m == NULL)
+			return true;
+	}
+	return false;
+}
+
 static void
 set_assignments(struct consumer_groups *gs, struct group *g,
     struct mp_span list, int32_t count)
@@ -738,6 +757,9 @@ consumer_groups_sync(struct consumer_groups *gs, struct mp_span group,
 	if (error == KAFKA_NONE && m == g->leader &&
 	    gs->bytes + assignments.len > GROUPS_BYTES_MAX)
 		error = KAFKA_GROUP_MAX_SIZE;
+	if (error == KAFKA_NONE && m == g->leader && !g->is_assigned &&
+	    has_stranger(g, assignments, count))
+		error = KAFKA_REBALANCE_IN_PROGRESS;
 	if (error != KAFKA_NONE) {
 		gs->events->synced(waiter, error, mp_span("", 0));
 		return;

@@ -392,6 +392,29 @@ START_TEST(test_unstored_successor_of_static_member_is_not_fenced)
 }
 END_TEST
 
+START_TEST(test_late_assignments_of_a_lost_generation_are_refused)
+{
+	const int32_t generation = start_group_of_two() + 1;
+	struct asked a, b, c;
+
+	join(&c, "c");
+	join(&a, "a");
+	join(&b, "b");
+	ck_assert_int_eq(a.generation, generation);
+	change_coordinator();
+	join(&c, "d");
+	join(&a, "a");
+	join(&b, "b");
+	ck_assert_int_eq(a.generation, generation);
+	sync_as(&c, "d", generation, NULL, NULL);
+	sync_as(&a, "a", generation, "c", "0-3");
+	ck_assert_int_eq(a.error, KAFKA_REBALANCE_IN_PROGRESS);
+	ck_assert(!c.is_done);
+	sync_as(&a, "a", generation, "d", "0-3");
+	ck_assert_str_eq(c.assignment, "0-3");
+}
+END_TEST
+
 START_TEST(test_static_successor_gets_its_assignment_when_it_is_stored)
 {
 	struct asked a;
@@ -710,6 +733,8 @@ main(void)
 	    t, test_unstored_successor_of_static_member_is_not_fenced);
 	tcase_add_test(
 	    t, test_static_successor_gets_its_assignment_when_it_is_stored);
+	tcase_add_test(
+	    t, test_late_assignments_of_a_lost_generation_are_refused);
 	tcase_add_test(t, test_removed_member_cannot_join_with_its_id);
 	tcase_add_test(t, test_pending_id_is_valid_once_and_for_one_session);
 	tcase_add_test(t, test_generation_of_an_empty_group_does_not_go_back);
