@@ -1,0 +1,126 @@
+/*
+ * test_create_topics.c - two clients create the same topic.  The test acts as
+ * raftd, and so decides the order of all events.
+ */
+#include <check.h>
+#include <unistd.h>
+
+#include "raftd/kafka/kafka.h"
+#include "raftd/kafka/protocol/kafka_types.h"
+#include "tests/common/recorded_calls.h"
+#include "tests/common/suite.h"
+
+#define S(text) mp_span(text, sizeof(text) - 1)
+#define TRIES_MAX 2000
+#define REV 10
+
+static struct kafka kafka;
+static int client;
+
+static void
+open_kafka(void)
+{
+	memset(&kafka, 0, sizeof(kafka));
+	recorded_open(&kafka.process, &kafka_service);
+	timer_stop(kafka.cluster.timer);
+	kafka.process.connections_max = 1;
+	kafka.in_max = kafka.process.value_len_max = 4096;
+	kafka.cluster.is_ready = true;
+	kafka.cluster.self = 1;
+	kafka.cluster.groups = 1;
+	kafka.cluster.streams[0] =
+	    (struct streams){.group = 2, .has_replica = true, .leader = 1};
+	client = recorded_connect();
+}
+
+static void
+close_kafka(void)
+{
+	(void)close(client);
+	recorded_close();
+}
+
+/* Send CreateTopics 0 for the topic "t". */
+static void
+send_create(int32_t parts)
+{
+	struct mp_buf b = {0};
+
+	kt_put_i32(&b, 0); /* length */
+	kt_put_i16(&b, 19);
+	kt_put_i16(&b, 0); /* version */
+	kt_put_i32(&b, 0);
+	kt_put_str(&b, "client");
+	kt_put_i32(&b, 1);
+	kt_put_str(&b, "t");
+	kt_put_i32(&b, parts);
+	kt_put_i16(&b, -1); /* replicas */
+	kt_put_i32(&b, 0);  /* assignments and settings */
+	kt_put_i32(&b, 0);
+	kt_put_i32(&b, 10000); /* timeout */
+	kt_set_i32(&b, 0, (int32_t)b.len - 4);
+	ck_assert_int_eq(write(client, b.data, b.len), b.len);
+	mp_buf_release(&b);
+}
+
+/* Answer a call like a cluster that has no topic, and refuses transactions. */
+static void
+answer_nothing(struct seen_call *s)
+{
+	struct mp_buf b = {0};
+
+	if (strcmp(s->method, "get") == 0) {
+		mp_put_nil(&b);
+	} else {
+		mp_put_map(&b, 2);
+		mp_put_kv_bool(&b, "succeeded", false);
+		mp_put_kv_u64(&b, "rev", REV);
+	}
+	answer(s, &b);
+}
+
+/* Answer all other calls until the process calls this method. */
+static struct seen_call *
+answer_until(const char *method)
+{
+	for (int i = 0; i < TRIES_MAX && find_call(method) == NULL; i++) {
+		for (unsigned n = call_count; n-- > 0;)
+			if (calls[n].method[0] != '\0')
+				answer_nothing(&calls[n]);
+		(void)usleep(1000);
+		run_events();
+	}
+	ck_assert_ptr_nonnull(find_call(method));
+	return find_call(method);
+}
+
+START_TEST(test_topic_of_another_client_gets_no_partitions)
+{
+	struct seen_call *wait;
+	uint8_t data[64];
+	ssize_t len;
+
+	send_create(3);
+	wait = answer_until("watch.next");
+	ck_assert(partitions_add(&kafka, S("t"), S("0 0 1=2"), REV, REV));
+	answer_nothing(wait);
+	run_events();
+	ck_assert_ptr_null(find_call("txn"));
+	len = read(client, data, sizeof(data));
+	ck_assert_int_gt(len, 0);
+	ck_assert_int_eq(data[len - 1], KAFKA_TOPIC_EXISTS);
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("create_topics");
+	TCase *t = tcase_create("races");
+
+	tcase_set_timeout(t, 60);
+	tcase_add_checked_fixture(t, open_kafka, close_kafka);
+	tcase_add_test(t, test_topic_of_another_client_gets_no_partitions);
+	suite_add_tcase(s, t);
+	return run_suite(s);
+}
