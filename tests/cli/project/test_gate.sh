@@ -135,6 +135,13 @@ must_fail "a failed build fails the gate" 1 gate true long
 like "the gate prints the end of its output" "$(cat "$T/out")" "*cannot compile*"
 rm broken
 
+ok "uncommitted changes pass the gate" \
+    gate 'echo ok 1; echo 1..1' long clean
+must_fail "a test that leaves a file in the tree fails the gate" 1 \
+    gate "echo >$tree/litter; echo ok 1; echo 1..1" long clean
+like "the gate names the file" "$(cat "$T/out")" "*FAILED  clean*litter*"
+rm litter
+
 skips='echo ok 1; echo "ok 2 - backups # SKIP weed is missing"; echo 1..2'
 must_fail ".ci/run fails for a skip that is not on its list" 1 gate "$skips" long
 like ".ci/run names the test, the check and the cause" "$(cat "$T/out")" \
@@ -153,8 +160,4 @@ must_fail ".ci/run fails if a step leaves out a check" 1 gate true long
 like "it names the check" "$(cat "$T/out")" "*no result for $test*"
 rm $test
 must_fail ".ci/run fails if a step has no checks at all" 70 .ci/run long
-
-must_fail "the step clean fails for a changed file" 1 .ci/run clean
-commit
-ok "the step clean passes for a clean tree" .ci/run clean
 end

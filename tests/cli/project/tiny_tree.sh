@@ -7,7 +7,7 @@
 # Each test that starts adds its name to $T/ran.
 # shellcheck shell=sh disable=SC2154 # lib.sh sets $top and $T
 
-unset MAKEFLAGS CI_BASE CI_LOGS SEED
+unset MAKEFLAGS CI_BASE CI_LOGS CI_STATUS SEED
 export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1
 export GIT_AUTHOR_NAME=test GIT_AUTHOR_EMAIL=test@example.org
 export GIT_COMMITTER_NAME=test GIT_COMMITTER_EMAIL=test@example.org
