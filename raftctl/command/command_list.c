@@ -9,6 +9,7 @@
 #include "raftctl/command/keys/commands.h"
 #include "raftctl/command/locks/commands.h"
 #include "raftctl/command/members/commands.h"
+#include "raftctl/command/recover/commands.h"
 #include "raftctl/command/topics/commands.h"
 #include "raftctl/command/users/commands.h"
 

@@ -18,7 +18,6 @@ int cmd_tune(struct cli *, int, char **);
 int cmd_transfer(struct cli *, int, char **);
 int cmd_group(struct cli *, int, char **);
 int cmd_reconcile(struct cli *, int, char **);
-int cmd_recover(struct cli *, int, char **);
 
 extern const struct program_option cmd_all_options[]; /* for status and hash */
 extern const struct program_option cmd_add_options[];

@@ -3,7 +3,7 @@
  */
 #include <check.h>
 
-#include "raftctl/command/members/recover_compare.h"
+#include "raftctl/command/recover/recover_compare.h"
 #include "tests/common/suite.h"
 
 static bool

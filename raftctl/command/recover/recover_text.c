@@ -1,11 +1,11 @@
 /*
  * recover_text.c - describe a recovery plan for people.
  */
-#include "raftctl/command/members/recover_text.h"
+#include "raftctl/command/recover/recover_text.h"
 
 #include <stdio.h>
 
-#include "raftctl/command/members/recover_compare.h"
+#include "raftctl/command/recover/recover_compare.h"
 #include "raftctl/lib/base/jsontext.h"
 
 static void

@@ -2,8 +2,8 @@
  * recover_survivor.h - inspect a server that survived the loss of a majority.
  * The information comes from its data directory or from the running server.
  */
-#ifndef RAFTCTL_COMMAND_MEMBERS_RECOVER_SURVIVOR_H
-#define RAFTCTL_COMMAND_MEMBERS_RECOVER_SURVIVOR_H
+#ifndef RAFTCTL_COMMAND_RECOVER_RECOVER_SURVIVOR_H
+#define RAFTCTL_COMMAND_RECOVER_RECOVER_SURVIVOR_H
 
 #include <jansson.h>
 #include <stdbool.h>

@@ -2,10 +2,10 @@
  * recover_compare.h - compare the logs of the servers that survived the loss of
  * a majority.  These functions read no files.
  */
-#ifndef RAFTCTL_COMMAND_MEMBERS_RECOVER_COMPARE_H
-#define RAFTCTL_COMMAND_MEMBERS_RECOVER_COMPARE_H
+#ifndef RAFTCTL_COMMAND_RECOVER_RECOVER_COMPARE_H
+#define RAFTCTL_COMMAND_RECOVER_RECOVER_COMPARE_H
 
-#include "raftctl/command/members/recover_survivor.h"
+#include "raftctl/command/recover/recover_survivor.h"
 
 /*
  * Return true if the log of `a` is more up to date than the log of `b`.  As in

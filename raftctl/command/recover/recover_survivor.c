@@ -4,7 +4,7 @@
  * To read the data directories, this file runs the programs raftwal and
  * raftsnap.
  */
-#include "raftctl/command/members/recover_survivor.h"
+#include "raftctl/command/recover/recover_survivor.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -2,7 +2,7 @@
  * recover_compare.c - compare the logs of the servers that survived the loss of
  * a majority.
  */
-#include "raftctl/command/members/recover_compare.h"
+#include "raftctl/command/recover/recover_compare.h"
 
 #include "raftctl/lib/base/jsontext.h"
 

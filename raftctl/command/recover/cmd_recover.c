@@ -16,10 +16,10 @@
 #include <sys/random.h>
 #include <sys/stat.h>
 
-#include "raftctl/command/members/commands.h"
-#include "raftctl/command/members/recover_compare.h"
-#include "raftctl/command/members/recover_survivor.h"
-#include "raftctl/command/members/recover_text.h"
+#include "raftctl/command/recover/commands.h"
+#include "raftctl/command/recover/recover_compare.h"
+#include "raftctl/command/recover/recover_survivor.h"
+#include "raftctl/command/recover/recover_text.h"
 #include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/jsontext.h"
 

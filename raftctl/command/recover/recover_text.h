@@ -1,10 +1,10 @@
 /*
  * recover_text.h - the result of `recover plan`, and its description as text.
  */
-#ifndef RAFTCTL_COMMAND_MEMBERS_RECOVER_TEXT_H
-#define RAFTCTL_COMMAND_MEMBERS_RECOVER_TEXT_H
+#ifndef RAFTCTL_COMMAND_RECOVER_RECOVER_TEXT_H
+#define RAFTCTL_COMMAND_RECOVER_RECOVER_TEXT_H
 
-#include "raftctl/command/members/recover_survivor.h"
+#include "raftctl/command/recover/recover_survivor.h"
 
 #define ULL(n) ((unsigned long long)(n))
 
