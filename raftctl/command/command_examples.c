@@ -59,6 +59,7 @@ const struct command_examples cli_example_table[] = {
     {"status", "raftctl status\n"
 	       "raftctl status -a\n"},
     {"members", "raftctl members\n"},
+    {"init", "raftctl -s 10.0.0.1:7000,10.0.0.2:7000,10.0.0.3:7000 init\n"},
     {"add", "raftctl -t 5m add -w 4=10.0.0.4:7001\n"
 	    "raftctl add --learner --zone east 5=10.0.0.5:7001\n"},
     {"promote", "raftctl -t 5m promote -w 5\n"},

@@ -7,7 +7,6 @@
 #include "raftd/host/base/base.h"
 
 /* boot.c */
-#define BOOT_TERM 1 /* term of the entry that a first start writes */
 int boot_open(struct host *, struct errtext *);
 /*
  * Record in the identity file that an old promise has expired.  Before its last

@@ -656,7 +656,7 @@ handle_inbox(struct host *h)
 
 		if (in->blob == NULL)
 			handle_link_event(h, in);
-		else if (!h->broken)
+		else if (!h->broken && !h->group.is_founding)
 			handle_message(h, in);
 		blob_unref(in->blob);
 	}
@@ -856,7 +856,9 @@ host_removed(const struct host *h)
 bool
 host_needs_restart(const struct host *h)
 {
-	return h->identity.has_own_entries;
+	return h->identity.has_own_entries ||
+	       (h->group.is_founding && h->log.jobs_out == 0 &&
+		   !host_has_queued_records(h));
 }
 
 uint64_t

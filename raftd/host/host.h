@@ -377,9 +377,12 @@ bool host_removed(const struct host *);
 /*
  * Return true if the caller must close this host and open it again.  This
  * happens if the local log has entries that the cluster does not have.  Opening
- * the host again moves the log to quarantine/.
+ * the host again moves the log to quarantine/.  It also happens after the host
+ * has founded a cluster.
  */
 bool host_needs_restart(const struct host *);
+/* Return a constant text about what an empty server waits for, or NULL. */
+const char *host_waits_for(const struct host *);
 /*
  * Return the time (mono_ns) at which an unused replica should exit.  Return
  * UINT64_MAX if this server is a member or may still become one.  A replica is

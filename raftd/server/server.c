@@ -545,6 +545,22 @@ stop_if_unneeded(struct server *s, struct host_time t)
 	return 0;
 }
 
+/* Report to the log and the service manager why an empty server waits. */
+static void
+report_waiting(struct server *s)
+{
+	const char *why = host_waits_for(s->host);
+	char text[256];
+
+	if (why == s->waits_for)
+		return;
+	s->waits_for = why;
+	if (why != NULL)
+		log_event(HOST_INFO, "event=waiting text=\"%s\"", why);
+	(void)snprintf(text, sizeof(text), "STATUS=%s", why != NULL ? why : "");
+	notify_send(text);
+}
+
 /*
  * Handle all queued input and output.  Return false if another thread has taken
  * over as the event thread.
@@ -593,6 +609,7 @@ run_turn(struct server *s)
 		 * stopping_ns. */
 		t = now();
 	}
+	report_waiting(s);
 	if (host_needs_restart(s->host) && !s->stopping) {
 		restart_server(s);
 		t = now();

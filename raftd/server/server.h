@@ -91,6 +91,7 @@ struct server {
 	struct group_process *group_process;
 	struct event *channel; /* channel to the first process */
 	uint32_t share;	       /* number of groups that share the memory */
+	const char *waits_for; /* as last reported, see host_waits_for() */
 	bool is_group_removed;
 	bool is_unneeded; /* this replica was never added to its group */
 	bool is_restart;  /* not the first start in this process */

@@ -252,6 +252,31 @@ check_levels(struct findings *f, const struct member_answers *s)
 	}
 }
 
+/*
+ * Advise against `bootstrap`.  The setting does no harm while the disks last,
+ * so it does not change the exit status.
+ */
+static void
+check_bootstrap(struct findings *f, const struct member_answers *s)
+{
+	char ids[FINDING_LEN_MAX / 2];
+	size_t len = 0;
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < s->count && len < sizeof(ids); i++)
+		if (json_is_true(
+			json_object_get(s->rows[i].status, "bootstrap")))
+			len += (size_t)snprintf(ids + len, sizeof(ids) - len,
+			    "%s%llu", count++ > 0 ? ", " : "",
+			    (unsigned long long)s->rows[i].id);
+	if (count > 0)
+		add_finding(f, "bootstrap", true,
+		    "after a loss of disks, server%s %s could found a second, "
+		    "empty cluster; replace 'bootstrap' by 'peer' and 'join', "
+		    "see raftkit-setup(7)",
+		    count > 1 ? "s" : "", ids);
+}
+
 /* Check the network between the servers, as measured by the leader. */
 static void
 check_network(struct cli *cli, struct findings *f)
@@ -391,6 +416,7 @@ check_cluster(
 	check_clocks(f, s);
 	check_versions(f, s);
 	check_levels(f, s);
+	check_bootstrap(f, s);
 	check_leadership(cli, f, &e);
 	check_network(cli, f);
 	check_groups(cli, f, s, CHECK_ALL);

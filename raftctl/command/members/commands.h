@@ -8,6 +8,7 @@
 #include "raftctl/cli/cli.h"
 
 int cmd_members(struct cli *, int, char **);
+int cmd_init(struct cli *, int, char **);
 int cmd_add(struct cli *, int, char **);
 int cmd_promote(struct cli *, int, char **);
 int cmd_demote(struct cli *, int, char **);

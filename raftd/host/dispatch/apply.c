@@ -462,7 +462,7 @@ apply_polls(struct host *h, bool late)
 	}
 	if (h->now.mono_ns - h->requests.leader_seen_ns >
 	    2 * h->opt.election_ns) {
-		end_polls(h, WIRE_NO_LEADER, "no leader is known");
+		end_polls(h, WIRE_NO_LEADER, group_explain_no_leader(h));
 		return false;
 	}
 	find_due_polls(h);

@@ -348,6 +348,9 @@ dispatch_call(struct host *h, struct request *r, struct mp_span call)
 	}
 	if (r->own != NULL && guards_refuse(h, r))
 		return;
+	/* An empty server would report that no key exists. */
+	if (r->kind == REQUEST_STALE && !r->is_server && group_is_empty(h))
+		r->kind = REQUEST_QUERY;
 	if (copy_call(h, r, call) < 0) {
 		answer_error(h, r, WIRE_BUSY, "out of memory");
 		return;
@@ -581,8 +584,8 @@ refuse_waiting(struct host *h)
 			answer_error(h, r, WIRE_NO_LEADER,
 			    "this server was removed from the cluster");
 		else if (hopeless)
-			answer_error(
-			    h, r, WIRE_NO_LEADER, "no leader is known");
+			answer_error(h, r, WIRE_NO_LEADER, "%s",
+			    group_explain_no_leader(h));
 	}
 }
 
@@ -861,8 +864,8 @@ end_expired(struct host *h, struct request *r)
 			answer_error(h, r, WIRE_NO_QUORUM,
 			    "no majority responded in time");
 		else
-			answer_error(
-			    h, r, WIRE_NO_LEADER, "no leader is known");
+			answer_error(h, r, WIRE_NO_LEADER, "%s",
+			    group_explain_no_leader(h));
 		break;
 	}
 }

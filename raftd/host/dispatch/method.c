@@ -3,6 +3,7 @@
  */
 #include "raftd/host/dispatch/method.h"
 
+#include "raftd/host/dispatch/found_cluster.h"
 #include "raftd/host/dispatch/group_removal.h"
 #include "raftd/host/records/serve_backup.h"
 #include "raftd/host/report/report.h"
@@ -67,6 +68,9 @@ static const struct method own[] = {
     {{"backup.read", HOST, FSM_RIGHT_BACKUP, "from, to, {}",
 	 "integer, integer, map", "entries of the log of a stream group"},
 	.kind = REQUEST_LOG_READ, .begin = serve_backup_read},
+    {{"init", HOST, ADMIN, "founders, {dry_run}", "array, {dry_run: boolean}",
+	 "found a cluster with these empty servers; used by 'raftctl init'"},
+	.kind = REQUEST_LOCAL, .begin = found_request},
     {{"member.change", HOST, ADMIN,
 	 "{op, id, with, ids, learners, address, learner, name, zone, "
 	 "priority, dry_run, mode, until}",

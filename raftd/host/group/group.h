@@ -44,6 +44,19 @@ bool group_has_member(const struct host *, uint64_t peer);
 #define GROUP_ENDED_TEXT \
 	"the group is being removed: if this lasts, repeat 'raftctl group rm'"
 
+#define BOOT_TERM 1 /* term of entry 1, which has the first configuration */
+
+/* Return true if this server has received nothing from its cluster yet. */
+static inline bool
+group_is_empty(const struct host *h)
+{
+	return h->group_id == HOST_GROUP_DEFAULT &&
+	       group_config(h)->config.count == 0;
+}
+
+/* Return the text of the error WIRE_NO_LEADER. */
+const char *group_explain_no_leader(const struct host *);
+
 /* Return why this server refuses all requests with WIRE_STOPPING, or NULL. */
 static inline const char *
 group_get_refusal(const struct host *h)

@@ -13,6 +13,28 @@ group_config(const struct host *h)
 	return &h->group.config[h->group.config_count - 1].e;
 }
 
+const char *
+host_waits_for(const struct host *h)
+{
+	static const uint8_t none[IDENTITY_ID_LEN];
+
+	if (!group_is_empty(h) || h->group.is_founding)
+		return NULL;
+	if (memcmp(h->identity.cluster, none, sizeof(none)) != 0)
+		return "the server has no data yet, and waits for a leader";
+	return "the server was not added to a cluster yet, and is empty: use "
+	       "'raftctl init' for a new cluster, 'raftctl add' for a new "
+	       "server, or start the other members";
+}
+
+const char *
+group_explain_no_leader(const struct host *h)
+{
+	const char *why = host_waits_for(h);
+
+	return why != NULL ? why : "no leader is known";
+}
+
 bool
 group_config_self_is_quorum(const struct host *h)
 {

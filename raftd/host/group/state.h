@@ -55,6 +55,8 @@ struct group_state {
 	/* The next entry is committed and removes the group, see
 	 * raftd/host/dispatch/group_removal.h. */
 	bool is_ended;
+	/* found_cluster.c writes entry 1, which only a restart will read */
+	bool is_founding;
 	/* Configurations, sorted by index.  The first one is in force at the
 	 * commit index. */
 	struct config_at config[GROUP_CONFIGS_MAX];

@@ -36,6 +36,8 @@ bool host_can_submit(const struct host *);
 /* log_records.c */
 /* Write a record to the log.  Its payload is copied. */
 void records_put(struct host *, struct record *);
+/* Do the same, but leave it to the next start to read an entry. */
+void records_write(struct host *, struct record *);
 void records_put_number(
     struct host *, enum record_kind, uint64_t term, uint64_t number);
 /* Write the commit index to the log, unless the log already has it. */

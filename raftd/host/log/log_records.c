@@ -6,21 +6,41 @@
 #include "raftd/host/log/log.h"
 #include "raftwal/file/bytes.h"
 
+/* Queue a record.  Return its blob, or NULL after a failure. */
+static struct blob *
+queue_record(struct host *h, struct record *r, size_t *offset)
+{
+	const size_t size = record_size(r->len);
+	struct blob *b = arena_reserve(&h->log.arena, size, offset);
+
+	if (b == NULL) {
+		host_fail(h, 71, "out of memory");
+		return NULL;
+	}
+	memcpy(b->data + *offset + RECORD_HEADER_LEN, r->payload, r->len);
+	r->group = h->group_id;
+	record_seal(b->data + *offset, r);
+	b->len = *offset + size;
+	host_put_record(h, b, *offset, size);
+	return b;
+}
+
+void
+records_write(struct host *h, struct record *r)
+{
+	size_t offset;
+
+	(void)queue_record(h, r, &offset);
+}
+
 void
 records_put(struct host *h, struct record *r)
 {
 	size_t size = record_size(r->len), offset;
-	struct blob *b = arena_reserve(&h->log.arena, size, &offset);
+	struct blob *b = queue_record(h, r, &offset);
 
-	if (b == NULL) {
-		host_fail(h, 71, "out of memory");
+	if (b == NULL)
 		return;
-	}
-	memcpy(b->data + offset + RECORD_HEADER_LEN, r->payload, r->len);
-	r->group = h->group_id;
-	record_seal(b->data + offset, r);
-	b->len = offset + size;
-	host_put_record(h, b, offset, size);
 	if (record_is_entry(r->kind)) {
 		if (recent_append(&h->recent, r->index, b, offset, size) < 0)
 			host_fail(h, 71, "out of memory");

@@ -67,6 +67,8 @@
  *     doubt.  A voter that has never had a leader then vouches for them, which
  *     ends the doubt of rule 7.  This is safe if at most one of them has lost
  *     data, because each earlier majority would have included that voter.
+ *     A founder of `raftctl init` never vouches, because that command gives
+ *     each first voter its vote, see raftd/host/dispatch/found_cluster.h.
  *
  * Safety: A server that has lost data must be in doubt before its vote counts
  * towards a majority.  Rule 7 guarantees this for a server that joins.  The
@@ -389,6 +391,23 @@ data_loss_start(struct host *h)
 
 /* ---- records about other servers --------------------------------------- */
 
+/* Return true if the log is still as it was bootstrapped or restored. */
+static bool
+never_had_leader(const struct host *h)
+{
+	return !needs_leader(h) &&
+	       h->log.last ==
+		   (h->identity.restored != 0 ? h->identity.restored : 1);
+}
+
+/* Return true if entry 1 is from `init`, provided that it is the only one. */
+static bool
+is_founded_by_init(const struct host *h)
+{
+	return h->group_id == HOST_GROUP_DEFAULT &&
+	       h->opt.bootstrap_count == 0 && h->identity.restored == 0;
+}
+
 /* Replace the record about a peer by the one from its hello (rule 1). */
 static void
 accept_record(struct host *h, struct peer *p)
@@ -399,6 +418,10 @@ accept_record(struct host *h, struct peer *p)
 	 * go unnoticed. */
 	if (now.nonce != p->nonce || now.boot == 0 ||
 	    (p->untrusted && p->reads_life))
+		return;
+	/* The other founders may have worked without this one.  A record of an
+	 * empty directory would quarantine the proper one when it returns. */
+	if (p->joining && never_had_leader(h) && is_founded_by_init(h))
 		return;
 	/* A report uses another connection, and can overtake the hello. */
 	if (now.life < p->heard_life)
@@ -522,15 +545,6 @@ data_loss_peer_in_doubt(const struct host *h, const struct peer *p)
 
 /* ---- first voters that join -------------------------------------------- */
 
-/* Return true if the log is still as it was bootstrapped or restored. */
-static bool
-never_had_leader(const struct host *h)
-{
-	return !needs_leader(h) &&
-	       h->log.last ==
-		   (h->identity.restored != 0 ? h->identity.restored : 1);
-}
-
 /*
  * Vouch for the joining voters if no majority exists without them (rule 8).
  * A leader with --unsafe-early-vote can create such voters at any time.
@@ -539,10 +553,10 @@ static void
 vouch_for_joiners(struct host *h)
 {
 	const struct raft_config *c = &group_config(h)->config;
+	const bool may_vouch = never_had_leader(h) && !is_founded_by_init(h);
 	uint32_t others = 0;
 
-	if (!(never_had_leader(h) || h->opt.early_vote) ||
-	    !is_voter(h, h->opt.id))
+	if (!(may_vouch || h->opt.early_vote) || !is_voter(h, h->opt.id))
 		return;
 	for (uint32_t i = 0; i < c->count; i++) {
 		const struct peer *p = host_peer(h, c->member[i].id);

@@ -120,14 +120,11 @@ replaces_clone(
 	       strcmp(p->address, address) != 0 && !p->link_up;
 }
 
-/*
- * Return true if the sender's address is in this server's --join list.
- */
-static bool
-is_invited(const struct host *h, const struct host_hello *hello)
+bool
+hello_is_invited(const struct host *h, const char *address)
 {
 	for (unsigned i = 0; i < h->opt.join_count; i++)
-		if (strcmp(h->opt.join[i], hello->address) == 0)
+		if (strcmp(h->opt.join[i], address) == 0)
 			return true;
 	return false;
 }
@@ -206,7 +203,7 @@ check_cluster(const struct host *h, const struct host_hello *hello)
 	if (hello->seeks)
 		return "the server that received the hello message is not in a "
 		       "cluster yet, so it is not the expected member";
-	return is_invited(h, hello)
+	return hello_is_invited(h, hello->address)
 		   ? NULL
 		   : "the new server's --join list lacks the address of a "
 		     "member: compare the list with 'raftctl members'";

@@ -86,7 +86,7 @@ host_health(const struct host *h, struct host_health *out)
 	enum quota_state quota = store_limit_state(h);
 	const char *disk = pressure_disk_state(h);
 	struct raft_status st;
-	bool leads, waits = hello_is_unbound(h->identity.cluster);
+	bool leads;
 
 	raft_status(h->raft, &st);
 	memset(out, 0, sizeof(*out));
@@ -102,10 +102,8 @@ host_health(const struct host *h, struct host_health *out)
 	add_problem(out, HEALTH_CLUSTER, h->group.is_ended, GROUP_ENDED_TEXT);
 	add_problem(out, HEALTH_OWN, h->removed,
 	    "the server was removed from its cluster");
-	add_problem(out, HEALTH_CLUSTER, waits,
-	    "the server was not added to a cluster yet: use 'raftctl add'");
-	add_problem(out, HEALTH_CLUSTER, st.leader == RAFT_NONE && !waits,
-	    "no leader is known");
+	add_problem(out, HEALTH_CLUSTER, st.leader == RAFT_NONE,
+	    group_explain_no_leader(h));
 	add_problem(out, HEALTH_CLUSTER,
 	    st.leader != RAFT_NONE && !out->ready && !h->stopping,
 	    st.role == RAFT_LEADER

@@ -307,7 +307,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 54 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
+	mp_put_map(b, 55 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
@@ -348,6 +348,8 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 		mp_put_str(b, "early-vote");
 	if (h->opt.no_joint)
 		mp_put_str(b, "no-joint");
+	mp_put_kv_bool(b, "bootstrap",
+	    h->group_id == HOST_GROUP_DEFAULT && h->opt.bootstrap_count > 0);
 	mp_put_kv_bool(b, "removed", h->removed);
 	mp_put_kv_str(b, "disk", pressure_disk_state(h));
 	mp_put_kv_bool(b, "quarantined", data_loss_is_quarantined(h));

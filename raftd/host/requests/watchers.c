@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "raftctl/lib/wire/guard.h"
+#include "raftd/host/group/group.h"
 #include "raftd/host/requests/checkpoint.h"
 #include "raftd/host/requests/fair_share.h"
 #include "raftd/host/requests/interests.h"
@@ -522,7 +523,8 @@ watchers_request(struct host *h, struct request *r)
 		return;
 	}
 	if (!want.stale && has_lost_leader(h)) {
-		answer_error(h, r, WIRE_NO_LEADER, "no leader is known");
+		answer_error(
+		    h, r, WIRE_NO_LEADER, "%s", group_explain_no_leader(h));
 		return;
 	}
 	if (count_watchers(ws, r->client) == WATCHERS_CLIENT_MAX) {

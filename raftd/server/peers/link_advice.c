@@ -151,8 +151,8 @@ static const struct advice advice[] = {
 	"start that server with 'join' and an empty data directory, and run "
 	"'raftctl add'"},
     {"in a cluster yet", 0,
-	"a server with 'join' waits for 'raftctl add'; the first members "
-	"all need 'bootstrap' instead"},
+	"a server with 'join' waits for 'raftctl add', or in a new cluster "
+	"for 'raftctl init'"},
     {"clone", 0, STOP_CLONE},
     {"may still run at the old address", 0, STOP_CLONE},
     {"the address of the member has changed", 0,

@@ -15,13 +15,13 @@ sed "s,/var/lib/raftkit,$T,; s,/run/raftkit/1,$T," "$top/raftd/example.conf" \
 ok "the example configuration is valid with the files of raftctl cert" \
     raftd -f 1.conf --check-config
 echo '* read' >access
-sed -E '/^bootstrap|-tls-/d; s/^#([a-z]+ = )/\1/' 1.conf >4.conf
+sed -E '/-tls-/d; s/^#([a-z]+ = )/\1/' 1.conf >4.conf
 ok "the disabled settings in the example are valid" \
     raftd -f 4.conf --check-config
 cd "$T" || exit 71
-is "the example has the five lines that the manual asks to edit" \
+is "the example has the six lines that the manual asks to edit" \
     "$(sed -n '/^edit these lines/,/^\.Ed/p' "$top/man/raftkit-setup.7" |
-    grep -cxFf "$top/raftd/example.conf")" 5
+    grep -cxFf "$top/raftd/example.conf")" 6
 is "the examples have the nine lines for TLS that the manual shows" \
     "$(sed -n '/^# raftd.conf/,/^\.Ed/p' "$top/man/raftkit-setup.7" | grep tls- |
     grep -cxF -f "$top/raftd/example.conf" \

@@ -24,7 +24,7 @@
  *
  * The model describes the code with these checksums, see test_model_source.sh:
  *
- * source raftd/host/members/data_loss.c 1784540764
+ * source raftd/host/members/data_loss.c 3341885977
  * source raftd/core/forgotten_votes.c 1745118551
  */
 

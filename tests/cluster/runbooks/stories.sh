@@ -46,6 +46,27 @@ maintain() {
 	check_cluster
 }
 
+# Give the servers the settings of earlier releases.
+leave_bootstrap() {
+	list=$s1=$m1:7001,$s2=$m2:7001,$s3=$m3:7001
+	for server in "$s1=$m1" "$s2=$m2" "$s3=$m3"; do
+		id=${server%=*}
+		must "server $id runs with bootstrap" inside "${server#*=}" root sh -c "
+		    sed -i '/^peer =/d; s/^join =.*/bootstrap = $list/' \
+		    /etc/raftkit/$id.conf && systemctl restart raftd@$id"
+	done
+	must "the cluster works with bootstrap" admin raftctl wait healthy
+	must "doctor advises against bootstrap" has_bootstrap_advice true
+	follow raftkit-setup "Replace bootstrap by join"
+	check_cluster
+	must "the advice is gone" has_bootstrap_advice false
+}
+
+has_bootstrap_advice() { # true|false
+	admin raftctl -j doctor | jq -s . |
+	    jq_true "length > 0 and any(.[]; .what == \"bootstrap\") == $1"
+}
+
 # ---- raftkit-operations(7) --------------------------------------------------
 
 # These runbooks need the first IDs, for their loops and their output.

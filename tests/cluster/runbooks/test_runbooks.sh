@@ -16,10 +16,10 @@ fi
 . "$top/tests/cluster/runbooks/follow.sh"
 . "$top/tests/cluster/runbooks/stories.sh"
 
-[ $# -gt 0 ] || set -- maintain operate grow_and_shrink change_addresses \
-    restore_cluster restore_topics restore_groups undo_mistakes \
-    lose_disks lose_machine reinstall_machine damage_logs lose_majority \
-    lose_half upgrade_and_return
+[ $# -gt 0 ] || set -- maintain leave_bootstrap operate grow_and_shrink \
+    change_addresses restore_cluster restore_topics restore_groups \
+    undo_mistakes lose_disks lose_machine reinstall_machine damage_logs \
+    lose_majority lose_half upgrade_and_return
 make_image
 set_up
 for story; do
