@@ -15,6 +15,8 @@
  * 4. A recovery loses no more than its plan says.
  * 5. A restored or recovered cluster starts above all earlier revisions, at a
  *    revision that no client can influence.
+ * 6. In a cluster of `raftctl init`, servers that have lost their volumes serve
+ *    nothing without a majority, and `init` refuses them.
  *
  * To keep the condition of rule 1 true, one node is always intact: the checker
  * has found its replicas complete, and nothing has harmed them since.
@@ -28,6 +30,7 @@
  *	administrator.c		the daily work, and the treatment of problems
  *	members.c		changes of servers and replicas
  *	empty_disks.c		lost disks without witnesses, and late volumes
+ *	founding.c		`raftctl init`, and rule 6
  *	backups.c		backups and restores, and rule 3
  *	recovery.c		the recovery after a lost majority, and rule 4
  *	revisions.c		a client with odd requests, and rule 5
@@ -45,6 +48,9 @@
 #define KEY_GROUP 1
 #define STREAM_GROUP 2
 #define STREAM_GROUP_NAME "logs"
+
+/* This bit of conf.admin_steps founds the cluster with `raftctl init`. */
+#define ADMIN_STEP_INIT (UINT64_C(1) << 16)
 
 /* A set of nodes has one bit for each. */
 #define NODE_BIT(n) (UINT32_C(1) << (n))
@@ -111,6 +117,12 @@ static inline struct server *
 admin_server(const struct admin *a, uint32_t group, unsigned node)
 {
 	return a->world.group[group]->server[node];
+}
+
+static inline bool
+admin_uses_init(const struct admin *a)
+{
+	return (a->world.conf.admin_steps & ADMIN_STEP_INIT) != 0;
 }
 
 /* Return true if the tasks must return. */

@@ -7,6 +7,7 @@
  */
 #include "tests/sim/admin/admin_knobs.h"
 
+#include "tests/sim/admin/admin.h"
 #include "tests/sim/prng.h"
 
 /* Draw a set of bits, in which each bit is set with a probability of 3/4. */
@@ -63,4 +64,5 @@ admin_draw_knobs(struct swarm *s, uint64_t seed)
 	/* Leave half of the runs with a group 1 that can be idle. */
 	s->stranger_ms = ONE_OF(&p, 0, 10000);
 	s->old_release *= ONE_OF(&p, 1, 2);
+	s->admin_steps |= ONE_OF(&p, 0, 1) * ADMIN_STEP_INIT;
 }

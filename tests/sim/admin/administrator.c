@@ -10,6 +10,7 @@
 #include "tests/sim/admin/backups.h"
 #include "tests/sim/admin/check_replicas.h"
 #include "tests/sim/admin/empty_disks.h"
+#include "tests/sim/admin/founding.h"
 #include "tests/sim/admin/harm.h"
 #include "tests/sim/admin/items.h"
 #include "tests/sim/admin/members.h"
@@ -250,7 +251,10 @@ mount_late(struct admin *a)
 {
 	harm_calm_down(a);
 	make_healthy(a, false);
-	empty_disks_mount_late(a);
+	if (admin_uses_init(a) && prng_below(&a->task->prng, 2) == 0)
+		founding_lose_volumes(a);
+	else
+		empty_disks_mount_late(a);
 }
 
 static void
@@ -302,6 +306,8 @@ administrator_run(struct task *t, void *ctx)
 	const struct world *w = t->world;
 
 	a->task = t;
+	if (admin_uses_init(a))
+		founding_run(a);
 	while (!w->is_registered && !admin_is_over(a))
 		task_sleep(t, POLL_NS);
 	while (w->now < w->conf.duration_ms * SIM_MS && !admin_is_over(a)) {

@@ -29,16 +29,6 @@ get_quorum(const struct admin *a)
 	return __builtin_popcount(a->wanted) / 2 + 1;
 }
 
-static uint32_t
-choose_nodes(struct admin *a, uint32_t from, int count)
-{
-	uint32_t set = 0;
-
-	while (count-- > 0)
-		set |= NODE_BIT(node_choose(&a->task->prng, from & ~set));
-	return set;
-}
-
 /* ---- a server that some voters have never met ---------------------------- */
 
 /* Follow "A disk is lost" in raftkit-recovery(7). */
@@ -123,8 +113,8 @@ empty_disks_lose_unmet(struct admin *a)
 	intact = node_choose(&a->task->prng, a->intact & a->wanted);
 	others = a->wanted & ~NODE_BIT(intact);
 	node = node_choose(&a->task->prng, others);
-	strangers =
-	    choose_nodes(a, others & ~NODE_BIT(node), get_quorum(a) - 1);
+	strangers = nodes_choose(
+	    &a->task->prng, others & ~NODE_BIT(node), get_quorum(a) - 1);
 	FOR_EACH_NODE (n, strangers)
 		is_prepared = is_prepared && make_stranger(a, n, node, intact);
 	if (is_prepared)
@@ -157,7 +147,7 @@ empty_disks_mount_late(struct admin *a)
 	if (!has_replicas_everywhere(a) ||
 	    __builtin_popcount(intact) < get_quorum(a))
 		return;
-	late = choose_nodes(a, intact, get_quorum(a));
+	late = nodes_choose(&a->task->prng, intact, get_quorum(a));
 	FOR_EACH_NODE (n, late) {
 		node_switch_off(a, n, false);
 		node_export(a, n, "data");

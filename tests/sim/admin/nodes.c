@@ -17,6 +17,8 @@ nodes_configure_cb(void *ctx, const struct server *s, struct host_options *o)
 {
 	const struct admin *a = ctx;
 	const bool is_first = s->sim->group == KEY_GROUP;
+	/* With `init`, all servers have the same list. */
+	const uint32_t unlisted = admin_uses_init(a) ? 0 : NODE_BIT(s->number);
 
 	o->level_max = FSM_LEVEL_LAST;
 	if (!a->node[s->number].is_upgraded)
@@ -29,7 +31,7 @@ nodes_configure_cb(void *ctx, const struct server *s, struct host_options *o)
 		     : s->starts == 1 && s->sim->now < SIM_S)
 		return;
 	o->bootstrap_count = o->join_count = 0;
-	FOR_EACH_NODE (n, a->used & ~a->lost & ~NODE_BIT(s->number))
+	FOR_EACH_NODE (n, a->used & ~a->lost & ~unlisted)
 		snprintf(o->join[o->join_count++], sizeof(o->join[0]),
 		    "peer%u:1", n + 1);
 }
@@ -177,6 +179,16 @@ node_choose(struct prng *p, uint32_t set)
 	return (unsigned)__builtin_ctz(set);
 }
 
+uint32_t
+nodes_choose(struct prng *p, uint32_t from, int count)
+{
+	uint32_t set = 0;
+
+	while (count-- > 0)
+		set |= NODE_BIT(node_choose(p, from & ~set));
+	return set;
+}
+
 /* ---- the process of the stream group ------------------------------------- */
 
 /* Return the highest member ID that a server dials at this node, or 0. */
@@ -276,6 +288,7 @@ nodes_start(struct admin *a)
 	a->wanted_replicas = a->used = a->wanted;
 	for (unsigned n = 0; n < w->nodes; n++) {
 		a->node[n].is_on = n < w->conf.servers;
+		a->node[n].joins = admin_uses_init(a);
 		a->node[n].is_upgraded = w->conf.old_release == 0;
 	}
 	task_start(w, "service manager", watch_nodes, a);

@@ -37,5 +37,7 @@ void node_import(struct admin *, unsigned node, const char *top);
 int node_of_member(const struct admin *, uint32_t group, uint64_t id);
 /* Return a random node of a set that is not empty. */
 unsigned node_choose(struct prng *, uint32_t set);
+/* Return `count` random nodes of a set that has at least that many. */
+uint32_t nodes_choose(struct prng *, uint32_t from, int count);
 
 #endif
