@@ -112,6 +112,7 @@ cat >"$T/verbs" <<END
 1 replace --dry-run 9 8=unix:$T/8
 0 reconcile --dry-run $T/wanted
 1 reconcile --dry-run $T/moved
+1 init
 0 complete ge
 0 del --all
 END
