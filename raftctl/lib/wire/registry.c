@@ -202,21 +202,62 @@ registry_page(struct mp_span answer, struct registry_page *p)
 }
 
 int
-registry_next(struct registry_page *p, struct registry_group *g)
+registry_next_key(struct registry_page *p, struct registry_key *k)
 {
-	struct mp_span value;
 	struct mp_map m;
 
-	while (p->left > 0) {
-		p->left--;
-		if (mp_read_mapping(&p->at, &m) < 0 ||
-		    mp_get_bytes(&m, "key", &p->last, SIZE_MAX) < 0 ||
-		    mp_get_bytes(&m, "value", &value, SIZE_MAX) < 0)
-			return 0;
-		if (registry_read(p->last, value, g) == 0) {
-			(void)mp_get_u64(&m, "mod_rev", &g->rev);
+	if (p->left == 0)
+		return 0;
+	p->left--;
+	if (mp_read_mapping(&p->at, &m) < 0 ||
+	    mp_get_bytes(&m, "key", &p->last, SIZE_MAX) < 0 ||
+	    mp_get_bytes(&m, "value", &k->value, SIZE_MAX) < 0)
+		return 0;
+	k->key = p->last;
+	k->rev = 0;
+	(void)mp_opt_u64(&m, "mod_rev", &k->rev);
+	return 1;
+}
+
+int
+registry_next(struct registry_page *p, struct registry_group *g)
+{
+	struct registry_key k;
+
+	while (registry_next_key(p, &k) > 0)
+		if (registry_read(k.key, k.value, g) == 0) {
+			g->rev = k.rev;
 			return 1;
 		}
-	}
 	return 0;
+}
+
+/* ---- transactions -------------------------------------------------------- */
+
+void
+registry_put_if(struct mp_buf *b, const char *key, uint64_t rev)
+{
+	mp_put_map(b, 2);
+	mp_put_kv_str(b, "key", key);
+	mp_put_kv_u64(b, "rev", rev);
+}
+
+void
+registry_put_then(struct mp_buf *b, const char *key, struct mp_span value)
+{
+	mp_put_map(b, 1);
+	mp_put_str(b, "put");
+	mp_put_map(b, 2);
+	mp_put_kv_str(b, "key", key);
+	mp_put_kv_bin(b, "value", value.p, value.len);
+}
+
+void
+registry_put_last(struct mp_buf *b, uint64_t number)
+{
+	char text[24];
+	const int len =
+	    snprintf(text, sizeof(text), "%llu", (unsigned long long)number);
+
+	registry_put_then(b, REGISTRY_LAST, mp_span(text, (size_t)len));
 }

@@ -10,17 +10,18 @@
  *				or NAME BORN streams MEMBER=ADDRESS,...
  *				or NAME BORN removed
  *	raftkit/groups/ID/rev	the revision of a group before its removal
+ *	raftkit/groups/ID/place	its replicas, see replica_set.h
  *	raftkit/groups/1	drained 0 ,SERVER,...,
  *
  * The word "streams" marks a stream group.  Servers without stream support
  * ignore such a record.  The word "removed" marks a removed group.  Its record
  * remains, so that the group number is never reused.
  *
- * A record lists the group's initial members.  Later membership changes are
- * stored only in the group itself.  BORN is the creation time in ms, by the
- * clock of a server; an older raftctl uses its own clock.  BORN distinguishes
- * the group from an older group with the same name and number.  The older group
- * may be left over from an earlier cluster, or from a registry that was lost.
+ * A record lists the group's initial members.  BORN is the creation time in ms,
+ * by the clock of a server; an older raftctl uses its own clock.  BORN
+ * distinguishes the group from an older group with the same name and number.
+ * The older group may be left over from an earlier cluster, or from a registry
+ * that was lost.
  *
  * A key-value group with the name of removed groups has a "former revision",
  * above which it starts.  This is the highest of their keys ID/rev, and of the
@@ -57,6 +58,7 @@
 /* prefix of the leads of topics, see raftd/fsm/kv/entry_ids.h */
 #define REGISTRY_LEADS REGISTRY_OURS "ids/"
 #define REGISTRY_REV_SUFFIX "/rev"
+#define REGISTRY_PLACE_SUFFIX "/place"
 #define REGISTRY_REMOVED "removed"
 #define REGISTRY_STREAMS "streams"
 #define REGISTRY_FIRST 2 /* lowest group number to assign */
@@ -196,5 +198,17 @@ struct registry_page {
 void registry_put_list(struct mp_buf *, struct mp_span after);
 int registry_page(struct mp_span answer, struct registry_page *);
 int registry_next(struct registry_page *, struct registry_group *);
+/* Like registry_next(), for each key.  The spans point into the response. */
+struct registry_key {
+	struct mp_span key, value;
+	uint64_t rev;
+};
+int registry_next_key(struct registry_page *, struct registry_key *);
+
+/* Append a comparison of a key's revision, or a put, to a transaction. */
+void registry_put_if(struct mp_buf *, const char *key, uint64_t rev);
+void registry_put_then(struct mp_buf *, const char *key, struct mp_span value);
+/* Append the put that sets the counter. */
+void registry_put_last(struct mp_buf *, uint64_t number);
 
 #endif

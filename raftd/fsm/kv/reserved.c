@@ -7,6 +7,7 @@
 
 #include "raftctl/lib/wire/kafka_keys.h"
 #include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/wire/replica_set.h"
 #include "raftd/fsm/kv/store/tree.h"
 
 #define TOPIC_LEN_MAX 255 /* as in a stream group */
@@ -71,25 +72,28 @@ is_registry_record(struct mp_span key, struct mp_span value)
 	return is_number(mp_span(value.p, len)) && rest.len > 0;
 }
 
-/* Return true for a valid record of the revision of a removed group. */
+/* Return true if the key has the number of a group, and then this suffix. */
 static bool
-is_revision_record(struct mp_span key, struct mp_span value)
+is_group_key(struct mp_span key, const char *suffix)
 {
-	const size_t prefix = strlen(REGISTRY_PREFIX);
-	const size_t suffix = strlen(REGISTRY_REV_SUFFIX);
+	const size_t before = strlen(REGISTRY_PREFIX), after = strlen(suffix);
 
-	return key.len > prefix + suffix && is_number(value) &&
-	       is_number(mp_span(key.p + prefix, key.len - prefix - suffix)) &&
-	       mp_span_eq(mp_span(key.p + key.len - suffix, suffix),
-		   REGISTRY_REV_SUFFIX);
+	return key.len > before + after &&
+	       is_number(mp_span(key.p + before, key.len - before - after)) &&
+	       mp_span_eq(mp_span(key.p + key.len - after, after), suffix);
 }
 
 static bool
 is_registry_value(struct mp_span key, struct mp_span value)
 {
-	if (mp_span_eq(key, REGISTRY_LAST))
+	struct replica_set set;
+
+	if (mp_span_eq(key, REGISTRY_LAST) ||
+	    is_group_key(key, REGISTRY_REV_SUFFIX))
 		return is_number(value);
-	return is_registry_record(key, value) || is_revision_record(key, value);
+	if (is_group_key(key, REGISTRY_PLACE_SUFFIX))
+		return replica_set_read(value, &set) == 0;
+	return is_registry_record(key, value);
 }
 
 /*
@@ -173,8 +177,11 @@ writer_of_delete(const struct fsm_touch *t)
 	    (registry_is_auth(t->name) && t->is_simple && t->is_plain &&
 		is_packed_text(t->name)))
 		return FSM_WRITER_CLIENT;
-	return t->is_simple || is_registry_key(t->name) ? FSM_WRITER_NONE
-							: FSM_WRITER_SERVER;
+	return t->is_simple ||
+		       (is_registry_key(t->name) &&
+			   !is_group_key(t->name, REGISTRY_PLACE_SUFFIX))
+		   ? FSM_WRITER_NONE
+		   : FSM_WRITER_SERVER;
 }
 
 /* Return true if the lower bound of a range or topic is one of our keys. */

@@ -1,0 +1,35 @@
+/*
+ * next_move.h - decide what the leader of group 1 does next for the groups.
+ *
+ * The decision is a pure function of what is wanted and what is seen, so a new
+ * leader continues the work of its predecessor.
+ */
+#ifndef RAFTCTL_LIB_PLACEMENT_NEXT_MOVE_H
+#define RAFTCTL_LIB_PLACEMENT_NEXT_MOVE_H
+
+#include "raftctl/lib/placement/plan.h"
+
+/* A copy takes bandwidth from the clients, so only few run at a time. */
+#define MOVES_AT_ONCE 2
+/* After this time a move no longer holds up others, because it may be stuck. */
+#define MOVE_TURN_MS (5 * 60 * 1000)
+
+struct next_move {
+	struct replica_set set; /* the record to write */
+	bool takes_number;	/* it uses plan_next_number() */
+	const char *what;	/* for the log */
+	struct replica_move move;
+};
+
+/* Return false if no record needs a change.  `now_ms` is replicated time. */
+bool next_move_find(const struct plan *, uint64_t now_ms, struct next_move *);
+/* Return true if a group has a replica on this server, or is getting one. */
+bool next_move_uses_server(const struct plan *, uint64_t server);
+/*
+ * Return a group that would have no reachable majority without the servers in
+ * `leaving`, and has a voter on one of them.  Return NULL if there is none.
+ */
+const struct plan_group *next_move_find_endangered(
+    const struct plan *, uint32_t leaving);
+
+#endif
