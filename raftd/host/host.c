@@ -20,6 +20,7 @@
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/members/group_members.h"
+#include "raftd/host/placement/placement.h"
 #include "raftd/host/records/copy_forward.h"
 #include "raftd/host/records/fetch_entries.h"
 #include "raftd/host/records/log_scans.h"
@@ -797,6 +798,7 @@ host_turn(struct host *h, struct host_time now)
 	next = min_u64(next, repair_deadline(h));
 	next = min_u64(next, pressure_deadline(h));
 	next = min_u64(next, fetch_ns);
+	next = min_u64(next, placement_turn(h));
 	next = min_u64(next, scans_deadline(h));
 	next = min_u64(next, watchers_turn(h));
 	if (h->requests.pool.open > 0)
@@ -923,6 +925,7 @@ host_close(struct host *h)
 		blob_unref(h->turn.inbox[i].blob);
 	free(h->turn.inbox);
 	copier_free(h);
+	plan_release(&h->members.plan);
 	boot_free(h);
 	request_pool_release(&h->requests.pool);
 	blob_unref(h->log.arena);

@@ -29,6 +29,7 @@
 
 #include "raftctl/lib/base/errtext.h"
 #include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/replica_set.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/host/base/blob.h"
 #include "raftd/host/base/host_options.h"
@@ -139,6 +140,9 @@ struct host_env {
 	/* Return the feature level of group 1 on this server, which limits the
 	 * level of this group.  In group 1, this function is NULL. */
 	uint32_t (*first_group_level)(void *ctx);
+	/* Pass a changed record to host_handle_report() of group 1 on this
+	 * server, or drop it.  Only a host that gets notices calls this. */
+	void (*report_replicas)(void *ctx, const struct replica_set *);
 };
 #define HOST_LINK_KEYS 3
 
@@ -184,12 +188,13 @@ const struct identity *host_identity(const struct host *);
 /*
  * host_client_request() accepts a request or notification from a client.  The
  * caller must have checked the frame with a frame reader.  The caller also
- * chooses the ID of the client, which is never 0.  `flags` is a set of enum
- * host_request_flags.
+ * chooses the ID of the client, which is neither 0 nor HOST_OWN_CLIENT.
+ * `flags` is a set of enum host_request_flags.
  *
  * Every request gets exactly one answer through client_send, unless
  * host_client_gone() is called first.
  */
+#define HOST_OWN_CLIENT (UINT64_MAX - 1)
 enum host_request_flags {
 	HOST_ERRORS_AS_MAP = 1, /* encode errors as maps */
 	HOST_EXPLAIN = 2,	/* answers show where the time went */
@@ -254,8 +259,9 @@ struct host_hello {
 	uint8_t cluster[IDENTITY_ID_LEN];
 	uint8_t uuid[IDENTITY_ID_LEN];
 	uint32_t group;
-	/* for groups other than 1; earlier releases do not send it */
+	/* for groups other than 1; earlier releases do not send these two */
 	struct host_cluster server_cluster;
+	uint64_t server;
 	uint64_t id, to; /* IDs of the sender and of the expected receiver */
 	uint64_t boot;	 /* boot counter */
 	uint64_t nonce;	 /* random number that the sender chose at startup */
@@ -411,6 +417,35 @@ void host_set_certificates(struct host *, const struct host_certificates *);
  * passed since the last request that a peer forwarded before the removal.
  */
 bool host_drained(const struct host *);
+
+/* ---- the groups of a server, see placement/placement.h ------------------- */
+
+/* What group 1 tells another group of the same server. */
+struct group_notice {
+	struct replica_set set; /* set.group is 0 if the group is unknown */
+	bool is_reported;	/* see plan_is_reported() */
+	struct host_member server[HOST_MEMBERS_MAX];
+	unsigned servers;
+	unsigned capacity; /* see plan_capacity() */
+	bool is_current;   /* group 1 is up to date, and can store records */
+	bool is_trusted;   /* see host_is_trusted() */
+	/* The replica is from a directory in which group 1 has lost data. */
+	bool is_suspect;
+};
+
+struct plan;
+/* These functions are for group 1.  The plan is valid until the next turn. */
+const struct plan *host_plan(struct host *);
+/* Return false until a server that began empty or old has caught up. */
+bool host_is_trusted(const struct host *);
+/* Return a number that changes whenever the notices may have changed. */
+uint64_t host_notice_version(const struct host *);
+/* Fill a notice, except for `is_suspect`. */
+void host_fill_notice(const struct host *, const struct plan *, uint32_t group,
+    struct group_notice *);
+void host_handle_report(struct host *, const struct replica_set *);
+/* This function is for the other groups. */
+void host_handle_notice(struct host *, const struct group_notice *);
 
 /* ---- snapshots --------------------------------------------------------- */
 

@@ -259,6 +259,16 @@ env_first_group_level(void *ctx)
 	return s->group_process->first_level;
 }
 
+static void
+env_report_replicas(void *ctx, const struct replica_set *set)
+{
+	const struct server *s = ctx;
+
+	/* The host repeats a report that has no effect. */
+	(void)fdpass_send(
+	    s->group_process->channel, FDPASS_REPORT, -1, set, sizeof(*set));
+}
+
 struct host_env
 env_get_host_env(struct server *s)
 {
@@ -279,6 +289,7 @@ env_get_host_env(struct server *s)
 	    .check_snapshots = env_check_snapshots,
 	    .fatal = env_fatal,
 	    .put_links = env_put_links,
+	    .report_replicas = env_report_replicas,
 	    .first_group_level =
 		s->group_process != NULL ? env_first_group_level : NULL,
 	};

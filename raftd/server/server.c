@@ -348,6 +348,12 @@ server_handle_message(void *server, struct fdpass_message *h)
 		if (h->len == sizeof(s->group_process->first_level))
 			memcpy(&s->group_process->first_level, h->data, h->len);
 		break;
+	case FDPASS_NOTICE:
+		if (h->len != sizeof(s->group_process->notice))
+			break;
+		memcpy(&s->group_process->notice, h->data, h->len);
+		host_handle_notice(s->host, &s->group_process->notice);
+		break;
 	case FDPASS_REMOVE:
 		s->is_group_removed = true;
 		if (!s->stopping)

@@ -312,7 +312,9 @@ get_host_options(const struct server *s, struct host_options *o)
 		copy_client_address(
 		    o->client[i], &s->client[i].addr, o->address);
 	o->client_count = s->clients;
+	o->places_groups = s->group_process == NULL;
 	if (s->group_process != NULL) {
+		o->server = s->group_process->server;
 		o->group = s->group_process->group;
 		o->born = s->group_process->born;
 		o->former_rev = s->group_process->former_rev;
@@ -547,6 +549,9 @@ start_server(struct server *s)
 	ret = open_host(s, &et);
 	if (ret < 0)
 		return log_start_failed(exit_status_of_open(ret), et.text);
+	/* After a restart in this process, the last notice still holds. */
+	if (s->group_process != NULL)
+		host_handle_notice(s->host, &s->group_process->notice);
 	reload_check_setup(s);
 	if (scrub_has_left_damage(&s->disk))
 		host_recall_damage(s->host);

@@ -59,6 +59,9 @@ struct identity {
 	/* The directory was created empty, to join a group, and no server has
 	 * trusted it yet.  Older raftkit versions clear this flag. */
 	bool joining;
+	/* Group 1 of the same server has lost data, and this directory was not
+	 * checked since.  Older raftkit versions clear this flag. */
+	bool suspect;
 	/* The last index of a directory that raftsnap has restored.  0: it was
 	 * not restored, or has been quarantined since. */
 	uint64_t restored;

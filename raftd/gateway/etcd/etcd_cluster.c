@@ -379,7 +379,8 @@ change_member(struct exchange *x, struct pb m, const char *op)
 		return;
 	mp_buf_init(&b);
 	mp_put_array(&b, 1);
-	mp_put_map(&b, 2);
+	mp_put_map(&b, 3);
+	mp_put_kv_bool(&b, "keep_replicas", false);
 	mp_put_kv_str(&b, "op", op);
 	mp_put_kv_u64(&b, "id", id);
 	x->handles_errors = true;

@@ -50,10 +50,15 @@ enum follower_reads {
 struct host_options {
 	uint64_t id;
 	uint32_t group; /* group to serve; 0: HOST_GROUP_DEFAULT */
-	/* The next three fields are for groups other than 1.  registry.h
+	/* The next four fields are for groups other than 1.  registry.h
 	 * explains `born` and `former_rev`. */
 	struct host_cluster server_cluster;
+	uint64_t server; /* ID of this server in group 1 */
 	uint64_t born, former_rev;
+	/* This is group 1 of a server that runs the other groups, too. */
+	bool places_groups;
+	/* Rebuild the replicas of a server after this silence; 0: never. */
+	uint64_t rebuild_ns;
 	char name[HOST_TITLE_MAX];
 	char address[HOST_ADDR_MAX];   /* address for peers */
 	char client[4][HOST_ADDR_MAX]; /* addresses for clients */

@@ -17,6 +17,7 @@
 #include "raftd/host/host.h"
 #include "raftd/host/log/state.h"
 #include "raftd/host/members/state.h"
+#include "raftd/host/placement/state.h"
 #include "raftd/host/records/state.h"
 #include "raftd/host/replicate/state.h"
 #include "raftd/host/report/state.h"
@@ -42,6 +43,7 @@ struct peer {
 	/* The fields below are not saved in the log. */
 	/* nonce in the peer's last hello message; 0: none received yet */
 	uint64_t nonce;
+	uint64_t server; /* in its last hello; 0: unknown */
 	/* The peer reported in its hello message that it may have lost data,
 	 * and has not reported a new life since. */
 	bool untrusted;
@@ -173,6 +175,7 @@ struct host {
 	struct members_state members;
 	struct report_state report;
 	struct dispatch_state dispatch;
+	struct placement_state placement;
 	struct turn_state turn;
 };
 

@@ -73,11 +73,11 @@ static const struct method own[] = {
 	.kind = REQUEST_LOCAL, .begin = found_request},
     {{"member.change", HOST, ADMIN,
 	 "{op, id, with, ids, learners, address, learner, name, zone, "
-	 "priority, dry_run, mode, until}",
+	 "priority, dry_run, mode, until, keep_replicas}",
 	 "{op: string, id: integer, with: integer, ids: array, "
 	 "learners: array, address: string, learner: boolean, name: string, "
 	 "zone: string, priority: integer, dry_run: boolean, mode: string, "
-	 "until: string}",
+	 "until: string, keep_replicas: boolean}",
 	 "change the members; return when the change is committed"},
 	.kind = REQUEST_CHANGE},
     {{"transfer", HOST, ADMIN, "[id]", "integer", "transfer leadership"},

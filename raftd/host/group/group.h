@@ -44,6 +44,11 @@ bool group_has_member(const struct host *, uint64_t peer);
 #define GROUP_ENDED_TEXT \
 	"the group is being removed: if this lasts, repeat 'raftctl group rm'"
 
+/* Return true if the record in the notice is about this group's history. */
+bool group_is_recorded(const struct host *);
+/* Return the address of a server that the notice lists, or NULL. */
+const char *group_find_server(const struct host *, uint64_t server);
+
 #define BOOT_TERM 1 /* term of entry 1, which has the first configuration */
 
 /* Return true if this server has received nothing from its cluster yet. */
@@ -57,12 +62,22 @@ group_is_empty(const struct host *h)
 /* Return the text of the error WIRE_NO_LEADER. */
 const char *group_explain_no_leader(const struct host *);
 
+#define GROUP_OUTDATED_TEXT \
+	"this replica is out of date: group 1 has newer members for its group"
+#define GROUP_UNCONFIRMED_TEXT                                             \
+	"this replica may be out of date: the server started with an old " \
+	"data directory, and waits for group 1"
+
 /* Return why this server refuses all requests with WIRE_STOPPING, or NULL. */
 static inline const char *
 group_get_refusal(const struct host *h)
 {
 	if (h->group.is_ended)
 		return GROUP_ENDED_TEXT;
+	if (h->group.is_outdated)
+		return GROUP_OUTDATED_TEXT;
+	if (h->group.is_unconfirmed)
+		return GROUP_UNCONFIRMED_TEXT;
 	return h->stopping ? "the server is stopping" : NULL;
 }
 

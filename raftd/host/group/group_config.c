@@ -129,6 +129,27 @@ group_config_add(struct host *h, uint64_t index, uint64_t stamp,
 	return 0;
 }
 
+/* ---- the record in group 1 ----------------------------------------------- */
+
+bool
+group_is_recorded(const struct host *h)
+{
+	return h->group.notice.is_reported &&
+	       memcmp(h->group.notice.set.history, h->identity.cluster,
+		   IDENTITY_ID_LEN) == 0;
+}
+
+const char *
+group_find_server(const struct host *h, uint64_t server)
+{
+	const struct group_notice *n = &h->group.notice;
+
+	for (unsigned i = 0; i < n->servers; i++)
+		if (n->server[i].id == server)
+			return n->server[i].address;
+	return NULL;
+}
+
 /* ---- links -------------------------------------------------------------- */
 
 const struct config_at *
@@ -245,6 +266,24 @@ add_link(struct host *h, struct links *l, uint64_t id, const char *address)
 }
 
 /*
+ * Add the members that group 1 knows.  An outdated replica may know none of
+ * them, and deletes its files only when one has confirmed its removal.
+ */
+static void
+add_recorded_links(struct host *h, struct links *l)
+{
+	const struct replica_set *s = &h->group.notice.set;
+
+	for (unsigned i = 0; i < s->count; i++) {
+		const char *address =
+		    group_find_server(h, s->replica[i].server);
+
+		if (address != NULL && s->replica[i].server != h->opt.server)
+			add_link(h, l, s->replica[i].member, address);
+	}
+}
+
+/*
  * Mark the link to a peer as down if the peer is not in the list `l`.  Such a
  * link is about to be closed, and no event will report the closing.  Without
  * this mark, the peer would keep its slot in the peer table.
@@ -286,6 +325,8 @@ host_update_links(struct host *h)
 		for (uint32_t i = 0; i < e->config.count; i++)
 			add_link(h, &l, e->config.member[i].id, e->address[i]);
 	}
+	if (h->group.is_outdated && group_is_recorded(h) && !has_left)
+		add_recorded_links(h, &l);
 	if (h->group.change.linking)
 		add_link(h, &l, h->group.change.change.id,
 		    h->group.change.change.address);

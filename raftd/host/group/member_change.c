@@ -115,6 +115,16 @@ set_member_info(struct member_info *to, const struct change *c)
 		to->priority = c->info.priority;
 }
 
+/* A successor gets the zone and the priority, unless it has its own. */
+static void
+inherit_info(struct member_info *to, const struct member_info *from)
+{
+	if (to->zone[0] == '\0')
+		memcpy(to->zone, from->zone, sizeof(to->zone));
+	if (to->priority == 0)
+		to->priority = from->priority;
+}
+
 /* ---- targets ----------------------------------------------------------- */
 
 static enum wire_status
@@ -218,6 +228,7 @@ target_member(struct config_entry *e, const struct change *c, int at,
 			    ULL(c->id), ULL(c->with));
 		e->config.member[with].voter = RAFT_VOTER_NEW;
 		e->info[with].promote = false;
+		inherit_info(&e->info[with], &e->info[at]);
 		remove_member(e, c->id);
 		break;
 	case CHANGE_REMOVE:
@@ -465,6 +476,7 @@ read_change(struct mp_span params, struct change *c)
 	    mp_read_mapping(&cur, &m) < 0 || read_op(&m, c) < 0 ||
 	    read_mode(&m, c) < 0 ||
 	    mp_opt_bool(&m, "dry_run", &c->dry_run) < 0 ||
+	    mp_opt_bool(&m, "keep_replicas", &c->keeps_replicas) < 0 ||
 	    mp_opt_bool(&m, "learner", &c->learner) < 0 ||
 	    mp_opt_u64(&m, "priority", &c->info.priority) < 0 ||
 	    read_text(&m, "name", c->info.name, sizeof(c->info.name),

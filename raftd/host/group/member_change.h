@@ -58,6 +58,7 @@ struct change {
 	char address[HOST_ADDR_MAX]; /* ADD: address of the new member */
 	bool learner;		     /* ADD: never promote the new learner */
 	bool dry_run;
+	bool keeps_replicas; /* remove servers that other groups need */
 	/* send the answer as soon as the change has begun, without waiting for
 	 * it to complete */
 	bool entered;

@@ -55,6 +55,10 @@ struct group_state {
 	/* The next entry is committed and removes the group, see
 	 * raftd/host/dispatch/group_removal.h. */
 	bool is_ended;
+	/* The last notice from group 1, and what it says about this replica,
+	 * see raftd/host/placement/notices.c. */
+	struct group_notice notice;
+	bool is_outdated, is_unconfirmed;
 	/* found_cluster.c writes entry 1, which only a restart will read */
 	bool is_founding;
 	/* Configurations, sorted by index.  The first one is in force at the

@@ -69,6 +69,10 @@
  *     data, because each earlier majority would have included that voter.
  *     A founder of `raftctl init` never vouches, because that command gives
  *     each first voter its vote, see raftd/host/dispatch/found_cluster.h.
+ *  9. All groups of a server share its directory.  If group 1 has lost data,
+ *     the server's other replicas are suspect, also after a restart.  Their
+ *     doubt lasts until a leader ends it, or until they have heard from all
+ *     other voters, none of which has shown a loss.
  *
  * Safety: A server that has lost data must be in doubt before its vote counts
  * towards a majority.  Rule 7 guarantees this for a server that joins.  The
@@ -197,6 +201,28 @@ has_heard_quorum(const struct host *h)
 	 * candidate asks this server for its vote, and another server will send
 	 * the quorum size in its hello. */
 	return now.quorum != 0 && heard >= now.quorum;
+}
+
+static bool
+has_heard_voters(const struct host *h)
+{
+	const struct raft_config *c = &group_config(h)->config;
+
+	for (uint32_t i = 0; i < c->count; i++) {
+		const struct peer *p = host_find_peer(h, c->member[i].id);
+
+		if (c->member[i].voter != 0 && c->member[i].id != h->opt.id &&
+		    (p == NULL || p->nonce == 0))
+			return false;
+	}
+	return true;
+}
+
+static bool
+has_heard_enough(const struct host *h)
+{
+	return has_heard_quorum(h) &&
+	       (!h->identity.suspect || has_heard_voters(h));
 }
 
 /* Return true if hellos alone cannot end the doubt of this server. */
@@ -366,6 +392,23 @@ data_loss_check_hello(
 	    h->group_id, ULL(by), ULL(by));
 }
 
+void
+data_loss_suspect(struct host *h)
+{
+	struct identity id = h->identity;
+
+	if (id.suspect || needs_leader(h) || has_heard_voters(h))
+		return;
+	id.suspect = true;
+	host_save_identity(h, &id);
+	h->members.doubt = h->nonce + ++h->members.doubts;
+	host_log(h, HOST_WARN,
+	    "event=suspect group=%u text=\"group 1 of this server has lost "
+	    "data: this replica has no vote until a leader or all other voters "
+	    "have checked it\"",
+	    h->group_id);
+}
+
 bool
 data_loss_check_leader(struct host *h)
 {
@@ -385,7 +428,7 @@ data_loss_start(struct host *h)
 	h->members.wrote_alone =
 	    h->identity.forgetful && may_have_written_alone(h);
 	h->members.doubt =
-	    needs_leader(h) || !has_heard_quorum(h) ? h->nonce : 0;
+	    needs_leader(h) || !has_heard_enough(h) ? h->nonce : 0;
 	return h->members.doubt;
 }
 
@@ -607,7 +650,7 @@ end_doubt(struct host *h)
 
 	id.life = h->replicate.cleared;
 	id.life_boot = id.boot;
-	id.forgetful = id.joining = false;
+	id.forgetful = id.joining = id.suspect = false;
 	host_save_identity(h, &id);
 	if (h->broken)
 		return;
@@ -615,6 +658,19 @@ end_doubt(struct host *h)
 	host_log(h, HOST_INFO,
 	    "event=trusted group=%u by=%llu term=%llu last=%llu", h->group_id,
 	    ULL(h->st.leader), ULL(h->hard.term), ULL(h->log.last));
+}
+
+/* End a doubt that the hellos have not confirmed. */
+static void
+drop_doubt(struct host *h)
+{
+	struct identity id = h->identity;
+
+	id.suspect = false;
+	if (h->identity.suspect)
+		host_save_identity(h, &id);
+	if (!h->broken)
+		h->members.doubt = 0;
 }
 
 /* Report a life that began in this run.  Earlier ones are in each hello. */
@@ -669,8 +725,8 @@ data_loss_turn(struct host *h)
 	} else if (h->members.doubt != 0 && h->members.doubt == h->st.doubt) {
 		if (h->replicate.cleared != 0 && !h->identity.has_own_entries)
 			end_doubt(h);
-		else if (!needs_leader(h) && has_heard_quorum(h))
-			h->members.doubt = 0;
+		else if (!needs_leader(h) && has_heard_enough(h))
+			drop_doubt(h);
 	}
 	h->replicate.cleared = 0;
 	if (h->members.doubt != h->st.doubt)

@@ -49,6 +49,8 @@ int data_loss_handle_vouch(
  */
 bool data_loss_is_other_restore(
     const struct host *, const struct host_hello *, const struct peer *);
+/* Put this replica in doubt, because its server's group 1 has lost data. */
+void data_loss_suspect(struct host *);
 /* Return true if this server must report that it has lost data. */
 bool data_loss_is_quarantined(const struct host *);
 /*
@@ -84,6 +86,15 @@ bool address_all_current(const struct host *);
  * the leader calls this.  Return true if a configuration was proposed.
  */
 bool address_propose_moves(struct host *);
+
+/* ---- cluster_plan.c ------------------------------------------------------ */
+
+/*
+ * Return the name of a group that would have no majority without the servers
+ * that `target` lacks, or NULL.
+ */
+const char *cluster_find_endangered(
+    struct host *, const struct config_entry *target);
 
 /* ---- quorums.c --------------------------------------------------------- */
 

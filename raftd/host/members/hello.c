@@ -63,6 +63,7 @@ host_hello_fill(const struct host *h, uint64_t to, struct host_hello *hello)
 	    .protocol_max = PEER_PROTOCOL,
 	    .group = h->opt.group,
 	    .server_cluster = h->opt.server_cluster,
+	    .server = h->opt.server,
 	    .id = h->opt.id,
 	    .to = to,
 	    .boot = h->identity.boot,
@@ -246,6 +247,20 @@ check_member(const struct host *h, const struct host_hello *hello,
 	return may_be_member(h, hello, p) ? NULL : not_member;
 }
 
+/*
+ * Return true if the sender claims a member that is on another server.  The
+ * member of a server that has left the cluster can pass to a successor.
+ */
+static bool
+is_on_other_server(const struct host *h, const struct host_hello *hello)
+{
+	const struct replica_place *r =
+	    replica_set_find_member(&h->group.notice.set, hello->id);
+
+	return r != NULL && hello->server != 0 && hello->server != r->server &&
+	       group_is_recorded(h) && group_find_server(h, r->server) != NULL;
+}
+
 static const char *
 check_hello(const struct host *h, const struct host_hello *hello,
     const struct peer *p, struct host_time now)
@@ -266,6 +281,9 @@ check_hello(const struct host *h, const struct host_hello *hello,
 		return other_id;
 	if (hello->id == h->opt.id)
 		return "both servers have the same ID: one of them is a clone";
+	if (is_on_other_server(h, hello))
+		return "the member that sent the hello message belongs to "
+		       "another server";
 	if (data_loss_is_other_restore(h, hello, p))
 		return "another cluster: the same backup was restored twice, "
 		       "and "
@@ -328,6 +346,7 @@ host_hello_check(
 	level_read_hello(p, hello);
 	replica_read_hello(p, hello);
 	p->nonce = hello->nonce;
+	p->server = hello->server;
 	p->heard_ns = now.mono_ns;
 	memcpy(p->client, hello->client, sizeof(p->client));
 	memcpy(p->gateway, hello->gateway, sizeof(p->gateway));
@@ -396,7 +415,8 @@ host_hello_put(struct mp_buf *b, const struct host_hello *h)
 			  h->untrusted + h->joining + h->seeks + other +
 			  (h->gateway[0] != '\0') + (h->kafka[0] != '\0') +
 			  (h->http[0] != '\0') + (h->name[0] != '\0') +
-			  (h->ip[0] != '\0') + (h->server_cluster.count > 0));
+			  (h->ip[0] != '\0') + (h->server_cluster.count > 0) +
+			  (h->server != 0));
 	mp_put_kv_u64(b, "protocol_min", h->protocol_min);
 	mp_put_kv_u64(b, "protocol_max", h->protocol_max);
 	mp_put_kv_bin(b, "cluster", h->cluster, IDENTITY_ID_LEN);
@@ -434,6 +454,8 @@ host_hello_put(struct mp_buf *b, const struct host_hello *h)
 	if (h->server_cluster.count > 0)
 		mp_put_kv_bin(b, "server_cluster", h->server_cluster.id,
 		    (size_t)h->server_cluster.count * IDENTITY_ID_LEN);
+	if (h->server != 0)
+		mp_put_kv_u64(b, "server", h->server);
 	if (h->gateway[0] != '\0')
 		mp_put_kv_str(b, "gateway", h->gateway);
 	if (h->kafka[0] != '\0')
@@ -559,6 +581,7 @@ host_hello_read(struct mp_span params, struct host_hello *out)
 	    mp_opt_u64(&m, "level_known", &h.level_known) < 0 ||
 	    get_peer_record(&m, &h.known) < 0 ||
 	    host_cluster_read(&m, &h.server_cluster) < 0 ||
+	    mp_opt_u64(&m, "server", &h.server) < 0 ||
 	    mp_opt_bool(&m, "untrusted", &h.untrusted) < 0 ||
 	    mp_opt_bool(&m, "joining", &h.joining) < 0 ||
 	    mp_opt_bool(&m, "seeks", &h.seeks) < 0 ||

@@ -208,6 +208,22 @@ behind_status(const struct host *h, uint64_t id)
 		   : WIRE_CONDITION;
 }
 
+/* Check that the other groups can do without the servers that leave. */
+static enum wire_status
+check_groups(struct host *h, const struct change *c,
+    const struct config_entry *target, struct wire_error *err)
+{
+	const char *group =
+	    c->keeps_replicas ? NULL : cluster_find_endangered(h, target);
+
+	if (group == NULL)
+		return WIRE_OK;
+	return wire_fail(err, unreachable_status(h), WIRE_REASON_UNSAFE,
+	    "unsafe: group '%s' would have no majority without the replica on "
+	    "the removed server: move it first, with 'raftctl group drain'",
+	    group);
+}
+
 /*
  * Check that the change is safe.  New voters must have caught up, so that they
  * can use their votes immediately.
@@ -226,7 +242,7 @@ quorums_check(struct host *h, const struct change *c,
 	    check_records(h, &after, err) != WIRE_OK)
 		return err->status;
 	if (same_voter_ids(&before, &after))
-		return WIRE_OK;
+		return check_groups(h, c, target, err);
 	for (unsigned i = 0; i < after.count; i++) {
 		int at = config_find_member(now, after.id[i]);
 
@@ -242,7 +258,7 @@ quorums_check(struct host *h, const struct change *c,
 		}
 	}
 	if (before.reach >= before.quorum && after.reach >= after.quorum)
-		return WIRE_OK;
+		return check_groups(h, c, target, err);
 	print_ids(old, sizeof(old), &before);
 	print_ids(new, sizeof(new), &after);
 	return wire_fail(err, unreachable_status(h), WIRE_REASON_UNSAFE,

@@ -1,11 +1,13 @@
 /*
- * state.h - the feature level, and what is known about lost data.
+ * state.h - the feature level, the plan, and what is known about lost data.
  */
 #ifndef RAFTD_HOST_MEMBERS_STATE_H
 #define RAFTD_HOST_MEMBERS_STATE_H
 
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "raftctl/lib/placement/plan.h"
 
 /*
  * The entry that this leader has written to raise the feature level, if any.
@@ -21,6 +23,10 @@ struct members_state {
 	struct level_raise raise;
 	/* when this server became leader; 0: this server does not lead */
 	uint64_t leads_ns;
+
+	/* cluster_plan.c */
+	struct plan plan;
+	uint64_t plan_rev; /* revision at which it was read */
 
 	/* data_loss.c */
 	/* A server is "in doubt" if it may have forgotten a vote or lost

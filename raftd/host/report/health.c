@@ -58,6 +58,36 @@ status_ready(const struct host *h, const struct raft_status *st)
 	return st->leader != RAFT_NONE && host_is_linked(h, st->leader);
 }
 
+unsigned
+status_replicas(const struct host *h)
+{
+	const struct config_entry *e = group_config(h);
+	unsigned count = 0;
+
+	for (uint32_t i = 0; i < e->config.count; i++) {
+		const struct replica_place *r = replica_set_find_member(
+		    &h->group.notice.set, e->config.member[i].id);
+
+		count += e->config.member[i].voter != 0 &&
+			 (r == NULL || !r->is_lost);
+	}
+	return count;
+}
+
+unsigned
+status_wanted(const struct host *h)
+{
+	const struct group_notice *n = &h->group.notice;
+
+	if (n->capacity == 0)
+		return 0;
+	/* Until its first report, the record has the group's first members. */
+	if (!group_is_recorded(h))
+		return n->set.wanted < n->capacity ? (unsigned)n->set.wanted
+						   : n->capacity;
+	return plan_wanted(&n->set, n->capacity);
+}
+
 static void
 add_problem(struct host_health *out, enum health_kind kind, bool condition,
     const char *problem)
@@ -100,6 +130,14 @@ host_health(const struct host *h, struct host_health *out)
 	leads = st.role == RAFT_LEADER && out->ready;
 	add_problem(out, HEALTH_OWN, h->stopping, "the server is stopping");
 	add_problem(out, HEALTH_CLUSTER, h->group.is_ended, GROUP_ENDED_TEXT);
+	add_problem(
+	    out, HEALTH_CLUSTER, h->group.is_outdated, GROUP_OUTDATED_TEXT);
+	add_problem(out, HEALTH_CLUSTER, h->group.is_unconfirmed,
+	    GROUP_UNCONFIRMED_TEXT);
+	add_problem(out, HEALTH_CLUSTER,
+	    leads && status_replicas(h) < status_wanted(h),
+	    "the group has fewer replicas than wanted: see 'raftctl group "
+	    "changes'");
 	add_problem(out, HEALTH_OWN, h->removed,
 	    "the server was removed from its cluster");
 	add_problem(out, HEALTH_CLUSTER, st.leader == RAFT_NONE,

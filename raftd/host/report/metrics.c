@@ -73,6 +73,11 @@ put_raft(struct host *h, const struct raft_status *st, struct mp_buf *b)
 		n += st->config.member[i].voter != 0;
 	metric_u64(b, members, "voter=\"true\"", n);
 	metric_u64(b, members, "voter=\"false\"", st->config.count - n);
+	metric_gauge(b, "raftd_replicas_missing",
+	    "Number of voters that the group lacks, of those that are wanted.",
+	    status_wanted(h) > status_replicas(h)
+		? status_wanted(h) - status_replicas(h)
+		: 0);
 	metric_gauge(b, "raftd_joint",
 	    "1 during a change of the members (joint configuration).",
 	    st->config.joint);

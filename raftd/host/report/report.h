@@ -18,5 +18,11 @@ void status_hash(struct host *, struct mp_buf *);
 /* health.c */
 /* Return true if this server can serve requests that need a leader. */
 bool status_ready(const struct host *, const struct raft_status *);
+/*
+ * Return the number of voters that are not lost, and the number that group 1
+ * wants.  The latter is 0 if it is unknown, and in group 1 itself.
+ */
+unsigned status_replicas(const struct host *);
+unsigned status_wanted(const struct host *);
 
 #endif

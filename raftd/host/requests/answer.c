@@ -218,6 +218,8 @@ answer_ok(struct host *h, struct request *r)
 		send_to_peer(h, r, WIRE_OK, "",
 		    mp_span(h->requests.reply.data, h->requests.reply.len),
 		    explain_answer(h, r, kind, &spent));
+	else if (r->client == HOST_OWN_CLIENT)
+		h->requests.own.is_open &= r->is_notify;
 	else if (!r->is_notify) {
 		h->counters.answered[kind][WIRE_OK]++;
 		reply.spent = explain_answer(h, r, kind, &spent);
@@ -251,6 +253,11 @@ answer_send_error(
 	}
 	if (r->is_notify)
 		return;
+	if (r->client == HOST_OWN_CLIENT) {
+		h->requests.own.is_open = false;
+		h->requests.own.error = e;
+		return;
+	}
 	h->counters.answered[kind][e.status]++;
 	reply.spent = explain_answer(h, r, kind, &spent);
 	if (e.leader[0] == '\0' && leader != NULL)

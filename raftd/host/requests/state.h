@@ -32,6 +32,11 @@ struct requests_state {
 	uint64_t span_count; /* span IDs that request_trace.c has generated */
 	struct polls *polls;
 	struct watchers *watchers;
+	/* the last request of HOST_OWN_CLIENT that wants an answer */
+	struct {
+		bool is_open;
+		struct wire_error error;
+	} own;
 };
 
 #endif

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftctl/lib/placement/plan.h"
 #include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/kafka.h"
 
@@ -31,10 +32,10 @@ static void
 group_name(unsigned n, char name[REGISTRY_NAME_MAX + 1])
 {
 	if (n == 0)
-		(void)snprintf(name, REGISTRY_NAME_MAX + 1, NEWGROUP_NAME);
+		(void)snprintf(name, REGISTRY_NAME_MAX + 1, PLAN_KAFKA_NAME);
 	else
 		(void)snprintf(
-		    name, REGISTRY_NAME_MAX + 1, NEWGROUP_NAME "-%u", n + 1);
+		    name, REGISTRY_NAME_MAX + 1, PLAN_KAFKA_NAME "-%u", n + 1);
 }
 
 static void
@@ -85,43 +86,44 @@ read_registry(struct mp_span registry, struct registry_state *state)
 	return true;
 }
 
-/*
- * List the voters, with the running ones first, and return the number of
- * voters.  Set *has_majority to true if a majority is running.
- */
-static unsigned
-list_servers(
-    const struct cluster *c, const struct broker *list[], bool *has_majority)
+/* List the voters.  Return true if a majority of them is running. */
+static bool
+list_servers(const struct cluster *c, struct plan *p)
 {
-	unsigned voters = 0, up = 0;
+	unsigned up = 0;
 
-	for (int round = 0; round < 2; round++)
-		for (unsigned i = 0; i < c->brokers; i++) {
-			const struct broker *b = &c->broker[i];
+	for (const struct broker *b = c->broker;
+	     b < c->broker + c->brokers && p->servers < REGISTRY_MEMBERS_MAX;
+	     b++) {
+		struct plan_server *s = &p->server[p->servers];
 
-			if (!b->is_voter || b->is_up != (round == 0))
-				continue;
-			list[voters++] = b;
-			up += b->is_up;
-		}
-	*has_majority = up * 2 > voters;
-	return voters;
+		if (!b->is_voter)
+			continue;
+		*s = (struct plan_server){
+		    .id = b->id, .is_voter = true, .is_in_sync = true};
+		/* A server that is down gets a replica only if necessary. */
+		s->is_drained = !b->is_up;
+		memcpy(s->address, b->peer, sizeof(s->address));
+		memcpy(s->zone, b->zone, sizeof(s->zone));
+		up += b->is_up;
+		p->servers++;
+	}
+	return up * 2 > p->servers;
 }
 
-/*
- * Choose the members of the n-th group, starting with the n-th server.  This
- * spreads the replicas evenly over the servers.
- */
 static void
-choose_members(struct registry_group *g, const struct broker *list[],
-    unsigned servers, unsigned n)
+choose_members(struct registry_group *g, struct plan *p)
 {
-	const struct broker *b;
+	uint32_t has = 0;
+	int at;
 
-	while (g->count < NEWGROUP_REPLICAS && g->count < servers) {
-		b = list[(n + g->count) % servers];
-		g->member[g->count].id = b->id;
-		memcpy(g->member[g->count++].address, b->peer, sizeof(b->peer));
+	while (g->count < PLAN_REPLICAS &&
+	       (at = plan_choose(p, has, PLAN_NOWHERE)) != PLAN_NOWHERE) {
+		has |= plan_bit(at);
+		p->server[at].replicas++;
+		g->member[g->count].id = p->server[at].id;
+		memcpy(g->member[g->count++].address, p->server[at].address,
+		    REGISTRY_ADDRESS_MAX);
 	}
 }
 
@@ -146,9 +148,10 @@ on_groups_created(
 
 /* Build the transaction that registers one group per server. */
 static void
-put_groups(struct mp_buf *b, const struct registry_state *state,
-    const struct broker *list[], unsigned servers, uint64_t now_ms)
+put_groups(struct mp_buf *b, const struct registry_state *state, struct plan *p,
+    uint64_t now_ms)
 {
+	const unsigned servers = p->servers;
 	uint32_t id = state->last < REGISTRY_FIRST ? REGISTRY_FIRST
 						   : (uint32_t)state->last + 1;
 	struct registry_group g;
@@ -165,7 +168,8 @@ put_groups(struct mp_buf *b, const struct registry_state *state,
 		g = (struct registry_group){
 		    .streams = true, .id = id + n, .born = now_ms};
 		group_name(i, g.name);
-		choose_members(&g, list, servers, n++);
+		choose_members(&g, p);
+		n++;
 		put_group_record(b, &g);
 	}
 }
@@ -173,21 +177,19 @@ put_groups(struct mp_buf *b, const struct registry_state *state,
 void
 newgroup_create(struct kafka *k, struct mp_span registry)
 {
-	const struct broker *list[CLUSTER_BROKERS_MAX];
 	const struct cluster *c = &k->cluster;
-	unsigned servers, room = 0;
+	struct plan p = {.servers = 0};
+	unsigned room = 0;
 	struct registry_state state;
 	struct mp_buf b;
-	bool has_majority;
 
 	if (c->self == -1 || c->first_leader != c->self ||
 	    c->level < FSM_LEVEL_STREAMS || !read_registry(registry, &state))
 		return;
-	servers = list_servers(c, list, &has_majority);
 	for (unsigned i = 0; i < NAMES; i++)
 		room += !state.is_taken[i];
-	if (!has_majority || room < servers)
+	if (!list_servers(c, &p) || room < p.servers)
 		return;
-	put_groups(&b, &state, list, servers, process_wall_ms(&k->process));
+	put_groups(&b, &state, &p, process_wall_ms(&k->process));
 	(void)own_call_run(&k->newgroup, k, 1, "txn", &b, 0, on_groups_created);
 }

@@ -10,10 +10,6 @@
 
 #include "raftctl/lib/wire/mp.h"
 
-/* name of the first group; then streams-2, streams-3 and so on */
-#define NEWGROUP_NAME "streams"
-#define NEWGROUP_REPLICAS 3
-
 struct kafka;
 
 /*

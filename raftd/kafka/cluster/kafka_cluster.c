@@ -341,7 +341,7 @@ on_self_status(
 static bool
 read_server(struct kafka *k, struct mp_cur *list, struct broker *b)
 {
-	struct mp_span address, role, kafka = {NULL, 0};
+	struct mp_span address, role, kafka = {NULL, 0}, zone = mp_span("", 0);
 	uint64_t id, contact = UINT64_MAX;
 	struct mp_map m;
 
@@ -351,12 +351,14 @@ read_server(struct kafka *k, struct mp_cur *list, struct broker *b)
 	    mp_get_bytes(&m, "role", &role, SIZE_MAX) < 0 ||
 	    mp_get_bool(&m, "voter", &b->is_voter) < 0 ||
 	    mp_opt_bytes(&m, "kafka", &kafka, SIZE_MAX) < 0 ||
+	    mp_opt_bytes(&m, "zone", &zone, SIZE_MAX) < 0 ||
 	    mp_opt_u64(&m, "contact_ms", &contact) < 0)
 		return false;
 	b->id = id;
 	b->node = node_of(id);
 	b->is_up = contact < DEAD_MS || b->node == k->cluster.self;
 	copy_text(b->peer, sizeof(b->peer), address);
+	copy_text(b->zone, sizeof(b->zone), zone);
 	read_address(b, kafka);
 	if (mp_span_eq(role, "leader"))
 		k->cluster.first_leader = b->node;

@@ -37,7 +37,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/wire/replica_set.h"
 #include "raftd/kafka/cluster/own_calls.h"
 
 #define CLUSTER_POLL_MS 100
@@ -77,6 +77,7 @@ struct broker {
 	bool is_up, is_voter;
 	uint64_t id;
 	char peer[REGISTRY_ADDRESS_MAX]; /* address for other servers */
+	char zone[REPLICA_ZONE_MAX];
 };
 
 struct replica {

@@ -95,6 +95,7 @@ read_setup(struct group_process *w, struct mp_span raw, struct setup *s)
 	    mp_get_bytes(&m, "address", &address, HOST_ADDR_MAX - 1) < 0 ||
 	    mp_get_bytes(&m, "record", &record, REGISTRY_VALUE_MAX) < 0 ||
 	    mp_get_bytes(&m, "client", &client, SIZE_MAX) < 0 ||
+	    mp_get_u64(&m, "server", &w->server) < 0 ||
 	    mp_get_u64(&m, "to", &s->to) < 0 ||
 	    mp_get_u64(&m, "former_rev", &s->former_rev) < 0 ||
 	    mp_get_u64(&m, "share", &w->share) < 0 || w->share == 0 ||

@@ -7,6 +7,7 @@
  * The first message on this channel contains the group's addresses and members.
  * They override the command line.  The message is a map:
  *	group		number of the group
+ *	server		ID of this server
  *	address		peer address of this server
  *	record		record of the group in the registry, or "".  If the
  *			group was removed, the process only deletes the files
@@ -31,6 +32,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/wire/registry.h"
+#include "raftd/host/host.h"
 #include "raftd/server/conf/conf.h"
 
 #define GROUPS_DIR "groups" /* directory of all groups, in the data directory */
@@ -45,6 +47,7 @@
 struct group_process {
 	int channel;
 	uint32_t group;
+	uint64_t server;
 	uint64_t share;
 	uint32_t first_level;		  /* feature level of group 1 */
 	char name[REGISTRY_NAME_MAX + 1]; /* "": unknown */
@@ -53,7 +56,8 @@ struct group_process {
 	struct host_move moved[HOST_MEMBERS_MAX];
 	unsigned moved_count;
 	struct host_cluster server_cluster;
-	uint64_t born, former_rev; /* from the file REGISTRY_NOTE */
+	uint64_t born, former_rev;  /* from the file REGISTRY_NOTE */
+	struct group_notice notice; /* the last one */
 };
 
 /*

@@ -19,6 +19,7 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/units.h"
+#include "raftctl/lib/placement/plan.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/server/children/group_process.h"
@@ -31,8 +32,8 @@
 
 #define ARGUMENTS_MAX 4096
 /*
- * If a group is at most this old, this server may start it even though the
- * server has no files for the group.
+ * If a group has never reported its members and is at most this old, this
+ * server may start it even though the server has no files for the group.
  *
  * If a group is older than this and existed before this server started, missing
  * files mean data loss.  A younger group may never have had files, because all
@@ -60,13 +61,22 @@ struct local_group {
 	bool is_full; /* the channel had no room for a client */
 	/* The replica has had files, so it must not bootstrap again. */
 	bool has_begun;
+	/* Its files are from before this server's start, and its process has
+	 * not been told that group 1 has lost data. */
+	bool is_inherited;
+	struct event *readable;	    /* of the channel */
+	uint64_t version;	    /* of the last notice, or 0 */
+	struct group_notice notice; /* the last one that was sent */
 	struct restart_delay delay;
 	uint64_t retry_ns;
 };
 
 struct groups {
+	struct event_base *base;
 	struct host *host;
 	struct groups_options opt;
+	/* Since this server's start, group 1 was empty, or had lost data. */
+	bool was_untrusted, was_forgetful;
 	struct host_cluster cluster; /* as the running processes know it */
 	/* revision of the store when this process started; UINT64_MAX:
 	 * unknown */
@@ -213,6 +223,85 @@ send_change(const struct local_group *p, enum fdpass_kind kind, uint32_t number,
 		*sent = number;
 }
 
+/*
+ * Send a notice to a group's process if the last one is out of date.  Return
+ * false if the channel is full.
+ */
+static bool
+send_notice(struct groups *gs, struct local_group *p, const struct plan **plan)
+{
+	const uint64_t version = host_notice_version(gs->host) + 1;
+	struct group_notice n;
+
+	gs->was_forgetful |= host_identity(gs->host)->forgetful;
+	if (p->pid == 0 || p->version == version)
+		return true;
+	if (*plan == NULL)
+		*plan = host_plan(gs->host);
+	host_fill_notice(gs->host, *plan, p->known ? p->record.id : 0, &n);
+	n.is_suspect = p->is_inherited && gs->was_forgetful;
+	if (p->version == 0 || memcmp(&n, &p->notice, sizeof(n)) != 0) {
+		if (fdpass_send(p->channel, FDPASS_NOTICE, -1, &n, sizeof(n)) <
+		    0)
+			return false;
+		memcpy(&p->notice, &n, sizeof(n));
+	}
+	p->is_inherited &= !n.is_suspect || !n.is_trusted;
+	p->version = version;
+	return true;
+}
+
+static void
+report_cb(evutil_socket_t fd, short what, void *arg)
+{
+	struct groups *gs = arg;
+	struct fdpass_message m;
+	struct replica_set set;
+	int ret;
+
+	(void)what;
+	while ((ret = fdpass_receive(fd, &m)) > 0) {
+		if (m.kind == FDPASS_REPORT && m.len == sizeof(set)) {
+			memcpy(&set, m.data, sizeof(set));
+			host_handle_report(gs->host, &set);
+		}
+		free(m.data);
+	}
+	for (unsigned i = 0; i < gs->count && ret == -EPIPE; i++)
+		if (gs->group[i]->channel == fd)
+			(void)event_del(gs->group[i]->readable);
+}
+
+static void
+close_channel(struct local_group *p)
+{
+	if (p->readable != NULL)
+		event_free(p->readable);
+	(void)close(p->channel);
+	p->readable = NULL;
+	p->channel = -1;
+	p->pid = 0;
+	p->version = 0;
+}
+
+/* Open the channel of a group.  Return the other end, or -errno. */
+static int
+open_channel(struct groups *gs, struct local_group *p)
+{
+	int channel[2], error = fdpass_pair(channel);
+
+	if (error < 0)
+		return error;
+	p->channel = channel[0];
+	p->readable = event_new(
+	    gs->base, p->channel, EV_READ | EV_PERSIST, report_cb, gs);
+	if (p->readable != NULL && event_add(p->readable, NULL) == 0)
+		return channel[1];
+	close_channel(p);
+	(void)close(channel[1]);
+	return -ENOMEM;
+}
+
 static void
 pack_setup(const struct groups *gs, const struct local_group *p, uint64_t to,
     const char *join, struct mp_buf *b)
@@ -222,7 +311,8 @@ pack_setup(const struct groups *gs, const struct local_group *p, uint64_t to,
 
 	if (p->known)
 		len = registry_print(&p->record, record);
-	mp_put_map(b, 11);
+	mp_put_map(b, 12);
+	mp_put_kv_u64(b, "server", host_identity(gs->host)->id);
 	mp_put_kv_u64(
 	    b, "former_rev", local_registry_former_rev(gs->host, &p->record));
 	mp_put_kv_bin(b, "server_cluster", gs->cluster.id,
@@ -285,32 +375,31 @@ static int
 start_process(
     struct groups *gs, struct local_group *p, uint64_t to, const char *join)
 {
-	int channel[2], error;
+	const struct plan *plan = NULL;
+	int other_end, error;
 	struct mp_buf b;
 
 	p->delay.started_ns = boot_ns();
 	error = create_groups_directory(gs);
-	if (error == 0)
-		error = fdpass_pair(channel);
-	if (error < 0)
-		return error;
+	other_end = error < 0 ? error : open_channel(gs, p);
+	if (other_end < 0)
+		return other_end;
 	p->share = groups_count(gs);
 	p->level = host_level(gs->host);
 	mp_buf_init(&b);
 	pack_setup(gs, p, to, join, &b);
 	error = b.failed
 		    ? -ENOMEM
-		    : fdpass_send(channel[0], FDPASS_SETUP, -1, b.data, b.len);
+		    : fdpass_send(p->channel, FDPASS_SETUP, -1, b.data, b.len);
 	mp_buf_release(&b);
 	if (error == 0)
-		error = spawn_raftd(gs, p->record.id, channel[1], &p->pid);
-	(void)close(channel[1]);
+		error = spawn_raftd(gs, p->record.id, other_end, &p->pid);
+	(void)close(other_end);
 	if (error < 0) {
-		p->pid = 0;
-		(void)close(channel[0]);
+		close_channel(p);
 		return error;
 	}
-	p->channel = channel[0];
+	(void)send_notice(gs, p, &plan);
 	p->lost = false;
 	log_event(HOST_INFO, "event=group.start group=%u name=%s pid=%d",
 	    p->record.id, p->record.name[0] != '\0' ? p->record.name : "-",
@@ -355,9 +444,7 @@ handle_exit(struct groups *gs, struct local_group *p, int status)
 	    "event=group.end group=%u pid=%d status=%d signal=%d", p->record.id,
 	    (int)p->pid, WIFEXITED(status) ? WEXITSTATUS(status) : -1,
 	    WIFSIGNALED(status) ? WTERMSIG(status) : 0);
-	(void)close(p->channel);
-	p->channel = -1;
-	p->pid = 0;
+	close_channel(p);
 	if (gs->stopping)
 		return;
 	p->damaged = WIFEXITED(status) && WEXITSTATUS(status) == EXIT_DATA;
@@ -394,7 +481,8 @@ static bool
 is_first_member(const struct groups *gs, const struct registry_group *g)
 {
 	for (unsigned i = 0; i < g->count; i++)
-		if (strcmp(g->member[i].address, gs->opt.address) == 0)
+		if (g->member[i].id == host_identity(gs->host)->id &&
+		    strcmp(g->member[i].address, gs->opt.address) == 0)
 			return true;
 	return false;
 }
@@ -420,8 +508,9 @@ should_begin(const struct groups *gs, const struct registry_group *g)
  * majority of members could start without files and replace the old store with
  * an empty one.
  *
- * A server that joined the cluster may have the address of a lost server.  It
- * therefore waits even if the group is young.
+ * A group that has reported its members has had a leader.  Below the feature
+ * level of these reports, a server that joined the cluster waits even if the
+ * group is young, because it may have lost its disk before this start.
  */
 static bool
 has_lost_files(const struct groups *gs, const struct registry_group *g)
@@ -429,9 +518,15 @@ has_lost_files(const struct groups *gs, const struct registry_group *g)
 	uint64_t now_ms = wall_ms();
 	uint64_t age_ms =
 	    now_ms > g->born ? now_ms - g->born : g->born - now_ms;
+	const struct plan_group *known =
+	    plan_find_group(host_plan(gs->host), g->id);
 
-	return !is_newer_than_server(gs, g) &&
-	       (age_ms > LOST_MS || gs->opt.has_joined);
+	if (is_newer_than_server(gs, g))
+		return false;
+	if (known != NULL && known->set.index != 0)
+		return true;
+	return age_ms > LOST_MS || gs->was_untrusted ||
+	       (gs->opt.has_joined && host_level(gs->host) < FSM_LEVEL_CLUSTER);
 }
 
 static void
@@ -496,6 +591,7 @@ handle_record_cb(const struct registry_group *g, void *ctx)
 		return;
 	}
 	p->known = true;
+	p->version = 0;
 	p->record = *g;
 	p->wanted = here || should_begin(gs, g);
 	p->lost = !here && p->wanted && has_lost_files(gs, g);
@@ -552,7 +648,7 @@ find_groups_on_disk(struct groups *gs)
 		p = add_group(gs, (uint32_t)id);
 		if (p == NULL)
 			continue;
-		p->wanted = true;
+		p->wanted = p->is_inherited = true;
 		get_path(gs, p->record.id, "", path);
 		if (note_read(path, &note))
 			memcpy(p->record.name, note.name, sizeof(note.name));
@@ -604,13 +700,17 @@ release_client_cb(void *ctx, uint32_t group, struct fdpass_message *m)
 {
 	struct groups *gs = ctx;
 	struct local_group *p = find_group(gs, group);
+	const struct plan *plan = NULL;
 	int error;
 
 	if (p == NULL || is_removed(p) || p->pid == 0 || !has_room(p)) {
 		gs->opt.take_back(gs->opt.ctx, m);
 		return true;
 	}
-	error = fdpass_send(p->channel, m->kind, m->fd, m->data, m->len);
+	/* The replica must learn first whether it is out of date. */
+	error = send_notice(gs, p, &plan)
+		    ? fdpass_send(p->channel, m->kind, m->fd, m->data, m->len)
+		    : -EAGAIN;
 	p->is_full = error == -EAGAIN;
 	/* After EPIPE, the exit of the process is about to be noticed. */
 	if (error == -EAGAIN || error == -EPIPE)
@@ -765,9 +865,32 @@ move_damaged_files(struct groups *gs, struct local_group *p, uint64_t to)
 }
 
 /*
+ * Return true if group 1 knows that a member is on another server.  This server
+ * inherits the member of a removed predecessor at its address, unless that
+ * member is being replaced.
+ */
+static bool
+is_elsewhere(const struct groups *gs, uint32_t group, uint64_t member)
+{
+	const struct plan *plan = host_plan(gs->host);
+	const struct plan_group *g = plan_find_group(plan, group);
+	const struct replica_place *r =
+	    g != NULL && plan_is_reported(plan, &g->set)
+		? replica_set_find_member(&g->set, member)
+		: NULL;
+
+	return r != NULL && r->server != host_identity(gs->host)->id &&
+	       (r->is_lost ||
+		   plan_find_server(plan, r->server) != PLAN_NOWHERE ||
+		   replica_set_find_leaving(&g->set, r->server) != NULL ||
+		   replica_set_find_leaving(&plan->first, r->server) != NULL);
+}
+
+/*
  * Return true if a connection from another member allows this server to create
  * a replica.  Return false if the member is only searching for an existing
  * replica, or belongs to another cluster, which can use the same group number.
+ * A server that began empty or old must first have the current registry.
  *
  * Also return false if this server has moved to a new address, and the member
  * has already seen a replica at that address.  That replica belongs to the
@@ -777,7 +900,8 @@ static bool
 may_create_replica(const struct groups *gs, const struct host_hello *h)
 {
 	return host_hello_is_from_cluster(gs->host, h) && !h->seeks &&
-	       !(gs->opt.has_moved && h->known.boot != 0);
+	       !(gs->opt.has_moved && h->known.boot != 0) &&
+	       host_is_trusted(gs->host) && !is_elsewhere(gs, h->group, h->to);
 }
 
 bool
@@ -897,7 +1021,9 @@ groups_new(struct event_base *base, struct host *host,
 
 	if (gs == NULL)
 		return -ENOMEM;
+	gs->base = base;
 	gs->host = host;
+	gs->was_untrusted = !host_is_trusted(host);
 	gs->opt = *opt;
 	gs->start_rev = host_current_rev(host);
 	gs->rev = UINT64_MAX;
@@ -924,7 +1050,7 @@ groups_free(struct groups *gs)
 		if (gs->group[i]->pid > 0) {
 			(void)kill(gs->group[i]->pid, SIGKILL);
 			(void)waitpid(gs->group[i]->pid, NULL, 0);
-			(void)close(gs->group[i]->channel);
+			close_channel(gs->group[i]);
 		}
 		free(gs->group[i]);
 	}
@@ -945,10 +1071,12 @@ groups_tick(struct groups *gs, struct host_time t)
 {
 	uint32_t share = groups_count(gs);
 	uint64_t next = held_tick(gs->held, t.mono_ns);
+	const struct plan *plan = NULL;
 	struct local_group *p;
 
 	if (gs->stopping)
 		return next;
+	gs->was_untrusted |= host_identity(gs->host)->forgetful;
 	update_cluster(gs);
 	if (gs->start_rev == UINT64_MAX) {
 		gs->start_rev = host_current_rev(gs->host);
@@ -973,6 +1101,7 @@ groups_tick(struct groups *gs, struct host_time t)
 		}
 		send_change(p, FDPASS_SHARE, share, &p->share);
 		send_change(p, FDPASS_LEVEL, host_level(gs->host), &p->level);
+		(void)send_notice(gs, p, &plan);
 		if (p->pid > 0 || !p->wanted)
 			continue;
 		if (t.mono_ns >= p->retry_ns)

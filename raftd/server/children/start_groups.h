@@ -20,7 +20,9 @@
  * replica is created only in two cases: the record of the group lists this
  * server as an initial member, or a member on another server of this cluster
  * connects in order to add the replica.  The file GROUP_PROCESS_LEFT records
- * the removal of a replica, so that the replica is not created again.
+ * the removal of a replica, so that the replica is not created again.  Each
+ * process gets the notices of group 1 before any client, and sends its reports
+ * back (raftd/host/placement/placement.h).
  *
  * All group processes exit when the first process exits or is killed.  A group
  * process that exits on its own is restarted.

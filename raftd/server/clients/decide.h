@@ -17,7 +17,8 @@ struct sender {
 	const char *who;
 	bool represents; /* a gateway sends the requests in the name of `who` */
 	const struct access_grants
-	    *grants; /* NULL: there are no access rules */
+	    *grants;	 /* NULL: there are no access rules */
+	bool is_raftctl; /* its hello has named raftctl or its library */
 };
 
 struct decision {

@@ -164,7 +164,9 @@ get_sender(struct conn *c, struct sender *s)
 {
 	const struct service_options *opt = &c->service->opt;
 
-	*s = (struct sender){.who = c->who, .represents = c->represents};
+	*s = (struct sender){.who = c->who,
+	    .represents = c->represents,
+	    .is_raftctl = c->is_raftctl};
 	if (opt->access == NULL)
 		return true;
 	if (c->grants == NULL || c->grants_version != opt->access_version) {
@@ -494,7 +496,7 @@ static void
 handle_hello(struct conn *c, const struct frame *f)
 {
 	struct mp_cur cur = mp_cur_span(f->params);
-	struct mp_span errors = {0}, who = {0};
+	struct mp_span errors = {0}, who = {0}, client = {0};
 	uint64_t protocol = WIRE_PROTOCOL;
 	char group[GROUP_TEXT_MAX] = "";
 	struct mp_map map;
@@ -516,6 +518,8 @@ handle_hello(struct conn *c, const struct frame *f)
 		    "invalid option in the request 'hello', see raftrpc(5)");
 		return;
 	}
+	if (count == 1 && mp_opt_bytes(&map, "client", &client, SIZE_MAX) == 0)
+		c->is_raftctl = mp_span_skip(&client, "raftctl/");
 	if (protocol < WIRE_PROTOCOL_MIN || protocol > WIRE_PROTOCOL) {
 		conn_send_error(c, f->msgid, WIRE_PROTOCOL_ERROR,
 		    "protocol version %llu is not supported: use %d to %d",

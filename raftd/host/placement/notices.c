@@ -1,0 +1,142 @@
+/*
+ * notices.c - the messages between group 1 and another group of one server.
+ *
+ * Both ends are the same program, so the messages are plain structures: struct
+ * group_notice in one direction, and struct replica_set in the other.
+ */
+#include <string.h>
+
+#include "raftd/host/group/group.h"
+#include "raftd/host/members/group_members.h"
+#include "raftd/host/placement/placement.h"
+#include "raftd/host/report/report.h"
+
+/* ---- group 1 ------------------------------------------------------------- */
+
+bool
+host_is_trusted(const struct host *h)
+{
+	return !h->identity.forgetful && !h->identity.joining &&
+	       h->applied >= h->identity.life;
+}
+
+bool
+notice_is_current(const struct host *h)
+{
+	return host_level(h) >= FSM_LEVEL_CLUSTER && host_is_trusted(h) &&
+	       !h->removed && status_ready(h, &h->st) &&
+	       h->replicate.current_rev.rev != UINT64_MAX;
+}
+
+uint64_t
+host_notice_version(const struct host *h)
+{
+	return h->placement.version;
+}
+
+void
+host_fill_notice(const struct host *h, const struct plan *p, uint32_t group,
+    struct group_notice *n)
+{
+	const struct plan_group *g = plan_find_group(p, group);
+
+	memset(n, 0, sizeof(*n));
+	n->is_trusted = host_is_trusted(h);
+	if (g == NULL)
+		return;
+	memcpy(&n->set, &g->set, sizeof(n->set));
+	n->is_reported = plan_is_reported(p, &g->set);
+	n->is_current = notice_is_current(h);
+	n->capacity = host_level(h) >= FSM_LEVEL_CLUSTER ? plan_capacity(p) : 0;
+	n->servers = p->servers;
+	for (unsigned i = 0; i < p->servers; i++) {
+		n->server[i].id = p->server[i].id;
+		memcpy(
+		    n->server[i].address, p->server[i].address, HOST_ADDR_MAX);
+	}
+}
+
+void
+host_handle_report(struct host *h, const struct replica_set *s)
+{
+	if (notice_is_current(h) &&
+	    memcmp(s->cluster, h->identity.cluster, IDENTITY_ID_LEN) == 0)
+		own_write_set(h, s, NULL);
+}
+
+/* ---- other groups -------------------------------------------------------- */
+
+bool
+notice_names_others(const struct host *h)
+{
+	const struct replica_set *s = &h->group.notice.set;
+
+	for (unsigned i = 0; i < s->count; i++)
+		if (s->replica[i].member != h->opt.id &&
+		    group_find_server(h, s->replica[i].server) != NULL)
+			return true;
+	return false;
+}
+
+static bool
+is_former_history(const struct host *h)
+{
+	const struct replica_set *s = &h->group.notice.set;
+
+	for (unsigned i = 0; i < s->formers; i++)
+		if (memcmp(s->former[i], h->identity.cluster,
+			IDENTITY_ID_LEN) == 0)
+			return true;
+	return false;
+}
+
+/*
+ * Return true if the group has gone on without this replica.  Member IDs are
+ * never reused, and the only voter takes part in every change.
+ */
+static bool
+has_missed_change(const struct host *h)
+{
+	const struct replica_set *s = &h->group.notice.set;
+	const struct config_at *committed = &h->group.config[0];
+
+	if (s->index <= committed->index || !group_is_recorded(h) ||
+	    config_find_member(&committed->e, h->opt.id) < 0)
+		return false;
+	return replica_set_find_member(s, h->opt.id) == NULL ||
+	       (group_config_self_is_quorum(h) &&
+		   s->index > h->group.config[h->group.config_count - 1].index);
+}
+
+void
+notice_check_replica(struct host *h)
+{
+	const struct group_notice *n = &h->group.notice;
+	/* If all newer replicas are given up, this one is the best that is
+	 * left. */
+	const bool is_outdated =
+	    n->is_reported && (is_former_history(h) || has_missed_change(h)) &&
+	    notice_names_others(h);
+
+	/* No other member could end the doubt of a lone voter. */
+	h->group.is_unconfirmed =
+	    n->is_suspect && !n->is_trusted && group_config_self_is_quorum(h);
+	if (is_outdated == h->group.is_outdated)
+		return;
+	h->group.is_outdated = is_outdated;
+	h->group.links_stale = true;
+	if (is_outdated && group_config_self_is_quorum(h))
+		host_log(h, HOST_WARN, "event=outdated group=%u text=\"%s\"",
+		    h->group_id, GROUP_OUTDATED_TEXT);
+}
+
+void
+host_handle_notice(struct host *h, const struct group_notice *n)
+{
+	if (n->is_suspect && !h->group.notice.is_suspect)
+		data_loss_suspect(h);
+	h->group.notice = *n;
+	h->group.links_stale |= h->group.is_outdated;
+	h->placement.next_ns = 0;
+	notice_check_replica(h);
+}
