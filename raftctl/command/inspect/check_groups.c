@@ -248,7 +248,7 @@ check_member(const struct check *c, struct findings *f, const char *what,
 {
 	const int at = placement_find_address(&c->placement, m->address);
 	const uint64_t server =
-	    at != PLACEMENT_NOWHERE ? c->placement.servers.member[at].id : 0;
+	    at != PLAN_NOWHERE ? c->placement.servers.member[at].id : 0;
 	const struct probe *own = find_probe(c, p, m, server);
 	const size_t len = strlen(skipped);
 	char who[64];

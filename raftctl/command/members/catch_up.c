@@ -3,11 +3,15 @@
  */
 #include "raftctl/command/members/catch_up.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/progress_meter.h"
 
 /* Loading a snapshot shows no progress.  Assume at least this speed. */
 #define LOAD_BYTES_PER_MS 1000
+#define LINE_MS 1000 /* between two lines about the lag */
 
 /* Add to the meter, and begin it if it shows nothing or another phase. */
 static void
@@ -90,4 +94,30 @@ catch_up_poll(struct cli *cli, struct catch_up *c, const struct members *now)
 		meter_end();
 		c->shown = 0;
 	}
+}
+
+bool
+catch_up_begin_line(const struct cli *cli)
+{
+	if (cli->quiet ||
+	    (cli->progress != NULL && strcmp(cli->progress, "text") != 0))
+		return false;
+	meter_hide();
+	return true;
+}
+
+void
+catch_up_print_lag(
+    const struct cli *cli, struct catch_up *c, const struct member *m)
+{
+	if (m == NULL ||
+	    (c->printed_ms != 0 && (m->lag == c->printed_lag ||
+				       mono_ms() - c->printed_ms < LINE_MS)) ||
+	    !catch_up_begin_line(cli))
+		return;
+	c->printed_lag = m->lag;
+	c->printed_ms = mono_ms();
+	fprintf(stderr, "raftctl: member %llu: %s, %llu entries behind\n",
+	    (unsigned long long)m->id, m->voter ? "voter" : "learner",
+	    (unsigned long long)m->lag);
 }

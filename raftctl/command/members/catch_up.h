@@ -20,6 +20,7 @@ struct catch_up {
 	} member[MEMBERS_MAX];
 	uint64_t shown; /* the member on the progress meter, or 0 */
 	bool shows_snapshot;
+	uint64_t printed_lag, printed_ms; /* see catch_up_print_lag() */
 };
 
 /*
@@ -27,5 +28,10 @@ struct catch_up {
  * the time limit if a member has advanced.
  */
 void catch_up_poll(struct cli *, struct catch_up *, const struct members *);
+/* Return true if a line about a wait is wanted, and make room for it. */
+bool catch_up_begin_line(const struct cli *);
+/* Print the lag of a member, or NULL, once a second while it changes. */
+void catch_up_print_lag(
+    const struct cli *, struct catch_up *, const struct member *);
 
 #endif

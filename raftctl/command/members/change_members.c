@@ -228,23 +228,12 @@ change_print(struct cli *cli, json_t *answer, bool dry_run)
 	return 0;
 }
 
-static int
-fail_timeout(struct cli *cli, uint64_t id, const char *goal)
+int
+member_fail_timeout(struct cli *cli, uint64_t id, bool voter)
 {
 	return cli_fail(cli, WIRE_TIMEOUT,
 	    "timeout: member %llu is still not %s", (unsigned long long)id,
-	    goal);
-}
-
-/* Return true if a line about the wait is wanted, and make room for it. */
-static bool
-begin_message(const struct cli *cli)
-{
-	if (cli->quiet ||
-	    (cli->progress != NULL && strcmp(cli->progress, "text") != 0))
-		return false;
-	meter_hide();
-	return true;
+	    voter ? "a voter" : "in sync");
 }
 
 int
@@ -254,8 +243,6 @@ member_wait(struct cli *cli, uint64_t id, bool voter)
 	struct catch_up progress = {0};
 	struct members m;
 	const struct member *member;
-	uint64_t lag = UINT64_MAX;
-	unsigned polls = 0;
 	bool is_reached = false;
 
 	for (;;) {
@@ -266,23 +253,13 @@ member_wait(struct cli *cli, uint64_t id, bool voter)
 				return change_fail_no_member(cli, id);
 			is_reached = voter ? member->voter && !m.joint
 					   : member_has_caught_up(member);
-			if (!is_reached && member->lag != lag &&
-			    polls++ % POLLS_PER_MESSAGE == 0 &&
-			    begin_message(cli)) {
-				lag = member->lag;
-				fprintf(stderr,
-				    "raftctl: member %llu: %s, %llu entries "
-				    "behind\n",
-				    (unsigned long long)id,
-				    member->voter ? "voter" : "learner",
-				    (unsigned long long)lag);
-			}
+			if (!is_reached)
+				catch_up_print_lag(cli, &progress, member);
 		}
 		if (is_reached)
 			return -1;
 		if (cli_timed_out(cli))
-			return fail_timeout(
-			    cli, id, voter ? "a voter" : "in sync");
+			return member_fail_timeout(cli, id, voter);
 		cli_sleep(POLL_MS);
 	}
 }
@@ -356,7 +333,8 @@ change_run(
 	while ((status = try_change_members(cli, change, &answer, &e)) !=
 		   WIRE_OK &&
 	       is_worth_waiting(retry, &e) && !cli_timed_out(cli)) {
-		if (polls++ % POLLS_PER_MESSAGE == 0 && begin_message(cli))
+		if (polls++ % POLLS_PER_MESSAGE == 0 &&
+		    catch_up_begin_line(cli))
 			fprintf(stderr, "raftctl: waiting: %s\n", e.message);
 		if (read_members(cli, &now, &(struct wire_error){0}) == WIRE_OK)
 			catch_up_poll(cli, &progress, &now);
@@ -404,8 +382,8 @@ int
 change_run_one(struct cli *cli, uint64_t id, const struct change_args *a)
 {
 	return change_run(cli,
-	    json_pack(
-		"{s:s, s:I}", "op", cli->command->name, "id", (json_int_t)id),
+	    json_pack("{s:s, s:I, s:b}", "op", cli->command->name, "id",
+		(json_int_t)id, "keep_replicas", a->keep),
 	    a->wait ? RETRY_UNTIL_SAFE : RETRY_NEVER, a->dry_run);
 }
 
@@ -417,7 +395,12 @@ change_retry_limit(const struct change_args *a)
 	return a->dry_run ? RETRY_NEVER : RETRY_NEW_MEMBERS;
 }
 
-uint64_t
+/*
+ * If the error is a refusal to add a learner, and a learner has that address by
+ * now, return its ID, else 0.  The last request of an interrupted command can
+ * take effect after the next command has read the members.
+ */
+static uint64_t
 member_added_meanwhile(
     struct cli *cli, const char *address, const struct wire_error *e)
 {

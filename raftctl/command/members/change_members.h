@@ -38,19 +38,14 @@ int change_parse_args(
  * the member is in sync.
  */
 int member_wait(struct cli *, uint64_t id, bool voter);
+/* Report that such a wait has taken too long. */
+int member_fail_timeout(struct cli *, uint64_t id, bool voter);
 /*
  * Add the server as a learner if it is not a member, and wait until it is in
  * sync.
  */
 int member_add_learner(
     struct cli *, const struct members *now, const struct member *);
-/*
- * If the error is a refusal to add a learner, and a learner has that address by
- * now, return its ID, else 0.  The last request of an interrupted command can
- * take effect after the next command has read the members.
- */
-uint64_t member_added_meanwhile(
-    struct cli *, const char *address, const struct wire_error *);
 /*
  * Check that the servers being removed hold no replicas of other groups.  Skip
  * this check if `keep` is true.

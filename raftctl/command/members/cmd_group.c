@@ -63,7 +63,7 @@ member_json(const struct placement *p, const struct placed_group *g, unsigned i)
 
 	return json_pack("{s:I, s:o, s:s, s:b, s:b, s:b}", "id",
 	    (json_int_t)m->id, "server",
-	    g->server[i] == PLACEMENT_NOWHERE
+	    g->server[i] == PLAN_NOWHERE
 		? json_null()
 		: json_integer(placement_server_id(p, g->server[i])),
 	    "address", m->address, "voter", m->voter, "in_sync", m->in_sync,
@@ -73,6 +73,7 @@ member_json(const struct placement *p, const struct placed_group *g, unsigned i)
 static json_t *
 group_json(const struct placement *p, const struct placed_group *g)
 {
+	const bool is_recorded = placement_is_recorded(p, g);
 	json_t *servers = json_array(), *members = json_array(), *j;
 
 	for (int i = 0; i < (int)p->servers.count; i++)
@@ -85,7 +86,7 @@ group_json(const struct placement *p, const struct placed_group *g)
 	    (json_int_t)g->record.id, "name", g->record.name, "kind",
 	    g->record.streams ? "streams" : "kv", "ok", g->members.count > 0,
 	    "leader",
-	    g->leader == PLACEMENT_NOWHERE
+	    g->leader == PLAN_NOWHERE
 		? json_null()
 		: json_integer(placement_server_id(p, g->leader)),
 	    "servers", servers, "members", members, "changing",
@@ -94,7 +95,13 @@ group_json(const struct placement *p, const struct placed_group *g)
 	(void)json_object_set_new(j, "servers_from",
 	    json_string(g->members.count > 0 ? "leader"
 			: g->is_located	     ? "replica"
+			: is_recorded	     ? "record"
 					     : "creation"));
+	(void)json_object_set_new(j, "wanted",
+	    is_recorded
+		? json_integer(plan_wanted(
+		      &placement_planned(p, g)->set, plan_capacity(&p->plan)))
+		: json_null());
 	if (g->members.count == 0)
 		(void)json_object_set_new(j, "error", output_error(&g->error));
 	return j;
@@ -123,8 +130,11 @@ group_ls(struct cli *cli, const struct group_args *a)
 		if (!p.group[i].is_located && cli->format != OUTPUT_JSON)
 			cli_warn(cli,
 			    "no replica of group '%s' responds: its servers "
-			    "are those at its creation, and can have changed",
-			    p.group[i].record.name);
+			    "are those %s",
+			    p.group[i].record.name,
+			    placement_is_recorded(&p, &p.group[i])
+				? "that it has last reported"
+				: "at its creation, and can have changed");
 	placement_release(&p);
 	return status < 0 ? 0 : status;
 }
@@ -136,20 +146,10 @@ static int
 put_record(struct cli *cli, uint32_t group, const char *suffix,
     const char *value, size_t len)
 {
-	struct client_answer a;
-	struct mp_buf b;
 	char key[48];
 
 	(void)snprintf(key, sizeof(key), REGISTRY_PREFIX "%u%s", group, suffix);
-	mp_buf_init(&b);
-	mp_put_array(&b, 3);
-	mp_put_str(&b, key);
-	mp_put_strn(&b, value, len);
-	mp_put_map(&b, 0);
-	(void)cli_write(cli, "put", &b, NULL, &a);
-	mp_buf_release(&b);
-	mp_buf_release(&a.result);
-	return a.status == WIRE_OK ? -1 : wire_status_info(a.status)->exit;
+	return placement_put(cli, key, value, len);
 }
 
 /*
@@ -200,15 +200,11 @@ end_group(struct cli *cli, const struct placed_group *g)
 }
 
 static int
-remove_group(struct cli *cli, struct placed_group *g)
+remove_group(struct cli *cli, const struct placement *p, struct placed_group *g)
 {
 	char value[REGISTRY_VALUE_MAX];
-	uint64_t level = 0;
-	int status = -1;
+	const int status = p->has_records ? end_group(cli, g) : -1;
 
-	(void)query_status_number(cli, "level", UINT32_MAX, &level);
-	if (level >= FSM_LEVEL_CLUSTER)
-		status = end_group(cli, g);
 	g->record.removed = true;
 	return status >= 0 ? status
 			   : put_record(cli, g->record.id, "", value,
@@ -226,7 +222,7 @@ group_rm(struct cli *cli, const struct group_args *a)
 		return cli_usage(cli, "'group rm' takes one GROUP");
 	status = placement_load_group(cli, a->operand[0], &p, &g);
 	if (status < 0 && !a->dry_run)
-		status = remove_group(cli, g);
+		status = remove_group(cli, &p, g);
 	if (status < 0 && (a->dry_run || cli_wants_record(cli)))
 		cli_print_record(cli, group_json(&p, g), group_columns);
 	placement_release(&p);
@@ -247,6 +243,8 @@ static const struct verb {
     {"move", group_move},
     {"drain", group_drain},
     {"balance", group_balance},
+    {"changes", group_changes},
+    {"cancel", group_cancel},
 };
 
 static int
@@ -320,8 +318,9 @@ cmd_group(struct cli *cli, int argc, char **argv)
 		return status;
 	verb = cli_verb(&argc, &argv);
 	if (verb == NULL)
-		return cli_usage(cli, "'group' requires a subcommand: add, ls, "
-				      "keep, rm, grow, move, drain or balance");
+		return cli_usage(cli,
+		    "'group' requires a subcommand: add, ls, "
+		    "keep, rm, grow, move, drain, balance, changes or cancel");
 	status = parse_group_options(cli, argc, argv, &a);
 	if (status >= 0)
 		return status;
@@ -345,6 +344,6 @@ cmd_group(struct cli *cli, int argc, char **argv)
 			return verbs[i].run(cli, &a);
 	return cli_usage(cli,
 	    "'group' has no subcommand '%s': use add, ls, keep, rm, grow, "
-	    "move, drain or balance",
+	    "move, drain, balance, changes or cancel",
 	    verb);
 }

@@ -194,8 +194,9 @@ plan_voter_change(
 		s->phase = !voters			      ? CHANGE_LEARNERS
 			   : strcmp(d->mode, "no-joint") == 0 ? NO_JOINT
 							      : ENTER_JOINT;
-		s->change = json_pack("{s:s, s:O, s:O, s:s, s:s}", "op", "set",
-		    "ids", ids, "learners", learners, "mode", d->mode, "until",
+		s->change = json_pack("{s:s, s:b, s:O, s:O, s:s, s:s}", "op",
+		    "set", "keep_replicas", 0, "ids", ids, "learners", learners,
+		    "mode", d->mode, "until",
 		    s->phase == ENTER_JOINT ? "entered" : "complete");
 		(void)snprintf(s->reason, sizeof(s->reason),
 		    voters ? "the voters differ from the declaration"

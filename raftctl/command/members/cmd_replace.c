@@ -5,8 +5,10 @@
  * takes the old server's vote.  A server with the old address can join only
  * after the old server has been removed.
  *
- * The command keeps no state.  It derives the next step from the members, so a
- * repetition continues after an interruption.
+ * The servers take these steps, after the command has checked and stored its
+ * wish.  The command takes them itself below that feature level, or if only one
+ * group changes.  It derives the next step from the members, so a repetition
+ * continues after an interruption.
  */
 #include <getopt.h>
 #include <string.h>
@@ -25,6 +27,7 @@ struct replacement {
 	struct change_args args;
 	struct members now;
 	bool moves_replicas;
+	bool is_wish, is_pending; /* the servers can do it; they have begun */
 };
 
 /*
@@ -100,6 +103,72 @@ plan_all(struct cli *cli, const struct replacement *r)
 	return status >= 0 ? status : print_plan(cli, r);
 }
 
+/* ---- a wish --------------------------------------------------------------- */
+
+static int
+read_wishes(struct cli *cli, struct replacement *r)
+{
+	struct placement p;
+	const int status = placement_load_records(cli, &p);
+
+	r->is_wish = p.has_records && !r->args.dry_run;
+	r->is_pending = r->is_wish &&
+			replica_set_find_leaving(&p.plan.first, r->old) != NULL;
+	placement_release(&p);
+	return status;
+}
+
+/* Get the configuration.  Without attributes, `tune` changes nothing. */
+static int
+read_quorums(struct cli *cli, uint64_t id, json_t **answer)
+{
+	json_t *change =
+	    json_pack("{s:s, s:I}", "op", "tune", "id", (json_int_t)id);
+	const int status = change_members(cli, change, answer);
+
+	json_decref(change);
+	return status == 0 ? -1 : status;
+}
+
+/* Wait for the servers, and print the result as if one change had done it. */
+static int
+run_wish(struct cli *cli, const struct replacement *r, bool is_exchange)
+{
+	json_t *before = NULL, *answer = NULL, *plan, *quorum;
+	int status = is_exchange ? read_quorums(cli, r->old, &before) : -1;
+
+	if (status < 0)
+		status = replicas_wish(cli, r->old, &r->with, r->args.wait);
+	if (status < 0)
+		status = read_quorums(cli, r->with.id, &answer);
+	plan = json_object_get(answer, "plan");
+	quorum = json_object_get(json_object_get(before, "plan"), "before");
+	if (plan != NULL && quorum != NULL) {
+		(void)json_object_set(plan, "before", quorum);
+		(void)json_object_set_new(plan, "during",
+		    json_pack(
+			"[O, O]", quorum, json_object_get(plan, "after")));
+	}
+	json_decref(before);
+	return status >= 0 ? status : change_print(cli, answer, false);
+}
+
+/* Let the leader check the ID and the address of a server that is new. */
+static int
+check_new_server(struct cli *cli, const struct replacement *r)
+{
+	json_t *answer = NULL, *change = json_pack("{s:s, s:I, s:s, s:b}", "op",
+				   "add", "id", (json_int_t)r->with.id,
+				   "address", r->with.address, "dry_run", 1);
+	const int status = find_member(&r->now, r->with.id) == NULL
+			       ? change_members(cli, change, &answer)
+			       : 0;
+
+	json_decref(change);
+	json_decref(answer);
+	return status == 0 ? -1 : status;
+}
+
 /* ---- a new address ------------------------------------------------------ */
 
 /* Exchange the two servers in one change.  Return the exit status. */
@@ -110,7 +179,9 @@ exchange(struct cli *cli, const struct replacement *r)
 
 	if (r->args.dry_run && find_member(&r->now, r->with.id) == NULL)
 		return plan_all(cli, r);
-	if (!r->args.dry_run)
+	if (r->is_wish && (status = check_new_server(cli, r)) < 0)
+		return run_wish(cli, r, true);
+	if (status < 0 && !r->args.dry_run)
 		status = member_add_learner(cli, &r->now, &r->with);
 	if (status < 0)
 		status = hand_over(cli, r);
@@ -120,8 +191,9 @@ exchange(struct cli *cli, const struct replacement *r)
 	if (status >= 0)
 		return status;
 	return change_run(cli,
-	    json_pack("{s:s, s:I, s:I}", "op", "replace", "id",
-		(json_int_t)r->old, "with", (json_int_t)r->with.id),
+	    json_pack("{s:s, s:I, s:I, s:b}", "op", "replace", "id",
+		(json_int_t)r->old, "with", (json_int_t)r->with.id,
+		"keep_replicas", r->args.keep),
 	    change_retry_limit(&r->args), r->args.dry_run);
 }
 
@@ -174,18 +246,22 @@ static int
 remove_and_add(struct cli *cli, const struct replacement *r)
 {
 	const enum retry_limit retry = change_retry_limit(&r->args);
+	const struct member *old = find_member(&r->now, r->old);
 	struct cli in = placement_select_group(cli, cli->group);
 	int status;
 
 	in.format = OUTPUT_DEFAULT;
 	status = change_run(&in,
-	    json_pack("{s:s, s:I}", "op", "remove", "id", (json_int_t)r->old),
+	    json_pack("{s:s, s:I, s:b}", "op", "remove", "id",
+		(json_int_t)r->old, "keep_replicas", 1),
 	    retry, false);
 	cli_restart_timeout(&in);
 	if (status == 0)
 		status = change_run(&in,
-		    json_pack("{s:s, s:I, s:s}", "op", "add", "id",
-			(json_int_t)r->with.id, "address", r->with.address),
+		    json_pack("{s:s, s:I, s:s, s:s, s:I}", "op", "add", "id",
+			(json_int_t)r->with.id, "address", r->with.address,
+			"zone", old->zone, "priority",
+			(json_int_t)old->priority),
 		    retry, false);
 	client_sync_close(in.sync);
 	cli_restart_timeout(cli);
@@ -228,6 +304,8 @@ take_address(struct cli *cli, struct replacement *r)
 		return plan_all(cli, r);
 	if (status < 0 && r->moves_replicas)
 		status = replicas_check(cli, r->old, &r->with);
+	if (status < 0 && r->is_wish)
+		return run_wish(cli, r, false);
 	if (status < 0)
 		status = remove_and_add(cli, r);
 	return status >= 0 ? status : complete(cli, r);
@@ -312,11 +390,15 @@ cmd_replace(struct cli *cli, int argc, char **argv)
 	/* In another group, the command replaces only one replica. */
 	const bool is_first = client_group(cli->group) == NULL;
 
+	r.moves_replicas = is_first && !r.args.keep;
+	if (status < 0 && r.moves_replicas)
+		status = read_wishes(cli, &r);
+	if (status < 0 && r.is_pending)
+		return run_wish(cli, &r, false);
 	if (status < 0)
 		status = read_settled(cli, &r.now);
 	if (status >= 0)
 		return status;
-	r.moves_replicas = is_first && !r.args.keep;
 	old = find_member(&r.now, r.old);
 	if (old == NULL)
 		return is_first ? resume(cli, &r)

@@ -80,6 +80,8 @@ cmd_set(struct cli *cli, int argc, char **argv)
 	for (i = 0; i < count; i++)
 		(void)json_array_append_new(
 		    ids, json_integer((json_int_t)m[i].id));
-	return change_run(cli, json_pack("{s:s, s:o}", "op", "set", "ids", ids),
+	return change_run(cli,
+	    json_pack("{s:s, s:o, s:b}", "op", "set", "ids", ids,
+		"keep_replicas", a.keep),
 	    change_retry_limit(&a), a.dry_run);
 }

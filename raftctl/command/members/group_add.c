@@ -11,8 +11,6 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/units.h"
 
-/* default number of replicas of a new group, if there are enough servers */
-#define REPLICAS 3
 #define PROBE_MS 1000 /* timeout for asking a server whether it has a group */
 
 /*
@@ -20,8 +18,8 @@
  * the command should continue, else the exit status.
  */
 static int
-parse_servers(struct cli *cli, const struct placement *p, const char *list,
-    bool has[MEMBERS_MAX])
+parse_servers(
+    struct cli *cli, const struct placement *p, const char *list, uint32_t *has)
 {
 	char *copy = strdup(list), *item, *rest = NULL;
 	int status = -1, count = 0, at;
@@ -32,12 +30,12 @@ parse_servers(struct cli *cli, const struct placement *p, const char *list,
 	for (item = strtok_r(copy, ", ", &rest); item != NULL && status < 0;
 	     item = strtok_r(NULL, ", ", &rest)) {
 		at = units_u64(item, &id) == 0 ? placement_find_server(p, id)
-					       : PLACEMENT_NOWHERE;
-		if (at == PLACEMENT_NOWHERE)
+					       : PLAN_NOWHERE;
+		if (at == PLAN_NOWHERE)
 			status = cli_fail(cli, WIRE_CONDITION,
 			    "'%s' is not a server of the cluster", item);
 		else
-			has[at] = true;
+			*has |= plan_bit(at);
 		count++;
 	}
 	free(copy);
@@ -49,25 +47,28 @@ parse_servers(struct cli *cli, const struct placement *p, const char *list,
 
 static int
 choose_servers(struct cli *cli, struct placement *p, const struct group_args *a,
-    bool has[MEMBERS_MAX])
+    uint32_t *has)
 {
-	uint64_t wanted = a->replicas != 0 ? a->replicas : REPLICAS;
+	uint64_t wanted = a->replicas != 0 ? a->replicas : PLAN_REPLICAS;
+	unsigned voters = 0;
 	int at, status;
 
 	if (a->on != NULL)
 		return parse_servers(cli, p, a->on, has);
-	if (a->replicas == 0 && wanted > p->servers.count)
-		wanted = p->servers.count;
+	for (unsigned i = 0; i < p->plan.servers; i++)
+		voters += p->plan.server[i].is_voter;
+	if (a->replicas == 0 && wanted > voters)
+		wanted = voters;
 	for (; wanted > 0; wanted--) {
-		status = placement_wait_for_server(cli, p, has, &at);
+		status = placement_wait_for_server(cli, p, *has, &at);
 		if (status >= 0)
 			return status;
-		if (at == PLACEMENT_NOWHERE)
+		if (at == PLAN_NOWHERE)
 			return cli_fail(cli, WIRE_CONDITION,
 			    "not enough servers are in sync: %llu more are "
 			    "needed",
 			    (unsigned long long)wanted);
-		has[at] = true;
+		*has |= plan_bit(at);
 	}
 	return -1;
 }
@@ -90,13 +91,13 @@ read_server_time(struct cli *cli, uint64_t *ms)
 }
 
 static void
-fill_record(const struct placement *p, const bool has[MEMBERS_MAX],
-    const char *name, struct registry_group *g)
+fill_record(const struct placement *p, uint32_t has, const char *name,
+    struct registry_group *g)
 {
 	memset(g, 0, sizeof(*g));
 	(void)snprintf(g->name, sizeof(g->name), "%s", name);
 	for (unsigned i = 0; i < p->servers.count; i++) {
-		if (!has[i])
+		if ((has & plan_bit((int)i)) == 0)
 			continue;
 		g->member[g->count].id = p->servers.member[i].id;
 		memcpy(g->member[g->count++].address,
@@ -153,6 +154,32 @@ wait_for_leader(struct cli *cli, const struct registry_group *g)
 	}
 	client_sync_close(in.sync);
 	return status;
+}
+
+/*
+ * Wait until group 1 knows that the group has had a leader.  From then on, no
+ * server that loses its files creates the group again.
+ */
+static void
+wait_for_report(struct cli *cli, const struct registry_group *g)
+{
+	struct wire_error e;
+	struct placement p;
+	bool waits = true;
+
+	while (waits && cli_left_ms(cli) > 2 * GROUP_POLL_MS) {
+		const struct plan_group *found =
+		    placement_read_registry(cli, &p, &e) == WIRE_OK
+			? plan_find_group(&p.plan, g->id)
+			: NULL;
+
+		waits = found != NULL && found->set.rev != 0 &&
+			found->set.index == 0;
+		placement_release(&p);
+		if (waits)
+			cli_sleep(GROUP_POLL_MS);
+	}
+	cli_restart_timeout(cli);
 }
 
 /* ---- stream groups ----------------------------------------------------- */
@@ -278,7 +305,7 @@ static int
 try_add_group(struct cli *cli, const struct group_args *a, const char *name,
     struct registry_group *g)
 {
-	bool has[MEMBERS_MAX] = {false};
+	uint32_t has = 0;
 	struct placement p;
 	uint64_t number, now_ms = 0;
 	int r = -1;
@@ -289,7 +316,7 @@ try_add_group(struct cli *cli, const struct group_args *a, const char *name,
 	if (cli->status < 0)
 		cli->status = check_no_data(cli, name);
 	if (cli->status < 0)
-		cli->status = choose_servers(cli, &p, a, has);
+		cli->status = choose_servers(cli, &p, a, &has);
 	if (cli->status < 0 && a->streams)
 		cli->status = wait_for_level(cli);
 	if (cli->status < 0)
@@ -317,9 +344,10 @@ add_new_group(struct cli *cli, const struct group_args *a, const char *name)
 	if (r < 0)
 		return cli->status;
 	if (r > 0)
-		return cli_fail(cli, WIRE_BUSY,
-		    "other clients keep changing the groups: try again later");
+		return placement_fail_busy(cli);
 	status = a->dry_run ? -1 : wait_for_leader(cli, &g);
+	if (status < 0 && !a->dry_run)
+		wait_for_report(cli, &g);
 	if (status < 0 && (a->has_keep_ms || a->has_keep_bytes) && !a->dry_run)
 		status = group_set_keep(cli, g.name, a->keep_ms, a->keep_bytes);
 	return status < 0 ? print_added(cli, &g, a->dry_run) : status;

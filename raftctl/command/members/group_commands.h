@@ -3,8 +3,8 @@
  * placement of their replicas on the servers.
  *
  * raftctl writes the registry (registry.h), and the servers start and stop the
- * groups accordingly.  To change the settings of one group, such as its
- * members, raftctl sends the request to that group itself.
+ * groups accordingly.  They also move the replicas, see run_moves.h.  To change
+ * the settings of one group, raftctl sends the request to that group itself.
  */
 #ifndef RAFTCTL_COMMAND_MEMBERS_GROUP_COMMANDS_H
 #define RAFTCTL_COMMAND_MEMBERS_GROUP_COMMANDS_H
@@ -40,29 +40,20 @@ int group_set_keep(
     struct cli *, const char *group, uint64_t ms, uint64_t bytes);
 
 /*
- * Replace a member of a group by one on the server with index `to`.  `begun` is
- * the member that an interrupted move has added there, or NULL.  Return a
- * negative number on success, else the exit status.
- */
-int group_move_member(struct cli *, const struct placement *,
-    const struct placed_group *, const struct member *old,
-    const struct member *begun, int to);
-/* Wait until a member of a group is in sync.  The result is as above. */
-int group_wait_for_member(
-    struct cli *, const struct placed_group *, uint64_t member);
-
-/*
  * The part of `raftctl replace` that concerns the other groups.  The server
- * `old` may have left group 1 already.  Both functions return a negative number
+ * `old` may have left group 1 already.  The functions return a negative number
  * on success, else the exit status.
  *
  * replicas_check() checks that each group can do without the old server.
  * replicas_hand_over() gives the replicas to the new server, which must be a
- * member unless this is a dry run.
+ * member unless this is a dry run.  replicas_wish() lets the servers do the
+ * whole replacement, also in group 1, and waits for that.
  */
 int replicas_check(struct cli *, uint64_t old, const struct member *with);
 int replicas_hand_over(
     struct cli *, uint64_t old, const struct member *with, bool dry_run);
+int replicas_wish(
+    struct cli *, uint64_t old, const struct member *with, bool is_patient);
 
 /*
  * Run the subcommands that are implemented outside cmd_group.c.  Return the
@@ -74,5 +65,7 @@ int group_grow(struct cli *, const struct group_args *);
 int group_move(struct cli *, const struct group_args *);
 int group_drain(struct cli *, const struct group_args *);
 int group_balance(struct cli *, const struct group_args *);
+int group_changes(struct cli *, const struct group_args *);
+int group_cancel(struct cli *, const struct group_args *);
 
 #endif

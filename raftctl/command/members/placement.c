@@ -4,12 +4,10 @@
 #include "raftctl/command/members/placement.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "raftctl/cli/many_calls.h"
 #include "raftctl/command/members/query_members.h"
-#include "raftctl/lib/base/array.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/units.h"
@@ -42,7 +40,7 @@ placement_find_server(const struct placement *p, uint64_t id)
 	for (unsigned i = 0; i < p->servers.count; i++)
 		if (p->servers.member[i].id == id)
 			return (int)i;
-	return PLACEMENT_NOWHERE;
+	return PLAN_NOWHERE;
 }
 
 int64_t
@@ -57,7 +55,7 @@ placement_find_address(const struct placement *p, const char *address)
 	for (unsigned i = 0; i < p->servers.count; i++)
 		if (strcmp(p->servers.member[i].address, address) == 0)
 			return (int)i;
-	return PLACEMENT_NOWHERE;
+	return PLAN_NOWHERE;
 }
 
 struct placed_group *
@@ -82,170 +80,94 @@ placement_has_replica(const struct placed_group *g, int server)
 	return false;
 }
 
-/* ---- registry --------------------------------------------------------- */
-
-/* Read the registry's counter, from which group and member IDs are assigned. */
-static enum wire_status
-read_last_number(struct cli *cli, struct placement *p, struct wire_error *e)
+const struct member *
+placement_find_member(const struct placed_group *g, int server)
 {
-	struct client_answer a;
-	struct mp_span value;
-	struct mp_map m;
-	struct mp_cur c;
-	char text[24];
-
-	if (cli_try_get(cli, REGISTRY_LAST, UINT32_MAX, &a) != WIRE_OK)
-		*e = a.error;
-	c = mp_cur(a.result.data, a.result.len);
-	if (a.status == WIRE_OK && mp_read_mapping(&c, &m) == 0 &&
-	    mp_get_u64(&m, "mod_rev", &p->last_rev) == 0 &&
-	    mp_get_bytes(&m, "value", &value, sizeof(text) - 1) == 0) {
-		memcpy(text, value.p, value.len);
-		text[value.len] = '\0';
-		(void)units_u64(text, &p->last);
-	}
-	mp_buf_release(&a.result);
-	return a.status;
+	for (unsigned i = 0; i < g->members.count && server != PLAN_NOWHERE;
+	     i++)
+		if (g->server[i] == server)
+			return &g->members.member[i];
+	return NULL;
 }
 
-/* Return false if memory is exhausted. */
-static bool
-add_group(struct placement *p, const struct registry_group *g)
+const struct member *
+placement_find_old(
+    const struct placement *p, const struct placed_group *g, uint64_t server)
 {
-	struct placed_group *all;
+	const struct replica_set *s = &placement_planned(p, g)->set;
+	const int at = placement_find_server(p, server);
 
-	/* Raise the counter to the highest group ID, so that no ID is assigned
-	 * twice if the key that stores the counter was lost. */
-	if (g->id > p->last)
-		p->last = g->id;
-	if (g->removed)
-		return true;
-	all = array_grow(p->group, &p->cap, p->count + 1, sizeof(*all));
-	if (all == NULL)
-		return false;
-	p->group = all;
-	memset(&all[p->count], 0, sizeof(*all));
-	all[p->count++].record = *g;
-	return true;
-}
+	if (at != PLAN_NOWHERE || server == 0)
+		return placement_find_member(g, at);
+	/* Without a record, only its ID can name the member's server. */
+	for (unsigned i = 0; i < g->members.count; i++) {
+		const uint64_t id = g->members.member[i].id;
+		const struct replica_place *r = replica_set_find_member(s, id);
 
-static enum wire_status
-read_registry(struct cli *cli, const struct cli_read *read, struct placement *p,
-    struct wire_error *e)
-{
-	struct registry_page page = {.more = true};
-	struct registry_group g;
-	struct client_answer a;
-	struct mp_buf params, after;
-
-	e->status = WIRE_OK;
-	mp_buf_init(&after);
-	while (e->status == WIRE_OK && page.more) {
-		mp_buf_init(&params);
-		mp_put_array(&params, 2);
-		mp_put_str(&params, REGISTRY_PREFIX);
-		mp_put_map(&params, cli_read_count(read) + (after.len > 0));
-		cli_put_read(&params, read);
-		if (after.len > 0)
-			mp_put_kv_bin(&params, "after", after.data, after.len);
-		if (cli_try_call(cli, "list", &params, CLIENT_READ, UINT32_MAX,
-			&a) != WIRE_OK)
-			*e = a.error;
-		else if (registry_page(
-			     mp_span(a.result.data, a.result.len), &page) < 0)
-			*e = (struct wire_error){.status = WIRE_PROTOCOL_ERROR,
-			    .message =
-				"the response contains no list of groups"};
-		while (e->status == WIRE_OK && registry_next(&page, &g) > 0)
-			if (!add_group(p, &g))
-				*e = (struct wire_error){.status = WIRE_BUG,
-				    .message = "out of memory"};
-		mp_buf_reset(&after);
-		if (e->status == WIRE_OK)
-			mp_put_raw(&after, page.last.p, page.last.len);
-		mp_buf_release(&params);
-		mp_buf_release(&a.result);
+		if (g->server[i] == PLAN_NOWHERE &&
+		    (r != NULL && placement_is_recorded(p, g)
+			    ? r->server == server
+			    : id % (plan_member_id(1, server) - server) ==
+				  server))
+			return &g->members.member[i];
 	}
-	mp_buf_release(&after);
-	return e->status;
-}
-
-static void
-put_record(struct mp_buf *b, const char *key, const char *value, size_t len)
-{
-	mp_put_map(b, 1);
-	mp_put_str(b, "put");
-	mp_put_map(b, 2);
-	mp_put_kv_str(b, "key", key);
-	mp_put_kv_bin(b, "value", value, len);
-}
-
-int
-placement_assign_number(struct cli *cli, const struct placement *p,
-    struct registry_group *g, uint64_t *number)
-{
-	char last[24], key[48], record[REGISTRY_VALUE_MAX];
-	struct client_answer a;
-	struct mp_buf b;
-	struct mp_cur c;
-	struct mp_map m;
-	bool succeeded = false;
-	int len;
-
-	*number = p->last < REGISTRY_FIRST ? REGISTRY_FIRST : p->last + 1;
-	len = snprintf(last, sizeof(last), "%llu", (unsigned long long)*number);
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_map(&b, 2);
-	mp_put_str(&b, "if");
-	mp_put_array(&b, 1);
-	mp_put_map(&b, 2);
-	mp_put_kv_str(&b, "key", REGISTRY_LAST);
-	mp_put_kv_u64(&b, "rev", p->last_rev);
-	mp_put_str(&b, "then");
-	mp_put_array(&b, 1 + (g != NULL));
-	put_record(&b, REGISTRY_LAST, last, (size_t)len);
-	if (g != NULL) {
-		g->id = (uint32_t)*number;
-		(void)snprintf(key, sizeof(key), REGISTRY_PREFIX "%u", g->id);
-		put_record(&b, key, record, registry_print(g, record));
-	}
-	mp_put_map(&b, 0);
-	if (cli_write(cli, "txn", &b, NULL, &a) != WIRE_OK) {
-		cli->status = wire_status_info(a.status)->exit;
-		mp_buf_release(&b);
-		return -1;
-	}
-	c = mp_cur(a.result.data, a.result.len);
-	if (mp_read_mapping(&c, &m) == 0)
-		(void)mp_get_bool(&m, "succeeded", &succeeded);
-	mp_buf_release(&b);
-	mp_buf_release(&a.result);
-	return succeeded ? 0 : 1;
+	return NULL;
 }
 
 /* ---- groups ----------------------------------------------------------- */
 
-/* Find the servers of a group's members, and count its replicas. */
-static void
-place_group(struct placement *p, struct placed_group *g)
+/* A successor that has just inherited a member is not in the record yet. */
+static int
+find_server_of(const struct placement *p, const struct placed_group *g,
+    const struct member *m)
 {
-	g->leader = PLACEMENT_NOWHERE;
+	const struct replica_place *r =
+	    replica_set_find_member(&placement_planned(p, g)->set, m->id);
+	const int at =
+	    r != NULL ? placement_find_server(p, r->server) : PLAN_NOWHERE;
+
+	return r != NULL && placement_is_recorded(p, g) &&
+		       (at != PLAN_NOWHERE || !m->in_sync)
+		   ? at
+		   : placement_find_address(p, m->address);
+}
+
+static void
+locate_silent(const struct placement *p, struct placed_group *g)
+{
+	const struct replica_set *s = &placement_planned(p, g)->set;
+	const bool is_recorded = placement_is_recorded(p, g);
+
+	g->placed = is_recorded ? s->count : g->record.count;
+	for (unsigned i = 0; i < g->placed; i++)
+		g->server[i] =
+		    is_recorded ? placement_find_server(p, s->replica[i].server)
+				: placement_find_address(
+				      p, g->record.member[i].address);
+}
+
+void
+placement_locate(struct placement *p, struct placed_group *g)
+{
+	struct plan_group *planned = placement_planned(p, g);
+
+	g->leader = PLAN_NOWHERE;
 	g->is_located = g->members.count > 0;
-	g->placed = g->is_located ? g->members.count : g->record.count;
+	g->is_led_from_outside = false;
+	g->placed = g->members.count;
 	for (unsigned i = 0; i < g->members.count; i++) {
-		g->server[i] =
-		    placement_find_address(p, g->members.member[i].address);
-		if (g->members.member[i].leader)
-			g->leader = g->server[i];
+		g->server[i] = find_server_of(p, g, &g->members.member[i]);
+		if (!g->members.member[i].leader)
+			continue;
+		g->leader = g->server[i];
+		g->is_led_from_outside = g->leader == PLAN_NOWHERE;
 	}
-	for (unsigned i = 0; i < g->record.count && g->members.count == 0; i++)
-		g->server[i] =
-		    placement_find_address(p, g->record.member[i].address);
-	for (unsigned i = 0; i < p->servers.count; i++) {
-		p->replicas[i] += placement_has_replica(g, (int)i);
-		p->leaders[i] += g->leader == (int)i;
-	}
+	if (!g->is_located)
+		locate_silent(p, g);
+	planned->leader = g->leader;
+	planned->now = 0;
+	for (unsigned i = 0; i < g->placed; i++)
+		planned->now |= plan_bit(g->server[i]);
 }
 
 /* Ask up to CLI_QUESTIONS_MAX groups for their members. */
@@ -279,8 +201,33 @@ read_groups(struct cli *cli, struct placement *p, struct placed_group *g,
 			cli_set_time_left(cli, left_ms);
 		}
 		mp_buf_release(&a->result);
-		place_group(p, &g[i]);
+		placement_locate(p, &g[i]);
 	}
+	plan_count(&p->plan);
+}
+
+void
+placement_read_group(
+    struct cli *cli, struct placement *p, struct placed_group *g)
+{
+	read_groups(cli, p, g, 1);
+}
+
+bool
+placement_await_group(struct cli *cli, struct placement *p,
+    struct placed_group *g, uint32_t limit_ms)
+{
+	if (g->members.count == 0 && p->silent_end_ms == 0)
+		p->silent_end_ms =
+		    mono_ms() +
+		    (limit_ms < cli_left_ms(cli) ? limit_ms : cli_left_ms(cli));
+	while (g->members.count == 0 && g->error.status != WIRE_DENIED &&
+	       mono_ms() < p->silent_end_ms) {
+		cli_sleep(POLL_MS);
+		cli_restart_timeout(cli);
+		read_groups(cli, p, g, 1);
+	}
+	return g->members.count > 0;
 }
 
 /* Use the configuration in a replica's status, if it is the newest so far. */
@@ -295,7 +242,9 @@ place_by_replica(
 
 	if (jsontext_u64(status, "group") != g->record.id || count == 0 ||
 	    count > MEMBERS_MAX ||
-	    (g->is_located && index <= g->replica_config))
+	    (g->is_located && index <= g->replica_config) ||
+	    (placement_is_recorded(p, g) &&
+		index < placement_planned(p, g)->set.index))
 		return;
 	for (size_t i = 0; i < count; i++) {
 		const char *address = json_string_value(
@@ -303,7 +252,7 @@ place_by_replica(
 
 		g->server[i] = address != NULL
 				   ? placement_find_address(p, address)
-				   : PLACEMENT_NOWHERE;
+				   : PLAN_NOWHERE;
 	}
 	g->placed = (unsigned)count;
 	g->replica_config = index;
@@ -384,36 +333,10 @@ placement_ask_replicas(struct cli *cli, struct placement *p)
 	member_answers_release(&s);
 }
 
-enum wire_status
-placement_peek_registry(
-    struct cli *cli, struct placement *p, struct wire_error *e)
-{
-	const struct cli_read stale = {.mode = "stale"};
-
-	memset(p, 0, sizeof(*p));
-	if (read_members(cli, &p->servers, e) != WIRE_OK)
-		return e->status;
-	return read_registry(cli, &stale, p, e);
-}
-
-int
-placement_load_registry(struct cli *cli, struct placement *p)
-{
-	const struct cli_read linearizable = {.mode = NULL};
-	struct wire_error e = {0};
-
-	memset(p, 0, sizeof(*p));
-	if (read_members(cli, &p->servers, &e) != WIRE_OK ||
-	    read_last_number(cli, p, &e) != WIRE_OK ||
-	    read_registry(cli, &linearizable, p, &e) != WIRE_OK)
-		return cli_error(cli, &e);
-	return -1;
-}
-
 int
 placement_load(struct cli *cli, struct placement *p)
 {
-	const int status = placement_load_registry(cli, p);
+	const int status = placement_load_records(cli, p);
 	const unsigned most = cli_questions_at_once();
 
 	for (unsigned i = 0; i < p->count && status < 0; i += most)
@@ -432,13 +355,6 @@ placement_load_group(struct cli *cli, const char *group, struct placement *p,
 		status =
 		    cli_fail(cli, WIRE_ABSENT, "no such group: '%s'", group);
 	return status;
-}
-
-void
-placement_release(struct placement *p)
-{
-	free(p->group);
-	p->group = NULL;
 }
 
 /* Return true if a running server has no replica of the group. */
@@ -467,7 +383,8 @@ check_replicas(struct cli *cli, const struct placement *p, int at)
 	for (unsigned i = 0; i < p->count; i++) {
 		const struct placed_group *g = &p->group[i];
 
-		if (!placement_has_replica(g, at))
+		if (!placement_has_replica(g, at) &&
+		    (placement_planned(p, g)->later & plan_bit(at)) == 0)
 			continue;
 		if (len < sizeof(names))
 			len +=
@@ -513,7 +430,7 @@ placement_check_removal(struct cli *cli, uint64_t server)
 	if (status < 0)
 		placement_ask_replicas(&first, &p);
 	at = placement_find_server(&p, server);
-	if (status < 0 && at != PLACEMENT_NOWHERE)
+	if (status < 0 && at != PLAN_NOWHERE)
 		status = check_replicas(cli, &p, at);
 	placement_release(&p);
 	client_sync_close(first.sync);
@@ -526,71 +443,13 @@ placement_check_removal(struct cli *cli, uint64_t server)
 /* ---- choice of a server ----------------------------------------------- */
 
 /*
- * Return true if the zone of `server` has no replica yet.  Ignore the replica
- * on the server with index `but`.  A server without a zone counts as a separate
- * zone.
- */
-static bool
-is_new_zone(
-    const struct placement *p, const bool has[MEMBERS_MAX], int but, int server)
-{
-	const char *zone = p->servers.member[server].zone;
-
-	for (int i = 0; i < (int)p->servers.count && zone[0] != '\0'; i++)
-		if (has[i] && i != but &&
-		    strcmp(p->servers.member[i].zone, zone) == 0)
-			return false;
-	return true;
-}
-
-int
-placement_choose(
-    const struct placement *p, const bool has[MEMBERS_MAX], int but)
-{
-	int best = PLACEMENT_NOWHERE;
-	int best_rank = 0, rank;
-
-	for (int i = 0; i < (int)p->servers.count; i++) {
-		const struct member *m = &p->servers.member[i];
-
-		if (has[i] || i == but || !m->in_sync || m->leaving)
-			continue;
-		rank = 2 * !p->drained[i] + is_new_zone(p, has, but, i);
-		if (best == PLACEMENT_NOWHERE || rank > best_rank ||
-		    (rank == best_rank && p->replicas[i] < p->replicas[best])) {
-			best = i;
-			best_rank = rank;
-		}
-	}
-	return best;
-}
-
-int
-placement_update_sync(struct cli *cli, struct placement *p)
-{
-	struct wire_error e = {0};
-	const struct member *m;
-	struct members now;
-
-	/* A failure after the time limit has passed is probably just a timeout.
-	 * In that case, keep the previous in_sync values. */
-	if (read_members(cli, &now, &e) != WIRE_OK)
-		return cli_timed_out(cli) ? -1 : cli_error(cli, &e);
-	for (unsigned i = 0; i < p->servers.count; i++) {
-		m = find_member(&now, p->servers.member[i].id);
-		p->servers.member[i].in_sync = m != NULL && m->in_sync;
-	}
-	return -1;
-}
-
-/*
  * Return true if a lagging server could take a replica once it has caught up.
  */
 static bool
-may_get_in_sync(const struct placement *p, const bool has[MEMBERS_MAX], int but)
+may_get_in_sync(const struct placement *p, uint32_t has)
 {
 	for (int i = 0; i < (int)p->servers.count; i++)
-		if (!has[i] && i != but && !p->servers.member[i].leaving &&
+		if ((has & plan_bit(i)) == 0 && !p->servers.member[i].leaving &&
 		    !p->servers.member[i].in_sync)
 			return true;
 	return false;
@@ -598,15 +457,15 @@ may_get_in_sync(const struct placement *p, const bool has[MEMBERS_MAX], int but)
 
 int
 placement_wait_for_server(
-    struct cli *cli, struct placement *p, const bool has[MEMBERS_MAX], int *to)
+    struct cli *cli, struct placement *p, uint32_t has, int *to)
 {
 	bool has_waited = false;
 	int status = -1;
 
-	while ((*to = placement_choose(p, has, PLACEMENT_NOWHERE)) ==
-		   PLACEMENT_NOWHERE &&
-	       may_get_in_sync(p, has, PLACEMENT_NOWHERE) && status < 0 &&
-	       cli_left_ms(cli) > 2 * POLL_MS) {
+	while (
+	    (*to = plan_choose(&p->plan, has, PLAN_NOWHERE)) == PLAN_NOWHERE &&
+	    may_get_in_sync(p, has) && status < 0 &&
+	    cli_left_ms(cli) > 2 * POLL_MS) {
 		has_waited = true;
 		cli_sleep(POLL_MS);
 		status = placement_update_sync(cli, p);
@@ -619,12 +478,11 @@ placement_wait_for_server(
 int
 placement_wait_in_sync(struct cli *cli, struct placement *p, int but)
 {
-	const bool none[MEMBERS_MAX] = {false};
 	const uint64_t end_ms = mono_ms() + NEW_LEADER_MS;
 	int status = -1;
 
 	while (mono_ms() < end_ms && status < 0 &&
-	       may_get_in_sync(p, none, but) &&
+	       may_get_in_sync(p, plan_bit(but)) &&
 	       cli_left_ms(cli) > 2 * POLL_MS) {
 		cli_sleep(POLL_MS);
 		status = placement_update_sync(cli, p);

@@ -1,42 +1,24 @@
 /*
  * replace_replicas.c - give the replicas of a replaced server to its successor.
  *
- * A replica at another address moves as in `group move`.  A replica at the
- * successor's address keeps its member ID, because a group cannot have two
- * members at one address.  As soon as the successor is in group 1, the group
- * treats that member like one with a lost disk, and sends it the data.
+ * Each replica moves as in `group move`.  Only if the servers cannot move it, a
+ * replica at the successor's address keeps its member ID.  As soon as the
+ * successor is in group 1, the group treats that member like one with a lost
+ * disk, and sends it the data.
  */
+#include <stdio.h>
+#include <string.h>
+
 #include "raftctl/command/members/change_members.h"
 #include "raftctl/command/members/group_commands.h"
+#include "raftctl/command/members/run_moves.h"
 #include "raftctl/lib/base/clock.h"
 
-/* Return true if a member's ID names this server, see raftkit-groups(7). */
-static bool
-is_id_of(uint64_t member, uint64_t server)
-{
-	uint64_t scale = 1000;
-
-	while (scale <= server && scale < INT64_MAX / 10)
-		scale *= 10;
-	return member % scale == server;
-}
-
-/*
- * Return the member on the old server, or NULL.  If that server has left group
- * 1, its address is unknown, and only the ID identifies the member.
- */
-static const struct member *
-find_old(const struct placement *p, const struct placed_group *g, uint64_t old)
-{
-	const int from = placement_find_server(p, old);
-
-	for (unsigned i = 0; i < g->members.count; i++)
-		if (g->server[i] == from &&
-		    (from != PLACEMENT_NOWHERE ||
-			is_id_of(g->members.member[i].id, old)))
-			return &g->members.member[i];
-	return NULL;
-}
+struct handover {
+	uint64_t old;
+	const struct member *with;
+	bool is_patient;
+};
 
 /* Return true if the old or the new server may have a replica of the group. */
 static bool
@@ -46,10 +28,10 @@ is_affected(const struct placement *p, const struct placed_group *g,
 	const int to = placement_find_server(p, with->id);
 
 	if (g->members.count > 0)
-		return find_old(p, g, old) != NULL ||
+		return placement_find_old(p, g, old) != NULL ||
 		       find_member_at(&g->members, with->address) != NULL;
 	return placement_has_replica(g, placement_find_server(p, old)) ||
-	       (to != PLACEMENT_NOWHERE && placement_has_replica(g, to));
+	       (to != PLAN_NOWHERE && placement_has_replica(g, to));
 }
 
 /*
@@ -107,48 +89,57 @@ fail_group(struct cli *cli, const struct placed_group *g, const char *obstacle)
 	    obstacle);
 }
 
-/* Load the groups, and retry until they have no obstacle or the time is up. */
-static int
-load_groups(struct cli *cli, struct placement *p, uint64_t old,
-    const struct member *with)
+/* Ask the groups again until they have no obstacle or the time is up. */
+static void
+await_groups(struct moves *m, const struct handover *h)
 {
-	const uint64_t start_ms = mono_ms();
+	struct placement *p = &m->placement;
+	const uint64_t end_ms = mono_ms() + cli_limit_ms(m->cli);
 
-	for (;;) {
-		bool is_ready = true;
-		int status;
+	placement_ask_replicas(m->cli, p);
+	for (struct placed_group *g = p->group; g != p->group + p->count; g++)
+		while (find_obstacle(p, g, h->old, h->with) != NULL &&
+		       mono_ms() < end_ms) {
+			cli_sleep(5 * GROUP_POLL_MS);
+			cli_restart_timeout(m->cli);
+			placement_read_group(m->cli, p, g);
+			placement_ask_replicas(m->cli, p);
+		}
+}
 
-		cli_restart_timeout(cli);
-		status = placement_load(cli, p);
-		if (status >= 0)
-			return status;
-		placement_ask_replicas(cli, p);
-		for (unsigned i = 0; i < p->count && is_ready; i++)
-			is_ready =
-			    find_obstacle(p, &p->group[i], old, with) == NULL;
-		if (is_ready || mono_ms() - start_ms >= cli_limit_ms(cli))
-			return -1;
-		placement_release(p);
-		cli_sleep(5 * GROUP_POLL_MS);
+static int
+plan_check(struct moves *m, const void *ctx)
+{
+	const struct handover *h = ctx;
+	const struct placement *p = &m->placement;
+
+	await_groups(m, h);
+	for (unsigned i = 0; i < p->count; i++) {
+		const char *obstacle =
+		    find_obstacle(p, &p->group[i], h->old, h->with);
+
+		if (obstacle != NULL)
+			(void)moves_note_failure(
+			    m, fail_group(m->cli, &p->group[i], obstacle));
 	}
+	return -1;
+}
+
+static int
+run_plan(struct cli *cli, bool dry_run, moves_plan_cb *plan,
+    const struct handover *h)
+{
+	const int status = moves_run(cli, dry_run, plan, h);
+
+	cli_restart_timeout(cli);
+	return status == 0 ? -1 : status;
 }
 
 int
 replicas_check(struct cli *cli, uint64_t old, const struct member *with)
 {
-	struct placement p;
-	int status = load_groups(cli, &p, old, with), failed = -1;
-
-	for (unsigned i = 0; i < p.count && status < 0; i++) {
-		const char *obstacle =
-		    find_obstacle(&p, &p.group[i], old, with);
-
-		if (obstacle != NULL)
-			failed = fail_group(cli, &p.group[i], obstacle);
-	}
-	placement_release(&p);
-	cli_restart_timeout(cli);
-	return status >= 0 ? status : failed;
+	return run_plan(cli, true, plan_check,
+	    &(struct handover){.old = old, .with = with});
 }
 
 /*
@@ -159,75 +150,159 @@ static int
 check_unplaced(struct cli *cli, const struct placement *p,
     const struct placed_group *g, uint64_t old)
 {
-	if (placement_find_server(p, old) != PLACEMENT_NOWHERE)
+	if (placement_find_server(p, old) != PLAN_NOWHERE ||
+	    placement_is_recorded(p, g))
 		return -1;
 	for (unsigned i = 0; i < g->members.count; i++)
-		if (g->server[i] == PLACEMENT_NOWHERE)
+		if (g->server[i] == PLAN_NOWHERE)
 			return cli_fail(cli, WIRE_CONDITION,
 			    "member %llu of group '%s' is on a removed server: "
-			    "see \"Complete the groups\" in "
-			    "raftkit-recovery(7)",
+			    "remove it with 'raftctl -g %s remove', and run "
+			    "'raftctl group grow %s'",
 			    (unsigned long long)g->members.member[i].id,
-			    g->record.name);
+			    g->record.name, g->record.name, g->record.name);
 	return -1;
 }
 
+/* Fail if both servers vote in the group. */
 static int
-hand_over_group(struct cli *cli, const struct placement *p,
-    const struct placed_group *g, uint64_t old, const struct member *with,
-    bool dry_run)
+check_votes(
+    struct moves *m, const struct placed_group *g, const struct handover *h)
 {
-	const struct member *from = find_old(p, g, old),
-			    *here = find_member_at(&g->members, with->address);
-	const char *obstacle = find_obstacle(p, g, old, with);
-	const int to = placement_find_server(p, with->id);
+	const struct member *from =
+	    placement_find_old(&m->placement, g, h->old);
+	const struct member *here =
+	    find_member_at(&g->members, h->with->address);
 
-	if (obstacle != NULL)
-		return fail_group(cli, g, obstacle);
-	if (from != NULL && here != NULL && here != from && from->voter &&
-	    here->voter)
-		return cli_fail(cli, WIRE_CONDITION,
-		    "server %llu already has a replica of group '%s', which "
-		    "would lose a voter: add another with 'raftctl group grow "
-		    "%s' if necessary, run 'raftctl -g %s remove %llu', and "
-		    "repeat this command",
-		    (unsigned long long)with->id, g->record.name,
-		    g->record.name, g->record.name,
-		    (unsigned long long)from->id);
+	if (from == NULL || here == NULL || here == from || !from->voter ||
+	    !here->voter)
+		return -1;
+	return cli_fail(m->cli, WIRE_CONDITION,
+	    "server %llu already has a replica of group '%s', which would lose "
+	    "a voter: add another with 'raftctl group grow %s' if necessary, "
+	    "run 'raftctl -g %s remove %llu', and repeat this command",
+	    (unsigned long long)h->with->id, g->record.name, g->record.name,
+	    g->record.name, (unsigned long long)from->id);
+}
+
+/* Wait until the successor has the data of a member that it has inherited. */
+static int
+await_member(struct cli *cli, const struct placed_group *g, uint64_t member)
+{
+	struct cli in;
+	int status;
+
+	cli_restart_timeout(cli);
+	in = placement_select_group(cli, g->record.name);
+	in.subject = g->record.name;
+	status = member_wait(&in, member, false);
+	client_sync_close(in.sync);
+	return status;
+}
+
+static int
+hand_over_group(
+    struct moves *m, struct placed_group *g, const struct handover *h)
+{
+	const struct placement *p = &m->placement;
+	const struct member *from = placement_find_old(p, g, h->old);
+	const struct member *here =
+	    find_member_at(&g->members, h->with->address);
+	const char *obstacle = find_obstacle(p, g, h->old, h->with);
+	const int status = obstacle != NULL ? fail_group(m->cli, g, obstacle)
+					    : check_votes(m, g, h);
+
+	if (status >= 0)
+		return status;
 	if (from == NULL && here == NULL)
-		return check_unplaced(cli, p, g, old);
+		return check_unplaced(m->cli, p, g, h->old);
 	if (from == NULL && here->in_sync)
 		return -1;
-	if (cli_wants_record(cli) || dry_run)
-		cli_print_record(cli,
-		    json_pack("{s:s, s:s, s:I, s:I}", "step", "move", "group",
-			g->record.name, "from", (json_int_t)old, "to",
-			(json_int_t)with->id),
-		    NULL);
-	if (dry_run)
-		return -1;
-	if (to == PLACEMENT_NOWHERE)
-		return change_fail_no_member(cli, with->id);
-	return from != NULL ? group_move_member(cli, p, g, from, here, to)
-			    : group_wait_for_member(cli, g, here->id);
+	if (!m->dry_run &&
+	    placement_find_server(p, h->with->id) == PLAN_NOWHERE)
+		return change_fail_no_member(m->cli, h->with->id);
+	if (!m->dry_run && from == NULL)
+		return await_member(m->cli, g, here->id);
+	(void)moves_add(m, g, h->old, h->with->id);
+	return -1;
+}
+
+/* After an error, the other groups still need their replicas. */
+static int
+plan_hand_over(struct moves *m, const void *ctx)
+{
+	await_groups(m, ctx);
+	for (unsigned i = 0; i < m->placement.count; i++)
+		(void)moves_note_failure(
+		    m, hand_over_group(m, &m->placement.group[i], ctx));
+	return -1;
 }
 
 int
 replicas_hand_over(
     struct cli *cli, uint64_t old, const struct member *with, bool dry_run)
 {
-	struct placement p;
-	int status = load_groups(cli, &p, old, with), failed = -1;
+	return run_plan(cli, dry_run, plan_hand_over,
+	    &(struct handover){.old = old, .with = with});
+}
 
-	/* After an error, the other groups still need their replicas. */
-	for (unsigned i = 0; i < p.count && status < 0; i++) {
-		const int one =
-		    hand_over_group(cli, &p, &p.group[i], old, with, dry_run);
+/* ---- the wish ------------------------------------------------------------ */
 
-		if (failed < 0)
-			failed = one;
+/* Add the replacement to the record of group 1, unless it is there. */
+static int
+record_replacement(struct moves *m, const struct handover *h)
+{
+	struct placement *p = &m->placement;
+	struct replica_set *s = &p->plan.first;
+	const struct replica_move *pending =
+	    replica_set_find_leaving(s, h->old);
+	struct replica_move *new = &s->move[s->moves];
+
+	if (pending != NULL && pending->to == h->with->id)
+		return -1;
+	if (pending != NULL || s->moves == REPLICA_MOVES_MAX)
+		return cli_fail(m->cli, WIRE_CONDITION,
+		    "another replacement is in progress: wait for it, or end "
+		    "it with 'raftctl group cancel 1'");
+	*new = (struct replica_move){.from = h->old,
+	    .to = h->with->id,
+	    .old_member = h->old,
+	    .new_member = h->with->id};
+	memcpy(new->address, h->with->address, sizeof(new->address));
+	memcpy(s->cluster, p->plan.cluster, sizeof(s->cluster));
+	s->index = p->servers.config_index + 1;
+	s->moves++;
+	p->is_first_changed = true;
+	return -1;
+}
+
+static int
+plan_wish(struct moves *m, const void *ctx)
+{
+	const struct handover *h = ctx;
+	struct placement *p = &m->placement;
+	int status = -1;
+
+	m->replacement = (struct awaited){.group = 1,
+	    .from = h->old,
+	    .to = h->with->id,
+	    .is_patient = h->is_patient};
+	for (unsigned i = 0; i < p->count && status < 0; i++) {
+		struct placed_group *g = &p->group[i];
+		const struct replica_set *s = &placement_planned(p, g)->set;
+
+		status = check_votes(m, g, h);
+		if (replica_set_find_server(s, h->old) != NULL ||
+		    replica_set_find_leaving(s, h->old) != NULL)
+			(void)moves_add(m, g, h->old, h->with->id);
 	}
-	placement_release(&p);
-	cli_restart_timeout(cli);
-	return status >= 0 ? status : failed;
+	return status >= 0 ? status : record_replacement(m, h);
+}
+
+int
+replicas_wish(
+    struct cli *cli, uint64_t old, const struct member *with, bool is_patient)
+{
+	return run_plan(
+	    cli, false, plan_wish, &(struct handover){old, with, is_patient});
 }

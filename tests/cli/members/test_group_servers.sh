@@ -40,8 +40,10 @@ ok "a server that hangs does not use up the time for the replicas" \
 raftlab resume 5
 
 raftlab kill 4
-ok "without a replica, the servers are marked as the first ones" \
-    wait_for 30 has_servers '[false,[1,2],"creation"]'
+ok "without a replica, group 1 names the servers" \
+    wait_for 30 has_servers '[false,[1,4],"record"]'
 like "a table comes with a warning" "$(raftctl -o text group ls 2>&1)" \
     "*no replica of group 'a' responds*"
+like "a stopped server with the last copy cannot be removed" \
+    "$(raftctl remove 4 2>&1)" '*server 4 has replicas of other groups (a)*'
 end

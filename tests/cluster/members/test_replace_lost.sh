@@ -44,6 +44,7 @@ is_missed() { # ID
 }
 
 raftctl wait healthy >/dev/null
+raftctl tune --zone south --priority 1 2
 raftctl group add orders >/dev/null
 raftctl group add --streams logs >/dev/null
 raftctl -g orders put k v
@@ -74,10 +75,14 @@ is "a dry run prints the groups and the future voters" \
 is_placed "nothing has changed so far" '[1,2,3] [1,2,3] [1,2,3]'
 
 ok "replace gives the address to the new server" raftctl replace 2 12="$peer2"
-is "it has waited for the replicas" "$(for group in orders logs; do
+is "it has waited for the replicas, which are new members" "$(for group in orders logs; do
 	raftctl -g $group members -j; done |
-    jq -c 'select(.id == 2) | [.link_error, .quarantined]' | xargs)" \
-    '[null,false] [null,false]'
+    jq -c --arg at "$peer2" 'select(.address == $at) |
+	[.id % 1000, .link_error, .quarantined]' | xargs)" \
+    '[12,null,false] [12,null,false]'
+is "the new server has the zone and the priority of the old one" \
+    "$(raftctl members -j | jq -c 'select(.id == 12) | [.zone, .priority]')" \
+    '["south",1]'
 is_placed "the new server votes in all groups" '[1,3,12] [1,3,12] [1,3,12]'
 ok "the cluster is healthy" raftctl wait healthy
 ok "a repetition succeeds" raftctl replace 2 12="$peer2"
@@ -128,10 +133,14 @@ ok "the cluster is healthy at the end" raftctl wait healthy
 is "all data is there" \
     "$(raftctl -g orders get k) $(raftctl -g logs tail -n 1 t)" "v record"
 
-# Server 12 has inherited member 2, whose ID does not name it.
+# Server 12 still runs and leads, so group 1 cannot reach these groups.
 raftlab add -- --wait >/dev/null
+for group in orders logs; do
+	raftctl -g $group transfer "$(raftctl -g $group members -j |
+	    jq 'select(.id % 1000 == 12).id')" >/dev/null
+done
 raftctl remove -w --keep-replicas 12 2>/dev/null
-like "replace reports a replica whose server it cannot identify" \
-    "$(raftctl replace 12 6="$(server_field 6 peer)" 2>&1; echo " $?")" \
-    "*member 2 of group 'orders' is on a removed server* 1"
+ok "replace moves the replicas of a removed server that leads" \
+    raftctl replace 12 6="$(server_field 6 peer)"
+is_placed "that server has no replica any more" '[5,6,13] [5,6,13] [5,6,13]'
 end
