@@ -12,6 +12,9 @@
 #include "raftctl/command/members/query_members.h"
 #include "raftctl/lib/base/units.h"
 
+/* Longest wait of `group rm` for one response of a group that may be down. */
+#define END_MS 5000
+
 enum {
 	GROUP_ON,
 	GROUP_REPLICAS,
@@ -152,6 +155,15 @@ put_record(struct cli *cli, uint32_t group, const char *suffix,
 	return placement_put(cli, key, value, len);
 }
 
+static uint64_t
+get_end_ms(const struct cli *cli, unsigned thirds)
+{
+	const uint64_t share = (uint64_t)cli_left_ms(cli) / 3 * thirds;
+	const uint64_t most = cli_request_ms(END_MS) * thirds;
+
+	return share < most ? share : most;
+}
+
 /*
  * Note the revision of a group for its successor, and end the group in its own
  * log.  The note comes first, so that the group stays intact if group 1 refuses
@@ -175,7 +187,7 @@ end_group(struct cli *cli, const struct placed_group *g)
 	cli_restart_timeout(cli);
 	in = placement_select_group(cli, number);
 	/* A group without a leader may be about to elect one. */
-	if (query_status_number(&in, "rev", cli_left_ms(cli) / 3, &rev) ==
+	if (query_status_number(&in, "rev", get_end_ms(cli, 1), &rev) ==
 	    WIRE_OK)
 		responds = true;
 	(void)snprintf(text, sizeof(text), "%llu", (unsigned long long)rev);
@@ -186,7 +198,7 @@ end_group(struct cli *cli, const struct placed_group *g)
 	mp_put_u64(&b, g->record.born);
 	if (status < 0 && responds)
 		(void)cli_try_call(&in, "group.remove", &b, CLIENT_READ,
-		    cli_left_ms(cli) / 3 * 2, &a);
+		    get_end_ms(cli, 2), &a);
 	if (status < 0 && a.status != WIRE_OK)
 		fprintf(stderr,
 		    "raftctl: group '%s' has not confirmed its removal, so it "
