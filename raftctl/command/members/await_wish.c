@@ -81,8 +81,10 @@ is_done(const struct waiter *w, const struct replica_set *s)
 	if (s->group == 1)
 		return server != NULL && server->voter &&
 		       !has_member(w, s, a->from);
-	return a->from != 0 ? replica_set_find_server(s, a->from) == NULL
-			    : r != NULL && r->is_voter;
+	if (a->from == 0)
+		return r != NULL && r->is_voter;
+	return replica_set_find_server(s, a->from) == NULL &&
+	       (r != NULL || a->takes_any);
 }
 
 static bool

@@ -346,6 +346,7 @@ plan_drain(struct moves *m, const void *ctx)
 	int status = from == PLAN_NOWHERE ? fail_no_server(m->cli, r->from)
 					  : write_drained(m, from);
 
+	m->takes_any = true;
 	if (status < 0)
 		status = placement_wait_in_sync(m->cli, p, from);
 	for (unsigned i = 0; i < p->count && status < 0; i++)

@@ -146,6 +146,26 @@ locate_silent(const struct placement *p, struct placed_group *g)
 				      p, g->record.member[i].address);
 }
 
+static bool
+is_ahead(const struct placement *p, const struct placed_group *g)
+{
+	const struct replica_set *s = &placement_planned(p, g)->set;
+
+	if (!p->has_records || g->members.count == 0 || g->is_led_from_outside)
+		return false;
+	if (!placement_is_recorded(p, g))
+		return true;
+	for (unsigned i = 0; i < g->members.count && s->moves == 0; i++) {
+		const struct replica_place *r =
+		    replica_set_find_member(s, g->members.member[i].id);
+
+		if (r == NULL ||
+		    placement_find_server(p, r->server) != g->server[i])
+			return true;
+	}
+	return s->moves == 0 && s->index != g->members.config_index;
+}
+
 void
 placement_locate(struct placement *p, struct placed_group *g)
 {
@@ -164,6 +184,7 @@ placement_locate(struct placement *p, struct placed_group *g)
 	}
 	if (!g->is_located)
 		locate_silent(p, g);
+	g->is_ahead = is_ahead(p, g);
 	planned->leader = g->leader;
 	planned->now = 0;
 	for (unsigned i = 0; i < g->placed; i++)

@@ -27,7 +27,9 @@ struct placed_group {
 	bool is_located; /* `server` is from the leader or from a replica */
 	int leader;	 /* index in placement.servers */
 	bool is_led_from_outside; /* its leader's server has left the cluster */
-	bool is_changed;	  /* placement_write() must store its record */
+	/* It has no move, and members that its record does not have yet. */
+	bool is_ahead;
+	bool is_changed; /* placement_write() must store its record */
 };
 
 struct placement {

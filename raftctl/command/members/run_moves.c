@@ -7,6 +7,9 @@
 
 #include "raftctl/command/members/group_commands.h"
 #include "raftctl/lib/base/array.h"
+#include "raftctl/lib/base/clock.h"
+
+#define REPORT_MS 3000 /* for a leader to report its members */
 
 static void
 print_step(const struct moves *m, const struct wish *w)
@@ -41,7 +44,8 @@ moves_are_wishes(const struct moves *m, const struct placed_group *g)
 	const struct placement *p = &m->placement;
 
 	return m->replacement.group != 0 ||
-	       (placement_is_recorded(p, g) && !g->is_led_from_outside);
+	       (placement_is_recorded(p, g) && !g->is_led_from_outside &&
+		   !g->is_ahead);
 }
 
 /* Remember a step that the servers will take. */
@@ -155,7 +159,8 @@ await_all(struct moves *m)
 		const struct awaited a = {w->group->record.id,
 		    w->group->record.name, w->from, w->to,
 		    w->is_transfer ? AWAIT_LEADER : AWAIT_DONE,
-		    .stays = m->replacement.group != 0};
+		    .stays = m->replacement.group != 0,
+		    .takes_any = m->takes_any};
 
 		if (!moves_note_failure(m, await_wish(m->cli, &a)) &&
 		    w->is_transfer)
@@ -178,6 +183,28 @@ await_replacement(struct moves *m)
 		(void)moves_note_failure(m, await_wish(m->cli, &a));
 }
 
+/* Load the placement, and again while a record lags behind its group. */
+static int
+load_current(struct moves *m)
+{
+	struct placement *p = &m->placement;
+	const uint64_t end_ms = mono_ms() + REPORT_MS;
+
+	for (;;) {
+		bool lags = false;
+		int status;
+
+		placement_release(p);
+		cli_restart_timeout(m->cli);
+		status = placement_load(m->cli, p);
+		for (unsigned i = 0; i < p->count && status < 0; i++)
+			lags |= p->group[i].is_ahead;
+		if (!lags || mono_ms() >= end_ms)
+			return status;
+		cli_sleep(5 * GROUP_POLL_MS);
+	}
+}
+
 int
 moves_run(struct cli *cli, bool dry_run, moves_plan_cb *plan, const void *ctx)
 {
@@ -186,10 +213,8 @@ moves_run(struct cli *cli, bool dry_run, moves_plan_cb *plan, const void *ctx)
 	bool is_written = false;
 
 	for (int i = 0; i < GROUP_TRIES_MAX && status < 0 && !is_written; i++) {
-		placement_release(&m.placement);
 		m.count = 0;
-		cli_restart_timeout(cli);
-		status = placement_load(cli, &m.placement);
+		status = load_current(&m);
 		if (status < 0)
 			status = plan(&m, ctx);
 		is_written = dry_run;

@@ -28,6 +28,7 @@ struct awaited {
 	enum await_goal goal;
 	bool is_patient; /* also wait while a step is refused as unsafe */
 	bool stays;	 /* do not withdraw the wish after an error */
+	bool takes_any;	 /* another target will do, if this one is gone */
 };
 
 struct wish {
@@ -40,6 +41,7 @@ struct moves {
 	struct cli *cli;
 	struct placement placement;
 	bool dry_run;
+	bool takes_any; /* see struct awaited */
 	/* If its group is not 0, the servers derive the wishes from this. */
 	struct awaited replacement;
 	struct wish *wish;
