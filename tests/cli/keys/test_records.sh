@@ -15,7 +15,8 @@ is "ls prints only the keys of users" "$(raftctl ls | paste -sd ' ')" "a z"
 is "ls --count and del --all -n count only the keys of users" \
     "$(raftctl ls --count) $(raftctl del --all -n)" "2 2"
 is "ls raftkit/ prints the internal records" \
-    "$(raftctl ls raftkit/ | paste -sd ' ')" "raftkit/groups raftkit/groups/2"
+    "$(raftctl ls raftkit/ | paste -sd ' ')" \
+    "raftkit/groups raftkit/groups/2 raftkit/groups/2/place"
 delete_listed() {
 	raftctl ls -0 | xargs -0 raftctl del --
 }

@@ -75,13 +75,10 @@ is "tail --from uses the clock of the server" "$(slow raftctl -g logs tail \
 ok "a client with a slow clock adds a group" slow raftctl -t 20s group add slow
 ok "a group that was added with a slow clock accepts writes" \
     raftctl -t 10s -g slow put k v
-# Without files, the server looks as if it had stopped before it created them.
-id=$(slow raftctl -t 20s group add young)
-raftlab stop 1
-rm -r "$RAFT_LAB/1/groups/${id:?}"
-raftlab start 1
-ok "a group from a client with a slow clock starts after an early restart" \
-    raftctl -t 10s -g young put k v
+born=$(raftctl get "raftkit/groups/$(raftctl -g slow status -j | jq .group)" |
+    cut -d ' ' -f 2)
+ok "its creation time is from the clock of the server" \
+    test $(($(date +%s) - born / 1000)) -lt 600
 # An older raftctl writes the time of its own clock into the record.
 python=$(find_python msgpack)
 check="a new group starts even if its record has a wrong time"

@@ -66,7 +66,7 @@ must_fail "replace refuses another server at the address" 1 \
     raftctl replace 2 13="$peer2"
 must_fail "replace refuses if a group has no majority" 69 \
     raftctl -t 2s replace 2 12="$peer2"
-raftctl group rm pair
+raftctl -t 5s group rm pair 2>/dev/null
 ok "remove names the command" wait_for 30 is_advised remove 2
 ok "group drain names the command" wait_for 30 is_advised group drain 2
 is "a dry run prints the groups and the future voters" \

@@ -33,6 +33,12 @@ partitions, rate = int(sys.argv[3]), int(sys.argv[4])
 stop = sys.argv[5]
 start = time.monotonic()
 
+CONNECTION = {"bootstrap.servers": brokers}
+# With TLS, the lab has written its settings to the file of kcat.
+if "KCAT_CONFIG" in os.environ:
+    with open(os.environ["KCAT_CONFIG"], encoding="utf-8") as lines:
+        CONNECTION.update(line.rstrip("\n").split("=", 1) for line in lines)
+
 
 class Gaps:
     """The longest time between two events of each partition."""
@@ -58,7 +64,7 @@ class Writer:
         self.gaps = Gaps()
         self.failed = self.late = 0
         self.producer = Producer({
-            "bootstrap.servers": brokers, "enable.idempotence": True,
+            **CONNECTION, "enable.idempotence": True,
             "linger.ms": 0, "message.timeout.ms": 120000})
 
     def told(self, partition, number, sent):
@@ -98,7 +104,7 @@ class Reader(threading.Thread):
 
     def run(self):
         consumer = Consumer({
-            "bootstrap.servers": brokers, "group.id": topic,
+            **CONNECTION, "group.id": topic,
             "auto.offset.reset": "earliest", "session.timeout.ms": 10000})
         consumer.subscribe([topic])
         while not self.ends.is_set():
@@ -116,7 +122,7 @@ class Reader(threading.Thread):
 def read_again(partition):
     """Return the numbers in a partition in their stored order."""
     consumer = Consumer({
-        "bootstrap.servers": brokers, "group.id": "again",
+        **CONNECTION, "group.id": "again",
         "enable.auto.commit": False, "enable.partition.eof": True})
     consumer.assign([TopicPartition(topic, partition, 0)])
     numbers, end = [], time.monotonic() + 60

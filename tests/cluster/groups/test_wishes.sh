@@ -1,0 +1,73 @@
+#!/bin/sh
+# test_wishes.sh: the servers finish a move without its command and its leaders.
+# A move can be listed and cancelled.
+. "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/cluster/groups/moves.sh"
+export RAFT_TIMEOUT=60s
+
+lab -n 4 -- --election 1s --snapshot-size 256K --wal-segment 128K \
+    --snapshot-rate 20K
+raftctl wait healthy >/dev/null
+raftctl group add --on 1,2,3 big >/dev/null
+raftctl group add --on 1 small >/dev/null
+fill big 1 2 3
+
+ok "group grow is killed" kill_halfway group grow small 2
+settles "the servers finish it" "big=1,2,3 small=1,2"
+is "the group wants the new replica" \
+    "$(raftctl group ls -j | jq 'select(.name == "small").wanted')" 2
+raftctl -g small remove "$(raftctl -g small members -j | jq 'select(.id > 1).id')"
+ok "the wanted number follows a change in the group itself" wait_for 30 sh -c \
+    "raftctl group ls -j | jq -se '.[1].wanted == 1'"
+
+# ---- a slow move ------------------------------------------------------------
+
+is_copying() { [ "$(placed)" = "big=1,2,3,+4 small=1" ]; }
+ok "group drain is killed" kill_halfway group drain 3
+ok "the new replica catches up" wait_for 30 is_copying
+is "group changes lists the move" "$(raftctl group changes -j | jq -c .)" \
+    '{"group":"big","step":"move","from":3,"to":4,"state":"running","asked":true}'
+must_fail "its target cannot be removed" 1 raftctl remove 4
+is "a repeated command plans no second move" \
+    "$(raftctl group drain -n 3 | jq -c '[.from, .to]')" "[3,4]"
+must_fail "group cancel refuses an unknown group" 1 raftctl group cancel none
+
+raftctl group drain 3 2>"$T/waiter" &
+waiter=$!
+child $waiter
+wait_for 30 grep -q "entries behind" "$T/waiter"
+is "group cancel names the move" "$(raftctl group cancel -j | jq -r .group)" big
+is "it has removed the learner" "$(placed)" "big=1,2,3 small=1"
+wait $waiter
+like "a command that waits for the move fails" "$? $(tail -n 1 "$T/waiter")" \
+    "1 *group 'big': the change was cancelled"
+
+# ---- new leaders ------------------------------------------------------------
+
+ok "group move is killed" kill_halfway group move big 3 4
+wait_for 30 is_copying
+raftlab kill 1 2 3 4
+sed -i s/20K/100M/ "$RAFT_LAB/args"
+raftlab start 1 2 3 4
+settles "the move ends after a restart of all servers" "big=1,2,4 small=1"
+
+# ---- a move that cannot begin -----------------------------------------------
+
+raftlab kill 3
+must_fail "a move to a dead server fails" 69 raftctl -t 5s group move small 1 3
+ok "the command has withdrawn it" wait_for 30 has_no_changes
+raftlab start 3
+
+# ---- replace ----------------------------------------------------------------
+
+raftlab add -- -n >/dev/null
+RAFT_ENDPOINTS=$RAFT_ENDPOINTS,$(client_of 5)
+ok "replace is killed" kill_halfway replace 1 5="$(server_field 5 peer)"
+settles "the servers move the replicas" "big=2,4,5 small=5"
+is "they have exchanged the servers" \
+    "$(raftctl members -j | jq 'select(.voter).id' | xargs)" "2 3 4 5"
+
+raftctl group rm small
+ok "the record of a removed group is deleted" wait_for 30 sh -c \
+    "raftctl ls raftkit/groups/ | grep -c /place | grep -x 2"
+end

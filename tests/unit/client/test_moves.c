@@ -1,0 +1,443 @@
+/*
+ * test_moves.c - the record of a group's replicas, the rule that places them,
+ * and the decisions and steps of their moves.
+ */
+#include <check.h>
+#include <stdio.h>
+
+#include "raftctl/lib/placement/move_steps.h"
+#include "raftctl/lib/placement/next_move.h"
+#include "tests/common/suite.h"
+
+static struct plan plan;
+static struct next_move next;
+
+static struct mp_span
+text(const char *s)
+{
+	return mp_span(s, strlen(s));
+}
+
+/* Add one server for each letter, which is its zone, or "-" for none. */
+static void
+set_servers(const char *zones)
+{
+	for (plan.servers = 0; zones[plan.servers] != '\0'; plan.servers++) {
+		struct plan_server *s = &plan.server[plan.servers];
+
+		*s = (struct plan_server){.id = plan.servers + 1,
+		    .is_voter = true,
+		    .is_in_sync = true};
+		(void)snprintf(
+		    s->address, sizeof(s->address), "peer%u", plan.servers + 1);
+		if (zones[plan.servers] != '-')
+			s->zone[0] = zones[plan.servers];
+	}
+}
+
+static void
+add_key(const char *key, struct mp_span value)
+{
+	const struct registry_key k = {text(key), value, 7};
+
+	ck_assert_int_eq(plan_add_key(&plan, &k), 0);
+}
+
+/* Add a group that has reported a replica on the server of each digit. */
+static struct replica_set *
+add_group(const char *servers, uint64_t wanted)
+{
+	struct replica_set *s;
+	char key[48];
+
+	(void)snprintf(
+	    key, sizeof(key), REGISTRY_PREFIX "%zu", plan.groups + 2);
+	add_key(key, text("g 1 1=a"));
+	s = &plan.group[plan.groups - 1].set;
+	s->index = 1;
+	s->wanted = wanted;
+	for (s->count = 0; servers[s->count] != '\0'; s->count++) {
+		const uint64_t id = (uint64_t)(servers[s->count] - '0');
+
+		s->replica[s->count] =
+		    (struct replica_place){id, id, .is_voter = true};
+	}
+	plan_locate(&plan);
+	return s;
+}
+
+static bool
+decide(void)
+{
+	plan_locate(&plan);
+	if (!next_move_find(&plan, 1000, &next))
+		return false;
+	if (next.set.group != 1)
+		plan_find_group(&plan, next.set.group)->set = next.set;
+	return true;
+}
+
+static void
+setup(void)
+{
+	plan_release(&plan);
+	plan = (struct plan){.servers = 0};
+	plan_reset(&plan);
+}
+
+static void
+teardown(void)
+{
+	plan_release(&plan);
+}
+
+/* ---- the record ---------------------------------------------------------- */
+
+START_TEST(test_record_reads_back_and_no_part_of_it)
+{
+	struct replica_set in = {.born = 5,
+	    .wanted = 3,
+	    .formers = 1,
+	    .former = {{9}},
+	    .index = 77,
+	    .replica = {{4002, 2, true, true, true}},
+	    .count = 1,
+	    .move = {{2, 3, true, true, 4002, 5003, true, 8, "a:1", "z z", 6}},
+	    .moves = 1,
+	    .lead = 3,
+	    .error = {WIRE_CONDITION, "no", .reason = WIRE_REASON_UNSAFE}};
+	struct replica_set out;
+	struct mp_buf a = {0}, b = {0};
+
+	replica_set_put(&a, &in);
+	ck_assert_int_eq(replica_set_read(mp_span(a.data, a.len), &out), 0);
+	replica_set_put(&b, &out);
+	ck_assert_uint_eq(a.len, b.len);
+	ck_assert_mem_eq(a.data, b.data, a.len);
+	ck_assert_str_eq(out.move[0].zone, "z z");
+	ck_assert_int_eq(out.error.reason, WIRE_REASON_UNSAFE);
+	for (size_t len = 0; len < a.len; len++)
+		ck_assert_int_lt(
+		    replica_set_read(mp_span(a.data, len), &out), 0);
+	mp_buf_release(&a);
+	mp_buf_release(&b);
+}
+END_TEST
+
+START_TEST(test_only_exact_keys_name_a_record)
+{
+	ck_assert_uint_eq(
+	    replica_set_group(text("raftkit/groups/4294967295/place")),
+	    UINT32_MAX);
+	ck_assert_uint_eq(
+	    replica_set_group(text("raftkit/groups/02/place")), 0);
+	ck_assert_uint_eq(replica_set_group(text("raftkit/groups/2/rev")), 0);
+	ck_assert_uint_eq(replica_set_group(text("raftkit/groups/2")), 0);
+}
+END_TEST
+
+START_TEST(test_only_groups_of_the_gateway_want_more_than_they_have)
+{
+	add_key(REGISTRY_PREFIX "2", text("streams 1 streams 1=a"));
+	add_key(REGISTRY_PREFIX "3", text("streams-2 1 streams 1=a,2=b"));
+	add_key(REGISTRY_PREFIX "4", text("streams-eu 1 streams 1=a"));
+	add_key(REGISTRY_PREFIX "5", text("streams-3 1 1=a"));
+	ck_assert_uint_eq(plan.group[0].set.wanted, 3);
+	ck_assert_uint_eq(plan.group[1].set.wanted, 3);
+	ck_assert_uint_eq(plan.group[2].set.wanted, 0);
+	ck_assert_uint_eq(plan.group[3].set.wanted, 0);
+}
+END_TEST
+
+START_TEST(test_member_id_ends_with_its_server)
+{
+	ck_assert_uint_eq(plan_member_id(12, 3), 12003);
+	ck_assert_uint_eq(plan_member_id(12, 1000), 121000);
+	ck_assert_uint_le(plan_member_id(12, INT64_MAX), INT64_MAX);
+}
+END_TEST
+
+/* ---- the rule ------------------------------------------------------------ */
+
+START_TEST(test_zone_comes_before_the_number_of_replicas)
+{
+	set_servers("aab");
+	(void)add_group("3", 1);
+	ck_assert_int_eq(plan_choose(&plan, plan_bit(0), PLAN_NOWHERE), 2);
+	ck_assert_int_eq(plan_choose(&plan, plan_bit(0), 0), 1);
+}
+END_TEST
+
+START_TEST(test_learner_gets_a_vote_only_if_no_voter_is_left)
+{
+	set_servers("---");
+	plan.server[0].is_voter = false;
+	plan.server[2].is_in_sync = false;
+	ck_assert_int_eq(plan_choose(&plan, 0, PLAN_NOWHERE), 1);
+	ck_assert_int_eq(
+	    plan_choose(&plan, plan_bit(1), PLAN_NOWHERE), PLAN_NOWHERE);
+	ck_assert_int_eq(plan_choose(&plan, 6, PLAN_NOWHERE), 0);
+}
+END_TEST
+
+static unsigned
+balance(void)
+{
+	struct plan_group *g;
+	unsigned moves = 0;
+	int from, to;
+
+	while ((g = plan_balance(&plan, &from, &to)) != NULL) {
+		g->set.move[g->set.moves++] = (struct replica_move){
+		    .from = plan.server[from].id, .to = plan.server[to].id};
+		plan_count(&plan);
+		moves++;
+	}
+	return moves;
+}
+
+START_TEST(test_balance_keeps_the_zones_apart)
+{
+	set_servers("abcc");
+	for (int i = 0; i < 4; i++)
+		(void)add_group("123", 3);
+	ck_assert_uint_eq(balance(), 2);
+	for (int i = 0; i < 4; i++)
+		ck_assert_uint_eq(plan.group[i].later & 3, 3);
+}
+END_TEST
+
+START_TEST(test_balance_repairs_zones_and_votes_on_learners)
+{
+	set_servers("aabcb");
+	plan.server[2].is_voter = false;
+	(void)add_group("123", 3);
+	ck_assert_uint_eq(balance(), 2);
+	ck_assert_uint_eq(plan.group[0].later & ~3u, plan_bit(3) | plan_bit(4));
+}
+END_TEST
+
+/* ---- decisions ----------------------------------------------------------- */
+
+START_TEST(test_group_grows_as_far_as_there_are_voters)
+{
+	set_servers("--");
+	plan.server[1].is_voter = false;
+	(void)add_group("1", 3);
+	ck_assert(!decide());
+	plan.server[1].is_voter = true;
+	ck_assert(decide() && next.takes_number && next.move.is_unasked);
+	ck_assert_uint_eq(next.move.new_member, 3002);
+	ck_assert_str_eq(next.move.address, "peer2");
+	ck_assert(!decide());
+}
+END_TEST
+
+START_TEST(test_drained_server_gets_no_replica_unasked)
+{
+	set_servers("---");
+	add_key(REGISTRY_DRAINED, text("drained 0 ,3,"));
+	(void)add_group("12", 3);
+	ck_assert(!decide());
+	ck_assert_uint_eq(plan_capacity(&plan), 2);
+}
+END_TEST
+
+START_TEST(test_few_moves_run_at_once)
+{
+	set_servers("--");
+	for (int i = 0; i <= MOVES_AT_ONCE; i++)
+		(void)add_group("1", 2);
+	for (int i = 0; i < MOVES_AT_ONCE; i++)
+		ck_assert(decide());
+	ck_assert(!decide());
+	ck_assert(next_move_find(&plan, 1000 + MOVE_TURN_MS, &next));
+	plan.group[0].set.error.status = WIRE_UNREACHABLE;
+	ck_assert(decide());
+}
+END_TEST
+
+START_TEST(test_only_a_gone_server_loses_its_replicas)
+{
+	set_servers("abcab");
+	(void)add_group("2", 1);
+	(void)add_group("123", 3);
+	plan.server[1].is_in_sync = false;
+	ck_assert(!decide());
+	plan.server[1].is_gone = true;
+	ck_assert(decide());
+	ck_assert_uint_eq(next.set.group, 3);
+	ck_assert_uint_eq(next.move.old_member, 2);
+	ck_assert_uint_eq(next.move.to, 5);
+}
+END_TEST
+
+START_TEST(test_lost_member_is_removed_if_no_server_could_replace_it)
+{
+	set_servers("--");
+	add_group("129", 3)->replica[2].is_lost = true;
+	ck_assert(decide());
+	ck_assert_uint_eq(next.move.old_member, 9);
+	ck_assert_uint_eq(next.move.new_member, 0);
+}
+END_TEST
+
+START_TEST(test_drain_goes_on_without_its_target)
+{
+	struct replica_set *s;
+
+	set_servers("---");
+	s = add_group("12", 2);
+	s->move[s->moves++] = (struct replica_move){
+	    .from = 1, .to = 9, .old_member = 1, .new_member = 3009};
+	ck_assert(decide() && s->move[0].is_cancelled);
+	replica_set_drop_move(s, 0);
+	ck_assert(decide());
+	ck_assert_uint_eq(next.move.from, 1);
+	ck_assert_uint_eq(next.move.to, 3);
+}
+END_TEST
+
+START_TEST(test_replicas_wait_for_the_successor_of_their_server)
+{
+	set_servers("---");
+	(void)add_group("12", 2);
+	plan.first.index = 1;
+	plan.first.move[plan.first.moves++] =
+	    (struct replica_move){.from = 2, .to = 4};
+	ck_assert(decide() && !decide());
+	set_servers("----");
+	ck_assert(decide());
+	ck_assert_uint_eq(next.move.to, 4);
+	ck_assert(next_move_uses_server(&plan, 2));
+	plan.cluster[0] = 1;
+	ck_assert(decide());
+	ck_assert(next.set.group == 1 && next.set.moves == 0);
+}
+END_TEST
+
+START_TEST(test_removal_must_leave_a_running_majority)
+{
+	set_servers("----");
+	(void)add_group("123", 3);
+	ck_assert_ptr_null(next_move_find_endangered(&plan, plan_bit(0)));
+	ck_assert_ptr_nonnull(next_move_find_endangered(&plan, 3));
+	plan.server[1].is_in_sync = false;
+	ck_assert_ptr_nonnull(next_move_find_endangered(&plan, plan_bit(0)));
+	ck_assert_ptr_null(next_move_find_endangered(&plan, plan_bit(1)));
+	ck_assert_ptr_null(next_move_find_endangered(&plan, plan_bit(3)));
+}
+END_TEST
+
+/* ---- steps --------------------------------------------------------------- */
+
+#define VOTER(id, address)                     \
+	{                                      \
+		id, address, true, true, false \
+	}
+#define SILENT(id, address)                     \
+	{                                       \
+		id, address, true, false, false \
+	}
+#define LEARNER(id, is_ready)                     \
+	{                                         \
+		id, "new", false, is_ready, false \
+	}
+
+/* Member 1 moves to member 5 at the address "new", beside member 2. */
+static const struct {
+	struct move_member member[2];
+	bool is_cancelled;
+	struct move_step step;
+} steps[] = {
+    {{VOTER(1, "a"), VOTER(3, "c")}, false, {MOVE_ADD, 5}},
+    {{VOTER(1, "a"), LEARNER(5, false)}, false, {MOVE_WAIT, 5}},
+    {{VOTER(1, "a"), LEARNER(5, true)}, false, {MOVE_REPLACE, 1}},
+    {{VOTER(1, "a"), VOTER(5, "new")}, false, {MOVE_REMOVE, 1}},
+    {{VOTER(3, "c"), LEARNER(5, true)}, false, {MOVE_PROMOTE, 5}},
+    {{VOTER(3, "c"), VOTER(5, "new")}, false, {MOVE_DONE, 5}},
+    {{SILENT(1, "new"), VOTER(3, "c")}, false, {MOVE_REMOVE, 1}},
+    {{VOTER(1, "new"), VOTER(3, "c")}, false, {MOVE_WAIT, 1}},
+    {{VOTER(1, "a"), SILENT(3, "new")}, false, {MOVE_ADD, 5}},
+    {{VOTER(1, "a"), LEARNER(5, true)}, true, {MOVE_REMOVE, 5}},
+    {{VOTER(3, "c"), VOTER(5, "new")}, true, {MOVE_DONE, 5}},
+};
+
+START_TEST(test_step_follows_from_the_members)
+{
+	const struct replica_move m = {.is_cancelled = steps[_i].is_cancelled,
+	    .old_member = 1,
+	    .new_member = 5,
+	    .address = "new"};
+	const struct move_member all[] = {
+	    VOTER(2, "b"), steps[_i].member[0], steps[_i].member[1]};
+	const struct move_step got = move_next_step(&m, all, 3);
+
+	ck_assert_int_eq(got.action, steps[_i].step.action);
+	ck_assert_uint_eq(got.member, steps[_i].step.member);
+}
+END_TEST
+
+/* The members before and after a change, and the wanted numbers. */
+static const struct {
+	const char *before, *after;
+	uint64_t leaving; /* by a move */
+	bool is_recovered;
+	uint64_t wanted_before, wanted_after;
+} changes[] = {
+    {"123", "12", 0, false, 3, 2},
+    {"12", "1", 0, false, 3, 1},
+    {"123", "124", 0, false, 3, 3},
+    {"123", "1234", 0, false, 3, 4},
+    {"1", "12", 0, false, 3, 3},
+    {"123", "12", 3, false, 3, 3},
+    {"123", "3", 0, true, 3, 3},
+};
+
+START_TEST(test_wanted_number_follows_only_clients)
+{
+	struct replica_set s =
+	    *add_group(changes[_i].before, changes[_i].wanted_before);
+	struct replica_set seen = *add_group(changes[_i].after, 0);
+
+	s.move[s.moves++].old_member = changes[_i].leaving;
+	seen.history[0] = changes[_i].is_recovered;
+	move_follow(&s, &seen);
+	ck_assert_uint_eq(s.wanted, changes[_i].wanted_after);
+	ck_assert_uint_eq(s.count, seen.count);
+	ck_assert_uint_eq(s.moves, !changes[_i].is_recovered);
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("moves");
+	TCase *t = tcase_create("moves");
+
+	tcase_add_checked_fixture(t, setup, teardown);
+	tcase_add_test(t, test_record_reads_back_and_no_part_of_it);
+	tcase_add_test(t, test_only_exact_keys_name_a_record);
+	tcase_add_test(
+	    t, test_only_groups_of_the_gateway_want_more_than_they_have);
+	tcase_add_test(t, test_member_id_ends_with_its_server);
+	tcase_add_test(t, test_zone_comes_before_the_number_of_replicas);
+	tcase_add_test(t, test_learner_gets_a_vote_only_if_no_voter_is_left);
+	tcase_add_test(t, test_balance_keeps_the_zones_apart);
+	tcase_add_test(t, test_balance_repairs_zones_and_votes_on_learners);
+	tcase_add_test(t, test_group_grows_as_far_as_there_are_voters);
+	tcase_add_test(t, test_drained_server_gets_no_replica_unasked);
+	tcase_add_test(t, test_few_moves_run_at_once);
+	tcase_add_test(t, test_only_a_gone_server_loses_its_replicas);
+	tcase_add_test(
+	    t, test_lost_member_is_removed_if_no_server_could_replace_it);
+	tcase_add_test(t, test_drain_goes_on_without_its_target);
+	tcase_add_test(t, test_replicas_wait_for_the_successor_of_their_server);
+	tcase_add_test(t, test_removal_must_leave_a_running_majority);
+	tcase_add_loop_test(t, test_step_follows_from_the_members, 0,
+	    sizeof(steps) / sizeof(steps[0]));
+	tcase_add_loop_test(t, test_wanted_number_follows_only_clients, 0,
+	    sizeof(changes) / sizeof(changes[0]));
+	suite_add_tcase(s, t);
+	return run_suite(s);
+}
