@@ -276,6 +276,8 @@ kv_admit(const struct fsm_command *c, struct wire_error *err)
 struct survey {
 	struct fsm_traits *traits;
 	bool puts_auth;
+	/* It stores a record of replicas; it stores more than a move needs. */
+	bool puts_replicas, puts_more;
 	const struct fsm_report *next; /* also receives the touches */
 };
 
@@ -287,8 +289,13 @@ survey_touch(void *ctx, const struct fsm_touch *t)
 
 	if (writer > s->traits->writer)
 		s->traits->writer = writer;
-	if (t->use == FSM_STORES || t->use == FSM_COMPUTES)
+	if (t->use == FSM_STORES || t->use == FSM_COMPUTES) {
 		s->traits->grows = true;
+		if (reserved_is_replica_set(t->name))
+			s->puts_replicas = true;
+		else if (!mp_span_eq(t->name, REGISTRY_LAST))
+			s->puts_more = true;
+	}
 	if (registry_is_auth(t->name)) {
 		s->traits->names_auth = true;
 		s->puts_auth = t->use == FSM_STORES && t->is_simple;
@@ -313,6 +320,11 @@ survey_request(const struct row *m, const struct kv_args *a,
 	m->touches(a, &(struct fsm_report){survey_touch, &s});
 	if (m->grows != NULL)
 		t->grows = m->grows(a);
+	/* A cluster with a full store must still replace its servers. */
+	if (s.puts_replicas) {
+		t->level = FSM_LEVEL_CLUSTER;
+		t->grows = s.puts_more;
+	}
 	return s.puts_auth;
 }
 

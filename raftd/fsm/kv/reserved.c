@@ -83,6 +83,12 @@ is_group_key(struct mp_span key, const char *suffix)
 	       mp_span_eq(mp_span(key.p + key.len - after, after), suffix);
 }
 
+bool
+reserved_is_replica_set(struct mp_span key)
+{
+	return is_registry_key(key) && is_group_key(key, REGISTRY_PLACE_SUFFIX);
+}
+
 static bool
 is_registry_value(struct mp_span key, struct mp_span value)
 {
@@ -91,7 +97,7 @@ is_registry_value(struct mp_span key, struct mp_span value)
 	if (mp_span_eq(key, REGISTRY_LAST) ||
 	    is_group_key(key, REGISTRY_REV_SUFFIX))
 		return is_number(value);
-	if (is_group_key(key, REGISTRY_PLACE_SUFFIX))
+	if (reserved_is_replica_set(key))
 		return replica_set_read(value, &set) == 0;
 	return is_registry_record(key, value);
 }
@@ -177,9 +183,8 @@ writer_of_delete(const struct fsm_touch *t)
 	    (registry_is_auth(t->name) && t->is_simple && t->is_plain &&
 		is_packed_text(t->name)))
 		return FSM_WRITER_CLIENT;
-	return t->is_simple ||
-		       (is_registry_key(t->name) &&
-			   !is_group_key(t->name, REGISTRY_PLACE_SUFFIX))
+	return t->is_simple || (is_registry_key(t->name) &&
+				   !reserved_is_replica_set(t->name))
 		   ? FSM_WRITER_NONE
 		   : FSM_WRITER_SERVER;
 }

@@ -35,5 +35,7 @@ enum fsm_writer reserved_writer(const struct fsm_touch *);
  * topic.  Set *topic as own_keys_find_topic() does.
  */
 bool reserved_changes_topic(const struct fsm_touch *, struct mp_span *topic);
+/* Return true for the key of a record of replicas, see replica_set.h. */
+bool reserved_is_replica_set(struct mp_span key);
 
 #endif
