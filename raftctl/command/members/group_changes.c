@@ -124,8 +124,7 @@ cancel_moves(const struct plan *p, const char *name, struct replica_set *s,
 
 		if (m->is_cancelled ||
 		    (extent == CANCEL_ASKED && m->is_unasked) ||
-		    (extent == CANCEL_REPLACEMENT &&
-			replica_set_find_leaving(&p->first, m->from) == NULL))
+		    (extent == CANCEL_REPLACEMENT && !m->is_replacing))
 			continue;
 		(void)json_array_append_new(done, move_json(name, &was, i));
 		cancel_move(s, i);

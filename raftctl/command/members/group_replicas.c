@@ -97,7 +97,7 @@ claim_replica(struct placed_group *g, struct replica_set *s, uint64_t server,
 	}
 	if ((r = find_unasked(s, server)) != NULL)
 		r->is_unasked = false;
-	g->is_changed = true;
+	g->is_changed = g->is_claimed = true;
 	return server;
 }
 
@@ -391,7 +391,7 @@ balance_replicas(struct moves *m)
 	struct plan_group *g;
 	int from, to;
 
-	while ((g = plan_balance(&p->plan, &from, &to)) != NULL)
+	while ((g = plan_improve(&p->plan, &from, &to)) != NULL)
 		g->stays = !moves_add(m, &p->group[g - p->plan.group],
 		    p->plan.server[from].id, p->plan.server[to].id);
 }

@@ -99,7 +99,8 @@ moves_add(struct moves *m, struct placed_group *g, uint64_t from, uint64_t to)
 {
 	struct placement *p = &m->placement;
 	struct plan_group *planned = placement_planned(p, g);
-	const struct wish w = {g, from, to, false};
+	const unsigned moves = planned->set.moves;
+	struct wish w = {.group = g, .from = from, .to = to};
 
 	if (!m->dry_run && !moves_are_wishes(m, g))
 		return run_own_move(m, &w);
@@ -108,6 +109,7 @@ moves_add(struct moves *m, struct placed_group *g, uint64_t from, uint64_t to)
 		    m, cli_fail(m->cli, WIRE_BUSY,
 			   "group '%s' has too many changes in progress",
 			   g->record.name));
+	w.is_new = planned->set.moves != moves;
 	plan_count(&p->plan);
 	return add_wish(m, &w);
 }
@@ -116,8 +118,8 @@ bool
 moves_add_transfer(struct moves *m, struct placed_group *g, int to)
 {
 	struct placement *p = &m->placement;
-	const struct wish w = {
-	    g, p->plan.server[g->leader].id, p->plan.server[to].id, true};
+	const struct wish w = {g, p->plan.server[g->leader].id,
+	    p->plan.server[to].id, .is_transfer = true};
 
 	if (m->dry_run || moves_are_wishes(m, g)) {
 		placement_planned(p, g)->set.lead = w.to;
@@ -183,6 +185,83 @@ await_replacement(struct moves *m)
 		(void)moves_note_failure(m, await_wish(m->cli, &a));
 }
 
+/* Return true if a record leads to the same servers as the one that was read. */
+static bool
+has_same_goal(const struct plan *now, const struct plan_group *g,
+    const struct placement *then, const struct placed_group *was)
+{
+	uint32_t later = 0;
+
+	for (int i = 0; i < (int)now->servers; i++)
+		if ((g->later & plan_bit(i)) != 0)
+			later |= plan_bit(
+			    placement_find_server(then, now->server[i].id));
+	return later == was->planned_before &&
+	       plan_is_reported(&then->plan, &g->set);
+}
+
+/* Add the new wishes for a group to its current record. */
+static bool
+add_wishes(struct moves *m, struct placed_group *g, struct replica_set *s)
+{
+	bool fits = true;
+
+	for (const struct wish *w = m->wish; w != m->wish + m->count; w++)
+		if (w->group == g && w->is_transfer)
+			s->lead = w->to;
+		else if (w->group == g && w->is_new)
+			fits = fits && record_move(g, s, w);
+	return fits;
+}
+
+/*
+ * Running moves keep changing their records, so one transaction for all groups
+ * can fail again and again.  Write the wishes of each group separately, as long
+ * as its record still leads to the servers that the plan has assumed.
+ */
+static int
+write_apart(struct moves *m, struct placed_group *g, bool *is_written)
+{
+	struct placement now = {.count = 0};
+	struct plan_group *current;
+	struct wire_error e;
+	int status = placement_write_set(
+	    m->cli, &placement_planned(&m->placement, g)->set, is_written);
+
+	for (int i = 0; i < GROUP_TRIES_MAX && status < 0 && !*is_written;
+	     i++) {
+		placement_release(&now);
+		cli_restart_timeout(m->cli);
+		if (placement_read_registry(m->cli, &now, &e) != WIRE_OK) {
+			status = cli_error(m->cli, &e);
+			break;
+		}
+		current = plan_find_group(&now.plan, g->record.id);
+		if (current == NULL || g->is_claimed ||
+		    !has_same_goal(&now.plan, current, &m->placement, g) ||
+		    !add_wishes(m, g, &current->set))
+			break;
+		status = placement_write_set(m->cli, &current->set, is_written);
+	}
+	placement_release(&now);
+	return status;
+}
+
+static int
+write_wishes(struct moves *m, bool *is_written)
+{
+	struct placement *p = &m->placement;
+	int status = placement_write(m->cli, p, is_written);
+
+	if (status >= 0 || *is_written || p->is_first_changed)
+		return status;
+	*is_written = true;
+	for (unsigned i = 0; i < p->count && status < 0 && *is_written; i++)
+		if (p->group[i].is_changed)
+			status = write_apart(m, &p->group[i], is_written);
+	return status;
+}
+
 /* Load the placement, and again while a record lags behind its group. */
 static int
 load_current(struct moves *m)
@@ -197,8 +276,10 @@ load_current(struct moves *m)
 		placement_release(p);
 		cli_restart_timeout(m->cli);
 		status = placement_load(m->cli, p);
-		for (unsigned i = 0; i < p->count && status < 0; i++)
+		for (unsigned i = 0; i < p->count && status < 0; i++) {
 			lags |= p->group[i].is_ahead;
+			p->group[i].planned_before = p->plan.group[i].later;
+		}
 		if (!lags || mono_ms() >= end_ms)
 			return status;
 		cli_sleep(5 * GROUP_POLL_MS);
@@ -220,8 +301,7 @@ moves_run(struct cli *cli, bool dry_run, moves_plan_cb *plan, const void *ctx)
 		is_written = dry_run;
 		cli_restart_timeout(cli);
 		if (status < 0 && !dry_run)
-			status =
-			    placement_write(cli, &m.placement, &is_written);
+			status = write_wishes(&m, &is_written);
 	}
 	if (status < 0 && !is_written)
 		status = placement_fail_busy(cli);

@@ -35,6 +35,7 @@ struct wish {
 	struct placed_group *group;
 	uint64_t from, to; /* servers, as in struct replica_move */
 	bool is_transfer;
+	bool is_new; /* the record did not have this move */
 };
 
 struct moves {

@@ -52,6 +52,7 @@ next_move_uses_server(const struct plan *p, uint64_t server)
 		const struct replica_set *s = &p->group[i].set;
 
 		if (replica_set_find_server(s, server) != NULL ||
+		    replica_set_find_leaving(s, server) != NULL ||
 		    (s->moves > 0 && s->move[0].to == server &&
 			replica_move_is_begun(&s->move[0])))
 			return true;
@@ -59,42 +60,74 @@ next_move_uses_server(const struct plan *p, uint64_t server)
 	return false;
 }
 
+/*
+ * Return true if a move to this server may begin.  A target that is not in sync
+ * holds up no other one, and gets one move, which shows the error.
+ */
 static bool
-may_begin(const struct plan *p, uint64_t now_ms)
+may_begin(const struct plan *p, int to, uint64_t now_ms)
 {
+	const bool is_down = to != PLAN_NOWHERE && !p->server[to].is_in_sync;
 	unsigned count = 0;
 
 	for (size_t i = 0; i < p->groups; i++) {
 		const struct replica_set *s = &p->group[i].set;
+		const int at = plan_find_server(p, s->move[0].to);
 
-		count += s->moves > 0 && replica_move_is_begun(&s->move[0]) &&
-			 s->error.status == WIRE_OK &&
+		if (s->moves == 0 || !replica_move_is_begun(&s->move[0]) ||
+		    !plan_is_reported(p, s) || !has_majority(p, s, 0))
+			continue;
+		if (is_down && at == to && !s->move[0].is_cancelled)
+			return false;
+		count += s->error.status == WIRE_OK &&
 			 now_ms - s->move[0].begun_ms < MOVE_TURN_MS &&
-			 plan_is_reported(p, s) && has_majority(p, s, 0);
+			 (at == PLAN_NOWHERE || p->server[at].is_in_sync);
 	}
-	return count < MOVES_AT_ONCE;
+	return is_down || count < MOVES_AT_ONCE;
 }
 
-/* Return the pending replacement of a server by this one, or NULL. */
-static const struct replica_move *
-find_replacement(const struct plan *p, uint64_t to)
+static uint64_t
+get_refuser_bit(uint64_t server)
 {
-	for (unsigned i = 0; i < p->first.moves; i++)
-		if (p->first.move[i].to == to)
-			return &p->first.move[i];
-	return NULL;
+	return UINT64_C(1) << server % 64;
 }
 
 /* Choose a server on which the cluster may put a replica by itself. */
 static int
-choose_unasked(const struct plan *p, const struct plan_group *g, int from)
+choose_unasked(const struct plan *p, const struct plan_group *g, int from,
+    uint64_t refusers)
 {
-	const int to = plan_choose(p, g->now, from);
+	struct plan willing = *p;
+	int to;
 
+	for (unsigned i = 0; i < p->servers; i++)
+		if ((refusers & get_refuser_bit(p->server[i].id)) != 0)
+			willing.server[i].is_in_sync = false;
+	to = plan_choose(&willing, g->now, from);
 	return to != PLAN_NOWHERE && p->server[to].is_voter &&
 		       !p->server[to].is_drained
 		   ? to
 		   : PLAN_NOWHERE;
+}
+
+/* Do the same, and use a server that has refused only if no other is left. */
+static int
+choose_target(const struct plan *p, const struct plan_group *g, uint64_t from)
+{
+	const int at = plan_find_server(p, from);
+	const int to = choose_unasked(p, g, at, g->set.refusers);
+
+	return to != PLAN_NOWHERE ? to : choose_unasked(p, g, at, 0);
+}
+
+/* Return true if group 1 no longer has the replacement that a move is for. */
+static bool
+is_abandoned(const struct plan *p, const struct replica_move *m)
+{
+	const struct replica_move *r =
+	    replica_set_find_leaving(&p->first, m->from);
+
+	return m->is_replacing && (r == NULL || r->to != m->to);
 }
 
 /* ---- decisions ----------------------------------------------------------- */
@@ -129,61 +162,63 @@ begin_wish(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
     struct next_move *n)
 {
 	struct replica_move *m = &n->set.move[0];
-	const bool is_replacement = find_replacement(p, m->to) != NULL;
 	int to = plan_find_server(p, m->to);
 
-	if (!move_find_members(m, &n->set) ||
-	    (to == PLAN_NOWHERE && m->from == 0)) {
+	if (!move_find_members(m, &n->set) || is_abandoned(p, m) ||
+	    (to == PLAN_NOWHERE && (m->from == 0 || m->is_replacing))) {
 		replica_set_drop_move(&n->set, 0);
 		return decide(n, "drop", &g->set.move[0]);
 	}
-	if (is_replacement && (to == PLAN_NOWHERE || !p->server[to].is_in_sync))
+	if (m->is_replacing && !p->server[to].is_in_sync)
 		return false;
 	/* The replica must leave its server, even if the target is gone. */
 	if (m->from != 0 && (to == PLAN_NOWHERE || p->server[to].is_gone)) {
 		m->new_member = 0;
-		to = choose_unasked(p, g, plan_find_server(p, m->from));
+		to = choose_target(p, g, m->from);
 	}
-	return to != PLAN_NOWHERE && may_begin(p, now_ms) &&
+	return to != PLAN_NOWHERE && may_begin(p, to, now_ms) &&
 	       begin_move(p, to, now_ms, n);
 }
 
-/* Return true if the target of a move that has begun should be given up. */
+/* Return true if the cluster should give up a move of its own that fails. */
 static bool
-has_lost_target(const struct plan *p, const struct plan_group *g)
+is_refused(const struct plan *p, const struct plan_group *g, uint64_t now_ms)
 {
 	const struct replica_move *m = &g->set.move[0];
-	const int to = plan_find_server(p, m->to);
+	const int from = plan_find_server(p, m->from);
 
-	if (m->new_member == 0 || m->is_cancelled)
+	if (!m->is_unasked || g->set.error.status == WIRE_OK ||
+	    now_ms - m->begun_ms < MOVE_REFUSED_MS)
 		return false;
-	if (to == PLAN_NOWHERE || p->server[to].is_gone)
-		return true;
-	return m->is_unasked && !p->server[to].is_in_sync &&
-	       g->set.error.status != WIRE_OK &&
-	       choose_unasked(p, g, plan_find_server(p, m->from)) !=
-		   PLAN_NOWHERE;
+	return (from != PLAN_NOWHERE && p->server[from].is_in_sync) ||
+	       choose_unasked(p, g, from,
+		   g->set.refusers | get_refuser_bit(m->to)) != PLAN_NOWHERE;
 }
 
 /* Keep a move that has begun in step with its target. */
 static bool
-check_move(
-    const struct plan *p, const struct plan_group *g, struct next_move *n)
+check_move(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
+    struct next_move *n)
 {
 	struct replica_set *s = &n->set;
 	struct replica_move *m = &s->move[0];
 	const int to = plan_find_server(p, m->to);
 
-	if (has_lost_target(p, g)) {
+	if (m->new_member == 0 || m->is_cancelled)
+		return false;
+	if (to == PLAN_NOWHERE || is_abandoned(p, m) ||
+	    (p->server[to].is_gone && !m->is_replacing) ||
+	    is_refused(p, g, now_ms)) {
 		m->is_cancelled = true;
-		if (m->from != 0 && !m->is_unasked &&
-		    s->moves < REPLICA_MOVES_MAX)
+		if (m->is_unasked)
+			s->refusers |= get_refuser_bit(m->to);
+		else if (m->from != 0 && !m->is_replacing &&
+			 s->moves < REPLICA_MOVES_MAX)
 			s->move[s->moves++] =
 			    (struct replica_move){.from = m->from};
 		return decide(n, "cancel", m);
 	}
-	if (to == PLAN_NOWHERE ||
-	    strcmp(m->address, p->server[to].address) == 0)
+	if (strcmp(m->address, p->server[to].address) == 0)
 		return false;
 	memcpy(m->address, p->server[to].address, sizeof(m->address));
 	return decide(n, "readdress", m);
@@ -219,7 +254,7 @@ complete_group(const struct plan *p, const struct plan_group *g,
 	int to;
 
 	if ((dead == NULL && !is_short) || !has_majority(p, s, 0) ||
-	    !may_begin(p, now_ms))
+	    !may_begin(p, PLAN_NOWHERE, now_ms))
 		return false;
 	n->set.moves = 1;
 	*m = (struct replica_move){.is_unasked = true};
@@ -230,7 +265,7 @@ complete_group(const struct plan *p, const struct plan_group *g,
 	}
 	if (dead != NULL && dead->is_lost && (!is_short || m->is_learner))
 		return begin_move(p, PLAN_NOWHERE, now_ms, n);
-	to = choose_unasked(p, g, plan_find_server(p, m->from));
+	to = choose_target(p, g, m->from);
 	if (to == PLAN_NOWHERE && is_short && !m->is_learner &&
 	    (to = plan_find_learner(p, s)) != PLAN_NOWHERE)
 		m->new_member =
@@ -240,16 +275,12 @@ complete_group(const struct plan *p, const struct plan_group *g,
 
 /* Give the replica of a server that is being replaced to its successor. */
 static bool
-follow_replacement(const struct plan *p, struct next_move *n)
+follow_replacement(const struct replica_move *r, struct next_move *n)
 {
-	const struct replica_move *r = &p->first.move[0];
 	struct replica_set *s = &n->set;
 
-	if (p->first.moves == 0 || s->moves == REPLICA_MOVES_MAX ||
-	    replica_set_find_server(s, r->from) == NULL ||
-	    replica_set_find_leaving(s, r->from) != NULL)
-		return false;
-	s->move[s->moves] = (struct replica_move){.from = r->from, .to = r->to};
+	s->move[s->moves] = (struct replica_move){
+	    .from = r->from, .to = r->to, .is_replacing = true};
 	return decide(n, "add", &s->move[s->moves++]);
 }
 
@@ -257,13 +288,20 @@ static bool
 decide_for_group(const struct plan *p, const struct plan_group *g,
     uint64_t now_ms, struct next_move *n)
 {
+	const struct replica_move *r = &p->first.move[0];
+	const bool awaits_successor =
+	    p->first.moves > 0 &&
+	    replica_set_find_server(&g->set, r->from) != NULL &&
+	    replica_set_find_leaving(&g->set, r->from) == NULL;
+
 	n->set = g->set;
-	if (follow_replacement(p, n))
-		return true;
+	if (awaits_successor && g->set.moves < REPLICA_MOVES_MAX &&
+	    plan_find_server(p, r->to) != PLAN_NOWHERE)
+		return follow_replacement(r, n);
 	if (g->set.moves == 0)
-		return complete_group(p, g, now_ms, n);
+		return !awaits_successor && complete_group(p, g, now_ms, n);
 	return replica_move_is_begun(&g->set.move[0])
-		   ? check_move(p, g, n)
+		   ? check_move(p, g, now_ms, n)
 		   : begin_wish(p, g, now_ms, n);
 }
 

@@ -13,6 +13,8 @@
 #define MOVES_AT_ONCE 2
 /* After this time a move no longer holds up others, because it may be stuck. */
 #define MOVE_TURN_MS (5 * 60 * 1000)
+/* After this time the cluster tries another server for a replica of its own. */
+#define MOVE_REFUSED_MS 10000
 
 struct next_move {
 	struct replica_set set; /* the record to write */
@@ -23,7 +25,10 @@ struct next_move {
 
 /* Return false if no record needs a change.  `now_ms` is replicated time. */
 bool next_move_find(const struct plan *, uint64_t now_ms, struct next_move *);
-/* Return true if a group has a replica on this server, or is getting one. */
+/*
+ * Return true if a group has a replica on this server, or moves one there or
+ * away.
+ */
 bool next_move_uses_server(const struct plan *, uint64_t server);
 /*
  * Return a group that would have no reachable majority without the servers in

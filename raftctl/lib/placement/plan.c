@@ -277,6 +277,12 @@ count_in_zone(const struct plan *p, uint32_t has, int server)
 }
 
 static bool
+has_room(const struct plan_server *s)
+{
+	return !s->is_leaving && s->replicas < PLAN_GROUPS_MAX;
+}
+
+static bool
 is_better(const struct plan *p, uint32_t others, int a, int b)
 {
 	const unsigned zone_a = count_in_zone(p, others, a);
@@ -296,7 +302,7 @@ plan_choose(const struct plan *p, uint32_t has, int from)
 	int best = PLAN_NOWHERE;
 
 	for (int i = 0; i < (int)p->servers; i++) {
-		if (!p->server[i].is_leaving)
+		if (has_room(&p->server[i]))
 			free |= plan_bit(i) & ~has & ~plan_bit(from);
 		if (p->server[i].is_voter)
 			voters |= plan_bit(i);
@@ -354,7 +360,7 @@ rate_move(const struct plan *p, const struct plan_group *g, int from, int to,
 	unsigned before, after;
 
 	if (others == g->later || (g->later & plan_bit(to)) != 0 ||
-	    !a->is_in_sync || !b->is_in_sync || !b->is_voter || b->is_leaving ||
+	    !a->is_in_sync || !b->is_in_sync || !b->is_voter || !has_room(b) ||
 	    (r != NULL && !r->is_voter))
 		return false;
 	before = count_in_zone(p, others, from);
@@ -366,7 +372,7 @@ rate_move(const struct plan *p, const struct plan_group *g, int from, int to,
 }
 
 struct plan_group *
-plan_balance(const struct plan *p, int *from, int *to)
+plan_improve(const struct plan *p, int *from, int *to)
 {
 	/* A move between servers that differ by one gains nothing. */
 	struct gain best = {.replicas = 1, .spares_leader = true}, gain;

@@ -11,8 +11,9 @@
 
 #include "raftctl/lib/wire/replica_set.h"
 
-#define PLAN_NOWHERE (-1) /* not, or no longer, a server of the cluster */
-#define PLAN_REPLICAS 3	  /* default number of replicas */
+#define PLAN_NOWHERE (-1)  /* not, or no longer, a server of the cluster */
+#define PLAN_REPLICAS 3	   /* default number of replicas */
+#define PLAN_GROUPS_MAX 64 /* replicas that one server can run */
 /* The Kafka gateway creates groups with this name, or with NAME-NUMBER. */
 #define PLAN_KAFKA_NAME "streams"
 
@@ -33,7 +34,7 @@ struct plan_group {
 	uint32_t now;	/* servers with a replica */
 	uint32_t later; /* the same after all moves; set by plan_count() */
 	int leader;	/* PLAN_NOWHERE: unknown */
-	bool stays;	/* plan_balance() must not move it */
+	bool stays;	/* plan_improve() must not move it */
 };
 
 /* Must be zero at first. */
@@ -99,6 +100,6 @@ int plan_find_learner(const struct plan *, const struct replica_set *);
  * Find the next move that improves the placement: first by the rule of
  * plan_choose(), then by the numbers of replicas.  Return its group, or NULL.
  */
-struct plan_group *plan_balance(const struct plan *, int *from, int *to);
+struct plan_group *plan_improve(const struct plan *, int *from, int *to);
 
 #endif

@@ -83,6 +83,7 @@ read_move(struct mp_cur *c, struct replica_move *v)
 	    mp_get_u64(&m, "to", &v->to) < 0 ||
 	    mp_get_bool(&m, "unasked", &v->is_unasked) < 0 ||
 	    mp_get_bool(&m, "cancelled", &v->is_cancelled) < 0 ||
+	    mp_get_bool(&m, "replacing", &v->is_replacing) < 0 ||
 	    mp_get_u64(&m, "old", &v->old_member) < 0 ||
 	    mp_get_u64(&m, "new", &v->new_member) < 0 ||
 	    mp_get_bool(&m, "learner", &v->is_learner) < 0 ||
@@ -132,6 +133,7 @@ replica_set_read(struct mp_span value, struct replica_set *s)
 	    mp_get_bytes(&m, "former", &former, sizeof(s->former)) < 0 ||
 	    former.len % REPLICA_CLUSTER_LEN != 0 ||
 	    mp_get_u64(&m, "index", &s->index) < 0 ||
+	    mp_get_u64(&m, "refusers", &s->refusers) < 0 ||
 	    mp_get_u64(&m, "lead", &s->lead) < 0)
 		return -EBADMSG;
 	memcpy(s->former, former.p, former.len);
@@ -157,11 +159,12 @@ put_replica(struct mp_buf *b, const struct replica_place *r)
 static void
 put_move(struct mp_buf *b, const struct replica_move *v)
 {
-	mp_put_map(b, 11);
+	mp_put_map(b, 12);
 	mp_put_kv_u64(b, "from", v->from);
 	mp_put_kv_u64(b, "to", v->to);
 	mp_put_kv_bool(b, "unasked", v->is_unasked);
 	mp_put_kv_bool(b, "cancelled", v->is_cancelled);
+	mp_put_kv_bool(b, "replacing", v->is_replacing);
 	mp_put_kv_u64(b, "old", v->old_member);
 	mp_put_kv_u64(b, "new", v->new_member);
 	mp_put_kv_bool(b, "learner", v->is_learner);
@@ -174,7 +177,7 @@ put_move(struct mp_buf *b, const struct replica_move *v)
 void
 replica_set_put(struct mp_buf *b, const struct replica_set *s)
 {
-	mp_put_map(b, 9 + (s->error.status != WIRE_OK));
+	mp_put_map(b, 10 + (s->error.status != WIRE_OK));
 	mp_put_kv_u64(b, "born", s->born);
 	mp_put_kv_u64(b, "wanted", s->wanted);
 	mp_put_kv_bin(b, "cluster", s->cluster, sizeof(s->cluster));
@@ -182,6 +185,7 @@ replica_set_put(struct mp_buf *b, const struct replica_set *s)
 	mp_put_kv_bin(
 	    b, "former", s->former, s->formers * sizeof(s->former[0]));
 	mp_put_kv_u64(b, "index", s->index);
+	mp_put_kv_u64(b, "refusers", s->refusers);
 	mp_put_kv_u64(b, "lead", s->lead);
 	mp_put_str(b, "replicas");
 	mp_put_array(b, s->count);

@@ -38,6 +38,7 @@ struct replica_move {
 	uint64_t from; /* server; 0: add a replica */
 	uint64_t to;   /* server; 0: the planner chooses */
 	bool is_unasked, is_cancelled;
+	bool is_replacing; /* it lasts as long as the move of group 1 */
 	/* The other fields are set when the move begins. */
 	uint64_t old_member, new_member; /* one of them can be 0 */
 	bool is_learner;		 /* the new member gets no vote */
@@ -63,6 +64,8 @@ struct replica_set {
 	unsigned count;
 	struct replica_move move[REPLICA_MOVES_MAX];
 	unsigned moves;
+	/* Bit ID % 64 of each server that has refused an unasked replica. */
+	uint64_t refusers;
 	uint64_t lead;		 /* server that leads after the moves, or 0 */
 	struct wire_error error; /* what delays the first move, or WIRE_OK */
 };

@@ -131,6 +131,19 @@ is_deposed(const struct host *h, const struct replica_set *s)
 
 /* ---- the first move ------------------------------------------------------ */
 
+/*
+ * Return true if a step of a replacement must wait until the old server has no
+ * replicas.  Only a server whose successor needs its address leaves earlier.
+ */
+static bool
+needs_drained_server(const struct config_entry *e, const struct replica_move *m,
+    struct move_step step)
+{
+	return step.action == MOVE_REPLACE || step.action == MOVE_DONE ||
+	       (step.action == MOVE_REMOVE &&
+		   config_find_member(e, m->new_member) >= 0);
+}
+
 static struct move_step
 find_step(struct host *h, const struct replica_set *s)
 {
@@ -151,9 +164,8 @@ find_step(struct host *h, const struct replica_set *s)
 	/* A client has removed the new member, and so ended the move. */
 	if (step.action == MOVE_ADD && config_was_removed(e, step.member))
 		step.action = MOVE_DONE;
-	/* A server is replaced only when it has no replicas any more. */
 	else if (h->group_id == HOST_GROUP_DEFAULT &&
-		 (step.action == MOVE_REPLACE || step.action == MOVE_DONE) &&
+		 needs_drained_server(e, m, step) &&
 		 next_move_uses_server(host_plan(h), m->from))
 		step.action = MOVE_WAIT;
 	return step;
@@ -206,6 +218,8 @@ continue_move(struct host *h, struct replica_set *s)
 	if (h->requests.own.is_open || !read_answer(h, s) || restart_move(s))
 		return;
 	step = find_step(h, s);
+	if (step.action == MOVE_DONE && !s->move[0].is_cancelled)
+		s->refusers = 0;
 	if (step.action == MOVE_DONE)
 		replica_set_drop_move(s, 0);
 	if (step.action == MOVE_DONE || step.action == MOVE_WAIT)

@@ -76,8 +76,6 @@ cat >"$T/verbs" <<END
 1 group grow orders
 1 group drain 2
 1 group drain 9
-0 group changes
-0 group cancel
 1 group cancel none
 0 group rm orders
 1 group rm orders

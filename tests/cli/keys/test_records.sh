@@ -23,7 +23,7 @@ delete_listed() {
 ok "del accepts all keys that ls prints" delete_listed
 ok "del accepts an empty list from ls" delete_listed
 is "deleting all listed keys keeps the internal records" \
-    "$(raftctl ls --count) $(raftctl ls --count raftkit/)" "0 2"
+    "$(raftctl ls --count) $(raftctl ls --count raftkit/)" "0 3"
 
 # ---- writes -----------------------------------------------------------------
 

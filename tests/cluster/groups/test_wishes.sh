@@ -6,7 +6,7 @@
 export RAFT_TIMEOUT=60s
 
 lab -n 4 -- --election 1s --snapshot-size 256K --wal-segment 128K \
-    --snapshot-rate 20K
+    --snapshot-rate 20K --store-max 4M
 raftctl wait healthy >/dev/null
 raftctl group add --on 1,2,3 big >/dev/null
 raftctl group add --on 1 small >/dev/null
@@ -60,13 +60,29 @@ raftlab start 3
 
 # ---- replace ----------------------------------------------------------------
 
+must_fail "replace fails at a wrong address" 69 \
+    raftctl -t 5s replace 1 5="unix:$T/none"
+ok "it leaves no move behind" is_settled "big=1,2,4 small=1"
+
+# A file keeps server 5 from creating replicas, and a full store is no obstacle.
 raftlab add -- -n >/dev/null
 RAFT_ENDPOINTS=$RAFT_ENDPOINTS,$(client_of 5)
+: >"$RAFT_LAB/5/groups"
+for n in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17; do
+	head -c 250000 /dev/zero | raftctl put "full/$n" - 2>/dev/null
+done
+must_fail "the store of group 1 is full" 75 raftctl -t 2s put more x
 ok "replace is killed" kill_halfway replace 1 5="$(server_field 5 peer)"
+wait_for 30 members_show 'any(.id == 5)'
+ok "the new server gets its vote early" raftctl promote -w 5
+wait_for 30 sh -c "raftctl group changes -j | jq -se 'any(.error)'"
+ok "the old server stays while it has replicas" members_show 'any(.id == 1)'
+rm "$RAFT_LAB/5/groups"
 settles "the servers move the replicas" "big=2,4,5 small=5"
 is "they have exchanged the servers" \
     "$(raftctl members -j | jq 'select(.voter).id' | xargs)" "2 3 4 5"
 
+raftctl del --prefix full/ >/dev/null
 raftctl group rm small
 ok "the record of a removed group is deleted" wait_for 30 sh -c \
     "raftctl ls raftkit/groups/ | grep -c /place | grep -x 2"

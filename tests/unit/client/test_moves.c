@@ -102,7 +102,9 @@ START_TEST(test_record_reads_back_and_no_part_of_it)
 	    .index = 77,
 	    .replica = {{4002, 2, true, true, true}},
 	    .count = 1,
-	    .move = {{2, 3, true, true, 4002, 5003, true, 8, "a:1", "z z", 6}},
+	    .refusers = 4,
+	    .move = {{2, 3, true, true, true, 4002, 5003, true, 8, "a:1", "z z",
+		6}},
 	    .moves = 1,
 	    .lead = 3,
 	    .error = {WIRE_CONDITION, "no", .reason = WIRE_REASON_UNSAFE}};
@@ -187,7 +189,7 @@ balance(void)
 	unsigned moves = 0;
 	int from, to;
 
-	while ((g = plan_balance(&plan, &from, &to)) != NULL) {
+	while ((g = plan_improve(&plan, &from, &to)) != NULL) {
 		g->set.move[g->set.moves++] = (struct replica_move){
 		    .from = plan.server[from].id, .to = plan.server[to].id};
 		plan_count(&plan);
@@ -305,14 +307,62 @@ START_TEST(test_replicas_wait_for_the_successor_of_their_server)
 	plan.first.index = 1;
 	plan.first.move[plan.first.moves++] =
 	    (struct replica_move){.from = 2, .to = 4};
-	ck_assert(decide() && !decide());
+	ck_assert(!decide());
 	set_servers("----");
-	ck_assert(decide());
-	ck_assert_uint_eq(next.move.to, 4);
+	ck_assert(decide() && decide());
+	ck_assert_uint_eq(next.move.new_member, 3004);
 	ck_assert(next_move_uses_server(&plan, 2));
 	plan.cluster[0] = 1;
 	ck_assert(decide());
 	ck_assert(next.set.group == 1 && next.set.moves == 0);
+}
+END_TEST
+
+START_TEST(test_moves_end_with_their_replacement)
+{
+	struct replica_set *s;
+
+	set_servers("---");
+	s = add_group("1", 1);
+	s->move[s->moves++] =
+	    (struct replica_move){.from = 1, .to = 2, .is_replacing = true};
+	ck_assert(decide() && s->moves == 0);
+	s->move[s->moves++] = (struct replica_move){
+	    .from = 1, .to = 2, .is_replacing = true, .new_member = 3002};
+	ck_assert(decide() && s->moves == 1 && s->move[0].is_cancelled);
+}
+END_TEST
+
+START_TEST(test_server_that_refuses_a_replica_is_passed_over)
+{
+	struct replica_set *s;
+
+	set_servers("---");
+	s = add_group("1", 2);
+	ck_assert(decide() && next.move.to == 2);
+	s->error.status = WIRE_CONDITION;
+	ck_assert(!decide());
+	ck_assert(next_move_find(&plan, 1000 + MOVE_REFUSED_MS, &next));
+	*s = next.set;
+	replica_set_drop_move(s, 0);
+	ck_assert(decide() && next.move.to == 3);
+}
+END_TEST
+
+START_TEST(test_target_that_is_down_holds_up_no_other)
+{
+	set_servers("---");
+	plan.server[1].is_in_sync = false;
+	for (uint64_t i = 0; i < 2 + MOVES_AT_ONCE; i++) {
+		struct replica_set *s = add_group("1", 1);
+
+		s->move[s->moves++] =
+		    (struct replica_move){.to = i < 2 ? 2 : 3};
+	}
+	ck_assert(decide() && next.move.to == 2);
+	for (int i = 0; i < MOVES_AT_ONCE; i++)
+		ck_assert(decide() && next.move.to == 3);
+	ck_assert(!decide());
 }
 END_TEST
 
@@ -433,6 +483,9 @@ main(void)
 	    t, test_lost_member_is_removed_if_no_server_could_replace_it);
 	tcase_add_test(t, test_drain_goes_on_without_its_target);
 	tcase_add_test(t, test_replicas_wait_for_the_successor_of_their_server);
+	tcase_add_test(t, test_moves_end_with_their_replacement);
+	tcase_add_test(t, test_server_that_refuses_a_replica_is_passed_over);
+	tcase_add_test(t, test_target_that_is_down_holds_up_no_other);
 	tcase_add_test(t, test_removal_must_leave_a_running_majority);
 	tcase_add_loop_test(t, test_step_follows_from_the_members, 0,
 	    sizeof(steps) / sizeof(steps[0]));
