@@ -72,7 +72,7 @@ const struct command_examples cli_example_table[] = {
     {"tune", "raftctl tune --zone east --priority 10 1\n"},
     {"reconcile", "raftctl reconcile -n cluster.json\n"
 		  "raftctl -t 10m reconcile cluster.json\n"},
-    {"recover", "raftctl recover plan ./server1 ./server2\n"},
+    {"recover", "raftctl recover plan --all ./server1 ./server2\n"},
     {"transfer", "raftctl transfer 2\n"},
     {"group", "raftctl group add carts\n"
 	      "raftctl group add --streams logs --keep 7d --keep-size 50G\n"

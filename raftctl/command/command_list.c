@@ -113,7 +113,7 @@ const struct command cli_command_table[] = {
 	cmd_reconcile, cmd_reconcile_options},
     {"recover", "plan DIR|ADDR...",
 	"plan the recovery of a cluster that has permanently lost its quorum",
-	cmd_recover, cmd_none_options},
+	cmd_recover, cmd_recover_options},
     {"transfer", "[ID]", "move leadership to another server", cmd_transfer,
 	cmd_none_options},
     {"group",

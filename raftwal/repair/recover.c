@@ -34,15 +34,6 @@
 
 /* ---- checks ------------------------------------------------------------ */
 
-static const struct recover_member *
-find_member(const struct recover_plan *p, uint64_t id)
-{
-	for (unsigned i = 0; i < p->members; i++)
-		if (p->member[i].id == id)
-			return &p->member[i];
-	return NULL;
-}
-
 /* Check that the donor's log has not changed since the plan was made. */
 static int
 check_log(struct disk *disk, const struct recover_plan *p, bool is_new_cluster,
@@ -104,7 +95,7 @@ recover_check(struct disk *disk, const struct recover_plan *p,
 	    memcmp(id.cluster, p->cluster, IDENTITY_ID_LEN) != 0)
 		return errtext(et, -EBADMSG,
 		    "the directory and the plan belong to different clusters");
-	if (find_member(p, id.id) == NULL)
+	if (!recover_has_member(p, id.id))
 		return errtext(et, -EBADMSG,
 		    "server %llu is not a member in the plan: do not start it "
 		    "again, or make a new plan that includes its directory",
@@ -277,7 +268,7 @@ struct removed {
 static void
 removed_add(struct removed *r, const struct recover_plan *p, uint64_t id)
 {
-	if (id == 0 || id <= r->floor || find_member(p, id) != NULL)
+	if (id == 0 || id <= r->floor || recover_has_member(p, id))
 		return;
 	for (unsigned i = 0; i < r->count; i++)
 		if (r->id[i] == id)

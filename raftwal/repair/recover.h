@@ -16,12 +16,15 @@
 #include <stdint.h>
 
 #include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/file/disk.h"
 #include "raftwal/log/wal.h"
 
 #define RECOVER_FORMAT 1
-#define RECOVER_PLAN_LEN_MAX (1u << 20)
+#define RECOVER_FORMAT_ALL 2 /* a plan for all groups */
+#define RECOVER_PLAN_LEN_MAX (16u << 20)
+#define RECOVER_GROUPS_MAX 4096
 #define RECOVER_MEMBERS_MAX 16
 #define RECOVER_REMOVED_MAX 64
 #define RECOVER_PATH_LEN 128
@@ -57,6 +60,37 @@ struct recover_plan {
 int recover_plan_read(
     const char *text, size_t len, struct recover_plan *, struct errtext *);
 
+enum recover_action {
+	RECOVER_CARRY_OUT,
+	RECOVER_KEEP,	/* the group has a majority */
+	RECOVER_IGNORE, /* the group was removed */
+	RECOVER_REFUSE, /* the group needs a plan, and has none */
+};
+
+/* One group in a plan for all groups. */
+struct recover_group {
+	uint32_t id;
+	char name[REGISTRY_NAME_MAX + 1]; /* "": group 1, or unknown */
+	uint64_t born;
+	enum recover_action action;
+	bool is_here;		  /* the plan saw a replica on this server */
+	char problem[256];	  /* the last one, or "" */
+	struct recover_plan plan; /* only for RECOVER_CARRY_OUT */
+};
+
+/* A plan for all groups, as it applies to one server. */
+struct recover_server_plan {
+	uint8_t cluster[IDENTITY_ID_LEN];
+	bool has_server;	     /* the server remains in the cluster */
+	struct recover_group *group; /* group 1 is the first */
+	size_t count;
+};
+
+/* Parse a plan for all groups.  The errors are those of recover_plan_read(). */
+int recover_server_plan_read(const char *text, size_t len, uint64_t server,
+    struct recover_server_plan *, struct errtext *);
+void recover_server_plan_release(struct recover_server_plan *);
+
 enum recover_role { RECOVER_DONOR, RECOVER_MEMBER };
 
 struct recover_job {
@@ -68,6 +102,8 @@ struct recover_job {
 	char quarantine[RECOVER_PATH_LEN];
 };
 
+/* Return true if the plan lists a member with this ID. */
+bool recover_has_member(const struct recover_plan *, uint64_t id);
 /*
  * Determine what the plan requires for this directory.  Change nothing on disk.
  * -EBADMSG: the plan does not match the directory; the error text says why.

@@ -3,6 +3,8 @@
  */
 #include <errno.h>
 #include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "raftctl/lib/base/hex.h"
@@ -104,8 +106,8 @@ get_members(const json_t *o, struct recover_plan *p, struct errtext *et)
 	return donor ? 0 : bad_key(et, "donor");
 }
 
-static bool
-is_member(const struct recover_plan *p, uint64_t id)
+bool
+recover_has_member(const struct recover_plan *p, uint64_t id)
 {
 	for (unsigned i = 0; i < p->members; i++)
 		if (p->member[i].id == id)
@@ -128,7 +130,7 @@ get_removed(const json_t *o, struct recover_plan *p, struct errtext *et)
 			return bad_key(et, "removed");
 		p->removed[i] = (uint64_t)json_integer_value(id);
 		if ((i > 0 && p->removed[i] <= p->removed[i - 1]) ||
-		    is_member(p, p->removed[i]))
+		    recover_has_member(p, p->removed[i]))
 			return bad_key(et, "removed");
 	}
 	p->removed_count = (unsigned)n;
@@ -155,16 +157,32 @@ get_missing(const json_t *o, struct recover_plan *p, struct errtext *et)
 }
 
 static int
-plan_get(const json_t *o, struct recover_plan *p, struct errtext *et)
+check_format(const json_t *o, uint64_t wanted, struct errtext *et)
 {
-	uint64_t n;
+	uint64_t n = 0;
 	int error = get_number(o, "format", 1, &n, et);
 
-	if (error == 0 && n > RECOVER_FORMAT)
-		error = errtext(et, -EBADMSG,
-		    "the plan has format %llu, but this raftwal supports only "
-		    "formats up to %d: use a newer raftwal",
-		    (unsigned long long)n, RECOVER_FORMAT);
+	if (error < 0 || n == wanted)
+		return error;
+	if (n == RECOVER_FORMAT)
+		return errtext(et, -EBADMSG,
+		    "the plan covers only one group: make it with --all, or "
+		    "omit --all");
+	if (n == RECOVER_FORMAT_ALL)
+		return errtext(
+		    et, -EBADMSG, "the plan covers all groups: add --all");
+	return errtext(et, -EBADMSG,
+	    "the plan has format %llu, but this raftwal supports only "
+	    "formats up to %d: use a newer raftwal",
+	    (unsigned long long)n, RECOVER_FORMAT_ALL);
+}
+
+static int
+plan_get(const json_t *o, struct recover_plan *p, struct errtext *et)
+{
+	uint64_t n = 0;
+	int error = check_format(o, RECOVER_FORMAT, et);
+
 	if (error == 0)
 		error = get_id(o, "cluster", p->cluster, et);
 	if (error == 0)
@@ -192,21 +210,142 @@ plan_get(const json_t *o, struct recover_plan *p, struct errtext *et)
 	return error == 0 ? get_removed(o, p, et) : error;
 }
 
+static json_t *
+load_json(const char *text, size_t len, struct errtext *et)
+{
+	json_error_t why;
+	json_t *o = json_loadb(text, len, JSON_REJECT_DUPLICATES, &why);
+
+	if (o == NULL)
+		(void)errtext(et, 0, "the plan is not JSON: line %d: %s",
+		    why.line, why.text);
+	return o;
+}
+
 int
 recover_plan_read(
     const char *text, size_t len, struct recover_plan *p, struct errtext *et)
 {
-	json_error_t why;
-	json_t *o = json_loadb(text, len, JSON_REJECT_DUPLICATES, &why);
+	json_t *o = load_json(text, len, et);
 	int error;
 
 	memset(p, 0, sizeof(*p));
 	if (o == NULL)
-		return errtext(et, -EBADMSG,
-		    "the plan is not JSON: line %d: %s", why.line, why.text);
+		return -EBADMSG;
 	error = plan_get(o, p, et);
 	json_decref(o);
 	p->text = text;
 	p->len = len;
 	return error;
+}
+
+/* ---- a plan for all groups --------------------------------------------- */
+
+static enum recover_action
+action_of(const char *state)
+{
+	if (strcmp(state, "recover") == 0)
+		return RECOVER_CARRY_OUT;
+	if (strcmp(state, "majority") == 0)
+		return RECOVER_KEEP;
+	return strcmp(state, "removed") == 0 ? RECOVER_IGNORE : RECOVER_REFUSE;
+}
+
+static int
+get_group(const json_t *o, uint64_t server, struct recover_group *g,
+    struct errtext *et)
+{
+	const json_t *servers = json_object_get(o, "servers"),
+		     *problems = json_object_get(o, "problems"),
+		     *born = json_object_get(o, "born");
+	const char *problem = json_string_value(
+	    json_array_get(problems, json_array_size(problems) - 1));
+	char state[32];
+	uint64_t id = 0;
+
+	if (get_number(o, "group", 1, &id, et) < 0 ||
+	    get_text(o, "name", false, g->name, sizeof(g->name), et) < 0 ||
+	    get_text(o, "state", true, state, sizeof(state), et) < 0)
+		return -EBADMSG;
+	if (id > UINT32_MAX || !json_is_integer(born) ||
+	    !json_is_array(servers))
+		return bad_key(et, "groups");
+	g->id = (uint32_t)id;
+	g->born = (uint64_t)json_integer_value(born);
+	g->action = action_of(state);
+	for (size_t i = 0; i < json_array_size(servers); i++)
+		g->is_here |= (uint64_t)json_integer_value(
+				  json_array_get(servers, i)) == server;
+	(void)snprintf(g->problem, sizeof(g->problem), "%s",
+	    problem != NULL ? problem : "");
+	if (g->action != RECOVER_CARRY_OUT)
+		return 0;
+	if (plan_get(json_object_get(o, "plan"), &g->plan, et) < 0)
+		return -EBADMSG;
+	return g->plan.group == g->id ? 0 : bad_key(et, "group");
+}
+
+static int
+server_plan_get(const json_t *o, uint64_t server, struct recover_server_plan *p,
+    struct errtext *et)
+{
+	const json_t *servers = json_object_get(o, "servers"),
+		     *groups = json_object_get(o, "groups");
+	const size_t count = json_array_size(groups);
+
+	if (check_format(o, RECOVER_FORMAT_ALL, et) < 0 ||
+	    get_id(o, "cluster", p->cluster, et) < 0)
+		return -EBADMSG;
+	if (count == 0 || count > RECOVER_GROUPS_MAX)
+		return bad_key(et, "groups");
+	for (size_t i = 0; i < json_array_size(servers); i++) {
+		const json_t *s = json_array_get(servers, i);
+		uint64_t id = 0;
+
+		if (get_number(s, "id", 0, &id, et) < 0)
+			return -EBADMSG;
+		p->has_server |=
+		    id == server && json_is_true(json_object_get(s, "ok"));
+	}
+	p->group = calloc(count, sizeof(*p->group));
+	if (p->group == NULL)
+		return errtext(et, -ENOMEM, "out of memory");
+	p->count = count;
+	for (size_t i = 0; i < count; i++) {
+		struct recover_group *g = &p->group[i];
+
+		if (get_group(json_array_get(groups, i), server, g, et) < 0)
+			return -EBADMSG;
+		if ((g->id == 1) != (i == 0))
+			return bad_key(et, "groups");
+	}
+	return 0;
+}
+
+int
+recover_server_plan_read(const char *text, size_t len, uint64_t server,
+    struct recover_server_plan *p, struct errtext *et)
+{
+	json_t *o = load_json(text, len, et);
+	int error;
+
+	memset(p, 0, sizeof(*p));
+	if (o == NULL)
+		return -EBADMSG;
+	error = server_plan_get(o, server, p, et);
+	json_decref(o);
+	if (error < 0)
+		recover_server_plan_release(p);
+	for (size_t i = 0; i < p->count; i++) {
+		p->group[i].plan.text = text;
+		p->group[i].plan.len = len;
+	}
+	return error;
+}
+
+void
+recover_server_plan_release(struct recover_server_plan *p)
+{
+	free(p->group);
+	memset(p, 0, sizeof(*p));
 }

@@ -665,8 +665,8 @@ const struct tool_command tool_commands[] = {
 	"repair a damaged log, but only where checksums can verify the result",
 	OPTION_WRITE | OPTION_FORCE | OPTION_PEER | OPTION_PROGRESS,
 	run_repair},
-    {"recover", "--plan FILE [--write --confirm CLUSTER] [DIR]",
+    {"recover", "[--all] --plan FILE [--write --confirm CLUSTER] [DIR]",
 	"make DIR part of a new cluster after a permanent loss of quorum",
-	OPTION_PLAN | OPTION_WRITE, run_recover},
+	OPTION_PLAN | OPTION_WRITE | OPTION_ALL, run_recover},
     {NULL, NULL, NULL, 0, NULL},
 };

@@ -44,6 +44,7 @@ static const struct program_option options[] = {
     {"plan", 0, "FILE", "file with the output of 'raftctl recover plan'"},
     {"confirm", 0, "CLUSTER",
 	"old cluster's ID; required for 'recover --write'"},
+    {"all", 'a', NULL, "let 'recover' work on all groups of the server"},
     {"progress", 0, "HOW", "format of progress reports: text, json or none"},
     {"help", 0, NULL, "print this help"},
     {"version", 0, NULL, "print the version"},
@@ -67,6 +68,7 @@ enum {
 	HISTORY,
 	PLAN,
 	CONFIRM,
+	ALL,
 	PROGRESS,
 	HELP,
 	VERSION
@@ -157,7 +159,7 @@ stray_option(unsigned stray)
 	    {OPTION_PLAN, "--plan or --confirm"}, {OPTION_PEER, "--from-peer"},
 	    {OPTION_SERVER, "--server"}, {OPTION_HISTORY, "--history"},
 	    {OPTION_GROUP, "--group"}, {OPTION_PROGRESS, "--progress"},
-	    {OPTION_FORCE, "--force"}};
+	    {OPTION_FORCE, "--force"}, {OPTION_ALL, "--all"}};
 
 	for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); i++)
 		if ((stray & groups[i].bit) != 0)
@@ -250,6 +252,10 @@ option_take(struct tool *t, int option, const char *arg, unsigned *used)
 	case CONFIRM:
 		t->confirm = arg;
 		*used |= OPTION_PLAN;
+		break;
+	case ALL:
+		t->all = true;
+		*used |= OPTION_ALL;
 		break;
 	default:
 		break;

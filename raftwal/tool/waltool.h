@@ -28,6 +28,7 @@ enum tool_option {
 	DIRS_TWO = 2048, /* takes two directories */
 	OPTION_PROGRESS = 4096,
 	OPTION_FORCE = 8192,
+	OPTION_ALL = 16384,
 };
 
 struct tool {
@@ -47,6 +48,7 @@ struct tool {
 	uint64_t count; /* number of records for the `tail` command */
 	bool write;	/* --write: the directory is locked */
 	const char *plan, *confirm;
+	bool all;	    /* recover all groups */
 	const char *peer;   /* --from-peer */
 	const char *server; /* -s */
 	bool history;

@@ -15,6 +15,7 @@ int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	char *text = malloc(size + 1);
+	struct recover_server_plan all;
 	struct recover_plan p;
 	struct errtext et = {""};
 
@@ -30,6 +31,12 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		    memcmp(p.cluster, p.new_cluster, sizeof(p.cluster)) != 0);
 	} else
 		assert(et.text[0] != '\0');
+	et.text[0] = '\0';
+	if (recover_server_plan_read(text, size, 1, &all, &et) == 0)
+		assert(all.count > 0 && all.group[0].id == 1);
+	else
+		assert(et.text[0] != '\0');
+	recover_server_plan_release(&all);
 	json_decref(directory_info_config(mp_span(data, size)));
 	free(text);
 	return 0;

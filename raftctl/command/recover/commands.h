@@ -7,5 +7,6 @@
 #include "raftctl/cli/cli.h"
 
 int cmd_recover(struct cli *, int, char **);
+extern const struct program_option cmd_recover_options[];
 
 #endif

@@ -282,6 +282,7 @@ read_directory(struct survivor *s)
 	stat = json_array_get(lines, 0);
 	id = json_object_get(stat, "identity");
 	group = json_array_get(json_object_get(stat, "groups"), 0);
+	s->is_unreadable = !json_is_object(id);
 	if (stat == NULL)
 		(void)snprintf(s->detail, sizeof(s->detail),
 		    "raftwal cannot read this directory: run 'raftwal stat' to "
@@ -299,7 +300,7 @@ read_directory(struct survivor *s)
 	s->epoch = jsontext_u64(id, "epoch");
 	s->boot = jsontext_u64(id, "boot");
 	s->life = jsontext_u64(id, "life");
-	s->lost_data = json_is_true(json_object_get(id, "quarantined"));
+	s->lost_data |= json_is_true(json_object_get(id, "quarantined"));
 	copy_json_text(s->cluster, sizeof(s->cluster), id, "cluster");
 	copy_json_text(s->uuid, sizeof(s->uuid), id, "uuid");
 	s->group = jsontext_u64(group, "group");
@@ -548,6 +549,29 @@ read_survivors(struct cli *cli, struct survivor *all, unsigned count)
 		if (s->ok && s->is_incomplete && s->repair == NULL)
 			find_refill(s, all, count);
 	}
+}
+
+const char *
+survivor_repair(const struct survivor *s)
+{
+	return s->repair != NULL ? s->repair : s->refill;
+}
+
+json_t *
+survivor_read_keys(const struct survivor *s, const char *prefix)
+{
+	/* A snapshot can be newer than the last record of a commit. */
+	const uint64_t index = s->commit >= s->first ? s->commit : s->first - 1;
+	char at[32];
+	const char *args[] = {"ls", "-j", "--progress", "none", "--dir",
+	    s->where, "--at", at, prefix, NULL};
+	json_t *lines = json_array();
+
+	(void)snprintf(at, sizeof(at), "index:%" PRIu64, index);
+	if (index == 0 || run_tool("raftsnap", args, &lines) == 0)
+		return lines;
+	json_decref(lines);
+	return NULL;
 }
 
 void

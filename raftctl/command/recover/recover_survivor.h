@@ -32,6 +32,8 @@ struct survivor {
 	json_t *peers;
 	bool ok; /* can be a member of the new cluster */
 	bool has_leader;
+	bool is_given_up;   /* its server does not remain in the cluster */
+	bool is_unreadable; /* the content of the directory is unknown */
 	/* durable entries are missing, so the server cannot vote */
 	bool damaged;
 	/* The log does not begin with the first entry, and no snapshot contains
@@ -60,6 +62,7 @@ struct survivor {
 /*
  * Read the data of the survivors without changing it.  The caller must first
  * set each survivor's `where` field to a data directory or a server address.
+ * The caller can also set `lost_data`.
  */
 void read_survivors(struct cli *, struct survivor *, unsigned count);
 void survivor_release_all(struct survivor *, unsigned count);
@@ -72,6 +75,14 @@ bool survivor_continues(const struct survivor *with, const struct survivor *s);
 
 /* Return false if damage has destroyed all records of the members in a log. */
 bool survivor_knows_members(const struct survivor *);
+
+/* Return the command that repairs or refills a survivor, or NULL. */
+const char *survivor_repair(const struct survivor *);
+/*
+ * Return the committed records with a prefix from the directory of a key-value
+ * group, as `raftsnap ls -j` prints them.  Return NULL after an error.
+ */
+json_t *survivor_read_keys(const struct survivor *, const char *prefix);
 
 /* Append a word, quoted for a shell. */
 void survivor_quote(struct mp_buf *, const char *word);

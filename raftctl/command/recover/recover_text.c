@@ -4,6 +4,7 @@
 #include "raftctl/command/recover/recover_text.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "raftctl/command/recover/recover_compare.h"
 #include "raftctl/lib/base/jsontext.h"
@@ -162,11 +163,8 @@ print_next(const struct recovery *r)
 }
 
 void
-recover_print_text(const struct recovery *r, json_t *plan)
+recover_print_donor(const struct recovery *r, json_t *plan)
 {
-	json_t *m;
-	size_t i;
-
 	print_survivor(r, r->donor);
 	for (unsigned k = 0; k < r->count; k++)
 		if (&r->s[k] != r->donor)
@@ -174,6 +172,15 @@ recover_print_text(const struct recovery *r, json_t *plan)
 	printf("quorum: %u of %u voters can still vote, %u are needed\n",
 	    r->now.left, r->now.voters, r->now.voters / 2 + 1);
 	print_losses(r, plan);
+}
+
+void
+recover_print_text(const struct recovery *r, json_t *plan)
+{
+	json_t *m;
+	size_t i;
+
+	recover_print_donor(r, plan);
 	print_alternatives(r);
 	json_array_foreach(json_object_get(plan, "destroy"), i, m)
 	    printf("destroy: server %llu at %s must never start again\n",
@@ -184,4 +191,32 @@ recover_print_text(const struct recovery *r, json_t *plan)
 		   "way\n",
 		json_string_value(m));
 	print_next(r);
+}
+
+void
+recover_print_note(
+    const struct cli *cli, const char *key, const char *label, const char *text)
+{
+	json_t *line;
+	char *dumped;
+
+	(void)fflush(stdout);
+	if (cli->format != OUTPUT_JSON) {
+		fprintf(stderr, "raftctl: %s%s\n", label, text);
+		return;
+	}
+	line = json_pack("{s:o}", key, jsontext_string(text));
+	dumped = json_dumps(line, JSON_COMPACT);
+	fprintf(stderr, "%s\n", dumped != NULL ? dumped : text);
+	free(dumped);
+	json_decref(line);
+}
+
+void
+recover_print_repairs(const struct cli *cli, const struct recovery *r)
+{
+	for (const struct survivor *s = r->s; s < r->s + r->count; s++)
+		if (s->ok && survivor_repair(s) != NULL)
+			recover_print_note(cli, "first",
+			    "run this command first: ", survivor_repair(s));
 }

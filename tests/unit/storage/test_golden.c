@@ -208,9 +208,31 @@ START_TEST(test_newer_snapshot_is_refused)
 }
 END_TEST
 
+START_TEST(test_plan_for_all_groups_is_read)
+{
+	static const char text[] =
+	    "{\"format\":2,\"cluster\":\"6d0c01f4a1e5b2f0a3c4d5e6f7081920\","
+	    "\"servers\":[{\"id\":3,\"ok\":true}],\"groups\":["
+	    "{\"group\":1,\"name\":\"\",\"born\":0,\"state\":\"majority\","
+	    "\"servers\":[3]},"
+	    "{\"group\":2,\"name\":\"orders\",\"born\":17,\"state\":\"later\","
+	    "\"servers\":[4],\"problems\":[\"why\"]}]}";
+	struct recover_server_plan p;
+
+	ck_assert_int_eq(
+	    recover_server_plan_read(text, sizeof(text) - 1, 3, &p, &et), 0);
+	ck_assert(p.has_server && p.count == 2);
+	ck_assert(p.group[0].is_here && p.group[0].action == RECOVER_KEEP);
+	ck_assert(!p.group[1].is_here && p.group[1].action == RECOVER_REFUSE);
+	ck_assert_str_eq(p.group[1].name, "orders");
+	ck_assert_uint_eq(p.group[1].born, 17);
+	recover_server_plan_release(&p);
+}
+END_TEST
+
 START_TEST(test_newer_plan_is_refused)
 {
-	static const char text[] = "{\"format\":2}";
+	static const char text[] = "{\"format\":3}";
 	struct recover_plan p;
 
 	ck_assert_int_eq(
@@ -232,6 +254,7 @@ main(void)
 	tcase_add_test(t, test_newer_log_is_refused);
 	tcase_add_test(t, test_newer_identity_is_refused);
 	tcase_add_test(t, test_newer_snapshot_is_refused);
+	tcase_add_test(t, test_plan_for_all_groups_is_read);
 	tcase_add_test(t, test_newer_plan_is_refused);
 	suite_add_tcase(s, t);
 	return run_suite(s);

@@ -1,0 +1,569 @@
+/*
+ * recover_servers.c - recover plan --all: plan the recovery of all groups.
+ */
+#include "raftctl/command/recover/recover_servers.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "raftctl/command/recover/recover_compare.h"
+#include "raftctl/command/recover/recover_text.h"
+#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/program/replica_dirs.h"
+
+#define PLAN_FORMAT 2
+#define TEXT_MAX 1024
+
+/* A group, as the registry or a replica describes it. */
+struct group {
+	uint32_t id;
+	char name[REGISTRY_NAME_MAX + 1]; /* "": group 1, or unknown */
+	uint64_t born;
+	bool is_removed;
+	/* The registry has another group with this number. */
+	bool is_foreign;
+	/* the replica on each server, or NULL */
+	const char *path[SURVIVORS_MAX];
+};
+
+struct planner {
+	struct cli *cli;
+	struct recovery top; /* group 1; top.s[i] describes server i */
+	struct replica_dirs replicas[SURVIVORS_MAX];
+	struct group *group; /* without group 1; the registered ones first */
+	size_t count, registered;
+	json_t *rows; /* the key "groups" of the plan */
+	const struct group *current;
+	json_t *problems;     /* of the current group */
+	unsigned planned;     /* groups with a plan */
+	unsigned problematic; /* groups with a problem */
+	bool has_failed;      /* no memory, or no random numbers */
+};
+
+/* ---- the plan's row for a group ------------------------------------------ */
+
+static const char *
+describe_group(const struct group *g, char text[64])
+{
+	if (g->name[0] != '\0')
+		(void)snprintf(text, 64, "group '%s'", g->name);
+	else
+		(void)snprintf(text, 64, "group %u", (unsigned)g->id);
+	return text;
+}
+
+static void
+begin_row(struct planner *p, const struct group *g)
+{
+	p->current = g;
+	p->problems = json_array();
+}
+
+/* Print a problem of the current group, and add it to the plan. */
+__attribute__((format(printf, 2, 3))) static void
+add_problem(struct planner *p, const char *fmt, ...)
+{
+	char text[TEXT_MAX], group[64], line[sizeof(text) + sizeof(group) + 2];
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	(void)json_array_append_new(p->problems, jsontext_string(text));
+	(void)snprintf(line, sizeof(line), "%s: %s",
+	    describe_group(p->current, group), text);
+	recover_print_note(p->cli, "warning", "", line);
+}
+
+/* Add the current group to the plan.  Take ownership of `plan`, or NULL. */
+static void
+end_row(struct planner *p, const char *state, json_t *plan)
+{
+	const struct group *g = p->current;
+	json_t *servers = json_array(), *row;
+	char text[64];
+
+	for (unsigned i = 0; i < p->top.count; i++)
+		if (g->path[i] != NULL && p->top.s[i].id != 0)
+			(void)json_array_append_new(
+			    servers, json_integer((json_int_t)p->top.s[i].id));
+	p->planned += plan != NULL;
+	p->problematic += json_array_size(p->problems) > 0;
+	row = json_pack("{s:I, s:s, s:I, s:s, s:o, s:o, s:o?}", "group",
+	    (json_int_t)g->id, "name", g->name, "born", (json_int_t)g->born,
+	    "state", state, "servers", servers, "problems", p->problems, "plan",
+	    plan);
+	p->has_failed |= json_array_append_new(p->rows, row) < 0;
+	p->problems = NULL;
+	p->current = NULL;
+	if (p->cli->format == OUTPUT_TEXT && plan == NULL)
+		printf("%s: %s\n", describe_group(g, text), state);
+}
+
+/* ---- one group ----------------------------------------------------------- */
+
+/* Return true if the replica was about to join, and has never had data. */
+static bool
+is_unbound(const struct survivor *s)
+{
+	return !s->is_unreadable && s->cluster[strspn(s->cluster, "0")] == '\0';
+}
+
+/*
+ * Report each reason why a plan would lose entries that can still be saved.
+ * Return true if there is none.
+ */
+static bool
+check_plan(struct planner *p, const struct recovery *r)
+{
+	bool is_safe = true;
+
+	if (recovery_repairable_index(r) != 0 ||
+	    survivor_repair(r->donor) != NULL) {
+		recover_print_repairs(p->cli, r);
+		add_problem(p, "a repair restores more entries: run the "
+			       "commands above, then run 'recover plan' again");
+		is_safe = false;
+	}
+	for (const struct survivor *s = r->s; s < r->s + r->count; s++) {
+		if (s->is_unreadable)
+			add_problem(p,
+			    "'%s' may have the newest entries, but %s; to give "
+			    "them up, move that directory away",
+			    s->where, s->detail);
+		else if (s->is_given_up && survivor_is_better(s, r->donor))
+			add_problem(p,
+			    "'%s' has the only copy of the newest entries, but "
+			    "%s; to give them up, omit that server",
+			    s->where, s->detail);
+		else
+			continue;
+		is_safe = false;
+	}
+	return is_safe;
+}
+
+/* Report the data that the plan gives up, and the replicas that it omits. */
+static void
+report_losses(struct planner *p, const struct recovery *r)
+{
+	const struct survivor *d = r->donor;
+
+	assert(d != NULL);
+	if (r->committed > d->last)
+		add_problem(p,
+		    "the plan loses the acknowledged entries %llu to %llu",
+		    ULL(d->last) + 1, ULL(r->committed));
+	else if (d->damaged)
+		add_problem(p,
+		    "the log in '%s' is damaged: the plan loses its entries "
+		    "after %llu",
+		    d->where, ULL(d->last));
+	if (survivor_lacks_records(d))
+		add_problem(p,
+		    "'%s' lacks old records, which the plan lists, so other "
+		    "members stay learners: see raftkit-recover(5)",
+		    d->where);
+	else if (d->is_incomplete)
+		add_problem(p,
+		    "'%s' has all records, but lacks old files that a new "
+		    "replica needs: wait until 'raftwal check' passes there "
+		    "before you recover the other servers",
+		    d->where);
+	for (const struct survivor *s = r->s; s < r->s + r->count; s++) {
+		if (s->is_given_up || is_unbound(s))
+			continue;
+		if (!s->ok)
+			add_problem(p, "the plan leaves out '%s': %s", s->where,
+			    s->detail);
+		else if (survivor_is_better(s, d))
+			add_problem(p,
+			    "'%s' has the only copy of some entries, but "
+			    "cannot be the donor: the plan moves them to its "
+			    "quarantine",
+			    s->where);
+	}
+}
+
+/* Finish the row of a group that recovery_decide() has examined. */
+static void
+add_verdict(struct planner *p, const struct recovery *r)
+{
+	char text[64];
+	json_t *plan;
+
+	if (r->verdict == RECOVERY_NOT_NEEDED) {
+		end_row(p, "majority", NULL);
+		return;
+	}
+	if (r->verdict != RECOVERY_POSSIBLE) {
+		recover_print_repairs(p->cli, r);
+		add_problem(p, "%s", r->refusal);
+	}
+	if (r->verdict != RECOVERY_POSSIBLE || !check_plan(p, r)) {
+		end_row(p, "blocked", NULL);
+		return;
+	}
+	report_losses(p, r);
+	plan = recovery_plan(r);
+	p->has_failed |= plan == NULL;
+	(void)json_object_set_new(plan, "groups", json_array());
+	if (p->cli->format == OUTPUT_TEXT) {
+		printf("%s: recover\n", describe_group(p->current, text));
+		recover_print_donor(r, plan);
+	}
+	end_row(p, "recover", plan);
+}
+
+/*
+ * Examine the replicas of a group.  A replica shares the fate of its server: it
+ * cannot vote if the server has lost data, and it is of no use if the server
+ * does not remain in the cluster.
+ */
+static void
+plan_replicas(struct planner *p, const struct group *g)
+{
+	struct recovery r = {.count = 0};
+
+	for (unsigned i = 0; i < p->top.count; i++)
+		if (g->path[i] != NULL)
+			r.s[r.count++] = (struct survivor){.where = g->path[i],
+			    .lost_data = p->top.s[i].lost_data,
+			    .is_given_up = p->top.s[i].is_given_up};
+	if (r.count == 0) {
+		add_problem(p, "none of these servers has a replica: after the "
+			       "recovery, restore the group as in "
+			       "raftkit-backup(7), or remove it");
+		end_row(p, "lost", NULL);
+		return;
+	}
+	read_survivors(p->cli, r.s, r.count);
+	for (struct survivor *s = r.s; s < r.s + r.count; s++) {
+		if (!s->is_given_up)
+			continue;
+		s->ok = false;
+		(void)snprintf(s->detail, sizeof(s->detail),
+		    "its server does not remain in the cluster");
+	}
+	recovery_decide(&r);
+	add_verdict(p, &r);
+	survivor_release_all(r.s, r.count);
+}
+
+static void
+plan_group(struct planner *p, const struct group *g)
+{
+	begin_row(p, g);
+	if (g->is_removed) {
+		end_row(p, "removed", NULL);
+	} else if (g->is_foreign) {
+		for (unsigned i = 0; i < p->top.count; i++)
+			if (g->path[i] != NULL)
+				add_problem(p,
+				    "'%s' is not from the cluster's group "
+				    "%u, which has another name or creation "
+				    "time: move that directory away",
+				    g->path[i], (unsigned)g->id);
+		end_row(p, "foreign", NULL);
+	} else {
+		plan_replicas(p, g);
+	}
+}
+
+/* ---- the list of groups -------------------------------------------------- */
+
+static struct group *
+add_group(struct planner *p, uint32_t id, const char *name, uint64_t born)
+{
+	struct group *g = reallocarray(p->group, p->count + 1, sizeof(*g));
+
+	p->has_failed |= g == NULL;
+	if (g == NULL)
+		return NULL;
+	p->group = g;
+	g += p->count++;
+	*g = (struct group){.id = id, .born = born};
+	(void)snprintf(g->name, sizeof(g->name), "%s", name);
+	return g;
+}
+
+static struct mp_span
+get_span(const json_t *object, const char *key)
+{
+	const json_t *text = json_object_get(object, key);
+
+	return json_is_string(text)
+		   ? mp_span(json_string_value(text), json_string_length(text))
+		   : mp_span("", 0);
+}
+
+/* Add the groups in the registry of the donor.  Return false after an error. */
+static bool
+add_registered_groups(struct planner *p)
+{
+	json_t *records = survivor_read_keys(p->top.donor, REGISTRY_PREFIX);
+
+	if (records == NULL)
+		return false;
+	for (size_t i = 0; i < json_array_size(records); i++) {
+		const json_t *j = json_array_get(records, i);
+		struct registry_group record;
+		struct group *g;
+
+		if (registry_read(
+			get_span(j, "key"), get_span(j, "value"), &record) < 0)
+			continue;
+		g = add_group(p, record.id, record.name, record.born);
+		if (g != NULL)
+			g->is_removed = record.removed;
+	}
+	json_decref(records);
+	p->registered = p->count;
+	return true;
+}
+
+/* Add a replica to its group, which can be newer than the donor's registry. */
+static void
+add_replica(struct planner *p, unsigned server, const struct replica_dir *d)
+{
+	bool is_foreign = false;
+	struct group *g;
+
+	for (size_t i = 0; i < p->count; i++) {
+		g = &p->group[i];
+		if (replica_dir_is_of(d, g->id, g->name, g->born)) {
+			g->path[server] = d->path;
+			return;
+		}
+		is_foreign |= i < p->registered && g->id == d->group;
+	}
+	g = add_group(p, d->group, d->note.name, d->note.born);
+	if (g == NULL)
+		return;
+	g->is_foreign = is_foreign;
+	g->path[server] = d->path;
+}
+
+static int
+compare_groups(const void *a, const void *b)
+{
+	const struct group *x = a, *y = b;
+
+	if (x->id != y->id)
+		return x->id < y->id ? -1 : 1;
+	return x->born < y->born ? -1 : x->born > y->born;
+}
+
+static bool
+has_replica(const struct group *g)
+{
+	for (unsigned i = 0; i < SURVIVORS_MAX; i++)
+		if (g->path[i] != NULL)
+			return true;
+	return false;
+}
+
+static void
+plan_other_groups(struct planner *p)
+{
+	for (unsigned i = 0; i < p->top.count; i++)
+		for (size_t k = 0; k < p->replicas[i].count; k++)
+			add_replica(p, i, &p->replicas[i].dir[k]);
+	if (p->count > 0)
+		qsort(p->group, p->count, sizeof(*p->group), compare_groups);
+	for (size_t i = 0; i < p->count; i++)
+		if (!p->group[i].is_removed || has_replica(&p->group[i]))
+			plan_group(p, &p->group[i]);
+}
+
+/* ---- group 1 ------------------------------------------------------------- */
+
+/*
+ * Return true if a server is a member of group 1 after the recovery.  If group
+ * 1 has a majority, its leader refills a member whose log is empty.
+ */
+static bool
+remains(const struct recovery *top, const struct survivor *s)
+{
+	if (top->donor == NULL || top->verdict == RECOVERY_BLOCKED)
+		return !s->is_unreadable;
+	if (top->verdict == RECOVERY_POSSIBLE)
+		return s->ok;
+	return recovery_had_member(top, s->id) &&
+	       strcmp(s->cluster, top->donor->cluster) == 0;
+}
+
+static void
+plan_first_group(struct planner *p)
+{
+	struct recovery *r = &p->top;
+	struct group first = {.id = 1};
+
+	begin_row(p, &first);
+	for (unsigned i = 0; i < r->count; i++) {
+		struct survivor *s = &r->s[i];
+
+		first.path[i] = s->where;
+		s->is_given_up = !remains(r, s);
+		if (s->is_given_up)
+			add_problem(p,
+			    "the plan leaves out '%s' with all its groups: %s",
+			    s->where,
+			    s->detail[0] != '\0' ? s->detail
+						 : "it is not a member");
+	}
+	if (r->donor != NULL && !add_registered_groups(p))
+		add_problem(p,
+		    "raftsnap cannot read the list of groups in '%s', so a "
+		    "group may be lost: after the recovery, check with "
+		    "'raftctl group ls'",
+		    r->donor->where);
+	add_verdict(p, r);
+}
+
+/* Return the ID of the old cluster, or NULL if no directory has one. */
+static const char *
+find_cluster(const struct recovery *top)
+{
+	if (top->donor != NULL)
+		return top->donor->cluster;
+	for (unsigned i = 0; i < top->count; i++)
+		if (!top->s[i].is_unreadable && !is_unbound(&top->s[i]))
+			return top->s[i].cluster;
+	return NULL;
+}
+
+/* Explain why the directories do not belong together.  Return the status. */
+static int
+fail_mixed(struct planner *p)
+{
+	const struct recovery *r = &p->top;
+
+	for (const struct survivor *a = r->s; a < r->s + r->count; a++)
+		for (const struct survivor *b = r->s; b < r->s + r->count; b++)
+			if (a->ok && b->ok && a->epoch == b->epoch + 1)
+				return cli_fail(p->cli, WIRE_DATA,
+				    "'%.60s' was recovered, but '%.60s' was "
+				    "not: omit it, or carry out the plan in "
+				    "quarantine/recover-%llu of the former",
+				    a->where, b->where, ULL(a->epoch));
+	return cli_fail(p->cli, WIRE_DATA, "%s", r->refusal);
+}
+
+/*
+ * List the replicas, and examine group 1.  Return a negative number if the
+ * command should continue, else the exit status.
+ */
+static int
+read_servers(struct planner *p, char **dirs, unsigned count)
+{
+	struct recovery *r = &p->top;
+
+	for (unsigned i = 0; i < count; i++) {
+		struct stat st;
+
+		if (stat(dirs[i], &st) < 0)
+			return cli_fail_file(
+			    p->cli, CLI_EXIT_INPUT, "open", dirs[i]);
+		errno = -replica_dirs_read(dirs[i], &p->replicas[i], NULL);
+		if (errno != 0)
+			return cli_fail_file(p->cli, CLI_EXIT_INPUT,
+			    "list the groups in", dirs[i]);
+		r->s[r->count++].where = dirs[i];
+	}
+	read_survivors(p->cli, r->s, r->count);
+	for (unsigned i = 0; i < count; i++)
+		if (r->s[i].group > 1)
+			return cli_usage(p->cli,
+			    "--all takes the data directories of servers, but "
+			    "'%.100s' is the directory of group %llu",
+			    dirs[i], ULL(r->s[i].group));
+	recovery_decide(r);
+	if (r->verdict == RECOVERY_MIXED)
+		return fail_mixed(p);
+	if (find_cluster(r) == NULL)
+		return cli_fail(p->cli, WIRE_CONDITION, "%s", r->refusal);
+	return -1;
+}
+
+/* ---- the whole plan ------------------------------------------------------ */
+
+static json_t *
+plan_servers(const struct recovery *top)
+{
+	json_t *list = json_array();
+
+	for (const struct survivor *s = top->s; s < top->s + top->count; s++)
+		(void)json_array_append_new(
+		    list, json_pack("{s:o, s:I, s:b}", "where",
+			      jsontext_string(s->where), "id",
+			      (json_int_t)s->id, "ok", !s->is_given_up));
+	return list;
+}
+
+/* Print the command that carries out the plan, with the value of --confirm. */
+static void
+print_next(const struct planner *p)
+{
+	if (p->planned == 0) {
+		if (p->problematic == 0)
+			cli_warn(p->cli, "each group has a majority: start the "
+					 "servers; no recovery is needed");
+		return;
+	}
+	cli_warn(p->cli,
+	    "the plan recovers %u of %zu groups; save it as JSON, and run on "
+	    "each remaining server: raftwal recover --all --plan FILE --write "
+	    "--confirm %s DIR",
+	    p->planned, json_array_size(p->rows), find_cluster(&p->top));
+}
+
+static int
+print_plan(struct planner *p)
+{
+	json_t *plan =
+	    json_pack("{s:i, s:s, s:b, s:o, s:O}", "format", PLAN_FORMAT,
+		"cluster", find_cluster(&p->top), "ok", p->problematic == 0,
+		"servers", plan_servers(&p->top), "groups", p->rows);
+
+	if (plan == NULL || p->has_failed) {
+		json_decref(plan);
+		return cli_fail(p->cli, WIRE_BUG,
+		    "the system provides no memory or no random numbers");
+	}
+	if (p->cli->format == OUTPUT_TEXT)
+		json_decref(plan);
+	else
+		cli_print_record(p->cli, plan, NULL);
+	print_next(p);
+	if (p->problematic == 0)
+		return 0;
+	return cli_fail(p->cli, WIRE_CONDITION,
+	    "problems in %u of %zu groups: read the messages above before you "
+	    "carry out the plan",
+	    p->problematic, json_array_size(p->rows));
+}
+
+int
+recover_plan_servers(struct cli *cli, char **dirs, unsigned count)
+{
+	struct planner p = {.cli = cli, .rows = json_array()};
+	int status = read_servers(&p, dirs, count);
+
+	if (status < 0) {
+		plan_first_group(&p);
+		plan_other_groups(&p);
+		status = print_plan(&p);
+	}
+	for (unsigned i = 0; i < count; i++)
+		replica_dirs_release(&p.replicas[i]);
+	survivor_release_all(p.top.s, p.top.count);
+	json_decref(p.rows);
+	free(p.group);
+	return status;
+}
