@@ -70,38 +70,16 @@ PATH=$T/stubs:$PATH sh steps/1
 is "the rolling restart stops no second server if one is unhealthy" \
     "$(cat restarted)" "root@10.0.0.1 systemctl restart raftd@1"
 
-# ---- a recovery discards no plan and no entries ------------------------------
+# ---- a server does not start after a failed recovery ------------------------
 
-# Run the step of a recovery that contains a pattern, with the stubs.
-recovery_step() { # SECTION PATTERN
-	rm steps/*
-	"$examples" steps raftkit-recovery "$1" 1,2,3,4,5 \
-	    10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4 steps "$top/man" >/dev/null
-	sed "s,/var/lib/raftkit,recovery," "$(grep -l "$2" steps/* | head -n 1)" \
-	    >step
-	HOME=$T PATH=$T/stubs:$PATH bash -c '. ./step; pwd >~/folder'
-}
-
-mkdir -p recovery/3 plans
-: >recovery/3/identity
-cat >stubs/raftctl <<'END'
-#!/bin/sh
-[ -d "$5" ] && echo "{\"survivors\": [{\"repair\": ${REPAIR:-null}}]}"
-END
 printf '#!/bin/sh\necho "$1" >>calls\nexit 65\n' | tee stubs/raftwal >stubs/systemctl
 chmod +x stubs/*
-
-recovery_step "Several servers remain" "recover plan"
-ok "a cluster without other groups gets its plan" [ -s recovery/group1.json ]
-is "making the plans keeps the current directory" "$(cat folder)" "$PWD"
-echo '{"group": 1}' >plans/group1.json
-recovery_step "Several servers remain" "raftwal recover"
-is "a server does not start if its plan has failed" "$(xargs <calls)" recover
-rm calls
-recovery_step "The majority is lost" "raftwal recover"
-is "the only server is recovered" "$(xargs <calls)" "stop recover"
-rm calls
-(export REPAIR='"raftwal repair"' &&
-    recovery_step "The majority is lost" "raftwal recover")
-is "a log that a repair can extend is not recovered" "$(xargs <calls)" stop
+for section in "The majority is lost" "Several servers remain"; do
+	rm -f steps/* calls
+	"$examples" steps raftkit-recovery "$section" 1,2,3,4,5 \
+	    10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4 steps "$top/man" >/dev/null
+	PATH=$T/stubs:$PATH sh "$(grep -l "raftwal recover" steps/* | head -n 1)"
+	is "$section: a server does not start if its plan has failed" \
+	    "$(xargs <calls)" recover
+done
 end

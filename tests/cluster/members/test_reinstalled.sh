@@ -1,6 +1,6 @@
 #!/bin/sh
 # test_reinstalled.sh: recover all groups after two of three machines were
-# reinstalled, with the loop of raftkit-recovery(7).
+# reinstalled, as in raftkit-recovery(7).
 # no-tls: starts raftd by hand, on Unix sockets
 . "$(dirname "$0")/../../common/lib.sh"
 small_segments
@@ -45,20 +45,19 @@ must_fail "the reinstalled machines accept no write" 69 \
     raftctl -t 300ms -s "unix:$T/c1" incr lost
 stop 3
 
-sed -n '/^for dir in "$data"/,/^done/ { s/\\e$/\\/; p }' \
-    "$top/man/raftkit-recovery.7" >recover.sh
-is "the loop of the runbook recovers both groups" \
-    "$(data=3 sh recover.sh | jq -r .role | xargs)" "donor donor"
+raftctl recover plan --all 3 >plan.json 2>plan.err
+is "one command recovers both groups" \
+    "$(raftwal recover --all --plan plan.json --write \
+    --confirm "$(jq -r .cluster plan.json)" 3 | jq -r .role | xargs)" "donor donor"
 start 3 3 --bootstrap "$first"
 ok "the new servers are added, although they are the first endpoints" sh -ec "
 	export RAFT_ENDPOINTS=unix:$T/c1,unix:$T/c2,unix:$T/c3
 	raftctl -s unix:$T/c3 wait ready
 	raftctl add --wait 4=unix:$T/p1
 	raftctl add --wait 5=unix:$T/p2"
-for i in 1 2; do
-	raftctl wait healthy
-	ok "group grow adds replica $i" raftctl group grow orders
-done
+ok "the cluster becomes healthy" raftctl wait healthy
+ok "the other group has three voters again, without a command" \
+    members_show 'map(.voter) == [true, true, true]' -g orders
 stop 3
 is "the new servers have the data of both groups" \
     "$(raftctl get k) $(raftctl -g orders get k)" "one two"

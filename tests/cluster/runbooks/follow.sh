@@ -27,7 +27,8 @@ paste_into() { # MACHINE USER FILE
 	return 1
 }
 
-# Do the steps of a runbook, up to the first that fails.
+# Do the steps of a runbook, up to the first that fails.  Like a reader, take
+# the value of `--confirm CLUSTER` from the messages of an earlier step.
 do_steps() { # PAGE SECTION
 	rm -rf "$T/steps" && mkdir "$T/steps" &&
 	    "$here/examples.py" steps "$1" "$2" \
@@ -35,6 +36,9 @@ do_steps() { # PAGE SECTION
 		"$T/steps" "$pages" "$top/man" >"$T/steps/list" || return
 	while read -r n machine user place; do
 		step=$T/steps/$n
+		confirm=$(cat "$T"/steps/*.err 2>/dev/null |
+		    grep -o -e '--confirm [0-9a-f]\{32\}' | head -n 1)
+		sed -i "s/--confirm CLUSTER/$confirm/" "$step"
 		if ! paste_into "$machine" "$user" "$step" >"$step.out" \
 		    2>"$step.err"; then
 			echo "$place fails on $machine:"
