@@ -382,7 +382,9 @@ identity_json(const struct facts *f)
 	    tool_hex(f->identity.uuid, uuid), "id", (json_int_t)f->identity.id,
 	    "boot", (json_int_t)f->identity.boot, "epoch",
 	    (json_int_t)f->identity.epoch, "life", (json_int_t)f->identity.life,
-	    "quarantined", f->identity.forgetful || f->identity.joining);
+	    "quarantined",
+	    f->identity.forgetful || f->identity.joining ||
+		f->identity.suspect);
 }
 
 static json_t *

@@ -164,6 +164,11 @@ report_losses(struct planner *p, const struct recovery *r)
 		    "the log in '%s' is damaged: the plan loses its entries "
 		    "after %llu",
 		    d->where, ULL(d->last));
+	if (d->lost_data)
+		add_problem(p,
+		    "the donor '%s' may be an old copy, which lacks "
+		    "acknowledged entries",
+		    d->where);
 	if (survivor_lacks_records(d))
 		add_problem(p,
 		    "'%s' lacks old records, which the plan lists, so other "

@@ -134,7 +134,8 @@ ok "the plan succeeds with the files of a removed group" plan 3 4
 is "the removed group gets no plan" "$(state_of old)" removed
 
 cp old-identity 4/identity
-plan 3 4 2>/dev/null
+must_fail "the plan fails if a donor is on an old copy of a server" 1 plan 3 4
+like "the message names that donor" "$(cat err)" "*'4/groups/4' may be an old copy*"
 is "no replica on an old copy of a server counts for a majority" \
     "$(state_of safe)" recover
 
