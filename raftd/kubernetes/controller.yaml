@@ -31,6 +31,8 @@ rules:
 # of its owner, and the right to delete an object for a change of its owner.
 - {apiGroups: [raftkit.io], resources: [raftclusters/finalizers], verbs: [update]}
 - {apiGroups: [""], resources: [pods], verbs: [list, patch, delete]}
+# The log of a new pod says whether its volume is empty.
+- {apiGroups: [""], resources: [pods/log], verbs: [get]}
 - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
 - apiGroups: [""]
   resources: [persistentvolumeclaims]

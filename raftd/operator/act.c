@@ -34,8 +34,14 @@ write_claim(const struct cluster *c, const struct step *s, struct errtext *et)
 	json_t *note = make_note(s->founders != 0 ? json_sprintf("%llu %u %s",
 							id, s->founders, c->uid)
 						  : json_sprintf("%llu", id));
-	json_t *claim;
+	json_t *notes = doc_get(note, "metadata.annotations"), *claim;
 
+	if (s->id == 0)
+		(void)json_object_set_new(notes, NOTE_SERVER, json_null());
+	(void)json_object_set_new(notes, NOTE_UNCHECKED,
+	    s->founders != 0 && s->kind != STEP_CHECK_CLAIM
+		? json_string("true")
+		: json_null());
 	if (c->claim[s->pod] != NULL)
 		return kube_patch(KUBE_CLAIM, c->claim[s->pod], note, et);
 	claim = manifest_claim(c, s->pod);
@@ -362,6 +368,7 @@ act(struct cluster *c, struct step *s, struct errtext *et)
 		report_log(c, "info", "step", s->text);
 	switch (s->kind) {
 	case STEP_WRITE_CLAIM:
+	case STEP_CHECK_CLAIM:
 		return write_claim(c, s, et);
 	case STEP_DELETE_CLAIM:
 		return kube_delete(KUBE_CLAIM, c->claim[s->pod], et);

@@ -51,14 +51,20 @@ cluster_owns(const struct cluster *c, const json_t *object)
 		   c->uid) != NULL;
 }
 
-/* Backup tools and `kubectl delete --cascade=orphan` remove the owner. */
 bool
-cluster_can_adopt(const struct cluster *c, const json_t *object)
+cluster_has_label(const struct cluster *c, const json_t *object)
 {
 	const char *label = json_string_value(
 	    json_object_get(doc_get(object, "metadata.labels"), LABEL_CLUSTER));
 
-	return label != NULL && strcmp(label, c->name) == 0 &&
+	return label != NULL && strcmp(label, c->name) == 0;
+}
+
+/* Backup tools and `kubectl delete --cascade=orphan` remove the owner. */
+bool
+cluster_can_adopt(const struct cluster *c, const json_t *object)
+{
+	return cluster_has_label(c, object) &&
 	       json_array_size(doc_get(object, "metadata.ownerReferences")) ==
 		   0;
 }

@@ -14,6 +14,8 @@
 #define LABEL_CLUSTER "raftkit.io/cluster"
 /* On claims and pods: "ID", or "ID FOUNDERS UID" for a founder. */
 #define NOTE_SERVER "raftkit.io/server"
+/* On the claim of a founder: its volume is not yet known to be empty. */
+#define NOTE_UNCHECKED "raftkit.io/unchecked"
 /* On objects and pods: a hash of what the operator has applied. */
 #define NOTE_HASH "raftkit.io/hash"
 /* On the budget: the time since which no pass has found a leader. */
@@ -61,6 +63,7 @@ int cluster_pod_of(const struct cluster *, const char *name);
 /* Return a new list of owner references, which names the resource. */
 json_t *cluster_owners(const struct cluster *);
 bool cluster_owns(const struct cluster *, const json_t *object);
+bool cluster_has_label(const struct cluster *, const json_t *object);
 /* Return true if an object has the label of the cluster, and no owner. */
 bool cluster_can_adopt(const struct cluster *, const json_t *object);
 /* Return a duration of the resource in milliseconds, or 0. */

@@ -16,6 +16,9 @@
 
 #define TOKEN_LEN_MAX 65536
 #define MANAGER "?fieldManager=raftd-operator"
+#define ONLY_METADATA                                            \
+	"Accept: application/json;as=PartialObjectMetadataList;" \
+	"g=meta.k8s.io;v=v1,application/json"
 #define RETRY_MS 100 /* doubles with each retry */
 /* An outline can have as many finalizers as fit into an object. */
 #define OUTLINE_BYTES_MAX (16 << 20)
@@ -64,6 +67,8 @@ struct request {
 	const char *accept;	   /* a header, or NULL */
 	const char *const *paths;  /* of the outline */
 	json_t **outline, **whole; /* NULL: not needed */
+	char *text; /* for a response that is not JSON, or NULL */
+	size_t text_size;
 };
 
 struct response {
@@ -94,6 +99,12 @@ receive_cb(char *data, size_t size, size_t count, void *ctx)
 	if (r->status / 100 != 2) {
 		json_filter_add(&r->error, data, len);
 		return len;
+	}
+	if (r->request->text != NULL) {
+		const size_t used = strlen(r->request->text);
+
+		(void)snprintf(r->request->text + used,
+		    r->request->text_size - used, "%.*s", (int)len, data);
 	}
 	if (r->request->outline != NULL)
 		json_filter_add(&r->outline, data, len);
@@ -382,6 +393,8 @@ try_request(const struct request *q, struct errtext *et)
 
 	if (error < 0)
 		return error;
+	if (q->text != NULL)
+		q->text[0] = '\0';
 	set_request(q->verb, q->target, q->body);
 	(void)curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
 	perform(&r);
@@ -497,8 +510,7 @@ kube_list_page(enum kube_kind kind, unsigned limit, const char *token,
 	    escaped != NULL ? escaped : "");
 	const struct request q = {.verb = KUBE_GET,
 	    .target = {kind, NULL, json_string_value(query)},
-	    .accept = "Accept: application/json;as=PartialObjectMetadataList;"
-		      "g=meta.k8s.io;v=v1,application/json",
+	    .accept = ONLY_METADATA,
 	    .paths = paths,
 	    .outline = out};
 	const int error = send_request(&q, et);
@@ -508,12 +520,48 @@ kube_list_page(enum kube_kind kind, unsigned limit, const char *token,
 	return error;
 }
 
+int
+kube_list_pods(const char *label, json_t **out, struct errtext *et)
+{
+	char query[128], path[JSON_FILTER_PATH_MAX];
+	const char *const paths[] = {"items.metadata.namespace",
+	    "items.metadata.resourceVersion", path, NULL};
+	const struct request q = {.verb = KUBE_GET,
+	    .target = {KUBE_POD, NULL, query},
+	    .accept = ONLY_METADATA,
+	    .paths = paths,
+	    .outline = out};
+
+	(void)snprintf(
+	    query, sizeof(query), "?resourceVersion=0&labelSelector=%s", label);
+	(void)snprintf(path, sizeof(path), "items.metadata.labels.%s", label);
+	return send_request(&q, et);
+}
+
 static struct kube_target
 target_of(enum kube_kind kind, const json_t *object)
 {
 	return (struct kube_target){kind,
 	    doc_text(object, "metadata.namespace"),
 	    doc_text(object, "metadata.name")};
+}
+
+int
+kube_read_last_line(const json_t *pod, const char *container, char *line,
+    size_t size, struct errtext *et)
+{
+	struct request q = {.verb = KUBE_GET,
+	    .target = target_of(KUBE_POD, pod),
+	    .text_size = size};
+	json_t *path = json_sprintf(
+	    "%s/log?tailLines=1&container=%s", q.target.name, container);
+	int error;
+
+	q.text = line;
+	q.target.name = json_string_value(path);
+	error = send_request(&q, et);
+	json_decref(path);
+	return error;
 }
 
 int

@@ -22,6 +22,7 @@
 
 #define TURN_MS 50
 #define LIST_MS 1000
+#define PODS_MS_AFTER_FAILURE 30000
 #define RENEW_MS 3000
 /* Stop well before another operator can take the Lease. */
 #define HOLD_SECONDS (LEASE_SECONDS - 10)
@@ -165,18 +166,39 @@ list_next_page(struct listing *l)
 	l->due_ms = get_due_ms(LIST_MS);
 }
 
+/* Let an idle cluster react to a changed pod before its next regular pass. */
+static uint64_t
+list_pods(void)
+{
+	static struct errtext last;
+	struct errtext et;
+	json_t *list;
+
+	if (kube_list_pods(LABEL_CLUSTER, &list, &et) < 0) {
+		log_failure("list.failed", &et, &last);
+		return get_due_ms(PODS_MS_AFTER_FAILURE);
+	}
+	last.text[0] = '\0';
+	workers_note_pods(doc_get(list, "items"));
+	json_decref(list);
+	return get_due_ms(LIST_MS);
+}
+
 /* Work until a signal arrives.  Take ownership of the templates. */
 static void
 run(struct lease *lease, json_t *templates)
 {
 	struct listing listing = {0};
-	uint64_t renew_ms = 0;
+	uint64_t renew_ms = 0, pods_ms = 0;
 
 	while (!is_stopping) {
 		if (mono_ms() >= renew_ms)
 			renew_ms = renew(lease);
+		/* Two slow lists in one turn could cost the Lease. */
 		if (facts.holds_lease && mono_ms() >= listing.due_ms)
 			list_next_page(&listing);
+		else if (facts.holds_lease && mono_ms() >= pods_ms)
+			pods_ms = list_pods();
 		workers_run(templates);
 		pages_serve();
 		(void)poll(NULL, 0, TURN_MS);

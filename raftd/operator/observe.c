@@ -9,6 +9,8 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftd/operator/run_raftctl.h"
 
+/* The script "pod" of each release prints this, and then nothing else. */
+#define EMPTY_LINE "pod: the volume is empty: waiting for the operator\n"
 #define YOUNG_SECONDS 120
 #define SHORT_RUN_SECONDS 30 /* a server that exits sooner has not worked */
 #define DOUBT_SECONDS 60     /* longer than an election */
@@ -54,6 +56,17 @@ observe_resource(struct cluster *c)
 	}
 }
 
+/* Return the pod of an object that is named PREFIX and a pod, or NO_POD. */
+static int
+get_pod(const struct cluster *c, const char *prefix, const json_t *object)
+{
+	const char *name = doc_text(object, "metadata.name");
+
+	return strncmp(name, prefix, strlen(prefix)) == 0
+		   ? cluster_pod_of(c, name + strlen(prefix))
+		   : NO_POD;
+}
+
 /* List the cluster's objects that are named PREFIX followed by a pod name. */
 static int
 list_objects(const struct cluster *c, enum kube_kind kind, const char *prefix,
@@ -70,10 +83,7 @@ list_objects(const struct cluster *c, enum kube_kind kind, const char *prefix,
 	    KUBE_GET, cluster_target(c, kind, query), NULL, &list, et);
 	json_array_foreach(doc_get(list, "items"), i, item)
 	{
-		const char *name = doc_text(item, "metadata.name");
-		const int pod = strncmp(name, prefix, strlen(prefix)) == 0
-				    ? cluster_pod_of(c, name + strlen(prefix))
-				    : NO_POD;
+		const int pod = get_pod(c, prefix, item);
 
 		if (pod != NO_POD)
 			out[pod] = json_incref(item);
@@ -135,7 +145,13 @@ observe_claims(struct cluster *c, struct errtext *et)
 		add_if(&v->blank_claims, i, is_blank(claim));
 		add_if(&v->own_founders, i,
 		    v->founders[i] != 0 && strstr(rest, c->uid) != NULL);
+		add_if(&v->unchecked, i,
+		    v->founders[i] != 0 &&
+			doc_annotation(claim, NOTE_UNCHECKED)[0] != '\0');
 	}
+	/* The founders of two resources belong to two clusters. */
+	if (v->own_founders != 0)
+		v->unchecked |= view_founders(v) & ~v->own_founders;
 	return error;
 }
 
@@ -250,6 +266,102 @@ observe_pods(struct cluster *c, struct errtext *et)
 	return error;
 }
 
+/* ---- a new cluster ------------------------------------------------------- */
+
+/* A provisioner names a new volume after the UID of its claim. */
+static bool
+has_new_volume(const json_t *claim)
+{
+	const char *uid = doc_text(claim, "metadata.uid");
+
+	return uid[0] != '\0' &&
+	       strstr(doc_text(claim, "spec.volumeName"), uid) != NULL &&
+	       doc_get(claim, "spec.dataSource") == NULL &&
+	       doc_get(claim, "spec.dataSourceRef") == NULL;
+}
+
+/* Only a pod can look into a volume. */
+static bool
+reports_empty_volume(struct cluster *c, const json_t *pod)
+{
+	const json_t *container = doc_find(
+	    doc_get(pod, "status.initContainerStatuses"), "name", "restore");
+	char line[sizeof(EMPTY_LINE) + 1];
+	struct errtext et;
+
+	if (doc_get(container, "state.running") == NULL)
+		container = get_container(pod);
+	if (doc_get(container, "state.running") == NULL)
+		return false;
+	if (kube_read_last_line(
+		pod, doc_text(container, "name"), line, sizeof(line), &et) == 0)
+		return strcmp(line, EMPTY_LINE) == 0;
+	cluster_note_problem(c, &et);
+	return false;
+}
+
+static bool
+is_empty(struct cluster *c, int i)
+{
+	const json_t *claim = c->claim[i];
+
+	/* A majority can begin without a claim that gets no volume. */
+	if (is_blank(claim))
+		return is_older(doc_time(claim, "metadata.creationTimestamp"),
+		    YOUNG_SECONDS);
+	/* The pod of an unchecked founder has had no ID to write with. */
+	return (doc_annotation(claim, NOTE_UNCHECKED)[0] != '\0' &&
+		   has_new_volume(claim)) ||
+	       reports_empty_volume(c, c->pod[i]);
+}
+
+/* Compare the claims of the view with all claims that have their names. */
+static int
+compare_claims(struct cluster *c, struct errtext *et)
+{
+	static const char *const paths[] = {"items.metadata.name",
+	    "items.metadata.uid", "items.metadata.deletionTimestamp",
+	    "items.metadata.labels." LABEL_CLUSTER, NULL};
+	struct view *v = &c->view;
+	json_t *list, *item;
+	size_t i;
+	const int error = kube_find_outline(
+	    cluster_target(c, KUBE_CLAIM, ""), paths, &list, NULL, et);
+
+	v->changing_claims = v->claims;
+	json_array_foreach(doc_get(list, "items"), i, item)
+	{
+		const int pod = get_pod(c, "data-", item);
+
+		if (pod == NO_POD)
+			continue;
+		if (c->claim[pod] != NULL &&
+		    doc_is(item, "metadata.uid",
+			doc_text(c->claim[pod], "metadata.uid")))
+			v->changing_claims &= ~pod_bit(pod);
+		else if (is_deleted(item) || cluster_has_label(c, item))
+			v->changing_claims |= pod_bit(pod);
+		else
+			v->unlabelled_claims |= pod_bit(pod);
+	}
+	json_decref(list);
+	return error;
+}
+
+int
+observe_founding(struct cluster *c, struct errtext *et)
+{
+	struct view *v = &c->view;
+	const unsigned doubtful = view_doubtful_claims(v);
+
+	if (!view_may_found(v))
+		return 0;
+	for (int i = 0; i < PODS_MAX; i++)
+		add_if(&v->empty_claims, i,
+		    (doubtful & pod_bit(i)) && is_empty(c, i));
+	return compare_claims(c, et);
+}
+
 /* ---- servers ------------------------------------------------------------- */
 
 /*
@@ -330,6 +442,7 @@ query_pods(struct cluster *c, unsigned limit_ms)
 		if (running & pod_bit(i))
 			(void)raftctl_finish(&query[i], &lines, &c->silence);
 		status = json_array_get(lines, 0);
+		add_if(&v->serving, i, status != NULL);
 		add_if(&v->responding, i,
 		    status != NULL && doc_number(status, "id") == v->id[i]);
 		v->knows_leader |= doc_number(status, "leader") != 0 ||

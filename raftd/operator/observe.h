@@ -14,6 +14,8 @@ extern const char *const phase_names[PHASE_COUNT];
 void observe_resource(struct cluster *);
 int observe_claims(struct cluster *, struct errtext *);
 int observe_pods(struct cluster *, struct errtext *);
+/* Find out if the volumes allow a new cluster, unless there is a cluster. */
+int observe_founding(struct cluster *, struct errtext *);
 void observe_servers(struct cluster *);
 
 /* Return the safety mode for changes.  The leader must run in that mode. */

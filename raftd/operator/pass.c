@@ -80,8 +80,32 @@ prepare(struct cluster *c, struct errtext *et)
 	if (error == 0 && !c->view.is_paused)
 		objects_update_client_service(c);
 	if (error == 0)
-		observe_servers(c);
+		error = observe_founding(c, et);
 	return error;
+}
+
+/*
+ * Withdraw Ready before the servers are queried, because the query of a server
+ * that is gone takes seconds.  Return true if that is the step of this pass.
+ */
+static bool
+withdraw_ready(const struct cluster *c, struct report *r)
+{
+	const struct view *v = &c->view;
+	const json_t *ready = doc_condition(c->resource, "Ready");
+	const unsigned down =
+	    (pod_bit((int)v->replicas) - 1) & (~v->ready | v->terminating);
+
+	if (down == 0 || ready == NULL ||
+	    doc_number(ready, "observedGeneration") !=
+		doc_number(c->resource, "metadata.generation"))
+		return false;
+	r->step = (struct step){.kind = STEP_WAIT,
+	    .phase = PHASE_DEGRADED,
+	    .reason = "PodStarting"};
+	step_append(
+	    &r->step, "pod %s-%d is not ready", c->name, __builtin_ctz(down));
+	return true;
 }
 
 /* Report that no step can be taken.  Only a refusal changes the phase. */
@@ -135,6 +159,7 @@ take_step(struct cluster *c, struct report *r)
 	struct errtext et;
 	int error;
 
+	observe_servers(c);
 	plan_next_step(&c->view, s);
 	error = act(c, s, &et);
 	r->is_observed = !is_out_of_reach(c, s);
@@ -208,7 +233,7 @@ run(struct cluster *c)
 		deletion_prepare(c);
 	if (error < 0 || !has_claims || prepare(c, &et) < 0)
 		stop_after_error(c, &r, et.text);
-	else
+	else if (!withdraw_ready(c, &r))
 		take_step(c, &r);
 	if (report_status(c, &r, &et) < 0) {
 		report_log(c, "warn", "status.failed", et.text);

@@ -95,13 +95,23 @@ static void
 advise_founder(struct plan *p, unsigned kept)
 {
 	const struct view *v = p->v;
-	const unsigned empty = v->claims & ~kept & ~v->started;
+	const unsigned empty = v->claims & ~kept & ~v->started,
+		       doubtful = view_doubtful_claims(v) & ~v->blank_claims;
 	unsigned founders = 0;
 
 	for (int i = 0; i < PODS_MAX; i++)
 		if (v->founders[i] > founders)
 			founders = v->founders[i];
-	if (founders > v->replicas)
+	if (founders == 0 && v->serving != 0 && empty != 0)
+		step_append(p->step,
+		    "; pod %s-%d has data, but pod %s-%d has none: see "
+		    "raftkit-kubernetes(7)",
+		    v->name, pods_last(v->serving), v->name, pods_last(empty));
+	else if (founders != 0 && doubtful != 0)
+		step_append(p->step,
+		    "; pod %s-%d has not reported that its volume is empty",
+		    v->name, pods_last(doubtful));
+	else if (founders > v->replicas)
 		step_append(p->step,
 		    "; the cluster was created with %u servers, and cannot "
 		    "shrink before %u of them run",
@@ -177,28 +187,15 @@ plan_wait_for_health(struct plan *p)
 		   "wait until Kubernetes has seen the changed StatefulSet");
 }
 
-/* A blocked cluster can need the very change that the operator holds back. */
-static void
-advise_restart(struct plan *p)
-{
-	const struct view *v = p->v;
-	const unsigned held = v->outdated & ~v->terminating & ~p->healthy;
-
-	if (p->step->kind == STEP_BLOCKED && p->phase == PHASE_DEGRADED &&
-	    held != 0)
-		step_append(p->step,
-		    "; pod %s-%d is outdated: delete it if it needs the "
-		    "changed spec to work",
-		    v->name, pods_last(held));
-}
-
 void
 plan_next_step(const struct view *v, struct step *step)
 {
 	/* Members change before pods go, and never during a restart. */
 	static bool (*const order[])(struct plan *) = {
 	    plan_stop,
+	    plan_wait_for_claims,
 	    plan_found,
+	    plan_end_founding,
 	    plan_record,
 	    plan_replace_failing_pod,
 	    plan_start_pods,
@@ -221,7 +218,7 @@ plan_next_step(const struct view *v, struct step *step)
 	p.phase = get_phase(&p);
 	for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++)
 		if (order[i](&p)) {
-			advise_restart(&p);
+			plan_advise_restart(&p);
 			return;
 		}
 	p.phase = PHASE_RUNNING;

@@ -7,7 +7,8 @@
  * Invariants: no step takes an in-sync majority away from a group, except that
  * zero replicas stop all pods.  That includes a majority which only waits for
  * the restart of a container.  No step deletes the claim of a member.
- * Founders are chosen only before the first pod exists.
+ * Founders are chosen only before the first pod exists.  No pod learns that it
+ * is a founder while any claim may have the data of an earlier cluster.
  */
 #ifndef RAFTD_OPERATOR_PLAN_H
 #define RAFTD_OPERATOR_PLAN_H
@@ -22,6 +23,7 @@ enum step_kind {
 	STEP_BLOCKED,	   /* a failure or a refusal needs a person */
 	STEP_RECORD,	   /* store the cluster ID in the status */
 	STEP_WRITE_CLAIM,  /* pod, id, founders: create or change a claim */
+	STEP_CHECK_CLAIM,  /* the same, for a founder that has no data */
 	STEP_DELETE_CLAIM, /* pod */
 	STEP_SCALE,	   /* replicas: create or change the StatefulSet */
 	STEP_INFORM_POD,   /* pod: copy the ID and founders from its claim */

@@ -34,7 +34,9 @@ bool step_wait_for_group(struct plan *);
 int pods_last(unsigned pods);
 bool pods_are_majority(unsigned pods, unsigned voters);
 
+bool plan_wait_for_claims(struct plan *);
 bool plan_found(struct plan *);
+bool plan_end_founding(struct plan *);
 bool plan_start_pods(struct plan *);
 bool plan_release_pods(struct plan *);
 
@@ -44,6 +46,8 @@ bool plan_replace_failing_pod(struct plan *);
 bool plan_replace_isolated_pod(struct plan *);
 bool plan_replace_broken_pod(struct plan *);
 bool plan_replace_working_pod(struct plan *);
+/* Add to the text of a blocked step which pod a person should look at. */
+void plan_advise_restart(struct plan *);
 enum budget plan_budget(const struct view *);
 
 bool plan_add_servers(struct plan *);

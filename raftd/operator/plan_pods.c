@@ -34,14 +34,23 @@ scale(struct plan *p, unsigned pods)
 	    "scale the StatefulSet to %u pods", p->step->replicas);
 }
 
-static unsigned
-get_founders(const struct view *v)
+/* Found no cluster while the view lacks a claim that its pods would use. */
+bool
+plan_wait_for_claims(struct plan *p)
 {
-	unsigned pods = 0;
+	const struct view *v = p->v;
 
-	for (int i = 0; i < PODS_MAX; i++)
-		pods |= v->founders[i] != 0 ? pod_bit(i) : 0;
-	return pods;
+	if (v->unlabelled_claims != 0) {
+		p->phase = PHASE_DEGRADED;
+		return step_choose(p, STEP_BLOCKED, "ForeignClaim",
+		    "the claim data-%s-%d may have data: give it the label "
+		    "raftkit.io/cluster=%s to use it, or delete it",
+		    v->name, pods_last(v->unlabelled_claims), v->name);
+	}
+	return v->changing_claims != 0 &&
+	       step_choose(p, STEP_WAIT, "ClaimChanging",
+		   "wait until the claim data-%s-%d is created or deleted",
+		   v->name, pods_last(v->changing_claims));
 }
 
 /*
@@ -61,7 +70,7 @@ plan_found(struct plan *p)
 		    "wait until the old pods and claims are deleted");
 	/* An earlier resource can have had a wrong class, or a wrong size. */
 	if (v->claims != v->own_founders)
-		return v->claims == (v->blank_claims & get_founders(v)) &&
+		return v->claims == (v->blank_claims & view_founders(v)) &&
 		       delete_claim(p, v->claims, "has never started");
 	founders =
 	    v->claims != 0 ? v->founders[pods_last(v->claims)] : v->replicas;
@@ -71,7 +80,48 @@ plan_found(struct plan *p)
 	return false;
 }
 
-/* Give an ID to each claim that needs one, and end the right to found. */
+/*
+ * End the right to found once a cluster exists.  A server that runs on a
+ * doubtful claim belongs to an earlier cluster, whose leader knows the IDs.
+ */
+bool
+plan_end_founding(struct plan *p)
+{
+	const struct view *v = p->v;
+	const unsigned survivors =
+	    v->has_cluster_id ? 0 : view_doubtful_claims(v) & v->serving;
+	const int pod = pods_last(view_founders(v) & ~v->deleted_claims);
+
+	if (pod == NO_POD || (!v->has_cluster_id && survivors == 0))
+		return false;
+	if (survivors == 0 && !(v->unchecked & pod_bit(pod)))
+		return write_claim(p, pod, v->id[pod], 0);
+	p->step->pod = pod;
+	return step_choose(p, STEP_WRITE_CLAIM, "WriteClaim",
+	    "let pod %s-%d found no cluster, because a volume has data",
+	    v->name, pod);
+}
+
+/*
+ * Record that the founders are empty.  That must be complete before the first
+ * one starts, because its data then looks like that of an earlier cluster.
+ */
+static bool
+plan_check_founders(struct plan *p)
+{
+	const struct view *v = p->v;
+	const int pod = pods_last(v->unchecked & ~v->deleted_claims);
+
+	if (pod == NO_POD || view_doubtful_claims(v) != 0)
+		return false;
+	p->step->pod = pod;
+	p->step->id = v->id[pod];
+	p->step->founders = v->founders[pod];
+	return step_choose(p, STEP_CHECK_CLAIM, "WriteClaim",
+	    "record that the volume of pod %s-%d is empty", v->name, pod);
+}
+
+/* Give an ID to each claim that needs one. */
 static bool
 plan_claims(struct plan *p)
 {
@@ -80,8 +130,6 @@ plan_claims(struct plan *p)
 	for (int i = 0; i < PODS_MAX; i++) {
 		if (v->deleted_claims & pod_bit(i))
 			continue;
-		if (v->founders[i] != 0)
-			return write_claim(p, i, v->id[i], 0);
 		if (v->id[i] != 0 || p->unsettled == v->group)
 			continue;
 		if (p->servers & pod_bit(i))
@@ -91,6 +139,27 @@ plan_claims(struct plan *p)
 			return write_claim(p, i, v->unused_id[i], 0);
 	}
 	return false;
+}
+
+/* The claim of a pod cannot be replaced once the pod is scheduled. */
+static bool
+plan_inform_pod(struct plan *p)
+{
+	const struct view *v = p->v;
+	const unsigned held =
+	    view_doubtful_claims(v) != 0 ? ~0u : v->deleted_claims;
+	const unsigned pods = v->scheduled & v->claims & ~v->informed &
+			      ~v->terminating & ~(view_founders(v) & held);
+
+	if (pods == 0)
+		return false;
+	p->step->pod = __builtin_ctz(pods);
+	if (v->id[p->step->pod] == 0)
+		return step_choose(p, STEP_INFORM_POD, "InformPod",
+		    "tell pod %s-%d to wait for an ID", v->name, p->step->pod);
+	return step_choose(p, STEP_INFORM_POD, "InformPod",
+	    "tell pod %s-%d that it is server %llu", v->name, p->step->pod,
+	    (unsigned long long)v->id[p->step->pod]);
 }
 
 bool
@@ -108,17 +177,7 @@ plan_start_pods(struct plan *p)
 		needed |= v->claims & ~v->deleted_claims & ~v->removed;
 	if (pods_last(needed) >= (int)v->set_replicas)
 		return scale(p, needed);
-	/* The claim of a pod cannot be replaced once the pod is scheduled. */
-	for (int i = 0; i < PODS_MAX; i++) {
-		if (v->id[i] == 0 || !(v->scheduled & pod_bit(i)) ||
-		    ((v->informed | v->terminating) & pod_bit(i)))
-			continue;
-		p->step->pod = i;
-		return step_choose(p, STEP_INFORM_POD, "InformPod",
-		    "tell pod %s-%d that it is server %llu", v->name, i,
-		    (unsigned long long)v->id[i]);
-	}
-	return false;
+	return plan_check_founders(p) || plan_inform_pod(p);
 }
 
 /* ---- stopping ------------------------------------------------------------ */

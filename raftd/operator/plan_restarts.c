@@ -150,6 +150,40 @@ plan_replace_working_pod(struct plan *p)
 	    v->name, pod, g->name);
 }
 
+/* ---- advice -------------------------------------------------------------- */
+
+/*
+ * A blocked cluster can need the very change that the operator holds back.  But
+ * a pod that has worked may only wait for the others, or for its restart.
+ */
+void
+plan_advise_restart(struct plan *p)
+{
+	const struct view *v = p->v;
+	const unsigned failing = v->failing & ~v->outdated & ~v->terminating;
+	unsigned held = v->outdated & ~v->terminating & ~p->healthy;
+
+	if (p->step->kind != STEP_BLOCKED || p->phase != PHASE_DEGRADED ||
+	    held == 0)
+		return;
+	if (v->groups == 0 || p->unsettled != NULL)
+		held &= ~(v->proven & (v->started | v->responding));
+	if (is_template_suspect(p, v->started | v->responding)) {
+		held &= ~(v->started | v->responding) &
+			(~v->proven | (v->failing & v->long_unready));
+		if (failing != 0)
+			step_append(p->step,
+			    "; pod %s-%d does not run with the changed spec: "
+			    "read its log and its events",
+			    v->name, pods_last(failing));
+	}
+	if (held != 0)
+		step_append(p->step,
+		    "; pod %s-%d is outdated: delete it if it needs the "
+		    "changed spec to work",
+		    v->name, pods_last(held));
+}
+
 /* ---- drains -------------------------------------------------------------- */
 
 /*

@@ -6,7 +6,8 @@
  * for each.  A claim or a member has the number of its pod.
  *
  * The ID of a pod's server is stored in the pod's claim.  A founder's claim may
- * begin a new cluster; a pod with any other empty volume only joins one.
+ * begin a new cluster; a pod with any other empty volume only joins one.  Even a
+ * new claim can get an old volume, so a founder is unchecked at first.
  */
 #ifndef RAFTD_OPERATOR_VIEW_H
 #define RAFTD_OPERATOR_VIEW_H
@@ -74,6 +75,12 @@ struct view {
 	uint64_t id[PODS_MAX];	     /* 0: none */
 	unsigned founders[PODS_MAX]; /* size of the new cluster, or 0 */
 	unsigned own_founders;	     /* founders of this very resource */
+	unsigned unchecked;	     /* founders whose volumes may have data */
+
+	/* the claims again, read after the pods, and only to found a cluster */
+	unsigned unlabelled_claims; /* these are in no other set */
+	unsigned changing_claims;   /* are not as described above, or will go */
+	unsigned empty_claims;	    /* are known to have no data */
 
 	/* the pods */
 	unsigned pods, terminating, scheduled, started, ready;
@@ -89,7 +96,8 @@ struct view {
 	unsigned failing;      /* the server does not start, or keeps exiting */
 
 	/* the servers */
-	unsigned responding;
+	unsigned serving;      /* a server responds, with any ID */
+	unsigned responding;   /* it has the ID of its claim */
 	bool knows_leader;     /* a server names a leader of group 1 */
 	bool is_other_cluster; /* the only leader has a wrong cluster ID */
 	bool is_new_cluster;   /* the leader's cluster is not in the status */
@@ -110,6 +118,32 @@ static inline unsigned
 pods_count(unsigned pods)
 {
 	return (unsigned)__builtin_popcount(pods);
+}
+
+static inline unsigned
+view_founders(const struct view *v)
+{
+	unsigned pods = 0;
+
+	for (int i = 0; i < PODS_MAX; i++)
+		pods |= v->founders[i] != 0 ? pod_bit(i) : 0;
+	return pods;
+}
+
+/* Return true if the next steps can lead to a new cluster. */
+static inline bool
+view_may_found(const struct view *v)
+{
+	return !v->has_cluster_id &&
+	       (view_founders(v) != 0 || (v->claims == 0 && !v->has_set));
+}
+
+/* Return the claims that may have the data of an earlier cluster. */
+static inline unsigned
+view_doubtful_claims(const struct view *v)
+{
+	return v->claims & (~view_founders(v) | v->unchecked) &
+	       ~v->empty_claims;
 }
 
 #endif

@@ -163,12 +163,26 @@ create_claim(struct model *m, int i)
 }
 
 static void
+bind_claim(struct model *m, int i)
+{
+	struct model_claim *c = &m->claim[i];
+
+	c->is_bound = true;
+	if (m->reserved & pod_bit(i))
+		c->server = MODEL_OLD_SERVER;
+	else
+		c->has_new_volume = model_happens(m);
+	m->reserved &= ~pod_bit(i);
+}
+
+static void
 advance_claim(struct model *m, int i)
 {
 	struct model_claim *c = &m->claim[i];
 
-	if (c->exists && !c->is_bound && !c->has_bad_class)
-		c->is_bound = model_happens(m);
+	c->age += c->exists;
+	if (c->exists && !c->is_bound && !c->has_bad_class && model_happens(m))
+		bind_claim(m, i);
 	if (!c->is_deleted || m->pod[i].is_scheduled || !model_happens(m))
 		return;
 	*c = (struct model_claim){0};
@@ -269,6 +283,33 @@ observe_claim(const struct model *m, struct view *v, int i)
 	v->blank_claims |= c->exists && !c->is_bound ? bit : 0;
 	if (c->note.founders != 0 && c->founder_uid == m->uid)
 		v->own_founders |= bit;
+	v->unchecked |= c->is_unchecked ? bit : 0;
+}
+
+static bool
+is_known_empty(const struct model *m, int i)
+{
+	const struct model_claim *c = &m->claim[i];
+	const struct model_pod *p = &m->pod[i];
+
+	if (!c->is_bound)
+		return c->age >= YOUNG_AGE;
+	return (c->is_unchecked && c->has_new_volume) ||
+	       (p->has_container && p->report.is_running &&
+		   p->image != MODEL_HANGS && c->server == 0);
+}
+
+static void
+observe_volumes(const struct model *m, struct view *v)
+{
+	if (v->own_founders != 0)
+		v->unchecked |= view_founders(v) & ~v->own_founders;
+	FOR_PODS (i, view_may_found(v) ? ~0u : 0) {
+		if (m->claim[i].is_unlabelled)
+			v->unlabelled_claims |= pod_bit(i);
+		else if (m->claim[i].exists && is_known_empty(m, i))
+			v->empty_claims |= pod_bit(i);
+	}
 }
 
 static void
@@ -310,6 +351,7 @@ query_pods(const struct model *m, const struct view *v, unsigned missed)
 static void
 observe_servers(const struct model *m, struct view *v, unsigned reached)
 {
+	v->serving = reached;
 	FOR_PODS (i, reached) {
 		if (m->claim[i].server == v->id[i])
 			v->responding |= pod_bit(i);
@@ -355,11 +397,12 @@ model_observe(
 		m->budget == BUDGET_DOUBTS && m->budget_age >= DOUBT_AGE,
 	    .group = groups};
 	for (int i = 0; i < PODS_MAX; i++) {
-		if (m->claim[i].exists)
+		if (m->claim[i].exists && !m->claim[i].is_unlabelled)
 			observe_claim(m, v, i);
 		if (m->pod[i].exists)
 			observe_pod(m, v, i);
 	}
+	observe_volumes(m, v);
 	observe_servers(m, v, query_pods(m, v, missed));
 }
 
@@ -383,11 +426,29 @@ choose_founder(struct model *m)
 static void
 write_claim(struct model *m, const struct step *s)
 {
-	if (s->founders != 0)
+	const bool chooses = s->kind == STEP_WRITE_CLAIM && s->founders != 0;
+
+	/* Kubernetes refuses a second claim, and the patch of a missing one. */
+	if (m->claim[s->pod].is_unlabelled ||
+	    (!m->claim[s->pod].exists &&
+		(s->kind == STEP_CHECK_CLAIM || s->id == 0)))
+		return;
+	if (chooses)
 		choose_founder(m);
 	create_claim(m, s->pod);
+	m->claim[s->pod].is_unchecked = chooses;
 	m->claim[s->pod].note = (struct model_note){s->id, s->founders};
 	m->claim[s->pod].founder_uid = m->uid;
+}
+
+static void
+inform_pod(struct model *m, int pod)
+{
+	m->pod[pod].note = m->claim[pod].note;
+	FOR_PODS (i, m->pod[pod].note.founders != 0 ? ~0u : 0) {
+		model_require(m, m->claim[i].server != MODEL_OLD_SERVER,
+		    "a pod may found a cluster next to an old volume");
+	}
 }
 
 static void
@@ -419,6 +480,7 @@ model_act(struct model *m, const struct step *s, const struct model_pod *seen)
 	update_budget(m, s->budget);
 	switch (s->kind) {
 	case STEP_WRITE_CLAIM:
+	case STEP_CHECK_CLAIM:
 		write_claim(m, s);
 		break;
 	case STEP_DELETE_CLAIM:
@@ -431,7 +493,7 @@ model_act(struct model *m, const struct step *s, const struct model_pod *seen)
 		break;
 	case STEP_INFORM_POD:
 		if (p->uid == seen->uid)
-			p->note = m->claim[s->pod].note;
+			inform_pod(m, s->pod);
 		break;
 	case STEP_EVICT_POD:
 		if (p->uid == seen->uid)

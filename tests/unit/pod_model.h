@@ -11,6 +11,7 @@
 
 #define MODEL_GROUPS_MAX 5
 #define MODEL_REMOVED_MAX 512
+#define MODEL_OLD_SERVER 1000 /* belongs to no group of the model */
 
 #define FOR_PODS(i, pods)                       \
 	for (int(i) = 0; (i) < PODS_MAX; (i)++) \
@@ -32,8 +33,10 @@ struct model_note {
 
 struct model_claim {
 	bool exists, is_deleted, is_bound, has_bad_class;
+	bool is_unlabelled, is_unchecked;
+	bool has_new_volume; /* the name of the volume shows that */
 	struct model_note note;
-	unsigned founder_uid;
+	unsigned founder_uid, age;
 	uint64_t server; /* ID of the data on the volume; 0: empty */
 };
 
@@ -81,6 +84,7 @@ struct model {
 	unsigned full;	      /* the disk is full: the pod works, unready */
 	unsigned have_begun;  /* these pods have had data */
 	unsigned worn_images; /* have worked, but run out of memory now */
+	unsigned reserved;    /* the next claim gets an old server's volume */
 	unsigned last_pod_uid, founder_uid;
 
 	/* the disruption budget */

@@ -15,6 +15,7 @@
 
 #define PODS 3
 #define ALL_PODS 7u
+#define EMPTY "pod: the volume is empty: waiting for the operator\n"
 /* Numbers of the outputs of raftctl.  A lower number is the status of a pod. */
 enum { GROUPS = PODS, MEMBERS, OUTPUTS };
 
@@ -22,6 +23,8 @@ static struct cluster cluster;
 static const struct view *const view = &cluster.view;
 static struct step step;
 static json_t *claims, *pods, *output[OUTPUTS];
+static json_t *all_claims; /* NULL: the same as `claims` */
+static const char *last_line[PODS];
 
 /* Format and parse JSON that has ' in place of ". */
 static __attribute__((format(printf, 1, 2))) json_t *
@@ -60,6 +63,31 @@ kube_call(enum kube_verb verb, struct kube_target t, json_t *body, json_t **out,
 	(void)body, (void)et;
 	ck_assert_int_eq(verb, KUBE_GET);
 	*out = json_pack("{s:O}", "items", t.kind == KUBE_POD ? pods : claims);
+	return 0;
+}
+
+int
+kube_find_outline(struct kube_target t, const char *const *paths,
+    json_t **outline, json_t **whole, struct errtext *et)
+{
+	(void)paths, (void)whole, (void)et;
+	ck_assert_int_eq(t.kind, KUBE_CLAIM);
+	*outline = json_pack(
+	    "{s:O}", "items", all_claims != NULL ? all_claims : claims);
+	return 0;
+}
+
+int
+kube_read_last_line(const json_t *pod, const char *container, char *line,
+    size_t size, struct errtext *et)
+{
+	const char *text =
+	    last_line[cluster_pod_of(&cluster, doc_text(pod, "metadata.name"))];
+
+	ck_assert_str_eq(container, "raftd");
+	if (text == NULL)
+		return errtext(et, -1, "no log");
+	(void)snprintf(line, size, "%s", text);
 	return 0;
 }
 
@@ -123,6 +151,8 @@ setup(void)
 	    parse("{'spec': {'replicas': 3}, 'status': {"
 		  "'phase': 'Running', 'clusterId': 'ours', 'epoch': 1}}");
 	cluster.set = parse("{'spec': {'replicas': 3}}");
+	all_claims = NULL;
+	memset(last_line, 0, sizeof(last_line));
 	claims = json_array();
 	pods = json_array();
 	output[GROUPS] = json_array();
@@ -141,8 +171,9 @@ outdate(int pod)
 static void
 teardown(void)
 {
-	json_t *const docs[] = {claims, pods, cluster.resource, cluster.set,
-	    cluster.budget, cluster.leader, cluster.members, cluster.groups};
+	json_t *const docs[] = {claims, all_claims, pods, cluster.resource,
+	    cluster.set, cluster.budget, cluster.leader, cluster.members,
+	    cluster.groups};
 
 	for (size_t i = 0; i < sizeof(docs) / sizeof(docs[0]); i++)
 		json_decref(docs[i]);
@@ -162,6 +193,7 @@ observe(void)
 	observe_resource(&cluster);
 	ck_assert_int_eq(observe_claims(&cluster, NULL), 0);
 	ck_assert_int_eq(observe_pods(&cluster, NULL), 0);
+	ck_assert_int_eq(observe_founding(&cluster, NULL), 0);
 	observe_servers(&cluster);
 	plan_next_step(view, &step);
 	return step.reason;
@@ -392,6 +424,32 @@ START_TEST(test_pod_that_has_worked_stays_while_the_new_template_crashes)
 }
 END_TEST
 
+/* Pod 0 restarts, pod 1 waits for it, and pod 2 has the new template. */
+START_TEST(test_advice_names_the_pod_that_crashes_with_the_new_template)
+{
+	outdate(0);
+	outdate(1);
+	report_pod(0, CRASHED, JUST_NOW);
+	report_pod(2, CRASHED, NEVER_READY);
+	silence(0);
+	silence(2);
+	ck_assert_str_eq(observe(), "NoLeader");
+	ck_assert_ptr_null(strstr(step.text, "delete"));
+	ck_assert_ptr_nonnull(strstr(step.text, "pod db-2 does not run"));
+}
+END_TEST
+
+START_TEST(test_advice_spares_a_pod_that_only_waits_for_the_others)
+{
+	for (int i = 0; i < PODS; i++)
+		outdate(i);
+	report_pod(0, KILLED, LONG_AGO);
+	silence(0);
+	ck_assert_str_eq(observe(), "NoLeader");
+	ck_assert_ptr_nonnull(strstr(step.text, "pod db-0 is outdated"));
+}
+END_TEST
+
 /* Pod 1 is a learner here, so the group could spare it. */
 START_TEST(test_stalled_update_keeps_a_pod_that_the_group_can_spare)
 {
@@ -547,10 +605,13 @@ END_TEST
 
 static const struct {
 	const char *note, *phase, *cause;
+	int silent; /* number of pods without a server */
 } mistakes[] = {
-    {"1 1 uid", "Pending", "the claim data-db-0 is pending"},
-    {"", "Bound", "the new volume of pod db-0 cannot found a cluster"},
-    {"1 5 uid", "Bound", "created with 5 servers, and cannot shrink before 3"},
+    {"1 1 uid", "Pending", "the claim data-db-0 is pending", 3},
+    {"", "Bound", "pod db-2 has data, but pod db-0 has none", 1},
+    {"", "Bound", "the new volume of pod db-0 cannot found a cluster", 3},
+    {"1 5 uid", "Bound", "created with 5 servers, and cannot shrink before 3",
+	3},
 };
 
 START_TEST(test_cluster_that_cannot_form_names_the_way_out)
@@ -559,15 +620,142 @@ START_TEST(test_cluster_that_cannot_form_names_the_way_out)
 
 	forget_status();
 	isolate_all();
+	for (int i = 0; i < mistakes[_i].silent; i++)
+		silence(i);
 	doc_set(json_array_get(pods, 0), "metadata.annotations", note);
 	doc_set(json_array_get(claims, 0), "metadata.annotations",
 	    json_incref(note));
+	last_line[0] = last_line[1] = last_line[2] = EMPTY;
 	doc_set(json_array_get(claims, 0), "status.phase",
 	    json_string(mistakes[_i].phase));
 	ck_assert_str_eq(observe(), "NoLeader");
 	ck_assert_msg(strstr(step.text, mistakes[_i].cause) != NULL &&
 			  strstr(step.text, "the resource and its claims"),
 	    "%s", step.text);
+}
+END_TEST
+
+/* ---- old volumes --------------------------------------------------------- */
+
+/* Leave three unchecked founders, whose pods wait with empty volumes. */
+static void
+begin_founding(void)
+{
+	forget_status();
+	for (int i = 0; i < PODS; i++) {
+		json_t *claim = json_array_get(claims, (size_t)i);
+
+		doc_set(claim, "metadata.uid", json_sprintf("u%d", i));
+		doc_set(claim, "metadata.annotations",
+		    parse("{'" NOTE_SERVER "': '%d 3 uid', '" NOTE_UNCHECKED
+			  "': 'true'}",
+			i + 1));
+		patch(pods, (size_t)i, "{'metadata': {'annotations': null}}");
+		report_pod(i, RUNNING, NEVER_READY);
+		silence(i);
+		last_line[i] = EMPTY;
+	}
+}
+
+#define PENDING(since)                                 \
+	"{'status': {'phase': 'Pending'}, 'metadata':" \
+	"{'creationTimestamp': '" since "'}}"
+
+static const struct {
+	const char *claim, *line; /* of pod 2 */
+	bool is_empty;
+} volumes[] = {
+    {"{}", EMPTY, true},
+    {"{}", "", false},
+    {"{}", "event=start\n", false},
+    {"{}", NULL, false},
+    {"{'spec': {'volumeName': 'pvc-u2'}}", NULL, true},
+    {"{'spec': {'volumeName': 'pvc-u1'}}", NULL, false},
+    {"{'spec': {'volumeName': 'pvc-u2', 'dataSource': {}}}", NULL, false},
+    {"{'spec': {'volumeName': 'pvc-u2'}, 'metadata': {'annotations': null}}",
+	NULL, false},
+    {PENDING(JUST_NOW), NULL, false},
+    {PENDING(LONG_AGO), NULL, true},
+    /* This founder was checked for another cluster. */
+    {"{'metadata': {'annotations': {'" NOTE_SERVER
+     "': '3 3 old', '" NOTE_UNCHECKED "': null}}}",
+	"", false},
+};
+
+START_TEST(test_founders_wait_until_each_volume_is_known_to_be_empty)
+{
+	begin_founding();
+	patch(claims, 2, volumes[_i].claim);
+	last_line[2] = volumes[_i].line;
+	(void)observe();
+	ck_assert_int_eq(
+	    step.kind, volumes[_i].is_empty ? STEP_CHECK_CLAIM : STEP_BLOCKED);
+}
+END_TEST
+
+/* Without a startup probe, a container that waits counts as started. */
+START_TEST(test_only_a_server_ends_the_founding)
+{
+	begin_founding();
+	patch(pods, 2,
+	    "{'status': {'containerStatuses':"
+	    "[{'name': 'raftd', 'started': true}]}}");
+	last_line[2] = "";
+	if (_i == 1)
+		(void)json_array_append_new(output[2], parse("{'id': 13}"));
+	ck_assert_str_eq(observe(), _i == 1 ? "WriteClaim" : "NoLeader");
+	ck_assert_uint_eq(step.id, 0);
+	ck_assert_uint_eq(step.founders, 0);
+}
+END_TEST
+
+static const struct {
+	const char *metadata, *reason;
+} newcomers[] = {
+    {"{'name': 'data-db-7'}", "ForeignClaim"},
+    {"{'name': 'data-db-7', 'labels': {'" LABEL_CLUSTER "': 'other'}}",
+	"ForeignClaim"},
+    {"{'name': 'data-db-7', 'labels': {'" LABEL_CLUSTER "': 'db'}}",
+	"ClaimChanging"},
+    {"{'name': 'data-db-7', 'deletionTimestamp': 'x'}", "ClaimChanging"},
+    {"{'name': 'data-db-7-0'}", "WriteClaim"},
+};
+
+START_TEST(test_claim_outside_the_view_prevents_founders)
+{
+	begin_founding();
+	json_decref(cluster.set);
+	cluster.set = NULL;
+	ck_assert_int_eq(json_array_clear(pods), 0);
+	ck_assert_int_eq(json_array_clear(claims), 0);
+	all_claims = parse("[{'metadata': %s}]", newcomers[_i].metadata);
+	ck_assert_str_eq(observe(), newcomers[_i].reason);
+}
+END_TEST
+
+/* The pod was listed after its claim, and already has the next volume. */
+START_TEST(test_pod_does_not_get_the_right_of_a_replaced_claim)
+{
+	begin_founding();
+	for (size_t i = 0; i < PODS; i++)
+		patch(claims, i,
+		    "{'metadata': {'labels': {'" LABEL_CLUSTER "': 'db'},"
+		    "'annotations': {'" NOTE_UNCHECKED "': null}}}");
+	all_claims = json_deep_copy(claims);
+	if (_i == 1)
+		patch(all_claims, 0, "{'metadata': {'uid': 'next'}}");
+	ck_assert_str_eq(observe(), _i == 1 ? "ClaimChanging" : "InformPod");
+}
+END_TEST
+
+START_TEST(test_recorded_cluster_without_a_leader_has_no_founders)
+{
+	patch(claims, 2,
+	    "{'metadata': {'annotations': {'" NOTE_SERVER "': '3 3 uid'}}}");
+	silence(0);
+	ck_assert_str_eq(observe(), "WriteClaim");
+	ck_assert_uint_eq(step.id, 3);
+	ck_assert_uint_eq(step.founders, 0);
 }
 END_TEST
 
@@ -621,6 +809,20 @@ main(void)
 	    sizeof(leftovers) / sizeof(leftovers[0]));
 	tcase_add_loop_test(t, test_cluster_that_cannot_form_names_the_way_out,
 	    0, sizeof(mistakes) / sizeof(mistakes[0]));
+	tcase_add_test(
+	    t, test_advice_names_the_pod_that_crashes_with_the_new_template);
+	tcase_add_test(
+	    t, test_advice_spares_a_pod_that_only_waits_for_the_others);
+	tcase_add_loop_test(t,
+	    test_founders_wait_until_each_volume_is_known_to_be_empty, 0,
+	    sizeof(volumes) / sizeof(volumes[0]));
+	tcase_add_loop_test(t, test_claim_outside_the_view_prevents_founders, 0,
+	    sizeof(newcomers) / sizeof(newcomers[0]));
+	tcase_add_loop_test(
+	    t, test_pod_does_not_get_the_right_of_a_replaced_claim, 0, 2);
+	tcase_add_test(
+	    t, test_recorded_cluster_without_a_leader_has_no_founders);
+	tcase_add_loop_test(t, test_only_a_server_ends_the_founding, 0, 2);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

@@ -429,6 +429,78 @@ START_TEST(test_random_schedules_are_safe_and_converge)
 }
 END_TEST
 
+/* Let a person create the claim of an old volume, if the name is free. */
+static void
+claim_old_volume(struct model *m, int pod)
+{
+	if (m->claim[pod].exists)
+		return;
+	trace("an old volume: pod", (unsigned)pod);
+	m->claim[pod] = (struct model_claim){.exists = true,
+	    .is_bound = true,
+	    .is_unlabelled = model_happens(m),
+	    .server = MODEL_OLD_SERVER};
+}
+
+/*
+ * Let an old volume appear while a cluster is founded: for a claim of the
+ * operator, or with a claim of its own.  Return true if its server runs in the
+ * end, and there is no new cluster.
+ */
+static bool
+meet_old_volume(struct model *m)
+{
+	const unsigned arrival = model_random(m, 16);
+	int pod;
+
+	m->replicas = 1 + model_random(m, 5);
+	pod = (int)model_random(m, m->replicas + 1);
+	m->reserved = arrival == 0 ? pod_bit(pod) : 0;
+	for (unsigned turn = 1; turn < 2 * TURNS && m->groups == 0; turn++) {
+		struct group_view groups[MODEL_GROUPS_MAX];
+		struct view v;
+		struct step s;
+
+		if (arrival != 0 && turn >= arrival)
+			claim_old_volume(m, pod);
+		if (turn < TURNS / 4 && model_random(m, 8) == 0)
+			fail_pod(m);
+		if (turn < TURNS / 4 && model_random(m, 20) == 0)
+			model_recreate(m, true);
+		if (turn >= TURNS || model_random(m, 10) == 0)
+			m->claim[pod].is_unlabelled = false;
+		model_observe(m, 0, &v, groups);
+		plan_next_step(&v, &s);
+		trace_step(m, &v, &s);
+		model_act(m, &s, &m->pod[s.pod]);
+		model_advance(m);
+	}
+	return m->groups == 0 && m->pod[pod].runs;
+}
+
+START_TEST(test_no_cluster_is_founded_next_to_an_old_volume)
+{
+	const unsigned count = SCHEDULES / 10;
+	unsigned survivors = 0;
+
+	for (unsigned i = 0; i < count; i++) {
+		struct model m = {.random = i, .uid = 1, .image = MODEL_GOOD};
+		const bool survives = meet_old_volume(&m);
+
+		FOR_PODS (pod, survives ? ~0u : 0) {
+			model_require(&m,
+			    m.claim[pod].note.founders == 0 &&
+				m.pod[pod].note.founders == 0,
+			    "a founder remains next to an old server");
+		}
+		if (m.violation != NULL)
+			ck_abort_msg("schedule %u: %s", i, m.violation);
+		survivors += survives;
+	}
+	ck_assert_uint_gt(survivors, count / 5);
+}
+END_TEST
+
 /* Return the step for a cluster that grows by pod 3, an old learner. */
 static struct step
 plan_with_learner(unsigned responding, unsigned terminating)
@@ -478,6 +550,7 @@ main(void)
 
 	tcase_set_timeout(t, 200);
 	tcase_add_test(t, test_random_schedules_are_safe_and_converge);
+	tcase_add_test(t, test_no_cluster_is_founded_next_to_an_old_volume);
 	tcase_add_test(t, test_long_catch_up_is_progress);
 	tcase_add_test(t, test_pod_that_does_not_terminate_blocks);
 	suite_add_tcase(s, t);

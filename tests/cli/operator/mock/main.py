@@ -41,6 +41,16 @@ control = Control(store)
 log = open(f"{folder}/requests", "a", buffering=1)
 tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
 tls.load_cert_chain(f"{folder}/server.pem", f"{folder}/server.key")
+LOG = re.compile(r"/api/v1/namespaces/([^/]+)/pods/([^/]+)/log"
+                 r"\?tailLines=1&container=(?:raftd|restore)")
+
+
+def read_last_line(user: str, space: str, name: str) -> str:
+    """All pods of a name share a log, so a test deletes that of an old pod."""
+    if not rights.allow(user, "get", "", "pods/log", space, name):
+        raise Refusal(403, f'User "{user}" cannot get resource "pods/log"')
+    with open(f"{folder}/{space}.{name}.log") as file:
+        return file.read().rstrip("\n").rpartition("\n")[2]
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -73,6 +83,8 @@ class Handler(BaseHTTPRequestHandler):
             self.note_pass(request)
             rule = control.intercept(request)
         if rule is None or not rule.status:
+            if match := LOG.fullmatch(request.url):
+                return 200, read_last_line(request.user, *match.groups())
             return Call(store, rights, request).serve()
         if rule.served:
             Call(store, rights, request).serve()
