@@ -52,14 +52,27 @@ spec:
       - name: raftd
         image: raftkit
         command: [sh, -c]
-        # The first three pods bootstrap the cluster.  Later pods wait until the
-        # operator has added them.
+        # Only pod 0 founds the cluster, and only when it has seen that pods 1
+        # and 2 are empty, too.  Later pods wait until the operator has added
+        # them.
         args:
         - |
           number=${HOSTNAME##*-}
           first=1=raftkit-0.raftkit:7001,2=raftkit-1.raftkit:7001,3=raftkit-2.raftkit:7001
-          begin="--bootstrap $first"
-          [ "$number" -lt 3 ] || begin="--join $(echo "$first" | sed 's/[0-9]*=//g')"
+          begin="--join $(echo "$first" | sed 's/[0-9]*=//g')"
+          ask() {
+              raftctl -t 2s -j -s "raftkit-$1.raftkit:7002" status 2>/dev/null |
+                  sed "s/.*\"cluster\":\"0*\".*/empty$1/; t; s/.*/member/"
+          }
+          trap 'exit 143' TERM
+          while [ "$number" = 0 ] && [ ! -e /data/identity ]; do
+              case $(for i in 1 2 3 4 5 6 7 8; do ask $i & done; wait) in
+              *member*) break ;;
+              *empty1*empty2* | *empty2*empty1*) begin="--bootstrap $first"; break ;;
+              esac
+              echo "the volume is empty: waiting for raftkit-1 and raftkit-2" >&2
+              sleep 1
+          done
           exec raftd -n $((number + 1)) -d /data $begin --insecure \
               -p 0.0.0.0:7001 --advertise "$HOSTNAME.raftkit:7001" \
               -c 0.0.0.0:7002 --http 0.0.0.0:7003 --gateway 0.0.0.0:2379

@@ -105,7 +105,6 @@ loadgen run --clients 4 --rate 200 --time 500s --progress none \
     --history history >load 2>&1 &
 load=$!
 child $load
-begun=$(date +%s)
 
 # ---- the operator -----------------------------------------------------------
 
@@ -140,14 +139,30 @@ ok "the operator removes the members of two deleted pods" \
     show operator.log members.err
 ok "the cluster is healthy after the pods were deleted" \
     raftctl -t 60s wait healthy
-# On a fast machine the load must continue a little longer.
-lasts() { # SECONDS
-	[ $(($(date +%s) - begun)) -ge "$1" ]
+has_history() {
+	[ "$(grep -c . history)" -gt 1000 ]
 }
-wait_for 30 lasts 25
+ok "clients complete more than 1000 operations" wait_for 30 has_history ||
+    show load
 kill -s TERM $load
 wait $load
-ok "clients complete more than 1000 operations during the changes" \
-    test "$(grep -c . history)" -gt 1000 || show load
 ok "the history of the clients is linearizable" loadgen check history
+
+# ---- lost volumes -----------------------------------------------------------
+
+cluster_of() { # NUMBER
+	raftctl -t 30s -s "raftkit-$1.raftkit:7002" status -j | jq -r .cluster
+}
+for i in 0 1 2; do stop $i; done
+rm -r data0 data1 0.log
+start 1
+like "an empty pod 1 founds no cluster" "$(cluster_of 1)" '0000000000000000*'
+start 0
+ok "an empty pod 0 waits for the pod that is down" \
+    wait_for 60 grep 'waiting for raftkit-1 and raftkit-2' 0.log
+start 2
+cluster_of 0 >out
+# shellcheck disable=SC2154 # start sets $pid0
+like "it only joins when that pod has data" \
+    "$(tr '\0' ' ' <"/proc/$pid0/cmdline")" 'raftd -n 1 *--join *'
 end
