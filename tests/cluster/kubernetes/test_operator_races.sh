@@ -176,6 +176,9 @@ update_during_drain() {
 has_complaint() {
 	kubectl logs -l raftkit.io/cluster=stalled | grep "no such setting 'typo'"
 }
+has_no_leader() {
+	field stalled step >step && grep 'no leader.*does not run with the' step
+}
 restart_during_stalled_update() {
 	change stalled '{"settings": {"typo": 1}}'
 	must "stalled: a pod rejects a mistyped setting" eventually has_complaint
@@ -191,6 +194,9 @@ restart_during_stalled_update() {
 	    'jsonpath={.status.containerStatuses[0].lastState.terminated.reason}' \
 	    'jsonpath={.status.containerStatuses[0].started}=false'
 	spares "the restarting pod keeps the old settings" stalled "$@"
+	must "stalled: the status names the pod that crashes" \
+	    eventually has_no_leader
+	is "stalled: it suggests no deletion" "$(grep delete step)" ""
 	must "stalled: its server may start" \
 	    eventually kubectl exec "$1" -- rm -f /tmp/slow
 	connect stalled

@@ -176,17 +176,34 @@ must "zero replicas stop the cluster" reaches main Stopped
 kubectl scale raftcluster main --replicas 3 >out
 must "the stopped cluster starts again" converges main
 id=$(field main clusterId)
+single_id=$(field single clusterId)
+volume=$(kubectl get pvc data-single-0 -o 'jsonpath={.spec.volumeName}')
 kubectl delete raftcluster main single >out
 all=pods,statefulsets,services,secrets,poddisruptionbudgets
 ok "a deletion removes the claims if the spec says so" \
     eventually has_none $all,pvc single
 ok "a deletion removes all other objects" eventually has_none $all main
+
+# ---- old volumes ------------------------------------------------------------
+
+# Reserve the retained volume for the next claim with the same name.
+kubectl patch pv "$volume" -p '{"spec": {"claimRef": {"uid": null}}}' >out
+must "the volume of the deleted claim is available" kubectl wait pv "$volume" \
+    --for 'jsonpath={.status.phase}=Available' --timeout 120s
+create single '{kafka: false, reconfigPolicy: {cooldown: "0s"}}' >out
+kubectl label pvc -l raftkit.io/cluster=main raftkit.io/cluster- >out
 create main '{storage: {size: "3Gi"}}' >out
+must "claims without the label prevent a new cluster" reaches main ForeignClaim
+kubectl label pvc data-main-0 data-main-1 data-main-2 raftkit.io/cluster=main \
+    >out
 must "a new resource takes over the kept claims" converges main
 connect main
 must "its new Service leads to it" is_served
 is "it has the same ID and data" "$(field main clusterId) $(raftctl get from)" \
     "$id etcd"
+must "two empty pods join the pod with the retained volume" converges single
+is "they have its ID and data" "$(field single clusterId) $(
+    kubectl exec single-2 -- raftctl -t 30s get not)" "$single_id ready"
 
 # ---- adoption ---------------------------------------------------------------
 
