@@ -521,20 +521,19 @@ kube_list_page(enum kube_kind kind, unsigned limit, const char *token,
 }
 
 int
-kube_list_pods(const char *label, json_t **out, struct errtext *et)
+kube_list_versions(
+    enum kube_kind kind, const char *label, json_t **out, struct errtext *et)
 {
-	char query[128], path[JSON_FILTER_PATH_MAX];
-	const char *const paths[] = {"items.metadata.namespace",
-	    "items.metadata.resourceVersion", path, NULL};
+	static const char *const paths[] = {"items.metadata.name",
+	    "items.metadata.namespace", "items.metadata.resourceVersion", NULL};
+	char query[128];
 	const struct request q = {.verb = KUBE_GET,
-	    .target = {KUBE_POD, NULL, query},
+	    .target = {kind, NULL, query},
 	    .accept = ONLY_METADATA,
 	    .paths = paths,
 	    .outline = out};
 
-	(void)snprintf(
-	    query, sizeof(query), "?resourceVersion=0&labelSelector=%s", label);
-	(void)snprintf(path, sizeof(path), "items.metadata.labels.%s", label);
+	(void)snprintf(query, sizeof(query), "?labelSelector=%s", label);
 	return send_request(&q, et);
 }
 

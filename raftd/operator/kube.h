@@ -102,10 +102,11 @@ int kube_find_outline(struct kube_target, const char *const *paths,
 int kube_list_page(enum kube_kind, unsigned limit, const char *token,
     json_t **out, struct errtext *);
 /*
- * Read the pods of all namespaces that have a label, from the server's cache.
- * Each item has only its namespace, its resourceVersion, and that label.
+ * Read the objects of all namespaces that have a label.  Each item has only its
+ * name, its namespace and its resourceVersion.
  */
-int kube_list_pods(const char *label, json_t **out, struct errtext *);
+int kube_list_versions(
+    enum kube_kind, const char *label, json_t **out, struct errtext *);
 /* Read the last line of a container's log, as far as it fits. */
 int kube_read_last_line(const json_t *pod, const char *container, char *line,
     size_t size, struct errtext *);

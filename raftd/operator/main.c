@@ -22,7 +22,7 @@
 
 #define TURN_MS 50
 #define LIST_MS 1000
-#define PODS_MS_AFTER_FAILURE 30000
+#define BUDGETS_MS_AFTER_FAILURE 30000
 #define RENEW_MS 3000
 /* Stop well before another operator can take the Lease. */
 #define HOLD_SECONDS (LEASE_SECONDS - 10)
@@ -166,20 +166,23 @@ list_next_page(struct listing *l)
 	l->due_ms = get_due_ms(LIST_MS);
 }
 
-/* Let an idle cluster react to a changed pod before its next regular pass. */
+/*
+ * Let an idle cluster react to a lost pod before its next regular pass.  The
+ * status of its disruption budget counts the ready pods that do not terminate.
+ */
 static uint64_t
-list_pods(void)
+list_budgets(void)
 {
 	static struct errtext last;
 	struct errtext et;
 	json_t *list;
 
-	if (kube_list_pods(LABEL_CLUSTER, &list, &et) < 0) {
+	if (kube_list_versions(KUBE_BUDGET, LABEL_CLUSTER, &list, &et) < 0) {
 		log_failure("list.failed", &et, &last);
-		return get_due_ms(PODS_MS_AFTER_FAILURE);
+		return get_due_ms(BUDGETS_MS_AFTER_FAILURE);
 	}
 	last.text[0] = '\0';
-	workers_note_pods(doc_get(list, "items"));
+	workers_note_budgets(doc_get(list, "items"));
 	json_decref(list);
 	return get_due_ms(LIST_MS);
 }
@@ -189,7 +192,7 @@ static void
 run(struct lease *lease, json_t *templates)
 {
 	struct listing listing = {0};
-	uint64_t renew_ms = 0, pods_ms = 0;
+	uint64_t renew_ms = 0, budgets_ms = 0;
 
 	while (!is_stopping) {
 		if (mono_ms() >= renew_ms)
@@ -197,8 +200,8 @@ run(struct lease *lease, json_t *templates)
 		/* Two slow lists in one turn could cost the Lease. */
 		if (facts.holds_lease && mono_ms() >= listing.due_ms)
 			list_next_page(&listing);
-		else if (facts.holds_lease && mono_ms() >= pods_ms)
-			pods_ms = list_pods();
+		else if (facts.holds_lease && mono_ms() >= budgets_ms)
+			budgets_ms = list_budgets();
 		workers_run(templates);
 		pages_serve();
 		(void)poll(NULL, 0, TURN_MS);

@@ -3,6 +3,7 @@
  */
 #include "raftd/operator/observe.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,6 +14,7 @@
 #define EMPTY_LINE "pod: the volume is empty: waiting for the operator\n"
 #define YOUNG_SECONDS 120
 #define SHORT_RUN_SECONDS 30 /* a server that exits sooner has not worked */
+#define START_SECONDS 3	     /* a pod with a small volume has started by then */
 #define DOUBT_SECONDS 60     /* longer than an election */
 #define QUERY_MS 2000
 #define DISTANT_QUERY_MS 6000
@@ -268,7 +270,10 @@ observe_pods(struct cluster *c, struct errtext *et)
 
 /* ---- a new cluster ------------------------------------------------------- */
 
-/* A provisioner names a new volume after the UID of its claim. */
+/*
+ * A provisioner names a volume after the UID of its claim.  The volume is then
+ * empty, unless the provisioner reuses directories.
+ */
 static bool
 has_new_volume(const json_t *claim)
 {
@@ -280,39 +285,45 @@ has_new_volume(const json_t *claim)
 	       doc_get(claim, "spec.dataSourceRef") == NULL;
 }
 
-/* Only a pod can look into a volume. */
-static bool
-reports_empty_volume(struct cluster *c, const json_t *pod)
+/* Return the status of the container that runs the script "pod", or NULL. */
+static const json_t *
+get_running_script(const json_t *pod)
 {
 	const json_t *container = doc_find(
 	    doc_get(pod, "status.initContainerStatuses"), "name", "restore");
-	char line[sizeof(EMPTY_LINE) + 1];
-	struct errtext et;
 
 	if (doc_get(container, "state.running") == NULL)
 		container = get_container(pod);
-	if (doc_get(container, "state.running") == NULL)
-		return false;
-	if (kube_read_last_line(
-		pod, doc_text(container, "name"), line, sizeof(line), &et) == 0)
-		return strcmp(line, EMPTY_LINE) == 0;
-	cluster_note_problem(c, &et);
-	return false;
+	return doc_get(container, "state.running") != NULL ? container : NULL;
 }
 
-static bool
-is_empty(struct cluster *c, int i)
+/* Only a pod can look into a volume, and it reports the result in its log. */
+static void
+observe_volume(struct cluster *c, int i)
 {
-	const json_t *claim = c->claim[i];
+	const json_t *container = get_running_script(c->pod[i]);
+	struct view *v = &c->view;
+	char line[sizeof(EMPTY_LINE) + 1];
+	struct errtext et;
+	int error;
 
-	/* A majority can begin without a claim that gets no volume. */
-	if (is_blank(claim))
-		return is_older(doc_time(claim, "metadata.creationTimestamp"),
-		    YOUNG_SECONDS);
-	/* The pod of an unchecked founder has had no ID to write with. */
-	return (doc_annotation(claim, NOTE_UNCHECKED)[0] != '\0' &&
-		   has_new_volume(claim)) ||
-	       reports_empty_volume(c, c->pod[i]);
+	if (container == NULL)
+		return;
+	error = kube_read_last_line(
+	    c->pod[i], doc_text(container, "name"), line, sizeof(line), &et);
+	if (error == 0) {
+		add_if(&v->empty_claims, i, strcmp(line, EMPTY_LINE) == 0);
+	} else if (doc_annotation(c->claim[i], NOTE_UNCHECKED)[0] != '\0' &&
+		   has_new_volume(c->claim[i])) {
+		/* This pod has had no ID, so only old data starts a server. */
+		add_if(&v->empty_claims, i,
+		    !doc_flag(container, "started") &&
+			is_older(doc_time(container, "state.running.startedAt"),
+			    START_SECONDS));
+	} else {
+		add_if(&v->forbidden_logs, i, error == -EPERM);
+		cluster_note_problem(c, &et);
+	}
 }
 
 /* Compare the claims of the view with all claims that have their names. */
@@ -357,8 +368,8 @@ observe_founding(struct cluster *c, struct errtext *et)
 	if (!view_may_found(v))
 		return 0;
 	for (int i = 0; i < PODS_MAX; i++)
-		add_if(&v->empty_claims, i,
-		    (doubtful & pod_bit(i)) && is_empty(c, i));
+		if (doubtful & pod_bit(i))
+			observe_volume(c, i);
 	return compare_claims(c, et);
 }
 

@@ -97,20 +97,21 @@ advise_founder(struct plan *p, unsigned kept)
 	const struct view *v = p->v;
 	const unsigned empty = v->claims & ~kept & ~v->started,
 		       doubtful = view_doubtful_claims(v) & ~v->blank_claims;
-	unsigned founders = 0;
+	const unsigned founders = view_founding_size(v);
 
-	for (int i = 0; i < PODS_MAX; i++)
-		if (v->founders[i] > founders)
-			founders = v->founders[i];
+	/* The pod may have data, so suggest no deletion. */
+	if (founders != 0 && doubtful != 0) {
+		step_append(p->step,
+		    "; pod %s-%d must run and report an empty volume before a "
+		    "cluster is founded: see raftkit-kubernetes(7)",
+		    v->name, pods_last(doubtful));
+		return;
+	}
 	if (founders == 0 && v->serving != 0 && empty != 0)
 		step_append(p->step,
 		    "; pod %s-%d has data, but pod %s-%d has none: see "
 		    "raftkit-kubernetes(7)",
 		    v->name, pods_last(v->serving), v->name, pods_last(empty));
-	else if (founders != 0 && doubtful != 0)
-		step_append(p->step,
-		    "; pod %s-%d has not reported that its volume is empty",
-		    v->name, pods_last(doubtful));
 	else if (founders > v->replicas)
 		step_append(p->step,
 		    "; the cluster was created with %u servers, and cannot "
@@ -144,6 +145,14 @@ plan_wait_for_leader(struct plan *p)
 		return p->unsettled == v->group && step_wait_for_group(p);
 	for (int i = 0; i < PODS_MAX; i++)
 		kept |= v->id[i] != 0 ? pod_bit(i) : 0;
+	if (v->forbidden_logs != 0) {
+		p->phase = PHASE_DEGRADED;
+		return step_choose(p, STEP_BLOCKED, "Refused",
+		    "only the log of pod %s-%d shows whether its volume is "
+		    "empty: apply the install.yaml of this release, which lets "
+		    "the operator get pods/log",
+		    v->name, pods_last(v->forbidden_logs));
+	}
 	if (!v->has_cluster_id && v->claims != 0 && (alive & ~v->young) == 0)
 		return step_choose(p, STEP_WAIT, "PodStarting",
 		    "wait until the pods have elected a leader");

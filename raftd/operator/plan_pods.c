@@ -110,7 +110,8 @@ static bool
 plan_check_founders(struct plan *p)
 {
 	const struct view *v = p->v;
-	const int pod = pods_last(v->unchecked & ~v->deleted_claims);
+	const int pod =
+	    pods_last(v->unchecked & v->empty_claims & ~v->deleted_claims);
 
 	if (pod == NO_POD || view_doubtful_claims(v) != 0)
 		return false;

@@ -80,7 +80,8 @@ struct view {
 	/* the claims again, read after the pods, and only to found a cluster */
 	unsigned unlabelled_claims; /* these are in no other set */
 	unsigned changing_claims;   /* are not as described above, or will go */
-	unsigned empty_claims;	    /* are known to have no data */
+	unsigned empty_claims;	    /* their pods have found no data */
+	unsigned forbidden_logs;    /* the operator may not read that report */
 
 	/* the pods */
 	unsigned pods, terminating, scheduled, started, ready;
@@ -138,12 +139,35 @@ view_may_found(const struct view *v)
 	       (view_founders(v) != 0 || (v->claims == 0 && !v->has_set));
 }
 
-/* Return the claims that may have the data of an earlier cluster. */
+/* Return the number of servers with which the cluster is founded, or 0. */
+static inline unsigned
+view_founding_size(const struct view *v)
+{
+	unsigned size = 0;
+
+	for (int i = 0; i < PODS_MAX; i++)
+		if (v->founders[i] > size)
+			size = v->founders[i];
+	return size;
+}
+
+/*
+ * Return the claims that may have the data of an earlier cluster.  A claim
+ * without a volume can still get an old one.  It counts until a majority of the
+ * founders has waited for it with empty volumes for minutes.
+ */
 static inline unsigned
 view_doubtful_claims(const struct view *v)
 {
-	return v->claims & (~view_founders(v) | v->unchecked) &
-	       ~v->empty_claims;
+	const unsigned founders = view_founders(v),
+		       unknown = v->claims & (~founders | v->unchecked) &
+				 ~v->empty_claims,
+		       waiting =
+			   founders & ~unknown & v->scheduled & v->long_unready;
+
+	return pods_count(waiting) > view_founding_size(v) / 2
+		   ? unknown & ~v->blank_claims
+		   : unknown;
 }
 
 #endif

@@ -29,8 +29,8 @@ struct worker {
 	uint64_t generation;
 	bool is_listed, has_changed;
 	bool is_idle; /* the last pass has found nothing to do */
-	/* sums over the versions of its pods: now, and when that pass began */
-	uint64_t pods_sum, seen_pods_sum;
+	/* versions of its budget: now, and when that pass began */
+	uint64_t budget, seen_budget;
 	uint64_t failures; /* passes in a row that failed or were refused */
 	uint64_t due_ms; /* start of the next pass, or end of the running one */
 	struct slot *slot; /* NULL: no pass runs */
@@ -155,27 +155,22 @@ workers_end_list(void)
 }
 
 void
-workers_note_pods(const json_t *pods)
+workers_note_budgets(const json_t *budgets)
 {
-	struct worker key = {0}, *w, **found;
-	const json_t *pod;
+	struct worker key = {0}, **found;
+	const json_t *item;
 	size_t i;
 
-	TAILQ_FOREACH (w, &workers, link)
-		w->pods_sum = 0;
-	json_array_foreach(pods, i, pod)
+	json_array_foreach(budgets, i, item)
 	{
-		const char *name = json_string_value(json_object_get(
-		    doc_get(pod, "metadata.labels"), LABEL_CLUSTER));
-
-		(void)snprintf(
-		    key.name, sizeof(key.name), "%s", name != NULL ? name : "");
+		(void)snprintf(key.name, sizeof(key.name), "%s",
+		    doc_text(item, "metadata.name"));
 		(void)snprintf(key.space, sizeof(key.space), "%s",
-		    doc_text(pod, "metadata.namespace"));
+		    doc_text(item, "metadata.namespace"));
 		found = tfind(&key, &by_name, compare_names);
 		if (found != NULL)
-			(*found)->pods_sum +=
-			    strtoull(doc_text(pod, "metadata.resourceVersion"),
+			(*found)->budget =
+			    strtoull(doc_text(item, "metadata.resourceVersion"),
 				NULL, 10);
 	}
 }
@@ -239,7 +234,7 @@ start_pass(struct worker *w, struct slot *s, json_t *templates)
 	*s = (struct slot){.worker = w, .pid = -1, .dir = "/tmp/pass.XXXXXX"};
 	w->slot = s;
 	w->has_changed = false;
-	w->seen_pods_sum = w->pods_sum;
+	w->seen_budget = w->budget;
 	s->outcome = mmap(NULL, sizeof(*s->outcome), PROT_READ | PROT_WRITE,
 	    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (s->outcome != MAP_FAILED && mkdtemp(s->dir) != NULL) {
@@ -308,7 +303,7 @@ workers_run(json_t *templates)
 		if (w->slot != NULL && is_due)
 			(void)kill(-w->slot->pid, SIGKILL);
 		if (w->slot == NULL && w->is_idle)
-			w->has_changed |= w->pods_sum != w->seen_pods_sum;
+			w->has_changed |= w->budget != w->seen_budget;
 		if (w->slot != NULL || (!is_due && !w->has_changed))
 			continue;
 		s = find_slot(w);

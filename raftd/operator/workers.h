@@ -25,8 +25,8 @@
 void workers_begin_list(void);
 void workers_add_page(const json_t *resources);
 void workers_end_list(void);
-/* Set the pods of all clusters.  A change makes an idle cluster's pass due. */
-void workers_note_pods(const json_t *pods);
+/* Set the budgets of all clusters.  A change ends an idle cluster's pause. */
+void workers_note_budgets(const json_t *budgets);
 /* Collect the passes that have ended, and start those that are due. */
 void workers_run(json_t *templates);
 /* Kill all passes. */

@@ -170,8 +170,6 @@ bind_claim(struct model *m, int i)
 	c->is_bound = true;
 	if (m->reserved & pod_bit(i))
 		c->server = MODEL_OLD_SERVER;
-	else
-		c->has_new_volume = model_happens(m);
 	m->reserved &= ~pod_bit(i);
 }
 
@@ -180,7 +178,6 @@ advance_claim(struct model *m, int i)
 {
 	struct model_claim *c = &m->claim[i];
 
-	c->age += c->exists;
 	if (c->exists && !c->is_bound && !c->has_bad_class && model_happens(m))
 		bind_claim(m, i);
 	if (!c->is_deleted || m->pod[i].is_scheduled || !model_happens(m))
@@ -292,11 +289,8 @@ is_known_empty(const struct model *m, int i)
 	const struct model_claim *c = &m->claim[i];
 	const struct model_pod *p = &m->pod[i];
 
-	if (!c->is_bound)
-		return c->age >= YOUNG_AGE;
-	return (c->is_unchecked && c->has_new_volume) ||
-	       (p->has_container && p->report.is_running &&
-		   p->image != MODEL_HANGS && c->server == 0);
+	return p->has_container && p->report.is_running &&
+	       p->image != MODEL_HANGS && c->server == 0;
 }
 
 static void

@@ -34,9 +34,8 @@ struct model_note {
 struct model_claim {
 	bool exists, is_deleted, is_bound, has_bad_class;
 	bool is_unlabelled, is_unchecked;
-	bool has_new_volume; /* the name of the volume shows that */
 	struct model_note note;
-	unsigned founder_uid, age;
+	unsigned founder_uid;
 	uint64_t server; /* ID of the data on the volume; 0: empty */
 };
 

@@ -5,7 +5,7 @@
 . "$top/tests/cli/operator/harness.sh"
 
 single='replicas: 1, tls: {enabled: false}'
-pods='^GET [^ ]*/default/pods'
+pods='^GET [^ ]*/pods'
 
 # Print the verdict of kstatus, the library with which Flux judges a resource.
 kstatus() { # NAME

@@ -23,8 +23,12 @@ start_operator
 
 # ---- an empty volume --------------------------------------------------------
 
+inject '^GET [^ ]*/log' 'status: 403'
 mk db "replicas: 1, $spec"
 bind db-0
+ok "an operator without the right to read logs says what to apply" \
+    await raft/db status.step '*apply the install.yaml*'
+release
 ok "a pod that reports an empty volume founds a cluster" ready db
 ok "a client writes" ctl db-0 put canary alive
 cluster=$(get raft/db status.clusterId)
@@ -37,8 +41,8 @@ delete pods/db-0
 start_operator
 ok "Ready ends before the query of a deleted pod" \
     await events '*.message' '*pod db-0 is not ready*'
-ok "the operator lists the pods between its passes" \
-    wait_for 60 grep '^GET /api/v1/pods[^ ]* 200' "$K/requests"
+ok "the operator lists the budgets between its passes" wait_for 60 \
+    grep '^GET /apis/policy/v1/poddisruptionbudgets[^ ]* 200' "$K/requests"
 stop_operator
 delete raft/db
 merge pods/db-0 '{metadata: {finalizers: null}}'

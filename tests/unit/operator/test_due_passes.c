@@ -40,28 +40,27 @@ runs_pass(void)
 }
 
 static void
-note_pod(const char *space, const char *version)
+note_budget(const char *space, const char *version)
 {
-	json_t *pods = json_pack("[{s:{s:s, s:s, s:{s:s}}}]", "metadata",
-	    "namespace", space, "resourceVersion", version, "labels",
-	    LABEL_CLUSTER, "db");
+	json_t *budgets = json_pack("[{s:{s:s, s:s, s:s}}]", "metadata",
+	    "namespace", space, "name", "db", "resourceVersion", version);
 
-	workers_note_pods(pods);
-	json_decref(pods);
+	workers_note_budgets(budgets);
+	json_decref(budgets);
 }
 
 static const struct {
 	enum pass_result result;
-	const char *space, *version; /* of the pod, after the first pass */
+	const char *space, *version; /* of the budget, after the first pass */
 	bool is_due;
 } cases[] = {
     {PASS_IDLE, "test", "8", true},
-    {PASS_IDLE, "other", "7", true}, /* the cluster has lost its pod */
+    {PASS_IDLE, "other", "8", false},
     {PASS_IDLE, "test", "7", false},
     {PASS_FAILED, "test", "8", false},
 };
 
-START_TEST(test_changed_pod_ends_the_pause_of_an_idle_cluster)
+START_TEST(test_changed_budget_ends_the_pause_of_an_idle_cluster)
 {
 	json_t *resources = json_pack("[{s:{s:s, s:s, s:s}}]", "metadata",
 	    "namespace", "test", "name", "db", "uid", "uid");
@@ -70,9 +69,9 @@ START_TEST(test_changed_pod_ends_the_pause_of_an_idle_cluster)
 	result = cases[_i].result;
 	workers_add_page(resources);
 	json_decref(resources);
-	note_pod("test", "7");
+	note_budget("test", "7");
 	ck_assert(runs_pass());
-	note_pod(cases[_i].space, cases[_i].version);
+	note_budget(cases[_i].space, cases[_i].version);
 	/* After a stall of the machine, the regular pass can be due. */
 	if (cases[_i].is_due)
 		ck_assert(runs_pass());
@@ -92,7 +91,7 @@ main(void)
 
 	tcase_set_timeout(t, 60);
 	tcase_add_loop_test(t,
-	    test_changed_pod_ends_the_pause_of_an_idle_cluster, 0,
+	    test_changed_budget_ends_the_pause_of_an_idle_cluster, 0,
 	    sizeof(cases) / sizeof(cases[0]));
 	suite_add_tcase(s, t);
 	return run_suite(s);

@@ -3,6 +3,7 @@
  *
  * The test replaces kube.c and run_raftctl.c, and responds with documents.
  */
+#include <errno.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -86,7 +87,7 @@ kube_read_last_line(const json_t *pod, const char *container, char *line,
 
 	ck_assert_str_eq(container, "raftd");
 	if (text == NULL)
-		return errtext(et, -1, "no log");
+		return errtext(et, -EPERM, "forbidden");
 	(void)snprintf(line, size, "%s", text);
 	return 0;
 }
@@ -657,9 +658,7 @@ begin_founding(void)
 	}
 }
 
-#define PENDING(since)                                 \
-	"{'status': {'phase': 'Pending'}, 'metadata':" \
-	"{'creationTimestamp': '" since "'}}"
+#define NEW_VOLUME "{'spec': {'volumeName': 'pvc-u2'}}"
 
 static const struct {
 	const char *claim, *line; /* of pod 2 */
@@ -669,13 +668,12 @@ static const struct {
     {"{}", "", false},
     {"{}", "event=start\n", false},
     {"{}", NULL, false},
-    {"{'spec': {'volumeName': 'pvc-u2'}}", NULL, true},
+    {NEW_VOLUME, "event=start\n", false},
+    {NEW_VOLUME, NULL, true},
     {"{'spec': {'volumeName': 'pvc-u1'}}", NULL, false},
     {"{'spec': {'volumeName': 'pvc-u2', 'dataSource': {}}}", NULL, false},
     {"{'spec': {'volumeName': 'pvc-u2'}, 'metadata': {'annotations': null}}",
 	NULL, false},
-    {PENDING(JUST_NOW), NULL, false},
-    {PENDING(LONG_AGO), NULL, true},
     /* This founder was checked for another cluster. */
     {"{'metadata': {'annotations': {'" NOTE_SERVER
      "': '3 3 old', '" NOTE_UNCHECKED "': null}}}",
@@ -690,6 +688,60 @@ START_TEST(test_founders_wait_until_each_volume_is_known_to_be_empty)
 	(void)observe();
 	ck_assert_int_eq(
 	    step.kind, volumes[_i].is_empty ? STEP_CHECK_CLAIM : STEP_BLOCKED);
+}
+END_TEST
+
+static const char *const unsettled_containers[] = {NO_IMAGE,
+    "'state': {'running': {'startedAt': '" JUST_NOW "'}}",
+    RUNNING ", 'started': true"};
+
+START_TEST(test_name_of_a_volume_counts_only_if_no_server_starts)
+{
+	begin_founding();
+	patch(claims, 2, NEW_VOLUME);
+	report_pod(2, unsettled_containers[_i], NEVER_READY);
+	last_line[2] = NULL;
+	ck_assert_str_eq(observe(), "NoLeader");
+	ck_assert_ptr_nonnull(strstr(step.text, "pod db-2 must run"));
+	ck_assert_ptr_null(strstr(step.text, "delete"));
+}
+END_TEST
+
+START_TEST(test_missing_right_to_read_a_log_is_named)
+{
+	begin_founding();
+	last_line[2] = NULL;
+	ck_assert_str_eq(observe(), "Refused");
+	ck_assert_ptr_nonnull(strstr(step.text, "apply the install.yaml"));
+	ck_assert_ptr_null(strstr(step.text, "delete"));
+}
+END_TEST
+
+static const struct {
+	int pending;	   /* number of claims without a volume */
+	const char *since; /* the other pods wait */
+	bool founds;
+} delays[] = {
+    {1, LONG_AGO, true},
+    {1, JUST_NOW, false},
+    {2, LONG_AGO, false},
+    {3, LONG_AGO, false},
+};
+
+START_TEST(test_only_a_waiting_majority_begins_without_a_pending_claim)
+{
+	begin_founding();
+	for (int i = 0; i < PODS; i++) {
+		report_pod(i, RUNNING, delays[_i].since);
+		if (i < PODS - delays[_i].pending)
+			continue;
+		patch(claims, (size_t)i, "{'status': {'phase': 'Pending'}}");
+		patch(pods, (size_t)i, "{'spec': null, 'status': null}");
+	}
+	(void)observe();
+	ck_assert_int_eq(
+	    step.kind, delays[_i].founds ? STEP_CHECK_CLAIM : STEP_BLOCKED);
+	ck_assert_int_ne(step.pod, 2);
 }
 END_TEST
 
@@ -822,6 +874,13 @@ main(void)
 	    t, test_pod_does_not_get_the_right_of_a_replaced_claim, 0, 2);
 	tcase_add_test(
 	    t, test_recorded_cluster_without_a_leader_has_no_founders);
+	tcase_add_loop_test(t,
+	    test_name_of_a_volume_counts_only_if_no_server_starts, 0,
+	    sizeof(unsettled_containers) / sizeof(unsettled_containers[0]));
+	tcase_add_test(t, test_missing_right_to_read_a_log_is_named);
+	tcase_add_loop_test(t,
+	    test_only_a_waiting_majority_begins_without_a_pending_claim, 0,
+	    sizeof(delays) / sizeof(delays[0]));
 	tcase_add_loop_test(t, test_only_a_server_ends_the_founding, 0, 2);
 	suite_add_tcase(s, t);
 	return run_suite(s);

@@ -456,11 +456,15 @@ meet_old_volume(struct model *m)
 	m->replicas = 1 + model_random(m, 5);
 	pod = (int)model_random(m, m->replicas + 1);
 	m->reserved = arrival == 0 ? pod_bit(pod) : 0;
+	m->has_bad_class = model_random(m, 4) == 0;
 	for (unsigned turn = 1; turn < 2 * TURNS && m->groups == 0; turn++) {
 		struct group_view groups[MODEL_GROUPS_MAX];
 		struct view v;
 		struct step s;
 
+		/* The storage can have been out of order for a long time. */
+		FOR_PODS (i, turn == TURNS / 2 ? ~0u : 0)
+			m->claim[i].has_bad_class = m->has_bad_class = false;
 		if (arrival != 0 && turn >= arrival)
 			claim_old_volume(m, pod);
 		if (turn < TURNS / 4 && model_random(m, 8) == 0)

@@ -16,7 +16,7 @@ from values import parse, parse_selector, selects, without
 PATH = re.compile(r"/apis?/((?:[^/]+/)?v1)(?:/namespaces/([^/]+))?/([^/]+)"
                   r"(?:/([^/]+)(?:/([^/]+))?)?")
 PARAMETERS = {"fieldManager", "fieldValidation", "force", "labelSelector",
-              "limit", "continue", "resourceVersion"}
+              "limit", "continue"}
 MERGE, APPLY = "application/merge-patch+json", "application/apply-patch+yaml"
 BODY_LEN_MAX = 3 << 20
 
