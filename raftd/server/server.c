@@ -171,7 +171,8 @@ start_stopping(struct server *s)
 	s->stopping = true;
 	s->stop_ns = now_ns + s->conf->grace_ns;
 	log_event(HOST_INFO, "event=stopping");
-	for (unsigned i = 0; i < GATEWAYS; i++)
+	/* A restart does not wait for the gateways. */
+	for (unsigned i = 0; i < GATEWAYS && !s->restarts; i++)
 		if (s->gateway[i] != NULL)
 			gateway_process_drain(s->gateway[i]);
 	if (has_running_gateway(s) && !s->restarts)
