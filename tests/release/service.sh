@@ -22,12 +22,18 @@ if [ ! -e /out ]; then
 		cat >/etc/raftkit/$id.conf <<-END
 			id = $id
 			dir = /var/lib/raftkit/$id
-			bootstrap = 1=127.0.0.1:7001,2=127.0.0.1:7002,3=127.0.0.1:7003
+			peer = 127.0.0.1:700$id
+			join = 127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003
 			client = unix:/run/raftkit/$id/raftd.sock
 		END
 	done
 	check "systemctl enables and starts three servers" \
 	    systemctl enable --now $services
+	check "systemctl shows why an empty server waits" timeout 60 sh -c \
+	    'until systemctl status raftd@1 | grep "Status: .*raftctl init"
+	    do sleep 0.2; done'
+	check "init founds the cluster" raftctl -t 60s \
+	    -s $RAFT_ENDPOINTS,unix:/run/raftkit/3/raftd.sock init
 	check "three services form a healthy cluster" \
 	    raftctl -t 60s wait healthy
 	check "the cluster of services stores a key" \

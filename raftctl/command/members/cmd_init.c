@@ -48,7 +48,6 @@ call_server(const struct cli *cli, const char *endpoint, const char *method,
 	json_t *result = NULL;
 
 	one.endpoints = endpoint;
-	one.group = NULL;
 	one.first = 0;
 	one.sync = NULL;
 	/* Both methods are safe to repeat, like a read. */
@@ -241,6 +240,9 @@ cmd_init(struct cli *cli, int argc, char **argv)
 	unsigned count = 0;
 	int status = cli_expect_no_operands(cli, argc, argv);
 
+	if (status < 0 && client_group(cli->group) != NULL)
+		status = cli_usage(cli, "'init' founds a whole cluster: create "
+					"a group with 'raftctl group add'");
 	if (status < 0)
 		status = list_endpoints(cli, &endpoint, &count);
 	for (unsigned i = 0; i < count && status < 0; i++)

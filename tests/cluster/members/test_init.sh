@@ -99,7 +99,8 @@ is "doctor advises against bootstrap, and does not count it as a problem" \
     "$(at 3 -j doctor | jq 'select(.what == "bootstrap").ok')" true
 crash 3
 rm -r 3
-start 3
+serve 3 --join "$all" --gateway "unix:$T/3.gateway"
+must_fail "init refuses to run for a group" 64 raftctl -g orders init
 is "the refused commands have changed nothing" "$(count_bound 1 2 3)" 0
 
 # ---- an interrupted init, and two at once ----
@@ -131,6 +132,7 @@ like "a server refuses a list that is out of order" \
 like "one server gets the request" "$(send_init 1 "$founders")" "*started*"
 ok "the others learn its cluster" wait_for 30 grep -q event=joined 2.log
 must_fail "they do not vote for it" 69 raftctl -t 3s put early yes
+kill -s STOP "$(sed -n 's/.*event=gateway.start pid=//p' 3.log)"
 raftctl -j init >first &
 first=$!
 ok "init completes the cluster" raftctl -j init
@@ -139,6 +141,8 @@ is "init prints the cluster ID" "$(jq .cluster first)" \
     "$(at 2 -j status | jq .cluster)"
 is "all servers are voters" "$(raftctl -j members | jq .voter | xargs)" \
     "true true true"
+is "the restart of a founder does not blame its gateway" \
+    "$(grep -c 'event=gateway.killed' 3.log)" 0
 ok "the service manager's status is cleared" \
     wait_for 30 grep -qx STATUS= notified
 ok "the cluster stores a key" raftctl put invoice paid
