@@ -202,6 +202,7 @@ static void
 setup(void)
 {
 	memset(&host, 0, sizeof(host));
+	host.group.config_count = 1;
 	host.state.index_at = 0;
 	stale = checkpoints = needs_prev = has_floor_changes = false;
 	changes = 0;
