@@ -52,28 +52,27 @@ spec:
       - name: raftd
         image: raftkit
         command: [sh, -c]
-        # Only pod 0 founds the cluster, and only when it has seen that pods 1
-        # and 2 are empty, too.  Later pods wait until the operator has added
+        # Pod 0 runs `raftctl init`, which founds a cluster only if the first
+        # three pods are empty.  Later pods wait until the operator has added
         # them.
         args:
         - |
           number=${HOSTNAME##*-}
-          first=1=raftkit-0.raftkit:7001,2=raftkit-1.raftkit:7001,3=raftkit-2.raftkit:7001
-          begin="--join $(echo "$first" | sed 's/[0-9]*=//g')"
-          ask() {
-              raftctl -t 2s -j -s "raftkit-$1.raftkit:7002" status 2>/dev/null |
-                  sed "s/.*\"cluster\":\"0*\".*/empty$1/; t; s/.*/member/"
+          first() {
+              echo "raftkit-0.raftkit:$1,raftkit-1.raftkit:$1,raftkit-2.raftkit:$1"
           }
-          trap 'exit 143' TERM
-          while [ "$number" = 0 ] && [ ! -e /data/identity ]; do
-              case $(for i in 1 2 3 4 5 6 7 8; do ask $i & done; wait) in
-              *member*) break ;;
-              *empty1*empty2* | *empty2*empty1*) begin="--bootstrap $first"; break ;;
-              esac
-              echo "the volume is empty: waiting for raftkit-1 and raftkit-2" >&2
+          later_pod_has_data() {
+              for i in 3 4 5 6 7 8; do
+                  raftctl -t 2s -j -s "raftkit-$i.raftkit:7002" status 2>/dev/null &
+              done | grep -q '"cluster":"0*[1-9a-f]'
+          }
+          [ "$number" != 0 ] || until later_pod_has_data; do
+              raftctl -t 5s -s "$(first 7002)" init
+              # Status 1: a pod already belongs to a cluster.
+              [ $? -gt 1 ] || break
               sleep 1
-          done
-          exec raftd -n $((number + 1)) -d /data $begin --insecure \
+          done &
+          exec raftd -n $((number + 1)) -d /data --join "$(first 7001)" --insecure \
               -p 0.0.0.0:7001 --advertise "$HOSTNAME.raftkit:7001" \
               -c 0.0.0.0:7002 --http 0.0.0.0:7003 --gateway 0.0.0.0:2379
         ports:

@@ -150,19 +150,15 @@ ok "the history of the clients is linearizable" loadgen check history
 
 # ---- lost volumes -----------------------------------------------------------
 
-cluster_of() { # NUMBER
-	raftctl -t 30s -s "raftkit-$1.raftkit:7002" status -j | jq -r .cluster
-}
 for i in 0 1 2; do stop $i; done
 rm -r data0 data1 0.log
 start 1
-like "an empty pod 1 founds no cluster" "$(cluster_of 1)" '0000000000000000*'
 start 0
-ok "an empty pod 0 waits for the pod that is down" \
-    wait_for 60 grep 'waiting for raftkit-1 and raftkit-2' 0.log
+ok "two empty pods wait for the pod that is down" \
+    wait_for 60 grep 'raftctl: .*raftkit-2' 0.log
 start 2
-cluster_of 0 >out
-# shellcheck disable=SC2154 # start sets $pid0
-like "it only joins when that pod has data" \
-    "$(tr '\0' ' ' <"/proc/$pid0/cmdline")" 'raftd -n 1 *--join *'
+ok "they found no cluster when that pod has data" \
+    wait_for 60 grep 'already belongs to a cluster' 0.log
+must_fail "they serve no empty store" 69 raftctl -t 3s \
+    -s raftkit-0.raftkit:7002,raftkit-1.raftkit:7002 get --read stale key
 end
