@@ -332,7 +332,7 @@ compare_claims(struct cluster *c, struct errtext *et)
 {
 	static const char *const paths[] = {"items.metadata.name",
 	    "items.metadata.uid", "items.metadata.deletionTimestamp",
-	    "items.metadata.labels." LABEL_CLUSTER, NULL};
+	    ("items.metadata.labels." LABEL_CLUSTER), NULL};
 	struct view *v = &c->view;
 	json_t *list, *item;
 	size_t i;
