@@ -541,6 +541,8 @@ observe_group(const struct cluster *c, unsigned index)
 	    index == 0 ? "1" : doc_text(row, "name"));
 	g->leader = NO_POD;
 	g->is_changing = doc_flag(row, "changing");
+	g->has_moves = doc_number(row, "moves") > 0;
+	g->wanted = (unsigned)doc_number(row, "wanted");
 	json_array_foreach(observe_members(c, index), i, m)
 	{
 		const int pod = cluster_pod_of(c, doc_text(m, "address"));

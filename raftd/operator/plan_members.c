@@ -179,6 +179,35 @@ plan_learner(
 	    "let pod %s-%d vote in group %s", v->name, to, g->name);
 }
 
+/*
+ * Wait while the servers add or move a replica.  They would repeat a step that
+ * the operator undoes, and a second growth would give the group too many.
+ */
+static bool
+plan_await_servers(struct plan *p, const struct group_view *g, unsigned staying)
+{
+	const struct view *v = p->v;
+	const bool grows = g->wanted > pods_count(g->voters);
+	const unsigned down = g->learners & ~v->responding,
+		       useless = (grows ? down : g->learners) & ~staying;
+
+	if (!g->has_moves &&
+	    !(grows && g->learners == 0 &&
+		(v->group[0].voters & p->healthy & ~g->voters) != 0))
+		return false;
+	if (useless != 0)
+		return remove_learner(p, g, pods_last(useless));
+	declare(p, g, 0, 0);
+	if (down != 0)
+		return step_wait_for_pods(p, down, "to copy group %s", g->name);
+	if (p->unsettled != NULL)
+		return step_wait_for_group(p);
+	return step_choose(p, STEP_WAIT, "CatchUp",
+	    "wait until the servers have placed the replicas of group %s: see "
+	    "'raftctl group changes'",
+	    g->name);
+}
+
 static bool
 plan_group(struct plan *p, const struct group_view *g)
 {
@@ -193,6 +222,8 @@ plan_group(struct plan *p, const struct group_view *g)
 	const bool moves = spare != 0 && (leaving & p->servers) != 0;
 	const int to = find_extreme(p->v, spare & p->healthy, false);
 
+	if (plan_await_servers(p, g, staying))
+		return true;
 	if (g->learners != 0)
 		return plan_learner(p, g, staying, is_short);
 	if (!moves && !is_short)

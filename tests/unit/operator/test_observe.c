@@ -303,6 +303,46 @@ START_TEST(test_removed_server_keeps_its_volume_while_it_has_a_replica)
 }
 END_TEST
 
+/* The group has voters on the pods 0 and 1. */
+static const struct {
+	const char *group;
+	int replicas;
+	bool has_learner, is_down; /* on pod 2 */
+	const char *reason;
+} placements[] = {
+    {"{'wanted': null}", 3, false, false, "AddReplica"},
+    {"{'wanted': 2, 'moves': 0}", 3, false, false, "AddReplica"},
+    {"{'wanted': 3, 'moves': 0}", 3, false, false, "CatchUp"},
+    {"{'wanted': 2, 'moves': 1}", 3, false, false, "CatchUp"},
+    {"{'wanted': 2, 'moves': 0}", 3, true, false, "PromoteReplica"},
+    {"{'wanted': 3, 'moves': 1}", 3, true, false, "CatchUp"},
+    {"{'wanted': 3, 'moves': 1}", 3, true, true, "PodDown"},
+    {"{'wanted': 2, 'moves': 1}", 2, true, false, "RemoveLearner"},
+    {"{'wanted': 3, 'moves': 1}", 2, true, false, "CatchUp"},
+    {"{'wanted': 3, 'moves': 1}", 2, true, true, "RemoveLearner"},
+    {"{'wanted': 3, 'moves': 0}", 2, false, true, "RemoveVoters"},
+};
+
+START_TEST(test_operator_does_not_compete_with_the_servers_for_a_group)
+{
+	json_t *members = json_deep_copy(output[MEMBERS]);
+
+	patch(members, 0, "{'server': 1}");
+	patch(members, 2, "{'voter': false}");
+	if (!placements[_i].has_learner)
+		ck_assert_int_eq(json_array_remove(members, 2), 0);
+	(void)json_array_append_new(
+	    output[GROUPS], json_pack("{s:s, s:i, s:o}", "name", "orders",
+				"leader", 1, "members", members));
+	patch(output[GROUPS], 0, placements[_i].group);
+	doc_set(cluster.resource, "spec.replicas",
+	    json_integer(placements[_i].replicas));
+	if (placements[_i].is_down)
+		ck_assert_int_eq(json_array_clear(output[2]), 0);
+	ck_assert_str_eq(observe(), placements[_i].reason);
+}
+END_TEST
+
 START_TEST(test_claim_of_an_earlier_resource_counts_as_deleted)
 {
 	patch(claims, 0,
@@ -881,6 +921,9 @@ main(void)
 	tcase_add_loop_test(t,
 	    test_only_a_waiting_majority_begins_without_a_pending_claim, 0,
 	    sizeof(delays) / sizeof(delays[0]));
+	tcase_add_loop_test(t,
+	    test_operator_does_not_compete_with_the_servers_for_a_group, 0,
+	    sizeof(placements) / sizeof(placements[0]));
 	tcase_add_loop_test(t, test_only_a_server_ends_the_founding, 0, 2);
 	suite_add_tcase(s, t);
 	return run_suite(s);
