@@ -105,6 +105,9 @@ group_json(const struct placement *p, const struct placed_group *g)
 		? json_integer(plan_wanted(
 		      &placement_planned(p, g)->set, plan_capacity(&p->plan)))
 		: json_null());
+	(void)json_object_set_new(j, "moves",
+	    is_recorded ? json_integer(placement_planned(p, g)->set.moves)
+			: json_null());
 	if (g->members.count == 0)
 		(void)json_object_set_new(j, "error", output_error(&g->error));
 	return j;
