@@ -191,7 +191,7 @@ restart_during_stalled_update() {
 	# The container can end before the command has returned its status.
 	kubectl exec "$1" -- sh -c ': >/tmp/slow; kill 1' >out 2>&1
 	must "stalled: one of their containers restarts slowly" await "pod/$1" \
-	    'jsonpath={.status.containerStatuses[0].lastState.terminated.reason}' \
+	    'jsonpath={.status.containerStatuses[0].restartCount}=1' \
 	    'jsonpath={.status.containerStatuses[0].started}=false'
 	spares "the restarting pod keeps the old settings" stalled "$@"
 	must "stalled: the status names the pod that crashes" \
