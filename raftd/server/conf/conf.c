@@ -243,7 +243,7 @@ const struct conf_setting conf_settings[] = {
 	.help = "peer not in sync if lag > D; 0s: off"},
     {"rebuild-after", 0, "RAFT_REBUILD_AFTER", CONF_DURATION,
 	AT(host.rebuild_ns), .max = 30 * 86400 * SEC, .value = "0s",
-	.argument = "D", .help = "rebuild replicas of a server gone for D"},
+	.argument = "D", .help = "rebuild a server silent for D"},
     {"client-tls-ca", 0, "RAFT_CLIENT_TLS_CA", CONF_TEXT, TEXT(client_tls.ca),
 	.argument = "FILE", .help = "CA that signs client certificates"},
     {"client-tls-cert", 0, "RAFT_CLIENT_TLS_CERT", CONF_TEXT,
