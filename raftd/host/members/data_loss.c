@@ -69,10 +69,11 @@
  *     data, because each earlier majority would have included that voter.
  *     A founder of `raftctl init` never vouches, because that command gives
  *     each first voter its vote, see raftd/host/dispatch/found_cluster.h.
- *  9. All groups of a server share its directory.  If group 1 has lost data,
- *     the server's other replicas are suspect, also after a restart.  Their
- *     doubt lasts until a leader ends it, or until they have heard from all
- *     other voters, none of which has shown a loss.
+ *
+ * These rules are about one group, but all groups of a server share its
+ * directory.  If group 1 has lost data, the server's other replicas are
+ * therefore suspect, also after a restart.  Their doubt of rule 3 then lasts
+ * until a leader ends it, or until they have heard from all other voters.
  *
  * Safety: A server that has lost data must be in doubt before its vote counts
  * towards a majority.  Rule 7 guarantees this for a server that joins.  The

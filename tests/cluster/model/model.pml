@@ -16,7 +16,9 @@
  * only the records about V exist.  There are no snapshots, reads, damaged logs
  * or foreign clusters.  tests/script/explore.c covers late messages in the real
  * core.  The model omits the vote in rule 4 of forgotten_votes.c, and is safe
- * without it.
+ * without it.  It has one group, which `raftctl init` has not founded.  The
+ * exceptions for such founders and for suspect replicas only prolong a doubt,
+ * or omit a record about a directory that has promised nothing.
  *
  * A loss happens only if it meets the premise of the guarantee.  The premise is
  * computed from the history, so it stays the same when a rule is removed.  A
@@ -24,7 +26,7 @@
  *
  * The model describes the code with these checksums, see test_model_source.sh:
  *
- * source raftd/host/members/data_loss.c 3341885977
+ * source raftd/host/members/data_loss.c 3769153852
  * source raftd/core/forgotten_votes.c 1745118551
  */
 
