@@ -636,6 +636,9 @@ observe_servers(struct cluster *c)
 	for (unsigned i = 0; i < v->groups; i++)
 		observe_group(c, i);
 	observe_configuration(c);
+	for (size_t i = 0; i < json_array_size(c->members); i++)
+		if (*doc_text(json_array_get(c->members, i), "zone") != '\0')
+			v->has_zones = true;
 	v->votes_early = strcmp(observe_mode(c), "unsafe-early-vote") == 0;
 	v->is_new_cluster = rank_leader(c, c->leader) == 1;
 }

@@ -287,7 +287,8 @@ plan_balance(struct plan *p)
 	const struct view *v = p->v;
 	const int from = find_extreme(v, p->servers, true),
 		  to = find_extreme(v, p->servers, false);
-	const bool moves = is_worth_moving(v, from, to);
+	/* A move that ignores the zones would undo `group balance`. */
+	const bool moves = !v->has_zones && is_worth_moving(v, from, to);
 
 	if (!moves && are_leaders_even(v))
 		return false;

@@ -106,6 +106,7 @@ struct view {
 	bool is_other_cluster; /* the only leader has a wrong cluster ID */
 	bool is_new_cluster;   /* the leader's cluster is not in the status */
 	bool is_cooling;       /* the members have changed too recently */
+	bool has_zones;	       /* a person has given zones to servers */
 	unsigned removed;      /* the claim has the ID of a removed member */
 	uint64_t unused_id[PODS_MAX];
 	struct group_view *group; /* group[0] is group 1 */

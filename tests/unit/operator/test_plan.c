@@ -546,6 +546,43 @@ START_TEST(test_pod_that_does_not_terminate_blocks)
 }
 END_TEST
 
+/* Return the step for two groups that have no replica on pod 3. */
+static struct step
+plan_with_idle_pod(bool has_zones)
+{
+	struct group_view g[] = {{.voters = 017, .in_sync = 017},
+	    {.voters = 07, .in_sync = 07},
+	    {.leader = 1, .voters = 07, .in_sync = 07}};
+	const struct view v = {.name = "c",
+	    .replicas = 4,
+	    .has_cluster_id = true,
+	    .has_set = true,
+	    .set_replicas = 4,
+	    .claims = 017,
+	    .id = {1, 2, 3, 4},
+	    .pods = 017,
+	    .scheduled = 017,
+	    .started = 017,
+	    .ready = 017,
+	    .proven = 017,
+	    .informed = 017,
+	    .responding = 017,
+	    .has_zones = has_zones,
+	    .group = g,
+	    .groups = 3};
+	struct step s;
+
+	plan_next_step(&v, &s);
+	return s;
+}
+
+START_TEST(test_replicas_in_zones_are_left_alone)
+{
+	ck_assert_int_eq(plan_with_idle_pod(false).kind, STEP_MOVE);
+	ck_assert_int_eq(plan_with_idle_pod(true).kind, STEP_DONE);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -557,6 +594,7 @@ main(void)
 	tcase_add_test(t, test_no_cluster_is_founded_next_to_an_old_volume);
 	tcase_add_test(t, test_long_catch_up_is_progress);
 	tcase_add_test(t, test_pod_that_does_not_terminate_blocks);
+	tcase_add_test(t, test_replicas_in_zones_are_left_alone);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
