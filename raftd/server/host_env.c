@@ -256,7 +256,7 @@ env_first_group_level(void *ctx)
 {
 	const struct server *s = ctx;
 
-	return s->group_process->first_level;
+	return s->group_process->setup.level;
 }
 
 static void

@@ -346,8 +346,8 @@ server_handle_message(void *server, struct fdpass_message *h)
 		}
 		break;
 	case FDPASS_LEVEL:
-		if (h->len == sizeof(s->group_process->first_level))
-			memcpy(&s->group_process->first_level, h->data, h->len);
+		if (h->len == sizeof(s->group_process->setup.level))
+			memcpy(&s->group_process->setup.level, h->data, h->len);
 		break;
 	case FDPASS_NOTICE:
 		if (h->len != sizeof(s->group_process->notice))

@@ -62,19 +62,13 @@ static_assert(SERVER_PEER_LEN_MAX >=
 static int
 open_groups(struct server *s)
 {
-	struct groups_options opt = {.dir = s->conf->dir,
+	const struct groups_options opt = {.dir = s->conf->dir,
 	    .argv = s->argv,
+	    .has_joined = s->conf->join_count > 0,
 	    .election_ns = s->conf->host.election_ns,
 	    .take_back = server_handle_message,
 	    .ctx = s};
-	struct host_hello self;
 
-	host_hello_fill(s->host, 0, &self);
-	memcpy(opt.address, self.address, sizeof(opt.address));
-	memcpy(opt.client, self.client, sizeof(opt.client));
-	opt.moved_count = host_find_moved(s->host, opt.moved);
-	opt.has_moved = host_has_moved(s->host);
-	opt.has_joined = s->conf->join_count > 0;
 	return groups_new(s->base, s->host, &opt, &s->groups);
 }
 
@@ -314,15 +308,16 @@ get_host_options(const struct server *s, struct host_options *o)
 	o->client_count = s->clients;
 	o->places_groups = s->group_process == NULL;
 	if (s->group_process != NULL) {
-		o->server = s->group_process->server;
+		o->server = s->group_process->setup.server;
 		o->group = s->group_process->group;
 		o->born = s->group_process->born;
 		o->former_rev = s->group_process->former_rev;
-		o->server_cluster = s->group_process->server_cluster;
+		o->server_cluster = s->group_process->setup.server_cluster;
 		memcpy(o->client, s->group_process->client, sizeof(o->client));
 		o->client_count = s->group_process->client_count;
-		memcpy(o->moved, s->group_process->moved, sizeof(o->moved));
-		o->moved_count = s->group_process->moved_count;
+		memcpy(
+		    o->moved, s->group_process->setup.moved, sizeof(o->moved));
+		o->moved_count = s->group_process->setup.moved_count;
 	}
 	if (s->http.fd >= 0)
 		memcpy(o->http, s->http.addr.text, sizeof(o->http));
@@ -686,7 +681,7 @@ server_run(struct conf *c, int argc, char **argv)
 		status = group_process_begin(&group_process, c);
 		if (status >= 0)
 			return status;
-		share = (uint32_t)group_process.share;
+		share = group_process.setup.share;
 	}
 	for (;;) {
 		struct server s = {.conf = c,

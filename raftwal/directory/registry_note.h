@@ -8,8 +8,10 @@
 #include <stdbool.h>
 
 #include "raftctl/lib/wire/registry.h"
+#include "raftwal/file/disk.h"
 
 /* Return false if there is no readable note. */
 bool note_read(const char *dir, struct registry_note *);
+bool note_read_disk(struct disk *, struct registry_note *);
 
 #endif

@@ -24,21 +24,12 @@
 #include "raftwal/directory/registry_note.h"
 #include "raftwal/file/disk.h"
 
-#define LEFT_LEN_MAX 65536
-
-struct setup {
-	struct registry_group record; /* id 0: no record */
-	char address[HOST_ADDR_MAX];
-	uint64_t to, former_rev;
-	char join[HOST_ADDR_MAX];
-};
-
 /* ---- the first message ------------------------------------------------- */
 
 static void
-read_clients(struct group_process *w, struct mp_span list)
+read_clients(struct group_process *w, const char *list)
 {
-	const char *p = (const char *)list.p, *end = p + list.len, *comma;
+	const char *p = list, *end = p + strlen(list), *comma;
 	size_t len;
 
 	for (; p < end && w->client_count < CONF_CLIENTS_MAX; p = comma + 1) {
@@ -52,72 +43,7 @@ read_clients(struct group_process *w, struct mp_span list)
 }
 
 static int
-read_address(struct mp_cur *c, char out[HOST_ADDR_MAX])
-{
-	struct mp_span s;
-
-	if (mp_read_bytes(c, &s) < 0 || s.len >= HOST_ADDR_MAX)
-		return -EPROTO;
-	memcpy(out, s.p, s.len);
-	out[s.len] = '\0';
-	return 0;
-}
-
-static int
-read_moved(struct group_process *w, const struct mp_map *m)
-{
-	struct mp_cur c;
-	uint32_t count;
-
-	if (mp_get(m, "moved", &c) < 0 || mp_read_array(&c, &count) < 0 ||
-	    count > 2 * HOST_MEMBERS_MAX || count % 2 != 0)
-		return -EPROTO;
-	for (unsigned i = 0; i < count / 2; i++)
-		if (read_address(&c, w->moved[i].from) < 0 ||
-		    read_address(&c, w->moved[i].to) < 0)
-			return -EPROTO;
-	w->moved_count = count / 2;
-	return 0;
-}
-
-static int
-read_setup(struct group_process *w, struct mp_span raw, struct setup *s)
-{
-	struct mp_cur c = mp_cur_span(raw);
-	struct mp_span record, client, join, address;
-	struct mp_map m;
-	char key[64];
-	uint64_t group, level;
-	int len;
-
-	if (mp_scan(raw.p, raw.len) < 0 || mp_read_mapping(&c, &m) < 0 ||
-	    mp_get_u64(&m, "group", &group) < 0 || group != w->group ||
-	    mp_get_bytes(&m, "address", &address, HOST_ADDR_MAX - 1) < 0 ||
-	    mp_get_bytes(&m, "record", &record, REGISTRY_VALUE_MAX) < 0 ||
-	    mp_get_bytes(&m, "client", &client, SIZE_MAX) < 0 ||
-	    mp_get_u64(&m, "server", &w->server) < 0 ||
-	    mp_get_u64(&m, "to", &s->to) < 0 ||
-	    mp_get_u64(&m, "former_rev", &s->former_rev) < 0 ||
-	    mp_get_u64(&m, "share", &w->share) < 0 || w->share == 0 ||
-	    mp_get_u64(&m, "level", &level) < 0 || level > UINT32_MAX ||
-	    mp_get_bytes(&m, "join", &join, sizeof(s->join) - 1) < 0 ||
-	    host_cluster_read(&m, &w->server_cluster) < 0 ||
-	    read_moved(w, &m) < 0)
-		return -EPROTO;
-	w->first_level = (uint32_t)level;
-	read_clients(w, client);
-	memcpy(s->address, address.p, address.len);
-	memcpy(s->join, join.p, join.len);
-	len = snprintf(key, sizeof(key), REGISTRY_PREFIX "%u", w->group);
-	if (record.len > 0 &&
-	    registry_read(mp_span(key, (size_t)len), record, &s->record) < 0)
-		return -EPROTO;
-	memcpy(w->name, s->record.name, sizeof(w->name));
-	return 0;
-}
-
-static int
-receive_setup(struct group_process *w, struct setup *s)
+receive_setup(const struct group_process *w, struct group_setup *s)
 {
 	struct pollfd p = {.fd = w->channel, .events = POLLIN};
 	struct fdpass_message h;
@@ -128,8 +54,9 @@ receive_setup(struct group_process *w, struct setup *s)
 	ret = fdpass_receive(w->channel, &h);
 	if (ret <= 0)
 		return ret == 0 ? -EAGAIN : ret;
-	ret = h.kind == FDPASS_SETUP ? read_setup(w, mp_span(h.data, h.len), s)
-				     : -EPROTO;
+	if (h.kind == FDPASS_SETUP && h.len == sizeof(*s))
+		memcpy(s, h.data, sizeof(*s));
+	ret = s->group == w->group ? 0 : -EPROTO;
 	if (h.fd >= 0)
 		(void)close(h.fd);
 	free(h.data);
@@ -138,14 +65,12 @@ receive_setup(struct group_process *w, struct setup *s)
 
 /* ---- files ------------------------------------------------------------- */
 
-#define IDENTITY "identity"
-
 static const char *kept_file; /* file that delete_cb() keeps, or NULL */
 
 static bool
 is_kept(const char *name)
 {
-	return strcmp(name, IDENTITY) == 0 ||
+	return strcmp(name, REPLICA_IDENTITY) == 0 ||
 	       (kept_file != NULL && strcmp(name, kept_file) == 0);
 }
 
@@ -217,7 +142,7 @@ remove_identity(const char *dir)
 {
 	char path[PATH_MAX];
 
-	(void)snprintf(path, sizeof(path), "%s/" IDENTITY, dir);
+	(void)snprintf(path, sizeof(path), "%s/" REPLICA_IDENTITY, dir);
 	(void)unlink(path);
 }
 
@@ -236,89 +161,6 @@ delete_files(const struct conf *c, const char *but)
 	remove_identity(c->dir);
 }
 
-/* Return whether the replica with this member ID was removed. */
-static bool
-was_removed(struct disk *disk, uint64_t id)
-{
-	char line[32], *at, *text;
-	uint8_t *data;
-	size_t len;
-	bool found;
-
-	if (disk_read_file(
-		disk, GROUP_PROCESS_LEFT, LEFT_LEN_MAX, &data, &len) < 0)
-		return false;
-	(void)snprintf(line, sizeof(line), "%llu\n", (unsigned long long)id);
-	text = strndup((const char *)data, len);
-	free(data);
-	if (text == NULL)
-		return false;
-	at = strstr(text, line);
-	while (at != NULL && at != text && at[-1] != '\n')
-		at = strstr(at + 1, line);
-	found = at != NULL;
-	free(text);
-	return found;
-}
-
-bool
-group_process_was_removed(const char *dir, uint64_t member)
-{
-	struct disk disk;
-	bool had;
-
-	if (disk_real_open(dir, false, false, &disk, NULL) < 0)
-		return false;
-	had = was_removed(&disk, member);
-	disk_real_close(&disk);
-	return had;
-}
-
-static int
-write_registry_note(
-    const struct conf *c, struct disk *disk, const struct setup *s)
-{
-	struct registry_note n = {.born = s->record.born,
-	    .member = c->id,
-	    .former_rev = s->former_rev};
-	char text[REGISTRY_NOTE_MAX];
-
-	memcpy(n.name, s->record.name, sizeof(n.name));
-	return disk_replace(
-	    disk, REGISTRY_NOTE, text, registry_print_note(&n, text));
-}
-
-/*
- * Record that this member was removed.  Call this before any file is deleted,
- * so that the server can complete the deletion after a crash.
- */
-static int
-record_removal(struct disk *disk, uint64_t id)
-{
-	uint8_t *data = NULL, *text;
-	size_t len = 0;
-	int error;
-
-	if (was_removed(disk, id))
-		return 0;
-	error =
-	    disk_read_file(disk, GROUP_PROCESS_LEFT, LEFT_LEN_MAX, &data, &len);
-	/* Do not replace an unreadable file, because it lists the members that
-	 * were removed earlier. */
-	if (error < 0 && error != -ENOENT)
-		return error;
-	text = realloc(data, len + 32);
-	if (text == NULL) {
-		free(data);
-		return -ENOMEM;
-	}
-	len += (size_t)snprintf(
-	    (char *)text + len, 32, "%llu\n", (unsigned long long)id);
-	error = disk_replace(disk, GROUP_PROCESS_LEFT, text, len);
-	free(text);
-	return error;
-}
-
 void
 group_process_erase(const struct conf *c, enum erase_reason reason)
 {
@@ -328,7 +170,7 @@ group_process_erase(const struct conf *c, enum erase_reason reason)
 	if (reason == ERASE_MEMBER_REMOVED) {
 		error = disk_real_open(c->dir, false, false, &disk, NULL);
 		if (error == 0) {
-			error = record_removal(&disk, c->id);
+			error = replica_record_removal(&disk, c->id);
 			disk_real_close(&disk);
 		}
 	}
@@ -343,10 +185,9 @@ group_process_erase(const struct conf *c, enum erase_reason reason)
 	 * start. */
 	if (reason == ERASE_NEVER_ADDED)
 		remove_identity(c->dir);
-	delete_files(
-	    c, reason == ERASE_GROUP_REMOVED ? NULL : GROUP_PROCESS_LEFT);
+	delete_files(c, reason == ERASE_GROUP_REMOVED ? NULL : REPLICA_LEFT);
 	/* After ERASE_MEMBER_REMOVED, the directory still contains the file
-	 * GROUP_PROCESS_LEFT. */
+	 * REPLICA_LEFT. */
 	if (reason != ERASE_MEMBER_REMOVED)
 		(void)rmdir(c->dir);
 	log_event(HOST_INFO, "event=erased");
@@ -388,166 +229,51 @@ clear_server_settings(struct conf *c)
 	(void)unsetenv("NOTIFY_SOCKET");
 }
 
-/*
- * Set the initial members of a new group.  Return -1 if this server is one of
- * them, else the exit status of this process.
- */
-static int
-set_first_members(struct conf *c, const struct registry_group *g)
+static void
+clear_cb(void *ctx, uint64_t member)
 {
-	const struct registry_member *m;
-	uint64_t self = 0;
+	struct conf *c = ctx;
 
-	for (unsigned i = 0; i < g->count && i < HOST_MEMBERS_MAX; i++) {
-		m = &g->member[i];
-		c->bootstrap[i].id = m->id;
-		memcpy(c->bootstrap[i].address, m->address, HOST_ADDR_MAX);
-		if (strcmp(m->address, c->peer) == 0)
-			self = m->id;
-		c->bootstrap_count = i + 1;
+	if (member == 0) {
+		delete_files(c, REPLICA_LEFT);
+		return;
 	}
-	if (self == 0)
-		return EXIT_OK;
-	c->id = self;
-	(void)snprintf(c->cluster, sizeof(c->cluster), "%s/%u/%llu", g->name,
-	    g->id, (unsigned long long)g->born);
-	return -1;
+	c->id = member;
+	group_process_erase(c, ERASE_MEMBER_REMOVED);
 }
 
-/*
- * Configure a new replica, in a directory without the file `identity`.  Return
- * -1 if the server can start, else the exit status.
- */
+/* Return -1 if the server can start, else the exit status. */
 static int
-begin_replica(struct conf *c, const struct setup *s, struct disk *disk)
+prepare_directory(struct group_process *w, struct conf *c)
 {
-	int status = -1;
-
-	if (s->join[0] == '\0') {
-		status = set_first_members(c, &s->record);
-	} else {
-		c->id = s->to;
-		memcpy(c->join[0], s->join, sizeof(c->join[0]));
-		c->join_count = 1;
-	}
-	if (status >= 0 || was_removed(disk, c->id))
-		return EXIT_OK;
-	return write_registry_note(c, disk, s) < 0
-		   ? log_start_failed(EXIT_CREATE,
-			 "cannot write to the directory of the group")
-		   : -1;
-}
-
-bool
-group_process_is_same_group(const char *dir, const struct registry_group *g)
-{
-	struct registry_note n;
-
-	return g->name[0] == '\0' || !note_read(dir, &n) ||
-	       (n.born == g->born && strcmp(n.name, g->name) == 0);
-}
-
-/*
- * Return true if a crash interrupted the deletion of a removed member's files.
- * The member ID comes from the file REGISTRY_NOTE, because the caller has found
- * no `identity` file.  A new member writes REGISTRY_NOTE before its other
- * files.  Therefore, if REGISTRY_NOTE is missing too, the remaining files must
- * belong to a removed member.
- */
-static bool
-is_partly_deleted(const char *dir, struct disk *disk)
-{
-	struct registry_note n;
-	uint8_t *data;
-	size_t len;
-
-	if (disk_read_file(
-		disk, GROUP_PROCESS_LEFT, LEFT_LEN_MAX, &data, &len) < 0)
-		return false;
-	free(data);
-	return !note_read(dir, &n) || was_removed(disk, n.member);
-}
-
-/*
- * Check that the files REGISTRY_NOTE and GROUP_PROCESS_LEFT can be read.  Other
- * functions treat an unreadable file like a missing one.  Without this check,
- * they could create or delete a replica by mistake.
- */
-static int
-check_notes(struct disk *disk, struct errtext *et)
-{
-	static const char *const name[] = {REGISTRY_NOTE, GROUP_PROCESS_LEFT};
-	uint8_t *data;
-	size_t len;
-
-	for (int i = 0; i < 2; i++) {
-		int error =
-		    disk_read_file(disk, name[i], LEFT_LEN_MAX, &data, &len);
-
-		if (error == 0)
-			free(data);
-		else if (error != -ENOENT && error != -EFBIG)
-			return disk_read_failed(et, error, name[i]);
-	}
-	return 0;
-}
-
-/*
- * Check the directory, and complete an interrupted deletion.  Return -1 if the
- * server can start, else the exit status.
- */
-static int
-prepare_directory(struct conf *c, const struct setup *s)
-{
-	static const uint8_t none[IDENTITY_ID_LEN];
 	struct errtext et = {""};
-	struct identity id;
+	struct replica_start start;
 	struct disk disk;
-	int status = -1, ret = disk_real_open(c->dir, true, true, &disk, &et);
+	const struct replica_files files = {&disk, clear_cb, c};
+	int status;
 
-	if (ret < 0)
+	if (disk_real_open(c->dir, true, true, &disk, &et) < 0)
 		return log_start_failed(EXIT_CREATE, et.text);
-	ret = check_notes(&disk, &et);
-	if (ret < 0) {
-		disk_real_close(&disk);
-		return log_start_failed(EXIT_IO, et.text);
-	}
-	ret = identity_read(&disk, &id, &et);
-	if (!group_process_is_same_group(c->dir, &s->record)) {
-		status = log_start_failed(EXIT_CONFIG,
-		    "the directory belongs to another group with "
-		    "the same number");
-	} else if (ret < 0 && ret != -ENOENT) {
-		/* Return EXIT_DATA only for real damage, because this status
-		 * allows start_groups.c to replace the files with a new
-		 * replica. */
-		status = log_start_failed(
-		    ret == -EBADMSG ? EXIT_DATA : EXIT_IO, et.text);
-	} else if (ret == 0 && memcmp(id.cluster, none, sizeof(none)) != 0) {
-		c->id = id.id;
-		if (was_removed(&disk, id.id)) {
-			group_process_erase(c, ERASE_MEMBER_REMOVED);
-			status = EXIT_OK;
-		}
-	} else {
-		/* If the file `identity` contains no cluster ID, this replica
-		 * has not been added to the group yet.  Delete its files and
-		 * create the replica again.  It was joining, perhaps after a
-		 * loss of data, so it must not bootstrap now. */
-		if (ret == 0 || is_partly_deleted(c->dir, &disk))
-			delete_files(c, GROUP_PROCESS_LEFT);
-		status = ret == 0 && s->join[0] == '\0'
-			     ? EXIT_OK
-			     : begin_replica(c, s, &disk);
-	}
+	status = replica_prepare(&files, &w->setup, &start, &et);
 	disk_real_close(&disk);
-	return status;
+	if (status >= 0)
+		return status == EXIT_OK ? status
+					 : log_start_failed(status, et.text);
+	c->id = start.id;
+	memcpy(c->bootstrap, start.bootstrap, sizeof(c->bootstrap));
+	c->bootstrap_count = start.bootstrap_count;
+	memcpy(c->cluster, start.cluster, sizeof(c->cluster));
+	memcpy(c->join[0], start.join, sizeof(c->join[0]));
+	c->join_count = start.join[0] != '\0';
+	w->born = start.born;
+	w->former_rev = start.former_rev;
+	return -1;
 }
 
 int
 group_process_begin(struct group_process *w, struct conf *c)
 {
-	struct setup s = {.to = 0};
+	const struct group_setup *s = &w->setup;
 	struct registry_note note;
 	int ret;
 
@@ -556,25 +282,22 @@ group_process_begin(struct group_process *w, struct conf *c)
 	/* Have the kernel kill this process when the first process exits,
 	 * because only the first process accepts connections. */
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-	ret = receive_setup(w, &s);
+	ret = receive_setup(w, &w->setup);
 	if (ret == 0)
 		ret = set_directory(c, w->group);
 	if (ret < 0)
 		return log_start_failed(EXIT_OS, strerror(-ret));
+	read_clients(w, s->client);
+	memcpy(w->name, s->record.name, sizeof(w->name));
 	if (w->name[0] == '\0' && note_read(c->dir, &note))
 		memcpy(w->name, note.name, sizeof(w->name));
 	log_group_set(w->name[0] != '\0' ? w->name : NULL, w->group);
 	clear_server_settings(c);
-	c->host.streams = s.record.streams;
-	memcpy(c->peer, s.address, sizeof(c->peer));
-	if (s.record.removed) {
+	c->host.streams = s->record.streams;
+	memcpy(c->peer, s->address, sizeof(c->peer));
+	if (s->record.removed) {
 		group_process_erase(c, ERASE_GROUP_REMOVED);
 		return EXIT_OK;
 	}
-	ret = prepare_directory(c, &s);
-	if (ret < 0 && note_read(c->dir, &note)) {
-		w->born = note.born;
-		w->former_rev = note.former_rev;
-	}
-	return ret;
+	return prepare_directory(w, c);
 }

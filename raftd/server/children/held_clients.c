@@ -6,12 +6,8 @@
 
 #include <bsd/sys/queue.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
 
-#include "raftctl/lib/base/clock.h"
 #include "raftd/core/raft.h"
 
 #define RETRY_NS 10000000ull /* after a failed read, or a failed release */
@@ -21,7 +17,7 @@ struct held {
 	uint32_t group;
 	/* number of the first read that began after it arrived */
 	uint64_t read;
-	struct fdpass_message message;
+	void *client;
 };
 
 struct held_clients {
@@ -96,7 +92,8 @@ request_page(struct held_clients *hc, uint64_t now_ns)
 }
 
 void
-held_handle_reply(struct held_clients *hc, const struct host_reply *reply)
+held_handle_reply(
+    struct held_clients *hc, const struct host_reply *reply, uint64_t now_ns)
 {
 	struct registry_page page;
 	struct registry_group g;
@@ -106,7 +103,7 @@ held_handle_reply(struct held_clients *hc, const struct host_reply *reply)
 	if (reply->type == REPLY_ERROR ||
 	    registry_page(mp_span(reply->value.p, reply->value.len), &page) <
 		0) {
-		hc->retry_ns = boot_ns() + RETRY_NS;
+		hc->retry_ns = now_ns + RETRY_NS;
 		hc->has_failed = true;
 		return;
 	}
@@ -137,26 +134,17 @@ held_set_limit(struct held_clients *hc, uint64_t spare_fds)
 }
 
 int
-held_add(struct held_clients *hc, uint32_t group, enum fdpass_kind kind, int fd,
-    const void *data, size_t len)
+held_add(struct held_clients *hc, uint32_t group, void *client)
 {
 	struct held *c;
-	uint8_t *copy;
 
 	if (hc->count >= hc->count_max)
 		return -EBUSY;
 	c = malloc(sizeof(*c));
-	copy = malloc(len + 1);
-	fd = c != NULL && copy != NULL ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
-	if (fd < 0) {
-		free(c);
-		free(copy);
+	if (c == NULL)
 		return -ENOBUFS;
-	}
-	memcpy(copy, data, len);
-	*c = (struct held){.group = group,
-	    .read = hc->begun + 1,
-	    .message = {kind, fd, copy, len}};
+	*c = (struct held){
+	    .group = group, .read = hc->begun + 1, .client = client};
 	TAILQ_INSERT_TAIL(&hc->queue, c, link);
 	hc->count++;
 	return 0;
@@ -171,7 +159,7 @@ release_clients(struct held_clients *hc, uint64_t read)
 	TAILQ_FOREACH_SAFE (c, &hc->queue, link, tmp) {
 		if (c->read > read)
 			break;
-		if (!hc->calls.release(hc->calls.ctx, c->group, &c->message))
+		if (!hc->calls.release(hc->calls.ctx, c->group, c->client))
 			continue;
 		TAILQ_REMOVE(&hc->queue, c, link);
 		hc->count--;
@@ -232,8 +220,7 @@ held_free(struct held_clients *hc)
 	if (hc == NULL)
 		return;
 	TAILQ_FOREACH_SAFE (c, &hc->queue, link, tmp) {
-		(void)close(c->message.fd);
-		free(c->message.data);
+		hc->calls.drop(hc->calls.ctx, c->client);
 		free(c);
 	}
 	mp_buf_release(&hc->after);

@@ -17,7 +17,6 @@
 
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/host/host.h"
-#include "raftd/server/os/fdpass.h"
 
 /* sender of the reads; no connection has this ID */
 #define HELD_CLIENT_ID UINT64_MAX
@@ -31,9 +30,9 @@
 struct held_calls {
 	/* Report a record that marks a group as removed. */
 	void (*removed)(void *ctx, const struct registry_group *);
-	/* Take ownership of a client's descriptor and data, or return false to
-	 * be called again soon. */
-	bool (*release)(void *ctx, uint32_t group, struct fdpass_message *);
+	/* Take ownership of a client, or return false to be called again soon. */
+	bool (*release)(void *ctx, uint32_t group, void *client);
+	void (*drop)(void *ctx, void *client);
 	void *ctx;
 };
 
@@ -42,16 +41,16 @@ struct held_clients;
 /* Return NULL if out of memory.  The host serves group 1. */
 struct held_clients *held_new(
     struct host *, uint64_t election_ns, const struct held_calls *);
-/* Close the remaining connections.  The argument can be NULL. */
+/* Drop the remaining clients.  The argument can be NULL. */
 void held_free(struct held_clients *);
 /* Limit the clients by the number of descriptors that nothing else needs. */
 void held_set_limit(struct held_clients *, uint64_t spare_fds);
 /* Note that the owner knows all records up to this revision. */
 void held_set_known_rev(struct held_clients *, uint64_t rev);
-/* Hold copies of a client's descriptor and data.  Return 0 or -errno. */
-int held_add(struct held_clients *, uint32_t group, enum fdpass_kind, int fd,
-    const void *, size_t len);
-void held_handle_reply(struct held_clients *, const struct host_reply *);
+/* Take ownership of a client and return 0, or return -errno. */
+int held_add(struct held_clients *, uint32_t group, void *client);
+void held_handle_reply(
+    struct held_clients *, const struct host_reply *, uint64_t now_ns);
 /* Release the clients that are due.  Return the next deadline (mono_ns). */
 uint64_t held_tick(struct held_clients *, uint64_t now_ns);
 /* Let no client wait any more, because the server stops. */

@@ -15,19 +15,10 @@
  * group can run on its own CPU.  Every tool can read the directory of a group,
  * because it is an ordinary data directory.
  *
- * Invariants: a group whose directory contains the file `identity` is served
- * until the registry marks the group as removed.  If this file is missing, a
- * replica is created only in two cases: the record of the group lists this
- * server as an initial member, or a member on another server of this cluster
- * connects in order to add the replica.  The file GROUP_PROCESS_LEFT records
- * the removal of a replica, so that the replica is not created again.  Each
- * process gets the notices of group 1 before any client, and sends its reports
- * back (raftd/host/placement/placement.h).
+ * local_groups.h decides which processes run, and which client reaches them.
  *
  * All group processes exit when the first process exits or is killed.  A group
  * process that exits on its own is restarted.
- *
- * Limits: GROUPS_MAX groups in addition to group 1.
  *
  * Threads: the event thread.
  */
@@ -38,28 +29,15 @@
 
 #include "raftd/host/host.h"
 #include "raftd/server/children/held_clients.h"
+#include "raftd/server/children/local_groups.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/conf/conf.h"
 #include "raftd/server/monitor/group_pages.h"
 #include "raftd/server/peers/peer.h"
 
-#define GROUPS_MAX 64
-#define GROUPS_READ_NS 100000000ull /* minimum time between registry reads */
-#define GROUPS_RETRY_MIN_NS 100000000ull
-#define GROUPS_RETRY_MAX_NS 30000000000ull
-
 struct groups_options {
 	const char *dir; /* data directory of the server */
-	/* peer address of this server */
-	char address[HOST_ADDR_MAX];
-	/* addresses for clients, comma-separated */
-	char client[CONF_CLIENTS_MAX * HOST_ADDR_MAX];
-	char **argv; /* our command line, reused for the group processes */
-	struct host_move moved[HOST_MEMBERS_MAX]; /* see group_process.h */
-	unsigned moved_count;
-	/* the address of this server has changed, and another server may have
-	 * used the new address before */
-	bool has_moved;
+	char **argv;	 /* our command line, reused for the group processes */
 	bool has_joined; /* the server was started with --join */
 	uint64_t election_ns;
 	/* Serve a held client that its group cannot take.  Take ownership of

@@ -22,7 +22,7 @@
 #include <stdint.h>
 
 enum fdpass_kind {
-	FDPASS_SETUP = 's',  /* first message: the configuration */
+	FDPASS_SETUP = 's',  /* first message; data: struct group_setup */
 	FDPASS_CLIENT = 'c', /* data: client's name, NUL, bytes read */
 	FDPASS_PEER = 'p',
 	FDPASS_HTTP = 'h',

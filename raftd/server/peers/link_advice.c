@@ -34,7 +34,7 @@
 /*
  * With 'bootstrap', an empty directory gets the cluster ID of the first start.
  * A restore, a recovery or new addresses make that ID wrong.  The same applies
- * to the empty directory of a young group, see start_groups.c.
+ * to the empty directory of a young group, see local_groups.c.
  */
 #define USE_JOIN "start it with 'peer' and 'join' instead of 'bootstrap'"
 #define REJOIN                                                             \

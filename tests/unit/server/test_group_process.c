@@ -55,6 +55,18 @@ is_there(const char *name)
 	return access(path, F_OK) == 0;
 }
 
+static bool
+was_removed(uint64_t member)
+{
+	struct disk disk;
+	bool found;
+
+	ck_assert_int_eq(disk_real_open(dir, false, false, &disk, NULL), 0);
+	found = replica_was_removed(&disk, member);
+	disk_real_close(&disk);
+	return found;
+}
+
 static unsigned
 count_folders(void)
 {
@@ -90,15 +102,15 @@ START_TEST(test_identity_is_deleted_last)
 	ck_assert_uint_eq(count_folders(), 0);
 	ck_assert_int_eq(waitpid(pid, &status, 0), pid);
 	ck_assert_int_eq(status, 0);
-	ck_assert(group_process_was_removed(dir, 3));
+	ck_assert(was_removed(3));
 	/* A server that was never a member leaves no record, but keeps those of
 	 * others. */
 	c.id = 4;
 	make_file("identity");
 	group_process_erase(&c, ERASE_NEVER_ADDED);
 	ck_assert(!is_there("identity"));
-	ck_assert(!group_process_was_removed(dir, 4));
-	ck_assert(group_process_was_removed(dir, 3));
+	ck_assert(!was_removed(4));
+	ck_assert(was_removed(3));
 	group_process_erase(&c, ERASE_GROUP_REMOVED);
 	ck_assert_int_eq(access(dir, F_OK), -1);
 }
