@@ -87,6 +87,16 @@ is_done(const struct waiter *w, const struct replica_set *s)
 	       (r != NULL || a->takes_any);
 }
 
+/* The planner sends a replica straight to the target if its source is down. */
+static bool
+has_detour(const struct awaited *a, const struct replica_set *s)
+{
+	for (unsigned i = 0; i < s->moves && a->from != 0; i++)
+		if (!s->move[i].is_cancelled && s->move[i].to == a->to)
+			return replica_set_find_server(s, a->from) == NULL;
+	return false;
+}
+
 static bool
 is_reached(const struct waiter *w, const struct replica_set *s)
 {
@@ -100,7 +110,8 @@ is_reached(const struct waiter *w, const struct replica_set *s)
 	case AWAIT_JOINED:
 		return server != NULL && member_has_caught_up(server);
 	default:
-		return find_move(w->what, s) == NULL && is_done(w, s);
+		return find_move(w->what, s) == NULL &&
+		       !has_detour(w->what, s) && is_done(w, s);
 	}
 }
 
@@ -110,7 +121,7 @@ is_pending(const struct waiter *w, const struct replica_set *s)
 	const struct awaited *a = w->what;
 
 	return a->goal == AWAIT_LEADER || a->goal == AWAIT_CANCELLED ||
-	       find_move(a, s) != NULL ||
+	       find_move(a, s) != NULL || has_detour(a, s) ||
 	       replica_set_find_leaving(&w->p.plan.first, a->from) != NULL;
 }
 

@@ -195,6 +195,25 @@ is_refused(const struct plan *p, const struct plan_group *g, uint64_t now_ms)
 		   g->set.refusers | get_refuser_bit(m->to)) != PLAN_NOWHERE;
 }
 
+/*
+ * Return the server to which a later wish sends the new replica of a move whose
+ * target is down, or 0.  That wish would otherwise wait for the dead target.
+ */
+static uint64_t
+find_heir(const struct plan *p, const struct replica_set *s, int to)
+{
+	const struct replica_move *m = &s->move[0];
+	const struct replica_move *later = replica_set_find_leaving(s, m->to);
+
+	if (to == PLAN_NOWHERE || p->server[to].is_in_sync || m->is_replacing)
+		return 0;
+	if (later == NULL)
+		later = replica_set_find_leaving(&p->first, m->to);
+	return later != NULL && plan_find_server(p, later->to) != PLAN_NOWHERE
+		   ? later->to
+		   : 0;
+}
+
 /* Keep a move that has begun in step with its target. */
 static bool
 check_move(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
@@ -203,19 +222,20 @@ check_move(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
 	struct replica_set *s = &n->set;
 	struct replica_move *m = &s->move[0];
 	const int to = plan_find_server(p, m->to);
+	const uint64_t heir = find_heir(p, s, to);
 
 	if (m->new_member == 0 || m->is_cancelled)
 		return false;
-	if (to == PLAN_NOWHERE || is_abandoned(p, m) ||
+	if (to == PLAN_NOWHERE || heir != 0 || is_abandoned(p, m) ||
 	    (p->server[to].is_gone && !m->is_replacing) ||
 	    is_refused(p, g, now_ms)) {
 		m->is_cancelled = true;
 		if (m->is_unasked)
 			s->refusers |= get_refuser_bit(m->to);
-		else if (m->from != 0 && !m->is_replacing &&
+		else if ((m->from != 0 || heir != 0) && !m->is_replacing &&
 			 s->moves < REPLICA_MOVES_MAX)
 			s->move[s->moves++] =
-			    (struct replica_move){.from = m->from};
+			    (struct replica_move){.from = m->from, .to = heir};
 		return decide(n, "cancel", m);
 	}
 	if (strcmp(m->address, p->server[to].address) == 0)

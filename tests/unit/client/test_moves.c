@@ -300,6 +300,24 @@ START_TEST(test_drain_goes_on_without_its_target)
 }
 END_TEST
 
+START_TEST(test_drain_of_a_dead_target_takes_its_move_along)
+{
+	struct replica_set *s;
+
+	set_servers("----");
+	s = add_group("12", 2);
+	s->move[s->moves++] = (struct replica_move){.from = 1, .to = 3};
+	s->move[s->moves++] = (struct replica_move){.from = 3, .to = 4};
+	ck_assert(decide() && !decide());
+	plan.server[2].is_in_sync = false;
+	ck_assert(decide() && s->move[0].is_cancelled);
+	replica_set_drop_move(s, 0);
+	ck_assert(decide() && decide());
+	ck_assert_uint_eq(next.move.old_member, 1);
+	ck_assert_uint_eq(next.move.to, 4);
+}
+END_TEST
+
 START_TEST(test_replicas_wait_for_the_successor_of_their_server)
 {
 	set_servers("---");
@@ -482,6 +500,7 @@ main(void)
 	tcase_add_test(
 	    t, test_lost_member_is_removed_if_no_server_could_replace_it);
 	tcase_add_test(t, test_drain_goes_on_without_its_target);
+	tcase_add_test(t, test_drain_of_a_dead_target_takes_its_move_along);
 	tcase_add_test(t, test_replicas_wait_for_the_successor_of_their_server);
 	tcase_add_test(t, test_moves_end_with_their_replacement);
 	tcase_add_test(t, test_server_that_refuses_a_replica_is_passed_over);
