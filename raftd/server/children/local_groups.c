@@ -202,6 +202,37 @@ local_groups_add_directory(struct local_groups *gs, uint32_t id)
 		memcpy(p->record.name, note.name, sizeof(note.name));
 }
 
+static bool
+is_newer_than_server(
+    const struct local_groups *gs, const struct registry_group *g)
+{
+	return g->rev > gs->start_rev;
+}
+
+static bool
+is_first_member(const struct local_groups *gs, const struct registry_group *g)
+{
+	for (unsigned i = 0; i < g->count; i++)
+		if (g->member[i].id == host_identity(gs->host)->id &&
+		    strcmp(g->member[i].address, gs->setup.address) == 0)
+			return true;
+	return false;
+}
+
+/*
+ * Return true if this server should create its replica as an initial member of
+ * the group.  If this server has changed its address, ignore registry records
+ * that were written before the server started.  They may refer to another
+ * server that had this address before.
+ */
+static bool
+should_begin(const struct local_groups *gs, const struct registry_group *g)
+{
+	return !g->removed && is_first_member(gs, g) &&
+	       (!gs->has_moved || is_newer_than_server(gs, g)) &&
+	       !has_file(gs, g->id, REPLICA_LEFT);
+}
+
 /* ---- processes ----------------------------------------------------------- */
 
 static uint64_t
@@ -291,6 +322,7 @@ start_process(struct local_groups *gs, struct local_group *p, uint64_t to,
 	s.former_rev = local_registry_former_rev(gs->host, &p->record);
 	s.share = p->share = local_groups_count(gs);
 	s.level = p->level = host_level(gs->host);
+	s.may_begin = !p->has_begun && should_begin(gs, &s.record);
 	s.to = to;
 	(void)snprintf(s.join, sizeof(s.join), "%s", join);
 	p->delay.started_ns = get_now_ns(gs);
@@ -334,37 +366,6 @@ stop_processes(const struct local_groups *gs)
 }
 
 /* ---- the registry -------------------------------------------------------- */
-
-static bool
-is_newer_than_server(
-    const struct local_groups *gs, const struct registry_group *g)
-{
-	return g->rev > gs->start_rev;
-}
-
-static bool
-is_first_member(const struct local_groups *gs, const struct registry_group *g)
-{
-	for (unsigned i = 0; i < g->count; i++)
-		if (g->member[i].id == host_identity(gs->host)->id &&
-		    strcmp(g->member[i].address, gs->setup.address) == 0)
-			return true;
-	return false;
-}
-
-/*
- * Return true if this server should create its replica as an initial member of
- * the group.  If this server has changed its address, ignore registry records
- * that were written before the server started.  They may refer to another
- * server that had this address before.
- */
-static bool
-should_begin(const struct local_groups *gs, const struct registry_group *g)
-{
-	return !g->removed && is_first_member(gs, g) &&
-	       (!gs->has_moved || is_newer_than_server(gs, g)) &&
-	       !has_file(gs, g->id, REPLICA_LEFT);
-}
 
 /*
  * Return true if this server has lost the files of a group, as opposed to never

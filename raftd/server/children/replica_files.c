@@ -128,7 +128,7 @@ begin_replica(struct disk *disk, const struct group_setup *s,
 	if (s->join[0] != '\0') {
 		out->id = s->to;
 		memcpy(out->join, s->join, sizeof(out->join));
-	} else if (!set_first_members(s, out)) {
+	} else if (!s->may_begin || !set_first_members(s, out)) {
 		return EXIT_OK;
 	}
 	if (replica_was_removed(disk, out->id))

@@ -29,6 +29,8 @@ struct group_setup {
 	/* Its `id` is 0 if the group is unknown.  If the group was removed, the
 	 * process only deletes the files. */
 	struct registry_group record;
+	/* Without files, it may create the group as one of its first members. */
+	bool may_begin;
 	/* If a member is adding a replica here, these are the new member's ID
 	 * and the adding member's address; otherwise 0 and "". */
 	uint64_t to;

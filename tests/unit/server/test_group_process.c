@@ -1,5 +1,5 @@
 /*
- * test_group_process.c - delete the files of a group that has left a server.
+ * test_group_process.c - create and delete the files of a group.
  */
 #include <check.h>
 #include <fcntl.h>
@@ -116,6 +116,30 @@ START_TEST(test_identity_is_deleted_last)
 }
 END_TEST
 
+/* A removed first member had this address, and a join has just failed. */
+START_TEST(test_address_alone_does_not_found_a_group)
+{
+	static struct group_setup setup = {.group = 2,
+	    .address = "a:1",
+	    .record = {
+		.id = 2, .name = "g", .member = {{1, "a:1"}}, .count = 1}};
+	static struct conf c = {.dir = "/tmp/test_group_process.XXXXXX"};
+	struct replica_start start;
+	struct disk disk;
+	const struct replica_files files = {.disk = &disk};
+
+	ck_assert_ptr_nonnull(mkdtemp(c.dir));
+	ck_assert_int_eq(disk_real_open(c.dir, false, false, &disk, NULL), 0);
+	ck_assert_int_eq(
+	    replica_prepare(&files, &setup, &start, NULL), EXIT_OK);
+	setup.may_begin = true;
+	ck_assert_int_eq(replica_prepare(&files, &setup, &start, NULL), -1);
+	ck_assert_uint_eq(start.bootstrap_count, 1);
+	disk_real_close(&disk);
+	group_process_erase(&c, ERASE_GROUP_REMOVED);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -123,6 +147,7 @@ main(void)
 	TCase *t = tcase_create("group_process");
 
 	tcase_add_test(t, test_identity_is_deleted_last);
+	tcase_add_test(t, test_address_alone_does_not_found_a_group);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
