@@ -43,6 +43,8 @@
  * gives up before this time has passed.
  */
 #define UNNEEDED_NS (3ull * 1000 * 1000 * 1000)
+/* The same after a leader has begun to send data, which it could resume. */
+#define ABANDONED_NS (60ull * 1000 * 1000 * 1000)
 
 /* ---- links ------------------------------------------------------------- */
 
@@ -868,7 +870,9 @@ host_unused_exit_ns(const struct host *h)
 {
 	uint64_t last = h->started_ns;
 
-	if (h->opt.group == HOST_GROUP_DEFAULT || h->hard.term != 0 ||
+	/* A replica that is still joining has promised nothing in its term. */
+	if (h->opt.group == HOST_GROUP_DEFAULT ||
+	    (h->hard.term != 0 && !h->identity.joining) ||
 	    group_config(h)->config.count != 0)
 		return UINT64_MAX;
 	for (unsigned i = 0; i < h->peer_count; i++) {
@@ -877,7 +881,7 @@ host_unused_exit_ns(const struct host *h)
 		if (h->peer[i].heard_ns > last)
 			last = h->peer[i].heard_ns;
 	}
-	return last + UNNEEDED_NS;
+	return last + (h->hard.term != 0 ? ABANDONED_NS : UNNEEDED_NS);
 }
 
 bool
