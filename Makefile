@@ -549,7 +549,7 @@ sim-gateways sim-jobs:
 sim-watches:
 	@$(SIM) $(call hours,0.1) --profile watches
 sim-admin:
-	@$(SIM) $(call hours,8) --profile admin
+	@$(SIM) $(call hours,3) --profile admin
 
 soak: $(call exes_of,tests/sim)
 	@RAFTKIT_BUILD=$(B) tests/sim/soak -j $(JOBS) -t $(TIME)

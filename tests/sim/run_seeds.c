@@ -30,7 +30,7 @@
 #define WORKER_RUNS 250 /* seeds per process */
 #define BEYOND_EVERY 10 /* one of this many seeds uses PROFILE_BEYOND */
 /* With this many hours, the profile "admin" must reach each of its marks. */
-#define ALL_STEPS_HOURS 8
+#define ALL_STEPS_HOURS 3
 #define ALL_STEPS_HOURS_MAX 48 /* it continues this long to reach them */
 
 struct worker {

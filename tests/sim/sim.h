@@ -109,6 +109,14 @@ struct sim_owner {
 	 * whose copies of the logs cannot follow a recovery or a restore.
 	 */
 	void (*check_turn)(void *ctx, struct server *);
+	/*
+	 * An owner that starts processes and dials by itself sets the next three
+	 * functions.  It replaces functions of the host, and learns of each
+	 * attempt to start, and of each link that a dialing server has lost.
+	 */
+	void (*change_env)(void *ctx, struct host_env *);
+	void (*started)(void *ctx, struct server *);
+	void (*link_down)(void *ctx, struct server *);
 };
 
 struct sim {

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "raftctl/lib/wire/frame.h"
+#include "raftd/server/peers/link_advice.h"
 #include "tests/sim/check_storage.h"
 #include "tests/sim/parse_messages.h"
 #include "tests/sim/sim_server.h"
@@ -27,10 +28,11 @@ struct segment {
 /* A connection between two servers, and its state at each end. */
 struct link {
 	unsigned from, to;
-	uint32_t generation; /* number of the connection */
-	bool alive;	     /* not broken */
-	bool from_up;	     /* up, according to the dialing server */
-	bool to_up;	     /* up, according to the other server */
+	uint64_t from_id, to_id; /* members at the ends of the connection */
+	uint32_t generation;	 /* number of the connection */
+	bool alive;		 /* not broken */
+	bool from_up;		 /* up, according to the dialing server */
+	bool to_up;		 /* up, according to the other server */
 	bool dial_queued;
 	bool deliver_queued;
 	bool cut;
@@ -169,9 +171,11 @@ notify_dialer(struct sim *sim, struct link *l)
 		return;
 	l->from_up = false;
 	if (server_is_up(s)) {
-		host_link_down(s->host, sim->server[l->to]->id);
+		host_link_down(s->host, l->to_id);
 		server_wake(s);
 		schedule_dial(sim, l, next_backoff(sim, l));
+		if (sim->owner.link_down != NULL)
+			sim->owner.link_down(sim->owner.ctx, s);
 	}
 }
 
@@ -184,8 +188,7 @@ notify_acceptor(struct sim *sim, struct link *l)
 		return;
 	l->to_up = false;
 	if (server_is_up(s)) {
-		host_peer_gone(
-		    s->host, sim->server[l->from]->id, server_time(s));
+		host_peer_gone(s->host, l->from_id, server_time(s));
 		server_wake(s);
 	}
 }
@@ -261,28 +264,25 @@ send_refusal(struct server *from, struct server *to, const char *why)
 	mp_buf_release(&b);
 }
 
-static void
-on_dial(struct sim *sim, struct link *l)
+/* Exchange the hellos.  Return true if both servers accept the link. */
+static bool
+exchange_hellos(struct server *from, struct server *to, uint64_t id, bool seeks)
 {
-	struct server *from = sim->server[l->from], *to = sim->server[l->to];
 	struct host_hello hello = {0};
 	const char *why;
-	char cause[128];
+	char cause[256];
 	bool is_refused;
 
-	l->dial_queued = false;
-	if (!server_is_up(from) || from->stopping || l->from_up ||
-	    !(sim->net->peers[l->from] & (1u << l->to)))
-		return;
-	if (from->fatal != 0 || !is_reachable(sim, l)) {
-		schedule_dial(sim, l, next_backoff(sim, l));
-		return;
-	}
-	notify_acceptor(sim, l); /* an earlier connection has ended */
-	host_hello_fill(from->host, to->id, &hello);
+	host_hello_fill(from->host, id, &hello);
+	hello.seeks = seeks;
 	why = host_hello_check(to->host, &hello, server_time(to));
 	is_refused = why != NULL;
-	if (is_refused) {
+	if (host_hello_reason(why) == WIRE_REASON_OTHER_ID) {
+		snprintf(cause, sizeof(cause),
+		    "refused: " LINK_OTHER_ID "%" PRIu64
+		    ", not to server %" PRIu64,
+		    to->id, id);
+	} else if (is_refused) {
 		snprintf(cause, sizeof(cause), "refused: %s", why);
 	} else if (to->fatal == 0) {
 		host_hello_fill(to->host, from->id, &hello);
@@ -294,22 +294,28 @@ on_dial(struct sim *sim, struct link *l)
 	server_wake(to);
 	server_wake(from);
 	/* After a fatal error, raftd exits without responding. */
-	if (to->fatal != 0 || from->fatal != 0) {
-		schedule_dial(sim, l, next_backoff(sim, l));
-		return;
-	}
-	if (why != NULL) {
-		sim_log(
-		    sim, "s%u -> s%u refused: %s", l->from + 1, l->to + 1, why);
-		mark(MARK_HELLO_REFUSED);
-		if (from->removed)
-			mark(MARK_REMOVED_ASKS);
-		host_link_failed(from->host, to->id, is_refused,
-		    host_hello_reason(why), cause);
-		schedule_dial(sim, l, sim->conf.election_us * SIM_US / 4);
-		return;
-	}
+	if (to->fatal != 0 || from->fatal != 0)
+		return false;
+	if (why == NULL)
+		return true;
+	sim_log(from->sim, "s%u -> s%u refused: %s", from->number + 1,
+	    to->number + 1, why);
+	mark(MARK_HELLO_REFUSED);
+	if (from->removed)
+		mark(MARK_REMOVED_ASKS);
+	host_link_failed(
+	    from->host, id, is_refused, host_hello_reason(why), cause);
+	return false;
+}
+
+static void
+link_open(struct sim *sim, struct link *l)
+{
+	struct server *from = sim->server[l->from], *to = sim->server[l->to];
+
 	l->generation++;
+	l->from_id = from->id;
+	l->to_id = to->id;
 	l->alive = l->from_up = l->to_up = true;
 	l->last_at = 0;
 	l->closing = false;
@@ -320,6 +326,58 @@ on_dial(struct sim *sim, struct link *l)
 	mark(MARK_LINK_UP);
 	host_peer_linked(to->host, from->id, server_time(to));
 	host_link_up(from->host, to->id);
+}
+
+static void
+on_dial(struct sim *sim, struct link *l)
+{
+	struct server *from = sim->server[l->from], *to = sim->server[l->to];
+
+	l->dial_queued = false;
+	if (!server_is_up(from) || from->stopping || l->from_up ||
+	    !(sim->net->peers[l->from] & (1u << l->to)))
+		return;
+	if (from->fatal != 0 || !is_reachable(sim, l)) {
+		schedule_dial(sim, l, next_backoff(sim, l));
+		return;
+	}
+	notify_acceptor(sim, l); /* an earlier connection has ended */
+	if (exchange_hellos(from, to, to->id, false))
+		link_open(sim, l);
+	else if (to->fatal != 0 || from->fatal != 0)
+		schedule_dial(sim, l, next_backoff(sim, l));
+	else
+		schedule_dial(sim, l, sim->conf.election_us * SIM_US / 4);
+}
+
+bool
+net_connect(struct server *from, struct server *to, uint64_t id, bool seeks)
+{
+	struct sim *sim = from->sim;
+	struct link *l = link_of(sim, from->number, to->number);
+
+	/* An earlier connection between the two machines has ended. */
+	if (to->sim == sim && to->id == id) {
+		notify_dialer(sim, l);
+		notify_acceptor(sim, l);
+	}
+	if (!exchange_hellos(from, to, id, seeks))
+		return false;
+	link_open(sim, l);
+	return true;
+}
+
+/* Return the link to a member, if the dialing server thinks that it is up. */
+static struct link *
+find_link(struct sim *sim, unsigned from, uint64_t id)
+{
+	for (unsigned i = 0; i < sim->server_count; i++) {
+		struct link *l = link_of(sim, from, i);
+
+		if (l->from_up && l->to_id == id)
+			return l;
+	}
+	return NULL;
 }
 
 /*
@@ -336,6 +394,15 @@ link_close(struct sim *sim, struct link *l)
 	l->closing = true;
 	sim_schedule(sim, wait + 1, EV_LINK_BROKEN, l->from, link_number(l),
 	    l->generation);
+}
+
+void
+net_disconnect(struct server *from, uint64_t id)
+{
+	struct link *l = find_link(from->sim, from->number, id);
+
+	if (l != NULL)
+		link_close(from->sim, l);
 }
 
 void
@@ -504,18 +571,14 @@ void
 net_send(struct sim *sim, unsigned from, uint64_t to_id,
     const struct piece *pieces, unsigned count)
 {
-	struct server *to = server_by_id(sim, to_id);
-	struct link *l;
+	struct link *l = find_link(sim, from, to_id);
 	uint8_t *data;
 	size_t len = 0, at = 0;
 	bool stream_only;
 
 	for (unsigned i = 0; i < count; i++)
 		len += pieces[i].len;
-	if (to == NULL || len == 0)
-		return;
-	l = link_of(sim, from, to->number);
-	if (!l->from_up)
+	if (l == NULL || len == 0)
 		return;
 	if (!l->alive && is_reachable(sim, l)) {
 		/* The other machine no longer knows the connection and sends a
@@ -529,7 +592,7 @@ net_send(struct sim *sim, unsigned from, uint64_t to_id,
 		at += pieces[i].len;
 	}
 	sim_trace_bytes(sim, data, len);
-	stream_only = peer_messages_check(sim, from, to->number, data, len);
+	stream_only = peer_messages_check(sim, from, l->to, data, len);
 	if (sim->conf.datagram)
 		send_datagram(sim, l, data, len, stream_only);
 	else
@@ -539,15 +602,9 @@ net_send(struct sim *sim, unsigned from, uint64_t to_id,
 size_t
 net_backlog(struct sim *sim, unsigned from, uint64_t to_id)
 {
-	struct server *to = server_by_id(sim, to_id);
-	struct link *l;
+	const struct link *l = find_link(sim, from, to_id);
 
-	if (to == NULL)
-		return SIZE_MAX;
-	l = link_of(sim, from, to->number);
-	if (!l->from_up)
-		return SIZE_MAX;
-	return l->backlog;
+	return l != NULL ? l->backlog : SIZE_MAX;
 }
 
 /* ---- receiving ---------------------------------------------------------- */
@@ -559,7 +616,7 @@ static bool
 receive_segment(struct sim *sim, struct link *l, const struct segment *seg)
 {
 	struct server *to = sim->server[l->to];
-	uint64_t from_id = sim->server[l->from]->id;
+	uint64_t from_id = l->from_id;
 	size_t done = 0;
 
 	while (done < seg->len) {

@@ -53,4 +53,12 @@ bool net_is_cut(struct sim *, unsigned from, unsigned to);
 /* Set the servers that this server dials: one bit per server number. */
 void net_set_peers(struct sim *, unsigned number, uint32_t wanted);
 
+/*
+ * For an owner that dials by itself: send a hello for the member `id` to a
+ * server, which can be in another group.  Return true if the link is up.
+ */
+bool net_connect(
+    struct server *from, struct server *to, uint64_t id, bool seeks);
+void net_disconnect(struct server *from, uint64_t id);
+
 #endif

@@ -111,6 +111,8 @@ fetch_entries(void *ctx, uint32_t group, uint64_t from, uint64_t to,
 		struct server *other = s->sim->server[i];
 
 		if (other != s && server_is_up(other) &&
+		    memcmp(other->host->identity.cluster,
+			s->host->identity.cluster, IDENTITY_ID_LEN) == 0 &&
 		    read_entries(other, from, to, buf, sizeof(buf), &e->len,
 			&e->to) == 0)
 			return 0;

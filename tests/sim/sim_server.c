@@ -122,38 +122,23 @@ env_peer_backlog(void *ctx, uint64_t peer)
 	return net_backlog(s->sim, s->number, peer);
 }
 
-void
-server_update_peers(struct server *s)
-{
-	uint32_t wanted = 0;
-
-	for (unsigned i = 0; i < s->sim->server_count; i++)
-		if (s->dials[i] == s->sim->server[i]->id)
-			wanted |= 1u << i;
-	net_set_peers(s->sim, s->number, wanted);
-}
-
 static void
 env_peers_changed(void *ctx, const struct host_member *members, unsigned count)
 {
 	struct server *s = ctx;
+	uint32_t wanted = 0;
 
-	memset(s->dials, 0, sizeof(s->dials));
 	for (unsigned i = 0; i < count; i++) {
 		const struct server *to = server_by_id(s->sim, members[i].id);
-		unsigned n = to != NULL ? to->number + 1 : 0;
 
-		if (to == NULL)
-			(void)sscanf(members[i].address, "peer%u:", &n);
-		if (n > 0 && n <= SIM_SERVERS_MAX &&
-		    members[i].id > s->dials[n - 1])
-			s->dials[n - 1] = members[i].id;
+		if (to != NULL)
+			wanted |= 1u << to->number;
 	}
-	server_update_peers(s);
+	net_set_peers(s->sim, s->number, wanted);
 }
 
-static void
-env_client_send(void *ctx, uint64_t client, const struct host_reply *reply)
+void
+server_send_reply(void *ctx, uint64_t client, const struct host_reply *reply)
 {
 	struct server *s = ctx;
 	struct piece pieces[REPLY_PIECES_MAX];
@@ -794,8 +779,8 @@ handle_failed_start(struct server *s, int err, const char *text)
 	server_start_in(s, restart_delay(s));
 }
 
-void
-server_start(struct server *s)
+static void
+open_server(struct server *s)
 {
 	struct sim *sim = s->sim;
 	struct host_options options;
@@ -806,7 +791,7 @@ server_start(struct server *s)
 	    .peer_send = env_peer_send,
 	    .peer_backlog = env_peer_backlog,
 	    .peers_changed = env_peers_changed,
-	    .client_send = env_client_send,
+	    .client_send = server_send_reply,
 	    .client_backlog = env_client_backlog,
 	    .clock = env_clock,
 	    .log = env_log,
@@ -819,12 +804,12 @@ server_start(struct server *s)
 	struct errtext et = {""};
 	int err;
 
-	if (s->state != SERVER_DOWN)
-		return;
+	if (sim->owner.change_env != NULL)
+		sim->owner.change_env(sim->owner.ctx, &env);
 	s->life++;
 	s->starts++;
 	s->fatal = 0;
-	s->stopping = false;
+	s->stopping = s->has_stopped = false;
 	if (s->recovery_crash > 0) {
 		simdisk_freeze_after(s->disk, s->recovery_crash - 1);
 		s->recovery_crash = 0;
@@ -855,6 +840,18 @@ server_start(struct server *s)
 	scrub_sim_started(s);
 	net_server_up(sim, s->number);
 	server_wake(s);
+}
+
+void
+server_start(struct server *s)
+{
+	const struct sim_owner *owner = &s->sim->owner;
+
+	if (s->state != SERVER_DOWN)
+		return;
+	open_server(s);
+	if (owner->started != NULL)
+		owner->started(owner->ctx, s);
 }
 
 void
@@ -933,6 +930,7 @@ finish_stop(struct server *s)
 
 	sim_log(sim, "s%u has stopped", s->number + 1);
 	mark(MARK_SERVER_STOPPED);
+	s->has_stopped = true;
 	s->state = SERVER_DOWN;
 	s->idle_queued = false;
 	cancel_turns(s);
@@ -1200,7 +1198,8 @@ on_turn(struct server *s)
 	}
 	if (host_removed(s->host))
 		handle_removal(s);
-	if (s->stopping && (host_drained(s->host) || sim->now >= s->stop_by)) {
+	if (s->stopping && ((host_drained(s->host) && !s->has_children) ||
+			       sim->now >= s->stop_by)) {
 		finish_stop(s);
 		return;
 	}

@@ -42,8 +42,6 @@ struct server {
 	struct host *host;
 	struct prng store_prng, crash_prng, clock_prng;
 	uint32_t level; /* feature level after its last turn */
-	/* ID of the member that it dials at the address of each server, or 0 */
-	uint64_t dials[SIM_SERVERS_MAX];
 	/* turns: */
 	bool turn_queued;
 	uint64_t turn_token;
@@ -54,9 +52,11 @@ struct server {
 	struct event *deferred;	  /* events during a pause */
 	size_t deferred_count, deferred_cap;
 	bool stopping;
-	bool removed;	  /* knows that it was removed from the cluster */
-	bool leaving;	  /* does not start again after it stops */
-	uint64_t stop_by; /* killed if it has not stopped by then */
+	bool has_stopped;  /* its last run has ended in an orderly way */
+	bool has_children; /* it stops only after these processes */
+	bool removed;	   /* knows that it was removed from the cluster */
+	bool leaving;	   /* does not start again after it stops */
+	uint64_t stop_by;  /* killed if it has not stopped by then */
 	/* storage: */
 	struct job_queue waiting, unordered; /* unordered: do not use the log */
 	struct job *batch[SERVER_BATCH_MAX]; /* current jobs */
@@ -131,8 +131,9 @@ void server_clock_drift(struct server *, int64_t ppm);
  */
 void server_stop(struct server *);
 
-/* Dial the wanted members again, because a server has got another ID. */
-void server_update_peers(struct server *);
+/* Send a host's reply to its client: host_env.client_send. */
+void server_send_reply(
+    void *server, uint64_t client, const struct host_reply *);
 /*
  * Read a disk as a start of this server would, which can change the disk.
  * Return the result of host_open(), and set the status after success.

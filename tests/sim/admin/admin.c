@@ -6,9 +6,11 @@
 #include "raftd/host/base/base.h"
 #include "raftd/host/records/records.h"
 #include "tests/sim/admin/administrator.h"
+#include "tests/sim/admin/check_groups.h"
 #include "tests/sim/admin/directories.h"
 #include "tests/sim/admin/harm.h"
 #include "tests/sim/admin/items.h"
+#include "tests/sim/admin/machines/processes.h"
 #include "tests/sim/admin/nodes.h"
 #include "tests/sim/admin/revisions.h"
 #include "tests/sim/sim_scrub.h"
@@ -16,7 +18,7 @@
 /* The programs keep large structures on the stack. */
 #define ADMINISTRATOR_STACK_LEN (1 << 20)
 #define ENDING_NS (2000 * SIM_S) /* for the last step and the last check */
-#define EVENTS_MAX 2000000	 /* ten times as many as usual */
+#define EVENTS_MAX 4000000	 /* ten times as many as usual */
 
 /* Check damage again after a restart, as raftd does by its file "scrub". */
 static void
@@ -33,40 +35,57 @@ static void
 check_turn_cb(void *ctx, struct server *s)
 {
 	struct admin *a = ctx;
-	const uint32_t group = s->sim->group;
-	struct replica *r = &a->node[s->number].replica[group];
+	const unsigned slot = admin_slot_of(a, s);
+	struct replica *r = &a->node[s->number].replica[slot];
+	const bool is_used = (a->used & NODE_BIT(s->number)) != 0;
 	const char *broken = NULL;
 
 	if (s->fatal == 0 && s->sim->event_count % 16 == 0)
 		broken = host_check(s->host);
 	if (broken != NULL)
 		sim_fail(s->sim, "s%u: %s", s->number + 1, broken);
-	if (host_applied(s->host) > a->commit[group])
-		a->commit[group] = host_applied(s->host);
+	FOR_EACH_GROUP (g, a)
+		if (is_used && a->group[g].slot == slot &&
+		    host_applied(s->host) > a->group[g].commit)
+			a->group[g].commit = host_applied(s->host);
 	if (r->known_ns == UINT64_MAX && s->scrubs > r->scrubs)
 		r->known_ns = s->sim->now;
 	if (!replica_has_released_base(s->host))
 		r->unreleased_ns = s->sim->now;
 	r->turn_ns = s->sim->now;
 	remember_damage(r, s);
-	revisions_note_turn(a, s);
+	if (is_used)
+		revisions_note_turn(a, s);
+	histories_check(a, s);
 	sim_trace(s->sim, host_applied(s->host));
+	process_end_turn(process_at(a, slot, s->number));
 }
 
 void
 admin_run(const struct swarm_options *o, unsigned verbose, struct run_result *r)
 {
-	struct admin a = {.world.options = o};
+	struct admin a = {.world.options = o,
+	    .group = {[KEY_GROUP] = {.name = "1",
+			  .number = KEY_GROUP,
+			  .slot = KEY_GROUP},
+		[STREAM_GROUP] = {.name = "logs"},
+		[DATA_GROUP] = {.name = "data"},
+		[SOLO_GROUP] = {.name = "solo"}},
+	    .histories = histories_new()};
 	struct world *w = &a.world;
 	const struct sim_owner owner = {.ctx = &a,
 	    .send = raftd_service_send,
-	    .server_down = nodes_server_down_cb,
+	    .server_down = processes_down_cb,
 	    .configure = nodes_configure_cb,
-	    .check_turn = check_turn_cb};
+	    .check_turn = check_turn_cb,
+	    .change_env = processes_change_env_cb,
+	    .started = processes_started_cb,
+	    .link_down = dials_link_down_cb};
 	struct workplace place;
 
 	workplace_enter(&place);
 	world_open(w, owner, verbose);
+	processes_start(&a);
 	nodes_start(&a);
 	items_start(&a);
 	harm_start(&a);
@@ -82,11 +101,14 @@ admin_run(const struct swarm_options *o, unsigned verbose, struct run_result *r)
 			    &a, "liveness: the servers do not come to rest");
 	}
 	world_end(w, r);
-	r->committed = a.commit[KEY_GROUP] + a.commit[STREAM_GROUP];
+	r->committed = a.group[KEY_GROUP].commit + a.group[STREAM_GROUP].commit;
 
+	processes_end(&a);
 	raftd_service_free(w);
 	links_free(w);
 	items_free(a.items);
 	world_close(w);
+	processes_release(&a);
+	free(a.histories);
 	workplace_leave(&place);
 }

@@ -2,9 +2,9 @@
  * admin.h - the profile "admin": an administrator follows the manual, while
  * files are damaged, disks fill and servers crash.
  *
- * The cluster is a world (gateways/world.h) with group 1 and one stream group.
- * The administrator runs raftctl, raftsnap and raftwal, and trusts them.  A run
- * fails if it breaks one of these rules:
+ * The cluster is a world (gateways/world.h) with group 1, a stream group and
+ * two key-value groups.  The administrator runs raftctl, raftsnap and raftwal,
+ * and trusts them.  A run fails if it breaks one of these rules:
  *
  * 1. While an intact copy exists, no acknowledged key or record is lost, and
  *    all replicas become complete again.
@@ -17,24 +17,35 @@
  *    revision that no client can influence.
  * 6. In a cluster of `raftctl init`, servers that have lost their volumes serve
  *    nothing without a majority, and `init` refuses them.
+ * 7. A group has one history, and answers nothing after its removal.
+ * 8. No server has a replica of another cluster.
+ * 9. In a healthy cluster, each group has its wanted replicas.
+ * 10. Once the faults end, each wish is finished, and leaves nothing behind.
  *
- * To keep the condition of rule 1 true, one node is always intact: the checker
- * has found its replicas complete, and nothing has harmed them since.
+ * To keep the condition of rule 1 true, one replica of each group is always
+ * intact: the checker has found it complete, and nothing has harmed it since.
+ * Only SOLO_GROUP can be lost, and is then created again.
  *
  *	admin.c			the start and end of a run
  *	admin_knobs.c		the properties that the seed determines
- *	nodes.c			machines, and their processes
+ *	machines/		processes and connections, around the real
+ *				code of raftd/server/children
+ *	nodes.c			machines, their volumes and their cables
+ *	groups.c		the members of the groups
  *	harm.c			the faults
- *	items.c			the client, and what was acknowledged to it
+ *	items.c			the client, what was acknowledged, and rule 7
  *	check_replicas.c	the rules 1 and 2, by reading the disks
+ *	check_groups.c		the rules 7 to 10, by looking at the hosts
  *	administrator.c		the daily work, and the treatment of problems
- *	members.c		changes of servers and replicas
+ *	members.c		changes of servers
+ *	wishes.c		changes of replicas
  *	empty_disks.c		lost disks without witnesses, and late volumes
+ *	strangers.c		old copies of directories, and a second cluster
  *	founding.c		`raftctl init`, and rule 6
  *	backups.c		backups and restores, and rule 3
  *	recovery.c		the recovery after a lost majority, and rule 4
  *	revisions.c		a client with odd requests, and rule 5
- *	removal.c		the removal of a group, and its successor
+ *	removal.c		the creation and the removal of groups
  *	programs.c		the programs, with a simulated clock
  *	sockets.c		their connections to the servers
  *	directories.c		copies of disks in real directories
@@ -45,12 +56,28 @@
 #include "tests/sim/gateways/tasks.h"
 #include "tests/sim/sim_server.h"
 
-#define KEY_GROUP 1
-#define STREAM_GROUP 2
-#define STREAM_GROUP_NAME "logs"
+/* The roles of the groups.  Only the first two are also their numbers. */
+enum {
+	KEY_GROUP = 1,
+	STREAM_GROUP,
+	DATA_GROUP, /* keys */
+	SOLO_GROUP, /* keys, with one replica at first */
+	GROUP_ROLES
+};
+#define FOR_EACH_GROUP(g, a)                                    \
+	for (uint32_t(g) = KEY_GROUP; (g) < GROUP_ROLES; (g)++) \
+		if ((a)->group[g].number != 0)
+/*
+ * A slot is a struct sim of the world.  It has all processes with one group
+ * number, of any cluster.  Slot 1 is group 1.
+ */
+#define FOR_EACH_SLOT(slot, a) \
+	for (unsigned(slot) = 1; (slot) <= (a)->world.groups; (slot)++)
+
+#define PEER_ADDRESS "peer%u:1" /* with node.address */
 
 /* This bit of conf.admin_steps founds the cluster with `raftctl init`. */
-#define ADMIN_STEP_INIT (UINT64_C(1) << 16)
+#define ADMIN_STEP_INIT (UINT64_C(1) << 32)
 
 /* A set of nodes has one bit for each. */
 #define NODE_BIT(n) (UINT32_C(1) << (n))
@@ -70,14 +97,58 @@ struct replica {
 };
 
 struct node {
-	struct replica replica[STREAM_GROUP + 1]; /* by group */
-	bool is_on;				  /* its service is started */
+	struct replica replica[WORLD_GROUPS_MAX + 1]; /* by slot */
+	uint64_t id;
+	unsigned address;
+	unsigned cluster; /* as in admin.cluster, or NEIGHBOUR */
+	/* The setting `bootstrap`: the IDs from 1 on, at these addresses. */
+	unsigned first_address, first_count;
+	bool is_on; /* its service is started */
 	bool is_upgraded;
 	bool has_lost_disk;
-	bool joins;	  /* its settings have `join` instead of `bootstrap` */
-	uint64_t left_id; /* of its last removed replica */
+	bool joins;   /* its settings have `join` instead of `bootstrap` */
+	uint32_t cut; /* nodes that it cannot reach */
 	/* ends of its current faults */
-	uint64_t down_until, cut_until, full_until;
+	uint64_t down_until, cut_until, full_until, on_until;
+};
+#define NEIGHBOUR 0
+
+struct group {
+	const char *name;
+	uint32_t number; /* 0: it does not exist */
+	unsigned slot;
+	uint32_t removed; /* number of its last removed predecessor, or 0 */
+	unsigned wanted;  /* it wants at least this many replicas */
+	uint32_t intact;  /* nodes */
+	uint64_t commit;  /* highest commit index */
+	/* It may have lost its majority, and will be created again. */
+	bool is_doomed;
+	bool is_unchecked; /* it may also have lost acknowledged writes */
+	/* The last acknowledged revision, or offset + 1 of each topic, or 0.
+	 * `epoch` changes whenever they may go back. */
+	uint64_t position[2];
+	unsigned epoch;
+};
+
+/* `raftctl replace` */
+struct replacement {
+	uint64_t old_id, new_id; /* IDs of servers; 0: there is none */
+	unsigned node;
+	bool is_stated;	      /* the servers have the wish */
+	unsigned repetitions; /* since the old server has left */
+};
+
+/* The result of the last command about replicas. */
+struct wish {
+	uint32_t groups;   /* one bit for each role; 0: it is unknown */
+	unsigned from, to; /* addresses, or 0 */
+	uint64_t made_ns;
+};
+
+struct backup {
+	uint64_t begun_ns; /* 0: there is none */
+	struct group group[GROUP_ROLES];
+	bool has_records, has_drained;
 };
 
 /* The last restore or recovery of group 1. */
@@ -91,18 +162,34 @@ struct admin {
 	struct world world; /* first, because it is the owner of the groups */
 	struct task *task;  /* of the administrator */
 	struct node node[SIM_SERVERS_MAX];
+	struct group group[GROUP_ROLES];
+	struct machines *machines;
+	struct histories *histories;
 	struct items *items;
-	/* The nodes that shall be members, and that shall have a replica of the
-	 * stream group. */
-	uint32_t wanted, wanted_replicas;
-	uint32_t used, lost; /* were ever set up; must never start again */
-	uint32_t intact;
-	bool is_calm;	    /* no new faults; those that can end have ended */
-	bool is_quiet;	    /* the client does not write */
-	bool is_renewed;    /* the cluster was recovered or restored */
-	bool is_done;	    /* the administrator has made the last check */
-	uint64_t backup_ns; /* start of the last good backup; 0: none */
-	uint64_t commit[STREAM_GROUP + 1]; /* highest commit index, by group */
+	unsigned cluster; /* increases with each restore */
+	unsigned size;	  /* number of voters that the cluster shall have */
+	uint64_t last_id;
+	unsigned last_address, free_address; /* the latter was used, or is 0 */
+	/* Sets of nodes.  The first three do not overlap. */
+	uint32_t used;	     /* machines of the cluster */
+	uint32_t former;     /* given up, but can start again with its data */
+	uint32_t neighbours; /* machines of the second cluster */
+	uint32_t wanted;     /* shall be members */
+	uint32_t learners;   /* shall be members without a vote */
+	uint32_t leaving;    /* may be about to give up replicas */
+	uint32_t drained;
+	uint64_t loss_ns; /* when a machine or a disk was last lost */
+	struct replacement replacement;
+	struct wish wish;
+	/* The servers look after the replicas.  They did so when the cluster
+	 * was last healthy. */
+	bool has_records;
+	bool is_changing; /* members may have changed since then */
+	bool is_calm;	  /* no new faults; those that can end have ended */
+	bool is_quiet;	  /* the client does not write */
+	bool is_renewed;  /* the cluster was recovered or restored */
+	bool is_done;	  /* the administrator has made the last check */
+	struct backup backup;
 	uint64_t rev; /* highest revision of any server of group 1 */
 	struct renewal renewal;
 };
@@ -114,9 +201,45 @@ void admin_run(
 #define admin_log(a, ...) world_log(&(a)->world, __VA_ARGS__)
 
 static inline struct server *
+admin_slot_server(const struct admin *a, unsigned slot, unsigned node)
+{
+	return a->world.group[slot]->server[node];
+}
+
+/* The next two functions take the role of a group that exists. */
+static inline struct server *
 admin_server(const struct admin *a, uint32_t group, unsigned node)
 {
-	return a->world.group[group]->server[node];
+	return admin_slot_server(a, a->group[group].slot, node);
+}
+
+static inline struct replica *
+admin_replica(struct admin *a, uint32_t group, unsigned node)
+{
+	return &a->node[node].replica[a->group[group].slot];
+}
+
+static inline unsigned
+admin_slot_of(const struct admin *a, const struct server *s)
+{
+	unsigned slot = 1;
+
+	while (a->world.group[slot] != s->sim)
+		slot++;
+	return slot;
+}
+
+static inline unsigned
+nodes_count(uint32_t set)
+{
+	return (unsigned)__builtin_popcount(set);
+}
+
+/* Return true in one of `n` cases. */
+static inline bool
+admin_one_in(struct admin *a, uint64_t n)
+{
+	return prng_below(&a->task->prng, n) == 0;
 }
 
 static inline bool

@@ -10,13 +10,15 @@
 #include "tests/sim/admin/admin.h"
 #include "tests/sim/prng.h"
 
+#define SERVERS_MAX 5 /* at first */
+
 /* Draw a set of bits, in which each bit is set with a probability of 3/4. */
 static uint64_t
 draw_most(struct prng *p)
 {
-	const uint64_t half = prng_below(p, 1 << 16);
+	const uint64_t half = prng_below(p, UINT64_C(1) << 32);
 
-	return half | prng_below(p, 1 << 16);
+	return half | prng_below(p, UINT64_C(1) << 32);
 }
 
 void
@@ -26,8 +28,7 @@ admin_draw_knobs(struct swarm *s, uint64_t seed)
 
 	prng_init(&p, seed, PRNG_WORLD_KNOBS);
 	*s = (struct swarm){
-	    .spares = SIM_SERVERS_MAX / 2,
-	    .stream_groups = 1,
+	    .removed_stay = 1, /* until machines/processes.c stops them */
 	    .heartbeat_us = 500000,
 	    .election_us = 2000000,
 	    .request_timeout_ms = 10000,
@@ -46,6 +47,7 @@ admin_draw_knobs(struct swarm *s, uint64_t seed)
 	    .levels = 1u << 31,
 	};
 	s->servers = ONE_OF(&p, 1, 3, 3, 3, 5, 5);
+	s->spares = SIM_SERVERS_MAX - SERVERS_MAX;
 	s->duration_ms = prng_range(&p, 600000, 1200000);
 	s->delay_us = ONE_OF(&p, 100, 1000, 5000);
 	s->store_us = ONE_OF(&p, 100, 2000, 20000);
@@ -65,4 +67,6 @@ admin_draw_knobs(struct swarm *s, uint64_t seed)
 	s->stranger_ms = ONE_OF(&p, 0, 10000);
 	s->old_release *= ONE_OF(&p, 1, 2);
 	s->admin_steps |= ONE_OF(&p, 0, 1) * ADMIN_STEP_INIT;
+	s->rebuild_ms = ONE_OF(&p, 0, 0, 0, 0, 20000, 60000);
+	s->zones = ONE_OF(&p, 0, 0, 2, 3);
 }

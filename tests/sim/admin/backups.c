@@ -8,9 +8,10 @@
 
 #include "tests/sim/admin/check_replicas.h"
 #include "tests/sim/admin/directories.h"
+#include "tests/sim/admin/groups.h"
 #include "tests/sim/admin/harm.h"
 #include "tests/sim/admin/items.h"
-#include "tests/sim/admin/members.h"
+#include "tests/sim/admin/machines/processes.h"
 #include "tests/sim/admin/nodes.h"
 #include "tests/sim/admin/programs.h"
 #include "tests/sim/admin/revisions.h"
@@ -25,7 +26,8 @@ restore_file(struct admin *a, const char *file, uint32_t nodes)
 
 	FOR_EACH_NODE (n, nodes)
 		len += (size_t)snprintf(members + len, sizeof(members) - len,
-		    ",%u=peer%u:1", n + 1, n + 1);
+		    ",%" PRIu64 "=" PEER_ADDRESS, a->node[n].id,
+		    a->node[n].address);
 	directory_remove("new");
 	if (program_run(
 		a, "raftsnap restore %s new -m %s", file, members + 1) != 0)
@@ -34,23 +36,27 @@ restore_file(struct admin *a, const char *file, uint32_t nodes)
 	return !admin_is_over(a);
 }
 
-/* Check that a backup has the items of the groups from `first` on. */
+/* Check that a backup has the items of a group, or with 0 of all. */
 static void
 check_backup(
-    struct admin *a, const char *file, uint32_t first, uint64_t begun_ns)
+    struct admin *a, const char *file, uint32_t only, uint64_t begun_ns)
 {
+	const unsigned node = (unsigned)__builtin_ctz(a->used);
 	struct errtext et = {""};
 	struct simdisk *disk;
 
 	if (program_run(a, "raftsnap verify %s", file) != 0)
 		admin_fail(a, "a backup is not valid: %s", program_errors());
-	if (!restore_file(a, file, NODE_BIT(0)))
+	if (!restore_file(a, file, NODE_BIT(node)))
 		return;
 	disk = simdisk_new(0, 0);
-	for (uint32_t g = first; g <= STREAM_GROUP; g++) {
-		directory_import(disk, node_directory("new", 0, g));
+	FOR_EACH_GROUP (g, a) {
+		if ((only != 0 && g != only) || a->group[g].is_doomed)
+			continue;
+		directory_import(disk, node_directory("new", a->node[node].id,
+					   a->group[g].number));
 		if (!replica_is_complete(
-			a, admin_server(a, g, 0), disk, begun_ns, &et))
+			a, g, admin_server(a, g, node), disk, begun_ns, &et))
 			admin_fail(a,
 			    "the backup of group %" PRIu32 " is incomplete: %s",
 			    g, et.text);
@@ -64,15 +70,23 @@ try_backup(struct admin *a)
 {
 	const uint64_t begun_ns = a->world.now;
 
+	/* A group that has not been noted yet could be in the backup. */
+	for (uint32_t g = KEY_GROUP; g < GROUP_ROLES; g++)
+		if (a->group[g].number == 0)
+			return true;
 	if (program_run(a, "raftsnap -s %s save --streams backup",
 		program_endpoints(a)) != 0 ||
 	    admin_is_over(a))
 		return false;
-	FOR_EACH_NODE (n, a->wanted_replicas)
-		if (a->node[n].replica[STREAM_GROUP].is_harmed)
+	FOR_EACH_NODE (n, group_nodes(a, STREAM_GROUP))
+		if (admin_replica(a, STREAM_GROUP, n)->is_harmed)
 			mark(MARK_ADMIN_BACKUP_WITH_DAMAGE);
-	a->backup_ns = begun_ns;
-	check_backup(a, "backup", KEY_GROUP, begun_ns);
+	a->backup.begun_ns = begun_ns;
+	a->backup.has_records = a->has_records;
+	a->backup.has_drained =
+	    groups_plan(a) == NULL || groups_plan(a)->drained_count > 0;
+	memcpy(a->backup.group, a->group, sizeof(a->group));
+	check_backup(a, "backup", 0, begun_ns);
 	return true;
 }
 
@@ -84,8 +98,12 @@ backups_save(struct admin *a)
 	/* A crash or a full disk may be the cause.  Damage must not be. */
 	harm_calm_down(a);
 	task_sleep(a->task, SETTLE_NS);
-	if (members_are_ready(a) && harm_is_allowed(a, SIM_SERVERS_MAX) &&
-	    !try_backup(a))
+	FOR_EACH_GROUP (g, a)
+		if (a->group[g].is_doomed ||
+		    program_raftctl(
+			a, "-t 1s -g %s wait ready", a->group[g].name) != 0)
+			return;
+	if (harm_is_allowed(a, 0) && !try_backup(a))
 		admin_fail(a, "no backup, although a replica is intact: %s",
 		    program_errors());
 }
@@ -93,13 +111,38 @@ backups_save(struct admin *a)
 void
 backups_save_offline(struct admin *a)
 {
-	const unsigned n = node_choose(&a->task->prng, a->wanted_replicas);
+	const unsigned n =
+	    node_choose(&a->task->prng, group_nodes(a, STREAM_GROUP));
 
 	mark(MARK_ADMIN_OFFLINE_SAVE);
 	node_export(a, n, "data");
 	if (program_run(a, "raftsnap -d %s -g %d save offline",
-		node_directory("data", n, KEY_GROUP), STREAM_GROUP) == 0)
+		node_directory("data", a->node[n].id, KEY_GROUP),
+		STREAM_GROUP) == 0)
 		check_backup(a, "offline", STREAM_GROUP, a->world.now);
+}
+
+/* Forget what has happened to the groups since the backup. */
+static void
+reset_groups(struct admin *a)
+{
+	for (uint32_t g = KEY_GROUP; g < GROUP_ROLES; g++) {
+		const struct group *saved = &a->backup.group[g];
+		struct group *now = &a->group[g];
+
+		items_release(a->items, g, UINT64_MAX,
+		    now->number == saved->number ? a->backup.begun_ns : 0);
+		*now = (struct group){.name = saved->name,
+		    .slot = processes_get_slot(a, saved->number),
+		    .number = saved->number,
+		    .removed = saved->removed,
+		    .wanted = saved->wanted,
+		    .is_doomed = saved->is_doomed,
+		    .is_unchecked = saved->is_unchecked,
+		    .epoch = now->epoch + 1};
+	}
+	items_forget_deletions(a->items);
+	a->has_records = a->backup.has_records;
 }
 
 void
@@ -107,31 +150,31 @@ backups_restore(struct admin *a)
 {
 	uint64_t begun_ns;
 
-	if (a->backup_ns == 0)
+	if (a->backup.begun_ns == 0)
 		return;
 	harm_calm_down(a);
+	FOR_EACH_NODE (n, a->former)
+		node_retire(a, n);
 	FOR_EACH_NODE (n, a->wanted)
 		node_switch_off(a, n, false);
 	task_sleep(a->task, SIM_S); /* until the last responses have arrived */
 	begun_ns = a->world.now;
 	if (!restore_file(a, "backup", a->wanted))
 		return;
-	revisions_note_renewal(a, a->backup_ns, begun_ns);
-	for (uint32_t g = KEY_GROUP; g <= STREAM_GROUP; g++) {
-		items_release(a->items, g, UINT64_MAX, a->backup_ns);
-		a->commit[g] = 0;
-	}
-	items_forget_deletions(a->items);
+	revisions_note_renewal(a, a->backup.begun_ns, begun_ns);
+	FOR_EACH_NODE (n, a->wanted)
+		node_empty(a, n);
+	reset_groups(a);
+	a->cluster++;
 	a->is_renewed = true;
-	a->wanted_replicas = 0;
+	a->size = nodes_count(a->wanted);
+	a->learners = 0;
+	a->drained = a->backup.has_drained ? a->wanted : 0;
 	FOR_EACH_NODE (n, a->wanted) {
-		node_empty(a, n, KEY_GROUP);
-		node_empty(a, n, STREAM_GROUP);
 		node_import(a, n, "new");
-		a->node[n].left_id = 0;
+		a->node[n].cluster = a->cluster;
 		a->node[n].has_lost_disk = false;
-		if (node_has_replica(a, n))
-			a->wanted_replicas |= NODE_BIT(n);
+		a->node[n].joins = true;
 		node_switch_on(a, n);
 	}
 	mark(MARK_ADMIN_RESTORED);

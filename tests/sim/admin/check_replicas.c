@@ -10,11 +10,9 @@
 #include "raftd/host/records/check_files.h"
 #include "raftd/host/records/records.h"
 #include "tests/sim/admin/directories.h"
+#include "tests/sim/admin/groups.h"
 #include "tests/sim/admin/items.h"
-#include "tests/sim/admin/nodes.h"
 
-/* EXCUSE: "notices a silent member only after some election timeouts" */
-#define SILENCE_NS (20 * SIM_S)
 /* segments of a log beyond three times the size of its records */
 #define SLACK_SEGMENTS 30
 #define STATE_LEN_MAX (1 << 20)
@@ -87,12 +85,12 @@ check_restart(const struct server *s, struct simdisk *disk, struct errtext *et)
 }
 
 bool
-replica_is_complete(struct admin *a, const struct server *s,
+replica_is_complete(struct admin *a, uint32_t group, const struct server *s,
     struct simdisk *disk, uint64_t before_ns, struct errtext *et)
 {
 	items_reset_seen(a->items);
 	return check_snapshots(a, s->sim->group, disk, et) == 0 &&
-	       check_items(a, s->sim->group, disk, before_ns, et) == 0 &&
+	       check_items(a, group, disk, before_ns, et) == 0 &&
 	       check_restart(s, disk, et) == 0;
 }
 
@@ -118,10 +116,10 @@ has_base(const struct server *s)
  * EXCUSE: "A voter counts as in sync although it lacks the newest entries"
  */
 static uint64_t
-find_due_time(const struct admin *a, const struct server *s, uint64_t begun_ns)
+find_due_time(const struct admin *a, uint32_t group, const struct server *s,
+    uint64_t begun_ns)
 {
 	const struct items *l = a->items;
-	const uint32_t group = s->sim->group;
 	const uint64_t lag = a->world.conf.in_sync_entries;
 	uint64_t ns = begun_ns > SILENCE_NS ? begun_ns - SILENCE_NS : 0;
 
@@ -129,16 +127,17 @@ find_due_time(const struct admin *a, const struct server *s, uint64_t begun_ns)
 		if (it->group == group && !it->is_released &&
 		    it->acked_ns != 0 && it->acked_ns < ns &&
 		    it->index > s->host->st.durable &&
-		    it->index + 2 * lag >= a->commit[group])
+		    it->index + 2 * lag >= a->group[group].commit)
 			ns = it->acked_ns;
 	return ns;
 }
 
 /* Return true if the replica is complete.  Fail if it should have said no. */
 static bool
-check_voter(struct admin *a, struct server *s, uint64_t begun_ns)
+check_voter(struct admin *a, uint32_t group, unsigned node, uint64_t begun_ns)
 {
-	struct replica *r = &a->node[s->number].replica[s->sim->group];
+	const struct server *s = admin_server(a, group, node);
+	struct replica *r = admin_replica(a, group, node);
 	struct errtext et = {"it has no base"};
 
 	/* EXCUSE: "damage counts only after a read or a scrub has found it" */
@@ -147,8 +146,8 @@ check_voter(struct admin *a, struct server *s, uint64_t begun_ns)
 	/* The command may have asked this server before its disk filled. */
 	if (replica_has_released_base(s->host) && r->unreleased_ns >= begun_ns)
 		return false;
-	if (!replica_is_complete(
-		a, s, s->disk, find_due_time(a, s, begun_ns), &et) ||
+	if (!replica_is_complete(a, group, s, s->disk,
+		find_due_time(a, group, s, begun_ns), &et) ||
 	    (s->sim->group == STREAM_GROUP && !has_base(s))) {
 		admin_fail(a,
 		    "healthy, but s%u of group %" PRIu32 " is incomplete: %s",
@@ -162,59 +161,59 @@ check_voter(struct admin *a, struct server *s, uint64_t begun_ns)
 	return true;
 }
 
-/* Return the nodes with a complete voter.  Clear *all if a voter is not. */
-static uint32_t
-check_group(struct admin *a, uint32_t group, uint64_t begun_ns, bool *all)
+/* Note the complete voters as intact.  Return true if all are. */
+static bool
+check_group(struct admin *a, uint32_t group, uint64_t begun_ns)
 {
-	const struct server *leader = server_leader(a->world.group[group]);
-	struct raft_status st;
-	uint32_t complete = 0;
+	uint32_t *intact = &a->group[group].intact;
+	struct group_members all;
+	bool is_complete = group_read(a, group, &all);
 
-	if (leader == NULL || !server_status(leader, &st)) {
-		*all = false;
-		return 0;
-	}
-	for (uint32_t i = 0; i < st.config.count; i++) {
-		const int n = node_of_member(a, group, st.config.member[i].id);
+	FOR_EACH_MEMBER (m, &all) {
 		/* Reading a disk takes long, so skip most intact nodes. */
-		const bool is_skipped = prng_below(&a->task->prng, 8) != 0 &&
-					n >= 0 && (a->intact & NODE_BIT(n));
-
-		if (st.config.member[i].voter == 0)
+		if (!m->is_voter ||
+		    (m->node >= 0 && (*intact & NODE_BIT(m->node)) &&
+			!admin_one_in(a, 8)))
 			continue;
-		if (is_skipped ||
-		    (n >= 0 &&
-			check_voter(
-			    a, admin_server(a, group, (unsigned)n), begun_ns)))
-			complete |= NODE_BIT(n);
+		if (m->node >= 0 &&
+		    check_voter(a, group, (unsigned)m->node, begun_ns))
+			*intact |= NODE_BIT(m->node);
 		else
-			*all = false;
+			is_complete = false;
 	}
-	return complete;
+	return is_complete;
 }
 
 bool
 replicas_check_verdict(struct admin *a, uint64_t begun_ns)
 {
 	bool all = true;
-	const uint32_t keys = check_group(a, KEY_GROUP, begun_ns, &all);
 
-	a->intact |= keys & check_group(a, STREAM_GROUP, begun_ns, &all);
+	FOR_EACH_GROUP (g, a)
+		all &= !a->group[g].is_doomed && check_group(a, g, begun_ns);
 	return all;
 }
 
 void
 replicas_check_running(struct admin *a, uint64_t begun_ns)
 {
-	for (uint32_t g = KEY_GROUP; g <= STREAM_GROUP; g++)
-		FOR_EACH_NODE (
-		    n, g == KEY_GROUP ? a->wanted : a->wanted_replicas)
-			if (a->node[n].replica[g].turn_ns + SILENCE_NS <
-			    begun_ns)
+	struct group_members all;
+
+	FOR_EACH_GROUP (g, a) {
+		(void)group_read(a, g, &all);
+		FOR_EACH_MEMBER (m, &all) {
+			const uint64_t seen_ns =
+			    m->node < 0 ? a->loss_ns
+					: admin_replica(a, g, (unsigned)m->node)
+					      ->turn_ns;
+
+			if (m->is_voter && seen_ns + SILENCE_NS < begun_ns)
 				admin_fail(a,
-				    "healthy, but s%u of group %" PRIu32
-				    " is down",
-				    n + 1, g);
+				    "healthy, but member %" PRIu64
+				    " of group '%s' is down",
+				    m->id, a->group[g].name);
+		}
+	}
 }
 
 bool
@@ -224,7 +223,7 @@ replicas_free_space(const struct admin *a)
 	    SLACK_SEGMENTS +
 	    3 * items_record_bytes(a->items) / a->world.conf.segment_size;
 
-	FOR_EACH_NODE (n, a->wanted_replicas) {
+	FOR_EACH_NODE (n, group_nodes(a, STREAM_GROUP) & a->wanted) {
 		files_list(admin_server(a, STREAM_GROUP, n)->disk,
 		    "archive/wal", &files);
 		if (files.count > limit)

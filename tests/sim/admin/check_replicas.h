@@ -10,11 +10,14 @@
 
 #include "tests/sim/admin/admin.h"
 
+/* EXCUSE: "notices a silent member only after some election timeouts" */
+#define SILENCE_NS (20 * SIM_S)
+
 /*
  * Return true if a disk of this server's group has all items that were
  * acknowledged before this time.  Otherwise, describe what it lacks.
  */
-bool replica_is_complete(struct admin *, const struct server *,
+bool replica_is_complete(struct admin *, uint32_t group, const struct server *,
     struct simdisk *, uint64_t before_ns, struct errtext *);
 /*
  * Check the voters after a successful `wait healthy` that began at this time.

@@ -6,27 +6,25 @@
 #include <inttypes.h>
 
 #include "raftd/host/base/base.h"
+#include "tests/sim/admin/groups.h"
 #include "tests/sim/admin/items.h"
 #include "tests/sim/admin/members.h"
 #include "tests/sim/admin/nodes.h"
 #include "tests/sim/admin/programs.h"
-#include "tests/sim/sim_network.h"
 
 #define SETTLE_NS (10 * SIM_S) /* for links, an election and a few writes */
 #define TRUST_POLLS 6
 
-static bool
-has_replicas_everywhere(const struct admin *a)
+static uint32_t
+get_voters(const struct admin *a)
 {
-	return a->wanted == a->wanted_replicas &&
-	       __builtin_popcount(a->wanted) >= 3 &&
-	       (a->intact & a->wanted) != 0;
+	return a->wanted & ~a->learners;
 }
 
-static int
+static unsigned
 get_quorum(const struct admin *a)
 {
-	return __builtin_popcount(a->wanted) / 2 + 1;
+	return nodes_count(get_voters(a)) / 2 + 1;
 }
 
 /* ---- a server that some voters have never met ---------------------------- */
@@ -35,8 +33,7 @@ get_quorum(const struct admin *a)
 static void
 start_empty(struct admin *a, unsigned node)
 {
-	node_empty(a, node, KEY_GROUP);
-	node_empty(a, node, STREAM_GROUP);
+	node_empty(a, node);
 	a->node[node].joins = true;
 	node_switch_on(a, node);
 }
@@ -44,12 +41,19 @@ start_empty(struct admin *a, unsigned node)
 static bool
 is_trusted(const struct admin *a, unsigned node)
 {
+	struct group_members all;
 	struct raft_status st;
 
-	for (uint32_t g = KEY_GROUP; g <= STREAM_GROUP; g++)
-		if (!server_status(admin_server(a, g, node), &st) ||
-		    st.doubt != 0 || st.commit == 0)
+	FOR_EACH_GROUP (g, a) {
+		if (!group_is_durable(a, g))
+			continue;
+		if (!group_read(a, g, &all))
 			return false;
+		if (group_find_address(&all, a->node[node].address) != NULL &&
+		    (!server_status(admin_server(a, g, node), &st) ||
+			st.doubt != 0 || st.commit == 0))
+			return false;
+	}
 	return true;
 }
 
@@ -66,13 +70,13 @@ make_stranger(struct admin *a, unsigned node, unsigned unmet, unsigned leader)
 		node_switch_on(a, node);
 		return false;
 	}
-	for (uint32_t g = KEY_GROUP; g <= STREAM_GROUP; g++) {
-		(void)program_raftctl(a,
-		    "-t 5s -g %" PRIu32 " transfer %" PRIu64, g,
-		    admin_server(a, g, leader)->id);
-		net_cut(a->world.group[g], node, unmet, true);
-		net_cut(a->world.group[g], unmet, node, true);
-	}
+	FOR_EACH_GROUP (g, a)
+		if (group_is_durable(a, g) &&
+		    (group_nodes(a, g) & NODE_BIT(leader)))
+			(void)program_raftctl(a,
+			    "-t 5s -g %s transfer %" PRIu64, a->group[g].name,
+			    admin_server(a, g, leader)->id);
+	nodes_set_cut(a, node, NODE_BIT(unmet), true);
 	start_empty(a, node);
 	for (int i = 0; i < TRUST_POLLS && !is_trusted(a, node); i++)
 		task_sleep(a->task, SETTLE_NS);
@@ -108,10 +112,10 @@ empty_disks_lose_unmet(struct admin *a)
 	uint32_t others, strangers;
 	bool is_prepared = true;
 
-	if (!has_replicas_everywhere(a))
+	if (!groups_have_voters(a, 3) || admin_is_over(a))
 		return;
-	intact = node_choose(&a->task->prng, a->intact & a->wanted);
-	others = a->wanted & ~NODE_BIT(intact);
+	intact = node_choose(&a->task->prng, get_voters(a));
+	others = get_voters(a) & ~NODE_BIT(intact);
 	node = node_choose(&a->task->prng, others);
 	strangers = nodes_choose(
 	    &a->task->prng, others & ~NODE_BIT(node), get_quorum(a) - 1);
@@ -127,7 +131,7 @@ empty_disks_lose_unmet(struct admin *a)
 static void
 check_trusted(struct admin *a, unsigned node)
 {
-	for (uint32_t g = KEY_GROUP; g <= STREAM_GROUP; g++) {
+	FOR_EACH_GROUP (g, a) {
 		const struct server *s = admin_server(a, g, node);
 
 		if (server_is_up(s) && s->host->identity.forgetful)
@@ -141,14 +145,14 @@ check_trusted(struct admin *a, unsigned node)
 void
 empty_disks_mount_late(struct admin *a)
 {
-	const uint32_t intact = a->intact & a->wanted;
 	uint32_t late;
 
-	if (!has_replicas_everywhere(a) ||
-	    __builtin_popcount(intact) < get_quorum(a))
+	if (nodes_count(get_voters(a)) < 3 || admin_is_over(a))
 		return;
-	late = nodes_choose(&a->task->prng, intact, get_quorum(a));
+	late = nodes_choose(&a->task->prng, get_voters(a), get_quorum(a));
 	FOR_EACH_NODE (n, late) {
+		/* Alone in its list, it would found another cluster. */
+		a->node[n].joins |= a->node[n].first_count == 1;
 		node_switch_off(a, n, false);
 		node_export(a, n, "data");
 	}
@@ -165,7 +169,6 @@ empty_disks_mount_late(struct admin *a)
 		node_import(a, n, "data");
 		node_switch_on(a, n);
 	}
-	a->intact |= late;
 	mark(MARK_ADMIN_MOUNTED_LATE);
 	task_sleep(a->task, SETTLE_NS);
 	FOR_EACH_NODE (n, late)

@@ -1,7 +1,7 @@
 /*
  * empty_disks.h - servers that start with an empty disk at a bad moment.
  *
- * Both steps need a healthy cluster without faults.
+ * Both steps need a cluster without faults, whose replicas are all intact.
  */
 #ifndef TESTS_SIM_ADMIN_EMPTY_DISKS_H
 #define TESTS_SIM_ADMIN_EMPTY_DISKS_H

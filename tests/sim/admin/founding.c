@@ -6,29 +6,26 @@
 
 #include <inttypes.h>
 
+#include "tests/sim/admin/groups.h"
 #include "tests/sim/admin/nodes.h"
 #include "tests/sim/admin/programs.h"
 #include "tests/sim/admin/sockets.h"
-#include "tests/sim/sim_network.h"
 
 #define SETTLE_NS (15 * SIM_S) /* for links, an election and a few writes */
 #define INTERRUPTIONS_MAX 4
 
-static int
+static unsigned
 get_quorum(const struct admin *a)
 {
-	return __builtin_popcount(a->wanted) / 2 + 1;
+	return nodes_count(a->wanted) / 2 + 1;
 }
 
-/* Cut or repair the links of these nodes in group 1. */
+/* Cut or repair the cables of these nodes. */
 static void
 set_cut(struct admin *a, uint32_t nodes, bool is_cut)
 {
 	FOR_EACH_NODE (n, nodes)
-		FOR_EACH_NODE (other, a->wanted & ~NODE_BIT(n)) {
-			net_cut(a->world.group[KEY_GROUP], n, other, is_cut);
-			net_cut(a->world.group[KEY_GROUP], other, n, is_cut);
-		}
+		nodes_set_cut(a, n, a->wanted, is_cut);
 }
 
 /* ---- lost volumes -------------------------------------------------------- */
@@ -41,11 +38,11 @@ check_nothing_served(struct admin *a, uint32_t empty)
 	if (program_raftctl(a, "-t %ds init", 5) == 0)
 		admin_fail(a, "init accepts servers that lost their volumes");
 	task_sleep(a->task, SETTLE_NS);
-	if (server_leader(a->world.group[KEY_GROUP]) != NULL)
+	if (group_leader(a, KEY_GROUP) != NULL)
 		admin_fail(a, "a majority without volumes elects a leader");
 	if (program_run(a,
 		"raftctl -t 1s -s " SOCKET_PATH " get --read stale k",
-		node + 1) <= 1)
+		a->node[node].address) <= 1)
 		admin_fail(a, "s%u serves an empty store", node + 1);
 }
 
@@ -83,13 +80,9 @@ lose_volumes(struct admin *a, uint32_t empty)
 void
 founding_lose_volumes(struct admin *a)
 {
-	const uint32_t intact = a->intact & a->wanted;
-
-	if (a->wanted == a->wanted_replicas && !a->is_renewed &&
-	    __builtin_popcount(a->wanted) >= 3 &&
-	    __builtin_popcount(intact) >= get_quorum(a))
+	if (a->learners == 0 && !a->is_renewed && nodes_count(a->wanted) >= 3)
 		lose_volumes(
-		    a, nodes_choose(&a->task->prng, intact, get_quorum(a)));
+		    a, nodes_choose(&a->task->prng, a->wanted, get_quorum(a)));
 }
 
 /* ---- the first start ----------------------------------------------------- */

@@ -7,11 +7,13 @@
 
 #include "raftd/host/base/base.h"
 #include "tests/sim/admin/directories.h"
+#include "tests/sim/admin/groups.h"
 #include "tests/sim/admin/items.h"
 #include "tests/sim/admin/nodes.h"
 #include "tests/sim/sim_scrub.h"
 
 #define FREE_BYTES_MAX 300000 /* on a disk that fills */
+#define MOVE_WAIT_NS (2 * SIM_S)
 
 /* The arguments of a fault. */
 struct step {
@@ -24,24 +26,51 @@ struct step {
 static struct file_list files;
 
 static bool
-has_all_entries(const struct admin *a, unsigned node)
+has_all_entries(const struct admin *a, uint32_t group, unsigned node)
 {
+	const uint64_t commit = a->group[group].commit;
 	struct raft_status st;
 
-	for (uint32_t g = KEY_GROUP; g <= STREAM_GROUP; g++)
-		if (!server_status(admin_server(a, g, node), &st) ||
-		    st.durable < a->commit[g] || st.commit + 1 < a->commit[g])
+	return server_status(admin_server(a, group, node), &st) &&
+	       st.durable >= commit && st.commit + 1 >= commit;
+}
+
+/* A replica runs only if group 1 of its server can start. */
+static bool
+has_intact_copy(const struct admin *a, uint32_t group, uint32_t without)
+{
+	FOR_EACH_NODE (
+	    n, a->group[group].intact & a->wanted & ~a->leaving & ~without)
+		if (has_all_entries(a, group, n) &&
+		    !a->node[n].replica[KEY_GROUP].is_harmed)
+			return true;
+	return false;
+}
+
+bool
+harm_is_allowed(const struct admin *a, uint32_t nodes)
+{
+	FOR_EACH_GROUP (g, a)
+		if (group_is_durable(a, g) && !has_intact_copy(a, g, nodes))
 			return false;
 	return true;
 }
 
 bool
-harm_is_allowed(const struct admin *a, unsigned node)
+harm_can_leave(struct admin *a, uint32_t nodes)
 {
-	FOR_EACH_NODE (n, a->intact & a->wanted_replicas & ~NODE_BIT(node))
-		if (has_all_entries(a, n))
-			return true;
-	return false;
+	FOR_EACH_GROUP (g, a)
+		FOR_EACH_NODE (n, group_nodes(a, g))
+			if (admin_replica(a, g, n)->is_harmed &&
+			    !has_intact_copy(a, g, nodes))
+				return false;
+	return true;
+}
+
+bool
+harm_may_damage(const struct admin *a)
+{
+	return a->world.conf.rebuild_ms == 0;
 }
 
 /* ---- files --------------------------------------------------------------- */
@@ -50,8 +79,12 @@ static void
 note_harm(struct admin *a, struct server *s, const char *what, const char *path,
     uint64_t offset)
 {
-	struct replica *r = &a->node[s->number].replica[s->sim->group];
+	const unsigned slot = admin_slot_of(a, s);
+	struct replica *r = &a->node[s->number].replica[slot];
 
+	FOR_EACH_GROUP (g, a)
+		if (a->group[g].slot == slot)
+			a->group[g].intact &= ~NODE_BIT(s->number);
 	sim_log(s->sim, "s%u HARM: %s %s at %" PRIu64, s->number + 1, what,
 	    path, offset);
 	s->damaged = true;
@@ -139,17 +172,19 @@ harm_file(struct admin *a, unsigned node, struct prng *p)
 		const char *folder;
 	} places[] = {{KEY_GROUP, "."}, {KEY_GROUP, "wal"}, {KEY_GROUP, "snap"},
 	    {STREAM_GROUP, "."}, {STREAM_GROUP, "wal"}, {STREAM_GROUP, "snap"},
-	    {STREAM_GROUP, "archive/wal"}, {STREAM_GROUP, "archive/index"}};
-	static const uint64_t weight[] = {1, 3, 2, 1, 3, 6, 10, 2};
+	    {STREAM_GROUP, "archive/wal"}, {STREAM_GROUP, "archive/index"},
+	    {DATA_GROUP, "."}, {DATA_GROUP, "wal"}, {DATA_GROUP, "snap"}};
+	static const uint64_t weight[] = {1, 3, 2, 1, 3, 6, 10, 2, 1, 1, 1};
 	const size_t i =
 	    prng_weighted(p, weight, sizeof(weight) / sizeof(*weight));
-	struct server *s = admin_server(a, places[i].group, node);
+	const uint32_t group =
+	    a->group[places[i].group].number != 0 ? places[i].group : KEY_GROUP;
+	struct server *s = admin_server(a, group, node);
 	const char *path = choose_file(s, places[i].folder, p);
 	struct disk *d = simdisk_disk(s->disk);
 	struct mp_buf b = {0};
 
 	if (path != NULL && file_load(s->disk, path, &b) && b.len > 0) {
-		a->intact &= ~NODE_BIT(node);
 		if (prng_below(p, 3) != 0) {
 			damage_content(a, s, path, &b, p);
 		} else {
@@ -167,7 +202,8 @@ harm_file(struct admin *a, unsigned node, struct prng *p)
 static void
 damage_file(struct step *s)
 {
-	if (harm_is_allowed(s->admin, s->node))
+	if (harm_may_damage(s->admin) &&
+	    harm_is_allowed(s->admin, NODE_BIT(s->node)))
 		harm_file(s->admin, s->node, &s->prng);
 }
 
@@ -185,7 +221,6 @@ damage_record(
 		const uint8_t byte = *value ^ 1;
 		const uint64_t at = (uint64_t)(value - b.data);
 
-		a->intact &= ~NODE_BIT(s->number);
 		note_harm(a, s, "bit rot in a record in", path, at);
 		change_file(s, path, &byte, 1, at);
 	}
@@ -214,10 +249,9 @@ damage_deleted_record(struct step *s)
 	struct server *server = admin_server(a, STREAM_GROUP, s->node);
 	const char *path = choose_file(server, "archive/wal", &s->prng);
 
-	if (path != NULL &&
-	    (harm_is_allowed(a, s->node) ||
-		(__builtin_popcount(a->used & ~a->lost) == 1 &&
-		    !a->is_quiet)) &&
+	if (path != NULL && harm_may_damage(a) &&
+	    (harm_is_allowed(a, NODE_BIT(s->node)) ||
+		(nodes_count(a->used) == 1 && !a->is_quiet)) &&
 	    damage_record(a, server, path, NULL))
 		mark(MARK_ADMIN_DELETED_RECORD_DAMAGED);
 }
@@ -226,18 +260,20 @@ damage_deleted_record(struct step *s)
 static const struct item *
 find_unneeded_record(const struct admin *a)
 {
+	const uint32_t nodes = group_nodes(a, STREAM_GROUP);
 	uint64_t needs = UINT64_MAX;
 
-	FOR_EACH_NODE (n, a->wanted_replicas) {
+	if (nodes == 0 || a->is_changing || !harm_may_damage(a))
+		return NULL;
+	FOR_EACH_NODE (n, nodes) {
 		const struct host *h = admin_server(a, STREAM_GROUP, n)->host;
 
-		if (!(a->intact & NODE_BIT(n)) || !has_all_entries(a, n))
+		if (!has_intact_copy(a, STREAM_GROUP, ~NODE_BIT(n)))
 			return NULL;
 		if (h->ops->log->needs(h->fsm) < needs)
 			needs = h->ops->log->needs(h->fsm);
 	}
-	return a->wanted_replicas != 0 ? items_find_before(a->items, needs)
-				       : NULL;
+	return items_find_before(a->items, needs);
 }
 
 /* Damage the entry of a record, but not its later copies. */
@@ -263,7 +299,7 @@ leave_no_copy(struct step *s)
 	struct admin *a = s->admin;
 	const struct item *it = find_unneeded_record(a);
 
-	FOR_EACH_NODE (n, it != NULL ? a->wanted_replicas : 0) {
+	FOR_EACH_NODE (n, it != NULL ? group_nodes(a, STREAM_GROUP) : 0) {
 		struct server *server = admin_server(a, STREAM_GROUP, n);
 
 		if (!damage_original(a, server, it))
@@ -279,11 +315,11 @@ static void
 leave_one_copy(struct step *s)
 {
 	struct admin *a = s->admin;
-	const uint32_t others = a->used & ~a->lost & ~NODE_BIT(s->node);
+	const uint32_t others =
+	    group_nodes(a, STREAM_GROUP) & ~NODE_BIT(s->node);
 
-	if (others == 0 ||
-	    !(a->intact & a->wanted_replicas & NODE_BIT(s->node)) ||
-	    !has_all_entries(a, s->node))
+	if (others == 0 || !harm_may_damage(a) ||
+	    !has_intact_copy(a, STREAM_GROUP, ~NODE_BIT(s->node)))
 		return;
 	FOR_EACH_NODE (n, others)
 		if (harm_oldest_record(a, n))
@@ -296,27 +332,47 @@ leave_one_copy(struct step *s)
 static void
 lose_disk(struct step *s)
 {
-	if (!harm_is_allowed(s->admin, s->node))
+	if (!harm_is_allowed(s->admin, NODE_BIT(s->node)))
 		return;
 	mark(MARK_ADMIN_DISK_LOST);
 	node_switch_off(s->admin, s->node, true);
-	node_empty(s->admin, s->node, KEY_GROUP);
-	node_empty(s->admin, s->node, STREAM_GROUP);
+	node_empty(s->admin, s->node);
 	s->admin->node[s->node].has_lost_disk = true;
 }
 
 static void
 lose_machine(struct step *s)
 {
-	const struct admin *a = s->admin;
-
-	/* Leave enough new machines for a recovery. */
-	if (!harm_is_allowed(a, s->node) ||
-	    a->world.nodes - (unsigned)__builtin_popcount(a->used) <
-		a->world.conf.servers)
+	if (!harm_is_allowed(s->admin, NODE_BIT(s->node)))
 		return;
 	mark(MARK_ADMIN_MACHINE_LOST);
-	node_retire(s->admin, s->node);
+	node_give_up(s->admin, s->node, &s->prng);
+}
+
+/* Return true if no command would put a replica on this server. */
+static bool
+is_replaced(const struct admin *a, uint64_t id)
+{
+	const struct plan *p = groups_plan(a);
+
+	return p != NULL &&
+	       (plan_find_server(p, id) == PLAN_NOWHERE ||
+		   replica_set_find_leaving(&p->first, id) != NULL);
+}
+
+/* Start the server that was last given up, for a while. */
+static void
+start_former(struct step *s)
+{
+	struct admin *a = s->admin;
+
+	FOR_EACH_NODE (n, a->former) {
+		if (a->node[n].is_on || !is_replaced(a, a->node[n].id))
+			continue;
+		mark(MARK_ADMIN_FORMER_RETURNED);
+		node_switch_on(a, n);
+		a->node[n].on_until = s->until_ns;
+	}
 }
 
 static void
@@ -325,8 +381,7 @@ crash_node(struct step *s)
 	const bool power = prng_below(&s->prng, 2) == 0;
 
 	mark(MARK_ADMIN_CRASHED);
-	for (uint32_t g = STREAM_GROUP; g >= KEY_GROUP; g--)
-		server_crash(admin_server(s->admin, g, s->node), power, true);
+	node_crash(s->admin, s->node, power);
 	s->admin->node[s->node].down_until = s->until_ns;
 }
 
@@ -334,9 +389,9 @@ crash_node(struct step *s)
 static void
 crash_in_write(struct step *s)
 {
-	const uint32_t group = KEY_GROUP + (uint32_t)prng_below(&s->prng, 2);
+	const uint64_t slot = prng_range(&s->prng, 1, s->admin->world.groups);
 
-	admin_server(s->admin, group, s->node)->midwrite =
+	admin_slot_server(s->admin, (unsigned)slot, s->node)->midwrite =
 	    1 + (unsigned)prng_below(&s->prng, 2);
 }
 
@@ -350,9 +405,10 @@ isolate_node(struct step *s)
 static void
 set_space(struct admin *a, unsigned node, uint64_t bytes)
 {
-	for (uint32_t g = KEY_GROUP; g <= STREAM_GROUP; g++) {
-		simdisk_limit_space(admin_server(a, g, node)->disk, bytes);
-		server_wake(admin_server(a, g, node));
+	FOR_EACH_SLOT (slot, a) {
+		simdisk_limit_space(
+		    admin_slot_server(a, slot, node)->disk, bytes);
+		server_wake(admin_slot_server(a, slot, node));
 	}
 }
 
@@ -371,22 +427,25 @@ static const struct {
 	const char *name;
 	uint64_t weight;
 	void (*cause)(struct step *);
+	uint64_t move_weight; /* for a node that takes part in a move */
 } faults[] = {
-    {"damage-file", 50, damage_file},
-    {"damage-deleted-record", 10, damage_deleted_record},
-    {"lose-disk", 3, lose_disk},
-    {"lose-machine", 2, lose_machine},
-    {"crash-node", 12, crash_node},
-    {"crash-in-write", 6, crash_in_write},
-    {"isolate-node", 6, isolate_node},
-    {"fill-disk", 6, fill_disk},
-    {"leave-one-copy", 5, leave_one_copy},
-    {"leave-no-copy", 20, leave_no_copy},
+    {"damage-file", 50, damage_file, 0},
+    {"damage-deleted-record", 10, damage_deleted_record, 0},
+    {"lose-disk", 3, lose_disk, 2},
+    {"lose-machine", 2, lose_machine, 3},
+    {"crash-node", 12, crash_node, 6},
+    {"crash-in-write", 6, crash_in_write, 2},
+    {"isolate-node", 6, isolate_node, 6},
+    {"fill-disk", 6, fill_disk, 1},
+    {"leave-one-copy", 5, leave_one_copy, 0},
+    {"leave-no-copy", 20, leave_no_copy, 0},
+    {"start-former", 20, start_former, 1},
 };
 #define FAULTS (sizeof(faults) / sizeof(faults[0]))
 
+/* Harm one of these nodes, which take part in a move, or with 0 any node. */
 static void
-run_step(struct step *s, uint32_t number)
+run_step(struct step *s, uint32_t number, uint32_t moving)
 {
 	struct admin *a = s->admin;
 	struct world *w = &a->world;
@@ -394,9 +453,11 @@ run_step(struct step *s, uint32_t number)
 	size_t f;
 
 	for (f = 0; f < FAULTS; f++)
-		weight[f] = (w->conf.world_faults >> f & 1) * faults[f].weight;
+		weight[f] =
+		    (w->conf.world_faults >> f & 1) *
+		    (moving != 0 ? faults[f].move_weight : faults[f].weight);
 	f = prng_weighted(&s->prng, weight, FAULTS);
-	s->node = node_choose(&s->prng, a->used & ~a->lost);
+	s->node = node_choose(&s->prng, moving != 0 ? moving : a->used);
 	s->until_ns =
 	    w->now + 1 + prng_exp(&s->prng, w->conf.fault_length_ms * SIM_MS);
 	if (f == FAULTS || !a->node[s->node].is_on ||
@@ -416,6 +477,10 @@ end_faults(struct admin *a, uint64_t before_ns)
 
 		if (node->down_until <= before_ns)
 			node->down_until = 0;
+		if (node->on_until != 0 && node->on_until <= before_ns) {
+			node->on_until = 0;
+			node_switch_off(a, n, false);
+		}
 		if (node->cut_until != 0 && node->cut_until <= before_ns) {
 			node->cut_until = 0;
 			node_set_cut(a, n, false);
@@ -435,8 +500,8 @@ harm_calm_down(struct admin *a)
 	a->is_calm = true;
 	end_faults(a, UINT64_MAX);
 	for (unsigned n = 0; n < a->world.nodes; n++)
-		for (uint32_t g = KEY_GROUP; g <= STREAM_GROUP; g++)
-			admin_server(a, g, n)->midwrite = 0;
+		FOR_EACH_SLOT (slot, a)
+			admin_slot_server(a, slot, n)->midwrite = 0;
 }
 
 static void
@@ -459,8 +524,58 @@ run_faults(struct task *t, void *ctx)
 			end_faults(a, w->now);
 		} while (w->now < at && !admin_is_over(a));
 		if (w->is_registered && !a->is_calm && !admin_is_over(a))
-			run_step(&s, number);
+			run_step(&s, number, 0);
 	}
+}
+
+/* ---- faults during a move ------------------------------------------------ */
+
+/* Return the servers and the leaders of the running moves. */
+static uint32_t
+find_moving(const struct admin *a)
+{
+	uint32_t nodes = 0;
+
+	FOR_EACH_GROUP (g, a) {
+		const struct replica_set *set = group_record(a, g);
+		const struct server *leader = group_leader(a, g);
+
+		if (set == NULL || set->moves == 0 || leader == NULL)
+			continue;
+		nodes |= NODE_BIT(leader->number) |
+			 NODE_BIT(group_leader(a, KEY_GROUP)->number);
+		FOR_EACH_NODE (n, a->used)
+			if (a->node[n].id == set->move[0].from ||
+			    a->node[n].id == set->move[0].to)
+				nodes |= NODE_BIT(n);
+	}
+	return nodes;
+}
+
+static void
+disturb_move(struct task *t, void *ctx)
+{
+	struct admin *a = ctx;
+	const uint64_t until_ns = t->world->now + MOVE_WAIT_NS;
+	struct step s = {.admin = a, .prng = t->prng};
+	uint32_t moving;
+
+	while (find_moving(a) == 0 && t->world->now < until_ns &&
+	       !admin_is_over(a))
+		task_sleep(t, 20 * SIM_MS);
+	task_sleep(
+	    t, prng_below(&s.prng, ONE_OF(&s.prng, 20, 200, 1500) * SIM_MS));
+	moving = find_moving(a);
+	if (moving != 0 && !a->is_calm && !admin_is_over(a))
+		run_step(&s, t->world->fault_steps++, moving);
+}
+
+void
+harm_next_move(struct admin *a)
+{
+	if (!a->is_calm && a->world.is_registered && !admin_is_over(a) &&
+	    admin_one_in(a, 2))
+		task_start(&a->world, "fault in a move", disturb_move, a);
 }
 
 void

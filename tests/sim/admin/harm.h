@@ -1,7 +1,7 @@
 /*
  * harm.h - the faults of the profile "admin".
  *
- * Any file of any node can be damaged or lost, as long as another node is
+ * Any file of any node can be damaged or lost, as long as another replica is
  * intact.  Only deleted records are damaged on the last intact node, or on all
  * nodes at once.
  */
@@ -11,10 +11,22 @@
 #include "tests/sim/admin/admin.h"
 
 void harm_start(struct admin *);
+/* Sometimes harm a node during the next move, which a random fault rarely hits. */
+void harm_next_move(struct admin *);
 /* Cause no more faults, and end those that pass by themselves. */
 void harm_calm_down(struct admin *);
-/* Return true if another node is intact, and has all that was acknowledged. */
-bool harm_is_allowed(const struct admin *, unsigned node);
+/*
+ * Return true if each durable group has an intact replica with all that was
+ * acknowledged, which is not on these nodes and will stay where it is.
+ */
+bool harm_is_allowed(const struct admin *, uint32_t nodes);
+/*
+ * Return true if the data does not depend on the replicas of these nodes.
+ * Without hidden damage, trust the verdict "healthy", even if a voter lags.
+ */
+bool harm_can_leave(struct admin *, uint32_t nodes);
+/* Return true if files may be damaged: rebuild-after can move any replica. */
+bool harm_may_damage(const struct admin *);
 /* Damage or delete a random file of a node. */
 void harm_file(struct admin *, unsigned node, struct prng *);
 /* Damage the oldest record.  Return false if it is not in the archive. */

@@ -7,11 +7,13 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "tests/sim/admin/groups.h"
+#include "tests/sim/admin/machines/routes.h"
 #include "tests/sim/admin/nodes.h"
 
 #define CALL_MS 5000
 #define READ_TRIES 8
+#define PROBES 8
 #define RECENT 8 /* items of a group that are not deleted yet */
 #define VALUE_MAX 4096
 #define KEY_VALUE_LEN 100
@@ -184,28 +186,53 @@ items_find_value(const struct items *l, const struct item *wanted,
 
 /* ---- requests ------------------------------------------------------------ */
 
-/* Call a random node once, and release the parameters. */
+/* Choose a node with a replica, or sometimes any, also a former server. */
+static unsigned
+choose_node(struct task *t, uint32_t group)
+{
+	const struct admin *a = t->ctx;
+	uint32_t nodes = group_nodes(a, group) & a->wanted;
+
+	if (nodes == 0 || (t != a->task && prng_below(&t->prng, 16) == 0))
+		nodes = a->used | a->former;
+	return nodes != 0 ? node_choose(&t->prng, nodes) : 0;
+}
+
+/*
+ * Call a node once, and release the parameters.  An answer from a group that
+ * the administrator does not know yet has no known outcome.
+ */
+static enum wire_status
+call_node(struct task *t, uint32_t group, unsigned node, const char *method,
+    unsigned flags, struct mp_buf *params, struct mp_buf *result)
+{
+	const struct group *g = &((const struct admin *)t->ctx)->group[group];
+	const uint32_t removed = g->removed;
+	const struct upstream_call c = {.method = method,
+	    .params = mp_span(params->data, params->len),
+	    .flags = flags,
+	    .timeout_ms = CALL_MS};
+	uint32_t number;
+	const enum wire_status status =
+	    route_call(t, node, g->name, c, result, &number);
+
+	if (status == WIRE_METHOD || status == WIRE_USAGE)
+		world_fail(t->world, "'%s' is refused as invalid", method);
+	if (status == WIRE_OK && number <= removed)
+		world_fail(t->world,
+		    "n%u answers '%s' for the removed group %" PRIu32, node + 1,
+		    method, number);
+	t->world->requests++;
+	mp_buf_release(params);
+	return number == g->number ? status : WIRE_UNKNOWN;
+}
+
 static enum wire_status
 call(struct task *t, uint32_t group, const char *method, unsigned flags,
     struct mp_buf *params, struct mp_buf *result)
 {
-	const struct admin *a = t->ctx;
-	const uint32_t nodes =
-	    group == KEY_GROUP ? a->wanted : a->wanted_replicas;
-	const struct raftd_hello hello = {
-	    nodes != 0 ? node_choose(&t->prng, nodes) : 0, group, "client",
-	    false};
-	const struct upstream_call c = {.method = method,
-	    .params = mp_span(params->data, params->len),
-	    .flags = flags | CLIENT_ONCE,
-	    .timeout_ms = CALL_MS};
-	const enum wire_status status = task_call(t, &hello, c, result);
-
-	if (status == WIRE_METHOD || status == WIRE_USAGE)
-		world_fail(t->world, "'%s' is refused as invalid", method);
-	t->world->requests++;
-	mp_buf_release(params);
-	return status;
+	return call_node(
+	    t, group, choose_node(t, group), method, flags, params, result);
 }
 
 /* Begin the parameters of a request about an item. */
@@ -215,7 +242,7 @@ put_name(struct mp_buf *b, const struct items *l, size_t number, uint32_t more)
 	const struct item *it = &l->item[number];
 	char key[32];
 
-	if (it->group == KEY_GROUP) {
+	if (it->group != STREAM_GROUP) {
 		snprintf(key, sizeof(key), "key%zu", number);
 		mp_put_array(b, 1 + more);
 		mp_put_str(b, key);
@@ -227,24 +254,46 @@ put_name(struct mp_buf *b, const struct items *l, size_t number, uint32_t more)
 }
 
 static uint64_t
-read_offset(const struct mp_buf *result)
+read_number(const struct mp_buf *result, const char *key)
 {
 	struct mp_cur cur = mp_cur_span(mp_span(result->data, result->len));
 	struct mp_map m;
-	uint64_t offset;
+	uint64_t number;
 
-	if (mp_read_mapping(&cur, &m) < 0 ||
-	    mp_get_u64(&m, "offset", &offset) < 0)
+	if (mp_read_mapping(&cur, &m) < 0 || mp_get_u64(&m, key, &number) < 0)
 		abort();
-	return offset;
+	return number;
+}
+
+/*
+ * Check that a write follows all that were acknowledged before it began, also
+ * by a removed predecessor.  `before` is the group at that time.
+ */
+static void
+check_position(struct admin *a, const struct item *it,
+    const struct group *before, uint64_t position)
+{
+	struct group *g = &a->group[it->group];
+	const bool kind = it->group == STREAM_GROUP && it->is_kept;
+
+	if (g->epoch != before->epoch || g->is_unchecked)
+		return;
+	if (position <= before->position[kind])
+		admin_fail(a,
+		    "two histories: group '%s' acknowledges a write at %" PRIu64
+		    " after one at %" PRIu64,
+		    g->name, position, before->position[kind]);
+	if (position > g->position[kind])
+		g->position[kind] = position;
 }
 
 static void
-write_item(struct task *t, uint32_t group)
+write_item(struct task *t, uint32_t group, unsigned node)
 {
 	struct admin *a = t->ctx;
 	struct items *l = a->items;
 	const struct swarm *c = &t->world->conf;
+	const struct group before = a->group[group];
 	const size_t number = l->count++;
 	struct mp_buf b = {0}, result = {0};
 	char value[VALUE_MAX];
@@ -253,7 +302,7 @@ write_item(struct task *t, uint32_t group)
 	l->item = grow_array(l->item, &l->cap, number, sizeof(*l->item));
 	it = &l->item[number];
 	it->group = group;
-	it->after = a->commit[group];
+	it->after = a->group[group].commit;
 	it->is_kept = prng_ppm(&t->prng, (uint32_t)c->kept_ppm);
 	it->len = KEY_VALUE_LEN;
 	if (group == STREAM_GROUP)
@@ -262,13 +311,17 @@ write_item(struct task *t, uint32_t group)
 	make_value(l, number, value);
 	put_name(&b, l, number, 1);
 	mp_put_bin(&b, value, it->len);
-	if (call(t, group, group == KEY_GROUP ? "put" : "stream.append", 0, &b,
+	if (call_node(t, group, node,
+		group == STREAM_GROUP ? "stream.append" : "put", 0, &b,
 		&result) == WIRE_OK) {
 		it = &l->item[number];
 		it->acked_ns = t->world->now;
-		it->index = a->commit[group];
+		it->index = a->group[group].commit;
 		if (group == STREAM_GROUP)
-			it->offset = read_offset(&result);
+			it->offset = read_number(&result, "offset");
+		check_position(a, it, &before,
+		    group == STREAM_GROUP ? it->offset + 1
+					  : read_number(&result, "rev"));
 		admin_log(a, "item %zu of group %" PRIu32 " at index %" PRIu64,
 		    number, group, it->index);
 	}
@@ -292,17 +345,17 @@ find_recent(const struct items *l, uint32_t group, unsigned n)
 }
 
 static void
-delete_old_key(struct task *t)
+delete_old_key(struct task *t, uint32_t group)
 {
 	struct items *l = ((struct admin *)t->ctx)->items;
-	const size_t number = find_recent(l, KEY_GROUP, RECENT);
+	const size_t number = find_recent(l, group, RECENT);
 	struct mp_buf b = {0};
 
 	if (number == 0)
 		return;
 	l->item[number].is_released = true;
 	put_name(&b, l, number, 0);
-	(void)call(t, KEY_GROUP, "delete", 0, &b, NULL);
+	(void)call(t, group, "delete", 0, &b, NULL);
 }
 
 static void
@@ -338,7 +391,7 @@ read_item(struct admin *a, size_t number)
 	if (it.group == STREAM_GROUP)
 		mp_put_u64(&b, it.offset);
 	status = call(a->task, it.group,
-	    it.group == KEY_GROUP ? "get" : "stream.read", CLIENT_READ, &b,
+	    it.group == STREAM_GROUP ? "stream.read" : "get", CLIENT_READ, &b,
 	    &result);
 	items_search(a->items, result.data, result.len);
 	mp_buf_release(&result);
@@ -376,50 +429,14 @@ bool
 items_read_all(struct admin *a)
 {
 	items_reset_seen(a->items);
-	if (!read_group(a, KEY_GROUP) || !read_group(a, STREAM_GROUP))
-		return false;
+	FOR_EACH_GROUP (g, a)
+		if (!a->group[g].is_doomed && !read_group(a, g))
+			return false;
 	mark(MARK_ADMIN_ALL_READ);
 	return true;
 }
 
 /* ---- the client ---------------------------------------------------------- */
-
-static void
-put_own_key(struct task *t, const char *key, const char *value)
-{
-	const struct raftd_hello hello = {0, KEY_GROUP, WIRE_SERVER, true};
-	struct upstream_call c = {.method = "put", .timeout_ms = CALL_MS};
-	struct mp_buf b = {0};
-
-	mp_put_array(&b, 2);
-	mp_put_str(&b, key);
-	mp_put_str(&b, value);
-	c.params = mp_span(b.data, b.len);
-	while (task_call(t, &hello, c, NULL) != WIRE_OK && !t->world->is_over)
-		task_sleep(t, SIM_S);
-	mp_buf_release(&b);
-}
-
-/* Write the record of the stream group, as `raftctl group add` does. */
-static void
-register_group(struct task *t)
-{
-	struct world *w = t->world;
-	struct registry_group g = {.id = STREAM_GROUP,
-	    .streams = true,
-	    .name = STREAM_GROUP_NAME,
-	    .born = server_time(w->group[KEY_GROUP]->server[0]).wall_ms};
-	char value[REGISTRY_VALUE_MAX];
-
-	for (; g.count < w->conf.servers; g.count++) {
-		g.member[g.count].id = g.count + 1;
-		snprintf(g.member[g.count].address, REGISTRY_ADDRESS_MAX,
-		    "peer%u:1", g.count + 1);
-	}
-	(void)registry_print(&g, value);
-	put_own_key(t, REGISTRY_LAST, "2");
-	put_own_key(t, REGISTRY_PREFIX "2", value);
-}
 
 static void
 create_topic(struct task *t, const char *name)
@@ -447,35 +464,62 @@ items_renew_topic(struct admin *a)
 
 	do {
 		task_sleep(a->task, SIM_S);
+		group_forget_position(a, STREAM_GROUP);
 		mp_buf_init(&b);
 		mp_put_array(&b, 1);
 		mp_put_str(&b, "kept");
 		status =
 		    call(a->task, STREAM_GROUP, "stream.delete", 0, &b, NULL);
 	} while (status != WIRE_OK && !admin_is_over(a));
+	group_forget_position(a, STREAM_GROUP);
 	create_topic(a->task, "kept");
 	for (struct item *it = l->item; it < l->item + l->count; it++)
 		it->is_released |= it->group == STREAM_GROUP && it->is_kept;
 }
 
+void
+items_write(struct admin *a, uint32_t group, unsigned node)
+{
+	write_item(a->task, group, node);
+}
+
+void
+items_probe(struct admin *a, unsigned node)
+{
+	for (unsigned i = 0; i < PROBES && !admin_is_over(a); i++) {
+		for (uint32_t g = SOLO_GROUP; g >= KEY_GROUP; g--)
+			write_item(a->task, g, node);
+		task_sleep(a->task, (10 * SIM_MS) << i);
+	}
+}
+
+void
+items_begin(struct admin *a)
+{
+	create_topic(a->task, "kept");
+	create_topic(a->task, "busy");
+	a->world.is_registered = true;
+}
+
 static void
 run_client(struct task *t, void *ctx)
 {
-	register_group(t);
-	create_topic(t, "kept");
-	create_topic(t, "busy");
-	t->world->is_registered = true;
-	while (!admin_is_over(ctx)) {
+	const struct admin *a = ctx;
+
+	while (!admin_is_over(a)) {
+		uint32_t group = STREAM_GROUP;
+
 		task_think(t);
-		if (((const struct admin *)ctx)->is_quiet)
+		if (a->is_quiet || !t->world->is_registered)
 			continue;
-		if (prng_below(&t->prng, 5) == 0) {
-			write_item(t, KEY_GROUP);
-			delete_old_key(t);
-		} else {
-			write_item(t, STREAM_GROUP);
+		if (prng_below(&t->prng, 3) == 0)
+			group = (uint32_t)ONE_OF(&t->prng, KEY_GROUP, KEY_GROUP,
+			    DATA_GROUP, SOLO_GROUP);
+		write_item(t, group, choose_node(t, group));
+		if (group == STREAM_GROUP)
 			delete_old_records(t);
-		}
+		else
+			delete_old_key(t, group);
 	}
 }
 

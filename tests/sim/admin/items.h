@@ -12,7 +12,7 @@
 #include "tests/sim/admin/admin.h"
 
 struct item {
-	uint32_t group;
+	uint32_t group; /* role */
 	uint32_t len;
 	bool is_kept;
 	/* The cluster may lack it: the client has begun to delete it, or a
@@ -32,6 +32,12 @@ struct items {
 
 void items_start(struct admin *);
 void items_free(struct items *);
+
+/* Create the topics in the new stream group, and let the client begin. */
+void items_begin(struct admin *);
+/* As the administrator, write one item through a node, or a few of each group. */
+void items_write(struct admin *, uint32_t group, unsigned node);
+void items_probe(struct admin *, unsigned node);
 
 /* Allow the loss of the items after this index, or after this time. */
 void items_release(

@@ -25,6 +25,7 @@
 #include "tests/sim/admin/sockets.h"
 
 #define WORDS_MAX 32
+#define INTERRUPTED (128 + SIGINT)
 #define UPTIME_NS (1000 * SIM_S) /* the monotonic clock at the start */
 
 /* Declare the replacement of a function, and the name of the original. */
@@ -63,6 +64,7 @@ struct program {
 
 static struct program *running; /* NULL while the simulator has control */
 static struct text output, errors;
+static bool was_interrupted;
 
 /* ---- time ---------------------------------------------------------------- */
 
@@ -103,6 +105,11 @@ wait_for_response(uint64_t until_ns)
 	struct program *p = running;
 	const uint64_t left_ns = until_ns - now_ns();
 
+	/* A killed program runs to its end unnoticed, to free its memory. */
+	if (p->sockets.is_killed) {
+		p->skipped_ns += left_ns + SIM_S;
+		return;
+	}
 	switch_to(NULL);
 	if (!task_wait(p->admin->task, until_ns))
 		p->skipped_ns += left_ns;
@@ -301,17 +308,14 @@ clear_environment(void)
 	environ = only;
 }
 
-int
-program_run(struct admin *a, const char *fmt, ...)
+/* Kill the program after this many requests, unless the number is 0. */
+static int
+run_line(struct admin *a, char *line, uint64_t requests)
 {
-	struct program p = {.admin = a};
-	char line[PROGRAM_LINE_MAX], *argv[WORDS_MAX + 1] = {NULL}, *rest;
+	struct program p = {.admin = a, .sockets.requests_left = requests};
+	char *argv[WORDS_MAX + 1] = {NULL}, *rest;
 	int argc = 0, status;
-	va_list ap;
 
-	va_start(ap, fmt);
-	(void)vsnprintf(line, sizeof(line), fmt, ap);
-	va_end(ap);
 	admin_log(a, "$ %s", line);
 	for (char *word = strtok_r(line, " '", &rest);
 	     word != NULL && argc < WORDS_MAX;
@@ -329,9 +333,49 @@ program_run(struct admin *a, const char *fmt, ...)
 	(void)fclose(p.other_out);
 	(void)fclose(p.other_err);
 	sockets_close(&p.sockets);
+	was_interrupted = p.sockets.is_killed;
+	if (was_interrupted) {
+		mark(MARK_ADMIN_INTERRUPTED);
+		status = INTERRUPTED;
+		output.p[0] = errors.p[0] = '\0';
+	}
 	admin_log(a, "%s%sstatus %d", output.p, errors.p, status);
 	sim_trace(a->world.group[KEY_GROUP], (uint64_t)status);
 	return status;
+}
+
+int
+program_run(struct admin *a, const char *fmt, ...)
+{
+	char line[PROGRAM_LINE_MAX];
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(line, sizeof(line), fmt, ap);
+	va_end(ap);
+	return run_line(a, line, 0);
+}
+
+int
+program_change(struct admin *a, const char *fmt, ...)
+{
+	struct prng *p = &a->task->prng;
+	const uint64_t most = ONE_OF(p, 0, 0, 0, 16, 32, 64);
+	char line[PROGRAM_LINE_MAX];
+	const int len = snprintf(
+	    line, sizeof(line), "raftctl -o json -s %s ", program_endpoints(a));
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(line + len, sizeof(line) - (size_t)len, fmt, ap);
+	va_end(ap);
+	return run_line(a, line, prng_below(p, most));
+}
+
+bool
+program_was_interrupted(void)
+{
+	return was_interrupted;
 }
 
 const char *
@@ -352,9 +396,9 @@ program_endpoints(const struct admin *a)
 	static char list[PROGRAM_LINE_MAX / 2];
 	size_t len = 0;
 
-	for (unsigned n = 0; n < a->world.nodes; n++)
+	FOR_EACH_NODE (n, a->used)
 		if (a->node[n].is_on)
 			len += (size_t)snprintf(list + len, sizeof(list) - len,
-			    "," SOCKET_PATH, n + 1);
+			    "," SOCKET_PATH, a->node[n].address);
 	return len > 0 ? list + 1 : "/simulated/0";
 }

@@ -24,6 +24,13 @@ const char *program_errors(void);
  */
 int program_run(struct admin *, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
+/*
+ * Run raftctl like program_raftctl(), but sometimes kill it after a random
+ * number of requests.  Its status is then not 0.
+ */
+int program_change(struct admin *, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
+bool program_was_interrupted(void); /* the last one */
 /* Return the addresses of the nodes that are switched on, as for -s. */
 const char *program_endpoints(const struct admin *);
 

@@ -9,26 +9,54 @@
 
 #include "raftctl/lib/base/jsontext.h"
 #include "tests/sim/admin/directories.h"
+#include "tests/sim/admin/groups.h"
 #include "tests/sim/admin/harm.h"
 #include "tests/sim/admin/items.h"
+#include "tests/sim/admin/machines/processes.h"
 #include "tests/sim/admin/nodes.h"
 #include "tests/sim/admin/programs.h"
 #include "tests/sim/admin/revisions.h"
 
-#define PLANS_MAX 12 /* for one group, with repairs in between */
+#define PLANS_MAX 24 /* with repairs in between */
 #define START_NS (10 * SIM_S)
 /* time in which the other servers free the log that a survivor needs next */
 #define BEHIND_NS (100 * SIM_S)
 
-/* The recovery of one group. */
 struct recovery {
 	struct admin *admin;
-	uint32_t group;
-	/* the last committed entry on the disk of an intact survivor */
-	uint64_t intact_index;
+	/* the last committed entry on the disk of each intact replica */
+	uint64_t intact_index[GROUP_ROLES][SIM_SERVERS_MAX];
 	json_t *plan;
 	bool lacks_records; /* according to the plan */
 };
+
+static const char *
+get_directory(const struct admin *a, unsigned node, uint32_t group)
+{
+	return node_directory("data", a->node[node].id, a->group[group].number);
+}
+
+/* Return the row of the plan for a group, or NULL. */
+static json_t *
+find_row(const struct recovery *r, uint32_t group)
+{
+	json_t *rows = json_object_get(r->plan, "groups");
+
+	for (size_t i = 0; i < json_array_size(rows); i++)
+		if (jsontext_u64(json_array_get(rows, i), "group") ==
+		    r->admin->group[group].number)
+			return json_array_get(rows, i);
+	return NULL;
+}
+
+/* Return the plan for one group, or NULL if it has none. */
+static json_t *
+find_plan(const struct recovery *r, uint32_t group)
+{
+	json_t *plan = json_object_get(find_row(r, group), "plan");
+
+	return json_is_object(plan) ? plan : NULL;
+}
 
 /* ---- the plan ------------------------------------------------------------ */
 
@@ -71,168 +99,230 @@ run_repairs(struct admin *a)
 	return has_any;
 }
 
-/* Start a server once if `recover plan` says so.  Return false if not. */
-static bool
-start_once(const struct recovery *r)
+static void
+give_up_replica(struct admin *a, unsigned node, uint32_t group)
 {
-	struct admin *a = r->admin;
-	const char *server = strstr(program_errors(), "\"server ");
-	unsigned node;
-	bool is_omitted;
+	directory_remove(get_directory(a, node, group));
+	if (group == KEY_GROUP)
+		node_retire(a, node);
+	else
+		process_remove_directory(
+		    process_of(admin_server(a, group, node)));
+}
 
-	if (server == NULL || strstr(server, "start this server alone") == NULL)
-		return false;
-	node = (unsigned)node_of_member(
-	    a, r->group, strtoull(server + strlen("\"server "), NULL, 10));
+static void
+start_once(struct admin *a, unsigned node, uint32_t group)
+{
+	const struct server *first = admin_server(a, KEY_GROUP, node);
+	uint32_t halted = 0;
+
 	node_import(a, node, "data");
 	node_switch_on(a, node);
 	task_sleep(a->task, SIM_S);
-	is_omitted = admin_server(a, r->group, node)->state == SERVER_HALTED;
+	if (first->state == SERVER_HALTED)
+		halted = KEY_GROUP;
+	else if (process_of(admin_server(a, group, node))->is_halted)
+		halted = group;
 	node_switch_off(a, node, false);
-	if (is_omitted && r->group == KEY_GROUP)
-		node_retire(a, node);
-	else if (is_omitted)
-		node_empty(a, node, r->group);
 	node_export(a, node, "data");
-	return true;
+	if (halted != 0)
+		give_up_replica(a, node, halted);
 }
 
-static int
-run_plan(const struct recovery *r)
+/* Do what a problem of a group says.  Return false if it says nothing. */
+static bool
+follow_advice(struct admin *a, uint32_t group, const char *problem)
 {
-	struct admin *a = r->admin;
-	char dirs[PROGRAM_LINE_MAX / 2] = "";
-	size_t len = 0;
+	char path[80], server[40];
 
-	FOR_EACH_NODE (n, a->used & ~a->lost)
-		if (r->group == KEY_GROUP || node_has_replica(a, n))
-			len += (size_t)snprintf(dirs + len, sizeof(dirs) - len,
-			    " %s", node_directory("data", n, r->group));
-	return program_run(a, "raftctl -o json recover plan%s", dirs);
+	FOR_EACH_NODE (n, a->used) {
+		snprintf(
+		    path, sizeof(path), "'%s'", get_directory(a, n, group));
+		snprintf(server, sizeof(server), "server %" PRIu64 " ",
+		    admin_server(a, group, n)->id);
+		if (strstr(problem, server) != NULL &&
+		    strstr(problem, "start this server alone") != NULL)
+			start_once(a, n, group);
+		else if (strstr(problem, path) != NULL &&
+			 strstr(problem, "move that directory away") != NULL)
+			give_up_replica(a, n, group);
+		else if (strstr(problem, path) != NULL &&
+			 strstr(problem, "omit that server") != NULL)
+			give_up_replica(a, n, KEY_GROUP);
+		else
+			continue;
+		return true;
+	}
+	return false;
 }
 
-/* Set r->plan, unless the group needs none. */
+static bool
+treat_problems(const struct recovery *r)
+{
+	FOR_EACH_GROUP (g, r->admin) {
+		json_t *problems = json_object_get(find_row(r, g), "problems");
+
+		for (size_t i = 0; i < json_array_size(problems); i++)
+			if (follow_advice(r->admin, g,
+				json_string_value(json_array_get(problems, i))))
+				return true;
+	}
+	return false;
+}
+
 static void
 make_plan(struct recovery *r)
 {
 	struct admin *a = r->admin;
 
 	for (int i = 0; i < PLANS_MAX; i++) {
-		const int status = run_plan(r);
+		char dirs[PROGRAM_LINE_MAX / 2] = "";
+		size_t len = 0;
 
-		r->plan =
-		    status == 0 ? json_loads(program_output(), 0, NULL) : NULL;
-		if (!run_repairs(a) && !start_once(r))
-			return;
+		FOR_EACH_NODE (n, a->used)
+			len += (size_t)snprintf(dirs + len, sizeof(dirs) - len,
+			    " %s", get_directory(a, n, KEY_GROUP));
+		(void)program_run(
+		    a, "raftctl -o json recover plan --all%s", dirs);
 		json_decref(r->plan);
-		r->plan = NULL;
+		r->plan = json_loads(program_output(), 0, NULL);
+		if (!run_repairs(a) && !treat_problems(r))
+			return;
 	}
-	admin_fail(a,
-	    "the repairs of the plan for group %" PRIu32 " do not end",
-	    r->group);
+	admin_fail(a, "the repairs of the plan do not end");
 }
 
-/* Release the items that the plan gives up, unless a survivor has them. */
-static void
-accept_losses(struct recovery *r)
-{
-	json_t *unproven = json_object_get(r->plan, "unproven");
-	uint64_t last = jsontext_u64(json_object_get(r->plan, "donor"), "last");
-	json_t *gap;
-	size_t i;
-
-	if (json_is_object(unproven))
-		last = jsontext_u64(unproven, "from") - 1;
-	if (last < r->intact_index)
-		last = r->intact_index;
-	items_release(r->admin->items, r->group, last, UINT64_MAX);
-	json_array_foreach(json_object_get(r->plan, "missing"), i, gap)
-	{
-		r->lacks_records = true;
-		FOR_EACH_NODE (n, r->admin->used)
-			admin_server(r->admin, r->group, n)->damaged = true;
-		items_release_old(r->admin->items, jsontext_u64(gap, "to"));
-	}
-	if (r->lacks_records && r->intact_index != 0)
-		admin_fail(r->admin,
-		    "the plan gives up old records of an intact survivor");
-}
-
+/* Return true if a list of the plan has this ID, and does not leave it out. */
 static bool
-is_in_plan(const struct recovery *r, unsigned node)
+is_listed(json_t *list, uint64_t id)
 {
-	json_t *m;
-	size_t i;
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		json_t *item = json_array_get(list, i);
 
-	json_array_foreach(json_object_get(r->plan, "members"), i, m)
-	{
-		if (jsontext_u64(m, "id") ==
-		    admin_server(r->admin, r->group, node)->id)
-			return true;
+		if (jsontext_u64(item, "id") == id)
+			return !json_is_false(json_object_get(item, "ok"));
 	}
 	return false;
 }
 
+static bool
+remains(const struct recovery *r, unsigned node)
+{
+	return is_listed(
+	    json_object_get(r->plan, "servers"), r->admin->node[node].id);
+}
+
+/* Release the items that the plan gives up, unless a survivor has them. */
+static void
+accept_losses(struct recovery *r, uint32_t group, json_t *plan)
+{
+	struct admin *a = r->admin;
+	json_t *unproven = json_object_get(plan, "unproven");
+	json_t *missing = json_object_get(plan, "missing");
+	uint64_t last = jsontext_u64(json_object_get(plan, "donor"), "last");
+	uint64_t intact = 0;
+
+	FOR_EACH_NODE (n, a->used)
+		if (remains(r, n) && r->intact_index[group][n] > intact)
+			intact = r->intact_index[group][n];
+	if (json_is_object(unproven))
+		last = jsontext_u64(unproven, "from") - 1;
+	items_release(
+	    a->items, group, last > intact ? last : intact, UINT64_MAX);
+	for (size_t i = 0; i < json_array_size(missing); i++) {
+		r->lacks_records = true;
+		FOR_EACH_NODE (n, a->used)
+			admin_server(a, group, n)->damaged = true;
+		items_release_old(
+		    a->items, jsontext_u64(json_array_get(missing, i), "to"));
+		if (intact != 0)
+			admin_fail(a, "the plan gives up old records of an "
+				      "intact survivor");
+	}
+}
+
+/* Note what the plan does to a group. */
+static void
+note_recovery(struct recovery *r, uint32_t group, json_t *plan)
+{
+	struct admin *a = r->admin;
+	struct group *g = &a->group[group];
+
+	accept_losses(r, group, plan);
+	mark(MARK_ADMIN_RECOVERED);
+	items_forget_deletions(a->items);
+	group_forget_position(a, group);
+	g->commit = g->intact = 0;
+	g->is_unchecked |= g->is_doomed;
+	a->replacement.is_stated = false;
+	a->wish.groups = 0;
+	a->is_renewed = a->is_changing = true;
+}
+
+/* A directory that the plan leaves out is kept elsewhere, and is not started. */
 static void
 carry_out(const struct recovery *r, unsigned node)
 {
 	struct admin *a = r->admin;
-	const char *dir = node_directory("data", node, r->group);
 
-	if (!is_in_plan(r, node)) {
-		/* Its directory is kept elsewhere, and is not started. */
-		if (r->group == KEY_GROUP)
-			node_retire(a, node);
-		directory_remove(dir);
-	} else if (program_run(a,
-		       "raftwal recover -j --plan plan.json --write --confirm "
-		       "%s %s",
-		       json_string_value(json_object_get(r->plan, "cluster")),
-		       dir) != 0) {
+	if (remains(r, node) &&
+	    program_run(a,
+		"raftwal recover -j --all --plan plan.json --write --confirm "
+		"%s %s",
+		json_string_value(json_object_get(r->plan, "cluster")),
+		get_directory(a, node, KEY_GROUP)) != 0)
 		admin_fail(
 		    a, "the plan cannot be carried out: %s", program_errors());
+	a->node[node].joins |= find_plan(r, KEY_GROUP) != NULL;
+	FOR_EACH_GROUP (g, a) {
+		json_t *plan = find_plan(r, g);
+
+		if (plan != NULL &&
+		    (!remains(r, node) ||
+			!is_listed(json_object_get(plan, "members"),
+			    admin_server(a, g, node)->id)))
+			give_up_replica(a, node, g);
 	}
 }
 
 static void
-recover_group(struct recovery *r)
+recover_groups(struct recovery *r)
 {
 	struct admin *a = r->admin;
 	const uint64_t begun_ns = a->world.now;
+	bool is_needed = false;
 
 	make_plan(r);
-	if (r->plan == NULL)
-		return;
-	if (json_dump_file(r->plan, "plan.json", 0) < 0)
+	FOR_EACH_GROUP (g, a) {
+		json_t *plan = find_plan(r, g);
+
+		if (plan != NULL)
+			note_recovery(r, g, plan);
+		is_needed |= plan != NULL;
+	}
+	if (is_needed && json_dump_file(r->plan, "plan.json", 0) < 0)
 		abort();
-	accept_losses(r);
-	FOR_EACH_NODE (n, a->used & ~a->lost)
+	FOR_EACH_NODE (n, is_needed ? a->used : 0)
 		carry_out(r, n);
-	if (r->group == KEY_GROUP)
+	if (find_plan(r, KEY_GROUP) != NULL)
 		revisions_note_renewal(a, begun_ns, begun_ns);
-	mark(MARK_ADMIN_RECOVERED);
-	items_forget_deletions(a->items);
-	a->commit[r->group] = 0;
-	a->is_renewed = true;
-	a->intact = 0;
 	json_decref(r->plan);
 }
 
 /* ---- the steps ----------------------------------------------------------- */
 
 static void
-stop_survivor(struct admin *a, unsigned node, struct recovery r[])
+stop_survivor(struct recovery *r, unsigned node)
 {
+	struct admin *a = r->admin;
 	struct raft_status st;
 
-	for (uint32_t g = KEY_GROUP; g <= STREAM_GROUP; g++) {
-		if (!(a->intact & NODE_BIT(node)) ||
+	FOR_EACH_GROUP (g, a) {
+		if (!(a->group[g].intact & NODE_BIT(node)) ||
 		    !server_status(admin_server(a, g, node), &st))
 			continue;
-		if (st.commit > st.durable)
-			st.commit = st.durable;
-		if (st.commit > r[g].intact_index)
-			r[g].intact_index = st.commit;
+		r->intact_index[g][node] =
+		    st.commit < st.durable ? st.commit : st.durable;
 	}
 	node_switch_off(a, node, false);
 }
@@ -240,27 +330,35 @@ stop_survivor(struct admin *a, unsigned node, struct recovery r[])
 void
 recovery_run(struct admin *a)
 {
-	struct recovery r[STREAM_GROUP + 1] = {
-	    [KEY_GROUP] = {.admin = a, .group = KEY_GROUP},
-	    [STREAM_GROUP] = {.admin = a, .group = STREAM_GROUP}};
+	struct recovery r = {.admin = a};
 
 	harm_calm_down(a);
-	FOR_EACH_NODE (n, a->used & ~a->lost) {
-		stop_survivor(a, n, r);
+	FOR_EACH_NODE (n, a->former)
+		node_retire(a, n);
+	FOR_EACH_NODE (n, a->used) {
+		const bool is_halted =
+		    admin_server(a, KEY_GROUP, n)->state == SERVER_HALTED;
+
+		stop_survivor(&r, n);
+		/* It has lost its data: see "Files are missing" in the manual. */
+		if (is_halted) {
+			node_empty(a, n);
+			a->node[n].has_lost_disk = true;
+		}
 		node_export(a, n, "data");
 	}
 	task_sleep(a->task, SIM_S); /* until the last responses have arrived */
-	for (uint32_t g = KEY_GROUP; g <= STREAM_GROUP; g++)
-		recover_group(&r[g]);
-	FOR_EACH_NODE (n, a->used & ~a->lost) {
+	recover_groups(&r);
+	FOR_EACH_NODE (n, a->used) {
 		node_import(a, n, "data");
 		if (!a->node[n].has_lost_disk)
 			node_switch_on(a, n);
 	}
 	task_sleep(a->task, START_NS);
 	(void)items_read_all(a);
-	if (r[STREAM_GROUP].lacks_records) {
+	if (r.lacks_records) {
 		mark(MARK_ADMIN_DONOR_INCOMPLETE);
+		a->is_quiet = false;
 		items_renew_topic(a);
 	}
 }
@@ -281,39 +379,48 @@ let_install_base(struct admin *a, unsigned node)
 	       a->world.now < until_ns && !admin_is_over(a))
 		task_sleep(a->task, SIM_MS);
 	if (st.first > before.last + 1)
-		a->intact &= ~NODE_BIT(node);
+		a->group[STREAM_GROUP].intact &= ~NODE_BIT(node);
+}
+
+/* Give the other servers damage and a longer log, or a newer base. */
+static void
+leave_behind(struct admin *a, unsigned intact)
+{
+	struct prng *p = &a->task->prng;
+
+	node_set_cut(a, intact, true);
+	if (prng_below(p, 2) == 0) {
+		let_install_base(a, intact);
+		return;
+	}
+	FOR_EACH_NODE (n, a->wanted & ~NODE_BIT(intact))
+		if (prng_below(p, 2) == 0 || !harm_oldest_record(a, n))
+			harm_file(a, n, p);
+	task_sleep(a->task, prng_exp(p, 10 * SIM_S));
 }
 
 void
 recovery_lose_majority(struct admin *a)
 {
-	const int size = __builtin_popcount(a->wanted), lost = (size + 1) / 2;
+	const uint32_t voters = a->wanted & ~a->learners;
+	const uint32_t complete =
+	    voters & a->group[KEY_GROUP].intact & a->group[STREAM_GROUP].intact;
 	struct prng *p = &a->task->prng;
-	uint32_t others;
 	unsigned intact;
+	uint32_t lost;
 
-	if (size < 3 || (a->intact & a->wanted_replicas) == 0 ||
-	    (int)a->world.nodes - __builtin_popcount(a->used) < lost)
+	if (nodes_count(voters) < 3 || complete == 0)
 		return;
 	harm_calm_down(a);
-	intact = node_choose(p, a->intact & a->wanted_replicas);
-	others = a->wanted & ~NODE_BIT(intact);
-	node_set_cut(a, intact, true);
-	if (prng_below(p, 2) == 0) {
-		let_install_base(a, intact);
-	} else {
-		/* Give the other survivors damage, and a longer log. */
-		FOR_EACH_NODE (n, others)
-			if (prng_below(p, 2) == 0 || !harm_oldest_record(a, n))
-				harm_file(a, n, p);
-		task_sleep(a->task, prng_exp(p, 10 * SIM_S));
-	}
-	for (int i = 0; i < lost; i++) {
-		const unsigned n = node_choose(p, others);
-
-		others &= ~NODE_BIT(n);
+	intact = node_choose(p, complete);
+	a->group[DATA_GROUP].is_doomed |=
+	    (a->group[DATA_GROUP].intact & NODE_BIT(intact)) == 0;
+	if (harm_may_damage(a))
+		leave_behind(a, intact);
+	lost = nodes_choose(
+	    p, voters & ~NODE_BIT(intact), (nodes_count(voters) + 1) / 2);
+	FOR_EACH_NODE (n, lost)
 		node_retire(a, n);
-	}
 	node_set_cut(a, intact, false);
 	mark(MARK_ADMIN_MAJORITY_LOST);
 	recovery_run(a);

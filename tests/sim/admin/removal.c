@@ -1,58 +1,180 @@
 /*
- * removal.c - remove the stream group, and create a key-value group in its
- * place, while their processes crash.
+ * removal.c - create groups, remove them, and create them again.
  *
- * No simulated server deletes the files of a removed group, as if none had
- * heard of the removal.  Only the group's own log can therefore stop it.
+ * A server that is cut off from group 1 can still serve a group whose own log
+ * lacks the removal, as `group rm` warns.  The faults therefore pause.
  */
 #include "tests/sim/admin/removal.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
-#include "raftd/host/base/base.h"
+#include "tests/sim/admin/administrator.h"
+#include "tests/sim/admin/groups.h"
+#include "tests/sim/admin/harm.h"
+#include "tests/sim/admin/items.h"
+#include "tests/sim/admin/machines/processes.h"
+#include "tests/sim/admin/machines/routes.h"
 #include "tests/sim/admin/nodes.h"
 #include "tests/sim/admin/programs.h"
 
 #define CALL_MS 5000
 #define TRIES_MAX 60
-#define CHECKS 12 /* requests to the removed group, and writes to the new one */
-/* far above the revision of the clock */
-#define FORMER_REV UINT64_C(5000000000000000)
+#define CHECKS 12	       /* requests to the removed group */
 #define CRASH_NS (20 * SIM_MS) /* longest delay of a crash: a few round trips */
 
+/* Return the number of a group in the registry, 0 if it has none, or -1. */
+static int64_t
+find_number(const struct admin *a, uint32_t group)
+{
+	const struct plan *p = groups_plan(a);
+
+	for (size_t i = 0; p != NULL && i < p->groups; i++)
+		if (strcmp(p->group[i].name, a->group[group].name) == 0)
+			return p->group[i].set.group;
+	return p != NULL ? 0 : -1;
+}
+
+/* Return false if the group may still exist. */
+static bool
+remove_group(struct admin *a, uint32_t group)
+{
+	struct group *g = &a->group[group];
+	int status;
+
+	harm_calm_down(a);
+	items_release(a->items, group, 0, 0);
+	g->is_doomed = true;
+	a->wish.groups = 0;
+	status = program_change(a, "-t 20s group rm %s", g->name);
+	if (status != 0 &&
+	    (program_was_interrupted() || find_number(a, group) != 0))
+		return false;
+	/* Without a response, its successor may repeat its revisions. */
+	if (status != 0 || !a->has_records || g->is_unchecked ||
+	    program_errors()[0] != '\0')
+		group_forget_position(a, group);
+	items_release(a->items, group, 0, 0);
+	g->removed = g->number;
+	g->number = g->slot = g->intact = 0;
+	g->is_doomed = g->is_unchecked = false;
+	return true;
+}
+
+static bool
+add_group(struct admin *a, uint32_t group)
+{
+	struct group *g = &a->group[group];
+	const unsigned replicas = group == SOLO_GROUP		      ? 1
+				  : a->size < 3 || admin_one_in(a, 3) ? a->size
+								      : 3;
+	const struct replica_set *set;
+	int64_t number = find_number(a, group);
+
+	/* The group of an interrupted command needs no repetition. */
+	if (number == 0 &&
+	    program_change(a, "-t 20s group add %s -r %u %s",
+		group == STREAM_GROUP ? "--streams" : "",
+		replicas < nodes_count(a->wanted) ? replicas
+						  : nodes_count(a->wanted),
+		g->name) != 0 &&
+	    program_was_interrupted())
+		task_sleep(a->task, SIM_S);
+	number = find_number(a, group);
+	if (number <= 0)
+		return false;
+	g->slot = processes_get_slot(a, (uint32_t)number);
+	g->number = (uint32_t)number;
+	g->commit = 0;
+	set = group_record(a, group);
+	g->wanted = set->count;
+	/* The leader notices a silent server only after some time. */
+	g->is_doomed = group == SOLO_GROUP && group_has_lost_server(a, group);
+	a->is_changing = true;
+	return true;
+}
+
+bool
+removal_renew_doomed(struct admin *a)
+{
+	for (uint32_t g = STREAM_GROUP; g < GROUP_ROLES; g++)
+		if (a->group[g].is_doomed && !remove_group(a, g))
+			return false;
+	for (uint32_t g = STREAM_GROUP; g < GROUP_ROLES; g++)
+		if (a->group[g].number == 0 && !add_group(a, g))
+			return false;
+	return true;
+}
+
+/* ---- a successor --------------------------------------------------------- */
+
+/* Kill a random process other than that of group 1. */
 static void
 crash_soon(struct task *t, void *ctx)
 {
 	struct admin *a = ctx;
-	const unsigned node = node_choose(&t->prng, a->wanted_replicas);
+	const uint32_t group =
+	    a->group[STREAM_GROUP].is_doomed
+		? STREAM_GROUP
+		: (uint32_t)prng_range(&t->prng, DATA_GROUP, SOLO_GROUP);
 
 	task_sleep(t, prng_below(&t->prng, CRASH_NS));
-	if (!admin_is_over(a))
-		server_crash(admin_server(a, STREAM_GROUP, node), true, false);
+	if (!admin_is_over(a) && group_nodes(a, group) != 0)
+		server_crash(admin_server(a, group,
+				 node_choose(&t->prng, group_nodes(a, group))),
+		    true, false);
 }
+
+void
+removal_renew_any(struct admin *a)
+{
+	struct prng *p = &a->task->prng;
+	const uint32_t group = (uint32_t)prng_range(p, DATA_GROUP, SOLO_GROUP);
+	unsigned node;
+	bool is_away;
+
+	administrator_verify(a);
+	if (admin_is_over(a))
+		return;
+	node = node_choose(p, group_nodes(a, group));
+	is_away = groups_have_voters(a, 3) && admin_one_in(a, 2);
+	if (is_away)
+		node_switch_off(a, node, false);
+	for (unsigned i = 0; i < TRIES_MAX && !admin_is_over(a); i++)
+		if (remove_group(a, group))
+			break;
+	if (a->group[group].number == 0 && admin_one_in(a, 2))
+		items_write(a, group, node);
+	if (a->group[group].number == 0 && (!is_away || group == SOLO_GROUP))
+		(void)add_group(a, group);
+	if (is_away)
+		node_switch_on(a, node);
+	items_write(a, group, node);
+	task_start(&a->world, "crash", crash_soon, a);
+	items_probe(a, node);
+	mark(MARK_ADMIN_GROUP_RENEWED);
+}
+
+/* ---- the stream group ---------------------------------------------------- */
 
 /*
  * Call a random replica once, and release the parameters.  In one of three
  * calls, a replica crashes.
  */
 static bool
-call(struct admin *a, const char *method, struct mp_buf *params,
-    struct mp_buf *result)
+call(struct admin *a, const char *method, struct mp_buf *params)
 {
 	struct task *t = a->task;
-	const struct raftd_hello hello = {
-	    node_choose(&t->prng, a->wanted_replicas), STREAM_GROUP, "admin",
-	    false};
 	const struct upstream_call c = {.method = method,
 	    .params = mp_span(params->data, params->len),
-	    .flags = CLIENT_ONCE,
 	    .timeout_ms = CALL_MS};
 	enum wire_status status;
+	uint32_t number;
 
-	if (prng_below(&t->prng, 3) == 0)
+	if (admin_one_in(a, 3))
 		task_start(&a->world, "crash", crash_soon, a);
-	status = task_call(t, &hello, c, result);
+	status =
+	    route_call(t, node_choose(&t->prng, group_nodes(a, STREAM_GROUP)),
+		a->group[STREAM_GROUP].name, c, NULL, &number);
 	if (status == WIRE_METHOD || status == WIRE_USAGE)
 		admin_fail(a, "'%s' is refused as invalid", method);
 	mp_buf_release(params);
@@ -61,17 +183,18 @@ call(struct admin *a, const char *method, struct mp_buf *params,
 	return status == WIRE_OK;
 }
 
-/* ---- the old group ------------------------------------------------------- */
-
+/* Do the first half of `group rm`.  Only the group's own log can stop it. */
 static void
 end_group(struct admin *a)
 {
+	const uint64_t born = group_record(a, STREAM_GROUP)->born;
+
 	for (unsigned i = 0; i < TRIES_MAX && !admin_is_over(a); i++) {
 		struct mp_buf b = {0};
 
 		mp_put_array(&b, 1);
-		mp_put_u64(&b, 0); /* the simulator sets no creation time */
-		if (call(a, "group.remove", &b, NULL))
+		mp_put_u64(&b, born);
+		if (call(a, "group.remove", &b))
 			return;
 	}
 	admin_fail(a, "liveness: the group cannot be removed");
@@ -91,114 +214,26 @@ check_ended(struct admin *a)
 			mp_put_bin(&b, "late", 4);
 		else
 			mp_put_u64(&b, 0);
-		if (call(a, method, &b, NULL))
+		if (call(a, method, &b))
 			admin_fail(a, "a removed group answers '%s'", method);
-	}
-}
-
-/* ---- the new group ------------------------------------------------------- */
-
-static void
-configure_successor_cb(
-    void *ctx, const struct server *s, struct host_options *o)
-{
-	const struct admin *a = ctx;
-
-	nodes_configure_cb(ctx, s, o);
-	o->streams = false;
-	o->former_rev = FORMER_REV;
-	o->join_count = o->bootstrap_count = 0;
-	FOR_EACH_NODE (n, a->wanted_replicas) {
-		struct host_member *m = &o->bootstrap[o->bootstrap_count++];
-
-		m->id = admin_server(a, STREAM_GROUP, n)->id;
-		snprintf(m->address, sizeof(m->address), "peer%u:1", n + 1);
-	}
-}
-
-static void
-create_successor(struct admin *a)
-{
-	a->world.group[STREAM_GROUP]->owner.configure = configure_successor_cb;
-	for (unsigned n = 0; n < a->world.nodes; n++) {
-		server_crash(admin_server(a, STREAM_GROUP, n), false, false);
-		node_empty(a, n, STREAM_GROUP);
-	}
-	FOR_EACH_NODE (n, a->wanted_replicas) {
-		struct server *s = admin_server(a, STREAM_GROUP, n);
-
-		s->state = SERVER_DOWN;
-		server_start(s);
-	}
-}
-
-/* Write a key.  Return the revision, or 0 after an error. */
-static uint64_t
-put_key(struct admin *a)
-{
-	struct mp_buf b = {0}, result = {0};
-	struct mp_cur c;
-	struct mp_map m;
-	uint64_t rev = 0;
-
-	mp_put_array(&b, 2);
-	mp_put_str(&b, "key");
-	mp_put_str(&b, "value");
-	if (call(a, "put", &b, &result)) {
-		c = mp_cur(result.data, result.len);
-		if (mp_read_mapping(&c, &m) < 0 ||
-		    mp_get_u64(&m, "rev", &rev) < 0)
-			abort();
-	}
-	mp_buf_release(&result);
-	return rev;
-}
-
-/* The revision must jump before the first write, and never again. */
-static void
-check_successor(struct admin *a)
-{
-	uint64_t last = 0;
-	unsigned count = 0;
-
-	for (unsigned i = 0; count < CHECKS && !admin_is_over(a); i++) {
-		const uint64_t rev = put_key(a);
-
-		if (i == CHECKS * TRIES_MAX)
-			admin_fail(a, "liveness: the new group does not work");
-		if (rev == 0)
-			continue;
-		if (rev <= FORMER_REV ||
-		    (last != 0 && (rev <= last || rev > last + i)))
-			admin_fail(a,
-			    "revisions: the new group is at %" PRIu64
-			    " after %" PRIu64,
-			    rev, last);
-		last = rev;
-		count++;
 	}
 }
 
 void
 removal_run(struct admin *a)
 {
-	FOR_EACH_NODE (n, a->wanted)
-		if (!a->node[n].is_upgraded)
-			return;
-	if (admin_is_over(a))
+	if (!a->has_records || admin_is_over(a) ||
+	    group_record(a, STREAM_GROUP) == NULL)
 		return;
 	a->is_quiet = false;
+	a->group[STREAM_GROUP].is_doomed = true;
 	end_group(a);
 	check_ended(a);
-	a->is_quiet = true;
-	if (!admin_is_over(a) &&
-	    program_raftctl(a, "-t 60s group rm %s", STREAM_GROUP_NAME) != 0)
+	if (!admin_is_over(a) && program_raftctl(a, "-t 60s group rm %s",
+				     a->group[STREAM_GROUP].name) != 0)
 		admin_fail(a, "group rm fails: %s", program_errors());
-	/* Let the client finish its last requests. */
-	task_sleep(a->task, 20 * SIM_S);
-	if (admin_is_over(a))
-		return;
-	create_successor(a);
-	check_successor(a);
+	task_sleep(a->task, GROUPS_RETRY_MAX_NS + SIM_S);
+	if (group_nodes(a, STREAM_GROUP) != 0)
+		admin_fail(a, "liveness: a removed group keeps a replica");
 	mark(MARK_ADMIN_GROUP_REMOVED);
 }

@@ -64,7 +64,7 @@ check_start(struct admin *a, uint64_t rev)
 	const uint64_t low = get_scheduled_rev(a, r->begun_ns - SIM_S);
 	/* No entry of this profile uses more than two revisions. */
 	const uint64_t high = get_scheduled_rev(a, r->ended_ns + SIM_MS) +
-			      2 * a->commit[KEY_GROUP];
+			      2 * a->group[KEY_GROUP].commit;
 
 	mark(MARK_ADMIN_REVISION_CHECKED);
 	if (rev <= r->above)
@@ -191,7 +191,7 @@ run_stranger(struct task *t, void *ctx)
 
 		task_sleep(
 		    t, prng_exp(&t->prng, t->world->conf.stranger_ms * SIM_MS));
-		if (a->is_quiet || !t->world->is_registered)
+		if (a->is_quiet || a->wanted == 0 || !t->world->is_registered)
 			continue;
 		renewed_ns = a->renewal.ended_ns;
 		rev = append_entry(t);

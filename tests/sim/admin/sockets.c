@@ -11,15 +11,20 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/hex.h"
-#include "tests/sim/admin/nodes.h"
+#include "tests/sim/admin/machines/dials.h"
+#include "tests/sim/admin/machines/routes.h"
 
 #define REQUEST_LEN_MAX (1 << 20)
 
 struct socket_end {
 	LIST_ENTRY(socket_end) entry;
+	struct sockets *all;
 	struct admin *admin;
 	unsigned node;
-	uint32_t group;
+	struct route *route; /* while `hello` waits for its group */
+	uint64_t hello_id;
+	const struct server *server; /* at the other end of the link */
+	bool is_refused;
 	int fd;
 	struct frame_reader reader;
 	struct mp_buf unsent;
@@ -31,6 +36,8 @@ close_end(struct socket_end *e)
 {
 	if (e->link != NULL)
 		link_close(e->link);
+	if (e->route != NULL)
+		route_cancel(e->route);
 	LIST_REMOVE(e, entry);
 	(void)close(e->fd);
 	frame_reader_release(&e->reader);
@@ -74,81 +81,83 @@ server_closed_cb(void *ctx)
 /* ---- hello, as in raftd/server/clients/handle_request.c ------------------ */
 
 static void
-accept_hello(struct socket_end *e, uint64_t msgid)
+accept_hello(struct socket_end *e, const struct server *s)
 {
-	const struct server *s = admin_server(e->admin, e->group, e->node);
+	static const struct link_handler handler = {
+	    response_cb, server_closed_cb};
+	const struct raftd_hello hello = {
+	    e->node, admin_slot_of(e->admin, s), RAFTD_SERVICE_RAFTCTL, false};
 	char cluster[2 * IDENTITY_ID_LEN + 1];
 	struct mp_buf *b = &e->unsent;
 	struct raft_status st;
+	enum wire_status why;
 
+	if (e->link == NULL) {
+		e->link = &raftd_service_connect(&e->admin->world, &hello, &why)
+			       ->client;
+		link_attach(e->link, &handler, e, NULL);
+		e->server = s;
+	}
 	if (!server_status(s, &st))
 		return; /* the link will close */
 	(void)hex_encode(
 	    host_identity(s->host)->cluster, IDENTITY_ID_LEN, cluster);
-	frame_put_ok(b, msgid);
+	frame_put_ok(b, e->hello_id);
 	mp_put_map(b, 5 + (st.leader != RAFT_NONE));
 	mp_put_kv_u64(b, "protocol", WIRE_PROTOCOL);
 	mp_put_kv_str(b, "cluster", cluster);
 	mp_put_kv_u64(b, "id", s->id);
 	if (st.leader != RAFT_NONE)
 		mp_put_kv_u64(b, "leader", st.leader);
-	mp_put_kv_u64(b, "group", e->group);
+	mp_put_kv_u64(b, "group", s->sim->group);
 	mp_put_kv_u64(b, "time", host_replicated_ms(s->host));
 }
 
+static void handle_frames(struct socket_end *);
+
 static void
-refuse_hello(struct socket_end *e, uint64_t msgid, enum wire_status status)
+route_done_cb(void *ctx, struct server *s, const struct wire_error *why)
 {
-	struct wire_error why = {
-	    .status = status, .message = "the group has no replica here"};
+	struct socket_end *e = ctx;
 
-	if (node_has_replica(e->admin, e->node)) {
-		why.reason = WIRE_REASON_NOT_RUNNING;
-		snprintf(why.message, sizeof(why.message),
-		    "the group is not running on this server");
+	e->route = NULL;
+	task_wake(e->admin->task);
+	if (s == NULL && why->status == WIRE_UNREACHABLE) {
+		close_end(e);
+		return;
 	}
-	frame_put_error(&e->unsent, msgid);
-	wire_put_error(&e->unsent, &why, true);
-	mp_put_nil(&e->unsent);
-}
-
-static uint32_t
-read_group(const struct frame *f)
-{
-	struct mp_cur cur = mp_cur_span(f->params);
-	struct mp_span name;
-	struct mp_map m;
-	uint32_t count;
-
-	if (mp_read_array(&cur, &count) < 0 || mp_read_mapping(&cur, &m) < 0 ||
-	    mp_get_bytes(&m, "group", &name, SIZE_MAX) < 0 ||
-	    mp_span_eq(name, "1"))
-		return KEY_GROUP;
-	return STREAM_GROUP;
+	if (s != NULL) {
+		accept_hello(e, s);
+	} else {
+		frame_put_error(&e->unsent, e->hello_id);
+		wire_put_error(&e->unsent, why, true);
+		mp_put_nil(&e->unsent);
+		e->is_refused = true;
+	}
+	handle_frames(e);
+	send_unsent(e);
+	if (e->is_refused)
+		(void)shutdown(e->fd, SHUT_WR);
 }
 
 static void
 handle_hello(struct socket_end *e, const struct frame *f)
 {
-	static const struct link_handler handler = {
-	    response_cb, server_closed_cb};
-	const struct raftd_hello hello = {
-	    e->node, read_group(f), "admin", false};
-	enum wire_status why;
-	struct link *l;
+	struct mp_cur cur = mp_cur_span(f->params);
+	struct mp_span group = mp_span("1", 1);
+	char name[64];
+	struct mp_map m;
+	uint32_t count;
 
-	if (e->link == NULL) {
-		l = raftd_service_connect(&e->admin->world, &hello, &why);
-		if (l == NULL) {
-			refuse_hello(e, f->msgid, why);
-			return;
-		}
-		e->group = hello.group;
-		e->link = &l->client;
-		link_attach(e->link, &handler, e, NULL);
-	}
-	if (admin_server(e->admin, e->group, e->node)->paused_until == 0)
-		accept_hello(e, f->msgid);
+	if (mp_read_array(&cur, &count) == 0 && mp_read_mapping(&cur, &m) == 0)
+		(void)mp_opt_bytes(&m, "group", &group, sizeof(name) - 1);
+	snprintf(name, sizeof(name), "%.*s", (int)group.len, group.p);
+	e->hello_id = f->msgid;
+	if (e->server != NULL)
+		accept_hello(e, e->server);
+	else if (!e->is_refused)
+		e->route =
+		    route_open(e->admin, e->node, name, route_done_cb, e);
 }
 
 /* ---- requests ------------------------------------------------------------ */
@@ -157,13 +166,20 @@ static void
 handle_frames(struct socket_end *e)
 {
 	struct frame_reader *r = &e->reader;
+	struct sockets *all = e->all;
 	struct frame f;
 
-	for (size_t at = r->start; frame_next(r, &f) == 1; at = r->start)
-		if (mp_span_eq(f.method, "hello"))
+	for (size_t at = r->start;
+	     e->route == NULL && !all->is_killed && frame_next(r, &f) == 1;
+	     at = r->start) {
+		if (mp_span_eq(f.method, "hello")) {
 			handle_hello(e, &f);
-		else if (e->link != NULL)
+		} else if (e->link != NULL) {
 			link_send(e->link, r->data + at, r->start - at);
+			all->is_killed = all->requests_left != 0 &&
+					 --all->requests_left == 0;
+		}
+	}
 }
 
 static void
@@ -193,31 +209,32 @@ sockets_read(struct sockets *all)
 {
 	struct socket_end *e, *next;
 
-	for (e = LIST_FIRST(all); e != NULL; e = next) {
+	for (e = LIST_FIRST(&all->ends); e != NULL; e = next) {
 		next = LIST_NEXT(e, entry);
 		read_end(e);
 	}
+	if (all->is_killed)
+		sockets_close(all);
 }
 
 int
 sockets_connect(struct sockets *all, struct admin *a, int fd, const char *path)
 {
 	struct socket_end *e;
-	unsigned n = 0;
+	const int node = dials_find_node(a, dials_read_address(path));
 	int pair[2];
 
-	if (sscanf(path, SOCKET_PATH, &n) != 1 || n == 0 ||
-	    n > a->world.nodes ||
-	    !server_is_up(admin_server(a, KEY_GROUP, n - 1)))
+	if (node < 0 || all->is_killed)
 		return -ECONNREFUSED;
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair) < 0 ||
 	    dup3(pair[0], fd, O_CLOEXEC) < 0)
 		err(71, "socketpair");
 	(void)close(pair[0]);
 	e = nonnull(malloc(sizeof(*e)));
-	*e = (struct socket_end){.admin = a, .node = n - 1, .fd = pair[1]};
+	*e = (struct socket_end){
+	    .all = all, .admin = a, .node = (unsigned)node, .fd = pair[1]};
 	frame_reader_init(&e->reader, REQUEST_LEN_MAX);
-	LIST_INSERT_HEAD(all, e, entry);
+	LIST_INSERT_HEAD(&all->ends, e, entry);
 	return 0;
 }
 
@@ -226,7 +243,7 @@ sockets_close(struct sockets *all)
 {
 	struct socket_end *e, *next;
 
-	for (e = LIST_FIRST(all); e != NULL; e = next) {
+	for (e = LIST_FIRST(&all->ends); e != NULL; e = next) {
 		next = LIST_NEXT(e, entry);
 		close_end(e);
 	}

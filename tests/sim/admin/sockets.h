@@ -10,9 +10,13 @@
 
 #include "tests/sim/admin/admin.h"
 
-#define SOCKET_PATH "/simulated/%u" /* with the number of a node, from 1 */
+#define SOCKET_PATH "/simulated/%u" /* with node.address */
 
-LIST_HEAD(sockets, socket_end);
+struct sockets {
+	LIST_HEAD(, socket_end) ends;
+	uint64_t requests_left; /* until the program is killed; 0: never */
+	bool is_killed;		/* all further connections fail */
+};
 
 /* Connect the socket `fd` to the node with this path.  Return 0 or -errno. */
 int sockets_connect(struct sockets *, struct admin *, int fd, const char *path);

@@ -126,6 +126,30 @@ world_open(struct world *w, struct sim_owner owner, unsigned verbose)
 	free(o);
 }
 
+unsigned
+world_add_group(struct world *w)
+{
+	struct swarm_options *o = nonnull(malloc(sizeof(*o)));
+	const unsigned g = ++w->groups;
+	struct sim_owner owner = w->group[1]->owner;
+	struct sim *sim;
+
+	if (g > WORLD_GROUPS_MAX)
+		abort();
+	*o = *w->options;
+	o->seed = prng_mix(w->options->seed, g);
+	owner.first = w->group[1];
+	sim = sim_new_group(o, &w->conf, g, &owner, w->group[1]->verbose);
+	free(o);
+	events_release(&sim->events);
+	events_init(&sim->events);
+	sim->now = w->now;
+	for (unsigned n = 0; n < w->nodes; n++)
+		sim->server[n]->state = SERVER_GONE;
+	w->group[g] = sim;
+	return g;
+}
+
 static const struct sim *
 find_failure(const struct world *w)
 {

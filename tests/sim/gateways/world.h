@@ -32,7 +32,7 @@
 #include "tests/sim/run_seeds.h"
 #include "tests/sim/sim.h"
 
-#define WORLD_GROUPS_MAX 8
+#define WORLD_GROUPS_MAX 16
 
 enum service { SERVICE_KAFKA, SERVICE_GATEWAY, SERVICE_COUNT };
 
@@ -100,6 +100,8 @@ void world_run(
  * caller sets `options`, and gives an owner whose `ctx` is the world.
  */
 void world_open(struct world *, struct sim_owner, unsigned verbose);
+/* Add a group none of whose servers runs.  Return its index. */
+unsigned world_add_group(struct world *);
 void world_run_next_event(struct world *);
 bool world_has_failed(const struct world *);
 /* Set the result, and end the tasks. */
