@@ -233,6 +233,9 @@ repair_group(
 	FOR_EACH_MEMBER (m, &all) {
 		if (!m->is_voter && m->will_vote)
 			return WAITING;
+		/* The last wish has moved such a leftover. */
+		if (!m->is_voter && m->address == a->wish.to)
+			a->wish.groups &= ~(UINT32_C(1) << group);
 		if (!m->is_voter ||
 		    group_find_address(servers, m->address) == NULL)
 			return remove_member(a, group, m->id);
