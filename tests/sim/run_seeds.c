@@ -31,6 +31,7 @@
 #define BEYOND_EVERY 10 /* one of this many seeds uses PROFILE_BEYOND */
 /* With this many hours, the profile "admin" must reach each of its marks. */
 #define ALL_STEPS_HOURS 3
+#define RARE_STEPS_HOURS 8     /* the same for those of is_rare() */
 #define ALL_STEPS_HOURS_MAX 48 /* it continues this long to reach them */
 
 struct worker {
@@ -354,6 +355,14 @@ is_complete(const struct run_plan *plan, const struct totals *t)
 	       t->failures >= plan->keep_going;
 }
 
+/* Each of these happens about once in ten hours. */
+static bool
+is_rare(enum mark m)
+{
+	return m == MARK_ADMIN_DONOR_INCOMPLETE ||
+	       m == MARK_ADMIN_REPAIRED_OFFLINE;
+}
+
 /*
  * Return a step of the administrator that a long run has never taken, or
  * MARK_COUNT.
@@ -366,7 +375,8 @@ find_missing_step(const struct run_plan *plan, const struct totals *t)
 	    t->failures > 0)
 		return MARK_COUNT;
 	for (enum mark m = MARK_ADMIN_HEALTHY; m <= MARK_ADMIN_CRASHED; m++)
-		if (mark_count(m) == 0)
+		if (mark_count(m) == 0 &&
+		    (plan->hours >= RARE_STEPS_HOURS || !is_rare(m)))
 			return m;
 	return MARK_COUNT;
 }
