@@ -259,20 +259,25 @@ note_recovery(struct recovery *r, uint32_t group, json_t *plan)
 	a->is_renewed = a->is_changing = true;
 }
 
+static int
+run_recover(const struct recovery *r, unsigned node)
+{
+	return program_run(r->admin,
+	    "raftwal recover -j --all --plan plan.json --write --confirm %s %s",
+	    json_string_value(json_object_get(r->plan, "cluster")),
+	    get_directory(r->admin, node, KEY_GROUP));
+}
+
 /* A directory that the plan leaves out is kept elsewhere, and is not started. */
 static void
 carry_out(const struct recovery *r, unsigned node)
 {
 	struct admin *a = r->admin;
+	int status = remains(r, node) ? run_recover(r, node) : 0;
+	const bool must_repeat =
+	    status != 0 && strstr(program_errors(),
+			       "is not a member in the plan, and") != NULL;
 
-	if (remains(r, node) &&
-	    program_run(a,
-		"raftwal recover -j --all --plan plan.json --write --confirm "
-		"%s %s",
-		json_string_value(json_object_get(r->plan, "cluster")),
-		get_directory(a, node, KEY_GROUP)) != 0)
-		admin_fail(
-		    a, "the plan cannot be carried out: %s", program_errors());
 	a->node[node].joins |= find_plan(r, KEY_GROUP) != NULL;
 	FOR_EACH_GROUP (g, a) {
 		json_t *plan = find_plan(r, g);
@@ -283,6 +288,11 @@ carry_out(const struct recovery *r, unsigned node)
 			    admin_server(a, g, node)->id)))
 			give_up_replica(a, node, g);
 	}
+	if (must_repeat)
+		status = run_recover(r, node);
+	if (status != 0)
+		admin_fail(
+		    a, "the plan cannot be carried out: %s", program_errors());
 }
 
 static void
