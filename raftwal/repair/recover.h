@@ -74,6 +74,7 @@ struct recover_group {
 	uint64_t born;
 	enum recover_action action;
 	bool is_here;		  /* the plan saw a replica on this server */
+	bool is_left_out;	  /* that replica is not a member in the plan */
 	char problem[256];	  /* the last one, or "" */
 	struct recover_plan plan; /* only for RECOVER_CARRY_OUT */
 };

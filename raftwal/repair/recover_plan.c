@@ -251,6 +251,16 @@ action_of(const char *state)
 	return strcmp(state, "removed") == 0 ? RECOVER_IGNORE : RECOVER_REFUSE;
 }
 
+static bool
+lists_server(const json_t *list, uint64_t server)
+{
+	for (size_t i = 0; i < json_array_size(list); i++)
+		if ((uint64_t)json_integer_value(json_array_get(list, i)) ==
+		    server)
+			return true;
+	return false;
+}
+
 static int
 get_group(const json_t *o, uint64_t server, struct recover_group *g,
     struct errtext *et)
@@ -273,9 +283,8 @@ get_group(const json_t *o, uint64_t server, struct recover_group *g,
 	g->id = (uint32_t)id;
 	g->born = (uint64_t)json_integer_value(born);
 	g->action = action_of(state);
-	for (size_t i = 0; i < json_array_size(servers); i++)
-		g->is_here |= (uint64_t)json_integer_value(
-				  json_array_get(servers, i)) == server;
+	g->is_here = lists_server(servers, server);
+	g->is_left_out = lists_server(json_object_get(o, "left_out"), server);
 	(void)snprintf(g->problem, sizeof(g->problem), "%s",
 	    problem != NULL ? problem : "");
 	if (g->action != RECOVER_CARRY_OUT)

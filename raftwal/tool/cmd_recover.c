@@ -289,8 +289,8 @@ find_missing(
 {
 	for (const struct recover_group *g = p->group; g < p->group + p->count;
 	     g++) {
-		bool is_missing =
-		    g->is_here && (g->action == RECOVER_CARRY_OUT ||
+		bool is_missing = g->is_here && !g->is_left_out &&
+				  (g->action == RECOVER_CARRY_OUT ||
 				      g->action == RECOVER_KEEP);
 
 		for (size_t i = 0; i < count && is_missing; i++)

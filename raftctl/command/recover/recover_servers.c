@@ -40,6 +40,7 @@ struct planner {
 	json_t *rows; /* the key "groups" of the plan */
 	const struct group *current;
 	json_t *problems;     /* of the current group */
+	json_t *left_out;     /* servers whose replicas its plan omits */
 	unsigned planned;     /* groups with a plan */
 	unsigned problematic; /* groups with a problem */
 	bool has_failed;      /* no memory, or no random numbers */
@@ -62,6 +63,7 @@ begin_row(struct planner *p, const struct group *g)
 {
 	p->current = g;
 	p->problems = json_array();
+	p->left_out = json_array();
 }
 
 /* Print a problem of the current group, and add it to the plan. */
@@ -94,12 +96,12 @@ end_row(struct planner *p, const char *state, json_t *plan)
 			    servers, json_integer((json_int_t)p->top.s[i].id));
 	p->planned += plan != NULL;
 	p->problematic += json_array_size(p->problems) > 0;
-	row = json_pack("{s:I, s:s, s:I, s:s, s:o, s:o, s:o?}", "group",
+	row = json_pack("{s:I, s:s, s:I, s:s, s:o, s:o, s:o, s:o?}", "group",
 	    (json_int_t)g->id, "name", g->name, "born", (json_int_t)g->born,
-	    "state", state, "servers", servers, "problems", p->problems, "plan",
-	    plan);
+	    "state", state, "servers", servers, "left_out", p->left_out,
+	    "problems", p->problems, "plan", plan);
 	p->has_failed |= json_array_append_new(p->rows, row) < 0;
-	p->problems = NULL;
+	p->problems = p->left_out = NULL;
 	p->current = NULL;
 	if (p->cli->format == OUTPUT_TEXT && plan == NULL)
 		printf("%s: %s\n", describe_group(g, text), state);
@@ -195,6 +197,16 @@ report_losses(struct planner *p, const struct recovery *r)
 	}
 }
 
+static void
+list_left_out(struct planner *p, const struct recovery *r)
+{
+	for (unsigned i = 0; i < p->top.count; i++)
+		for (const struct survivor *s = r->s; s < r->s + r->count; s++)
+			if (s->where == p->current->path[i] && !s->ok)
+				(void)json_array_append_new(p->left_out,
+				    json_integer((json_int_t)p->top.s[i].id));
+}
+
 /* Finish the row of a group that recovery_decide() has examined. */
 static void
 add_verdict(struct planner *p, const struct recovery *r)
@@ -215,6 +227,7 @@ add_verdict(struct planner *p, const struct recovery *r)
 		return;
 	}
 	report_losses(p, r);
+	list_left_out(p, r);
 	plan = recovery_plan(r);
 	p->has_failed |= plan == NULL;
 	(void)json_object_set_new(plan, "groups", json_array());
@@ -403,6 +416,13 @@ remains(const struct recovery *top, const struct survivor *s)
 	       strcmp(s->cluster, top->donor->cluster) == 0;
 }
 
+/* Without a log, the group is unknown.  A recovery leaves an empty log. */
+static bool
+may_not_start(const struct survivor *s)
+{
+	return s->group == 0 || s->damaged || s->no_snapshot;
+}
+
 static void
 plan_first_group(struct planner *p)
 {
@@ -421,6 +441,13 @@ plan_first_group(struct planner *p)
 			    s->where,
 			    s->detail[0] != '\0' ? s->detail
 						 : "it is not a member");
+		else if (r->verdict == RECOVERY_NOT_NEEDED &&
+			 p->replicas[i].count > 0 && may_not_start(s))
+			add_problem(p,
+			    "the plan counts on the other groups in '%s', but "
+			    "its group 1 is damaged: if that server does not "
+			    "start, repair it, or plan again without it",
+			    s->where);
 	}
 	if (r->donor != NULL && !add_registered_groups(p))
 		add_problem(p,

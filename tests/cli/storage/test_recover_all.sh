@@ -169,6 +169,19 @@ rm 4/groups/2/identity
 must_fail "the plan fails if a replica cannot be read" 1 plan 3 4
 is "that group gets no plan" "$(state_of both)" blocked
 
+copy
+rm 4/groups/2/wal/*
+must_fail "the plan fails if it leaves out a replica" 1 plan 3 4
+must_fail "raftwal asks to move that replica away" 65 recover 4
+mv 4/groups/2 left-out
+ok "raftwal succeeds without that replica" recover 4
+
+copy
+rm 4/wal/*
+must_fail "the plan fails if it counts on a server that cannot start" 1 \
+    plan saved/1 saved/2 3 4
+like "the message names that server" "$(cat err)" "*counts on*'4'*damaged*"
+
 # Server 4 cannot be a member of group 1, so no group may depend on it.
 copy
 rm 4/wal/*
