@@ -339,6 +339,13 @@ start_process(struct local_groups *gs, struct local_group *p, uint64_t to,
 	(void)send_notice(gs, p, &plan);
 }
 
+static bool
+can_start_alone(const struct local_groups *gs, const struct local_group *p)
+{
+	return has_file(gs, p->record.id, REPLICA_IDENTITY) ||
+	       (!p->has_begun && should_begin(gs, &p->record));
+}
+
 /* Restart the process later if it still has files to serve or to delete. */
 void
 local_groups_handle_exit(struct local_groups *gs, uint32_t id, int status)
@@ -355,6 +362,10 @@ local_groups_handle_exit(struct local_groups *gs, uint32_t id, int status)
 					    has_file(gs, id, REPLICA_IDENTITY);
 	if (p->wanted)
 		retry_later(p, get_now_ns(gs));
+	/* A start without a member would find nothing to serve, and so hide
+	 * that the files need a repair or a replacement. */
+	if (p->damaged && !p->record.removed && !can_start_alone(gs, p))
+		p->wanted = false;
 }
 
 static void
@@ -670,6 +681,7 @@ local_groups_start_for_peer(struct local_groups *gs, const struct host_hello *h)
 	if (!p->is_running && p->damaged && may_create_replica(gs, h))
 		move_damaged_files(gs, p, h->to);
 	if (!p->is_running && !p->wanted && may_create_replica(gs, h) &&
+	    (!p->damaged || get_now_ns(gs) >= p->retry_ns) &&
 	    !was_removed(gs, h->group, h->to))
 		start_process(gs, p, h->to, h->address);
 	return p->is_running;
@@ -740,7 +752,8 @@ local_groups_free(struct local_groups *gs)
 static bool
 is_unused(const struct local_group *p)
 {
-	return !p->is_running && !p->wanted && !p->foreign && !p->lost;
+	return !p->is_running && !p->wanted && !p->foreign && !p->lost &&
+	       (!p->damaged || p->record.removed);
 }
 
 uint64_t
