@@ -58,7 +58,9 @@ delete_halted_replicas(struct admin *a, unsigned node, uint32_t halted)
 {
 	FOR_EACH_GROUP (g, a)
 		if ((halted >> g & 1) != 0 && group_leader(a, g) != NULL &&
-		    harm_can_leave(a, NODE_BIT(node))) {
+		    (g == KEY_GROUP
+			    ? harm_can_leave(a, NODE_BIT(node))
+			    : harm_can_leave_group(a, g, NODE_BIT(node)))) {
 			admin_log(a, "n%u loses its replica of '%s'", node + 1,
 			    a->group[g].name);
 			a->loss_ns = a->world.now;

@@ -57,13 +57,21 @@ harm_is_allowed(const struct admin *a, uint32_t nodes)
 }
 
 bool
+harm_can_leave_group(struct admin *a, uint32_t group, uint32_t nodes)
+{
+	FOR_EACH_NODE (n, group_nodes(a, group))
+		if (admin_replica(a, group, n)->is_harmed &&
+		    !has_intact_copy(a, group, nodes))
+			return false;
+	return true;
+}
+
+bool
 harm_can_leave(struct admin *a, uint32_t nodes)
 {
 	FOR_EACH_GROUP (g, a)
-		FOR_EACH_NODE (n, group_nodes(a, g))
-			if (admin_replica(a, g, n)->is_harmed &&
-			    !has_intact_copy(a, g, nodes))
-				return false;
+		if (!harm_can_leave_group(a, g, nodes))
+			return false;
 	return true;
 }
 

@@ -25,6 +25,7 @@ bool harm_is_allowed(const struct admin *, uint32_t nodes);
  * Without hidden damage, trust the verdict "healthy", even if a voter lags.
  */
 bool harm_can_leave(struct admin *, uint32_t nodes);
+bool harm_can_leave_group(struct admin *, uint32_t group, uint32_t nodes);
 /* Return true if files may be damaged: rebuild-after can move any replica. */
 bool harm_may_damage(const struct admin *);
 /* Damage or delete a random file of a node. */
