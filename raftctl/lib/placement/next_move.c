@@ -120,6 +120,17 @@ choose_target(const struct plan *p, const struct plan_group *g, uint64_t from)
 	return to != PLAN_NOWHERE ? to : choose_unasked(p, g, at, 0);
 }
 
+/* Return true if a server could take a replica, at least after a restart. */
+static bool
+has_spare_server(const struct plan *p, const struct plan_group *g)
+{
+	struct plan later = *p;
+
+	for (unsigned i = 0; i < p->servers; i++)
+		later.server[i].is_in_sync = !p->server[i].is_gone;
+	return choose_target(&later, g, 0) != PLAN_NOWHERE;
+}
+
 /* Return true if group 1 no longer has the replacement that a move is for. */
 static bool
 is_abandoned(const struct plan *p, const struct replica_move *m)
@@ -165,7 +176,8 @@ begin_wish(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
 	int to = plan_find_server(p, m->to);
 
 	if (!move_find_members(m, &n->set) || is_abandoned(p, m) ||
-	    (to == PLAN_NOWHERE && (m->from == 0 || m->is_replacing))) {
+	    (to == PLAN_NOWHERE &&
+		(m->from == 0 || m->is_replacing || !has_spare_server(p, g)))) {
 		replica_set_drop_move(&n->set, 0);
 		return decide(n, "drop", &g->set.move[0]);
 	}

@@ -300,6 +300,21 @@ START_TEST(test_drain_goes_on_without_its_target)
 }
 END_TEST
 
+START_TEST(test_move_ends_if_no_server_is_left_for_it)
+{
+	struct replica_set *s;
+
+	set_servers("---");
+	s = add_group("12", 2);
+	s->move[s->moves++] = (struct replica_move){.from = 1, .to = 9};
+	plan.server[2].is_in_sync = false;
+	ck_assert(!decide());
+	plan.server[2].is_gone = true;
+	ck_assert(decide());
+	ck_assert_uint_eq(s->moves, 0);
+}
+END_TEST
+
 START_TEST(test_drain_of_a_dead_target_takes_its_move_along)
 {
 	struct replica_set *s;
@@ -500,6 +515,7 @@ main(void)
 	tcase_add_test(
 	    t, test_lost_member_is_removed_if_no_server_could_replace_it);
 	tcase_add_test(t, test_drain_goes_on_without_its_target);
+	tcase_add_test(t, test_move_ends_if_no_server_is_left_for_it);
 	tcase_add_test(t, test_drain_of_a_dead_target_takes_its_move_along);
 	tcase_add_test(t, test_replicas_wait_for_the_successor_of_their_server);
 	tcase_add_test(t, test_moves_end_with_their_replacement);
