@@ -435,7 +435,7 @@ struct group_notice {
 };
 
 struct plan;
-/* These functions are for group 1.  The plan is valid until the next turn. */
+/* Return the plan of group 1, which is valid until the next turn. */
 const struct plan *host_plan(struct host *);
 /* Return false until a server that began empty or old has caught up. */
 bool host_is_trusted(const struct host *);
@@ -445,7 +445,7 @@ uint64_t host_notice_version(const struct host *);
 void host_fill_notice(const struct host *, const struct plan *, uint32_t group,
     struct group_notice *);
 void host_handle_report(struct host *, const struct replica_set *);
-/* This function is for the other groups. */
+/* Pass a notice of group 1 to the replica of another group. */
 void host_handle_notice(struct host *, const struct group_notice *);
 
 /* ---- snapshots --------------------------------------------------------- */

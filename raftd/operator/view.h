@@ -6,8 +6,8 @@
  * for each.  A claim or a member has the number of its pod.
  *
  * The ID of a pod's server is stored in the pod's claim.  A founder's claim may
- * begin a new cluster; a pod with any other empty volume only joins one.  Even a
- * new claim can get an old volume, so a founder is unchecked at first.
+ * begin a new cluster; a pod with any other empty volume only joins one.  Even
+ * a new claim can get an old volume, so a founder is unchecked at first.
  */
 #ifndef RAFTD_OPERATOR_VIEW_H
 #define RAFTD_OPERATOR_VIEW_H

@@ -110,9 +110,10 @@ struct sim_owner {
 	 */
 	void (*check_turn)(void *ctx, struct server *);
 	/*
-	 * An owner that starts processes and dials by itself sets the next three
-	 * functions.  It replaces functions of the host, and learns of each
-	 * attempt to start, and of each link that a dialing server has lost.
+	 * An owner that starts processes and dials by itself sets the next
+	 * three functions.  It replaces functions of the host, and learns of
+	 * each attempt to start, and of each link that a dialing server has
+	 * lost.
 	 */
 	void (*change_env)(void *ctx, struct host_env *);
 	void (*started)(void *ctx, struct server *);

@@ -138,7 +138,7 @@ send_list(const struct cli *cli, struct founding *f, bool is_dry_run,
 	return i == f->count;
 }
 
-/* Return NULL if a server is a working voter of the cluster, or else why not. */
+/* Return NULL if a server is a working voter of the cluster, else why not. */
 static const char *
 find_obstacle(const struct founding *f, json_t *status)
 {

@@ -103,7 +103,7 @@ plan_all(struct cli *cli, const struct replacement *r)
 	return status >= 0 ? status : print_plan(cli, r);
 }
 
-/* ---- a wish --------------------------------------------------------------- */
+/* ---- a wish ------------------------------------------------------------- */
 
 static int
 read_wishes(struct cli *cli, struct replacement *r)

@@ -133,6 +133,8 @@ cancel_moves(const struct plan *p, const char *name, struct replica_set *s,
 		s->lead = 0;
 	if (extent == CANCEL_ALL && is_short(p, s))
 		s->wanted = replica_set_count_voters(s);
+	/* A difference in the padding would only store the same record. */
+	/* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison) */
 	return memcmp(&was, s, sizeof(was)) != 0;
 }
 

@@ -63,7 +63,7 @@ add_wish(struct moves *m, const struct wish *w)
 	return true;
 }
 
-/* Put a move into the record, unless it is there.  Return false if it is full. */
+/* Add a move to the record, unless it is there.  Return false if full. */
 static bool
 record_move(struct placed_group *g, struct replica_set *s, const struct wish *w)
 {
@@ -185,7 +185,7 @@ await_replacement(struct moves *m)
 		(void)moves_note_failure(m, await_wish(m->cli, &a));
 }
 
-/* Return true if a record leads to the same servers as the one that was read. */
+/* Return true if a record leads to the same servers as the stored one. */
 static bool
 has_same_goal(const struct plan *now, const struct plan_group *g,
     const struct placement *then, const struct placed_group *was)

@@ -377,10 +377,10 @@ plan_improve(const struct plan *p, int *from, int *to)
 	/* A move between servers that differ by one gains nothing. */
 	struct gain best = {.replicas = 1, .spares_leader = true}, gain;
 	struct plan_group *found = NULL;
+	const int servers = (int)p->servers;
 
-	for (int pair = 0; pair < (int)(p->servers * p->servers); pair++) {
-		const int a = pair / (int)p->servers,
-			  b = pair % (int)p->servers;
+	for (int pair = 0; servers > 0 && pair < servers * servers; pair++) {
+		const int a = pair / servers, b = pair % servers;
 
 		for (size_t i = 0; i < p->groups; i++) {
 			struct plan_group *g = &p->group[i];

@@ -41,8 +41,8 @@ bool notice_names_others(const struct host *);
 /* ---- carry_moves.c ------------------------------------------------------- */
 
 /*
- * As the leader, keep the record up to date, and take the next step of its
- * first move.  Return the next deadline (mono_ns).
+ * Keep the record up to date, and take the next step of its first move, if this
+ * replica leads.  Return the next deadline (mono_ns).
  */
 uint64_t moves_turn(struct host *, const struct replica_set *);
 

@@ -30,7 +30,7 @@
 struct held_calls {
 	/* Report a record that marks a group as removed. */
 	void (*removed)(void *ctx, const struct registry_group *);
-	/* Take ownership of a client, or return false to be called again soon. */
+	/* Take ownership of a client, or return false to be called again. */
 	bool (*release)(void *ctx, uint32_t group, void *client);
 	void (*drop)(void *ctx, void *client);
 	void *ctx;

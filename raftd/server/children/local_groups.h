@@ -36,7 +36,7 @@ struct local_env {
 	struct host_time (*now)(void *ctx);
 	void (*log)(void *ctx, enum host_log_level, const char *fields);
 
-	/* Return true if a group's directory has this file, or with "" exists. */
+	/* Return true if a group has this file.  "" is its directory. */
 	bool (*has_file)(void *ctx, uint32_t group, const char *name);
 	int (*open_directory)(void *ctx, uint32_t group, struct disk *);
 	void (*close_directory)(void *ctx, struct disk *);

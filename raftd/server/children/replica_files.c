@@ -97,7 +97,7 @@ write_registry_note(struct disk *disk, const struct group_setup *s, uint64_t id)
 	    disk, REGISTRY_NOTE, text, registry_print_note(&n, text));
 }
 
-/* Set the first members of a new group.  Return false if this server is none. */
+/* Set the first members of a group.  Return false if this server is none. */
 static bool
 set_first_members(const struct group_setup *s, struct replica_start *out)
 {

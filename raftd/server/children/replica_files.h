@@ -29,7 +29,7 @@ struct group_setup {
 	/* Its `id` is 0 if the group is unknown.  If the group was removed, the
 	 * process only deletes the files. */
 	struct registry_group record;
-	/* Without files, it may create the group as one of its first members. */
+	/* Without files, it may create the group as a first member. */
 	bool may_begin;
 	/* If a member is adding a replica here, these are the new member's ID
 	 * and the adding member's address; otherwise 0 and "". */
@@ -48,8 +48,8 @@ struct group_setup {
 /* The directory of a group, and the deletions that struct disk cannot do. */
 struct replica_files {
 	struct disk *disk;
-	/* Delete all files except REPLICA_LEFT, and REPLICA_IDENTITY last.  They
-	 * are from this removed member, or with 0 from an incomplete replica. */
+	/* Delete all files except REPLICA_LEFT, and REPLICA_IDENTITY last.
+	 * They are from this removed member; 0: from an incomplete replica. */
 	void (*clear)(void *ctx, uint64_t member);
 	void *ctx;
 };

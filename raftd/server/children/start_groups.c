@@ -353,8 +353,8 @@ free_client_cb(void *ctx, void *client)
 }
 
 /*
- * Hold a copy of a client for the process of a group.  Unless `who` is NULL, the
- * message has that name with its NUL, followed by the bytes already read.
+ * Hold a copy of a client for the process of a group.  Unless `who` is NULL,
+ * the message has that name with its NUL, followed by the bytes already read.
  */
 static bool
 hold_client(struct groups *gs, uint32_t group, const char *who, int fd,

@@ -31,8 +31,10 @@ raftlab add -- -n >/dev/null
 : >"$RAFT_LAB/2/groups"
 raftctl add --wait 2="$(server_field 2 peer)" 2>/dev/null
 RAFT_ENDPOINTS=$RAFT_ENDPOINTS,$(client_of 2)
-ok "group changes shows why a copy is missing" wait_for 30 sh -c \
-    "raftctl group changes -j | jq -e '.to == 2 and (.asked | not) and .error'"
+shows_refusal() {
+	raftctl group changes -j | jq_true '.to == 2 and (.asked | not) and .error'
+}
+ok "group changes shows why a copy is missing" wait_for 30 shows_refusal
 like "doctor names the shortfall" "$(complaints patient)" \
     "*group streams: *fewer replicas than wanted*"
 must_fail "health fails" 1 raftctl health

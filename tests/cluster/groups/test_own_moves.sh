@@ -40,6 +40,8 @@ is "no record was written" "$(raftctl ls raftkit/groups/ | grep -c place)" 0
 raftlab kill 1 2 3 5
 sed -i 's/^13$/14/' "$RAFT_LAB/args"
 raftlab start 1 2 3 5
-ok "at level 14, the group wants the replicas that it has" wait_for 60 sh -c \
-    "raftctl group ls -j | jq -e '.wanted == 3 and .servers == [2, 3, 5]'"
+has_record() {
+	raftctl group ls -j | jq_true '.wanted == 3 and .servers == [2, 3, 5]'
+}
+ok "at level 14, the group wants the replicas that it has" wait_for 60 has_record
 end

@@ -76,7 +76,7 @@ enum {
 
 #define PEER_ADDRESS "peer%u:1" /* with node.address */
 
-/* This bit of conf.admin_steps founds the cluster with `raftctl init`. */
+/* Found the cluster with `raftctl init`; a bit of conf.admin_steps. */
 #define ADMIN_STEP_INIT (UINT64_C(1) << 32)
 
 /* A set of nodes has one bit for each. */

@@ -314,7 +314,7 @@ remove_server(struct admin *a)
 		a->size -= votes;
 }
 
-/* Make room for the replicas first, and sometimes replace a server meanwhile. */
+/* Make room for the replicas first; sometimes replace a server meanwhile. */
 static void
 make_wishes(struct admin *a)
 {

@@ -10,9 +10,9 @@
 /* Run the task.  It sets admin.is_done when it has made the last check. */
 void administrator_run(struct task *, void *admin);
 
-/* Do what the manual says until the cluster is healthy, and no change is left. */
+/* Do what the manual says until the cluster is healthy and at rest. */
 void administrator_make_healthy(struct admin *);
-/* Pause the faults, and do the same until all replicas are known to be intact. */
+/* Pause the faults, and do the same until all replicas are found intact. */
 void administrator_verify(struct admin *);
 void administrator_replace_server(struct admin *);
 bool administrator_may_add_server(const struct admin *);

@@ -11,7 +11,7 @@
 #include "tests/sim/admin/admin.h"
 
 void harm_start(struct admin *);
-/* Sometimes harm a node during the next move, which a random fault rarely hits. */
+/* Sometimes harm a node during the next move, which faults rarely hit. */
 void harm_next_move(struct admin *);
 /* Cause no more faults, and end those that pass by themselves. */
 void harm_calm_down(struct admin *);

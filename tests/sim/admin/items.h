@@ -35,7 +35,7 @@ void items_free(struct items *);
 
 /* Create the topics in the new stream group, and let the client begin. */
 void items_begin(struct admin *);
-/* As the administrator, write one item through a node, or a few of each group. */
+/* Write one item through a node, or a few of each group, and wait. */
 void items_write(struct admin *, uint32_t group, unsigned node);
 void items_probe(struct admin *, unsigned node);
 

@@ -37,7 +37,7 @@ void node_set_cut(struct admin *, unsigned node, bool is_cut);
 
 /* Return the path of a group's directory, in a static buffer. */
 const char *node_directory(const char *top, uint64_t server, uint32_t number);
-/* Copy the data of a node to its directory below `top`, or while it is off back. */
+/* Copy the data of a node to its folder below `top`, or back if it is off. */
 void node_export(struct admin *, unsigned node, const char *top);
 void node_import(struct admin *, unsigned node, const char *top);
 

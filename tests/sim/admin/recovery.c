@@ -268,7 +268,7 @@ run_recover(const struct recovery *r, unsigned node)
 	    get_directory(r->admin, node, KEY_GROUP));
 }
 
-/* A directory that the plan leaves out is kept elsewhere, and is not started. */
+/* Carry out the plan, and move away each directory that it leaves out. */
 static void
 carry_out(const struct recovery *r, unsigned node)
 {
@@ -350,7 +350,7 @@ recovery_run(struct admin *a)
 		    admin_server(a, KEY_GROUP, n)->state == SERVER_HALTED;
 
 		stop_survivor(&r, n);
-		/* It has lost its data: see "Files are missing" in the manual. */
+		/* It has lost its data: the manual's "Files are missing". */
 		if (is_halted) {
 			node_empty(a, n);
 			a->node[n].has_lost_disk = true;

@@ -103,7 +103,7 @@ strangers_restore_old_copy(struct admin *a)
 
 /* ---- a second cluster ---------------------------------------------------- */
 
-/* Its servers and groups have the same IDs and names as those of the first. */
+/* Found a cluster whose servers and groups have the same IDs and names. */
 static void
 found_neighbour(struct admin *a)
 {

@@ -50,14 +50,14 @@ note_budget(const char *space, const char *version)
 }
 
 static const struct {
-	enum pass_result result;
 	const char *space, *version; /* of the budget, after the first pass */
+	enum pass_result result;
 	bool is_due;
 } cases[] = {
-    {PASS_IDLE, "test", "8", true},
-    {PASS_IDLE, "other", "8", false},
-    {PASS_IDLE, "test", "7", false},
-    {PASS_FAILED, "test", "8", false},
+    {"test", "8", PASS_IDLE, true},
+    {"other", "8", PASS_IDLE, false},
+    {"test", "7", PASS_IDLE, false},
+    {"test", "8", PASS_FAILED, false},
 };
 
 START_TEST(test_changed_budget_ends_the_pause_of_an_idle_cluster)

@@ -758,14 +758,14 @@ START_TEST(test_missing_right_to_read_a_log_is_named)
 END_TEST
 
 static const struct {
-	int pending;	   /* number of claims without a volume */
 	const char *since; /* the other pods wait */
+	int pending;	   /* number of claims without a volume */
 	bool founds;
 } delays[] = {
-    {1, LONG_AGO, true},
-    {1, JUST_NOW, false},
-    {2, LONG_AGO, false},
-    {3, LONG_AGO, false},
+    {LONG_AGO, 1, true},
+    {JUST_NOW, 1, false},
+    {LONG_AGO, 2, false},
+    {LONG_AGO, 3, false},
 };
 
 START_TEST(test_only_a_waiting_majority_begins_without_a_pending_claim)
