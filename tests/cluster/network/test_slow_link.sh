@@ -68,6 +68,8 @@ run_groups() {
 	wait
 	far '*"group":"logs","from":3*' raftctl group drain -j 3
 	far '*"step":*' raftctl group balance -n -j
+	far '' raftctl group cancel -j
+	far '' raftctl group changes -j
 }
 
 lab -n 3 --tls
@@ -107,6 +109,22 @@ RAFT_ENDPOINTS=$client2,$(client_of 4),$client3
 slow_down 1,2,3,4,5
 start run_members
 start run_recovery
+
+# ---- a cluster that is founded -----------------------------------------------
+
+run_founding() {
+	far '*"cluster":*' raftctl init -j
+}
+
+# Empty the servers, and give them the setting 'join' instead of 'bootstrap'.
+lab -n 2 --tls
+raftlab kill 1 2
+peers=$(server_field 1 peer),$(server_field 2 peer)
+sed -i "s/\t*\$/\t$peers/" "$RAFT_LAB/addresses"
+rm -r "${RAFT_LAB:?}"/[12]/*
+raftlab start 1 2
+slow_down 1,2
+start run_founding
 
 # ---- a cluster whose members stay --------------------------------------------
 
