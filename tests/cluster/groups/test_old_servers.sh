@@ -77,6 +77,8 @@ ok "a new server replaces one at its address" \
     raftctl replace 3 13="unix:$T/p3"
 raftctl -g shared put k new
 stop 13
+# A lagging member may have offered the old member's place, without a vote.
+: >13.log
 start 3 3
 ok "the old server exits when it starts again" wait_for 60 gone "$(cat 3.pid)"
 ok "it has deleted its replica" test ! -e 3/groups/4/identity
