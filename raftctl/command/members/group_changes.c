@@ -149,7 +149,8 @@ plan_cancel(struct cli *cli, const struct group_args *a, struct placement *p,
 		    placement_find(p, a->operand[i]) == NULL)
 			return cli_fail(cli, WIRE_ABSENT, "no such group: '%s'",
 			    a->operand[i]);
-	for (struct placed_group *g = p->group; g != p->group + p->count; g++) {
+	for (struct placed_group *g = p->group;
+	     g != NULL && g != p->group + p->count; g++) {
 		struct replica_set *s = &placement_planned(p, g)->set;
 		const enum cancel_extent extent = is_named(a, p, g) ? CANCEL_ALL
 						  : a->operands == 0

@@ -414,10 +414,12 @@ balance_leaders(struct moves *m)
 	struct placement *p = &m->placement;
 	unsigned leaders[MEMBERS_MAX] = {0};
 
-	for (struct placed_group *g = p->group; g != p->group + p->count; g++)
+	for (struct placed_group *g = p->group;
+	     g != NULL && g != p->group + p->count; g++)
 		if (g->leader != PLAN_NOWHERE && can_lead(p, g, g->leader))
 			leaders[g->leader]++;
-	for (struct placed_group *g = p->group; g != p->group + p->count; g++) {
+	for (struct placed_group *g = p->group;
+	     g != NULL && g != p->group + p->count; g++) {
 		const int from = g->leader;
 		const bool stays = from != PLAN_NOWHERE && can_lead(p, g, from);
 		int to = PLAN_NOWHERE;

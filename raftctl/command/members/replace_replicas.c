@@ -97,7 +97,8 @@ await_groups(struct moves *m, const struct handover *h)
 	const uint64_t end_ms = mono_ms() + cli_limit_ms(m->cli);
 
 	placement_ask_replicas(m->cli, p);
-	for (struct placed_group *g = p->group; g != p->group + p->count; g++)
+	for (struct placed_group *g = p->group;
+	     g != NULL && g != p->group + p->count; g++)
 		while (find_obstacle(p, g, h->old, h->with) != NULL &&
 		       mono_ms() < end_ms) {
 			cli_sleep(5 * GROUP_POLL_MS);

@@ -206,7 +206,8 @@ add_wishes(struct moves *m, struct placed_group *g, struct replica_set *s)
 {
 	bool fits = true;
 
-	for (const struct wish *w = m->wish; w != m->wish + m->count; w++)
+	for (const struct wish *w = m->wish;
+	     w != NULL && w != m->wish + m->count; w++)
 		if (w->group == g && w->is_transfer)
 			s->lead = w->to;
 		else if (w->group == g && w->is_new)

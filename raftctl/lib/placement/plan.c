@@ -164,7 +164,9 @@ plan_is_reported(const struct plan *p, const struct replica_set *s)
 void
 plan_locate(struct plan *p)
 {
-	for (struct plan_group *g = p->group; g != p->group + p->groups; g++) {
+	for (size_t k = 0; k < p->groups; k++) {
+		struct plan_group *g = &p->group[k];
+
 		g->now = 0;
 		for (unsigned i = 0; i < g->set.count; i++)
 			g->now |= plan_bit(
