@@ -186,17 +186,25 @@ count_for_turn(uint64_t waiting)
 	return count < waiting ? count : waiting;
 }
 
+/*
+ * Return how long a turn may apply entries, or serve reads.  A count is not
+ * enough, because one request may take as long as thousands of others.  A
+ * leader that takes too long loses its leadership.
+ */
+static uint64_t
+get_budget_ns(const struct host *h)
+{
+	return h->opt.heartbeat_ns / 4;
+}
+
 int
 apply_committed(struct host *h)
 {
 	uint64_t before = h->applied, to = h->commit;
-	/* Limit the time as well as the number of entries, because one entry
-	 * may take as long as thousands of others.  A leader that takes too
-	 * long loses its leadership. */
 	uint64_t until, keep;
 
 	h->requests.done_ns = h->env.clock(h->env.ctx);
-	until = h->requests.done_ns + h->opt.heartbeat_ns / 4;
+	until = h->requests.done_ns + get_budget_ns(h);
 	to = before + count_for_turn(to - before);
 	while (h->applied < to && h->requests.done_ns <= until) {
 		const struct recent_slot *s =
@@ -327,17 +335,33 @@ is_gateway_slow(const struct host *h, const struct request *r)
 	       env->client_backlog(env->ctx, r->client) > max / 4;
 }
 
+/* Return true if this turn may serve another read.  *until_ns begins as 0. */
+static bool
+has_time(const struct host *h, uint64_t *until_ns)
+{
+	const uint64_t now_ns = h->env.clock(h->env.ctx);
+
+	if (*until_ns == 0)
+		*until_ns = now_ns + get_budget_ns(h);
+	return now_ns <= *until_ns;
+}
+
 bool
 apply_reads(struct host *h)
 {
 	struct request *r, *tmp;
+	uint64_t until_ns = 0;
 	bool more = false;
 
 	set_read_budget(h);
 	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp) {
-		if (r->index <= h->applied && !is_peer_slow(h, r) &&
-		    !is_gateway_slow(h, r))
-			more |= !serve_read(h, r);
+		if (r->index > h->applied || is_peer_slow(h, r) ||
+		    is_gateway_slow(h, r))
+			continue;
+		/* The server's own methods, such as `status`, never wait. */
+		if ((r->own == NULL && !has_time(h, &until_ns)) ||
+		    !serve_read(h, r))
+			more = true;
 	}
 	return more;
 }

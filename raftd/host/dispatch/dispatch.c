@@ -858,6 +858,11 @@ end_expired(struct host *h, struct request *r)
 			    "the snapshot is still being written");
 			break;
 		}
+		if (r->own == NULL && r->index <= h->applied) {
+			answer_error(h, r, WIRE_BUSY,
+			    "the read has waited too long for other reads");
+			break;
+		}
 		/* FALLTHROUGH */
 	default:
 		if (leads || h->st.leader != RAFT_NONE)

@@ -179,6 +179,23 @@ START_TEST(test_times_of_a_read_are_reported_by_part)
 }
 END_TEST
 
+START_TEST(test_slow_reads_take_turns)
+{
+	const uint64_t before = server.replies;
+
+	for (int i = 0; i < 3; i++)
+		send_request("get", 0);
+	server.look_ns = 30 * MS;
+	for (unsigned i = 1; i <= 3; i++) {
+		const uint64_t next_ns =
+		    host_turn(server.host, time_of(&server));
+
+		ck_assert_uint_eq(server.replies, before + i);
+		ck_assert(i == 3 || next_ns <= server.now_ns);
+	}
+}
+END_TEST
+
 /*
  * Without a request for an explanation, the server only logs slow requests, and
  * only some of them if there are many.
@@ -247,6 +264,7 @@ main(void)
 	tcase_add_test(t, test_spans_have_the_times_of_the_parts);
 	tcase_add_test(t, test_gathering_and_queueing_are_separate_parts);
 	tcase_add_test(t, test_times_of_a_read_are_reported_by_part);
+	tcase_add_test(t, test_slow_reads_take_turns);
 	tcase_add_test(t, test_only_some_slow_requests_are_logged);
 	tcase_add_test(t, test_request_times_read_back);
 	suite_add_tcase(s, t);
