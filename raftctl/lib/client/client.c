@@ -37,6 +37,8 @@
 #define LAST_NS_MAX (250 * MS)
 /* three to connect, and the others for servers that are as far apart */
 #define FIRST_WRITE_TRIPS 10
+/* A slow link behind a proxy looks like silence until the greeting arrives. */
+#define REDIAL_MIN_NS (4000 * MS)
 #define NO_WAIT_NS (250 * MS) /* see CLIENT_NO_WAIT */
 
 /* ---- timer and wake-ups ----------------------------------------------- */
@@ -141,6 +143,8 @@ has_others(const struct client *cl)
 static void
 switch_server(struct client *cl)
 {
+	/* The name may have moved away from a silent or a wrong server. */
+	cl->set->endpoints[cl->current].failed = true;
 	/* Advance to the endpoint's next address only if the endpoint's
 	 * addresses belong to different servers.  Otherwise, keep the address
 	 * that is known to work. */
@@ -655,9 +659,31 @@ client_server_failed(struct client *cl, struct conn *c)
 		cl->rounds++;
 }
 
+/*
+ * Return true if the only address should get a new connection.  A load balancer
+ * or a name that has moved may then lead to another server.
+ */
+static bool
+should_dial_again(const struct client *cl, const struct conn *c)
+{
+	const struct call *call;
+
+	if (has_others(cl) || c->endpoint->port[0] == '\0' ||
+	    link_is_opening(c) || mono_ns() < c->dialed_ns + REDIAL_MIN_NS)
+		return false;
+	TAILQ_FOREACH (call, &c->calls, link)
+		if (!call_is_repeatable(call) || (call->flags & CLIENT_ONCE))
+			return false;
+	return true;
+}
+
 void
 client_server_silent(struct client *cl, struct conn *c)
 {
+	if (should_dial_again(cl, c)) {
+		conn_abandon(c, "no answer");
+		return;
+	}
 	/*
 	 * Check again later, in case this server becomes the current one again.
 	 */

@@ -214,7 +214,6 @@ connect_failed(struct conn *c, int err)
 		conn_connect(c);
 		return;
 	}
-	c->endpoint->failed = true;
 	client_server_failed(c->client, c);
 }
 

@@ -302,7 +302,7 @@ void conn_send_hello(struct conn *); /* send hello again */
 void conn_init(struct conn *, struct client *, struct endpoint *);
 void conn_release(struct conn *);
 void conn_open(struct conn *);
-/* Close the connection in the middle of sending a request. */
+/* Close the connection, and retry or end its calls. */
 void conn_abandon(struct conn *, const char *why);
 void conn_close(struct conn *); /* c->calls must be empty */
 /*

@@ -37,7 +37,7 @@ struct endpoint {
 	struct endpoint_addr addr[ENDPOINT_ADDRS_MAX];
 	struct lookup *lookup; /* running lookup, or NULL */
 	time_t looked_up;      /* monotonic start time of the last lookup */
-	bool failed;	       /* no address has responded */
+	bool failed;	       /* its server has failed */
 };
 
 /* Parse one address of len bytes.  Return 0, or -EINVAL with the reason. */
@@ -57,7 +57,7 @@ int endpoint_parse_list(const char *text, struct endpoint **list,
  * While the lookup is running, return -EINPROGRESS; the caller should then try
  * again shortly.
  *
- * If no address responds, the caller sets the field `failed`, because the name
+ * If the server fails, the caller sets the field `failed`, because the name
  * may now resolve to different addresses.  A later call then resolves the name
  * again.  The old addresses stay valid until that lookup succeeds.
  */

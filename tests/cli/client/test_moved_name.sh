@@ -1,0 +1,39 @@
+#!/bin/sh
+# test_moved_name.sh: a running client looks a name up again if the old address
+# accepts connections, but is silent.
+. "$(dirname "$0")/../../common/lib.sh"
+own_network -m "a client follows a name that has moved"
+small_segments
+cd "$T" || exit 71
+export RAFT_TIMEOUT=60s
+
+echo 127.0.0.1 store.test >hosts
+mount --bind hosts /etc/hosts
+for id in 3 2 1; do
+	raftd -n $id -d "d$id" -c 127.0.0.$id:7000 \
+	    --bootstrap "1=unix:$T/p1,2=unix:$T/p2,3=unix:$T/p3" 2>>log &
+	server=$!
+	child $server
+done
+export RAFT_ENDPOINTS=127.0.0.2:7000
+raftctl wait healthy >/dev/null
+raftctl put k before
+
+: >changes
+raftctl -s store.test:7000 watch --since 0 k >changes 2>errors &
+child $!
+ok "the watch runs at the first address" wait_for 30 grep -q before changes
+kill -s STOP $server
+raftctl put k after
+raftctl -s store.test:7000 get k >value &
+reader=$!
+is_connected() {
+	ss -Htnp state established dst 127.0.0.1:7000 | grep -q "pid=$reader,"
+}
+wait_for 30 is_connected
+echo 127.0.0.2 store.test >hosts
+wait $reader
+is "a command connects again if it gets no greeting" "$(cat value)" after
+ok "the watch resumes at the new address" wait_for 60 grep -q after changes ||
+    show errors
+end
