@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
 
 #include "raftctl/lib/base/units.h"
@@ -21,7 +22,7 @@ read_fraction(const char *s, uint64_t *ms)
 	uint64_t unit = 100;
 
 	*ms = 0;
-	if (*s == '.')
+	if (*s == '.' || *s == ',')
 		for (s++; *s >= '0' && *s <= '9'; s++, unit /= 10)
 			*ms += unit * (uint64_t)(*s - '0');
 	return s;
@@ -40,20 +41,24 @@ parse_epoch(const char *s, uint64_t *ms)
 	return 0;
 }
 
-/* Parse "Z", "+01:00" or "-0130" as seconds east of Greenwich. */
+/* Parse "Z", "UTC", "+01", "+01:00" or "-0130" as seconds east of Greenwich. */
 static int
 parse_zone(const char *s, time_t *east)
 {
 	struct tm tm = {0};
-	const char *end;
+	const char *end, *format = "%H:%M";
 
 	*east = 0;
-	if (strcmp(s, "Z") == 0)
+	s += *s == ' ';
+	if (strcasecmp(s, "Z") == 0 || strcasecmp(s, "UTC") == 0)
 		return 0;
 	if (*s != '+' && *s != '-')
 		return -EINVAL;
-	end =
-	    strptime(s + 1, strspn(s + 1, DIGITS) == 4 ? "%H%M" : "%H:%M", &tm);
+	if (strspn(s + 1, DIGITS) == 4)
+		format = "%H%M";
+	else if (strspn(s + 1, DIGITS) == 2 && s[3] == '\0')
+		format = "%H";
+	end = strptime(s + 1, format, &tm);
 	if (end == NULL || *end != '\0')
 		return -EINVAL;
 	*east = (time_t)(tm.tm_hour * 60 + tm.tm_min) * (*s == '-' ? -60 : 60);
@@ -78,7 +83,7 @@ read_day(const char *s, struct tm *tm)
 static const char *
 read_time_of_day(const char *s, struct tm *tm, uint64_t *ms)
 {
-	s = strptime(s, *s == 'T' ? "T%H:%M" : "%H:%M", tm);
+	s = strptime(s + (*s == 'T' || *s == 't'), "%H:%M", tm);
 	if (s == NULL || *s != ':')
 		return s;
 	s = strptime(s, ":%S", tm);

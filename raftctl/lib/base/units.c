@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#define DIGITS "0123456789"
 #define SECOND_NS UINT64_C(1000000000)
 
 /* Parse the digits at s, and set *end to the text after them. */
@@ -59,6 +60,38 @@ units_u64(const char *s, uint64_t *v)
 	return parse_scaled(s, units, 1, v);
 }
 
+/* Read the unit of a duration.  Return it in nanoseconds, or 0 if unknown. */
+static uint64_t
+read_time_unit(const char **s)
+{
+	static const struct unit units[] = {{"w", 604800 * SECOND_NS},
+	    {"d", 86400 * SECOND_NS}, {"h", 3600 * SECOND_NS},
+	    {"m", 60 * SECOND_NS}, {"min", 60 * SECOND_NS}, {"s", SECOND_NS},
+	    {"ms", 1000000}, {"us", 1000}};
+	const char *name = *s;
+	const size_t len = strcspn(name, DIGITS);
+
+	*s += len;
+	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
+		if (strlen(units[i].name) == len &&
+		    strncmp(name, units[i].name, len) == 0)
+			return units[i].factor;
+	return 0;
+}
+
+/* Convert the digits after a decimal point, unless that needs rounding. */
+static int
+parse_fraction(const char *s, uint64_t unit_ns, uint64_t *ns)
+{
+	for (*ns = 0; *s >= '0' && *s <= '9'; s++) {
+		unit_ns = unit_ns % 10 == 0 ? unit_ns / 10 : 0;
+		if (unit_ns == 0 && *s != '0')
+			return -EINVAL;
+		*ns += unit_ns * (uint64_t)(*s - '0');
+	}
+	return 0;
+}
+
 /*
  * Parse a duration, and return it in multiples of `tick_ns`, which must divide
  * a millisecond.
@@ -66,35 +99,34 @@ units_u64(const char *s, uint64_t *v)
 static int
 parse_duration(const char *s, uint64_t tick_ns, uint64_t *v)
 {
-	static const struct unit units[] = {{"d", 86400 * SECOND_NS},
-	    {"h", 3600 * SECOND_NS}, {"m", 60 * SECOND_NS}, {"s", SECOND_NS},
-	    {"ms", 1000000}, {"us", 1000}};
-	const size_t count = sizeof(units) / sizeof(units[0]);
-	uint64_t sum = 0, n;
-	size_t i = 0, len;
+	uint64_t sum = 0, previous_ns = UINT64_MAX;
 
 	do {
+		uint64_t n, unit_ns, fraction_ns;
+		const char *fraction = "";
+
 		if (parse_digits(s, &n, &s) < 0)
 			return *s >= '0' && *s <= '9' ? -ERANGE : -EINVAL;
-		/* Each unit must be smaller than the previous one. */
-		len = strcspn(s, "0123456789");
-		while (i < count && (strlen(units[i].name) != len ||
-					strncmp(s, units[i].name, len) != 0))
-			i++;
-		if (i == count)
+		if (*s == '.' && strspn(s + 1, DIGITS) > 0) {
+			fraction = s + 1;
+			s = fraction + strspn(fraction, DIGITS);
+		}
+		unit_ns = read_time_unit(&s);
+		if (unit_ns == 0 || unit_ns >= previous_ns ||
+		    parse_fraction(fraction, unit_ns, &fraction_ns) < 0 ||
+		    fraction_ns % tick_ns != 0)
 			return -EINVAL;
-		if (units[i].factor < tick_ns) {
-			if (n % (tick_ns / units[i].factor) != 0)
+		if (unit_ns < tick_ns) {
+			if (n % (tick_ns / unit_ns) != 0)
 				return -EINVAL;
-			n /= tick_ns / units[i].factor;
-		} else if (__builtin_mul_overflow(
-			       n, units[i].factor / tick_ns, &n)) {
+			n /= tick_ns / unit_ns;
+		} else if (__builtin_mul_overflow(n, unit_ns / tick_ns, &n)) {
 			return -ERANGE;
 		}
-		if (__builtin_add_overflow(sum, n, &sum))
+		if (__builtin_add_overflow(sum, n, &sum) ||
+		    __builtin_add_overflow(sum, fraction_ns / tick_ns, &sum))
 			return -ERANGE;
-		s += len;
-		i++;
+		previous_ns = unit_ns;
 	} while (*s != '\0');
 	*v = sum < INT64_MAX ? sum : INT64_MAX;
 	return 0;
@@ -116,7 +148,8 @@ int
 units_size(const char *s, uint64_t *v)
 {
 	static const struct unit units[] = {{"", 1}, {"B", 1}, {"K", 1 << 10},
-	    {"M", 1 << 20}, {"G", 1 << 30}, {"T", 1ull << 40}};
+	    {"M", 1 << 20}, {"G", 1 << 30}, {"T", 1ull << 40}, {"KiB", 1 << 10},
+	    {"MiB", 1 << 20}, {"GiB", 1 << 30}, {"TiB", 1ull << 40}};
 
 	return parse_scaled(s, units, sizeof(units) / sizeof(units[0]), v);
 }

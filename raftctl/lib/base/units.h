@@ -9,7 +9,7 @@
 
 /*
  * These functions return 0, or -EINVAL if the text contains anything except
- * digits and the unit.
+ * the number and the unit.
  */
 
 int units_u64(const char *, uint64_t *);
@@ -20,7 +20,7 @@ int units_u64(const char *, uint64_t *);
  */
 int units_duration_ms(const char *, uint64_t *);
 int units_duration_ns(const char *, uint64_t *);
-/* Parse "64K" "8M" "1G" "1T" "100B", or a number of bytes. */
+/* Parse "64K" "8M" "1G" "1T" "2MiB" "100B", or a number of bytes. */
 int units_size(const char *, uint64_t *);
 
 /*

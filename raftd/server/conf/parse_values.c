@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "raftctl/lib/base/units.h"
@@ -23,35 +24,32 @@
 
 /* ---- values ----------------------------------------------------------- */
 
+/* A unit in which values are printed. */
 struct unit {
 	const char *name;
 	uint64_t factor;
-	bool silent; /* the unit is accepted as input, but never printed */
 };
 
 static const struct unit unit_none[] = {
-    {"", 1, false},
-    {NULL, 0, false},
+    {"", 1},
+    {NULL, 0},
 };
 
 static const struct unit unit_size[] = {
-    {"", 1, false}, /* a number without a unit */
-    {"B", 1, false},
-    {"K", KB, false},
-    {"M", MB, false},
-    {"G", GB, false},
-    {"T", 1024 * GB, true},
-    {NULL, 0, false},
+    {"", 1}, /* a number without a unit */
+    {"K", KB},
+    {"M", MB},
+    {"G", GB},
+    {NULL, 0},
 };
 
-/* The units in which a duration is printed. */
 static const struct unit unit_duration[] = {
-    {"us", 1000, false},
-    {"ms", MS, false},
-    {"s", SEC, false},
-    {"m", 60 * SEC, false},
-    {"h", 3600 * SEC, false},
-    {NULL, 0, false},
+    {"us", 1000},
+    {"ms", MS},
+    {"s", SEC},
+    {"m", 60 * SEC},
+    {"h", 3600 * SEC},
+    {NULL, 0},
 };
 
 static const struct unit *
@@ -68,7 +66,7 @@ conf_format_quantity(char *buf, size_t size, enum conf_type type, uint64_t n)
 	const struct unit *u, *best = units_of(type);
 
 	for (u = best; u->name != NULL; u++)
-		if (!u->silent && u->factor > best->factor && n >= u->factor &&
+		if (u->factor > best->factor && n >= u->factor &&
 		    n % u->factor == 0)
 			best = u;
 	(void)snprintf(buf, size, "%llu%s",
@@ -96,7 +94,7 @@ parse_duration(const struct conf_setting *s, const char *value, uint64_t *out,
 
 	if (error == -EINVAL)
 		return errtext(et, -EINVAL,
-		    "invalid duration '%.64s': each whole number needs a unit, "
+		    "invalid duration '%.64s': each number needs a unit, "
 		    "the largest first, as in 250ms or 1h30m",
 		    value);
 	if (error < 0 || ns < s->min || ns > s->max)
@@ -109,27 +107,18 @@ static int
 parse_quantity(const struct conf_setting *s, const char *value, uint64_t *out,
     struct errtext *et)
 {
-	const struct unit *u;
-	unsigned long long n;
-	char *end;
 	uint64_t v;
 
-	errno = 0;
-	n = strtoull(value, &end, 10);
-	if (value[0] < '0' || value[0] > '9' || errno != 0)
+	if (s->type == CONF_SIZE) {
+		if (units_size(value, &v) < 0)
+			return errtext(et, -EINVAL,
+			    "invalid size '%.64s': use for example 4096, 64K, "
+			    "16M or 2G",
+			    value);
+	} else if (units_u64(value, &v) < 0) {
 		return errtext(et, -EINVAL, "'%.64s' is not a number", value);
-	for (u = units_of(s->type); u->name != NULL; u++)
-		if (strcmp(end, u->name) == 0)
-			break;
-	if (u->name == NULL && s->type == CONF_SIZE)
-		return errtext(et, -EINVAL,
-		    "invalid size '%.64s': use for example 4096, 64K, 16M or "
-		    "2G",
-		    value);
-	if (u->name == NULL)
-		return errtext(et, -EINVAL, "'%.64s' is not a number", value);
-	if (__builtin_mul_overflow((uint64_t)n, u->factor, &v) || v < s->min ||
-	    v > s->max)
+	}
+	if (v < s->min || v > s->max)
 		return fail_range(s, value, et);
 	*out = v;
 	return 0;
@@ -138,11 +127,11 @@ parse_quantity(const struct conf_setting *s, const char *value, uint64_t *out,
 static int
 parse_bool(const char *value, bool *out, struct errtext *et)
 {
-	if (strcmp(value, "yes") == 0 || strcmp(value, "true") == 0 ||
+	if (strcasecmp(value, "yes") == 0 || strcasecmp(value, "true") == 0 ||
 	    strcmp(value, "1") == 0)
 		*out = true;
-	else if (strcmp(value, "no") == 0 || strcmp(value, "false") == 0 ||
-		 strcmp(value, "0") == 0)
+	else if (strcasecmp(value, "no") == 0 ||
+		 strcasecmp(value, "false") == 0 || strcmp(value, "0") == 0)
 		*out = false;
 	else
 		return errtext(

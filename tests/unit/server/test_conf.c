@@ -153,7 +153,7 @@ static const struct {
     {"election", "18446744074s", -EINVAL}, /* wraps to 290ms */
     {"heartbeat", "250", -EINVAL},	   /* a unit is required */
     {"heartbeat", "250 ms", -EINVAL},
-    {"heartbeat", "1.5s", -EINVAL},
+    {"heartbeat", "1.5s", 0},
     {"heartbeat", "-5s", -EINVAL},
     {"heartbeat", "+5s", -EINVAL},
     {"heartbeat", " 5s", -EINVAL},
@@ -172,6 +172,9 @@ static const struct {
     {"value-max", "65M", -EINVAL},
     {"value-max", "1048576", 0},
     {"value-max", "64k", -EINVAL},
+    {"value-max", "64MiB", 0},
+    {"value-max", "65MiB", -EINVAL},
+    {"insecure", "Yes", 0},
     {"key-max", "4K", 0},
     {"key-max", "4097B", -EINVAL},
     {"id", "0", -EINVAL},
