@@ -147,12 +147,14 @@ wait_for_update(const struct top *t, const struct timespec *since)
 		left = (int64_t)t->interval_ms -
 		       ((int64_t)(now.tv_sec - since->tv_sec) * 1000 +
 			   (now.tv_nsec - since->tv_nsec) / 1000000);
-		if (left <= 0)
-			return true;
-		if (poll(&in, 1, (int)left) <= 0)
-			continue;
-		if (read(STDIN_FILENO, &c, 1) <= 0 || c == 'q' || c == 'Q')
+		/* Look at the keys even if the update has taken too long. */
+		if (poll(&in, 1, left > 0 ? (int)left : 0) <= 0) {
+			if (left <= 0)
+				return true;
+		} else if (read(STDIN_FILENO, &c, 1) <= 0 || c == 'q' ||
+			   c == 'Q') {
 			return false;
+		}
 	}
 }
 

@@ -65,6 +65,11 @@ if [ -n "$python" ]; then
 	    "$python" "$top/tests/common/terminal.py" \
 	    '3 of 3' '\x03' ' icanon' '' ' echo ' '' '' -- \
 	    sh -c 'trap : INT; raftctl top; stty -a | tr "\n" " "'
+	raftlab pause 3
+	ok "q ends top while a server hangs" \
+	    "$python" "$top/tests/common/terminal.py" 'servers respond' q \
+	    has-ended -- sh -c 'raftctl top -i 100ms; echo has-ended'
+	raftlab resume 3
 else
 	skip "q ends top at a terminal" "no python with pty"
 fi
