@@ -398,7 +398,10 @@ queue_listed_job(struct append *a, const char *line, size_t len)
 	int mark;
 
 	if (!a->jobs->ends_with_nul) {
-		mark = a->has_line ? 0 : text_mark(line, len, &et);
+		/* Each of several joined lists can begin with a mark. */
+		mark = text_mark(line, len, &et);
+		if (mark < 0 && a->has_line)
+			mark = 0;
 		if (mark < 0)
 			return cli_fail(
 			    a->cli, WIRE_DATA, "standard input: %s", et.text);

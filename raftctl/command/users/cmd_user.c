@@ -146,8 +146,8 @@ read_password_file(struct cli *cli, struct user_args *a)
 		(void)fclose(f);
 	if (s->len >= mark_len && memcmp(s->p, BYTE_ORDER_MARK, mark_len) == 0)
 		*s = mp_span(s->p + mark_len, s->len - mark_len);
-	if (s->len > 0 && s->p[s->len - 1] == '\n')
-		s->len -= s->len > 1 && s->p[s->len - 2] == '\r' ? 2 : 1;
+	s->len -= s->len > 0 && s->p[s->len - 1] == '\n';
+	s->len -= s->len > 0 && s->p[s->len - 1] == '\r';
 	return status;
 }
 

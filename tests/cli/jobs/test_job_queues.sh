@@ -19,7 +19,7 @@ added() { # INPUT [OPTION]
 	raftctl job ls list | jq -cs 'map(.value)'
 }
 for list in 'a\nb c' '\na\n \t\n\nb c\n\n' '\357\273\277a\r\nb c\r\n\r\n' \
-    'a\rb c\r'; do
+    'a\rb c\r' '\357\273\277a\r\n\357\273\277b c\r\n'; do
 	is "the list $list has two jobs" "$(added "$list")" '["a","b c"]'
 done
 is "-0 keeps line ends in a job" "$(added 'a\r\nb\0\0 \0c' -0)" \

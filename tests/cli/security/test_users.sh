@@ -61,7 +61,8 @@ must_fail "the file must exist" 66 user add a --password-file missing
 printf 'a\nb\n' >lines
 printf 'a\0b' >nul
 printf '%0512d' 0 >long
-for file in /dev/null lines nul long; do
+printf '\r' >line-end
+for file in /dev/null line-end lines nul long; do
 	must_fail "the password in $file is refused" 65 \
 	    user add a --password-file "$file"
 done
