@@ -18,6 +18,7 @@
 #include "raftctl/cli/unknown_command.h"
 #include "raftctl/cli/use_agent.h"
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/settings.h"
 #include "raftctl/lib/program/child.h"
@@ -137,10 +138,11 @@ print_help(const struct cli *cli)
 
 /* ---- errors ----------------------------------------------------------- */
 
+/* Print {KIND: VALUE} to standard error.  Take ownership of the value. */
 static void
-print_error_json(json_t *error)
+print_json_message(const char *kind, json_t *value)
 {
-	json_t *j = json_pack("{s:o}", "error", error);
+	json_t *j = json_pack("{s:o}", kind, value);
 	char *text = j == NULL ? NULL : json_dumps(j, JSON_COMPACT);
 
 	fprintf(stderr, "%s\n",
@@ -175,10 +177,9 @@ cli_error(struct cli *cli, const struct wire_error *e)
 	meter_hide();
 	fflush(stdout);
 	if (cli->format == OUTPUT_JSON || cli->quiet)
-		print_error_json(error_json(e, subject));
+		print_json_message("error", error_json(e, subject));
 	else
-		fprintf(stderr, "raftctl: %s%s\n", subject,
-		    wire_error_text(e, text));
+		output_message("%s%s", subject, wire_error_text(e, text));
 	return wire_status_info(e->status)->exit;
 }
 
@@ -209,7 +210,7 @@ cli_fail_file(struct cli *cli, int status, const char *verb, const char *name)
 	(void)json_object_set_new(
 	    j, "code", json_string(status == CLI_EXIT_IO ? "IO" : "INPUT"));
 	(void)json_object_set_new(j, "exit", json_integer(status));
-	print_error_json(j);
+	print_json_message("error", j);
 	return status;
 }
 
@@ -236,9 +237,9 @@ cli_warn(const struct cli *cli, const char *fmt, ...)
 	va_end(ap);
 	(void)fflush(stdout);
 	if (cli->format == OUTPUT_JSON)
-		fprintf(stderr, "{\"warning\":\"%s\"}\n", text);
+		print_json_message("warning", jsontext_string(text));
 	else
-		fprintf(stderr, "raftctl: %s\n", text);
+		output_message("%s", text);
 }
 
 int

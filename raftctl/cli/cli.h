@@ -265,7 +265,7 @@ int cli_fail_file(struct cli *, int status, const char *verb, const char *name);
 /* Print a usage error and how to get help.  Return the exit status. */
 __attribute__((format(printf, 2, 3))) int cli_usage(
     struct cli *, const char *fmt, ...);
-/* Print a warning, as JSON if that is the format.  The text is not escaped. */
+/* Print a warning, as JSON if that is the format. */
 void cli_warn(const struct cli *, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 

@@ -100,10 +100,10 @@ warn_of_late_option(char *value)
 
 	if (is_option_word(value) && fstat(STDIN_FILENO, &st) == 0 &&
 	    !S_ISCHR(st.st_mode))
-		fprintf(stderr,
-		    "raftctl: standard input is not read, because '%.100s' is "
+		output_message(
+		    "standard input is not read, because '%.100s' is "
 		    "the value of the job; as an option, it must come before "
-		    "the queue\n",
+		    "the queue",
 		    value);
 }
 

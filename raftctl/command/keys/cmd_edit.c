@@ -177,9 +177,9 @@ store_edited_file(struct cli *cli, const char *key, const char *path,
 	free(after.owned);
 	*keep = status != 0;
 	if (status == 1 && !cli_wants_record(cli))
-		fprintf(stderr,
-		    "raftctl: key '%s' was not stored: another client changed "
-		    "it while you were editing\n",
+		output_message(
+		    "key '%s' was not stored: another client changed "
+		    "it while you were editing",
 		    key);
 	return status;
 }
@@ -222,7 +222,7 @@ cmd_edit(struct cli *cli, int argc, char **argv)
 			keep = file_differs(path, value);
 	}
 	if (keep)
-		fprintf(stderr, "raftctl: your text was saved in '%s'\n", path);
+		output_message("your text was saved in '%s'", path);
 	else
 		(void)unlink(path);
 out:

@@ -572,9 +572,9 @@ print_warnings(const struct import *im, int status)
 		    (unsigned long long)im->first_undecoded_line);
 	/* A filter that drops the last line has the same effect as a cut. */
 	if (im->expects_more && status < 0)
-		fprintf(stderr,
-		    "raftctl: '%.100s' lacks the last line of its export: keys "
-		    "are missing, unless you have filtered it\n",
+		output_message(
+		    "'%.100s' lacks the last line of its export: keys "
+		    "are missing, unless you have filtered it",
 		    im->name);
 	if (im->etcd.pages.missing > 0 && status < 0)
 		fprintf(stderr,
@@ -583,9 +583,8 @@ print_warnings(const struct import *im, int status)
 		    (unsigned long long)im->etcd.pages.missing);
 	/* This is no error, because an export of no keys is empty, too. */
 	if (!im->has_input && status < 0)
-		fprintf(stderr,
-		    "raftctl: '%.100s' is empty, so nothing was imported: "
-		    "check the command that has written it\n",
+		output_message("'%.100s' is empty, so nothing was imported: "
+			       "check the command that has written it",
 		    im->name);
 	if (im->etcd.unsure > 0)
 		fprintf(stderr,
@@ -620,10 +619,10 @@ warn_of_delays(struct cli *cli, const struct import *im)
 {
 	if (im->jobs.count == 0 || !keeps_delays(cli, im))
 		return;
-	fprintf(stderr,
-	    "raftctl: %llu jobs were delayed or running, and keep their "
+	output_message(
+	    "%llu jobs were delayed or running, and keep their "
 	    "delays: to start them now, run 'raftctl%s%s job retry --delayed "
-	    "%s'%s\n",
+	    "%s'%s",
 	    (unsigned long long)im->jobs.count,
 	    cli->group != NULL ? " -g " : "",
 	    cli->group != NULL ? cli->group : "",

@@ -137,17 +137,15 @@ print_not_put(const struct put_args *a, const struct mp_map *m)
 
 	if (a->if_lock.name != NULL && !a->if_absent && !a->has_rev &&
 	    a->if_value == NULL) {
-		fprintf(stderr,
-		    "raftctl: key '%s' was not stored: the lock given with "
-		    "--if-lock is no longer held\n",
+		output_message("key '%s' was not stored: the lock given with "
+			       "--if-lock is no longer held",
 		    a->key);
 		return;
 	}
 	if (mp_get(m, "prev", &c) == 0 && mp_read_mapping(&c, &prev) == 0 &&
 	    mp_get_u64(&prev, "mod_rev", &rev) == 0)
-		fprintf(stderr,
-		    "raftctl: key '%s' was not stored: it exists at revision "
-		    "%llu%s%s\n",
+		output_message("key '%s' was not stored: it exists at revision "
+			       "%llu%s%s",
 		    a->key, (unsigned long long)rev,
 		    a->if_value == NULL || a->has_rev ? ""
 						      : ", with another value",
@@ -155,8 +153,7 @@ print_not_put(const struct put_args *a, const struct mp_map *m)
 					    : ", or the lock given with "
 					      "--if-lock is no longer held");
 	else
-		fprintf(stderr,
-		    "raftctl: key '%s' was not stored: it does not exist%s\n",
+		output_message("key '%s' was not stored: it does not exist%s",
 		    a->key,
 		    a->if_lock.name == NULL ? ""
 					    : ", or the lock given with "

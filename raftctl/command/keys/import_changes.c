@@ -41,8 +41,7 @@ print_planned(enum import_action action, struct mp_span key)
 			    "\\x%02x", key.p[i]);
 		else
 			text[len++] = (char)key.p[i];
-	fprintf(stderr, "raftctl: would %s '%.*s'\n", action_names[action],
-	    (int)len, text);
+	output_message("would %s '%.*s'", action_names[action], (int)len, text);
 }
 
 void

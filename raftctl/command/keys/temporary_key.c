@@ -142,8 +142,8 @@ put_key_again(struct temporary_key *k)
 	mp_buf_release(&a.result);
 	if (st == WIRE_OK && k->lease != 0) {
 		if (k->is_lost)
-			fprintf(stderr, "raftctl: key '%s' was stored again\n",
-			    k->options->key);
+			output_message(
+			    "key '%s' was stored again", k->options->key);
 		k->is_lost = false;
 		plan_renewal(k);
 		return;
@@ -166,8 +166,7 @@ renew_key(struct temporary_key *k)
 		set_next_renewal(k, RETRY_MS);
 	} else {
 		if (!k->is_lost)
-			fprintf(stderr,
-			    "raftctl: key '%s' expired; storing it again\n",
+			output_message("key '%s' expired; storing it again",
 			    k->options->key);
 		k->is_lost = true;
 		k->lease = 0;
@@ -183,9 +182,8 @@ remove_key(struct temporary_key *k)
 	    call_with_lease(k, "lease.revoke", UINT32_MAX, &a);
 
 	if (st != WIRE_OK && st != WIRE_ABSENT)
-		fprintf(stderr,
-		    "raftctl: the deletion of key '%s' was not confirmed, so "
-		    "it may remain for its time to live: %s\n",
+		output_message("the deletion of key '%s' was not confirmed, so "
+			       "it may remain for its time to live: %s",
 		    k->options->key, a.error.message);
 }
 

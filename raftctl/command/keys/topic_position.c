@@ -73,9 +73,8 @@ topic_check_position(const struct watch *w, uint64_t rev)
 	if (a.status != WIRE_OK ||
 	    get_number(w->cli, key, &lead, &a) != WIRE_OK) {
 		/* The position may be valid, so do not stop the reader. */
-		fprintf(stderr,
-		    "raftctl: cannot check whether position %s is ahead of "
-		    "topic '%.*s': %s\n",
+		output_message("cannot check whether position %s is ahead of "
+			       "topic '%.*s': %s",
 		    w->last_id, topic_len, w->key, a.error.message);
 		return -1;
 	}

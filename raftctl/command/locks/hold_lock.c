@@ -65,9 +65,8 @@ static void
 abandon_release(struct held_lock *h, const char *cause)
 {
 	if (!h->is_lost)
-		fprintf(stderr,
-		    "raftctl: the release of lock '%s' was not confirmed, so "
-		    "it may block others for its time to live: %s\n",
+		output_message("the release of lock '%s' was not confirmed, so "
+			       "it may block others for its time to live: %s",
 		    h->options->name, cause);
 	(void)event_base_loopbreak(h->base);
 }
@@ -104,8 +103,7 @@ static void
 report_loss(struct held_lock *h)
 {
 	if (!h->is_lost)
-		fprintf(
-		    stderr, "raftctl: lock '%s' was lost\n", h->options->name);
+		output_message("lock '%s' was lost", h->options->name);
 	h->is_lost = true;
 }
 
@@ -306,9 +304,9 @@ lock_cb(enum lock_event event, const struct wire_error *e, void *ctx)
 			start_limit_timer(h, h->options->wait_ms);
 		break;
 	case LOCK_REJOINING:
-		fprintf(stderr,
-		    "raftctl: the lease expired during the wait for lock '%s'; "
-		    "rejoining the queue\n",
+		output_message(
+		    "the lease expired during the wait for lock '%s'; "
+		    "rejoining the queue",
 		    h->options->name);
 		break;
 	case LOCK_GRANTED:

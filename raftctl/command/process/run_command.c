@@ -12,6 +12,7 @@
 
 #include "raftctl/lib/base/event_loop.h"
 #include "raftctl/lib/program/child.h"
+#include "raftctl/lib/program/output.h"
 
 #define EXIT_OS 71
 
@@ -44,7 +45,7 @@ is_broken_script(const char *path)
 static void
 report_program(const char *name, const char *cause)
 {
-	fprintf(stderr, "raftctl: cannot run '%s': %s\n", name, cause);
+	output_message("cannot run '%s': %s", name, cause);
 }
 
 bool

@@ -118,8 +118,7 @@ end_program(struct replica *r, int why)
 		    "an answer from '%s' is longer than 1 MiB, or does not end "
 		    "with a newline",
 		    r->argv[0]);
-	fprintf(stderr, "raftctl: '%s' exited with status %d\n", r->argv[0],
-	    status);
+	output_message("'%s' exited with status %d", r->argv[0], status);
 	return status;
 }
 
@@ -464,9 +463,9 @@ work_while_idle(struct watch *w, uint64_t *wait_ms)
 	if (r->asked > r->answered) {
 		*wait_ms = 0;
 		if (!r->has_warned && elapsed_ms(&r->answered_at) > SILENT_MS) {
-			fprintf(stderr,
-			    "raftctl: '%s' has not answered for %d s: does it "
-			    "flush its output after each line?\n",
+			output_message(
+			    "'%s' has not answered for %d s: does it "
+			    "flush its output after each line?",
 			    r->argv[0], SILENT_MS / 1000);
 			r->has_warned = true;
 		}
@@ -517,8 +516,8 @@ run_replica(struct replica *r)
 	int error = coproc_start(&r->program, r->argv), status;
 
 	if (error < 0) {
-		fprintf(stderr, "raftctl: cannot run '%s': %s\n", r->argv[0],
-		    strerror(-error));
+		output_message(
+		    "cannot run '%s': %s", r->argv[0], strerror(-error));
 		return error == -ENOENT ? 127 : 126;
 	}
 	catch_termination(&r->program);

@@ -5,11 +5,14 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <locale.h>
 #include <poll.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include <wchar.h>
 
 #include "raftctl/lib/base/jsontext.h"
 
@@ -369,6 +372,43 @@ write_value(FILE *f, json_t *v)
 	}
 }
 
+/* Replace the controls in a text that ends with a NUL.  Return its length. */
+static size_t
+hide_controls(char *text, size_t len)
+{
+	unsigned char *s = (unsigned char *)text;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < len; i++) {
+		/* Terminals also obey U+0080 to U+009F. */
+		const bool is_c1 = s[i] == 0xc2 && (s[i + 1] & 0xe0) == 0x80;
+
+		s[kept++] = is_c1 || s[i] < 0x20 || s[i] == 0x7f ? '?' : s[i];
+		i += is_c1;
+	}
+	s[kept] = '\0';
+	return kept;
+}
+
+void
+output_message(const char *fmt, ...)
+{
+	va_list ap;
+	char *text;
+	int len;
+
+	va_start(ap, fmt);
+	len = vasprintf(&text, fmt, ap);
+	va_end(ap);
+	if (len < 0) {
+		fprintf(stderr, "raftctl: out of memory\n");
+		return;
+	}
+	(void)hide_controls(text, (size_t)len);
+	fprintf(stderr, "raftctl: %s\n", text);
+	free(text);
+}
+
 /*
  * Return the text of a cell, or NULL if memory runs out.  The caller frees the
  * text.  In text output, truncate long cells, but never within a character.
@@ -391,9 +431,7 @@ cell_text(json_t *v, enum output_format format)
 		free(text);
 		return NULL;
 	}
-	for (size_t i = 0; i < len; i++)
-		if ((unsigned char)text[i] < 0x20 || text[i] == 0x7f)
-			text[i] = '?';
+	len = hide_controls(text, len);
 	if (format != OUTPUT_RAW && len > CELL_MAX) {
 		for (len = CELL_MAX; (text[len] & 0xc0) == 0x80; len--)
 			continue;
@@ -402,14 +440,36 @@ cell_text(json_t *v, enum output_format format)
 	return text;
 }
 
-/* Count the UTF-8 characters in `s`, to estimate its width on a terminal. */
+/* Measure the first character.  The output is UTF-8 in every locale. */
+static size_t
+get_character_width(const char *s, size_t len)
+{
+	static locale_t utf8;
+	mbstate_t state = {0};
+	locale_t before;
+	wchar_t c;
+	int width;
+
+	if (utf8 == NULL)
+		utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", NULL);
+	before = uselocale(utf8);
+	width = mbrtowc(&c, s, len, &state) <= len ? wcwidth(c) : -1;
+	(void)uselocale(before);
+	return width < 0 ? 1 : (size_t)width;
+}
+
+/* Return the columns that a UTF-8 text takes on a terminal. */
 static size_t
 width_of(const char *s)
 {
+	const char *end = s + strlen(s);
 	size_t n = 0;
 
-	for (; *s != '\0'; s++)
-		n += ((unsigned char)*s & 0xc0) != 0x80;
+	for (; s < end; s++)
+		if ((unsigned char)*s >= 0xc0)
+			n += get_character_width(s, (size_t)(end - s));
+		else
+			n += (unsigned char)*s < 0x80;
 	return n;
 }
 

@@ -117,4 +117,7 @@ bool output_is_read(void);
  */
 int output_close(void);
 
+/* Print the line "raftctl: TEXT" to stderr, without control characters. */
+void output_message(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+
 #endif
