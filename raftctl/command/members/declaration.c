@@ -184,6 +184,19 @@ read_declared_members(json_t *list, struct declaration *d, struct errtext *et)
 				"at least one member must be a voter");
 }
 
+/* Only warn, because files for earlier releases can have further outer keys. */
+static void
+check_outer_keys(struct cli *cli, struct declaration_file *f, json_t *root)
+{
+	static const char *const keys[] = {"members", "policy", NULL};
+	struct errtext et = {""};
+
+	if (check_keys(root, "the declaration", keys, &et) < 0 &&
+	    strcmp(et.text, f->warning.text) != 0)
+		cli_warn(cli, "'%.100s': %.100s is ignored", f->path, et.text);
+	f->warning = et;
+}
+
 /* Set f->content, and release `root`. */
 static int
 set_content(struct cli *cli, struct declaration_file *f, json_t *root)
@@ -199,6 +212,8 @@ set_content(struct cli *cli, struct declaration_file *f, json_t *root)
 	    read_policy(json_object_get(root, "policy"), d, &et) < 0)
 		status =
 		    cli_fail(cli, WIRE_DATA, "'%.100s': %s", f->path, et.text);
+	else
+		check_outer_keys(cli, f, root);
 	json_decref(root);
 	return status;
 }

@@ -22,6 +22,7 @@
 
 #define WAIT_MS 500  /* how long a server may wait for new records */
 #define RETRY_MS 100 /* pause before a retry */
+#define YEAR_10000_MS UINT64_C(253402300800000)
 #define LINES_DEFAULT 10
 
 struct part {
@@ -465,6 +466,10 @@ set_first_offsets(struct tail *t)
 		    "such as 2026-12-21T10:30, not '%s'",
 		    t->options->from);
 	ms = point_in_time_ms(&from, from.is_age ? server_time_ms(t) : 0);
+	if (ms >= YEAR_10000_MS)
+		cli_warn(t->cli,
+		    "--from is thousands of years away: the number after '@' "
+		    "means seconds, not milliseconds");
 	for (size_t i = 0; i < t->parts && status < 0; i++)
 		status = find_offset_at(t, &t->part[i], ms);
 	return status;
