@@ -59,7 +59,8 @@ make_groups() {
 		    fill "${group%:*}" || return
 	done
 	cp -r "$RAFT_LAB/3/groups/7" old-group
-	raftctl group move moved 4 3 && raftctl group rm old && fill 1
+	raftctl group move moved 4 3 && raftctl group rm old && fill 1 &&
+	    raftctl wait healthy
 }
 ok "the cluster has groups on different servers" make_groups
 for replica in 3:1 4:1 3/groups/2:both 4/groups/2:both 3/groups/3:three \
@@ -70,7 +71,13 @@ ok "server 4 keeps only the marker of its moved replica" wait_for 30 sh -c \
     '[ -e "$1/left" ] && [ ! -e "$1/identity" ]' - "$RAFT_LAB/4/groups/6"
 wait_for 30 test ! -e "$RAFT_LAB/3/groups/7"
 wait_for 30 has_seen_restart
-raftlab kill 1 2 3 4
+# Give server 3 the longer logs, whichever elections the kills cause.
+raftlab kill 4
+for replica in 3:1 3/groups/5:safe; do
+	raftctl -g "${replica#*:}" put other last >/dev/null
+	wait_for 30 has_stored "$RAFT_LAB/${replica%:*}" last
+done
+raftlab kill 3 2 1
 mkdir saved
 for id in 1 2 3 4; do
 	cp -r "$RAFT_LAB/$id/." "saved/$id"
@@ -238,6 +245,8 @@ make_many() {
 	done
 }
 ok "a cluster has 20 groups" make_many
+raftctl put other last >/dev/null
+wait_for 30 has_stored "$RAFT_LAB/2" last
 raftlab kill 1 2
 dir=$RAFT_LAB/2
 ok "the plan succeeds in place" plan "$dir"

@@ -65,7 +65,8 @@ ok "it reports this to the service manager" \
 like "its status has the reason" "$(at 1 -j status | jq .problems)" \
     "*raftctl init*"
 for verb in health doctor; do
-	must_fail "$verb fails" 1 at 1,2 -t 4s $verb
+	must_fail "$verb fails" 1 \
+	    patient -s "${RAFT_ENDPOINTS%,*}" -t 2s $verb
 	like "$verb names init" "$(cat out)" "*raftctl init*"
 done
 
@@ -96,7 +97,8 @@ refuses "init refuses a server of another cluster" 1,2,3 \
     "*server 3 already belongs*"
 raftctl -s "unix:$T/3.sock" wait ready
 is "doctor advises against bootstrap, and does not count it as a problem" \
-    "$(at 3 -j doctor | jq 'select(.what == "bootstrap").ok')" true
+    "$(patient -s "unix:$T/3.sock" -j doctor |
+    jq 'select(.what == "bootstrap").ok')" true
 crash 3
 rm -r 3
 serve 3 --join "$all" --gateway "unix:$T/3.gateway"
@@ -131,7 +133,7 @@ like "a server refuses a list that is out of order" \
     "$(send_init 1 "$(echo "$founders" | jq -c reverse)")" "*USAGE*"
 like "one server gets the request" "$(send_init 1 "$founders")" "*started*"
 ok "the others learn its cluster" wait_for 30 grep -q event=joined 2.log
-must_fail "they do not vote for it" 69 raftctl -t 3s put early yes
+must_fail "they do not vote for it" 69 raftctl -t 3s get early
 kill -s STOP "$(sed -n 's/.*event=gateway.start pid=//p' 3.log)"
 raftctl -j init >first &
 first=$!
@@ -176,8 +178,10 @@ serves_nothing() { # WHEN
 	# shellcheck disable=SC2086 # words
 	wait $pids
 	pids=
+	# The outcome of the write is unknown (3) if its refusal comes late.
 	is "$1, nothing is served or accepted" \
-	    "$(tail -qn 1 answer? | xargs)" "69 69 69 69" || show answer?
+	    "$(tail -qn 1 answer? | sed '1s/^ 3$/69/' | xargs)" \
+	    "69 69 69 69" || show answer?
 }
 crash 1 2 3
 mv 1 volume1
@@ -187,7 +191,7 @@ like "a delayed request of the first init is refused" \
     "$(send_init 1 "$founders")" "*another data directory*"
 refuses "init refuses the two empty servers" 1,2 "*3.peer in 'join'*"
 serves_nothing "without the third server"
-like "the error names the cause" "$(cat answer1)" "*is empty*"
+like "the error names the cause" "$(cat answer?)" "*is empty*"
 start 3
 for n in 1 2; do
 	ok "the third server reaches server $n" \
