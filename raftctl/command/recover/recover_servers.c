@@ -470,21 +470,33 @@ find_cluster(const struct recovery *top)
 	return NULL;
 }
 
-/* Explain why the directories do not belong together.  Return the status. */
+/* A recovery empties the log of `a`, unless that server is the donor. */
+static bool
+was_recovered_before(const struct survivor *a, const struct survivor *b)
+{
+	return b->ok && a->epoch == b->epoch + 1 &&
+	       strcmp(a->cluster, b->cluster) != 0;
+}
+
+/* Return -1 if the directories belong together, else the exit status. */
 static int
-fail_mixed(struct planner *p)
+check_clusters(struct planner *p)
 {
 	const struct recovery *r = &p->top;
 
 	for (const struct survivor *a = r->s; a < r->s + r->count; a++)
 		for (const struct survivor *b = r->s; b < r->s + r->count; b++)
-			if (a->ok && b->ok && a->epoch == b->epoch + 1)
+			if (was_recovered_before(a, b))
 				return cli_fail(p->cli, WIRE_DATA,
 				    "'%.60s' was recovered, but '%.60s' was "
 				    "not: omit it, or carry out the plan in "
 				    "quarantine/recover-%llu of the former",
 				    a->where, b->where, ULL(a->epoch));
-	return cli_fail(p->cli, WIRE_DATA, "%s", r->refusal);
+	if (r->verdict == RECOVERY_MIXED)
+		return cli_fail(p->cli, WIRE_DATA, "%s", r->refusal);
+	if (find_cluster(r) == NULL)
+		return cli_fail(p->cli, WIRE_CONDITION, "%s", r->refusal);
+	return -1;
 }
 
 /*
@@ -516,11 +528,7 @@ read_servers(struct planner *p, char **dirs, unsigned count)
 			    "'%.100s' is the directory of group %llu",
 			    dirs[i], ULL(r->s[i].group));
 	recovery_decide(r);
-	if (r->verdict == RECOVERY_MIXED)
-		return fail_mixed(p);
-	if (find_cluster(r) == NULL)
-		return cli_fail(p->cli, WIRE_CONDITION, "%s", r->refusal);
-	return -1;
+	return check_clusters(p);
 }
 
 /* ---- the whole plan ------------------------------------------------------ */

@@ -172,6 +172,14 @@ is "it covers only the repaired group" \
     "$(jq -r '.groups[] | select(.plan).name' plan.json)" both
 
 copy
+plan 3 4 2>/dev/null
+ok "a server is recovered before the donor of group 1" recover 4
+must_fail "a new plan does not give up that server" 65 plan 3 4
+like "the message names it" "$(cat err)" "*'4' was recovered*recover-1*"
+cp 4/quarantine/recover-1/plan.json .
+ok "the donor follows the saved plan" recover 3
+
+copy
 rm 4/groups/2/identity
 must_fail "the plan fails if a replica cannot be read" 1 plan 3 4
 is "that group gets no plan" "$(state_of both)" blocked
