@@ -27,6 +27,7 @@ struct group {
 	bool is_removed;
 	/* The registry has another group with this number. */
 	bool is_foreign;
+	bool is_unlisted; /* the registry was read, and lacks this group */
 	/* the replica on each server, or NULL */
 	const char *path[SURVIVORS_MAX];
 };
@@ -37,6 +38,7 @@ struct planner {
 	struct replica_dirs replicas[SURVIVORS_MAX];
 	struct group *group; /* without group 1; the registered ones first */
 	size_t count, registered;
+	bool has_registry;
 	json_t *rows; /* the key "groups" of the plan */
 	const struct group *current;
 	json_t *problems;     /* of the current group */
@@ -289,6 +291,11 @@ plan_group(struct planner *p, const struct group *g)
 				    g->path[i], (unsigned)g->id);
 		end_row(p, "foreign", NULL);
 	} else {
+		if (g->is_unlisted && p->top.verdict == RECOVERY_POSSIBLE)
+			add_problem(p,
+			    "group 1 may have lost the creation of this group: "
+			    "if 'raftctl group ls' lacks it after the "
+			    "recovery, see BUGS in raftkit-recover(5)");
 		plan_replicas(p, g);
 	}
 }
@@ -342,6 +349,7 @@ add_registered_groups(struct planner *p)
 	}
 	json_decref(records);
 	p->registered = p->count;
+	p->has_registry = true;
 	return true;
 }
 
@@ -364,6 +372,7 @@ add_replica(struct planner *p, unsigned server, const struct replica_dir *d)
 	if (g == NULL)
 		return;
 	g->is_foreign = is_foreign;
+	g->is_unlisted = p->has_registry;
 	g->path[server] = d->path;
 }
 

@@ -180,6 +180,12 @@ cp 4/quarantine/recover-1/plan.json .
 ok "the donor follows the saved plan" recover 3
 
 copy
+damage 3 raftkit/groups/6
+must_fail "the plan fails if group 1 has lost the creation of a group" 1 plan 3
+like "the message names that group" "$(cat err)" "*'moved': group 1 may have lost*"
+is "that group still gets a plan" "$(state_of moved)" recover
+
+copy
 rm 4/groups/2/identity
 must_fail "the plan fails if a replica cannot be read" 1 plan 3 4
 is "that group gets no plan" "$(state_of both)" blocked
