@@ -226,6 +226,23 @@ find_heir(const struct plan *p, const struct replica_set *s, int to)
 		   : 0;
 }
 
+/*
+ * Repeat the first move with another target.  It goes before the wish that has
+ * named this heir, because the moves after that wish expect the replica there.
+ */
+static void
+repeat_first_move(struct replica_set *s, uint64_t heir)
+{
+	const struct replica_move *later =
+	    heir != 0 ? replica_set_find_leaving(s, s->move[0].to) : NULL;
+	const size_t at = later != NULL ? (size_t)(later - s->move) : s->moves;
+
+	for (size_t i = s->moves++; i > at; i--)
+		s->move[i] = s->move[i - 1];
+	s->move[at] =
+	    (struct replica_move){.from = s->move[0].from, .to = heir};
+}
+
 /* Keep a move that has begun in step with its target. */
 static bool
 check_move(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
@@ -246,8 +263,7 @@ check_move(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
 			s->refusers |= get_refuser_bit(m->to);
 		else if ((m->from != 0 || heir != 0) && !m->is_replacing &&
 			 s->moves < REPLICA_MOVES_MAX)
-			s->move[s->moves++] =
-			    (struct replica_move){.from = m->from, .to = heir};
+			repeat_first_move(s, heir);
 		return decide(n, "cancel", m);
 	}
 	if (strcmp(m->address, p->server[to].address) == 0)

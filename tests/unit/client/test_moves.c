@@ -323,13 +323,15 @@ START_TEST(test_drain_of_a_dead_target_takes_its_move_along)
 	s = add_group("12", 2);
 	s->move[s->moves++] = (struct replica_move){.from = 1, .to = 3};
 	s->move[s->moves++] = (struct replica_move){.from = 3, .to = 4};
+	s->move[s->moves++] = (struct replica_move){.from = 4, .to = 1};
 	ck_assert(decide() && !decide());
 	plan.server[2].is_in_sync = false;
 	ck_assert(decide() && s->move[0].is_cancelled);
 	replica_set_drop_move(s, 0);
-	ck_assert(decide() && decide());
+	ck_assert(decide());
 	ck_assert_uint_eq(next.move.old_member, 1);
 	ck_assert_uint_eq(next.move.to, 4);
+	ck_assert_ptr_nonnull(replica_set_find_leaving(s, 4));
 }
 END_TEST
 
