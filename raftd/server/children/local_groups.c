@@ -387,7 +387,8 @@ stop_processes(const struct local_groups *gs)
  *
  * A group that has reported its members has had a leader.  Below the feature
  * level of these reports, a server that joined the cluster waits even if the
- * group is young, because it may have lost its disk before this start.
+ * group is young, because it may have lost its disk before this start.  So does
+ * a recovered server, whose replica the recovery may have left out.
  */
 static bool
 has_lost_files(const struct local_groups *gs, const struct registry_group *g)
@@ -400,6 +401,8 @@ has_lost_files(const struct local_groups *gs, const struct registry_group *g)
 
 	if (is_newer_than_server(gs, g))
 		return false;
+	if (host_identity(gs->host)->former_count > 0)
+		return true;
 	if (known != NULL && known->set.index != 0)
 		return true;
 	return age_ms > LOST_MS || gs->was_untrusted ||
