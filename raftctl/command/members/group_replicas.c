@@ -186,6 +186,10 @@ check_move(struct moves *m, struct placed_group *g, const struct request *r)
 	    claim_replica(g, &planned->set, r->to, true) != 0) {
 		planned->set.wanted =
 		    (unsigned)__builtin_popcount(planned->later) - 1;
+		cli_warn(m->cli,
+		    "server %llu already has a replica of group '%s', so the "
+		    "group will have one replica less",
+		    ULL(r->to), r->group);
 		return -1;
 	}
 	return cli_fail(m->cli, WIRE_CONDITION,

@@ -49,6 +49,8 @@ settles "the group of Kafka grows with the cluster" "streams=1,2 own=1"
 add_server 3 --learner
 add_server 4
 settles "it gets no vote on a learner" "streams=1,2,4 own=1"
+like "a move onto such a replica warns" \
+    "$(raftctl group move -n streams 1 4 2>&1)" "*one replica less*"
 ok "a script can still ask for such a replica" raftctl group grow streams 4
 ok "the cluster is healthy" raftctl wait healthy
 

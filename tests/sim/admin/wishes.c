@@ -27,10 +27,14 @@ find_holders(const struct admin *a, uint32_t group)
 	const struct replica_set *set = group_record(a, group);
 	uint32_t nodes = group_nodes(a, group);
 
-	FOR_EACH_NODE (n, set != NULL ? a->used : 0)
+	FOR_EACH_NODE (n, set != NULL ? a->used : 0) {
+		/* A node that has lost its disk still has its member. */
+		if (replica_set_find_server(set, a->node[n].id) != NULL)
+			nodes |= NODE_BIT(n);
 		for (unsigned i = 0; i < set->moves; i++)
 			nodes |=
 			    set->move[i].to == a->node[n].id ? NODE_BIT(n) : 0;
+	}
 	return nodes;
 }
 
