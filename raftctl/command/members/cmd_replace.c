@@ -6,9 +6,9 @@
  * after the old server has been removed.
  *
  * The servers take these steps, after the command has checked and stored its
- * wish.  The command takes them itself below that feature level, or if only one
- * group changes.  It derives the next step from the members, so a repetition
- * continues after an interruption.
+ * wish.  The command takes them itself below that feature level, if only one
+ * group changes, or if it knows only the old server.  It derives the next step
+ * from the members, so a repetition continues after an interruption.
  */
 #include <getopt.h>
 #include <string.h>
@@ -17,6 +17,7 @@
 #include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/group_commands.h"
 #include "raftctl/command/members/plan_voters.h"
+#include "raftctl/lib/base/jsontext.h"
 
 #define ULL(n) ((unsigned long long)(n))
 #define POLL_MS 50
@@ -115,6 +116,24 @@ read_wishes(struct cli *cli, struct replacement *r)
 	r->is_pending = r->is_wish &&
 			replica_set_find_leaving(&p.plan.first, r->old) != NULL;
 	placement_release(&p);
+	return status;
+}
+
+/*
+ * Store no wish if the old server is the only endpoint.  It exits after
+ * the last step, and reports the result only to the client that requested it.
+ */
+static int
+check_endpoint(struct cli *cli, struct replacement *r)
+{
+	int status = -1;
+	json_t *j;
+
+	if (!r->is_wish || strchr(cli->endpoints, ',') != NULL)
+		return -1;
+	j = cli_call_object(cli, "status", &status);
+	r->is_wish = jsontext_u64(j, "id") != r->old;
+	json_decref(j);
 	return status;
 }
 
@@ -395,6 +414,8 @@ cmd_replace(struct cli *cli, int argc, char **argv)
 		status = read_wishes(cli, &r);
 	if (status < 0 && r.is_pending)
 		return run_wish(cli, &r, false);
+	if (status < 0)
+		status = check_endpoint(cli, &r);
 	if (status < 0)
 		status = read_settled(cli, &r.now);
 	if (status >= 0)
