@@ -29,6 +29,8 @@ raftctl put k v
 echo '{"then":[{"get":{"key":"k"}}]}' >txn
 raftctl -t 20s group add orders >group
 wait_for 20 sh -c 'raftctl status -j | jq_true ".level > 1"'
+# The group's first report is a write in group 1, which must be idle below.
+wait_for 20 sh -c 'raftctl group ls -j | jq_true ".moves == 0"'
 raftlab stop 3
 # A read waits until the group has a running leader.
 raftctl get k >out

@@ -35,27 +35,39 @@ fill() { # GROUP SERVER...
 	done >/dev/null
 }
 
+# Print what a command changes, but not what an election or a stall does.
 state_of_cluster() {
 	raftctl members -j | jq -c '[.id, .voter]'
-	raftctl group ls -j | jq -c '[.name, .leader, [.members[].id]]'
+	raftctl group changes -j | jq -c 'select(.asked) | [.group, .from, .to]'
+	raftctl group ls -j | jq -c '[.name, (.servers | sort)]'
 }
 has_begun() {
-	! has_no_changes || [ "$(state_of_cluster)" != "$before" ]
+	[ "$(state_of_cluster)" != "$before" ]
+}
+# Until a group has reported its members, raftctl takes the steps itself.
+has_records() {
+	raftctl group ls -j | jq_true -s 'all(.ok and .moves != null)'
 }
 
-# Kill a command when its change has begun.  It cannot have finished by then,
-# because its output goes to a full pipe.
-kill_halfway() { # ARGUMENT...
+# Start a command as process $blocked, and wait until it changes the members of
+# a group.  It cannot finish, because it prints to a full pipe, descriptor 9.
+start_blocked() { # ARGUMENT...
+	wait_for 60 has_records
 	before=$(state_of_cluster)
 	rm -f "$T/full" && mkfifo "$T/full" && exec 9<>"$T/full" || return
 	dd if=/dev/zero of="$T/full" bs=4096 count=1024 oflag=nonblock \
 	    2>/dev/null
 	raftctl -j "$@" >&9 &
-	killed=$!
-	child $killed
+	blocked=$!
+	child $blocked
 	wait_for 60 has_begun
-	kill -s KILL $killed
-	wait $killed
+}
+
+# Kill a command when its change has begun.
+kill_halfway() { # ARGUMENT...
+	start_blocked "$@" || return
+	kill -s KILL $blocked
+	wait $blocked
 	killed=$?
 	exec 9>&-
 	[ $killed -eq 137 ]

@@ -48,6 +48,8 @@ start 2 2
 rm -r 1
 mv copy 1
 start 1 1
+# A server that has met no peer cannot know that it is a copy.
+wait_for 30 grep -q 'event=quarantine group=1 ' 1.log
 is "the old replica serves no client" \
     "$(at 1 -t 2s -g moved get k 2>/dev/null || echo refused)" refused
 ok "it deletes its files when the group has confirmed its removal" \

@@ -25,6 +25,9 @@ ok "the wanted number follows a change in the group itself" wait_for 30 sh -c \
 is_copying() { [ "$(placed)" = "big=1,2,3,+4 small=1" ]; }
 ok "group drain is killed" kill_halfway group drain 3
 ok "the new replica catches up" wait_for 30 is_copying
+# The error of a slow start stays in the record until the next report.
+has_no_error() { raftctl group changes -j | jq_true '.error == null'; }
+wait_for 30 has_no_error
 is "group changes lists the move" "$(raftctl group changes -j | jq -c .)" \
     '{"group":"big","step":"move","from":3,"to":4,"state":"running","asked":true}'
 must_fail "its target cannot be removed" 1 raftctl remove 4
