@@ -111,7 +111,8 @@ is_reached(const struct waiter *w, const struct replica_set *s)
 		return server != NULL && member_has_caught_up(server);
 	default:
 		return find_move(w->what, s) == NULL &&
-		       !has_detour(w->what, s) && is_done(w, s);
+		       !has_detour(w->what, s) &&
+		       (w->what->is_interim || is_done(w, s));
 	}
 }
 

@@ -384,7 +384,8 @@ prepare_group(struct moves *m, struct placed_group *g)
 		return;
 	}
 	for (unsigned i = 0; i < s->moves && moves_are_wishes(m, g); i++)
-		if (!s->move[i].is_cancelled && s->move[i].to != 0)
+		if (!s->move[i].is_cancelled && s->move[i].to != 0 &&
+		    !moves_need(m, g, s->move[i].from, s->move[i].to))
 			(void)moves_add(m, g, s->move[i].from, s->move[i].to);
 }
 

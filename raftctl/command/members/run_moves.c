@@ -63,11 +63,26 @@ add_wish(struct moves *m, const struct wish *w)
 	return true;
 }
 
-/* Add a move to the record, unless it is there.  Return false if full. */
+bool
+moves_need(const struct moves *m, const struct placed_group *g, uint64_t from,
+    uint64_t to)
+{
+	const struct placement *p = &m->placement;
+	const uint32_t later = placement_planned(p, g)->later;
+
+	return (later & plan_bit(placement_find_server(p, to))) == 0 &&
+	       (from == 0 ||
+		   (later & plan_bit(placement_find_server(p, from))) != 0);
+}
+
+/*
+ * Add a move to the record, unless it is there and not marked as new.  Return
+ * false if the record is full.
+ */
 static bool
 record_move(struct placed_group *g, struct replica_set *s, const struct wish *w)
 {
-	for (unsigned i = 0; i < s->moves; i++)
+	for (unsigned i = 0; i < s->moves && !w->is_new; i++)
 		if (s->move[i].from == w->from && s->move[i].to == w->to &&
 		    !s->move[i].is_cancelled)
 			return true;
@@ -104,6 +119,7 @@ moves_add(struct moves *m, struct placed_group *g, uint64_t from, uint64_t to)
 
 	if (!m->dry_run && !moves_are_wishes(m, g))
 		return run_own_move(m, &w);
+	w.is_new = moves_need(m, g, from, to);
 	if (m->replacement.group == 0 && !record_move(g, &planned->set, &w))
 		return !moves_note_failure(
 		    m, cli_fail(m->cli, WIRE_BUSY,
@@ -151,18 +167,31 @@ check_transfer(struct moves *m, const struct wish *w)
 		   : own_move_transfer(m->cli, w->group, member->id);
 }
 
+/* Return true if a later wish empties the target, or fills the source again. */
+static bool
+is_interim(const struct moves *m, const struct wish *w)
+{
+	for (const struct wish *v = w + 1; v != m->wish + m->count; v++)
+		if (v->group == w->group && !v->is_transfer &&
+		    (v->from == w->to || v->to == w->from))
+			return true;
+	return false;
+}
+
 static void
 await_all(struct moves *m)
 {
 	for (size_t i = 0; i < m->count; i++)
 		print_step(m, &m->wish[i]);
+	if (!m->dry_run)
+		(void)output_flush();
 	for (size_t i = 0; i < m->count && !m->dry_run; i++) {
 		const struct wish *w = &m->wish[i];
 		const struct awaited a = {w->group->record.id,
 		    w->group->record.name, w->from, w->to,
 		    w->is_transfer ? AWAIT_LEADER : AWAIT_DONE,
 		    .stays = m->replacement.group != 0,
-		    .takes_any = m->takes_any};
+		    .takes_any = m->takes_any, .is_interim = is_interim(m, w)};
 
 		if (!moves_note_failure(m, await_wish(m->cli, &a)) &&
 		    w->is_transfer)

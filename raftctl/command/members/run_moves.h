@@ -29,6 +29,7 @@ struct awaited {
 	bool is_patient; /* also wait while a step is refused as unsafe */
 	bool stays;	 /* do not withdraw the wish after an error */
 	bool takes_any;	 /* another target will do, if this one is gone */
+	bool is_interim; /* a later move changes the result */
 };
 
 struct wish {
@@ -60,9 +61,12 @@ int moves_run(struct cli *, bool dry_run, moves_plan_cb *plan, const void *ctx);
 
 /* Return true if the servers carry out the moves of this group. */
 bool moves_are_wishes(const struct moves *, const struct placed_group *);
+/* Return true if a move remains to be done after those that the group has. */
+bool moves_need(const struct moves *, const struct placed_group *,
+    uint64_t from, uint64_t to);
 /*
- * Add a move, and count the replicas as after it.  If the group has that move
- * already, only wait for it.  Return false if it has failed.
+ * Add a move, and count the replicas as after it.  If the group has that move,
+ * and no later one undoes it, only wait for it.  Return false if it has failed.
  */
 bool moves_add(
     struct moves *, struct placed_group *, uint64_t from, uint64_t to);
