@@ -46,9 +46,11 @@ in_zone_b() { # GROUP
 	raftctl group ls -j | jq --arg name "$1" \
 	    'select(.name == $name).servers[] | select(. == 3 or . == 4)'
 }
+written() {
+	timeout 20 kcat -b "$brokers" -Q -t flow:0:-1 | awk '{ print $4 }'
+}
 has_written() { # COUNT
-	[ "$(timeout 20 kcat -b "$brokers" -Q -t flow:0:-1 |
-	    awk '{ print $4 }')" -ge "$1" ]
+	[ "$(written)" -ge "$1" ]
 }
 
 lab -n 1 -- --kafka 127.0.0.1:0 --kafka-partitions 4 --election 2s \
@@ -93,6 +95,7 @@ ok "remove is killed halfway" kill_halfway remove -w "$lost"
 ok "the cluster is healthy at the end" raftctl wait healthy
 ok "each group ends with three replicas in three zones" has_zones ||
     note "$(placed)"
+ok "the producer still writes" wait_for 60 has_written $(($(written) + 20))
 
 touch "$T/stop"
 wait $flow
