@@ -81,7 +81,7 @@ crash 3
 	raftctl cert init && raftctl cert server 3 127.0.0.1 &&
 	    raftctl cert client alice
 } >/dev/null 2>&1
-echo 'cn:alice write' >access
+printf 'cn:alice write\nuid:%s admin\n' "$(id -u)" >access
 serve 3 --join "$all" --access access -c 127.0.0.1:0 \
     --client-tls-ca certs/3/client-ca.pem \
     --client-tls-cert certs/3/server.pem --client-tls-key certs/3/server.pem
