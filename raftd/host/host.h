@@ -427,6 +427,7 @@ struct group_notice {
 	bool is_reported;	/* see plan_is_reported() */
 	struct host_member server[HOST_MEMBERS_MAX];
 	unsigned servers;
+	uint32_t linked;   /* a bit for each server that group 1 can reach */
 	unsigned capacity; /* see plan_capacity() */
 	bool is_current;   /* group 1 is up to date, and can store records */
 	bool is_trusted;   /* see host_is_trusted() */

@@ -21,7 +21,7 @@ has_majority(const struct plan *p, const struct replica_set *s, uint32_t but)
 		const int at = plan_find_server(p, r->server);
 
 		voters += r->is_voter;
-		running += r->is_voter && !r->is_lost &&
+		running += r->is_voter && !r->is_lost && !r->is_down &&
 			   (at == PLAN_NOWHERE ? but == 0
 					       : p->server[at].is_in_sync &&
 						     (but & plan_bit(at)) == 0);

@@ -68,6 +68,7 @@ read_replica(struct mp_cur *c, struct replica_place *r)
 	    mp_get_u64(&m, "server", &r->server) < 0 ||
 	    mp_get_bool(&m, "voter", &r->is_voter) < 0 ||
 	    mp_get_bool(&m, "lost", &r->is_lost) < 0 ||
+	    mp_opt_bool(&m, "down", &r->is_down) < 0 ||
 	    mp_get_bool(&m, "unasked", &r->is_unasked) < 0)
 		return -EBADMSG;
 	return 0;
@@ -148,12 +149,14 @@ replica_set_read(struct mp_span value, struct replica_set *s)
 static void
 put_replica(struct mp_buf *b, const struct replica_place *r)
 {
-	mp_put_map(b, 5);
+	mp_put_map(b, 5 + r->is_down);
 	mp_put_kv_u64(b, "member", r->member);
 	mp_put_kv_u64(b, "server", r->server);
 	mp_put_kv_bool(b, "voter", r->is_voter);
 	mp_put_kv_bool(b, "lost", r->is_lost);
 	mp_put_kv_bool(b, "unasked", r->is_unasked);
+	if (r->is_down)
+		mp_put_kv_bool(b, "down", true);
 }
 
 static void

@@ -31,6 +31,7 @@ struct replica_place {
 	uint64_t server; /* 0: unknown */
 	bool is_voter;	 /* or will become one by itself */
 	bool is_lost;	 /* silent, and its server has left the cluster */
+	bool is_down;	 /* silent or in doubt, although its server runs */
 	bool is_unasked; /* the cluster has added it by itself */
 };
 

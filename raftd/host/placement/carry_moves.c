@@ -16,8 +16,8 @@
 #define IDLE_NS (1000 * MS_NS)
 /* A new replica often refuses its first link, so report only lasting errors. */
 #define FAILING_NS (1000 * MS_NS)
-/* A removed server can keep its replica, or a successor can inherit it. */
-#define ORPHAN_NS (5000 * MS_NS)
+/* A silent replica may be restarting, or a successor may inherit it. */
+#define SILENT_NS (5000 * MS_NS)
 
 static uint64_t
 get_config_index(const struct host *h)
@@ -57,14 +57,63 @@ find_server(const struct host *h, uint64_t member, const char *address)
 	return there != 0 ? there : recorded;
 }
 
+static bool
+has_waited(const struct host *h, uint64_t since_ns)
+{
+	return since_ns != 0 &&
+	       h->now.mono_ns - since_ns >= SILENT_NS + h->opt.election_ns;
+}
+
+static void
+set_waiting(const struct host *h, uint64_t *since_ns, bool waits)
+{
+	if (!waits)
+		*since_ns = 0;
+	else if (*since_ns == 0)
+		*since_ns = h->now.mono_ns;
+}
+
+static bool
+is_linked(const struct group_notice *n, uint64_t server)
+{
+	for (unsigned i = 0; i < n->servers; i++)
+		if (n->server[i].id == server)
+			return (n->linked & plan_bit((int)i)) != 0;
+	return false;
+}
+
+/*
+ * Mark the silent voters on running servers.  Group 1 notices a dead server
+ * itself, but not a damaged replica.
+ */
+static void
+mark_down(struct host *h, struct replica_set *seen)
+{
+	const struct group_notice *n = &h->group.notice;
+	const bool is_due = has_waited(h, h->placement.down_ns);
+	bool waits = false;
+
+	for (struct replica_place *r = seen->replica;
+	     r != seen->replica + seen->count; r++) {
+		const struct replica_place *was =
+		    replica_set_find_member(&n->set, r->member);
+
+		if (!r->is_voter || members_is_reachable(h, r->member))
+			continue;
+		r->is_down = was != NULL && was->is_down;
+		if (!r->is_down && is_linked(n, r->server)) {
+			r->is_down = is_due;
+			waits = true;
+		}
+	}
+	set_waiting(h, &h->placement.down_ns, waits);
+}
+
 /* Mark the silent members whose servers have left the cluster. */
 static void
 mark_lost(struct host *h, struct replica_set *seen)
 {
-	struct placement_state *ps = &h->placement;
-	const bool is_due =
-	    ps->orphan_ns != 0 &&
-	    h->now.mono_ns - ps->orphan_ns >= ORPHAN_NS + h->opt.election_ns;
+	const bool is_due = has_waited(h, h->placement.orphan_ns);
 	bool waits = false;
 
 	for (struct replica_place *r = seen->replica;
@@ -78,10 +127,7 @@ mark_lost(struct host *h, struct replica_set *seen)
 		r->is_lost = is_due || (was != NULL && was->is_lost);
 		waits |= was == NULL || !was->is_lost;
 	}
-	if (!waits)
-		ps->orphan_ns = 0;
-	else if (ps->orphan_ns == 0)
-		ps->orphan_ns = h->now.mono_ns;
+	set_waiting(h, &h->placement.orphan_ns, waits);
 }
 
 static void
@@ -103,6 +149,7 @@ follow_members(struct host *h, struct replica_set *s)
 		    .is_voter =
 			e->config.member[i].voter != 0 || e->info[i].promote};
 	}
+	mark_down(h, &seen);
 	mark_lost(h, &seen);
 	move_follow(s, &seen);
 }
@@ -309,7 +356,7 @@ moves_turn(struct host *h, const struct replica_set *s)
 	    s->moves > 0 ? replica_move_is_begun(&s->move[0]) : s->lead != 0;
 
 	if (h->st.role != RAFT_LEADER) {
-		ps->orphan_ns = ps->next_ns = 0;
+		ps->orphan_ns = ps->down_ns = ps->next_ns = 0;
 		return UINT64_MAX;
 	}
 	if (ps->reported_rev == s->rev && now_ns < ps->reported_ns)

@@ -57,12 +57,13 @@ follow_plan(struct host *h)
 	    h->group.config[h->group.config_count - 1].index;
 	const bool is_current = notice_is_current(h);
 	const bool is_trusted = host_is_trusted(h);
+	const uint32_t linked = p->groups > 0 ? notice_get_links(h) : 0;
 	const bool decides = is_current && h->st.role == RAFT_LEADER &&
 			     (p->groups > 0 || p->leftover != 0);
 	const uint64_t due_ns = ps->read_ns + (ps->is_busy ? BUSY_NS : IDLE_NS);
 
 	if (config == ps->config && is_current == ps->is_current &&
-	    is_trusted == ps->is_trusted) {
+	    is_trusted == ps->is_trusted && linked == ps->linked) {
 		if (ps->rev == h->ops->rev(h->fsm) && !decides)
 			return UINT64_MAX;
 		/* Heartbeats show the leader what becomes of the servers. */
@@ -78,6 +79,7 @@ follow_plan(struct host *h)
 	ps->config = config;
 	ps->is_current = is_current;
 	ps->is_trusted = is_trusted;
+	ps->linked = linked;
 	ps->is_busy = has_moves(p);
 	if (is_current && h->st.role == RAFT_LEADER)
 		take_decision(h, p);

@@ -28,6 +28,19 @@ notice_is_current(const struct host *h)
 	       h->replicate.current_rev.rev != UINT64_MAX;
 }
 
+uint32_t
+notice_get_links(const struct host *h)
+{
+	const struct raft_config *c = &group_config(h)->config;
+	uint32_t linked = 0;
+
+	for (uint32_t i = 0; i < c->count; i++)
+		if (c->member[i].id != h->opt.id &&
+		    host_is_linked(h, c->member[i].id))
+			linked |= plan_bit((int)i);
+	return linked;
+}
+
 uint64_t
 host_notice_version(const struct host *h)
 {
@@ -49,6 +62,7 @@ host_fill_notice(const struct host *h, const struct plan *p, uint32_t group,
 	n->is_current = notice_is_current(h);
 	n->capacity = host_level(h) >= FSM_LEVEL_CLUSTER ? plan_capacity(p) : 0;
 	n->servers = p->servers;
+	n->linked = notice_get_links(h);
 	for (unsigned i = 0; i < p->servers; i++) {
 		n->server[i].id = p->server[i].id;
 		memcpy(

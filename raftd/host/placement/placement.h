@@ -33,6 +33,8 @@ void own_delete_set(struct host *, uint32_t group);
 
 /* Return true if this server's group 1 is up to date, and can store records. */
 bool notice_is_current(const struct host *);
+/* Return the value for group_notice.linked. */
+uint32_t notice_get_links(const struct host *);
 /* Decide whether the notice proves that this replica is out of date. */
 void notice_check_replica(struct host *);
 /* Return true if another member of the record is on a server of the cluster. */

@@ -12,6 +12,7 @@ struct placement_state {
 	uint64_t version;     /* see host_notice_version() */
 	uint64_t read_ns;     /* last look at the plan */
 	uint64_t rev, config; /* revision and configuration at that time */
+	uint32_t linked;
 	bool is_current, is_trusted;
 	bool is_busy; /* some group has a move */
 	/* The planner has written a record at this revision of the store, and
@@ -27,6 +28,7 @@ struct placement_state {
 	uint64_t asked_rev;   /* of the record, at the last request */
 	uint64_t failing_ns;  /* since when a step fails, or 0 */
 	uint64_t orphan_ns;   /* since when a member may be lost, or 0 */
+	uint64_t down_ns;     /* since when a voter may be down, or 0 */
 	uint64_t transfer_ns; /* start of the transfer for `lead`, or 0 */
 };
 

@@ -407,6 +407,9 @@ START_TEST(test_removal_must_leave_a_running_majority)
 	(void)add_group("123", 3);
 	ck_assert_ptr_null(next_move_find_endangered(&plan, plan_bit(0)));
 	ck_assert_ptr_nonnull(next_move_find_endangered(&plan, 3));
+	plan.group[0].set.replica[1].is_down = true;
+	ck_assert_ptr_nonnull(next_move_find_endangered(&plan, plan_bit(0)));
+	plan.group[0].set.replica[1].is_down = false;
 	plan.server[1].is_in_sync = false;
 	ck_assert_ptr_nonnull(next_move_find_endangered(&plan, plan_bit(0)));
 	ck_assert_ptr_null(next_move_find_endangered(&plan, plan_bit(1)));
