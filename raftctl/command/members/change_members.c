@@ -9,7 +9,6 @@
 
 #include "raftctl/command/members/catch_up.h"
 #include "raftctl/command/members/commands.h"
-#include "raftctl/command/members/placement.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/endpoint.h"
@@ -352,17 +351,6 @@ change_run(
 	if (is_worth_waiting(retry, &e))
 		return cli_fail(cli, WIRE_TIMEOUT, "timeout: %s", e.message);
 	return cli_error(cli, &e);
-}
-
-int
-change_check_leaving(
-    struct cli *cli, bool keep, const uint64_t *leaving, unsigned count)
-{
-	int status = -1;
-
-	for (unsigned i = 0; i < count && status < 0 && !keep; i++)
-		status = placement_check_removal(cli, leaving[i]);
-	return status;
 }
 
 int

@@ -46,12 +46,6 @@ int member_fail_timeout(struct cli *, uint64_t id, bool voter);
  */
 int member_add_learner(
     struct cli *, const struct members *now, const struct member *);
-/*
- * Check that the servers being removed hold no replicas of other groups.  Skip
- * this check if `keep` is true.
- */
-int change_check_leaving(
-    struct cli *, bool keep, const uint64_t *leaving, unsigned count);
 
 /*
  * Call member.change, see raftrpc(5).  `change` may contain integers, booleans,

@@ -27,7 +27,7 @@
 #include "raftctl/command/members/change_members.h"
 #include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/declaration.h"
-#include "raftctl/command/members/placement.h"
+#include "raftctl/command/members/group_commands.h"
 #include "raftctl/lib/program/progress_meter.h"
 
 #define ROUND_MS 50  /* pause between two rounds */
@@ -439,14 +439,15 @@ check_removed_servers(
 {
 	json_t *ids = json_object_get(change, "ids");
 	json_t *learners = json_object_get(change, "learners");
-	int status = -1;
+	struct change_args a = {.dry_run = false};
+	uint64_t leaving[MEMBERS_MAX];
+	unsigned count = 0;
 
-	for (unsigned i = 0; i < now->count && ids != NULL && status < 0; i++)
+	for (unsigned i = 0; i < now->count && ids != NULL; i++)
 		if (!has_id(ids, now->member[i].id) &&
 		    !has_id(learners, now->member[i].id))
-			status =
-			    placement_check_removal(cli, now->member[i].id);
-	return status;
+			leaving[count++] = now->member[i].id;
+	return replicas_release(cli, &a, leaving, count);
 }
 
 /*

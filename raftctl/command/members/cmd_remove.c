@@ -6,6 +6,7 @@
 
 #include "raftctl/command/members/change_members.h"
 #include "raftctl/command/members/commands.h"
+#include "raftctl/command/members/group_commands.h"
 
 int
 cmd_remove(struct cli *cli, int argc, char **argv)
@@ -15,7 +16,7 @@ cmd_remove(struct cli *cli, int argc, char **argv)
 	int status = change_parse_args(cli, argc, argv, &a, &id);
 
 	if (status < 0)
-		status = change_check_leaving(cli, a.keep, &id, 1);
+		status = replicas_release(cli, &a, &id, 1);
 	if (status >= 0)
 		return status;
 	status = change_run_one(cli, id, &a);

@@ -206,7 +206,7 @@ exchange(struct cli *cli, const struct replacement *r)
 		status = hand_over(cli, r);
 	/* A group may have been created on the old server meanwhile. */
 	if (status < 0 && r->moves_replicas && !r->args.dry_run)
-		status = placement_check_removal(cli, r->old);
+		status = placement_check_removal(cli, r->old, NULL);
 	if (status >= 0)
 		return status;
 	return change_run(cli,

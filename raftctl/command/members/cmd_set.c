@@ -7,6 +7,7 @@
 
 #include "raftctl/command/members/change_members.h"
 #include "raftctl/command/members/commands.h"
+#include "raftctl/command/members/group_commands.h"
 #include "raftctl/command/members/plan_voters.h"
 #include "raftctl/lib/base/units.h"
 
@@ -68,7 +69,7 @@ cmd_set(struct cli *cli, int argc, char **argv)
 		if (k == count)
 			leaving[left++] = now.member[i].id;
 	}
-	status = change_check_leaving(cli, a.keep, leaving, left);
+	status = replicas_release(cli, &a, leaving, left);
 	for (i = 0; i < count && status < 0 && a.dry_run; i++)
 		if (find_member(&now, m[i].id) == NULL)
 			return plan_voters(cli, &now, m, count, 0);

@@ -9,6 +9,7 @@
 #ifndef RAFTCTL_COMMAND_MEMBERS_GROUP_COMMANDS_H
 #define RAFTCTL_COMMAND_MEMBERS_GROUP_COMMANDS_H
 
+#include "raftctl/command/members/change_members.h"
 #include "raftctl/command/members/placement.h"
 
 #define GROUP_OPERANDS_MAX 64 /* largest number of groups on a server */
@@ -54,6 +55,15 @@ int replicas_hand_over(
     struct cli *, uint64_t old, const struct member *with, bool dry_run);
 int replicas_wish(
     struct cli *, uint64_t old, const struct member *with, bool is_patient);
+
+/*
+ * Prepare the removal of servers, unless `keep` is set.  Refuse if one has a
+ * replica that a command has asked for, and move the other replicas away.  A
+ * dry run sets `keep` instead, so that the leader ignores them.  Return a
+ * negative number on success, else the exit status.
+ */
+int replicas_release(struct cli *, struct change_args *,
+    const uint64_t *leaving, unsigned count);
 
 /*
  * Run the subcommands that are implemented outside cmd_group.c.  Return the

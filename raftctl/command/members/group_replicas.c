@@ -20,6 +20,9 @@
 struct request {
 	const char *group;
 	uint64_t from, to; /* servers; 0: not given */
+	/* servers that are about to be removed, including `from` */
+	const uint64_t *leaving;
+	unsigned leaving_count;
 };
 
 static int
@@ -275,7 +278,8 @@ find_stand_in(struct moves *m, const struct placed_group *g, int from)
 		const struct member *member = placement_find_member(g, i);
 
 		if (i == from || (planned->later & plan_bit(i)) == 0 ||
-		    !p->servers.member[i].in_sync)
+		    !p->servers.member[i].in_sync ||
+		    p->plan.server[i].is_leaving)
 			continue;
 		if (!moves_are_wishes(m, g) && member != NULL && !member->voter)
 			return i;
@@ -351,8 +355,15 @@ plan_drain(struct moves *m, const void *ctx)
 					  : write_drained(m, from);
 
 	m->takes_any = true;
+	m->is_unasked = r->leaving_count > 0;
 	if (status < 0)
 		status = placement_wait_in_sync(m->cli, p, from);
+	for (unsigned i = 0; i < r->leaving_count; i++) {
+		const int at = placement_find_server(p, r->leaving[i]);
+
+		if (at != PLAN_NOWHERE)
+			p->plan.server[at].is_leaving = true;
+	}
 	for (unsigned i = 0; i < p->count && status < 0; i++)
 		drain_group(m, &p->group[i], from);
 	return status;
@@ -367,6 +378,29 @@ group_drain(struct cli *cli, const struct group_args *a)
 		return cli_usage(
 		    cli, "'group drain' takes the ID of one server");
 	return moves_run(cli, a->dry_run, plan_drain, &r);
+}
+
+int
+replicas_release(struct cli *cli, struct change_args *a,
+    const uint64_t *leaving, unsigned count)
+{
+	bool has_unasked[MEMBERS_MAX] = {false};
+	int status = -1;
+
+	for (unsigned i = 0; i < count && status < 0 && !a->keep; i++)
+		status =
+		    placement_check_removal(cli, leaving[i], &has_unasked[i]);
+	for (unsigned i = 0; i < count && status <= 0; i++) {
+		const struct request r = {.from = leaving[i],
+		    .leaving = leaving,
+		    .leaving_count = count};
+
+		if (has_unasked[i] && a->dry_run)
+			a->keep = true;
+		else if (has_unasked[i])
+			status = moves_run(cli, false, plan_drain, &r);
+	}
+	return status > 0 ? status : -1;
 }
 
 /* ---- balance ------------------------------------------------------------- */

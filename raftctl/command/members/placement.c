@@ -389,9 +389,21 @@ has_spare_server(const struct placement *p, const struct placed_group *g)
 	return false;
 }
 
+/* Return true if only the cluster itself wants the replica on this server. */
+static bool
+is_unasked(const struct replica_set *s, uint64_t server)
+{
+	const struct replica_place *r = replica_set_find_server(s, server);
+
+	if (r != NULL)
+		return r->is_unasked;
+	return s->moves > 0 && s->move[0].is_unasked && s->move[0].to == server;
+}
+
 /* Refuse if the server has replicas, and name a command that works instead. */
 static int
-check_replicas(struct cli *cli, const struct placement *p, int at)
+check_replicas(
+    struct cli *cli, const struct placement *p, int at, bool *has_unasked)
 {
 	const struct member *m = &p->servers.member[at];
 	const unsigned long long id = m->id;
@@ -407,6 +419,11 @@ check_replicas(struct cli *cli, const struct placement *p, int at)
 		if (!placement_has_replica(g, at) &&
 		    (placement_planned(p, g)->later & plan_bit(at)) == 0)
 			continue;
+		if (has_unasked != NULL && g->members.count > 0 &&
+		    is_unasked(&placement_planned(p, g)->set, id)) {
+			*has_unasked = true;
+			continue;
+		}
 		if (len < sizeof(names))
 			len +=
 			    (size_t)snprintf(names + len, sizeof(names) - len,
@@ -438,7 +455,7 @@ check_replicas(struct cli *cli, const struct placement *p, int at)
 }
 
 int
-placement_check_removal(struct cli *cli, uint64_t server)
+placement_check_removal(struct cli *cli, uint64_t server, bool *has_unasked)
 {
 	struct cli first;
 	struct placement p;
@@ -452,7 +469,7 @@ placement_check_removal(struct cli *cli, uint64_t server)
 		placement_ask_replicas(&first, &p);
 	at = placement_find_server(&p, server);
 	if (status < 0 && at != PLAN_NOWHERE)
-		status = check_replicas(cli, &p, at);
+		status = check_replicas(cli, &p, at, has_unasked);
 	placement_release(&p);
 	client_sync_close(first.sync);
 	/* Restart the time limit, because a group that does not respond may

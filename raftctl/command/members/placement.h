@@ -152,9 +152,10 @@ const struct member *placement_find_old(
  * Check that a server may leave the cluster.  The server must not have replicas
  * of other groups, because they would be lost when the server is switched off.
  * If the user has selected a group other than group 1, the change removes only
- * a replica, and is always allowed.
+ * a replica, and is always allowed.  Unless `has_unasked` is NULL, a replica
+ * that the cluster has added by itself only sets that flag.
  */
-int placement_check_removal(struct cli *, uint64_t server);
+int placement_check_removal(struct cli *, uint64_t server, bool *has_unasked);
 
 /*
  * Choose a server with plan_choose(), but wait for servers that are not in sync

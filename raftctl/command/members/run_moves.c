@@ -16,7 +16,7 @@ print_step(const struct moves *m, const struct wish *w)
 {
 	json_t *step;
 
-	if (!m->dry_run && !cli_wants_record(m->cli))
+	if (w->is_unasked || (!m->dry_run && !cli_wants_record(m->cli)))
 		return;
 	step = json_pack("{s:s, s:s}", "step",
 	    w->is_transfer ? "transfer"
@@ -88,8 +88,8 @@ record_move(struct placed_group *g, struct replica_set *s, const struct wish *w)
 			return true;
 	if (s->moves == REPLICA_MOVES_MAX)
 		return false;
-	s->move[s->moves++] =
-	    (struct replica_move){.from = w->from, .to = w->to};
+	s->move[s->moves++] = (struct replica_move){
+	    .from = w->from, .to = w->to, .is_unasked = w->is_unasked};
 	g->is_changed = true;
 	return true;
 }
@@ -115,7 +115,8 @@ moves_add(struct moves *m, struct placed_group *g, uint64_t from, uint64_t to)
 	struct placement *p = &m->placement;
 	struct plan_group *planned = placement_planned(p, g);
 	const unsigned moves = planned->set.moves;
-	struct wish w = {.group = g, .from = from, .to = to};
+	struct wish w = {
+	    .group = g, .from = from, .to = to, .is_unasked = m->is_unasked};
 
 	if (!m->dry_run && !moves_are_wishes(m, g))
 		return run_own_move(m, &w);

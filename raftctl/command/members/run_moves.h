@@ -36,7 +36,8 @@ struct wish {
 	struct placed_group *group;
 	uint64_t from, to; /* servers, as in struct replica_move */
 	bool is_transfer;
-	bool is_new; /* the record did not have this move */
+	bool is_new;	 /* the record did not have this move */
+	bool is_unasked; /* see struct moves */
 };
 
 struct moves {
@@ -48,7 +49,8 @@ struct moves {
 	struct awaited replacement;
 	struct wish *wish;
 	size_t count, cap;
-	int failed; /* exit status of the first step that failed, or 0 */
+	int failed;	 /* exit status of the first step that failed, or 0 */
+	bool is_unasked; /* the moves count as the cluster's own */
 };
 
 /*

@@ -274,6 +274,7 @@ remove_server(struct admin *a, const struct group_member *server)
 
 	FOR_EACH_GROUP (g, a) {
 		const struct replica_set *set = group_record(a, g);
+		const struct replica_place *r;
 		const struct group_member *m;
 
 		if (set == NULL || !group_read(a, g, &all))
@@ -283,6 +284,10 @@ remove_server(struct admin *a, const struct group_member *server)
 		if (m != NULL &&
 		    replica_set_find_leaving(set, server->id) != NULL)
 			return WAITING;
+		/* `remove` itself moves a replica that nobody has asked for. */
+		r = replica_set_find_server(set, server->id);
+		if (r != NULL && r->is_unasked && set->moves == 0)
+			continue;
 		has_replica |=
 		    m != NULL ||
 		    (g != KEY_GROUP && is_move_target(set, server->id));
