@@ -2,10 +2,10 @@
  * server_snapshot.c - read a snapshot from a running server, in pieces with
  * checksums: raftrpc(5).
  *
- * The first request is a linearizable read.  It makes the server apply all
- * writes that any server has acknowledged so far.  raftsnap then requests a new
- * snapshot, which includes these writes.  With --newest, the server sends an
- * existing snapshot instead, so no leader is needed.
+ * Linearizable reads first find the last write that any server has
+ * acknowledged.  raftsnap then requests a new snapshot, which must include that
+ * write.  With --newest, the server sends an existing snapshot instead, so no
+ * leader is needed.
  */
 #include "raftsnap/io/server_snapshot.h"
 
@@ -108,6 +108,21 @@ download_call(struct download *r, const char *method,
 		   : 0;
 }
 
+int
+download_index(struct download *d, uint64_t *index, uint64_t *rev)
+{
+	struct mp_map m;
+	const int error = download_call(d, "backup.index", NULL, &m);
+
+	if (error < 0)
+		return error;
+	if (mp_get_u64(&m, "index", index) < 0 ||
+	    mp_get_u64(&m, "rev", rev) < 0)
+		return download_set_error(
+		    d, TOOL_PROTOCOL, "invalid response to 'backup.index'");
+	return 0;
+}
+
 /*
  * Do a linearizable read, so that the server applies all acknowledged requests.
  * Read only raftkit's own keys, because a backup client might lack the
@@ -124,6 +139,25 @@ catch_up(struct download *r, struct mp_buf *b)
 	return call_server(r, "list", b, snaptool.timeout_ms) == WIRE_OK
 		   ? 0
 		   : set_error(r, &r->answer.error);
+}
+
+/*
+ * Raise *index to the last acknowledged entry.  A server can pass catch_up() on
+ * to the leader, for example if its disk is full, and then still lags.
+ */
+static int
+raise_to_acknowledged(struct download *r, uint64_t *index)
+{
+	uint64_t acknowledged = 0, rev;
+	const int error = download_index(r, &acknowledged, &rev);
+
+	if (acknowledged > *index)
+		*index = acknowledged;
+	/* The first releases lack this method. */
+	if (r->answer.status != WIRE_METHOD && r->answer.status != WIRE_DENIED)
+		return error;
+	r->status = TOOL_OK;
+	return 0;
 }
 
 static int
@@ -353,6 +387,8 @@ begin_transfer(struct download *r, struct mp_buf *b, uint64_t index)
 
 	if (!snaptool.newest) {
 		error = catch_up(r, b);
+		if (error == 0)
+			error = raise_to_acknowledged(r, &index);
 		if (error == 0)
 			error = download_stay(r);
 		if (error == 0)

@@ -46,6 +46,11 @@ void download_forget_failures(struct download *);
  */
 int download_call(struct download *, const char *method,
     const struct mp_buf *params, struct mp_map *);
+/*
+ * Get an index and a revision of any group, which include all acknowledged
+ * writes.  Return as download_call().
+ */
+int download_index(struct download *, uint64_t *index, uint64_t *rev);
 /* Send all further requests to the server that sent the last response. */
 int download_stay(struct download *);
 /* Let download_get() read the snapshot that a result describes. */

@@ -65,21 +65,6 @@ report(const struct stream_source *s, int error)
 	return error < 0 ? snaptool_input_fail(&s->in, error, NULL) : TOOL_OK;
 }
 
-int
-download_index(struct download *d, uint64_t *index, uint64_t *rev)
-{
-	struct mp_map m;
-	const int error = download_call(d, "backup.index", NULL, &m);
-
-	if (error < 0)
-		return error;
-	if (mp_get_u64(&m, "index", index) < 0 ||
-	    mp_get_u64(&m, "rev", rev) < 0)
-		return download_set_error(
-		    d, TOOL_PROTOCOL, "invalid response to 'backup.index'");
-	return 0;
-}
-
 static int
 call_hold(struct stream_source *s, bool releases, struct mp_map *m)
 {

@@ -35,10 +35,4 @@ void stream_source_hold(struct stream_source *);
 int stream_source_save(struct stream_source *, const struct stream_cut *,
     struct backup_writer *, const struct backup_entry *group);
 
-/*
- * Get an index and a revision of any group, which include all acknowledged
- * writes.  Return as download_call().
- */
-int download_index(struct download *, uint64_t *index, uint64_t *rev);
-
 #endif

@@ -46,4 +46,29 @@ ok "the group accepts records although a backup holds its log" \
 ok "the disk was full meanwhile" grep -q 'event=nospace' log
 kill $server && wait $server
 umount -l disk
+
+# ---- a follower that lags because its disk is full ---------------------------
+
+mount -t tmpfs -o size=16m none disk
+peers=1=unix:$T/p1,2=unix:$T/p2,3=unix:$T/p3
+for place in 1:one 2:two 3:disk/three; do
+	raftd -n "${place%:*}" -d "${place#*:}" --bootstrap "$peers" \
+	    -c "unix:$T/c${place%:*}" --election 2s 2>>logs &
+	child $!
+done
+RAFT_ENDPOINTS=unix:$T/c1
+raftctl wait healthy >/dev/null
+raftctl transfer 1 >/dev/null
+cat /dev/zero >disk/filler 2>/dev/null
+for _ in $(seq 40); do
+	head -c 500000 /dev/zero | raftctl put large -
+done
+wait_for 60 status_shows '.disk == "full"' -s "unix:$T/c3"
+raftctl put last acknowledged
+# Leave room for a snapshot, but not for the next entry.
+truncate -s -100K disk/filler
+ok "a backup that begins at that follower succeeds" \
+    raftsnap -t 60s -s "unix:$T/c3,unix:$T/c1" save newest
+is "it has the last write" "$(raftsnap cat newest last)" acknowledged
+umount -l disk
 end
