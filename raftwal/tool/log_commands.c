@@ -377,14 +377,14 @@ identity_json(const struct facts *f)
 
 	if (!f->has_identity)
 		return json_null();
-	return json_pack("{s:s,s:s,s:I,s:I,s:I,s:I,s:b}", "cluster",
+	return json_pack("{s:s,s:s,s:I,s:I,s:I,s:I,s:b,s:I}", "cluster",
 	    tool_hex(f->identity.cluster, cluster), "uuid",
 	    tool_hex(f->identity.uuid, uuid), "id", (json_int_t)f->identity.id,
 	    "boot", (json_int_t)f->identity.boot, "epoch",
 	    (json_int_t)f->identity.epoch, "life", (json_int_t)f->identity.life,
 	    "quarantined",
-	    f->identity.forgetful || f->identity.joining ||
-		f->identity.suspect);
+	    f->identity.forgetful || f->identity.joining || f->identity.suspect,
+	    "boots_missed", (json_int_t)f->identity.boots_missed);
 }
 
 static json_t *

@@ -298,7 +298,7 @@ read_directory(struct survivor *s)
 		s->ok = true;
 	s->id = jsontext_u64(id, "id");
 	s->epoch = jsontext_u64(id, "epoch");
-	s->boot = jsontext_u64(id, "boot");
+	s->boot = jsontext_u64(id, "boot") + jsontext_u64(id, "boots_missed");
 	s->life = jsontext_u64(id, "life");
 	s->lost_data |= json_is_true(json_object_get(id, "quarantined"));
 	copy_json_text(s->cluster, sizeof(s->cluster), id, "cluster");

@@ -145,6 +145,8 @@ must_fail "the plan fails if a donor is on an old copy of a server" 1 plan 3 4
 like "the message names that donor" "$(cat err)" "*'4/groups/4' may be an old copy*"
 is "no replica on an old copy of a server counts for a majority" \
     "$(state_of safe)" recover
+printf X | dd of=4/identity bs=1 seek=100 conv=notrunc 2>/dev/null
+ok "a damaged copy of the identity can have had the last start" plan 3 4
 
 # ---- damage -----------------------------------------------------------------
 
