@@ -294,6 +294,10 @@ remove_server(struct admin *a, const struct group_member *server)
 		if (m == NULL || has_free_server(a, &all))
 			continue;
 		a->group[g].wanted = 1;
+		/* Make room if interrupted commands have left only learners. */
+		if (m->is_voter && all.voters == 1 && all.count > 1 &&
+		    set->moves == 0)
+			m = &all.member[m == &all.member[0]];
 		return remove_member(a, g, m->id);
 	}
 	if (has_replica) {
