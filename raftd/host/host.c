@@ -870,10 +870,14 @@ host_unused_exit_ns(const struct host *h)
 {
 	uint64_t last = h->started_ns;
 
-	/* A replica that is still joining has promised nothing in its term. */
 	if (h->opt.group == HOST_GROUP_DEFAULT ||
-	    (h->hard.term != 0 && !h->identity.joining) ||
 	    group_config(h)->config.count != 0)
+		return UINT64_MAX;
+	/* It has joined a history that a recovery has ended. */
+	if (h->group.is_outdated)
+		return last;
+	/* A replica without a vote has promised nothing in its term. */
+	if (h->hard.term != 0 && !h->identity.joining && !h->identity.forgetful)
 		return UINT64_MAX;
 	for (unsigned i = 0; i < h->peer_count; i++) {
 		if (h->peer[i].linked_in)

@@ -247,6 +247,15 @@ replica_set_find_server(const struct replica_set *s, uint64_t server)
 	return NULL;
 }
 
+bool
+replica_set_had_history(const struct replica_set *s, const uint8_t *cluster)
+{
+	for (unsigned i = 0; i < s->formers; i++)
+		if (memcmp(s->former[i], cluster, REPLICA_CLUSTER_LEN) == 0)
+			return true;
+	return false;
+}
+
 unsigned
 replica_set_count_voters(const struct replica_set *s)
 {

@@ -93,6 +93,9 @@ const struct replica_place *replica_set_find_member(
     const struct replica_set *, uint64_t member);
 const struct replica_place *replica_set_find_server(
     const struct replica_set *, uint64_t server);
+/* Return true if the group had this cluster ID before a recovery. */
+bool replica_set_had_history(
+    const struct replica_set *, const uint8_t *cluster);
 /* Return the number of voters that are not lost. */
 unsigned replica_set_count_voters(const struct replica_set *);
 /* Return the first move that leaves a server and is not cancelled, or NULL. */

@@ -92,18 +92,6 @@ notice_names_others(const struct host *h)
 	return false;
 }
 
-static bool
-is_former_history(const struct host *h)
-{
-	const struct replica_set *s = &h->group.notice.set;
-
-	for (unsigned i = 0; i < s->formers; i++)
-		if (memcmp(s->former[i], h->identity.cluster,
-			IDENTITY_ID_LEN) == 0)
-			return true;
-	return false;
-}
-
 /*
  * Return true if the group has gone on without this replica.  Member IDs are
  * never reused, and the only voter takes part in every change.
@@ -129,7 +117,9 @@ notice_check_replica(struct host *h)
 	/* If all newer replicas are given up, this one is the best that is
 	 * left. */
 	const bool is_outdated =
-	    n->is_reported && (is_former_history(h) || has_missed_change(h)) &&
+	    n->is_reported &&
+	    (replica_set_had_history(&n->set, h->identity.cluster) ||
+		has_missed_change(h)) &&
 	    notice_names_others(h);
 
 	/* No other member could end the doubt of a lone voter. */

@@ -652,6 +652,17 @@ is_elsewhere(const struct local_groups *gs, uint32_t group, uint64_t member)
 		   replica_set_find_leaving(&plan->first, r->server) != NULL);
 }
 
+/* Return true if a recovery of the sender's group has left the sender out. */
+static bool
+is_left_out(const struct local_groups *gs, const struct host_hello *h)
+{
+	const struct plan *plan = host_plan(gs->host);
+	const struct plan_group *g = plan_find_group(plan, h->group);
+
+	return g != NULL && plan_is_reported(plan, &g->set) &&
+	       replica_set_had_history(&g->set, h->cluster);
+}
+
 /*
  * Return true if a connection from another member allows this server to create
  * a replica.  Return false if the member is only searching for an existing
@@ -665,6 +676,8 @@ is_elsewhere(const struct local_groups *gs, uint32_t group, uint64_t member)
 static bool
 may_create_replica(const struct local_groups *gs, const struct host_hello *h)
 {
+	if (is_left_out(gs, h))
+		return false;
 	return host_hello_is_from_cluster(gs->host, h) && !h->seeks &&
 	       !(gs->has_moved && h->known.boot != 0) &&
 	       host_is_trusted(gs->host) && !is_elsewhere(gs, h->group, h->to);

@@ -99,8 +99,13 @@ stop 1 2 3
 group=$(ls data/1/groups)
 ok "the group is recovered from server 1 alone" recover "data/1/groups/$group"
 move_away "data/3/groups/$group"
-bootstrap 1 2
+bootstrap 2
 join 3 3
+ok "the old replica recruits an empty one" \
+    wait_for 60 grep -q 'in=orders event=link.up peer=2' 3.log
+bootstrap 1
+ok "that one gives way to a replica of the recovered group" \
+    wait_for 60 has_key 3 orders
 ok "the log of the old replica names the group's directory" \
     wait_for 60 advises 2 "the old cluster" "only this group's.*'join'.*group grow"
 stop 2
