@@ -271,6 +271,13 @@ plan_replicas(struct planner *p, const struct group *g)
 		    "its server does not remain in the cluster");
 	}
 	recovery_decide(&r);
+	for (const struct survivor *s = r.s; s < r.s + r.count; s++)
+		if (r.verdict == RECOVERY_BLOCKED && r.donor == NULL &&
+		    !s->is_given_up && survivor_repair(s) == NULL)
+			add_problem(p,
+			    "'%s' has no usable log; to give the group up, "
+			    "move that directory away",
+			    s->where);
 	add_verdict(p, &r);
 	survivor_release_all(r.s, r.count);
 }

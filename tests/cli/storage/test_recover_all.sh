@@ -188,6 +188,12 @@ like "the message names that group" "$(cat err)" "*'moved': group 1 may have los
 is "that group still gets a plan" "$(state_of moved)" recover
 
 copy
+rm 3/groups/3/wal/*.wal
+must_fail "the plan fails if no replica of a group has a log" 1 plan 3 4
+like "it says how to give that group up" "$(cat err)" \
+    "*'3/groups/3' has no usable log*move that directory away*"
+
+copy
 rm 4/groups/2/identity
 must_fail "the plan fails if a replica cannot be read" 1 plan 3 4
 is "that group gets no plan" "$(state_of both)" blocked
