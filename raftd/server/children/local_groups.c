@@ -37,7 +37,8 @@ struct local_groups {
 	/* the address of this server has changed, and another server may have
 	 * used the new address before */
 	bool has_moved;
-	bool has_joined; /* the server was started with --join */
+	/* The server was started with --join, or has been in doubt before. */
+	bool has_joined;
 	/* Since this server's start, group 1 was empty, or had lost data. */
 	bool was_untrusted, was_forgetful;
 	/* revision of the store when this process started; UINT64_MAX:
@@ -746,7 +747,7 @@ local_groups_new(struct host *host, const struct local_env *env,
 	memcpy(gs->setup.client, self.client, sizeof(gs->setup.client));
 	gs->setup.moved_count = host_find_moved(host, gs->setup.moved);
 	gs->has_moved = host_has_moved(host);
-	gs->has_joined = has_joined;
+	gs->has_joined = has_joined || host_identity(host)->life != 0;
 	gs->was_untrusted = !host_is_trusted(host);
 	gs->start_rev = host_current_rev(host);
 	gs->rev = UINT64_MAX;
