@@ -40,7 +40,7 @@ has_copied() { # COUNT
 }
 
 is "the topics are created" "$(step prepare)" ok
-step feed "$T/records" >"$T/feed" &
+"$python" "$script" "$brokers" feed "$T/records" >"$T/feed" 2>"$T/feed.err" &
 feed=$!
 child $feed
 copied=0
@@ -61,7 +61,10 @@ done
 is "the servers have kept their ports" "$(kafka_of 1 2 3 4 5)" "$brokers"
 touch "$T/records"
 wait $feed
-is "the input is written" "$(cat "$T/feed")" ok
+if ! is "the input is written" "$(cat "$T/feed")" ok; then
+	note "$(tail -n 200 "$T/feed.err"; raftctl group ls -j)"
+	end
+fi
 records=$(cat "$T/records")
 ok "the workers copy all records" wait_for 120 has_copied "$records"
 is "each record is copied exactly once" "$(step once "$records")" ok

@@ -303,8 +303,9 @@ def prepare():
 
 def feed(stop):
     """Write 200 numbers a second until the file `stop` exists, and then store
-    their count in that file."""
-    p = ck.Producer({**COMMON, "enable.idempotence": True})
+    their count in that file.  Log to standard error."""
+    p = ck.Producer({**COMMON, "enable.idempotence": True,
+                     "debug": "broker,topic,eos"})
     errors = []
     for n in range(200 * 600):
         if os.path.exists(stop):
