@@ -100,7 +100,7 @@ START_TEST(test_record_reads_back_and_no_part_of_it)
 	    .formers = 1,
 	    .former = {{9}},
 	    .index = 77,
-	    .replica = {{4002, 2, true, true, true}},
+	    .replica = {{4002, 2, true, true, true, true}},
 	    .count = 1,
 	    .refusers = 4,
 	    .move = {{2, 3, true, true, true, 4002, 5003, true, 8, "a:1", "z z",
@@ -116,6 +116,7 @@ START_TEST(test_record_reads_back_and_no_part_of_it)
 	replica_set_put(&b, &out);
 	ck_assert_uint_eq(a.len, b.len);
 	ck_assert_mem_eq(a.data, b.data, a.len);
+	ck_assert(out.replica[0].is_down);
 	ck_assert_str_eq(out.move[0].zone, "z z");
 	ck_assert_int_eq(out.error.reason, WIRE_REASON_UNSAFE);
 	for (size_t len = 0; len < a.len; len++)
