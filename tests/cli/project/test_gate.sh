@@ -73,15 +73,15 @@ hours_later() { # HOURS FILE
 }
 is "without an older commit, everything has changed" "$(has_runbooks .)" 1
 hours_later 10 man/raftkit-setup.7
-hours_later 13 other
-is "a change has the commits of four hours" "$(has_runbooks .)" 1
+hours_later 12 other
+is "a change has the commits of three hours" "$(has_runbooks .)" 1
 git clone -q . "$T/clone"
 is "a fresh clone gets the same checks" "$("$T/clone/.ci/run" -n long)" \
     "$(.ci/run -n long)"
 echo changed >>"$T/clone/other"
 is "in a clone with new work, only that work counts" \
     "$(has_runbooks "$T/clone")" 0
-hours_later 15 other
+hours_later 14 other
 is "older commits do not count" "$(has_runbooks .)" 0
 must_fail "an unknown base is an error" 66 .ci/run -b nothing long
 
