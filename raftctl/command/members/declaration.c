@@ -190,11 +190,12 @@ check_outer_keys(struct cli *cli, struct declaration_file *f, json_t *root)
 {
 	static const char *const keys[] = {"members", "policy", NULL};
 	struct errtext et = {""};
+	const bool has_unknown =
+	    check_keys(root, "the declaration", keys, &et) < 0;
 
-	if (check_keys(root, "the declaration", keys, &et) < 0 &&
-	    strcmp(et.text, f->warning.text) != 0)
+	if (has_unknown && !f->has_warned)
 		cli_warn(cli, "'%.100s': %.100s is ignored", f->path, et.text);
-	f->warning = et;
+	f->has_warned = has_unknown;
 }
 
 /* Set f->content, and release `root`. */

@@ -33,7 +33,7 @@ struct declaration_file {
 	bool was_read;
 	int status;		    /* result of the last read */
 	struct declaration content; /* valid if `status` is negative */
-	struct errtext warning; /* of the last read, so that it appears once */
+	bool has_warned;	    /* of an unknown key that is still there */
 };
 
 /*
