@@ -19,6 +19,18 @@ is "the comparison names a missing option and JSON key" \
     "$(LC_ALL=C comm -23 "$top/tests/release/682571c.txt" "$T/less" |
 	tr '\n' ,)" "json status digest,option raftctl put --ttl,"
 
+# An example in the help can still name an option that the command has lost.
+list_lost_options() {
+	sed -n 's/^option raftctl \([a-z]* --.*\)/\1/p' \
+	    "$top/tests/release/682571c.txt" | while read -r verb option; do
+		raftctl "$verb" --help | grep -qE -- "^ +(-., )?$option([[ =]|\$)" ||
+		    echo "$verb $option"
+	done
+}
+# `complete` takes --help as a word to complete.
+is "the help defines each option of the first release" \
+    "$(list_lost_options | xargs)" "complete --help"
+
 # ---- columns of -o raw -------------------------------------------------------
 
 # The checks compare two calls, so the state must not change between them.
