@@ -77,6 +77,9 @@ stop 3
 start 13 3
 ok "a new server replaces one at its address" \
     raftctl replace 3 13="unix:$T/p3"
+is "its replica is a new member" \
+    "$(raftctl -g shared members -j | jq -sc 'map(.id > 1000) | sort')" \
+    "[false,false,true]"
 raftctl -g shared put k new
 stop 13
 # A lagging member may have offered the old member's place, without a vote.
