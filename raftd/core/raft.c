@@ -585,6 +585,8 @@ deadline(const struct raft *r)
 		at = r->beat_at;
 		if (r->handover.to != RAFT_NONE)
 			at = time_first(at, r->handover.until);
+		if (r->round_open && r->round_spared != 0)
+			at = time_first(at, r->round_widen_at);
 	}
 	if (r->ask.busy)
 		at = time_first(at, time_after(r->ask.at, r->opt.heartbeat.ns));

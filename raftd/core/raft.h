@@ -407,6 +407,9 @@ struct raft_options {
 	struct raft_time heartbeat; /* interval between two heartbeats */
 	/* each election timeout is random, from 1 to 2 times this value */
 	struct raft_time election;
+	/* A leader asks only a majority to confirm a read, and the other voters
+	 * after this delay.  With 0, it asks all at once. */
+	struct raft_time read_delay;
 	/* limit of unacknowledged bytes to one peer */
 	uint64_t inflight_bytes_max;
 	/* limit on the total size of uncommitted proposals, in bytes; the

@@ -168,6 +168,10 @@ struct raft {
 	bool round_open;
 	uint64_t round_index;
 	uint32_t round_yes;
+	uint32_t round_quick; /* members that confirmed the last round */
+	/* voters that the open round asks only at round_widen_at */
+	uint32_t round_spared;
+	struct raft_time round_widen_at;
 	struct read_set reads_now, reads_next;
 	/* value for the next raft_output.snapshot_to */
 	uint64_t snapshot_to;

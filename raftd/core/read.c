@@ -8,6 +8,10 @@
  * Each round has a new number, and only replies with that number count (see bug
  * 74).
  *
+ * The leader first asks only the majority that confirmed the previous round.  It
+ * asks the other voters if a reply is late, and in some rounds at once, because
+ * they may have become quicker.
+ *
  * A follower sends one request at a time to its leader, for all its readers
  * together.  The follower sends the request after the reads began.  Like a
  * reply to a round, the request therefore confirms that its receiver is still
@@ -22,6 +26,9 @@
 #include <assert.h>
 
 #include "raftd/core/raft_internal.h"
+
+#define ASK_ALL_ROUNDS 64 /* one in this many rounds asks all voters */
+#define ALL_MEMBERS UINT32_MAX
 
 static void
 done(struct raft *r, uint64_t id, uint64_t index, bool ok)
@@ -84,20 +91,45 @@ round_confirmed(struct raft *r)
 	if (!quorum_reached(config_now(r), r->round_yes))
 		return false;
 	r->round_open = false;
+	r->round_quick = r->round_yes;
 	set_answer(r, &r->reads_now, r->round_index, true);
 	return true;
 }
 
-static void
-round_ask(struct raft *r)
+/* Ask the voters among `members`.  Return the other voters. */
+static uint32_t
+ask_voters(struct raft *r, uint32_t members)
 {
 	const struct raft_config *c = config_now(r);
-	uint32_t i;
+	uint32_t i, others = 0;
 
-	r->round_yes = r->self >= 0 ? UINT32_C(1) << r->self : 0;
-	for (i = 0; i < c->count; i++)
-		if ((int)i != r->self && c->member[i].voter != 0)
+	for (i = 0; i < c->count; i++) {
+		if ((int)i == r->self || c->member[i].voter == 0)
+			continue;
+		if ((members >> i & 1) != 0)
 			replicate_beat(r, &r->progress[i]);
+		else
+			others |= UINT32_C(1) << i;
+	}
+	return others;
+}
+
+static void
+round_ask(struct raft *r, uint32_t members)
+{
+	r->round_yes = r->self >= 0 ? UINT32_C(1) << r->self : 0;
+	r->round_spared = ask_voters(r, members);
+	r->round_widen_at = time_after(r->now, r->opt.read_delay.ns);
+}
+
+/* Return the members that a new round asks first. */
+static uint32_t
+first_to_ask(const struct raft *r)
+{
+	if (r->opt.read_delay.ns == 0 || r->round_seq % ASK_ALL_ROUNDS == 0 ||
+	    !quorum_reached(config_now(r), r->round_quick))
+		return ALL_MEMBERS;
+	return r->round_quick;
 }
 
 void
@@ -119,7 +151,7 @@ read_begin(struct raft *r)
 	r->round_yes = r->self >= 0 ? UINT32_C(1) << r->self : 0;
 	/* If this server is the only voter, the round needs no replies. */
 	if (!round_confirmed(r))
-		round_ask(r);
+		round_ask(r, first_to_ask(r));
 }
 
 static void
@@ -225,7 +257,7 @@ read_recount(struct raft *r)
 	/* Replies that arrived before the configuration change no longer count:
 	 * they were stored by position in the configuration, and the quorum is
 	 * different. */
-	round_ask(r);
+	round_ask(r, ALL_MEMBERS);
 	if (round_confirmed(r))
 		read_begin(r);
 }
@@ -350,15 +382,19 @@ read_fail_following(struct raft *r)
 	r->ask.busy = r->ask.more = false;
 }
 
+/* ---- leader and follower ----------------------------------------------- */
+
 void
 read_tick(struct raft *r)
 {
 	if (r->ask.busy && r->role == RAFT_FOLLOWER &&
 	    time_reached(r->now, time_after(r->ask.at, r->opt.heartbeat.ns)))
 		ask_leader(r);
+	if (r->round_open && time_reached(r->now, r->round_widen_at)) {
+		(void)ask_voters(r, r->round_spared);
+		r->round_spared = 0;
+	}
 }
-
-/* ---- leader and follower ----------------------------------------------- */
 
 void
 read_event(struct raft *r, uint64_t id)
