@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -19,6 +20,9 @@
 #define FOLLOW_MS 20 /* how often to check if the server started */
 #define CGROUP_CPU "/sys/fs/cgroup/cpu"
 #define CGROUP_PERIOD_US 20000
+/* The kernel accepts no shorter quota, and no period above a second. */
+#define CGROUP_QUOTA_MIN_US 1000
+#define CGROUP_PERIOD_MAX_US 1000000
 #define DUTY_PERIOD_US 20000
 
 /* ---- raftlab ----------------------------------------------------------- */
@@ -300,7 +304,10 @@ leave_group(const struct fault *f)
 static int
 cgroup_apply(struct lab_faults *s, struct fault *f, struct errtext *et)
 {
-	long quota = (long)(f->ppm * CGROUP_PERIOD_US / PPM);
+	const long quota =
+	    MAX((long)(f->ppm * CGROUP_PERIOD_US / PPM), CGROUP_QUOTA_MIN_US);
+	const long period =
+	    MIN(quota * (long)PPM / (long)MAX(f->ppm, 1), CGROUP_PERIOD_MAX_US);
 	int ret = cgroup_of(f->target, f->before, sizeof(f->before));
 
 	if (ret < 0 ||
@@ -314,11 +321,9 @@ cgroup_apply(struct lab_faults *s, struct fault *f, struct errtext *et)
 	if (mkdir(f->undo, 0755) < 0 && errno != EEXIST)
 		ret = -errno;
 	if (ret == 0)
-		ret =
-		    put_number(f->undo, "cpu.cfs_period_us", CGROUP_PERIOD_US);
+		ret = put_number(f->undo, "cpu.cfs_period_us", period);
 	if (ret == 0)
-		ret = put_number(
-		    f->undo, "cpu.cfs_quota_us", quota < 1000 ? 1000 : quota);
+		ret = put_number(f->undo, "cpu.cfs_quota_us", quota);
 	if (ret == 0)
 		ret = put_number(f->undo, "cgroup.procs", f->target);
 	if (ret < 0)

@@ -192,10 +192,12 @@ free=$(share_of "$id")
 if [ "$free" -le 6 ]; then
 	skip "a throttled server" \
 	    "the machine is too busy: it gets $free % at best"
-elif faults cpu "$id" 3% >"$T/out" 2>"$T/err"; then
+elif faults cpu "$id" 2% >"$T/cpu" 2>"$T/err"; then
 	starved=$(share_of "$id")
-	ok "cpu 3% limits a server to 6 %: $free % before, $starved % after" \
-	    test "$starved" -le 6
+	most=6 # signals are less exact than a control group
+	[ "$(jq -r .mechanism "$T/cpu")" != cgroup ] || most=3
+	ok "cpu 2% limits a server to $most %: $free % before, $starved % after" \
+	    test "$starved" -le $most
 	ok "heal of a cpu limit succeeds" faults heal
 else
 	skip "a throttled server" "$(head -n 1 "$T/err")"
