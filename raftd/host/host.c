@@ -20,6 +20,8 @@
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/members/group_members.h"
+#include "raftd/host/members/limping_leader.h"
+#include "raftd/host/members/link_probes.h"
 #include "raftd/host/placement/placement.h"
 #include "raftd/host/records/copy_forward.h"
 #include "raftd/host/records/fetch_entries.h"
@@ -281,6 +283,10 @@ host_peer_message(struct host *h, uint64_t peer, const struct frame *f)
 		return data_loss_handle_life(h, p, f);
 	if (mp_span_eq(f->method, "vouch"))
 		return data_loss_handle_vouch(h, p, f);
+	if (mp_span_eq(f->method, "probe"))
+		return probes_handle_probe(h, p, f);
+	if (mp_span_eq(f->method, "echo"))
+		return probes_handle_echo(h, p, f);
 	if (mp_span_eq(f->method, "lack"))
 		return replica_handle_report(h, p, f);
 	if (mp_span_eq(f->method, "space")) {
@@ -750,6 +756,7 @@ host_turn(struct host *h, struct host_time now)
 		send_tick(h);
 	core_refresh_status(h);
 	pressure_turn(h);
+	limp_turn(h);
 	members_turn(h);
 	level_start_restored(h);
 	tick_note_clock(h);
@@ -799,6 +806,7 @@ host_turn(struct host *h, struct host_time now)
 	next = min_u64(next, tick_deadline(h));
 	next = min_u64(next, repair_deadline(h));
 	next = min_u64(next, pressure_deadline(h));
+	next = min_u64(next, probes_deadline(h));
 	next = min_u64(next, fetch_ns);
 	next = min_u64(next, placement_turn(h));
 	next = min_u64(next, scans_deadline(h));

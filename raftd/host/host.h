@@ -92,6 +92,9 @@ struct host_env {
 	 */
 	void (*peers_changed)(
 	    void *ctx, const struct host_member *, unsigned count);
+	/* Close the links to all peers after this turn, discard what they have
+	 * not delivered yet, and connect again. */
+	void (*peers_reset)(void *ctx);
 	/* Send an answer or an event.  Drop it if the client has
 	 * disconnected. */
 	void (*client_send)(
@@ -111,6 +114,8 @@ struct host_env {
 	/* Read the monotonic clock now, instead of using the time at which the
 	 * turn started. */
 	uint64_t (*clock)(void *ctx);
+	/* Return the processor time of this process.  This can be NULL. */
+	uint64_t (*cpu_clock)(void *ctx);
 	/* Log one event, such as "event=leader term=7".  `fields` does not
 	 * include the timestamp or the log level. */
 	void (*log)(void *ctx, enum host_log_level, const char *fields);

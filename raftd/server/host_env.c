@@ -59,6 +59,14 @@ env_peers_changed(void *ctx, const struct host_member *m, unsigned count)
 }
 
 static void
+env_peers_reset(void *ctx)
+{
+	struct server *s = ctx;
+
+	peers_reset(s->peers);
+}
+
+static void
 env_client_send(void *ctx, uint64_t client, const struct host_reply *reply)
 {
 	struct server *s = ctx;
@@ -94,6 +102,13 @@ env_clock(void *ctx)
 {
 	(void)ctx;
 	return boot_ns();
+}
+
+static uint64_t
+env_cpu_clock(void *ctx)
+{
+	(void)ctx;
+	return clock_ns(CLOCK_PROCESS_CPUTIME_ID);
 }
 
 static void
@@ -278,10 +293,12 @@ env_get_host_env(struct server *s)
 	    .peer_send = env_peer_send,
 	    .peer_backlog = env_peer_backlog,
 	    .peers_changed = env_peers_changed,
+	    .peers_reset = env_peers_reset,
 	    .client_send = env_client_send,
 	    .client_backlog = env_client_backlog,
 	    .client_user = env_client_user,
 	    .clock = env_clock,
+	    .cpu_clock = env_cpu_clock,
 	    .log = env_log,
 	    .spans = s->spans != NULL ? env_spans : NULL,
 	    .snapshot_start = env_snapshot_start,

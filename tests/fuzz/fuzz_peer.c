@@ -25,11 +25,12 @@ enum message_type {
 	ANSWER,
 	LACK,
 	LIFE,
+	PROBE,
 	TYPE_COUNT
 };
 
 static const char *const method[TYPE_COUNT] = {"hello", "raft", "append",
-    "space", "removed", "forward", "answer", "lack", "life"};
+    "space", "removed", "forward", "answer", "lack", "life", "probe"};
 
 /* Parse a message and encode it again.  Return false if it is invalid. */
 static bool
@@ -43,6 +44,7 @@ encode_again(
 	struct answer a;
 	struct request_times spent;
 	struct replica_lack lack;
+	struct probe probe;
 	struct frame f;
 	uint32_t group;
 	uint64_t life;
@@ -81,6 +83,11 @@ encode_again(
 		if (life_read(&f, &group, &life) < 0)
 			return false;
 		life_put(out, group, life);
+		return true;
+	case PROBE:
+		if (probe_read(&f, &group, &probe) < 0)
+			return false;
+		probe_put(out, group, &probe, false);
 		return true;
 	case REMOVED:
 		if (removed_read(&f, &group) < 0)

@@ -14,6 +14,7 @@
 #include "tests/sim/check_storage.h"
 #include "tests/sim/model.h"
 #include "tests/sim/operator.h"
+#include "tests/sim/planned_faults.h"
 #include "tests/sim/sim_server.h"
 #include "tests/sim/stream_clients.h"
 #include "tests/sim/txn_clients.h"
@@ -123,7 +124,7 @@ clients_put_value(struct sim *sim, struct mp_buf *b, uint64_t id)
 	size_t len;
 	char *dst;
 
-	if (pad > 64 && id % 8 != 0)
+	if (pad > 64 && id % 8 != 0 && sim->conf.plots != PLANNED_LIMP)
 		pad %= 64;
 	dst = nonnull(malloc(NAME_LEN_MAX + pad));
 	len = format_name(dst, "o", id);

@@ -46,6 +46,7 @@ parse_message(const uint8_t *data, size_t len, struct frame *frame,
 	struct chunk chunk;
 	struct chunk_ack ack;
 	struct replica_lack lack;
+	struct probe probe;
 	size_t n = peer_frame_read(data, len, frame);
 	uint64_t life;
 	uint32_t g;
@@ -70,6 +71,10 @@ parse_message(const uint8_t *data, size_t len, struct frame *frame,
 		return life_read(frame, &g, &life) == 0 ? n : 0;
 	if (mp_span_eq(frame->method, "vouch"))
 		return vouch_read(frame, &g, &life) == 0 ? n : 0;
+	if (mp_span_eq(frame->method, "probe"))
+		return probe_read(frame, &g, &probe) == 0 ? n : 0;
+	if (mp_span_eq(frame->method, "echo"))
+		return echo_read(frame, &g, &life) == 0 ? n : 0;
 	if (mp_span_eq(frame->method, "space"))
 		return space_read(frame, &g, &full) == 0 ? n : 0;
 	if (message_read(frame, 1, 2, group, m, &records) < 0)

@@ -7,13 +7,14 @@
 
 #include "raftd/host/base/base.h"
 #include "tests/sim/check_storage.h"
+#include "tests/sim/limping.h"
 #include "tests/sim/lost_base.h"
 #include "tests/sim/sim_faults.h"
 #include "tests/sim/sim_network.h"
 #include "tests/sim/sim_server.h"
 
 /* Actions of EV_PLANNED events. */
-enum { TWO_LEADERS, HEAL, LATE_SNAPSHOT, OLD_COPY, REMOVED, LOST_BASE };
+enum { TWO_LEADERS, HEAL, LATE_SNAPSHOT, OLD_COPY, REMOVED, LOST_BASE, LIMP };
 
 /* Steps of PLANNED_TWO_LEADERS. */
 enum step {
@@ -33,6 +34,7 @@ struct planned_faults {
 	struct server *isolated; /* cut off until it is removed */
 	struct server *copied;	 /* server with the copied disk */
 	enum { COPY_TAKEN, COPY_STARTED, COPY_REACHED } copy;
+	struct limping limping;
 };
 
 static uint64_t
@@ -63,6 +65,8 @@ planned_init(struct sim *sim)
 	if ((sim->conf.plots & PLANNED_LOST_BASE) != 0 &&
 	    sim->conf.streams != 0)
 		sim_schedule(sim, 2 * SIM_S, EV_PLANNED, LOST_BASE, 0, 0);
+	if (sim->conf.plots == PLANNED_LIMP)
+		sim_schedule(sim, 0, EV_PLANNED, LIMP, 0, 0);
 	if ((sim->conf.plots & PLANNED_OLD_COPY) != 0)
 		sim_schedule(sim, prng_below(&w->prng, 2 * SIM_S), EV_PLANNED,
 		    OLD_COPY, 0, 0);
@@ -478,6 +482,9 @@ planned_event(struct sim *sim, const struct event *ev)
 		    sim, &sim->planned->prng, &sim->planned->replaced);
 		sim_schedule(
 		    sim, election_ns(sim, 20), EV_PLANNED, LOST_BASE, 0, 0);
+	} else if (ev->target == LIMP) {
+		limping_step(sim, &sim->planned->limping);
+		sim_schedule(sim, LIMPING_STEP_NS, EV_PLANNED, LIMP, 0, 0);
 	} else if (ev->target == OLD_COPY) {
 		step_old_copy(sim);
 		sim_schedule(

@@ -20,6 +20,7 @@
  *    cut off.  The other one loses its disk.  These two servers must not elect
  *    a leader.
  *  - PLANNED_LOST_BASE: a stream replica loses old data, see lost_base.h.
+ *  - PLANNED_LIMP: links become slow, see limping.h.
  *
  * The seed selects the faults of a run.  The knob "plots" contains them as a
  * sum of enum planned_fault.
@@ -39,6 +40,7 @@ enum planned_fault {
 	PLANNED_OLD_COPY = 8,
 	PLANNED_REMOVED = 16,
 	PLANNED_LOST_BASE = 32,
+	PLANNED_LIMP = 64,
 };
 
 struct planned_faults;

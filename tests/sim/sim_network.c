@@ -58,6 +58,9 @@ struct net {
 	struct link link[SIM_SERVERS_MAX][SIM_SERVERS_MAX];
 	uint32_t peers[SIM_SERVERS_MAX]; /* servers to dial, one bit each */
 	bool reliable;
+	struct {
+		uint64_t delay, bytes_per_s;
+	} slow[SIM_SERVERS_MAX];
 	struct datagram *slot;
 	uint32_t *free_slot;
 	uint32_t slot_count, free_count;
@@ -458,11 +461,30 @@ schedule_delivery(struct sim *sim, struct link *l, uint64_t at)
 	    &sim->events, at, EV_DELIVER, (uint16_t)l->to, link_number(l), 0);
 }
 
+/* Return when a message arrives.  The links of a server share its rate. */
+static uint64_t
+get_arrival(struct sim *sim, struct link *l, size_t len)
+{
+	const struct net *n = sim->net;
+	const uint64_t rate = n->slow[l->from].bytes_per_s;
+	uint64_t at = sim->now + draw_delay(sim), busy = 1;
+
+	if (!n->reliable)
+		at += n->slow[l->from].delay;
+	if (at < l->last_at)
+		at = l->last_at;
+	if (n->reliable || rate == 0)
+		return at;
+	for (unsigned i = 0; i < sim->server_count; i++)
+		busy += i != l->to && n->link[l->from][i].count > 0;
+	return at + busy * len * SIM_S / rate;
+}
+
 static void
 send_segment(struct sim *sim, struct link *l, uint8_t *data, size_t len)
 {
 	struct segment *s;
-	uint64_t at = sim->now + draw_delay(sim);
+	uint64_t at = get_arrival(sim, l, len);
 
 	if (!l->alive) {
 		free(data);
@@ -479,8 +501,6 @@ send_segment(struct sim *sim, struct link *l, uint8_t *data, size_t len)
 		l->head = 0;
 		l->cap = cap;
 	}
-	if (at < l->last_at)
-		at = l->last_at;
 	l->last_at = at;
 	s = &l->seg[(l->head + l->count++) % l->cap];
 	*s = (struct segment){at, data, len, false};
@@ -827,6 +847,14 @@ void
 net_reset(struct sim *sim, unsigned from, unsigned to)
 {
 	link_break(sim, link_of(sim, from, to), false);
+}
+
+void
+net_slow_down(
+    struct sim *sim, unsigned from, uint64_t delay, uint64_t bytes_per_s)
+{
+	sim->net->slow[from].delay = delay;
+	sim->net->slow[from].bytes_per_s = bytes_per_s;
 }
 
 void

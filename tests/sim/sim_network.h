@@ -44,6 +44,12 @@ void net_cut(struct sim *, unsigned from, unsigned to, bool cut);
 void net_heal(struct sim *); /* end all cuts and clogs */
 void net_clog(struct sim *, unsigned from, unsigned to, uint64_t length);
 void net_reset(struct sim *, unsigned from, unsigned to);
+/*
+ * Delay what a server sends over streams, and limit its total rate unless that
+ * is 0.  net_stop_faults() ends this.
+ */
+void net_slow_down(
+    struct sim *, unsigned from, uint64_t delay, uint64_t bytes_per_s);
 /* Corrupt a message in transit.  The receiver must detect it. */
 void net_corrupt(struct sim *, unsigned from, unsigned to);
 /* Stop losing, duplicating and replaying datagrams. */

@@ -16,6 +16,7 @@
 #include "tests/sim/check_storage.h"
 #include "tests/sim/kv_clients.h"
 #include "tests/sim/lease_clients.h"
+#include "tests/sim/limping.h"
 #include "tests/sim/lock_clients.h"
 #include "tests/sim/planned_faults.h"
 #include "tests/sim/sim_clients.h"
@@ -120,6 +121,15 @@ env_peer_backlog(void *ctx, uint64_t peer)
 	struct server *s = ctx;
 
 	return net_backlog(s->sim, s->number, peer);
+}
+
+static void
+env_peers_reset(void *ctx)
+{
+	struct server *s = ctx;
+
+	for (unsigned i = 0; i < s->sim->server_count; i++)
+		net_reset(s->sim, s->number, i);
 }
 
 static void
@@ -666,6 +676,8 @@ set_options(const struct server *s, struct host_options *o)
 		add_gateways(s, o);
 	if (c->settings != 0)
 		vary_options(s, o);
+	if (c->plots == PLANNED_LIMP)
+		limping_set_options(s, o);
 	snprintf(o->name, sizeof(o->name), "s%u", s->number + 1);
 	snprintf(o->address, sizeof(o->address), "peer%u:1", s->number + 1);
 	snprintf(
@@ -791,6 +803,7 @@ open_server(struct server *s)
 	    .peer_send = env_peer_send,
 	    .peer_backlog = env_peer_backlog,
 	    .peers_changed = env_peers_changed,
+	    .peers_reset = env_peers_reset,
 	    .client_send = server_send_reply,
 	    .client_backlog = env_client_backlog,
 	    .clock = env_clock,

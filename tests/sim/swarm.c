@@ -8,6 +8,7 @@
 
 #include "tests/sim/admin/admin_knobs.h"
 #include "tests/sim/gateways/world_knobs.h"
+#include "tests/sim/limping.h"
 #include "tests/sim/planned_faults.h"
 #include "tests/sim/prng.h"
 
@@ -511,6 +512,36 @@ is_set(const struct swarm_options *o, const char *name)
 	return false;
 }
 
+static void
+apply_overrides(struct swarm *s, const struct swarm_options *o)
+{
+	for (unsigned i = 0; i < o->set_count; i++) {
+		uint64_t *k = find_knob(s, o->set[i].name);
+
+		if (k != NULL)
+			*k = o->set[i].value;
+	}
+}
+
+/*
+ * In one of twenty clusters, links become slow.  The checks need certain knobs,
+ * so a run that sets knobs must ask for this fault.
+ */
+static void
+draw_limp(struct swarm *s, const struct swarm_options *o)
+{
+	struct prng p;
+
+	prng_init(&p, o->seed, ((uint64_t)PRNG_PLOT << 32) + PLANNED_LIMP);
+	s->limp = prng_below(&p, 1200);
+	if (o->profile == PROFILE_NORMAL && o->set_count == 0 &&
+	    prng_below(&p, 20) == 0)
+		s->plots = PLANNED_LIMP;
+	apply_overrides(s, o);
+	if (s->plots == PLANNED_LIMP)
+		limping_draw_knobs(s, o->seed);
+}
+
 void
 swarm_draw(struct swarm *s, const struct swarm_options *o)
 {
@@ -558,12 +589,8 @@ swarm_draw(struct swarm *s, const struct swarm_options *o)
 		world_draw_watch_knobs(s, o->seed);
 	if (o->profile == PROFILE_ADMIN)
 		admin_draw_knobs(s, o->seed);
-	for (unsigned i = 0; i < o->set_count; i++) {
-		uint64_t *k = find_knob(s, o->set[i].name);
-
-		if (k != NULL)
-			*k = o->set[i].value;
-	}
+	draw_limp(s, o);
+	apply_overrides(s, o);
 	if (s->streams != 0)
 		adapt_to_streams(s);
 	s->faults &= ~o->without;

@@ -173,3 +173,61 @@ check_links(struct findings *f, json_t *status)
 			    f, v.what, false, "%s", json_string_value(item));
 	}
 }
+
+/* ---- slow links -------------------------------------------------------- */
+
+/* Return the round trip that a server reports for a slow link, or 0. */
+static long long
+get_reported_ms(const struct member_answer_row *from, uint64_t to)
+{
+	json_t *link;
+	size_t i;
+
+	json_array_foreach(json_object_get(from->status, "slow_links"), i, link)
+	{
+		if ((uint64_t)jsontext_integer(link, "id") == to)
+			return jsontext_integer(link, "rtt_ms");
+	}
+	return 0;
+}
+
+/* Ask both ends, because a slow server may not respond in time. */
+static long long
+get_slow_ms(const struct member_answers *s, unsigned a, unsigned b)
+{
+	const long long ms = get_reported_ms(&s->rows[a], s->rows[b].id);
+
+	return ms != 0 ? ms : get_reported_ms(&s->rows[b], s->rows[a].id);
+}
+
+static unsigned
+count_slow_links(const struct member_answers *s, unsigned row)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < s->count; i++)
+		count += get_slow_ms(s, row, i) != 0;
+	return count;
+}
+
+void
+check_slow_links(struct findings *f, const struct member_answers *s)
+{
+	char what[32];
+
+	for (unsigned a = 0; a < s->count; a++) {
+		(void)snprintf(what, sizeof(what), "server %llu",
+		    (unsigned long long)s->rows[a].id);
+		for (unsigned b = 0; b < s->count; b++) {
+			if (get_slow_ms(s, a, b) == 0 ||
+			    count_slow_links(s, a) < count_slow_links(s, b))
+				continue;
+			add_finding(f, what, false,
+			    "its link with server %llu has become slow: round "
+			    "trips take %lld ms; check its network and its "
+			    "share of the processors",
+			    (unsigned long long)s->rows[b].id,
+			    get_slow_ms(s, a, b));
+		}
+	}
+}

@@ -13,5 +13,10 @@
  * settings.  If the server is not ready, add the working connections too.
  */
 void check_links(struct findings *, json_t *status);
+/*
+ * Add the slow links that the servers report.  Name the end that has more of
+ * them, because the cause is probably there.
+ */
+void check_slow_links(struct findings *, const struct member_answers *);
 
 #endif

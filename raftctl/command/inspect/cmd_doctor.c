@@ -419,6 +419,7 @@ check_cluster(
 	check_bootstrap(f, s);
 	check_leadership(cli, f, &e);
 	check_network(cli, f);
+	check_slow_links(f, s);
 	check_groups(cli, f, s, CHECK_ALL);
 }
 

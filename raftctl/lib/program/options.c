@@ -54,6 +54,7 @@ static const struct {
     {"key-max", "kafka-login"},
     {"key-max", "kafka-no-create"},
     {"key-max", "kafka-partitions"},
+    {"key-max", "keep-slow-leader"},
     {"lease-drift", "level-max"},
     {"log-level", "log-changes"},
     {"priority", "print-config"},

@@ -15,7 +15,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#define OPTIONS_MAX 80	      /* maximum number of options per table */
+#define OPTIONS_MAX 96	      /* maximum number of options per table */
 #define OPTIONS_ERROR_MAX 256 /* length of a message, with its NUL */
 
 /* An option: --name, and also -letter unless `letter` is 0. */

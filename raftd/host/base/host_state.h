@@ -10,6 +10,7 @@
 #include "raftd/fsm/fsm.h"
 #include "raftd/host/base/host_counters.h"
 #include "raftd/host/base/message.h"
+#include "raftd/host/base/peaks.h"
 #include "raftd/host/base/recent_entries.h"
 #include "raftd/host/disk/state.h"
 #include "raftd/host/dispatch/state.h"
@@ -31,6 +32,21 @@
  */
 #define HASH_MARK_EVERY 64u
 #define HASH_MARKS 40
+
+/* The measurements of one link, see link_probes.h. */
+struct link_times {
+	bool reads_probes;
+	/* when the last probe was sent, and the last one with padding */
+	uint64_t sent_ns, padded_sent_ns;
+	/* when the oldest probe without an echo was sent; 0: there is none */
+	uint64_t waiting_ns;
+	struct peaks trips;
+	uint64_t usual_ns;     /* shortest round trip; 0: unknown */
+	uint64_t padded_ns[2]; /* last round trips with padding; 0: unknown */
+	uint64_t slow_ns;      /* round trip; 0: not slow */
+	struct probe theirs;   /* last probe from the peer */
+	uint64_t theirs_until_ns;
+};
 
 /*
  * Another server.  The log contains `id` and `known` (RECORD_PEER), so they
@@ -95,6 +111,7 @@ struct peer {
 	uint32_t unanswered; /* heartbeats without an answer */
 	/* unanswered heartbeats up to and including the measured one */
 	uint32_t rtt_unanswered;
+	struct link_times times;
 };
 
 struct hash_mark {

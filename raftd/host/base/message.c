@@ -572,6 +572,69 @@ vouch_read(const struct frame *f, uint32_t *group, uint64_t *nonce)
 	return life_read(f, group, nonce); /* the layout is the same */
 }
 
+/* ---- probes ------------------------------------------------------------ */
+
+void
+probe_put(
+    struct mp_buf *b, uint32_t group, const struct probe *p, bool is_padded)
+{
+	static const uint8_t padding[PROBE_PADDING_LEN];
+	size_t start = checksum_begin(b, "probe", 6 + is_padded);
+
+	mp_put_u64(b, group);
+	mp_put_u64(b, p->sent_ns);
+	mp_put_u64(b, p->slow_ns);
+	mp_put_u64(b, p->quorum_ns);
+	mp_put_u64(b, p->padding_ns);
+	mp_put_bool(b, p->is_resting);
+	checksum_put(b, start);
+	if (is_padded)
+		mp_put_bin(b, padding, sizeof(padding));
+}
+
+static int
+read_duration(struct mp_cur *cur, uint64_t *ns)
+{
+	if (mp_read_u64(cur, ns) < 0)
+		return -EPROTO;
+	if (*ns > PROBE_NS_MAX)
+		*ns = PROBE_NS_MAX;
+	return 0;
+}
+
+int
+probe_read(const struct frame *f, uint32_t *group_out, struct probe *out)
+{
+	struct mp_cur cur = mp_cur_span(f->params);
+	struct probe p;
+	uint32_t count;
+	uint64_t group;
+
+	if (mp_read_array(&cur, &count) < 0 || mp_read_u64(&cur, &group) < 0 ||
+	    group > UINT32_MAX || mp_read_u64(&cur, &p.sent_ns) < 0 ||
+	    read_duration(&cur, &p.slow_ns) < 0 ||
+	    read_duration(&cur, &p.quorum_ns) < 0 ||
+	    read_duration(&cur, &p.padding_ns) < 0 ||
+	    mp_read_bool(&cur, &p.is_resting) < 0 ||
+	    checksum_read(&cur, f->params.p) < 0)
+		return -EPROTO;
+	*group_out = (uint32_t)group;
+	*out = p;
+	return 0;
+}
+
+void
+echo_put(struct mp_buf *b, uint32_t group, uint64_t sent_ns)
+{
+	put_number(b, "echo", group, sent_ns);
+}
+
+int
+echo_read(const struct frame *f, uint32_t *group, uint64_t *sent_ns)
+{
+	return life_read(f, group, sent_ns); /* the layout is the same */
+}
+
 /* ---- removed members, forwarded requests ------------------------------- */
 
 void

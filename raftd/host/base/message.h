@@ -153,6 +153,27 @@ int life_read(const struct frame *, uint32_t *group, uint64_t *life);
 void vouch_put(struct mp_buf *, uint32_t group, uint64_t nonce);
 int vouch_read(const struct frame *, uint32_t *group, uint64_t *nonce);
 
+#define PROBE_PADDING_LEN 4096
+/* probe_read() limits durations to a minute, so that products fit. */
+#define PROBE_NS_MAX UINT64_C(60000000000)
+
+/* See link_probes.h. */
+struct probe {
+	uint64_t sent_ns; /* by the sender's clock; the echo returns it */
+	uint64_t slow_ns; /* round trip to the receiver; 0: it is not slow */
+	/* The sender's round trip to a majority without the leader, and the
+	 * time that the padding adds to it; 0: unknown. */
+	uint64_t quorum_ns, padding_ns;
+	bool is_resting; /* see limping_leader.h */
+};
+
+/* Encode and decode "probe" and "echo". */
+void probe_put(
+    struct mp_buf *, uint32_t group, const struct probe *, bool is_padded);
+int probe_read(const struct frame *, uint32_t *group, struct probe *);
+void echo_put(struct mp_buf *, uint32_t group, uint64_t sent_ns);
+int echo_read(const struct frame *, uint32_t *group, uint64_t *sent_ns);
+
 /*
  * Encode and decode "removed", which says that the receiver is no longer a
  * member.  removed_put() appends a whole frame.

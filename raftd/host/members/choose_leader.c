@@ -5,6 +5,7 @@
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/members/group_members.h"
+#include "raftd/host/members/limping_leader.h"
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/requests/requests.h"
@@ -34,7 +35,8 @@ find_best_voter(struct host *h, bool any)
 		if (id == h->opt.id ||
 		    (e->config.member[i].voter & RAFT_VOTER_NEW) == 0 ||
 		    host_disk_is_full(h, id) || !members_caught_up(h, id) ||
-		    replica_lack_of(h, id).copy_before != 0)
+		    replica_lack_of(h, id).copy_before != 0 ||
+		    (!any && limp_overrides_priority(h, id)))
 			continue;
 		if (priority > best ||
 		    (any &&
@@ -192,8 +194,7 @@ transfer_turn(struct host *h)
 	if (to == RAFT_NONE)
 		return;
 	if (is_too_slow(h, to)) {
-		/* Measure both times again for the next attempt. */
-		core_measure_rtts(h);
+		/* Measure its disk again for the next attempt. */
 		if (!h->log.space.is_short)
 			(void)core_propose_tick(h, 0);
 		return;

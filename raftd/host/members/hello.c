@@ -10,6 +10,7 @@
 #include "raftd/host/disk/store_limit.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/members/group_members.h"
+#include "raftd/host/members/link_probes.h"
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/replicate/replicate.h"
 
@@ -345,6 +346,7 @@ host_hello_check(
 	data_loss_update_peer(h, p, hello);
 	level_read_hello(p, hello);
 	replica_read_hello(p, hello);
+	probes_read_hello(p, hello);
 	p->nonce = hello->nonce;
 	p->server = hello->server;
 	p->heard_ns = now.mono_ns;

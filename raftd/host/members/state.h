@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/placement/plan.h"
+#include "raftd/host/base/peaks.h"
 
 /*
  * The entry that this leader has written to raise the feature level, if any.
@@ -19,10 +20,25 @@ struct level_raise {
 	uint32_t logged;
 };
 
+struct limp_state {
+	/* The leader's bytes in flight, and its processor time between two
+	 * measurements. */
+	struct peaks bytes, work;
+	uint64_t measured_ns, cpu_ns; /* both clocks at the last measurement */
+	uint64_t to, until_ns;	      /* the handover; RAFT_NONE: none */
+	uint64_t rest_ns, rest_until_ns; /* length and end of the last rest */
+};
+
 struct members_state {
 	struct level_raise raise;
 	/* when this server became leader; 0: this server does not lead */
 	uint64_t leads_ns;
+
+	/* link_probes.c */
+	uint64_t probed_ns; /* start of the current interval */
+	uint64_t probes;    /* number of ended intervals */
+
+	struct limp_state limp; /* limping_leader.c */
 
 	/* cluster_plan.c */
 	struct plan plan;

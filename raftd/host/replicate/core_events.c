@@ -15,6 +15,8 @@
 #include "raftd/host/requests/requests.h"
 
 #define PROPOSE_MAX 256 /* commands per proposal */
+/* see raft_options.read_delay; several round trips in a local network */
+#define READ_DELAY_NS (2 * MS_NS)
 #define RUNS_CAP_MIN 1024
 /* largest size of a held message */
 #define HELD_BYTES_MAX (64u * 1024)
@@ -688,17 +690,6 @@ core_start_reads(struct host *h)
 }
 
 void
-core_measure_rtts(struct host *h)
-{
-	struct raft_event ev = {.type = RAFT_EV_READ, .now = {h->now.mono_ns}};
-
-	/* A read sends a heartbeat to each voter. */
-	ev.u.read.id = ++h->replicate.read_id;
-	(void)step_core(h, &ev);
-	handle_output(h);
-}
-
-void
 core_request_current_rev(struct host *h)
 {
 	struct raft_event ev = {.type = RAFT_EV_READ, .now = {h->now.mono_ns}};
@@ -777,6 +768,7 @@ core_create(struct host *h, const struct raft_boot *boot, struct errtext *et)
 	    .seed = opt->seed ^ (opt->id * 0x9e3779b97f4a7c15u),
 	    .heartbeat = {opt->heartbeat_ns},
 	    .election = {opt->election_ns},
+	    .read_delay = {READ_DELAY_NS},
 	    .inflight_bytes_max = opt->inflight_bytes_max,
 	    .uncommitted_bytes_max = opt->uncommitted_bytes_max,
 	    .append_entries_max = opt->append_entries_max,

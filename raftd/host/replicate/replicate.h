@@ -29,11 +29,6 @@ void core_receive(
 void core_propose_waiting(struct host *);
 /* Ask the core for the read index that the waiting read requests need. */
 void core_start_reads(struct host *);
-/*
- * Measure the round trip to each voter again.  Under load, a leader sends no
- * regular heartbeats, so the last measurement can be old.
- */
-void core_measure_rtts(struct host *);
 /* Ask the leader for the commit index that host_current_rev() needs. */
 void core_request_current_rev(struct host *);
 /*

@@ -10,6 +10,7 @@
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/disk/store_limit.h"
 #include "raftd/host/members/group_members.h"
+#include "raftd/host/members/link_probes.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/report/health.h"
 #include "raftd/host/report/job_metrics.h"
@@ -85,6 +86,7 @@ put_raft(struct host *h, const struct raft_status *st, struct mp_buf *b)
 
 enum peer_metric {
 	PEER_CONNECTED,
+	PEER_SLOW,
 	PEER_CONTACT,
 	PEER_TRIP,
 	PEER_IN_SYNC,
@@ -99,6 +101,9 @@ static const struct {
 } peer_metric[PEER_METRICS] = {
     [PEER_CONNECTED] = {"raftd_peer_connected",
 	"1 if this server can send messages to the member.", true},
+    [PEER_SLOW] = {"raftd_peer_slow",
+	"1 if the link to the member has become much slower than it was.",
+	true},
     [PEER_CONTACT] = {"raftd_peer_contact_seconds",
 	"Leader only: time since the last message from the member.", false},
     [PEER_TRIP] = {"raftd_peer_rtt_seconds",
@@ -131,6 +136,9 @@ put_peer_metric(struct host *h, enum peer_metric what, uint64_t id,
 	switch (what) {
 	case PEER_CONNECTED:
 		metric_u64(b, name, label, host_is_linked(h, id));
+		break;
+	case PEER_SLOW:
+		metric_u64(b, name, label, probes_slow_ns(h, id) != 0);
 		break;
 	case PEER_CONTACT:
 		if (ps.heard.ns != 0)

@@ -12,6 +12,8 @@
 #include "raftd/host/disk/store_limit.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/members/group_members.h"
+#include "raftd/host/members/limping_leader.h"
+#include "raftd/host/members/link_probes.h"
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/report/health.h"
@@ -307,7 +309,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 55 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
+	mp_put_map(b, 56 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
@@ -366,6 +368,8 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	put_days_left(
 	    h, b, "client_cert_days", h->report.certificates.client_ms);
 	put_days_left(h, b, "peer_cert_days", h->report.certificates.peer_ms);
+	mp_put_str(b, "slow_links");
+	probes_put_slow(h, b);
 	if (h->env.put_links != NULL)
 		h->env.put_links(h->env.ctx, b);
 	mp_put_kv_u64(b, "time_ms", h->now.wall_ms);
@@ -514,7 +518,7 @@ put_member(
 	struct peer *p = host_peer(h, id);
 	struct host_hello self;
 
-	mp_put_map(b, 29);
+	mp_put_map(b, 30);
 	mp_put_kv_u64(b, "id", id);
 	if (e->info[i].name[0] != '\0')
 		mp_put_kv_str(b, "name", e->info[i].name);
@@ -556,6 +560,7 @@ put_member(
 	put_changes(h, b, id == h->opt.id);
 	put_link(b, p); /* appends 2 keys */
 	mp_put_kv_u64(b, "group", h->group_id);
+	mp_put_kv_bool(b, "limping", limp_is_unfit(h, id));
 }
 
 void

@@ -635,8 +635,10 @@ read_replica(const struct cluster *c, struct mp_cur *list, struct streams *s,
 	struct mp_span address;
 	struct mp_map m;
 
+	out->is_limping = false;
 	if (mp_read_mapping(list, &m) < 0 ||
 	    mp_get_u64(&m, "id", &out->member) < 0 ||
+	    mp_opt_bool(&m, "limping", &out->is_limping) < 0 ||
 	    mp_get_bool(&m, "in_sync", &out->is_insync) < 0 ||
 	    mp_get_bool(&m, "voter", &out->is_voter) < 0 ||
 	    mp_opt_u64(&m, "priority", &priority) < 0 ||

@@ -83,7 +83,7 @@ struct broker {
 struct replica {
 	int32_t node;
 	uint64_t member; /* member ID of the replica; 0: unknown */
-	bool is_voter, is_insync;
+	bool is_voter, is_insync, is_limping;
 };
 
 /* The contact of this server with the leader of a group. */

@@ -55,7 +55,7 @@ choose_new_leader(const struct kafka *k, const struct streams *s, unsigned ours)
 	for (unsigned i = 0; i < s->replicas; i++) {
 		const struct replica *one = &s->replica[i];
 
-		if (!one->is_voter || !one->is_insync ||
+		if (!one->is_voter || !one->is_insync || one->is_limping ||
 		    cluster_reachable_broker(k, one->node) == NULL)
 			continue;
 		count = count_led(&k->cluster, one->node);

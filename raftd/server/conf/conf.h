@@ -24,7 +24,7 @@
 #define CONF_CLIENTS_MAX 4
 /* name of a socket in the data directory */
 #define CONF_GATEWAY_SOCKET "gateway.sock"
-#define CONF_SETTINGS_MAX 80
+#define CONF_SETTINGS_MAX 96
 #define CONF_FILE_LEN_MAX (1u << 20)
 
 /* Exit statuses of raftd, see raftd(8). */

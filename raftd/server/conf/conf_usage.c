@@ -28,7 +28,7 @@ static const struct {
     {"elections and replication",
 	"heartbeat election priority min-insync in-sync lease-drift "
 	"follower-reads inflight uncommitted append-entries peer-backlog "
-	"level-max"},
+	"keep-slow-leader level-max"},
     {"etcd, HTTP and Kafka clients", "gateway kafka"},
     {"log and snapshots", "storage cache wal-segment snapshot archive scrub"},
     {"monitoring", "http log slow-request trace"},

@@ -85,7 +85,8 @@ struct link {
 	bool is_dirty;
 	bool is_second;	    /* addr is address[1] */
 	bool has_redialled; /* the last attempt has ended with PEER_REDIAL */
-	bool has_moved;	    /* connect to the new address at the next tick */
+	/* If not NULL, the next tick connects again for this cause. */
+	const char *redial_cause;
 };
 
 /* Incoming connection from another server. */
@@ -1341,7 +1342,7 @@ link_change_addresses(struct link *p, const struct host_member *m)
 	if (link_set_addresses(p, m) < 0)
 		return;
 	if (p->state == LINK_UP ? !has_address(p, p->addr.text) : !is_same) {
-		p->has_moved = true;
+		p->redial_cause = "the peer's address has changed";
 		p->attempts = 0;
 	}
 }
@@ -1406,6 +1407,23 @@ peers_backlog(struct peers *ps, uint64_t id)
 }
 
 void
+peers_reset(struct peers *ps)
+{
+	/* Without this, the kernel would send its queue after close(2). */
+	static const struct linger discard = {.l_onoff = 1};
+
+	for (unsigned i = 0; i < ps->count; i++) {
+		struct link *p = ps->peer[i];
+
+		if (p->state != LINK_UP)
+			continue;
+		(void)setsockopt(p->chan.fd, SOL_SOCKET, SO_LINGER, &discard,
+		    sizeof(discard));
+		p->redial_cause = "the link is too slow for its queue";
+	}
+}
+
+void
 peers_flush(struct peers *ps)
 {
 	struct link *p;
@@ -1446,10 +1464,10 @@ peers_tick(struct peers *ps, struct host_time t)
 		next = ps->accept_retry_ns;
 	for (i = 0; i < ps->count; i++) {
 		p = ps->peer[i];
-		if (p->has_moved) {
-			p->has_moved = false;
+		if (p->redial_cause != NULL) {
 			if (p->state != LINK_DOWN)
-				link_fail(p, "the peer's address has changed");
+				link_fail(p, p->redial_cause);
+			p->redial_cause = NULL;
 			p->redial_ns = 0;
 		}
 		if (p->state == LINK_DOWN && t.mono_ns >= p->redial_ns)

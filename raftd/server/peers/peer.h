@@ -121,6 +121,7 @@ void peers_set_members(
 void peers_send(
     struct peers *, uint64_t id, const struct piece *, unsigned count);
 size_t peers_backlog(struct peers *, uint64_t id);
+void peers_reset(struct peers *);
 
 /* Write the queued messages.  Call this after each turn. */
 void peers_flush(struct peers *);

@@ -1955,6 +1955,19 @@ START_TEST(test_leader_with_a_hung_disk_steps_down)
 }
 END_TEST
 
+static void
+send_echo(const struct peer *p)
+{
+	struct mp_buf b;
+	struct frame f;
+
+	mp_buf_init(&b);
+	echo_put(&b, server.host->group_id, p->times.sent_ns);
+	ck_assert_int_eq(frame_parse(b.data, b.len, &f), 0);
+	ck_assert_int_eq(host_peer_message(server.host, p->id, &f), 0);
+	mp_buf_release(&b);
+}
+
 /*
  * The voter with the higher priority answers one heartbeat late.  Afterwards,
  * constant writes replace the regular heartbeats.
@@ -1969,6 +1982,7 @@ START_TEST(test_voter_is_preferred_again_after_a_pause)
 	m.term = server.host->hard.term;
 	p = host_peer(server.host, 2);
 	core_reset_rtt(p);
+	p->link_up = p->times.reads_probes = true;
 	for (int i = 0; i < 1000 && keeps_leading(); i++) {
 		if (i == 20) {
 			p->priority = 1;
@@ -1976,6 +1990,7 @@ START_TEST(test_voter_is_preferred_again_after_a_pause)
 		}
 		if (p->unanswered > 0)
 			send_message(&m);
+		send_echo(p);
 		send_stored(MS_NS);
 		(void)turn_without_disk();
 		(void)core_propose_tick(server.host, 0);

@@ -1,0 +1,223 @@
+/*
+ * limping_leader.c - hand over the leadership if the leader's links are slow.
+ */
+#include "raftd/host/members/limping_leader.h"
+
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "raftd/host/group/group.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/members/link_probes.h"
+#include "raftd/host/records/replica_report.h"
+#include "raftd/host/replicate/replicate.h"
+
+#define REST_FACTOR 4
+#define REST_MAX_NS (64 * LIMP_REST_MIN_NS)
+/* A rest ends only after the links have been quick for this time. */
+#define RECOVERY_NS (30000 * MS_NS)
+/* Measure the load at most this often, because it takes a system call. */
+#define MEASURE_NS (4 * MS_NS)
+/* The assumed bytes in flight for a member that receives a snapshot. */
+#define SNAPSHOT_BYTES (4u << 20)
+/* The time for the successor to catch up, in election timeouts. */
+#define HANDOVER_TIMEOUTS 3
+
+static bool
+is_resting(const struct host *h, uint64_t id)
+{
+	const struct peer *p = host_find_peer(h, id);
+
+	return p != NULL && p->times.theirs.is_resting;
+}
+
+/* With such round trips, requests pile up and elections are near. */
+static bool
+is_overwhelmed(const struct host *h, uint64_t slow_ns)
+{
+	return slow_ns > h->opt.election_ns / 2;
+}
+
+bool
+limp_is_unfit(const struct host *h, uint64_t id)
+{
+	return is_resting(h, id) || probes_slow_ns(h, id) != 0;
+}
+
+bool
+limp_overrides_priority(const struct host *h, uint64_t id)
+{
+	return !h->opt.keeps_slow_leader &&
+	       (is_resting(h, id) || is_overwhelmed(h, probes_slow_ns(h, id)));
+}
+
+/* ---- the decision ------------------------------------------------------ */
+
+static void
+measure_load(struct host *h)
+{
+	struct limp_state *s = &h->members.limp;
+	struct raft_peer_status ps;
+	uint64_t bytes = 0, cpu_ns;
+
+	if (h->now.mono_ns - s->measured_ns < MEASURE_NS)
+		return;
+	cpu_ns = h->env.cpu_clock != NULL ? h->env.cpu_clock(h->env.ctx) : 0;
+	if (s->measured_ns != 0)
+		peaks_add(&s->work, cpu_ns - s->cpu_ns);
+	s->cpu_ns = cpu_ns;
+	s->measured_ns = h->now.mono_ns;
+	for (uint32_t i = 0; i < h->st.config.count; i++) {
+		if (raft_peer_status(h->raft, h->st.config.member[i].id, &ps) <
+		    0)
+			continue;
+		bytes += ps.state == RAFT_SNAPSHOTTING ? SNAPSHOT_BYTES
+						       : ps.inflight_bytes;
+	}
+	peaks_add(&s->bytes, bytes);
+}
+
+/* Estimate the round trip of a member to a majority, if it had this load. */
+static uint64_t
+estimate_trip_ns(const struct host *h, uint64_t id)
+{
+	const struct limp_state *s = &h->members.limp;
+	const struct probe *p = probes_last_from(h, id);
+	const uint64_t bytes = peaks_of_spans(&s->bytes).highest;
+
+	if (p == NULL || p->quorum_ns == 0 || p->padding_ns == 0)
+		return UINT64_MAX;
+	/* A probe waits for one turn, and its echo for another. */
+	return p->quorum_ns + 2 * peaks_of_spans(&s->work).middle +
+	       p->padding_ns * (bytes / PROBE_PADDING_LEN);
+}
+
+/* All voters lag behind a limping leader, so compare with the commit index. */
+static bool
+can_take_over(const struct host *h, const struct raft_member *m)
+{
+	const struct replica_lack lack = replica_lack_of(h, m->id);
+	const struct peer *p = host_find_peer(h, m->id);
+
+	return p != NULL && (m->voter & RAFT_VOTER_NEW) != 0 &&
+	       members_is_reachable(h, m->id) &&
+	       members_match(h, m->id) + CATCH_UP_ENTRIES >= h->commit &&
+	       2 * p->write_ns < h->opt.election_ns &&
+	       !host_disk_is_full(h, m->id) && !lack.records &&
+	       lack.copy_before == 0 && !is_resting(h, m->id);
+}
+
+/* Return the voter that would be much quicker than `slow_ns`, or RAFT_NONE. */
+static uint64_t
+find_successor(const struct host *h, uint64_t slow_ns)
+{
+	const struct config_entry *e = group_config(h);
+	const int self = config_find_member(e, h->opt.id);
+	uint64_t to = RAFT_NONE, best_ns = UINT64_MAX, best_priority = 0;
+
+	if (self >= 0 && !is_overwhelmed(h, slow_ns))
+		best_priority = members_priority(h, (uint32_t)self);
+	for (uint32_t i = 0; i < e->config.count; i++) {
+		const struct raft_member *m = &e->config.member[i];
+		const uint64_t priority = members_priority(h, i);
+		const uint64_t ns = estimate_trip_ns(h, m->id);
+
+		if (!can_take_over(h, m) || !probes_is_much_slower(slow_ns, ns))
+			continue;
+		if (priority > best_priority ||
+		    (priority == best_priority && ns < best_ns)) {
+			to = m->id;
+			best_ns = ns;
+			best_priority = priority;
+		}
+	}
+	return to;
+}
+
+/* ---- the handover ------------------------------------------------------ */
+
+static void
+start_rest(struct host *h)
+{
+	struct limp_state *s = &h->members.limp;
+
+	if (s->rest_ns == 0 || h->now.mono_ns > s->rest_until_ns + REST_MAX_NS)
+		s->rest_ns = LIMP_REST_MIN_NS;
+	else
+		s->rest_ns = MIN(s->rest_ns * REST_FACTOR, REST_MAX_NS);
+	s->rest_until_ns = h->now.mono_ns + s->rest_ns;
+}
+
+static void
+start_handover(struct host *h, uint64_t slow_ns)
+{
+	struct limp_state *s = &h->members.limp;
+	const uint64_t to = find_successor(h, slow_ns);
+
+	if (to == RAFT_NONE || !core_transfer(h, to))
+		return;
+	s->to = to;
+	s->until_ns = h->now.mono_ns + HANDOVER_TIMEOUTS * h->opt.election_ns;
+	start_rest(h);
+	host_log(h, HOST_WARN,
+	    "event=handover group=%u to=%" PRIu64 " reason=\"slow links\" "
+	    "ms=%" PRIu64,
+	    h->group_id, to, slow_ns / MS_NS);
+}
+
+/*
+ * Step down, and discard the queues of the links.  The followers would take
+ * each queued message as a sign of life, and elect nobody.
+ */
+static void
+give_up(struct host *h)
+{
+	const struct raft_event ev = {
+	    .type = RAFT_EV_STEP_DOWN, .now = {h->now.mono_ns}};
+
+	host_log(h, HOST_WARN, "event=step_down group=%u reason=\"slow links\"",
+	    h->group_id);
+	core_handle_event(h, &ev);
+	h->env.peers_reset(h->env.ctx);
+}
+
+static void
+lead(struct host *h, uint64_t slow_ns)
+{
+	struct limp_state *s = &h->members.limp;
+
+	measure_load(h);
+	if (h->st.transfer_to != RAFT_NONE)
+		return;
+	if (s->to == RAFT_NONE) {
+		if (slow_ns != 0)
+			start_handover(h, slow_ns);
+	} else if (h->now.mono_ns >= s->until_ns) {
+		give_up(h);
+	} else if (!core_transfer(h, s->to)) {
+		s->to = RAFT_NONE;
+	}
+	core_refresh_status(h);
+}
+
+void
+limp_turn(struct host *h)
+{
+	struct limp_state *s = &h->members.limp;
+	const uint64_t now_ns = h->now.mono_ns;
+	uint64_t slow_ns = 0;
+
+	if (probes_turn(h)) {
+		peaks_end_interval(&s->work);
+		peaks_end_interval(&s->bytes);
+		slow_ns = probes_slow_quorum_ns(h);
+	}
+	if (slow_ns != 0 && now_ns < s->rest_until_ns)
+		s->rest_until_ns = MAX(s->rest_until_ns, now_ns + RECOVERY_NS);
+	if (h->st.role != RAFT_LEADER) {
+		s->to = RAFT_NONE;
+		s->measured_ns = 0;
+	} else if (!h->opt.keeps_slow_leader && !h->stopping && !h->broken) {
+		lead(h, slow_ns);
+	}
+}

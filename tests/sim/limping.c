@@ -1,0 +1,154 @@
+/*
+ * limping.c - PLANNED_LIMP, and the checks that go with it.
+ */
+#include "tests/sim/limping.h"
+
+#include <inttypes.h>
+
+#include "raftd/host/members/limping_leader.h"
+#include "tests/sim/planned_faults.h"
+#include "tests/sim/sim_network.h"
+
+#define BEGIN_NS (10 * SIM_S)
+#define SETTLED_NS (BEGIN_NS + 15 * SIM_S)
+#define MBIT 125000 /* bytes per second */
+
+enum victim { LEADER, FOLLOWER, ALL };
+
+static const struct scenario {
+	uint64_t delay_ms, bytes_per_s;
+	enum victim victim;
+	bool is_starved;    /* the process runs for 2 % of the time */
+	bool is_from_start; /* server 1 was always far away */
+	bool has_priority;  /* server 1 has the highest one */
+	bool is_off;	    /* keep-slow-leader */
+	bool is_flooded;    /* the clients do not wait for responses */
+	bool moves;
+} scenarios[] = {
+    {.delay_ms = 150, .moves = true},
+    {.bytes_per_s = MBIT, .moves = true},
+    {.bytes_per_s = MBIT, .is_flooded = true, .moves = true},
+    {.is_starved = true, .moves = true},
+    {.bytes_per_s = MBIT, .has_priority = true, .moves = true},
+    {.delay_ms = 150, .has_priority = true},
+    {.delay_ms = 150, .is_off = true},
+    {.delay_ms = 100, .is_from_start = true},
+    {.delay_ms = 150, .victim = FOLLOWER},
+    {.is_starved = true, .victim = FOLLOWER},
+    {.delay_ms = 100, .victim = ALL},
+    {.bytes_per_s = MBIT, .victim = ALL},
+};
+#define SCENARIOS (sizeof(scenarios) / sizeof(scenarios[0]))
+
+static const struct scenario *
+get_scenario(const struct swarm *conf)
+{
+	return &scenarios[conf->limp % SCENARIOS];
+}
+
+void
+limping_draw_knobs(struct swarm *s, uint64_t seed)
+{
+	const bool is_flooded = get_scenario(s)->is_flooded;
+	struct prng p;
+
+	prng_init(&p, seed, ((uint64_t)PRNG_PLOT << 32) + PLANNED_LIMP + 1);
+	s->servers = ONE_OF(&p, 3, 3, 5);
+	s->faults = s->spares = s->operator_ms = s->settings = s->streams = 0;
+	s->slow_disk_us = s->slow_link_us = s->datagram = s->scrub_ms = 0;
+	s->store_spike_ppm = s->compound_ppm = s->archive_bytes = 0;
+	s->leases = s->lockers = s->watchers = s->forward_reads = 0;
+	s->heartbeat_us = 50000;
+	s->election_us = 500000;
+	s->dial_ms = 100;
+	s->link_timeout_ms = 1000;
+	s->delay_us = s->delay_floor_us = prng_range(&p, 20, 300);
+	s->store_us = prng_range(&p, 100, 2000);
+	s->turn_us = 10;
+	s->store_batch_max = 64;
+	s->append_entries_max = 2;
+	s->inflight_bytes_max = s->uncommitted_bytes_max = 8 << 20;
+	s->cache_bytes_max = 16 << 20;
+	s->snapshot_entries = 0;
+	s->mix_put = 10;
+	s->mix_get = 1;
+	s->mix_cas = s->mix_append = s->mix_delete = s->session_ppm = 0;
+	s->clients = get_scenario(s)->bytes_per_s != 0 ? 32 : 3;
+	s->value_max = get_scenario(s)->bytes_per_s != 0 ? 4000 : 16;
+	s->think_us = is_flooded ? 50000 : 300000;
+	s->client_timeout_ms = is_flooded ? 100 : 10000;
+	s->request_timeout_ms = 10000;
+	/* A priority could bring the leadership back after the first rest. */
+	s->duration_ms = (SETTLED_NS + 10 * SIM_S) / SIM_MS;
+	if (get_scenario(s)->has_priority)
+		s->duration_ms += LIMP_REST_MIN_NS / SIM_MS;
+}
+
+void
+limping_set_options(const struct server *s, struct host_options *o)
+{
+	const struct scenario *c = get_scenario(&s->sim->conf);
+
+	o->priority = c->has_priority && s->number == 0;
+	o->keeps_slow_leader = c->is_off;
+	/* Let the distant server win the first election. */
+	if (c->is_from_start && s->number != 0)
+		o->election_ns *= 20;
+}
+
+static bool
+is_victim(const struct sim *sim, const struct limping *l, unsigned number)
+{
+	const enum victim victim = get_scenario(&sim->conf)->victim;
+
+	return victim == ALL ||
+	       number == (l->leader->number + (victim == FOLLOWER)) %
+			     sim->server_count;
+}
+
+static void
+harm_victims(struct sim *sim, struct limping *l)
+{
+	const struct scenario *c = get_scenario(&sim->conf);
+
+	for (unsigned i = 0; i < sim->server_count; i++) {
+		if (!is_victim(sim, l, i))
+			continue;
+		net_slow_down(sim, i, c->delay_ms * SIM_MS, c->bytes_per_s);
+		if (c->is_starved && sim->now >= l->pause_ns) {
+			server_pause(sim->server[i], 98 * SIM_MS);
+			l->pause_ns = sim->now + 100 * SIM_MS;
+		}
+	}
+}
+
+void
+limping_step(struct sim *sim, struct limping *l)
+{
+	const struct scenario *c = get_scenario(&sim->conf);
+	struct server *leader = server_leader(sim);
+	struct raft_status st;
+	const uint64_t term =
+	    leader != NULL && server_status(leader, &st) ? st.hard.term : 0;
+
+	if (c->is_from_start) {
+		l->leader = sim->server[0];
+		if (l->term == 0 && leader == l->leader)
+			l->term = term;
+	} else if (l->leader == NULL && sim->now >= BEGIN_NS) {
+		l->leader = leader;
+		l->term = c->moves ? 0 : term;
+	}
+	if (l->leader != NULL)
+		harm_victims(sim, l);
+	if (l->term == 0 && sim->now >= SETTLED_NS) {
+		if (!c->moves || leader == NULL || leader == l->leader)
+			sim_fail(sim, "slow links: the wrong server leads");
+		l->term = term;
+		mark(MARK_PLOT_LIMP);
+	}
+	if (l->term != 0 && term != l->term)
+		sim_fail(sim,
+		    "slow links: the leader of term %" PRIu64 " did not stay",
+		    l->term);
+}
