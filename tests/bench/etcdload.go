@@ -34,6 +34,18 @@ func init() {
 		})
 		return etcd{client}, err
 	}
+	// The library spreads the calls over all servers, and leaves a silent one
+	// as soon as gRPC allows.
+	stores["etcd-balanced"] = func(endpoints []string, _ int) (store, error) {
+		client, err := clientv3.New(clientv3.Config{
+			Endpoints:            endpoints,
+			DialTimeout:          5 * time.Second,
+			DialKeepAliveTime:    10 * time.Second,
+			DialKeepAliveTimeout: time.Second,
+			TLS:                  clientTLS,
+		})
+		return etcd{client}, err
+	}
 	shared["etcd"] = true
 	etcdOps["watch"] = watchAll
 	etcdOps["renew"] = renewAll

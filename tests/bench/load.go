@@ -1,8 +1,8 @@
 // load generates load for another store, through the client library of that
 // store.  tests/bench/compare uses it to compare raftkit with other stores.
 //
-//	load -store etcd|zookeeper|redis -endpoints a,b,c -op put|get|sget
-//	    -clients N -time 8s -value-size N -keys N
+//	load -store etcd|zookeeper|redis -endpoints a,b,c -op put|get|sget|mix
+//	    -clients N -time 8s -value-size N -keys N [-rate N]
 //
 // Each client has one open operation at a time.  For etcd there is also
 // -op watch, renew and renew1, see etcdload.go.  The output is one JSON object.
@@ -51,6 +51,7 @@ type config struct {
 	op       string
 	value    string
 	keys     int
+	interval time.Duration // between the operations of a client; 0: none
 	from, to time.Time
 }
 
@@ -70,6 +71,11 @@ func (c *config) one(s store, rng *rand.Rand) error {
 		return s.put(key, c.value)
 	case "sget":
 		return s.sget(key)
+	case "mix":
+		if rng.Intn(2) == 0 {
+			return s.put(key, c.value)
+		}
+		return s.get(key)
 	default:
 		return s.get(key)
 	}
@@ -77,10 +83,16 @@ func (c *config) one(s store, rng *rand.Rand) error {
 
 func (c *config) loop(s store, seed int64, t *tally) {
 	rng := rand.New(rand.NewSource(seed))
+	due := time.Now().Add(time.Duration(rng.Float64() * float64(c.interval)))
 	for {
+		time.Sleep(time.Until(due))
 		start := time.Now()
 		if start.After(c.to) {
 			return
+		}
+		// A client that is late skips operations.
+		if due = due.Add(c.interval); due.Before(start) {
+			due = start
 		}
 		err := c.one(s, rng)
 		end := time.Now()
@@ -127,13 +139,14 @@ func putAll(pool []store, keys int, value string) {
 func main() {
 	name := flag.String("store", "etcd", "etcd, zookeeper or redis")
 	endpoints := flag.String("endpoints", "127.0.0.1:2379", "comma-separated")
-	op := flag.String("op", "put", "put, get, sget, watch, renew or renew1")
+	op := flag.String("op", "put", "put, get, sget, mix, watch, renew or renew1")
 	clients := flag.Int("clients", 1, "number of clients, each with one open operation")
 	conns := flag.Int("conns", 100, "maximum number of connections")
 	length := flag.Duration("time", 8*time.Second, "duration, after the warm-up")
 	warmup := flag.Duration("warmup", time.Second, "duration of the warm-up")
 	size := flag.Int("value-size", 256, "size of a value in bytes")
 	keys := flag.Int("keys", 10000, "number of keys")
+	rate := flag.Int("rate", 0, "operations per second of all clients; 0: no limit")
 	ready := flag.Bool("prepare", false, "create all keys and exit")
 	flag.Parse()
 
@@ -172,9 +185,12 @@ func main() {
 		}
 	}
 	begin := time.Now().Add(*warmup)
-	c := &config{*op, value, *keys, begin, begin.Add(*length)}
+	c := &config{*op, value, *keys, 0, begin, begin.Add(*length)}
+	if *rate > 0 {
+		c.interval = time.Second * time.Duration(*clients) / time.Duration(*rate)
+	}
 	tallies := make([]tally, *clients)
-	if *op != "put" && *op != "get" && *op != "sget" {
+	if *op != "put" && *op != "get" && *op != "sget" && *op != "mix" {
 		if *name != "etcd" || etcdOps[*op] == nil {
 			fail(fmt.Errorf("-store %s does not support -op %s", *name, *op))
 		}
