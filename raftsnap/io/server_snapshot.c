@@ -27,6 +27,8 @@
 #include "raftsnap/io/read_ahead.h"
 #include "raftwal/file/crc32c.h"
 
+/* A backup loads its server, so a short delay must not choose another one. */
+#define RACE_MS 200
 #define GREET_MS_MAX 5000 /* longest wait for a server that is not chosen yet */
 #define HASH_LEN 32
 #define LOOKUP_MS 2000	  /* time limit for SRV records */
@@ -182,8 +184,10 @@ static struct client_config
 configure_client(const char *endpoints, const char *group, bool is_choosing)
 {
 	const uint64_t share_ms = snaptool.timeout_ms / 4;
-	struct client_config c = {
-	    .endpoints = endpoints, .group = group, .stall_ms = SNAPSHOT_MS};
+	struct client_config c = {.endpoints = endpoints,
+	    .group = group,
+	    .stall_ms = SNAPSHOT_MS,
+	    .race_ms = RACE_MS};
 
 	if (is_choosing)
 		c.greet_ms =

@@ -20,6 +20,7 @@
 #define LOOKUP_MS_DEFAULT 2000
 #define CONNECT_MS_DEFAULT 1000
 #define STALL_MS_DEFAULT 1000
+#define RACE_MS_DEFAULT 30  /* several times a TLS handshake in one site */
 #define SERVER_WAIT_MS 1000 /* longest wait for one server to respond */
 #define STALL_DOUBLINGS_MAX 6
 #define BACKOFF_MIN_NS (5 * MS)
@@ -176,6 +177,8 @@ call_unlink(struct call *call)
 		break;
 	case CALL_SENT:
 		conn_remove_call(call->conn, call);
+		if (cl->leader.state == LEADER_FOUND)
+			client_schedule(cl); /* see leader_holds_calls() */
 		break;
 	}
 }
@@ -408,8 +411,7 @@ call_handle_response(struct call *call, const struct frame *f)
 		cl->last.reason = WIRE_REASON_NONE;
 		cl->last.message[0] = cl->last.cause[0] = '\0';
 		reply.endpoint = c->endpoint->text;
-		if (call->seq != 0)
-			leader_count_write(cl, c);
+		leader_count_call(call, c);
 		call_end(call, &reply);
 		return;
 	}
@@ -726,12 +728,30 @@ client_server_greeted(struct client *cl, struct conn *c)
 	if (!cl->conns[cl->current].has_responded)
 		cl->current = (unsigned)(c - cl->conns);
 	/* Another connection is closed before it can confirm a measurement. */
-	if (c == &cl->conns[cl->current])
+	if (c == &cl->conns[cl->current]) {
 		link_note_greeting(c);
+		race_note_greeting(c);
+	}
 	/* Their responses may be ready for this turn of the event loop. */
 	for (c = cl->conns; c < cl->conns + cl->set->endpoint_count; c++)
 		if (link_is_unfinished(c) && TAILQ_EMPTY(&c->calls))
 			close_idle_conn(c);
+}
+
+void
+client_take_back_reads(struct conn *c)
+{
+	struct client *cl = c->client;
+	struct call_list later = TAILQ_HEAD_INITIALIZER(later);
+	struct call *call;
+
+	TAILQ_CONCAT(&later, &cl->queue, link);
+	while ((call = TAILQ_FIRST(&c->calls)) != NULL) {
+		assert(call->flags & CLIENT_READ); /* see waits_for_hello() */
+		call_unlink(call);
+		call_queue(call);
+	}
+	TAILQ_CONCAT(&cl->queue, &later, link);
 }
 
 void
@@ -835,9 +855,14 @@ waits_for_hello(const struct conn *c, const struct call *call)
 {
 	const struct client_set *set = c->client->set;
 
-	return !c->has_responded &&
-	       (c->uses_tls || set->group != NULL || set->explain ||
-		   trace_is_sampled(&call->trace));
+	if (c->has_responded)
+		return false;
+	/* Only the winner of a race gets a write. */
+	if (set->endpoint_count > 1 && (call->flags & CLIENT_READ) == 0 &&
+	    call_suits_any_server(call))
+		return true;
+	return c->uses_tls || set->group != NULL || set->explain ||
+	       trace_is_sampled(&call->trace);
 }
 
 /*
@@ -942,7 +967,8 @@ process_queue(struct client *cl)
 		close_idle_conns(cl);
 	requeue_held(cl);
 	c = &cl->conns[cl->current];
-	if (TAILQ_EMPTY(&cl->queue)) {
+	c->is_spare = false;
+	if (TAILQ_EMPTY(&cl->queue) || leader_holds_calls(cl)) {
 		if (c->ping_msgid != 0)
 			conn_flush(c);
 		return;
@@ -1066,6 +1092,8 @@ client_set_new(struct event_base *base, const struct client_config *config,
 	    MS * (config->stall_ms == 0 ? STALL_MS_DEFAULT : config->stall_ms);
 	set->greet_ns =
 	    config->greet_ms == 0 ? set->stall_ns : MS * config->greet_ms;
+	set->race_ns =
+	    MS * (config->race_ms == 0 ? RACE_MS_DEFAULT : config->race_ms);
 	set->frame_len_max = config->frame_len_max == 0 ? WIRE_ANSWER_LEN_MAX
 							: config->frame_len_max;
 	set->timer_ns = UINT64_MAX;
@@ -1107,7 +1135,8 @@ client_new(struct client_set *set, unsigned first)
 	unsigned n = set->endpoint_count;
 	struct client *cl;
 
-	if (deadlines_reserve(&set->deadlines, set->deadline_users + n) < 0)
+	/* Each connection has a deadline, and so has the race. */
+	if (deadlines_reserve(&set->deadlines, set->deadline_users + n + 1) < 0)
 		return NULL;
 	cl = calloc(1, sizeof(*cl));
 	if (cl == NULL)
@@ -1127,7 +1156,7 @@ client_new(struct client_set *set, unsigned first)
 	session_init(cl);
 	for (unsigned i = 0; i < n; i++)
 		conn_init(&cl->conns[i], cl, &set->endpoints[i]);
-	set->deadline_users += n;
+	set->deadline_users += n + 1;
 	set->client_count++;
 	return cl;
 }
@@ -1162,7 +1191,8 @@ client_free(struct client *cl)
 	assert(cl->pending == 0);
 	if (cl->is_scheduled)
 		TAILQ_REMOVE(&set->scheduled, cl, schedule_link);
-	set->deadline_users -= set->endpoint_count;
+	deadline_cancel(&set->deadlines, &cl->race.delay);
+	set->deadline_users -= set->endpoint_count + 1;
 	set->client_count--;
 	free(cl->conns);
 	free(cl);

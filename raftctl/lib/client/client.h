@@ -36,7 +36,8 @@
  * does not depend on the link, except with has_soft_deadlines.
  *
  * Calls can go to any server: a follower forwards them to the leader.
- * With seeks_leader, a client that writes often moves to the leader.
+ * With seeks_leader, a client moves to the leader if it writes often, or if its
+ * follower is slow.
  *
  * Ownership: client_call() copies the spans passed to it.  Spans in a reply are
  * valid during the callback.  A callback may make calls, but must not free its
@@ -93,14 +94,17 @@ struct client_config {
 	/* like stall_ms, but for the `hello` request and for reads; 0: use
 	 * stall_ms */
 	uint32_t greet_ms;
+	/* also connect to the next server if a greeting is this late, and any
+	 * server can take the calls; 0: 30 ms */
+	uint32_t race_ms;
 	/* maximum length of a response; 0: the protocol's limit */
 	size_t frame_len_max;
 	/* ask the servers to report how long each part of a call takes */
 	bool explain;
 	/* trace of all calls, as text; NULL or an invalid text: none */
 	const char *traceparent;
-	/* Move to the leader after several session writes in a row.  A
-	 * client does not move after a `watch`, or if `explain` is set. */
+	/* Move to the leader, see client_leader.c.  A client does not move
+	 * after a `watch`, or if `explain` is set. */
 	bool seeks_leader;
 	/* On a slow link, postpone the deadline of a write that had to wait for
 	 * its connection, or whose response could not arrive in time. */
@@ -140,6 +144,9 @@ enum client_flags {
 	/* With CLIENT_READ: the read only prepares a write, so it does not keep
 	 * the client from moving to the leader. */
 	CLIENT_FOR_WRITE = 32,
+	/* With CLIENT_READ: the method describes a server, but the caller needs
+	 * only facts about the group.  See race_ms. */
+	CLIENT_ANY_SERVER = 64,
 };
 
 struct client_reply {

@@ -166,6 +166,10 @@ conn_fail(struct conn *c, enum wire_status status, const char *why)
 	const char *refusal = c->tls != NULL ? tls_refusal(c->tls) : NULL;
 	bool answered = c->answered;
 
+	if (race_is_spare(c)) {
+		conn_close(c);
+		return;
+	}
 	if (refusal != NULL)
 		why = refusal;
 	/* The certificates may be outdated, or the agent may be broken. */
@@ -196,9 +200,8 @@ conn_abandon(struct conn *c, const char *why)
 static void conn_connect(struct conn *);
 static void conn_resolve(struct conn *);
 
-/* Try the next address of the endpoint, or the next endpoint. */
 static void
-connect_failed(struct conn *c, int err)
+set_connect_error(struct conn *c, int err)
 {
 	char buf[64];
 
@@ -208,6 +211,14 @@ connect_failed(struct conn *c, int err)
 	if (err == ECONNREFUSED || err == ENOENT)
 		c->client->last.reason = WIRE_REASON_NO_LISTENER;
 	c->client->denied = err == EACCES ? c->client->denied + 1 : 0;
+}
+
+/* Try the next address of the endpoint, or the next endpoint. */
+static void
+connect_failed(struct conn *c, int err)
+{
+	if (!race_is_spare(c))
+		set_connect_error(c, err);
 	conn_close(c);
 	c->addr++;
 	if (++c->tries < c->endpoint->count) {
@@ -317,6 +328,7 @@ continue_handshake(struct conn *c)
 	if (step == TLS_DONE) {
 		c->is_in_handshake = false;
 		(void)event_del(&c->on_write);
+		race_note_progress(c);
 		conn_flush(c);
 	} else if (step == TLS_REFUSED ||
 		   (step == TLS_NEEDS_WRITE &&
@@ -338,9 +350,6 @@ begin_tls(struct conn *c)
 	assign_events(c);
 	c->uses_tls = true;
 	c->is_in_handshake = c->tls != NULL;
-	/* The server waits for the first message of the handshake. */
-	if (c->is_in_handshake)
-		event_active(&c->on_write, EV_WRITE, 0);
 	return r;
 }
 
@@ -357,12 +366,16 @@ connect_done(struct conn *c)
 		connect_failed(c, -r);
 		return;
 	}
+	race_note_progress(c);
 	c->state = CONN_OPEN;
 	c->received_ns = mono_ns();
 	link_begin_step(c);
 	queue_first_hello(c);
 	if (c->out.failed || event_add(&c->on_read, NULL) < 0)
 		connect_failed(c, ENOMEM);
+	else if (c->is_in_handshake || race_is_spare(c))
+		/* The server waits for the first message. */
+		event_active(&c->on_write, EV_WRITE, 0);
 	client_schedule(c->client);
 }
 
@@ -387,6 +400,7 @@ conn_connect(struct conn *c)
 	c->state = CONN_CONNECTING;
 	c->dialed_ns = mono_ns();
 	link_begin_step(c);
+	race_note_dialed(c);
 	if (connect(c->fd, (const struct sockaddr *)&a->sa, a->len) == 0) {
 		connect_done(c);
 		return;
@@ -416,6 +430,8 @@ conn_resolve(struct conn *c)
 		conn_connect(c);
 		return;
 	}
+	if (race_is_spare(c))
+		return;
 	if (r == -EINPROGRESS)
 		(void)errtext(
 		    &et, r, "cannot resolve '%s' in time", c->endpoint->host);
@@ -675,7 +691,9 @@ handle_frames(struct conn *c)
 	int r;
 
 	while ((r = frame_next(&c->reader, &f)) == 1)
-		if (f.type == FRAME_RESPONSE)
+		if (race_is_spare(c) && !race_choose(c, &f))
+			return -ECANCELED;
+		else if (f.type == FRAME_RESPONSE)
 			handle_response(c, &f);
 		else if (f.type == FRAME_NOTIFY && c->client->notify != NULL)
 			c->client->notify(&f, c->client->notify_ctx);

@@ -99,6 +99,7 @@ struct conn {
 	 * certificate */
 	bool uses_tls;
 	bool is_in_handshake;
+	bool is_spare;	      /* see race_is_spare() */
 	struct tls_conn *tls; /* NULL without TLS, and with an agent */
 	bool explains;	      /* the server reports the timings of calls */
 	bool accepts_traces;  /* the server knows TRACE_METHOD */
@@ -110,6 +111,7 @@ struct conn {
 	unsigned tries; /* addresses tried since conn_open() */
 	struct deadline connect_limit; /* when to try another server */
 	uint64_t dialed_ns;	       /* when connect(2) was called */
+	uint64_t connect_trip_ns;      /* round trip of TCP's handshake, or 0 */
 	uint64_t give_up_ns;	       /* when the attempt to connect ends */
 	unsigned timeouts;	/* attempts in a row that have ended that way */
 	uint32_t round_trip_ms; /* outlasts the connection; 0: short */
@@ -139,14 +141,25 @@ enum leader_state {
 struct leader_search {
 	bool is_wanted;
 	enum leader_state state;
-	unsigned writes;   /* writes since the last check or read */
+	unsigned writes; /* writes since the last check or read */
+	/* time of slow calls since the last check, less that of fast calls */
+	uint64_t lost_ns;
+	/* duration of the call that showed the server to be slow, or 0 */
+	uint64_t slow_call_ns;
 	uint64_t check_ns; /* earliest time of the next check */
 	unsigned searches; /* number of checks in a row that met a follower */
 	struct client *scout; /* NULL before the first search */
 	unsigned from, to;    /* `from` was current when the search began */
 	char cluster[CLIENT_CLUSTER_LEN_MAX + 1];
 	bool has_moved;
-	unsigned home; /* current endpoint before the first move */
+	bool has_gone_back; /* and no server has greeted the client since */
+	unsigned home;	    /* current endpoint before the first move */
+};
+
+struct race {
+	struct deadline delay; /* when to open the next spare connection */
+	unsigned spares;   /* endpoints after the current one that were tried */
+	uint64_t usual_ns; /* expected time for a greeting; 0: not known */
 };
 
 struct client {
@@ -171,6 +184,7 @@ struct client {
 	void *notify_ctx;
 	struct trace_context trace;  /* for new calls */
 	struct leader_search leader; /* client_leader.c */
+	struct race race;	     /* client_race.c */
 	/* session: client_session.c */
 	enum session_state session_state;
 	char session_base[20], session_name[32];
@@ -194,7 +208,7 @@ struct client_set {
 	uint32_t group_id;
 	bool explain, seeks_leader, has_soft_deadlines;
 	struct trace_context trace; /* for new clients */
-	uint64_t connect_ns, greet_ns, stall_ns;
+	uint64_t connect_ns, greet_ns, stall_ns, race_ns;
 	size_t frame_len_max;
 	struct event timer, flush;
 	uint64_t timer_ns; /* expiry of the timer; UINT64_MAX: not armed */
@@ -238,6 +252,8 @@ void client_refused(struct client *, struct conn *, const struct wire_error *);
  */
 void client_connection_lost(
     struct client *, struct conn *, enum wire_status why);
+/* Queue the reads again that were sent before the server's greeting. */
+void client_take_back_reads(struct conn *);
 void call_handle_response(struct call *, const struct frame *);
 
 /* client_session.c */
@@ -265,21 +281,42 @@ bool call_is_repeatable(const struct call *);
 /* client_leader.c */
 /* Delay or prevent the move if this new call needs the current server. */
 void leader_note_call(struct client *, const char *method, unsigned flags);
-/* Count a successful write.  Now and then, ask its server who leads. */
-void leader_count_write(struct client *, struct conn *);
+/* Count a successful call.  Now and then, ask its server who leads. */
+void leader_count_call(const struct call *, struct conn *);
 /* Process the response to conn_ask_for_leader(). */
 void leader_handle_hello(struct client *, struct conn *, struct mp_span result);
 /* Make the leader the current server, if it was found and no call is open. */
 void leader_move(struct client *);
+/* Return true if new calls must wait, so that the client can move. */
+bool leader_holds_calls(const struct client *);
+/* Move to another endpoint by choice, so that leader_go_back() can undo it. */
+void leader_leave_home(struct client *, unsigned endpoint);
 /*
  * Undo the move permanently if this error may come from the settings of the new
  * server.  If the result is true, the caller sends the refused call again.
  */
 bool leader_go_back(struct client *, const struct conn *, enum wire_status);
 
+/* client_race.c */
+/* Return true if the result of the call does not depend on its server. */
+bool call_suits_any_server(const struct call *);
+void race_note_dialed(struct conn *);
+/* Give a server more time after the handshake of TCP or TLS. */
+void race_note_progress(struct conn *);
+void race_note_greeting(struct conn *); /* of the current server */
+/* Return true if the connection exists only for a race. */
+bool race_is_spare(const struct conn *);
+/*
+ * Judge the first message on a spare connection.  Either make the connection
+ * the current one, or return false, and the caller closes it.
+ */
+bool race_choose(struct conn *, const struct frame *);
+
 /* client_link.c */
 void link_note_connected(struct conn *); /* while c->fd is the socket */
 void link_note_greeting(struct conn *);
+/* Estimate the round trip from the last greeting. */
+uint64_t link_greeting_trip_ns(const struct conn *);
 void link_note_pong(struct conn *);
 void link_note_closed(struct conn *);
 /* Extend a limit for a response, if the link is slow. */

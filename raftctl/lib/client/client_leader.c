@@ -1,5 +1,5 @@
 /*
- * client_leader.c - move a client that writes often to the leader.
+ * client_leader.c - move a client to the leader if that is faster.
  *
  * A follower forwards each write and relays its response, which costs both
  * servers processor time.  After several writes in a row, the client therefore
@@ -7,6 +7,10 @@
  * second client (the scout) asks the other endpoints in the background.  The
  * client moves only to a leader that has responded to the scout, so an
  * unreachable endpoint delays no call.
+ *
+ * Other clients leave their reads to a follower, unless it is slow.  If slow
+ * calls have cost a client a second, it searches in the same way, and moves if
+ * the leader responds much faster.
  */
 #include <string.h>
 
@@ -18,6 +22,10 @@
 /* time between two checks; it doubles while the leader is out of reach */
 #define PAUSE_NS UINT64_C(1000000000)
 #define PAUSE_DOUBLINGS_MAX 6
+/* A longer `get` is slow.  A write needs a disk, and gets WIRE_SLOW_MS. */
+#define SLOW_GET_NS UINT64_C(5000000)
+#define SLOW_WRITE_NS (WIRE_SLOW_MS * UINT64_C(1000000))
+#define LOST_NS_MAX UINT64_C(1000000000)
 
 /* Decode the result of `hello`.  Return false if it names no leader. */
 static bool
@@ -35,17 +43,14 @@ read_hello(struct mp_span result, bool *is_leader, struct mp_span *cluster)
 	return true;
 }
 
-/*
- * Return true if the client may move to this endpoint.  Servers identify their
- * clients differently on Unix sockets and on TCP, so stay with one of the two.
- */
+/* Return true if the client may move to this endpoint. */
 static bool
 is_candidate(const struct client *cl, unsigned i)
 {
 	const struct endpoint *e = cl->set->endpoints;
 	unsigned from = cl->leader.from;
 
-	return i != from && (e[i].port[0] == '\0') == (e[from].port[0] == '\0');
+	return i != from && endpoint_is_same_kind(&e[i], &e[from]);
 }
 
 static void
@@ -57,6 +62,15 @@ end_search(struct client *cl, enum leader_state state)
 	/* Close the connections of the scout. */
 	scout->has_switched = scout->reconnects = true;
 	client_schedule(scout);
+}
+
+/* Return false if the leader is too far away to replace a slow follower. */
+static bool
+is_worth_moving(const struct leader_search *s)
+{
+	return s->slow_call_ns == 0 ||
+	       2 * link_greeting_trip_ns(&s->scout->conns[s->to]) <
+		   s->slow_call_ns;
 }
 
 static void ask_next_endpoint(struct client *);
@@ -74,7 +88,7 @@ scout_cb(const struct client_reply *r, void *ctx)
 	    r->endpoint == cl->set->endpoints[s->to].text &&
 	    read_hello(r->result, &is_leader, &cluster) && is_leader &&
 	    mp_span_eq(cluster, s->cluster))
-		end_search(cl, LEADER_FOUND);
+		end_search(cl, is_worth_moving(s) ? LEADER_FOUND : LEADER_IDLE);
 	else
 		ask_next_endpoint(cl);
 }
@@ -114,15 +128,57 @@ leader_note_call(struct client *cl, const char *method, unsigned flags)
 		s->is_wanted = false;
 }
 
-void
-leader_count_write(struct client *cl, struct conn *c)
+/* Return true if a healthy server responds soon.  Other reads scan or wait. */
+static bool
+is_prompt(const struct call *call)
 {
-	struct leader_search *s = &cl->leader;
+	struct mp_cur c = mp_cur(call->data, call->len);
+	struct mp_span method;
 
-	if (!s->is_wanted || s->state != LEADER_IDLE ||
-	    ++s->writes < WRITES_MIN || mono_ns() < s->check_ns)
+	return (call->flags & (CLIENT_SESSION | CLIENT_IDEMPOTENT)) != 0 ||
+	       (mp_read_bytes(&c, &method) == 0 && mp_span_eq(method, "get"));
+}
+
+/* Count a call that took `ns`.  Return true if its server is too slow. */
+static bool
+count_lost_time(struct leader_search *s, const struct call *call, uint64_t ns)
+{
+	if (!call_suits_any_server(call)) {
+		s->lost_ns = 0; /* the caller wants this server */
+		return false;
+	}
+	if (!is_prompt(call))
+		return false;
+	if (ns < (call->flags & CLIENT_READ ? SLOW_GET_NS : SLOW_WRITE_NS)) {
+		s->lost_ns -= ns < s->lost_ns ? ns : s->lost_ns;
+		return false;
+	}
+	/* A single late response, as during an election, is not enough. */
+	s->lost_ns += ns < LOST_NS_MAX / 3 ? ns : LOST_NS_MAX / 3;
+	return s->lost_ns >= LOST_NS_MAX;
+}
+
+void
+leader_count_call(const struct call *call, struct conn *c)
+{
+	struct leader_search *s = &c->client->leader;
+	const uint64_t ns = c->received_ns - call->sent_ns;
+	bool is_slow;
+
+	if (!s->is_wanted || s->state == LEADER_SEARCHING)
 		return;
+	is_slow = count_lost_time(s, call, ns);
+	if (s->state == LEADER_FOUND) {
+		if (is_slow)
+			s->slow_call_ns = ns;
+		return;
+	}
+	s->writes += call->seq != 0;
+	if ((s->writes < WRITES_MIN && !is_slow) || mono_ns() < s->check_ns)
+		return;
+	s->slow_call_ns = s->writes < WRITES_MIN ? ns : 0;
 	s->writes = 0;
+	s->lost_ns = 0;
 	s->check_ns = mono_ns() + (PAUSE_NS << s->searches);
 	conn_ask_for_leader(c);
 }
@@ -159,6 +215,30 @@ move_to(struct client *cl, unsigned endpoint)
 }
 
 void
+leader_leave_home(struct client *cl, unsigned endpoint)
+{
+	if (!cl->leader.has_moved)
+		cl->leader.home = cl->current;
+	cl->leader.has_moved = true;
+	move_to(cl, endpoint);
+}
+
+bool
+leader_holds_calls(const struct client *cl)
+{
+	const struct leader_search *s = &cl->leader;
+	const struct call *call;
+
+	if (s->state != LEADER_FOUND || s->slow_call_ns == 0 || !s->is_wanted ||
+	    cl->current != s->from)
+		return false;
+	TAILQ_FOREACH (call, &cl->conns[cl->current].calls, link)
+		if (!is_prompt(call))
+			return false;
+	return !TAILQ_EMPTY(&cl->conns[cl->current].calls);
+}
+
+void
 leader_move(struct client *cl)
 {
 	struct leader_search *s = &cl->leader;
@@ -172,10 +252,7 @@ leader_move(struct client *cl)
 		return;
 	if (cl->conns[s->to].state == CONN_CLOSED)
 		cl->conns[s->to].addr = s->scout->conns[s->to].addr;
-	if (!s->has_moved)
-		s->home = s->from;
-	s->has_moved = true;
-	move_to(cl, s->to);
+	leader_leave_home(cl, s->to);
 }
 
 bool
@@ -187,6 +264,7 @@ leader_go_back(struct client *cl, const struct conn *c, enum wire_status status)
 	    (status != WIRE_DENIED && status != WIRE_TOO_LARGE))
 		return false;
 	s->has_moved = s->is_wanted = false;
+	s->has_gone_back = true;
 	move_to(cl, s->home);
 	return true;
 }

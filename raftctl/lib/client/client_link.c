@@ -41,18 +41,27 @@ link_note_connected(struct conn *c)
 	struct tcp_info info;
 	socklen_t len = sizeof(info);
 
-	if (getsockopt(c->fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
-	    info.tcpi_rtt / 1000 >= WIRE_SLOW_MS)
-		set_round_trip(c, info.tcpi_rtt * UINT64_C(1000), true);
+	if (getsockopt(c->fd, IPPROTO_TCP, TCP_INFO, &info, &len) < 0)
+		return;
+	c->connect_trip_ns = info.tcpi_rtt * UINT64_C(1000);
+	if (c->connect_trip_ns >= WIRE_SLOW_MS * MS)
+		set_round_trip(c, c->connect_trip_ns, true);
+}
+
+uint64_t
+link_greeting_trip_ns(const struct conn *c)
+{
+	const unsigned trips = 1 + (c->endpoint->port[0] != '\0') + c->uses_tls;
+
+	return (c->responded_ns - c->dialed_ns) / trips;
 }
 
 void
 link_note_greeting(struct conn *c)
 {
-	const unsigned trips = 1 + (c->endpoint->port[0] != '\0') + c->uses_tls;
 	struct link_delay *d = c->client->set->delay;
 
-	set_round_trip(c, (c->responded_ns - c->dialed_ns) / trips, false);
+	set_round_trip(c, link_greeting_trip_ns(c), false);
 	if (d != NULL)
 		d->is_measured = true;
 	if (c->round_trip_ms > 0)

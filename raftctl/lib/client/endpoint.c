@@ -404,3 +404,9 @@ endpoint_has_alternatives(const struct endpoint *e)
 				return true;
 	return false;
 }
+
+bool
+endpoint_is_same_kind(const struct endpoint *a, const struct endpoint *b)
+{
+	return (a->port[0] == '\0') == (b->port[0] == '\0');
+}

@@ -75,5 +75,10 @@ void endpoint_release(struct endpoint *);
  * IPv6 address.
  */
 bool endpoint_has_alternatives(const struct endpoint *);
+/*
+ * Return true if both are paths, or both use TCP.  Servers identify their
+ * clients differently on the two kinds.
+ */
+bool endpoint_is_same_kind(const struct endpoint *, const struct endpoint *);
 
 #endif

@@ -236,7 +236,8 @@ topic_read_status(struct topic_cluster *c, struct topic_group *g)
 
 	mp_buf_init(&b);
 	mp_put_array(&b, 0);
-	st = topic_call(c, g, "status", &b, CLIENT_READ, &m);
+	st =
+	    topic_call(c, g, "status", &b, CLIENT_READ | CLIENT_ANY_SERVER, &m);
 	if (st != WIRE_OK)
 		return st;
 	if (mp_get_u64(&m, "group", &id) < 0 || id > UINT32_MAX ||

@@ -1310,7 +1310,8 @@ START_TEST(test_reason_belongs_to_the_last_failure)
 	for (int i = 0; i < SERVERS; i++)
 		servers[i].no_group = WIRE_NO_LEADER;
 	use_group("orders");
-	ck_assert_int_eq(call(0, 2000).error.reason, WIRE_REASON_NOT_RUNNING);
+	/* End between two changes of the server, which are 50 ms apart. */
+	ck_assert_int_eq(call(0, 2025).error.reason, WIRE_REASON_NOT_RUNNING);
 	for (int i = 0; i < SERVERS; i++) {
 		servers[i].no_group = WIRE_OK;
 		servers[i].mode = DEAF;
@@ -1598,6 +1599,160 @@ START_TEST(test_writer_goes_back_if_the_leader_denies_access)
 }
 END_TEST
 
+/* ---- late and slow servers -------------------------------------------- */
+
+/* Use the default limits.  The last server leads. */
+static void
+use_cluster(void)
+{
+	use_link(list, 0, 0);
+	client->leader.is_wanted = true;
+	leader = SERVERS;
+}
+
+static void
+start_read(struct outcome *o, const char *method, const char *mode)
+{
+	struct mp_buf b = {0};
+
+	mp_put_array(&b, 2);
+	mp_put_str(&b, "key");
+	mp_put_map(&b, 1);
+	mp_put_kv_str(&b, "read", mode);
+	ck_assert_int_eq(client_call(client, method, mp_span(b.data, b.len),
+			     CLIENT_READ, 5000, done_cb, o),
+	    0);
+	mp_buf_release(&b);
+}
+
+static void
+get_repeatedly(const char *mode, unsigned count)
+{
+	struct outcome o = {0};
+
+	for (unsigned i = 0; i < count; i++) {
+		start_read(&o, "get", mode);
+		wait_for_calls();
+	}
+	ck_assert_uint_eq(o.by_status[WIRE_OK], count);
+}
+
+START_TEST(test_silent_servers_delay_a_read_only_briefly)
+{
+	const uint64_t from_ms = clock_ms;
+
+	use_cluster();
+	for (int i = 0; i < _i; i++)
+		servers[i].mode = DEAF;
+	servers[_i].first_delay_ms = 10;
+	get_repeatedly("linearizable", 200);
+	ck_assert_uint_lt(clock_ms - from_ms, 200 + 20 + 50 * _i);
+	ck_assert_uint_eq(servers[_i].calls, 200);
+	for (int i = 0; i < SERVERS; i++)
+		ck_assert_uint_eq(servers[i].accepted, i <= _i);
+}
+END_TEST
+
+START_TEST(test_only_the_first_server_to_greet_gets_a_write)
+{
+	const bool first_wins = _i & 1;
+	struct outcome o;
+
+	use_cluster();
+	servers[0].first_delay_ms = 70;
+	servers[1].first_delay_ms = first_wins ? 70 : 0;
+	o = _i & 2 ? session_call(5000) : call(CLIENT_IDEMPOTENT, 5000);
+	ck_assert_int_eq(o.status, WIRE_OK);
+	for (int i = 0; i < 200; i++)
+		turn();
+	ck_assert_uint_eq(servers[1].accepted, 1);
+	ck_assert_uint_eq(servers[first_wins ? 0 : 1].calls, 1);
+	ck_assert_uint_eq(calls_seen(), 1);
+	ck_assert_uint_eq(open_peers(&servers[0]) + open_peers(&servers[1]), 1);
+}
+END_TEST
+
+START_TEST(test_call_about_a_server_waits_for_it)
+{
+	struct outcome o = {0};
+
+	use_cluster();
+	servers[0].first_delay_ms = 800;
+	servers[1].first_delay_ms = 100;
+	start_write(&o);
+	while (servers[1].accepted == 0 && o.done == 0)
+		turn();
+	if (_i == 0)
+		start_read(&o, "get", "stale");
+	else if (_i == 1)
+		start_read(&o, "status", "");
+	else
+		start_call(&o, 0, 5000);
+	wait_for_calls();
+	ck_assert_uint_eq(o.by_status[WIRE_OK], 2);
+	ck_assert_uint_eq(servers[0].calls, 2);
+	ck_assert_uint_eq(servers[2].accepted, 0);
+}
+END_TEST
+
+START_TEST(test_useless_server_does_not_replace_a_late_one)
+{
+	use_cluster();
+	set->group = strdup("orders");
+	servers[0].group = servers[1].group = 7;
+	servers[0].first_delay_ms = 500;
+	if (_i == 0) {
+		servers[1].no_group = WIRE_USAGE;
+	} else if (_i == 1) {
+		leader = 0;
+	} else {
+		servers[1].mode = _i == 2 ? FAIL : REFUSE;
+		servers[1].status = WIRE_DENIED;
+		servers[1].times = 1000;
+	}
+	ck_assert_int_eq(session_call(5000).status, WIRE_OK);
+	ck_assert_uint_eq(servers[0].calls, 1);
+	ck_assert_uint_eq(servers[1].accepted, 1);
+}
+END_TEST
+
+START_TEST(test_reader_leaves_only_a_slow_follower)
+{
+	static const struct {
+		const char *mode;
+		unsigned follower_ms, leader_ms, server;
+	} row[] = {{"linearizable", 150, 0, 2}, {"linearizable", 10, 0, 2},
+	    {"linearizable", 3, 0, 0}, {"linearizable", 20, 20, 0},
+	    {"stale", 20, 0, 0}};
+
+	use_cluster();
+	servers[0].delay_ms = row[_i].follower_ms;
+	servers[2].first_delay_ms = row[_i].leader_ms;
+	get_repeatedly(row[_i].mode, 2000 / row[_i].follower_ms);
+	ck_assert_uint_eq(client_server(client), row[_i].server);
+}
+END_TEST
+
+/* Keep a write open at all times: the server responds to groups of ten. */
+START_TEST(test_overlapping_writes_leave_a_slow_follower)
+{
+	struct outcome o = {0};
+
+	use_cluster();
+	servers[0].mode = REVERSE;
+	servers[0].delay_ms = 150;
+	for (int i = 0; i < 5; i++)
+		start_write(&o);
+	for (int ms = 0; ms < 4000; ms++) {
+		for (int i = 0; ms % 200 == 0 && i < 10; i++)
+			start_write(&o);
+		turn();
+	}
+	ck_assert_uint_ne(client_server(client), 0);
+	ck_assert_uint_eq(o.by_status[WIRE_OK], 205);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -1681,6 +1836,15 @@ main(void)
 	tcase_add_test(t, test_watcher_keeps_its_connection);
 	tcase_add_test(t, test_client_that_also_reads_keeps_its_server);
 	tcase_add_test(t, test_writer_goes_back_if_the_leader_denies_access);
+	tcase_add_loop_test(
+	    t, test_silent_servers_delay_a_read_only_briefly, 0, SERVERS);
+	tcase_add_loop_test(
+	    t, test_only_the_first_server_to_greet_gets_a_write, 0, 4);
+	tcase_add_loop_test(t, test_call_about_a_server_waits_for_it, 0, 3);
+	tcase_add_loop_test(
+	    t, test_useless_server_does_not_replace_a_late_one, 0, 4);
+	tcase_add_loop_test(t, test_reader_leaves_only_a_slow_follower, 0, 5);
+	tcase_add_test(t, test_overlapping_writes_leave_a_slow_follower);
 	suite_add_tcase(s, t);
 	/* Some tests end in the middle of a call, so run each in its own
 	 * process. */

@@ -1,0 +1,206 @@
+/*
+ * client_race.c - connect to further servers while the current one is late.
+ *
+ * If the current server does not greet the client soon, the client opens a
+ * spare connection to the next endpoint, and later to the others.  A spare
+ * carries only `hello`.  It becomes the current connection if it is greeted
+ * first, and otherwise affects no call.
+ *
+ * A busy machine is enough to start such a race.  A race therefore requires
+ * that the results of all calls are independent of the server.  Other calls
+ * leave their server only after connect_ms or greet_ms.
+ */
+#include <stddef.h>
+
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/client/client_internal.h"
+
+/* TLS and `hello` need two round trips; the third is a margin. */
+#define GREETING_TRIPS 3
+#define DELAY_DOUBLINGS_MAX 3
+
+/* ---- calls that any server can take --------------------------------------- */
+
+/* These reads are linearizable, unless their option `read` says otherwise. */
+static bool
+is_cluster_read(struct mp_span method)
+{
+	static const char *const names[] = {"get", "list", "txn", "lease.show",
+	    "lease.list", "lock.list", "job.queues", "stream.topics",
+	    "backup.index", NULL};
+
+	for (const char *const *name = names; *name != NULL; name++)
+		if (mp_span_eq(method, *name))
+			return true;
+	return false;
+}
+
+static bool
+is_stale(struct mp_cur params)
+{
+	struct mp_span mode;
+	struct mp_map options;
+	uint32_t count = 0;
+
+	(void)mp_read_array(&params, &count);
+	while (count > 1 && mp_skip(&params) == 0)
+		count--;
+	return mp_read_mapping(&params, &options) == 0 &&
+	       mp_get_bytes(&options, "read", &mode, SIZE_MAX) == 0 &&
+	       mp_span_eq(mode, "stale");
+}
+
+bool
+call_suits_any_server(const struct call *call)
+{
+	struct mp_cur c = mp_cur(call->data, call->len);
+	struct mp_span method;
+
+	if (call->flags & CLIENT_ONCE)
+		return false;
+	if (call->flags &
+	    (CLIENT_SESSION | CLIENT_IDEMPOTENT | CLIENT_ANY_SERVER))
+		return true;
+	return (call->flags & CLIENT_READ) && mp_read_bytes(&c, &method) == 0 &&
+	       is_cluster_read(method) && !is_stale(c);
+}
+
+static bool
+may_move(const struct call_list *list)
+{
+	const struct call *call;
+
+	TAILQ_FOREACH (call, list, link)
+		if (!call_suits_any_server(call))
+			return false;
+	return true;
+}
+
+/* ---- the race ------------------------------------------------------------- */
+
+static bool
+may_race(const struct client *cl)
+{
+	const struct conn *c = &cl->conns[cl->current];
+
+	return cl->pending > 0 && !cl->set->explain &&
+	       !cl->leader.has_gone_back && link_is_unfinished(c) &&
+	       may_move(&cl->queue) && may_move(&cl->waiting) &&
+	       may_move(&c->calls);
+}
+
+static void
+start_delay(struct client *cl)
+{
+	struct race *r = &cl->race;
+	const unsigned doublings =
+	    r->spares < DELAY_DOUBLINGS_MAX ? r->spares : DELAY_DOUBLINGS_MAX;
+
+	client_set_deadline(cl->set, &r->delay,
+	    mono_ns() + ((cl->set->race_ns + r->usual_ns) << doublings));
+}
+
+static void
+open_spare(struct client *cl)
+{
+	const unsigned count = cl->set->endpoint_count;
+	struct conn *c;
+
+	while (cl->race.spares + 1 < count && may_race(cl)) {
+		c = &cl->conns[(cl->current + ++cl->race.spares) % count];
+		if (c->state != CONN_CLOSED ||
+		    !endpoint_is_same_kind(
+			c->endpoint, cl->conns[cl->current].endpoint))
+			continue;
+		c->is_spare = true;
+		conn_open(c);
+		start_delay(cl);
+		return;
+	}
+}
+
+static void
+delay_cb(struct deadline *d)
+{
+	open_spare(
+	    (struct client *)((char *)d - offsetof(struct client, race.delay)));
+}
+
+void
+race_note_dialed(struct conn *c)
+{
+	struct client *cl = c->client;
+
+	if (c != &cl->conns[cl->current] || cl->set->endpoint_count == 1)
+		return;
+	cl->race.spares = 0;
+	cl->race.delay.expired_cb = delay_cb;
+	start_delay(cl);
+}
+
+void
+race_note_progress(struct conn *c)
+{
+	struct client *cl = c->client;
+
+	if (c != &cl->conns[cl->current] || cl->set->endpoint_count == 1)
+		return;
+	if (c->state == CONN_CONNECTING) {
+		const uint64_t ns = GREETING_TRIPS * c->connect_trip_ns;
+
+		if (ns > cl->race.usual_ns)
+			cl->race.usual_ns = ns;
+		/* All servers may be this far away, so save their handshakes. */
+		for (unsigned i = 0; i < cl->set->endpoint_count; i++)
+			if (race_is_spare(&cl->conns[i]) &&
+			    cl->conns[i].state != CONN_OPEN)
+				conn_close(&cl->conns[i]);
+		cl->race.spares = 0;
+	}
+	start_delay(cl);
+}
+
+bool
+race_is_spare(const struct conn *c)
+{
+	return c->is_spare && c != &c->client->conns[c->client->current];
+}
+
+/* Return true if the server is in contact with a leader of our group. */
+static bool
+is_useful(const struct conn *c, const struct frame *f)
+{
+	struct mp_cur result = mp_cur_span(f->result);
+	struct mp_map m;
+	uint64_t n;
+
+	return f->type == FRAME_RESPONSE && f->msgid == c->hello_msgid &&
+	       mp_read_mapping(&result, &m) == 0 &&
+	       mp_get_u64(&m, "leader", &n) == 0 &&
+	       (c->client->set->group == NULL ||
+		   mp_get_u64(&m, "group", &n) == 0);
+}
+
+bool
+race_choose(struct conn *c, const struct frame *f)
+{
+	struct client *cl = c->client;
+	struct conn *late = &cl->conns[cl->current];
+
+	if (!may_race(cl) || !is_useful(c, f))
+		return false;
+	late->endpoint->failed = true;
+	client_take_back_reads(late);
+	leader_leave_home(cl, (unsigned)(c - cl->conns));
+	return true;
+}
+
+void
+race_note_greeting(struct conn *c)
+{
+	struct client *cl = c->client;
+
+	c->is_spare = cl->leader.has_gone_back = false;
+	cl->race.usual_ns = c->responded_ns - c->dialed_ns;
+	deadline_cancel(&cl->set->deadlines, &cl->race.delay);
+}
