@@ -387,7 +387,7 @@ read_level(struct batch *b)
 	struct mp_map m;
 
 	cli_restart_timeout(cli);
-	st = cli_call(cli, "status", NULL, CLIENT_READ, &a);
+	st = cli_call(cli, "status", NULL, CLIENT_READ | CLIENT_ANY_SERVER, &a);
 	c = mp_cur(a.result.data, a.result.len);
 	b->level = FSM_LEVEL_FIRST;
 	if (st == WIRE_OK && mp_read_mapping(&c, &m) == 0)

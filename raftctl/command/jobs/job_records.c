@@ -267,7 +267,7 @@ job_read_clock(struct cli *cli, uint64_t *now)
 	enum wire_status st;
 
 	cli_restart_timeout(cli);
-	st = cli_call(cli, "hello", NULL, CLIENT_READ, &a);
+	st = cli_call(cli, "hello", NULL, CLIENT_READ | CLIENT_ANY_SERVER, &a);
 	c = mp_cur(a.result.data, a.result.len);
 	*now = 0;
 	/* Earlier releases report only the time of their last entry. */

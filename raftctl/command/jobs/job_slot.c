@@ -440,7 +440,7 @@ slot_take_next(struct job_slot *s, struct mp_cur unused)
 	} else {
 		/* The level rises when the last server has been upgraded. */
 		mp_put_map(slot_request(s, "status", 1), 0);
-		slot_send(s, CLIENT_READ, handle_level);
+		slot_send(s, CLIENT_READ | CLIENT_ANY_SERVER, handle_level);
 	}
 }
 

@@ -606,7 +606,8 @@ keeps_delays(struct cli *cli, const struct import *im)
 	if (im->is_offline)
 		return true;
 	cli_restart_timeout(cli);
-	(void)cli_try_call(cli, "status", NULL, CLIENT_READ, UINT32_MAX, &a);
+	(void)cli_try_call(cli, "status", NULL, CLIENT_READ | CLIENT_ANY_SERVER,
+	    UINT32_MAX, &a);
 	c = mp_cur(a.result.data, a.result.len);
 	if (a.status == WIRE_OK && mp_read_mapping(&c, &m) == 0)
 		(void)mp_opt_u64(&m, "level", &level);

@@ -495,8 +495,9 @@ prepare_following(struct append *a)
 	if (!a->follows || stdin_has_data(IDLE_MS))
 		return;
 	cli_restart_timeout(a->cli);
-	a->has_server = cli_try_call(a->cli, "status", NULL, CLIENT_READ,
-			    UINT32_MAX, &answer) == WIRE_OK;
+	a->has_server = cli_try_call(a->cli, "status", NULL,
+			    CLIENT_READ | CLIENT_ANY_SERVER, UINT32_MAX,
+			    &answer) == WIRE_OK;
 	mp_buf_release(&answer.result);
 }
 

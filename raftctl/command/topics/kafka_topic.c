@@ -76,7 +76,8 @@ get_stream_group(struct cli *cli, uint32_t *group)
 	int ret = 0;
 
 	*group = 0;
-	if (cli_call(cli, "status", NULL, CLIENT_READ, &a) != WIRE_OK) {
+	if (cli_call(cli, "status", NULL, CLIENT_READ | CLIENT_ANY_SERVER,
+		&a) != WIRE_OK) {
 		cli->status = wire_status_info(a.status)->exit;
 		ret = -1;
 	}

@@ -118,7 +118,8 @@ is_stream_group(struct cli *cli)
 	/* Without -g, group 1 is selected, which is not a stream group. */
 	if (client_group(cli->group) == NULL)
 		return 0;
-	if (cli_call(cli, "status", NULL, CLIENT_READ, &a) == WIRE_OK) {
+	if (cli_call(cli, "status", NULL, CLIENT_READ | CLIENT_ANY_SERVER,
+		&a) == WIRE_OK) {
 		c = mp_cur(a.result.data, a.result.len);
 		is = mp_read_mapping(&c, &m) == 0 &&
 		     mp_opt_bytes(&m, "kind", &kind, 32) == 0 &&
