@@ -43,6 +43,12 @@ is_open_loop(const struct run *r)
 	return r->opt->rate > 0 && r->phase != RUN_LOADING;
 }
 
+static bool
+waits_on_purpose(const struct op *op)
+{
+	return op->kind == WORK_WATCH || op->kind == WORK_FETCH;
+}
+
 /* ---- outages ----------------------------------------------------------- */
 
 /* Convert a time to seconds since the start of the measurement. */
@@ -61,7 +67,7 @@ await_write(struct run *r, uint64_t since_ns)
 
 /*
  * Return true if a stalled read has kept a client of a closed loop from its
- * next write.  A watch and a fetch wait on purpose.
+ * next write.
  */
 static bool
 has_delayed_write(const struct run *r, const struct run_slot *s, uint64_t now)
@@ -69,7 +75,7 @@ has_delayed_write(const struct run *r, const struct run_slot *s, uint64_t now)
 	return (double)(now - s->start_ns) >= TALLY_OUTAGE_S * 1e9 &&
 	       measured_s(r, now) - r->tally.last_write >= TALLY_OUTAGE_S &&
 	       !is_open_loop(r) && work_writes(&r->opt->work) &&
-	       s->op.kind != WORK_WATCH && s->op.kind != WORK_FETCH;
+	       !waits_on_purpose(&s->op);
 }
 
 /* Update the outages for an operation that has ended. */
@@ -270,6 +276,8 @@ answer_cb(struct link *l, const struct frame *f, uint64_t now)
 		r->stray++;
 		return;
 	}
+	if (!waits_on_purpose(&s->op))
+		slow_servers_count(&r->slow, l->endpoint, now - s->sent_ns);
 	if (f->error.len != 1 || f->error.p[0] != 0xc0) {
 		wire_read_error(f->error, &err);
 		if (err.status == WIRE_STOPPING)
@@ -491,11 +499,18 @@ leave_server(struct run *r, struct run_link *l)
 static void
 follow_leader(struct run *r, uint64_t now)
 {
-	if (!r->seeks_leader || !finder_poll(&r->finder, now))
+	uint64_t to_leave;
+
+	if (!r->seeks_leader)
 		return;
+	to_leave =
+	    r->only_writes ? UINT64_MAX : slow_servers_find(&r->slow, now);
+	if ((to_leave == 0 && r->finder.link.state == LINK_CLOSED) ||
+	    !finder_poll(&r->finder, now))
+		return;
+	to_leave &= ~(UINT64_C(1) << r->finder.found.endpoint);
 	for (unsigned i = 0; i < r->opt->connections; i++)
-		r->links[i].moving =
-		    r->links[i].link.endpoint != r->finder.found.endpoint;
+		r->links[i].moving = to_leave >> r->links[i].link.endpoint & 1;
 }
 
 /* ---- the loop ---------------------------------------------------------- */
@@ -720,15 +735,9 @@ run_go(struct run *r, const volatile int *stop)
 	return 0;
 }
 
-/*
- * Return true if the links should move to the leader.  Followers can answer
- * reads, and a history should include the writes that followers forward.
- */
 static bool
-prefers_leader(const struct run_options *o)
+has_only_writes(const struct run_options *o)
 {
-	if (o->has_target || o->history != NULL)
-		return false;
 	for (unsigned i = 0; i < WORK_OPS; i++)
 		if (o->work.share[i] > 0 && !work_op_writes((enum work_op)i))
 			return false;
@@ -779,8 +788,10 @@ run_init(struct run *r, const struct run_options *opt,
 		r->slots[i].op.process = i;
 		slot_free(r, &r->slots[i], 0);
 	}
-	r->seeks_leader =
-	    count > 1 && opt->target == RUN_ANY && prefers_leader(opt);
+	/* A history should include the writes that followers forward. */
+	r->seeks_leader = count > 1 && opt->target == RUN_ANY &&
+			  !opt->has_target && opt->history == NULL;
+	r->only_writes = has_only_writes(opt);
 	if (r->seeks_leader)
 		finder_init(&r->finder, &r->set);
 	return 0;

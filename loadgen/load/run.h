@@ -12,6 +12,7 @@
  * Each slot belongs to one link, which is a connection.  While the link is
  * down, the operations of its slots wait.  Their latency includes this time,
  * too.  If the load consists only of writes, the links move to the leader.
+ * Otherwise, only the links of a slow server do.
  */
 #ifndef LOADGEN_LOAD_RUN_H
 #define LOADGEN_LOAD_RUN_H
@@ -21,6 +22,7 @@
 #include "loadgen/load/operations.h"
 #include "loadgen/load/run_options.h"
 #include "loadgen/load/shared_connection.h"
+#include "loadgen/load/slow_servers.h"
 
 /* In a closed loop, a client pauses for this time after an error. */
 #define RUN_PAUSE_NS 5000000u
@@ -71,6 +73,8 @@ struct run {
 	struct run_link *links;
 	bool seeks_leader;
 	struct leader_finder finder; /* only with seeks_leader */
+	bool only_writes;
+	struct slow_servers slow;
 	struct run_slot *slots;
 	uint32_t slot_count;
 	uint32_t open; /* number of requests without a response */

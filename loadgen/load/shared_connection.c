@@ -8,6 +8,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -44,9 +45,24 @@ close_socket(struct link *l)
 	l->out_sent = 0;
 }
 
+/* NOTE: the spare stays allocated, because epoll may have reported it. */
+static void
+stop_spare(struct link *l)
+{
+	if (l->spare == NULL)
+		return;
+	close_socket(l->spare);
+	mp_buf_release(&l->spare->out);
+	l->spare->state = LINK_CLOSED;
+	l->spare->owner = NULL;
+}
+
 void
 link_release(struct link *l)
 {
+	stop_spare(l);
+	free(l->spare);
+	l->spare = NULL;
 	close_socket(l);
 	frame_reader_release(&l->in);
 	mp_buf_release(&l->out);
@@ -65,7 +81,7 @@ try_next_address(struct link *l, const char *why)
 
 	/* Make the next attempt look up the host name again, because the host
 	 * may have new addresses. */
-	if (l->state == LINK_CONNECTING)
+	if (!was_up)
 		set->endpoints[l->endpoint].failed = true;
 	if (refusal != NULL) {
 		why = refusal;
@@ -73,6 +89,7 @@ try_next_address(struct link *l, const char *why)
 	}
 	(void)snprintf(l->why, sizeof(l->why), "%.64s: %.60s",
 	    set->endpoints[l->endpoint].text, why);
+	stop_spare(l);
 	close_socket(l);
 	l->state = LINK_CLOSED;
 	l->endpoint = (l->endpoint + 1) % set->count;
@@ -93,12 +110,12 @@ link_fail(struct link *l, const char *why)
 void
 link_move(struct link *l, struct link_place to)
 {
+	stop_spare(l);
 	close_socket(l);
 	l->state = LINK_CLOSED;
 	l->endpoint = to.endpoint;
 	l->failures = to.pass * l->set->count;
 	l->retry_ns = 0;
-	l->has_moved = true;
 }
 
 static int
@@ -157,13 +174,14 @@ connect_next(struct link *l)
 	l->state = LINK_CONNECTING;
 	l->dialed_ns = l->set->now_cb();
 	l->retry_ns = l->dialed_ns + connect_limit_ns(l);
+	l->race_ns = l->dialed_ns + LINK_RACE_NS;
 	r = start_connect(l, e);
 	if (r < 0)
 		try_next_address(l, strerror(-r));
 }
 
-void
-link_tick(struct link *l, uint64_t now_ns)
+static void
+check_attempt(struct link *l, uint64_t now_ns)
 {
 	if (l->state == LINK_UP || now_ns < l->retry_ns)
 		return;
@@ -175,9 +193,66 @@ link_tick(struct link *l, uint64_t now_ns)
 	try_next_address(l, "no response");
 }
 
+/* A server that accepts other links is not late, but has many to accept. */
+static bool
+is_late(const struct link *l, uint64_t now_ns)
+{
+	return l->state != LINK_UP && l->state != LINK_CLOSED &&
+	       now_ns >= l->race_ns &&
+	       now_ns >= l->set->heard_ns[l->endpoint] + LINK_RACE_NS;
+}
+
+static void
+start_spare(struct link *l)
+{
+	l->race_ns = UINT64_MAX;
+	if (l->spare == NULL && (l->spare = malloc(sizeof(*l))) == NULL)
+		return;
+	link_init(l->spare, l->set, l->endpoint + 1);
+	l->spare->failures = l->failures - l->failures % l->set->count;
+	l->spare->owner = l;
+}
+
+void
+link_tick(struct link *l, uint64_t now_ns)
+{
+	check_attempt(l, now_ns);
+	if (l->set->count > 1 && is_late(l, now_ns))
+		start_spare(l);
+	/* The spare tries each other address once. */
+	if (l->spare != NULL && l->spare->owner != NULL &&
+	    l->spare->endpoint != l->endpoint)
+		check_attempt(l->spare, now_ns);
+}
+
+/* Give the link the idle connection of its spare.  Return 0 or -errno. */
+static int
+adopt_spare(struct link *l)
+{
+	l->set->endpoints[l->endpoint].failed = true;
+	close_socket(l);
+	l->endpoint = l->spare->endpoint;
+	l->fd = l->spare->fd;
+	l->tls = l->spare->tls;
+	l->spare->fd = -1;
+	l->spare->tls = NULL;
+	return set_events(l, EPOLL_CTL_MOD, EPOLLIN);
+}
+
 static void
 set_link_up(struct link *l)
 {
+	int r;
+
+	if (l->owner != NULL) {
+		l = l->owner;
+		if ((r = adopt_spare(l)) < 0) {
+			try_next_address(l, strerror(-r));
+			return;
+		}
+	}
+	stop_spare(l);
+	l->set->heard_ns[l->endpoint] = l->set->now_cb();
 	l->state = LINK_UP;
 	l->failures = l->timeouts = 0;
 	l->set->up_cb(l);
@@ -193,10 +268,10 @@ check_server(struct link *l)
 		try_next_address(l, strerror(-r));
 		return;
 	}
-	/* With TLS, only a response shows that the server accepts the
-	 * connection. */
+	/* Only a response shows that the server accepts our certificate, or
+	 * that it is a better choice than the others. */
 	if (!l->set->leader_only && l->set->tls == NULL &&
-	    l->set->group == NULL && !l->has_moved) {
+	    l->set->group == NULL && l->set->count == 1) {
 		set_link_up(l);
 		return;
 	}
@@ -217,11 +292,12 @@ continue_handshake(struct link *l)
 {
 	enum tls_step step = tls_handshake(l->tls);
 
-	if (step == TLS_DONE)
+	if (step == TLS_DONE) {
+		l->set->heard_ns[l->endpoint] = l->set->now_cb();
 		check_server(l);
-	else if (step == TLS_REFUSED ||
-		 set_events(l, EPOLL_CTL_MOD,
-		     step == TLS_NEEDS_READ ? EPOLLIN : EPOLLOUT) < 0)
+	} else if (step == TLS_REFUSED ||
+		   set_events(l, EPOLL_CTL_MOD,
+		       step == TLS_NEEDS_READ ? EPOLLIN : EPOLLOUT) < 0)
 		try_next_address(l, "the TLS handshake has failed");
 }
 

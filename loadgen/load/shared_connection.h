@@ -12,6 +12,9 @@
  * the next address.  With leader_only, the link requests the role of each
  * server until it finds the leader.
  *
+ * If a server is late to accept a link, a second link (the spare) tries the
+ * other addresses.  The link keeps the connection that is ready first.
+ *
  * All links belong to the same thread and use the same epoll descriptor.
  */
 #ifndef LOADGEN_LOAD_SHARED_CONNECTION_H
@@ -28,6 +31,7 @@
 #define LINK_RETRY_NS 20000000u /* pause after all addresses have failed */
 /* Limit for one attempt to connect.  It doubles if no server was in time. */
 #define LINK_CONNECT_NS 1000000000u
+#define LINK_RACE_NS 100000000u /* silence before the spare connects */
 #define LINK_DOUBLINGS_MAX 4
 #define LINK_CHECK_TRIPS 4 /* that the limit gains for TLS and the check */
 /*
@@ -58,6 +62,8 @@ struct link_set {
 	unsigned count;
 	struct tls *tls; /* for TCP connections; NULL: unencrypted */
 	bool leader_only;
+	/* when each server last made progress with a new connection */
+	uint64_t heard_ns[ENDPOINTS_MAX];
 	const char *group;	  /* name or number, NULL: the first group */
 	uint64_t (*now_cb)(void); /* current time in ns */
 	void (*up_cb)(struct link *);
@@ -85,7 +91,9 @@ struct link {
 	uint64_t retry_ns;
 	uint64_t dialed_ns; /* start of the last attempt */
 	bool wants_write;   /* the socket's send buffer is full */
-	bool has_moved;	    /* see link_move() */
+	uint64_t race_ns;   /* when the spare connects; UINT64_MAX: it has */
+	struct link *spare; /* NULL before the first race */
+	struct link *owner; /* of a spare, while it races; otherwise NULL */
 	struct frame_reader in;
 	struct mp_buf out;
 	size_t out_sent;
@@ -123,8 +131,7 @@ bool link_has_sent(const struct link *, uint64_t end);
 void link_fail(struct link *, const char *why);
 /*
  * Close a connection that has no open requests, without calling down_cb.  The
- * next link_tick() connects to the new place.  From then on, the link is up
- * only after a response, because the server may have too many connections.
+ * next link_tick() connects to the new place.
  */
 void link_move(struct link *, struct link_place);
 

@@ -4,16 +4,20 @@
 #include <check.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "loadgen/judge/linear/lincheck.h"
 #include "loadgen/judge/order/ordercheck.h"
 #include "loadgen/load/run.h"
+#include "raftctl/lib/base/clock.h"
 #include "tests/common/suite.h"
 #include "tests/unit/kvserver.h"
 
@@ -488,12 +492,19 @@ start_two_servers(void)
 	opt.work.share[WORK_GET] = 0;
 }
 
-/* Write until the links have connected this often.  No write may fail. */
+/* Prepare a run whose links do not race, even on a busy machine. */
 static void
-write_until_connects(unsigned count)
+init_patient_run(void)
+{
+	ck_assert_int_eq(run_init(&run, &opt, endpoints, 2, NULL), 0);
+	run.set.heard_ns[0] = INT64_MAX;
+}
+
+/* Run until the links have connected this often.  No operation may fail. */
+static void
+run_until_connects(unsigned count)
 {
 	opt.ops = UINT64_MAX;
-	ck_assert_int_eq(run_init(&run, &opt, endpoints, 2, NULL), 0);
 	connects_left = count;
 	run_up_cb = run.set.up_cb;
 	run.set.up_cb = count_connects_cb;
@@ -512,7 +523,8 @@ START_TEST(test_writes_move_to_the_second_address_of_the_leader)
 	endpoints[1].count = 2;
 	opt.connections = 1;
 	opt.rate = 500;
-	write_until_connects(2);
+	init_patient_run();
+	run_until_connects(2);
 	ck_assert_uint_eq(run.links[0].link.endpoint, 1);
 }
 END_TEST
@@ -522,7 +534,8 @@ START_TEST(test_no_write_fails_if_the_leader_refuses_a_connection)
 {
 	start_two_servers();
 	opt.clients = opt.connections = KVSERVER_CONNS_MAX * 3 / 2;
-	write_until_connects(opt.connections * 3 / 2);
+	init_patient_run();
+	run_until_connects(opt.connections * 3 / 2);
 }
 END_TEST
 
@@ -532,9 +545,75 @@ START_TEST(test_reads_histories_and_target_any_keep_all_servers)
 	opt.work.share[WORK_GET] = _i == 0;
 	opt.history = _i == 1 ? "-" : NULL;
 	opt.has_target = _i == 2;
-	ck_assert_int_eq(run_init(&run, &opt, endpoints, 2, NULL), 0);
+	init_patient_run();
 	ck_assert_int_eq(run_go(&run, &never), 0);
 	ck_assert_uint_eq(run.links[0].link.endpoint, 0);
+}
+END_TEST
+
+static uint64_t
+stopped_clock_cb(void)
+{
+	return 0;
+}
+
+START_TEST(test_link_avoids_a_silent_server_before_its_limit)
+{
+	struct epoll_event ev;
+	struct link *l;
+
+	start_two_servers();
+	ck_assert_int_eq(kill(other.pid, SIGSTOP), 0);
+	ck_assert_int_eq(waitpid(other.pid, NULL, WUNTRACED), other.pid);
+	opt.connections = 1;
+	ck_assert_int_eq(run_init(&run, &opt, endpoints, 2, NULL), 0);
+	run.set.now_cb = stopped_clock_cb;
+	l = &run.links[0].link;
+	link_tick(l, LINK_RACE_NS - 1);
+	ck_assert_ptr_null(l->spare);
+	link_tick(l, LINK_RACE_NS);
+	while (l->state != LINK_UP &&
+	       epoll_wait(run.set.epoll, &ev, 1, 10000) == 1)
+		link_event(ev.data.ptr, ev.events);
+	ck_assert_int_eq(kill(other.pid, SIGCONT), 0);
+	ck_assert_uint_eq(l->endpoint, 1);
+	run.set.now_cb = mono_ns;
+	ck_assert_int_eq(run_go(&run, &never), 0);
+	ck_assert_uint_eq(run.tally.all.count, 2000);
+}
+END_TEST
+
+START_TEST(test_only_a_much_slower_server_is_slow)
+{
+	/* one row per second; 0 ms: no response */
+	static const struct {
+		uint64_t ms[2], slow;
+	} row[] = {{{1, 5}, 0}, {{1, 5}, 0}, {{1, 50}, 0}, {{90, 200}, 0},
+	    {{1, 50}, 0}, {{1, 50}, 2}, {{5, 0}, 0}, {{50, 0}, 0},
+	    {{50, 0}, 1}};
+	static struct slow_servers s;
+
+	for (uint64_t i = 0; i < sizeof(row) / sizeof(row[0]); i++) {
+		for (unsigned k = 0; k < 2; k++)
+			if (row[i].ms[k] > 0)
+				slow_servers_count(
+				    &s, k, row[i].ms[k] * 1000000);
+		ck_assert_uint_eq(
+		    slow_servers_find(&s, i * 1000000000), row[i].slow);
+	}
+}
+END_TEST
+
+START_TEST(test_reads_leave_a_slow_follower)
+{
+	start_two_servers();
+	opt.work.share[WORK_GET] = 50;
+	opt.connections = 1;
+	opt.rate = 500;
+	init_patient_run();
+	run.slow = (struct slow_servers){.slow = 1, .next_ns = UINT64_MAX};
+	run_until_connects(2);
+	ck_assert_uint_eq(run.links[0].link.endpoint, 1);
 }
 END_TEST
 
@@ -762,6 +841,9 @@ main(void)
 	    load, test_no_write_fails_if_the_leader_refuses_a_connection);
 	tcase_add_loop_test(
 	    load, test_reads_histories_and_target_any_keep_all_servers, 0, 3);
+	tcase_add_test(load, test_link_avoids_a_silent_server_before_its_limit);
+	tcase_add_test(load, test_only_a_much_slower_server_is_slow);
+	tcase_add_test(load, test_reads_leave_a_slow_follower);
 	tcase_add_test(load, test_a_signal_ends_the_run);
 	tcase_add_test(load, test_the_history_of_a_good_server_is_linearizable);
 	tcase_add_test(load, test_unknown_outcomes_are_recorded);
