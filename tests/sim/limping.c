@@ -75,7 +75,7 @@ limping_draw_knobs(struct swarm *s, uint64_t seed)
 	s->mix_cas = s->mix_append = s->mix_delete = s->session_ppm = 0;
 	s->clients = get_scenario(s)->bytes_per_s != 0 ? 32 : 3;
 	s->value_max = get_scenario(s)->bytes_per_s != 0 ? 4000 : 16;
-	s->think_us = is_flooded ? 50000 : 300000;
+	s->think_us = is_flooded ? 100000 : 300000;
 	s->client_timeout_ms = is_flooded ? 100 : 10000;
 	s->request_timeout_ms = 10000;
 	/* A priority could bring the leadership back after the first rest. */

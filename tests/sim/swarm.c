@@ -533,7 +533,7 @@ draw_limp(struct swarm *s, const struct swarm_options *o)
 	struct prng p;
 
 	prng_init(&p, o->seed, ((uint64_t)PRNG_PLOT << 32) + PLANNED_LIMP);
-	s->limp = prng_below(&p, 1200);
+	s->limp = prng_below(&p, UINT16_MAX);
 	if (o->profile == PROFILE_NORMAL && o->set_count == 0 &&
 	    prng_below(&p, 20) == 0)
 		s->plots = PLANNED_LIMP;

@@ -223,9 +223,8 @@ check_slow_links(struct findings *f, const struct member_answers *s)
 			    count_slow_links(s, a) < count_slow_links(s, b))
 				continue;
 			add_finding(f, what, false,
-			    "its link with server %llu has become slow: round "
-			    "trips take %lld ms; check its network and its "
-			    "share of the processors",
+			    "slow network, or a busy server: round trips to "
+			    "server %llu have risen to %lld ms",
 			    (unsigned long long)s->rows[b].id,
 			    get_slow_ms(s, a, b));
 		}
