@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/hmac.h"
 
 #define DATE_LEN 8 /* length of the part YYYYMMDD of a date */
 #define SCOPE_MAX 128
@@ -132,34 +133,6 @@ bucket_url(const char *name, const char *endpoint, const char *region,
 
 /* ---- signature --------------------------------------------------------- */
 
-static void
-hmac_sha256(const void *key, size_t key_len, const char *text,
-    uint8_t out[SHA256_DIGEST_LENGTH])
-{
-	uint8_t pad[SHA256_BLOCK_LENGTH] = {0};
-	SHA2_CTX c;
-
-	if (key_len > sizeof(pad)) {
-		SHA256Init(&c);
-		SHA256Update(&c, key, key_len);
-		SHA256Final(pad, &c);
-	} else {
-		memcpy(pad, key, key_len);
-	}
-	for (size_t i = 0; i < sizeof(pad); i++)
-		pad[i] ^= 0x36;
-	SHA256Init(&c);
-	SHA256Update(&c, pad, sizeof(pad));
-	SHA256Update(&c, (const uint8_t *)text, strlen(text));
-	SHA256Final(out, &c);
-	for (size_t i = 0; i < sizeof(pad); i++)
-		pad[i] ^= 0x36 ^ 0x5c;
-	SHA256Init(&c);
-	SHA256Update(&c, pad, sizeof(pad));
-	SHA256Update(&c, out, SHA256_DIGEST_LENGTH);
-	SHA256Final(out, &c);
-}
-
 /*
  * Derive the signing key from the date, region and service.  Then sign the
  * text.
@@ -169,15 +142,14 @@ sign_text(const struct bucket_signer *s, const char *date, const char *text,
     char hex[SHA256_DIGEST_STRING_LENGTH])
 {
 	char secret[1024], day[DATE_LEN + 1];
-	uint8_t key[SHA256_DIGEST_LENGTH];
+	const char *const parts[] = {s->region, "s3", "aws4_request", text};
+	uint8_t key[HMAC_LEN];
 
 	(void)snprintf(secret, sizeof(secret), "AWS4%s", s->secret);
 	(void)snprintf(day, sizeof(day), "%.*s", DATE_LEN, date);
-	hmac_sha256(secret, strlen(secret), day, key);
-	hmac_sha256(key, sizeof(key), s->region, key);
-	hmac_sha256(key, sizeof(key), "s3", key);
-	hmac_sha256(key, sizeof(key), "aws4_request", key);
-	hmac_sha256(key, sizeof(key), text, key);
+	hmac_sha256(secret, strlen(secret), day, strlen(day), key);
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+		hmac_sha256(key, sizeof(key), parts[i], strlen(parts[i]), key);
 	(void)hex_encode(key, sizeof(key), hex);
 }
 

@@ -6,13 +6,13 @@
 #include <assert.h>
 #include <endian.h>
 #include <search.h>
-#include <sha2.h>
 #include <stdlib.h>
 
 #include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/hmac.h"
 #include "raftctl/lib/users/password.h"
 
-#define MAC_LEN SHA256_DIGEST_LENGTH
+#define MAC_LEN HMAC_LEN
 
 struct token_use {
 	uint8_t mac[MAC_LEN]; /* first member, see compare_uses() */
@@ -22,33 +22,20 @@ struct token_use {
 
 /* ---- signatures ---------------------------------------------------------- */
 
-static void
-begin_hmac(SHA2_CTX *c, struct mp_span secret, uint8_t pad)
-{
-	uint8_t block[SHA256_BLOCK_LENGTH];
-
-	for (size_t i = 0; i < sizeof(block); i++)
-		block[i] = pad ^ (i < secret.len ? secret.p[i] : 0);
-	SHA256Init(c);
-	SHA256Update(c, block, sizeof(block));
-}
-
 /* Compute the HMAC (RFC 2104).  `issued` is in big-endian order. */
 static void
 sign_token(const struct auth_table *t, const struct auth_row *user,
     uint64_t issued, uint8_t mac[MAC_LEN])
 {
 	const uint64_t numbers[] = {issued, htobe64(user->number)};
-	SHA2_CTX c;
+	uint8_t text[sizeof(numbers) + AUTH_NAME_MAX];
 
 	assert(t->count > 0 && t->row[0].kind == AUTH_ENABLED);
-	begin_hmac(&c, t->row[0].key, 0x36);
-	SHA256Update(&c, (const uint8_t *)numbers, sizeof(numbers));
-	SHA256Update(&c, user->name.p, user->name.len);
-	SHA256Final(mac, &c);
-	begin_hmac(&c, t->row[0].key, 0x5c);
-	SHA256Update(&c, mac, MAC_LEN);
-	SHA256Final(mac, &c);
+	assert(user->name.len <= AUTH_NAME_MAX);
+	memcpy(text, numbers, sizeof(numbers));
+	memcpy(text + sizeof(numbers), user->name.p, user->name.len);
+	hmac_sha256(t->row[0].key.p, t->row[0].key.len, text,
+	    sizeof(numbers) + user->name.len, mac);
 }
 
 /* ---- recent uses --------------------------------------------------------- */
@@ -165,7 +152,6 @@ token_create(const struct auth_table *t, const struct auth_row *user,
 	uint8_t mac[MAC_LEN];
 	char *at;
 
-	assert(user->name.len <= AUTH_NAME_MAX);
 	sign_token(t, user, issued, mac);
 	at = put_hex(out, user->name.p, user->name.len, '.');
 	at = put_hex(at, &issued, sizeof(issued), '.');
