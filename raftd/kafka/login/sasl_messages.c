@@ -84,7 +84,14 @@ is_printable(struct mp_span text)
 	return true;
 }
 
-/* Ignore the extensions after the nonce, as RFC 5802 demands. */
+/* RFC 5802, 5.1: the attribute "m" must make the login fail. */
+static bool
+has_mandatory_extension(struct mp_span message)
+{
+	return memmem(message.p, message.len, ",m=", 3) != NULL;
+}
+
+/* Ignore the optional extensions after the nonce, as RFC 5802 demands. */
 bool
 scram_read_first(struct mp_span message, struct scram_first *out)
 {
@@ -98,7 +105,7 @@ scram_read_first(struct mp_span message, struct scram_first *out)
 	out->bare = rest;
 	if (!take_attribute(&rest, 'n', &name) || !decode_name(name, out) ||
 	    !take_attribute(&rest, 'r', &out->nonce) ||
-	    !is_printable(out->nonce))
+	    !is_printable(out->nonce) || has_mandatory_extension(message))
 		return false;
 	return acts_for.len == 0 || (take_attribute(&acts_for, 'a', &other) &&
 					mp_span_compare(other, name) == 0);
@@ -128,7 +135,7 @@ scram_read_final(struct mp_span message, struct mp_span header,
 	    message.len > 0 ? memrchr(message.p, ',', message.len) : NULL;
 	struct mp_span rest, binding, given, proof;
 
-	if (last == NULL)
+	if (last == NULL || has_mandatory_extension(message))
 		return false;
 	out->signed_part = mp_span(message.p, (size_t)(last - message.p));
 	rest = mp_span(last + 1, message.len - out->signed_part.len - 1);

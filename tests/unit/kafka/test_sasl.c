@@ -68,7 +68,8 @@ START_TEST(test_first_message_is_checked)
 	static const char *const invalid[] = {"", "n", "n,,", "n,,n=u",
 	    "n,,n=,r=x", "n,,n=u,r=", "n,,r=x,n=u", "p=tls-unique,,n=u,r=x",
 	    "n,a=other,n=u,r=x", "n,u,n=u,r=x", "n,,m=must,n=u,r=x",
-	    "n,,n=u=,r=x", "n,,n=u=2,r=x", "n,,n=u=41,r=x", "n,,n=u,r=a b"};
+	    "n,,n=u=,r=x", "n,,n=u=2,r=x", "n,,n=u=41,r=x", "n,,n=u,r=a b",
+	    "n,,n=u,r=x,m=must"};
 	struct scram_first f;
 
 	ck_assert(scram_read_first(S("y,a=a=2Cb=3D,n=a=2Cb=3D,r=x,e=1"), &f));
@@ -93,6 +94,7 @@ START_TEST(test_final_message_must_repeat_nonce_and_header)
 	ck_assert(!reads_final(S("c=biws,r=k0" PROOF), &f));
 	ck_assert(!reads_final(S("c=eSws,r=" NONCE PROOF), &f));
 	ck_assert(!reads_final(S(FINAL_BARE), &f));
+	ck_assert(!reads_final(S(FINAL_BARE ",m=must" PROOF), &f));
 	ck_assert(!reads_final(S(FINAL_BARE ",p=" NONCE), &f));
 	ck_assert(
 	    !reads_final(S(FINAL_BARE ",p=" SIGNATURE SIGNATURE "AAAA"), &f));
