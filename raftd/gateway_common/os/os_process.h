@@ -17,6 +17,7 @@
 #include <pthread.h>
 
 #include "raftctl/lib/tls/tls.h"
+#include "raftd/gateway_common/os/refusal_log.h"
 #include "raftd/gateway_common/process.h"
 
 #define PROCESS_FD_CHANNEL 3
@@ -26,6 +27,7 @@
 struct os_process {
 	struct process_env env; /* first member, see os_of() */
 	struct event_base *base;
+	struct refusal_log refusals;
 	struct event accept, channel, drain;
 	struct tls *tls;  /* for clients over TCP; NULL: no TLS */
 	char socket[256]; /* of raftd */

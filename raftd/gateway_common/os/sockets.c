@@ -177,12 +177,25 @@ read_address(int fd, char address[CONN_ADDRESS_MAX])
 		address[0] = '\0';
 }
 
+/* Free a known client from the limits for strangers before its first input. */
+static void
+waive_login(struct conn *c)
+{
+	if (c->needs_login && identify(c))
+		c->needs_login = false;
+}
+
 static void
 handshake_cb(enum tls_step step, void *ctx)
 {
 	struct socket_conn *s = ctx;
 
 	s->is_in_handshake = false;
+	if (step == TLS_DONE)
+		waive_login(&s->conn);
+	else if (step == TLS_REFUSED)
+		refusal_log_add(&os_of(s->conn.process)->refusals, &s->conn,
+		    tls_refusal(s->tls));
 	if (step != TLS_DONE || !set_reading(&s->conn, s->reads))
 		conn_abort(&s->conn);
 }
@@ -222,10 +235,13 @@ sockets_add(struct process *d, int fd)
 	(void)event_assign(
 	    &s->read_ev, os->base, fd, EV_READ | EV_PERSIST, read_cb, s);
 	(void)event_assign(&s->write_ev, os->base, fd, EV_WRITE, write_cb, s);
-	if (!d->is_unix && d->has_tls && !start_handshake(os, s))
+	if (!d->is_unix && d->has_tls && !start_handshake(os, s)) {
 		free_socket(&s->conn);
-	else
-		conn_start(d, &s->conn);
+		return;
+	}
+	conn_start(d, &s->conn);
+	if (d->is_unix)
+		waive_login(&s->conn);
 }
 
 static void

@@ -96,8 +96,10 @@ is "a stalled process does not serve a user that was removed meanwhile" \
 is "its late request has no effect" \
     "$(raftctl -t 30s -g streams tail --all temp)" secret
 wait $silent
-is "a client that does not log in is disconnected" "$(cat silent.out)" \
-    "('closed', True)"
+is "only a client that must log in is disconnected for its silence" \
+    "$(cat silent.out)" "('closed', True, 0)"
+ok "the log has the address of a client with a foreign certificate" \
+    wait_for 30 grep -q 'denied.*raftd-kafka at 127.0.0.1: .*certificate' log
 
 # ---- other settings ----------------------------------------------------------
 

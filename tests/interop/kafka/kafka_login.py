@@ -226,9 +226,11 @@ def late(pid):
 
 
 def silent():
+    certified = Client("certs/owner/client.pem")
     client, began = Client(), time.monotonic()
     client.ask(18, 0)
-    return client.ending(), time.monotonic() - began > 8
+    return (client.ending(), time.monotonic() - began > 8,
+            result_of(lambda: certified.ask(18, 0)[0]))
 
 
 def crowd():
