@@ -33,7 +33,9 @@ struct user_args {
 	const char *file; /* NULL: the terminal or standard input */
 	char input[INPUT_SIZE];
 	struct mp_span password; /* points into `input` */
-	struct password_work work;
+	/* the input and the result of the last hash */
+	struct password_work prepared, work;
+	uint8_t random[PASSWORD_RANDOM_LEN];
 };
 
 /* ---- arguments ----------------------------------------------------------- */
@@ -172,7 +174,10 @@ read_password(struct cli *cli, struct user_args *a)
 	return -1;
 }
 
-/* Fill the row of the user with the new password. */
+/*
+ * Fill the row of the user with the new password.  A hash is slow, and would
+ * cause further conflicts.  Repeat it only if the table has another seed now.
+ */
 static int
 hash_password(struct cli *cli, struct user_args *a, const struct auth_table *t,
     struct auth_row *user)
@@ -183,18 +188,22 @@ hash_password(struct cli *cli, struct user_args *a, const struct auth_table *t,
 	    .is_new = true,
 	    .cost = PASSWORD_COST};
 	struct errtext et = {""};
+	uint8_t before[SCRAM_SECRETS_LEN];
 	const struct password_module *m =
 	    module_load("password.so", PASSWORD_MODULE, &et);
 
 	if (m == NULL)
 		return cli_fail(
 		    cli, WIRE_BUG, "cannot hash the password: %s", et.text);
-	arc4random_buf(in.random, sizeof(in.random));
+	memcpy(in.random, a->random, sizeof(in.random));
+	memcpy(before, a->prepared.secrets, sizeof(before));
 	arc4random_buf(&user->number, sizeof(user->number));
-	if (m->prepare(&a->work, &in))
-		m->compute(&a->work);
-	else
+	if (!m->prepare(&a->prepared, &in)) {
 		a->work.hash[0] = '\0';
+	} else if (memcmp(before, a->prepared.secrets, sizeof(before)) != 0) {
+		a->work = a->prepared;
+		m->compute(&a->work);
+	}
 	if (a->work.hash[0] == '\0')
 		return cli_fail(cli, WIRE_BUG, "cannot hash the password");
 	user->key = mp_span(a->work.hash, strlen(a->work.hash));
@@ -346,6 +355,7 @@ run_user(struct cli *cli, struct user_args *a)
 {
 	int status = sets_password(a) ? read_password(cli, a) : -1;
 
+	arc4random_buf(a->random, sizeof(a->random));
 	/* The users are in the first group, whichever group is selected. */
 	cli->group = "1";
 	while (status < 0) {
