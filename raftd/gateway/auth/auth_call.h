@@ -56,7 +56,7 @@ void auth_call(struct exchange *, const char *method, struct mp_buf *params,
     unsigned flags, uint32_t timeout_ms, exchange_reply_cb *);
 /*
  * Do the same for a read of a public request, but with the rights of the server
- * instead of those of the client.  The client must not get the result.
+ * instead of those of the client.  The client may get only public facts.
  */
 void auth_probe(struct exchange *, const char *method, struct mp_buf *params,
     uint32_t timeout_ms, exchange_reply_cb *);

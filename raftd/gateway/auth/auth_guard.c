@@ -56,6 +56,14 @@ find_user(const struct exchange *x, struct mp_span *name)
 	return AUTH_ALLOWED;
 }
 
+bool
+auth_has_user(const struct exchange *x)
+{
+	struct mp_span name;
+
+	return find_user(x, &name) == AUTH_ALLOWED;
+}
+
 /*
  * Let the request of a client without a certificate act as `login:NAME`.  One
  * connection can carry the requests of several users.
@@ -158,7 +166,7 @@ check_request(
 
 	*user = mp_span(NULL, 0);
 	if (!c.table->is_enabled)
-		return x->conn->needs_login ? AUTH_NO_TOKEN : AUTH_ALLOWED;
+		return x->conn->needs_login ? AUTH_DISABLED : AUTH_ALLOWED;
 	verdict = find_user(x, user);
 	if (verdict == AUTH_ALLOWED && x->conn->needs_login &&
 	    !use_login(x, *user))
@@ -183,6 +191,7 @@ refuse(struct exchange *x, const struct auth_guard *guard, struct mp_span user,
     enum auth_verdict verdict)
 {
 	static const char *const causes[] = {
+	    [AUTH_DISABLED] = "no certificate, and authentication is disabled",
 	    [AUTH_NO_TOKEN] = "no token",
 	    [AUTH_BAD_TOKEN] = "invalid token",
 	    [AUTH_DENIED] = "no permission",

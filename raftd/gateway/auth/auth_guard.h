@@ -21,6 +21,7 @@
 
 enum auth_verdict {
 	AUTH_ALLOWED,
+	AUTH_DISABLED, /* the client must log in, but cannot get a token */
 	AUTH_NO_TOKEN,
 	AUTH_BAD_TOKEN,
 	AUTH_DENIED,
@@ -67,6 +68,8 @@ enum {
  */
 bool auth_allows(struct exchange *, const struct auth_guard *, unsigned flags);
 
+/* Return true if the gateway's current table knows the request's user. */
+bool auth_has_user(const struct exchange *);
 /* Return true if the gateway's current table has permitted the request. */
 bool auth_is_checked(const struct exchange *);
 /*

@@ -288,6 +288,8 @@ static void
 refuse_request(struct exchange *x, enum auth_verdict verdict)
 {
 	static const char *const messages[] = {
+	    [AUTH_DISABLED] = "nobody can log in while authentication is "
+			      "disabled: use a certificate, or enable it",
 	    [AUTH_NO_TOKEN] = "authentication is enabled: send a token in the "
 			      "header Authorization",
 	    [AUTH_BAD_TOKEN] = "the token is invalid or has expired",
@@ -296,8 +298,8 @@ refuse_request(struct exchange *x, enum auth_verdict verdict)
 			     "again",
 	};
 
-	if (!x->is_started &&
-	    (verdict == AUTH_NO_TOKEN || verdict == AUTH_BAD_TOKEN)) {
+	if (!x->is_started && verdict != AUTH_DENIED &&
+	    verdict != AUTH_REVOKED) {
 		exchange_set_status(x, 401, NULL);
 		exchange_add_header(x, "www-authenticate", "Bearer");
 	}

@@ -11,6 +11,7 @@
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/deadline.h"
 #include "raftd/gateway/grpc/map_fields.h"
+#include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/gateway_common/upstream.h"
 
@@ -200,6 +201,16 @@ gateway_poll_raftd(struct gateway *g)
 		GATEWAY_REQUEST_MS, on_raftd_status, g) == 0;
 }
 
+/*
+ * Return true if the client has yet to log in.  Patroni asks for the addresses
+ * of the gateways first, so MemberList serves such a client.
+ */
+static bool
+is_before_login(const struct exchange *x)
+{
+	return x->auth.is_public && (x->conn == NULL || x->conn->needs_login);
+}
+
 static void
 query_raftd(struct exchange *x, const char *method, uint32_t timeout_ms,
     exchange_reply_cb *cb)
@@ -208,7 +219,10 @@ query_raftd(struct exchange *x, const char *method, uint32_t timeout_ms,
 
 	mp_buf_init(&b);
 	mp_put_array(&b, 0);
-	auth_call(x, method, &b, CLIENT_READ, timeout_ms, cb);
+	if (is_before_login(x))
+		auth_probe(x, method, &b, timeout_ms, cb);
+	else
+		auth_call(x, method, &b, CLIENT_READ, timeout_ms, cb);
 }
 
 /* ---- MemberList ---------------------------------------------------------- */
@@ -271,7 +285,8 @@ put_member(struct exchange *x, struct mp_buf *b, struct mp_cur *list)
 	begun = pb_begin(b, MEMBERS_MEMBERS);
 	pb_put_u64(b, MEMBER_ID, id);
 	pb_put_bytes(b, MEMBER_NAME, name);
-	put_url(x, b, MEMBER_PEERS, address, address);
+	if (!is_before_login(x))
+		put_url(x, b, MEMBER_PEERS, address, address);
 	put_url(x, b, MEMBER_CLIENTS, gateway, address);
 	pb_put_u64(b, MEMBER_LEARNER, mp_span_eq(role, "learner"));
 	pb_end(b, begun);

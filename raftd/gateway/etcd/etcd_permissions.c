@@ -204,6 +204,8 @@ need_own_role(struct auth_check *c, struct pb m)
 
 /* Only a client that must log in needs a user.  This is no flag of a guard. */
 #define OPEN_TO_KNOWN 0x100u
+/* Such a client gets a part of the response before it has logged in. */
+#define OPEN_IN_PART 0x200u
 
 /* A method without a row requires the role root. */
 static const struct rule {
@@ -229,7 +231,7 @@ static const struct rule {
     {"Election/Resign", need_leader_key, 0},
     {"Election/Leader", need_election, 0},
     {"Election/Observe", need_election, 0},
-    {"Cluster/MemberList", need_user, OPEN_TO_KNOWN},
+    {"Cluster/MemberList", need_user, OPEN_TO_KNOWN | OPEN_IN_PART},
     {"Maintenance/Status", need_user, OPEN_TO_KNOWN | GUARD_LOCAL},
     {"Maintenance/Alarm", need_alarm, GUARD_LOCAL},
     {"Maintenance/Hash", need_root, GUARD_LOCAL},
@@ -275,12 +277,14 @@ refuse_watch(struct exchange *x, const char *code, const char *message)
 static void
 refuse_request(struct exchange *x, enum auth_verdict verdict)
 {
-	/* NOTE: clients compare the first three messages with those of etcd.
+	/* NOTE: clients compare the first four messages with those of etcd.
 	 * After the last error, clients open the stream again. */
 	static const struct {
 		enum grpc_code code;
 		const char *name, *message;
 	} errors[] = {
+	    [AUTH_DISABLED] = {GRPC_INVALID_ARGUMENT, "InvalidArgument",
+		"etcdserver: user name is empty"},
 	    [AUTH_NO_TOKEN] = {GRPC_INVALID_ARGUMENT, "InvalidArgument",
 		"etcdserver: user name is empty"},
 	    [AUTH_BAD_TOKEN] = {GRPC_UNAUTHENTICATED, "Unauthenticated",
@@ -337,7 +341,8 @@ is_allowed(struct exchange *x)
 	r->checked = r->request;
 	x->auth.is_public =
 	    rule->need == NULL ||
-	    ((rule->flags & OPEN_TO_KNOWN) != 0 && !x->conn->needs_login);
+	    ((rule->flags & OPEN_TO_KNOWN) != 0 && !x->conn->needs_login) ||
+	    ((rule->flags & OPEN_IN_PART) != 0 && !auth_has_user(x));
 	if (rule->need == need_range &&
 	    pb_u64(r->request, RANGE_SERIALIZABLE) != 0)
 		flags |= GUARD_LOCAL;

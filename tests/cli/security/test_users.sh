@@ -85,12 +85,16 @@ is "a terminal is asked twice, without an echo" \
     "65 False 0 False"
 adding=
 for name in b c d; do
-	user add $name <password &
+	ASAN_OPTIONS=detect_leaks=0 strace -e trace=munmap -o $name.calls \
+	    raftctl -t 30s user add $name <password &
 	adding="$adding $!"
 done
 # shellcheck disable=SC2086 # one argument per process
 wait $adding
 is "concurrent changes all take effect" "$(names)" "a b c d root web"
+# yescrypt maps a little more than 16 MiB for each hash.
+is "a conflict does not repeat the hash" \
+    "$(cat ./?.calls | grep -cE ', 16[0-9]{6}\)')" 3
 ok "rm removes a user" user rm a
 ok "the log names the administrator" \
     grep -q "event=admin who=uid:$(id -u) method=users.put" log
@@ -134,10 +138,18 @@ stranger() {
 }
 serve --gateway 127.0.0.1:0
 is "by default, the gateway demands a certificate" "$(http /version)" 000
+http /version >/dev/null
+http /version --cert certs/1/peer.pem >/dev/null
+ok "the log has the cause and the address of a refused certificate" \
+    wait_for 30 grep -q 'denied.*raftd-gateway at 127.0.0.1: self-signed' log
+is "a repeated refusal is logged once" \
+    "$(grep -c 'raftd-gateway at .*not return a certificate' log)" 1
 serve --gateway 127.0.0.1:0 --gateway-login
-closed="401 401 403 400 400 400 200 200"
-is "without authentication, a client without a certificate gets nothing" \
+closed="401 401 403 200 400 400 200 200"
+is "without authentication, a client without a certificate gets no data" \
     "$(stranger) $(token web 'w secret')" "$closed null"
+like "the refusal says that nobody can log in" "$(put web/a) $(cat body)" \
+    "401 *authentication is disabled*"
 like "a certificate works beside it" \
     "$(http /v1/kv/a -X PUT -d x --cert certs/writer/client.pem)" "20?"
 like "the port for raftctl still demands a certificate" \
@@ -159,6 +171,13 @@ serve --gateway 127.0.0.1:0 --gateway-login --access "$T/access"
 web=$(token web 'w secret')
 like "the rules for the login apply, too" \
     "$(put web/a "$web") $(put wiki "$web") $(put web/a "$root")" "20? 403 403"
+addresses() { # TOKEN
+	http /v3/cluster/member/list -d '{}' -H "Authorization: $1" >/dev/null
+	jq -r '.members[] | "\(.clientURLs[0]) \(.peerURLs | length)"' body
+}
+is "anybody gets the addresses for clients, but only a user those for peers" \
+    "$(addresses '') $(addresses expired) $(addresses "$root")" \
+    "$url 0 $url 0 $url 1"
 like "each request on a connection has the rights of its own token" "$(
     http /v1/kv/web/b -X PUT -d x -H "Authorization: $root" \
 	"$url/v1/kv/web/b" --next -s --cacert certs/1/client-ca.pem -o body \
