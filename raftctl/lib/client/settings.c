@@ -6,14 +6,15 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "raftctl/lib/base/setting_lines.h"
 #include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/endpoint.h"
 #include "raftctl/lib/wire/registry.h"
 
 #define FILE_LEN_MAX 65536
-#define BLANKS " \t"
 #define DNS_PREFIX "srv:" /* discover.h resolves entries with this prefix */
 
 typedef int check_fn(const char *value, struct errtext *);
@@ -139,21 +140,15 @@ find_setting(const char *name)
 	return NULL;
 }
 
-/* Remove surrounding whitespace and a trailing comment. */
-static char *
-trim_line(char *text)
+/* Return true if the value, with any quotes in it, names an existing file. */
+static bool
+is_existing_path(const struct setting *s, const char *file, const char *value)
 {
-	char *end;
+	char *path = s->check == check_path ? copy_value(s, file, value) : NULL;
+	const bool exists = path != NULL && access(path, F_OK) == 0;
 
-	text += strspn(text, BLANKS);
-	for (end = text; *end != '\0'; end++)
-		if ((*end == '#' || *end == ';') &&
-		    (end == text || strchr(BLANKS, end[-1]) != NULL))
-			break;
-	while (end > text && strchr(BLANKS, end[-1]) != NULL)
-		end--;
-	*end = '\0';
-	return text;
+	free(path);
+	return exists;
 }
 
 /* Store the setting of one line.  is_set marks the settings of this file. */
@@ -161,18 +156,18 @@ static int
 read_line(struct settings *to, bool is_set[SETTINGS_COUNT], const char *file,
     char *line, struct errtext *et)
 {
-	char *name = trim_line(line), *equals = strchr(name, '='), *value;
+	const char *name = line;
 	const struct setting *s;
+	size_t name_len;
+	char *value;
 	int error;
 
-	if (name[0] == '\0')
-		return 0;
-	if (equals == NULL)
+	(void)setting_cut_comment(line);
+	value = setting_find_value(line, &name_len);
+	if (value == NULL)
 		return errtext(et, -EINVAL,
-		    "'%.64s' must have the form NAME = VALUE", name);
-	*equals = '\0';
-	value = equals + 1 + strspn(equals + 1, BLANKS);
-	name = trim_line(name);
+		    "'%.64s' must have the form NAME = VALUE", line);
+	line[name_len] = '\0';
 	s = find_setting(name);
 	if (s == NULL)
 		return errtext(et, -EINVAL,
@@ -181,6 +176,8 @@ read_line(struct settings *to, bool is_set[SETTINGS_COUNT], const char *file,
 		    name);
 	if (is_set[s - known])
 		return errtext(et, -EINVAL, "'%s' is set twice", name);
+	if (!is_existing_path(s, file, value))
+		(void)setting_unquote(value);
 	if (value[0] == '\0')
 		return errtext(et, -EINVAL, "'%s' has no value", name);
 	error = s->check(value, et);
@@ -195,16 +192,16 @@ read_text(struct settings *to, const char *name, const char *text, size_t len,
     struct errtext *et)
 {
 	bool is_set[SETTINGS_COUNT] = {false};
-	char *copy = strndup(text, len), *rest = copy, *line;
+	char *copy = strndup(text, len), *line;
+	struct setting_lines lines = {.rest = copy};
 	struct errtext why = {""};
 	int error = copy != NULL ? 0 : -ENOMEM;
 
-	for (unsigned n = 1; error == 0 && (line = strsep(&rest, "\n")) != NULL;
-	     n++) {
+	while (error == 0 && (line = setting_next_line(&lines)) != NULL) {
 		error = read_line(to, is_set, name, line, &why);
 		if (error < 0)
 			(void)errtext(et, 0, "'%.80s': line %u: %.150s", name,
-			    n, why.text);
+			    lines.number, why.text);
 	}
 	free(copy);
 	return error;

@@ -4,25 +4,23 @@
 #include "raftd/server/conf/conf_file.h"
 
 #include <errno.h>
-#include <ini.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/setting_lines.h"
 #include "raftctl/lib/base/text_file.h"
 #include "raftd/server/conf/conf_check.h"
 #include "raftd/server/conf/conf_mistakes.h"
 #include "raftd/server/conf/parse_values.h"
 
-#define BLANKS " \t"
-
 struct file_reader {
 	struct conf *conf;
 	const char *path; /* name of the configuration file */
-	const char *p, *end;
-	unsigned line;
+	struct setting_lines lines;
+	const struct conf_setting *previous; /* an indented line continues it */
+	bool is_in_section;
 	unsigned bad_line; /* 0: no error */
-	bool indented;	   /* the line continues the previous setting */
 	struct errtext why;
 };
 
@@ -31,7 +29,7 @@ set_error(struct file_reader *r, const char *why)
 {
 	if (r->bad_line != 0)
 		return;
-	r->bad_line = r->line;
+	r->bad_line = r->lines.number;
 	(void)errtext(&r->why, 0, "%s", why);
 }
 
@@ -43,56 +41,6 @@ find_setting(const char *name, size_t len)
 		    memcmp(conf_settings[i].name, name, len) == 0)
 			return &conf_settings[i];
 	return NULL;
-}
-
-/*
- * Return true if a line begins with the name of a setting, followed by '=' or
- * ':'.  Such a line begins a setting even if it is indented.  Any other
- * indented line continues a list.
- */
-static bool
-is_setting(const char *line)
-{
-	size_t len = strcspn(line, "=:" BLANKS "\n");
-	const char *sign = line + len + strspn(line + len, BLANKS);
-
-	return (*sign == '=' || *sign == ':') &&
-	       find_setting(line, len) != NULL;
-}
-
-/* Read the next line for libinih, which calls this function like fgets(3). */
-static char *
-read_line(char *buf, int size, void *stream)
-{
-	struct file_reader *r = stream;
-	const char *newline;
-	size_t len, blanks;
-
-	if (r->p == r->end || r->bad_line != 0)
-		return NULL;
-	r->line++;
-	newline = memchr(r->p, '\n', (size_t)(r->end - r->p));
-	len = (size_t)((newline != NULL ? newline : r->end) - r->p);
-	if (memchr(r->p, '\0', len) != NULL) {
-		set_error(r, "the line contains a NUL byte");
-		return NULL;
-	}
-	if (len + 2 > (size_t)size) {
-		set_error(r, "the line is too long: if the value is a list, "
-			     "continue it on an indented line");
-		return NULL;
-	}
-	memcpy(buf, r->p, len);
-	buf[len] = '\n';
-	buf[len + 1] = '\0';
-	r->p += len + (newline != NULL);
-	blanks = strspn(buf, BLANKS);
-	if (is_setting(buf + blanks)) {
-		memmove(buf, buf + blanks, len + 2 - blanks);
-		blanks = 0;
-	}
-	r->indented = blanks > 0;
-	return buf;
 }
 
 static bool
@@ -110,16 +58,6 @@ is_path(const struct conf_setting *s)
 					   strcmp(s->argument, "FILE") == 0);
 }
 
-/* Return the first '#' that follows a space or tab, or NULL. */
-static char *
-find_comment(char *value)
-{
-	for (char *p = value; (p = strchr(p, '#')) != NULL; p++)
-		if (p > value && strchr(BLANKS, p[-1]) != NULL)
-			return p;
-	return NULL;
-}
-
 /*
  * Remove a comment after the value, and quotes around the value.  Return false
  * if the value is refused.
@@ -132,27 +70,15 @@ find_comment(char *value)
 static bool
 strip_value(struct file_reader *r, const struct conf_setting *s, char *value)
 {
-	char *comment = find_comment(value);
-	size_t len;
-
 	if (s->type == CONF_TEXT && (!is_path(s) || access(value, F_OK) == 0))
 		return true;
-	if (is_path(s) && comment != NULL)
+	if (setting_cut_comment(value) && is_path(s))
 		set_error(r,
 		    "a comment after a path is ambiguous, because paths can "
 		    "contain '#': put the comment on a separate line");
-	if (comment != NULL)
-		*comment = '\0';
-	for (len = strlen(value); len > 0 && strchr(BLANKS, value[len - 1]);)
-		value[--len] = '\0';
-	if (len < 2 || (value[0] != '"' && value[0] != '\'') ||
-	    value[len - 1] != value[0])
-		return r->bad_line == 0;
-	if (is_path(s))
+	if (setting_unquote(value) && is_path(s))
 		set_error(
 		    r, "remove the quotes: they would be part of the path");
-	memmove(value, value + 1, len - 2);
-	value[len - 2] = '\0';
 	return r->bad_line == 0;
 }
 
@@ -201,52 +127,79 @@ set_value(struct file_reader *r, const char *name, const char *value)
 		set_error(r, why.text);
 }
 
-static int
-add_setting(
-    void *user, const char *section, const char *name, const char *value)
+static void
+add_setting(struct file_reader *r, const char *name, const char *value)
 {
 	const struct conf_setting *s = find_setting(name, strlen(name));
-	struct file_reader *r = user;
-	struct errtext why;
-	char *copy;
+	char *copy = copy_value(r, s, value);
 
-	if (section[0] != '\0') {
-		set_error(r, "sections are not supported");
-		return 0;
-	}
-	if (r->indented && s != NULL && !is_list(s)) {
-		(void)errtext(&why, 0,
-		    "an indented line continues a list, but the setting '%s' "
-		    "is not a list",
-		    name);
-		set_error(r, why.text);
-		return 0;
-	}
-	copy = copy_value(r, s, value);
 	if (copy == NULL)
 		set_error(r, "out of memory");
 	else if (s == NULL || strip_value(r, s, copy))
 		set_value(r, name, copy);
 	free(copy);
-	return r->bad_line == 0;
+	r->previous = s;
+}
+
+static void
+continue_list(struct file_reader *r, const char *items)
+{
+	struct errtext why;
+
+	if (is_list(r->previous)) {
+		add_setting(r, r->previous->name, items);
+		return;
+	}
+	(void)errtext(&why, 0,
+	    "an indented line continues a list, but the setting '%s' is not a "
+	    "list",
+	    r->previous->name);
+	set_error(r, why.text);
+}
+
+/* The name of a setting begins a new setting, even if it is indented. */
+static void
+read_line(struct file_reader *r, char *line)
+{
+	size_t name_len;
+	const char *value = setting_find_value(line, &name_len);
+
+	if (r->lines.is_indented && r->previous != NULL &&
+	    (value == NULL || find_setting(line, name_len) == NULL)) {
+		continue_list(r, line);
+	} else if (line[0] == '[' && strchr(line, ']') != NULL) {
+		/* A section without a name or without settings is harmless. */
+		r->is_in_section = line[1] != ']';
+		r->previous = NULL;
+	} else if (value == NULL) {
+		set_error(r, "expected 'name = value'");
+	} else if (r->is_in_section) {
+		set_error(r, "sections are not supported");
+	} else {
+		line[name_len] = '\0';
+		add_setting(r, line, value);
+	}
 }
 
 int
 conf_parse_text(struct conf *c, const char *path, const char *text, size_t len,
     struct errtext *et)
 {
+	char *copy = strndup(text, len), *line;
 	struct file_reader r = {
-	    .conf = c, .path = path, .p = text, .end = text + len};
-	int line;
+	    .conf = c, .path = path, .lines = {.rest = copy}};
 
-	line = ini_parse_stream(read_line, &r, add_setting, &r);
+	if (copy == NULL)
+		return errtext(et, -ENOMEM, "out of memory");
+	while (r.bad_line == 0 && (line = setting_next_line(&r.lines)) != NULL)
+		read_line(&r, line);
+	free(copy);
+	if (strnlen(text, len) < len)
+		set_error(&r, "the line contains a NUL byte");
 	if (r.bad_line != 0)
 		return errtext(et, -EINVAL, "%.100s:%u: %.140s", path,
 		    r.bad_line, r.why.text);
-	if (line > 0)
-		return errtext(et, -EINVAL,
-		    "%.100s:%d: expected 'name = value'", path, line);
-	return line < 0 ? errtext(et, -ENOMEM, "out of memory") : 0;
+	return 0;
 }
 
 int

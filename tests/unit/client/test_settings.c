@@ -73,6 +73,22 @@ START_TEST(test_later_file_overrides_an_earlier_one)
 }
 END_TEST
 
+START_TEST(test_quotes_are_removed_unless_a_file_has_them)
+{
+	const char *text = "group = \"a\" # b\ntls-ca = 'ca'\n";
+	char path[128];
+
+	ck_assert_int_eq(parse_text(text, NULL), 0);
+	ck_assert_str_eq(settings_get("RAFT_GROUP"), "a");
+	ck_assert_str_eq(settings_get("RAFT_TLS_CA"), "/etc/raftkit/ca");
+	(void)snprintf(path, sizeof(path), "%s/'ca'", dir);
+	ck_assert_int_eq(symlink(".", path), 0);
+	ck_assert_int_eq(settings_text(name, text, strlen(text), NULL), 0);
+	ck_assert_int_eq(unlink(path), 0);
+	ck_assert_str_eq(settings_get("RAFT_TLS_CA"), path);
+}
+END_TEST
+
 START_TEST(test_configured_file_must_exist)
 {
 	struct errtext et = {""};
@@ -120,6 +136,7 @@ main(void)
 	tcase_add_checked_fixture(tc, setup, teardown);
 	tcase_add_test(tc, test_file_applies_where_a_variable_is_missing);
 	tcase_add_test(tc, test_later_file_overrides_an_earlier_one);
+	tcase_add_test(tc, test_quotes_are_removed_unless_a_file_has_them);
 	tcase_add_test(tc, test_configured_file_must_exist);
 	tcase_add_loop_test(
 	    tc, test_error_names_the_line, 0, sizeof(bad) / sizeof(bad[0]));

@@ -245,10 +245,13 @@ START_TEST(test_file_errors_name_file_and_line)
 }
 END_TEST
 
-START_TEST(test_file_line_that_is_too_long_is_refused)
+START_TEST(test_file_limits_values_but_not_lines)
 {
 	char line[600];
 
+	(void)snprintf(line, sizeof(line), "bootstrap = 1=/a,%500s", "2=/b");
+	ck_assert_int_eq(text(line), 0);
+	ck_assert_str_eq(conf.bootstrap[1].address, "/b");
 	memset(line, 'x', sizeof(line));
 	memcpy(line, "name = ", 7);
 	line[sizeof(line) - 1] = '\0';
@@ -687,7 +690,7 @@ suite(void)
 	tcase_add_loop_test(t, test_each_setting_accepts_only_valid_values, 0,
 	    (int)(sizeof(values) / sizeof(values[0])));
 	tcase_add_test(t, test_file_errors_name_file_and_line);
-	tcase_add_test(t, test_file_line_that_is_too_long_is_refused);
+	tcase_add_test(t, test_file_limits_values_but_not_lines);
 	tcase_add_test(t, test_file_may_have_comments_and_no_last_newline);
 	tcase_add_loop_test(t,
 	    test_quotes_and_comments_of_a_file_line_are_parsed, 0,
