@@ -93,7 +93,7 @@ LDFLAGS_ALL = -pthread $(SANITIZE) $(LDFLAGS)
 # The name of msgpack-c depends on its version.
 MSGPACK = $(call once,MSGPACK,$(if $(filter /%,$(shell \
 	$(CC) -print-file-name=libmsgpack-c.so)),-lmsgpack-c,-lmsgpackc))
-LIBS = -levent_extra -levent_core $(MSGPACK) -ljansson -linih -lzstd -lcares -lmd -lbsd -lm
+LIBS = -levent_extra -levent_core $(MSGPACK) -ljansson -lzstd -lcares -lmd -lbsd -lm
 LIBS_faults = -lnetfilter_queue -lnfnetlink
 LIBS_raftctl = -ledit
 LIBS_raftstep = -ledit
@@ -104,17 +104,17 @@ TEST_LIBS = -Wl,--as-needed -lnghttp2 $(LIBS_password) $(LIBS_unpack) -lpcre2-8 
 # Packages in Debian 12 and 13 and Ubuntu 24.04.  DEPS is only for building and
 # running the programs, and for the demo.
 DEPS = make gcc libc6-dev \
-	libevent-dev libmsgpack-dev libjansson-dev libinih-dev libbsd-dev libmd-dev \
+	libevent-dev libmsgpack-dev libjansson-dev libbsd-dev libmd-dev \
 	libzstd-dev zlib1g-dev liblz4-dev libsnappy-dev libxxhash-dev libpcre2-dev \
 	libc-ares-dev libcurl4-openssl-dev libssl-dev libnetfilter-queue-dev \
 	libfuse3-dev libnghttp2-dev libcrypt-dev libedit-dev curl iproute2 jq
 DEB_DEPS = $(filter-out curl iproute2 jq,$(DEPS)) build-essential debhelper dpkg-dev
 LINT_DEPS = $(DEPS) check git clang-format clang-tidy shellcheck pyflakes3 mandoc
-# `make check` also tests the linters.
+# `make check` also tests the linters.  Earlier releases need libinih.
 CHECK_DEPS = $(LINT_DEPS) libsubunit-dev openssl xxd zstd iptables procps \
 	strace e2fsprogs xfsprogs util-linux systemd zsh fish neovim kcat \
 	python3-msgpack python3-pynvim python3-kafka python3-confluent-kafka \
-	python3-yaml g++ pkgconf
+	python3-yaml g++ pkgconf libinih-dev
 # The packages for `make long` have their names in Debian 12.  Other builds of
 # Node.js include npm, and Debian's package would replace them.
 LONG_DEPS = $(CHECK_DEPS) $(DEB_DEPS) \

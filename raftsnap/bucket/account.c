@@ -1,8 +1,5 @@
 /*
  * account.c - find the credentials, the region and the URL of an object store.
- *
- * libinih cannot read the files: a session token is longer than its lines, and
- * it joins nested settings.
  */
 #include "raftsnap/bucket/account.h"
 
