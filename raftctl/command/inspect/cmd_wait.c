@@ -24,6 +24,7 @@ struct goal {
 	uint64_t number;  /* operand REV or ID */
 	const char *text; /* operand KEY */
 	json_t *skipped;  /* sentences on what the last attempt did not check */
+	bool is_strict;	  /* nothing may be skipped */
 };
 
 static int
@@ -109,6 +110,11 @@ reached_healthy(struct cli *cli, const struct goal *g, struct wire_error *e)
 		    e->message[0] == '\0')
 			(void)snprintf(e->message, sizeof(e->message),
 			    "%.60s: %.180s", what, detail);
+	}
+	if (!f.bad && g->is_strict && json_array_size(g->skipped) > 0) {
+		f.bad = true;
+		(void)snprintf(e->message, sizeof(e->message), "%s",
+		    json_string_value(json_array_get(g->skipped, 0)));
 	}
 	json_decref(f.list);
 	return !f.bad;
@@ -256,18 +262,24 @@ wait_for_goal(struct cli *cli, const struct goal *g, const char *what)
 int
 cmd_wait(struct cli *cli, int argc, char **argv)
 {
-	struct goal g;
+	struct goal g = {0};
 	char what[256];
 	size_t used = 0;
-	int status;
+	bool is_strict = false;
+	int option, status;
 
-	if (cli_next_option(cli, argc, argv) == CLI_EXIT)
+	while ((option = cli_next_option(cli, argc, argv)) >= 0)
+		is_strict = true;
+	if (option == CLI_EXIT)
 		return cli->status;
 	argc -= optind;
 	argv += optind;
 	status = read_goal(cli, argc, argv, &g);
 	if (status >= 0)
 		return status;
+	if (is_strict && g.reached != reached_healthy)
+		return cli_usage(cli, "--strict is only for 'wait healthy'");
+	g.is_strict = is_strict;
 	for (int i = 0; i < argc && used < sizeof(what); i++)
 		used += (size_t)snprintf(what + used, sizeof(what) - used,
 		    "%s%s", i > 0 ? " " : "", argv[i]);

@@ -18,6 +18,7 @@ int cmd_top(struct cli *, int, char **);
 int cmd_clients(struct cli *, int, char **);
 
 extern const struct program_option cmd_clients_options[];
+extern const struct program_option cmd_health_options[];
 extern const struct program_option cmd_top_options[];
 
 #endif

@@ -105,7 +105,14 @@ says "health asks fewer groups at once if a server is overloaded" 0 \
     '"group g21".*3 members in sync' health
 
 change ''
+ok "health --strict accepts a complete check" patient health --strict
+ok "wait healthy --strict accepts it, too" patient wait healthy --strict
+must_fail "other conditions refuse --strict" 64 raftctl wait --strict leader
 mv 3.sock 3.hidden
+says "health --strict fails for a server that it cannot reach" 1 \
+    '"server 3","ok":false' health --strict
+says "wait healthy --strict fails for that server" 124 \
+    'server 3: not checked' -t 2s wait healthy --strict
 says "health names a server that it cannot reach" 0 \
     '"server 3".*not checked' health
 says "wait healthy names that server" 0 \
