@@ -123,7 +123,7 @@ const struct command cli_command_table[] = {
 	cmd_group, cmd_group_options},
     {"cert",
 	"init | server NAME HOST... | client NAME | ls | renew NAME... | "
-	"rotate STEP",
+	"revoke NAME | rotate STEP",
 	"create, list and renew the TLS certificates of a cluster", cmd_cert,
 	cmd_cert_options},
     {"user", "add NAME | ls | passwd NAME | rm NAME",

@@ -90,7 +90,7 @@ static const struct words {
     {"job", NULL, "add run ls queues wait retry rm"},
     {"topic", NULL, "ls show set rm"},
     {"group", NULL, "add ls keep rm grow move drain balance changes cancel"},
-    {"cert", NULL, "init server client ls renew rotate"},
+    {"cert", NULL, "init server client ls renew revoke rotate"},
     {"recover", NULL, "plan"},
     {"user", NULL, "add ls passwd rm"},
 };
@@ -126,6 +126,7 @@ static const struct subcommand {
     {"group", "drain", {MEMBERS}},
     {"group", "cancel", {GROUPS, GROUPS, GROUPS, GROUPS}},
     {"cert", "renew", {CERTIFICATES, CERTIFICATES, CERTIFICATES, CERTIFICATES}},
+    {"cert", "revoke", {CERTIFICATES}},
     {"cert", "rotate", {STEPS}},
     {"user", "passwd", {USERS}},
     {"user", "rm", {USERS}},

@@ -19,7 +19,8 @@
 #include "raftctl/lib/program/module.h"
 #include "raftctl/lib/program/replace_target.h"
 
-#define FILE_LEN_MAX 65536 /* our largest file has less than 10,000 bytes */
+#define FILE_LEN_MAX (16u << 20) /* a revocation takes about 50 bytes */
+#define LIST_PATH_MAX (TLS_NAME_MAX + 16) /* CA.server.crl */
 /* Use one name for all temporary files: the directory is locked. */
 #define TEMPORARY ".new"
 
@@ -158,6 +159,17 @@ cert_write(
 }
 
 int
+cert_remove(struct cert_directory *d, const char *path)
+{
+	char full[PATH_MAX];
+
+	if (remove(full_path(d, path, full)) < 0 && errno != ENOENT &&
+	    errno != ENOTEMPTY)
+		return fail_file(d, CLI_EXIT_IO, "delete", path);
+	return -1;
+}
+
+int
 cert_describe(
     struct cert_directory *d, const char *path, struct issue_about *about)
 {
@@ -280,6 +292,75 @@ cert_signer(const struct cert_directory *d, enum cert_side side)
 	return d->step == CERT_SWITCHED ? &d->next[side] : &d->current[side];
 }
 
+/* ---- trust and revocation ---------------------------------------------- */
+
+static const char *
+list_path(const struct cert_ca *ca, const char *kind, char path[LIST_PATH_MAX])
+{
+	(void)snprintf(
+	    path, LIST_PATH_MAX, "%s.%s.crl", ca->about.subject.name, kind);
+	return path;
+}
+
+/* Read a revocation list, if it exists.  Free *text even after an error. */
+static int
+read_list(struct cert_directory *d, const char *path, char **text)
+{
+	int status = cert_exists(d, path) ? read_file(d, path, text) : -1;
+
+	if (*text != NULL && strstr(*text, ISSUE_LIST_END) == NULL)
+		status = fail_damaged(d, path, "no revocation list found");
+	return status;
+}
+
+static int
+extend_list(struct cert_directory *d, const struct cert_ca *ca,
+    const char *kind, const char *identity)
+{
+	char path[LIST_PATH_MAX], *old = NULL, *text = NULL;
+	struct errtext et;
+	int status = read_list(d, list_path(ca, kind, path), &old);
+
+	if (status >= 0)
+		goto out;
+	text = d->issue->revoke(
+	    old != NULL ? old : "", identity, ca->identity, &et);
+	if (text == NULL)
+		status = cli_fail(d->cli, WIRE_DATA,
+		    "cannot extend '%s/%s': %s", d->name, path, et.text);
+	else
+		status = cert_write(d, path, text, 0644);
+out:
+	free(old);
+	free(text);
+	return status;
+}
+
+int
+cert_revoke(struct cert_directory *d, enum cert_side side, const char *kind,
+    const char *path)
+{
+	const struct cert_ca *ca = cert_signer(d, side);
+	struct issue_about about;
+	char *identity = NULL;
+	int status = cert_describe(d, path, &about);
+
+	if (status >= 0)
+		return status;
+	/* An interrupted rotation leaves certificates of the old authority. */
+	if (strcmp(about.issuer, ca->about.subject.name) != 0)
+		ca = &d->current[side];
+	if (strcmp(about.issuer, ca->about.subject.name) != 0)
+		return cli_fail(d->cli, WIRE_DATA,
+		    "cannot revoke '%s/%s': another authority has signed it",
+		    d->name, path);
+	status = read_file(d, path, &identity);
+	if (status < 0)
+		status = extend_list(d, ca, kind, identity);
+	free(identity);
+	return status;
+}
+
 /* Return the length of the certificate, which precedes the key. */
 static int
 public_len(const char *identity)
@@ -289,17 +370,27 @@ public_len(const char *identity)
 	return key == NULL ? 0 : (int)(key - identity);
 }
 
-char *
-cert_trusted(const struct cert_directory *d, enum cert_side side)
+int
+cert_trusted(struct cert_directory *d, enum cert_side side, const char *kind,
+    char **text)
 {
 	const char *current = d->current[side].identity;
 	const char *next = d->step == CERT_STABLE ? "" : d->next[side].identity;
-	char *text;
+	char path[LIST_PATH_MAX], *list = NULL, *next_list = NULL;
+	int status =
+	    read_list(d, list_path(&d->current[side], kind, path), &list);
 
-	return asprintf(&text, "%.*s%.*s", public_len(current), current,
-		   public_len(next), next) < 0
-		   ? NULL
-		   : text;
+	if (status < 0 && d->step != CERT_STABLE)
+		status = read_list(
+		    d, list_path(&d->next[side], kind, path), &next_list);
+	if (status < 0 &&
+	    asprintf(text, "%.*s%.*s%s%s", public_len(current), current,
+		public_len(next), next, list != NULL ? list : "",
+		next_list != NULL ? next_list : "") < 0)
+		status = cli_fail(d->cli, WIRE_BUG, "out of memory");
+	free(list);
+	free(next_list);
+	return status;
 }
 
 /* ---- the directory ----------------------------------------------------- */

@@ -66,6 +66,8 @@ bool cert_has_text(
 /* Replace a file atomically, and sync it.  An old file keeps its owner. */
 int cert_write(
     struct cert_directory *, const char *path, const char *text, mode_t);
+/* Delete a file or an empty directory.  Ignore a missing or nonempty one. */
+int cert_remove(struct cert_directory *, const char *path);
 /* Read a file with a certificate and its key, and describe the certificate. */
 int cert_describe(
     struct cert_directory *, const char *path, struct issue_about *);
@@ -79,9 +81,13 @@ int cert_authority_advance(struct cert_directory *);
 const struct cert_ca *cert_signer(
     const struct cert_directory *, enum cert_side);
 /*
- * Return the certificates of the trusted CAs, without keys.  Return NULL if
- * memory runs out.  The caller frees the result.
+ * Get the certificates of the trusted CAs, without keys, and their revocation
+ * lists for one kind of certificate.  The caller frees *text.
  */
-char *cert_trusted(const struct cert_directory *, enum cert_side);
+int cert_trusted(
+    struct cert_directory *, enum cert_side, const char *kind, char **text);
+/* Add the certificate in a file to the list that its CA has for its kind. */
+int cert_revoke(struct cert_directory *, enum cert_side, const char *kind,
+    const char *path);
 
 #endif

@@ -22,10 +22,11 @@ static const struct kind {
 	bool is_server;
 	enum issue_role role;
 	enum cert_side side;
+	const char *partner; /* the kind at the other end of a connection */
 } kinds[] = {
-    {"server", true, ISSUE_SERVER, CERT_CLIENTS},
-    {"peer", true, ISSUE_PEER, CERT_PEERS},
-    {"client", false, ISSUE_CLIENT, CERT_CLIENTS},
+    {"server", true, ISSUE_SERVER, CERT_CLIENTS, "client"},
+    {"peer", true, ISSUE_PEER, CERT_PEERS, "peer"},
+    {"client", false, ISSUE_CLIENT, CERT_CLIENTS, "server"},
     {0},
 };
 
@@ -189,15 +190,15 @@ update_certificate(struct cert_directory *d, const struct cert_holder *h,
 
 static int
 update_trusted(struct cert_directory *d, const struct cert_holder *h,
-    enum cert_side side, enum action action)
+    const struct kind *k, enum action action)
 {
-	char path[PATH_LEN_MAX], *text = cert_trusted(d, side);
-	int status = -1;
+	char path[PATH_LEN_MAX], *text;
+	int status = cert_trusted(d, k->side, k->partner, &text);
 
-	if (text == NULL)
-		return cli_fail(d->cli, WIRE_BUG, "out of memory");
+	if (status >= 0)
+		return status;
 	if (!cert_has_text(
-		d, path_of(h->subject.name, ca_names[side], path), text))
+		d, path_of(h->subject.name, ca_names[k->side], path), text))
 		status = action == CHECK ? fail_outdated(d, path)
 					 : cert_write(d, path, text, 0644);
 	free(text);
@@ -215,7 +216,7 @@ update(
 			continue;
 		status = update_certificate(d, h, k, action);
 		if (status < 0)
-			status = update_trusted(d, h, k->side, action);
+			status = update_trusted(d, h, k, action);
 	}
 	return status;
 }
@@ -233,6 +234,35 @@ int
 cert_holder_check(struct cert_directory *d, const struct cert_holder *h)
 {
 	return update(d, h, CHECK);
+}
+
+/* ---- revoking ---------------------------------------------------------- */
+
+int
+cert_holder_revoke(struct cert_directory *d, const struct cert_holder *h)
+{
+	char path[PATH_LEN_MAX];
+	int status = -1;
+
+	for (const struct kind *k = kinds; status < 0 && k->name != NULL; k++)
+		if (cert_exists(d, path_of(h->subject.name, k->name, path)))
+			status = cert_revoke(d, k->side, k->name, path);
+	return status;
+}
+
+int
+cert_holder_remove(struct cert_directory *d, const struct cert_holder *h)
+{
+	/* A repeated command needs the certificate that defines the holder. */
+	const char *const files[] = {ca_names[CERT_PEERS],
+	    ca_names[CERT_CLIENTS], "peer", "server", "client", NULL};
+	char path[PATH_LEN_MAX];
+	int status = -1;
+
+	for (size_t i = 0; status < 0 && files[i] != NULL; i++)
+		status =
+		    cert_remove(d, path_of(h->subject.name, files[i], path));
+	return status < 0 ? cert_remove(d, h->subject.name) : status;
 }
 
 /* ---- listing ----------------------------------------------------------- */

@@ -18,7 +18,7 @@
 #define VALID_DAYS_MAX 36500
 #define HOST_LEN_MAX 253 /* RFC 1035 2.3.4 */
 #define LABEL_LEN_MAX 63
-#define VERBS "init, server, client, ls, renew or rotate"
+#define VERBS "init, server, client, ls, renew, revoke or rotate"
 
 enum { CERT_DIR, CERT_VALID, CERT_FORCE, CERT_ALL };
 const struct program_option cmd_cert_options[] = {
@@ -364,6 +364,33 @@ run_rotate(struct cert_directory *d, struct cert_args *a)
 	return status < 0 ? cert_each_holder(d, update_cb, NULL) : status;
 }
 
+/* ---- revoke ------------------------------------------------------------ */
+
+static int
+check_revoke(struct cli *cli, struct cert_args *a)
+{
+	if (a->operands != 1)
+		return cli_usage(cli, "'cert revoke' takes one NAME");
+	return -1;
+}
+
+/*
+ * Remove the holder, so that no renewal gives it a valid certificate again.  Do
+ * that last, so that an interrupted command can be repeated.
+ */
+static int
+run_revoke(struct cert_directory *d, struct cert_args *a)
+{
+	struct cert_holder h;
+	int status = cert_holder_read(d, a->operand[0], &h);
+
+	if (status < 0)
+		status = cert_holder_revoke(d, &h);
+	if (status < 0)
+		status = cert_each_holder(d, update_cb, NULL);
+	return status < 0 ? cert_holder_remove(d, &h) : status;
+}
+
 /* ---- the command ------------------------------------------------------- */
 
 static const struct verb {
@@ -376,6 +403,7 @@ static const struct verb {
     {"client", check_add, run_add},
     {"ls", check_no_operands, run_ls},
     {"renew", check_renew, run_renew},
+    {"revoke", check_revoke, run_revoke},
     {"rotate", check_rotate, run_rotate},
     {0},
 };
@@ -452,8 +480,9 @@ run_verb(struct cli *cli, struct cert_args *a)
 		    cli, "--force is only for 'cert server' and 'cert client'");
 	if (a->all && v->run != run_renew)
 		return cli_usage(cli, "--all is only for 'cert renew'");
-	if (a->valid_s != 0 && v->run == run_ls)
-		return cli_usage(cli, "'cert ls' does not take --valid");
+	if (a->valid_s != 0 && (v->run == run_ls || v->run == run_revoke))
+		return cli_usage(
+		    cli, "'cert %s' does not take --valid", v->name);
 	status = v->check(cli, a);
 	if (status >= 0)
 		return status;

@@ -279,7 +279,114 @@ out:
 	return text;
 }
 
+/* ---- revoking ---------------------------------------------------------- */
+
+/* Create an empty list that is valid as long as its authority. */
+static X509_CRL *
+create_list(X509 *ca)
+{
+	X509_CRL *list = X509_CRL_new();
+	X509_EXTENSION *key_id;
+	X509V3_CTX ctx;
+
+	X509V3_set_ctx(&ctx, ca, NULL, NULL, list, 0);
+	key_id = X509V3_EXT_conf_nid(
+	    NULL, &ctx, NID_authority_key_identifier, "keyid");
+	if (list == NULL || key_id == NULL ||
+	    X509_CRL_set_version(list, X509_CRL_VERSION_2) != 1 ||
+	    X509_CRL_set_issuer_name(list, X509_get_subject_name(ca)) != 1 ||
+	    X509_CRL_set1_lastUpdate(list, X509_get0_notBefore(ca)) != 1 ||
+	    X509_CRL_set1_nextUpdate(list, X509_get0_notAfter(ca)) != 1 ||
+	    X509_CRL_add_ext(list, key_id, -1) != 1) {
+		X509_CRL_free(list);
+		list = NULL;
+	}
+	X509_EXTENSION_free(key_id);
+	return list;
+}
+
+/* Return NULL unless the text is a list that this authority has signed. */
+static X509_CRL *
+parse_list(const char *text, const X509 *ca)
+{
+	char no_password[] = "";
+	BIO *in = BIO_new_mem_buf(text, -1);
+	X509_CRL *list =
+	    in != NULL ? PEM_read_bio_X509_CRL(in, NULL, NULL, no_password)
+		       : NULL;
+
+	BIO_free(in);
+	if (list != NULL && X509_CRL_verify(list, X509_get0_pubkey(ca)) == 1)
+		return list;
+	X509_CRL_free(list);
+	return NULL;
+}
+
+static bool
+add_serial(X509_CRL *list, ASN1_INTEGER *serial)
+{
+	X509_REVOKED *entry;
+	ASN1_TIME *now;
+	bool ok;
+
+	if (X509_CRL_get0_by_serial(list, &entry, serial) == 1)
+		return true;
+	entry = X509_REVOKED_new();
+	now = X509_gmtime_adj(NULL, 0);
+	ok = entry != NULL && now != NULL &&
+	     X509_REVOKED_set_serialNumber(entry, serial) == 1 &&
+	     X509_REVOKED_set_revocationDate(entry, now) == 1 &&
+	     X509_CRL_add0_revoked(list, entry) == 1;
+	if (!ok)
+		X509_REVOKED_free(entry);
+	ASN1_TIME_free(now);
+	return ok;
+}
+
+/* Sign a list, and return its PEM text or NULL. */
+static char *
+sign_list(X509_CRL *list, EVP_PKEY *key)
+{
+	BIO *out = BIO_new(BIO_s_mem());
+	char *data, *text = NULL;
+	long len;
+
+	if (out != NULL && X509_CRL_sign(list, key, EVP_sha256()) > 0 &&
+	    PEM_write_bio_X509_CRL(out, list) == 1 &&
+	    (len = BIO_get_mem_data(out, &data)) > 0)
+		text = strndup(data, (size_t)len);
+	BIO_free(out);
+	return text;
+}
+
+static char *
+calls_revoke(const char *old, const char *identity, const char *authority,
+    struct errtext *et)
+{
+	struct identity id = {0}, signer = {0};
+	X509_CRL *list = NULL;
+	char *text = NULL;
+
+	if (identity_read(identity, &id, et) < 0 ||
+	    identity_read(authority, &signer, et) < 0)
+		goto out;
+	list = *old == '\0' ? create_list(signer.own)
+			    : parse_list(old, signer.own);
+	if (list != NULL && add_serial(list, X509_get_serialNumber(id.own)))
+		text = sign_list(list, signer.key);
+	if (text == NULL)
+		(void)errtext(et, 0, "%s",
+		    list == NULL && *old != '\0' ? "the list is damaged"
+						 : "the list cannot be signed");
+out:
+	X509_CRL_free(list);
+	identity_release(&id);
+	identity_release(&signer);
+	return text;
+}
+
 const struct issue_calls issue_calls = {
     .create = calls_create,
     .describe = calls_describe,
+    .revoke = calls_revoke,
 };

@@ -19,6 +19,7 @@
 
 #define ISSUE_CALLS "issue_calls"
 #define ISSUE_HOSTS_MAX 4096 /* bytes in a list of hosts, with the NUL */
+#define ISSUE_LIST_END "-----END X509 CRL-----\n"
 #define ISSUE_KEY_BEGIN "-----BEGIN PRIVATE KEY-----\n"
 #define ISSUE_KEY_END "-----END PRIVATE KEY-----\n"
 
@@ -54,6 +55,13 @@ struct issue_calls {
 	/* Describe an identity.  Return 0, or -EBADMSG if it is damaged. */
 	int (*describe)(
 	    const char *identity, struct issue_about *, struct errtext *);
+	/*
+	 * Return a revocation list in PEM with the entries of `list`, which can
+	 * be empty, and the certificate of `identity`.  Return NULL after an
+	 * error.  The caller frees the result.
+	 */
+	char *(*revoke)(const char *list, const char *identity,
+	    const char *authority, struct errtext *);
 };
 
 #endif

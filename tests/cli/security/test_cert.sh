@@ -107,6 +107,7 @@ for args in '' nonsense 'init here' 'server 2' 'server 2 10.0.0.256' \
     'server 2 0.0.0.0' 'server 2 a..b' 'server 2 a,b' 'client ../x' \
     'server 2 *.raftkit' \
     'client authority.pem' "client $(printf %065d 0)" 'client a b' renew \
+    revoke 'revoke alice 1' 'revoke alice --valid 1d' \
     'renew --all alice' 'ls --force' 'ls --all' 'ls --valid 1d' rotate \
     'rotate switch --valid 1d' 'client x --valid 30' 'client x --valid 99999d' \
     "server 2 $(seq -f 'host%g.example.org' 300 | xargs)"; do
@@ -175,6 +176,41 @@ is "after finish, one authority remains" \
 is "after finish, only new certificates are valid" \
     "$(verifies sslclient 1/client-ca.pem alice/client.pem) \
 $(verifies sslclient 1/client-ca.pem ../old/client.pem)" "yes no"
+
+# ---- revocation -------------------------------------------------------------
+
+revoke() { # NAME
+	cp -R "certs/$1" "stolen-$1" && raftctl cert revoke "$1"
+}
+verdict() { # CA FILE
+	openssl verify -crl_check -CAfile "certs/$1" "$2" 2>&1 |
+	    grep -oE '(revoked|OK)$'
+}
+for name in bob eve joe; do raftctl cert client $name; done
+raftctl cert server 2 10.0.0.2
+refused "revoking an unknown name" 1 "*no server or client*" revoke nobody
+for name in bob eve 2; do ok "cert revoke $name works" revoke $name; done
+raftctl cert renew --all
+is "a renewal does not bring them back" "$(cd certs && echo ./*/)" \
+    "./1/ ./alice/ ./joe/"
+is "servers and clients refuse a revoked server" \
+    "$(verdict 1/peer-ca.pem stolen-2/peer.pem) \
+$(verdict alice/client-ca.pem stolen-2/server.pem)" "revoked revoked"
+raftctl cert client bob
+is "the name can get a new certificate" \
+    "$(verdict 1/client-ca.pem certs/bob/client.pem)" OK
+raftctl cert rotate begin
+raftctl cert rotate switch
+revoke joe
+for name in bob eve joe; do
+	is "$name is revoked, also during a rotation" \
+	    "$(verdict 1/client-ca.pem stolen-$name/client.pem)" revoked
+done
+raftctl cert rotate finish
+is "the lists end with their authority" \
+    "$(grep -c 'BEGIN X509 CRL' certs/1/client-ca.pem)" 1
+truncate -s 100 certs/*.client.crl
+refused "a damaged list" 65 "*.crl' is damaged*" revoke bob
 
 # ---- an expired authority ---------------------------------------------------
 

@@ -34,8 +34,9 @@ cp clients.pem clients.key
 ok "the gateway is ready" wait_for 30 curl_gateway 1 /version -sf
 # A mistake in the access file must not hold back the list.
 echo 'bob read' >>access
+cp "$tls/thief/client.pem" thief.pem
 CA=$tls/1/client-ca.pem "$python" "$top/tests/cli/security/revoked_client.py" \
-    "$tls/thief/client.pem" "cat thief.list >>\"\$CA\" && kill -s HUP $(pid_of 1)" \
+    thief.pem "raftctl cert -d '$tls' revoke thief && kill -s HUP $(pid_of 1)" \
     "client=$one" "group=$one" "relay=$one" "gateway=$(gateway_of 1)" \
     "kafka=$(kafka_of 1)" >results 2>errors || show errors
 for kind in client group relay gateway kafka; do
