@@ -153,6 +153,7 @@ print_keys(struct cli *cli, const struct ls_args *a, struct pages *p)
 		output_end(&t);
 	else
 		output_drop(&t);
+	pages_warn_if_mixed(p);
 	return status < 0 ? 0 : status;
 }
 

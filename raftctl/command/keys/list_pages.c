@@ -119,6 +119,17 @@ pages_next(
 	return -1;
 }
 
+void
+pages_warn_if_mixed(const struct pages *p)
+{
+	if (p->first_rev != 0 && p->rev > p->first_rev)
+		output_message(
+		    "warning: the list mixes revisions %llu to %llu, "
+		    "because the servers have discarded the first one",
+		    (unsigned long long)p->first_rev,
+		    (unsigned long long)p->rev);
+}
+
 bool
 pages_omit_cluster_records(const struct pages *p)
 {

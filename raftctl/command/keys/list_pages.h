@@ -77,6 +77,8 @@ bool pages_omit_cluster_records(const struct pages *);
  * Set `total` to the number of keys, excluding the cluster's internal records.
  */
 int pages_count(struct cli *, struct pages *);
+/* Print a warning if the pages came from different revisions. */
+void pages_warn_if_mixed(const struct pages *);
 /* Report that a response is malformed, and return the exit status. */
 int pages_fail(struct cli *);
 

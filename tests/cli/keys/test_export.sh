@@ -90,9 +90,12 @@ ok "import restores the exported bytes" cmp "$T/before" "$T/after"
 
 # The first page fills the pipe, so the export pauses before its second page.
 seq 1000 3499 | jq -c '{key: "n/\(.)", value: ("old " * 40)}' | raftctl import
-export_during() { # COMMAND...
+list_during() { # LISTING COMMAND...
+	listing=$1
+	shift
 	{
-		raftctl export n/ 2>"$T/err"
+		# shellcheck disable=SC2086 # words
+		raftctl $listing n/ 2>"$T/err"
 		echo $? >"$T/status"
 	} | {
 		read -r line
@@ -101,11 +104,18 @@ export_during() { # COMMAND...
 		cat
 	} >"$T/n"
 }
-export_during raftctl put n/3499 new
+list_during export raftctl put n/3499 new
 is "export prints all pages at one revision" \
     "$(grep -c '"old ' "$T/n") $(cat "$T/status")" "2500 0"
 compact() { raftctl compact "$(raftctl put -j n/3499 newer | jq .rev)"; }
-export_during compact
+for words in 'ls -j' 'get --prefix'; do
+	list_during "$words" raftctl put n/3499 new
+	is "$words is silent at one revision" "$(cat "$T/status" "$T/err")" 0
+	list_during "$words" compact
+	like "$words warns if it changes its revision" \
+	    "$(cat "$T/status" "$T/err")" '0*warning: *revisions*'
+done
+list_during export compact
 is "export fails if its revision is discarded" "$(cat "$T/status")" 75
 must_fail "import exits with 65 after a failed export" 65 raftctl import "$T/n"
 like "the error names the failed export" "$(cat "$T/err")" '*export has failed*'
