@@ -45,6 +45,7 @@ struct server {
 	struct event_base *base;
 	struct disk disk;
 	bool has_disk;
+	int archive_fd; /* holds the lock of archive_claim(), or is -1 */
 	struct host *host;
 	struct storage *storage;
 	struct peers *peers;

@@ -40,6 +40,7 @@
 #include "raftd/server/peers/peer.h"
 #include "raftd/server/reload.h"
 #include "raftd/server/server.h"
+#include "raftd/server/storage/archive_claim.h"
 #include "raftd/server/storage/scrub.h"
 #include "raftd/server/storage/storage.h"
 
@@ -527,6 +528,8 @@ start_server(struct server *s)
 		return log_start_advice(
 		    EXIT_CREATE, et.text, start_advise_dir(c, ret, advice));
 	s->has_disk = true;
+	if (archive_claim(c, &s->disk, &s->archive_fd, &et) < 0)
+		return log_start_failed(EXIT_CONFIG, et.text);
 	s->shares = shares_new();
 	if (s->shares == NULL)
 		return log_start_failed(EXIT_OS, "out of memory");
@@ -613,6 +616,8 @@ close_storage(struct server *s)
 	storage_free(s->storage);
 	host_close(s->host);
 	span_writer_free(s->spans);
+	if (s->archive_fd >= 0)
+		(void)close(s->archive_fd);
 	if (s->has_disk)
 		disk_real_close(&s->disk);
 	for (i = 0; i < SERVER_SIGNALS; i++)
@@ -688,6 +693,7 @@ server_run(struct conf *c, int argc, char **argv)
 		    .share = share,
 		    .argc = argc,
 		    .argv = argv,
+		    .archive_fd = -1,
 		    .http = {.fd = -1},
 		    .gateway_listener = {{.fd = -1}, {.fd = -1}},
 		    .internal = {.fd = -1},

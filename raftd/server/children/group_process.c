@@ -5,7 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
+#include <fts.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
@@ -18,9 +18,8 @@
 
 #include "raftd/server/os/fdpass.h"
 #include "raftd/server/os/log.h"
-#include "raftwal/archive/archive_owner.h"
+#include "raftd/server/storage/archive_claim.h"
 #include "raftwal/archive/archive_view.h"
-#include "raftwal/directory/identity.h"
 #include "raftwal/directory/registry_note.h"
 #include "raftwal/file/disk.h"
 
@@ -65,46 +64,60 @@ receive_setup(const struct group_process *w, struct group_setup *s)
 
 /* ---- files ------------------------------------------------------------- */
 
-static const char *kept_file; /* file that delete_cb() keeps, or NULL */
-
 static bool
-is_kept(const char *name)
+is_child(const FTSENT *e, const char *name)
 {
-	return strcmp(name, REPLICA_IDENTITY) == 0 ||
-	       (kept_file != NULL && strcmp(name, kept_file) == 0);
+	return name != NULL && e->fts_level == 1 &&
+	       strcmp(e->fts_name, name) == 0;
 }
 
-static int
-delete_all_cb(
-    const char *path, const struct stat *st, int type, struct FTW *ftw)
+/* A later replica must not find the log or the snapshots of this one. */
+static bool
+is_kept_mount(const FTSENT *e)
 {
-	(void)st, (void)ftw;
-	if (remove(path) < 0 && errno != ENOENT)
-		log_event(HOST_WARN, "event=erase.failed type=%d error=\"%s\"",
-		    type, strerror(errno));
-	return 0;
+	return !is_child(e, "wal") && !is_child(e, "snap") &&
+	       archive_is_mount_point(e->fts_path);
 }
 
-static int
-delete_cb(const char *path, const struct stat *st, int type, struct FTW *ftw)
+/*
+ * Delete the content of a directory, except for mounts, the identity, and the
+ * file `but`, which can be NULL.  Follow no symbolic link.
+ */
+static void
+empty_directory(char *path, const char *but)
 {
-	if (ftw->level == 0 || (ftw->level == 1 && is_kept(path + ftw->base)))
-		return 0;
-	return delete_all_cb(path, st, type, ftw);
+	char *const roots[] = {path, NULL};
+	FTS *walk = fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+	FTSENT *e;
+
+	if (walk == NULL)
+		return;
+	while ((e = fts_read(walk)) != NULL) {
+		if (e->fts_level == 0 || is_child(e, REPLICA_IDENTITY) ||
+		    is_child(e, but))
+			continue;
+		if (is_kept_mount(e))
+			(void)fts_set(walk, e, FTS_SKIP);
+		else if (e->fts_info != FTS_D && remove(e->fts_path) < 0 &&
+			 errno != ENOENT)
+			log_event(HOST_WARN, "event=erase.failed error=\"%s\"",
+			    strerror(errno));
+	}
+	(void)fts_close(walk);
 }
 
 static bool
 owns_archive(const struct conf *c)
 {
-	struct identity id;
 	struct disk disk;
 	bool owns;
+	int fd;
 
 	if (disk_real_open(c->dir, false, false, &disk, NULL) < 0)
 		return false;
-	owns = !archive_is_foreign(&disk,
-	    identity_read(&disk, &id, NULL) == 0 ? id.id : c->id,
-	    (uint32_t)c->group);
+	owns = archive_claim(c, &disk, &fd, NULL) == 0;
+	if (fd >= 0)
+		(void)close(fd);
 	disk_real_close(&disk);
 	return owns;
 }
@@ -133,7 +146,8 @@ delete_linked_archive(const struct conf *c)
 	for (size_t i = 0; i < sizeof(name) / sizeof(name[0]); i++) {
 		(void)snprintf(path, sizeof(path), "%s/" ARCHIVE_VIEW_DIR "/%s",
 		    c->dir, name[i]);
-		(void)nftw(path, delete_all_cb, 16, FTW_DEPTH | FTW_PHYS);
+		empty_directory(path, NULL);
+		(void)remove(path);
 	}
 }
 
@@ -155,9 +169,11 @@ remove_identity(const char *dir)
 static void
 delete_files(const struct conf *c, const char *but)
 {
+	char dir[sizeof(c->dir)];
+
 	delete_linked_archive(c);
-	kept_file = but;
-	(void)nftw(c->dir, delete_cb, 16, FTW_DEPTH | FTW_PHYS);
+	memcpy(dir, c->dir, sizeof(dir));
+	empty_directory(dir, but);
 	remove_identity(c->dir);
 }
 

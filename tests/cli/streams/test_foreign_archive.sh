@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_foreign_archive.sh: an archive is a link to that of another group, or of
 # another server.  A recovery and the removal of the group leave its files.
+# A replica does not start with it.
 . "$(dirname "$0")/../../common/lib.sh"
 
 cd "$T" || exit 71
@@ -36,6 +37,10 @@ is_refused() {
 }
 ok "a recovery refuses the archive of another server" is_refused
 is "it has moved nothing" "$(list_files)" "$before"
+raftlab start $((3 - donor))
+ok "a replica does not start with that archive" wait_for 60 \
+    grep -q 'has files of another replica' "$RAFT_LAB/$((3 - donor)).log"
+raftlab stop $((3 - donor))
 rm "$member/archive"
 mv own "$member/archive"
 
@@ -48,4 +53,14 @@ raftctl group rm other >/dev/null
 ok "the group is deleted" wait_for 60 test ! -e "$wrong"
 is "the archive of another group remains" "$(list_files)" "$before"
 ok "the server says so" grep -q event=erase.foreign "$RAFT_LAB/$donor.log"
+
+mkdir shared a b
+ln -s "$T/shared" a/archive
+ln -s "$T/shared" b/archive
+raftd -n 1 -d "$T/a" --wal-segment 64K --bootstrap "1=unix:$T/a.peer" 2>a.log &
+child $!
+raftctl -s "$T/a/raftd.sock" wait ready
+must_fail "two servers cannot share an empty archive" 78 \
+    timeout 60 raftd -n 1 -d "$T/b" --bootstrap "1=unix:$T/b.peer"
+like "the error names the archive" "$(cat err)" "*b/archive' is in use*"
 end
