@@ -9,11 +9,13 @@
 #include "raftd/fsm/args.h"
 
 static void
-check_length(struct limits *l, const char *what, size_t len, size_t max)
+check_length(struct limits *l, const char *what, size_t len, size_t max,
+    const char *setting)
 {
 	if (len > max && l->status == WIRE_OK)
 		l->status = kvargs_fail(l->err, WIRE_TOO_LARGE,
-		    "%s too long: %zu bytes, the limit is %zu", what, len, max);
+		    "%s too long: %zu bytes, the limit is %zu (setting %s)",
+		    what, len, max, setting);
 }
 
 void
@@ -27,8 +29,9 @@ limits_check_touch(void *ctx, const struct fsm_touch *t)
 		return;
 	check_length(l, "key",
 	    t->object == FSM_TOPIC ? t->key_len : t->name.len,
-	    h->opt.key_len_max);
-	check_length(l, "value", t->value.len, h->opt.value_len_max);
+	    h->opt.key_len_max, "key-max");
+	check_length(
+	    l, "value", t->value.len, h->opt.value_len_max, "value-max");
 }
 
 enum wire_status
@@ -44,7 +47,7 @@ limits_check_request(
 	    keys->check_txn(t->txn, (uint32_t)opt->txn_ops_max, l->err) !=
 		WIRE_OK)
 		return WIRE_TOO_LARGE;
-	check_length(
-	    l, "request", r->len - r->guard.len, host_request_len_max(opt));
+	check_length(l, "request", r->len - r->guard.len,
+	    host_request_len_max(opt), "value-max or gateway-request-max");
 	return l->status;
 }

@@ -205,7 +205,8 @@ answer_ok(struct host *h, struct request *r)
 
 	if (is_too_long(h, r, kind)) {
 		answer_error(h, r, WIRE_TOO_LARGE,
-		    "the answer is too long: %zu bytes, the limit is %llu",
+		    "the answer is too long: %zu bytes, the limit is %llu "
+		    "(setting client-output)",
 		    h->requests.reply.len,
 		    (unsigned long long)h->opt.client_output_max);
 		return;

@@ -784,8 +784,9 @@ refuse_malformed(struct conn *c, int err)
 	if (err == -E2BIG)
 		conn_send_error(c, conn_get_partial_msgid(&c->reader),
 		    WIRE_TOO_LARGE,
-		    "the message is too large: the limits are %zu bytes, %d "
-		    "objects and %d nesting levels",
+		    "the message is too large: the limits are %zu bytes "
+		    "(setting value-max or gateway-request-max), %d objects "
+		    "and %d nesting levels",
 		    c->service->opt.frame_len_max, MP_OBJECTS_MAX,
 		    MP_DEPTH_MAX);
 	else

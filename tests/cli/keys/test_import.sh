@@ -189,7 +189,7 @@ ok "a split import still stores many keys per request" \
 must_fail "import of a value above the limit exits with 64" 64 \
     raftctl import "$T/bad"
 like "the error gives the size of the value and the limit" \
-    "$(cat "$T/err")" '*value too long: 5000 bytes, the limit is 4096*'
+    "$(cat "$T/err")" '*too long: 5000 bytes, the limit is 4096*value-max*'
 like "the error gives the line of the long value" \
     "$(cat "$T/err")" '*50 keys were stored; keys on line 51 and later*'
 is "import stores the lines before the long value" \
