@@ -4,6 +4,7 @@
 #include <err.h>
 #include <stdio.h>
 
+#include "raftctl/cli/fit_terminal.h"
 #include "raftctl/command/inspect/check_links.h"
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/members/query_members.h"
@@ -27,6 +28,10 @@ static const struct output_column status_columns[] = {
     {"LEVEL", "level"},
     {0},
 };
+
+/* A narrow terminal loses these columns, in this order. */
+static const char *const dispensable[] = {"digest", "client", "last", "commit",
+    "endpoint", "level", "rev", "term", NULL};
 
 /*
  * Print the connections of a server that is not ready, below its table.  The
@@ -68,7 +73,7 @@ status_all(struct cli *cli)
 		ok = ok && s.rows[i].status != NULL;
 		output_record(&t, member_answer_record(&s.rows[i]));
 	}
-	output_end(&t);
+	fit_end_table(&t, dispensable);
 	for (unsigned i = 0; i < s.count; i++)
 		print_links(&t, s.rows[i].status);
 	member_answers_release(&s);
@@ -93,7 +98,7 @@ cmd_status(struct cli *cli, int argc, char **argv)
 		return status;
 	output_begin(&t, cli->format, status_columns);
 	output_record(&t, json_incref(j));
-	output_end(&t);
+	fit_end_table(&t, dispensable);
 	print_links(&t, j);
 	json_decref(j);
 	return 0;

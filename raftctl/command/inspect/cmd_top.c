@@ -9,24 +9,24 @@
  * without Enter.  For this purpose, the program puts the terminal into
  * non-canonical mode.  Signal handlers restore the settings of the terminal.
  */
+#include <errno.h>
 #include <getopt.h>
 #include <math.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <termios.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "raftctl/cli/fit_terminal.h"
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/members/query_members.h"
 #include "raftctl/lib/base/units.h"
 
 #define INTERVAL_MS_DEFAULT 1000
 #define INTERVAL_MS_MIN 100
-#define WIDTH_DEFAULT 80 /* if the terminal does not report its width */
 
 /* ECMA-48: move the cursor home, and erase the screen */
 #define CLEAR "\033[H\033[J"
@@ -60,13 +60,12 @@ static const struct output_column columns[] = {
     {"MOSTLY", "read_mostly"},
     {0},
 };
-#define COLUMNS (sizeof(columns) / sizeof(columns[0]))
 
 /* A narrow terminal loses these columns, in this order. */
 static const char *const dispensable[] = {"endpoint", "ok", "read_mostly",
     "spent_ms.read.mean", "fsync_ms.p99", "term", "applied", "write_mostly",
     "spent_ms.write.mean", "fsync_ms.p50", "failed_per_s", "reads_per_s",
-    "behind", "disk", "writes_per_s"};
+    "behind", "disk", "writes_per_s", NULL};
 
 static const struct {
 	const char *name, *counter;
@@ -111,22 +110,52 @@ signal_cb(int sig)
 }
 
 static void
+take_terminal(void)
+{
+	struct termios t = tty_before;
+
+	t.c_lflag &= ~(tcflag_t)(ICANON | ECHO);
+	tty_is_ours = 1;
+	(void)tcsetattr(STDIN_FILENO, TCSANOW, &t);
+}
+
+/* Stop for ^Z, and leave the terminal to the shell until it resumes us. */
+static void
+suspend_cb(int sig)
+{
+	const struct sigaction stop = {.sa_handler = SIG_DFL};
+	const int was_ours = tty_is_ours, saved_errno = errno;
+	struct sigaction own;
+
+	restore_terminal();
+	(void)sigaction(sig, &stop, &own);
+	(void)raise(sig);
+	(void)sigaction(sig, &own, NULL);
+	if (was_ours)
+		take_terminal();
+	errno = saved_errno;
+}
+
+static void
 prepare_terminal(void)
 {
 	struct sigaction sa = {
 	    .sa_handler = signal_cb, .sa_flags = (int)SA_RESETHAND};
-	struct termios t;
+	struct sigaction stop;
 
 	if (tcgetattr(STDIN_FILENO, &tty_before) < 0)
 		return;
-	tty_is_ours = 1;
 	(void)sigaction(SIGINT, &sa, NULL);
 	(void)sigaction(SIGTERM, &sa, NULL);
 	(void)sigaction(SIGHUP, &sa, NULL);
 	(void)sigaction(SIGQUIT, &sa, NULL);
-	t = tty_before;
-	t.c_lflag &= ~(tcflag_t)(ICANON | ECHO);
-	(void)tcsetattr(STDIN_FILENO, TCSANOW, &t);
+	if (sigaction(SIGTSTP, NULL, &stop) == 0 &&
+	    stop.sa_handler != SIG_IGN) {
+		stop.sa_handler = suspend_cb;
+		stop.sa_flags = SA_NODEFER | SA_RESTART;
+		(void)sigaction(SIGTSTP, &stop, NULL);
+	}
+	take_terminal();
 }
 
 /*
@@ -156,55 +185,6 @@ wait_for_update(const struct top *t, const struct timespec *since)
 			return false;
 		}
 	}
-}
-
-static size_t
-terminal_width(void)
-{
-	struct winsize size;
-
-	if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) < 0 || size.ws_col == 0)
-		return WIDTH_DEFAULT;
-	return size.ws_col;
-}
-
-/* Print a line of text.  Break it at spaces to fit the terminal. */
-static void
-print_folded(const char *text)
-{
-	size_t width = terminal_width();
-
-	while (strlen(text) > width) {
-		const char *space = memrchr(text, ' ', width + 1);
-		size_t len = space != NULL ? (size_t)(space - text) : width;
-
-		printf("%.*s\n", (int)len, text);
-		text += len + (space != NULL);
-	}
-	printf("%s\n", text);
-}
-
-static void
-remove_column(struct output_column *c, const char *path)
-{
-	while (c->title != NULL && strcmp(c->path, path) != 0)
-		c++;
-	for (; c->title != NULL; c++)
-		c[0] = c[1];
-}
-
-/* Remove columns from `shown`, the columns of the table, until it fits. */
-static void
-fit_columns(const struct output_table *table, struct output_column *shown)
-{
-	const size_t count = sizeof(dispensable) / sizeof(dispensable[0]);
-	size_t width = terminal_width();
-
-	/* print_errors() prints these texts below the table */
-	remove_column(shown, "error.message");
-	remove_column(shown, "error.cause");
-	for (size_t i = 0; i < count && output_width(table) > width; i++)
-		remove_column(shown, dispensable[i]);
 }
 
 /* ---- output ----------------------------------------------------------- */
@@ -336,28 +316,8 @@ print_summary(const struct top *t)
 	(void)snprintf(line, sizeof(line),
 	    "%s  %u of %u servers respond, %s, %.0f writes/s, %.0f reads/s",
 	    clock, answered, s->count, leads, writes, reads);
-	print_folded(line);
+	fit_print_line(line);
 	printf("\n");
-}
-
-/* Print why servers did not respond. */
-static void
-print_errors(const struct member_answers *s)
-{
-	char text[WIRE_ERROR_TEXT_MAX], line[WIRE_ERROR_TEXT_MAX + 32];
-
-	for (unsigned i = 0; i < s->count; i++) {
-		if (s->rows[i].status != NULL)
-			continue;
-		(void)wire_error_text(&s->rows[i].error, text);
-		(void)snprintf(line, sizeof(line), "server %llu: %s",
-		    (unsigned long long)s->rows[i].id, text);
-		for (char *p = line; *p != '\0'; p++)
-			if ((unsigned char)*p < 0x20 || *p == 0x7f)
-				*p = '?';
-		printf("\n");
-		print_folded(s->rows[i].id != 0 ? line : strchr(line, ':') + 2);
-	}
 }
 
 /*
@@ -369,7 +329,6 @@ print_update(struct top *t)
 {
 	const struct member_answers *s = &t->seen;
 	json_int_t commit = highest_commit(s);
-	struct output_column shown[COLUMNS];
 	struct output_table table;
 	bool ok = true;
 
@@ -377,8 +336,7 @@ print_update(struct top *t)
 		printf(CLEAR);
 		print_summary(t);
 	}
-	memcpy(shown, columns, sizeof(shown));
-	output_begin(&table, t->cli->format, shown);
+	output_begin(&table, t->cli->format, columns);
 	if (t->any && !t->screen &&
 	    (table.format == OUTPUT_TEXT || table.format == OUTPUT_FIELDS))
 		printf("\n");
@@ -387,11 +345,7 @@ print_update(struct top *t)
 		ok = ok && s->rows[i].status != NULL;
 		output_record(&table, top_record(t, &s->rows[i], commit));
 	}
-	if (t->screen)
-		fit_columns(&table, shown);
-	output_end(&table);
-	if (t->screen)
-		print_errors(s);
+	fit_end_table(&table, dispensable);
 	(void)output_flush();
 	return ok ? 0 : 1;
 }

@@ -1,6 +1,7 @@
 /*
  * cmd_members.c - members: list the members as the leader sees them.
  */
+#include "raftctl/cli/fit_terminal.h"
 #include "raftctl/command/members/commands.h"
 
 static const struct output_column member_columns[] = {
@@ -17,6 +18,10 @@ static const struct output_column member_columns[] = {
     {"CLIENT", "client"},
     {0},
 };
+
+/* A narrow terminal loses these columns, in this order. */
+static const char *const dispensable[] = {
+    "lag_bytes", "match", "client", "contact_ms", "name", "address", NULL};
 
 int
 cmd_members(struct cli *cli, int argc, char **argv)
@@ -42,7 +47,7 @@ cmd_members(struct cli *cli, int argc, char **argv)
 	}
 	output_begin(&t, cli->format, member_columns);
 	json_array_foreach(list, i, row) output_record(&t, json_incref(row));
-	output_end(&t);
+	fit_end_table(&t, dispensable);
 	json_decref(list);
 	return 0;
 }
