@@ -9,7 +9,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "raftctl/cli/fit_terminal.h"
 #include "raftctl/command/inspect/check_groups.h"
 #include "raftctl/command/inspect/check_links.h"
 #include "raftctl/lib/base/jsontext.h"
@@ -19,6 +21,7 @@
 #define SERVERS_MS_MAX 4000
 /* Longest detail in one row of a table, which truncates cells at 255 bytes. */
 #define ROW_LEN_MAX 200
+#define ROW_LEN_MIN 20 /* even on a very narrow terminal */
 /* A table repeats advice only if it is at most this long. */
 #define REPEAT_LEN_MAX 60
 
@@ -268,22 +271,41 @@ check_leadership(struct cli *cli, struct findings *f, struct wire_error *e)
 	json_decref(members);
 }
 
+/* Return the room that the other columns leave for the details. */
+static size_t
+get_row_len_max(const struct findings *f)
+{
+	size_t used = strlen("WHAT"), i;
+	const size_t width = fit_width();
+	json_t *row;
+
+	json_array_foreach(f->list, i, row) used =
+	    MAX(used, json_string_length(json_object_get(row, "what")));
+	used += strlen("  yes  ");
+	return width < used + ROW_LEN_MIN ? ROW_LEN_MIN
+					  : MIN(width - used, ROW_LEN_MAX);
+}
+
 /* Return the length of the first row of a detail.  Prefer to break at ';'. */
 static size_t
-get_row_len(const char *detail)
+get_row_len(const char *detail, size_t len_max)
 {
 	size_t len = strlen(detail), blank = 0;
 
-	if (len <= ROW_LEN_MAX)
+	if (len <= len_max)
 		return len;
-	for (size_t i = 1; i <= ROW_LEN_MAX; i++) {
+	for (size_t i = 1; i <= len_max; i++) {
 		if (detail[i] != ' ' && detail[i - 1] != ',')
 			continue;
 		if (detail[i - 1] == ';')
 			return i;
 		blank = i;
 	}
-	return blank > 0 ? blank : len;
+	if (blank > 0)
+		return blank;
+	while ((detail[len_max] & 0xc0) == 0x80) /* within a character */
+		len_max--;
+	return len_max;
 }
 
 /*
@@ -329,7 +351,7 @@ shorten_advice(char *detail, json_t *what, json_t *seen)
 
 /* Add a finding to a table.  Continue a long detail in further rows. */
 static void
-add_rows(struct output_table *t, json_t *finding, json_t *seen)
+add_rows(struct output_table *t, json_t *finding, json_t *seen, size_t len_max)
 {
 	char detail[FINDING_LEN_MAX];
 	const char *rest = detail;
@@ -338,8 +360,11 @@ add_rows(struct output_table *t, json_t *finding, json_t *seen)
 	reword_detail(
 	    json_string_value(json_object_get(finding, "detail")), detail);
 	shorten_advice(detail, json_object_get(finding, "what"), seen);
+	if (json_is_true(json_object_get(row, "ok")) &&
+	    strncmp(detail, NOT_CHECKED, strlen(NOT_CHECKED)) == 0)
+		(void)json_object_set_new(row, "ok", json_string("?"));
 	for (;;) {
-		size_t len = get_row_len(rest);
+		size_t len = get_row_len(rest, len_max);
 
 		(void)json_object_set_new(
 		    row, "detail", json_stringn(rest, len));
@@ -378,13 +403,14 @@ findings_print(struct cli *cli, struct findings *f)
 	    {"WHAT", "what"}, {"OK", "ok"}, {"DETAIL", "detail"}, {0}};
 	struct output_table t;
 	json_t *row, *seen = json_object();
+	const size_t len_max = get_row_len_max(f);
 	size_t i;
 
 	output_begin(&t, cli->format, columns);
 	json_array_foreach(f->list, i, row)
 	{
 		if (t.format == OUTPUT_TEXT)
-			add_rows(&t, row, seen);
+			add_rows(&t, row, seen, len_max);
 		else
 			output_record(&t, json_incref(row));
 	}

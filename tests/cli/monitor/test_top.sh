@@ -1,5 +1,5 @@
 #!/bin/sh
-# test_top.sh: raftctl top, at a terminal and in a pipe.
+# test_top.sh: raftctl top and the other tables, at a terminal and in a pipe.
 . "$(dirname "$0")/../../common/lib.sh"
 
 python=$(find_python pty)
@@ -65,6 +65,11 @@ if [ -n "$python" ]; then
 	    "$python" "$top/tests/common/terminal.py" \
 	    '3 of 3' '\x03' ' icanon' '' ' echo ' '' '' -- \
 	    sh -c 'trap : INT; raftctl top; stty -a | tr "\n" " "'
+	ok "q ends top after Ctrl-Z and fg" \
+	    "$python" "$top/tests/common/terminal.py" 'ready>' \
+	    'raftctl top -i 200ms\r' 'servers respond' '\x1a' 'ready>' 'fg\r' \
+	    'servers respond' q 'ready>' 'exit\r' '' -- \
+	    env PS1='ready>' HISTFILE= bash --norc -i
 	raftlab pause 3
 	ok "q ends top while a server hangs" \
 	    "$python" "$top/tests/common/terminal.py" 'servers respond' q \
@@ -81,5 +86,16 @@ raftctl -t 20s members >/dev/null # waits for a leader
 must_fail "top exits with 1 if a server is down" 1 raftctl -t 5s top --count 1
 is "top lists a server that is down" \
     "$(jq 'select(.ok | not) | .id' "$T/out")" 3
+
+# A terminal that does not report its width counts as 80 columns.
+for command in status 'status -a' members doctor health; do
+	script -qc "raftctl -t 20s $command" /dev/null </dev/null |
+	    tr -d '\r' >"$T/screen"
+	like "$command prints a table" "$(cat "$T/screen")" '[IW][DH]*  *'
+	is "it fits the terminal" "$(grep '.\{81\}' "$T/screen")" ""
+done
+ok "health does not call the dead server ok" grep '^server 3  *?' "$T/screen"
+like "a pipe gets all columns" "$(raftctl -t 20s -o text status -a)" \
+    '*CLIENT*DIGEST*ERROR*'
 
 end
