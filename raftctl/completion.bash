@@ -40,4 +40,4 @@ _raftctl() {
 	done < <(RAFT_COMPLETE_QUOTES=1 "${words[0]}" complete "${words[@]:1}" \
 	    2>/dev/null)
 }
-complete -F _raftctl raftctl
+complete -o default -F _raftctl raftctl

@@ -4,7 +4,7 @@ _raftctl() {
 	local -a found
 	found=(${(f)"$(RAFT_COMPLETE_QUOTES=1 "${words[1]}" complete \
 	    "${(@Q)words[2,CURRENT-1]}" "${(Q)PREFIX}" 2>/dev/null)"})
-	(( ${#found} )) && compadd -- "${found[@]}"
+	(( ${#found} )) && compadd -- "${found[@]}" || _files
 }
 if [ "$funcstack[1]" = "_raftctl" ]; then
 	_raftctl "$@"

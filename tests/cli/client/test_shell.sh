@@ -236,6 +236,7 @@ done
 is "completion offers nothing for an operand of raftsnap info" \
     "$(words "$build/bin/raftsnap" info x)" ""
 
+echo omega >"$T/some-file"
 if command -v bash >/dev/null; then
 	{
 		echo "PS1='ready '"
@@ -245,6 +246,7 @@ if command -v bash >/dev/null; then
 	ok "bash completes keys and options" "$python" "$terminal" 'ready ' \
 	    'raftctl get first/k\t\r' 'alpha' '' 'ready ' \
 	    'raftctl get od\t\r' 'epsilon' '' 'ready ' \
+	    "raftctl lock l -- cat $T/some-f"'\t\r' 'omega' '' 'ready ' \
 	    'raftctl get has\\ b\t\r' 'delta' '' 'ready ' \
 	    'raftctl get "has b\t\r' 'delta' '' 'ready ' \
 	    'raftctl get user@h\t\r' 'theta' '' 'ready ' \
@@ -266,6 +268,7 @@ END
 	    env ZDOTDIR="$T/zsh" "$python" "$terminal" 'ready ' \
 	    'raftctl get first/k\t\r' 'alpha' '' 'ready ' \
 	    'raftctl get od\t\r' 'epsilon' '' 'ready ' \
+	    "raftctl lock l -- cat $T/some-f"'\t\r' 'omega' '' 'ready ' \
 	    'raftctl get has\\ b\t\r' 'delta' '' 'ready ' \
 	    'raftctl get "has b\t\r' 'delta' '' 'ready ' \
 	    'raftctl transf\t\t' '1' '\x15raftsnap --vers\t\r' 'raftsnap 1' \
@@ -277,6 +280,7 @@ if command -v fish >/dev/null; then
 	ok "fish completes keys and options" "$python" "$terminal" 'ready ' \
 	    'raftctl get first/k\t\r' 'alpha' '' 'ready ' \
 	    'raftctl get od\t\r' 'epsilon' '' 'ready ' \
+	    "raftctl lock l -- cat $T/some-f"'\t\r' 'omega' '' 'ready ' \
 	    'raftctl get has\\ b\t\r' 'delta' '' 'ready ' \
 	    'raftctl get "has b\t\r' 'delta' '' 'ready ' \
 	    'raftsnap --vers\t\r' 'raftsnap 1' 'exit\r' '' -- \
