@@ -48,14 +48,16 @@ const struct command_examples cli_example_table[] = {
     {"lease", "raftctl put --lease \"$(raftctl lease grant 30s)\" up/web2 "
 	      "10.0.0.2\n"
 	      "raftctl lease ls\n"},
-    {"lock", "raftctl lock -n nightly -- ./backup\n"
+    {"lock", "raftctl lock -n backup -- ./backup\n"
 	     "raftctl lock -w 5m deploy -- ./deploy\n"
 	     "raftctl lock --list\n"},
     {"elect", "raftctl elect scheduler web1 -- ./scheduler\n"
 	      "raftctl elect --observe scheduler\n"},
     {"job", "raftctl job add mail alice@example.org\n"
 	    "raftctl job run --drain -P 4 --xargs mail -- ./send-mail\n"
-	    "raftctl job ls --failed mail\n"},
+	    "raftctl job ls --failed mail\n"
+	    "raftctl job add --request-id \"nightly-$(date +%F)\" "
+	    "nightly run\n"},
     {"status", "raftctl status\n"
 	       "raftctl status -a\n"},
     {"members", "raftctl members\n"},
