@@ -27,6 +27,11 @@ stream_new(uint32_t group)
 
 	if (f == NULL)
 		return NULL;
+	f->reader_digests = calloc(1, sizeof(*f->reader_digests));
+	if (f->reader_digests == NULL) {
+		free(f);
+		return NULL;
+	}
 	f->group = group;
 	f->rules =
 	    (struct fsm_rules){FSM_LEVEL_FIRST, WIRE_VALUE_LEN_MAX, false};
@@ -51,6 +56,7 @@ stream_free(struct fsm *f)
 	free(f->topic);
 	free(f->name);
 	free(f->reader);
+	free(f->reader_digests);
 	free(f->term);
 	free(f);
 }
@@ -911,6 +917,7 @@ stream_digest(const struct fsm *f)
 	if (f->rules.level >= FSM_LEVEL_MARKS)
 		digest_add(&sum, digest_of_u64(span, 3));
 	digest_add(&sum, f->sum);
+	digest_add(&sum, stream_readers_digest(f));
 	digest_add(&sum, sessions_digest(&f->sessions));
 	return sum;
 }

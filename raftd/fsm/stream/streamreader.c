@@ -78,6 +78,32 @@ stream_reader_digest(const struct stream_reader *r)
 	return digest_with(sum, r->generation);
 }
 
+struct fsm_digest
+stream_readers_digest(const struct fsm *f)
+{
+	struct stream_reader_digests *d = f->reader_digests;
+	struct stream_reader *r;
+
+	LIST_FOREACH (r, &d->unhashed, in_unhashed) {
+		r->digest = stream_reader_digest(r);
+		r->is_hashed = true;
+		digest_add(&d->sum, r->digest);
+	}
+	LIST_INIT(&d->unhashed);
+	return d->sum;
+}
+
+/* Prepare a reader of fsm.reader for a change. */
+static void
+begin_change(struct fsm *f, struct stream_reader *r)
+{
+	if (!r->is_hashed)
+		return;
+	r->is_hashed = false;
+	digest_sub(&f->reader_digests->sum, r->digest);
+	LIST_INSERT_HEAD(&f->reader_digests->unhashed, r, in_unhashed);
+}
+
 bool
 stream_reader_fence(struct fsm *f, const struct stream_args *a)
 {
@@ -100,9 +126,8 @@ stream_reader_fence(struct fsm *f, const struct stream_args *a)
 	if (a->generation > f->generation)
 		f->generation = a->generation;
 	if (r != NULL && a->generation > r->generation) {
-		digest_sub(&f->sum, stream_reader_digest(r));
+		begin_change(f, r);
 		r->generation = a->generation;
-		digest_add(&f->sum, stream_reader_digest(r));
 	}
 	return true;
 }
@@ -138,14 +163,15 @@ stream_reader_add(struct fsm *f, struct stream_reader *r)
 	    (f->readers - i) * sizeof(*f->reader));
 	f->reader[i] = r;
 	f->readers++;
-	digest_add(&f->sum, stream_reader_digest(r));
+	LIST_INSERT_HEAD(&f->reader_digests->unhashed, r, in_unhashed);
 	return 0;
 }
 
 static void
 remove_reader(struct fsm *f, uint32_t i)
 {
-	digest_sub(&f->sum, stream_reader_digest(f->reader[i]));
+	begin_change(f, f->reader[i]);
+	LIST_REMOVE(f->reader[i], in_unhashed);
 	stream_reader_free(f->reader[i]);
 	f->readers--;
 	memmove(f->reader + i, f->reader + i + 1,
@@ -309,7 +335,7 @@ drop_deletions(struct fsm *f, struct stream_reader *r)
 {
 	uint32_t kept = 0;
 
-	digest_sub(&f->sum, stream_reader_digest(r));
+	begin_change(f, r);
 	for (uint32_t i = 0; i < r->positions; i++) {
 		struct stream_position *p = r->position[i];
 
@@ -319,7 +345,6 @@ drop_deletions(struct fsm *f, struct stream_reader *r)
 			r->position[kept++] = p;
 	}
 	r->positions = kept;
-	digest_add(&f->sum, stream_reader_digest(r));
 }
 
 static void
@@ -408,11 +433,10 @@ stream_reader_commit(struct fsm *f, const struct stream_args *a)
 	error = open_reader(f, a->topic, &r);
 	if (error < 0)
 		return error;
-	digest_sub(&f->sum, stream_reader_digest(r));
+	begin_change(f, r);
 	for (uint32_t i = 0; i < a->list_count && error == 0; i++)
 		error = commit_position(f, r, streamargs_next_position(&c));
 	r->stamp = f->time;
-	digest_add(&f->sum, stream_reader_digest(r));
 	return error;
 }
 
@@ -424,7 +448,7 @@ stream_reader_merge(struct fsm *f, const struct stream_reader *from)
 
 	if (error < 0)
 		return error;
-	digest_sub(&f->sum, stream_reader_digest(r));
+	begin_change(f, r);
 	for (uint32_t i = 0; i < from->positions && error != -ENOMEM; i++) {
 		const struct stream_position *p = from->position[i];
 
@@ -434,7 +458,6 @@ stream_reader_merge(struct fsm *f, const struct stream_reader *from)
 			p->partition, p->offset, 0, p->epoch});
 	}
 	r->stamp = f->time;
-	digest_add(&f->sum, stream_reader_digest(r));
 	return error;
 }
 
@@ -489,10 +512,9 @@ stream_reader_set_members(
 
 	if (error < 0)
 		return error;
-	digest_sub(&f->sum, stream_reader_digest(r));
+	begin_change(f, r);
 	error = stream_reader_copy_members(r, data);
 	r->stamp = f->time;
-	digest_add(&f->sum, stream_reader_digest(r));
 	if (is_empty(f, r))
 		remove_reader(f, stream_reader_search(f, name));
 	return error;
@@ -568,9 +590,8 @@ stream_readers_reset(struct fsm *f, struct mp_span topic)
 
 		if (!is_in_topic(r, search_position(r, topic, 0), topic))
 			continue;
-		digest_sub(&f->sum, stream_reader_digest(r));
+		begin_change(f, r);
 		stream_reader_drop_topic(r, topic);
-		digest_add(&f->sum, stream_reader_digest(r));
 		if (is_empty(f, r))
 			remove_reader(f, i - 1);
 	}

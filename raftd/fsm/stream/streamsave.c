@@ -580,6 +580,8 @@ get_state(struct stream_input *input, struct fsm *f)
 	n = get_count(input, STREAM_READERS_MAX);
 	for (uint32_t i = 0; i < n && input->error == 0; i++)
 		get_reader(input, f);
+	/* Hash them now, because loading does not block the server. */
+	(void)stream_readers_digest(f);
 	if (sessions_unpack(&f->sessions, &input->c) < 0)
 		(void)set_input_error(input, -EBADMSG);
 	/* Numbers follow only if the cluster was recovered. */

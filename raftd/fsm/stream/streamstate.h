@@ -180,8 +180,21 @@ struct stream_reader {
 	uint32_t members_len;
 	struct stream_position **position; /* sorted by topic and partition */
 	uint32_t positions;
+	bool is_hashed; /* `digest` is current, see stream_reader_digests */
+	struct fsm_digest digest;
+	LIST_ENTRY(stream_reader) in_unhashed;
 	uint32_t len;
 	uint8_t name[];
+};
+
+/*
+ * The digest of a reader is a chain over all its positions, and must equal that
+ * of earlier releases.  It is computed on demand, so that many commits share
+ * the cost.  Each reader of fsm.reader is either in the sum or in the list.
+ */
+struct stream_reader_digests {
+	struct fsm_digest sum;
+	LIST_HEAD(, stream_reader) unhashed;
 };
 
 /*
@@ -235,10 +248,11 @@ struct fsm {
 	uint32_t terms, terms_cap;
 	struct stream_clock clock[CLOCKS_MAX]; /* sorted by index */
 	uint32_t clocks;
-	/* sum of the digests of partitions, names, readers and transactions */
+	/* sum of the digests of partitions, names and transactions */
 	struct fsm_digest sum;
 	struct sessions sessions;
 	/* The following members are not part of the replicated state. */
+	struct stream_reader_digests *reader_digests;
 	/* all partitions that have records, and possibly some empty ones */
 	struct stream_ages ages;
 	/* change[i % CHANGES] is the partition changed by revision i + 1 */
@@ -479,6 +493,8 @@ void stream_reader_drop_topic(struct stream_reader *, struct mp_span topic);
 void stream_reader_put_positions(
     struct mp_buf *, const struct stream_reader *, uint64_t age_ms);
 struct fsm_digest stream_reader_digest(const struct stream_reader *);
+/* Return the sum of the digests of fsm.reader. */
+struct fsm_digest stream_readers_digest(const struct fsm *);
 /* Store the members of a reader.  Return 0, -E2BIG or -ENOMEM. */
 int stream_reader_set_members(
     struct fsm *, struct mp_span name, struct mp_span data);

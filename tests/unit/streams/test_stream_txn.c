@@ -623,10 +623,10 @@ START_TEST(test_epoch_of_a_position_is_saved_and_digested)
 	ck_assert_int_eq(
 	    stream_ops.accept(&entry[last], &traits, NULL, NULL), WIRE_OK);
 	ck_assert_uint_eq(traits.level, FSM_LEVEL_TIMERS);
-	before = f->sum;
+	before = stream_readers_digest(f);
 	ck_assert_int_eq(commit_with_epoch(INT32_MAX), WIRE_OK);
 	ck_assert_int_eq(replica->reader[0]->position[0]->epoch, INT32_MAX);
-	ck_assert_uint_ne(f->sum.lo, before.lo);
+	ck_assert_uint_ne(stream_readers_digest(f).lo, before.lo);
 	ck_assert_int_eq(commit_with_epoch(1ull << 31), WIRE_USAGE);
 }
 END_TEST
