@@ -38,13 +38,13 @@ stream_new(uint32_t group)
 	f->due = UINT64_MAX;
 	sessions_init(&f->sessions);
 	f->sessions.form = SESSION_WITHOUT_TEXT;
-	mp_buf_init(&f->image);
 	return f;
 }
 
 static void
 stream_free(struct fsm *f)
 {
+	streamsave_end(f);
 	while (f->topics > 0)
 		stream_topic_free(f, f->topic[f->topics - 1]);
 	for (uint32_t i = 0; i < f->readers; i++)
@@ -52,7 +52,6 @@ stream_free(struct fsm *f)
 	streamtxn_release(f);
 	streamids_reset(f);
 	sessions_release(&f->sessions);
-	mp_buf_release(&f->image);
 	free(f->topic);
 	free(f->name);
 	free(f->reader);
@@ -509,6 +508,9 @@ apply_rules(struct fsm *f, struct mp_span params, struct wire_error *err)
 
 	if (st != WIRE_OK)
 		return st;
+	/* The saved form of a chunk depends on the level. */
+	if (f->image != NULL && rules.level > f->rules.level)
+		(void)streamimage_pack_next(f->image, SIZE_MAX);
 	if (start.recovered && rules.level >= FSM_LEVEL_CLOCK) {
 		if (f->rules.level < rules.level)
 			f->rules.level = rules.level;
@@ -830,11 +832,13 @@ stream_rules(const struct fsm *f)
 static uint64_t
 stream_used(const struct fsm *f)
 {
-	uint64_t used = sizeof(*f) + f->image.cap;
+	uint64_t used =
+	    sizeof(*f) + (f->image != NULL ? f->image->data.cap : 0);
 
 	for (int kind = 0; kind < SESSION_KINDS; kind++)
 		used += f->sessions.bytes[SESSION_WITHOUT_TEXT][kind];
 	return used + f->parts * sizeof(struct stream_part) +
+	       f->stored_producers * sizeof(struct stream_producer) +
 	       f->bytes / SEGMENT_BYTES * sizeof(struct stream_mark);
 }
 

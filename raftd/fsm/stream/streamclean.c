@@ -173,6 +173,7 @@ streamclean_query(
 static void
 cancel_run(struct stream_part *p)
 {
+	streamimage_pack(p->chunk);
 	free(p->run.piece);
 	p->run = (struct stream_run){.id = 0};
 }
@@ -380,6 +381,7 @@ streamclean_apply(struct fsm *f, const struct fsm_command *c,
 		    "run %llu has ended or was cancelled",
 		    (unsigned long long)a->run);
 	} else {
+		streamimage_pack(p->chunk);
 		st = a->method == STREAM_REWRITE ? add_piece(f, p, c, a, err)
 						 : end_run(f, p, a, err);
 		stream_update_digest(f, p);

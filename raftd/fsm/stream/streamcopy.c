@@ -185,6 +185,7 @@ apply_copy(struct fsm *f, struct mp_cur c)
 	p = stream_part(stream_topic(f, topic), partition);
 	if (p == NULL)
 		return;
+	streamimage_pack(p->chunk);
 	while (streamcopy_next(&c, &o) && o.entry.index > before &&
 	       o.args.partition == partition &&
 	       mp_span_compare(o.args.topic, topic) == 0) {

@@ -97,6 +97,7 @@ stream_readers_digest(const struct fsm *f)
 static void
 begin_change(struct fsm *f, struct stream_reader *r)
 {
+	streamimage_pack(r->chunk);
 	if (!r->is_hashed)
 		return;
 	r->is_hashed = false;
@@ -410,6 +411,7 @@ stream_reader_prepare(struct fsm *f, const struct stream_args *a,
 
 	if (error < 0)
 		return error;
+	streamimage_pack(r->chunk);
 	r->stamp = f->time;
 	if (has_room(f, r, a, pending))
 		return 0;

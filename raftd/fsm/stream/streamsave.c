@@ -4,7 +4,7 @@
  * The saved form begins with "raftst1\n" and the length of the rest (8 bytes,
  * little-endian).  The rest is MessagePack: numbers, byte strings, and arrays
  * for repeated items.  The items appear in the order in which put_state()
- * writes them.  The state is small, so it is packed in one step.
+ * writes them.  A server packs them in steps, see streamimage.h.
  *
  * The policy of a topic and the runs of a partition are written only if they
  * exist.  Both begin with a number, at a position where an array would follow.
@@ -51,7 +51,7 @@ put_runs(struct mp_buf *b, const struct fsm *f, const struct stream_part *p)
 }
 
 static void
-put_part(struct mp_buf *b, const struct fsm *f, const struct stream_part *p)
+put_segments(struct mp_buf *b, const struct fsm *f, const struct stream_part *p)
 {
 	PUT(b, p->number, p->born, p->start, p->end, p->sum, p->opened,
 	    p->since, p->chain);
@@ -60,14 +60,67 @@ put_part(struct mp_buf *b, const struct fsm *f, const struct stream_part *p)
 	put_marks(b, f, p->mark, p->marks);
 	mp_put_array(b, p->skips);
 	put_numbers(b, p->skip, p->skips);
-	mp_put_array(b, p->producers);
-	for (struct stream_producer *w = stream_producer_next(p, NULL);
-	     w != NULL; w = stream_producer_next(p, w)) {
-		PUT(b, w->id, w->epoch, w->stamp, w->count);
-		for (uint32_t k = 0; k < w->count; k++)
-			PUT(b, w->batch[k].seq, w->batch[k].count,
-			    w->batch[k].offset);
+}
+
+static void
+put_segment_chunk(struct mp_buf *b, struct stream_chunk *c)
+{
+	put_segments(b, c->image->fsm, c->object);
+}
+
+static void
+put_saved_producer(struct mp_buf *b, const struct stream_producer *w)
+{
+	PUT(b, w->id, w->epoch, w->stamp, w->count);
+	for (uint32_t k = 0; k < w->count; k++)
+		PUT(b, w->batch[k].seq, w->batch[k].count, w->batch[k].offset);
+}
+
+static int
+compare_former(const void *a, const void *b)
+{
+	const struct stream_producer *v = a, *w = b;
+
+	return (v->id > w->id) - (v->id < w->id);
+}
+
+/* Merge the unchanged producers with the copies from preserve_producer(). */
+static void
+put_producer_chunk(struct mp_buf *b, struct stream_chunk *c)
+{
+	struct stream_producer *former = (void *)c->former.data, *w = NULL;
+	const size_t count = c->former.len / sizeof(*former);
+	size_t i = 0;
+
+	if (count > 0)
+		qsort(former, count, sizeof(*former), compare_former);
+	while ((w = stream_producer_next(c->object, w)) != NULL) {
+		while (i < count && former[i].id < w->id)
+			put_saved_producer(b, &former[i++]);
+		if (w->changed != c->image->fsm->images)
+			put_saved_producer(b, w);
 	}
+	while (i < count)
+		put_saved_producer(b, &former[i++]);
+}
+
+static void
+put_part(struct mp_buf *b, const struct fsm *f, struct stream_part *p,
+    struct stream_image *im)
+{
+	struct stream_producer *w = NULL;
+
+	if (im != NULL)
+		streamimage_defer(im, put_segment_chunk, p, &p->chunk);
+	else
+		put_segments(b, f, p);
+	mp_put_array(b, p->producers);
+	if (im != NULL)
+		streamimage_defer(
+		    im, put_producer_chunk, p, &p->producer_chunk);
+	else
+		while ((w = stream_producer_next(p, w)) != NULL)
+			put_saved_producer(b, w);
 }
 
 void
@@ -97,8 +150,21 @@ streamsave_put_reader(
 }
 
 static void
-put_state(struct mp_buf *b, const struct fsm *f)
+put_reader_chunk(struct mp_buf *b, struct stream_chunk *c)
 {
+	streamsave_put_reader(b, c->image->fsm, c->object);
+}
+
+/*
+ * Write the state, but leave its length open.  Unless `im` is NULL, `b` is the
+ * data of this image, and the large objects are deferred.
+ */
+static void
+put_state(struct mp_buf *b, const struct fsm *f, struct stream_image *im)
+{
+	const uint8_t head[HEAD_LEN] = MAGIC;
+
+	mp_put_raw(b, head, sizeof(head));
 	PUT(b, f->group, f->rules.level, f->rules.value_max, f->applied,
 	    f->time, f->rev, f->log_bytes, f->retention.ms, f->retention.has_ms,
 	    f->retention.bytes, f->due, f->producers, f->purged);
@@ -126,7 +192,7 @@ put_state(struct mp_buf *b, const struct fsm *f)
 			PUT(b, t->restore, t->is_hidden);
 		mp_put_array(b, t->parts);
 		for (uint32_t k = 0; k < t->parts; k++)
-			put_part(b, f, t->part[k]);
+			put_part(b, f, t->part[k], im);
 	}
 	if (f->rules.level >= FSM_LEVEL_FENCES)
 		PUT(b, f->generation, f->claim);
@@ -138,7 +204,11 @@ put_state(struct mp_buf *b, const struct fsm *f)
 		PUT(b, f->span.first, f->span.middle, f->span.log_bytes);
 	mp_put_array(b, f->readers);
 	for (uint32_t i = 0; i < f->readers; i++)
-		streamsave_put_reader(b, f, f->reader[i]);
+		if (im != NULL)
+			streamimage_defer(im, put_reader_chunk, f->reader[i],
+			    &f->reader[i]->chunk);
+		else
+			streamsave_put_reader(b, f, f->reader[i]);
 	sessions_pack(&f->sessions, b);
 	if (f->recovery.offsets != 0)
 		PUT(b, f->recovery.offsets, f->recovery.log_bytes);
@@ -146,13 +216,10 @@ put_state(struct mp_buf *b, const struct fsm *f)
 }
 
 static int
-pack_state(const struct fsm *f, struct mp_buf *b)
+set_saved_len(struct mp_buf *b)
 {
-	uint8_t head[HEAD_LEN] = MAGIC;
 	uint64_t len;
 
-	mp_put_raw(b, head, sizeof(head));
-	put_state(b, f);
 	if (b->failed)
 		return -ENOMEM;
 	len = htole64(b->len - HEAD_LEN);
@@ -163,35 +230,35 @@ pack_state(const struct fsm *f, struct mp_buf *b)
 int
 streamsave_begin(struct fsm *f)
 {
-	if (f->imaging)
+	if (f->image != NULL)
 		return -EBUSY;
-	if (pack_state(f, &f->image) < 0) {
-		streamsave_end(f);
+	f->image = streamimage_new(f, 2 * (size_t)f->parts + f->readers);
+	if (f->image == NULL)
 		return -ENOMEM;
-	}
-	f->imaging = true;
+	f->images++;
+	put_state(&f->image->data, f, f->image);
+	streamimage_end_items(f->image);
 	return 0;
 }
 
 int
 streamsave_read(struct fsm *f, struct mp_buf *b, size_t want)
 {
-	size_t left = f->image.len - f->image_at;
+	bool has_more;
 
-	if (left > want)
-		left = want;
-	mp_put_raw(b, f->image.data + f->image_at, left);
-	f->image_at += left;
-	return b->failed ? -ENOMEM : f->image_at < f->image.len;
+	if (!streamimage_pack_next(f->image, want))
+		return 1;
+	if (set_saved_len(&f->image->data) < 0)
+		return -ENOMEM;
+	has_more = streamimage_read(f->image, b, want);
+	return b->failed ? -ENOMEM : has_more;
 }
 
 void
 streamsave_end(struct fsm *f)
 {
-	mp_buf_release(&f->image);
-	mp_buf_init(&f->image);
-	f->image_at = 0;
-	f->imaging = false;
+	streamimage_free(f->image);
+	f->image = NULL;
 }
 
 int
@@ -202,7 +269,8 @@ streamsave_all(
 	int error;
 
 	mp_buf_init(&b);
-	error = pack_state(f, &b);
+	put_state(&b, f, NULL);
+	error = set_saved_len(&b);
 	if (error == 0)
 		error = write(ctx, b.data, b.len);
 	mp_buf_release(&b);

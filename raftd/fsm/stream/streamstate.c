@@ -154,7 +154,9 @@ stream_producer_new(
 
 	if (w == NULL)
 		return NULL;
-	*w = (struct stream_producer){.id = id, .stamp = stamp};
+	*w = (struct stream_producer){
+	    .id = id, .stamp = stamp, .changed = f->images};
+	f->stored_producers++;
 	(void)RB_INSERT(stream_producer_ids, &p->producer_ids, w);
 	(void)RB_INSERT(stream_producer_stamps, &p->producer_stamps, w);
 	if (p->producers++ >= STREAM_PRODUCERS_OWN)
@@ -162,14 +164,30 @@ stream_producer_new(
 	return w;
 }
 
+/*
+ * Keep a copy of a producer for the image, before it changes.  Packing all
+ * producers instead would stall the server when a client writes to each
+ * partition.
+ */
+static void
+preserve_producer(
+    const struct fsm *f, struct stream_part *p, struct stream_producer *w)
+{
+	if (p->producer_chunk != NULL && w->changed != f->images)
+		mp_put_raw(&p->producer_chunk->former, w, sizeof(*w));
+	w->changed = f->images;
+}
+
 static void
 drop_oldest_producer(struct fsm *f, struct stream_part *p)
 {
 	struct stream_producer *w = oldest_producer(p);
 
+	preserve_producer(f, p, w);
 	(void)RB_REMOVE(stream_producer_ids, &p->producer_ids, w);
 	(void)RB_REMOVE(stream_producer_stamps, &p->producer_stamps, w);
 	free(w);
+	f->stored_producers--;
 	if (--p->producers >= STREAM_PRODUCERS_OWN)
 		f->shared_producers--;
 }
@@ -296,6 +314,8 @@ stream_part_new(struct fsm *f, struct stream_topic *t, uint32_t number)
 static void
 part_free(struct fsm *f, struct stream_part *p)
 {
+	streamimage_pack(p->chunk);
+	streamimage_pack(p->producer_chunk);
 	while (p->producers > 0)
 		drop_oldest_producer(f, p);
 	free(p->mark_array);
@@ -367,6 +387,7 @@ part_digest(const struct stream_part *p)
 void
 stream_update_digest(struct fsm *f, struct stream_part *p)
 {
+	assert(p->chunk == NULL); /* packed before the change */
 	digest_sub(&f->sum, p->digest);
 	p->digest = part_digest(p);
 	if (stream_has_policy(p->topic) || stream_has_runs(p))
@@ -468,6 +489,7 @@ stream_add_records(struct fsm *f, struct stream_part *p, uint64_t count,
 	uint64_t gap = stream_gap(f, p);
 	struct stream_mark *m;
 
+	streamimage_pack(p->chunk);
 	p->end += gap;
 	if ((gap != 0 || is_segment_full(f, p, bytes)) &&
 	    begin_segment(f, p) < 0)
@@ -496,6 +518,7 @@ stream_add_records(struct fsm *f, struct stream_part *p, uint64_t count,
 int
 stream_skip_entry(struct stream_part *p, uint64_t index)
 {
+	streamimage_pack(p->chunk);
 	/* Without a dirty segment, no scan will reach this entry. */
 	if (p->marks == p->clean.pieces)
 		return 0;
@@ -586,6 +609,7 @@ drop_first_segment(struct fsm *f, struct stream_part *p)
 {
 	uint64_t start;
 
+	streamimage_pack(p->chunk);
 	f->bytes -= first_segment_bytes(p);
 	p->gone++;
 	p->mark++;
@@ -682,6 +706,7 @@ stream_trim_to(struct fsm *f, struct stream_part *p, uint64_t offset)
 {
 	if (offset <= p->start)
 		return;
+	streamimage_pack(p->chunk);
 	p->start = offset;
 	drop_segments_before(f, p, offset);
 	stream_changed(f, p);
@@ -760,8 +785,10 @@ has_room_for_producer(const struct fsm *f, const struct stream_part *p)
 static void
 purge_producers(struct fsm *f, struct stream_part *p)
 {
-	if (p->producers > STREAM_PRODUCERS_OWN && drop_idle_producers(f, p))
+	if (p->producers > STREAM_PRODUCERS_OWN && drop_idle_producers(f, p)) {
+		streamimage_pack(p->chunk);
 		stream_update_digest(f, p);
+	}
 }
 
 void
@@ -784,7 +811,9 @@ stream_store_batch(struct fsm *f, struct stream_part *p,
 		w = stream_producer_new(f, p, a->producer, f->time);
 		if (w == NULL)
 			return -ENOMEM;
-	} else if (w->stamp != f->time) {
+	}
+	preserve_producer(f, p, w);
+	if (w->stamp != f->time) {
 		(void)RB_REMOVE(stream_producer_stamps, &p->producer_stamps, w);
 		w->stamp = f->time;
 		(void)RB_INSERT(stream_producer_stamps, &p->producer_stamps, w);

@@ -38,6 +38,7 @@
 #include "raftd/fsm/stream/stream.h"
 #include "raftd/fsm/stream/streamargs.h"
 #include "raftd/fsm/stream/streamids.h"
+#include "raftd/fsm/stream/streamimage.h"
 #include "raftd/fsm/stream/streamtxn.h"
 
 #define SEGMENT_BYTES (512u * 1024) /* a segment is full at this size */
@@ -75,6 +76,7 @@ struct stream_producer {
 	uint64_t id, epoch;
 	uint64_t stamp; /* time of its last batch */
 	uint32_t count;
+	uint32_t changed; /* fsm.images at its last change */
 	struct stream_batch batch[STREAM_BATCHES]; /* latest batch last */
 };
 
@@ -134,6 +136,8 @@ struct stream_part {
 	struct stream_clean clean;
 	struct stream_run run;
 	struct stream_part_txns txns;
+	/* See streamimage.h.  `chunk` has the offsets, segments and runs. */
+	struct stream_chunk *chunk, *producer_chunk;
 	struct fsm_digest digest; /* included in fsm.sum */
 };
 
@@ -183,6 +187,7 @@ struct stream_reader {
 	bool is_hashed; /* `digest` is current, see stream_reader_digests */
 	struct fsm_digest digest;
 	LIST_ENTRY(stream_reader) in_unhashed;
+	struct stream_chunk *chunk; /* see streamimage.h */
 	uint32_t len;
 	uint8_t name[];
 };
@@ -259,9 +264,9 @@ struct fsm {
 	struct stream_part *change[CHANGES];
 	uint64_t floor;	    /* changes after this revision are available */
 	uint64_t last_copy; /* index of the last valid stream.copy */
-	struct mp_buf image;
-	size_t image_at;
-	bool imaging;
+	uint64_t stored_producers;  /* summed over all partitions */
+	struct stream_image *image; /* or NULL */
+	uint32_t images;	    /* number of images that have begun */
 };
 
 /* Return the size of the existing records of a partition. */

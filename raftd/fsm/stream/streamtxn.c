@@ -282,6 +282,7 @@ release_holds(struct fsm *f, struct stream_txn *t, bool commits)
 		if (!commits && range.first < range.end &&
 		    streamtxn_add_aborted(f, p, range) < 0)
 			return -ENOMEM;
+		streamimage_pack(p->chunk);
 		remove_hold(f, h);
 		if (p->topic->policy.cleanup != STREAM_CLEANUP_DELETE)
 			streamclean_set_due(f, p);

@@ -97,11 +97,39 @@ reload_replica(void)
 	ck_assert_uint_eq(f->bytes, replica->bytes);
 }
 
-/* Apply an entry with the parameters params[last] to both states. */
+/* Begin an image of `f`, and save the bytes that it must have. */
+static inline void
+begin_image(struct mp_buf *wanted)
+{
+	mp_buf_init(wanted);
+	ck_assert_int_eq(stream_ops.save(f, write_state, wanted), 0);
+	ck_assert_int_eq(stream_ops.image(f), 0);
+}
+
+/* Read and end the image, compare it, and release `wanted`. */
+static inline void
+check_image(struct mp_buf *wanted)
+{
+	struct mp_buf b = {0};
+
+	while (stream_ops.image_read(f, &b, 100) > 0)
+		continue;
+	stream_ops.image_end(f);
+	ck_assert_uint_eq(b.len, wanted->len);
+	ck_assert(memcmp(b.data, wanted->data, b.len) == 0);
+	mp_buf_release(&b);
+	mp_buf_release(wanted);
+}
+
+/*
+ * Apply an entry with the parameters params[last] to both states.  The entry
+ * must not change an image that has begun before it.
+ */
 static inline enum wire_status
 apply_last(const char *method)
 {
 	const struct mp_buf *b = &params[last];
+	struct mp_buf before;
 	enum wire_status st;
 
 	entry[last] = (struct fsm_command){.index = last,
@@ -110,7 +138,9 @@ apply_last(const char *method)
 	    .method = mp_span(method, strlen(method)),
 	    .params = mp_span(b->data, b->len)};
 	mp_buf_reset(&reply);
+	begin_image(&before);
 	st = stream_ops.apply(f, &entry[last], &reply, NULL);
+	check_image(&before);
 	ck_assert_int_eq(
 	    stream_ops.apply(replica, &entry[last], NULL, NULL), st);
 	reload_replica();
