@@ -14,8 +14,6 @@
 #include "raftd/fsm/stream/streamrestore.h"
 #include "raftd/fsm/stream/streamseek.h"
 
-#define TOPICS_LIMIT 1000	/* maximum number of topics per reply */
-#define READERS_PAGE (1u << 20) /* bytes of readers that end a reply */
 #define PURGE_MS (3600u * 1000) /* how often idle readers are removed */
 
 /* ---- creation and release ---------------------------------------------- */
@@ -577,230 +575,25 @@ stream_admit(const struct fsm_command *c, struct wire_error *err)
 
 /* ---- queries ----------------------------------------------------------- */
 
-static bool
-name_begins_with(const uint8_t *name, uint32_t len, struct mp_span prefix)
-{
-	return len >= prefix.len && memcmp(name, prefix.p, prefix.len) == 0;
-}
-
-static void
-put_number(struct mp_buf *b, const char *key, uint64_t n, bool given)
-{
-	if (given)
-		mp_put_kv_u64(b, key, n);
-	else
-		mp_put_kv_nil(b, key);
-}
-
-static void
-put_topic(const struct fsm *f, struct mp_buf *b, const struct stream_topic *t)
-{
-	mp_put_map(b, t->restore != 0 ? 6 : 4);
-	mp_put_kv_bin(b, "topic", t->name, t->len);
-	if (t->restore != 0) {
-		mp_put_kv_u64(b, "restore", t->restore);
-		mp_put_kv_bool(b, "hidden", t->is_hidden);
-	}
-	put_number(b, "retention_ms", t->retention.ms, t->retention.has_ms);
-	put_number(
-	    b, "retention_bytes", t->retention.bytes, t->retention.bytes != 0);
-	mp_put_str(b, "partitions");
-	mp_put_array(b, t->parts);
-	for (uint32_t i = 0; i < t->parts; i++) {
-		const struct stream_part *p = t->part[i];
-		uint64_t gap = stream_gap(f, p);
-		bool any = p->marks > 0, is_held = stream_stable(p) < p->end;
-
-		mp_put_map(b, 6 + (gap != 0) + is_held);
-		mp_put_kv_u64(b, "partition", p->number);
-		mp_put_kv_u64(b, "start", p->start);
-		/* Include the offsets that are skipped after a recovery,
-		 * because raftctl discards a reader position that is greater
-		 * than `end`. */
-		mp_put_kv_u64(b, "end", p->end + gap);
-		if (gap != 0)
-			mp_put_kv_u64(b, "gap", gap);
-		if (is_held)
-			mp_put_kv_u64(b, "stable", stream_stable(p));
-		mp_put_kv_u64(b, "bytes", stream_bytes(p));
-		put_number(b, "first_time", any ? p->mark[0].time : 0, any);
-		put_number(
-		    b, "last_time", any ? p->mark[p->marks - 1].time : 0, any);
-	}
-}
-
-static uint64_t
-topics_limit(const struct stream_args *a)
-{
-	return (a->given & STREAM_HAS_LIMIT) == 0 || a->limit == 0 ||
-		       a->limit > TOPICS_LIMIT
-		   ? TOPICS_LIMIT
-		   : a->limit;
-}
-
-/*
- * Return the position of the first name to list.  Skip names that sort before
- * the prefix a->topic.  If the option `after` is given, also skip names up to
- * and including a->after.
- */
-static uint32_t
-first_position(const struct fsm *f, const struct stream_args *a,
-    uint32_t (*find)(const struct fsm *, struct mp_span))
-{
-	uint8_t next[STREAM_TOPIC_LEN_MAX + 1] = {0};
-	uint32_t i = find(f, a->topic), k;
-
-	if ((a->given & STREAM_HAS_AFTER) == 0)
-		return i;
-	/* The next possible name is `after` with a NUL at the end. */
-	memcpy(next, a->after.p, a->after.len);
-	k = find(f, mp_span(next, a->after.len + 1));
-	return k > i ? k : i;
-}
-
-/* Return the position of the next topic to list from i on, or f->topics. */
-static uint32_t
-next_listed(const struct fsm *f, const struct stream_args *a, uint32_t i)
-{
-	for (; i < f->topics; i++) {
-		const struct stream_topic *t = f->topic[i];
-
-		if (!name_begins_with(t->name, t->len, a->topic) ||
-		    (a->exact != 0 && t->len != a->topic.len))
-			break;
-		if (!t->is_hidden || a->hidden != 0)
-			return i;
-	}
-	return f->topics;
-}
-
-void
-stream_query_topics(
-    const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
-{
-	uint32_t first =
-	    next_listed(f, a, first_position(f, a, stream_topic_search));
-	uint32_t end = first, count = 0;
-
-	for (; end < f->topics && count < topics_limit(a); count++)
-		end = next_listed(f, a, end + 1);
-	mp_put_map(b, 5 + (a->hidden != 0));
-	mp_put_kv_u64(b, "group", f->group);
-	mp_put_kv_bool(b, "more", end < f->topics);
-	if (a->hidden != 0)
-		mp_put_kv_u64(b, "bytes", f->bytes);
-	put_number(b, "retention_ms", f->retention.ms, f->retention.has_ms);
-	put_number(
-	    b, "retention_bytes", f->retention.bytes, f->retention.bytes != 0);
-	mp_put_str(b, "topics");
-	mp_put_array(b, count);
-	for (uint32_t k = first; k < end; k = next_listed(f, a, k + 1))
-		put_topic(f, b, f->topic[k]);
-}
-
-static void
-put_reader_positions(
-    const struct fsm *f, struct mp_buf *b, const struct stream_reader *r)
-{
-	mp_put_map(b, 2);
-	mp_put_kv_bin(b, "reader", r->name, r->len);
-	mp_put_str(b, "positions");
-	mp_put_array(b, r->positions);
-	stream_reader_put_positions(b, r, f->time - r->stamp);
-}
-
-/* List the readers that have members, in pages of about READERS_PAGE bytes. */
-static void
-query_members(
-    const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
-{
-	uint32_t first = first_position(f, a, stream_reader_search);
-	uint32_t end = first, count = 0;
-
-	for (size_t len = 0;
-	     end < f->readers && len < READERS_PAGE && count < topics_limit(a);
-	     end++) {
-		count += f->reader[end]->members != NULL;
-		len += f->reader[end]->members_len;
-	}
-	mp_put_map(b, 5);
-	mp_put_kv_u64(b, "group", f->group);
-	mp_put_kv_u64(b, "level", f->rules.level);
-	mp_put_kv_u64(b, "generation", f->generation);
-	mp_put_kv_bool(b, "more", end < f->readers);
-	mp_put_str(b, "readers");
-	mp_put_array(b, count);
-	for (uint32_t i = first; i < end; i++) {
-		const struct stream_reader *r = f->reader[i];
-
-		if (r->members == NULL)
-			continue;
-		mp_put_map(b, 2);
-		mp_put_kv_bin(b, "reader", r->name, r->len);
-		mp_put_kv_bin(b, "members", r->members, r->members_len);
-	}
-}
-
-/* Return the approximate size of a reader in a reply. */
-static size_t
-positions_len(const struct stream_reader *r)
-{
-	size_t len = r->len;
-
-	for (uint32_t i = 0; i < r->positions; i++)
-		len += sizeof(*r->position[i]) + r->position[i]->topic_len +
-		       r->position[i]->metadata_len;
-	return len;
-}
-
-/* Expired readers do not fill a page, because a client could not skip them. */
-static void
-query_positions(
-    const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
-{
-	const uint32_t first = a->topic.len > 0
-				   ? stream_reader_search(f, a->topic)
-				   : first_position(f, a, stream_reader_search);
-	const uint32_t last = a->topic.len > 0
-				  ? first + (stream_reader(f, a->topic) != NULL)
-				  : f->readers;
-	uint32_t end = first, count = 0;
-
-	for (size_t len = 0;
-	     end < last && len < READERS_PAGE && count < topics_limit(a); end++)
-		if (!stream_reader_has_expired(f, f->reader[end])) {
-			len += positions_len(f->reader[end]);
-			count++;
-		}
-	mp_put_map(b, 3 + (a->pending != 0));
-	mp_put_kv_u64(b, "group", f->group);
-	mp_put_kv_bool(b, "more", a->topic.len == 0 && end < f->readers);
-	if (a->pending != 0) {
-		mp_put_str(b, "pending");
-		streamtxn_put_pending(f, a->topic, b);
-	}
-	mp_put_str(b, "readers");
-	mp_put_array(b, count);
-	for (uint32_t i = first; i < end; i++)
-		if (!stream_reader_has_expired(f, f->reader[i]))
-			put_reader_positions(f, b, f->reader[i]);
-}
-
-void
-stream_query_positions(
-    const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
-{
-	if (a->members != 0)
-		query_members(f, a, b);
-	else
-		query_positions(f, a, b);
-}
-
 void
 stream_query_overdue(
     const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
 {
 	streamtxn_put_overdue(f, a->topic, b);
+}
+
+/* Return true if a client accepts the reply that begins at `at`. */
+static bool
+fits_message(const struct mp_buf *reply, size_t at)
+{
+	size_t len = reply->len - at;
+	struct mp_scan scan;
+
+	if (reply->failed || len <= STREAM_REPLY_OBJECTS_MAX)
+		return true;
+	mp_scan_init(&scan, WIRE_ANSWER_LEN_MAX - WIRE_OVERHEAD_MAX,
+	    STREAM_REPLY_OBJECTS_MAX);
+	return mp_scan_feed(&scan, reply->data + at, len, &len) > 0;
 }
 
 static enum wire_status
@@ -810,6 +603,7 @@ stream_query(struct fsm *f, struct mp_span method, struct mp_span params,
 	const struct stream_row *m;
 	struct stream_args a;
 	enum wire_status st = streammethods_read(method, params, &m, &a, err);
+	const size_t before = reply->len;
 
 	if (st == WIRE_OK && f->terms > 0)
 		st = check_term(&a, f->term[f->terms - 1].term, err);
@@ -818,7 +612,12 @@ stream_query(struct fsm *f, struct mp_span method, struct mp_span params,
 	if (m->query == NULL)
 		return kvargs_fail(err, WIRE_METHOD, "not a query");
 	m->query(f, &a, reply);
-	return WIRE_OK;
+	if (fits_message(reply, before))
+		return WIRE_OK;
+	reply->len = before;
+	return kvargs_fail(err, WIRE_TOO_LARGE,
+	    "the result does not fit into a message: use the option '%s'",
+	    a.method == STREAM_TOPICS ? "brief" : "partitions");
 }
 
 /* ---- functions for the host -------------------------------------------- */

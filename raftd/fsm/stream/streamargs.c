@@ -25,7 +25,7 @@
 /* largest sequence number of a producer, as in Kafka */
 #define SEQ_MAX INT32_MAX
 
-enum shape { NUMBER, BYTES };
+enum shape { NUMBER, BYTES, PARTITIONS };
 
 /*
  * Options and the feature level that each of them needs.  A server with an
@@ -126,6 +126,9 @@ static const struct option {
     {13, "topic_id", STREAM_READ | STREAM_FIND, NUMBER, INT64_MAX, 0, 0,
 	AT(topic_id)},
     {13, "from", STREAM_FIND, NUMBER, UINT64_MAX, 0, 0, AT(from)},
+    {14, "brief", STREAM_TOPICS, NUMBER, 1, 0, 0, AT(brief)},
+    {14, "partitions", STREAM_POSITIONS, PARTITIONS, STREAM_POSITIONS_MAX,
+	STREAM_HAS_PARTITIONS, 0, 0},
 #undef AT
 };
 
@@ -140,6 +143,53 @@ streamargs_name(size_t i, unsigned *methods, uint32_t *level)
 }
 
 /* ---- options ----------------------------------------------------------- */
+
+static bool
+read_list(struct mp_cur *c, struct stream_args *a)
+{
+	if (mp_peek(c) != MP_ARRAY || mp_read_raw(c, &a->raw) < 0)
+		return false;
+	a->list = mp_cur_span(a->raw);
+	return mp_read_array(&a->list, &a->list_count) == 0;
+}
+
+static bool
+read_partition(struct mp_cur *c, struct listed_position *p)
+{
+	uint32_t count;
+
+	*p = (struct listed_position){.metadata = mp_span("", 0)};
+	return mp_read_array(c, &count) == 0 && count == 2 &&
+	       mp_read_bytes(c, &p->topic) == 0 &&
+	       p->topic.len <= STREAM_TOPIC_LEN_MAX &&
+	       mp_read_u64(c, &p->partition) == 0;
+}
+
+struct listed_position
+streamargs_next_partition(struct mp_cur *c)
+{
+	struct listed_position p;
+
+	(void)read_partition(c, &p);
+	return p;
+}
+
+/* Read the option `partitions`.  In a list of all readers, it must be empty. */
+static bool
+read_partitions(struct mp_cur *c, struct stream_args *a, uint64_t count_max)
+{
+	struct listed_position p;
+	struct mp_cur list;
+
+	if (!read_list(c, a) ||
+	    a->list_count > (a->topic.len > 0 ? count_max : 0))
+		return false;
+	list = a->list;
+	for (uint32_t i = 0; i < a->list_count; i++)
+		if (!read_partition(&list, &p))
+			return false;
+	return true;
+}
 
 static enum wire_status
 read_stream_option(struct mp_span name, struct mp_cur *c, struct stream_args *a,
@@ -162,7 +212,8 @@ read_stream_option(struct mp_span name, struct mp_cur *c, struct stream_args *a,
 		a->level = o->level;
 	if (mp_peek(c) == MP_NIL) /* treated as missing */
 		return mp_read_nil(c) == 0 ? WIRE_OK : WIRE_USAGE;
-	if (o->shape == NUMBER
+	if (o->shape == PARTITIONS ? !read_partitions(c, a, o->max)
+	    : o->shape == NUMBER
 		? mp_read_u64(c, &n) < 0 || n > o->max
 		: mp_read_bytes(c, &bytes) < 0 || bytes.len > o->max)
 		return kvargs_fail(err, WIRE_USAGE,
@@ -197,15 +248,6 @@ read_stream_options(
 }
 
 /* ---- parameters before the options ------------------------------------- */
-
-static bool
-read_list(struct mp_cur *c, struct stream_args *a)
-{
-	if (mp_peek(c) != MP_ARRAY || mp_read_raw(c, &a->raw) < 0)
-		return false;
-	a->list = mp_cur_span(a->raw);
-	return mp_read_array(&a->list, &a->list_count) == 0;
-}
 
 static bool
 are_values(const struct stream_args *a)

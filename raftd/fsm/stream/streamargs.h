@@ -66,6 +66,7 @@ enum stream_option { /* bits of stream_args.given */
 	STREAM_HAS_OWNER = 1 << 14,
 	STREAM_HAS_TRANSACTION = 1 << 15,
 	STREAM_HAS_TIMEOUT = 1 << 16,
+	STREAM_HAS_PARTITIONS = 1 << 17, /* they are in `list` */
 };
 
 struct stream_args {
@@ -90,7 +91,9 @@ struct stream_args {
 	uint64_t members; /* not 0: list the members instead of the positions */
 	uint64_t version, cleanup, lag_ms, lag_max_ms, tombstone_ms;
 	uint64_t run, pieces, tombstones;
-	uint64_t brief; /* not 0: a read may stop at the end of a segment */
+	/* not 0: a read may stop at the end of a segment, and stream.topics
+	 * lists partitions as arrays */
+	uint64_t brief;
 	/* options of transactions, for streamtxn.h */
 	struct mp_span owner;
 	uint64_t transaction; /* 0: the write is not in a transaction */
@@ -137,5 +140,7 @@ enum wire_status streamargs_read(const struct stream_syntax *,
     struct mp_span params, struct stream_args *, struct wire_error *err);
 /* Read an element from a copy of stream_args.list of stream.commit. */
 struct listed_position streamargs_next_position(struct mp_cur *);
+/* Do the same for the option `partitions`, which has no offsets. */
+struct listed_position streamargs_next_partition(struct mp_cur *);
 
 #endif

@@ -222,7 +222,7 @@ static const struct stream_row rows[] = {
 	.query = streamclean_query},
     {{"stream.topics", FSM_QUERY, FSM_RIGHT_TOUCHED, "prefix, {options}",
 	 "bytes, {after: bytes, limit: integer, hidden: integer, "
-	 "exact: integer, read: string, max_stale: integer}",
+	 "exact: integer, brief: integer, read: string, max_stale: integer}",
 	 "topics and the existing records of their partitions"},
 	{1, STREAM_TOPICS, "e", "prefix, {}"}, reads_prefix,
 	.query = stream_query_topics},
@@ -247,7 +247,8 @@ static const struct stream_row rows[] = {
 	{8, STREAM_CHANGES, "o", "rev, {}"}, touches_nothing, .query = NULL},
     {{"stream.positions", FSM_QUERY, FSM_RIGHT_TOUCHED, "reader, {options}",
 	 "bytes, {after: bytes, limit: integer, members: integer, "
-	 "pending: integer, read: string, max_stale: integer}",
+	 "pending: integer, partitions: array, read: string, max_stale: "
+	 "integer}",
 	 "positions of a reader; with an empty name: of all readers"},
 	{1, STREAM_POSITIONS, "e", "reader, {}"}, reads_prefix,
 	.query = stream_query_positions},

@@ -463,22 +463,41 @@ stream_reader_merge(struct fsm *f, const struct stream_reader *from)
 	return error;
 }
 
-void
-stream_reader_put_positions(
-    struct mp_buf *b, const struct stream_reader *r, uint64_t age_ms)
+const struct stream_position *
+stream_reader_find(
+    const struct stream_reader *r, const struct stream_position *like)
 {
-	for (uint32_t i = 0; i < r->positions; i++) {
-		const struct stream_position *p = r->position[i];
+	const struct mp_span topic = mp_span(like->data, like->topic_len);
+	const uint32_t i = search_position(r, topic, like->partition);
 
-		mp_put_array(b, 5 + (p->epoch != STREAM_NO_EPOCH));
-		mp_put_bin(b, p->data, p->topic_len);
-		mp_put_u64(b, p->partition);
-		mp_put_u64(b, p->offset);
-		mp_put_bin(b, p->data + p->topic_len, p->metadata_len);
-		mp_put_u64(b, age_ms);
-		if (p->epoch != STREAM_NO_EPOCH)
-			mp_put_u64(b, (uint64_t)p->epoch);
+	return has_position(r, i, topic, like->partition) ? r->position[i]
+							  : NULL;
+}
+
+bool
+stream_reader_drop(struct stream_reader *r, const struct stream_position *like)
+{
+	const uint32_t before = r->positions;
+
+	drop_position(r, mp_span(like->data, like->topic_len), like->partition);
+	return r->positions < before;
+}
+
+struct stream_reader *
+stream_reader_of_partitions(const struct stream_args *a)
+{
+	struct stream_reader *r = stream_reader_new(a->topic);
+	struct mp_cur c = a->list;
+
+	for (uint32_t i = 0; r != NULL && i < a->list_count; i++) {
+		const struct listed_position p = streamargs_next_partition(&c);
+
+		if (set_position(r, &p, 0) < 0) {
+			stream_reader_free(r);
+			return NULL;
+		}
 	}
+	return r;
 }
 
 int

@@ -53,6 +53,8 @@
 #define TERMS_MAX (1u << 20) /* maximum number of stored terms */
 #define CHANGES 1024	     /* changes that are kept for long polls */
 #define CLOCKS_MAX 256	     /* maximum length of fsm.clock */
+/* Leave room for the envelope of a response, also between servers. */
+#define STREAM_REPLY_OBJECTS_MAX (MP_OBJECTS_MAX - 256)
 
 struct stream_mark {
 	uint64_t offset, index;
@@ -494,9 +496,14 @@ void stream_reader_drop_listed(
 void stream_reader_drop_older(
     struct stream_reader *, const struct stream_reader *newer);
 void stream_reader_drop_topic(struct stream_reader *, struct mp_span topic);
-/* Write each position as an array, for stream.positions. */
-void stream_reader_put_positions(
-    struct mp_buf *, const struct stream_reader *, uint64_t age_ms);
+/* Return the position of a reader in the same partition as `like`, or NULL. */
+const struct stream_position *stream_reader_find(
+    const struct stream_reader *, const struct stream_position *like);
+/* Return a reader with the partitions of the option `partitions`, or NULL. */
+struct stream_reader *stream_reader_of_partitions(const struct stream_args *);
+/* Delete the position in the same partition as `like`, or return false. */
+bool stream_reader_drop(
+    struct stream_reader *, const struct stream_position *like);
 struct fsm_digest stream_reader_digest(const struct stream_reader *);
 /* Return the sum of the digests of fsm.reader. */
 struct fsm_digest stream_readers_digest(const struct fsm *);

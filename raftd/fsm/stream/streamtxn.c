@@ -520,18 +520,8 @@ streamtxn_put_overdue(
 	mp_put_kv_u64(b, "transaction", t->number);
 }
 
-void
-streamtxn_put_pending(
-    const struct fsm *f, struct mp_span reader, struct mp_buf *b)
+const struct stream_reader *
+streamtxn_pending(const struct stream_txn *t, struct mp_span reader)
 {
-	const struct stream_reader *r;
-	uint32_t count = 0;
-
-	for (uint32_t i = 0; i < f->txns; i++)
-		if ((r = find_pending(f->txn[i], reader)) != NULL)
-			count += r->positions;
-	mp_put_array(b, count);
-	for (uint32_t i = 0; i < f->txns; i++)
-		if ((r = find_pending(f->txn[i], reader)) != NULL)
-			stream_reader_put_positions(b, r, 0);
+	return find_pending(t, reader);
 }

@@ -100,9 +100,9 @@ bool streamtxn_has_pending(const struct fsm *, struct mp_span reader);
 /* Write the result of stream.overdue. */
 void streamtxn_put_overdue(
     const struct fsm *, struct mp_span owner, struct mp_buf *);
-/* Write the list of the uncommitted positions of a reader. */
-void streamtxn_put_pending(
-    const struct fsm *, struct mp_span reader, struct mp_buf *);
+/* Return the uncommitted positions of a reader in a transaction, or NULL. */
+const struct stream_reader *streamtxn_pending(
+    const struct stream_txn *, struct mp_span reader);
 
 /* Lower fsm.due to the next timeout. */
 void streamtxn_set_due(struct fsm *);

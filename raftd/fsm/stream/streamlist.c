@@ -1,0 +1,371 @@
+/*
+ * streamlist.c - list topics and readers, in pages that fit into a message.
+ */
+#include <assert.h>
+
+#include "raftd/fsm/stream/streammethods.h"
+#include "raftd/fsm/stream/streamstate.h"
+
+#define TOPICS_LIMIT 1000	/* maximum number of topics per reply */
+#define READERS_PAGE (1u << 20) /* bytes of readers that end a reply */
+
+/* MessagePack objects of the items of a reply */
+#define PAGE_OBJECTS_MAX (STREAM_REPLY_OBJECTS_MAX - 16)
+#define TOPIC_OBJECTS 9 /* without partitions and optional fields */
+#define PART_OBJECTS 13 /* without optional fields */
+#define BRIEF_PART_OBJECTS 7
+#define READER_OBJECTS 5   /* without positions */
+#define POSITION_OBJECTS 6 /* without an epoch */
+
+static_assert(2 * TOPIC_OBJECTS + STREAM_PARTS_MAX * BRIEF_PART_OBJECTS <=
+		  PAGE_OBJECTS_MAX,
+    "each topic fits in the brief form");
+
+/* ---- stream.topics ------------------------------------------------------- */
+
+static bool
+name_begins_with(const uint8_t *name, uint32_t len, struct mp_span prefix)
+{
+	return len >= prefix.len && memcmp(name, prefix.p, prefix.len) == 0;
+}
+
+static void
+put_number(struct mp_buf *b, const char *key, uint64_t n, bool given)
+{
+	if (given)
+		mp_put_kv_u64(b, key, n);
+	else
+		mp_put_kv_nil(b, key);
+}
+
+static void
+put_full_part(
+    const struct fsm *f, struct mp_buf *b, const struct stream_part *p)
+{
+	uint64_t gap = stream_gap(f, p);
+	bool any = p->marks > 0, is_held = stream_stable(p) < p->end;
+
+	mp_put_map(b, 6 + (gap != 0) + is_held);
+	mp_put_kv_u64(b, "partition", p->number);
+	mp_put_kv_u64(b, "start", p->start);
+	/* Include the offsets that are skipped after a recovery,
+		 * because raftctl discards a reader position that is greater
+		 * than `end`. */
+	mp_put_kv_u64(b, "end", p->end + gap);
+	if (gap != 0)
+		mp_put_kv_u64(b, "gap", gap);
+	if (is_held)
+		mp_put_kv_u64(b, "stable", stream_stable(p));
+	mp_put_kv_u64(b, "bytes", stream_bytes(p));
+	put_number(b, "first_time", any ? p->mark[0].time : 0, any);
+	put_number(b, "last_time", any ? p->mark[p->marks - 1].time : 0, any);
+}
+
+static void
+put_brief_part(
+    const struct fsm *f, struct mp_buf *b, const struct stream_part *p)
+{
+	const uint64_t gap = stream_gap(f, p);
+
+	mp_put_array(b, BRIEF_PART_OBJECTS - 1);
+	mp_put_u64(b, p->number);
+	mp_put_u64(b, p->start);
+	mp_put_u64(b, p->end + gap);
+	mp_put_u64(b, gap);
+	mp_put_u64(b, stream_stable(p));
+	mp_put_u64(b, stream_bytes(p));
+}
+
+static void
+put_topic(const struct fsm *f, struct mp_buf *b, const struct stream_topic *t,
+    bool is_brief)
+{
+	mp_put_map(b, t->restore != 0 ? 6 : 4);
+	mp_put_kv_bin(b, "topic", t->name, t->len);
+	if (t->restore != 0) {
+		mp_put_kv_u64(b, "restore", t->restore);
+		mp_put_kv_bool(b, "hidden", t->is_hidden);
+	}
+	put_number(b, "retention_ms", t->retention.ms, t->retention.has_ms);
+	put_number(
+	    b, "retention_bytes", t->retention.bytes, t->retention.bytes != 0);
+	mp_put_str(b, "partitions");
+	mp_put_array(b, t->parts);
+	for (uint32_t i = 0; i < t->parts; i++)
+		if (is_brief)
+			put_brief_part(f, b, t->part[i]);
+		else
+			put_full_part(f, b, t->part[i]);
+}
+
+static size_t
+count_topic_objects(
+    const struct fsm *f, const struct stream_topic *t, bool is_brief)
+{
+	size_t objects = TOPIC_OBJECTS + (t->restore != 0 ? 4 : 0);
+
+	if (is_brief)
+		return objects + (size_t)t->parts * BRIEF_PART_OBJECTS;
+	for (uint32_t i = 0; i < t->parts; i++) {
+		const struct stream_part *p = t->part[i];
+
+		objects += PART_OBJECTS + (stream_gap(f, p) != 0 ? 2 : 0) +
+			   (stream_stable(p) < p->end ? 2 : 0);
+	}
+	return objects;
+}
+
+static uint64_t
+topics_limit(const struct stream_args *a)
+{
+	return (a->given & STREAM_HAS_LIMIT) == 0 || a->limit == 0 ||
+		       a->limit > TOPICS_LIMIT
+		   ? TOPICS_LIMIT
+		   : a->limit;
+}
+
+/*
+ * Return the position of the first name to list.  Skip names that sort before
+ * the prefix a->topic.  If the option `after` is given, also skip names up to
+ * and including a->after.
+ */
+static uint32_t
+first_position(const struct fsm *f, const struct stream_args *a,
+    uint32_t (*find)(const struct fsm *, struct mp_span))
+{
+	uint8_t next[STREAM_TOPIC_LEN_MAX + 1] = {0};
+	uint32_t i = find(f, a->topic), k;
+
+	if ((a->given & STREAM_HAS_AFTER) == 0)
+		return i;
+	/* The next possible name is `after` with a NUL at the end. */
+	memcpy(next, a->after.p, a->after.len);
+	k = find(f, mp_span(next, a->after.len + 1));
+	return k > i ? k : i;
+}
+
+/* Return the position of the next topic to list from i on, or f->topics. */
+static uint32_t
+next_listed(const struct fsm *f, const struct stream_args *a, uint32_t i)
+{
+	for (; i < f->topics; i++) {
+		const struct stream_topic *t = f->topic[i];
+
+		if (!name_begins_with(t->name, t->len, a->topic) ||
+		    (a->exact != 0 && t->len != a->topic.len))
+			break;
+		if (!t->is_hidden || a->hidden != 0)
+			return i;
+	}
+	return f->topics;
+}
+
+void
+stream_query_topics(
+    const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
+{
+	uint32_t first =
+	    next_listed(f, a, first_position(f, a, stream_topic_search));
+	uint32_t end = first, count = 0;
+	size_t objects = 0;
+
+	for (; end < f->topics && count < topics_limit(a); count++) {
+		objects += count_topic_objects(f, f->topic[end], a->brief != 0);
+		if (count > 0 && objects > PAGE_OBJECTS_MAX)
+			break;
+		end = next_listed(f, a, end + 1);
+	}
+	mp_put_map(b, 5 + (a->hidden != 0));
+	mp_put_kv_u64(b, "group", f->group);
+	mp_put_kv_bool(b, "more", end < f->topics);
+	if (a->hidden != 0)
+		mp_put_kv_u64(b, "bytes", f->bytes);
+	put_number(b, "retention_ms", f->retention.ms, f->retention.has_ms);
+	put_number(
+	    b, "retention_bytes", f->retention.bytes, f->retention.bytes != 0);
+	mp_put_str(b, "topics");
+	mp_put_array(b, count);
+	for (uint32_t k = first; k < end; k = next_listed(f, a, k + 1))
+		put_topic(f, b, f->topic[k], a->brief != 0);
+}
+
+/* ---- stream.positions ---------------------------------------------------- */
+
+/* The elements of an array whose length is not known in advance. */
+struct position_list {
+	struct mp_buf elements;
+	uint32_t count;
+};
+
+static void
+list_position(
+    struct position_list *l, const struct stream_position *p, uint64_t age_ms)
+{
+	struct mp_buf *b = &l->elements;
+
+	mp_put_array(b, 5 + (p->epoch != STREAM_NO_EPOCH));
+	mp_put_bin(b, p->data, p->topic_len);
+	mp_put_u64(b, p->partition);
+	mp_put_u64(b, p->offset);
+	mp_put_bin(b, p->data + p->topic_len, p->metadata_len);
+	mp_put_u64(b, age_ms);
+	if (p->epoch != STREAM_NO_EPOCH)
+		mp_put_u64(b, (uint64_t)p->epoch);
+	l->count++;
+}
+
+/* Write a list as a field of a map, and release the list. */
+static void
+move_positions(struct mp_buf *b, const char *key, struct position_list *l)
+{
+	mp_put_str(b, key);
+	mp_put_array(b, l->count);
+	mp_put_raw(b, l->elements.data, l->elements.len);
+	b->failed |= l->elements.failed;
+	mp_buf_release(&l->elements);
+}
+
+/* Write a reader.  Unless `wanted` is NULL, include only its partitions. */
+static void
+put_reader_positions(const struct fsm *f, struct mp_buf *b,
+    const struct stream_reader *r, const struct stream_reader *wanted)
+{
+	const uint32_t count =
+	    wanted != NULL ? wanted->positions : r->positions;
+	struct position_list l = {.count = 0};
+
+	for (uint32_t i = 0; i < count; i++) {
+		const struct stream_position *p =
+		    wanted != NULL ? stream_reader_find(r, wanted->position[i])
+				   : r->position[i];
+
+		if (p != NULL)
+			list_position(&l, p, f->time - r->stamp);
+	}
+	mp_put_map(b, 2);
+	mp_put_kv_bin(b, "reader", r->name, r->len);
+	move_positions(b, "positions", &l);
+}
+
+/*
+ * Write the uncommitted positions of a reader.  Unless `wanted` is NULL, write
+ * at most one for each of its partitions, and remove this partition from it.
+ */
+static void
+put_pending(const struct fsm *f, struct mp_buf *b, struct mp_span reader,
+    struct stream_reader *wanted)
+{
+	struct position_list l = {.count = 0};
+
+	for (uint32_t i = 0; i < f->txns; i++) {
+		const struct stream_reader *r =
+		    streamtxn_pending(f->txn[i], reader);
+
+		for (uint32_t k = 0; r != NULL && k < r->positions; k++)
+			if (wanted == NULL ||
+			    stream_reader_drop(wanted, r->position[k]))
+				list_position(&l, r->position[k], 0);
+	}
+	move_positions(b, "pending", &l);
+}
+
+/* List the readers that have members, in pages of about READERS_PAGE bytes. */
+static void
+query_members(
+    const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
+{
+	uint32_t first = first_position(f, a, stream_reader_search);
+	uint32_t end = first, count = 0;
+
+	for (size_t len = 0;
+	     end < f->readers && len < READERS_PAGE && count < topics_limit(a);
+	     end++) {
+		count += f->reader[end]->members != NULL;
+		len += f->reader[end]->members_len;
+	}
+	mp_put_map(b, 5);
+	mp_put_kv_u64(b, "group", f->group);
+	mp_put_kv_u64(b, "level", f->rules.level);
+	mp_put_kv_u64(b, "generation", f->generation);
+	mp_put_kv_bool(b, "more", end < f->readers);
+	mp_put_str(b, "readers");
+	mp_put_array(b, count);
+	for (uint32_t i = first; i < end; i++) {
+		const struct stream_reader *r = f->reader[i];
+
+		if (r->members == NULL)
+			continue;
+		mp_put_map(b, 2);
+		mp_put_kv_bin(b, "reader", r->name, r->len);
+		mp_put_kv_bin(b, "members", r->members, r->members_len);
+	}
+}
+
+/*
+ * Add a reader to the size of a page, and return false if it does not fit.  The
+ * length is approximate.
+ */
+static bool
+add_to_page(const struct stream_reader *r, size_t *len, size_t *objects)
+{
+	*len += r->len;
+	*objects += READER_OBJECTS;
+	for (uint32_t i = 0; i < r->positions; i++) {
+		const struct stream_position *p = r->position[i];
+
+		*len += sizeof(*p) + p->topic_len + p->metadata_len;
+		*objects += POSITION_OBJECTS + (p->epoch != STREAM_NO_EPOCH);
+	}
+	return *objects <= PAGE_OBJECTS_MAX;
+}
+
+/* Expired readers do not fill a page, because a client could not skip them. */
+static void
+query_positions(const struct fsm *f, const struct stream_args *a,
+    struct stream_reader *wanted, struct mp_buf *b)
+{
+	const uint32_t first = a->topic.len > 0
+				   ? stream_reader_search(f, a->topic)
+				   : first_position(f, a, stream_reader_search);
+	const uint32_t last = a->topic.len > 0
+				  ? first + (stream_reader(f, a->topic) != NULL)
+				  : f->readers;
+	uint32_t end = first, count = 0;
+
+	for (size_t len = 0, objects = 0;
+	     end < last && len < READERS_PAGE && count < topics_limit(a); end++)
+		if (!stream_reader_has_expired(f, f->reader[end])) {
+			/* `wanted` is empty, or the page has one reader. */
+			if (wanted == NULL &&
+			    !add_to_page(f->reader[end], &len, &objects))
+				break;
+			count++;
+		}
+	mp_put_map(b, 3 + (a->pending != 0));
+	mp_put_kv_u64(b, "group", f->group);
+	mp_put_kv_bool(b, "more", a->topic.len == 0 && end < f->readers);
+	mp_put_str(b, "readers");
+	mp_put_array(b, count);
+	for (uint32_t i = first; i < end; i++)
+		if (!stream_reader_has_expired(f, f->reader[i]))
+			put_reader_positions(f, b, f->reader[i], wanted);
+	if (a->pending != 0)
+		put_pending(f, b, a->topic, wanted);
+}
+
+void
+stream_query_positions(
+    const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
+{
+	const bool has_filter = (a->given & STREAM_HAS_PARTITIONS) != 0;
+	struct stream_reader *wanted =
+	    has_filter ? stream_reader_of_partitions(a) : NULL;
+
+	if (has_filter && wanted == NULL)
+		b->failed = true;
+	else if (a->members != 0)
+		query_members(f, a, b);
+	else
+		query_positions(f, a, wanted, b);
+	stream_reader_free(wanted);
+}
