@@ -59,7 +59,7 @@ read_limits(struct cli *cli, const char *group, struct limits *l)
 
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
-	mp_put_bin(&b, "", 0);
+	mp_put_bin(&b, "\xff", 1); /* an unusual prefix, to list no topic */
 	mp_put_map(&b, 1);
 	mp_put_kv_u64(&b, "limit", 1);
 	status = call_group(cli, group, "stream.topics", &b, CLIENT_READ, &a);

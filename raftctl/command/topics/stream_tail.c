@@ -19,6 +19,7 @@
 #include "raftctl/lib/base/array.h"
 #include "raftctl/lib/base/point_in_time.h"
 #include "raftctl/lib/base/units.h"
+#include "raftctl/lib/wire/topic_part.h"
 
 #define WAIT_MS 500  /* how long a server may wait for new records */
 #define RETRY_MS 100 /* pause before a retry */
@@ -84,18 +85,12 @@ call_with_retries(struct tail *t, const char *method,
 	return a->status;
 }
 
-/*
- * Send a request, repeat it if necessary, and release params.  Return a
- * negative number if the command should continue, else the exit status.
- */
+/* Return a negative number if the command should continue, else its status. */
 static int
-call_stream(struct tail *t, const char *method, struct mp_buf *params,
-    struct client_answer *a)
+check_answer(struct tail *t, const struct client_answer *a)
 {
-	enum wire_status status =
-	    call_with_retries(t, method, params, CLIENT_READ, a);
+	const enum wire_status status = a->status;
 
-	mp_buf_release(params);
 	t->is_discarded = status == WIRE_ABSENT && t->begun;
 	if (t->is_discarded)
 		return -1;
@@ -104,6 +99,16 @@ call_stream(struct tail *t, const char *method, struct mp_buf *params,
 	t->begun = true;
 	t->outage_reported = false;
 	return -1;
+}
+
+/* Send a request, release params, and return as check_answer(). */
+static int
+call_stream(struct tail *t, const char *method, struct mp_buf *params,
+    struct client_answer *a)
+{
+	(void)call_with_retries(t, method, params, CLIENT_READ, a);
+	mp_buf_release(params);
+	return check_answer(t, a);
 }
 
 int
@@ -181,23 +186,35 @@ read_topics(struct tail *t, const struct client_answer *a)
 			continue;
 		t->exists = true;
 		while (status < 0 && partitions-- > 0) {
-			struct part p = {.stable = UINT64_MAX};
-			uint64_t gap = 0;
+			struct topic_part p;
 
-			if (mp_read_mapping(&parts, &m) < 0 ||
-			    mp_get_u64(&m, "partition", &p.number) < 0 ||
-			    mp_get_u64(&m, "start", &p.start) < 0 ||
-			    mp_get_u64(&m, "end", &p.end) < 0 ||
-			    mp_opt_u64(&m, "gap", &gap) < 0 ||
-			    mp_opt_u64(&m, "stable", &p.stable) < 0)
+			if (topic_part_read(&parts, &p) < 0)
 				return fail_bad_response(t);
-			if (p.stable == UINT64_MAX)
-				p.stable = p.end - gap;
-			p.next = p.start;
-			status = add_part(t, &p);
+			status = add_part(t, &(struct part){.number = p.number,
+						 .start = p.start,
+						 .end = p.end,
+						 .stable = p.stable,
+						 .next = p.start});
 		}
 	}
 	return status;
+}
+
+static enum wire_status
+query_parts(struct tail *t, bool is_brief, struct client_answer *a)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, t->options->topic, strlen(t->options->topic));
+	mp_put_map(&b, 1 + is_brief);
+	mp_put_kv_u64(&b, "limit", 1); /* an exact match sorts first */
+	if (is_brief)
+		mp_put_kv_u64(&b, "brief", 1);
+	(void)call_with_retries(t, "stream.topics", &b, CLIENT_READ, a);
+	mp_buf_release(&b);
+	return a->status;
 }
 
 /* Find the partitions of the topic.  A missing topic has no partitions. */
@@ -205,16 +222,15 @@ static int
 find_parts(struct tail *t)
 {
 	struct client_answer a;
-	struct mp_buf b;
 	int status;
 
 	t->parts = 0;
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_bin(&b, t->options->topic, strlen(t->options->topic));
-	mp_put_map(&b, 1);
-	mp_put_kv_u64(&b, "limit", 1); /* an exact match sorts first */
-	status = call_stream(t, "stream.topics", &b, &a);
+	/* Earlier releases lack the brief form. */
+	if (query_parts(t, false, &a) == WIRE_TOO_LARGE) {
+		mp_buf_release(&a.result);
+		(void)query_parts(t, true, &a);
+	}
+	status = check_answer(t, &a);
 	if (status < 0)
 		status = read_topics(t, &a);
 	mp_buf_release(&a.result);

@@ -340,15 +340,20 @@ topic_record_has_group(const struct topic_record *r, uint32_t group)
 
 /* ---- topics of a stream group -------------------------------------------- */
 
+enum listing_form { LISTING_OLDER, LISTING_FULL, LISTING_BRIEF };
+
 /* Write the parameters of stream.topics.  A single topic has is_exact. */
 static void
 put_listing(struct mp_buf *b, struct mp_span prefix, struct mp_span after,
-    bool is_exact, bool is_older)
+    bool is_exact, enum listing_form form)
 {
+	const bool is_older = form == LISTING_OLDER;
+
 	mp_buf_init(b);
 	mp_put_array(b, 2);
 	mp_put_bin(b, prefix.p, prefix.len);
-	mp_put_map(b, (after.len > 0) + is_exact + (is_older ? 0 : 2));
+	mp_put_map(b, (after.len > 0) + is_exact + (is_older ? 0 : 2) +
+			  (form == LISTING_BRIEF));
 	if (after.len > 0)
 		mp_put_kv_bin(b, "after", after.p, after.len);
 	if (is_exact)
@@ -357,6 +362,8 @@ put_listing(struct mp_buf *b, struct mp_span prefix, struct mp_span after,
 		return;
 	mp_put_kv_u64(b, "hidden", 1);
 	mp_put_kv_u64(b, "exact", is_exact);
+	if (form == LISTING_BRIEF)
+		mp_put_kv_u64(b, "brief", 1);
 }
 
 static enum wire_status
@@ -368,10 +375,12 @@ read_page(struct topic_cluster *c, struct topic_group *g, struct mp_span prefix,
 	struct mp_map m;
 
 	*p = (struct topic_page){.bytes = UINT64_MAX};
-	put_listing(&b, prefix, after, is_exact, false);
+	put_listing(&b, prefix, after, is_exact, LISTING_FULL);
 	st = topic_call(c, g, "stream.topics", &b, CLIENT_READ, &m);
-	if (st == WIRE_USAGE) { /* an earlier release lacks the two options */
-		put_listing(&b, prefix, after, is_exact, true);
+	/* An earlier release lacks options, and a wide topic needs `brief`. */
+	if (st == WIRE_USAGE || st == WIRE_TOO_LARGE) {
+		put_listing(&b, prefix, after, is_exact,
+		    st == WIRE_USAGE ? LISTING_OLDER : LISTING_BRIEF);
 		st = topic_call(c, g, "stream.topics", &b, CLIENT_READ, &m);
 	}
 	if (st == WIRE_OK &&
@@ -420,16 +429,9 @@ enum wire_status
 topic_next_part(
     struct topic_cluster *c, struct topic_listing *t, struct topic_part *p)
 {
-	struct mp_map m;
-
 	*p = (struct topic_part){.gap = 0};
 	t->parts--;
-	if (mp_read_mapping(&t->part, &m) < 0 ||
-	    mp_get_u64(&m, "partition", &p->number) < 0 ||
-	    mp_get_u64(&m, "start", &p->start) < 0 ||
-	    mp_get_u64(&m, "end", &p->end) < 0 ||
-	    mp_opt_u64(&m, "gap", &p->gap) < 0 ||
-	    mp_get_u64(&m, "bytes", &p->bytes) < 0)
+	if (topic_part_read(&t->part, p) < 0)
 		return topic_fail_response(c);
 	return WIRE_OK;
 }

@@ -16,6 +16,7 @@
 
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/wire/kafka_keys.h"
+#include "raftctl/lib/wire/topic_part.h"
 
 #define TOPIC_NAME_MAX 255 /* in a stream group */
 
@@ -62,10 +63,6 @@ struct topic_listing {
 	bool is_hidden;
 	uint32_t parts; /* that topic_next_part() has not read yet */
 	struct mp_cur part;
-};
-
-struct topic_part {
-	uint64_t number, start, end, gap, bytes;
 };
 
 /* A page of the topics of a stream group, and the group's limits. */
