@@ -55,8 +55,11 @@ put_topics(struct mp_buf *b)
 	mp_put_kv_str(b, "topic", "t");
 	mp_put_str(b, "partitions");
 	mp_put_array(b, 1);
-	mp_put_map(b, 1);
+	mp_put_map(b, 4);
 	mp_put_kv_u64(b, "partition", 0);
+	mp_put_kv_u64(b, "start", 0);
+	mp_put_kv_u64(b, "end", 0);
+	mp_put_kv_u64(b, "bytes", 0);
 }
 
 static void

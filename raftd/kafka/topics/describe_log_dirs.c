@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "raftctl/lib/wire/topic_part.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
@@ -54,7 +55,7 @@ add_topic(struct request *r, struct mp_cur *topics, struct mp_span *name)
 	struct log_dirs *d = r->state;
 	const struct streams *s = cluster_streams(r->kafka, d->group);
 	struct mp_buf *b = &d->partitions.elements;
-	uint64_t number, bytes;
+	struct topic_part p;
 	struct mp_cur list;
 	struct mp_map m;
 	uint32_t count;
@@ -66,14 +67,12 @@ add_topic(struct request *r, struct mp_cur *topics, struct mp_span *name)
 	if (s == NULL || !rights_may_read_in(r, *name, s))
 		return 0;
 	for (; count > 0; count--) {
-		if (mp_read_mapping(&list, &m) < 0 ||
-		    mp_get_u64(&m, "partition", &number) < 0 ||
-		    mp_get_u64(&m, "bytes", &bytes) < 0)
+		if (topic_part_read(&list, &p) < 0)
 			return -1;
-		if (!is_requested(r, *name, number))
+		if (!is_requested(r, *name, p.number))
 			continue;
-		kt_put_i32(b, (int32_t)number);
-		kt_put_i64(b, (int64_t)bytes);
+		kt_put_i32(b, (int32_t)p.number);
+		kt_put_i64(b, (int64_t)p.bytes);
 		kt_put_i64(b, 0); /* offset lag */
 		kt_put_i8(b, 0);  /* not a future replica */
 		field_put_end(r, b);
@@ -145,10 +144,8 @@ query_sizes(struct request *r, struct mp_span after)
 	const struct log_dirs *d = r->state;
 	struct mp_buf b;
 
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_str(&b, "");
-	mp_put_map(&b, 1 + (after.len > 0));
+	topics_begin_query(
+	    &b, r->kafka, d->group, mp_span("", 0), 1 + (after.len > 0));
 	mp_put_kv_str(&b, "read", "stale");
 	if (after.len > 0)
 		mp_put_kv_bin(&b, "after", after.p, after.len);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftctl/lib/wire/topic_part.h"
 #include "raftctl/lib/wire/topic_settings.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/cluster/kafka_request.h"
@@ -42,6 +43,21 @@ share_error(struct request *r, const struct part *p)
 			q->error = p->error;
 }
 
+/* Ask p->group for the first topic whose name begins with p->topic. */
+static void
+query_group_topic(
+    struct request *r, struct part *p, bool is_stale, request_cb *cb)
+{
+	struct mp_buf b;
+
+	topics_begin_query(&b, r->kafka, p->group, p->topic, 1 + is_stale);
+	mp_put_kv_u64(&b, "limit", 1);
+	if (is_stale)
+		mp_put_kv_str(&b, "read", "stale");
+	request_call_internal(
+	    r, p, p->group, "stream.topics", &b, CLIENT_READ, cb);
+}
+
 /* ---- missing partitions -------------------------------------------------- */
 
 /*
@@ -74,9 +90,9 @@ static int
 mark_existing(struct mp_span topic, const struct client_reply *reply,
     uint8_t *has, uint32_t parts)
 {
-	struct mp_map m, one;
+	struct topic_part one;
 	struct mp_cur list;
-	uint64_t number;
+	struct mp_map m;
 	uint32_t count;
 
 	if (!topics_find(reply, topic, &m))
@@ -84,11 +100,10 @@ mark_existing(struct mp_span topic, const struct client_reply *reply,
 	if (reply_list(&m, "partitions", &list, &count) < 0)
 		return -1;
 	for (; count > 0; count--) {
-		if (mp_read_mapping(&list, &one) < 0 ||
-		    mp_get_u64(&one, "partition", &number) < 0)
+		if (topic_part_read(&list, &one) < 0)
 			return -1;
-		if (number < parts)
-			has[number] = 1;
+		if (one.number < parts)
+			has[one.number] = 1;
 	}
 	return 0;
 }
@@ -181,7 +196,6 @@ create_missing(struct request *r, struct part *p)
 {
 	struct topic *t = partitions_find(r->kafka, p->topic);
 	const struct streams *s;
-	struct mp_buf b;
 
 	for (unsigned i = 0; t != NULL && i < t->layout.groups; i++) {
 		s = cluster_streams(r->kafka, t->layout.group[i]);
@@ -190,9 +204,7 @@ create_missing(struct request *r, struct part *p)
 		    p->tries++ > TRIES_MAX + t->layout.groups)
 			continue;
 		p->group = s->group;
-		topics_put_query(&b, p->topic, false);
-		request_call_internal(r, p, s->group, "stream.topics", &b,
-		    CLIENT_READ, on_existing_partitions);
+		query_group_topic(r, p, false, on_existing_partitions);
 		return;
 	}
 	if (p->creation == CREATION_DONE) {
@@ -317,16 +329,13 @@ search_topic(struct request *r, struct part *p)
 {
 	const struct cluster *c = &r->kafka->cluster;
 	const struct streams *s;
-	struct mp_buf b;
 
 	while (p->searched < c->groups) {
 		s = &c->streams[p->searched++];
 		if (s->is_deleted || !s->has_replica)
 			continue;
 		p->group = s->group;
-		topics_put_query(&b, p->topic, s->leader == -1);
-		request_call_internal(r, p, s->group, "stream.topics", &b,
-		    CLIENT_READ, on_topic_search);
+		query_group_topic(r, p, s->leader == -1, on_topic_search);
 		return;
 	}
 }

@@ -18,15 +18,17 @@
 /* ---- replies of raftd ---------------------------------------------------- */
 
 void
-topics_put_query(struct mp_buf *b, struct mp_span topic, bool is_stale)
+topics_begin_query(struct mp_buf *b, const struct kafka *k, uint32_t group,
+    struct mp_span prefix, uint32_t more)
 {
+	const bool is_brief = cluster_has_level(k, group, FSM_LEVEL_CLUSTER);
+
 	mp_buf_init(b);
 	mp_put_array(b, 2);
-	mp_put_strn(b, topic.p, topic.len);
-	mp_put_map(b, 1 + is_stale);
-	mp_put_kv_u64(b, "limit", 1);
-	if (is_stale)
-		mp_put_kv_str(b, "read", "stale");
+	mp_put_strn(b, prefix.p, prefix.len);
+	mp_put_map(b, is_brief + more);
+	if (is_brief)
+		mp_put_kv_u64(b, "brief", 1);
 }
 
 bool

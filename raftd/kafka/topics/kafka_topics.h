@@ -18,11 +18,11 @@
 struct settings_cluster topics_cluster(const struct kafka *);
 
 /*
- * Write the parameters of a stream.topics call that asks for the first topic
- * whose name starts with `topic`.  If is_stale is true, read from this server
- * without contacting the leader.
+ * Begin the parameters of stream.topics.  The caller adds `more` options, and
+ * reads the partitions with topic_part_read().
  */
-void topics_put_query(struct mp_buf *, struct mp_span topic, bool is_stale);
+void topics_begin_query(struct mp_buf *, const struct kafka *, uint32_t group,
+    struct mp_span prefix, uint32_t more);
 
 /* Read the list in a reply of stream.topics. */
 bool topics_read(

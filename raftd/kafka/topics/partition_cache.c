@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftctl/lib/wire/topic_part.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/kafka.h"
@@ -115,9 +116,9 @@ partitions_put_record(
     const struct mp_map *topic, uint32_t group, struct mp_buf *record)
 {
 	struct topic_settings s = {.tombstone_ms = TOPIC_DAY_MS};
-	uint64_t number, last = 0;
+	struct topic_part p;
+	uint64_t last = 0;
 	struct mp_cur list;
-	struct mp_map m;
 	uint32_t count;
 
 	if (mp_opt_u64(topic, "retention_ms", &s.retention_ms) < 0 ||
@@ -125,11 +126,10 @@ partitions_put_record(
 	    reply_list(topic, "partitions", &list, &count) < 0 || count == 0)
 		return false;
 	for (; count > 0; count--) {
-		if (mp_read_mapping(&list, &m) < 0 ||
-		    mp_get_u64(&m, "partition", &number) < 0 ||
-		    number >= PARTITION_PARTS_MAX)
+		if (topic_part_read(&list, &p) < 0 ||
+		    p.number >= PARTITION_PARTS_MAX)
 			return false;
-		last = number > last ? number : last;
+		last = p.number > last ? p.number : last;
 	}
 	partition_record_begin(record, &s);
 	partition_record_add(record, (uint32_t)last + 1, &group, 1);
@@ -233,10 +233,8 @@ query_adoption_page(struct kafka *k)
 	struct mp_buf b;
 
 	a->removals = k->cluster.removals;
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_str(&b, "");
-	mp_put_map(&b, 1 + (a->after.len > 0));
+	topics_begin_query(
+	    &b, k, a->group, mp_span("", 0), 1 + (a->after.len > 0));
 	mp_put_kv_u64(&b, "limit", ADOPT_PAGE);
 	if (a->after.len > 0)
 		mp_put_kv_bin(&b, "after", a->after.data, a->after.len);
