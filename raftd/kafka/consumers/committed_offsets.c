@@ -18,24 +18,53 @@
 
 #define NO_OFFSET (-1) /* no offset, or a deleted one */
 #define GROUPS_SINCE 8 /* first version of OffsetFetch with a list of groups */
+/* sizes of a query without its partitions, and of one without its topic */
+#define QUERY_HEAD_MAX (64 + GROUPS_NAME_MAX)
+#define PARTITION_HEAD_MAX 8
 
 /* ---- replies of raftd ---------------------------------------------------- */
 
-/*
- * A committed offset in the reply of raftd.  The reply contains all offsets of
- * the group.  If the client sent a list of partitions, the response includes
- * only these partitions.
- */
+/* A committed offset in the reply of raftd, which can have unwanted ones. */
 struct committed_offset {
 	struct mp_span topic, metadata;
 	uint64_t number, offset;
 	int32_t epoch; /* -1: none */
 };
 
+/* Return true if raftd can select the offsets of r->part[]. */
+static bool
+can_name_parts(const struct request *r, uint32_t home)
+{
+	size_t len = QUERY_HEAD_MAX;
+
+	if (r->wants_all || r->parts > OFFSETS_MAX ||
+	    !cluster_has_level(r->kafka, home, FSM_LEVEL_CLUSTER))
+		return false;
+	for (uint32_t i = 0; i < r->parts; i++) {
+		if (!part_is_valid(&r->part[i]))
+			return false;
+		len += PARTITION_HEAD_MAX + r->part[i].topic.len;
+	}
+	return len <= request_call_len_max(r->kafka);
+}
+
+static void
+put_named_parts(struct mp_buf *b, const struct request *r)
+{
+	mp_put_str(b, "partitions");
+	mp_put_array(b, r->parts);
+	for (uint32_t i = 0; i < r->parts; i++) {
+		mp_put_array(b, 2);
+		mp_put_bin(b, r->part[i].topic.p, r->part[i].topic.len);
+		mp_put_u64(b, (uint64_t)r->part[i].number);
+	}
+}
+
 static void
 query_offsets(struct request *r, struct mp_span group, request_cb *cb)
 {
 	const uint32_t home = coordinator_streams(r->kafka, group)->group;
+	const bool names_parts = can_name_parts(r, home);
 	const bool wants_pending =
 	    r->reads_committed && cluster_has_transactions(r->kafka, home);
 	struct mp_buf b;
@@ -43,7 +72,9 @@ query_offsets(struct request *r, struct mp_span group, request_cb *cb)
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, group.p, group.len);
-	mp_put_map(&b, wants_pending);
+	mp_put_map(&b, names_parts + wants_pending);
+	if (names_parts)
+		put_named_parts(&b, r);
 	if (wants_pending)
 		mp_put_kv_u64(&b, "pending", 1);
 	request_call(
@@ -263,7 +294,10 @@ on_offsets_to_fetch(
 
 	(void)p;
 	if (reply->status != WIRE_OK) {
-		r->error = kafka_group_error_of(reply->error);
+		/* The reply will fit when some transactions have ended. */
+		r->error = reply->status == WIRE_TOO_LARGE
+			       ? KAFKA_COORDINATOR_LOADING
+			       : kafka_group_error_of(reply->error);
 		return;
 	}
 	mp_buf_reset(&f->reply);
@@ -487,7 +521,9 @@ offsets_check_topics(struct request *r)
 {
 	struct mp_buf b;
 
-	slots_put_reader_query(&b, r->group, mp_span(NULL, 0));
+	mp_buf_init(&b);
+	mp_put_array(&b, 1);
+	mp_put_bin(&b, r->group.p, r->group.len);
 	request_call_internal(r, NULL,
 	    coordinator_streams(r->kafka, r->group)->group, "stream.positions",
 	    &b, CLIENT_READ, on_offsets_to_check);

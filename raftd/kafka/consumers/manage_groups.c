@@ -68,7 +68,7 @@ query_readers(struct request *r, struct part *p, uint32_t group,
 {
 	struct mp_buf b;
 
-	slots_put_reader_query(&b, reader, after);
+	slots_put_reader_query(&b, r->kafka, group, reader, after);
 	request_call_internal(
 	    r, p, group, "stream.positions", &b, CLIENT_READ, cb);
 }

@@ -15,7 +15,6 @@
 
 /* limit for the metadata of a commit, as in Kafka */
 #define METADATA_LEN_MAX 4096
-#define OFFSETS_MAX 4096 /* of a consumer group, as in raftd */
 /* size of an offset without its topic and metadata */
 #define OFFSET_HEAD_MAX 32
 /* size of a commit without its offsets and group name */

@@ -6,6 +6,8 @@
 #ifndef RAFTD_KAFKA_CONSUMERS_OFFSET_COMMIT_H
 #define RAFTD_KAFKA_CONSUMERS_OFFSET_COMMIT_H
 
+#define OFFSETS_MAX 4096 /* of a consumer group, as in raftd */
+
 struct part;
 struct request;
 
