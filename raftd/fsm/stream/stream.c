@@ -277,6 +277,20 @@ stream_apply_trim(struct fsm *f, const struct fsm_command *c,
 	return WIRE_OK;
 }
 
+/*
+ * Return true if a write gets a permanent error for the limit of readers.  In a
+ * session, the status must remain BUSY, because the state would store any
+ * other.
+ */
+static bool
+exceeds_readers(const struct fsm *f, const struct stream_args *a)
+{
+	return f->rules.level >= FSM_LEVEL_TIMERS &&
+	       (a->session.given & SESSION_HAS_ID) == 0 &&
+	       f->readers == STREAM_READERS_MAX &&
+	       stream_reader(f, a->topic) == NULL;
+}
+
 enum wire_status
 stream_apply_other(struct fsm *f, const struct fsm_command *c,
     const struct stream_args *a, struct mp_buf *reply, struct wire_error *err)
@@ -314,6 +328,9 @@ stream_apply_other(struct fsm *f, const struct fsm_command *c,
 		    "a reader can have %u positions, and a transaction %u "
 		    "readers",
 		    STREAM_POSITIONS_MAX, STREAM_TXN_READERS_MAX);
+	if (error == -E2BIG && exceeds_readers(f, a))
+		return kvargs_fail(err, WIRE_TOO_LARGE,
+		    "too many readers: the limit is %u", STREAM_READERS_MAX);
 	if (error == -EFBIG)
 		error = -E2BIG;
 	if (error == -E2BIG && a->transaction != 0)

@@ -829,7 +829,7 @@ consumer_groups_check_commit(struct consumer_groups *gs, struct mp_span group,
 	m->heartbeat_ms = now_ms;
 	if (g->state == GROUP_COMPLETING)
 		return KAFKA_REBALANCE_IN_PROGRESS;
-	return g->is_refused ? KAFKA_COORDINATOR_NOT_AVAILABLE : KAFKA_NONE;
+	return g->refusal;
 }
 
 void
@@ -951,7 +951,9 @@ consumer_groups_end_store(struct consumer_groups *gs, struct mp_span group,
 	has_changed = g->is_unstored;
 	g->is_storing = false;
 	g->is_unstored |= result != STORE_DONE;
-	g->is_refused = result == STORE_REFUSED;
+	g->refusal = result == STORE_REFUSED   ? KAFKA_COORDINATOR_NOT_AVAILABLE
+		     : result == STORE_NO_ROOM ? KAFKA_INVALID_COMMIT_SIZE
+					       : KAFKA_NONE;
 	if (has_changed || g->count == 0 || !g->is_assigned ||
 	    g->generation != generation)
 		return;

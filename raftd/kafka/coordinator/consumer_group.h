@@ -107,8 +107,8 @@ struct group {
 	bool is_unstored; /* the stored copy of the group is outdated */
 	bool
 	    is_storing; /* a write is open, see consumer_groups_begin_store() */
-	bool is_refused; /* the last write ended with STORE_REFUSED */
-	bool is_kept;	 /* stored and kept even if empty, for its generation */
+	enum kafka_error refusal; /* of commits, after a refused write */
+	bool is_kept; /* stored and kept even if empty, for its generation */
 	/* ID of the last DescribeGroups response that included this group */
 	uint64_t list_id;
 	LIST_ENTRY(group) bucket;
@@ -202,6 +202,7 @@ enum store_result {
 	 * may not commit until the next write, because the next coordinator
 	 * would let the members of the stored generation commit, too. */
 	STORE_REFUSED,
+	STORE_NO_ROOM, /* the same, because there are too many groups */
 };
 
 /*

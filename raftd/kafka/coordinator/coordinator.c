@@ -502,6 +502,8 @@ result_of_store(const struct client_reply *r)
 {
 	if (r->status == WIRE_OK)
 		return STORE_DONE;
+	if (r->status == WIRE_TOO_LARGE)
+		return STORE_NO_ROOM;
 	return is_refused(r) ? STORE_REFUSED : STORE_FAILED;
 }
 

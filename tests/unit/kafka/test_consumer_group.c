@@ -316,6 +316,20 @@ START_TEST(test_empty_groups_leave_room_if_the_floor_does_not_rise)
 }
 END_TEST
 
+START_TEST(test_group_beyond_the_limit_is_refused)
+{
+	struct stored_group s = {.generation = 1};
+	char id[16];
+
+	for (int i = 0; i < GROUPS_MAX; i++) {
+		(void)snprintf(id, sizeof(id), "g%d", i);
+		s.id = text(id);
+		ck_assert_ptr_nonnull(consumer_groups_restore(ms, &s));
+	}
+	ck_assert_int_eq(join_error("", ""), KAFKA_GROUP_MAX_SIZE);
+}
+END_TEST
+
 START_TEST(test_generation_that_was_not_stored_cannot_commit)
 {
 	struct asked a;
@@ -740,6 +754,7 @@ main(void)
 	tcase_add_test(t, test_generation_of_an_empty_group_does_not_go_back);
 	tcase_add_test(
 	    t, test_empty_groups_leave_room_if_the_floor_does_not_rise);
+	tcase_add_test(t, test_group_beyond_the_limit_is_refused);
 	tcase_add_test(t, test_generation_that_was_not_stored_cannot_commit);
 	suite_add_tcase(s, t);
 	return run_suite(s);
