@@ -17,9 +17,12 @@
 
 /* ---- notes --------------------------------------------------------------- */
 
-/* Process a page of notes.  Return its last key if more pages follow. */
+/*
+ * Process a page of notes.  Return its last key if more pages follow.  Set
+ * *is_unwanted if that key is a removal note whose group can be skipped.
+ */
 static struct mp_span
-read_notes(struct kafka *k, const struct client_reply *r)
+read_notes(struct kafka *k, const struct client_reply *r, bool *is_unwanted)
 {
 	struct mp_cur list;
 	struct mp_span key = {NULL, 0}, value, rest, homes = {NULL, 0};
@@ -37,6 +40,7 @@ read_notes(struct kafka *k, const struct client_reply *r)
 		    mp_get_bytes(&record, "value", &value, SIZE_MAX) < 0 ||
 		    mp_get_u64(&record, "mod_rev", &rev) < 0)
 			return mp_span(NULL, 0);
+		*is_unwanted = false;
 		if ((rest = own_key_rest(key, OWN_KEYS_LEADER)).p != NULL)
 			cluster_read_note(k, rest, value);
 		else if (mp_span_eq(key, OWN_KEYS_GENERATION))
@@ -47,7 +51,8 @@ read_notes(struct kafka *k, const struct client_reply *r)
 		} else if (mp_span_eq(key, OWN_KEYS_REMOVALS))
 			k->cluster.removals = rev;
 		else if ((rest = own_key_rest(key, OWN_KEYS_REMOVED)).p != NULL)
-			removal_handle_note(k, rest, value, rev);
+			*is_unwanted =
+			    !removal_handle_note(k, rest, value, rev);
 		else if (mp_span_eq(key, SETTINGS_KEY))
 			k->cluster.settings = rev;
 		else if ((rest = own_key_rest(key, SETTINGS_NOTES)).p != NULL)
@@ -61,14 +66,32 @@ read_notes(struct kafka *k, const struct client_reply *r)
 	return more ? key : mp_span(NULL, 0);
 }
 
+/* Return a key that follows all removal notes of the same group as `note`. */
+static struct own_key
+key_after_group(struct mp_span note)
+{
+	const struct mp_span name = own_key_rest(note, OWN_KEYS_REMOVED);
+	const uint8_t *slash = memchr(name.p, '/', name.len);
+	struct own_key key = own_key_add(own_key(OWN_KEYS_REMOVED),
+	    mp_span(name.p, (size_t)(slash - name.p)));
+
+	return own_key_add(key, mp_span("0", 1)); /* the byte after '/' */
+}
+
 static void
 on_notes(struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
-	const struct mp_span after = read_notes(k, r);
+	bool is_unwanted = false;
+	struct mp_span after = read_notes(k, r, &is_unwanted);
+	struct own_key next;
 	struct mp_buf b;
 
 	if (after.len == 0)
 		return;
+	if (is_unwanted) {
+		next = key_after_group(after);
+		after = mp_span(next.text, next.len);
+	}
 	own_keys_put_list(&b, OWN_KEYS_PREFIX, after, true);
 	(void)own_call_run(call, k, 1, "list", &b, CLIENT_READ, on_notes);
 }
@@ -77,8 +100,10 @@ static void
 on_refreshed_notes(
     struct request *r, struct part *p, const struct client_reply *reply)
 {
+	bool is_unwanted;
+
 	(void)p;
-	(void)read_notes(r->kafka, reply);
+	(void)read_notes(r->kafka, reply, &is_unwanted);
 }
 
 /* ---- timer --------------------------------------------------------------- */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/kafka.h"
 
@@ -54,86 +55,156 @@ removal_begin_if_done(struct mp_buf *b, const struct kafka *k,
 		own_keys_if(b, own_keys_removed(c->streams[i].group, topic), 0);
 }
 
+static void start_notes(struct kafka *);
+
+/* End the work on a note.  After an error, a later poll finds it again. */
+static void
+end_note(struct kafka *k, bool is_deleted)
+{
+	struct removal *m = &k->removal;
+
+	m->calls--;
+	m->has_failed |= !is_deleted;
+	if (m->calls == 0 && !m->has_failed)
+		cluster_poll_now(k); /* there may be further notes */
+	start_notes(k);
+}
+
 static void
 on_note_deleted(
     struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
 	(void)call;
-	if (r->status == WIRE_OK)
-		cluster_poll_now(k); /* there may be further notes */
+	end_note(k, r->status == WIRE_OK);
+}
+
+static struct mp_span
+topic_of_note(const struct queued_note *n)
+{
+	return mp_span(n->name + n->topic_at, n->len - n->topic_at);
 }
 
 /* Delete the note, unless a later deletion has written it again. */
-static void
-delete_note(struct kafka *k)
+static bool
+delete_note(struct kafka *k, struct queued_note *n)
 {
-	struct removal *m = &k->removal;
 	struct mp_buf b;
 
-	own_keys_end_removal(&b, m->group, mp_span(m->topic, m->len), m->rev);
-	(void)own_call_run(&m->call, k, 1, "txn", &b, 0, on_note_deleted);
+	own_keys_end_removal(&b, n->group, topic_of_note(n), n->rev);
+	return own_call_run(&n->call, k, 1, "txn", &b, 0, on_note_deleted);
 }
 
 static void
 on_partitions_deleted(
     struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
-	(void)call;
-	if (r->status == WIRE_OK)
-		/* after an error, the note is kept for the next poll */
-		delete_note(k);
+	if (r->status != WIRE_OK || !delete_note(k, (struct queued_note *)call))
+		end_note(k, false);
+}
+
+static bool
+is_led_here(const struct kafka *k, uint32_t group)
+{
+	const struct streams *s = cluster_streams(k, group);
+
+	return s != NULL && s->has_replica && s->leader == k->cluster.self;
+}
+
+static bool
+delete_partitions(struct kafka *k, struct queued_note *n)
+{
+	const struct mp_span topic = topic_of_note(n);
+	const uint64_t id = cluster_topic_id(k, n->group, n->rev);
+	struct mp_buf b;
+
+	if (!is_led_here(k, n->group))
+		return false;
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_strn(&b, topic.p, topic.len);
+	mp_put_map(&b, id != 0);
+	if (id != 0)
+		mp_put_kv_u64(&b, "topic_id", id);
+	return own_call_run(&n->call, k, n->group,
+	    n->has_only_offsets ? "stream.reset" : "stream.delete", &b, 0,
+	    on_partitions_deleted);
+}
+
+static void
+start_notes(struct kafka *k)
+{
+	struct removal *m = &k->removal;
+
+	while (!m->has_failed && m->started < m->notes &&
+	       m->calls < REMOVAL_CALLS_MAX) {
+		struct queued_note *n = &m->note[m->started++];
+
+		m->calls +=
+		    n->is_orphan ? delete_note(k, n) : delete_partitions(k, n);
+	}
+	if (m->calls > 0)
+		return;
+	m->notes = m->started = 0;
+	m->has_failed = false;
 }
 
 /*
- * Delete the note of an unknown group after MISSING_NS, because the partitions
- * of a deleted group were deleted with it.  Handle one group at a time.
+ * Return true if this server deletes the notes of a group because the group has
+ * been unknown for MISSING_NS.  The partitions of a deleted group were deleted
+ * with it.  Handle one group at a time.
  */
-static void
-handle_missing_group(struct kafka *k)
+static bool
+is_group_missing(struct kafka *k, uint32_t group)
 {
 	struct removal *m = &k->removal;
 	const uint64_t now = process_now(&k->process);
 
+	if (cluster_streams(k, group) != NULL ||
+	    k->cluster.first_leader != k->cluster.self)
+		return false;
 	if (m->missing == 0 || now - m->missing_ns > 2 * MISSING_NS) {
-		m->missing = m->group;
+		m->missing = group;
 		m->missing_ns = now;
 	}
-	if (m->missing == m->group && now - m->missing_ns > MISSING_NS)
-		delete_note(k);
+	return m->missing == group && now - m->missing_ns > MISSING_NS;
 }
 
-void
+static bool
+fits_round(const struct kafka *k, const struct queued_note *n)
+{
+	const struct removal *m = &k->removal;
+	const struct queued_note *last;
+
+	if (m->notes == 0)
+		return true;
+	last = &m->note[m->notes - 1];
+	/* Without an ID, a note that has waited could remove a successor. */
+	return m->notes < REMOVAL_NOTES_MAX &&
+	       (n->is_orphan || cluster_topic_id(k, n->group, n->rev) != 0) &&
+	       mp_span_compare(mp_span(n->name, n->len),
+		   mp_span(last->name, last->len)) > 0;
+}
+
+bool
 removal_handle_note(
     struct kafka *k, struct mp_span name, struct mp_span value, uint64_t rev)
 {
-	struct removal *m = &k->removal;
 	const uint8_t *slash = memchr(name.p, '/', name.len);
-	const struct streams *s;
-	struct mp_buf b;
-	uint64_t id;
+	struct queued_note n = {.rev = rev,
+	    .len = name.len,
+	    .has_only_offsets = mp_span_eq(value, REMOVAL_OFFSETS)};
 
-	if (own_call_is_open(&m->call) || slash == NULL ||
-	    (size_t)(name.p + name.len - slash) > sizeof(m->topic))
-		return;
-	m->group = (uint32_t)strtoul((const char *)name.p, NULL, 10);
-	m->rev = rev;
-	m->len = (size_t)(name.p + name.len - slash) - 1;
-	memcpy(m->topic, slash + 1, m->len);
-	s = cluster_streams(k, m->group);
-	if (s == NULL && k->cluster.first_leader == k->cluster.self)
-		handle_missing_group(k);
-	if (s == NULL || !s->has_replica || s->leader != k->cluster.self ||
-	    m->len == 0)
-		return;
-	id = cluster_topic_id(k, m->group, rev);
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_strn(&b, m->topic, m->len);
-	mp_put_map(&b, id != 0);
-	if (id != 0)
-		mp_put_kv_u64(&b, "topic_id", id);
-	(void)own_call_run(&m->call, k, m->group,
-	    mp_span_eq(value, REMOVAL_OFFSETS) ? "stream.reset"
-					       : "stream.delete",
-	    &b, 0, on_partitions_deleted);
+	if (slash == NULL || name.len > sizeof(n.name))
+		return true;
+	memcpy(n.name, name.p, name.len);
+	n.topic_at = (size_t)(slash - name.p) + 1;
+	if (n.topic_at == n.len || n.len - n.topic_at > PART_TOPIC_MAX)
+		return true;
+	n.group = (uint32_t)strtoul((const char *)name.p, NULL, 10);
+	n.is_orphan = is_group_missing(k, n.group);
+	if ((!n.is_orphan && !is_led_here(k, n.group)) || !fits_round(k, &n))
+		return false;
+	k->removal.note[k->removal.notes++] = n;
+	start_notes(k);
+	return true;
 }

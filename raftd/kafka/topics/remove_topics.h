@@ -25,18 +25,31 @@
 #include "raftctl/lib/wire/mp.h"
 #include "raftd/kafka/cluster/own_calls.h"
 
-#define REMOVAL_NAME_MAX 256
+#define REMOVAL_NAME_MAX 272  /* a group number, a slash and a topic */
+#define REMOVAL_NOTES_MAX 512 /* further notes wait for the next round */
+#define REMOVAL_CALLS_MAX 32  /* notes that are processed in parallel */
 
-/* State of the removal.  Topics are removed one at a time. */
-struct removal {
+struct queued_note {
+	struct own_call call; /* first member, for the callbacks */
 	uint32_t group;
-	uint64_t rev; /* of the note */
-	uint8_t topic[REMOVAL_NAME_MAX];
-	size_t len;
+	uint64_t rev;
+	bool has_only_offsets;
+	bool is_orphan;			/* its group was deleted */
+	uint8_t name[REMOVAL_NAME_MAX]; /* GROUP/TOPIC */
+	size_t len, topic_at;
+};
+
+/*
+ * The removal works in rounds.  A round accepts notes in ascending order, so
+ * repeated polls add no note twice.  The round ends when no call is open.
+ */
+struct removal {
+	struct queued_note note[REMOVAL_NOTES_MAX];
+	unsigned notes, started, calls;
+	bool has_failed; /* start no further note in this round */
 	/* an unknown group that has a note, or 0, and since when */
 	uint32_t missing;
 	uint64_t missing_ns;
-	struct own_call call;
 };
 
 struct partition_record;
@@ -53,8 +66,11 @@ void removal_put_operations(struct mp_buf *, const struct kafka *,
  */
 void removal_begin_if_done(
     struct mp_buf *, const struct kafka *, struct mp_span topic, uint32_t more);
-/* Process a note.  `name` is GROUP/TOPIC. */
-void removal_handle_note(
+/*
+ * Process a note.  `name` is GROUP/TOPIC.  Return false if this poll can skip
+ * the later notes of the group.
+ */
+bool removal_handle_note(
     struct kafka *, struct mp_span name, struct mp_span value, uint64_t rev);
 
 #endif

@@ -649,6 +649,101 @@ START_TEST(test_removal_names_the_revision_of_its_note)
 }
 END_TEST
 
+/* Pass the same notes in two polls. */
+static void
+pass_notes(unsigned count)
+{
+	char name[16];
+
+	for (unsigned i = 0; i < 2 * count; i++) {
+		(void)snprintf(name, sizeof(name), "2/%03u", i % count);
+		(void)removal_handle_note(
+		    &kafka, mp_span(name, strlen(name)), S(""), NOTE_REV);
+	}
+}
+
+static unsigned
+finish_removals(void)
+{
+	unsigned count = 0;
+
+	for (; find_call("stream.delete") != NULL; count++) {
+		end_write(find_call("stream.delete"), NULL);
+		end_write(await_call("txn"), NULL);
+	}
+	return count;
+}
+
+START_TEST(test_each_note_of_a_page_is_processed_once)
+{
+	enable_topic_ids();
+	pass_notes(REMOVAL_CALLS_MAX + 5);
+	ck_assert_uint_eq(finish_removals(), REMOVAL_CALLS_MAX + 5);
+}
+END_TEST
+
+START_TEST(test_failed_removal_ends_its_round)
+{
+	enable_topic_ids();
+	pass_notes(REMOVAL_CALLS_MAX + 5);
+	refuse_write(await_call("stream.delete"));
+	ck_assert_uint_eq(finish_removals(), REMOVAL_CALLS_MAX - 1);
+	pass_notes(1);
+	ck_assert_uint_eq(finish_removals(), 1);
+}
+END_TEST
+
+/* A page ends with a note for this server, or for another one. */
+START_TEST(test_poll_skips_the_notes_of_other_leaders)
+{
+	struct seen_call *s;
+	struct mp_buf b = {0};
+
+	cluster_poll_now(&kafka);
+	while (!has_bytes(s = await_call("list"), S("raftkit/kafka/")))
+		refuse_write(s);
+	mp_put_map(&b, 2);
+	mp_put_kv_bool(&b, "more", true);
+	mp_put_str(&b, "records");
+	mp_put_array(&b, 1);
+	mp_put_map(&b, 3);
+	mp_put_kv_str(
+	    &b, "key", _i ? OWN_KEYS_REMOVED "3/t" : OWN_KEYS_REMOVED "2/t");
+	mp_put_kv_str(&b, "value", "");
+	mp_put_kv_u64(&b, "mod_rev", NOTE_REV);
+	answer(s, &b);
+	ck_assert(has_bytes(
+	    await_call("list"), _i ? S("removed/30") : S("removed/2/t")));
+}
+END_TEST
+
+START_TEST(test_note_without_an_id_is_not_queued)
+{
+	pass_notes(2);
+	ck_assert_uint_eq(finish_removals(), 1);
+}
+END_TEST
+
+START_TEST(test_fetch_names_its_partitions_from_level_14_on)
+{
+	struct mp_buf b;
+
+	(void)load_coordinator();
+	for (int is_new = 0; is_new < 2; is_new++) {
+		kafka.cluster.streams[0].level = FSM_LEVEL_TIMERS + is_new;
+		begin_request(&b, OFFSET_FETCH, 1);
+		kt_put_str(&b, "g");
+		put_partition(&b);
+		send_request(&b);
+		ck_assert_int_eq(has_bytes(await_call("stream.positions"),
+				     S("partitions\x91\x92\xc4\x01t\x00")),
+		    is_new);
+		send_no_readers();
+		(void)read_response();
+	}
+}
+END_TEST
+
 START_TEST(test_no_id_is_sent_below_its_level)
 {
 	removal_handle_note(&kafka, S("2/t"), S(""), NOTE_REV);
@@ -766,6 +861,12 @@ main(void)
 	tcase_add_loop_test(t, test_foreign_fence_drops_the_groups, 0, 2);
 	tcase_add_loop_test(
 	    t, test_removal_names_the_revision_of_its_note, 0, 2);
+	tcase_add_test(t, test_each_note_of_a_page_is_processed_once);
+	tcase_add_test(t, test_failed_removal_ends_its_round);
+	tcase_add_loop_test(
+	    t, test_poll_skips_the_notes_of_other_leaders, 0, 2);
+	tcase_add_test(t, test_note_without_an_id_is_not_queued);
+	tcase_add_test(t, test_fetch_names_its_partitions_from_level_14_on);
 	tcase_add_test(t, test_no_id_is_sent_below_its_level);
 	tcase_add_loop_test(
 	    t, test_only_a_young_batch_goes_to_the_successor, 0, 2);
