@@ -194,10 +194,11 @@ struct part {
 	uint32_t parts_wanted;
 	bool is_new;		 /* the topic is to be created */
 	int32_t committed_epoch; /* leader epoch of a committed offset */
-	/* For add_partitions.c and find_partitions.c: `attempts` counts the
-	 * waits for the removal of a deleted topic.  The next wait watches the
-	 * first group for changes after revision `rev`. */
-	unsigned attempts;
+	/* For topics_wait_for_removal(): its callback, and the number of groups
+	 * that have no note.  It watches for changes after revision `rev`. */
+	void (*removal_cb)(
+	    struct request *, struct part *, const struct client_reply *);
+	unsigned cleared;
 	uint64_t rev;
 	bool is_no_topic;  /* `topic` names a resource that is not a topic */
 	bool skips_lookup; /* partitions_look_up() ignores this part */

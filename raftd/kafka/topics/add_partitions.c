@@ -97,19 +97,77 @@ choose_groups(const struct part *p, uint32_t from, uint32_t parts,
 
 /* ---- record -------------------------------------------------------------- */
 
-void
-topics_wait_for_removal(struct request *r, struct part *p, request_cb *cb)
+static void
+watch_removal(
+    struct request *r, struct part *p, struct own_key key, bool is_prefix)
 {
 	struct mp_buf b;
 
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
-	mp_put_str(&b, OWN_KEYS_REMOVED);
+	mp_put_bin(&b, key.text, key.len);
 	mp_put_map(&b, 3);
-	mp_put_kv_bool(&b, "prefix", true);
+	mp_put_kv_bool(&b, "prefix", is_prefix);
 	mp_put_kv_u64(&b, "since", p->rev);
 	mp_put_kv_u64(&b, "wait", REMOVAL_MS);
-	request_call_internal(r, p, 1, "watch.next", &b, CLIENT_READ, cb);
+	request_call_internal(
+	    r, p, 1, "watch.next", &b, CLIENT_READ, p->removal_cb);
+}
+
+static struct own_key
+next_note_key(const struct request *r, const struct part *p)
+{
+	return own_keys_removed(
+	    r->kafka->cluster.streams[p->cleared].group, p->topic);
+}
+
+static void find_own_note(struct request *, struct part *);
+
+static void
+on_own_note(struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct mp_span value;
+	uint64_t rev;
+
+	if (own_keys_read(reply, &value, &rev) != 0) {
+		watch_removal(r, p, next_note_key(r, p), false);
+		return;
+	}
+	p->cleared++;
+	find_own_note(r, p);
+}
+
+/*
+ * Search the groups for a note of the topic.  If there is none, its removal has
+ * just ended, or the removal of another topic has interfered.
+ */
+static void
+find_own_note(struct request *r, struct part *p)
+{
+	struct own_key key;
+	struct mp_buf b;
+
+	if (p->cleared == r->kafka->cluster.groups) {
+		watch_removal(r, p, own_key(OWN_KEYS_REMOVED), true);
+		return;
+	}
+	key = next_note_key(r, p);
+	mp_buf_init(&b);
+	mp_put_array(&b, 1);
+	mp_put_bin(&b, key.text, key.len);
+	request_call_internal(r, p, 1, "get", &b, CLIENT_READ, on_own_note);
+}
+
+bool
+topics_wait_for_removal(struct request *r, struct part *p, request_cb *cb)
+{
+	if (!request_is_younger(r, REQUEST_MS) &&
+	    (request_is_abandoned(r) || !request_is_younger(r, r->timeout_ms)))
+		return false;
+	p->removal_cb = cb;
+	p->cleared = 0;
+	find_own_note(r, p);
+	return true;
 }
 
 static void
@@ -135,14 +193,11 @@ on_existing_topic(
 
 	if (found < 0)
 		return;
-	if (found > 0 || p->attempts++ == TOPICS_ATTEMPTS_MAX) {
+	if (found > 0 || !topics_wait_for_removal(r, p, on_removal_wait))
 		topics_set_error(p, KAFKA_TOPIC_EXISTS,
 		    found > 0 ? "the topic already exists"
 			      : "a deleted topic with this name is still being "
 				"removed");
-		return;
-	}
-	topics_wait_for_removal(r, p, on_removal_wait);
 }
 
 static void
@@ -222,7 +277,6 @@ topics_create(struct request *r, struct part *p, uint32_t parts)
 	p->count = (uint32_t)p->records.len;
 	p->is_new = true;
 	p->parts_wanted = parts;
-	p->attempts = 0;
 	write_topic(r, p);
 }
 

@@ -295,9 +295,7 @@ on_topic_adopted(
 		share_error(r, p);
 	else if (own_keys_succeeded(reply, &p->rev))
 		query_topic_record(r, p, PARTITIONS_LEADER);
-	else if (p->attempts++ < TOPICS_ATTEMPTS_MAX)
-		topics_wait_for_removal(r, p, on_topic_removed);
-	else {
+	else if (!topics_wait_for_removal(r, p, on_topic_removed)) {
 		p->error = KAFKA_NOT_LEADER; /* makes clients retry */
 		share_error(r, p);
 	}
@@ -493,7 +491,6 @@ partitions_look_up(struct request *r, enum partitions_lookup lookup,
 			continue;
 		p->searched = p->tries = 0;
 		p->from_leader = false;
-		p->attempts = 0;
 		p->creation = CREATION_NONE;
 		t = partitions_find(r->kafka, p->topic);
 		if (lookup == PARTITIONS_CACHED && t != NULL &&

@@ -166,9 +166,12 @@ create_topics(struct request *r)
 static void
 create_topics_start(struct request *r)
 {
+	int32_t timeout_ms;
+
 	if (!request_read_list(r, 2 + 4 + 2 + 4 + 4, read_new_topic))
 		return;
-	(void)kt_i32(&r->reader); /* timeout */
+	timeout_ms = kt_i32(&r->reader);
+	r->timeout_ms = timeout_ms > 0 ? (uint32_t)timeout_ms : 0;
 	if (r->version >= 1)
 		r->validates_only = kt_i8(&r->reader) != 0;
 	if (!field_end_request(r))

@@ -12,9 +12,6 @@
 
 #define TOPICS_PARTITIONS_MAX 10000 /* partitions per topic */
 
-/* Maximum number of times that a request waits for the removal of a topic. */
-#define TOPICS_ATTEMPTS_MAX 20
-
 struct settings_cluster topics_cluster(const struct kafka *);
 
 /*
@@ -53,10 +50,11 @@ void topics_create(struct request *, struct part *, uint32_t parts);
  */
 void topics_add_partitions(struct request *, struct part *, uint32_t parts);
 /*
- * Wait until a removal note (remove_topics.h) changes after revision p->rev, or
- * until a short timeout expires.  Then call cb.
+ * Wait until a removal note (remove_topics.h) of the topic changes after
+ * revision p->rev, or until a short timeout expires.  Then call cb.  Return
+ * false instead if the request has no time left.
  */
-void topics_wait_for_removal(struct request *, struct part *, request_cb *);
+bool topics_wait_for_removal(struct request *, struct part *, request_cb *);
 
 /*
  * Store an error in the part's `error`, and its message in `data`, unless the

@@ -1,5 +1,5 @@
 /*
- * test_create_topics.c - two clients create the same topic.  The test acts as
+ * test_create_topics.c - create a topic whose name is in use.  The test acts as
  * raftd, and so decides the order of all events.
  */
 #include <check.h>
@@ -13,15 +13,28 @@
 #define S(text) mp_span(text, sizeof(text) - 1)
 #define TRIES_MAX 2000
 #define REV 10
+#define TIMEOUT_MS 30000
 
 static struct kafka kafka;
 static int client;
+static uint64_t now_ns;
+static bool has_note; /* an earlier topic "t" is being removed */
+
+static uint64_t
+read_test_clock(const struct process *d)
+{
+	(void)d;
+	return now_ns;
+}
 
 static void
 open_kafka(void)
 {
 	memset(&kafka, 0, sizeof(kafka));
 	recorded_open(&kafka.process, &kafka_service);
+	os_of(&kafka.process)->env.now_ns = read_test_clock;
+	now_ns = 0;
+	has_note = false;
 	timer_stop(kafka.cluster.timer);
 	kafka.process.connections_max = 1;
 	kafka.in_max = kafka.process.value_len_max = 4096;
@@ -57,10 +70,18 @@ send_create(int32_t parts)
 	kt_put_i16(&b, -1); /* replicas */
 	kt_put_i32(&b, 0);  /* assignments and settings */
 	kt_put_i32(&b, 0);
-	kt_put_i32(&b, 10000); /* timeout */
+	kt_put_i32(&b, TIMEOUT_MS); /* timeout */
 	kt_set_i32(&b, 0, (int32_t)b.len - 4);
 	ck_assert_int_eq(write(client, b.data, b.len), b.len);
 	mp_buf_release(&b);
+}
+
+static bool
+names_note(const struct seen_call *s)
+{
+	const struct mp_span key = S("removed/2/t");
+
+	return memmem(s->params.data, s->params.len, key.p, key.len) != NULL;
 }
 
 /* Answer a call like a cluster that has no topic, and refuses transactions. */
@@ -69,7 +90,11 @@ answer_nothing(struct seen_call *s)
 {
 	struct mp_buf b = {0};
 
-	if (strcmp(s->method, "get") == 0) {
+	if (strcmp(s->method, "get") == 0 && has_note && names_note(s)) {
+		mp_put_map(&b, 2);
+		mp_put_kv_str(&b, "value", "");
+		mp_put_kv_u64(&b, "mod_rev", REV);
+	} else if (strcmp(s->method, "get") == 0) {
 		mp_put_nil(&b);
 	} else {
 		mp_put_map(&b, 2);
@@ -93,6 +118,30 @@ answer_until(const char *method)
 	ck_assert_ptr_nonnull(find_call(method));
 	return find_call(method);
 }
+
+START_TEST(test_creation_waits_for_its_own_note_until_its_timeout)
+{
+	uint8_t data[64];
+	ssize_t len;
+
+	has_note = true;
+	send_create(1);
+	for (int i = 0; i < 25; i++) {
+		ck_assert(names_note(answer_until("watch.next")));
+		now_ns += 1000 * TIMER_MS;
+		answer_nothing(find_call("watch.next"));
+	}
+	(void)answer_until("watch.next");
+	now_ns += TIMEOUT_MS * TIMER_MS;
+	answer_nothing(answer_until("txn"));
+	answer_nothing(answer_until("get"));
+	run_events();
+	ck_assert_ptr_null(find_call("get"));
+	len = read(client, data, sizeof(data));
+	ck_assert_int_gt(len, 0);
+	ck_assert_int_eq(data[len - 1], KAFKA_TOPIC_EXISTS);
+}
+END_TEST
 
 START_TEST(test_topic_of_another_client_gets_no_partitions)
 {
@@ -120,6 +169,8 @@ main(void)
 
 	tcase_set_timeout(t, 60);
 	tcase_add_checked_fixture(t, open_kafka, close_kafka);
+	tcase_add_test(
+	    t, test_creation_waits_for_its_own_note_until_its_timeout);
 	tcase_add_test(t, test_topic_of_another_client_gets_no_partitions);
 	suite_add_tcase(s, t);
 	return run_suite(s);
