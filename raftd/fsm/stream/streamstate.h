@@ -38,6 +38,7 @@
 #include "raftd/fsm/stream/stream.h"
 #include "raftd/fsm/stream/streamargs.h"
 #include "raftd/fsm/stream/streamids.h"
+#include "raftd/fsm/stream/streamimage.h"
 #include "raftd/fsm/stream/streamtxn.h"
 
 #define SEGMENT_BYTES (512u * 1024) /* a segment is full at this size */
@@ -52,6 +53,8 @@
 #define TERMS_MAX (1u << 20) /* maximum number of stored terms */
 #define CHANGES 1024	     /* changes that are kept for long polls */
 #define CLOCKS_MAX 256	     /* maximum length of fsm.clock */
+/* Leave room for the envelope of a response, also between servers. */
+#define STREAM_REPLY_OBJECTS_MAX (MP_OBJECTS_MAX - 256)
 
 struct stream_mark {
 	uint64_t offset, index;
@@ -75,6 +78,7 @@ struct stream_producer {
 	uint64_t id, epoch;
 	uint64_t stamp; /* time of its last batch */
 	uint32_t count;
+	uint32_t changed; /* fsm.images at its last change */
 	struct stream_batch batch[STREAM_BATCHES]; /* latest batch last */
 };
 
@@ -134,6 +138,8 @@ struct stream_part {
 	struct stream_clean clean;
 	struct stream_run run;
 	struct stream_part_txns txns;
+	/* See streamimage.h.  `chunk` has the offsets, segments and runs. */
+	struct stream_chunk *chunk, *producer_chunk;
 	struct fsm_digest digest; /* included in fsm.sum */
 };
 
@@ -180,8 +186,22 @@ struct stream_reader {
 	uint32_t members_len;
 	struct stream_position **position; /* sorted by topic and partition */
 	uint32_t positions;
+	bool is_hashed; /* `digest` is current, see stream_reader_digests */
+	struct fsm_digest digest;
+	LIST_ENTRY(stream_reader) in_unhashed;
+	struct stream_chunk *chunk; /* see streamimage.h */
 	uint32_t len;
 	uint8_t name[];
+};
+
+/*
+ * The digest of a reader is a chain over all its positions, and must equal that
+ * of earlier releases.  It is computed on demand, so that many commits share
+ * the cost.  Each reader of fsm.reader is either in the sum or in the list.
+ */
+struct stream_reader_digests {
+	struct fsm_digest sum;
+	LIST_HEAD(, stream_reader) unhashed;
 };
 
 /*
@@ -235,19 +255,20 @@ struct fsm {
 	uint32_t terms, terms_cap;
 	struct stream_clock clock[CLOCKS_MAX]; /* sorted by index */
 	uint32_t clocks;
-	/* sum of the digests of partitions, names, readers and transactions */
+	/* sum of the digests of partitions, names and transactions */
 	struct fsm_digest sum;
 	struct sessions sessions;
 	/* The following members are not part of the replicated state. */
+	struct stream_reader_digests *reader_digests;
 	/* all partitions that have records, and possibly some empty ones */
 	struct stream_ages ages;
 	/* change[i % CHANGES] is the partition changed by revision i + 1 */
 	struct stream_part *change[CHANGES];
 	uint64_t floor;	    /* changes after this revision are available */
 	uint64_t last_copy; /* index of the last valid stream.copy */
-	struct mp_buf image;
-	size_t image_at;
-	bool imaging;
+	uint64_t stored_producers;  /* summed over all partitions */
+	struct stream_image *image; /* or NULL */
+	uint32_t images;	    /* number of images that have begun */
 };
 
 /* Return the size of the existing records of a partition. */
@@ -475,10 +496,17 @@ void stream_reader_drop_listed(
 void stream_reader_drop_older(
     struct stream_reader *, const struct stream_reader *newer);
 void stream_reader_drop_topic(struct stream_reader *, struct mp_span topic);
-/* Write each position as an array, for stream.positions. */
-void stream_reader_put_positions(
-    struct mp_buf *, const struct stream_reader *, uint64_t age_ms);
+/* Return the position of a reader in the same partition as `like`, or NULL. */
+const struct stream_position *stream_reader_find(
+    const struct stream_reader *, const struct stream_position *like);
+/* Return a reader with the partitions of the option `partitions`, or NULL. */
+struct stream_reader *stream_reader_of_partitions(const struct stream_args *);
+/* Delete the position in the same partition as `like`, or return false. */
+bool stream_reader_drop(
+    struct stream_reader *, const struct stream_position *like);
 struct fsm_digest stream_reader_digest(const struct stream_reader *);
+/* Return the sum of the digests of fsm.reader. */
+struct fsm_digest stream_readers_digest(const struct fsm *);
 /* Store the members of a reader.  Return 0, -E2BIG or -ENOMEM. */
 int stream_reader_set_members(
     struct fsm *, struct mp_span name, struct mp_span data);
