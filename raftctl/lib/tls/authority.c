@@ -524,21 +524,47 @@ has_intermediates(SSL_CTX *ctx)
 	return false;
 }
 
+static bool
+has_name(const STACK_OF(X509_NAME) * names, const X509_NAME *name)
+{
+	for (int i = 0; i < sk_X509_NAME_num(names); i++)
+		if (X509_NAME_cmp(sk_X509_NAME_value(names, i), name) == 0)
+			return true;
+	return false;
+}
+
+/* Name our authorities to clients.  Return false if out of memory. */
+static bool
+announce_authorities(SSL_CTX *ctx)
+{
+	const struct revocations *r = SSL_CTX_get_ex_data(ctx, revocations_at);
+
+	for (int i = 0; i < sk_X509_num(r->authorities); i++) {
+		X509 *x = sk_X509_value(r->authorities, i);
+
+		if (!has_name(SSL_CTX_get_client_CA_list(ctx),
+			X509_get_subject_name(x)) &&
+		    SSL_CTX_add_client_CA(ctx, x) != 1)
+			return false;
+	}
+	return true;
+}
+
 int
 authority_use(SSL_CTX *ctx, const struct tls_files *f, struct errtext *et)
 {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
-	STACK_OF(X509_NAME) * names;
 
 	(void)pthread_once(&once, init_context_index);
-	if (SSL_CTX_load_verify_file(ctx, f->authority) != 1 ||
-	    (names = SSL_load_client_CA_file(f->authority)) == NULL)
+	if (SSL_CTX_load_verify_file(ctx, f->authority) != 1)
 		return authority_file_error(f->authority, et);
-	SSL_CTX_set_client_CA_list(ctx, names);
 	if (!has_intermediates(ctx))
 		(void)SSL_CTX_set_mode(ctx, SSL_MODE_NO_AUTO_CHAIN);
-	if (!use_revocations(ctx))
+	if (!use_revocations(ctx) || !announce_authorities(ctx))
 		return errtext(et, -ENOMEM, "out of memory");
+	if (sk_X509_NAME_num(SSL_CTX_get_client_CA_list(ctx)) <= 0)
+		return errtext(et, -EINVAL, "'%.120s': no certificate found",
+		    f->authority);
 	(void)X509_VERIFY_PARAM_set_flags(
 	    SSL_CTX_get0_param(ctx), X509_V_FLAG_PARTIAL_CHAIN);
 	SSL_CTX_set_verify(ctx,

@@ -3,9 +3,11 @@
  */
 #include <errno.h>
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "raftctl/lib/tls/authority.h"
 #include "raftctl/lib/tls/certificate.h"
@@ -26,6 +28,35 @@ no_passphrase_cb(char *text, int size, int is_writing, void *ctx)
 	return -1;
 }
 
+/*
+ * Load an unencrypted PKCS #8 key of the certificate's type, or return false.
+ * OpenSSL's general function prepares the decoders of all types and formats.
+ */
+static bool
+use_plain_key(SSL_CTX *ctx, const char *file)
+{
+	const EVP_PKEY *key = X509_get0_pubkey(SSL_CTX_get0_certificate(ctx));
+	unsigned char *der = NULL;
+	struct stat st;
+	bool is_used;
+	long len = 0;
+	BIO *in;
+
+	/* After a failure, a pipe could not be read again. */
+	if (key == NULL || stat(file, &st) < 0 || !S_ISREG(st.st_mode))
+		return false;
+	in = BIO_new_file(file, "r");
+	is_used = in != NULL &&
+		  PEM_bytes_read_bio_secmem(&der, &len, NULL,
+		      PEM_STRING_PKCS8INF, in, no_passphrase_cb, NULL) == 1 &&
+		  SSL_CTX_use_PrivateKey_ASN1(
+		      EVP_PKEY_get_base_id(key), ctx, der, len) == 1;
+	OPENSSL_secure_clear_free(der, (size_t)len);
+	BIO_free(in);
+	ERR_clear_error();
+	return is_used;
+}
+
 static int
 read_files(SSL_CTX *ctx, const struct tls_files *f, struct errtext *et)
 {
@@ -43,8 +74,9 @@ read_files(SSL_CTX *ctx, const struct tls_files *f, struct errtext *et)
 		if (SSL_CTX_use_certificate_chain_file(ctx, f->certificate) !=
 		    1)
 			return authority_file_error(f->certificate, et);
-		if (SSL_CTX_use_PrivateKey_file(
-			ctx, f->key, SSL_FILETYPE_PEM) == 1 &&
+		if ((use_plain_key(ctx, f->key) ||
+			SSL_CTX_use_PrivateKey_file(
+			    ctx, f->key, SSL_FILETYPE_PEM) == 1) &&
 		    SSL_CTX_check_private_key(ctx) == 1)
 			return 0;
 	}
@@ -71,38 +103,49 @@ choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *len,
 	return SSL_TLSEXT_ERR_OK;
 }
 
+struct curves {
+	int nid[CURVES_MAX], count;
+	bool is_incomplete; /* a curve has no NID, or found no room */
+};
+
+/* Record and refuse each curve, and allow everything else. */
 static int
-suspend_handshake_cb(SSL *ssl, void *arg)
+collect_curve_cb(const SSL *ssl, const SSL_CTX *ctx, int operation, int bits,
+    int nid, void *other, void *arg)
 {
-	(void)ssl;
-	(void)arg;
-	return -1;
+	struct curves *c = arg;
+
+	(void)ssl, (void)ctx, (void)bits, (void)other;
+	if (operation != SSL_SECOP_CURVE_SUPPORTED)
+		return 1;
+	for (int i = 0; i < c->count; i++)
+		if (c->nid[i] == nid)
+			return 0;
+	if (nid == NID_undef || c->count == CURVES_MAX)
+		c->is_incomplete = true;
+	else
+		c->nid[c->count++] = nid;
+	return 0;
 }
 
 /*
- * Get the curves that the system allows, and return their number, or 0.
- * OpenSSL tells only the curves of a peer, so send a ClientHello to ourselves.
+ * Get the curves that the system allows.  OpenSSL has no function for this, but
+ * asks the security callback about each one for a ClientHello.  If all are
+ * refused, it stops before the expensive generation of a key.
  */
-static int
-get_curves(SSL_CTX *ctx, int curve[CURVES_MAX])
+static void
+get_curves(SSL_CTX *ctx, struct curves *c)
 {
-	SSL *client = SSL_new(ctx), *server = SSL_new(ctx);
-	BIO *near, *far;
-	int count = 0;
+	SSL *ssl = SSL_new(ctx);
+	BIO *nowhere = ssl != NULL ? BIO_new(BIO_s_null()) : NULL;
 
-	if (client != NULL && server != NULL &&
-	    BIO_new_bio_pair(&near, 0, &far, 0) == 1) {
-		SSL_set_bio(client, near, near);
-		SSL_set_bio(server, far, far);
-		SSL_set_cert_cb(server, suspend_handshake_cb, NULL);
-		(void)SSL_connect(client);
-		(void)SSL_accept(server);
-		if (SSL_get1_groups(server, NULL) <= CURVES_MAX)
-			count = (int)SSL_get1_groups(server, curve);
+	if (nowhere != NULL) {
+		SSL_set_bio(ssl, nowhere, nowhere);
+		SSL_set_security_callback(ssl, collect_curve_cb);
+		SSL_set0_security_ex_data(ssl, c);
+		(void)SSL_connect(ssl);
 	}
-	SSL_free(client);
-	SSL_free(server);
-	return count;
+	SSL_free(ssl);
 }
 
 /*
@@ -113,22 +156,20 @@ get_curves(SSL_CTX *ctx, int curve[CURVES_MAX])
 static void
 prefer_fast_curve(SSL_CTX *ctx)
 {
-	int curve[CURVES_MAX], count, fast = 0;
+	struct curves c = {.count = 0};
+	int fast = 0;
 
 	if (OPENSSL_version_major() != 3 || OPENSSL_version_minor() >= 5)
 		return;
-	count = get_curves(ctx, curve);
-	for (int i = 0; i < count; i++) {
-		if ((curve[i] & TLSEXT_nid_unknown) != 0)
-			return;
-		if (curve[i] == NID_X25519)
+	get_curves(ctx, &c);
+	for (int i = 0; i < c.count; i++)
+		if (c.nid[i] == NID_X25519)
 			fast = i;
-	}
-	if (fast == 0)
+	if (fast == 0 || c.is_incomplete)
 		return;
-	memmove(curve + 1, curve, (size_t)fast * sizeof(*curve));
-	curve[0] = NID_X25519;
-	(void)SSL_CTX_set1_groups(ctx, curve, count);
+	memmove(c.nid + 1, c.nid, (size_t)fast * sizeof(*c.nid));
+	c.nid[0] = NID_X25519;
+	(void)SSL_CTX_set1_groups(ctx, c.nid, c.count);
 }
 
 /* Offer AES-128 first if the system allows it, as Go and browsers do. */
