@@ -139,8 +139,7 @@ explain_failure(struct tls_conn *c)
 		why = "the server does not use TLS";
 	else if (transfer_explain_alert(c, e))
 		return TLS_REFUSED;
-	return handshake_refuse(c,
-	    why != NULL ? why : "connection closed during the TLS handshake");
+	return handshake_refuse(c, why != NULL ? why : TLS_PEER_LEFT);
 }
 
 /* Send an error to a client that does not use TLS. */
@@ -253,8 +252,7 @@ peek(struct tls_conn *c)
 	c->has_peeked = true;
 	if (n <= 0) {
 		c->has_ended = true;
-		return handshake_refuse(
-		    c, "connection closed before the TLS handshake");
+		return handshake_refuse(c, TLS_PEER_LEFT);
 	}
 	if (data[0] != SSL3_RT_HANDSHAKE) {
 		send_alert(c->fd, data[0]);

@@ -45,6 +45,8 @@
 #define TLS_NAMES_MAX 100     /* size of a list of names and addresses */
 #define TLS_NAME_MAX 65	      /* includes the NUL */
 #define TLS_REFUSAL_MARK 0xc1 /* see tls_relay(); unused in MessagePack */
+/* the result of tls_refusal() if the peer left without a complaint */
+#define TLS_PEER_LEFT "connection closed during the TLS handshake"
 
 struct event_base;
 struct tls;

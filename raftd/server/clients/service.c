@@ -240,7 +240,9 @@ handshake_cb(enum tls_step step, void *ctx)
 	struct conn *c = ctx;
 	char quoted[300];
 
-	if (step == TLS_REFUSED)
+	/* A client leaves if another server has greeted it first. */
+	if (step == TLS_REFUSED &&
+	    strcmp(tls_refusal(c->tls), TLS_PEER_LEFT) != 0)
 		log_once_per_minute(&c->service->refusals, HOST_WARN,
 		    "event=client.refused from=%s cause=%s",
 		    users_get_name(c->user),
