@@ -15,6 +15,8 @@
 
 /* Change this with the protocol, so that no command finds an older agent. */
 #define PROTOCOL "1 " RAFTKIT_VERSION
+/* A socket keeps its file system busy, and jobs unmount or remove TMPDIR. */
+#define DEFAULT_BASE "/dev/shm"
 #define FILE_LEN_MAX (1 << 20)
 
 static void
@@ -82,20 +84,20 @@ agent_get_address(const struct tls_files *f, struct agent_address *a)
 	return true;
 }
 
-/* Open a private directory below `base`, or return -1. */
+/* Open our directory below `base`, or return -1. */
 static int
-open_below(const char *base, const char *name, struct sockaddr_un *sa)
+open_below(const char *base, const char *suffix, const char *name,
+    struct sockaddr_un *sa)
 {
 	const size_t size = sizeof(sa->sun_path);
-	struct stat st;
 	size_t len;
 	int fd;
 
 	if (base == NULL || base[0] != '/')
 		return -1;
 	*sa = (struct sockaddr_un){.sun_family = AF_UNIX};
-	len = (size_t)snprintf(sa->sun_path, size, "%s/raftkit-%lu", base,
-	    (unsigned long)geteuid());
+	len = (size_t)snprintf(sa->sun_path, size, "%s/raftkit-%lu%s", base,
+	    (unsigned long)geteuid(), suffix);
 	if (len + 1 + strlen(name) >= size)
 		return -1;
 	(void)mkdir(sa->sun_path, S_IRWXU);
@@ -104,22 +106,36 @@ open_below(const char *base, const char *name, struct sockaddr_un *sa)
 	if (fd < 0)
 		return -1;
 	(void)snprintf(sa->sun_path + len, size - len, "/%s", name);
-	if (fstat(fd, &st) == 0 && st.st_uid == geteuid() &&
-	    (st.st_mode & (S_IRWXG | S_IRWXO)) == 0)
-		return fd;
-	(void)close(fd);
-	return -1;
+	return fd;
+}
+
+/* Containers can share DEFAULT_BASE, but each needs its own AGENT_LAST. */
+static int
+open_default(const char *name, struct sockaddr_un *sa)
+{
+	char suffix[24];
+	struct stat space;
+
+	if (stat("/proc/self/ns/pid", &space) < 0)
+		return -1;
+	(void)snprintf(
+	    suffix, sizeof(suffix), "-%lx", (unsigned long)space.st_ino);
+	return open_below(DEFAULT_BASE, suffix, name, sa);
 }
 
 int
 agent_open_directory(const struct agent_address *a, struct sockaddr_un *sa)
 {
-	const char *temporary = getenv("TMPDIR");
-	int fd = open_below(getenv("XDG_RUNTIME_DIR"), a->name, sa);
+	int fd = open_below(getenv("XDG_RUNTIME_DIR"), "", a->name, sa);
+	struct stat st;
 
-	if (fd >= 0)
+	if (fd < 0 && (fd = open_default(a->name, sa)) < 0)
+		return -1;
+	if (fstat(fd, &st) == 0 && st.st_uid == geteuid() &&
+	    (st.st_mode & (S_IRWXG | S_IRWXO)) == 0)
 		return fd;
-	return open_below(temporary != NULL ? temporary : "/tmp", a->name, sa);
+	(void)close(fd);
+	return -1;
 }
 
 bool

@@ -29,6 +29,7 @@
 
 struct agent {
 	struct agent_address address;
+	struct sockaddr_un path;
 	struct tls *tls;
 	struct event_base *base;
 	int listener; /* -1: closed */
@@ -39,8 +40,8 @@ struct agent {
 
 struct command {
 	struct agent *agent;
-	int fd;
-	struct event on_request;
+	int fd, server_fd;
+	struct event on_request, on_close;
 	struct tls_conn *conn;
 };
 
@@ -59,8 +60,20 @@ handshake_cb(enum tls_step step, void *ctx)
 	struct command *c = ctx;
 
 	(void)step; /* the relay reports a refusal */
+	(void)event_del(&c->on_close);
 	tls_relay(c->conn, c->fd);
 	free_command(c);
+}
+
+/* End the handshake of a command that has exited or chosen another server. */
+static void
+close_cb(evutil_socket_t near, short what, void *ctx)
+{
+	const struct command *c = ctx;
+
+	(void)near;
+	(void)what;
+	(void)shutdown(c->server_fd, SHUT_RDWR);
 }
 
 /* Compare in a time that does not depend on the first difference. */
@@ -111,10 +124,15 @@ request_cb(evutil_socket_t near, short what, void *ctx)
 		    r.host, r.group[0] != '\0' ? r.group : NULL};
 
 		c->conn = tls_conn_new(c->agent->tls, fd, &to);
-		if (c->conn == NULL)
+		if (c->conn == NULL) {
 			(void)close(fd);
-		else if (tls_start(c->conn, c->agent->base, &waiter) == 0)
+		} else if (tls_start(c->conn, c->agent->base, &waiter) == 0) {
+			c->server_fd = fd;
+			(void)event_assign(&c->on_close, c->agent->base, near,
+			    EV_CLOSED, close_cb, c);
+			(void)event_add(&c->on_close, NULL);
 			return;
+		}
 	}
 	tls_close(c->conn);
 	(void)close(near);
@@ -128,7 +146,7 @@ stop_listening(struct agent *a)
 {
 	if (a->listener < 0)
 		return;
-	(void)unlink(a->address.name);
+	(void)unlink(a->path.sun_path);
 	(void)event_del(&a->on_accept);
 	(void)close(a->listener);
 	a->listener = -1;
@@ -204,20 +222,15 @@ tick_cb(evutil_socket_t fd, short what, void *ctx)
 		_exit(EX_OK);
 }
 
-/*
- * Enter the directory of the socket, and listen.  Fail if another agent has the
- * socket.
- */
+/* Fail if another agent has the socket. */
 static bool
-listen_in(struct agent *a, int directory)
+start_listening(struct agent *a)
 {
-	struct sockaddr_un sa = {.sun_family = AF_UNIX};
-
-	memcpy(sa.sun_path, a->address.name, sizeof(a->address.name));
 	a->listener =
 	    socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	return a->listener >= 0 && fchdir(directory) == 0 &&
-	       bind(a->listener, (struct sockaddr *)&sa, sizeof(sa)) == 0 &&
+	return a->listener >= 0 &&
+	       bind(a->listener, (struct sockaddr *)&a->path,
+		   sizeof(a->path)) == 0 &&
 	       listen(a->listener, SOMAXCONN) == 0;
 }
 
@@ -253,6 +266,21 @@ load_files(struct agent *a, const struct tls_files *files)
 	       strcmp(after.name, a->address.name) == 0;
 }
 
+/* Give up the working directory and /dev/null, which keep mounts busy. */
+static bool
+release_mounts(void)
+{
+	int end[2];
+
+	if (chdir("/") < 0 || pipe(end) < 0)
+		return false;
+	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+		(void)dup2(end[0], fd);
+	(void)close(end[0]);
+	(void)close(end[1]);
+	return true;
+}
+
 /* Continue in the background, and record the new process ID. */
 static void
 detach(int directory)
@@ -260,8 +288,10 @@ detach(int directory)
 	pid_t pid = setsid() < 0 ? -1 : fork();
 	char text[24];
 
-	if (pid == 0)
+	if (pid == 0) {
+		(void)close(directory);
 		return;
+	}
 	(void)snprintf(text, sizeof(text), "%ld", (long)pid);
 	(void)unlinkat(directory, AGENT_LAST, 0);
 	_exit(pid > 0 && symlinkat(text, directory, AGENT_LAST) == 0
@@ -274,7 +304,6 @@ main(int argc, char **argv)
 {
 	struct tls_files files = {.never_prompts = true};
 	struct agent a = {.listener = -1};
-	struct sockaddr_un path;
 	int directory, status = EX_UNAVAILABLE;
 
 	if (argc != 4) {
@@ -289,14 +318,16 @@ main(int argc, char **argv)
 	closefrom(STDERR_FILENO + 1);
 	if (!agent_get_address(&files, &a.address))
 		return status;
-	directory = agent_open_directory(&a.address, &path);
+	directory = agent_open_directory(&a.address, &a.path);
 	/* Another command may have started an agent at the same time. */
-	if (directory < 0 || access(path.sun_path, F_OK) == 0)
+	if (directory < 0 || access(a.path.sun_path, F_OK) == 0)
 		return status;
-	detach(directory);
-	a.base = event_loop_new();
-	if (a.base != NULL && load_files(&a, &files) &&
-	    listen_in(&a, directory)) {
+	/* The command waits until detach(), and then finds the agent ready. */
+	if (load_files(&a, &files) && release_mounts() && start_listening(&a)) {
+		detach(directory);
+		a.base = event_loop_new();
+	}
+	if (a.base != NULL) {
 		serve(&a);
 		status = EX_OK;
 	}

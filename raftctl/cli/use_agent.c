@@ -22,12 +22,17 @@
 /* Only a command that follows another one so soon starts an agent. */
 #define SERIES_S 2
 #define LAST_USE "last-use" /* an empty file with the time of that command */
+/* A symbolic link to the endpoint that lost the last race, and its lifetime. */
+#define LATE_SERVER "late-server"
+#define LATE_S 10
+#define ROOT_TEXT_MAX 256
 #define ANCESTORS_MAX 100
 #define PROCESS_TEXT_MAX 128
 
 static struct agent_address address;
 static struct sockaddr_un path;
 static int greeted = -1; /* an unused connection to the agent */
+static bool is_declined;
 
 /* ---- starting ------------------------------------------------------------ */
 
@@ -107,6 +112,43 @@ may_be_guarded(void)
 	return pid != 0;
 }
 
+/*
+ * Get the device and the directory that are mounted as the root of a process,
+ * or "" if its root is no mount point.  Return false if the table is hidden.
+ */
+static bool
+read_root(const char *table, char root[ROOT_TEXT_MAX])
+{
+	FILE *in = fopen(table, "re");
+	char *line = NULL, point[3];
+	size_t size = 0;
+	int from, to;
+
+	if (in == NULL)
+		return false;
+	root[0] = '\0';
+	while (getline(&line, &size, in) > 0)
+		if (sscanf(line, "%*s %*s %n%*s %*s%n %2s", &from, &to,
+			point) == 1 &&
+		    strcmp(point, "/") == 0)
+			(void)snprintf(root, ROOT_TEXT_MAX, "%.*s", to - from,
+			    line + from);
+	free(line);
+	(void)fclose(in);
+	return true;
+}
+
+/* The mounts of a chroot are usually removed after its last command. */
+static bool
+is_in_chroot(void)
+{
+	char ours[ROOT_TEXT_MAX], first[ROOT_TEXT_MAX];
+
+	return read_root("/proc/self/mountinfo", ours) &&
+	       read_root("/proc/1/mountinfo", first) &&
+	       strcmp(ours, first) != 0;
+}
+
 static void
 start_agent(const struct tls_files *f)
 {
@@ -167,11 +209,14 @@ find(const struct tls_files *files)
 	if (directory < 0)
 		return false;
 	greeted = connect_to_agent();
-	if (greeted == -ECONNREFUSED || greeted == -ETIMEDOUT)
+	if (greeted == -ECONNREFUSED || greeted == -ETIMEDOUT) {
 		(void)unlinkat(directory, address.name, 0);
-	else if (greeted == -ENOENT && is_in_series(directory) &&
-		 !may_be_guarded() && !has_left_zombie(directory))
+	} else if (greeted == -ENOENT && is_in_series(directory) &&
+		   !may_be_guarded() && !has_left_zombie(directory) &&
+		   !is_in_chroot()) {
 		start_agent(files);
+		greeted = connect_to_agent();
+	}
 	(void)close(directory);
 	return greeted >= 0;
 }
@@ -213,18 +258,58 @@ wrap(int fd, const struct tls_target *to)
 	return -1;
 }
 
+/* ---- late servers -------------------------------------------------------- */
+
+static void
+get_late_path(char name[PATH_MAX])
+{
+	(void)snprintf(name, PATH_MAX, "%.*s/" LATE_SERVER,
+	    (int)(strrchr(path.sun_path, '/') - path.sun_path), path.sun_path);
+}
+
+static bool
+was_late(const char *endpoint)
+{
+	char name[PATH_MAX], late[ENDPOINT_TEXT_MAX] = "";
+	struct stat st;
+
+	get_late_path(name);
+	return lstat(name, &st) == 0 &&
+	       llabs(time(NULL) - st.st_mtime) <= LATE_S &&
+	       readlink(name, late, sizeof(late) - 1) > 0 &&
+	       strcmp(late, endpoint) == 0;
+}
+
+static bool
+set_late(const char *endpoint)
+{
+	char name[PATH_MAX];
+
+	get_late_path(name);
+	(void)unlink(name);
+	return endpoint == NULL || symlink(endpoint, name) == 0;
+}
+
+/* ---- commands ------------------------------------------------------------ */
+
+void
+agent_decline(void)
+{
+	is_declined = true;
+}
+
 const struct tls_agent *
 agent_for_command(const char *name)
 {
 	/* Commands that run for long must not depend on another process. */
 	static const char *const quick[] = {"get", "put", "del", "ls", "ttl",
 	    "incr", "txn", "members", "status", NULL};
-	static const struct tls_agent agent = {find, wrap};
+	static const struct tls_agent agent = {find, wrap, was_late, set_late};
 	const char *wanted = getenv("RAFT_TLS_AGENT");
 	/* A preloaded library may change the clock or the sockets. */
 	const char *preload = getenv("LD_PRELOAD");
 
-	if ((wanted != NULL && strcmp(wanted, "no") == 0) ||
+	if (is_declined || (wanted != NULL && strcmp(wanted, "no") == 0) ||
 	    (preload != NULL && preload[0] != '\0'))
 		return NULL;
 	for (const char *const *q = quick; *q != NULL; q++)

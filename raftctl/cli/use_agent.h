@@ -14,5 +14,7 @@
 
 /* Return the agent for this command, or NULL if it must run TLS itself. */
 const struct tls_agent *agent_for_command(const char *name);
+/* Use no agent, because this form of a short command runs for long. */
+void agent_decline(void);
 
 #endif

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/cli/use_agent.h"
 #include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/temporary_key.h"
 #include "raftctl/lib/base/units.h"
@@ -253,6 +254,7 @@ cmd_put(struct cli *cli, int argc, char **argv)
 		status = check_temporary_args(cli, &a);
 		if (status >= 0)
 			return status;
+		agent_decline();
 	} else if (argc - optind != 2)
 		return cli_usage(cli, "'put' takes a key and a value");
 	if (a.ttl_ms != 0 && a.has_lease)

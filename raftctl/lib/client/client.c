@@ -984,6 +984,7 @@ process_queue(struct client *cl)
 			return;
 		}
 		conn_open(c);
+		race_skip_delay(cl);
 	}
 	if (c == &cl->conns[cl->current] && c->state == CONN_OPEN)
 		send_queue(cl, c);

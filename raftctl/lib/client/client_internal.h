@@ -157,6 +157,7 @@ struct leader_search {
 };
 
 struct race {
+	bool is_early; /* it began without a delay, see race_skip_delay() */
 	struct deadline delay; /* when to open the next spare connection */
 	unsigned spares;   /* endpoints after the current one that were tried */
 	uint64_t usual_ns; /* expected time for a greeting; 0: not known */
@@ -301,6 +302,8 @@ bool leader_go_back(struct client *, const struct conn *, enum wire_status);
 /* Return true if the result of the call does not depend on its server. */
 bool call_suits_any_server(const struct call *);
 void race_note_dialed(struct conn *);
+/* Begin the race now if the server was late for the previous command. */
+void race_skip_delay(struct client *);
 /* Give a server more time after the handshake of TCP or TLS. */
 void race_note_progress(struct conn *);
 void race_note_greeting(struct conn *); /* of the current server */

@@ -139,13 +139,32 @@ race_note_dialed(struct conn *c)
 }
 
 void
+race_skip_delay(struct client *cl)
+{
+	const struct tls_agent *agent = cl->set->tls.agent;
+
+	cl->race.is_early =
+	    agent != NULL && cl->set->endpoint_count > 1 && may_race(cl) &&
+	    agent->was_late(cl->conns[cl->current].endpoint->text);
+	if (cl->race.is_early)
+		open_spare(cl);
+}
+
+static void
+tell_later_commands(const struct client *cl, const char *late)
+{
+	if (cl->set->tls.agent != NULL)
+		(void)cl->set->tls.agent->set_late(late);
+}
+
+void
 race_note_progress(struct conn *c)
 {
 	struct client *cl = c->client;
 
 	if (c != &cl->conns[cl->current] || cl->set->endpoint_count == 1)
 		return;
-	if (c->state == CONN_CONNECTING) {
+	if (c->state == CONN_CONNECTING && !cl->race.is_early) {
 		const uint64_t ns = GREETING_TRIPS * c->connect_trip_ns;
 
 		if (ns > cl->race.usual_ns)
@@ -189,6 +208,8 @@ race_choose(struct conn *c, const struct frame *f)
 
 	if (!may_race(cl) || !is_useful(c, f))
 		return false;
+	if (!cl->race.is_early)
+		tell_later_commands(cl, late->endpoint->text);
 	late->endpoint->failed = true;
 	client_take_back_reads(late);
 	leader_leave_home(cl, (unsigned)(c - cl->conns));
@@ -200,6 +221,8 @@ race_note_greeting(struct conn *c)
 {
 	struct client *cl = c->client;
 
+	if (cl->race.is_early && !c->is_spare)
+		tell_later_commands(cl, NULL);
 	c->is_spare = cl->leader.has_gone_back = false;
 	cl->race.usual_ns = c->responded_ns - c->dialed_ns;
 	deadline_cancel(&cl->set->deadlines, &cl->race.delay);

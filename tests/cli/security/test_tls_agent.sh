@@ -51,6 +51,24 @@ chmod go= "$private"
 is "a TLS file can be a pipe" \
     "$(sed -n p me.pem | RAFT_TLS_KEY=/dev/stdin raftctl get k)" v
 
+mkdir scratch
+env -u XDG_RUNTIME_DIR TMPDIR="$T/scratch" \
+    raftctl lock l -- raftctl get k >/dev/null
+ok "a command leaves nothing in TMPDIR" rmdir scratch
+is "the CA file is read only once" \
+    "$(sed -n p "$RAFT_TLS_CA" | RAFT_TLS_CA=/dev/stdin raftctl get k)" v
+in_chroot() { # COMMAND...
+	unshare -m sh -ec 'mkdir -p root; mount -t tmpfs root root
+	    for d in /*/; do mkdir "root$d"; mount --rbind "$d" "root$d"; done
+	    PATH=$PATH:/usr/sbin exec chroot root "$@"' sh "$@"
+}
+if unshare -m true 2>/dev/null; then
+	is "commands in a chroot start no agent" \
+	    "$(in_chroot sh -c 'raftctl get k; raftctl get k'; agents)" vv
+else
+	skip "commands in a chroot start no agent" "needs CAP_SYS_ADMIN"
+fi
+
 # ---- a container whose first process waits for no orphans -------------------
 
 is "at most one agent remains as a zombie" \
@@ -63,6 +81,13 @@ flock 8
 ok "a series of commands gets an agent" wait_for 60 is_served
 exec 8>&-
 ok "the agent keeps no descriptor of the script" flock -n held true
+holds_only_root() {
+	is_served && pid=$(agents) &&
+	    [ "$(readlink "/proc/$pid/cwd" "/proc/$pid"/fd/* | grep ^/)" = / ]
+}
+ok "the agent holds no directory or device" wait_for 30 holds_only_root
+LD_DEBUG=files raftctl put --ttl 60s alive 1 -- true 2>loaded
+ok "put with a command uses no agent" grep -q '/tls\.so' loaded
 head -c 500000 /dev/urandom >large
 ok "put works through the agent" raftctl put large @large
 is "a large value is unchanged" "$(raftctl get large | cksum)" "$(cksum <large)"

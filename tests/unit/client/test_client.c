@@ -1716,6 +1716,41 @@ START_TEST(test_useless_server_does_not_replace_a_late_one)
 }
 END_TEST
 
+static char late_server[ENDPOINT_TEXT_MAX];
+
+static bool
+was_late(const char *endpoint)
+{
+	return strcmp(endpoint, late_server) == 0;
+}
+
+static bool
+set_late(const char *endpoint)
+{
+	return snprintf(late_server, sizeof(late_server), "%s",
+		   endpoint != NULL ? endpoint : "") >= 0;
+}
+
+START_TEST(test_only_one_command_of_a_series_waits_for_a_late_server)
+{
+	static const struct tls_agent agent = {
+	    .was_late = was_late, .set_late = set_late};
+
+	for (int i = 0; i < 5; i++) {
+		const uint64_t from_ms = clock_ms;
+
+		use_cluster();
+		set->tls.agent = &agent;
+		servers[0].mode = i < 3 ? DEAF : ECHO;
+		servers[1].first_delay_ms = 2;
+		get_repeatedly("linearizable", 1);
+		ck_assert_int_eq(clock_ms - from_ms > 10, i == 0);
+	}
+	ck_assert_uint_eq(servers[0].calls, 2);
+	ck_assert_uint_eq(servers[1].accepted, 4);
+}
+END_TEST
+
 START_TEST(test_reader_leaves_only_a_slow_follower)
 {
 	static const struct {
@@ -1845,6 +1880,8 @@ main(void)
 	    t, test_useless_server_does_not_replace_a_late_one, 0, 4);
 	tcase_add_loop_test(t, test_reader_leaves_only_a_slow_follower, 0, 5);
 	tcase_add_test(t, test_overlapping_writes_leave_a_slow_follower);
+	tcase_add_test(
+	    t, test_only_one_command_of_a_series_waits_for_a_late_server);
 	suite_add_tcase(s, t);
 	/* Some tests end in the middle of a call, so run each in its own
 	 * process. */
