@@ -19,7 +19,7 @@
 #define GREETING_TRIPS 3
 #define DELAY_DOUBLINGS_MAX 3
 
-/* ---- calls that any server can take --------------------------------------- */
+/* ---- calls that any server can take -------------------------------------- */
 
 /* These reads are linearizable, unless their option `read` says otherwise. */
 static bool
@@ -76,7 +76,7 @@ may_move(const struct call_list *list)
 	return true;
 }
 
-/* ---- the race ------------------------------------------------------------- */
+/* ---- the race ------------------------------------------------------------ */
 
 static bool
 may_race(const struct client *cl)
@@ -169,7 +169,7 @@ race_note_progress(struct conn *c)
 
 		if (ns > cl->race.usual_ns)
 			cl->race.usual_ns = ns;
-		/* All servers may be this far away, so save their handshakes. */
+		/* All servers may be this distant, so save the handshakes. */
 		for (unsigned i = 0; i < cl->set->endpoint_count; i++)
 			if (race_is_spare(&cl->conns[i]) &&
 			    cl->conns[i].state != CONN_OPEN)
