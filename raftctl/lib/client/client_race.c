@@ -19,7 +19,7 @@
 #define GREETING_TRIPS 3
 #define DELAY_DOUBLINGS_MAX 3
 
-/* ---- calls that any server can take --------------------------------------- */
+/* ---- calls that any server can take -------------------------------------- */
 
 /* These reads are linearizable, unless their option `read` says otherwise. */
 static bool
@@ -76,7 +76,7 @@ may_move(const struct call_list *list)
 	return true;
 }
 
-/* ---- the race ------------------------------------------------------------- */
+/* ---- the race ------------------------------------------------------------ */
 
 static bool
 may_race(const struct client *cl)
@@ -139,18 +139,37 @@ race_note_dialed(struct conn *c)
 }
 
 void
+race_skip_delay(struct client *cl)
+{
+	const struct tls_agent *agent = cl->set->tls.agent;
+
+	cl->race.is_early =
+	    agent != NULL && cl->set->endpoint_count > 1 && may_race(cl) &&
+	    agent->was_late(cl->conns[cl->current].endpoint->text);
+	if (cl->race.is_early)
+		open_spare(cl);
+}
+
+static void
+tell_later_commands(const struct client *cl, const char *late)
+{
+	if (cl->set->tls.agent != NULL)
+		(void)cl->set->tls.agent->set_late(late);
+}
+
+void
 race_note_progress(struct conn *c)
 {
 	struct client *cl = c->client;
 
 	if (c != &cl->conns[cl->current] || cl->set->endpoint_count == 1)
 		return;
-	if (c->state == CONN_CONNECTING) {
+	if (c->state == CONN_CONNECTING && !cl->race.is_early) {
 		const uint64_t ns = GREETING_TRIPS * c->connect_trip_ns;
 
 		if (ns > cl->race.usual_ns)
 			cl->race.usual_ns = ns;
-		/* All servers may be this far away, so save their handshakes. */
+		/* All servers may be this distant, so save the handshakes. */
 		for (unsigned i = 0; i < cl->set->endpoint_count; i++)
 			if (race_is_spare(&cl->conns[i]) &&
 			    cl->conns[i].state != CONN_OPEN)
@@ -189,6 +208,8 @@ race_choose(struct conn *c, const struct frame *f)
 
 	if (!may_race(cl) || !is_useful(c, f))
 		return false;
+	if (!cl->race.is_early)
+		tell_later_commands(cl, late->endpoint->text);
 	late->endpoint->failed = true;
 	client_take_back_reads(late);
 	leader_leave_home(cl, (unsigned)(c - cl->conns));
@@ -200,6 +221,8 @@ race_note_greeting(struct conn *c)
 {
 	struct client *cl = c->client;
 
+	if (cl->race.is_early && !c->is_spare)
+		tell_later_commands(cl, NULL);
 	c->is_spare = cl->leader.has_gone_back = false;
 	cl->race.usual_ns = c->responded_ns - c->dialed_ns;
 	deadline_cancel(&cl->set->deadlines, &cl->race.delay);
