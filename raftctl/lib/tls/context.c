@@ -213,8 +213,10 @@ calls_renew(struct tls *t, const struct tls_files *f, struct errtext *et)
 
 	if (r < 0)
 		return r;
+	(void)pthread_mutex_lock(&t->lock);
 	SSL_CTX_free(t->ctx); /* existing connections still have a reference */
 	t->ctx = ctx;
+	(void)pthread_mutex_unlock(&t->lock);
 	handshake_end_revoked(t);
 	return 0;
 }

@@ -98,7 +98,9 @@ handshake_new(struct tls *t, int fd, const struct tls_target *to)
 	c->tls = t;
 	c->fd = fd;
 	c->step = TLS_NEEDS_READ;
+	(void)pthread_mutex_lock(&t->lock);
 	c->ssl = SSL_new(t->ctx);
+	(void)pthread_mutex_unlock(&t->lock);
 	if (c->ssl == NULL || !transfer_init(c) || !omit_root(c->ssl) ||
 	    !set_side(c, to) || SSL_set_app_data(c->ssl, c->refusal) != 1) {
 		SSL_free(c->ssl);
@@ -181,9 +183,9 @@ handshake_finish(struct tls_conn *c)
 	if (c->step != TLS_DONE || c->is_open)
 		return;
 	c->is_open = true;
+	(void)pthread_mutex_lock(&t->lock);
 	/* The files can have changed during the handshake. */
 	end_if_revoked(c);
-	(void)pthread_mutex_lock(&t->lock);
 	TAILQ_INSERT_TAIL(&t->open, c, open_link);
 	(void)pthread_mutex_unlock(&t->lock);
 }

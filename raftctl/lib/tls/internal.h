@@ -65,7 +65,7 @@ struct tls_conn {
 TAILQ_HEAD(tls_conns, tls_conn);
 
 struct tls {
-	SSL_CTX *ctx;
+	SSL_CTX *ctx;	 /* replaced under the lock */
 	bool is_started; /* the thread and the following fields exist */
 	pthread_t thread;
 	struct event on_wake;	    /* eventfd in the thread's loop */

@@ -25,7 +25,8 @@
  * fixed number of idle connections have buffers.
  *
  * Threads: any thread can call these functions, but only one at a time for a
- * struct tls and its connections.
+ * struct tls and its connections.  Clients can share a struct tls, though: each
+ * thread can call tls_renew(), and create and use its own connections.
  */
 #ifndef RAFTCTL_LIB_TLS_TLS_H
 #define RAFTCTL_LIB_TLS_TLS_H
