@@ -61,6 +61,7 @@ struct client;
 struct client_set;
 struct settings;
 
+struct tls;
 struct tls_agent;
 
 /* The round trip that several sets have measured; 0 below WIRE_SLOW_MS. */
@@ -108,6 +109,9 @@ struct client_config {
 	/* TCP connections use TLS if these settings configure it.  They must
 	 * outlive the set.  NULL: the settings of the process. */
 	const struct settings *settings;
+	/* TLS of several sets, which the first of them creates.  The caller
+	 * frees it after the last set.  NULL: the set has its own. */
+	struct tls **shared_tls;
 	/* tried before this process loads TLS; or NULL */
 	const struct tls_agent *tls_agent;
 	/* receives the measurements, and must outlive the set; or NULL */
@@ -275,6 +279,8 @@ void client_sync_close(struct client_sync *);
 uint32_t client_sync_group(const struct client_sync *);
 /* Return the client, for calls that run at the same time. */
 struct client *client_sync_client(struct client_sync *);
+struct client_set *client_sync_set(struct client_sync *);
+struct event_base *client_sync_base(struct client_sync *);
 /* Run the event loop until all such calls have ended. */
 void client_sync_finish(struct client_sync *);
 /* Run it until *has_ended is set.  After limit_ms, expire all calls. */

@@ -170,6 +170,18 @@ client_sync_client(struct client_sync *s)
 	return s->client;
 }
 
+struct client_set *
+client_sync_set(struct client_sync *s)
+{
+	return s->set;
+}
+
+struct event_base *
+client_sync_base(struct client_sync *s)
+{
+	return s->base;
+}
+
 void
 client_sync_fit(struct client_sync *s, uint32_t timeout_ms)
 {

@@ -102,10 +102,13 @@ client_tls_init(struct client_tls *t, const struct client_config *config,
 	int r = needs_tls(config->settings, endpoints, count, &files, et);
 
 	*t = (struct client_tls){.is_on = r > 0, .settings = config->settings};
+	t->used = config->shared_tls != NULL ? config->shared_tls : &t->own;
 	if (r <= 0)
 		return r;
+	if (*t->used != NULL)
+		return 0;
 	if (config->tls_agent == NULL || !config->tls_agent->find(&files))
-		return tls_new(&files, &t->own, et);
+		return tls_new(&files, t->used, et);
 	t->agent = config->tls_agent;
 	return 0;
 }
@@ -122,9 +125,9 @@ client_tls_begin(struct client_tls *t, int *fd, const struct tls_target *to,
 		return 0;
 	}
 	t->agent = NULL;
-	if (t->own == NULL && read_files(t->settings, &t->own) < 0)
+	if (*t->used == NULL && read_files(t->settings, t->used) < 0)
 		return -ENOKEY;
-	*out = tls_conn_new(t->own, *fd, to);
+	*out = tls_conn_new(*t->used, *fd, to);
 	return *out != NULL ? 0 : -ENOMEM;
 }
 
@@ -132,6 +135,6 @@ void
 client_tls_renew(struct client_tls *t)
 {
 	t->agent = NULL;
-	if (t->own != NULL)
-		(void)read_files(t->settings, &t->own);
+	if (*t->used != NULL)
+		(void)read_files(t->settings, t->used);
 }

@@ -42,6 +42,7 @@ struct client_tls {
 	const struct settings *settings;
 	const struct tls_agent *agent; /* NULL: none, or no longer used */
 	struct tls *own; /* NULL until it is needed; free it with tls_free() */
+	struct tls **used; /* `own`, or client_config.shared_tls */
 };
 
 /* Set up TLS like tls_from_environment(), with the same errors. */
