@@ -270,14 +270,29 @@ $(B)/$(TLS): $(call obj_of,$(TLS_SOURCES) raftctl/lib/base/thread.c \
 	$(call say,link $@)
 	$(LINK) -shared $(LIBS_tls)
 
+# A program's symbols must not replace those that the library uses.  It
+# therefore has its own event loop, see $(PUBLIC)/poll_loop.h.  It also contains
+# c-ares, if the system has an archive that fits into a shared library.
+POLL_LOOP = $(foreach f,loop_new base_free base_loop base_loopbreak \
+	base_loopexit base_got_exit assign add del active pending get_fd, \
+	-Wl,--defsym=event_$(f)=poll_event_$(f))
+CARES = $(shell $(CC) -shared -o /dev/null -u ares_init_options -u ares_search \
+	-u ares_getaddrinfo -Wl,-z,defs,--exclude-libs,ALL -l:libcares.a \
+	2>/dev/null && echo -l:libcares.a || echo -lcares)
+
 # The library stays loaded after dlclose(3), because a thread that resolves a
 # name can outlive its client.  Sanitizers leave symbols undefined.
 $(B)/lib/$(LIBRARY): $(call obj_of,$(call src_of,$(PUBLIC)) $(TLS_SOURCES)) \
     $(foreach d,$(SHARED),$(call lib_of,$(d))) $(PUBLIC)/raftkit.map
 	$(call say,link $@)
 	$(LINK) -shared -Wl,-soname,$(SONAME),-z,nodelete$(if $(SAN),,$(,)-z$(,)defs) \
-		-Wl,--version-script=$(PUBLIC)/raftkit.map \
-		-Wl,--defsym=module_load=linked_tls $(LIBS_tls) $(MSGPACK) -lcares
+		-Wl,--version-script=$(PUBLIC)/raftkit.map,-Bsymbolic-functions \
+		-Wl,--defsym=module_load=linked_tls -lssl -lcrypto $(MSGPACK) \
+		$(CARES)
+# These flags precede the archives, which have another event_loop_new().
+POLL_USERS = $(B)/lib/$(LIBRARY) $(B)/tests/unit/test_library
+$(POLL_USERS): private LDFLAGS_ALL += $(POLL_LOOP)
+$(POLL_USERS): $(B)/$(PUBLIC)/poll_loop.o
 
 $(B)/$(UNPACK): raftctl/lib/unpack/unpack.c raftctl/lib/wire/mp.c $(B)/flags \
     $(wildcard raftctl/lib/base/*.h raftctl/lib/wire/*.h raftctl/lib/unpack/*.h)

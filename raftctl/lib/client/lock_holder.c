@@ -192,6 +192,15 @@ renew_cb(evutil_socket_t fd, short what, void *ctx)
 }
 
 void
+lock_holder_adopt(struct lock_holder *h)
+{
+	h->state = LOCK_HOLDING;
+	if (h->lease != 0)
+		renew_after(h, renewal_ms(h));
+	report(h, h->lease != 0 ? LOCK_GRANTED : LOCK_LOST);
+}
+
+void
 lock_holder_resume(struct lock_holder *h)
 {
 	h->sent_ns = 0;

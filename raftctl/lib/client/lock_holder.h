@@ -88,6 +88,11 @@ void lock_holder_attach(
     struct lock_holder *, struct event_base *, struct client *);
 void lock_holder_detach(struct lock_holder *);
 void lock_holder_request(struct lock_holder *);
+/*
+ * Hold a lease that has no lock, in place of a request.  The owner has set
+ * `lease` and `renewed_ns`.  Report LOCK_GRANTED, or LOCK_LOST for lease 0.
+ */
+void lock_holder_adopt(struct lock_holder *);
 /* Continue to renew a held lock after attaching another client. */
 void lock_holder_resume(struct lock_holder *);
 /*

@@ -3,7 +3,13 @@
  */
 #include "raftctl/lib/public/handle.h"
 
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
 #include <stdlib.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
@@ -21,15 +27,17 @@ raftkit_new(void)
 	if (rk == NULL)
 		(void)status_no_memory();
 	else
-		rk->pid = getpid();
+		*rk = (struct raftkit){.pid = getpid(), .cancel_fd = -1};
 	return rk;
 }
 
 static void
 disconnect(struct raftkit *rk)
 {
-	client_sync_close(rk->sync);
-	rk->sync = NULL;
+	pool_disconnect(rk->conn);
+	pool_close(rk->pool);
+	rk->conn = NULL;
+	rk->pool = NULL;
 }
 
 void
@@ -42,7 +50,7 @@ handle_release(struct raftkit *rk)
 void
 raftkit_free(struct raftkit *rk)
 {
-	/* A child shares the event loop with its parent, and has no threads. */
+	/* A child shares the sockets with its parent, and has no threads. */
 	if (rk == NULL || rk->pid != getpid())
 		return;
 	handle_release(rk);
@@ -57,12 +65,15 @@ handle_check(const struct raftkit *rk)
 }
 
 int
-handle_copy(struct raftkit *to, const struct raftkit *from)
+handle_check_key(const struct raftkit *rk, const void *key, size_t key_len)
 {
-	to->pid = from->pid;
-	return settings_copy(&to->settings, &from->settings) < 0
-		   ? status_no_memory()
-		   : RAFTKIT_OK;
+	if (status_lacks_bytes(key, key_len))
+		return status_null_argument();
+	if (key_len > WIRE_KEY_LEN_MAX)
+		return status_set(RAFTKIT_INVALID,
+		    "the key is too long: %zu bytes, limit %d", key_len,
+		    WIRE_KEY_LEN_MAX);
+	return handle_check(rk);
 }
 
 int
@@ -114,8 +125,10 @@ handle_timeout_ms(const struct raftkit *rk)
 	return (uint32_t)ms;
 }
 
-int
-handle_config(const struct raftkit *rk, struct client_config *config)
+/* ---- connections ------------------------------------------------------ */
+
+static int
+get_config(const struct raftkit *rk, struct client_config *config)
 {
 	const struct settings *s = &rk->settings;
 	const char *group = settings_value(s, "RAFT_GROUP");
@@ -127,8 +140,7 @@ handle_config(const struct raftkit *rk, struct client_config *config)
 	    .endpoints = settings_value(s, "RAFT_ENDPOINTS"),
 	    /* With NULL, the client would read the environment. */
 	    .group = group != NULL ? group : "1",
-	    .lookup_ms = handle_timeout_ms(rk),
-	    .settings = s};
+	    .lookup_ms = handle_timeout_ms(rk)};
 	if (config->endpoints == NULL)
 		return status_set(RAFTKIT_INVALID,
 		    "no server given: the setting 'endpoints' is missing");
@@ -138,26 +150,94 @@ handle_config(const struct raftkit *rk, struct client_config *config)
 	return RAFTKIT_OK;
 }
 
-/* ---- calls ------------------------------------------------------------ */
-
-int
-handle_connect(struct raftkit *rk)
+static int
+open_connection(struct raftkit *rk, bool seeks_leader, struct connection **out)
 {
 	struct client_config config;
 	struct errtext et = {""};
-	int error, status;
+	int fd, error, status = get_config(rk, &config);
 
-	if (rk->sync == NULL) {
-		status = handle_config(rk, &config);
-		if (status != RAFTKIT_OK)
-			return status;
-		config.seeks_leader = true;
-		error = client_sync_open(&config, &rk->sync, &et);
-		if (error < 0)
-			return status_of_errno(error, &et);
-	}
-	client_sync_fit(rk->sync, handle_timeout_ms(rk));
+	if (status != RAFTKIT_OK)
+		return status;
+	/* The client would blame the servers or the TLS files for this. */
+	fd = eventfd(0, EFD_CLOEXEC);
+	if (fd < 0)
+		return status_no_descriptor();
+	(void)close(fd);
+	if (rk->pool == NULL)
+		rk->pool = pool_open(&rk->settings);
+	if (rk->pool == NULL)
+		return status_no_memory();
+	config.seeks_leader = seeks_leader;
+	error = pool_connect(rk->pool, &config, out, &et);
+	return error < 0 ? status_of_errno(error, &et) : RAFTKIT_OK;
+}
+
+int
+handle_copy(struct raftkit *to, struct raftkit *from)
+{
+	to->pid = from->pid;
+	to->cancel_fd = from->cancel_fd;
+	if (settings_copy(&to->settings, &from->settings) < 0)
+		return status_no_memory();
+	if (from->pool != NULL)
+		to->conn = pool_take_idle(from->pool);
+	return to->conn != NULL ? RAFTKIT_OK
+				: open_connection(from, false, &to->conn);
+}
+
+/* ---- waits ------------------------------------------------------------ */
+
+int
+raftkit_set_cancel_fd(struct raftkit *rk, int fd)
+{
+	const int status = handle_check(rk);
+
+	if (rk == NULL || status != RAFTKIT_OK)
+		return status;
+	if (fd != -1 && fcntl(fd, F_GETFD) < 0)
+		return status_set(
+		    RAFTKIT_INVALID, "descriptor %d is not open", fd);
+	rk->cancel_fd = fd;
 	return RAFTKIT_OK;
+}
+
+bool
+handle_is_cancelled(const struct raftkit *rk)
+{
+	struct pollfd p = {.fd = rk->cancel_fd, .events = POLLIN};
+
+	return p.fd >= 0 && poll(&p, 1, 0) > 0;
+}
+
+int
+handle_wait(const struct raftkit *rk, int fd, uint32_t wait_ms)
+{
+	struct pollfd p[] = {{rk->cancel_fd, POLLIN, 0}, {fd, POLLIN, 0}};
+	const uint64_t end_ms = mono_ms() + wait_ms;
+
+	while (wait_ms > 0) {
+		const int ready =
+		    poll(p, 2, wait_ms < INT_MAX ? (int)wait_ms : INT_MAX);
+
+		if (ready > 0)
+			return p[0].revents != 0 ? status_cancelled()
+						 : RAFTKIT_OK;
+		if (ready < 0 && errno != EINTR)
+			return status_set(RAFTKIT_FAILED, "cannot wait: %m");
+		wait_ms = mono_ms() < end_ms ? handle_time_left_ms(end_ms) : 0;
+	}
+	return RAFTKIT_OK;
+}
+
+/* ---- calls ------------------------------------------------------------ */
+
+uint32_t
+handle_time_left_ms(uint64_t end_ms)
+{
+	const uint64_t now_ms = mono_ms();
+
+	return end_ms > now_ms ? (uint32_t)(end_ms - now_ms) : 1;
 }
 
 uint64_t
@@ -170,22 +250,28 @@ int
 handle_call(struct raftkit *rk, const char *method, struct mp_buf *params,
     unsigned flags, uint64_t end_ms, struct mp_buf *result)
 {
-	int status = params->failed ? status_no_memory() : handle_connect(rk);
+	int status = params->failed ? status_no_memory() : RAFTKIT_OK;
 	struct client_answer a;
-	uint64_t now_ms;
 
 	mp_buf_init(result);
+	if (status == RAFTKIT_OK && rk->conn == NULL)
+		status = open_connection(rk, true, &rk->conn);
 	if (status == RAFTKIT_OK) {
-		client_sync_catch_up(rk->sync);
-		now_ms = mono_ms();
-		if (client_sync_call(rk->sync, method,
+		struct client_sync *sync;
+
+		assert(rk->conn != NULL);
+		sync = rk->conn->sync;
+		client_sync_fit(sync, handle_timeout_ms(rk));
+		client_sync_catch_up(sync);
+		if (client_sync_call(sync, method,
 			mp_span(params->data, params->len), flags,
-			end_ms > now_ms ? (uint32_t)(end_ms - now_ms) : 1,
-			&a) != WIRE_OK)
+			handle_time_left_ms(end_ms), &a) == WIRE_OK)
+			pool_confirm(rk->conn);
+		else
 			status = status_of_error(
 			    &a.error, (flags & CLIENT_READ) == 0);
 		*result = a.result;
-		client_sync_discard(rk->sync);
+		client_sync_discard(sync);
 	}
 	mp_buf_release(params);
 	return status;

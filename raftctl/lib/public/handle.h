@@ -1,7 +1,7 @@
 /*
  * handle.h - struct raftkit: settings, and the client that they describe.
  *
- * A watch and a lock each have their own copy of the handle.  They are
+ * Each watch, lock and ephemeral key has its own copy of the handle.  It is
  * therefore independent of the original, and of its thread.
  *
  * Errors: functions return an enum raftkit_status.
@@ -9,29 +9,37 @@
 #ifndef RAFTCTL_LIB_PUBLIC_HANDLE_H
 #define RAFTCTL_LIB_PUBLIC_HANDLE_H
 
-#include "raftctl/lib/client/client.h"
-#include "raftctl/lib/client/settings.h"
+#include "raftctl/lib/public/pool.h"
 #include "raftctl/lib/public/status.h"
 
 struct raftkit {
 	pid_t pid; /* process that has created the handle */
 	struct settings settings;
-	struct client_sync *sync; /* NULL until a call needs it */
+	int cancel_fd;		 /* belongs to the program; -1: none */
+	struct pool *pool;	 /* NULL until it is needed, and in a copy */
+	struct connection *conn; /* NULL until a call needs it */
 };
 
 /* Refuse NULL, and a handle of another process. */
 int handle_check(const struct raftkit *);
-/* Copy the settings into a handle that is zero. */
-int handle_copy(struct raftkit *to, const struct raftkit *from);
+/* Also refuse an invalid key. */
+int handle_check_key(const struct raftkit *, const void *key, size_t key_len);
+/* Give the settings and a connection to a handle that is zero. */
+int handle_copy(struct raftkit *to, struct raftkit *from);
 void handle_release(struct raftkit *);
 uint32_t handle_timeout_ms(const struct raftkit *);
-/* Describe a client with the settings of the handle, which it borrows. */
-int handle_config(const struct raftkit *, struct client_config *);
-/* Create rk->sync, unless it exists. */
-int handle_connect(struct raftkit *);
+
+bool handle_is_cancelled(const struct raftkit *);
+/*
+ * Wait until fd is readable or wait_ms has passed.  Both give RAFTKIT_OK,
+ * unless the program cancels the wait.
+ */
+int handle_wait(const struct raftkit *, int fd, uint32_t wait_ms);
 
 /* Return the time at which a call that begins now must end, as mono_ms(). */
 uint64_t handle_deadline_ms(const struct raftkit *);
+/* Return the time until a mono_ms(), but at least 1. */
+uint32_t handle_time_left_ms(uint64_t end_ms);
 /*
  * Send a request with the flags of client_call(), and wait until end_ms.  The
  * function releases `params`.  The caller always releases `result`.

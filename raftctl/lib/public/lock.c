@@ -1,329 +1,193 @@
 /*
  * lock.c - the locks of libraftkit.
  *
- * The caller's thread runs the event loop to acquire and to release a lock.  In
- * between, a thread of the lock runs it to renew the lease.
- *
- * The lock counts as lost once the timer `loss_fd` has expired, and each
- * renewal moves that timer.  The kernel therefore reports the loss in time,
- * even if the renewing thread gets no processor or the machine was suspended.
+ * raftkit_lock_acquire() waits for the lock in the caller's thread.  A campaign
+ * leaves the request and the wait to the thread of the lease.
  */
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdlib.h>
-#include <sys/timerfd.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/event_loop.h"
-#include "raftctl/lib/base/thread.h"
-#include "raftctl/lib/client/lease_times.h"
-#include "raftctl/lib/client/lock_holder.h"
-#include "raftctl/lib/public/handle.h"
+#include "raftctl/lib/public/held_lease.h"
 
-#define MS_NS UINT64_C(1000000)
-#define SECOND_NS UINT64_C(1000000000)
 #define LIMIT_POLL_MS 10
+#define RETRY_MS 250	  /* pause of a campaign after a failed request */
+#define TEXT_LEN_MAX 1024 /* of the option `holder` in raftrpc(5) */
 
 struct raftkit_lock {
-	/* Constant while the thread runs. */
-	struct raftkit rk;
-	char *name;
-	uint64_t token;
+	struct held_lease lease;
+	char *name, *text;
+	_Atomic uint64_t token; /* 0 until the lock is granted */
+	/* the end of the wait, or the next request of a campaign */
+	struct event timer;
+	/* Used only by raftkit_lock_acquire(). */
 	uint64_t wait_end_ms; /* end of the wait in the queue, as mono_ms() */
-	int loss_fd;
-	pthread_t thread;
-	pthread_mutex_t mutex; /* protects the timer of loss_fd */
-	/* Used by the thread that runs the event loop. */
-	struct event_base *base;
-	struct client_set *set;
-	struct client *client;
-	struct lock_holder holder;
-	struct event limit_timer, on_loss;
-	bool is_done; /* leave the event loop */
-	int status;
+	/* Used only by a campaign. */
+	int wait_fd; /* eventfd, readable once the campaign has ended */
+	struct saved_status failure; /* protected by lease.mutex */
 };
 
-/* ---- the loss --------------------------------------------------------- */
-
-/* Set the timer to a boot_ns().  Return false if it had expired before. */
-static bool
-set_loss_time(struct raftkit_lock *l, uint64_t at_ns)
-{
-	const struct itimerspec at = {.it_value = {(time_t)(at_ns / SECOND_NS),
-					  (long)(at_ns % SECOND_NS)}};
-	struct itimerspec old;
-
-	return timerfd_settime(l->loss_fd, TFD_TIMER_ABSTIME, &at, &old) == 0 &&
-	       (old.it_value.tv_sec != 0 || old.it_value.tv_nsec != 0);
-}
-
-static bool
-is_timer_running(const struct raftkit_lock *l)
-{
-	struct itimerspec left;
-
-	return timerfd_gettime(l->loss_fd, &left) == 0 &&
-	       (left.it_value.tv_sec != 0 || left.it_value.tv_nsec != 0);
-}
-
-/* Return the time at which `raftctl lock` would send SIGTERM. */
-static uint64_t
-loss_time_ns(const struct lock_holder *h)
-{
-	return lease_kill_ns(h->renewed_ns, h->ttl_ms) -
-	       lease_grace_ms(h->ttl_ms) * MS_NS;
-}
-
-/* Move the timer after a renewal.  A lock that was lost stays lost. */
-static void
-postpone_loss(struct raftkit_lock *l)
-{
-	(void)pthread_mutex_lock(&l->mutex);
-	if (is_timer_running(l) && !set_loss_time(l, loss_time_ns(&l->holder)))
-		(void)set_loss_time(l, 1);
-	(void)pthread_mutex_unlock(&l->mutex);
-}
-
-/* Let the timer expire now.  Return false if it had expired before. */
-static bool
-mark_lost(struct raftkit_lock *l)
-{
-	bool was_held;
-
-	(void)pthread_mutex_lock(&l->mutex);
-	was_held = set_loss_time(l, 1);
-	(void)pthread_mutex_unlock(&l->mutex);
-	return was_held;
-}
-
+/* Handle an event.  Return an error if the request has failed. */
 static int
-fail_lost(const struct raftkit_lock *l)
+handle_event(
+    struct raftkit_lock *l, enum lock_event event, const struct wire_error *e)
 {
-	return status_set(RAFTKIT_LOST,
-	    "lock '%.200s' was lost: its lease was revoked, or not renewed in "
-	    "time",
-	    l->name);
-}
-
-/* ---- the event loop --------------------------------------------------- */
-
-/* Leave the event loop with this status, before any other event. */
-static void
-finish(struct raftkit_lock *l, int status)
-{
-	l->status = status;
-	l->is_done = true;
-	(void)event_base_loopbreak(l->base);
-}
-
-static int
-run_loop(struct raftkit_lock *l)
-{
-	if (!l->is_done)
-		(void)event_base_dispatch(l->base);
-	if (!l->is_done)
-		l->status =
-		    status_set(RAFTKIT_FAILED, "the event loop has failed");
-	l->is_done = false;
-	return l->status;
-}
-
-/*
- * Leave a silent server early enough for the lease.  While a request must also
- * end within the time limit of the handle, leave it early enough for that.
- */
-static void
-set_server_wait(struct raftkit_lock *l, bool has_time_limit)
-{
-	const uint32_t lease_ms = lease_stall_ms(l->holder.ttl_ms);
-	const uint32_t call_ms =
-	    client_server_wait_ms(handle_timeout_ms(&l->rk));
-
-	client_set_server_wait(
-	    l->set, has_time_limit && call_ms < lease_ms ? call_ms : lease_ms);
-}
-
-static void
-lock_cb(enum lock_event event, const struct wire_error *e, void *ctx)
-{
-	struct raftkit_lock *l = ctx;
-	const uint64_t now_ms = mono_ms();
-
+	held_lease_cb(event, e, &l->lease);
 	switch (event) {
 	case LOCK_QUEUED:
-		set_server_wait(l, false);
-		(void)event_loop_set_timer(&l->limit_timer,
-		    l->wait_end_ms > now_ms ? l->wait_end_ms - now_ms : 0);
-		break;
+		pool_confirm(l->lease.rk.conn);
+		held_lease_set_server_wait(&l->lease, false);
+		return RAFTKIT_OK;
 	case LOCK_REJOINING:
-		set_server_wait(l, true);
-		break;
+		held_lease_set_server_wait(&l->lease, true);
+		return RAFTKIT_OK;
 	case LOCK_GRANTED:
-		set_server_wait(l, false);
-		(void)set_loss_time(l, loss_time_ns(&l->holder));
-		finish(l, RAFTKIT_OK);
-		break;
-	case LOCK_RELEASED:
-		finish(l, RAFTKIT_OK);
-		break;
-	case LOCK_RENEWED:
-		postpone_loss(l);
-		break;
+		l->token = l->lease.holder.token;
+		return RAFTKIT_OK;
 	case LOCK_TAKEN:
-		finish(
-		    l, status_set(RAFTKIT_NO,
-			   "lock '%.200s' is held by another client", l->name));
-		break;
+		pool_confirm(l->lease.rk.conn);
+		return status_set(RAFTKIT_NO, "%s is held by another client",
+		    l->lease.subject);
 	case LOCK_FAILED:
-	case LOCK_ABANDONED:
-		finish(l, status_of_error(e, true));
-		break;
+		return status_of_error(e, true);
 	case LOCK_NO_MEMORY:
-		finish(l, status_no_memory());
-		break;
-	case LOCK_LOST:
-		(void)mark_lost(l);
-		break;
+		return status_no_memory();
+	default:
+		return RAFTKIT_OK;
 	}
+}
+
+static int
+fail_not_granted(const struct raftkit_lock *l)
+{
+	return status_set(
+	    RAFTKIT_TIMEOUT, "timeout: %s was not granted", l->lease.subject);
+}
+
+static void
+free_lock(struct raftkit_lock *l)
+{
+	held_lease_release(&l->lease);
+	if (l->wait_fd >= 0)
+		(void)close(l->wait_fd);
+	free(l->name);
+	free(l->text);
+	free(l);
+}
+
+/* Create a lock that is ready for its request, or set *status to the error. */
+static struct raftkit_lock *
+new_lock(struct raftkit *rk, const char *name, const char *text,
+    uint32_t ttl_ms, int *status)
+{
+	struct raftkit_lock *l = calloc(1, sizeof(*l));
+
+	if (l == NULL) {
+		*status = status_no_memory();
+		return NULL;
+	}
+	l->wait_fd = -1;
+	l->name = strdup(name);
+	l->text = strdup(text != NULL ? text : program_invocation_short_name);
+	*status = held_lease_init(&l->lease, rk, ttl_ms);
+	if (l->name == NULL || l->text == NULL)
+		*status = status_no_memory();
+	if (*status != RAFTKIT_OK) {
+		free_lock(l);
+		return NULL;
+	}
+	(void)snprintf(
+	    l->lease.subject, sizeof(l->lease.subject), "lock '%.200s'", name);
+	l->lease.holder.name = l->name;
+	l->lease.holder.holder = l->text;
+	l->lease.holder.slots = 1;
+	l->lease.holder.ctx = l;
+	held_lease_set_server_wait(&l->lease, true);
+	return l;
+}
+
+/* ---- waiting in the caller's thread ----------------------------------- */
+
+static void
+acquire_cb(enum lock_event event, const struct wire_error *e, void *ctx)
+{
+	struct raftkit_lock *l = ctx;
+	const int status = handle_event(l, event, e);
+
+	if (status != RAFTKIT_OK || event == LOCK_GRANTED)
+		held_lease_finish(&l->lease, status);
+	else if (event == LOCK_QUEUED)
+		(void)event_loop_set_timer(
+		    &l->timer, handle_time_left_ms(l->wait_end_ms));
 }
 
 static void
 limit_cb(evutil_socket_t fd, short what, void *ctx)
 {
 	struct raftkit_lock *l = ctx;
+	const struct lock_holder *h = &l->lease.holder;
 
 	(void)fd;
 	(void)what;
 	/* The first request ends by itself, and its error names the cause. */
-	if (l->holder.state == LOCK_REQUESTING && l->holder.lease == 0)
-		(void)event_loop_set_timer(&l->limit_timer, LIMIT_POLL_MS);
+	if (h->state == LOCK_REQUESTING && h->lease == 0)
+		(void)event_loop_set_timer(&l->timer, LIMIT_POLL_MS);
 	else
-		finish(
-		    l, status_set(RAFTKIT_TIMEOUT,
-			   "timeout: lock '%.200s' was not granted", l->name));
+		held_lease_finish(&l->lease, fail_not_granted(l));
 }
 
 static void
-loss_cb(evutil_socket_t fd, short what, void *ctx)
+cancel_cb(evutil_socket_t fd, short what, void *ctx)
 {
 	(void)fd;
 	(void)what;
-	finish(ctx, RAFTKIT_LOST);
-}
-
-static void *
-renewal_thread(void *arg)
-{
-	(void)run_loop(arg);
-	(void)mark_lost(arg);
-	return NULL;
-}
-
-/* ---- acquiring and releasing ------------------------------------------ */
-
-static int
-open_client(struct raftkit_lock *l)
-{
-	struct client_config config;
-	struct errtext et = {""};
-	int error, status = handle_config(&l->rk, &config);
-
-	if (status != RAFTKIT_OK)
-		return status;
-	l->loss_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
-	if (l->loss_fd < 0 || (l->base = event_loop_new()) == NULL)
-		return status_set(
-		    RAFTKIT_FAILED, "cannot create an event loop: %m");
-	error = client_set_new(l->base, &config, &l->set, &et);
-	if (error < 0)
-		return status_of_errno(error, &et);
-	l->client = client_new(l->set, 0);
-	if (l->client == NULL)
-		return status_no_memory();
-	lock_holder_attach(&l->holder, l->base, l->client);
-	(void)evtimer_assign(&l->limit_timer, l->base, limit_cb, l);
-	(void)event_assign(
-	    &l->on_loss, l->base, l->loss_fd, EV_READ, loss_cb, l);
-	return RAFTKIT_OK;
-}
-
-static void
-free_lock(struct raftkit_lock *l)
-{
-	if (l->client != NULL)
-		lock_holder_detach(&l->holder);
-	client_free(l->client);
-	client_set_free(l->set);
-	if (l->base != NULL)
-		event_base_free(l->base);
-	if (l->loss_fd >= 0)
-		(void)close(l->loss_fd);
-	(void)pthread_mutex_destroy(&l->mutex);
-	handle_release(&l->rk);
-	free(l->name);
-	free(l);
-}
-
-/* Revoke the lease, if there is one, within the time limit of the handle. */
-static int
-revoke_lease(struct raftkit_lock *l)
-{
-	const uint32_t timeout_ms = handle_timeout_ms(&l->rk);
-
-	(void)event_del(&l->on_loss);
-	set_server_wait(l, true);
-	/* A pending request and the revocation share the time. */
-	lock_holder_release(&l->holder, l->holder.state == LOCK_REQUESTING
-					    ? timeout_ms / 2 + 1
-					    : timeout_ms);
-	return run_loop(l);
-}
-
-static int
-start_renewals(struct raftkit_lock *l)
-{
-	l->token = l->holder.token;
-	if (!is_timer_running(l))
-		return fail_lost(l);
-	if (event_add(&l->on_loss, NULL) < 0 ||
-	    thread_start(&l->thread, renewal_thread, l) < 0)
-		return status_set(RAFTKIT_FAILED,
-		    "cannot start a thread to renew lock '%.200s'", l->name);
-	return RAFTKIT_OK;
+	held_lease_finish(ctx, status_cancelled());
 }
 
 /* Request the lock and wait for it.  After an error, leave its queue. */
 static int
-acquire(struct raftkit_lock *l, uint64_t end_ms, uint32_t wait_ms)
+acquire(struct raftkit_lock *l, uint64_t begun_ms, uint32_t wait_ms)
 {
-	const uint64_t now_ms = mono_ms();
-	char cause[WIRE_ERROR_TEXT_MAX];
+	struct held_lease *lease = &l->lease;
+	struct lock_holder *h = &lease->holder;
+	struct event on_cancel;
 	int status;
 
-	l->holder.timeout_ms =
-	    end_ms > now_ms ? (uint32_t)(end_ms - now_ms) : 1;
+	l->wait_end_ms = begun_ms + wait_ms;
+	h->cb = acquire_cb;
+	h->nonblock = wait_ms == 0;
+	h->timeout_ms =
+	    handle_time_left_ms(begun_ms + handle_timeout_ms(&lease->rk));
+	(void)evtimer_assign(&l->timer, lease->base, limit_cb, l);
 	(void)event_loop_set_timer(
-	    &l->limit_timer, (uint64_t)l->holder.timeout_ms + wait_ms);
-	set_server_wait(l, true);
-	lock_holder_request(&l->holder);
-	status = run_loop(l);
-	(void)event_del(&l->limit_timer);
+	    &l->timer, (uint64_t)h->timeout_ms + wait_ms);
+	(void)event_assign(&on_cancel, lease->base, lease->rk.cancel_fd,
+	    EV_READ, cancel_cb, lease);
+	if (wait_ms > 0 && lease->rk.cancel_fd >= 0)
+		(void)event_add(&on_cancel, NULL);
+	lock_holder_request(h);
+	status = held_lease_run(lease);
+	(void)event_del(&on_cancel);
+	(void)event_del(&l->timer);
 	if (status == RAFTKIT_OK)
-		status = start_renewals(l);
+		status = held_lease_check(lease);
 	if (status == RAFTKIT_OK)
-		return status;
-	(void)snprintf(cause, sizeof(cause), "%s", raftkit_error());
-	(void)revoke_lease(l);
-	return status_set(status, "%s", cause);
+		status = held_lease_start(lease);
+	return status == RAFTKIT_OK ? status
+				    : held_lease_give_up(lease, status);
 }
 
 int
 raftkit_lock_acquire(struct raftkit *rk, const char *name, uint32_t ttl_ms,
     uint32_t wait_ms, struct raftkit_lock **out)
 {
+	const uint64_t begun_ms = mono_ms();
 	struct raftkit_lock *l;
 	int status = handle_check(rk);
-	uint64_t end_ms;
 
 	if (out != NULL)
 		*out = NULL;
@@ -331,36 +195,132 @@ raftkit_lock_acquire(struct raftkit *rk, const char *name, uint32_t ttl_ms,
 		return status;
 	if (out == NULL || name == NULL)
 		return status_null_argument();
-	if (ttl_ms < LOCK_TTL_MS_MIN || ttl_ms > LOCK_TTL_MS_MAX)
-		return status_set(RAFTKIT_INVALID,
-		    "the time to live of a lock must be "
-		    "between 100 ms and 24 hours");
-	end_ms = handle_deadline_ms(rk);
-	l = malloc(sizeof(*l));
+	if (wait_ms > 0 && handle_is_cancelled(rk))
+		return status_cancelled();
+	l = new_lock(rk, name, NULL, ttl_ms, &status);
 	if (l == NULL)
-		return status_no_memory();
-	*l = (struct raftkit_lock){.name = strdup(name),
-	    .wait_end_ms = mono_ms() + wait_ms,
-	    .loss_fd = -1,
-	    .mutex = PTHREAD_MUTEX_INITIALIZER};
-	l->holder = (struct lock_holder){.name = l->name,
-	    .holder = program_invocation_short_name,
-	    .ttl_ms = ttl_ms,
-	    .slots = 1,
-	    .nonblock = wait_ms == 0,
-	    .cb = lock_cb,
-	    .ctx = l};
-	status = l->name == NULL ? status_no_memory() : handle_copy(&l->rk, rk);
-	if (status == RAFTKIT_OK)
-		status = open_client(l);
-	if (status == RAFTKIT_OK)
-		status = acquire(l, end_ms, wait_ms);
+		return status;
+	status = acquire(l, begun_ms, wait_ms);
 	if (status == RAFTKIT_OK)
 		*out = l;
 	else
 		free_lock(l);
 	return status;
 }
+
+/* ---- campaigns -------------------------------------------------------- */
+
+static void
+request_cb(evutil_socket_t fd, short what, void *ctx)
+{
+	(void)fd;
+	(void)what;
+	lock_holder_request(ctx);
+}
+
+static void
+campaign_cb(enum lock_event event, const struct wire_error *e, void *ctx)
+{
+	struct raftkit_lock *l = ctx;
+	int status = handle_event(l, event, e);
+
+	/* A place that the request may have created expires by itself. */
+	if (status == RAFTKIT_UNKNOWN)
+		status = RAFTKIT_UNAVAILABLE;
+	(void)pthread_mutex_lock(&l->lease.mutex);
+	status_save(&l->failure, status);
+	(void)pthread_mutex_unlock(&l->lease.mutex);
+	if (status == RAFTKIT_UNAVAILABLE)
+		(void)event_loop_set_timer(&l->timer, RETRY_MS);
+	else if (status != RAFTKIT_OK)
+		held_lease_finish(&l->lease, status);
+	else if (event == LOCK_GRANTED)
+		(void)eventfd_write(l->wait_fd, 1);
+}
+
+static void
+campaign_ended_cb(void *ctx)
+{
+	(void)eventfd_write(((struct raftkit_lock *)ctx)->wait_fd, 1);
+}
+
+static int
+start_campaign(struct raftkit_lock *l)
+{
+	struct lock_holder *h = &l->lease.holder;
+
+	l->wait_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	if (l->wait_fd < 0)
+		return status_no_descriptor();
+	l->lease.ended_cb = campaign_ended_cb;
+	h->cb = campaign_cb;
+	h->timeout_ms = handle_timeout_ms(&l->lease.rk);
+	(void)evtimer_assign(&l->timer, l->lease.base, request_cb, h);
+	lock_holder_request(h);
+	return held_lease_start(&l->lease);
+}
+
+int
+raftkit_lock_campaign(struct raftkit *rk, const char *name, const char *text,
+    uint32_t ttl_ms, struct raftkit_lock **out)
+{
+	struct raftkit_lock *l;
+	int status = handle_check(rk);
+
+	if (out != NULL)
+		*out = NULL;
+	if (status != RAFTKIT_OK)
+		return status;
+	if (out == NULL || name == NULL)
+		return status_null_argument();
+	if (text != NULL && strlen(text) > TEXT_LEN_MAX)
+		return status_set(RAFTKIT_INVALID,
+		    "the text of the lock is too long: %zu bytes, limit %d",
+		    strlen(text), TEXT_LEN_MAX);
+	l = new_lock(rk, name, text, ttl_ms, &status);
+	if (l == NULL)
+		return status;
+	status = start_campaign(l);
+	if (status == RAFTKIT_OK)
+		*out = l;
+	else
+		free_lock(l);
+	return status;
+}
+
+int
+raftkit_lock_wait_fd(const struct raftkit_lock *l)
+{
+	return l != NULL ? l->wait_fd : -1;
+}
+
+int
+raftkit_lock_wait(struct raftkit_lock *l, uint32_t wait_ms)
+{
+	struct saved_status failure;
+	int status;
+
+	if (l == NULL)
+		return status_null_argument();
+	status = handle_check(&l->lease.rk);
+	if (status == RAFTKIT_OK && l->wait_fd >= 0)
+		status = handle_wait(&l->lease.rk, l->wait_fd, wait_ms);
+	if (status == RAFTKIT_OK)
+		status = raftkit_lock_check(l);
+	if (status != RAFTKIT_NO && status != RAFTKIT_LOST)
+		return status;
+	(void)pthread_mutex_lock(&l->lease.mutex);
+	failure = l->failure;
+	(void)pthread_mutex_unlock(&l->lease.mutex);
+	if (failure.status == RAFTKIT_OK)
+		return status == RAFTKIT_NO ? fail_not_granted(l) : status;
+	/* RAFTKIT_UNAVAILABLE would promise that the campaign continues. */
+	if (status == RAFTKIT_LOST && failure.status == RAFTKIT_UNAVAILABLE)
+		return status;
+	return status_restore(&failure);
+}
+
+/* ---- holding and releasing -------------------------------------------- */
 
 uint64_t
 raftkit_lock_token(const struct raftkit_lock *l)
@@ -371,24 +331,23 @@ raftkit_lock_token(const struct raftkit_lock *l)
 int
 raftkit_lock_fd(const struct raftkit_lock *l)
 {
-	return l != NULL ? l->loss_fd : -1;
+	return l != NULL ? l->lease.loss_fd : -1;
 }
 
 int
 raftkit_lock_check(struct raftkit_lock *l)
 {
-	bool is_held;
+	/* Read the token first, because a grant sets the timer before it. */
+	const bool is_granted = raftkit_lock_token(l) != 0;
 	int status;
 
 	if (l == NULL)
 		return status_null_argument();
-	status = handle_check(&l->rk);
-	if (status != RAFTKIT_OK)
-		return status;
-	(void)pthread_mutex_lock(&l->mutex);
-	is_held = is_timer_running(l);
-	(void)pthread_mutex_unlock(&l->mutex);
-	return is_held ? RAFTKIT_OK : fail_lost(l);
+	status = held_lease_check(&l->lease);
+	if (status == RAFTKIT_OK && !is_granted)
+		return status_set(
+		    RAFTKIT_NO, "%s is not granted yet", l->lease.subject);
+	return status;
 }
 
 int
@@ -399,14 +358,12 @@ raftkit_lock_release(struct raftkit_lock *l)
 
 	if (l == NULL)
 		return RAFTKIT_OK;
-	status = handle_check(&l->rk);
+	status = handle_check(&l->lease.rk);
 	if (status != RAFTKIT_OK)
 		return status;
-	was_held = mark_lost(l); /* also stops the thread */
-	(void)pthread_join(l->thread, NULL);
-	status = revoke_lease(l);
-	if (!was_held || l->holder.was_revoked)
-		status = fail_lost(l);
+	was_held = held_lease_stop(&l->lease);
+	(void)event_del(&l->timer);
+	status = held_lease_revoke(&l->lease, was_held);
 	free_lock(l);
 	return status;
 }

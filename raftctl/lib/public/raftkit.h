@@ -4,7 +4,7 @@
  * libraftkit(3) describes these functions, and the rules for threads and
  * fork(2).  Keys and values are bytes with a length.  Arguments are borrowed
  * until the function returns.  Functions that return an int return an enum
- * raftkit_status, except raftkit_lock_fd().
+ * raftkit_status, except those that return a descriptor for poll(2).
  */
 #ifndef RAFTKIT_H
 #define RAFTKIT_H
@@ -29,11 +29,13 @@ enum raftkit_status {
 	RAFTKIT_DENIED = 5,
 	RAFTKIT_COMPACTED = 6, /* the revision was discarded */
 	RAFTKIT_TIMEOUT = 7,   /* a wait for a change or a lock has ended */
-	RAFTKIT_LOST = 8,      /* the lock is no longer safe to use */
-	RAFTKIT_FAILED = 9     /* out of memory, or any other error */
+	RAFTKIT_LOST = 8,      /* a lock or an ephemeral key is lost */
+	RAFTKIT_FAILED = 9,    /* out of memory, or any other error */
+	RAFTKIT_CANCELLED = 10 /* see raftkit_set_cancel_fd() */
 };
 
 struct raftkit;
+struct raftkit_ephemeral;
 struct raftkit_lock;
 struct raftkit_result;
 struct raftkit_txn;
@@ -51,6 +53,8 @@ void raftkit_free(struct raftkit *);
 int raftkit_set(struct raftkit *, const char *name, const char *value);
 /* Read the settings files and the environment; see raftkit-client(5). */
 int raftkit_load_settings(struct raftkit *);
+/* Cancel the waits for changes and locks while fd is readable; -1: never. */
+int raftkit_set_cancel_fd(struct raftkit *, int fd);
 
 /* ---- results ---------------------------------------------------------- */
 
@@ -127,6 +131,8 @@ int raftkit_watch_open(struct raftkit *, const void *key, size_t key_len,
 /* Return all changes of the next revision. */
 int raftkit_watch_next(
     struct raftkit_watch *, uint32_t wait_ms, struct raftkit_result **);
+/* Return a descriptor that is readable while a change or an error is queued. */
+int raftkit_watch_fd(const struct raftkit_watch *);
 void raftkit_watch_close(struct raftkit_watch *);
 
 /* ---- locks ------------------------------------------------------------ */
@@ -134,12 +140,38 @@ void raftkit_watch_close(struct raftkit_watch *);
 int raftkit_lock_acquire(struct raftkit *, const char *name, uint32_t ttl_ms,
     uint32_t wait_ms, struct raftkit_lock **);
 uint64_t raftkit_lock_token(const struct raftkit_lock *);
-/* Return RAFTKIT_OK or RAFTKIT_LOST, without a request. */
+/* Return RAFTKIT_OK, RAFTKIT_LOST, or RAFTKIT_NO during a campaign. */
 int raftkit_lock_check(struct raftkit_lock *);
 /* Return a descriptor for poll(2) that is readable once the lock is lost. */
 int raftkit_lock_fd(const struct raftkit_lock *);
 /* Give the lock back and free it, whatever the status. */
 int raftkit_lock_release(struct raftkit_lock *);
+
+/* ---- elections -------------------------------------------------------- */
+
+/* Request a lock in the background.  Its holder publishes `text`. */
+int raftkit_lock_campaign(struct raftkit *, const char *name, const char *text,
+    uint32_t ttl_ms, struct raftkit_lock **);
+/* Wait until the lock is granted.  It keeps its place in the queue. */
+int raftkit_lock_wait(struct raftkit_lock *, uint32_t wait_ms);
+/* Return a descriptor that is readable once the campaign has won or failed. */
+int raftkit_lock_wait_fd(const struct raftkit_lock *);
+/* Get the holder as a record: `value` is its text, and `mod_rev` its token. */
+int raftkit_lock_holder(
+    struct raftkit *, const char *name, struct raftkit_result **);
+
+/* ---- ephemeral keys --------------------------------------------------- */
+
+/* Set a key that expires after ttl_ms, and renew it in the background. */
+int raftkit_ephemeral_put(struct raftkit *, const void *key, size_t key_len,
+    const void *value, size_t value_len, uint32_t ttl_ms,
+    struct raftkit_ephemeral **);
+/* Return RAFTKIT_OK or RAFTKIT_LOST, without a request. */
+int raftkit_ephemeral_check(struct raftkit_ephemeral *);
+/* Return a descriptor that is readable once the key is lost. */
+int raftkit_ephemeral_fd(const struct raftkit_ephemeral *);
+/* Delete the key unless it was replaced.  Free it, whatever the status. */
+int raftkit_ephemeral_release(struct raftkit_ephemeral *);
 
 #ifdef __cplusplus
 }

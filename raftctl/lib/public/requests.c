@@ -1,5 +1,5 @@
 /*
- * requests.c - get, list, put, delete, and the call of any other method.
+ * requests.c - single requests: keys, the holder of a lock, any other method.
  */
 #include <stdlib.h>
 
@@ -8,19 +8,6 @@
 #include "raftctl/lib/public/result.h"
 #include "raftctl/lib/wire/guard.h"
 #include "raftctl/lib/wire/registry.h"
-
-/* Check the arguments that most requests have. */
-static int
-check_request(const struct raftkit *rk, const void *key, size_t key_len)
-{
-	if (status_lacks_bytes(key, key_len))
-		return status_null_argument();
-	if (key_len > WIRE_KEY_LEN_MAX)
-		return status_set(RAFTKIT_INVALID,
-		    "the key is too long: %zu bytes, limit %d", key_len,
-		    WIRE_KEY_LEN_MAX);
-	return handle_check(rk);
-}
 
 static void
 begin_params(struct mp_buf *b, uint32_t count, const void *key, size_t key_len)
@@ -57,7 +44,7 @@ raftkit_get(struct raftkit *rk, const void *key, size_t key_len,
 
 	if (!result_clear(out))
 		return status_null_argument();
-	status = check_request(rk, key, key_len);
+	status = handle_check_key(rk, key, key_len);
 	if (status != RAFTKIT_OK)
 		return status;
 	begin_params(&params, 2, key, key_len);
@@ -148,7 +135,7 @@ raftkit_list(struct raftkit *rk, const void *prefix, size_t prefix_len,
 
 	if (!result_clear(out))
 		return status_null_argument();
-	status = check_request(rk, prefix, prefix_len);
+	status = handle_check_key(rk, prefix, prefix_len);
 	if (status != RAFTKIT_OK)
 		return status;
 	end_ms = handle_deadline_ms(rk);
@@ -168,6 +155,58 @@ raftkit_list(struct raftkit *rk, const void *prefix, size_t prefix_len,
 	if (status == RAFTKIT_OK && result_move(&r, out) < 0)
 		status = status_no_memory();
 	result_release(&r);
+	return status;
+}
+
+/* Decode the result of `lock.list`, which has the holders of one lock. */
+static int
+read_holders(struct raftkit_result *r, const struct mp_buf *list)
+{
+	struct mp_cur c = mp_cur(list->data, list->len), holders;
+	struct mp_span raw;
+	struct mp_map m;
+	uint32_t count;
+	int error = 0;
+
+	if (mp_read_mapping(&c, &m) < 0 || mp_get_u64(&m, "rev", &r->rev) < 0 ||
+	    mp_get(&m, "locks", &holders) < 0 ||
+	    mp_read_array(&holders, &count) < 0)
+		return -EPROTO;
+	for (; error == 0 && count > 0; count--)
+		error = mp_read_raw(&holders, &raw) < 0
+			    ? -EPROTO
+			    : result_add_holder(r, raw);
+	return error;
+}
+
+int
+raftkit_lock_holder(
+    struct raftkit *rk, const char *name, struct raftkit_result **out)
+{
+	struct raftkit_result r = {0};
+	struct mp_buf params, list;
+	int error, status;
+
+	if (!result_clear(out) || name == NULL)
+		return status_null_argument();
+	status = handle_check_key(rk, name, strlen(name));
+	if (status != RAFTKIT_OK)
+		return status;
+	begin_params(&params, 2, name, strlen(name));
+	mp_put_map(&params, 1);
+	mp_put_kv_u64(&params, "limit", 1);
+	status = handle_call(rk, "lock.list", &params, CLIENT_READ,
+	    handle_deadline_ms(rk), &list);
+	if (status == RAFTKIT_OK && (error = read_holders(&r, &list)) < 0)
+		status = status_of_response(error, false);
+	/* The server takes the name as a prefix.  Longer names sort last. */
+	if (status == RAFTKIT_OK &&
+	    (r.count == 0 || r.rows[0].record.key_len != strlen(name)))
+		status = status_set(RAFTKIT_NO, "lock '%.200s' is free", name);
+	if (status == RAFTKIT_OK && result_move(&r, out) < 0)
+		status = status_no_memory();
+	result_release(&r);
+	mp_buf_release(&list);
 	return status;
 }
 
@@ -201,17 +240,13 @@ int
 raftkit_put(struct raftkit *rk, const void *key, size_t key_len,
     const void *value, size_t value_len, const char *request_id, uint64_t *rev)
 {
-	const int status = check_request(rk, key, key_len);
+	int status = handle_check_key(rk, key, key_len);
 	struct mp_buf params;
 
+	if (status == RAFTKIT_OK)
+		status = status_check_value(value, value_len);
 	if (status != RAFTKIT_OK)
 		return status;
-	if (status_lacks_bytes(value, value_len))
-		return status_null_argument();
-	if (value_len > WIRE_VALUE_LEN_MAX)
-		return status_set(RAFTKIT_INVALID,
-		    "the value is too long: %zu bytes, limit %u", value_len,
-		    WIRE_VALUE_LEN_MAX);
 	begin_params(&params, 3, key, key_len);
 	mp_put_bin(&params, value, value_len);
 	return write_key(rk, "put", &params, request_id, rev);
@@ -221,7 +256,7 @@ int
 raftkit_delete(struct raftkit *rk, const void *key, size_t key_len,
     const char *request_id, uint64_t *rev)
 {
-	const int status = check_request(rk, key, key_len);
+	const int status = handle_check_key(rk, key, key_len);
 	struct mp_buf params;
 
 	if (status != RAFTKIT_OK)

@@ -17,50 +17,70 @@ copy_bytes(char *to, struct mp_span from)
 	return to;
 }
 
+/* Append a record with copies of its key and value, which can be NULL. */
 static int
-read_row(struct mp_cur *c, struct result_row *row)
-{
-	struct raftkit_record *r = &row->record;
-	struct mp_span key, value = {NULL, 0};
-	struct mp_map m;
-
-	/* An event has `rev` in place of `mod_rev`. */
-	if (mp_read_mapping(c, &m) < 0 ||
-	    mp_get_bytes(&m, "key", &key, SIZE_MAX) < 0 ||
-	    mp_opt_bytes(&m, "value", &value, SIZE_MAX) < 0 ||
-	    mp_opt_u64(&m, "create_rev", &r->create_rev) < 0 ||
-	    mp_opt_u64(&m, "version", &r->version) < 0 ||
-	    mp_opt_u64(&m, "lease", &r->lease) < 0 ||
-	    (mp_get_u64(&m, "mod_rev", &r->mod_rev) < 0 &&
-		mp_get_u64(&m, "rev", &r->mod_rev) < 0))
-		return -EPROTO;
-	row->bytes = malloc(key.len + value.len + 2);
-	if (row->bytes == NULL)
-		return -ENOMEM;
-	r->key = copy_bytes(row->bytes, key);
-	r->key_len = key.len;
-	if (value.p != NULL)
-		r->value = copy_bytes(row->bytes + key.len + 1, value);
-	r->value_len = value.len;
-	return 0;
-}
-
-int
-result_add(struct raftkit_result *r, struct mp_span raw)
+add_row(struct raftkit_result *r, const struct raftkit_record *numbers,
+    struct mp_span key, struct mp_span value)
 {
 	struct result_row *rows =
 	    array_grow(r->rows, &r->cap, r->count + 1, sizeof(*rows));
-	struct mp_cur c = mp_cur_span(raw);
-	struct result_row row = {0};
-	int error;
+	struct result_row row = {.record = *numbers};
 
 	if (rows == NULL)
 		return -ENOMEM;
 	r->rows = rows;
-	error = mp_peek(&c) == MP_NIL ? 0 : read_row(&c, &row);
-	if (error == 0)
-		rows[r->count++] = row;
-	return error;
+	row.bytes = malloc(key.len + value.len + 2);
+	if (row.bytes == NULL)
+		return -ENOMEM;
+	if (key.p != NULL)
+		row.record.key = copy_bytes(row.bytes, key);
+	row.record.key_len = key.len;
+	if (value.p != NULL)
+		row.record.value = copy_bytes(row.bytes + key.len + 1, value);
+	row.record.value_len = value.len;
+	rows[r->count++] = row;
+	return 0;
+}
+
+int
+result_add(struct raftkit_result *result, struct mp_span raw)
+{
+	struct mp_span key = {NULL, 0}, value = {NULL, 0};
+	struct mp_cur c = mp_cur_span(raw);
+	struct raftkit_record r = {0};
+	struct mp_map m;
+
+	if (mp_peek(&c) == MP_NIL)
+		return add_row(result, &r, key, value);
+	/* An event has `rev` in place of `mod_rev`. */
+	if (mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_bytes(&m, "key", &key, SIZE_MAX) < 0 ||
+	    mp_opt_bytes(&m, "value", &value, SIZE_MAX) < 0 ||
+	    mp_opt_u64(&m, "create_rev", &r.create_rev) < 0 ||
+	    mp_opt_u64(&m, "version", &r.version) < 0 ||
+	    mp_opt_u64(&m, "lease", &r.lease) < 0 ||
+	    (mp_get_u64(&m, "mod_rev", &r.mod_rev) < 0 &&
+		mp_get_u64(&m, "rev", &r.mod_rev) < 0))
+		return -EPROTO;
+	return add_row(result, &r, key, value);
+}
+
+int
+result_add_holder(struct raftkit_result *result, struct mp_span raw)
+{
+	struct raftkit_record r = {.version = 1};
+	struct mp_span name, text = mp_span("", 0);
+	struct mp_cur c = mp_cur_span(raw);
+	struct mp_map m;
+
+	if (mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_bytes(&m, "name", &name, SIZE_MAX) < 0 ||
+	    mp_opt_bytes(&m, "holder", &text, SIZE_MAX) < 0 ||
+	    mp_get_u64(&m, "token", &r.mod_rev) < 0 ||
+	    mp_get_u64(&m, "lease", &r.lease) < 0)
+		return -EPROTO;
+	r.create_rev = r.mod_rev;
+	return add_row(result, &r, name, text);
 }
 
 int

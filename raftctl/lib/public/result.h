@@ -4,6 +4,8 @@
 #ifndef RAFTCTL_LIB_PUBLIC_RESULT_H
 #define RAFTCTL_LIB_PUBLIC_RESULT_H
 
+#include <sys/queue.h>
+
 #include "raftctl/lib/public/raftkit.h"
 #include "raftctl/lib/wire/mp.h"
 
@@ -18,6 +20,7 @@ struct raftkit_result {
 	struct result_row *rows;
 	size_t count, cap;
 	struct mp_buf data;
+	STAILQ_ENTRY(raftkit_result) link; /* in the queue of a watch */
 };
 
 /*
@@ -25,6 +28,8 @@ struct raftkit_result {
  * without key and value.  Return 0, -ENOMEM or -EPROTO.
  */
 int result_add(struct raftkit_result *, struct mp_span raw);
+/* Append a holder from `lock.list` as a record, with the same errors. */
+int result_add_holder(struct raftkit_result *, struct mp_span raw);
 /*
  * Move the contents into a new result for the caller, and leave an empty one.
  * Return 0, or -ENOMEM and change nothing.

@@ -25,6 +25,20 @@ status_set(int status, const char *fmt, ...)
 	return status;
 }
 
+void
+status_save(struct saved_status *s, int status)
+{
+	s->status = status;
+	if (status != RAFTKIT_OK)
+		memcpy(s->text, last_error, sizeof(s->text));
+}
+
+int
+status_restore(const struct saved_status *s)
+{
+	return status_set(s->status, "%s", s->text);
+}
+
 int
 status_of_error(const struct wire_error *e, bool is_write)
 {
@@ -82,9 +96,33 @@ status_no_memory(void)
 }
 
 int
+status_no_descriptor(void)
+{
+	return status_set(RAFTKIT_FAILED, "cannot create a descriptor: %m");
+}
+
+int
+status_cancelled(void)
+{
+	return status_set(RAFTKIT_CANCELLED, "the wait was cancelled");
+}
+
+int
 status_null_argument(void)
 {
 	return status_set(RAFTKIT_INVALID, "a required argument is NULL");
+}
+
+int
+status_check_value(const void *value, size_t len)
+{
+	if (status_lacks_bytes(value, len))
+		return status_null_argument();
+	if (len > WIRE_VALUE_LEN_MAX)
+		return status_set(RAFTKIT_INVALID,
+		    "the value is too long: %zu bytes, limit %u", len,
+		    WIRE_VALUE_LEN_MAX);
+	return RAFTKIT_OK;
 }
 
 int

@@ -14,10 +14,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/epoll.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -283,6 +281,123 @@ locks(struct raftkit *rk)
 	CHECK(outlasts(rk, 800) || outlasts(rk, 4000) || outlasts(rk, 16000));
 }
 
+static bool
+is_readable(int fd, int wait_ms)
+{
+	struct pollfd p = {.fd = fd, .events = POLLIN};
+
+	return poll(&p, 1, wait_ms) == 1;
+}
+
+/* Wait until the lock "chief" has this many waiters. */
+static void
+await_waiters(struct raftkit *rk, char count)
+{
+	const uint64_t end_ms = mono_ms() + LONG_MS;
+	char field[] = "waiters";
+	bool is_found = false;
+
+	field[sizeof(field) - 1] = count;
+	while (!is_found) {
+		struct raftkit_result *result;
+		const void *data;
+		size_t len;
+
+		CHECK(poll(NULL, 0, 10) == 0 && mono_ms() < end_ms);
+		OK(raftkit_call(rk, RAFTKIT_CALL_READ, "lock.list",
+		    BYTES("\222\245chief\200"), NULL, &result));
+		data = raftkit_result_data(result, &len);
+		is_found = memmem(data, len, field, sizeof(field)) != NULL;
+		raftkit_result_free(result);
+	}
+}
+
+static void
+campaigns(struct raftkit *rk)
+{
+	static const char *const text[] = {"a:1", "b:2", "", "d:4"};
+	struct raftkit_result *result;
+	struct raftkit_lock *lock[4];
+
+	for (int i = 0; i < 4; i++) {
+		OK(raftkit_lock_campaign(
+		    rk, "chief", text[i], LONG_MS, &lock[i]));
+		await_waiters(rk, (char)i);
+	}
+	CHECK(raftkit_lock_wait(lock[1], 20) == RAFTKIT_TIMEOUT);
+	CHECK(raftkit_lock_check(lock[1]) == RAFTKIT_NO);
+	CHECK(raftkit_lock_token(lock[1]) == 0);
+	CHECK(!is_readable(raftkit_lock_wait_fd(lock[1]), 0));
+	CHECK(raftkit_lock_holder(rk, "chi", &result) == RAFTKIT_NO);
+	OK(raftkit_lock_release(lock[3]));
+	for (int i = 0; i < 3; i++) {
+		CHECK(is_readable(raftkit_lock_wait_fd(lock[i]), LONG_MS));
+		OK(raftkit_lock_wait(lock[i], 0));
+		CHECK(!is_readable(raftkit_lock_fd(lock[i]), 0));
+		OK(raftkit_lock_holder(rk, "chief", &result));
+		CHECK(has(result, 0, "chief", text[i]));
+		CHECK(raftkit_result_record(result, 0)->mod_rev ==
+		      raftkit_lock_token(lock[i]));
+		raftkit_result_free(result);
+		OK(raftkit_lock_release(lock[i]));
+	}
+	CHECK(raftkit_lock_holder(rk, "chief", &result) == RAFTKIT_NO);
+}
+
+/* Return true if a key outlasts its time to live.  Then replace it. */
+static bool
+key_outlasts(struct raftkit *rk, uint32_t ttl_ms)
+{
+	struct raftkit_ephemeral *old, *e;
+	bool has_lasted;
+
+	OK(raftkit_ephemeral_put(rk, BYTES("e"), BYTES("old"), ttl_ms, &old));
+	has_lasted = !is_readable(raftkit_ephemeral_fd(old),
+			 (int)(ttl_ms + ttl_ms / 4)) &&
+		     is_stored(rk, "e", "old");
+	OK(raftkit_ephemeral_put(rk, BYTES("e"), BYTES("new"), LONG_MS, &e));
+	CHECK(is_readable(raftkit_ephemeral_fd(old), LONG_MS));
+	CHECK(raftkit_ephemeral_check(old) == RAFTKIT_LOST);
+	CHECK(raftkit_ephemeral_release(old) == RAFTKIT_LOST);
+	CHECK(is_stored(rk, "e", "new"));
+	OK(raftkit_ephemeral_check(e));
+	OK(raftkit_ephemeral_release(e));
+	return has_lasted;
+}
+
+static void
+ephemeral(struct raftkit *rk)
+{
+	struct raftkit_result *result;
+
+	CHECK(key_outlasts(rk, 800) || key_outlasts(rk, 4000) ||
+	      key_outlasts(rk, 16000));
+	CHECK(raftkit_get(rk, BYTES("e"), &result) == RAFTKIT_NO);
+}
+
+/* Take the TLS key away after the first request, and then the client. */
+static void
+sharing(struct raftkit *other)
+{
+	struct raftkit *rk = new_client();
+	struct raftkit_result *result;
+	struct raftkit_lock *lock;
+	struct raftkit_watch *w;
+
+	CHECK(symlink("me.key", "once.key") == 0);
+	OK(raftkit_set(rk, "tls-key", "once.key"));
+	OK(raftkit_put(rk, BYTES("first"), BYTES("v"), NULL, NULL));
+	CHECK(unlink("once.key") == 0);
+	OK(raftkit_lock_acquire(rk, "s", LONG_MS, 0, &lock));
+	OK(raftkit_watch_open(rk, BYTES("s"), 0, RAFTKIT_NOW, &w));
+	raftkit_free(rk);
+	OK(raftkit_put(other, BYTES("s"), BYTES("v"), NULL, NULL));
+	OK(raftkit_watch_next(w, LONG_MS, &result));
+	raftkit_result_free(result);
+	raftkit_watch_close(w);
+	OK(raftkit_lock_release(lock));
+}
+
 static void *
 count_thread(void *arg)
 {
@@ -329,37 +444,36 @@ check_without_descriptors(struct raftkit *rk)
 	OK(raftkit_load_settings(rk));
 }
 
-static int rival_fds; /* descriptors to take while libevent creates a loop */
-
-/* Act like another thread that opens files at the worst moment. */
-int
-epoll_create1(int flags)
-{
-	for (; rival_fds > 0; rival_fds--)
-		(void)dup(STDERR_FILENO);
-	return (int)syscall(SYS_epoll_create1, flags);
-}
-
-/* Free one descriptor after the other, until the library creates a loop. */
+/* Use a client with no free descriptor, and then with a few. */
 static void
-rival(struct raftkit *rk)
+descriptors(struct raftkit *rk)
 {
+	struct raftkit_ephemeral *e;
+	struct raftkit_lock *lock;
+	struct raftkit_watch *w;
 	struct rlimit limit;
 	int fd = -1;
 
+	/* OpenSSL reads its configuration only once. */
+	CHECK(is_stored(rk, "n", "1"));
+	OK(raftkit_load_settings(rk));
 	CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
-	limit.rlim_cur = 1024;
+	limit.rlim_cur = FDS_MAX;
 	CHECK(setrlimit(RLIMIT_NOFILE, &limit) == 0);
-	while (fd < 1023)
+	while (fd < FDS_MAX - 1)
 		CHECK((fd = dup(STDERR_FILENO)) >= 0);
-	OK(raftkit_set(rk, "timeout", "20ms"));
-	for (rival_fds = 32; rival_fds > 0 && fd > 900; fd--) {
-		(void)close(fd);
-		(void)is_stored(rk, "n", "1");
-	}
-	CHECK(rival_fds == 0);
-	for (fd = 800; fd < 900; fd++) /* sanitizers need some at the exit */
-		(void)close(fd);
+	CHECK(raftkit_delete(rk, BYTES("d"), NULL, NULL) == RAFTKIT_FAILED);
+	(void)close(fd);
+	CHECK(
+	    raftkit_lock_acquire(rk, "d", LONG_MS, 0, &lock) == RAFTKIT_FAILED);
+	CHECK(raftkit_watch_open(rk, BYTES("d"), 0, 0, &w) == RAFTKIT_FAILED);
+	CHECK(raftkit_ephemeral_put(rk, BYTES("d"), NULL, 0, LONG_MS, &e) ==
+	      RAFTKIT_FAILED);
+	for (int i = 0; i < 3; i++) /* now one for each server, and one more */
+		(void)close(--fd);
+	CHECK(is_stored(rk, "n", "1"));
+	while (fd > FDS_MAX / 2) /* sanitizers need some at the exit */
+		(void)close(--fd);
 }
 
 static void
@@ -377,6 +491,9 @@ check_child(
 		CHECK(raftkit_lock_release(lock) == RAFTKIT_INVALID);
 		raftkit_watch_close(w);
 		raftkit_free(rk);
+#ifndef SANITIZED /* their malloc is not safe after a fork with threads */
+		CHECK(is_stored(new_client(), "n", "1"));
+#endif
 		_exit(0);
 	}
 	CHECK(waitpid(pid, &status, 0) == pid && status == 0);
@@ -444,6 +561,36 @@ handshake(struct raftkit *rk)
 	(void)close(fd);
 }
 
+/* Print the figures of tests/bench/lock-cost.  Round 0 only connects. */
+static void
+cost(struct raftkit *rk)
+{
+	const int rounds = 10, calls = 100;
+	double put_ns = 0, lock_ns = 0;
+	struct raftkit_lock *lock;
+
+	for (int round = 0; round <= rounds; round++) {
+		const uint64_t start_ns = clock_ns(CLOCK_PROCESS_CPUTIME_ID);
+		uint64_t middle_ns;
+
+		for (int i = 0; i < calls; i++)
+			OK(raftkit_put(rk, BYTES("k"), BYTES("v"), NULL, NULL));
+		middle_ns = clock_ns(CLOCK_PROCESS_CPUTIME_ID);
+		for (int i = 0; i < calls; i++) {
+			OK(raftkit_lock_acquire(rk, "l", LONG_MS, 0, &lock));
+			OK(raftkit_lock_release(lock));
+		}
+		if (round == 0)
+			continue;
+		put_ns += (double)(middle_ns - start_ns);
+		lock_ns +=
+		    (double)(clock_ns(CLOCK_PROCESS_CPUTIME_ID) - middle_ns);
+	}
+	(void)printf("{\"put_us\":%.0f,\"lock_us\":%.0f,\"ratio\":%.2f}\n",
+	    put_ns / rounds / calls / 1000, lock_ns / rounds / calls / 1000,
+	    lock_ns / put_ns);
+}
+
 #ifndef SANITIZED
 /* The allocation of this thread that fails; 1 is the next, 0 is none. */
 static _Thread_local unsigned countdown;
@@ -485,6 +632,7 @@ use_everything(const char *key)
 	struct raftkit *rk = raftkit_new();
 	struct raftkit_txn *txn = raftkit_txn_new();
 	struct raftkit_result *result;
+	struct raftkit_ephemeral *e;
 	struct raftkit_lock *lock;
 	struct raftkit_watch *w;
 	int status;
@@ -508,7 +656,13 @@ use_everything(const char *key)
 	(void)raftkit_list(rk, key, strlen(key), &result);
 	raftkit_result_free(result);
 	(void)raftkit_lock_acquire(rk, key, LONG_MS, 0, &lock);
+	(void)raftkit_lock_holder(rk, key, &result);
+	raftkit_result_free(result);
 	(void)raftkit_lock_release(lock);
+	(void)raftkit_lock_campaign(rk, key, "text", LONG_MS, &lock);
+	(void)raftkit_lock_release(lock);
+	(void)raftkit_ephemeral_put(rk, BYTES("e"), BYTES("v"), LONG_MS, &e);
+	(void)raftkit_ephemeral_release(e);
 	raftkit_watch_close(w);
 	raftkit_txn_free(txn);
 	raftkit_free(rk);
@@ -551,7 +705,11 @@ main(int argc, char **argv)
 	    {"locks", locks},
 	    {"threads", threads},
 	    {"process", process},
-	    {"rival", rival},
+	    {"descriptors", descriptors},
+	    {"campaigns", campaigns},
+	    {"ephemeral", ephemeral},
+	    {"sharing", sharing},
+	    {"cost", cost},
 	    {"handshake", handshake},
 #ifndef SANITIZED
 	    {"memory", memory},

@@ -1,12 +1,10 @@
 #!/bin/sh
 # test_library.sh: programs outside the checkout build against an installed
 # libraftkit, and work with a cluster that uses TLS and loses its leader.
+# no-tls: it has its own certificates, and OpenSSL has too many allocations to
+# let each one fail
 . "$(dirname "$0")/../../common/lib.sh"
-. "$top/tests/common/certificates.sh"
-small_segments
-
-here=$top/tests/cli/library
-cd "$T" || exit 71
+. "$top/tests/cli/library/common.sh"
 
 # ---- the installation -------------------------------------------------------
 
@@ -39,43 +37,33 @@ is "the page has a synopsis for exactly these functions" \
 is "the library uses nothing that prints, exits or handles signals" \
     "$(nm -D -u "$prefix/lib/libraftkit.so" | sed 's/.* //; s/@.*//' | grep -xE \
     'std(out|err)|(__)?v?printf(_chk)?|puts|perror|v?(err|warn)x?|syslog|_?exit|abort|sigaction|signal|readlink')" ""
+# The library never calls msgpack_unpack().
+is "the library imports nothing from libevent, c-ares or msgpack" \
+    "$(nm -D -u "$prefix/lib/libraftkit.so" | sed 's/.* //' |
+    grep -E '^(event|ares|msgpack)_' | grep -vx msgpack_unpack)" ""
 
-strict='-pedantic -Wall -Wextra -Werror'
 is "the header includes only standard headers" \
     "$(sed -n 's/^#include //p' "$prefix/include/raftkit.h" | xargs)" \
     "<stddef.h> <stdint.h>"
 
-# A library with sanitizers needs a program with the same ones.
-read -r cc _ <"$build/flags"
-sanitize=$(tr ' ' '\n' <"$build/flags" | grep '^-f\(no-\)*sanitize' | grep -v fuzzer)
 # shellcheck disable=SC2046,SC2086 # words
 compile() { # COMPILER ARGUMENT...
 	"$@" $strict $sanitize $(pkg-config --cflags --libs raftkit)
 }
 "$here/example" >example.c
-ok "the example builds as C99" compile "$cc" -std=c99 -o example example.c || end
+ok "a program builds as C99" compile "$cc" -std=c99 -o example "$here/lines.c" ||
+    end
 case $cc in *clang*) cxx=clang++ ;; *) cxx=g++ ;; esac
 ok "the example builds as C++" compile $cxx -x c++ -o example++ example.c
 ok "the test program builds" compile "$cc" -std=c11 -D_GNU_SOURCE -I"$top" \
     ${sanitize:+-DSANITIZED} -pthread -o calls "$here/calls.c" || end
+ok "a program with OpenSSL builds" compile "$cc" -I"$top" -o neighbours \
+    "$here/neighbours.c" -lcrypto
 
 # ---- a cluster with TLS -----------------------------------------------------
 
-# The certificate must name the addresses that the lab has chosen.
-export RAFT_TIMEOUT=60s
-lab -n 3 --tcp
-raftlab kill 1 2 3
-{
-	authority ca
-	certificate ca server \
-	    "$(echo "$RAFT_ENDPOINTS" | sed 's/\([0-9.]*\):[0-9]*/IP:\1/g')"
-	certificate ca me DNS:me
-	openssl pkey -in me.key -aes128 -passout pass:secret -out encrypted.key
-} 2>openssl.log || cat openssl.log
-export RAFT_TLS_CA="$T/ca.pem" RAFT_TLS_CERT="$T/me.pem" RAFT_TLS_KEY="$T/me.key"
-printf '%s\n' --client-tls-ca "$T/ca.pem" --client-tls-cert "$T/server.pem" \
-    --client-tls-key "$T/server.key" >"$RAFT_LAB/args"
-ok "the servers start with TLS" raftlab start 1 2 3 || end
+tls_lab
+openssl pkey -in me.key -aes128 -passout pass:secret -out encrypted.key
 
 # Succeed if the scenario of calls.c passes, and nothing is printed.
 passes() { # SCENARIO
@@ -88,15 +76,21 @@ ok "transactions run one of their two lists" passes transactions
 ok "a write with a request ID is applied once" passes request_ids
 ok "a watch reports revisions, deletions and a compaction" passes watches
 ok "a lock renews itself, excludes others and fences writes" passes locks
+ok "campaigns keep their order, and publish their texts" passes campaigns
+ok "an ephemeral key lives until its release or replacement" passes ephemeral
+ok "locks and watches use the TLS files that the client has read" passes sharing
+# Nothing can be freed after OpenSSL's cleanup.
+ok "a program keeps its own symbols and its errors of OpenSSL" \
+    env ASAN_OPTIONS="$ASAN_OPTIONS:detect_leaks=0" ./neighbours
 ok "threads use their own clients at the same time" passes threads
 ok "signals, descriptors and a fork leave the process intact" passes process
-ok "a rival for the last descriptors causes no exit" passes rival
+ok "a lack of descriptors is only an error" passes descriptors
 ok "the time limit covers a TLS handshake" passes handshake
 echo secret | RAFT_TLS_KEY=encrypted.key setsid -w ./example >said 2>&1
 like "an encrypted key is refused without a prompt" "$(cat said)" \
     "example: 'encrypted.key': *"
 
-# ---- the example loses its leader -------------------------------------------
+# ---- lines.c loses its leader -----------------------------------------------
 
 # The program's connections all begin at the first address.
 old=$(leader)

@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -31,7 +32,8 @@ static struct mock {
 	pthread_t thread;
 	respond_fn *_Atomic respond;
 	atomic_uint requests; /* other than `hello` */
-	unsigned connections;
+	atomic_uint connections, revocations;
+	int cancel_fd;
 	atomic_bool is_surprised;
 	struct mp_buf first_params;
 } mock;
@@ -600,18 +602,88 @@ START_TEST(test_watch_waits_for_the_rest_of_a_change)
 }
 END_TEST
 
+static bool
+is_ready(int fd, int wait_ms)
+{
+	struct pollfd p = {.fd = fd, .events = POLLIN};
+
+	return poll(&p, 1, wait_ms) == 1;
+}
+
+START_TEST(test_watch_resumes_between_calls)
+{
+	static const int statuses[] = {
+	    RAFTKIT_OK, RAFTKIT_OK, RAFTKIT_COMPACTED};
+	struct raftkit_result *r;
+	struct raftkit_watch *w;
+
+	mock.respond = respond_with_events;
+	ck_assert_int_eq(
+	    raftkit_watch_open(rk, BYTES("a"), 0, RAFTKIT_NOW, &w), RAFTKIT_OK);
+	for (int i = 0; i < 3; i++) {
+		ck_assert(is_ready(raftkit_watch_fd(w), LONG_MS));
+		ck_assert_int_eq(raftkit_watch_next(w, 0, &r), statuses[i]);
+		raftkit_result_free(r);
+	}
+	raftkit_watch_close(w);
+}
+END_TEST
+
+/* Send the next change, which has 300 KB, and disconnect. */
+static bool
+respond_endlessly(const struct frame *f, struct mp_buf *b)
+{
+	static char key[300000];
+
+	if (!mp_span_eq(f->method, "watch")) {
+		put_number_map(f, b, "rev", UINT32_MAX);
+		return true;
+	}
+	memset(key, 'k', sizeof(key) - 1);
+	frame_put_ok(b, f->msgid);
+	mp_put_u64(b, 1);
+	put_event(b, "put", get_option(f, "since") + 1, key, false);
+	return false;
+}
+
+START_TEST(test_watch_limits_its_queue)
+{
+	struct raftkit_result *r;
+	struct raftkit_watch *w;
+
+	mock.respond = respond_endlessly;
+	ck_assert_int_eq(
+	    raftkit_watch_open(rk, BYTES("k"), 0, 0, &w), RAFTKIT_OK);
+	(void)poll(NULL, 0, 300);
+	ck_assert_uint_le(mock.connections, 8);
+	for (uint64_t rev = 1; rev < 12; rev++) {
+		ck_assert_int_eq(
+		    raftkit_watch_next(w, LONG_MS, &r), RAFTKIT_OK);
+		ck_assert_uint_eq(raftkit_result_rev(r), rev);
+		raftkit_result_free(r);
+	}
+	raftkit_watch_close(w);
+}
+END_TEST
+
 /* ---- locks ------------------------------------------------------------ */
+
+static void
+put_place(const struct frame *f, struct mp_buf *b, bool is_held)
+{
+	frame_put_ok(b, f->msgid);
+	mp_put_map(b, 5);
+	mp_put_kv_bool(b, "held", is_held);
+	mp_put_kv_bool(b, "waiting", !is_held);
+	mp_put_kv_u64(b, "lease", 3);
+	mp_put_kv_u64(b, "token", 42);
+	mp_put_kv_u64(b, "order", 1);
+}
 
 static bool
 respond_with_lock(const struct frame *f, struct mp_buf *b)
 {
-	frame_put_ok(b, f->msgid);
-	mp_put_map(b, 5);
-	mp_put_kv_bool(b, "held", true);
-	mp_put_kv_bool(b, "waiting", false);
-	mp_put_kv_u64(b, "lease", 3);
-	mp_put_kv_u64(b, "token", 42);
-	mp_put_kv_u64(b, "order", 1);
+	put_place(f, b, true);
 	return true;
 }
 
@@ -625,9 +697,7 @@ respond_absent(const struct frame *f, struct mp_buf *b)
 static bool
 is_readable(const struct raftkit_lock *lock, int wait_ms)
 {
-	struct pollfd p = {.fd = raftkit_lock_fd(lock), .events = POLLIN};
-
-	return poll(&p, 1, wait_ms) == 1;
+	return is_ready(raftkit_lock_fd(lock), wait_ms);
 }
 
 /* Acquire a lock.  A stall can make the grant late, so try several times. */
@@ -643,18 +713,67 @@ acquire(uint32_t ttl_ms)
 	return lock;
 }
 
-START_TEST(test_short_acquire_leaves_a_stalled_server)
+/* Put a server that never responds before the mock, and return its socket. */
+static int
+use_stalled_first(struct sockaddr_un *a)
 {
-	struct sockaddr_un a = {.sun_family = AF_UNIX};
 	const int fd = socket(AF_UNIX, SOCK_STREAM, 0);
 
-	(void)snprintf(a.sun_path, sizeof(a.sun_path), "%s/stalled", mock.dir);
-	ck_assert_int_eq(bind(fd, (struct sockaddr *)&a, sizeof(a)), 0);
+	*a = (struct sockaddr_un){.sun_family = AF_UNIX};
+	(void)snprintf(
+	    a->sun_path, sizeof(a->sun_path), "%s/stalled", mock.dir);
+	ck_assert_int_eq(bind(fd, (struct sockaddr *)a, sizeof(*a)), 0);
 	ck_assert_int_eq(listen(fd, 64), 0);
-	use_first(a.sun_path);
+	use_first(a->sun_path);
+	return fd;
+}
+
+START_TEST(test_short_acquire_leaves_a_stalled_server)
+{
+	struct sockaddr_un a;
+	const int fd = use_stalled_first(&a);
+
 	(void)raftkit_lock_release(acquire(LONG_MS));
 	(void)unlink(a.sun_path);
 	(void)close(fd);
+}
+END_TEST
+
+static bool
+respond_and_disconnect(const struct frame *f, struct mp_buf *b)
+{
+	return !respond_ok(f, b);
+}
+
+START_TEST(test_lock_starts_at_the_working_server)
+{
+	struct sockaddr_un a;
+	const int fd = use_stalled_first(&a);
+	bool has_dialed = true;
+
+	/* If the mock is late, the lock rightly tries the other server. */
+	for (int i = 0; i < 10 && has_dialed; i++) {
+		use_first(a.sun_path);
+		mock.respond = respond_and_disconnect;
+		if (put() != RAFTKIT_OK)
+			continue;
+		while (is_ready(fd, 0))
+			(void)close(accept(fd, NULL, NULL));
+		(void)raftkit_lock_release(acquire(LONG_MS));
+		has_dialed = is_ready(fd, 0);
+	}
+	(void)unlink(a.sun_path);
+	(void)close(fd);
+	ck_assert(!has_dialed);
+}
+END_TEST
+
+START_TEST(test_locks_reuse_a_connection)
+{
+	for (int i = 0; i < 5; i++)
+		ck_assert_int_eq(
+		    raftkit_lock_release(acquire(LONG_MS)), RAFTKIT_OK);
+	ck_assert_uint_eq(mock.connections, 1);
 }
 END_TEST
 
@@ -706,6 +825,137 @@ START_TEST(test_release_reports_a_revoked_lease)
 }
 END_TEST
 
+/* ---- campaigns, cancellation and ephemeral keys ----------------------- */
+
+/* Fail with an unknown outcome first, and then as a full store. */
+static bool
+respond_unavailable(const struct frame *f, struct mp_buf *b)
+{
+	put_error(f, b, mock.requests == 1 ? WIRE_BUG : WIRE_NOSPACE);
+	return true;
+}
+
+static struct raftkit_lock *
+campaign(respond_fn *respond)
+{
+	struct raftkit_lock *lock;
+
+	mock.respond = respond;
+	ck_assert_int_eq(
+	    raftkit_lock_campaign(rk, "l", "me", LONG_MS, &lock), RAFTKIT_OK);
+	return lock;
+}
+
+START_TEST(test_campaign_outlasts_an_outage)
+{
+	struct raftkit_lock *lock = campaign(respond_unavailable);
+
+	for (int i = 0; mock.requests < 2; i++)
+		ck_assert(i < LONG_MS / 10 &&
+			  !is_ready(raftkit_lock_wait_fd(lock), 10));
+	ck_assert_int_eq(raftkit_lock_wait(lock, 0), RAFTKIT_UNAVAILABLE);
+	mock.respond = respond_with_lock;
+	ck_assert_int_eq(raftkit_lock_wait(lock, LONG_MS), RAFTKIT_OK);
+	ck_assert_uint_eq(raftkit_lock_token(lock), 42);
+	ck_assert_int_eq(raftkit_lock_release(lock), RAFTKIT_OK);
+}
+END_TEST
+
+static bool
+respond_denied(const struct frame *f, struct mp_buf *b)
+{
+	put_error(f, b, WIRE_DENIED);
+	return true;
+}
+
+START_TEST(test_refusal_ends_a_campaign)
+{
+	struct raftkit_lock *lock = campaign(respond_denied);
+
+	ck_assert(is_ready(raftkit_lock_wait_fd(lock), LONG_MS));
+	ck_assert_int_eq(raftkit_lock_wait(lock, 0), RAFTKIT_DENIED);
+	ck_assert_int_eq(raftkit_lock_release(lock), RAFTKIT_LOST);
+}
+END_TEST
+
+/* Queue the client, and cancel its wait from the thread of the mock. */
+static bool
+respond_with_place(const struct frame *f, struct mp_buf *b)
+{
+	if (mp_span_eq(f->method, "lock.wait"))
+		return eventfd_write(mock.cancel_fd, 1) == 0;
+	mock.revocations += mp_span_eq(f->method, "lease.revoke");
+	put_place(f, b, false);
+	return true;
+}
+
+START_TEST(test_cancelled_acquire_leaves_the_queue)
+{
+	struct raftkit_lock *lock;
+
+	mock.cancel_fd = eventfd(0, 0);
+	mock.respond = respond_with_place;
+	ck_assert_int_eq(raftkit_set_cancel_fd(rk, -2), RAFTKIT_INVALID);
+	ck_assert_int_eq(raftkit_set_cancel_fd(rk, mock.cancel_fd), RAFTKIT_OK);
+	ck_assert_int_eq(raftkit_lock_acquire(rk, "l", LONG_MS, LONG_MS, &lock),
+	    RAFTKIT_CANCELLED);
+	for (int i = 0; mock.revocations == 0; i++)
+		ck_assert(i < 1000 && poll(NULL, 0, 10) == 0);
+	/* Calls without a wait still work. */
+	ck_assert_int_eq(raftkit_lock_release(acquire(LONG_MS)), RAFTKIT_OK);
+	(void)close(mock.cancel_fd);
+}
+END_TEST
+
+START_TEST(test_cancelled_watch_stays_usable)
+{
+	const int fd = eventfd(1, 0);
+	struct raftkit_result *r;
+	struct raftkit_watch *w;
+	eventfd_t count;
+
+	mock.respond = respond_as_follower;
+	ck_assert_int_eq(raftkit_set_cancel_fd(rk, fd), RAFTKIT_OK);
+	ck_assert_int_eq(
+	    raftkit_watch_open(rk, BYTES("a"), 0, 8, &w), RAFTKIT_OK);
+	ck_assert_int_eq(raftkit_watch_next(w, LONG_MS, &r), RAFTKIT_CANCELLED);
+	ck_assert_int_eq(eventfd_read(fd, &count), 0);
+	mock.respond = respond_never;
+	ck_assert_int_eq(raftkit_watch_next(w, LONG_MS, &r), RAFTKIT_OK);
+	ck_assert(!is_ready(raftkit_watch_fd(w), 0));
+	raftkit_result_free(r);
+	raftkit_watch_close(w);
+	(void)close(fd);
+}
+END_TEST
+
+/* Accept a put at revision 7, and return another client's record for a get. */
+static bool
+respond_with_newer_key(const struct frame *f, struct mp_buf *b)
+{
+	if (mp_span_eq(f->method, "put"))
+		return respond_ok(f, b);
+	if (!mp_span_eq(f->method, "get"))
+		mock.is_surprised = true;
+	frame_put_ok(b, f->msgid);
+	mp_put_map(b, 2);
+	mp_put_kv_u64(b, "mod_rev", 8);
+	mp_put_kv_u64(b, "lease", 3);
+	return true;
+}
+
+START_TEST(test_key_that_changed_at_once_is_lost)
+{
+	struct raftkit_ephemeral *e;
+
+	mock.respond = respond_with_newer_key;
+	ck_assert_int_eq(
+	    raftkit_ephemeral_put(rk, BYTES("k"), BYTES("v"), LONG_MS, &e),
+	    RAFTKIT_OK);
+	ck_assert_int_eq(raftkit_ephemeral_release(e), RAFTKIT_LOST);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -732,6 +982,15 @@ main(void)
 	tcase_add_test(tc, test_loss_is_reported_before_the_expiry);
 	tcase_add_test(tc, test_revocation_is_reported_at_the_next_renewal);
 	tcase_add_test(tc, test_release_reports_a_revoked_lease);
+	tcase_add_test(tc, test_watch_resumes_between_calls);
+	tcase_add_test(tc, test_watch_limits_its_queue);
+	tcase_add_test(tc, test_locks_reuse_a_connection);
+	tcase_add_test(tc, test_lock_starts_at_the_working_server);
+	tcase_add_test(tc, test_campaign_outlasts_an_outage);
+	tcase_add_test(tc, test_refusal_ends_a_campaign);
+	tcase_add_test(tc, test_cancelled_acquire_leaves_the_queue);
+	tcase_add_test(tc, test_cancelled_watch_stays_usable);
+	tcase_add_test(tc, test_key_that_changed_at_once_is_lost);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
 }
