@@ -293,6 +293,7 @@ $(B)/lib/$(LIBRARY): $(call obj_of,$(call src_of,$(PUBLIC)) $(TLS_SOURCES)) \
 POLL_USERS = $(B)/lib/$(LIBRARY) $(B)/tests/unit/test_library
 $(POLL_USERS): private LDFLAGS_ALL += $(POLL_LOOP)
 $(POLL_USERS): $(B)/$(PUBLIC)/poll_loop.o
+$(B)/$(PUBLIC)/poll_loop.o: private CFLAGS_ALL += -fno-strict-aliasing
 
 $(B)/$(UNPACK): raftctl/lib/unpack/unpack.c raftctl/lib/wire/mp.c $(B)/flags \
     $(wildcard raftctl/lib/base/*.h raftctl/lib/wire/*.h raftctl/lib/unpack/*.h)

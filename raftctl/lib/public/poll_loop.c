@@ -17,8 +17,8 @@
 #define NEVER UINT64_MAX
 #define IO_EVENTS (EV_READ | EV_WRITE)
 
-/* The contents of a struct event. */
-struct __attribute__((may_alias)) waiter {
+/* The contents of a struct event.  NOTE: this needs -fno-strict-aliasing. */
+struct waiter {
 	struct event_base *base;
 	TAILQ_ENTRY(waiter) added_link, active_link;
 	event_callback_fn cb;
