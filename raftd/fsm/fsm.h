@@ -293,13 +293,24 @@ struct fsm_watch_ops {
 	void (*keep)(struct fsm *, uint64_t bytes_max, uint64_t ms_max);
 };
 
-/* Functions for methods of the kind FSM_WAIT. */
+#define FSM_WAIT_SUBJECTS 2
+
+/*
+ * Functions for methods of the kind FSM_WAIT.  A request waits for a "subject",
+ * such as a lock.  Only a change with this subject can end the wait.  Subjects
+ * are hashes, so a collision causes an unnecessary check.
+ */
 struct fsm_wait_ops {
 	/* Answer in the same way as fsm_history_ops.poll. */
 	enum wire_status (*answer)(const struct fsm *, struct mp_span params,
 	    bool now, struct mp_buf *reply, struct wire_error *err);
-	/* Return a counter that grows whenever an answer may have changed. */
+	/* Return the subject of a request that has just got WIRE_ABSENT. */
+	uint64_t (*subject)(const struct fsm *, struct mp_span params);
+	/* Return the number of the last change. */
 	uint64_t (*changes)(const struct fsm *);
+	/* Return the FSM_WAIT_SUBJECTS subjects of a change, or NULL if they
+	 * are unknown. */
+	const uint64_t *(*changed)(const struct fsm *, uint64_t number);
 };
 
 /* A queue of work.  The spans are valid until the next entry is applied. */

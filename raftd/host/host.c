@@ -782,7 +782,6 @@ host_turn(struct host *h, struct host_time now)
 	fetch_ns = fetch_turn(h);
 	if (scans_turn(h))
 		more = 1;
-	tick_check_locks(h);
 	if (parked_is_due(h))
 		more = 1;
 	if (now.mono_ns >= h->turn.sweep_ns) {

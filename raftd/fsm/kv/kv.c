@@ -676,7 +676,9 @@ static const struct fsm_watch_ops watch_ops = {
 
 static const struct fsm_wait_ops wait_ops = {
     .answer = lockmethods_wait,
-    .changes = lockmethods_wait_counter,
+    .subject = lockmethods_wait_subject,
+    .changes = locks_last_event,
+    .changed = locks_event_subjects,
 };
 
 static const struct fsm_supply_ops supply_ops = {

@@ -101,23 +101,6 @@ put_holder(const struct fsm *f, struct mp_buf *b, const struct lock_place *e)
 	mp_put_kv_u64(b, "waiters", e->lock->waiter_count);
 }
 
-/* Return the number of waiters that are ahead of `e` in the queue. */
-static uint64_t
-queue_position(const struct lock_place *e)
-{
-	const struct lock_place *at;
-	uint64_t n = 0;
-
-	if (e == NULL || e->token != 0)
-		return 0;
-	TAILQ_FOREACH (at, &e->lock->waiters, link) {
-		if (at == e)
-			break;
-		n++;
-	}
-	return n;
-}
-
 /*
  * Pack six key-value pairs that describe `e`, a holder or waiter of the lock.
  * `e` is NULL if the client neither holds the lock nor waits for it.  `yet` is
@@ -131,7 +114,7 @@ put_place_pairs(struct mp_buf *b, const struct lock *l,
 	mp_put_kv_bool(b, "waiting", yet || (e != NULL && e->token == 0));
 	mp_put_kv_u64(b, "token", e == NULL ? 0 : e->token);
 	mp_put_kv_u64(b, "order", e == NULL ? 0 : e->order);
-	mp_put_kv_u64(b, "position", queue_position(e));
+	mp_put_kv_u64(b, "position", e == NULL ? 0 : lock_position(e));
 	mp_put_kv_u64(b, "changed", l == NULL ? 0 : l->changed);
 }
 
@@ -419,13 +402,28 @@ lockmethods_list_locks(struct fsm *f, struct kv_args *a, struct mp_buf *reply,
 
 /* ---- waiting ----------------------------------------------------------- */
 
-uint64_t
-lockmethods_wait_counter(const struct fsm *f)
+/* Return the place that the option `lease` names in a lock, or NULL. */
+static const struct lock_place *
+find_own_place(
+    const struct fsm *f, const struct kv_args *a, const struct lock *lock)
 {
-	/* Include last_order, so that a new place also changes the counter.  A
-	 * client may have called `lock.wait` for that place before this server
-	 * created it. */
-	return f->locks.changes + f->locks.last_order;
+	const struct lease *l =
+	    (a->given & KV_OPT_LEASE) != 0 ? lease_find(f, a->lease) : NULL;
+
+	return l != NULL && lock != NULL ? lock_find_place(lock, l) : NULL;
+}
+
+uint64_t
+lockmethods_wait_subject(const struct fsm *f, struct mp_span params)
+{
+	const struct lock_place *e;
+	struct kv_args a;
+
+	(void)kvargs_read(KV_LOCK_WAIT, &kvargs_one_key, params, &a, NULL);
+	if ((a.given & KV_OPT_LEASE) == 0)
+		return digest_of(a.key.p, a.key.len).lo;
+	e = find_own_place(f, &a, lock_find(f, a.key));
+	return e != NULL ? e->order : LOCK_NEW_PLACE;
 }
 
 /*
@@ -500,9 +498,8 @@ lockmethods_wait(const struct fsm *f, struct mp_span params, bool now,
     struct mp_buf *reply, struct wire_error *err)
 {
 	const struct lock_turn *turn = NULL;
-	const struct lock_place *e = NULL;
+	const struct lock_place *e;
 	const struct lock *lock;
-	const struct lease *l;
 	struct kv_args a;
 	enum wire_status st =
 	    kvargs_read(KV_LOCK_WAIT, &kvargs_one_key, params, &a, err);
@@ -513,9 +510,7 @@ lockmethods_wait(const struct fsm *f, struct mp_span params, bool now,
 		return st;
 	lock = lock_find(f, a.key);
 	ours = (a.given & KV_OPT_LEASE) != 0;
-	l = ours ? lease_find(f, a.lease) : NULL;
-	if (l != NULL && lock != NULL)
-		e = lock_find_place(lock, l);
+	e = find_own_place(f, &a, lock);
 	if ((a.given & KV_OPT_SINCE) != 0 && a.since < f->locks.floor)
 		return kvargs_fail(err, WIRE_COMPACTED,
 		    "change %llu is no longer kept, the oldest is %llu",

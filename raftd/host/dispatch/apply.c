@@ -388,6 +388,26 @@ wait_for_key(struct host *h, struct request *r)
 	return polls_set_key(h->requests.polls, r, key, prefix);
 }
 
+/* Answer a request that waits for a lock, or let it wait for its subject. */
+static void
+serve_wait(struct host *h, struct request *r, bool over)
+{
+	const struct fsm_wait_ops *waits = h->ops->waits;
+	struct wire_error err = {0};
+	enum wire_status status;
+
+	if (guards_refuse(h, r))
+		return;
+	status = waits->answer(h->fsm, r->params, over, answer_begin(h), &err);
+	if (status == WIRE_OK)
+		answer_ok(h, r);
+	else if (status != WIRE_ABSENT)
+		answer_failed(h, r, &err);
+	else if (!polls_set_subject(
+		     h->requests.polls, r, waits->subject(h->fsm, r->params)))
+		answer_error(h, r, WIRE_BUSY, "out of memory");
+}
+
 /*
  * Check a long poll, and answer it if possible.  Return false if the check
  * continues in the next turn.
@@ -401,7 +421,7 @@ serve_poll(struct host *h, struct request *r)
 	enum wire_status status;
 
 	if (r->state == REQUEST_AWAITING) {
-		tick_check_lock(h, r);
+		serve_wait(h, r, over);
 		return true;
 	}
 	if (r->state == REQUEST_PARKED) {
@@ -458,6 +478,30 @@ find_due_polls(struct host *h)
 	h->dispatch.polls_rev = rev;
 }
 
+/* Find the requests whose locks have changed. */
+static void
+find_due_waits(struct host *h)
+{
+	struct request_queue *q = &h->requests.queue[REQUEST_AWAITING];
+	const struct fsm_wait_ops *waits = h->ops->waits;
+	const uint64_t last = waits != NULL ? waits->changes(h->fsm) : 0;
+	uint64_t at = h->dispatch.wait_changes;
+	const uint64_t *subject;
+	struct request *r;
+
+	h->dispatch.wait_changes = last;
+	if (TAILQ_EMPTY(q))
+		return;
+	for (; at < last && (subject = waits->changed(h->fsm, at + 1)) != NULL;
+	     at++)
+		for (unsigned i = 0; i < FSM_WAIT_SUBJECTS; i++)
+			polls_subject_changed(h->requests.polls, subject[i]);
+	/* There were too many changes, or a snapshot has replaced the state. */
+	if (at != last)
+		TAILQ_FOREACH (r, q, link)
+			polls_set_due(h->requests.polls, r, 0);
+}
+
 static void
 end_polls(struct host *h, enum wire_status status, const char *why)
 {
@@ -490,6 +534,7 @@ apply_polls(struct host *h, bool late)
 		return false;
 	}
 	find_due_polls(h);
+	find_due_waits(h);
 	set_read_budget(h);
 	while (!more && (r = polls_next_due(h->requests.polls)) != NULL)
 		more = !serve_poll(h, r);

@@ -20,6 +20,7 @@ struct dispatch_state {
 	 * time fresh_ns; 0: unknown. */
 	uint64_t fresh_ns;
 	uint64_t polls_rev; /* revision up to which long polls were checked */
+	uint64_t wait_changes;	 /* at the last check of waits for locks */
 	uint64_t supply_changes; /* at the last check of parked commands */
 	uint64_t removal_term;	 /* in which this server proposed the removal */
 };

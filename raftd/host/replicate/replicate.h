@@ -84,13 +84,6 @@ void send_release(struct host *);
 void tick_note_clock(struct host *);
 void tick_turn(struct host *);
 uint64_t tick_deadline(const struct host *);
-/*
- * Check a request that is waiting for a lock.  Answer the request if it now has
- * the lock or has timed out.
- */
-void tick_check_lock(struct host *, struct request *);
-/* Call tick_check_lock() for all waiting requests if a lock has changed. */
-void tick_check_locks(struct host *);
 
 /* follower_lag.c */
 /* a learner counts as up to date if it lags by at most this many entries */

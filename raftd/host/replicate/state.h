@@ -76,7 +76,6 @@ struct replicate_state {
 	 * time */
 	uint64_t tick_index;
 	uint64_t tick_retry_ns;
-	uint64_t waits; /* fsm_wait_ops.changes() at the last check of locks */
 };
 
 #endif

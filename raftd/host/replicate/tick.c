@@ -1,6 +1,5 @@
 /*
- * tick.c - entries that the leader writes as time passes, and requests that
- * wait for a lock.
+ * tick.c - entries that the leader writes as time passes.
  *
  * A tick entry records the wall clock, or ends expired leases.  The leader
  * writes a tick as soon as a lease expires.  While leases exist, the leader
@@ -12,8 +11,6 @@
  * lease.
  */
 #include "raftd/host/replicate/replicate.h"
-#include "raftd/host/requests/guards.h"
-#include "raftd/host/requests/requests.h"
 
 /* delay before retrying a refused proposal */
 #define TICK_RETRY_NS (10u * 1000 * 1000)
@@ -106,37 +103,4 @@ tick_deadline(const struct host *h)
 		return now_ns + (at_ns - h->clock.steady_ns);
 	return h->replicate.tick_retry_ns > now_ns ? h->replicate.tick_retry_ns
 						   : now_ns + TICK_RETRY_NS;
-}
-
-/* ---- waiting for locks ------------------------------------------------- */
-
-void
-tick_check_lock(struct host *h, struct request *r)
-{
-	bool over = h->now.mono_ns >= r->until_ns;
-	struct wire_error err = {0};
-	struct mp_buf *reply = answer_begin(h);
-	enum wire_status status;
-
-	if (guards_refuse(h, r))
-		return;
-	status = h->ops->waits->answer(h->fsm, r->params, over, reply, &err);
-	if (status == WIRE_OK)
-		answer_ok(h, r);
-	else if (status != WIRE_ABSENT)
-		answer_failed(h, r, &err);
-}
-
-void
-tick_check_locks(struct host *h)
-{
-	uint64_t waits =
-	    h->ops->waits != NULL ? h->ops->waits->changes(h->fsm) : 0;
-	struct request *r, *tmp;
-
-	if (waits == h->replicate.waits)
-		return;
-	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_AWAITING], link, tmp)
-		tick_check_lock(h, r);
-	h->replicate.waits = waits;
 }

@@ -17,7 +17,7 @@ struct polls {
 	struct fair_share takers;
 	struct client_tree clients;
 	struct time_tree times;
-	struct interests *keys;
+	struct interests *keys, *subjects;
 	struct request_queue due;
 };
 
@@ -56,7 +56,10 @@ polls_new(void)
 	if (p == NULL)
 		return NULL;
 	p->keys = interests_new();
-	if (p->keys == NULL) {
+	p->subjects = interests_new();
+	if (p->keys == NULL || p->subjects == NULL) {
+		interests_free(p->keys);
+		interests_free(p->subjects);
 		free(p);
 		return NULL;
 	}
@@ -77,6 +80,7 @@ polls_free(struct polls *p)
 	while ((r = RB_ROOT(&p->clients)) != NULL)
 		polls_remove(p, r);
 	interests_free(p->keys);
+	interests_free(p->subjects);
 	free(p);
 }
 
@@ -102,7 +106,8 @@ polls_remove(struct polls *p, struct request *r)
 	r->poll.taker = NULL;
 	RB_REMOVE(client_tree, &p->clients, r);
 	RB_REMOVE(time_tree, &p->times, r);
-	interests_remove(p->keys, &r->poll.interest);
+	interests_remove(r->kind == REQUEST_AWAIT ? p->subjects : p->keys,
+	    &r->poll.interest);
 	if (r->poll.is_due)
 		TAILQ_REMOVE(&p->due, r, poll.due);
 	r->poll.is_due = false;
@@ -160,6 +165,23 @@ polls_key_changed(struct polls *p, struct mp_span key, uint64_t rev)
 	struct change c = {p, rev};
 
 	interests_each(p->keys, key, mark_due, &c);
+}
+
+bool
+polls_set_subject(struct polls *p, struct request *r, uint64_t subject)
+{
+	interests_remove(p->subjects, &r->poll.interest);
+	return interests_add(p->subjects, &r->poll.interest,
+	    mp_span(&subject, sizeof(subject)), false);
+}
+
+void
+polls_subject_changed(struct polls *p, uint64_t subject)
+{
+	struct change c = {p, 0};
+
+	interests_each(
+	    p->subjects, mp_span(&subject, sizeof(subject)), mark_due, &c);
 }
 
 struct request *

@@ -53,6 +53,12 @@ bool polls_set_key(
 /* Call polls_set_due() with `rev` for each poll that waits for this key. */
 void polls_key_changed(struct polls *, struct mp_span key, uint64_t rev);
 /*
+ * Make a poll of the kind REQUEST_AWAIT wait for this subject (fsm_wait_ops)
+ * instead of its previous one.  Return false if out of memory.
+ */
+bool polls_set_subject(struct polls *, struct request *, uint64_t subject);
+void polls_subject_changed(struct polls *, uint64_t subject);
+/*
  * Return the next poll that is due, and mark it as not due.  Return NULL if no
  * poll is due.
  */

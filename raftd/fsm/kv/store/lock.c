@@ -150,6 +150,32 @@ lock_turns_after(const struct fsm *f, uint64_t changed)
 	return first;
 }
 
+/* ---- events ------------------------------------------------------------ */
+
+uint64_t
+locks_last_event(const struct fsm *f)
+{
+	return f->locks.changes + f->locks.last_order;
+}
+
+/* Call this after each increment of locks.changes or locks.last_order. */
+static void
+add_event(struct fsm *f, uint64_t order, uint64_t subject)
+{
+	const uint64_t number = locks_last_event(f);
+
+	f->locks.event[number % LOCK_EVENTS_MAX] =
+	    (struct lock_event){number, {order, subject}};
+}
+
+const uint64_t *
+locks_event_subjects(const struct fsm *f, uint64_t number)
+{
+	const struct lock_event *e = &f->locks.event[number % LOCK_EVENTS_MAX];
+
+	return e->number == number ? e->subject : NULL;
+}
+
 /* ---- table ------------------------------------------------------------- */
 
 void
@@ -308,6 +334,7 @@ lock_add_place(struct locks *t, struct lock *l, struct lease *lease,
 		add_holder(l, e);
 	} else {
 		TAILQ_INSERT_TAIL(&l->waiters, e, link);
+		e->ticket = TAILQ_FIRST(&l->waiters)->ticket + l->waiter_count;
 		l->waiter_count++;
 	}
 	add_to_lease(lease, e);
@@ -325,6 +352,22 @@ lock_find_place(const struct lock *l, const struct lease *lease)
 		if (e->lock == l)
 			return e;
 	return NULL;
+}
+
+uint32_t
+lock_position(const struct lock_place *e)
+{
+	struct lock *l = e->lock;
+	struct lock_place *at;
+	uint32_t ticket = 0;
+
+	if (e->token != 0)
+		return 0;
+	if (l->has_gaps)
+		TAILQ_FOREACH (at, &l->waiters, link)
+			at->ticket = ticket++;
+	l->has_gaps = false;
+	return e->ticket - TAILQ_FIRST(&l->waiters)->ticket;
 }
 
 /*
@@ -381,6 +424,7 @@ grant_to_waiters(struct fsm *f, struct lock *l)
 		digest_add(&t->sum, place_digest(e));
 		count_change(t, l);
 		add_to_history(t, l, e);
+		add_event(f, e->order, l->name_digest.lo);
 	}
 }
 
@@ -400,6 +444,7 @@ lock_enqueue(struct fsm *f, struct mp_span name, struct lease *lease,
 	e = lock_add_place(t, l, lease, p, ++t->last_order, 0, f->time);
 	if (e == NULL)
 		return NULL;
+	add_event(f, e->order, LOCK_NEW_PLACE);
 	grant_to_waiters(f, l);
 	return e;
 }
@@ -420,10 +465,11 @@ end_lock(struct locks *t, struct lock *l)
 static void
 update_limit(struct lock *l)
 {
-	const struct lock_place *e;
+	const struct lock_place *e = TAILQ_FIRST(&l->holders);
+	const uint32_t lowest = l->limit; /* no holder has fewer slots */
 
 	l->limit = LOCK_SHARED;
-	TAILQ_FOREACH (e, &l->holders, link)
+	for (; e != NULL && l->limit > lowest; e = TAILQ_NEXT(e, link))
 		if (e->slots < l->limit)
 			l->limit = e->slots;
 }
@@ -433,6 +479,7 @@ lock_remove_place(struct fsm *f, struct lock_place *e)
 {
 	struct locks *t = &f->locks;
 	struct lock *l = e->lock;
+	const uint64_t order = e->order, subject = l->name_digest.lo;
 	bool held = e->token != 0;
 
 	digest_sub(&t->sum, place_digest(e));
@@ -444,18 +491,21 @@ lock_remove_place(struct fsm *f, struct lock_place *e)
 		if (e->slots == l->limit)
 			update_limit(l);
 	} else {
+		l->has_gaps = true;
 		TAILQ_REMOVE(&l->waiters, e, link);
 		l->waiter_count--;
 	}
 	free(e);
 	if (l->holder_count == 0 && l->waiter_count == 0) {
 		end_lock(t, l);
+		add_event(f, order, subject);
 		return;
 	}
 	if (held)
 		count_change(t, l);
 	else
 		t->changes++;
+	add_event(f, order, subject);
 	grant_to_waiters(f, l);
 }
 

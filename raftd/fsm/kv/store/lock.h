@@ -43,6 +43,9 @@
  * size of a reply that lists turns.
  */
 #define LOCK_HISTORY_BYTES_MAX (1u << 20)
+/* If one turn of the host has more events, it checks all waiting requests. */
+#define LOCK_EVENTS_MAX 1024
+#define LOCK_NEW_PLACE 0 /* see struct lock_event */
 
 struct lock;
 
@@ -60,6 +63,7 @@ struct lock_place {
 	uint64_t since;
 	uint64_t pid; /* process ID, as reported by the client */
 	uint32_t slots;
+	uint32_t ticket; /* of a waiter, see lock.has_gaps */
 	uint16_t host_len, holder_len;
 	uint8_t data[]; /* text of `host`, then text of `holder` */
 };
@@ -69,6 +73,9 @@ struct lock {
 	struct lock_place_list holders, waiters;
 	uint32_t holder_count, waiter_count;
 	uint32_t limit;
+	/* The tickets of the waiters may not be consecutive.  Tickets only
+	 * speed up lock_position(), and are not part of the state. */
+	bool has_gaps;
 	/* value of locks.changes when the holders last changed */
 	uint64_t changed;
 	struct fsm_digest name_digest;
@@ -90,6 +97,17 @@ struct lock_turn {
 };
 TAILQ_HEAD(lock_turn_list, lock_turn);
 
+/*
+ * A place was added, got its lock, or was removed.  The subjects (fsm_wait_ops)
+ * are the `order` of the place, and the low half of lock.name_digest.  A new
+ * place has LOCK_NEW_PLACE instead of the digest.  Events are not part of the
+ * state.
+ */
+struct lock_event {
+	uint64_t number;
+	uint64_t subject[FSM_WAIT_SUBJECTS];
+};
+
 struct locks {
 	struct lock_tree tree;
 	uint32_t places;
@@ -101,6 +119,7 @@ struct locks {
 	size_t history_bytes;
 	/* the history contains all changes after this number */
 	uint64_t floor;
+	struct lock_event event[LOCK_EVENTS_MAX]; /* a ring, by number */
 };
 
 /* Properties of a place that the client sets. */
@@ -123,6 +142,8 @@ const struct lock *lock_seek(
 const struct lock *lock_next(const struct fsm *, const struct lock *);
 /* Return the place of this lease in this lock, or NULL. */
 struct lock_place *lock_find_place(const struct lock *, const struct lease *);
+/* Return the number of waiters that are ahead of this place. */
+uint32_t lock_position(const struct lock_place *);
 /*
  * Return true if a client with the limit `slots` would get the lock
  * immediately.
@@ -137,6 +158,9 @@ bool lock_has_token(const struct fsm *, struct mp_span name, uint64_t token);
  * least locks.floor, the history contains all later turns.
  */
 const struct lock_turn *lock_turns_after(const struct fsm *, uint64_t changed);
+/* See fsm_wait_ops.changes and fsm_wait_ops.changed. */
+uint64_t locks_last_event(const struct fsm *);
+const uint64_t *locks_event_subjects(const struct fsm *, uint64_t number);
 
 /*
  * Add a place for a lease.  If the lock has no waiters and the `slots` limits
