@@ -28,6 +28,7 @@
 
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/wire.h"
+#include "raftd/fsm/key_set.h"
 #include "raftd/fsm/report.h"
 
 struct fsm; /* defined by the implementation */
@@ -57,8 +58,8 @@ struct fsm_rules {
 
 /* Changes that a client wants to receive. */
 struct fsm_watch {
-	struct mp_span key;
-	bool prefix, prev;
+	struct key_set keys;
+	bool prev;
 	bool needs_prev; /* end the watch if a previous record is unknown */
 	bool state, stale, checkpoints; /* options of `watch`, see raftrpc(5) */
 	/* only changes after this revision; UINT64_MAX: only new changes */

@@ -87,6 +87,8 @@ static const struct option {
     {5, "checkpoints", KV_WATCH, KV_OPT_NO_BIT, OPT_BOOL, AT(checkpoints)},
     {FSM_LEVEL_TIMERS, "prev_optional", KV_WATCH, KV_OPT_NO_BIT, OPT_BOOL,
 	AT(prev_optional)},
+    {FSM_LEVEL_CLUSTER, "from", KV_WATCH, KV_OPT_FROM, OPT_KEY, AT(from)},
+    {FSM_LEVEL_CLUSTER, "to", KV_WATCH, KV_OPT_TO, OPT_KEY, AT(to)},
     {1, "wait", KV_WATCH | KV_LOCK_WAIT | KV_JOB_TAKE, KV_OPT_WAIT, OPT_U64,
 	AT(wait)},
     {1, "lease", KV_PUT | KV_LOCK | KV_UNLOCK | KV_LOCK_WAIT, KV_OPT_LEASE,

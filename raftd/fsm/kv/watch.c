@@ -113,8 +113,10 @@ watch_args(
 		return kvargs_fail(err, WIRE_USAGE,
 		    "options 'wait' and 'limit' are valid for method "
 		    "'watch.next', but not for 'watch'");
-	want->key = a.key;
-	want->prefix = a.prefix;
+	if ((a.given & (KV_OPT_FROM | KV_OPT_TO)) != 0 && !a.prefix)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options 'from' and 'to' require option 'prefix'");
+	want->keys = (struct key_set){a.key, a.prefix, a.from, a.to};
 	want->prev = a.prev;
 	want->needs_prev = a.prev && !a.prev_optional;
 	want->state = a.state;
@@ -175,13 +177,13 @@ watch_resume(const struct fsm *f, const struct fsm_watch *want, uint64_t *rev)
 	if (want->since >= oldest)
 		return true;
 	*rev = oldest;
-	if (want->prefix)
+	if (want->keys.prefix)
 		return false;
 	/*
 	 * The watch misses nothing if the key has not changed after
 	 * want->since.
 	 */
-	tree_find(&f->tree, want->key.p, want->key.len, &path);
+	tree_find(&f->tree, want->keys.key.p, want->keys.key.len, &path);
 	r = path.found ? tree_record(&f->tree, &path) : NULL;
 	return record_is_live(r) && record_mod_rev(r) <= want->since;
 }
@@ -194,7 +196,7 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 	enum wire_status st =
 	    kvargs_read(KV_WATCH, &kvargs_watched, params, &a, err);
 	struct fsm_watch want = {
-	    .key = a.key, .prefix = a.prefix, .needs_prev = a.prev};
+	    .keys = {.key = a.key, .prefix = a.prefix}, .needs_prev = a.prev};
 	uint64_t from = *since, rev = watch_oldest(f, a.prev);
 	bool begins = from == UINT64_MAX;
 	uint32_t count = 0;
@@ -206,6 +208,10 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 		return kvargs_fail(err, WIRE_USAGE,
 		    "option 'progress' is valid for method 'watch', but not "
 		    "for 'watch.next'");
+	if ((a.given & (KV_OPT_FROM | KV_OPT_TO)) != 0)
+		return kvargs_fail_for(err, WIRE_USAGE, WIRE_REASON_UNKNOWN,
+		    "options 'from' and 'to' are valid for method 'watch', but "
+		    "not for 'watch.next'");
 	if (a.state || a.stale || a.checkpoints || a.prev_optional)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "options 'state', 'stale', 'checkpoints' and "

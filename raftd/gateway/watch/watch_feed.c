@@ -216,16 +216,25 @@ watch_start_remote(struct watch *w)
 	    .caller = &w->feed->caller,
 	    .cb = on_watch_started,
 	    .ctx = w};
+	/* Send only the bounds that the prefix does not imply. */
+	const bool has_from = !w->is_single && w->key.len > w->prefix_len;
+	const bool has_to = w->has_end && w->end.len > w->prefix_len &&
+			    w->end.len <= WIRE_KEY_LEN_MAX;
 	struct mp_buf b;
 
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, w->key.p, w->is_single ? w->key.len : w->prefix_len);
-	mp_put_map(&b, 5 + w->prev + w->has_sent_rev + w->progress);
+	mp_put_map(&b,
+	    5 + w->prev + w->has_sent_rev + w->progress + has_from + has_to);
 	mp_put_kv_bool(&b, "state", true);
 	mp_put_kv_bool(&b, "stale", !needs_leader(w));
 	mp_put_kv_bool(&b, "checkpoints", takes_checkpoints(w));
 	mp_put_kv_bool(&b, "prefix", !w->is_single);
+	if (has_from)
+		mp_put_kv_bin(&b, "from", w->key.p, w->key.len);
+	if (has_to)
+		mp_put_kv_bin(&b, "to", w->end.p, w->end.len);
 	mp_put_kv_bool(&b, "prev", w->prev);
 	if (w->prev) /* put_event() decides for each event */
 		mp_put_kv_bool(&b, "prev_optional", true);
@@ -275,12 +284,12 @@ wake_cb(void *arg)
 
 /* ---- events from raftd --------------------------------------------------- */
 
+/* raftd applies the bounds, except for an end that is longer than any key. */
 static bool
 is_in_range(const struct watch *w, struct mp_span key)
 {
-	return w->is_single ||
-	       (mp_span_compare(key, w->key) >= 0 &&
-		   (!w->has_end || mp_span_compare(key, w->end) < 0));
+	return w->end.len <= WIRE_KEY_LEN_MAX ||
+	       mp_span_compare(key, w->end) < 0;
 }
 
 /*

@@ -88,10 +88,11 @@ static const struct method own[] = {
     {{"watch", HOST, FSM_RIGHT_TOUCHED, "key, {options}",
 	 "bytes, {prefix: boolean, since: integer, prev: boolean, "
 	 "progress: integer, state: boolean, stale: boolean, "
-	 "checkpoints: boolean, prev_optional: boolean}",
+	 "checkpoints: boolean, prev_optional: boolean, from: bytes, "
+	 "to: bytes}",
 	 "return an ID, then send a notification watch.event for each change; "
 	 "options prefix, since, prev, progress, state, stale, checkpoints, "
-	 "prev_optional"},
+	 "prev_optional, from, to"},
 	.kind = REQUEST_SUBSCRIBE, .parsed_as = "watch.next",
 	.begin = watchers_request},
     {{"watch.cancel", HOST, ANY, "id", "integer", "end a watch"},

@@ -15,13 +15,12 @@
 
 TAILQ_HEAD(interested_list, interested);
 
-/* A key or a prefix, and its subscribers. */
+/* A set of keys, and its subscribers. */
 struct interest {
 	RB_ENTRY(interest) node;
 	struct interested_list who;
-	bool prefix;
-	size_t len;
-	uint8_t key[];
+	struct key_set keys;
+	uint8_t bytes[]; /* of the spans in `keys` */
 };
 RB_HEAD(interest_tree, interest);
 
@@ -35,23 +34,31 @@ struct interests {
 };
 
 static int
-interest_cmp(const struct interest *a, const struct interest *b)
+compare_keys(const struct key_set *a, const struct key_set *b)
 {
 	if (a->prefix != b->prefix)
 		return a->prefix ? 1 : -1;
-	if (a->len != b->len)
-		return a->len < b->len ? -1 : 1;
-	return a->len == 0 ? 0 : memcmp(a->key, b->key, a->len);
+	if (a->key.len != b->key.len)
+		return a->key.len < b->key.len ? -1 : 1;
+	return mp_span_compare(a->key, b->key);
+}
+
+/* Among the sets with the same prefix, the one without bounds is the first. */
+static int
+interest_cmp(const struct interest *x, const struct interest *y)
+{
+	const struct key_set *a = &x->keys, *b = &y->keys;
+	int order = compare_keys(a, b);
+
+	if (order == 0)
+		order = mp_span_compare(a->from, b->from);
+	if (order == 0)
+		order = (a->to.p != NULL) - (b->to.p != NULL);
+	return order != 0 ? order : mp_span_compare(a->to, b->to);
 }
 
 RB_GENERATE_INTERNAL(
     interest_tree, interest, node, interest_cmp, __attribute__((unused)) static)
-
-/* Buffer for a key to look up, aligned like a struct interest. */
-union probe {
-	struct interest in;
-	uint8_t room[sizeof(struct interest) + WIRE_KEY_LEN_MAX];
-};
 
 struct interests *
 interests_new(void)
@@ -79,34 +86,45 @@ update_lens(struct interests *is)
 			is->len[is->lens++] = (uint16_t)i;
 }
 
-static struct interest *
-interest_get(struct interests *is, struct mp_span key, bool prefix)
+/* Move the bytes of a span to `room`, and return the end of the copy. */
+static uint8_t *
+move_span(struct mp_span *s, uint8_t *room)
 {
-	struct interest *in = calloc(1, sizeof(*in) + key.len), *old;
+	if (s->p != NULL)
+		s->p = memcpy(room, s->p, s->len);
+	return room + s->len;
+}
+
+static struct interest *
+interest_get(struct interests *is, const struct key_set *keys)
+{
+	const size_t len = keys->key.len + keys->from.len + keys->to.len;
+	struct interest *in = calloc(1, sizeof(*in) + len), *old;
+	uint8_t *room;
 
 	if (in == NULL)
 		return NULL;
-	in->prefix = prefix;
-	in->len = key.len;
-	if (key.len > 0)
-		memcpy(in->key, key.p, key.len);
+	in->keys = *keys;
+	room = move_span(&in->keys.key, in->bytes);
+	room = move_span(&in->keys.from, room);
+	(void)move_span(&in->keys.to, room);
 	TAILQ_INIT(&in->who);
 	old = RB_INSERT(interest_tree, &is->all, in);
 	if (old != NULL) {
 		free(in);
 		return old;
 	}
-	if (prefix && is->with_len[key.len]++ == 0)
+	if (keys->prefix && is->with_len[keys->key.len]++ == 0)
 		update_lens(is);
 	return in;
 }
 
 bool
-interests_add(struct interests *is, struct interested *who, struct mp_span key,
-    bool prefix)
+interests_add(
+    struct interests *is, struct interested *who, const struct key_set *keys)
 {
-	assert(key.len <= WIRE_KEY_LEN_MAX && who->in == NULL);
-	who->in = interest_get(is, key, prefix);
+	assert(keys->key.len <= WIRE_KEY_LEN_MAX && who->in == NULL);
+	who->in = interest_get(is, keys);
 	if (who->in == NULL)
 		return false;
 	TAILQ_INSERT_TAIL(&who->in->who, who, same);
@@ -125,7 +143,7 @@ interests_remove(struct interests *is, struct interested *who)
 	if (!TAILQ_EMPTY(&in->who))
 		return;
 	RB_REMOVE(interest_tree, &is->all, in);
-	if (in->prefix && --is->with_len[in->len] == 0)
+	if (in->keys.prefix && --is->with_len[in->keys.key.len] == 0)
 		update_lens(is);
 	free(in);
 }
@@ -133,48 +151,46 @@ interests_remove(struct interests *is, struct interested *who)
 bool
 interests_match(const struct interested *who, struct mp_span key)
 {
-	const struct interest *in = who->in;
+	const struct key_set *keys = &who->in->keys;
 
-	if (in->prefix ? key.len < in->len : key.len != in->len)
-		return false;
-	if (in->prefix && registry_is_spared(key, in->len))
-		return false;
-	return in->len == 0 || memcmp(key.p, in->key, in->len) == 0;
+	return key_set_contains(keys, key) &&
+	       !(keys->prefix && registry_is_spared(key, keys->key.len));
 }
 
-struct mp_span
-interests_get_key(const struct interested *who, bool *prefix)
+const struct key_set *
+interests_get_keys(const struct interested *who)
 {
-	*prefix = who->in->prefix;
-	return mp_span(who->in->key, who->in->len);
+	return &who->in->keys;
 }
 
+/* Visit the subscribers of a key whose sets name its first `len` bytes. */
 static void
-visit_subscribers(struct interests *is, union probe *p, bool prefix, size_t len,
-    void (*visit)(void *ctx, struct interested *), void *ctx)
+visit_subscribers(struct interests *is, struct mp_span key, bool prefix,
+    size_t len, void (*visit)(void *ctx, struct interested *), void *ctx)
 {
+	struct interest probe = {
+	    .keys = {.key = mp_span(key.p, len), .prefix = prefix}};
+	struct interest *in = RB_NFIND(interest_tree, &is->all, &probe);
 	struct interested *who;
-	struct interest *in;
 
-	p->in.prefix = prefix;
-	p->in.len = len;
-	in = RB_FIND(interest_tree, &is->all, &p->in);
-	if (in != NULL)
-		TAILQ_FOREACH (who, &in->who, same)
-			visit(ctx, who);
+	while (in != NULL && compare_keys(&in->keys, &probe.keys) == 0 &&
+	       mp_span_compare(in->keys.from, key) <= 0) {
+		if (key_set_contains(&in->keys, key))
+			TAILQ_FOREACH (who, &in->who, same)
+				visit(ctx, who);
+		in = RB_NEXT(interest_tree, &is->all, in);
+	}
 }
 
 void
 interests_each(struct interests *is, struct mp_span key,
     void (*visit)(void *ctx, struct interested *), void *ctx)
 {
-	union probe p;
-
 	if (key.len > WIRE_KEY_LEN_MAX || RB_EMPTY(&is->all))
 		return;
-	memcpy(p.room + offsetof(struct interest, key), key.p, key.len);
-	visit_subscribers(is, &p, false, key.len, visit, ctx);
+	visit_subscribers(is, key, false, key.len, visit, ctx);
 	for (uint32_t k = 0; k < is->lens && is->len[k] <= key.len; k++)
 		if (!registry_is_spared(key, is->len[k]))
-			visit_subscribers(is, &p, true, is->len[k], visit, ctx);
+			visit_subscribers(
+			    is, key, true, is->len[k], visit, ctx);
 }

@@ -1,10 +1,10 @@
 /*
  * interests.h - find the subscribers that are interested in a changed key.
  *
- * A subscriber is interested in one key, or in all keys with a prefix.  A
- * search for the subscribers of a key takes one lookup for the key, and one for
- * each distinct prefix length in use.  Subscribers to other keys do not slow
- * down the search.
+ * A subscriber is interested in a set of keys.  A search for the subscribers of
+ * a key takes one lookup for the key, and one for each distinct prefix length
+ * in use.  It also passes the sets that have a matching prefix, but end before
+ * the key.  No other subscribers slow down the search.
  *
  * Ownership: struct interested represents a subscriber.  The caller embeds it
  * in its own struct and must not move it in memory.
@@ -15,7 +15,7 @@
 #include <bsd/sys/queue.h>
 #include <stdbool.h>
 
-#include "raftctl/lib/wire/mp.h"
+#include "raftd/fsm/key_set.h"
 
 struct interest;
 struct interests;
@@ -34,11 +34,11 @@ struct interests *interests_new(void); /* returns NULL if out of memory */
 void interests_free(struct interests *);
 
 /*
- * Add a subscriber for a key, or for a prefix, of at most WIRE_KEY_LEN_MAX
- * bytes.  Return false if out of memory.
+ * Add a subscriber with a copy of the set, whose key has at most
+ * WIRE_KEY_LEN_MAX bytes.  Return false if out of memory.
  */
 bool interests_add(
-    struct interests *, struct interested *, struct mp_span key, bool prefix);
+    struct interests *, struct interested *, const struct key_set *);
 /* Remove a subscriber.  Does nothing if it has no interest. */
 void interests_remove(struct interests *, struct interested *);
 
@@ -54,7 +54,6 @@ bool interests_match(const struct interested *, struct mp_span key);
  */
 void interests_each(struct interests *, struct mp_span key,
     void (*visit)(void *ctx, struct interested *), void *ctx);
-/* Return the key of a subscriber, and set *prefix if it is a prefix. */
-struct mp_span interests_get_key(const struct interested *, bool *prefix);
+const struct key_set *interests_get_keys(const struct interested *);
 
 #endif

@@ -118,9 +118,11 @@ bool
 polls_set_key(
     struct polls *p, struct request *r, struct mp_span key, bool prefix)
 {
+	const struct key_set keys = {
+	    .key = key, .prefix = prefix || key.len == 0};
+
 	return r->poll.interest.in != NULL ||
-	       interests_add(
-		   p->keys, &r->poll.interest, key, prefix || key.len == 0);
+	       interests_add(p->keys, &r->poll.interest, &keys);
 }
 
 void
@@ -170,9 +172,10 @@ polls_key_changed(struct polls *p, struct mp_span key, uint64_t rev)
 bool
 polls_set_subject(struct polls *p, struct request *r, uint64_t subject)
 {
+	const struct key_set keys = {.key = mp_span(&subject, sizeof(subject))};
+
 	interests_remove(p->subjects, &r->poll.interest);
-	return interests_add(p->subjects, &r->poll.interest,
-	    mp_span(&subject, sizeof(subject)), false);
+	return interests_add(p->subjects, &r->poll.interest, &keys);
 }
 
 void

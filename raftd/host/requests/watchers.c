@@ -287,18 +287,17 @@ void
 watchers_review(struct host *h, host_review_cb *allows, void *ctx)
 {
 	struct watcher *w, *next;
-	struct mp_span key;
+	const struct key_set *keys;
 	struct mp_buf b;
-	bool prefix;
 
 	mp_buf_init(&b);
 	RB_FOREACH_SAFE (w, watcher_tree, &h->requests.watchers->all, next) {
-		key = interests_get_key(&w->interest, &prefix);
+		keys = interests_get_keys(&w->interest);
 		mp_buf_reset(&b);
 		mp_put_array(&b, 2);
-		mp_put_bin(&b, key.p, key.len);
+		mp_put_bin(&b, keys->key.p, keys->key.len);
 		mp_put_map(&b, 1);
-		mp_put_kv_bool(&b, "prefix", prefix);
+		mp_put_kv_bool(&b, "prefix", keys->prefix);
 		if (b.failed || !allows(w->client, mp_span("watch", 5),
 				    mp_span(b.data, b.len), ctx))
 			end_watch(h, w, b.failed ? WIRE_BUSY : WIRE_DENIED);
@@ -340,8 +339,7 @@ watcher_new(struct host *h, const struct request *r,
 		free(w);
 		return error;
 	}
-	if (!interests_add(
-		ws->interests, &w->interest, want->key, want->prefix)) {
+	if (!interests_add(ws->interests, &w->interest, &want->keys)) {
 		share_give(&ws->takers, w->taker);
 		free(w);
 		return -ENOMEM;

@@ -12,6 +12,7 @@
 #include "raftd/gateway/watch/watch_internal.h"
 #include "tests/common/recorded_calls.h"
 #include "tests/common/suite.h"
+#include "tests/unit/keys/kvtext.h"
 
 #define WATCH "{\"create_request\": {\"key\": \"YQ==\"}}"
 
@@ -474,6 +475,23 @@ START_TEST(test_range_uses_its_longest_prefix)
 }
 END_TEST
 
+START_TEST(test_range_is_passed_to_raftd)
+{
+	static const char body[] = "{\"create_request\": {\"key\": \"YQ==\", "
+				   "\"range_end\": \"Yw==\"}}";
+
+	ck_assert_int_gt(dprintf(client,
+			     "POST /v3/watch HTTP/1.1\r\nHost: x\r\n"
+			     "Content-Length: %zu\r\n\r\n%s",
+			     strlen(body), body),
+	    0);
+	run_events();
+	ck_assert_ptr_nonnull(strstr(
+	    kvtext_of(&find_call("watch")->params), "'from':'a','to':'c'"));
+	(void)accept_watch();
+}
+END_TEST
+
 int
 main(void)
 {
@@ -495,6 +513,7 @@ main(void)
 	tcase_add_loop_test(t, test_unread_events_are_limited, 0, 2);
 	tcase_add_loop_test(t, test_range_uses_its_longest_prefix, 0,
 	    sizeof(ranges) / sizeof(ranges[0]));
+	tcase_add_test(t, test_range_is_passed_to_raftd);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

@@ -42,11 +42,11 @@ fake_args(struct mp_span params, struct fsm_watch *want, struct wire_error *err)
 	(void)err;
 	memset(want, 0, sizeof(*want));
 	ck_assert(mp_read_array(&c, &count) == 0 && count == 4);
-	ck_assert_int_eq(mp_read_bytes(&c, &want->key), 0);
+	ck_assert_int_eq(mp_read_bytes(&c, &want->keys.key), 0);
 	ck_assert_int_eq(mp_read_u64(&c, &prefix), 0);
 	ck_assert_int_eq(mp_read_u64(&c, &since), 0);
 	ck_assert_int_eq(mp_read_u64(&c, &progress), 0);
-	want->prefix = prefix != 0;
+	want->keys.prefix = prefix != 0;
 	want->since = since;
 	want->progress_ms = progress;
 	want->stale = stale;

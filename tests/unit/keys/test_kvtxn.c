@@ -529,7 +529,7 @@ END_TEST
 /* A watch still gets the changes of the compacted revision itself. */
 START_TEST(test_watch_can_start_at_the_compacted_revision)
 {
-	struct fsm_watch want = {.prefix = true, .since = 4};
+	struct fsm_watch want = {.keys.prefix = true, .since = 4};
 	uint64_t rev;
 
 	fill();
@@ -540,15 +540,15 @@ START_TEST(test_watch_can_start_at_the_compacted_revision)
 	ck_assert(!kv_ops.watch->resume(h.f, &want, &rev));
 	ck_assert_uint_eq(rev, 4);
 	/* b was changed at revision 3, a at 6, and c was deleted. */
-	want.prefix = false;
-	want.key = mp_span("b", 1);
+	want.keys.prefix = false;
+	want.keys.key = mp_span("b", 1);
 	ck_assert(kv_ops.watch->resume(h.f, &want, &rev));
 	want.since = 2;
 	ck_assert(!kv_ops.watch->resume(h.f, &want, &rev));
 	want.since = 3;
-	want.key = mp_span("a", 1);
+	want.keys.key = mp_span("a", 1);
 	ck_assert(!kv_ops.watch->resume(h.f, &want, &rev));
-	want.key = mp_span("c", 1);
+	want.keys.key = mp_span("c", 1);
 	ck_assert(!kv_ops.watch->resume(h.f, &want, &rev));
 }
 END_TEST

@@ -97,7 +97,7 @@ static const char *
 watch_from(uint64_t rev, bool needs_prev)
 {
 	const struct fsm_watch want = {
-	    .prefix = true, .since = rev - 1, .needs_prev = needs_prev};
+	    .keys.prefix = true, .since = rev - 1, .needs_prev = needs_prev};
 	static char text[128];
 	struct mp_span type;
 	struct fsm_event e;
@@ -153,7 +153,7 @@ END_TEST
 START_TEST(test_only_the_current_revision_lacks_previous_records)
 {
 	const struct fsm_watch want = {
-	    .prefix = true, .since = 2, .prev = true};
+	    .keys.prefix = true, .since = 2, .prev = true};
 	uint64_t rev;
 
 	set_level(FSM_LEVEL_TIMERS);

@@ -1,0 +1,100 @@
+/*
+ * test_watched_keys.c - a watch gets the changes of its keys from a real store,
+ * and does not pay for other keys.
+ */
+#include "tests/common/suite.h"
+#include "tests/unit/host/requesthelp.h"
+
+#define WATCHES_MAX 8
+
+static char seen[1 + WATCHES_MAX][64]; /* keys of the events, by watch ID */
+
+static void
+collect_event(void *ctx, uint64_t client, const struct host_reply *reply)
+{
+	struct mp_cur c = mp_cur(reply->value.p, reply->value.len);
+	struct mp_span key;
+	struct mp_map m;
+	size_t len;
+
+	if (reply->type != REPLY_EVENT) {
+		env_client_send(ctx, client, reply);
+		return;
+	}
+	ck_assert_uint_le(reply->watch, WATCHES_MAX);
+	ck_assert_int_eq(mp_read_mapping(&c, &m), 0);
+	len = strlen(seen[reply->watch]);
+	if (mp_get_bytes(&m, "key", &key, SIZE_MAX) == 0)
+		(void)snprintf(seen[reply->watch] + len, sizeof(seen[0]) - len,
+		    "%.*s%c", (int)key.len, (const char *)key.p,
+		    reply->more ? '+' : ' ');
+}
+
+static void
+setup(void)
+{
+	memset(seen, 0, sizeof(seen));
+	start_server(FSM_LEVEL_LAST, false);
+	server.host->env.client_send = collect_event;
+}
+
+static void
+put(const char *key, unsigned count)
+{
+	const uint64_t before = server.replies;
+
+	for (unsigned i = 0; i < count; i++)
+		submit(&anyone, "put", format("['%s','v']", key));
+	await_replies(before + count);
+}
+
+static void
+watch_ranges(void)
+{
+	must(&anyone, "watch", "['',{'prefix':t,'since':0,'from':'b'}]");
+	must(&anyone, "watch", "['',{'prefix':t,'since':0,'to':'b'}]");
+	must(&anyone, "watch",
+	    "['',{'prefix':t,'since':0,'from':'b','to':'c'}]");
+	must(&anyone, "watch", "['b',{'prefix':t,'since':0,'from':'a'}]");
+	turn(&server);
+}
+
+START_TEST(test_bounds_apply_to_new_and_past_changes)
+{
+	watch_ranges();
+	put("a", 1);
+	put("b", 1);
+	put("b1", 1);
+	put("c", 1);
+	watch_ranges();
+	for (unsigned first = 1; first < WATCHES_MAX; first += 4) {
+		ck_assert_str_eq(seen[first], "b b1 c ");
+		ck_assert_str_eq(seen[first + 1], "a ");
+		ck_assert_str_eq(seen[first + 2], "b b1 ");
+		ck_assert_str_eq(seen[first + 3], "b b1 ");
+	}
+}
+END_TEST
+
+START_TEST(test_bounds_are_refused_where_they_do_not_apply)
+{
+	ck_assert_int_eq(ask(&anyone, "watch", "['a',{'to':'b'}]"), WIRE_USAGE);
+	ck_assert_int_eq(
+	    ask(&anyone, "watch.next", "['',{'prefix':t,'to':'b'}]"),
+	    WIRE_USAGE);
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("watched_keys");
+	TCase *t = tcase_create("watched_keys");
+
+	tcase_add_checked_fixture(t, setup, stop_server);
+	tcase_set_timeout(t, 60);
+	tcase_add_test(t, test_bounds_apply_to_new_and_past_changes);
+	tcase_add_test(t, test_bounds_are_refused_where_they_do_not_apply);
+	suite_add_tcase(s, t);
+	return run_suite(s);
+}
