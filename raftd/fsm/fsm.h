@@ -282,6 +282,13 @@ struct fsm_watch_ops {
 	bool (*resume)(
 	    const struct fsm *, const struct fsm_watch *want, uint64_t *rev);
 	/*
+	 * Raise *rev to the last revision before the next change of these keys,
+	 * or to the current revision.  *rev must be at least the floor of the
+	 * history.  Return false if this would read more than `scans` records.
+	 */
+	bool (*skip)(const struct fsm *, const struct key_set *, uint32_t scans,
+	    uint64_t *rev);
+	/*
 	 * Return the total weight of all changes so far.  A change is
 	 * guaranteed to stay in the history as long as the total weight of all
 	 * later changes is less than FSM_HISTORY_WEIGHT.  The history is

@@ -670,6 +670,7 @@ static const struct fsm_watch_ops watch_ops = {
     .put_event = watch_put_event,
     .floor = watch_oldest,
     .resume = watch_resume,
+    .skip = watch_skip,
     .weight = kv_weight,
     .keep = kvstore_set_history,
 };

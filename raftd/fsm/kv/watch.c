@@ -188,6 +188,31 @@ watch_resume(const struct fsm *f, const struct fsm_watch *want, uint64_t *rev)
 	return record_is_live(r) && record_mod_rev(r) <= want->since;
 }
 
+bool
+watch_skip(const struct fsm *f, const struct key_set *keys, uint32_t scans,
+    uint64_t *rev)
+{
+	const struct mp_span first =
+	    mp_span_compare(keys->from, keys->key) > 0 ? keys->from : keys->key;
+	struct tree_pos pos = tree_seek(&f->tree, first.p, first.len);
+	uint64_t quiet = f->rev;
+	const struct record *r;
+
+	/* A deleted key stays in the tree while the history has its changes. */
+	while ((r = tree_next(&pos)) != NULL &&
+	       key_set_contains(keys, record_key_span(r)))
+		for (; r != NULL; r = record_older(r)) {
+			if (scans-- == 0)
+				return false;
+			if (record_mod_rev(r) <= *rev)
+				break;
+			if (record_mod_rev(r) <= quiet)
+				quiet = record_mod_rev(r) - 1;
+		}
+	*rev = quiet;
+	return true;
+}
+
 enum wire_status
 watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
     bool now, struct mp_buf *reply, struct wire_error *err)

@@ -25,6 +25,8 @@ void watch_put_event(const struct fsm *, size_t i, bool prev, struct mp_buf *);
 uint64_t watch_floor(const struct fsm *);
 uint64_t watch_oldest(const struct fsm *, bool needs_prev);
 bool watch_resume(const struct fsm *, const struct fsm_watch *, uint64_t *rev);
+bool watch_skip(
+    const struct fsm *, const struct key_set *, uint32_t scans, uint64_t *rev);
 enum wire_status watch_query(const struct fsm *, struct mp_span params,
     uint64_t *since, bool now, struct mp_buf *reply, struct wire_error *err);
 

@@ -20,6 +20,9 @@
 /* limit on the unread bytes of a watcher that is catching up */
 #define CATCH_UNREAD_MAX (256u << 10)
 #define CATCH_SCAN_MAX 20000 /* changes scanned in one turn */
+/* See skip_other_keys(). */
+#define SKIP_GAP_MIN 16
+#define SKIP_COST 4 /* of a record in the store, in scanned changes */
 /* interval at which slow clients and due heartbeats are checked */
 #define CHECK_NS (20u * 1000 * 1000)
 #define PROGRESS_MS_MIN 50
@@ -34,6 +37,9 @@ struct watcher {
 	uint32_t count; /* of the client's watchers; valid in its first one */
 	uint64_t pos;	/* all changes up to here were sent, see watchers.h */
 	uint32_t part;	/* events of the next revision that were already sent */
+	/* changes of other keys that were scanned in a row: now, and at the
+	 * last attempt of skip_other_keys() */
+	uint64_t gap, tried_gap;
 	uint64_t progress_ns, progress_at;
 	/* when the client began to read too slowly; 0: it is fast enough */
 	uint64_t slow_since;
@@ -731,6 +737,29 @@ send_old_event(struct host *h, struct watcher *w, size_t i, bool more)
 }
 
 /*
+ * Try to advance w->pos over the changes of other keys, by reading the versions
+ * of the watched keys instead of the history.  This pays only if they are few.
+ * An attempt may therefore cost as much as the scan of this gap has cost, and
+ * the next one follows when the gap has doubled.
+ */
+static bool
+skip_other_keys(struct host *h, struct watcher *w, uint32_t *scan)
+{
+	const uint64_t scans = w->gap / SKIP_COST;
+
+	if (w->gap < SKIP_GAP_MIN || w->gap < 2 * w->tried_gap ||
+	    scans > CATCH_SCAN_MAX)
+		return false;
+	w->tried_gap = w->gap;
+	*scan -= w->gap < *scan ? (uint32_t)w->gap : *scan;
+	if (!h->ops->watch->skip(h->fsm, interests_get_keys(&w->interest),
+		(uint32_t)scans, &w->pos))
+		return false;
+	w->gap = w->tried_gap = 0;
+	return true;
+}
+
+/*
  * Send complete revisions until no revision is left, or until enough bytes are
  * queued.  If a revision is too large, the remainder is sent after the client
  * has read the first part.
@@ -751,8 +780,10 @@ catch_up(struct host *h, struct watcher *w, uint32_t *scan)
 		holds = false;
 		do {
 			*scan -= *scan > 0;
+			w->gap++;
 			if (!interests_match(&w->interest, e.key))
 				continue;
+			w->gap = w->tried_gap = 0;
 			if (had > 0) {
 				had--;
 				continue;
@@ -772,6 +803,8 @@ catch_up(struct host *h, struct watcher *w, uint32_t *scan)
 			return;
 		w->part = 0;
 		w->pos = rev;
+		if (skip_other_keys(h, w, scan))
+			i = h->ops->history->since(h->fsm, w->pos);
 		if (*scan == 0 || !has_room(h, w->client, CATCH_UNREAD_MAX))
 			return;
 	}

@@ -85,6 +85,48 @@ START_TEST(test_bounds_are_refused_where_they_do_not_apply)
 }
 END_TEST
 
+static unsigned scanned; /* changes of the history */
+
+static bool
+count_event(const struct fsm *f, size_t i, struct fsm_event *e)
+{
+	scanned++;
+	return kv_ops.history->event(f, i, e);
+}
+
+START_TEST(test_resumed_watch_skips_the_changes_of_other_keys)
+{
+	static struct fsm_history_ops history;
+	static struct fsm_ops ops;
+
+	put("busy", 1000);
+	put("q3", 1);
+	put("q2", 2);
+	put("q1", 1);
+	put("busy", 1000);
+	must(&anyone, "delete", "[['q1','q2']]");
+	put("busy", 1000);
+	put("q1", 1);
+	put("busy", 1000);
+	ops = kv_ops;
+	history = *kv_ops.history;
+	history.event = count_event;
+	ops.history = &history;
+	server.host->ops = &ops;
+	must(&anyone, "watch", "['q2',{'since':0}]");
+	must(&anyone, "watch", "['q',{'since':0,'prefix':t}]");
+	must(&anyone, "watch", "['',{'since':0,'prefix':t,'from':'q3'}]");
+	must(&anyone, "watch", "['absent',{'since':0}]");
+	turn(&server);
+	ck_assert_str_eq(seen[1], "q2 q2 q2 ");
+	ck_assert_str_eq(seen[2], "q3 q2 q2 q1 q1+q2 q1 ");
+	ck_assert_str_eq(seen[3], "q3 ");
+	ck_assert_uint_lt(scanned, 1000);
+	put("absent", 1);
+	ck_assert_str_eq(seen[4], "absent ");
+}
+END_TEST
+
 int
 main(void)
 {
@@ -95,6 +137,7 @@ main(void)
 	tcase_set_timeout(t, 60);
 	tcase_add_test(t, test_bounds_apply_to_new_and_past_changes);
 	tcase_add_test(t, test_bounds_are_refused_where_they_do_not_apply);
+	tcase_add_test(t, test_resumed_watch_skips_the_changes_of_other_keys);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
