@@ -123,6 +123,8 @@ static const struct option {
     {FSM_LEVEL_TIMERS, "max_running", KV_JOB_TAKE | KV_JOB_END, KV_OPT_NO_BIT,
 	OPT_U64, AT(max_running)},
     {FSM_LEVEL_TIMERS, "final", KV_JOB_END, KV_OPT_NO_BIT, OPT_BOOL, AT(final)},
+    {FSM_LEVEL_CLUSTER, "from_token", KV_LOCK_LIST, KV_OPT_NO_BIT, OPT_U64,
+	AT(from_token)},
 #undef AT
 };
 

@@ -132,7 +132,7 @@ struct kv_args {
 	uint64_t min_mod_rev, max_mod_rev, min_create_rev, max_create_rev;
 	struct mp_span session; /* see session.h */
 	uint64_t seq, ack, since, wait, progress;
-	uint64_t lease, ttl, if_token, slots, pid, order, changed;
+	uint64_t lease, ttl, if_token, slots, pid, order, changed, from_token;
 	struct mp_span if_lock, holder, host, read;
 	bool shared, queue, drain, override, final;
 	struct mp_span id, claim, next; /* see job_methods.h */

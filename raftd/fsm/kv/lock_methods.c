@@ -9,6 +9,11 @@
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/lease_batch.h"
 
+/* Limits that keep a reply below MP_OBJECTS_MAX. */
+#define REPLY_LEASE_KEYS_MAX (MP_OBJECTS_MAX / 2) /* plus one more lease */
+#define REPLY_HOLDERS_MAX 5000
+#define REPLY_ROWS_MAX 5200 /* holders and turns, of up to 25 objects each */
+
 uint64_t
 lockmethods_fingerprint(const struct kv_args *a)
 {
@@ -332,14 +337,16 @@ lockmethods_list_leases(struct fsm *f, struct kv_args *a, struct mp_buf *reply,
 {
 	const struct lease *l;
 	uint64_t id = a->number, limit = page_limit(a);
-	uint32_t count = 0, i;
+	uint32_t count = 0, keys = 0, i;
 	size_t size = 0;
 
 	(void)err;
 	for (; (l = lease_find_kind_above(f, LEASE_OF_CLIENT, id)) != NULL &&
-	       count < limit && size < WIRE_LIST_BYTES_MAX;
+	       count < limit && size < WIRE_LIST_BYTES_MAX &&
+	       keys < REPLY_LEASE_KEYS_MAX;
 	     id = l->id) {
 		size += lease_size(l);
+		keys += l->key_count;
 		count++;
 	}
 	mp_put_map(reply, 5);
@@ -367,36 +374,71 @@ lock_begins_with(const struct lock *l, struct mp_span prefix)
 	       (prefix.len == 0 || memcmp(l->name, prefix.p, prefix.len) == 0);
 }
 
+/* Return the first holder of a lock that has the prefix, or NULL. */
+static const struct lock_place *
+first_holder(const struct lock *l, struct mp_span prefix)
+{
+	return l != NULL && lock_begins_with(l, prefix)
+		   ? TAILQ_FIRST(&l->holders)
+		   : NULL;
+}
+
+static const struct lock_place *
+next_holder(
+    const struct fsm *f, const struct lock_place *e, struct mp_span prefix)
+{
+	return TAILQ_NEXT(e, link) != NULL
+		   ? TAILQ_NEXT(e, link)
+		   : first_holder(lock_next(f, e->lock), prefix);
+}
+
+static const struct lock_place *
+find_page_start(const struct fsm *f, const struct kv_args *a)
+{
+	const struct lock_place *e = NULL;
+
+	/* Ignore `after` if it is less than the prefix, because all lock names
+	 * with the prefix are then greater than `after`. */
+	if (a->after.len == 0 || mp_span_compare(a->after, a->key) < 0)
+		return first_holder(lock_seek(f, a->key, false), a->key);
+	if (a->from_token != 0)
+		e = first_holder(lock_find(f, a->after), a->key);
+	while (e != NULL && e->token < a->from_token)
+		e = TAILQ_NEXT(e, link);
+	return e != NULL ? e
+			 : first_holder(lock_seek(f, a->after, true), a->key);
+}
+
+/* Return true if a page that has `rows` holders ends before this one. */
+static bool
+ends_page(const struct kv_args *a, const struct lock_place *e, uint32_t rows)
+{
+	if (a->from_token != 0)
+		return rows >= page_limit(a);
+	/* This client can continue only after a whole lock. */
+	return rows > 0 && e == TAILQ_FIRST(&e->lock->holders) &&
+	       (rows >= page_limit(a) ||
+		   rows + e->lock->holder_count > REPLY_HOLDERS_MAX);
+}
+
 enum wire_status
 lockmethods_list_locks(struct fsm *f, struct kv_args *a, struct mp_buf *reply,
     struct wire_error *err)
 {
-	const struct lock *first = lock_seek(f, a->key, false), *l;
-	const struct lock_place *e;
-	uint64_t rows = 0, limit = page_limit(a);
-	uint32_t locks = 0;
+	const struct lock_place *e = find_page_start(f, a), *end = e;
+	uint32_t rows = 0;
 
 	(void)err;
-	/* Ignore `after` if it is less than the prefix, because all lock names
-	 * with the prefix are then greater than `after`. */
-	if ((a->given & KV_OPT_AFTER) != 0 &&
-	    tree_compare(a->after.p, a->after.len, a->key.p, a->key.len) >= 0)
-		first = lock_seek(f, a->after, true);
-	for (l = first;
-	     l != NULL && lock_begins_with(l, a->key) && rows < limit;
-	     l = lock_next(f, l)) {
-		rows += l->holder_count;
-		locks++;
-	}
+	for (; end != NULL && !ends_page(a, end, rows); rows++)
+		end = next_holder(f, end, a->key);
 	mp_put_map(reply, 4);
 	mp_put_kv_u64(reply, "rev", f->rev);
 	mp_put_kv_u64(reply, "group", f->group);
-	mp_put_kv_bool(reply, "more", l != NULL && lock_begins_with(l, a->key));
+	mp_put_kv_bool(reply, "more", end != NULL);
 	mp_put_str(reply, "locks");
-	mp_put_array(reply, (uint32_t)rows);
-	for (l = first; locks > 0; locks--, l = lock_next(f, l))
-		TAILQ_FOREACH (e, &l->holders, link)
-			put_holder(f, reply, e);
+	mp_put_array(reply, rows);
+	for (; e != end; e = next_holder(f, e, a->key))
+		put_holder(f, reply, e);
 	return WIRE_OK;
 }
 
@@ -467,19 +509,48 @@ find_turn(const struct lock_turn *n, struct mp_span name)
 	return n;
 }
 
-static void
-put_turns(const struct fsm *f, struct mp_buf *b, const struct lock *lock,
-    const struct lock_turn *first, struct mp_span name)
+static uint32_t
+count_shown_holders(const struct lock *lock)
 {
-	const struct lock_turn *n;
+	const uint32_t count = lock == NULL ? 0 : lock->holder_count;
+
+	return count < REPLY_HOLDERS_MAX ? count : REPLY_HOLDERS_MAX;
+}
+
+/* Pack the pair "holders".  Return true if some holders do not fit. */
+static bool
+put_holders(const struct fsm *f, struct mp_buf *b, const struct lock *lock)
+{
+	const struct lock_place *e = first_holder(lock, mp_span(NULL, 0));
+	uint32_t count = count_shown_holders(lock);
+
+	mp_put_str(b, "holders");
+	mp_put_array(b, count);
+	for (; count > 0; count--, e = TAILQ_NEXT(e, link))
+		put_holder(f, b, e);
+	return e != NULL;
+}
+
+/*
+ * Pack the pairs "since" and "turns".  If some turns do not fit, lower `since`
+ * so that the next call gets them, and return true.
+ */
+static bool
+put_turns(const struct fsm *f, struct mp_buf *b, const struct lock *lock,
+    const struct lock_turn *n, struct mp_span name, uint64_t since)
+{
+	const uint32_t room = REPLY_ROWS_MAX - count_shown_holders(lock);
+	const struct lock_turn *end = n;
 	uint32_t count = 0;
 
-	for (n = first; n != NULL; n = find_turn(TAILQ_NEXT(n, link), name))
-		count++;
+	for (; end != NULL && count < room; count++)
+		end = find_turn(TAILQ_NEXT(end, link), name);
+	mp_put_kv_u64(b, "since", end != NULL ? end->changed - 1 : since);
 	mp_put_str(b, "turns");
 	mp_put_array(b, count);
-	for (n = first; n != NULL; n = find_turn(TAILQ_NEXT(n, link), name))
+	for (; n != end; n = find_turn(TAILQ_NEXT(n, link), name))
 		put_turn(f, b, lock, n);
+	return end != NULL;
 }
 
 /* Return true if a client without a lease must continue to wait. */
@@ -504,7 +575,7 @@ lockmethods_wait(const struct fsm *f, struct mp_span params, bool now,
 	enum wire_status st =
 	    kvargs_read(KV_LOCK_WAIT, &kvargs_one_key, params, &a, err);
 	uint64_t since = f->locks.changes;
-	bool ours, yet;
+	bool ours, yet, more;
 
 	if (st != WIRE_OK)
 		return st;
@@ -528,16 +599,12 @@ lockmethods_wait(const struct fsm *f, struct mp_span params, bool now,
 	if (!now && (ours ? yet || (e != NULL && e->token == 0)
 			  : must_keep_waiting(&a, lock, turn)))
 		return WIRE_ABSENT;
-	mp_put_map(reply, 11);
+	mp_put_map(reply, 12);
 	mp_put_kv_u64(reply, "rev", f->rev);
 	mp_put_kv_u64(reply, "group", f->group);
 	put_place_pairs(reply, lock, e, yet);
-	mp_put_str(reply, "holders");
-	mp_put_array(reply, ours || lock == NULL ? 0 : lock->holder_count);
-	if (!ours && lock != NULL)
-		TAILQ_FOREACH (e, &lock->holders, link)
-			put_holder(f, reply, e);
-	mp_put_kv_u64(reply, "since", since);
-	put_turns(f, reply, lock, turn, a.key);
+	more = put_holders(f, reply, ours ? NULL : lock);
+	more |= put_turns(f, reply, lock, turn, a.key, since);
+	mp_put_kv_bool(reply, "more", more);
 	return WIRE_OK;
 }

@@ -20,9 +20,9 @@
  *		lock.  With `ttl`, create a lease that ends together with the
  *		place.
  *	unlock [name, {lease}]	-> {..., "succeeded": bool}
- *	lock.list [prefix, {after, limit}]
- *		-> {"rev", "group", "more", "locks": [holder...]}; all holders
- *		of a lock are in the same page
+ *	lock.list [prefix, {after, limit, from_token}]
+ *		-> {"rev", "group", "more", "locks": [holder...]}; without
+ *		`from_token`, all holders of a lock are in the same page
  *	lock.wait [name, {lease, order, changed, since, wait}]
  *		With `lease`: return when the lease holds the lock, or when the
  *		lease has lost its place.  `order` is the number of that place.
@@ -34,7 +34,8 @@
  *		-> {"rev", "group", "held", "waiting", "token", "order",
  *		    "position", "changed", "holders": [holder...],
  *		    "since": for the next call,
- *		    "turns": [holder with "changed"...]}
+ *		    "turns": [holder with "changed"...],
+ *		    "more": holders or turns were omitted}
  *
  *	lease: {"rev", "group", "duplicate", "lease", "ttl_ms",
  *		"remaining_ms"}

@@ -10,6 +10,9 @@
 #include "raftd/fsm/kv/kvlist.h"
 #include "raftd/fsm/kv/store/long_queries.h"
 
+/* Number of events that fit into one reply, with up to 35 objects each. */
+#define REPLY_EVENTS_MAX (MP_OBJECTS_MAX / 36)
+
 static bool
 matches_watch(const struct kv_args *a, const struct record *r)
 {
@@ -78,7 +81,7 @@ select_changes(const struct fsm *f, const struct kv_args *a, size_t i,
 	    (a->given & KV_OPT_LIMIT) != 0 ? a->limit : WIRE_LIST_LIMIT_MAX;
 	uint64_t scans = progress_scans_left(f->progress);
 	const struct record *r;
-	uint32_t count = 0;
+	uint32_t count = 0, earlier = 0; /* events before the last revision */
 	size_t bytes = 0, begin = i;
 
 	for (; (r = kvstore_change(f, i)) != NULL; i++) {
@@ -86,15 +89,22 @@ select_changes(const struct fsm *f, const struct kv_args *a, size_t i,
 			i - begin >= scans) &&
 		    record_mod_rev(r) != *rev)
 			break;
+		if (record_mod_rev(r) != *rev)
+			earlier = count;
 		*rev = record_mod_rev(r);
 		if (!matches_watch(a, r))
 			continue;
 		count++;
 		bytes += event_size(r, a->prev);
 	}
+	progress_add_scans(f->progress, i - begin);
+	/* A large revision gets a reply of its own. */
+	if (count > REPLY_EVENTS_MAX && earlier > 0) {
+		*end = kvstore_since(f, --*rev);
+		return earlier;
+	}
 	if (r == NULL)
 		*rev = f->rev;
-	progress_add_scans(f->progress, i - begin);
 	*end = i;
 	return count;
 }

@@ -160,8 +160,6 @@ get_request_class(const struct request *r)
 		   : CLASS_OTHER;
 }
 
-#define HEAD_ROOM 64 /* bytes of a frame before the result */
-
 void
 host_set_client_output(struct host *h, uint64_t max)
 {
@@ -191,7 +189,7 @@ is_too_long(
 	return max != 0 && r->client != 0 && !r->is_notify &&
 	       !h->requests.reply.failed &&
 	       (kind == CLASS_READ || r->kind == REQUEST_WATCH) &&
-	       h->requests.reply.len + HEAD_ROOM > max;
+	       h->requests.reply.len + REPLY_HEAD_LEN_MAX > max;
 }
 
 void
@@ -208,6 +206,17 @@ answer_ok(struct host *h, struct request *r)
 		    "the answer is too long: %zu bytes, the limit is %llu",
 		    h->requests.reply.len,
 		    (unsigned long long)h->opt.client_output_max);
+		return;
+	}
+	/* A client or a peer would close its connection.  For a write,
+	 * TOO_LARGE would mean that nothing was written. */
+	if (!h->requests.reply.failed &&
+	    !reply_fits(mp_span(reply.value.p, reply.value.len))) {
+		answer_error(h, r,
+		    r->kind == REQUEST_COMMAND ? WIRE_UNKNOWN : WIRE_TOO_LARGE,
+		    "the answer is too large: a message can have at most %d "
+		    "objects and %zu bytes",
+		    MP_OBJECTS_MAX, WIRE_ANSWER_LEN_MAX);
 		return;
 	}
 	if (request_is_traced(r))

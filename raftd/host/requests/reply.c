@@ -34,3 +34,18 @@ reply_pack(const struct host_reply *r, struct mp_buf *b,
 	piece[0] = (struct piece){NULL, b->data, b->len};
 	return b->failed ? 0 : count;
 }
+
+bool
+reply_fits(struct mp_span result)
+{
+	const uint32_t objects_max = MP_OBJECTS_MAX - REPLY_HEAD_OBJECTS;
+	struct mp_scan scan;
+	size_t len;
+
+	/* Each object takes at least one byte. */
+	if (result.len <= objects_max)
+		return true;
+	mp_scan_init(
+	    &scan, WIRE_ANSWER_LEN_MAX - REPLY_HEAD_LEN_MAX, objects_max);
+	return mp_scan_feed(&scan, result.p, result.len, &len) == 1;
+}

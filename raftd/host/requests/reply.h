@@ -41,6 +41,8 @@ struct host_reply {
 };
 
 #define REPLY_PIECES_MAX 3
+#define REPLY_HEAD_LEN_MAX 64 /* bytes of a frame before the result */
+#define REPLY_HEAD_OBJECTS 4  /* the array, type, msgid and error */
 
 /*
  * Encode a frame of MessagePack-RPC as pieces.  The pieces refer to the reply
@@ -49,5 +51,8 @@ struct host_reply {
  */
 unsigned reply_pack(const struct host_reply *, struct mp_buf *b,
     struct piece piece[REPLY_PIECES_MAX]);
+
+/* Return true if a frame with this result is within the limits of clients. */
+bool reply_fits(struct mp_span result);
 
 #endif

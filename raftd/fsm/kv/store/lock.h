@@ -38,10 +38,7 @@
 #define LOCK_HOLDER_LEN_MAX 1024
 #define LOCK_HOST_LEN_MAX 255
 #define LOCK_SHARED UINT32_MAX /* value of slots for shared locks */
-/*
- * Space for about 8000 turns (struct lock_turn).  This value also limits the
- * size of a reply that lists turns.
- */
+/* Space for about 8000 turns (struct lock_turn). */
 #define LOCK_HISTORY_BYTES_MAX (1u << 20)
 /* If one turn of the host has more events, it checks all waiting requests. */
 #define LOCK_EVENTS_MAX 1024
