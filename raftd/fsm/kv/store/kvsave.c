@@ -5,8 +5,9 @@
  * kvstore.h describes the format.  An image contains the state at the time when
  * the image began:
  *
- *  - Locks, the last revision and the digest are packed when the image begins.
- *  - Sessions and leases have their own images.
+ *  - Sessions, leases and locks have their own images.
+ *  - The changes of the last revision are read from the history, or packed when
+ *    they leave it.
  *  - Records are read from the tree of the store, in the order of their keys.
  *    If a record changes before it was read, the image keeps a copy of the old
  *    record.
@@ -35,7 +36,9 @@ enum stage {
 	STAGE_RECORDS,
 	STAGE_SESSIONS,
 	STAGE_LEASES,
-	STAGE_REST,
+	STAGE_LOCKS,
+	STAGE_CHANGES,
+	STAGE_DONE,
 };
 
 struct kv_image {
@@ -43,9 +46,12 @@ struct kv_image {
 	uint64_t rev; /* revision of the image */
 	uint8_t head[KVFORM_HEADER_LEN + KVFORM_RULES_LEN];
 	size_t head_len;
-	bool has_leases;    /* the image has sections for leases and locks */
-	struct mp_buf rest; /* part of the image that follows the leases */
-	size_t rest_at;
+	bool has_leases; /* the image has sections for leases and locks */
+	struct fsm_digest digest;
+	/* The last revision: packed bytes, followed by changes that are still
+	 * in the history.  next_change counts like ring.first. */
+	struct mp_buf changes;
+	size_t changes_read, next_change, changes_left;
 	/* Copies of records that changed after the image began, but before they
 	 * were read. */
 	struct tree copies;
@@ -53,68 +59,6 @@ struct kv_image {
 	uint8_t last[WIRE_KEY_LEN_MAX];
 	bool failed; /* out of memory for a copy */
 };
-
-/* ---- locks -------------------------------------------------------------- */
-
-static void
-put_lock_place(struct mp_buf *b, const struct lock_place *e)
-{
-	uint8_t head[KVFORM_PLACE_LEN];
-
-	kvform_put64(head, e->order);
-	kvform_put64(head + 8, e->lease->id);
-	kvform_put64(head + 16, e->token);
-	kvform_put64(head + 24, e->since);
-	kvform_put64(head + 32, e->pid);
-	kvform_put32(head + 40, e->slots);
-	kvform_put16(head + 44, e->host_len);
-	kvform_put16(head + 46, e->holder_len);
-	mp_put_raw(b, head, sizeof(head));
-	mp_put_raw(b, e->data, (size_t)e->host_len + e->holder_len);
-}
-
-static void
-put_lock(struct mp_buf *b, const struct lock *l)
-{
-	const struct lock_place_list *lists[] = {&l->holders, &l->waiters};
-	uint64_t size = KVFORM_LOCK_LEN - 4 + (uint64_t)l->name_len;
-	uint8_t head[KVFORM_LOCK_LEN] = {0};
-	const struct lock_place *e;
-	int i;
-
-	for (i = 0; i < 2; i++)
-		TAILQ_FOREACH (e, lists[i], link)
-			size += KVFORM_PLACE_LEN + (uint64_t)e->host_len +
-				e->holder_len;
-	kvform_put32(head, (uint32_t)size);
-	kvform_put16(head + 4, l->name_len);
-	kvform_put32(head + 8, l->holder_count);
-	kvform_put32(head + 12, l->waiter_count);
-	kvform_put64(head + 16, l->changed);
-	mp_put_raw(b, head, sizeof(head));
-	mp_put_raw(b, l->name, l->name_len);
-	for (i = 0; i < 2; i++)
-		TAILQ_FOREACH (e, lists[i], link)
-			put_lock_place(b, e);
-}
-
-static void
-put_locks(struct mp_buf *b, const struct fsm *f)
-{
-	const struct lock *first = lock_seek(f, mp_span(NULL, 0), false), *l;
-	uint64_t items = 1;
-	uint8_t head[20];
-
-	for (l = first; l != NULL; l = lock_next(f, l))
-		items++;
-	kvform_put_section(b, KVFORM_LOCKS, items);
-	kvform_put32(head, 16);
-	kvform_put64(head + 4, f->locks.changes);
-	kvform_put64(head + 12, f->locks.last_order);
-	mp_put_raw(b, head, sizeof(head));
-	for (l = first; l != NULL; l = lock_next(f, l))
-		put_lock(b, l);
-}
 
 /* ---- records ----------------------------------------------------------- */
 
@@ -285,29 +229,63 @@ get_change_type(const struct record *r)
 
 /* Omit the replaced versions, so that a deletion makes the snapshot smaller. */
 static void
-put_last_revision(const struct fsm *f, struct mp_buf *b)
+begin_last_revision(const struct fsm *f, struct kv_image *im)
 {
 	const bool is_known = f->floor < f->rev || f->has_floor_changes;
 	const size_t count = f->history.changes.count;
 	size_t i = is_known ? kvstore_since(f, f->rev - 1) : count;
-	const struct record *r;
 
-	kvform_put_section(b, KVFORM_CHANGES, 1 + count - i);
-	put_change(b, is_known, mp_span("", 0));
-	while ((r = kvstore_change(f, i++)) != NULL)
-		put_change(b, get_change_type(r), record_key_span(r));
+	kvform_put_section(&im->changes, KVFORM_CHANGES, 1 + count - i);
+	put_change(&im->changes, is_known, mp_span("", 0));
+	im->next_change = f->history.changes.first + i;
+	im->changes_left = count - i;
 }
 
 static void
-put_end(struct mp_buf *b, const struct fsm *f, bool has_locks)
+put_next_change(struct fsm *f, struct mp_buf *b)
 {
-	struct fsm_digest digest = kvstore_digest(f);
+	struct kv_image *im = f->image;
+	const struct record *r =
+	    kvstore_change(f, im->next_change - f->history.changes.first);
+
+	put_change(b, get_change_type(r), record_key_span(r));
+	im->next_change++;
+	im->changes_left--;
+}
+
+void
+kvsave_copy_change(struct fsm *f)
+{
+	struct kv_image *im = f->image;
+
+	if (im->changes_left > 0 && im->next_change == f->history.changes.first)
+		put_next_change(f, &im->changes);
+}
+
+/* Append changes until b has `want` bytes.  Return true if changes remain. */
+static bool
+read_changes(struct fsm *f, struct mp_buf *b, size_t want)
+{
+	struct kv_image *im = f->image;
+	size_t len = im->changes.len - im->changes_read;
+
+	if (b->len >= want)
+		return true;
+	if (len > want - b->len)
+		len = want - b->len;
+	if (len > 0)
+		mp_put_raw(b, im->changes.data + im->changes_read, len);
+	im->changes_read += len;
+	while (im->changes_left > 0 && b->len < want)
+		put_next_change(f, b);
+	return im->changes_left > 0 || im->changes_read < im->changes.len;
+}
+
+static void
+put_trailer(struct mp_buf *b, struct fsm_digest digest)
+{
 	uint8_t trailer[KVFORM_TRAILER_LEN];
 
-	if (has_locks)
-		put_locks(b, f);
-	if (f->rules.level >= FSM_LEVEL_TIMERS)
-		put_last_revision(f, b);
 	kvform_put64(trailer, digest.lo);
 	kvform_put64(trailer + 8, digest.hi);
 	mp_put_raw(b, trailer, sizeof(trailer));
@@ -328,11 +306,14 @@ kvsave_begin(struct fsm *f)
 	im->head_len = put_image_header(im->head, f);
 	im->has_leases =
 	    kvstore_has_leases(f) || f->rules.level >= FSM_LEVEL_SECOND;
-	mp_buf_init(&im->rest);
-	put_end(&im->rest, f, im->has_leases);
+	im->digest = kvstore_digest(f);
+	mp_buf_init(&im->changes);
+	if (f->rules.level >= FSM_LEVEL_TIMERS)
+		begin_last_revision(f, im);
 	f->image = im;
 	if (sessions_image_begin(&f->sessions) == 0 &&
-	    (!im->has_leases || leases_image_begin(f) == 0) && !im->rest.failed)
+	    (!im->has_leases || (leases_image_begin(f) == 0 &&
+				    locks_image_begin(&f->locks) == 0)))
 		return 0;
 	kvsave_end(f);
 	return -ENOMEM;
@@ -342,7 +323,6 @@ int
 kvsave_read(struct fsm *f, struct mp_buf *b, size_t want)
 {
 	struct kv_image *im = f->image;
-	size_t len;
 	int more;
 
 	if (im->stage == STAGE_HEAD) {
@@ -356,25 +336,25 @@ kvsave_read(struct fsm *f, struct mp_buf *b, size_t want)
 		if (more < 0)
 			return more;
 		if (more == 0)
-			im->stage = im->has_leases ? STAGE_LEASES : STAGE_REST;
+			im->stage =
+			    im->has_leases ? STAGE_LEASES : STAGE_CHANGES;
 	}
 	if (im->stage == STAGE_LEASES && b->len < want) {
 		more = leases_image_read(f, b, want);
 		if (more < 0)
 			return more;
 		if (more == 0)
-			im->stage = STAGE_REST;
+			im->stage = STAGE_LOCKS;
 	}
-	if (im->stage == STAGE_REST && b->len < want) {
-		len = im->rest.len - im->rest_at;
-		if (len > want - b->len)
-			len = want - b->len;
-		mp_put_raw(b, im->rest.data + im->rest_at, len);
-		im->rest_at += len;
+	if (im->stage == STAGE_LOCKS && !locks_image_read(&f->locks, b, want))
+		im->stage = STAGE_CHANGES;
+	if (im->stage == STAGE_CHANGES && !read_changes(f, b, want)) {
+		put_trailer(b, im->digest);
+		im->stage = STAGE_DONE;
 	}
-	if (im->failed || b->failed)
+	if (im->failed || im->changes.failed || b->failed)
 		return -ENOMEM;
-	return im->stage != STAGE_REST || im->rest_at < im->rest.len;
+	return im->stage != STAGE_DONE;
 }
 
 void
@@ -389,11 +369,12 @@ kvsave_end(struct fsm *f)
 	f->image = NULL;
 	sessions_image_end(&f->sessions);
 	leases_image_end(f);
+	locks_image_end(&f->locks);
 	pos = tree_seek(&im->copies, NULL, 0);
 	while ((r = tree_next(&pos)) != NULL)
 		kvstore_record_free(f, r);
 	tree_release(&im->copies);
-	mp_buf_release(&im->rest);
+	mp_buf_release(&im->changes);
 	free(im);
 }
 

@@ -217,6 +217,8 @@ history_pop(struct fsm *f)
 	struct record *r = change_at(h, 0);
 	struct tree_path path;
 
+	if (f->image != NULL)
+		kvsave_copy_change(f);
 	history_prefetch(h);
 	h->bytes -= history_charge(r);
 	ring_pop(&h->changes);

@@ -265,6 +265,8 @@ int kvsave_all(
  * not reached it yet.  kvstore.c calls this when it replaces the record.
  */
 void kvsave_copy_record(struct fsm *, const struct record *);
+/* Do the same before the oldest change leaves the history. */
+void kvsave_copy_change(struct fsm *);
 
 /*
  * kvload.c: load the saved form into an empty store.  The function `read` must

@@ -441,6 +441,7 @@ lock_enqueue(struct fsm *f, struct mp_span name, struct lease *lease,
 		l = lock_add(t, name, t->changes);
 	if (l == NULL)
 		return NULL;
+	locks_image_copy(l);
 	e = lock_add_place(t, l, lease, p, ++t->last_order, 0, f->time);
 	if (e == NULL)
 		return NULL;
@@ -482,6 +483,7 @@ lock_remove_place(struct fsm *f, struct lock_place *e)
 	const uint64_t order = e->order, subject = l->name_digest.lo;
 	bool held = e->token != 0;
 
+	locks_image_copy(l);
 	digest_sub(&t->sum, place_digest(e));
 	t->places--;
 	TAILQ_REMOVE(&e->lease->places, e, lease_link);

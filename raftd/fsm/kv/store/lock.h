@@ -76,6 +76,7 @@ struct lock {
 	/* value of locks.changes when the holders last changed */
 	uint64_t changed;
 	struct fsm_digest name_digest;
+	struct saved_lock *saved; /* NULL unless an image must still pack it */
 	uint16_t name_len;
 	uint8_t name[];
 };
@@ -116,6 +117,8 @@ struct locks {
 	size_t history_bytes;
 	/* the history contains all changes after this number */
 	uint64_t floor;
+	struct lock_image *image; /* image that is being read, or NULL */
+
 	struct lock_event event[LOCK_EVENTS_MAX]; /* a ring, by number */
 };
 
@@ -170,6 +173,16 @@ struct lock_place *lock_enqueue(struct fsm *, struct mp_span name,
 void lock_remove_place(struct fsm *, struct lock_place *);
 /* Remove all places of a lease. */
 void locks_remove_lease(struct fsm *, struct lease *);
+
+/*
+ * locksave.c: read the saved form of the locks in pieces.  locks_image_read()
+ * returns true if more follows, and sets b->failed if out of memory.  Call
+ * locks_image_copy() before a lock or one of its places changes.
+ */
+int locks_image_begin(struct locks *);
+bool locks_image_read(struct locks *, struct mp_buf *b, size_t want);
+void locks_image_end(struct locks *);
+void locks_image_copy(struct lock *);
 
 struct fsm_digest locks_digest(const struct locks *);
 struct fsm_digest locks_recount(const struct locks *);
