@@ -12,6 +12,7 @@
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/args.h"
 #include "raftd/host/disk/store_limit.h"
+#include "raftd/host/dispatch/common_options.h"
 #include "raftd/host/dispatch/dispatch.h"
 #include "raftd/host/dispatch/group_removal.h"
 #include "raftd/host/dispatch/key_limits.h"
@@ -64,26 +65,19 @@ set_kind(struct request *r, const struct fsm_method *m)
 }
 
 /*
- * Read the options `read` and `max_stale` of a query.  Return NULL on success,
+ * Apply the options `read` and `max_stale` of a query.  Return NULL on success,
  * or an error text.
  */
 static const char *
-read_query_options(struct request *r)
+set_read_mode(struct request *r, const struct common_options *o)
 {
-	struct mp_cur cur = mp_cur_span(r->params);
-	struct mp_span mode = mp_span("linearizable", 12);
-	uint64_t max_ms = UINT64_MAX;
-	struct mp_map opts;
-	uint32_t count;
+	const struct mp_span mode = (o->given & COMMON_READ) != 0
+					? o->read
+					: mp_span("linearizable", 12);
 
-	if (mp_read_array(&cur, &count) < 0)
+	if (!o->is_array)
 		return "the parameters must be an array";
-	for (uint32_t i = 1; i < count; i++)
-		(void)mp_skip(&cur);
-	if (count >= 2 && mp_peek(&cur) == MP_MAP &&
-	    (mp_read_mapping(&cur, &opts) < 0 ||
-		mp_opt_bytes(&opts, "read", &mode, 32) < 0 ||
-		mp_opt_u64(&opts, "max_stale", &max_ms) < 0))
+	if ((o->invalid & (COMMON_READ | COMMON_MAX_STALE)) != 0)
 		return "invalid options: 'read' must be a string, and "
 		       "'max_stale' a number of milliseconds";
 	if (mp_span_eq(mode, "stale"))
@@ -93,7 +87,7 @@ read_query_options(struct request *r)
 	else if (!mp_span_eq(mode, "linearizable"))
 		return "invalid option 'read': expected linearizable, lease or "
 		       "stale";
-	if (max_ms == UINT64_MAX)
+	if ((o->given & COMMON_MAX_STALE) == 0)
 		return NULL;
 	if (r->kind != REQUEST_STALE)
 		return "the option 'max_stale' requires the option 'read' to "
@@ -102,7 +96,7 @@ read_query_options(struct request *r)
 	 * turn, which may have been long ago.  The turn that serves the read
 	 * checks the age. */
 	r->is_bounded = true;
-	r->max_stale_ms = max_ms;
+	r->max_stale_ms = o->max_stale_ms;
 	return NULL;
 }
 
@@ -172,7 +166,7 @@ mentions_ours(struct mp_span s)
 
 static enum wire_status
 check_request(struct host *h, struct request *r, const struct fsm_method *m,
-    struct wire_error *err)
+    const struct common_options *o, struct wire_error *err)
 {
 	struct fsm_traits t;
 	enum wire_status st;
@@ -183,7 +177,7 @@ check_request(struct host *h, struct request *r, const struct fsm_method *m,
 		    err, WIRE_USAGE, "%s accepts no guards", h->ops->noun);
 	if (r->kind == REQUEST_COMMAND)
 		return check_command(h, r, err);
-	why = r->kind == REQUEST_QUERY ? read_query_options(r) : NULL;
+	why = r->kind == REQUEST_QUERY ? set_read_mode(r, o) : NULL;
 	if (why != NULL)
 		return kvargs_fail(err, WIRE_USAGE, "%s", why);
 	/* A read is parsed when it is served.  Most need no earlier check. */
@@ -206,20 +200,15 @@ is_fresh(const struct host *h, uint64_t ms)
  * event.  Refuse it if the state is older than the option `max_stale`.
  */
 static void
-start_long_poll(struct host *h, struct request *r)
+start_long_poll(
+    struct host *h, struct request *r, const struct common_options *o)
 {
-	struct mp_cur cur = mp_cur_span(r->params);
-	uint64_t wait_ms = WATCH_WAIT_DEFAULT_MS, max_ms = UINT64_MAX;
-	struct mp_map opts;
-	uint32_t count;
+	uint64_t wait_ms =
+	    (o->given & COMMON_WAIT) != 0 ? o->wait_ms : WATCH_WAIT_DEFAULT_MS;
 	int error;
 
-	if (mp_read_array(&cur, &count) == 0 && count >= 2 &&
-	    mp_skip(&cur) == 0 && mp_read_mapping(&cur, &opts) == 0) {
-		(void)mp_opt_u64(&opts, "wait", &wait_ms);
-		(void)mp_opt_u64(&opts, "max_stale", &max_ms);
-	}
-	if (max_ms != UINT64_MAX && !is_fresh(h, max_ms)) {
+	if ((o->given & COMMON_MAX_STALE) != 0 &&
+	    !is_fresh(h, o->max_stale_ms)) {
 		answer_error(
 		    h, r, WIRE_BUSY, "this replica may be out of date");
 		return;
@@ -276,28 +265,13 @@ copy_call(struct host *h, struct request *r, struct mp_span call)
 	return 0;
 }
 
-/*
- * Return true if the request's option `group` names this group or is missing.
- * The options are the last parameter.
- */
+/* Return true if the option `group` names this group or is missing. */
 static bool
-is_for_group(const struct host *h, const struct request *r)
+is_for_group(const struct host *h, const struct common_options *o)
 {
-	struct mp_cur cur = mp_cur_span(r->params);
-	struct mp_map opts;
-	uint64_t id = h->group_id;
-	uint32_t count;
-
-	if (mp_read_array(&cur, &count) < 0)
-		return true; /* the method refuses such parameters */
-	for (; count > 1; count--)
-		if (mp_skip(&cur) < 0)
-			return true;
-	/* Save two passes: the options of most writes contain no letter g. */
-	return count == 0 || mp_peek(&cur) != MP_MAP ||
-	       memchr(cur.p, 'g', (size_t)(cur.end - cur.p)) == NULL ||
-	       mp_read_mapping(&cur, &opts) < 0 ||
-	       (mp_opt_u64(&opts, "group", &id) == 0 && id == h->group_id);
+	return (o->given & COMMON_GROUP) != 0
+		   ? o->group == h->group_id
+		   : (o->invalid & COMMON_GROUP) == 0;
 }
 
 static void
@@ -322,6 +296,7 @@ dispatch_call(struct host *h, struct request *r, struct mp_span call)
 {
 	const struct fsm_method *m = method_find(h->ops, r->method);
 	struct wire_error err = {0};
+	struct common_options options;
 
 	r->arrived_ns = h->now.mono_ns;
 	r->len = (uint32_t)call.len;
@@ -330,7 +305,9 @@ dispatch_call(struct host *h, struct request *r, struct mp_span call)
 		refuse_method(h, r);
 		return;
 	}
-	if (!is_for_group(h, r)) {
+	common_options_read(r->params, &options);
+	r->names_session = (options.given & COMMON_SESSION) != 0;
+	if (!is_for_group(h, &options)) {
 		answer_error(h, r, WIRE_USAGE,
 		    "no such group: this address serves only group %u",
 		    h->group_id);
@@ -341,7 +318,7 @@ dispatch_call(struct host *h, struct request *r, struct mp_span call)
 		answer_error(h, r, WIRE_STOPPING, "%s", group_get_refusal(h));
 		return;
 	}
-	err.status = check_request(h, r, m, &err);
+	err.status = check_request(h, r, m, &options, &err);
 	if (err.status != WIRE_OK) {
 		answer_failed(h, r, &err);
 		return;
@@ -358,7 +335,7 @@ dispatch_call(struct host *h, struct request *r, struct mp_span call)
 	if (r->own != NULL && r->own->begin != NULL)
 		r->own->begin(h, r);
 	else if (r->kind == REQUEST_WATCH || r->kind == REQUEST_AWAIT)
-		start_long_poll(h, r);
+		start_long_poll(h, r, &options);
 	else if (r->kind == REQUEST_LOCAL || r->kind == REQUEST_STALE)
 		/* index 0: wait for no entry */
 		request_move(h, r, REQUEST_READY);
@@ -596,20 +573,7 @@ refuse_waiting(struct host *h)
 static bool
 has_session(const struct request *r)
 {
-	struct mp_cur c = mp_cur_span(r->params);
-	struct mp_span session = {NULL, 0};
-	struct mp_map m;
-	uint32_t count = 0;
-
-	if (r->client == 0 || r->kind != REQUEST_COMMAND ||
-	    mp_read_array(&c, &count) < 0 || count == 0)
-		return false;
-	while (--count > 0)
-		if (mp_skip(&c) < 0)
-			return false;
-	return mp_read_mapping(&c, &m) == 0 &&
-	       mp_opt_bytes(&m, "session", &session, SIZE_MAX) == 0 &&
-	       session.p != NULL;
+	return r->client != 0 && r->kind == REQUEST_COMMAND && r->names_session;
 }
 
 /*

@@ -129,6 +129,7 @@ struct request {
 	bool is_for_leader; /* a read that a follower always forwards */
 	bool grows;	    /* a command that may add to the store */
 	bool names_auth;    /* a command that may change REGISTRY_AUTH */
+	bool names_session; /* the call has the option `session` */
 	/* the call: method, params and guard, at blob->data + offset */
 	struct blob *blob;
 	uint32_t offset, len;
