@@ -270,7 +270,13 @@ rpc_count_answer(struct exchange *x)
 	if (!r->answer.failed &&
 	    x->gateway->process.output_bytes <= PROCESS_OUTPUT_MAX)
 		return true;
-	rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
+	/* Clients recognize etcd's exact text, so only the calls that cause the
+	 * shortage get a longer one. */
+	rpc_end(x, GRPC_RESOURCE_EXHAUSTED,
+	    r->answer.failed || r->answer.len < PROCESS_OUTPUT_MAX / 32
+		? "etcdserver: too many requests"
+		: "etcdserver: too many requests: the unsent responses of all "
+		  "clients exceed 512 MiB; read large ranges in pages");
 	return false;
 }
 

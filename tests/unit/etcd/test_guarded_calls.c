@@ -10,6 +10,7 @@
 #include "raftd/gateway/startup.h"
 #include "tests/common/recorded_calls.h"
 #include "tests/common/suite.h"
+#include "tests/unit/keys/kvtext.h"
 
 #define S(text) mp_span(text, sizeof(text) - 1)
 #define CLIENTS 2
@@ -363,6 +364,27 @@ START_TEST(test_only_a_member_trusts_its_own_table)
 }
 END_TEST
 
+START_TEST(test_refusal_of_a_large_range_names_the_limit)
+{
+	static uint8_t value[PROCESS_OUTPUT_MAX / 32];
+	const size_t others = PROCESS_OUTPUT_MAX - sizeof(value);
+	struct mp_buf b = {0};
+
+	post(0, "kv/range", "{\"key\": \"YQ==\", \"range_end\": \"YQA=\"}");
+	run_events();
+	send_tables();
+	/* The last value of the reply follows the text. */
+	kvtext_pack(&b, "{'rev':1,'more':t,'count':1,'records':[{'key':'a',"
+			"'create_rev':1,'mod_rev':1,'version':1,'lease':0,"
+			"'value':}]}");
+	mp_put_bin(&b, value, sizeof(value));
+	gateway.process.output_bytes += others;
+	answer(find_call("list"), &b);
+	gateway.process.output_bytes -= others;
+	ck_assert(has_response("512 MiB"));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -385,6 +407,7 @@ main(void)
 	tcase_add_checked_fixture(t, setup_without_table, teardown);
 	tcase_add_loop_test(t, test_only_a_member_trusts_its_own_table, 0,
 	    sizeof(servers) / sizeof(*servers));
+	tcase_add_test(t, test_refusal_of_a_large_range_names_the_limit);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
