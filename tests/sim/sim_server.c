@@ -13,6 +13,7 @@
 #include "raftd/fsm/fsm.h"
 #include "raftd/fsm/kv/kv.h"
 #include "raftd/fsm/stream/stream.h"
+#include "raftd/host/base/base.h"
 #include "tests/sim/check_storage.h"
 #include "tests/sim/kv_clients.h"
 #include "tests/sim/lease_clients.h"
@@ -183,9 +184,12 @@ env_client_backlog(void *ctx, uint64_t client)
 static uint64_t
 env_clock(void *ctx)
 {
-	const struct server *s = ctx;
+	struct server *s = ctx;
 
-	return server_time(s).mono_ns;
+	if (s->slow_steps == 0)
+		return server_time(s).mono_ns;
+	return server_time(s).mono_ns +
+	       s->slow_steps++ * s->host->opt.heartbeat_ns / 3;
 }
 
 static void
@@ -1161,6 +1165,28 @@ on_snapshot(struct server *s)
 	schedule_snapshot(s, (more > 0 ? 5 : 20) * SIM_MS);
 }
 
+/*
+ * Run a turn of the host.  In a slow turn, the budget of time seems to end
+ * after the first entry and after the first read.  No simulated time passes.
+ */
+static uint64_t
+run_turn(struct server *s, struct host_time t)
+{
+	const uint64_t every = s->sim->conf.slow_turn_every;
+	const struct request *r;
+	uint64_t deadline;
+
+	if (every == 0 || s->turn_token % every != 0)
+		return host_turn(s->host, t);
+	s->slow_steps = 1;
+	deadline = host_turn(s->host, t);
+	s->slow_steps = 0;
+	r = TAILQ_FIRST(&s->host->requests.queue[REQUEST_READY]);
+	if (r != NULL && r->own == NULL && r->index <= s->host->applied)
+		mark(MARK_READ_POSTPONED);
+	return deadline;
+}
+
 static void
 on_turn(struct server *s)
 {
@@ -1175,7 +1201,7 @@ on_turn(struct server *s)
 	if (host_identity(s->host)->streams)
 		host_set_space(s->host, simdisk_free_space(s->disk),
 		    simdisk_memory(s->disk));
-	deadline = host_turn(s->host, t);
+	deadline = run_turn(s, t);
 	s->level = host_level(s->host);
 	if (sim->owner.check_turn != NULL)
 		sim->owner.check_turn(sim->owner.ctx, s);

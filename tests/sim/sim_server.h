@@ -47,7 +47,8 @@ struct server {
 	uint64_t turn_token;
 	uint64_t timer_at, timer_queued, timer_token;
 	uint64_t start_token;
-	uint64_t paused_until;	  /* 0: not paused */
+	uint64_t slow_steps;   /* of this turn, see run_turn(); 0: not slow */
+	uint64_t paused_until; /* 0: not paused */
 	uint64_t paused_clock_ns; /* time for the next turn; 0: now */
 	struct event *deferred;	  /* events during a pause */
 	size_t deferred_count, deferred_cap;

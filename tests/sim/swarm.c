@@ -502,6 +502,16 @@ draw_slowness(struct swarm *s, const struct swarm_options *o)
 	raise_to(&s->request_timeout_ms, 6 * step_ms);
 }
 
+static void
+draw_slow_turns(struct swarm *s, const struct swarm_options *o)
+{
+	struct prng p;
+
+	prng_init(&p, o->seed, PRNG_SLOW + 1);
+	if (s->plots == 0 && prng_below(&p, 4) == 0)
+		s->slow_turn_every = ONE_OF(&p, 2, 3, 10);
+}
+
 static bool
 is_set(const struct swarm_options *o, const char *name)
 {
@@ -547,6 +557,8 @@ swarm_draw(struct swarm *s, const struct swarm_options *o)
 		draw_compound(s, o);
 	if (!is_set(o, "slow_disk_us") && !is_set(o, "slow_link_us"))
 		draw_slowness(s, o);
+	if (!is_set(o, "slow_disk_us") && o->profile == PROFILE_NORMAL)
+		draw_slow_turns(s, o);
 	if (!is_set(o, "plots") && !is_set(o, "streams") &&
 	    o->profile == PROFILE_NORMAL)
 		draw_lost_base(s, o);

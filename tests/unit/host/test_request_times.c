@@ -253,6 +253,27 @@ START_TEST(test_request_times_read_back)
 }
 END_TEST
 
+START_TEST(test_read_that_never_gets_its_turn_is_refused_as_busy)
+{
+	const uint64_t before = server.replies;
+	struct wire_error err;
+	struct frame f;
+
+	for (int i = 0; i < 3; i++)
+		send_request("get", 0);
+	server.look_ns = 30 * MS;
+	(void)host_turn(server.host, time_of(&server));
+	ck_assert_uint_eq(server.replies, before + 1);
+	server.now_ns += server_options("", 1).request_timeout_ns;
+	(void)host_turn(server.host, time_of(&server));
+	ck_assert_uint_eq(server.replies, before + 3);
+	ck_assert_int_eq(
+	    frame_parse(server.reply.data, server.reply.len, &f), 0);
+	wire_read_error(f.error, &err);
+	ck_assert_int_eq(err.status, WIRE_BUSY);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -267,6 +288,8 @@ main(void)
 	tcase_add_test(t, test_slow_reads_take_turns);
 	tcase_add_test(t, test_only_some_slow_requests_are_logged);
 	tcase_add_test(t, test_request_times_read_back);
+	tcase_add_test(
+	    t, test_read_that_never_gets_its_turn_is_refused_as_busy);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
