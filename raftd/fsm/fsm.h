@@ -357,6 +357,11 @@ struct fsm_guard_ops {
 
 #define FSM_PREFETCH_MAX 16
 
+/* A value that a put with `append` has produced. */
+struct fsm_grown {
+	uint64_t rev, len;
+};
+
 /* Functions of a state machine that stores keys. */
 struct fsm_key_ops {
 	/* Prefetch the keys of at most FSM_PREFETCH_MAX commands that will be
@@ -370,6 +375,8 @@ struct fsm_key_ops {
 	    struct fsm_txn_size, uint32_t list_max, struct wire_error *);
 	/* Return true if a client has activated the alarm NOSPACE. */
 	bool (*has_alarm)(const struct fsm *);
+	/* Return the longest result of an append since the state was loaded. */
+	struct fsm_grown (*longest_grown)(const struct fsm *);
 	/*
 	 * Set a limit on how many records and changes may be scanned for
 	 * queries and watches.  The limit applies to the total of all queries

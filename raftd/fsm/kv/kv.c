@@ -634,6 +634,12 @@ kv_weight(const struct fsm *f)
 	return f->history.weight;
 }
 
+static struct fsm_grown
+kv_longest_grown(const struct fsm *f)
+{
+	return f->longest_grown;
+}
+
 static uint64_t
 kv_due(const struct fsm *f)
 {
@@ -697,6 +703,7 @@ static const struct fsm_key_ops key_ops = {
     .prefetch = kv_prefetch,
     .check_txn = kv_check_txn,
     .has_alarm = alarm_is_active,
+    .longest_grown = kv_longest_grown,
     .allow = kv_allow,
     .visit_client_lease = lockmethods_visit_lease,
 };

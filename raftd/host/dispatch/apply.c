@@ -7,6 +7,7 @@
 
 #include "raftd/host/dispatch/dispatch.h"
 #include "raftd/host/dispatch/group_removal.h"
+#include "raftd/host/dispatch/key_limits.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/host/dispatch/parked_commands.h"
 #include "raftd/host/group/group.h"
@@ -237,6 +238,7 @@ apply_committed(struct host *h)
 		report_applied(h);
 	if (h->applied == before)
 		return 0;
+	limits_warn_of_appends(h);
 	keep = h->st.durable < h->applied ? h->st.durable : h->applied;
 	recent_trim(&h->recent, h->opt.cache_bytes_max, keep);
 	return h->applied < h->commit;

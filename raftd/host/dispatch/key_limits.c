@@ -48,3 +48,23 @@ limits_check_request(
 	    l, "request", r->len - r->guard.len, host_request_len_max(opt));
 	return l->status;
 }
+
+void
+limits_warn_of_appends(struct host *h)
+{
+	struct fsm_grown grown;
+
+	if (h->ops->keys == NULL)
+		return;
+	grown = h->ops->keys->longest_grown(h->fsm);
+	if (grown.len <= h->opt.value_len_max ||
+	    grown.len < 2 * h->dispatch.warned_len)
+		return;
+	h->dispatch.warned_len = grown.len;
+	host_log(h, HOST_WARN,
+	    "event=value_outgrown group=%u rev=%llu bytes=%llu "
+	    "advice=\"no put or import can write a value of this length: "
+	    "set value-max, which then also limits appends\"",
+	    h->group_id, (unsigned long long)grown.rev,
+	    (unsigned long long)grown.len);
+}

@@ -28,5 +28,10 @@ void limits_check_touch(void *limits, const struct fsm_touch *);
 /* Check a command after its report.  Return WIRE_OK or WIRE_TOO_LARGE. */
 enum wire_status limits_check_request(
     struct limits *, const struct request *, const struct fsm_traits *);
+/*
+ * Log a warning if appends have grown a value beyond the limit of a request,
+ * and again whenever the length has doubled.
+ */
+void limits_warn_of_appends(struct host *);
 
 #endif

@@ -19,7 +19,8 @@ struct dispatch_state {
 	/* The applied state contains every entry that was committed before the
 	 * time fresh_ns; 0: unknown. */
 	uint64_t fresh_ns;
-	uint64_t polls_rev; /* revision up to which long polls were checked */
+	uint64_t warned_len; /* see limits_warn_of_appends() */
+	uint64_t polls_rev;  /* revision up to which long polls were checked */
 	uint64_t wait_changes;	 /* at the last check of waits for locks */
 	uint64_t supply_changes; /* at the last check of parked commands */
 	uint64_t removal_term;	 /* in which this server proposed the removal */

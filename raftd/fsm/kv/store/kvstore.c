@@ -520,6 +520,9 @@ kvstore_put(struct fsm *f, uint64_t rev, struct tree_path *path,
 		lease_attach(lease, a, r);
 		lease->ending = false;
 	}
+	if (append && value.len > 0 &&
+	    record_value_len(r) > f->longest_grown.len)
+		f->longest_grown = (struct fsm_grown){rev, record_value_len(r)};
 	add_to_totals(f, r);
 	f->rev = rev;
 	return 0;

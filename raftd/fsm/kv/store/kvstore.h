@@ -166,6 +166,7 @@ struct fsm {
 	uint64_t keys, bytes;
 	uint64_t alarms;   /* number of live records of alarms, see alarm.h */
 	uint64_t auth_rev; /* mod_rev of REGISTRY_AUTH; 0: the key is absent */
+	struct fsm_grown longest_grown; /* not part of the state */
 	struct fsm_digest sum;
 	struct tree tree;
 	struct slab slab; /* memory of all records */
