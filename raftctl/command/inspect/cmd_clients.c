@@ -2,6 +2,7 @@
  * cmd_clients.c - clients: list the connections of a server, or close one.
  */
 #include <getopt.h>
+#include <string.h>
 
 #include "raftctl/command/inspect/commands.h"
 
@@ -21,19 +22,63 @@ static const struct output_column columns[] = {
     {0},
 };
 
+/* Append a page to `list`, or all clients if `after` is NULL. */
+static enum wire_status
+read_clients(
+    struct cli *cli, const char *after, json_t *list, struct client_answer *a)
+{
+	struct mp_buf b = {0};
+	json_t *page;
+
+	mp_put_array(&b, after != NULL);
+	if (after != NULL) {
+		mp_put_map(&b, 1);
+		mp_put_kv_str(&b, "after", after);
+		cli_restart_timeout(cli);
+	}
+	if (cli_try_call(cli, "clients", &b, CLIENT_READ, UINT32_MAX, a) ==
+	    WIRE_OK) {
+		page = output_json(
+		    mp_span(a->result.data, a->result.len), cli->encoding);
+		(void)json_array_extend(list, page);
+		json_decref(page);
+	}
+	mp_buf_release(&b);
+	mp_buf_release(&a->result);
+	return a->status;
+}
+
+static void
+read_pages(struct cli *cli, json_t *list, struct client_answer *a)
+{
+	const char *after = "", *last;
+	json_t *row;
+
+	while (read_clients(cli, after, list, a) == WIRE_OK) {
+		row = json_array_get(list, json_array_size(list) - 1);
+		last = json_string_value(json_object_get(row, "client"));
+		if (last == NULL || strcmp(last, after) == 0)
+			return;
+		after = last;
+	}
+}
+
 static int
 list_clients(struct cli *cli)
 {
+	json_t *list = json_array(), *row;
 	struct client_answer answer;
 	struct output_table t;
-	json_t *list, *row;
 	size_t i;
 
-	if (cli_call(cli, "clients", NULL, CLIENT_READ, &answer) != WIRE_OK)
+	/* Use pages only if necessary, because older servers have none. */
+	if (read_clients(cli, NULL, list, &answer) == WIRE_TOO_LARGE)
+		read_pages(cli, list, &answer);
+	if (answer.status != WIRE_OK) {
+		json_decref(list);
+		cli_error(cli, &answer.error);
 		return wire_status_info(answer.status)->exit;
-	list = output_json(
-	    mp_span(answer.result.data, answer.result.len), cli->encoding);
-	mp_buf_release(&answer.result);
+	}
 	output_begin(&t, cli->format, columns);
 	json_array_foreach(list, i, row) output_record(&t, json_incref(row));
 	output_end(&t);

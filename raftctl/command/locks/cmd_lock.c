@@ -63,9 +63,13 @@ read_locks(struct mp_span raw, bool *more, struct mp_cur *rows, uint32_t *count)
 	       mp_read_array(rows, count) == 0;
 }
 
+/*
+ * Request the page after the holder `token` of the lock `after`.  Set *splits
+ * once a lock needs several pages; older servers refuse the option for that.
+ */
 static enum wire_status
 request_locks(struct cli *cli, const char *prefix, const struct mp_buf *after,
-    struct client_answer *a)
+    uint64_t token, bool *splits, struct client_answer *a)
 {
 	struct mp_buf b;
 	enum wire_status st;
@@ -73,12 +77,21 @@ request_locks(struct cli *cli, const char *prefix, const struct mp_buf *after,
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, prefix, strlen(prefix));
-	mp_put_map(&b, after->len > 0);
+	mp_put_map(&b, (after->len > 0) + *splits);
+	if (*splits)
+		mp_put_kv_u64(&b, "from_token", token + 1);
 	if (after->len > 0)
 		mp_put_kv_bin(&b, "after", after->data, after->len);
 	cli_restart_timeout(cli);
-	st = cli_call(cli, "lock.list", &b, CLIENT_READ, a);
+	st = cli_try_call(cli, "lock.list", &b, CLIENT_READ, UINT32_MAX, a);
 	mp_buf_release(&b);
+	if (st == WIRE_TOO_LARGE && !*splits) {
+		*splits = true;
+		mp_buf_release(&a->result);
+		return request_locks(cli, prefix, after, token, splits, a);
+	}
+	if (st != WIRE_OK)
+		cli_error(cli, &a->error);
 	return st;
 }
 
@@ -92,13 +105,15 @@ list_locks(struct cli *cli, const char *prefix)
 	struct mp_cur rows, one;
 	struct mp_map m;
 	uint32_t count;
-	bool more = true;
+	uint64_t token = 0;
+	bool more = true, splits = false;
 	int status = 0;
 
 	mp_buf_init(&after);
 	output_begin(&t, cli->format, columns);
 	while (more && status == 0 && output_ok()) {
-		if (request_locks(cli, prefix, &after, &a) != WIRE_OK)
+		if (request_locks(cli, prefix, &after, token, &splits, &a) !=
+		    WIRE_OK)
 			status = wire_status_info(a.status)->exit;
 		else if (!read_locks(mp_span(a.result.data, a.result.len),
 			     &more, &rows, &count))
@@ -111,6 +126,7 @@ list_locks(struct cli *cli, const char *prefix)
 			    mp_get_bytes(&m, "name", &name, SIZE_MAX) == 0) {
 				mp_buf_reset(&after);
 				mp_put_raw(&after, name.p, name.len);
+				(void)mp_get_u64(&m, "token", &token);
 			}
 			output_record(&t, cli_record_json(cli, row));
 		}

@@ -28,7 +28,7 @@ static const struct method own[] = {
     {{"status", HOST, ANY, "", "", "the status of this server"},
 	.kind = REQUEST_LOCAL, .always = true, .put = status_put,
 	.put_limited = status_put_limited},
-    {{"clients", HOST, ADMIN, "", "",
+    {{"clients", HOST, ADMIN, "{after}", "{after: string}",
 	 "the connections of clients to this group on this server"},
 	.kind = REQUEST_CONNECTION},
     {{"clients.close", HOST, ADMIN, "client", "string",

@@ -571,22 +571,54 @@ put_client(struct mp_buf *b, struct conn *c)
 	mp_put_kv_u64(b, "unread_bytes", c->out.bytes);
 }
 
-static void
-answer_clients(struct conn *c, uint64_t msgid)
+/* Read the option `after`, which requests a page that begins at *slot. */
+static bool
+read_first_slot(const struct frame *f, uint64_t *slot)
 {
+	struct mp_cur cur = mp_cur_span(f->params);
+	struct mp_span after;
+	struct mp_map options;
+	char id[24] = "";
+	uint32_t count;
+
+	if (mp_read_array(&cur, &count) < 0 ||
+	    mp_read_mapping(&cur, &options) < 0 ||
+	    mp_get_bytes(&options, "after", &after, sizeof(id) - 1) < 0)
+		return false;
+	memcpy(id, after.p, after.len);
+	*slot = after.len == 0
+		    ? 0
+		    : (uint64_t)conn_slot_of(strtoull(id, NULL, 10)) + 1;
+	return true;
+}
+
+static void
+answer_clients(struct conn *c, const struct frame *f)
+{
+	enum { PAGE_CLIENTS = 100 }; /* fits into the lowest client-output */
 	const struct service *s = c->service;
+	uint64_t first = 0, end;
+	const uint32_t limit =
+	    read_first_slot(f, &first) ? PAGE_CLIENTS : UINT32_MAX;
 	struct mp_buf b;
 	uint32_t n = 0;
 
-	for (uint32_t i = 0; i < s->slots; i++)
-		n += s->slot[i] != NULL && s->slot[i]->state == CONN_OPEN;
+	for (end = first; end < s->slots && n < limit; end++)
+		n += s->slot[end] != NULL && s->slot[end]->state == CONN_OPEN;
 	mp_buf_init(&b);
-	frame_put_ok(&b, msgid);
+	frame_put_ok(&b, f->msgid);
 	mp_put_array(&b, n);
-	for (uint32_t i = 0; i < s->slots; i++)
+	for (uint64_t i = first; i < end; i++)
 		if (s->slot[i] != NULL && s->slot[i]->state == CONN_OPEN)
 			put_client(&b, s->slot[i]);
-	conn_send_answer(c, &b);
+	if (b.failed ||
+	    (b.len <= s->opt.output_bytes_max && mp_scan(b.data, b.len) == 0)) {
+		conn_send_answer(c, &b);
+		return;
+	}
+	mp_buf_release(&b);
+	conn_send_error(c, f->msgid, WIRE_TOO_LARGE,
+	    "too many clients for one answer: use the option 'after'");
 }
 
 /* Handle the request "clients.close", whose parameter is a client ID. */
@@ -629,7 +661,7 @@ handle_clients_method(struct conn *c, const struct frame *f)
 	if (f->type != FRAME_REQUEST)
 		return false;
 	if (mp_span_eq(f->method, "clients"))
-		answer_clients(c, f->msgid);
+		answer_clients(c, f);
 	else if (mp_span_eq(f->method, "clients.close"))
 		close_client(c, f);
 	else
