@@ -28,6 +28,7 @@
 
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/wire.h"
+#include "raftd/fsm/key_set.h"
 #include "raftd/fsm/report.h"
 
 struct fsm; /* defined by the implementation */
@@ -57,8 +58,8 @@ struct fsm_rules {
 
 /* Changes that a client wants to receive. */
 struct fsm_watch {
-	struct mp_span key;
-	bool prefix, prev;
+	struct key_set keys;
+	bool prev;
 	bool needs_prev; /* end the watch if a previous record is unknown */
 	bool state, stale, checkpoints; /* options of `watch`, see raftrpc(5) */
 	/* only changes after this revision; UINT64_MAX: only new changes */
@@ -281,6 +282,13 @@ struct fsm_watch_ops {
 	bool (*resume)(
 	    const struct fsm *, const struct fsm_watch *want, uint64_t *rev);
 	/*
+	 * Raise *rev to the last revision before the next change of these keys,
+	 * or to the current revision.  *rev must be at least the floor of the
+	 * history.  Return false if this would read more than `scans` records.
+	 */
+	bool (*skip)(const struct fsm *, const struct key_set *, uint32_t scans,
+	    uint64_t *rev);
+	/*
 	 * Return the total weight of all changes so far.  A change is
 	 * guaranteed to stay in the history as long as the total weight of all
 	 * later changes is less than FSM_HISTORY_WEIGHT.  The history is
@@ -293,13 +301,24 @@ struct fsm_watch_ops {
 	void (*keep)(struct fsm *, uint64_t bytes_max, uint64_t ms_max);
 };
 
-/* Functions for methods of the kind FSM_WAIT. */
+#define FSM_WAIT_SUBJECTS 2
+
+/*
+ * Functions for methods of the kind FSM_WAIT.  A request waits for a "subject",
+ * such as a lock.  Only a change with this subject can end the wait.  Subjects
+ * are hashes, so a collision causes an unnecessary check.
+ */
 struct fsm_wait_ops {
 	/* Answer in the same way as fsm_history_ops.poll. */
 	enum wire_status (*answer)(const struct fsm *, struct mp_span params,
 	    bool now, struct mp_buf *reply, struct wire_error *err);
-	/* Return a counter that grows whenever an answer may have changed. */
+	/* Return the subject of a request that has just got WIRE_ABSENT. */
+	uint64_t (*subject)(const struct fsm *, struct mp_span params);
+	/* Return the number of the last change. */
 	uint64_t (*changes)(const struct fsm *);
+	/* Return the FSM_WAIT_SUBJECTS subjects of a change, or NULL if they
+	 * are unknown. */
+	const uint64_t *(*changed)(const struct fsm *, uint64_t number);
 };
 
 /* A queue of work.  The spans are valid until the next entry is applied. */
@@ -338,6 +357,11 @@ struct fsm_guard_ops {
 
 #define FSM_PREFETCH_MAX 16
 
+/* A value that a put with `append` has produced. */
+struct fsm_grown {
+	uint64_t rev, len;
+};
+
 /* Functions of a state machine that stores keys. */
 struct fsm_key_ops {
 	/* Prefetch the keys of at most FSM_PREFETCH_MAX commands that will be
@@ -351,6 +375,8 @@ struct fsm_key_ops {
 	    struct fsm_txn_size, uint32_t list_max, struct wire_error *);
 	/* Return true if a client has activated the alarm NOSPACE. */
 	bool (*has_alarm)(const struct fsm *);
+	/* Return the longest result of an append since the state was loaded. */
+	struct fsm_grown (*longest_grown)(const struct fsm *);
 	/*
 	 * Set a limit on how many records and changes may be scanned for
 	 * queries and watches.  The limit applies to the total of all queries

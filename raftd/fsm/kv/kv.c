@@ -157,8 +157,8 @@ static const struct row rows[] = {
 	1, KV_UNLOCK, &kvargs_one_key, touches_unlock,
 	.apply = lockmethods_unlock, .fingerprint = lockmethods_fingerprint},
     {{"lock.list", FSM_QUERY, FSM_RIGHT_TOUCHED, "prefix, {options}",
-	 "bytes, {after: bytes, limit: integer}",
-	 "holders of locks; options after, limit"},
+	 "bytes, {after: bytes, limit: integer, from_token: integer}",
+	 "holders of locks; options after, limit, from_token"},
 	1, KV_LOCK_LIST, &kvargs_prefix, touches_range,
 	.query = lockmethods_list_locks},
     {{"lock.wait", FSM_WAIT, FSM_RIGHT_TOUCHED, "name, {options}",
@@ -634,6 +634,12 @@ kv_weight(const struct fsm *f)
 	return f->history.weight;
 }
 
+static struct fsm_grown
+kv_longest_grown(const struct fsm *f)
+{
+	return f->longest_grown;
+}
+
 static uint64_t
 kv_due(const struct fsm *f)
 {
@@ -670,13 +676,16 @@ static const struct fsm_watch_ops watch_ops = {
     .put_event = watch_put_event,
     .floor = watch_oldest,
     .resume = watch_resume,
+    .skip = watch_skip,
     .weight = kv_weight,
     .keep = kvstore_set_history,
 };
 
 static const struct fsm_wait_ops wait_ops = {
     .answer = lockmethods_wait,
-    .changes = lockmethods_wait_counter,
+    .subject = lockmethods_wait_subject,
+    .changes = locks_last_event,
+    .changed = locks_event_subjects,
 };
 
 static const struct fsm_supply_ops supply_ops = {
@@ -694,6 +703,7 @@ static const struct fsm_key_ops key_ops = {
     .prefetch = kv_prefetch,
     .check_txn = kv_check_txn,
     .has_alarm = alarm_is_active,
+    .longest_grown = kv_longest_grown,
     .allow = kv_allow,
     .visit_client_lease = lockmethods_visit_lease,
 };

@@ -20,9 +20,9 @@
  *		lock.  With `ttl`, create a lease that ends together with the
  *		place.
  *	unlock [name, {lease}]	-> {..., "succeeded": bool}
- *	lock.list [prefix, {after, limit}]
- *		-> {"rev", "group", "more", "locks": [holder...]}; all holders
- *		of a lock are in the same page
+ *	lock.list [prefix, {after, limit, from_token}]
+ *		-> {"rev", "group", "more", "locks": [holder...]}; without
+ *		`from_token`, all holders of a lock are in the same page
  *	lock.wait [name, {lease, order, changed, since, wait}]
  *		With `lease`: return when the lease holds the lock, or when the
  *		lease has lost its place.  `order` is the number of that place.
@@ -34,7 +34,8 @@
  *		-> {"rev", "group", "held", "waiting", "token", "order",
  *		    "position", "changed", "holders": [holder...],
  *		    "since": for the next call,
- *		    "turns": [holder with "changed"...]}
+ *		    "turns": [holder with "changed"...],
+ *		    "more": holders or turns were omitted}
  *
  *	lease: {"rev", "group", "duplicate", "lease", "ttl_ms",
  *		"remaining_ms"}
@@ -52,7 +53,7 @@ kv_apply_fn lockmethods_revoke, lockmethods_lock, lockmethods_unlock;
 kv_query_fn lockmethods_show, lockmethods_list_leases, lockmethods_list_locks;
 enum wire_status lockmethods_wait(const struct fsm *, struct mp_span params,
     bool now, struct mp_buf *reply, struct wire_error *);
-uint64_t lockmethods_wait_counter(const struct fsm *);
+uint64_t lockmethods_wait_subject(const struct fsm *, struct mp_span params);
 /* see fsm_key_ops.visit_client_lease */
 int lockmethods_visit_lease(const struct fsm *, uint64_t lease,
     bool (*visit)(void *ctx, struct mp_span name), void *ctx);

@@ -10,6 +10,9 @@
 #include "raftd/fsm/kv/kvlist.h"
 #include "raftd/fsm/kv/store/long_queries.h"
 
+/* This many events, of up to 35 objects each, fit into one reply. */
+#define REPLY_EVENTS_MAX (MP_OBJECTS_MAX / 36)
+
 static bool
 matches_watch(const struct kv_args *a, const struct record *r)
 {
@@ -78,7 +81,7 @@ select_changes(const struct fsm *f, const struct kv_args *a, size_t i,
 	    (a->given & KV_OPT_LIMIT) != 0 ? a->limit : WIRE_LIST_LIMIT_MAX;
 	uint64_t scans = progress_scans_left(f->progress);
 	const struct record *r;
-	uint32_t count = 0;
+	uint32_t count = 0, earlier = 0; /* events before the last revision */
 	size_t bytes = 0, begin = i;
 
 	for (; (r = kvstore_change(f, i)) != NULL; i++) {
@@ -86,15 +89,22 @@ select_changes(const struct fsm *f, const struct kv_args *a, size_t i,
 			i - begin >= scans) &&
 		    record_mod_rev(r) != *rev)
 			break;
+		if (record_mod_rev(r) != *rev)
+			earlier = count;
 		*rev = record_mod_rev(r);
 		if (!matches_watch(a, r))
 			continue;
 		count++;
 		bytes += event_size(r, a->prev);
 	}
+	progress_add_scans(f->progress, i - begin);
+	/* A large revision gets a reply of its own. */
+	if (count > REPLY_EVENTS_MAX && earlier > 0) {
+		*end = kvstore_since(f, --*rev);
+		return earlier;
+	}
 	if (r == NULL)
 		*rev = f->rev;
-	progress_add_scans(f->progress, i - begin);
 	*end = i;
 	return count;
 }
@@ -113,8 +123,10 @@ watch_args(
 		return kvargs_fail(err, WIRE_USAGE,
 		    "options 'wait' and 'limit' are valid for method "
 		    "'watch.next', but not for 'watch'");
-	want->key = a.key;
-	want->prefix = a.prefix;
+	if ((a.given & (KV_OPT_FROM | KV_OPT_TO)) != 0 && !a.prefix)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options 'from' and 'to' require option 'prefix'");
+	want->keys = (struct key_set){a.key, a.prefix, a.from, a.to};
 	want->prev = a.prev;
 	want->needs_prev = a.prev && !a.prev_optional;
 	want->state = a.state;
@@ -175,15 +187,40 @@ watch_resume(const struct fsm *f, const struct fsm_watch *want, uint64_t *rev)
 	if (want->since >= oldest)
 		return true;
 	*rev = oldest;
-	if (want->prefix)
+	if (want->keys.prefix)
 		return false;
 	/*
 	 * The watch misses nothing if the key has not changed after
 	 * want->since.
 	 */
-	tree_find(&f->tree, want->key.p, want->key.len, &path);
+	tree_find(&f->tree, want->keys.key.p, want->keys.key.len, &path);
 	r = path.found ? tree_record(&f->tree, &path) : NULL;
 	return record_is_live(r) && record_mod_rev(r) <= want->since;
+}
+
+bool
+watch_skip(const struct fsm *f, const struct key_set *keys, uint32_t scans,
+    uint64_t *rev)
+{
+	const struct mp_span first =
+	    mp_span_compare(keys->from, keys->key) > 0 ? keys->from : keys->key;
+	struct tree_pos pos = tree_seek(&f->tree, first.p, first.len);
+	uint64_t quiet = f->rev;
+	const struct record *r;
+
+	/* A deleted key stays in the tree while the history has its changes. */
+	while ((r = tree_next(&pos)) != NULL &&
+	       key_set_contains(keys, record_key_span(r)))
+		for (; r != NULL; r = record_older(r)) {
+			if (scans-- == 0)
+				return false;
+			if (record_mod_rev(r) <= *rev)
+				break;
+			if (record_mod_rev(r) <= quiet)
+				quiet = record_mod_rev(r) - 1;
+		}
+	*rev = quiet;
+	return true;
 }
 
 enum wire_status
@@ -194,7 +231,7 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 	enum wire_status st =
 	    kvargs_read(KV_WATCH, &kvargs_watched, params, &a, err);
 	struct fsm_watch want = {
-	    .key = a.key, .prefix = a.prefix, .needs_prev = a.prev};
+	    .keys = {.key = a.key, .prefix = a.prefix}, .needs_prev = a.prev};
 	uint64_t from = *since, rev = watch_oldest(f, a.prev);
 	bool begins = from == UINT64_MAX;
 	uint32_t count = 0;
@@ -206,6 +243,10 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 		return kvargs_fail(err, WIRE_USAGE,
 		    "option 'progress' is valid for method 'watch', but not "
 		    "for 'watch.next'");
+	if ((a.given & (KV_OPT_FROM | KV_OPT_TO)) != 0)
+		return kvargs_fail_for(err, WIRE_USAGE, WIRE_REASON_UNKNOWN,
+		    "options 'from' and 'to' are valid for method 'watch', but "
+		    "not for 'watch.next'");
 	if (a.state || a.stale || a.checkpoints || a.prev_optional)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "options 'state', 'stale', 'checkpoints' and "
