@@ -11,6 +11,7 @@
 #include "raftctl/lib/wire/feature_level.h"
 
 #define NUMBER_MAX 24 /* length of a number or a policy, with its NUL */
+#define FACTOR "replication.factor"
 
 static const char unknown[] =
     "unknown topic setting: raftkit-kafka(7) lists the settings";
@@ -54,6 +55,16 @@ given_limit(const struct topic_settings *s, const char *name)
 		   : (uint64_t)strtoll((const char *)value.p, NULL, 10);
 }
 
+/* Begin the text of `given` with a replication factor.  Return its length. */
+static size_t
+print_factor(char text[TOPIC_GIVEN_MAX], unsigned factor)
+{
+	text[0] = '\0';
+	if (factor == 0)
+		return 0;
+	return (size_t)snprintf(text, TOPIC_GIVEN_MAX, FACTOR ":%u;", factor);
+}
+
 /*
  * Replace the value of a setting, or remove it if `value` is NULL.  Keep the
  * order of the table, so that equal settings have equal texts.
@@ -62,9 +73,9 @@ static bool
 replace_given(
     struct settings_draft *d, const struct known_setting *k, const char *value)
 {
-	char text[TOPIC_GIVEN_MAX] = "";
+	char text[TOPIC_GIVEN_MAX];
+	size_t len = print_factor(text, settings_factor(&d->settings));
 	struct mp_span one;
-	size_t len = 0;
 
 	for (const struct known_setting *at = known_settings;
 	     at->name != NULL && len < sizeof(text); at++) {
@@ -174,6 +185,14 @@ settings_batch_len_max(const struct topic_settings *s)
 	return given_limit(s, "max.message.bytes");
 }
 
+unsigned
+settings_factor(const struct topic_settings *s)
+{
+	const uint64_t factor = given_limit(s, FACTOR);
+
+	return factor <= INT16_MAX ? (unsigned)factor : 0;
+}
+
 bool
 settings_equal(const struct topic_settings *a, const struct topic_settings *b)
 {
@@ -229,6 +248,13 @@ settings_begin(struct settings_draft *d, const struct topic_settings *from)
 	(void)snprintf(d->text, sizeof(d->text), "%s",
 	    d->settings.given != NULL ? d->settings.given : "");
 	d->settings.given = d->text;
+}
+
+void
+settings_begin_with_factor(struct settings_draft *d, unsigned factor)
+{
+	settings_begin(d, NULL);
+	(void)print_factor(d->text, factor);
 }
 
 /* Return the reason why the cluster cannot honor a valid value, or NULL. */

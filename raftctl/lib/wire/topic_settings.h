@@ -6,6 +6,9 @@
  * the other settings, a default that was set explicitly, or retention.ms=0.  A
  * setting belongs to the topic if it is in `given` or differs from the default.
  * Below feature level 13, nothing is added to `given`.
+ *
+ * From level 14 on, `given` also has the replication factor that the topic was
+ * created with.  It is not a setting, so no operation changes it.
  */
 #ifndef RAFTCTL_LIB_WIRE_TOPIC_SETTINGS_H
 #define RAFTCTL_LIB_WIRE_TOPIC_SETTINGS_H
@@ -30,6 +33,8 @@ enum { SETTING_SET, SETTING_RESET, SETTING_ADD, SETTING_REMOVE };
 
 /* Begin with a copy of `from`, or with the defaults if it is NULL. */
 void settings_begin(struct settings_draft *, const struct topic_settings *from);
+/* Begin with the defaults and a replication factor, or with none if it is 0. */
+void settings_begin_with_factor(struct settings_draft *, unsigned factor);
 /*
  * Apply one operation to the settings.  Return NULL, or the reason why the
  * operation is refused.  The draft must then be discarded.
@@ -59,6 +64,8 @@ bool settings_describe(const struct topic_settings *,
 bool settings_has_append_time(const struct topic_settings *);
 /* Return max.message.bytes, or INT64_MAX if it is not set. */
 uint64_t settings_batch_len_max(const struct topic_settings *);
+/* Return the replication factor, or 0 if the topic has none. */
+unsigned settings_factor(const struct topic_settings *);
 /*
  * Write the options of stream.create or stream.configure.  `version` is the
  * revision of the topic's record.  With version 0, write only the retention,

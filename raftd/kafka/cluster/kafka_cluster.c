@@ -125,6 +125,16 @@ cluster_has_transactions(const struct kafka *k, uint32_t group)
 	       (s != NULL && s->level >= FSM_LEVEL_TRANSACTIONS);
 }
 
+unsigned
+cluster_count_copies(const struct streams *s)
+{
+	unsigned count = s->replicas == 0 ? s->founders : 0;
+
+	for (unsigned i = 0; i < s->replicas; i++)
+		count += s->replica[i].is_voter;
+	return count > 0 ? count : 1;
+}
+
 const struct streams *
 cluster_first(const struct kafka *k)
 {
@@ -403,6 +413,7 @@ add_streams(struct kafka *k, const struct registry_group *g)
 		s->group = g->id;
 		memcpy(s->name, g->name, sizeof(s->name));
 		s->born_ms = g->born;
+		s->founders = g->count;
 		s->leader = -1;
 		s->added_ns = process_now(&k->process);
 	}
@@ -516,6 +527,7 @@ read_note(struct kafka *k, struct streams *s)
 	char *at = s->note + strcspn(s->note, " ");
 	const struct broker *b;
 	struct replica *one;
+	unsigned long voters;
 
 	set_leader(k, s, leader_in_note(k, s));
 	s->replicas = 0;
@@ -527,6 +539,9 @@ read_note(struct kafka *k, struct streams *s)
 		b = cluster_broker(k, one->node);
 		one->is_insync = b != NULL && b->is_up;
 	}
+	voters = *at == '/' ? strtoul(at + 1, NULL, 10) : s->replicas;
+	for (unsigned i = 0; i < s->replicas; i++)
+		s->replica[i].is_voter = i < voters;
 }
 
 void
@@ -602,6 +617,22 @@ on_note_written(
 	(void)k, (void)call, (void)r; /* the next poll reads the result */
 }
 
+/* Append the voters, or the learners, to a note.  Return its new length. */
+static size_t
+print_members(
+    char note[CLUSTER_NOTE_MAX], const struct streams *s, bool wants_voters)
+{
+	size_t len = strlen(note);
+
+	for (unsigned i = 0; i < s->replicas; i++)
+		if (s->replica[i].is_voter == wants_voters)
+			len += (size_t)snprintf(note + len,
+			    CLUSTER_NOTE_MAX - len, "%c%" PRId32,
+			    strchr(note, ' ') == NULL ? ' ' : ',',
+			    s->replica[i].node);
+	return len;
+}
+
 /*
  * Publish the group's leader and replicas in a key, the group's "note"
  * (kafka_cluster.h).  Servers without a replica of the group read this key.
@@ -610,13 +641,16 @@ static void
 write_note(struct kafka *k, struct streams *s)
 {
 	char key[64], note[CLUSTER_NOTE_MAX];
-	size_t len =
-	    (size_t)snprintf(note, sizeof(note), "%" PRId32, s->leader);
+	const unsigned voters = cluster_count_copies(s);
 	struct mp_buf b;
+	size_t len;
 
-	for (unsigned i = 0; i < s->replicas; i++)
-		len += (size_t)snprintf(note + len, sizeof(note) - len,
-		    "%c%" PRId32, i == 0 ? ' ' : ',', s->replica[i].node);
+	(void)snprintf(note, sizeof(note), "%" PRId32, s->leader);
+	(void)print_members(note, s, true);
+	len = print_members(note, s, false);
+	if (voters < s->replicas && k->cluster.level >= FSM_LEVEL_CLUSTER)
+		len += (size_t)snprintf(
+		    note + len, sizeof(note) - len, "/%u", voters);
 	if (strcmp(note, s->note) == 0)
 		return;
 	(void)snprintf(key, sizeof(key), OWN_KEYS_LEADER "%u", s->group);

@@ -4,7 +4,7 @@
  * Each server of the cluster is a broker, at the address given by its --kafka
  * option.  Topics are stored in stream groups, raftkit-streams(7).  The leader
  * of a stream group is also the leader of the partitions in that group, and the
- * coordinator of the consumer groups that are assigned to it.  The members of
+ * coordinator of the consumer groups that are assigned to it.  The voters of
  * the stream group are the replicas of these partitions.  If the cluster has no
  * stream groups, this process creates them.
  *
@@ -20,9 +20,10 @@
  * are stored in the first group of the cluster, which is replicated on all
  * servers.  The server that clients use as the leader of a group writes the
  * group's note.  The note names the leader, followed by all servers that have a
- * replica:
+ * replica.  The voters come first.  From feature level 14 on, their number
+ * follows if the group also has learners:
  *
- *	SERVER SERVER,SERVER,...
+ *	SERVER SERVER,SERVER,...[/VOTERS]
  *
  * During an election, a server keeps serving the clients of the group.  If it
  * sees no leader for CLUSTER_LOST_ELECTIONS election timeouts, the group is
@@ -111,6 +112,7 @@ struct streams {
 	uint64_t member;      /* member ID of the leader in the group */
 	struct replica replica[REGISTRY_MEMBERS_MAX];
 	unsigned replicas;
+	unsigned founders; /* number of members at the creation */
 	/* an operator has set leader election priorities */
 	bool has_priorities;
 	/* number of consecutive `status` calls to raftd that failed */
@@ -227,6 +229,12 @@ bool cluster_has_level(const struct kafka *, uint32_t group, uint64_t level);
  * if the feature level of the group is too low for the option.
  */
 uint64_t cluster_topic_id(const struct kafka *, uint32_t group, uint64_t id);
+/*
+ * Return the number of voters of a group, and at least 1.  Learners do not
+ * count, because they may lack records.  While the members are unknown, return
+ * the number that the group was created with.
+ */
+unsigned cluster_count_copies(const struct streams *);
 /* Return the group with the lowest number, or NULL. */
 const struct streams *cluster_first(const struct kafka *);
 /*

@@ -192,6 +192,7 @@ struct part {
 	bool has_created_without_id; /* see write_removal() */
 	/* For add_partitions.c: the new total number of partitions. */
 	uint32_t parts_wanted;
+	unsigned factor;	 /* replication factor of the topic; 0: none */
 	bool is_new;		 /* the topic is to be created */
 	int32_t committed_epoch; /* leader epoch of a committed offset */
 	/* For add_partitions.c and find_partitions.c: `attempts` counts the

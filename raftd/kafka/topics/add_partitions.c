@@ -37,23 +37,45 @@ leader_distance(
 	return CLUSTER_STREAMS_MAX + 1;
 }
 
+static bool
+may_use_group(const struct part *p, const struct streams *s)
+{
+	return !s->is_deleted && rights_may_write(p->request, p->topic, s);
+}
+
+unsigned
+topics_factor_max(const struct part *p)
+{
+	const struct cluster *c = &p->request->kafka->cluster;
+	unsigned most = 1;
+
+	for (const struct streams *s = c->streams; s < c->streams + c->groups;
+	     s++)
+		if (cluster_count_copies(s) > most && may_use_group(p, s))
+			most = cluster_count_copies(s);
+	return most;
+}
+
 /*
- * List the stream groups in which the client may write the topic.  If any of
- * them accept new partitions, list only those.  Order the list so that groups
- * with the same leader are as far apart as possible.
+ * List the stream groups in which the client may write the topic, and which
+ * have enough copies for its replication factor.  If all have shrunk below the
+ * factor, list the largest.  If any of them accept new partitions, list only
+ * those.  Order the list so that groups with the same leader are as far apart
+ * as possible.
  */
 static unsigned
 order_groups(const struct part *p, uint32_t group[CLUSTER_STREAMS_MAX])
 {
 	const struct kafka *k = p->request->kafka;
 	const struct cluster *c = &k->cluster;
+	const unsigned most = topics_factor_max(p);
+	const unsigned copies = p->factor < most ? p->factor : most;
 	bool is_taken[CLUSTER_STREAMS_MAX] = {false}, any = false;
 	unsigned count = 0, best, longest, n;
 
 	for (unsigned i = 0; i < c->groups; i++) {
-		is_taken[i] =
-		    c->streams[i].is_deleted ||
-		    !rights_may_write(p->request, p->topic, &c->streams[i]);
+		is_taken[i] = !may_use_group(p, &c->streams[i]) ||
+			      cluster_count_copies(&c->streams[i]) < copies;
 		any |= !is_taken[i] &&
 		       cluster_accepts_partitions(k, &c->streams[i]);
 	}
@@ -191,6 +213,8 @@ write_topic(struct request *r, struct part *p)
 		    p, KAFKA_TOPIC_EXISTS, "the topic already exists");
 		return;
 	}
+	if (t != NULL)
+		p->factor = settings_factor(&t->layout.settings);
 	count = choose_groups(p, from, p->parts_wanted - from, group);
 	if (p->is_new) {
 		p->records.len = p->count; /* keep only the settings */

@@ -51,7 +51,11 @@ alter_topic(struct request *r, struct part *p, const struct topic *t,
 	bool is_changed;
 
 	r->reader = kt_reader(mp_span(p->records.data, p->records.len));
-	settings_begin(&d, is_incremental ? &t->layout.settings : NULL);
+	if (is_incremental)
+		settings_begin(&d, &t->layout.settings);
+	else
+		settings_begin_with_factor(
+		    &d, settings_factor(&t->layout.settings));
 	why = configs_read_changes(r, is_incremental, &d);
 	is_changed = !settings_equal(&d.settings, &t->layout.settings);
 	if (why == NULL && is_changed &&

@@ -91,18 +91,10 @@ topics_set_error(struct part *p, enum kafka_error error, const char *why)
 	p->data = mp_span(why, strlen(why));
 }
 
-static unsigned
-count_replicas(const struct kafka *k)
-{
-	const struct streams *s = cluster_local(k);
-
-	return s == NULL ? 0 : s->replicas;
-}
-
 struct settings_cluster
 topics_cluster(const struct kafka *k)
 {
-	return (struct settings_cluster){k->cluster.level, count_replicas(k)};
+	return (struct settings_cluster){k->cluster.level, configs_replicas(k)};
 }
 
 /* Read one topic.  Store the requested number of partitions in p->offset. */
@@ -125,6 +117,7 @@ read_new_topic(struct request *r, struct part *p)
 		field_skip_numbers(r);
 		field_end(r);
 	}
+	p->factor = replicas > 0 ? (unsigned)replicas : 0;
 	configs_read_new(r, p);
 	field_end(r);
 	if (p->offset == -1)
@@ -136,11 +129,9 @@ read_new_topic(struct request *r, struct part *p)
 	if (p->offset < 1 || p->offset > TOPICS_PARTITIONS_MAX)
 		topics_set_error(p, KAFKA_INVALID_PARTITIONS,
 		    "the number of partitions must be 1 to 10000");
-	if (replicas == 0 || replicas < -1 ||
-	    (replicas > 0 && (unsigned)replicas > count_replicas(r->kafka)))
+	if (replicas == 0 || replicas < -1)
 		topics_set_error(p, KAFKA_INVALID_REPLICATION,
-		    "invalid replication factor: use -1, or at most the number "
-		    "of replicas of a stream group");
+		    "the replication factor must be -1 or at least 1");
 }
 
 /* Called after partitions_look_up(): create the topics. */
@@ -156,6 +147,10 @@ create_topics(struct request *r)
 		if (partitions_find(r->kafka, p->topic) != NULL)
 			topics_set_error(
 			    p, KAFKA_TOPIC_EXISTS, "the topic already exists");
+		else if (p->factor > topics_factor_max(p))
+			topics_set_error(p, KAFKA_INVALID_REPLICATION,
+			    "no stream group has this many replicas: lower the "
+			    "replication factor, or use 'raftctl group grow'");
 		else if (!r->validates_only)
 			topics_create(r, p, (uint32_t)p->offset);
 	}
@@ -192,6 +187,8 @@ static void
 put_created(struct request *r, const struct part *p)
 {
 	const bool is_ok = p->error == KAFKA_NONE;
+	const unsigned factor =
+	    p->factor != 0 ? p->factor : configs_replicas(r->kafka);
 
 	field_put_text(r, &r->out, p->topic);
 	if (r->version >= 7)
@@ -202,8 +199,7 @@ put_created(struct request *r, const struct part *p)
 	if (r->version < 5)
 		return;
 	kt_put_i32(&r->out, is_ok ? (int32_t)p->offset : -1);
-	kt_put_i16(
-	    &r->out, (int16_t)(is_ok ? (int)count_replicas(r->kafka) : -1));
+	kt_put_i16(&r->out, (int16_t)(is_ok ? (int)factor : -1));
 	configs_put_created(r, p);
 }
 

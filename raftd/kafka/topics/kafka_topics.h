@@ -41,6 +41,8 @@ bool topics_find(
 void topics_look_up(
     struct request *, enum partitions_lookup, void (*next)(struct request *));
 
+/* Return the highest replication factor that the client can give the topic. */
+unsigned topics_factor_max(const struct part *);
 /*
  * Create a topic with this number of partitions.  The member `records` of the
  * part contains the settings, from partition_record_begin().  If it is empty,

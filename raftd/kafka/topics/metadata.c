@@ -19,6 +19,7 @@
 #include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/topics/kafka_topics.h"
+#include "raftd/kafka/topics/listed_replicas.h"
 
 #define NO_EPOCH (-1)
 #define NO_OPERATIONS INT32_MIN /* the allowed operations are not reported */
@@ -31,15 +32,9 @@ struct metadata {
 };
 
 static void
-put_replicas(const struct request *r, struct mp_buf *b, const struct streams *s,
-    bool only_insync)
+put_nodes(const struct request *r, struct mp_buf *b, const int32_t *node,
+    uint32_t count)
 {
-	int32_t node[REGISTRY_MEMBERS_MAX];
-	uint32_t count = 0;
-
-	for (unsigned i = 0; s != NULL && i < s->replicas; i++)
-		if (!only_insync || s->replica[i].is_insync)
-			node[count++] = s->replica[i].node;
 	field_put_count(r, b, count);
 	for (uint32_t i = 0; i < count; i++)
 		kt_put_i32(b, node[i]);
@@ -50,13 +45,14 @@ put_replicas(const struct request *r, struct mp_buf *b, const struct streams *s,
  * leader is not among the brokers of this response.
  */
 static void
-put_partition(
-    struct request *r, struct mp_buf *b, int32_t number, uint32_t group)
+put_partition(struct request *r, struct mp_buf *b, int32_t number,
+    uint32_t group, unsigned factor)
 {
 	const struct streams *s = cluster_streams(r->kafka, group);
 	const struct broker *node =
 	    s == NULL ? NULL : cluster_reachable_broker(r->kafka, s->leader);
 	int32_t leader = node != NULL ? node->node : -1;
+	struct listed_replicas list;
 
 	/* Name any other server, which corrects the client.  kafkajs ignores a
 	 * whole response if a partition has an error, and would stay here. */
@@ -67,8 +63,9 @@ put_partition(
 	kt_put_i32(b, leader);
 	if (r->version >= 7)
 		kt_put_i32(b, NO_EPOCH);
-	put_replicas(r, b, s, false);
-	put_replicas(r, b, s, true);
+	replicas_choose(&list, s, factor);
+	put_nodes(r, b, list.node, list.count);
+	put_nodes(r, b, list.insync, list.insync_count);
 	if (r->version >= 5)
 		field_put_count(r, b, 0); /* offline replicas */
 	field_put_end(r, b);
@@ -79,6 +76,8 @@ static void
 put_partitions(struct request *r, const struct partition_record *layout)
 {
 	const uint32_t parts = layout == NULL ? 0 : layout->parts;
+	const unsigned factor =
+	    layout == NULL ? 0 : settings_factor(&layout->settings);
 	struct metadata *m = r->state;
 	struct mp_buf *b = &m->topics;
 
@@ -87,8 +86,8 @@ put_partitions(struct request *r, const struct partition_record *layout)
 		kt_put_i8(b, 0); /* not an internal topic */
 	field_put_count(r, b, parts);
 	for (uint32_t i = 0; i < parts; i++)
-		put_partition(
-		    r, b, (int32_t)i, partition_record_group(layout, i));
+		put_partition(r, b, (int32_t)i,
+		    partition_record_group(layout, i), factor);
 	if (r->version >= 8)
 		kt_put_i32(b, NO_OPERATIONS);
 	field_put_end(r, b);

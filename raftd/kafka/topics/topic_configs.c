@@ -17,20 +17,30 @@ configs_replicas(const struct kafka *k)
 {
 	const struct streams *s = cluster_local(k);
 
-	return s == NULL || s->replicas == 0 ? 1 : s->replicas;
+	return s == NULL ? 1 : cluster_count_copies(s);
+}
+
+/* Return a majority, but no more replicas than Metadata lists for the topic. */
+static unsigned
+count_min_insync(const struct kafka *k, const struct topic_settings *s)
+{
+	const unsigned majority = configs_replicas(k) / 2 + 1;
+	const unsigned factor = settings_factor(s);
+
+	return factor != 0 && factor < majority ? factor : majority;
 }
 
 /* Write the default of a setting if the server determines it. */
 static bool
-get_server_value(
-    const struct kafka *k, const char *name, char value[TOPIC_GIVEN_MAX])
+get_server_value(const struct kafka *k, const struct topic_settings *s,
+    const char *name, char value[TOPIC_GIVEN_MAX])
 {
 	size_t n;
 
 	if (strcmp(name, "max.message.bytes") == 0)
 		n = k->process.value_len_max;
 	else if (strcmp(name, "min.insync.replicas") == 0)
-		n = configs_replicas(k) / 2 + 1;
+		n = count_min_insync(k, s);
 	else
 		return false;
 	return snprintf(value, TOPIC_GIVEN_MAX, "%zu", n) > 0;
@@ -52,7 +62,7 @@ configs_list(const struct kafka *k, const struct topic_settings *s,
 
 		if (settings_describe(s, one, value))
 			c.source = SOURCE_TOPIC;
-		else if (get_server_value(k, one->name, value))
+		else if (get_server_value(k, s, one->name, value))
 			c.source = SOURCE_STATIC;
 		else if (one->usual != NULL)
 			c.source = SOURCE_DEFAULT;
@@ -96,7 +106,8 @@ configs_read_new(struct request *r, struct part *p)
 	struct settings_draft d;
 	const char *why;
 
-	settings_begin(&d, NULL);
+	settings_begin_with_factor(
+	    &d, r->kafka->cluster.level >= FSM_LEVEL_CLUSTER ? p->factor : 0);
 	why = configs_read_changes(r, false, &d);
 	if (why != NULL)
 		topics_set_error(p, KAFKA_INVALID_CONFIG, why);

@@ -18,7 +18,7 @@ struct config {
 	const char *note; /* for the field Documentation, or NULL */
 };
 
-/* Return the number of replicas of a partition. */
+/* Return the number of replicas of a topic without a replication factor. */
 unsigned configs_replicas(const struct kafka *);
 /*
  * Call put() for each setting that was set for a topic, and for each other
@@ -35,7 +35,7 @@ const char *configs_read_changes(
 
 /*
  * Read the settings of a topic in CreateTopics, and begin its record in
- * p->records.  Store a refusal in the part.
+ * p->records, with p->factor.  Store a refusal in the part.
  */
 void configs_read_new(struct request *, struct part *);
 /*

@@ -284,4 +284,9 @@ print(uses("a", "new", lambda: admin.create_topics([NewTopic("new", 9, 3)])),
       uses("c", "auto", lambda: run("kcat", "-b", brokers, "-L", "-t", "auto")))
 END
 )" "True True True"
+
+raftctl -t 20s group add --streams --replicas 1 single >/dev/null
+is "a topic keeps its replication factor, in groups that have the copies" \
+    "$(timeout 200 "$admin" -B "$top/tests/interop/kafka/kafka_versions.py" \
+	factors "$brokers" 2>&1)" ok
 end

@@ -85,7 +85,7 @@ raw race >/dev/null
 is "clients that race to create 600 topics create all of them" \
     "$(raftctl ls --count raftkit/topics/race)" 600
 grown() { # count topics whose partitions were created twice
-	raftctl -j ls raftkit/topics/race | jq -r .value | grep -c '=.*='
+	raftctl -j ls raftkit/topics/race | jq -r .value | grep -c '[0-9]=.*='
 }
 is "a topic has the partition count of the client that creates it" \
     "$(grown)" 0

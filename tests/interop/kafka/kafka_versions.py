@@ -202,6 +202,37 @@ def topics():
         expect(missing, name="missing", id=NO_ID, error=UNKNOWN_TOPIC)
 
 
+def factors():
+    """Use a cluster with stream groups of three replicas and of one."""
+    def counts(name):
+        parts = describe(name=name)["parts"]
+        return {len(p["replicas"]) for p in parts}
+
+    def wait_for_counts(name, wanted):
+        deadline = time.monotonic() + 60
+        while counts(name) != wanted:
+            assert time.monotonic() < deadline, (name, counts(name))
+            time.sleep(0.1)
+
+    def make(name, factor):
+        new = dict(name=name, count=8, replicas=factor)
+        return ask("CreateTopics", topics=[new])["topics"][0]
+
+    expect(make("copies", -1), error=0)
+    wait_for_counts("copies", {1, 3})
+    expect(make("copies-4", 4), error=38)
+    for factor in 1, 2, 3:
+        name = f"copies-{factor}"
+        made = expect(make(name, factor), error=0, replicas=factor)
+        settings = {c["name"]: c["value"] for c in made["configs"]}
+        assert int(settings["min.insync.replicas"]) <= factor
+        change = [2, name, [["flush.ms", "7"]]]
+        assert CLIENT.ask(33, 2, [[change], 0])[1][0][0] == 0
+        expect(ask("CreatePartitions", topics=[dict(name=name, count=16)]),
+               topics=[dict(error=0)])
+        wait_for_counts(name, {factor})
+
+
 def expect_refused(uuid, error):
     """Send each request that can have an ID.  No response may have a name."""
     topic = dict(id=uuid)
@@ -294,8 +325,8 @@ def denied(uuid):
     expect_refused(bytes.fromhex(uuid), DENIED)
 
 
-CASES = (records, topics, replaced, without_id, resumed, limit, trimmed,
-         offered, uuid_of, epoch, denied)
+CASES = (records, topics, factors, replaced, without_id, resumed, limit,
+         trimmed, offered, uuid_of, epoch, denied)
 
 if __name__ == "__main__":
     CLIENT = Client(sys.argv[2])

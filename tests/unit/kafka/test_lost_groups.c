@@ -9,6 +9,7 @@
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/kafka_types.h"
 #include "raftd/kafka/send_away.h"
+#include "raftd/kafka/topics/listed_replicas.h"
 #include "tests/common/recorded_calls.h"
 #include "tests/common/suite.h"
 
@@ -24,6 +25,7 @@
 static struct kafka kafka;
 static struct streams *const group = &kafka.cluster.streams[0];
 static uint64_t now_ms;
+static unsigned learner; /* a member of the stream group, or 0 */
 
 static uint64_t
 get_test_time(const struct process *d)
@@ -67,7 +69,7 @@ report_members(unsigned behind)
 		mp_put_map(&b, 4);
 		mp_put_kv_u64(&b, "id", id);
 		mp_put_kv_bool(&b, "in_sync", id != behind);
-		mp_put_kv_bool(&b, "voter", true);
+		mp_put_kv_bool(&b, "voter", id != learner);
 		mp_put_kv_str(&b, "address", kafka.cluster.broker[id - 1].peer);
 	}
 	ck_assert_ptr_nonnull(find_call("members"));
@@ -117,6 +119,7 @@ setup(void)
 
 	memset(&kafka, 0, sizeof(kafka));
 	now_ms = 1;
+	learner = 0;
 	recorded_open(&kafka.process, &kafka_service);
 	os_of(&kafka.process)->env.now_ns = get_test_time;
 	timer_stop(c->timer);
@@ -139,6 +142,54 @@ START_TEST(test_replica_in_sync_replaces_a_leader_without_kafka)
 	report_leader(0, LEADER);
 	report_members(_i);
 	ck_assert_int_eq(group->leader, _i == 1 ? SELF : 1);
+}
+END_TEST
+
+/* Return the listed replicas, with one decimal digit for each server. */
+static int
+listed(unsigned factor)
+{
+	struct listed_replicas list;
+	int digits = 0;
+
+	replicas_choose(&list, group, factor);
+	for (unsigned i = 0; i < list.count; i++)
+		digits = 10 * digits + list.node[i];
+	return digits;
+}
+
+START_TEST(test_replica_that_is_behind_is_listed_last)
+{
+	report_leader(0, SELF);
+	report_members(1);
+	ck_assert_int_eq(listed(1), 2);
+	ck_assert_int_eq(listed(2), 23);
+	ck_assert_int_eq(listed(4), 123);
+	ck_assert_int_eq(listed(0), 123);
+}
+END_TEST
+
+START_TEST(test_learner_is_not_listed_by_any_server)
+{
+	struct mp_span note;
+	struct mp_cur c;
+	uint32_t count;
+
+	learner = 1;
+	report_leader(0, SELF);
+	kafka.cluster.level = FSM_LEVEL_CLUSTER;
+	report_members(0);
+	ck_assert_int_eq(listed(3), 23);
+	/* Read the leader's note as a server without a replica does. */
+	ck_assert_ptr_nonnull(find_call("put"));
+	c = mp_cur(find_call("put")->params.data, find_call("put")->params.len);
+	ck_assert_int_eq(mp_read_array(&c, &count), 0);
+	ck_assert_int_eq(mp_skip(&c), 0);
+	ck_assert_int_eq(mp_read_bytes(&c, &note), 0);
+	group->has_replica = false;
+	cluster_read_note(&kafka, mp_span("2", 1), note);
+	ck_assert_uint_eq(group->replicas, SERVERS);
+	ck_assert_int_eq(listed(3), 23);
 }
 END_TEST
 
@@ -181,6 +232,8 @@ main(void)
 	tcase_add_checked_fixture(t, setup, recorded_close);
 	tcase_add_loop_test(t,
 	    test_replica_in_sync_replaces_a_leader_without_kafka, 0, SERVERS);
+	tcase_add_test(t, test_replica_that_is_behind_is_listed_last);
+	tcase_add_test(t, test_learner_is_not_listed_by_any_server);
 	tcase_add_test(t, test_separate_elections_do_not_add_up);
 	tcase_add_test(t, test_slow_client_gets_its_metadata);
 	suite_add_tcase(s, t);

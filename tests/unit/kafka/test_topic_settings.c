@@ -165,6 +165,18 @@ START_TEST(test_old_raftctl_reads_a_record_with_many_settings)
 }
 END_TEST
 
+START_TEST(test_changes_keep_the_replication_factor)
+{
+	settings_begin_with_factor(&draft, 2);
+	ck_assert(apply(SETTING_SET, "segment.ms", "5"));
+	ck_assert(apply(SETTING_RESET, "replication.factor", NULL));
+	ck_assert(!apply(SETTING_SET, "replication.factor", "3"));
+	ck_assert_str_eq(stored("segment.ms"), "5");
+	ck_assert_uint_eq(settings_factor(&draft.settings), 2);
+	ck_assert_uint_eq(group_for_old_raftctl(record()), 8);
+}
+END_TEST
+
 START_TEST(test_lower_level_keeps_the_old_record)
 {
 	cluster.level = FSM_LEVEL_TIMERS - 1;
@@ -234,6 +246,7 @@ main(void)
 	tcase_add_checked_fixture(t, setup, NULL);
 	tcase_add_loop_test(t, test_value_is_stored_or_refused, 0, VALUES);
 	tcase_add_test(t, test_old_raftctl_reads_a_record_with_many_settings);
+	tcase_add_test(t, test_changes_keep_the_replication_factor);
 	tcase_add_test(t, test_lower_level_keeps_the_old_record);
 	tcase_add_test(t, test_elements_are_added_and_removed);
 	tcase_add_test(t, test_stream_group_gets_the_largest_lag);

@@ -12,6 +12,7 @@
 #include "tests/sim/sim_server.h"
 
 #define POLL_NS (100 * SIM_MS)
+#define FACTOR 1	 /* replication factor of the topic */
 #define TIMEOUT_MS 3000	 /* for the servers */
 #define REMOVAL_MS 10000 /* CreateTopics can wait this long */
 #define REQUESTS_MAX 30	 /* for one topic */
@@ -94,13 +95,15 @@ create_topic(struct replacer *r)
 {
 	struct kafka_client *c = &r->client;
 
+	c->factor =
+	    history_knows_level(r->history, FSM_LEVEL_CLUSTER) ? FACTOR : 0;
 	kafka_begin(
 	    c, API_CREATE_TOPICS, c->knows_uuids ? 7 : 0, c->knows_uuids);
 	kafka_put_count(c, 1);
 	kafka_put_text(c, c->topic);
 	kt_put_i32(&c->out, (int32_t)prng_range(&c->task->prng, 1, 3));
-	kt_put_i16(&c->out, -1); /* replicas */
-	kafka_put_count(c, 0);	 /* assignments and settings */
+	kt_put_i16(&c->out, FACTOR);
+	kafka_put_count(c, 0); /* assignments and settings */
 	kafka_put_count(c, 0);
 	kafka_put_tags(c);
 	return change_topic(r, c->uuid);

@@ -336,11 +336,15 @@ read_broker(struct kafka_client *c)
 	return node_of_broker(c, id);
 }
 
-static void
+/* Skip a list, and return its length. */
+static int32_t
 skip_numbers(struct kafka_client *c)
 {
-	for (int32_t n = kafka_count(c); n > 0; n--)
+	const int32_t count = kafka_count(c);
+
+	for (int32_t n = count; n > 0; n--)
 		(void)kt_i32(&c->in);
+	return count;
 }
 
 static void
@@ -360,15 +364,18 @@ skip_brokers(struct kafka_client *c)
 	}
 }
 
-/* Read the UUID from Metadata.  All servers must always report the same one. */
-static void
+/*
+ * Read the UUID from Metadata.  All servers must always report the same one.
+ * Return true if the response describes the current topic.
+ */
+static bool
 read_uuid(struct kafka_client *c, int error)
 {
 	const uint8_t *uuid = kt_uuid(&c->in);
 
 	(void)kt_i8(&c->in); /* not an internal topic */
 	if (error != KAFKA_NONE)
-		return;
+		return false;
 	if (topic_uuid_is_null(c->uuid))
 		memcpy(c->uuid, uuid, sizeof(c->uuid));
 	/* A stale replica can still have the predecessor of a topic. */
@@ -377,19 +384,21 @@ read_uuid(struct kafka_client *c, int error)
 		(!c->replaces_topic ||
 		    topic_uuid_id(uuid) >= topic_uuid_id(c->uuid))))
 		world_fail(c->task->world, "kafka: the ID of a topic changes");
+	return memcmp(c->uuid, uuid, sizeof(c->uuid)) == 0;
 }
 
 static void
 read_leaders(struct kafka_client *c)
 {
+	bool has_factor;
 	int topic_error;
 
 	skip_brokers(c);
 	(void)kafka_count(c); /* one topic, with its error and name */
 	topic_error = kt_i16(&c->in);
 	(void)kafka_text(c);
-	if (c->knows_uuids)
-		read_uuid(c, topic_error);
+	has_factor =
+	    c->knows_uuids && read_uuid(c, topic_error) && c->factor != 0;
 	for (int32_t n = kafka_count(c); n > 0; n--) {
 		const int16_t error = kt_i16(&c->in);
 		const uint32_t partition = (uint32_t)kt_i32(&c->in);
@@ -399,10 +408,12 @@ read_leaders(struct kafka_client *c)
 			c->leader[partition] = node;
 		if (c->knows_uuids)
 			(void)kt_i32(&c->in); /* epoch */
-		skip_numbers(c); /* replicas, and those that are in sync */
-		skip_numbers(c);
+		if (skip_numbers(c) > c->factor && has_factor)
+			world_fail(c->task->world,
+			    "kafka: a topic has another replication factor");
+		(void)skip_numbers(c); /* replicas that are in sync */
 		if (c->knows_uuids)
-			skip_numbers(c); /* offline replicas */
+			(void)skip_numbers(c); /* offline replicas */
 		kafka_skip_tags(c);
 	}
 }

@@ -55,6 +55,7 @@ struct kafka_client {
 	bool knows_uuids;	    /* the client uses the newest versions */
 	bool replaces_topic;
 	uint8_t uuid[KT_UUID_LEN]; /* of the topic; zeros: not known */
+	int32_t factor;		   /* stored with that topic; 0: not known */
 	/* the current request, and its response */
 	enum api_key key;
 	int version;
