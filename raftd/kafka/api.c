@@ -42,7 +42,8 @@ extern const struct api_handler list_groups_handler;
 extern const struct api_handler delete_groups_handler;
 extern const struct api_handler consumer_group_heartbeat_handler;
 
-/* cluster/acl_requests.c */
+/* cluster/ */
+extern const struct api_handler describe_cluster_handler;
 extern const struct api_handler describe_acls_handler;
 extern const struct api_handler create_acls_handler;
 extern const struct api_handler delete_acls_handler;
@@ -320,6 +321,12 @@ const struct api api_table[] = {
 	.changes = true,
 	.names_group = true,
 	.handler = &offset_delete_handler},
+    {.name = "DescribeCluster",
+	.needs = NEEDS_NOTHING,
+	.key = 60,
+	.version_max = 2,
+	.compact_from = COMPACT_ALWAYS,
+	.handler = &describe_cluster_handler},
     {.name = "DescribeProducers",
 	.needs = NEEDS_READ_TOPIC,
 	.key = 61,

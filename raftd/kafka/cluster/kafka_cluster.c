@@ -277,14 +277,18 @@ int32_t
 cluster_controller(const struct kafka *k)
 {
 	const struct cluster *c = &k->cluster;
+	const struct broker *leader = cluster_broker(k, c->first_leader);
 
-	/* Any server with a majority can act as the controller. */
-	if (!c->is_cut_off)
+	/* Any server can act as the controller, but all should name the same.
+	 * Without a leader in group 1, only this server is known to be up. */
+	if (leader == NULL && !c->is_cut_off)
 		return c->self;
+	if (leader != NULL && cluster_is_usable(k, leader))
+		return leader->node;
 	for (unsigned i = 0; i < c->brokers; i++)
 		if (cluster_is_usable(k, &c->broker[i]))
 			return c->broker[i].node;
-	return -1;
+	return c->is_cut_off ? -1 : c->self;
 }
 
 static void query_replicas(struct kafka *, struct streams *);

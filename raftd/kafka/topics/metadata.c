@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/cluster/describe_cluster.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
@@ -22,7 +23,6 @@
 #include "raftd/kafka/topics/listed_replicas.h"
 
 #define NO_EPOCH (-1)
-#define NO_OPERATIONS INT32_MIN /* the allowed operations are not reported */
 
 struct metadata {
 	bool creates_topics;  /* create missing topics */
@@ -389,27 +389,6 @@ put_requested(struct request *r)
 }
 
 static void
-put_brokers(struct request *r)
-{
-	const struct cluster *c = &r->kafka->cluster;
-	uint32_t count = 0;
-
-	for (unsigned i = 0; i < c->brokers; i++)
-		count += cluster_is_usable(r->kafka, &c->broker[i]);
-	field_put_count(r, &r->out, count);
-	for (unsigned i = 0; i < c->brokers; i++) {
-		if (!cluster_is_usable(r->kafka, &c->broker[i]))
-			continue;
-		kt_put_i32(&r->out, c->broker[i].node);
-		field_put_str(r, &r->out, c->broker[i].host);
-		kt_put_i32(&r->out, c->broker[i].port);
-		if (r->version >= 1)
-			field_put_str(r, &r->out, NULL); /* rack */
-		field_put_end(r, &r->out);
-	}
-}
-
-static void
 metadata_respond(struct request *r)
 {
 	const struct cluster *c = &r->kafka->cluster;
@@ -417,7 +396,7 @@ metadata_respond(struct request *r)
 
 	put_requested(r);
 	request_put_throttle_time(r, 3);
-	put_brokers(r);
+	brokers_put(r, r->version >= 1, false);
 	if (r->version >= 2)
 		field_put_str(r, &r->out, c->id);
 	if (r->version >= 1)

@@ -55,6 +55,7 @@ ok "at level 13, batches have the leader epoch 0" wait_for 60 sets_epochs
 is "a topic keeps its ID when the level rises" "$(run_case uuid_of plain)" "$id"
 is "each version writes, finds and reads records" "$(run_case records)" ok
 is "each version creates, describes and deletes topics" "$(run_case topics)" ok
+is "DescribeCluster agrees with Metadata" "$(run_case cluster)" ok
 is "the ID of a deleted topic does not reach its successor" \
     "$(run_case replaced)" ok
 is "a Produce with an ID of zeros ends the connection, and writes nothing" \

@@ -129,6 +129,7 @@ APIS = {
          "i [ s h s ]"),
     42: ("[ s ]", [[["none"]]], "i [ s h ]"),
     47: ("s [ s [ i ] ]", ["g", [[TOPIC, [[0]]]]], "h i [ s [ i h ] ]"),
+    60: ("b b@1 b@2", [1, 1, 1], "i h s b@1 s i [ i s i s b@2 ] i"),
     61: ("[ s [ i ] ]", [[[TOPIC, [[0]]]]],
          "i [ s [ i h s [ q i i q i q ] ] ]"),
     65: ("[ s ]", [[["id"]]], "i [ h s s i q q h [ s [ i ] ] ]"),
@@ -144,7 +145,7 @@ COMPACT = {0: 9, 2: 6, 3: 9, 9: 6, 16: 3, 22: 2, 24: 3, 25: 3, 26: 3, 28: 3,
            35: 2, 68: 0}
 COMPACT.update({1: 12, 19: 5, 20: 4, 21: 2, 23: 4, 37: 2})
 COMPACT.update({8: 8, 10: 3, 11: 6, 12: 4, 13: 4, 14: 4, 15: 5, 29: 2, 30: 2,
-                31: 2, 42: 2, 61: 0, 65: 0, 66: 0})
+                31: 2, 42: 2, 60: 0, 61: 0, 65: 0, 66: 0})
 # From these versions on, a request has a list of groups, and other formats.
 BATCHED = {
     9: (8, ("[ s N@9 E@9 [ s@8-9 U@10 [ i ] ] ] T",

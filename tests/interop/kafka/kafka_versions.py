@@ -69,6 +69,10 @@ APIS = {
         37, 3, 2,
         "topics[ name:s count:i assigned[ nodes:i* ] ] timeout:i validate:b",
         "throttle:i topics[ name:s error:h text:s? ]"),
+    "DescribeCluster": (
+        60, 2, 0, "operations:b kind:b@1 fenced:b@2",
+        "throttle:i error:h text:s? kind:b@1 cluster:s controller:i "
+        "brokers[ node:i host:s port:i rack:s? fenced:b@2 ] operations:i"),
 }
 NO_ID = bytes(16)
 UNKNOWN_TOPIC, DENIED, UNSUPPORTED, UNKNOWN_ID = 3, 29, 35, 100
@@ -202,6 +206,17 @@ def topics():
         expect(missing, name="missing", id=NO_ID, error=UNKNOWN_TOPIC)
 
 
+def cluster():
+    known = ask("Metadata")
+    for v in each_version("DescribeCluster"):
+        expect(ask("DescribeCluster", v, operations=1, kind=1, fenced=1),
+               error=0, text=None, kind=1, cluster=known["cluster"],
+               controller=known["controller"], operations=-2**31,
+               brokers=[dict(b, fenced=0) for b in known["brokers"]])
+    expect(ask("DescribeCluster", kind=2), error=114)
+    expect(ask("DescribeCluster", kind=3), error=115)
+
+
 def factors():
     """Use a cluster with stream groups of three replicas and of one."""
     def counts(name):
@@ -325,8 +340,8 @@ def denied(uuid):
     expect_refused(bytes.fromhex(uuid), DENIED)
 
 
-CASES = (records, topics, factors, replaced, without_id, resumed, limit,
-         trimmed, offered, uuid_of, epoch, denied)
+CASES = (records, topics, cluster, factors, replaced, without_id, resumed,
+         limit, trimmed, offered, uuid_of, epoch, denied)
 
 if __name__ == "__main__":
     CLIENT = Client(sys.argv[2])

@@ -193,6 +193,20 @@ START_TEST(test_learner_is_not_listed_by_any_server)
 }
 END_TEST
 
+START_TEST(test_servers_name_the_same_controller)
+{
+	for (int32_t self = 1; self <= SELF; self++) {
+		kafka.cluster.self = self;
+		kafka.cluster.first_leader = SELF;
+		ck_assert_int_eq(cluster_controller(&kafka), SELF);
+		kafka.cluster.first_leader = LEADER;
+		ck_assert_int_eq(cluster_controller(&kafka), 1);
+		kafka.cluster.first_leader = -1;
+		ck_assert_int_eq(cluster_controller(&kafka), self);
+	}
+}
+END_TEST
+
 START_TEST(test_separate_elections_do_not_add_up)
 {
 	for (int i = 0; i < 3; i++) {
@@ -234,6 +248,7 @@ main(void)
 	    test_replica_in_sync_replaces_a_leader_without_kafka, 0, SERVERS);
 	tcase_add_test(t, test_replica_that_is_behind_is_listed_last);
 	tcase_add_test(t, test_learner_is_not_listed_by_any_server);
+	tcase_add_test(t, test_servers_name_the_same_controller);
 	tcase_add_test(t, test_separate_elections_do_not_add_up);
 	tcase_add_test(t, test_slow_client_gets_its_metadata);
 	suite_add_tcase(s, t);
