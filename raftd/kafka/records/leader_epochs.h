@@ -4,6 +4,11 @@
  * All batches are served with the same leader epoch, because some consumers
  * compare epochs before offsets.  Older servers return the producer's value, 0
  * or -1.  The epoch is therefore 0, and is set only once all servers do so.
+ *
+ * The epoch never grows.  A new one would make a consumer check for a truncated
+ * log, but consumers read only committed records here.  The Raft term is not
+ * suitable either: it decreases with a restore, and clients ignore metadata
+ * whose epoch is lower than one that they have seen.
  */
 #ifndef RAFTD_KAFKA_RECORDS_LEADER_EPOCHS_H
 #define RAFTD_KAFKA_RECORDS_LEADER_EPOCHS_H

@@ -2,12 +2,6 @@
  * metadata.c - handle the Metadata request, which lists topics and the leaders
  * of their partitions.  If a client names a missing topic, the topic can be
  * created.
- *
- * The leader epoch of each partition is "unknown".  A new epoch would make a
- * consumer check for a truncated log, but consumers read only committed records
- * here.  Clients also ignore metadata whose epoch is lower than one that they
- * have seen or committed.  The Raft term is not suitable, because it decreases
- * with a restore.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -19,10 +13,11 @@
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/records/leader_epochs.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 #include "raftd/kafka/topics/listed_replicas.h"
 
-#define NO_EPOCH (-1)
+#define EPOCH_UNTIL 9 /* last version that reports the leader epoch */
 
 struct metadata {
 	bool creates_topics;  /* create missing topics */
@@ -38,6 +33,25 @@ put_nodes(const struct request *r, struct mp_buf *b, const int32_t *node,
 	field_put_count(r, b, count);
 	for (uint32_t i = 0; i < count; i++)
 		kt_put_i32(b, node[i]);
+}
+
+/*
+ * Return the leader epoch of all partitions, or -1 for "unknown".
+ *
+ * No single value suits all clients.  Java's consumer before 2.5.1 discards its
+ * metadata after each commit unless that has the epoch of the batches
+ * (KAFKA-9724).  librdkafka 2.4 to 2.6 follows a new leader only if the epoch
+ * is unknown or has grown.  The former sends versions up to 9, and the latter
+ * sends later ones.  Servers of level 13 report -1, which some clients ignore
+ * once they have seen 0.
+ */
+static int32_t
+reported_epoch(const struct request *r)
+{
+	if (r->version > EPOCH_UNTIL ||
+	    r->kafka->cluster.level < FSM_LEVEL_CLUSTER)
+		return -1;
+	return LEADER_EPOCH;
 }
 
 /*
@@ -62,7 +76,7 @@ put_partition(struct request *r, struct mp_buf *b, int32_t number,
 	kt_put_i32(b, number);
 	kt_put_i32(b, leader);
 	if (r->version >= 7)
-		kt_put_i32(b, NO_EPOCH);
+		kt_put_i32(b, reported_epoch(r));
 	replicas_choose(&list, s, factor);
 	put_nodes(r, b, list.node, list.count);
 	put_nodes(r, b, list.insync, list.insync_count);

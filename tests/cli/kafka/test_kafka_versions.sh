@@ -35,6 +35,9 @@ offers_all() {
 sets_epochs() {
 	[ "$(run_case epoch plain)" = 0 ]
 }
+reports_epochs() {
+	[ "$(run_case epochs plain)" = "[0, 0, 0, -1, -1, -1, -1]" ]
+}
 searches="1@10 2@20 4@40 4@40"
 
 serve 10
@@ -78,5 +81,7 @@ restore_cluster "$T/backup" new 1 >/dev/null
 start_restored new --kafka 127.0.0.1:0
 RAFT_ENDPOINTS=$restored
 is "a restored cluster keeps the ID" "$(run_case uuid_of plain)" "$id"
+ok "at level 14, Metadata has the epoch of the batches up to version 9" \
+    wait_for 60 reports_epochs
 stop_restored
 end

@@ -336,12 +336,18 @@ def epoch(name):
     return struct.unpack_from(">i", part["data"], 12)[0]
 
 
+def epochs(name):
+    """Print the leader epochs in the versions of Metadata that have one."""
+    return [describe(v, name=name)["parts"][0]["epoch"]
+            for v in each_version("Metadata")[7:]]
+
+
 def denied(uuid):
     expect_refused(bytes.fromhex(uuid), DENIED)
 
 
 CASES = (records, topics, cluster, factors, replaced, without_id, resumed,
-         limit, trimmed, offered, uuid_of, epoch, denied)
+         limit, trimmed, offered, uuid_of, epoch, epochs, denied)
 
 if __name__ == "__main__":
     CLIENT = Client(sys.argv[2])
