@@ -15,6 +15,7 @@
 #include "raftd/kafka/coordinator/consumer_group.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/records/leader_epochs.h"
 
 #define NO_OFFSET (-1) /* no offset, or a deleted one */
 #define GROUPS_SINCE 8 /* first version of OffsetFetch with a list of groups */
@@ -186,6 +187,17 @@ add_all_offsets(struct request *r, struct mp_cur *list, uint32_t count)
 	return 0;
 }
 
+/*
+ * Return the epoch to report.  One that no record has was copied from another
+ * cluster.  librdkafka would treat all later offsets as older, and not commit
+ * them.  Java's consumer would ignore metadata with a lower epoch.
+ */
+static int32_t
+fetched_epoch(const struct part *p)
+{
+	return p->committed_epoch == LEADER_EPOCH ? LEADER_EPOCH : -1;
+}
+
 static void
 put_fetched_offset(struct request *r, const struct part *p)
 {
@@ -196,7 +208,7 @@ put_fetched_offset(struct request *r, const struct part *p)
 
 	kt_put_i64(&r->out, has_data ? p->offset : NO_OFFSET);
 	if (r->version >= 5)
-		kt_put_i32(&r->out, has_data ? p->committed_epoch : -1);
+		kt_put_i32(&r->out, has_data ? fetched_epoch(p) : -1);
 	field_put_text(r, &r->out, has_data ? p->data : mp_span("", 0));
 	kt_put_i16(&r->out, (int16_t)error);
 }

@@ -207,9 +207,10 @@ def offsets():
     uuid = c.uuid()
     asked = c.topic(uuid=uuid, numbers=[1, 0, 1])
     for v in versions("OffsetCommit"):
-        part = {"number": 1, "offset": 70 + v, "epoch": v, "metadata": "m"}
+        part = {"number": 1, "offset": 70 + v, "epoch": v % 2, "metadata": "m"}
         check(c.commit(v, "every", part, uuid=uuid), {0})
-        part.update(epoch=v if v >= 6 else -1, error=0)
+        # The epoch 1 can come only from another cluster.
+        part.update(epoch=0 if v >= 6 and v % 2 == 0 else -1, error=0)
         none = {"number": 0, "offset": -1, "epoch": -1, "error": 0}
         for w in versions("OffsetFetch"):
             expect(c.fetch(w, "every", asked), error=0,
@@ -301,7 +302,7 @@ def transactions():
     for v in versions("EndTxn"):
         p = Producer("every%d" % v, v)
         fine = p.topic(parts=[{"number": 1, "error": 0}])
-        part = {"number": 1, "offset": 9, "epoch": 4, "metadata": "m"}
+        part = {"number": 1, "offset": 9, "epoch": 0, "metadata": "m"}
         expect(p.as_producer("AddPartitionsToTxn", topics=p.topic(numbers=[1])),
                topics=fine)
         expect(p.as_producer("AddOffsetsToTxn", group=p.name), error=0)
@@ -312,7 +313,7 @@ def transactions():
             parts=[{"offset": -1, "epoch": -1, "error": UNSTABLE}]))
         expect(p.as_producer("EndTxn", commits=1), error=0, epoch=1)
         expect(p.fetch(9, p.name, asked, stable=1), topics=p.topic(
-            parts=[{**part, "epoch": 4 if v >= 2 else -1}]))
+            parts=[{**part, "epoch": 0 if v >= 2 else -1}]))
 
 
 def plain():
@@ -439,7 +440,7 @@ def pages():
 def before_upgrade():
     p = Producer("upgrade")
     check(p.write(0), 0)
-    check(p.commit(9, "upgrade", {"number": 0, "offset": 1, "epoch": 3}), {0})
+    check(p.commit(9, "upgrade", {"number": 0, "offset": 1, "epoch": 0}), {0})
     expect(p.fetch(9, "upgrade", None), topics=p.topic(parts=[{"epoch": -1}]))
     expect(p.producers(0)[0], error=UNSUPPORTED)
 

@@ -327,8 +327,9 @@ member_read_offset(struct member *m, unsigned partition)
 	(void)kafka_text(c); /* metadata */
 	if (!handle_code(m, kt_i16(&c->in)))
 		return false;
-	/* Each commit sends its offset as the epoch.  Low levels drop it. */
-	if (epoch != -1 && epoch != offset)
+	/* Each commit sends its offset modulo 2 as the epoch.  Only 0 is an
+	 * epoch of this cluster, and low levels drop that, too. */
+	if (epoch != -1 && (epoch != 0 || offset % 2 != 0))
 		world_fail(m->history->world,
 		    "kafka: offset %" PRId64 " has the epoch %" PRId32, offset,
 		    epoch);
@@ -383,7 +384,7 @@ member_commit(struct member *m, unsigned partition, struct producer *p)
 		put_plain_commit(m);
 	kafka_put_partition(c, partition);
 	kt_put_i64(&c->out, n);
-	kt_put_i32(&c->out, (int32_t)n); /* epoch and metadata */
+	kt_put_i32(&c->out, (int32_t)(n % 2)); /* epoch and metadata */
 	kafka_put_text(c, "");
 	kafka_end_partition(c);
 	if (!kafka_exchange(c, node,
