@@ -94,76 +94,81 @@ is_replica(const char *s)
 
 /* ---- the table ----------------------------------------------------------- */
 
-#define INT(name, least, most, usual)                                         \
-	{                                                                     \
-		name, SETTING_INT, least, most, NULL,                         \
-		    name " must be a number from " #least " to " #most, usual \
-	}
-#define LONG(name, least, usual)                                               \
+#define INT(name, least, most, preset)                                         \
 	{                                                                      \
-		name, SETTING_LONG, least, INT64_MAX, NULL,                    \
-		    name " must be a 64-bit number of at least " #least, usual \
+		name, SETTING_INT, least, most, NULL,                          \
+		    name " must be a number from " #least " to " #most, preset \
 	}
-#define TEXT(name, type, is_valid, valid, usual)                          \
-	{                                                                 \
-		name, type, 0, 0, is_valid, name " must be " valid, usual \
+#define LONG(name, least, preset)                                        \
+	{                                                                \
+		name, SETTING_LONG, least, INT64_MAX, NULL,              \
+		    name " must be a 64-bit number of at least " #least, \
+		    preset                                               \
 	}
-#define BOOLEAN(name) \
-	TEXT(name, SETTING_BOOLEAN, is_boolean, "true or false", NULL)
+#define TEXT(name, type, is_valid, valid, preset)                          \
+	{                                                                  \
+		name, type, 0, 0, is_valid, name " must be " valid, preset \
+	}
+#define BOOLEAN(name, value)                                     \
+	TEXT(name, SETTING_BOOLEAN, is_boolean, "true or false", \
+	    .nominal = (value))
 #define REPLICAS(name)                       \
 	TEXT(name, SETTING_LIST, is_replica, \
-	    "'*' or a list of PARTITION:BROKER", NULL)
+	    "'*' or a list of PARTITION:BROKER", .nominal = "")
 /* Describe a setting that promises a check which this server does not make. */
-#define UNLIMITED(name)                                                    \
-	{                                                                  \
-		name, SETTING_LONG, INT64_MAX, INT64_MAX, NULL,            \
-		    name ": only " SETTING_UNLIMITED " is supported", NULL \
+#define UNLIMITED(name)                                               \
+	{                                                             \
+		name, SETTING_LONG, INT64_MAX, INT64_MAX, NULL,       \
+		    name ": only " SETTING_UNLIMITED " is supported", \
+		    .nominal = SETTING_UNLIMITED                      \
 	}
 
 const struct known_setting known_settings[] = {
     TEXT("cleanup.policy", SETTING_LIST, is_policy,
-	"'delete', 'compact' or 'compact,delete'", "delete"),
+	"'delete', 'compact' or 'compact,delete'", .usual = "delete"),
     {"compression.gzip.level", SETTING_INT, -1, 9, is_gzip_level,
-	"compression.gzip.level must be -1, or a number from 1 to 9", NULL},
-    INT("compression.lz4.level", 1, 17, NULL),
+	"compression.gzip.level must be -1, or a number from 1 to 9",
+	.nominal = "-1"},
+    INT("compression.lz4.level", 1, 17, .nominal = "9"),
     TEXT("compression.type", SETTING_STRING, is_codec,
-	"uncompressed, zstd, lz4, snappy, gzip or producer", "producer"),
-    INT("compression.zstd.level", -131072, 22, NULL),
-    LONG("delete.retention.ms", 0, "86400000"),
-    LONG("file.delete.delay.ms", 0, NULL),
-    LONG("flush.messages", 1, NULL),
-    LONG("flush.ms", 0, NULL),
+	"uncompressed, zstd, lz4, snappy, gzip or producer",
+	.usual = "producer"),
+    INT("compression.zstd.level", -131072, 22, .nominal = "3"),
+    LONG("delete.retention.ms", 0, .usual = "86400000"),
+    LONG("file.delete.delay.ms", 0, .nominal = "60000"),
+    LONG("flush.messages", 1, .nominal = SETTING_UNLIMITED),
+    LONG("flush.ms", 0, .nominal = SETTING_UNLIMITED),
     REPLICAS("follower.replication.throttled.replicas"),
-    INT("index.interval.bytes", 0, 2147483647, NULL),
+    INT("index.interval.bytes", 0, 2147483647, .nominal = "4096"),
     REPLICAS("leader.replication.throttled.replicas"),
-    LONG("local.retention.bytes", -2, NULL),
-    LONG("local.retention.ms", -2, NULL),
-    LONG("max.compaction.lag.ms", 1, SETTING_UNLIMITED),
-    INT("max.message.bytes", 0, 2147483647, NULL),
-    BOOLEAN("message.downconversion.enable"),
+    LONG("local.retention.bytes", -2, .nominal = "-2"),
+    LONG("local.retention.ms", -2, .nominal = "-2"),
+    LONG("max.compaction.lag.ms", 1, .usual = SETTING_UNLIMITED),
+    INT("max.message.bytes", 0, 2147483647, .usual = NULL),
+    BOOLEAN("message.downconversion.enable", "true"),
     TEXT("message.format.version", SETTING_STRING, is_release,
-	"a release of Kafka, such as 2.8 or 3.0-IV1", NULL),
+	"a release of Kafka, such as 2.8 or 3.0-IV1", .nominal = "3.0-IV1"),
     UNLIMITED("message.timestamp.after.max.ms"),
     UNLIMITED("message.timestamp.before.max.ms"),
     UNLIMITED("message.timestamp.difference.max.ms"),
     TEXT("message.timestamp.type", SETTING_STRING, is_timestamp_type,
-	"CreateTime or LogAppendTime", "CreateTime"),
+	"CreateTime or LogAppendTime", .usual = "CreateTime"),
     TEXT("min.cleanable.dirty.ratio", SETTING_DOUBLE, is_ratio,
-	"a number from 0 to 1", NULL),
-    LONG("min.compaction.lag.ms", 0, "0"),
-    INT("min.insync.replicas", 1, 2147483647, NULL),
-    BOOLEAN("preallocate"),
-    BOOLEAN("remote.log.copy.disable"),
-    BOOLEAN("remote.log.delete.on.disable"),
-    BOOLEAN("remote.storage.enable"),
+	"a number from 0 to 1", .nominal = "0.5"),
+    LONG("min.compaction.lag.ms", 0, .usual = "0"),
+    INT("min.insync.replicas", 1, 2147483647, .usual = NULL),
+    BOOLEAN("preallocate", "false"),
+    BOOLEAN("remote.log.copy.disable", "false"),
+    BOOLEAN("remote.log.delete.on.disable", "false"),
+    BOOLEAN("remote.storage.enable", "false"),
     {"retention.bytes", SETTING_LONG, INT64_MIN, INT64_MAX, NULL,
-	"retention.bytes must be a 64-bit number", "-1"},
-    LONG("retention.ms", -1, "604800000"),
-    INT("segment.bytes", 14, 2147483647, NULL),
-    INT("segment.index.bytes", 4, 2147483647, NULL),
-    LONG("segment.jitter.ms", 0, NULL),
-    LONG("segment.ms", 1, NULL),
-    BOOLEAN("unclean.leader.election.enable"),
+	"retention.bytes must be a 64-bit number", .usual = "-1"},
+    LONG("retention.ms", -1, .usual = "604800000"),
+    INT("segment.bytes", 14, 2147483647, .nominal = "1073741824"),
+    INT("segment.index.bytes", 4, 2147483647, .nominal = "10485760"),
+    LONG("segment.jitter.ms", 0, .nominal = "0"),
+    LONG("segment.ms", 1, .nominal = "604800000"),
+    BOOLEAN("unclean.leader.election.enable", "false"),
     {.name = NULL},
 };
 

@@ -31,7 +31,9 @@ struct known_setting {
 	/* further check of a value, or of an element of a list; can be NULL */
 	bool (*is_valid)(const char *);
 	const char *refusal; /* message for an invalid value */
-	const char *usual;   /* the default; NULL: it has no meaning here */
+	/* The default is in `usual` if it has a meaning here, and otherwise in
+	 * `nominal`.  Both are NULL if the server determines it. */
+	const char *usual, *nominal;
 };
 
 /* All settings, sorted by name.  The last name is NULL. */

@@ -64,10 +64,10 @@ configs_list(const struct kafka *k, const struct topic_settings *s,
 			c.source = SOURCE_TOPIC;
 		else if (get_server_value(k, s, one->name, value))
 			c.source = SOURCE_STATIC;
-		else if (one->usual != NULL)
-			c.source = SOURCE_DEFAULT;
 		else
-			continue;
+			c.source = SOURCE_DEFAULT;
+		if (c.source == SOURCE_DEFAULT && one->nominal != NULL)
+			c.value = one->nominal;
 		if (strcmp(one->name, "max.message.bytes") == 0)
 			c.note = note;
 		put(&c, ctx);

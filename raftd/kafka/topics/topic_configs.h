@@ -20,10 +20,7 @@ struct config {
 
 /* Return the number of replicas of a topic without a replication factor. */
 unsigned configs_replicas(const struct kafka *);
-/*
- * Call put() for each setting that was set for a topic, and for each other
- * setting that has a meaning here.  The config is valid during the call.
- */
+/* Call put() for each known setting.  The config is valid during the call. */
 void configs_list(const struct kafka *, const struct topic_settings *,
     void (*put)(const struct config *, void *ctx), void *ctx);
 /*

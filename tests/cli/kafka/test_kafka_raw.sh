@@ -97,7 +97,7 @@ is "DescribeLogDirs reports the sizes of the requested partitions" \
 is "the server handles 50 commits of a client that disconnected" \
     "$(raw commit)" 50
 is "a change of topic settings accepts valid values only" \
-    "$(raw alter)" "(['cleanup.policy', 'compression.type', 'delete.retention.ms', 'max.compaction.lag.ms', 'max.message.bytes', 'message.timestamp.type', 'min.compaction.lag.ms', 'min.insync.replicas', 'retention.bytes', 'retention.ms'], [0, 0, 0, 0, 0, 0, 0, 0, 40])"
+    "$(raw alter)" "(36, [0, 0, 0, 0, 0, 0, 0, 0, 40])"
 
 is "a consumer group can commit the offsets -1 and -2" "$(raw unset)" "7 -1 -2"
 

@@ -10,7 +10,7 @@ again      name a topic and a group 1000 times in one request, and print how
 race       create topics while other clients request their metadata
 commit     pipeline offset commits, and disconnect before any response
 alter      set a topic's settings to their current values and to others; print
-           the writable settings and the error codes
+           the number of writable settings and the error codes
 unset      commit the negative offsets that mean latest and earliest, and print
            the committed offset after each
 forget     delete offsets of one topic, of an unknown group, and of a topic that
@@ -381,7 +381,7 @@ def alter(broker):
         return client.ask(key, 0, [[[2, "kept", settings]], 0])[1][0][0]
 
     settings = client.ask(32, 0, [[[2, "kept", None]], 0, 0])[1][0][4]
-    return [s[0].decode() for s in settings if not s[2]], [
+    return sum(not s[2] for s in settings), [
         change(33, ["retention.ms", "5000"]),
         change(33, ["retention.ms", "5000"], ["cleanup.policy", "delete"]),
         change(33, ["retention.ms", "6000"]),

@@ -84,6 +84,11 @@ def origins():
     check(describe("plain", 4, [["retention.ms"]]), {"retention.ms": [
         b"604800000", 0, DEFAULT, 0,
         [[b"retention.ms", b"604800000", DEFAULT]], 5, None]})
+    # Tools look a setting up before they change it, or copy all of them.
+    usual = {name: s[0].decode() for name, s in describe("plain").items()}
+    check((usual["segment.ms"], usual["preallocate"]), ("604800000", "false"))
+    check(create("copy", usual), 0)
+    check(own("copy"), usual)
     given = {"cleanup.policy": "delete,compact", "retention.ms": "0",
              "delete.retention.ms": "86400000", "segment.bytes": "1048576",
              "compression.type": "lz4", "min.cleanable.dirty.ratio": "0.01",
