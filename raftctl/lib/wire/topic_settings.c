@@ -146,6 +146,53 @@ print_number(const struct topic_settings *s, const struct known_setting *k,
 	return snprintf(out, NUMBER_MAX, "%" PRId64, n) > 0;
 }
 
+/* ---- the empty cleanup policy -------------------------------------------- */
+
+static bool
+is_retention(const struct known_setting *k)
+{
+	return strncmp(k->name, "retention.", strlen("retention.")) == 0;
+}
+
+static bool
+has_empty_policy(const struct topic_settings *s)
+{
+	const struct mp_span policy = find_given(s, "cleanup.policy");
+
+	return policy.p != NULL && policy.len == 0;
+}
+
+/* Return true if the number of this setting must be "no limit". */
+static bool
+is_suspended(const struct topic_settings *s, const struct known_setting *k)
+{
+	return is_retention(k) && has_empty_policy(s);
+}
+
+/*
+ * Before the policy becomes empty, move the limits of retention from their
+ * numbers to `given`.  Before it gets another value, restore the numbers.
+ * Return false if `given` is full.
+ */
+static bool
+prepare_policy(struct settings_draft *d, bool is_empty)
+{
+	char value[TOPIC_GIVEN_MAX];
+
+	if (is_empty == has_empty_policy(&d->settings))
+		return true;
+	for (const struct known_setting *k = known_settings; k->name != NULL;
+	     k++) {
+		if (!is_retention(k))
+			continue;
+		if (settings_describe(&d->settings, k, value) &&
+		    !replace_given(d, k, value))
+			return false;
+		set_number(&d->settings, k, is_empty ? "-1" : value);
+	}
+	return true;
+}
+
 /* ---- queries ------------------------------------------------------------- */
 
 bool
@@ -165,7 +212,7 @@ settings_describe(const struct topic_settings *s, const struct known_setting *k,
 		    (const char *)given.p);
 		return true;
 	}
-	if (print_number(s, k, value))
+	if (!is_suspended(s, k) && print_number(s, k, value))
 		return strcmp(value, k->usual) != 0;
 	(void)snprintf(
 	    value, TOPIC_GIVEN_MAX, "%s", k->usual != NULL ? k->usual : "");
@@ -262,8 +309,10 @@ static const char *
 check_support(
     struct settings_cluster c, const struct known_setting *k, const char *value)
 {
-	if (is_named(k, "cleanup.policy") && value[0] == '\0')
-		return k->refusal;
+	if (is_named(k, "cleanup.policy") && value[0] == '\0' &&
+	    c.level < FSM_LEVEL_CLUSTER)
+		return "an empty cleanup.policy needs feature level 14: "
+		       "upgrade all servers";
 	if (is_named(k, "cleanup.policy") && !settings_can_change(c) &&
 	    strstr(value, "compact") != NULL)
 		return "compaction needs feature level 5: upgrade all servers";
@@ -295,14 +344,29 @@ set_value(struct settings_cluster c, struct settings_draft *d,
 
 	if (why != NULL)
 		return why;
+	if (is_suspended(&d->settings, k))
+		return replace_given(d, k, value) ? NULL : too_long;
+	if (is_named(k, "cleanup.policy") &&
+	    !prepare_policy(d, value[0] == '\0'))
+		return too_long;
 	/* Below its level, a field would be unreadable for older servers. */
-	if (settings_can_change(c) || strncmp(k->name, "retention.", 10) == 0)
+	if (settings_can_change(c) || is_retention(k))
 		set_number(&d->settings, k, value);
 	needs_text =
 	    c.level >= FSM_LEVEL_TIMERS &&
 	    (!print_number(&d->settings, k, number) ||
 		strcmp(value, number) != 0 || strcmp(value, k->usual) == 0);
 	return replace_given(d, k, needs_text ? value : NULL) ? NULL : too_long;
+}
+
+static const char *
+reset_value(struct settings_draft *d, const struct known_setting *k)
+{
+	if (is_named(k, "cleanup.policy") && !prepare_policy(d, false))
+		return too_long;
+	if (k->usual != NULL && !is_suspended(&d->settings, k))
+		set_number(&d->settings, k, k->usual);
+	return replace_given(d, k, NULL) ? NULL : too_long;
 }
 
 static bool
@@ -361,11 +425,8 @@ settings_apply(struct settings_cluster c, struct settings_draft *d,
 		return "unknown operation on a topic setting";
 	if (k == NULL)
 		return operation == SETTING_RESET ? NULL : unknown;
-	if (operation == SETTING_RESET) {
-		if (k->usual != NULL)
-			set_number(&d->settings, k, k->usual);
-		return replace_given(d, k, NULL) ? NULL : too_long;
-	}
+	if (operation == SETTING_RESET)
+		return reset_value(d, k);
 	if (value.p == NULL)
 		return "the value of a topic setting must not be null";
 	if (operation != SETTING_SET && k->type != SETTING_LIST)

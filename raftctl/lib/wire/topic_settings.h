@@ -9,6 +9,10 @@
  *
  * From level 14 on, `given` also has the replication factor that the topic was
  * created with.  It is not a setting, so no operation changes it.
+ *
+ * An empty cleanup.policy keeps all records.  Its numbers are those of "delete"
+ * without limits, so that an older raftctl passes no limit to the groups.
+ * The limits that were set are then only in `given`.
  */
 #ifndef RAFTCTL_LIB_WIRE_TOPIC_SETTINGS_H
 #define RAFTCTL_LIB_WIRE_TOPIC_SETTINGS_H

@@ -106,7 +106,7 @@ def settings():
                  message_timestamp_type="CreateTime",
                  compression_type="lz4"), None)
     for wrong in ({"no_such": 1}, {"cleanup_policy": "tidy"},
-                  {"cleanup_policy": ""}, {"delete_retention_ms": -1},
+                  {"cleanup_policy": ","}, {"delete_retention_ms": -1},
                   {"retention_ms": "9" * 20}, {"max_compaction_lag_ms": 0},
                   {"message_timestamp_type": "Never"}):
         check(create("wrong", **wrong), "INVALID_CONFIG")

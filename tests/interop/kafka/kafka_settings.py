@@ -104,6 +104,9 @@ def origins():
     check(client.ask(33, 2, [[[2, "tuned", [["flush.ms", "7"]]]], 0])[1][0][0],
           0)
     check(own("tuned"), {"flush.ms": "7"})
+    given = {"cleanup.policy": "", "retention.ms": "1"}
+    check(create("kept", given), 0)
+    check(own("kept"), given)
     check(create("wrong", {"compression.type": "bogus"}), INVALID_CONFIG)
 
 

@@ -204,6 +204,27 @@ START_TEST(test_elements_are_added_and_removed)
 }
 END_TEST
 
+START_TEST(test_empty_policy_suspends_the_limits)
+{
+	const struct topic_settings *s = &draft.settings;
+
+	cluster.level = FSM_LEVEL_CLUSTER;
+	ck_assert(apply(SETTING_SET, "retention.bytes", "9"));
+	ck_assert(apply(SETTING_REMOVE, "cleanup.policy", "delete"));
+	ck_assert_str_eq(stored("cleanup.policy"), "");
+	ck_assert_str_eq(stored("retention.bytes"), "9");
+	ck_assert_str_eq(stored("retention.ms"), "unset");
+	ck_assert(apply(SETTING_SET, "retention.ms", "5"));
+	ck_assert_str_eq(stored("retention.ms"), "5");
+	ck_assert(apply(SETTING_RESET, "retention.ms", NULL));
+	ck_assert_uint_eq(s->retention_ms, 0);
+	ck_assert_uint_eq(s->retention_bytes, 0);
+	ck_assert(apply(_i, "cleanup.policy", "delete"));
+	ck_assert_uint_eq(s->retention_ms, 7 * TOPIC_DAY_MS);
+	ck_assert_uint_eq(s->retention_bytes, 9);
+}
+END_TEST
+
 START_TEST(test_stream_group_gets_the_largest_lag)
 {
 	uint64_t ms = 0;
@@ -249,6 +270,8 @@ main(void)
 	tcase_add_test(t, test_changes_keep_the_replication_factor);
 	tcase_add_test(t, test_lower_level_keeps_the_old_record);
 	tcase_add_test(t, test_elements_are_added_and_removed);
+	tcase_add_loop_test(t, test_empty_policy_suspends_the_limits,
+	    SETTING_SET, SETTING_ADD + 1);
 	tcase_add_test(t, test_stream_group_gets_the_largest_lag);
 	tcase_add_test(t, test_long_settings_are_refused);
 	suite_add_tcase(s, t);
