@@ -134,6 +134,45 @@ read_new_topic(struct request *r, struct part *p)
 		    "the replication factor must be -1 or at least 1");
 }
 
+static int
+compare_topic_names(const void *a, const void *b)
+{
+	return part_compare(
+	    *(const struct part *const *)a, *(const struct part *const *)b);
+}
+
+/*
+ * Refuse each name that occurs several times, and keep only one of its parts,
+ * as Kafka does.  Return false if out of memory.
+ */
+static bool
+refuse_repeated_names(struct request *r)
+{
+	struct part **sorted = calloc(r->parts + 1, sizeof(struct part *));
+	uint32_t kept = 0;
+
+	if (sorted == NULL)
+		return false;
+	for (uint32_t i = 0; i < r->parts; i++)
+		sorted[i] = &r->part[i];
+	qsort(sorted, r->parts, sizeof(struct part *), compare_topic_names);
+	for (uint32_t i = 1; i < r->parts; i++) {
+		if (!kt_equal(sorted[i - 1]->topic, sorted[i]->topic))
+			continue;
+		sorted[i - 1]->is_due = false;
+		topics_set_error(sorted[i], KAFKA_INVALID_REQUEST,
+		    "the request names the topic more than once");
+	}
+	free(sorted);
+	for (uint32_t i = 0; i < r->parts; i++)
+		if (r->part[i].is_due)
+			r->part[kept++] = r->part[i];
+		else
+			mp_buf_release(&r->part[i].records);
+	r->parts = kept;
+	return true;
+}
+
 /* Called after partitions_look_up(): create the topics. */
 static void
 create_topics(struct request *r)
@@ -166,6 +205,10 @@ create_topics_start(struct request *r)
 		r->validates_only = kt_i8(&r->reader) != 0;
 	if (!field_end_request(r))
 		return;
+	if (!refuse_repeated_names(r)) {
+		request_reject(r);
+		return;
+	}
 	cluster_find_new_groups(r);
 	topics_look_up(r, PARTITIONS_LEADER, create_topics);
 }

@@ -182,6 +182,11 @@ def topics():
                id=describe(name=new["name"])["id"])
         assert v < 5 or dict(name="retention.ms", value="5000", fixed=0,
                              source=1, secret=0) in made["configs"]
+    several = [dict(new, name=name) for name in ("twice", "once", "twice")]
+    got = ask("CreateTopics", topics=several)["topics"]
+    assert sorted((t["name"], t["error"]) for t in got) == [
+        ("once", 0), ("twice", 42)], got
+    expect(describe(name="twice"), error=UNKNOWN_TOPIC)
     for v in each_version("CreatePartitions"):
         more = dict(name=made["name"], count=v + 3, assigned=None)
         bad = dict(more, assigned=[dict(nodes=[1])])
