@@ -132,8 +132,8 @@ convert_batch(struct request *r, struct mp_span *data, struct batch *batch,
  * remaining batches again.
  */
 static enum kafka_error
-check_records(const struct part *p, const struct topic *t,
-    const struct batch *batch, size_t *work, int64_t *last_time)
+check_records(struct part *p, const struct topic *t, const struct batch *batch,
+    size_t *work, int64_t *last_time)
 {
 	const struct kafka *k = p->request->kafka;
 	bool is_compacted =
@@ -145,7 +145,9 @@ check_records(const struct part *p, const struct topic *t,
 		return KAFKA_NOT_ENOUGH_REPLICAS;
 	error = batch_records_open(
 	    &records, batch, is_compacted ? MESSAGES_UNPACKED_MAX : k->in_max);
-	if (error == KAFKA_NONE && is_compacted && records.has_null_key)
+	p->lacks_key =
+	    error == KAFKA_NONE && is_compacted && records.has_null_key;
+	if (p->lacks_key)
 		error = KAFKA_INVALID_RECORD;
 	*work += records.plain.len;
 	*last_time = records.last_time;
@@ -492,6 +494,8 @@ put_appended(struct request *r, const struct part *p)
 			? "the disk of the stream group is full"
 		    : p->error == KAFKA_MESSAGE_TOO_LARGE
 			? produce_explain_size(p)
+		    : p->lacks_key
+			? "a compacted topic needs a key in each record"
 			: NULL);
 	}
 }

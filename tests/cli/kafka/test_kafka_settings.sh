@@ -20,6 +20,7 @@ step() { # STEP
 }
 is "DescribeConfigs returns what was set, and only that" "$(step origins)" ok
 is "max.message.bytes and --value-max limit a batch" "$(step sizes)" ok
+is "a record without a key is refused with a message" "$(step missing_key)" ok
 is "LogAppendTime holds for retries, searches, old clients and compaction" \
     "$(step append_time)" ok
 is "the log does not report compaction as the work of an administrator" \

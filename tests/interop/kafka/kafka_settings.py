@@ -12,7 +12,7 @@ import kafka_raw as raw
 client = raw.Client(sys.argv[1])
 SET, RESET, APPEND, SUBTRACT = range(4)
 TOPIC, STATIC, DEFAULT = 1, 4, 5
-TOO_LARGE, INVALID_CONFIG = 10, 40
+TOO_LARGE, INVALID_CONFIG, INVALID_RECORD = 10, 40, 87
 APPEND_TIME = 8
 
 
@@ -124,6 +124,12 @@ def sizes():
     assert b"65536" in describe("huge")["max.message.bytes"][6]
     error, _, _, message = produce("huge", batch(b"k", bytes(70000)))
     check((error, b"--value-max" in message), (TOO_LARGE, True))
+
+
+def missing_key():
+    check(create("keyed", {"cleanup.policy": "compact"}), 0)
+    error, _, _, message = produce("keyed", raw.pack_batch([1000]))
+    check((error, bool(message)), (INVALID_RECORD, True))
 
 
 def write_stamped(topic, data):
