@@ -114,6 +114,7 @@ struct api {
 	bool precedes_login; /* a client may send it before it has logged in */
 	/* the request begins with a consumer group or a transactional ID */
 	bool names_group;
+	bool allows_empty_group; /* see reader_names.h */
 	const struct api_handler *handler;
 };
 

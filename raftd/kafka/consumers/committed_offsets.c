@@ -12,6 +12,7 @@
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/consumers/group_rights.h"
 #include "raftd/kafka/consumers/offset_commit.h"
+#include "raftd/kafka/consumers/reader_names.h"
 #include "raftd/kafka/coordinator/consumer_group.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
@@ -311,7 +312,8 @@ on_group_fenced(
 	else if (reply->status == WIRE_OK ||
 		 (is_refused &&
 		     r->kafka->slots.commits[coordinator_slot(r->group)] == 0))
-		query_offsets(r, r->group, on_offsets_to_fetch);
+		query_offsets(
+		    r, reader_of_group(r->group), on_offsets_to_fetch);
 	else
 		r->error = KAFKA_NOT_COORDINATOR;
 }
@@ -344,7 +346,8 @@ fetch_group(struct request *r)
 	if (!coordinator_is_stored(r->kafka, r->group))
 		fence_and_fetch(r);
 	else
-		query_offsets(r, r->group, on_offsets_to_fetch);
+		query_offsets(
+		    r, reader_of_group(r->group), on_offsets_to_fetch);
 }
 
 /* Read a group with its partitions.  Return false if the request is invalid. */

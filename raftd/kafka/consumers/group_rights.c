@@ -8,6 +8,7 @@
 #include "raftd/kafka/cluster/access_rules.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
+#include "raftd/kafka/consumers/reader_names.h"
 #include "raftd/kafka/coordinator/consumer_group.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
@@ -21,7 +22,7 @@ has_name_right(const struct kafka *k, struct mp_span who, struct mp_span group,
 	    .writes = writes,
 	    .streams = coordinator_streams(k, group),
 	    .kind = RULES_KEY,
-	    .name = group};
+	    .name = reader_of_group(group)};
 
 	return rules_allow(k, &q);
 }
@@ -98,6 +99,15 @@ rights_refuse_group(struct request *r, struct mp_span group)
 	return KAFKA_GROUP_AUTHORIZATION_FAILED;
 }
 
+static bool
+is_valid_name(const struct request *r, struct mp_span group)
+{
+	if (group.len == 0)
+		return group.p != NULL && r->api->allows_empty_group;
+	return group.len <= GROUPS_NAME_MAX &&
+	       !mp_span_eq(group, READER_OF_EMPTY_NAME);
+}
+
 enum kafka_error
 rights_check_group(struct request *r, struct mp_span group)
 {
@@ -107,7 +117,7 @@ rights_check_group(struct request *r, struct mp_span group)
 
 	assert((needs & (NEEDS_JOIN_GROUP | NEEDS_READ_GROUP |
 			    NEEDS_WRITE_GROUP)) != 0);
-	if (group.len == 0 || group.len > GROUPS_NAME_MAX)
+	if (!is_valid_name(r, group))
 		return KAFKA_INVALID_GROUP_ID;
 	if (!coordinator_is_here(r->kafka, group))
 		return KAFKA_NOT_COORDINATOR;

@@ -13,6 +13,7 @@
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/consumers/group_rights.h"
+#include "raftd/kafka/consumers/reader_names.h"
 #include "raftd/kafka/coordinator/consumer_group.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
@@ -231,7 +232,7 @@ add_listed_groups(struct request *r)
 			add_listed_group(r, consumer_groups_text(&g->id),
 			    consumer_groups_text(&g->type), state_name(g));
 	while (!kt_done(&names) && !names.is_bad) {
-		const struct mp_span id = kt_text(&names);
+		const struct mp_span id = group_of_reader(kt_text(&names));
 
 		/* After a change of the coordinator, it may have members. */
 		if (coordinator_find_group(r->kafka, id) == NULL &&
@@ -321,7 +322,7 @@ describe_groups_start(struct request *r)
 		    coordinator_find_group(r->kafka, p->topic) != NULL)
 			continue;
 		if (rights_owns_group(r, p->topic))
-			query_readers(r, p, p->group, p->topic,
+			query_readers(r, p, p->group, reader_of_group(p->topic),
 			    mp_span(NULL, 0), on_described_reader);
 		else
 			p->error = rights_refuse_group(r, p->topic);
@@ -442,13 +443,14 @@ static void
 delete_group(struct request *r, struct part *p)
 {
 	const bool has_fences = coordinator_has_fences(r->kafka, p->topic);
+	const struct mp_span reader = reader_of_group(p->topic);
 	struct mp_buf b;
 
 	/* Raise the fence, so that no earlier commit revives the group. */
 	(void)coordinator_change(r->kafka);
 	mp_buf_init(&b);
 	mp_put_array(&b, 1 + has_fences);
-	mp_put_bin(&b, p->topic.p, p->topic.len);
+	mp_put_bin(&b, reader.p, reader.len);
 	if (has_fences)
 		coordinator_put_fence(&b, r->kafka, p->topic, 0);
 	request_call(r, p, p->group, "stream.forget", &b, 0, REQUEST_MS,

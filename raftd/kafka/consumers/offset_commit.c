@@ -8,6 +8,7 @@
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/consumers/group_rights.h"
+#include "raftd/kafka/consumers/reader_names.h"
 #include "raftd/kafka/coordinator/consumer_group.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
@@ -153,18 +154,19 @@ commit_offsets(struct request *r, request_cb *cb)
 {
 	unsigned *commits =
 	    &r->kafka->slots.commits[coordinator_slot(r->group)];
+	const struct mp_span reader = reader_of_group(r->group);
 	size_t room = request_call_len_max(r->kafka) - COMMIT_HEAD_MAX;
 	uint32_t next, count;
 	struct mp_buf b;
 
-	room -= r->group.len < room ? r->group.len : room;
+	room -= reader.len < room ? reader.len : room;
 	for (uint32_t from = 0; from < r->parts; from = next) {
 		count = count_offsets(r, from, room, &next);
 		if (count == 0)
 			break;
 		mp_buf_init(&b);
 		mp_put_array(&b, 3);
-		mp_put_bin(&b, r->group.p, r->group.len);
+		mp_put_bin(&b, reader.p, reader.len);
 		mp_put_array(&b, count);
 		for (uint32_t i = from; i < next; i++)
 			if (r->part[i].is_due)

@@ -819,8 +819,6 @@ consumer_groups_check_commit(struct consumer_groups *gs, struct mp_span group,
 	struct member *m = NULL;
 	enum kafka_error error;
 
-	if (group.len == 0)
-		return KAFKA_INVALID_GROUP_ID;
 	if (g == NULL || g->count == 0)
 		return generation < 0 ? KAFKA_NONE : KAFKA_ILLEGAL_GENERATION;
 	error = check_member(g, member, instance, generation, &m);

@@ -41,7 +41,7 @@ kill "$server"
 wait "$server"
 serve 13
 steps after_upgrade offered find lifetimes static offsets batches recreated \
-    limits large acls transactions plain hanging filters ending pages
+    unnamed limits large acls transactions plain hanging filters ending pages
 passed after_upgrade "a transaction from before the upgrade is described"
 passed offered "the versions of Kafka 4.2 are offered"
 passed find "FindCoordinator returns a server for each key"
@@ -50,6 +50,7 @@ passed static "a restarted static leader leads, and keeps its assignment"
 passed offsets "each version fetches the offsets and epochs of each version"
 passed batches "OffsetFetch answers for each group"
 passed recreated "the ID of a deleted topic has no offsets"
+passed unnamed "the group with the empty name has offsets, but no members"
 passed limits "a long name and too many offsets get permanent errors"
 passed large "the groups beyond a large response can be fetched again"
 passed acls "the ACL requests get SECURITY_DISABLED"

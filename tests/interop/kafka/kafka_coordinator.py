@@ -233,13 +233,32 @@ def batches():
     for v in 8, 9, 10:
         expect(c.call("OffsetFetch", v, groups=[]), groups=[])
         expect(c.call("OffsetFetch", v, groups=[
-            {"group": "b2", "topics": None}, {"group": "", "topics": asked},
+            {"group": "b2", "topics": None},
+            {"group": "g" * 256, "topics": asked},
             {"group": "b1", "topics": asked}, {"group": "b0", "topics": []}]),
                groups=[
             {"group": "b2", "topics": c.topic(parts=[{"offset": 2}])},
-            {"group": "", "error": INVALID_GROUP, "topics": []},
+            {"group": "g" * 256, "error": INVALID_GROUP, "topics": []},
             {"error": 0, "topics": c.topic(parts=[{"offset": 1}])},
             {"group": "b0", "error": 0, "topics": []}])
+
+
+def unnamed():
+    c = Client("unnamed")
+    part = {"number": 0, "offset": 7}
+    check(c.commit(9, "named", part), {0})
+    expect(c.fetch(7, "", None), error=0, topics=[])
+    expect(c.call("DescribeGroups", 5, groups=[""]), groups=[{"state": "Dead"}])
+    check(c.commit(2, "", part), {0})
+    expect(c.fetch(9, "", None), error=0, topics=c.topic(parts=[part]))
+    assert "" in [g["group"] for g in c.call("ListGroups")["groups"]]
+    expect(c.call("DescribeGroups", groups=[""]),
+           groups=[{"error": 0, "group": "", "state": "Empty"}])
+    expect(c.call("Heartbeat", group=""), error=INVALID_GROUP)
+    check(c.commit(9, "__kafka_empty_group_name", part), {INVALID_GROUP})
+    c.repeat("DeleteGroups", 2, {"groups": [""]},
+             groups=[{"group": "", "error": 0}])
+    expect(c.fetch(7, "", None), error=0, topics=[])
 
 
 def recreated():

@@ -4,6 +4,7 @@
  */
 #include <check.h>
 
+#include "raftd/kafka/consumers/reader_names.h"
 #include "raftd/kafka/kafka.h"
 #include "tests/common/recorded_calls.h"
 #include "tests/common/suite.h"
@@ -125,6 +126,15 @@ START_TEST(test_slots_stay_closed_until_the_record_arrives)
 }
 END_TEST
 
+START_TEST(test_empty_name_has_the_slot_of_its_reader)
+{
+	const struct mp_span empty = mp_span("", 0);
+
+	ck_assert_uint_eq(
+	    coordinator_slot(reader_of_group(empty)), coordinator_slot(empty));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -134,6 +144,7 @@ main(void)
 	tcase_add_checked_fixture(t, open_kafka, recorded_close);
 	tcase_add_test(t, test_next_move_waits_for_the_record_of_the_last);
 	tcase_add_test(t, test_slots_stay_closed_until_the_record_arrives);
+	tcase_add_test(t, test_empty_name_has_the_slot_of_its_reader);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
