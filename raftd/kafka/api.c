@@ -42,7 +42,8 @@ extern const struct api_handler list_groups_handler;
 extern const struct api_handler delete_groups_handler;
 extern const struct api_handler consumer_group_heartbeat_handler;
 
-/* cluster/acl_requests.c */
+/* cluster/ */
+extern const struct api_handler describe_cluster_handler;
 extern const struct api_handler describe_acls_handler;
 extern const struct api_handler create_acls_handler;
 extern const struct api_handler delete_acls_handler;
@@ -119,6 +120,7 @@ const struct api api_table[] = {
 	.uuids_from = 10,
 	.changes = true,
 	.names_group = true,
+	.allows_empty_group = true,
 	.handler = &offset_commit_handler},
     {.name = "OffsetFetch",
 	.needs = NEEDS_READ_GROUP,
@@ -126,6 +128,7 @@ const struct api api_table[] = {
 	.version_max = 10,
 	.compact_from = 6,
 	.uuids_from = 10,
+	.allows_empty_group = true,
 	.handler = &offset_fetch_handler},
     {.name = "FindCoordinator",
 	.needs = NEEDS_NOTHING,
@@ -167,6 +170,7 @@ const struct api api_table[] = {
 	.key = 15,
 	.version_max = 6,
 	.compact_from = 5,
+	.allows_empty_group = true,
 	.handler = &describe_groups_handler},
     {.name = "ListGroups",
 	.needs = NEEDS_JOIN_GROUP,
@@ -306,6 +310,7 @@ const struct api api_table[] = {
 	.version_max = 2,
 	.compact_from = 2,
 	.changes = true,
+	.allows_empty_group = true,
 	.handler = &delete_groups_handler},
     {.name = "IncrementalAlterConfigs",
 	.needs = NEEDS_WHOLE_TOPIC,
@@ -320,6 +325,12 @@ const struct api api_table[] = {
 	.changes = true,
 	.names_group = true,
 	.handler = &offset_delete_handler},
+    {.name = "DescribeCluster",
+	.needs = NEEDS_NOTHING,
+	.key = 60,
+	.version_max = 2,
+	.compact_from = COMPACT_ALWAYS,
+	.handler = &describe_cluster_handler},
     {.name = "DescribeProducers",
 	.needs = NEEDS_READ_TOPIC,
 	.key = 61,

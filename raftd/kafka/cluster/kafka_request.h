@@ -114,6 +114,7 @@ struct api {
 	bool precedes_login; /* a client may send it before it has logged in */
 	/* the request begins with a consumer group or a transactional ID */
 	bool names_group;
+	bool allows_empty_group; /* see reader_names.h */
 	const struct api_handler *handler;
 };
 
@@ -192,6 +193,7 @@ struct part {
 	bool has_created_without_id; /* see write_removal() */
 	/* For add_partitions.c: the new total number of partitions. */
 	uint32_t parts_wanted;
+	unsigned factor;	 /* replication factor of the topic; 0: none */
 	bool is_new;		 /* the topic is to be created */
 	int32_t committed_epoch; /* leader epoch of a committed offset */
 	/* For topics_wait_for_removal(): its callback, and the number of groups
@@ -207,6 +209,7 @@ struct part {
 	 * numbers its batches, and does its own retries.  may_overtake: an
 	 * earlier request was open when the append was sent. */
 	bool is_forwarded, is_idempotent, may_overtake;
+	bool lacks_key;	    /* a record for a compacted topic has no key */
 	bool may_resume;    /* see resume_sequence.h */
 	uint32_t bytes_max; /* this and the following members are for fetch.c */
 	uint32_t count;	    /* number of records */

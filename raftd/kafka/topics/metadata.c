@@ -2,26 +2,22 @@
  * metadata.c - handle the Metadata request, which lists topics and the leaders
  * of their partitions.  If a client names a missing topic, the topic can be
  * created.
- *
- * The leader epoch of each partition is "unknown".  A new epoch would make a
- * consumer check for a truncated log, but consumers read only committed records
- * here.  Clients also ignore metadata whose epoch is lower than one that they
- * have seen or committed.  The Raft term is not suitable, because it decreases
- * with a restore.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/cluster/describe_cluster.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/records/leader_epochs.h"
 #include "raftd/kafka/topics/kafka_topics.h"
+#include "raftd/kafka/topics/listed_replicas.h"
 
-#define NO_EPOCH (-1)
-#define NO_OPERATIONS INT32_MIN /* the allowed operations are not reported */
+#define EPOCH_UNTIL 9 /* last version that reports the leader epoch */
 
 struct metadata {
 	bool creates_topics;  /* create missing topics */
@@ -31,18 +27,31 @@ struct metadata {
 };
 
 static void
-put_replicas(const struct request *r, struct mp_buf *b, const struct streams *s,
-    bool only_insync)
+put_nodes(const struct request *r, struct mp_buf *b, const int32_t *node,
+    uint32_t count)
 {
-	int32_t node[REGISTRY_MEMBERS_MAX];
-	uint32_t count = 0;
-
-	for (unsigned i = 0; s != NULL && i < s->replicas; i++)
-		if (!only_insync || s->replica[i].is_insync)
-			node[count++] = s->replica[i].node;
 	field_put_count(r, b, count);
 	for (uint32_t i = 0; i < count; i++)
 		kt_put_i32(b, node[i]);
+}
+
+/*
+ * Return the leader epoch of all partitions, or -1 for "unknown".
+ *
+ * No single value suits all clients.  Java's consumer before 2.5.1 discards its
+ * metadata after each commit unless that has the epoch of the batches
+ * (KAFKA-9724).  librdkafka 2.4 to 2.6 follows a new leader only if the epoch
+ * is unknown or has grown.  The former sends versions up to 9, and the latter
+ * sends later ones.  Servers of level 13 report -1, which some clients ignore
+ * once they have seen 0.
+ */
+static int32_t
+reported_epoch(const struct request *r)
+{
+	if (r->version > EPOCH_UNTIL ||
+	    r->kafka->cluster.level < FSM_LEVEL_CLUSTER)
+		return -1;
+	return LEADER_EPOCH;
 }
 
 /*
@@ -50,13 +59,14 @@ put_replicas(const struct request *r, struct mp_buf *b, const struct streams *s,
  * leader is not among the brokers of this response.
  */
 static void
-put_partition(
-    struct request *r, struct mp_buf *b, int32_t number, uint32_t group)
+put_partition(struct request *r, struct mp_buf *b, int32_t number,
+    uint32_t group, unsigned factor)
 {
 	const struct streams *s = cluster_streams(r->kafka, group);
 	const struct broker *node =
 	    s == NULL ? NULL : cluster_reachable_broker(r->kafka, s->leader);
 	int32_t leader = node != NULL ? node->node : -1;
+	struct listed_replicas list;
 
 	/* Name any other server, which corrects the client.  kafkajs ignores a
 	 * whole response if a partition has an error, and would stay here. */
@@ -66,9 +76,10 @@ put_partition(
 	kt_put_i32(b, number);
 	kt_put_i32(b, leader);
 	if (r->version >= 7)
-		kt_put_i32(b, NO_EPOCH);
-	put_replicas(r, b, s, false);
-	put_replicas(r, b, s, true);
+		kt_put_i32(b, reported_epoch(r));
+	replicas_choose(&list, s, factor);
+	put_nodes(r, b, list.node, list.count);
+	put_nodes(r, b, list.insync, list.insync_count);
 	if (r->version >= 5)
 		field_put_count(r, b, 0); /* offline replicas */
 	field_put_end(r, b);
@@ -79,6 +90,8 @@ static void
 put_partitions(struct request *r, const struct partition_record *layout)
 {
 	const uint32_t parts = layout == NULL ? 0 : layout->parts;
+	const unsigned factor =
+	    layout == NULL ? 0 : settings_factor(&layout->settings);
 	struct metadata *m = r->state;
 	struct mp_buf *b = &m->topics;
 
@@ -87,8 +100,8 @@ put_partitions(struct request *r, const struct partition_record *layout)
 		kt_put_i8(b, 0); /* not an internal topic */
 	field_put_count(r, b, parts);
 	for (uint32_t i = 0; i < parts; i++)
-		put_partition(
-		    r, b, (int32_t)i, partition_record_group(layout, i));
+		put_partition(r, b, (int32_t)i,
+		    partition_record_group(layout, i), factor);
 	if (r->version >= 8)
 		kt_put_i32(b, NO_OPERATIONS);
 	field_put_end(r, b);
@@ -390,27 +403,6 @@ put_requested(struct request *r)
 }
 
 static void
-put_brokers(struct request *r)
-{
-	const struct cluster *c = &r->kafka->cluster;
-	uint32_t count = 0;
-
-	for (unsigned i = 0; i < c->brokers; i++)
-		count += cluster_is_usable(r->kafka, &c->broker[i]);
-	field_put_count(r, &r->out, count);
-	for (unsigned i = 0; i < c->brokers; i++) {
-		if (!cluster_is_usable(r->kafka, &c->broker[i]))
-			continue;
-		kt_put_i32(&r->out, c->broker[i].node);
-		field_put_str(r, &r->out, c->broker[i].host);
-		kt_put_i32(&r->out, c->broker[i].port);
-		if (r->version >= 1)
-			field_put_str(r, &r->out, NULL); /* rack */
-		field_put_end(r, &r->out);
-	}
-}
-
-static void
 metadata_respond(struct request *r)
 {
 	const struct cluster *c = &r->kafka->cluster;
@@ -418,7 +410,7 @@ metadata_respond(struct request *r)
 
 	put_requested(r);
 	request_put_throttle_time(r, 3);
-	put_brokers(r);
+	brokers_put(r, r->version >= 1, false);
 	if (r->version >= 2)
 		field_put_str(r, &r->out, c->id);
 	if (r->version >= 1)

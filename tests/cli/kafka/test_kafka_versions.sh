@@ -35,6 +35,9 @@ offers_all() {
 sets_epochs() {
 	[ "$(run_case epoch plain)" = 0 ]
 }
+reports_epochs() {
+	[ "$(run_case epochs plain)" = "[0, 0, 0, -1, -1, -1, -1]" ]
+}
 searches="1@10 2@20 4@40 4@40"
 
 serve 10
@@ -55,6 +58,7 @@ ok "at level 13, batches have the leader epoch 0" wait_for 60 sets_epochs
 is "a topic keeps its ID when the level rises" "$(run_case uuid_of plain)" "$id"
 is "each version writes, finds and reads records" "$(run_case records)" ok
 is "each version creates, describes and deletes topics" "$(run_case topics)" ok
+is "DescribeCluster agrees with Metadata" "$(run_case cluster)" ok
 is "the ID of a deleted topic does not reach its successor" \
     "$(run_case replaced)" ok
 is "a Produce with an ID of zeros ends the connection, and writes nothing" \
@@ -77,5 +81,7 @@ restore_cluster "$T/backup" new 1 >/dev/null
 start_restored new --kafka 127.0.0.1:0
 RAFT_ENDPOINTS=$restored
 is "a restored cluster keeps the ID" "$(run_case uuid_of plain)" "$id"
+ok "at level 14, Metadata has the epoch of the batches up to version 9" \
+    wait_for 60 reports_epochs
 stop_restored
 end

@@ -207,9 +207,10 @@ def offsets():
     uuid = c.uuid()
     asked = c.topic(uuid=uuid, numbers=[1, 0, 1])
     for v in versions("OffsetCommit"):
-        part = {"number": 1, "offset": 70 + v, "epoch": v, "metadata": "m"}
+        part = {"number": 1, "offset": 70 + v, "epoch": v % 2, "metadata": "m"}
         check(c.commit(v, "every", part, uuid=uuid), {0})
-        part.update(epoch=v if v >= 6 else -1, error=0)
+        # The epoch 1 can come only from another cluster.
+        part.update(epoch=0 if v >= 6 and v % 2 == 0 else -1, error=0)
         none = {"number": 0, "offset": -1, "epoch": -1, "error": 0}
         for w in versions("OffsetFetch"):
             expect(c.fetch(w, "every", asked), error=0,
@@ -232,13 +233,32 @@ def batches():
     for v in 8, 9, 10:
         expect(c.call("OffsetFetch", v, groups=[]), groups=[])
         expect(c.call("OffsetFetch", v, groups=[
-            {"group": "b2", "topics": None}, {"group": "", "topics": asked},
+            {"group": "b2", "topics": None},
+            {"group": "g" * 256, "topics": asked},
             {"group": "b1", "topics": asked}, {"group": "b0", "topics": []}]),
                groups=[
             {"group": "b2", "topics": c.topic(parts=[{"offset": 2}])},
-            {"group": "", "error": INVALID_GROUP, "topics": []},
+            {"group": "g" * 256, "error": INVALID_GROUP, "topics": []},
             {"error": 0, "topics": c.topic(parts=[{"offset": 1}])},
             {"group": "b0", "error": 0, "topics": []}])
+
+
+def unnamed():
+    c = Client("unnamed")
+    part = {"number": 0, "offset": 7}
+    check(c.commit(9, "named", part), {0})
+    expect(c.fetch(7, "", None), error=0, topics=[])
+    expect(c.call("DescribeGroups", 5, groups=[""]), groups=[{"state": "Dead"}])
+    check(c.commit(2, "", part), {0})
+    expect(c.fetch(9, "", None), error=0, topics=c.topic(parts=[part]))
+    assert "" in [g["group"] for g in c.call("ListGroups")["groups"]]
+    expect(c.call("DescribeGroups", groups=[""]),
+           groups=[{"error": 0, "group": "", "state": "Empty"}])
+    expect(c.call("Heartbeat", group=""), error=INVALID_GROUP)
+    check(c.commit(9, "__kafka_empty_group_name", part), {INVALID_GROUP})
+    c.repeat("DeleteGroups", 2, {"groups": [""]},
+             groups=[{"group": "", "error": 0}])
+    expect(c.fetch(7, "", None), error=0, topics=[])
 
 
 def recreated():
@@ -301,7 +321,7 @@ def transactions():
     for v in versions("EndTxn"):
         p = Producer("every%d" % v, v)
         fine = p.topic(parts=[{"number": 1, "error": 0}])
-        part = {"number": 1, "offset": 9, "epoch": 4, "metadata": "m"}
+        part = {"number": 1, "offset": 9, "epoch": 0, "metadata": "m"}
         expect(p.as_producer("AddPartitionsToTxn", topics=p.topic(numbers=[1])),
                topics=fine)
         expect(p.as_producer("AddOffsetsToTxn", group=p.name), error=0)
@@ -312,7 +332,7 @@ def transactions():
             parts=[{"offset": -1, "epoch": -1, "error": UNSTABLE}]))
         expect(p.as_producer("EndTxn", commits=1), error=0, epoch=1)
         expect(p.fetch(9, p.name, asked, stable=1), topics=p.topic(
-            parts=[{**part, "epoch": 4 if v >= 2 else -1}]))
+            parts=[{**part, "epoch": 0 if v >= 2 else -1}]))
 
 
 def plain():
@@ -439,7 +459,7 @@ def pages():
 def before_upgrade():
     p = Producer("upgrade")
     check(p.write(0), 0)
-    check(p.commit(9, "upgrade", {"number": 0, "offset": 1, "epoch": 3}), {0})
+    check(p.commit(9, "upgrade", {"number": 0, "offset": 1, "epoch": 0}), {0})
     expect(p.fetch(9, "upgrade", None), topics=p.topic(parts=[{"epoch": -1}]))
     expect(p.producers(0)[0], error=UNSUPPORTED)
 

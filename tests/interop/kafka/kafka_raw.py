@@ -10,7 +10,7 @@ again      name a topic and a group 1000 times in one request, and print how
 race       create topics while other clients request their metadata
 commit     pipeline offset commits, and disconnect before any response
 alter      set a topic's settings to their current values and to others; print
-           the writable settings and the error codes
+           the number of writable settings and the error codes
 unset      commit the negative offsets that mean latest and earliest, and print
            the committed offset after each
 forget     delete offsets of one topic, of an unknown group, and of a topic that
@@ -129,6 +129,7 @@ APIS = {
          "i [ s h s ]"),
     42: ("[ s ]", [[["none"]]], "i [ s h ]"),
     47: ("s [ s [ i ] ]", ["g", [[TOPIC, [[0]]]]], "h i [ s [ i h ] ]"),
+    60: ("b b@1 b@2", [1, 1, 1], "i h s b@1 s i [ i s i s b@2 ] i"),
     61: ("[ s [ i ] ]", [[[TOPIC, [[0]]]]],
          "i [ s [ i h s [ q i i q i q ] ] ]"),
     65: ("[ s ]", [[["id"]]], "i [ h s s i q q h [ s [ i ] ] ]"),
@@ -144,7 +145,7 @@ COMPACT = {0: 9, 2: 6, 3: 9, 9: 6, 16: 3, 22: 2, 24: 3, 25: 3, 26: 3, 28: 3,
            35: 2, 68: 0}
 COMPACT.update({1: 12, 19: 5, 20: 4, 21: 2, 23: 4, 37: 2})
 COMPACT.update({8: 8, 10: 3, 11: 6, 12: 4, 13: 4, 14: 4, 15: 5, 29: 2, 30: 2,
-                31: 2, 42: 2, 61: 0, 65: 0, 66: 0})
+                31: 2, 42: 2, 60: 0, 61: 0, 65: 0, 66: 0})
 # From these versions on, a request has a list of groups, and other formats.
 BATCHED = {
     9: (8, ("[ s N@9 E@9 [ s@8-9 U@10 [ i ] ] ] T",
@@ -380,7 +381,7 @@ def alter(broker):
         return client.ask(key, 0, [[[2, "kept", settings]], 0])[1][0][0]
 
     settings = client.ask(32, 0, [[[2, "kept", None]], 0, 0])[1][0][4]
-    return [s[0].decode() for s in settings if not s[2]], [
+    return sum(not s[2] for s in settings), [
         change(33, ["retention.ms", "5000"]),
         change(33, ["retention.ms", "5000"], ["cleanup.policy", "delete"]),
         change(33, ["retention.ms", "6000"]),

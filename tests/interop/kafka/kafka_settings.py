@@ -12,7 +12,7 @@ import kafka_raw as raw
 client = raw.Client(sys.argv[1])
 SET, RESET, APPEND, SUBTRACT = range(4)
 TOPIC, STATIC, DEFAULT = 1, 4, 5
-TOO_LARGE, INVALID_CONFIG = 10, 40
+TOO_LARGE, INVALID_CONFIG, INVALID_RECORD = 10, 40, 87
 APPEND_TIME = 8
 
 
@@ -84,6 +84,11 @@ def origins():
     check(describe("plain", 4, [["retention.ms"]]), {"retention.ms": [
         b"604800000", 0, DEFAULT, 0,
         [[b"retention.ms", b"604800000", DEFAULT]], 5, None]})
+    # Tools look a setting up before they change it, or copy all of them.
+    usual = {name: s[0].decode() for name, s in describe("plain").items()}
+    check((usual["segment.ms"], usual["preallocate"]), ("604800000", "false"))
+    check(create("copy", usual), 0)
+    check(own("copy"), usual)
     given = {"cleanup.policy": "delete,compact", "retention.ms": "0",
              "delete.retention.ms": "86400000", "segment.bytes": "1048576",
              "compression.type": "lz4", "min.cleanable.dirty.ratio": "0.01",
@@ -99,6 +104,9 @@ def origins():
     check(client.ask(33, 2, [[[2, "tuned", [["flush.ms", "7"]]]], 0])[1][0][0],
           0)
     check(own("tuned"), {"flush.ms": "7"})
+    given = {"cleanup.policy": "", "retention.ms": "1"}
+    check(create("kept", given), 0)
+    check(own("kept"), given)
     check(create("wrong", {"compression.type": "bogus"}), INVALID_CONFIG)
 
 
@@ -116,6 +124,12 @@ def sizes():
     assert b"65536" in describe("huge")["max.message.bytes"][6]
     error, _, _, message = produce("huge", batch(b"k", bytes(70000)))
     check((error, b"--value-max" in message), (TOO_LARGE, True))
+
+
+def missing_key():
+    check(create("keyed", {"cleanup.policy": "compact"}), 0)
+    error, _, _, message = produce("keyed", raw.pack_batch([1000]))
+    check((error, bool(message)), (INVALID_RECORD, True))
 
 
 def write_stamped(topic, data):

@@ -69,6 +69,10 @@ APIS = {
         37, 3, 2,
         "topics[ name:s count:i assigned[ nodes:i* ] ] timeout:i validate:b",
         "throttle:i topics[ name:s error:h text:s? ]"),
+    "DescribeCluster": (
+        60, 2, 0, "operations:b kind:b@1 fenced:b@2",
+        "throttle:i error:h text:s? kind:b@1 cluster:s controller:i "
+        "brokers[ node:i host:s port:i rack:s? fenced:b@2 ] operations:i"),
 }
 NO_ID = bytes(16)
 UNKNOWN_TOPIC, DENIED, UNSUPPORTED, UNKNOWN_ID = 3, 29, 35, 100
@@ -178,6 +182,11 @@ def topics():
                id=describe(name=new["name"])["id"])
         assert v < 5 or dict(name="retention.ms", value="5000", fixed=0,
                              source=1, secret=0) in made["configs"]
+    several = [dict(new, name=name) for name in ("twice", "once", "twice")]
+    got = ask("CreateTopics", topics=several)["topics"]
+    assert sorted((t["name"], t["error"]) for t in got) == [
+        ("once", 0), ("twice", 42)], got
+    expect(describe(name="twice"), error=UNKNOWN_TOPIC)
     for v in each_version("CreatePartitions"):
         more = dict(name=made["name"], count=v + 3, assigned=None)
         bad = dict(more, assigned=[dict(nodes=[1])])
@@ -200,6 +209,48 @@ def topics():
                            topics=[dict(name=n) for n in names])["topics"]
         expect(got, name=names[0], id=uuid, error=0, text=None)
         expect(missing, name="missing", id=NO_ID, error=UNKNOWN_TOPIC)
+
+
+def cluster():
+    known = ask("Metadata")
+    for v in each_version("DescribeCluster"):
+        expect(ask("DescribeCluster", v, operations=1, kind=1, fenced=1),
+               error=0, text=None, kind=1, cluster=known["cluster"],
+               controller=known["controller"], operations=-2**31,
+               brokers=[dict(b, fenced=0) for b in known["brokers"]])
+    expect(ask("DescribeCluster", kind=2), error=114)
+    expect(ask("DescribeCluster", kind=3), error=115)
+
+
+def factors():
+    """Use a cluster with stream groups of three replicas and of one."""
+    def counts(name):
+        parts = describe(name=name)["parts"]
+        return {len(p["replicas"]) for p in parts}
+
+    def wait_for_counts(name, wanted):
+        deadline = time.monotonic() + 60
+        while counts(name) != wanted:
+            assert time.monotonic() < deadline, (name, counts(name))
+            time.sleep(0.1)
+
+    def make(name, factor):
+        new = dict(name=name, count=8, replicas=factor)
+        return ask("CreateTopics", topics=[new])["topics"][0]
+
+    expect(make("copies", -1), error=0)
+    wait_for_counts("copies", {1, 3})
+    expect(make("copies-4", 4), error=38)
+    for factor in 1, 2, 3:
+        name = f"copies-{factor}"
+        made = expect(make(name, factor), error=0, replicas=factor)
+        settings = {c["name"]: c["value"] for c in made["configs"]}
+        assert int(settings["min.insync.replicas"]) <= factor
+        change = [2, name, [["flush.ms", "7"]]]
+        assert CLIENT.ask(33, 2, [[change], 0])[1][0][0] == 0
+        expect(ask("CreatePartitions", topics=[dict(name=name, count=16)]),
+               topics=[dict(error=0)])
+        wait_for_counts(name, {factor})
 
 
 def expect_refused(uuid, error):
@@ -290,12 +341,18 @@ def epoch(name):
     return struct.unpack_from(">i", part["data"], 12)[0]
 
 
+def epochs(name):
+    """Print the leader epochs in the versions of Metadata that have one."""
+    return [describe(v, name=name)["parts"][0]["epoch"]
+            for v in each_version("Metadata")[7:]]
+
+
 def denied(uuid):
     expect_refused(bytes.fromhex(uuid), DENIED)
 
 
-CASES = (records, topics, replaced, without_id, resumed, limit, trimmed,
-         offered, uuid_of, epoch, denied)
+CASES = (records, topics, cluster, factors, replaced, without_id, resumed,
+         limit, trimmed, offered, uuid_of, epoch, epochs, denied)
 
 if __name__ == "__main__":
     CLIENT = Client(sys.argv[2])
