@@ -13,6 +13,7 @@
 #include "raftd/server/monitor/monitor.h"
 #include "raftd/server/monitor/span_writer.h"
 #include "raftd/server/os/log.h"
+#include "raftd/server/os/log_thread.h"
 #include "raftd/server/os/net.h"
 #include "raftd/server/peers/peer.h"
 #include "raftd/server/server.h"
@@ -146,6 +147,7 @@ env_exit_now(struct server *s, int status)
 		net_listener_close(&s->gateway_listener[i]);
 	http_free(s->monitor.http);
 	peers_free(s->peers);
+	log_thread_flush();
 	_exit(status);
 }
 

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftd/server/os/log_thread.h"
 
 static enum host_log_level level_max = HOST_INFO;
 static char group[48]; /* "in=NAME " or "" */
@@ -114,14 +115,14 @@ write_line(uint64_t time_ms, enum host_log_level level, const char *fields)
 	return write(STDERR_FILENO, line, len) == (ssize_t)len;
 }
 
-void
-log_fields(enum host_log_level level, const char *fields)
+/* Write a line, after a report of the lines that were lost before it. */
+static void
+write_cb(uint64_t time_ms, enum host_log_level level, const char *fields,
+    uint64_t dropped)
 {
-	uint64_t time_ms = wall_ms();
 	char note[64];
 
-	if (level > level_max)
-		return;
+	lost += dropped;
 	if (lost > 0) {
 		(void)snprintf(
 		    note, sizeof(note), "event=log.lost lines=%" PRIu64, lost);
@@ -130,6 +131,32 @@ log_fields(enum host_log_level level, const char *fields)
 	}
 	if (!write_line(time_ms, level, fields))
 		lost++;
+}
+
+/* Return whether a thread writes the lines.  Start it if stderr is a file. */
+static bool
+uses_thread(void)
+{
+	static int uses = -1;
+	struct stat st;
+
+	/* Call is_journal() here first, because getenv(3) is not safe on the
+	 * other thread. */
+	if (uses < 0)
+		uses = !is_journal() && fstat(STDERR_FILENO, &st) == 0 &&
+		       S_ISREG(st.st_mode) && log_thread_start(write_cb) == 0;
+	return uses != 0;
+}
+
+void
+log_fields(enum host_log_level level, const char *fields)
+{
+	if (level > level_max)
+		return;
+	if (uses_thread())
+		log_thread_add(wall_ms(), level, fields);
+	else
+		write_cb(wall_ms(), level, fields, 0);
 }
 
 void

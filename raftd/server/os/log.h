@@ -7,7 +7,7 @@
  * the write cannot block.  If the process that reads stderr stalls, lines are
  * lost, but the event thread never waits.  Lost lines are counted, and reported
  * when the reader resumes.  In the systemd journal, each line has the priority
- * of its level.
+ * of its level.  If stderr is a file, log_thread.h writes the lines.
  *
  * Threads: the event thread.
  */

@@ -3,12 +3,16 @@
  */
 #include <check.h>
 #include <fcntl.h>
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/clock.h"
 #include "raftd/server/os/log.h"
+#include "raftd/server/os/log_thread.h"
 #include "tests/common/suite.h"
 
 START_TEST(test_line_has_time_level_and_fields)
@@ -207,6 +211,67 @@ START_TEST(test_repeated_lines_are_suppressed)
 }
 END_TEST
 
+static pthread_mutex_t file_lock = PTHREAD_MUTEX_INITIALIZER;
+static _Atomic uint64_t written_count, dropped_count;
+
+/* Count a line, whose time is its number. */
+static void
+count_line_cb(uint64_t time_ms, enum host_log_level level, const char *fields,
+    uint64_t dropped)
+{
+	pthread_mutex_lock(&file_lock);
+	dropped_count += dropped;
+	if (time_ms == written_count + dropped_count && level == HOST_WARN &&
+	    strcmp(fields, "event=x") == 0)
+		written_count++;
+	pthread_mutex_unlock(&file_lock);
+}
+
+static void
+start_counting(void)
+{
+	static bool has_thread; /* with CK_FORK=no, the tests share it */
+
+	if (!has_thread)
+		ck_assert_int_eq(log_thread_start(count_line_cb), 0);
+	has_thread = true;
+	written_count = dropped_count = 0;
+}
+
+START_TEST(test_caller_waits_for_a_working_file)
+{
+	start_counting();
+	for (uint64_t i = 0; i < 20; i++) {
+		const uint64_t from_ns = mono_ns();
+
+		log_thread_add(i, HOST_WARN, "event=x");
+		ck_assert(written_count == i + 1 ||
+			  mono_ns() - from_ns >= LOG_THREAD_WAIT_NS);
+		log_thread_flush();
+	}
+	ck_assert_uint_eq(written_count, 20);
+}
+END_TEST
+
+/* A wait for each line would exceed the time limit of the test. */
+START_TEST(test_lines_for_a_blocked_file_are_queued_or_counted)
+{
+	enum { LINES = 10000 };
+
+	start_counting();
+	pthread_mutex_lock(&file_lock);
+	for (uint64_t i = 0; i < LINES; i++)
+		log_thread_add(i, HOST_WARN, "event=x");
+	pthread_mutex_unlock(&file_lock);
+	log_thread_flush();
+	ck_assert_uint_eq(written_count, LOG_THREAD_LINES_MAX);
+	log_thread_add(LINES, HOST_WARN, "event=x");
+	log_thread_flush();
+	ck_assert_uint_eq(written_count, LOG_THREAD_LINES_MAX + 1);
+	ck_assert_uint_eq(dropped_count, LINES - LOG_THREAD_LINES_MAX);
+}
+END_TEST
+
 static Suite *
 suite(void)
 {
@@ -222,6 +287,8 @@ suite(void)
 	tcase_add_test(t, test_journal_gets_priorities);
 	tcase_add_test(t, test_repeated_lines_are_suppressed);
 	tcase_add_test(t, test_lost_lines_are_counted_and_reported);
+	tcase_add_test(t, test_caller_waits_for_a_working_file);
+	tcase_add_test(t, test_lines_for_a_blocked_file_are_queued_or_counted);
 	suite_add_tcase(s, t);
 	return s;
 }
