@@ -426,8 +426,11 @@ host_pause(const struct host *h)
 		HOST_REQUESTS_MAX / 4 * 3 ||
 	    h->requests.request_bytes >= HOST_REQUEST_BYTES_MAX)
 		bits |= PAUSE_REQUESTS;
-	if (h->log.jobs_out >= JOB_JOBS_MAX ||
-	    h->log.bytes_out >= JOB_BYTES_MAX)
+	/* With a stalled disk, the pause might never end, and no client could
+	 * ask for the cause.  The limit above still applies. */
+	if ((h->log.jobs_out >= JOB_JOBS_MAX ||
+		h->log.bytes_out >= JOB_BYTES_MAX) &&
+	    !h->disk_state.pressure.is_stalled)
 		bits |= PAUSE_STORE;
 	return bits;
 }
