@@ -237,7 +237,7 @@ hand_over_leadership(struct host *h, uint64_t to, const char *why)
 /* ---- the turn ---------------------------------------------------------- */
 
 /*
- * If a read is waiting for entries that do not fit on this disk, move it back
+ * If a read is waiting for entries that this disk cannot take, move it back
  * to WAITING.  The read is then forwarded to the leader, which has the entries.
  */
 static void
@@ -264,7 +264,6 @@ handle_full_disk(struct host *h)
 	report_space(h);
 	if (!h->log.space.is_short)
 		return;
-	requeue_reads(h);
 	retain_resume_archiving(h);
 	if (h->st.role == RAFT_LEADER && h->st.ready && !h->stopping &&
 	    h->st.transfer_to == RAFT_NONE &&
@@ -365,6 +364,14 @@ pressure_turn(struct host *h)
 		return;
 	handle_slow_disk(h);
 	handle_full_disk(h);
+	if (pressure_forwards_reads(h))
+		requeue_reads(h);
+}
+
+bool
+pressure_forwards_reads(const struct host *h)
+{
+	return h->log.space.is_short || h->disk_state.pressure.is_stalled;
 }
 
 uint64_t

@@ -56,6 +56,12 @@ void pressure_retry_done(struct host *, const struct job *);
  */
 bool pressure_drained(const struct host *);
 
+/*
+ * Return true if a follower must forward its reads, because its full or stalled
+ * disk may keep it from accepting entries.
+ */
+bool pressure_forwards_reads(const struct host *);
+
 void pressure_turn(struct host *);
 uint64_t pressure_deadline(const struct host *);
 /*

@@ -11,6 +11,7 @@
 #include "raftctl/lib/wire/guard.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/args.h"
+#include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/disk/store_limit.h"
 #include "raftd/host/dispatch/dispatch.h"
 #include "raftd/host/dispatch/group_removal.h"
@@ -443,10 +444,9 @@ forward_waiting(struct host *h)
 
 	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp) {
 		/* Do not forward reads if this follower is configured to serve
-		 * them.  If its disk is full, forward them anyway, because it
-		 * gets no new entries. */
+		 * them.  Forward them anyway if it may get no new entries. */
 		if (r->retry_ns > h->now.mono_ns ||
-		    (is_local_read(h, r) && !h->log.space.is_short &&
+		    (is_local_read(h, r) && !pressure_forwards_reads(h) &&
 			!r->is_for_leader))
 			continue;
 		if (r->client == 0) {
