@@ -204,9 +204,8 @@ set_directory(struct conf *c, uint32_t group)
 
 	if (n < 0 || (size_t)n >= sizeof(dir))
 		return -ENAMETOOLONG;
-	/* Open GROUPS_DIR only to make its directory entry durable;
-	 * disk_real_open() syncs the entry.  This is necessary even if the
-	 * directory exists: start_groups.c creates it without a sync. */
+	/* Create GROUPS_DIR, and make its name durable.  The sync is necessary
+	 * even if the directory exists: its creator may not have synced it. */
 	error = disk_real_open(dir, true, false, &disk, NULL);
 	if (error < 0)
 		return error;

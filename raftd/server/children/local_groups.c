@@ -38,7 +38,7 @@ struct local_groups {
 	 * used the new address before */
 	bool has_moved;
 	/* The server was started with --join, or has been in doubt before. */
-	bool has_joined;
+	bool may_have_lost_disk;
 	/* Since this server's start, group 1 was empty, or had lost data. */
 	bool was_untrusted, was_forgetful;
 	/* revision of the store when this process started; UINT64_MAX:
@@ -407,7 +407,8 @@ has_lost_files(const struct local_groups *gs, const struct registry_group *g)
 	if (known != NULL && known->set.index != 0)
 		return true;
 	return age_ms > LOST_MS || gs->was_untrusted ||
-	       (gs->has_joined && host_level(gs->host) < FSM_LEVEL_CLUSTER);
+	       (gs->may_have_lost_disk &&
+		   host_level(gs->host) < FSM_LEVEL_CLUSTER);
 }
 
 static void
@@ -447,8 +448,12 @@ handle_record_cb(const struct registry_group *g, void *ctx)
 {
 	struct local_groups *gs = ctx;
 	struct local_group *p = find_group(gs, g->id);
-	bool here = has_file(gs, g->id, g->removed ? "" : REPLICA_IDENTITY);
+	bool here;
 
+	if (p != NULL &&
+	    (p->foreign || (p->known && p->record.removed == g->removed)))
+		return;
+	here = has_file(gs, g->id, g->removed ? "" : REPLICA_IDENTITY);
 	if (p == NULL && !here && g->id != gs->lookup_id &&
 	    (g->removed || !is_first_member(gs, g)))
 		return;
@@ -459,8 +464,7 @@ handle_record_cb(const struct registry_group *g, void *ctx)
 		return;
 	if (p == NULL)
 		p = add_group(gs, g->id);
-	if (p == NULL || p->foreign ||
-	    (p->known && p->record.removed == g->removed))
+	if (p == NULL)
 		return;
 	p->foreign = !is_same_group(gs, g);
 	if (p->foreign) {
@@ -747,7 +751,7 @@ local_groups_new(struct host *host, const struct local_env *env,
 	memcpy(gs->setup.client, self.client, sizeof(gs->setup.client));
 	gs->setup.moved_count = host_find_moved(host, gs->setup.moved);
 	gs->has_moved = host_has_moved(host);
-	gs->has_joined = has_joined || host_identity(host)->life != 0;
+	gs->may_have_lost_disk = has_joined || host_identity(host)->life != 0;
 	gs->was_untrusted = !host_is_trusted(host);
 	gs->start_rev = host_current_rev(host);
 	gs->rev = UINT64_MAX;

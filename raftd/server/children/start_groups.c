@@ -22,7 +22,6 @@
 #include "raftd/server/os/clocks.h"
 #include "raftd/server/os/log.h"
 #include "raftwal/directory/registry_note.h"
-#include "raftwal/file/owner.h"
 
 #define ARGUMENTS_MAX 4096
 #define PATH_LEN 512
@@ -93,23 +92,19 @@ set_aside_cb(void *ctx, uint32_t group, uint64_t member)
 }
 
 /*
- * Create the parent directory of the group directories.  Do not sync here,
- * because a hung disk must not block this process.  Instead, the process of
- * each group syncs the new directory.
+ * Check the parent directory of the group directories.  It may be missing: the
+ * process of a group creates it, because mkdir(2) can block.
  */
 static int
-create_groups_directory(const struct groups *gs)
+check_groups_directory(const struct groups *gs)
 {
 	char path[PATH_LEN];
 	int fd;
 
 	(void)snprintf(path, sizeof(path), "%s/" GROUPS_DIR, gs->opt.dir);
-	if (owner_mkdir_data(path) < 0 && errno != EEXIST)
-		return -errno;
-	/* If the path existed before, check that it is a directory. */
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0)
-		return -errno;
+		return errno == ENOENT ? 0 : -errno;
 	(void)close(fd);
 	return 0;
 }
@@ -269,7 +264,7 @@ start_cb(void *ctx, const struct group_setup *s)
 {
 	struct groups *gs = ctx;
 	struct process p = {.group = s->group};
-	int error = create_groups_directory(gs);
+	int error = check_groups_directory(gs);
 	const int other_end = error < 0 ? error : open_channel(gs, &p);
 
 	if (other_end < 0)
