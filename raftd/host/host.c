@@ -518,6 +518,8 @@ handle_done_jobs(struct host *h)
 			repair_roll_done(h, j);
 		} else if (j->kind == JOB_FIND_DELETED) {
 			repair_search_done(h, j);
+		} else if (j->kind == JOB_SNAP_FIND_LOST) {
+			repair_lost_snapshots(h, j);
 		} else if (j->kind == JOB_RETRY) {
 			pressure_retry_done(h, j);
 		} else if (j->kind == JOB_DROP_ARCHIVED) {

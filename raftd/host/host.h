@@ -460,9 +460,10 @@ void host_handle_notice(struct host *, const struct group_notice *);
 int host_snapshot_read(struct host *, struct mp_buf *, size_t want);
 /*
  * Report that the snapshot was written (`error` is 0), or that it failed
- * (`error` is -errno).  The host processes the report in its next turn.
+ * (`error` is -errno).  The arguments are the results of snap_save_checked().
+ * The host processes the report in its next turn.
  */
-void host_snapshot_done(struct host *, int error);
+void host_snapshot_done(struct host *, int error, const struct snap_sum *);
 
 /*
  * Report the free disk space and the size of the log on disk.  The host uses

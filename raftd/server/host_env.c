@@ -175,12 +175,12 @@ read_snapshot(void *ctx, struct mp_buf *b, size_t want)
 }
 
 static void
-snapshot_written(void *ctx, int error)
+snapshot_written(void *ctx, int error, const struct snap_sum *sum)
 {
 	struct server *s = ctx;
 
 	s->snapshot = NULL;
-	host_snapshot_done(s->host, error);
+	host_snapshot_done(s->host, error, sum);
 	storage_measure(s->storage); /* the free space has changed */
 }
 
@@ -192,7 +192,7 @@ env_snapshot_start(void *ctx, const struct snap_meta *meta)
 	    .read = read_snapshot, .done = snapshot_written, .ctx = s};
 
 	return snapshot_thread_start(
-	    s->base, s->conf->dir, meta, &calls, &s->snapshot);
+	    s->base, &s->disk, meta, &calls, &s->snapshot);
 }
 
 static void

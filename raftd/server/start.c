@@ -557,7 +557,7 @@ start_server(struct server *s)
 	if (ret == 0)
 		ret = open_service(s);
 	if (ret == 0 && (c->scrub_ns > 0 || host_identity(s->host)->streams))
-		ret = scrub_start(s->base, c->dir, c->scrub_ns, c->scrub_rate,
+		ret = scrub_start(s->base, &s->disk, c->scrub_ns, c->scrub_rate,
 		    s->group_process != NULL ? s->group_process->group
 					     : HOST_GROUP_DEFAULT,
 		    &calls, &s->scrub);

@@ -155,11 +155,24 @@ typedef int (*snap_fill)(void *ctx, struct snap_writer *);
 int snap_save(struct disk *, const struct snap_meta *, int level, snap_fill,
     void *ctx, struct snap_sum *);
 /*
+ * Save a snapshot, and read its header and its footer back.  -EBADMSG: the file
+ * has its final name, but is damaged.
+ */
+int snap_save_checked(struct disk *, const struct snap_meta *, snap_fill,
+    void *ctx, struct snap_sum *);
+/*
  * Rename a received file to its final name.  The caller must have verified it.
  */
 int snap_adopt(struct disk *, const char *from, const struct snap_meta *);
-/* Delete temporary files of interrupted operations, except the file `keep`. */
-int snap_tidy(struct disk *, const char *keep);
+/* Move a damaged snapshot to quarantine/, instead of deleting it. */
+int snap_quarantine(struct disk *, const char *path);
+/* Return the path of a partly received snapshot. */
+void snap_part_path(
+    uint32_t group, const uint8_t id[SNAP_ID_LEN], char path[SNAP_PATH_LEN]);
+/* Return true and set `id` if the group has a partly received snapshot. */
+bool snap_find_part(struct disk *, uint32_t group, uint8_t id[SNAP_ID_LEN]);
+/* Delete the partly received snapshots, except the file `keep`. */
+int snap_tidy_parts(struct disk *, const char *keep);
 /*
  * Delete the temporary files of interrupted operations, except partly received
  * snapshots.  Call this when the server starts.

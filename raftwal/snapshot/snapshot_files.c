@@ -7,9 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/hex.h"
 #include "raftwal/snapshot/snapshot_internal.h"
 
 #define TMP_SUFFIX ".tmp"
+#define PART_SUFFIX ".part"
 
 /* ---- names ------------------------------------------------------------- */
 
@@ -80,6 +82,51 @@ snap_list(struct disk *d, uint32_t group, struct snap_file *file, size_t max)
 	return error < 0 ? error : (int)l.count;
 }
 
+void
+snap_part_path(
+    uint32_t group, const uint8_t id[SNAP_ID_LEN], char path[SNAP_PATH_LEN])
+{
+	char hex[2 * SNAP_ID_LEN + 1];
+
+	(void)snprintf(path, SNAP_PATH_LEN, "snap/%" PRIu32 "-%s" PART_SUFFIX,
+	    group, hex_encode(id, SNAP_ID_LEN, hex));
+}
+
+struct part_search {
+	uint32_t group;
+	uint8_t id[SNAP_ID_LEN];
+	bool is_found;
+};
+
+static int
+find_part(void *arg, const char *name)
+{
+	struct part_search *s = arg;
+	char want[SNAP_PATH_LEN];
+	const char *hex = strchr(name, '-');
+	uint8_t id[SNAP_ID_LEN];
+
+	if (hex == NULL || !hex_decode(hex + 1, SNAP_ID_LEN, id))
+		return 0;
+	snap_part_path(s->group, id, want);
+	if (strcmp(want + strlen("snap/"), name) == 0) {
+		memcpy(s->id, id, sizeof(id));
+		s->is_found = true;
+	}
+	return 0;
+}
+
+bool
+snap_find_part(struct disk *d, uint32_t group, uint8_t id[SNAP_ID_LEN])
+{
+	struct part_search s = {.group = group};
+
+	if (d->ops->list(d->ctx, "snap", find_part, &s) < 0 || !s.is_found)
+		return false;
+	memcpy(id, s.id, sizeof(s.id));
+	return true;
+}
+
 /* ---- files as streams -------------------------------------------------- */
 
 int64_t
@@ -144,6 +191,17 @@ snap_save(struct disk *d, const struct snap_meta *m, int level, snap_fill fill,
 }
 
 int
+snap_save_checked(struct disk *d, const struct snap_meta *m, snap_fill fill,
+    void *ctx, struct snap_sum *sum)
+{
+	char path[SNAP_PATH_LEN];
+	const int error = snap_save(d, m, 0, fill, ctx, NULL);
+
+	snap_path(m->group, m->term, m->index, path);
+	return error < 0 ? error : snap_peek(d, path, NULL, sum, NULL);
+}
+
+int
 snap_adopt(struct disk *d, const char *from, const struct snap_meta *m)
 {
 	struct disk_file *f;
@@ -166,11 +224,26 @@ snap_adopt(struct disk *d, const char *from, const struct snap_meta *m)
 	return error;
 }
 
+int
+snap_quarantine(struct disk *d, const char *path)
+{
+	char to[SNAP_PATH_LEN + 16];
+	int error = disk_mkdir(d, "quarantine");
+
+	(void)snprintf(to, sizeof(to), "quarantine/%s", path + strlen("snap/"));
+	if (error == 0)
+		error = d->ops->rename(d->ctx, path, to);
+	if (error == 0)
+		error = d->ops->sync_dir(d->ctx, "quarantine");
+	if (error == 0)
+		error = d->ops->sync_dir(d->ctx, "snap");
+	return error;
+}
+
 struct tidy {
 	struct disk *disk;
 	const char *keep;
-	/* suffix of files to delete; NULL: all except snapshots */
-	const char *suffix;
+	const char *suffix; /* of the files to delete */
 	char found[SNAP_FILES_MAX][SNAP_PATH_LEN];
 	size_t count;
 };
@@ -190,8 +263,7 @@ find_other_file(void *arg, const char *name)
 	char path[SNAP_PATH_LEN];
 
 	if (strlen(name) > 80 || t->count == SNAP_FILES_MAX ||
-	    ends_in(name, ".snap") ||
-	    (t->suffix != NULL && !ends_in(name, t->suffix)))
+	    !ends_in(name, t->suffix))
 		return 0;
 	(void)snprintf(path, sizeof(path), "snap/%.80s", name);
 	if (t->keep == NULL || strcmp(t->keep, path) != 0)
@@ -219,9 +291,9 @@ remove_other_files(struct disk *d, const char *keep, const char *suffix)
 }
 
 int
-snap_tidy(struct disk *d, const char *keep)
+snap_tidy_parts(struct disk *d, const char *keep)
 {
-	return remove_other_files(d, keep, NULL);
+	return remove_other_files(d, keep, PART_SUFFIX);
 }
 
 int

@@ -266,6 +266,7 @@ static inline void
 turn(struct server *s)
 {
 	struct job *j;
+	struct snap_sum sum;
 	int error;
 
 	s->now_ns += 100000000;
@@ -276,10 +277,10 @@ turn(struct server *s)
 		host_stored(s->host, j);
 	}
 	if (s->snapshot != NULL) {
-		error =
-		    snap_save(&s->disk, s->snapshot, 0, snapshot_fill, s, NULL);
+		error = snap_save_checked(
+		    &s->disk, s->snapshot, snapshot_fill, s, &sum);
 		s->snapshot = NULL;
-		host_snapshot_done(s->host, error);
+		host_snapshot_done(s->host, error, &sum);
 	}
 	(void)host_turn(s->host, time_of(s));
 }

@@ -1119,8 +1119,8 @@ write_snapshot(struct server *s)
 	    prng_ppm(&s->crash_prng, 10000))
 		simdisk_freeze_after(
 		    s->disk, (unsigned)prng_below(&s->crash_prng, 8));
-	s->saving_result = snap_save(
-	    simdisk_disk(s->disk), s->saving, 0, write_saved_state, s, NULL);
+	s->saving_result = snap_save_checked(simdisk_disk(s->disk), s->saving,
+	    write_saved_state, s, &s->saving_sum);
 	mark(
 	    s->saving_result == 0 ? MARK_SNAPSHOT_TAKEN : MARK_SNAPSHOT_FAILED);
 	if (simdisk_frozen(s->disk))
@@ -1140,7 +1140,7 @@ on_snapshot(struct server *s)
 	int more;
 
 	if (s->saving == NULL) {
-		host_snapshot_done(s->host, s->saving_result);
+		host_snapshot_done(s->host, s->saving_result, &s->saving_sum);
 		server_wake(s);
 		return;
 	}

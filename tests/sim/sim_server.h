@@ -94,6 +94,7 @@ struct server {
 	const struct snap_meta *saving; /* set while the state is being read */
 	struct mp_buf saved;		/* state read up to now */
 	int saving_result;
+	struct snap_sum saving_sum;
 };
 
 void server_init(struct sim *, unsigned number);

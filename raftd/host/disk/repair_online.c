@@ -150,15 +150,10 @@ repair_deadline(const struct host *h)
 	return m->next_ns < search_ns ? m->next_ns : search_ns;
 }
 
-static void
-drop_deleted_snapshots(struct host *h)
+void
+repair_lost_snapshots(struct host *h, struct job *j)
 {
-	for (unsigned i = h->records.count; i > 0; i--) {
-		if (!disk_is_missing(h->disk, h->records.held[i - 1].file.path))
-			continue;
-		h->disk_state.repair.problems++;
-		snapshot_replace_lost(h, i - 1);
-	}
+	h->disk_state.repair.problems += snapshot_replace_lost(h, j);
 }
 
 void
@@ -178,7 +173,7 @@ repair_search_done(struct host *h, const struct job *j)
 		    h->group_id);
 	}
 	if (j->last != 0)
-		drop_deleted_snapshots(h);
+		snapshot_find_lost(h);
 	if (j->from == 0 || d->segment != 0 || d->planned_from != 0)
 		return;
 	m->problems++;
@@ -196,7 +191,7 @@ drop_bad_snapshots(struct host *h, const struct scrub_result *r)
 		h->disk_state.repair.problems++;
 		snapshot_replace_damaged(h, r->snapshot[i]);
 	}
-	drop_deleted_snapshots(h);
+	snapshot_find_lost(h);
 }
 
 void

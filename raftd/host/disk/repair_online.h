@@ -11,6 +11,8 @@ void repair_turn(struct host *);
 uint64_t repair_deadline(const struct host *);
 /* Handle the result of a JOB_ROLL. */
 void repair_roll_done(struct host *, const struct job *);
+/* Handle the result of a JOB_SNAP_FIND_LOST. */
+void repair_lost_snapshots(struct host *, struct job *);
 /* Handle the result of a JOB_FIND_DELETED. */
 void repair_search_done(struct host *, const struct job *);
 /*

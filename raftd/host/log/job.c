@@ -5,6 +5,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "raftwal/directory/identity.h"
@@ -151,6 +152,41 @@ snap_read_piece(struct job *j)
 	return n < 0 ? (int)n : 0;
 }
 
+/* Return the length of a file, or 0 after an error. */
+static uint64_t
+get_file_len(struct disk *d, const char *path)
+{
+	struct disk_file *f;
+	uint64_t size = 0;
+
+	if (d->ops->open(d->ctx, path, DISK_READ, &f) < 0)
+		return 0;
+	if (d->ops->size(d->ctx, f, &size) < 0)
+		size = 0;
+	d->ops->close(d->ctx, f);
+	return size;
+}
+
+static int
+snap_prepare(struct job *j)
+{
+	struct disk *d = j->disk;
+	uint8_t other[SNAP_ID_LEN];
+	const int error = d->ops->mkdir(d->ctx, "snap");
+
+	if (error < 0 && error != -EEXIST)
+		return error;
+	j->to = j->from != 0 && snap_find_part(d, j->group, other) &&
+		memcmp(other, j->sum.id, SNAP_ID_LEN) != 0;
+	if (j->to != 0)
+		memcpy(j->sum.id, other, SNAP_ID_LEN);
+	snap_part_path(j->group, j->sum.id, j->path);
+	if (j->to == 0)
+		(void)snap_tidy_parts(d, j->path);
+	j->last = get_file_len(d, j->path);
+	return 0;
+}
+
 static int
 snap_write_piece(struct job *j)
 {
@@ -201,6 +237,29 @@ snap_finish(struct job *j)
 		error = snap_adopt(j->disk, j->path, &j->meta);
 	}
 	return error;
+}
+
+static int
+snap_retire(struct job *j)
+{
+	struct disk *d = j->disk;
+	char tmp[SNAP_PATH_LEN];
+	const int n = snprintf(tmp, sizeof(tmp), "%s.tmp", j->path);
+
+	j->last = n > 0 && (size_t)n < sizeof(tmp) &&
+		  d->ops->rename(d->ctx, j->path, tmp) == 0;
+	if (j->last == 0)
+		return d->ops->unlink(d->ctx, j->path);
+	memcpy(j->path, tmp, (size_t)n + 1);
+	return 0;
+}
+
+static void
+snap_find_lost(struct job *j)
+{
+	for (size_t at = 0; at < j->out->len; at += SNAP_PATH_LEN)
+		if (!disk_is_missing(j->disk, (char *)j->out->data + at))
+			j->out->data[at] = '\0';
 }
 
 /*
@@ -350,6 +409,26 @@ run_other_job(struct wal *wal, struct job *j, int error)
 	case JOB_SNAP_DROP:
 		j->error =
 		    disk_shorten(j->disk, j->path, JOB_DROP_MAX, &j->last);
+		return;
+	case JOB_SNAP_PREPARE:
+		j->error = snap_prepare(j);
+		return;
+	case JOB_SNAP_DISCARD:
+		j->error = j->disk->ops->unlink(j->disk->ctx, j->path);
+		return;
+	case JOB_SNAP_RETIRE:
+		j->error = snap_retire(j);
+		return;
+	case JOB_SNAP_QUARANTINE:
+		j->error = snap_quarantine(j->disk, j->path);
+		return;
+	case JOB_SNAP_FIND_LOST:
+		snap_find_lost(j);
+		return;
+	case JOB_PROBE:
+		/* This call needs no space.  It waits for a frozen file system
+		 * even though the file does not exist. */
+		(void)j->disk->ops->unlink(j->disk->ctx, ".raftd-probe");
 		return;
 	case JOB_ARCHIVE:
 		job_archive(j);

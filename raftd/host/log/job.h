@@ -67,13 +67,28 @@ enum job_kind {
 	 * to 0, `to` to nonzero if the identity is missing, and `last` to
 	 * nonzero if the snapshot `path` is missing.  `path` can be empty. */
 	JOB_FIND_DELETED,
+	/* Prepare the file for the offered snapshot sum.id.  Set `path`, and
+	 * set `last` to the bytes that the file already has.  If `from` is not
+	 * 0 and a part of another snapshot exists, only describe that part in
+	 * sum.id and `last`, and set `to` to nonzero. */
+	JOB_SNAP_PREPARE,
+	JOB_SNAP_DISCARD, /* delete a partly received snapshot in one step */
+	/* Give an unneeded snapshot a temporary name, so that the next start
+	 * removes it.  Change `path`, and set `last` to nonzero.  If the rename
+	 * fails, delete the file. */
+	JOB_SNAP_RETIRE,
+	JOB_SNAP_QUARANTINE, /* move a damaged snapshot to quarantine/ */
+	/* `out` has paths of SNAP_PATH_LEN bytes each.  Clear those that
+	 * exist. */
+	JOB_SNAP_FIND_LOST,
+	JOB_PROBE, /* wait until the file system accepts changes */
 };
 
 struct job {
 	STAILQ_ENTRY(job) link;
 	enum job_kind kind;
 	int error; /* result: 0 or -errno */
-	/* WRITE: sequence number; READ for a peer: ID of the peer */
+	/* WRITE: sequence number; a job for a peer: ID of the peer */
 	uint64_t seq;
 	uint64_t sync_ns;  /* result: duration of the sync; 0: not measured */
 	uint64_t since_ns; /* WRITE: time of the turn that submitted the job */
@@ -148,12 +163,15 @@ STAILQ_HEAD(job_queue, job);
 /*
  * Return true if the job does not access the log.  Such jobs run one at a time,
  * in parallel with the log jobs, so that slow work such as freeing a large
- * state does not delay writes.
+ * state does not delay writes.  Short jobs that must not wait for such work
+ * count as log jobs.
  */
 static inline bool
 job_is_apart(const struct job *j)
 {
 	switch (j->kind) {
+	case JOB_SNAP_PREPARE:
+	case JOB_SNAP_DISCARD:
 	case JOB_SNAP_READ:
 	case JOB_SNAP_WRITE:
 	case JOB_SNAP_FINISH:

@@ -158,7 +158,8 @@ snapshot_boot_load(struct host *h, struct errtext *et)
 		 * to restore the state.  Quarantine a damaged file, but not a
 		 * snapshot of another cluster. */
 		if (error == -EBADMSG)
-			snapshot_quarantine(h, &file[i]);
+			snapshot_log_quarantine(h, file[i].path,
+			    snap_quarantine(h->disk, file[i].path));
 	}
 	if (loaded)
 		host_log(h, HOST_INFO,

@@ -14,13 +14,9 @@
  * leader took a snapshot at the same index, its file is identical, and the
  * leader resumes the interrupted transfer.
  */
-#include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/hex.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/snapshots/snapshots.h"
@@ -333,112 +329,53 @@ ack_received(struct host *h)
 	send_ack(h, r->peer, &a);
 }
 
-/* Return how many bytes of a snapshot file were received before a restart. */
-static uint64_t
-get_part_len(struct host *h, const char *path)
+/* Submit the job that prepares the file for an offered snapshot. */
+static void
+prepare_receive(struct host *h, const struct chunk *c, uint64_t peer)
 {
-	struct disk *d = h->disk;
-	struct disk_file *f;
-	uint64_t size = 0;
+	struct snap_receive *r = &h->snap->receive;
+	struct job *j;
 
-	if (d->ops->open(d->ctx, path, DISK_READ, &f) < 0)
-		return 0;
-	if (d->ops->size(d->ctx, f, &size) < 0)
-		size = 0;
-	d->ops->close(d->ctx, f);
-	return size;
+	if (r->jobs > 0 || r->finishing || h->now.mono_ns < r->retry_ns ||
+	    h->snap->repair_jobs > 0 ||
+	    (j = host_new_job(h, JOB_SNAP_PREPARE)) == NULL)
+		return;
+	j->seq = peer;
+	j->index = c->index;
+	j->term = c->log_term;
+	j->sum.file_len = c->total;
+	memcpy(j->sum.id, c->id, SNAP_ID_LEN);
+	j->from =
+	    c->data.len == 0 && memcmp(r->reported, c->id, SNAP_ID_LEN) != 0;
+	memcpy(r->reported, c->id, SNAP_ID_LEN);
+	r->preparing = true;
+	host_submit_job(h, j);
 }
 
-struct part {
-	uint32_t group;
-	uint8_t id[SNAP_ID_LEN];
-	char path[SNAP_PATH_LEN];
-};
+/* Report that this server has a part of a snapshot that was not offered. */
+static void
+report_other_part(struct host *h, const struct job *j)
+{
+	struct chunk_ack a = {.group = h->group_id, .offset = j->last};
+
+	memcpy(a.id, j->sum.id, sizeof(a.id));
+	send_ack(h, j->seq, &a);
+}
 
 static void
-get_part_path(uint32_t group, const uint8_t *id, char path[SNAP_PATH_LEN])
-{
-	char hex[2 * SNAP_ID_LEN + 1];
-
-	(void)snprintf(path, SNAP_PATH_LEN, "snap/%" PRIu32 "-%s.part", group,
-	    hex_encode(id, SNAP_ID_LEN, hex));
-}
-
-/*
- * Check whether the file is a partly received snapshot of this group.  If so,
- * save its ID and path in the `struct part` that `arg` points to.
- */
-static int
-find_part(void *arg, const char *name)
-{
-	struct part *p = arg;
-	char want[SNAP_PATH_LEN];
-	const char *hex = strchr(name, '-');
-	uint8_t id[SNAP_ID_LEN];
-
-	if (hex == NULL || !hex_decode(hex + 1, SNAP_ID_LEN, id))
-		return 0;
-	get_part_path(p->group, id, want);
-	if (strcmp(want + 5, name) == 0) {
-		memcpy(p->id, id, sizeof(id));
-		memcpy(p->path, want, sizeof(p->path));
-	}
-	return 0;
-}
-
-/*
- * If this server has partly received a snapshot other than the offered one,
- * report that to the sender.  Report only once per offered snapshot.  Return
- * true if a report was sent.
- */
-static bool
-report_other_part(struct host *h, const struct chunk *c, uint64_t peer)
+start_receive(struct host *h, const struct job *j)
 {
 	struct snap_receive *r = &h->snap->receive;
-	struct disk *d = h->disk;
-	struct part p = {.group = h->group_id};
-	struct chunk_ack a = {.group = h->group_id};
 
-	if (c->data.len > 0 || r->jobs > 0 || r->finishing ||
-	    memcmp(r->reported, c->id, SNAP_ID_LEN) == 0)
-		return false;
-	memcpy(r->reported, c->id, SNAP_ID_LEN);
-	if (d->ops->list(d->ctx, "snap", find_part, &p) < 0 ||
-	    p.path[0] == '\0' || memcmp(p.id, c->id, SNAP_ID_LEN) == 0)
-		return false;
-	a.offset = get_part_len(h, p.path);
-	memcpy(a.id, p.id, sizeof(a.id));
-	send_ack(h, peer, &a);
-	return true;
-}
-
-static bool
-start_receive(struct host *h, const struct chunk *c)
-{
-	struct snap_receive *r = &h->snap->receive;
-	struct disk *d = h->disk;
-	int error;
-
-	if (r->jobs > 0 || r->finishing || h->now.mono_ns < r->retry_ns)
-		return false;
 	*r = (struct snap_receive){.active = true,
-	    .index = c->index,
-	    .term = c->log_term,
-	    .total = c->total};
-	memcpy(r->id, c->id, sizeof(r->id));
-	memcpy(r->reported, c->id, sizeof(r->reported));
-	get_part_path(h->group_id, r->id, r->path);
-	error = d->ops->mkdir(d->ctx, "snap");
-	if (error < 0 && error != -EEXIST) {
-		r->active = false;
-		return false;
-	}
-	/* Delete other partly received snapshots.  Skip this step while the
-	 * server is taking a snapshot, because snap_tidy() would also delete
-	 * the temporary file of the new snapshot. */
-	if (!h->snap->running)
-		(void)snap_tidy(d, r->path);
-	r->have = get_part_len(h, r->path);
+	    .peer = j->seq,
+	    .index = j->index,
+	    .term = j->term,
+	    .total = j->sum.file_len,
+	    .have = j->last};
+	memcpy(r->id, j->sum.id, sizeof(r->id));
+	memcpy(r->reported, j->sum.id, sizeof(r->reported));
+	memcpy(r->path, j->path, sizeof(r->path));
 	if (r->have > r->total)
 		r->have = 0;
 	r->written = r->have;
@@ -446,7 +383,6 @@ start_receive(struct host *h, const struct chunk *c)
 	    "event=snapshot_receive group=%u index=%llu bytes=%llu have=%llu",
 	    h->group_id, (unsigned long long)r->index,
 	    (unsigned long long)r->total, (unsigned long long)r->have);
-	return true;
 }
 
 static void
@@ -470,6 +406,24 @@ load_received(struct host *h)
 	    .group = h->group_id, .index = r->index, .term = r->term};
 	memcpy(j->meta.cluster, h->identity.cluster, sizeof(j->meta.cluster));
 	host_submit_job(h, j);
+}
+
+static void
+prepare_done(struct host *h, const struct job *j)
+{
+	struct snap_receive *r = &h->snap->receive;
+
+	r->preparing = false;
+	if (j->error < 0)
+		return; /* the sender repeats its offer */
+	if (j->to != 0) {
+		report_other_part(h, j);
+		return;
+	}
+	start_receive(h, j);
+	ack_received(h);
+	if (r->written == r->total)
+		load_received(h);
 }
 
 static void
@@ -501,11 +455,11 @@ snapshot_receive_chunk(struct host *h, const struct chunk *c, uint64_t peer,
 {
 	struct snap_receive *r = &h->snap->receive;
 
-	if (!wanted)
+	if (!wanted || r->preparing)
 		return;
 	if (!r->active || memcmp(r->id, c->id, SNAP_ID_LEN) != 0) {
-		if (report_other_part(h, c, peer) || !start_receive(h, c))
-			return;
+		prepare_receive(h, c, peer);
+		return;
 	}
 	r->peer = peer;
 	/* Loading a large state is slow, so send an ack now.  Otherwise the
@@ -524,16 +478,15 @@ snapshot_receive_chunk(struct host *h, const struct chunk *c, uint64_t peer,
 }
 
 static void
-receive_failed(struct host *h, const struct job *j, bool discard)
+receive_failed(struct host *h, const struct job *j)
 {
 	struct snap_receive *r = &h->snap->receive;
-	struct disk *d = h->disk;
 
 	host_log(h, HOST_ERROR,
 	    "event=snapshot_receive_failed group=%u index=%llu error=\"%s\"",
 	    h->group_id, (unsigned long long)r->index, strerror(-j->error));
-	if (discard)
-		(void)d->ops->unlink(d->ctx, r->path);
+	/* This job runs after the queued writes. */
+	(void)snapshot_submit_drop(h, JOB_SNAP_DISCARD, r->path);
 	if (job_is_nospace(j->error))
 		snapshot_make_room(h, r->total);
 	r->active = false;
@@ -548,15 +501,11 @@ write_done(struct host *h, struct job *j)
 
 	if (r->jobs > 0)
 		r->jobs--;
-	if (!r->active) {
-		/* An earlier write failed, so the file is incomplete. */
-		if (r->jobs == 0)
-			(void)h->disk->ops->unlink(h->disk->ctx, r->path);
-		return;
-	}
+	if (!r->active)
+		return; /* an earlier write has failed */
 	if (j->error < 0) {
 		/* The disk may be full, so delete the received part. */
-		receive_failed(h, j, true);
+		receive_failed(h, j);
 		return;
 	}
 	r->written = j->from + j->bytes;
@@ -578,7 +527,7 @@ load_done(struct host *h, struct job *j)
 	j->into = NULL;
 	if (j->error < 0) {
 		snapshot_state_free(into);
-		receive_failed(h, j, true);
+		receive_failed(h, j);
 		r->retry_ns = 0; /* accept the next offer immediately */
 		return;
 	}
@@ -612,10 +561,12 @@ snapshot_job_done(struct host *h, struct job *j)
 		snapshot_download_done(h, j);
 	else if (j->kind == JOB_SNAP_READ)
 		handle_piece(h, j);
-	else if (j->kind == JOB_SNAP_DROP || j->kind == JOB_ARCHIVE)
-		snapshot_drop_done(h, j);
+	else if (j->kind == JOB_SNAP_PREPARE)
+		prepare_done(h, j);
 	else if (j->kind == JOB_SNAP_WRITE)
 		write_done(h, j);
-	else
+	else if (j->kind == JOB_SNAP_FINISH)
 		load_done(h, j);
+	else
+		snapshot_drop_done(h, j);
 }

@@ -24,6 +24,8 @@
  * lets waiting writes run.
  */
 #define COMPACT_NS_MAX UINT64_C(20000000)
+/* index of a request whose snapshot is written, but old ones are not retired */
+#define AWAITS_RETIRE (UINT64_MAX - 1)
 
 /* ---- content ----------------------------------------------------------- */
 
@@ -101,6 +103,12 @@ snapshot_state_free(void *arg)
 
 /* ---- keeping ----------------------------------------------------------- */
 
+static bool
+wants_snapshot(const struct request *r)
+{
+	return r->kind == REQUEST_SNAPSHOT || r->kind == REQUEST_COMPACT;
+}
+
 static void
 log_drop_error(struct host *h, const char *path, int error)
 {
@@ -110,8 +118,8 @@ log_drop_error(struct host *h, const char *path, int error)
 		    h->group_id, path, strerror(-error));
 }
 
-static bool
-submit_drop(struct host *h, enum job_kind kind, const char *path)
+bool
+snapshot_submit_drop(struct host *h, enum job_kind kind, const char *path)
 {
 	struct job *j = host_new_job(h, kind);
 
@@ -122,29 +130,36 @@ submit_drop(struct host *h, enum job_kind kind, const char *path)
 	return true;
 }
 
-/*
- * Delete a snapshot.  First give it a temporary name, so that the server
- * removes it at startup after a crash.  A storage job then deletes the file
- * piece by piece.
- */
+/* Delete a snapshot.  One job renames it, and others shorten it in steps. */
 static void
 remove_file(struct host *h, const char *path)
 {
-	struct disk *d = h->disk;
-	char tmp[SNAP_PATH_LEN];
-	int n = snprintf(tmp, sizeof(tmp), "%s.tmp", path);
+	if (snapshot_submit_drop(h, JOB_SNAP_RETIRE, path))
+		h->snap->retire_jobs++;
+	else
+		log_drop_error(h, path, -ENOMEM);
+}
 
-	if (n > 0 && (size_t)n < sizeof(tmp) &&
-	    d->ops->rename(d->ctx, path, tmp) == 0 &&
-	    submit_drop(h, JOB_SNAP_DROP, tmp))
+/*
+ * Answer the requests that have waited for the last rename.  A script that
+ * copies the snapshots after the answer then finds no file that is about to go.
+ */
+static void
+retire_done(struct host *h)
+{
+	struct request *r;
+
+	if (--h->snap->retire_jobs > 0)
 		return;
-	log_drop_error(h, path, d->ops->unlink(d->ctx, path));
+	TAILQ_FOREACH (r, &h->requests.queue[REQUEST_READY], link)
+		if (wants_snapshot(r) && r->index == AWAITS_RETIRE)
+			r->index = 0;
 }
 
 static void
 archive_or_remove(struct host *h, const char *path)
 {
-	if (!h->log.archives || !submit_drop(h, JOB_ARCHIVE, path))
+	if (!h->log.archives || !snapshot_submit_drop(h, JOB_ARCHIVE, path))
 		remove_file(h, path);
 }
 
@@ -154,7 +169,12 @@ snapshot_drop_done(struct host *h, const struct job *j)
 	char path[SNAP_PATH_LEN];
 
 	memcpy(path, j->path, sizeof(path));
-	if (j->kind == JOB_ARCHIVE) {
+	if (j->kind == JOB_SNAP_RETIRE)
+		retire_done(h);
+	if (j->kind == JOB_SNAP_QUARANTINE) {
+		h->snap->repair_jobs--;
+		snapshot_log_quarantine(h, path, j->error);
+	} else if (j->kind == JOB_ARCHIVE) {
 		if (j->error < 0 && j->error != -ENOENT) {
 			host_log(h, HOST_ERROR,
 			    "event=archive_failed group=%u file=%s "
@@ -171,29 +191,27 @@ snapshot_drop_done(struct host *h, const struct job *j)
 	} else if (j->error < 0) {
 		log_drop_error(h, path, j->error);
 	} else if (j->last > 0) {
-		(void)submit_drop(h, JOB_SNAP_DROP, path);
+		(void)snapshot_submit_drop(h, JOB_SNAP_DROP, path);
 	} else if (h->log.space.is_short) {
 		h->snap->retry_ns = 0; /* space was freed, so retry now */
 	}
 }
 
 void
-snapshot_quarantine(struct host *h, const struct snap_file *f)
+snapshot_log_quarantine(struct host *h, const char *path, int error)
 {
-	const struct disk_ops *ops = h->disk->ops;
-	char to[SNAP_PATH_LEN + 16];
-	int error = disk_mkdir(h->disk, "quarantine");
-
-	(void)snprintf(to, sizeof(to), "quarantine/%s", f->path + 5);
-	if (error == 0)
-		error = ops->rename(h->disk->ctx, f->path, to);
-	if (error == 0)
-		error = ops->sync_dir(h->disk->ctx, "quarantine");
-	if (error == 0)
-		error = ops->sync_dir(h->disk->ctx, "snap");
 	host_log(h, error < 0 ? HOST_ERROR : HOST_WARN,
-	    "event=quarantine file=%s result=\"%s\"", f->path,
+	    "event=quarantine file=%s result=\"%s\"", path,
 	    error < 0 ? strerror(-error) : "moved");
+}
+
+static void
+quarantine_file(struct host *h, const char *path)
+{
+	if (snapshot_submit_drop(h, JOB_SNAP_QUARANTINE, path))
+		h->snap->repair_jobs++;
+	else
+		snapshot_log_quarantine(h, path, -ENOMEM);
 }
 
 void
@@ -384,10 +402,10 @@ answer_waiting(struct host *h, int error)
 	struct request *r, *tmp;
 
 	TAILQ_FOREACH_SAFE (r, q, link, tmp) {
-		if (r->kind != REQUEST_SNAPSHOT && r->kind != REQUEST_COMPACT)
+		if (!wants_snapshot(r) || !request_is_begun(r))
 			continue;
 		if (error == 0)
-			r->index = 0; /* answered in this turn */
+			r->index = h->snap->retire_jobs > 0 ? AWAITS_RETIRE : 0;
 		else
 			answer_error(h, r,
 			    error == -ENOSPC ? WIRE_NOSPACE : WIRE_NOT_APPLIED,
@@ -459,14 +477,19 @@ static void
 handle_end(struct host *h)
 {
 	struct snapshots *s = h->snap;
-	struct snap_held held = {
+	struct snap_held held = {.sum = s->sum,
 	    .file = {.group = h->group_id, .term = s->term, .index = s->index}};
-	struct errtext et = {""};
 	int error = s->result;
 
 	s->running = s->done = false;
 	h->log.space.log_most = UINT64_MAX;
 	s->ended_ns = h->now.mono_ns;
+	snap_path(h->group_id, s->term, s->index, held.file.path);
+	/* Quarantine a damaged file here, because it already has its final name
+	 * and no other code would remove it.  After any other error, keep the
+	 * file, because it may be intact and usable at the next startup. */
+	if (error == -EBADMSG)
+		quarantine_file(h, held.file.path);
 	if (!s->superseded)
 		h->ops->image_end(h->fsm);
 	else if (error < 0) {
@@ -476,17 +499,7 @@ handle_end(struct host *h)
 		answer_waiting(h, 0);
 		return;
 	}
-	snap_path(h->group_id, s->term, s->index, held.file.path);
-	if (error == 0)
-		error =
-		    snap_peek(h->disk, held.file.path, NULL, &held.sum, &et);
 	if (error < 0) {
-		/* Quarantine a damaged file here, because it already has its
-		 * final name and no other code would remove it.  After any
-		 * other error, keep the file, because it may be intact and
-		 * usable at the next startup. */
-		if (s->result == 0 && error == -EBADMSG)
-			snapshot_quarantine(h, &held.file);
 		handle_failure(h, error);
 		return;
 	}
@@ -565,7 +578,7 @@ is_due(const struct host *h)
 	    .ended_ns = s->ended_ns};
 
 	if (h->env.snapshot_start == NULL || s->running || h->stopping ||
-	    h->applied == 0 ||
+	    s->repair_jobs > 0 || h->applied == 0 ||
 	    (kept->count > 0 && h->applied <= kept->held[0].file.index))
 		return false;
 	if (s->requested)
@@ -647,7 +660,7 @@ host_snapshot_read(struct host *h, struct mp_buf *b, size_t want)
 }
 
 void
-host_snapshot_done(struct host *h, int error)
+host_snapshot_done(struct host *h, int error, const struct snap_sum *sum)
 {
 	struct snapshots *s = h->snap;
 
@@ -655,6 +668,8 @@ host_snapshot_done(struct host *h, int error)
 		return;
 	s->done = true;
 	s->result = error;
+	if (error == 0)
+		s->sum = *sum;
 }
 
 /* Do what records/ asks for: take a snapshot, or advance the base. */
@@ -844,18 +859,56 @@ snapshot_replace_damaged(struct host *h, const char *path)
 		host_log(h, HOST_ERROR,
 		    "event=snapshot_damaged group=%u file=%s", h->group_id,
 		    path);
-		snapshot_quarantine(h, &h->records.held[i].file);
+		quarantine_file(h, path);
 		replace_snapshot(h, i);
 		return;
 	}
 }
 
 void
-snapshot_replace_lost(struct host *h, unsigned i)
+snapshot_find_lost(struct host *h)
 {
-	host_log(h, HOST_ERROR, "event=snapshot_lost group=%u file=%s",
-	    h->group_id, h->records.held[i].file.path);
-	replace_snapshot(h, i);
+	const size_t len = (size_t)h->records.count * SNAP_PATH_LEN;
+	struct job *j =
+	    len > 0 ? host_new_read(h, JOB_SNAP_FIND_LOST, len) : NULL;
+
+	if (j == NULL)
+		return;
+	for (size_t i = 0; i < h->records.count; i++)
+		memcpy(j->out->data + i * SNAP_PATH_LEN,
+		    h->records.held[i].file.path, SNAP_PATH_LEN);
+	j->out->len = len;
+	h->snap->repair_jobs++;
+	host_submit_job(h, j);
+}
+
+static bool
+is_lost(const struct job *j, const char *path)
+{
+	for (size_t at = 0; at < j->out->len; at += SNAP_PATH_LEN)
+		if (strcmp((const char *)j->out->data + at, path) == 0)
+			return true;
+	return false;
+}
+
+unsigned
+snapshot_replace_lost(struct host *h, struct job *j)
+{
+	const unsigned before = h->records.count;
+
+	h->snap->repair_jobs--;
+	for (unsigned i = before; i-- > 0;) {
+		const char *path = h->records.held[i].file.path;
+
+		if (!is_lost(j, path))
+			continue;
+		host_log(h, HOST_ERROR, "event=snapshot_lost group=%u file=%s",
+		    h->group_id, path);
+		replace_snapshot(h, i);
+	}
+	blob_unref(j->out);
+	j->out = NULL;
+	return before - h->records.count;
 }
 
 /* ---- installing -------------------------------------------------------- */

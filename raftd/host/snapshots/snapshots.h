@@ -42,8 +42,10 @@ void snapshot_take_and_cut(struct host *);
 void snapshot_check_all(struct host *);
 /* Move a damaged snapshot to quarantine/, and take a new one. */
 void snapshot_replace_damaged(struct host *, const char *path);
-/* Forget the snapshot at position i, whose file is gone, and take a new one. */
-void snapshot_replace_lost(struct host *, unsigned i);
+/* Submit a job that looks for kept snapshots whose files were deleted. */
+void snapshot_find_lost(struct host *);
+/* Forget the snapshots that this job has found, and return their number. */
+unsigned snapshot_replace_lost(struct host *, struct job *);
 /*
  * Add a file to the list of kept snapshots, which is sorted newest first.  If
  * there are too many, delete the oldest one.
@@ -60,7 +62,8 @@ bool snapshot_retry_runs(const struct host *);
  * obsolete snapshots, and shrink the archive by `bytes`.
  */
 void snapshot_make_room(struct host *, uint64_t bytes);
-/* Handle a completed job that archived a file or deleted part of a file. */
+/* Submit a job that moves or deletes a file.  Return false if out of memory. */
+bool snapshot_submit_drop(struct host *, enum job_kind, const char *path);
 void snapshot_drop_done(struct host *, const struct job *);
 /*
  * The state that is loaded from a snapshot.  To fill in this struct, pass
@@ -82,8 +85,8 @@ void snapshot_state_free(void *into); /* also frees the state, if any */
 /* Install a loaded state.  Return false if this server does not need it. */
 bool snapshot_install(struct host *, struct snap_state *);
 
-/* Move a file to quarantine/, instead of deleting it. */
-void snapshot_quarantine(struct host *, const struct snap_file *);
+/* Log the result of snap_quarantine(). */
+void snapshot_log_quarantine(struct host *, const char *path, int error);
 
 /* ---- snapshot_boot.c ---------------------------------------------------- */
 

@@ -22,12 +22,13 @@ struct snap_send {
 /* A snapshot that is being received from the leader. */
 struct snap_receive {
 	bool active;
+	bool preparing; /* a job handles the offer of another snapshot */
 	bool finishing; /* the snapshot is being verified and loaded */
 	uint64_t peer;
 	uint64_t index, term;
 	uint8_t id[SNAP_ID_LEN];
-	/* ID of the last snapshot that was offered.  report_other_part() uses
-	 * it to report at most once per offered snapshot. */
+	/* ID of the last snapshot that was offered.  A part of another snapshot
+	 * is reported at most once per offered snapshot. */
 	uint8_t reported[SNAP_ID_LEN];
 	uint64_t total;
 	uint64_t have, written;
@@ -43,6 +44,7 @@ struct snapshots {
 	 * replaced the state */
 	bool superseded;
 	int result;
+	struct snap_sum sum; /* of the file, if `result` is 0 */
 	struct snap_meta meta;
 	struct mp_buf config; /* encoded configuration for `meta` */
 	uint64_t index, term, started_ns, ended_ns;
@@ -60,6 +62,10 @@ struct snapshots {
 	/* Memory that the store used when a snapshot began: `used` for the
 	 * newest complete snapshot, `used_begun` for the latest attempt. */
 	uint64_t used, used_begun;
+	unsigned retire_jobs; /* open jobs of kind JOB_SNAP_RETIRE */
+	/* Open jobs for damaged or lost files.  No snapshot begins meanwhile,
+	 * because it could get the name of such a file. */
+	unsigned repair_jobs;
 	/* transfers */
 	struct snap_send send[SNAP_SENDS_MAX];
 	struct snap_receive receive;

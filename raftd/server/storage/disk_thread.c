@@ -31,8 +31,8 @@ wake_cb(evutil_socket_t fd, short what, void *arg)
 }
 
 int
-disk_thread_start(struct disk_thread *s, struct event_base *base,
-    const char *dir, unsigned wakes)
+disk_thread_start(
+    struct disk_thread *s, struct event_base *base, unsigned wakes)
 {
 	int error;
 
@@ -41,10 +41,7 @@ disk_thread_start(struct disk_thread *s, struct event_base *base,
 		s->wake =
 		    event_new(base, s->efd, EV_READ | EV_PERSIST, wake_cb, s);
 	error = s->wake == NULL || event_add(s->wake, NULL) < 0 ? -ENOMEM : 0;
-	if (error == 0)
-		error = disk_real_open(dir, false, false, &s->disk, NULL);
 	if (error == 0) {
-		s->has_disk = true;
 		error = thread_start(&s->thread, s->run, s->ctx);
 		s->running = error == 0;
 	}
@@ -90,7 +87,5 @@ disk_thread_stop(struct disk_thread *s)
 		event_free(s->wake);
 	if (s->efd >= 0)
 		(void)close(s->efd);
-	if (s->has_disk)
-		disk_real_close(&s->disk);
 	*s = (struct disk_thread){.efd = -1};
 }

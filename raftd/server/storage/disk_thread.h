@@ -19,7 +19,7 @@ struct event;
 struct event_base;
 
 struct disk_thread {
-	struct disk disk;	 /* data directory, for use by the thread */
+	struct disk disk;	 /* data directory, owned by the server */
 	void *(*run)(void *ctx); /* main function of the thread */
 	/* called by the event thread for each wake-up */
 	void (*woken)(void *ctx);
@@ -28,17 +28,17 @@ struct disk_thread {
 	struct event *wake;
 	pthread_t thread;
 	int efd;
-	bool has_disk, running;
+	bool running;
 };
 
 /*
- * Start the thread.  The caller must have set run, woken and ctx, and zeroed
- * the other fields.  `wakes` is the initial number of pending wake-ups; each
+ * Start the thread.  The caller must have set disk, run, woken and ctx, and
+ * zeroed the other fields.  `wakes` is the initial number of pending wake-ups; each
  * causes one call of woken() on the event thread.  Return 0, or -errno after
  * releasing everything.
  */
 int disk_thread_start(
-    struct disk_thread *, struct event_base *, const char *dir, unsigned wakes);
+    struct disk_thread *, struct event_base *, unsigned wakes);
 void disk_thread_wake(struct disk_thread *); /* called by the thread */
 /*
  * Sleep for took_ns, the duration of the last piece of work, but at most 50 ms.

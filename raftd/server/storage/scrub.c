@@ -563,9 +563,9 @@ scrub_has_left_damage(struct disk *disk)
 }
 
 int
-scrub_start(struct event_base *base, const char *dir, uint64_t interval_ns,
-    uint64_t rate, uint32_t group, const struct scrub_calls *calls,
-    struct scrub **out)
+scrub_start(struct event_base *base, const struct disk *disk,
+    uint64_t interval_ns, uint64_t rate, uint32_t group,
+    const struct scrub_calls *calls, struct scrub **out)
 {
 	struct scrub *s = calloc(1, sizeof(*s));
 	pthread_condattr_t attr;
@@ -589,8 +589,8 @@ scrub_start(struct event_base *base, const char *dir, uint64_t interval_ns,
 	pthread_cond_init(&s->change, &attr);
 	pthread_condattr_destroy(&attr);
 	s->worker = (struct disk_thread){
-	    .run = thread_main, .woken = wake_cb, .ctx = s};
-	error = disk_thread_start(&s->worker, base, dir, 0);
+	    .disk = *disk, .run = thread_main, .woken = wake_cb, .ctx = s};
+	error = disk_thread_start(&s->worker, base, 0);
 	if (error < 0) {
 		scrub_free(s);
 		return error;

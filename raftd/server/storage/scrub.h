@@ -50,7 +50,7 @@ bool scrub_has_left_damage(struct disk *);
  * second.  If interval_ns is 0, the thread checks only the entries passed to
  * scrub_check_entries().
  */
-int scrub_start(struct event_base *, const char *dir, uint64_t interval_ns,
+int scrub_start(struct event_base *, const struct disk *, uint64_t interval_ns,
     uint64_t rate, uint32_t group, const struct scrub_calls *, struct scrub **);
 /*
  * Stop a running check, and free the struct scrub.  The argument can be NULL.

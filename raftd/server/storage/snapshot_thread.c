@@ -32,6 +32,8 @@ struct saver {
 	int source; /* last result of calls.read() */
 	bool stop, ended;
 	int result;
+	struct snap_sum
+	    sum; /* valid if the thread has ended without an error */
 };
 
 /* ---- the thread -------------------------------------------------------- */
@@ -84,7 +86,8 @@ thread_main(void *arg)
 
 	/* On Linux, this changes the priority of this thread only. */
 	(void)setpriority(PRIO_PROCESS, 0, NICE);
-	result = snap_save(&s->worker.disk, s->meta, 0, write_pieces, s, NULL);
+	result = snap_save_checked(
+	    &s->worker.disk, s->meta, write_pieces, s, &s->sum);
 	pthread_mutex_lock(&s->lock);
 	s->result = result;
 	s->ended = true;
@@ -121,9 +124,10 @@ wake_cb(void *ctx)
 	pthread_mutex_unlock(&s->lock);
 	if (ended) {
 		struct snapshot_thread_calls calls = s->calls;
+		const struct snap_sum sum = s->sum;
 
 		snapshot_thread_free(s);
-		calls.done(calls.ctx, result);
+		calls.done(calls.ctx, result, &sum);
 		return;
 	}
 	if (source <= 0)
@@ -139,7 +143,7 @@ wake_cb(void *ctx)
 }
 
 int
-snapshot_thread_start(struct event_base *base, const char *dir,
+snapshot_thread_start(struct event_base *base, const struct disk *disk,
     const struct snap_meta *meta, const struct snapshot_thread_calls *calls,
     struct saver **out)
 {
@@ -156,8 +160,8 @@ snapshot_thread_start(struct event_base *base, const char *dir,
 	pthread_mutex_init(&s->lock, NULL);
 	pthread_cond_init(&s->change, NULL);
 	s->worker = (struct disk_thread){
-	    .run = thread_main, .woken = wake_cb, .ctx = s};
-	error = disk_thread_start(&s->worker, base, dir, PIECES);
+	    .disk = *disk, .run = thread_main, .woken = wake_cb, .ctx = s};
+	error = disk_thread_start(&s->worker, base, PIECES);
 	if (error < 0) {
 		snapshot_thread_free(s);
 		return error;

@@ -32,16 +32,16 @@ struct snapshot_thread_calls {
 	/* Append about `want` bytes of the state.  Return 1 if more bytes
 	 * follow, 0 at the end, or -errno to cancel the snapshot. */
 	int (*read)(void *ctx, struct mp_buf *, size_t want);
-	void (*done)(void *ctx, int error);
+	void (*done)(void *ctx, int error, const struct snap_sum *);
 	void *ctx;
 };
 
 /*
- * Start writing a snapshot into the data directory `dir`.  The caller must not
+ * Start writing a snapshot into the data directory.  The caller must not
  * change or free the snap_meta before done() is called.  The struct saver is
  * freed just before done() is called.
  */
-int snapshot_thread_start(struct event_base *, const char *dir,
+int snapshot_thread_start(struct event_base *, const struct disk *,
     const struct snap_meta *, const struct snapshot_thread_calls *,
     struct saver **);
 /*

@@ -430,10 +430,10 @@ END_TEST
 
 START_TEST(test_new_snapshot_is_quarantined_only_if_damaged)
 {
-	static const int errors[] = {0, -EIO, -EMFILE, -ENOMEM};
+	static const int errors[] = {-EBADMSG, -EIO, -EMFILE, -ENOMEM};
 	const struct snap_meta *m;
 	char path[SNAP_PATH_LEN];
-	struct mem_file *f;
+	struct snap_sum sum;
 
 	(void)create_data(1, "compact");
 	ck_assert_int_eq(start(), 0);
@@ -445,16 +445,13 @@ START_TEST(test_new_snapshot_is_quarantined_only_if_damaged)
 	server.snapshot = NULL;
 	ck_assert_ptr_nonnull(m);
 	snap_path(m->group, m->term, m->index, path);
-	ck_assert_int_eq(
-	    snap_save(&server.disk, m, 0, snapshot_fill, &server, NULL), 0);
-	f = &mem->file[mem_find(mem, path)->file];
-	if (errors[_i] == 0)
-		f->data[f->size - 1] ^= 1;
 	mem->fail_read = errors[_i];
-	host_snapshot_done(server.host, 0);
-	(void)host_turn(server.host, time_of(&server));
+	host_snapshot_done(server.host,
+	    snap_save_checked(&server.disk, m, snapshot_fill, &server, &sum),
+	    &sum);
+	turn(&server);
 	ck_assert_int_eq(mem->fail_read, 0);
-	ck_assert_int_eq(mem_find(mem, path) == NULL, errors[_i] == 0);
+	ck_assert_int_eq(mem_find(mem, path) == NULL, errors[_i] == -EBADMSG);
 	send_request("snapshot", NULL);
 	ck_assert_ptr_nonnull(mem_find(mem, path));
 	server_close(&server);

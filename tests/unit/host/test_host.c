@@ -288,13 +288,25 @@ START_TEST(test_removed_member_loses_its_link)
 }
 END_TEST
 
+/* Offer a snapshot, let the server prepare its file, and send the chunk. */
+static void
+receive_first_chunk(const struct chunk *c, struct blob *b)
+{
+	struct chunk offer = *c;
+
+	offer.data.len = 0;
+	snapshot_receive_chunk(server.host, &offer, 2, b, true);
+	run_one_job(JOB_SNAP_PREPARE);
+	(void)turn_without_disk();
+	snapshot_receive_chunk(server.host, c, 2, b, true);
+}
+
 /*
  * The server deletes archived files to make space for a snapshot from the
  * leader.
  */
 START_TEST(test_received_snapshot_deletes_archived_files)
 {
-	struct host *h = server.host;
 	struct blob *b = blob_new(100);
 	const struct chunk c = {.group = 1,
 	    .index = 50,
@@ -304,7 +316,7 @@ START_TEST(test_received_snapshot_deletes_archived_files)
 	struct job *j;
 
 	server.host->log.archives = true;
-	snapshot_receive_chunk(h, &c, 2, b, true);
+	receive_first_chunk(&c, b);
 	j = STAILQ_FIRST(&server.jobs);
 	ck_assert_ptr_nonnull(j);
 	ck_assert_int_eq(j->kind, JOB_SNAP_WRITE);
@@ -312,6 +324,7 @@ START_TEST(test_received_snapshot_deletes_archived_files)
 	j->error = -ENOSPC;
 	host_stored(server.host, j);
 	turn_without_disk();
+	run_one_job(JOB_SNAP_DISCARD);
 	j = STAILQ_FIRST(&server.jobs);
 	ck_assert_ptr_nonnull(j);
 	ck_assert_int_eq(j->kind, JOB_ARCHIVE);
@@ -347,7 +360,7 @@ START_TEST(test_server_responds_while_it_loads_a_snapshot)
 
 	server.host->env.peer_send = count_sent;
 	memset(b->data, 0, 100);
-	snapshot_receive_chunk(h, &c, 2, b, true);
+	receive_first_chunk(&c, b);
 	run_one_job(JOB_SNAP_WRITE);
 	(void)turn_without_disk();
 	ck_assert_int_eq(STAILQ_FIRST(&server.jobs)->kind, JOB_SNAP_FINISH);
@@ -369,6 +382,7 @@ END_TEST
  */
 START_TEST(test_log_truncation_overtakes_a_blocked_write)
 {
+	struct snap_sum sum;
 	uint64_t before;
 	struct frame f;
 	struct mp_buf b;
@@ -386,7 +400,7 @@ START_TEST(test_log_truncation_overtakes_a_blocked_write)
 	turn_without_disk();
 	ck_assert_ptr_nonnull(server.snapshot);
 	ck_assert_int_eq(snap_save(&server.disk, server.snapshot, 0,
-			     snapshot_fill, &server, NULL),
+			     snapshot_fill, &server, &sum),
 	    0);
 	server.snapshot = NULL;
 	before = server.replies;
@@ -396,7 +410,7 @@ START_TEST(test_log_truncation_overtakes_a_blocked_write)
 		turn(&server);
 	ck_assert(!STAILQ_EMPTY(&server.host->log.writes.parked));
 	ck_assert_uint_eq(server.replies, before);
-	host_snapshot_done(server.host, 0);
+	host_snapshot_done(server.host, 0, &sum);
 	for (int i = 0; i < 30; i++)
 		turn(&server);
 	ck_assert(!server.fatal);
@@ -534,7 +548,7 @@ START_TEST(test_status_shows_the_progress_of_a_snapshot)
 	}
 	mp_buf_release(&piece);
 	server.snapshot = NULL;
-	host_snapshot_done(server.host, -EIO);
+	host_snapshot_done(server.host, -EIO, NULL);
 	turn_without_disk();
 	ck_assert_uint_eq(reported_snapshot_bytes(), 0);
 }
@@ -1635,6 +1649,7 @@ END_TEST
  */
 START_TEST(test_full_follower_truncates_only_durable_entries)
 {
+	struct snap_sum sum;
 	const struct host *h;
 	struct job *j;
 
@@ -1657,10 +1672,10 @@ START_TEST(test_full_follower_truncates_only_durable_entries)
 	ck_assert_ptr_nonnull(server.snapshot);
 	ck_assert_uint_eq(server.snapshot->index, 6);
 	ck_assert_int_eq(snap_save(&server.disk, server.snapshot, 0,
-			     snapshot_fill, &server, NULL),
+			     snapshot_fill, &server, &sum),
 	    0);
 	server.snapshot = NULL;
-	host_snapshot_done(server.host, 0);
+	host_snapshot_done(server.host, 0, &sum);
 	turn_without_disk();
 	ck_assert_uint_eq(h->st.durable, 5);
 	ck_assert_uint_eq(h->st.first, 6);

@@ -271,7 +271,7 @@ START_TEST(test_list_contains_only_snapshots_newest_first)
 	    mem_open(mem, "snap/1-3-77.snap.tmp", DISK_READ, &h), -ENOENT);
 	ck_assert_int_eq(mem_open(mem, "snap/1-ab.part", DISK_READ, &h), 0);
 	mem_close(mem, h);
-	ck_assert_int_eq(snap_tidy(&disk, NULL), 0);
+	ck_assert_int_eq(snap_tidy_parts(&disk, NULL), 0);
 	ck_assert_int_eq(
 	    mem_open(mem, "snap/1-ab.part", DISK_READ, &h), -ENOENT);
 	ck_assert_int_eq(snap_list(&disk, 1, f, 3), 3);
