@@ -15,6 +15,7 @@
 #include "raftd/host/dispatch/dispatch.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
+#include "raftd/host/log/probe_disk.h"
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/records/log_scans.h"
 #include "raftd/host/records/retain_log.h"
@@ -632,11 +633,9 @@ update_promise(struct host *h)
 void
 boot_end_promise(struct host *h)
 {
-	struct identity id = h->identity;
-
 	h->turn.promise_until = 0;
-	id.promise_ns = get_promise_ns(h);
-	host_save_identity(h, &id);
+	h->identity.promise_ns = get_promise_ns(h);
+	probe_save_identity(h);
 }
 
 static int

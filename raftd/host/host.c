@@ -19,6 +19,7 @@
 #include "raftd/host/dispatch/parked_commands.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
+#include "raftd/host/log/probe_disk.h"
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/placement/placement.h"
 #include "raftd/host/records/copy_forward.h"
@@ -493,6 +494,7 @@ handle_done_jobs(struct host *h)
 		assert(h->log.jobs_out > 0 && h->log.bytes_out >= j->bytes);
 		h->log.jobs_out--;
 		h->log.bytes_out -= j->bytes;
+		probe_note_job(h, j);
 		if (j->kind == JOB_WRITE && j->into != NULL)
 			scans_store_index(h, j);
 		if (j->kind == JOB_WRITE && pressure_write_done(h, j))
@@ -524,7 +526,7 @@ handle_done_jobs(struct host *h)
 			pressure_retry_done(h, j);
 		} else if (j->kind == JOB_DROP_ARCHIVED) {
 			retain_drop_done(h, j);
-		} else if (j->kind == JOB_RELEASE ||
+		} else if (j->kind == JOB_RELEASE || j->kind == JOB_PROBE ||
 			   j->kind == JOB_STORE_INDEX) {
 			; /* nothing to do */
 		} else if (j->kind != JOB_WRITE) {
@@ -812,6 +814,7 @@ host_turn(struct host *h, struct host_time now)
 		next = min_u64(next, h->turn.sweep_ns);
 	if (expects_forwards(h))
 		next = min_u64(next, h->turn.forwards_until);
+	probe_end_turn(h);
 	return more > 0 || copies || host_busy(h) ? now.mono_ns : next;
 }
 

@@ -19,6 +19,7 @@
  */
 #include "raftd/host/disk/store_limit.h"
 #include "raftd/host/group/group.h"
+#include "raftd/host/log/probe_disk.h"
 #include "raftd/host/requests/requests.h"
 
 #define LOW_PERCENT 80 /* warn operators at this percentage of the limit */
@@ -74,10 +75,8 @@ store_limit(const struct host *h)
 static void
 save_room(struct host *h, uint64_t room)
 {
-	struct identity id = h->identity;
-
-	id.store_room = room;
-	host_save_identity(h, &id);
+	h->identity.store_room = room;
+	probe_save_identity(h);
 }
 
 /*

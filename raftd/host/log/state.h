@@ -92,6 +92,10 @@ struct log_state {
 	uint64_t stored_seq;	 /* number of the last completed write */
 	unsigned jobs_out;	 /* jobs in storage */
 	size_t bytes_out;	 /* bytes in unfinished storage jobs */
+	/* a write or a probe has completed in this turn, see probe_disk.h */
+	bool has_responded;
+	bool is_probing;	  /* a JOB_PROBE is open */
+	bool is_identity_unsaved; /* host->identity is newer than its file */
 	struct log_writes writes;
 	struct sync_sample sync[FSYNC_SAMPLES]; /* ring buffer */
 	uint64_t sync_count;

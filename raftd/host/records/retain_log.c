@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "raftd/host/log/log.h"
+#include "raftd/host/log/probe_disk.h"
 #include "raftd/host/records/backup_holds.h"
 #include "raftd/host/records/records.h"
 #include "raftd/host/records/release_base.h"
@@ -347,6 +348,10 @@ retain_save_next_base(struct host *h, const struct transfers *t)
 	index = release_choose_entry(h);
 	if (index != 0)
 		drop_and_compare(h, index);
+	if (h->records.base_awaits_disk && h->log.has_responded) {
+		h->records.base_awaits_disk = false;
+		h->records.base_check_ns = h->now.mono_ns - RETAIN_CHECK_NS;
+	}
 	/* Delete no record before its copy is on this server's disk. */
 	if (h->now.mono_ns - h->records.base_check_ns < RETAIN_CHECK_NS ||
 	    h->ops->copy->last_copy(h->fsm) > h->st.durable)
@@ -364,6 +369,9 @@ retain_save_next_base(struct host *h, const struct transfers *t)
 	/* Keep the current base while a peer is receiving a snapshot, because
 	 * the peer needs the entries after that snapshot. */
 	if (index == 0 || index > get_base_limit(h) || t->count > 0)
+		return 0;
+	h->records.base_awaits_disk = !probe_disk(h);
+	if (h->records.base_awaits_disk)
 		return 0;
 	if (held == NULL && h->records.retained.lack.copy_before == 0) {
 		h->records.release.is_active = true;

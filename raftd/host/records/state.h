@@ -113,6 +113,7 @@ struct records_state {
 	struct release release;
 	/* when retain_log.c last looked for a new base index of the log */
 	uint64_t base_check_ns;
+	bool base_awaits_disk;	   /* look again when the disk responds */
 	uint64_t archive_retry_ns; /* see retain_resume_archiving() */
 	struct backup_hold backup[BACKUP_HOLDS_MAX];
 };
