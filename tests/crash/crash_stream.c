@@ -340,7 +340,7 @@ run_copy_workload(struct memdisk *m)
 static void
 check_log(struct server *s, size_t at)
 {
-	static uint8_t buf[64 * 1024];
+	static uint8_t buf[128 * 1024]; /* one entry can copy all records */
 	const struct raft *core = host_core(s->host, 1);
 	uint64_t index, last, term;
 	struct raft_status st;

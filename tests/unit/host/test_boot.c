@@ -446,6 +446,7 @@ START_TEST(test_new_snapshot_is_quarantined_only_if_damaged)
 	ck_assert_ptr_nonnull(m);
 	snap_path(m->group, m->term, m->index, path);
 	mem->fail_read = errors[_i];
+	mem->fail_read_after = 1; /* the creation of the file succeeds */
 	host_snapshot_done(server.host,
 	    snap_save_checked(&server.disk, m, snapshot_fill, &server, &sum),
 	    &sum);

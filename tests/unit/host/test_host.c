@@ -554,6 +554,19 @@ START_TEST(test_status_shows_the_progress_of_a_snapshot)
 }
 END_TEST
 
+START_TEST(test_old_snapshot_loses_its_name_before_the_answer)
+{
+	struct snap_file file[SNAP_KEEP + 1];
+
+	for (int i = 0; i <= SNAP_KEEP; i++) {
+		ck_assert(call(&server, "put", "key", "value"));
+		ck_assert(call(&server, "snapshot", NULL, NULL));
+	}
+	ck_assert_int_eq(
+	    snap_list(&server.disk, 1, file, SNAP_KEEP + 1), SNAP_KEEP);
+}
+END_TEST
+
 /* A log that has filled the disk would leave no space for the snapshot. */
 START_TEST(test_snapshot_starts_before_the_disk_is_full)
 {
@@ -2892,6 +2905,7 @@ main(void)
 	tcase_add_test(t, test_unusable_snapshot_is_deleted_for_the_next_one);
 	tcase_add_test(t, test_space_check_waits_for_a_retried_snapshot);
 	tcase_add_test(t, test_status_shows_the_progress_of_a_snapshot);
+	tcase_add_test(t, test_old_snapshot_loses_its_name_before_the_answer);
 	tcase_add_test(t, test_snapshot_starts_before_the_disk_is_full);
 	tcase_add_test(t, test_store_larger_than_the_free_space_is_saved);
 	tcase_add_test(t, test_short_log_causes_no_early_snapshot);
