@@ -410,6 +410,7 @@ return_done_jobs(struct server *s)
 	while ((job = STAILQ_FIRST(&s->done)) != NULL) {
 		STAILQ_REMOVE_HEAD(&s->done, link);
 		s->open_jobs--;
+		s->has_done_job = true;
 		host_stored(s->host, job);
 	}
 }
@@ -1161,6 +1162,47 @@ on_snapshot(struct server *s)
 	schedule_snapshot(s, (more > 0 ? 5 : 20) * SIM_MS);
 }
 
+/* Return a number that changes when a doubt about the data begins or ends. */
+static uint64_t
+get_trust(const struct identity *id)
+{
+	return id->life << 4 |
+	       (uint64_t)(id->forgetful << 3 | id->joining << 2 |
+			  id->suspect << 1 | id->has_own_entries);
+}
+
+/*
+ * Run a turn, and check that a frozen disk could not have blocked it.  A turn
+ * may only write the identity, in the cases that raftd(8) lists under BUGS.
+ */
+static uint64_t
+turn_without_disk(struct server *s, struct host_time t)
+{
+	const struct identity *id = host_identity(s->host);
+	const uint64_t trust = get_trust(id);
+	struct simdisk_stat old, now;
+	uint64_t deadline;
+	bool uses_identity;
+
+	simdisk_stat(s->disk, &old);
+	deadline = host_turn(s->host, t);
+	simdisk_stat(s->disk, &now);
+	uses_identity = now.identity_calls != old.identity_calls;
+	if (now.name_calls != old.name_calls ||
+	    (!uses_identity &&
+		(now.reads != old.reads || now.writes != old.writes ||
+		    now.syncs != old.syncs)))
+		sim_fail(
+		    s->sim, "s%u calls its disk during a turn", s->number + 1);
+	if (uses_identity && !s->has_done_job && get_trust(id) == trust &&
+	    s->fatal == 0)
+		sim_fail(s->sim,
+		    "s%u writes its identity before its disk has responded",
+		    s->number + 1);
+	s->has_done_job = false;
+	return deadline;
+}
+
 static void
 on_turn(struct server *s)
 {
@@ -1175,7 +1217,7 @@ on_turn(struct server *s)
 	if (host_identity(s->host)->streams)
 		host_set_space(s->host, simdisk_free_space(s->disk),
 		    simdisk_memory(s->disk));
-	deadline = host_turn(s->host, t);
+	deadline = turn_without_disk(s, t);
 	s->level = host_level(s->host);
 	if (sim->owner.check_turn != NULL)
 		sim->owner.check_turn(sim->owner.ctx, s);

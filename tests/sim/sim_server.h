@@ -63,6 +63,7 @@ struct server {
 	struct job_queue done;		     /* results in transit */
 	unsigned batch_count, open_jobs;
 	uint64_t batch_token;
+	bool has_done_job; /* a job was returned after the last turn */
 	bool idle_queued;
 	uint64_t idle_since;	   /* end of the last batch */
 	uint64_t scrub_wait;	   /* time between two scrubs */

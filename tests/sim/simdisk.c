@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "raftwal/directory/identity.h"
 #include "tests/sim/simdisk_internal.h"
 
 /* ---- disk operations ---------------------------------------------------- */
@@ -47,6 +48,15 @@ is_fault_due(struct simdisk *d, uint64_t *in)
 	return true;
 }
 
+static void
+count_call(struct simdisk *d, const char *path)
+{
+	if (strcmp(path, IDENTITY_PATH) == 0)
+		d->stat.identity_calls++;
+	else
+		d->stat.name_calls++;
+}
+
 static int
 simdisk_open(void *ctx, const char *path, int flags, struct disk_file **out)
 {
@@ -56,6 +66,7 @@ simdisk_open(void *ctx, const char *path, int flags, struct disk_file **out)
 	struct disk_file *f;
 	int err;
 
+	count_call(d, path);
 	if (strlen(path) >= SIMDISK_PATH_MAX)
 		return -ENAMETOOLONG;
 	if (d->frozen)
@@ -292,6 +303,7 @@ simdisk_rename(void *ctx, const char *from, const char *to)
 	struct inode *n;
 	int err;
 
+	count_call(d, from);
 	if (strlen(to) >= SIMDISK_PATH_MAX)
 		return -ENAMETOOLONG;
 	if (d->frozen)
@@ -318,6 +330,7 @@ simdisk_unlink(void *ctx, const char *path)
 	struct dir_entry *e = names_get(&d->now, path);
 	int err;
 
+	count_call(d, path);
 	if (d->frozen)
 		return -EIO;
 	if (e == NULL)
@@ -340,6 +353,7 @@ simdisk_mkdir(void *ctx, const char *path)
 	struct simdisk *d = ctx;
 	int err;
 
+	count_call(d, path);
 	if (strlen(path) >= SIMDISK_PATH_MAX)
 		return -ENAMETOOLONG;
 	if (d->frozen)
@@ -363,6 +377,7 @@ simdisk_sync_dir(void *ctx, const char *path)
 	size_t keep = 0;
 	int err;
 
+	count_call(d, path);
 	if (d->frozen)
 		return -EIO;
 	if (!dir_exists(&d->now, path))
@@ -395,6 +410,7 @@ simdisk_list(void *ctx, const char *path,
 	struct dir_entry *copy;
 	int err = 0;
 
+	count_call(d, path);
 	if (d->frozen)
 		return -EIO;
 	if (!dir_exists(&d->now, path))

@@ -41,6 +41,8 @@ struct simdisk;
 
 struct simdisk_stat {
 	uint64_t writes, syncs, sync_dirs, reads;
+	/* calls with a path: for the identity, and for all other names */
+	uint64_t identity_calls, name_calls;
 	uint64_t bytes_written;
 	uint64_t sectors_lost; /* reverted by crashes */
 	uint64_t sectors_kept; /* unsynced, but kept */
