@@ -19,6 +19,7 @@
 #include "raftd/host/dispatch/parked_commands.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
+#include "raftd/host/log/probe_disk.h"
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/members/limping_leader.h"
 #include "raftd/host/members/link_probes.h"
@@ -432,8 +433,11 @@ host_pause(const struct host *h)
 		HOST_REQUESTS_MAX / 4 * 3 ||
 	    h->requests.request_bytes >= HOST_REQUEST_BYTES_MAX)
 		bits |= PAUSE_REQUESTS;
-	if (h->log.jobs_out >= JOB_JOBS_MAX ||
-	    h->log.bytes_out >= JOB_BYTES_MAX)
+	/* With a stalled disk, the pause might never end, and no client could
+	 * ask for the cause.  The limit above still applies. */
+	if ((h->log.jobs_out >= JOB_JOBS_MAX ||
+		h->log.bytes_out >= JOB_BYTES_MAX) &&
+	    !h->disk_state.pressure.is_stalled)
 		bits |= PAUSE_STORE;
 	return bits;
 }
@@ -496,6 +500,7 @@ handle_done_jobs(struct host *h)
 		assert(h->log.jobs_out > 0 && h->log.bytes_out >= j->bytes);
 		h->log.jobs_out--;
 		h->log.bytes_out -= j->bytes;
+		probe_note_job(h, j);
 		if (j->kind == JOB_WRITE && j->into != NULL)
 			scans_store_index(h, j);
 		if (j->kind == JOB_WRITE && pressure_write_done(h, j))
@@ -521,11 +526,13 @@ handle_done_jobs(struct host *h)
 			repair_roll_done(h, j);
 		} else if (j->kind == JOB_FIND_DELETED) {
 			repair_search_done(h, j);
+		} else if (j->kind == JOB_SNAP_FIND_LOST) {
+			repair_lost_snapshots(h, j);
 		} else if (j->kind == JOB_RETRY) {
 			pressure_retry_done(h, j);
 		} else if (j->kind == JOB_DROP_ARCHIVED) {
 			retain_drop_done(h, j);
-		} else if (j->kind == JOB_RELEASE ||
+		} else if (j->kind == JOB_RELEASE || j->kind == JOB_PROBE ||
 			   j->kind == JOB_STORE_INDEX) {
 			; /* nothing to do */
 		} else if (j->kind != JOB_WRITE) {
@@ -814,6 +821,7 @@ host_turn(struct host *h, struct host_time now)
 		next = min_u64(next, h->turn.sweep_ns);
 	if (expects_forwards(h))
 		next = min_u64(next, h->turn.forwards_until);
+	probe_end_turn(h);
 	return more > 0 || copies || host_busy(h) ? now.mono_ns : next;
 }
 

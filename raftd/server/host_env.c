@@ -13,6 +13,7 @@
 #include "raftd/server/monitor/monitor.h"
 #include "raftd/server/monitor/span_writer.h"
 #include "raftd/server/os/log.h"
+#include "raftd/server/os/log_thread.h"
 #include "raftd/server/os/net.h"
 #include "raftd/server/peers/peer.h"
 #include "raftd/server/server.h"
@@ -161,6 +162,7 @@ env_exit_now(struct server *s, int status)
 		net_listener_close(&s->gateway_listener[i]);
 	http_free(s->monitor.http);
 	peers_free(s->peers);
+	log_thread_flush();
 	_exit(status);
 }
 
@@ -188,12 +190,12 @@ read_snapshot(void *ctx, struct mp_buf *b, size_t want)
 }
 
 static void
-snapshot_written(void *ctx, int error)
+snapshot_written(void *ctx, int error, const struct snap_sum *sum)
 {
 	struct server *s = ctx;
 
 	s->snapshot = NULL;
-	host_snapshot_done(s->host, error);
+	host_snapshot_done(s->host, error, sum);
 	storage_measure(s->storage); /* the free space has changed */
 }
 
@@ -205,7 +207,7 @@ env_snapshot_start(void *ctx, const struct snap_meta *meta)
 	    .read = read_snapshot, .done = snapshot_written, .ctx = s};
 
 	return snapshot_thread_start(
-	    s->base, s->conf->dir, meta, &calls, &s->snapshot);
+	    s->base, &s->disk, meta, &calls, &s->snapshot);
 }
 
 static void

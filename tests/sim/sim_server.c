@@ -424,6 +424,7 @@ return_done_jobs(struct server *s)
 	while ((job = STAILQ_FIRST(&s->done)) != NULL) {
 		STAILQ_REMOVE_HEAD(&s->done, link);
 		s->open_jobs--;
+		s->has_done_job = true;
 		host_stored(s->host, job);
 	}
 }
@@ -1136,8 +1137,8 @@ write_snapshot(struct server *s)
 	    prng_ppm(&s->crash_prng, 10000))
 		simdisk_freeze_after(
 		    s->disk, (unsigned)prng_below(&s->crash_prng, 8));
-	s->saving_result = snap_save(
-	    simdisk_disk(s->disk), s->saving, 0, write_saved_state, s, NULL);
+	s->saving_result = snap_save_checked(simdisk_disk(s->disk), s->saving,
+	    write_saved_state, s, &s->saving_sum);
 	mark(
 	    s->saving_result == 0 ? MARK_SNAPSHOT_TAKEN : MARK_SNAPSHOT_FAILED);
 	if (simdisk_frozen(s->disk))
@@ -1157,7 +1158,7 @@ on_snapshot(struct server *s)
 	int more;
 
 	if (s->saving == NULL) {
-		host_snapshot_done(s->host, s->saving_result);
+		host_snapshot_done(s->host, s->saving_result, &s->saving_sum);
 		server_wake(s);
 		return;
 	}
@@ -1200,6 +1201,47 @@ run_turn(struct server *s, struct host_time t)
 	return deadline;
 }
 
+/* Return a number that changes when a doubt about the data begins or ends. */
+static uint64_t
+get_trust(const struct identity *id)
+{
+	return id->life << 4 |
+	       (uint64_t)(id->forgetful << 3 | id->joining << 2 |
+			  id->suspect << 1 | id->has_own_entries);
+}
+
+/*
+ * Run a turn, and check that a frozen disk could not have blocked it.  A turn
+ * may only write the identity, in the cases that raftd(8) lists under BUGS.
+ */
+static uint64_t
+turn_without_disk(struct server *s, struct host_time t)
+{
+	const struct identity *id = host_identity(s->host);
+	const uint64_t trust = get_trust(id);
+	struct simdisk_stat old, now;
+	uint64_t deadline;
+	bool uses_identity;
+
+	simdisk_stat(s->disk, &old);
+	deadline = run_turn(s, t);
+	simdisk_stat(s->disk, &now);
+	uses_identity = now.identity_calls != old.identity_calls;
+	if (now.name_calls != old.name_calls ||
+	    (!uses_identity &&
+		(now.reads != old.reads || now.writes != old.writes ||
+		    now.syncs != old.syncs)))
+		sim_fail(
+		    s->sim, "s%u calls its disk during a turn", s->number + 1);
+	if (uses_identity && !s->has_done_job && get_trust(id) == trust &&
+	    s->fatal == 0)
+		sim_fail(s->sim,
+		    "s%u writes its identity before its disk has responded",
+		    s->number + 1);
+	s->has_done_job = false;
+	return deadline;
+}
+
 static void
 on_turn(struct server *s)
 {
@@ -1214,7 +1256,7 @@ on_turn(struct server *s)
 	if (host_identity(s->host)->streams)
 		host_set_space(s->host, simdisk_free_space(s->disk),
 		    simdisk_memory(s->disk));
-	deadline = run_turn(s, t);
+	deadline = turn_without_disk(s, t);
 	s->level = host_level(s->host);
 	if (sim->owner.check_turn != NULL)
 		sim->owner.check_turn(sim->owner.ctx, s);

@@ -64,6 +64,7 @@ struct server {
 	struct job_queue done;		     /* results in transit */
 	unsigned batch_count, open_jobs;
 	uint64_t batch_token;
+	bool has_done_job; /* a job was returned after the last turn */
 	bool idle_queued;
 	uint64_t idle_since;	   /* end of the last batch */
 	uint64_t scrub_wait;	   /* time between two scrubs */
@@ -95,6 +96,7 @@ struct server {
 	const struct snap_meta *saving; /* set while the state is being read */
 	struct mp_buf saved;		/* state read up to now */
 	int saving_result;
+	struct snap_sum saving_sum;
 };
 
 void server_init(struct sim *, unsigned number);
