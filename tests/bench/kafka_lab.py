@@ -64,17 +64,20 @@ class Lab:
 
 
 @contextlib.contextmanager
-def cluster(servers, *options):
+def cluster(servers, *options, programs=None, tls=False):
+    """Start a cluster.  `programs` is the folder of another raftd."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     for name in ("RAFT_LAB", "RAFT_ENDPOINTS", "RAFT_OUTPUT", "RAFT_GROUP"):
         os.environ.pop(name, None)
-    os.environ["RAFTLAB_BIN"] = os.path.dirname(shutil.which("raftd"))
+    os.environ["RAFTLAB_BIN"] = (programs or
+                                 os.path.dirname(shutil.which("raftd")))
     with tempfile.TemporaryDirectory(prefix="kafka-lab.") as top:
         lab = Lab(os.path.join(top, "lab"))
         try:
             # With the long election timeout, a stall does not change a leader.
-            exports = lab.raftlab("up", "-n", str(servers), "--", "--kafka",
-                                  "127.0.0.1:0", "--election", "3s", *options)
+            exports = lab.raftlab("up", "-n", str(servers), *["--tls"] * tls,
+                                  "--", "--kafka", "127.0.0.1:0",
+                                  "--election", "3s", *options)
             status = output("sh", "-c", exports + "\nraftctl -t 30s wait "
                             "healthy >/dev/null && raftctl -t 10s status -j")
             lab.broker = json.loads(status)["kafka"]
