@@ -23,6 +23,14 @@
 #include "raftctl/lib/tls/tls.h"
 
 #define TLS_GROUP_MAX 64 /* includes the NUL */
+#define TLS_BATCH_MAX 8	 /* records with data in one send(2) */
+
+/* A record with data that the socket has not taken completely. */
+struct unsent_record {
+	/* its bytes in `unsent`, with the messages of TLS that precede it */
+	uint16_t rest_len;
+	uint16_t data_len; /* bytes of the caller's data */
+};
 
 struct tls_conn {
 	struct tls *tls;
@@ -43,15 +51,16 @@ struct tls_conn {
 	bool has_received;	   /* the peer has sent data */
 	bool has_ended;		   /* no further input can be read */
 	bool is_broken;		   /* OpenSSL has reported a fatal error */
-	bool has_more_output;	   /* another record follows at once */
+	bool is_batching;	   /* keep the records for one send(2) */
 	int read_error, write_error;
 	size_t read_len_max;   /* bytes that OpenSSL may take from the socket */
 	size_t record_len_max; /* bytes of data in a record that we send */
-	/* Encrypted bytes that the socket has not taken.  The first
-	 * record_rest_len of them finish a record with uncounted_len bytes of
-	 * the caller's data.  All others are messages of TLS itself. */
+	/* Encrypted bytes that the socket has not taken, or NULL.  They begin
+	 * with the listed records.  All others are messages of TLS itself. */
 	uint8_t *unsent;
-	size_t unsent_len, record_rest_len, uncounted_len;
+	size_t unsent_len, unsent_cap;
+	struct unsent_record record[TLS_BATCH_MAX];
+	unsigned records;
 	/* why the peer's certificate was refused, see authority.c; later the
 	 * result of tls_refusal(), or "" */
 	char refusal[TLS_REASON_MAX];

@@ -177,7 +177,7 @@ tls_expects_more(const struct tls_conn *c, size_t len, size_t room)
  * Write like writev(2), but without SIGPIPE.  The socket has all counted bytes,
  * so nothing needs a flush.  The peer cannot read any other byte, not even
  * after tls_read() or tls_close().  NOTE: the next call must begin with the
- * bytes that were not written, because up to 16 KiB of them are already
+ * bytes that were not written, because up to 128 KiB of them are already
  * encrypted.  It fails with EINVAL if it has fewer bytes than those.
  */
 ssize_t tls_writev(struct tls_conn *, const struct iovec *, int count);

@@ -11,6 +11,9 @@
  * finish a record at a time of its own choice, and fail if it must answer the
  * peer in the middle of a record.  Only transfer_writev() finishes a record
  * with data, and counts it in the same call.
+ *
+ * The records of a long write are collected in the same buffer, because a copy
+ * is cheaper than a system call for each of them.
  */
 #include <errno.h>
 #include <openssl/err.h>
@@ -28,10 +31,13 @@
  */
 #define KEEPING_FD_MAX 128
 /*
- * Room for one record and the answers to hundreds of key updates.  Writing
- * fails if a peer asks for more of them without reading.
+ * Room for one record and the answers to hundreds of key updates, after the
+ * listed records.  Writing fails if a peer asks for more without reading.
  */
-#define UNSENT_LEN_MAX (2 * RECORD_LEN_MAX)
+#define UNLISTED_LEN_MAX (2 * RECORD_LEN_MAX)
+#define BATCH_LEN (TLS_BATCH_MAX * (RECORD_LEN_MAX + 64)) /* with the headers */
+
+_Static_assert(UNLISTED_LEN_MAX <= UINT16_MAX, "fits into rest_len");
 
 /* ---- the socket ---------------------------------------------------------- */
 
@@ -65,47 +71,90 @@ receive_cb(BIO *bio, char *data, size_t room, size_t *len)
 
 /* Return the number of bytes that the socket has taken. */
 static size_t
-send_bytes(struct tls_conn *c, const void *data, size_t len)
+send_bytes(struct tls_conn *c, const void *data, size_t len, bool has_more)
 {
 	ssize_t n;
 
 	if (c->write_error != 0)
 		return 0;
-	n = send(c->fd, data, len,
-	    MSG_NOSIGNAL | (c->has_more_output ? MSG_MORE : 0));
+	n = send(c->fd, data, len, MSG_NOSIGNAL | (has_more ? MSG_MORE : 0));
 	if (n < 0 && errno != EAGAIN && errno != EINTR)
 		c->write_error = errno;
 	return n < 0 ? 0 : (size_t)n;
 }
 
-static void
-send_unsent(struct tls_conn *c)
+/* Remove the records that `sent` bytes finish, and return their data length. */
+static size_t
+count_sent(struct tls_conn *c, size_t sent)
 {
-	const size_t n = send_bytes(c, c->unsent, c->unsent_len);
+	size_t total = 0;
+	unsigned n;
 
-	c->record_rest_len -= n < c->record_rest_len ? n : c->record_rest_len;
+	for (n = 0; n < c->records && c->record[n].rest_len <= sent; n++) {
+		sent -= c->record[n].rest_len;
+		total += c->record[n].data_len;
+	}
+	c->records -= n;
+	memmove(c->record, c->record + n, c->records * sizeof(*c->record));
+	if (c->records > 0)
+		c->record[0].rest_len -= (uint16_t)sent;
+	return total;
+}
+
+/* Return the length of the data in the records that are now complete. */
+static size_t
+send_unsent(struct tls_conn *c, bool has_more)
+{
+	const size_t n = send_bytes(c, c->unsent, c->unsent_len, has_more);
+
 	c->unsent_len -= n;
 	if (c->unsent_len == 0) {
 		free(c->unsent);
 		c->unsent = NULL;
+		c->unsent_cap = 0;
 	} else if (n > 0) {
 		memmove(c->unsent, c->unsent + n, c->unsent_len);
 	}
+	return count_sent(c, n);
+}
+
+/* Return the number of unsent bytes after the listed records. */
+static size_t
+count_unlisted(const struct tls_conn *c)
+{
+	size_t len = c->unsent_len;
+
+	for (unsigned i = 0; i < c->records; i++)
+		len -= c->record[i].rest_len;
+	return len;
+}
+
+static bool
+reserve_unsent(struct tls_conn *c, size_t cap)
+{
+	uint8_t *all;
+
+	if (cap <= c->unsent_cap)
+		return true;
+	if (c->is_batching && cap < BATCH_LEN)
+		cap = BATCH_LEN;
+	all = realloc(c->unsent, cap);
+	if (all == NULL)
+		return false;
+	c->unsent = all;
+	c->unsent_cap = cap;
+	return true;
 }
 
 static void
 keep_unsent(struct tls_conn *c, const char *data, size_t len)
 {
-	uint8_t *all = len <= UNSENT_LEN_MAX - c->unsent_len
-			   ? realloc(c->unsent, c->unsent_len + len)
-			   : NULL;
-
-	if (all == NULL) {
+	if (len > UNLISTED_LEN_MAX - count_unlisted(c) ||
+	    !reserve_unsent(c, c->unsent_len + len)) {
 		c->write_error = ENOBUFS;
 		return;
 	}
-	memcpy(all + c->unsent_len, data, len);
-	c->unsent = all;
+	memcpy(c->unsent + c->unsent_len, data, len);
 	c->unsent_len += len;
 }
 
@@ -113,11 +162,12 @@ static int
 send_cb(BIO *bio, const char *data, size_t len, size_t *taken)
 {
 	struct tls_conn *c = BIO_get_data(bio);
-	size_t sent;
+	size_t sent = 0;
 
-	if (c->unsent_len > 0 && c->uncounted_len == 0)
-		send_unsent(c);
-	sent = c->unsent_len == 0 ? send_bytes(c, data, len) : 0;
+	if (c->unsent_len > 0 && c->records == 0)
+		(void)send_unsent(c, false);
+	if (c->unsent_len == 0 && !c->is_batching)
+		sent = send_bytes(c, data, len, false);
 	if (sent < len && c->is_open) {
 		if (c->write_error == 0)
 			keep_unsent(c, data + sent, len - sent);
@@ -307,7 +357,7 @@ take_bytes(struct pieces *p, size_t room, const uint8_t **data)
 
 /*
  * Take the data for one record, and return its length.  Short pieces are joined
- * in `joined`, because each record costs a system call.
+ * in `joined`, because each record has a fixed cost.
  */
 static size_t
 take_record(struct pieces *p, size_t room, uint8_t joined[RECORD_LEN_MAX],
@@ -328,45 +378,54 @@ take_record(struct pieces *p, size_t room, uint8_t joined[RECORD_LEN_MAX],
 }
 
 /*
- * Continue the record that the last call has left unfinished, and skip its data
- * in the vector.  Return the length of this data once the record is complete,
- * else 0.
+ * Continue the records that the last call has left unfinished, and skip their
+ * data in the vector.  Return the length of the data in the finished records.
  */
 static size_t
-finish_record(struct tls_conn *c, struct pieces *p)
+finish_records(struct tls_conn *c, struct pieces *p)
 {
 	const uint8_t *data;
 	size_t len = 0;
 
-	while (len < c->uncounted_len && p->at < p->end)
-		len += take_bytes(p, c->uncounted_len - len, &data);
-	if (len < c->uncounted_len) {
+	for (unsigned i = 0; i < c->records; i++)
+		len += c->record[i].data_len;
+	while (len > 0 && p->at < p->end)
+		len -= take_bytes(p, len, &data);
+	if (len > 0) {
 		c->write_error = EINVAL;
 		return 0;
 	}
-	c->has_more_output = p->at < p->end;
-	send_unsent(c);
-	if (c->record_rest_len > 0)
-		return 0;
-	c->uncounted_len = 0;
-	return len;
+	return send_unsent(c, p->at < p->end);
 }
 
-/* Return `len` if the socket has taken the whole record, else 0. */
+/*
+ * Encrypt and send up to TLS_BATCH_MAX records.  Return the length of the data
+ * in the finished records.  A single record is sent without a copy.
+ */
 static size_t
-write_record(struct tls_conn *c, const uint8_t *data, size_t len)
+write_records(struct tls_conn *c, struct pieces *p)
 {
-	if (SSL_write_ex(c->ssl, data, len, &len) != 1) {
-		c->write_error = EPIPE;
-		ERR_clear_error();
+	uint8_t joined[RECORD_LEN_MAX];
+	const uint8_t *data;
+	size_t len;
+
+	while (p->at < p->end && c->records < TLS_BATCH_MAX) {
+		len = take_record(p, c->record_len_max, joined, &data);
+		c->is_batching = p->at < p->end;
+		if (SSL_write_ex(c->ssl, data, len, &len) != 1) {
+			c->write_error = EPIPE;
+			ERR_clear_error();
+		}
+		c->is_batching = false;
+		if (c->write_error != 0)
+			return 0;
+		if (c->unsent_len == 0)
+			return len;
+		c->record[c->records] = (struct unsent_record){
+		    (uint16_t)count_unlisted(c), (uint16_t)len};
+		c->records++;
 	}
-	if (c->write_error != 0)
-		return 0;
-	if (c->unsent_len == 0)
-		return len;
-	c->uncounted_len = len;
-	c->record_rest_len = c->unsent_len;
-	return 0;
+	return send_unsent(c, p->at < p->end);
 }
 
 /* Count only whole records, because the peer cannot decrypt a part of one. */
@@ -374,9 +433,7 @@ ssize_t
 transfer_writev(struct tls_conn *c, const struct iovec *piece, int count)
 {
 	struct pieces p = {piece, piece + count, 0};
-	uint8_t joined[RECORD_LEN_MAX];
-	const uint8_t *data;
-	size_t total, len;
+	size_t total;
 
 	if (!c->is_open)
 		return fail(ENOTCONN);
@@ -384,13 +441,9 @@ transfer_writev(struct tls_conn *c, const struct iovec *piece, int count)
 		return fail(EKEYREVOKED);
 	if (c->is_broken)
 		return fail(EPIPE);
-	total = c->uncounted_len > 0 ? finish_record(c, &p) : 0;
-	while (p.at < p.end && c->write_error == 0 && c->uncounted_len == 0) {
-		len = take_record(&p, c->record_len_max, joined, &data);
-		c->has_more_output = p.at < p.end;
-		total += write_record(c, data, len);
-	}
-	c->has_more_output = false;
+	total = c->records > 0 ? finish_records(c, &p) : 0;
+	while (p.at < p.end && c->write_error == 0 && c->records == 0)
+		total += write_records(c, &p);
 	if (total > 0)
 		return (ssize_t)total;
 	return fail(c->write_error != 0 ? c->write_error : EAGAIN);

@@ -445,6 +445,42 @@ START_TEST(test_peer_gets_only_the_counted_bytes)
 }
 END_TEST
 
+/* A socket for packets shows where each system call has ended. */
+START_TEST(test_records_share_a_system_call)
+{
+	const ssize_t len = 100000;
+	int pair[2];
+
+	establish();
+	ck_assert_int_eq(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, pair), 0);
+	ck_assert_int_eq(dup2(pair[0], server.fd), server.fd);
+	ck_assert_int_eq(tls_write(server.conn, want, (size_t)len), len);
+	ck_assert_int_gt(read(pair[1], got, DATA_LEN), len);
+	ck_assert_ptr_null(server.conn->unsent);
+	close(pair[0]);
+	close(pair[1]);
+}
+END_TEST
+
+/* The socket takes only a part of a record in each call. */
+START_TEST(test_each_record_of_a_batch_is_counted_at_its_end)
+{
+	int real, held;
+	size_t sent = 0;
+
+	establish();
+	held = divert_output(&real);
+	for (int i = 0; i < ROUNDS_MAX && sent < DATA_LEN; i++) {
+		sent = fill(&server, sent, DATA_LEN);
+		forward(held, real);
+		receive_exactly(&client, sent);
+	}
+	ck_assert_uint_eq(got_len, DATA_LEN);
+	close(held);
+	close(real);
+}
+END_TEST
+
 /* Ask for new keys, and let the server read up to the data that follows. */
 static void
 update_keys(int count)
@@ -696,6 +732,8 @@ suite(void)
 	tcase_add_test(t, test_close_with_unread_input_delivers_the_output);
 	tcase_add_loop_test(
 	    t, test_peer_gets_only_the_counted_bytes, 0, SHORT_RECORDS + 1);
+	tcase_add_test(t, test_records_share_a_system_call);
+	tcase_add_test(t, test_each_record_of_a_batch_is_counted_at_its_end);
 	tcase_add_test(t, test_key_updates_do_not_disturb_blocked_output);
 	tcase_add_test(t, test_key_updates_send_no_uncounted_bytes);
 	tcase_add_test(t, test_unread_key_updates_are_limited);
