@@ -8,7 +8,8 @@
 
 #include "raftd/gateway_common/upstream.h"
 
-#define ROUNDS_MAX 8 /* writes to one connection per turn */
+#define ROUNDS_MAX 8  /* writes to one connection per turn */
+#define PIECES_MAX 64 /* of one write */
 
 /* ---- life cycle ---------------------------------------------------------- */
 
@@ -110,6 +111,7 @@ conn_free(struct conn *c)
 	upstream_release(c->upstream);
 	d->output_bytes -= c->output_counted;
 	mp_buf_release(&c->out);
+	inserts_release(&c->inserts);
 	d->env->conn_free(c);
 }
 
@@ -163,14 +165,21 @@ start_lingering(struct conn *c)
 		c->is_dead = true;
 }
 
+static void
+clear_output(struct conn *c)
+{
+	mp_buf_reset(&c->out);
+	inserts_release(&c->inserts);
+	c->out_sent = 0;
+}
+
 /* Stop writing.  Requests that have arrived are still read and executed. */
 static void
 discard_output(struct conn *c)
 {
 	c->is_writing = false;
 	c->discards_output = true;
-	mp_buf_reset(&c->out);
-	c->out_sent = 0;
+	clear_output(c);
 }
 
 void
@@ -223,11 +232,14 @@ conn_input(struct conn *c, const uint8_t *data, size_t len)
 static bool
 write_out(struct conn *c)
 {
+	struct iovec piece[PIECES_MAX];
 	ssize_t n;
+	int count;
 
-	while (c->out_sent < c->out.len) {
-		n = c->process->env->conn_write(
-		    c, c->out.data + c->out_sent, c->out.len - c->out_sent);
+	while (c->out_sent < conn_output_len(c)) {
+		count = inserts_gather(
+		    &c->inserts, &c->out, c->out_sent, piece, PIECES_MAX);
+		n = c->process->env->conn_write(c, piece, count);
 		if (n == 0) {
 			c->is_writing = true;
 			return true;
@@ -239,8 +251,7 @@ write_out(struct conn *c)
 	}
 	if (c->out.cap > CONN_OUT_HIGH)
 		mp_buf_release(&c->out);
-	mp_buf_reset(&c->out);
-	c->out_sent = 0;
+	clear_output(c);
 	return true;
 }
 
@@ -258,12 +269,12 @@ flush_conn(struct conn *c)
 	int i;
 
 	for (i = 0; i < ROUNDS_MAX; i++) {
-		if (c->protocol != NULL && c->out.len < CONN_OUT_HIGH)
+		if (c->protocol != NULL && conn_output_len(c) < CONN_OUT_HIGH)
 			c->protocol->output(c);
 		if (c->discards_output && c->out.len > 0) {
 			/* Let the protocol write its output, so that it frees
 			 * its requests.  Then discard the output. */
-			mp_buf_reset(&c->out);
+			clear_output(c);
 			continue;
 		}
 		if (c->is_dead || c->out.len == 0)
@@ -299,8 +310,8 @@ flush_conn(struct conn *c)
 static void
 count_output(struct conn *c)
 {
-	c->process->output_bytes += c->out.len - c->output_counted;
-	c->output_counted = c->out.len;
+	c->process->output_bytes += conn_output_len(c) - c->output_counted;
+	c->output_counted = conn_output_len(c);
 }
 
 void

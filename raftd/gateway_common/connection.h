@@ -15,6 +15,7 @@
 #ifndef RAFTD_GATEWAY_COMMON_CONNECTION_H
 #define RAFTD_GATEWAY_COMMON_CONNECTION_H
 
+#include "raftd/gateway_common/inserts.h"
 #include "raftd/gateway_common/process.h"
 
 #define CONN_HEAD_MAX 32768
@@ -89,8 +90,9 @@ struct conn {
 	const struct conn_protocol *protocol;
 	void *state; /* belongs to the protocol */
 	struct mp_buf out;
-	size_t out_sent;
-	/* bytes of `out` that are included in process.output_bytes */
+	struct inserts inserts; /* of `out` */
+	size_t out_sent;	/* of conn_output_len() */
+	/* bytes of output that are included in process.output_bytes */
 	size_t output_counted;
 	uint64_t active_ns;  /* time of the last read or write */
 	uint64_t head_ns;    /* start of the wait for a request head */
@@ -114,6 +116,12 @@ struct conn {
 	struct upstream *upstream; /* calls to raftd for this client */
 	TAILQ_ENTRY(conn) link, dirty;
 };
+
+static inline size_t
+conn_output_len(const struct conn *c)
+{
+	return c->out.len + c->inserts.len;
+}
 
 /*
  * Write the name that a user has in raftd.access(5).  Return false if the user

@@ -14,6 +14,7 @@
 #define RAFTD_GATEWAY_COMMON_PROCESS_ENV_H
 
 #include <sys/types.h>
+#include <sys/uio.h>
 
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/users/password.h"
@@ -68,7 +69,7 @@ struct process_env {
 	 * Return the number of bytes written, or -1 if the connection is
 	 * broken.  After returning 0, call conn_writable() when there is room.
 	 */
-	ssize_t (*conn_write)(struct conn *, const uint8_t *, size_t);
+	ssize_t (*conn_write)(struct conn *, const struct iovec *, int count);
 	/*
 	 * Write the name of the client to conn->who, if it is known.  Return
 	 * true if the client has a certificate or is a Unix user.

@@ -87,14 +87,26 @@ write_cb(evutil_socket_t fd, short what, void *arg)
 }
 
 static ssize_t
-write_bytes(struct conn *c, const uint8_t *data, size_t len)
+send_pieces(int fd, const struct iovec *piece, int count)
+{
+	const struct msghdr m = {.msg_iov = (struct iovec *)(uintptr_t)piece,
+	    .msg_iovlen = (size_t)count};
+
+	/* For a short response, send(2) is the cheaper call. */
+	if (count == 1)
+		return send(fd, piece->iov_base, piece->iov_len, MSG_NOSIGNAL);
+	return sendmsg(fd, &m, MSG_NOSIGNAL);
+}
+
+static ssize_t
+write_bytes(struct conn *c, const struct iovec *piece, int count)
 {
 	struct socket_conn *s = socket_of(c);
 	ssize_t n;
 
 	do
-		n = s->tls != NULL ? tls_write(s->tls, data, len)
-				   : send(s->fd, data, len, MSG_NOSIGNAL);
+		n = s->tls != NULL ? tls_writev(s->tls, piece, count)
+				   : send_pieces(s->fd, piece, count);
 	while (n < 0 && errno == EINTR);
 	if (n < 0 && errno == EAGAIN)
 		return event_add(&s->write_ev, NULL);

@@ -237,7 +237,7 @@ on_writable(void *conn)
 }
 
 static ssize_t
-write_output(struct conn *c, const uint8_t *data, size_t len)
+write_output(struct conn *c, const struct iovec *piece, int count)
 {
 	const struct link *link = linked_of(c)->end->link;
 
@@ -248,8 +248,9 @@ write_output(struct conn *c, const uint8_t *data, size_t len)
 		    &linked_of(c)->writable, link->world->now + FULL_SOCKET_NS);
 		return 0;
 	}
-	link_send(linked_of(c)->end, data, len);
-	return (ssize_t)len;
+	(void)count; /* like a socket, take only a part of a long response */
+	link_send(linked_of(c)->end, piece->iov_base, piece->iov_len);
+	return (ssize_t)piece->iov_len;
 }
 
 static bool

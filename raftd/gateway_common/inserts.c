@@ -1,0 +1,104 @@
+/*
+ * inserts.c - long pieces of output that stay in their own buffers.
+ */
+#include "raftd/gateway_common/inserts.h"
+
+#include <stdlib.h>
+
+struct insert {
+	struct insert *next;
+	size_t at; /* bytes of the main buffer that precede the insert */
+	struct mp_buf bytes;
+};
+
+static void
+append(struct inserts *l, struct insert *i)
+{
+	i->next = NULL;
+	if (l->last != NULL)
+		l->last->next = i;
+	else
+		l->first = i;
+	l->last = i;
+	l->len += i->bytes.len;
+}
+
+void
+inserts_take(struct inserts *l, struct mp_buf *out, struct mp_buf *from)
+{
+	struct insert *i = NULL;
+
+	out->failed |= from->failed;
+	/* The limits of output count only the used part of a buffer, so do not
+	 * keep one that is mostly unused. */
+	if (out->len > 0 && from->len >= INSERT_LEN_MIN &&
+	    from->len >= from->cap / 2)
+		i = malloc(sizeof(*i));
+	if (i == NULL) {
+		mp_put_raw(out, from->data, from->len);
+		mp_buf_release(from);
+		return;
+	}
+	*i = (struct insert){.at = out->len, .bytes = *from};
+	mp_buf_init(from);
+	append(l, i);
+}
+
+void
+inserts_move(struct inserts *to, struct inserts *from, size_t at)
+{
+	struct insert *next;
+
+	for (struct insert *i = from->first; i != NULL; i = next) {
+		next = i->next;
+		i->at += at;
+		append(to, i);
+	}
+	*from = (struct inserts){.len = 0};
+}
+
+struct vector {
+	struct iovec *next, *end;
+	size_t skipped_len; /* bytes that are still to be skipped */
+};
+
+static void
+add_piece(struct vector *v, const struct mp_buf *b, size_t from, size_t to)
+{
+	if (v->skipped_len >= to - from) {
+		v->skipped_len -= to - from;
+	} else if (v->next < v->end) {
+		from += v->skipped_len;
+		v->skipped_len = 0;
+		*v->next++ = (struct iovec){b->data + from, to - from};
+	}
+}
+
+int
+inserts_gather(const struct inserts *l, const struct mp_buf *out, size_t sent,
+    struct iovec *piece, int count_max)
+{
+	struct vector v = {piece, piece + count_max, sent};
+	size_t at = 0;
+
+	for (const struct insert *i = l->first; i != NULL; i = i->next) {
+		add_piece(&v, out, at, i->at);
+		add_piece(&v, &i->bytes, 0, i->bytes.len);
+		at = i->at;
+	}
+	add_piece(&v, out, at, out->len);
+	return (int)(v.next - piece);
+}
+
+void
+inserts_release(struct inserts *l)
+{
+	struct insert *next;
+
+	for (struct insert *i = l->first; i != NULL; i = next) {
+		next = i->next;
+		mp_buf_release(&i->bytes);
+		free(i);
+	}
+	*l = (struct inserts){.len = 0};
+}

@@ -1,0 +1,40 @@
+/*
+ * inserts.h - long pieces of output that stay in their own buffers.
+ *
+ * Output consists of a struct mp_buf and a struct inserts.  Each insert is sent
+ * at a position of that main buffer, so its bytes need no copy.  An insert
+ * follows at least one byte: the output is empty if the main buffer is.
+ *
+ * An insert has one owner, the list that contains it.  A zeroed list is
+ * empty.  If memory runs out, the main buffer is marked as failed.
+ */
+#ifndef RAFTD_GATEWAY_COMMON_INSERTS_H
+#define RAFTD_GATEWAY_COMMON_INSERTS_H
+
+#include <sys/uio.h>
+
+#include "raftctl/lib/wire/mp.h"
+
+#define INSERT_LEN_MIN (32u << 10) /* shorter pieces are cheaper to copy */
+
+struct inserts {
+	struct insert *first, *last;
+	size_t len; /* sum of their lengths */
+};
+
+/* Append the bytes of `from` to the output, and leave `from` released. */
+void inserts_take(struct inserts *, struct mp_buf *out, struct mp_buf *from);
+/*
+ * Move all inserts to the end of another list.  The caller appends their main
+ * buffer to the other one, at position `at`.
+ */
+void inserts_move(struct inserts *to, struct inserts *from, size_t at);
+/*
+ * Describe the output after its first `sent` bytes in up to count_max pieces,
+ * and return their number.  They are valid until the output changes.
+ */
+int inserts_gather(const struct inserts *, const struct mp_buf *out,
+    size_t sent, struct iovec *, int count_max);
+void inserts_release(struct inserts *);
+
+#endif
