@@ -102,7 +102,7 @@ static void
 start_requests(struct request_queue *q)
 {
 	bool is_free = true, only_overlapping = true;
-	size_t unsent = q->conn->out.len;
+	size_t unsent = conn_output_len(q->conn);
 	struct request *r;
 
 	TAILQ_FOREACH (r, &q->open, entry) {
@@ -115,7 +115,7 @@ start_requests(struct request_queue *q)
 		    sasl_may_start(r))
 			start_request(r);
 		if (r->is_done) {
-			unsent += r->out.len;
+			unsent += request_response_len(r);
 			continue;
 		}
 		is_free = false;
@@ -316,7 +316,9 @@ remove_request(struct request_queue *q, struct request *r)
 static void
 move_response(struct conn *c, struct request *r)
 {
-	kt_set_i32(&r->out, 0, (int32_t)(r->out.len - REQUEST_LENGTH_LEN));
+	kt_set_i32(&r->out, 0,
+	    (int32_t)(request_response_len(r) - REQUEST_LENGTH_LEN));
+	inserts_move(&c->inserts, &r->inserts, c->out.len);
 	if (c->out.len > 0 || r->out.len <= c->out.cap) {
 		mp_put_raw(&c->out, r->out.data, r->out.len);
 		return;
@@ -333,7 +335,7 @@ queue_output(struct conn *c)
 	struct request *r;
 
 	while ((r = TAILQ_FIRST(&q->open)) != NULL && r->is_done &&
-	       r->calls == 0 && c->out.len < CONN_OUT_HIGH &&
+	       r->calls == 0 && conn_output_len(c) < CONN_OUT_HIGH &&
 	       sasl_may_respond(r)) {
 		if (!r->is_silent) {
 			move_response(c, r);

@@ -91,6 +91,7 @@ kafka_request_free(struct request *r)
 	free(r->transaction);
 	mp_buf_release(&r->in);
 	mp_buf_release(&r->out);
+	inserts_release(&r->inserts);
 	free(r);
 }
 
@@ -138,13 +139,15 @@ request_continue(struct request *r)
 void
 request_respond(struct request *r)
 {
+	const size_t len = request_response_len(r);
+
 	assert(!r->is_done);
 	r->is_done = true;
 	if (r->queue == NULL)
 		return;
-	request_count_output(r, (int64_t)r->out.len);
-	if (r->out.failed || r->out.len > INT32_MAX ||
-	    (r->out.len > SMALL_RESPONSE_LEN &&
+	request_count_output(r, (int64_t)len);
+	if (r->out.failed || len > INT32_MAX ||
+	    (len > SMALL_RESPONSE_LEN &&
 		r->kafka->process.output_bytes > UNSENT_MAX))
 		conn_abort(r->queue->conn);
 	conn_mark_dirty(r->queue->conn); /* this also starts the next request */

@@ -31,6 +31,7 @@
 
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/wire/mp.h"
+#include "raftd/gateway_common/inserts.h"
 #include "raftd/kafka/protocol/kafka_errors.h"
 #include "raftd/kafka/protocol/kafka_types.h"
 #include "raftd/kafka/topics/partition_cache.h"
@@ -242,6 +243,7 @@ struct request {
 	/* error of the whole request, for requests about consumer groups */
 	enum kafka_error error;
 	struct mp_buf out;
+	struct inserts inserts; /* of `out` */
 	/* bytes of the response that count towards the output memory limit */
 	size_t output_counted;
 	/* size of decompressed data, which counts as input */
@@ -285,6 +287,12 @@ struct request {
 	void *state; /* private to the API */
 	TAILQ_ENTRY(request) entry;
 };
+
+static inline size_t
+request_response_len(const struct request *r)
+{
+	return r->out.len + r->inserts.len;
+}
 
 /*
  * Send the response in r->out, which begins with its header.  No other request

@@ -144,7 +144,7 @@ disconnect_stalled(struct process *d)
 
 	for (size_t freed = 0;
 	     freed < EVICT_BYTES && (c = find_stalled(d)) != NULL;
-	     freed += c->out.len)
+	     freed += conn_output_len(c))
 		conn_abort(c);
 }
 
