@@ -194,6 +194,9 @@ append_records(
 	    mp_opt_u64(&m, "written", &written) < 0 ||
 	    reply_list(&m, "entries", &entries, &count) < 0)
 		ret = -1;
+	/* A buffer that grows with each batch would copy the earlier ones. */
+	if (ret == 0 && count > 1)
+		(void)mp_buf_reserve(&p->records, reply->result.len);
 	while (ret == 0 && count-- > 0 && !old.is_full)
 		ret = append_entry(p, &entries, &old);
 	if (r->version >= BATCHES_VERSION &&
@@ -470,7 +473,9 @@ send_records(struct request *r)
 	fetch_list_put(&f->list, r, f->bytes_max);
 	field_put_end(r, &r->out);
 	for (uint32_t i = 0; i < r->parts; i++)
-		drop_records(r, &r->part[i]);
+		mp_buf_release(&r->part[i].records);
+	request_count_output(r, -(int64_t)f->bytes);
+	f->bytes = 0;
 	request_respond(r);
 }
 

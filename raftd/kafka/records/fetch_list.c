@@ -281,9 +281,9 @@ put_fields(struct request *r, const struct fetched *h)
 	r->out.len = (size_t)(at - r->out.data);
 }
 
-/* Write a partition with the first `len` bytes of its records. */
+/* Write a partition, and move `len` bytes of its records to the response. */
 static void
-put_fetched(struct request *r, const struct part *p, size_t len)
+put_fetched(struct request *r, struct part *p, size_t len)
 {
 	int64_t end = p->written >= 0 ? p->written : p->end;
 
@@ -301,7 +301,9 @@ put_fetched(struct request *r, const struct part *p, size_t len)
 			  .has_records = len > 0});
 	if (len == 0)
 		return;
-	field_put_bytes(r, &r->out, mp_span(p->records.data, len));
+	field_put_count(r, &r->out, (uint32_t)len);
+	p->records.len = len;
+	inserts_take(&r->inserts, &r->out, &p->records);
 	field_put_end(r, &r->out);
 }
 
@@ -319,7 +321,7 @@ static void
 put_entry(struct request *r, const struct fetch_entry *e, size_t *bytes,
     size_t bytes_max)
 {
-	const struct part *p = e->part;
+	struct part *p = e->part;
 	size_t len;
 
 	if (p == NULL) {
@@ -335,10 +337,12 @@ put_entry(struct request *r, const struct fetch_entry *e, size_t *bytes,
 void
 fetch_list_put(struct fetch_list *l, struct request *r, size_t bytes_max)
 {
-	size_t bytes = 0;
+	size_t bytes = 0, copied_len = (size_t)l->entries * HEAD_LEN_MAX;
 
-	(void)mp_buf_reserve(
-	    &r->out, r->output_counted + (size_t)l->entries * HEAD_LEN_MAX);
+	for (uint32_t i = 0; i < r->parts; i++)
+		if (r->part[i].records.len < INSERT_LEN_MIN)
+			copied_len += r->part[i].records.len;
+	(void)mp_buf_reserve(&r->out, copied_len);
 	field_put_count(r, &r->out, l->topics);
 	for (uint32_t i = 0; i < l->topics; i++) {
 		const struct fetch_topic *topic = &l->topic[i];

@@ -56,7 +56,8 @@ void fetch_list_find_idle(struct fetch_list *, bool has_ends);
 struct part *fetch_list_part(const struct fetch_list *, struct fetch_entry *);
 /*
  * Write all partitions to the response, and cancel their waits.  Omit the
- * batches beyond `bytes_max`, except for the first batch of the response.
+ * batches beyond `bytes_max`, except for the first batch of the response.  The
+ * records that are sent move from their parts to the response.
  */
 void fetch_list_put(struct fetch_list *, struct request *, size_t bytes_max);
 /* Cancel all waits, and free the list. */

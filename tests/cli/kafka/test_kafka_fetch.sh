@@ -15,6 +15,7 @@ fetch() { # CASE COUNT
 }
 
 is "40 waiting consumers get a record of 900 KB" "$(fetch crowd 40)" 40
+is "30 pipelined responses have short and long batches" "$(fetch mixed 30)" 30
 is "ListOffsets finds a large batch 40 times by its time" \
     "$(fetch times 40)" "(40, {(0, 0)})"
 is "30 clients get 1 MB of committed offsets each" "$(fetch offsets 30)" 30

@@ -6,6 +6,8 @@ usage: kafka_fetch.py CASE BROKER [COUNT]
 crowd    let COUNT consumers wait for one record of 900 KB; print how many get it
 deaf     let COUNT consumers fetch that record without reading the response;
          print how many of 10 other consumers get the record
+mixed    send COUNT requests for short and long batches before reading any
+         response; print how many responses have the right records
 times    search COUNT times for that record by its time, in one request; print
          the distinct errors and offsets
 offsets  let COUNT clients request 1 MB of committed offsets at once; print how
@@ -91,6 +93,26 @@ def crowd(broker, count):
     producer.ask(1, 11, fetch_request("crowd", {0: 0}, 200))
     append(producer, "crowd", b"x" * LARGE)
     return count_served(clients)
+
+
+def mixed(broker, count):
+    values = [bytes([65 + p]) * n
+              for p, n in enumerate((40000, 10, 100000, 33000, 2000, 50000))]
+    client = Client(broker)
+    create(client, "mixed", partitions=len(values))
+    for p, value in enumerate(values):
+        append(client, "mixed", value, p)
+    request = fetch_request("mixed", dict.fromkeys(range(len(values)), 0), 0)
+    for _ in range(int(count)):
+        client.send(1, 11, request)
+    client.number -= int(count)
+    right = 0
+    for _ in range(int(count)):
+        client.number += 1
+        parts = take(shape(APIS[1][2], 11), client.answer())[0][3][0][1]
+        right += all(parts[p][-1].endswith(value + b"\0")
+                     for p, value in enumerate(values))
+    return right
 
 
 def times(broker, count):
