@@ -183,30 +183,38 @@ host_set_client_output(struct host *h, uint64_t max)
  * assume that nothing was written.
  */
 static bool
-is_too_long(
-    const struct host *h, const struct request *r, enum request_class kind)
+is_too_long(const struct host *h, const struct request *r,
+    enum request_class kind, size_t len)
 {
 	uint64_t max = h->opt.client_output_max;
 
 	return max != 0 && r->client != 0 && !r->is_notify &&
 	       !h->requests.reply.failed &&
 	       (kind == CLASS_READ || r->kind == REQUEST_WATCH) &&
-	       h->requests.reply.len + HEAD_ROOM > max;
+	       len + HEAD_ROOM > max;
 }
 
 void
-answer_ok(struct host *h, struct request *r)
+answer_ok_with(
+    struct host *h, struct request *r, const struct piece *rest, unsigned count)
 {
+	size_t len = h->requests.reply.len;
 	enum request_class kind = get_request_class(r);
 	struct host_reply reply = {.type = REPLY_RESULT,
 	    .msgid = r->msgid,
-	    .value = {NULL, h->requests.reply.data, h->requests.reply.len}};
+	    .value = {NULL, h->requests.reply.data, h->requests.reply.len},
+	    .rest = rest,
+	    .rest_count = count};
 	struct request_times spent;
 
-	if (is_too_long(h, r, kind)) {
+	for (unsigned i = 0; i < count; i++) {
+		len += rest[i].len;
+		if (r->client == 0) /* the answer to a peer is one piece */
+			mp_put_raw(&h->requests.reply, rest[i].p, rest[i].len);
+	}
+	if (is_too_long(h, r, kind, len)) {
 		answer_error(h, r, WIRE_TOO_LARGE,
-		    "the answer is too long: %zu bytes, the limit is %llu",
-		    h->requests.reply.len,
+		    "the answer is too long: %zu bytes, the limit is %llu", len,
 		    (unsigned long long)h->opt.client_output_max);
 		return;
 	}
@@ -226,6 +234,12 @@ answer_ok(struct host *h, struct request *r)
 		h->env.client_send(h->env.ctx, r->client, &reply);
 	}
 	end_request(h, r);
+}
+
+void
+answer_ok(struct host *h, struct request *r)
+{
+	answer_ok_with(h, r, NULL, 0);
 }
 
 void

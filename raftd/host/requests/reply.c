@@ -17,6 +17,8 @@ reply_pack(const struct host_reply *r, struct mp_buf *b,
 	case REPLY_RESULT:
 		frame_put_ok(b, r->msgid);
 		piece[count++] = r->value;
+		for (unsigned i = 0; i < r->rest_count; i++)
+			piece[count++] = r->rest[i];
 		break;
 	case REPLY_ERROR:
 		frame_put_error(b, r->msgid);

@@ -28,6 +28,9 @@ struct host_reply {
 	enum reply_type type;
 	uint64_t msgid;
 	struct piece value; /* result or event: one MessagePack value */
+	/* RESULT: up to REPLY_REST_MAX pieces that continue this value */
+	const struct piece *rest;
+	unsigned rest_count;
 	const struct wire_error *error;
 	struct mp_span method; /* ERROR: the method of the request */
 	/* HOST_ERRORS_AS_MAP was set, see host_client_request() */
@@ -40,7 +43,8 @@ struct host_reply {
 	const struct request_times *spent;
 };
 
-#define REPLY_PIECES_MAX 3
+#define REPLY_REST_MAX 17
+#define REPLY_PIECES_MAX (2 + REPLY_REST_MAX)
 
 /*
  * Encode a frame of MessagePack-RPC as pieces.  The pieces refer to the reply

@@ -17,6 +17,9 @@ void request_move(struct host *, struct request *, enum request_state);
  */
 struct mp_buf *answer_begin(struct host *);
 void answer_ok(struct host *, struct request *);
+/* Like answer_ok(), but up to REPLY_REST_MAX pieces continue the result. */
+void answer_ok_with(
+    struct host *, struct request *, const struct piece *rest, unsigned count);
 void answer_error(struct host *, struct request *, enum wire_status,
     const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 void answer_failed(struct host *, struct request *, const struct wire_error *);
