@@ -94,6 +94,11 @@ struct fsm_scan {
 	uint64_t from; /* first offset to read */
 	/* offset of the first record in entry `index` or a later entry */
 	uint64_t next;
+	/* scan_take() offers long data of its entry to this function, unless it
+	 * is NULL.  After true, the data belongs at the current end of
+	 * `entries`, but the caller sends it from the entry. */
+	bool (*share_cb)(struct mp_span data, void *ctx);
+	void *share_ctx;
 	/* the following members are private to the state machine */
 	unsigned method;
 	struct mp_span topic; /* borrowed from the params */
@@ -123,7 +128,8 @@ struct fsm_need {
  * waited long enough and must be answered now.  scan_take() processes the
  * entries in order and appends its results to `entries`.  The host calls
  * scan_take() until it returns false or the entry `last` was processed.
- * scan_end() then packs the reply.
+ * scan_end() then packs the reply, which ends with the unchanged `entries`.  To
+ * save a copy, a caller can pass an empty buffer and append them itself.
  */
 struct fsm_log_ops {
 	/* Called before each entry is applied.  Return 0 or -ENOMEM. */

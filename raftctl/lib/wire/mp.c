@@ -851,17 +851,22 @@ mp_put_strn(struct mp_buf *b, const void *p, size_t len)
 }
 
 void
-mp_put_bin(struct mp_buf *b, const void *p, size_t len)
+mp_put_bin_head(struct mp_buf *b, size_t len)
 {
 	msgpack_packer pk = new_packer(b);
 
-	if (len > UINT32_MAX) {
+	if (len > UINT32_MAX)
 		b->failed = true;
-		return;
-	}
-	msgpack_pack_bin(&pk, len);
+	else
+		msgpack_pack_bin(&pk, len);
+}
+
+void
+mp_put_bin(struct mp_buf *b, const void *p, size_t len)
+{
+	mp_put_bin_head(b, len);
 	if (len > 0)
-		msgpack_pack_bin_body(&pk, p, len);
+		(void)buf_write(b, p, len);
 }
 
 void

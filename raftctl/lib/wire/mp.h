@@ -309,6 +309,8 @@ void mp_put_double(struct mp_buf *, double);
 void mp_put_str(struct mp_buf *, const char *); /* NUL-terminated */
 void mp_put_strn(struct mp_buf *, const void *, size_t len);
 void mp_put_bin(struct mp_buf *, const void *, size_t len);
+/* Begin a bin.  The caller adds its `len` bytes. */
+void mp_put_bin_head(struct mp_buf *, size_t len);
 void mp_put_array(struct mp_buf *, uint32_t count);
 void mp_put_map(struct mp_buf *, uint32_t count);
 /* Append bytes that are already MessagePack. */

@@ -306,13 +306,29 @@ reserve_entry(struct fsm_scan *s, const struct fsm_command *c,
 	return true;
 }
 
+/* Count bytes of the reply that are not in its buffer. */
+static void
+count_omitted(struct fsm_scan *s, size_t len)
+{
+	s->bytes_max -= len < s->bytes_max ? len : s->bytes_max;
+}
+
+static void
+put_or_share(struct fsm_scan *s, struct mp_buf *b, struct mp_span data)
+{
+	if (s->share_cb != NULL && s->share_cb(data, s->share_ctx))
+		count_omitted(s, data.len);
+	else
+		mp_put_raw(b, data.p, data.len);
+}
+
 /*
  * Write an entry of the reply.  In a compacted topic, add the time from which
  * the retention of its segment counts.  An entry of an aborted transaction has
  * no data, and only tells the reader which offsets to skip.
  */
 static void
-put_entry(struct mp_buf *b, const struct stream_part *p,
+put_entry(struct fsm_scan *s, struct mp_buf *b, const struct stream_part *p,
     const struct stream_mark *mark, const struct stream_args *a,
     uint64_t offset, uint64_t time, bool is_aborted)
 {
@@ -329,12 +345,15 @@ put_entry(struct mp_buf *b, const struct stream_part *p,
 	mp_put_kv_u64(b, "offset", offset);
 	mp_put_kv_u64(b, "count", a->count);
 	mp_put_kv_u64(b, "time", time);
-	if (a->method != STREAM_APPEND_VALUES) {
-		mp_put_kv_bin(
-		    b, "data", a->data.p, is_aborted ? 0 : a->data.len);
-	} else {
+	if (a->method == STREAM_APPEND_VALUES) {
 		mp_put_str(b, "values");
-		mp_put_raw(b, a->raw.p, a->raw.len);
+		put_or_share(s, b, a->raw);
+	} else if (is_aborted || a->data.len == 0) {
+		mp_put_kv_bin(b, "data", "", 0);
+	} else {
+		mp_put_str(b, "data");
+		mp_put_bin_head(b, a->data.len);
+		put_or_share(s, b, a->data);
 	}
 }
 
@@ -380,10 +399,9 @@ take_records(const struct fsm *f, struct fsm_scan *s,
 	is_aborted = a->transaction != 0 && !s->reads_uncommitted &&
 		     streamtxn_is_aborted(p, a, offset);
 	is_aborted |= a->aborted != 0;
-	put_entry(entries, p, mark, a, offset, time, is_aborted);
+	put_entry(s, entries, p, mark, a, offset, time, is_aborted);
 	if (is_aborted) /* count the omitted data, to limit the work */
-		s->bytes_max -=
-		    a->data.len < s->bytes_max ? a->data.len : s->bytes_max;
+		count_omitted(s, a->data.len);
 	s->done = entries->len >= s->bytes_max;
 	return true;
 }
@@ -396,7 +414,7 @@ take_survivors(struct fsm_scan *s, const struct fsm_command *c,
 {
 	if (!reserve_entry(s, c, a, entries))
 		return false;
-	put_entry(entries, p, m, a, a->offset, a->time, a->data.len == 0);
+	put_entry(s, entries, p, m, a, a->offset, a->time, a->data.len == 0);
 	s->next = a->offset + a->count;
 	return true;
 }
