@@ -13,9 +13,19 @@ blob_new(size_t cap)
 
 	if (b == NULL)
 		return NULL;
-	b->refs = 1;
-	b->len = 0;
-	b->cap = cap;
+	*b = (struct blob){.refs = 1, .cap = cap, .data = (uint8_t *)(b + 1)};
+	return b;
+}
+
+struct blob *
+blob_adopt(uint8_t *data, size_t len)
+{
+	struct blob *b = blob_new(0);
+
+	if (b == NULL)
+		return NULL;
+	b->adopted = b->data = data;
+	b->len = b->cap = len;
 	return b;
 }
 
@@ -26,8 +36,10 @@ blob_widen(struct blob *b, size_t cap)
 
 	assert(b->len == 0);
 	wide = realloc(b, sizeof(*b) + cap);
-	if (wide != NULL)
-		wide->cap = cap;
+	if (wide == NULL)
+		return NULL;
+	wide->data = (uint8_t *)(wide + 1);
+	wide->cap = cap;
 	return wide;
 }
 
@@ -45,6 +57,8 @@ blob_unref(struct blob *b)
 	if (b == NULL)
 		return;
 	assert(b->refs > 0);
-	if (--b->refs == 0)
-		free(b);
+	if (--b->refs > 0)
+		return;
+	free(b->adopted);
+	free(b);
 }

@@ -18,11 +18,17 @@
 struct blob {
 	uint32_t refs;
 	size_t len, cap;
-	uint8_t data[];
+	uint8_t *data;
+	void *adopted; /* see blob_adopt(); NULL: the bytes follow the struct */
 };
 
 /* Return a blob with one reference, or NULL if out of memory. */
 struct blob *blob_new(size_t cap);
+/*
+ * Return a full blob that takes ownership of `data`, which is from malloc().
+ * If out of memory, return NULL; the caller then keeps `data`.
+ */
+struct blob *blob_adopt(uint8_t *data, size_t len);
 struct blob *blob_ref(struct blob *);
 void blob_unref(struct blob *); /* accepts NULL */
 /*

@@ -13,6 +13,7 @@
 #include "raftd/host/records/records.h"
 #include "raftd/host/records/retains.h"
 #include "raftd/host/records/scan_hints.h"
+#include "raftd/host/records/scan_result.h"
 #include "raftd/host/requests/requests.h"
 #include "raftwal/archive/index_key.h"
 
@@ -22,7 +23,7 @@
 struct scan {
 	uint64_t request; /* ID of the request; 0: unused */
 	struct fsm_scan fsm;
-	struct mp_buf entries;
+	struct scan_result result;
 	/* entries that were read from disk, and the position in them */
 	struct blob *blob;
 	size_t at;
@@ -54,11 +55,7 @@ struct scans {
 struct scans *
 scans_new(void)
 {
-	struct scans *t = calloc(1, sizeof(*t));
-
-	for (int i = 0; t != NULL && i < SCANS_MAX; i++)
-		mp_buf_init(&t->scan[i].entries);
-	return t;
+	return calloc(1, sizeof(struct scans));
 }
 
 void
@@ -68,7 +65,7 @@ scans_free(struct scans *t)
 		return;
 	for (int i = 0; i < SCANS_MAX; i++) {
 		blob_unref(t->scan[i].blob);
-		mp_buf_release(&t->scan[i].entries);
+		scan_result_release(&t->scan[i].result);
 	}
 	index_reader_free(t->index_reader);
 	recent_index_release(&t->recent);
@@ -120,12 +117,7 @@ end_scan(struct host *h, struct scan *s)
 {
 	blob_unref(s->blob);
 	s->blob = NULL;
-	/* If a long answer has enlarged the buffer, free it instead of keeping
-	 * it for later scans. */
-	if (s->entries.cap > 2 * SCANS_READ_LEN) {
-		mp_buf_release(&s->entries);
-		mp_buf_init(&s->entries);
-	}
+	scan_result_reset(&s->result);
 	s->request = 0;
 	h->records.scans->has_ready |= !has_slot(h->records.scans, s->is_old);
 	h->records.scans->old -= s->is_old;
@@ -139,15 +131,15 @@ end_scan(struct host *h, struct scan *s)
 static bool
 answer_scan(struct host *h, struct scan *s, struct request *r)
 {
+	const struct mp_buf none = {.len = 0};
 	struct mp_buf *reply = answer_begin(h);
 	struct wire_error err = {0};
 	enum wire_status st;
 
-	if (s->entries.failed) {
+	if (s->result.entries.failed) {
 		answer_error(h, r, WIRE_BUSY, "out of memory");
 	} else {
-		st = h->ops->log->scan_end(
-		    h->fsm, &s->fsm, &s->entries, reply, &err);
+		st = h->ops->log->scan_end(h->fsm, &s->fsm, &none, reply, &err);
 		if (st == WIRE_COMPACTED) {
 			blob_unref(s->blob);
 			s->blob = NULL;
@@ -160,7 +152,7 @@ answer_scan(struct host *h, struct scan *s, struct request *r)
 			s->fsm.index = 0; /* store no hint */
 		}
 		if (st == WIRE_OK)
-			answer_ok(h, r);
+			scan_result_answer(&s->result, h, r);
 		else
 			answer_failed(h, r, &err);
 	}
@@ -170,9 +162,10 @@ answer_scan(struct host *h, struct scan *s, struct request *r)
 	return true;
 }
 
-/* Scan an entry.  Return false if the query needs no more entries. */
+/* Scan an entry in `source`.  Return false if the query needs no more. */
 static bool
-scan_entry(struct host *h, struct scan *s, const struct record *r)
+scan_entry(
+    struct host *h, struct scan *s, struct blob *source, const struct record *r)
 {
 	struct fsm_command c = {
 	    .index = r->index, .term = r->term, .stamp = r->stamp};
@@ -183,7 +176,10 @@ scan_entry(struct host *h, struct scan *s, const struct record *r)
 		s->fsm.index = r->index + 1;
 		return true;
 	}
-	return h->ops->log->scan_take(h->fsm, &s->fsm, &c, &s->entries);
+	s->result.source = source;
+	s->fsm.share_cb = scan_result_share_cb;
+	s->fsm.share_ctx = &s->result;
+	return h->ops->log->scan_take(h->fsm, &s->fsm, &c, &s->result.entries);
 }
 
 enum step { STEP_MORE, STEP_WAIT, STEP_DONE, STEP_LOST };
@@ -221,7 +217,7 @@ scan_memory(
 		if (record_read(
 			slot->blob->data + slot->offset, slot->size, &r) == 0)
 			return STEP_LOST;
-		if (!scan_entry(h, s, &r))
+		if (!scan_entry(h, s, slot->blob, &r))
 			return STEP_DONE;
 	}
 	return STEP_DONE;
@@ -237,12 +233,16 @@ scan_blob(struct host *h, struct scan *s, size_t *budget)
 	for (; s->at < s->blob->len; s->at += size) {
 		if (*budget == 0)
 			return STEP_MORE;
-		size = record_read(
-		    s->blob->data + s->at, s->blob->len - s->at, &r);
+		/* index_reader_read() has checked the entries that it found. */
+		if (s->filtered_last != 0)
+			size = record_decode(s->blob->data + s->at, &r);
+		else
+			size = record_read(
+			    s->blob->data + s->at, s->blob->len - s->at, &r);
 		if (size == 0)
 			return STEP_LOST;
 		*budget -= size < *budget ? size : *budget;
-		if (r.index >= s->fsm.index && !scan_entry(h, s, &r))
+		if (r.index >= s->fsm.index && !scan_entry(h, s, s->blob, &r))
 			return STEP_DONE;
 	}
 	blob_unref(s->blob);
@@ -285,8 +285,9 @@ new_indexed_read(struct host *h, const struct scan *s,
 		return NULL;
 	j->index_reader = h->records.scans->index_reader;
 	j->key = key_of(need);
-	j->len_max =
-	    s->entries.len > 0 ? need->bytes + INDEX_EXTENT_LEN_MAX : SIZE_MAX;
+	j->len_max = s->result.entries.len > 0
+			 ? need->bytes + INDEX_EXTENT_LEN_MAX
+			 : SIZE_MAX;
 	j->from = s->fsm.index;
 	j->to = last_of_term(h, j->from, to);
 	j->term = raft_term_at(h->raft, j->from);
@@ -343,7 +344,8 @@ continue_scan(struct host *h, struct scan *s, size_t *budget)
 			step = scan_blob(h, s, budget);
 			continue;
 		}
-		need = h->ops->log->scan_seek(h->fsm, &s->fsm, &s->entries);
+		need =
+		    h->ops->log->scan_seek(h->fsm, &s->fsm, &s->result.entries);
 		if (s->fsm.index > s->fsm.last)
 			step = STEP_DONE;
 		else if (s->fsm.index >= h->recent.first)
@@ -360,7 +362,7 @@ continue_scan(struct host *h, struct scan *s, size_t *budget)
 static bool
 is_overdue(const struct host *h, const struct scan *s, const struct request *r)
 {
-	return s->entries.len > 0 &&
+	return s->result.entries.len > 0 &&
 	       h->now.mono_ns > r->arrived_ns + h->opt.request_timeout_ns / 2;
 }
 
@@ -504,7 +506,7 @@ restart_at_copy(struct host *h, struct scan *s, const struct request *r)
 	s->fsm = is;
 	s->index_failed = s->is_full = false;
 	s->failures = 0;
-	mp_buf_reset(&s->entries);
+	scan_result_reset(&s->result);
 	h->records.scans->has_ready = true;
 	return true;
 }
@@ -553,7 +555,7 @@ check_indexed_read(struct scan *s, const struct job *j)
 {
 	bool has_result = j->error == 0 && j->last >= j->from;
 
-	s->is_full = j->error == -EMSGSIZE && s->entries.len > 0;
+	s->is_full = j->error == -EMSGSIZE && s->result.entries.len > 0;
 	s->index_failed = j->error < 0;
 	if (has_result)
 		s->filtered_last = j->last;
@@ -696,7 +698,6 @@ scans_begin(struct host *h, struct request *r)
 	s->at = 0;
 	s->reading = s->index_failed = s->is_full = false;
 	s->failures = 0;
-	mp_buf_reset(&s->entries);
 	if (is.index == 0)
 		(void)answer_scan(h, s, r);
 	return true;

@@ -7,6 +7,7 @@
 
 #include "raftd/host/base/base.h"
 #include "raftd/host/records/log_scans.h"
+#include "raftwal/file/crc32c.h"
 #include "tests/common/suite.h"
 #include "tests/crash/memserver.h"
 
@@ -383,6 +384,127 @@ START_TEST(test_waiting_reads_are_not_parsed_in_each_turn)
 }
 END_TEST
 
+/* The pieces of the last answer that a slow connection would still hold. */
+static struct piece held[REPLY_REST_MAX];
+static unsigned held_count;
+
+static void
+hold_reply_cb(void *ctx, uint64_t client, const struct host_reply *reply)
+{
+	for (unsigned i = 0; i < reply->rest_count; i++)
+		if (reply->rest[i].blob != NULL) {
+			held[held_count++] = reply->rest[i];
+			blob_ref(reply->rest[i].blob);
+		}
+	env_client_send(ctx, client, reply);
+}
+
+static uint32_t
+sum_held_pieces(void)
+{
+	uint32_t sum = 0;
+
+	for (unsigned i = 0; i < held_count; i++)
+		sum = crc32c(sum, held[i].p, held[i].len);
+	return sum;
+}
+
+/* Append batches to the topic "p".  Each is filled with its offset. */
+static void
+append_batches(unsigned first, unsigned count, size_t len)
+{
+	struct mp_buf b;
+	struct frame f;
+
+	for (unsigned i = first; i < first + count; i++) {
+		begin_request(&b, "stream.append", "p", 3);
+		mp_put_u64(&b, 0);
+		mp_put_bin_head(&b, len);
+		memset(mp_buf_reserve(&b, len), (int)i, len);
+		b.len += len;
+		ck_assert(send_and_wait(&server, &b, &f));
+		mp_buf_release(&b);
+	}
+}
+
+/* Read with a limit that lets exactly `count` batches fit. */
+static void
+check_batches(unsigned first, unsigned count, size_t len)
+{
+	struct mp_cur c, list;
+	struct mp_span data;
+	struct mp_map m;
+	struct mp_buf b;
+	struct frame f;
+	uint32_t n;
+
+	begin_request(&b, "stream.read", "p", 4);
+	mp_put_u64(&b, 0);
+	mp_put_u64(&b, first);
+	mp_put_map(&b, 1);
+	mp_put_kv_u64(&b, "bytes", count * len + len / 2);
+	ck_assert(send_and_wait(&server, &b, &f));
+	mp_buf_release(&b);
+	c = mp_cur_span(f.result);
+	ck_assert(mp_read_mapping(&c, &m) == 0 &&
+		  mp_get(&m, "entries", &list) == 0 &&
+		  mp_read_array(&list, &n) == 0);
+	ck_assert_uint_eq(n, count);
+	for (unsigned i = first; i < first + count; i++) {
+		ck_assert(mp_read_mapping(&list, &m) == 0 &&
+			  mp_get_bytes(&m, "data", &data, len) == 0);
+		ck_assert_uint_eq(data.len, len);
+		ck_assert_uint_eq(data.p[0], i);
+		ck_assert_int_eq(memcmp(data.p, data.p + 1, len - 1), 0);
+	}
+}
+
+static const struct {
+	size_t cache_len, batch_len;
+	unsigned batches, shared_pieces;
+} long_answers[] = {
+    {8 << 20, 3000, 2, 0},		   /* copied */
+    {8 << 20, 20000, 3, 1},		   /* the buffer of the scan */
+    {8 << 20, 100000, 2, 2},		   /* entries in memory */
+    {16 << 10, 100000, 2, 2},		   /* entries from disk */
+    {8 << 20, 100000, 10, REPLY_REST_MAX}, /* both kinds of buffers */
+};
+
+START_TEST(test_long_answers_share_buffers_that_stay_valid)
+{
+	const size_t len = long_answers[_i].batch_len;
+	const unsigned count = long_answers[_i].batches;
+	struct mp_buf b;
+	struct frame f;
+	uint32_t sum;
+
+	server.host->opt.cache_bytes_max = long_answers[_i].cache_len;
+	begin_request(&b, "stream.create", "p", 2);
+	mp_put_array(&b, 1);
+	mp_put_u64(&b, 0);
+	ck_assert(send_and_wait(&server, &b, &f));
+	mp_buf_release(&b);
+	append_batches(0, count + 1, len);
+	server.host->env.client_send = hold_reply_cb;
+	check_batches(0, count, len);
+	server.host->env.client_send = env_client_send;
+	ck_assert_uint_eq(held_count, long_answers[_i].shared_pieces);
+	sum = sum_held_pieces();
+
+	server.host->opt.cache_bytes_max = 16 << 10;
+	append_batches(count + 1, 3, len);
+	check_batches(1, count, len);
+	ck_assert_uint_eq(sum_held_pieces(), sum);
+	while (held_count > 0) {
+		struct blob *blob = held[--held_count].blob;
+
+		if (held_count == 0) /* the host has kept no reference */
+			ck_assert_uint_eq(blob->refs, 1);
+		blob_unref(blob);
+	}
+}
+END_TEST
+
 int
 main(void)
 {
@@ -399,6 +521,8 @@ main(void)
 	tcase_add_test(t, test_new_reads_do_not_delay_an_old_one);
 	tcase_add_loop_test(
 	    t, test_waiting_reads_are_not_parsed_in_each_turn, 0, 2);
+	tcase_add_loop_test(t, test_long_answers_share_buffers_that_stay_valid,
+	    0, sizeof(long_answers) / sizeof(long_answers[0]));
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

@@ -1,0 +1,95 @@
+/*
+ * scan_result.c - the records that a scan has found, and their way to the
+ * client.
+ */
+#include "raftd/host/records/scan_result.h"
+
+#include <assert.h>
+
+#include "raftd/host/requests/requests.h"
+
+#define SHARED_LEN_MIN (32u << 10) /* shorter data is cheaper to copy */
+#define KEPT_LEN_MAX (2u << 20)	   /* largest buffer for the next scan */
+
+static_assert(2 * SCAN_SHARED_MAX + 1 <= REPLY_REST_MAX, "the pieces fit");
+
+static bool
+is_worth_sharing(size_t len, size_t cap)
+{
+	return len >= SHARED_LEN_MIN && len >= cap / 3;
+}
+
+bool
+scan_result_share_cb(struct mp_span data, void *ctx)
+{
+	struct scan_result *s = ctx;
+
+	if (s->shared_count == SCAN_SHARED_MAX ||
+	    !is_worth_sharing(data.len, s->source->cap))
+		return false;
+	assert(data.p >= s->source->data);
+	assert(data.p + data.len <= s->source->data + s->source->len);
+	s->shared[s->shared_count].at = s->entries.len;
+	s->shared[s->shared_count++].data =
+	    (struct piece){blob_ref(s->source), data.p, data.len};
+	return true;
+}
+
+/* Return the number of pieces.  `owner` has adopted `entries`, or is NULL. */
+static unsigned
+list_pieces(const struct scan_result *s, struct blob *owner,
+    struct piece piece[REPLY_REST_MAX])
+{
+	const struct mp_buf *b = &s->entries;
+	unsigned count = 0;
+	size_t at = 0;
+
+	for (unsigned i = 0; i < s->shared_count; i++) {
+		piece[count++] =
+		    (struct piece){owner, b->data + at, s->shared[i].at - at};
+		piece[count++] = s->shared[i].data;
+		at = s->shared[i].at;
+	}
+	if (at < b->len)
+		piece[count++] =
+		    (struct piece){owner, b->data + at, b->len - at};
+	return count;
+}
+
+void
+scan_result_answer(struct scan_result *s, struct host *h, struct request *r)
+{
+	const size_t len = s->entries.len;
+	struct piece piece[REPLY_REST_MAX];
+	struct blob *owner = NULL;
+
+	if (is_worth_sharing(len, s->entries.cap))
+		owner = blob_adopt(s->entries.data, len);
+	answer_ok_with(h, r, piece, list_pieces(s, owner, piece));
+	if (owner != NULL) {
+		blob_unref(owner);
+		mp_buf_init(&s->entries);
+		/* The next result is probably as long, and a buffer that grows
+		 * would copy its bytes. */
+		if (len <= KEPT_LEN_MAX)
+			(void)mp_buf_reserve(&s->entries, len);
+	}
+	scan_result_reset(s);
+}
+
+void
+scan_result_reset(struct scan_result *s)
+{
+	while (s->shared_count > 0)
+		blob_unref(s->shared[--s->shared_count].data.blob);
+	if (s->entries.cap > KEPT_LEN_MAX)
+		mp_buf_release(&s->entries);
+	mp_buf_reset(&s->entries);
+}
+
+void
+scan_result_release(struct scan_result *s)
+{
+	scan_result_reset(s);
+	mp_buf_release(&s->entries);
+}
