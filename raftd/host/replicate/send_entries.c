@@ -153,11 +153,9 @@ limit_configs(
 
 		while (off < piece[i].len) {
 			struct record r;
-			size_t size =
-			    record_read(p + off, piece[i].len - off, &r);
+			/* The receiver verifies the checksum. */
+			size_t size = record_decode(p + off, &r);
 
-			if (size == 0)
-				return; /* the receiver reports the error */
 			if (r.kind == RECORD_CONFIG &&
 			    ++configs > RAFT_APPEND_CONFIGS_MAX) {
 				piece[i].len = off;
