@@ -33,9 +33,9 @@ struct disk_thread {
 
 /*
  * Start the thread.  The caller must have set disk, run, woken and ctx, and
- * zeroed the other fields.  `wakes` is the initial number of pending wake-ups; each
- * causes one call of woken() on the event thread.  Return 0, or -errno after
- * releasing everything.
+ * zeroed the other fields.  `wakes` is the initial number of pending wake-ups;
+ * each causes one call of woken() on the event thread.  Return 0, or -errno
+ * after releasing everything.
  */
 int disk_thread_start(
     struct disk_thread *, struct event_base *, unsigned wakes);

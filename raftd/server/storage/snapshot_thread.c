@@ -32,8 +32,7 @@ struct saver {
 	int source; /* last result of calls.read() */
 	bool stop, ended;
 	int result;
-	struct snap_sum
-	    sum; /* valid if the thread has ended without an error */
+	struct snap_sum sum; /* of the written file */
 };
 
 /* ---- the thread -------------------------------------------------------- */

@@ -14,7 +14,8 @@ watchdog=
 freeze() {
 	# Not even SIGKILL ends a frozen server, so thaw if the test is killed.
 	# shellcheck disable=SC2016 # the inner shell expands $1
-	setsid sh -c 'sleep 150; fsfreeze -u "$1"' sh "$inside" >/dev/null 2>&1 &
+	setsid sh -c 'sleep 150; fsfreeze -u "$1"' sh "$inside" \
+	    >/dev/null 2>&1 &
 	watchdog=$!
 	fsfreeze -f "$inside"
 }
