@@ -10,7 +10,7 @@
 #include "raftd/fsm/kv/kvlist.h"
 #include "raftd/fsm/kv/store/long_queries.h"
 
-/* This many events, of up to 35 objects each, fit into one reply. */
+/* Number of events that fit into one reply, with up to 35 objects each. */
 #define REPLY_EVENTS_MAX (MP_OBJECTS_MAX / 36)
 
 static bool

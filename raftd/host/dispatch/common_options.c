@@ -21,6 +21,8 @@ find_option(struct mp_span name)
 static bool
 read_value(struct mp_cur *c, unsigned option, struct common_options *o)
 {
+	uint64_t ignored;
+
 	switch (option) {
 	case COMMON_GROUP:
 		return mp_read_u64(c, &o->group) == 0;
@@ -32,8 +34,8 @@ read_value(struct mp_cur *c, unsigned option, struct common_options *o)
 		return mp_read_u64(c, &o->max_stale_ms) == 0;
 	case COMMON_WAIT:
 		return mp_read_u64(c, &o->wait_ms) == 0;
-	default:
-		return false;
+	default: /* a number is faster to read than to skip */
+		return mp_read_u64(c, &ignored) == 0;
 	}
 }
 

@@ -17,6 +17,7 @@ check_map(struct mp_cur *c, uint32_t count, struct wire_error *err)
 {
 	struct mp_span names[FIELDS_MAX], name;
 	enum wire_status st = WIRE_OK;
+	uint64_t number;
 
 	for (uint32_t i = 0; st == WIRE_OK && i < count; i++) {
 		if (i == FIELDS_MAX || mp_read_bytes(c, &name) < 0)
@@ -32,7 +33,8 @@ check_map(struct mp_cur *c, uint32_t count, struct wire_error *err)
 				    (int)(name.len < 64 ? name.len : 64),
 				    (const char *)name.p);
 		names[i] = name;
-		st = check_value(c, err);
+		if (mp_read_u64(c, &number) < 0) /* most values are numbers */
+			st = check_value(c, err);
 	}
 	return st;
 }

@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_long_lists.sh: raftctl lists more holders of a lock, and more clients,
 # than one response can contain.
+# no-tls: the test uses only Unix sockets
 . "$(dirname "$0")/../../common/lib.sh"
 
 python=$(find_python msgpack)
