@@ -218,8 +218,9 @@ answer_ok_with(
 		return;
 	}
 	/* A client or a peer would close its connection.  For a write,
-	 * TOO_LARGE would mean that nothing was written. */
-	if (!h->requests.reply.failed &&
+	 * TOO_LARGE would mean that nothing was written.  Only scans answer in
+	 * pieces, and they keep the limits themselves. */
+	if (count == 0 && !h->requests.reply.failed &&
 	    !reply_fits(mp_span(reply.value.p, reply.value.len))) {
 		answer_error(h, r,
 		    r->kind == REQUEST_COMMAND ? WIRE_UNKNOWN : WIRE_TOO_LARGE,
