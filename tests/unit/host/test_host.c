@@ -2031,6 +2031,46 @@ START_TEST(test_voter_is_preferred_again_after_a_pause)
 }
 END_TEST
 
+/* Let server 2 report this slow link, and quick links to the others. */
+static void
+report_slow_link(uint64_t slow_ms, uint64_t duration_ms)
+{
+	const struct probe probe = {.slow_ns = slow_ms * MS_NS,
+	    .quorum_ns = MS_NS,
+	    .padding_ns = MS_NS};
+	const uint64_t end_ns = server.now_ns + duration_ms * MS_NS;
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	probe_put(&b, server.host->group_id, &probe, false);
+	while (server.now_ns < end_ns && keeps_leading()) {
+		send_from(2, &b);
+		send_stored(MS_NS);
+		wait_without_disks(SLOW_STEP_NS / MS_NS);
+		while (!STAILQ_EMPTY(&server.jobs))
+			run_one_job(STAILQ_FIRST(&server.jobs)->kind);
+	}
+	mp_buf_release(&b);
+}
+
+/* A busy leader computes for the whole of each turn, which takes 50 ms. */
+START_TEST(test_leader_stays_if_its_own_work_explains_the_delay)
+{
+	static const struct {
+		bool is_busy;
+		uint64_t slow_ms, successor;
+	} row[] = {{false, 250, 2}, {true, 250, RAFT_NONE}, {true, 400, 2}};
+
+	lead_three_members();
+	server.host->env.cpu_clock = row[_i].is_busy ? env_clock : NULL;
+	report_slow_link(0, 5000);
+	ck_assert(keeps_leading());
+	report_slow_link(row[_i].slow_ms, 5000);
+	ck_assert_int_eq(server.host->st.role, RAFT_LEADER);
+	ck_assert_uint_eq(server.host->st.transfer_to, row[_i].successor);
+}
+END_TEST
+
 /* The sender repeats its offer while its disk reads the first piece. */
 START_TEST(test_slowly_read_piece_of_a_snapshot_is_sent)
 {
@@ -2987,6 +3027,8 @@ main(void)
 	tcase_add_loop_test(t, test_slow_leader_yields_to_a_faster_voter, 0, 2);
 	tcase_add_loop_test(t, test_slow_voter_is_not_preferred, 0, 2);
 	tcase_add_test(t, test_voter_is_preferred_again_after_a_pause);
+	tcase_add_loop_test(
+	    t, test_leader_stays_if_its_own_work_explains_the_delay, 0, 3);
 	tcase_add_test(t, test_leader_with_a_hung_disk_steps_down);
 	tcase_add_test(t, test_slowly_read_piece_of_a_snapshot_is_sent);
 	tcase_add_test(t, test_add_waits_for_a_slow_handshake);
