@@ -41,7 +41,9 @@ is_overwhelmed(const struct host *h, uint64_t slow_ns)
 bool
 limp_is_unfit(const struct host *h, uint64_t id)
 {
-	return is_resting(h, id) || probes_slow_ns(h, id) != 0;
+	/* An overloaded leader has only slow links, and needs relief. */
+	return is_resting(h, id) || probes_is_much_slower(probes_slow_ns(h, id),
+					probes_slow_quorum_ns(h));
 }
 
 bool

@@ -17,6 +17,7 @@
 #include "raftd/host/dispatch/dispatch.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
+#include "raftd/host/members/limping_leader.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/report/metrics.h"
 #include "raftd/host/report/report.h"
@@ -2071,6 +2072,21 @@ START_TEST(test_leader_stays_if_its_own_work_explains_the_delay)
 }
 END_TEST
 
+/* The link to server 3 is quick (0), or as slow as that to server 2 (1). */
+START_TEST(test_overloaded_leader_does_not_blame_its_followers)
+{
+	lead_three_members();
+	sender = 3;
+	ck_assert_ptr_null(receive_hello_from("peer:3", 1, 10, 8));
+	host_link_up(server.host, 3);
+	host_peer_linked(server.host, 3, time_of(&server));
+	host_peer(server.host, 2)->times.slow_ns = 160 * MS_NS;
+	host_peer(server.host, 3)->times.slow_ns = _i ? 110 * MS_NS : 0;
+	ck_assert(limp_is_unfit(server.host, 2) == !_i);
+	ck_assert(!limp_is_unfit(server.host, 3));
+}
+END_TEST
+
 /* The sender repeats its offer while its disk reads the first piece. */
 START_TEST(test_slowly_read_piece_of_a_snapshot_is_sent)
 {
@@ -3029,6 +3045,8 @@ main(void)
 	tcase_add_test(t, test_voter_is_preferred_again_after_a_pause);
 	tcase_add_loop_test(
 	    t, test_leader_stays_if_its_own_work_explains_the_delay, 0, 3);
+	tcase_add_loop_test(
+	    t, test_overloaded_leader_does_not_blame_its_followers, 0, 2);
 	tcase_add_test(t, test_leader_with_a_hung_disk_steps_down);
 	tcase_add_test(t, test_slowly_read_piece_of_a_snapshot_is_sent);
 	tcase_add_test(t, test_add_waits_for_a_slow_handshake);
