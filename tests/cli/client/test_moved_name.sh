@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_moved_name.sh: a running client looks a name up again if the old address
-# accepts connections, but is silent.
+# accepts connections, but is silent or has the certificate of another host.
+# no-tls: it starts its own servers, with and without TLS
 . "$(dirname "$0")/../../common/lib.sh"
 own_network -m "a client follows a name that has moved"
 small_segments
@@ -36,4 +37,34 @@ wait $reader
 is "a command connects again if it gets no greeting" "$(cat value)" after
 ok "the watch resumes at the new address" wait_for 60 grep -q after changes ||
     show errors
+
+# ---- the old address belongs to another host ---------------------------------
+
+start_with_tls() { # NAME ADDRESS
+	raftctl cert server "$1" "$1.test" >/dev/null
+	raftd -n 1 -d "$1" -c "$2:7100" --bootstrap "1=unix:$T/$1.peer" \
+	    --client-tls-ca "certs/$1/client-ca.pem" \
+	    --client-tls-cert "certs/$1/server.pem" \
+	    --client-tls-key "certs/$1/server.pem" 2>"$1.log" &
+	child $!
+}
+raftctl cert init >/dev/null
+raftctl cert client alice >/dev/null
+start_with_tls other 127.0.0.1
+start_with_tls moved 127.0.0.2
+export RAFT_TLS_CA=certs/alice/client-ca.pem RAFT_TLS_AGENT=no \
+    RAFT_TLS_CERT=certs/alice/client.pem RAFT_TLS_KEY=certs/alice/client.pem
+printf '127.0.0.1 other.test\n127.0.0.2 moved.test\n' >hosts
+for name in other moved; do
+	wait_for 60 raftctl -s $name.test:7100 put k $name
+done
+
+echo 127.0.0.1 moved.test >hosts
+raftctl -s moved.test:7100 get k >value &
+reader=$!
+ok "the command refuses the certificate at the old address" \
+    wait_for 30 grep -q 'event=client.refused' other.log || show other.log
+echo 127.0.0.2 moved.test >hosts
+wait $reader
+is "the command then finds the new address" "$(cat value)" moved
 end
