@@ -194,10 +194,10 @@ lead(struct host *h, uint64_t slow_ns)
 	if (s->to == RAFT_NONE) {
 		if (slow_ns != 0)
 			start_handover(h, slow_ns);
-	} else if (h->now.mono_ns >= s->until_ns) {
+	} else if (h->now.mono_ns >= s->until_ns ||
+		   !members_is_reachable(h, s->to) ||
+		   !core_transfer(h, s->to)) {
 		give_up(h);
-	} else if (!core_transfer(h, s->to)) {
-		s->to = RAFT_NONE;
 	}
 	core_refresh_status(h);
 }
