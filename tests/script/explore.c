@@ -9,8 +9,8 @@
  * States that were visited before are skipped.  Timeouts are events, too.  Time
  * passes only for leases, in steps of an election timeout and without drift.
  *
- * scopes[] sets the bounds, and raftkit-testing(7) lists them.  A scope fails
- * if it has more than STATES states, because the search is then incomplete.
+ * scopes[] sets the bounds.  A scope fails if it has more than STATES states,
+ * because the search is then incomplete.
  *
  * After each event the program checks the invariants of the core (raft_check),
  * election safety, log matching, leader completeness and commit safety.  Votes
