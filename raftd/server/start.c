@@ -528,7 +528,7 @@ start_server(struct server *s)
 		return log_start_advice(
 		    EXIT_CREATE, et.text, start_advise_dir(c, ret, advice));
 	s->has_disk = true;
-	if (archive_claim(c, &s->disk, &s->archive_fd, &et) < 0)
+	if (archive_claim(c, &s->disk, ARCHIVE_TO_RUN, &s->archive_fd, &et) < 0)
 		return log_start_failed(EXIT_CONFIG, et.text);
 	s->shares = shares_new();
 	if (s->shares == NULL)

@@ -73,8 +73,8 @@ is_foreign(
 	return found != group || has_other_member(&disk, segment, member);
 }
 
-bool
-archive_is_foreign(const struct disk *under, uint64_t member, uint32_t group)
+static int
+count_foreign_ends(const struct disk *under, uint64_t member, uint32_t group)
 {
 	struct archive_view view = {
 	    .under = *under, .archived_only = true, .last = UINT64_MAX};
@@ -82,6 +82,20 @@ archive_is_foreign(const struct disk *under, uint64_t member, uint32_t group)
 	struct ends e = {0};
 
 	(void)disk.ops->list(disk.ctx, "wal", note_segment, &e);
-	return e.oldest != 0 && (is_foreign(view, e.oldest, member, group) ||
-				    is_foreign(view, e.newest, member, group));
+	if (e.oldest == 0)
+		return 0;
+	return is_foreign(view, e.oldest, member, group) +
+	       is_foreign(view, e.newest, member, group);
+}
+
+bool
+archive_is_foreign(const struct disk *disk, uint64_t member, uint32_t group)
+{
+	return count_foreign_ends(disk, member, group) > 0;
+}
+
+bool
+archive_is_all_foreign(const struct disk *disk, uint64_t member, uint32_t group)
+{
+	return count_foreign_ends(disk, member, group) == 2;
 }

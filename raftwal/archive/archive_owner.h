@@ -16,5 +16,8 @@
  * newest archived segment.  A part that is unreadable does not count.
  */
 bool archive_is_foreign(const struct disk *, uint64_t member, uint32_t group);
+/* Return true if others have written both of these segments. */
+bool archive_is_all_foreign(
+    const struct disk *, uint64_t member, uint32_t group);
 
 #endif

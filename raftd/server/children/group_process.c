@@ -115,7 +115,7 @@ owns_archive(const struct conf *c)
 
 	if (disk_real_open(c->dir, false, false, &disk, NULL) < 0)
 		return false;
-	owns = archive_claim(c, &disk, &fd, NULL) == 0;
+	owns = archive_claim(c, &disk, ARCHIVE_TO_ERASE, &fd, NULL) == 0;
 	if (fd >= 0)
 		(void)close(fd);
 	disk_real_close(&disk);

@@ -48,7 +48,7 @@ note_file_cb(void *arg, const char *name)
 }
 
 static bool
-has_foreign_files(const struct conf *c, struct disk *disk)
+has_foreign_files(const struct conf *c, struct disk *disk, enum archive_use use)
 {
 	const uint32_t group =
 	    c->group != 0 ? (uint32_t)c->group : HOST_GROUP_DEFAULT;
@@ -56,6 +56,14 @@ has_foreign_files(const struct conf *c, struct disk *disk)
 	const int error = identity_read(disk, &id, NULL);
 	bool has_old_base = false;
 
+	/*
+	 * An existing replica may have inherited the files of the one that it
+	 * replaced, and must still start.  Only a stream group reads its
+	 * archive, so only that needs a segment of its own there.
+	 */
+	if (use == ARCHIVE_TO_RUN && error != -ENOENT)
+		return error == 0 && id.streams &&
+		       archive_is_all_foreign(disk, id.id, group);
 	/* A snapshot names no member, but a new replica has written none. */
 	if (error == -ENOENT && c->host.streams)
 		(void)disk->ops->list(disk->ctx, ARCHIVE_VIEW_DIR "/snap",
@@ -65,8 +73,8 @@ has_foreign_files(const struct conf *c, struct disk *disk)
 }
 
 int
-archive_claim(
-    const struct conf *c, struct disk *disk, int *fd, struct errtext *et)
+archive_claim(const struct conf *c, struct disk *disk, enum archive_use use,
+    int *fd, struct errtext *et)
 {
 	char path[PATH_MAX];
 	unsigned waited_ms = 0;
@@ -75,7 +83,7 @@ archive_claim(
 	*fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (*fd < 0)
 		return 0;
-	if (is_elsewhere(path) && has_foreign_files(c, disk))
+	if (is_elsewhere(path) && has_foreign_files(c, disk, use))
 		return errtext(et, -EBUSY,
 		    "'%.150s' has files of another replica: give each replica "
 		    "its own directory",

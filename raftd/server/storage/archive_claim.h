@@ -12,11 +12,17 @@
 
 /* Return true for a mount point, even that of a bind mount. */
 bool archive_is_mount_point(const char *path);
+
+enum archive_use {
+	ARCHIVE_TO_RUN,
+	ARCHIVE_TO_ERASE /* requires that no other replica has files there */
+};
+
 /*
  * Lock the archive of a replica, or return -EBUSY if it belongs to another one.
  * In both cases, the caller closes *fd, which is -1 if there is no archive.
  */
-int archive_claim(
-    const struct conf *, struct disk *, int *fd, struct errtext *);
+int archive_claim(const struct conf *, struct disk *, enum archive_use, int *fd,
+    struct errtext *);
 
 #endif

@@ -42,9 +42,13 @@ ok "a replica does not start with that archive" wait_for 60 \
     grep -q 'has files of another replica' "$RAFT_LAB/$((3 - donor)).log"
 raftlab stop $((3 - donor))
 rm "$member/archive"
-mv own "$member/archive"
+ln -s "$T/own" "$member/archive"
+set -- far/wal/*.wal
+cp "$1" own/wal/0000000000001000.wal
 
 raftlab start 1 2 3 4
+ok "a replica starts if the archive also has its own segments" \
+    raftctl -s "$(client_of $((3 - donor)))" -g logs wait ready
 raftctl -s "$(client_of "$donor")" -g other status >/dev/null
 wrong=$RAFT_LAB/$donor/groups/3
 mv "$wrong/archive" unused
@@ -59,8 +63,19 @@ ln -s "$T/shared" a/archive
 ln -s "$T/shared" b/archive
 raftd -n 1 -d "$T/a" --wal-segment 64K --bootstrap "1=unix:$T/a.peer" 2>a.log &
 child $!
+first=$!
 raftctl -s "$T/a/raftd.sock" wait ready
 must_fail "two servers cannot share an empty archive" 78 \
     timeout 60 raftd -n 1 -d "$T/b" --bootstrap "1=unix:$T/b.peer"
 like "the error names the archive" "$(cat err)" "*b/archive' is in use*"
+
+# A server that has replaced another one can have inherited its archive.
+kill $first
+wait $first
+cp -R far/wal shared
+must_fail "a new server refuses the files of another one" 78 \
+    timeout 60 raftd -n 1 -d "$T/b" --bootstrap "1=unix:$T/b.peer"
+raftd -n 1 -d "$T/a" --wal-segment 64K --bootstrap "1=unix:$T/a.peer" 2>a.log &
+child $!
+ok "an existing store starts with them" raftctl -s "$T/a/raftd.sock" wait ready
 end
