@@ -122,15 +122,46 @@ owns_archive(const struct conf *c)
 	return owns;
 }
 
-/*
- * Delete the files of an archive that is a symbolic link.  Its directory can
- * have other files, too, so delete only the names that a server creates.
- */
+/* The names that a server creates in an archive, which can also have others. */
+static const char *const archive_names[] = {"wal", "snap", "index",
+    "quarantine", "renewed", "leaving", "coming-wal", "coming-snap", NULL};
+
+/* Move the files of a mounted archive out of the way of the next replica. */
+static void
+set_mounted_archive_aside(const struct conf *c)
+{
+	char path[PATH_MAX], aside[32];
+	struct disk disk;
+	int error;
+
+	(void)snprintf(path, sizeof(path), "%s/" ARCHIVE_VIEW_DIR, c->dir);
+	if (!archive_is_mount_point(path) || !owns_archive(c) ||
+	    disk_real_open(path, false, false, &disk, NULL) < 0)
+		return;
+	(void)snprintf(
+	    aside, sizeof(aside), "removed-%llu", (unsigned long long)c->id);
+	error = disk_mkdir(&disk, aside);
+	for (size_t i = 0; error == 0 && archive_names[i] != NULL; i++) {
+		(void)snprintf(
+		    path, sizeof(path), "%s/%s", aside, archive_names[i]);
+		error = disk.ops->rename(disk.ctx, archive_names[i], path);
+		if (error == -ENOENT)
+			error = 0;
+	}
+	if (error == 0)
+		error = disk.ops->sync_dir(disk.ctx, aside);
+	if (error == 0)
+		error = disk.ops->sync_dir(disk.ctx, ".");
+	if (error < 0)
+		log_event(HOST_WARN, "event=erase.failed error=\"%s\"",
+		    strerror(-error));
+	disk_real_close(&disk);
+}
+
+/* Delete the files of an archive that is a symbolic link. */
 static void
 delete_linked_archive(const struct conf *c)
 {
-	static const char *const name[] = {"wal", "snap", "index", "quarantine",
-	    "renewed", "leaving", "coming-wal", "coming-snap"};
 	char path[PATH_MAX];
 	struct stat st;
 
@@ -143,9 +174,9 @@ delete_linked_archive(const struct conf *c)
 		    "because it has files of another replica\"");
 		return;
 	}
-	for (size_t i = 0; i < sizeof(name) / sizeof(name[0]); i++) {
+	for (size_t i = 0; archive_names[i] != NULL; i++) {
 		(void)snprintf(path, sizeof(path), "%s/" ARCHIVE_VIEW_DIR "/%s",
-		    c->dir, name[i]);
+		    c->dir, archive_names[i]);
 		empty_directory(path, NULL);
 		(void)remove(path);
 	}
@@ -195,6 +226,8 @@ group_process_erase(const struct conf *c, enum erase_reason reason)
 		    strerror(-error));
 		return;
 	}
+	if (reason == ERASE_MEMBER_REMOVED)
+		set_mounted_archive_aside(c);
 	/* If the replica was never added, no file records the reason for the
 	 * deletion.  Therefore delete the file `identity` first.  After a
 	 * crash, the remaining files look like those of an incomplete first
