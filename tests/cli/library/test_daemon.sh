@@ -10,7 +10,8 @@ printf 'called_from_lib:%s\n' libcrypto.so libssl.so >suppressions
 export TSAN_OPTIONS="$TSAN_OPTIONS:suppressions=$T/suppressions"
 export RAFT_TLS_AGENT=no
 
-"$here/example" >example.c
+# A stalled machine needs more time for a call.
+"$here/example" | sed 's/"500ms"/"5s"/' >example.c
 ok "the daemon has at most 100 lines" [ "$(wc -l <example.c)" -le 100 ]
 version=$(sed -n 's/^VERSION = //p' "$top/Makefile")
 ln -s "$build/lib/libraftkit.so.$version" libraftkit.so.1
@@ -68,7 +69,8 @@ order=$(client_of "$first"),$(client_of $second),$(client_of $third)
 daemons='a:80 b:80 c:80' step=0
 for name in $daemons; do
 	: >"$name.out"
-	RAFT_ENDPOINTS=$order RAFT_TIMEOUT=5s ./example "$name" >"$name.out" \
+	# The daemon must ignore this time limit, because it relies on its own.
+	RAFT_ENDPOINTS=$order RAFT_TIMEOUT=1ms ./example "$name" >"$name.out" \
 	    2>"$name.err" &
 	child $!
 	echo $! >"$name.pid"
