@@ -141,6 +141,8 @@ struct fsm_log_ops {
 	/* Point the second argument to an array of the known terms, in
 	 * ascending order.  Return the number of terms. */
 	uint32_t (*terms)(const struct fsm *, const struct fsm_term **);
+	/* Return the share of the producers in fsm_ops.used. */
+	uint64_t (*producer_bytes)(const struct fsm *);
 	/* Return true if this method reads the log. */
 	bool (*scans)(struct mp_span method);
 	enum wire_status (*scan_begin)(const struct fsm *,

@@ -646,6 +646,12 @@ stream_rules(const struct fsm *f)
 }
 
 static uint64_t
+stream_producer_bytes(const struct fsm *f)
+{
+	return f->stored_producers * sizeof(struct stream_producer);
+}
+
+static uint64_t
 stream_used(const struct fsm *f)
 {
 	uint64_t used =
@@ -654,7 +660,7 @@ stream_used(const struct fsm *f)
 	for (int kind = 0; kind < SESSION_KINDS; kind++)
 		used += f->sessions.bytes[SESSION_WITHOUT_TEXT][kind];
 	return used + f->parts * sizeof(struct stream_part) +
-	       f->stored_producers * sizeof(struct stream_producer) +
+	       stream_producer_bytes(f) +
 	       f->bytes / SEGMENT_BYTES * sizeof(struct stream_mark);
 }
 
@@ -797,6 +803,7 @@ static const struct fsm_log_ops stream_log = {
     .term = stream_term,
     .needs = stream_first_needed,
     .terms = stream_terms,
+    .producer_bytes = stream_producer_bytes,
     .scans = streammethods_scans,
     .scan_begin = streamscan_begin,
     .scan_seek = streamseek,

@@ -439,6 +439,50 @@ START_TEST(test_smallest_memory_limit_applies)
 }
 END_TEST
 
+static bool
+batch_is_refused(unsigned producer)
+{
+	struct mp_buf b;
+
+	begin_request(&b, "stream.append", 4);
+	mp_put_str(&b, "t");
+	mp_put_u64(&b, 0);
+	mp_put_str(&b, "data");
+	mp_put_map(&b, 3);
+	mp_put_kv_u64(&b, "producer", producer);
+	mp_put_kv_u64(&b, "epoch", 0);
+	mp_put_kv_u64(&b, "seq", 0);
+	return is_refused(&b);
+}
+
+START_TEST(test_producers_do_not_fill_the_store)
+{
+	struct host_options o = server_options("peer:1", 1);
+	struct errtext et = {""};
+	struct mp_buf b;
+
+	teardown();
+	mem = mem_new();
+	o.streams = true;
+	ck_assert_int_eq(server_open_as(&server, mem, &o, &et), 0);
+	ck_assert(becomes_leader(&server));
+	begin_request(&b, "stream.create", 2);
+	mp_put_str(&b, "t");
+	mp_put_array(&b, 1);
+	mp_put_u64(&b, 0);
+	ck_assert(!is_refused(&b));
+	server.host->opt.store_max =
+	    2 * server.host->ops->used(server.host->fsm);
+	for (unsigned i = 0; i < 500; i++)
+		ck_assert(!batch_is_refused(i));
+	ck_assert_uint_gt(
+	    server.host->ops->used(server.host->fsm), store_limit(server.host));
+	ck_assert_int_eq(store_limit_state(server.host), QUOTA_OK);
+	server.host->opt.store_max /= 2;
+	ck_assert(batch_is_refused(500));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -455,6 +499,7 @@ main(void)
 	tcase_add_test(t, test_smallest_limit_of_a_member_applies);
 	tcase_add_test(t, test_default_limit_exceeds_the_data_of_older_servers);
 	tcase_add_test(t, test_members_agree_on_the_default_limit);
+	tcase_add_test(t, test_producers_do_not_fill_the_store);
 	suite_add_tcase(s, t);
 	tcase_add_test(m, test_smallest_memory_limit_applies);
 	suite_add_tcase(s, m);
