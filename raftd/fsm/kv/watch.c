@@ -12,6 +12,9 @@
 
 /* Number of events that fit into one reply, with up to 35 objects each. */
 #define REPLY_EVENTS_MAX (MP_OBJECTS_MAX / 36)
+/* A poll that is this many changes behind tries watch_skip() first. */
+#define SKIP_CHANGES_MIN 2048
+#define SKIP_SCANS 256
 
 static bool
 matches_watch(const struct kv_args *a, const struct record *r)
@@ -266,7 +269,13 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 		from = rev;
 	i = end = kvstore_since(f, from);
 	rev = from;
-	if (from < f->rev)
+	if (from >= f->floor &&
+	    f->history.changes.count - i >= SKIP_CHANGES_MIN) {
+		progress_add_scans(f->progress, SKIP_SCANS);
+		if (watch_skip(f, &want.keys, SKIP_SCANS, &rev))
+			i = end = kvstore_since(f, rev);
+	}
+	if (rev < f->rev)
 		count = select_changes(f, &a, i, &end, &rev);
 	*since = rev;
 	if (count == 0 && !now)

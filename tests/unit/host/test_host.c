@@ -2501,7 +2501,10 @@ START_TEST(test_long_polls_do_not_block_other_clients)
 }
 END_TEST
 
-/* Make more changes than queries scan in a few turns, with few revisions. */
+/*
+ * Make more changes than queries scan in a few turns, with few revisions.  The
+ * prefix "quiet" gets so many keys that its polls must scan the history.
+ */
 static void
 change_many(void)
 {
@@ -2511,7 +2514,7 @@ change_many(void)
 		mp_buf_init(&b);
 		frame_put_request(&b, 7, "append");
 		mp_put_array(&b, 2);
-		mp_put_str(&b, "topic");
+		mp_put_str(&b, i == 0 ? "quiet" : "topic");
 		mp_put_array(&b, KV_APPEND_VALUES_MAX);
 		for (int k = 0; k < KV_APPEND_VALUES_MAX; k++)
 			mp_put_str(&b, "");
@@ -2520,7 +2523,7 @@ change_many(void)
 	}
 }
 
-/* Request the next change of this key after a revision. */
+/* Request the next change of a key, or of "quiet", after a revision. */
 static void
 wait_for_change(const char *key, uint64_t since)
 {
@@ -2530,7 +2533,8 @@ wait_for_change(const char *key, uint64_t since)
 	frame_put_request(&b, 8, "watch.next");
 	mp_put_array(&b, 2);
 	mp_put_str(&b, key);
-	mp_put_map(&b, 2);
+	mp_put_map(&b, 3);
+	mp_put_kv_bool(&b, "prefix", strcmp(key, "quiet") == 0);
 	mp_put_kv_u64(&b, "since", since);
 	mp_put_kv_u64(&b, "wait", 60000);
 	send_request(&b);
@@ -2762,7 +2766,7 @@ START_TEST(test_poll_keeps_its_change_while_another_poll_scans)
 	put_large();
 	wait_for_change("lamp", 150 + LARGE_KEYS);
 	turn(&server);
-	wait_for_change("nothing", 1);
+	wait_for_change("quiet", 1);
 	send_put_to("lamp", 1);
 	send_delete_large();
 	send_put_to("other", 1);
@@ -2779,7 +2783,7 @@ START_TEST(test_delayed_poll_returns_all_changes)
 	change_many();
 	wait_for_change("lamp", 150);
 	turn(&server);
-	wait_for_change("nothing", 1);
+	wait_for_change("quiet", 1);
 	send_put_to("lamp", 2000);
 	(void)turn_without_disk();
 	send_put_to("lamp", 1);

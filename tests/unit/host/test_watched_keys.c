@@ -127,6 +127,34 @@ START_TEST(test_resumed_watch_skips_the_changes_of_other_keys)
 }
 END_TEST
 
+/* Return the revision that watch.next reaches with 1000 scans. */
+static uint64_t
+poll_once(const char *text)
+{
+	struct mp_buf params = {0}, reply = {0};
+	uint64_t since = UINT64_MAX;
+
+	kvtext_pack(&params, text);
+	kv_ops.keys->allow(server.host->fsm, 1000);
+	(void)kv_ops.history->poll(server.host->fsm,
+	    mp_span(params.data, params.len), &since, false, &reply, NULL);
+	mp_buf_release(&params);
+	mp_buf_release(&reply);
+	return since;
+}
+
+START_TEST(test_resumed_poll_skips_the_changes_of_other_keys)
+{
+	for (int i = 0; i < 3; i++)
+		put("busy", 1000);
+	put("q", 1);
+	must(&anyone, "delete", "['q']");
+	ck_assert_uint_eq(poll_once("['q',{'since':0,'limit':1}]"), 3001);
+	ck_assert_uint_eq(poll_once("['absent',{'since':0}]"), 3002);
+	ck_assert_uint_eq(poll_once("['busy',{'since':0,'limit':1}]"), 1);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -138,6 +166,7 @@ main(void)
 	tcase_add_test(t, test_bounds_apply_to_new_and_past_changes);
 	tcase_add_test(t, test_bounds_are_refused_where_they_do_not_apply);
 	tcase_add_test(t, test_resumed_watch_skips_the_changes_of_other_keys);
+	tcase_add_test(t, test_resumed_poll_skips_the_changes_of_other_keys);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
