@@ -19,7 +19,7 @@
 
 /*
  * Process a page of notes.  Return its last key if more pages follow.  Set
- * *is_unwanted if that key is a removal note whose group can be skipped.
+ * *is_unwanted if that key is a note whose group can be skipped.
  */
 static struct mp_span
 read_notes(struct kafka *k, const struct client_reply *r, bool *is_unwanted)
@@ -56,7 +56,7 @@ read_notes(struct kafka *k, const struct client_reply *r, bool *is_unwanted)
 		else if (mp_span_eq(key, SETTINGS_KEY))
 			k->cluster.settings = rev;
 		else if ((rest = own_key_rest(key, SETTINGS_NOTES)).p != NULL)
-			settings_handle_note(k, rest, rev);
+			*is_unwanted = !settings_handle_note(k, rest, rev);
 		else if ((rest = own_key_rest(key, TRANSACTION_NOTES)).p !=
 			 NULL)
 			transaction_handle_note(k, rest, value);
@@ -66,14 +66,17 @@ read_notes(struct kafka *k, const struct client_reply *r, bool *is_unwanted)
 	return more ? key : mp_span(NULL, 0);
 }
 
-/* Return a key that follows all removal notes of the same group as `note`. */
+/* Return a key that follows all notes of the same kind and group as `note`. */
 static struct own_key
 key_after_group(struct mp_span note)
 {
-	const struct mp_span name = own_key_rest(note, OWN_KEYS_REMOVED);
+	const char *kind = own_key_rest(note, SETTINGS_NOTES).p != NULL
+			       ? SETTINGS_NOTES
+			       : OWN_KEYS_REMOVED;
+	const struct mp_span name = own_key_rest(note, kind);
 	const uint8_t *slash = memchr(name.p, '/', name.len);
-	struct own_key key = own_key_add(own_key(OWN_KEYS_REMOVED),
-	    mp_span(name.p, (size_t)(slash - name.p)));
+	struct own_key key = own_key_add(
+	    own_key(kind), mp_span(name.p, (size_t)(slash - name.p)));
 
 	return own_key_add(key, mp_span("0", 1)); /* the byte after '/' */
 }

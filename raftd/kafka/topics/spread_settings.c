@@ -9,17 +9,52 @@
 
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/wire/topic_settings.h"
+#include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/kafka.h"
 
 #define REFUSED_NS 1000000000ull /* several polls */
 
 static void
+on_next_note(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	struct mp_span key;
+	struct mp_cur list;
+	struct mp_map m;
+	uint32_t count;
+	uint64_t rev;
+
+	if (r->status == WIRE_OK && reply_map(r, &m) == 0 &&
+	    reply_list(&m, "records", &list, &count) == 0 && count > 0 &&
+	    mp_read_mapping(&list, &m) == 0 &&
+	    mp_get_bytes(&m, "key", &key, SIZE_MAX) == 0 &&
+	    mp_get_u64(&m, "mod_rev", &rev) == 0 &&
+	    mp_span_skip(&key, SETTINGS_NOTES))
+		(void)settings_handle_note(k, key, rev);
+	if (!own_call_is_open(call))
+		cluster_poll_now(k); /* there may be notes elsewhere */
+}
+
+/* Read only the next note, because a poll would list many for each one. */
+static void
 on_settings_note_deleted(
     struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
-	(void)call;
-	if (r->status == WIRE_OK)
-		cluster_poll_now(k); /* there may be more notes */
+	const struct settings_note *n = &k->settings_note;
+	const struct own_key key =
+	    own_keys_settings(n->group, mp_span(n->topic, n->len));
+	struct mp_buf b;
+
+	if (r->status != WIRE_OK)
+		return;
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_str(&b, SETTINGS_NOTES);
+	mp_put_map(&b, 3);
+	mp_put_kv_bin(&b, "after", key.text, key.len);
+	mp_put_kv_u64(&b, "limit", 1);
+	mp_put_kv_str(&b, "read", "stale");
+	(void)own_call_run(call, k, 1, "list", &b, CLIENT_READ, on_next_note);
 }
 
 /* Delete the note, unless a newer change has written it again. */
@@ -97,7 +132,7 @@ is_postponed(struct kafka *k, struct mp_span name)
 	       mp_span_compare(name, own_key_rest(key, SETTINGS_NOTES)) <= 0;
 }
 
-void
+bool
 settings_handle_note(struct kafka *k, struct mp_span name, uint64_t rev)
 {
 	struct settings_note *n = &k->settings_note;
@@ -106,10 +141,12 @@ settings_handle_note(struct kafka *k, struct mp_span name, uint64_t rev)
 	struct own_key key;
 	struct mp_buf b;
 
-	if (own_call_is_open(&n->call) || slash == NULL ||
+	if (slash == NULL ||
 	    (size_t)(name.p + name.len - slash) - 1 > sizeof(n->topic) ||
 	    is_postponed(k, name))
-		return;
+		return true;
+	if (own_call_is_open(&n->call))
+		return false;
 	n->group = (uint32_t)strtoul((const char *)name.p, NULL, 10);
 	n->rev = rev;
 	n->len = (size_t)(name.p + name.len - slash) - 1;
@@ -118,11 +155,12 @@ settings_handle_note(struct kafka *k, struct mp_span name, uint64_t rev)
 		delete_settings_note(k);
 	s = cluster_streams(k, n->group);
 	if (s == NULL || !s->has_replica || s->leader != k->cluster.self)
-		return;
+		return false;
 	key = own_keys_topic(mp_span(n->topic, n->len));
 	mp_buf_init(&b);
 	mp_put_array(&b, 1);
 	mp_put_bin(&b, key.text, key.len);
 	(void)own_call_run(
 	    &n->call, k, 1, "get", &b, CLIENT_READ, on_settings_record);
+	return false;
 }

@@ -30,7 +30,10 @@ struct settings_note {
 	uint64_t refused_until_ns;
 };
 
-/* Process a note.  `name` is GROUP/TOPIC. */
-void settings_handle_note(struct kafka *, struct mp_span name, uint64_t rev);
+/*
+ * Process a note.  `name` is GROUP/TOPIC.  Return false if this poll can skip
+ * the later notes of the group.
+ */
+bool settings_handle_note(struct kafka *, struct mp_span name, uint64_t rev);
 
 #endif

@@ -693,27 +693,39 @@ START_TEST(test_failed_removal_ends_its_round)
 }
 END_TEST
 
-/* A page ends with a note for this server, or for another one. */
-START_TEST(test_poll_skips_the_notes_of_other_leaders)
+/* Answer the list whose params contain `text` with one note of many. */
+static void
+send_note(struct mp_span text, const char *key)
 {
 	struct seen_call *s;
 	struct mp_buf b = {0};
 
-	cluster_poll_now(&kafka);
-	while (!has_bytes(s = await_call("list"), S("raftkit/kafka/")))
+	for (int i = 0; !has_bytes(s = await_call("list"), text); i++) {
+		ck_assert_int_lt(i, 100);
 		refuse_write(s);
+	}
 	mp_put_map(&b, 2);
 	mp_put_kv_bool(&b, "more", true);
 	mp_put_str(&b, "records");
 	mp_put_array(&b, 1);
 	mp_put_map(&b, 3);
-	mp_put_kv_str(
-	    &b, "key", _i ? OWN_KEYS_REMOVED "3/t" : OWN_KEYS_REMOVED "2/t");
+	mp_put_kv_str(&b, "key", key);
 	mp_put_kv_str(&b, "value", "");
 	mp_put_kv_u64(&b, "mod_rev", NOTE_REV);
 	answer(s, &b);
-	ck_assert(has_bytes(
-	    await_call("list"), _i ? S("removed/30") : S("removed/2/t")));
+}
+
+/* A page ends with a note for this server, or for another one. */
+START_TEST(test_poll_skips_the_notes_of_other_leaders)
+{
+	static const char *const last[] = {OWN_KEYS_REMOVED "2/t",
+	    OWN_KEYS_REMOVED "3/t", SETTINGS_NOTES "3/t"};
+	const struct mp_span next[] = {
+	    S("removed/2/t"), S("removed/30"), S("settings/30")};
+
+	cluster_poll_now(&kafka);
+	send_note(S("raftkit/kafka/"), last[_i]);
+	send_note(next[_i], "end");
 }
 END_TEST
 
@@ -831,6 +843,17 @@ START_TEST(test_commit_names_its_topics)
 }
 END_TEST
 
+START_TEST(test_settings_continue_with_the_next_note)
+{
+	settings_handle_note(&kafka, S("2/t"), NOTE_REV);
+	send_record(TOPIC_ID);
+	end_write(await_call("stream.configure"), NULL);
+	end_write(await_call("txn"), NULL);
+	send_note(S("settings/2/t\xa5limit\x01"), SETTINGS_NOTES "2/next");
+	ck_assert(has_bytes(await_call("get"), S("/next")));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -864,7 +887,7 @@ main(void)
 	tcase_add_test(t, test_each_note_of_a_page_is_processed_once);
 	tcase_add_test(t, test_failed_removal_ends_its_round);
 	tcase_add_loop_test(
-	    t, test_poll_skips_the_notes_of_other_leaders, 0, 2);
+	    t, test_poll_skips_the_notes_of_other_leaders, 0, 3);
 	tcase_add_test(t, test_note_without_an_id_is_not_queued);
 	tcase_add_test(t, test_fetch_names_its_partitions_from_level_14_on);
 	tcase_add_test(t, test_no_id_is_sent_below_its_level);
@@ -873,6 +896,7 @@ main(void)
 	tcase_add_test(t, test_trim_names_its_topic);
 	tcase_add_test(t, test_settings_name_their_topic);
 	tcase_add_test(t, test_commit_names_its_topics);
+	tcase_add_test(t, test_settings_continue_with_the_next_note);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
