@@ -320,6 +320,9 @@ struct fsm_wait_ops {
 	/* Answer in the same way as fsm_history_ops.poll. */
 	enum wire_status (*answer)(const struct fsm *, struct mp_span params,
 	    bool now, struct mp_buf *reply, struct wire_error *err);
+	/* Answer now, and omit the rows that do not fit into a message. */
+	enum wire_status (*shorten)(const struct fsm *, struct mp_span params,
+	    struct mp_buf *reply, struct wire_error *err);
 	/* Return the subject of a request that has just got WIRE_ABSENT. */
 	uint64_t (*subject)(const struct fsm *, struct mp_span params);
 	/* Return the number of the last change. */

@@ -207,6 +207,7 @@ enum host_request_flags {
 	HOST_GATEWAY = 8,	/* sent by a gateway in the name of a client */
 	HOST_LIMITED = 16,	/* the client may not read all keys */
 	HOST_AT_LEADER = 32,	/* a follower forwards this read */
+	HOST_FOREIGN = 64,	/* the client does not use our library */
 };
 void host_client_request(
     struct host *, uint64_t client, const struct frame *, unsigned flags);

@@ -683,6 +683,7 @@ static const struct fsm_watch_ops watch_ops = {
 
 static const struct fsm_wait_ops wait_ops = {
     .answer = lockmethods_wait,
+    .shorten = lockmethods_shorten_wait,
     .subject = lockmethods_wait_subject,
     .changes = locks_last_event,
     .changed = locks_event_subjects,

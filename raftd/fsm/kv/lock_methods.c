@@ -510,19 +510,21 @@ find_turn(const struct lock_turn *n, struct mp_span name)
 }
 
 static uint32_t
-count_shown_holders(const struct lock *lock)
+count_shown_holders(const struct lock *lock, bool is_short)
 {
 	const uint32_t count = lock == NULL ? 0 : lock->holder_count;
 
-	return count < REPLY_HOLDERS_MAX ? count : REPLY_HOLDERS_MAX;
+	return is_short && count > REPLY_HOLDERS_MAX ? REPLY_HOLDERS_MAX
+						     : count;
 }
 
 /* Pack the pair "holders".  Return true if some holders do not fit. */
 static bool
-put_holders(const struct fsm *f, struct mp_buf *b, const struct lock *lock)
+put_holders(const struct fsm *f, struct mp_buf *b, const struct lock *lock,
+    bool is_short)
 {
 	const struct lock_place *e = first_holder(lock, mp_span(NULL, 0));
-	uint32_t count = count_shown_holders(lock);
+	uint32_t count = count_shown_holders(lock, is_short);
 
 	mp_put_str(b, "holders");
 	mp_put_array(b, count);
@@ -537,9 +539,12 @@ put_holders(const struct fsm *f, struct mp_buf *b, const struct lock *lock)
  */
 static bool
 put_turns(const struct fsm *f, struct mp_buf *b, const struct lock *lock,
-    const struct lock_turn *n, struct mp_span name, uint64_t since)
+    const struct lock_turn *n, struct mp_span name, uint64_t since,
+    bool is_short)
 {
-	const uint32_t room = REPLY_ROWS_MAX - count_shown_holders(lock);
+	const uint32_t room =
+	    is_short ? REPLY_ROWS_MAX - count_shown_holders(lock, true)
+		     : UINT32_MAX;
 	const struct lock_turn *end = n;
 	uint32_t count = 0;
 
@@ -564,8 +569,8 @@ must_keep_waiting(const struct kv_args *a, const struct lock *lock,
 	       a->changed == (lock == NULL ? 0 : lock->changed);
 }
 
-enum wire_status
-lockmethods_wait(const struct fsm *f, struct mp_span params, bool now,
+static enum wire_status
+answer_wait(const struct fsm *f, struct mp_span params, bool now, bool is_short,
     struct mp_buf *reply, struct wire_error *err)
 {
 	const struct lock_turn *turn = NULL;
@@ -603,8 +608,22 @@ lockmethods_wait(const struct fsm *f, struct mp_span params, bool now,
 	mp_put_kv_u64(reply, "rev", f->rev);
 	mp_put_kv_u64(reply, "group", f->group);
 	put_place_pairs(reply, lock, e, yet);
-	more = put_holders(f, reply, ours ? NULL : lock);
-	more |= put_turns(f, reply, lock, turn, a.key, since);
+	more = put_holders(f, reply, ours ? NULL : lock, is_short);
+	more |= put_turns(f, reply, lock, turn, a.key, since, is_short);
 	mp_put_kv_bool(reply, "more", more);
 	return WIRE_OK;
+}
+
+enum wire_status
+lockmethods_wait(const struct fsm *f, struct mp_span params, bool now,
+    struct mp_buf *reply, struct wire_error *err)
+{
+	return answer_wait(f, params, now, false, reply, err);
+}
+
+enum wire_status
+lockmethods_shorten_wait(const struct fsm *f, struct mp_span params,
+    struct mp_buf *reply, struct wire_error *err)
+{
+	return answer_wait(f, params, true, true, reply, err);
 }

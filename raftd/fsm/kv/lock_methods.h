@@ -53,6 +53,8 @@ kv_apply_fn lockmethods_revoke, lockmethods_lock, lockmethods_unlock;
 kv_query_fn lockmethods_show, lockmethods_list_leases, lockmethods_list_locks;
 enum wire_status lockmethods_wait(const struct fsm *, struct mp_span params,
     bool now, struct mp_buf *reply, struct wire_error *);
+enum wire_status lockmethods_shorten_wait(const struct fsm *,
+    struct mp_span params, struct mp_buf *reply, struct wire_error *);
 uint64_t lockmethods_wait_subject(const struct fsm *, struct mp_span params);
 /* see fsm_key_ops.visit_client_lease */
 int lockmethods_visit_lease(const struct fsm *, uint64_t lease,

@@ -599,20 +599,6 @@ stream_query_overdue(
 	streamtxn_put_overdue(f, a->topic, b);
 }
 
-/* Return true if a client accepts the reply that begins at `at`. */
-static bool
-fits_message(const struct mp_buf *reply, size_t at)
-{
-	size_t len = reply->len - at;
-	struct mp_scan scan;
-
-	if (reply->failed || len <= STREAM_REPLY_OBJECTS_MAX)
-		return true;
-	mp_scan_init(&scan, WIRE_ANSWER_LEN_MAX - WIRE_OVERHEAD_MAX,
-	    STREAM_REPLY_OBJECTS_MAX);
-	return mp_scan_feed(&scan, reply->data + at, len, &len) > 0;
-}
-
 static enum wire_status
 stream_query(struct fsm *f, struct mp_span method, struct mp_span params,
     struct mp_buf *reply, struct wire_error *err)
@@ -620,7 +606,6 @@ stream_query(struct fsm *f, struct mp_span method, struct mp_span params,
 	const struct stream_row *m;
 	struct stream_args a;
 	enum wire_status st = streammethods_read(method, params, &m, &a, err);
-	const size_t before = reply->len;
 
 	if (st == WIRE_OK && f->terms > 0)
 		st = check_term(&a, f->term[f->terms - 1].term, err);
@@ -629,12 +614,7 @@ stream_query(struct fsm *f, struct mp_span method, struct mp_span params,
 	if (m->query == NULL)
 		return kvargs_fail(err, WIRE_METHOD, "not a query");
 	m->query(f, &a, reply);
-	if (fits_message(reply, before))
-		return WIRE_OK;
-	reply->len = before;
-	return kvargs_fail(err, WIRE_TOO_LARGE,
-	    "the result does not fit into a message: use the option '%s'",
-	    a.method == STREAM_TOPICS ? "brief" : "partitions");
+	return WIRE_OK;
 }
 
 /* ---- functions for the host -------------------------------------------- */

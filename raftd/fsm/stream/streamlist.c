@@ -10,7 +10,7 @@
 #define READERS_PAGE (1u << 20) /* bytes of readers that end a reply */
 
 /* MessagePack objects of the items of a reply */
-#define PAGE_OBJECTS_MAX (STREAM_REPLY_OBJECTS_MAX - 16)
+#define PAGE_OBJECTS_MAX (MP_OBJECTS_MAX - 256) /* without the envelope */
 #define TOPIC_OBJECTS 9 /* without partitions and optional fields */
 #define PART_OBJECTS 13 /* without optional fields */
 #define BRIEF_PART_OBJECTS 7

@@ -53,8 +53,6 @@
 #define TERMS_MAX (1u << 20) /* maximum number of stored terms */
 #define CHANGES 1024	     /* changes that are kept for long polls */
 #define CLOCKS_MAX 256	     /* maximum length of fsm.clock */
-/* Leave room for the envelope of a response, also between servers. */
-#define STREAM_REPLY_OBJECTS_MAX (MP_OBJECTS_MAX - 256)
 
 struct stream_mark {
 	uint64_t offset, index;

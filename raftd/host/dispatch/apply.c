@@ -402,6 +402,9 @@ serve_wait(struct host *h, struct request *r, bool over)
 	if (guards_refuse(h, r))
 		return;
 	status = waits->answer(h->fsm, r->params, over, answer_begin(h), &err);
+	if (status == WIRE_OK && !answer_fits(h, r))
+		status =
+		    waits->shorten(h->fsm, r->params, answer_begin(h), &err);
 	if (status == WIRE_OK)
 		answer_ok(h, r);
 	else if (status != WIRE_ABSENT)

@@ -192,6 +192,15 @@ is_too_long(const struct host *h, const struct request *r,
 	       len + REPLY_HEAD_LEN_MAX > max;
 }
 
+bool
+answer_fits(const struct host *h, const struct request *r)
+{
+	const struct mp_buf *b = &h->requests.reply;
+
+	return r->is_foreign || b->failed ||
+	       reply_fits(mp_span(b->data, b->len));
+}
+
 void
 answer_ok_with(
     struct host *h, struct request *r, const struct piece *rest, unsigned count)
@@ -217,11 +226,9 @@ answer_ok_with(
 		    len, (unsigned long long)h->opt.client_output_max);
 		return;
 	}
-	/* A client or a peer would close its connection.  For a write,
-	 * TOO_LARGE would mean that nothing was written.  Only scans answer in
-	 * pieces, and they keep the limits themselves. */
-	if (count == 0 && !h->requests.reply.failed &&
-	    !reply_fits(mp_span(reply.value.p, reply.value.len))) {
+	/* For a write, TOO_LARGE would mean that nothing was written.  Only
+	 * scans answer in pieces, and they keep the limits themselves. */
+	if (count == 0 && !answer_fits(h, r)) {
 		answer_error(h, r,
 		    r->kind == REQUEST_COMMAND ? WIRE_UNKNOWN : WIRE_TOO_LARGE,
 		    "the answer is too large: a message can have at most %d "

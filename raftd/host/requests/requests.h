@@ -17,6 +17,11 @@ void request_move(struct host *, struct request *, enum request_state);
  */
 struct mp_buf *answer_begin(struct host *);
 void answer_ok(struct host *, struct request *);
+/*
+ * Return false if the receiver would close its connection because of the size
+ * of this content.  Only our library and our peers are known to have limits.
+ */
+bool answer_fits(const struct host *, const struct request *);
 /* Like answer_ok(), but up to REPLY_REST_MAX pieces continue the result. */
 void answer_ok_with(
     struct host *, struct request *, const struct piece *rest, unsigned count);

@@ -611,8 +611,8 @@ answer_clients(struct conn *c, const struct frame *f)
 	for (uint64_t i = first; i < end; i++)
 		if (s->slot[i] != NULL && s->slot[i]->state == CONN_OPEN)
 			put_client(&b, s->slot[i]);
-	if (b.failed ||
-	    (b.len <= s->opt.output_bytes_max && mp_scan(b.data, b.len) == 0)) {
+	if (b.failed || (b.len <= s->opt.output_bytes_max &&
+			    (!c->is_raftctl || mp_scan(b.data, b.len) == 0))) {
 		conn_send_answer(c, &b);
 		return;
 	}
@@ -737,7 +737,8 @@ pass_request(struct conn *c, const struct frame *f, unsigned flags)
 	if (f->type == FRAME_REQUEST && ++c->requests >= s->opt.requests_max)
 		conn_pause(c, PAUSE_CONN_REQUESTS);
 	flags |= (c->errors_as_map ? HOST_ERRORS_AS_MAP : 0) |
-		 (c->explains ? HOST_EXPLAIN : 0);
+		 (c->explains ? HOST_EXPLAIN : 0) |
+		 (c->is_raftctl ? 0 : HOST_FOREIGN);
 	if (trace_is_sampled(&c->trace))
 		host_client_traced(s->host, c->id, f, flags, &c->trace);
 	else

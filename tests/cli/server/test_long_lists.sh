@@ -23,7 +23,7 @@ count() {
 }
 
 cat >"$T/many.py" <<'END'
-import subprocess, sys
+import msgpack, subprocess, sys
 sys.path.insert(0, sys.argv[1])
 import rpc
 
@@ -34,6 +34,14 @@ if sys.argv[3] == "clients":
         clients[-1].call("hello")
     sys.exit(subprocess.call(["raftctl", "-t", "60s", "clients", "-j"]))
 client = rpc.Client(sys.argv[2], 60)
+if sys.argv[3] != "holders":
+    client.unpacker = msgpack.Unpacker()
+    client.call("hello", {"client": sys.argv[3]})
+    for method, rows in ("lock.list", "locks"), ("lock.wait", "holders"):
+        client.send(method, ["m", {}])
+        _, _, error, result = client.receive()
+        print(error[1].split(":")[0] if error else len(result[rows]))
+    sys.exit()
 for name in "a" + 6 * "m" + "z":
     for _ in range(1000):
         client.send("lock", [name, {"ttl": 3600000, "shared": True}])
@@ -54,4 +62,7 @@ ok "the server starts with the default limits" start
 ok "6000 clients share one of three locks" many holders
 is "lock --list lists each holder once" \
     "$(raftctl -t 60s lock --list -j | count token)" "[8000,8000]"
+is "the library gets no response beyond its limits" \
+    "$(many raftctl/1 | xargs)" "TOO_LARGE 5000"
+is "another client gets all holders" "$(many other | xargs)" "6000 6000"
 end

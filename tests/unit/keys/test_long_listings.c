@@ -173,9 +173,8 @@ START_TEST(test_observer_gets_all_turns_of_a_full_lock)
 	for (since = (unsigned)h.f->locks.floor; since < LOCK_PLACES_MAX;) {
 		const struct mp_span p = params("['a',{'since':%u}]", since);
 
-		since +=
-		    rows(kv_ops.waits->answer(h.f, p, false, &h.reply, NULL),
-			"turns");
+		since += rows(
+		    kv_ops.waits->shorten(h.f, p, &h.reply, NULL), "turns");
 		ck_assert_uint_eq(number(&last, "changed"), since);
 		ck_assert_uint_eq(number(&page, "since"), since);
 		ck_assert(has_more());

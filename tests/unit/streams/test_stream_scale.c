@@ -2,6 +2,8 @@
  * test_stream_scale.c - listings, images and digests of a stream group at its
  * limits.
  */
+#include <errno.h>
+
 #include "raftctl/lib/wire/topic_part.h"
 #include "tests/common/suite.h"
 #include "tests/unit/streams/streamhelp.h"
@@ -269,8 +271,8 @@ START_TEST(test_widest_topic_and_transaction_are_listed)
 	for (uint32_t i = 0; i < STREAM_PARTS_MAX; i++)
 		write_batch(i, 1, 0, 1);
 	begin_args(1, 0);
-	ck_assert_int_eq(try_query("stream.topics"), WIRE_TOO_LARGE);
-	ck_assert_uint_eq(reply.len, 0);
+	ck_assert_int_eq(try_query("stream.topics"), WIRE_OK);
+	ck_assert_int_eq(mp_scan(reply.data, reply.len), -E2BIG);
 	ck_assert_uint_eq(read_first_part(true, &p), STREAM_PARTS_MAX);
 
 	mp_buf_reset(&args);
