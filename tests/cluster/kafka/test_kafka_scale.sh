@@ -56,6 +56,7 @@ is "raftctl lists this topic" "$(listed)" 16384
 is "raftctl reads its last partition" \
     "$(streams tail --all --partition 16383 wide)" last
 ok "raftctl shows the limits of its group" raftctl group keep streams
+ok "16384 transactional IDs are listed" step most_transactions
 ok "65536 consumer groups are listed, and the next is refused" step most_groups
 
 is "there was no election" "$(terms)" "$before"

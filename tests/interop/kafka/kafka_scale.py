@@ -19,6 +19,7 @@ GROUPS = ["group-%03d" % n for n in range(1000)]
 LOCKS = ["lock-%02d" % n for n in range(40)]
 WAITERS = 100  # for each lock
 PARTS_MAX, READERS_MAX = 16384, 65536  # of a stream group
+TRANSACTIONS_MAX = 16384
 LONG_MS = 600000
 
 
@@ -36,10 +37,12 @@ def until(call):
 
 
 class Raftd(rpc.Client):
-    def __init__(self, group="1"):
+    """A client with the limits of our library."""
+
+    def __init__(self, group="1", **options):
         super().__init__(sys.argv[3], 120)
         self.unpacker = msgpack.Unpacker()
-        self.one("hello", {"group": group})
+        self.one("hello", {"group": group, "client": "raftctl/", **options})
 
     def results(self, count):
         """Return the results of open requests, in their order."""
@@ -159,11 +162,23 @@ def widest_topic(kafka):
     check_partitions(kafka, PARTS_MAX)
 
 
+def most_transactions(kafka):
+    names = ["%05d" % n for n in range(TRANSACTIONS_MAX)]
+    record = "1 0 -1 -1 1000 %d ready 0" % time.time()
+    Raftd(who="raftd").many(
+        "put", [["raftkit/transactions/" + name, record] for name in names])
+    got = expect(ask(kafka, "ListTransactions", 0), error=0)
+    check([state["id"] for state in got["states"]], names)
+
+
 def most_groups(kafka):
     names = ["%05d" % n for n in range(READERS_MAX)]
     Raftd("streams").many(
         "stream.commit", [[name, [["wide", 0, 0, ""]]] for name in names])
     check(list_groups(kafka), names)
+    got = ask(kafka, "DescribeGroups", 0, groups=names)["groups"]
+    check({(g["error"], g["state"]) for g in got}, {(0, "Empty")})
+    check([g["group"] for g in got], names)
     check(commit(kafka, names[0], ["wide"]), {0})
     check(commit(kafka, "more", ["wide"]), {COMMIT_SIZE})
     got = expect(ask(kafka, "JoinGroup", 0, group="more", session=LONG_MS,

@@ -336,6 +336,34 @@ START_TEST(test_all_positions_are_listed)
 }
 END_TEST
 
+START_TEST(test_all_members_are_listed)
+{
+	bool has_more = true;
+	uint32_t listed = 0;
+	char after[16] = "";
+	struct mp_cur c;
+
+	for (int i = 0; i < STREAM_READERS_MAX; i++) {
+		begin_args(2, i);
+		mp_put_str(&args, "m");
+		run_command("stream.members");
+	}
+	for (int pages = 0; has_more && pages < 1000; pages++) {
+		struct mp_map page;
+
+		begin_args(2, -1);
+		mp_put_map(&args, 2);
+		mp_put_kv_u64(&args, "members", 1);
+		mp_put_kv_str(&args, "after", after);
+		page = run_query("stream.positions");
+		ck_assert_int_eq(mp_get_bool(&page, "more", &has_more), 0);
+		listed += open_list(page, "readers", &c);
+		(void)snprintf(after, sizeof(after), "%05u", listed - 1);
+	}
+	ck_assert_uint_eq(listed, STREAM_READERS_MAX);
+}
+END_TEST
+
 START_TEST(test_only_named_partitions_are_listed)
 {
 	struct mp_cur c;
@@ -525,6 +553,7 @@ main(void)
 	    t, test_image_keeps_expired_objects_after_a_cancelled_one);
 	tcase_add_test(t, test_image_keeps_its_level);
 	tcase_add_test(t, test_producers_count_as_used_memory);
+	tcase_add_test(t, test_all_members_are_listed);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
