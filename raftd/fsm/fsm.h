@@ -141,6 +141,8 @@ struct fsm_log_ops {
 	/* Point the second argument to an array of the known terms, in
 	 * ascending order.  Return the number of terms. */
 	uint32_t (*terms)(const struct fsm *, const struct fsm_term **);
+	/* Return the share of the producers in fsm_ops.used. */
+	uint64_t (*producer_bytes)(const struct fsm *);
 	/* Return true if this method reads the log. */
 	bool (*scans)(struct mp_span method);
 	enum wire_status (*scan_begin)(const struct fsm *,
@@ -318,6 +320,9 @@ struct fsm_wait_ops {
 	/* Answer in the same way as fsm_history_ops.poll. */
 	enum wire_status (*answer)(const struct fsm *, struct mp_span params,
 	    bool now, struct mp_buf *reply, struct wire_error *err);
+	/* Answer now, and omit the rows that do not fit into a message. */
+	enum wire_status (*shorten)(const struct fsm *, struct mp_span params,
+	    struct mp_buf *reply, struct wire_error *err);
 	/* Return the subject of a request that has just got WIRE_ABSENT. */
 	uint64_t (*subject)(const struct fsm *, struct mp_span params);
 	/* Return the number of the last change. */

@@ -2,6 +2,8 @@
  * test_stream_scale.c - listings, images and digests of a stream group at its
  * limits.
  */
+#include <errno.h>
+
 #include "raftctl/lib/wire/topic_part.h"
 #include "tests/common/suite.h"
 #include "tests/unit/streams/streamhelp.h"
@@ -269,8 +271,8 @@ START_TEST(test_widest_topic_and_transaction_are_listed)
 	for (uint32_t i = 0; i < STREAM_PARTS_MAX; i++)
 		write_batch(i, 1, 0, 1);
 	begin_args(1, 0);
-	ck_assert_int_eq(try_query("stream.topics"), WIRE_TOO_LARGE);
-	ck_assert_uint_eq(reply.len, 0);
+	ck_assert_int_eq(try_query("stream.topics"), WIRE_OK);
+	ck_assert_int_eq(mp_scan(reply.data, reply.len), -E2BIG);
 	ck_assert_uint_eq(read_first_part(true, &p), STREAM_PARTS_MAX);
 
 	mp_buf_reset(&args);
@@ -331,6 +333,34 @@ START_TEST(test_all_positions_are_listed)
 	ck_assert_uint_eq(
 	    count_listed("stream.positions", "readers", "positions"),
 	    STREAM_READERS_MAX);
+}
+END_TEST
+
+START_TEST(test_all_members_are_listed)
+{
+	bool has_more = true;
+	uint32_t listed = 0;
+	char after[16] = "";
+	struct mp_cur c;
+
+	for (int i = 0; i < STREAM_READERS_MAX; i++) {
+		begin_args(2, i);
+		mp_put_str(&args, "m");
+		run_command("stream.members");
+	}
+	for (int pages = 0; has_more && pages < 1000; pages++) {
+		struct mp_map page;
+
+		begin_args(2, -1);
+		mp_put_map(&args, 2);
+		mp_put_kv_u64(&args, "members", 1);
+		mp_put_kv_str(&args, "after", after);
+		page = run_query("stream.positions");
+		ck_assert_int_eq(mp_get_bool(&page, "more", &has_more), 0);
+		listed += open_list(page, "readers", &c);
+		(void)snprintf(after, sizeof(after), "%05u", listed - 1);
+	}
+	ck_assert_uint_eq(listed, STREAM_READERS_MAX);
 }
 END_TEST
 
@@ -523,6 +553,7 @@ main(void)
 	    t, test_image_keeps_expired_objects_after_a_cancelled_one);
 	tcase_add_test(t, test_image_keeps_its_level);
 	tcase_add_test(t, test_producers_count_as_used_memory);
+	tcase_add_test(t, test_all_members_are_listed);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
