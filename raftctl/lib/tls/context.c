@@ -14,7 +14,6 @@
 #include "raftctl/lib/tls/internal.h"
 #include "raftctl/lib/tls/tls_module.h"
 
-#define READ_BUFFER_LEN ((size_t)64 * 1024) /* most bytes per recv(2) */
 #define CURVES_MAX 64
 #define SUITES_LEN_MAX 512
 
@@ -214,7 +213,6 @@ context_new(const struct tls_files *f, SSL_CTX **out, struct errtext *et)
 	(void)SSL_CTX_set_num_tickets(ctx, 0);
 	(void)SSL_CTX_set_options(
 	    ctx, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
-	SSL_CTX_set_default_read_buffer_len(ctx, READ_BUFFER_LEN);
 	prefer_fast_curve(ctx);
 	prefer_fast_cipher(ctx);
 	r = read_files(ctx, f, et);

@@ -272,7 +272,6 @@ handshake_step(struct tls_conn *c)
 	if (step != TLS_DONE)
 		return step;
 	ERR_clear_error();
-	c->read_len_max = SIZE_MAX;
 	error = SSL_get_error(c->ssl, SSL_do_handshake(c->ssl));
 	if (error == SSL_ERROR_NONE) {
 		transfer_begin(c);

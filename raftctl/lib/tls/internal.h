@@ -53,7 +53,9 @@ struct tls_conn {
 	bool is_broken;		   /* OpenSSL has reported a fatal error */
 	bool is_batching;	   /* keep the records for one send(2) */
 	int read_error, write_error;
-	size_t read_len_max;   /* bytes that OpenSSL may take from the socket */
+	/* during transfer_read(): encrypted bytes that OpenSSL has not taken */
+	uint8_t *input;
+	size_t input_len;
 	size_t record_len_max; /* bytes of data in a record that we send */
 	/* Encrypted bytes that the socket has not taken, or NULL.  They begin
 	 * with the listed records.  All others are messages of TLS itself. */

@@ -163,7 +163,10 @@ bool tls_name(const struct tls_conn *, char name[TLS_NAME_MAX]);
 
 /* ---- established connections --------------------------------------------- */
 
-/* Read like read(2).  `room` must be at least TLS_ROOM_MIN. */
+/*
+ * Read like read(2).  `room` must be at least TLS_ROOM_MIN.  All of it can be
+ * overwritten, whatever the result is.
+ */
 ssize_t tls_read(struct tls_conn *, void *, size_t room);
 
 /*

@@ -26,7 +26,7 @@
 
 #define RECORD_LEN_MAX ((size_t)SSL3_RT_MAX_PLAIN_LENGTH)
 /*
- * Only connections with a lower descriptor keep their buffers of 80 KiB while
+ * Only connections with a lower descriptor keep their buffers of 33 KiB while
  * they are idle.  All others allocate them for each message.
  */
 #define KEEPING_FD_MAX 128
@@ -43,30 +43,43 @@ _Static_assert(UNLISTED_LEN_MAX <= UINT16_MAX, "fits into rest_len");
 
 static BIO_METHOD *socket_method;
 
-static int
-receive_cb(BIO *bio, char *data, size_t room, size_t *len)
+/* Return the number of bytes that the socket has delivered. */
+static size_t
+receive_bytes(struct tls_conn *c, void *data, size_t room)
 {
-	struct tls_conn *c = BIO_get_data(bio);
 	ssize_t n;
 
-	BIO_set_retry_read(bio);
-	if (room > c->read_len_max)
-		room = c->read_len_max;
 	if (room == 0 || c->has_ended)
 		return 0;
 	n = recv(c->fd, data, room, 0);
-	/* A short read has emptied the socket, so save the next call. */
-	c->read_len_max = n == (ssize_t)room ? c->read_len_max - room : 0;
-	if (n > 0) {
-		BIO_clear_retry_flags(bio);
-		*len = (size_t)n;
-		return 1;
-	}
+	if (n > 0)
+		return (size_t)n;
 	if (n == 0 || (errno != EAGAIN && errno != EINTR)) {
 		c->has_ended = true;
 		c->read_error = n == 0 ? 0 : errno;
 	}
 	return 0;
+}
+
+/* After the handshake, only transfer_read() reads from the socket. */
+static int
+receive_cb(BIO *bio, char *data, size_t room, size_t *len)
+{
+	struct tls_conn *c = BIO_get_data(bio);
+
+	*len = 0;
+	if (!c->is_open) {
+		*len = receive_bytes(c, data, room);
+	} else if (c->input_len > 0) {
+		*len = room < c->input_len ? room : c->input_len;
+		memcpy(data, c->input, *len);
+		c->input += *len;
+		c->input_len -= *len;
+	}
+	BIO_clear_retry_flags(bio);
+	if (*len == 0)
+		BIO_set_retry_read(bio);
+	return *len > 0;
 }
 
 /* Return the number of bytes that the socket has taken. */
@@ -229,9 +242,6 @@ transfer_begin(struct tls_conn *c)
 				    code <= TLSEXT_max_fragment_length_4096
 				? (size_t)256 << code
 				: RECORD_LEN_MAX;
-	/* Reading ahead any earlier would take the first data from the socket,
-	 * and no event would announce that data. */
-	SSL_set_read_ahead(c->ssl, 1);
 }
 
 static ssize_t
@@ -292,13 +302,17 @@ check_read_failure(struct tls_conn *c)
 
 /*
  * Decrypt every complete record, because no event would announce one that stays
- * in OpenSSL.  To be sure that all of them fit, take fewer bytes from the
- * socket than there is room for: the last call can have left the start of a
- * record.
+ * in OpenSSL.
+ *
+ * One recv(2) puts the encrypted input into the caller's buffer, after a gap
+ * for the record that the last call has begun.  A record is longer than its
+ * data, so the data never reaches the remaining input.  OpenSSL's read-ahead
+ * would need a large buffer per connection, and move it after each record.
  */
 ssize_t
 transfer_read(struct tls_conn *c, void *data, size_t room)
 {
+	uint8_t *const start = data;
 	size_t total = 0, len;
 
 	if (!c->is_open)
@@ -308,17 +322,19 @@ transfer_read(struct tls_conn *c, void *data, size_t room)
 	if (room < TLS_ROOM_MIN)
 		return fail(ENOBUFS);
 	clear_errors();
-	c->read_len_max = room - RECORD_LEN_MAX;
-	while (
-	    !c->has_ended && (c->read_len_max > 0 || SSL_has_pending(c->ssl))) {
-		if (SSL_read_ex(c->ssl, (char *)data + total, room - total,
-			&len) != 1) {
+	c->input = start + RECORD_LEN_MAX;
+	c->input_len = receive_bytes(c, c->input, room - RECORD_LEN_MAX);
+	while (!c->has_ended && (c->input_len > 0 || SSL_has_pending(c->ssl))) {
+		const size_t gap = (size_t)(c->input - start) - total;
+
+		if (SSL_read_ex(c->ssl, start + total, gap, &len) != 1) {
 			check_read_failure(c);
 			break;
 		}
 		total += len;
 		c->has_received = true;
 	}
+	c->input_len = 0;
 	if (total == 0 && !c->has_ended)
 		return fail(EAGAIN);
 	if (total == 0)

@@ -481,6 +481,56 @@ START_TEST(test_each_record_of_a_batch_is_counted_at_its_end)
 }
 END_TEST
 
+/* A socket for packets drops the rest of a packet after a short read. */
+START_TEST(test_one_system_call_reads_many_records)
+{
+	const ssize_t len = 100000;
+	int pair[2];
+
+	establish();
+	ck_assert_int_eq(
+	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK, 0, pair), 0);
+	ck_assert_int_eq(dup2(pair[0], server.fd), server.fd);
+	ck_assert_int_eq(dup2(pair[1], client.fd), client.fd);
+	ck_assert_int_eq(tls_write(server.conn, want, (size_t)len), len);
+	ck_assert_int_eq(tls_read(client.conn, got, DATA_LEN), len);
+	ck_assert_int_eq(memcmp(got, want, (size_t)len), 0);
+	close(pair[0]);
+	close(pair[1]);
+}
+END_TEST
+
+/* The data of the first record fills the gap before the encrypted input. */
+START_TEST(test_last_byte_of_a_record_arrives_with_further_records)
+{
+	const ssize_t full = SSL3_RT_MAX_PLAIN_LENGTH, len = 4 * full;
+	uint8_t last;
+	int pair[2];
+	ssize_t n;
+
+	establish();
+	ck_assert_int_eq(
+	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
+	ck_assert_int_eq(dup2(pair[0], server.fd), server.fd);
+	ck_assert_int_eq(dup2(pair[1], client.fd), client.fd);
+	ck_assert_int_eq(tls_write(server.conn, want, (size_t)full), full);
+	n = read(client.fd, got, DATA_LEN) - 1;
+	ck_assert_int_gt(n, full);
+	last = got[n];
+	ck_assert_int_eq(write(server.fd, got, (size_t)n), n);
+	ck_assert_int_eq(tls_read(client.conn, got, DATA_LEN), -1);
+	ck_assert_int_eq(errno, EAGAIN);
+	ck_assert_int_eq(write(server.fd, &last, 1), 1);
+	ck_assert_int_eq(
+	    tls_write(server.conn, want + full, (size_t)(len - full)),
+	    len - full);
+	ck_assert_int_eq(tls_read(client.conn, got, DATA_LEN), len);
+	ck_assert_int_eq(memcmp(got, want, (size_t)len), 0);
+	close(pair[0]);
+	close(pair[1]);
+}
+END_TEST
+
 /* Ask for new keys, and let the server read up to the data that follows. */
 static void
 update_keys(int count)
@@ -734,6 +784,9 @@ suite(void)
 	    t, test_peer_gets_only_the_counted_bytes, 0, SHORT_RECORDS + 1);
 	tcase_add_test(t, test_records_share_a_system_call);
 	tcase_add_test(t, test_each_record_of_a_batch_is_counted_at_its_end);
+	tcase_add_test(t, test_one_system_call_reads_many_records);
+	tcase_add_test(
+	    t, test_last_byte_of_a_record_arrives_with_further_records);
 	tcase_add_test(t, test_key_updates_do_not_disturb_blocked_output);
 	tcase_add_test(t, test_key_updates_send_no_uncounted_bytes);
 	tcase_add_test(t, test_unread_key_updates_are_limited);
