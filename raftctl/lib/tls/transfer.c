@@ -114,6 +114,18 @@ count_sent(struct tls_conn *c, size_t sent)
 	return total;
 }
 
+static bool
+resize_unsent(struct tls_conn *c, size_t cap)
+{
+	uint8_t *all = realloc(c->unsent, cap);
+
+	if (all == NULL)
+		return false;
+	c->unsent = all;
+	c->unsent_cap = cap;
+	return true;
+}
+
 /* Return the length of the data in the records that are now complete. */
 static size_t
 send_unsent(struct tls_conn *c, bool has_more)
@@ -128,6 +140,9 @@ send_unsent(struct tls_conn *c, bool has_more)
 	} else if (n > 0) {
 		memmove(c->unsent, c->unsent + n, c->unsent_len);
 	}
+	/* The peer may stall, and no limit of output counts unused room. */
+	if (c->unsent_len < c->unsent_cap)
+		(void)resize_unsent(c, c->unsent_len);
 	return count_sent(c, n);
 }
 
@@ -145,18 +160,11 @@ count_unlisted(const struct tls_conn *c)
 static bool
 reserve_unsent(struct tls_conn *c, size_t cap)
 {
-	uint8_t *all;
-
 	if (cap <= c->unsent_cap)
 		return true;
 	if (c->is_batching && cap < BATCH_LEN)
 		cap = BATCH_LEN;
-	all = realloc(c->unsent, cap);
-	if (all == NULL)
-		return false;
-	c->unsent = all;
-	c->unsent_cap = cap;
-	return true;
+	return resize_unsent(c, cap);
 }
 
 static void

@@ -481,6 +481,21 @@ START_TEST(test_each_record_of_a_batch_is_counted_at_its_end)
 }
 END_TEST
 
+START_TEST(test_blocked_output_keeps_no_room_for_a_batch)
+{
+	const size_t len = 20000;
+	int real, held;
+
+	establish();
+	held = divert_output(&real);
+	(void)fill_with_records(len);
+	ck_assert_uint_gt(server.conn->unsent_len, 0);
+	ck_assert_uint_lt(server.conn->unsent_cap, 2 * len);
+	close(held);
+	close(real);
+}
+END_TEST
+
 /* A socket for packets drops the rest of a packet after a short read. */
 START_TEST(test_one_system_call_reads_many_records)
 {
@@ -784,6 +799,7 @@ suite(void)
 	    t, test_peer_gets_only_the_counted_bytes, 0, SHORT_RECORDS + 1);
 	tcase_add_test(t, test_records_share_a_system_call);
 	tcase_add_test(t, test_each_record_of_a_batch_is_counted_at_its_end);
+	tcase_add_test(t, test_blocked_output_keeps_no_room_for_a_batch);
 	tcase_add_test(t, test_one_system_call_reads_many_records);
 	tcase_add_test(
 	    t, test_last_byte_of_a_record_arrives_with_further_records);
