@@ -108,6 +108,8 @@
  *		lock tokens of its predecessor (restored_cluster.h).
  *		A group can end in its own log
  *		(raftd/host/dispatch/group_removal.h).
+ *		A Kafka topic stores its replication factor, and can have an
+ *		empty cleanup policy (topic_settings.h).
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
