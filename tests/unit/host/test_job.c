@@ -76,10 +76,9 @@ END_TEST
 
 START_TEST(test_read_sees_the_writes_before_it)
 {
-	struct blob *out = malloc(sizeof(*out) + 4096);
+	struct blob *out = blob_new(4096);
 
 	ck_assert_ptr_nonnull(out);
-	out->cap = 4096;
 	write_job(0, 1);
 	job[1].kind = JOB_READ;
 	job[1].group = 1;
@@ -97,7 +96,7 @@ START_TEST(test_read_sees_the_writes_before_it)
 	job_run(wal, jobs + 1, 1);
 	ck_assert_int_eq(job[1].error, -ENOENT);
 	ck_assert_uint_eq(out->len, 0);
-	free(out);
+	blob_unref(out);
 }
 END_TEST
 
@@ -221,10 +220,9 @@ END_TEST
 
 START_TEST(test_failed_write_fails_earlier_writes_of_the_batch)
 {
-	struct blob *out = malloc(sizeof(*out) + 4096);
+	struct blob *out = blob_new(4096);
 
 	ck_assert_ptr_nonnull(out);
-	out->cap = 4096;
 	write_job(0, 1);
 	job[1].kind = JOB_READ;
 	job[1].group = 1;
@@ -235,7 +233,7 @@ START_TEST(test_failed_write_fails_earlier_writes_of_the_batch)
 	job_run(wal, jobs, 3);
 	ck_assert_int_eq(job[0].error, -EINVAL);
 	ck_assert_int_eq(job[2].error, -EINVAL);
-	free(out);
+	blob_unref(out);
 }
 END_TEST
 
