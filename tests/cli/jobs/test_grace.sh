@@ -9,8 +9,9 @@ cd "$T" || exit 71
 # SIGKILL ends it.  A second SIGTERM would add a line to the file NAME.term.
 cat >program <<'END'
 trap 'echo term >>"$1.term"; is_ending=yes' TERM
+rounds=$(seq 600) # before the signal, which would also end seq
 echo $$ >"$1.pid"
-for _ in $(seq 600); do
+for _ in $rounds; do
 	[ -z "${is_ending-}" ] || ! sleep 0.3 || : >"$1.cleaned"
 	sleep 0.1
 done
