@@ -168,7 +168,7 @@ struct raft {
 	bool round_open;
 	uint64_t round_index;
 	uint32_t round_yes;
-	uint32_t round_quick; /* members that confirmed the last round */
+	uint32_t round_quick; /* who confirmed the last round quickly */
 	/* voters that the open round asks only at round_widen_at */
 	uint32_t round_spared;
 	struct raft_time round_widen_at;

@@ -8,9 +8,8 @@
  * Each round has a new number, and only replies with that number count (see bug
  * 74).
  *
- * The leader first asks only the majority that confirmed the previous round.  It
- * asks the other voters if a reply is late, and in some rounds at once, because
- * they may have become quicker.
+ * If a majority has confirmed the previous round quickly, the leader first asks
+ * only that majority.  It asks the other voters if a reply is late.
  *
  * A follower sends one request at a time to its leader, for all its readers
  * together.  The follower sends the request after the reads began.  Like a
@@ -27,7 +26,8 @@
 
 #include "raftd/core/raft_internal.h"
 
-#define ASK_ALL_ROUNDS 64 /* one in this many rounds asks all voters */
+/* A quick round takes less than one of this many parts of read_delay. */
+#define QUICK_PARTS 10
 #define ALL_MEMBERS UINT32_MAX
 
 static void
@@ -86,12 +86,19 @@ round_next(struct raft *r)
 }
 
 static bool
+is_round_quick(const struct raft *r)
+{
+	return time_within(r->now, r->began[r->round_seq % RAFT_ROUNDS_KEPT].at,
+	    (struct raft_time){r->opt.read_delay.ns / QUICK_PARTS});
+}
+
+static bool
 round_confirmed(struct raft *r)
 {
 	if (!quorum_reached(config_now(r), r->round_yes))
 		return false;
 	r->round_open = false;
-	r->round_quick = r->round_yes;
+	r->round_quick = is_round_quick(r) ? r->round_yes : 0;
 	set_answer(r, &r->reads_now, r->round_index, true);
 	return true;
 }
@@ -126,10 +133,8 @@ round_ask(struct raft *r, uint32_t members)
 static uint32_t
 first_to_ask(const struct raft *r)
 {
-	if (r->opt.read_delay.ns == 0 || r->round_seq % ASK_ALL_ROUNDS == 0 ||
-	    !quorum_reached(config_now(r), r->round_quick))
-		return ALL_MEMBERS;
-	return r->round_quick;
+	return quorum_reached(config_now(r), r->round_quick) ? r->round_quick
+							     : ALL_MEMBERS;
 }
 
 void

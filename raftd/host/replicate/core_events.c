@@ -15,8 +15,11 @@
 #include "raftd/host/requests/requests.h"
 
 #define PROPOSE_MAX 256 /* commands per proposal */
-/* see raft_options.read_delay; several round trips in a local network */
-#define READ_DELAY_NS (2 * MS_NS)
+/*
+ * See raft_options.read_delay.  A timer that ends before the kernel's next tick
+ * makes each wait reprogram the hardware, which is slow in a virtual machine.
+ */
+#define READ_DELAY_NS (20 * MS_NS)
 #define RUNS_CAP_MIN 1024
 /* largest size of a held message */
 #define HELD_BYTES_MAX (64u * 1024)

@@ -66,15 +66,14 @@ teardown(void)
 	core_stop(&c);
 }
 
-START_TEST(test_most_reads_ask_only_the_quickest_majority)
+START_TEST(test_reads_ask_only_a_majority_while_it_is_quick)
 {
-	unsigned cheap = 0;
-
-	for (int i = 0; i < 128; i++) {
-		cheap += start_read() == BIT(3);
-		confirm(3);
-	}
-	ck_assert_uint_eq(cheap, 126);
+	ck_assert_uint_eq(start_read(), BIT(3));
+	confirm(3);
+	ck_assert_uint_eq(start_read(), BIT(3));
+	core_tick(&c, DELAY_NS / 2);
+	confirm(3);
+	ck_assert_uint_eq(start_read(), BIT(2) | BIT(3));
 }
 END_TEST
 
@@ -88,6 +87,8 @@ START_TEST(test_silent_voter_delays_only_one_read)
 	ck_assert_uint_eq(get_asked(), BIT(2));
 	ck_assert_uint_gt(c.out.deadline.ns, c.now.ns + DELAY_NS);
 	confirm(2);
+	ck_assert_uint_eq(start_read(), BIT(2) | BIT(3));
+	confirm(2);
 	ck_assert_uint_eq(start_read(), BIT(2));
 }
 END_TEST
@@ -99,7 +100,7 @@ main(void)
 	TCase *t = tcase_create("reads");
 
 	tcase_add_checked_fixture(t, setup, teardown);
-	tcase_add_test(t, test_most_reads_ask_only_the_quickest_majority);
+	tcase_add_test(t, test_reads_ask_only_a_majority_while_it_is_quick);
 	tcase_add_test(t, test_silent_voter_delays_only_one_read);
 	suite_add_tcase(s, t);
 	return run_suite(s);
