@@ -244,6 +244,7 @@ run_certificates() {
 	far '*' raftctl cert renew alice
 	far '*' raftctl cert rotate begin
 	far '*alice*' raftctl cert ls
+	far '*' raftctl cert revoke alice
 }
 
 run_users() {
