@@ -21,7 +21,7 @@
 
 /* ---- calls that any server can take -------------------------------------- */
 
-/* These reads are linearizable, unless their option `read` says otherwise. */
+/* Return true for a read that is linearizable by default. */
 static bool
 is_cluster_read(struct mp_span method)
 {

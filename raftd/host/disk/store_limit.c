@@ -20,6 +20,7 @@
 #include "raftd/host/disk/store_limit.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/probe_disk.h"
+#include "raftd/host/records/records.h"
 #include "raftd/host/requests/requests.h"
 
 #define LOW_PERCENT 80 /* warn operators at this percentage of the limit */
@@ -72,19 +73,6 @@ store_limit(const struct host *h)
 	return set == 0 || (usual != 0 && usual < set) ? usual : set;
 }
 
-/*
- * Return the size to which the limit applies.  Producers are exempt, because
- * only the deletion of a topic could free their memory and end the refusals.
- */
-static uint64_t
-get_limited_bytes(const struct host *h)
-{
-	const struct fsm_log_ops *log = h->ops->log;
-
-	return h->ops->used(h->fsm) -
-	       (log != NULL ? log->producer_bytes(h->fsm) : 0);
-}
-
 static void
 save_room(struct host *h, uint64_t room)
 {
@@ -120,7 +108,7 @@ store_limit_update(struct host *h)
 	    h->ops->rules(h->fsm).level < FSM_LEVEL_SECOND)
 		return;
 	limit = get_default_limit(h);
-	used = get_limited_bytes(h);
+	used = retain_limited_bytes(h);
 	/* Commands in flight can exceed the limit a little.  If the store
 	 * exceeds the limit by more than an eighth, the amount of memory or the
 	 * membership must have changed, so raise the default limit. */
@@ -157,7 +145,7 @@ store_limit_read_hello(
 enum quota_state
 store_limit_state(const struct host *h)
 {
-	uint64_t limit = store_limit(h), used = get_limited_bytes(h);
+	uint64_t limit = store_limit(h), used = retain_limited_bytes(h);
 
 	if (limit == 0 || used < limit / 100 * LOW_PERCENT)
 		return QUOTA_OK;
@@ -185,7 +173,7 @@ store_limit_refuse_writes(struct host *h)
 	if (limit == 0)
 		return;
 	/* Count all bytes of each entry that is not applied yet. */
-	used = get_limited_bytes(h) + get_backlog_bytes(h) +
+	used = retain_limited_bytes(h) + get_backlog_bytes(h) +
 	       h->st.uncommitted_bytes;
 	if (used + h->requests.request_bytes < limit)
 		return;

@@ -6,9 +6,9 @@
  * same load.  That load is the leader's bytes in flight, and its own work: an
  * overload would only move with the leadership.
  *
- * Afterwards the server "rests": it gets the leadership back only by an election
- * or on request.  Each rest is longer than the one before, so leadership cannot
- * bounce even if an estimate was wrong.
+ * Afterwards the server "rests": it gets the leadership back only by an
+ * election or on request.  Each rest is longer than the one before, so
+ * leadership cannot bounce even if an estimate was wrong.
  */
 #ifndef RAFTD_HOST_MEMBERS_LIMPING_LEADER_H
 #define RAFTD_HOST_MEMBERS_LIMPING_LEADER_H

@@ -1,5 +1,5 @@
 /*
- * keep_space.c - how much disk space a replica needs, and what frees space.
+ * keep_space.c - how much space a replica needs, and what frees space.
  */
 #include "raftd/host/log/log.h"
 #include "raftd/host/records/records.h"
@@ -8,6 +8,13 @@
 
 #define RESERVE_SEGMENTS 4 /* for the writes that are in progress */
 #define RESERVE_PART 32	   /* of the log, for copies of old records */
+
+uint64_t
+retain_limited_bytes(const struct host *h)
+{
+	return h->ops->used(h->fsm) -
+	       (retains(h) ? h->ops->log->producer_bytes(h->fsm) : 0);
+}
 
 uint64_t
 pressure_reserve(const struct host *h)

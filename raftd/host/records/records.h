@@ -57,6 +57,11 @@ void retain_set_source(const struct host *, struct job *);
 
 /* ---- the space that it needs ------------------------------------------- */
 
+/*
+ * Return the size to which the store limit applies.  Producers are exempt: only
+ * the deletion of a topic could free their memory and end the refusals.
+ */
+uint64_t retain_limited_bytes(const struct host *);
 /* Return the free space below which the disk counts as full. */
 uint64_t pressure_reserve(const struct host *);
 /* Return the free space of the disk on which new entries end up. */

@@ -30,7 +30,7 @@ struct scan_result {
 	unsigned shared_count;
 };
 
-/* This is share_cb of struct fsm_scan.  The context is the result. */
+/* Implement share_cb of struct fsm_scan.  The context is the result. */
 bool scan_result_share_cb(struct mp_span data, void *ctx);
 /* Call answer_ok_with() for the result, and reset the result. */
 void scan_result_answer(struct scan_result *, struct host *, struct request *);
