@@ -37,12 +37,14 @@
 
 static struct memdisk *mem;
 static struct server server;
+static uint64_t sender; /* server that sends the next messages */
 
 static void
 setup(void)
 {
 	struct errtext et = {""};
 
+	sender = 2;
 	mem = mem_new();
 	ck_assert_msg(server_open(&server, mem, &et) == 0, "%s", et.text);
 	ck_assert(becomes_leader(&server));
@@ -1534,8 +1536,7 @@ START_TEST(test_a_removed_server_waits_for_late_forwards)
 }
 END_TEST
 
-static uint64_t sender = 2; /* server that sends the next messages */
-static uint64_t doubt;	    /* in these messages */
+static uint64_t doubt; /* in the next messages */
 
 static void
 send_message(const struct raft_msg *m)
@@ -2273,7 +2274,6 @@ START_TEST(test_a_learner_catches_up_under_load)
 	struct fsm_digest digest;
 	uint64_t applied;
 
-	sender = 2;
 	ck_assert_ptr_nonnull(host_add_peer(server.host, 2));
 	host_link_up(server.host, 2);
 	ck_assert(change_member("add", 2, false));
@@ -2307,7 +2307,6 @@ START_TEST(test_stuck_learner_is_not_promoted)
 	const struct raft_config *c = &h->st.config;
 	struct raft_status stuck;
 
-	sender = 2;
 	h->opt.in_sync_ns = 3000 * MS_NS;
 	ck_assert_ptr_nonnull(host_add_peer(h, 2));
 	host_link_up(h, 2);

@@ -810,6 +810,7 @@ main(void)
 {
 	Suite *s = suite_create("run");
 	TCase *load = tcase_create("load"), *options = tcase_create("options");
+	TCase *rules = tcase_create("rules");
 
 	tcase_set_timeout(load, 60);
 	tcase_add_checked_fixture(load, setup, teardown);
@@ -842,7 +843,6 @@ main(void)
 	tcase_add_loop_test(
 	    load, test_reads_histories_and_target_any_keep_all_servers, 0, 3);
 	tcase_add_test(load, test_link_avoids_a_silent_server_before_its_limit);
-	tcase_add_test(load, test_only_a_much_slower_server_is_slow);
 	tcase_add_test(load, test_reads_leave_a_slow_follower);
 	tcase_add_test(load, test_a_signal_ends_the_run);
 	tcase_add_test(load, test_the_history_of_a_good_server_is_linearizable);
@@ -851,7 +851,9 @@ main(void)
 	tcase_add_test(load, test_stale_reads_of_a_server_are_detected);
 	tcase_add_test(options, test_options_are_parsed);
 	tcase_add_test(options, test_invalid_options_are_usage_errors);
+	tcase_add_test(rules, test_only_a_much_slower_server_is_slow);
 	suite_add_tcase(s, load);
 	suite_add_tcase(s, options);
+	suite_add_tcase(s, rules);
 	return run_suite(s);
 }
