@@ -80,7 +80,7 @@ is "rights apply to each group and transactional ID of a request" \
 
 cp access rules
 kill -s HUP $server
-wait_for 60 grep -q 'event=reload$' log
+wait_for 60 grep -q 'in=streams event=reload$' log
 is "a group without subscriptions accepts the rights of its members" \
     "$(run_case workers)" "[0, 79, 30, 30, 30]"
 kill $server
@@ -92,7 +92,7 @@ is "a new coordinator knows the rights of the members" \
 grep -v news/ access >rules
 kill -s HUP $server
 is_reloaded() {
-	[ "$(grep -c 'event=reload$' log)" = 2 ]
+	[ "$(grep -c 'in=streams event=reload$' log)" = 2 ]
 }
 wait_for 60 is_reloaded
 raftctl -t 20s group add --streams private >/dev/null
