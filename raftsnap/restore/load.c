@@ -10,9 +10,9 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "raftctl/lib/kafka/topic_settings.h"
 #include "raftctl/lib/program/output.h"
 #include "raftctl/lib/program/progress_meter.h"
-#include "raftctl/lib/wire/topic_settings.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
 #include "raftsnap/restore/load_records.h"

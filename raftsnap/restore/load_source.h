@@ -11,7 +11,7 @@
 #ifndef RAFTSNAP_RESTORE_LOAD_SOURCE_H
 #define RAFTSNAP_RESTORE_LOAD_SOURCE_H
 
-#include "raftctl/lib/client/topic_calls.h"
+#include "raftctl/lib/kafka/topic_calls.h"
 #include "raftd/fsm/stream/streamstate.h"
 #include "raftsnap/state/state.h"
 

@@ -12,9 +12,9 @@
 
 #include "raftctl/command/keys/etcd_output.h"
 #include "raftctl/command/topics/kafka_batch.h"
+#include "raftctl/lib/kafka/topic_settings.h"
 #include "raftctl/lib/users/auth_table.h"
 #include "raftctl/lib/wire/registry.h"
-#include "raftctl/lib/wire/topic_settings.h"
 #include "raftd/gateway/auth/auth_token.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/coordinator/group_record.h"

@@ -7,8 +7,8 @@
 
 #include "raftctl/cli/cli.h"
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/kafka/topic_settings.h"
 #include "raftctl/lib/wire/feature_level.h"
-#include "raftctl/lib/wire/topic_settings.h"
 
 #define TRIES_MAX 16 /* of a transaction while others change the record */
 #define SPACE_POLL_MS 200

@@ -2,14 +2,14 @@
  * change_topic.h - delete a topic of stream groups, or change its settings.
  *
  * Both changes begin with the transaction that raftd-kafka uses, which leaves a
- * note for each stream group (raftctl/lib/wire/kafka_keys.h).  raftctl then
+ * note for each stream group (raftctl/lib/kafka/kafka_keys.h).  raftctl then
  * processes the notes itself, so it needs no running raftd-kafka.  After an
  * interruption, raftd-kafka or a repeated command processes the rest.
  *
  * Group 1 refuses the transaction if it shares a full disk with the records.
  * The stream groups are then changed first, which frees the disk.
  *
- * Errors are reported as in raftctl/lib/client/topic_calls.h.
+ * Errors are reported as in raftctl/lib/kafka/topic_calls.h.
  */
 #ifndef RAFTCTL_COMMAND_TOPICS_CHANGE_TOPIC_H
 #define RAFTCTL_COMMAND_TOPICS_CHANGE_TOPIC_H

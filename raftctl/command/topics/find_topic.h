@@ -1,13 +1,13 @@
 /*
  * find_topic.h - find the topic that `raftctl topic` acts on.
  *
- * Errors are reported as in raftctl/lib/client/topic_calls.h.
+ * Errors are reported as in raftctl/lib/kafka/topic_calls.h.
  */
 #ifndef RAFTCTL_COMMAND_TOPICS_FIND_TOPIC_H
 #define RAFTCTL_COMMAND_TOPICS_FIND_TOPIC_H
 
 #include "raftctl/cli/cli.h"
-#include "raftctl/lib/client/topic_calls.h"
+#include "raftctl/lib/kafka/topic_calls.h"
 
 enum topic_kind {
 	TOPIC_NONE,

@@ -6,9 +6,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "raftctl/lib/kafka/batch_reader.h"
 #include "raftctl/lib/program/module.h"
 #include "raftctl/lib/unpack/unpack.h"
-#include "raftctl/lib/wire/batch_reader.h"
 
 #define PLAIN_MAX (256u << 20) /* limit for a decompressed batch */
 

@@ -2,12 +2,12 @@
  * key_topics.h - find and delete the topics of a key-value group, whose entries
  * are keys TOPIC/ID.  The keys of job queues are ignored.
  *
- * Errors are reported as in raftctl/lib/client/topic_calls.h.
+ * Errors are reported as in raftctl/lib/kafka/topic_calls.h.
  */
 #ifndef RAFTCTL_COMMAND_TOPICS_KEY_TOPICS_H
 #define RAFTCTL_COMMAND_TOPICS_KEY_TOPICS_H
 
-#include "raftctl/lib/client/topic_calls.h"
+#include "raftctl/lib/kafka/topic_calls.h"
 
 /* Process an entry, without a call to the cluster.  Return false to stop. */
 typedef bool key_topic_cb(struct mp_span topic, struct mp_span id, void *ctx);

@@ -10,7 +10,7 @@
 #include "raftctl/command/topics/key_topics.h"
 #include "raftctl/lib/base/array.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/wire/topic_settings.h"
+#include "raftctl/lib/kafka/topic_settings.h"
 
 static const struct output_column topic_columns[] = {
     {"TOPIC", "topic"},

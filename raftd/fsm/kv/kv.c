@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftctl/lib/wire/kafka_keys.h"
 #include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/wire/topic_keys.h"
 #include "raftd/fsm/kv/alarm.h"
 #include "raftd/fsm/kv/check_guard.h"
 #include "raftd/fsm/kv/job_methods.h"

@@ -1,6 +1,6 @@
 /*
  * own_keys.h - read the replies about the keys of this process in the first
- * group of the cluster.  raftctl/lib/wire/kafka_keys.h lists the keys.
+ * group of the cluster.  raftctl/lib/kafka/kafka_keys.h lists the keys.
  */
 #ifndef RAFTD_KAFKA_CLUSTER_OWN_KEYS_H
 #define RAFTD_KAFKA_CLUSTER_OWN_KEYS_H
@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/lib/wire/kafka_keys.h"
+#include "raftctl/lib/kafka/kafka_keys.h"
 #include "raftctl/lib/wire/mp.h"
 
 struct client_reply;

@@ -20,7 +20,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/lib/wire/kafka_keys.h"
+#include "raftctl/lib/kafka/kafka_keys.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftd/kafka/cluster/own_calls.h"
 

@@ -21,7 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/lib/wire/kafka_keys.h"
+#include "raftctl/lib/kafka/kafka_keys.h"
 #include "raftctl/lib/wire/mp.h"
 
 #define KT_UUID_LEN 16

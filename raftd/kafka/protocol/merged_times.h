@@ -8,7 +8,7 @@
 #ifndef RAFTD_KAFKA_PROTOCOL_MERGED_TIMES_H
 #define RAFTD_KAFKA_PROTOCOL_MERGED_TIMES_H
 
-#include "raftctl/lib/wire/batch_reader.h"
+#include "raftctl/lib/kafka/batch_reader.h"
 #include "raftd/kafka/protocol/old_messages.h"
 
 /* Return true if the data is a batch with BATCH_MERGED_TIMES. */

@@ -11,7 +11,7 @@
 
 #include <stdint.h>
 
-#include "raftctl/lib/wire/batch_reader.h"
+#include "raftctl/lib/kafka/batch_reader.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftd/kafka/protocol/kafka_errors.h"
 

@@ -4,7 +4,7 @@
  */
 #include "raftd/kafka/records/produce_settings.h"
 
-#include "raftctl/lib/wire/topic_settings.h"
+#include "raftctl/lib/kafka/topic_settings.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/batch_records.h"

@@ -9,7 +9,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "raftctl/lib/wire/batch_reader.h"
+#include "raftctl/lib/kafka/batch_reader.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
 

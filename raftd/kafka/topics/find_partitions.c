@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftctl/lib/kafka/topic_settings.h"
 #include "raftctl/lib/wire/topic_part.h"
-#include "raftctl/lib/wire/topic_settings.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/wire/topic_settings.h"
+#include "raftctl/lib/kafka/topic_settings.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"

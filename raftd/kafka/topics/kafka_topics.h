@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/lib/wire/topic_settings.h"
+#include "raftctl/lib/kafka/topic_settings.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 
 #define TOPICS_PARTITIONS_MAX 10000 /* partitions per topic */

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/wire/topic_settings.h"
+#include "raftctl/lib/kafka/topic_settings.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/kafka.h"
 

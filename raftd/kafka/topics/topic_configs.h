@@ -4,7 +4,7 @@
 #ifndef RAFTD_KAFKA_TOPICS_TOPIC_CONFIGS_H
 #define RAFTD_KAFKA_TOPICS_TOPIC_CONFIGS_H
 
-#include "raftctl/lib/wire/topic_settings.h"
+#include "raftctl/lib/kafka/topic_settings.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 
 enum config_source { SOURCE_TOPIC = 1, SOURCE_STATIC = 4, SOURCE_DEFAULT = 5 };

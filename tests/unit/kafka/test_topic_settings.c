@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/lib/kafka/topic_settings.h"
 #include "raftctl/lib/wire/feature_level.h"
-#include "raftctl/lib/wire/topic_settings.h"
 #include "tests/common/suite.h"
 
 static struct settings_cluster cluster;

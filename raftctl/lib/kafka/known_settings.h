@@ -4,8 +4,8 @@
  * The limits are those of Kafka's class LogConfig.  If releases of Kafka
  * differ, the wider limit applies.
  */
-#ifndef RAFTCTL_LIB_WIRE_KNOWN_SETTINGS_H
-#define RAFTCTL_LIB_WIRE_KNOWN_SETTINGS_H
+#ifndef RAFTCTL_LIB_KAFKA_KNOWN_SETTINGS_H
+#define RAFTCTL_LIB_KAFKA_KNOWN_SETTINGS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -9,13 +9,13 @@
  * Spans and cursors in a result are valid until the next call.  A function that
  * takes parameters releases them.
  */
-#ifndef RAFTCTL_LIB_CLIENT_TOPIC_CALLS_H
-#define RAFTCTL_LIB_CLIENT_TOPIC_CALLS_H
+#ifndef RAFTCTL_LIB_KAFKA_TOPIC_CALLS_H
+#define RAFTCTL_LIB_KAFKA_TOPIC_CALLS_H
 
 #include <sys/queue.h>
 
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/wire/kafka_keys.h"
+#include "raftctl/lib/kafka/kafka_keys.h"
 #include "raftctl/lib/wire/topic_part.h"
 
 #define TOPIC_NAME_MAX 255 /* in a stream group */

@@ -1,7 +1,7 @@
 /*
  * kafka_keys.c - the keys of the Kafka service, and transactions on them.
  */
-#include "raftctl/lib/wire/kafka_keys.h"
+#include "raftctl/lib/kafka/kafka_keys.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -78,16 +78,6 @@ own_key_add(struct own_key key, struct mp_span name)
 	return key;
 }
 
-struct mp_span
-own_key_rest(struct mp_span key, const char *prefix)
-{
-	size_t len = strlen(prefix);
-
-	return key.len >= len && memcmp(key.p, prefix, len) == 0
-		   ? mp_span(key.p + len, key.len - len)
-		   : mp_span(NULL, 0);
-}
-
 struct own_key
 own_keys_topic(struct mp_span topic)
 {
@@ -122,38 +112,6 @@ transaction_note_key(uint32_t group, uint64_t number)
 	key.len = (size_t)snprintf(key.text, sizeof(key.text),
 	    TRANSACTION_NOTES "%u/%" PRIu64, group, number);
 	return key;
-}
-
-/*
- * Return the topic in GROUP/TOPIC, or an empty span.  Accept only the form that
- * own_keys_removed() writes, because no gateway would delete another one.
- */
-static struct mp_span
-skip_group(struct mp_span s)
-{
-	uint64_t group = 0;
-	size_t i = 0;
-
-	for (; i < s.len && s.p[i] >= '0' && s.p[i] <= '9'; i++) {
-		group = group * 10 + (uint64_t)(s.p[i] - '0');
-		if (group == 0 || group > UINT32_MAX)
-			return mp_span(NULL, 0);
-	}
-	return i > 0 && i < s.len && s.p[i] == '/'
-		   ? mp_span(s.p + i + 1, s.len - i - 1)
-		   : mp_span(NULL, 0);
-}
-
-bool
-own_keys_find_topic(struct mp_span key, struct mp_span *topic)
-{
-	*topic = own_key_rest(key, OWN_KEYS_TOPICS);
-	if (topic->len == 0)
-		*topic = skip_group(own_key_rest(key, OWN_KEYS_REMOVED));
-	if (topic->len == 0)
-		*topic = skip_group(own_key_rest(key, SETTINGS_NOTES));
-	return topic->len > 0 || mp_span_eq(key, OWN_KEYS_REMOVALS) ||
-	       mp_span_eq(key, SETTINGS_KEY);
 }
 
 /* ---- transactions -------------------------------------------------------- */

@@ -1,7 +1,7 @@
 /*
  * batch_reader.c - read Kafka's record batches, message format 2.
  */
-#include "raftctl/lib/wire/batch_reader.h"
+#include "raftctl/lib/kafka/batch_reader.h"
 
 #include <endian.h>
 #include <errno.h>

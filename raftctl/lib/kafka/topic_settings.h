@@ -14,10 +14,10 @@
  * without limits, so that an older raftctl passes no limit to the groups.
  * The limits that were set are then only in `given`.
  */
-#ifndef RAFTCTL_LIB_WIRE_TOPIC_SETTINGS_H
-#define RAFTCTL_LIB_WIRE_TOPIC_SETTINGS_H
+#ifndef RAFTCTL_LIB_KAFKA_TOPIC_SETTINGS_H
+#define RAFTCTL_LIB_KAFKA_TOPIC_SETTINGS_H
 
-#include "raftctl/lib/wire/known_settings.h"
+#include "raftctl/lib/kafka/known_settings.h"
 #include "raftctl/lib/wire/partition_record.h"
 
 /* The facts about a cluster that decide which settings are valid. */

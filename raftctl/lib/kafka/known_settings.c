@@ -1,7 +1,7 @@
 /*
  * known_settings.c - Kafka's settings of topics, and their valid values.
  */
-#include "raftctl/lib/wire/known_settings.h"
+#include "raftctl/lib/kafka/known_settings.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -21,8 +21,8 @@
  * A record consists of its length, attributes, timestamp delta, offset delta,
  * key, value and headers.  Threads: no shared state.
  */
-#ifndef RAFTCTL_LIB_WIRE_BATCH_READER_H
-#define RAFTCTL_LIB_WIRE_BATCH_READER_H
+#ifndef RAFTCTL_LIB_KAFKA_BATCH_READER_H
+#define RAFTCTL_LIB_KAFKA_BATCH_READER_H
 
 #include <stdbool.h>
 #include <stdint.h>

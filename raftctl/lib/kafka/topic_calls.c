@@ -1,7 +1,7 @@
 /*
  * topic_calls.c - blocking calls about topics, to all groups of a cluster.
  */
-#include "raftctl/lib/client/topic_calls.h"
+#include "raftctl/lib/kafka/topic_calls.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /*
  * topic_settings.c - change and query the settings of a topic.
  */
-#include "raftctl/lib/wire/topic_settings.h"
+#include "raftctl/lib/kafka/topic_settings.h"
 
 #include <inttypes.h>
 #include <stdio.h>

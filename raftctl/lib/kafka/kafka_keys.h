@@ -17,8 +17,8 @@
  * text, which distinguishes them from keys that a user has typed
  * (raftd/fsm/kv/reserved.h).  They make no calls to raftd.
  */
-#ifndef RAFTCTL_LIB_WIRE_KAFKA_KEYS_H
-#define RAFTCTL_LIB_WIRE_KAFKA_KEYS_H
+#ifndef RAFTCTL_LIB_KAFKA_KAFKA_KEYS_H
+#define RAFTCTL_LIB_KAFKA_KAFKA_KEYS_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -26,20 +26,12 @@
 
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/partition_record.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/wire/topic_keys.h"
 
-#define OWN_KEYS_PREFIX REGISTRY_OURS "kafka/"
 #define OWN_KEYS_GENERATION OWN_KEYS_PREFIX "generation"
 #define OWN_KEYS_LEADER OWN_KEYS_PREFIX "leader/"
 #define OWN_KEYS_READERS OWN_KEYS_PREFIX "readers"
-#define OWN_KEYS_REMOVED OWN_KEYS_PREFIX "removed/"
-#define OWN_KEYS_REMOVALS OWN_KEYS_PREFIX "removals"
-#define OWN_KEYS_TOPICS REGISTRY_TOPICS
-#define SETTINGS_KEY OWN_KEYS_PREFIX "settings"
-#define SETTINGS_NOTES SETTINGS_KEY "/"
 #define TRANSACTION_NOTES OWN_KEYS_PREFIX "transactions/"
-/* value of a removal note for a group without partitions of the topic */
-#define REMOVAL_OFFSETS "offsets"
 /* beginning of the value of a note that commits a transaction */
 #define TRANSACTION_COMMIT "commit "
 
@@ -74,13 +66,6 @@ struct own_key transaction_note_key(uint32_t group, uint64_t number);
 struct own_key own_key(const char *);
 /* Return the key followed by a name of up to 255 bytes. */
 struct own_key own_key_add(struct own_key, struct mp_span name);
-/* Return the rest of a key after a prefix, or {NULL, 0}. */
-struct mp_span own_key_rest(struct mp_span key, const char *prefix);
-/*
- * Return true if changes of topics write this key, and set *topic to its topic.
- * The topic is empty for the two keys that all topics share.
- */
-bool own_keys_find_topic(struct mp_span key, struct mp_span *topic);
 
 /*
  * Write the parameters of the method `txn`: first the comparisons, then the
