@@ -19,7 +19,7 @@
 
 /* An agent that needs longer for its greeting is stopped or overloaded. */
 #define GREETING_MS 250
-/* Only a command that follows another one so soon starts an agent. */
+/* A command starts an agent only this soon after the previous command. */
 #define SERIES_S 2
 #define LAST_USE "last-use" /* an empty file with the time of that command */
 /* A symbolic link to the endpoint that lost the last race, and its lifetime. */
@@ -69,9 +69,8 @@ read_process(long pid, char text[PROCESS_TEXT_MAX])
 }
 
 /*
- * Return true if the last agent has exited, and nobody has waited for it.  The
- * first process of many containers never does, so that further agents would use
- * up the process IDs.
+ * Return true if the last agent is a zombie.  The first process of many
+ * containers reaps no children, so further agents would use up the process IDs.
  */
 static bool
 has_left_zombie(int directory)
@@ -83,7 +82,7 @@ has_left_zombie(int directory)
 	       strstr(text, " (" AGENT_PROGRAM ") Z ") != NULL;
 }
 
-/* Return the parent, 0 if there is none, or -1 for a guard or an error. */
+/* Return the parent, 0 for the first process, or -1 for a guard or error. */
 static long
 parent_unless_guard(long pid)
 {

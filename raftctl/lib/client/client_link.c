@@ -4,8 +4,8 @@
  *
  * The kernel measures TCP's handshake, but that may end at a nearby proxy.  The
  * response to `hello` has crossed the whole link, but may be late because the
- * server was busy.  After a late response, a second `hello` therefore tells a
- * slow link from a slow server.
+ * server was busy.  After a late response, the client sends a second `hello` to
+ * distinguish a slow link from a slow server.
  */
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -14,9 +14,9 @@
 #include "raftctl/lib/client/client_internal.h"
 
 #define MS 1000000ull
-/* A response gets this many round trips, so that a lost packet is repeated. */
+/* Round trips to wait for a response, enough to retransmit a lost packet. */
 #define RESPONSE_TRIPS 3
-/* The kernel repeats a lost SYN ever more rarely, so begin again in time. */
+/* The kernel backs off after each lost SYN, so a new attempt is quicker. */
 #define ATTEMPT_DOUBLINGS_MAX 3
 /* TLS and `hello` can need three round trips behind a proxy. */
 #define GREETING_DOUBLINGS 2

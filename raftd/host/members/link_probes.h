@@ -1,8 +1,8 @@
 /*
  * link_probes.h - measure the links between all members of a group.
  *
- * Each member sends a probe to each other member twice per second, and gets an
- * echo at once.  Both wait in the same queues as Raft's messages.  A link is
+ * Each member sends a probe to each peer twice per second, and the peer replies
+ * with an echo.  Both wait in the same queues as Raft's messages.  A link is
  * "slow" if its round trips have been much longer than usual for some seconds.
  * A member that is silent, or not connected, has no slow links.
  *
@@ -11,8 +11,8 @@
  * quickly.
  *
  * An idle link looks quick even if it is narrow.  If a follower's link to the
- * leader is slow, the follower therefore pads some probes to the others, and
- * reports what it could do as the leader.  See limping_leader.h.
+ * leader is slow, the follower therefore pads some probes to the other members,
+ * and reports how quickly it could reach a majority.  See limping_leader.h.
  */
 #ifndef RAFTD_HOST_MEMBERS_LINK_PROBES_H
 #define RAFTD_HOST_MEMBERS_LINK_PROBES_H
@@ -37,10 +37,10 @@ const struct probe *probes_last_from(const struct host *, uint64_t id);
 uint64_t probes_slow_ns(const struct host *, uint64_t id);
 /*
  * Return the time to reach a majority if that needs a slow link.  Return 0 if
- * it needs none, or if it is impossible.
+ * a majority has quick links, or is unreachable.
  */
 uint64_t probes_slow_quorum_ns(const struct host *);
-/* Return true if chance does not explain that `ns` exceeds `other_ns`. */
+/* Return true if `ns` exceeds `other_ns` by more than the usual jitter. */
 bool probes_is_much_slower(uint64_t ns, uint64_t other_ns);
 /* Append the array "slow_links" of the status. */
 void probes_put_slow(const struct host *, struct mp_buf *);

@@ -57,14 +57,14 @@ has_foreign_files(const struct conf *c, struct disk *disk, enum archive_use use)
 	bool has_old_base = false;
 
 	/*
-	 * An existing replica may have inherited the files of the one that it
-	 * replaced, and must still start.  Only a stream group reads its
-	 * archive, so only that needs a segment of its own there.
+	 * An existing replica may have inherited its predecessor's files, and
+	 * must still start.  Only a stream group reads its archive, so refuse
+	 * only a stream group, and only if all segments are foreign.
 	 */
 	if (use == ARCHIVE_TO_RUN && error != -ENOENT)
 		return error == 0 && id.streams &&
 		       archive_is_all_foreign(disk, id.id, group);
-	/* A snapshot names no member, but a new replica has written none. */
+	/* A new replica has not written a snapshot, so any is foreign. */
 	if (error == -ENOENT && c->host.streams)
 		(void)disk->ops->list(disk->ctx, ARCHIVE_VIEW_DIR "/snap",
 		    note_file_cb, &has_old_base);
