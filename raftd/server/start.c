@@ -332,10 +332,11 @@ get_host_options(const struct server *s, struct host_options *o)
 	if (getrandom(&o->seed, sizeof(o->seed), 0) != sizeof(o->seed))
 		o->seed = boot_ns() ^ c->id;
 	o->cluster = c->cluster[0] != '\0' ? c->cluster : NULL;
+	o->memory_max = memory_limit();
 	/* A snapshot from the leader is loaded while the old state still
 	 * exists.  The default size limit of the store must therefore leave
 	 * memory for two states and for the rest of the process. */
-	o->store_default = memory_limit() / 5 * 2;
+	o->store_default = o->memory_max / 5 * 2;
 	o->history_bytes = server_history_bytes(s);
 }
 

@@ -46,6 +46,7 @@ struct probe {
 struct check {
 	struct placement placement;
 	struct event_base *base;
+	json_t *replicas; /* see check_groups() */
 	/* servers that respond */
 	const struct member_answer_row *server[PROBES_MAX];
 	unsigned servers;
@@ -342,6 +343,20 @@ lacks_response(const struct check *c, unsigned count)
 	return false;
 }
 
+static void
+collect_replicas(const struct check *c, unsigned count)
+{
+	for (unsigned i = 0; i < count * c->servers; i++) {
+		json_t *status = c->probe[i].status;
+
+		if (status == NULL)
+			continue;
+		(void)json_object_set_new(status, "server",
+		    json_integer((json_int_t)c->server[i % c->servers]->id));
+		(void)json_array_append(c->replicas, status);
+	}
+}
+
 /*
  * Check as many groups as possible at the same time.  Return their number, or 0
  * if the check must be repeated with smaller batches.
@@ -367,6 +382,8 @@ check_batch(struct check *c, struct findings *f, unsigned first)
 	}
 	for (unsigned i = 0; i < count; i++)
 		report_group(c, f, &c->probe[i * c->servers]);
+	if (c->replicas != NULL)
+		collect_replicas(c, count);
 	return count;
 }
 
@@ -406,7 +423,7 @@ read_groups(struct cli *cli, struct findings *f, struct placement *p)
 
 void
 check_groups(struct cli *cli, struct findings *f,
-    const struct member_answers *s, enum check_extent extent)
+    const struct member_answers *s, enum check_extent extent, json_t *replicas)
 {
 	struct check *c;
 	unsigned done = 0;
@@ -426,6 +443,7 @@ check_groups(struct cli *cli, struct findings *f,
 		free(c);
 		return;
 	}
+	c->replicas = replicas;
 	read_groups(cli, f, &c->placement);
 	select_servers(c, s);
 	if (c->servers == 0 && c->placement.count > 0)

@@ -7,6 +7,7 @@
 
 #include "raftctl/command/inspect/check_groups.h"
 #include "raftctl/command/inspect/check_links.h"
+#include "raftctl/command/inspect/check_stores.h"
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/inspect/find_problems.h"
 #include "raftctl/lib/base/jsontext.h"
@@ -408,6 +409,7 @@ check_cluster(
     struct cli *cli, struct findings *f, const struct member_answers *s)
 {
 	struct wire_error e;
+	json_t *replicas = json_array();
 
 	check_endpoints(f, s);
 	check_clusters(f, s);
@@ -420,7 +422,9 @@ check_cluster(
 	check_leadership(cli, f, &e);
 	check_network(cli, f);
 	check_slow_links(f, s);
-	check_groups(cli, f, s, CHECK_ALL);
+	check_groups(cli, f, s, CHECK_ALL, replicas);
+	check_stores(f, s, replicas);
+	json_decref(replicas);
 }
 
 int

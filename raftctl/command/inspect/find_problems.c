@@ -242,7 +242,7 @@ check_servers(struct cli *cli, struct findings *f, enum check_extent extent)
 		if (json_is_false(json_object_get(status, "ready")))
 			check_links(f, status);
 	}
-	check_groups(cli, f, &s, extent);
+	check_groups(cli, f, &s, extent, NULL);
 	member_answers_release(&s);
 }
 

@@ -92,6 +92,7 @@ struct host_options {
 	 * 0, store_default applies.  If both are 0, there is no limit.  See
 	 * store_limit.c. */
 	uint64_t store_max, store_default;
+	uint64_t memory_max; /* bytes that the server may use; 0: unknown */
 	/* size limit of the archive (archive.h); 0: no archive */
 	uint64_t archive_bytes;
 	/* The next fields, up to bootstrap_count, are only used if the

@@ -309,7 +309,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 56 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
+	mp_put_map(b, 57 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
@@ -360,6 +360,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 		mp_put_kv_u64(b, "store_max", store_limit(h));
 	else
 		mp_put_kv_nil(b, "store_max");
+	mp_put_kv_u64(b, "memory_max", h->opt.memory_max);
 	mp_put_str(b, "snapshots");
 	snapshot_put_state(h, b);
 	put_problems(h, b);

@@ -1,0 +1,15 @@
+/*
+ * check_stores.h - warn of stores that have grown too far, for `doctor`.
+ *
+ * Such a cluster still works, so the findings do not change the exit status.
+ */
+#ifndef RAFTCTL_COMMAND_INSPECT_CHECK_STORES_H
+#define RAFTCTL_COMMAND_INSPECT_CHECK_STORES_H
+
+#include "raftctl/command/inspect/find_problems.h"
+
+/* `replicas` is the list that check_groups() has filled. */
+void check_stores(
+    struct findings *, const struct member_answers *, json_t *replicas);
+
+#endif
