@@ -130,8 +130,10 @@ copy_snapshot(void *ctx, struct tool_output *out)
 
 		meter_begin("save", in->total);
 		error = snaptool_reader(in, &r, &et);
-		if (error == 0)
+		if (error == 0) {
+			backup_check_revision(snap_reader_meta(r));
 			error = snap_reader_finish(r, NULL, &et);
+		}
 		snap_reader_free(r);
 		meter_end();
 		status = error < 0 ? snaptool_input_fail(in, error, et.text)

@@ -16,6 +16,7 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/wire/revision_schedule.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
 #include "raftsnap/io/backup_writer.h"
@@ -98,9 +99,8 @@ add_record(struct saving *s, const struct image_record *r)
 }
 
 static int
-add_records(void *saving, struct snap_reader *reader)
+add_records(struct saving *s, struct snap_reader *reader)
 {
-	struct saving *s = saving;
 	struct image image;
 	struct image_record r;
 	uint8_t *key = malloc(WIRE_KEY_LEN_MAX);
@@ -267,6 +267,24 @@ mark_streams(struct saving *s)
 
 /* ---- the backup ---------------------------------------------------------- */
 
+void
+backup_check_revision(const struct snap_meta *m)
+{
+	if (!schedule_is_outrun(m->level, m->rev, wall_ms()))
+		return;
+	meter_hide();
+	fprintf(stderr, "raftsnap: " SCHEDULE_WARNING "\n",
+	    (unsigned long long)m->rev, (unsigned)m->group);
+}
+
+/* `saving` is NULL except for group 1, whose records list the other groups. */
+static int
+read_store_cb(void *saving, struct snap_reader *reader)
+{
+	backup_check_revision(snap_reader_meta(reader));
+	return saving != NULL ? add_records(saving, reader) : 0;
+}
+
 static int
 save_store(struct saving *s, const struct backup_entry *e)
 {
@@ -285,8 +303,8 @@ save_store(struct saving *s, const struct backup_entry *e)
 		return status;
 	do {
 		meter_begin("save", in.total);
-		status = backup_write_snapshot(
-		    &s->writer, e, &in, is_first ? add_records : NULL, s, &sum);
+		status = backup_write_snapshot(&s->writer, e, &in,
+		    read_store_cb, is_first ? s : NULL, &sum);
 		meter_end();
 	} while (snaptool_fail_over(&in, index, &status));
 	snaptool_close(&in);

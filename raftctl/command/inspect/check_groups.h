@@ -17,7 +17,7 @@
  * reach, is only reported as not checked, because the cluster can be healthy.
  *
  * Unless `replicas` is NULL, append the status of each replica to this list,
- * with the ID of its server in the additional key "server".
+ * group by group, with the ID of its server in the additional key "server".
  */
 void check_groups(struct cli *, struct findings *,
     const struct member_answers *servers, enum check_extent, json_t *replicas);

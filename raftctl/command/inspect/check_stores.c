@@ -4,6 +4,7 @@
 #include "raftctl/command/inspect/check_stores.h"
 
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/wire/revision_schedule.h"
 
 #define MB 1e6
 /* The rule of "Size the machines" in raftkit-setup(7). */
@@ -50,11 +51,34 @@ check_memory(
 		    used_mb * MEMORY_PER_BYTE + MEMORY_BASE_MB, memory_mb);
 }
 
+/* Warn once per group.  *warned is the group of the previous warning. */
+static void
+check_revision(struct findings *f, json_t *status, unsigned *warned)
+{
+	const unsigned group = (unsigned)jsontext_u64(status, "group");
+	const uint64_t rev = jsontext_u64(status, "rev");
+
+	if (group == *warned ||
+	    !schedule_is_outrun(jsontext_u64(status, "level"), rev,
+		jsontext_u64(status, "time_ms")))
+		return;
+	*warned = group;
+	add_finding(f, "revision", true, SCHEDULE_WARNING,
+	    (unsigned long long)rev, group);
+}
+
 void
 check_stores(
     struct findings *f, const struct member_answers *s, json_t *replicas)
 {
-	for (unsigned i = 0; i < s->count; i++)
-		if (s->rows[i].status != NULL)
-			check_memory(f, &s->rows[i], replicas);
+	unsigned warned = 0;
+
+	for (unsigned i = 0; i < s->count; i++) {
+		if (s->rows[i].status == NULL)
+			continue;
+		check_memory(f, &s->rows[i], replicas);
+		check_revision(f, s->rows[i].status, &warned);
+	}
+	for (size_t i = 0; i < json_array_size(replicas); i++)
+		check_revision(f, json_array_get(replicas, i), &warned);
 }

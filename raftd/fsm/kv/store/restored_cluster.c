@@ -3,17 +3,10 @@
  */
 #include "raftd/fsm/kv/store/restored_cluster.h"
 
+#include "raftctl/lib/wire/revision_schedule.h"
 #include "raftd/fsm/kv/store/level.h"
 
 #define US_A_MS 1000
-/*
- * The schedule of revisions: REVS_A_MS since 2023-01-01T00:00:00Z.  It has 14
- * digits, the most that lua-cjson prints, until September 2054.
- */
-#define SCHEDULE_START_MS UINT64_C(1672531200000)
-#define REVS_A_MS 100
-/* A revision from here on was once set to the time in microseconds. */
-#define LONG_REV_MIN UINT64_C(1000000000000000)
 
 /*
  * Return the distance from a counter to the time in microseconds, or more if
@@ -28,23 +21,13 @@ get_distance_to_us(const struct fsm *f, uint64_t counter, uint64_t start_ms)
 	return us > counter + issued ? us - counter : issued;
 }
 
-static uint64_t
-get_scheduled_rev(uint64_t ms)
-{
-	return ms > SCHEDULE_START_MS ? (ms - SCHEDULE_START_MS) * REVS_A_MS
-				      : 0;
-}
-
 struct restored_jump
 restored_plan_jump(const struct fsm *f, uint64_t start_ms)
 {
-	const uint64_t now = get_scheduled_rev(start_ms);
+	const uint64_t now = schedule_rev(start_ms);
 	struct restored_jump j = {0};
 
-	/* At a lower level, a key or a restore may have moved the revision to
-	 * the microseconds since this state was saved.  Servers of earlier
-	 * releases must also get the same result. */
-	if (f->rules.level < FSM_LEVEL_TIMERS || f->rev >= LONG_REV_MIN) {
+	if (!schedule_applies(f->rules.level, f->rev)) {
 		j.revs = j.ids = get_distance_to_us(f, f->rev, start_ms);
 		return j;
 	}
