@@ -240,6 +240,25 @@ call_end_unknown(struct call *call, const struct conn *c, const char *message)
 	call_fail(call, &e, c == NULL ? NULL : c->endpoint->text);
 }
 
+static bool
+lacks_leader(enum wire_status status)
+{
+	return status == WIRE_NO_LEADER || status == WIRE_NO_QUORUM;
+}
+
+/* Return the message for a call whose last attempt got no response. */
+static const char *
+explain_failure(const struct call *call, enum wire_status status)
+{
+	const struct client *cl = call->client;
+
+	if (cl->no_leader.at_ns > call->begun_ns &&
+	    (status == WIRE_UNREACHABLE || lacks_leader(status)))
+		return cl->no_leader.message;
+	return status == WIRE_UNREACHABLE ? "no server responds"
+					  : "the request was not applied";
+}
+
 /*
  * Stop retrying a call and report its failure.  The last attempt was not
  * applied, but an earlier attempt may have been.
@@ -268,9 +287,7 @@ call_give_up(struct call *call)
 		e.status = WIRE_UNREACHABLE;
 	if (e.message[0] == '\0')
 		(void)snprintf(e.message, sizeof(e.message), "%s",
-		    e.status == WIRE_UNREACHABLE
-			? "no server responds"
-			: "the request was not applied");
+		    explain_failure(call, e.status));
 	call_fail(call, &e, NULL);
 }
 
@@ -348,9 +365,8 @@ call_retry(struct call *call, enum wire_status status)
 static bool
 another_server_may_help(enum wire_status status)
 {
-	return status == WIRE_NO_LEADER || status == WIRE_NO_QUORUM ||
-	       status == WIRE_STOPPING || status == WIRE_UNREACHABLE ||
-	       status == WIRE_UNKNOWN;
+	return lacks_leader(status) || status == WIRE_STOPPING ||
+	       status == WIRE_UNREACHABLE || status == WIRE_UNKNOWN;
 }
 
 /*
@@ -403,6 +419,7 @@ call_handle_response(struct call *call, const struct frame *f)
 	struct wire_error e;
 	bool again;
 
+	cl->no_leader.at_ns = 0;
 	call->answered = true;
 	call->explained_as = c->explains ? call->msgid : 0;
 	call_unlink(call);
@@ -436,6 +453,11 @@ call_handle_response(struct call *call, const struct frame *f)
 		return;
 	}
 	cl->last = e;
+	if (lacks_leader(e.status)) {
+		cl->no_leader.at_ns = mono_ns();
+		(void)snprintf(cl->no_leader.message,
+		    sizeof(cl->no_leader.message), "%s", e.message);
+	}
 	if (another_server_may_help(e.status) && c == &cl->conns[cl->current])
 		switch_server(cl);
 	/* Replace WIRE_UNKNOWN by WIRE_UNREACHABLE for this attempt.  A read

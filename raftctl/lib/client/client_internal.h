@@ -181,6 +181,11 @@ struct client {
 	uint64_t connect_after_ns;
 	/* most recent failure; a call that gives up reports this error */
 	struct wire_error last;
+	/* The last response, if it reported a missing leader or majority. */
+	struct {
+		uint64_t at_ns; /* 0: it did not */
+		char message[256];
+	} no_leader;
 	client_notify_cb *notify; /* or NULL */
 	void *notify_ctx;
 	struct trace_context trace;  /* for new calls */
