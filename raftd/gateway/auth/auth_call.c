@@ -403,8 +403,10 @@ check_call_len(struct exchange *x, size_t len)
 		len += GUARD_SET_LEN_MAX;
 	if (len + CALL_HEAD_MAX <= max)
 		return true;
-	exchange_refuse(
-	    x, WIRE_TOO_LARGE, "request too long: limit %zu bytes", max);
+	exchange_refuse(x, WIRE_TOO_LARGE,
+	    "request too long: limit %zu bytes "
+	    "(setting value-max or gateway-request-max)",
+	    max);
 	return false;
 }
 

@@ -405,7 +405,9 @@ exchange_input(struct exchange *x, const void *p, size_t len)
 	if (x->in.len + len > g->in_max) {
 		finish_input(x);
 		exchange_refuse(x, WIRE_TOO_LARGE,
-		    "request body too long: limit %zu bytes", g->in_max);
+		    "request body too long: limit %zu bytes "
+		    "(setting value-max or gateway-request-max)",
+		    g->in_max);
 		return;
 	}
 	if (g->input_bytes + len > GATEWAY_INPUT_MAX)

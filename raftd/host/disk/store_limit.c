@@ -183,7 +183,8 @@ store_limit_refuse_writes(struct host *h)
 		if (used >= limit)
 			answer_error(h, r, WIRE_NOSPACE,
 			    "the store is full: its limit is %llu MB; delete "
-			    "keys to free space",
+			    "keys to free space, or raise the setting "
+			    "store-max",
 			    (unsigned long long)(limit >> 20));
 		else
 			used += r->len;

@@ -459,7 +459,7 @@ refuse_writes(struct host *h)
 		if (r->kind == REQUEST_COMMAND)
 			answer_error(h, r, WIRE_BUSY,
 			    "writes are refused, because fewer than %llu "
-			    "voters are in sync",
+			    "voters are in sync (setting min-insync)",
 			    (unsigned long long)h->opt.min_insync);
 }
 
@@ -534,7 +534,8 @@ process_as_leader(struct host *h)
 			return;
 		if (r->kind == REQUEST_COMMAND)
 			answer_error(h, r, WIRE_BUSY,
-			    "too many writes are waiting for a majority");
+			    "too many writes are waiting for a majority "
+			    "(setting uncommitted)");
 	}
 }
 

@@ -4,6 +4,7 @@
 #include "raftd/host/dispatch/key_limits.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/args.h"
@@ -45,8 +46,14 @@ limits_check_request(
 	 * the result does not depend on which server is the leader. */
 	if (t->txn.list_len > 0 && r->client != 0 &&
 	    keys->check_txn(t->txn, (uint32_t)opt->txn_ops_max, l->err) !=
-		WIRE_OK)
+		WIRE_OK) {
+		char *text = l->err->message;
+		const size_t len = strlen(text);
+
+		(void)snprintf(text + len, sizeof(l->err->message) - len,
+		    " (setting txn-ops-max)");
 		return WIRE_TOO_LARGE;
+	}
 	check_length(l, "request", r->len - r->guard.len,
 	    host_request_len_max(opt), "value-max or gateway-request-max");
 	return l->status;

@@ -172,7 +172,7 @@ refuse_connection(struct service *s, int fd, bool in_clear)
 {
 	struct wire_error e = {
 	    .status = WIRE_BUSY,
-	    .message = "too many connections",
+	    .message = "too many connections (setting connections)",
 	};
 	struct mp_buf b;
 

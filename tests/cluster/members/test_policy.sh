@@ -40,7 +40,7 @@ refused() {
 ok "a put exits with 75 if fewer servers than --min-insync are in sync" \
     wait_for 30 refused
 like "the error message contains the number of servers in sync" \
-    "$(cat "$T/refused")" '*fewer than 3 voters are in sync*'
+    "$(cat "$T/refused")" '*fewer than 3 voters are in sync*min-insync*'
 is "reads succeed with fewer servers in sync" "$(raftctl -t 10s get a)" 1
 raftlab start "$down"
 ok "a put succeeds once the third server is in sync again" \
