@@ -319,7 +319,47 @@ struct reconcile {
 	uint64_t entered;
 	enum phase joint; /* last known phase of that joint change */
 	struct catch_up progress;
+	struct declaration warned; /* see warn_of_empty_values() */
 };
+
+static void
+warn_of_kept_value(struct cli *cli, const char *id, const char *key)
+{
+	cli_warn(cli,
+	    "member %s keeps its %s, because 0 and \"\" in a declaration mean "
+	    "no change: use 'raftctl tune' to reset it",
+	    id, key);
+}
+
+/*
+ * Warn once per declaration of the empty values that plan_tune() has ignored.
+ * Generated files can rely on that to keep the values from `tune`.
+ */
+static void
+warn_of_empty_values(
+    struct cli *cli, struct reconcile *rc, const struct members *now)
+{
+	const struct declaration *d = &rc->file.content;
+	char id[24]; /* also the default name */
+
+	if (memcmp(&rc->warned, d, sizeof(*d)) == 0)
+		return;
+	memcpy(&rc->warned, d, sizeof(*d));
+	for (unsigned i = 0; i < d->count; i++) {
+		const struct declared *m = &d->member[i];
+		const struct member *at = find_member(now, m->id);
+
+		(void)snprintf(
+		    id, sizeof(id), "%llu", (unsigned long long)m->id);
+		if (m->has_name && m->name[0] == '\0' &&
+		    strcmp(at->name, id) != 0)
+			warn_of_kept_value(cli, id, "name");
+		if (m->has_zone && strcmp(m->zone, at->zone) != 0)
+			warn_of_kept_value(cli, id, "zone");
+		if (m->has_priority && m->priority != at->priority)
+			warn_of_kept_value(cli, id, "priority");
+	}
+}
 
 static void
 print_new_phase(
@@ -547,6 +587,8 @@ run_round(struct cli *cli, struct reconcile *rc)
 			   : status;
 	plan_next_step(&rc->file.content, &now, &s);
 	(void)postpone_step(&rc->file.content, &now, &s);
+	if (s.phase == CONVERGED)
+		warn_of_empty_values(cli, rc, &now);
 	print_new_phase(rc, &now, &s);
 	status = -1;
 	if (s.phase == REFUSED)

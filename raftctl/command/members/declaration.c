@@ -89,6 +89,9 @@ read_declared_member(json_t *o, struct declared *m, struct errtext *et)
 	    copy_number(o, "priority", &m->priority, et) < 0 ||
 	    copy_string(o, "role", role, sizeof(role), et) < 0)
 		return -EINVAL;
+	m->has_name = json_object_get(o, "name") != NULL;
+	m->has_zone = json_object_get(o, "zone") != NULL;
+	m->has_priority = json_object_get(o, "priority") != NULL;
 	m->voter = strcmp(role, "voter") == 0;
 	if (!m->voter && strcmp(role, "learner") != 0)
 		return errtext(et, -EINVAL,

@@ -13,6 +13,7 @@ struct declared {
 	uint64_t id, priority;
 	char address[128], name[64], zone[32];
 	bool voter;
+	bool has_name, has_zone, has_priority; /* the key is in the file */
 };
 
 struct declaration {
