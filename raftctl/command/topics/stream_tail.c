@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "raftctl/command/keys/position_file.h"
@@ -25,6 +26,7 @@
 #define RETRY_MS 100 /* pause before a retry */
 #define YEAR_10000_MS UINT64_C(253402300800000)
 #define LINES_DEFAULT 10
+#define GAP_MIN UINT64_C(1000000000) /* offsets that a recovery skips */
 
 struct part {
 	uint64_t number, start, end;
@@ -492,6 +494,73 @@ set_first_offsets(struct tail *t)
 	return status;
 }
 
+/*
+ * Set *first to the offset of the batch that contains or follows `offset`, or
+ * to 0 if the server returns no batch.
+ */
+static int
+find_batch(
+    struct tail *t, const struct part *p, uint64_t offset, uint64_t *first)
+{
+	struct client_answer a;
+	struct mp_cur c, entries;
+	struct mp_buf b;
+	struct mp_map m;
+	uint32_t count;
+	int status;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 4);
+	mp_put_bin(&b, t->options->topic, strlen(t->options->topic));
+	mp_put_u64(&b, p->number);
+	mp_put_u64(&b, offset);
+	mp_put_map(&b, 1);
+	mp_put_kv_u64(&b, "bytes", 1);
+	status = call_stream(t, "stream.read", &b, &a);
+	c = mp_cur(a.result.data, a.result.len);
+	if (a.status != WIRE_OK || mp_read_mapping(&c, &m) < 0 ||
+	    mp_get(&m, "entries", &entries) < 0 ||
+	    mp_read_array(&entries, &count) < 0 || count == 0 ||
+	    mp_read_mapping(&entries, &m) < 0 ||
+	    mp_get_u64(&m, "offset", first) < 0)
+		*first = 0;
+	mp_buf_release(&a.result);
+	return status;
+}
+
+/*
+ * While p->next is among the offsets that a recovery has skipped, move it back
+ * by their number.  Servers do not report where a gap begins, so bisect.
+ */
+static int
+move_before_gaps(struct tail *t, struct part *p)
+{
+	uint64_t end, first;
+	int status = -1;
+
+	for (uint64_t last = p->stable;
+	     status < 0 && last - p->start > GAP_MIN;) {
+		uint64_t low = p->start;
+
+		status = find_batch(t, p, p->next, &end);
+		if (end <= p->next || end > last)
+			break;
+		for (last = p->next; status < 0 && low < last;) {
+			const uint64_t middle = low + (last - low) / 2;
+
+			status = find_batch(t, p, middle, &first);
+			if (first == end)
+				last = middle;
+			else
+				low = middle + 1;
+		}
+		if (end - last < GAP_MIN) /* only compacted */
+			break;
+		p->next = last - MIN(end - p->next, last - p->start);
+	}
+	return status;
+}
+
 static int
 find_first_records(struct tail *t)
 {
@@ -507,11 +576,12 @@ find_first_records(struct tail *t)
 		t->is_unsaved = true;
 	} else if (!t->options->all && (!stored || lines != 0)) {
 		lines = lines != 0 ? lines : LINES_DEFAULT;
-		for (size_t i = 0; i < t->parts; i++) {
+		for (size_t i = 0; i < t->parts && status < 0; i++) {
 			struct part *p = &t->part[i];
 
 			if (p->stable - p->start > lines)
 				p->next = p->stable - lines;
+			status = move_before_gaps(t, p);
 		}
 	}
 	if (status < 0 && t->options->reader != NULL)

@@ -206,6 +206,11 @@ is_consumed "a Kafka consumer reaches the end of a recovered topic" \
 is_consumed "a Kafka consumer at a lost offset is at the end" web 6 ""
 seq 7 9 | logs append web
 seq 7 9 | logs append lost
+is "tail -n does not count the skipped offsets" \
+    "$(for n in 2 3 4 5 9; do logs tail -n $n web | tr -d '\n'; echo; done |
+	xargs)" "89 789 3789 23789 123789"
+is "tail -n prints a topic that has only new records" \
+    "$(logs tail -n 5 lost | xargs)" "7 8 9"
 for topic in web lost; do
 	is "a cursor at a lost offset of '$topic' gets all new records" \
 	    "$(logs tail --cursor "$T/$topic" "$topic" | xargs)" "7 8 9"
