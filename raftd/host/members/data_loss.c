@@ -386,7 +386,8 @@ data_loss_check_hello(
 	 * permission that a leader gave for the previous doubt. */
 	h->members.doubt = h->nonce + ++h->members.doubts;
 	host_log(h, HOST_ERROR,
-	    "event=quarantine group=%u by=%llu text=\"server %llu reports that "
+	    "event=quarantine group=%u by=%llu what=server "
+	    "text=\"server %llu reports that "
 	    "this server started with an empty or an old data directory: this "
 	    "server has no vote until it has caught up; if it cannot catch up, "
 	    "remove it and add it with a new ID\"",

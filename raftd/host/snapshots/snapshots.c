@@ -201,7 +201,7 @@ void
 snapshot_log_quarantine(struct host *h, const char *path, int error)
 {
 	host_log(h, error < 0 ? HOST_ERROR : HOST_WARN,
-	    "event=quarantine file=%s result=\"%s\"", path,
+	    "event=quarantine file=%s result=\"%s\" what=snapshot", path,
 	    error < 0 ? strerror(-error) : "moved");
 }
 

@@ -49,7 +49,7 @@ ok "a server with an old copy logs that it is quarantined" \
     wait_for 10 log_has "$old" event=quarantine
 like "the log message suggests replacing the quarantined server" \
     "$(grep event=quarantine "$RAFT_LAB/$old.log")" \
-    '*remove it and add it with a new ID*'
+    '* what=server *remove it and add it with a new ID*'
 is "status reports that the server is quarantined" \
     "$(status_of "$old" .quarantined)" true
 # The status is 3 until the leader steps down, and then 69 or 75.

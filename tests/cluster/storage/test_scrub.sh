@@ -48,6 +48,8 @@ ok "the scrub finds a changed byte in a snapshot" \
     wait_for 20 said snapshot_damaged 1
 ok "the scrub moves the damaged snapshot into quarantine" \
     wait_for 20 test -e "$dir/quarantine/$(basename "$snap")"
+ok "the event says that a snapshot was moved" \
+    wait_for 20 said 'quarantine .* what=snapshot' 1
 raftctl -t 10s put yet more
 another() {
 	[ "$(grep -c 'event=snapshot group' "$log")" -ge 3 ]
