@@ -737,12 +737,11 @@ copy_records(struct host *h)
 	return more;
 }
 
-uint64_t
-host_turn(struct host *h, struct host_time now)
+/* Pass the time, the completed jobs and the messages to the core. */
+static void
+handle_input(struct host *h, struct host_time now)
 {
-	uint64_t next, fetch_ns;
-	int more;
-	bool copies, slept = now.mono_ns - h->now.mono_ns >= h->opt.election_ns;
+	const bool slept = now.mono_ns - h->now.mono_ns >= h->opt.election_ns;
 
 	assert(now.mono_ns >= h->now.mono_ns);
 	replicated_time_advance(h, now.mono_ns);
@@ -763,6 +762,59 @@ host_turn(struct host *h, struct host_time now)
 	if (now.mono_ns >= h->replicate.deadline_ns)
 		send_tick(h);
 	core_refresh_status(h);
+}
+
+/* Return true for a message of the core without entries, such as a heartbeat. */
+static bool
+is_short_message(const struct peer_event *in)
+{
+	struct mp_span method;
+	struct mp_cur cur;
+
+	if (in->blob == NULL)
+		return false;
+	cur = mp_cur(in->blob->data + in->offset, in->len);
+	return mp_read_bytes(&cur, &method) == 0 && mp_span_eq(method, "raft");
+}
+
+/* Return true if the only input is a read, or a message that may confirm one. */
+static bool
+has_lone_read(const struct host *h)
+{
+	const unsigned *queued = h->requests.queued;
+	const struct request *r =
+	    TAILQ_FIRST(&h->requests.queue[REQUEST_WAITING]);
+
+	if (h->turn.inbox_count + queued[REQUEST_WAITING] != 1 ||
+	    queued[REQUEST_WAITING] + queued[REQUEST_READING] > 1 ||
+	    queued[REQUEST_READY] > 0 || queued[REQUEST_PENDING] > 0 ||
+	    queued[REQUEST_FORWARDED] > 0 || h->log.jobs_out > 0)
+		return false;
+	return r != NULL ? r->kind == REQUEST_QUERY
+			 : is_short_message(&h->turn.inbox[0]);
+}
+
+bool
+host_advance_lone_read(struct host *h, struct host_time now)
+{
+	if (h->broken || h->group.is_ended || !has_lone_read(h))
+		return false;
+	handle_input(h, now);
+	if (h->st.role == RAFT_LEADER && !h->broken) {
+		core_start_reads(h);
+		(void)apply_reads(h);
+	}
+	return true;
+}
+
+uint64_t
+host_turn(struct host *h, struct host_time now)
+{
+	uint64_t next, fetch_ns;
+	int more;
+	bool copies;
+
+	handle_input(h, now);
 	pressure_turn(h);
 	limp_turn(h);
 	members_turn(h);

@@ -362,6 +362,12 @@ void host_stored(struct host *, struct job *);
 
 /* ---- the turn ---------------------------------------------------------- */
 
+/*
+ * If the only input may belong to one read, handle it, and return true.  The
+ * caller can then send the output before host_turn(), which must follow.  The
+ * periodic work of that turn overlaps the read's next trip over the network.
+ */
+bool host_advance_lone_read(struct host *, struct host_time);
 /* Run a turn.  Return the time (mono_ns) by which the next turn must run. */
 uint64_t host_turn(struct host *, struct host_time);
 /* Report that the answers of this turn have been sent. */

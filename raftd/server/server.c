@@ -581,6 +581,8 @@ run_turn(struct server *s)
 	bool here, writes;
 	int i = 0;
 
+	if (host_advance_lone_read(s->host, now()))
+		peers_flush(s->peers);
 	/* Send the leader's answers to forwarded requests first.  These clients
 	 * need not wait until this server has applied the entries. */
 	service_flush(s->service);

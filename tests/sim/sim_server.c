@@ -1190,6 +1190,8 @@ run_turn(struct server *s, struct host_time t)
 	const struct request *r;
 	uint64_t deadline;
 
+	if (host_advance_lone_read(s->host, t))
+		mark(MARK_READ_LONE);
 	if (every == 0 || s->turn_token % every != 0)
 		return host_turn(s->host, t);
 	s->slow_steps = 1;
