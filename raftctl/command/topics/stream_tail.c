@@ -36,6 +36,7 @@ struct part {
 	uint64_t next; /* offset to read next */
 	/* Skip compacted records until one has at least this time. */
 	uint64_t from_ms;
+	bool is_counted_back; /* `next` is from -n, not a stored position */
 };
 
 struct tail {
@@ -249,6 +250,7 @@ set_next_offset(struct tail *t, uint64_t partition, uint64_t offset)
 		if (t->part[i].number == partition) {
 			t->part[i].next = offset;
 			t->part[i].from_ms = 0;
+			t->part[i].is_counted_back = false;
 		}
 }
 
@@ -576,18 +578,21 @@ find_first_records(struct tail *t)
 		t->is_unsaved = true;
 	} else if (!t->options->all && (!stored || lines != 0)) {
 		lines = lines != 0 ? lines : LINES_DEFAULT;
-		for (size_t i = 0; i < t->parts && status < 0; i++) {
+		for (size_t i = 0; i < t->parts; i++) {
 			struct part *p = &t->part[i];
 
 			if (p->stable - p->start > lines)
 				p->next = p->stable - lines;
-			status = move_before_gaps(t, p);
+			p->is_counted_back = true;
 		}
 	}
 	if (status < 0 && t->options->reader != NULL)
 		status = read_reader_offsets(t);
 	if (status < 0 && t->options->cursor != NULL)
 		status = read_offsets_file(t);
+	for (size_t i = 0; i < t->parts && status < 0; i++)
+		if (t->part[i].is_counted_back)
+			status = move_before_gaps(t, &t->part[i]);
 	return status;
 }
 

@@ -211,6 +211,9 @@ is "tail -n does not count the skipped offsets" \
 	xargs)" "89 789 3789 23789 123789"
 is "tail -n prints a topic that has only new records" \
     "$(logs tail -n 5 lost | xargs)" "7 8 9"
+cp "$T/web" "$T/copy"
+is "tail -n does not move a cursor that is among the skipped offsets" \
+    "$(logs tail -n 5 --cursor "$T/copy" web | xargs)" "7 8 9"
 for topic in web lost; do
 	is "a cursor at a lost offset of '$topic' gets all new records" \
 	    "$(logs tail --cursor "$T/$topic" "$topic" | xargs)" "7 8 9"
