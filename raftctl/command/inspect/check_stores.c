@@ -7,7 +7,7 @@
 #include "raftctl/lib/wire/revision_schedule.h"
 
 #define MB 1e6
-/* The rule of "Size the machines" in raftkit-setup(7). */
+#define SEE_RULE "see \"Size the machines\" in raftkit-setup(7)"
 #define MEMORY_PER_BYTE 2.5
 #define MEMORY_BASE_MB 500
 #define WARN_SHARE 0.8 /* of the size that this rule allows */
@@ -41,12 +41,16 @@ check_memory(
 		add_finding(f, "memory", true,
 		    NOT_CHECKED "server %llu does not report its memory",
 		    (unsigned long long)row->id);
+	else if (allowed_mb <= 0)
+		add_finding(f, "memory", true,
+		    "server %llu has only %.0f MB of memory; add "
+		    "memory: " SEE_RULE,
+		    (unsigned long long)row->id, memory_mb);
 	else if (used_mb >= WARN_SHARE * allowed_mb)
 		add_finding(f, "memory", true,
 		    "server %llu stores %.0f MB, for which it needs %.0f MB of "
 		    "memory, and has %.0f MB; add memory or delete keys, and "
-		    "set 'store-max': see \"Size the machines\" in "
-		    "raftkit-setup(7)",
+		    "set 'store-max': " SEE_RULE,
 		    (unsigned long long)row->id, used_mb,
 		    used_mb * MEMORY_PER_BYTE + MEMORY_BASE_MB, memory_mb);
 }

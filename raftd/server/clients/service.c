@@ -172,7 +172,8 @@ refuse_connection(struct service *s, int fd, bool in_clear)
 {
 	struct wire_error e = {
 	    .status = WIRE_BUSY,
-	    .message = "too many connections (setting connections)",
+	    .message = "too many connections (setting connections, or the "
+		       "limit on open files)",
 	};
 	struct mp_buf b;
 

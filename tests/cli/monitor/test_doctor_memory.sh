@@ -32,10 +32,16 @@ fill orders
 like "doctor adds up the groups, and warns without a failure" "$(notes)" \
     "true server 1 stores 4 MB, * 509 MB of memory, and has 510 MB;*store-max*"
 
-"$(find_python msgpack)" "$top/tests/common/stub.py" "$T/old" \
-    "$(raftctl -t 30s status -j | jq -c 'del(.memory_max)')" &
-child $!
-wait_for 20 test -S old
+start_stub() { # SOCKET FILTER: serve the status after this change
+	status=$(raftctl -t 30s status -j | jq -c "$2")
+	"$(find_python msgpack)" "$top/tests/common/stub.py" "$T/$1" "$status" &
+	child $!
+	wait_for 20 test -S "$1"
+}
+start_stub small '.memory_max = 400000000'
+like "doctor advises only more memory if no store would fit" \
+    "$(notes -s "unix:$T/small")" "true * only 400 MB of memory; add memory: *"
+start_stub old 'del(.memory_max)'
 like "doctor skips the memory of a server of an earlier release" \
     "$(notes -s "unix:$T/old")" "true not checked: *"
 end
