@@ -578,15 +578,17 @@ run_turn(struct server *s)
 	enum storage_result ran = STORAGE_LATER;
 	struct host_time t;
 	uint64_t next, open;
-	bool here, writes;
+	bool here, writes, is_lone;
 	int i = 0;
 
-	if (host_advance_lone_read(s->host, now()))
+	is_lone = host_advance_lone_read(s->host, now());
+	if (is_lone)
 		peers_flush(s->peers);
 	/* Send the leader's answers to forwarded requests first.  These clients
 	 * need not wait until this server has applied the entries. */
 	service_flush(s->service);
 	host_answers_sent(s->host);
+	peers_acknowledge(s->peers, is_lone);
 	report_disk_space(s);
 	do {
 		t = now();

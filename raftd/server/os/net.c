@@ -421,6 +421,14 @@ net_set_user_timeout(int fd, uint64_t ns)
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof(ms));
 }
 
+bool
+net_set_quick_acks(int fd, bool is_on)
+{
+	const int on = is_on;
+
+	return setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof(on)) == 0;
+}
+
 uint64_t
 net_raise_descriptor_limit(void)
 {

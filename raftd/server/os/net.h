@@ -100,6 +100,11 @@ int net_get_dial_result(int fd);
  * data within this time.
  */
 void net_set_user_timeout(int fd, uint64_t ns);
+/*
+ * Set TCP_QUICKACK, see tcp(7).  Turning it on sends a pending acknowledgement.
+ * Return false for a Unix socket.
+ */
+bool net_set_quick_acks(int fd, bool is_on);
 
 /*
  * Raise the limit of open descriptors to the allowed maximum.  Return the new

@@ -100,6 +100,7 @@ struct inbound {
 	char ip[INET6_ADDRSTRLEN]; /* the sender's own report, or "" */
 	bool closing;		   /* refused: close after sending the error */
 	bool has_named_group;	   /* before the TLS handshake */
+	bool has_input, defers_acks; /* see peers_acknowledge() */
 	TAILQ_ENTRY(inbound) link;
 };
 TAILQ_HEAD(inbound_list, inbound);
@@ -1013,6 +1014,7 @@ inbound_read_cb(evutil_socket_t fd, short what, void *arg)
 
 	(void)fd;
 	(void)what;
+	in->has_input = true;
 	for (i = 0; i < PEER_READS_MAX; i++) {
 		ret = chan_read(&in->chan, &room);
 		if (ret < 0) {
@@ -1420,6 +1422,22 @@ peers_reset(struct peers *ps)
 		(void)setsockopt(p->chan.fd, SOL_SOCKET, SO_LINGER, &discard,
 		    sizeof(discard));
 		p->redial_cause = "the link is too slow for its queue";
+	}
+}
+
+void
+peers_acknowledge(struct peers *ps, bool defer_next)
+{
+	struct inbound *in;
+
+	TAILQ_FOREACH (in, &ps->linked, link) {
+		if (!in->has_input)
+			continue;
+		in->has_input = false;
+		if (in->defers_acks)
+			(void)net_set_quick_acks(in->chan.fd, true);
+		in->defers_acks =
+		    defer_next && net_set_quick_acks(in->chan.fd, false);
 	}
 }
 

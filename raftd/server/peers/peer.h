@@ -126,6 +126,14 @@ void peers_reset(struct peers *);
 /* Write the queued messages.  Call this after each turn. */
 void peers_flush(struct peers *);
 /*
+ * Send TCP's acknowledgements for the input.  Call this before each turn.
+ *
+ * A connection has data in only one direction, so the kernel normally sends a
+ * separate acknowledgement within read(2), which delays the reply.  With
+ * `defer_next`, the connections that had input leave that to the next call.
+ */
+void peers_acknowledge(struct peers *, bool defer_next);
+/*
  * Start connections and handle timeouts.  Return the next deadline (mono_ns).
  */
 uint64_t peers_tick(struct peers *, struct host_time);

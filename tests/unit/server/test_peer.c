@@ -8,6 +8,7 @@
 #include <event2/event.h>
 #include <fcntl.h>
 #include <netdb.h>
+#include <netinet/tcp.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -396,6 +397,42 @@ START_TEST(test_links_work_over_tcp)
 	UNTIL(host[2].up == 1 && host[1].linked == 1);
 	halt(1);
 	UNTIL(host[2].down == 1);
+}
+END_TEST
+
+static char ack_changes[8]; /* 'q': quick; 'd': deferred */
+
+/* Record TCP_QUICKACK, because the kernel also changes that option itself. */
+int
+setsockopt(int fd, int level, int name, const void *value, socklen_t len)
+{
+	const size_t count = strlen(ack_changes);
+
+	if (level == IPPROTO_TCP && name == TCP_QUICKACK &&
+	    count + 1 < sizeof(ack_changes))
+		ack_changes[count] = *(const int *)value ? 'q' : 'd';
+	return (int)syscall(SYS_setsockopt, fd, level, name, value, len);
+}
+
+START_TEST(test_each_deferred_acknowledgement_is_sent)
+{
+	static const uint8_t note[] = {0x93, 2, 0xa1, 'm', 0x90};
+	static const char *const expected[] = {"d", "qd", "q", ""};
+	const struct piece piece = {.p = note, .len = sizeof(note)};
+
+	(void)snprintf(address[1], HOST_ADDR_MAX, "127.0.0.1:0");
+	(void)snprintf(address[2], HOST_ADDR_MAX, "127.0.0.2:0");
+	start(1);
+	start(2);
+	UNTIL(host[2].up == 1 && host[1].linked == 1);
+	for (unsigned i = 0; i < 4; i++) {
+		memset(ack_changes, 0, sizeof(ack_changes));
+		peers_send(peers[2], 1, &piece, 1);
+		UNTIL(host[1].messages == i + 1);
+		peers_acknowledge(peers[1], i < 2);
+		peers_acknowledge(peers[1], true); /* without new input */
+		ck_assert_str_eq(ack_changes, expected[i]);
+	}
 }
 END_TEST
 
@@ -849,6 +886,7 @@ suite(void)
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_test(t, test_servers_connect_and_exchange_messages);
 	tcase_add_test(t, test_links_work_over_tcp);
+	tcase_add_test(t, test_each_deferred_acknowledgement_is_sent);
 	tcase_add_test(t, test_changed_address_of_a_name_is_found);
 	tcase_add_test(t, test_server_connects_back_to_the_address_of_a_member);
 	tcase_add_test(t, test_server_connects_after_a_slow_lookup);
