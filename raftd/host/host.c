@@ -764,7 +764,7 @@ handle_input(struct host *h, struct host_time now)
 	core_refresh_status(h);
 }
 
-/* Return true for a message of the core without entries, such as a heartbeat. */
+/* Return true for a Raft message without entries, such as a heartbeat. */
 static bool
 is_short_message(const struct peer_event *in)
 {
@@ -777,7 +777,7 @@ is_short_message(const struct peer_event *in)
 	return mp_read_bytes(&cur, &method) == 0 && mp_span_eq(method, "raft");
 }
 
-/* Return true if the only input is a read, or a message that may confirm one. */
+/* Return true if the only input is a read, or may confirm a read. */
 static bool
 has_lone_read(const struct host *h)
 {
