@@ -51,7 +51,9 @@ is_fault_due(struct simdisk *d, uint64_t *in)
 static void
 count_call(struct simdisk *d, const char *path)
 {
-	if (strcmp(path, IDENTITY_PATH) == 0)
+	/* disk_replace() creates the identity again if it was deleted. */
+	if (strcmp(path, IDENTITY_PATH) == 0 ||
+	    strcmp(path, IDENTITY_PATH ".tmp") == 0 || strcmp(path, ".") == 0)
 		d->stat.identity_calls++;
 	else
 		d->stat.name_calls++;
