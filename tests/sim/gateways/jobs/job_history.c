@@ -226,7 +226,9 @@ check_key(struct job_history *h, unsigned queue, struct mp_cur *records,
 	a = job_attempts_read(value);
 	if (a.status == JOB_FINAL_STATUS)
 		return;
-	if (a.limit == 0 && h->override_min != 0 && a.count >= h->override_min)
+	/* One worker can exceed the job's limit, and the next one give up. */
+	if (a.limit == 0 && h->override_min != 0 &&
+	    (a.count >= h->override_min || a.count > a.worker_limit))
 		return;
 	/* A job that was added late has no attempt yet. */
 	if (a.count != 0 && a.count != job_attempts_limit(&a, 0, false))
