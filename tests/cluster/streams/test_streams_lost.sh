@@ -34,6 +34,10 @@ has_all() {
 }
 wait_for 30 has_all
 
+# A leader that survives has just heard from the lost servers.  It must not
+# choose them for new replicas.
+must "server 5 leads group 1" raftctl -t 30s -g 1 transfer 5
+
 # Two servers are lost.  Recover the group from a copy of the third one.
 raftlab kill 1
 raftlab kill 2
