@@ -70,6 +70,22 @@ ok "the disk accepts writes after it was full" fill
 rm -f "$RAFT_LAB/$id.disk/probe"
 ok "the server still runs after its disk was full" running "$id"
 
+counters() {
+	grep event=counters "$RAFT_LAB/$id.log"
+}
+has_new_counters() { # EARLIER
+	[ "$(counters)" != "$1" ]
+}
+count_replaced() { # SIGUSR1 makes the server log its counters.
+	earlier=$(counters)
+	kill -s USR1 "$(pid_of "$id")" &&
+	    wait_for 10 has_new_counters "$earlier" &&
+	    counters | sed -n '$s/.* replaced=\([0-9]*\).*/\1/p'
+}
+has_replaced_more() {
+	[ "$(count_replaced)" -gt "$replaced" ]
+}
+replaced=$(count_replaced)
 faults disk stall "$id" >/dev/null
 fill &
 writer=$!
@@ -84,12 +100,19 @@ ok "a server with a stalled disk answers a status request" \
 is "a server with a stalled disk knows the current leader" \
     "$(raftctl -t 10s -s "$(client_of "$id")" status -j | jq .leader)" \
     "$(raftctl -t 10s status -j | jq .leader)"
-replaced() { # SIGUSR1 makes the server log its counters.
-	kill -s USR1 "$(pid_of "$id")"
-	grep -q 'event=counters.* replaced=[1-9]' "$RAFT_LAB/$id.log"
+# The storage thread writes, too, such as a mark soon after the last entry.  If
+# the stall has caught that thread, the event thread never waits for the disk.
+stall_until_replaced() {
+	for _ in 1 2 3 4 5; do
+		wait_for --may-expire 2 has_replaced_more && return
+		faults heal && sleep 0.5 && replaced=$(count_replaced) &&
+		    faults disk stall "$id" &&
+		    raftctl -t 10s put key other || return
+	done
+	has_replaced_more
 }
 ok "the server replaces the thread that waits for the stalled disk" \
-    wait_for 10 replaced
+    stall_until_replaced
 ok "faults heal unblocks a stalled disk" faults heal
 ok "the blocked write completes after faults heal" wait $writer
 rm -f "$RAFT_LAB/$id.disk/probe"
