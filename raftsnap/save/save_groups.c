@@ -4,7 +4,7 @@
  *
  * Group 1 is saved first, because its store lists the other groups.  The backup
  * therefore includes every group that existed when the backup began.  With
- * --streams, the steps around group 1 are those of stream_cut.h.
+ * --streams, stream_cut.h describes the steps before and after group 1.
  */
 #include "raftsnap/save/save_groups.h"
 

@@ -486,7 +486,7 @@ set_limits(struct survey *v, uint64_t ms, uint64_t bytes)
 	set_number(v, "retention.ms", ms == 0 ? -1 : (int64_t)ms);
 }
 
-/* Add the settings that were set, and the defaults of the others. */
+/* Add all Kafka settings.  An unset one gets its default value. */
 static void
 set_kafka_settings(struct survey *v, const struct topic_settings *s)
 {

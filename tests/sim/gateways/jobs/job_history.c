@@ -91,7 +91,7 @@ is_exact(const struct job_history *h, unsigned queue)
 	return queue == QUEUE_FIRST && !h->was_reimported;
 }
 
-/* Check both at a start and at a response, because either can come first. */
+/* Call this at a start and at a response, because their order can vary. */
 static void
 check_retry(const struct job_history *h, unsigned queue, unsigned n)
 {
