@@ -51,9 +51,17 @@ add_failed twice 3 v
 must_fail "retry finds a job only once" 1 raftctl job retry twice 1 2 1 3
 is "retry continues after a repeated ID" "$(count twice/open/)" 3
 
-add_failed large 100 "$(printf %02000d 0)"
-ok "retry keeps to the limit for a message" raftctl job retry large $(seq 100)
-is "no large job is left" "$(count large/open/) $(count large/failed/)" "100 0"
+retry_large() { # WHEN
+	add_failed large 100 "$(printf %02000d 0)"
+	ok "$1: retry keeps to the limit for a message" \
+	    raftctl job retry large $(seq 100)
+	is "$1: no large job is left" \
+	    "$(count large/open/) $(count large/failed/)" "100 0"
+}
+retry_large "current level"
+# Below level 13, the requests contain the values.
+lab -n 1 -- --value-max 2K --key-max 100 --level-max 12
+retry_large "level 12"
 
 # These values end a batch early.  The missing job is then reported only after
 # the first jobs have returned to the queue.

@@ -236,6 +236,31 @@ START_TEST(test_slow_client_gets_its_metadata)
 }
 END_TEST
 
+static void
+skip_listening(struct process *d)
+{
+	(void)d;
+}
+
+static bool
+accepts_clients_after_poll(void)
+{
+	timer_fire(kafka.cluster.timer);
+	run_events();
+	return kafka.process.is_open;
+}
+
+START_TEST(test_clients_are_accepted_once_the_groups_are_known)
+{
+	os_of(&kafka.process)->env.listen = skip_listening;
+	kafka.process.is_open = false;
+	group->has_replica = true;
+	ck_assert(!accepts_clients_after_poll());
+	kafka.cluster.is_read = true;
+	ck_assert(accepts_clients_after_poll());
+}
+END_TEST
+
 int
 main(void)
 {
@@ -251,6 +276,7 @@ main(void)
 	tcase_add_test(t, test_servers_name_the_same_controller);
 	tcase_add_test(t, test_separate_elections_do_not_add_up);
 	tcase_add_test(t, test_slow_client_gets_its_metadata);
+	tcase_add_test(t, test_clients_are_accepted_once_the_groups_are_known);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
