@@ -25,10 +25,22 @@ child $!
 ok "the new replica needs the damaged entry" \
     wait_for 60 grep -q event=mend_failed "$RAFT_LAB/1.log"
 learner=$(raftctl -g logs members | jq 'select(.name == "2").id')
-is_refused() {
-	! raftctl -t 20s -g logs promote "$learner" >/dev/null 2>err &&
+is_refused() { # GROUP MEMBER
+	! raftctl -t 20s -g "$1" promote "$2" >/dev/null 2>err &&
 	    grep -q "has not caught up" err
 }
-ok "it cannot be promoted" is_refused
+ok "it cannot be promoted" is_refused logs "$learner"
 ok "the group takes records" raftctl -t 20s -g logs append other new
+
+# The leader doubts a new learner in any case, but it trusts a former voter.
+ok "a voter of another group becomes a learner" sh -ec '
+	raftctl group add --streams --on 1,2 pair
+	raftctl -g pair transfer 1
+	raftctl -g pair demote 2'
+replica=$(sed -n 's/.*event=group.start .*name=pair pid=//p' "$RAFT_LAB/2.log")
+kill -s STOP "$replica"
+ok "that learner misses a change" raftctl -g pair tune --priority 1 1
+ok "it cannot be promoted without that entry" is_refused pair 2
+kill -s CONT "$replica"
+ok "it can be promoted later" wait_for 60 raftctl -g pair promote 2
 end

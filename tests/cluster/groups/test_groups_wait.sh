@@ -105,11 +105,15 @@ for name in hangs1 hangs2 hangs3 hangs4; do
 done
 raftctl -t 30s group add --on 2 last >/dev/null
 raftlab pause 1
+replica=$(sed -n 's/.*event=group.start .*name=last pid=//p' "$RAFT_LAB/2.log")
+# The last group responds only after the timeout of the command has passed.
 lists_last_group() {
-	began_ms=$(date +%s%3N)
-	raftctl -t 1s -s "$(client_of 2),$(client_of 1)" group ls -j |
-	    jq -se 'any(.name == "last" and .ok)' &&
-	    [ $(($(date +%s%3N) - began_ms)) -ge 900 ]
+	kill -s STOP "$replica"
+	raftctl -t 1s -s "$(client_of 2),$(client_of 1)" group ls -j >"$T/groups" &
+	sleep 1.6
+	kill -s CONT "$replica"
+	wait $!
+	jq -se 'any(.name == "last" and .ok)' "$T/groups"
 }
 ok "group ls waits for each group that hangs, and lists the next group" \
     wait_for 30 lists_last_group

@@ -77,6 +77,8 @@ stop 3
 start 13 3
 ok "a new server replaces one at its address" \
     raftctl replace 3 13="unix:$T/p3"
+ok "the servers have the replacement in their records" \
+    raftctl get raftkit/groups/1/place
 is "its replica is a new member" \
     "$(raftctl -g shared members -j | jq -sc 'map(.id > 1000) | sort')" \
     "[false,false,true]"

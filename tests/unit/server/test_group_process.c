@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "raftd/server/children/group_process.h"
+#include "raftwal/directory/identity.h"
 #include "tests/common/suite.h"
 
 #define FOLDERS 26
@@ -116,27 +117,53 @@ START_TEST(test_identity_is_deleted_last)
 }
 END_TEST
 
-/* A removed first member had this address, and a join has just failed. */
-START_TEST(test_address_alone_does_not_found_a_group)
+static void
+clear_cb(void *conf, uint64_t member)
 {
-	static struct group_setup setup = {.group = 2,
+	ck_assert_uint_eq(member, 0);
+	group_process_erase(conf, ERASE_NEVER_ADDED);
+}
+
+/* Prepare a new directory on a server with the address of the first member. */
+static bool
+bootstraps(bool may_begin, const struct identity *found)
+{
+	const struct group_setup setup = {.group = 2,
 	    .address = "a:1",
+	    .may_begin = may_begin,
 	    .record = {
 		.id = 2, .name = "g", .member = {{1, "a:1"}}, .count = 1}};
-	static struct conf c = {.dir = "/tmp/test_group_process.XXXXXX"};
+	struct conf c = {.dir = "/tmp/test_group_process.XXXXXX"};
 	struct replica_start start;
 	struct disk disk;
-	const struct replica_files files = {.disk = &disk};
+	const struct replica_files files = {&disk, clear_cb, &c};
+	int status;
 
 	ck_assert_ptr_nonnull(mkdtemp(c.dir));
 	ck_assert_int_eq(disk_real_open(c.dir, false, false, &disk, NULL), 0);
-	ck_assert_int_eq(
-	    replica_prepare(&files, &setup, &start, NULL), EXIT_OK);
-	setup.may_begin = true;
-	ck_assert_int_eq(replica_prepare(&files, &setup, &start, NULL), -1);
-	ck_assert_uint_eq(start.bootstrap_count, 1);
+	if (found != NULL)
+		ck_assert_int_eq(identity_write(&disk, found, NULL), 0);
+	status = replica_prepare(&files, &setup, &start, NULL);
+	ck_assert_int_eq(status, start.bootstrap_count == 1 ? -1 : EXIT_OK);
 	disk_real_close(&disk);
 	group_process_erase(&c, ERASE_GROUP_REMOVED);
+	return status == -1;
+}
+
+/* A removed first member had this address, and a join has just failed. */
+START_TEST(test_address_alone_does_not_found_a_group)
+{
+	ck_assert(!bootstraps(false, NULL));
+	ck_assert(bootstraps(true, NULL));
+}
+END_TEST
+
+START_TEST(test_replica_that_was_joining_does_not_found_a_group)
+{
+	const struct identity without_cluster = {
+	    .uuid = {1}, .id = 1, .boot = 1, .format = 1};
+
+	ck_assert(!bootstraps(true, &without_cluster));
 }
 END_TEST
 
@@ -148,6 +175,7 @@ main(void)
 
 	tcase_add_test(t, test_identity_is_deleted_last);
 	tcase_add_test(t, test_address_alone_does_not_found_a_group);
+	tcase_add_test(t, test_replica_that_was_joining_does_not_found_a_group);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
