@@ -13,10 +13,11 @@ sum=0
 while read -r n; do echo $((sum += n)); done
 END
 chmod +x "$T/sum"
+# A replica exits if its only server is down for longer than the timeout.
 replica() { # SERVER ARGUMENT...
 	server=$1
 	shift
-	raftctl -t 30s -s "$(client_of "$server")" replicate "$@" \
+	raftctl -t 10m -s "$(client_of "$server")" replicate "$@" \
 	    2>>"$T/log.$server" &
 	eval "replica$server=$!"
 	child $!
