@@ -174,6 +174,8 @@ setup(void)
 {
 	memset(&kafka, 0, sizeof(kafka));
 	recorded_open(&kafka.process, &kafka_service);
+	/* On a slow machine, a poll would add calls of its own. */
+	timer_stop(kafka.cluster.timer);
 	os_of(&kafka.process)->env.now_ns = read_clock;
 	now_ns = TIMER_MS;
 	highest_fence = 0;
