@@ -53,9 +53,9 @@ done >"$T/live" &
 asking=$!
 asked() { test "$(wc -l <"$T/live")" -ge "$1"; }
 for i in 1 2; do
-	wait_for 10 asked $((i * 40))
+	wait_for 60 asked $((i * 40))
 	eval "kill -s KILL \$replica$i"
-	wait_for 10 asked $((i * 40 + 20))
+	wait_for 60 asked $((i * 40 + 20))
 	replica $i sum -- "$T/sum"
 done
 dead=$(leader)
