@@ -344,6 +344,9 @@ run_next_command(struct admin *a)
 	FOR_EACH_MEMBER (m, &servers)
 		if (m->node < 0 && is_awaited(a, m->id))
 			(void)remove_server(a, m);
+	/* A replacement can have ended during these commands. */
+	if (!group_read(a, KEY_GROUP, &servers))
+		return WAITING;
 	status = continue_replacement(a, &servers);
 	FOR_EACH_NODE (n, a->wanted)
 		if (status == NOTHING_TO_DO)
