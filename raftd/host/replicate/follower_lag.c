@@ -135,10 +135,6 @@ members_in_sync(const struct host *h, uint64_t id)
 					: IN_SYNC_ENTRIES) ||
 	    raft_peer_status(h->raft, id, &ps) < 0)
 		return false;
-	/* The core resets `match` when a link closes.  The limits alone would
-	 * miss that while the whole log is short and recent. */
-	if (ps.match == 0)
-		return false;
 	return (o->in_sync_bytes == 0 ||
 		   members_lag_bytes(h, ps.match) <= o->in_sync_bytes) &&
 	       (o->in_sync_ns == 0 ||

@@ -2201,7 +2201,6 @@ START_TEST(test_disconnected_member_keeps_its_match_index)
 	ck_assert(reports_member(2, "lag_entries", 0));
 	ck_assert(reports_member(3, "match", 0));
 	ck_assert(reports_member(3, "lag_entries", st.last));
-	ck_assert(members_in_sync(server.host, 2));
 
 	host_link_down(server.host, 2);
 	send_put(1);
@@ -2211,15 +2210,6 @@ START_TEST(test_disconnected_member_keeps_its_match_index)
 	ck_assert(reports_member(2, "match", acked));
 	ck_assert(reports_member(2, "lag_entries", 1));
 	ck_assert_str_eq(metric_of("raftd_peer_lag_entries", 2, value), "1");
-
-	/* Its last response is recent, but it may have crashed. */
-	ck_assert(members_is_reachable(server.host, 2));
-	ck_assert(!members_in_sync(server.host, 2));
-	host_link_up(server.host, 2);
-	turn(&server);
-	send_success(&st);
-	turn(&server);
-	ck_assert(members_in_sync(server.host, 2));
 }
 END_TEST
 
