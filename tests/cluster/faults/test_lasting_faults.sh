@@ -95,6 +95,8 @@ ok "faults heal ends the packet loss to clients" faults heal
 faults clients 1 >/dev/null
 ours=$RAFT_LAB
 pid=$(pid_of 1)
+# Keep the server from exiting by itself when its files are gone.
+kill -s STOP "$pid"
 rm -rf "$ours"
 ok "raftlab down cleans up after a deleted lab" raftlab -d "$ours" down
 ok "raftlab down stops the server of a deleted lab" wait_for 20 gone "$pid"
