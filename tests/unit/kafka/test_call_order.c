@@ -174,7 +174,7 @@ setup(void)
 {
 	memset(&kafka, 0, sizeof(kafka));
 	recorded_open(&kafka.process, &kafka_service);
-	/* On a slow machine, a poll would add calls of its own. */
+	/* Stop the polls, which would add calls on a slow machine. */
 	timer_stop(kafka.cluster.timer);
 	os_of(&kafka.process)->env.now_ns = read_clock;
 	now_ns = TIMER_MS;
@@ -575,7 +575,7 @@ END_TEST
 
 START_TEST(test_groups_are_loaded_again_after_a_full_disk)
 {
-	/* The coordinator reads at once when it postpones the claim. */
+	/* The coordinator starts to read when it postpones the claim. */
 	for (int i = 0; i < 50 && (i == 0 || !find_call("stream.positions"));
 	     i++)
 		refuse_claim();
@@ -717,7 +717,7 @@ send_note(struct mp_span text, const char *key)
 	answer(s, &b);
 }
 
-/* A page ends with a note for this server, or for another one. */
+/* The last note of a page is for this server in only one case. */
 START_TEST(test_poll_skips_the_notes_of_other_leaders)
 {
 	static const char *const last[] = {OWN_KEYS_REMOVED "2/t",
@@ -767,7 +767,7 @@ START_TEST(test_no_id_is_sent_below_its_level)
 }
 END_TEST
 
-/* The refusal arrives at once, or after a stall. */
+/* The refusal arrives with or without a stall. */
 START_TEST(test_only_a_young_batch_goes_to_the_successor)
 {
 	const struct wire_error e = {.status = WIRE_ABSENT};

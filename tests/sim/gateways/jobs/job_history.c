@@ -1,5 +1,5 @@
 /*
- * job_history.c - what happened to each job, and the checks of it.
+ * job_history.c - record and check the history of each job.
  */
 #include "tests/sim/gateways/jobs/job_history.h"
 
@@ -226,7 +226,7 @@ check_key(struct job_history *h, unsigned queue, struct mp_cur *records,
 	a = job_attempts_read(value);
 	if (a.status == JOB_FINAL_STATUS)
 		return;
-	/* One worker can exceed the job's limit, and the next one give up. */
+	/* One worker can exceed the job's limit before the next gives up. */
 	if (a.limit == 0 && h->override_min != 0 &&
 	    (a.count >= h->override_min || a.count > a.worker_limit))
 		return;
