@@ -81,7 +81,7 @@ check_member(struct findings *f, json_t *m)
 
 	(void)snprintf(what, sizeof(what), "member %lld",
 	    (long long)jsontext_integer(m, "id"));
-	/* Check the connection first, because the leader briefly keeps
+	/* Check the connection first, because an older leader briefly keeps
 	 * reporting a stopped member as in sync. */
 	if (broken != NULL)
 		add_finding(f, what, false,

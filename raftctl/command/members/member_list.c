@@ -39,8 +39,8 @@ read_member_row(json_t *row, struct member *m)
 	    m->link_error, sizeof(m->link_error), row, "link_error");
 	m->other_id = wire_other_id_of_text(m->link_error);
 	m->voter = json_is_true(json_object_get(row, "voter"));
-	/* Also check the connection, because the leader briefly keeps reporting
-	 * a stopped member as in sync. */
+	/* Also check the connection, because an older leader briefly keeps
+	 * reporting a stopped member as in sync. */
 	m->in_sync = json_is_true(json_object_get(row, "in_sync")) &&
 		     !json_is_string(json_object_get(row, "link_error"));
 	m->will_vote = json_is_true(json_object_get(row, "promote"));

@@ -113,10 +113,7 @@ read_servers(struct host *h)
 		memcpy(s->zone, e->info[i].zone, sizeof(s->zone));
 		s->is_voter = e->config.member[i].voter != 0;
 		s->is_leaving = e->info[i].leaving;
-		/* After its link has closed, a member lags by the whole log.
-		 * In a new cluster, that is still within the limits. */
-		s->is_in_sync = members_in_sync(h, s->id) &&
-				members_lag(h, s->id) < h->st.last;
+		s->is_in_sync = members_in_sync(h, s->id);
 		s->is_gone = is_gone(h, s->id);
 	}
 }

@@ -58,7 +58,7 @@ count_voters(struct host *h, const struct config_entry *e, struct half *out)
 		if ((e->config.member[i].voter & RAFT_VOTER_NEW) == 0)
 			continue;
 		out->id[out->count++] = e->config.member[i].id;
-		out->reach += members_is_reachable(h, e->config.member[i].id);
+		out->reach += members_is_connected(h, e->config.member[i].id);
 	}
 	out->quorum = out->count / 2 + 1;
 }
@@ -116,10 +116,24 @@ print_ids(char *out, size_t size, const struct half *q)
 		    i > 0 ? "," : "", ULL(q->id[i]));
 }
 
+/* Return true if the link to a member has only just closed. */
+static bool
+has_lost_link(const struct host *h)
+{
+	const struct raft_config *c = &group_config(h)->config;
+
+	for (uint32_t i = 0; i < c->count; i++)
+		if (members_is_reachable(h, c->member[i].id) &&
+		    !members_is_connected(h, c->member[i].id))
+			return true;
+	return false;
+}
+
 /*
  * Return the error code to use when a member is unreachable.  A new leader may
- * need one election timeout to hear from all members.  During that time, return
- * WIRE_BUSY, so that the client retries.
+ * need one election timeout to hear from all members, and a member may need as
+ * long to connect again.  During that time, return WIRE_BUSY, so that the
+ * client retries.
  */
 static enum wire_status
 unreachable_status(const struct host *h)
@@ -127,16 +141,18 @@ unreachable_status(const struct host *h)
 	bool is_new = h->members.leads_ns == 0 ||
 		      h->now.mono_ns - h->members.leads_ns < h->opt.election_ns;
 
-	return is_new ? WIRE_BUSY : WIRE_CONDITION;
+	return is_new || has_lost_link(h) ? WIRE_BUSY : WIRE_CONDITION;
 }
 
-/* Return true if a peer responds, even if it is in doubt. */
+/* Return true if a peer is connected and responds, even if it is in doubt. */
 static bool
 is_responding(const struct host *h, uint64_t id)
 {
+	const struct peer *p = host_find_peer(h, id);
 	struct raft_peer_status ps;
 
-	return raft_peer_status(h->raft, id, &ps) == 0 && ps.heard.ns != 0 &&
+	return p != NULL && p->link_up &&
+	       raft_peer_status(h->raft, id, &ps) == 0 && ps.heard.ns != 0 &&
 	       h->now.mono_ns - ps.heard.ns < h->opt.election_ns;
 }
 
@@ -173,7 +189,7 @@ check_records(
 		if (replica_lack_of(h, after->id[i]).records)
 			lacking = after->id[i];
 		else
-			complete += members_is_reachable(h, after->id[i]);
+			complete += members_is_connected(h, after->id[i]);
 	}
 	if (lacking == RAFT_NONE || complete >= after->quorum)
 		return WIRE_OK;

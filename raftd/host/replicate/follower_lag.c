@@ -17,6 +17,15 @@ members_is_reachable(const struct host *h, uint64_t id)
 	       h->now.mono_ns - ps.heard.ns < h->opt.election_ns;
 }
 
+bool
+members_is_connected(const struct host *h, uint64_t id)
+{
+	const struct peer *p = host_find_peer(h, id);
+
+	return members_is_reachable(h, id) &&
+	       (id == h->opt.id || (p != NULL && p->link_up));
+}
+
 uint64_t
 members_match(const struct host *h, uint64_t id)
 {
@@ -63,7 +72,7 @@ bool
 members_lag_within(const struct host *h, uint64_t id, uint64_t lag_max)
 {
 	/* A snapshot of few entries can be large. */
-	return members_is_reachable(h, id) && members_lag(h, id) <= lag_max &&
+	return members_is_connected(h, id) && members_lag(h, id) <= lag_max &&
 	       !needs_snapshot(h, id);
 }
 
@@ -114,7 +123,7 @@ members_caught_up(const struct host *h, uint64_t id)
 		return false;
 	if (members_lag_within(h, id, CATCH_UP_ENTRIES))
 		return true;
-	return members_is_reachable(h, id) &&
+	return members_is_connected(h, id) &&
 	       raft_peer_status(h->raft, id, &ps) == 0 &&
 	       ps.match + 1 >= h->recent.first &&
 	       members_lag_ms(h, ps.match) < h->opt.election_ns / 2 / MS_NS;

@@ -91,6 +91,11 @@ uint64_t tick_deadline(const struct host *);
  */
 bool members_is_reachable(const struct host *, uint64_t id);
 /*
+ * Return true if the member is reachable and the link to it is open.  A member
+ * that has crashed fails this check at once.
+ */
+bool members_is_connected(const struct host *, uint64_t id);
+/*
  * Return the highest index at which the member's log matches this leader's log.
  * If the member is unreachable, return the last index that it acknowledged in
  * this term.  If it has acknowledged nothing, return 0, so that the whole log

@@ -143,6 +143,14 @@ must_fail "add exits with 1 for the id of a removed server" 1 \
 others=$(voters | jq -c "map(select(. != $(leader)))")
 down=$(echo "$others" | jq '.[0]') up=$(echo "$others" | jq '.[1]')
 raftlab kill "$down"
+has_no_link() {
+	raftctl -t 10s members -j | jq "select(.id == $down)" >"$T/member" &&
+	    jq_true '.link_error != null' <"$T/member"
+}
+wait_for 20 has_no_link
+is "a crashed member is out of sync at once" "$(jq .in_sync "$T/member")" false
+must_fail "remove does not count on a member that has just crashed" 1 \
+    raftctl -t 20s remove "$up"
 out_of_sync() {
 	raftctl -t 10s members -j | jq -se "any(.id == $down and
 	    (.in_sync | not) and (.contact_ms == null or .contact_ms > 2000))"

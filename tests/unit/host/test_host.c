@@ -17,6 +17,7 @@
 #include "raftd/host/dispatch/dispatch.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
+#include "raftd/host/members/group_members.h"
 #include "raftd/host/members/limping_leader.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/report/metrics.h"
@@ -2213,6 +2214,53 @@ START_TEST(test_disconnected_member_keeps_its_match_index)
 }
 END_TEST
 
+/* Return the leader's verdict on a change of the members. */
+static enum wire_status
+judge_change(enum change_op op, uint64_t id)
+{
+	const struct change c = {.op = op, .id = id};
+	struct config_entry target;
+	struct wire_error err;
+
+	ck_assert_int_eq(
+	    change_target(group_config(server.host), &c, &target, &err),
+	    WIRE_OK);
+	return quorums_check(server.host, &c, &target, &err);
+}
+
+/* Its last response is recent, and the whole log is within the lag limits. */
+START_TEST(test_crashed_member_does_not_count)
+{
+	struct host *h;
+
+	start_with_three_members();
+	h = server.host;
+	for (sender = 3; sender > 1; sender--) {
+		ck_assert_ptr_null(
+		    receive_hello_from(sender == 2 ? "peer:2" : "peer:3", 1,
+			10 * sender, (uint8_t)sender));
+		host_link_up(h, sender);
+		host_peer_linked(h, sender, time_of(&server));
+	}
+	gain_followers(0);
+	h->members.leads_ns = h->now.mono_ns - h->opt.election_ns;
+	ck_assert(members_in_sync(h, 2) && members_caught_up(h, 2));
+	ck_assert_int_eq(judge_change(CHANGE_REMOVE, 3), WIRE_OK);
+
+	host_link_down(h, 2);
+	turn(&server);
+	ck_assert(members_is_reachable(h, 2));
+	ck_assert(!members_in_sync(h, 2));
+	ck_assert(!members_caught_up(h, 2));
+	ck_assert(!host_plan(h)->server[1].is_in_sync);
+	ck_assert_int_eq(judge_change(CHANGE_REMOVE, 2), WIRE_OK);
+	/* The member may connect again, so the client is asked to retry. */
+	ck_assert_int_eq(judge_change(CHANGE_REMOVE, 3), WIRE_BUSY);
+	h->now.mono_ns += h->opt.election_ns;
+	ck_assert_int_eq(judge_change(CHANGE_REMOVE, 3), WIRE_CONDITION);
+}
+END_TEST
+
 /*
  * A member responds but makes no progress: it has lacked a single entry for a
  * long time.
@@ -3018,6 +3066,7 @@ main(void)
 	tcase_add_test(t, test_leader_updates_the_address_of_a_member);
 	tcase_add_test(t, test_leader_notices_a_later_move_of_a_member);
 	tcase_add_test(t, test_disconnected_member_keeps_its_match_index);
+	tcase_add_test(t, test_crashed_member_does_not_count);
 	tcase_add_test(t, test_member_without_progress_is_not_in_sync);
 	tcase_add_test(t, test_a_learner_catches_up_under_load);
 	tcase_add_loop_test(t, test_stuck_learner_is_not_promoted, 0, 2);
