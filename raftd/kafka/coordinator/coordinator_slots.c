@@ -68,7 +68,6 @@ static void
 reopen_slots(struct coordinator_slots *cs)
 {
 	memset(cs->is_closed, 0, sizeof(cs->is_closed));
-	mp_buf_reset(&cs->after);
 	cs->from = 0;
 }
 
@@ -297,6 +296,7 @@ slots_rebalance(struct kafka *k)
 	cs->from = find_overloaded(k);
 	if (cs->from == 0)
 		return;
+	mp_buf_reset(&cs->after);
 	memset(cs->is_used, 0, sizeof(cs->is_used));
 	coordinator_mark_slots(k, cs->is_used);
 	for (unsigned i = 0; i < COORDINATOR_SLOTS; i++)

@@ -82,11 +82,13 @@ sys.exit(error is not None)
 END
 stop
 serve old --kafka 127.0.0.1:0
-shared() { # test if two stream groups each have half of the consumer groups
+shared() { # COUNTS: the number of slots and the ID of each stream group
 	raftctl -t 10s get raftkit/kafka/readers | tr , '\n' | sort | uniq -c |
-	    xargs | grep -x '60 2 60 3'
+	    xargs | grep -x "$1"
 }
-ok "two stream groups share the consumer groups" wait_for 30 shared
+ok "two stream groups share the consumer groups" wait_for 30 shared '60 2 60 3'
+raftctl -t 20s group add --streams newer >/dev/null
+ok "a third stream group gets its share" wait_for 30 shared '40 2 40 3 40 4'
 reads() {
 	k -G h -X auto.offset.reset=earliest -e -q lines 2>/dev/null | xargs |
 	    grep -x '8 9 10'
