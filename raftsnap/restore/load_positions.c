@@ -38,6 +38,7 @@ struct committer {
 	 * aborts the transaction of an interrupted one. */
 	char owner[40];
 	uint64_t transaction;
+	bool has_consumers; /* a consumer group of Kafka has positions */
 	/* the current reader: */
 	const struct source_group *from;
 	const struct stream_reader *saved;
@@ -79,6 +80,12 @@ find_coordinator(const struct committer *c, struct mp_span reader)
 	return first;
 }
 
+static bool
+is_consumer_group(const struct committer *c)
+{
+	return !c->is_of_raftctl && c->job->saved.rev != 0;
+}
+
 /* Return the group that gets a position of the current reader, or NULL. */
 static struct topic_group *
 place_position(const struct committer *c, const struct stream_position *p)
@@ -93,7 +100,7 @@ place_position(const struct committer *c, const struct stream_position *p)
 	if (p->offset == STREAM_NO_POSITION && p->metadata_len == 0)
 		return NULL;
 	part = load_find_part(j, p->partition);
-	if (c->is_of_raftctl || j->saved.rev == 0)
+	if (!is_consumer_group(c))
 		return part != NULL && part->from == c->from ? part->to : NULL;
 	if (j->mode == LOAD_COPY || p->partition >= j->saved.layout.parts)
 		return NULL;
@@ -314,7 +321,10 @@ load_reader(struct committer *c, const struct source_group *g,
 	c->group = NULL;
 	for (uint32_t i = 0; i < r->positions && c->group == NULL; i++)
 		c->group = place_position(c, r->position[i]);
-	return c->group != NULL ? commit_missing(c) : WIRE_OK;
+	if (c->group == NULL)
+		return WIRE_OK;
+	c->has_consumers |= is_consumer_group(c);
+	return commit_missing(c);
 }
 
 static enum wire_status
@@ -333,6 +343,23 @@ load_readers(struct committer *c)
 }
 
 /*
+ * Make every move of coordinator slots fail that has begun by now, see
+ * raftd/kafka/coordinator/coordinator_slots.h.  Return WIRE_CONDITION if the
+ * slots have moved since their revision `rev`.
+ */
+static enum wire_status
+cancel_moves(struct topic_cluster *cluster, uint64_t rev)
+{
+	struct mp_buf b;
+
+	own_keys_begin(&b, 1);
+	own_keys_if(&b, own_key(OWN_KEYS_READERS), rev);
+	own_keys_then(&b, 1);
+	own_keys_put(&b, own_key(SETTINGS_KEY), "", 0);
+	return topic_txn(cluster, &b, NULL);
+}
+
+/*
  * raftd-kafka moves consumer groups without offsets to other coordinators,
  * above all to a new stream group.  Repeat the work if it has done so.
  */
@@ -340,19 +367,20 @@ static enum wire_status
 follow_coordinators(struct committer *c)
 {
 	struct topic_cluster *cluster = &c->load->cluster;
-	uint64_t rev = 0;
 
 	for (int round = 0; round < ROUNDS_MAX; round++) {
 		struct topic_key slots;
 		enum wire_status st =
 		    topic_get(cluster, own_key(OWN_KEYS_READERS), &slots);
 
-		if (st != WIRE_OK || (round > 0 && slots.rev == rev))
+		if (st != WIRE_OK)
 			return st;
-		rev = slots.rev;
 		own_keys_read_slots(slots.value, c->slot);
 		st = load_readers(c);
-		if (st != WIRE_OK)
+		if (st != WIRE_OK || !c->has_consumers)
+			return st;
+		st = cancel_moves(cluster, slots.rev);
+		if (st != WIRE_CONDITION)
 			return st;
 	}
 	return topic_fail(cluster, WIRE_BUSY,

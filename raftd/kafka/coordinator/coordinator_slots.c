@@ -138,6 +138,7 @@ static void
 write_slots(struct kafka *k, const uint32_t group[COORDINATOR_SLOTS])
 {
 	struct coordinator_slots *cs = &k->slots;
+	const struct own_key key = own_key(OWN_KEYS_READERS);
 	char text[RECORD_MAX];
 	size_t len = 0;
 	struct mp_buf b;
@@ -145,13 +146,12 @@ write_slots(struct kafka *k, const uint32_t group[COORDINATOR_SLOTS])
 	for (unsigned i = 0; i < COORDINATOR_SLOTS; i++)
 		len += (size_t)snprintf(text + len, sizeof(text) - len, "%s%u",
 		    i == 0 ? "" : ",", group[i]);
-	mp_buf_init(&b);
-	mp_put_array(&b, 3);
-	mp_put_str(&b, OWN_KEYS_READERS);
-	mp_put_bin(&b, text, len);
-	mp_put_map(&b, 1);
-	mp_put_kv_u64(&b, "if_rev", cs->rev);
-	if (!own_call_run(&cs->call, k, 1, "put", &b, 0, on_slots_written))
+	own_keys_begin(&b, 2);
+	own_keys_if(&b, key, cs->rev);
+	own_keys_if(&b, own_key(SETTINGS_KEY), cs->settings_rev);
+	own_keys_then(&b, 1);
+	own_keys_put(&b, key, text, len);
+	if (!own_call_run(&cs->call, k, 1, "txn", &b, 0, on_slots_written))
 		reopen_slots(cs);
 }
 
@@ -296,6 +296,7 @@ slots_rebalance(struct kafka *k)
 	cs->from = find_overloaded(k);
 	if (cs->from == 0)
 		return;
+	cs->settings_rev = k->cluster.settings;
 	mp_buf_reset(&cs->after);
 	memset(cs->is_used, 0, sizeof(cs->is_used));
 	coordinator_mark_slots(k, cs->is_used);

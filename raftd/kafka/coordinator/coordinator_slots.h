@@ -13,6 +13,10 @@
  * A slot moves only while it is empty.  The leader of the stream group first
  * closes the empty slots to new consumers.  Then it checks that these slots are
  * still empty, and assigns them to stream groups that have fewer slots.
+ *
+ * `raftsnap load` stores offsets without a coordinator, so a closed slot does
+ * not stop it.  It writes SETTINGS_KEY afterwards, which clients may do.  A
+ * move fails if this key has changed since the slots were closed.
  */
 #ifndef RAFTD_KAFKA_COORDINATOR_COORDINATOR_SLOTS_H
 #define RAFTD_KAFKA_COORDINATOR_COORDINATOR_SLOTS_H
@@ -38,8 +42,9 @@ struct coordinator_slots {
 	bool is_closed[COORDINATOR_SLOTS], is_used[COORDINATOR_SLOTS];
 	unsigned commits[COORDINATOR_SLOTS]; /* open commits per slot */
 	uint32_t from;
-	struct mp_buf after; /* last consumer group of the previous page */
-	uint64_t next_ns;    /* time of the next attempt */
+	uint64_t settings_rev; /* of SETTINGS_KEY when the slots were closed */
+	struct mp_buf after;   /* last consumer group of the previous page */
+	uint64_t next_ns;      /* time of the next attempt */
 	struct own_call call;
 };
 

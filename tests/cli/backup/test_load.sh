@@ -255,6 +255,14 @@ child $loader
 wait $loader
 is "the offsets follow their consumer group" \
     "$? $(call second stream.positions '["billing"]' | grep -c moved)" "0 1"
+# A move that has found no offsets yet requires this key to be unchanged.
+settings_rev() {
+	raftctl get -j raftkit/kafka/settings | jq .mod_rev
+}
+before=$(settings_rev)
+load --topic orders --as again later >/dev/null
+ok "load cancels the moves that have begun" \
+    test "$(settings_rev)" -gt "$before"
 
 # ---- a cluster with older servers -------------------------------------------
 

@@ -45,26 +45,44 @@ answer_no_readers(void)
 	answer(find_call("stream.positions"), &b);
 }
 
+/* Return an item of the list "if" or "then" of the open transaction. */
+static struct mp_map
+txn_item(const char *list, unsigned index)
+{
+	const struct seen_call *txn = find_call("txn");
+	struct mp_cur c;
+	struct mp_map m;
+	uint32_t count;
+
+	ck_assert_ptr_nonnull(txn);
+	c = mp_cur(txn->params.data, txn->params.len);
+	ck_assert_int_eq(mp_read_array(&c, &count), 0);
+	ck_assert_int_eq(mp_read_mapping(&c, &m), 0);
+	ck_assert_int_eq(mp_get(&m, list, &c), 0);
+	ck_assert_int_eq(mp_read_array(&c, &count), 0);
+	ck_assert_uint_lt(index, count);
+	for (unsigned i = 0; i <= index; i++)
+		ck_assert_int_eq(mp_read_mapping(&c, &m), 0);
+	return m;
+}
+
 static void
 accept_write(uint64_t rev)
 {
-	struct seen_call *put = find_call("put");
+	struct mp_map put = txn_item("then", 0);
 	struct mp_buf b = {0};
 	struct mp_span value;
 	struct mp_cur c;
-	uint32_t count;
 
-	ck_assert_ptr_nonnull(put);
-	c = mp_cur(put->params.data, put->params.len);
-	ck_assert_int_eq(mp_read_array(&c, &count), 0);
-	ck_assert_int_eq(mp_skip(&c), 0);
-	ck_assert_int_eq(mp_read_bytes(&c, &value), 0);
-	ck_assert_uint_lt(value.len, sizeof(record));
+	ck_assert_int_eq(mp_get(&put, "put", &c), 0);
+	ck_assert_int_eq(mp_read_mapping(&c, &put), 0);
+	ck_assert_int_eq(
+	    mp_get_bytes(&put, "value", &value, sizeof(record) - 1), 0);
 	memcpy(record, value.p, value.len);
 	mp_put_map(&b, 2);
 	mp_put_kv_bool(&b, "succeeded", true);
 	mp_put_kv_u64(&b, "rev", rev);
-	answer(put, &b);
+	answer(find_call("txn"), &b);
 }
 
 /* Run the two polls of a move.  Return false if no move begins. */
@@ -126,6 +144,27 @@ START_TEST(test_slots_stay_closed_until_the_record_arrives)
 }
 END_TEST
 
+/* `raftsnap load` may have stored offsets after the query. */
+START_TEST(test_move_requires_the_settings_from_before_its_query)
+{
+	struct mp_map condition;
+	struct mp_span key;
+	uint64_t rev;
+
+	add_group(3);
+	kafka.cluster.settings = REV;
+	slots_rebalance(&kafka);
+	slots_rebalance(&kafka);
+	kafka.cluster.settings = REV + 1;
+	answer_no_readers();
+	condition = txn_item("if", 1);
+	ck_assert_int_eq(mp_get_bytes(&condition, "key", &key, SIZE_MAX), 0);
+	ck_assert(mp_span_eq(key, SETTINGS_KEY));
+	ck_assert_int_eq(mp_get_u64(&condition, "rev", &rev), 0);
+	ck_assert_uint_eq(rev, REV);
+}
+END_TEST
+
 START_TEST(test_empty_name_has_the_slot_of_its_reader)
 {
 	const struct mp_span empty = mp_span("", 0);
@@ -144,6 +183,8 @@ main(void)
 	tcase_add_checked_fixture(t, open_kafka, recorded_close);
 	tcase_add_test(t, test_next_move_waits_for_the_record_of_the_last);
 	tcase_add_test(t, test_slots_stay_closed_until_the_record_arrives);
+	tcase_add_test(
+	    t, test_move_requires_the_settings_from_before_its_query);
 	tcase_add_test(t, test_empty_name_has_the_slot_of_its_reader);
 	suite_add_tcase(s, t);
 	return run_suite(s);
