@@ -373,6 +373,16 @@ phase_liveness(struct sim *sim)
 	    sim, election_timeouts(sim, 1) / 4, EV_PHASE, 0, PHASE_LIVENESS, 0);
 }
 
+/*
+ * Return true while a client's read advances through the log.  It needs a job
+ * for each segment, and a few records can span hundreds of small segments.
+ */
+static bool
+is_scanning(const struct sim *sim)
+{
+	return sim->now < sim->scanned_ns + election_timeouts(sim, 2);
+}
+
 static void
 phase_responses(struct sim *sim)
 {
@@ -387,7 +397,7 @@ phase_responses(struct sim *sim)
 		sim->phase_until =
 		    sim->now + election_timeouts(sim, CONVERGE_TIMEOUTS);
 		sim_schedule(sim, 0, EV_PHASE, 0, PHASE_CONVERGE, 0);
-	} else if (sim->now > sim->phase_until) {
+	} else if (sim->now > sim->phase_until && !is_scanning(sim)) {
 		log_servers(sim);
 		sim_fail(sim,
 		    "liveness: %u operations without a response after %d "

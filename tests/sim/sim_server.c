@@ -370,14 +370,30 @@ server_end_stall(struct server *s)
 	    s->number, s->batch_token, s->life);
 }
 
+/* Note the time if a client's scan has continued after its last read. */
+static void
+note_scan(struct server *s, const struct job *j)
+{
+	uint64_t *last = &s->scanned[j->request % SERVER_SCANS_MAX];
+
+	if (j->from == *last + 1 && j->last >= j->from)
+		s->sim->scanned_ns = s->sim->now;
+	*last = j->last;
+}
+
 /* Execute the current jobs, which may fail. */
 static void
 run_batch(struct server *s)
 {
 	job_run(host_wal(s->host), s->batch, s->batch_count);
-	for (unsigned i = 0; i < s->batch_count; i++)
-		if (s->batch[i]->kind == JOB_WRITE && s->batch[i]->error == 0)
+	for (unsigned i = 0; i < s->batch_count; i++) {
+		if (s->batch[i]->error != 0)
+			continue;
+		if (s->batch[i]->kind == JOB_WRITE)
 			check_synced(s, s->batch[i]);
+		else if (s->batch[i]->kind == JOB_READ_KEY)
+			note_scan(s, s->batch[i]);
+	}
 }
 
 static void

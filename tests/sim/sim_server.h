@@ -23,6 +23,7 @@
 
 #define SERVER_BATCH_MAX JOB_JOBS_MAX
 #define SERVER_AHEAD_MAX 8
+#define SERVER_SCANS_MAX 64
 #define SERVER_JOBS_MAX 16384 /* with more, backpressure fails */
 
 enum server_state {
@@ -75,6 +76,8 @@ struct server {
 	/* hard states that were written ahead, see cut_when_full.c */
 	struct raft_hard ahead[SERVER_AHEAD_MAX];
 	unsigned ahead_count;
+	/* last entry that a scan has read, by the slot of its request */
+	uint64_t scanned[SERVER_SCANS_MAX];
 	/* clock: */
 	uint64_t clock_base, clock_synced_at;
 	int64_t drift_ppm;
