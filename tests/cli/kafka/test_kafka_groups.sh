@@ -100,8 +100,9 @@ stop
 
 # ---- partitions on several servers ------------------------------------------
 
-# With the long election timeout, a short stall does not change a leader.
-lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 9 --election 2s
+# With the last two options, a short stall does not change a leader.
+lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 9 --election 2s \
+    --keep-slow-leader
 ok "the cluster becomes healthy" raftctl -t 20s wait healthy
 brokers=$(kafka_of 1 2 3)
 k() { # KCAT'S ARGUMENTS
