@@ -220,6 +220,27 @@ copy_single_leader(struct sim *sim)
 }
 
 static void
+retire(struct server *s)
+{
+	server_crash(s, false, false);
+	s->state = SERVER_GONE;
+}
+
+/*
+ * A removed learner can have missed the later starts of the copied server.  It
+ * would then follow the copy.
+ * EXCUSE: "To detect an old copy, it must have been connected"
+ */
+static void
+retire_removed(struct sim *sim)
+{
+	for (unsigned i = 0; i < sim->server_count; i++)
+		if (check_was_member(sim, i) &&
+		    !config_has(check_config(sim, 0), sim->server[i]->id))
+			retire(sim->server[i]);
+}
+
+static void
 start_copy(struct sim *sim)
 {
 	struct planned_faults *w = sim->planned;
@@ -227,6 +248,7 @@ start_copy(struct sim *sim)
 	if (!config_has(check_config(sim, 0), w->copied->id) ||
 	    !nemesis_can_replace(sim, w->copied))
 		return;
+	retire_removed(sim);
 	nemesis_replace_disk(sim, w->copied);
 	cut_off(sim, w->copied);
 	w->copied->unchecked = true;
@@ -258,8 +280,7 @@ check_copy(struct sim *sim)
 		w->copy = COPY_REACHED;
 	} else if (!config_has(check_config(sim, 0), s->id)) {
 		/* The cluster does not contact removed servers. */
-		server_crash(s, false, false);
-		s->state = SERVER_GONE;
+		retire(s);
 		w->copied = NULL;
 	} else if (w->copy == COPY_STARTED && sim->now >= w->since) {
 		net_heal(sim);
