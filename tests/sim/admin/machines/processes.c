@@ -189,6 +189,17 @@ timer_cb(void *process)
 	server_wake(((struct process *)process)->server);
 }
 
+/* A replica whose first start has failed leaves only a note. */
+static void
+forget_unstarted(struct process *p)
+{
+	struct server *s = p->server;
+	const struct node *n = &p->admin->node[s->number];
+
+	if (!n->replica[admin_slot_of(p->admin, s)].is_harmed)
+		s->id = 0;
+}
+
 /* Do what group_process_begin() does. */
 static void
 begin_process(struct process *p)
@@ -206,11 +217,7 @@ begin_process(struct process *p)
 	if (status >= 0) {
 		sim_log(s->sim, "s%u does not start: %s", s->number + 1,
 		    status == EXIT_OK ? "nothing to serve" : et.text);
-		/* A replica whose first start has failed leaves only a note. */
-		if (!p->admin->node[s->number]
-			 .replica[admin_slot_of(p->admin, s)]
-			 .is_harmed)
-			s->id = 0;
+		forget_unstarted(p);
 		exit_process(p, status);
 		return;
 	}
@@ -450,9 +457,14 @@ open_groups(struct machine *m)
 	m->groups = nonnull(local_groups_new(first_server(m)->host, &env,
 	    a->world.conf.election_us * SIM_US, a->node[m->node].joins));
 	local_groups_set_spare_fds(m->groups, HELD_CLIENTS_MAX);
-	FOR_EACH_SLOT (slot, a)
-		local_groups_add_directory(
-		    m->groups, a->world.group[slot]->group);
+	FOR_EACH_SLOT (slot, a) {
+		const uint32_t group = a->world.group[slot]->group;
+
+		if (slot != KEY_GROUP &&
+		    !has_file_cb(m, group, REPLICA_IDENTITY))
+			forget_unstarted(process_at(a, slot, m->node));
+		local_groups_add_directory(m->groups, group);
+	}
 	local_groups_read_registry(m->groups);
 }
 
