@@ -123,6 +123,29 @@ commit
 must_fail "a skip that is not allowed fails the run" 1 .ci/complete long
 is "the table counts it as a failure" "$(row)" "long 3 2 1 0"
 
+# ---- an interrupted build ---------------------------------------------------
+
+# Like make, this build reports a partial file before it deletes that file.
+cat >build <<END
+trap 'for i in 1 2 3; do echo deleting; sleep 0.2; done; rm $T/partial' TERM
+sleep 200 &
+: >$T/partial
+wait
+END
+printf 'all: partial\npartial:\n\t@exec sh build\n' >>Makefile
+commit
+.ci/complete long >/dev/null 2>&1 &
+run=$!
+child $run
+wait_for 60 test -e "$T/partial"
+kill $run
+wait $run
+ok "an interrupted build can delete its partial files" \
+    wait_for 20 test ! -e "$T/partial"
+git checkout -q HEAD~ Makefile
+
+# ---- mistakes ---------------------------------------------------------------
+
 commit broken
 must_fail "a failed build fails the run" 1 .ci/complete long
 like "the run shows the cause" "$(cat "$T/out")" "*cannot compile*"
