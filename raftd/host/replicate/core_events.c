@@ -186,6 +186,19 @@ handle_current_rev(struct host *h, const struct raft_output *o)
 	core_update_current_rev(h);
 }
 
+/*
+ * Return true until the leader has answered the read for host_current_rev().
+ * A doubt must last that long.  Afterwards the server is in sync, and can get a
+ * new group, which it would mistake for an old one with lost files.
+ */
+static bool
+awaits_current_rev(const struct host *h)
+{
+	const struct current_rev *c = &h->replicate.current_rev;
+
+	return c->is_wanted && c->index == 0;
+}
+
 static void
 update_role(struct host *h)
 {
@@ -283,7 +296,7 @@ handle_output(struct host *h)
 	if (o->commit > h->commit)
 		explain_committed(h, o->commit);
 	h->commit = o->commit;
-	if (o->cleared != 0)
+	if (o->cleared != 0 && !awaits_current_rev(h))
 		h->replicate.cleared = o->cleared;
 	/* A link to a removed member is only dropped after the removal is
 	 * committed. */

@@ -1123,6 +1123,45 @@ send_commit(uint64_t index)
 	mp_buf_release(&b);
 }
 
+/* The leader could otherwise give the server a group that looks lost to it. */
+START_TEST(test_doubt_lasts_until_the_current_revision_is_known)
+{
+	struct raft_msg end = {.type = RAFT_HEARTBEAT, .term = 1};
+	struct raft_msg reply = {.type = RAFT_READ_INDEX_REPLY, .term = 1};
+	struct mp_buf b = {0};
+	struct host *h;
+
+	start_with_three_members();
+	h = server.host;
+	host_link_up(h, 2);
+	ck_assert_uint_eq(host_current_rev(h), UINT64_MAX);
+	turn(&server);
+	end.doubt = h->st.doubt;
+	end.u.heartbeat.commit = 1;
+	message_put(&b, 1, &end);
+	for (int i = 0; i < 3; i++) {
+		send_from(2, &b);
+		turn(&server);
+	}
+	ck_assert_uint_ne(h->st.doubt, 0);
+
+	reply.u.read.nonce = h->raft->opt.nonce;
+	reply.u.read.id = h->replicate.current_rev.read_id;
+	reply.u.read.index = 1;
+	reply.u.read.ok = true;
+	mp_buf_reset(&b);
+	message_put(&b, 1, &reply);
+	send_from(2, &b);
+	mp_buf_reset(&b);
+	message_put(&b, 1, &end);
+	send_from(2, &b);
+	turn(&server);
+	mp_buf_release(&b);
+	ck_assert_uint_ne(host_current_rev(h), UINT64_MAX);
+	ck_assert_uint_eq(h->st.doubt, 0);
+}
+END_TEST
+
 static void
 send_vote_request(uint64_t term, uint64_t last_index)
 {
@@ -3038,6 +3077,7 @@ main(void)
 	tcase_add_test(t, test_start_continues_a_repair);
 	tcase_add_test(t, test_quarantine_of_an_old_directory_continues);
 	tcase_add_test(t, test_doubt_ends_after_the_hello_of_a_majority);
+	tcase_add_test(t, test_doubt_lasts_until_the_current_revision_is_known);
 	tcase_add_test(t, test_new_directory_is_recognised_by_its_uuid);
 	tcase_add_test(
 	    t, test_old_copy_of_a_single_server_restarts_without_log);
