@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "raftd/host/base/host_state.h"
 #include "raftwal/log/record.h"
 #include "tests/sim/check_state.h"
 #include "tests/sim/stream_clients.h"
@@ -387,11 +388,14 @@ check_started(struct server *s)
 	 * A snapshot may become durable before the entries that it contains.
 	 * Then it replaces the log.  It also replaces the log if its last entry
 	 * has another term than the log at that index: the rest of the log was
-	 * never committed.
+	 * never committed.  A stream group starts with its old base until it
+	 * has saved the new one.
 	 */
-	snapshot = st.first > 1 && st.last + 1 == st.first &&
-		   (st.last >= sh->durable.last ||
-		       sh->durable.term[st.last] < raft_term_at(core, st.last));
+	snapshot =
+	    st.first > 1 &&
+	    (st.last + 1 == st.first || st.last == s->host->records.log_from) &&
+	    (st.last >= sh->durable.last ||
+		sh->durable.term[st.last] < raft_term_at(core, st.last));
 	for (;;) {
 		/* A hard state that was written ahead must not be older. */
 		bool ahead = server_wrote_ahead(s, st.hard) &&
