@@ -367,8 +367,12 @@ delete_old_records(struct task *t)
 
 	if (find_recent(l, STREAM_GROUP, 2 * RECENT) == 0)
 		return;
-	for (struct item *it = l->item; it < l->item + first; it++)
-		it->is_released |= it->group == STREAM_GROUP && !it->is_kept;
+	/* With two writers, a later item can have a lower offset. */
+	for (struct item *it = l->item; it < l->item + l->count; it++)
+		if (it < l->item + first || it->acked_ns == 0 ||
+		    it->offset < l->item[first].offset)
+			it->is_released |=
+			    it->group == STREAM_GROUP && !it->is_kept;
 	put_name(&b, l, first, 1);
 	mp_put_u64(&b, l->item[first].offset);
 	if (call(t, STREAM_GROUP, "stream.trim", 0, &b, NULL) != WIRE_OK)
