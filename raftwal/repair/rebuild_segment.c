@@ -261,7 +261,10 @@ store_problem(void *ctx, const struct wal_problem *p)
 	return 1;
 }
 
-/* Check whether segments are missing at the beginning of the log. */
+/*
+ * Check whether segments are missing at the beginning of the log.  This finding
+ * replaces a later one, because the caller continues after the first damage.
+ */
 static int
 find_missing_start(struct disk *disk, const struct rebuild_options *opt,
     const struct numbers *segments, struct finding *f)
@@ -273,6 +276,9 @@ find_missing_start(struct disk *disk, const struct rebuild_options *opt,
 
 	for (size_t i = 0;
 	     i < segments->count && content.low == 0 && error == 0; i++) {
+		/* A damaged segment does not show its first entry. */
+		if (f->number != 0 && segments->number[i] >= f->number)
+			return 0;
 		error = read_segment(
 		    disk, opt, segments->number[i], false, &content);
 		if (content.start > start)
@@ -319,7 +325,10 @@ rebuild_find(struct disk *disk, const struct rebuild_options *opt,
 		error = scan_run(&scan, &visitor, &f, NULL);
 		scan_release(&scan);
 	}
-	if (error == 0 && f.number == 0 && segments.count > 0 && first == 0)
+	/* The scan returns 1 after any damage, even outside the archive. */
+	if (error > 0 && f.number != 0)
+		error = 0;
+	if (error == 0 && segments.count > 0 && first == 0)
 		error = find_missing_start(disk, opt, &segments, &f);
 	free(segments.number);
 	*number = f.number;

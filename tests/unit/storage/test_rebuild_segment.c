@@ -374,6 +374,21 @@ START_TEST(test_missing_segments_are_rebuilt)
 }
 END_TEST
 
+/* A scrub continues after the segment that it has found. */
+START_TEST(test_missing_start_is_found_before_later_damage)
+{
+	struct wal_problem p;
+	uint64_t number;
+
+	delete_segment(1);
+	flip(5, 4096, 600);
+	ck_assert_int_eq(
+	    rebuild_find(&disk, &options, 0, UINT64_MAX, &number, &p), 1);
+	ck_assert_uint_eq(number, 1);
+	ck_assert_uint_eq(repair_all(&disk), 2);
+}
+END_TEST
+
 /* The first remaining segment ends with the entry before its first one. */
 START_TEST(test_segments_before_a_resent_entry_are_rebuilt)
 {
@@ -690,6 +705,7 @@ main(void)
 	tcase_add_test(tc, test_changed_bytes_are_repaired);
 	tcase_add_test(tc, test_truncated_segment_is_rebuilt);
 	tcase_add_test(tc, test_missing_segments_are_rebuilt);
+	tcase_add_test(tc, test_missing_start_is_found_before_later_damage);
 	tcase_add_test(tc, test_segments_before_a_resent_entry_are_rebuilt);
 	tcase_add_test(tc, test_each_single_missing_segment_is_rebuilt);
 	tcase_add_test(tc, test_needed_entries_survive_a_later_deletion);
