@@ -183,7 +183,7 @@ caught up: it is 9 entries behind and cannot be reached\"},
 	must_fail "put exits with 65 for an error with a long message" 65 \
 	    raftctl -t 5s -s "$T/long" put k v
 	is "a long error message is printed completely and once" \
-	    "$(grep -o "it.*" "$T/err")" "$long"
+	    "$(grep -o "it is.*" "$T/err")" "$long"
 	# once COMMAND...: print how often the command prints the error message.
 	once() { "$@" 2>&1 | grep -o "as the test wants it" | wc -l; }
 	is "raftsnap prints an error message once" \
