@@ -220,7 +220,7 @@ mix_progress(uint64_t *h, const struct raft *r, const struct progress *p)
 	mix(h, p->next);
 	mix(h, p->commit_sent);
 	mix(h, (unsigned)p->state | p->has_heard << 8 | p->waiting << 9 |
-		   p->poke << 10);
+		   p->poke << 10 | progress_probes_full(p) << 11);
 	mix_time(h, r, p->heard);
 	mix_time(h, r, p->counted);
 	mix_time(h, r, p->sent);

@@ -34,6 +34,7 @@ progress_init(
 	p->sent = now;
 	p->append_at = now;
 	p->commit_sent = 0;
+	p->probe_bytes = 0;
 	p->promise_ns = 0;
 	p->promised_at = now;
 	p->doubt = p->doubt_since = p->doubt_round = 0;
@@ -74,8 +75,10 @@ progress_sent(struct progress *p, uint64_t last, uint64_t bytes)
 	struct progress_flight *f;
 
 	p->poke = false;
-	if (p->state == RAFT_PROBE)
+	if (p->state == RAFT_PROBE) {
+		p->probe_bytes = (p->waiting ? p->probe_bytes : 0) + bytes;
 		p->waiting = true;
+	}
 	if (p->state != RAFT_REPLICATE || last < p->next)
 		return;
 	assert(p->flight_count < RAFT_INFLIGHT_MAX);
@@ -91,6 +94,12 @@ progress_full(const struct progress *p, uint64_t bytes_max)
 {
 	return p->flight_count == RAFT_INFLIGHT_MAX ||
 	       p->flight_bytes >= bytes_max;
+}
+
+bool
+progress_probes_full(const struct progress *p)
+{
+	return p->waiting && p->probe_bytes >= PROGRESS_PROBE_BYTES_MAX;
 }
 
 bool

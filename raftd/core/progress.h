@@ -19,6 +19,12 @@
 
 #include "raftd/core/raft.h"
 
+/*
+ * The leader repeats an unanswered probe with each heartbeat.  After this many
+ * bytes it omits the entries, because their copies would congest a slow link.
+ */
+#define PROGRESS_PROBE_BYTES_MAX (64u << 10)
+
 struct progress_flight {
 	uint64_t last; /* index of the last entry in the append */
 	uint64_t bytes;
@@ -28,6 +34,7 @@ struct progress {
 	uint64_t id;
 	uint64_t match, next;
 	uint64_t flight_bytes;
+	uint64_t probe_bytes; /* if `waiting`: size of the unanswered probes */
 	uint32_t flight_head, flight_count;
 	enum raft_progress_state state;
 	bool has_heard;
@@ -70,6 +77,8 @@ void progress_snapshot(struct progress *);
 /* Record that the leader sent an append with entries up to index `last`. */
 void progress_sent(struct progress *, uint64_t last, uint64_t bytes);
 bool progress_full(const struct progress *, uint64_t bytes_max);
+/* Return true if further probes must be empty until the peer replies. */
+bool progress_probes_full(const struct progress *);
 
 /*
  * Record that the peer has all entries up to `match`.  Return false if the

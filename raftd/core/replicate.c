@@ -345,6 +345,8 @@ choose(struct raft *r, struct progress *p, struct raft_want *w, bool *notice)
 		r->snapshot_to = p->id;
 		return false;
 	}
+	if (progress_probes_full(p))
+		return true;
 	trail_slice(&r->trail, p->next,
 	    p->next <= last ? least(last, p->next - 1 + entries) : last, NULL,
 	    RAFT_RUNS_MAX, &w->last);

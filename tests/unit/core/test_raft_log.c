@@ -2,6 +2,7 @@
  * test_raft_log.c - appends, acknowledgements, commit, reads, membership
  * changes and transfer of leadership in a single core.
  */
+#include "raftd/core/progress.h"
 #include "tests/common/suite.h"
 #include "tests/unit/core/corehelp.h"
 
@@ -566,6 +567,39 @@ START_TEST(test_new_connection_is_probed_immediately)
 }
 END_TEST
 
+/* Send the next append to member 2, and return the number of its entries. */
+static uint64_t
+send_entries_of_size(uint64_t entry_len)
+{
+	struct raft_want w;
+	struct raft_msg m;
+	uint64_t count;
+
+	ck_assert(raft_append_wanted(c.raft, 2, c.now, &w, &m));
+	ck_assert_uint_ne(m.u.append.round, 0);
+	count = w.last + 1 - w.first;
+	raft_appended(c.raft, &m, w.last, count * entry_len);
+	return count;
+}
+
+START_TEST(test_repeated_probes_do_not_flood_a_silent_peer)
+{
+	const uint64_t len = PROGRESS_PROBE_BYTES_MAX / 2;
+
+	core_start(&c);
+	core_lead(&c);
+	for (int link = 0; link < 2; link++) {
+		core_peer(&c, RAFT_EV_PEER_UP, 2);
+		for (int i = 0; i < 4; i++) {
+			ck_assert_uint_eq(send_entries_of_size(len), i < 2);
+			core_tick(&c, HEARTBEAT_NS);
+		}
+	}
+	core_ack(&c, 2, 1, 0);
+	ck_assert_uint_eq(send_entries_of_size(len), 1);
+}
+END_TEST
+
 START_TEST(test_removed_leader_leads_until_its_removal_commits)
 {
 	struct raft_config g = members(3, (const uint8_t[]){2, 3, 3});
@@ -1091,6 +1125,7 @@ main(void)
 	tcase_add_test(t, test_unanswered_append_is_followed_by_a_probe);
 	tcase_add_test(t, test_disconnected_peer_is_probed_again);
 	tcase_add_test(t, test_new_connection_is_probed_immediately);
+	tcase_add_test(t, test_repeated_probes_do_not_flood_a_silent_peer);
 	tcase_add_test(t, test_removed_leader_leads_until_its_removal_commits);
 	tcase_add_test(t, test_peer_that_needs_deleted_entries_gets_a_snapshot);
 	tcase_add_test(
