@@ -8,9 +8,22 @@
 /* ---- what is seen -------------------------------------------------------- */
 
 /*
- * Return true if a majority of the voters runs on other servers than these.  A
- * removed server can still serve its replica.
+ * Return true if a replica runs on another server than these.  A removed server
+ * can still serve its replica.
  */
+static bool
+is_running(const struct plan *p, const struct replica_place *r, uint32_t but)
+{
+	const int at = plan_find_server(p, r->server);
+
+	if (r->is_lost || r->is_down)
+		return false;
+	if (at == PLAN_NOWHERE)
+		return but == 0;
+	return p->server[at].is_in_sync && (but & plan_bit(at)) == 0;
+}
+
+/* Return true if a majority of the voters runs on other servers than these. */
 static bool
 has_majority(const struct plan *p, const struct replica_set *s, uint32_t but)
 {
@@ -18,13 +31,9 @@ has_majority(const struct plan *p, const struct replica_set *s, uint32_t but)
 
 	for (unsigned i = 0; i < s->count; i++) {
 		const struct replica_place *r = &s->replica[i];
-		const int at = plan_find_server(p, r->server);
 
 		voters += r->is_voter;
-		running += r->is_voter && !r->is_lost && !r->is_down &&
-			   (at == PLAN_NOWHERE ? but == 0
-					       : p->server[at].is_in_sync &&
-						     (but & plan_bit(at)) == 0);
+		running += r->is_voter && is_running(p, r, but);
 	}
 	return running > voters / 2;
 }
@@ -58,6 +67,23 @@ next_move_uses_server(const struct plan *p, uint64_t server)
 			return true;
 	}
 	return false;
+}
+
+/* Return a replica that must be rebuilt on another server, or NULL. */
+static const struct replica_place *
+find_dead(const struct plan *p, const struct replica_set *s)
+{
+	const struct replica_place *found = NULL;
+
+	for (unsigned i = 0; i < s->count; i++) {
+		const int at = plan_find_server(p, s->replica[i].server);
+
+		if (s->replica[i].is_lost)
+			return &s->replica[i];
+		if (at != PLAN_NOWHERE && p->server[at].is_gone)
+			found = &s->replica[i];
+	}
+	return found;
 }
 
 /*
@@ -207,6 +233,39 @@ is_refused(const struct plan *p, const struct plan_group *g, uint64_t now_ms)
 		   g->set.refusers | get_refuser_bit(m->to)) != PLAN_NOWHERE;
 }
 
+/* Return true if a replica is down, and waits for its turn to be replaced. */
+static bool
+awaits_repair(const struct plan *p, const struct replica_set *s)
+{
+	for (unsigned i = 0; i < s->count; i++) {
+		const struct replica_place *r = &s->replica[i];
+
+		if (r->member != s->move[0].old_member &&
+		    !is_running(p, r, 0) &&
+		    (r == find_dead(p, s) ||
+			replica_set_find_leaving(s, r->server) != NULL))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Return true if the first move and a repair wait for each other.  A move to an
+ * existing voter only removes a replica, which is unsafe while another is down.
+ */
+static bool
+blocks_repair(
+    const struct plan *p, const struct replica_set *s, uint64_t now_ms)
+{
+	const struct replica_move *m = &s->move[0];
+	const struct replica_place *new =
+	    replica_set_find_member(s, m->new_member);
+
+	return s->error.reason == WIRE_REASON_UNSAFE &&
+	       now_ms - m->begun_ms >= MOVE_REFUSED_MS &&
+	       new != NULL &&new->is_voter &&awaits_repair(p, s);
+}
+
 /*
  * Return the server to which a later wish sends the new replica of a move whose
  * target is down, or 0.  That wish would otherwise wait for the dead target.
@@ -257,7 +316,7 @@ check_move(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
 		return false;
 	if (to == PLAN_NOWHERE || heir != 0 || is_abandoned(p, m) ||
 	    (p->server[to].is_gone && !m->is_replacing) ||
-	    is_refused(p, g, now_ms)) {
+	    is_refused(p, g, now_ms) || blocks_repair(p, s, now_ms)) {
 		m->is_cancelled = true;
 		if (m->is_unasked)
 			s->refusers |= get_refuser_bit(m->to);
@@ -270,23 +329,6 @@ check_move(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
 		return false;
 	memcpy(m->address, p->server[to].address, sizeof(m->address));
 	return decide(n, "readdress", m);
-}
-
-/* Return a replica that must be rebuilt on another server, or NULL. */
-static const struct replica_place *
-find_dead(const struct plan *p, const struct replica_set *s)
-{
-	const struct replica_place *found = NULL;
-
-	for (unsigned i = 0; i < s->count; i++) {
-		const int at = plan_find_server(p, s->replica[i].server);
-
-		if (s->replica[i].is_lost)
-			return &s->replica[i];
-		if (at != PLAN_NOWHERE && p->server[at].is_gone)
-			found = &s->replica[i];
-	}
-	return found;
 }
 
 /* Give a group without moves the replicas that it lacks. */

@@ -13,7 +13,7 @@
 #define MOVES_AT_ONCE 2
 /* After this time a move no longer holds up others, because it may be stuck. */
 #define MOVE_TURN_MS (5 * 60 * 1000)
-/* After this time the cluster tries another server for a replica of its own. */
+/* After this time the cluster may give up the target of a move that fails. */
 #define MOVE_REFUSED_MS 10000
 
 struct next_move {

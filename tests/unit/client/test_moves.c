@@ -385,6 +385,59 @@ START_TEST(test_server_that_refuses_a_replica_is_passed_over)
 }
 END_TEST
 
+/* Server 3 is down, so the group cannot give up its replica on server 2. */
+static struct replica_set *
+add_refused_drain(void)
+{
+	struct replica_set *s = add_group("123", 3);
+
+	plan.server[2].is_in_sync = false;
+	s->move[s->moves++] = (struct replica_move){.from = 2, .to = 1};
+	ck_assert(decide());
+	s->error.status = WIRE_CONDITION;
+	s->error.reason = WIRE_REASON_UNSAFE;
+	/* The server may return. */
+	ck_assert(!next_move_find(&plan, 1000 + MOVE_REFUSED_MS, &next));
+	return s;
+}
+
+static void
+expect_late_cancel(struct replica_set *s)
+{
+	ck_assert(!decide());
+	ck_assert(next_move_find(&plan, 1000 + MOVE_REFUSED_MS, &next));
+	*s = next.set;
+	ck_assert(s->move[0].is_cancelled);
+	replica_set_drop_move(s, 0);
+}
+
+START_TEST(test_refused_drain_gives_way_to_that_of_a_dead_server)
+{
+	struct replica_set *s;
+
+	set_servers("----");
+	s = add_refused_drain();
+	s->move[s->moves++] = (struct replica_move){.from = 3, .to = 4};
+	expect_late_cancel(s);
+	ck_assert(decide() && next.move.old_member == 3);
+	ck_assert_ptr_nonnull(replica_set_find_leaving(s, 2));
+}
+END_TEST
+
+START_TEST(test_refused_drain_gives_way_to_the_removal_of_a_lost_member)
+{
+	struct replica_set *s;
+
+	set_servers("---");
+	s = add_refused_drain();
+	set_servers("--");
+	s->replica[2].is_lost = true;
+	expect_late_cancel(s);
+	ck_assert(decide() && s->moves == 0);
+	ck_assert(decide() && next.move.old_member == 3);
+}
+END_TEST
+
 START_TEST(test_target_that_is_down_holds_up_no_other)
 {
 	set_servers("---");
@@ -526,6 +579,10 @@ main(void)
 	tcase_add_test(t, test_replicas_wait_for_the_successor_of_their_server);
 	tcase_add_test(t, test_moves_end_with_their_replacement);
 	tcase_add_test(t, test_server_that_refuses_a_replica_is_passed_over);
+	tcase_add_test(
+	    t, test_refused_drain_gives_way_to_that_of_a_dead_server);
+	tcase_add_test(
+	    t, test_refused_drain_gives_way_to_the_removal_of_a_lost_member);
 	tcase_add_test(t, test_target_that_is_down_holds_up_no_other);
 	tcase_add_test(t, test_removal_must_leave_a_running_majority);
 	tcase_add_loop_test(t, test_step_follows_from_the_members, 0,
