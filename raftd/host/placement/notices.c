@@ -92,6 +92,14 @@ notice_names_others(const struct host *h)
 	return false;
 }
 
+/* Return true if a record has this member, or is about to add it. */
+static bool
+is_expected(const struct replica_set *s, uint64_t member)
+{
+	return replica_set_find_member(s, member) != NULL ||
+	       (s->moves > 0 && s->move[0].new_member == member);
+}
+
 /*
  * Return true if the group has gone on without this replica.  Member IDs are
  * never reused, and the only voter takes part in every change.
@@ -103,8 +111,11 @@ has_missed_change(const struct host *h)
 	const struct config_at *committed = &h->group.config[0];
 
 	if (s->index <= committed->index || !group_is_recorded(h) ||
-	    config_find_member(&committed->e, h->opt.id) < 0)
+	    group_config(h)->config.count == 0)
 		return false;
+	/* A learner can be removed before it has the entry that adds it. */
+	if (config_find_member(&committed->e, h->opt.id) < 0)
+		return !h->removed && !is_expected(s, h->opt.id);
 	return replica_set_find_member(s, h->opt.id) == NULL ||
 	       (group_config_self_is_quorum(h) &&
 		   s->index > h->group.config[h->group.config_count - 1].index);
