@@ -30,7 +30,8 @@ ok "the leader's links become narrow" \
     faults rate "$sick|$other,$((other % 3 + 1))" 500kbit
 ok "the leader hands over" wait_for 60 \
     grep -q 'event=handover .*reason="slow links"' "$RAFT_LAB/$sick.log"
-ok "another server leads, and marks the slow one" wait_for 30 \
+# The packets that the narrow links have queued can take 20 s to arrive.
+ok "another server leads, and marks the slow one" wait_for 60 \
     members_show "any(.id == $sick and .role == \"follower\" and .limping)"
 ok "the metrics name the link" wait_for 30 is_reported 1
 raftctl -t 10s doctor -j >"$T/doctor" 2>/dev/null
