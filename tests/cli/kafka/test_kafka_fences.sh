@@ -79,6 +79,8 @@ for kind in left static deleted; do
 	    "$(step late_commit $kind)" ok
 done
 is "a member's overtaken commit is repeated" "$(step overtaken)" ok
+is "a member that a later coordinator has removed cannot commit" \
+    "$(step superseded)" ok
 is "commits and deletions of offsets are checked as in Kafka" \
     "$(step checks)" ok
 end

@@ -342,6 +342,15 @@ def overtaken():
     check(m.offset(), 10)
 
 
+def superseded():
+    """Remove a member, as a later coordinator would."""
+    m = Member("superseded")
+    check(m.commit(10), 0)
+    call("stream.members", m.group, "", {"generation": fence() + 1000})
+    wait_until(lambda: m.commit(11) in (0, GENERATION, UNKNOWN_MEMBER), True)
+    check(m.offset(), 10)
+
+
 def checks():
     m, p = Member("checks", "one"), Raw("checks")
     check(m.commit(1, partition=1), UNKNOWN_TOPIC)
