@@ -69,23 +69,6 @@ next_move_uses_server(const struct plan *p, uint64_t server)
 	return false;
 }
 
-/* Return a replica that must be rebuilt on another server, or NULL. */
-static const struct replica_place *
-find_dead(const struct plan *p, const struct replica_set *s)
-{
-	const struct replica_place *found = NULL;
-
-	for (unsigned i = 0; i < s->count; i++) {
-		const int at = plan_find_server(p, s->replica[i].server);
-
-		if (s->replica[i].is_lost)
-			return &s->replica[i];
-		if (at != PLAN_NOWHERE && p->server[at].is_gone)
-			found = &s->replica[i];
-	}
-	return found;
-}
-
 /*
  * Return true if a move to this server may begin.  A target that is not in sync
  * holds up no other one, and gets one move, which shows the error.
@@ -233,37 +216,36 @@ is_refused(const struct plan *p, const struct plan_group *g, uint64_t now_ms)
 		   g->set.refusers | get_refuser_bit(m->to)) != PLAN_NOWHERE;
 }
 
-/* Return true if a replica is down, and waits for its turn to be replaced. */
+/*
+ * Return true if the first move keeps being refused as unsafe, and brings no
+ * new voter.  It then waits for another replica, which is down.
+ */
 static bool
-awaits_repair(const struct plan *p, const struct replica_set *s)
+is_unsafe_removal(const struct replica_set *s, uint64_t now_ms)
+{
+	const struct replica_move *m = &s->move[0];
+	const struct replica_place *target =
+	    replica_set_find_member(s, m->new_member);
+
+	return s->error.reason == WIRE_REASON_UNSAFE &&
+	       now_ms - m->begun_ms >= MOVE_REFUSED_MS && target != NULL &&
+	       target->is_voter;
+}
+
+/* Return true if the first move and a later repair wait for each other. */
+static bool
+blocks_repair(
+    const struct plan *p, const struct replica_set *s, uint64_t now_ms)
 {
 	for (unsigned i = 0; i < s->count; i++) {
 		const struct replica_place *r = &s->replica[i];
 
 		if (r->member != s->move[0].old_member &&
 		    !is_running(p, r, 0) &&
-		    (r == find_dead(p, s) ||
-			replica_set_find_leaving(s, r->server) != NULL))
-			return true;
+		    replica_set_find_leaving(s, r->server) != NULL)
+			return is_unsafe_removal(s, now_ms);
 	}
 	return false;
-}
-
-/*
- * Return true if the first move and a repair wait for each other.  A move to an
- * existing voter only removes a replica, which is unsafe while another is down.
- */
-static bool
-blocks_repair(
-    const struct plan *p, const struct replica_set *s, uint64_t now_ms)
-{
-	const struct replica_move *m = &s->move[0];
-	const struct replica_place *new =
-	    replica_set_find_member(s, m->new_member);
-
-	return s->error.reason == WIRE_REASON_UNSAFE &&
-	       now_ms - m->begun_ms >= MOVE_REFUSED_MS &&
-	       new != NULL &&new->is_voter &&awaits_repair(p, s);
 }
 
 /*
@@ -331,6 +313,23 @@ check_move(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
 	return decide(n, "readdress", m);
 }
 
+/* Return a replica that must be rebuilt on another server, or NULL. */
+static const struct replica_place *
+find_dead(const struct plan *p, const struct replica_set *s)
+{
+	const struct replica_place *found = NULL;
+
+	for (unsigned i = 0; i < s->count; i++) {
+		const int at = plan_find_server(p, s->replica[i].server);
+
+		if (s->replica[i].is_lost)
+			return &s->replica[i];
+		if (at != PLAN_NOWHERE && p->server[at].is_gone)
+			found = &s->replica[i];
+	}
+	return found;
+}
+
 /* Give a group without moves the replicas that it lacks. */
 static bool
 complete_group(const struct plan *p, const struct plan_group *g,
@@ -363,6 +362,23 @@ complete_group(const struct plan *p, const struct plan_group *g,
 	return to != PLAN_NOWHERE && begin_move(p, to, now_ms, n);
 }
 
+/* Add the repair of a dead replica, so that the first move gives way to it. */
+static bool
+queue_repair(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
+    struct next_move *n)
+{
+	const struct replica_set *s = &g->set;
+	const struct replica_place *dead = find_dead(p, s);
+
+	if (dead == NULL || !is_unsafe_removal(s, now_ms) ||
+	    replica_set_find_leaving(s, dead->server) != NULL ||
+	    s->moves == REPLICA_MOVES_MAX || !complete_group(p, g, now_ms, n))
+		return false;
+	n->set = *s;
+	n->set.move[n->set.moves++] = n->move;
+	return true;
+}
+
 /* Give the replica of a server that is being replaced to its successor. */
 static bool
 follow_replacement(const struct replica_move *r, struct next_move *n)
@@ -390,9 +406,9 @@ decide_for_group(const struct plan *p, const struct plan_group *g,
 		return follow_replacement(r, n);
 	if (g->set.moves == 0)
 		return !awaits_successor && complete_group(p, g, now_ms, n);
-	return replica_move_is_begun(&g->set.move[0])
-		   ? check_move(p, g, now_ms, n)
-		   : begin_wish(p, g, now_ms, n);
+	if (!replica_move_is_begun(&g->set.move[0]))
+		return begin_wish(p, g, now_ms, n);
+	return check_move(p, g, now_ms, n) || queue_repair(p, g, now_ms, n);
 }
 
 bool

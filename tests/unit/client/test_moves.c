@@ -67,14 +67,20 @@ add_group(const char *servers, uint64_t wanted)
 }
 
 static bool
-decide(void)
+decide_at(uint64_t now_ms)
 {
 	plan_locate(&plan);
-	if (!next_move_find(&plan, 1000, &next))
+	if (!next_move_find(&plan, now_ms, &next))
 		return false;
 	if (next.set.group != 1)
 		plan_find_group(&plan, next.set.group)->set = next.set;
 	return true;
+}
+
+static bool
+decide(void)
+{
+	return decide_at(1000);
 }
 
 static void
@@ -397,18 +403,22 @@ add_refused_drain(void)
 	s->error.status = WIRE_CONDITION;
 	s->error.reason = WIRE_REASON_UNSAFE;
 	/* The server may return. */
-	ck_assert(!next_move_find(&plan, 1000 + MOVE_REFUSED_MS, &next));
+	ck_assert(!decide_at(1000 + MOVE_REFUSED_MS));
 	return s;
 }
 
+/* Expect that the replica on server 3 moves before that on server 2. */
 static void
-expect_late_cancel(struct replica_set *s)
+expect_repair_first(const struct replica_set *s, uint64_t to)
 {
 	ck_assert(!decide());
-	ck_assert(next_move_find(&plan, 1000 + MOVE_REFUSED_MS, &next));
-	*s = next.set;
+	for (int i = 0; decide_at(1000 + MOVE_REFUSED_MS); i++)
+		ck_assert_int_lt(i, 2);
+	ck_assert_uint_eq(s->moves, 3);
 	ck_assert(s->move[0].is_cancelled);
-	replica_set_drop_move(s, 0);
+	ck_assert_uint_eq(s->move[1].from, 3);
+	ck_assert_uint_eq(s->move[1].to, to);
+	ck_assert_uint_eq(s->move[2].from, 2);
 }
 
 START_TEST(test_refused_drain_gives_way_to_that_of_a_dead_server)
@@ -418,9 +428,7 @@ START_TEST(test_refused_drain_gives_way_to_that_of_a_dead_server)
 	set_servers("----");
 	s = add_refused_drain();
 	s->move[s->moves++] = (struct replica_move){.from = 3, .to = 4};
-	expect_late_cancel(s);
-	ck_assert(decide() && next.move.old_member == 3);
-	ck_assert_ptr_nonnull(replica_set_find_leaving(s, 2));
+	expect_repair_first(s, 4);
 }
 END_TEST
 
@@ -432,9 +440,22 @@ START_TEST(test_refused_drain_gives_way_to_the_removal_of_a_lost_member)
 	s = add_refused_drain();
 	set_servers("--");
 	s->replica[2].is_lost = true;
-	expect_late_cancel(s);
-	ck_assert(decide() && s->moves == 0);
-	ck_assert(decide() && next.move.old_member == 3);
+	expect_repair_first(s, 0);
+	ck_assert_uint_eq(s->move[1].old_member, 3);
+}
+END_TEST
+
+START_TEST(test_refused_drain_gives_way_only_to_a_possible_rebuild)
+{
+	struct replica_set *s;
+
+	set_servers("----");
+	s = add_refused_drain();
+	plan.server[2].is_gone = true;
+	plan.server[3].is_in_sync = false;
+	ck_assert(!decide_at(1000 + MOVE_REFUSED_MS));
+	plan.server[3].is_in_sync = true;
+	expect_repair_first(s, 4);
 }
 END_TEST
 
@@ -583,6 +604,8 @@ main(void)
 	    t, test_refused_drain_gives_way_to_that_of_a_dead_server);
 	tcase_add_test(
 	    t, test_refused_drain_gives_way_to_the_removal_of_a_lost_member);
+	tcase_add_test(
+	    t, test_refused_drain_gives_way_only_to_a_possible_rebuild);
 	tcase_add_test(t, test_target_that_is_down_holds_up_no_other);
 	tcase_add_test(t, test_removal_must_leave_a_running_majority);
 	tcase_add_loop_test(t, test_step_follows_from_the_members, 0,
