@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_house.sh: lint finds each kind of fault, and make install installs a
 # working raftkit.
+# seconds: 600 on a busy machine
 . "$(dirname "$0")/../../common/lib.sh"
 
 # ---- lint finds a fault that was added to a copy of some files --------------
