@@ -232,6 +232,9 @@ scrub_sim_round(struct server *s, enum scrub_scope scope)
 		limit.from = s->rot_from;
 		limit.to = s->rot_to;
 		s->rot_from = s->rot_to = 0;
+		/* As in raftd, the result must cover the known damage. */
+		limit.segment = s->unrepaired_first;
+		limit.last_segment = s->unrepaired_last;
 	}
 	if (s->sim->conf.streams != 0) {
 		limit.terms = read_terms;
@@ -239,6 +242,10 @@ scrub_sim_round(struct server *s, enum scrub_scope scope)
 	}
 	scrub_check(simdisk_disk(s->disk), s->sim->group, &limit, &r);
 	r.ms = 0; /* real time, which must not affect the simulation */
+	if (r.error == 0 && scope != SCRUB_SNAPSHOTS) {
+		s->unrepaired_first = r.old.segment;
+		s->unrepaired_last = r.old.last_segment;
+	}
 	found =
 	    r.log_damaged || r.snapshots > 0 || r.old.mended + r.old.left > 0;
 	if (found)

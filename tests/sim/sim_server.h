@@ -71,6 +71,8 @@ struct server {
 	uint64_t scrub_wait;	   /* time between two scrubs */
 	uint64_t scrubs;	   /* number of complete scrubs */
 	uint64_t rot_from, rot_to; /* entries to check soon, or 0 */
+	/* archived segments that the last scrub could not repair, or 0 */
+	uint64_t unrepaired_first, unrepaired_last;
 	uint64_t stalled_until;
 	uint64_t writing_since; /* start of the current write, or 0 */
 	/* hard states that were written ahead, see cut_when_full.c */
