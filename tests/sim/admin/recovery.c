@@ -268,6 +268,19 @@ run_recover(const struct recovery *r, unsigned node)
 	    get_directory(r->admin, node, KEY_GROUP));
 }
 
+/* A plan does not mention the directory of a replica that has left. */
+static bool
+has_only_marker(const struct admin *a, unsigned node, uint32_t group)
+{
+	struct simdisk *disk = admin_server(a, group, node)->disk;
+	struct mp_buf b = {0};
+	const bool has_left = file_load(disk, REPLICA_LEFT, &b) &&
+			      !file_load(disk, REGISTRY_NOTE, &b);
+
+	mp_buf_release(&b);
+	return has_left;
+}
+
 /* Carry out the plan, and move away each directory that it leaves out. */
 static void
 carry_out(const struct recovery *r, unsigned node)
@@ -282,7 +295,7 @@ carry_out(const struct recovery *r, unsigned node)
 	FOR_EACH_GROUP (g, a) {
 		json_t *plan = find_plan(r, g);
 
-		if (plan != NULL &&
+		if (plan != NULL && !has_only_marker(a, node, g) &&
 		    (!remains(r, node) ||
 			!is_listed(json_object_get(plan, "members"),
 			    admin_server(a, g, node)->id)))
