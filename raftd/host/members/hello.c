@@ -248,6 +248,18 @@ check_member(const struct host *h, const struct host_hello *hello,
 	return may_be_member(h, hello, p) ? NULL : not_member;
 }
 
+/* Return the server that has a member or is about to get it, or 0. */
+static uint64_t
+find_recorded_server(const struct replica_set *s, uint64_t member)
+{
+	const struct replica_place *r = replica_set_find_member(s, member);
+
+	if (r != NULL)
+		return r->server;
+	return s->moves > 0 && s->move[0].new_member == member ? s->move[0].to
+							       : 0;
+}
+
 /*
  * Return true if the sender claims a member that is on another server.  The
  * member of a server that has left the cluster can pass to a successor.
@@ -255,11 +267,11 @@ check_member(const struct host *h, const struct host_hello *hello,
 static bool
 is_on_other_server(const struct host *h, const struct host_hello *hello)
 {
-	const struct replica_place *r =
-	    replica_set_find_member(&h->group.notice.set, hello->id);
+	const uint64_t server =
+	    find_recorded_server(&h->group.notice.set, hello->id);
 
-	return r != NULL && hello->server != 0 && hello->server != r->server &&
-	       group_is_recorded(h) && group_find_server(h, r->server) != NULL;
+	return hello->server != 0 && hello->server != server &&
+	       group_is_recorded(h) && group_find_server(h, server) != NULL;
 }
 
 static const char *

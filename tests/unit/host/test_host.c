@@ -1254,6 +1254,24 @@ START_TEST(test_old_copy_of_a_single_server_restarts_without_log)
 }
 END_TEST
 
+/* A removed server can return at the address of its successor. */
+START_TEST(test_only_the_target_of_a_move_can_be_its_new_member)
+{
+	struct group_notice *n = &server.host->group.notice;
+	struct host_hello h = hello_of_unknown();
+
+	n->is_reported = true;
+	memcpy(n->set.history, h.cluster, IDENTITY_ID_LEN);
+	n->server[n->servers++].id = 8;
+	n->set.move[n->set.moves++] =
+	    (struct replica_move){.to = 8, .new_member = h.id};
+	h.server = 7;
+	ck_assert_ptr_nonnull(strstr(refuse_unknown(&h), "another server"));
+	h.server = 8;
+	ck_assert_ptr_null(strstr(refuse_unknown(&h), "another server"));
+}
+END_TEST
+
 /*
  * The server crashed after it moved its log away, but before it recorded that.
  */
@@ -3081,6 +3099,7 @@ main(void)
 	tcase_add_test(t, test_new_directory_is_recognised_by_its_uuid);
 	tcase_add_test(
 	    t, test_old_copy_of_a_single_server_restarts_without_log);
+	tcase_add_test(t, test_only_the_target_of_a_move_can_be_its_new_member);
 	tcase_add_test(t, test_crash_while_moving_the_log_away_is_harmless);
 	tcase_add_test(t, test_copy_of_a_running_single_server_is_recognised);
 	tcase_add_loop_test(
