@@ -254,13 +254,15 @@ check_wish(struct admin *a, uint32_t group, const struct group_members *all)
 void
 groups_settle(struct admin *a)
 {
+	const bool gets_records = !a->has_records && has_level(a);
 	struct group_members all;
 
 	FOR_EACH_GROUP (g, a) {
 		if (!group_read(a, g, &all))
 			continue;
 		check_wish(a, g, &all);
-		if (all.voters > a->group[g].wanted)
+		/* The first record wants the voters that the group has. */
+		if (all.voters > a->group[g].wanted || gets_records)
 			a->group[g].wanted = all.voters;
 	}
 	a->wish.groups = a->leaving = 0;
