@@ -145,6 +145,21 @@ contains_group(uint32_t group, const uint32_t *restored, unsigned count)
 	return false;
 }
 
+/*
+ * Remove the history, and return the new position after a live record.  A
+ * rewrite would remove it, too, and so invalidate the caller's position.
+ */
+static struct tree_pos
+drop_history_at(struct fsm *f, const struct record *r)
+{
+	struct tree_pos at;
+
+	kvstore_drop_history(f);
+	at = tree_seek(&f->tree, record_key(r), record_key_len(r));
+	(void)tree_next(&at);
+	return at;
+}
+
 int
 regroup_mark_lost(struct fsm *f, const uint32_t *restored, unsigned count,
     regroup_lost_cb *lost_cb, unsigned *lost)
@@ -163,6 +178,7 @@ regroup_mark_lost(struct fsm *f, const uint32_t *restored, unsigned count,
 			mp_span(record_value(r), record_value_len(r)),
 			&g) == 0 &&
 		    !g.removed && !contains_group(g.id, restored, count)) {
+			at = drop_history_at(f, r);
 			error = mark_group_lost(f, &g, lost_cb);
 			++*lost;
 		}
