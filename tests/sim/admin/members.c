@@ -309,6 +309,14 @@ remove_server(struct admin *a, const struct group_member *server)
 	return program_change(a, "-t 10s remove %" PRIu64, server->id);
 }
 
+/* Return true if a move is refused in a group with a replica on this server. */
+static bool
+lacks_vote_of(const struct replica_set *set, uint64_t server)
+{
+	return set->error.reason == WIRE_REASON_UNSAFE &&
+	       replica_set_find_server(set, server) != NULL;
+}
+
 /* Does a move wait for this server, which no replacement takes care of? */
 static bool
 is_awaited(struct admin *a, uint64_t server)
@@ -321,7 +329,7 @@ is_awaited(struct admin *a, uint64_t server)
 
 		if (g != KEY_GROUP && set != NULL &&
 		    server != a->replacement.old_id &&
-		    is_move_target(set, server))
+		    (is_move_target(set, server) || lacks_vote_of(set, server)))
 			return true;
 	}
 	return false;
