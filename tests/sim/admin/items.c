@@ -116,10 +116,11 @@ find_value(const struct items *l, const uint8_t **at, const uint8_t *end)
 void
 items_search(struct items *l, const void *data, size_t len)
 {
-	const uint8_t *p = data, *end = p + len;
+	const uint8_t *start = data, *p = start;
 	struct item *it;
 
-	for (; len > 0 && (it = find_value(l, &p, end)) != NULL; p += it->len)
+	for (; len > 0 && (it = find_value(l, &p, start + len)) != NULL;
+	     p += it->len)
 		it->is_seen = true;
 }
 
@@ -174,10 +175,11 @@ const uint8_t *
 items_find_value(const struct items *l, const struct item *wanted,
     const uint8_t *p, size_t len)
 {
-	const uint8_t *start = p, *end = p + len;
+	const uint8_t *start = p;
 	const struct item *it;
 
-	for (; len > 0 && (it = find_value(l, &p, end)) != NULL; p += it->len)
+	for (; len > 0 && (it = find_value(l, &p, start + len)) != NULL;
+	     p += it->len)
 		if (wanted != NULL ? it == wanted
 				   : it->is_deleted && is_original(start, p))
 			return p;

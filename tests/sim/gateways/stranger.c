@@ -152,13 +152,14 @@ put_key(const struct stranger *s)
 	static const char *const topics[] = {OWN_KEYS "topic", OWN_QUEUE "open",
 	    OWN_QUEUE "taken", OWN_QUEUE "failed"};
 	const bool has_ttl = draw(s, 2) == 0;
+	const uint64_t number =
+	    ONE_OF(&s->task->prng, 1, 500, UINT64_C(1000000000),
+		UINT64_C(1700000000000000), UINT64_C(9000000000000000));
 	struct mp_buf b = {0};
 	char text[64];
 
 	(void)snprintf(text, sizeof(text), "%s/%016" PRIu64 "-0000",
-	    topics[draw(s, sizeof(topics) / sizeof(topics[0]))],
-	    ONE_OF(&s->task->prng, 1, 500, UINT64_C(1000000000),
-		UINT64_C(1700000000000000), UINT64_C(9000000000000000)));
+	    topics[draw(s, sizeof(topics) / sizeof(topics[0]))], number);
 	mp_put_array(&b, 3);
 	mp_put_str(&b, text);
 	mp_put_str(&b, "x");
