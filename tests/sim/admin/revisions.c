@@ -87,8 +87,10 @@ call(struct task *t, const char *method, struct mp_buf *params,
     struct mp_buf *result)
 {
 	const struct admin *a = t->ctx;
-	const struct raftd_hello hello = {
-	    node_choose(&t->prng, a->wanted), KEY_GROUP, "stranger", false};
+	/* The only server can have been dismissed since the last call. */
+	const unsigned node =
+	    a->wanted != 0 ? node_choose(&t->prng, a->wanted) : 0;
+	const struct raftd_hello hello = {node, KEY_GROUP, "stranger", false};
 	const struct upstream_call c = {.method = method,
 	    .params = mp_span(params->data, params->len),
 	    .flags = CLIENT_ONCE,
