@@ -454,6 +454,26 @@ check_replicas(
 	    advice);
 }
 
+void
+placement_warn_of_silent(
+    struct cli *cli, const struct placement *p, uint64_t server)
+{
+	const struct member *m = find_member(&p->servers, server);
+
+	if (m == NULL || m->in_sync)
+		return;
+	for (unsigned i = 0; i < p->count; i++) {
+		const struct placed_group *g = &p->group[i];
+
+		if (!g->is_located && !placement_is_recorded(p, g))
+			cli_warn(cli,
+			    "group '%s' does not respond, and may have its "
+			    "last replica on server %llu: keep that server's "
+			    "data",
+			    g->record.name, (unsigned long long)m->id);
+	}
+}
+
 int
 placement_check_removal(struct cli *cli, uint64_t server, bool *has_unasked)
 {
@@ -470,6 +490,8 @@ placement_check_removal(struct cli *cli, uint64_t server, bool *has_unasked)
 	at = placement_find_server(&p, server);
 	if (status < 0 && at != PLAN_NOWHERE)
 		status = check_replicas(cli, &p, at, has_unasked);
+	if (status < 0)
+		placement_warn_of_silent(cli, &p, server);
 	placement_release(&p);
 	client_sync_close(first.sync);
 	/* Restart the time limit, because a group that does not respond may

@@ -156,6 +156,12 @@ const struct member *placement_find_old(
  * that the cluster has added by itself only sets that flag.
  */
 int placement_check_removal(struct cli *, uint64_t server, bool *has_unasked);
+/*
+ * If a server is down, warn of each silent group without a record.  That group
+ * can have moved there.
+ */
+void placement_warn_of_silent(
+    struct cli *, const struct placement *, uint64_t server);
 
 /*
  * Choose a server with plan_choose(), but wait for servers that are not in sync

@@ -115,6 +115,7 @@ plan_check(struct moves *m, const void *ctx)
 	const struct placement *p = &m->placement;
 
 	await_groups(m, h);
+	placement_warn_of_silent(m->cli, p, h->old);
 	for (unsigned i = 0; i < p->count; i++) {
 		const char *obstacle =
 		    find_obstacle(p, &p->group[i], h->old, h->with);

@@ -224,6 +224,7 @@ repair_group(
     struct admin *a, const struct group_members *servers, uint32_t group)
 {
 	const struct replica_set *set = group_record(a, group);
+	bool is_stranded = false; /* its only voter is on a removed server */
 	struct group_members all;
 
 	if (set == NULL || set->moves > 0)
@@ -236,11 +237,15 @@ repair_group(
 		/* The last wish has moved such a leftover. */
 		if (!m->is_voter && m->address == a->wish.to)
 			a->wish.groups &= ~(UINT32_C(1) << group);
-		if (!m->is_voter ||
-		    group_find_address(servers, m->address) == NULL)
+		if (m->is_voter &&
+		    group_find_address(servers, m->address) != NULL)
+			continue;
+		if (!m->is_voter || all.voters > 1)
 			return remove_member(a, group, m->id);
+		is_stranded = true;
 	}
-	if (all.voters < a->group[group].wanted && all.voters < a->size)
+	if (is_stranded ||
+	    (all.voters < a->group[group].wanted && all.voters < a->size))
 		return program_change(
 		    a, "-t 10s group grow %s", a->group[group].name);
 	return NOTHING_TO_DO;
