@@ -14,7 +14,15 @@
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
-#ifdef __SANITIZE_ADDRESS__
+
+#if defined(__SANITIZE_ADDRESS__)
+#define FINDS_LEAKS
+#elif defined(__has_feature)
+#if __has_feature(address_sanitizer)
+#define FINDS_LEAKS
+#endif
+#endif
+#ifdef FINDS_LEAKS
 #include <sanitizer/lsan_interface.h>
 #endif
 
@@ -127,7 +135,7 @@ read_all(int fd, void *data, size_t len)
 static void
 check_leaks(struct run_result *r)
 {
-#ifdef __SANITIZE_ADDRESS__
+#ifdef FINDS_LEAKS
 	if (r->failed || __lsan_do_recoverable_leak_check() == 0)
 		return;
 	r->failed = true;
