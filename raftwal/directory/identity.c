@@ -290,14 +290,15 @@ identity_update(
 }
 
 /*
- * Return true if both copies must change.  The loss of one must bring back
- * neither an old cluster id, nor the base of a log that was deleted meanwhile.
+ * Return true if both copies must change.  The loss of one must not bring back
+ * an old cluster id, the base of a log that was deleted meanwhile, or a doubt
+ * that has ended.
  */
 static bool
 is_irreversible(const struct identity *old, const struct identity *id)
 {
 	return memcmp(old->cluster, id->cluster, IDENTITY_ID_LEN) != 0 ||
-	       old->kept != id->kept;
+	       old->life != id->life || old->kept != id->kept;
 }
 
 int

@@ -246,6 +246,27 @@ START_TEST(test_new_base_is_written_to_both_copies)
 }
 END_TEST
 
+/* A recovery would otherwise prefer a shorter log to this server's. */
+START_TEST(test_end_of_a_doubt_is_written_to_both_copies)
+{
+	struct identity id = sample;
+
+	id.format = IDENTITY_FORMAT_STARTED;
+	id.joining = true;
+	ck_assert_int_eq(identity_write(&disk, &id, NULL), 0);
+	id.joining = false;
+	id.life = 299;
+	ck_assert_int_eq(identity_write(&disk, &id, NULL), 0);
+	flip_bits(100, 1);
+	ck_assert_int_eq(identity_read(&disk, &id, NULL), 0);
+	ck_assert(!id.joining);
+	flip_bits(100, 1);
+	flip_bits(IDENTITY_BLOCK_LEN + 100, 1);
+	ck_assert_int_eq(identity_read(&disk, &id, NULL), 0);
+	ck_assert(!id.joining);
+}
+END_TEST
+
 START_TEST(test_identity_is_lost_if_both_copies_are_damaged)
 {
 	struct errtext et = {""};
@@ -354,6 +375,7 @@ main(void)
 	tcase_add_test(t, test_damaged_copy_counts_as_a_missed_boot);
 	tcase_add_test(t, test_new_cluster_is_written_to_both_copies);
 	tcase_add_test(t, test_new_base_is_written_to_both_copies);
+	tcase_add_test(t, test_end_of_a_doubt_is_written_to_both_copies);
 	tcase_add_test(t, test_read_error_does_not_count_as_damage);
 	tcase_add_test(t, test_identity_is_lost_if_both_copies_are_damaged);
 	tcase_add_test(t, test_truncated_second_copy_is_tolerated);
