@@ -119,6 +119,14 @@ watch_free(struct watch *w)
 	free(w);
 }
 
+static void
+free_orphan(struct watch *w)
+{
+	gateway_of(w->feed->upstream->process)->orphaned_watches--;
+	TAILQ_REMOVE(&w->feed->orphans, w, due);
+	watch_free(w);
+}
+
 void
 watch_end(struct watch *w, bool has_ended)
 {
@@ -132,6 +140,8 @@ watch_end(struct watch *w, bool has_ended)
 		detach_remote(w);
 	if (w->is_starting) { /* on_watch_started() will free it */
 		gateway_of(w->feed->upstream->process)->orphaned_watches++;
+		clear_due(w);
+		TAILQ_INSERT_TAIL(&w->feed->orphans, w, due);
 		return;
 	}
 	if (w->remote != 0)
@@ -176,10 +186,9 @@ on_watch_started(const struct client_reply *r, void *ctx)
 	    mp_get_u64(&m, "rev", &rev) == 0)
 		(void)mp_get_u64(&m, "id", &remote);
 	if (w->stream == NULL) {
-		gateway_of(w->feed->upstream->process)->orphaned_watches--;
 		if (remote != 0)
 			cancel_remote(w->feed, remote);
-		watch_free(w);
+		free_orphan(w);
 		return;
 	}
 	if (remote == 0) {
@@ -524,6 +533,7 @@ feed_new(struct upstream *u)
 	for (unsigned i = 0; i < FEED_SLOTS; i++)
 		TAILQ_INIT(&f->slot[i]);
 	TAILQ_INIT(&f->due);
+	TAILQ_INIT(&f->orphans);
 	LIST_INSERT_HEAD(&u->feeds, f, link);
 	return f;
 }
@@ -548,9 +558,16 @@ etcd_watch_free_feeds(struct upstream *u)
 	while ((f = LIST_FIRST(&u->feeds)) != NULL) {
 		LIST_REMOVE(f, link);
 		caller_close(&f->caller);
-		/* All remaining watches have lost their clients. */
+		/* All remaining watches and streams have lost their clients. */
 		while ((w = TAILQ_FIRST(&f->due)) != NULL)
 			watch_free(w);
+		while ((w = TAILQ_FIRST(&f->orphans)) != NULL)
+			free_orphan(w);
+		for (struct stream *s = LIST_FIRST(&f->asking), *next;
+		     s != NULL; s = next) {
+			next = LIST_NEXT(s, asking);
+			free(s);
+		}
 		timer_free(f->wake);
 		free(f);
 	}

@@ -101,6 +101,7 @@ struct stream {
 	 * feed. */
 	struct timer *retry;
 	unsigned open_calls, tries;
+	LIST_ENTRY(stream) asking; /* in one feed while calls are open */
 	uint64_t progress;
 	/* false: a watch may not have sent all events up to revision
 	 * `progress` */
@@ -118,6 +119,9 @@ struct feed {
 	struct watch_list slot[FEED_SLOTS]; /* hash table by `remote` */
 	/* watches to be started or canceled in raftd; some can be paused */
 	struct watch_list due;
+	/* These wait for replies, which never come if the feed is closed. */
+	struct watch_list orphans; /* ended while starting; linked by `due` */
+	LIST_HEAD(, stream) asking;
 	/* ID of a watch that raftd has but the gateway does not know.  The
 	 * gateway will cancel it.  0: no such watch. */
 	uint64_t stray;

@@ -69,7 +69,8 @@ on_progress(const struct client_reply *r, void *ctx)
 	uint64_t rev;
 	bool synced;
 
-	s->open_calls--;
+	if (--s->open_calls == 0)
+		LIST_REMOVE(s, asking);
 	if (r->status != WIRE_OK || reply_map(r, &m) < 0 ||
 	    mp_get_u64(&m, "rev", &rev) < 0 ||
 	    mp_get_bool(&m, "synced", &synced) < 0 || !synced)
@@ -98,12 +99,12 @@ query_progress(struct stream *s, struct feed *f)
 	RB_FOREACH (w, watch_tree, &s->watches)
 		if (w->feed == f)
 			mp_put_u64(&b, w->remote);
-	if (!b.failed && caller_call(&f->caller, "watch.progress",
-			     mp_span(b.data, b.len), CLIENT_ONCE | CLIENT_READ,
-			     GATEWAY_REQUEST_MS, on_progress, s) == 0)
-		s->open_calls++;
-	else
+	if (b.failed || caller_call(&f->caller, "watch.progress",
+			    mp_span(b.data, b.len), CLIENT_ONCE | CLIENT_READ,
+			    GATEWAY_REQUEST_MS, on_progress, s) != 0)
 		s->is_synced = false;
+	else if (s->open_calls++ == 0)
+		LIST_INSERT_HEAD(&f->asking, s, asking);
 	mp_buf_release(&b);
 }
 
