@@ -152,6 +152,10 @@ struct request_queue {
 	uint64_t transaction_number;
 	struct refused_batch *refused; /* see resume_sequence.h */
 	unsigned refusals;
+	/* The group for which the client has used the wrong server since its
+	 * last Metadata, or 0, and how often that has happened in a row. */
+	uint32_t misrouted_group;
+	unsigned corrections;
 	uint64_t responded_ns;	/* last time that a response was being sent */
 	bool is_past_handshake; /* it has more than versions and a login */
 	bool is_output_ended;

@@ -542,7 +542,11 @@ partitions_check(struct request *r, struct part *p)
 	if (s == NULL)
 		return KAFKA_NOT_LEADER;
 	p->group_index = (uint32_t)(s - r->kafka->cluster.streams);
-	return cluster_leads(r->kafka, s) ? KAFKA_NONE : KAFKA_NOT_LEADER;
+	if (cluster_leads(r->kafka, s))
+		return KAFKA_NONE;
+	if (r->queue != NULL)
+		r->queue->misrouted_group = p->group;
+	return KAFKA_NOT_LEADER;
 }
 
 const struct partition_record *

@@ -18,12 +18,15 @@
 #include "raftd/kafka/topics/listed_replicas.h"
 
 #define EPOCH_UNTIL 9 /* last version that reports the leader epoch */
+/* A client that has ignored this many responses in a row is stuck. */
+#define CORRECTIONS_MAX 4
 
 struct metadata {
 	bool creates_topics;  /* create missing topics */
 	bool is_stale;	      /* read locally, without contacting the leader */
 	struct mp_buf topics; /* in the format of the response */
 	uint32_t count;
+	uint32_t stuck_group; /* group whose leader is not named, or 0 */
 };
 
 static void
@@ -55,17 +58,40 @@ reported_epoch(const struct request *r)
 }
 
 /*
- * Write a partition.  It has no leader if its group was deleted, or if the
- * leader is not among the brokers of this response.
+ * Count a Metadata request.  Return the group for which the client is stuck on
+ * this server, or 0.
+ *
+ * If two responses name a new leader and the old one in quick succession,
+ * librdkafka can record the old one, but use the new one.  It then ignores all
+ * responses until the leader differs (its issues 3399 and 4976).  A response
+ * without a leader frees it, and makes any other client ask again.
+ */
+static uint32_t
+count_correction(struct request_queue *q)
+{
+	const uint32_t group = q->misrouted_group;
+
+	q->misrouted_group = 0;
+	if (group != 0 && ++q->corrections <= CORRECTIONS_MAX)
+		return 0;
+	q->corrections = 0;
+	return group;
+}
+
+/*
+ * Write a partition.  It has no leader if its group was deleted, if the leader
+ * is not among the brokers of this response, or if the client is stuck.
  */
 static void
 put_partition(struct request *r, struct mp_buf *b, int32_t number,
     uint32_t group, unsigned factor)
 {
+	const struct metadata *m = r->state;
 	const struct streams *s = cluster_streams(r->kafka, group);
 	const struct broker *node =
 	    s == NULL ? NULL : cluster_reachable_broker(r->kafka, s->leader);
-	int32_t leader = node != NULL ? node->node : -1;
+	int32_t leader =
+	    node != NULL && group != m->stuck_group ? node->node : -1;
 	struct listed_replicas list;
 
 	/* Name any other server, which corrects the client.  kafkajs ignores a
@@ -354,6 +380,8 @@ metadata_start(struct request *r)
 		request_reject(r);
 		return;
 	}
+	if (r->queue != NULL)
+		m->stuck_group = count_correction(r->queue);
 	cluster_refresh_all(r);
 	if (all && s != NULL)
 		query_topic_page(r, mp_span(NULL, 0));
