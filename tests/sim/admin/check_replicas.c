@@ -9,6 +9,7 @@
 #include "raftd/host/base/base.h"
 #include "raftd/host/records/check_files.h"
 #include "raftd/host/records/records.h"
+#include "raftd/host/snapshots/state.h"
 #include "tests/sim/admin/directories.h"
 #include "tests/sim/admin/groups.h"
 #include "tests/sim/admin/items.h"
@@ -53,19 +54,34 @@ search_state_cb(void *items, struct snap_reader *r)
 	return (int)n;
 }
 
-static int
-check_snapshots(
-    struct admin *a, uint32_t group, struct simdisk *disk, struct errtext *et)
+/* Return true if a server has given up a snapshot, but not yet moved it. */
+static bool
+awaits_quarantine(const struct host *h, const struct snap_file *file)
 {
+	for (unsigned i = 0; i < h->records.count; i++)
+		if (h->records.held[i].file.index == file->index)
+			return false;
+	return h->snap->repair_jobs > 0;
+}
+
+static int
+check_snapshots(struct admin *a, const struct server *s, struct simdisk *disk,
+    struct errtext *et)
+{
+	const bool is_live = disk == s->disk && server_is_up(s);
 	struct snap_file file[SCRUB_SNAPSHOTS_MAX];
 	struct disk *d = simdisk_disk(disk);
-	const int count = snap_list(d, group, file, SCRUB_SNAPSHOTS_MAX);
+	const int count =
+	    snap_list(d, s->sim->group, file, SCRUB_SNAPSHOTS_MAX);
 
-	for (int i = 0; i < count; i++)
+	for (int i = 0; i < count; i++) {
+		if (is_live && awaits_quarantine(s->host, &file[i]))
+			continue;
 		if (snap_load(d, file[i].path, search_state_cb, a->items, NULL,
 			NULL, NULL) < 0)
 			return errtext(
 			    et, -EBADMSG, "'%s' is damaged", file[i].path);
+	}
 	return 0;
 }
 
@@ -89,7 +105,7 @@ replica_is_complete(struct admin *a, uint32_t group, const struct server *s,
     struct simdisk *disk, uint64_t before_ns, struct errtext *et)
 {
 	items_reset_seen(a->items);
-	return check_snapshots(a, s->sim->group, disk, et) == 0 &&
+	return check_snapshots(a, s, disk, et) == 0 &&
 	       check_items(a, group, disk, before_ns, et) == 0 &&
 	       check_restart(s, disk, et) == 0;
 }
