@@ -135,13 +135,14 @@ topics_run_begun(struct topics *t, unsigned part, uint64_t number, uint64_t end,
 
 /*
  * Return true if a run is certainly over.  A later stream.clean must succeed,
- * and so cancel the run, if records of the run still exist.
+ * and so cancel the run, if records of the run still exist.  One whose end is
+ * known has succeeded.
  */
 static bool
 is_over(const struct part *p, const struct run *r)
 {
 	for (const struct run *q = r + 1; q < p->run + p->runs; q++)
-		if (q->is_certain || q->start < r->end)
+		if (q->is_certain || q->end != 0 || q->start < r->end)
 			return true;
 	return r->replaced != 0 || p->configured > r->index;
 }
