@@ -271,9 +271,6 @@ wake_cb(void *arg)
 	struct feed *f = arg;
 	struct watch *w;
 
-	if (f->stray != 0)
-		cancel_remote(f, f->stray);
-	f->stray = 0;
 	TAILQ_CONCAT(&now, &f->due, due);
 	while ((w = TAILQ_FIRST(&now)) != NULL) {
 		TAILQ_REMOVE(&now, w, due);
@@ -432,7 +429,6 @@ detach_all(struct feed *f)
 {
 	struct watch *w;
 
-	f->stray = 0;
 	for (unsigned i = 0; i < FEED_SLOTS; i++)
 		while ((w = TAILQ_FIRST(&f->slot[i])) != NULL) {
 			detach_remote(w);
@@ -470,6 +466,25 @@ pause_watch(struct watch *w)
 	restart_watch(w);
 }
 
+/*
+ * Cancel a watch that only raftd knows, by treating it as one whose client has
+ * left.  A slow raftd can start many watches whose calls have timed out.
+ * They count toward its limit, and may send only their first notice.
+ */
+static void
+cancel_stray(struct feed *f, uint64_t remote)
+{
+	struct watch *w = calloc(1, sizeof(*w));
+
+	if (w == NULL)
+		return;
+	w->feed = f;
+	w->remote = remote;
+	f->count++;
+	TAILQ_INSERT_TAIL(slot_of(f, remote), w, slot);
+	watch_set_due(w, RETRY_MS);
+}
+
 static void
 on_notification(const struct frame *frame, void *ctx)
 {
@@ -492,12 +507,7 @@ on_notification(const struct frame *frame, void *ctx)
 	event = c;
 	w = find_watch(f, remote);
 	if (w == NULL) {
-		/*
-		 * This watch is unknown here.  For example, raftd may have
-		 * started it after our call timed out.
-		 */
-		f->stray = remote;
-		schedule_wake(f, RETRY_MS);
+		cancel_stray(f, remote);
 		return;
 	}
 	if (w->stream == NULL || w->is_restarting || mp_skip(&c) < 0 ||

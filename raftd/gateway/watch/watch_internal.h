@@ -122,9 +122,6 @@ struct feed {
 	/* These wait for replies, which never come if the feed is closed. */
 	struct watch_list orphans; /* ended while starting; linked by `due` */
 	LIST_HEAD(, stream) asking;
-	/* ID of a watch that raftd has but the gateway does not know.  The
-	 * gateway will cancel it.  0: no such watch. */
-	uint64_t stray;
 	LIST_ENTRY(feed) link;
 };
 
