@@ -169,6 +169,17 @@ exit_process(struct process *p, int status)
 	set_soon(p, &p->exit);
 }
 
+/* A replica whose first start has failed leaves only a note. */
+static void
+forget_unstarted(struct process *p)
+{
+	struct server *s = p->server;
+	const struct node *n = &p->admin->node[s->number];
+
+	if (!n->replica[admin_slot_of(p->admin, s)].is_harmed)
+		s->id = 0;
+}
+
 static void
 exit_cb(void *process)
 {
@@ -177,6 +188,9 @@ exit_cb(void *process)
 	struct sim *sim = p->server->sim;
 
 	sim_log(sim, "s%u exits with %d", m->node + 1, p->status);
+	if (p->status != EXIT_OK &&
+	    disk_is_missing(simdisk_disk(p->server->disk), REPLICA_IDENTITY))
+		forget_unstarted(p);
 	p->is_running = false;
 	clear_channel(p);
 	local_groups_handle_exit(m->groups, sim->group, p->status);
@@ -187,17 +201,6 @@ static void
 timer_cb(void *process)
 {
 	server_wake(((struct process *)process)->server);
-}
-
-/* A replica whose first start has failed leaves only a note. */
-static void
-forget_unstarted(struct process *p)
-{
-	struct server *s = p->server;
-	const struct node *n = &p->admin->node[s->number];
-
-	if (!n->replica[admin_slot_of(p->admin, s)].is_harmed)
-		s->id = 0;
 }
 
 /* Do what group_process_begin() does. */
