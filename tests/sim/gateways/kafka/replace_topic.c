@@ -232,7 +232,7 @@ send_numbered(struct replacer *r, int64_t offset[WINDOW], int64_t *start)
 {
 	struct kafka_client *c = &r->client;
 	const int node = kafka_leader(c, 0);
-	bool is_complete = true;
+	bool is_complete = true, has_gap = false;
 
 	for (int i = 0; i < WINDOW; i++)
 		if (offset[i] < 0 && !producer_send_one(c, node, r->topics,
@@ -245,13 +245,16 @@ send_numbered(struct replacer *r, int64_t offset[WINDOW], int64_t *start)
 
 		if (error == NO_ANSWER)
 			return false;
-		if (error == KAFKA_OUT_OF_ORDER_SEQUENCE ||
+		/* Clients expect a gap only after a certain refusal. */
+		if ((error == KAFKA_OUT_OF_ORDER_SEQUENCE && !has_gap) ||
 		    error == KAFKA_UNKNOWN_PRODUCER)
 			world_fail(r->history->world,
 			    "kafka: a producer cannot continue in a new topic: "
 			    "error %d",
 			    error);
 		is_complete &= error == KAFKA_NONE;
+		has_gap |= error == KAFKA_NOT_LEADER ||
+			   error == KAFKA_NOT_ENOUGH_REPLICAS;
 	}
 	return is_complete;
 }
