@@ -16,6 +16,7 @@
 #include "tests/sim/admin/nodes.h"
 #include "tests/sim/admin/programs.h"
 #include "tests/sim/admin/removal.h"
+#include "tests/sim/admin/sockets.h"
 
 #define COMMANDS_MAX 32
 #define NOTHING_TO_DO (-1)
@@ -395,14 +396,29 @@ members_converge(struct admin *a)
 	return true;
 }
 
+/* `wait ready` asks only one server, which may not have been added yet. */
+static bool
+is_ready(struct admin *a, uint32_t group)
+{
+	const struct server *leader;
+
+	if (program_raftctl(
+		a, "-t 1s -g %s wait ready", a->group[group].name) == 0)
+		return true;
+	leader = group_leader(a, group);
+	return group == KEY_GROUP && leader != NULL &&
+	       program_run(a,
+		   "raftctl -o json -s " SOCKET_PATH " -t 1s wait ready",
+		   a->node[leader->number].address) == 0;
+}
+
 bool
 members_are_ready(struct admin *a)
 {
 	FOR_EACH_GROUP (g, a)
 		if (!a->group[g].is_doomed &&
 		    (g != SOLO_GROUP || nodes_count(group_nodes(a, g)) > 1) &&
-		    program_raftctl(
-			a, "-t 1s -g %s wait ready", a->group[g].name) != 0)
+		    !is_ready(a, g))
 			return false;
 	return true;
 }
