@@ -34,7 +34,8 @@ count=$(cat "$T/tour/count")
 ok "README.md has a tour of at least five blocks" test "$count" -ge 5
 
 # Run all blocks in one shell, each with its own output file.  The trap stops
-# the lab if the tour fails.
+# the lab if the tour fails.  A reader who types the commands is slow, so let
+# each key with a time to live expire before the next command.
 i=0
 {
 	echo 'set -e'
@@ -42,7 +43,7 @@ i=0
 	echo 'trap '\''[ ! -f "${RAFT_LAB-/}/lab" ] || raftlab down'\'' EXIT'
 	while [ $i -lt "$count" ]; do
 		i=$((i + 1))
-		cat "$T/tour/$i.run"
+		sed -E 's/.*--ttl ([0-9]+)s.*/&; sleep $((\1 + 1))/' "$T/tour/$i.run"
 		# shellcheck disable=SC2016
 		echo "exec >'$T/tour/$((i + 1)).got'"
 	done
