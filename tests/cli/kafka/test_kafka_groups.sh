@@ -134,34 +134,10 @@ is "three groups have the nine partitions" \
 
 # ---- concurrent and interrupted creation ------------------------------------
 
-ask() { # PYTHON: run a script with the brokers as its argument
-	cat >"$T/ask.py"
-	timeout 60 "$admin" "$T/ask.py" "$brokers" 2>"$T/ask.err" ||
-	    show "$T/ask.err"
-}
-is "only one of three concurrent clients creates a topic" "$(ask <<'END'
-import sys
-import threading
-from kafka.admin import KafkaAdminClient, NewTopic
-from kafka.errors import TopicAlreadyExistsError
-brokers = sys.argv[1].split(",")
-made = []
-def make(broker):
-    admin = KafkaAdminClient(bootstrap_servers=broker)
-    for i in range(10):
-        try:
-            admin.create_topics([NewTopic("race%d" % i, 7, 3)])
-            made.append(i)
-        except TopicAlreadyExistsError:
-            pass
-threads = [threading.Thread(target=make, args=(b,)) for b in brokers]
-for t in threads:
-    t.start()
-for t in threads:
-    t.join()
-print(sorted(made) == list(range(10)))
-END
-)" True
+# Error 36 is TOPIC_ALREADY_EXISTS.
+is "only one of three servers creates a topic" \
+    "$(timeout 60 "$python" "$top/tests/interop/kafka/kafka_raw.py" contend \
+	"$brokers")" "[(0, 36, 36)]"
 is "each topic from concurrent clients has seven partitions" \
     "$(k -L -J | jq -c '[.topics[] |
     select(.topic | startswith("race")).partitions | length] | unique')" '[7]'
@@ -180,6 +156,11 @@ is "raftd completes a topic whose creation was interrupted" \
 
 # ---- growth and deletion ----------------------------------------------------
 
+ask() { # PYTHON: run a script with the brokers as its argument
+	cat >"$T/ask.py"
+	timeout 60 "$admin" "$T/ask.py" "$brokers" 2>"$T/ask.err" ||
+	    show "$T/ask.err"
+}
 is "a topic can grow, and be replaced by a smaller one" "$(ask <<'END'
 import sys
 from kafka import KafkaConsumer

@@ -8,6 +8,8 @@ versions   send every request that the broker supports in every version, and
 again      name a topic and a group 1000 times in one request, and print how
            often the response describes each
 race       create topics while other clients request their metadata
+contend    create each of ten topics through all brokers at once; print the
+           distinct combinations of error codes
 commit     pipeline offset commits, and disconnect before any response
 alter      set a topic's settings to their current values and to others; print
            the number of writable settings and the error codes
@@ -297,6 +299,9 @@ class Client:
 
     def ask(self, key, version, values=None):
         self.send(key, version, values)
+        return self.receive(key, version)
+
+    def receive(self, key, version):
         data = self.answer()
         compact = version >= COMPACT.get(key, 100)
         got, end = take(shape(formats(key, version)[2], version), data,
@@ -532,6 +537,18 @@ def race(broker):
         for client in [maker, *others]:
             client.answer()
     return "made"
+
+
+def contend(brokers):
+    """Let servers compete.  Client libraries ask only the controller."""
+    clients = [Client(broker) for broker in brokers.split(",")]
+    outcomes = set()
+    for i in range(10):
+        for client in clients:
+            client.send(19, 0, [[["race%d" % i, 7, 3, [], []]], 30000, 0])
+        errors = [client.receive(19, 0)[0][0][1] for client in clients]
+        outcomes.add(tuple(sorted(errors)))
+    return sorted(outcomes)
 
 
 def bulk(broker):
