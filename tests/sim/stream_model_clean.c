@@ -134,9 +134,9 @@ topics_run_begun(struct topics *t, unsigned part, uint64_t number, uint64_t end,
 /* ---- pieces -------------------------------------------------------------- */
 
 /*
- * Return true if a run is certainly over.  A later stream.clean must succeed,
- * and so cancel the run, if records of the run still exist.  One whose end is
- * known has succeeded.
+ * Return true if a run has certainly ended.  A later stream.clean cancels the
+ * run if it succeeds.  The later command must have succeeded if records of the
+ * run still exist, or if the model knows where the later run ends.
  */
 static bool
 is_over(const struct part *p, const struct run *r)

@@ -49,7 +49,7 @@ set_soon(struct process *p, struct alarm *alarm)
 
 /* ---- directories --------------------------------------------------------- */
 
-/* Forget all that was known about the files of a replica. */
+/* Erase the files of a replica, and reset its state in the model. */
 static void
 empty_directory(struct process *p)
 {
@@ -169,7 +169,7 @@ exit_process(struct process *p, int status)
 	set_soon(p, &p->exit);
 }
 
-/* A replica whose first start has failed leaves only a note. */
+/* Stop counting a replica without an identity, unless a fault harmed it. */
 static void
 forget_unstarted(struct process *p)
 {
