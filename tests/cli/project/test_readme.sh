@@ -39,6 +39,7 @@ ok "README.md has a tour of at least five blocks" test "$count" -ge 5
 i=0
 {
 	echo 'set -e'
+	echo 'trap "exit 130" INT TERM'
 	# shellcheck disable=SC2016
 	echo 'trap '\''[ ! -f "${RAFT_LAB-/}/lab" ] || raftlab down'\'' EXIT'
 	while [ $i -lt "$count" ]; do
