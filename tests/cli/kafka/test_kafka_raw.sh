@@ -34,8 +34,14 @@ raw() { # CASE...
 k() { # KCAT'S ARGUMENTS
 	timeout 60 kcat -b "$broker" "$@"
 }
+# A coordinator that loads slowly responds with NOT_COORDINATOR, and the raw
+# requests have no retries.  Error 25 is UNKNOWN_MEMBER_ID.
+coordinates() {
+	[ "$(raw heartbeat)" = 25 ]
+}
 
 serve
+ok "a new server becomes the coordinator" wait_for 60 coordinates
 member=$(raw member)
 is "a former member cannot join with its ID" "$(raw generation)" "1 2 25"
 is_forgotten() {
@@ -46,6 +52,7 @@ ok "the record of an empty group is deleted" wait_for 60 is_forgotten
 kill -s KILL $server
 wait $server
 serve
+ok "a restarted server becomes the coordinator" wait_for 60 coordinates
 is "a member keeps its place after its coordinator died" \
     "$(raw survivor "$member")" "0 0 ${#member} ['/127.']"
 is "a new coordinator refuses the commit of a stranger" \

@@ -17,6 +17,7 @@ unset      commit the negative offsets that mean latest and earliest, and print
            the committed offset after each
 forget     delete offsets of one topic, of an unknown group, and of a topic that
            a consumer reads; print the error codes and the remaining offsets
+heartbeat  send a heartbeat for an unknown group, and print the error code
 member     join a group, and print the member ID
 generation join a group twice and leave it; print the generations, and the error
            code of a JoinGroup with the old member ID
@@ -426,10 +427,15 @@ def forget(broker):
         ["%s%d=%d" % (t[0].decode(), p[0], p[1]) for t in left for p in t[1]])
 
 
+def heartbeat(broker):
+    return Client(broker).ask(12, 1, ["unknown", 1, "stranger", None])[1]
+
+
 def member(broker):
     client = Client(broker)
     joined = client.ask(11, 0, ["outlives", 600000, 0, "", None, "consumer",
                                 [["range", b""]]])
+    assert joined[0] == 0, "JoinGroup failed with error %d" % joined[0]
     name = joined[4].decode()
     client.ask(14, 0, ["outlives", joined[1], name, None, [[name, b"all"]]])
     return name
