@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "raftd/host/group/group.h"
+#include "raftd/server/children/replica_files.h"
 #include "tests/sim/admin/check_replicas.h"
 #include "tests/sim/admin/groups.h"
 
@@ -151,10 +152,24 @@ groups_check_wanted(struct admin *a, uint64_t begun_ns)
 
 /* ---- wishes -------------------------------------------------------------- */
 
+/*
+ * Return true if a fault has deleted the identity of a replica.  The server
+ * keeps the other files, because they may be the only copy.
+ */
+static bool
+has_lost_identity(const struct admin *a, uint32_t group, unsigned node)
+{
+	const struct server *s = admin_server(a, group, node);
+
+	return a->node[node].replica[a->group[group].slot].is_harmed &&
+	       disk_is_missing(simdisk_disk(s->disk), REPLICA_IDENTITY);
+}
+
 static const char *
 find_in_group(const struct admin *a, uint32_t group)
 {
 	const struct replica_set *set = group_record(a, group);
+	uint32_t others = group_nodes(a, group);
 	struct group_members all;
 
 	if (set == NULL || !group_read(a, group, &all))
@@ -174,10 +189,12 @@ find_in_group(const struct admin *a, uint32_t group)
 		if (r == NULL || m->node < 0 ||
 		    r->server != a->node[m->node].id)
 			return "has a member on another server than its record";
+		others &= ~NODE_BIT(m->node);
 	}
-	return nodes_count(group_nodes(a, group)) > all.count
-		   ? "has a replica that is no member"
-		   : NULL;
+	FOR_EACH_NODE (n, others)
+		if (!has_lost_identity(a, group, n))
+			return "has a replica that is no member";
+	return NULL;
 }
 
 static bool
