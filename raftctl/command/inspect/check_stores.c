@@ -3,6 +3,8 @@
  */
 #include "raftctl/command/inspect/check_stores.h"
 
+#include <string.h>
+
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/wire/revision_schedule.h"
 
@@ -10,21 +12,39 @@
 #define SEE_RULE "see \"Size the machines\" in raftkit-setup(7)"
 #define MEMORY_PER_BYTE 2.5
 #define MEMORY_BASE_MB 500
+#define STREAM_GROUP_MB 150
 #define WARN_SHARE 0.8 /* of the size that this rule allows */
 
-static uint64_t
-sum_stores(const struct member_answer_row *row, json_t *replicas)
+/* What the sizing rule counts on one server. */
+struct memory_use {
+	double stores_mb;
+	double fixed_mb; /* needed even if the stores are empty */
+};
+
+static void
+add_replica(struct memory_use *use, json_t *status)
 {
-	uint64_t bytes = jsontext_u64(row->status, "store_bytes");
+	const char *kind = json_string_value(json_object_get(status, "kind"));
+
+	use->stores_mb += (double)jsontext_u64(status, "store_bytes") / MB;
+	if (kind != NULL && strcmp(kind, "streams") == 0)
+		use->fixed_mb += STREAM_GROUP_MB;
+}
+
+static struct memory_use
+sum_replicas(const struct member_answer_row *row, json_t *replicas)
+{
+	struct memory_use use = {.fixed_mb = MEMORY_BASE_MB};
 	json_t *status;
 	size_t i;
 
+	add_replica(&use, row->status);
 	json_array_foreach(replicas, i, status)
 	{
 		if (jsontext_u64(status, "server") == row->id)
-			bytes += jsontext_u64(status, "store_bytes");
+			add_replica(&use, status);
 	}
-	return bytes;
+	return use;
 }
 
 static void
@@ -33,9 +53,8 @@ check_memory(
 {
 	const uint64_t memory = jsontext_u64(row->status, "memory_max");
 	const double memory_mb = (double)memory / MB;
-	const double used_mb = (double)sum_stores(row, replicas) / MB;
-	const double allowed_mb =
-	    (memory_mb - MEMORY_BASE_MB) / MEMORY_PER_BYTE;
+	const struct memory_use use = sum_replicas(row, replicas);
+	const double allowed_mb = (memory_mb - use.fixed_mb) / MEMORY_PER_BYTE;
 
 	if (memory == 0)
 		add_finding(f, "memory", true,
@@ -46,13 +65,13 @@ check_memory(
 		    "server %llu has only %.0f MB of memory; add "
 		    "memory: " SEE_RULE,
 		    (unsigned long long)row->id, memory_mb);
-	else if (used_mb >= WARN_SHARE * allowed_mb)
+	else if (use.stores_mb >= WARN_SHARE * allowed_mb)
 		add_finding(f, "memory", true,
 		    "server %llu stores %.0f MB, for which it needs %.0f MB of "
 		    "memory, and has %.0f MB; add memory or delete keys, and "
 		    "set 'store-max': " SEE_RULE,
-		    (unsigned long long)row->id, used_mb,
-		    used_mb * MEMORY_PER_BYTE + MEMORY_BASE_MB, memory_mb);
+		    (unsigned long long)row->id, use.stores_mb,
+		    use.stores_mb * MEMORY_PER_BYTE + use.fixed_mb, memory_mb);
 }
 
 /* Warn once per group.  *warned is the group of the previous warning. */

@@ -44,4 +44,8 @@ like "doctor advises only more memory if no store would fit" \
 start_stub old 'del(.memory_max)'
 like "doctor skips the memory of a server of an earlier release" \
     "$(notes -s "unix:$T/old")" "true not checked: *"
+
+raftctl -t 30s group add --streams events >out
+like "doctor counts an empty stream group" "$(notes)" \
+    "true server 1 has only 510 MB of memory; add memory: *"
 end
