@@ -527,6 +527,25 @@ START_TEST(test_groups_are_loaded_only_after_the_claim)
 }
 END_TEST
 
+START_TEST(test_request_waits_for_the_loading)
+{
+	struct mp_buf b;
+	struct kt_reader r;
+
+	send_no_readers();
+	end_write(await_call("stream.fence"), NULL);
+	begin_request(&b, SYNC_GROUP, 0);
+	kt_put_str(&b, "g");
+	kt_put_i32(&b, 1); /* generation */
+	kt_put_str(&b, "stranger");
+	kt_put_i32(&b, 0); /* assignments */
+	send_request(&b);
+	finish_loading();
+	r = read_response();
+	ck_assert_int_eq(kt_i16(&r), KAFKA_UNKNOWN_MEMBER);
+}
+END_TEST
+
 /* The previous coordinator has raised the floor, and deleted the group. */
 START_TEST(test_first_generation_follows_the_stored_floor)
 {
@@ -879,6 +898,7 @@ main(void)
 	tcase_add_loop_test(
 	    t, test_coordinator_is_found_only_with_its_address, 0, 2);
 	tcase_add_test(t, test_groups_are_loaded_only_after_the_claim);
+	tcase_add_test(t, test_request_waits_for_the_loading);
 	tcase_add_test(t, test_first_generation_follows_the_stored_floor);
 	tcase_add_test(t, test_claims_after_adjacent_fences_are_equal);
 	tcase_add_test(t, test_refused_claim_is_repeated);
