@@ -568,7 +568,7 @@ def bulk(broker):
         try:
             client.socket.sendall(data)
             client.number = 1
-            answer, _ = take(shape(APIS[0][2], 7), client.answer())
+            answer = client.receive(0, 7)
             errors.update(part[1] for part in answer[0][0][1])
         except (EOFError, OSError) as e:
             errors.add(str(e))
