@@ -363,6 +363,9 @@ is_replaced(const struct admin *a, uint64_t id)
 {
 	const struct plan *p = groups_plan(a);
 
+	/* `replace` adds its new server as soon as that one responds. */
+	if (a->replacement.old_id != 0 && a->replacement.new_id == id)
+		return false;
 	return p != NULL &&
 	       (plan_find_server(p, id) == PLAN_NOWHERE ||
 		   replica_set_find_leaving(&p->first, id) != NULL);
