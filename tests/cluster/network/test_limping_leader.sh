@@ -2,6 +2,7 @@
 # test_limping_leader.sh: a leader hands over if its link becomes too narrow for
 # the load, however long its queues are.  tests/sim/limping.c has other cases.
 # long: a link counts as slow only after some seconds
+# alone: the leader compares round trips, which other tests would lengthen
 . "$(dirname "$0")/../../common/lib.sh"
 own_network "a leader with a slow link"
 needs "a leader with a slow link" iptables
@@ -24,6 +25,11 @@ is_reported() { # 0|1
 	curl -s "http://$http/metrics" |
 	    grep -qx "raftd_peer_slow{peer=\"$sick\"} $1"
 }
+doctor_names_link() {
+	raftctl -t 10s doctor -j >"$T/doctor"
+	jq -se "any((.ok | not) and .what == \"server $sick\" and
+	    (.detail | test(\"server $other \")))" "$T/doctor"
+}
 
 ok "the link is not slow at first" is_reported 0
 ok "the leader's links become narrow" \
@@ -34,10 +40,9 @@ ok "the leader hands over" wait_for 60 \
 ok "another server leads, and marks the slow one" wait_for 60 \
     members_show "any(.id == $sick and .role == \"follower\" and .limping)"
 ok "the metrics name the link" wait_for 30 is_reported 1
-raftctl -t 10s doctor -j >"$T/doctor" 2>/dev/null
-ok "doctor names the server and the link" jq -se "any((.ok | not) and
-    .what == \"server $sick\" and (.detail | test(\"server $other \")))" \
-    "$T/doctor"
+# A link is not reported as slow while it is silent, or connects again.
+ok "doctor names the server and the link" wait_for 60 doctor_names_link ||
+    show "$T/doctor"
 
 ok "the fault ends" faults heal
 ok "the link is quick again" wait_for 60 is_reported 0
