@@ -2,6 +2,7 @@
 # test_operator_unsafe.sh: the two unsafe example clusters lose an acknowledged
 # write.  With "safetyMode: safe", the same steps lose nothing.
 # long: starts Kubernetes, and twenty pods
+# alone: a starved leader sends large packets, which the firewall would drop
 # seconds: 900 each change waits for pods
 # no-tls: the operator chooses the transport
 . "$(dirname "$0")/../../common/lib.sh"
@@ -40,8 +41,8 @@ has_learners() {
 	[ "$(raftctl members -j | jq -s 'map(select(.in_sync)) | length')" = 5 ] &&
 	    [ "$(field "$name" voters)" = 3 ]
 }
-has_dropped() {
-	firewall 2 -L OUTPUT -nvx | awk '/length/ && $1 > 0' | grep .
+has_promoted() {
+	[ "$(at 2 status -j | jq 'all(.config.members[]; .voter != 0)')" = true ]
 }
 prepare() { # NAME
 	name=$1
@@ -101,7 +102,7 @@ no_joint() { # NAME
 		firewall 2 -A OUTPUT -d "$(ip_of $i)" -m length --length 400: -j DROP
 	done
 	change "$name" '{"reconfigPolicy": {"rate": null}}'
-	must "$name: the operator promotes the learners" wait_for 60 has_dropped
+	must "$name: the operator promotes the learners" wait_for 60 has_promoted
 	cut_off 2 0 1
 	firewall 0 -D INPUT 1
 	firewall 0 -D OUTPUT 1
@@ -121,8 +122,9 @@ recovers() { # PATTERN
 
 # The steps need a certain leader, which a stall must not replace.  With the
 # usual request of 1m, a pod hardly runs while the operator is busy.
-slow='settings: {election: "4s"}, podTemplate: {spec: {containers: [{name:
-    "raftd", resources: {requests: {cpu: "40m", memory: "1Mi"}}}]}}'
+slow='settings: {election: "4s", "keep-slow-leader": "true"},
+    podTemplate: {spec: {containers: [{name: "raftd",
+    resources: {requests: {cpu: "40m", memory: "1Mi"}}}]}}'
 for mode in early-vote no-joint; do
 	create $mode "{$slow}" example-$mode.yaml
 	create $mode-safe "{$slow, safetyMode: \"safe\"}" example-$mode.yaml
