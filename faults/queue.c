@@ -175,4 +175,6 @@ queue_stop(const struct lab *lab)
 	(void)unlink(path);
 	journal_path(lab, "queue.conf", path);
 	(void)unlink(path);
+	journal_path(lab, "queue.new", path); /* left by an interrupted write */
+	(void)unlink(path);
 }

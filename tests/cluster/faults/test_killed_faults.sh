@@ -89,6 +89,18 @@ while [ $n -lt "$kills" ]; do
 	break
 done
 is "heal --all restores the machine after each kill -9 of faults" "$n" "$kills"
+
+# A random kill rarely hits this moment.
+if [ $strace = eio ]; then
+	table=$RAFT_LAB/faults/queue.new
+	strace -o /dev/null -P "$table" -e inject=write:signal=KILL \
+	    faults rate 1 1mbit >/dev/null 2>&1
+	ok "faults is killed while it writes the table of links" test -e "$table"
+	ok "heal --all succeeds after that kill" faults heal --all
+	is "heal --all removes the partial table" "$(machine)" "$(cat "$T/before")"
+else
+	skip "heal --all removes a partial table of links" "needs strace"
+fi
 ok "the cluster is healthy after all faults" raftctl -t 20s wait healthy
 ok "raftlab down stops the lab after all faults" raftlab down
 end
