@@ -472,7 +472,7 @@ static void
 count_connects_cb(struct link *l)
 {
 	run_up_cb(l);
-	if (--connects_left == 0)
+	if (connects_left > 0 && --connects_left == 0)
 		opt.ops = run.issued + 200;
 }
 
@@ -492,23 +492,41 @@ start_two_servers(void)
 	opt.work.share[WORK_GET] = 0;
 }
 
-/* Prepare a run whose links do not race, even on a busy machine. */
 static void
-init_patient_run(void)
+wait_until_up(const struct link *l)
 {
-	ck_assert_int_eq(run_init(&run, &opt, endpoints, 2, NULL), 0);
-	run.set.heard_ns[0] = INT64_MAX;
+	struct epoll_event ev;
+
+	while (l->state != LINK_UP) {
+		ck_assert_int_eq(epoll_wait(run.set.epoll, &ev, 1, 10000), 1);
+		link_event(ev.data.ptr, ev.events);
+	}
 }
 
-/* Run until the links have connected this often.  No operation may fail. */
+/* Prepare a run, and connect each link to its first server, however slow. */
 static void
-run_until_connects(unsigned count)
+init_connected_run(void)
 {
-	opt.ops = UINT64_MAX;
+	ck_assert_int_eq(run_init(&run, &opt, endpoints, 2, NULL), 0);
+	for (unsigned i = 0; i < opt.connections; i++) {
+		link_tick(&run.links[i].link, 0);
+		wait_until_up(&run.links[i].link);
+	}
+	/* Start no spare for the first link that moves to the leader. */
+	run.set.heard_ns[1] = INT64_MAX;
+}
+
+/* Run until the links have reconnected this often.  No operation may fail. */
+static void
+run_until_reconnects(unsigned count)
+{
+	opt.ops = 0;
+	opt.time_ms = 20000;
 	connects_left = count;
 	run_up_cb = run.set.up_cb;
 	run.set.up_cb = count_connects_cb;
 	ck_assert_int_eq(run_go(&run, &never), 0);
+	ck_assert_uint_eq(connects_left, 0);
 	ck_assert_uint_eq(run.tally.all.count, run.issued);
 }
 
@@ -523,19 +541,22 @@ START_TEST(test_writes_move_to_the_second_address_of_the_leader)
 	endpoints[1].count = 2;
 	opt.connections = 1;
 	opt.rate = 500;
-	init_patient_run();
-	run_until_connects(2);
+	init_connected_run();
+	run_until_reconnects(1);
 	ck_assert_uint_eq(run.links[0].link.endpoint, 1);
 }
 END_TEST
 
-/* The leader has room for only a part of the connections. */
+/*
+ * The leader has room for only a part of the connections.  Once it is full, it
+ * refuses the search for the leader too, so the links try to move only once.
+ */
 START_TEST(test_no_write_fails_if_the_leader_refuses_a_connection)
 {
 	start_two_servers();
 	opt.clients = opt.connections = KVSERVER_CONNS_MAX * 3 / 2;
-	init_patient_run();
-	run_until_connects(opt.connections * 3 / 2);
+	init_connected_run();
+	run_until_reconnects(opt.connections / 2);
 }
 END_TEST
 
@@ -545,7 +566,7 @@ START_TEST(test_reads_histories_and_target_any_keep_all_servers)
 	opt.work.share[WORK_GET] = _i == 0;
 	opt.history = _i == 1 ? "-" : NULL;
 	opt.has_target = _i == 2;
-	init_patient_run();
+	init_connected_run();
 	ck_assert_int_eq(run_go(&run, &never), 0);
 	ck_assert_uint_eq(run.links[0].link.endpoint, 0);
 }
@@ -559,7 +580,6 @@ stopped_clock_cb(void)
 
 START_TEST(test_link_avoids_a_silent_server_before_its_limit)
 {
-	struct epoll_event ev;
 	struct link *l;
 
 	start_two_servers();
@@ -572,9 +592,7 @@ START_TEST(test_link_avoids_a_silent_server_before_its_limit)
 	link_tick(l, LINK_RACE_NS - 1);
 	ck_assert_ptr_null(l->spare);
 	link_tick(l, LINK_RACE_NS);
-	while (l->state != LINK_UP &&
-	       epoll_wait(run.set.epoll, &ev, 1, 10000) == 1)
-		link_event(ev.data.ptr, ev.events);
+	wait_until_up(l);
 	ck_assert_int_eq(kill(other.pid, SIGCONT), 0);
 	ck_assert_uint_eq(l->endpoint, 1);
 	run.set.now_cb = mono_ns;
@@ -610,9 +628,9 @@ START_TEST(test_reads_leave_a_slow_follower)
 	opt.work.share[WORK_GET] = 50;
 	opt.connections = 1;
 	opt.rate = 500;
-	init_patient_run();
+	init_connected_run();
 	run.slow = (struct slow_servers){.slow = 1, .next_ns = UINT64_MAX};
-	run_until_connects(2);
+	run_until_reconnects(1);
 	ck_assert_uint_eq(run.links[0].link.endpoint, 1);
 }
 END_TEST
