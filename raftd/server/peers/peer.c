@@ -96,6 +96,8 @@ struct inbound {
 	uint64_t id; /* 0 until the handshake is complete */
 	uint64_t boot, nonce;
 	uint64_t deadline_ns;
+	/* when the incomplete message began (0: none), and its time limit */
+	uint64_t message_began_ns, message_limit_ns;
 	char from[USERS_NAME_MAX]; /* origin of the connection; "" if unknown */
 	char ip[INET6_ADDRSTRLEN]; /* the sender's own report, or "" */
 	bool closing;		   /* refused: close after sending the error */
@@ -120,6 +122,8 @@ struct peers {
 	struct refusals refusals;
 	/* when to resume accepting; 0 if not paused */
 	uint64_t accept_retry_ns;
+	/* time limit of the messages that begin before raised_until_ns */
+	uint64_t raised_limit_ns, raised_until_ns;
 	bool is_set; /* members may have changed since the last tick */
 	struct peers_stat stat;
 };
@@ -976,6 +980,33 @@ inbound_hello(struct inbound *in, const struct frame *f)
 }
 
 /*
+ * Close the connection and return -1 if a message has been incomplete for too
+ * long.  This needs no timer, because the sender's next message is input too.
+ */
+static int
+inbound_check_incomplete(struct inbound *in)
+{
+	struct peers *ps = in->peers;
+	uint64_t now_ns;
+
+	if (in->id == 0 || in->chan.reader.start == in->chan.reader.end)
+		return 0;
+	now_ns = boot_ns();
+	if (in->message_began_ns == 0) {
+		in->message_began_ns = now_ns;
+		in->message_limit_ns = now_ns < ps->raised_until_ns
+					   ? ps->raised_limit_ns
+					   : PEER_MESSAGE_NS;
+	}
+	if (now_ns - in->message_began_ns < in->message_limit_ns)
+		return 0;
+	ps->raised_limit_ns = 2 * in->message_limit_ns;
+	ps->raised_until_ns = now_ns + PEER_RAISED_NS;
+	inbound_end(in, "timeout: incomplete message");
+	return -1;
+}
+
+/*
  * Handle the complete messages in the buffer.  Return 0 if `in` still exists.
  * Return -1 if `in` may have been freed; the caller must not use it again.
  */
@@ -988,6 +1019,7 @@ inbound_read_frames(struct inbound *in)
 	while ((ret = frame_next(&in->chan.reader, &f)) > 0) {
 		if (in->id == 0)
 			return inbound_hello(in, &f);
+		in->message_began_ns = 0;
 		in->peers->stat.messages++;
 		if (host_peer_message(in->peers->host, in->id, &f) < 0) {
 			inbound_end(in, "malformed message");
@@ -995,7 +1027,7 @@ inbound_read_frames(struct inbound *in)
 		}
 	}
 	if (ret == 0)
-		return 0;
+		return inbound_check_incomplete(in);
 	if (in->id == 0)
 		inbound_refuse(in, NULL, 0, WIRE_PROTOCOL_ERROR,
 		    WIRE_REASON_NONE,

@@ -31,6 +31,11 @@
  * limit, the link is closed and the queue is discarded.  A single message can
  * be longer than the limit.
  *
+ * If a length in a message is damaged, the following messages look like a part
+ * of it, and its checksum may not be checked for hours.  The receiver therefore
+ * closes the connection if a message takes longer than PEER_MESSAGE_NS.  The
+ * link may only be slow, so each timeout doubles this limit for PEER_RAISED_NS.
+ *
  * Threads: the event thread.
  *
  * Format: raftkit-internals(5).
@@ -54,6 +59,8 @@
 #define PEER_HANDSHAKE_MAX_NS 5000000000ull
 /* longest time for TLS and the hello, in multiples of the connect timeout */
 #define PEER_HELLO_FACTOR_MAX 8
+#define PEER_MESSAGE_NS 10000000000ull
+#define PEER_RAISED_NS 600000000000ull
 #define PEER_READS_MAX 4 /* reads from one connection in one turn */
 
 /*

@@ -773,6 +773,62 @@ START_TEST(test_malformed_message_closes_the_connection)
 }
 END_TEST
 
+/* Send bytes from server 1 to server 2, `seconds` from now. */
+static void
+send_after(unsigned seconds, const char *bytes)
+{
+	struct piece piece = {
+	    .p = (const uint8_t *)bytes, .len = strlen(bytes)};
+
+	boot_clock_ns += seconds * 1000000000ull;
+	peers_send(peers[1], 2, &piece, 1);
+	peers_flush(peers[1]);
+	turn();
+}
+
+#define NOTE_HEAD "\x93\x02\xa1m"
+#define NOTE_TAIL "\x90"
+
+/* Check that a message with a damaged length times out after `seconds`. */
+static void
+assert_message_limit(unsigned seconds)
+{
+	const unsigned gone = host[2].gone, messages = host[2].messages;
+
+	send_after(0, NOTE_HEAD "\x91\xc5\xff\xff");
+	send_after(seconds - 1, NOTE_HEAD NOTE_TAIL);
+	ck_assert_uint_eq(host[2].gone, gone);
+	send_after(1, NOTE_HEAD NOTE_TAIL);
+	ck_assert_uint_eq(host[2].gone, gone + 1);
+	UNTIL(host[1].up == gone + 2);
+	send_after(0, NOTE_HEAD NOTE_TAIL);
+	ck_assert_uint_eq(host[2].messages, messages + 1);
+}
+
+START_TEST(test_link_recovers_from_a_damaged_length)
+{
+	connect_both();
+	assert_message_limit(10);
+	assert_message_limit(20);
+	assert_message_limit(40);
+	boot_clock_ns += PEER_RAISED_NS;
+	assert_message_limit(10);
+}
+END_TEST
+
+START_TEST(test_each_message_has_its_own_time_limit)
+{
+	connect_both();
+	send_after(0, NOTE_HEAD NOTE_TAIL);
+	send_after(60, NOTE_HEAD);
+	send_after(9, NOTE_TAIL NOTE_HEAD);
+	send_after(9, NOTE_TAIL NOTE_HEAD);
+	send_after(60, NOTE_TAIL);
+	ck_assert_uint_eq(host[2].messages, 4);
+	ck_assert_uint_eq(host[2].gone, 0);
+}
+END_TEST
+
 START_TEST(test_large_messages_are_not_copied)
 {
 	enum { LEN = 3 << 20 };
@@ -905,6 +961,8 @@ suite(void)
 	    (int)(sizeof(garbage) / sizeof(garbage[0])));
 	tcase_add_test(t, test_silent_connections_are_closed_for_new_ones);
 	tcase_add_test(t, test_malformed_message_closes_the_connection);
+	tcase_add_test(t, test_link_recovers_from_a_damaged_length);
+	tcase_add_test(t, test_each_message_has_its_own_time_limit);
 	tcase_add_test(t, test_large_messages_are_not_copied);
 	tcase_add_test(t, test_peer_that_reads_nothing_is_disconnected);
 	tcase_add_test(t, test_a_message_longer_than_the_backlog_arrives);
