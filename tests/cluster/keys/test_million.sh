@@ -4,6 +4,7 @@
 #
 # MILLION is the number of objects of each kind (default 200000).
 # long: creates hundreds of thousands of objects
+# seconds: 600 with TLS on a busy machine, the requests take minutes
 . "$(dirname "$0")/../lib.sh"
 
 million=${MILLION:-200000}
