@@ -92,7 +92,7 @@ check "raftkit-backup(7) has a line for crontab" grep -q raftsnap /tmp/line
 systemctl start cron
 crontab /tmp/line
 for _ in $(seq 90); do
-	backup=$(find /var/backups -name 'raftkit.*' ! -name '*.part*')
+	backup=$(find /var/backups -name 'raftkit.[0-9][0-9]')
 	[ -z "$backup" ] || break
 	sleep 1
 done
