@@ -31,9 +31,8 @@ survivor_lacks_records(const struct survivor *s)
 	return json_array_size(s->missing) > 0;
 }
 
-/* Return true if `s` has one of the entries [from..to]. */
-static bool
-has_any(const struct survivor *s, uint64_t from, uint64_t to)
+bool
+survivor_has_any(const struct survivor *s, uint64_t from, uint64_t to)
 {
 	json_t *gap;
 	size_t i;
@@ -59,7 +58,7 @@ survivor_supplies(const struct survivor *from, const struct survivor *s)
 		return false;
 	json_array_foreach(s->missing, i, gap)
 	{
-		if (has_any(from, jsontext_u64(gap, "from"),
+		if (survivor_has_any(from, jsontext_u64(gap, "from"),
 			jsontext_u64(gap, "to")))
 			return true;
 	}

@@ -19,6 +19,8 @@ bool survivor_is_better(const struct survivor *a, const struct survivor *b);
 bool survivor_can_lead(const struct survivor *);
 /* Return true if the state of a stream group refers to missing entries. */
 bool survivor_lacks_records(const struct survivor *);
+/* Return true if a survivor has one of the entries [from..to]. */
+bool survivor_has_any(const struct survivor *, uint64_t from, uint64_t to);
 /* Return true if `from` has at least one of the old entries that `s` lacks. */
 bool survivor_supplies(const struct survivor *from, const struct survivor *s);
 

@@ -220,6 +220,40 @@ evaluate_survivors(struct recovery *r)
 
 /* ---- quorum ----------------------------------------------------------- */
 
+/* Return true if no other survivor has this entry, even after a repair. */
+static bool
+is_entry_lost(const struct recovery *r, uint64_t index)
+{
+	for (const struct survivor *s = r->s; s < r->s + r->count; s++)
+		if (s->ok && s != r->donor &&
+		    (survivor_has_any(s, index, index) ||
+			(s->repair != NULL && s->last < index &&
+			    index <= s->last_known)))
+			return false;
+	return true;
+}
+
+/*
+ * Return false if `s` needs a lost entry to reach the end of the donor's log.
+ * Such a voter can elect a leader, but never acknowledges a write.  A snapshot
+ * replaces only the entries up to the base.
+ */
+static bool
+can_catch_up(const struct recovery *r, const struct survivor *s)
+{
+	json_t *gap;
+	size_t i;
+
+	json_array_foreach(r->donor->missing, i, gap)
+	{
+		const uint64_t to = jsontext_u64(gap, "to");
+
+		if (to > s->last && to > r->donor->base && is_entry_lost(r, to))
+			return false;
+	}
+	return true;
+}
+
 static void
 count_voter(struct quorum *q, const struct survivor *s)
 {
@@ -251,6 +285,8 @@ check_quorum_lost(struct recovery *r)
 		const struct survivor *s =
 		    find_survivor(r, jsontext_u64(m, "id"));
 
+		if (s != NULL && s != r->donor && !can_catch_up(r, s))
+			s = NULL;
 		if ((votes & 1) != 0)
 			count_voter(&r->now, s);
 		if ((votes & 2) != 0)
@@ -342,6 +378,15 @@ keep_directory(struct survivor *s, const struct survivor *donor)
 	    ULL(donor->id));
 }
 
+/* Return true if `longest` lacks all of its entries after the log of `s`. */
+static bool
+adds_only_gap(const struct survivor *longest, const struct survivor *s)
+{
+	return survivor_lacks_records(longest) && s->missing != NULL &&
+	       s->last >= longest->base && s->last < longest->last &&
+	       !survivor_has_any(longest, s->last + 1, longest->last);
+}
+
 /*
  * If the donor lacks records, prefer a survivor that has them all, even though
  * its log is shorter.  A donor with a gap cannot fill the other members.
@@ -355,7 +400,8 @@ prefer_all_records(struct recovery *r)
 		if (survivor_can_lead(s) && !s->no_snapshot && !s->lost_data &&
 		    find_config_member(s->config, s->id) != NULL &&
 		    !survivor_lacks_records(s) &&
-		    survivor_supplies(s, longest) &&
+		    (survivor_supplies(s, longest) ||
+			adds_only_gap(longest, s)) &&
 		    (best == NULL || survivor_is_better(s, best)))
 			best = s;
 	if (best != NULL) {
