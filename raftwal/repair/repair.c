@@ -436,10 +436,26 @@ continues_log(uint64_t last, uint64_t last_term, const struct repair_entries *e)
 	return last == 0 || (e->prev_term == last_term && last_term != 0);
 }
 
-/*
- * Fetch and append entries until the group is intact or the peer has no more
- * entries.
- */
+/* Fetch the entries from index s->from on, and name their source in `s`. */
+static int
+fetch_next(struct repair *r, struct repair_step *s, struct repair_entries *e)
+{
+	const struct repair_options *opt = r->opt;
+	int error =
+	    opt->fetch(opt->fetch_ctx, s->group, s->from, UINT64_MAX, e, r->et);
+	const bool is_own = error == -ENOENT && opt->read_own != NULL;
+
+	if (is_own)
+		error = opt->read_own(opt->read_own_ctx, s->from, e, r->et);
+	if (error == 0 && r->et != NULL)
+		r->et->text[0] = '\0';
+	(void)snprintf(s->detail, sizeof(s->detail),
+	    "these committed entries are copied from %s",
+	    is_own ? "the part of this log after the damage" : "the peer");
+	return error;
+}
+
+/* Fetch and append entries until the group is intact or there are no more. */
 static int
 append_missing(
     struct repair *r, struct wal *wal, uint32_t group, uint64_t last_term)
@@ -452,22 +468,17 @@ append_missing(
 	int error;
 
 	while (g->damaged) {
-		uint64_t from = g->last + 1;
-
-		error = r->opt->fetch(
-		    r->opt->fetch_ctx, group, from, UINT64_MAX, &e, r->et);
+		s.from = g->last + 1;
+		error = fetch_next(r, &s, &e);
 		if (error < 0)
 			return error;
 		error = check_entries(
-		    &e, group, from, UINT64_MAX, &len, &last, &term);
+		    &e, group, s.from, UINT64_MAX, &len, &last, &term);
 		if (error == 0 && !continues_log(g->last, last_term, &e))
 			error = -ENOENT;
 		if (error < 0)
 			return error;
-		s.from = from;
 		s.to = last;
-		(void)snprintf(s.detail, sizeof(s.detail),
-		    "these committed entries are copied from the peer");
 		error = report_step(r, &s, "append");
 		if (error == 0)
 			error = append_entries(wal, g, &e, len, term);
@@ -545,23 +556,18 @@ report_missing(struct repair *r, const struct wal_group *g, const char *why)
 static int
 report_append(struct repair *r, const struct group_facts *g)
 {
-	struct repair_step s = {.group = g->log.group};
+	struct repair_step s = {.group = g->log.group, .from = g->log.last + 1};
 	struct repair_entries e;
 	uint64_t last, term;
 	size_t len;
 
-	if (r->opt->fetch == NULL ||
-	    r->opt->fetch(r->opt->fetch_ctx, g->log.group, g->log.last + 1,
-		UINT64_MAX, &e, r->et) < 0 ||
+	if (r->opt->fetch == NULL || fetch_next(r, &s, &e) < 0 ||
 	    check_entries(&e, g->log.group, g->log.last + 1, UINT64_MAX, &len,
 		&last, &term) < 0 ||
 	    !continues_log(g->log.last, g->last_term, &e))
 		return report_missing(
 		    r, &g->log, r->et != NULL ? r->et->text : "");
-	s.from = g->log.last + 1;
 	s.to = e.commit;
-	(void)snprintf(s.detail, sizeof(s.detail),
-	    "these committed entries are copied from the peer");
 	return report_step(r, &s, "append");
 }
 

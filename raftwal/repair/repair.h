@@ -70,6 +70,11 @@ struct repair_options {
 	 * the damage as "leave", or -errno. */
 	int (*defer)(uint64_t segment, void *);
 	void *defer_ctx;
+	/* NULL, or called like `fetch` if the peer lacks the next entry to
+	 * append.  Provides committed entries that follow the damage. */
+	int (*read_own)(
+	    void *, uint64_t from, struct repair_entries *, struct errtext *);
+	void *read_own_ctx;
 };
 
 struct repair_result {

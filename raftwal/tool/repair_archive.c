@@ -11,6 +11,7 @@
 
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/log/scan.h"
+#include "raftwal/tool/stranded.h"
 #include "raftwal/tool/stream_replica.h"
 
 struct archive_repair {
@@ -23,6 +24,7 @@ struct archive_repair {
 	uint64_t *damaged; /* numbers of archived segments, ascending */
 	size_t count, cap;
 	uint64_t next; /* all segments before this one had their turn */
+	struct mp_buf stranded;
 };
 
 static int
@@ -55,6 +57,15 @@ defer_cb(uint64_t number, void *ctx)
 	}
 	a->damaged[a->count++] = number;
 	return 1;
+}
+
+static int
+read_stranded_cb(
+    void *ctx, uint64_t from, struct repair_entries *e, struct errtext *et)
+{
+	struct archive_repair *a = ctx;
+
+	return stranded_read(a->disk, from, &a->stranded, e, et);
 }
 
 /* Report a segment as rebuilt, or as still damaged if `why` is not NULL. */
@@ -153,10 +164,13 @@ repair_with_archive(struct disk *disk, const struct repair_options *opt,
 
 	in_place.defer = defer_cb;
 	in_place.defer_ctx = &a;
+	in_place.read_own = read_stranded_cb;
+	in_place.read_own_ctx = &a;
 	if (error == 0)
 		error = repair_run(&all, &in_place, result, et);
 	if (error == 0)
 		error = rebuild_segments(&a);
 	free(a.damaged);
+	mp_buf_release(&a.stranded);
 	return error;
 }

@@ -23,7 +23,8 @@ segment_with() { # DIR RECORD
 	grep -la "$(printf %0200d "$2")" "$1"/archive/wal/*.wal
 }
 copy_without() { # DIR RECORD COPY
-	rm -rf "$3" && cp -r "$1" "$3" && rm "$(segment_with "$3" "$2")"
+	rm -rf "$3" && cp -r "$1" "$3" &&
+	    segment_with "$3" "$2" | xargs -d '\n' rm
 }
 plan() { # DIR...
 	raftctl -o json recover plan "$@" >"$T/plan"
@@ -37,12 +38,12 @@ keeps_majority() { # DIR...
 
 ok "the cluster starts" raftctl wait healthy
 ok "group add creates a stream group" raftctl group add --streams logs
-ok "the group stores the first records" append 1 1000
-ok "server 1 has them" wait_for 60 has_records 1 1000
+ok "the group stores the first records" append 1 800
+ok "server 1 has them" wait_for 60 has_records 1 800
 raftlab stop 1
 cp -r "$long" "$T/early"
+ok "server 2 gets ahead of that copy" append 801 1000
 raftlab start 1
-ok "server 2 has them" wait_for 60 has_records 2 1000
 raftlab stop 2
 ok "the other servers store more records" append 1001 6000
 for id in 1 3; do
