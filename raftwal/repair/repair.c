@@ -675,7 +675,7 @@ repair_end(struct repair *r, const struct facts *f,
 			if (error == -ENOENT || error == -EPROTO) {
 				if (r->et != NULL)
 					why = *r->et;
-				error = 0;
+				error = wal_sync(wal);
 			}
 			g = wal_find_group(wal, group);
 		}
