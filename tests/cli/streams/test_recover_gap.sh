@@ -39,12 +39,13 @@ keeps_majority() { # DIR...
 ok "the cluster starts" raftctl wait healthy
 ok "group add creates a stream group" raftctl group add --streams logs
 ok "the group stores the first records" append 1 800
-ok "server 1 has them" wait_for 60 has_records 1 800
-raftlab stop 1
+ok "server 3 has them" wait_for 60 has_records 3 800
+# Let two logs end with the same entry.  A handover would add one to either.
+raftlab stop 3
+ok "servers 1 and 2 both store the next records" append 801 1000
+raftlab kill 1 2
 cp -r "$long" "$T/early"
-ok "server 2 gets ahead of that copy" append 801 1000
-raftlab start 1
-raftlab stop 2
+raftlab start 1 3
 ok "the other servers store more records" append 1001 6000
 for id in 1 3; do
 	ok "server $id archives them" \
