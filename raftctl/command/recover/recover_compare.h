@@ -23,5 +23,12 @@ bool survivor_lacks_records(const struct survivor *);
 bool survivor_has_any(const struct survivor *, uint64_t from, uint64_t to);
 /* Return true if `from` has at least one of the old entries that `s` lacks. */
 bool survivor_supplies(const struct survivor *from, const struct survivor *s);
+/*
+ * Return false if `s` needs an entry that none of `all` has to reach the end of
+ * the donor's log.  Such a voter can elect a leader, but never acknowledges a
+ * write.  A snapshot replaces only the entries up to the donor's base.
+ */
+bool survivor_can_catch_up(const struct survivor *s,
+    const struct survivor *donor, const struct survivor *all, unsigned count);
 
 #endif

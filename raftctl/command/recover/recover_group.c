@@ -220,40 +220,6 @@ evaluate_survivors(struct recovery *r)
 
 /* ---- quorum ----------------------------------------------------------- */
 
-/* Return true if no other survivor has this entry, even after a repair. */
-static bool
-is_entry_lost(const struct recovery *r, uint64_t index)
-{
-	for (const struct survivor *s = r->s; s < r->s + r->count; s++)
-		if (s->ok && s != r->donor &&
-		    (survivor_has_any(s, index, index) ||
-			(s->repair != NULL && s->last < index &&
-			    index <= s->last_known)))
-			return false;
-	return true;
-}
-
-/*
- * Return false if `s` needs a lost entry to reach the end of the donor's log.
- * Such a voter can elect a leader, but never acknowledges a write.  A snapshot
- * replaces only the entries up to the base.
- */
-static bool
-can_catch_up(const struct recovery *r, const struct survivor *s)
-{
-	json_t *gap;
-	size_t i;
-
-	json_array_foreach(r->donor->missing, i, gap)
-	{
-		const uint64_t to = jsontext_u64(gap, "to");
-
-		if (to > s->last && to > r->donor->base && is_entry_lost(r, to))
-			return false;
-	}
-	return true;
-}
-
 static void
 count_voter(struct quorum *q, const struct survivor *s)
 {
@@ -285,7 +251,8 @@ check_quorum_lost(struct recovery *r)
 		const struct survivor *s =
 		    find_survivor(r, jsontext_u64(m, "id"));
 
-		if (s != NULL && s != r->donor && !can_catch_up(r, s))
+		if (s != NULL && s != r->donor &&
+		    !survivor_can_catch_up(s, r->donor, r->s, r->count))
 			s = NULL;
 		if ((votes & 1) != 0)
 			count_voter(&r->now, s);
