@@ -278,12 +278,18 @@ list_groups_release(struct request *r)
 /* ---- DescribeGroups ------------------------------------------------------ */
 
 static void
-read_group_name(struct request *r, struct part *p)
+check_group(struct request *r, struct part *p)
 {
-	p->topic = field_name(r);
 	p->error = rights_check_group(r, p->topic);
 	if (p->error == KAFKA_NONE)
 		p->group = coordinator_streams(r->kafka, p->topic)->group;
+}
+
+static void
+read_group_name(struct request *r, struct part *p)
+{
+	p->topic = field_name(r);
+	check_group(r, p);
 }
 
 /*
@@ -423,6 +429,23 @@ describe_groups_respond(struct request *r)
 
 /* ---- DeleteGroups -------------------------------------------------------- */
 
+static void delete_if_empty(struct request *, struct part *);
+
+/*
+ * A later write of this coordinator can overtake a deletion, for example after
+ * the last member has left.  Some clients do not retry, so do it for them.
+ */
+static void
+repeat_deletion(struct request *r, struct part *p)
+{
+	if (!coordinator_is_here(r->kafka, p->topic) ||
+	    request_is_abandoned(r) || !request_may_retry(r, REQUEST_MS))
+		p->error = KAFKA_COORDINATOR_LOADING;
+	else
+		check_group(r, p);
+	delete_if_empty(r, p);
+}
+
 static void
 on_group_deleted(
     struct request *r, struct part *p, const struct client_reply *reply)
@@ -434,7 +457,7 @@ on_group_deleted(
 	else if (reply->status != WIRE_OK)
 		p->error = kafka_group_error_of(reply->error);
 	else if (coordinator_is_fenced(r->kafka, p->topic, reply))
-		p->error = KAFKA_COORDINATOR_LOADING;
+		repeat_deletion(r, p);
 	else if (!own_keys_succeeded(reply, &rev))
 		p->error = KAFKA_GROUP_NOT_FOUND;
 }
@@ -458,22 +481,24 @@ delete_group(struct request *r, struct part *p)
 }
 
 static void
+delete_if_empty(struct request *r, struct part *p)
+{
+	if (p->error == KAFKA_NONE &&
+	    coordinator_find_group(r->kafka, p->topic) != NULL)
+		p->error = KAFKA_NON_EMPTY_GROUP;
+	if (p->error == KAFKA_NONE)
+		delete_group(r, p);
+}
+
+static void
 delete_groups_start(struct request *r)
 {
-	struct part *p;
-
 	if (!request_read_list(r, 2, read_group_name))
 		return;
 	if (!field_end_request(r))
 		return;
-	for (uint32_t i = 0; i < r->parts; i++) {
-		p = &r->part[i];
-		if (p->error == KAFKA_NONE &&
-		    coordinator_find_group(r->kafka, p->topic) != NULL)
-			p->error = KAFKA_NON_EMPTY_GROUP;
-		if (p->error == KAFKA_NONE)
-			delete_group(r, p);
-	}
+	for (uint32_t i = 0; i < r->parts; i++)
+		delete_if_empty(r, &r->part[i]);
 }
 
 static void

@@ -34,7 +34,8 @@ enum {
 	JOIN_GROUP = 11,
 	SYNC_GROUP = 14,
 	LIST_GROUPS = 16,
-	DELETE_RECORDS = 21
+	DELETE_RECORDS = 21,
+	DELETE_GROUPS = 42
 };
 
 static struct kafka kafka;
@@ -609,22 +610,60 @@ START_TEST(test_groups_are_loaded_again_after_a_full_disk)
 }
 END_TEST
 
+static void
+fence_write(struct seen_call *s, uint64_t fence)
+{
+	struct mp_buf b = {0};
+
+	mp_put_map(&b, 2);
+	mp_put_kv_bool(&b, "succeeded", false);
+	mp_put_kv_u64(&b, "generation", fence);
+	answer(s, &b);
+}
+
 /* A write meets the coordinator's own fence, or a higher one. */
 START_TEST(test_foreign_fence_drops_the_groups)
 {
-	struct mp_buf b = {0};
 	struct seen_call *store;
 
 	(void)load_coordinator();
 	form_group();
 	(void)join(1);
 	store = await_call("stream.members");
-	mp_put_map(&b, 2);
-	mp_put_kv_bool(&b, "succeeded", false);
-	mp_put_kv_u64(&b, "generation", option_of(store, "generation") + _i);
-	answer(store, &b);
+	fence_write(store, option_of(store, "generation") + _i);
 	ck_assert_int_eq(coordinator_find_group(&kafka, S("g")) == NULL, _i);
 	ck_assert_int_eq(coordinator_is_here(&kafka, S("g")), !_i);
+}
+END_TEST
+
+/* The deletion meets the coordinator's own fence, or a higher one. */
+START_TEST(test_overtaken_deletion_is_repeated)
+{
+	struct seen_call *s;
+	struct kt_reader r;
+	struct mp_buf b;
+
+	(void)load_coordinator();
+	begin_request(&b, DELETE_GROUPS, 0);
+	kt_put_i32(&b, 1);
+	kt_put_str(&b, "g");
+	send_request(&b);
+	s = await_call("stream.forget");
+	fence_write(s, option_of(s, "generation") + _i);
+	if (_i == 0) {
+		mp_buf_init(&b);
+		mp_put_map(&b, 2);
+		mp_put_kv_bool(&b, "succeeded", true);
+		mp_put_kv_u64(&b, "rev", 1);
+		ck_assert_ptr_nonnull(find_call("stream.forget"));
+		answer(find_call("stream.forget"), &b);
+	}
+	r = read_response();
+	(void)kt_i32(&r); /* throttle time */
+	(void)kt_i32(&r); /* count */
+	(void)kt_text(&r);
+	ck_assert_int_eq(
+	    kt_i16(&r), _i ? KAFKA_COORDINATOR_LOADING : KAFKA_NONE);
 }
 END_TEST
 
@@ -904,6 +943,7 @@ main(void)
 	tcase_add_test(t, test_refused_claim_is_repeated);
 	tcase_add_test(t, test_groups_are_loaded_again_after_a_full_disk);
 	tcase_add_loop_test(t, test_foreign_fence_drops_the_groups, 0, 2);
+	tcase_add_loop_test(t, test_overtaken_deletion_is_repeated, 0, 2);
 	tcase_add_loop_test(
 	    t, test_removal_names_the_revision_of_its_note, 0, 2);
 	tcase_add_test(t, test_each_note_of_a_page_is_processed_once);
