@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/archive/stream_log.h"
@@ -388,6 +389,36 @@ find_previous(struct rebuild *r, size_t i, struct content *last)
 }
 
 /*
+ * An original segment can return after a rebuild, for example from a backup.
+ * The rebuilt segments after it then repeat its sequence numbers, which end
+ * with `used`.  Advance *end past them, beginning at segment i.  The last one
+ * has all their entries, and must keep them, because it may have the only copy.
+ */
+static int
+include_overlap(struct rebuild *r, size_t i, uint64_t used, size_t *end)
+{
+	for (; i < r->segments.count && r->segments.number[i] < r->live; i++) {
+		struct content content;
+		const int error = read_segment(
+		    r->disk, r->opt, r->segments.number[i], false, &content);
+
+		if (error < 0)
+			return error;
+		if (!content.starts_valid)
+			continue;
+		if (content.first.sequence > used)
+			break;
+		*end = i + 1;
+		if (content.low != 0) {
+			r->from =
+			    MIN(r->from, MAX(content.low, r->id.kept + 1));
+			break;
+		}
+	}
+	return 0;
+}
+
+/*
  * Find the next segment whose first batch is valid.  The rebuilt segments will
  * precede that segment.  Set r->to to the index of the first entry that follows
  * the rebuilt segments.
@@ -501,6 +532,8 @@ plan_segments(struct rebuild *r, uint64_t number)
 								     : i;
 	r->first = i > 0 ? r->segments.number[i - 1] + 1 : number;
 	error = find_previous(r, i, &before);
+	if (error == 0 && before.any)
+		error = include_overlap(r, i, before.last.sequence, &k);
 	if (error == 0)
 		error = find_next(r, k, &next);
 	if (error < 0)

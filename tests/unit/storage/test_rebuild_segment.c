@@ -29,6 +29,7 @@
 #define CHANGED 200 /* first entry of term 3 */
 #define AGAIN 300   /* first entry that was replaced and written again */
 #define AT_ONCE 380 /* start of two segments with one batch each */
+#define RESTORED 4  /* segments whose originals can return after a repair */
 
 static struct memdisk *mem;
 static struct disk disk;
@@ -643,6 +644,59 @@ START_TEST(test_crash_during_a_repair_loses_no_entry)
 }
 END_TEST
 
+/*
+ * Rebuild RESTORED adjacent segments.  Then put back the original of each one
+ * whose bit is set, as an operator would from a backup.
+ */
+static void
+restore_after_rebuild(uint64_t first, unsigned bits)
+{
+	static const char *const saved[RESTORED] = {"a", "b", "c", "d"};
+
+	for (unsigned i = 0; i < RESTORED; i++)
+		ck_assert_int_eq(
+		    disk.ops->rename(disk.ctx, path_of(first + i), saved[i]),
+		    0);
+	(void)repair_all(&disk);
+	for (unsigned i = 0; i < RESTORED; i++)
+		if ((bits >> i & 1) != 0)
+			ck_assert_int_eq(disk.ops->rename(disk.ctx, saved[i],
+					     path_of(first + i)),
+			    0);
+	asked = 0;
+}
+
+START_TEST(test_any_mix_of_original_and_rebuilt_segments_is_repaired)
+{
+	for (uint64_t n = 1; n + RESTORED <= wal_first_segment(wal); n += 5) {
+		restore_after_rebuild(n, (unsigned)_i);
+		(void)repair_all(&disk);
+		teardown();
+		setup();
+	}
+}
+END_TEST
+
+/*
+ * Only segment 7 has the entries of segment 4.  A check that begins at a
+ * restored segment between them does not see that.
+ */
+START_TEST(test_repair_after_a_restored_segment_keeps_earlier_entries)
+{
+	struct errtext et = {""};
+	struct wal_problem p;
+	uint64_t number;
+
+	restore_after_rebuild(4, 1u << (_i - 4));
+	ck_assert_int_eq(rebuild_find(&disk, &options, (uint64_t)_i, UINT64_MAX,
+			     &number, &p),
+	    1);
+	ck_assert_int_eq(rebuild_run(&disk, &options, &number, &et), 0);
+	(void)repair_all(&disk);
+	ck_assert_uint_eq(asked, 0);
+}
+END_TEST
+
 static void
 write_index(struct disk *all, uint64_t number)
 {
@@ -717,6 +771,11 @@ main(void)
 	tcase_add_test(
 	    tc, test_repair_without_another_member_restores_headers_only);
 	tcase_add_test(tc, test_crash_during_a_repair_loses_no_entry);
+	tcase_add_loop_test(tc,
+	    test_any_mix_of_original_and_rebuilt_segments_is_repaired, 1,
+	    1 << RESTORED);
+	tcase_add_loop_test(tc,
+	    test_repair_after_a_restored_segment_keeps_earlier_entries, 5, 7);
 	tcase_add_test(tc, test_second_repair_outdates_the_index);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
