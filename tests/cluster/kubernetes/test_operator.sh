@@ -213,9 +213,9 @@ must_fail "two empty volumes acknowledge no write" 69 \
 repair_pod main-2 >out
 must "the third pod starts again" \
     wait_for 60 raftctl -t 1s -s "$(address_of main-2)" status
-is "the operator waits for a person" \
-    "$(field main phase) $(field main 'conditions[0].reason')" \
-    "Degraded MajorityLost"
+# Until the next pass, the status shows the step that informed the new pod.
+ok "the operator waits for a person" reaches main MajorityLost
+is "the cluster is degraded meanwhile" "$(field main phase)" Degraded
 ok "a person recovers the cluster from the third pod" \
     kubectl exec main-2 -- /usr/share/raftkit/kubernetes/pod recover
 has_size 3
