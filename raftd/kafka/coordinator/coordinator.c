@@ -657,6 +657,9 @@ write_floor(struct kafka *k)
  * could not store its members.  If this server refused that member, the member
  * would stop committing, and other members would read its records again.  The
  * callers therefore accept its commits, and ask it to join again.
+ *
+ * An expelled member gets the same errors.  The exception therefore ends as
+ * soon as the stream group has fences, which promise to exclude that member.
  */
 static bool
 is_old_member(const struct kafka *k, struct mp_span group, int32_t generation,
@@ -665,6 +668,7 @@ is_old_member(const struct kafka *k, struct mp_span group, int32_t generation,
 	const struct home *h = home_of(k, coordinator_streams(k, group));
 
 	return generation > 0 && coordinator_now_ms(k) < h->old_until_ms &&
+	       !coordinator_has_fences(k, group) &&
 	       (error == KAFKA_UNKNOWN_MEMBER ||
 		   (error == KAFKA_ILLEGAL_GENERATION &&
 		       coordinator_find_group(k, group) == NULL));

@@ -610,6 +610,24 @@ START_TEST(test_groups_are_loaded_again_after_a_full_disk)
 }
 END_TEST
 
+/* The group is unknown, or has another member. */
+START_TEST(test_unknown_member_can_commit_only_without_fences)
+{
+	kafka.cluster.streams[0].level = FSM_LEVEL_GATEWAYS - 1;
+	finish_loading();
+	kafka.cluster.streams[0].level = FSM_LEVEL_FENCES - 1;
+	if (_i)
+		form_group();
+	ck_assert_int_eq(
+	    coordinator_check_commit(&kafka, S("g"), 1, S("old"), S("")),
+	    KAFKA_NONE);
+	kafka.cluster.streams[0].level = FSM_LEVEL_FENCES;
+	ck_assert_int_eq(
+	    coordinator_check_commit(&kafka, S("g"), 1, S("old"), S("")),
+	    _i ? KAFKA_UNKNOWN_MEMBER : KAFKA_ILLEGAL_GENERATION);
+}
+END_TEST
+
 static void
 fence_write(struct seen_call *s, uint64_t fence)
 {
@@ -942,6 +960,8 @@ main(void)
 	tcase_add_test(t, test_claims_after_adjacent_fences_are_equal);
 	tcase_add_test(t, test_refused_claim_is_repeated);
 	tcase_add_test(t, test_groups_are_loaded_again_after_a_full_disk);
+	tcase_add_loop_test(
+	    t, test_unknown_member_can_commit_only_without_fences, 0, 2);
 	tcase_add_loop_test(t, test_foreign_fence_drops_the_groups, 0, 2);
 	tcase_add_loop_test(t, test_overtaken_deletion_is_repeated, 0, 2);
 	tcase_add_loop_test(
