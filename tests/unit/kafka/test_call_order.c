@@ -407,6 +407,38 @@ START_TEST(test_offsets_of_a_stored_group_need_no_write)
 }
 END_TEST
 
+/* Each response has 14 kB, so together they exceed all buffers. */
+START_TEST(test_requests_wait_while_the_client_does_not_read)
+{
+	const int requests = 200, partitions = 900;
+	int started = 0;
+	struct mp_buf b;
+
+	(void)load_coordinator();
+	for (; started < requests; started++) {
+		begin_request(&b, OFFSET_FETCH, 1);
+		kt_put_str(&b, "g");
+		kt_put_i32(&b, 1);
+		kt_put_str(&b, "t");
+		kt_put_i32(&b, partitions);
+		for (int i = 0; i < partitions; i++)
+			kt_put_i32(&b, i);
+		send_request(&b);
+		if (find_call("stream.positions") == NULL)
+			break;
+		send_no_readers();
+	}
+	ck_assert_int_lt(started, requests);
+	for (int i = 0; i < WAIT_MS && !find_call("stream.positions"); i++) {
+		uint8_t data[4096];
+
+		if (read(client, data, sizeof(data)) < 0)
+			pause_briefly();
+	}
+	ck_assert_ptr_nonnull(find_call("stream.positions"));
+}
+END_TEST
+
 /* ---- ListGroups ---------------------------------------------------------- */
 
 static void
@@ -945,6 +977,7 @@ main(void)
 	tcase_add_test(t, test_batch_after_a_gap_is_refused);
 	tcase_add_test(t, test_successor_reads_offsets_after_a_fence);
 	tcase_add_test(t, test_offsets_of_a_stored_group_need_no_write);
+	tcase_add_test(t, test_requests_wait_while_the_client_does_not_read);
 	tcase_add_test(t, test_list_fails_if_a_stream_group_does_not_answer);
 	tcase_add_loop_test(
 	    t, test_list_fails_while_the_groups_are_unknown, 0, 2);
