@@ -166,9 +166,11 @@ cluster_local(const struct kafka *k)
 bool
 cluster_accepts_partitions(const struct kafka *k, const struct streams *s)
 {
-	return s->leader != -1 ||
-	       (!s->had_leader &&
-		   process_now(&k->process) - s->added_ns < CLUSTER_NEW_NS);
+	if (s->leader != -1)
+		return true;
+	if (s->had_leader)
+		return !s->contact.is_lost;
+	return process_now(&k->process) - s->added_ns < CLUSTER_NEW_NS;
 }
 
 bool

@@ -244,7 +244,8 @@ const struct streams *cluster_first(const struct kafka *);
 const struct streams *cluster_local(const struct kafka *);
 /*
  * Return true if new partitions may be placed in this group: it has a leader,
- * or it is new and will soon have one.
+ * or will probably soon have one.  Partitions never move, so an ordinary
+ * election must not exclude a group.
  */
 bool cluster_accepts_partitions(const struct kafka *, const struct streams *);
 /*

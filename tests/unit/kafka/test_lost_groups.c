@@ -145,6 +145,27 @@ START_TEST(test_replica_in_sync_replaces_a_leader_without_kafka)
 }
 END_TEST
 
+START_TEST(test_group_accepts_partitions_until_it_is_lost)
+{
+	report_leader(0, SELF);
+	report_members(0);
+	report_leader(0, 0);
+	report_leader(LOST_MS - 1, 0);
+	ck_assert(cluster_accepts_partitions(&kafka, group));
+	report_leader(1, 0);
+	ck_assert(!cluster_accepts_partitions(&kafka, group));
+}
+END_TEST
+
+/* The note has no member IDs, so the first status names an unknown leader. */
+START_TEST(test_new_group_accepts_partitions_before_its_members_are_known)
+{
+	cluster_read_note(&kafka, mp_span("2", 1), mp_span("1 1,2,3", 7));
+	report_leader(0, 1);
+	ck_assert(cluster_accepts_partitions(&kafka, group));
+}
+END_TEST
+
 /* Return the listed replicas, with one decimal digit for each server. */
 static int
 listed(unsigned factor)
@@ -271,6 +292,9 @@ main(void)
 	tcase_add_checked_fixture(t, setup, recorded_close);
 	tcase_add_loop_test(t,
 	    test_replica_in_sync_replaces_a_leader_without_kafka, 0, SERVERS);
+	tcase_add_test(t, test_group_accepts_partitions_until_it_is_lost);
+	tcase_add_test(
+	    t, test_new_group_accepts_partitions_before_its_members_are_known);
 	tcase_add_test(t, test_replica_that_is_behind_is_listed_last);
 	tcase_add_test(t, test_learner_is_not_listed_by_any_server);
 	tcase_add_test(t, test_servers_name_the_same_controller);
