@@ -229,9 +229,10 @@ mix_progress(uint64_t *h, const struct raft *r, const struct progress *p)
 	if (p->promise_ns != 0)
 		mix_time(h, r, p->promised_at);
 	mix(h, p->doubt);
+	if (p->doubt != 0 || r->opt.lease)
+		mix(h, p->doubt_round);
 	if (p->doubt != 0) {
 		mix(h, p->doubt_since);
-		mix(h, p->doubt_round);
 		mix(h, p->doubt_told.ns != 0);
 	}
 	for (i = 0; i < p->flight_count; i++) {

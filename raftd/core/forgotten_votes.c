@@ -14,7 +14,7 @@
  *     and each of its replies to a leader contains the doubt ID.
  *  2. A leader does not count a reply that contains a doubt ID: not for
  *     commits, read rounds, its lease or check-quorum.  When a new ID arrives,
- *     the leader discards the server's earlier acknowledgements.
+ *     the leader discards the server's earlier acknowledgements and promises.
  *  3. After the leader first receives the ID, it must append an entry and
  *     commit it without counting the server in doubt.  Once that server has
  *     also acknowledged the entry, the doubt may end.  The leader signals this
@@ -109,6 +109,7 @@ trust_heard(struct raft *r, struct progress *p, uint64_t doubt, uint64_t round)
 	}
 	p->doubt_since = r->trail.last;
 	p->match = 0;
+	p->promise_ns = 0;
 	progress_probe(p, p->next);
 	p->doubt_round = read_mark(r);
 	return true;

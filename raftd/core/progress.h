@@ -58,7 +58,7 @@ struct progress {
 	uint64_t doubt;
 	/* last index of the leader's log when `doubt` first arrived */
 	uint64_t doubt_since;
-	/* read round that began when `doubt` first arrived */
+	/* read round that began when the last doubt ID first arrived */
 	uint64_t doubt_round;
 	/* when a heartbeat last told the peer that its doubt may end */
 	struct raft_time doubt_told;

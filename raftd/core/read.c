@@ -169,6 +169,9 @@ promised(struct raft *r, int member, uint64_t round, uint64_t ns)
 	if (round == 0 || r->began[i].round != round || ns == 0 ||
 	    ns > RAFT_PERIOD_MAX)
 		return;
+	/* The peer may have made this promise before it lost its data. */
+	if (round < p->doubt_round)
+		return;
 	if (p->promise_ns == 0 || time_reached(at, p->promised_at)) {
 		p->promised_at = at;
 		p->promise_ns = ns;

@@ -140,7 +140,44 @@ START_TEST(test_promise_with_a_doubt_does_not_count)
 	ck_assert(has_lease_in(0));
 	reply_with_doubt(2, send_heartbeats(), PROMISE, 7);
 	ck_assert(!has_lease_in(0));
+	/* This round begins after the leader has learned of the doubt. */
+	reply_with_doubt(2, send_heartbeats(), PROMISE, 7);
+	ck_assert(!has_lease_in(0));
 	reply_to_heartbeat(2, send_heartbeats(), PROMISE);
+	ck_assert(has_lease_in(0));
+}
+END_TEST
+
+/* The server returns without its data, and with leases disabled. */
+static void
+begin_and_end_doubt(uint64_t server)
+{
+	reply_with_doubt(server, send_heartbeats(), 0, 7);
+	reply_to_heartbeat(server, send_heartbeats(), 0);
+}
+
+START_TEST(test_forgotten_promise_does_not_count_after_the_doubt)
+{
+	become_leader();
+	reply_to_heartbeat(2, send_heartbeats(), PROMISE);
+	ck_assert(has_lease_in(2 * HEARTBEAT_NS));
+	begin_and_end_doubt(2);
+	ck_assert(!has_lease_in(0));
+	reply_to_heartbeat(2, send_heartbeats(), PROMISE);
+	ck_assert(has_lease_in(0));
+}
+END_TEST
+
+START_TEST(test_forgotten_promise_does_not_count_if_it_arrives_late)
+{
+	uint64_t round;
+
+	become_leader();
+	round = send_heartbeats();
+	begin_and_end_doubt(2);
+	reply_to_heartbeat(2, round, PROMISE);
+	ck_assert(!has_lease_in(0));
+	reply_to_heartbeat(3, round, PROMISE);
 	ck_assert(has_lease_in(0));
 }
 END_TEST
@@ -395,6 +432,10 @@ main(void)
 	tcase_add_test(t, test_answers_without_a_valid_promise_do_not_count);
 	tcase_add_test(t, test_answer_to_an_older_round_keeps_the_lease);
 	tcase_add_test(t, test_promise_with_a_doubt_does_not_count);
+	tcase_add_test(
+	    t, test_forgotten_promise_does_not_count_after_the_doubt);
+	tcase_add_test(
+	    t, test_forgotten_promise_does_not_count_if_it_arrives_late);
 	tcase_add_test(
 	    t, test_no_lease_until_an_entry_of_the_term_is_committed);
 	tcase_add_test(t, test_transfer_ends_the_lease);
