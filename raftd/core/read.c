@@ -169,8 +169,9 @@ promised(struct raft *r, int member, uint64_t round, uint64_t ns)
 	if (round == 0 || r->began[i].round != round || ns == 0 ||
 	    ns > RAFT_PERIOD_MAX)
 		return;
-	/* The peer may have made this promise before it lost its data. */
-	if (round < p->doubt_round)
+	/* A peer in doubt may have voted for another leader, or may return with
+	 * another directory.  It has also forgotten its earlier promises. */
+	if (p->doubt != 0 || round < p->doubt_round)
 		return;
 	if (p->promise_ns == 0 || time_reached(at, p->promised_at)) {
 		p->promised_at = at;
@@ -207,14 +208,13 @@ shortened(const struct raft *r, uint64_t ns)
 
 /*
  * Return true if a peer is still bound by its promise not to vote for another
- * candidate.  Return false if the peer is "in doubt": it may have voted for
- * another leader and forgotten that vote.
+ * candidate.
  */
 static bool
 promise_holds(
     const struct raft *r, const struct progress *p, struct raft_time now)
 {
-	return p->promise_ns != 0 && p->doubt == 0 &&
+	return p->promise_ns != 0 &&
 	       time_within(now, p->promised_at, shortened(r, p->promise_ns));
 }
 

@@ -143,6 +143,9 @@ START_TEST(test_promise_with_a_doubt_does_not_count)
 	/* This round begins after the leader has learned of the doubt. */
 	reply_with_doubt(2, send_heartbeats(), PROMISE, 7);
 	ck_assert(!has_lease_in(0));
+	/* The server returns with its proper directory, and without leases. */
+	reply_to_heartbeat(2, send_heartbeats(), 0);
+	ck_assert(!has_lease_in(0));
 	reply_to_heartbeat(2, send_heartbeats(), PROMISE);
 	ck_assert(has_lease_in(0));
 }
