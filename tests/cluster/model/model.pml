@@ -27,7 +27,7 @@
  * The model describes the code with these checksums, see test_model_source.sh:
  *
  * source raftd/host/members/data_loss.c 3769153852
- * source raftd/core/forgotten_votes.c 1745118551
+ * source raftd/core/forgotten_votes.c 3590438619
  */
 
 #include "state.pml"
