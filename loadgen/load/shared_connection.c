@@ -132,7 +132,7 @@ start_connect(struct link *l, struct endpoint *e)
 	/* A host name can have several IP addresses.  Use the next IP address
 	 * in each pass through the list of endpoints. */
 	const struct endpoint_addr *a =
-	    &e->addr[l->failures / l->set->count % e->count];
+	    endpoint_address(e, l->failures / l->set->count);
 	int one = 1;
 
 	l->fd = socket(

@@ -5,7 +5,6 @@
 
 #include <poll.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client_internal.h"
@@ -56,7 +55,7 @@ status_cb(const struct client_reply *reply, void *ctx)
 	if (reply->status != WIRE_OK)
 		return;
 	/* A pause of the server makes the client switch.  Switch back. */
-	if (strcmp(reply->endpoint, w->first.endpoint) != 0) {
+	if (reply->server != w->first.server) {
 		client_leave(w->client);
 		return;
 	}

@@ -27,7 +27,7 @@
 /* longest pause before a retry; much shorter than an election */
 #define BACKOFF_MAX_NS (250 * MS)
 /*
- * Number of connection attempts per endpoint before the client reports
+ * Number of connection attempts per server before the client reports
  * "permission denied".  The attempts take about 250 ms in total.  The client
  * retries because raftd first creates its socket, and grants other users access
  * to it a moment later.
@@ -133,29 +133,25 @@ client_set_error(
 static bool
 has_others(const struct client *cl)
 {
-	return cl->set->endpoint_count > 1 ||
-	       endpoint_has_alternatives(&cl->set->endpoints[0]);
+	return servers_have_choice(cl->set) ||
+	       !server_is_listed(cl->set, cl->current);
 }
 
-/*
- * Switch to the next endpoint.  If there is only one endpoint, connect to its
- * next address.
- */
+static void
+select_next_server(struct client *cl)
+{
+	cl->current = server_next(cl->set, cl->current);
+	cl->has_switched = true;
+	client_schedule(cl);
+}
+
+/* Leave a server that has failed. */
 static void
 switch_server(struct client *cl)
 {
 	/* The name may have moved away from a silent or a wrong server. */
-	cl->set->endpoints[cl->current].failed = true;
-	/* Advance to the endpoint's next address only if the endpoint's
-	 * addresses belong to different servers.  Otherwise, keep the address
-	 * that is known to work. */
-	if (endpoint_has_alternatives(&cl->set->endpoints[cl->current]) &&
-	    !link_is_unfinished(&cl->conns[cl->current]))
-		cl->conns[cl->current].addr++;
-	cl->reconnects |= cl->set->endpoint_count == 1 && has_others(cl);
-	cl->current = (cl->current + 1) % cl->set->endpoint_count;
-	cl->has_switched = true;
-	client_schedule(cl);
+	cl->conns[cl->current].endpoint->failed = true;
+	select_next_server(cl);
 }
 
 /* ---- results of calls ------------------------------------------------- */
@@ -428,6 +424,7 @@ call_handle_response(struct call *call, const struct frame *f)
 		cl->last.reason = WIRE_REASON_NONE;
 		cl->last.message[0] = cl->last.cause[0] = '\0';
 		reply.endpoint = c->endpoint->text;
+		reply.server = conn_server(c);
 		leader_count_call(call, c);
 		call_end(call, &reply);
 		return;
@@ -555,7 +552,7 @@ expire_list(struct call_list *list)
 void
 client_expire_calls(struct client *cl)
 {
-	for (unsigned i = 0; i < cl->set->endpoint_count; i++)
+	for (unsigned i = 0; i < cl->set->server_max; i++)
 		expire_list(&cl->conns[i].calls);
 	expire_list(&cl->queue);
 	expire_list(&cl->held);
@@ -674,13 +671,20 @@ client_server_failed(struct client *cl, struct conn *c)
 	if (c != &cl->conns[cl->current])
 		return;
 	switch_server(cl);
-	if (++cl->failed < cl->set->endpoint_count)
+	if (++cl->failed < servers_count(cl->set))
 		return;
 	cl->failed = 0;
 	cl->connect_after_ns =
 	    mono_ns() + random_backoff_ns(cl->set, cl->rounds);
 	if (cl->rounds < UINT16_MAX)
 		cl->rounds++;
+}
+
+void
+client_server_removed(struct client *cl, const struct conn *c)
+{
+	if (c == &cl->conns[cl->current])
+		select_next_server(cl);
 }
 
 /*
@@ -735,29 +739,22 @@ may_be_first(const struct client *cl, const struct conn *c)
 	return link_is_opening(c) && !cl->conns[cl->current].has_responded;
 }
 
-static void
-close_idle_conn(struct conn *c)
-{
-	c->addr += link_is_unfinished(c); /* it was too slow */
-	conn_close(c);
-}
-
 void
 client_server_greeted(struct client *cl, struct conn *c)
 {
 	c->timeouts = 0;
 	cl->has_switched = true; /* close the other connections */
 	if (!cl->conns[cl->current].has_responded)
-		cl->current = (unsigned)(c - cl->conns);
+		cl->current = conn_server(c);
 	/* Another connection is closed before it can confirm a measurement. */
 	if (c == &cl->conns[cl->current]) {
 		link_note_greeting(c);
 		race_note_greeting(c);
 	}
 	/* Their responses may be ready for this turn of the event loop. */
-	for (c = cl->conns; c < cl->conns + cl->set->endpoint_count; c++)
+	for (c = cl->conns; c < cl->conns + cl->set->server_max; c++)
 		if (link_is_unfinished(c) && TAILQ_EMPTY(&c->calls))
-			close_idle_conn(c);
+			conn_close(c);
 }
 
 void
@@ -836,13 +833,13 @@ close_idle_conns(struct client *cl)
 	struct conn *c;
 
 	cl->has_switched = false;
-	for (unsigned i = 0; i < cl->set->endpoint_count; i++) {
+	for (unsigned i = 0; i < cl->set->server_max; i++) {
 		c = &cl->conns[i];
 		if ((i == cl->current && !cl->reconnects) ||
 		    c->state == CONN_CLOSED || may_be_first(cl, c))
 			continue;
 		if (TAILQ_EMPTY(&c->calls))
-			close_idle_conn(c);
+			conn_close(c);
 		else if (i != cl->current)
 			cl->has_switched = true;
 	}
@@ -880,7 +877,7 @@ waits_for_hello(const struct conn *c, const struct call *call)
 	if (c->has_responded)
 		return false;
 	/* Only the winner of a race gets a write. */
-	if (set->endpoint_count > 1 && (call->flags & CLIENT_READ) == 0 &&
+	if (servers_count(set) > 1 && (call->flags & CLIENT_READ) == 0 &&
 	    call_suits_any_server(call))
 		return true;
 	return c->uses_tls || set->group != NULL || set->explain ||
@@ -998,7 +995,7 @@ process_queue(struct client *cl)
 	if (c->state == CONN_CLOSED) {
 		if (mono_ns() < cl->connect_after_ns) {
 			is_denied = cl->denied >=
-				    DENIED_ROUNDS * cl->set->endpoint_count;
+				    DENIED_ROUNDS * servers_count(cl->set);
 			if (is_denied)
 				cl->denied = 0;
 			delay_calls(cl, &cl->queue, is_denied);
@@ -1100,6 +1097,7 @@ client_set_new(struct event_base *base, const struct client_config *config,
 		free(set);
 		return r;
 	}
+	servers_init(set);
 	set->base = base;
 	set->delay = config->delay;
 	set->has_soft_deadlines = config->has_soft_deadlines;
@@ -1155,7 +1153,7 @@ client_server(const struct client *cl)
 struct client *
 client_new(struct client_set *set, unsigned first)
 {
-	unsigned n = set->endpoint_count;
+	unsigned n = set->server_max;
 	struct client *cl;
 
 	/* Each connection has a deadline, and so has the race. */
@@ -1170,7 +1168,7 @@ client_new(struct client_set *set, unsigned first)
 		return NULL;
 	}
 	cl->set = set;
-	cl->current = first % n;
+	cl->current = first % set->endpoint_count;
 	cl->trace = set->trace;
 	cl->leader.is_wanted = set->seeks_leader && n > 1;
 	TAILQ_INIT(&cl->queue);
@@ -1178,7 +1176,7 @@ client_new(struct client_set *set, unsigned first)
 	TAILQ_INIT(&cl->waiting);
 	session_init(cl);
 	for (unsigned i = 0; i < n; i++)
-		conn_init(&cl->conns[i], cl, &set->endpoints[i]);
+		conn_init(&cl->conns[i], cl, server_endpoint(set, i));
 	set->deadline_users += n + 1;
 	set->client_count++;
 	return cl;
@@ -1207,7 +1205,7 @@ client_free(struct client *cl)
 	drop_calls(&cl->queue);
 	drop_calls(&cl->held);
 	drop_calls(&cl->waiting);
-	for (unsigned i = 0; i < set->endpoint_count; i++) {
+	for (unsigned i = 0; i < set->server_max; i++) {
 		drop_calls(&cl->conns[i].calls);
 		conn_release(&cl->conns[i]);
 	}
@@ -1215,7 +1213,7 @@ client_free(struct client *cl)
 	if (cl->is_scheduled)
 		TAILQ_REMOVE(&set->scheduled, cl, schedule_link);
 	deadline_cancel(&set->deadlines, &cl->race.delay);
-	set->deadline_users -= set->endpoint_count + 1;
+	set->deadline_users -= set->server_max + 1;
 	set->client_count--;
 	free(cl->conns);
 	free(cl);

@@ -1,8 +1,9 @@
 /*
  * client.h - the client library: calls to a cluster from one event loop.
  *
- * All clients in a client_set share one list of addresses and one timer.  Once
- * per turn of the event loop, the set sends the new calls of all its clients.
+ * All clients in a client_set share one list of servers and one timer.  Each
+ * address of a host name is an entry of that list.  Once per turn of the event
+ * loop, the set sends the new calls of all its clients.
  * A client uses one connection, with any number of calls in flight.  When it
  * switches to another server, it keeps the old connection open until all
  * outstanding responses have arrived.
@@ -84,7 +85,7 @@ struct client_config {
 	/* user on whose behalf the client sends requests, see raftrpc(5); or
 	 * NULL */
 	const char *who;
-	/* index of the first server that client_sync_open() tries */
+	/* `first` of client_new(), for client_sync_open() */
 	unsigned first;
 	/* timeout of the DNS lookup in discover.h; 0: 2000 ms */
 	uint32_t lookup_ms;
@@ -158,8 +159,9 @@ struct client_reply {
 	/* result of the call as raw MessagePack; empty after an error */
 	struct mp_span result;
 	const struct wire_error *error; /* NULL if there is no error */
-	/* server of the last attempt, or NULL */
+	/* endpoint of the last attempt, or NULL */
 	const char *endpoint;
+	unsigned server;   /* with WIRE_OK: its index, as in client_server() */
 	uint32_t attempts; /* number of times the call was sent */
 	/* connecting_ns is the time spent waiting for a connection.  sent_ns is
 	 * the time at which the call was last sent; 0: never sent. */
@@ -191,14 +193,14 @@ void client_set_server_wait(struct client_set *, uint32_t ms);
 const char *client_group(const char *given);
 
 /*
- * Create a client.  `first`, modulo the number of servers, is the index of the
- * server to try first.  Therefore, clients with successive values of `first`
- * spread over the servers.  Return NULL if memory runs out.
+ * Create a client.  `first`, modulo the number of endpoints, selects the one to
+ * try first.  Therefore, clients with successive values of `first` spread over
+ * the endpoints.  Return NULL if memory runs out.
  */
 struct client *client_new(struct client_set *, unsigned first);
 /*
  * Return the index of the current server.  Pass the index as `first` to start
- * another client on the same server.
+ * another client on the same endpoint.
  */
 unsigned client_server(const struct client *);
 /* Return the round trip to the current server; 0: short, or not known. */
@@ -254,6 +256,7 @@ struct client_answer {
 	struct mp_buf result;
 	struct wire_error error;
 	char endpoint[256];
+	unsigned server;
 };
 
 /* Copy a reply into an answer that is all zeros. */

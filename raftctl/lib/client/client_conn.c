@@ -38,6 +38,12 @@ conn_init(struct conn *c, struct client *client, struct endpoint *endpoint)
 	TAILQ_INIT(&c->calls);
 }
 
+unsigned
+conn_server(const struct conn *c)
+{
+	return (unsigned)(c - c->client->conns);
+}
+
 void
 conn_close(struct conn *c)
 {
@@ -197,7 +203,6 @@ conn_abandon(struct conn *c, const char *why)
 
 /* ---- connecting ------------------------------------------------------- */
 
-static void conn_connect(struct conn *);
 static void conn_resolve(struct conn *);
 
 static void
@@ -213,18 +218,12 @@ set_connect_error(struct conn *c, int err)
 	c->client->denied = err == EACCES ? c->client->denied + 1 : 0;
 }
 
-/* Try the next address of the endpoint, or the next endpoint. */
 static void
 connect_failed(struct conn *c, int err)
 {
 	if (!race_is_spare(c))
 		set_connect_error(c, err);
 	conn_close(c);
-	c->addr++;
-	if (++c->tries < c->endpoint->count) {
-		conn_connect(c);
-		return;
-	}
 	client_server_failed(c->client, c);
 }
 
@@ -382,11 +381,14 @@ connect_done(struct conn *c)
 static void
 conn_connect(struct conn *c)
 {
-	const struct endpoint_addr *a;
+	const struct endpoint_addr *a =
+	    server_address(c->client->set, conn_server(c));
 	int on = 1;
 
-	c->addr %= c->endpoint->count;
-	a = &c->endpoint->addr[c->addr];
+	if (a->len == 0) {
+		client_server_removed(c->client, c);
+		return;
+	}
 	c->fd = socket(
 	    a->sa.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (c->fd < 0) {
@@ -443,7 +445,6 @@ void
 conn_open(struct conn *c)
 {
 	assert(c->state == CONN_CLOSED);
-	c->tries = 0;
 	c->opened_ns = mono_ns();
 	c->resolve_ns = c->opened_ns + c->client->set->connect_ns;
 	conn_resolve(c);

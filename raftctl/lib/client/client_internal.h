@@ -107,8 +107,6 @@ struct conn {
 	 * responded_ns is the time at which the first response arrived. */
 	uint64_t opened_ns, responded_ns;
 	int fd;
-	unsigned addr;	/* index of the address to try now or next */
-	unsigned tries; /* addresses tried since conn_open() */
 	struct deadline connect_limit; /* when to try another server */
 	uint64_t dialed_ns;	       /* when connect(2) was called */
 	uint64_t connect_trip_ns;      /* round trip of TCP's handshake, or 0 */
@@ -134,8 +132,8 @@ struct conn {
 
 enum leader_state {
 	LEADER_IDLE,
-	LEADER_SEARCHING, /* the scout asks the endpoint `to` */
-	LEADER_FOUND,	  /* the client will move to the endpoint `to` */
+	LEADER_SEARCHING, /* the scout asks the server `to` */
+	LEADER_FOUND,	  /* the client will move to the server `to` */
 };
 
 struct leader_search {
@@ -153,13 +151,14 @@ struct leader_search {
 	char cluster[CLIENT_CLUSTER_LEN_MAX + 1];
 	bool has_moved;
 	bool has_gone_back; /* and no server has greeted the client since */
-	unsigned home;	    /* current endpoint before the first move */
+	unsigned home;	    /* current server before the first move */
 };
 
 struct race {
 	bool is_early; /* it began without a delay, see race_skip_delay() */
 	struct deadline delay; /* when to open the next spare connection */
-	unsigned spares;   /* endpoints after the current one that were tried */
+	unsigned spares;       /* number of spare connections in this race */
+	unsigned last;	   /* the last server that the race has considered */
 	uint64_t usual_ns; /* expected time for a greeting; 0: not known */
 };
 
@@ -172,10 +171,10 @@ struct client {
 	bool reconnects; /* close the current connection if it is idle */
 	struct call_list queue, held, waiting;
 	size_t pending;
-	struct conn *conns; /* one for each endpoint */
+	struct conn *conns; /* one for each index in the list of servers */
 	unsigned current;
-	unsigned failed; /* number of endpoints that failed in a row */
-	unsigned rounds; /* number of times that all endpoints have failed */
+	unsigned failed; /* number of servers that failed in a row */
+	unsigned rounds; /* number of times that all servers have failed */
 	/* number of attempts in a row that failed with EACCES */
 	unsigned denied;
 	uint64_t connect_after_ns;
@@ -207,6 +206,7 @@ struct client_set {
 	struct event_base *base;
 	struct endpoint *endpoints;
 	unsigned endpoint_count;
+	unsigned server_max;	  /* number of indexes, see client_servers.c */
 	struct link_delay *delay; /* from client_config */
 	struct client_tls tls;	  /* for connections over TCP */
 	char *group; /* NULL: the first group, which always exists */
@@ -239,6 +239,8 @@ void client_schedule(struct client *);
 __attribute__((format(printf, 3, 4))) void client_set_error(
     struct client *, enum wire_status, const char *fmt, ...);
 void client_server_failed(struct client *, struct conn *);
+/* Skip a server whose address a lookup has removed. */
+void client_server_removed(struct client *, const struct conn *);
 /*
  * Switch to the next server, because this server is slow to accept the
  * connection or to respond to `hello`.  The queued calls move to the next
@@ -261,6 +263,26 @@ void client_connection_lost(
 /* Queue the reads again that were sent before the server's greeting. */
 void client_take_back_reads(struct conn *);
 void call_handle_response(struct call *, const struct frame *);
+
+/* client_servers.c; the numbers are indexes in the list of servers */
+void servers_init(struct client_set *);
+unsigned servers_count(const struct client_set *);
+/*
+ * Return true if another entry may lead to another server.  A lone name with
+ * one IPv4 and one IPv6 address is treated as one server.
+ */
+bool servers_have_choice(const struct client_set *);
+struct endpoint *server_endpoint(const struct client_set *, unsigned);
+/* The len is 0 if the index is unused, or if its name is not resolved yet. */
+const struct endpoint_addr *server_address(const struct client_set *, unsigned);
+unsigned server_index(
+    const struct client_set *, unsigned endpoint, unsigned address);
+/* A lookup can remove any entry, even the current one of a client. */
+bool server_is_listed(const struct client_set *, unsigned);
+/* Return the next entry.  The first one follows the last. */
+unsigned server_next(const struct client_set *, unsigned);
+/* Include the unused indexes, so that a loop always returns to its start. */
+unsigned server_next_index(const struct client_set *, unsigned);
 
 /* client_session.c */
 void session_init(struct client *);
@@ -295,8 +317,8 @@ void leader_handle_hello(struct client *, struct conn *, struct mp_span result);
 void leader_move(struct client *);
 /* Return true if new calls must wait, so that the client can move. */
 bool leader_holds_calls(const struct client *);
-/* Move to another endpoint by choice, so that leader_go_back() can undo it. */
-void leader_leave_home(struct client *, unsigned endpoint);
+/* Move to another server by choice, so that leader_go_back() can undo it. */
+void leader_leave_home(struct client *, unsigned server);
 /*
  * Undo the move permanently if this error may come from the settings of the new
  * server.  If the result is true, the caller sends the refused call again.
@@ -346,6 +368,8 @@ void conn_ask_for_leader(struct conn *);
 void conn_send_hello(struct conn *); /* send hello again */
 void conn_init(struct conn *, struct client *, struct endpoint *);
 void conn_release(struct conn *);
+/* Return the index of the connection's server. */
+unsigned conn_server(const struct conn *);
 void conn_open(struct conn *);
 /* Close the connection, and retry or end its calls. */
 void conn_abandon(struct conn *, const char *why);

@@ -43,14 +43,15 @@ read_hello(struct mp_span result, bool *is_leader, struct mp_span *cluster)
 	return true;
 }
 
-/* Return true if the client may move to this endpoint. */
+/* Return true if the client may move to this server. */
 static bool
 is_candidate(const struct client *cl, unsigned i)
 {
-	const struct endpoint *e = cl->set->endpoints;
 	unsigned from = cl->leader.from;
 
-	return i != from && endpoint_is_same_kind(&e[i], &e[from]);
+	return i != from && server_is_listed(cl->set, i) &&
+	       endpoint_is_same_kind(
+		   cl->conns[i].endpoint, cl->conns[from].endpoint);
 }
 
 static void
@@ -83,9 +84,8 @@ scout_cb(const struct client_reply *r, void *ctx)
 	struct mp_span cluster;
 	bool is_leader;
 
-	/* If an endpoint fails, the scout gets the response of another one. */
-	if (r->status == WIRE_OK &&
-	    r->endpoint == cl->set->endpoints[s->to].text &&
+	/* If a server fails, the scout gets the response of another one. */
+	if (r->status == WIRE_OK && r->server == s->to &&
 	    read_hello(r->result, &is_leader, &cluster) && is_leader &&
 	    mp_span_eq(cluster, s->cluster))
 		end_search(cl, is_worth_moving(s) ? LEADER_FOUND : LEADER_IDLE);
@@ -101,7 +101,7 @@ ask_next_endpoint(struct client *cl)
 	const struct conn *from = &cl->conns[s->from];
 
 	do
-		s->to = (s->to + 1) % set->endpoint_count;
+		s->to = server_next_index(set, s->to);
 	while (s->to != s->from && !is_candidate(cl, s->to));
 	s->scout->current = s->to;
 	s->scout->has_switched = true;
@@ -165,7 +165,8 @@ leader_count_call(const struct call *call, struct conn *c)
 	const uint64_t ns = c->received_ns - call->sent_ns;
 	bool is_slow;
 
-	if (!s->is_wanted || s->state == LEADER_SEARCHING)
+	if (!s->is_wanted || s->state == LEADER_SEARCHING ||
+	    !servers_have_choice(c->client->set))
 		return;
 	is_slow = count_lost_time(s, call, ns);
 	if (s->state == LEADER_FOUND) {
@@ -208,19 +209,19 @@ leader_handle_hello(struct client *cl, struct conn *c, struct mp_span result)
 }
 
 static void
-move_to(struct client *cl, unsigned endpoint)
+move_to(struct client *cl, unsigned server)
 {
-	cl->current = endpoint;
+	cl->current = server;
 	cl->has_switched = true;
 }
 
 void
-leader_leave_home(struct client *cl, unsigned endpoint)
+leader_leave_home(struct client *cl, unsigned server)
 {
 	if (!cl->leader.has_moved)
 		cl->leader.home = cl->current;
 	cl->leader.has_moved = true;
-	move_to(cl, endpoint);
+	move_to(cl, server);
 }
 
 bool
@@ -250,8 +251,6 @@ leader_move(struct client *cl)
 	s->state = LEADER_IDLE;
 	if (!s->is_wanted || cl->current != s->from)
 		return;
-	if (cl->conns[s->to].state == CONN_CLOSED)
-		cl->conns[s->to].addr = s->scout->conns[s->to].addr;
 	leader_leave_home(cl, s->to);
 }
 

@@ -104,12 +104,11 @@ wait_ns(const struct conn *c)
 void
 link_begin_step(struct conn *c)
 {
-	unsigned doublings = c->timeouts / c->endpoint->count;
+	unsigned doublings = c->timeouts;
 
 	if (doublings > ATTEMPT_DOUBLINGS_MAX)
 		doublings = ATTEMPT_DOUBLINGS_MAX;
-	/* The other servers of this name must wait until the attempt ends. */
-	if (c->state == CONN_OPEN && !endpoint_has_alternatives(c->endpoint))
+	if (c->state == CONN_OPEN)
 		doublings += GREETING_DOUBLINGS;
 	c->give_up_ns = mono_ns() + (wait_ns(c) << doublings);
 	link_wait(c);
@@ -150,9 +149,9 @@ client_round_trip_ms(const struct client *cl)
 bool
 client_awaits_greeting(const struct client *cl)
 {
-	for (unsigned i = 0; i < cl->set->endpoint_count; i++)
+	for (unsigned i = 0; i < cl->set->server_max; i++)
 		if (cl->conns[i].state == CONN_OPEN &&
-		    cl->conns[i].timeouts < cl->conns[i].endpoint->count &&
+		    cl->conns[i].timeouts == 0 &&
 		    link_is_opening(&cl->conns[i]))
 			return true;
 	return false;

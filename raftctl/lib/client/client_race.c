@@ -2,7 +2,7 @@
  * client_race.c - connect to further servers while the current one is late.
  *
  * If the current server does not greet the client soon, the client opens a
- * spare connection to the next endpoint, and later to the others.  A spare
+ * spare connection to the next server, and later to the others.  A spare
  * carries only `hello`.  It becomes the current connection if it is greeted
  * first, and otherwise affects no call.
  *
@@ -103,15 +103,20 @@ start_delay(struct client *cl)
 static void
 open_spare(struct client *cl)
 {
-	const unsigned count = cl->set->endpoint_count;
+	struct race *r = &cl->race;
+	unsigned next;
 	struct conn *c;
 
-	while (cl->race.spares + 1 < count && may_race(cl)) {
-		c = &cl->conns[(cl->current + ++cl->race.spares) % count];
-		if (c->state != CONN_CLOSED ||
+	while ((next = server_next_index(cl->set, r->last)) != cl->current &&
+	       may_race(cl)) {
+		r->last = next;
+		c = &cl->conns[next];
+		if (!server_is_listed(cl->set, next) ||
+		    c->state != CONN_CLOSED ||
 		    !endpoint_is_same_kind(
 			c->endpoint, cl->conns[cl->current].endpoint))
 			continue;
+		r->spares++;
 		c->is_spare = true;
 		conn_open(c);
 		start_delay(cl);
@@ -131,9 +136,10 @@ race_note_dialed(struct conn *c)
 {
 	struct client *cl = c->client;
 
-	if (c != &cl->conns[cl->current] || cl->set->endpoint_count == 1)
+	if (c != &cl->conns[cl->current] || servers_count(cl->set) == 1)
 		return;
 	cl->race.spares = 0;
+	cl->race.last = cl->current;
 	cl->race.delay.expired_cb = delay_cb;
 	start_delay(cl);
 }
@@ -142,19 +148,27 @@ void
 race_skip_delay(struct client *cl)
 {
 	const struct tls_agent *agent = cl->set->tls.agent;
+	char address[ENDPOINT_TEXT_MAX];
 
-	cl->race.is_early =
-	    agent != NULL && cl->set->endpoint_count > 1 && may_race(cl) &&
-	    agent->was_late(cl->conns[cl->current].endpoint->text);
+	cl->race.is_early = false;
+	if (agent == NULL || servers_count(cl->set) == 1 || !may_race(cl))
+		return;
+	endpoint_addr_text(server_address(cl->set, cl->current), address);
+	cl->race.is_early = agent->was_late(address);
 	if (cl->race.is_early)
 		open_spare(cl);
 }
 
+/* Record whether the current server was late. */
 static void
-tell_later_commands(const struct client *cl, const char *late)
+tell_later_commands(const struct client *cl, bool is_late)
 {
-	if (cl->set->tls.agent != NULL)
-		(void)cl->set->tls.agent->set_late(late);
+	char address[ENDPOINT_TEXT_MAX];
+
+	if (cl->set->tls.agent == NULL)
+		return;
+	endpoint_addr_text(server_address(cl->set, cl->current), address);
+	(void)cl->set->tls.agent->set_late(is_late ? address : NULL);
 }
 
 void
@@ -162,7 +176,7 @@ race_note_progress(struct conn *c)
 {
 	struct client *cl = c->client;
 
-	if (c != &cl->conns[cl->current] || cl->set->endpoint_count == 1)
+	if (c != &cl->conns[cl->current] || servers_count(cl->set) == 1)
 		return;
 	if (c->state == CONN_CONNECTING && !cl->race.is_early) {
 		const uint64_t ns = GREETING_TRIPS * c->connect_trip_ns;
@@ -170,11 +184,12 @@ race_note_progress(struct conn *c)
 		if (ns > cl->race.usual_ns)
 			cl->race.usual_ns = ns;
 		/* All servers may be this distant, so save the handshakes. */
-		for (unsigned i = 0; i < cl->set->endpoint_count; i++)
+		for (unsigned i = 0; i < cl->set->server_max; i++)
 			if (race_is_spare(&cl->conns[i]) &&
 			    cl->conns[i].state != CONN_OPEN)
 				conn_close(&cl->conns[i]);
 		cl->race.spares = 0;
+		cl->race.last = cl->current;
 	}
 	start_delay(cl);
 }
@@ -209,10 +224,10 @@ race_choose(struct conn *c, const struct frame *f)
 	if (!may_race(cl) || !is_useful(c, f))
 		return false;
 	if (!cl->race.is_early)
-		tell_later_commands(cl, late->endpoint->text);
+		tell_later_commands(cl, true);
 	late->endpoint->failed = true;
 	client_take_back_reads(late);
-	leader_leave_home(cl, (unsigned)(c - cl->conns));
+	leader_leave_home(cl, conn_server(c));
 	return true;
 }
 
@@ -222,7 +237,7 @@ race_note_greeting(struct conn *c)
 	struct client *cl = c->client;
 
 	if (cl->race.is_early && !c->is_spare)
-		tell_later_commands(cl, NULL);
+		tell_later_commands(cl, false);
 	c->is_spare = cl->leader.has_gone_back = false;
 	cl->race.usual_ns = c->responded_ns - c->dialed_ns;
 	deadline_cancel(&cl->set->deadlines, &cl->race.delay);

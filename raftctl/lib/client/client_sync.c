@@ -234,6 +234,7 @@ void
 client_store_answer(const struct client_reply *reply, struct client_answer *a)
 {
 	a->status = reply->status;
+	a->server = reply->server;
 	if (reply->error != NULL)
 		a->error = *reply->error;
 	mp_put_raw(&a->result, reply->result.p, reply->result.len);

@@ -3,11 +3,14 @@
  */
 #include "raftctl/lib/client/endpoint.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
+#include <net/if.h>
 #include <netdb.h>
 #include <pthread.h>
 #include <resolv.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/un.h>
@@ -208,6 +211,58 @@ copy_addresses(
 	return n;
 }
 
+/* Reorder the addresses, so that their families alternate. */
+static void
+alternate_families(struct endpoint_addr *addr, unsigned count)
+{
+	for (unsigned i = 1; i < count; i++) {
+		struct endpoint_addr other;
+		unsigned k = i;
+
+		while (k < count &&
+		       addr[k].sa.ss_family == addr[i - 1].sa.ss_family)
+			k++;
+		if (k == count)
+			return;
+		other = addr[k];
+		memmove(&addr[i + 1], &addr[i], (k - i) * sizeof(*addr));
+		addr[i] = other;
+	}
+}
+
+static bool
+contains(const struct endpoint_addr *list, unsigned count,
+    const struct endpoint_addr *a)
+{
+	for (unsigned i = 0; i < count; i++)
+		if (endpoint_addr_is_equal(&list[i], a))
+			return true;
+	return false;
+}
+
+/* Replace the addresses.  A known address keeps its position. */
+static void
+merge_addresses(struct endpoint *e, struct endpoint_addr *found, unsigned count)
+{
+	unsigned unused = 0;
+
+	alternate_families(found, count);
+	for (unsigned i = 0; i < ENDPOINT_ADDRS_MAX; i++)
+		if (e->addr[i].len != 0 &&
+		    !contains(found, count, &e->addr[i])) {
+			e->addr[i].len = 0;
+			e->count--;
+		}
+	for (unsigned i = 0; i < count; i++) {
+		if (contains(e->addr, ENDPOINT_ADDRS_MAX, &found[i]))
+			continue;
+		while (e->addr[unused].len != 0)
+			unused++;
+		e->addr[unused] = found[i];
+		e->count++;
+	}
+}
+
 static void
 lookup_release(struct lookup *l)
 {
@@ -301,11 +356,12 @@ static int
 start_lookup(struct endpoint *e, struct errtext *et)
 {
 	const struct timespec poll_time = {0, POLL_NS};
+	struct endpoint_addr found[ENDPOINT_ADDRS_MAX];
 	struct addrinfo *list;
 	struct lookup *l;
 
 	if (getaddrinfo(e->host, e->port, &numbers_only, &list) == 0) {
-		e->count = copy_addresses(list, e->addr);
+		merge_addresses(e, found, copy_addresses(list, found));
 		freeaddrinfo(list);
 		return 0;
 	}
@@ -341,7 +397,7 @@ is_slow(const struct lookup *l, const struct timespec *now)
 static int
 copy_result(struct endpoint *e, struct errtext *et)
 {
-	const struct lookup *l = e->lookup;
+	struct lookup *l = e->lookup;
 
 	if (l->error != 0)
 		return errtext(et, -EHOSTUNREACH, "cannot resolve '%s': %s",
@@ -349,8 +405,7 @@ copy_result(struct endpoint *e, struct errtext *et)
 	if (l->count == 0)
 		return errtext(et, -EHOSTUNREACH,
 		    "cannot resolve '%s': no address found", e->host);
-	memcpy(e->addr, l->addr, l->count * sizeof(l->addr[0]));
-	e->count = l->count;
+	merge_addresses(e, l->addr, l->count);
 	return 0;
 }
 
@@ -395,14 +450,48 @@ endpoint_release(struct endpoint *e)
 	e->lookup = NULL;
 }
 
-bool
-endpoint_has_alternatives(const struct endpoint *e)
+/* ---- addresses -------------------------------------------------------- */
+
+const struct endpoint_addr *
+endpoint_address(const struct endpoint *e, unsigned n)
 {
-	for (unsigned i = 1; i < e->count; i++)
-		for (unsigned k = 0; k < i; k++)
-			if (e->addr[i].sa.ss_family == e->addr[k].sa.ss_family)
-				return true;
-	return false;
+	const struct endpoint_addr *a = e->addr;
+
+	for (n %= e->count; a->len == 0 || n > 0; a++)
+		n -= a->len != 0;
+	return a;
+}
+
+bool
+endpoint_addr_is_equal(
+    const struct endpoint_addr *a, const struct endpoint_addr *b)
+{
+	return a->len == b->len && memcmp(&a->sa, &b->sa, a->len) == 0;
+}
+
+void
+endpoint_addr_text(const struct endpoint_addr *a, char text[ENDPOINT_TEXT_MAX])
+{
+	char host[INET6_ADDRSTRLEN + IF_NAMESIZE] = "", port[8] = "";
+
+	if (a->sa.ss_family == AF_UNIX) {
+		(void)snprintf(text, ENDPOINT_TEXT_MAX, "%s",
+		    ((const struct sockaddr_un *)&a->sa)->sun_path);
+		return;
+	}
+	(void)getnameinfo((const struct sockaddr *)&a->sa, a->len, host,
+	    sizeof(host), port, sizeof(port), NI_NUMERICHOST | NI_NUMERICSERV);
+	(void)snprintf(text, ENDPOINT_TEXT_MAX,
+	    a->sa.ss_family == AF_INET6 ? "[%s]:%s" : "%s:%s", host, port);
+}
+
+bool
+endpoint_is_name(const struct endpoint *e)
+{
+	struct in6_addr a;
+
+	return e->port[0] != '\0' && inet_pton(AF_INET, e->host, &a) != 1 &&
+	       inet_pton(AF_INET6, e->host, &a) != 1;
 }
 
 bool

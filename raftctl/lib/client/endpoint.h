@@ -34,6 +34,7 @@ struct endpoint {
 	char port[8];		      /* empty for a path */
 	/* number of known addresses; 0: not resolved */
 	unsigned count;
+	/* An address keeps its position.  An unused position has the len 0. */
 	struct endpoint_addr addr[ENDPOINT_ADDRS_MAX];
 	struct lookup *lookup; /* running lookup, or NULL */
 	time_t looked_up;      /* monotonic start time of the last lookup */
@@ -59,7 +60,8 @@ int endpoint_parse_list(const char *text, struct endpoint **list,
  *
  * If the server fails, the caller sets the field `failed`, because the name
  * may now resolve to different addresses.  A later call then resolves the name
- * again.  The old addresses stay valid until that lookup succeeds.
+ * again.  The old addresses stay valid until that lookup succeeds.  New ones
+ * alternate between IPv6 and IPv4 (RFC 8305, section 4).
  */
 int endpoint_look_up(struct endpoint *, struct errtext *);
 /*
@@ -68,13 +70,15 @@ int endpoint_look_up(struct endpoint *, struct errtext *);
  */
 void endpoint_release(struct endpoint *);
 
-/*
- * Return true if two of the endpoint's addresses have the same address family,
- * which suggests that they belong to different servers.  Addresses of different
- * families do not count, because a single server may have both an IPv4 and an
- * IPv6 address.
- */
-bool endpoint_has_alternatives(const struct endpoint *);
+/* Return the nth address of a resolved endpoint, modulo their number. */
+const struct endpoint_addr *endpoint_address(
+    const struct endpoint *, unsigned n);
+bool endpoint_addr_is_equal(
+    const struct endpoint_addr *, const struct endpoint_addr *);
+/* Write an address as a path, or as an IP address with a port. */
+void endpoint_addr_text(const struct endpoint_addr *, char[ENDPOINT_TEXT_MAX]);
+/* Return false for a path and for an IP address. */
+bool endpoint_is_name(const struct endpoint *);
 /*
  * Return true if both are paths, or both use TCP.  Servers identify their
  * clients differently on the two kinds.

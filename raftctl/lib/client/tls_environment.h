@@ -33,10 +33,10 @@ struct tls_agent {
 	/* Give it a copy of a socket.  Return a socket that behaves as
 	 * tls_relay() describes, or -1. */
 	int (*wrap)(int fd, const struct tls_target *);
-	/* The commands of an agent share the endpoint that has recently lost a
+	/* The commands of an agent share the address that has recently lost a
 	 * race, see client_race.c.  NULL: none.  Setting it can fail. */
-	bool (*was_late)(const char *endpoint);
-	bool (*set_late)(const char *endpoint);
+	bool (*was_late)(const char *address);
+	bool (*set_late)(const char *address);
 };
 
 /* The TLS state of a set of clients. */

@@ -6,6 +6,7 @@
  */
 #include <check.h>
 #include <errno.h>
+#include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -106,6 +107,42 @@ turn(void)
 			if (s->peers[i].due_ms != 0 &&
 			    s->peers[i].due_ms <= clock_ms)
 				event_add(s->peers[i].ev, NULL);
+}
+
+/* ---- the resolver ----------------------------------------------------- */
+
+#define NAME "cluster.test:7000"
+
+static const char *name_order = "012"; /* the servers that NAME has */
+static unsigned lookups;
+
+/* Replace getaddrinfo() of the C library.  A name resolves to the sockets. */
+int
+getaddrinfo(const char *name, const char *service, const struct addrinfo *req,
+    struct addrinfo **pai)
+{
+	static struct sockaddr_un un[SERVERS];
+	static struct addrinfo found[SERVERS];
+
+	(void)name, (void)service, (void)req;
+	for (unsigned i = 0; name_order[i] != '\0'; i++) {
+		un[i].sun_family = AF_UNIX;
+		memcpy(un[i].sun_path, servers[name_order[i] - '0'].path,
+		    sizeof(un[i].sun_path));
+		found[i] = (struct addrinfo){.ai_addrlen = sizeof(un[i]),
+		    .ai_addr = (struct sockaddr *)&un[i],
+		    .ai_next =
+			name_order[i + 1] != '\0' ? &found[i + 1] : NULL};
+	}
+	lookups++;
+	*pai = found;
+	return 0;
+}
+
+void
+freeaddrinfo(struct addrinfo *ai)
+{
+	(void)ai;
 }
 
 /* ---- servers ---------------------------------------------------------- */
@@ -1041,22 +1078,6 @@ START_TEST(test_client_reconnects_to_its_only_silent_server)
 }
 END_TEST
 
-/* Give the first endpoint the addresses of all servers. */
-static void
-share_one_name(void)
-{
-	struct endpoint *e = &set->endpoints[0];
-
-	for (int i = 1; i < SERVERS; i++) {
-		struct sockaddr_un un = {.sun_family = AF_UNIX};
-
-		memcpy(un.sun_path, servers[i].path, sizeof(un.sun_path));
-		memcpy(&e->addr[i].sa, &un, sizeof(un));
-		e->addr[i].len = sizeof(un);
-		e->count++;
-	}
-}
-
 static struct link_delay delay;
 
 /* Use the default limits, and delay the requests to all servers. */
@@ -1110,9 +1131,7 @@ END_TEST
 
 START_TEST(test_time_for_a_connection_doubles)
 {
-	use_link(_i == 0 ? list : servers[0].path, 7000, 10);
-	if (_i == 1)
-		share_one_name();
+	use_link(_i == 0 ? list : NAME, 7000, 10);
 	ck_assert_int_eq(session_call(40000).status, WIRE_OK);
 }
 END_TEST
@@ -1183,15 +1202,13 @@ END_TEST
 START_TEST(test_client_tries_all_addresses_of_a_name)
 {
 	static const enum mode modes[] = {FAIL, SILENT, DEAF};
-	struct client_config config = {
-	    .endpoints = servers[0].path, .stall_ms = 50};
+	struct client_config config = {.endpoints = NAME, .stall_ms = 50};
 	struct outcome o;
 
 	client_free(client);
 	client_set_free(set);
 	ck_assert_int_eq(client_set_new(base, &config, &set, NULL), 0);
 	client = client_new(set, 0);
-	share_one_name();
 	has_sessions = true;
 	for (int i = 0; i < SERVERS - 1; i++) {
 		servers[i].mode = modes[_i];
@@ -1204,6 +1221,59 @@ START_TEST(test_client_tries_all_addresses_of_a_name)
 	/* The client stays with this server. */
 	ck_assert_int_eq(call(0, 5000).status, WIRE_OK);
 	ck_assert_uint_eq(servers[SERVERS - 1].accepted, 1);
+}
+END_TEST
+
+/* The second lookup returns the hung server in each of the positions. */
+START_TEST(test_new_order_of_a_name_does_not_lead_back_to_a_hung_server)
+{
+	static const char *const orders[] = {"012", "201", "120"};
+	struct outcome o = {0};
+
+	use_link(NAME, 0, 0);
+	servers[0].mode = DEAF;
+	start_call(&o, CLIENT_READ, 1500);
+	turn();
+	name_order = orders[_i];
+	wait_for_calls();
+	ck_assert_int_eq(o.status, WIRE_OK);
+	ck_assert_str_eq(o.endpoint, NAME);
+	ck_assert_uint_eq(lookups, 2);
+	ck_assert_uint_eq(servers[0].accepted, 1);
+	ck_assert_uint_eq(servers[1].calls, 1);
+}
+END_TEST
+
+/* The lookup removes the address that the client is about to try. */
+START_TEST(test_removed_address_is_skipped)
+{
+	static const char *const later[] = {"02", "2"};
+
+	name_order = _i == 0 ? "012" : "01";
+	use_link(NAME, 0, 0);
+	ck_assert_int_eq(call(0, 5000).status, WIRE_OK);
+	name_order = later[_i];
+	clock_ms += 2000;
+	client_leave(client);
+	ck_assert_int_eq(call(CLIENT_ONCE, 20).status, WIRE_OK);
+	ck_assert_uint_eq(servers[1].accepted, 0);
+	ck_assert_uint_eq(servers[2].calls, 1);
+}
+END_TEST
+
+START_TEST(test_addresses_of_a_name_precede_the_next_endpoint)
+{
+	char endpoints[200];
+
+	(void)snprintf(
+	    endpoints, sizeof(endpoints), NAME ",%s", servers[1].path);
+	name_order = "02";
+	use_link(endpoints, 0, 0);
+	server_down(&servers[0]);
+	ck_assert_int_eq(call(0, 5000).status, WIRE_OK);
+	ck_assert_uint_eq(servers[1].accepted, 0);
+	server_down(&servers[2]);
+	ck_assert_str_eq(call(CLIENT_READ, 5000).endpoint, servers[1].path);
 }
 END_TEST
 
@@ -1653,6 +1723,31 @@ START_TEST(test_silent_servers_delay_a_read_only_briefly)
 }
 END_TEST
 
+START_TEST(test_race_includes_the_addresses_of_a_name)
+{
+	const uint64_t from_ms = clock_ms;
+
+	use_link(NAME, 0, 0);
+	leader = SERVERS;
+	for (int i = 0; i < _i; i++)
+		servers[i].mode = DEAF;
+	get_repeatedly("linearizable", 1);
+	ck_assert_uint_lt(clock_ms - from_ms, 20 + 50 * _i);
+	for (int i = 0; i < SERVERS; i++)
+		ck_assert_uint_eq(servers[i].accepted, i <= _i);
+}
+END_TEST
+
+START_TEST(test_writer_finds_the_leader_among_the_addresses_of_a_name)
+{
+	use_link(NAME, 0, 0);
+	client->leader.is_wanted = true;
+	leader = SERVERS;
+	write_promptly(200);
+	ck_assert_uint_gt(servers[2].calls, 150);
+}
+END_TEST
+
 START_TEST(test_only_the_first_server_to_greet_gets_a_write)
 {
 	const bool first_wins = _i & 1;
@@ -1838,6 +1933,10 @@ main(void)
 	tcase_add_loop_test(
 	    t, test_client_reconnects_to_its_only_silent_server, 0, 2);
 	tcase_add_loop_test(t, test_client_tries_all_addresses_of_a_name, 0, 3);
+	tcase_add_loop_test(t,
+	    test_new_order_of_a_name_does_not_lead_back_to_a_hung_server, 0, 3);
+	tcase_add_loop_test(t, test_removed_address_is_skipped, 0, 2);
+	tcase_add_test(t, test_addresses_of_a_name_precede_the_next_endpoint);
 	tcase_add_test(t, test_first_of_several_distant_servers_is_used);
 	tcase_add_loop_test(
 	    t, test_only_a_soft_deadline_waits_for_a_distant_write, 0, 2);
@@ -1875,6 +1974,10 @@ main(void)
 	    t, test_silent_servers_delay_a_read_only_briefly, 0, SERVERS);
 	tcase_add_loop_test(
 	    t, test_only_the_first_server_to_greet_gets_a_write, 0, 4);
+	tcase_add_loop_test(
+	    t, test_race_includes_the_addresses_of_a_name, 0, SERVERS);
+	tcase_add_test(
+	    t, test_writer_finds_the_leader_among_the_addresses_of_a_name);
 	tcase_add_loop_test(t, test_call_about_a_server_waits_for_it, 0, 3);
 	tcase_add_loop_test(
 	    t, test_useless_server_does_not_replace_a_late_one, 0, 4);

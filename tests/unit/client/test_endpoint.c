@@ -2,7 +2,9 @@
  * test_endpoint.c - parse addresses in all supported notations.
  */
 #include <check.h>
+#include <dlfcn.h>
 #include <errno.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
@@ -48,6 +50,55 @@ START_TEST(test_hosts_and_ports_are_parsed)
 	ck_assert_str_eq(e.host, "::1");
 	ck_assert_int_eq(endpoint_look_up(&e, NULL), 0);
 	ck_assert_int_eq(e.addr[0].sa.ss_family, AF_INET6);
+}
+END_TEST
+
+static const char *const *answer; /* the addresses of every name; or NULL */
+
+/* Replace getaddrinfo() of the C library. */
+int
+getaddrinfo(const char *name, const char *service, const struct addrinfo *req,
+    struct addrinfo **pai)
+{
+	int (*real)(const char *, const char *, const struct addrinfo *,
+	    struct addrinfo **) = dlsym(RTLD_NEXT, "getaddrinfo");
+
+	if (answer == NULL)
+		return real(name, service, req, pai);
+	for (const char *const *a = answer; *a != NULL; a++) {
+		ck_assert_int_eq(real(*a, service, req, pai), 0);
+		pai = &(*pai)->ai_next;
+	}
+	return 0;
+}
+
+static void
+check_lookup(struct endpoint *e, const char *const *found, const char *expected)
+{
+	char all[200] = "", text[ENDPOINT_TEXT_MAX];
+
+	answer = found;
+	e->failed = true;
+	e->looked_up = -1;
+	ck_assert_int_eq(endpoint_look_up(e, NULL), 0);
+	answer = NULL;
+	for (unsigned i = 0; i < e->count; i++) {
+		endpoint_addr_text(endpoint_address(e, i), text);
+		strcat(strcat(all, i > 0 ? " " : ""), text);
+	}
+	ck_assert_str_eq(all, expected);
+}
+
+START_TEST(test_addresses_alternate_and_keep_their_order)
+{
+	struct endpoint e;
+
+	ck_assert_int_eq(parse("name:7", &e, NULL), 0);
+	check_lookup(&e,
+	    (const char *[]){"::1", "::2", "::3", "127.0.0.1", "::1", NULL},
+	    "[::1]:7 127.0.0.1:7 [::2]:7 [::3]:7");
+	check_lookup(&e, (const char *[]){"::3", "::4", "127.0.0.1", NULL},
+	    "[::4]:7 127.0.0.1:7 [::3]:7");
 }
 END_TEST
 
@@ -150,6 +201,7 @@ main(void)
 
 	tcase_add_test(t, test_paths_need_no_resolver);
 	tcase_add_test(t, test_hosts_and_ports_are_parsed);
+	tcase_add_test(t, test_addresses_alternate_and_keep_their_order);
 	tcase_add_test(t, test_invalid_address_is_refused_with_a_reason);
 	tcase_add_test(t, test_too_long_path_is_refused);
 	tcase_add_test(t, test_lists_are_separated_by_commas);
