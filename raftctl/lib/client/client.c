@@ -41,6 +41,8 @@
 /* A slow link behind a proxy looks like silence until the greeting arrives. */
 #define REDIAL_MIN_NS (4000 * MS)
 #define NO_WAIT_NS (250 * MS) /* see CLIENT_NO_WAIT */
+/* The time for a call with CLIENT_UNTIL_KNOWN doubles while it is shorter. */
+#define RENEWED_NS_MAX (8000 * MS)
 
 /* ---- timer and wake-ups ----------------------------------------------- */
 
@@ -640,6 +642,31 @@ call_stalled(struct call *call, uint64_t now)
 	client_set_deadline(cl->set, &call->wake, next_action_ns(call, now));
 }
 
+/* Return true if a call must not end at its deadline. */
+static bool
+outlasts_deadline(const struct call *call)
+{
+	return (call->flags & CLIENT_UNTIL_KNOWN) && call_is_repeatable(call) &&
+	       (call->maybe_applied || call->place == CALL_SENT);
+}
+
+/* Give a call a new deadline, and send it again. */
+static void
+call_renew(struct call *call, uint64_t now)
+{
+	const uint64_t ns = call->limit_ns - call->begun_ns;
+
+	if (server_is_silent(call))
+		client_leave(call->client);
+	call_mark_uncertain(call);
+	call_unlink(call);
+	call->silent_servers = 0;
+	call->begun_ns = now;
+	call->limit_ns = now + (ns < RENEWED_NS_MAX ? 2 * ns + MS : ns);
+	call->last_ns = last_send_ns(call, 0);
+	call_queue(call);
+}
+
 static void
 call_deadline_cb(struct deadline *d)
 {
@@ -650,7 +677,9 @@ call_deadline_cb(struct deadline *d)
 	 * request that had begun can be waiting again. */
 	bool no_wait = (call->flags & CLIENT_NO_WAIT) != 0;
 
-	if (now >= call->limit_ns || (no_wait && call->place != CALL_SENT))
+	if (now >= call->limit_ns && outlasts_deadline(call))
+		call_renew(call, now);
+	else if (now >= call->limit_ns || (no_wait && call->place != CALL_SENT))
 		call_expired(call);
 	else if (call->place == CALL_SENT &&
 		 (no_wait || (!call->cancelled && now >= call->last_ns)))

@@ -26,8 +26,8 @@
  * The client also retries a write in a session (CLIENT_SESSION) if its outcome
  * is unknown.  Such a write carries the session name and a sequence number, so
  * that the servers apply it only once.  The outcome remains unknown only if no
- * server reports it before the deadline.  Any other write with an unknown
- * outcome is never sent again.
+ * server reports it before the deadline, which CLIENT_UNTIL_KNOWN postpones.
+ * Any other write with an unknown outcome is never sent again.
  *
  * The limits for a silent server are those of a fast link.  The client measures
  * the round trip of each connection, and extends them on a slow link.  If a
@@ -152,6 +152,9 @@ enum client_flags {
 	/* With CLIENT_READ: the method describes a server, but the caller needs
 	 * only facts about the group.  See race_ms. */
 	CLIENT_ANY_SERVER = 64,
+	/* With CLIENT_SESSION: if the outcome is unknown at the deadline, set a
+	 * new deadline, and repeat the same write. */
+	CLIENT_UNTIL_KNOWN = 128,
 };
 
 struct client_reply {

@@ -377,8 +377,9 @@ lock_holder_request(struct lock_holder *h)
 	mp_buf_init(&b);
 	put_lock_params(h, &b);
 	h->requested_ns = boot_ns();
-	if (begin_call(
-		h, "lock", &b, CLIENT_SESSION, h->timeout_ms, requested_cb))
+	if (begin_call(h, "lock", &b,
+		CLIENT_SESSION | (h->needs_outcome ? CLIENT_UNTIL_KNOWN : 0),
+		h->timeout_ms, requested_cb))
 		return;
 	h->lease = 0;
 	h->state = LOCK_WAITING;

@@ -53,6 +53,8 @@ struct lock_holder {
 	uint64_t slots;	     /* largest number of holders; 0: no limit */
 	bool nonblock;	     /* do not wait if the lock is taken */
 	uint32_t timeout_ms; /* time limit of the request */
+	/* exceed that limit until a server reports the request's outcome */
+	bool needs_outcome;
 	lock_holder_cb *cb;
 	void *ctx;
 

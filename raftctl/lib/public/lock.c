@@ -22,7 +22,7 @@ struct raftkit_lock {
 	struct held_lease lease;
 	char *name, *text;
 	_Atomic uint64_t token; /* 0 until the lock is granted */
-	/* the end of the wait, or the next request of a campaign */
+	/* the end of the wait; in a campaign, see campaign_timer_cb() */
 	struct event timer;
 	/* Used only by raftkit_lock_acquire(). */
 	uint64_t wait_end_ms; /* end of the wait in the queue, as mono_ms() */
@@ -211,11 +211,38 @@ raftkit_lock_acquire(struct raftkit *rk, const char *name, uint32_t ttl_ms,
 /* ---- campaigns -------------------------------------------------------- */
 
 static void
-request_cb(evutil_socket_t fd, short what, void *ctx)
+save_failure(struct raftkit_lock *l, int status)
 {
+	(void)pthread_mutex_lock(&l->lease.mutex);
+	status_save(&l->failure, status);
+	(void)pthread_mutex_unlock(&l->lease.mutex);
+}
+
+/* Set the timer for a new request.  A request that was not sent ends before. */
+static void
+await_response(struct raftkit_lock *l)
+{
+	(void)event_loop_set_timer(
+	    &l->timer, (uint64_t)l->lease.holder.timeout_ms + LIMIT_POLL_MS);
+}
+
+/* Begin a request, or report that the pending one is overdue. */
+static void
+campaign_timer_cb(evutil_socket_t fd, short what, void *ctx)
+{
+	struct raftkit_lock *l = ctx;
+	struct lock_holder *h = &l->lease.holder;
+
 	(void)fd;
 	(void)what;
-	lock_holder_request(ctx);
+	if (h->state == LOCK_REQUESTING) {
+		save_failure(
+		    l, status_set(RAFTKIT_UNAVAILABLE,
+			   "request sent, but no server reported the outcome"));
+		return;
+	}
+	await_response(l);
+	lock_holder_request(h);
 }
 
 static void
@@ -224,16 +251,18 @@ campaign_cb(enum lock_event event, const struct wire_error *e, void *ctx)
 	struct raftkit_lock *l = ctx;
 	int status = handle_event(l, event, e);
 
-	/* A place that the request may have created expires by itself. */
+	/* The servers cannot report the outcome.  A place that the request may
+	 * have created expires by itself. */
 	if (status == RAFTKIT_UNKNOWN)
 		status = RAFTKIT_UNAVAILABLE;
-	(void)pthread_mutex_lock(&l->lease.mutex);
-	status_save(&l->failure, status);
-	(void)pthread_mutex_unlock(&l->lease.mutex);
+	save_failure(l, status);
+	(void)event_del(&l->timer);
 	if (status == RAFTKIT_UNAVAILABLE)
 		(void)event_loop_set_timer(&l->timer, RETRY_MS);
 	else if (status != RAFTKIT_OK)
 		held_lease_finish(&l->lease, status);
+	else if (event == LOCK_REJOINING)
+		await_response(l);
 	else if (event == LOCK_GRANTED)
 		(void)eventfd_write(l->wait_fd, 1);
 }
@@ -255,7 +284,10 @@ start_campaign(struct raftkit_lock *l)
 	l->lease.ended_cb = campaign_ended_cb;
 	h->cb = campaign_cb;
 	h->timeout_ms = handle_timeout_ms(&l->lease.rk);
-	(void)evtimer_assign(&l->timer, l->lease.base, request_cb, h);
+	/* A new request would wait behind one that was granted unnoticed. */
+	h->needs_outcome = true;
+	(void)evtimer_assign(&l->timer, l->lease.base, campaign_timer_cb, l);
+	await_response(l);
 	lock_holder_request(h);
 	return held_lease_start(&l->lease);
 }

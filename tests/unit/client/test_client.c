@@ -791,6 +791,28 @@ START_TEST(test_lost_write_that_is_then_refused_is_unknown)
 }
 END_TEST
 
+/* In the second variant, no server has received the write. */
+START_TEST(test_only_an_unknown_outcome_postpones_the_deadline)
+{
+	struct outcome o = {0};
+
+	has_sessions = true;
+	for (int i = 0; i < SERVERS; i++)
+		servers[i].mode = _i == 0 ? SILENT : DEAF;
+	ck_assert_int_eq(
+	    client_call(client, "test", mp_span("\x91\x80", 2),
+		CLIENT_SESSION | CLIENT_UNTIL_KNOWN, 100, done_cb, &o),
+	    0);
+	for (int ms = 0; ms < 2000; ms++)
+		turn();
+	ck_assert_uint_eq(o.done, _i);
+	servers[1].mode = ECHO;
+	wait_for_calls();
+	ck_assert_int_eq(o.status, _i == 0 ? WIRE_OK : WIRE_UNREACHABLE);
+	ck_assert_uint_eq(client->last_seq, _i == 0);
+}
+END_TEST
+
 START_TEST(test_server_without_sessions_gets_plain_writes)
 {
 	struct outcome o;
@@ -1914,6 +1936,8 @@ main(void)
 	tcase_add_loop_test(
 	    t, test_lost_write_that_is_then_refused_is_unknown, 0, 4);
 	tcase_add_test(t, test_server_without_sessions_gets_plain_writes);
+	tcase_add_loop_test(
+	    t, test_only_an_unknown_outcome_postpones_the_deadline, 0, 2);
 	tcase_add_test(t, test_final_errors_are_not_retried);
 	tcase_add_test(t, test_call_with_once_is_not_retried);
 	tcase_add_test(

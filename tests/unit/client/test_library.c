@@ -34,7 +34,7 @@ static struct mock {
 	atomic_uint requests; /* other than `hello` */
 	atomic_uint connections, revocations;
 	int cancel_fd;
-	atomic_bool is_surprised;
+	atomic_bool is_surprised, is_awake;
 	struct mp_buf first_params;
 } mock;
 static struct raftkit *rk;
@@ -861,6 +861,38 @@ START_TEST(test_campaign_outlasts_an_outage)
 }
 END_TEST
 
+/* Stall until the test wakes the mock.  Expect only copies of one request. */
+static bool
+respond_after_stall(const struct frame *f, struct mp_buf *b)
+{
+	struct mp_buf *first = &mock.first_params;
+
+	if (!mp_span_eq(f->method, "lock"))
+		return respond_with_lock(f, b);
+	if (first->len == 0)
+		mp_put_raw(first, f->params.p, f->params.len);
+	if (mp_span_compare(f->params, mp_span(first->data, first->len)) != 0)
+		mock.is_surprised = true;
+	return !mock.is_awake || respond_with_lock(f, b);
+}
+
+START_TEST(test_campaign_repeats_its_request_after_a_stall)
+{
+	struct raftkit_lock *lock;
+
+	ck_assert_int_eq(raftkit_set(rk, "timeout", "100ms"), RAFTKIT_OK);
+	lock = campaign(respond_after_stall);
+	for (int i = 0; mock.requests < 2 ||
+			raftkit_lock_wait(lock, 0) != RAFTKIT_UNAVAILABLE;
+	     i++)
+		ck_assert(i < LONG_MS / 10 &&
+			  !is_ready(raftkit_lock_wait_fd(lock), 10));
+	mock.is_awake = true;
+	ck_assert_int_eq(raftkit_lock_wait(lock, LONG_MS), RAFTKIT_OK);
+	(void)raftkit_lock_release(lock); /* 100 ms can be too short */
+}
+END_TEST
+
 static bool
 respond_denied(const struct frame *f, struct mp_buf *b)
 {
@@ -987,6 +1019,7 @@ main(void)
 	tcase_add_test(tc, test_locks_reuse_a_connection);
 	tcase_add_test(tc, test_lock_starts_at_the_working_server);
 	tcase_add_test(tc, test_campaign_outlasts_an_outage);
+	tcase_add_test(tc, test_campaign_repeats_its_request_after_a_stall);
 	tcase_add_test(tc, test_refusal_ends_a_campaign);
 	tcase_add_test(tc, test_cancelled_acquire_leaves_the_queue);
 	tcase_add_test(tc, test_cancelled_watch_stays_usable);
