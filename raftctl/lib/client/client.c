@@ -1016,6 +1016,8 @@ process_queue(struct client *cl)
 	requeue_held(cl);
 	c = &cl->conns[cl->current];
 	c->is_spare = false;
+	if (c->check != NULL)
+		conn_close(c); /* the race has consumed its greeting */
 	if (TAILQ_EMPTY(&cl->queue) || leader_holds_calls(cl)) {
 		if (c->ping_msgid != 0)
 			conn_flush(c);

@@ -97,7 +97,7 @@ struct client_config {
 	 * stall_ms */
 	uint32_t greet_ms;
 	/* also connect to the next server if a greeting is this late, and any
-	 * server can take the calls; 0: 30 ms */
+	 * server of the cluster can take the calls; 0: 30 ms */
 	uint32_t race_ms;
 	/* maximum length of a response; 0: the protocol's limit */
 	size_t frame_len_max;

@@ -21,6 +21,7 @@
 static_assert(sizeof(struct wire_error) <= 1024, "kept in each client");
 
 static void connect_expired_cb(struct deadline *);
+static bool judge_spare(struct conn *, const struct frame *);
 static bool read_input(struct conn *);
 static void read_cb(evutil_socket_t, short, void *);
 static void write_cb(evutil_socket_t, short, void *);
@@ -58,6 +59,7 @@ conn_close(struct conn *c)
 		return;
 	}
 	link_note_closed(c);
+	cluster_check_end(c, NULL);
 	event_del(&c->on_read);
 	event_del(&c->on_write);
 	if (c->tls != NULL)
@@ -228,6 +230,13 @@ connect_failed(struct conn *c, int err)
 }
 
 static void
+continue_check(struct conn *c)
+{
+	if (!race_is_spare(c) || !judge_spare(c, NULL))
+		conn_close(c);
+}
+
+static void
 connect_expired_cb(struct deadline *d)
 {
 	struct conn *c =
@@ -235,6 +244,8 @@ connect_expired_cb(struct deadline *d)
 
 	if (c->state == CONN_RESOLVING)
 		conn_resolve(c);
+	else if (c->check != NULL)
+		continue_check(c);
 	else if (c->state == CONN_OPEN || link_is_opening(c))
 		client_server_silent(c->client, c);
 	else
@@ -280,13 +291,13 @@ conn_send_hello(struct conn *c)
 	client_schedule(c->client);
 }
 
-/* Append a `hello` request that changes no setting, and return its msgid. */
+/* Append a request without params, and return its msgid. */
 static uint32_t
-put_plain_hello(struct conn *c)
+put_plain_request(struct conn *c, const char *method)
 {
 	size_t len = c->out.len;
 
-	frame_put_request(&c->out, c->next_msgid, "hello");
+	frame_put_request(&c->out, c->next_msgid, method);
 	mp_put_array(&c->out, 0);
 	if (c->out.failed) {
 		c->out.failed = false;
@@ -299,13 +310,21 @@ put_plain_hello(struct conn *c)
 void
 conn_ask_for_leader(struct conn *c)
 {
-	c->leader_msgid = put_plain_hello(c);
+	c->leader_msgid = put_plain_request(c, "hello");
+}
+
+uint32_t
+conn_ask_for_members(struct conn *c)
+{
+	/* Send it later, because a failure would free the current input. */
+	event_active(&c->on_write, EV_WRITE, 0);
+	return put_plain_request(c, "members.local");
 }
 
 void
 conn_ping(struct conn *c)
 {
-	c->ping_msgid = put_plain_hello(c);
+	c->ping_msgid = put_plain_request(c, "hello");
 	c->pinged_ns = mono_ns();
 }
 
@@ -414,6 +433,13 @@ conn_connect(struct conn *c)
 	event_add(&c->on_write, NULL);
 }
 
+void
+conn_poll_resolver(struct conn *c)
+{
+	client_set_deadline(
+	    c->client->set, &c->connect_limit, mono_ns() + RESOLVE_POLL_NS);
+}
+
 static void
 conn_resolve(struct conn *c)
 {
@@ -423,8 +449,7 @@ conn_resolve(struct conn *c)
 
 	if (r == -EINPROGRESS && now < c->resolve_ns) {
 		c->state = CONN_RESOLVING;
-		client_set_deadline(
-		    c->client->set, &c->connect_limit, now + RESOLVE_POLL_NS);
+		conn_poll_resolver(c);
 		return;
 	}
 	c->state = CONN_CLOSED;
@@ -669,6 +694,8 @@ handle_response(struct conn *c, const struct frame *f)
 		return; /* unknown msgid */
 	if (f->msgid == c->hello_msgid)
 		session_hello(c->client, f->result);
+	if (f->msgid == c->hello_msgid && conn_server(c) == c->client->current)
+		cluster_remember(c->client, f->result);
 	if (f->error.len == 1 && f->error.p[0] == 0xc0)
 		return;
 	/* This error is the response to the `hello` request or, if the msgid is
@@ -679,6 +706,28 @@ handle_response(struct conn *c, const struct frame *f)
 	c->sent_error = f->msgid == 0;
 	client_set_error(c->client, e.status, "%s: %s: %s", c->endpoint->text,
 	    wire_status_info(e.status)->name, e.message);
+}
+
+/* Continue the race as in race_judge().  Return false if the spare has lost. */
+static bool
+judge_spare(struct conn *c, const struct frame *f)
+{
+	const enum race_verdict verdict = race_judge(c, f);
+	struct mp_buf greeting;
+
+	if (verdict != RACE_WON)
+		return verdict == RACE_OPEN;
+	if (c->check == NULL) {
+		handle_response(c, f);
+		return true;
+	}
+	cluster_check_end(c, &greeting);
+	handle_response(c, &(struct frame){.type = FRAME_RESPONSE,
+			       .msgid = c->hello_msgid,
+			       .error = mp_span("\xc0", 1),
+			       .result = mp_span(greeting.data, greeting.len)});
+	mp_buf_release(&greeting);
+	return true;
 }
 
 /*
@@ -692,12 +741,15 @@ handle_frames(struct conn *c)
 	int r;
 
 	while ((r = frame_next(&c->reader, &f)) == 1)
-		if (race_is_spare(c) && !race_choose(c, &f))
-			return -ECANCELED;
-		else if (f.type == FRAME_RESPONSE)
+		if (race_is_spare(c)) {
+			if (!judge_spare(c, &f))
+				return -ECANCELED;
+		} else if (f.type == FRAME_RESPONSE) {
 			handle_response(c, &f);
-		else if (f.type == FRAME_NOTIFY && c->client->notify != NULL)
+		} else if (f.type == FRAME_NOTIFY &&
+			   c->client->notify != NULL) {
 			c->client->notify(&f, c->client->notify_ctx);
+		}
 	return r;
 }
 

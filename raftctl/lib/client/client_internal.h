@@ -99,7 +99,9 @@ struct conn {
 	 * certificate */
 	bool uses_tls;
 	bool is_in_handshake;
-	bool is_spare;	      /* see race_is_spare() */
+	bool is_spare; /* see race_is_spare() */
+	/* of a spare that has been greeted, and is not judged yet; or NULL */
+	struct cluster_check *check;
 	struct tls_conn *tls; /* NULL without TLS, and with an agent */
 	bool explains;	      /* the server reports the timings of calls */
 	bool accepts_traces;  /* the server knows TRACE_METHOD */
@@ -154,6 +156,12 @@ struct leader_search {
 	unsigned home;	    /* current server before the first move */
 };
 
+enum race_verdict {
+	RACE_OPEN, /* a response or a lookup is pending */
+	RACE_WON,
+	RACE_LOST,
+};
+
 struct race {
 	bool is_early; /* it began without a delay, see race_skip_delay() */
 	struct deadline delay; /* when to open the next spare connection */
@@ -190,6 +198,8 @@ struct client {
 	struct trace_context trace;  /* for new calls */
 	struct leader_search leader; /* client_leader.c */
 	struct race race;	     /* client_race.c */
+	/* ID from the last greeting of a current server; "": unknown */
+	char cluster[CLIENT_CLUSTER_LEN_MAX + 1];
 	/* session: client_session.c */
 	enum session_state session_state;
 	char session_base[20], session_name[32];
@@ -337,10 +347,19 @@ void race_note_greeting(struct conn *); /* of the current server */
 /* Return true if the connection exists only for a race. */
 bool race_is_spare(const struct conn *);
 /*
- * Judge the first message on a spare connection.  Either make the connection
- * the current one, or return false, and the caller closes it.
+ * Judge a spare connection after a message, or with NULL during a lookup.  The
+ * winner becomes the current connection.  The caller closes a loser.
  */
-bool race_choose(struct conn *, const struct frame *);
+enum race_verdict race_judge(struct conn *, const struct frame *);
+
+/* client_cluster.c; `greeting` is the result of `hello` */
+void cluster_remember(struct client *, struct mp_span greeting);
+/* Begin the check of a spare.  Set conn.check if it needs the members. */
+enum race_verdict cluster_check_begin(struct conn *, struct mp_span greeting);
+enum race_verdict cluster_check_response(struct conn *, const struct frame *);
+enum race_verdict cluster_check_poll(struct conn *);
+/* Free conn.check.  The caller gets the greeting, unless it passes NULL. */
+void cluster_check_end(struct conn *, struct mp_buf *greeting);
 
 /* client_link.c */
 void link_note_connected(struct conn *); /* while c->fd is the socket */
@@ -365,7 +384,10 @@ bool link_is_opening(const struct conn *);
 void conn_ping(struct conn *);
 /* Send a `hello` request that changes no setting, with the next call. */
 void conn_ask_for_leader(struct conn *);
-void conn_send_hello(struct conn *); /* send hello again */
+/* Send the request `members.local`, and return its msgid. */
+uint32_t conn_ask_for_members(struct conn *);
+void conn_poll_resolver(struct conn *); /* check a lookup again soon */
+void conn_send_hello(struct conn *);	/* send hello again */
 void conn_init(struct conn *, struct client *, struct endpoint *);
 void conn_release(struct conn *);
 /* Return the index of the connection's server. */

@@ -3,8 +3,8 @@
  *
  * If the current server does not greet the client soon, the client opens a
  * spare connection to the next server, and later to the others.  A spare
- * carries only `hello`.  It becomes the current connection if it is greeted
- * first, and otherwise affects no call.
+ * carries no calls.  It becomes the current connection if it is greeted first
+ * and is in the same cluster (client_cluster.c).  Otherwise it affects no call.
  *
  * A busy machine is enough to start such a race.  A race therefore requires
  * that the results of all calls are independent of the server.  Other calls
@@ -215,20 +215,30 @@ is_useful(const struct conn *c, const struct frame *f)
 		   mp_get_u64(&m, "group", &n) == 0);
 }
 
-bool
-race_choose(struct conn *c, const struct frame *f)
+enum race_verdict
+race_judge(struct conn *c, const struct frame *f)
 {
 	struct client *cl = c->client;
 	struct conn *late = &cl->conns[cl->current];
+	enum race_verdict verdict;
 
-	if (!may_race(cl) || !is_useful(c, f))
-		return false;
+	if (!may_race(cl))
+		return RACE_LOST;
+	if (f == NULL)
+		verdict = cluster_check_poll(c);
+	else if (c->check != NULL)
+		verdict = cluster_check_response(c, f);
+	else
+		verdict = is_useful(c, f) ? cluster_check_begin(c, f->result)
+					  : RACE_LOST;
+	if (verdict != RACE_WON)
+		return verdict;
 	if (!cl->race.is_early)
 		tell_later_commands(cl, true);
 	late->endpoint->failed = true;
 	client_take_back_reads(late);
 	leader_leave_home(cl, conn_server(c));
-	return true;
+	return RACE_WON;
 }
 
 void

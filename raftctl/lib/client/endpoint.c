@@ -254,7 +254,7 @@ merge_addresses(struct endpoint *e, struct endpoint_addr *found, unsigned count)
 			e->count--;
 		}
 	for (unsigned i = 0; i < count; i++) {
-		if (contains(e->addr, ENDPOINT_ADDRS_MAX, &found[i]))
+		if (endpoint_has_address(e, &found[i]))
 			continue;
 		while (e->addr[unused].len != 0)
 			unused++;
@@ -467,6 +467,12 @@ endpoint_addr_is_equal(
     const struct endpoint_addr *a, const struct endpoint_addr *b)
 {
 	return a->len == b->len && memcmp(&a->sa, &b->sa, a->len) == 0;
+}
+
+bool
+endpoint_has_address(const struct endpoint *e, const struct endpoint_addr *a)
+{
+	return a->len != 0 && contains(e->addr, ENDPOINT_ADDRS_MAX, a);
 }
 
 void

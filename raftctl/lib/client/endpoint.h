@@ -75,6 +75,8 @@ const struct endpoint_addr *endpoint_address(
     const struct endpoint *, unsigned n);
 bool endpoint_addr_is_equal(
     const struct endpoint_addr *, const struct endpoint_addr *);
+bool endpoint_has_address(
+    const struct endpoint *, const struct endpoint_addr *);
 /* Write an address as a path, or as an IP address with a port. */
 void endpoint_addr_text(const struct endpoint_addr *, char[ENDPOINT_TEXT_MAX]);
 /* Return false for a path and for an IP address. */

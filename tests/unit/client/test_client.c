@@ -61,6 +61,8 @@ struct server {
 	unsigned group;		   /* group in hello, 0: groups unknown */
 	unsigned accepted, calls;  /* counters */
 	const char *cluster;	   /* cluster in hello, NULL: "ours" */
+	/* its addresses in the list of members; NULL: its path */
+	const char *client, *peer;
 	/* delay of a connection's first requests, and of its later ones */
 	unsigned first_delay_ms, delay_ms;
 	int fd;
@@ -193,6 +195,26 @@ note_session(const struct frame *f)
 		widest = seen.seq - seen.ack;
 }
 
+static void
+put_members(struct mp_buf *b, const struct server *from)
+{
+	unsigned count = 0;
+
+	for (int i = 0; i < SERVERS; i++)
+		count += servers[i].cluster == from->cluster;
+	mp_put_array(b, count);
+	for (const struct server *s = servers; s < servers + SERVERS; s++) {
+		if (s->cluster != from->cluster)
+			continue;
+		mp_put_map(b, 2);
+		mp_put_kv_str(
+		    b, "address", s->peer != NULL ? s->peer : s->path);
+		mp_put_str(b, "client");
+		mp_put_array(b, 1);
+		mp_put_str(b, s->client != NULL ? s->client : s->path);
+	}
+}
+
 /* Answer a request.  Return false to close the connection. */
 static bool
 answer(struct peer *p, const struct frame *f)
@@ -243,6 +265,11 @@ answer(struct peer *p, const struct frame *f)
 		ck_assert_int_eq(mp_read_u64(&c, &msgid), 0);
 		if (s->mode == PATIENT)
 			put_fail(&p->out, msgid, s->status);
+		return true;
+	}
+	if (mp_span_eq(f->method, "members.local")) {
+		frame_put_ok(&p->out, f->msgid);
+		put_members(&p->out, s);
 		return true;
 	}
 	s->calls++;
@@ -1833,6 +1860,66 @@ START_TEST(test_useless_server_does_not_replace_a_late_one)
 }
 END_TEST
 
+/* The next server is in another cluster, or cannot show that it is not. */
+START_TEST(test_pause_sends_no_request_to_another_cluster)
+{
+	use_link(_i == 1 ? NAME : list, 0, 0);
+	leader = SERVERS;
+	servers[1].cluster = servers[2].cluster = _i <= 2 ? "other" : NULL;
+	if (_i == 2) {
+		/* The client knows its cluster, and connects again. */
+		get_repeatedly("linearizable", 1);
+		conn_close(&client->conns[0]);
+	} else if (_i == 3) {
+		servers[0].client = "/behind/a/proxy";
+	} else if (_i == 4) {
+		/* A member on another machine has the same path. */
+		servers[0].peer = "remote.test:7001";
+	}
+	servers[0].first_delay_ms = 900;
+	ck_assert_int_eq(session_call(5000).status, WIRE_OK);
+	ck_assert_uint_eq(servers[1].calls + servers[2].calls, 0);
+	ck_assert_uint_eq(servers[1].accepted + servers[2].accepted, 2);
+}
+END_TEST
+
+START_TEST(test_race_finds_a_server_of_the_same_cluster)
+{
+	use_link(_i == 1 ? NAME : list, 0, 0);
+	leader = SERVERS;
+	servers[1].cluster = "other";
+	if (_i == 1) {
+		servers[0].client = NAME;
+	} else if (_i == 2) {
+		servers[0].client = "/behind/a/proxy";
+		get_repeatedly("linearizable", 1);
+		conn_close(&client->conns[0]);
+	}
+	servers[0].mode = DEAF;
+	ck_assert_int_eq(session_call(150).status, WIRE_OK);
+	ck_assert_uint_eq(servers[2].calls, 1);
+}
+END_TEST
+
+/* The first server fails while the second one looks up its members. */
+START_TEST(test_spare_takes_over_during_its_check)
+{
+	struct outcome o = {0};
+
+	use_cluster();
+	servers[0].mode = DEAF;
+	servers[1].delay_ms = 20;
+	start_write(&o);
+	while (client->conns[1].check == NULL && o.done == 0)
+		turn();
+	server_down(&servers[0]);
+	for (int ms = 0; ms < 100; ms++)
+		turn();
+	ck_assert_uint_eq(o.by_status[WIRE_OK], 1);
+	ck_assert_uint_eq(servers[1].calls, 1);
+}
+END_TEST
+
 static char late_server[ENDPOINT_TEXT_MAX];
 
 static bool
@@ -2005,6 +2092,11 @@ main(void)
 	tcase_add_loop_test(t, test_call_about_a_server_waits_for_it, 0, 3);
 	tcase_add_loop_test(
 	    t, test_useless_server_does_not_replace_a_late_one, 0, 4);
+	tcase_add_loop_test(
+	    t, test_pause_sends_no_request_to_another_cluster, 0, 5);
+	tcase_add_loop_test(
+	    t, test_race_finds_a_server_of_the_same_cluster, 0, 3);
+	tcase_add_test(t, test_spare_takes_over_during_its_check);
 	tcase_add_loop_test(t, test_reader_leaves_only_a_slow_follower, 0, 5);
 	tcase_add_test(t, test_overlapping_writes_leave_a_slow_follower);
 	tcase_add_test(

@@ -1,0 +1,203 @@
+/*
+ * client_cluster.c - check that a spare server is in the client's cluster.
+ *
+ * The list of servers can contain a standby or a reused address, so a spare
+ * needs a proof to win a race.  A client that has had a server compares the
+ * cluster's ID.  A new client knows only the address of the late server.  It
+ * requests the spare's members, and searches their addresses for that one.
+ *
+ * Without a proof, the client waits for the late server as if there were no
+ * race.  This happens behind a proxy, for example.
+ */
+#include <errno.h>
+#include <netinet/in.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/lib/client/client_internal.h"
+
+#define ADDRESSES_MAX 64 /* limits the lookups that a response can cause */
+
+struct cluster_check {
+	struct mp_buf greeting; /* the result of `hello` */
+	uint32_t msgid;		/* of `members.local` */
+	unsigned late;		/* the server that must be a member */
+	/* the members' addresses that may be the late server's */
+	struct endpoint *addresses;
+	unsigned count;
+};
+
+static bool
+read_cluster(struct mp_span greeting, struct mp_span *cluster)
+{
+	struct mp_cur c = mp_cur_span(greeting);
+	struct mp_map m;
+
+	return mp_read_mapping(&c, &m) == 0 &&
+	       mp_get_bytes(&m, "cluster", cluster, CLIENT_CLUSTER_LEN_MAX) ==
+		   0;
+}
+
+void
+cluster_remember(struct client *cl, struct mp_span greeting)
+{
+	struct mp_span id;
+
+	if (!read_cluster(greeting, &id))
+		return;
+	memcpy(cl->cluster, id.p, id.len);
+	cl->cluster[id.len] = '\0';
+	/* A server that waits to be added has the ID 0. */
+	if (cl->cluster[strspn(cl->cluster, "0")] == '\0')
+		cl->cluster[0] = '\0';
+}
+
+/* ---- the addresses of the members ---------------------------------------- */
+
+/* Return true for an address that means another server on each machine. */
+static bool
+is_local(const struct endpoint_addr *a)
+{
+	const struct sockaddr_in *in = (const void *)&a->sa;
+	const struct sockaddr_in6 *in6 = (const void *)&a->sa;
+
+	if (a->sa.ss_family == AF_INET)
+		return ntohl(in->sin_addr.s_addr) >> IN_CLASSA_NSHIFT ==
+		       IN_LOOPBACKNET;
+	return a->sa.ss_family != AF_INET6 ||
+	       IN6_IS_ADDR_LOOPBACK(&in6->sin6_addr);
+}
+
+/* Return true if a member of the spare certainly runs on this machine. */
+static bool
+is_on_this_machine(const struct conn *c, const struct mp_map *member)
+{
+	struct mp_span text;
+	struct endpoint peer;
+
+	if (!is_local(server_address(c->client->set, conn_server(c))) ||
+	    mp_get_bytes(member, "address", &text, SIZE_MAX) < 0 ||
+	    endpoint_parse((const char *)text.p, text.len, &peer, NULL) < 0)
+		return false;
+	if (endpoint_is_name(&peer))
+		return strcmp(peer.host, "localhost") == 0;
+	return endpoint_look_up(&peer, NULL) == 0 &&
+	       is_local(endpoint_address(&peer, 0));
+}
+
+static void
+add_addresses(const struct conn *c, const struct mp_map *member)
+{
+	const struct client_set *set = c->client->set;
+	struct cluster_check *k = c->check;
+	const char *port = server_endpoint(set, k->late)->port;
+	struct mp_span text;
+	struct mp_cur list;
+	uint32_t n;
+
+	if ((is_local(server_address(set, k->late)) &&
+		!is_on_this_machine(c, member)) ||
+	    mp_get(member, "client", &list) < 0 || mp_read_array(&list, &n) < 0)
+		return;
+	for (; n > 0 && k->count < ADDRESSES_MAX &&
+	       mp_read_bytes(&list, &text) == 0;
+	     n--) {
+		struct endpoint *e = &k->addresses[k->count];
+
+		if (endpoint_parse((const char *)text.p, text.len, e, NULL) ==
+			0 &&
+		    (!endpoint_is_name(e) || strcmp(e->port, port) == 0))
+			k->count++;
+	}
+}
+
+static enum race_verdict
+read_members(struct conn *c, struct mp_span result)
+{
+	struct mp_cur members = mp_cur_span(result);
+	struct mp_map member;
+	uint32_t n;
+
+	c->check->addresses = calloc(ADDRESSES_MAX, sizeof(struct endpoint));
+	if (c->check->addresses == NULL || mp_read_array(&members, &n) < 0)
+		return RACE_LOST;
+	for (; n > 0 && mp_read_mapping(&members, &member) == 0; n--)
+		add_addresses(c, &member);
+	return cluster_check_poll(c);
+}
+
+/* ---- the check ----------------------------------------------------------- */
+
+enum race_verdict
+cluster_check_begin(struct conn *c, struct mp_span greeting)
+{
+	const struct client *cl = c->client;
+	struct mp_span id;
+
+	if (cl->cluster[0] != '\0')
+		return read_cluster(greeting, &id) &&
+			       mp_span_eq(id, cl->cluster)
+			   ? RACE_WON
+			   : RACE_LOST;
+	c->check = calloc(1, sizeof(*c->check));
+	if (c->check == NULL)
+		return RACE_LOST;
+	c->check->late = cl->current;
+	mp_put_raw(&c->check->greeting, greeting.p, greeting.len);
+	c->check->msgid = conn_ask_for_members(c);
+	return c->check->greeting.failed ? RACE_LOST : RACE_OPEN;
+}
+
+enum race_verdict
+cluster_check_response(struct conn *c, const struct frame *f)
+{
+	return f->type == FRAME_RESPONSE && f->msgid == c->check->msgid &&
+		       c->check->addresses == NULL
+		   ? read_members(c, f->result)
+		   : RACE_LOST;
+}
+
+enum race_verdict
+cluster_check_poll(struct conn *c)
+{
+	struct cluster_check *k = c->check;
+	const struct endpoint_addr *late =
+	    server_address(c->client->set, k->late);
+	bool is_resolving = false;
+
+	if (k->late != c->client->current || !link_is_opening(c))
+		return RACE_LOST;
+	for (unsigned i = k->count; i-- > 0;) {
+		struct endpoint *e = &k->addresses[i];
+		const int error = endpoint_look_up(e, NULL);
+
+		if (error == 0 && endpoint_has_address(e, late))
+			return RACE_WON;
+		if (error == -EINPROGRESS)
+			is_resolving = true;
+		else
+			*e = k->addresses[--k->count];
+	}
+	if (!is_resolving)
+		return RACE_LOST;
+	conn_poll_resolver(c);
+	return RACE_OPEN;
+}
+
+void
+cluster_check_end(struct conn *c, struct mp_buf *greeting)
+{
+	struct cluster_check *k = c->check;
+
+	if (k == NULL)
+		return;
+	for (unsigned i = 0; i < k->count; i++)
+		endpoint_release(&k->addresses[i]);
+	if (greeting != NULL)
+		*greeting = k->greeting;
+	else
+		mp_buf_release(&k->greeting);
+	free(k->addresses);
+	free(k);
+	c->check = NULL;
+}
