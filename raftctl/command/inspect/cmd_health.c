@@ -35,7 +35,13 @@ check_health(struct cli *cli, bool is_strict)
 	struct wire_error e = {0};
 	int status;
 
-	check_leadership(cli, &f, &e);
+	/* One request has no time to get past a silent server. */
+	do {
+		(void)json_array_clear(f.list);
+		f.bad = false;
+		check_leadership(cli, &f, &e);
+	} while (e.status == WIRE_UNREACHABLE && cli->sync != NULL &&
+		 !cli_timed_out(cli));
 	if (e.status == WIRE_USAGE || e.status == WIRE_UNREACHABLE) {
 		status = cli_error(cli, &e);
 	} else {
