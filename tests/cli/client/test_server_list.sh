@@ -18,7 +18,7 @@ echo 'multi on' >host.conf
 mount --bind hosts /etc/hosts
 {
 	authority ca
-	certificate ca server DNS:all.test,IP:127.0.0.1,IP:127.0.0.2,IP:127.0.0.3,IP:127.0.0.4
+	certificate ca server "DNS:all.test$(printf ,IP:127.0.0.%s 1 2 3 4)"
 	certificate ca me DNS:me
 } 2>openssl.log || show openssl.log
 export RAFT_TLS_CA=ca.pem RAFT_TLS_CERT=me.pem RAFT_TLS_KEY=me.key \
@@ -78,8 +78,13 @@ is_missed() {
 	    jq -se 'any(.id == 1 and (.in_sync | not))' >/dev/null
 }
 wait_for 60 is_missed
-must_fail "health gets past a hung first server" 1 raftctl -j health
-like "health names that server" \
+# No machine receives the packets for this address.
+ip link add near up type veth peer name far && ip link set far up &&
+    ip address add 10.9.0.1/24 dev near &&
+    ip neighbour add 10.9.0.2 lladdr 02:00:00:00:00:02 dev near || exit 71
+must_fail "health gets past a vanished first server" 1 \
+    raftctl -j -s 10.9.0.2:7000,127.0.0.2:7000 health
+like "health names the missing member" \
     "$(jq -r 'select(.ok | not).what' out)" "*member 1*"
 kill -s CONT $server
 end
