@@ -20,6 +20,7 @@
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/log/probe_disk.h"
+#include "raftd/host/members/can_lead.h"
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/members/limping_leader.h"
 #include "raftd/host/members/link_probes.h"
@@ -816,6 +817,7 @@ host_turn(struct host *h, struct host_time now)
 
 	handle_input(h, now);
 	pressure_turn(h);
+	yield_disk_turn(h);
 	limp_turn(h);
 	members_turn(h);
 	level_start_restored(h);
@@ -896,8 +898,11 @@ host_stop(struct host *h)
 		return;
 	h->stopping = true;
 	core_refresh_status(h);
-	if (h->st.role == RAFT_LEADER)
-		core_handle_event(h, &ev);
+	if (h->st.role != RAFT_LEADER)
+		return;
+	/* With RAFT_NONE, the core takes any voter that responds. */
+	ev.u.peer.id = members_find_successor(h);
+	core_handle_event(h, &ev);
 }
 
 void

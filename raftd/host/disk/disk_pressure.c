@@ -14,18 +14,6 @@
 #define RETRY_MAX_NS UINT64_C(1000000000)
 /* time to postpone the check for space while a snapshot is retried */
 #define YIELD_NS UINT64_C(50000000)
-/*
- * Leadership is transferred only to a voter that lags by at most this many
- * entries.  A voter with a larger lag could not catch up before the transfer
- * times out.
- */
-#define SUCCESSOR_LAG_MAX 4096
-/*
- * A write is much slower than another one if it takes this many times as long.
- * Equal disks differ by a factor of two, because a write may first have to wait
- * for the previous sync.
- */
-#define SLOWER_FACTOR 4
 #define HANG_TIMEOUTS 3 /* minimum of pressure_hang_ns(), election timeouts */
 
 /* ---- the reserve ------------------------------------------------------- */
@@ -62,9 +50,8 @@ estimate_room(const struct host *h)
 
 /* ---- incomplete writes ------------------------------------------------- */
 
-/* Return the age of the oldest incomplete write. */
-static uint64_t
-oldest_write_age(const struct host *h)
+uint64_t
+pressure_write_age(const struct host *h)
 {
 	return h->log.writes.writes_out == 0
 		   ? 0
@@ -192,48 +179,6 @@ report_space(struct host *h)
 			host_send_wire(h, h->st.config.member[i].id);
 }
 
-/*
- * Return the voter with the longest log among the voters that have space, have
- * stored entry `index`, and needed less than `write_ns` for their last write.
- * Return RAFT_NONE if no voter qualifies.
- */
-static uint64_t
-find_successor(struct host *h, uint64_t index, uint64_t write_ns)
-{
-	struct raft_peer_status ps;
-	uint64_t to = RAFT_NONE, match = 0;
-
-	for (uint32_t i = 0; i < h->st.config.count; i++) {
-		const struct raft_member *m = &h->st.config.member[i];
-		const struct peer *p = host_find_peer(h, m->id);
-
-		if (m->id == h->opt.id || m->voter == 0 || p == NULL ||
-		    p->write_ns >= write_ns || host_disk_is_full(h, m->id) ||
-		    !members_lag_within(h, m->id, SUCCESSOR_LAG_MAX) ||
-		    raft_peer_status(h->raft, m->id, &ps) < 0 ||
-		    ps.match < index)
-			continue;
-		if (to == RAFT_NONE || ps.match > match) {
-			to = m->id;
-			match = ps.match;
-		}
-	}
-	return to;
-}
-
-static bool
-hand_over_leadership(struct host *h, uint64_t to, const char *why)
-{
-	if (h->st.transfer_to != RAFT_NONE)
-		return true;
-	if (to == RAFT_NONE || !core_transfer(h, to))
-		return false;
-	host_log(h, HOST_WARN, "event=handover group=%u to=%llu reason=\"%s\"",
-	    h->group_id, (unsigned long long)to, why);
-	core_refresh_status(h);
-	return true;
-}
-
 /* ---- the turn ---------------------------------------------------------- */
 
 /*
@@ -265,14 +210,6 @@ handle_full_disk(struct host *h)
 	if (!h->log.space.is_short)
 		return;
 	retain_resume_archiving(h);
-	if (h->st.role == RAFT_LEADER && h->st.ready && !h->stopping &&
-	    h->st.transfer_to == RAFT_NONE &&
-	    h->now.mono_ns >= s->handover_ns &&
-	    hand_over_leadership(
-		h, find_successor(h, 0, UINT64_MAX), "no space")) {
-		s->handover_ns = h->now.mono_ns + 2 * h->opt.election_ns;
-		h->log.space.handovers++;
-	}
 	/* Wait for the results of all writes, because more of them may fail for
 	 * lack of space. */
 	if (s->retrying || h->log.writes.writes_out > 0 ||
@@ -294,57 +231,21 @@ handle_full_disk(struct host *h)
 	host_submit_job(h, j);
 }
 
-static void
-step_down(struct host *h)
-{
-	struct raft_event ev = {
-	    .type = RAFT_EV_STEP_DOWN, .now = {h->now.mono_ns}};
-
-	host_log(h, HOST_WARN, "event=step_down group=%u reason=\"%s\"",
-	    h->group_id, "stalled disk");
-	core_handle_event(h, &ev);
-	core_refresh_status(h);
-}
-
 uint64_t
 pressure_hang_ns(const struct host *h)
 {
 	uint64_t least = HANG_TIMEOUTS * h->opt.election_ns;
-	uint64_t usual = SLOWER_FACTOR * h->disk_state.pressure.write_ns;
+	uint64_t usual =
+	    PRESSURE_SLOWER_FACTOR * h->disk_state.pressure.write_ns;
 
 	return usual > least ? usual : least;
-}
-
-/*
- * Give up the leadership if a voter is much faster than this server, whose
- * oldest write has this age.  A voter proves its speed with an entry that this
- * server has not stored yet.  Earlier writes prove nothing, because all disks
- * may have become slow at the same time.
- */
-static void
-yield_to_faster(struct host *h, uint64_t age)
-{
-	uint64_t fast_ns = age / SLOWER_FACTOR;
-	uint64_t to = find_successor(h, h->st.durable + 1, fast_ns);
-
-	if (age >
-	    (to != RAFT_NONE ? h->opt.election_ns : pressure_hang_ns(h))) {
-		step_down(h);
-	} else if (to != RAFT_NONE) {
-		(void)hand_over_leadership(h, to, "stalled disk");
-	} else if (h->st.durable == h->st.last && !h->log.space.is_short &&
-		   find_successor(h, 0, fast_ns) != RAFT_NONE) {
-		/* The slow write has no entry.  Add one for the comparison. */
-		(void)core_propose_tick(h, 0);
-		core_refresh_status(h);
-	}
 }
 
 static void
 handle_slow_disk(struct host *h)
 {
 	struct disk_pressure *s = &h->disk_state.pressure;
-	uint64_t age = oldest_write_age(h);
+	uint64_t age = pressure_write_age(h);
 	bool stalled = age > h->opt.election_ns / 2;
 
 	if (stalled != s->is_stalled) {
@@ -353,8 +254,6 @@ handle_slow_disk(struct host *h)
 		    stalled ? "disk_stalled" : "disk_ok",
 		    (unsigned long long)(age / 1000000));
 	}
-	if (stalled && h->st.role == RAFT_LEADER && !host_is_sole_voter(h))
-		yield_to_faster(h, age);
 }
 
 void
@@ -378,7 +277,7 @@ uint64_t
 pressure_deadline(const struct host *h)
 {
 	const struct disk_pressure *s = &h->disk_state.pressure;
-	uint64_t at = UINT64_MAX, age = oldest_write_age(h);
+	uint64_t at = UINT64_MAX, age = pressure_write_age(h);
 	uint64_t half = h->opt.election_ns / 2;
 
 	if (h->log.space.is_short && !s->retrying &&

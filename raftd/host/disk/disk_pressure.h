@@ -19,7 +19,7 @@
  * records, and copies of the remaining old records.  Its disk therefore counts
  * as full while a reserve is still free, see pressure_reserve().
  *
- * A leader with a full disk transfers leadership to a voter that has space.
+ * A leader with a full disk hands over to a voter with space (yield_disk.c).
  * Each server reports to the others whether it has space.  Writes that failed
  * for lack of space wait in their original order until a periodic check finds
  * free space.
@@ -39,6 +39,13 @@
 #define RAFTD_HOST_DISK_DISK_PRESSURE_H
 
 #include "raftd/host/base/base.h"
+
+/*
+ * A write is much slower than another one if it takes this many times as long.
+ * Equal disks differ by a factor of two, because a write may first have to wait
+ * for the previous sync.
+ */
+#define PRESSURE_SLOWER_FACTOR 4
 
 /*
  * Handle a completed write.  Return true if the write failed for lack of space
@@ -64,6 +71,8 @@ bool pressure_forwards_reads(const struct host *);
 
 void pressure_turn(struct host *);
 uint64_t pressure_deadline(const struct host *);
+/* Return the age of the oldest incomplete write, or 0. */
+uint64_t pressure_write_age(const struct host *);
 /*
  * Return the age of a write at which a leader steps down even if no voter is
  * known to be faster.  Voters that catch up need the leader's disk, so they

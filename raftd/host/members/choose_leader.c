@@ -4,8 +4,8 @@
  */
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
+#include "raftd/host/members/can_lead.h"
 #include "raftd/host/members/group_members.h"
-#include "raftd/host/members/limping_leader.h"
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/requests/requests.h"
@@ -20,7 +20,7 @@
  * than this server.  Return RAFT_NONE if no voter qualifies.
  */
 static uint64_t
-find_best_voter(struct host *h, bool any)
+find_best_voter(struct host *h, enum lead_reason reason, bool any)
 {
 	const struct config_entry *e = group_config(h);
 	uint64_t best = 0, lag = 0, to = RAFT_NONE;
@@ -32,11 +32,7 @@ find_best_voter(struct host *h, bool any)
 		uint64_t id = e->config.member[i].id;
 		uint64_t priority = members_priority(h, i);
 
-		if (id == h->opt.id ||
-		    (e->config.member[i].voter & RAFT_VOTER_NEW) == 0 ||
-		    host_disk_is_full(h, id) || !members_caught_up(h, id) ||
-		    replica_lack_of(h, id).copy_before != 0 ||
-		    (!any && limp_overrides_priority(h, id)))
+		if (id == h->opt.id || !member_can_lead(h, id, reason))
 			continue;
 		if (priority > best ||
 		    (any &&
@@ -104,7 +100,7 @@ start_transfer(struct host *h, struct request *r)
 		return;
 	}
 	if (to == RAFT_NONE)
-		to = find_best_voter(h, true);
+		to = find_best_voter(h, LEAD_REQUESTED, true);
 	if (!core_transfer(h, to)) {
 		answer_error(h, r, WIRE_CONDITION,
 		    "no other voter can become leader: none is both reachable "
@@ -141,17 +137,17 @@ transfer_check(struct host *h)
 	}
 }
 
-/*
- * Return true if a transfer to this voter would probably time out.  The leader
- * would then accept writes again, and the late campaign would only cause an
- * election.  The voter's write may have to wait for an earlier one.
- */
-static bool
-is_too_slow(const struct host *h, uint64_t id)
+/* Write an entry if a voter may have recovered from its last slow write. */
+static void
+measure_disks(struct host *h)
 {
-	const struct peer *p = host_find_peer(h, id);
+	const struct raft_config *c = &group_config(h)->config;
+	bool is_needed = false;
 
-	return p != NULL && p->rtt_ns + 2 * p->write_ns > h->opt.election_ns;
+	for (uint32_t i = 0; i < c->count; i++)
+		is_needed |= member_needs_new_write(h, c->member[i].id);
+	if (is_needed && !h->log.space.is_short)
+		(void)core_propose_tick(h, 0);
 }
 
 /* Return true if a member waits for a base that this leader does not have. */
@@ -190,13 +186,11 @@ transfer_turn(struct host *h)
 	    h->now.mono_ns - h->group.transfer.preferred_ns < every)
 		return;
 	h->group.transfer.preferred_ns = h->now.mono_ns;
-	to = find_best_voter(h, blocks_member(h));
-	if (to == RAFT_NONE)
-		return;
-	if (is_too_slow(h, to)) {
-		/* Measure its disk again for the next attempt. */
-		if (!h->log.space.is_short)
-			(void)core_propose_tick(h, 0);
+	to = find_best_voter(h, LEAD_OPTIONAL, blocks_member(h));
+	if (to == RAFT_NONE && blocks_member(h))
+		to = find_best_voter(h, LEAD_REQUESTED, true);
+	if (to == RAFT_NONE) {
+		measure_disks(h);
 		return;
 	}
 	host_log(h, HOST_INFO, "event=prefer group=%u to=%llu", h->group_id,

@@ -15,6 +15,7 @@
 
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
+#include "raftd/host/members/can_lead.h"
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/requests/requests.h"
@@ -216,11 +217,9 @@ hand_over_change(struct host *h, const struct config_entry *target)
 		return false;
 	for (uint32_t i = 0; i < target->config.count; i++) {
 		uint64_t id = target->config.member[i].id;
-		int at = config_find_member(group_config(h), id);
 
-		if (target->config.member[i].voter != 0 && at >= 0 &&
-		    group_config(h)->config.member[at].voter != 0 &&
-		    members_caught_up(h, id))
+		if (target->config.member[i].voter != 0 &&
+		    member_is_better_successor(h, id, to))
 			to = id;
 	}
 	if (to == RAFT_NONE || !core_transfer(h, to))

@@ -139,6 +139,11 @@ void transfer_check(struct host *);
  */
 void transfer_turn(struct host *);
 
+/* ---- yield_disk.c ------------------------------------------------------- */
+
+/* Hand over if the disk is full or slow.  Call this after pressure_turn(). */
+void yield_disk_turn(struct host *);
+
 /* ---- group_members.c ---------------------------------------------------- */
 
 void members_turn(struct host *);

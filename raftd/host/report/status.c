@@ -11,6 +11,7 @@
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/disk/store_limit.h"
 #include "raftd/host/log/log.h"
+#include "raftd/host/members/can_lead.h"
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/members/limping_leader.h"
 #include "raftd/host/members/link_probes.h"
@@ -519,7 +520,7 @@ put_member(
 	struct peer *p = host_peer(h, id);
 	struct host_hello self;
 
-	mp_put_map(b, 30);
+	mp_put_map(b, 31);
 	mp_put_kv_u64(b, "id", id);
 	if (e->info[i].name[0] != '\0')
 		mp_put_kv_str(b, "name", e->info[i].name);
@@ -562,6 +563,7 @@ put_member(
 	put_link(b, p); /* appends 2 keys */
 	mp_put_kv_u64(b, "group", h->group_id);
 	mp_put_kv_bool(b, "limping", limp_is_unfit(h, id));
+	mp_put_kv_bool(b, "can_lead", member_can_lead(h, id, LEAD_OPTIONAL));
 }
 
 void
