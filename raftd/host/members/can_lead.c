@@ -5,7 +5,7 @@
 
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
-#include "raftd/host/members/limping_leader.h"
+#include "raftd/host/members/sick_members.h"
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/replicate/replicate.h"
 

@@ -8,8 +8,9 @@
 
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
+#include "raftd/host/members/can_lead.h"
 #include "raftd/host/members/link_probes.h"
-#include "raftd/host/records/replica_report.h"
+#include "raftd/host/members/sick_members.h"
 #include "raftd/host/replicate/replicate.h"
 
 #define REST_FACTOR 4
@@ -22,36 +23,6 @@
 #define SNAPSHOT_BYTES (4u << 20)
 /* The time for the successor to catch up, in election timeouts. */
 #define HANDOVER_TIMEOUTS 3
-
-static bool
-is_resting(const struct host *h, uint64_t id)
-{
-	const struct peer *p = host_find_peer(h, id);
-
-	return p != NULL && p->times.theirs.is_resting;
-}
-
-/* With such round trips, requests pile up and elections are near. */
-static bool
-is_overwhelmed(const struct host *h, uint64_t slow_ns)
-{
-	return slow_ns > h->opt.election_ns / 2;
-}
-
-bool
-limp_is_unfit(const struct host *h, uint64_t id)
-{
-	/* An overloaded leader has only slow links, and needs relief. */
-	return is_resting(h, id) || probes_is_much_slower(probes_slow_ns(h, id),
-					probes_slow_quorum_ns(h));
-}
-
-bool
-limp_overrides_priority(const struct host *h, uint64_t id)
-{
-	return !h->opt.keeps_slow_leader &&
-	       (is_resting(h, id) || is_overwhelmed(h, probes_slow_ns(h, id)));
-}
 
 /* ---- the decision ------------------------------------------------------ */
 
@@ -94,21 +65,6 @@ estimate_trip_ns(const struct host *h, uint64_t id)
 	       p->padding_ns * (bytes / PROBE_PADDING_LEN);
 }
 
-/* All voters lag behind a limping leader, so compare with the commit index. */
-static bool
-can_take_over(const struct host *h, const struct raft_member *m)
-{
-	const struct replica_lack lack = replica_lack_of(h, m->id);
-	const struct peer *p = host_find_peer(h, m->id);
-
-	return p != NULL && (m->voter & RAFT_VOTER_NEW) != 0 &&
-	       members_is_reachable(h, m->id) &&
-	       members_match(h, m->id) + CATCH_UP_ENTRIES >= h->commit &&
-	       2 * p->write_ns < h->opt.election_ns &&
-	       !host_disk_is_full(h, m->id) && !lack.records &&
-	       lack.copy_before == 0 && !is_resting(h, m->id);
-}
-
 /* Return the voter that would be much quicker than `slow_ns`, or RAFT_NONE. */
 static uint64_t
 find_successor(const struct host *h, uint64_t slow_ns)
@@ -117,14 +73,16 @@ find_successor(const struct host *h, uint64_t slow_ns)
 	const int self = config_find_member(e, h->opt.id);
 	uint64_t to = RAFT_NONE, best_ns = UINT64_MAX, best_priority = 0;
 
-	if (self >= 0 && !is_overwhelmed(h, slow_ns))
+	if (self >= 0 && !limp_is_overwhelmed(h, slow_ns))
 		best_priority = members_priority(h, (uint32_t)self);
 	for (uint32_t i = 0; i < e->config.count; i++) {
 		const struct raft_member *m = &e->config.member[i];
 		const uint64_t priority = members_priority(h, i);
 		const uint64_t ns = estimate_trip_ns(h, m->id);
 
-		if (!can_take_over(h, m) || !probes_is_much_slower(slow_ns, ns))
+		if (m->id == h->opt.id ||
+		    !member_can_lead(h, m->id, LEAD_SLOW_LINKS) ||
+		    !probes_is_much_slower(slow_ns, ns))
 			continue;
 		if (priority > best_priority ||
 		    (priority == best_priority && ns < best_ns)) {

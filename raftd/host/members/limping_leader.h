@@ -19,9 +19,5 @@
 
 /* Probe the links, and act on the results.  All roles call this. */
 void limp_turn(struct host *);
-/* Return true if a member rests, or is much slower than the majority. */
-bool limp_is_unfit(const struct host *, uint64_t id);
-/* Return true if not even a higher priority makes this member the leader. */
-bool limp_overrides_priority(const struct host *, uint64_t id);
 
 #endif

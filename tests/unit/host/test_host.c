@@ -18,7 +18,7 @@
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/members/group_members.h"
-#include "raftd/host/members/limping_leader.h"
+#include "raftd/host/members/sick_members.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/report/metrics.h"
 #include "raftd/host/report/report.h"
