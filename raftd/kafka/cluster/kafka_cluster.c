@@ -79,14 +79,48 @@ cluster_broker(const struct kafka *k, int32_t node)
 	return NULL;
 }
 
+/* Return a member's Kafka node ID, or -1 if the member is not known yet. */
+static int32_t
+node_of_member(const struct streams *s, uint64_t member)
+{
+	for (unsigned i = 0; i < s->replicas; i++)
+		if (s->replica[i].member == member && member != 0)
+			return s->replica[i].node;
+	return -1;
+}
+
+/*
+ * Return true if group 1 has contact with a server, or if this server follows
+ * it in a stream group.  A note proves nothing, because it outlives its writer.
+ */
+static bool
+is_running(const struct cluster *c, const struct broker *b)
+{
+	for (unsigned i = 0; i < c->groups && !b->is_up; i++)
+		if (!c->streams[i].is_deleted &&
+		    node_of_member(&c->streams[i], c->streams[i].member) ==
+			b->node)
+			return true;
+	return b->is_up;
+}
+
 const struct broker *
 cluster_reachable_broker(const struct kafka *k, int32_t node)
 {
 	const struct broker *b = cluster_broker(k, node);
 
-	return b != NULL && b->port != 0 && b->is_up && !k->cluster.is_cut_off
+	return b != NULL && b->port != 0 && is_running(&k->cluster, b) &&
+		       !k->cluster.is_cut_off
 		   ? b
 		   : NULL;
+}
+
+bool
+cluster_can_serve(const struct kafka *k, int32_t node)
+{
+	const struct broker *b = cluster_reachable_broker(k, node);
+
+	return b != NULL && b->is_up;
 }
 
 /* ---- stream groups ------------------------------------------------------- */
@@ -261,7 +295,8 @@ cluster_is_usable(const struct kafka *k, const struct broker *b)
 	bool is_any = false;
 
 	/* A server that is cut off does not know which servers are up. */
-	if (b->port == 0 || (c->is_cut_off ? b->node == c->self : !b->is_up))
+	if (b->port == 0 ||
+	    (c->is_cut_off ? b->node == c->self : !is_running(c, b)))
 		return false;
 	for (unsigned i = 0; i < c->groups; i++) {
 		const struct streams *s = &c->streams[i];
@@ -486,20 +521,10 @@ leader_for_clients(const struct kafka *k, const struct streams *s, int32_t node)
 		return node;
 	for (unsigned i = 0; i < s->replicas; i++)
 		if (s->replica[i].is_insync &&
-		    cluster_reachable_broker(k, s->replica[i].node) != NULL)
+		    cluster_can_serve(k, s->replica[i].node))
 			return s->replica[i].node;
 	for (unsigned i = 0; i < s->replicas; i++)
-		if (cluster_reachable_broker(k, s->replica[i].node) != NULL)
-			return s->replica[i].node;
-	return -1;
-}
-
-/* Return a member's Kafka node ID, or -1 if the member is not known yet. */
-static int32_t
-node_of_member(const struct streams *s, uint64_t member)
-{
-	for (unsigned i = 0; i < s->replicas; i++)
-		if (s->replica[i].member == member && member != 0)
+		if (cluster_can_serve(k, s->replica[i].node))
 			return s->replica[i].node;
 	return -1;
 }
@@ -675,14 +700,16 @@ read_replica(const struct cluster *c, struct mp_cur *list, struct streams *s,
 	struct mp_span address;
 	struct mp_map m;
 
-	out->is_limping = false;
 	if (mp_read_mapping(list, &m) < 0 ||
 	    mp_get_u64(&m, "id", &out->member) < 0 ||
-	    mp_opt_bool(&m, "limping", &out->is_limping) < 0 ||
 	    mp_get_bool(&m, "in_sync", &out->is_insync) < 0 ||
 	    mp_get_bool(&m, "voter", &out->is_voter) < 0 ||
 	    mp_opt_u64(&m, "priority", &priority) < 0 ||
 	    mp_get_bytes(&m, "address", &address, SIZE_MAX) < 0)
+		return -1;
+	/* An older leader does not report this. */
+	out->can_lead = out->is_voter && out->is_insync;
+	if (mp_opt_bool(&m, "can_lead", &out->can_lead) < 0)
 		return -1;
 	s->has_priorities |= priority != 0;
 	out->node = find_node(c, address);

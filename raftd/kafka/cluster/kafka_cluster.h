@@ -75,7 +75,8 @@ struct broker {
 	int32_t node; /* server ID for clients, in 31 bits */
 	char host[CLUSTER_HOST_MAX];
 	int32_t port; /* 0: the server accepts no Kafka clients */
-	bool is_up, is_voter;
+	bool is_up;   /* the leader of the first group has contact with it */
+	bool is_voter;
 	uint64_t id;
 	char peer[REGISTRY_ADDRESS_MAX]; /* address for other servers */
 	char zone[REPLICA_ZONE_MAX];
@@ -84,7 +85,8 @@ struct broker {
 struct replica {
 	int32_t node;
 	uint64_t member; /* member ID of the replica; 0: unknown */
-	bool is_voter, is_insync, is_limping;
+	bool is_voter, is_insync;
+	bool can_lead; /* as reported by the group's leader */
 };
 
 /* The contact of this server with the leader of a group. */
@@ -113,6 +115,8 @@ struct streams {
 	struct replica replica[REGISTRY_MEMBERS_MAX];
 	unsigned replicas;
 	unsigned founders; /* number of members at the creation */
+	/* since when only this group has contact with its leader, or 0 */
+	uint64_t stranded_ns;
 	/* an operator has set leader election priorities */
 	bool has_priorities;
 	/* number of consecutive `status` calls to raftd that failed */
@@ -180,9 +184,14 @@ void cluster_read_note(
     struct kafka *, struct mp_span group, struct mp_span value);
 
 const struct broker *cluster_broker(const struct kafka *, int32_t node);
-/* Return the broker only if it is known to be up, and has a Kafka address. */
+/* Return the broker only if it is known to run, and has a Kafka address. */
 const struct broker *cluster_reachable_broker(
     const struct kafka *, int32_t node);
+/*
+ * Return true if a reachable broker also has contact with the first group.  It
+ * needs that group to learn about topics, users and other leaders.
+ */
+bool cluster_can_serve(const struct kafka *, int32_t node);
 /*
  * Return true if this server has no replica of any stream group.  Clients must
  * then use other servers.

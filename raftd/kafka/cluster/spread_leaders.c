@@ -41,6 +41,12 @@ leads_most(const struct kafka *k, unsigned ours)
 	return true;
 }
 
+static bool
+can_take_over(const struct kafka *k, const struct replica *one)
+{
+	return one->can_lead && cluster_can_serve(k, one->node);
+}
+
 /*
  * Choose a new leader for the group `s`: the eligible member that leads the
  * fewest groups.  Return NULL unless that member leads at least two fewer
@@ -55,8 +61,7 @@ choose_new_leader(const struct kafka *k, const struct streams *s, unsigned ours)
 	for (unsigned i = 0; i < s->replicas; i++) {
 		const struct replica *one = &s->replica[i];
 
-		if (!one->is_voter || !one->is_insync || one->is_limping ||
-		    cluster_reachable_broker(k, one->node) == NULL)
+		if (!can_take_over(k, one))
 			continue;
 		count = count_led(&k->cluster, one->node);
 		if (count < least) {
@@ -87,8 +92,50 @@ transfer_leader(struct kafka *k, const struct streams *s, uint64_t member)
 	    &k->spread.call, k, s->group, "transfer", &b, 0, on_transfer);
 }
 
-void
-spread_leaders(struct kafka *k)
+/* Return true if this server follows a leader that group 1 cannot reach. */
+static bool
+is_stranded(const struct kafka *k, const struct streams *s)
+{
+	const struct broker *leader = cluster_broker(k, s->leader);
+
+	return !s->is_deleted && s->member != 0 && leader != NULL &&
+	       !leader->is_up && k->cluster.contact.leaderless_ns == 0;
+}
+
+/* Return the first replica that could take over.  All servers find the same. */
+static const struct replica *
+find_heir(const struct kafka *k, const struct streams *s)
+{
+	for (unsigned i = 0; i < s->replicas; i++)
+		if (can_take_over(k, &s->replica[i]))
+			return &s->replica[i];
+	return NULL;
+}
+
+static void
+take_over_if_stranded(struct kafka *k, struct streams *s)
+{
+	const uint64_t now = process_now(&k->process);
+	const struct replica *heir;
+
+	if (s->has_priorities || !is_stranded(k, s)) {
+		s->stranded_ns = 0;
+		return;
+	}
+	if (s->stranded_ns == 0)
+		s->stranded_ns = now;
+	if (now - s->stranded_ns < SPREAD_STRANDED_NS ||
+	    own_call_is_open(&k->spread.call))
+		return;
+	heir = find_heir(k, s);
+	if (heir == NULL || heir->node != k->cluster.self)
+		return;
+	s->stranded_ns = 0;
+	transfer_leader(k, s, heir->member);
+}
+
+static void
+give_one_away(struct kafka *k)
 {
 	const struct cluster *c = &k->cluster;
 	unsigned ours = count_led(c, c->self);
@@ -110,4 +157,12 @@ spread_leaders(struct kafka *k)
 			return;
 		}
 	}
+}
+
+void
+spread_leaders(struct kafka *k)
+{
+	for (unsigned i = 0; i < k->cluster.groups; i++)
+		take_over_if_stranded(k, &k->cluster.streams[i]);
+	give_one_away(k);
 }
