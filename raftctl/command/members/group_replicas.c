@@ -444,7 +444,7 @@ can_lead(const struct placement *p, const struct placed_group *g, int server)
 
 	if ((planned->later & plan_bit(server)) == 0)
 		return false;
-	return m == NULL || (m->voter && m->in_sync);
+	return m == NULL || m->can_lead;
 }
 
 static void

@@ -43,6 +43,10 @@ read_member_row(json_t *row, struct member *m)
 	 * reporting a stopped member as in sync. */
 	m->in_sync = json_is_true(json_object_get(row, "in_sync")) &&
 		     !json_is_string(json_object_get(row, "link_error"));
+	/* An older leader does not report this. */
+	m->can_lead = json_object_get(row, "can_lead") != NULL
+			  ? json_is_true(json_object_get(row, "can_lead"))
+			  : m->voter && m->in_sync;
 	m->will_vote = json_is_true(json_object_get(row, "promote"));
 	m->leaving = json_is_true(json_object_get(row, "leaving"));
 	m->quarantined = json_is_true(json_object_get(row, "quarantined"));

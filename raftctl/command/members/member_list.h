@@ -22,6 +22,7 @@ struct member {
 	/* the server that the leader finds at the address instead, or 0 */
 	uint64_t other_id;
 	bool voter, in_sync, leader, leaving, quarantined;
+	bool can_lead;	/* the leader would hand over to it without need */
 	bool will_vote; /* a learner that the leader will promote by itself */
 };
 

@@ -73,6 +73,11 @@ for group in $groups; do
 	ok "the full server cannot lead $group" wait_for 60 is_barred "$group"
 done
 ok "it hands over its groups" wait_for 60 avoids 1 3
+plans_none_for() { # ID
+	raftctl group balance -n -j >"$T/plan" &&
+	    jq_true -s "all(.to != $1)" <"$T/plan"
+}
+ok "group balance would give it none" plans_none_for 3
 rm "$disk/other"
 ok "it gets a group again when it has space" wait_for 60 is_spread
 end
