@@ -162,7 +162,7 @@ plan_transfer(
 
 		if (m->leader && stays)
 			return false;
-		if (stays && m->in_sync && m->lag <= MEMBERS_LAG_MAX &&
+		if (stays && m->can_lead && m->lag <= MEMBERS_LAG_MAX &&
 		    (best == NULL || m->priority > best->priority ||
 			(m->priority == best->priority && m->lag < best->lag)))
 			best = m;
