@@ -7,6 +7,7 @@
 #include "raftctl/lib/placement/next_move.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
+#include "raftd/host/members/can_lead.h"
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/placement/placement.h"
 #include "raftd/host/replicate/replicate.h"
@@ -289,7 +290,8 @@ move_leader(struct host *h, struct replica_set *s)
 
 	if (r != NULL && r->member != h->opt.id && ps->transfer_ns == 0) {
 		ps->transfer_ns = h->now.mono_ns;
-		if (core_transfer(h, r->member))
+		if (member_can_lead(h, r->member, LEAD_FORCED) &&
+		    core_transfer(h, r->member))
 			core_refresh_status(h);
 	} else if (r == NULL || r->member == h->opt.id ||
 		   h->now.mono_ns - ps->transfer_ns >= h->opt.election_ns) {
