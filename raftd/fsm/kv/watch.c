@@ -190,6 +190,9 @@ watch_resume(const struct fsm *f, const struct fsm_watch *want, uint64_t *rev)
 	if (want->since >= oldest)
 		return true;
 	*rev = oldest;
+	/* Revision 0 is the start of the group, even if it then has jumped. */
+	if (want->since == 0 && oldest <= f->first_rev)
+		return true;
 	if (want->keys.prefix)
 		return false;
 	/*

@@ -61,6 +61,14 @@ is "its revisions have 14 digits" "${#new}" 14
 must_fail "a watch of the old group cannot resume" 75 \
     raftctl -g orders watch --once --cursor "$T/cursor" stock
 like "the watch names the cause" "$(cat "$T/err")" '*is no longer kept*'
+raftctl -g orders put stock 2
+raftctl -g orders put stock 3
+is "a watch since revision 0 gets the changes of the new group" \
+    "$(raftctl -g orders -j watch --since 0 --count 2 stock | jq -r .value |
+	xargs)" "2 3"
+raftctl -g orders compact "$(raftctl -g orders status -j | jq .rev)" >/dev/null
+must_fail "it fails when the first change is discarded" 75 \
+    raftctl -g orders watch --since 0 --count 2 stock
 
 # ---- a group that must first elect a leader ---------------------------------
 

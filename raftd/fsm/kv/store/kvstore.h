@@ -161,6 +161,9 @@ struct fsm {
 	uint64_t rev;		/* revision of the last change */
 	uint64_t floor;		/* oldest revision in this server's history */
 	bool has_floor_changes; /* see the invariants */
+	/* The revision at which the successor of a removed group began, or 0.
+	 * It is not saved, like the history. */
+	uint64_t first_rev;
 	/* a client compacted the history before this revision */
 	uint64_t compacted;
 	uint64_t keys, bytes;

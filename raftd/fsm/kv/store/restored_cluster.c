@@ -88,4 +88,5 @@ restored_succeed(struct fsm *f, uint64_t former_rev, uint64_t start_ms)
 	if (former_rev < RESTORED_REV_MAX)
 		kvstore_advance(f, former_rev, 0);
 	restored_recover(f, start_ms);
+	f->first_rev = f->rev;
 }
