@@ -47,6 +47,16 @@ struct fsm_digest {
 	uint64_t hi, lo;
 };
 
+/*
+ * The same state at a lower feature level.  Its image differs only in the first
+ * and the last bytes.
+ */
+struct fsm_label {
+	uint32_t level;
+	struct fsm_digest digest;
+	uint8_t first[16], last[16];
+};
+
 /* Rules for applying entries.  They are part of the state (feature_level.h). */
 struct fsm_rules {
 	uint32_t level;
@@ -476,6 +486,8 @@ struct fsm_ops {
 
 	/* The remaining members are optional, and can be NULL. */
 	uint32_t level_last; /* a group of this kind gets no higher level */
+	/* Return false if no lower level can represent the current state. */
+	bool (*lower_label)(const struct fsm *, struct fsm_label *);
 	/* For tools: return the last index, and write a whole image. */
 	uint64_t (*applied)(const struct fsm *);
 	int (*save)(struct fsm *, int (*write)(void *ctx, const void *, size_t),

@@ -208,6 +208,7 @@ enum host_request_flags {
 	HOST_LIMITED = 16,	/* the client may not read all keys */
 	HOST_AT_LEADER = 32,	/* a follower forwards this read */
 	HOST_FOREIGN = 64,	/* the client does not use our library */
+	HOST_EARLIER = 128,	/* it uses that of version 1.13 or earlier */
 };
 void host_client_request(
     struct host *, uint64_t client, const struct frame *, unsigned flags);

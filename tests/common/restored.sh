@@ -40,6 +40,11 @@ stop_restored() {
 	    "$T/$restored_name".*.log)" ""
 }
 
+# Print the feature level in the header of a snapshot, see raftsnap(5).
+snapshot_level() { # <SNAPSHOT
+	od -An -j 104 -N 1 -t u1 | tr -d ' '
+}
+
 # Print the Kafka addresses of the restored servers.
 restored_brokers() {
 	for restored_at in $(echo "$restored" | tr , ' '); do

@@ -732,6 +732,7 @@ const struct fsm_ops kv_ops = {
     .image_end = kvsave_end,
     .save = kvsave_all,
     .load = kvload,
+    .lower_label = kvsave_lower_label,
     .due = kv_due,
     .keeps_time = true,
     .history = &history_ops,

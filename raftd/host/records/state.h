@@ -11,6 +11,7 @@
 
 #include "raftd/host/base/message.h"
 #include "raftd/host/host.h"
+#include "raftwal/snapshot/snapshot_view.h"
 
 #define SNAP_KEEP 2 /* snapshots to keep */
 /* maximum number of kept snapshots, including those being sent */
@@ -26,6 +27,7 @@ static_assert(SCRUB_SNAPSHOTS_MAX >= SNAP_HELD_MAX,
 struct snap_held {
 	struct snap_file file;
 	struct snap_sum sum;
+	struct snap_label label; /* see snapshot_download.c */
 	/* time when a client last read a piece of this snapshot */
 	uint64_t read_ns;
 	/* taken before "raftwal recover" changed the cluster ID, so peers

@@ -127,6 +127,7 @@ struct request {
 	bool is_gateway;    /* a gateway sends it in the name of a client */
 	bool is_limited;    /* the client may not read all keys */
 	bool is_foreign;    /* the client does not use our library */
+	bool is_earlier;    /* it uses that of version 1.13 or earlier */
 	bool is_for_leader; /* a read that a follower always forwards */
 	bool grows;	    /* a command that may add to the store */
 	bool names_auth;    /* a command that may change REGISTRY_AUTH */

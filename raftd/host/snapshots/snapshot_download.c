@@ -5,7 +5,12 @@
  * A client requests a snapshot, gets its hash, and then requests one piece
  * after the other.  Snapshots that were read recently are kept, so that a slow
  * client can read the rest.
+ *
+ * The raftsnap of version 1.13 can save a snapshot of level 14, but cannot
+ * verify or restore it.  It therefore gets a view of the file, which has the
+ * same state at level 13 (snapshot_view.h).
  */
+#include <assert.h>
 #include <string.h>
 
 #include "raftctl/lib/base/hex.h"
@@ -13,6 +18,17 @@
 #include "raftd/host/requests/requests.h"
 #include "raftd/host/snapshots/snapshots.h"
 #include "raftwal/file/crc32c.h"
+
+#define SNAPSHOT_GONE "this server no longer has the snapshot"
+
+void
+snapshot_put_digest(struct fsm_digest d, uint8_t out[16])
+{
+	for (int i = 0; i < 8; i++) {
+		out[i] = (uint8_t)(d.hi >> (56 - 8 * i));
+		out[8 + i] = (uint8_t)(d.lo >> (56 - 8 * i));
+	}
+}
 
 static void
 put_id(struct mp_buf *b, const char *key, const uint8_t *id)
@@ -55,9 +71,21 @@ snapshot_download_options(struct mp_span params, bool *newest)
 }
 
 void
-snapshot_download_put_hash(struct host *h, struct mp_buf *b)
+snapshot_download_describe(struct host *h, const struct snap_held *held,
+    const struct snap_sum *sum, struct mp_buf *b)
 {
-	put_id(b, "hash", h->records.held[0].sum.id);
+	struct raft_status st;
+
+	raft_status(h->raft, &st);
+	mp_put_map(b, 8);
+	mp_put_kv_u64(b, "id", h->opt.id);
+	mp_put_kv_u64(b, "group", h->group_id);
+	mp_put_kv_u64(b, "index", held->file.index);
+	mp_put_kv_u64(b, "term", held->file.term);
+	mp_put_kv_u64(b, "bytes", sum->file_len);
+	mp_put_kv_u64(b, "first", st.first);
+	mp_put_kv_str(b, "file", held->file.path);
+	put_id(b, "hash", sum->id);
 }
 
 static struct snap_held *
@@ -68,6 +96,144 @@ find_snapshot(struct host *h, const uint8_t *id)
 			return &h->records.held[i];
 	return NULL;
 }
+
+/* ---- views --------------------------------------------------------------- */
+
+struct snap_label
+snapshot_download_label(const struct host *h, const struct fsm *f)
+{
+	struct snap_label label = {.level = 0};
+	struct fsm_label l;
+
+	static_assert(sizeof(l.first) == SNAP_LABEL_LEN &&
+			  sizeof(l.last) == SNAP_LABEL_LEN,
+	    "a view replaces these bytes");
+	if (h->ops->lower_label == NULL || !h->ops->lower_label(f, &l))
+		return label;
+	label.level = l.level;
+	snapshot_put_digest(l.digest, label.digest);
+	memcpy(label.first, l.first, SNAP_LABEL_LEN);
+	memcpy(label.last, l.last, SNAP_LABEL_LEN);
+	return label;
+}
+
+/* Find a view by its own hash, or by that of its file. */
+static const struct snap_view *
+find_view(const struct host *h, const uint8_t *id, bool is_source)
+{
+	for (unsigned i = 0; i < SNAP_HELD_MAX; i++) {
+		const struct snap_view *v = h->snap->view[i];
+
+		if (v != NULL && memcmp(is_source ? v->source.id : v->sum.id,
+				     id, SNAP_ID_LEN) == 0)
+			return v;
+	}
+	return NULL;
+}
+
+/* Keep the view of a kept snapshot, and free those of deleted snapshots. */
+static void
+add_view(struct host *h, struct snap_view *new)
+{
+	for (unsigned i = 0; i < SNAP_HELD_MAX; i++) {
+		struct snap_view **v = &h->snap->view[i];
+
+		if (*v != NULL && find_snapshot(h, (*v)->source.id) != NULL)
+			continue;
+		snap_view_free(*v);
+		*v = new;
+		new = NULL;
+	}
+	assert(new == NULL);
+}
+
+/* Only raftsnap gives the option `newest`; `raftctl snapshot` does not. */
+static bool
+needs_view(const struct request *r)
+{
+	struct mp_cur cur = mp_cur_span(r->params), value;
+	struct mp_map opts;
+	uint32_t count;
+
+	return r->is_earlier && r->kind == REQUEST_SNAPSHOT &&
+	       mp_read_array(&cur, &count) == 0 && count == 1 &&
+	       mp_read_mapping(&cur, &opts) == 0 &&
+	       mp_get(&opts, "newest", &value) == 0;
+}
+
+static void
+answer_view(struct host *h, struct request *r, const struct snap_held *held,
+    const struct snap_view *v)
+{
+	snapshot_download_describe(h, held, &v->sum, answer_begin(h));
+	answer_ok(h, r);
+}
+
+static bool
+start_view(struct host *h, struct snap_held *held)
+{
+	struct snap_view *v = snap_view_new(&held->sum, &held->label);
+	struct job *j = v != NULL ? host_new_job(h, JOB_SNAP_VIEW) : NULL;
+
+	if (j == NULL) {
+		snap_view_free(v);
+		return false;
+	}
+	memcpy(j->path, held->file.path, sizeof(j->path));
+	j->into = v;
+	j->release = snap_view_free;
+	held->read_ns = h->now.mono_ns;
+	h->snap->is_building_view = true;
+	host_submit_job(h, j);
+	return true;
+}
+
+void
+snapshot_download_offer(struct host *h, struct request *r)
+{
+	struct snap_held *held = &h->records.held[0];
+	const struct snap_view *v;
+
+	r->index = 0;
+	if (h->records.count == 0 || held->label.level == 0 || !needs_view(r))
+		return;
+	v = find_view(h, held->sum.id, true);
+	if (v != NULL)
+		answer_view(h, r, held, v);
+	else if (h->snap->is_building_view || start_view(h, held))
+		r->index = AWAITS_VIEW;
+	else
+		answer_error(h, r, WIRE_BUSY, "out of memory");
+}
+
+void
+snapshot_download_view_done(struct host *h, struct job *j)
+{
+	struct snap_view *v = j->into;
+	struct snap_held *held = find_snapshot(h, v->source.id);
+	struct request *r, *tmp;
+
+	j->into = NULL;
+	h->snap->is_building_view = false;
+	if (held != NULL && j->error < 0)
+		snapshot_check_all(h);
+	if (held != NULL && j->error == 0)
+		add_view(h, v);
+	else
+		snap_view_free(v);
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp) {
+		if (r->kind != REQUEST_SNAPSHOT || r->index != AWAITS_VIEW)
+			continue;
+		if (held == NULL)
+			snapshot_download_offer(h, r);
+		else if (j->error == 0)
+			answer_view(h, r, held, v);
+		else
+			r->index = 0; /* the client finds the damage itself */
+	}
+}
+
+/* ---- pieces -------------------------------------------------------------- */
 
 static bool
 read_piece_params(
@@ -94,33 +260,44 @@ read_piece_params(
 void
 snapshot_download_request(struct host *h, struct request *r)
 {
+	const struct snap_view *v;
+	const struct snap_sum *sum;
 	struct snap_held *held;
 	struct job *j;
 	uint8_t id[SNAP_ID_LEN];
-	uint64_t offset, limit, left;
+	uint64_t offset, limit, left, file_offset;
+	size_t len;
 
 	if (!read_piece_params(r, id, &offset, &limit)) {
 		answer_error(h, r, WIRE_USAGE,
 		    "invalid parameters: expected [hash, offset, {limit}]");
 		return;
 	}
-	held = find_snapshot(h, id);
-	if (held == NULL || offset > held->sum.file_len) {
-		answer_error(h, r, held == NULL ? WIRE_ABSENT : WIRE_USAGE,
-		    held == NULL
-			? "this server no longer has the snapshot"
-			: "the offset is after the end of the snapshot");
+	v = find_view(h, id, false);
+	held = find_snapshot(h, v != NULL ? v->source.id : id);
+	if (held == NULL) {
+		answer_error(h, r, WIRE_ABSENT, SNAPSHOT_GONE);
+		return;
+	}
+	sum = v != NULL ? &v->sum : &held->sum;
+	if (offset > sum->file_len) {
+		answer_error(h, r, WIRE_USAGE,
+		    "the offset is after the end of the snapshot");
 		return;
 	}
 	/* Only the client sees a wrong checksum. */
 	if (offset == 0 && retain_wants_check(h, held))
 		snapshot_check_all(h);
 	held->read_ns = h->now.mono_ns;
-	left = held->sum.file_len - offset;
+	left = sum->file_len - offset;
 	limit = limit < CHUNK_LEN_MAX ? limit : CHUNK_LEN_MAX;
 	limit = left < limit ? left : limit;
+	len = (size_t)limit;
+	file_offset = offset;
+	if (v != NULL)
+		len = snap_view_locate(v, offset, len, &file_offset);
 	j = h->log.jobs_out < CLIENT_JOBS_MAX
-		? host_new_read(h, JOB_SNAP_READ, (size_t)limit)
+		? host_new_read(h, JOB_SNAP_READ, len)
 		: NULL;
 	if (j == NULL) {
 		answer_error(
@@ -128,19 +305,55 @@ snapshot_download_request(struct host *h, struct request *r)
 		return;
 	}
 	memcpy(j->path, held->file.path, sizeof(j->path));
-	j->sum = held->sum;
-	j->from = offset;
+	j->sum = *sum;
+	j->from = file_offset;
+	j->to = offset;
+	j->last = v != NULL ? limit : 0; /* length of the piece of a view */
 	j->request = r->id;
 	r->index = UINT64_MAX; /* answer after the disk read */
 	request_move(h, r, REQUEST_READY);
 	host_submit_job(h, j);
 }
 
+static void
+answer_piece(
+    struct host *h, struct request *r, const struct job *j, struct mp_span data)
+{
+	struct mp_buf *b = answer_begin(h);
+
+	mp_put_map(b, 5);
+	put_id(b, "hash", j->sum.id);
+	mp_put_kv_u64(b, "offset", j->to);
+	mp_put_kv_u64(b, "total", j->sum.file_len);
+	mp_put_kv_u64(b, "check", crc32c(0, data.p, data.len));
+	mp_put_kv_bin(b, "data", data.p, data.len);
+	answer_ok(h, r);
+}
+
+static void
+answer_view_piece(struct host *h, struct request *r, const struct job *j)
+{
+	const struct snap_view *v = find_view(h, j->sum.id, false);
+	struct mp_buf piece;
+
+	if (v == NULL) {
+		answer_error(h, r, WIRE_ABSENT, SNAPSHOT_GONE);
+		return;
+	}
+	mp_buf_init(&piece);
+	snap_view_put(v, j->to, (size_t)j->last,
+	    mp_span(j->out->data, j->out->len), &piece);
+	if (piece.failed)
+		answer_error(h, r, WIRE_BUSY, "out of memory");
+	else
+		answer_piece(h, r, j, mp_span(piece.data, piece.len));
+	mp_buf_release(&piece);
+}
+
 void
 snapshot_download_done(struct host *h, struct job *j)
 {
 	struct request *r = request_by_id(&h->requests.pool, j->request);
-	struct mp_buf *b;
 
 	/* The client may have disconnected. */
 	if (r != NULL && r->kind == REQUEST_SNAPSHOT_READ) {
@@ -149,16 +362,11 @@ snapshot_download_done(struct host *h, struct job *j)
 			answer_error(h, r, WIRE_ABSENT,
 			    "the snapshot cannot be read: %s",
 			    strerror(-j->error));
+		} else if (j->last != 0) {
+			answer_view_piece(h, r, j);
 		} else {
-			b = answer_begin(h);
-			mp_put_map(b, 5);
-			put_id(b, "hash", j->sum.id);
-			mp_put_kv_u64(b, "offset", j->from);
-			mp_put_kv_u64(b, "total", j->sum.file_len);
-			mp_put_kv_u64(
-			    b, "check", crc32c(0, j->out->data, j->out->len));
-			mp_put_kv_bin(b, "data", j->out->data, j->out->len);
-			answer_ok(h, r);
+			answer_piece(
+			    h, r, j, mp_span(j->out->data, j->out->len));
 		}
 	}
 	blob_unref(j->out);

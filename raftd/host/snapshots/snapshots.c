@@ -24,8 +24,6 @@
  * lets waiting writes run.
  */
 #define COMPACT_NS_MAX UINT64_C(20000000)
-/* index of a request whose snapshot is written, but old ones are not retired */
-#define AWAITS_RETIRE (UINT64_MAX - 1)
 
 /* ---- content ----------------------------------------------------------- */
 
@@ -39,7 +37,6 @@
 static void
 fill_meta(struct host *h, const struct config_at *c, struct snap_meta *m)
 {
-	struct fsm_digest d = h->ops->digest(h->fsm);
 	struct mp_buf *config = &h->snap->config;
 
 	mp_buf_reset(config);
@@ -54,10 +51,7 @@ fill_meta(struct host *h, const struct config_at *c, struct snap_meta *m)
 	    .config = config->data,
 	    .config_len = (uint32_t)config->len,
 	    .config_index = c->index};
-	for (int i = 0; i < 8; i++) {
-		m->digest[i] = (uint8_t)(d.hi >> (56 - 8 * i));
-		m->digest[8 + i] = (uint8_t)(d.lo >> (56 - 8 * i));
-	}
+	snapshot_put_digest(h->ops->digest(h->fsm), m->digest);
 	memcpy(m->cluster, h->identity.cluster, sizeof(m->cluster));
 }
 
@@ -147,13 +141,13 @@ remove_file(struct host *h, const char *path)
 static void
 retire_done(struct host *h)
 {
-	struct request *r;
+	struct request *r, *tmp;
 
 	if (--h->snap->retire_jobs > 0)
 		return;
-	TAILQ_FOREACH (r, &h->requests.queue[REQUEST_READY], link)
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp)
 		if (wants_snapshot(r) && r->index == AWAITS_RETIRE)
-			r->index = 0;
+			snapshot_download_offer(h, r);
 }
 
 static void
@@ -404,8 +398,10 @@ answer_waiting(struct host *h, int error)
 	TAILQ_FOREACH_SAFE (r, q, link, tmp) {
 		if (!wants_snapshot(r) || !request_is_begun(r))
 			continue;
-		if (error == 0)
-			r->index = h->snap->retire_jobs > 0 ? AWAITS_RETIRE : 0;
+		if (error == 0 && h->snap->retire_jobs > 0)
+			r->index = AWAITS_RETIRE;
+		else if (error == 0)
+			snapshot_download_offer(h, r);
 		else
 			answer_error(h, r,
 			    error == -ENOSPC ? WIRE_NOSPACE : WIRE_NOT_APPLIED,
@@ -478,6 +474,7 @@ handle_end(struct host *h)
 {
 	struct snapshots *s = h->snap;
 	struct snap_held held = {.sum = s->sum,
+	    .label = s->label,
 	    .file = {.group = h->group_id, .term = s->term, .index = s->index}};
 	int error = s->result;
 
@@ -615,6 +612,7 @@ start_snapshot(struct host *h)
 	if (!retain_may_save(h))
 		return;
 	fill_meta(h, c, &s->meta);
+	s->label = snapshot_download_label(h, h->fsm);
 	s->index = s->meta.index;
 	s->term = s->meta.term;
 	s->started_ns = h->now.mono_ns;
@@ -754,7 +752,7 @@ snapshot_request(struct host *h, struct request *r)
 	r->index = UINT64_MAX;
 	request_move(h, r, REQUEST_READY);
 	if (newest && h->records.count > 0) {
-		r->index = 0;
+		snapshot_download_offer(h, r);
 		return;
 	}
 	if (s->running) {
@@ -767,7 +765,7 @@ snapshot_request(struct host *h, struct request *r)
 	    h->applied <= h->records.held[0].file.index) {
 		if (compact)
 			cut_log(h, true);
-		r->index = 0;
+		snapshot_download_offer(h, r);
 		return;
 	}
 	s->requested = true;
@@ -777,19 +775,8 @@ snapshot_request(struct host *h, struct request *r)
 void
 snapshot_answer(struct host *h, struct mp_buf *b)
 {
-	const struct snap_held *held = &h->records.held[0];
-	struct raft_status st;
-
-	raft_status(h->raft, &st);
-	mp_put_map(b, 8);
-	mp_put_kv_u64(b, "id", h->opt.id);
-	mp_put_kv_u64(b, "group", h->group_id);
-	mp_put_kv_u64(b, "index", held->file.index);
-	mp_put_kv_u64(b, "term", held->file.term);
-	mp_put_kv_u64(b, "bytes", held->sum.file_len);
-	mp_put_kv_u64(b, "first", st.first);
-	mp_put_kv_str(b, "file", held->file.path);
-	snapshot_download_put_hash(h, b);
+	snapshot_download_describe(
+	    h, &h->records.held[0], &h->records.held[0].sum, b);
 }
 
 void

@@ -24,6 +24,10 @@
 #include "raftd/host/snapshots/state.h"
 #include "raftwal/snapshot/snapshot.h"
 
+/* The index of a request whose snapshot is written, but which still waits. */
+#define AWAITS_RETIRE (UINT64_MAX - 1) /* for the renaming of old snapshots */
+#define AWAITS_VIEW (UINT64_MAX - 2)
+
 /* ---- snapshots.c -------------------------------------------------------- */
 
 void snapshot_turn(struct host *);
@@ -132,7 +136,16 @@ void snapshot_download_done(struct host *, struct job *);
  * the options are invalid.
  */
 bool snapshot_download_options(struct mp_span params, bool *newest);
-/* Append the key "hash" with the hash of the newest snapshot. */
-void snapshot_download_put_hash(struct host *, struct mp_buf *);
+/* Encode a digest for the header of a snapshot. */
+void snapshot_put_digest(struct fsm_digest, uint8_t out[16]);
+/* Return the label for a snapshot of this state. */
+struct snap_label snapshot_download_label(
+    const struct host *, const struct fsm *);
+/* Let a request for a snapshot get its answer, now that the file exists. */
+void snapshot_download_offer(struct host *, struct request *);
+void snapshot_download_view_done(struct host *, struct job *);
+/* Append that answer.  `sum` belongs to the file or to its view. */
+void snapshot_download_describe(struct host *, const struct snap_held *,
+    const struct snap_sum *sum, struct mp_buf *);
 
 #endif

@@ -5,7 +5,8 @@
 #define RAFTD_HOST_SNAPSHOTS_STATE_H
 
 #include "raftd/host/base/base.h"
-#include "raftwal/snapshot/snapshot.h"
+#include "raftd/host/records/state.h"
+#include "raftwal/snapshot/snapshot_view.h"
 
 /* A snapshot that is being sent to a peer. */
 struct snap_send {
@@ -46,6 +47,7 @@ struct snapshots {
 	int result;
 	struct snap_sum sum; /* of the file, if `result` is 0 */
 	struct snap_meta meta;
+	struct snap_label label;
 	struct mp_buf config; /* encoded configuration for `meta` */
 	uint64_t index, term, started_ns, ended_ns;
 	uint64_t written_bytes; /* of the state, before compression */
@@ -66,6 +68,9 @@ struct snapshots {
 	/* Open jobs for damaged or lost files.  No snapshot begins meanwhile,
 	 * because it could get the name of such a file. */
 	unsigned repair_jobs;
+	/* Views of kept snapshots, or NULL; see snapshot_download.c. */
+	struct snap_view *view[SNAP_HELD_MAX];
+	bool is_building_view;
 	/* transfers */
 	struct snap_send send[SNAP_SENDS_MAX];
 	struct snap_receive receive;

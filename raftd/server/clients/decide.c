@@ -142,6 +142,7 @@ decide_request(const struct host *h, const struct sender *s, struct frame *f,
 	d->flags = decide_is_server(s) ? HOST_SERVER
 		   : s->represents     ? HOST_GATEWAY
 				       : 0;
+	d->flags |= s->is_earlier ? HOST_EARLIER : 0;
 	d->is_admin = false;
 	if (guard_unwrap(f) < 0)
 		return kvargs_fail(&d->why, WIRE_USAGE, "%s", GUARD_USAGE);

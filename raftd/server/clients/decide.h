@@ -19,6 +19,7 @@ struct sender {
 	const struct access_grants
 	    *grants;	 /* NULL: there are no access rules */
 	bool is_raftctl; /* its hello has named raftctl or its library */
+	bool is_earlier; /* and version 1.13 or an earlier one */
 };
 
 struct decision {

@@ -166,7 +166,8 @@ get_sender(struct conn *c, struct sender *s)
 
 	*s = (struct sender){.who = c->who,
 	    .represents = c->represents,
-	    .is_raftctl = c->is_raftctl};
+	    .is_raftctl = c->is_raftctl,
+	    .is_earlier = c->is_earlier};
 	if (opt->access == NULL)
 		return true;
 	if (c->grants == NULL || c->grants_version != opt->access_version) {
@@ -488,6 +489,14 @@ set_represented_client(struct conn *c, struct mp_span who)
 	return true;
 }
 
+/* Return true for each version that the releases before 1.14 have sent. */
+static bool
+is_earlier_version(struct mp_span version)
+{
+	return mp_span_eq(version, "0.1.0") || mp_span_eq(version, "1.0.0") ||
+	       mp_span_eq(version, "1.13.0");
+}
+
 /*
  * Handle the request "hello".  Its optional parameter is a map with the options
  * "errors", "protocol", "group", "who" and "explain"; see raftrpc(5).
@@ -518,8 +527,11 @@ handle_hello(struct conn *c, const struct frame *f)
 		    "invalid option in the request 'hello', see raftrpc(5)");
 		return;
 	}
-	if (count == 1 && mp_opt_bytes(&map, "client", &client, SIZE_MAX) == 0)
+	if (count == 1 &&
+	    mp_opt_bytes(&map, "client", &client, SIZE_MAX) == 0) {
 		c->is_raftctl = mp_span_skip(&client, "raftctl/");
+		c->is_earlier = c->is_raftctl && is_earlier_version(client);
+	}
 	if (protocol < WIRE_PROTOCOL_MIN || protocol > WIRE_PROTOCOL) {
 		conn_send_error(c, f->msgid, WIRE_PROTOCOL_ERROR,
 		    "protocol version %llu is not supported: use %d to %d",

@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_old_raftsnap.sh: the raftsnap of release c820b0a5 saves the groups of a
-# current cluster, and the current programs restore them.
+# current cluster.  It can verify, restore and load its backups, and the current
+# programs restore them, too.
 # long: builds an earlier release
 . "$(dirname "$0")/../../common/lib.sh"
 . "$top/tests/common/restored.sh"
@@ -26,8 +27,17 @@ fill() {
 # Save with the old raftsnap, and read from the restored cluster.
 check_backup() { # NAME RECORDS
 	ok "$1: the old raftsnap saves all groups" "$old" save --streams "$T/$1.tar"
+	ok "$1: it verifies them" "$old" verify "$T/$1.tar"
 	ok "$1: the backup can be restored" restore_cluster "$T/$1.tar" "$1" 1
+	check_restored "$1" "$2"
+	ok "$1: the old raftsnap restores it, too" "$old" restore "$T/$1.tar" \
+	    "$T/$1-old" --member "1=unix:$T/$1-old.1.p"
+	check_restored "$1-old" "$2"
+}
+check_restored() { # NAME RECORDS
 	start_restored "$1" --wal-segment 1M
+	ok "$1: the restored cluster returns to the current level" \
+	    wait_for 30 status_shows '.level >= 14' -s "$restored"
 	is "$1: the restored cluster has the keys and records" "$({
 		raftctl -s "$restored" get k && echo
 		raftctl -s "$restored" -g orders get item && echo
@@ -42,14 +52,35 @@ ok "the groups get their data" fill
 ok "the second group reaches the current level" wait_for 30 has_level orders 14
 ok "the stream group reports the current level" wait_for 30 has_level events 14
 
+# The snapshot needs several blocks.
+head -c 900000 /dev/urandom | raftctl put large -
+raftctl put --ttl 1h leased v
 ok "the old raftsnap saves group 1" "$old" save "$T/first"
 ok "the snapshot is valid" raftsnap verify "$T/first"
+ok "the old raftsnap verifies it" "$old" verify "$T/first"
+raftsnap save --newest "$T/current"
+is "only the old raftsnap gets a lower level" \
+    "$(snapshot_level <"$T/first") $(snapshot_level <"$T/current")" "13 14"
+is "both have the same keys" "$("$old" export "$T/first" | cksum)" \
+    "$(raftsnap export "$T/current" | cksum)"
+is "the old raftctl gets the hash of the server's file" \
+    "$("${old%snap}ctl" -j snapshot | jq -r .hash)" \
+    "$(raftctl -j snapshot | jq -r .hash)"
+raftlab stop 1
+raftlab start 1
+ok "the old raftsnap gets a snapshot from before a restart" \
+    sh -c '"$1" save --newest "$2" && "$1" verify "$2"' - "$old" "$T/newest"
+raftctl del large
+raftctl wait healthy
 ok "the old raftsnap saves the key-value groups" "$old" save --all "$T/keys"
 is "the backup has the second group" \
     "$(raftsnap -g orders export "$T/keys" | jq -r .value)" 2
 
 # raftsnap first replays the whole log of the stream, and then its snapshot.
 check_backup log one
+raftctl -g events topic rm web
+ok "the old raftsnap loads a deleted topic" "$old" load --topic web "$T/log.tar"
+is "the topic has its record" "$(raftctl -g events tail --all web)" one
 seq -f '%0999.0f' 3000 | raftctl -g events append scratch
 has_base() {
 	raftctl -g events compact && raftctl -g events status -j |

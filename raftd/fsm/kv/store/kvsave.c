@@ -378,6 +378,24 @@ kvsave_end(struct fsm *f)
 	free(im);
 }
 
+/* Level 14 adds only keys, which the servers of level 13 keep and ignore. */
+bool
+kvsave_lower_label(const struct fsm *f, struct fsm_label *l)
+{
+	uint8_t head[KVFORM_HEADER_LEN + KVFORM_RULES_LEN];
+
+	if (f->rules.level != FSM_LEVEL_CLUSTER)
+		return false;
+	l->level = FSM_LEVEL_TIMERS;
+	l->digest = kvstore_digest_at(f, l->level);
+	(void)put_image_header(head, f);
+	kvform_put32(head + 12, l->level);
+	memcpy(l->first, head, sizeof(l->first));
+	kvform_put64(l->last, l->digest.lo);
+	kvform_put64(l->last + 8, l->digest.hi);
+	return true;
+}
+
 int
 kvsave_all(
     struct fsm *f, int (*write)(void *ctx, const void *, size_t), void *ctx)

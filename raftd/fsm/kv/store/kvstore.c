@@ -45,26 +45,32 @@ static_assert(FSM_HISTORY_WEIGHT <= KV_HISTORY_BYTES_MAX / 2,
  * with releases that had no leases.
  */
 static struct fsm_digest
-state_digest(const struct fsm *f, struct fsm_digest sum, uint64_t keys,
-    struct fsm_digest sessions, struct fsm_digest leases,
+state_digest(const struct fsm *f, uint32_t level, struct fsm_digest sum,
+    uint64_t keys, struct fsm_digest sessions, struct fsm_digest leases,
     struct fsm_digest locks)
 {
 	uint64_t n[14] = {sum.lo, sum.hi, keys, f->rev, f->time, sessions.lo,
-	    sessions.hi, leases.lo, leases.hi, locks.lo, locks.hi,
-	    f->rules.level,
+	    sessions.hi, leases.lo, leases.hi, locks.lo, locks.hi, level,
 	    f->rules.value_max | (uint64_t)f->rules.unstarted << 32,
 	    f->compacted};
 
-	return digest_of_u64(n, f->rules.level >= FSM_LEVEL_SECOND ? 14
-				: kvstore_has_leases(f)		   ? 11
-								   : 7);
+	return digest_of_u64(n, level >= FSM_LEVEL_SECOND ? 14
+				: kvstore_has_leases(f)	  ? 11
+							  : 7);
+}
+
+struct fsm_digest
+kvstore_digest_at(const struct fsm *f, uint32_t level)
+{
+	return state_digest(f, level, f->sum, f->keys,
+	    sessions_digest(&f->sessions), leases_digest(&f->leases),
+	    locks_digest(&f->locks));
 }
 
 struct fsm_digest
 kvstore_digest(const struct fsm *f)
 {
-	return state_digest(f, f->sum, f->keys, sessions_digest(&f->sessions),
-	    leases_digest(&f->leases), locks_digest(&f->locks));
+	return kvstore_digest_at(f, f->rules.level);
 }
 
 struct fsm_digest
@@ -81,8 +87,9 @@ kvstore_recount(const struct fsm *f)
 		digest_add(&sum, record_digest(r));
 		keys++;
 	}
-	return state_digest(f, sum, keys, sessions_recount(&f->sessions),
-	    leases_recount(&f->leases), locks_recount(&f->locks));
+	return state_digest(f, f->rules.level, sum, keys,
+	    sessions_recount(&f->sessions), leases_recount(&f->leases),
+	    locks_recount(&f->locks));
 }
 
 static void
