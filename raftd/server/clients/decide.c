@@ -104,10 +104,11 @@ name_table(struct frame *f, struct mp_buf *room, struct decision *d)
 /*
  * Add the option keep_replicas to a change of members that lacks it.  Earlier
  * releases of raftctl check the replicas themselves, and do not tell the server
- * if the user has switched that check off.
+ * if the user has switched that check off.  For those releases, also add
+ * keep_sizes, see raftd/host/placement/keep_sizes.c.
  */
 static void
-keep_replicas(struct frame *f, struct mp_buf *room)
+keep_replicas(const struct sender *s, struct frame *f, struct mp_buf *room)
 {
 	struct mp_cur c = mp_cur_span(f->params), value;
 	const size_t params_at = (size_t)(f->params.p - f->call.p);
@@ -122,9 +123,11 @@ keep_replicas(struct frame *f, struct mp_buf *room)
 		return;
 	mp_put_raw(room, f->call.p, params_at);
 	mp_put_array(room, 1);
-	mp_put_map(room, m.count + 1);
+	mp_put_map(room, m.count + 1 + s->is_earlier);
 	mp_put_raw(room, m.body.p, (size_t)(end - m.body.p));
 	mp_put_kv_bool(room, "keep_replicas", true);
+	if (s->is_earlier)
+		mp_put_kv_bool(room, "keep_sizes", true);
 	if (room->failed)
 		return;
 	f->method.p = room->data + (f->method.p - f->call.p);
@@ -148,7 +151,7 @@ decide_request(const struct host *h, const struct sender *s, struct frame *f,
 		return kvargs_fail(&d->why, WIRE_USAGE, "%s", GUARD_USAGE);
 	d->method = f->method;
 	if (s->is_raftctl && mp_span_eq(f->method, "member.change"))
-		keep_replicas(f, room);
+		keep_replicas(s, f, room);
 	if (s->grants == NULL)
 		return is_about_users(f) ? name_table(f, room, d) : WIRE_OK;
 	if (!access_reads_all(s->grants))
