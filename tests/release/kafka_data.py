@@ -1,8 +1,9 @@
-"""kafka_data.py BROKERS write|check: the Kafka data of tests/release/store.
+"""kafka_data.py BROKERS write|check LEVEL: the Kafka data of a release.
 
 "write" creates the data with a release.  "check" fails unless a later server
-has all of it.  The data must not expire: the topics have no retention time, and
-the consumer groups keep their members.
+has all of it.  LEVEL is the highest feature level of that release.  The data
+must not expire: the topics have no retention time, and the consumer groups keep
+their members.
 """
 import os
 import subprocess
@@ -16,6 +17,7 @@ COMMON = {"bootstrap.servers": sys.argv[1], "log_level": 0}
 # The data of the first half is in a snapshot, that of the second in the log.
 HALVES = "early", "late"
 COMPACTED = [(1, "kept", "1"), (3, "changed", "3")]
+HAS_EMPTY_POLICY = int(sys.argv[3]) >= 14
 admin = AdminClient(COMMON)
 
 
@@ -99,6 +101,8 @@ def write_half(half):
 
 
 def write():
+    if HAS_EMPTY_POLICY:
+        create("no-policy", "")
     clients = [write_half(HALVES[0])]
     subprocess.run(["raftctl", "-g", "streams", "compact"], check=True)
     clients.append(write_half(HALVES[1]))
@@ -106,6 +110,10 @@ def write():
 
 
 def check():
+    if HAS_EMPTY_POLICY:
+        topic = ConfigResource("topic", "no-policy")
+        settings = admin.describe_configs([topic])[topic].result()
+        expect(settings["cleanup.policy"].value, "")
     for half in HALVES:
         table = ConfigResource("topic", half + "-table")
         settings = admin.describe_configs([table])[table].result()

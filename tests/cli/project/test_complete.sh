@@ -26,7 +26,8 @@ is "each fuzzer is in it" "$(find tests -name 'fuzz_*.c' |
 is "each mutant is in it" "$(cat tests/mutants/list/*.txt |
     grep -oE '^[0-9]+' | missing_in mutants)" ""
 is "each release is in it" "$(basename -s .tar.zst tests/release/*.tar.zst |
-    missing_in upgrade)" "$(sed -n 's/^last_release=//p' .ci/step)"
+    missing_in upgrade | sort)" \
+    "$(sed -nE 's/^(last|lower)_release=//p' .ci/step | sort -u)"
 is "a script with checks and another name is in it, too" "$(
     find tests -type f -perm -u+x ! -name 'test_*' -exec grep -lx end {} + |
     while read -r script; do grep -q "$script\>" .ci/step || echo "$script"; done

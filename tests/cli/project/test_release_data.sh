@@ -8,6 +8,7 @@
 # the programs of release COMMIT.  The archive also contains their output.
 . "$(dirname "$0")/../../common/lib.sh"
 . "$top/tests/common/restored.sh"
+. "$top/tests/cluster/groups/moves.sh"
 
 # Check that the new output contains all of the old output.  New fields are OK.
 # shellcheck disable=SC2016 # of jq
@@ -94,6 +95,7 @@ check_whole_backup() {
 
 # Check the job queue, the etcd users and the Kafka data of release $name.
 check_apps() {
+	level=$(cat "$data"/apps/1/snap/*.snap | snapshot_level)
 	lab -d "$data/apps"
 	ok "$name: a server starts from the archived data of applications" \
 	    raftctl -t 60s wait healthy
@@ -121,11 +123,76 @@ check_apps() {
 	if python=$(find_python confluent_kafka); then
 		ok "$name: Kafka clients find their records, offsets and settings" \
 		    "$python" "$top/tests/release/kafka_data.py" \
-		    "$(kafka_of 1)" check
+		    "$(kafka_of 1)" check "$level"
 	else
 		skip "$name: Kafka data" "python3-confluent-kafka is missing"
 	fi
 	raftlab down
+}
+
+# Check the records of replicas, the removed group, and their backup and plan.
+check_grown() {
+	cp -R "$data/grown/1" "$data/all"
+	ok "$name: recover accepts a plan for all groups" \
+	    raftwal recover --all --plan "$data/all.json" --write \
+	    --confirm "$(jq -r .cluster "$data/all.json")" "$data/all"
+
+	removed=$(basename "$data"/grown/4/groups/[0-9]*)
+	# Server 5 is not a member, and needs the setting with which it waits.
+	sed -i '/^5	/d' "$data/grown/addresses"
+	lab -d "$data/grown"
+	settles "$name: the servers finish an archived move" \
+	    "streams=1,2,3 moving=4 orders=1,2,3"
+	is "$name: the groups want as many replicas as before" \
+	    "$(raftctl -t 20s group ls -j | jq .wanted | xargs)" "3 1 3"
+	is "$name: the moved group has its data" \
+	    "$(raftctl -t 20s -g moving get item)" moved
+	is "$name: the successor of a removed group has its data and revision" \
+	    "$(raftctl -t 20s -g orders get -j item |
+		jq -c '[.value, .mod_rev > 1e12]')" \
+	    '["new",true]'
+	ok "$name: the replica of the removed group is deleted" \
+	    wait_for 60 test ! -e "$data/grown/4/groups/$removed"
+	raftlab down
+
+	mv "$data/restored" "$T/g$name"
+	start_restored "g$name" --wal-segment 1M
+	is "$name: a server that the release has restored has all groups" "$({
+		raftctl -t 20s -s "$restored" -g orders get item && echo
+		raftctl -t 20s -s "$restored" -g streams tail --all web
+	} | xargs)" "new one"
+	stop_restored
+	ok "$name: the backup of that cluster is valid" \
+	    raftsnap verify "$data/grown.backup"
+}
+
+# Renew the server's files from the archived authority and its revocation list.
+check_certificates() {
+	certs=$data/certs
+	rm "$certs/1/client-ca.pem"
+	ok "$name: the archived authority renews a certificate" \
+	    raftctl cert -d "$certs" renew 1
+	raftd -n 1 -d "$data/tls" -p "unix:$data/tls.p" -c 127.0.0.1:0 \
+	    --bootstrap "1=unix:$data/tls.p" --wal-segment 1M \
+	    --client-tls-cert "$certs/1/server.pem" \
+	    --client-tls-key "$certs/1/server.pem" \
+	    --client-tls-ca "$certs/1/client-ca.pem" 2>"$data/tls.log" &
+	server=$!
+	child $server
+	wait_for 30 grep -q 'client=127.0.0.1:[1-9]' "$data/tls.log"
+	ok "$name: an archived client certificate is accepted" \
+	    tls_put "$certs/admin/client.pem" 20s
+	ok "$name: a revoked certificate is refused" wait_for 30 is_revoked
+	kill $server && wait $server
+}
+tls_put() { # CERTIFICATE TIMEOUT
+	address=$(grep -om 1 'client=127[0-9.:]*' "$data/tls.log")
+	RAFT_TLS_AGENT=no RAFT_TLS_CA=$certs/admin/client-ca.pem \
+	    RAFT_TLS_CERT=$1 RAFT_TLS_KEY=$1 \
+	    raftctl -t "$2" -s "${address#client=}" put k v
+}
+is_revoked() {
+	tls_put "$data/thief.pem" 1s 2>&1 | grep -q 'certificate revoked'
 }
 
 for release in "$top"/tests/release/*.tar.zst; do
@@ -172,7 +239,7 @@ for release in "$top"/tests/release/*.tar.zst; do
 
 	# The directory and all addresses differ from those in the archive.  A
 	# fourth column in "addresses" would start the server with --join again.
-	for lab in lab joint apps; do
+	for lab in lab joint apps grown; do
 		[ -d "$data/$lab" ] || continue
 		sed -i "s|/tmp/raftkit-store|$data|g" "$data/$lab/addresses" \
 		    "$data/$lab/lab"
@@ -243,6 +310,8 @@ for release in "$top"/tests/release/*.tar.zst; do
 	raftlab down
 
 	[ ! -d "$data/apps" ] || check_apps
+	[ ! -d "$data/grown" ] || check_grown
+	[ ! -d "$data/certs" ] || check_certificates
 done
 
 end

@@ -340,12 +340,13 @@ downgrade_late() {
 	check_cluster
 }
 
-# The downgrade provides the cluster of the last release.
+# The downgrade provides the cluster of the old release.
 upgrade_and_return() {
 	downgrade_late
 	old=$(admin raftctl -j status | jq .level)
 	new=$(sed -n 's/^#define FSM_LEVEL_LAST \([0-9]*\).*/\1/p' \
 	    "$top/raftctl/lib/wire/feature_level.h")
+	must "the old release has a lower level" test "$old" -lt "$new"
 	follow raftkit-upgrades "Upgrade"
 	check_cluster
 	must "the new release keeps the old level" wait_for 100 runs new "$old"
