@@ -86,7 +86,7 @@ add_header(struct builder *b, struct snap_meta meta)
 	return 0;
 }
 
-/* Replace the bytes at an offset of the state, as far as this block has them. */
+/* Replace the bytes at an offset of the state, if this block has any. */
 static bool
 patch_block(struct builder *b, size_t len, uint64_t offset, const uint8_t *new)
 {
