@@ -5,7 +5,9 @@
  * options of this process.  Therefore, ^C ends only the command, and no command
  * can change the state of the shell.
  */
+#include <ctype.h>
 #include <errno.h>
+#include <getopt.h>
 #include <histedit.h>
 #include <locale.h>
 #include <poll.h>
@@ -14,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sysexits.h>
 #include <unistd.h>
 #include <wchar.h>
 
@@ -29,6 +32,8 @@
 struct shell {
 	struct cli *cli;
 	int status; /* exit status of the last command */
+	/* a line has failed because of its quotes, operators or comment */
+	bool has_refused;
 	bool quit;
 	EditLine *el;
 	History *history;
@@ -70,19 +75,97 @@ run_words(struct shell *s, int argc, char **argv)
 		s->status = run_child(s, argc, argv);
 }
 
+/* Return the index of the first operand after argv[0], or else argc. */
+static int
+skip_options(const struct program_option *own, int argc, char **argv)
+{
+	char error[OPTIONS_ERROR_MAX];
+	int option;
+
+	optind = 0;
+	do
+		option =
+		    options_next(own, cli_globals(), false, argc, argv, error);
+	while (option >= 0);
+	return option == OPTIONS_END ? optind : argc;
+}
+
+/*
+ * Return true if a form of the command, such as "rm QUEUE ID...", ends with a
+ * list.  Skip the forms of other subcommands, and lists that need "--".
+ */
+static bool
+has_list_form(const struct command *c, const char *operand)
+{
+	const char *form = c->args, *end;
+
+	for (; *form != '\0'; form = end + strspn(end, " |")) {
+		const size_t name_len = strcspn(form, " ");
+		size_t len;
+
+		end = strstr(form, " | ");
+		if (end == NULL)
+			end = form + strlen(form);
+		len = (size_t)(end - form);
+		if (islower((unsigned char)*form) &&
+		    (strlen(operand) != name_len ||
+			strncmp(form, operand, name_len) != 0))
+			continue;
+		if (memmem(form, len, "...", 3) != NULL &&
+		    memmem(form, len, "-- ", 3) == NULL)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Return true if the command may take any number of operands.  Other commands
+ * refuse the additional words of a comment or of a second command themselves.
+ */
+static bool
+takes_list(const struct shell *s, int argc, char **argv)
+{
+	const int name = skip_options(NULL, argc, argv);
+	const struct command *c =
+	    name < argc ? cli_find_command(s->cli, argv[name]) : NULL;
+	int first;
+
+	if (c == NULL)
+		return true;
+	first = name + skip_options(c->options, argc - name, argv + name);
+	for (int i = first; i < argc; i++)
+		if (strcmp(argv[i], "--") == 0)
+			return true;
+	return first == argc || has_list_form(c, argv[first]);
+}
+
 static void
 run_line(struct shell *s, const char *line)
 {
 	struct errtext et = {""};
 	struct shell_words words;
-	const int error = shell_words_split(&words, line, &et);
+	int error = shell_words_split(&words, line, &et);
 
+	if (error == 0 && words.doubtful != NULL &&
+	    takes_list(s, words.argc, words.argv))
+		error = errtext(&et, -EINVAL,
+		    words.doubtful[0] == '#'
+			? "'%.60s' may be a comment or an operand: add a blank "
+			  "after the '#', or quote the word"
+			: "'%.60s' looks like syntax of sh, which is not "
+			  "supported: write one command per line, or quote the "
+			  "word",
+		    words.doubtful);
 	if (error == -ENOMEM)
 		s->status = cli_fail(s->cli, WIRE_BUG, "out of memory");
 	else if (error < 0)
 		s->status = cli_usage(s->cli, "%s", et.text);
 	else if (words.argc > 1)
 		run_words(s, words.argc, words.argv);
+	/* In `put KEY #`, the comment has taken the place of an operand. */
+	if (words.argc > 1 && !s->quit && s->status == EX_USAGE &&
+	    (error < 0 || words.has_comment))
+		s->has_refused = true;
 	shell_words_release(&words);
 }
 
@@ -433,7 +516,7 @@ cmd_shell(struct cli *cli, int argc, char **argv)
 		return cli_usage(cli, "'shell' takes no operands");
 	if (!isatty(STDIN_FILENO)) {
 		read_input_lines(&s);
-		return s.status;
+		return s.has_refused ? EX_USAGE : s.status;
 	}
 	/* ^C must discard the line even if SIGINT was ignored at the start. */
 	(void)signal(SIGINT, interrupt_cb);

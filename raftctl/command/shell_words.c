@@ -69,33 +69,20 @@ read_word(struct word *w, char **to, struct errtext *et)
 }
 
 /*
- * Refuse the newest word if it may be syntax of sh(1).  Scripts have unquoted
- * values such as #ff0000 and http://host/?a&b.  Accept them where a misreading
- * cannot add operands: at the end of the command, and in `put`, which takes
- * exactly two.
+ * Return true if the newest word may be syntax of sh(1).  Scripts have unquoted
+ * operands such as #ff0000 and auth0|123.  Accept them where a misreading
+ * cannot add operands: at the end of the command.
  */
-static int
-check_word(
-    const struct shell_words *s, const struct word *w, struct errtext *et)
+static bool
+is_doubtful(const struct shell_words *s, const struct word *w)
 {
-	const bool is_put = strcmp(s->argv[1], "put") == 0;
 	const bool is_last = ends_command(w->end);
-	const bool is_only_operand = is_last && s->argc == 3;
 
-	if (*w->begin == '#' && !is_put && !is_only_operand)
-		return errtext(et, -EINVAL,
-		    "'%.60s' may be a comment or an operand: add a blank after "
-		    "the '#', or quote the word",
-		    s->argv[s->argc - 1]);
-	if (w->first_operator == NULL)
-		return 0;
-	if (w->first_operator == w->begin || w->last_operator + 1 == w->end ||
-	    !(is_put || is_last))
-		return errtext(et, -EINVAL,
-		    "'%.60s' looks like syntax of sh, which is not supported: "
-		    "write one command per line, or quote the word",
-		    s->argv[s->argc - 1]);
-	return 0;
+	if (*w->begin == '#' && !(is_last && s->argc == 3))
+		return true;
+	return w->first_operator != NULL &&
+	       (!is_last || w->first_operator == w->begin ||
+		   w->last_operator + 1 == w->end);
 }
 
 int
@@ -117,8 +104,8 @@ shell_words_split(struct shell_words *s, const char *line, struct errtext *et)
 
 		s->argv[s->argc++] = to;
 		error = read_word(&w, &to, et);
-		if (error == 0)
-			error = check_word(s, &w, et);
+		if (s->doubtful == NULL && is_doubtful(s, &w))
+			s->doubtful = s->argv[s->argc - 1];
 		s->open_quote = w.open_quote;
 		s->ends_in_word = *w.end == '\0';
 		p = w.end + strspn(w.end, BLANKS);

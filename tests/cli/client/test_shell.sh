@@ -55,10 +55,23 @@ is "the words of a comment are no operands" \
     "$(raftctl get old 2>/dev/null)/$(raftctl get new)" /2
 for line in 'del old && get new' 'del old; get new' 'del old;get new' \
     'del old|grep new' 'del old > new' 'del new &' 'del old #not new' \
-    'del $(echo old new )' 'del `echo new `' 'put new <file' "put new \\"; do
-	printf '%s\n' "$line" | raftctl shell 2>"$T/err"
-	is "raftctl shell refuses: $line" "$? $(raftctl get new)" "64 2"
+    'del $(echo old new )' 'del `echo new `' "put new \\" \
+    '-t 9s del old #not new' 'del -j old #not new' 'job rm q 1 #not 2' \
+    'put new 3 -- true && true' 'put new #'; do
+	printf '%s\n' "$line" 'put later 1' | raftctl shell 2>"$T/err"
+	is "raftctl shell refuses, despite a later success: $line" \
+	    "$? $(raftctl get new)" "64 2"
 done
+echo 'put new 3; get new' | raftctl shell 2>"$T/err"
+is "a second command gives put too many operands" "$? $(raftctl get new)" "64 2"
+printf '%s\n' 'put' 'get none # a note' 'put v/1 a=1;b=2;' 'put v/2 <a@b>' \
+    '-t 9s put --ttl 1h -- v/3 >=2' 'put v/4|x 4' 'ttl v/4|x 1h' \
+    'job add mail <a@b>' >"$T/script"
+ok "other failures of earlier lines do not change the status" \
+    sh -c 'raftctl shell <"$1"' _ "$T/script"
+is "operators are ordinary if the number of operands is limited" \
+    "$(raftctl get -j --prefix v/ | jq -r .value | paste -sd ,)" \
+    'a=1;b=2;,<a@b>,>=2,4'
 # shellcheck disable=SC2016 # the shell of raftctl has no variables
 printf '%s\n' 'put w/1 a#b' 'put w/2 #red' 'put w/3|x http://h/?a&b # c' \
     'put w/4 $HOME' "put w/5 '&&'" 'put w/6 \;' 'put w/7 "# x"' "put w/8 ''" \
