@@ -133,7 +133,8 @@ log_admin(struct conn *c, const struct frame *f, struct mp_span name)
 
 /*
  * Log a request that can change the state.  If its first parameter is a string,
- * log that string as the key.
+ * log that string as the key.  service_flush() waits for all these lines
+ * together, before the host executes the requests.
  */
 static void
 log_change(struct conn *c, const struct frame *f)
@@ -153,7 +154,7 @@ log_change(struct conn *c, const struct frame *f)
 	(void)snprintf(key, sizeof(key), "%.*s", (int)first.len,
 	    first.len > 0 ? (const char *)first.p : "");
 	identify_client(c);
-	log_event(HOST_INFO, "event=asked who=%s from=%s method=%s key=%s",
+	log_queue(HOST_INFO, "event=asked who=%s from=%s method=%s key=%s",
 	    log_quote(who, sizeof(who), c->who), users_get_name(c->user),
 	    m->name, log_quote(quoted, sizeof(quoted), key));
 }

@@ -160,7 +160,8 @@ size_t service_backlog(const struct service *, uint64_t client);
 uint64_t service_user(const struct service *, uint64_t client);
 /*
  * Write the queued answers, and resume reading from connections that no longer
- * need a pause.  Call this after each turn.
+ * need a pause.  Call this after each turn.  Call it before a turn, too,
+ * because it waits until the log has the line of each queued change.
  */
 void service_flush(struct service *);
 /* Handle timeouts.  Return the next deadline (mono_ns), or UINT64_MAX. */

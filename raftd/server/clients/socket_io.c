@@ -339,11 +339,13 @@ flush_dirty(struct service *s)
 void
 service_flush(struct service *s)
 {
+	log_wait();
 	/* Test the list before the call, because service_flush() runs several
 	 * times in a turn and the list is usually empty. */
 	if (!TAILQ_EMPTY(&s->dirty))
 		flush_dirty(s);
 	resume_paused(s);
+	log_wait();
 	/* Some of the requests that were just read may already have answers. */
 	if (!TAILQ_EMPTY(&s->dirty))
 		flush_dirty(s);

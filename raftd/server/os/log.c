@@ -148,15 +148,42 @@ uses_thread(void)
 	return uses != 0;
 }
 
+static void
+add_line(enum host_log_level level, const char *fields)
+{
+	if (uses_thread())
+		log_thread_add(wall_ms(), level, fields);
+	else
+		write_cb(wall_ms(), level, fields, 0);
+}
+
 void
 log_fields(enum host_log_level level, const char *fields)
 {
 	if (level > level_max)
 		return;
-	if (uses_thread())
-		log_thread_add(wall_ms(), level, fields);
-	else
-		write_cb(wall_ms(), level, fields, 0);
+	add_line(level, fields);
+	log_wait();
+}
+
+void
+log_queue(enum host_log_level level, const char *fmt, ...)
+{
+	char fields[LOG_LINE_MAX];
+	va_list ap;
+
+	if (level > level_max)
+		return;
+	va_start(ap, fmt);
+	(void)vsnprintf(fields, sizeof(fields), fmt, ap);
+	va_end(ap);
+	add_line(level, fields);
+}
+
+void
+log_wait(void)
+{
+	log_thread_wait();
 }
 
 void

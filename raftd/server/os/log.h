@@ -37,6 +37,14 @@ void log_group_set(const char *name, uint32_t id);
 void log_fields(enum host_log_level, const char *fields);
 void log_event(enum host_log_level, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
+/*
+ * Like log_event(), but a log file may lack the line until log_wait() or the
+ * next other line.  Use this pair if each request has a line, because a wait
+ * costs two switches between threads.
+ */
+void log_queue(enum host_log_level, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
+void log_wait(void);
 
 /*
  * Write the value of a field to `buf`, and return `buf`.  A single plain word

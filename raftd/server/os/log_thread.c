@@ -24,6 +24,9 @@ static pthread_cond_t has_lines, is_empty;
 static struct line ring[LOG_THREAD_LINES_MAX];
 static unsigned first, count; /* including the line that is being written */
 static uint64_t dropped;      /* since the last queued line */
+static uint64_t written_ns;   /* when the thread completed its last line */
+static bool is_blocked;	      /* a wait has timed out, and lines remain */
+static bool has_added;	      /* since the last wait; needs no lock */
 
 static void *
 thread_main(void *arg)
@@ -39,9 +42,11 @@ thread_main(void *arg)
 		pthread_mutex_unlock(&lock);
 		write_cb(l->time_ms, l->level, l->fields, l->dropped);
 		pthread_mutex_lock(&lock);
+		written_ns = mono_ns();
 		first = (first + 1) % LOG_THREAD_LINES_MAX;
 		if (--count == 0) {
 			first = 0; /* unused slots then need no memory */
+			is_blocked = false;
 			pthread_cond_signal(&is_empty);
 		}
 	}
@@ -65,17 +70,32 @@ log_thread_start(log_write_cb *cb)
 	return thread_start(&thread, thread_main, NULL);
 }
 
-/* Wait until all lines are written.  The caller holds the lock. */
+/* Wake the thread, and wait for all lines.  The caller holds the lock. */
 static void
-wait_until_empty(uint64_t timeout_ns)
+wait_until_empty(uint64_t until_ns)
 {
-	const uint64_t ns = mono_ns() + timeout_ns;
-	const struct timespec until = {.tv_sec = (time_t)(ns / 1000000000),
-	    .tv_nsec = (long)(ns % 1000000000)};
+	const struct timespec until = {
+	    .tv_sec = (time_t)(until_ns / 1000000000),
+	    .tv_nsec = (long)(until_ns % 1000000000)};
 
+	if (count > 0)
+		pthread_cond_signal(&has_lines);
 	while (
 	    count > 0 && pthread_cond_timedwait(&is_empty, &lock, &until) == 0)
 		continue;
+}
+
+/* Wait for all lines, unless one takes too long.  The caller holds the lock. */
+static void
+wait_unless_blocked(void)
+{
+	uint64_t from_ns = mono_ns();
+
+	while (count > 0 && !is_blocked) {
+		wait_until_empty(from_ns + LOG_THREAD_WAIT_NS);
+		is_blocked = count > 0 && written_ns <= from_ns;
+		from_ns = written_ns;
+	}
 }
 
 void
@@ -84,6 +104,8 @@ log_thread_add(uint64_t time_ms, enum host_log_level level, const char *fields)
 	struct line *l;
 
 	pthread_mutex_lock(&lock);
+	if (count == LOG_THREAD_LINES_MAX)
+		wait_unless_blocked();
 	if (count == LOG_THREAD_LINES_MAX) {
 		dropped++;
 	} else {
@@ -94,10 +116,18 @@ log_thread_add(uint64_t time_ms, enum host_log_level level, const char *fields)
 		(void)snprintf(l->fields, sizeof(l->fields), "%s", fields);
 		dropped = 0;
 	}
-	if (count == 1) {
-		pthread_cond_signal(&has_lines);
-		wait_until_empty(LOG_THREAD_WAIT_NS);
-	}
+	pthread_mutex_unlock(&lock);
+	has_added = true;
+}
+
+void
+log_thread_wait(void)
+{
+	if (!has_added)
+		return;
+	has_added = false;
+	pthread_mutex_lock(&lock);
+	wait_unless_blocked();
 	pthread_mutex_unlock(&lock);
 }
 
@@ -105,6 +135,6 @@ void
 log_thread_flush(void)
 {
 	pthread_mutex_lock(&lock);
-	wait_until_empty(LOG_THREAD_FLUSH_NS);
+	wait_until_empty(mono_ns() + LOG_THREAD_FLUSH_NS);
 	pthread_mutex_unlock(&lock);
 }

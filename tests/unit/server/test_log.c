@@ -245,11 +245,27 @@ START_TEST(test_caller_waits_for_a_working_file)
 		const uint64_t from_ns = mono_ns();
 
 		log_thread_add(i, HOST_WARN, "event=x");
+		log_thread_wait();
 		ck_assert(written_count == i + 1 ||
 			  mono_ns() - from_ns >= LOG_THREAD_WAIT_NS);
 		log_thread_flush();
 	}
 	ck_assert_uint_eq(written_count, 20);
+}
+END_TEST
+
+START_TEST(test_lines_of_a_large_batch_are_not_dropped)
+{
+	enum { LINES = 4 * LOG_THREAD_LINES_MAX };
+	const uint64_t from_ns = mono_ns();
+
+	start_counting();
+	for (uint64_t i = 0; i < LINES; i++)
+		log_thread_add(i, HOST_WARN, "event=x");
+	log_thread_wait();
+	ck_assert(written_count == LINES ||
+		  mono_ns() - from_ns >= LOG_THREAD_WAIT_NS);
+	log_thread_flush();
 }
 END_TEST
 
@@ -260,8 +276,10 @@ START_TEST(test_lines_for_a_blocked_file_are_queued_or_counted)
 
 	start_counting();
 	pthread_mutex_lock(&file_lock);
-	for (uint64_t i = 0; i < LINES; i++)
+	for (uint64_t i = 0; i < LINES; i++) {
 		log_thread_add(i, HOST_WARN, "event=x");
+		log_thread_wait();
+	}
 	pthread_mutex_unlock(&file_lock);
 	log_thread_flush();
 	ck_assert_uint_eq(written_count, LOG_THREAD_LINES_MAX);
@@ -288,6 +306,7 @@ suite(void)
 	tcase_add_test(t, test_repeated_lines_are_suppressed);
 	tcase_add_test(t, test_lost_lines_are_counted_and_reported);
 	tcase_add_test(t, test_caller_waits_for_a_working_file);
+	tcase_add_test(t, test_lines_of_a_large_batch_are_not_dropped);
 	tcase_add_test(t, test_lines_for_a_blocked_file_are_queued_or_counted);
 	suite_add_tcase(s, t);
 	return s;
