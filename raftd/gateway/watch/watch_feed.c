@@ -115,6 +115,7 @@ watch_free(struct watch *w)
 	detach_remote(w);
 	clear_due(w);
 	w->feed->count--;
+	timer_free(w->checkpoint);
 	mp_buf_release(&w->events);
 	free(w);
 }
@@ -204,18 +205,6 @@ on_watch_started(const struct client_reply *r, void *ctx)
 	watch_send_created(w, rev);
 }
 
-/*
- * Return true if the watch gets progress notifications that keep it resumable.
- * JSON clients must ask for progress: APISIX fails on a response without
- * events, and loses an event that a proxy delivers together with one.
- */
-static bool
-takes_checkpoints(const struct watch *w)
-{
-	return w->stream->on_response == NULL &&
-	       (w->progress || w->stream->x->is_grpc);
-}
-
 void
 watch_start_remote(struct watch *w)
 {
@@ -238,7 +227,7 @@ watch_start_remote(struct watch *w)
 	    5 + w->prev + w->has_sent_rev + w->progress + has_from + has_to);
 	mp_put_kv_bool(&b, "state", true);
 	mp_put_kv_bool(&b, "stale", !needs_leader(w));
-	mp_put_kv_bool(&b, "checkpoints", takes_checkpoints(w));
+	mp_put_kv_bool(&b, "checkpoints", w->stream->on_response == NULL);
 	mp_put_kv_bool(&b, "prefix", !w->is_single);
 	if (has_from)
 		mp_put_kv_bin(&b, "from", w->key.p, w->key.len);
@@ -420,8 +409,8 @@ handle_event(struct watch *w, struct mp_cur event, bool more)
 		handle_end(w, &m);
 	else if (mp_span_eq(type, "progress"))
 		handle_progress(w, rev);
-	else if (mp_span_eq(type, "checkpoint") && rev > w->reported_rev)
-		watch_send_progress(w, rev);
+	else if (mp_span_eq(type, "checkpoint"))
+		watch_send_checkpoint(w, rev);
 }
 
 static void

@@ -36,6 +36,8 @@
 #include "raftd/gateway_common/upstream.h"
 
 #define FEED_SLOTS 1024
+/* Least time from events to an empty list, see watch_send_checkpoint(). */
+#define WATCH_QUIET_NS (5000 * TIMER_MS)
 
 struct upstream;
 struct stream;
@@ -58,10 +60,12 @@ struct watch {
 	bool has_sent_rev; /* false: the client wants only new events */
 	/* revision of the last events or progress that the client received */
 	uint64_t reported_rev;
-	uint64_t progress_ms;	 /* interval of the current watch in raftd */
-	bool had_events;	 /* events were sent in the current interval */
-	struct mp_span key, end; /* range of keys; both point into `text` */
-	size_t prefix_len;	 /* length of the prefix that raftd watches */
+	uint64_t quiet_ns;	  /* WATCH_QUIET_NS after the last events */
+	struct timer *checkpoint; /* waits for quiet_ns; may be NULL */
+	uint64_t progress_ms;	  /* interval of the current watch in raftd */
+	bool had_events;	  /* events were sent in the current interval */
+	struct mp_span key, end;  /* range of keys; both point into `text` */
+	size_t prefix_len;	  /* length of the prefix that raftd watches */
 	bool is_single, has_end;
 	bool prev, progress, no_put, no_delete;
 	/* the client accepts the events of one revision in several messages */
@@ -172,6 +176,8 @@ void watch_release_held(struct stream *);
 /* Free the responses that wait, because the client has disconnected. */
 void watch_discard_responses(struct stream *);
 void watch_send_progress(struct watch *, uint64_t rev);
+/* Keep a quiet watch resumable, if the client does not know `rev` yet. */
+void watch_send_checkpoint(struct watch *, uint64_t rev);
 /* Send the events in watch.events, if there are any. */
 void watch_send_events(struct watch *, uint64_t rev);
 

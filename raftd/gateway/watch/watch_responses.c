@@ -216,6 +216,13 @@ watch_discard_responses(struct stream *s)
 
 /* ---- events -------------------------------------------------------------- */
 
+/* Return true for a JSON client that has not asked for progress. */
+static bool
+expects_only_events(const struct watch *w)
+{
+	return !w->progress && !w->stream->x->is_grpc;
+}
+
 void
 watch_send_progress(struct watch *w, uint64_t rev)
 {
@@ -223,7 +230,42 @@ watch_send_progress(struct watch *w, uint64_t rev)
 
 	w->reported_rev = rev;
 	begin_response(w, &b, rev);
+	/* APISIX fails on a response without the list. */
+	if (expects_only_events(w))
+		pb_put_item(&b, WATCHED_NO_EVENTS, mp_span("", 0));
 	send_revision(w->stream, &b, rev);
+}
+
+static void
+checkpoint_cb(void *arg)
+{
+	struct watch *w = arg;
+
+	if (w->stream != NULL)
+		watch_send_checkpoint(w, w->sent_rev);
+}
+
+/*
+ * lua-resty-etcd, the client of APISIX, loses an event if a proxy puts it into
+ * one chunk with a later response without events.  Therefore, such a response
+ * waits until the proxy has had ample time to pass the event on.
+ */
+void
+watch_send_checkpoint(struct watch *w, uint64_t rev)
+{
+	struct process *p = &w->stream->x->gateway->process;
+	const uint64_t now_ns = process_now(p);
+
+	if (rev <= w->reported_rev)
+		return;
+	if (now_ns >= w->quiet_ns) {
+		watch_send_progress(w, rev);
+		return;
+	}
+	if (w->checkpoint == NULL)
+		w->checkpoint = timer_new(p, checkpoint_cb, w);
+	if (w->checkpoint != NULL)
+		(void)timer_start(w->checkpoint, w->quiet_ns - now_ns);
 }
 
 /*
@@ -253,6 +295,12 @@ watch_send_events(struct watch *w, uint64_t rev)
 	if (part.len == 0)
 		return;
 	w->reported_rev = w->events_rev;
+	if (expects_only_events(w)) {
+		/* APISIX reads all keys again if a header repeats `rev`. */
+		w->reported_rev = rev;
+		w->quiet_ns = process_now(&w->stream->x->gateway->process) +
+			      WATCH_QUIET_NS;
+	}
 	w->had_events = true;
 	do {
 		if (w->takes_fragments && !w->events.failed)

@@ -65,18 +65,22 @@ grpc_watch current c
 ok "a watch with gRPC is created" wait_for 30 has_messages quiet 1
 ok "a second one is created" wait_for 30 has_messages current 1
 watch busy ''
+# The filter drops every event, so this watch is quiet, too.
+watch filtered ', "filters": ["NOPUT"]'
 put a2
 put c
 ok "the server takes a snapshot" raftctl -s "$here" compact
 ok "a quiet watch gets a newer revision when the server takes a snapshot" \
     wait_for 30 has_messages quiet 2
+ok "a quiet JSON watch gets it with an empty list of events" wait_for 30 \
+    has filtered ".[-1] | .events == [] and (.header.revision | tonumber) >= $rev"
 raftctl put c marker
 put a3
 ok "a gRPC watch gets the next event" wait_for 30 grep -q marker "$T/current"
 ok "a watch that is up to date gets only events" has_messages current 3
 ok "a JSON watch gets the next event" wait_for 30 grep -q YTM= "$T/busy"
-ok "a JSON watch gets no progress that it has not asked for" \
-    has busy 'length == 3 and all(.[1:][]; .events)'
+ok "without progress_notify, each later response has a list of events" \
+    has busy 'all(.[1:][]; .events) and (map(.events[]?) | length) == 2'
 
 # ---- without a leader -------------------------------------------------------
 

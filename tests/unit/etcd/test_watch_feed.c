@@ -232,6 +232,8 @@ responses(void)
 			fputs(is_created ? "refused;" : "canceled;", out);
 		else if (is_created)
 			fputs("created;", out);
+		else if (strstr(line, "\"events\":[]") != NULL)
+			fprintf(out, "empty %ld;", rev);
 		else
 			fprintf(out, "%s %ld;",
 			    strstr(line, "events") ? "event" : "progress", rev);
@@ -269,6 +271,79 @@ START_TEST(test_each_response_has_its_own_chunk)
 		p += 2 + len + 2;
 	}
 	ck_assert_str_eq(p, "");
+}
+END_TEST
+
+START_TEST(test_quiet_watch_gets_checkpoints)
+{
+	open_stream();
+	send_requests(_i == 0 ? WATCH
+			      : "{\"create_request\": {\"key\": \"YQ==\", "
+				"\"progress_notify\": true}}");
+	(void)accept_watch();
+	send_event("checkpoint", 10, false);
+	ck_assert_str_eq(responses(), "0 created;");
+	send_event("checkpoint", 12, false);
+	ck_assert_str_eq(
+	    responses(), _i == 0 ? "0 empty 12;" : "0 progress 12;");
+}
+END_TEST
+
+static uint64_t clock_now_ns;
+
+static uint64_t
+read_test_clock(const struct process *p)
+{
+	(void)p;
+	return clock_now_ns;
+}
+
+static void
+stop_clock(void)
+{
+	clock_now_ns = process_now(&gateway.process);
+	os_of(&gateway.process)->env.now_ns = read_test_clock;
+}
+
+/* Let time pass, and run the timer of the delayed checkpoint. */
+static void
+run_checkpoint_after(uint64_t ns)
+{
+	struct watch *w =
+	    TAILQ_FIRST(&((struct feed *)feed)->slot[remote % FEED_SLOTS]);
+
+	clock_now_ns += ns;
+	ck_assert(w->checkpoint != NULL && timer_is_pending(w->checkpoint));
+	ck_assert(timer_start(w->checkpoint, 0));
+}
+
+START_TEST(test_empty_list_does_not_follow_an_event_closely)
+{
+	stop_clock();
+	start_watch();
+	send_event("put", 11, false);
+	send_event("checkpoint", 12, false);
+	run_checkpoint_after(WATCH_QUIET_NS - 1000 * TIMER_MS);
+	ck_assert_str_eq(responses(), "0 created;0 event 11;");
+	run_checkpoint_after(1000 * TIMER_MS);
+	ck_assert_str_eq(responses(), "0 empty 12;");
+	/* A later event makes the delayed checkpoint unnecessary. */
+	send_event("put", 13, false);
+	send_event("checkpoint", 14, false);
+	send_event("put", 15, false);
+	run_checkpoint_after(WATCH_QUIET_NS);
+	ck_assert_str_eq(responses(), "0 event 13;0 event 15;");
+}
+END_TEST
+
+START_TEST(test_empty_list_does_not_repeat_a_revision)
+{
+	stop_clock();
+	start_catching_up();
+	send_event("sync", 14, false);
+	clock_now_ns += WATCH_QUIET_NS;
+	send_event("checkpoint", 14, false);
+	ck_assert_str_eq(responses(), "0 created;0 event 14;");
 }
 END_TEST
 
@@ -503,6 +578,9 @@ main(void)
 	tcase_add_test(t, test_dropped_revisions_are_requested_again);
 	tcase_add_test(t, test_watch_that_ends_after_a_revision_sends_it);
 	tcase_add_test(t, test_each_response_has_its_own_chunk);
+	tcase_add_loop_test(t, test_quiet_watch_gets_checkpoints, 0, 2);
+	tcase_add_test(t, test_empty_list_does_not_follow_an_event_closely);
+	tcase_add_test(t, test_empty_list_does_not_repeat_a_revision);
 	tcase_add_loop_test(t, test_watch_ends_if_a_previous_record_is_lost, 0,
 	    sizeof(bare_events) / sizeof(bare_events[0]));
 	tcase_add_test(t, test_answers_follow_the_order_of_requests);

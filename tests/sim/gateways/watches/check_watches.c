@@ -229,7 +229,7 @@ check_watch(struct client_stream *s, size_t id, const json_t *m, uint64_t rev)
 		FAIL(s, "watch %zu has a response, but is not open", id);
 	} else if (has_field(m, "canceled")) {
 		check_end(s, w, m);
-	} else if (events != NULL) {
+	} else if (json_array_size(events) > 0) {
 		for (size_t i = 0; i < json_array_size(events);)
 			i = check_revision(s, w, events, i);
 	} else if (!has_field(m, "created")) {
