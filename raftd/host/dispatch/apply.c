@@ -349,11 +349,60 @@ has_time(const struct host *h, uint64_t *until_ns)
 	return now_ns <= *until_ns;
 }
 
+/* Return true for a `get`, and for a `list` whose range is a single key. */
+static bool
+reads_one_key(const struct request *r)
+{
+	struct mp_cur cur = mp_cur_span(r->params);
+	struct mp_span from, to;
+	struct mp_map opts;
+	uint32_t count;
+
+	if (!mp_span_eq(r->method, "list"))
+		return mp_span_eq(r->method, "get");
+	return mp_read_array(&cur, &count) == 0 && count > 1 &&
+	       mp_skip(&cur) == 0 && mp_read_mapping(&cur, &opts) == 0 &&
+	       mp_get_bytes(&opts, "from", &from, SIZE_MAX) == 0 &&
+	       mp_get_bytes(&opts, "to", &to, SIZE_MAX) == 0 &&
+	       to.len == from.len + 1 && to.p[from.len] == 0 &&
+	       memcmp(to.p, from.p, from.len) == 0;
+}
+
+/*
+ * Let connections take turns: move the reads of one connection, beginning at
+ * `r`, to the end of the queue, and keep their order.
+ *
+ * The clients of a gateway share a connection.  If its next read is a scan,
+ * its reads of one key keep their places.  They do not always pass, because
+ * enough of them would starve the scan.
+ */
+static void
+postpone_reads(
+    struct host *h, struct request *r, uint64_t client, uint64_t peer)
+{
+	struct request_queue *q = &h->requests.queue[REQUEST_READY];
+	struct request_queue later = TAILQ_HEAD_INITIALIZER(later);
+	bool lets_pass = false;
+
+	for (struct request *next; r != NULL; r = next) {
+		next = TAILQ_NEXT(r, link);
+		if (r->client != client || r->peer != peer ||
+		    (lets_pass && reads_one_key(r)))
+			continue;
+		if (TAILQ_EMPTY(&later))
+			lets_pass = (r->is_gateway || r->is_server) &&
+				    !reads_one_key(r);
+		TAILQ_REMOVE(q, r, link);
+		TAILQ_INSERT_TAIL(&later, r, link);
+	}
+	TAILQ_CONCAT(q, &later, link);
+}
+
 bool
 apply_reads(struct host *h)
 {
-	struct request *r, *tmp;
-	uint64_t until_ns = 0;
+	struct request *r, *tmp, *first_late = NULL;
+	uint64_t until_ns = 0, last_client = 0, last_peer = 0;
 	bool more = false;
 
 	set_read_budget(h);
@@ -362,11 +411,22 @@ apply_reads(struct host *h)
 		    is_gateway_slow(h, r))
 			continue;
 		/* The server's own methods, such as `status`, never wait. */
-		if ((r->own == NULL && !has_time(h, &until_ns)) ||
-		    !serve_read(h, r))
+		if (r->own == NULL) {
+			if (first_late == NULL && !has_time(h, &until_ns))
+				first_late = r;
+			if (first_late != NULL)
+				continue;
+			last_client = r->client;
+			last_peer = r->peer;
+		}
+		if (!serve_read(h, r))
 			more = true;
 	}
-	return more;
+	/* A read that has begun keeps its place, because the state machine
+	 * stores the progress of only a few reads. */
+	if (first_late != NULL)
+		postpone_reads(h, first_late, last_client, last_peer);
+	return more || first_late != NULL;
 }
 
 /* ---- long polls -------------------------------------------------------- */

@@ -197,6 +197,63 @@ START_TEST(test_slow_reads_take_turns)
 END_TEST
 
 /*
+ * Reads in their order of arrival, and the order of the responses.  A read is
+ * its connection, and g for `get`, k for `list` of one key, or s for a scan.
+ * Connection 3 is a gateway.
+ */
+static const struct {
+	const char *reads, *order;
+} turns[] = {
+    {"1s1s1s2g", "0312"},
+    {"1s1s1s2s2s4g", "035142"},
+    {"1s1s1g1k", "0123"},
+    {"3s3s3s3k3g", "03412"},
+    {"3g3g3g3s", "0123"},
+    {"3g3g3s3g3g", "01342"},
+    {"3s3s2g", "021"},
+};
+
+static void
+send_read(uint64_t client, char kind, uint64_t msgid)
+{
+	struct mp_buf b = {0};
+	struct frame f;
+
+	frame_put_request(&b, msgid, kind == 'g' ? "get" : "list");
+	mp_put_array(&b, 2);
+	mp_put_str(&b, "k");
+	mp_put_map(&b, kind == 'g' ? 0 : 2);
+	if (kind != 'g') {
+		mp_put_kv_bin(&b, "from", "k", 1);
+		mp_put_kv_bin(&b, "to", kind == 'k' ? "k\0" : "kz", 2);
+	}
+	ck_assert_int_eq(frame_parse(b.data, b.len, &f), 0);
+	host_client_request(
+	    server.host, client, &f, client == 3 ? HOST_GATEWAY : 0);
+	mp_buf_release(&b);
+}
+
+START_TEST(test_connections_take_turns_to_read)
+{
+	const char *reads = turns[_i].reads;
+	const size_t count = strlen(reads) / 2;
+	char order[8] = "";
+	struct frame f;
+
+	for (size_t i = 0; i < count; i++)
+		send_read((uint64_t)(reads[2 * i] - '0'), reads[2 * i + 1], i);
+	server.look_ns = 30 * MS; /* one read per turn */
+	for (size_t i = 0; i < count; i++) {
+		(void)host_turn(server.host, time_of(&server));
+		ck_assert_int_eq(
+		    frame_parse(server.reply.data, server.reply.len, &f), 0);
+		order[i] = (char)('0' + f.msgid);
+	}
+	ck_assert_str_eq(order, turns[_i].order);
+}
+END_TEST
+
+/*
  * Without a request for an explanation, the server only logs slow requests, and
  * only some of them if there are many.
  */
@@ -286,6 +343,8 @@ main(void)
 	tcase_add_test(t, test_gathering_and_queueing_are_separate_parts);
 	tcase_add_test(t, test_times_of_a_read_are_reported_by_part);
 	tcase_add_test(t, test_slow_reads_take_turns);
+	tcase_add_loop_test(t, test_connections_take_turns_to_read, 0,
+	    sizeof(turns) / sizeof(turns[0]));
 	tcase_add_test(t, test_only_some_slow_requests_are_logged);
 	tcase_add_test(t, test_request_times_read_back);
 	tcase_add_test(
