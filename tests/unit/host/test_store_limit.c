@@ -1,18 +1,14 @@
 /*
- * test_store_limit.c - the size limit of the store, and the memory of the
- * machine.
+ * test_store_limit.c - the size limit of the store.
  */
 #include <check.h>
-#include <ftw.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "raftd/host/base/base.h"
 #include "raftd/host/disk/store_limit.h"
 #include "raftd/host/report/health.h"
-#include "raftd/server/os/memory.h"
 #include "tests/common/suite.h"
 #include "tests/crash/memserver.h"
 
@@ -383,62 +379,6 @@ START_TEST(test_members_agree_on_the_default_limit)
 }
 END_TEST
 
-/* ---- the memory of the machine ------------------------------------------- */
-
-static char root[32];
-
-static void
-write_file(const char *path, const char *text)
-{
-	char full[256];
-	FILE *f;
-
-	(void)snprintf(full, sizeof(full), "%s", root);
-	for (const char *p = path; (p = strchr(p + 1, '/')) != NULL;) {
-		(void)snprintf(
-		    full, sizeof(full), "%s%.*s", root, (int)(p - path), path);
-		(void)mkdir(full, 0700);
-	}
-	(void)snprintf(full, sizeof(full), "%s%s", root, path);
-	f = fopen(full, "w");
-	ck_assert_ptr_nonnull(f);
-	ck_assert_int_ge(fputs(text, f), 0);
-	ck_assert_int_eq(fclose(f), 0);
-}
-
-static int
-remove_one(const char *path, const struct stat *st, int type, struct FTW *at)
-{
-	(void)st;
-	(void)type;
-	(void)at;
-	return remove(path);
-}
-
-START_TEST(test_smallest_memory_limit_applies)
-{
-	(void)snprintf(root, sizeof(root), "/tmp/rkquota.XXXXXX");
-	ck_assert_ptr_nonnull(mkdtemp(root));
-	ck_assert_uint_eq(memory_limit_below(root), 0);
-	write_file("/proc/meminfo", "MemFree: 7 kB\nMemTotal:  9000 kB\n");
-	ck_assert_uint_eq(memory_limit_below(root), 9000 * 1024);
-	write_file("/proc/self/cgroup", "0::/all/raftd\n");
-	write_file("/sys/fs/cgroup/all/raftd/memory.max", "max\n");
-	ck_assert_uint_eq(memory_limit_below(root), 9000 * 1024);
-	/* The limits of parent groups also apply. */
-	write_file("/sys/fs/cgroup/all/memory.max", "5000000\n");
-	ck_assert_uint_eq(memory_limit_below(root), 5000000);
-	write_file("/sys/fs/cgroup/memory.max", "4000000\n");
-	ck_assert_uint_eq(memory_limit_below(root), 4000000);
-	/* Version 1 of cgroups. */
-	write_file("/proc/self/cgroup", "4:cpu:/x\n3:memory:/raftd\n");
-	write_file(
-	    "/sys/fs/cgroup/memory/raftd/memory.limit_in_bytes", "3000000\n");
-	ck_assert_uint_eq(memory_limit_below(root), 3000000);
-	ck_assert_int_eq(nftw(root, remove_one, 8, FTW_DEPTH | FTW_PHYS), 0);
-}
-END_TEST
-
 static bool
 batch_is_refused(unsigned producer)
 {
@@ -487,7 +427,7 @@ int
 main(void)
 {
 	Suite *s = suite_create("store_limit");
-	TCase *t = tcase_create("store"), *m = tcase_create("memory");
+	TCase *t = tcase_create("store");
 
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_set_timeout(t, 60);
@@ -501,7 +441,5 @@ main(void)
 	tcase_add_test(t, test_members_agree_on_the_default_limit);
 	tcase_add_test(t, test_producers_do_not_fill_the_store);
 	suite_add_tcase(s, t);
-	tcase_add_test(m, test_smallest_memory_limit_applies);
-	suite_add_tcase(s, m);
 	return run_suite(s);
 }

@@ -1,0 +1,27 @@
+/*
+ * control_group.h - read the limits of this process's control groups.
+ */
+#ifndef RAFTD_SERVER_OS_CONTROL_GROUP_H
+#define RAFTD_SERVER_OS_CONTROL_GROUP_H
+
+#include <stdint.h>
+
+/* Return the limit in the directory of one control group, or 0 for none. */
+typedef uint64_t cgroup_limit_cb(const char *dir);
+
+/*
+ * Return the smallest limit of the process's groups and their parents, or 0 for
+ * none.  `controller` selects the groups of version 1.  The files are below
+ * ROOT/proc and ROOT/sys/fs/cgroup; only tests use another ROOT than "".
+ */
+uint64_t cgroup_limit(
+    const char *root, const char *controller, cgroup_limit_cb *);
+/*
+ * Read the number at this position of a file, counting from 0.  Return 0 if the
+ * file is missing, or has no positive number there.
+ */
+uint64_t cgroup_read(const char *dir, const char *file, unsigned position);
+/* Return the smaller of two limits, of which 0 means none. */
+uint64_t cgroup_min(uint64_t a, uint64_t b);
+
+#endif
