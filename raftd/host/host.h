@@ -63,6 +63,12 @@ enum host_log_level { HOST_ERROR, HOST_WARN, HOST_INFO, HOST_DEBUG };
 
 struct fsm_ops;
 
+/* What a server has used up to now, see judge_server.h. */
+struct host_usage {
+	uint64_t received, sent; /* bytes on all network interfaces */
+	uint64_t cpu_ns;	 /* of all processes of the server */
+};
+
 /*
  * Functions that the process or the simulator provides.  None of them calls the
  * host.
@@ -116,6 +122,13 @@ struct host_env {
 	uint64_t (*clock)(void *ctx);
 	/* Return the processor time of this process.  This can be NULL. */
 	uint64_t (*cpu_clock)(void *ctx);
+	/*
+	 * Read the usage of the server, or return false.  Return how many
+	 * processors the server may use, in thousandths.  Both functions are
+	 * NULL except in group 1, which judges the server for all groups.
+	 */
+	bool (*read_usage)(void *ctx, struct host_usage *);
+	uint64_t (*millicores)(void *ctx);
 	/* Log one event, such as "event=leader term=7".  `fields` does not
 	 * include the timestamp or the log level. */
 	void (*log)(void *ctx, enum host_log_level, const char *fields);
@@ -446,6 +459,7 @@ struct group_notice {
 	bool is_trusted;   /* see host_is_trusted() */
 	/* The replica is from a directory in which group 1 has lost data. */
 	bool is_suspect;
+	bool is_sick; /* see judge_server.h */
 };
 
 struct plan;
@@ -604,6 +618,8 @@ uint64_t host_rev(const struct host *);
  * leader has answered yet, or if this server has not caught up.
  */
 uint64_t host_current_rev(struct host *);
+/* Return true if clients should use another server, see judge_server.h. */
+bool host_is_sick_follower(const struct host *);
 /* Return true if log records are waiting for storage to accept more jobs. */
 bool host_has_queued_records(const struct host *);
 /*

@@ -7,6 +7,7 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftd/server/children/group_process.h"
+#include "raftd/server/children/start_gateways.h"
 #include "raftd/server/children/start_groups.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/conf/setup_hints.h"
@@ -15,6 +16,7 @@
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/log_thread.h"
 #include "raftd/server/os/net.h"
+#include "raftd/server/os/usage.h"
 #include "raftd/server/peers/peer.h"
 #include "raftd/server/server.h"
 #include "raftd/server/storage/scrub.h"
@@ -110,6 +112,27 @@ env_cpu_clock(void *ctx)
 {
 	(void)ctx;
 	return clock_ns(CLOCK_PROCESS_CPUTIME_ID);
+}
+
+static bool
+env_read_usage(void *ctx, struct host_usage *u)
+{
+	const struct server *s = ctx;
+
+	u->cpu_ns = env_cpu_clock(ctx);
+	if (s->groups != NULL)
+		u->cpu_ns += groups_cpu_ns(s->groups);
+	for (unsigned i = 0; i < GATEWAYS; i++)
+		if (s->gateway[i] != NULL)
+			u->cpu_ns += gateway_process_cpu_ns(s->gateway[i]);
+	return usage_read_traffic("", &u->received, &u->sent) == 0;
+}
+
+static uint64_t
+env_millicores(void *ctx)
+{
+	(void)ctx;
+	return usage_millicores("");
 }
 
 static void
@@ -301,6 +324,8 @@ env_get_host_env(struct server *s)
 	    .client_user = env_client_user,
 	    .clock = env_clock,
 	    .cpu_clock = env_cpu_clock,
+	    .read_usage = s->group_process == NULL ? env_read_usage : NULL,
+	    .millicores = s->group_process == NULL ? env_millicores : NULL,
 	    .log = env_log,
 	    .spans = s->spans != NULL ? env_spans : NULL,
 	    .snapshot_start = env_snapshot_start,

@@ -4,16 +4,21 @@
 #include "tests/sim/limping.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
+#include "raftd/host/members/judge_server.h"
 #include "raftd/host/members/limping_leader.h"
 #include "tests/sim/planned_faults.h"
 #include "tests/sim/sim_network.h"
 
 #define BEGIN_NS (10 * SIM_S)
 #define SETTLED_NS (BEGIN_NS + 15 * SIM_S)
+#define QUOTA_PERIOD_NS (100 * SIM_MS)
 #define MBIT 125000 /* bytes per second */
 
 enum victim { LEADER, FOLLOWER, ALL };
+/* What other groups and the gateways use up, on servers that are all equal. */
+enum load { NO_LOAD, FILLS_CARD, FILLS_QUOTA };
 
 static const struct scenario {
 	uint64_t delay_ms, bytes_per_s;
@@ -24,6 +29,7 @@ static const struct scenario {
 	bool is_off;	    /* keep-slow-leader */
 	bool is_flooded;    /* the clients do not wait for responses */
 	bool moves;
+	enum load load;
 } scenarios[] = {
     {.delay_ms = 150, .moves = true},
     {.bytes_per_s = MBIT, .moves = true},
@@ -37,6 +43,12 @@ static const struct scenario {
     {.is_starved = true, .victim = FOLLOWER},
     {.delay_ms = 100, .victim = ALL},
     {.bytes_per_s = MBIT, .victim = ALL},
+    {.bytes_per_s = MBIT, .victim = ALL, .is_flooded = true},
+    {.load = FILLS_CARD},
+    {.load = FILLS_CARD, .victim = FOLLOWER},
+    {.load = FILLS_CARD, .victim = ALL},
+    {.load = FILLS_QUOTA},
+    {.load = FILLS_QUOTA, .victim = FOLLOWER},
 };
 #define SCENARIOS (sizeof(scenarios) / sizeof(scenarios[0]))
 
@@ -58,6 +70,8 @@ limping_draw_knobs(struct swarm *s, uint64_t seed)
 	s->slow_disk_us = s->slow_link_us = s->datagram = s->scrub_ms = 0;
 	s->store_spike_ppm = s->compound_ppm = s->archive_bytes = 0;
 	s->leases = s->lockers = s->watchers = s->forward_reads = 0;
+	/* A large drift could put the probes in step with a quota. */
+	s->drift_ppm = MIN(s->drift_ppm, 1000);
 	s->heartbeat_us = 50000;
 	s->election_us = 500000;
 	s->dial_ms = 100;
@@ -116,10 +130,85 @@ harm_victims(struct sim *sim, struct limping *l)
 			continue;
 		net_slow_down(sim, i, c->delay_ms * SIM_MS, c->bytes_per_s);
 		if (c->is_starved && sim->now >= l->pause_ns) {
+			sim->server[i]->millicores = 20;
+			sim->server[i]->usage.cpu_ns += 2 * SIM_MS;
 			server_pause(sim->server[i], 98 * SIM_MS);
 			l->pause_ns = sim->now + 100 * SIM_MS;
 		}
 	}
+}
+
+/* ---- equal servers under load -------------------------------------------- */
+
+static void
+draw_load(const struct sim *sim, struct limping *l)
+{
+	struct prng p;
+
+	prng_init(&p, sim->options.seed,
+	    ((uint64_t)PRNG_PLOT << 32) + PLANNED_LIMP + 2);
+	l->card_bytes_per_s = MBIT * ONE_OF(&p, 1, 10, 100, 1000, 10000);
+	l->millicores = prng_range(&p, 20, 600);
+	/* Longer queues would cause elections. */
+	l->queue_ns = prng_range(&p, 30, 200) * SIM_MS;
+	l->burst_ns = prng_range(&p, 100, 2000) * SIM_MS;
+	l->gap_ns = ONE_OF(&p, 0, 0, 1, 4) * l->burst_ns;
+}
+
+/* Let the load use a server for one step, or release the server. */
+static void
+apply_load(struct sim *sim, struct limping *l, unsigned number, bool is_loaded)
+{
+	struct server *s = sim->server[number];
+
+	if (get_scenario(&sim->conf)->load == FILLS_CARD) {
+		net_slow_down(sim, number, is_loaded ? l->queue_ns : 0,
+		    l->card_bytes_per_s);
+		if (is_loaded)
+			s->usage.sent +=
+			    l->card_bytes_per_s * LIMPING_STEP_NS / SIM_S;
+		return;
+	}
+	s->millicores = l->millicores;
+	if (!is_loaded || sim->now < l->pause_ns)
+		return;
+	s->usage.cpu_ns += QUOTA_PERIOD_NS * l->millicores / 1000;
+	server_pause(s, QUOTA_PERIOD_NS * (1000 - l->millicores) / 1000);
+	l->pause_ns = sim->now + QUOTA_PERIOD_NS;
+}
+
+static void
+load_victims(struct sim *sim, struct limping *l)
+{
+	bool is_on;
+
+	if (l->burst_ns == 0)
+		draw_load(sim, l);
+	is_on = sim->now % (l->burst_ns + l->gap_ns) < l->burst_ns;
+	for (unsigned i = 0; i < sim->server_count; i++)
+		apply_load(sim, l, i, is_on && is_victim(sim, l, i));
+}
+
+/* ---- the checks ---------------------------------------------------------- */
+
+/* Clients leave a sick server, so only a server with a fault may be sick. */
+static void
+check_verdicts(struct sim *sim, struct limping *l)
+{
+	const struct scenario *c = get_scenario(&sim->conf);
+	const bool has_fault =
+	    c->load == NO_LOAD && c->victim != ALL && !c->is_from_start;
+
+	for (unsigned i = 0; i < sim->server_count; i++) {
+		const struct server *s = sim->server[i];
+		const bool is_sick = server_is_up(s) && judge_is_sick(s->host);
+
+		if (is_sick && !(has_fault && is_victim(sim, l, i)))
+			sim_fail(sim, "s%u has no fault, but is sick", i + 1);
+		l->is_noticed |= is_sick;
+	}
+	if (has_fault && !l->is_noticed && sim->now >= SETTLED_NS)
+		sim_fail(sim, "slow links: no server has noticed its fault");
 }
 
 void
@@ -139,8 +228,13 @@ limping_step(struct sim *sim, struct limping *l)
 		l->leader = leader;
 		l->term = c->moves ? 0 : term;
 	}
-	if (l->leader != NULL)
-		harm_victims(sim, l);
+	if (l->leader != NULL) {
+		if (c->load != NO_LOAD)
+			load_victims(sim, l);
+		else
+			harm_victims(sim, l);
+		check_verdicts(sim, l);
+	}
 	if (l->term == 0 && sim->now >= SETTLED_NS) {
 		if (!c->moves || leader == NULL || leader == l->leader)
 			sim_fail(sim, "slow links: the wrong server leads");

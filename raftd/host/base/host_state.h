@@ -33,18 +33,24 @@
 #define HASH_MARK_EVERY 64u
 #define HASH_MARKS 40
 
+/* The test of a link's bandwidth, see link_width.h. */
+struct link_width {
+	uint32_t probes;     /* length of the current train */
+	bool is_repeated;    /* the last train had the same length */
+	uint64_t sent_ns;    /* of the current train; 0: the test has ended */
+	uint64_t padding_ns; /* result: time for one probe; 0: unknown */
+};
+
 /* The measurements of one link, see link_probes.h. */
 struct link_times {
 	bool reads_probes;
-	/* when the last probe was sent, and the last one with padding */
-	uint64_t sent_ns, padded_sent_ns;
 	/* when the oldest probe without an echo was sent; 0: there is none */
 	uint64_t waiting_ns;
 	struct peaks trips;
-	uint64_t usual_ns;     /* shortest round trip; 0: unknown */
-	uint64_t padded_ns[2]; /* last round trips with padding; 0: unknown */
-	uint64_t slow_ns;      /* round trip; 0: not slow */
-	struct probe theirs;   /* last probe from the peer */
+	uint64_t usual_ns; /* shortest round trip; 0: unknown */
+	uint64_t slow_ns;  /* round trip; 0: not slow */
+	struct link_width width;
+	struct probe ours, theirs; /* last probes to and from the peer */
 	uint64_t theirs_until_ns;
 };
 

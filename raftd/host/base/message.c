@@ -579,7 +579,7 @@ probe_put(
     struct mp_buf *b, uint32_t group, const struct probe *p, bool is_padded)
 {
 	static const uint8_t padding[PROBE_PADDING_LEN];
-	size_t start = checksum_begin(b, "probe", 6 + is_padded);
+	size_t start = checksum_begin(b, "probe", 8 + is_padded);
 
 	mp_put_u64(b, group);
 	mp_put_u64(b, p->sent_ns);
@@ -588,6 +588,8 @@ probe_put(
 	mp_put_u64(b, p->padding_ns);
 	mp_put_bool(b, p->is_resting);
 	checksum_put(b, start);
+	mp_put_u64(b, p->millicores);
+	mp_put_bool(b, p->is_delayed);
 	if (is_padded)
 		mp_put_bin(b, padding, sizeof(padding));
 }
@@ -618,6 +620,12 @@ probe_read(const struct frame *f, uint32_t *group_out, struct probe *out)
 	    mp_read_bool(&cur, &p.is_resting) < 0 ||
 	    checksum_read(&cur, f->params.p) < 0)
 		return -EPROTO;
+	/* An earlier release sends nothing here, or its padding. */
+	if (mp_read_u64(&cur, &p.millicores) < 0 ||
+	    mp_read_bool(&cur, &p.is_delayed) < 0) {
+		p.millicores = 0;
+		p.is_delayed = false;
+	}
 	*group_out = (uint32_t)group;
 	*out = p;
 	return 0;

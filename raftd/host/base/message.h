@@ -161,9 +161,12 @@ int vouch_read(const struct frame *, uint32_t *group, uint64_t *nonce);
 struct probe {
 	uint64_t sent_ns; /* by the sender's clock; the echo returns it */
 	uint64_t slow_ns; /* round trip to the receiver; 0: it is not slow */
-	/* The sender's round trip to a majority without the leader, and the
-	 * time that the padding adds to it; 0: unknown. */
+	/* The sender's round trip to the leader and a majority, without the
+	 * receiver, and the time that the padding adds to it; 0: unknown. */
 	uint64_t quorum_ns, padding_ns;
+	/* processors that the sender may use, in thousandths; 0: unknown */
+	uint64_t millicores;
+	bool is_delayed; /* see probes_delay_ns() */
 	bool is_resting; /* see limping_leader.h */
 };
 

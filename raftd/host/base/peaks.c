@@ -41,3 +41,13 @@ peaks_of_spans(const struct peaks *p)
 	    .middle = MAX(low, MIN(high, c)),
 	    .highest = MAX(high, c)};
 }
+
+uint64_t
+peaks_floor(const struct peaks *p)
+{
+	uint64_t lowest = UINT64_MAX;
+
+	for (unsigned i = 0; i < PEAKS_COUNT; i++)
+		lowest = MIN(lowest, p->ended[i]);
+	return lowest;
+}

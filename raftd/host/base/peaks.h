@@ -27,5 +27,7 @@ struct span_peaks {
 void peaks_add(struct peaks *, uint64_t value);
 void peaks_end_interval(struct peaks *);
 struct span_peaks peaks_of_spans(const struct peaks *);
+/* Return the value that every interval has reached. */
+uint64_t peaks_floor(const struct peaks *);
 
 #endif

@@ -5,7 +5,7 @@
 
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
-#include "raftd/host/members/sick_members.h"
+#include "raftd/host/members/link_probes.h"
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/replicate/replicate.h"
 
@@ -58,7 +58,7 @@ find_delay(const struct host *h, uint64_t id)
 						    : FLAW_SLOW_LINK;
 }
 
-/* A higher priority than the leader's outweighs a small delay. */
+/* With keep-slow-leader, a higher priority counts even on a sick server. */
 static bool
 is_sick(const struct host *h, uint64_t id, uint32_t at)
 {
@@ -67,8 +67,8 @@ is_sick(const struct host *h, uint64_t id, uint32_t at)
 	    members_priority(h, at) >
 	    (self >= 0 ? members_priority(h, (uint32_t)self) : 0);
 
-	return limp_is_unfit(h, id) &&
-	       (!is_preferred || limp_overrides_priority(h, id));
+	return probes_is_resting(h, id) &&
+	       !(is_preferred && h->opt.keeps_slow_leader);
 }
 
 static unsigned

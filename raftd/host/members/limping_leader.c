@@ -1,5 +1,5 @@
 /*
- * limping_leader.c - hand over the leadership if the leader's links are slow.
+ * limping_leader.c - hand over the leadership if the server is sick.
  */
 #include "raftd/host/members/limping_leader.h"
 
@@ -9,60 +9,33 @@
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/members/can_lead.h"
+#include "raftd/host/members/judge_server.h"
 #include "raftd/host/members/link_probes.h"
-#include "raftd/host/members/sick_members.h"
 #include "raftd/host/replicate/replicate.h"
 
 #define REST_FACTOR 4
 #define REST_MAX_NS (64 * LIMP_REST_MIN_NS)
 /* A rest ends only after the links have been quick for this time. */
 #define RECOVERY_NS (30000 * MS_NS)
-/* Measure the load at most this often, because it takes a system call. */
-#define MEASURE_NS (4 * MS_NS)
-/* The assumed bytes in flight for a member that receives a snapshot. */
-#define SNAPSHOT_BYTES (4u << 20)
 /* The time for the successor to catch up, in election timeouts. */
 #define HANDOVER_TIMEOUTS 3
 
 /* ---- the decision ------------------------------------------------------ */
 
-static void
-measure_load(struct host *h)
+/* With such round trips, requests pile up and elections are near. */
+static bool
+is_overwhelmed(const struct host *h, uint64_t slow_ns)
 {
-	struct limp_state *s = &h->members.limp;
-	struct raft_peer_status ps;
-	uint64_t bytes = 0, cpu_ns;
-
-	if (h->now.mono_ns - s->measured_ns < MEASURE_NS)
-		return;
-	cpu_ns = h->env.cpu_clock != NULL ? h->env.cpu_clock(h->env.ctx) : 0;
-	if (s->measured_ns != 0)
-		peaks_add(&s->work, cpu_ns - s->cpu_ns);
-	s->cpu_ns = cpu_ns;
-	s->measured_ns = h->now.mono_ns;
-	for (uint32_t i = 0; i < h->st.config.count; i++) {
-		if (raft_peer_status(h->raft, h->st.config.member[i].id, &ps) <
-		    0)
-			continue;
-		bytes += ps.state == RAFT_SNAPSHOTTING ? SNAPSHOT_BYTES
-						       : ps.inflight_bytes;
-	}
-	peaks_add(&s->bytes, bytes);
+	return slow_ns > h->opt.election_ns / 2;
 }
 
-/* Estimate the round trip of a member to a majority, if it had this load. */
+/* Return the round trip of a member to a majority without this server. */
 static uint64_t
-estimate_trip_ns(const struct host *h, uint64_t id)
+get_trip_ns(const struct host *h, uint64_t id)
 {
-	const struct limp_state *s = &h->members.limp;
 	const struct probe *p = probes_last_from(h, id);
-	const uint64_t bytes = peaks_of_spans(&s->bytes).highest;
 
-	if (p == NULL || p->quorum_ns == 0 || p->padding_ns == 0)
-		return UINT64_MAX;
-	/* A probe waits for one turn, and its echo for another. */
-	return p->quorum_ns + 2 * peaks_of_spans(&s->work).middle +
-	       p->padding_ns * (bytes / PROBE_PADDING_LEN);
+	return p != NULL && p->quorum_ns != 0 ? p->quorum_ns : UINT64_MAX;
 }
 
 /* Return the voter that would be much quicker than `slow_ns`, or RAFT_NONE. */
@@ -73,12 +46,12 @@ find_successor(const struct host *h, uint64_t slow_ns)
 	const int self = config_find_member(e, h->opt.id);
 	uint64_t to = RAFT_NONE, best_ns = UINT64_MAX, best_priority = 0;
 
-	if (self >= 0 && !limp_is_overwhelmed(h, slow_ns))
+	if (self >= 0 && !is_overwhelmed(h, slow_ns))
 		best_priority = members_priority(h, (uint32_t)self);
 	for (uint32_t i = 0; i < e->config.count; i++) {
 		const struct raft_member *m = &e->config.member[i];
 		const uint64_t priority = members_priority(h, i);
-		const uint64_t ns = estimate_trip_ns(h, m->id);
+		const uint64_t ns = get_trip_ns(h, m->id);
 
 		if (m->id == h->opt.id ||
 		    !member_can_lead(h, m->id, LEAD_SLOW_LINKS) ||
@@ -146,11 +119,10 @@ lead(struct host *h, uint64_t slow_ns)
 {
 	struct limp_state *s = &h->members.limp;
 
-	measure_load(h);
 	if (h->st.transfer_to != RAFT_NONE)
 		return;
 	if (s->to == RAFT_NONE) {
-		if (slow_ns != 0)
+		if (slow_ns != 0 && judge_is_sick(h))
 			start_handover(h, slow_ns);
 	} else if (h->now.mono_ns >= s->until_ns ||
 		   !members_is_reachable(h, s->to) ||
@@ -167,17 +139,16 @@ limp_turn(struct host *h)
 	const uint64_t now_ns = h->now.mono_ns;
 	uint64_t slow_ns = 0;
 
-	if (probes_turn(h)) {
-		peaks_end_interval(&s->work);
-		peaks_end_interval(&s->bytes);
+	judge_measure_work(h);
+	if (probes_end_interval(h)) {
+		judge_end_interval(h);
+		probes_send(h, judge_is_sick(h) || now_ns < s->rest_until_ns);
 		slow_ns = probes_slow_quorum_ns(h);
 	}
 	if (slow_ns != 0 && now_ns < s->rest_until_ns)
 		s->rest_until_ns = MAX(s->rest_until_ns, now_ns + RECOVERY_NS);
-	if (h->st.role != RAFT_LEADER) {
+	if (h->st.role != RAFT_LEADER)
 		s->to = RAFT_NONE;
-		s->measured_ns = 0;
-	} else if (!h->opt.keeps_slow_leader && !h->stopping && !h->broken) {
+	else if (!h->opt.keeps_slow_leader && !h->stopping && !h->broken)
 		lead(h, slow_ns);
-	}
 }

@@ -1,10 +1,8 @@
 /*
- * limping_leader.h - hand over the leadership if the leader's links are slow.
+ * limping_leader.h - hand over the leadership if the server is sick.
  *
- * A leader "limps" if it reaches a majority only over slow links, see
- * link_probes.h.  It hands over if another voter would be much quicker with the
- * same load.  That load is the leader's bytes in flight, and its own work: an
- * overload would only move with the leadership.
+ * A leader "limps" if its server is sick, see judge_server.h.  It hands over to
+ * a voter that reaches a majority much more quickly.
  *
  * Afterwards the server "rests": it gets the leadership back only by an
  * election or on request.  Each rest is longer than the one before, so

@@ -8,22 +8,20 @@
 #include <sys/param.h>
 
 #include "raftd/core/quorum.h"
+#include "raftd/host/members/link_width.h"
 
-#define SLOWER_FACTOR 3
 /* A busy machine delays a process by this much. */
 #define SLOWER_MIN_NS (25 * MS_NS)
 #define PROBE_VALID_NS (4 * PROBE_INTERVAL_NS)
 /* With this many steps, a lasting change becomes usual in about two days. */
 #define USUAL_STEPS (1u << 20)
-/* Shorter times for the padding cannot be measured. */
-#define PADDING_MIN_NS (MS_NS / 10)
 #define NEVER UINT64_MAX
 
 bool
 probes_is_much_slower(uint64_t ns, uint64_t other_ns)
 {
 	return ns > SLOWER_MIN_NS &&
-	       (ns - SLOWER_MIN_NS) / SLOWER_FACTOR > other_ns;
+	       (ns - SLOWER_MIN_NS) / PROBE_SLOWER_FACTOR > other_ns;
 }
 
 /* ---- messages ---------------------------------------------------------- */
@@ -47,6 +45,7 @@ probes_handle_probe(struct host *h, struct peer *p, const struct frame *f)
 		return -EPROTO;
 	if (group != h->group_id)
 		return 0;
+	width_note_probe(h, &probe);
 	p->times.theirs = probe;
 	p->times.theirs_until_ns = h->now.mono_ns + PROBE_VALID_NS;
 	mp_buf_reset(&h->wire);
@@ -64,21 +63,19 @@ probes_handle_echo(struct host *h, struct peer *p, const struct frame *f)
 
 	if (echo_read(f, &group, &sent_ns) < 0)
 		return -EPROTO;
-	if (group != h->group_id || t->waiting_ns == 0 ||
-	    sent_ns < t->waiting_ns || sent_ns > t->sent_ns)
+	if (group != h->group_id || width_handle_echo(h, p, sent_ns) ||
+	    t->waiting_ns == 0 || sent_ns < t->waiting_ns ||
+	    sent_ns > t->ours.sent_ns)
 		return 0;
 	trip_ns = h->env.clock(h->env.ctx) - sent_ns;
-	t->waiting_ns = sent_ns == t->sent_ns ? 0 : sent_ns + PROBE_INTERVAL_NS;
+	t->waiting_ns =
+	    sent_ns == t->ours.sent_ns ? 0 : sent_ns + PROBE_INTERVAL_NS;
 	peaks_add(&t->trips, trip_ns);
 	if (t->usual_ns == 0 || trip_ns < t->usual_ns)
 		t->usual_ns = trip_ns;
-	if (sent_ns == t->padded_sent_ns) {
-		t->padded_ns[1] = t->padded_ns[0];
-		t->padded_ns[0] = trip_ns;
-	} else if (h->st.role == RAFT_LEADER) {
-		/* Under load, a leader sends no heartbeats to measure this. */
+	/* Under load, a leader sends no heartbeats to measure this. */
+	if (h->st.role == RAFT_LEADER)
 		p->rtt_ns = trip_ns;
-	}
 	return 0;
 }
 
@@ -101,6 +98,14 @@ probes_last_from(const struct host *h, uint64_t id)
 		   : NULL;
 }
 
+bool
+probes_is_resting(const struct host *h, uint64_t id)
+{
+	const struct peer *p = host_find_peer(h, id);
+
+	return p != NULL && p->times.theirs.is_resting;
+}
+
 uint64_t
 probes_slow_ns(const struct host *h, uint64_t id)
 {
@@ -112,9 +117,22 @@ probes_slow_ns(const struct host *h, uint64_t id)
 	return MAX(p->times.slow_ns, theirs != NULL ? theirs->slow_ns : 0);
 }
 
-/* Return the time in which a majority responds, or 0 if it never does. */
+uint64_t
+probes_slowest_ns(const struct host *h)
+{
+	uint64_t ns = 0;
+
+	for (uint32_t i = 0; i < h->st.config.count; i++)
+		ns = MAX(ns, probes_slow_ns(h, h->st.config.member[i].id));
+	return ns;
+}
+
+/*
+ * Return the time in which a majority responds, or 0 if it never does.  The
+ * member `without` does not count.
+ */
 static uint64_t
-time_of_quorum(const struct host *h,
+time_of_quorum(const struct host *h, uint64_t without,
     uint64_t (*time_of)(const struct host *, const struct peer *))
 {
 	const struct raft_config *c = &h->st.config;
@@ -126,7 +144,7 @@ time_of_quorum(const struct host *h,
 
 		if (c->member[i].id == h->opt.id)
 			left[i] = NEVER;
-		else if (is_responding(h, p))
+		else if (is_responding(h, p) && p->id != without)
 			left[i] = NEVER - time_of(h, p);
 	}
 	most = quorum_index(c, left);
@@ -142,7 +160,38 @@ time_if_slow(const struct host *h, const struct peer *p)
 uint64_t
 probes_slow_quorum_ns(const struct host *h)
 {
-	return time_of_quorum(h, time_if_slow);
+	return time_of_quorum(h, RAFT_NONE, time_if_slow);
+}
+
+/* Do the same as time_of_quorum(), but also wait for the leader. */
+static uint64_t
+time_with_leader(const struct host *h, uint64_t without,
+    uint64_t (*time_of)(const struct host *, const struct peer *))
+{
+	const struct peer *p = host_find_peer(h, h->st.leader);
+	const uint64_t ns = time_of_quorum(h, without, time_of);
+
+	if (!is_responding(h, p) || p->id == without)
+		return ns;
+	return MAX(ns, time_of(h, p));
+}
+
+uint64_t
+probes_delay_ns(const struct host *h)
+{
+	return time_with_leader(h, RAFT_NONE, time_if_slow);
+}
+
+static uint64_t
+time_of_floor(const struct host *h, const struct peer *p)
+{
+	return MIN(peaks_floor(&p->times.trips), probes_slow_ns(h, p->id));
+}
+
+uint64_t
+probes_floor_ns(const struct host *h)
+{
+	return time_with_leader(h, RAFT_NONE, time_of_floor);
 }
 
 /*
@@ -152,21 +201,16 @@ probes_slow_quorum_ns(const struct host *h)
 static uint64_t
 time_of_trip(const struct host *h, const struct peer *p)
 {
-	const uint64_t middle_ns = peaks_of_spans(&p->times.trips).middle;
-	const uint64_t slow_ns = probes_slow_ns(h, p->id);
-
-	return p->id == h->st.leader ? NEVER : MAX(middle_ns, slow_ns);
+	return MAX(
+	    peaks_of_spans(&p->times.trips).middle, probes_slow_ns(h, p->id));
 }
 
 static uint64_t
 time_of_padding(const struct host *h, const struct peer *p)
 {
-	const struct link_times *t = &p->times;
-	const uint64_t ns = MIN(t->padded_ns[0], t->padded_ns[1]);
-
-	if (p->id == h->st.leader || ns == 0)
-		return NEVER;
-	return MAX(ns, t->usual_ns + PADDING_MIN_NS) - t->usual_ns;
+	(void)h;
+	return p->times.width.padding_ns != 0 ? p->times.width.padding_ns
+					      : NEVER;
 }
 
 void
@@ -221,37 +265,13 @@ end_interval(struct host *h, struct peer *p)
 		    t->usual_ns / MS_NS);
 }
 
-/* Return true if the link to the leader is slow, or may soon count as slow. */
-static bool
-suspects_leader(const struct host *h)
+/* Return the peer at this position of the configuration if it gets probes. */
+static struct peer *
+get_probed(struct host *h, uint32_t i)
 {
-	const struct peer *p = host_find_peer(h, h->st.leader);
+	struct peer *p = host_peer(h, h->st.config.member[i].id);
 
-	return p != NULL && (is_unusual(&p->times,
-				 peaks_of_spans(&p->times.trips).highest) ||
-				probes_slow_ns(h, p->id) != 0);
-}
-
-static void
-send_probe(struct host *h, struct peer *p, struct probe probe)
-{
-	struct link_times *t = &p->times;
-	/* A resting server must find out whether its links are still narrow. */
-	const bool pads =
-	    probe.is_resting || (p->id != h->st.leader && suspects_leader(h));
-	const bool is_padded = pads && h->members.probes % PEAKS_PER_SPAN == 0;
-
-	if (!pads)
-		t->padded_ns[0] = t->padded_ns[1] = 0;
-	if (is_padded)
-		t->padded_sent_ns = probe.sent_ns;
-	if (t->waiting_ns == 0)
-		t->waiting_ns = probe.sent_ns;
-	t->sent_ns = probe.sent_ns;
-	probe.slow_ns = t->slow_ns;
-	mp_buf_reset(&h->wire);
-	probe_put(&h->wire, h->group_id, &probe, is_padded);
-	host_send_wire(h, p->id);
+	return p != NULL && p->link_up && p->times.reads_probes ? p : NULL;
 }
 
 uint64_t
@@ -263,25 +283,66 @@ probes_deadline(const struct host *h)
 }
 
 bool
-probes_turn(struct host *h)
+probes_end_interval(struct host *h)
 {
-	struct probe probe;
+	struct peer *p;
 
 	if (h->now.mono_ns < probes_deadline(h))
 		return false;
-	probe = (struct probe){.sent_ns = h->now.mono_ns,
-	    .quorum_ns = time_of_quorum(h, time_of_trip),
-	    .padding_ns = time_of_quorum(h, time_of_padding),
-	    .is_resting = h->now.mono_ns < h->members.limp.rest_until_ns};
-	for (uint32_t i = 0; i < h->st.config.count; i++) {
-		struct peer *p = host_peer(h, h->st.config.member[i].id);
-
-		if (p == NULL || !p->link_up || !p->times.reads_probes)
-			continue;
-		end_interval(h, p);
-		send_probe(h, p, probe);
-	}
+	for (uint32_t i = 0; i < h->st.config.count; i++)
+		if ((p = get_probed(h, i)) != NULL)
+			end_interval(h, p);
 	h->members.probed_ns = h->now.mono_ns;
 	h->members.probes++;
 	return true;
+}
+
+static void
+send_probe(struct host *h, struct peer *p, bool is_resting)
+{
+	struct link_times *t = &p->times;
+
+	t->ours = (struct probe){.sent_ns = h->now.mono_ns,
+	    .slow_ns = t->slow_ns,
+	    .quorum_ns = time_with_leader(h, p->id, time_of_trip),
+	    .padding_ns = time_of_quorum(h, p->id, time_of_padding),
+	    .millicores = h->members.millicores,
+	    .is_delayed = probes_delay_ns(h) != 0,
+	    .is_resting = is_resting};
+	if (t->waiting_ns == 0)
+		t->waiting_ns = h->now.mono_ns;
+	mp_buf_reset(&h->wire);
+	/* Without padding, the narrow links of a resting server look quick. */
+	probe_put(&h->wire, h->group_id, &t->ours,
+	    is_resting && h->members.probes % PEAKS_PER_SPAN == 0);
+	host_send_wire(h, p->id);
+}
+
+/* Return true if this server or another one needs a verdict. */
+static bool
+is_judging(const struct host *h)
+{
+	for (uint32_t i = 0; i < h->st.config.count; i++) {
+		const struct probe *p =
+		    probes_last_from(h, h->st.config.member[i].id);
+
+		if (p != NULL && p->is_delayed)
+			return true;
+	}
+	return probes_slowest_ns(h) != 0;
+}
+
+void
+probes_send(struct host *h, bool is_resting)
+{
+	const bool tests = width_schedule(h, is_judging(h));
+	struct peer *p;
+
+	for (uint32_t i = 0; i < h->st.config.count; i++) {
+		if ((p = get_probed(h, i)) == NULL)
+			continue;
+		send_probe(h, p, is_resting);
+		if (tests)
+			width_begin_test(h, p);
+	}
 }

@@ -10,9 +10,9 @@
  * gets little processor time only sends while it runs, so its own probes return
  * quickly.
  *
- * An idle link looks quick even if it is narrow.  If a follower's link to the
- * leader is slow, the follower therefore pads some probes to the other members,
- * and reports how quickly it could reach a majority.  See limping_leader.h.
+ * Each probe also says how quickly its sender could reach the leader and a
+ * majority without the receiver.  judge_server.h compares a server with these
+ * reports.
  */
 #ifndef RAFTD_HOST_MEMBERS_LINK_PROBES_H
 #define RAFTD_HOST_MEMBERS_LINK_PROBES_H
@@ -21,25 +21,36 @@
 
 /* Periods of schedulers, such as 100 ms, must not divide this interval. */
 #define PROBE_INTERVAL_NS (477 * MS_NS)
+/* A time is much slower than another if it is this many times as long. */
+#define PROBE_SLOWER_FACTOR 3
 
 /* Call this before the peer's nonce is updated. */
 void probes_read_hello(struct peer *, const struct host_hello *);
 /* Handle the messages "probe" and "echo".  Return 0 or -EPROTO. */
 int probes_handle_probe(struct host *, struct peer *, const struct frame *);
 int probes_handle_echo(struct host *, struct peer *, const struct frame *);
-/* Send the probes if they are due.  Return true if an interval has ended. */
-bool probes_turn(struct host *);
+/* Evaluate the interval if it is over.  Then return true, and call the next. */
+bool probes_end_interval(struct host *);
+void probes_send(struct host *, bool is_resting);
 uint64_t probes_deadline(const struct host *);
 
 /* Return the last probe of a member, or NULL if it is too old. */
 const struct probe *probes_last_from(const struct host *, uint64_t id);
+/* Return true if another member says that it is sick, or still rests. */
+bool probes_is_resting(const struct host *, uint64_t id);
 /* Return the round trip of the link to a member if it is slow, otherwise 0. */
 uint64_t probes_slow_ns(const struct host *, uint64_t id);
+/* Return the highest result of probes_slow_ns(). */
+uint64_t probes_slowest_ns(const struct host *);
 /*
  * Return the time to reach a majority if that needs a slow link.  Return 0 if
  * a majority has quick links, or is unreachable.
  */
 uint64_t probes_slow_quorum_ns(const struct host *);
+/* Do the same for a majority that includes the leader. */
+uint64_t probes_delay_ns(const struct host *);
+/* Return the part of that delay that every recent round trip has had. */
+uint64_t probes_floor_ns(const struct host *);
 /* Return true if `ns` exceeds `other_ns` by more than the usual jitter. */
 bool probes_is_much_slower(uint64_t ns, uint64_t other_ns);
 /* Append the array "slow_links" of the status. */

@@ -20,12 +20,25 @@ struct level_raise {
 	uint32_t logged;
 };
 
-struct limp_state {
-	/* The leader's bytes in flight, and its processor time between two
-	 * measurements. */
-	struct peaks bytes, work;
+/* See judge_server.h. */
+enum verdict { VERDICT_OK, VERDICT_BUSY, VERDICT_SICK };
+
+struct judge_state {
+	enum verdict verdict;
+	uint64_t sick_until_ns;
+	uint64_t changes; /* to or from VERDICT_SICK */
+	/* The load of the whole server in each interval: bytes per second, and
+	 * thousandths of a processor. */
+	struct peaks bytes, millicores;
+	/* The totals at the start of the interval; `read_ns` 0: unknown. */
+	uint64_t read_ns, received, sent, server_cpu_ns;
+	/* The processor time of this process between two measurements. */
+	struct peaks work;
 	uint64_t measured_ns, cpu_ns; /* both clocks at the last measurement */
-	uint64_t to, until_ns;	      /* the handover; RAFT_NONE: none */
+};
+
+struct limp_state {
+	uint64_t to, until_ns;		 /* the handover; RAFT_NONE: none */
 	uint64_t rest_ns, rest_until_ns; /* length and end of the last rest */
 };
 
@@ -38,7 +51,14 @@ struct members_state {
 	uint64_t probed_ns; /* start of the current interval */
 	uint64_t probes;    /* number of ended intervals */
 
-	struct limp_state limp; /* limping_leader.c */
+	/* link_width.c */
+	uint64_t test_ns, test_pause_ns; /* next test, and the pause after it */
+	uint64_t keep_ns;		 /* the results are valid until then */
+	uint64_t tested_until_ns;
+	uint64_t millicores; /* see struct probe */
+
+	struct judge_state judge; /* judge_server.c */
+	struct limp_state limp;	  /* limping_leader.c */
 
 	/* cluster_plan.c */
 	struct plan plan;

@@ -8,6 +8,7 @@
 
 #include "raftd/host/group/group.h"
 #include "raftd/host/members/group_members.h"
+#include "raftd/host/members/judge_server.h"
 #include "raftd/host/placement/placement.h"
 #include "raftd/host/report/report.h"
 
@@ -44,7 +45,7 @@ notice_get_links(const struct host *h)
 uint64_t
 host_notice_version(const struct host *h)
 {
-	return h->placement.version;
+	return h->placement.version + h->members.judge.changes;
 }
 
 void
@@ -55,6 +56,7 @@ host_fill_notice(const struct host *h, const struct plan *p, uint32_t group,
 
 	memset(n, 0, sizeof(*n));
 	n->is_trusted = host_is_trusted(h);
+	n->is_sick = judge_is_sick(h);
 	if (g == NULL)
 		return;
 	memcpy(&n->set, &g->set, sizeof(n->set));

@@ -13,8 +13,8 @@
 #include "raftd/host/log/log.h"
 #include "raftd/host/members/can_lead.h"
 #include "raftd/host/members/group_members.h"
+#include "raftd/host/members/judge_server.h"
 #include "raftd/host/members/link_probes.h"
-#include "raftd/host/members/sick_members.h"
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/report/health.h"
@@ -310,7 +310,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 57 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
+	mp_put_map(b, 58 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
@@ -372,6 +372,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	put_days_left(h, b, "peer_cert_days", h->report.certificates.peer_ms);
 	mp_put_str(b, "slow_links");
 	probes_put_slow(h, b);
+	mp_put_kv_str(b, "verdict", judge_verdict_name(h));
 	if (h->env.put_links != NULL)
 		h->env.put_links(h->env.ctx, b);
 	mp_put_kv_u64(b, "time_ms", h->now.wall_ms);
@@ -562,7 +563,7 @@ put_member(
 	put_changes(h, b, id == h->opt.id);
 	put_link(b, p); /* appends 2 keys */
 	mp_put_kv_u64(b, "group", h->group_id);
-	mp_put_kv_bool(b, "limping", limp_is_unfit(h, id));
+	mp_put_kv_bool(b, "limping", probes_is_resting(h, id));
 	mp_put_kv_bool(b, "can_lead", member_can_lead(h, id, LEAD_OPTIONAL));
 }
 

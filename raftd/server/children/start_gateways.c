@@ -20,6 +20,7 @@
 #include "raftctl/lib/wire/mp.h"
 #include "raftd/server/children/restart_delay.h"
 #include "raftd/server/os/log.h"
+#include "raftd/server/os/usage.h"
 
 struct gateway_process {
 	const char *name;
@@ -220,6 +221,12 @@ bool
 gateway_process_is_running(const struct gateway_process *g)
 {
 	return g->pid > 0;
+}
+
+uint64_t
+gateway_process_cpu_ns(const struct gateway_process *g)
+{
+	return g->pid > 0 ? usage_cpu_ns(g->pid) : 0;
 }
 
 void

@@ -84,6 +84,7 @@ void gateway_process_update(
 /* Ask the program to finish its requests and exit.  Do not restart it. */
 void gateway_process_drain(struct gateway_process *);
 bool gateway_process_is_running(const struct gateway_process *);
+uint64_t gateway_process_cpu_ns(const struct gateway_process *);
 /* Kill the program if it is still running.  The argument can be NULL. */
 void gateway_process_free(struct gateway_process *);
 

@@ -21,6 +21,7 @@
 #include "raftd/server/children/group_process.h"
 #include "raftd/server/os/clocks.h"
 #include "raftd/server/os/log.h"
+#include "raftd/server/os/usage.h"
 #include "raftwal/directory/registry_note.h"
 
 #define ARGUMENTS_MAX 4096
@@ -605,6 +606,16 @@ uint64_t
 groups_tick(struct groups *gs, struct host_time t)
 {
 	return local_groups_tick(gs->local, t);
+}
+
+uint64_t
+groups_cpu_ns(const struct groups *gs)
+{
+	uint64_t ns = 0;
+
+	for (unsigned i = 0; i < gs->count; i++)
+		ns += usage_cpu_ns(gs->process[i].pid);
+	return ns;
 }
 
 void

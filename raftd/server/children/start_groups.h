@@ -77,6 +77,8 @@ bool groups_exited(const struct groups *);
 uint32_t groups_count(const struct groups *);
 /* Return true if no group except group 1 runs here or is waiting to start. */
 bool groups_unused(const struct groups *);
+/* Return the processor time of the running processes. */
+uint64_t groups_cpu_ns(const struct groups *);
 /* Send SIGHUP or SIGUSR1 to all processes. */
 void groups_signal(struct groups *, int signal);
 

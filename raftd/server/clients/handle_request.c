@@ -441,7 +441,7 @@ answer_hello(struct conn *c, uint64_t msgid)
 	(void)hex_encode(id->cluster, IDENTITY_ID_LEN, cluster);
 	mp_buf_init(&b);
 	frame_put_ok(&b, msgid);
-	mp_put_map(&b, 9 + c->explains);
+	mp_put_map(&b, 10 + c->explains);
 	if (c->explains)
 		mp_put_kv_bool(&b, "explain", true);
 	mp_put_kv_u64(&b, "protocol", WIRE_PROTOCOL);
@@ -456,6 +456,7 @@ answer_hello(struct conn *c, uint64_t msgid)
 	mp_put_kv_u64(&b, "time", host_replicated_ms(c->service->host));
 	mp_put_kv_u64(&b, "now", host_replicated_now(c->service->host));
 	mp_put_kv_bool(&b, TRACE_METHOD, true);
+	mp_put_kv_bool(&b, "sick", host_is_sick_follower(c->service->host));
 	conn_send_answer(c, &b);
 }
 

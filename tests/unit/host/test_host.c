@@ -18,7 +18,8 @@
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/members/group_members.h"
-#include "raftd/host/members/sick_members.h"
+#include "raftd/host/members/judge_server.h"
+#include "raftd/host/members/link_probes.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/report/metrics.h"
 #include "raftd/host/report/report.h"
@@ -2050,7 +2051,7 @@ send_echo(const struct peer *p)
 	struct frame f;
 
 	mp_buf_init(&b);
-	echo_put(&b, server.host->group_id, p->times.sent_ns);
+	echo_put(&b, server.host->group_id, p->times.ours.sent_ns);
 	ck_assert_int_eq(frame_parse(b.data, b.len, &f), 0);
 	ck_assert_int_eq(host_peer_message(server.host, p->id, &f), 0);
 	mp_buf_release(&b);
@@ -2091,14 +2092,31 @@ START_TEST(test_voter_is_preferred_again_after_a_pause)
 }
 END_TEST
 
-/* Let server 2 report this slow link, and quick links to the others. */
-static void
-report_slow_link(uint64_t slow_ms, uint64_t duration_ms)
+/* The load of the server: megabytes per second, and its share of one core. */
+static uint64_t load_mb_per_s, load_percent;
+
+static bool
+read_load(void *ctx, struct host_usage *u)
 {
-	const struct probe probe = {.slow_ns = slow_ms * MS_NS,
+	(void)ctx;
+	*u = (struct host_usage){.sent = server.now_ns / 1000 * load_mb_per_s,
+	    .cpu_ns = server.now_ns / 100 * load_percent};
+	return true;
+}
+
+/*
+ * Let server 2 report this slow link, and quick links of 100 MB/s to the
+ * others.
+ */
+static void
+report_slow_link(uint64_t slow_ms, uint64_t millicores)
+{
+	const struct probe probe = {.sent_ns = 1,
+	    .slow_ns = slow_ms * MS_NS,
 	    .quorum_ns = MS_NS,
-	    .padding_ns = MS_NS};
-	const uint64_t end_ns = server.now_ns + duration_ms * MS_NS;
+	    .padding_ns = PROBE_PADDING_LEN * UINT64_C(10),
+	    .millicores = millicores};
+	const uint64_t end_ns = server.now_ns + 5000 * MS_NS;
 	struct mp_buf b;
 
 	mp_buf_init(&b);
@@ -2113,36 +2131,59 @@ report_slow_link(uint64_t slow_ms, uint64_t duration_ms)
 	mp_buf_release(&b);
 }
 
-/* A busy leader computes for the whole of each turn, which takes 50 ms. */
-START_TEST(test_leader_stays_if_its_own_work_explains_the_delay)
+START_TEST(test_leader_stays_if_its_load_explains_the_delay)
 {
 	static const struct {
-		bool is_busy;
-		uint64_t slow_ms, successor;
-	} row[] = {{false, 250, 2}, {true, 250, RAFT_NONE}, {true, 400, 2}};
+		uint64_t slow_ms, mb_per_s, percent, their_millicores;
+		bool has_long_turns; /* it computes for all 50 ms of each */
+		bool is_sick;
+	} row[] = {{250, 1, 1, 1000, false, true},
+	    {250, 100, 1, 1000, false, false},
+	    {2500, 100, 1, 1000, false, false}, {250, 1, 20, 200, false, false},
+	    {250, 1, 20, 4000, false, true}, {250, 0, 0, 1000, true, false},
+	    {400, 0, 0, 1000, true, true},
+	    /* An earlier release does not report its processors. */
+	    {250, 0, 0, 0, false, false}};
 
 	lead_three_members();
-	server.host->env.cpu_clock = row[_i].is_busy ? env_clock : NULL;
-	report_slow_link(0, 5000);
+	load_mb_per_s = row[_i].mb_per_s;
+	load_percent = row[_i].percent;
+	server.host->env.read_usage = read_load;
+	server.host->env.cpu_clock = row[_i].has_long_turns ? env_clock : NULL;
+	report_slow_link(0, row[_i].their_millicores);
 	ck_assert(keeps_leading());
-	report_slow_link(row[_i].slow_ms, 5000);
+	ck_assert_str_eq(judge_verdict_name(server.host), "ok");
+	report_slow_link(row[_i].slow_ms, row[_i].their_millicores);
 	ck_assert_int_eq(server.host->st.role, RAFT_LEADER);
-	ck_assert_uint_eq(server.host->st.transfer_to, row[_i].successor);
+	ck_assert_str_eq(
+	    judge_verdict_name(server.host), row[_i].is_sick ? "sick" : "busy");
+	ck_assert_uint_eq(
+	    server.host->st.transfer_to, row[_i].is_sick ? 2 : RAFT_NONE);
 }
 END_TEST
 
-/* The link to server 3 is quick (0), or as slow as that to server 2 (1). */
-START_TEST(test_overloaded_leader_does_not_blame_its_followers)
+/* Only group 1 reads the usage.  It finds the server busy (0) or sick (1). */
+START_TEST(test_other_group_follows_the_verdict_of_its_server)
 {
 	lead_three_members();
-	sender = 3;
-	ck_assert_ptr_null(receive_hello_from("peer:3", 1, 10, 8));
-	host_link_up(server.host, 3);
-	host_peer_linked(server.host, 3, time_of(&server));
-	host_peer(server.host, 2)->times.slow_ns = 160 * MS_NS;
-	host_peer(server.host, 3)->times.slow_ns = _i ? 110 * MS_NS : 0;
-	ck_assert(limp_is_unfit(server.host, 2) == !_i);
-	ck_assert(!limp_is_unfit(server.host, 3));
+	server.host->group.notice.is_sick = _i;
+	report_slow_link(250, 0);
+	ck_assert_uint_eq(server.host->st.transfer_to, _i ? 2 : RAFT_NONE);
+	ck_assert(!host_is_sick_follower(server.host));
+}
+END_TEST
+
+/* A slow link can be the leader's own load, so only the follower can tell. */
+START_TEST(test_follower_is_unfit_only_by_its_own_report)
+{
+	struct link_times *t;
+
+	lead_three_members();
+	t = &host_peer(server.host, 2)->times;
+	t->slow_ns = 160 * MS_NS;
+	ck_assert(!probes_is_resting(server.host, 2));
+	t->theirs.is_resting = true;
+	ck_assert(probes_is_resting(server.host, 2));
 }
 END_TEST
 
@@ -3155,9 +3196,10 @@ main(void)
 	tcase_add_loop_test(t, test_slow_voter_is_not_preferred, 0, 2);
 	tcase_add_test(t, test_voter_is_preferred_again_after_a_pause);
 	tcase_add_loop_test(
-	    t, test_leader_stays_if_its_own_work_explains_the_delay, 0, 3);
+	    t, test_leader_stays_if_its_load_explains_the_delay, 0, 8);
 	tcase_add_loop_test(
-	    t, test_overloaded_leader_does_not_blame_its_followers, 0, 2);
+	    t, test_other_group_follows_the_verdict_of_its_server, 0, 2);
+	tcase_add_test(t, test_follower_is_unfit_only_by_its_own_report);
 	tcase_add_test(t, test_leader_with_a_hung_disk_steps_down);
 	tcase_add_test(t, test_slowly_read_piece_of_a_snapshot_is_sent);
 	tcase_add_test(t, test_add_waits_for_a_slow_handshake);

@@ -537,6 +537,10 @@ processes_change_env_cb(void *admin, struct host_env *env)
 	env->peers_changed = peers_changed_cb;
 	env->report_replicas = report_replicas_cb;
 	env->first_group_level = is_first(p) ? NULL : first_group_level_cb;
+	if (!is_first(p)) {
+		env->read_usage = NULL;
+		env->millicores = NULL;
+	}
 }
 
 /* ---- starts, turns and ends ---------------------------------------------- */
