@@ -267,6 +267,8 @@ answer_cb(struct link *l, const struct frame *f, uint64_t now)
 	enum wire_status st;
 	bool has_second_part;
 
+	if (sick_servers_read(&r->servers, l, f))
+		return;
 	if (f->msgid > UINT32_MAX || (f->msgid & SLOT_MASK) >= r->slot_count) {
 		r->stray++;
 		return;
@@ -276,8 +278,6 @@ answer_cb(struct link *l, const struct frame *f, uint64_t now)
 		r->stray++;
 		return;
 	}
-	if (!waits_on_purpose(&s->op))
-		slow_servers_count(&r->slow, l->endpoint, now - s->sent_ns);
 	if (f->error.len != 1 || f->error.p[0] != 0xc0) {
 		wire_read_error(f->error, &err);
 		if (err.status == WIRE_STOPPING)
@@ -503,8 +503,7 @@ follow_leader(struct run *r, uint64_t now)
 
 	if (!r->seeks_leader)
 		return;
-	to_leave =
-	    r->only_writes ? UINT64_MAX : slow_servers_find(&r->slow, now);
+	to_leave = r->only_writes ? UINT64_MAX : r->servers.sick;
 	if ((to_leave == 0 && r->finder.link.state == LINK_CLOSED) ||
 	    !finder_poll(&r->finder, now))
 		return;
@@ -602,9 +601,12 @@ wait_events(struct run *r, uint64_t ns)
 static void
 flush_links(struct run *r)
 {
-	unsigned i;
+	const bool asks = r->seeks_leader && !r->only_writes;
+	const uint64_t now = asks ? mono_ns() : 0;
 
-	for (i = 0; i < r->opt->connections; i++) {
+	for (unsigned i = 0; i < r->opt->connections; i++) {
+		if (asks)
+			sick_servers_ask(&r->servers, &r->links[i].link, now);
 		if (r->links[i].link.out.len > 0)
 			link_flush(&r->links[i].link);
 		leave_server(r, &r->links[i]);

@@ -22,7 +22,7 @@
 #include "loadgen/load/operations.h"
 #include "loadgen/load/run_options.h"
 #include "loadgen/load/shared_connection.h"
-#include "loadgen/load/slow_servers.h"
+#include "loadgen/load/sick_servers.h"
 
 /* In a closed loop, a client pauses for this time after an error. */
 #define RUN_PAUSE_NS 5000000u
@@ -74,7 +74,7 @@ struct run {
 	bool seeks_leader;
 	struct leader_finder finder; /* only with seeks_leader */
 	bool only_writes;
-	struct slow_servers slow;
+	struct sick_servers servers;
 	struct run_slot *slots;
 	uint32_t slot_count;
 	uint32_t open; /* number of requests without a response */

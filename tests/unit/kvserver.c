@@ -83,6 +83,11 @@ execute(const struct frame *q, struct mp_buf *reply, struct wire_error *err)
 		put_status(reply);
 		return WIRE_OK;
 	}
+	if (mp_span_eq(q->method, "hello")) {
+		mp_put_map(reply, 1);
+		mp_put_kv_bool(reply, "sick", faults.sick);
+		return WIRE_OK;
+	}
 	if (mp_span_eq(q->method, "get") && is_nth(faults.stale_every) &&
 	    before.len > 0) {
 		mp_put_raw(reply, before.data, before.len);

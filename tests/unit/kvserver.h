@@ -19,6 +19,7 @@ struct kvserver_faults {
 	uint32_t mute_every;   /* never respond to each n-th */
 	uint32_t stale_every;  /* return an old value for each n-th get */
 	bool follower;	       /* role in status */
+	bool sick;	       /* verdict in hello */
 };
 
 struct kvserver {

@@ -141,13 +141,12 @@ enum leader_state {
 struct leader_search {
 	bool is_wanted;
 	enum leader_state state;
-	unsigned writes; /* writes since the last check or read */
-	/* time of slow calls since the last check, less that of fast calls */
-	uint64_t lost_ns;
-	/* duration of the call that showed the server to be slow, or 0 */
-	uint64_t slow_call_ns;
-	uint64_t check_ns; /* earliest time of the next check */
-	unsigned searches; /* number of checks in a row that met a follower */
+	unsigned writes;     /* writes since the last check or read */
+	uint64_t check_ns;   /* earliest time to ask who leads */
+	uint64_t verdict_ns; /* when to ask if the server is sick; 0: not set */
+	bool wants_leader; /* in the last check; else any server that is well */
+	bool is_sick;	   /* the server of the last check */
+	unsigned searches; /* number of checks in a row that began a search */
 	struct client *scout; /* NULL before the first search */
 	unsigned from, to;    /* `from` was current when the search began */
 	char cluster[CLIENT_CLUSTER_LEN_MAX + 1];
@@ -319,7 +318,7 @@ bool call_is_repeatable(const struct call *);
 /* client_leader.c */
 /* Delay or prevent the move if this new call needs the current server. */
 void leader_note_call(struct client *, const char *method, unsigned flags);
-/* Count a successful call.  Now and then, ask its server who leads. */
+/* Count a successful call.  Now and then, send `hello` to its server. */
 void leader_count_call(const struct call *, struct conn *);
 /* Process the response to conn_ask_for_leader(). */
 void leader_handle_hello(struct client *, struct conn *, struct mp_span result);

@@ -1,5 +1,5 @@
 /*
- * client_leader.c - move a client to the leader if that is faster.
+ * client_leader.c - move a client to the leader, or away from a sick follower.
  *
  * A follower forwards each write and relays its response, which costs both
  * servers processor time.  After several writes in a row, the client therefore
@@ -8,9 +8,10 @@
  * client moves only to a leader that has responded to the scout, so an
  * unreachable endpoint delays no call.
  *
- * Other clients leave their reads to a follower, unless it is slow.  If slow
- * calls have cost a client a second, it searches in the same way, and moves if
- * the leader responds much faster.
+ * Other clients leave their reads to a follower, however long these take.  Only
+ * the follower can tell load from a fault, so they ask it once a second while
+ * they make calls.  If it is sick, they search in the same way for the next
+ * server that is not.
  */
 #include <string.h>
 
@@ -22,24 +23,28 @@
 /* time between two checks; it doubles while the leader is out of reach */
 #define PAUSE_NS UINT64_C(1000000000)
 #define PAUSE_DOUBLINGS_MAX 6
-/* A longer `get` is slow.  A write needs a disk, and gets WIRE_SLOW_MS. */
-#define SLOW_GET_NS UINT64_C(5000000)
-#define SLOW_WRITE_NS (WIRE_SLOW_MS * UINT64_C(1000000))
-#define LOST_NS_MAX UINT64_C(1000000000)
+
+struct greeting {
+	struct mp_span cluster;
+	bool is_leader, is_sick;
+};
 
 /* Decode the result of `hello`.  Return false if it names no leader. */
 static bool
-read_hello(struct mp_span result, bool *is_leader, struct mp_span *cluster)
+read_hello(struct mp_span result, struct greeting *g)
 {
 	struct mp_cur c = mp_cur_span(result);
 	struct mp_map m;
 	uint64_t id, leader;
 
+	g->is_sick = false;
 	if (mp_read_mapping(&c, &m) < 0 || mp_get_u64(&m, "id", &id) < 0 ||
 	    mp_get_u64(&m, "leader", &leader) < 0 ||
-	    mp_get_bytes(&m, "cluster", cluster, CLIENT_CLUSTER_LEN_MAX) < 0)
+	    mp_opt_bool(&m, "sick", &g->is_sick) < 0 ||
+	    mp_get_bytes(&m, "cluster", &g->cluster, CLIENT_CLUSTER_LEN_MAX) <
+		0)
 		return false;
-	*is_leader = id == leader;
+	g->is_leader = id == leader;
 	return true;
 }
 
@@ -65,13 +70,10 @@ end_search(struct client *cl, enum leader_state state)
 	client_schedule(scout);
 }
 
-/* Return false if the leader is too far away to replace a slow follower. */
 static bool
-is_worth_moving(const struct leader_search *s)
+is_suitable(const struct leader_search *s, const struct greeting *g)
 {
-	return s->slow_call_ns == 0 ||
-	       2 * link_greeting_trip_ns(&s->scout->conns[s->to]) <
-		   s->slow_call_ns;
+	return s->wants_leader ? g->is_leader : !g->is_sick;
 }
 
 static void ask_next_endpoint(struct client *);
@@ -81,14 +83,13 @@ scout_cb(const struct client_reply *r, void *ctx)
 {
 	struct client *cl = ctx;
 	struct leader_search *s = &cl->leader;
-	struct mp_span cluster;
-	bool is_leader;
+	struct greeting g;
 
 	/* If a server fails, the scout gets the response of another one. */
 	if (r->status == WIRE_OK && r->server == s->to &&
-	    read_hello(r->result, &is_leader, &cluster) && is_leader &&
-	    mp_span_eq(cluster, s->cluster))
-		end_search(cl, is_worth_moving(s) ? LEADER_FOUND : LEADER_IDLE);
+	    read_hello(r->result, &g) && is_suitable(s, &g) &&
+	    mp_span_eq(g.cluster, s->cluster))
+		end_search(cl, LEADER_FOUND);
 	else
 		ask_next_endpoint(cl);
 }
@@ -139,48 +140,42 @@ is_prompt(const struct call *call)
 	       (mp_read_bytes(&c, &method) == 0 && mp_span_eq(method, "get"));
 }
 
-/* Count a call that took `ns`.  Return true if its server is too slow. */
+/* Return true if it is time to ask the server whether it is sick. */
 static bool
-count_lost_time(struct leader_search *s, const struct call *call, uint64_t ns)
+is_verdict_due(
+    struct leader_search *s, const struct call *call, uint64_t now_ns)
 {
 	if (!call_suits_any_server(call)) {
-		s->lost_ns = 0; /* the caller wants this server */
+		s->verdict_ns = 0; /* the caller wants this server */
 		return false;
 	}
-	if (!is_prompt(call))
-		return false;
-	if (ns < (call->flags & CLIENT_READ ? SLOW_GET_NS : SLOW_WRITE_NS)) {
-		s->lost_ns -= ns < s->lost_ns ? ns : s->lost_ns;
-		return false;
-	}
-	/* A single late response, as during an election, is not enough. */
-	s->lost_ns += ns < LOST_NS_MAX / 3 ? ns : LOST_NS_MAX / 3;
-	return s->lost_ns >= LOST_NS_MAX;
+	if (s->verdict_ns == 0)
+		s->verdict_ns = now_ns + PAUSE_NS;
+	return now_ns >= s->verdict_ns && is_prompt(call);
 }
 
 void
 leader_count_call(const struct call *call, struct conn *c)
 {
 	struct leader_search *s = &c->client->leader;
-	const uint64_t ns = c->received_ns - call->sent_ns;
-	bool is_slow;
+	const uint64_t now_ns = c->received_ns;
+	const uint64_t next_ns = now_ns + (PAUSE_NS << s->searches);
 
-	if (!s->is_wanted || s->state == LEADER_SEARCHING ||
-	    !servers_have_choice(c->client->set))
+	if (!s->is_wanted || s->state != LEADER_IDLE)
 		return;
-	is_slow = count_lost_time(s, call, ns);
-	if (s->state == LEADER_FOUND) {
-		if (is_slow)
-			s->slow_call_ns = ns;
+	s->writes += call->seq != 0;
+	if (c->leader_msgid != 0)
+		return; /* a slow link still has the last check */
+	if (s->writes >= WRITES_MIN && now_ns >= s->check_ns) {
+		s->wants_leader = true;
+		s->writes = 0;
+		s->check_ns = next_ns;
+	} else if (is_verdict_due(s, call, now_ns)) {
+		s->wants_leader = false;
+	} else {
 		return;
 	}
-	s->writes += call->seq != 0;
-	if ((s->writes < WRITES_MIN && !is_slow) || mono_ns() < s->check_ns)
-		return;
-	s->slow_call_ns = s->writes < WRITES_MIN ? ns : 0;
-	s->writes = 0;
-	s->lost_ns = 0;
-	s->check_ns = mono_ns() + (PAUSE_NS << s->searches);
+	s->verdict_ns = next_ns;
 	conn_ask_for_leader(c);
 }
 
@@ -188,21 +183,22 @@ void
 leader_handle_hello(struct client *cl, struct conn *c, struct mp_span result)
 {
 	struct leader_search *s = &cl->leader;
-	struct mp_span cluster;
-	bool is_leader;
+	struct greeting g;
 
+	c->leader_msgid = 0;
 	if (s->state != LEADER_IDLE || c != &cl->conns[cl->current] ||
-	    !read_hello(result, &is_leader, &cluster))
+	    !read_hello(result, &g))
 		return;
-	if (is_leader) {
+	if (g.is_leader || (s->is_sick && !g.is_sick))
 		s->searches = 0;
+	s->is_sick = g.is_sick;
+	if (is_suitable(s, &g))
 		return;
-	}
 	if (s->scout == NULL && (s->scout = client_new(cl->set, 0)) == NULL)
 		return;
 	s->searches += s->searches < PAUSE_DOUBLINGS_MAX;
-	memcpy(s->cluster, cluster.p, cluster.len);
-	s->cluster[cluster.len] = '\0';
+	memcpy(s->cluster, g.cluster.p, g.cluster.len);
+	s->cluster[g.cluster.len] = '\0';
 	s->state = LEADER_SEARCHING;
 	s->from = s->to = cl->current;
 	ask_next_endpoint(cl);
@@ -230,7 +226,7 @@ leader_holds_calls(const struct client *cl)
 	const struct leader_search *s = &cl->leader;
 	const struct call *call;
 
-	if (s->state != LEADER_FOUND || s->slow_call_ns == 0 || !s->is_wanted ||
+	if (s->state != LEADER_FOUND || !s->is_sick || !s->is_wanted ||
 	    cl->current != s->from)
 		return false;
 	TAILQ_FOREACH (call, &cl->conns[cl->current].calls, link)

@@ -63,6 +63,7 @@ struct server {
 	const char *cluster;	   /* cluster in hello, NULL: "ours" */
 	/* its addresses in the list of members; NULL: its path */
 	const char *client, *peer;
+	bool is_sick;
 	/* delay of a connection's first requests, and of its later ones */
 	unsigned first_delay_ms, delay_ms;
 	int fd;
@@ -242,10 +243,11 @@ answer(struct peer *p, const struct frame *f)
 		}
 		frame_put_ok(&p->out, f->msgid);
 		mp_put_map(&p->out,
-		    has_sessions + (s->group != 0) + (leader != 0 ? 3 : 0));
+		    has_sessions + (s->group != 0) + (leader != 0 ? 4 : 0));
 		if (leader != 0) {
 			mp_put_kv_u64(&p->out, "id", (size_t)(s - servers) + 1);
 			mp_put_kv_u64(&p->out, "leader", leader);
+			mp_put_kv_bool(&p->out, "sick", s->is_sick);
 			mp_put_kv_str(&p->out, "cluster",
 			    s->cluster != NULL ? s->cluster : "ours");
 		}
@@ -1955,31 +1957,36 @@ START_TEST(test_only_one_command_of_a_series_waits_for_a_late_server)
 }
 END_TEST
 
-START_TEST(test_reader_leaves_only_a_slow_follower)
+/* Server 2 leads.  The bits of `sick` are the servers that are sick. */
+START_TEST(test_reader_leaves_only_a_sick_follower)
 {
 	static const struct {
 		const char *mode;
-		unsigned follower_ms, leader_ms, server;
-	} row[] = {{"linearizable", 150, 0, 2}, {"linearizable", 10, 0, 2},
-	    {"linearizable", 3, 0, 0}, {"linearizable", 20, 20, 0},
-	    {"stale", 20, 0, 0}};
+		unsigned follower_ms, sick, server;
+	} row[] = {{"linearizable", 150, 0, 0}, {"linearizable", 10, 0, 0},
+	    {"linearizable", 10, 1, 1}, {"linearizable", 10, 3, 2},
+	    {"linearizable", 10, 7, 0}, {"stale", 20, 1, 0}};
 
 	use_cluster();
 	servers[0].delay_ms = row[_i].follower_ms;
-	servers[2].first_delay_ms = row[_i].leader_ms;
-	get_repeatedly(row[_i].mode, 2000 / row[_i].follower_ms);
+	for (unsigned i = 0; i < 3; i++)
+		servers[i].is_sick = row[_i].sick >> i & 1;
+	get_repeatedly(row[_i].mode, 3000 / row[_i].follower_ms);
 	ck_assert_uint_eq(client_server(client), row[_i].server);
+	if (row[_i].sick == 0)
+		ck_assert_uint_eq(servers[1].accepted + servers[2].accepted, 0);
 }
 END_TEST
 
 /* Keep a write open at all times: the server responds to groups of ten. */
-START_TEST(test_overlapping_writes_leave_a_slow_follower)
+START_TEST(test_overlapping_writes_leave_a_sick_follower)
 {
 	struct outcome o = {0};
 
 	use_cluster();
 	servers[0].mode = REVERSE;
 	servers[0].delay_ms = 150;
+	servers[0].is_sick = true;
 	for (int i = 0; i < 5; i++)
 		start_write(&o);
 	for (int ms = 0; ms < 4000; ms++) {
@@ -2097,8 +2104,8 @@ main(void)
 	tcase_add_loop_test(
 	    t, test_race_finds_a_server_of_the_same_cluster, 0, 3);
 	tcase_add_test(t, test_spare_takes_over_during_its_check);
-	tcase_add_loop_test(t, test_reader_leaves_only_a_slow_follower, 0, 5);
-	tcase_add_test(t, test_overlapping_writes_leave_a_slow_follower);
+	tcase_add_loop_test(t, test_reader_leaves_only_a_sick_follower, 0, 6);
+	tcase_add_test(t, test_overlapping_writes_leave_a_sick_follower);
 	tcase_add_test(
 	    t, test_only_one_command_of_a_series_waits_for_a_late_server);
 	suite_add_tcase(s, t);

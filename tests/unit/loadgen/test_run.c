@@ -478,9 +478,9 @@ count_connects_cb(struct link *l)
 
 /* Start a follower and a leader, in this order. */
 static void
-start_two_servers(void)
+start_two_servers(bool is_sick)
 {
-	struct kvserver_faults faults = {.follower = true};
+	struct kvserver_faults faults = {.follower = true, .sick = is_sick};
 	unsigned count;
 	char list[256];
 
@@ -534,7 +534,7 @@ START_TEST(test_writes_move_to_the_second_address_of_the_leader)
 {
 	struct endpoint dead;
 
-	start_two_servers();
+	start_two_servers(false);
 	ck_assert_int_eq(endpoint_parse("/nowhere", 8, &dead, NULL), 0);
 	endpoints[1].addr[1] = endpoints[1].addr[0];
 	endpoints[1].addr[0] = dead.addr[0];
@@ -553,7 +553,7 @@ END_TEST
  */
 START_TEST(test_no_write_fails_if_the_leader_refuses_a_connection)
 {
-	start_two_servers();
+	start_two_servers(false);
 	opt.clients = opt.connections = KVSERVER_CONNS_MAX * 3 / 2;
 	init_connected_run();
 	run_until_reconnects(opt.connections / 2);
@@ -562,7 +562,7 @@ END_TEST
 
 START_TEST(test_reads_histories_and_target_any_keep_all_servers)
 {
-	start_two_servers();
+	start_two_servers(false);
 	opt.work.share[WORK_GET] = _i == 0;
 	opt.history = _i == 1 ? "-" : NULL;
 	opt.has_target = _i == 2;
@@ -582,7 +582,7 @@ START_TEST(test_link_avoids_a_silent_server_before_its_limit)
 {
 	struct link *l;
 
-	start_two_servers();
+	start_two_servers(false);
 	ck_assert_int_eq(kill(other.pid, SIGSTOP), 0);
 	ck_assert_int_eq(waitpid(other.pid, NULL, WUNTRACED), other.pid);
 	opt.connections = 1;
@@ -601,35 +601,13 @@ START_TEST(test_link_avoids_a_silent_server_before_its_limit)
 }
 END_TEST
 
-START_TEST(test_only_a_much_slower_server_is_slow)
+START_TEST(test_reads_leave_a_sick_follower)
 {
-	/* one row per second; 0 ms: no response */
-	static const struct {
-		uint64_t ms[2], slow;
-	} row[] = {{{1, 5}, 0}, {{1, 5}, 0}, {{1, 50}, 0}, {{90, 200}, 0},
-	    {{1, 50}, 0}, {{1, 50}, 2}, {{5, 0}, 0}, {{50, 0}, 0},
-	    {{50, 0}, 1}};
-	static struct slow_servers s;
-
-	for (uint64_t i = 0; i < sizeof(row) / sizeof(row[0]); i++) {
-		for (unsigned k = 0; k < 2; k++)
-			if (row[i].ms[k] > 0)
-				slow_servers_count(
-				    &s, k, row[i].ms[k] * 1000000);
-		ck_assert_uint_eq(
-		    slow_servers_find(&s, i * 1000000000), row[i].slow);
-	}
-}
-END_TEST
-
-START_TEST(test_reads_leave_a_slow_follower)
-{
-	start_two_servers();
+	start_two_servers(true);
 	opt.work.share[WORK_GET] = 50;
 	opt.connections = 1;
 	opt.rate = 500;
 	init_connected_run();
-	run.slow = (struct slow_servers){.slow = 1, .next_ns = UINT64_MAX};
 	run_until_reconnects(1);
 	ck_assert_uint_eq(run.links[0].link.endpoint, 1);
 }
@@ -861,7 +839,7 @@ main(void)
 	tcase_add_loop_test(
 	    load, test_reads_histories_and_target_any_keep_all_servers, 0, 3);
 	tcase_add_test(load, test_link_avoids_a_silent_server_before_its_limit);
-	tcase_add_test(load, test_reads_leave_a_slow_follower);
+	tcase_add_test(load, test_reads_leave_a_sick_follower);
 	tcase_add_test(load, test_a_signal_ends_the_run);
 	tcase_add_test(load, test_the_history_of_a_good_server_is_linearizable);
 	tcase_add_test(load, test_unknown_outcomes_are_recorded);
@@ -869,7 +847,6 @@ main(void)
 	tcase_add_test(load, test_stale_reads_of_a_server_are_detected);
 	tcase_add_test(options, test_options_are_parsed);
 	tcase_add_test(options, test_invalid_options_are_usage_errors);
-	tcase_add_test(rules, test_only_a_much_slower_server_is_slow);
 	suite_add_tcase(s, load);
 	suite_add_tcase(s, options);
 	suite_add_tcase(s, rules);
