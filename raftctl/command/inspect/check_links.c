@@ -176,6 +176,25 @@ check_links(struct findings *f, json_t *status)
 
 /* ---- slow links -------------------------------------------------------- */
 
+static bool
+has_verdict(const struct member_answer_row *row, const char *verdict)
+{
+	return strcmp(get_text(row->status, "verdict"), verdict) == 0;
+}
+
+bool
+cluster_is_busy(const struct member_answers *s)
+{
+	bool is_busy = false;
+
+	for (unsigned i = 0; i < s->count; i++) {
+		if (has_verdict(&s->rows[i], "sick"))
+			return false;
+		is_busy |= has_verdict(&s->rows[i], "busy");
+	}
+	return is_busy;
+}
+
 /* Return the round trip that a server reports for a slow link, or 0. */
 static long long
 get_reported_ms(const struct member_answer_row *from, uint64_t to)
@@ -213,18 +232,25 @@ count_slow_links(const struct member_answers *s, unsigned row)
 void
 check_slow_links(struct findings *f, const struct member_answers *s)
 {
+	const bool is_busy = cluster_is_busy(s);
 	char what[32];
 
 	for (unsigned a = 0; a < s->count; a++) {
 		(void)snprintf(what, sizeof(what), "server %llu",
 		    (unsigned long long)s->rows[a].id);
+		if (has_verdict(&s->rows[a], "sick"))
+			add_finding(f, what, false,
+			    "sick: its load does not explain its slow links; "
+			    "check its network and its processor quota");
 		for (unsigned b = 0; b < s->count; b++) {
 			if (get_slow_ms(s, a, b) == 0 ||
 			    count_slow_links(s, a) < count_slow_links(s, b))
 				continue;
-			add_finding(f, what, false,
-			    "slow network, or a busy server: round trips to "
-			    "server %llu have risen to %lld ms",
+			add_finding(f, what, is_busy,
+			    "%s: round trips to server %llu have risen to %lld "
+			    "ms",
+			    is_busy ? "high load"
+				    : "slow network, or a busy server",
 			    (unsigned long long)s->rows[b].id,
 			    get_slow_ms(s, a, b));
 		}

@@ -70,8 +70,8 @@ check_certificate(struct findings *f, const char *what, json_t *status,
 #define REQUESTS_MIN 10
 
 static void
-check_request_times(
-    struct findings *f, const char *what, json_t *status, const char *kind)
+check_request_times(struct findings *f, const char *what, json_t *status,
+    const char *kind, bool is_busy)
 {
 	json_t *spent =
 	    json_object_get(json_object_get(status, "spent_ms"), kind);
@@ -80,7 +80,7 @@ check_request_times(
 
 	if (part != NULL && mean > WIRE_SLOW_MS &&
 	    json_integer_value(json_object_get(spent, "count")) >= REQUESTS_MIN)
-		add_finding(f, what, false,
+		add_finding(f, what, is_busy,
 		    "slow %ss: the recent average is %.0f ms, with %.0f ms "
 		    "spent in '%s'; 'raftctl --explain' shows the breakdown "
 		    "for a single request",
@@ -98,7 +98,8 @@ advise_on_query(enum wire_reason reason)
 }
 
 static void
-check_server(struct findings *f, const struct member_answer_row *row)
+check_server(
+    struct findings *f, const struct member_answer_row *row, bool is_busy)
 {
 	json_t *st = row->status, *unsafe, *p99, *setting;
 	char what[300];
@@ -124,8 +125,8 @@ check_server(struct findings *f, const struct member_answer_row *row)
 		add_finding(f, what, false,
 		    "slow disk: 1%% of the syncs take %.0f ms or more",
 		    json_number_value(p99));
-	check_request_times(f, what, st, "write");
-	check_request_times(f, what, st, "read");
+	check_request_times(f, what, st, "write", is_busy);
+	check_request_times(f, what, st, "read", is_busy);
 	add_server_problems(f, row);
 	check_links(f, st);
 	unsafe = json_object_get(st, "unsafe");
@@ -280,7 +281,7 @@ check_bootstrap(struct findings *f, const struct member_answers *s)
 
 /* Check the network between the servers, as measured by the leader. */
 static void
-check_network(struct cli *cli, struct findings *f)
+check_network(struct cli *cli, struct findings *f, bool is_busy)
 {
 	struct wire_error e;
 	json_t *members = call_for_json(cli, "members", &e), *m, *trip;
@@ -295,7 +296,7 @@ check_network(struct cli *cli, struct findings *f)
 			continue;
 		(void)snprintf(what, sizeof(what), "member %lld",
 		    (long long)jsontext_integer(m, "id"));
-		add_finding(f, what, false,
+		add_finding(f, what, is_busy,
 		    "slow network, or a busy server: the round trip from the "
 		    "leader takes %.0f ms",
 		    json_number_value(trip));
@@ -420,7 +421,7 @@ check_cluster(
 	check_levels(f, s);
 	check_bootstrap(f, s);
 	check_leadership(cli, f, &e);
-	check_network(cli, f);
+	check_network(cli, f, cluster_is_busy(s));
 	check_slow_links(f, s);
 	check_groups(cli, f, s, CHECK_ALL, replicas);
 	check_stores(f, s, replicas);
@@ -440,7 +441,7 @@ cmd_doctor(struct cli *cli, int argc, char **argv)
 		status = cli_error(cli, &e);
 	if (status < 0) {
 		for (unsigned i = 0; i < s.count; i++)
-			check_server(&f, &s.rows[i]);
+			check_server(&f, &s.rows[i], cluster_is_busy(&s));
 		if (has_response(&s))
 			check_cluster(cli, &f, &s);
 		else
