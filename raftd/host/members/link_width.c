@@ -8,8 +8,9 @@
 #define TRAIN_PROBES_MAX 512
 /* A train that needs this long has filled the link, or has met a stall. */
 #define FULL_NS (40 * MS_NS)
-/* This bit in its time marks the last probe of a train. */
-#define TRAIN_END (UINT64_C(1) << 63)
+/* In place of a time, the last probe of a train has a number up to this, and
+ * the others have 0. */
+#define TRAIN_NUMBER_MAX 65535
 /* The trains of other members begin and end at about the same time. */
 #define TESTED_NS (1000 * MS_NS)
 #define PAUSE_MIN_NS (8000 * MS_NS)
@@ -53,6 +54,12 @@ width_schedule(struct host *h, bool is_needed)
 	return true;
 }
 
+static uint64_t
+get_number(const struct link_width *w)
+{
+	return 1 + (w->sent_ns + w->probes) % TRAIN_NUMBER_MAX;
+}
+
 static void
 send_train(struct host *h, struct peer *p, uint32_t probes, bool is_repeated)
 {
@@ -67,7 +74,7 @@ send_train(struct host *h, struct peer *p, uint32_t probes, bool is_repeated)
 	w->sent_ns = h->env.clock(h->env.ctx);
 	h->members.tested_until_ns = h->now.mono_ns + TESTED_NS;
 	for (uint32_t i = 1; i <= probes; i++) {
-		probe.sent_ns = i == probes ? w->sent_ns | TRAIN_END : 0;
+		probe.sent_ns = i == probes ? get_number(w) : 0;
 		mp_buf_reset(&h->wire);
 		probe_put(&h->wire, h->group_id, &probe, true);
 		host_send_wire(h, p->id);
@@ -88,7 +95,7 @@ width_handle_echo(struct host *h, struct peer *p, uint64_t sent_ns)
 	    MAX(peaks_floor(&p->times.trips), p->times.usual_ns);
 	uint64_t ns;
 
-	if (w->sent_ns == 0 || sent_ns != (w->sent_ns | TRAIN_END))
+	if (w->sent_ns == 0 || sent_ns != get_number(w))
 		return false;
 	ns = MAX(h->env.clock(h->env.ctx) - w->sent_ns, empty_ns) - empty_ns;
 	if (ns < FULL_NS && w->probes < TRAIN_PROBES_MAX) {
@@ -105,7 +112,7 @@ width_handle_echo(struct host *h, struct peer *p, uint64_t sent_ns)
 void
 width_note_probe(struct host *h, const struct probe *probe)
 {
-	if (probe->sent_ns == 0 || (probe->sent_ns & TRAIN_END) != 0)
+	if (probe->sent_ns <= TRAIN_NUMBER_MAX)
 		h->members.tested_until_ns = h->now.mono_ns + TESTED_NS;
 }
 

@@ -2111,7 +2111,7 @@ read_load(void *ctx, struct host_usage *u)
 static void
 report_slow_link(uint64_t slow_ms, uint64_t millicores)
 {
-	const struct probe probe = {.sent_ns = 1,
+	const struct probe probe = {.sent_ns = server.now_ns,
 	    .slow_ns = slow_ms * MS_NS,
 	    .quorum_ns = MS_NS,
 	    .padding_ns = PROBE_PADDING_LEN * UINT64_C(10),
