@@ -30,6 +30,13 @@ gateway_process_drain(struct gateway_process *g)
 	g->is_draining = true;
 }
 
+uint64_t
+gateway_process_cpu_ns(const struct gateway_process *g)
+{
+	(void)g;
+	return 0;
+}
+
 bool
 gateway_process_is_running(const struct gateway_process *g)
 {
