@@ -76,6 +76,18 @@ may_move(const struct call_list *list)
 	return true;
 }
 
+/* A server gets a write before its greeting while it is the only entry. */
+static bool
+has_write(const struct conn *c)
+{
+	const struct call *call;
+
+	TAILQ_FOREACH (call, &c->calls, link)
+		if ((call->flags & CLIENT_READ) == 0)
+			return true;
+	return false;
+}
+
 /* ---- the race ------------------------------------------------------------ */
 
 static bool
@@ -86,7 +98,7 @@ may_race(const struct client *cl)
 	return cl->pending > 0 && !cl->set->explain &&
 	       !cl->leader.has_gone_back && link_is_unfinished(c) &&
 	       may_move(&cl->queue) && may_move(&cl->waiting) &&
-	       may_move(&c->calls);
+	       may_move(&c->calls) && !has_write(c);
 }
 
 static void

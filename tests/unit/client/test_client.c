@@ -1922,6 +1922,29 @@ START_TEST(test_spare_takes_over_during_its_check)
 }
 END_TEST
 
+/* The lookup for the spare leaves one address, so the write need not wait. */
+START_TEST(test_race_ends_when_the_late_server_has_a_write)
+{
+	struct outcome o = {0};
+
+	name_order = "01";
+	use_link(NAME, 0, 0);
+	leader = SERVERS;
+	ck_assert_int_eq(session_call(5000).status, WIRE_OK);
+	conn_close(&client->conns[0]);
+	servers[0].mode = DEAF;
+	servers[1].first_delay_ms = 10;
+	clock_ms += 2000;
+	start_write(&o);
+	turn();
+	name_order = "1";
+	set->endpoints[0].failed = true;
+	wait_for_calls();
+	ck_assert_int_eq(o.status, WIRE_OK);
+	ck_assert_uint_eq(servers[1].calls, 1);
+}
+END_TEST
+
 static char late_server[ENDPOINT_TEXT_MAX];
 
 static bool
@@ -2104,6 +2127,7 @@ main(void)
 	tcase_add_loop_test(
 	    t, test_race_finds_a_server_of_the_same_cluster, 0, 3);
 	tcase_add_test(t, test_spare_takes_over_during_its_check);
+	tcase_add_test(t, test_race_ends_when_the_late_server_has_a_write);
 	tcase_add_loop_test(t, test_reader_leaves_only_a_sick_follower, 0, 6);
 	tcase_add_test(t, test_overlapping_writes_leave_a_sick_follower);
 	tcase_add_test(
