@@ -101,6 +101,8 @@ may_race(const struct client *cl)
 	       may_move(&c->calls) && !has_write(c);
 }
 
+static void delay_cb(struct deadline *);
+
 static void
 start_delay(struct client *cl)
 {
@@ -108,6 +110,7 @@ start_delay(struct client *cl)
 	const unsigned doublings =
 	    r->spares < DELAY_DOUBLINGS_MAX ? r->spares : DELAY_DOUBLINGS_MAX;
 
+	r->delay.expired_cb = delay_cb;
 	client_set_deadline(cl->set, &r->delay,
 	    mono_ns() + ((cl->set->race_ns + r->usual_ns) << doublings));
 }
@@ -152,7 +155,6 @@ race_note_dialed(struct conn *c)
 		return;
 	cl->race.spares = 0;
 	cl->race.last = cl->current;
-	cl->race.delay.expired_cb = delay_cb;
 	start_delay(cl);
 }
 

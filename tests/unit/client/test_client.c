@@ -1945,6 +1945,28 @@ START_TEST(test_race_ends_when_the_late_server_has_a_write)
 }
 END_TEST
 
+/* Another client of the set looks up the name during a handshake of TLS. */
+START_TEST(test_race_begins_when_a_name_gets_a_second_address)
+{
+	struct outcome o = {0};
+
+	name_order = "0";
+	use_link(NAME, 0, 0);
+	leader = SERVERS;
+	servers[0].mode = DEAF;
+	start_write(&o);
+	turn();
+	name_order = "01";
+	set->endpoints[0].looked_up = 0;
+	set->endpoints[0].failed = true;
+	ck_assert_int_eq(endpoint_look_up(&set->endpoints[0], NULL), 0);
+	race_note_progress(&client->conns[0]);
+	wait_for_calls();
+	ck_assert_int_eq(o.status, WIRE_OK);
+	ck_assert_uint_eq(servers[1].calls, 1);
+}
+END_TEST
+
 static char late_server[ENDPOINT_TEXT_MAX];
 
 static bool
@@ -2128,6 +2150,7 @@ main(void)
 	    t, test_race_finds_a_server_of_the_same_cluster, 0, 3);
 	tcase_add_test(t, test_spare_takes_over_during_its_check);
 	tcase_add_test(t, test_race_ends_when_the_late_server_has_a_write);
+	tcase_add_test(t, test_race_begins_when_a_name_gets_a_second_address);
 	tcase_add_loop_test(t, test_reader_leaves_only_a_sick_follower, 0, 6);
 	tcase_add_test(t, test_overlapping_writes_leave_a_sick_follower);
 	tcase_add_test(
