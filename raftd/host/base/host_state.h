@@ -36,7 +36,10 @@
 /* The test of a link's bandwidth, see link_width.h. */
 struct link_width {
 	uint32_t probes;     /* length of the current train */
-	bool is_repeated;    /* the last train had the same length */
+	uint32_t total;	     /* probes in all trains of this test */
+	bool is_repeated;    /* the last train has filled the link */
+	uint64_t until_ns;   /* when to stop repeating the longest train */
+	uint64_t last_ns;    /* time for the last such train, or UINT64_MAX */
 	uint64_t sent_ns;    /* of the current train; 0: the test has ended */
 	uint64_t padding_ns; /* result: time for one probe; 0: unknown */
 };

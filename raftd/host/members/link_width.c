@@ -6,6 +6,13 @@
 #include <sys/param.h>
 
 #define TRAIN_PROBES_MAX 512
+/* The probes in flight on all links together, if the members are near. */
+#define NEAR_PROBES 64
+/* A train may have one more probe for each such part of the round trip. */
+#define DISTANCE_NS 64000
+/* These limits end a test whose longest trains have not filled the link. */
+#define TEST_PROBES 1000
+#define TEST_NS (500 * MS_NS)
 /* A train that needs this long has filled the link, or has met a stall. */
 #define FULL_NS (40 * MS_NS)
 /* In place of a time, the last probe of a train has a number up to this, and
@@ -72,6 +79,7 @@ send_train(struct host *h, struct peer *p, uint32_t probes, bool is_repeated)
 	if (h->env.peer_backlog(h->env.ctx, p->id) > HOST_BACKLOG_MAX / 2)
 		return;
 	w->sent_ns = h->env.clock(h->env.ctx);
+	w->total += probes;
 	h->members.tested_until_ns = h->now.mono_ns + TESTED_NS;
 	for (uint32_t i = 1; i <= probes; i++) {
 		probe.sent_ns = i == probes ? get_number(w) : 0;
@@ -84,7 +92,29 @@ send_train(struct host *h, struct peer *p, uint32_t probes, bool is_repeated)
 void
 width_begin_test(struct host *h, struct peer *p)
 {
+	struct link_width *w = &p->times.width;
+
+	w->total = 0;
+	w->until_ns = h->env.clock(h->env.ctx) + TEST_NS;
+	w->last_ns = UINT64_MAX;
 	send_train(h, p, 1, false);
+}
+
+/* Heartbeats wait for the whole train that exhausts the burst of a link. */
+static uint64_t
+get_probes_max(const struct host *h, const struct peer *p)
+{
+	const uint32_t links = MAX(h->st.config.count, 2) - 1;
+
+	return MIN(NEAR_PROBES / links + p->times.usual_ns / DISTANCE_NS,
+	    TRAIN_PROBES_MAX);
+}
+
+static void
+end_test(struct link_width *w, uint64_t ns)
+{
+	w->sent_ns = 0;
+	w->padding_ns = MAX(ns / w->probes, 1);
 }
 
 bool
@@ -93,18 +123,24 @@ width_handle_echo(struct host *h, struct peer *p, uint64_t sent_ns)
 	struct link_width *w = &p->times.width;
 	const uint64_t empty_ns =
 	    MAX(peaks_floor(&p->times.trips), p->times.usual_ns);
-	uint64_t ns;
+	uint64_t now_ns, ns;
 
 	if (w->sent_ns == 0 || sent_ns != get_number(w))
 		return false;
-	ns = MAX(h->env.clock(h->env.ctx) - w->sent_ns, empty_ns) - empty_ns;
-	if (ns < FULL_NS && w->probes < TRAIN_PROBES_MAX) {
-		send_train(h, p, 2 * w->probes, false);
-	} else if (ns >= FULL_NS && !w->is_repeated) {
+	now_ns = h->env.clock(h->env.ctx);
+	ns = MAX(now_ns - w->sent_ns, empty_ns) - empty_ns;
+	if (ns >= FULL_NS && w->is_repeated) {
+		end_test(w, ns);
+	} else if (ns >= FULL_NS) {
 		send_train(h, p, w->probes, true);
+	} else if (2 * w->probes <= get_probes_max(h, p)) {
+		send_train(h, p, 2 * w->probes, false);
+	} else if (w->total < TEST_PROBES && now_ns < w->until_ns) {
+		w->last_ns = ns;
+		send_train(h, p, w->probes, false);
 	} else {
-		w->sent_ns = 0;
-		w->padding_ns = MAX(ns / w->probes, 1);
+		/* A short stall can delay one train. */
+		end_test(w, MIN(ns, w->last_ns));
 	}
 	return true;
 }

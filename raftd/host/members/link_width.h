@@ -4,8 +4,9 @@
  * An idle link looks quick even if it is narrow, and many networks let a short
  * burst pass above their rate.  The test therefore sends trains of padded
  * probes, and doubles their length until two trains in a row have filled the
- * link for a moment.  It takes about a fifth of a second of a narrow link, and
- * at most 8 MiB of a wide one.
+ * link for a moment.  Raft's messages wait behind a train, so its length has a
+ * limit, at which the test repeats it instead.  The test takes about a fifth of
+ * a second of a narrow link, and at most 8 MiB of a wide one.
  *
  * Only group 1 tests its links, and only while a member has a slow link.  It
  * then repeats the test after growing pauses.
