@@ -294,8 +294,10 @@ host_peer_message(struct host *h, uint64_t peer, const struct frame *f)
 	if (mp_span_eq(f->method, "space")) {
 		if (space_read(f, &group, &full) < 0)
 			return -EPROTO;
-		if (group == h->group_id)
+		if (group == h->group_id) {
 			pressure_set_peer(h, peer, full);
+			room_handle_report(h, p, f);
+		}
 		return 0;
 	}
 	/*

@@ -457,6 +457,7 @@ struct group_notice {
 	unsigned capacity; /* see plan_capacity() */
 	bool is_current;   /* group 1 is up to date, and can store records */
 	bool is_trusted;   /* see host_is_trusted() */
+	bool lacks_room;   /* the copy of the first move does not fit */
 	/* The replica is from a directory in which group 1 has lost data. */
 	bool is_suspect;
 	bool is_sick; /* see judge_server.h */
@@ -475,6 +476,15 @@ void host_fill_notice(const struct host *, const struct plan *, uint32_t group,
 void host_handle_report(struct host *, const struct replica_set *);
 /* Pass a notice of group 1 to the replica of another group. */
 void host_handle_notice(struct host *, const struct group_notice *);
+
+/* A measurement of the disk, in bytes.  `used` is this replica's part. */
+struct host_disk {
+	uint64_t size, free, used;
+};
+/* Report the last measurement before a turn, see placement/disk_room.c. */
+void host_set_disk(struct host *, struct host_disk);
+/* Return the longest useful time between measurements, or UINT64_MAX. */
+uint64_t host_measure_ns(const struct host *);
 
 /* ---- snapshots --------------------------------------------------------- */
 

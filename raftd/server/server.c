@@ -511,6 +511,10 @@ report_disk_space(struct server *s)
 		st.free_bytes += spare;
 	host_set_space(
 	    s->host, st.free_bytes, st.wal_bytes + st.archive_bytes - spare);
+	host_set_disk(s->host,
+	    (struct host_disk){st.copies.disk_bytes, st.copies.free_bytes,
+		st.copies.wal_bytes + st.snap_bytes + st.archive_bytes -
+		    spare});
 	/* Warn of the disk that has the smaller share left. */
 	if (st.archive_disk_bytes != 0 &&
 	    host_set_archive_space(
@@ -527,9 +531,13 @@ report_disk_space(struct server *s)
 static uint64_t
 measure_disk_space(struct server *s, struct host_time t)
 {
+	const uint64_t every_ns =
+	    min_ns(SERVER_MEASURE_NS, host_measure_ns(s->host));
+
+	s->measure_ns = min_ns(s->measure_ns, t.mono_ns + every_ns);
 	if (t.mono_ns >= s->measure_ns) {
 		storage_measure_if_rested(s->storage);
-		s->measure_ns = t.mono_ns + SERVER_MEASURE_NS;
+		s->measure_ns = t.mono_ns + every_ns;
 	}
 	return s->measure_ns;
 }

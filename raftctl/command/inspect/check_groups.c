@@ -317,6 +317,34 @@ report_group(const struct check *c, struct findings *f, const struct probe *p)
 		    members->count, skipped);
 }
 
+/*
+ * Report a copy that waits for disk space, or advise more replicas.  Only a
+ * missing replica is a problem, which the group also reports by itself.
+ */
+static void
+advise_on_replicas(
+    const struct check *c, struct findings *f, const struct placed_group *g)
+{
+	const struct replica_set *s = &placement_planned(&c->placement, g)->set;
+	const unsigned capacity = plan_capacity(&c->placement.plan);
+	const char *name = g->record.name;
+	unsigned voters = 0;
+
+	for (unsigned i = 0; i < g->members.count; i++)
+		voters += g->members.member[i].voter;
+	if (s->error.reason == WIRE_REASON_NO_ROOM)
+		add_finding(f, "replicas",
+		    s->moves > 0 && !s->move[0].is_unasked,
+		    "a new replica of group '%s' waits: %s", name,
+		    s->error.message);
+	else if (voters > 0 && voters < PLAN_REPLICAS && voters < capacity &&
+		 s->moves == 0 && s->wanted <= voters)
+		add_finding(f, "replicas", true,
+		    "group '%s' has %s, so the loss of one server can stop it; "
+		    "add one with 'raftctl group grow %s'",
+		    name, voters == 1 ? "one replica" : "two replicas", name);
+}
+
 /* Return true if a responding group among the first `count` has a problem. */
 static bool
 has_problem(const struct check *c, unsigned count)
@@ -380,8 +408,11 @@ check_batch(struct check *c, struct findings *f, unsigned first)
 		cli_sleep(POLL_MS);
 		ask_servers(c, g, count);
 	}
-	for (unsigned i = 0; i < count; i++)
+	for (unsigned i = 0; i < count; i++) {
 		report_group(c, f, &c->probe[i * c->servers]);
+		if (c->replicas != NULL)
+			advise_on_replicas(c, f, &g[i]);
+	}
 	if (c->replicas != NULL)
 		collect_replicas(c, count);
 	return count;

@@ -18,6 +18,7 @@
  *
  * Unless `replicas` is NULL, append the status of each replica to this list,
  * group by group, with the ID of its server in the additional key "server".
+ * Then also give advice on the number of replicas, and on room for new ones.
  */
 void check_groups(struct cli *, struct findings *,
     const struct member_answers *servers, enum check_extent, json_t *replicas);

@@ -215,9 +215,13 @@ is_refused(const struct waiter *w, const struct replica_set *s)
 {
 	const struct wire_error *e = &s->error;
 
-	return find_move(w->what, s) == &s->move[0] &&
-	       w->what->goal != AWAIT_CANCELLED &&
-	       e->status == WIRE_CONDITION && e->reason != WIRE_REASON_TURNED &&
+	if (find_move(w->what, s) != &s->move[0] ||
+	    w->what->goal == AWAIT_CANCELLED)
+		return false;
+	/* After a withdrawal, the planner first looks for another target. */
+	if (e->reason == WIRE_REASON_NO_ROOM)
+		return !is_running(s);
+	return e->status == WIRE_CONDITION && e->reason != WIRE_REASON_TURNED &&
 	       !(w->what->is_patient && e->reason == WIRE_REASON_UNSAFE);
 }
 

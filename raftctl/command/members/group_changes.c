@@ -65,12 +65,12 @@ static void
 list_moves(struct output_table *t, const struct plan *p, const char *name,
     const struct replica_set *s)
 {
-	static const struct replica_set missing = {
-	    .move = {{.is_unasked = true}}};
+	const struct replica_set missing = {
+	    .move = {{.is_unasked = true}}, .error = s->error};
 
 	for (unsigned i = 0; i < s->moves; i++)
 		output_record(t, move_json(name, s, i));
-	if (s->moves == 0 && is_short(p, s))
+	if (s->moves == 0 && (is_short(p, s) || s->error.status != WIRE_OK))
 		output_record(t, move_json(name, &missing, 0));
 }
 

@@ -29,6 +29,8 @@ copy_servers(struct placement *p)
 		s->is_voter = m->voter || m->will_vote;
 		s->is_in_sync = m->in_sync;
 		s->is_leaving = m->leaving;
+		s->knows_room = m->knows_room;
+		s->room = m->room;
 	}
 }
 

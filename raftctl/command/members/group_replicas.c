@@ -110,7 +110,7 @@ choose_server(struct moves *m, struct placed_group *g, uint64_t *to)
 {
 	struct placement *p = &m->placement;
 	struct plan_group *planned = placement_planned(p, g);
-	int status = -1, at;
+	int status = -1, at, roomy;
 
 	if ((*to = claim_replica(g, &planned->set, 0, false)) != 0)
 		return -1;
@@ -121,6 +121,10 @@ choose_server(struct moves *m, struct placed_group *g, uint64_t *to)
 		status =
 		    placement_wait_for_server(m->cli, p, planned->later, &at);
 	}
+	/* Keep a server without room only for the error message. */
+	if (status < 0 && (roomy = plan_choose_for(&p->plan, planned,
+			       planned->later, PLAN_NOWHERE)) != PLAN_NOWHERE)
+		at = roomy;
 	*to = at != PLAN_NOWHERE ? p->plan.server[at].id
 				 : claim_replica(g, &planned->set, 0, true);
 	return status;
@@ -315,7 +319,10 @@ drain_group(struct moves *m, struct placed_group *g, int from)
 			(void)moves_add(m, g, id, pending->to);
 		return;
 	}
-	to = plan_choose(&p->plan, planned->later, from);
+	to = plan_choose_for(&p->plan, planned, planned->later, from);
+	/* Keep a server without room only for the error message. */
+	if (to == PLAN_NOWHERE)
+		to = plan_choose(&p->plan, planned->later, from);
 	if (to == PLAN_NOWHERE)
 		to = find_stand_in(m, g, from);
 	if (to != PLAN_NOWHERE)
@@ -423,6 +430,25 @@ prepare_group(struct moves *m, struct placed_group *g)
 			(void)moves_add(m, g, s->move[i].from, s->move[i].to);
 }
 
+/* Warn if only the lack of disk space prevents a better placement. */
+static void
+warn_of_room(struct moves *m)
+{
+	struct plan unlimited = m->placement.plan;
+	const struct plan_group *g;
+	struct wire_error e;
+	int from, to;
+
+	for (unsigned i = 0; i < unlimited.servers; i++)
+		unlimited.server[i].knows_room = false;
+	g = plan_improve(&unlimited, &from, &to);
+	if (g == NULL)
+		return;
+	plan_fail_no_room(&e, &g->set, unlimited.server[to].id);
+	cli_warn(m->cli, "group '%s' stays on server %llu: %s", g->name,
+	    ULL(unlimited.server[from].id), e.message);
+}
+
 static void
 balance_replicas(struct moves *m)
 {
@@ -491,6 +517,7 @@ plan_spread(struct moves *m, const void *ctx)
 	for (unsigned i = 0; i < p->count; i++)
 		prepare_group(m, &p->group[i]);
 	balance_replicas(m);
+	warn_of_room(m);
 	balance_leaders(m);
 	return -1;
 }

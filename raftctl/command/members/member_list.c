@@ -47,6 +47,8 @@ read_member_row(json_t *row, struct member *m)
 	m->can_lead = json_object_get(row, "can_lead") != NULL
 			  ? json_is_true(json_object_get(row, "can_lead"))
 			  : m->voter && m->in_sync;
+	m->knows_room = json_is_integer(json_object_get(row, "room_bytes"));
+	m->room = jsontext_u64(row, "room_bytes");
 	m->will_vote = json_is_true(json_object_get(row, "promote"));
 	m->leaving = json_is_true(json_object_get(row, "leaving"));
 	m->quarantined = json_is_true(json_object_get(row, "quarantined"));
@@ -60,6 +62,7 @@ read_config(json_t *row, struct members *m)
 	size_t i;
 
 	m->joint = json_is_true(json_object_get(row, "joint"));
+	m->bytes = jsontext_u64(row, "size_bytes");
 	m->config_index = jsontext_u64(row, "config_index");
 	m->config_committed =
 	    !json_is_false(json_object_get(row, "config_committed"));

@@ -22,7 +22,9 @@ struct member {
 	/* the server that the leader finds at the address instead, or 0 */
 	uint64_t other_id;
 	bool voter, in_sync, leader, leaving, quarantined;
-	bool can_lead;	/* the leader would hand over to it without need */
+	bool can_lead;	 /* the leader would hand over to it without need */
+	bool knows_room; /* and `room`, as in struct plan_server */
+	uint64_t room;
 	bool will_vote; /* a learner that the leader will promote by itself */
 };
 
@@ -30,6 +32,7 @@ struct members {
 	struct member member[MEMBERS_MAX];
 	unsigned count;
 	bool joint;
+	uint64_t bytes; /* of the leader's files; 0: unknown */
 	/* The newest configuration: its index, its age, and whether it is
 	 * committed.  The age is UINT64_MAX if unknown. */
 	uint64_t config_index, config_age_ms;

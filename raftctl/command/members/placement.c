@@ -186,6 +186,10 @@ placement_locate(struct placement *p, struct placed_group *g)
 		locate_silent(p, g);
 	g->is_ahead = is_ahead(p, g);
 	planned->leader = g->leader;
+	/* A command asks for a new attempt, whatever became of earlier ones. */
+	planned->set.withdrawals = 0;
+	if (g->members.count > 0 && g->members.bytes != 0)
+		planned->set.bytes = g->members.bytes;
 	planned->now = 0;
 	for (unsigned i = 0; i < g->placed; i++)
 		planned->now |= plan_bit(g->server[i]);

@@ -88,8 +88,12 @@ record_move(struct placed_group *g, struct replica_set *s, const struct wish *w)
 			return true;
 	if (s->moves == REPLICA_MOVES_MAX)
 		return false;
-	s->move[s->moves++] = (struct replica_move){
-	    .from = w->from, .to = w->to, .is_unasked = w->is_unasked};
+	if (s->moves == 0)
+		s->error = (struct wire_error){.status = WIRE_OK};
+	s->move[s->moves++] = (struct replica_move){.from = w->from,
+	    .to = w->to,
+	    .is_unasked = w->is_unasked,
+	    .takes_any = w->takes_any};
 	g->is_changed = true;
 	return true;
 }
@@ -109,15 +113,38 @@ run_own_move(struct moves *m, const struct wish *w)
 	return false;
 }
 
+static int
+fail_no_room(struct moves *m, const struct placed_group *g, int server)
+{
+	const struct placement *p = &m->placement;
+	struct cli in = *m->cli;
+	struct wire_error e;
+
+	in.subject = g->record.name;
+	plan_fail_no_room(
+	    &e, &placement_planned(p, g)->set, p->plan.server[server].id);
+	return cli_error(&in, &e);
+}
+
 bool
 moves_add(struct moves *m, struct placed_group *g, uint64_t from, uint64_t to)
 {
 	struct placement *p = &m->placement;
 	struct plan_group *planned = placement_planned(p, g);
 	const unsigned moves = planned->set.moves;
-	struct wish w = {
-	    .group = g, .from = from, .to = to, .is_unasked = m->is_unasked};
+	const int at = placement_find_server(p, to);
+	struct wish w = {.group = g,
+	    .from = from,
+	    .to = to,
+	    .is_unasked = m->is_unasked,
+	    .takes_any = m->takes_any};
 
+	/* The servers add the moves of a replacement, and check them. */
+	if (m->replacement.group == 0 && moves_need(m, g, from, to)) {
+		if (!plan_fits(&p->plan, planned, at))
+			return !moves_note_failure(m, fail_no_room(m, g, at));
+		plan_reserve(&p->plan, planned, at);
+	}
 	if (!m->dry_run && !moves_are_wishes(m, g))
 		return run_own_move(m, &w);
 	w.is_new = moves_need(m, g, from, to);

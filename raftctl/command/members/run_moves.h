@@ -36,8 +36,8 @@ struct wish {
 	struct placed_group *group;
 	uint64_t from, to; /* servers, as in struct replica_move */
 	bool is_transfer;
-	bool is_new;	 /* the record did not have this move */
-	bool is_unasked; /* see struct moves */
+	bool is_new;		    /* the record did not have this move */
+	bool is_unasked, takes_any; /* see struct moves */
 };
 
 struct moves {

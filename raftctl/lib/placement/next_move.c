@@ -95,10 +95,42 @@ may_begin(const struct plan *p, int to, uint64_t now_ms)
 	return is_down || count < MOVES_AT_ONCE;
 }
 
-static uint64_t
-get_refuser_bit(uint64_t server)
+/*
+ * Return true if a copy must wait until the room of its target is known again:
+ * after a withdrawal, and while other copies may be taking that room.
+ */
+static bool
+awaits_room(
+    const struct plan *p, const struct plan_group *g, int to, uint64_t now_ms)
 {
-	return UINT64_C(1) << server % 64;
+	struct plan after = *p;
+
+	if (g->set.withdrawn_ms != 0 &&
+	    now_ms - g->set.withdrawn_ms < MOVE_WITHDRAWN_MS)
+		return true;
+	if (!p->server[to].knows_room || (g->now & plan_bit(to)) != 0)
+		return false;
+	for (size_t i = 0; i < p->groups; i++) {
+		const struct replica_set *s = &p->group[i].set;
+		uint64_t *room = &after.server[to].room;
+
+		if (s->moves == 0 || s->move[0].new_member == 0 ||
+		    s->move[0].to != p->server[to].id ||
+		    s->error.status != WIRE_OK || !plan_is_reported(p, s) ||
+		    !has_majority(p, s, 0) || s == &g->set)
+			continue;
+		if (s->bytes == 0 || g->set.bytes == 0 || s->bytes > *room)
+			return true;
+		*room -= s->bytes;
+	}
+	return !plan_fits(&after, g, to);
+}
+
+static bool
+takes_unasked(const struct plan *p, int to)
+{
+	return to != PLAN_NOWHERE && p->server[to].is_voter &&
+	       !p->server[to].is_drained;
 }
 
 /* Choose a server on which the cluster may put a replica by itself. */
@@ -110,13 +142,10 @@ choose_unasked(const struct plan *p, const struct plan_group *g, int from,
 	int to;
 
 	for (unsigned i = 0; i < p->servers; i++)
-		if ((refusers & get_refuser_bit(p->server[i].id)) != 0)
+		if ((refusers & replica_set_refuser_bit(p->server[i].id)) != 0)
 			willing.server[i].is_in_sync = false;
-	to = plan_choose(&willing, g->now, from);
-	return to != PLAN_NOWHERE && p->server[to].is_voter &&
-		       !p->server[to].is_drained
-		   ? to
-		   : PLAN_NOWHERE;
+	to = plan_choose_for(&willing, g, g->now, from);
+	return takes_unasked(p, to) ? to : PLAN_NOWHERE;
 }
 
 /* Do the same, and use a server that has refused only if no other is left. */
@@ -166,6 +195,8 @@ begin_move(const struct plan *p, int to, uint64_t now_ms, struct next_move *n)
 	struct replica_move *m = &n->set.move[0];
 
 	m->begun_ms = now_ms;
+	if (n->set.error.status == WIRE_NOSPACE)
+		n->set.error = (struct wire_error){.status = WIRE_OK};
 	if (to == PLAN_NOWHERE)
 		return decide(n, "begin", m);
 	m->to = p->server[to].id;
@@ -174,6 +205,59 @@ begin_move(const struct plan *p, int to, uint64_t now_ms, struct next_move *n)
 	if (n->takes_number)
 		m->new_member = plan_member_id(plan_next_number(p), m->to);
 	return decide(n, "begin", m);
+}
+
+/*
+ * Store that the next copy does not fit on this server, or with PLAN_NOWHERE
+ * delete that error.  Return false if the record says so already.
+ */
+static bool
+note_room(const struct plan *p, const struct plan_group *g, int to,
+    struct next_move *n)
+{
+	const struct wire_error *was = &g->set.error;
+	struct wire_error *e = &n->set.error;
+	struct replica_move m = {.is_unasked = true};
+
+	n->set = g->set;
+	if (n->set.moves > 0)
+		m = n->set.move[0];
+	if (to == PLAN_NOWHERE) {
+		*e = (struct wire_error){.status = WIRE_OK};
+		return was->status == WIRE_NOSPACE && decide(n, "room", &m);
+	}
+	m.to = p->server[to].id;
+	plan_fail_no_room(e, &g->set, m.to);
+	return (e->reason != was->reason ||
+		   strcmp(e->message, was->message) != 0) &&
+	       decide(n, "no_room", &m);
+}
+
+/* Return a replica that must be rebuilt on another server, or NULL. */
+static const struct replica_place *
+find_dead(const struct plan *p, const struct replica_set *s)
+{
+	const struct replica_place *found = NULL;
+
+	for (unsigned i = 0; i < s->count; i++) {
+		const int at = plan_find_server(p, s->replica[i].server);
+
+		if (s->replica[i].is_lost)
+			return &s->replica[i];
+		if (at != PLAN_NOWHERE && p->server[at].is_gone)
+			found = &s->replica[i];
+	}
+	return found;
+}
+
+/* Return true if the first move keeps another replica from its repair. */
+static bool
+delays_repair(const struct plan *p, const struct replica_set *s)
+{
+	const struct replica_place *dead = find_dead(p, s);
+
+	return dead != NULL && dead->server != s->move[0].from &&
+	       !s->move[0].is_replacing;
 }
 
 /* Begin the first move of a group, which a command has asked for. */
@@ -185,6 +269,7 @@ begin_wish(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
 	int to = plan_find_server(p, m->to);
 
 	if (!move_find_members(m, &n->set) || is_abandoned(p, m) ||
+	    (!plan_fits(p, g, to) && delays_repair(p, &g->set)) ||
 	    (to == PLAN_NOWHERE &&
 		(m->from == 0 || m->is_replacing || !has_spare_server(p, g)))) {
 		replica_set_drop_move(&n->set, 0);
@@ -197,6 +282,13 @@ begin_wish(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
 		m->new_member = 0;
 		to = choose_target(p, g, m->from);
 	}
+	if (m->takes_any && !plan_fits(p, g, to) &&
+	    choose_target(p, g, m->from) != PLAN_NOWHERE)
+		to = choose_target(p, g, m->from);
+	if (!plan_fits(p, g, to))
+		return note_room(p, g, to, n);
+	if (to != PLAN_NOWHERE && awaits_room(p, g, to, now_ms))
+		return note_room(p, g, PLAN_NOWHERE, n);
 	return to != PLAN_NOWHERE && may_begin(p, to, now_ms) &&
 	       begin_move(p, to, now_ms, n);
 }
@@ -213,7 +305,8 @@ is_refused(const struct plan *p, const struct plan_group *g, uint64_t now_ms)
 		return false;
 	return (from != PLAN_NOWHERE && p->server[from].is_in_sync) ||
 	       choose_unasked(p, g, from,
-		   g->set.refusers | get_refuser_bit(m->to)) != PLAN_NOWHERE;
+		   g->set.refusers | replica_set_refuser_bit(m->to)) !=
+		   PLAN_NOWHERE;
 }
 
 /*
@@ -280,8 +373,34 @@ repeat_first_move(struct replica_set *s, uint64_t heir)
 
 	for (size_t i = s->moves++; i > at; i--)
 		s->move[i] = s->move[i - 1];
-	s->move[at] =
-	    (struct replica_move){.from = s->move[0].from, .to = heir};
+	s->move[at] = (struct replica_move){.from = s->move[0].from,
+	    .to = heir,
+	    .takes_any = s->move[0].takes_any};
+}
+
+/*
+ * Cancel a copy for which its target has no room.  The wish of a command stays
+ * next in line.  The planner adds the other moves again by itself.
+ */
+static bool
+withdraw_move(uint64_t now_ms, struct next_move *n)
+{
+	struct replica_set *s = &n->set;
+	struct replica_move *m = &s->move[0];
+
+	m->is_cancelled = true;
+	s->refusers |= replica_set_refuser_bit(m->to);
+	s->withdrawn_ms = now_ms;
+	s->withdrawals += replica_set_find_member(s, m->new_member) != NULL;
+	if ((m->takes_any || !m->is_unasked) && !m->is_replacing &&
+	    s->moves < REPLICA_MOVES_MAX) {
+		memmove(m + 1, m, s->moves++ * sizeof(*m));
+		m[1] = (struct replica_move){.from = m->from,
+		    .to = m->to,
+		    .is_unasked = m->is_unasked,
+		    .takes_any = m->takes_any};
+	}
+	return decide(n, "withdraw", m);
 }
 
 /* Keep a move that has begun in step with its target. */
@@ -296,12 +415,14 @@ check_move(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
 
 	if (m->new_member == 0 || m->is_cancelled)
 		return false;
+	if (s->error.reason == WIRE_REASON_NO_ROOM)
+		return withdraw_move(now_ms, n);
 	if (to == PLAN_NOWHERE || heir != 0 || is_abandoned(p, m) ||
 	    (p->server[to].is_gone && !m->is_replacing) ||
 	    is_refused(p, g, now_ms) || blocks_repair(p, s, now_ms)) {
 		m->is_cancelled = true;
 		if (m->is_unasked)
-			s->refusers |= get_refuser_bit(m->to);
+			s->refusers |= replica_set_refuser_bit(m->to);
 		else if ((m->from != 0 || heir != 0) && !m->is_replacing &&
 			 s->moves < REPLICA_MOVES_MAX)
 			repeat_first_move(s, heir);
@@ -311,23 +432,6 @@ check_move(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
 		return false;
 	memcpy(m->address, p->server[to].address, sizeof(m->address));
 	return decide(n, "readdress", m);
-}
-
-/* Return a replica that must be rebuilt on another server, or NULL. */
-static const struct replica_place *
-find_dead(const struct plan *p, const struct replica_set *s)
-{
-	const struct replica_place *found = NULL;
-
-	for (unsigned i = 0; i < s->count; i++) {
-		const int at = plan_find_server(p, s->replica[i].server);
-
-		if (s->replica[i].is_lost)
-			return &s->replica[i];
-		if (at != PLAN_NOWHERE && p->server[at].is_gone)
-			found = &s->replica[i];
-	}
-	return found;
 }
 
 /* Give a group without moves the replicas that it lacks. */
@@ -359,7 +463,29 @@ complete_group(const struct plan *p, const struct plan_group *g,
 	    (to = plan_find_learner(p, s)) != PLAN_NOWHERE)
 		m->new_member =
 		    replica_set_find_server(s, p->server[to].id)->member;
-	return to != PLAN_NOWHERE && begin_move(p, to, now_ms, n);
+	return to != PLAN_NOWHERE && !awaits_room(p, g, to, now_ms) &&
+	       begin_move(p, to, now_ms, n);
+}
+
+/*
+ * Return a server that would get the replica that a group lacks, if it had
+ * room.  Return PLAN_NOWHERE if disk space is not the obstacle.
+ */
+static int
+find_cramped(const struct plan *p, const struct plan_group *g)
+{
+	const struct replica_set *s = &g->set;
+	const struct replica_place *dead = find_dead(p, s);
+	int to;
+
+	if ((dead == NULL || dead->is_lost) &&
+	    replica_set_count_voters(s) >= plan_wanted(s, plan_capacity(p)))
+		return PLAN_NOWHERE;
+	to = plan_choose(p, g->now, PLAN_NOWHERE);
+	return takes_unasked(p, to) && has_majority(p, s, 0) &&
+		       choose_target(p, g, 0) == PLAN_NOWHERE
+		   ? to
+		   : PLAN_NOWHERE;
 }
 
 /* Add the repair of a dead replica, so that the first move gives way to it. */
@@ -385,6 +511,8 @@ follow_replacement(const struct replica_move *r, struct next_move *n)
 {
 	struct replica_set *s = &n->set;
 
+	if (s->moves == 0)
+		s->error = (struct wire_error){.status = WIRE_OK};
 	s->move[s->moves] = (struct replica_move){
 	    .from = r->from, .to = r->to, .is_replacing = true};
 	return decide(n, "add", &s->move[s->moves++]);
@@ -405,7 +533,9 @@ decide_for_group(const struct plan *p, const struct plan_group *g,
 	    plan_find_server(p, r->to) != PLAN_NOWHERE)
 		return follow_replacement(r, n);
 	if (g->set.moves == 0)
-		return !awaits_successor && complete_group(p, g, now_ms, n);
+		return !awaits_successor &&
+		       (complete_group(p, g, now_ms, n) ||
+			   note_room(p, g, find_cramped(p, g), n));
 	if (!replica_move_is_begun(&g->set.move[0]))
 		return begin_wish(p, g, now_ms, n);
 	return check_move(p, g, now_ms, n) || queue_repair(p, g, now_ms, n);

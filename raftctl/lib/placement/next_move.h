@@ -15,6 +15,8 @@
 #define MOVE_TURN_MS (5 * 60 * 1000)
 /* After this time the cluster may give up the target of a move that fails. */
 #define MOVE_REFUSED_MS 10000
+/* After a withdrawal, the servers need this time to report their room. */
+#define MOVE_WITHDRAWN_MS 3000
 
 struct next_move {
 	struct replica_set set; /* the record to write */

@@ -5,6 +5,7 @@
 #include "raftctl/lib/placement/plan.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "raftctl/lib/base/array.h"
@@ -35,19 +36,6 @@ raise_last(struct plan *p, uint64_t number)
 		p->last = number;
 }
 
-/* The gateway has given its groups fewer replicas only for lack of servers. */
-static bool
-is_from_kafka(const struct registry_group *g)
-{
-	struct mp_span rest = mp_span(g->name, strlen(g->name));
-
-	return g->streams && g->count < PLAN_REPLICAS &&
-	       mp_span_skip(&rest, PLAN_KAFKA_NAME) &&
-	       (rest.len == 0 ||
-		   (mp_span_skip(&rest, "-") &&
-		       strspn((const char *)rest.p, "0123456789") == rest.len));
-}
-
 static int
 add_group(struct plan *p, const struct registry_group *g)
 {
@@ -66,7 +54,6 @@ add_group(struct plan *p, const struct registry_group *g)
 	new->leader = PLAN_NOWHERE;
 	new->set.group = g->id;
 	new->set.born = g->born;
-	new->set.wanted = is_from_kafka(g) ? PLAN_REPLICAS : 0;
 	new->set.count = g->count;
 	for (unsigned i = 0; i < g->count; i++)
 		new->set.replica[i] = (struct replica_place){
@@ -263,6 +250,63 @@ plan_member_id(uint64_t number, uint64_t server)
 	return id + server;
 }
 
+/* ---- disk space ---------------------------------------------------------- */
+
+/*
+ * Return the room that a copy needs.  A copy can take more space than its
+ * original, for example if only one disk compresses.  Doubling the demand from
+ * the second withdrawal on therefore ends the attempts.
+ */
+static uint64_t
+get_need(const struct replica_set *s)
+{
+	uint64_t need = s->bytes > 0 ? s->bytes : 1;
+
+	for (uint64_t i = 1; i < s->withdrawals && need < INT64_MAX; i++)
+		need *= 2;
+	return need;
+}
+
+bool
+plan_fits(const struct plan *p, const struct plan_group *g, int server)
+{
+	const struct plan_server *s;
+
+	if (server == PLAN_NOWHERE || (g->now & plan_bit(server)) != 0)
+		return true;
+	s = &p->server[server];
+	if (s->knows_room)
+		return s->room >= get_need(&g->set);
+	/* Nothing would show that this server has room again. */
+	return g->set.withdrawals == 0 ||
+	       (g->set.refusers & replica_set_refuser_bit(s->id)) == 0;
+}
+
+void
+plan_reserve(struct plan *p, const struct plan_group *g, int server)
+{
+	if (server != PLAN_NOWHERE && (g->now & plan_bit(server)) == 0) {
+		uint64_t *room = &p->server[server].room;
+
+		*room -= g->set.bytes < *room ? g->set.bytes : *room;
+	}
+}
+
+void
+plan_fail_no_room(
+    struct wire_error *e, const struct replica_set *s, uint64_t server)
+{
+	char size[40] = "";
+
+	if (s->bytes > 0)
+		(void)snprintf(size, sizeof(size), " of %lluM",
+		    (unsigned long long)((get_need(s) - 1) >> 20) + 1);
+	(void)wire_fail(e, WIRE_NOSPACE, WIRE_REASON_NO_ROOM,
+	    "server %llu has no room for a copy%s: free disk space there, or "
+	    "use another server",
+	    (unsigned long long)server, size);
+}
+
 /* ---- the rule ------------------------------------------------------------ */
 
 /* Count the servers of `has` in a server's zone.  No zone is a zone apart. */
@@ -278,10 +322,14 @@ count_in_zone(const struct plan *p, uint32_t has, int server)
 	return count;
 }
 
+/* Return true if a server can take a copy of `g`, or with NULL a new group. */
 static bool
-has_room(const struct plan_server *s)
+has_room(const struct plan *p, const struct plan_group *g, int server)
 {
-	return !s->is_leaving && s->replicas < PLAN_GROUPS_MAX;
+	const struct plan_server *s = &p->server[server];
+
+	return !s->is_leaving && s->replicas < PLAN_GROUPS_MAX &&
+	       (g == NULL || plan_fits(p, g, server));
 }
 
 static bool
@@ -298,13 +346,14 @@ is_better(const struct plan *p, uint32_t others, int a, int b)
 }
 
 int
-plan_choose(const struct plan *p, uint32_t has, int from)
+plan_choose_for(
+    const struct plan *p, const struct plan_group *g, uint32_t has, int from)
 {
 	uint32_t free = 0, voters = 0;
 	int best = PLAN_NOWHERE;
 
 	for (int i = 0; i < (int)p->servers; i++) {
-		if (has_room(&p->server[i]))
+		if (has_room(p, g, i))
 			free |= plan_bit(i) & ~has & ~plan_bit(from);
 		if (p->server[i].is_voter)
 			voters |= plan_bit(i);
@@ -317,6 +366,12 @@ plan_choose(const struct plan *p, uint32_t has, int from)
 			is_better(p, has & ~plan_bit(from), i, best)))
 			best = i;
 	return best;
+}
+
+int
+plan_choose(const struct plan *p, uint32_t has, int from)
+{
+	return plan_choose_for(p, NULL, has, from);
 }
 
 int
@@ -362,8 +417,8 @@ rate_move(const struct plan *p, const struct plan_group *g, int from, int to,
 	unsigned before, after;
 
 	if (others == g->later || (g->later & plan_bit(to)) != 0 ||
-	    !a->is_in_sync || !b->is_in_sync || !b->is_voter || !has_room(b) ||
-	    (r != NULL && !r->is_voter))
+	    !a->is_in_sync || !b->is_in_sync || !b->is_voter ||
+	    !has_room(p, g, to) || (r != NULL && !r->is_voter))
 		return false;
 	before = count_in_zone(p, others, from);
 	after = count_in_zone(p, others, to);

@@ -21,7 +21,9 @@ struct plan_server {
 	uint64_t id;
 	char address[REGISTRY_ADDRESS_MAX], zone[REPLICA_ZONE_MAX];
 	bool is_voter, is_in_sync, is_leaving;
-	bool is_gone; /* silent for so long that its replicas are rebuilt */
+	bool is_gone;	 /* silent for so long that its replicas are rebuilt */
+	bool knows_room; /* a server of an earlier release reports none */
+	uint64_t room;	 /* bytes that copies may take on its disk */
 	/* set by plan_count(), as after all moves */
 	bool is_drained; /* or being replaced */
 	unsigned replicas;
@@ -86,6 +88,14 @@ uint64_t plan_next_number(const struct plan *);
  */
 uint64_t plan_member_id(uint64_t number, uint64_t server);
 
+/* Return false if a server lacks the disk space for a copy of this group. */
+bool plan_fits(const struct plan *, const struct plan_group *, int server);
+/* Subtract a planned copy from the room of its server. */
+void plan_reserve(struct plan *, const struct plan_group *, int server);
+/* Set the error of a copy that does not fit on the server with this ID. */
+void plan_fail_no_room(
+    struct wire_error *, const struct replica_set *, uint64_t server);
+
 /*
  * Choose an in-sync server for a new replica, or return PLAN_NOWHERE.  `has`
  * are the servers with a replica, and `from` is the one that gives it up, if
@@ -94,6 +104,9 @@ uint64_t plan_member_id(uint64_t number, uint64_t server);
  * the server with the fewest replicas.
  */
 int plan_choose(const struct plan *, uint32_t has, int from);
+/* Do the same for a copy of a group, among the servers on which it fits. */
+int plan_choose_for(
+    const struct plan *, const struct plan_group *, uint32_t has, int from);
 /* Return a usable server whose replica has no vote, or PLAN_NOWHERE. */
 int plan_find_learner(const struct plan *, const struct replica_set *);
 /*

@@ -32,6 +32,7 @@ static const struct {
     [WIRE_REASON_FOREIGN] = {NULL, "FOREIGN"},
     [WIRE_REASON_OTHER_ID] = {NULL, "OTHER_ID"},
     [WIRE_REASON_NO_LISTENER] = {NULL, "NO_LISTENER"},
+    [WIRE_REASON_NO_ROOM] = {NULL, "NO_ROOM"},
 };
 static_assert(sizeof(reasons) / sizeof(reasons[0]) == WIRE_REASON_COUNT,
     "a row for each reason");

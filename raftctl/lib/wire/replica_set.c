@@ -85,6 +85,7 @@ read_move(struct mp_cur *c, struct replica_move *v)
 	    mp_get_bool(&m, "unasked", &v->is_unasked) < 0 ||
 	    mp_get_bool(&m, "cancelled", &v->is_cancelled) < 0 ||
 	    mp_get_bool(&m, "replacing", &v->is_replacing) < 0 ||
+	    mp_opt_bool(&m, "any", &v->takes_any) < 0 ||
 	    mp_get_u64(&m, "old", &v->old_member) < 0 ||
 	    mp_get_u64(&m, "new", &v->new_member) < 0 ||
 	    mp_get_bool(&m, "learner", &v->is_learner) < 0 ||
@@ -135,6 +136,9 @@ replica_set_read(struct mp_span value, struct replica_set *s)
 	    former.len % REPLICA_CLUSTER_LEN != 0 ||
 	    mp_get_u64(&m, "index", &s->index) < 0 ||
 	    mp_get_u64(&m, "refusers", &s->refusers) < 0 ||
+	    mp_opt_u64(&m, "bytes", &s->bytes) < 0 ||
+	    mp_opt_u64(&m, "withdrawals", &s->withdrawals) < 0 ||
+	    mp_opt_u64(&m, "withdrawn_ms", &s->withdrawn_ms) < 0 ||
 	    mp_get_u64(&m, "lead", &s->lead) < 0)
 		return -EBADMSG;
 	memcpy(s->former, former.p, former.len);
@@ -162,7 +166,7 @@ put_replica(struct mp_buf *b, const struct replica_place *r)
 static void
 put_move(struct mp_buf *b, const struct replica_move *v)
 {
-	mp_put_map(b, 12);
+	mp_put_map(b, 12 + v->takes_any);
 	mp_put_kv_u64(b, "from", v->from);
 	mp_put_kv_u64(b, "to", v->to);
 	mp_put_kv_bool(b, "unasked", v->is_unasked);
@@ -175,12 +179,17 @@ put_move(struct mp_buf *b, const struct replica_move *v)
 	mp_put_kv_str(b, "address", v->address);
 	mp_put_kv_str(b, "zone", v->zone);
 	mp_put_kv_u64(b, "priority", v->priority);
+	if (v->takes_any)
+		mp_put_kv_bool(b, "any", true);
 }
 
 void
 replica_set_put(struct mp_buf *b, const struct replica_set *s)
 {
-	mp_put_map(b, 10 + (s->error.status != WIRE_OK));
+	const bool has_sizes =
+	    (s->bytes | s->withdrawals | s->withdrawn_ms) != 0;
+
+	mp_put_map(b, 10 + 3 * has_sizes + (s->error.status != WIRE_OK));
 	mp_put_kv_u64(b, "born", s->born);
 	mp_put_kv_u64(b, "wanted", s->wanted);
 	mp_put_kv_bin(b, "cluster", s->cluster, sizeof(s->cluster));
@@ -190,6 +199,11 @@ replica_set_put(struct mp_buf *b, const struct replica_set *s)
 	mp_put_kv_u64(b, "index", s->index);
 	mp_put_kv_u64(b, "refusers", s->refusers);
 	mp_put_kv_u64(b, "lead", s->lead);
+	if (has_sizes) {
+		mp_put_kv_u64(b, "bytes", s->bytes);
+		mp_put_kv_u64(b, "withdrawals", s->withdrawals);
+		mp_put_kv_u64(b, "withdrawn_ms", s->withdrawn_ms);
+	}
 	mp_put_str(b, "replicas");
 	mp_put_array(b, s->count);
 	for (unsigned i = 0; i < s->count; i++)

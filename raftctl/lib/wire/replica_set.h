@@ -47,6 +47,7 @@ struct replica_move {
 	/* of the new member */
 	char address[REGISTRY_ADDRESS_MAX], zone[REPLICA_ZONE_MAX];
 	uint64_t priority;
+	bool takes_any; /* from the start: `to` may change for lack of room */
 };
 
 struct replica_set {
@@ -65,11 +66,21 @@ struct replica_set {
 	unsigned count;
 	struct replica_move move[REPLICA_MOVES_MAX];
 	unsigned moves;
-	/* Bit ID % 64 of each server that has refused an unasked replica. */
+	/* Bit ID % 64 of each server that has refused a replica. */
 	uint64_t refusers;
 	uint64_t lead;		 /* server that leads after the moves, or 0 */
-	struct wire_error error; /* what delays the first move, or WIRE_OK */
+	struct wire_error error; /* what delays the next move, or WIRE_OK */
+	/* The next fields are 0 again after the last move has succeeded. */
+	uint64_t bytes;	       /* of the leader's files; 0: unknown */
+	uint64_t withdrawals;  /* copies that were deleted for lack of room */
+	uint64_t withdrawn_ms; /* when a move last ended for lack of room */
 };
+
+static inline uint64_t
+replica_set_refuser_bit(uint64_t server)
+{
+	return UINT64_C(1) << server % 64;
+}
 
 static inline bool
 replica_move_is_begun(const struct replica_move *m)

@@ -136,6 +136,7 @@ enum wire_reason {
 	WIRE_REASON_FOREIGN,	 /* the peer belongs to another cluster */
 	WIRE_REASON_OTHER_ID,	 /* the peer has expected another server */
 	WIRE_REASON_NO_LISTENER, /* no process listens on the address */
+	WIRE_REASON_NO_ROOM,	 /* the copy of a group does not fit */
 	WIRE_REASON_COUNT
 };
 

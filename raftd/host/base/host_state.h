@@ -102,6 +102,8 @@ struct peer {
 	uint64_t linger_until;
 	/* the peer's disk counts as full until this time */
 	uint64_t full_until;
+	/* the peer's room for copies, and until when that is known */
+	uint64_t room, room_until;
 	/* See replica_report.h: the last report from the peer, the last report
 	 * to the peer, and the time of the next one. */
 	struct replica_lack lack, reported;

@@ -497,6 +497,30 @@ space_read(const struct frame *f, uint32_t *group_out, bool *full_out)
 	return 0;
 }
 
+void
+space_put_room(struct mp_buf *b, uint32_t group, bool full, uint64_t room)
+{
+	size_t start = checksum_begin(b, "space", 3);
+
+	mp_put_u64(b, group);
+	mp_put_bool(b, full);
+	checksum_put(b, start);
+	mp_put_u64(b, room);
+}
+
+int
+space_read_room(const struct frame *f, uint64_t *room)
+{
+	struct mp_cur cur = mp_cur_span(f->params);
+	uint32_t count;
+
+	if (mp_read_array(&cur, &count) < 0 || count < 4 || mp_skip(&cur) < 0 ||
+	    mp_skip(&cur) < 0 || mp_skip(&cur) < 0 ||
+	    mp_read_u64(&cur, room) < 0)
+		return -ENOENT;
+	return 0;
+}
+
 /* ---- missing records --------------------------------------------------- */
 
 void

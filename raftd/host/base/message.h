@@ -14,13 +14,14 @@
  *
  * `sum` is a checksum (message_checksum.h) that covers the header of the
  * parameter array and all parameters before `sum`.  Except for `records`, the
- * parameters after `sum` are used only for timings and traces.  A server that
- * does not know these parameters ignores them:
+ * parameters after `sum` are used only for timings, traces and hints.  A server
+ * that does not know these parameters ignores them:
  *
  *	"raft", the answer to an append		[took_ns, sync_ns]
  *	"forward"				true: return the times, too;
  *						then a traceparent
  *	"answer"				a value of time_report.h
+ *	"space"					the room for copies
  *
  * `records` is a MessagePack bin with consecutive, complete, sealed records
  * (raftwal/log/record.h).  These are the same bytes that the leader wrote to
@@ -132,6 +133,9 @@ int message_read(const struct frame *, uint64_t from, uint64_t to,
  */
 void space_put(struct mp_buf *, uint32_t group, bool full);
 int space_read(const struct frame *, uint32_t *group, bool *full);
+/* Do the same with the sender's room for copies.  -ENOENT: it has sent none. */
+void space_put_room(struct mp_buf *, uint32_t group, bool full, uint64_t room);
+int space_read_room(const struct frame *, uint64_t *room);
 
 /* The data that a replica of a stream group lacks, see retain_log.h. */
 struct replica_lack {

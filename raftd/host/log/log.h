@@ -60,6 +60,11 @@ bool host_has_entry_space(const struct host *, uint64_t bytes, bool leads);
  */
 bool host_disk_is_full(const struct host *, uint64_t peer);
 /*
+ * Get the bytes that copies of other groups may take on the disk of a member of
+ * group 1.  Return false if they are unknown.
+ */
+bool host_get_room(const struct host *, uint64_t peer, uint64_t *room);
+/*
  * Return true if the log must not grow, because the snapshot that is being
  * written needs the remaining disk space.
  */

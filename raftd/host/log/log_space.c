@@ -35,6 +35,8 @@ host_has_entry_space(const struct host *h, uint64_t bytes, bool leads)
 {
 	uint64_t kept = leads ? 0 : wal_segment_size(h->wal) / LEADERS_PART;
 
+	if (h->log.space.is_copy_stopped)
+		return false;
 	/* On a full disk, accept a few entries that certainly fit, one batch at
 	 * a time.  This is necessary because a new leader must commit its first
 	 * entry before it can serve reads. */
@@ -56,6 +58,18 @@ host_disk_is_full(const struct host *h, uint64_t peer)
 	if (peer == h->opt.id)
 		return h->log.space.is_short;
 	return p != NULL && p->full_until > h->now.mono_ns;
+}
+
+bool
+host_get_room(const struct host *h, uint64_t peer, uint64_t *room)
+{
+	const struct peer *p = host_find_peer(h, peer);
+
+	*room = p != NULL ? p->room : 0;
+	if (peer != h->opt.id)
+		return p != NULL && p->room_until > h->now.mono_ns;
+	*room = h->log.space.copy_room;
+	return h->opt.places_groups && h->log.space.disk.size != 0;
 }
 
 /*

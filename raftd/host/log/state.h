@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "raftd/host/host.h"
 #include "raftd/host/log/job.h"
 
 #define FSYNC_SAMPLES 256
@@ -58,6 +59,10 @@ struct log_space {
 	uint64_t room; /* if is_short: bytes left for entries */
 	/* attempts to transfer leadership since is_short was set */
 	unsigned handovers;
+	/* from host_set_disk() */
+	struct host_disk disk; /* size 0: not measured yet */
+	uint64_t copy_room;    /* for copies of other groups */
+	bool is_copy_stopped;  /* this new replica stores nothing more */
 };
 
 struct log_state {

@@ -6,6 +6,7 @@
 
 #include "raftctl/lib/placement/next_move.h"
 #include "raftd/host/group/group.h"
+#include "raftd/host/log/log.h"
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/replicate/replicate.h"
 
@@ -115,6 +116,7 @@ read_servers(struct host *h)
 		s->is_leaving = e->info[i].leaving;
 		s->is_in_sync = members_in_sync(h, s->id);
 		s->is_gone = is_gone(h, s->id);
+		s->knows_room = host_get_room(h, s->id, &s->room);
 	}
 }
 

@@ -19,6 +19,7 @@
 #define FAILING_NS (1000 * MS_NS)
 /* A silent replica may be restarting, or a successor may inherit it. */
 #define SILENT_NS (5000 * MS_NS)
+#define SIZE_PART 8 /* of a group, by which its recorded size may be wrong */
 
 static uint64_t
 get_config_index(const struct host *h)
@@ -155,6 +156,19 @@ follow_members(struct host *h, struct replica_set *s)
 	move_follow(s, &seen);
 }
 
+/* Report large changes of the group's size while a copy is due. */
+static void
+follow_size(const struct host *h, struct replica_set *s)
+{
+	const uint64_t bytes = h->log.space.disk.used;
+
+	if ((s->moves > 0 || s->error.reason == WIRE_REASON_NO_ROOM) &&
+	    bytes != 0 &&
+	    (bytes - bytes / SIZE_PART > s->bytes ||
+		bytes + bytes / SIZE_PART < s->bytes))
+		s->bytes = bytes;
+}
+
 /* Note what the successor of a server inherits, while that is known. */
 static void
 follow_servers(const struct host *h, struct replica_set *s)
@@ -192,6 +206,20 @@ needs_drained_server(const struct config_entry *e, const struct replica_move *m,
 		   config_find_member(e, m->new_member) >= 0);
 }
 
+/*
+ * Return true if a member has caught up.  A few entries can be large, so a copy
+ * that watches its disk must have stored the entry that added it.
+ */
+static bool
+has_caught_up(const struct host *h, const struct replica_set *s,
+    const struct raft_member *m)
+{
+	return members_caught_up(h, m->id) &&
+	       (s->bytes == 0 || m->voter != 0 ||
+		   m->id != s->move[0].new_member ||
+		   members_match(h, m->id) >= get_config_index(h));
+}
+
 static struct move_step
 find_step(struct host *h, const struct replica_set *s)
 {
@@ -205,7 +233,8 @@ find_step(struct host *h, const struct replica_set *s)
 		const struct replica_place *r = replica_set_find_member(s, id);
 
 		all[i] = (struct move_member){id, e->address[i],
-		    e->config.member[i].voter != 0, members_caught_up(h, id),
+		    e->config.member[i].voter != 0,
+		    has_caught_up(h, s, &e->config.member[i]),
 		    r != NULL && r->is_lost};
 	}
 	step = move_next_step(m, all, e->config.count);
@@ -255,6 +284,32 @@ read_answer(struct host *h, struct replica_set *s)
 	return false;
 }
 
+/*
+ * Return true if the target has no room for the copy, and note that in the
+ * record.  The leader of group 1 then withdraws the move.
+ */
+static bool
+check_room(const struct host *h, struct replica_set *s, struct move_step step)
+{
+	const struct config_entry *e = group_config(h);
+	const struct replica_move *m = &s->move[0];
+	const int at = config_find_member(e, m->new_member);
+	bool lacks_room = step.action == MOVE_ADD && h->group.notice.lacks_room;
+
+	/* Without sizes, nothing would tell when to try again. */
+	if (h->group_id == HOST_GROUP_DEFAULT || m->is_cancelled ||
+	    s->bytes == 0)
+		return false;
+	if (at >= 0 && e->config.member[at].voter == 0 &&
+	    step.action != MOVE_DONE)
+		lacks_room = host_disk_is_full(h, m->new_member);
+	if (lacks_room && s->error.reason != WIRE_REASON_NO_ROOM)
+		plan_fail_no_room(&s->error, s, m->to);
+	else if (!lacks_room && s->error.reason == WIRE_REASON_NO_ROOM)
+		s->error = (struct wire_error){.status = WIRE_OK};
+	return lacks_room;
+}
+
 /* Take the next step, or note in the record that none is left. */
 static void
 continue_move(struct host *h, struct replica_set *s)
@@ -266,8 +321,12 @@ continue_move(struct host *h, struct replica_set *s)
 	if (h->requests.own.is_open || !read_answer(h, s) || restart_move(s))
 		return;
 	step = find_step(h, s);
-	if (step.action == MOVE_DONE && !s->move[0].is_cancelled)
-		s->refusers = 0;
+	if (check_room(h, s, step))
+		return;
+	if (step.action == MOVE_DONE && !s->move[0].is_cancelled) {
+		s->refusers = s->withdrawals = s->withdrawn_ms = 0;
+		s->bytes = s->moves > 1 ? s->bytes : 0;
+	}
 	if (step.action == MOVE_DONE)
 		replica_set_drop_move(s, 0);
 	if (step.action == MOVE_DONE || step.action == MOVE_WAIT)
@@ -324,10 +383,12 @@ update_record(struct host *h, const struct replica_set *stored)
 	struct placement_state *ps = &h->placement;
 	struct replica_set s = *stored;
 
-	if (h->group_id != HOST_GROUP_DEFAULT)
+	if (h->group_id != HOST_GROUP_DEFAULT) {
 		follow_members(h, &s);
-	else
+		follow_size(h, &s);
+	} else {
 		follow_servers(h, &s);
+	}
 	/* The last step has worked. */
 	if (s.index != stored->index)
 		s.error = (struct wire_error){.status = WIRE_OK};

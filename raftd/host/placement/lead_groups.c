@@ -99,6 +99,7 @@ placement_turn(struct host *h)
 
 	if (h->broken || h->stopping)
 		return UINT64_MAX;
+	room_turn(h);
 	if (h->opt.places_groups) {
 		plan_ns = follow_plan(h);
 		if (h->placement.is_current && p->first.moves > 0 &&

@@ -63,6 +63,9 @@ host_fill_notice(const struct host *h, const struct plan *p, uint32_t group,
 	n->is_reported = plan_is_reported(p, &g->set);
 	n->is_current = notice_is_current(h);
 	n->capacity = host_level(h) >= FSM_LEVEL_CLUSTER ? plan_capacity(p) : 0;
+	n->lacks_room =
+	    g->set.moves > 0 &&
+	    !plan_fits(p, g, plan_find_server(p, g->set.move[0].to));
 	n->servers = p->servers;
 	n->linked = notice_get_links(h);
 	for (unsigned i = 0; i < p->servers; i++) {

@@ -40,6 +40,13 @@ void notice_check_replica(struct host *);
 /* Return true if another member of the record is on a server of the cluster. */
 bool notice_names_others(const struct host *);
 
+/* ---- disk_room.c --------------------------------------------------------- */
+
+/* Report the room of this server, or the lack of it, to the peers. */
+void room_turn(struct host *);
+/* Handle a valid message "space", after pressure_set_peer(). */
+void room_handle_report(struct host *, struct peer *, const struct frame *);
+
 /* ---- carry_moves.c ------------------------------------------------------- */
 
 /*

@@ -8,6 +8,13 @@
 #include <stdint.h>
 
 struct placement_state {
+	/* disk_room.c */
+	bool is_promoted; /* a peer has an entry that gives it a vote */
+	/* the last report to the peers, and the time of the next one */
+	uint64_t told_room, told_ns;
+	uint32_t told_links;
+	bool told_stopped;
+
 	/* lead_groups.c */
 	uint64_t version;     /* see host_notice_version() */
 	uint64_t read_ns;     /* last look at the plan */

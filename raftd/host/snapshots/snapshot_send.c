@@ -455,7 +455,7 @@ snapshot_receive_chunk(struct host *h, const struct chunk *c, uint64_t peer,
 {
 	struct snap_receive *r = &h->snap->receive;
 
-	if (!wanted || r->preparing)
+	if (!wanted || r->preparing || h->log.space.is_copy_stopped)
 		return;
 	if (!r->active || memcmp(r->id, c->id, SNAP_ID_LEN) != 0) {
 		prepare_receive(h, c, peer);

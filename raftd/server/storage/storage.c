@@ -420,6 +420,25 @@ measure_archive_disk(const char *dir, struct storage_stat *out)
 	out->archive_disk_bytes = (uint64_t)fs.f_blocks * fs.f_frsize;
 }
 
+/*
+ * Measure the disk of the groups, which can be a mount point.  Call this before
+ * and after counting the files, and so keep the larger free space.  A file that
+ * grows or is deleted meanwhile then never looks like a loss of room.
+ */
+static void
+measure_groups_disk(const char *dir, struct storage_stat *out)
+{
+	struct statvfs fs;
+	char path[PATH_MAX];
+
+	(void)snprintf(path, sizeof(path), "%s/groups", dir);
+	if (statvfs(path, &fs) < 0 && statvfs(dir, &fs) < 0)
+		return;
+	if ((uint64_t)fs.f_bavail * fs.f_frsize > out->copies.free_bytes)
+		out->copies.free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
+	out->copies.disk_bytes = (uint64_t)fs.f_blocks * fs.f_frsize;
+}
+
 static void
 measure_space(struct storage *s)
 {
@@ -429,7 +448,8 @@ measure_space(struct storage *s)
 
 	s->must_measure = false;
 	pthread_mutex_unlock(&s->lock);
-	st.wal_bytes = get_used_space(s->dir, "wal");
+	measure_groups_disk(s->dir, &st);
+	st.wal_bytes = st.copies.wal_bytes = get_used_space(s->dir, "wal");
 	st.snap_bytes = get_used_space(s->dir, "snap");
 	st.archive_bytes = get_used_space(s->dir, ARCHIVE_VIEW_DIR "/wal") +
 			   get_used_space(s->dir, ARCHIVE_VIEW_DIR "/snap") +
@@ -439,6 +459,7 @@ measure_space(struct storage *s)
 		st.disk_bytes = (uint64_t)fs.f_blocks * fs.f_frsize;
 	}
 	measure_archive_disk(s->dir, &st);
+	measure_groups_disk(s->dir, &st);
 	to = boot_ns();
 	pthread_mutex_lock(&s->lock);
 	s->measure_ns = to + STORAGE_MEASURE_REST * (to - from);
@@ -449,6 +470,7 @@ measure_space(struct storage *s)
 	s->stat.disk_bytes = st.disk_bytes;
 	s->stat.archive_free_bytes = st.archive_free_bytes;
 	s->stat.archive_disk_bytes = st.archive_disk_bytes;
+	s->stat.copies = st.copies;
 }
 
 /*

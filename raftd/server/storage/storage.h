@@ -69,6 +69,11 @@ struct storage_stat {
 	uint64_t free_bytes, disk_bytes;
 	/* the same for the archive if it is on another disk, otherwise 0 */
 	uint64_t archive_free_bytes, archive_disk_bytes;
+	/* For copies of groups: DIR/groups if it exists, else DIR.  Only a
+	 * whole measurement changes these, so they fit together. */
+	struct {
+		uint64_t free_bytes, disk_bytes, wal_bytes;
+	} copies;
 };
 
 /*

@@ -110,9 +110,11 @@ START_TEST(test_record_reads_back_and_no_part_of_it)
 	    .count = 1,
 	    .refusers = 4,
 	    .move = {{2, 3, true, true, true, 4002, 5003, true, 8, "a:1", "z z",
-		6}},
+		6, true}},
 	    .moves = 1,
 	    .lead = 3,
+	    .bytes = 900,
+	    .withdrawals = 2,
 	    .error = {WIRE_CONDITION, "no", .reason = WIRE_REASON_UNSAFE}};
 	struct replica_set out;
 	struct mp_buf a = {0}, b = {0};
@@ -122,7 +124,8 @@ START_TEST(test_record_reads_back_and_no_part_of_it)
 	replica_set_put(&b, &out);
 	ck_assert_uint_eq(a.len, b.len);
 	ck_assert_mem_eq(a.data, b.data, a.len);
-	ck_assert(out.replica[0].is_down);
+	ck_assert(out.replica[0].is_down && out.move[0].takes_any);
+	ck_assert(out.bytes == 900 && out.withdrawals == 2);
 	ck_assert_str_eq(out.move[0].zone, "z z");
 	ck_assert_int_eq(out.error.reason, WIRE_REASON_UNSAFE);
 	for (size_t len = 0; len < a.len; len++)
@@ -145,16 +148,12 @@ START_TEST(test_only_exact_keys_name_a_record)
 }
 END_TEST
 
-START_TEST(test_only_groups_of_the_gateway_want_more_than_they_have)
+START_TEST(test_name_of_a_group_asks_for_no_replicas)
 {
 	add_key(REGISTRY_PREFIX "2", text("streams 1 streams 1=a"));
 	add_key(REGISTRY_PREFIX "3", text("streams-2 1 streams 1=a,2=b"));
-	add_key(REGISTRY_PREFIX "4", text("streams-eu 1 streams 1=a"));
-	add_key(REGISTRY_PREFIX "5", text("streams-3 1 1=a"));
-	ck_assert_uint_eq(plan.group[0].set.wanted, 3);
-	ck_assert_uint_eq(plan.group[1].set.wanted, 3);
-	ck_assert_uint_eq(plan.group[2].set.wanted, 0);
-	ck_assert_uint_eq(plan.group[3].set.wanted, 0);
+	ck_assert_uint_eq(plan.group[0].set.wanted, 0);
+	ck_assert_uint_eq(plan.group[1].set.wanted, 0);
 }
 END_TEST
 
@@ -391,6 +390,173 @@ START_TEST(test_server_that_refuses_a_replica_is_passed_over)
 }
 END_TEST
 
+static void
+set_room(uint64_t server, uint64_t bytes)
+{
+	plan.server[server - 1].knows_room = true;
+	plan.server[server - 1].room = bytes;
+}
+
+static bool
+decides(const char *what, uint64_t now_ms)
+{
+	return decide_at(now_ms) && strcmp(next.what, what) == 0;
+}
+
+/* Let the learner of the first move run out of room, and remove it. */
+static void
+run_out_of_room(struct replica_set *s, uint64_t now_ms)
+{
+	s->replica[s->count++] = (struct replica_place){
+	    .member = s->move[0].new_member, .server = s->move[0].to};
+	plan_fail_no_room(&s->error, s, s->move[0].to);
+	ck_assert(decides("withdraw", now_ms) && s->move[0].is_cancelled);
+	ck_assert(!decide_at(now_ms));
+	s->count--;
+	replica_set_drop_move(s, 0);
+}
+
+START_TEST(test_copy_begins_only_where_it_fits)
+{
+	set_servers("---");
+	add_group("1", 2)->bytes = 100;
+	set_room(2, 99);
+	set_room(3, 100);
+	ck_assert(decides("begin", 1000) && next.move.to == 3);
+}
+END_TEST
+
+START_TEST(test_rebuild_waits_for_room_and_says_so_once)
+{
+	struct replica_set *s;
+
+	set_servers("----");
+	s = add_group("123", 3);
+	s->bytes = 100;
+	set_room(4, 99);
+	ck_assert(!decide());
+	for (int returns = 1; returns >= 0; returns--) {
+		plan.server[0].is_in_sync = false;
+		plan.server[0].is_gone = true;
+		ck_assert(decides("no_room", 1000) && s->moves == 0);
+		ck_assert_int_eq(s->error.reason, WIRE_REASON_NO_ROOM);
+		ck_assert(!decide());
+		plan.server[0].is_in_sync = returns;
+		plan.server[0].is_gone = !returns;
+		set_room(4, 100 - (uint64_t)returns);
+		ck_assert(decides(returns ? "room" : "begin", 1000));
+		ck_assert(s->error.status == WIRE_OK && !decide());
+	}
+}
+END_TEST
+
+START_TEST(test_copies_to_one_server_must_fit_together)
+{
+	set_servers("--");
+	add_group("1", 2)->bytes = 100;
+	(void)add_group("1", 2);
+	set_room(2, 150);
+	ck_assert(decides("begin", 1000));
+	ck_assert(!decide());
+	plan.group[1].set.bytes = 51;
+	ck_assert(!decide_at(1000 + MOVE_TURN_MS));
+	plan.group[1].set.bytes = 50;
+	ck_assert(decides("begin", 1000));
+}
+END_TEST
+
+START_TEST(test_copy_is_not_withdrawn_for_the_room_that_it_takes)
+{
+	set_servers("--");
+	add_group("1", 2)->bytes = 100;
+	set_room(2, 100);
+	ck_assert(decides("begin", 1000));
+	set_room(2, 0);
+	ck_assert(!decide_at(1000 + MOVE_TURN_MS));
+}
+END_TEST
+
+/* The copy takes more space than its original. */
+START_TEST(test_withdrawals_come_to_an_end)
+{
+	struct replica_set *s;
+	uint64_t now_ms = 1000;
+
+	set_servers("--");
+	s = add_group("1", 2);
+	s->bytes = 100;
+	set_room(2, 150);
+	for (int i = 0; i < 2; i++, now_ms += MOVE_WITHDRAWN_MS) {
+		ck_assert(decides("begin", now_ms));
+		run_out_of_room(s, now_ms);
+		ck_assert(!decides("begin", now_ms));
+	}
+	ck_assert(!decide_at(now_ms + MOVE_TURN_MS));
+	ck_assert_int_eq(s->error.reason, WIRE_REASON_NO_ROOM);
+	set_room(2, 200);
+	ck_assert(decides("begin", now_ms + MOVE_TURN_MS));
+}
+END_TEST
+
+START_TEST(test_withdrawn_wish_waits_unless_any_server_will_do)
+{
+	struct replica_set *s;
+
+	set_servers("---");
+	s = add_group("1", 1);
+	s->move[s->moves++] = (struct replica_move){.from = 1, .to = 2};
+	ck_assert(decides("begin", 1000));
+	run_out_of_room(s, 1000);
+	set_room(2, 0);
+	ck_assert(decides("no_room", 9000) && s->moves == 1);
+	s->move[0].takes_any = true;
+	ck_assert(decides("begin", 9000) && next.move.to == 3);
+}
+END_TEST
+
+START_TEST(test_full_server_of_an_earlier_release_is_tried_once)
+{
+	struct replica_set *s;
+
+	set_servers("--");
+	s = add_group("1", 2);
+	ck_assert(decides("begin", 1000));
+	run_out_of_room(s, 1000);
+	ck_assert(decides("no_room", 9000));
+	ck_assert(!decide_at(9000 + MOVE_TURN_MS));
+}
+END_TEST
+
+START_TEST(test_wish_without_room_gives_way_to_a_rebuild)
+{
+	struct replica_set *s;
+
+	set_servers("-----");
+	s = add_group("123", 3);
+	s->move[s->moves++] = (struct replica_move){.from = 1, .to = 4};
+	set_room(4, 0);
+	ck_assert(decides("no_room", 1000) && !decide());
+	plan.server[1].is_in_sync = false;
+	plan.server[1].is_gone = true;
+	ck_assert(decides("drop", 1000));
+	ck_assert(decides("begin", 1000) && next.move.to == 5);
+}
+END_TEST
+
+START_TEST(test_balance_plans_only_copies_that_fit)
+{
+	int from, to;
+
+	set_servers("--");
+	add_group("1", 1)->bytes = 200;
+	add_group("1", 1)->bytes = 100;
+	set_room(2, 150);
+	ck_assert_ptr_eq(plan_improve(&plan, &from, &to), &plan.group[1]);
+	plan_reserve(&plan, &plan.group[1], to);
+	ck_assert_ptr_null(plan_improve(&plan, &from, &to));
+}
+END_TEST
+
 /* Server 3 is down, so the group cannot give up its replica on server 2. */
 static struct replica_set *
 add_refused_drain(void)
@@ -581,8 +747,7 @@ main(void)
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_test(t, test_record_reads_back_and_no_part_of_it);
 	tcase_add_test(t, test_only_exact_keys_name_a_record);
-	tcase_add_test(
-	    t, test_only_groups_of_the_gateway_want_more_than_they_have);
+	tcase_add_test(t, test_name_of_a_group_asks_for_no_replicas);
 	tcase_add_test(t, test_member_id_ends_with_its_server);
 	tcase_add_test(t, test_zone_comes_before_the_number_of_replicas);
 	tcase_add_test(t, test_learner_gets_a_vote_only_if_no_voter_is_left);
@@ -606,6 +771,16 @@ main(void)
 	    t, test_refused_drain_gives_way_to_the_removal_of_a_lost_member);
 	tcase_add_test(
 	    t, test_refused_drain_gives_way_only_to_a_possible_rebuild);
+	tcase_add_test(t, test_copy_begins_only_where_it_fits);
+	tcase_add_test(t, test_rebuild_waits_for_room_and_says_so_once);
+	tcase_add_test(t, test_copies_to_one_server_must_fit_together);
+	tcase_add_test(
+	    t, test_copy_is_not_withdrawn_for_the_room_that_it_takes);
+	tcase_add_test(t, test_withdrawals_come_to_an_end);
+	tcase_add_test(t, test_withdrawn_wish_waits_unless_any_server_will_do);
+	tcase_add_test(t, test_full_server_of_an_earlier_release_is_tried_once);
+	tcase_add_test(t, test_wish_without_room_gives_way_to_a_rebuild);
+	tcase_add_test(t, test_balance_plans_only_copies_that_fit);
 	tcase_add_test(t, test_target_that_is_down_holds_up_no_other);
 	tcase_add_test(t, test_removal_must_leave_a_running_majority);
 	tcase_add_loop_test(t, test_step_follows_from_the_members, 0,

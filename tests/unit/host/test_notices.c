@@ -2,6 +2,7 @@
  * test_notices.c - a replica compares itself with its record in group 1.
  */
 #include "raftd/host/group/group.h"
+#include "raftd/host/log/log.h"
 #include "raftd/host/placement/placement.h"
 #include "tests/common/suite.h"
 
@@ -73,6 +74,87 @@ START_TEST(test_empty_replica_exits_unless_it_may_have_voted)
 }
 END_TEST
 
+/* ---- disk space ---------------------------------------------------------- */
+
+#define MB (UINT64_C(1) << 20)
+#define MARGIN (8 * MB)
+
+/* The record has a move that adds member 3 to a group of 20 MB. */
+static void
+set_up_copy(uint64_t id)
+{
+	struct replica_set *s = &set_up_replica(id)->set;
+
+	host.group_id = 2;
+	host.opt.wal_segment_size = MB;
+	host.opt.election_ns = 1;
+	host.peer[host.peer_count++].id = id == 3 ? 1 : 3;
+	s->move[s->moves++].new_member = 3;
+	s->bytes = 20 * MB;
+}
+
+static bool
+stores_entries(uint64_t free, uint64_t used)
+{
+	host_set_disk(&host, (struct host_disk){64 * MB, free, used});
+	return host_has_entry_space(&host, 100, true);
+}
+
+START_TEST(test_copy_stops_if_its_rest_would_take_the_margin)
+{
+	set_up_copy(3);
+	ck_assert(stores_entries(MARGIN + 20 * MB, 0));
+	ck_assert(stores_entries(MARGIN, 20 * MB));
+	ck_assert(!stores_entries(MARGIN + 19 * MB, 0));
+	ck_assert(!stores_entries(MARGIN - 1, 30 * MB));
+	/* A leader of an earlier release reports no size. */
+	host.group.notice.set.bytes = 0;
+	ck_assert(stores_entries(MB, 0));
+	set_up_copy(2);
+	ck_assert(stores_entries(MB, 0));
+}
+END_TEST
+
+static void
+send_cb(void *ctx, uint64_t peer, const struct piece *p, unsigned count)
+{
+	(void)peer, (void)count;
+	mp_put_raw(ctx, p->p, p->len);
+}
+
+static void
+deliver(uint64_t peer, const struct mp_buf *b)
+{
+	struct frame f;
+
+	ck_assert_int_eq(frame_parse(b->data, b->len, &f), 0);
+	ck_assert_int_eq(host_peer_message(&host, peer, &f), 0);
+}
+
+START_TEST(test_stopped_copy_continues_only_if_it_has_a_vote)
+{
+	struct raft_config *c = &host.group.config[0].e.config;
+	struct mp_buf stop = {0}, answer = {0};
+
+	set_up_copy(1);
+	host.env = (struct host_env){.ctx = &answer, .peer_send = send_cb};
+	space_put(&stop, 2, true);
+	c->member[c->count++].id = 3;
+	deliver(3, &stop);
+	ck_assert_uint_eq(answer.len, 0);
+	c->member[2].voter = RAFT_VOTER_NEW;
+	deliver(3, &stop);
+	mp_buf_release(&host.wire);
+
+	set_up_copy(3);
+	ck_assert(!stores_entries(MB, 0));
+	deliver(1, &answer);
+	ck_assert(stores_entries(MB, 0));
+	mp_buf_release(&stop);
+	mp_buf_release(&answer);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -84,6 +166,8 @@ main(void)
 	tcase_add_test(
 	    t, test_learner_is_outdated_if_its_move_has_ended_without_it);
 	tcase_add_test(t, test_empty_replica_exits_unless_it_may_have_voted);
+	tcase_add_test(t, test_copy_stops_if_its_rest_would_take_the_margin);
+	tcase_add_test(t, test_stopped_copy_continues_only_if_it_has_a_vote);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
