@@ -513,6 +513,19 @@ put_link(struct mp_buf *b, const struct peer *p)
 		mp_put_double(b, (double)p->rtt_ns / NS_PER_MS);
 }
 
+/* Append a server's room for copies, and the size of the leader's files. */
+static void
+put_space(const struct host *h, struct mp_buf *b, uint64_t id)
+{
+	uint64_t room;
+
+	if (host_get_room(h, id, &room))
+		mp_put_kv_u64(b, "room_bytes", room);
+	else
+		mp_put_kv_nil(b, "room_bytes");
+	mp_put_kv_u64(b, "size_bytes", h->log.space.disk.used);
+}
+
 static void
 put_member(
     struct host *h, struct mp_buf *b, const struct config_entry *e, uint32_t i)
@@ -521,7 +534,7 @@ put_member(
 	struct peer *p = host_peer(h, id);
 	struct host_hello self;
 
-	mp_put_map(b, 31);
+	mp_put_map(b, 33);
 	mp_put_kv_u64(b, "id", id);
 	if (e->info[i].name[0] != '\0')
 		mp_put_kv_str(b, "name", e->info[i].name);
@@ -551,6 +564,7 @@ put_member(
 					     : "learner");
 	mp_put_kv_bool(b, "voter", e->config.member[i].voter != 0);
 	put_progress(h, b, id); /* appends 6 keys */
+	put_space(h, b, id);	/* appends 2 keys */
 	snapshot_send_put(h, b, id);
 	mp_put_kv_str(b, "zone", e->info[i].zone);
 	mp_put_kv_u64(b, "priority", members_priority(h, i));
