@@ -137,6 +137,21 @@ put_group_record(struct mp_buf *b, const struct registry_group *g)
 	own_keys_put(b, own_key(key), value, len);
 }
 
+/* Let a group want the default number of replicas, once it has the servers. */
+static void
+put_replica_record(struct mp_buf *b, const struct registry_group *g)
+{
+	struct replica_set s = {.group = g->id,
+	    .born = g->born,
+	    .wanted = PLAN_REPLICAS,
+	    .count = g->count};
+
+	for (unsigned i = 0; i < g->count; i++)
+		s.replica[i] = (struct replica_place){
+		    g->member[i].id, g->member[i].id, .is_voter = true};
+	replica_set_put_then(b, &s);
+}
+
 /* Read the registry again to see the result. */
 static void
 on_groups_created(
@@ -149,7 +164,7 @@ on_groups_created(
 /* Build the transaction that registers one group per server. */
 static void
 put_groups(struct mp_buf *b, const struct registry_state *state, struct plan *p,
-    uint64_t now_ms)
+    bool has_records, uint64_t now_ms)
 {
 	const unsigned servers = p->servers;
 	uint32_t id = state->last < REGISTRY_FIRST ? REGISTRY_FIRST
@@ -160,7 +175,7 @@ put_groups(struct mp_buf *b, const struct registry_state *state, struct plan *p,
 	(void)snprintf(last, sizeof(last), "%u", id + servers - 1);
 	own_keys_begin(b, 1);
 	own_keys_if(b, own_key(REGISTRY_LAST), state->rev);
-	own_keys_then(b, servers + 1);
+	own_keys_then(b, (1 + has_records) * servers + 1);
 	own_keys_put(b, own_key(REGISTRY_LAST), last, strlen(last));
 	for (unsigned n = 0, i = 0; n < servers; i++) {
 		if (state->is_taken[i])
@@ -171,6 +186,8 @@ put_groups(struct mp_buf *b, const struct registry_state *state, struct plan *p,
 		choose_members(&g, p);
 		n++;
 		put_group_record(b, &g);
+		if (has_records)
+			put_replica_record(b, &g);
 	}
 }
 
@@ -190,6 +207,7 @@ newgroup_create(struct kafka *k, struct mp_span registry)
 		room += !state.is_taken[i];
 	if (!list_servers(c, &p) || room < p.servers)
 		return;
-	put_groups(&b, &state, &p, process_wall_ms(&k->process));
+	put_groups(&b, &state, &p, c->level >= FSM_LEVEL_CLUSTER,
+	    process_wall_ms(&k->process));
 	(void)own_call_run(&k->newgroup, k, 1, "txn", &b, 0, on_groups_created);
 }
