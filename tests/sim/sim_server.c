@@ -1291,6 +1291,11 @@ on_turn(struct server *s)
 	if (host_identity(s->host)->streams)
 		host_set_space(s->host, simdisk_free_space(s->disk),
 		    simdisk_memory(s->disk));
+	if (simdisk_volume_size(s->disk) != 0)
+		host_set_disk(s->host,
+		    (struct host_disk){.size = simdisk_volume_size(s->disk),
+			.free = simdisk_free_space(s->disk),
+			.used = simdisk_used_space(s->disk)});
 	deadline = turn_without_disk(s, t);
 	s->level = host_level(s->host);
 	if (sim->owner.check_turn != NULL)

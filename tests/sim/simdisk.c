@@ -158,7 +158,9 @@ grow_file(struct simdisk *d, struct inode *n, uint64_t size)
 {
 	if (size <= n->size)
 		return 0;
-	if (size - n->size > d->space) {
+	if (size - n->size > d->space ||
+	    (d->volume.size != 0 &&
+		size - n->size > d->volume.free_cb(d->volume.ctx))) {
 		d->stat.faults++;
 		return -ENOSPC;
 	}
@@ -620,10 +622,36 @@ simdisk_limit_space(struct simdisk *d, uint64_t bytes)
 	d->space = bytes;
 }
 
+void
+simdisk_set_volume(struct simdisk *d, struct simdisk_volume volume)
+{
+	d->volume = volume;
+}
+
+uint64_t
+simdisk_volume_size(const struct simdisk *d)
+{
+	return d->volume.size;
+}
+
+uint64_t
+simdisk_used_space(const struct simdisk *d)
+{
+	uint64_t bytes = 0;
+
+	for (size_t i = 0; i < d->now.count; i++)
+		if (d->now.entry[i].inode != NULL)
+			bytes += d->now.entry[i].inode->size;
+	return bytes;
+}
+
 uint64_t
 simdisk_free_space(const struct simdisk *d)
 {
-	return d->space < 1u << 30 ? d->space : 1u << 30;
+	const uint64_t most =
+	    d->volume.size != 0 ? d->volume.free_cb(d->volume.ctx) : 1u << 30;
+
+	return d->space < most ? d->space : most;
 }
 
 bool

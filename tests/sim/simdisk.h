@@ -51,6 +51,13 @@ struct simdisk_stat {
 	uint64_t reads_failed;
 };
 
+/* A file system of finite size, which several disks share. */
+struct simdisk_volume {
+	uint64_t size; /* 0: there is none */
+	uint64_t (*free_cb)(void *ctx);
+	void *ctx;
+};
+
 struct simdisk *simdisk_new(uint64_t seed, unsigned number);
 void simdisk_free(struct simdisk *);
 /* Return the interface for the code under test. */
@@ -88,6 +95,11 @@ void simdisk_fail_read(struct simdisk *, unsigned after);
 void simdisk_heal(struct simdisk *);
 /* Let files grow by this many bytes before -ENOSPC; UINT64_MAX: no limit. */
 void simdisk_limit_space(struct simdisk *, uint64_t bytes);
+/* Also limit the files to the free space of a volume. */
+void simdisk_set_volume(struct simdisk *, struct simdisk_volume);
+uint64_t simdisk_volume_size(const struct simdisk *);
+/* Return the sum of the sizes of the files. */
+uint64_t simdisk_used_space(const struct simdisk *);
 /* Return by how many bytes files can grow, at most a gigabyte. */
 uint64_t simdisk_free_space(const struct simdisk *);
 /*

@@ -90,6 +90,7 @@ struct simdisk {
 	uint64_t freeze_in; /* number of changes until it freezes */
 	uint64_t write_fails_in, sync_fails_in, read_fails_in;
 	uint64_t space;
+	struct simdisk_volume volume;
 	struct simdisk_stat stat;
 };
 

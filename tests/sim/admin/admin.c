@@ -13,6 +13,7 @@
 #include "tests/sim/admin/machines/processes.h"
 #include "tests/sim/admin/nodes.h"
 #include "tests/sim/admin/revisions.h"
+#include "tests/sim/admin/volumes.h"
 #include "tests/sim/sim_scrub.h"
 
 /* The programs keep large structures on the stack. */
@@ -57,6 +58,7 @@ check_turn_cb(void *ctx, struct server *s)
 	if (is_used)
 		revisions_note_turn(a, s);
 	histories_check(a, s);
+	volumes_check_turn(a, s);
 	sim_trace(s->sim, host_applied(s->host));
 	process_end_turn(process_at(a, slot, s->number));
 }

@@ -21,6 +21,8 @@
  * 8. No server has a replica of another cluster.
  * 9. In a healthy cluster, each group has its wanted replicas.
  * 10. Once the faults end, each wish is finished, and leaves nothing behind.
+ * 11. A copy of a replica makes no other replica refuse writes, and is refused
+ *    only if it does not fit.
  *
  * To keep the condition of rule 1 true, one replica of each group is always
  * intact: the checker has found it complete, and nothing has harmed it since.
@@ -31,6 +33,7 @@
  *	machines/		processes and connections, around the real
  *				code of raftd/server/children
  *	nodes.c			machines, their volumes and their cables
+ *	volumes.c		their disk space, and rule 11
  *	groups.c		the members of the groups
  *	harm.c			the faults
  *	items.c			the client, what was acknowledged, and rule 7
@@ -94,6 +97,16 @@ struct replica {
 	uint64_t turn_ns;	/* time of the last turn of its server */
 	/* start of the server that last knew of damage in its archive, or 0 */
 	uint32_t damaged_life;
+};
+
+/* The file system of a node.  volumes.c explains the fields. */
+struct volume {
+	struct admin *admin;
+	unsigned node;
+	bool is_tight;
+	uint64_t left, needed, squeezed;
+	uint32_t copies, finished; /* slots */
+	uint64_t taken[WORLD_GROUPS_MAX + 1];
 };
 
 struct node {
@@ -162,6 +175,7 @@ struct admin {
 	struct world world; /* first, because it is the owner of the groups */
 	struct task *task;  /* of the administrator */
 	struct node node[SIM_SERVERS_MAX];
+	struct volume volume[SIM_SERVERS_MAX];
 	struct group group[GROUP_ROLES];
 	struct machines *machines;
 	struct histories *histories;

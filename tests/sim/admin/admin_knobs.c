@@ -69,4 +69,5 @@ admin_draw_knobs(struct swarm *s, uint64_t seed)
 	s->admin_steps |= ONE_OF(&p, 0, 1) * ADMIN_STEP_INIT;
 	s->rebuild_ms = ONE_OF(&p, 0, 0, 0, 0, 20000, 60000);
 	s->zones = ONE_OF(&p, 0, 0, 2, 3);
+	s->disk_bytes = ONE_OF(&p, 0, 16 << 20);
 }

@@ -23,6 +23,7 @@
 #include "tests/sim/admin/recovery.h"
 #include "tests/sim/admin/removal.h"
 #include "tests/sim/admin/strangers.h"
+#include "tests/sim/admin/volumes.h"
 #include "tests/sim/admin/wishes.h"
 
 #define POLL_NS (15 * SIM_S)	/* while the cluster is not healthy */
@@ -314,14 +315,20 @@ remove_server(struct admin *a)
 		a->size -= votes;
 }
 
-/* Make room for the replicas first; sometimes replace a server meanwhile. */
-static void
-make_wishes(struct admin *a)
+void
+administrator_add_spare(struct admin *a)
 {
 	if (nodes_count(a->wanted) <= 3 && admin_one_in(a, 2)) {
 		add_server(a);
 		administrator_make_healthy(a);
 	}
+}
+
+/* Make room for the replicas first; sometimes replace a server meanwhile. */
+static void
+make_wishes(struct admin *a)
+{
+	administrator_add_spare(a);
 	wishes_make(a);
 	if (admin_one_in(a, 6))
 		administrator_replace_server(a);
@@ -388,6 +395,7 @@ static const struct {
     {"old-copy", 6, strangers_restore_old_copy},
     {"neighbour", 3, strangers_meet_neighbour},
     {"rebuild", 8, wishes_await_rebuild},
+    {"tight-disks", 25, volumes_copy_to_tight},
 };
 #define STEPS (sizeof(steps) / sizeof(steps[0]))
 
@@ -400,6 +408,8 @@ run_step(struct admin *a)
 	for (i = 0; i < STEPS; i++)
 		weight[i] =
 		    (a->world.conf.admin_steps >> i & 1) * steps[i].weight;
+	/* The last step needs disks of finite size. */
+	weight[STEPS - 1] *= a->world.conf.disk_bytes != 0;
 	i = prng_weighted(&a->task->prng, weight, STEPS);
 	if (i == STEPS || admin_is_over(a))
 		return;

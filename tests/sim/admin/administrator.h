@@ -16,5 +16,7 @@ void administrator_make_healthy(struct admin *);
 void administrator_verify(struct admin *);
 void administrator_replace_server(struct admin *);
 bool administrator_may_add_server(const struct admin *);
+/* Sometimes add a server to a small cluster, so that replicas can move. */
+void administrator_add_spare(struct admin *);
 
 #endif

@@ -82,7 +82,7 @@ begin_wish(struct admin *a, uint32_t leaving)
 	return true;
 }
 
-void
+bool
 wishes_move(struct admin *a, uint32_t group, unsigned from)
 {
 	const uint32_t room = a->wanted & ~find_holders(a, group);
@@ -90,13 +90,14 @@ wishes_move(struct admin *a, uint32_t group, unsigned from)
 	int status;
 
 	if (room == 0 || !begin_wish(a, NODE_BIT(from)))
-		return;
+		return false;
 	to = node_choose(&a->task->prng, room);
 	status = program_change(a, "-t 10s group move %s %" PRIu64 " %" PRIu64,
 	    a->group[group].name, a->node[from].id, a->node[to].id);
 	expect(a, group, status, (int)from, (int)to);
 	if (status == 0)
 		mark(MARK_ADMIN_REPLICA_MOVED);
+	return true;
 }
 
 static void
@@ -106,7 +107,8 @@ move_replica(struct admin *a)
 	const uint32_t holders = find_holders(a, group);
 
 	if (holders != 0)
-		wishes_move(a, group, node_choose(&a->task->prng, holders));
+		(void)wishes_move(
+		    a, group, node_choose(&a->task->prng, holders));
 }
 
 static void

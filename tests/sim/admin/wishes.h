@@ -9,7 +9,7 @@
 /* Run a few commands, without waiting for those that are interrupted. */
 void wishes_make(struct admin *);
 /* Move the replica of a group away from a node, if there is room for it. */
-void wishes_move(struct admin *, uint32_t group, unsigned from);
+bool wishes_move(struct admin *, uint32_t group, unsigned from);
 /* Destroy a machine, and check that rebuild-after moves its replicas. */
 void wishes_await_rebuild(struct admin *);
 

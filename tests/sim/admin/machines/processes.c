@@ -9,6 +9,7 @@
 #include "raftd/server/children/held_clients.h"
 #include "tests/sim/admin/directories.h"
 #include "tests/sim/admin/machines/routes.h"
+#include "tests/sim/admin/volumes.h"
 #include "tests/sim/sim_network.h"
 
 #define CHANNEL_NS (400 * SIM_US) /* longest delay of a message */
@@ -265,6 +266,7 @@ init_slot(struct admin *a, unsigned slot)
 		p->admin = a;
 		p->server = admin_slot_server(a, slot, n);
 		p->server->id = 0;
+		volume_attach(a, n, p->server->disk);
 		STAILQ_INIT(&p->channel);
 		alarm_init(&p->delivery, w, NULL, delivery_cb, p);
 		alarm_init(&p->exit, w, NULL, exit_cb, p);
