@@ -95,22 +95,12 @@ may_begin(const struct plan *p, int to, uint64_t now_ms)
 	return is_down || count < MOVES_AT_ONCE;
 }
 
-/*
- * Return true if a copy must wait until the room of its target is known again:
- * after a withdrawal, and while other copies may be taking that room.
- */
-static bool
-awaits_room(
-    const struct plan *p, const struct plan_group *g, int to, uint64_t now_ms)
+bool
+next_move_fits(const struct plan *p, const struct plan_group *g, int to)
 {
 	struct plan after = *p;
 
-	if (g->set.withdrawn_ms != 0 &&
-	    now_ms - g->set.withdrawn_ms < MOVE_WITHDRAWN_MS)
-		return true;
-	if (!p->server[to].knows_room || (g->now & plan_bit(to)) != 0)
-		return false;
-	for (size_t i = 0; i < p->groups; i++) {
+	for (size_t i = 0; i < p->groups && to != PLAN_NOWHERE; i++) {
 		const struct replica_set *s = &p->group[i].set;
 		uint64_t *room = &after.server[to].room;
 
@@ -119,11 +109,22 @@ awaits_room(
 		    s->error.status != WIRE_OK || !plan_is_reported(p, s) ||
 		    !has_majority(p, s, 0) || s == &g->set)
 			continue;
-		if (s->bytes == 0 || g->set.bytes == 0 || s->bytes > *room)
-			return true;
-		*room -= s->bytes;
+		*room -= s->bytes < *room ? s->bytes : *room;
 	}
-	return !plan_fits(&after, g, to);
+	return plan_fits(&after, g, to);
+}
+
+/*
+ * Return true if a copy must wait until the room of its target is known again:
+ * after a withdrawal, and while other copies may be taking that room.
+ */
+static bool
+awaits_room(
+    const struct plan *p, const struct plan_group *g, int to, uint64_t now_ms)
+{
+	return (g->set.withdrawn_ms != 0 &&
+		   now_ms - g->set.withdrawn_ms < MOVE_WITHDRAWN_MS) ||
+	       !next_move_fits(p, g, to);
 }
 
 static bool

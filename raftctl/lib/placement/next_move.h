@@ -38,5 +38,11 @@ bool next_move_uses_server(const struct plan *, uint64_t server);
  */
 const struct plan_group *next_move_find_endangered(
     const struct plan *, uint32_t leaving);
+/*
+ * Return true if a copy fits on a server together with the others that run.
+ * A rebuild begins before its size is known, so the group's leader checks this
+ * again before it adds the new member.
+ */
+bool next_move_fits(const struct plan *, const struct plan_group *, int to);
 
 #endif

@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "raftctl/lib/placement/next_move.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/members/judge_server.h"
@@ -65,7 +66,7 @@ host_fill_notice(const struct host *h, const struct plan *p, uint32_t group,
 	n->capacity = host_level(h) >= FSM_LEVEL_CLUSTER ? plan_capacity(p) : 0;
 	n->lacks_room =
 	    g->set.moves > 0 &&
-	    !plan_fits(p, g, plan_find_server(p, g->set.move[0].to));
+	    !next_move_fits(p, g, plan_find_server(p, g->set.move[0].to));
 	n->servers = p->servers;
 	n->linked = notice_get_links(h);
 	for (unsigned i = 0; i < p->servers; i++) {

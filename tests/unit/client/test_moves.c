@@ -457,11 +457,27 @@ START_TEST(test_copies_to_one_server_must_fit_together)
 	(void)add_group("1", 2);
 	set_room(2, 150);
 	ck_assert(decides("begin", 1000));
-	ck_assert(!decide());
 	plan.group[1].set.bytes = 51;
 	ck_assert(!decide_at(1000 + MOVE_TURN_MS));
 	plan.group[1].set.bytes = 50;
 	ck_assert(decides("begin", 1000));
+}
+END_TEST
+
+/* A group reports its size only when it has a move. */
+START_TEST(test_rebuild_of_unknown_size_does_not_wait_for_another)
+{
+	set_servers("--");
+	(void)add_group("1", 2);
+	(void)add_group("1", 2);
+	set_room(2, 150);
+	ck_assert(decides("begin", 1000));
+	plan.group[0].set.bytes = 100;
+	ck_assert(decides("begin", 1000));
+	plan.group[1].set.bytes = 50;
+	ck_assert(next_move_fits(&plan, &plan.group[1], 1));
+	plan.group[1].set.bytes = 51;
+	ck_assert(!next_move_fits(&plan, &plan.group[1], 1));
 }
 END_TEST
 
@@ -776,6 +792,8 @@ main(void)
 	tcase_add_test(t, test_copies_to_one_server_must_fit_together);
 	tcase_add_test(
 	    t, test_copy_is_not_withdrawn_for_the_room_that_it_takes);
+	tcase_add_test(
+	    t, test_rebuild_of_unknown_size_does_not_wait_for_another);
 	tcase_add_test(t, test_withdrawals_come_to_an_end);
 	tcase_add_test(t, test_withdrawn_wish_waits_unless_any_server_will_do);
 	tcase_add_test(t, test_full_server_of_an_earlier_release_is_tried_once);
