@@ -251,14 +251,20 @@ find_dead(const struct plan *p, const struct replica_set *s)
 	return found;
 }
 
-/* Return true if the first move keeps another replica from its repair. */
+/*
+ * Return true if the first move, which has no room, holds up a repair: that of
+ * another replica, or that of its own one on another server.
+ */
 static bool
-delays_repair(const struct plan *p, const struct replica_set *s)
+delays_repair(const struct plan *p, const struct plan_group *g)
 {
-	const struct replica_place *dead = find_dead(p, s);
+	const struct replica_place *dead = find_dead(p, &g->set);
+	const struct replica_move *m = &g->set.move[0];
 
-	return dead != NULL && dead->server != s->move[0].from &&
-	       !s->move[0].is_replacing;
+	if (dead == NULL || m->is_replacing)
+		return false;
+	return dead->server != m->from ||
+	       (!m->takes_any && choose_target(p, g, m->from) != PLAN_NOWHERE);
 }
 
 /* Begin the first move of a group, which a command has asked for. */
@@ -270,7 +276,7 @@ begin_wish(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
 	int to = plan_find_server(p, m->to);
 
 	if (!move_find_members(m, &n->set) || is_abandoned(p, m) ||
-	    (!plan_fits(p, g, to) && delays_repair(p, &g->set)) ||
+	    (!plan_fits(p, g, to) && delays_repair(p, g)) ||
 	    (to == PLAN_NOWHERE &&
 		(m->from == 0 || m->is_replacing || !has_spare_server(p, g)))) {
 		replica_set_drop_move(&n->set, 0);

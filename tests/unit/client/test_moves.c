@@ -559,6 +559,24 @@ START_TEST(test_wish_without_room_gives_way_to_a_rebuild)
 }
 END_TEST
 
+START_TEST(test_wish_for_a_dead_replica_waits_only_without_another_server)
+{
+	struct replica_set *s;
+
+	set_servers("-----");
+	s = add_group("123", 3);
+	s->move[s->moves++] = (struct replica_move){.from = 1, .to = 4};
+	set_room(4, 0);
+	set_room(5, 0);
+	plan.server[0].is_in_sync = false;
+	plan.server[0].is_gone = true;
+	ck_assert(decides("no_room", 1000) && !decide());
+	set_room(5, 100);
+	ck_assert(decides("drop", 1000));
+	ck_assert(decides("begin", 1000) && next.move.to == 5);
+}
+END_TEST
+
 START_TEST(test_balance_plans_only_copies_that_fit)
 {
 	int from, to;
@@ -798,6 +816,8 @@ main(void)
 	tcase_add_test(t, test_withdrawn_wish_waits_unless_any_server_will_do);
 	tcase_add_test(t, test_full_server_of_an_earlier_release_is_tried_once);
 	tcase_add_test(t, test_wish_without_room_gives_way_to_a_rebuild);
+	tcase_add_test(
+	    t, test_wish_for_a_dead_replica_waits_only_without_another_server);
 	tcase_add_test(t, test_balance_plans_only_copies_that_fit);
 	tcase_add_test(t, test_target_that_is_down_holds_up_no_other);
 	tcase_add_test(t, test_removal_must_leave_a_running_majority);
