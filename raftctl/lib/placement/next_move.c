@@ -203,6 +203,7 @@ begin_move(const struct plan *p, int to, uint64_t now_ms, struct next_move *n)
 	m->to = p->server[to].id;
 	memcpy(m->address, p->server[to].address, sizeof(m->address));
 	n->takes_number = m->new_member == 0;
+	m->has_replica = !n->takes_number;
 	if (n->takes_number)
 		m->new_member = plan_member_id(plan_next_number(p), m->to);
 	return decide(n, "begin", m);

@@ -86,6 +86,7 @@ read_move(struct mp_cur *c, struct replica_move *v)
 	    mp_get_bool(&m, "cancelled", &v->is_cancelled) < 0 ||
 	    mp_get_bool(&m, "replacing", &v->is_replacing) < 0 ||
 	    mp_opt_bool(&m, "any", &v->takes_any) < 0 ||
+	    mp_opt_bool(&m, "present", &v->has_replica) < 0 ||
 	    mp_get_u64(&m, "old", &v->old_member) < 0 ||
 	    mp_get_u64(&m, "new", &v->new_member) < 0 ||
 	    mp_get_bool(&m, "learner", &v->is_learner) < 0 ||
@@ -166,7 +167,7 @@ put_replica(struct mp_buf *b, const struct replica_place *r)
 static void
 put_move(struct mp_buf *b, const struct replica_move *v)
 {
-	mp_put_map(b, 12 + v->takes_any);
+	mp_put_map(b, 12 + v->takes_any + v->has_replica);
 	mp_put_kv_u64(b, "from", v->from);
 	mp_put_kv_u64(b, "to", v->to);
 	mp_put_kv_bool(b, "unasked", v->is_unasked);
@@ -181,6 +182,8 @@ put_move(struct mp_buf *b, const struct replica_move *v)
 	mp_put_kv_u64(b, "priority", v->priority);
 	if (v->takes_any)
 		mp_put_kv_bool(b, "any", true);
+	if (v->has_replica)
+		mp_put_kv_bool(b, "present", true);
 }
 
 void

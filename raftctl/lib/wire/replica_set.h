@@ -47,7 +47,8 @@ struct replica_move {
 	/* of the new member */
 	char address[REGISTRY_ADDRESS_MAX], zone[REPLICA_ZONE_MAX];
 	uint64_t priority;
-	bool takes_any; /* from the start: `to` may change for lack of room */
+	bool takes_any;	  /* from the start: `to` may change for lack of room */
+	bool has_replica; /* the new member is older than the move: no copy */
 };
 
 struct replica_set {

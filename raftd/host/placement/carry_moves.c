@@ -298,7 +298,7 @@ check_room(const struct host *h, struct replica_set *s, struct move_step step)
 
 	/* Without sizes, nothing would tell when to try again. */
 	if (h->group_id == HOST_GROUP_DEFAULT || m->is_cancelled ||
-	    s->bytes == 0)
+	    m->has_replica || s->bytes == 0)
 		return false;
 	if (at >= 0 && e->config.member[at].voter == 0 &&
 	    step.action != MOVE_DONE)

@@ -59,8 +59,11 @@ is_voter(const struct host *h, uint64_t id)
 static bool
 is_copy(const struct host *h)
 {
-	return is_new_member(h, h->opt.id) && h->group.notice.set.bytes != 0 &&
-	       !is_voter(h, h->opt.id) && !h->placement.is_promoted;
+	const struct replica_set *s = &h->group.notice.set;
+
+	return is_new_member(h, h->opt.id) && s->bytes != 0 &&
+	       !s->move[0].has_replica && !is_voter(h, h->opt.id) &&
+	       !h->placement.is_promoted;
 }
 
 /* Return the bytes that this copy has yet to write to the disk of its log. */

@@ -110,7 +110,7 @@ START_TEST(test_record_reads_back_and_no_part_of_it)
 	    .count = 1,
 	    .refusers = 4,
 	    .move = {{2, 3, true, true, true, 4002, 5003, true, 8, "a:1", "z z",
-		6, true}},
+		6, true, true}},
 	    .moves = 1,
 	    .lead = 3,
 	    .bytes = 900,
@@ -125,6 +125,7 @@ START_TEST(test_record_reads_back_and_no_part_of_it)
 	ck_assert_uint_eq(a.len, b.len);
 	ck_assert_mem_eq(a.data, b.data, a.len);
 	ck_assert(out.replica[0].is_down && out.move[0].takes_any);
+	ck_assert(out.move[0].has_replica);
 	ck_assert(out.bytes == 900 && out.withdrawals == 2);
 	ck_assert_str_eq(out.move[0].zone, "z z");
 	ck_assert_int_eq(out.error.reason, WIRE_REASON_UNSAFE);
@@ -577,6 +578,16 @@ START_TEST(test_wish_for_a_dead_replica_waits_only_without_another_server)
 }
 END_TEST
 
+START_TEST(test_vote_for_a_learner_is_no_copy)
+{
+	set_servers("--");
+	add_group("12", 2)->replica[1].is_voter = false;
+	(void)add_group("1", 2);
+	ck_assert(decides("begin", 1000) && next.move.has_replica);
+	ck_assert(decides("begin", 1000) && !next.move.has_replica);
+}
+END_TEST
+
 START_TEST(test_balance_plans_only_copies_that_fit)
 {
 	int from, to;
@@ -818,6 +829,7 @@ main(void)
 	tcase_add_test(t, test_wish_without_room_gives_way_to_a_rebuild);
 	tcase_add_test(
 	    t, test_wish_for_a_dead_replica_waits_only_without_another_server);
+	tcase_add_test(t, test_vote_for_a_learner_is_no_copy);
 	tcase_add_test(t, test_balance_plans_only_copies_that_fit);
 	tcase_add_test(t, test_target_that_is_down_holds_up_no_other);
 	tcase_add_test(t, test_removal_must_leave_a_running_majority);

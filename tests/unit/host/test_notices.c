@@ -115,6 +115,14 @@ START_TEST(test_copy_stops_if_its_rest_would_take_the_margin)
 }
 END_TEST
 
+START_TEST(test_learner_that_only_gets_a_vote_is_not_stopped)
+{
+	set_up_copy(3);
+	host.group.notice.set.move[0].has_replica = true;
+	ck_assert(stores_entries(MB, 20 * MB));
+}
+END_TEST
+
 static void
 send_cb(void *ctx, uint64_t peer, const struct piece *p, unsigned count)
 {
@@ -167,6 +175,7 @@ main(void)
 	    t, test_learner_is_outdated_if_its_move_has_ended_without_it);
 	tcase_add_test(t, test_empty_replica_exits_unless_it_may_have_voted);
 	tcase_add_test(t, test_copy_stops_if_its_rest_would_take_the_margin);
+	tcase_add_test(t, test_learner_that_only_gets_a_vote_is_not_stopped);
 	tcase_add_test(t, test_stopped_copy_continues_only_if_it_has_a_vote);
 	suite_add_tcase(s, t);
 	return run_suite(s);
