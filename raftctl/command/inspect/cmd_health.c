@@ -41,6 +41,7 @@ check_health(struct cli *cli, bool is_strict)
 		f.bad = false;
 		check_leadership(cli, &f, &e);
 	} while (e.status == WIRE_UNREACHABLE && cli->sync != NULL &&
+		 client_has_untried_server(client_sync_client(cli->sync)) &&
 		 !cli_timed_out(cli));
 	if (e.status == WIRE_USAGE || e.status == WIRE_UNREACHABLE) {
 		status = cli_error(cli, &e);

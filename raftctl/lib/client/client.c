@@ -1175,6 +1175,23 @@ client_set_free(struct client_set *set)
 	free(set);
 }
 
+bool
+client_has_untried_server(const struct client *cl)
+{
+	const uint64_t now_ns = mono_ns();
+
+	for (unsigned i = 0; i < cl->set->server_max; i++) {
+		const struct conn *c = &cl->conns[i];
+
+		if (server_is_listed(cl->set, i) &&
+		    (c->opened_ns == 0 ||
+			(link_is_unfinished(c) &&
+			    now_ns - c->opened_ns < cl->set->connect_ns / 2)))
+			return true;
+	}
+	return false;
+}
+
 unsigned
 client_server(const struct client *cl)
 {

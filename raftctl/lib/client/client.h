@@ -206,6 +206,8 @@ struct client *client_new(struct client_set *, unsigned first);
  * another client on the same endpoint.
  */
 unsigned client_server(const struct client *);
+/* Return true if a server has not had the time to respond for the first time. */
+bool client_has_untried_server(const struct client *);
 /* Return the round trip to the current server; 0: short, or not known. */
 uint32_t client_round_trip_ms(const struct client *);
 /* Return true if a first connection to a server still waits for `hello`. */

@@ -86,5 +86,7 @@ must_fail "health gets past a vanished first server" 1 \
     raftctl -j -s 10.9.0.2:7000,127.0.0.2:7000 health
 like "health names the missing member" \
     "$(jq -r 'select(.ok | not).what' out)" "*member 1*"
+must_fail "health does not wait for its time limit if no server is left" 69 \
+    timeout 30 raftctl -s 127.0.0.1:7000,127.0.0.9:7000 health
 kill -s CONT $server
 end
