@@ -173,8 +173,7 @@ judge_for_all_groups(struct host *h)
 
 	if (!measure_load(h))
 		return VERDICT_OK;
-	if (probes_delay_ns(h) != 0 &&
-	    (judge_is_sick(h) || has_quicker_member(h)))
+	if (has_quicker_member(h))
 		s->sick_until_ns = h->now.mono_ns + RECOVERY_NS;
 	if (h->now.mono_ns < s->sick_until_ns)
 		return VERDICT_SICK;
