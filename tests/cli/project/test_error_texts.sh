@@ -28,6 +28,7 @@ link_advice.c link_advice
 # shorter or fewer messages
 find_problems.c reword_detail
 main.c log_failure
+next_move.c note_room
 wire.c wire_error_text
 # not texts of errors
 final_state.c add_active_fault
