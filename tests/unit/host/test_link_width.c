@@ -4,6 +4,7 @@
 #include <check.h>
 #include <sys/param.h>
 
+#include "raftd/host/members/link_probes.h"
 #include "raftd/host/members/link_width.h"
 #include "tests/common/suite.h"
 
@@ -75,6 +76,54 @@ START_TEST(test_trains_measure_a_link_and_do_not_stall_it)
 }
 END_TEST
 
+static uint64_t
+millicores_cb(void *ctx)
+{
+	(void)ctx;
+	return 1000;
+}
+
+/* Run the probes for a minute.  Return the number of tests that begin. */
+static unsigned
+count_tests(struct peer *p)
+{
+	unsigned tests = 0;
+
+	for (uint64_t ns = 0; ns < 60000 * MS_NS; ns += PROBE_INTERVAL_NS) {
+		now_ns += PROBE_INTERVAL_NS;
+		host.now.mono_ns = p->heard_ns = now_ns;
+		queued = 0;
+		probes_send(&host, false);
+		ck_assert_uint_ge(queued, 1);
+		tests += queued > 1;
+	}
+	return tests;
+}
+
+START_TEST(test_only_slow_links_are_tested_and_rarely)
+{
+	struct peer *p = &host.peer[0];
+
+	host.env = (struct host_env){.clock = clock_cb,
+	    .millicores = millicores_cb,
+	    .peer_backlog = backlog_cb,
+	    .peer_send = send_cb};
+	host.group_id = 1;
+	host.opt.id = 1;
+	host.st.config.count = 2;
+	host.st.config.member[0].id = 1;
+	host.st.config.member[1].id = p->id = 2;
+	host.peer_count = 1;
+	p->link_up = p->linked_in = p->times.reads_probes = true;
+	ck_assert_uint_eq(count_tests(p), 0);
+	p->times.slow_ns = 250 * MS_NS;
+	ck_assert_uint_eq(count_tests(p), 3); /* after 0, 8 and 40 seconds */
+	p->times.slow_ns = 0;
+	ck_assert_uint_eq(count_tests(p) + count_tests(p), 0);
+	mp_buf_release(&host.wire);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -83,6 +132,7 @@ main(void)
 
 	tcase_add_loop_test(
 	    t, test_trains_measure_a_link_and_do_not_stall_it, 0, 7);
+	tcase_add_test(t, test_only_slow_links_are_tested_and_rarely);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
