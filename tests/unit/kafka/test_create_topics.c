@@ -161,6 +161,28 @@ START_TEST(test_topic_of_another_client_gets_no_partitions)
 }
 END_TEST
 
+static bool
+handles_note_after(uint64_t ms, struct mp_span name)
+{
+	now_ns += ms * TIMER_MS;
+	return removal_handle_note(&kafka, name, S(""), REV);
+}
+
+/* Without its note, a new topic would get the records of the deleted one. */
+START_TEST(test_note_is_dropped_only_if_its_group_stays_unknown)
+{
+	kafka.cluster.first_leader = 1;
+	kafka.cluster.streams[0].leader = -1;
+	for (int i = 0; i < 20; i++)
+		ck_assert(!handles_note_after(1000, S("2/t")));
+	ck_assert(!handles_note_after(0, S("3/t")));
+	ck_assert(!handles_note_after(5000, S("3/t")));
+	ck_assert_ptr_null(find_call("txn"));
+	ck_assert(handles_note_after(1, S("3/t")));
+	ck_assert_ptr_nonnull(find_call("txn"));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -172,6 +194,7 @@ main(void)
 	tcase_add_test(
 	    t, test_creation_waits_for_its_own_note_until_its_timeout);
 	tcase_add_test(t, test_topic_of_another_client_gets_no_partitions);
+	tcase_add_test(t, test_note_is_dropped_only_if_its_group_stays_unknown);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
