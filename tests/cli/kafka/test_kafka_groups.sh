@@ -56,7 +56,21 @@ writes() { # TOPIC
 }
 ok "a topic works despite a key-value group called 'streams'" \
     wait_for 30 writes first
+count_partitions() { # TOPIC ALLOWS_CREATION
+	k -L -t "$1" -X "allow.auto.create.topics=$2" -J |
+	    jq '.topics[0].partitions | length'
+}
+is "no topic is created for a client that forbids it" \
+    "$(count_partitions second false)" 0
 stop
+serve plain --kafka 127.0.0.1:0 --kafka-no-create
+ok "--kafka-no-create allows writes to a topic" wait_for 30 writes first
+is "it creates no topic" "$(count_partitions second true)" 0
+is "raftd creates no stream group if it has one" "$(kinds)" \
+    "streams kv,streams-2 streams"
+stop
+is "raftd starts its Kafka process only once per start" \
+    "$(grep -c event=kafka.start "$T/plain.log")" 2
 
 # ---- existing groups --------------------------------------------------------
 
