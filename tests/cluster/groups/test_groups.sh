@@ -165,6 +165,8 @@ is "doctor names the group and server of the damaged replica" \
 must_fail "doctor exits with 1 if a replica is damaged" 1 raftctl -t 10s doctor
 is "the other replicas of the damaged group serve reads" \
     "$(raftctl -t 10s -g orders get k)" third
+is "the damaged replica is not set aside without a replacement" \
+    "$(cd "$RAFT_LAB/$on/groups" && echo "$orders"*)" "$orders"
 ok "raftwal check accepts the directory of a group" raftwal check \
     "$RAFT_LAB/$(servers carts | jq '.[0]')/groups/$((orders + 1))"
 
