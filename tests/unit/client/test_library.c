@@ -814,6 +814,25 @@ START_TEST(test_revocation_is_reported_at_the_next_renewal)
 }
 END_TEST
 
+static bool
+outlives_ttl(uint32_t ttl_ms)
+{
+	struct raftkit_lock *lock = acquire(ttl_ms);
+	const bool is_held = !is_readable(lock, (int)ttl_ms * 3 / 2) &&
+			     raftkit_lock_check(lock) == RAFTKIT_OK;
+
+	(void)raftkit_lock_release(lock);
+	return is_held;
+}
+
+START_TEST(test_renewed_lock_is_not_lost)
+{
+	/* On a stalled machine, a short lease is rightly lost. */
+	ck_assert(
+	    outlives_ttl(600) || outlives_ttl(4000) || outlives_ttl(20000));
+}
+END_TEST
+
 START_TEST(test_release_reports_a_revoked_lease)
 {
 	struct raftkit_lock *lock = acquire(10 * LONG_MS);
@@ -1013,6 +1032,7 @@ main(void)
 	tcase_add_test(tc, test_short_acquire_leaves_a_stalled_server);
 	tcase_add_test(tc, test_loss_is_reported_before_the_expiry);
 	tcase_add_test(tc, test_revocation_is_reported_at_the_next_renewal);
+	tcase_add_test(tc, test_renewed_lock_is_not_lost);
 	tcase_add_test(tc, test_release_reports_a_revoked_lease);
 	tcase_add_test(tc, test_watch_resumes_between_calls);
 	tcase_add_test(tc, test_watch_limits_its_queue);
