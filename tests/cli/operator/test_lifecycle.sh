@@ -84,6 +84,9 @@ merge secrets/a-servers '{metadata: {annotations: {raftkit.io/renew-at: "1"}}}'
 next_pass a
 is "a paused cluster gets no new certificates" \
     "$(serial a-servers 0-server.pem)" "$old"
+sleep 5 # the pod looks at its certificates at this interval
+is "unchanged certificates cause no reload" \
+    "$(grep -c event=reload "$K/default.a-0.log")" 0
 ch a 'paused: false'
 ready a
 new=$(serial a-servers 0-server.pem)

@@ -86,6 +86,13 @@ holds_only_root() {
 	    [ "$(readlink "/proc/$pid/cwd" "/proc/$pid"/fd/* | grep ^/)" = / ]
 }
 ok "the agent holds no directory or device" wait_for 30 holds_only_root
+# An idle agent exits after five seconds.  Succeed if one agent serves longer.
+stays_while_used() {
+	is_served && pid=$(agents) || return
+	for _ in $(seq 12); do sleep 0.5 && is_served || return; done
+	[ "$(agents)" = "$pid" ]
+}
+ok "an agent that is in use stays" wait_for 60 stays_while_used
 LD_DEBUG=files raftctl put --ttl 60s alive 1 -- true 2>loaded
 ok "put with a command uses no agent" grep -q '/tls\.so' loaded
 head -c 500000 /dev/urandom >large
