@@ -480,6 +480,8 @@ void host_handle_notice(struct host *, const struct group_notice *);
 /* A measurement of the disk, in bytes.  `used` is this replica's part. */
 struct host_disk {
 	uint64_t size, free, used;
+	/* Another disk is mounted for a group's archive, and has no segment. */
+	bool has_empty_archive;
 };
 /* Report the last measurement before a turn, see placement/disk_room.c. */
 void host_set_disk(struct host *, struct host_disk);

@@ -511,10 +511,6 @@ report_disk_space(struct server *s)
 		st.free_bytes += spare;
 	host_set_space(
 	    s->host, st.free_bytes, st.wal_bytes + st.archive_bytes - spare);
-	host_set_disk(s->host,
-	    (struct host_disk){st.copies.disk_bytes, st.copies.free_bytes,
-		st.copies.wal_bytes + st.snap_bytes + st.archive_bytes -
-		    spare});
 	/* Warn of the disk that has the smaller share left. */
 	if (st.archive_disk_bytes != 0 &&
 	    host_set_archive_space(
@@ -525,6 +521,13 @@ report_disk_space(struct server *s)
 		    s->host, st.archive_free_bytes, st.archive_disk_bytes);
 	else
 		host_check_space(s->host, st.free_bytes, st.disk_bytes);
+	/* This comes last, because a copy must know where its archive is. */
+	host_set_disk(
+	    s->host, (struct host_disk){.size = st.copies.disk_bytes,
+			 .free = st.copies.free_bytes,
+			 .used = st.copies.wal_bytes + st.snap_bytes +
+				 st.archive_bytes - spare,
+			 .has_empty_archive = st.copies.has_empty_archive});
 }
 
 /* Measure the free space regularly.  Return the next deadline. */

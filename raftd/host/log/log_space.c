@@ -67,9 +67,11 @@ host_get_room(const struct host *h, uint64_t peer, uint64_t *room)
 
 	*room = p != NULL ? p->room : 0;
 	if (peer != h->opt.id)
-		return p != NULL && p->room_until > h->now.mono_ns;
+		return p != NULL && p->room_until > h->now.mono_ns &&
+		       *room != ROOM_UNKNOWN;
 	*room = h->log.space.copy_room;
-	return h->opt.places_groups && h->log.space.disk.size != 0;
+	return h->opt.places_groups && h->log.space.disk.size != 0 &&
+	       *room != ROOM_UNKNOWN;
 }
 
 /*

@@ -43,6 +43,8 @@ struct log_writes {
 	uint64_t begun_ns[PRESSURE_WRITES_MAX];
 };
 
+#define ROOM_UNKNOWN UINT64_MAX /* as the room of a server */
+
 struct log_space {
 	/* free disk space and size of the log, from host_set_space() */
 	uint64_t free_bytes, log_bytes; /* log_bytes 0: not known yet */

@@ -8,6 +8,9 @@
  * of the copy would cut into the margin, and reports a full disk to its leader.
  * That protects the other groups even if no server withdraws the move.
  *
+ * A disk that is mounted for an archive adds room for only one group.  Until it
+ * is in use, the server reports an unknown room, and the new replica decides.
+ *
  * The report can cross with the entry that gives the replica its vote.  The
  * group may then need the replica to commit anything, so a member that has this
  * entry answers with an unlimited room, and the replica continues.
@@ -99,6 +102,8 @@ host_set_disk(struct host *h, struct host_disk disk)
 	h->log.space.disk = disk;
 	h->log.space.copy_room = disk.free > kept ? disk.free - kept : 0;
 	h->log.space.is_copy_stopped = is_copy(h) && lacks_margin(h, margin);
+	if (disk.has_empty_archive)
+		h->log.space.copy_room = ROOM_UNKNOWN;
 }
 
 uint64_t

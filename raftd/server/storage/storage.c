@@ -29,6 +29,7 @@
  * duration of the earlier one.
  */
 #define STORAGE_MEASURE_REST 99
+#define GROUP_PATH_MAX (PATH_MAX - 32) /* leaves room for the names in it */
 /*
  * After this time without jobs, write a sync mark to the log, see wal_mark().
  */
@@ -439,6 +440,54 @@ measure_groups_disk(const char *dir, struct storage_stat *out)
 	out->copies.disk_bytes = (uint64_t)fs.f_blocks * fs.f_frsize;
 }
 
+/* Return true if the archive of a group has no segment. */
+static bool
+is_archive_empty(const char *group)
+{
+	char path[PATH_MAX];
+	struct dirent *e;
+	bool is_empty = true;
+	DIR *d;
+
+	(void)snprintf(
+	    path, sizeof(path), "%s/" ARCHIVE_VIEW_DIR "/wal", group);
+	d = opendir(path);
+	while (is_empty && d != NULL && (e = readdir(d)) != NULL)
+		is_empty = strstr(e->d_name, ".wal") == NULL;
+	if (d != NULL)
+		(void)closedir(d);
+	return is_empty;
+}
+
+/* Look at the directories of the other groups, which only group 1 has. */
+static void
+measure_groups(const char *dir, struct storage_stat *out)
+{
+	char group[GROUP_PATH_MAX], path[PATH_MAX];
+	struct stat first, archive;
+	struct dirent *e;
+	DIR *d;
+
+	(void)snprintf(path, sizeof(path), "%s/groups", dir);
+	if (stat(path, &first) < 0 || (d = opendir(path)) == NULL)
+		return;
+	while ((e = readdir(d)) != NULL) {
+		bool is_apart;
+
+		if (e->d_name[0] == '.' ||
+		    snprintf(group, sizeof(group), "%s/groups/%s", dir,
+			e->d_name) >= (int)sizeof(group))
+			continue;
+		(void)snprintf(
+		    path, sizeof(path), "%s/" ARCHIVE_VIEW_DIR, group);
+		is_apart =
+		    stat(path, &archive) == 0 && archive.st_dev != first.st_dev;
+		if (is_apart && is_archive_empty(group))
+			out->copies.has_empty_archive = true;
+	}
+	(void)closedir(d);
+}
+
 static void
 measure_space(struct storage *s)
 {
@@ -459,6 +508,7 @@ measure_space(struct storage *s)
 		st.disk_bytes = (uint64_t)fs.f_blocks * fs.f_frsize;
 	}
 	measure_archive_disk(s->dir, &st);
+	measure_groups(s->dir, &st);
 	measure_groups_disk(s->dir, &st);
 	to = boot_ns();
 	pthread_mutex_lock(&s->lock);

@@ -73,6 +73,7 @@ struct storage_stat {
 	 * whole measurement changes these, so they fit together. */
 	struct {
 		uint64_t free_bytes, disk_bytes, wal_bytes;
+		bool has_empty_archive; /* as in struct host_disk */
 	} copies;
 };
 

@@ -96,7 +96,8 @@ set_up_copy(uint64_t id)
 static bool
 stores_entries(uint64_t free, uint64_t used)
 {
-	host_set_disk(&host, (struct host_disk){64 * MB, free, used});
+	host_set_disk(&host,
+	    (struct host_disk){.size = 64 * MB, .free = free, .used = used});
 	return host_has_entry_space(&host, 100, true);
 }
 
