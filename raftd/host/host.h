@@ -460,7 +460,8 @@ struct group_notice {
 	bool lacks_room;   /* the copy of the first move does not fit */
 	/* The replica is from a directory in which group 1 has lost data. */
 	bool is_suspect;
-	bool is_sick; /* see judge_server.h */
+	bool is_sick;	  /* see judge_server.h */
+	uint64_t reserve; /* see room_get_reserve() */
 };
 
 struct plan;
@@ -480,6 +481,7 @@ void host_handle_notice(struct host *, const struct group_notice *);
 /* A measurement of the disk, in bytes.  `used` is this replica's part. */
 struct host_disk {
 	uint64_t size, free, used;
+	uint64_t largest; /* in group 1: the largest log of another group */
 	/* Another disk is mounted for a group's archive, and has no segment. */
 	bool has_empty_archive;
 };

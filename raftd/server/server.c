@@ -527,6 +527,7 @@ report_disk_space(struct server *s)
 			 .free = st.copies.free_bytes,
 			 .used = st.copies.wal_bytes + st.snap_bytes +
 				 st.archive_bytes - spare,
+			 .largest = st.copies.largest_bytes,
 			 .has_empty_archive = st.copies.has_empty_archive});
 }
 

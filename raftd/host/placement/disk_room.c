@@ -24,7 +24,9 @@
  * log, see pressure_reserve().  The copy allocates two segments ahead.
  */
 #define MARGIN_SEGMENTS 6
-#define MARGIN_PART 32 /* of the disk */
+#define MARGIN_PART 32
+/* Round up, so that the notices of the groups rarely change. */
+#define RESERVE_STEP (UINT64_C(1) << 30)
 /* Begin only with this much more, so that a copy that just fits can finish. */
 #define SLACK_SEGMENTS 2
 #define COPY_MEASURE_NS (100 * MS_NS)
@@ -89,10 +91,29 @@ lacks_margin(const struct host *h, uint64_t margin)
 		   h->log.space.free_bytes < margin);
 }
 
+uint64_t
+room_get_reserve(const struct host *h, const struct host_disk *d)
+{
+	const uint64_t part = (d->largest + d->free) / MARGIN_PART;
+
+	if (h->group_id != HOST_GROUP_DEFAULT)
+		return h->group.notice.reserve;
+	return d->size != 0 ? (part / RESERVE_STEP + 1) * RESERVE_STEP : 0;
+}
+
+static uint64_t
+get_margin_part(const struct host *h, const struct host_disk *d)
+{
+	const uint64_t most = d->size / MARGIN_PART;
+	const uint64_t reserve = room_get_reserve(h, d);
+
+	return reserve != 0 && reserve < most ? reserve : most;
+}
+
 void
 host_set_disk(struct host *h, struct host_disk disk)
 {
-	const uint64_t part = disk.size / MARGIN_PART;
+	const uint64_t part = get_margin_part(h, &disk);
 	/* The groups may have a smaller disk, and then use smaller segments. */
 	const uint64_t segment =
 	    h->opt.wal_segment_size < part ? h->opt.wal_segment_size : part;

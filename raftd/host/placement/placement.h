@@ -42,6 +42,12 @@ bool notice_names_others(const struct host *);
 
 /* ---- disk_room.c --------------------------------------------------------- */
 
+/*
+ * Return a bound for the part of a stream group's reserve that grows with its
+ * log, or 0 if it is unknown.  No log on this disk, including that of a copy,
+ * can become larger than the largest one and the free space together.
+ */
+uint64_t room_get_reserve(const struct host *, const struct host_disk *);
 /* Report the room of this server, or the lack of it, to the peers. */
 void room_turn(struct host *);
 /* Handle a valid message "space", after pressure_set_peer(). */

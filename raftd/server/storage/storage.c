@@ -76,6 +76,7 @@ struct storage {
 	bool dirty;	     /* there were writes after the last sync mark */
 	bool must_measure;   /* measure the space on the disk */
 	uint64_t measure_ns; /* time of the next automatic measurement */
+	uint64_t count_groups_ns; /* the same for the files of other groups */
 	/* state of the next segment of the log */
 	bool has_segment;    /* the helper owns the segment */
 	bool is_preparing;   /* the helper is working on the segment */
@@ -459,9 +460,21 @@ is_archive_empty(const char *group)
 	return is_empty;
 }
 
-/* Look at the directories of the other groups, which only group 1 has. */
+/* Return the disk space that the archive in DIR uses. */
+static uint64_t
+get_archive_space(const char *dir)
+{
+	return get_used_space(dir, ARCHIVE_VIEW_DIR "/wal") +
+	       get_used_space(dir, ARCHIVE_VIEW_DIR "/snap") +
+	       get_used_space(dir, INDEX_DIR);
+}
+
+/*
+ * Look at the directories of the other groups, which only group 1 has.  With
+ * `counts_files`, also find the largest log.
+ */
 static void
-measure_groups(const char *dir, struct storage_stat *out)
+measure_groups(const char *dir, bool counts_files, struct storage_stat *out)
 {
 	char group[GROUP_PATH_MAX], path[PATH_MAX];
 	struct stat first, archive;
@@ -472,6 +485,7 @@ measure_groups(const char *dir, struct storage_stat *out)
 	if (stat(path, &first) < 0 || (d = opendir(path)) == NULL)
 		return;
 	while ((e = readdir(d)) != NULL) {
+		uint64_t bytes;
 		bool is_apart;
 
 		if (e->d_name[0] == '.' ||
@@ -484,6 +498,11 @@ measure_groups(const char *dir, struct storage_stat *out)
 		    stat(path, &archive) == 0 && archive.st_dev != first.st_dev;
 		if (is_apart && is_archive_empty(group))
 			out->copies.has_empty_archive = true;
+		if (!counts_files || is_apart)
+			continue;
+		bytes = get_used_space(group, "wal") + get_archive_space(group);
+		if (bytes > out->copies.largest_bytes)
+			out->copies.largest_bytes = bytes;
 	}
 	(void)closedir(d);
 }
@@ -492,23 +511,30 @@ static void
 measure_space(struct storage *s)
 {
 	uint64_t from = boot_ns(), to;
+	const bool counts_files = from >= s->count_groups_ns;
 	struct storage_stat st = {0};
 	struct statvfs fs;
 
+	if (!counts_files)
+		st.copies.largest_bytes = s->stat.copies.largest_bytes;
 	s->must_measure = false;
 	pthread_mutex_unlock(&s->lock);
+	/* Large groups take long, and must not make the free space stale. */
+	measure_groups(s->dir, counts_files, &st);
+	if (counts_files) {
+		to = boot_ns();
+		s->count_groups_ns = to + STORAGE_MEASURE_REST * (to - from);
+		from = to;
+	}
 	measure_groups_disk(s->dir, &st);
 	st.wal_bytes = st.copies.wal_bytes = get_used_space(s->dir, "wal");
 	st.snap_bytes = get_used_space(s->dir, "snap");
-	st.archive_bytes = get_used_space(s->dir, ARCHIVE_VIEW_DIR "/wal") +
-			   get_used_space(s->dir, ARCHIVE_VIEW_DIR "/snap") +
-			   get_used_space(s->dir, INDEX_DIR);
+	st.archive_bytes = get_archive_space(s->dir);
 	if (statvfs(s->dir, &fs) == 0) {
 		st.free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
 		st.disk_bytes = (uint64_t)fs.f_blocks * fs.f_frsize;
 	}
 	measure_archive_disk(s->dir, &st);
-	measure_groups(s->dir, &st);
 	measure_groups_disk(s->dir, &st);
 	to = boot_ns();
 	pthread_mutex_lock(&s->lock);

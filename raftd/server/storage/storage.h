@@ -73,7 +73,9 @@ struct storage_stat {
 	 * whole measurement changes these, so they fit together. */
 	struct {
 		uint64_t free_bytes, disk_bytes, wal_bytes;
-		bool has_empty_archive; /* as in struct host_disk */
+		/* as in struct host_disk */
+		uint64_t largest_bytes;
+		bool has_empty_archive;
 	} copies;
 };
 

@@ -116,6 +116,31 @@ START_TEST(test_copy_stops_if_its_rest_would_take_the_margin)
 }
 END_TEST
 
+START_TEST(test_margin_of_a_large_disk_depends_on_its_largest_log)
+{
+	const uint64_t gb = 1024 * MB;
+	struct host_disk disk = {.size = 16384 * gb, .free = 490 * gb};
+
+	for (int is_large = 0; is_large <= 1; is_large++) {
+		uint64_t reserve;
+
+		disk.largest = is_large ? 15800 * gb : gb;
+		set_up_copy(3);
+		host.group_id = HOST_GROUP_DEFAULT;
+		host_set_disk(&host, disk);
+		ck_assert_uint_eq(
+		    host.log.space.copy_room / gb, is_large ? 0 : 473);
+		reserve = room_get_reserve(&host, &disk);
+
+		set_up_copy(3);
+		host.group.notice.reserve = reserve;
+		host_set_disk(&host,
+		    (struct host_disk){.size = disk.size, .free = disk.free});
+		ck_assert_int_eq(host.log.space.is_copy_stopped, is_large);
+	}
+}
+END_TEST
+
 START_TEST(test_learner_that_only_gets_a_vote_is_not_stopped)
 {
 	set_up_copy(3);
@@ -176,6 +201,8 @@ main(void)
 	    t, test_learner_is_outdated_if_its_move_has_ended_without_it);
 	tcase_add_test(t, test_empty_replica_exits_unless_it_may_have_voted);
 	tcase_add_test(t, test_copy_stops_if_its_rest_would_take_the_margin);
+	tcase_add_test(
+	    t, test_margin_of_a_large_disk_depends_on_its_largest_log);
 	tcase_add_test(t, test_learner_that_only_gets_a_vote_is_not_stopped);
 	tcase_add_test(t, test_stopped_copy_continues_only_if_it_has_a_vote);
 	suite_add_tcase(s, t);

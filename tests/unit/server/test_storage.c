@@ -5,11 +5,13 @@
  */
 #include <check.h>
 #include <event2/event.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -402,6 +404,36 @@ START_TEST(test_free_space_is_checked_while_the_log_grows)
 }
 END_TEST
 
+START_TEST(test_archive_of_another_group_is_measured)
+{
+	static const char *const names[] = {
+	    "groups", "groups/2", "groups/2/archive", "groups/2/archive/wal"};
+	static const char segment[] = "groups/2/archive/wal/1.wal";
+	char dir[] = "/tmp/test_storage.XXXXXX";
+	const int at = open(mkdtemp(dir), O_DIRECTORY | O_CLOEXEC);
+	struct stat st;
+	int fd;
+
+	for (int i = 0; i < 4; i++)
+		ck_assert_int_eq(mkdirat(at, names[i], 0700), 0);
+	fd = openat(at, segment, O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
+	ck_assert(posix_fallocate(fd, 0, 65536) == 0 && fstat(fd, &st) == 0);
+	start_storage_in(dir, CONF_STORAGE_THREAD);
+	storage_measure(storage);
+	for (int i = 0; i < 20000 && stat_now().disk_bytes == 0; i++)
+		(void)usleep(1000);
+	(void)unlinkat(at, segment, 0);
+	for (int i = 4; i-- > 0;)
+		(void)unlinkat(at, names[i], AT_REMOVEDIR);
+	(void)rmdir(dir);
+	(void)close(fd);
+	(void)close(at);
+	ck_assert_uint_eq(
+	    stat_now().copies.largest_bytes, (uint64_t)st.st_blocks * 512);
+	ck_assert(!stat_now().copies.has_empty_archive);
+}
+END_TEST
+
 START_TEST(test_next_segment_is_prepared_during_writes)
 {
 	wal.prepares_left = 20;
@@ -634,6 +666,7 @@ suite(void)
 	tcase_add_test(t, test_idle_log_is_marked_once);
 	tcase_add_test(t, test_timeouts_are_correct_after_the_machine_slept);
 	tcase_add_test(t, test_free_space_is_checked_while_the_log_grows);
+	tcase_add_test(t, test_archive_of_another_group_is_measured);
 	tcase_add_test(t, test_next_segment_is_prepared_during_writes);
 	tcase_add_test(t, test_reads_do_not_wait_for_the_next_segment);
 	tcase_add_test(t, test_blocked_log_does_not_delay_snapshots);
