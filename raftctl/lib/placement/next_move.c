@@ -268,6 +268,13 @@ delays_repair(const struct plan *p, const struct plan_group *g)
 	       (!m->takes_any && choose_target(p, g, m->from) != PLAN_NOWHERE);
 }
 
+static bool
+drop_wish(const struct plan_group *g, struct next_move *n)
+{
+	replica_set_drop_move(&n->set, 0);
+	return decide(n, "drop", &g->set.move[0]);
+}
+
 /* Begin the first move of a group, which a command has asked for. */
 static bool
 begin_wish(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
@@ -277,12 +284,9 @@ begin_wish(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
 	int to = plan_find_server(p, m->to);
 
 	if (!move_find_members(m, &n->set) || is_abandoned(p, m) ||
-	    (!plan_fits(p, g, to) && delays_repair(p, g)) ||
 	    (to == PLAN_NOWHERE &&
-		(m->from == 0 || m->is_replacing || !has_spare_server(p, g)))) {
-		replica_set_drop_move(&n->set, 0);
-		return decide(n, "drop", &g->set.move[0]);
-	}
+		(m->from == 0 || m->is_replacing || !has_spare_server(p, g))))
+		return drop_wish(g, n);
 	if (m->is_replacing && !p->server[to].is_in_sync)
 		return false;
 	/* The replica must leave its server, even if the target is gone. */
@@ -294,7 +298,8 @@ begin_wish(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
 	    choose_target(p, g, m->from) != PLAN_NOWHERE)
 		to = choose_target(p, g, m->from);
 	if (!plan_fits(p, g, to))
-		return note_room(p, g, to, n);
+		return delays_repair(p, g) ? drop_wish(g, n)
+					   : note_room(p, g, to, n);
 	if (to != PLAN_NOWHERE && awaits_room(p, g, to, now_ms))
 		return note_room(p, g, PLAN_NOWHERE, n);
 	return to != PLAN_NOWHERE && may_begin(p, to, now_ms) &&

@@ -578,6 +578,22 @@ START_TEST(test_wish_for_a_dead_replica_waits_only_without_another_server)
 }
 END_TEST
 
+START_TEST(test_drain_takes_another_server_before_it_gives_way)
+{
+	struct replica_set *s;
+
+	set_servers("-----");
+	s = add_group("123", 3);
+	s->move[s->moves++] =
+	    (struct replica_move){.from = 1, .to = 4, .takes_any = true};
+	set_room(4, 0);
+	plan.server[1].is_in_sync = false;
+	plan.server[1].is_gone = true;
+	ck_assert(decides("begin", 1000));
+	ck_assert(next.move.from == 1 && next.move.to == 5);
+}
+END_TEST
+
 START_TEST(test_vote_for_a_learner_is_no_copy)
 {
 	set_servers("--");
@@ -829,6 +845,7 @@ main(void)
 	tcase_add_test(t, test_wish_without_room_gives_way_to_a_rebuild);
 	tcase_add_test(
 	    t, test_wish_for_a_dead_replica_waits_only_without_another_server);
+	tcase_add_test(t, test_drain_takes_another_server_before_it_gives_way);
 	tcase_add_test(t, test_vote_for_a_learner_is_no_copy);
 	tcase_add_test(t, test_balance_plans_only_copies_that_fit);
 	tcase_add_test(t, test_target_that_is_down_holds_up_no_other);
