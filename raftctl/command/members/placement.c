@@ -187,6 +187,7 @@ placement_locate(struct placement *p, struct placed_group *g)
 	g->is_ahead = is_ahead(p, g);
 	planned->leader = g->leader;
 	/* A command asks for a new attempt, whatever became of earlier ones. */
+	g->has_withdrawals |= planned->set.withdrawals != 0;
 	planned->set.withdrawals = 0;
 	if (g->members.count > 0 && g->members.bytes != 0)
 		planned->set.bytes = g->members.bytes;

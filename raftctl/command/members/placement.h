@@ -29,6 +29,7 @@ struct placed_group {
 	bool is_led_from_outside; /* its leader's server has left the cluster */
 	/* It has no move, and members that its record does not have yet. */
 	bool is_ahead;
+	bool has_withdrawals;	 /* in its stored record */
 	bool is_changed;	 /* placement_write() must store its record */
 	bool is_claimed;	 /* that change is more than new moves */
 	uint32_t planned_before; /* plan_group.later before that change */

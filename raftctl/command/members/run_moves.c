@@ -98,6 +98,19 @@ record_move(struct placed_group *g, struct replica_set *s, const struct wish *w)
 	return true;
 }
 
+/* Let the servers try again, even if the record already has the move. */
+static void
+forget_withdrawals(struct placed_group *g, struct replica_set *s)
+{
+	if (!g->has_withdrawals)
+		return;
+	s->withdrawals = 0;
+	if (s->error.reason == WIRE_REASON_NO_ROOM &&
+	    !replica_move_is_begun(&s->move[0]))
+		s->error = (struct wire_error){.status = WIRE_OK};
+	g->is_changed = true;
+}
+
 /* After a failed move, check again which servers can take a replica. */
 static bool
 run_own_move(struct moves *m, const struct wish *w)
@@ -154,6 +167,7 @@ moves_add(struct moves *m, struct placed_group *g, uint64_t from, uint64_t to)
 			   "group '%s' has too many changes in progress",
 			   g->record.name));
 	w.is_new = planned->set.moves != moves;
+	forget_withdrawals(g, &planned->set);
 	plan_count(&p->plan);
 	return add_wish(m, &w);
 }
@@ -269,6 +283,7 @@ add_wishes(struct moves *m, struct placed_group *g, struct replica_set *s)
 			s->lead = w->to;
 		else if (w->group == g && w->is_new)
 			fits = fits && record_move(g, s, w);
+	forget_withdrawals(g, s);
 	return fits;
 }
 

@@ -28,6 +28,22 @@ must_fail "the group does not fit on the first disk" 75 \
 mkdir -p "$disk/2/archive"
 mount -t tmpfs -o size=200m none "$disk/2/archive"
 ok "an empty archive makes the room unknown" wait_for 10 room_is null
+
+# The room is unknown, so only a command makes the servers try again.
+is_waiting() {
+	raftctl group changes -j | jq_true '.state == "waiting" and
+	    (.error.message // "" | test("server 2 has no room"))'
+}
+raftctl group add --on 1 keys >/dev/null
+fill keys 1
+fallocate -l 6M "$disk/other"
+kill_halfway group grow keys 2
+ok "a copy to the first disk is withdrawn" wait_for 30 is_waiting
+rm "$disk/other"
+ok "a repeated command gets a new attempt" raftctl group grow keys 2
+raftctl group rm keys >/dev/null
+wait_for 30 test ! -e "$disk/3/wal"
+
 ok "the group moves to that archive" raftctl group move logs 1 2
 is "it has its records" "$(raftctl -g logs tail --all events | wc -l)" 1400
 ok "the room is known again" wait_for 30 room_is number
