@@ -531,6 +531,30 @@ follow_replacement(const struct replica_move *r, struct next_move *n)
 	return decide(n, "add", &s->move[s->moves++]);
 }
 
+/*
+ * Put the repair of another replica before a replacement whose successor has no
+ * room.  Dropping that move would not help, because it would be added again.
+ */
+static bool
+overtake_replacement(const struct plan *p, const struct plan_group *g,
+    uint64_t now_ms, struct next_move *n)
+{
+	const struct replica_set *s = &g->set;
+	const struct replica_place *dead = find_dead(p, s);
+
+	if (!s->move[0].is_replacing || s->moves == REPLICA_MOVES_MAX ||
+	    plan_fits(p, g, plan_find_server(p, s->move[0].to)) ||
+	    dead == NULL || dead->server == s->move[0].from)
+		return false;
+	if (!complete_group(p, g, now_ms, n)) {
+		n->set = *s;
+		return false;
+	}
+	memcpy(&n->set.move[1], s->move, s->moves * sizeof(s->move[0]));
+	n->set.moves += s->moves;
+	return true;
+}
+
 static bool
 decide_for_group(const struct plan *p, const struct plan_group *g,
     uint64_t now_ms, struct next_move *n)
@@ -550,7 +574,8 @@ decide_for_group(const struct plan *p, const struct plan_group *g,
 		       (complete_group(p, g, now_ms, n) ||
 			   note_room(p, g, find_cramped(p, g), n));
 	if (!replica_move_is_begun(&g->set.move[0]))
-		return begin_wish(p, g, now_ms, n);
+		return overtake_replacement(p, g, now_ms, n) ||
+		       begin_wish(p, g, now_ms, n);
 	return check_move(p, g, now_ms, n) || queue_repair(p, g, now_ms, n);
 }
 

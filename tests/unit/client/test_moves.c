@@ -594,6 +594,33 @@ START_TEST(test_drain_takes_another_server_before_it_gives_way)
 }
 END_TEST
 
+START_TEST(test_replacement_without_room_lets_a_rebuild_go_first)
+{
+	struct replica_set *s;
+
+	set_servers("-----");
+	s = add_group("123", 3);
+	plan.first.index = 1;
+	plan.first.move[plan.first.moves++] =
+	    (struct replica_move){.from = 1, .to = 4};
+	set_room(4, 0);
+	ck_assert(decides("add", 1000));
+	ck_assert(decides("no_room", 1000) && !decide());
+	/* The replica of the replaced server keeps waiting for the successor. */
+	plan.server[0].is_gone = true;
+	ck_assert(!decide());
+	plan.server[0].is_gone = false;
+	plan.server[1].is_in_sync = false;
+	plan.server[1].is_gone = true;
+	set_room(5, 0);
+	ck_assert(!decide());
+	set_room(5, 100);
+	ck_assert(decides("begin", 1000) && !decide());
+	ck_assert(s->moves == 2 && s->move[0].from == 2 && s->move[0].to == 5);
+	ck_assert(s->move[1].is_replacing && s->error.status == WIRE_OK);
+}
+END_TEST
+
 START_TEST(test_vote_for_a_learner_is_no_copy)
 {
 	set_servers("--");
@@ -846,6 +873,8 @@ main(void)
 	tcase_add_test(
 	    t, test_wish_for_a_dead_replica_waits_only_without_another_server);
 	tcase_add_test(t, test_drain_takes_another_server_before_it_gives_way);
+	tcase_add_test(
+	    t, test_replacement_without_room_lets_a_rebuild_go_first);
 	tcase_add_test(t, test_vote_for_a_learner_is_no_copy);
 	tcase_add_test(t, test_balance_plans_only_copies_that_fit);
 	tcase_add_test(t, test_target_that_is_down_holds_up_no_other);
