@@ -134,6 +134,7 @@ move_follow(struct replica_set *s, const struct replica_set *seen)
 	if (voters > s->wanted &&
 	    (!continues || voters > replica_set_count_voters(&was)))
 		s->wanted = voters;
+	s->has_shrunk |= voters < replica_set_count_voters(&was);
 	memcpy(s->cluster, seen->cluster, sizeof(s->cluster));
 	memcpy(s->history, seen->history, sizeof(s->history));
 	memcpy(s->former, seen->former, sizeof(s->former));

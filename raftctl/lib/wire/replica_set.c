@@ -137,6 +137,7 @@ replica_set_read(struct mp_span value, struct replica_set *s)
 	    former.len % REPLICA_CLUSTER_LEN != 0 ||
 	    mp_get_u64(&m, "index", &s->index) < 0 ||
 	    mp_get_u64(&m, "refusers", &s->refusers) < 0 ||
+	    mp_opt_bool(&m, "shrunk", &s->has_shrunk) < 0 ||
 	    mp_opt_u64(&m, "bytes", &s->bytes) < 0 ||
 	    mp_opt_u64(&m, "withdrawals", &s->withdrawals) < 0 ||
 	    mp_opt_u64(&m, "withdrawn_ms", &s->withdrawn_ms) < 0 ||
@@ -192,7 +193,8 @@ replica_set_put(struct mp_buf *b, const struct replica_set *s)
 	const bool has_sizes =
 	    (s->bytes | s->withdrawals | s->withdrawn_ms) != 0;
 
-	mp_put_map(b, 10 + 3 * has_sizes + (s->error.status != WIRE_OK));
+	mp_put_map(b,
+	    10 + 3 * has_sizes + s->has_shrunk + (s->error.status != WIRE_OK));
 	mp_put_kv_u64(b, "born", s->born);
 	mp_put_kv_u64(b, "wanted", s->wanted);
 	mp_put_kv_bin(b, "cluster", s->cluster, sizeof(s->cluster));
@@ -202,6 +204,8 @@ replica_set_put(struct mp_buf *b, const struct replica_set *s)
 	mp_put_kv_u64(b, "index", s->index);
 	mp_put_kv_u64(b, "refusers", s->refusers);
 	mp_put_kv_u64(b, "lead", s->lead);
+	if (s->has_shrunk)
+		mp_put_kv_bool(b, "shrunk", true);
 	if (has_sizes) {
 		mp_put_kv_u64(b, "bytes", s->bytes);
 		mp_put_kv_u64(b, "withdrawals", s->withdrawals);

@@ -56,6 +56,7 @@ struct replica_set {
 	uint64_t rev;	/* of the key; 0: it does not exist */
 	uint64_t born;	/* as in the registry */
 	uint64_t wanted;
+	bool has_shrunk; /* it once had more voters than in a later report */
 	/* The last report: the cluster ID of group 1 at that time, that of the
 	 * group and those from before its recoveries, and the index of its
 	 * configuration.  Before the first report, the index is 0. */

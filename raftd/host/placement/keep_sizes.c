@@ -48,7 +48,7 @@ awaits_growth(struct host *h, const struct replica_set *s)
 {
 	const unsigned voters = replica_set_count_voters(s);
 
-	return s->moves == 0 && voters < s->wanted &&
+	return s->moves == 0 && voters < s->wanted && !s->has_shrunk &&
 	       voters == count_founders(h, s->group);
 }
 

@@ -54,4 +54,14 @@ settles "its replicas are given up" "streams=1,2 orders=1,2 full=1,2"
 ok "the old raftctl adds another server" add "$old" 4
 settles "the groups get their lost replicas" \
     "streams=1,2,4 orders=1,2 full=1,2,4"
+raftlab down
+
+start_lone_server
+add raftctl 2 >/dev/null
+settles "a group has grown" "streams=1,2"
+raftctl group drain 2 >/dev/null 2>&1
+raftctl remove --wait 2 >/dev/null
+settles "it is back at its first size" "streams=1"
+ok "the old raftctl adds a server to it" add "$old" 3
+settles "it gets its replica again" "streams=1,3"
 end

@@ -115,6 +115,7 @@ START_TEST(test_record_reads_back_and_no_part_of_it)
 	    .lead = 3,
 	    .bytes = 900,
 	    .withdrawals = 2,
+	    .has_shrunk = true,
 	    .error = {WIRE_CONDITION, "no", .reason = WIRE_REASON_UNSAFE}};
 	struct replica_set out;
 	struct mp_buf a = {0}, b = {0};
@@ -126,7 +127,7 @@ START_TEST(test_record_reads_back_and_no_part_of_it)
 	ck_assert_mem_eq(a.data, b.data, a.len);
 	ck_assert(out.replica[0].is_down && out.move[0].takes_any);
 	ck_assert(out.move[0].has_replica);
-	ck_assert(out.bytes == 900 && out.withdrawals == 2);
+	ck_assert(out.bytes == 900 && out.withdrawals == 2 && out.has_shrunk);
 	ck_assert_str_eq(out.move[0].zone, "z z");
 	ck_assert_int_eq(out.error.reason, WIRE_REASON_UNSAFE);
 	for (size_t len = 0; len < a.len; len++)
@@ -822,6 +823,8 @@ START_TEST(test_wanted_number_follows_only_clients)
 	move_follow(&s, &seen);
 	ck_assert_uint_eq(s.wanted, changes[_i].wanted_after);
 	ck_assert_uint_eq(s.count, seen.count);
+	ck_assert_int_eq(s.has_shrunk,
+	    strlen(changes[_i].after) < strlen(changes[_i].before));
 	ck_assert_uint_eq(s.moves, !changes[_i].is_recovered);
 }
 END_TEST
