@@ -52,6 +52,15 @@ like "the command says why" "$(cat "$T/err")" \
     "*group 'logs': server 3 has no room for a copy of ?M*"
 is "a drain uses the server with room" \
     "$(raftctl group drain -n 1 | jq -cs 'map(.to)')" "[2,2]"
+leave_room -100
+raftctl group add --on 2 second third >/dev/null
+raftctl group add --on 1 fourth >/dev/null
+like "a balance warns of a move that does not fit" \
+    "$(raftctl group balance -n 2>&1)" \
+    "*group '*' stays on server 1: server 3 has no room for a copy*"
+for group in second third fourth; do
+	raftctl group rm "$group" >/dev/null
+done
 
 # ---- a copy that just fits --------------------------------------------------
 
