@@ -173,7 +173,8 @@ report_space(struct host *h)
 			   ? h->now.mono_ns + h->opt.election_ns / 2
 			   : UINT64_MAX;
 	mp_buf_reset(&h->wire);
-	space_put(&h->wire, h->group_id, h->log.space.is_short);
+	space_put(&h->wire, h->group_id,
+	    h->log.space.is_short && !h->log.space.hides_shortage);
 	for (uint32_t i = 0; i < h->st.config.count; i++)
 		if (h->st.config.member[i].id != h->opt.id)
 			host_send_wire(h, h->st.config.member[i].id);

@@ -31,8 +31,9 @@
 #define SLACK_SEGMENTS 2
 #define COPY_MEASURE_NS (100 * MS_NS)
 #define ROOM_MEASURE_NS (1000 * MS_NS)
-#define REPEAT_NS (2000 * MS_NS) /* because a link can drop a report */
-#define REPEATS_MISSED_MAX 5	 /* until the room of a peer is unknown */
+#define REPEAT_NS (2000 * MS_NS)     /* because a link can drop a report */
+#define REPEATS_MISSED_MAX 5	     /* until the room of a peer is unknown */
+#define ARCHIVING_NS (10000 * MS_NS) /* for a log to make room */
 
 static bool
 has_other_groups(const struct host *h)
@@ -91,6 +92,26 @@ lacks_margin(const struct host *h, uint64_t margin)
 		   h->log.space.free_bytes < margin);
 }
 
+/*
+ * A copy can arrive faster than its log moves to an archive on another disk.
+ * The margin then acts as a full disk, so the replica cuts its log.  Its leader
+ * learns of that only if it lasts.
+ */
+static void
+await_archiving(struct host *h, uint64_t margin)
+{
+	struct log_space *s = &h->log.space;
+
+	s->copy_margin = is_copy(h) && s->is_archive_apart ? margin : 0;
+	if (s->copy_margin == 0 || (!s->is_copy_stopped && !s->is_short))
+		s->cramped_ns = 0;
+	else if (s->cramped_ns == 0)
+		s->cramped_ns = h->now.mono_ns;
+	s->hides_shortage = s->copy_margin != 0 &&
+			    (s->cramped_ns == 0 ||
+				h->now.mono_ns - s->cramped_ns < ARCHIVING_NS);
+}
+
 uint64_t
 room_get_reserve(const struct host *h, const struct host_disk *d)
 {
@@ -125,6 +146,7 @@ host_set_disk(struct host *h, struct host_disk disk)
 	h->log.space.is_copy_stopped = is_copy(h) && lacks_margin(h, margin);
 	if (disk.has_empty_archive)
 		h->log.space.copy_room = ROOM_UNKNOWN;
+	await_archiving(h, margin);
 }
 
 uint64_t
@@ -186,6 +208,8 @@ room_turn(struct host *h)
 {
 	const struct placement_state *ps = &h->placement;
 
+	if (h->log.space.hides_shortage && !ps->told_stopped)
+		return;
 	if (h->log.space.is_copy_stopped || ps->told_stopped)
 		report_stop(h);
 	else if (h->log.space.disk.size != 0 && has_other_groups(h))

@@ -52,6 +52,7 @@ retain_lacks_reserve(const struct host *h, uint64_t bytes)
 
 	/* Copies only pass through a disk that does not have the archive. */
 	return retain_free_bytes(h) < reserve + bytes ||
+	       h->log.space.free_bytes < h->log.space.copy_margin + bytes ||
 	       h->log.space.free_bytes <
 		   (writes < reserve ? writes : reserve) + bytes;
 }

@@ -101,6 +101,19 @@ stores_entries(uint64_t free, uint64_t used)
 	return host_has_entry_space(&host, 100, true);
 }
 
+START_TEST(test_copy_with_an_archive_apart_reports_only_a_lasting_stop)
+{
+	set_up_copy(3);
+	host.now.mono_ns = 1;
+	ck_assert(!stores_entries(MB, 0) && !host.log.space.hides_shortage);
+	host.log.space.is_archive_apart = true;
+	ck_assert(stores_entries(MARGIN, 0));
+	ck_assert(!stores_entries(MB, 0) && host.log.space.hides_shortage);
+	host.now.mono_ns += 10000 * MS_NS;
+	ck_assert(!stores_entries(MB, 0) && !host.log.space.hides_shortage);
+}
+END_TEST
+
 START_TEST(test_copy_stops_if_its_rest_would_take_the_margin)
 {
 	set_up_copy(3);
@@ -200,6 +213,8 @@ main(void)
 	tcase_add_test(
 	    t, test_learner_is_outdated_if_its_move_has_ended_without_it);
 	tcase_add_test(t, test_empty_replica_exits_unless_it_may_have_voted);
+	tcase_add_test(
+	    t, test_copy_with_an_archive_apart_reports_only_a_lasting_stop);
 	tcase_add_test(t, test_copy_stops_if_its_rest_would_take_the_margin);
 	tcase_add_test(
 	    t, test_margin_of_a_large_disk_depends_on_its_largest_log);
