@@ -15,6 +15,7 @@
 #include <sys/eventfd.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
@@ -470,6 +471,19 @@ get_archive_space(const char *dir)
 }
 
 /*
+ * Return true if a path is on another disk than `device`.  Do not ask that disk,
+ * because a hung archive of another group must not stop this one.
+ */
+static bool
+is_on_other_disk(const char *path, dev_t device)
+{
+	struct statx st;
+
+	return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, 0, &st) == 0 &&
+	       makedev(st.stx_dev_major, st.stx_dev_minor) != device;
+}
+
+/*
  * Look at the directories of the other groups, which only group 1 has.  With
  * `counts_files`, also find the largest log.
  */
@@ -477,7 +491,7 @@ static void
 measure_groups(const char *dir, bool counts_files, struct storage_stat *out)
 {
 	char group[GROUP_PATH_MAX], path[PATH_MAX];
-	struct stat first, archive;
+	struct stat first;
 	struct dirent *e;
 	DIR *d;
 
@@ -494,9 +508,10 @@ measure_groups(const char *dir, bool counts_files, struct storage_stat *out)
 			continue;
 		(void)snprintf(
 		    path, sizeof(path), "%s/" ARCHIVE_VIEW_DIR, group);
-		is_apart =
-		    stat(path, &archive) == 0 && archive.st_dev != first.st_dev;
-		if (is_apart && is_archive_empty(group))
+		is_apart = is_on_other_disk(path, first.st_dev);
+		/* A replica with a snapshot is past the start of its copy. */
+		if (is_apart && get_used_space(group, "snap") == 0 &&
+		    is_archive_empty(group))
 			out->copies.has_empty_archive = true;
 		if (!counts_files || is_apart)
 			continue;
