@@ -14,15 +14,23 @@
 # In the first four, each card sends 20 Mbit/s, with a queue of 60 ms.  The
 # limits begin after the clients have connected, so no server can know them from
 # its past.  The clients are loadgen, and a program with libraftkit.
+# The data directories are in memory.
 #
 # The output has one JSON object per trial, with loadgen's requests per second,
 # the number of new terms, the number of connections that the clients have left,
 # and the failed checks of `raftctl doctor`.  With -b, the trial also runs with
-# the programs in BUILD/bin, and `baseline_per_s` is their rate.  `holds` is true
-# if nothing has moved or failed, and the rate is at least 90 % of the baseline.
+# the programs in BUILD/bin, and `baseline_per_s` is their rate.  `holds` is
+# true if nothing has moved or failed, and the rate is at least 90 % of that.
 # shellcheck disable=SC2154 # sick-server sets the variables
 
-LOADS='readers writers backup catch-up quota distant'
+# On one shared disk, the snapshot of a server would delay the others' syncs.
+separate_disks() {
+	for id in 1 2 3; do
+		mv "$lab/$id" "$dir/files$id" && mkdir "$lab/$id" &&
+		    mount -t tmpfs none "$lab/$id" &&
+		    cp -a "$dir/files$id/." "$lab/$id" || return
+	done
+}
 
 # Give each address of a server its own queue.
 limit_cards() {
@@ -127,6 +135,7 @@ get_term() {
 
 run_healthy_trial() {
 	prepare_lab
+	separate_disks || exit 71
 	start_healthy_cluster && term=$(get_term) && start_clients || exit 69
 	sleep 3
 	list_connections >"$dir/connections"
