@@ -1,5 +1,5 @@
 /*
- * sick_servers.c - ask the servers of a load whether their clients should leave.
+ * sick_servers.c - ask the servers of a load whether they are sick.
  */
 #include "loadgen/load/sick_servers.h"
 

@@ -1,5 +1,5 @@
 /*
- * sick_servers.h - ask the servers of a load whether their clients should leave.
+ * sick_servers.h - ask the servers of a load whether they are sick.
  *
  * Once a second, one link of each server sends `hello`.  The response has the
  * server's own verdict, see "sick" in raftrpc(5).

@@ -14,13 +14,13 @@
  */
 void check_links(struct findings *, json_t *status);
 /*
- * Return true if load explains the delays in the cluster: a server judges itself
- * busy, and none sick.  Such delays are notes, not problems.
+ * Return true if load explains the delays in the cluster: a server judges
+ * itself busy, and none sick.  Such delays are notes, not problems.
  */
 bool cluster_is_busy(const struct member_answers *);
 /*
- * Add the sick servers and the slow links.  Name the end of a link that has more
- * slow links, because the cause is probably there.
+ * Add the sick servers and the slow links.  Name the end of a link that has
+ * more slow links, because the cause is probably there.
  */
 void check_slow_links(struct findings *, const struct member_answers *);
 

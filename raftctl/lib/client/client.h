@@ -206,7 +206,7 @@ struct client *client_new(struct client_set *, unsigned first);
  * another client on the same endpoint.
  */
 unsigned client_server(const struct client *);
-/* Return true if a server has not had the time to respond for the first time. */
+/* Return true if a server has not had the time for a first response yet. */
 bool client_has_untried_server(const struct client *);
 /* Return the round trip to the current server; 0: short, or not known. */
 uint32_t client_round_trip_ms(const struct client *);

@@ -64,11 +64,11 @@ struct log_space {
 	/* from host_set_disk() */
 	struct host_disk disk; /* size 0: not measured yet */
 	uint64_t copy_room;    /* for copies of other groups */
-	bool is_copy_stopped;  /* this new replica stores nothing more */
 	/* of a copy whose archive is apart; otherwise 0 */
 	uint64_t copy_margin;
-	uint64_t cramped_ns; /* since when it lacks that margin, or 0 */
-	bool hides_shortage; /* its log may yet move to the archive */
+	uint64_t cramped_ns;  /* since when it lacks that margin, or 0 */
+	bool is_copy_stopped; /* this new replica stores nothing more */
+	bool hides_shortage;  /* its log may yet move to the archive */
 };
 
 struct log_state {

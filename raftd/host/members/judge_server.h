@@ -7,8 +7,8 @@
  * would be much quicker with the same load.  That load is all traffic of the
  * machine, and the processor time of all processes of the server.  The other
  * member has measured its links and read its quota (link_width.h).  Without
- * these facts, no server is sick.  The verdict lasts ten seconds longer than its
- * cause.
+ * these facts, no server is sick.  The verdict lasts ten seconds longer than
+ * its cause.
  *
  * A server is "busy" if it is not sick, and its load explains its slow links.
  *

@@ -10,7 +10,7 @@
 #define NEAR_PROBES 64
 /* A train may have one more probe for each such part of the round trip. */
 #define DISTANCE_NS 64000
-/* These limits end a test whose longest trains have not filled the link. */
+/* Limits for a test whose longest trains have not filled the link. */
 #define TEST_PROBES 1000
 #define TEST_NS (500 * MS_NS)
 /* A train that needs this long has filled the link, or has met a stall. */

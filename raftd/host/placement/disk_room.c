@@ -169,7 +169,7 @@ static void
 report_room(struct host *h)
 {
 	struct placement_state *ps = &h->placement;
-	const uint32_t links = notice_get_links(h);
+	const uint32_t links = ps->linked;
 
 	if (h->log.space.copy_room == ps->told_room &&
 	    links == ps->told_links && h->now.mono_ns < ps->told_ns)

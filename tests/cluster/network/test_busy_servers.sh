@@ -1,5 +1,5 @@
 #!/bin/sh
-# test_busy_servers.sh: no leader and no client moves if readers fill the network
+# test_busy_servers.sh: no leader and no client moves if readers fill the
 # card of one of three equal servers.  tests/sim/limping.c has other loads.
 # long: a link counts as slow only after some seconds
 # no-tls: the trials always use TLS
@@ -8,7 +8,7 @@ needs "busy servers" mount network iptables
 
 # Other tests can delay a sync or a request, which doctor reports.
 is_left_alone() { # ROLE
-	jq -e '.terms + .moved == 0 and .per_s > 0 and
+	jq_true '.terms + .moved == 0 and .per_s > 0 and
 	    all(.doctor[]; test("slow network") | not)' "$T/$1"
 }
 

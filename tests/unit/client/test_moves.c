@@ -607,7 +607,7 @@ START_TEST(test_replacement_without_room_lets_a_rebuild_go_first)
 	set_room(4, 0);
 	ck_assert(decides("add", 1000));
 	ck_assert(decides("no_room", 1000) && !decide());
-	/* The replica of the replaced server keeps waiting for the successor. */
+	/* The replaced server's replica keeps waiting for the successor. */
 	plan.server[0].is_gone = true;
 	ck_assert(!decide());
 	plan.server[0].is_gone = false;
