@@ -188,6 +188,8 @@ retain_check(struct host *h)
 	k->lack = find_lack(h, k->needs);
 	if (k->lack.copy_before == 0 || k->lack.records)
 		h->records.release.is_active = false;
+	k->is_base_in_doubt = k->lack.copy_before != 0 &&
+			      (k->is_base_in_doubt || h->log.space.is_short);
 	set_damaged(h, k->lack.copy_before != 0 &&
 			   !h->records.release.is_active &&
 			   (k->is_damaged || has_caught_up(h)));

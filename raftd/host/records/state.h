@@ -58,6 +58,9 @@ struct retained {
 	struct replica_lack lack;
 	/* The replica lacks data although it has caught up. */
 	bool is_damaged;
+	/* The base was missing on a full disk, where the replica cannot catch
+	 * up to find out whether that is damage. */
+	bool is_base_in_doubt;
 	/* The state needs no entry before this index.  The value is updated
 	 * only if something seems to be missing, and not before next_ns. */
 	uint64_t needs, next_ns;

@@ -149,7 +149,10 @@ host_health(const struct host *h, struct host_health *out)
 		: "the leader cannot be reached");
 	add_problem(
 	    out, HEALTH_NOSPACE, strcmp(disk, "full") == 0, "the disk is full");
-	add_problem(out, HEALTH_NOSPACE, replica_has_released_base(h),
+	add_problem(out, HEALTH_NOSPACE,
+	    replica_has_released_base(h) ||
+		(h->records.retained.is_base_in_doubt &&
+		    !h->records.retained.is_damaged),
 	    "the server is freeing its disk, and cannot serve backups yet");
 	/* Without this check, a leader would seem healthy as long as its own
 	 * disk has space, although it refuses every write. */
