@@ -471,8 +471,8 @@ get_archive_space(const char *dir)
 }
 
 /*
- * Return true if a path is on another disk than `device`.  Do not ask that disk,
- * because a hung archive of another group must not stop this one.
+ * Return true if a path is on another disk than `device`.  Do not ask that
+ * disk, because a hung archive of another group must not stop this one.
  */
 static bool
 is_on_other_disk(const char *path, dev_t device)

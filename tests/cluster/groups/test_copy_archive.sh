@@ -5,7 +5,10 @@
 
 own_network -m "copies to a mounted archive"
 export RAFT_TIMEOUT=60s
-lab -n 2 -- --election 1s --snapshot-size 256K --wal-segment 128K
+# One write can have all entries in flight.  By default, they fit into the
+# margin of six segments, so keep that relation.
+lab -n 2 -- --election 1s --snapshot-size 256K --wal-segment 128K \
+    --inflight 256K
 disk=$RAFT_LAB/2/groups
 mkdir -p "$disk"
 mount -t tmpfs -o size=8m none "$disk"
