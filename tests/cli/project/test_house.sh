@@ -143,7 +143,7 @@ planted "a manual page with an unknown macro" 'planted.1' man/planted.1 \
 planted "a manual page that names a commit" 'planted.7:2: names the commit' \
     man/planted.7 "Since\n.Li 12ab34c ,\n$(seq 5000)\n"
 
-planted "a test that installs from npm during make check" 'needs a line' \
+planted "a test that installs from npm during make check-all" 'needs a line' \
     tests/cli/planted.sh \
     '#!/bin/sh\n# planted.sh: a fault.\nif npm_packages; then :; fi\n'
 
@@ -336,6 +336,21 @@ planted "a call of time() in the core" \
 planted "a call of time() in the state machines" \
     'raftd-fsm.*not pure, it needs time' tests/none ''
 find_planted .build/plain
+
+# ---- the model --------------------------------------------------------------
+
+votes=raftd/core/forgotten_votes.c
+model=tests/cluster/model
+# shellcheck disable=SC2046 # names have no blanks
+(cd "$top" && cp --parents -t "$copy" $model/lint $model/*.pml \
+    $(sed -n 's/^ \* source \([^ ]*\) .*/\1/p' $model/model.pml))
+echo '/* A comment. */' >>"$copy/$votes"
+is "a new comment leaves the model valid" "$("$copy/$model/lint")" ""
+planted "code that was not compared with the model" \
+    "$votes: make the same change" $votes 'int planted;\n'
+planted "a rule that the model cannot remove" \
+    "$votes: has the rules .* 99" $votes '/*\n * 99. A rule.\n */\n'
+find_planted
 
 # ---- make install -----------------------------------------------------------
 

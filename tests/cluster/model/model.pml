@@ -24,7 +24,7 @@
  * computed from the history, so it stays the same when a rule is removed.  A
  * loss after which V joins has no premise.
  *
- * The model describes the code with these checksums, see test_model_source.sh:
+ * The model describes the code with these checksums, which lint compares:
  *
  * source raftd/host/members/data_loss.c 3769153852
  * source raftd/core/forgotten_votes.c 3590438619
