@@ -12,9 +12,10 @@
 #	all		the programs and libraftkit (the default)
 #	deps		install the packages of Debian or Ubuntu for the build
 #	deps-check deps-long deps-lint deps-clang deps-deb
-#			install the packages for these targets or for clang;
-#			check, long, rights, lint, fuzz and deb do this themselves
-#	check		run the tests that every change must pass
+#			install the packages for check-all, long, lint, clang
+#			or deb; each target of the tests does this itself
+#	check		run the quick tests of every program and subject
+#	check-all	run all tests that every change must pass
 #	long		run the tests that take longer
 #	rights		run the tests that depend on root or capabilities
 #	lint		check the rules for files, code and text
@@ -60,7 +61,7 @@ B := .build/$(VARIANT)
 
 # Compile on all processors, unless this make or its caller has -j.  Other goals
 # stay in their order, as `make clean all` and `make check lint` need.
-ifeq ($(filter-out all tests check-programs fuzzers deps install,$(MAKECMDGOALS)),)
+ifeq ($(filter-out all tests $(B)/% fuzzers deps install,$(MAKECMDGOALS)),)
 ifeq ($(filter -j%,$(shell echo "$$MAKEFLAGS")),)
 MAKEFLAGS += -j$(JOBS)
 endif
@@ -110,11 +111,12 @@ DEPS = make gcc libc6-dev \
 	libfuse3-dev libnghttp2-dev libcrypt-dev libedit-dev curl iproute2 jq
 DEB_DEPS = $(filter-out curl iproute2 jq,$(DEPS)) build-essential debhelper dpkg-dev
 LINT_DEPS = $(DEPS) check git clang-format clang-tidy shellcheck pyflakes3 mandoc
-# `make check` also tests the linters.  Earlier releases need libinih.
-CHECK_DEPS = $(LINT_DEPS) libsubunit-dev openssl xxd zstd iptables procps \
-	strace e2fsprogs xfsprogs util-linux systemd zsh fish neovim kcat \
-	python3-msgpack python3-pynvim python3-kafka python3-confluent-kafka \
-	python3-yaml g++ pkgconf libinih-dev
+# A test of `make check` may use only these.  tests/release/install checks that.
+QUICK_DEPS = $(DEPS) check libsubunit-dev git openssl procps python3-msgpack
+# `make check-all` also tests the linters.  Earlier releases need libinih.
+CHECK_DEPS = $(QUICK_DEPS) $(LINT_DEPS) xxd zstd iptables strace e2fsprogs \
+	xfsprogs util-linux systemd zsh fish neovim kcat python3-pynvim \
+	python3-kafka python3-confluent-kafka python3-yaml g++ pkgconf libinih-dev
 # The packages for `make long` have their names in Debian 12.  Other builds of
 # Node.js include npm, and Debian's package would replace them.
 LONG_DEPS = $(CHECK_DEPS) $(DEB_DEPS) \
@@ -191,7 +193,7 @@ TESTS_BUILT = $(foreach d,tests/unit $(TEST_DIRS),$(call exes_of,$(d)))
 	deps-clang deps-deb
 .PHONY: all check long rights lint format demo install uninstall deb clean tests FORCE \
 	unit script crash cli interop cluster fuzz fuzzers sim soak mutants bench torture
-.PHONY: check-programs
+.PHONY: check-all deps-quick
 .DELETE_ON_ERROR:
 .SECONDARY:
 .SUFFIXES:
@@ -431,8 +433,6 @@ $(B)/flags: FORCE
 FORCE:
 
 tests: $(TESTS_BUILT)
-# `make check` does not run the simulator, which takes long to compile.
-check-programs: $(filter-out $(B)/tests/sim/%,$(TESTS_BUILT))
 
 # ---- packages -------------------------------------------------------------
 
@@ -454,6 +454,8 @@ endef
 
 deps:
 	$(call install_packages,$(DEPS))
+deps-quick:
+	$(call install_packages,$(QUICK_DEPS))
 deps-check:
 	$(call install_packages,$(CHECK_DEPS))
 deps-deb:
@@ -497,34 +499,34 @@ RUN = $(if $(SAN),CK_FORK=no )RAFTKIT_BUILD=$(B) tests/run -j $(AT_ONCE) \
 	$(if $(SAN),-t 900)
 AT_ONCE = $(JOBS)
 # A slow test that starts last would leave the other processors idle.
-SLOWEST = $(addprefix %/,test_runbooks.sh test_operator_races.sh \
-	test_release_data.sh test_memory.sh test_kafka_raw.sh \
-	test_house.sh test_change.sh explore test_promises.sh test_gateway.sh \
-	test_etcd.sh test_patroni.sh test_etcd_go.sh \
-	timed test_orderbrute test_plan test_operator_unsafe.sh \
-	test_operator_upkeep.sh test_service.sh test_kubernetes.sh test_kafka.sh)
-# The order of the names mixes programs that compute with scripts that wait.
-by_name = $(foreach n,$(sort $(notdir $(1))),$(filter %/$(n),$(1)))
-slowest_first = $(foreach s,$(SLOWEST),$(filter $(s),$(1))) \
-	$(call by_name,$(filter-out $(SLOWEST),$(1)))
+slowest_first = $(shell tests/times all $(1))
 # ONLY selects tests by the names that tests/run prints.
 ONLY =
 only = $(if $(ONLY),$(filter $(ONLY) $(ONLY:%=$(B)/%),$(1)),$(1))
 
 # Many tests wait for servers and clocks, so run several per processor.
-check: AT_ONCE = $(shell echo $$(($(JOBS) * 4)))
+check check-all: AT_ONCE = $(shell echo $$(($(JOBS) * 4)))
 rights: AT_ONCE = $(shell echo $$(($(JOBS) * 3)))
-CHECK_TESTS = $(filter-out $(LONG),$(call scripts_of,cluster cli interop)) \
+CHECK_TESTS = $(filter-out $(LONG),$(call scripts_of,cluster cli interop sim)) \
 	$(foreach d,crash script unit,$(call exes_of,tests/$(d)))
-check: deps-check
-	@+$(MAKE) --no-print-directory all check-programs
+QUICK_TESTS = $(call once,QUICK_TESTS,$(shell tests/times quick $(CHECK_TESTS)))
+# ONLY may also name a test that is not quick.
+CHOSEN = $(if $(ONLY),$(call only,$(CHECK_TESTS)),$(QUICK_TESTS))
+LEFT = $(words $(filter-out $(CHOSEN),$(CHECK_TESTS)))
+check: $(if $(ONLY),deps-check,deps-quick)
+	@+$(MAKE) --no-print-directory all $(filter-out %.sh,$(CHOSEN)) \
+		$(if $(filter tests/sim/%,$(CHOSEN)),$(SIM))
+	@$(RUN) -n 'left $(LEFT) of $(words $(CHECK_TESTS)) tests to make check-all' \
+		$(call slowest_first,$(CHOSEN))
+check-all: deps-check
+	@+$(MAKE) --no-print-directory all tests
 	@$(RUN) $(call slowest_first,$(call only,$(CHECK_TESTS)))
 long: AT_ONCE = $(shell echo $$(($(JOBS) * 3 / 2)))
 long: deps-long
 	@+$(MAKE) --no-print-directory all
 	@$(RUN) $(call slowest_first,$(call only,$(LONG)))
 
-# Select the scripts of `make check` that use privileged commands.  Some users
+# Select the scripts of `make check-all` that use privileged commands.  Some users
 # and containers lack these privileges.
 RIGHT = \<(uid|id -u|own_network|unshare|mount|setpriv|mknod|chown|iptables)\>
 # The operator's tests mean the uid of a Kubernetes object.

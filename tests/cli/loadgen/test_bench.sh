@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_bench.sh: a short run of make bench: its output, its result file and the
 # comparison with the previous result.
+# check-all: needs the programs of the benchmarks
 . "$(dirname "$0")/../../common/lib.sh"
 
 for what in core kv wire; do

@@ -4,6 +4,7 @@
 # The test runs each code block after "<!-- run -->", all in one shell.  The
 # output must equal the block after the next "<!-- prints -->".  A block with no
 # "<!-- prints -->" marker must print nothing.
+# check: every user begins with this tour
 . "$(dirname "$0")/../../common/lib.sh"
 
 for page in "$top"/man/*.[1-9]; do

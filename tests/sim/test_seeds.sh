@@ -1,0 +1,14 @@
+#!/bin/sh
+# test_seeds.sh: the first seeds of each profile of the simulator pass.
+# check: `make sim` takes minutes, and this shows a broken simulation early
+. "$(dirname "$0")/../common/lib.sh"
+
+sim=$build/tests/sim/sim
+ok "the simulator lists its profiles" "$sim" --profiles
+profiles=$(cat "$T/tap.out")
+for profile in $profiles; do
+	ok "two seeds of the profile $profile pass" \
+	    "$sim" --seeds 1..2 --profile "$profile" --quiet --no-shrink --twice 0
+	like "both have run" "$(cat "$T/tap.out")" "*seeds 2 failed 0 *"
+done
+end
