@@ -1,6 +1,6 @@
 #!/bin/sh
 # test_complete.sh: .ci/complete has every test, continues after a kill, and
-# shows what has run on which commit.
+# after a fix repeats only what has failed or is affected.
 . "$(dirname "$0")/../../common/lib.sh"
 . "$top/tests/cli/project/tiny_tree.sh"
 
@@ -18,12 +18,12 @@ missing_in() { # STEP-PATTERN <CHECKS
 	grep -vxFf "$T/listed" "$T/wanted"
 }
 is "each test script is in the complete run" \
-    "$(find tests -name 'test_*.sh' | missing_in 'check|long')" ""
+    "$(find tests -name 'test_*.sh' | missing_in 'check|rest|long')" ""
 is "each unit test is in it" "$(find tests -name 'test_*.c' |
-    sed 's|.*/\(.*\)\.c$|tests/unit/\1|' | missing_in check)" ""
+    sed 's|.*/\(.*\)\.c$|tests/unit/\1|' | missing_in 'check|rest')" ""
 is "each fuzzer is in it" "$(find tests -name 'fuzz_*.c' |
     sed 's|.*/\(.*\)\.c$|\1|' | missing_in fuzz)" ""
-is "each mutant is in it" "$(cat tests/mutants/list/*.txt |
+is "each mutant is in the search" "$(cat tests/mutants/list/*.txt |
     grep -oE '^[0-9]+' | missing_in mutants)" ""
 is "each release is in it" "$(basename -s .tar.zst tests/release/*.tar.zst |
     missing_in upgrade | sort)" \
@@ -84,7 +84,7 @@ is "it runs only the missing checks" "$(ran)" "2 3"
 is "the table is complete" "$(row)" "long 3 3 0 0"
 ok "a complete run has nothing left to do" .ci/complete long
 is "it runs nothing" "$(ran)" ""
-ok "each start has a new seed" [ "$(sort -u "$T/seeds" | wc -l)" -gt 1 ]
+is "each start has the same seed" "$(sort -u "$T/seeds")" 1
 
 # ---- another commit ---------------------------------------------------------
 
@@ -95,21 +95,24 @@ start_hanging
 kill $run
 wait $run
 ok "SIGTERM ends the running check" wait_for 60 gone "$(cat "$T/pid")"
-must_fail "results of another commit do not count" 1 .ci/complete -n long
+must_fail "results from before a change of the Makefile do not count" 1 \
+    .ci/complete -n long
 is "the interrupted check has not failed, and the table names that commit" \
     "$(row)" "long 3 1 0 2 $first (2)"
 
 : >"$T/fail"
 must_fail "a failed check fails the run" 1 .ci/complete long
 is "the table counts it" "$(row)" "long 3 2 1 0"
-seed=$(tail -n 1 "$T/seeds")
 repeat=$(sed -n 's/^repeat: //p' "$T/out")
 must_fail "the printed command repeats the failure" 1 sh -c "$repeat"
-is "it uses the same seed" "$(tail -n 2 "$T/seeds" | xargs)" "$seed $seed"
 rm "$T/fail"
 must_fail "a second try does not hide the failure" 1 .ci/complete long
 
 second=$(git rev-parse --short=8 HEAD)
+commit
+must_fail "nor does a commit without a change" 1 .ci/complete long
+like "the failure is still printed" "$(cat "$T/out")" "*FAILED  *test_3.sh*"
+
 stand_in tests/cli/a/test_1.sh 'echo "ok 1 # SKIP no reason"; echo 1..1'
 stand_in tests/cli/a/test_2.sh "echo >>Makefile"
 commit
@@ -123,6 +126,49 @@ stand_in tests/cli/a/test_2.sh true
 commit
 must_fail "a skip that is not allowed fails the run" 1 .ci/complete long
 is "the table counts it as a failure" "$(row)" "long 3 2 1 0"
+
+# ---- a fix ------------------------------------------------------------------
+
+rm -r tests/cli
+stand_in tests/cluster/etcd/test_etcd.sh true
+stand_in tests/cluster/kafka/test_kafka.sh true
+stand_in tests/cluster/backup/test_backup.sh 'grep -qs changed raftd/kafka/fix.c'
+stand_in tests/cluster/kubernetes/test_pods.sh true
+commit
+broken=$(git rev-parse --short=8 HEAD)
+must_fail "one of four subjects fails" 1 .ci/complete long
+ran >/dev/null
+commit raftd/kafka/fix.c
+ok "after the fix, the run passes" .ci/complete long
+cp "$T/tap.out" "$T/out"
+is "it repeats the failed check, and the subject of the fix" "$(ran)" \
+    "backup kafka"
+is "the other subjects keep their results" "$(row)" "long 4 4 0 0 $broken (2)"
+like "the earlier failure is named" "$(cat "$T/out")" \
+    "*failed on $broken: long tests/cluster/backup/test_backup.sh*"
+
+repeated_after() { # FILE
+	commit "$1" && .ci/complete long >/dev/null && ran
+}
+is "a change of a page repeats no test" "$(repeated_after man/raftd.8)" ""
+is "a change of a test repeats that test" \
+    "$(repeated_after tests/cluster/etcd/test_etcd.sh)" etcd
+commit raftd/operator/plan.c
+is "each change since a result counts" "$(repeated_after man/raftd.8)" pods
+is "a change of the base library repeats all" \
+    "$(repeated_after raftctl/lib/base/text.c)" "backup etcd kafka pods"
+last=.build/complete/$(git rev-parse --short=8 HEAD)
+mv "$last" "${last%/*}/12345678"
+is "results of a commit that is gone do not count" \
+    "$(repeated_after man/raftd.8)" "backup etcd kafka pods"
+
+affected() { # STEP
+	printf 'tests/cluster/%s/test_x.sh\n' etcd kafka security |
+	    .ci/select -a HEAD^ "$1" | cut -d / -f 3 | xargs
+}
+commit raftd/kafka/api.c
+is "the run over TLS is repeated for the changed subject" "$(affected tls)" kafka
+is "all of make check-all is repeated" "$(affected rest)" "etcd kafka security"
 
 # ---- an interrupted build ---------------------------------------------------
 

@@ -8,15 +8,29 @@
 
 stale=
 for subject in $(awk '!/^#/ {
-	for (i = /^\t/ ? 1 : 4; i <= NF; i++)
+	for (i = /^\t/ ? 1 : FILENAME ~ /gate/ ? 4 : 3; i <= NF; i++)
 		print $i
-}' .ci/gate.txt | grep -vx own); do
+}' .ci/gate.txt .ci/affects.txt | grep -vxE 'own|long'); do
 	set -- "$top/$subject"*
 	[ -e "$1" ] || stale="$stale $subject"
 done
 is "each subject is the beginning of a path" "$stale" ""
 is "the gate begins with lint and make check" \
     "$(.ci/step -l | head -n 2 | xargs)" "lint check"
+
+# ---- the tests of every change ----------------------------------------------
+
+tests_of_every_change() (
+	cd "$top" || exit
+	find tests -name 'test_*.sh' -exec grep -L '^# long: ' {} +
+	find tests/unit -name 'test_*.c' | sed 's|.*/\(.*\)\.c$|tests/unit/\1|'
+	grep -l '^main(' tests/crash/*.c tests/script/*.c | sed 's/\.c$//'
+)
+commit
+is "even without a change, the gate runs each test of make check-all once" "$(
+    for step in check rest; do
+	"$top/.ci/step" -l $step | .ci/select HEAD $step
+    done | sort)" "$(tests_of_every_change | sort)"
 
 # ---- the long tests of a subject --------------------------------------------
 
@@ -108,6 +122,20 @@ is "a share has the checks of the changed files" \
     "$(share | grep -cx 'check[125]')" 3
 commit common.c
 like "a change of all files at most doubles a share" "$(share | wc -l)" '[5-8]'
+
+# ---- mutants ----------------------------------------------------------------
+
+mutants() {
+	for n in $(seq 30); do
+		printf '%s\tcommon.c file%s.c\n' "$n" $((n % 10))
+	done | .ci/select HEAD^ mutants | sort -n | xargs
+}
+commit other
+is "no mutant runs if its files have not changed" "$(mutants)" ""
+commit file4.c
+is "the mutants of a changed file run" "$(mutants)" "4 14 24"
+commit common.c
+is "no more than their budget run" "$(mutants | wc -w)" 8
 
 # ---- results ----------------------------------------------------------------
 
