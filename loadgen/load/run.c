@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -590,7 +591,13 @@ wait_events(struct run *r, uint64_t ns)
 	struct epoll_event ev[EVENTS];
 	int n, i;
 
+#if __GLIBC_PREREQ(2, 35)
+	/* Unlike the system call, tests/stall can replace this function. */
 	n = epoll_pwait2(r->set.epoll, ev, EVENTS, &ts, NULL);
+#else
+	n = (int)syscall(
+	    SYS_epoll_pwait2, r->set.epoll, ev, EVENTS, &ts, NULL, (size_t)0);
+#endif
 	if (n < 0 && errno == ENOSYS) /* before Linux 5.11 */
 		n = epoll_wait(
 		    r->set.epoll, ev, EVENTS, (int)((ns + 999999) / 1000000));

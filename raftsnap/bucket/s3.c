@@ -20,8 +20,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/pidfd.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -296,7 +296,9 @@ report_progress(pid_t pid, int answer, uint64_t sent, uint64_t *reported)
 static int
 wait_for_curl(pid_t pid, struct s3_request *q)
 {
-	struct pollfd end = {.fd = pidfd_open(pid, 0), .events = POLLIN};
+	/* pidfd_open() needs glibc 2.36. */
+	struct pollfd end = {
+	    .fd = (int)syscall(SYS_pidfd_open, pid, 0), .events = POLLIN};
 	uint64_t sent = 0;
 	struct stat st;
 	int status;

@@ -66,7 +66,7 @@ get_server(struct input *in)
 {
 	uint8_t b = get_byte(in);
 
-	return b >= 240 ? get_near(in, 0) : 1 + b % 6;
+	return b >= 240 ? get_near(in, 0) : 1 + b % 6u;
 }
 
 static void

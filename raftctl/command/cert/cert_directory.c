@@ -4,6 +4,7 @@
  */
 #include "raftctl/command/cert/cert_directory.h"
 
+#include <bsd/stdlib.h> /* arc4random() before glibc 2.36 */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>

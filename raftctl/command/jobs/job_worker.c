@@ -3,6 +3,7 @@
  */
 #include "raftctl/command/jobs/job_worker.h"
 
+#include <bsd/stdlib.h> /* arc4random() before glibc 2.36 */
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -83,7 +83,7 @@ compare_pids(const void *a, const void *b)
 static bool
 is_descendant(const struct process *p, size_t count, pid_t root, pid_t pid)
 {
-	struct process key = {.pid = pid}, *found;
+	const struct process key = {.pid = pid}, *found;
 
 	if (pid == root)
 		return true;

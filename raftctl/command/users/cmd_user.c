@@ -7,6 +7,7 @@
  * never reaches a server.
  */
 #include <bsd/readpassphrase.h>
+#include <bsd/stdlib.h> /* arc4random() before glibc 2.36 */
 #include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -15,6 +15,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <time.h>
 
 #include "raftctl/lib/base/clock.h"
@@ -191,12 +192,14 @@ static void
 choose_first(const struct ares_srv_reply **record, size_t count)
 {
 	const struct ares_srv_reply *first = record[0];
-	uint32_t sum = 0, at;
+	uint32_t sum = 0, at = 0;
 	size_t i;
 
 	for (i = 0; i < count; i++)
 		sum += record[i]->weight + 1u;
-	at = arc4random_uniform(sum);
+	/* After a failure, the first record stays first. */
+	(void)getrandom(&at, sizeof(at), GRND_NONBLOCK);
+	at %= sum;
 	for (i = 0; at > record[i]->weight; i++)
 		at -= record[i]->weight + 1u;
 	record[0] = record[i];

@@ -10,10 +10,11 @@
 #include "raftd/gateway_common/connection.h"
 
 /* The connection preface of an HTTP/2 client: RFC 9113, 3.4. */
-static const char preface[24] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+static const char preface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+#define PREFACE_LEN (sizeof(preface) - 1)
 
 struct first {
-	uint8_t bytes[sizeof(preface)];
+	uint8_t bytes[PREFACE_LEN];
 	size_t len;
 };
 
@@ -29,14 +30,14 @@ first_input(struct conn *c, const uint8_t *p, size_t len)
 {
 	const struct conn_protocol *found = &http1_protocol;
 	struct first *f = c->state, all;
-	size_t n = sizeof(preface) - f->len;
+	size_t n = PREFACE_LEN - f->len;
 
 	if (n > len)
 		n = len;
 	memcpy(f->bytes + f->len, p, n);
 	f->len += n;
 	if (memcmp(f->bytes, preface, f->len) == 0) {
-		if (f->len < sizeof(preface))
+		if (f->len < PREFACE_LEN)
 			return true;
 		found = &http2_protocol;
 	}
