@@ -276,14 +276,19 @@ read_directory(struct survivor *s)
 {
 	const char *args[] = {"stat", "-j", "--", s->where, NULL};
 	json_t *lines = json_array(), *stat, *id, *group;
+	int status;
 
 	s->is_dir = true;
-	(void)run_tool("raftwal", args, &lines);
+	status = run_tool("raftwal", args, &lines);
 	stat = json_array_get(lines, 0);
 	id = json_object_get(stat, "identity");
 	group = json_array_get(json_object_get(stat, "groups"), 0);
 	s->is_unreadable = !json_is_object(id);
-	if (stat == NULL)
+	if (status == -ENOENT)
+		(void)snprintf(s->detail, sizeof(s->detail),
+		    "cannot read this directory, because raftwal is not "
+		    "installed");
+	else if (stat == NULL)
 		(void)snprintf(s->detail, sizeof(s->detail),
 		    "raftwal cannot read this directory: run 'raftwal stat' to "
 		    "see the reason");
