@@ -1,10 +1,11 @@
-# debian.sh: create and boot a minimal Debian 12 in a folder, to test
+# debian.sh: create and boot a minimal Debian in a folder, to test
 # installations.
 #
 #	. "$top/tests/common/debian.sh"
-#	debian_root DIR			creates the system in DIR, with apt and
-#					systemd.  On failure it returns 1 and
-#					sets $debian_why to the reason
+#	debian_root DIR [SUITE]		creates the system in DIR, with apt.
+#					The default is Debian 12, with systemd.
+#					On failure it returns 1 and sets
+#					$debian_why to the reason
 #	debian_run DIR COMMANDS		runs shell commands in the system, with
 #					the network of this machine
 #	debian_boot DIR SCRIPT SECONDS	boots the system in a separate network
@@ -29,11 +30,13 @@ debian_mirror() {
 	    'Release: bookworm' 'Component: main' 2>/dev/null | head -n 1
 }
 
-debian_fetch() { # FILE
+debian_fetch() { # FILE SUITE
 	rm -rf --one-file-system "$1.root" "$1.part"
 	debian_from=$(debian_mirror)
-	if ! debootstrap --variant=minbase --include=systemd-sysv,dbus \
-	    bookworm "$1.root" ${debian_from:+"$debian_from"} \
+	debian_init=
+	[ "$2" != bookworm ] || debian_init=--include=systemd-sysv,dbus
+	if ! debootstrap --variant=minbase $debian_init \
+	    "$2" "$1.root" ${debian_from:+"$debian_from"} \
 	    >"$1.log" 2>&1; then
 		debian_why="debootstrap: $(tail -n 1 "$1.log")"
 		rm -rf --one-file-system "$1.root"
@@ -47,7 +50,7 @@ debian_fetch() { # FILE
 	return $debian_status
 }
 
-debian_root() { # DIR
+debian_root() { # DIR [SUITE]
 	if [ "$(id -u)" -ne 0 ]; then
 		debian_why="needs root"
 		return 1
@@ -55,12 +58,12 @@ debian_root() { # DIR
 		debian_why="debootstrap is missing"
 		return 1
 	fi
-	debian_tar=$top/.build/debian/bookworm.tar
+	debian_tar=$top/.build/debian/${2-bookworm}.tar
 	mkdir -p "${debian_tar%/*}" "$1" || exit 73
 	# If several tests run, one downloads the system and the others wait.
 	exec 8>"$debian_tar.lock"
 	flock 8
-	[ -f "$debian_tar" ] || debian_fetch "$debian_tar"
+	[ -f "$debian_tar" ] || debian_fetch "$debian_tar" "${2-bookworm}"
 	debian_status=$?
 	exec 8>&-
 	[ $debian_status -eq 0 ] && tar -C "$1" -xpf "$debian_tar" || return
