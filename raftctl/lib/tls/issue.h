@@ -64,4 +64,6 @@ struct issue_calls {
 	    const char *authority, struct errtext *);
 };
 
+extern const struct issue_calls issue_calls;
+
 #endif
