@@ -7,7 +7,7 @@
 # tests, each file with a main() is a program, and the other files of the folder
 # are linked into it.  A program built from main.c is named after its folder.
 #
-#	make [CC=clang] [SAN=address,undefined] [V=1] [TARGET]
+#	make [CC=clang] [SAN=address,undefined] [V=1] [WERROR=1] [TARGET]
 #
 #	all		the programs and libraftkit (the default)
 #	deps		install the packages of Debian or Ubuntu for the build
@@ -23,6 +23,7 @@
 #	demo		show how a cluster survives the loss of its leader
 #	install uninstall	[DESTDIR= PREFIX=/usr/local LIBDIR=lib]
 #	deb		build the packages for Debian in .build/deb
+#	static		build a raftctl that needs only glibc, to copy elsewhere
 #	unit script crash cli interop cluster	run one layer of the tests
 #	fuzz TIME=60	run each fuzzer for 60 seconds
 #	sim HOURS=1	simulate whole servers for one hour of simulated time
@@ -61,7 +62,7 @@ B := .build/$(VARIANT)
 
 # Compile on all processors, unless this make or its caller has -j.  Other goals
 # stay in their order, as `make clean all` and `make check lint` need.
-ifeq ($(filter-out all tests $(B)/% fuzzers deps install,$(MAKECMDGOALS)),)
+ifeq ($(filter-out all tests $(B)/% fuzzers deps install static,$(MAKECMDGOALS)),)
 ifeq ($(filter -j%,$(shell echo "$$MAKEFLAGS")),)
 MAKEFLAGS += -j$(JOBS)
 endif
@@ -71,9 +72,10 @@ endif
 # starts, `make deps all` has not installed the compiler and the libraries yet.
 once = $(eval $(1) := $$(2))$($(1))
 
+# Each new compiler has new warnings, so only CI and lint set WERROR.
 # With Ubuntu's defaults, gcc reports unused results even after (void).
 WARN = -Wall -Wextra -Wshadow -Wpointer-arith -Wcast-qual -Wstrict-prototypes \
-	-Wmissing-prototypes -Wvla -Wwrite-strings -Wformat=2 -Werror \
+	-Wmissing-prototypes -Wvla -Wwrite-strings -Wformat=2 $(if $(WERROR),-Werror) \
 	-Wno-unused-result
 # Sanitizers find the same errors with -O1, and the build takes half the time.
 # Stack traces need only -g1, which is faster; CFLAGS=-g adds the variables.
@@ -310,6 +312,29 @@ $(B)/$(PASSWORD): $(call obj_of,$(call src_of,raftctl/lib/users)) \
 	$(call say,link $@)
 	$(LINK) -shared $(LIBS_password) $(MSGPACK)
 
+# A raftctl that contains its modules and all libraries except glibc.  glibc
+# stays shared, because it resolves names with the modules of its machine.
+STATIC = static/raftctl
+# Hide raftkit's symbols, because the archive of OpenSSL 3.5 has a tls_free, too.
+$(B)/$(STATIC).o: $(call obj_of,raftctl/linked_modules.c $(TLS_SOURCES)) \
+    $(call parts_of,raftctl/main.c) $(B)/commit.o
+	@mkdir -p $(@D)
+	$(LINK) -r -nostdlib -Wl,--defsym=module_load=linked_module \
+		-Wl,--defsym=_dl_find_object=linked_no_object
+	$(Q)objcopy -G main -G _dl_find_object $@
+# The last line has the libraries that snappy, libedit and lz4 need.
+$(B)/$(STATIC): $(B)/$(STATIC).o
+	$(call say,link $@)
+	$(LINK) -static-libgcc -Wl,-Bstatic,--start-group $(filter-out -lm,$(LIBS)) \
+		$(LIBS_raftctl) $(LIBS_tls) $(LIBS_unpack) $(LIBS_password) \
+		-lstdc++ -ltinfo -lxxhash -Wl,--end-group,-Bdynamic -lm
+.PHONY: static deps-static
+deps-static:
+	$(call install_packages,$(DEPS) g++)
+static: deps-static
+	@+$(MAKE) --no-print-directory $(B)/$(STATIC)
+	@echo $(B)/$(STATIC)
+
 $(B)/$(WORDS): raftctl/words
 $(B)/$(OBJECTS): raftd/operator/objects.json
 $(B)/$(QUICK_JQ): $(QUICK_JQ) | $(B)/tests/jq/quick_start.so
@@ -420,16 +445,19 @@ BUSY_TESTS = %/test_lincheck.c %/test_orderbrute.c %/test_plan.c
 $(call obj_of,$(filter-out $(BUSY_TESTS),$(call prog_of,tests/unit))): private \
 	CFLAGS_ALL += -O0 $(if $(findstring clang,$(CC)),,-Wno-format-truncation)
 
+# An object that had a warning is out of date for a build with WERROR.
 $(B)/%.o: %.c $(B)/flags
 	@mkdir -p $(@D)
 	$(call say,$(CC) $<)
-	$(Q)$(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) -c -o $@ $<
+	$(Q)said=$$($(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) -c -o $@ $< 2>&1); \
+	status=$$?; [ -z "$$said" ] || { printf '%s\n' "$$said" >&2; \
+	echo '$@: $$(if $$(WERROR),FORCE)' >>$(@:.o=.d); }; exit $$status
 
-# Rebuild all objects if the flags have changed.  Ignore -w, which
-# tests/mutants/run adds, because this flag does not change the generated code.
+# Rebuild all objects if the flags have changed.  Ignore -Werror, and the -w of
+# tests/mutants/run, because these flags do not change the generated code.
 $(B)/flags: FORCE
 	@mkdir -p $(@D)
-	@$(call update,$(filter-out -w,$(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) $(PIC)))
+	@$(call update,$(filter-out -w -Werror,$(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) $(PIC)))
 FORCE:
 
 tests: $(TESTS_BUILT)
@@ -438,8 +466,11 @@ tests: $(TESTS_BUILT)
 
 # $(call install_packages,NAMES) needs root or sudo only if one is missing.
 # The lock keeps `make -j` from running apt-get twice at the same time.
+# Other systems have other names for the packages, so only look for their files.
 define install_packages
-@exec 9<Makefile; flock 9; \
+@command -v dpkg-query >/dev/null && command -v apt-get >/dev/null || \
+    CC="$(CC) $(CPPFLAGS)" exec tests/find-packages $(1); \
+exec 9<Makefile; flock 9; \
 missing=$$(printf '%s\n' $(1) | grep -vxF "$$(dpkg-query -W \
     -f '$${db:Status-Abbrev}$${Package}\n' 2>/dev/null | sed -n 's/^.i //p')"); \
 [ -n "$$missing" ] || exit 0; \
@@ -583,7 +614,7 @@ bench: all $(call exes_of,tests/bench)
 	@RAFTKIT_BUILD=$(B) tests/bench/run
 
 lint: deps-lint
-	@+$(MAKE) --no-print-directory all
+	@+$(MAKE) --no-print-directory WERROR=1 all
 	@RAFTKIT_BUILD=$(B) tests/lint
 
 format:
@@ -607,9 +638,10 @@ COMPLETIONS = completion.bash=bash-completion/completions/raftctl \
 SERVICE = lib/systemd/system/raftd@.service
 SYSUSERS = lib/sysusers.d/raftkit.conf
 
-# Files for Prometheus and Grafana, and for Kubernetes.
+# Files for Prometheus and Grafana, and for Kubernetes.  The Containerfile is of
+# no use without the source.
 MONITORING = $(wildcard raftd/monitoring/*)
-KUBERNETES = $(wildcard raftd/kubernetes/*)
+KUBERNETES = $(filter-out %/Containerfile,$(wildcard raftd/kubernetes/*))
 # install.yaml begins with the opening comment of this file.
 CONTROLLER = raftd/kubernetes/controller.yaml
 
