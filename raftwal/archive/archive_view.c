@@ -527,6 +527,10 @@ archive_view_replay(struct archive_view *p, uint32_t group, uint64_t from,
 	w = TAILQ_FIRST(&rp.queue);
 	p->open_index = w != NULL ? w->r.index : 0;
 	p->open_stamp = w != NULL ? w->r.stamp : 0;
+	if (error == 0 && p->includes_open) {
+		rp.commit = UINT64_MAX;
+		(void)deliver_committed(&rp);
+	}
 	if (rp.stopped != 0)
 		error = rp.stopped;
 	else if (error >= 0)

@@ -35,6 +35,9 @@ struct archive_view {
 	/* Set by archive_view_replay() to the first entry that is not known to
 	 * be committed.  open_index is 0 if there is no such entry. */
 	uint64_t open_index, open_stamp;
+	/* Make archive_view_replay() continue with these entries, after it has
+	 * set open_index.  Damage among them is then an error, too. */
+	bool includes_open;
 };
 
 /*
