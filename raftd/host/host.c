@@ -900,6 +900,8 @@ host_stop(struct host *h)
 	if (h->stopping)
 		return;
 	h->stopping = true;
+	/* Write the commit index in the next turn, see is_commit_due(). */
+	h->log.commit_ns = h->now.mono_ns;
 	core_refresh_status(h);
 	if (h->st.role != RAFT_LEADER)
 		return;
