@@ -4,9 +4,11 @@
 #include "raftd/server/start.h"
 
 #include <assert.h>
+#include <dirent.h>
 #include <errno.h>
 #include <event2/event.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <malloc.h>
 #include <stdio.h>
 #include <string.h>
@@ -43,6 +45,7 @@
 #include "raftd/server/storage/archive_claim.h"
 #include "raftd/server/storage/scrub.h"
 #include "raftd/server/storage/storage.h"
+#include "raftwal/directory/identity.h"
 
 /* A search for deleted files costs about ten system calls. */
 #define START_SEARCH_DELETED_NS UINT64_C(2000000000)
@@ -502,6 +505,58 @@ exit_status_of_listen(int err)
 		   : EXIT_OS;
 }
 
+/* Return true if `path` was restored for server `id`, and is still unused. */
+static bool
+is_unused_restore(const char *path, uint64_t id)
+{
+	struct identity who;
+	struct disk disk;
+	bool found;
+
+	if (disk_real_open(path, false, false, &disk, NULL) < 0)
+		return false;
+	found = identity_read(&disk, &who, NULL) == 0 && who.id == id &&
+		who.boot == 0;
+	disk_real_close(&disk);
+	return found;
+}
+
+/*
+ * Refuse to start without a cluster if this server's restored data is one level
+ * too deep.  Directories that a server has used do not count, because they can
+ * belong to a lab, or be the old data that an operator has moved away.
+ */
+static int
+check_restored_below(struct server *s, struct errtext *et)
+{
+	static const uint8_t no_cluster[IDENTITY_ID_LEN];
+	const struct conf *c = s->conf;
+	const struct dirent *e;
+	struct identity who;
+	char path[PATH_MAX];
+	int ret = identity_read(&s->disk, &who, NULL);
+	DIR *d;
+
+	if (ret != -ENOENT &&
+	    (ret < 0 || memcmp(who.cluster, no_cluster, IDENTITY_ID_LEN) != 0))
+		return 0;
+	ret = 0;
+	d = opendir(c->dir);
+	while (d != NULL && ret == 0 && (e = readdir(d)) != NULL)
+		if (e->d_name[0] != '.' &&
+		    (size_t)snprintf(path, sizeof(path), "%s/%s", c->dir,
+			e->d_name) < sizeof(path) &&
+		    is_unused_restore(path, c->id))
+			ret = errtext(et, -EINVAL,
+			    "the data directory has no data, but its "
+			    "subdirectory '%.100s' was restored for this "
+			    "server: set 'dir' to it, or move its files up",
+			    path);
+	if (d != NULL)
+		(void)closedir(d);
+	return ret;
+}
+
 static int
 start_server(struct server *s)
 {
@@ -529,6 +584,9 @@ start_server(struct server *s)
 		return log_start_advice(
 		    EXIT_CREATE, et.text, start_advise_dir(c, ret, advice));
 	s->has_disk = true;
+	if (s->group_process == NULL && !s->is_restart &&
+	    check_restored_below(s, &et) < 0)
+		return log_start_failed(EXIT_CONFIG, et.text);
 	if (archive_claim(c, &s->disk, ARCHIVE_TO_RUN, &s->archive_fd, &et) < 0)
 		return log_start_failed(EXIT_CONFIG, et.text);
 	s->shares = shares_new();
