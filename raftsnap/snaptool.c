@@ -19,6 +19,7 @@
 #include "raftctl/lib/wire/registry.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
+#include "raftsnap/bucket/s3_upload.h"
 #include "raftsnap/import.h"
 #include "raftsnap/restore/load.h"
 #include "raftsnap/restore/restore.h"
@@ -62,6 +63,7 @@ static const struct program_option options[] = {
     {"at", 0, "MOMENT", "with --dir: read the state as it was at MOMENT"},
     {"newest", 0, NULL, "use the server's newest existing snapshot"},
     {"timeout", 't', "TIME", "timeout for each server response; default 10s"},
+    {"part-size", 0, "SIZE", "upload to a bucket in parts of this size"},
     {"member", 'm', "ID=ADDR,...",
 	"with restore: the members of the new cluster"},
     {"id", 'n', "ID", "with restore: create only this member's directory"},
@@ -87,6 +89,7 @@ enum {
 	AT,
 	NEWEST,
 	TIMEOUT,
+	PART_SIZE,
 	MEMBER,
 	ID,
 	CLUSTER,
@@ -177,6 +180,20 @@ read_start(const char *arg)
 	return m.kind == MOMENT_TIME && m.n > 0 ? -1 : bad_value("start", arg);
 }
 
+static int
+read_part_size(const char *arg)
+{
+	if (units_size(arg, &snaptool.part_len) == 0 &&
+	    snaptool.part_len >= S3_PART_LEN_MIN &&
+	    snaptool.part_len <= S3_PART_LEN_MAX)
+		return -1;
+	fprintf(stderr,
+	    "raftsnap: invalid value for --part-size: '%s': expected 5M to "
+	    "5G\n",
+	    arg);
+	return TOOL_USAGE;
+}
+
 /* Process an option whose value must be checked. */
 static int
 check_option(int i)
@@ -209,6 +226,8 @@ check_option(int i)
 			       snaptool.timeout_ms > INT32_MAX
 			   ? bad_value("timeout", optarg)
 			   : -1;
+	case PART_SIZE:
+		return read_part_size(optarg);
 	case PROGRESS:
 		return meter_init(optarg) < 0 ? bad_value("progress", optarg)
 					      : -1;

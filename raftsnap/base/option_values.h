@@ -38,6 +38,7 @@ struct tool_options {
 	uint64_t advance;    /* --advance */
 	uint64_t start_ms;   /* --start; 0: not set */
 	uint64_t timeout_ms; /* --timeout */
+	uint64_t part_len;   /* --part-size; 0: not set */
 	struct moment at;    /* --at */
 	bool all;	     /* --all */
 	bool streams;	     /* --streams */

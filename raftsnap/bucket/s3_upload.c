@@ -4,7 +4,8 @@
  * An object that fits into one part is sent with PutObject, and any other with
  * a multipart upload.  S3 allows 10,000 parts of 5 MiB to 5 GiB; only the last
  * part may be smaller.  Parts therefore start small, and double after each
- * PARTS_PER_SIZE parts.
+ * PARTS_PER_SIZE parts.  Cloudflare R2 also requires that all parts but the
+ * last are equal, and the last no larger, so --part-size can fix the size.
  *
  * A store forgets an upload when it has joined the parts.  If that response is
  * lost, only the object can tell what happened.  Each multipart upload
@@ -23,6 +24,7 @@
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftsnap/base/errors.h"
+#include "raftsnap/base/option_values.h"
 #include "raftsnap/base/write_file.h"
 #include "raftsnap/bucket/bucket.h"
 #include "raftsnap/bucket/s3.h"
@@ -63,6 +65,8 @@ struct s3_upload {
 uint64_t
 s3_part_len(unsigned number)
 {
+	if (snaptool.part_len != 0)
+		return snaptool.part_len;
 	return PART_LEN_FIRST << (number - 1) / PARTS_PER_SIZE;
 }
 
@@ -151,8 +155,9 @@ send_part(struct s3_upload *u)
 	if (status != TOOL_OK)
 		return status;
 	if (u->parts == PARTS_MAX)
-		return snaptool_fail(
-		    -EFBIG, u->name, "the object needs more than 10000 parts");
+		return snaptool_fail(-EFBIG, u->name,
+		    "the object needs more than 10000 parts: use a larger "
+		    "--part-size");
 	(void)snprintf(query, sizeof(query), "partNumber=%u&uploadId=%s",
 	    ++u->parts, u->id);
 	status = s3_send(&q);
@@ -264,6 +269,7 @@ s3_upload_open(const char *name, struct s3_upload **out)
 	if (u == NULL)
 		return snaptool_fail(-ENOMEM, name, NULL);
 	u->name = name;
+	u->uses_parts = snaptool.part_len != 0;
 	mp_buf_init(&u->list);
 	put_text(&u->list, "<CompleteMultipartUpload xmlns="
 			   "\"http://s3.amazonaws.com/doc/2006-03-01/\">");

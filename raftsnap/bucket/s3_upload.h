@@ -9,6 +9,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* The limits of S3 and R2 for each part but the last. */
+#define S3_PART_LEN_MIN (UINT64_C(5) << 20)
+#define S3_PART_LEN_MAX (UINT64_C(5) << 30)
+
 struct s3_upload;
 
 int s3_upload_open(const char *name, struct s3_upload **);

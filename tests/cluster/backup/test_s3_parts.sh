@@ -86,6 +86,21 @@ ok "the parts are equal although many keys precede the streams" \
     raftsnap save "$T/keys" s3://b/equal
 ok "these parts form the backup" \
     sh -c 'raftsnap save s3://b/equal - | cmp - "$1"' - "$T/keys"
+raftsnap -t 60s save "$T/snapshot" 2>/dev/null
+ok "--part-size splits a snapshot into parts that R2 accepts" \
+    raftsnap --part-size 5M save "$T/snapshot" s3://b/equal-5
+is "10 MB need two such parts" "$(requests equal-5)" \
+    "POST 200 PUT 200 PUT 200 POST 200"
+ok "--part-size applies to a backup with streams" \
+    raftsnap --part-size 5M save "$T/large" s3://b/equal-streams
+is "17.5 MB need four such parts" "$(requests equal-streams)" \
+    "POST 200 PUT 200 PUT 200 PUT 200 PUT 200 POST 200"
+ok "the parts of this size form the backup" \
+    sh -c 'raftsnap save s3://b/equal-streams - | cmp - "$1"' - "$T/large"
+for size in 5119K 5121M; do
+	must_fail "--part-size refuses $size" 64 \
+	    raftsnap --part-size $size save "$T/large" s3://b/refused
+done
 
 is "raftsnap leaves no temporary files" "$(find "$T" -name 'raftsnap.*')" ""
 is "the S3 test server reports no error" "$(cat "$T/s3.err")" ""

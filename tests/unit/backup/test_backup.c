@@ -11,6 +11,7 @@
 
 #include "raftd/fsm/kv/store/kvstore.h"
 #include "raftsnap/base/errors.h"
+#include "raftsnap/base/option_values.h"
 #include "raftsnap/bucket/s3_upload.h"
 #include "raftsnap/io/output.h"
 #include "raftsnap/snaptool.h"
@@ -293,6 +294,10 @@ START_TEST(test_parts_of_an_upload_stay_within_the_limits_of_s3)
 		total += s3_part_len(number);
 	}
 	ck_assert_uint_ge(total, UINT64_C(8000000000000));
+	snaptool.part_len = S3_PART_LEN_MIN;
+	for (unsigned number = 1; number <= 10000; number++)
+		ck_assert_uint_eq(s3_part_len(number), 5 << 20);
+	snaptool.part_len = 0;
 }
 END_TEST
 
