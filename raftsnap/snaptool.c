@@ -70,6 +70,7 @@ static const struct program_option options[] = {
     {"cluster", 0, "NAME", "with restore: derive the new cluster ID from NAME"},
     {"start", 0, "MOMENT", "with restore: treat MOMENT as the current time"},
     {"advance", 0, "N", "with restore: raise the revision by N"},
+    {"skip-offsets", 0, NULL, "with restore: leave a gap for lost records"},
     {"topic", 0, "TOPIC", "with load: restore only this topic"},
     {"as", 0, "NAME", "with load: give the topic this name"},
     {"into", 0, "GROUP", "with load: restore into this stream group"},
@@ -95,6 +96,7 @@ enum {
 	CLUSTER,
 	START,
 	ADVANCE,
+	SKIP_OFFSETS,
 	TOPIC,
 	AS,
 	INTO,
@@ -278,6 +280,9 @@ take_option(int i)
 	case NEWEST:
 		snaptool.newest = true;
 		break;
+	case SKIP_OFFSETS:
+		snaptool.skip_offsets = true;
+		break;
 	case JSON:
 		snaptool.json = true;
 		break;
@@ -359,6 +364,11 @@ run_command(const struct command *c, int argc, char **argv)
 		fputs(
 		    "raftsnap: --topic, --as and --into are only for 'load'\n",
 		    stderr);
+		return TOOL_USAGE;
+	}
+	if (c->run != snapcmd_restore && snaptool.skip_offsets) {
+		fputs(
+		    "raftsnap: --skip-offsets is only for 'restore'\n", stderr);
 		return TOOL_USAGE;
 	}
 	snaptool.command = c->name;

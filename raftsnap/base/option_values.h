@@ -43,6 +43,7 @@ struct tool_options {
 	bool all;	     /* --all */
 	bool streams;	     /* --streams */
 	bool newest;	     /* --newest */
+	bool skip_offsets;   /* --skip-offsets */
 	bool json;	     /* --json */
 	bool zero;	     /* --zero */
 };

@@ -128,6 +128,8 @@ cluster_id(const uint8_t source[SNAP_ID_LEN], const struct mp_buf *config,
 		    s, &snaptool.start_ms, sizeof(snaptool.start_ms));
 	if (snaptool.advance != ADVANCE_BY_TIME)
 		hash_choice(s, "advance", snaptool.advance);
+	if (snaptool.skip_offsets)
+		hash_choice(s, "skip-offsets", 1);
 	if (lost != 0)
 		hash_choice(s, "lost", lost);
 	XXH128_canonicalFromHash(&out, XXH3_128bits_digest(s));
@@ -477,6 +479,13 @@ snapcmd_restore(int argc, char **argv)
 
 	if (argc != (int)files + 1 || n == 0 || self == UINT64_MAX)
 		return TOOL_USAGE;
+	if (snaptool.skip_offsets && is_id_fixed(self, n) &&
+	    snaptool.start_ms == 0) {
+		fprintf(stderr,
+		    "raftsnap: with --id or --cluster, --skip-offsets needs "
+		    "--start, so that all members skip the same offsets\n");
+		return TOOL_USAGE;
+	}
 	dir = argv[files];
 	/* Check the directory first, because reading the snapshot takes
 	 * time. */

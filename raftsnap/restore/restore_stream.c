@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
+#include "raftctl/lib/base/clock.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
 #include "raftsnap/restore/create_directories.h"
@@ -186,6 +187,12 @@ copy_log(struct stream_restore *s)
 		}
 		if (status != TOOL_OK)
 			return status;
+	}
+	if (status == TOOL_OK && snaptool.skip_offsets) {
+		status = stream_backup_skip_offsets(
+		    b, snaptool.start_ms != 0 ? snaptool.start_ms : wall_ms());
+		status = run_step(s, status, write_entries);
+		len += b->entries.len;
 	}
 	if (len > 0)
 		status = run_step(s, status, archive_log);

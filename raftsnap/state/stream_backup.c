@@ -261,6 +261,33 @@ stream_backup_apply(struct stream_backup *b)
 	return TOOL_OK;
 }
 
+int
+stream_backup_skip_offsets(struct stream_backup *b, uint64_t start_ms)
+{
+	struct record r = {.kind = RECORD_COMMAND,
+	    .group = b->meta.group,
+	    .index = b->meta.index + 1,
+	    .term = b->meta.term};
+	struct mp_buf command;
+	bool failed;
+
+	mp_buf_init(&command);
+	mp_put_str(&command, FSM_RULES);
+	mp_put_array(&command, 4);
+	mp_put_u64(&command, FSM_LEVEL_CLOCK);
+	mp_put_u64(&command, 0); /* keep value_max */
+	mp_put_u64(&command, start_ms);
+	mp_put_bool(&command, true);
+	r.payload = command.data;
+	r.len = (uint32_t)command.len;
+	mp_buf_reset(&b->entries);
+	record_put(&b->entries, &r);
+	failed = command.failed || b->entries.failed;
+	mp_buf_release(&command);
+	b->limit = r.index;
+	return failed ? backup_fail(b->in, -ENOMEM) : stream_backup_apply(b);
+}
+
 bool
 stream_backup_has_records(const struct stream_backup *b)
 {

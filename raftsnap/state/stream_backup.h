@@ -64,6 +64,12 @@ bool stream_backup_has_records(const struct stream_backup *);
  * this before the first entry is applied.
  */
 void stream_backup_skip_producers(struct stream_backup *);
+/*
+ * After the end of the log, make `entries` the entry that `raftwal recover`
+ * writes, and apply it.  Each partition then skips the offsets that the old
+ * cluster may have assigned until start_ms.
+ */
+int stream_backup_skip_offsets(struct stream_backup *, uint64_t start_ms);
 /* Write the current state as a snapshot file.  Return 0 or -errno. */
 int stream_backup_snapshot(struct stream_backup *, struct disk *);
 

@@ -104,6 +104,9 @@ ok "the restored group has all records" \
 is "a key-value group is restored, too" "$(raftctl -g orders get fruit)" fig
 ok "a restored group accepts records" raftctl -g logs append web last
 echo last >>lines
+is "by default, a restore leaves no gap" \
+    "$(raftctl -g logs tail --from 12000 web)$(raftctl -g logs -j tail web |
+    jq 'select(.offset > 12000)')" last
 is "a reader continues at its position" \
     "$(raftctl -g logs tail --reader audit web)" "$(tail -n 11 lines)"
 ok "a restored group gets another replica" raftctl group grow logs
@@ -125,5 +128,31 @@ is "separate runs of restore create the same cluster" "$(ids 1)" "$(ids 2)"
 start_restored third
 ok "the new replica had all records" \
     sh -c 'raftctl -s "$1" -g logs tail --all web | cmp - lines' - "$restored"
+stop_restored
+
+# ---- numbers that clients remember -------------------------------------------
+
+must_fail "separate runs cannot skip offsets without a common time" 64 \
+    raftsnap restore --skip-offsets -n 1 -m 1=a:1 -m 2=a:2 again one
+start=@$(date +%s)
+skipping() { # ID
+	raftsnap restore --skip-offsets --start "$start" -n "$1" \
+	    -m "1=unix:$T/gap.1.p" -m "2=unix:$T/gap.2.p" again "gap/$1" |
+	    jq -c '[.group, .cluster, .digest]' | grep -v '^.3'
+}
+mkdir gap
+is "separate runs of restore skip the same offsets" "$(skipping 1)" \
+    "$(skipping 2)"
+ok "raftwal accepts the log with the gap" raftwal check gap/1/groups/2
+start_restored gap
+RAFT_ENDPOINTS=$restored
+raftctl -g logs append web new
+is "a reader at the offset of a lost record gets the first new record" \
+    "$(raftctl -g logs tail --from 12050 web)" new
+echo new >>lines
+ok "the records before the gap are readable" \
+    sh -c 'raftctl -g logs tail --all web | cmp - lines'
+ok "a group with a gap can be saved" raftsnap -t 30s save --streams with-gap
+ok "its backup can be restored" raftsnap verify with-gap
 stop_restored
 end
