@@ -61,7 +61,7 @@ static const struct program_option options[] = {
     {"all", 'a', NULL, "with save: all groups except stream groups"},
     {"streams", 0, NULL, "with save: all groups, including stream groups"},
     {"at", 0, "MOMENT", "with --dir: read the state as it was at MOMENT"},
-    {"newest", 0, NULL, "use the server's newest existing snapshot"},
+    {"newest", 0, NULL, "use the newest existing snapshot, without the log"},
     {"timeout", 't', "TIME", "timeout for each server response; default 10s"},
     {"part-size", 0, "SIZE", "upload to a bucket in parts of this size"},
     {"member", 'm', "ID=ADDR,...",
@@ -116,7 +116,9 @@ usage(FILE *f)
 	fprintf(f,
 	    "  FILE can be s3://BUCKET/KEY; '-' is standard input or output\n"
 	    "  MOMENT is a time, or an age such as 10m; --at also accepts "
-	    "rev:N or index:N\n"
+	    "rev:N,\n"
+	    "  index:N, or before:KEY for the state before the key's last "
+	    "change\n"
 	    "  If no source is given, 'save' reads from the servers in "
 	    "$RAFT_ENDPOINTS\n"
 	    "  With 'load', --endpoints names the cluster that gets the "
@@ -372,6 +374,9 @@ run_command(const struct command *c, int argc, char **argv)
 		return TOOL_USAGE;
 	}
 	snaptool.command = c->name;
+	snaptool.replays_log = c->run == snapcmd_save ||
+			       c->run == snapcmd_verify ||
+			       c->run == snapcmd_restore;
 	signals_init();
 	status = c->run(argc, argv);
 	if (status == TOOL_USAGE)

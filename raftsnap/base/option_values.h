@@ -11,20 +11,24 @@
 #define ADVANCE_BY_TIME UINT64_MAX
 
 enum earlier_state_kind {
-	MOMENT_NOW,   /* the current state */
-	MOMENT_TIME,  /* n: ms since 1970, by the clock in the log */
-	MOMENT_REV,   /* n: highest revision that the state may have */
-	MOMENT_INDEX, /* n: index of the last entry */
+	MOMENT_NOW,    /* the current state */
+	MOMENT_TIME,   /* n: ms since 1970, by the clock in the log */
+	MOMENT_REV,    /* n: highest revision that the state may have */
+	MOMENT_INDEX,  /* n: index of the last entry */
+	MOMENT_END,    /* the end of the log, even if it is not committed */
+	MOMENT_BEFORE, /* key: the entry before its last change */
 };
 
 struct moment {
 	enum earlier_state_kind kind;
 	uint64_t n;
+	const char *key;
 };
 
 /* The values of the options. */
 struct tool_options {
 	const char *command; /* name of the command */
+	bool replays_log;    /* the command reads a data directory's log, too */
 	const char *dir;     /* --dir */
 	const char *server;  /* --endpoints */
 	const char *group;   /* --group */

@@ -19,10 +19,12 @@
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/log/scan.h"
+#include "raftwal/log/wal.h"
 
 #define SNAPSHOTS_MAX 4096 /* maximum number of snapshots per group */
 #define REACHED 1	   /* return value that stops a replay */
 #define CANDIDATES_MAX 5   /* number of candidates that fit into a warning */
+#define ATTEMPTS_MAX 3	   /* to read a log that its server is truncating */
 #define PRECISION_MS 1000  /* precision of the time of an entry */
 /* A time is in the future if it is this far ahead of the local clock. */
 #define FUTURE_MS 60000
@@ -34,6 +36,12 @@ earlier_state_parse(const char *s, uint64_t now_ms, struct moment *m)
 {
 	struct point_in_time p;
 
+	if (strncmp(s, "before:", 7) == 0) {
+		*m = (struct moment){.kind = MOMENT_BEFORE, .key = s + 7};
+		return s[7] != '\0' && strlen(m->key) <= WIRE_KEY_LEN_MAX
+			   ? 0
+			   : -EINVAL;
+	}
 	m->kind = MOMENT_REV;
 	if (strncmp(s, "rev:", 4) == 0)
 		return units_u64(s + 4, &m->n);
@@ -50,12 +58,27 @@ earlier_state_parse(const char *s, uint64_t now_ms, struct moment *m)
 /* ---- entries ----------------------------------------------------------- */
 
 struct replay {
+	struct archive_view past;
 	struct state *state;
 	struct moment to;
+	uint64_t start; /* index of the snapshot at the beginning, or 0 */
+	uint64_t self;	/* ID of the server; 0: unknown */
+	/* first applied write that may never be committed, or 0 */
+	uint64_t doubtful;
+	/* If `key` is set, begin before `to`, and set `changed` to the index of
+	 * the last entry that changes the key. */
+	const char *key;
+	uint64_t key_rev, changed;
 	bool beyond; /* the last entry exceeded the requested revision */
 	int error;   /* error of a callback, with its text in `why` */
 	struct errtext why;
 };
+
+static struct moment
+at_index(uint64_t index)
+{
+	return (struct moment){.kind = MOMENT_INDEX, .n = index};
+}
 
 static uint64_t
 position_of(enum earlier_state_kind kind, uint64_t index, uint64_t rev)
@@ -97,6 +120,45 @@ is_reached(const struct moment *to, const struct state *s)
 	       position_of(to->kind, s->meta.index, s->meta.rev) == to->n;
 }
 
+/* Return true for a command that a client has sent. */
+static bool
+is_write(const struct record *r)
+{
+	struct mp_cur cur = mp_cur(r->payload, r->len);
+	struct mp_span method;
+
+	return r->kind == RECORD_COMMAND && mp_read_bytes(&cur, &method) == 0 &&
+	       !mp_span_eq(method, FSM_TICK) && !mp_span_eq(method, FSM_RULES);
+}
+
+/* Return true if the server will commit all its entries without any other. */
+static bool
+is_lone_voter(const struct replay *rp)
+{
+	struct tool_member m[TOOL_OLD_MEMBERS_MAX];
+	const unsigned n = tool_members(&rp->state->meta, m);
+
+	for (unsigned i = 0; i < n; i++)
+		if (m[i].voter != (m[i].id == rp->self))
+			return false;
+	return n > 0;
+}
+
+/* Note what an applied entry means for the result. */
+static void
+note_entry(struct replay *rp, const struct record *r)
+{
+	const uint64_t key_rev =
+	    rp->key != NULL ? state_key_rev(rp->state, rp->key) : 0;
+
+	if (key_rev != rp->key_rev)
+		rp->changed = r->index;
+	rp->key_rev = key_rev;
+	if (rp->past.open_index != 0 && rp->doubtful == 0 && is_write(r) &&
+	    !is_lone_voter(rp))
+		rp->doubtful = r->index;
+}
+
 static int
 apply_entry(const struct record *r, void *ctx)
 {
@@ -116,6 +178,10 @@ apply_entry(const struct record *r, void *ctx)
 	if (rp->to.kind != MOMENT_REV &&
 	    position_of(rp->to.kind, r->index, 0) > rp->to.n)
 		return REACHED;
+	/* A snapshot from the leader has replaced this entry, but the server
+	 * has stopped before it could reset its log. */
+	if (rp->past.open_index != 0 && r->term < s->meta.term)
+		return REACHED;
 	if (r->kind == RECORD_COMMAND)
 		payload = mp_span(r->payload, r->len);
 	if (r->kind == RECORD_CONFIG && keep_config(s, r) < 0)
@@ -127,6 +193,7 @@ apply_entry(const struct record *r, void *ctx)
 	rp->beyond = rp->to.kind == MOMENT_REV && rev > rp->to.n;
 	if (rp->beyond)
 		return REACHED;
+	note_entry(rp, r);
 	s->meta.index = r->index;
 	s->meta.term = r->term;
 	s->meta.rev = rev;
@@ -569,73 +636,231 @@ find_time(
 		    (unsigned long long)past.open_index);
 		add_remark(et, "; ", omitted.text);
 	}
-	*to = (struct moment){MOMENT_INDEX, s.index};
+	*to = at_index(s.index);
 	return error;
 }
 
 /* ---- reconstruction ---------------------------------------------------- */
 
-static int
-replay_log(struct disk *disk, uint32_t group, struct moment *to,
-    struct state *s, struct errtext *et)
+static struct replay
+new_replay(struct disk *disk, struct state *s, struct moment to)
 {
-	struct archive_view past = {.under = *disk, .last = UINT64_MAX};
-	struct disk view = archive_view_disk(&past);
-	struct replay rp = {.state = s, .to = *to};
+	return (struct replay){
+	    .past = {.under = *disk, .last = UINT64_MAX}, .state = s, .to = to};
+}
+
+/* Return 1 if the last applied entry has exceeded the requested revision. */
+static int
+replay_log(struct replay *rp, uint32_t group, struct errtext *et)
+{
+	struct disk view = archive_view_disk(&rp->past);
+	const struct moment from =
+	    rp->key != NULL ? at_index(rp->to.n - 1) : rp->to;
+	struct state *s = rp->state;
 	struct snap_meta since = {0};
 	int found, error;
 
-	memset(s, 0, sizeof(*s));
-	found = load_start(&view, group, to, s, &since, et);
+	state_release(s);
+	found = load_start(&view, group, &from, s, &since, et);
 	error = found < 0 ? found : 0;
 	if (found == 0)
-		error = start_empty(disk, group, s, et);
-	if (error == 0 && !is_reached(to, s))
+		error = start_empty(&rp->past.under, group, s, et);
+	rp->start = s->meta.index;
+	if (error == 0 && rp->key != NULL)
+		rp->key_rev = state_key_rev(s, rp->key);
+	if (error == 0 && !is_reached(&rp->to, s))
 		error = archive_view_replay(
-		    &past, group, s->meta.index + 1, apply_entry, &rp, et);
-	if (rp.error < 0 && et != NULL)
-		*et = rp.why;
-	if (rp.error < 0)
-		error = rp.error;
+		    &rp->past, group, s->meta.index + 1, apply_entry, rp, et);
+	if (rp->error < 0 && et != NULL)
+		*et = rp->why;
+	if (rp->error < 0)
+		error = rp->error;
 	/* Without a snapshot, the log must start at entry 1. */
 	if (found == 0 && s->meta.index == 0 && since.index != 0 &&
 	    (error == -EBADMSG || error == -ENOENT)) {
 		report_oldest(&since, et);
 		error = -ENOENT;
 	}
-	if (error >= 0 && rp.beyond) {
-		*to = (struct moment){MOMENT_INDEX, s->meta.index};
-		return 1;
+	return error < 0 ? error : rp->beyond;
+}
+
+/* Load a time, a revision or an index from the committed entries. */
+static int
+load_committed(struct disk *disk, uint32_t group, const struct moment *moment,
+    struct state *s, struct errtext *et)
+{
+	struct replay rp = new_replay(disk, s, *moment);
+	int error = 0;
+
+	if (moment->kind == MOMENT_TIME)
+		error = find_time(disk, group, &rp.to, et);
+	if (error == 0)
+		error = replay_log(&rp, group, et);
+	/* The last applied entry took the state past the requested revision.
+	 * Repeat the replay without this entry. */
+	if (error == 1) {
+		rp = new_replay(disk, s, at_index(s->meta.index));
+		error = replay_log(&rp, group, et);
 	}
-	return error < 0 ? error : 0;
+	if (error == 0 && rp.to.kind == moment->kind &&
+	    position_of(moment->kind, s->meta.index, s->meta.rev) < moment->n)
+		error = errtext(et, -ENOENT,
+		    "the committed log ends before this moment: the last "
+		    "known commit has index %llu and revision %llu",
+		    (unsigned long long)s->meta.index,
+		    (unsigned long long)s->meta.rev);
+	return error;
+}
+
+/* ---- the end of the log ------------------------------------------------ */
+
+/*
+ * Fail if the log has lost entries after `index`.  A replay does not notice the
+ * loss of the last entries, for example with their segment.
+ */
+static int
+check_end(struct disk *disk, uint32_t group, uint64_t index, struct errtext *et)
+{
+	const struct wal_options opt = {.read_only = true, .must_exist = true};
+	const struct wal_group *g;
+	struct wal *wal;
+	int error = wal_open(disk, &opt, NULL, NULL, &wal, NULL, et);
+
+	if (error < 0)
+		return error;
+	g = wal_find_group(wal, group);
+	if (g != NULL && g->damaged && g->last_known > index)
+		error =
+		    errtext(et, -EBADMSG, "the log is damaged after entry %llu",
+			(unsigned long long)index);
+	wal_close(wal);
+	return error;
+}
+
+static int
+count_entry(const struct record *r, void *ctx)
+{
+	struct later_entries *later = ctx;
+
+	later->count++;
+	later->writes += is_write(r);
+	return snaptool_signal != 0 ? -EINTR : 0;
+}
+
+int
+earlier_state_count_later(struct disk *disk, uint32_t group, uint64_t index,
+    struct later_entries *later, struct errtext *et)
+{
+	struct archive_view past = {
+	    .under = *disk, .last = UINT64_MAX, .includes_open = true};
+	int error;
+
+	*later = (struct later_entries){0};
+	error = archive_view_replay(
+	    &past, group, index + 1, count_entry, later, et);
+	return error < 0 ? error
+			 : check_end(disk, group, index + later->count, et);
+}
+
+/*
+ * Replay the log up to index `last`, including the entries that are not known
+ * to be committed.  UINT64_MAX is the end of the log.
+ */
+static int
+replay_all(struct disk *disk, uint32_t group, uint64_t last, const char *key,
+    struct replay *rp, struct errtext *et)
+{
+	struct state *s = rp->state;
+	struct identity who = {0};
+	int error = -ENOENT;
+
+	(void)identity_read(disk, &who, NULL);
+	for (int i = 0;
+	     i < ATTEMPTS_MAX && (error == -ENOENT || error == -EBADMSG); i++) {
+		(void)errtext(et, 0, "%s", "");
+		*rp = new_replay(disk, s, at_index(last));
+		rp->past.includes_open = true;
+		rp->self = who.id;
+		rp->key = key;
+		error = replay_log(rp, group, et);
+		if (error == 0 && last == UINT64_MAX)
+			error = check_end(disk, group, s->meta.index, et);
+		else if (error == 0 && s->meta.index < last)
+			error = errtext(et, -ENOENT,
+			    "the log no longer contains entry %llu",
+			    (unsigned long long)last);
+	}
+	/* A recovery after the snapshot changes the cluster ID. */
+	if (error == 0 && last == UINT64_MAX && who.id != 0)
+		memcpy(s->meta.cluster, who.cluster, sizeof(s->meta.cluster));
+	return error;
+}
+
+/*
+ * Find the last entry that has changed a key.  Replay the log from each
+ * snapshot to the next one, the newest first.
+ */
+static int
+find_change(struct disk *disk, uint32_t group, const char *key,
+    struct replay *rp, struct errtext *et)
+{
+	int error = replay_all(disk, group, UINT64_MAX, key, rp, et);
+	const uint64_t rev = rp->key_rev;
+	struct errtext hint = {""};
+
+	if (error < 0)
+		return error;
+	while (error == 0 && rp->changed == 0 && rp->start != 0)
+		error = replay_all(disk, group, rp->start, key, rp, et);
+	if (error == 0 && rp->changed == 0)
+		return errtext(et, -ENOENT, "the key has never existed");
+	if (error != -ENOENT)
+		return error;
+	if (rev > 1)
+		(void)errtext(&hint, 0, "'raftctl get --rev=%llu KEY', or ",
+		    (unsigned long long)rev - 1);
+	return errtext(et, error,
+	    "the log no longer reaches back to the last change of the key: "
+	    "try %.60sa backup",
+	    hint.text);
+}
+
+/* Load MOMENT_END or MOMENT_BEFORE. */
+static int
+load_latest(struct disk *disk, uint32_t group, const struct moment *moment,
+    struct state *s, struct errtext *et)
+{
+	struct replay rp = {.state = s};
+	uint64_t last = UINT64_MAX;
+	int error = 0;
+
+	if (moment->kind == MOMENT_BEFORE) {
+		error = find_change(disk, group, moment->key, &rp, et);
+		last = rp.changed - 1;
+	}
+	if (error == 0)
+		error = replay_all(disk, group, last, NULL, &rp, et);
+	if (error == 0 && rp.doubtful != 0)
+		(void)errtext(et, 0,
+		    "included entries %llu to %llu, which may have been "
+		    "acknowledged, but are not known to be committed: to omit "
+		    "them, use --dir with --at index:%llu",
+		    (unsigned long long)rp.past.open_index,
+		    (unsigned long long)s->meta.index,
+		    (unsigned long long)rp.past.open_index - 1);
+	return error;
 }
 
 int
 earlier_state_load(struct disk *disk, uint32_t group,
     const struct moment *moment, struct state *s, struct errtext *et)
 {
-	struct moment to = *moment;
-	uint64_t at;
-	int error = 0;
+	int error;
 
 	memset(s, 0, sizeof(*s));
-	if (to.kind == MOMENT_TIME)
-		error = find_time(disk, group, &to, et);
-	if (error == 0)
-		error = replay_log(disk, group, &to, s, et);
-	/* The last applied entry took the state past the requested revision.
-	 * Repeat the replay without this entry. */
-	if (error == 1) {
-		state_release(s);
-		error = replay_log(disk, group, &to, s, et);
-	}
-	at = position_of(moment->kind, s->meta.index, s->meta.rev);
-	if (error == 0 && to.kind == moment->kind && at < moment->n)
-		error = errtext(et, -ENOENT,
-		    "the committed log ends before this moment: the last "
-		    "known commit has index %llu and revision %llu",
-		    (unsigned long long)s->meta.index,
-		    (unsigned long long)s->meta.rev);
+	error = moment->kind == MOMENT_END || moment->kind == MOMENT_BEFORE
+		    ? load_latest(disk, group, moment, s, et)
+		    : load_committed(disk, group, moment, s, et);
 	if (error == 0 && s->meta.index == 0)
 		error = errtext(et, -ENOENT, "no data existed at that moment");
 	if (error < 0) {

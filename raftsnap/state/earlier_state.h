@@ -14,10 +14,11 @@
 #include "raftwal/file/disk.h"
 
 /*
- * Parse a moment: "10m" (ago), "@1700000000.5", "2026-12-20T07:00:00Z", "rev:5"
- * or "index:7".  The time zone can also be written as +01:00; without a zone,
- * the date is in local time.  Return -EINVAL if the moment is invalid, or
- * -ERANGE if it is in the future.
+ * Parse a moment: "10m" (ago), "@1700000000.5", "2026-12-20T07:00:00Z",
+ * "rev:5", "index:7" or "before:KEY".  The time zone can also be written as
+ * +01:00; without a zone, the date is in local time.  The moment borrows the
+ * key.  Return -EINVAL if the moment is invalid, or -ERANGE if it is in the
+ * future.
  */
 int earlier_state_parse(const char *, uint64_t now_ms, struct moment *);
 
@@ -26,13 +27,28 @@ int earlier_state_parse(const char *, uint64_t now_ms, struct moment *);
  * while a server is using the directory.
  *
  * On success, the caller must release `s`.  Even on success, the error text may
- * contain a warning: the time is ambiguous, or entries were omitted because
- * they are not known to be committed.
+ * contain a warning: the time is ambiguous, or entries that are not known to be
+ * committed were omitted or included.
+ *
+ * MOMENT_END and MOMENT_BEFORE include such entries, as a recovery does.  A
+ * server notes a commit only after the write was acknowledged, so a crash
+ * leaves acknowledged writes among them.
  *
  * Return -ENOENT if the log ends before the moment, or no longer reaches back
  * to it.  Return -EBADMSG if necessary data is damaged.
  */
 int earlier_state_load(struct disk *, uint32_t group, const struct moment *,
     struct state *s, struct errtext *);
+
+struct later_entries {
+	uint64_t count;
+	uint64_t writes; /* entries with a command of a client */
+};
+/*
+ * Count the entries of the log after `index`, committed or not.  Return -errno
+ * if some are missing or damaged.
+ */
+int earlier_state_count_later(struct disk *, uint32_t group, uint64_t index,
+    struct later_entries *, struct errtext *);
 
 #endif

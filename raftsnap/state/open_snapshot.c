@@ -101,12 +101,13 @@ open_valid(struct tool_input *in, struct disk *disk, const char *path,
 }
 
 /*
- * Open the newest valid snapshot.  Return -ENOENT if there are no snapshots, or
- * if the server deleted them all after they were listed.
+ * Open the newest valid snapshot, and set *index to its last entry.  Return
+ * -ENOENT if there are no snapshots, or if the server deleted them all after
+ * they were listed.
  */
 static int
-open_newest_listed(
-    struct tool_input *in, struct disk *disk, const char *dir, int *seen)
+open_newest_listed(struct tool_input *in, struct disk *disk, const char *dir,
+    int *seen, uint64_t *index)
 {
 	struct snap_file file[SNAP_FILES_MAX];
 	struct errtext et = {""};
@@ -124,8 +125,10 @@ open_newest_listed(
 			fprintf(stderr,
 			    "raftsnap: using the older snapshot '%s'\n",
 			    in->path);
-		if (error == 0)
+		if (error == 0) {
+			*index = file[i].index;
 			break;
+		}
 		is_newest &= error == -ENOENT;
 		if (error != -ENOENT)
 			fprintf(
@@ -162,56 +165,40 @@ open_disk(const char *dir, struct disk *disk)
 	return open_error_status(error);
 }
 
+/* Return 0 or -errno, like open_newest_listed(). */
 static int
-open_newest(struct tool_input *in, const char *dir)
+open_newest(
+    struct tool_input *in, struct disk *disk, const char *dir, uint64_t *index)
 {
 	struct stat st;
-	struct disk disk;
-	int error, seen = 1, status = open_disk(dir, &disk);
+	int error = -ENOENT, seen = 1;
 
-	if (status != TOOL_OK)
-		return status;
 	/* The server may have replaced all listed snapshots while they were
 	 * being verified.  List them again. */
-	error = -ENOENT;
 	for (int i = 0; i < LISTINGS_MAX && error == -ENOENT && seen > 0; i++)
-		error = open_newest_listed(in, &disk, dir, &seen);
-	disk_real_close(&disk);
-	if (error < 0)
-		return snaptool_fail(error, dir,
-		    error == -ENOENT	? "no snapshot found"
-		    : error == -EBADMSG ? "no valid snapshot found"
-					: NULL);
-	if (fstat(in->fd, &st) == 0)
+		error = open_newest_listed(in, disk, dir, &seen, index);
+	if (error == 0 && fstat(in->fd, &st) == 0)
 		in->total = (uint64_t)st.st_size;
-	in->name = in->path;
-	return TOOL_OK;
+	return error;
 }
 
-/*
- * Reconstruct the earlier state that --at selects, and save this state as a
- * temporary snapshot.
- */
+/* Reconstruct the state of a moment, and save it as a temporary snapshot. */
 static int
-open_moment(struct tool_input *in, const char *dir)
+open_moment(struct tool_input *in, struct disk *disk, const char *dir,
+    const struct moment *at)
 {
 	struct errtext et = {""};
 	struct identity who;
 	struct state s;
-	struct disk disk;
-	int error, status = open_disk(dir, &disk);
+	int error, status = TOOL_OK;
 
-	if (status != TOOL_OK)
-		return status;
 	meter_begin("replay", 0);
-	if (identity_read(&disk, &who, NULL) == 0 && who.streams)
+	if (identity_read(disk, &who, NULL) == 0 && who.streams)
 		error = errtext(&et, -EINVAL,
 		    "this is a stream group: --at works only with keys");
 	else
-		error = earlier_state_load(
-		    &disk, group_of(&disk), &snaptool.at, &s, &et);
+		error = earlier_state_load(disk, group_of(disk), at, &s, &et);
 	meter_end();
-	disk_real_close(&disk);
 	if (error < 0)
 		return snaptool_fail(error, dir, et.text);
 	if (et.text[0] != '\0')
@@ -227,6 +214,96 @@ open_moment(struct tool_input *in, const char *dir)
 	in->total = (uint64_t)lseek(in->fd, 0, SEEK_CUR);
 	(void)lseek(in->fd, 0, SEEK_SET);
 	return TOOL_OK;
+}
+
+static int
+stop_listing(void *ctx, const char *name)
+{
+	(void)ctx, (void)name;
+	return 1;
+}
+
+/*
+ * Return true if the directory has a log of keys, or must have one.  A restored
+ * directory gets its log at the first start.
+ */
+static bool
+has_log_of_keys(struct disk *disk)
+{
+	struct identity who = {0};
+
+	(void)identity_read(disk, &who, NULL);
+	return !who.streams &&
+	       (who.boot > 0 ||
+		   disk->ops->list(disk->ctx, "wal", stop_listing, NULL) > 0);
+}
+
+/* Warn if the log has writes that the snapshot at `index` lacks. */
+static void
+warn_of_log(struct disk *disk, const char *dir, uint64_t index)
+{
+	struct later_entries later;
+	struct errtext et = {""};
+
+	if (earlier_state_count_later(
+		disk, group_of(disk), index, &later, &et) < 0)
+		fprintf(stderr,
+		    "raftsnap: '%s': the newest snapshot may lack later "
+		    "writes: %s\n",
+		    dir, et.text);
+	else if (later.writes > 0)
+		fprintf(stderr,
+		    "raftsnap: '%s': the newest snapshot lacks the last %llu "
+		    "write%s of the log: for the current state, use --dir with "
+		    "--at 0s; to omit this warning, use --newest\n",
+		    dir, (unsigned long long)later.writes,
+		    later.writes == 1 ? "" : "s");
+}
+
+/* Return true if the log is intact, and has no entry after `index`. */
+static bool
+is_last_entry(struct disk *disk, uint64_t index)
+{
+	struct later_entries later;
+
+	return earlier_state_count_later(
+		   disk, group_of(disk), index, &later, NULL) == 0 &&
+	       later.count == 0;
+}
+
+/*
+ * Open the newest snapshot.  For a command that makes or checks a backup, add
+ * the later entries of the log.
+ */
+static int
+open_current(struct tool_input *in, struct disk *disk, const char *dir)
+{
+	static const struct moment end = {.kind = MOMENT_END};
+	const bool has_log = !snaptool.newest && has_log_of_keys(disk);
+	const bool replays = has_log && snaptool.replays_log;
+	uint64_t index = 0;
+	int status, error = open_newest(in, disk, dir, &index);
+
+	if (error < 0 && !(replays && error == -ENOENT))
+		return snaptool_fail(error, dir,
+		    error == -ENOENT	? "no snapshot found"
+		    : error == -EBADMSG ? "no valid snapshot found"
+					: NULL);
+	if (has_log && !replays)
+		warn_of_log(disk, dir, index);
+	if (error == 0 && (!replays || is_last_entry(disk, index))) {
+		in->name = in->path;
+		return TOOL_OK;
+	}
+	snaptool_close(in);
+	in->fd = -1;
+	status = open_moment(in, disk, dir, &end);
+	if (status != TOOL_OK && error == 0 && snaptool_signal == 0)
+		fprintf(stderr,
+		    "raftsnap: use another server's directory, or accept the "
+		    "loss of writes: --newest omits the log, and --dir with "
+		    "--at index:N omits its end\n");
+	return status;
 }
 
 static int
@@ -260,11 +337,17 @@ static int
 open_dir(struct tool_input *in, const char *dir, bool at_moment)
 {
 	char path[4096];
+	struct disk disk;
 	int status = groups_dir(dir, path, sizeof(path));
 
+	if (status == TOOL_OK)
+		status = open_disk(path, &disk);
 	if (status != TOOL_OK)
 		return status;
-	return at_moment ? open_moment(in, path) : open_newest(in, path);
+	status = at_moment ? open_moment(in, &disk, path, &snaptool.at)
+			   : open_current(in, &disk, path);
+	disk_real_close(&disk);
+	return status;
 }
 
 /*

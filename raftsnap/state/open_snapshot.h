@@ -9,9 +9,10 @@
 
 /*
  * Open a source.  `name` is a file, "-", s3://BUCKET/KEY, or a data directory.
- * From a data directory, the newest valid snapshot is used.  If `name` is NULL,
- * the source is set by --dir (and --at) or by --endpoints.  Return 0, or an
- * exit status after the error was printed.
+ * From a data directory, the newest valid snapshot is used, and with
+ * snaptool.replays_log also the log after it.  If `name` is NULL, the source is
+ * set by --dir (and --at) or by --endpoints.  Return 0, or an exit status after
+ * the error was printed.
  */
 int snaptool_open(const char *name, struct tool_input *);
 /*

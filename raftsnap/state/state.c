@@ -134,6 +134,16 @@ state_update_meta(struct state *s)
 	s->meta.level = kv_ops.rules(s->fsm).level;
 }
 
+uint64_t
+state_key_rev(const struct state *s, const char *key)
+{
+	struct tree_path path;
+	const struct record *r =
+	    kvstore_find(s->fsm, mp_span(key, strlen(key)), &path);
+
+	return r != NULL ? record_mod_rev(r) : 0;
+}
+
 unsigned
 tool_members(
     const struct snap_meta *meta, struct tool_member m[TOOL_OLD_MEMBERS_MAX])

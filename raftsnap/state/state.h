@@ -30,6 +30,8 @@ int state_new(struct state *);
 void state_release(struct state *);
 /* Update `meta` after the state was changed. */
 void state_update_meta(struct state *);
+/* Return the revision of a key's last change, or 0 if the key is absent. */
+uint64_t state_key_rev(const struct state *, const char *key);
 /*
  * Write the state.  This is a callback for snap_save(); ctx is a struct state.
  */

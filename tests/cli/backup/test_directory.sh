@@ -1,0 +1,127 @@
+#!/bin/sh
+# test_directory.sh: a backup of a data directory includes its log, and a server
+# does not start empty next to its restored data.
+. "$(dirname "$0")/../../common/lib.sh"
+small_segments
+
+cd "$T" || exit 71
+export RAFT_TIMEOUT=30s
+# Save a directory, and print the warnings and then the value of a key.
+saved() { # DIRECTORY KEY [OPTION...]
+	dir=$1 key=$2
+	shift 2
+	raftsnap "$@" -d "$dir" save saved 2>&1 && raftsnap cat saved "$key"
+}
+
+# ---- a lone voter -----------------------------------------------------------
+
+lab -n 1
+one=$RAFT_LAB/1
+raftctl put price first
+is "save reads a running server that has no snapshot" "$(saved "$one" price)" \
+    first
+raftctl snapshot >/dev/null
+is "cat does not warn if the snapshot has all writes" \
+    "$(raftsnap cat "$one" price 2>&1)" first
+raftctl put price stopped
+raftlab stop 1
+is "save includes the log of a stopped server" "$(saved "$one" price)" stopped
+is "a server notes its last commit when it stops" \
+    "$(raftsnap -d "$one" --at 0s cat price 2>&1)" stopped
+is "--newest omits the log" "$(saved "$one" price --newest)" first
+like "cat warns of the writes that the snapshot lacks" \
+    "$(raftsnap cat "$one" price 2>&1)" "*lacks the last 1 write of*first"
+raftlab start 1
+raftctl put price killed
+raftlab kill 1
+is "save includes the last write of a killed server" "$(saved "$one" price)" \
+    killed
+ok "restore reads a data directory" \
+    raftsnap restore "$one" new -m "1=unix:$T/peer"
+is "the restored directory has the last write" "$(saved new/1 price)" killed
+
+# ---- damage -----------------------------------------------------------------
+
+raftlab start 1
+raftctl put price marker
+raftctl put price last
+raftctl group add --streams logs >/dev/null
+raftctl group add orders >/dev/null
+raftctl -g orders put fruit fig
+raftctl -g logs append web hello
+raftctl -g logs snapshot >/dev/null
+raftctl -g logs append web again
+raftlab stop 1
+is "save includes the log of another group" "$(saved "$one" fruit -g orders)" \
+    fig
+must_fail "save refuses the directory of a stream group" 65 \
+    raftsnap -d "$one" -g logs save refused
+damage() { # COPY TEXT: change this text in a copy of the log
+	cp -R "$one" "$1"
+	grep -obUaH "$2" "$1"/wal/*.wal | while IFS=: read -r file offset _; do
+		printf X | dd of="$file" bs=1 seek="$offset" conv=notrunc status=none
+	done
+}
+damage early first
+like "damage before the snapshot does not matter" "$(saved early price)" "*last"
+damage late marker
+must_fail "save fails if the log is damaged after the snapshot" 65 \
+    raftsnap save late refused
+like "the error names the alternatives" "$(cat err)" "*damaged*--newest*"
+must_fail "verify fails, too" 65 raftsnap verify late
+like "cat warns of the damage" "$(raftsnap cat late price 2>&1)" \
+    "*may lack later writes*first"
+rm late/wal/*.wal
+must_fail "save fails if the log has no segments" 65 raftsnap save late refused
+rm -r late/wal
+must_fail "save fails if the log is missing" 66 raftsnap save late refused
+ok "a failed save leaves no file" test ! -e refused
+
+# ---- entries that are not committed -----------------------------------------
+
+lab -n 2 -- --election 2s
+raftctl put price committed
+# Repeat this if the leader steps down before it has the write.
+strand_write() {
+	raftctl wait healthy || return
+	leads=$(leader)
+	raftlab pause $((3 - leads))
+	raftctl -s "$(client_of "$leads")" -t 500ms put price doubtful
+	saved "$RAFT_LAB/$leads" price >stranded
+	grep -q doubtful stranded || ! raftlab resume $((3 - leads))
+}
+ok "save includes a write that may not be committed" wait_for 60 strand_write
+index=$(sed -n 's/.*not known to be committed.*--at index://p' stranded)
+is "its warning says how to omit that write" \
+    "$(saved "$RAFT_LAB/$leads" price --at "index:$index")" committed
+raftlab resume $((3 - leads))
+
+# ---- restored data one level too deep ---------------------------------------
+
+for start in "--bootstrap=1=unix:$T/peer" "--join=unix:$T/other"; do
+	must_fail "raftd ${start%%=*} refuses the parent of its restored data" \
+	    78 timeout 20 raftd -n 1 -d new -p "unix:$T/peer" "$start"
+done
+like "the error names the restored directory" "$(cat err)" "*'new/1'*"
+# Succeed if a server gets as far as serving, and stop it.
+starts() { # ID DIRECTORY [OPTION...]
+	id=$1 dir=$2
+	shift 2
+	: >log
+	raftd -n "$id" -d "$dir" -p "unix:$T/peer" -c "unix:$T/client" "$@" 2>log &
+	child $!
+	wait_for 20 grep -qE 'event=(serving|start.failed)' log
+	kill $! && wait $! && grep -q event=serving log
+}
+ok "a server can wait for a cluster" starts 1 waited --join "unix:$T/other"
+cp -R new/1 waited/restored
+must_fail "that server refuses restored data below its directory, too" 78 \
+    timeout 20 raftd -n 1 -d waited -p "unix:$T/peer" --join "unix:$T/other"
+ok "the restored data of another server does not count" \
+    starts 2 new --bootstrap "2=unix:$T/peer"
+mkdir used && cp -R "$one" used/1
+ok "a used directory, as in a lab, does not count" \
+    starts 1 used --bootstrap "1=unix:$T/peer"
+cp -R new/1 used/restored
+ok "a server with data starts although a restore is prepared" starts 1 used
+end
