@@ -145,9 +145,18 @@ expect_backup() { # PATTERN
 	mv "$T/lines" "$T/expected"
 }
 
+# Make the data directory of server 2 a mount point, which cannot be renamed.
+mount_data() {
+	inside "$m2" root sh -ec "systemctl stop raftd@$s2
+	    dir=\$(realpath /var/lib/raftkit/$s2)
+	    mountpoint -q \$dir || mount --bind \$dir \$dir
+	    systemctl start raftd@$s2" && admin raftctl wait healthy
+}
+
 # The second backup is that of the timer, so it must have the topics, too.
 # Copy it before the next write, because the timer can replace it at any time.
 restore_cluster() {
+	must "a data directory is a mount point" mount_data
 	make_backup
 	follow raftkit-backup "Regular backups"
 	must "the timer has made a backup" admin sh -c "ssh root@$m1 '
@@ -196,27 +205,14 @@ fails_to_follow() { # PAGE SECTION
 	must "$runbook: a command fails" [ $? -ne 0 ]
 }
 
-# The runbook reads the log of server 1, which needs a later write to show that
-# the change is committed.  That log can lag, so look for a new key.
-change_config() { # RAFTCTL-ARGUMENT...
-	changes=$((${changes:-0} + 1))
-	admin raftctl -s "$m1:7000" "$@" && wait_for 100 logs_key "tick$changes"
-}
-
-logs_key() { # KEY
-	admin raftctl put "$1" tock &&
-	    inside "$m1" root raftwal export "/var/lib/raftkit/$s1" | jq -s . |
-	    jq_true "any(.[]; .op.key == \"$1\" and .committed)"
-}
-
 undo_mistakes() {
-	must "a key is created" change_config put config good
+	must "a key is created" admin raftctl put config good
 	do_steps raftkit-backup "Undo a mistake" >/dev/null 2>&1
 	must "undoing to a moment without the key keeps its value" \
 	    [ "$(admin raftctl get config)" = good ]
 	for mistake in "put config oops" "del config"; do
 		# shellcheck disable=SC2086 # words
-		must "the mistake is $mistake" change_config $mistake
+		must "the mistake is $mistake" admin raftctl $mistake
 		follow raftkit-backup "Undo a mistake"
 		must "the value is back" [ "$(admin raftctl get config)" = good ]
 	done
