@@ -229,6 +229,7 @@ crash() {
 
 # The runbook must keep what is left of each directory, and never reuse it.
 lose_disks() {
+	must "the data directory is a mount point" mount_data
 	data=$(file_of "$m2" "/var/lib/raftkit/$s2")
 	for round in 1 2 3; do
 		crash
@@ -237,7 +238,7 @@ lose_disks() {
 		check_cluster
 	done
 	must "the three old directories are kept side by side" \
-	    ls "$data".*/round1 "$data".*/round2 "$data".*/round3
+	    ls "$data"/old.*/round1 "$data"/old.*/round2 "$data"/old.*/round3
 }
 
 lose_machine() {
