@@ -9,6 +9,12 @@
 #include "raftctl/lib/base/units.h"
 
 /*
+ * A restore or a recovery raises the revision above this one, see
+ * revision_schedule.h.  Writes alone would need months at the highest rate.
+ */
+#define RENEWED_REV_MIN UINT64_C(1000000000000)
+
+/*
  * Read one page of records, starting after the key *after.  If there are more
  * pages, set *after to the last key of this page, and return true.
  */
@@ -112,6 +118,9 @@ local_registry_former_rev(const struct host *h, const struct registry_group *g)
 {
 	struct former_search s = {h, g, 0};
 
+	/* The lost entries may have created a group with this name. */
+	if (g->rev >= RENEWED_REV_MIN)
+		s.rev = g->rev;
 	local_registry_visit(h, add_former_cb, &s);
 	return s.rev;
 }

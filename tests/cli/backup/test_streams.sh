@@ -16,6 +16,8 @@ ok "the server starts" raftctl wait ready
 raftctl group add --streams logs >/dev/null
 raftctl group add orders >/dev/null
 raftctl -g orders put fruit fig
+is "without a restore, a new group starts at revision 0" \
+    "$(raftctl -g orders get -j fruit | jq .mod_rev)" 1
 seq -f '%0200.0f' 12000 >lines
 raftctl -g logs append web <lines
 raftctl -g logs tail --reader audit --from 0 --count 11990 web >/dev/null
@@ -154,5 +156,9 @@ ok "the records before the gap are readable" \
     sh -c 'raftctl -g logs tail --all web | cmp - lines'
 ok "a group with a gap can be saved" raftsnap -t 30s save --streams with-gap
 ok "its backup can be restored" raftsnap verify with-gap
+raftctl group add unsaved >/dev/null
+raftctl -g unsaved put key value
+ok "a group that the backup lacks starts above the old cluster's revisions" \
+    test "$(raftctl -g unsaved get -j key | jq .mod_rev)" -gt 1000000000000
 stop_restored
 end
