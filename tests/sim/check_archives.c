@@ -36,7 +36,7 @@ compare_digest(struct server *s, uint64_t index, const struct state *state)
 static void
 check_state_at(struct server *s, uint64_t index)
 {
-	const struct moment at = {MOMENT_INDEX, index};
+	const struct moment at = {.kind = MOMENT_INDEX, .n = index};
 	struct simdisk_stat st;
 	struct errtext et = {""};
 	struct state state;
