@@ -201,6 +201,7 @@ struct restoring {
 	uint32_t restored[BACKUP_GROUPS_MAX];
 	unsigned count;
 	unsigned lost; /* number of groups that were not restored */
+	bool has_streams;
 	regroup_lost_cb *lost_cb;
 };
 
@@ -362,6 +363,7 @@ add_stream(struct restoring *r, struct tool_input *in, struct snap_sum *sum)
 	struct stream_backup b;
 	int status;
 
+	r->has_streams = true;
 	meter_begin(snaptool.command, 0);
 	status = stream_backup_open(in, &b);
 	if (status == TOOL_OK)
@@ -464,6 +466,12 @@ restore_file(const char *file, const char *dir, struct restoring *r)
 	if (status == TOOL_OK)
 		status = create_cluster(r, &in, dir, ids, n);
 	snaptool_close(&in);
+	if (status == TOOL_OK && r->has_streams && !snaptool.skip_offsets)
+		fprintf(stderr,
+		    "raftsnap: the stream groups will reuse the offsets of "
+		    "records that were appended after the backup: reset the "
+		    "offsets that consumers keep outside the cluster, or "
+		    "restore with --skip-offsets\n");
 	return status;
 }
 

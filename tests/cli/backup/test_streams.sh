@@ -98,6 +98,12 @@ ok "the server does not log each read" \
 
 restore_piped() { cat <backup | restore_cluster - new 2; }
 ok "restore reads a pipe" restore_piped
+like "restore warns that offsets are used again" \
+    "$(raftsnap restore backup warned -m 1=a:1 2>&1 >/dev/null)" \
+    "*offsets*--skip-offsets"
+is "it does not warn with --skip-offsets" \
+    "$(raftsnap restore --skip-offsets backup quiet -m 1=a:1 2>&1 >/dev/null)" ""
+is "verify does not warn" "$(raftsnap verify backup 2>&1)" ""
 ok "raftwal accepts the restored log" raftwal check new/1/groups/2
 start_restored new
 RAFT_ENDPOINTS=$restored
