@@ -524,7 +524,7 @@ is_unused_restore(const char *path, uint64_t id)
 /*
  * Refuse to start without a cluster if this server's restored data is one level
  * too deep.  Directories that a server has used do not count, because they can
- * belong to a lab, or be the old data that an operator has moved away.
+ * belong to a lab.  Nor does old.*, where the runbooks put discarded data.
  */
 static int
 check_restored_below(struct server *s, struct errtext *et)
@@ -543,7 +543,7 @@ check_restored_below(struct server *s, struct errtext *et)
 	ret = 0;
 	d = opendir(c->dir);
 	while (d != NULL && ret == 0 && (e = readdir(d)) != NULL)
-		if (e->d_name[0] != '.' &&
+		if (e->d_name[0] != '.' && strncmp(e->d_name, "old.", 4) != 0 &&
 		    (size_t)snprintf(path, sizeof(path), "%s/%s", c->dir,
 			e->d_name) < sizeof(path) &&
 		    is_unused_restore(path, c->id))

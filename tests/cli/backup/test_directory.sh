@@ -124,4 +124,7 @@ ok "a used directory, as in a lab, does not count" \
     starts 1 used --bootstrap "1=unix:$T/peer"
 cp -R new/1 used/restored
 ok "a server with data starts although a restore is prepared" starts 1 used
+mkdir emptied && cp -R new/1 emptied/old.abcdef
+ok "files that a runbook has moved away do not count" \
+    starts 1 emptied --join "unix:$T/other"
 end
