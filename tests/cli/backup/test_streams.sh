@@ -167,4 +167,19 @@ raftctl -g unsaved put key value
 ok "a group that the backup lacks starts above the old cluster's revisions" \
     test "$(raftctl -g unsaved get -j key | jq .mod_rev)" -gt 1000000000000
 stop_restored
+
+# ---- an interruption in "Restore a cluster" of raftkit-backup(7) -------------
+
+sed -n '/^cd .* && ls restored/,/^\.Ed/p' "$top/man/raftkit-backup.7" |
+    sed '$d; s/\\&//g; s/\\e/\\/; s/^cd [^ ]*/cd gap\/1/' >runbook
+put_in_place() { # SHELL-CODE
+	sh -c "chown() { :; }; sync() { :; }; systemctl() { :; }; $1 . ./runbook"
+}
+cp -R quiet/1 gap/1/restored
+put_in_place 'mv() { command mv restored/groups . && exit; }
+    cp() { command cp -al restored/groups . && exit; };' >/dev/null
+ok "the interrupted step can be repeated" put_in_place ""
+ok "the directory then has all restored files" diff -r -x 'old.*' quiet/1 gap/1
+put_in_place "" 2>/dev/null
+ok "a further repetition changes nothing" diff -r -x 'old.*' quiet/1 gap/1
 end
