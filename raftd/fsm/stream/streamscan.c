@@ -567,8 +567,10 @@ streamscan_end(const struct fsm *f, const struct fsm_scan *s,
 		mp_put_kv_u64(b, "time", now);
 		return WIRE_OK;
 	}
-	mp_put_map(b, stream_stable(p) < p->end ? 7 : 5);
+	mp_put_map(b, stream_stable(p) < p->end ? 9 : 7);
 	mp_put_kv_u64(b, "group", f->group);
+	mp_put_kv_u64(b, "born", p->born);
+	mp_put_kv_u64(b, "skipped", f->recovery.offsets);
 	mp_put_kv_u64(b, "start", p->start);
 	mp_put_kv_u64(b, "end", scan_limit(p, s));
 	if (stream_stable(p) < p->end) {

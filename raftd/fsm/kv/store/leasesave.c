@@ -8,6 +8,9 @@
  *
  * Packing all leases at the beginning would delay other requests too much,
  * because each key with a time to live can have its own lease.
+ *
+ * NOTE: each lease, and each lock, is still packed in one step, which delays
+ * other requests.  A lock with all its holders and waiters can have 21 MB.
  */
 #include <errno.h>
 #include <stdlib.h>
