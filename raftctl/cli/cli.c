@@ -500,10 +500,27 @@ cli_set_error(
 	return status;
 }
 
+static void
+cluster_cb(
+    const char *endpoint, const char *from, const char *to, const void *cli)
+{
+	cli_warn(cli,
+	    "continuing in another cluster: %.120s belongs to %s, not to %s",
+	    endpoint, to, from);
+}
+
+void
+cli_guard_cluster(const struct cli *cli, struct client_config *config)
+{
+	config->cluster_id = settings_get("RAFT_CLUSTER_ID");
+	config->cluster_cb = cluster_cb;
+	config->cluster_ctx = cli;
+}
+
 struct client_config
 cli_client_config(const struct cli *cli, uint32_t left)
 {
-	return (struct client_config){.endpoints = cli->endpoints,
+	struct client_config config = {.endpoints = cli->endpoints,
 	    .group = cli->group,
 	    .first = cli->first,
 	    .lookup_ms = left,
@@ -514,6 +531,9 @@ cli_client_config(const struct cli *cli, uint32_t left)
 	    .seeks_leader = true,
 	    .has_soft_deadlines = !cli->has_timeout,
 	    .delay = cli_link_delay()};
+
+	cli_guard_cluster(cli, &config);
+	return config;
 }
 
 enum wire_status

@@ -7,10 +7,98 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
 #include "raftctl/lib/program/replace_target.h"
+
+#define ATTRIBUTE "user.raftkit.origin"
+#define SUM_LEN 17		 /* with the newline */
+#define TEXT_LEN_MAX (16u << 20) /* far more than all partitions need */
+
+static void
+print_sum(char sum[SUM_LEN + 1], struct mp_span text, struct mp_span origin)
+{
+	(void)snprintf(sum, SUM_LEN + 1, "%016llx\n",
+	    (unsigned long long)XXH64(
+		origin.p, origin.len, XXH64(text.p, text.len, 0)));
+}
+
+/* Open the file NAME.origin.  Return -1 after an error. */
+static int
+open_origin_file(const char *file, int flags)
+{
+	char path[PATH_MAX];
+
+	if ((size_t)snprintf(path, sizeof(path), "%s.origin", file) >=
+	    sizeof(path))
+		return -1;
+	return open(path, flags | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0666);
+}
+
+/* ---- reading ------------------------------------------------------------- */
+
+/* Return the content of a regular file as a string, or NULL. */
+static char *
+read_whole(int fd)
+{
+	struct stat st;
+	char *text;
+
+	if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode) ||
+	    st.st_size > TEXT_LEN_MAX)
+		return NULL;
+	text = calloc(1, (size_t)st.st_size + 1);
+	if (text != NULL && pread(fd, text, (size_t)st.st_size, 0) < 0)
+		text[0] = '\0';
+	return text;
+}
+
+/* Return the checksum and the origin as a string, or NULL. */
+static char *
+read_stored_origin(const char *path, int fd)
+{
+	const ssize_t len = fgetxattr(fd, ATTRIBUTE, NULL, 0);
+	char file[PATH_MAX], *stored;
+
+	if (len >= 0) {
+		stored = calloc(1, (size_t)len + 1);
+		if (stored != NULL)
+			(void)fgetxattr(fd, ATTRIBUTE, stored, (size_t)len);
+		return stored;
+	}
+	if (!target_file(path, file) ||
+	    (fd = open_origin_file(file, O_RDONLY)) < 0)
+		return NULL;
+	stored = read_whole(fd);
+	(void)close(fd);
+	return stored;
+}
+
+char *
+read_position_origin(const char *path, int fd)
+{
+	char *text = read_whole(fd), *stored = read_stored_origin(path, fd);
+	char sum[SUM_LEN + 1], *origin = NULL;
+
+	if (text != NULL && stored != NULL && strlen(stored) > SUM_LEN) {
+		print_sum(sum, mp_span(text, strlen(text)),
+		    mp_span(stored + SUM_LEN, strlen(stored + SUM_LEN)));
+		if (memcmp(sum, stored, SUM_LEN) == 0)
+			origin = strdup(stored + SUM_LEN);
+	}
+	free(text);
+	free(stored);
+	return origin;
+}
+
+/* ---- writing ------------------------------------------------------------- */
 
 /*
  * Write the text and close the file.  Return false and set errno after an
@@ -30,20 +118,44 @@ write_whole(int fd, const void *text, size_t len, bool is_file)
 	return error == 0;
 }
 
-int
-write_position_text(
-    struct cli *cli, const char *path, const void *text, size_t len)
+static bool
+set_attribute(int fd, const struct mp_buf *stored)
 {
-	char file[PATH_MAX], new_file[PATH_MAX];
-	bool is_file = target_file(path, file);
+	return fsetxattr(fd, ATTRIBUTE, stored->data, stored->len, 0) == 0;
+}
+
+static void
+write_origin_file(const char *file, const struct mp_buf *stored)
+{
+	const int fd = open_origin_file(file, O_WRONLY | O_CREAT | O_TRUNC);
+
+	if (fd < 0)
+		return;
+	target_inherit(fd, file);
+	(void)write_whole(fd, stored->data, stored->len, false);
+}
+
+static int
+write_in_place(struct cli *cli, const char *path, struct mp_span text,
+    const struct mp_buf *stored)
+{
+	const int fd = open(path, O_WRONLY | O_CLOEXEC);
+
+	if (fd >= 0)
+		(void)set_attribute(fd, stored);
+	if (fd >= 0 && write_whole(fd, text.p, text.len, false))
+		return -1;
+	return cli_fail_file(cli, CLI_EXIT_IO, "write", path);
+}
+
+static int
+replace_file(struct cli *cli, const char *file, struct mp_span text,
+    const struct mp_buf *stored)
+{
+	char new_file[PATH_MAX];
+	bool has_attribute;
 	int fd, status;
 
-	if (!is_file) {
-		fd = open(path, O_WRONLY | O_CLOEXEC);
-		if (fd >= 0 && write_whole(fd, text, len, false))
-			return -1;
-		return cli_fail_file(cli, CLI_EXIT_IO, "write", path);
-	}
 	if ((size_t)snprintf(new_file, sizeof(new_file), "%s.new", file) >=
 	    sizeof(new_file))
 		return cli_usage(
@@ -51,10 +163,33 @@ write_position_text(
 	fd = open(new_file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
 	if (fd < 0)
 		return cli_fail_file(cli, CLI_EXIT_IO, "create", new_file);
+	has_attribute = set_attribute(fd, stored);
 	target_inherit(fd, file);
-	if (write_whole(fd, text, len, true) && rename(new_file, file) == 0)
+	if (write_whole(fd, text.p, text.len, true) &&
+	    rename(new_file, file) == 0) {
+		if (!has_attribute)
+			write_origin_file(file, stored);
 		return -1;
+	}
 	status = cli_fail_file(cli, CLI_EXIT_IO, "write", file);
 	(void)unlink(new_file);
+	return status;
+}
+
+int
+write_position_text(struct cli *cli, const char *path, struct mp_span text,
+    struct mp_span origin)
+{
+	char file[PATH_MAX], sum[SUM_LEN + 1];
+	struct mp_buf stored = {0};
+	int status;
+
+	print_sum(sum, text, origin);
+	mp_put_raw(&stored, sum, SUM_LEN);
+	mp_put_raw(&stored, origin.p, origin.len);
+	status = target_file(path, file)
+		     ? replace_file(cli, file, text, &stored)
+		     : write_in_place(cli, path, text, &stored);
+	mp_buf_release(&stored);
 	return status;
 }

@@ -14,6 +14,8 @@
 #include "raftctl/lib/wire/registry.h"
 
 #define KEY_LEN_MAX (WIRE_KEY_LEN_MAX + ENTRY_ID_LEN)
+/* Only a restore or a recovery leads here, see revision_schedule.h. */
+#define JUMPED_REV_MIN UINT64_C(1000000000000)
 
 /* Read the number at the start of a key's value; 0 if there is none. */
 static enum wire_status
@@ -84,4 +86,62 @@ topic_check_position(const struct watch *w, uint64_t rev)
 	    "position %s is ahead of topic '%.*s': the store may have been "
 	    "replaced; start again without the saved position",
 	    w->last_id, topic_len > 100 ? 100 : topic_len, w->key);
+}
+
+/* Return true if the result of `list` has an entry that was not imported. */
+static bool
+has_own_entry(const struct watch *w, const struct mp_buf *result)
+{
+	struct mp_cur c = mp_cur(result->data, result->len);
+	char id[ENTRY_ID_LEN + 1] = "";
+	const size_t topic_len = strlen(w->key);
+	struct mp_span key;
+	struct mp_map m;
+	uint64_t created;
+	uint32_t count;
+
+	if (mp_read_mapping(&c, &m) < 0 || mp_get(&m, "records", &c) < 0 ||
+	    mp_read_array(&c, &count) < 0 || count == 0 ||
+	    mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_bytes(&m, "key", &key, SIZE_MAX) < 0 ||
+	    mp_get_u64(&m, "create_rev", &created) < 0 ||
+	    key.len != topic_len + ENTRY_ID_LEN)
+		return false;
+	memcpy(id, key.p + topic_len, ENTRY_ID_LEN);
+	return strtoull(id, NULL, 10) == created;
+}
+
+int
+topic_check_origin(const struct watch *w, const char *cluster, uint64_t rev)
+{
+	char end[KEY_LEN_MAX + 1];
+	struct client_answer a;
+	struct mp_buf b = {0};
+	int status = -1;
+
+	/* After a jump, new entries have higher IDs than all earlier ones.
+	 * topic_check_position() judges a position that is ahead. */
+	if (w->last_id[0] == '\0' || rev >= JUMPED_REV_MIN ||
+	    strtoull(w->last_id, NULL, 10) > rev)
+		return -1;
+	(void)snprintf(end, sizeof(end), "%s%s", w->key, w->last_id);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, w->key, strlen(w->key));
+	mp_put_map(&b, 4);
+	mp_put_kv_bin(&b, "to", end, strlen(end) + 1); /* the next key */
+	mp_put_kv_bool(&b, "reverse", true);
+	mp_put_kv_bool(&b, "keys_only", true);
+	mp_put_kv_u64(&b, "limit", 1);
+	cli_restart_timeout(w->cli);
+	if (cli_call(w->cli, "list", &b, CLIENT_READ, &a) != WIRE_OK)
+		status = wire_status_info(a.status)->exit;
+	else if (has_own_entry(w, &a.result))
+		status = cli_fail(w->cli, WIRE_COMPACTED,
+		    "position %s is from cluster %s, but the server belongs to "
+		    "%s, which has other entries before it; start again "
+		    "without the saved position",
+		    w->last_id, w->stream.cluster, cluster);
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+	return status;
 }

@@ -12,5 +12,10 @@
  * a negative number if the command should continue, else the exit status.
  */
 int topic_check_position(const struct watch *, uint64_t rev);
+/*
+ * Fail if the position is from another cluster, and the watch would skip
+ * entries that were appended in `cluster`.  Otherwise like the function above.
+ */
+int topic_check_origin(const struct watch *, const char *cluster, uint64_t rev);
 
 #endif

@@ -147,7 +147,7 @@ print_position(const struct watch *w, char *text, size_t size)
 static int
 read_position_file(struct watch *w)
 {
-	char line[32] = "", next[32] = "0";
+	char line[32] = "", next[32] = "0", *origin;
 	FILE *f = fopen(w->cursor, "re");
 
 	if (f == NULL && errno == ENOENT)
@@ -158,6 +158,11 @@ read_position_file(struct watch *w)
 		line[strcspn(line, "\r\n")] = '\0';
 	if (fgets(next, sizeof(next), f) != NULL)
 		next[strcspn(next, "\r\n")] = '\0';
+	origin = read_position_origin(w->cursor, fileno(f));
+	if (origin != NULL)
+		(void)snprintf(
+		    w->stream.cluster, sizeof(w->stream.cluster), "%s", origin);
+	free(origin);
 	fclose(f);
 	if (!w->is_topic && next[0] != '\0' &&
 	    units_u64(next, &w->stream.handled) < 0)
@@ -175,7 +180,9 @@ write_position_file(struct watch *w)
 	int len = print_position(w, text, sizeof(text) - 1);
 
 	text[len++] = '\n';
-	return write_position_text(w->cli, w->cursor, text, (size_t)len);
+	return write_position_text(w->cli, w->cursor,
+	    mp_span(text, (size_t)len),
+	    mp_span(w->stream.cluster, strlen(w->stream.cluster)));
 }
 
 /*
@@ -378,26 +385,45 @@ compare_position(struct watch *w, bool is_local, struct client_answer *a)
 
 	cli_restart_timeout(w->cli);
 	if (cli_try_call(w->cli, method, &b,
-		CLIENT_READ | (is_local ? 0 : CLIENT_ONCE), UINT32_MAX,
-		a) == WIRE_OK &&
-	    !watch_check_rev(watch_stream_seen_rev(&w->stream),
-		mp_span(a->result.data, a->result.len), &a->error))
+		CLIENT_READ | (is_local ? CLIENT_IN_CLUSTER : CLIENT_ONCE),
+		UINT32_MAX, a) == WIRE_OK &&
+	    (!watch_check_rev(watch_stream_seen_rev(&w->stream),
+		 mp_span(a->result.data, a->result.len), &a->error) ||
+		!watch_stream_check_cluster(&w->stream, a->cluster, &a->error)))
 		a->status = a->error.status;
 	mp_buf_release(&b);
 	mp_buf_release(&a->result);
 	return a->status;
 }
 
-/* Return WIRE_COMPACTED if the position is ahead of the whole cluster. */
+/*
+ * Return WIRE_COMPACTED if the position is from another cluster, or ahead of
+ * the whole cluster.  Set *is_doubtful if no server could tell.
+ */
 static enum wire_status
-check_position(struct watch *w, struct client_answer *a)
+check_position(struct watch *w, bool *is_doubtful, struct client_answer *a)
 {
 	if (watch_stream_seen_rev(&w->stream) == 0)
 		return WIRE_OK;
-	if (compare_position(w, true, a) != WIRE_COMPACTED)
+	if (compare_position(w, true, a) != WIRE_COMPACTED ||
+	    client_clusters_differ(w->stream.cluster, a->cluster) ||
+	    compare_position(w, false, a) == WIRE_COMPACTED)
 		return a->status;
-	return compare_position(w, false, a) == WIRE_COMPACTED ? WIRE_COMPACTED
-							       : WIRE_OK;
+	*is_doubtful = a->status != WIRE_OK;
+	return WIRE_OK;
+}
+
+/* Warn once if the watch still waits for a server to catch up. */
+static void
+count_doubts(struct watch *w, bool is_doubtful)
+{
+	w->doubts = is_doubtful ? w->doubts + 1 : 0;
+	if (w->doubts == 2)
+		cli_warn(w->cli,
+		    "the server has not reached revision %llu, and "
+		    "linearizable "
+		    "reads fail: it lags, or the store was replaced; waiting",
+		    (unsigned long long)watch_stream_seen_rev(&w->stream));
 }
 
 /* Start a watch at the current position. */
@@ -411,12 +437,13 @@ subscribe(struct watch *w, struct client_answer *a)
 	mp_buf_init(&b);
 	watch_stream_put_params(
 	    &w->stream, &b, mp_span(w->key, strlen(w->key)), w->prefix, true);
-	status = cli_try_call(w->cli, "watch", &b, CLIENT_READ, UINT32_MAX, a);
+	status = cli_try_call(w->cli, "watch", &b,
+	    CLIENT_READ | CLIENT_IN_CLUSTER, UINT32_MAX, a);
 	mp_buf_release(&b);
 	if (status != WIRE_OK)
 		return status;
 	if (!watch_stream_begin(&w->stream, w->cli->sync,
-		mp_span(a->result.data, a->result.len), &a->error))
+		mp_span(a->result.data, a->result.len), a->cluster, &a->error))
 		return a->error.status;
 	w->begun = true;
 	w->outage_reported = false;
@@ -514,7 +541,8 @@ request_page(struct watch *w, const struct listing *l, struct client_answer *a)
 		mp_put_kv_bin(&b, "after", l->after.data, l->after.len);
 	if (from)
 		mp_put_kv_bin(&b, "from", l->from.data, l->from.len);
-	(void)cli_try_call(w->cli, "list", &b, CLIENT_READ, UINT32_MAX, a);
+	(void)cli_try_call(
+	    w->cli, "list", &b, CLIENT_READ | CLIENT_IN_CLUSTER, UINT32_MAX, a);
 	mp_buf_release(&b);
 	return a->status;
 }
@@ -556,6 +584,26 @@ handle_record(struct watch *w, struct mp_span raw)
 	return handle_event(w, j);
 }
 
+/* Make the cluster that has sent a page the origin of the position. */
+static int
+enter_cluster(struct watch *w, const struct listing *l, const char *cluster)
+{
+	int status = -1;
+
+	if (client_clusters_differ(w->stream.cluster, cluster)) {
+		if (w->is_topic)
+			status = topic_check_origin(w, cluster, l->rev);
+		else if (l->after.len > 0)
+			status = cli_fail(w->cli, WIRE_COMPACTED,
+			    "the cluster has changed while the keys were "
+			    "listed: start again");
+		w->stream.since = w->stream.handled = 0;
+	}
+	if (status < 0)
+		memcpy(w->stream.cluster, cluster, sizeof(w->stream.cluster));
+	return status;
+}
+
 static int
 handle_page(struct watch *w, struct listing *l, const struct client_answer *a)
 {
@@ -563,7 +611,7 @@ handle_page(struct watch *w, struct listing *l, const struct client_answer *a)
 	struct mp_span raw, key;
 	struct mp_map m;
 	uint32_t count;
-	int status = -1, written = -1;
+	int status, written = -1;
 
 	if (mp_read_mapping(&c, &m) < 0 || mp_get_u64(&m, "rev", &l->rev) < 0 ||
 	    mp_get_bool(&m, "more", &l->more) < 0 ||
@@ -571,6 +619,7 @@ handle_page(struct watch *w, struct listing *l, const struct client_answer *a)
 	    mp_read_array(&records, &count) < 0)
 		return cli_fail(w->cli, WIRE_PROTOCOL_ERROR,
 		    "malformed response to 'list'");
+	status = enter_cluster(w, l, a->cluster);
 	while (status < 0 && count-- > 0 && mp_read_raw(&records, &raw) == 0) {
 		at = mp_cur_span(raw);
 		if (mp_read_mapping(&at, &m) < 0 ||
@@ -646,7 +695,7 @@ handle_compaction(struct watch *w, const struct wire_error *e)
 	return w->resync ? report_all_keys(w) : cli_error(w->cli, e);
 }
 
-/* Handle a position that is ahead of the cluster like a compacted one. */
+/* Handle a position of another store like a compacted one. */
 static int
 handle_replaced_store(struct watch *w, const struct wire_error *e)
 {
@@ -656,7 +705,7 @@ handle_replaced_store(struct watch *w, const struct wire_error *e)
 		return status >= 0 ? status : cli_error(w->cli, e);
 	/* Store this position now.  After an interrupted listing, the old one
 	 * would look valid once the new store has passed it. */
-	w->stream = (struct watch_stream){.has_since = true};
+	w->stream.since = w->stream.handled = 0;
 	status = store_revision(w);
 	return status >= 0 ? status : report_all_keys(w);
 }
@@ -666,14 +715,17 @@ static int
 resume_watch(struct watch *w)
 {
 	struct client_answer a = {.status = WIRE_OK};
-	enum wire_status st = check_position(w, &a);
+	bool is_doubtful = false;
+	enum wire_status st = check_position(w, &is_doubtful, &a);
 
-	if (st == WIRE_COMPACTED)
-		return handle_replaced_store(w, &a.error);
 	if (st == WIRE_OK) {
 		st = subscribe(w, &a);
 		mp_buf_release(&a.result);
 	}
+	if (st == WIRE_COMPACTED)
+		return handle_replaced_store(w, &a.error);
+	if (st == WIRE_OK)
+		count_doubts(w, is_doubtful);
 	return st == WIRE_OK || wait_for_server(w, st)
 		   ? -1
 		   : cli_error(w->cli, &a.error);

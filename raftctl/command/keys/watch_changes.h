@@ -12,7 +12,7 @@
  * The first line of a position file contains the revision.  The second line
  * contains the number of changes and is omitted if that number is 0.  Earlier
  * releases ignore the second line, so they handle all changes of the unfinished
- * revision again.
+ * revision again.  The file's origin (position_file.h) is the cluster's ID.
  */
 #ifndef RAFTCTL_COMMAND_KEYS_WATCH_CHANGES_H
 #define RAFTCTL_COMMAND_KEYS_WATCH_CHANGES_H
@@ -88,6 +88,8 @@ struct watch {
 	int end_signal;
 	bool had_terminal; /* only the handler has received that signal */
 	char last_id[ENTRY_ID_LEN + 1]; /* last handled entry, or "" */
+	/* subscriptions in a row at a server that has not reached the position */
+	unsigned doubts;
 	bool begun;	      /* a server has accepted the watch before */
 	bool outage_reported; /* no server responds, and this was reported */
 	/* times of the last reported progress and of the last change */

@@ -48,7 +48,8 @@ request_leaders(struct cli *cli, const char *name, bool has_since,
 	mp_put_kv_u64(&b, "wait", has_since ? OBSERVE_MS : 0);
 	if (has_since)
 		mp_put_kv_u64(&b, "since", since);
-	st = cli_try_call(cli, "lock.wait", &b, CLIENT_READ, UINT32_MAX, a);
+	st = cli_try_call(cli, "lock.wait", &b, CLIENT_READ | CLIENT_IN_CLUSTER,
+	    UINT32_MAX, a);
 	mp_buf_release(&b);
 	return st;
 }
@@ -139,7 +140,8 @@ observe_leaders(
 	struct observe_check check = {
 	    .cli = cli, .name = name, .is_due = has_since};
 	struct client_answer a;
-	bool begun = false, outage_reported = false;
+	char cluster[CLIENT_CLUSTER_LEN_MAX + 1] = "";
+	bool begun = false, outage_reported = false, has_moved = false;
 	int status = -1;
 
 	while (status < 0 && output_is_read()) {
@@ -158,9 +160,14 @@ observe_leaders(
 			status = cli_fail(cli, WIRE_PROTOCOL_ERROR,
 			    "the response does not contain the leaders");
 		has_since = true;
+		has_moved |= client_clusters_differ(cluster, a.cluster);
+		memcpy(cluster, a.cluster, sizeof(cluster));
 		mp_buf_release(&a.result);
 		if (status < 0)
 			status = observe_check_since(&check, since);
+		/* Another cluster may have had its last change before ours. */
+		if (has_moved && !check.is_due)
+			has_since = has_moved = false;
 	}
 	return status < 0 ? 0 : status;
 }

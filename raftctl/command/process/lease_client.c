@@ -9,7 +9,7 @@ int
 lease_client_open(struct cli *cli, struct event_base *base, uint64_t ttl_ms,
     bool seeks_leader, struct client_set **set, struct client **client)
 {
-	const struct client_config config = {.endpoints = cli->endpoints,
+	struct client_config config = {.endpoints = cli->endpoints,
 	    .group = cli->group,
 	    .traceparent = cli->traceparent,
 	    .connect_ms = lease_stall_ms(ttl_ms),
@@ -22,6 +22,7 @@ lease_client_open(struct cli *cli, struct event_base *base, uint64_t ttl_ms,
 	if (config.endpoints == NULL || config.endpoints[0] == '\0')
 		return cli_fail(cli, WIRE_USAGE,
 		    "no server given: use --endpoints or set RAFT_ENDPOINTS");
+	cli_guard_cluster(cli, &config);
 	r = client_set_new(base, &config, set, &et);
 	if (r < 0)
 		return cli_fail(cli, cli_client_status(r), "%s",

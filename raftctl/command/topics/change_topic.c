@@ -181,7 +181,11 @@ write_removal(
 	return topic_txn(c, &b, NULL);
 }
 
-/* Delete the partitions without notes. */
+/*
+ * Delete the partitions without notes.  NOTE: a client with the right for only
+ * one group cannot read the topic's ID.  If its request is delayed, it can
+ * delete a later topic of the same name.
+ */
 static enum wire_status
 remove_partitions(struct topic_cluster *c, const struct found_topic *t)
 {

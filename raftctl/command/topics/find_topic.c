@@ -9,12 +9,14 @@ enum wire_status
 open_topics(const struct cli *cli, uint32_t timeout_ms, struct topic_cluster *c,
     struct topic_group **selected)
 {
-	const struct client_config config = {.endpoints = cli->endpoints,
+	struct client_config config = {.endpoints = cli->endpoints,
 	    .first = cli->first,
 	    .traceparent = cli->traceparent};
 	const char *group = cli->group;
-	const enum wire_status st = topic_cluster_open(c, &config, timeout_ms);
+	enum wire_status st;
 
+	cli_guard_cluster(cli, &config);
+	st = topic_cluster_open(c, &config, timeout_ms);
 	*selected = NULL;
 	return st == WIRE_OK && group != NULL && group[0] != '\0'
 		   ? topic_find_group(c, group, selected)

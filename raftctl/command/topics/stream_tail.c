@@ -17,6 +17,7 @@
 #include "raftctl/command/process/defer_signals.h"
 #include "raftctl/command/topics/kafka_batch.h"
 #include "raftctl/command/topics/kafka_topic.h"
+#include "raftctl/command/topics/offset_origin.h"
 #include "raftctl/lib/base/array.h"
 #include "raftctl/lib/base/point_in_time.h"
 #include "raftctl/lib/base/units.h"
@@ -33,7 +34,8 @@ struct part {
 	/* Offset after the last readable record.  It is before `end` after a
 	 * recovery, and while a transaction is open. */
 	uint64_t stable;
-	uint64_t next; /* offset to read next */
+	uint64_t next;		     /* offset to read next */
+	struct offset_origin origin; /* of `next` */
 	/* Skip compacted records until one has at least this time. */
 	uint64_t from_ms;
 	bool is_counted_back; /* `next` is from -n, not a stored position */
@@ -109,7 +111,8 @@ static int
 call_stream(struct tail *t, const char *method, struct mp_buf *params,
     struct client_answer *a)
 {
-	(void)call_with_retries(t, method, params, CLIENT_READ, a);
+	(void)call_with_retries(
+	    t, method, params, CLIENT_READ | CLIENT_IN_CLUSTER, a);
 	mp_buf_release(params);
 	return check_answer(t, a);
 }
@@ -254,6 +257,21 @@ set_next_offset(struct tail *t, uint64_t partition, uint64_t offset)
 		}
 }
 
+static void
+read_origins(struct tail *t, int fd)
+{
+	char *text = read_position_origin(t->options->cursor, fd), *rest = text;
+	struct offset_origin origin;
+	uint64_t partition;
+
+	while (rest != NULL &&
+	       origin_parse_line(strsep(&rest, "\n"), &partition, &origin))
+		for (size_t i = 0; i < t->parts; i++)
+			if (t->part[i].number == partition)
+				t->part[i].origin = origin;
+	free(text);
+}
+
 /*
  * Read lines of "PARTITION OFFSET" from the file.  A missing file is not an
  * error.
@@ -275,6 +293,7 @@ read_offsets_file(struct tail *t)
 		if (n == 2)
 			set_next_offset(t, partition, offset);
 	}
+	read_origins(t, fileno(f));
 	fclose(f);
 	return n == EOF
 		   ? -1
@@ -287,18 +306,22 @@ static int
 write_offsets_file(struct tail *t)
 {
 	char line[48];
-	struct mp_buf text;
+	struct mp_buf text = {0}, origins = {0};
 	int status, len;
 
-	mp_buf_init(&text);
 	for (size_t i = 0; i < t->parts; i++) {
 		len = snprintf(line, sizeof(line), "%" PRIu64 " %" PRIu64 "\n",
 		    t->part[i].number, t->part[i].next);
 		mp_put_raw(&text, line, (size_t)len);
+		origin_put_line(
+		    &origins, t->part[i].number, &t->part[i].origin);
 	}
-	status = text.failed ? cli_fail(t->cli, WIRE_BUG, "out of memory")
-			     : write_position_text(t->cli, t->options->cursor,
-				   text.data, text.len);
+	status = text.failed || origins.failed
+		     ? cli_fail(t->cli, WIRE_BUG, "out of memory")
+		     : write_position_text(t->cli, t->options->cursor,
+			   mp_span(text.data, text.len),
+			   mp_span(origins.data, origins.len));
+	mp_buf_release(&origins);
 	mp_buf_release(&text);
 	return status;
 }
@@ -496,13 +519,16 @@ set_first_offsets(struct tail *t)
 	return status;
 }
 
-/*
- * Set *first to the offset of the batch that contains or follows `offset`, or
- * to 0 if the server returns no batch.
- */
+/* The batch that contains or follows an offset. */
+struct found_batch {
+	bool exists;
+	uint64_t offset, time; /* 0 if it does not exist */
+	struct offset_origin origin;
+};
+
 static int
-find_batch(
-    struct tail *t, const struct part *p, uint64_t offset, uint64_t *first)
+find_batch(struct tail *t, const struct part *p, uint64_t offset,
+    struct found_batch *found)
 {
 	struct client_answer a;
 	struct mp_cur c, entries;
@@ -520,12 +546,16 @@ find_batch(
 	mp_put_kv_u64(&b, "bytes", 1);
 	status = call_stream(t, "stream.read", &b, &a);
 	c = mp_cur(a.result.data, a.result.len);
-	if (a.status != WIRE_OK || mp_read_mapping(&c, &m) < 0 ||
-	    mp_get(&m, "entries", &entries) < 0 ||
-	    mp_read_array(&entries, &count) < 0 || count == 0 ||
-	    mp_read_mapping(&entries, &m) < 0 ||
-	    mp_get_u64(&m, "offset", first) < 0)
-		*first = 0;
+	*found = (struct found_batch){.exists = false};
+	if (a.status == WIRE_OK && mp_read_mapping(&c, &m) == 0) {
+		found->origin = origin_of_result(&m, a.cluster);
+		found->exists = mp_get(&m, "entries", &entries) == 0 &&
+				mp_read_array(&entries, &count) == 0 &&
+				count > 0 &&
+				mp_read_mapping(&entries, &m) == 0 &&
+				mp_get_u64(&m, "offset", &found->offset) == 0 &&
+				mp_get_u64(&m, "time", &found->time) == 0;
+	}
 	mp_buf_release(&a.result);
 	return status;
 }
@@ -537,21 +567,23 @@ find_batch(
 static int
 move_before_gaps(struct tail *t, struct part *p)
 {
-	uint64_t end, first;
+	struct found_batch found;
+	uint64_t end;
 	int status = -1;
 
 	for (uint64_t last = p->stable;
 	     status < 0 && last - p->start > GAP_MIN;) {
 		uint64_t low = p->start;
 
-		status = find_batch(t, p, p->next, &end);
+		status = find_batch(t, p, p->next, &found);
+		end = found.offset;
 		if (end <= p->next || end > last)
 			break;
 		for (last = p->next; status < 0 && low < last;) {
 			const uint64_t middle = low + (last - low) / 2;
 
-			status = find_batch(t, p, middle, &first);
-			if (first == end)
+			status = find_batch(t, p, middle, &found);
+			if (found.offset == end)
 				last = middle;
 			else
 				low = middle + 1;
@@ -593,6 +625,78 @@ find_first_records(struct tail *t)
 	for (size_t i = 0; i < t->parts && status < 0; i++)
 		if (t->part[i].is_counted_back)
 			status = move_before_gaps(t, &t->part[i]);
+	return status;
+}
+
+/* ---- other histories --------------------------------------------------- */
+
+/* Find out whether p->next skips no record of the history `now`. */
+static int
+judge_offset(struct tail *t, const struct part *p,
+    const struct offset_origin *now, bool *is_valid)
+{
+	struct found_batch b;
+	int status = find_batch(t, p, p->next - 1, &b);
+
+	if (status >= 0 || t->is_discarded)
+		return status;
+	/* A backup has the record before the offset, unless it is too old. */
+	if (b.exists && b.offset < p->next) {
+		*is_valid = b.time == p->origin.time;
+		return -1;
+	}
+	/* The offset is in a gap, or compaction has removed that record. */
+	status = find_batch(t, p, p->start, &b);
+	*is_valid = !b.exists || b.offset >= p->next || now->born == 0 ||
+		    p->origin.born == 0;
+	return status;
+}
+
+/*
+ * Move p->next into the history `now`.  If it is not valid there, start again.
+ * With t->is_discarded, the partition has changed, and nothing was done.
+ */
+static int
+enter_history(struct tail *t, struct part *p, const struct offset_origin *now)
+{
+	bool is_valid =
+	    p->next <= p->start || origin_continues(&p->origin, now);
+	const int status = is_valid ? -1 : judge_offset(t, p, now, &is_valid);
+
+	if (status >= 0 || t->is_discarded)
+		return status;
+	if (!is_valid) {
+		cli_warn(t->cli,
+		    "offset %" PRIu64 " of partition %" PRIu64 " is from %s: "
+		    "starting again at its first record",
+		    p->next, p->number,
+		    client_clusters_differ(p->origin.cluster, now->cluster)
+			? "another cluster, or from before a restore or "
+			  "recovery"
+			: "another topic of this name");
+		p->next = p->start;
+		t->is_unsaved = true;
+	}
+	origin_update(&p->origin, now);
+	return -1;
+}
+
+/* Check the offsets of a cursor, even if their partitions have nothing new. */
+static int
+check_origins(struct tail *t)
+{
+	struct found_batch b;
+	int status = -1;
+
+	for (size_t i = 0; i < t->parts && status < 0; i++) {
+		struct part *p = &t->part[i];
+
+		if (p->next == p->start)
+			continue;
+		status = find_batch(t, p, p->next, &b);
+		if (status < 0 && !t->is_discarded)
+			status = enter_history(t, p, &b.origin);
+	}
 	return status;
 }
 
@@ -690,6 +794,7 @@ process_record(struct tail *t, struct part *p, const struct entry *e)
 	if (status >= 0)
 		return status;
 	p->next = e->offset + 1;
+	p->origin.time = e->time;
 	p->from_ms = 0;
 	t->is_unsaved = true;
 	if (t->left != UINT64_MAX && --t->left == 0)
@@ -751,8 +856,10 @@ process_entry(struct tail *t, struct part *p, struct mp_map *m)
 		if (status == -EBADMSG || status == -ENOTSUP ||
 		    status == -EFBIG)
 			status = process_record(t, p, &e);
-		if (status < 0 && p->next < e.offset + count)
+		if (status < 0 && p->next < e.offset + count) {
 			p->next = e.offset + count;
+			p->origin.time = e.time;
+		}
 		return status;
 	}
 	if (mp_get(m, "values", &values) < 0 || mp_read_array(&values, &n) < 0)
@@ -776,6 +883,7 @@ read_part(struct tail *t, struct part *p, uint64_t wait_ms, bool *any)
 	struct mp_cur c, entries;
 	struct mp_buf b;
 	struct mp_map m;
+	const uint64_t offset = p->next;
 	uint32_t count = 0;
 	int status;
 
@@ -783,7 +891,7 @@ read_part(struct tail *t, struct part *p, uint64_t wait_ms, bool *any)
 	mp_put_array(&b, 4);
 	mp_put_bin(&b, t->options->topic, strlen(t->options->topic));
 	mp_put_u64(&b, p->number);
-	mp_put_u64(&b, p->next);
+	mp_put_u64(&b, offset);
 	mp_put_map(&b, 1);
 	mp_put_kv_u64(&b, "wait", wait_ms);
 	status = call_stream(t, "stream.read", &b, &a);
@@ -793,11 +901,20 @@ read_part(struct tail *t, struct part *p, uint64_t wait_ms, bool *any)
 	}
 	c = mp_cur(a.result.data, a.result.len);
 	if (status < 0 && (mp_read_mapping(&c, &m) < 0 ||
+			      mp_get_u64(&m, "start", &p->start) < 0 ||
 			      mp_get_u64(&m, "end", &p->end) < 0 ||
 			      mp_get(&m, "entries", &entries) < 0 ||
 			      mp_read_array(&entries, &count) < 0))
 		status = fail_bad_response(t);
-	*any |= count > 0;
+	if (status < 0) {
+		const struct offset_origin now =
+		    origin_of_result(&m, a.cluster);
+
+		status = enter_history(t, p, &now);
+	}
+	*any |= count > 0 || p->next != offset;
+	if (p->next != offset || t->is_discarded)
+		count = 0;
 	while (status < 0 && count-- > 0) {
 		if (mp_read_mapping(&entries, &m) < 0)
 			status = fail_bad_response(t);
@@ -843,8 +960,10 @@ update_parts(struct tail *t)
 				    ": starting again at its first record\n",
 				    before[k].next, before[k].number);
 			if (before[k].next > t->part[i].start &&
-			    before[k].next <= t->part[i].end)
+			    before[k].next <= t->part[i].end) {
 				t->part[i].next = before[k].next;
+				t->part[i].origin = before[k].origin;
+			}
 		}
 	free(before);
 	return status;
@@ -953,6 +1072,8 @@ tail_stream(const struct stream_tail_options *options)
 		status = find_first_records(&t);
 	if (status < 0)
 		status = update_parts(&t);
+	if (status < 0 && options->cursor != NULL)
+		status = check_origins(&t);
 	if (status < 0)
 		status = store_offsets(&t);
 	if (status < 0)

@@ -426,7 +426,9 @@ call_handle_response(struct call *call, const struct frame *f)
 		cl->last.reason = WIRE_REASON_NONE;
 		cl->last.message[0] = cl->last.cause[0] = '\0';
 		reply.endpoint = c->endpoint->text;
+		reply.cluster = c->cluster;
 		reply.server = conn_server(c);
+		cluster_note_response(c);
 		leader_count_call(call, c);
 		call_end(call, &reply);
 		return;
@@ -447,6 +449,8 @@ call_handle_response(struct call *call, const struct frame *f)
 		call_mark_uncertain(call);
 		again = true;
 	}
+	if (!again)
+		cluster_note_response(c);
 	if (!again || (call->flags & CLIENT_ONCE)) {
 		call_fail(call, &e, c->endpoint->text);
 		return;
@@ -909,8 +913,8 @@ waits_for_hello(const struct conn *c, const struct call *call)
 	if (servers_count(set) > 1 && (call->flags & CLIENT_READ) == 0 &&
 	    call_suits_any_server(call))
 		return true;
-	return c->uses_tls || set->group != NULL || set->explain ||
-	       trace_is_sampled(&call->trace);
+	return c->uses_tls || c->is_unproven || set->group != NULL ||
+	       set->explain || trace_is_sampled(&call->trace);
 }
 
 /*
@@ -1101,6 +1105,9 @@ client_set_new(struct event_base *base, const struct client_config *config,
 	char *found;
 	int r;
 
+	if (config->cluster_id != NULL && config->cluster_id[0] != '\0' &&
+	    (r = settings_check_cluster_id(config->cluster_id, et)) < 0)
+		return r;
 	set = calloc(1, sizeof(*set));
 	if (set == NULL)
 		return -ENOMEM;
@@ -1133,6 +1140,11 @@ client_set_new(struct event_base *base, const struct client_config *config,
 	set->delay = config->delay;
 	set->has_soft_deadlines = config->has_soft_deadlines;
 	set->group_id = 1;
+	if (config->cluster_id != NULL)
+		(void)snprintf(set->cluster_id, sizeof(set->cluster_id), "%s",
+		    config->cluster_id);
+	set->cluster_cb = config->cluster_cb;
+	set->cluster_ctx = config->cluster_ctx;
 	set->explain = config->explain;
 	if (config->traceparent != NULL)
 		set->trace = traceparent_parse(
@@ -1329,7 +1341,7 @@ client_call(struct client *cl, const char *method, struct mp_span params,
 	call->trace = cl->trace;
 	call->cb = cb;
 	call->ctx = ctx;
-	call->flags = (uint8_t)flags;
+	call->flags = (uint16_t)flags;
 	call->wake.expired_cb = call_deadline_cb;
 	call->begun_ns = mono_ns();
 	call->limit_ns = call->begun_ns + timeout_ms * MS;

@@ -59,6 +59,8 @@
 #include "raftctl/lib/wire/traceparent.h"
 #include "raftctl/lib/wire/wire.h"
 
+#define CLIENT_CLUSTER_LEN_MAX 32 /* length of a cluster's ID as text */
+
 struct client;
 struct client_set;
 struct settings;
@@ -76,12 +78,21 @@ struct link_delay {
 
 uint32_t link_delay_ms(const struct link_delay *);
 
+/* Report that `endpoint` has responded for the cluster `to`. */
+typedef void client_cluster_cb(
+    const char *endpoint, const char *from, const char *to, const void *ctx);
+
 struct client_config {
 	/* list such as "host:port,/path"; see endpoint.h and discover.h */
 	const char *endpoints;
 	/* name or number of the group; if NULL, use RAFT_GROUP, or group 1 if
 	 * RAFT_GROUP is unset */
 	const char *group;
+	/* use only servers whose group 1 has this ID; NULL or "": any */
+	const char *cluster_id;
+	/* called if the set continues in another cluster; or NULL */
+	client_cluster_cb *cluster_cb;
+	const void *cluster_ctx;
 	/* user on whose behalf the client sends requests, see raftrpc(5); or
 	 * NULL */
 	const char *who;
@@ -155,6 +166,9 @@ enum client_flags {
 	/* With CLIENT_SESSION: if the outcome is unknown at the deadline, set a
 	 * new deadline, and repeat the same write. */
 	CLIENT_UNTIL_KNOWN = 128,
+	/* With CLIENT_READ: the caller needs client_reply.cluster.  Repeat the
+	 * call on a new connection if the greeting had no cluster yet. */
+	CLIENT_IN_CLUSTER = 256,
 };
 
 struct client_reply {
@@ -164,6 +178,8 @@ struct client_reply {
 	const struct wire_error *error; /* NULL if there is no error */
 	/* endpoint of the last attempt, or NULL */
 	const char *endpoint;
+	/* with WIRE_OK: the cluster ID of the server's group; "": unknown */
+	const char *cluster;
 	unsigned server;   /* with WIRE_OK: its index, as in client_server() */
 	uint32_t attempts; /* number of times the call was sent */
 	/* connecting_ns is the time spent waiting for a connection.  sent_ns is
@@ -194,6 +210,9 @@ void client_set_server_wait(struct client_set *, uint32_t ms);
  * that argument is NULL.  Return NULL for group 1, because it is the default.
  */
 const char *client_group(const char *given);
+
+/* Return true if both cluster IDs are known, and differ. */
+bool client_clusters_differ(const char *, const char *);
 
 /*
  * Create a client.  `first`, modulo the number of endpoints, selects the one to
@@ -261,6 +280,7 @@ struct client_answer {
 	struct mp_buf result;
 	struct wire_error error;
 	char endpoint[256];
+	char cluster[CLIENT_CLUSTER_LEN_MAX + 1];
 	unsigned server;
 };
 

@@ -1,8 +1,12 @@
 /*
- * client_cluster.c - check that a spare server is in the client's cluster.
+ * client_cluster.c - check that a server is in the client's cluster.
  *
- * The list of servers can contain a standby or a reused address, so a spare
- * needs a proof to win a race.  A client that has had a server compares the
+ * The list of servers can contain a standby or a reused address.  If its own
+ * server fails, a client continues there and reports the change, because a
+ * restored cluster has a new ID, too.  Only the setting cluster_id makes it
+ * refuse.  Each group has its own ID, and that setting names group 1.
+ *
+ * A spare needs a proof to win a race.  A client that has had a server compares the
  * cluster's ID.  A new client knows only the address of the late server.  It
  * requests the spare's members, and searches their addresses for that one.
  *
@@ -38,18 +42,70 @@ read_cluster(struct mp_span greeting, struct mp_span *cluster)
 		   0;
 }
 
-void
-cluster_remember(struct client *cl, struct mp_span greeting)
+bool
+client_clusters_differ(const char *a, const char *b)
 {
+	return a[0] != '\0' && b[0] != '\0' && strcmp(a, b) != 0;
+}
+
+void
+cluster_remember(struct conn *c, struct mp_span greeting)
+{
+	struct client *cl = c->client;
 	struct mp_span id;
 
 	if (!read_cluster(greeting, &id))
 		return;
-	memcpy(cl->cluster, id.p, id.len);
-	cl->cluster[id.len] = '\0';
+	memcpy(c->cluster, id.p, id.len);
+	c->cluster[id.len] = '\0';
 	/* A server that waits to be added has the ID 0. */
-	if (cl->cluster[strspn(cl->cluster, "0")] == '\0')
-		cl->cluster[0] = '\0';
+	c->is_empty = id.len > 0 && strspn(c->cluster, "0") == id.len;
+	if (c->is_empty)
+		c->cluster[0] = '\0';
+	if (conn_server(c) != cl->current)
+		return;
+	memcpy(cl->cluster, c->cluster, sizeof(cl->cluster));
+	if (cl->set->cluster[0] == '\0')
+		memcpy(cl->set->cluster, c->cluster, sizeof(c->cluster));
+	if (c->is_asked_again)
+		cluster_note_response(c);
+}
+
+void
+cluster_note_response(struct conn *c)
+{
+	struct client_set *set = c->client->set;
+
+	if (set->cluster_cb == NULL || c->client->is_scout)
+		return;
+	/* The server may have joined a cluster since its greeting. */
+	if (c->is_empty && !c->is_asked_again && set->cluster[0] != '\0') {
+		c->is_asked_again = true;
+		conn_send_hello(c);
+		return;
+	}
+	c->is_asked_again = false;
+	if (!client_clusters_differ(set->cluster, c->cluster))
+		return;
+	set->cluster_cb(
+	    c->endpoint->text, set->cluster, c->cluster, set->cluster_ctx);
+	memcpy(set->cluster, c->cluster, sizeof(set->cluster));
+}
+
+int
+cluster_check_id(
+    const struct client_set *set, struct mp_span greeting, struct errtext *et)
+{
+	struct mp_span id;
+
+	if (!read_cluster(greeting, &id))
+		return errtext(
+		    et, -EPERM, "the server does not report its cluster");
+	if (mp_span_eq(id, set->cluster_id))
+		return 0;
+	return errtext(et, -EPERM,
+	    "the server belongs to cluster %.*s, but cluster-id is %s",
+	    (int)id.len, (const char *)id.p, set->cluster_id);
 }
 
 /* ---- the addresses of the members ---------------------------------------- */

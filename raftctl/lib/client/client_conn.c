@@ -71,6 +71,8 @@ conn_close(struct conn *c)
 	c->state = CONN_CLOSED;
 	c->write_armed = c->is_in_handshake = false;
 	c->answered = c->sent_error = c->has_responded = c->uses_tls = false;
+	c->is_empty = c->is_asked_again = false;
+	c->cluster[0] = '\0';
 	c->out_sent = 0;
 	c->out_total = c->written_total = 0;
 	frame_reader_release(&c->reader);
@@ -272,15 +274,6 @@ put_hello(struct conn *c)
 	mp_put_kv_str(&c->out, "client", "raftctl/" RAFTKIT_VERSION);
 }
 
-static void
-queue_first_hello(struct conn *c)
-{
-	c->next_msgid = 1;
-	c->leader_msgid = 0;
-	put_hello(c);
-	c->out_total = c->out.len;
-}
-
 void
 conn_send_hello(struct conn *c)
 {
@@ -305,6 +298,22 @@ put_plain_request(struct conn *c, const char *method)
 	}
 	c->out_total += c->out.len - len;
 	return c->next_msgid++;
+}
+
+static void
+queue_first_hello(struct conn *c)
+{
+	const struct client_set *set = c->client->set;
+
+	c->next_msgid = 1;
+	c->leader_msgid = 0;
+	c->is_unproven = set->cluster_id[0] != '\0';
+	/* Group 1 must show its ID before it passes the connection on. */
+	if (c->is_unproven && set->group != NULL)
+		c->hello_msgid = put_plain_request(c, "hello");
+	else
+		put_hello(c);
+	c->out_total = c->out.len;
 }
 
 void
@@ -360,7 +369,8 @@ static int
 begin_tls(struct conn *c)
 {
 	struct client_set *set = c->client->set;
-	const struct tls_target to = {c->endpoint->host, set->group};
+	const struct tls_target to = {
+	    c->endpoint->host, set->cluster_id[0] == '\0' ? set->group : NULL};
 	int r;
 
 	event_del(&c->on_write);
@@ -694,8 +704,8 @@ handle_response(struct conn *c, const struct frame *f)
 		return; /* unknown msgid */
 	if (f->msgid == c->hello_msgid)
 		session_hello(c->client, f->result);
-	if (f->msgid == c->hello_msgid && conn_server(c) == c->client->current)
-		cluster_remember(c->client, f->result);
+	if (f->msgid == c->hello_msgid)
+		cluster_remember(c, f->result);
 	if (f->error.len == 1 && f->error.p[0] == 0xc0)
 		return;
 	/* This error is the response to the `hello` request or, if the msgid is
@@ -731,17 +741,49 @@ judge_spare(struct conn *c, const struct frame *f)
 }
 
 /*
- * Process all complete messages that were received.  Return 0, or a negative
- * error if the connection can no longer be used.
+ * Check the cluster of the server that has sent a message.  Return 1 if the
+ * message needs further handling, 0 if not, or -EPERM to refuse the server.
  */
 static int
-handle_frames(struct conn *c)
+check_sender(struct conn *c, const struct frame *f, struct errtext *why)
+{
+	const struct call *call;
+
+	if (f->type != FRAME_RESPONSE || f->msgid == 0)
+		return 1;
+	if (c->is_empty && f->error.len == 1 && f->error.p[0] == 0xc0 &&
+	    (call = slot_find(c, f->msgid)) != NULL &&
+	    (call->flags & CLIENT_IN_CLUSTER) != 0)
+		return errtext(why, -EPERM,
+		    "the server was not added to a cluster yet, and is empty");
+	if (!c->is_unproven)
+		return 1;
+	if (cluster_check_id(c->client->set, f->result, why) < 0)
+		return -EPERM;
+	c->is_unproven = false;
+	if (c->client->set->group == NULL)
+		return 1;
+	conn_send_hello(c);
+	/* Send it later, because a failure would free the current input. */
+	event_active(&c->on_write, EV_WRITE, 0);
+	return 0;
+}
+
+/*
+ * Process all complete messages that were received.  Return 0, or a negative
+ * error if the connection can no longer be used.  -EPERM sets `why`.
+ */
+static int
+handle_frames(struct conn *c, struct errtext *why)
 {
 	struct frame f;
 	int r;
 
 	while ((r = frame_next(&c->reader, &f)) == 1)
-		if (race_is_spare(c)) {
+		if ((r = check_sender(c, &f, why)) <= 0) {
+			if (r < 0)
+				return r;
+		} else if (race_is_spare(c)) {
 			if (!judge_spare(c, &f))
 				return -ECANCELED;
 		} else if (f.type == FRAME_RESPONSE) {
@@ -813,6 +855,7 @@ static bool
 read_input(struct conn *c)
 {
 	uint8_t *p, start[5] = {0};
+	struct errtext why;
 	char buf[64];
 	size_t room;
 	ssize_t n;
@@ -840,11 +883,13 @@ read_input(struct conn *c)
 		if (!c->has_responded)
 			memcpy(start, p, n < 5 ? (size_t)n : 5);
 		frame_filled(&c->reader, (size_t)n);
-		r = handle_frames(c);
-		if (r < 0) {
+		r = handle_frames(c, &why);
+		if (r == -EPERM)
+			conn_abandon(c, why.text);
+		else if (r < 0)
 			fail_unreadable(c, r, start);
+		if (r < 0)
 			return false;
-		}
 		if (!tls_expects_more(c->tls, (size_t)n, room))
 			return true;
 	}

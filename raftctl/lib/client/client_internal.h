@@ -23,7 +23,6 @@
 #define CLIENT_OUT_MAX (1024 * 1024) /* limit of unsent bytes per connection */
 /* largest number of read(2) calls per connection and turn of the event loop */
 #define CLIENT_READS_MAX 8
-#define CLIENT_CLUSTER_LEN_MAX 32 /* length of a cluster's ID as text */
 
 enum call_place {
 	CALL_QUEUED,
@@ -49,7 +48,7 @@ struct call {
 	uint32_t explained_as;	/* copied to client_reply */
 	uint32_t msgid;		/* valid only while conn is set */
 	uint32_t attempts;
-	uint8_t flags;
+	uint16_t flags;
 	uint8_t place; /* enum call_place */
 	/* number of times that this call has moved away from a silent server */
 	uint8_t silent_servers;
@@ -100,6 +99,11 @@ struct conn {
 	bool uses_tls;
 	bool is_in_handshake;
 	bool is_spare; /* see race_is_spare() */
+	/* the next response must show client_set.cluster_id */
+	bool is_unproven;
+	bool is_empty; /* the server was in no cluster at its last greeting */
+	bool is_asked_again; /* see cluster_note_response() */
+	char cluster[CLIENT_CLUSTER_LEN_MAX + 1]; /* from there; "": unknown */
 	/* of a spare that has been greeted, and is not judged yet; or NULL */
 	struct cluster_check *check;
 	struct tls_conn *tls; /* NULL without TLS, and with an agent */
@@ -173,6 +177,7 @@ struct client {
 	struct client_set *set;
 	TAILQ_ENTRY(client) schedule_link;
 	bool is_scheduled;
+	bool is_scout; /* see client_leader.c */
 	/* the client has switched servers, so an old connection may be idle */
 	bool has_switched;
 	bool reconnects; /* close the current connection if it is idle */
@@ -221,6 +226,12 @@ struct client_set {
 	char *group; /* NULL: the first group, which always exists */
 	char *who;   /* clients act on behalf of this user; or NULL */
 	uint32_t group_id;
+	/* from client_config */
+	char cluster_id[CLIENT_CLUSTER_LEN_MAX + 1];
+	client_cluster_cb *cluster_cb;
+	const void *cluster_ctx;
+	/* the cluster that the clients have used last; "": none yet */
+	char cluster[CLIENT_CLUSTER_LEN_MAX + 1];
 	bool explain, seeks_leader, has_soft_deadlines;
 	struct trace_context trace; /* for new clients */
 	uint64_t connect_ns, greet_ns, stall_ns, race_ns;
@@ -352,7 +363,12 @@ bool race_is_spare(const struct conn *);
 enum race_verdict race_judge(struct conn *, const struct frame *);
 
 /* client_cluster.c; `greeting` is the result of `hello` */
-void cluster_remember(struct client *, struct mp_span greeting);
+void cluster_remember(struct conn *, struct mp_span greeting);
+/* Report a change of the cluster.  Call this when a response ends a call. */
+void cluster_note_response(struct conn *);
+/* Compare the greeting of group 1 with cluster_id.  Return 0 or -EPERM. */
+int cluster_check_id(
+    const struct client_set *, struct mp_span greeting, struct errtext *);
 /* Begin the check of a spare.  Set conn.check if it needs the members. */
 enum race_verdict cluster_check_begin(struct conn *, struct mp_span greeting);
 enum race_verdict cluster_check_response(struct conn *, const struct frame *);

@@ -196,6 +196,7 @@ leader_handle_hello(struct client *cl, struct conn *c, struct mp_span result)
 		return;
 	if (s->scout == NULL && (s->scout = client_new(cl->set, 0)) == NULL)
 		return;
+	s->scout->is_scout = true;
 	s->searches += s->searches < PAUSE_DOUBLINGS_MAX;
 	memcpy(s->cluster, g.cluster.p, g.cluster.len);
 	s->cluster[g.cluster.len] = '\0';

@@ -244,6 +244,9 @@ client_store_answer(const struct client_reply *reply, struct client_answer *a)
 		    "out of memory: the response has %zu bytes",
 		    reply->result.len);
 	}
+	if (reply->cluster != NULL)
+		(void)snprintf(
+		    a->cluster, sizeof(a->cluster), "%s", reply->cluster);
 	if (reply->endpoint != NULL)
 		(void)snprintf(
 		    a->endpoint, sizeof(a->endpoint), "%s", reply->endpoint);

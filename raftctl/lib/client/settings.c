@@ -15,6 +15,7 @@
 #include "raftctl/lib/wire/registry.h"
 
 #define FILE_LEN_MAX 65536
+#define CLUSTER_ID_LEN 32
 #define DNS_PREFIX "srv:" /* discover.h resolves entries with this prefix */
 
 typedef int check_fn(const char *value, struct errtext *);
@@ -27,6 +28,7 @@ static const struct setting {
 	check_fn *check;
 } known[SETTINGS_COUNT] = {
     {"endpoints", "RAFT_ENDPOINTS", check_endpoints},
+    {"cluster-id", "RAFT_CLUSTER_ID", settings_check_cluster_id},
     {"group", "RAFT_GROUP", check_group},
     {"output", "RAFT_OUTPUT", check_output},
     {"timeout", "RAFT_TIMEOUT", check_time},
@@ -53,6 +55,18 @@ check_endpoints(const char *value, struct errtext *et)
 			error = endpoint_parse(item, len, &e, et);
 	} while (error == 0 && *value++ == ',');
 	return error;
+}
+
+int
+settings_check_cluster_id(const char *value, struct errtext *et)
+{
+	return strlen(value) == CLUSTER_ID_LEN &&
+		       strspn(value, "0123456789abcdef") == CLUSTER_ID_LEN
+		   ? 0
+		   : errtext(et, -EINVAL,
+			 "'cluster-id' must be 32 hexadecimal digits in lower "
+			 "case, not '%.40s'",
+			 value);
 }
 
 static int
@@ -171,8 +185,8 @@ read_line(struct settings *to, bool is_set[SETTINGS_COUNT], const char *file,
 	s = find_setting(name);
 	if (s == NULL)
 		return errtext(et, -EINVAL,
-		    "unknown setting '%.64s': use endpoints, group, output, "
-		    "timeout, tls-ca, tls-cert or tls-key",
+		    "unknown setting '%.64s': use endpoints, cluster-id, "
+		    "group, output, timeout, tls-ca, tls-cert or tls-key",
 		    name);
 	if (is_set[s - known])
 		return errtext(et, -EINVAL, "'%s' is set twice", name);
@@ -275,8 +289,8 @@ settings_set(struct settings *to, const char *name, const char *value,
 
 	if (s == NULL || s->check == check_output)
 		return errtext(et, -EINVAL,
-		    "unknown setting '%.64s': use endpoints, group, timeout, "
-		    "tls-ca, tls-cert or tls-key",
+		    "unknown setting '%.64s': use endpoints, cluster-id, "
+		    "group, timeout, tls-ca, tls-cert or tls-key",
 		    name);
 	if (value == NULL || value[0] == '\0') {
 		free(to->value[s - known]);

@@ -45,9 +45,12 @@ void settings_reset(void);
  */
 const char *settings_get(const char *variable);
 
+/* Check the value of cluster-id.  Return 0 or -EINVAL. */
+int settings_check_cluster_id(const char *value, struct errtext *);
+
 /* ---- separate settings, for libraftkit --------------------------------- */
 
-#define SETTINGS_COUNT 7
+#define SETTINGS_COUNT 8
 
 /* Settings that are independent of those above.  Zero means none. */
 struct settings {

@@ -2,8 +2,9 @@
  * watch_check.h - check that the cluster has reached the position of a watch.
  *
  * A server treats a position that it has not reached as its own lag, and waits
- * in silence.  But the position may be from a store that was replaced.  Only a
- * linearizable read can tell these cases apart.
+ * in silence.  But the position may be from a store that was replaced.  Unless
+ * the position names another cluster, only a linearizable read can tell these
+ * cases apart.
  *
  * A client first asks its own server, which usually has the position.  If not,
  * it makes one attempt at a linearizable read.  If that read fails, the client

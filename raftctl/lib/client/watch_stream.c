@@ -33,9 +33,25 @@ watch_stream_put_params(const struct watch_stream *s, struct mp_buf *b,
 		mp_put_kv_u64(b, "since", s->since);
 }
 
+/* A recovery changes the ID, too, but it also discards all past changes. */
+bool
+watch_stream_check_cluster(
+    const struct watch_stream *s, const char *cluster, struct wire_error *e)
+{
+	if (watch_stream_seen_rev(s) == 0 ||
+	    !client_clusters_differ(s->cluster, cluster))
+		return true;
+	*e = (struct wire_error){.status = WIRE_COMPACTED};
+	(void)snprintf(e->message, sizeof(e->message),
+	    "revision %llu is no longer kept: it is from cluster %s, but the "
+	    "server belongs to %s; read the keys again",
+	    (unsigned long long)s->since, s->cluster, cluster);
+	return false;
+}
+
 bool
 watch_stream_begin(struct watch_stream *s, struct client_sync *sync,
-    struct mp_span result, struct wire_error *e)
+    struct mp_span result, const char *cluster, struct wire_error *e)
 {
 	struct mp_cur c = mp_cur_span(result);
 
@@ -45,6 +61,9 @@ watch_stream_begin(struct watch_stream *s, struct client_sync *sync,
 		    .message = "malformed response to 'watch'"};
 		return false;
 	}
+	if (!watch_stream_check_cluster(s, cluster, e))
+		return false;
+	(void)snprintf(s->cluster, sizeof(s->cluster), "%s", cluster);
 	s->subscribed = true;
 	s->received = 0;
 	s->received_ms = mono_ms();

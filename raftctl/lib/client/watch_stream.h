@@ -18,6 +18,8 @@
 struct watch_stream {
 	bool has_since; /* `since` is set */
 	uint64_t since;
+	/* the cluster that has assigned the revisions; "": unknown */
+	char cluster[CLIENT_CLUSTER_LEN_MAX + 1];
 	/* Both fields count changes of revision `since` + 1: the changes that
 	 * were handled, and the changes that the current server has sent.  A
 	 * server always begins with the first change of the revision. */
@@ -54,9 +56,15 @@ uint64_t watch_stream_seen_rev(const struct watch_stream *);
 /* Append the params of the `watch` request.  `prev` adds the old records. */
 void watch_stream_put_params(const struct watch_stream *, struct mp_buf *,
     struct mp_span key, bool prefix, bool prev);
-/* Process the result of that request.  Return false after an error. */
+/*
+ * Process the result of that request, which is from `cluster`.  Return false
+ * after an error; WIRE_COMPACTED: the position is from another cluster.
+ */
 bool watch_stream_begin(struct watch_stream *, struct client_sync *,
-    struct mp_span result, struct wire_error *);
+    struct mp_span result, const char *cluster, struct wire_error *);
+/* Return false with WIRE_COMPACTED if the position is from another cluster. */
+bool watch_stream_check_cluster(
+    const struct watch_stream *, const char *cluster, struct wire_error *);
 /* Wait up to wait_ms for a notification.  The caller releases the news. */
 void watch_stream_next(struct watch_stream *, struct client_sync *,
     uint64_t wait_ms, struct watch_news *);

@@ -138,6 +138,7 @@ get_config(const struct raftkit *rk, struct client_config *config)
 
 	*config = (struct client_config){
 	    .endpoints = settings_value(s, "RAFT_ENDPOINTS"),
+	    .cluster_id = settings_value(s, "RAFT_CLUSTER_ID"),
 	    /* With NULL, the client would read the environment. */
 	    .group = group != NULL ? group : "1",
 	    .lookup_ms = handle_timeout_ms(rk)};

@@ -47,8 +47,8 @@ subscribed_cb(const struct client_reply *reply, void *ctx)
 	client_sync_discard(w->sync);
 	if (reply->status != WIRE_OK)
 		w->failure = *reply->error;
-	else if (watch_stream_begin(
-		     &w->stream, w->sync, reply->result, &w->failure))
+	else if (watch_stream_begin(&w->stream, w->sync, reply->result,
+		     reply->cluster, &w->failure))
 		pool_confirm(w->rk.conn);
 }
 
@@ -71,7 +71,7 @@ request_watch(struct raftkit_watch *w)
 
 	watch_stream_put_params(
 	    &w->stream, &b, mp_span(w->key.data, w->key.len), w->prefix, false);
-	begin_request(w, "watch", &b, 0, subscribed_cb);
+	begin_request(w, "watch", &b, CLIENT_IN_CLUSTER, subscribed_cb);
 }
 
 static void
@@ -81,7 +81,8 @@ request_rev(struct raftkit_watch *w, bool is_local, client_cb *cb)
 	const char *method = watch_put_rev_query(
 	    &b, mp_span(w->key.data, w->key.len), w->prefix, is_local);
 
-	begin_request(w, method, &b, is_local ? 0 : CLIENT_ONCE, cb);
+	begin_request(
+	    w, method, &b, is_local ? CLIENT_IN_CLUSTER : CLIENT_ONCE, cb);
 }
 
 static void
@@ -105,6 +106,9 @@ server_rev_cb(const struct client_reply *reply, void *ctx)
 	w->is_requesting = false;
 	if (reply->status != WIRE_OK)
 		w->failure = *reply->error;
+	else if (!watch_stream_check_cluster(
+		     &w->stream, reply->cluster, &w->failure))
+		return;
 	else if (watch_check_rev(
 		     watch_stream_seen_rev(&w->stream), reply->result, &lag))
 		request_watch(w);

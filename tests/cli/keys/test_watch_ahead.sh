@@ -132,5 +132,9 @@ raftlab start 1
 ok "a lagging server serves elect --observe when it has caught up" \
     wait_for 60 test -s lagging.out || show lagging.err
 is "a follower that refuses reads serves the watch" \
-    "$(ctl watch --since "$rev" --once k | jq -r '.value // empty')" 2
+    "$(ctl watch --since "$rev" --once k 2>&1 | jq -r '.value // empty')" 2
+# Server 3 lacked entries, so server 1 leads.
+follow doubting watch --since 1000 k
+ok "a watch warns if such a follower does not reach its position" \
+    wait_for 60 grep -q 'has not reached revision 1000' doubting.err
 end

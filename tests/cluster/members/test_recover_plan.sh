@@ -177,12 +177,15 @@ is_consumed() { # NAME TOPIC OFFSET WANT
 ok "the stream group starts" wait_for 30 logs status
 dir=$RAFT_LAB/1/groups/$(logs status -j | jq .group)
 seq 1 3 | logs append web
+seq 1 3 | logs append twice
 raftlab kill 1
 cp -r "$dir" "$T/backup"
 raftlab start 1
 seq 4 6 | logs append web
 seq 1 2 | logs append lost
-for topic in web lost; do
+raftctl -t 20s topic rm twice
+logs append twice newer
+for topic in web lost twice; do
 	logs tail --cursor "$T/$topic" "$topic" >/dev/null
 done
 raftlab kill 1
@@ -201,6 +204,9 @@ is "tail prints the last records of a recovered topic" \
     "$(logs tail -n 2 web | xargs)" "2 3"
 is "a cursor at a lost offset replays no record" \
     "$(logs tail --cursor "$T/web" web 2>&1)" ""
+like "a cursor of a lost topic skips no record of the earlier one" \
+    "$(logs tail --cursor "$T/twice" twice 2>&1 | xargs)" \
+    "*starting again* 1 2 3"
 is_consumed "a Kafka consumer reaches the end of a recovered topic" \
     web beginning "1 2 3"
 is_consumed "a Kafka consumer at a lost offset is at the end" web 6 ""
@@ -216,7 +222,7 @@ is "tail -n does not move a cursor that is among the skipped offsets" \
     "$(logs tail -n 5 --cursor "$T/copy" web | xargs)" "7 8 9"
 for topic in web lost; do
 	is "a cursor at a lost offset of '$topic' gets all new records" \
-	    "$(logs tail --cursor "$T/$topic" "$topic" | xargs)" "7 8 9"
+	    "$(logs tail --cursor "$T/$topic" "$topic" 2>&1 | xargs)" "7 8 9"
 done
 is_consumed "a Kafka consumer at a lost offset gets all new records" \
     web 6 "7 8 9"

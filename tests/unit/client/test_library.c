@@ -33,6 +33,7 @@ static struct mock {
 	respond_fn *_Atomic respond;
 	atomic_uint requests; /* other than `hello` */
 	atomic_uint connections, revocations;
+	const char *_Atomic cluster; /* for `hello`; or NULL */
 	int cancel_fd;
 	atomic_bool is_surprised, is_awake;
 	struct mp_buf first_params;
@@ -68,7 +69,11 @@ serve_frame(const struct frame *f)
 
 	if (f->type != FRAME_REQUEST)
 		return true;
-	if (mp_span_eq(f->method, "hello")) {
+	if (mp_span_eq(f->method, "hello") && mock.cluster != NULL) {
+		frame_put_ok(&b, f->msgid);
+		mp_put_map(&b, 1);
+		mp_put_kv_str(&b, "cluster", mock.cluster);
+	} else if (mp_span_eq(f->method, "hello")) {
 		put_number_map(f, &b, "time", 1);
 	} else {
 		mock.requests++;
@@ -531,6 +536,71 @@ START_TEST(test_watch_reports_a_position_ahead_of_the_cluster)
 	raftkit_watch_close(w);
 	ck_assert_int_eq(
 	    raftkit_watch_open(rk, BYTES("a"), 0, 10, &w), RAFTKIT_COMPACTED);
+}
+END_TEST
+
+#define OURS "0123456789abcdef0123456789abcdef"
+#define OTHER "ffffffffffffffffffffffffffffffff"
+#define EMPTY "00000000000000000000000000000000"
+
+static const struct {
+	const char *greeting, *cluster;
+	int status;
+} successors[] = {
+    {OURS, OURS, RAFTKIT_OK},
+    {OTHER, OTHER, RAFTKIT_COMPACTED},
+    /* The server joins a cluster after its greeting. */
+    {EMPTY, OURS, RAFTKIT_OK},
+    {EMPTY, OTHER, RAFTKIT_COMPACTED},
+};
+static atomic_int successor;
+
+/* Start a watch at revision 10 and disconnect.  Then be at revision 20. */
+static bool
+respond_as_successor(const struct frame *f, struct mp_buf *b)
+{
+	const bool is_first = mock.requests == 1;
+
+	mock.cluster = is_first ? successors[successor].greeting
+				: successors[successor].cluster;
+	if (!mp_span_eq(f->method, "watch")) {
+		put_number_map(f, b, "rev", 20);
+		return true;
+	}
+	frame_put_ok(b, f->msgid);
+	mp_put_u64(b, 1);
+	put_event(b, is_first ? "sync" : "put", is_first ? 10 : 20, "a", false);
+	return !is_first;
+}
+
+START_TEST(test_watch_continues_only_in_its_cluster)
+{
+	struct raftkit_result *r;
+	struct raftkit_watch *w;
+
+	successor = _i;
+	mock.cluster = OURS;
+	mock.respond = respond_as_successor;
+	ck_assert_int_eq(
+	    raftkit_watch_open(rk, BYTES("a"), 0, RAFTKIT_NOW, &w), RAFTKIT_OK);
+	ck_assert_int_eq(next_result(w, LONG_MS, &r), successors[_i].status);
+	raftkit_result_free(r);
+	raftkit_watch_close(w);
+}
+END_TEST
+
+START_TEST(test_cluster_id_keeps_requests_from_another_cluster)
+{
+	mock.cluster = OTHER;
+	mock.respond = respond_ok;
+	ck_assert_int_eq(raftkit_set(rk, "cluster-id", "x"), RAFTKIT_INVALID);
+	ck_assert_int_eq(raftkit_set(rk, "cluster-id", OURS), RAFTKIT_OK);
+	ck_assert_int_eq(raftkit_set(rk, "timeout", "100ms"), RAFTKIT_OK);
+	ck_assert_int_eq(put(), RAFTKIT_UNAVAILABLE);
+	ck_assert_uint_eq(mock.requests, 0);
+	mock.cluster = OURS;
+	ck_assert_int_eq(raftkit_set(rk, "timeout", "60s"), RAFTKIT_OK);
+	ck_assert_int_eq(put(), RAFTKIT_OK);
 }
 END_TEST
 
@@ -1027,6 +1097,9 @@ main(void)
 	tcase_add_test(tc, test_list_has_one_revision);
 	tcase_add_loop_test(tc, test_watch_neither_skips_nor_repeats, 0, 2);
 	tcase_add_test(tc, test_watch_reports_a_position_ahead_of_the_cluster);
+	tcase_add_loop_test(tc, test_watch_continues_only_in_its_cluster, 0,
+	    sizeof(successors) / sizeof(successors[0]));
+	tcase_add_test(tc, test_cluster_id_keeps_requests_from_another_cluster);
 	tcase_add_loop_test(tc, test_watch_waits_for_a_lagging_server, 0, 2);
 	tcase_add_test(tc, test_watch_waits_for_the_rest_of_a_change);
 	tcase_add_test(tc, test_short_acquire_leaves_a_stalled_server);

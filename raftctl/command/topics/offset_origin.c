@@ -1,0 +1,70 @@
+/*
+ * offset_origin.c - the history in which an offset of a partition is valid.
+ */
+#include "raftctl/command/topics/offset_origin.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+static_assert(CLIENT_CLUSTER_LEN_MAX == 32, "see origin_parse_line()");
+
+struct offset_origin
+origin_of_result(const struct mp_map *m, const char *cluster)
+{
+	struct offset_origin o = {.born = 0};
+
+	(void)snprintf(o.cluster, sizeof(o.cluster), "%s", cluster);
+	(void)mp_opt_u64(m, "born", &o.born);
+	(void)mp_opt_u64(m, "skipped", &o.skipped);
+	return o;
+}
+
+bool
+origin_continues(
+    const struct offset_origin *old, const struct offset_origin *now)
+{
+	const bool has_moved =
+	    client_clusters_differ(old->cluster, now->cluster);
+
+	if (old->born == 0 || now->born == 0)
+		return !has_moved;
+	return old->born == now->born &&
+	       (!has_moved || now->skipped > old->skipped);
+}
+
+void
+origin_update(struct offset_origin *o, const struct offset_origin *now)
+{
+	const uint64_t time = o->time;
+
+	/* A server of an earlier release knows less about the same history. */
+	if (now->born == 0 && strcmp(o->cluster, now->cluster) == 0)
+		return;
+	*o = *now;
+	o->time = time;
+}
+
+void
+origin_put_line(
+    struct mp_buf *b, uint64_t partition, const struct offset_origin *o)
+{
+	char line[128];
+
+	if (o->cluster[0] == '\0')
+		return;
+	(void)snprintf(line, sizeof(line),
+	    "%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %s\n", partition,
+	    o->born, o->skipped, o->time, o->cluster);
+	mp_put_raw(b, line, strlen(line));
+}
+
+bool
+origin_parse_line(
+    const char *line, uint64_t *partition, struct offset_origin *o)
+{
+	return sscanf(line,
+		   "%" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %32s",
+		   partition, &o->born, &o->skipped, &o->time, o->cluster) == 5;
+}

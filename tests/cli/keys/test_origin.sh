@@ -1,0 +1,153 @@
+#!/bin/sh
+# test_origin.sh: positions and clients in a cluster that has replaced theirs,
+# and has passed their positions.
+. "$(dirname "$0")/../../common/lib.sh"
+
+cd "$T" || exit 71
+export RAFT_ENDPOINTS="unix:$T/c"
+ctl() { raftctl -t 30s "$@"; }
+logs() { ctl -g logs "$@"; }
+serve() { # DIRECTORY
+	raftd -n 1 -d "$1" -c "unix:$T/c" --bootstrap "1=unix:$T/p" 2>>log &
+	server=$!
+	child $server
+	ctl wait healthy >out || exit 71
+}
+stop() { kill $server && wait $server; }
+follow() { # NAME ARGUMENT...: start raftctl, and store its pid in $NAME
+	name=$1
+	shift
+	raftctl "$@" >"$name.out" 2>"$name.err" &
+	child $!
+	eval "$name=\$!"
+}
+fill() { # WORD COUNT
+	ctl put site "$1"
+	ctl append log "$1"
+	ctl elect boss "$1" -- true
+	for _ in $(seq "$2"); do ctl elect other "$1" -- true; done
+	ctl group add -r 1 --streams logs >out
+	seq -f "$1%.0f" "$2" | logs append clicks
+}
+has_line() { grep -q -- "$2" "$1"; } # FILE PATTERN
+# Print records and messages.  Work on a copy, which keeps the origin.
+from() { cp -a "$1" copy && logs tail --cursor copy clicks 2>&1 | xargs; }
+small_segments
+
+serve new
+fill new 3
+new=$(ctl status -j | jq -r .cluster)
+stop
+serve old
+fill old 1
+old=$(ctl status -j | jq -r .cluster)
+ctl watch --initial --once --cursor rev site >out
+ctl tail --cursor entry log >out
+logs tail --cursor saved clicks >out
+raftsnap save --streams backup 2>>log
+logs append clicks lost
+logs tail -n 0 --cursor lost clicks
+ctl append log lost
+ctl tail --cursor lost.entry log >out
+follow syncing watch --initial --on-compacted resync site
+follow reading -g logs tail -f clicks
+follow observing elect --observe boss
+for name in syncing reading observing; do
+	wait_for 60 test -s $name.out
+done
+
+# ---- a restart
+
+stop
+serve old
+logs append clicks more
+ctl put site more
+wait_for 60 has_line reading.out more
+wait_for 60 has_line syncing.out more
+is "running commands accept a restart" \
+    "$(cat ./*.err syncing.out | grep -c 'cluster\|compacted\|again')" 0
+is "a stream's cursor survives a restart" "$(from lost)" more
+cp -a rev copy
+is "a watch's cursor survives a restart" \
+    "$(ctl watch --once --cursor copy site 2>&1 | jq -r .value)" more
+stop
+
+# ---- another cluster
+
+serve new
+must_fail "watch refuses the cursor of another cluster" 75 \
+    ctl watch --stall 20s --cursor rev site
+like "the error names both clusters" "$(cat err)" "*$old*$new*"
+must_fail "tail refuses the cursor of another cluster" 75 \
+    ctl tail --cursor entry log
+must_fail "replicate refuses the cursor of another cluster" 75 \
+    timeout 30 raftctl replicate --cursor entry log -- cat
+like "tail reads a stream of another cluster from its start" \
+    "$(from saved)" "*another cluster* new1 new2 new3"
+cp -a rev edited
+echo 0 >edited
+echo 1 >>edited
+must_fail "an edited cursor has no origin" 124 \
+    ctl watch --stall 100ms --cursor edited absent
+is "a resync reports the keys of the new cluster" \
+    "$(ctl watch --on-compacted resync --once --cursor rev site |
+	jq -r '.value // .type' | xargs)" "compacted new"
+must_fail "the cursor then belongs to the new cluster" 124 \
+    ctl watch --stall 100ms --cursor rev site
+ok "a running watch resyncs" wait_for 60 has_line syncing.out '"new"'
+ok "a running tail -f starts again" wait_for 60 has_line reading.out new1
+ok "a running client reports the other cluster" wait_for 60 has_line \
+    observing.err "another cluster: .* $new, not to $old"
+ok "a running elect --observe prints the leader again" \
+    wait_for 60 awk 'END { exit NR != 2 }' observing.out
+# shellcheck disable=SC2154 # follow() sets the variables
+kill "$syncing" "$reading" "$observing"
+
+# ---- the setting cluster-id
+
+is "cluster-id accepts each group of its cluster" \
+    "$(RAFT_CLUSTER_ID=$new raftctl -t 30s -g logs tail -n 1 clicks)" new3
+for command in "put site wrong" "-g logs append clicks wrong" "topic rm log" \
+    "lock boss -- true"; do
+	# shellcheck disable=SC2086 # split the command
+	like "cluster-id stops '$command' in another cluster" \
+	    "$(RAFT_CLUSTER_ID=$old raftctl -t 300ms $command 2>&1)" \
+	    "*no server responds*"
+done
+is "the refused commands have changed nothing" \
+    "$(ctl get site) $(ctl tail log) $(logs tail -n 1 clicks)" "new new new3"
+must_fail "cluster-id must be an ID" 64 env RAFT_CLUSTER_ID=new raftctl get site
+
+# ---- a topic that was created again
+
+logs tail --cursor first clicks >out
+ctl topic rm clicks
+seq 4 | logs append clicks
+like "tail reads a new topic of the same name from its start" \
+    "$(from first)" "*another topic* 1 2 3 4"
+if [ -z "$(missing mount)" ]; then
+	mkdir plain
+	like "the origin is in a file if there are no attributes" \
+	    "$(unshare -m sh -c 'mount -t ramfs none plain &&
+		read="raftctl -t 30s -g logs tail --cursor plain/at again" &&
+		raftctl -t 30s -g logs append again 1 && $read && ls plain &&
+		raftctl -t 30s topic rm again &&
+		raftctl -t 30s -g logs append again 2 && $read' 2>&1 | xargs)" \
+	    "1 at at.origin *another topic* 2"
+else
+	skip "the origin is in a file" "needs $(missing mount)"
+fi
+stop
+
+# ---- a restore
+
+raftsnap restore backup restored -m "1=unix:$T/p" >out 2>>log
+serve restored/1
+seq 3 | logs append clicks
+ctl append log after
+is "an offset within the backup stays valid" "$(from saved)" "1 2 3"
+like "an offset after the backup skips no new record" \
+    "$(from lost)" "*before a restore* old1 1 2 3"
+is "the ID of a lost entry stays valid" \
+    "$(ctl tail --cursor lost.entry log 2>&1)" after
+end
