@@ -186,6 +186,7 @@ configure_client(const char *endpoints, const char *group, bool is_choosing)
 	const uint64_t share_ms = snaptool.timeout_ms / 4;
 	struct client_config c = {.endpoints = endpoints,
 	    .group = group,
+	    .cluster_id = settings_get("RAFT_CLUSTER_ID"),
 	    .stall_ms = SNAPSHOT_MS,
 	    .race_ms = RACE_MS};
 
@@ -440,10 +441,10 @@ download_default(const char **endpoints)
 int
 download_new(const char *endpoints, const char *group, struct download **out)
 {
-	const struct client_config c = configure_client(endpoints, group, true);
 	struct download *r = calloc(1, sizeof(*r));
 	struct errtext et = {""};
 	int status = read_settings(), error;
+	const struct client_config c = configure_client(endpoints, group, true);
 
 	if (status != TOOL_OK || r == NULL) {
 		free(r);

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "raftctl/lib/client/settings.h"
 #include "raftctl/lib/kafka/topic_settings.h"
 #include "raftctl/lib/program/output.h"
 #include "raftctl/lib/program/progress_meter.h"
@@ -479,6 +480,7 @@ open_cluster(struct load *l)
 		return status;
 	if (config.endpoints == NULL)
 		config.endpoints = usual;
+	config.cluster_id = settings_get("RAFT_CLUSTER_ID");
 	topic_cluster_close(c);
 	st = topic_cluster_open(c, &config, (uint32_t)snaptool.timeout_ms);
 	if (st == WIRE_OK && !c->has_all_groups)
