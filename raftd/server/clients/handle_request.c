@@ -441,12 +441,19 @@ answer_hello(struct conn *c, uint64_t msgid)
 	(void)hex_encode(id->cluster, IDENTITY_ID_LEN, cluster);
 	mp_buf_init(&b);
 	frame_put_ok(&b, msgid);
-	mp_put_map(&b, 10 + c->explains);
+	mp_put_map(&b, 10 + c->explains + (id->former_count > 0));
 	if (c->explains)
 		mp_put_kv_bool(&b, "explain", true);
 	mp_put_kv_u64(&b, "protocol", WIRE_PROTOCOL);
 	mp_put_kv_str(&b, "version", RAFTKIT_VERSION);
 	mp_put_kv_str(&b, "cluster", cluster);
+	if (id->former_count > 0) {
+		mp_put_str(&b, "former");
+		mp_put_array(&b, id->former_count);
+	}
+	for (uint32_t i = 0; i < id->former_count; i++)
+		mp_put_str(
+		    &b, hex_encode(id->former[i], IDENTITY_ID_LEN, cluster));
 	mp_put_kv_u64(&b, "id", id->id);
 	if (st.leader != RAFT_NONE)
 		mp_put_kv_u64(&b, "leader", st.leader);
