@@ -42,6 +42,24 @@ read_cluster(struct mp_span greeting, struct mp_span *cluster)
 		   0;
 }
 
+/* Return true if the server's cluster had this ID before a recovery. */
+static bool
+had_cluster(struct mp_span greeting, const char *cluster)
+{
+	struct mp_cur c = mp_cur_span(greeting);
+	struct mp_span id;
+	struct mp_map m;
+	uint32_t n;
+
+	if (mp_read_mapping(&c, &m) < 0 || mp_get(&m, "former", &c) < 0 ||
+	    mp_read_array(&c, &n) < 0)
+		return false;
+	for (; n > 0 && mp_read_bytes(&c, &id) == 0; n--)
+		if (mp_span_eq(id, cluster))
+			return true;
+	return false;
+}
+
 bool
 client_clusters_differ(const char *a, const char *b)
 {
@@ -65,7 +83,8 @@ cluster_remember(struct conn *c, struct mp_span greeting)
 	if (conn_server(c) != cl->current)
 		return;
 	memcpy(cl->cluster, c->cluster, sizeof(cl->cluster));
-	if (cl->set->cluster[0] == '\0')
+	if (cl->set->cluster[0] == '\0' ||
+	    had_cluster(greeting, cl->set->cluster))
 		memcpy(cl->set->cluster, c->cluster, sizeof(c->cluster));
 	if (c->is_asked_again)
 		cluster_note_response(c);

@@ -188,6 +188,10 @@ logs append twice newer
 for topic in web lost twice; do
 	logs tail --cursor "$T/$topic" "$topic" >/dev/null
 done
+raftctl -t 60s -g streams tail -f --count 9 web >"$T/followed" 2>&1 &
+reader=$!
+child $reader
+wait_for 30 grep -q 6 "$T/followed"
 raftlab kill 1
 rm -r "$dir"
 mv "$T/backup" "$dir"
@@ -212,6 +216,9 @@ is_consumed "a Kafka consumer reaches the end of a recovered topic" \
 is_consumed "a Kafka consumer at a lost offset is at the end" web 6 ""
 seq 7 9 | logs append web
 seq 7 9 | logs append lost
+wait_for 60 gone $reader
+is "a running reader continues without a warning" \
+    "$(xargs <"$T/followed")" "$(seq 9 | xargs)"
 is "tail -n does not count the skipped offsets" \
     "$(for n in 2 3 4 5 9; do logs tail -n $n web | tr -d '\n'; echo; done |
 	xargs)" "89 789 3789 23789 123789"
