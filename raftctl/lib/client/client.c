@@ -913,8 +913,10 @@ waits_for_hello(const struct conn *c, const struct call *call)
 	if (servers_count(set) > 1 && (call->flags & CLIENT_READ) == 0 &&
 	    call_suits_any_server(call))
 		return true;
-	return c->uses_tls || c->is_unproven || set->group != NULL ||
-	       set->explain || trace_is_sampled(&call->trace);
+	if (c->is_unproven)
+		return true;
+	return c->uses_tls || set->group != NULL || set->explain ||
+	       trace_is_sampled(&call->trace);
 }
 
 /*
