@@ -13,21 +13,30 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include "raftctl/lib/program/replace_target.h"
 
 #define ATTRIBUTE "user.raftkit.origin"
 #define SUM_LEN 17		 /* with the newline */
 #define TEXT_LEN_MAX (16u << 20) /* far more than all partitions need */
 
+#define FNV_BASIS UINT64_C(0xcbf29ce484222325)
+#define FNV_PRIME UINT64_C(0x100000001b3)
+
+/* Continue the hash FNV-1a. */
+static uint64_t
+add_to_sum(uint64_t sum, struct mp_span bytes)
+{
+	for (size_t i = 0; i < bytes.len; i++)
+		sum = (sum ^ bytes.p[i]) * FNV_PRIME;
+	return sum;
+}
+
 static void
 print_sum(char sum[SUM_LEN + 1], struct mp_span text, struct mp_span origin)
 {
 	(void)snprintf(sum, SUM_LEN + 1, "%016llx\n",
-	    (unsigned long long)XXH64(
-		origin.p, origin.len, XXH64(text.p, text.len, 0)));
+	    (unsigned long long)add_to_sum(
+		add_to_sum(FNV_BASIS, text), origin));
 }
 
 /* Open the file NAME.origin.  Return -1 after an error. */

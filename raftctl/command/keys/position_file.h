@@ -7,7 +7,7 @@
  * NAME.origin if the file system has no room for that attribute.
  *
  * The origin is stored after 16 hexadecimal digits and a newline.  The digits
- * are a checksum of the file's content and the origin, so a position that
+ * are the FNV-1a hash of the file's content and the origin, so a position that
  * another program has changed has no origin.
  */
 #ifndef RAFTCTL_COMMAND_KEYS_POSITION_FILE_H

@@ -88,7 +88,7 @@ struct watch {
 	int end_signal;
 	bool had_terminal; /* only the handler has received that signal */
 	char last_id[ENTRY_ID_LEN + 1]; /* last handled entry, or "" */
-	/* subscriptions in a row at a server that has not reached the position */
+	/* subscriptions in a row whose position was not confirmed */
 	unsigned doubts;
 	bool begun;	      /* a server has accepted the watch before */
 	bool outage_reported; /* no server responds, and this was reported */

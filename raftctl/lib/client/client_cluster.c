@@ -6,9 +6,9 @@
  * restored cluster has a new ID, too.  Only the setting cluster_id makes it
  * refuse.  Each group has its own ID, and that setting names group 1.
  *
- * A spare needs a proof to win a race.  A client that has had a server compares the
- * cluster's ID.  A new client knows only the address of the late server.  It
- * requests the spare's members, and searches their addresses for that one.
+ * A spare needs a proof to win a race.  A client that has had a server compares
+ * the cluster's ID.  A new client knows only the address of the late server.
+ * It requests the spare's members, and searches their addresses for that one.
  *
  * Without a proof, the client waits for the late server as if there were no
  * race.  This happens behind a proxy, for example.
