@@ -31,12 +31,17 @@ add_to_sum(uint64_t sum, struct mp_span bytes)
 	return sum;
 }
 
+uint64_t
+position_hash(struct mp_span bytes)
+{
+	return add_to_sum(FNV_BASIS, bytes);
+}
+
 static void
 print_sum(char sum[SUM_LEN + 1], struct mp_span text, struct mp_span origin)
 {
 	(void)snprintf(sum, SUM_LEN + 1, "%016llx\n",
-	    (unsigned long long)add_to_sum(
-		add_to_sum(FNV_BASIS, text), origin));
+	    (unsigned long long)add_to_sum(position_hash(text), origin));
 }
 
 /* Open the file NAME.origin.  Return -1 after an error. */

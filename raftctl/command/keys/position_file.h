@@ -27,5 +27,7 @@ int write_position_text(
  * NULL if it has none.  The caller frees the string.
  */
 char *read_position_origin(const char *path, int fd);
+/* Return the FNV-1a hash.  Stored origins depend on its values. */
+uint64_t position_hash(struct mp_span);
 
 #endif

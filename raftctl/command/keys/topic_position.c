@@ -10,12 +10,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "raftctl/command/keys/position_file.h"
 #include "raftctl/lib/wire/registry.h"
 
 #define KEY_LEN_MAX (WIRE_KEY_LEN_MAX + ENTRY_ID_LEN)
 /* Only a restore or a recovery leads here, see revision_schedule.h. */
 #define JUMPED_REV_MIN UINT64_C(1000000000000)
+#define HASHED_LEN_MAX 1024 /* limits the work per entry */
 
 /* Read the number at the start of a key's value; 0 if there is none. */
 static enum wire_status
@@ -88,60 +91,103 @@ topic_check_position(const struct watch *w, uint64_t rev)
 	    w->last_id, topic_len > 100 ? 100 : topic_len, w->key);
 }
 
-/* Return true if the result of `list` has an entry that was not imported. */
-static bool
-has_own_entry(const struct watch *w, const struct mp_buf *result)
+uint64_t
+topic_entry_sum(struct mp_span record)
+{
+	struct mp_cur c = mp_cur_span(record);
+	struct mp_span value;
+	struct mp_map m;
+
+	if (mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_bytes(&m, "value", &value, SIZE_MAX) < 0)
+		return 0;
+	return value.len +
+	       position_hash(mp_span(value.p, MIN(value.len, HASHED_LEN_MAX)));
+}
+
+/* The last entry at or before a position. */
+struct found_entry {
+	char id[ENTRY_ID_LEN + 1]; /* "": there is none */
+	uint64_t sum;
+	bool is_appended; /* its ID is its revision, so it was not imported */
+};
+
+static void
+read_entry(
+    const struct watch *w, const struct mp_buf *result, struct found_entry *e)
 {
 	struct mp_cur c = mp_cur(result->data, result->len);
-	char id[ENTRY_ID_LEN + 1] = "";
 	const size_t topic_len = strlen(w->key);
-	struct mp_span key;
+	struct mp_span record, key;
 	struct mp_map m;
 	uint64_t created;
 	uint32_t count;
 
 	if (mp_read_mapping(&c, &m) < 0 || mp_get(&m, "records", &c) < 0 ||
 	    mp_read_array(&c, &count) < 0 || count == 0 ||
-	    mp_read_mapping(&c, &m) < 0 ||
+	    mp_read_raw(&c, &record) < 0)
+		return;
+	c = mp_cur_span(record);
+	if (mp_read_mapping(&c, &m) < 0 ||
 	    mp_get_bytes(&m, "key", &key, SIZE_MAX) < 0 ||
 	    mp_get_u64(&m, "create_rev", &created) < 0 ||
 	    key.len != topic_len + ENTRY_ID_LEN)
-		return false;
-	memcpy(id, key.p + topic_len, ENTRY_ID_LEN);
-	return strtoull(id, NULL, 10) == created;
+		return;
+	memcpy(e->id, key.p + topic_len, ENTRY_ID_LEN);
+	e->sum = topic_entry_sum(record);
+	e->is_appended = strtoull(e->id, NULL, 10) == created;
 }
 
-int
-topic_check_origin(const struct watch *w, const char *cluster, uint64_t rev)
+static int
+find_last_entry(const struct watch *w, struct found_entry *e)
 {
 	char end[KEY_LEN_MAX + 1];
 	struct client_answer a;
 	struct mp_buf b = {0};
 	int status = -1;
 
-	/* After a jump, new entries have higher IDs than all earlier ones.
-	 * topic_check_position() judges a position that is ahead. */
-	if (w->last_id[0] == '\0' || rev >= JUMPED_REV_MIN ||
-	    strtoull(w->last_id, NULL, 10) > rev)
-		return -1;
 	(void)snprintf(end, sizeof(end), "%s%s", w->key, w->last_id);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, w->key, strlen(w->key));
-	mp_put_map(&b, 4);
+	mp_put_map(&b, 3);
 	mp_put_kv_bin(&b, "to", end, strlen(end) + 1); /* the next key */
 	mp_put_kv_bool(&b, "reverse", true);
-	mp_put_kv_bool(&b, "keys_only", true);
 	mp_put_kv_u64(&b, "limit", 1);
 	cli_restart_timeout(w->cli);
 	if (cli_call(w->cli, "list", &b, CLIENT_READ, &a) != WIRE_OK)
 		status = wire_status_info(a.status)->exit;
-	else if (has_own_entry(w, &a.result))
-		status = cli_fail(w->cli, WIRE_COMPACTED,
+	else
+		read_entry(w, &a.result, e);
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+	return status;
+}
+
+int
+topic_check_origin(struct watch *w, const char *cluster, uint64_t rev)
+{
+	struct found_entry e = {.id = ""};
+	int status = w->last_id[0] != '\0' ? find_last_entry(w, &e) : -1;
+	const bool has_id = strcmp(e.id, w->last_id) == 0;
+
+	if (status >= 0 || e.id[0] == '\0' || (has_id && e.sum == w->last_sum))
+		return status;
+	status = topic_check_position(w, rev);
+	if (status >= 0)
+		return status;
+	if (rev < JUMPED_REV_MIN && (has_id || e.is_appended))
+		return cli_fail(w->cli, WIRE_COMPACTED,
 		    "position %s is from cluster %s, but the server belongs to "
 		    "%s, which has other entries before it; start again "
 		    "without the saved position",
 		    w->last_id, w->stream.cluster, cluster);
-	mp_buf_release(&b);
-	mp_buf_release(&a.result);
-	return status;
+	/* Usually a restore has lost the entry, and the reader knows the earlier
+	 * ones.  But it may have read another backup, or another topic. */
+	cli_warn(w->cli,
+	    "position %s is from another cluster, and this one lacks its "
+	    "entry: "
+	    "skipping the entries up to %s, which may be unread",
+	    w->last_id, e.id);
+	w->is_unsaved = true; /* warn only once */
+	return -1;
 }

@@ -13,9 +13,11 @@
  */
 int topic_check_position(const struct watch *, uint64_t rev);
 /*
- * Fail if the position is from another cluster, and the watch would skip
- * entries that were appended in `cluster`.  Otherwise like the function above.
+ * Check a position from another cluster.  Fail or warn if the watch may skip
+ * entries of `cluster` that it has not read.  Return like the function above.
  */
-int topic_check_origin(const struct watch *, const char *cluster, uint64_t rev);
+int topic_check_origin(struct watch *, const char *cluster, uint64_t rev);
+/* Return a checksum of the value in a record, to recognize a copy of it. */
+uint64_t topic_entry_sum(struct mp_span record);
 
 #endif

@@ -112,6 +112,8 @@ parse_position(struct watch *w, const char *text, const char *from)
 			return cli_fail(w->cli, WIRE_DATA,
 			    "'%s' does not contain the ID of an entry", from);
 		(void)snprintf(w->last_id, sizeof(w->last_id), "%s", text);
+		w->last_sum = 0;
+		w->is_unsaved = false;
 		return -1;
 	}
 	/* Refuse an empty file, because it is ambiguous: mktemp(1) may have
@@ -140,6 +142,15 @@ print_position(const struct watch *w, char *text, size_t size)
 			  : snprintf(text, size, "%llu\n%llu", since, dealt);
 }
 
+static void
+parse_origin(struct watch *w, char *text)
+{
+	(void)snprintf(w->stream.cluster, sizeof(w->stream.cluster), "%s",
+	    strsep(&text, " "));
+	if (text != NULL)
+		(void)units_u64(text, &w->last_sum);
+}
+
 /*
  * Read the saved watch position from the --cursor file.  A missing file is not
  * an error.
@@ -149,6 +160,7 @@ read_position_file(struct watch *w)
 {
 	char line[32] = "", next[32] = "0", *origin;
 	FILE *f = fopen(w->cursor, "re");
+	int status;
 
 	if (f == NULL && errno == ENOENT)
 		return -1;
@@ -159,30 +171,35 @@ read_position_file(struct watch *w)
 	if (fgets(next, sizeof(next), f) != NULL)
 		next[strcspn(next, "\r\n")] = '\0';
 	origin = read_position_origin(w->cursor, fileno(f));
-	if (origin != NULL)
-		(void)snprintf(
-		    w->stream.cluster, sizeof(w->stream.cluster), "%s", origin);
-	free(origin);
 	fclose(f);
 	if (!w->is_topic && next[0] != '\0' &&
 	    units_u64(next, &w->stream.handled) < 0)
-		return cli_fail(w->cli, WIRE_DATA,
+		status = cli_fail(w->cli, WIRE_DATA,
 		    "the second line of '%s' must be a number (the count of "
 		    "handled changes)",
 		    w->cursor);
-	return parse_position(w, line, w->cursor);
+	else
+		status = parse_position(w, line, w->cursor);
+	if (origin != NULL)
+		parse_origin(w, origin);
+	free(origin);
+	return status;
 }
 
 static int
 write_position_file(struct watch *w)
 {
-	char text[64];
+	char text[64], origin[CLIENT_CLUSTER_LEN_MAX + 24];
 	int len = print_position(w, text, sizeof(text) - 1);
 
 	text[len++] = '\n';
+	if (w->is_topic)
+		(void)snprintf(origin, sizeof(origin), "%s %llu",
+		    w->stream.cluster, (unsigned long long)w->last_sum);
+	else
+		(void)snprintf(origin, sizeof(origin), "%s", w->stream.cluster);
 	return write_position_text(w->cli, w->cursor,
-	    mp_span(text, (size_t)len),
-	    mp_span(w->stream.cluster, strlen(w->stream.cluster)));
+	    mp_span(text, (size_t)len), mp_span(origin, strlen(origin)));
 }
 
 /*
@@ -340,8 +357,10 @@ handle_event(struct watch *w, json_t *event)
 	if (!is_handled(status))
 		return status;
 	w->is_unsaved = true;
-	if (w->is_topic)
+	if (w->is_topic) {
 		memcpy(w->last_id, watch_entry_id(w, id), sizeof(id));
+		w->last_sum = topic_entry_sum(w->raw);
+	}
 	if (status < 0 && w->left != UINT64_MAX && --w->left == 0)
 		status = 0;
 	/* Without a handler, the position is stored only once per page. */
@@ -421,8 +440,8 @@ count_doubts(struct watch *w, bool is_doubtful)
 	if (w->doubts == 2)
 		cli_warn(w->cli,
 		    "the server has not reached revision %llu, and "
-		    "linearizable "
-		    "reads fail: it lags, or the store was replaced; waiting",
+		    "linearizable reads fail: it lags, or the store was "
+		    "replaced; waiting",
 		    (unsigned long long)watch_stream_seen_rev(&w->stream));
 }
 

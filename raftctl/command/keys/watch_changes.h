@@ -13,6 +13,7 @@
  * contains the number of changes and is omitted if that number is 0.  Earlier
  * releases ignore the second line, so they handle all changes of the unfinished
  * revision again.  The file's origin (position_file.h) is the cluster's ID.
+ * For a topic, a space and watch.last_sum follow.
  */
 #ifndef RAFTCTL_COMMAND_KEYS_WATCH_CHANGES_H
 #define RAFTCTL_COMMAND_KEYS_WATCH_CHANGES_H
@@ -88,6 +89,7 @@ struct watch {
 	int end_signal;
 	bool had_terminal; /* only the handler has received that signal */
 	char last_id[ENTRY_ID_LEN + 1]; /* last handled entry, or "" */
+	uint64_t last_sum;		/* its topic_entry_sum(); 0: unknown */
 	/* subscriptions in a row whose position was not confirmed */
 	unsigned doubts;
 	bool begun;	      /* a server has accepted the watch before */

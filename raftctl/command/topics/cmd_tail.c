@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/command/keys/topic_position.h"
 #include "raftctl/command/keys/watch_changes.h"
 #include "raftctl/command/topics/commands.h"
 #include "raftctl/command/topics/stream_tail.h"
@@ -153,7 +154,7 @@ find_last_entries(struct tail *t, uint64_t lines)
 	mp_put_kv_bin(&b, "to", end.data, strlen(t->watch.key) + 1);
 	mp_buf_release(&end);
 	mp_put_kv_bool(&b, "reverse", true);
-	mp_put_kv_bool(&b, "keys_only", true);
+	mp_put_kv_bool(&b, "keys_only", !t->only_new);
 	mp_put_kv_u64(&b, "limit", lines);
 	if (cli_call(cli, "list", &b, CLIENT_READ, &a) != WIRE_OK)
 		status = wire_status_info(a.status)->exit;
@@ -168,6 +169,8 @@ find_last_entries(struct tail *t, uint64_t lines)
 
 		if (mp_read_mapping(&record, &m) == 0)
 			(void)mp_get_bytes(&m, "key", &key, SIZE_MAX);
+		if (t->only_new)
+			t->watch.last_sum = topic_entry_sum(raw);
 	}
 	if (key.len > 0) {
 		mp_put_raw(&t->first, key.p, key.len);

@@ -44,6 +44,8 @@ old=$(ctl status -j | jq -r .cluster)
 ctl watch --initial --once --cursor rev site >out
 ctl tail --cursor entry log >out
 logs tail --cursor saved clicks >out
+ctl tail -n 0 --cursor end.entry log
+ctl export >exported
 raftsnap save --streams backup 2>>log
 logs append clicks lost
 logs tail -n 0 --cursor lost clicks
@@ -70,6 +72,8 @@ is "a stream's cursor survives a restart" "$(from lost)" more
 cp -a rev copy
 is "a watch's cursor survives a restart" \
     "$(ctl watch --once --cursor copy site 2>&1 | jq -r .value)" more
+ctl append log unread
+raftsnap save --streams later 2>>log
 stop
 
 # ---- another cluster
@@ -148,6 +152,39 @@ ctl append log after
 is "an offset within the backup stays valid" "$(from saved)" "1 2 3"
 like "an offset after the backup skips no new record" \
     "$(from lost)" "*before a restore* old1 1 2 3"
-is "the ID of a lost entry stays valid" \
-    "$(ctl tail --cursor lost.entry log 2>&1)" after
+like "the ID of a lost entry stays valid, with a warning" \
+    "$(ctl tail --cursor lost.entry log 2>&1 | xargs)" "*lacks its entry* after"
+stop
+
+# ---- a second restore, from a later backup
+
+raftsnap restore later again -m "1=unix:$T/p" >out 2>>log
+serve again/1
+like "tail warns that it skips the entries of another backup" \
+    "$(ctl tail --cursor lost.entry log 2>&1)" "*may be unread"
+is "it warns only once" "$(ctl tail --cursor lost.entry log 2>&1)" ""
+stop
+
+# ---- moves that keep the revisions small
+
+raftsnap restore --advance 1000 later short -m "1=unix:$T/p" >out 2>>log
+serve short/1
+for name in entry end.entry; do
+	cp -a $name copy
+	is "the cursor '$name' survives a restore with --advance" \
+	    "$(ctl tail --cursor copy log 2>&1 | xargs)" "lost unread"
+done
+stop
+serve imported
+ctl import <exported >out
+ctl append log next
+is "a cursor survives an import" "$(ctl tail --cursor entry log 2>&1)" next
+stop
+serve small
+ctl append log first
+must_fail "tail -n 0 refuses a position that is ahead" 75 \
+    ctl tail -n 0 --cursor end.entry log
+for _ in 1 2 3; do ctl append log more; done
+must_fail "the refused cursor keeps its origin" 75 \
+    ctl tail --cursor end.entry log
 end
