@@ -25,13 +25,15 @@ bool
 origin_continues(
     const struct offset_origin *old, const struct offset_origin *now)
 {
-	const bool has_moved =
-	    client_clusters_differ(old->cluster, now->cluster);
+	return !client_clusters_differ(old->cluster, now->cluster) &&
+	       (old->born == 0 || now->born == 0 || old->born == now->born);
+}
 
-	if (old->born == 0 || now->born == 0)
-		return !has_moved;
-	return old->born == now->born &&
-	       (!has_moved || now->skipped > old->skipped);
+bool
+origin_is_recovered(
+    const struct offset_origin *old, const struct offset_origin *now)
+{
+	return old->born == now->born && now->skipped > old->skipped;
 }
 
 void

@@ -25,6 +25,9 @@ struct offset_origin origin_of_result(
 /* Return true unless the history `now` may have reused the offsets of `old`. */
 bool origin_continues(
     const struct offset_origin *old, const struct offset_origin *now);
+/* Return true if `now` looks like `old` after a recovery.  That is no proof. */
+bool origin_is_recovered(
+    const struct offset_origin *old, const struct offset_origin *now);
 /* Move an offset that is valid in the history `now` into that history. */
 void origin_update(struct offset_origin *, const struct offset_origin *now);
 /* Append the line of a partition, unless its origin is unknown. */

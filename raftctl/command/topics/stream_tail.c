@@ -521,41 +521,54 @@ set_first_offsets(struct tail *t)
 
 /* The batch that contains or follows an offset. */
 struct found_batch {
-	bool exists;
+	bool exists, is_compacted;
 	uint64_t offset, time; /* 0 if it does not exist */
 	struct offset_origin origin;
 };
+
+static void
+put_batch_query(struct mp_buf *b, const struct tail *t, const struct part *p,
+    uint64_t offset)
+{
+	mp_put_array(b, 4);
+	mp_put_bin(b, t->options->topic, strlen(t->options->topic));
+	mp_put_u64(b, p->number);
+	mp_put_u64(b, offset);
+	mp_put_map(b, 1);
+	mp_put_kv_u64(b, "bytes", 1);
+}
+
+static struct found_batch
+parse_batch(const struct client_answer *a)
+{
+	struct mp_cur c = mp_cur(a->result.data, a->result.len);
+	struct found_batch b = {.exists = false};
+	struct mp_map m;
+	uint32_t count;
+
+	if (a->status != WIRE_OK || mp_read_mapping(&c, &m) < 0)
+		return b;
+	b.origin = origin_of_result(&m, a->cluster);
+	b.exists = mp_get(&m, "entries", &c) == 0 &&
+		   mp_read_array(&c, &count) == 0 && count > 0 &&
+		   mp_read_mapping(&c, &m) == 0 &&
+		   mp_get_u64(&m, "offset", &b.offset) == 0 &&
+		   mp_get_u64(&m, "time", &b.time) == 0 &&
+		   mp_opt_bool(&m, "compacted", &b.is_compacted) == 0;
+	return b;
+}
 
 static int
 find_batch(struct tail *t, const struct part *p, uint64_t offset,
     struct found_batch *found)
 {
 	struct client_answer a;
-	struct mp_cur c, entries;
-	struct mp_buf b;
-	struct mp_map m;
-	uint32_t count;
+	struct mp_buf b = {0};
 	int status;
 
-	mp_buf_init(&b);
-	mp_put_array(&b, 4);
-	mp_put_bin(&b, t->options->topic, strlen(t->options->topic));
-	mp_put_u64(&b, p->number);
-	mp_put_u64(&b, offset);
-	mp_put_map(&b, 1);
-	mp_put_kv_u64(&b, "bytes", 1);
+	put_batch_query(&b, t, p, offset);
 	status = call_stream(t, "stream.read", &b, &a);
-	c = mp_cur(a.result.data, a.result.len);
-	*found = (struct found_batch){.exists = false};
-	if (a.status == WIRE_OK && mp_read_mapping(&c, &m) == 0) {
-		found->origin = origin_of_result(&m, a.cluster);
-		found->exists = mp_get(&m, "entries", &entries) == 0 &&
-				mp_read_array(&entries, &count) == 0 &&
-				count > 0 &&
-				mp_read_mapping(&entries, &m) == 0 &&
-				mp_get_u64(&m, "offset", &found->offset) == 0 &&
-				mp_get_u64(&m, "time", &found->time) == 0;
-	}
+	*found = parse_batch(&a);
 	mp_buf_release(&a.result);
 	return status;
 }
@@ -635,6 +648,7 @@ static int
 judge_offset(struct tail *t, const struct part *p,
     const struct offset_origin *now, bool *is_valid)
 {
+	const bool is_recovered = origin_is_recovered(&p->origin, now);
 	struct found_batch b;
 	int status = find_batch(t, p, p->next - 1, &b);
 
@@ -642,13 +656,15 @@ judge_offset(struct tail *t, const struct part *p,
 		return status;
 	/* A backup has the record before the offset, unless it is too old. */
 	if (b.exists && b.offset < p->next) {
-		*is_valid = b.time == p->origin.time;
+		*is_valid =
+		    b.time == p->origin.time ||
+		    (is_recovered && (b.is_compacted || p->origin.time == 0));
 		return -1;
 	}
 	/* The offset is in a gap, or compaction has removed that record. */
 	status = find_batch(t, p, p->start, &b);
-	*is_valid = !b.exists || b.offset >= p->next || now->born == 0 ||
-		    p->origin.born == 0;
+	*is_valid = is_recovered || !b.exists || b.offset >= p->next ||
+		    now->born == 0 || p->origin.born == 0;
 	return status;
 }
 
@@ -675,13 +691,37 @@ enter_history(struct tail *t, struct part *p, const struct offset_origin *now)
 			  "recovery"
 			: "another topic of this name");
 		p->next = p->start;
+		p->origin.time = 0;
 		t->is_unsaved = true;
 	}
 	origin_update(&p->origin, now);
 	return -1;
 }
 
-/* Check the offsets of a cursor, even if their partitions have nothing new. */
+/*
+ * Note the time of the record before an offset that no read has led to, as with
+ * -n 0.  Ignore errors, because the user has not asked for that record.
+ */
+static void
+find_origin_time(struct tail *t, struct part *p)
+{
+	struct client_answer a;
+	struct found_batch found;
+	struct mp_buf b = {0};
+
+	put_batch_query(&b, t, p, p->next - 1);
+	cli_restart_timeout(t->cli);
+	(void)cli_try_call(t->cli, "stream.read", &b, CLIENT_READ | CLIENT_ONCE,
+	    UINT32_MAX, &a);
+	found = parse_batch(&a);
+	if (found.exists && found.offset < p->next &&
+	    origin_continues(&p->origin, &found.origin))
+		p->origin.time = found.time;
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+}
+
+/* Check the first offsets, even if their partitions have nothing new. */
 static int
 check_origins(struct tail *t)
 {
@@ -696,6 +736,8 @@ check_origins(struct tail *t)
 		status = find_batch(t, p, p->next, &b);
 		if (status < 0 && !t->is_discarded)
 			status = enter_history(t, p, &b.origin);
+		if (status < 0 && p->next > p->start && p->origin.time == 0)
+			find_origin_time(t, p);
 	}
 	return status;
 }
@@ -1072,7 +1114,7 @@ tail_stream(const struct stream_tail_options *options)
 		status = find_first_records(&t);
 	if (status < 0)
 		status = update_parts(&t);
-	if (status < 0 && options->cursor != NULL)
+	if (status < 0 && (options->cursor != NULL || options->follow))
 		status = check_origins(&t);
 	if (status < 0)
 		status = store_offsets(&t);

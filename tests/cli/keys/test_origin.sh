@@ -44,6 +44,7 @@ old=$(ctl status -j | jq -r .cluster)
 ctl watch --initial --once --cursor rev site >out
 ctl tail --cursor entry log >out
 logs tail --cursor saved clicks >out
+logs tail -n 0 --cursor skipped clicks
 ctl tail -n 0 --cursor end.entry log
 ctl export >exported
 raftsnap save --streams backup 2>>log
@@ -150,10 +151,26 @@ serve restored/1
 seq 3 | logs append clicks
 ctl append log after
 is "an offset within the backup stays valid" "$(from saved)" "1 2 3"
+is "so does an offset from -n 0" "$(from skipped)" "1 2 3"
 like "an offset after the backup skips no new record" \
     "$(from lost)" "*before a restore* old1 1 2 3"
 like "the ID of a lost entry stays valid, with a warning" \
     "$(ctl tail --cursor lost.entry log 2>&1 | xargs)" "*lacks its entry* after"
+dir=restored/1/groups/$(logs status -j | jq .group)
+stop
+
+# ---- a recovery after the restore
+
+raftwal stat -j "$dir" | jq '.identity as $i | .groups[0] | {format: 1,
+    cluster: $i.cluster, new_cluster: ("ab" * 16), epoch: 1, group,
+    term: (.term + 1), donor: {id: 1, uuid: $i.uuid, last, last_term},
+    members: [.config.members[] | {id, address}], removed: []}' >plan
+raftwal recover --plan plan --write --confirm "$(jq -r .cluster plan)" "$dir" \
+    >out 2>>log || exit 71
+serve restored/1
+is "an offset stays valid after a recovery" "$(from saved)" "1 2 3"
+like "a recovery does not hide the restore before it" \
+    "$(from lost)" "*before a restore* old1 1 2 3"
 stop
 
 # ---- a second restore, from a later backup
