@@ -16,6 +16,9 @@
 #include "raftctl/lib/program/replace_target.h"
 
 #define ATTRIBUTE "user.raftkit.origin"
+#define ORIGIN ".origin"
+#define NEW_ORIGIN ".origin.new"
+#define ORIGIN_FLAGS (O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
 #define SUM_LEN 17		 /* with the newline */
 #define TEXT_LEN_MAX (16u << 20) /* far more than all partitions need */
 
@@ -44,16 +47,12 @@ print_sum(char sum[SUM_LEN + 1], struct mp_span text, struct mp_span origin)
 	    (unsigned long long)add_to_sum(position_hash(text), origin));
 }
 
-/* Open the file NAME.origin.  Return -1 after an error. */
-static int
-open_origin_file(const char *file, int flags)
+/* Append a suffix to a path.  Return false if the result is too long. */
+static bool
+add_suffix(char path[PATH_MAX], const char *file, const char *suffix)
 {
-	char path[PATH_MAX];
-
-	if ((size_t)snprintf(path, sizeof(path), "%s.origin", file) >=
-	    sizeof(path))
-		return -1;
-	return open(path, flags | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0666);
+	return (size_t)snprintf(path, PATH_MAX, "%s%s", file, suffix) <
+	       PATH_MAX;
 }
 
 /* ---- reading ------------------------------------------------------------- */
@@ -74,41 +73,62 @@ read_whole(int fd)
 	return text;
 }
 
-/* Return the checksum and the origin as a string, or NULL. */
+/* Like read_whole(), for the attribute. */
 static char *
-read_stored_origin(const char *path, int fd)
+read_attribute(int fd)
 {
 	const ssize_t len = fgetxattr(fd, ATTRIBUTE, NULL, 0);
-	char file[PATH_MAX], *stored;
+	char *stored = len >= 0 ? calloc(1, (size_t)len + 1) : NULL;
 
-	if (len >= 0) {
-		stored = calloc(1, (size_t)len + 1);
-		if (stored != NULL)
-			(void)fgetxattr(fd, ATTRIBUTE, stored, (size_t)len);
-		return stored;
-	}
-	if (!target_file(path, file) ||
-	    (fd = open_origin_file(file, O_RDONLY)) < 0)
+	if (stored != NULL)
+		(void)fgetxattr(fd, ATTRIBUTE, stored, (size_t)len);
+	return stored;
+}
+
+/* Like read_whole(), for a file beside the position. */
+static char *
+read_origin_file(const char *path, const char *suffix)
+{
+	char file[PATH_MAX], name[PATH_MAX], *stored;
+	int fd;
+
+	if (!target_file(path, file) || !add_suffix(name, file, suffix) ||
+	    (fd = open(name, O_RDONLY | ORIGIN_FLAGS)) < 0)
 		return NULL;
 	stored = read_whole(fd);
 	(void)close(fd);
 	return stored;
 }
 
-char *
-read_position_origin(const char *path, int fd)
+/* Free `stored`.  Return its origin if that belongs to the text, else NULL. */
+static char *
+take_origin(char *stored, const char *text)
 {
-	char *text = read_whole(fd), *stored = read_stored_origin(path, fd);
 	char sum[SUM_LEN + 1], *origin = NULL;
 
-	if (text != NULL && stored != NULL && strlen(stored) > SUM_LEN) {
+	if (stored != NULL && strlen(stored) > SUM_LEN) {
 		print_sum(sum, mp_span(text, strlen(text)),
 		    mp_span(stored + SUM_LEN, strlen(stored + SUM_LEN)));
 		if (memcmp(sum, stored, SUM_LEN) == 0)
 			origin = strdup(stored + SUM_LEN);
 	}
-	free(text);
 	free(stored);
+	return origin;
+}
+
+char *
+read_position_origin(const char *path, int fd)
+{
+	char *text = read_whole(fd), *origin;
+
+	if (text == NULL)
+		return NULL;
+	origin = take_origin(read_attribute(fd), text);
+	if (origin == NULL)
+		origin = take_origin(read_origin_file(path, ORIGIN), text);
+	if (origin == NULL) /* the writer has stopped between its renames */
+		origin = take_origin(read_origin_file(path, NEW_ORIGIN), text);
+	free(text);
 	return origin;
 }
 
@@ -138,15 +158,19 @@ set_attribute(int fd, const struct mp_buf *stored)
 	return fsetxattr(fd, ATTRIBUTE, stored->data, stored->len, 0) == 0;
 }
 
-static void
-write_origin_file(const char *file, const struct mp_buf *stored)
+/* Create the file `name` for the next origin.  Return false after an error. */
+static bool
+write_new_origin(
+    char name[PATH_MAX], const char *file, const struct mp_buf *stored)
 {
-	const int fd = open_origin_file(file, O_WRONLY | O_CREAT | O_TRUNC);
+	int fd;
 
-	if (fd < 0)
-		return;
+	if (!add_suffix(name, file, NEW_ORIGIN) ||
+	    (fd = open(
+		 name, O_WRONLY | O_CREAT | O_TRUNC | ORIGIN_FLAGS, 0666)) < 0)
+		return false;
 	target_inherit(fd, file);
-	(void)write_whole(fd, stored->data, stored->len, false);
+	return write_whole(fd, stored->data, stored->len, true);
 }
 
 static int
@@ -166,23 +190,23 @@ static int
 replace_file(struct cli *cli, const char *file, struct mp_span text,
     const struct mp_buf *stored)
 {
-	char new_file[PATH_MAX];
-	bool has_attribute;
+	char new_file[PATH_MAX], new_origin[PATH_MAX], origin[PATH_MAX];
+	bool has_origin_file;
 	int fd, status;
 
-	if ((size_t)snprintf(new_file, sizeof(new_file), "%s.new", file) >=
-	    sizeof(new_file))
+	if (!add_suffix(new_file, file, ".new"))
 		return cli_usage(
 		    cli, "the file name given with --cursor is too long");
 	fd = open(new_file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
 	if (fd < 0)
 		return cli_fail_file(cli, CLI_EXIT_IO, "create", new_file);
-	has_attribute = set_attribute(fd, stored);
+	has_origin_file = !set_attribute(fd, stored) &&
+			  write_new_origin(new_origin, file, stored);
 	target_inherit(fd, file);
 	if (write_whole(fd, text.p, text.len, true) &&
 	    rename(new_file, file) == 0) {
-		if (!has_attribute)
-			write_origin_file(file, stored);
+		if (has_origin_file && add_suffix(origin, file, ORIGIN))
+			(void)rename(new_origin, origin);
 		return -1;
 	}
 	status = cli_fail_file(cli, CLI_EXIT_IO, "write", file);

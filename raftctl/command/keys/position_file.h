@@ -4,7 +4,8 @@
  * A position has an origin: a text that names the history in which it is valid.
  * Scripts and earlier releases read the file, so the origin is not part of the
  * content.  It is in the extended attribute user.raftkit.origin, or in the file
- * NAME.origin if the file system has no room for that attribute.
+ * NAME.origin if the file system has no room for that attribute.  Until the
+ * position is replaced, its next origin is in NAME.origin.new.
  *
  * The origin is stored after 16 hexadecimal digits and a newline.  The digits
  * are the FNV-1a hash of the file's content and the origin, so a position that

@@ -139,6 +139,14 @@ if [ -z "$(missing mount)" ]; then
 		raftctl -t 30s topic rm again &&
 		raftctl -t 30s -g logs append again 2 && $read' 2>&1 | xargs)" \
 	    "1 at at.origin *another topic* 2"
+	# The directory stops the last step, as a crash would.
+	like "the origin is stored before the position" \
+	    "$(unshare -m sh -c 'mount -t ramfs none plain &&
+		read="raftctl -t 30s -g logs tail --cursor plain/at again" &&
+		mkdir plain/at.origin && $read &&
+		raftctl -t 30s topic rm again &&
+		raftctl -t 30s -g logs append again 3 && $read' 2>&1 | xargs)" \
+	    "2 *another topic* 3"
 else
 	skip "the origin is in a file" "needs $(missing mount)"
 fi
