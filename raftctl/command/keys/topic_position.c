@@ -138,13 +138,12 @@ read_entry(
 	e->is_appended = strtoull(e->id, NULL, 10) == created;
 }
 
-static int
-find_last_entry(const struct watch *w, struct found_entry *e)
+static enum wire_status
+find_last_entry(
+    const struct watch *w, struct found_entry *e, struct client_answer *a)
 {
 	char end[KEY_LEN_MAX + 1];
-	struct client_answer a;
 	struct mp_buf b = {0};
-	int status = -1;
 
 	(void)snprintf(end, sizeof(end), "%s%s", w->key, w->last_id);
 	mp_put_array(&b, 2);
@@ -154,24 +153,39 @@ find_last_entry(const struct watch *w, struct found_entry *e)
 	mp_put_kv_bool(&b, "reverse", true);
 	mp_put_kv_u64(&b, "limit", 1);
 	cli_restart_timeout(w->cli);
-	if (cli_call(w->cli, "list", &b, CLIENT_READ, &a) != WIRE_OK)
-		status = wire_status_info(a.status)->exit;
-	else
-		read_entry(w, &a.result, e);
+	if (cli_try_call(w->cli, "list", &b, CLIENT_READ, UINT32_MAX, a) ==
+	    WIRE_OK)
+		read_entry(w, &a->result, e);
 	mp_buf_release(&b);
-	mp_buf_release(&a.result);
-	return status;
+	mp_buf_release(&a->result);
+	return a->status;
+}
+
+void
+topic_find_sum(struct watch *w)
+{
+	struct found_entry e = {.id = ""};
+	struct client_answer a;
+
+	if (w->last_id[0] != '\0' && w->last_sum == 0 &&
+	    find_last_entry(w, &e, &a) == WIRE_OK &&
+	    strcmp(e.id, w->last_id) == 0)
+		w->last_sum = e.sum;
 }
 
 int
 topic_check_origin(struct watch *w, const char *cluster, uint64_t rev)
 {
 	struct found_entry e = {.id = ""};
-	int status = w->last_id[0] != '\0' ? find_last_entry(w, &e) : -1;
-	const bool has_id = strcmp(e.id, w->last_id) == 0;
+	struct client_answer a;
+	bool has_id;
+	int status;
 
-	if (status >= 0 || e.id[0] == '\0' || (has_id && e.sum == w->last_sum))
-		return status;
+	if (w->last_id[0] != '\0' && find_last_entry(w, &e, &a) != WIRE_OK)
+		return cli_error(w->cli, &a.error);
+	has_id = strcmp(e.id, w->last_id) == 0;
+	if (e.id[0] == '\0' || (has_id && e.sum == w->last_sum))
+		return -1;
 	status = topic_check_position(w, rev);
 	if (status >= 0)
 		return status;

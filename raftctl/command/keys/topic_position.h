@@ -17,6 +17,8 @@ int topic_check_position(const struct watch *, uint64_t rev);
  * entries of `cluster` that it has not read.  Return like the function above.
  */
 int topic_check_origin(struct watch *, const char *cluster, uint64_t rev);
+/* Try to set last_sum, if the position came without it. */
+void topic_find_sum(struct watch *);
 /* Return a checksum of the value in a record, to recognize a copy of it. */
 uint64_t topic_entry_sum(struct mp_span record);
 

@@ -695,6 +695,8 @@ report_all_keys(struct watch *w)
 		status = topic_check_position(w, l.rev);
 	if (status >= 0)
 		return status;
+	if (w->is_topic && !w->only_existing)
+		topic_find_sum(w);
 	w->synced = true;
 	/* The handler must also learn that there are no keys. */
 	if (w->settle_ms != 0)

@@ -188,6 +188,9 @@ serve again/1
 like "tail warns that it skips the entries of another backup" \
     "$(ctl tail --cursor lost.entry log 2>&1)" "*may be unread"
 is "it warns only once" "$(ctl tail --cursor lost.entry log 2>&1)" ""
+ctl tail --reader idle log >out
+follow idle --explain tail -f --reader idle --count 1 log
+wait_for 60 has_line idle.err watch
 stop
 
 # ---- moves that keep the revisions small
@@ -199,6 +202,11 @@ for name in entry end.entry; do
 	is "the cursor '$name' survives a restore with --advance" \
 	    "$(ctl tail --cursor copy log 2>&1 | xargs)" "lost unread"
 done
+ctl append log next
+# shellcheck disable=SC2154
+wait_for 60 gone "$idle"
+is "so does a running reader that has read nothing yet" \
+    "$(cat idle.out) $(grep -c position idle.err)" "next 0"
 stop
 serve imported
 ctl import <exported >out
