@@ -183,9 +183,14 @@ topic_check_origin(struct watch *w, const char *cluster, uint64_t rev)
 
 	if (w->last_id[0] != '\0' && find_last_entry(w, &e, &a) != WIRE_OK)
 		return cli_error(w->cli, &a.error);
-	has_id = strcmp(e.id, w->last_id) == 0;
-	if (e.id[0] == '\0' || (has_id && e.sum == w->last_sum))
+	if (e.id[0] == '\0')
 		return -1;
+	has_id = strcmp(e.id, w->last_id) == 0;
+	if (has_id && e.sum == w->last_sum) {
+		/* Store the new origin before the entry is deleted. */
+		w->is_unsaved |= w->cursor != NULL;
+		return -1;
+	}
 	status = topic_check_position(w, rev);
 	if (status >= 0)
 		return status;
@@ -195,13 +200,13 @@ topic_check_origin(struct watch *w, const char *cluster, uint64_t rev)
 		    "%s, which has other entries before it; start again "
 		    "without the saved position",
 		    w->last_id, w->stream.cluster, cluster);
-	/* Usually a restore has lost the entry, and the reader knows the earlier
-	 * ones.  But it may have read another backup, or another topic. */
+	/* Usually a restore has lost the entry, and the earlier ones were read.
+	 * But the reader may have used another backup, or another topic. */
 	cli_warn(w->cli,
 	    "position %s is from another cluster, and this one lacks its "
 	    "entry: "
 	    "skipping the entries up to %s, which may be unread",
 	    w->last_id, e.id);
-	w->is_unsaved = true; /* warn only once */
+	w->is_unsaved |= w->cursor != NULL; /* warn only once */
 	return -1;
 }
