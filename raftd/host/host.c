@@ -219,7 +219,7 @@ handle_forward(struct host *h, uint64_t peer, const struct frame *f)
 		h->turn.forwards_until = h->now.mono_ns + h->opt.election_ns;
 	is_valid = read_call(fw.call, &call);
 	if (is_valid && mp_span_eq(call.method, PARKED_CANCEL)) {
-		parked_handle_cancel(h, peer, &fw);
+		parked_handle_cancel(h, peer, &fw, call.params);
 		return 0;
 	}
 	r = request_new(&h->requests.pool);
@@ -379,12 +379,19 @@ host_client_traced(struct host *h, uint64_t client, const struct frame *f,
 }
 
 void
+host_client_ended(struct host *h, uint64_t client)
+{
+	parked_client_ended(h, client);
+}
+
+void
 host_client_gone(struct host *h, uint64_t client)
 {
 	struct request_queue *q = &h->requests.queue[REQUEST_WAITING];
 	struct request *r, *tmp;
 
 	watchers_client_gone(h, client);
+	parked_client_gone(h, client);
 	/* Cancel the requests that have not begun.  The other requests
 	 * continue, but their answers are dropped. */
 	TAILQ_FOREACH_SAFE (r, q, link, tmp) {

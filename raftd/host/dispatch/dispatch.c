@@ -389,6 +389,7 @@ forward_request(struct host *h, struct request *r, uint64_t leader)
 	r->until_ns = 0;
 	explain_request_started(h, r);
 	request_move(h, r, REQUEST_FORWARDED);
+	parked_note_forward(h, r);
 }
 
 /*
@@ -687,6 +688,7 @@ dispatch_peer_lost(struct host *h, uint64_t peer)
 {
 	struct request *r, *tmp;
 
+	parked_peer_lost(h, peer);
 	TAILQ_FOREACH_SAFE (
 	    r, &h->requests.queue[REQUEST_FORWARDED], link, tmp) {
 		if (r->sent_to != peer)

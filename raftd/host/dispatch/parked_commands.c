@@ -113,10 +113,33 @@ check_arrivals(struct host *h)
 		s = h->ops->supply->find(h->fsm, r->params, NULL);
 		if (has_work(h, r, s))
 			release(h, r);
-		else if (s.is_over)
+		else if (s.is_over || r->is_hurried)
 			parked_answer_no_work(h, r);
 		else
 			park(h, r);
+	}
+}
+
+/*
+ * End the hurried commands that would wait for a leader, or go to a leader for
+ * the second time.  They could get work that is added meanwhile.
+ */
+static void
+end_hurried(struct host *h)
+{
+	const bool has_leader =
+	    h->st.role == RAFT_LEADER ||
+	    (h->st.leader != RAFT_NONE && host_is_linked(h, h->st.leader));
+	struct request *r, *tmp;
+
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp) {
+		if (!r->is_hurried)
+			continue;
+		if (!has_leader)
+			answer_error(h, r, WIRE_NO_LEADER,
+			    "this server cannot reach a leader");
+		else if (r->sent_to != RAFT_NONE)
+			parked_answer_no_work(h, r);
 	}
 }
 
@@ -140,6 +163,7 @@ parked_turn(struct host *h)
 		while ((r = TAILQ_FIRST(&h->requests.queue[REQUEST_PARKED])) !=
 		       NULL)
 			unpark(h, r);
+	end_hurried(h);
 	if (parked_is_due(h))
 		check_parked(h);
 	h->requests.has_ended_release = false;
@@ -148,7 +172,7 @@ parked_turn(struct host *h)
 		check_arrivals(h);
 }
 
-/* ---- lost rights --------------------------------------------------------- */
+/* ---- the early end of a wait --------------------------------------------- */
 
 bool
 parked_may_wait(const struct request *r)
@@ -159,14 +183,18 @@ parked_may_wait(const struct request *r)
 }
 
 static void
-send_cancel(struct host *h, const struct request *r)
+send_cancel(struct host *h, const struct request *r, bool only_hurries)
 {
 	struct forward f = {
 	    .group = h->group_id, .nonce = h->nonce, .id = r->id};
 	struct mp_buf call = {0};
 
+	if (host_level(h) < FSM_LEVEL_TIMERS)
+		return; /* the leader may not know the message */
 	mp_put_str(&call, PARKED_CANCEL);
-	mp_put_array(&call, 0);
+	mp_put_array(&call, only_hurries);
+	if (only_hurries)
+		mp_put_bool(&call, true);
 	f.call = mp_span(call.data, call.len);
 	mp_buf_reset(&h->wire);
 	forward_put(&h->wire, &f);
@@ -180,27 +208,98 @@ parked_deny(struct host *h, struct request *r)
 {
 	const bool is_forwarded = r->state == REQUEST_FORWARDED;
 
-	if (is_forwarded && host_level(h) >= FSM_LEVEL_TIMERS)
-		send_cancel(h, r);
+	if (is_forwarded)
+		send_cancel(h, r, false);
 	answer_error(h, r,
 	    is_forwarded || r->maybe_applied ? WIRE_UNKNOWN : WIRE_DENIED,
 	    "the access rules have changed, and no longer allow this request");
 }
 
 void
-parked_handle_cancel(struct host *h, uint64_t peer, const struct forward *f)
+parked_note_forward(struct host *h, const struct request *r)
 {
-	static const enum request_state states[] = {
-	    REQUEST_PARKED, REQUEST_WAITING};
-	struct request *r;
+	if (r->is_hurried)
+		send_cancel(h, r, true);
+}
 
-	for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++)
-		TAILQ_FOREACH (r, &h->requests.queue[states[i]], link) {
+static void
+hurry(struct host *h, struct request *r)
+{
+	r->is_hurried = true;
+	if (r->state == REQUEST_PARKED)
+		parked_answer_no_work(h, r);
+	else if (r->state == REQUEST_FORWARDED)
+		send_cancel(h, r, true);
+}
+
+static void
+cancel(struct host *h, struct request *r)
+{
+	answer_error(h, r, WIRE_NOT_APPLIED,
+	    "the request was cancelled before it started");
+}
+
+static const enum request_state wait_states[] = {
+    REQUEST_PARKED, REQUEST_WAITING, REQUEST_FORWARDED};
+#define WAIT_STATES (sizeof(wait_states) / sizeof(wait_states[0]))
+
+void
+parked_client_ended(struct host *h, uint64_t client)
+{
+	struct request *r, *tmp;
+
+	for (size_t i = 0; i < WAIT_STATES; i++)
+		TAILQ_FOREACH_SAFE (
+		    r, &h->requests.queue[wait_states[i]], link, tmp)
+			if (r->client == client && parked_may_wait(r))
+				hurry(h, r);
+}
+
+void
+parked_client_gone(struct host *h, uint64_t client)
+{
+	struct request *r, *tmp;
+
+	TAILQ_FOREACH_SAFE (
+	    r, &h->requests.queue[REQUEST_FORWARDED], link, tmp) {
+		if (r->client != client || !parked_may_wait(r))
+			continue;
+		send_cancel(h, r, false);
+		r->is_notify = true;
+		cancel(h, r);
+	}
+}
+
+void
+parked_peer_lost(struct host *h, uint64_t peer)
+{
+	struct request *r, *tmp;
+
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_PARKED], link, tmp)
+		if (r->peer == peer)
+			cancel(h, r);
+}
+
+void
+parked_handle_cancel(struct host *h, uint64_t peer, const struct forward *f,
+    struct mp_span params)
+{
+	struct mp_cur c = mp_cur_span(params);
+	bool only_hurries = false;
+	struct request *r;
+	uint32_t count;
+
+	if (mp_read_array(&c, &count) == 0 && count > 0)
+		(void)mp_read_bool(&c, &only_hurries);
+	for (size_t i = 0; i < WAIT_STATES; i++)
+		TAILQ_FOREACH (r, &h->requests.queue[wait_states[i]], link) {
 			if (r->peer != peer || r->peer_nonce != f->nonce ||
 			    r->msgid != f->id || !parked_may_wait(r))
 				continue;
-			answer_error(h, r, WIRE_NOT_APPLIED,
-			    "the request was cancelled before it started");
+			if (only_hurries)
+				hurry(h, r);
+			else
+				cancel(h, r);
 			return;
 		}
 }

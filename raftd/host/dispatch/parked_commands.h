@@ -20,7 +20,7 @@
 
 /*
  * Longest wait.  It limits the time in which a job can go to a worker that has
- * died, because the leader does not see the connection of a follower's client.
+ * died with its machine, so that its connection stays open.
  */
 #define PARK_MS_MAX 1000
 
@@ -44,7 +44,29 @@ bool parked_may_wait(const struct request *);
  * forwarded, send PARKED_CANCEL to the leader under the same ID.
  */
 void parked_deny(struct host *, struct request *);
+
+/*
+ * A worker whose connection has closed must get no job.  The end of its input
+ * looks the same as a half-close, after which a client still reads.  Such a
+ * client's commands therefore get the work that exists, but do not wait.
+ *
+ * NOTE: a server must not return a job whose response it cannot deliver.  The
+ * worker may have repeated its claim at another server, and run the job.
+ */
+void parked_client_ended(struct host *, uint64_t client);
+/* Cancel the forwarded commands of a client that cannot get a response. */
+void parked_client_gone(struct host *, uint64_t client);
+/* End the waits of a peer's clients.  The peer repeats them if it is alive. */
+void parked_peer_lost(struct host *, uint64_t peer);
+/* Call this after a command was forwarded. */
+void parked_note_forward(struct host *, const struct request *);
+
+/*
+ * With the parameters [true], PARKED_CANCEL only hurries the command.  Earlier
+ * releases ignore the parameters.
+ */
 #define PARKED_CANCEL "cancel"
-void parked_handle_cancel(struct host *, uint64_t peer, const struct forward *);
+void parked_handle_cancel(struct host *, uint64_t peer, const struct forward *,
+    struct mp_span params);
 
 #endif

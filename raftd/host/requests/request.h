@@ -180,6 +180,7 @@ struct request {
 	/* A command that may wait for work, see parked_commands.h. */
 	uint32_t wait_ms;
 	bool is_released;
+	bool is_hurried; /* it takes only work that exists on its arrival */
 	TAILQ_ENTRY(request) released;
 };
 TAILQ_HEAD(request_queue, request);

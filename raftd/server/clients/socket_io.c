@@ -118,6 +118,7 @@ handle_read_end(struct conn *c, int err)
 		c->state = CONN_ENDED;
 		(void)event_del(&c->read_ev);
 		conn_mark_dirty(c);
+		host_client_ended(c->service->host, c->id);
 		return;
 	}
 	conn_kill(c);

@@ -137,6 +137,32 @@ START_TEST(test_worker_that_is_gone_gets_no_job)
 }
 END_TEST
 
+/* The request has just arrived, or is parked. */
+START_TEST(test_wait_ends_with_the_input_of_its_own_client)
+{
+	take("a", 1, "");
+	if (_i == 1)
+		settle();
+	host_client_ended(server.host, 2);
+	if (_i == 1)
+		ck_assert_uint_eq(count_parked(), 1);
+	host_client_ended(server.host, 1);
+	settle();
+	ck_assert_uint_eq(server.replies, replies + 1);
+	ck_assert(last_reply_has("job\xc0"));
+}
+END_TEST
+
+START_TEST(test_client_without_input_gets_an_existing_job)
+{
+	add_jobs("a", "'x'");
+	take("a", 1, "");
+	host_client_ended(server.host, 1);
+	settle();
+	ck_assert(last_reply_has("attempt\x01"));
+}
+END_TEST
+
 START_TEST(test_stop_ends_the_wait)
 {
 	take("a", 1, "");
@@ -253,6 +279,9 @@ main(void)
 	tcase_add_test(t, test_claim_that_has_a_job_does_not_wait);
 	tcase_add_test(t, test_draining_worker_waits_only_while_a_job_is_open);
 	tcase_add_test(t, test_worker_that_is_gone_gets_no_job);
+	tcase_add_loop_test(
+	    t, test_wait_ends_with_the_input_of_its_own_client, 0, 2);
+	tcase_add_test(t, test_client_without_input_gets_an_existing_job);
 	tcase_add_test(t, test_stop_ends_the_wait);
 	tcase_add_test(t, test_full_store_hands_out_jobs);
 	tcase_add_test(t, test_worker_waits_for_the_limit_without_an_entry);

@@ -121,6 +121,13 @@ host_client_traced(struct host *h, uint64_t client, const struct frame *f,
 }
 
 void
+host_client_ended(struct host *h, uint64_t client)
+{
+	(void)h;
+	(void)client;
+}
+
+void
 host_client_gone(struct host *h, uint64_t client)
 {
 	(void)client;
