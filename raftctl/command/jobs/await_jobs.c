@@ -180,7 +180,7 @@ print_job(struct waiter *w, const struct awaited *j)
 	if (j->row.state == job_state_unknown) {
 		const int unknown = cli_fail(cli, WIRE_UNKNOWN,
 		    "outcome unknown: job '%s' is neither in queue '%s' nor in "
-		    "the history",
+		    "the history; 'job run --keep' keeps results longer",
 		    id, w->queue->name);
 
 		w->outcome = w->outcome != 0 ? w->outcome : unknown;

@@ -30,6 +30,7 @@ const struct program_option cmd_job_options[] = {
     {"max-running", 0, "N", "run: at most N jobs at once on all machines"},
     {"grace", 0, "TIME", "run: time from SIGTERM to SIGKILL after a removal"},
     {"ttl", 0, "TIME", "run: time to live of a claim; default 10s"},
+    {"keep", 0, "TIME", "run: keep each success this long for 'job wait'"},
     {"drain", 0, NULL, "run: exit when no job is open"},
     {"parallel", 'P', "N", "run: run up to N jobs at once; default 1"},
     {"xargs", 0, NULL, "run: pass the value as the last argument"},
@@ -49,6 +50,7 @@ enum {
 	MAX_RUNNING,
 	GRACE,
 	TTL,
+	KEEP,
 	DRAIN,
 	PARALLEL,
 	XARGS,
@@ -223,7 +225,7 @@ static const struct verb {
     {"run", job_run,
 	1u << ATTEMPTS | 1u << DELAY | 1u << TTL | 1u << DRAIN |
 	    1u << PARALLEL | 1u << XARGS | 1u << INSERT | 1u << MAX_DELAY |
-	    1u << NO_RETRY | 1u << MAX_RUNNING | 1u << GRACE,
+	    1u << NO_RETRY | 1u << MAX_RUNNING | 1u << GRACE | 1u << KEEP,
 	QUEUE},
     {"ls", job_ls, 1u << FAILED, QUEUE},
     {"queues", job_queues, 0, OPTIONAL_QUEUE},
@@ -259,6 +261,7 @@ parse_job_option(struct cli *cli, int option, struct job_args *a)
 	struct slot_options *o = &w->slot;
 	uint64_t *ms = option == DELAY	     ? &o->delay_ms
 		       : option == MAX_DELAY ? &o->delay_ms_max
+		       : option == KEEP	     ? &o->keep_ms
 					     : NULL;
 
 	a->given |= 1u << option;

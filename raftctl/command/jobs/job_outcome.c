@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "raftctl/command/jobs/kept_result.h"
 #include "raftctl/lib/wire/registry.h"
 
 /*
@@ -229,10 +230,49 @@ confirm_missing(struct awaited *j, uint64_t rev)
 	return st;
 }
 
+/* Set row.state for a job that has no keys at revision `rev`. */
+static enum wire_status
+explain_by_history(struct awaited *j, uint64_t rev)
+{
+	enum wire_status st = explain_absence(j, rev);
+
+	if (j->row.state == job_state_missing && j->append_rev != 0)
+		st = confirm_missing(j, rev);
+	else if (st == WIRE_COMPACTED)
+		st = search_history(j, rev);
+	if (st != WIRE_COMPACTED)
+		return st;
+	j->row = (struct job_row){.id = j->row.id,
+	    .state = j->append_rev != 0 || j->was_found ? job_state_unknown
+							: job_state_missing};
+	return WIRE_OK;
+}
+
+/* Read the success that a worker has kept.  Without one, the count is 0. */
+static enum wire_status
+read_kept_result(struct awaited *j, struct job_attempts *kept)
+{
+	struct mp_span value = mp_span("", 0);
+	struct mp_buf b = {0};
+	struct mp_cur result;
+	enum wire_status st;
+	struct mp_map m;
+
+	mp_put_array(&b, 1);
+	kept_result_put_key(&b, (struct job_name){j->queue->prefix, j->row.id});
+	st = job_read(j->queue, "get", &b, UINT32_MAX, &j->answer);
+	result = mp_cur(j->answer.result.data, j->answer.result.len);
+	if (st == WIRE_OK && mp_read_mapping(&result, &m) == 0)
+		(void)mp_get_bytes(&m, "value", &value, SIZE_MAX);
+	*kept = job_attempts_read(value);
+	return st == WIRE_DENIED ? WIRE_OK : st;
+}
+
 /* Set row.state for a job that is not open at revision `rev`. */
 static enum wire_status
 explain_end(struct awaited *j, uint64_t rev)
 {
+	struct job_attempts kept;
 	struct job_record failed;
 	enum wire_status st = job_record_get(
 	    j->queue, JOB_PART_FAILED, j->row.id, rev, &failed, &j->failed);
@@ -246,17 +286,18 @@ explain_end(struct awaited *j, uint64_t rev)
 		j->row.state = "failed";
 	if (st != WIRE_OK || failed.exists)
 		return st;
-	st = explain_absence(j, rev);
-	if (j->row.state == job_state_missing && j->append_rev != 0)
-		st = confirm_missing(j, rev);
-	else if (st == WIRE_COMPACTED)
-		st = search_history(j, rev);
-	if (st != WIRE_COMPACTED)
-		return st;
-	j->row = (struct job_row){.id = j->row.id,
-	    .state = j->append_rev != 0 || j->was_found ? job_state_unknown
-							: job_state_missing};
-	return WIRE_OK;
+	/* Read the key first, because a finished search cannot be repeated. */
+	st = read_kept_result(j, &kept);
+	if (st == WIRE_OK)
+		st = explain_by_history(j, rev);
+	if (st == WIRE_OK && kept.count > 0 &&
+	    (j->row.state == job_state_unknown ||
+		j->row.state == job_state_missing))
+		j->row = (struct job_row){.id = j->row.id,
+		    .state = "done",
+		    .attempts = kept,
+		    .is_done = true};
+	return st;
 }
 
 enum wire_status

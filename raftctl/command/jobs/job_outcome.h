@@ -4,6 +4,7 @@
  * A job that is done leaves no keys, so the history of the store must show how
  * it has ended.  The servers record a success in the `attempts` key.  A worker
  * that uses transactions deletes the `open` key and its claim in one revision.
+ * If the history is too short, the worker may have left a key (kept_result.h).
  * Without such evidence, a job never counts as done.
  */
 #ifndef RAFTCTL_COMMAND_JOBS_JOB_OUTCOME_H

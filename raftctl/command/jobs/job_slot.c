@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "raftctl/command/jobs/kept_result.h"
 #include "raftctl/command/jobs/slot_steps.h"
 #include "raftctl/lib/client/lease_times.h"
 
@@ -194,6 +195,38 @@ end_attempt(struct job_slot *s, int status)
 }
 
 static void
+end_success(struct job_slot *s, struct mp_cur unused)
+{
+	(void)unused;
+	end_attempt(s, 0);
+}
+
+static void
+keep_success(struct job_slot *s)
+{
+	const struct job_attempts attempts = {.count = s->job.attempt};
+	struct mp_buf *b = slot_request(s, "put", 3);
+	char text[JOB_ATTEMPTS_LEN_MAX];
+	const struct mp_span value = job_attempts_write(&attempts, text);
+
+	s->state = SLOT_KEEPING;
+	kept_result_put_key(b, (struct job_name){s->options->queue,
+				   mp_span(s->job.id, strlen(s->job.id))});
+	mp_put_bin(b, value.p, value.len);
+	mp_put_map(b, 1);
+	mp_put_kv_u64(b, "ttl", s->options->keep_ms);
+	slot_send(s, CLIENT_IDEMPOTENT, end_success);
+}
+
+/* Return true if the servers may accept the end of a job, but not its result. */
+static bool
+refuses_result(enum wire_status status)
+{
+	return status == WIRE_NOSPACE || status == WIRE_BUSY ||
+	       !is_temporary(status);
+}
+
+static void
 end_command(struct job_slot *s)
 {
 	/* A command that was told to stop may exit with 0 halfway. */
@@ -201,7 +234,10 @@ end_command(struct job_slot *s)
 
 	if (s->is_lost)
 		s->env->report(s, SLOT_LOST, NULL);
-	end_attempt(s, counts ? s->status : SLOT_INTERRUPTED);
+	if (counts && s->status == 0 && s->options->keep_ms > 0)
+		keep_success(s);
+	else
+		end_attempt(s, counts ? s->status : SLOT_INTERRUPTED);
 }
 
 void
@@ -296,6 +332,10 @@ slot_handle_reply(struct job_slot *s, const struct client_reply *reply)
 		s->then(s, mp_cur_span(reply->result));
 	} else if (s->state == SLOT_RUNNING) {
 		slot_pause(s, RENEW_RETRY_MS, renew);
+	} else if (s->state == SLOT_KEEPING &&
+		   (s->is_hurried || refuses_result(reply->status))) {
+		s->env->report(s, SLOT_UNKEPT, reply->error);
+		end_attempt(s, 0);
 	} else {
 		handle_error(s, reply->error);
 	}

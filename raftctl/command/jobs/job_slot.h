@@ -28,6 +28,7 @@ struct slot_options {
 	uint64_t delay_ms_max; /* the delay doubles up to this; 0: it stays */
 	uint64_t ttl_ms;
 	uint64_t grace_ms; /* between SIGTERM and SIGKILL for a removed job */
+	uint64_t keep_ms;  /* time to live of a success, see kept_result.h */
 	uint64_t running_max; /* jobs of the queue on all machines; 0: any */
 	bool is_final[SLOT_STATUSES]; /* statuses that end the attempts */
 	uint32_t call_ms;	      /* time limit of one call */
@@ -42,6 +43,7 @@ enum slot_event {
 	SLOT_LOST,     /* the command was stopped, because its claim was lost */
 	SLOT_FAILED,   /* the attempt has failed with slot.status */
 	SLOT_GAVE_UP,  /* slot.given_up jobs had no attempt left */
+	SLOT_UNKEPT,   /* the servers have refused to keep a success */
 	/* The slot has stopped: */
 	SLOT_STOPPED,	     /* as requested, or with an error */
 	SLOT_DRAINED,	     /* no job is open or failed */
@@ -83,6 +85,7 @@ enum slot_state {
 	SLOT_TAKING,
 	SLOT_PREPARING, /* has a claim, but the command has not started */
 	SLOT_RUNNING,
+	SLOT_KEEPING, /* the command has succeeded, see kept_result.h */
 	SLOT_ENDING,
 	SLOT_DONE,
 };

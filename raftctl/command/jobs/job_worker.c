@@ -346,6 +346,7 @@ env_report(
 {
 	struct worker *w = get_owner(slot)->worker;
 	const struct slot_job *job = &slot->job;
+	char text[WIRE_ERROR_TEXT_MAX];
 
 	switch (event) {
 	case SLOT_RETRIES:
@@ -375,6 +376,10 @@ env_report(
 		    "raftctl: %llu job%s: no attempt is left; giving up\n",
 		    (unsigned long long)slot->given_up,
 		    slot->given_up == 1 ? "" : "s");
+		break;
+	case SLOT_UNKEPT:
+		fprintf(stderr, "raftctl: job %s: cannot keep the result: %s\n",
+		    job->id, wire_error_text(e, text));
 		break;
 	default:
 		report_stop(w, event, e);

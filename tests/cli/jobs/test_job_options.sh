@@ -101,6 +101,31 @@ ok "a removed job gets SIGTERM" wait_for 30 test -e cleaned
 ok "SIGKILL follows" wait_for 30 gone "$(cat pid)"
 kill $worker
 
+# ---- results that outlast the history
+
+# shellcheck disable=SC2046 # four words
+set -- $(seq 4 | raftctl -j job add kept | jq -r .id)
+raftctl job rm kept "$3"
+raftctl job run --drain --keep 1h --attempts 2 --delay 0s kept -- \
+    sh -c '[ "$RAFT_JOB_VALUE.$RAFT_JOB_ATTEMPT" = 1.2 ]' 2>/dev/null
+raftctl job rm kept "$2"
+raftctl job retry kept "$4"
+raftctl job run --drain --keep 1ms kept -- true
+raftctl compact >/dev/null
+kill $server
+wait $server
+serve 13
+outcome() { # ID
+	raftctl job wait kept "$1" >outcome 2>/dev/null
+	echo "$? $(jq -r '.state, .attempts' outcome | xargs)"
+}
+is "a kept success survives a snapshot and a restart" "$(outcome "$1")" \
+    "0 done 2"
+is "a failed or removed job is not kept as done" \
+    "$(outcome "$2"), $(outcome "$3")" "3 unknown 0, 3 unknown 0"
+has_expired() { [ "$(outcome "$1")" = "3 unknown 0" ]; }
+ok "a kept success expires" wait_for 30 has_expired "$4"
+
 # ---- a full store
 
 value=$(head -c 100000 /dev/zero | tr '\0' x)
@@ -110,11 +135,15 @@ done
 raftctl job run --drain --attempts 1 full -- false 2>/dev/null
 must_fail "failed jobs fill the store" 75 raftctl put more x
 ok "retry works in a full store" raftctl job retry full
-ok "the jobs then run" raftctl job run --drain full -- true
+raftctl job run --drain --keep 1h full -- true 2>unkept
+is "the jobs then run" "$? $(field full .id)" "0 "
+like "the worker reports a result that finds no room" "$(cat unkept)" \
+    "*cannot keep the result*"
 
 # ---- usage
 
 for options in --max-running=0 --no-retry=0 --no-retry=256 '--no-retry=1,' \
+    --keep=x --keep=366d \
     --no-retry=x --grace=6s --grace=x --max-delay=500ms --max-delay=366d \
     '--max-delay=1s --delay=0s'; do
 	# shellcheck disable=SC2086 # one or two words
