@@ -159,6 +159,21 @@ needs_leader(const struct watch *w)
 	return require_leader_ends(w->stream->x);
 }
 
+/*
+ * End the stream after NO_LEADER.  A watch that needs no leader gets this code
+ * only if the disk of this server blocks it.  Its error must not be "no
+ * leader", so that etcd's clients resume the watch at another server.
+ */
+static void
+leave_server(struct watch *w)
+{
+	if (needs_leader(w))
+		require_leader_fail(w->stream->x);
+	else
+		rpc_end(w->stream->x, GRPC_UNAVAILABLE,
+		    "the disk of this server is stalled or full");
+}
+
 static void
 handle_refusal(struct watch *w, const struct client_reply *r)
 {
@@ -166,8 +181,9 @@ handle_refusal(struct watch *w, const struct client_reply *r)
 
 	if (!rpc_is_final(r->status)) {
 		watch_set_due(w, RETRY_MS);
-		if (needs_leader(w) && r->status != WIRE_BUSY)
-			require_leader_fail(w->stream->x);
+		if (r->status == WIRE_NO_LEADER ||
+		    (needs_leader(w) && r->status != WIRE_BUSY))
+			leave_server(w);
 		return;
 	}
 	(void)rpc_convert_error(r->error, &message);
@@ -358,8 +374,8 @@ handle_end(struct watch *w, const struct mp_map *m)
 	detach_remote(w);
 	/* Each change of the users ends the watch with CONDITION. */
 	watch_set_due(w, mp_span_eq(code, "CONDITION") ? 0 : RETRY_MS);
-	if (mp_span_eq(code, "NO_LEADER") && needs_leader(w))
-		require_leader_fail(w->stream->x);
+	if (mp_span_eq(code, "NO_LEADER"))
+		leave_server(w);
 }
 
 static void

@@ -257,6 +257,43 @@ handle_slow_disk(struct host *h)
 	}
 }
 
+/* Return true if the leader may commit entries that this disk keeps out. */
+static bool
+may_miss_entries(const struct host *h)
+{
+	const struct peer *leader = host_find_peer(h, h->st.leader);
+
+	return h->st.role != RAFT_LEADER && leader != NULL &&
+	       leader->full_until <= h->now.mono_ns &&
+	       pressure_forwards_reads(h);
+}
+
+static void
+track_blockage(struct host *h)
+{
+	struct disk_pressure *s = &h->disk_state.pressure;
+
+	if (!may_miss_entries(h))
+		s->blocked_ns = 0;
+	else if (s->blocked_ns == 0 || s->blocked_index != h->applied)
+		s->blocked_ns = h->now.mono_ns;
+	s->blocked_index = h->applied;
+}
+
+const char *
+pressure_explain_blockage(const struct host *h)
+{
+	const struct disk_pressure *s = &h->disk_state.pressure;
+
+	if (s->blocked_ns == 0 || s->blocked_index != h->applied ||
+	    h->now.mono_ns - s->blocked_ns <= pressure_hang_ns(h))
+		return NULL;
+	return s->is_stalled ? "this server gets no changes from the leader, "
+			       "because its disk does not respond"
+			     : "this server gets no changes from the leader, "
+			       "because its disk is full";
+}
+
 void
 pressure_turn(struct host *h)
 {
@@ -264,6 +301,7 @@ pressure_turn(struct host *h)
 		return;
 	handle_slow_disk(h);
 	handle_full_disk(h);
+	track_blockage(h);
 	if (pressure_forwards_reads(h))
 		requeue_reads(h);
 }

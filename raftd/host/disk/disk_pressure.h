@@ -68,6 +68,13 @@ bool pressure_drained(const struct host *);
  * disk may keep it from accepting entries.
  */
 bool pressure_forwards_reads(const struct host *);
+/*
+ * Return why this follower must end its watches and long polls, or NULL.  It
+ * must if it has applied nothing for pressure_hang_ns() while its disk was
+ * stalled or full.  A follower that gets no entries cannot tell whether it
+ * misses changes, because heartbeats commit only what it has acknowledged.
+ */
+const char *pressure_explain_blockage(const struct host *);
 
 void pressure_turn(struct host *);
 uint64_t pressure_deadline(const struct host *);

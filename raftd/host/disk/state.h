@@ -17,6 +17,9 @@ struct disk_pressure {
 	uint64_t report_ns; /* time of the next report to the peers */
 	/* earliest time of the next transfer of leadership */
 	uint64_t handover_ns;
+	/* The disk may have kept new entries from this follower since
+	 * blocked_ns (0: it has not), at this applied index. */
+	uint64_t blocked_ns, blocked_index;
 };
 
 /* State of repair_online.c. */

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/dispatch/dispatch.h"
 #include "raftd/host/dispatch/group_removal.h"
 #include "raftd/host/dispatch/key_limits.h"
@@ -597,6 +598,10 @@ apply_polls(struct host *h, bool late)
 	if (h->now.mono_ns - h->requests.leader_seen_ns >
 	    2 * h->opt.election_ns) {
 		end_polls(h, WIRE_NO_LEADER, group_explain_no_leader(h));
+		return false;
+	}
+	if (pressure_explain_blockage(h) != NULL) {
+		end_polls(h, WIRE_NO_LEADER, pressure_explain_blockage(h));
 		return false;
 	}
 	find_due_polls(h);

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "raftctl/lib/wire/guard.h"
+#include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/requests/checkpoint.h"
 #include "raftd/host/requests/fair_share.h"
@@ -531,6 +532,11 @@ watchers_request(struct host *h, struct request *r)
 		    h, r, WIRE_NO_LEADER, "%s", group_explain_no_leader(h));
 		return;
 	}
+	if (pressure_explain_blockage(h) != NULL) {
+		answer_error(
+		    h, r, WIRE_NO_LEADER, "%s", pressure_explain_blockage(h));
+		return;
+	}
 	if (count_watchers(ws, r->client) == WATCHERS_CLIENT_MAX) {
 		answer_error(h, r, WIRE_BUSY, "too many watches");
 		return;
@@ -873,14 +879,13 @@ serve_behind(struct host *h)
 
 /* ---- the turn ---------------------------------------------------------- */
 
-/* End all watches.  For WIRE_NO_LEADER, keep those with the option `stale`. */
 static void
-end_all(struct host *h, enum wire_status why)
+end_all(struct host *h, enum wire_status why, bool keeps_stale)
 {
 	struct watcher *w, *next;
 
 	RB_FOREACH_SAFE (w, watcher_tree, &h->requests.watchers->all, next)
-		if (why != WIRE_NO_LEADER || !w->stale)
+		if (!keeps_stale || !w->stale)
 			end_watch(h, w, why);
 }
 
@@ -944,9 +949,11 @@ watchers_turn(struct host *h)
 	if (ws->takers.count == 0)
 		return UINT64_MAX;
 	if (h->stopping || h->group.is_ended)
-		end_all(h, WIRE_STOPPING);
+		end_all(h, WIRE_STOPPING, false);
+	else if (pressure_explain_blockage(h) != NULL)
+		end_all(h, WIRE_NO_LEADER, false);
 	else if (ws->takers.count > ws->stale_count && has_lost_leader(h))
-		end_all(h, WIRE_NO_LEADER);
+		end_all(h, WIRE_NO_LEADER, true);
 	more = serve_behind(h);
 	if (now >= ws->look_ns)
 		ws->look_ns = send_progress(h);

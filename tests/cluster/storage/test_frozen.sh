@@ -44,6 +44,11 @@ for group in 1 more; do
 	raftctl -g $group transfer 1 >/dev/null
 done
 
+curl_gateway 1 /v3/watch -sN -m 150 -d '{"create_request":{"key":"a2V5"}}' \
+    >"$T/watched" &
+child $!
+wait_for 30 grep -q created "$T/watched"
+
 ok "the file system of the leader freezes" freeze || end
 for group in 1 more; do
 	ok "group $group: a write succeeds" raftctl -g $group put key first
@@ -70,6 +75,10 @@ for id in 2 3; do
 done
 ok "the leader offers a snapshot to the follower" wait_for 30 \
     grep -q 'event=snapshot_send .*peer=1' "$RAFT_LAB"/[23].log
+ok "the gateway ends a watch, so that its client tries another server" \
+    wait_for 30 grep -q "disk of this server is stalled" "$T/watched"
+like "it refuses a new watch" "$(curl_gateway 1 /v3/watch -s -m 30 \
+    -d '{"create_request":{"key":"a2V5"}}')" "*disk of this server is stalled*"
 like "the gateway serves a read" \
     "$(curl_gateway 1 /v3/kv/range -s -m 30 -d '{"key":"a2V5"}')" '*c2Vjb25k*'
 like "the health page names the disk" \
