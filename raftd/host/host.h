@@ -161,6 +161,12 @@ struct host_env {
 	/* Pass a changed record to host_handle_report() of group 1 on this
 	 * server, or drop it.  Only a host that gets notices calls this. */
 	void (*report_replicas)(void *ctx, const struct replica_set *);
+	/*
+	 * Return 1 if two peer addresses resolve to a common socket address,
+	 * else 0.  Return -EAGAIN until a lookup has ended.  If this function
+	 * is NULL, only equal strings match.
+	 */
+	int (*match_addresses)(void *ctx, const char *, const char *);
 };
 #define HOST_LINK_KEYS 3
 
@@ -325,6 +331,8 @@ struct host_hello {
 	char ip[48]; /* IP address from which the sender connects, or "" */
 };
 void host_hello_fill(const struct host *, uint64_t to, struct host_hello *);
+/* This result of host_hello_check() is no refusal: the peer must try again. */
+extern const char host_hello_undecided[];
 const char *host_hello_check(
     struct host *, const struct host_hello *, struct host_time);
 /*

@@ -3,6 +3,7 @@
  */
 #include "raftd/server/host_env.h"
 
+#include <errno.h>
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
@@ -17,6 +18,7 @@
 #include "raftd/server/os/log_thread.h"
 #include "raftd/server/os/net.h"
 #include "raftd/server/os/usage.h"
+#include "raftd/server/peers/address_cache.h"
 #include "raftd/server/peers/peer.h"
 #include "raftd/server/server.h"
 #include "raftd/server/storage/scrub.h"
@@ -309,6 +311,17 @@ env_report_replicas(void *ctx, const struct replica_set *set)
 	    s->group_process->channel, FDPASS_REPORT, -1, set, sizeof(*set));
 }
 
+static int
+env_match_addresses(void *ctx, const char *a, const char *b)
+{
+	struct server *s = ctx;
+
+	if (s->addresses == NULL)
+		s->addresses = address_cache_new(s->base, NULL);
+	return s->addresses != NULL ? address_cache_match(s->addresses, a, b)
+				    : -EAGAIN;
+}
+
 struct host_env
 env_get_host_env(struct server *s)
 {
@@ -334,6 +347,8 @@ env_get_host_env(struct server *s)
 	    .fatal = env_fatal,
 	    .put_links = env_put_links,
 	    .report_replicas = env_report_replicas,
+	    .match_addresses =
+		s->group_process == NULL ? env_match_addresses : NULL,
 	    .first_group_level =
 		s->group_process != NULL ? env_first_group_level : NULL,
 	};

@@ -30,6 +30,7 @@
 #include "raftd/server/os/memory.h"
 #include "raftd/server/os/net.h"
 #include "raftd/server/os/notify_manager.h"
+#include "raftd/server/peers/address_cache.h"
 #include "raftd/server/peers/peer.h"
 #include "raftd/server/reload.h"
 #include "raftd/server/storage/scrub.h"
@@ -694,6 +695,7 @@ server_close_connections(struct server *s)
 	scrub_free(s->scrub);
 	service_free(s->service);
 	peers_free(s->peers);
+	address_cache_free(s->addresses);
 }
 
 static void

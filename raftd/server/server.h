@@ -49,6 +49,7 @@ struct server {
 	struct host *host;
 	struct storage *storage;
 	struct peers *peers;
+	struct address_cache *addresses; /* NULL until `join` needs it */
 	struct service *service;
 	struct tls *client_tls, *peer_tls; /* NULL: no TLS */
 	struct access *access;		   /* NULL: everything is allowed */

@@ -3,9 +3,11 @@
  */
 #include "raftd/host/dispatch/found_cluster.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "raftctl/lib/base/hex.h"
+#include "raftd/host/base/join_list.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/members/group_members.h"
@@ -93,20 +95,33 @@ set_cluster_id(struct founders *f, const struct mp_buf *entry)
 	memcpy(f->cluster, out.digest, IDENTITY_ID_LEN);
 }
 
+/* Each address in `join` stands for one founder, even if it resolves to more. */
 static enum wire_status
 check_join_list(const struct host *h, const struct config_entry *first,
     struct wire_error *e)
 {
-	for (unsigned i = 0; i < h->opt.join_count; i++)
-		if (!has_address(first, h->opt.join[i]))
+	bool is_listed[HOST_MEMBERS_MAX] = {false}, is_resolving = false;
+
+	for (unsigned i = 0; i < h->opt.join_count; i++) {
+		const int at = join_find_address(
+		    h, first->address, first->config.count, h->opt.join[i]);
+
+		if (at == -ENOENT)
 			return REFUSE(e,
 			    "server %llu has %s in 'join', but no endpoint "
 			    "leads to a server with that peer address: 'init' "
 			    "needs all servers",
 			    ULL(h->opt.id), h->opt.join[i]);
+		if (at >= 0)
+			is_listed[at] = true;
+		is_resolving |= at < 0;
+	}
+	if (is_resolving)
+		return wire_fail(e, WIRE_BUSY, WIRE_REASON_NONE,
+		    "server %llu is still resolving the names for 'join'",
+		    ULL(h->opt.id));
 	for (uint32_t i = 0; i < first->config.count; i++)
-		if (first->config.member[i].id != h->opt.id &&
-		    !hello_is_invited(h, first->address[i]))
+		if (first->config.member[i].id != h->opt.id && !is_listed[i])
 			return REFUSE(e,
 			    "server %llu lacks %s, the peer address of server "
 			    "%llu, in 'join'",

@@ -858,6 +858,18 @@ inbound_accept(struct inbound *in, uint64_t msgid, const struct host_hello *h)
 		inbound_end(in, "cannot send the answer to hello");
 }
 
+static void
+inbound_send_redial(struct inbound *in)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	frame_put_notify(&b, PEER_REDIAL);
+	mp_put_array(&b, 0);
+	chan_queue(&in->chan, &b);
+	(void)chan_flush(&in->chan);
+}
+
 /*
  * Start the process of another group, and ask the sender to connect again.  The
  * new socket then reaches that process before the TLS handshake.  This one
@@ -867,15 +879,10 @@ static bool
 inbound_ask_to_redial(struct inbound *in, const struct host_hello *h)
 {
 	const struct peers_options *opt = &in->peers->opt;
-	struct mp_buf b;
 
 	if (!opt->start_group(opt->pass_ctx, h))
 		return false;
-	mp_buf_init(&b);
-	frame_put_notify(&b, PEER_REDIAL);
-	mp_put_array(&b, 0);
-	chan_queue(&in->chan, &b);
-	(void)chan_flush(&in->chan);
+	inbound_send_redial(in);
 	return true;
 }
 
@@ -963,6 +970,12 @@ inbound_hello(struct inbound *in, const struct frame *f)
 		return -1;
 	}
 	why = host_hello_check(in->peers->host, &h, now());
+	/* A refusal would end the command that adds this server. */
+	if (why == host_hello_undecided) {
+		inbound_send_redial(in);
+		inbound_free(in);
+		return -1;
+	}
 	reason = host_hello_reason(why);
 	if (reason == WIRE_REASON_OTHER_ID) {
 		(void)snprintf(other, sizeof(other),
