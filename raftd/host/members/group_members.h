@@ -193,7 +193,5 @@ void hello_peer_linked(struct host *, uint64_t peer, struct host_time);
  * not joined a cluster yet.
  */
 bool hello_is_unbound(const uint8_t *cluster);
-/* Return true if a peer address is in this server's --join list. */
-bool hello_is_invited(const struct host *, const char *address);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftd/host/base/join_list.h"
 #include "raftd/host/base/message.h"
 #include "raftd/host/base/message_checksum.h"
 #include "raftd/host/disk/store_limit.h"
@@ -122,13 +123,17 @@ replaces_clone(
 	       strcmp(p->address, address) != 0 && !p->link_up;
 }
 
-bool
-hello_is_invited(const struct host *h, const char *address)
+static const char *
+check_invitation(const struct host *h, const char *address)
 {
-	for (unsigned i = 0; i < h->opt.join_count; i++)
-		if (strcmp(h->opt.join[i], address) == 0)
-			return true;
-	return false;
+	const int at =
+	    join_find_address(h, h->opt.join, h->opt.join_count, address);
+
+	if (at == -EAGAIN)
+		return host_hello_undecided;
+	return at >= 0 ? NULL
+		       : "the new server's --join list lacks the address of a "
+			 "member: compare the list with 'raftctl members'";
 }
 
 static bool
@@ -205,10 +210,7 @@ check_cluster(const struct host *h, const struct host_hello *hello)
 	if (hello->seeks)
 		return "the server that received the hello message is not in a "
 		       "cluster yet, so it is not the expected member";
-	return hello_is_invited(h, hello->address)
-		   ? NULL
-		   : "the new server's --join list lacks the address of a "
-		     "member: compare the list with 'raftctl members'";
+	return check_invitation(h, hello->address);
 }
 
 /*

@@ -36,6 +36,29 @@ export RAFT_ENDPOINTS
 ok "servers find each other through the second DNS server" \
     raftctl -t 20s wait healthy || show "$T/1.log"
 
+# ---- the setting `join` matches names with IP addresses
+
+joiner() { # ID PEER-ADDRESS JOIN
+	raftd -n "$1" -d "$T/j$1" -p "$2" --insecure --join "$3" \
+	    2>"$T/j$1.err" &
+	child $!
+	raftctl -t 20s -s "$T/j$1/raftd.sock" status >/dev/null
+}
+joiner 1 one.test:7002 127.0.0.1:7002,two.test:7002
+joiner 2 127.0.0.2:7002 one.test:7002,two.test:7002
+joiner 3 127.0.0.3:7002 127.0.0.1:7002,two.test:7002
+joiner 4 127.0.0.4:7002 three.test:7002,one.test:7003,none.test:7002
+joiner 5 127.0.0.1:7005 one.test:7005,two.test:7005
+joined() { raftctl -t 30s -s "$T/j1/raftd.sock,$T/j2/raftd.sock" "$@"; }
+ok "init accepts other names for the founders" joined init
+ok "a server joins a member that it lists under another name" \
+    joined add 3=127.0.0.3:7002
+must_fail "it refuses members at other addresses" 1 joined add 4=127.0.0.4:7002
+must_fail "init still needs all servers" 1 \
+    raftctl -t 30s -s "$T/j5/raftd.sock" init
+
+# ---- DNS fails
+
 # The followers must also have resolved each other's names before DNS fails.
 connected() {
 	[ "$(grep -o 'event=link.up peer=.' "$T"/?.log | sort -u |
