@@ -95,6 +95,7 @@ struct gateway {
 	struct calls calls;
 	struct require_leader require_leader;
 	uint64_t progress_ms; /* interval of progress notifications */
+	uint64_t election_ms; /* --election of raftd */
 	struct auth_state auth;
 	/* clients of lock_queue.h whose keys are being written, by lease */
 	struct queued_clients lock_writes[GATEWAY_LOCK_LISTS];

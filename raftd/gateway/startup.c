@@ -26,6 +26,7 @@ read_gateway_settings(struct process *d, const struct mp_map *m)
 	struct gateway *g = gateway_of(d);
 
 	if (mp_get_u64(m, "progress_ms", &g->progress_ms) < 0 ||
+	    mp_opt_u64(m, "election_ms", &g->election_ms) < 0 ||
 	    mp_opt_u64(m, "request_max", &request_max) < 0 ||
 	    mp_opt_u64(m, "txn_ops_max", &ops_max) < 0 || ops_max > UINT32_MAX)
 		return false;

@@ -9,7 +9,7 @@
 #	backup		backups fill its card
 #	catch-up	it has missed 50 MB, which fill the next leader's card
 #	quota		gets use up its quota, a fifth of a processor
-#	distant		it has always been 40 ms away from the others
+#	distant		it has always been 60 ms away from the others
 #
 # In the first four, each card sends 20 Mbit/s, with a queue of 60 ms.  The
 # limits begin after the clients have connected, so no server can know them from
@@ -61,7 +61,7 @@ repeat_backups() {
 
 # Start the cluster, and set `loaded` to the server with the trial's role.
 start_healthy_cluster() {
-	[ "$fault" != distant ] || faults delay '1|2,3' 20ms >/dev/null || return
+	[ "$fault" != distant ] || faults delay '1|2,3' 30ms >/dev/null || return
 	start_raftkit || return
 	loaded=1
 	if [ "$role" = leader ]; then id=1; else id=2; fi

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "raftctl/command/inspect/check_groups.h"
 #include "raftctl/command/inspect/check_links.h"
@@ -11,6 +12,7 @@
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/inspect/find_problems.h"
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/wire/slow_trip.h"
 
 #define CLOCK_WRONG_MS 2000
 
@@ -68,17 +70,19 @@ check_certificate(struct findings *f, const char *what, json_t *status,
  * for an election.
  */
 #define REQUESTS_MIN 10
+/* A request through a follower needs two round trips, and can wait for more. */
+#define REQUEST_TRIPS 4
 
 static void
 check_request_times(struct findings *f, const char *what, json_t *status,
-    const char *kind, bool is_busy)
+    const char *kind, double slow_ms, bool is_busy)
 {
 	json_t *spent =
 	    json_object_get(json_object_get(status, "spent_ms"), kind);
 	double mean = json_number_value(json_object_get(spent, "mean")), most;
 	const char *part = slowest_request_part(status, kind, &most);
 
-	if (part != NULL && mean > WIRE_SLOW_MS &&
+	if (part != NULL && mean > slow_ms &&
 	    json_integer_value(json_object_get(spent, "count")) >= REQUESTS_MIN)
 		add_finding(f, what, is_busy,
 		    "slow %ss: the recent average is %.0f ms, with %.0f ms "
@@ -97,19 +101,27 @@ advise_on_query(enum wire_reason reason)
 	       "read its log on that machine with journalctl -u 'raftd@*'";
 }
 
-static void
-check_server(
-    struct findings *f, const struct member_answer_row *row, bool is_busy)
-{
-	json_t *st = row->status, *unsafe, *p99, *setting;
-	char what[300];
-	size_t i;
+#define SERVER_NAME_MAX 300
 
+static void
+name_server(const struct member_answer_row *row, char name[SERVER_NAME_MAX])
+{
 	if (row->id != 0)
-		(void)snprintf(what, sizeof(what), "server %llu",
+		(void)snprintf(name, SERVER_NAME_MAX, "server %llu",
 		    (unsigned long long)row->id);
 	else
-		(void)snprintf(what, sizeof(what), "server %s", row->endpoint);
+		(void)snprintf(
+		    name, SERVER_NAME_MAX, "server %s", row->endpoint);
+}
+
+static void
+check_server(struct findings *f, const struct member_answer_row *row)
+{
+	json_t *st = row->status, *unsafe, *p99, *setting;
+	char what[SERVER_NAME_MAX];
+	size_t i;
+
+	name_server(row, what);
 	if (st == NULL) {
 		add_finding(f, what, false, "%s%s", error_reason(&row->error),
 		    advise_on_query(row->error.reason));
@@ -125,8 +137,6 @@ check_server(
 		add_finding(f, what, false,
 		    "slow disk: 1%% of the syncs take %.0f ms or more",
 		    json_number_value(p99));
-	check_request_times(f, what, st, "write", is_busy);
-	check_request_times(f, what, st, "read", is_busy);
 	add_server_problems(f, row);
 	check_links(f, st);
 	unsafe = json_object_get(st, "unsafe");
@@ -279,29 +289,70 @@ check_bootstrap(struct findings *f, const struct member_answers *s)
 		    count > 1 ? "s" : "", ids);
 }
 
-/* Check the network between the servers, as measured by the leader. */
-static void
-check_network(struct cli *cli, struct findings *f, bool is_busy)
+static uint64_t
+get_election_ms(const struct member_answers *s)
 {
+	json_int_t ms = 0;
+
+	for (unsigned i = 0; i < s->count; i++)
+		ms =
+		    MAX(ms, jsontext_integer(s->rows[i].status, "election_ms"));
+	return (uint64_t)ms;
+}
+
+/*
+ * Check the network between the servers, as measured by the leader.  Return the
+ * longest round trip that is no problem.
+ */
+static double
+check_network(
+    struct cli *cli, struct findings *f, const struct member_answers *s)
+{
+	const double slow_ms = slow_trip_ms(get_election_ms(s));
 	struct wire_error e;
-	json_t *members = call_for_json(cli, "members", &e), *m, *trip;
+	json_t *members = call_for_json(cli, "members", &e), *m;
+	double longest_ms = 0;
 	char what[32];
 	size_t i;
 
 	json_array_foreach(members, i, m)
 	{
-		trip = json_object_get(m, "rtt_ms");
-		if (!json_is_number(trip) ||
-		    json_number_value(trip) < WIRE_SLOW_MS)
+		const double ms =
+		    json_number_value(json_object_get(m, "rtt_ms"));
+
+		if (ms < slow_ms) {
+			longest_ms = MAX(longest_ms, ms);
 			continue;
+		}
 		(void)snprintf(what, sizeof(what), "member %lld",
 		    (long long)jsontext_integer(m, "id"));
-		add_finding(f, what, is_busy,
+		add_finding(f, what, cluster_is_busy(s),
 		    "slow network, or a busy server: the round trip from the "
 		    "leader takes %.0f ms",
-		    json_number_value(trip));
+		    ms);
 	}
 	json_decref(members);
+	return longest_ms;
+}
+
+/* Report requests that are slower than this round trip explains. */
+static void
+check_requests(
+    struct findings *f, const struct member_answers *s, double trip_ms)
+{
+	const double slow_ms = MAX(WIRE_SLOW_MS, REQUEST_TRIPS * trip_ms);
+	const bool is_busy = cluster_is_busy(s);
+	char what[SERVER_NAME_MAX];
+
+	for (unsigned i = 0; i < s->count; i++) {
+		json_t *st = s->rows[i].status;
+
+		if (st == NULL)
+			continue;
+		name_server(&s->rows[i], what);
+		check_request_times(f, what, st, "write", slow_ms, is_busy);
+		check_request_times(f, what, st, "read", slow_ms, is_busy);
+	}
 }
 
 /* Return true if two servers report digests for the same log index. */
@@ -421,7 +472,7 @@ check_cluster(
 	check_levels(f, s);
 	check_bootstrap(f, s);
 	check_leadership(cli, f, &e);
-	check_network(cli, f, cluster_is_busy(s));
+	check_requests(f, s, check_network(cli, f, s));
 	check_slow_links(f, s);
 	check_groups(cli, f, s, CHECK_ALL, replicas);
 	check_stores(f, s, replicas);
@@ -441,7 +492,7 @@ cmd_doctor(struct cli *cli, int argc, char **argv)
 		status = cli_error(cli, &e);
 	if (status < 0) {
 		for (unsigned i = 0; i < s.count; i++)
-			check_server(&f, &s.rows[i], cluster_is_busy(&s));
+			check_server(&f, &s.rows[i]);
 		if (has_response(&s))
 			check_cluster(cli, &f, &s);
 		else

@@ -259,7 +259,7 @@ start_check(struct exchange *x)
 	const char *method = pack_check(&b, next_check(x->state));
 
 	x->handles_errors = true;
-	auth_probe(x, method, &b, HEALTH_MS, on_check);
+	auth_probe(x, method, &b, health_limit_ms(x), on_check);
 }
 
 static void

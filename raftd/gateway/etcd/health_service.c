@@ -10,6 +10,7 @@
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/rpc.h"
 
+#define LIMIT_MS_MIN 2000
 #define POLL_S 2 /* interval of checks for clients that watch the status */
 
 enum { SERVING = 1, NOT_SERVING, SERVICE_UNKNOWN };
@@ -18,6 +19,18 @@ struct health_watcher {
 	struct timer *retry;
 	uint64_t sent_status; /* last status that the client received */
 };
+
+/*
+ * A read can take six round trips, and raftd.conf(5) advises an election
+ * timeout of ten.  raftd reports a missing leader after two timeouts.
+ */
+uint32_t
+health_limit_ms(const struct exchange *x)
+{
+	const uint64_t ms = 2 * x->gateway->election_ms;
+
+	return ms > LIMIT_MS_MIN ? (uint32_t)ms : LIMIT_MS_MIN;
+}
 
 /*
  * Check raftd by reading a key.  The callback also receives errors.  Use the
@@ -34,7 +47,7 @@ health_query(struct exchange *x, exchange_reply_cb *cb)
 	mp_put_map(&b, 1);
 	mp_put_kv_str(&b, "read", "linearizable");
 	x->handles_errors = true;
-	auth_probe(x, "get", &b, HEALTH_MS, cb);
+	auth_probe(x, "get", &b, health_limit_ms(x), cb);
 }
 
 static void

@@ -8,7 +8,8 @@
 #include "raftd/gateway/grpc/etcd_messages.h"
 #include "raftd/gateway/http/exchange.h"
 
-#define HEALTH_MS 2000 /* timeout of a check */
+/* Return the time limit of a check. */
+uint32_t health_limit_ms(const struct exchange *);
 
 /* The methods Check and Watch, see rpc.h. */
 void health_check(struct exchange *, struct pb);

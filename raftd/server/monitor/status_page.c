@@ -10,6 +10,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "raftctl/lib/wire/slow_trip.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/monitor/activity_curves.h"
 
@@ -326,7 +327,7 @@ find_member_problems(
 		    "server %" PRIu64 " is %" PRIu64 " entries behind", id,
 		    get_number(m, "lag_entries"));
 	} else if (leads && get_real(m, "rtt_ms", &trip) &&
-		   trip >= WIRE_SLOW_MS) {
+		   trip >= slow_trip_ms(get_number(status, "election_ms"))) {
 		begin_problem(t);
 		mp_put_fmt(&t->list,
 		    "server %" PRIu64

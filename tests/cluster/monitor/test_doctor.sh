@@ -20,6 +20,8 @@ named() { # FAULT PATTERN
 }
 well() { # CHECK
 	wait_for 60 is_calm
+	# This verdict lasts for ten seconds after a delay.
+	wait_for 60 statuses_show 'all(.verdict != "sick")'
 	is "$1" "$(complaints patient)" ""
 }
 # Succeed if the leader's connection to a member fails with this error.
@@ -31,7 +33,7 @@ has_effect() { # FAULT ID
 	case $1 in
 	kill | isolate) is_cut_off "$2" . ;;
 	pause) members_show "any(.id == $2 and (.in_sync | not))" ;;
-	delay) members_show "any(.id == $2 and .rtt_ms > 140)" ;;
+	delay) members_show "any(.id == $2 and .rtt_ms > 490)" ;;
 	clock) statuses_show 'all(.ok) and (map(.time_ms) | max - min > 3e6)' ;;
 	esac
 }
@@ -62,7 +64,7 @@ done <<-END
 	kill $id|^server $id: .*(refused|closed|reset)
 	pause $id|^server $id: .*no answer
 	isolate $id|^member $id: the leader cannot connect to it
-	delay $id 150ms|^member $id: slow network
+	delay $id 500ms|^member $id: slow network
 	clock $id +1h|^server $id: its clock is 3[56][0-9][0-9] s ahead of the others
 	clock $id -1h|^server $id: its clock is 3[56][0-9][0-9] s behind the others
 END
