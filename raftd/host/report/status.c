@@ -310,7 +310,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 58 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
+	mp_put_map(b, 59 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
@@ -338,6 +338,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	put_fsync(h, b);
 	put_syncs(&h->counters.fsync, b);
 	mp_put_kv_u64(b, "leader_changes", h->counters.leaders);
+	mp_put_kv_u64(b, "election_ms", h->opt.election_ns / NS_PER_MS);
 	put_requests(h, b);
 	mp_put_str(b, "spent_ms");
 	explain_put_recent(h, b);
