@@ -25,6 +25,8 @@ summarize(const struct fsm *f, const struct queue_counts *q)
 		s.since = q->returned_ms;
 	} else if (next != NULL &&
 		   job_key_read(record_key_span(next), &name, &part)) {
+		/* NOTE: `returned` is not in snapshots.  After a restart, the
+		 * wait can thus include an attempt whose worker has died. */
 		attempts = jobmethods_attempts(f, name);
 		s.since = attempts.due != 0	  ? attempts.due
 			  : attempts.started != 0 ? attempts.started

@@ -17,6 +17,7 @@
 #define RESERVED_FDS 128
 #define DRAIN_STEP_US 5000
 
+/* NOTE: after a failed reload, the gateway waits here while stderr blocks. */
 static void
 print_error(const struct process *d, const char *what, const char *why)
 {

@@ -3,7 +3,8 @@
  *
  * The event thread writes the identity itself, because some changes must be
  * durable before the next message.  The other changes wait for a turn in which
- * a job has shown that the file system is not frozen.
+ * a job has shown that the file system is not frozen.  Such a write still
+ * blocks if the disk stops at that moment.
  */
 #ifndef RAFTD_HOST_LOG_PROBE_DISK_H
 #define RAFTD_HOST_LOG_PROBE_DISK_H
