@@ -1247,7 +1247,7 @@ get_trust(const struct identity *id)
 
 /*
  * Run a turn, and check that a frozen disk could not have blocked it.  A turn
- * may only write the identity, in the cases that raftd(8) lists under BUGS.
+ * may only write the identity, in the cases that raftd(8) lists.
  */
 static uint64_t
 turn_without_disk(struct server *s, struct host_time t)
