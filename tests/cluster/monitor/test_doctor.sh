@@ -33,7 +33,10 @@ has_effect() { # FAULT ID
 	case $1 in
 	kill | isolate) is_cut_off "$2" . ;;
 	pause) members_show "any(.id == $2 and (.in_sync | not))" ;;
-	delay) members_show "any(.id == $2 and .rtt_ms > 490)" ;;
+	delay) # Until this verdict, doctor may blame the load.
+		members_show "any(.id == $2 and .rtt_ms > 490)" &&
+		    statuses_show 'any(.verdict == "sick")'
+		;;
 	clock) statuses_show 'all(.ok) and (map(.time_ms) | max - min > 3e6)' ;;
 	esac
 }
