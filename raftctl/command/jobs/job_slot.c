@@ -218,7 +218,7 @@ keep_success(struct job_slot *s)
 	slot_send(s, CLIENT_IDEMPOTENT, end_success);
 }
 
-/* Return true if the servers may accept the end of a job, but not its result. */
+/* Return true if the servers may still accept the end of the job. */
 static bool
 refuses_result(enum wire_status status)
 {

@@ -280,12 +280,12 @@ track_blockage(struct host *h)
 	s->blocked_index = h->applied;
 }
 
-const char *
-pressure_explain_blockage(const struct host *h)
+static const char *
+explain_blockage(const struct host *h)
 {
 	const struct disk_pressure *s = &h->disk_state.pressure;
 
-	if (s->blocked_ns == 0 || s->blocked_index != h->applied ||
+	if (s->blocked_ns == 0 ||
 	    h->now.mono_ns - s->blocked_ns <= pressure_hang_ns(h))
 		return NULL;
 	return s->is_stalled ? "this server gets no changes from the leader, "
@@ -302,6 +302,7 @@ pressure_turn(struct host *h)
 	handle_slow_disk(h);
 	handle_full_disk(h);
 	track_blockage(h);
+	h->requests.blockage = explain_blockage(h);
 	if (pressure_forwards_reads(h))
 		requeue_reads(h);
 }

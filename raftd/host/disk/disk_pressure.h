@@ -31,6 +31,11 @@
  * It then steps down only if its disk hangs, see pressure_hang_ns().  Otherwise
  * a server that cannot write would prevent the election of a working server.
  *
+ * Watches: A follower ends its watches and long polls if it has applied nothing
+ * for pressure_hang_ns() while its disk was stalled or full.  It cannot tell
+ * whether it misses changes, because heartbeats commit only the entries that it
+ * has acknowledged.
+ *
  * Limits: Normally at most JOB_JOBS_MAX / 2 jobs are queued in storage.  At
  * that limit, new records accumulate in the next write job.  The server accepts
  * no entries while JOB_JOBS_MAX jobs or JOB_BYTES_MAX bytes are queued.
@@ -68,13 +73,6 @@ bool pressure_drained(const struct host *);
  * disk may keep it from accepting entries.
  */
 bool pressure_forwards_reads(const struct host *);
-/*
- * Return why this follower must end its watches and long polls, or NULL.  It
- * must if it has applied nothing for pressure_hang_ns() while its disk was
- * stalled or full.  A follower that gets no entries cannot tell whether it
- * misses changes, because heartbeats commit only what it has acknowledged.
- */
-const char *pressure_explain_blockage(const struct host *);
 
 void pressure_turn(struct host *);
 uint64_t pressure_deadline(const struct host *);

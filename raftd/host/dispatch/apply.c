@@ -5,7 +5,6 @@
 #include <assert.h>
 #include <string.h>
 
-#include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/dispatch/dispatch.h"
 #include "raftd/host/dispatch/group_removal.h"
 #include "raftd/host/dispatch/key_limits.h"
@@ -600,8 +599,8 @@ apply_polls(struct host *h, bool late)
 		end_polls(h, WIRE_NO_LEADER, group_explain_no_leader(h));
 		return false;
 	}
-	if (pressure_explain_blockage(h) != NULL) {
-		end_polls(h, WIRE_NO_LEADER, pressure_explain_blockage(h));
+	if (h->requests.blockage != NULL) {
+		end_polls(h, WIRE_NO_LEADER, h->requests.blockage);
 		return false;
 	}
 	find_due_polls(h);

@@ -95,7 +95,7 @@ set_cluster_id(struct founders *f, const struct mp_buf *entry)
 	memcpy(f->cluster, out.digest, IDENTITY_ID_LEN);
 }
 
-/* Each address in `join` stands for one founder, even if it resolves to more. */
+/* An address in `join` matches one founder, even if it resolves to more. */
 static enum wire_status
 check_join_list(const struct host *h, const struct config_entry *first,
     struct wire_error *e)

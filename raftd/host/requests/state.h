@@ -27,7 +27,9 @@ struct requests_state {
 	uint64_t auth_index;
 	struct mp_buf reply;	 /* result of a request, reused */
 	uint64_t leader_seen_ns; /* last time when a leader was reachable */
-	uint64_t done_ns;	 /* end of the last step of the turn */
+	/* why watches and long polls must end, or NULL; see disk_pressure.h */
+	const char *blockage;
+	uint64_t done_ns; /* end of the last step of the turn */
 	struct explain explain;
 	uint64_t span_count; /* span IDs that request_trace.c has generated */
 	struct polls *polls;

@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "raftctl/lib/wire/guard.h"
-#include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/requests/checkpoint.h"
 #include "raftd/host/requests/fair_share.h"
@@ -532,9 +531,8 @@ watchers_request(struct host *h, struct request *r)
 		    h, r, WIRE_NO_LEADER, "%s", group_explain_no_leader(h));
 		return;
 	}
-	if (pressure_explain_blockage(h) != NULL) {
-		answer_error(
-		    h, r, WIRE_NO_LEADER, "%s", pressure_explain_blockage(h));
+	if (h->requests.blockage != NULL) {
+		answer_error(h, r, WIRE_NO_LEADER, "%s", h->requests.blockage);
 		return;
 	}
 	if (count_watchers(ws, r->client) == WATCHERS_CLIENT_MAX) {
@@ -950,7 +948,7 @@ watchers_turn(struct host *h)
 		return UINT64_MAX;
 	if (h->stopping || h->group.is_ended)
 		end_all(h, WIRE_STOPPING, false);
-	else if (pressure_explain_blockage(h) != NULL)
+	else if (h->requests.blockage != NULL)
 		end_all(h, WIRE_NO_LEADER, false);
 	else if (ws->takers.count > ws->stale_count && has_lost_leader(h))
 		end_all(h, WIRE_NO_LEADER, true);

@@ -74,7 +74,7 @@ resolved_cb(
 	set_ips(&e->found, found, count);
 }
 
-/* Set *out to the IP addresses of a host, or start a lookup and return false. */
+/* Get the IP addresses of a host, or start a lookup and return false. */
 static bool
 find_ips(
     struct address_cache *c, const struct net_addr *addr, struct ip_list *out)
