@@ -160,18 +160,14 @@ needs_leader(const struct watch *w)
 }
 
 /*
- * End the stream after NO_LEADER.  A watch that needs no leader gets this code
- * only if the disk of this server blocks it.  Its error must not be "no
- * leader", so that etcd's clients resume the watch at another server.
+ * End the stream because the disk keeps changes out.  After "no leader", etcd's
+ * clients would give up instead of resuming the watch at another server.
  */
 static void
-leave_server(struct watch *w)
+end_blocked(struct watch *w)
 {
-	if (needs_leader(w))
-		require_leader_fail(w->stream->x);
-	else
-		rpc_end(w->stream->x, GRPC_UNAVAILABLE,
-		    "the disk of this server is stalled or full");
+	rpc_end(w->stream->x, GRPC_UNAVAILABLE,
+	    "the disk of this server is stalled or full");
 }
 
 static void
@@ -181,9 +177,13 @@ handle_refusal(struct watch *w, const struct client_reply *r)
 
 	if (!rpc_is_final(r->status)) {
 		watch_set_due(w, RETRY_MS);
-		if (r->status == WIRE_NO_LEADER ||
-		    (needs_leader(w) && r->status != WIRE_BUSY))
-			leave_server(w);
+		/* Only the disk explains this code if the watch needs no
+		 * leader, or if there is one after seconds of retries. */
+		if (r->status == WIRE_NO_LEADER &&
+		    (!needs_leader(w) || w->stream->x->gateway->leader != 0))
+			end_blocked(w);
+		else if (needs_leader(w) && r->status != WIRE_BUSY)
+			require_leader_fail(w->stream->x);
 		return;
 	}
 	(void)rpc_convert_error(r->error, &message);
@@ -369,13 +369,17 @@ static void
 handle_end(struct watch *w, const struct mp_map *m)
 {
 	struct mp_span code = {NULL, 0};
+	bool is_blocked = false;
 
 	(void)mp_opt_bytes(m, "code", &code, SIZE_MAX);
+	(void)mp_opt_bool(m, "blocked", &is_blocked);
 	detach_remote(w);
 	/* Each change of the users ends the watch with CONDITION. */
 	watch_set_due(w, mp_span_eq(code, "CONDITION") ? 0 : RETRY_MS);
-	if (mp_span_eq(code, "NO_LEADER"))
-		leave_server(w);
+	if (is_blocked)
+		end_blocked(w);
+	else if (mp_span_eq(code, "NO_LEADER") && needs_leader(w))
+		require_leader_fail(w->stream->x);
 }
 
 static void

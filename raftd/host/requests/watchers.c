@@ -253,11 +253,12 @@ static void
 send_notice(struct host *h, const struct watcher *w, const char *type,
     uint64_t rev, const char *code)
 {
+	const bool is_blocked = code != NULL && h->requests.blockage != NULL;
 	struct mp_buf *b = &h->requests.reply;
 	struct blob *blob;
 
 	mp_buf_reset(b);
-	mp_put_map(b, code != NULL ? 10 : 9);
+	mp_put_map(b, (code != NULL ? 10 : 9) + is_blocked);
 	mp_put_kv_str(b, "type", type);
 	mp_put_kv_u64(b, "rev", rev);
 	mp_put_kv_u64(b, "group", h->group_id);
@@ -269,6 +270,8 @@ send_notice(struct host *h, const struct watcher *w, const char *type,
 	mp_put_kv_u64(b, "lease", 0);
 	if (code != NULL)
 		mp_put_kv_str(b, "code", code);
+	if (is_blocked)
+		mp_put_kv_bool(b, "blocked", true);
 	blob = copy_to_blob(h, b);
 	if (blob != NULL)
 		send_event(h, w, blob, false);

@@ -44,10 +44,15 @@ for group in 1 more; do
 	raftctl -g $group transfer 1 >/dev/null
 done
 
-curl_gateway 1 /v3/watch -sN -m 150 -d '{"create_request":{"key":"a2V5"}}' \
-    >"$T/watched" &
-child $!
-wait_for 30 grep -q created "$T/watched"
+watch() { # REQUIRES-LEADER
+	curl_gateway 1 /v3/watch -sN -m 150 -H "hasleader: $1" \
+	    -d '{"create_request":{"key":"a2V5"}}'
+}
+for required in false true; do
+	watch $required >"$T/watched.$required" &
+	child $!
+	wait_for 30 grep -q created "$T/watched.$required"
+done
 
 ok "the file system of the leader freezes" freeze || end
 for group in 1 more; do
@@ -75,10 +80,13 @@ for id in 2 3; do
 done
 ok "the leader offers a snapshot to the follower" wait_for 30 \
     grep -q 'event=snapshot_send .*peer=1' "$RAFT_LAB"/[23].log
-ok "the gateway ends a watch, so that its client tries another server" \
-    wait_for 30 grep -q "disk of this server is stalled" "$T/watched"
-like "it refuses a new watch" "$(curl_gateway 1 /v3/watch -s -m 30 \
-    -d '{"create_request":{"key":"a2V5"}}')" "*disk of this server is stalled*"
+# After the error "no leader", etcd's clients would not try another server.
+for required in false true; do
+	ok "hasleader $required: the gateway ends a watch because of the disk" \
+	    wait_for 30 grep -q "disk of this server" "$T/watched.$required"
+	like "hasleader $required: it refuses a new watch" \
+	    "$(watch $required)" "*disk of this server*"
+done
 like "the gateway serves a read" \
     "$(curl_gateway 1 /v3/kv/range -s -m 30 -d '{"key":"a2V5"}')" '*c2Vjb25k*'
 like "the health page names the disk" \
