@@ -370,6 +370,7 @@ forward_request(struct host *h, struct request *r, uint64_t leader)
 	    .id = r->id,
 	    .call = mp_span(r->blob->data + r->offset, r->len),
 	    .explains = r->explains};
+	const bool is_repeated = r->sent_to != RAFT_NONE;
 
 	r->is_unguarded = r->guard.len > 0 && !guards_can_forward(h, leader);
 	if (r->is_unguarded && guards_refuse(h, r))
@@ -389,7 +390,7 @@ forward_request(struct host *h, struct request *r, uint64_t leader)
 	r->until_ns = 0;
 	explain_request_started(h, r);
 	request_move(h, r, REQUEST_FORWARDED);
-	parked_note_forward(h, r);
+	parked_note_forward(h, r, is_repeated);
 }
 
 /*

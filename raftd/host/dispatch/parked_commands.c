@@ -122,7 +122,8 @@ check_arrivals(struct host *h)
 
 /*
  * End the hurried commands that would wait for a leader, or go to a leader for
- * the second time.  They could get work that is added meanwhile.
+ * the second time.  They could get work that is added meanwhile.  However, a
+ * leader of an earlier release cancels a hurried command even if it has work.
  */
 static void
 end_hurried(struct host *h)
@@ -135,10 +136,12 @@ end_hurried(struct host *h)
 	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp) {
 		if (!r->is_hurried)
 			continue;
-		if (!has_leader)
+		if (!has_leader || r->maybe_applied)
 			answer_error(h, r, WIRE_NO_LEADER,
-			    "this server cannot reach a leader");
-		else if (r->sent_to != RAFT_NONE)
+			    "this server has lost its leader");
+		else if (r->sent_to != RAFT_NONE &&
+			 !has_work(h, r,
+			     h->ops->supply->find(h->fsm, r->params, NULL)))
 			parked_answer_no_work(h, r);
 	}
 }
@@ -216,9 +219,9 @@ parked_deny(struct host *h, struct request *r)
 }
 
 void
-parked_note_forward(struct host *h, const struct request *r)
+parked_note_forward(struct host *h, const struct request *r, bool is_repeated)
 {
-	if (r->is_hurried)
+	if (r->is_hurried && !is_repeated)
 		send_cancel(h, r, true);
 }
 

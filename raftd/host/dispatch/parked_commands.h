@@ -59,7 +59,8 @@ void parked_client_gone(struct host *, uint64_t client);
 /* End the waits of a peer's clients.  The peer repeats them if it is alive. */
 void parked_peer_lost(struct host *, uint64_t peer);
 /* Call this after a command was forwarded. */
-void parked_note_forward(struct host *, const struct request *);
+void parked_note_forward(
+    struct host *, const struct request *, bool is_repeated);
 
 /*
  * With the parameters [true], PARKED_CANCEL only hurries the command.  Earlier
