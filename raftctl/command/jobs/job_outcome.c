@@ -272,7 +272,7 @@ read_kept_result(struct awaited *j, struct job_attempts *kept)
 static enum wire_status
 explain_end(struct awaited *j, uint64_t rev)
 {
-	struct job_attempts kept;
+	struct job_attempts kept = {0};
 	struct job_record failed;
 	enum wire_status st = job_record_get(
 	    j->queue, JOB_PART_FAILED, j->row.id, rev, &failed, &j->failed);
@@ -286,8 +286,11 @@ explain_end(struct awaited *j, uint64_t rev)
 		j->row.state = "failed";
 	if (st != WIRE_OK || failed.exists)
 		return st;
-	/* Read the key first, because a finished search cannot be repeated. */
-	st = read_kept_result(j, &kept);
+	/* Read the key first, because a finished search cannot be repeated.
+	 * Only an append issues unique IDs.  For any other ID, the result may
+	 * be that of an earlier job. */
+	if (j->append_rev != 0)
+		st = read_kept_result(j, &kept);
 	if (st == WIRE_OK)
 		st = explain_by_history(j, rev);
 	if (st == WIRE_OK && kept.count > 0 &&

@@ -111,6 +111,10 @@ raftctl job run --drain --keep 1h --attempts 2 --delay 0s kept -- \
 raftctl job rm kept "$2"
 raftctl job retry kept "$4"
 raftctl job run --drain --keep 1ms kept -- true
+raftctl put jobs/kept/open/own 1
+raftctl job run --drain --keep 1h kept -- true
+raftctl put jobs/kept/open/own 2
+raftctl job rm kept own
 raftctl compact >/dev/null
 kill $server
 wait $server
@@ -123,6 +127,8 @@ is "a kept success survives a snapshot and a restart" "$(outcome "$1")" \
     "0 done 2"
 is "a failed or removed job is not kept as done" \
     "$(outcome "$2"), $(outcome "$3")" "3 unknown 0, 3 unknown 0"
+is "a job does not inherit the result of an earlier one with its ID" \
+    "$(outcome own)" "1 "
 has_expired() { [ "$(outcome "$1")" = "3 unknown 0" ]; }
 ok "a kept success expires" wait_for 30 has_expired "$4"
 
