@@ -261,11 +261,8 @@ handle_slow_disk(struct host *h)
 static bool
 may_miss_entries(const struct host *h)
 {
-	const struct peer *leader = host_find_peer(h, h->st.leader);
-
-	return h->st.role != RAFT_LEADER && leader != NULL &&
-	       leader->full_until <= h->now.mono_ns &&
-	       pressure_forwards_reads(h);
+	return pressure_forwards_reads(h) && h->st.role != RAFT_LEADER &&
+	       h->st.leader != RAFT_NONE && !host_disk_is_full(h, h->st.leader);
 }
 
 static void
