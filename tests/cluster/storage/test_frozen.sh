@@ -44,11 +44,13 @@ for group in 1 more; do
 	raftctl -g $group transfer 1 >/dev/null
 done
 
+# With HTTP/2, curl drops the error that precedes the reset of a stream.
 watch() { # REQUIRES-LEADER
-	curl_gateway 1 /v3/watch -sN -m 150 -H "hasleader: $1" \
+	curl_gateway 1 /v3/watch --http1.1 -sN -m 150 -H "hasleader: $1" \
 	    -d '{"create_request":{"key":"a2V5"}}'
 }
 for required in false true; do
+	: >"$T/watched.$required"
 	watch $required >"$T/watched.$required" &
 	child $!
 	wait_for 30 grep -q created "$T/watched.$required"
