@@ -19,6 +19,7 @@
 #include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/program/module.h"
 #include "raftctl/lib/program/replace_target.h"
+#include "raftctl/lib/tls/indented_list.h"
 
 #define FILE_LEN_MAX (16u << 20) /* a revocation takes about 50 bytes */
 #define LIST_PATH_MAX (TLS_NAME_MAX + 16) /* CA.server.crl */
@@ -71,8 +72,8 @@ cert_exists(const struct cert_directory *d, const char *path)
 	       (errno != ENOENT && errno != ENOTDIR);
 }
 
-static int
-read_file(struct cert_directory *d, const char *path, char **text)
+int
+cert_read(struct cert_directory *d, const char *path, char **text)
 {
 	char full[PATH_MAX];
 	size_t len;
@@ -85,20 +86,16 @@ read_file(struct cert_directory *d, const char *path, char **text)
 	return r < 0 ? fail_file(d, CLI_EXIT_INPUT, "read", path) : -1;
 }
 
-bool
-cert_has_text(
-    const struct cert_directory *d, const char *path, const char *want)
+char *
+cert_try_read(const struct cert_directory *d, const char *path)
 {
 	char full[PATH_MAX], *text;
 	size_t len;
-	bool is_same;
 
-	if (text_load(
-		full_path(d, path, full), FILE_LEN_MAX, &text, &len, NULL) < 0)
-		return false;
-	is_same = strcmp(text, want) == 0;
-	free(text);
-	return is_same;
+	return text_load(full_path(d, path, full), FILE_LEN_MAX, &text, &len,
+		   NULL) < 0
+		   ? NULL
+		   : text;
 }
 
 /* Sync a subdirectory, "." or "..".  Return 0, or -1 with errno. */
@@ -176,7 +173,7 @@ cert_describe(
 {
 	struct errtext et;
 	char *text;
-	int status = read_file(d, path, &text);
+	int status = cert_read(d, path, &text);
 
 	if (status >= 0)
 		return status;
@@ -205,7 +202,7 @@ read_authority(
 	const char *rest, *end;
 	struct errtext et;
 	char *text;
-	int status = read_file(d, path, &text);
+	int status = cert_read(d, path, &text);
 
 	if (status >= 0)
 		return status;
@@ -293,7 +290,26 @@ cert_signer(const struct cert_directory *d, enum cert_side side)
 	return d->step == CERT_SWITCHED ? &d->next[side] : &d->current[side];
 }
 
-/* ---- trust and revocation ---------------------------------------------- */
+bool
+cert_is_trusted(const struct cert_directory *d, const char *ca_name)
+{
+	for (int side = 0; side < CERT_SIDES; side++)
+		if (strcmp(ca_name, d->current[side].about.subject.name) == 0 ||
+		    (d->step != CERT_STABLE &&
+			strcmp(ca_name, d->next[side].about.subject.name) == 0))
+			return true;
+	return false;
+}
+
+/* ---- revocation lists -------------------------------------------------- */
+
+/*
+ * A CA has one list, with a copy for each kind of its certificates.  Earlier
+ * releases read and extend only the file of one kind, so the copies can differ.
+ */
+#define LIST_COPIES 2
+static const char *const list_kinds[CERT_SIDES][LIST_COPIES] = {
+    [CERT_PEERS] = {"peer"}, [CERT_CLIENTS] = {"client", "server"}};
 
 static const char *
 list_path(const struct cert_ca *ca, const char *kind, char path[LIST_PATH_MAX])
@@ -303,95 +319,162 @@ list_path(const struct cert_ca *ca, const char *kind, char path[LIST_PATH_MAX])
 	return path;
 }
 
+static bool
+is_list(const char *text)
+{
+	const char *end = strstr(text, "\n" INDENTED_LIST_END "\n");
+
+	return strncmp(text, INDENTED_LIST_BEGIN "\n",
+		   strlen(INDENTED_LIST_BEGIN) + 1) == 0 &&
+	       end != NULL && end > strchr(text, '\n');
+}
+
 /* Read a revocation list, if it exists.  Free *text even after an error. */
 static int
 read_list(struct cert_directory *d, const char *path, char **text)
 {
-	int status = cert_exists(d, path) ? read_file(d, path, text) : -1;
+	int status = cert_exists(d, path) ? cert_read(d, path, text) : -1;
 
-	if (*text != NULL && strstr(*text, ISSUE_LIST_END) == NULL)
+	if (*text != NULL && !is_list(*text))
 		status = fail_damaged(d, path, "no revocation list found");
 	return status;
 }
 
-static int
-extend_list(struct cert_directory *d, const struct cert_ca *ca,
-    const char *kind, const char *identity)
+static const char *
+or_empty(const char *text)
 {
-	char path[LIST_PATH_MAX], *old = NULL, *text = NULL;
-	struct errtext et;
-	int status = read_list(d, list_path(ca, kind, path), &old);
+	return text != NULL ? text : "";
+}
 
-	if (status >= 0)
+/*
+ * Get the list of a CA, if it has one.  First add the serial numbers, and merge
+ * copies that differ.  Free *text even after an error.
+ */
+static int
+update_list(struct cert_directory *d, enum cert_side side,
+    const struct cert_ca *ca, const char *const *serials, char **text)
+{
+	const char *const *kind = list_kinds[side];
+	char path[LIST_PATH_MAX], *other = NULL, *both = NULL;
+	struct errtext et = {"out of memory"};
+	int status = read_list(d, list_path(ca, kind[0], path), text);
+	bool differs = false;
+
+	if (status < 0 && kind[1] != NULL) {
+		status = read_list(d, list_path(ca, kind[1], path), &other);
+		differs = strcmp(or_empty(*text), or_empty(other)) != 0;
+	}
+	if (status >= 0 || (serials[0] == NULL && !differs))
 		goto out;
-	text = d->issue->revoke(
-	    old != NULL ? old : "", identity, ca->identity, &et);
-	if (text == NULL)
+	if (asprintf(&both, "%s%s", or_empty(*text), or_empty(other)) < 0)
+		both = NULL;
+	free(*text);
+	*text = NULL;
+	if (both != NULL)
+		*text = d->issue->revoke(both, serials,
+		    d->now_s - CERT_BACKDATE_S, ca->identity, &et);
+	if (*text == NULL) {
 		status = cli_fail(d->cli, WIRE_DATA,
-		    "cannot extend '%s/%s': %s", d->name, path, et.text);
-	else
-		status = cert_write(d, path, text, 0644);
+		    "cannot extend '%s/%s': %s", d->name,
+		    list_path(ca, kind[1] != NULL ? "*" : kind[0], path),
+		    et.text);
+		goto out;
+	}
+	for (int i = 0; status < 0 && i < LIST_COPIES && kind[i] != NULL; i++)
+		status =
+		    cert_write(d, list_path(ca, kind[i], path), *text, 0644);
 out:
-	free(old);
+	free(other);
+	free(both);
+	return status;
+}
+
+int
+cert_revoke(struct cert_directory *d, enum cert_side side,
+    const struct cert_ca *ca, const char *const *serials)
+{
+	char *text = NULL;
+	int status = update_list(d, side, ca, serials, &text);
+
 	free(text);
 	return status;
 }
 
-int
-cert_revoke(struct cert_directory *d, enum cert_side side, const char *kind,
-    const char *path)
-{
-	const struct cert_ca *ca = cert_signer(d, side);
-	struct issue_about about;
-	char *identity = NULL;
-	int status = cert_describe(d, path, &about);
-
-	if (status >= 0)
-		return status;
-	/* An interrupted rotation leaves certificates of the old authority. */
-	if (strcmp(about.issuer, ca->about.subject.name) != 0)
-		ca = &d->current[side];
-	if (strcmp(about.issuer, ca->about.subject.name) != 0)
-		return cli_fail(d->cli, WIRE_DATA,
-		    "cannot revoke '%s/%s': another authority has signed it",
-		    d->name, path);
-	status = read_file(d, path, &identity);
-	if (status < 0)
-		status = extend_list(d, ca, kind, identity);
-	free(identity);
-	return status;
-}
+/* ---- CA files ---------------------------------------------------------- */
 
 /* Return the length of the certificate, which precedes the key. */
-static int
+static size_t
 public_len(const char *identity)
 {
 	const char *key = strstr(identity, ISSUE_KEY_BEGIN);
 
-	return key == NULL ? 0 : (int)(key - identity);
+	return key == NULL ? 0 : (size_t)(key - identity);
+}
+
+/* Print a list that is_list() accepts in the form of indented_list.h. */
+static void
+print_indented(FILE *out, const char *list)
+{
+	const char *end = strstr(list, "\n" INDENTED_LIST_END);
+	const char *last =
+	    (const char *)memrchr(list, '\n', (size_t)(end - list)) + 1;
+
+	fprintf(out, "%-*s%.*s%-*.*s%s", INDENTED_LIST_COLUMN,
+	    INDENTED_LIST_NOTE, (int)(last - list), list, INDENTED_LIST_COLUMN,
+	    (int)(end - last), last, end + 1);
+}
+
+static int
+print_list(struct cert_directory *d, enum cert_side side,
+    const struct cert_ca *ca, FILE *out)
+{
+	static const char *const no_serials[] = {NULL};
+	char *list = NULL;
+	int status = update_list(d, side, ca, no_serials, &list);
+
+	if (status < 0 && list != NULL)
+		print_indented(out, list);
+	free(list);
+	return status;
 }
 
 int
-cert_trusted(struct cert_directory *d, enum cert_side side, const char *kind,
-    char **text)
+cert_trusted(struct cert_directory *d, enum cert_side side, char **text)
 {
 	const char *current = d->current[side].identity;
 	const char *next = d->step == CERT_STABLE ? "" : d->next[side].identity;
-	char path[LIST_PATH_MAX], *list = NULL, *next_list = NULL;
-	int status =
-	    read_list(d, list_path(&d->current[side], kind, path), &list);
+	size_t len;
+	FILE *out = open_memstream(text, &len);
+	int status;
+	bool has_failed;
 
+	if (out == NULL)
+		return cli_fail(d->cli, WIRE_BUG, "out of memory");
+	fprintf(out, "%.*s%.*s", (int)public_len(current), current,
+	    (int)public_len(next), next);
+	status = print_list(d, side, &d->current[side], out);
 	if (status < 0 && d->step != CERT_STABLE)
-		status = read_list(
-		    d, list_path(&d->next[side], kind, path), &next_list);
-	if (status < 0 &&
-	    asprintf(text, "%.*s%.*s%s%s", public_len(current), current,
-		public_len(next), next, list != NULL ? list : "",
-		next_list != NULL ? next_list : "") < 0)
+		status = print_list(d, side, &d->next[side], out);
+	has_failed = ferror(out);
+	if ((fclose(out) != 0 || has_failed) && status < 0)
 		status = cli_fail(d->cli, WIRE_BUG, "out of memory");
-	free(list);
-	free(next_list);
+	if (status >= 0)
+		free(*text);
 	return status;
+}
+
+bool
+cert_has_trusted(
+    const struct cert_directory *d, enum cert_side side, const char *text)
+{
+	const char *current = d->current[side].identity;
+	const char *next = d->step == CERT_STABLE ? "" : d->next[side].identity;
+
+	return strncmp(text, current, public_len(current)) == 0 &&
+	       strncmp(text + public_len(current), next, public_len(next)) ==
+		   0 &&
+	       strstr(text + public_len(current) + public_len(next),
+		   "CERTIFICATE-----") == NULL;
 }
 
 /* ---- the directory ----------------------------------------------------- */

@@ -60,9 +60,10 @@ void cert_directory_close(struct cert_directory *);
 
 bool cert_exists(const struct cert_directory *, const char *path);
 int cert_make_directory(struct cert_directory *, const char *path);
-/* Return true if the file is readable and contains exactly this text. */
-bool cert_has_text(
-    const struct cert_directory *, const char *path, const char *text);
+/* Read a file.  The caller frees *text. */
+int cert_read(struct cert_directory *, const char *path, char **text);
+/* Like cert_read(), but return the text, or NULL without a message. */
+char *cert_try_read(const struct cert_directory *, const char *path);
 /* Replace a file atomically, and sync it.  An old file keeps its owner. */
 int cert_write(
     struct cert_directory *, const char *path, const char *text, mode_t);
@@ -80,14 +81,19 @@ int cert_authority_advance(struct cert_directory *);
 /* Return the CA that signs new certificates. */
 const struct cert_ca *cert_signer(
     const struct cert_directory *, enum cert_side);
+/* Return true if the CA with this name is part of an authority in use. */
+bool cert_is_trusted(const struct cert_directory *, const char *ca_name);
+
 /*
- * Get the certificates of the trusted CAs, without keys, and their revocation
- * lists for one kind of certificate.  The caller frees *text.
+ * Get the text of a CA file: the certificates of the trusted CAs, without keys,
+ * and their revocation lists.  The caller frees *text.
  */
-int cert_trusted(
-    struct cert_directory *, enum cert_side, const char *kind, char **text);
-/* Add the certificate in a file to the list that its CA has for its kind. */
-int cert_revoke(struct cert_directory *, enum cert_side, const char *kind,
-    const char *path);
+int cert_trusted(struct cert_directory *, enum cert_side, char **text);
+/* Return true if a CA file has exactly the trusted CAs.  Ignore its lists. */
+bool cert_has_trusted(
+    const struct cert_directory *, enum cert_side, const char *text);
+/* Add serial numbers to the list of a CA.  The array ends with NULL. */
+int cert_revoke(struct cert_directory *, enum cert_side, const struct cert_ca *,
+    const char *const *serials);
 
 #endif

@@ -5,10 +5,12 @@
 
 #include <ctype.h>
 #include <dirent.h>
+#include <err.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "raftctl/command/cert/cert_record.h"
 #include "raftctl/lib/base/units.h"
 
 #define PATH_LEN_MAX (TLS_NAME_MAX + 16) /* NAME/client-ca.pem */
@@ -22,11 +24,10 @@ static const struct kind {
 	bool is_server;
 	enum issue_role role;
 	enum cert_side side;
-	const char *partner; /* the kind at the other end of a connection */
 } kinds[] = {
-    {"server", true, ISSUE_SERVER, CERT_CLIENTS, "client"},
-    {"peer", true, ISSUE_PEER, CERT_PEERS, "peer"},
-    {"client", false, ISSUE_CLIENT, CERT_CLIENTS, "server"},
+    {"server", true, ISSUE_SERVER, CERT_CLIENTS},
+    {"peer", true, ISSUE_PEER, CERT_PEERS},
+    {"client", false, ISSUE_CLIENT, CERT_CLIENTS},
     {0},
 };
 
@@ -81,6 +82,13 @@ is_holder(const struct cert_directory *d, const char *name)
 		   has_file(d, name, ca_names[CERT_CLIENTS]));
 }
 
+static int
+fail_unknown(struct cert_directory *d, const char *name)
+{
+	return cli_fail(d->cli, WIRE_ABSENT, "no server or client '%s' in '%s'",
+	    name, d->name);
+}
+
 int
 cert_holder_read(
     struct cert_directory *d, const char *name, struct cert_holder *h)
@@ -90,8 +98,7 @@ cert_holder_read(
 	int status;
 
 	if (!is_holder(d, name))
-		return cli_fail(d->cli, WIRE_ABSENT,
-		    "no server or client '%s' in '%s'", name, d->name);
+		return fail_unknown(d, name);
 	h->is_server = cert_holder_is(d, name, true);
 	status = cert_describe(
 	    d, path_of(name, h->is_server ? "server" : "client", path), &about);
@@ -123,6 +130,65 @@ cert_each_holder(struct cert_directory *d, cert_holder_cb *cb, void *ctx)
 	return status;
 }
 
+/* ---- the record -------------------------------------------------------- */
+
+/* Describe a certificate.  Return false if it is missing or damaged. */
+static bool
+try_describe(const struct cert_directory *d, const char *name,
+    const struct kind *k, struct issue_about *about)
+{
+	char path[PATH_LEN_MAX];
+	char *text = cert_try_read(d, path_of(name, k->name, path));
+	struct errtext et;
+	const bool ok =
+	    text != NULL && d->issue->describe(text, about, &et) == 0;
+
+	free(text);
+	return ok;
+}
+
+/* Add the certificates in the holder's files to the record. */
+static int
+record_current(
+    struct cert_directory *d, const char *name, struct cert_record *r)
+{
+	struct issue_about about;
+	int status = -1;
+
+	for (const struct kind *k = kinds; status < 0 && k->name != NULL; k++)
+		if (try_describe(d, name, k, &about))
+			status = cert_record_add(d, r, &about);
+	return status;
+}
+
+/*
+ * Read the record of a name, and bring it up to date in memory.  An earlier
+ * release records nothing.  A certificate that the record lacks can therefore
+ * have predecessors that it lacks, too.
+ */
+static int
+load_record(struct cert_directory *d, const char *name, struct cert_record *r)
+{
+	int status = cert_record_read(d, name, r);
+	const bool is_unrecorded =
+	    !cert_record_has_serials(r) && is_holder(d, name);
+	struct issue_about about;
+
+	for (const struct kind *k = kinds; status < 0 && k->name != NULL; k++) {
+		if (!try_describe(d, name, k, &about)) {
+			if (is_unrecorded &&
+			    k->is_server == cert_holder_is(d, name, true))
+				status =
+				    cert_record_add_gap(d, r, k->side, NULL);
+		} else if (!cert_record_has(r, &about)) {
+			status =
+			    cert_record_add_gap(d, r, k->side, about.issuer);
+		}
+	}
+	cert_record_prune(d, r);
+	return status < 0 ? record_current(d, name, r) : status;
+}
+
 /* ---- writing ----------------------------------------------------------- */
 
 enum action { CHECK, UPDATE, RENEW };
@@ -136,6 +202,7 @@ fail_outdated(struct cert_directory *d, const char *path)
 	    d->name, path, cert_step_name[d->step]);
 }
 
+/* Replace a certificate and its key. */
 static int
 issue(struct cert_directory *d, const struct cert_holder *h,
     const struct kind *k, const char *path)
@@ -168,6 +235,27 @@ issue(struct cert_directory *d, const struct cert_holder *h,
 	return status;
 }
 
+/*
+ * Write the record after the certificate.  After a crash between the two,
+ * load_record() notices the gap.
+ */
+static int
+issue_and_record(struct cert_directory *d, const struct cert_holder *h,
+    const struct kind *k, const char *path)
+{
+	struct cert_record r;
+	int status = load_record(d, h->subject.name, &r);
+
+	if (status < 0)
+		status = issue(d, h, k, path);
+	if (status < 0)
+		status = record_current(d, h->subject.name, &r);
+	if (status < 0)
+		status = cert_record_write(d, &r);
+	cert_record_release(&r);
+	return status;
+}
+
 static int
 update_certificate(struct cert_directory *d, const struct cert_holder *h,
     const struct kind *k, enum action action)
@@ -185,7 +273,8 @@ update_certificate(struct cert_directory *d, const struct cert_holder *h,
 			strcmp(about.subject.hosts, h->subject.hosts) == 0))
 			return status;
 	}
-	return action == CHECK ? fail_outdated(d, path) : issue(d, h, k, path);
+	return action == CHECK ? fail_outdated(d, path)
+			       : issue_and_record(d, h, k, path);
 }
 
 static int
@@ -193,15 +282,20 @@ update_trusted(struct cert_directory *d, const struct cert_holder *h,
     const struct kind *k, enum action action)
 {
 	char path[PATH_LEN_MAX], *text;
-	int status = cert_trusted(d, k->side, k->partner, &text);
+	char *old =
+	    cert_try_read(d, path_of(h->subject.name, ca_names[k->side], path));
+	int status = -1;
 
-	if (status >= 0)
-		return status;
-	if (!cert_has_text(
-		d, path_of(h->subject.name, ca_names[k->side], path), text))
-		status = action == CHECK ? fail_outdated(d, path)
-					 : cert_write(d, path, text, 0644);
-	free(text);
+	/* The next step replaces an outdated list, so accept it. */
+	if (action == CHECK) {
+		if (old == NULL || !cert_has_trusted(d, k->side, old))
+			status = fail_outdated(d, path);
+	} else if ((status = cert_trusted(d, k->side, &text)) < 0) {
+		if (old == NULL || strcmp(old, text) != 0)
+			status = cert_write(d, path, text, 0644);
+		free(text);
+	}
+	free(old);
 	return status;
 }
 
@@ -238,31 +332,73 @@ cert_holder_check(struct cert_directory *d, const struct cert_holder *h)
 
 /* ---- revoking ---------------------------------------------------------- */
 
-int
-cert_holder_revoke(struct cert_directory *d, const struct cert_holder *h)
+/* Fail unless a list of our CAs can revoke the holder's certificates. */
+static int
+check_revocable(struct cert_directory *d, const char *name)
 {
+	struct issue_about about;
+	struct cert_holder h;
 	char path[PATH_LEN_MAX];
-	int status = -1;
+	int status = cert_holder_read(d, name, &h);
 
-	for (const struct kind *k = kinds; status < 0 && k->name != NULL; k++)
-		if (cert_exists(d, path_of(h->subject.name, k->name, path)))
-			status = cert_revoke(d, k->side, k->name, path);
+	for (const struct kind *k = kinds; status < 0 && k->name != NULL; k++) {
+		if (!cert_exists(d, path_of(name, k->name, path)))
+			continue;
+		status = cert_describe(d, path, &about);
+		if (status < 0 && !cert_is_trusted(d, about.issuer))
+			status = cli_fail(d->cli, WIRE_DATA,
+			    "cannot revoke '%s/%s': another authority has "
+			    "signed it",
+			    d->name, path);
+	}
 	return status;
 }
 
 int
-cert_holder_remove(struct cert_directory *d, const struct cert_holder *h)
+cert_holder_revoke(struct cert_directory *d, const char *name)
+{
+	struct cert_record r;
+	int status;
+
+	if (!cert_is_name(name))
+		return fail_unknown(d, name);
+	status = load_record(d, name, &r);
+	if (status < 0 && (is_holder(d, name) || !cert_record_has_serials(&r)))
+		status = check_revocable(d, name);
+	if (status < 0)
+		status = cert_record_revoke(d, &r);
+	/* Keep a gap for the next holder of this name. */
+	if (status < 0)
+		status = cert_record_write(d, &r);
+	if (status < 0 && cert_record_has_gap(&r))
+		warnx("warning: earlier certificates of '%s' can stay valid, "
+		      "because '%s' has no record of them: if they were ever "
+		      "renewed or replaced, replace the authority with "
+		      "'raftctl cert rotate'",
+		    name, d->name);
+	cert_record_release(&r);
+	return status;
+}
+
+int
+cert_holder_remove(struct cert_directory *d, const char *name)
 {
 	/* A repeated command needs the certificate that defines the holder. */
 	const char *const files[] = {ca_names[CERT_PEERS],
 	    ca_names[CERT_CLIENTS], "peer", "server", "client", NULL};
 	char path[PATH_LEN_MAX];
-	int status = -1;
+	struct cert_record r;
+	int status = cert_record_read(d, name, &r);
 
 	for (size_t i = 0; status < 0 && files[i] != NULL; i++)
-		status =
-		    cert_remove(d, path_of(h->subject.name, files[i], path));
-	return status < 0 ? cert_remove(d, h->subject.name) : status;
+		status = cert_remove(d, path_of(name, files[i], path));
+	if (status < 0)
+		status = cert_remove(d, name);
+	cert_record_drop_serials(&r);
+	if (status < 0)
+		status = cert_record_write(d, &r);
+	cert_record_release(&r);
+	return status;
 }
 
 /* ---- listing ----------------------------------------------------------- */

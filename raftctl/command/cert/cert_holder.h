@@ -33,10 +33,13 @@ int cert_holder_write(
     struct cert_directory *, const struct cert_holder *, bool renew);
 /* Fail if cert_holder_write() would change a file. */
 int cert_holder_check(struct cert_directory *, const struct cert_holder *);
-/* Add the holder's certificates to the lists.  This changes no CA file. */
-int cert_holder_revoke(struct cert_directory *, const struct cert_holder *);
-/* Delete the holder's files, and its directory unless that has other files. */
-int cert_holder_remove(struct cert_directory *, const struct cert_holder *);
+/*
+ * Add all certificates that the name has had to the lists, even if its files
+ * were deleted.  Warn if some may be unknown.  This changes no CA file.
+ */
+int cert_holder_revoke(struct cert_directory *, const char *name);
+/* Delete a revoked holder's files, and its directory unless that has others. */
+int cert_holder_remove(struct cert_directory *, const char *name);
 
 /*
  * Call a function for each holder, sorted by name, until the function returns

@@ -381,14 +381,11 @@ check_revoke(struct cli *cli, struct cert_args *a)
 static int
 run_revoke(struct cert_directory *d, struct cert_args *a)
 {
-	struct cert_holder h;
-	int status = cert_holder_read(d, a->operand[0], &h);
+	int status = cert_holder_revoke(d, a->operand[0]);
 
 	if (status < 0)
-		status = cert_holder_revoke(d, &h);
-	if (status < 0)
 		status = cert_each_holder(d, update_cb, NULL);
-	return status < 0 ? cert_holder_remove(d, &h) : status;
+	return status < 0 ? cert_holder_remove(d, a->operand[0]) : status;
 }
 
 /* ---- the command ------------------------------------------------------- */

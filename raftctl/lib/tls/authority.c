@@ -10,8 +10,10 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "raftctl/lib/tls/certificate.h"
+#include "raftctl/lib/tls/indented_list.h"
 
 #define CHAIN_MAX 16 /* longest chain of authorities */
 
@@ -53,6 +55,68 @@ static void
 free_certificates(STACK_OF(X509) * list)
 {
 	sk_X509_pop_free(list, X509_free);
+}
+
+/* Add the list that follows a note.  This changes the text. */
+static bool
+add_indented_list(X509_STORE *store, char *note)
+{
+	char no_password[] = "";
+	char *begin = note + strlen(INDENTED_LIST_NOTE);
+	char *end = strstr(begin, INDENTED_LIST_END);
+	X509_CRL *list = NULL;
+	BIO *in;
+	bool ok;
+
+	begin += strspn(begin, " \t\r\n");
+	if (end == NULL || strncmp(begin, INDENTED_LIST_BEGIN,
+			       strlen(INDENTED_LIST_BEGIN)) != 0)
+		return false;
+	if (end[-1] == ' ')
+		end[-1] = '\n';
+	in = BIO_new_mem_buf(
+	    begin, (int)(end - begin) + (int)strlen(INDENTED_LIST_END));
+	if (in != NULL)
+		list = PEM_read_bio_X509_CRL(in, NULL, NULL, no_password);
+	ok = list != NULL && X509_STORE_add_crl(store, list) == 1;
+	X509_CRL_free(list);
+	BIO_free(in);
+	return ok;
+}
+
+/*
+ * Add the lists of indented_list.h, which OpenSSL skips silently if their
+ * spaces have changed.  The store ignores a list that it has.  Return 0 or
+ * -errno.
+ */
+static int
+add_indented_lists(X509_STORE *store, const char *file, struct errtext *et)
+{
+	char *text = NULL, *note;
+	size_t room = 0;
+	struct stat st;
+	int ret = 0;
+	FILE *in;
+
+	/* OpenSSL has consumed the content of a pipe. */
+	if (stat(file, &st) == 0 && !S_ISREG(st.st_mode))
+		return 0;
+	in = fopen(file, "re");
+	if (in == NULL || getdelim(&text, &room, '\0', in) < 0)
+		ret = errtext(et, -EIO, "'%.120s': %s", file, strerror(errno));
+	for (note = text; note != NULL && ret == 0 &&
+			  (note = strstr(note, INDENTED_LIST_NOTE)) != NULL;
+	     note++)
+		if (!add_indented_list(store, note))
+			ret = errtext(et, -EINVAL,
+			    "'%.120s': a revocation list is damaged: copy the "
+			    "file again",
+			    file);
+	if (in != NULL)
+		(void)fclose(in);
+	free(text);
+	ERR_clear_error();
+	return ret;
 }
 
 /* ---- certificate chains -------------------------------------------------- */
@@ -554,10 +618,14 @@ int
 authority_use(SSL_CTX *ctx, const struct tls_files *f, struct errtext *et)
 {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	int ret;
 
 	(void)pthread_once(&once, init_context_index);
 	if (SSL_CTX_load_verify_file(ctx, f->authority) != 1)
 		return authority_file_error(f->authority, et);
+	ret = add_indented_lists(SSL_CTX_get_cert_store(ctx), f->authority, et);
+	if (ret < 0)
+		return ret;
 	if (!has_intermediates(ctx))
 		(void)SSL_CTX_set_mode(ctx, SSL_MODE_NO_AUTO_CHAIN);
 	if (!use_revocations(ctx) || !announce_authorities(ctx))

@@ -92,6 +92,19 @@ append_host(const GENERAL_NAME *name, char hosts[ISSUE_HOSTS_MAX])
 	    used > 0 ? "," : "", len, text);
 }
 
+static bool
+describe_serial(const X509 *x, char out[ISSUE_SERIAL_MAX])
+{
+	BIGNUM *number = ASN1_INTEGER_to_BN(X509_get0_serialNumber(x), NULL);
+	char *hex = number != NULL ? BN_bn2hex(number) : NULL;
+	const bool ok = hex != NULL && snprintf(out, ISSUE_SERIAL_MAX, "%s",
+					   hex) < ISSUE_SERIAL_MAX;
+
+	OPENSSL_free(hex);
+	BN_free(number);
+	return ok;
+}
+
 static void
 describe_identity(const struct identity *id, struct issue_about *out)
 {
@@ -122,6 +135,8 @@ calls_describe(const char *text, struct issue_about *out, struct errtext *et)
 
 	if (ret == 0)
 		describe_identity(&id, out);
+	if (ret == 0 && !describe_serial(id.own, out->serial))
+		ret = errtext(et, -EBADMSG, "the serial number is invalid");
 	identity_release(&id);
 	return ret;
 }
@@ -295,7 +310,6 @@ create_list(X509 *ca)
 	if (list == NULL || key_id == NULL ||
 	    X509_CRL_set_version(list, X509_CRL_VERSION_2) != 1 ||
 	    X509_CRL_set_issuer_name(list, X509_get_subject_name(ca)) != 1 ||
-	    X509_CRL_set1_lastUpdate(list, X509_get0_notBefore(ca)) != 1 ||
 	    X509_CRL_set1_nextUpdate(list, X509_get0_notAfter(ca)) != 1 ||
 	    X509_CRL_add_ext(list, key_id, -1) != 1) {
 		X509_CRL_free(list);
@@ -305,42 +319,119 @@ create_list(X509 *ca)
 	return list;
 }
 
-/* Return NULL unless the text is a list that this authority has signed. */
-static X509_CRL *
-parse_list(const char *text, const X509 *ca)
-{
-	char no_password[] = "";
-	BIO *in = BIO_new_mem_buf(text, -1);
-	X509_CRL *list =
-	    in != NULL ? PEM_read_bio_X509_CRL(in, NULL, NULL, no_password)
-		       : NULL;
+/*
+ * The number and the time of a list.  Programs use one of them to choose among
+ * the lists of an authority, so both must increase.
+ */
+struct edition {
+	int64_t number, time;
+};
 
-	BIO_free(in);
-	if (list != NULL && X509_CRL_verify(list, X509_get0_pubkey(ca)) == 1)
-		return list;
-	X509_CRL_free(list);
-	return NULL;
+static void
+advance_past(struct edition *e, const X509_CRL *old)
+{
+	ASN1_INTEGER *field =
+	    X509_CRL_get_ext_d2i(old, NID_crl_number, NULL, NULL);
+	const int64_t time = seconds_of(X509_CRL_get0_lastUpdate(old));
+	int64_t number;
+
+	if (field != NULL && ASN1_INTEGER_get_int64(&number, field) == 1 &&
+	    number >= e->number && number < INT64_MAX)
+		e->number = number + 1;
+	if (time >= e->time)
+		e->time = time + 1;
+	ASN1_INTEGER_free(field);
 }
 
 static bool
-add_serial(X509_CRL *list, ASN1_INTEGER *serial)
+set_edition(X509_CRL *list, const struct edition *e)
 {
-	X509_REVOKED *entry;
-	ASN1_TIME *now;
-	bool ok;
+	ASN1_INTEGER *number = ASN1_INTEGER_new();
+	ASN1_TIME *time = ASN1_TIME_set(NULL, (time_t)e->time);
+	const bool ok = number != NULL && time != NULL &&
+			ASN1_INTEGER_set_int64(number, e->number) == 1 &&
+			X509_CRL_add1_ext_i2d(list, NID_crl_number, number, 0,
+			    X509V3_ADD_DEFAULT) == 1 &&
+			X509_CRL_set1_lastUpdate(list, time) == 1;
 
-	if (X509_CRL_get0_by_serial(list, &entry, serial) == 1)
-		return true;
-	entry = X509_REVOKED_new();
-	now = X509_gmtime_adj(NULL, 0);
-	ok = entry != NULL && now != NULL &&
-	     X509_REVOKED_set_serialNumber(entry, serial) == 1 &&
-	     X509_REVOKED_set_revocationDate(entry, now) == 1 &&
-	     X509_CRL_add0_revoked(list, entry) == 1;
-	if (!ok)
-		X509_REVOKED_free(entry);
-	ASN1_TIME_free(now);
+	ASN1_INTEGER_free(number);
+	ASN1_TIME_free(time);
 	return ok;
+}
+
+/* Append an entry, and take ownership of it.  Fail if it is NULL. */
+static bool
+add_entry(X509_CRL *list, X509_REVOKED *entry)
+{
+	if (entry != NULL && X509_CRL_add0_revoked(list, entry) == 1)
+		return true;
+	X509_REVOKED_free(entry);
+	return false;
+}
+
+/* Return NULL after an error. */
+static X509_REVOKED *
+create_entry(const char *hex, int64_t time)
+{
+	X509_REVOKED *entry = X509_REVOKED_new();
+	ASN1_INTEGER *serial = NULL;
+	ASN1_TIME *date = ASN1_TIME_set(NULL, (time_t)time);
+	BIGNUM *number = NULL;
+
+	if (entry == NULL || date == NULL || BN_hex2bn(&number, hex) == 0 ||
+	    (serial = BN_to_ASN1_INTEGER(number, NULL)) == NULL ||
+	    X509_REVOKED_set_serialNumber(entry, serial) != 1 ||
+	    X509_REVOKED_set_revocationDate(entry, date) != 1) {
+		X509_REVOKED_free(entry);
+		entry = NULL;
+	}
+	BN_free(number);
+	ASN1_INTEGER_free(serial);
+	ASN1_TIME_free(date);
+	return entry;
+}
+
+/* Copy the entries of the lists in a text.  Fail unless `ca` has signed all. */
+static bool
+merge_lists(X509_CRL *list, struct edition *e, const char *text, const X509 *ca)
+{
+	char no_password[] = "";
+	BIO *in = BIO_new_mem_buf(text, -1);
+	bool ok = in != NULL;
+
+	while (ok && (text = strstr(text, "-----END ")) != NULL) {
+		X509_CRL *old =
+		    PEM_read_bio_X509_CRL(in, NULL, NULL, no_password);
+		const STACK_OF(X509_REVOKED) *entries =
+		    old != NULL ? X509_CRL_get_REVOKED(old) : NULL;
+
+		ok = old != NULL &&
+		     X509_CRL_verify(old, X509_get0_pubkey(ca)) == 1;
+		if (ok)
+			advance_past(e, old);
+		for (int i = 0; ok && i < sk_X509_REVOKED_num(entries); i++)
+			ok = add_entry(
+			    list, X509_REVOKED_dup(
+				      sk_X509_REVOKED_value(entries, i)));
+		X509_CRL_free(old);
+		text++;
+	}
+	BIO_free(in);
+	return ok;
+}
+
+static void
+drop_duplicates(X509_CRL *list)
+{
+	STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(list);
+
+	(void)X509_CRL_sort(list);
+	for (int i = sk_X509_REVOKED_num(entries) - 1; i > 0; i--)
+		if (ASN1_INTEGER_cmp(X509_REVOKED_get0_serialNumber(
+					 sk_X509_REVOKED_value(entries, i)),
+			X509_REVOKED_get0_serialNumber(
+			    sk_X509_REVOKED_value(entries, i - 1))) == 0)
+			X509_REVOKED_free(sk_X509_REVOKED_delete(entries, i));
 }
 
 /* Sign a list, and return its PEM text or NULL. */
@@ -360,27 +451,33 @@ sign_list(X509_CRL *list, EVP_PKEY *key)
 }
 
 static char *
-calls_revoke(const char *old, const char *identity, const char *authority,
-    struct errtext *et)
+calls_revoke(const char *lists, const char *const *serials, int64_t from,
+    const char *authority, struct errtext *et)
 {
-	struct identity id = {0}, signer = {0};
+	struct edition edition = {.number = 1, .time = from};
+	struct identity signer = {0};
 	X509_CRL *list = NULL;
 	char *text = NULL;
+	bool ok;
 
-	if (identity_read(identity, &id, et) < 0 ||
-	    identity_read(authority, &signer, et) < 0)
+	if (identity_read(authority, &signer, et) < 0)
 		goto out;
-	list = *old == '\0' ? create_list(signer.own)
-			    : parse_list(old, signer.own);
-	if (list != NULL && add_serial(list, X509_get_serialNumber(id.own)))
+	list = create_list(signer.own);
+	if (list != NULL && !merge_lists(list, &edition, lists, signer.own)) {
+		(void)errtext(et, 0, "the list is damaged");
+		goto out;
+	}
+	ok = list != NULL && set_edition(list, &edition);
+	for (; ok && *serials != NULL; serials++)
+		ok = add_entry(list, create_entry(*serials, edition.time));
+	if (ok) {
+		drop_duplicates(list);
 		text = sign_list(list, signer.key);
+	}
 	if (text == NULL)
-		(void)errtext(et, 0, "%s",
-		    list == NULL && *old != '\0' ? "the list is damaged"
-						 : "the list cannot be signed");
+		(void)errtext(et, 0, "the list cannot be signed");
 out:
 	X509_CRL_free(list);
-	identity_release(&id);
 	identity_release(&signer);
 	return text;
 }

@@ -19,7 +19,7 @@
 
 #define ISSUE_CALLS "issue_calls"
 #define ISSUE_HOSTS_MAX 4096 /* bytes in a list of hosts, with the NUL */
-#define ISSUE_LIST_END "-----END X509 CRL-----\n"
+#define ISSUE_SERIAL_MAX 41  /* 20 bytes in hexadecimal, with the NUL */
 #define ISSUE_KEY_BEGIN "-----BEGIN PRIVATE KEY-----\n"
 #define ISSUE_KEY_END "-----END PRIVATE KEY-----\n"
 
@@ -41,6 +41,7 @@ struct issue_subject {
 struct issue_about {
 	struct issue_subject subject;
 	char issuer[TLS_NAME_MAX]; /* name of the authority */
+	char serial[ISSUE_SERIAL_MAX];
 	int64_t expires; /* subject.until, or the authority's if earlier */
 };
 
@@ -56,12 +57,13 @@ struct issue_calls {
 	int (*describe)(
 	    const char *identity, struct issue_about *, struct errtext *);
 	/*
-	 * Return a revocation list in PEM with the entries of `list`, which can
-	 * be empty, and the certificate of `identity`.  Return NULL after an
-	 * error.  The caller frees the result.
+	 * Return a revocation list in PEM with the entries of all `lists`,
+	 * which can be empty, and the `serials`, which end with NULL.  It is
+	 * valid from the time `from`, but always newer than the lists.  Return
+	 * NULL after an error.  The caller frees the result.
 	 */
-	char *(*revoke)(const char *list, const char *identity,
-	    const char *authority, struct errtext *);
+	char *(*revoke)(const char *lists, const char *const *serials,
+	    int64_t from, const char *authority, struct errtext *);
 };
 
 extern const struct issue_calls issue_calls;

@@ -40,8 +40,9 @@ ok "cert init, server and client work with any umask" sh -ec 'umask 0
 	raftctl cert client alice --valid 30d'
 is "keys are private, and CA certificates are public" \
     "$(find certs -type f -printf '%P=%m\n' | sort | xargs)" \
-    "1/client-ca.pem=644 1/peer-ca.pem=644 1/peer.pem=600 1/server.pem=600 \
-alice/client-ca.pem=644 alice/client.pem=600 authority.pem=600"
+    ".1.issued=644 .alice.issued=644 1/client-ca.pem=644 1/peer-ca.pem=644 \
+1/peer.pem=600 1/server.pem=600 alice/client-ca.pem=644 alice/client.pem=600 \
+authority.pem=600"
 is "only the owner can enter the directory" "$(stat -c %a certs)" 700
 is "CA files contain no key" "$(cat certs/*/*-ca.pem | grep -c PRIVATE)" 0
 is "each certificate has its own key" \
@@ -134,7 +135,7 @@ rm -r certs/bob
 cp good certs/alice/client.pem
 ok "cert renew --all works" raftctl cert renew --all
 is "renew replaces the certificates, but no CA" \
-    "$(sums | diff first - | awk '/^>/ { print $4 }' | xargs)" \
+    "$(sums | diff first - | awk '/^>.*pem$/ { print $4 }' | xargs)" \
     "certs/1/peer.pem certs/1/server.pem certs/alice/client.pem"
 is "renew keeps the lifetime" "$(lifetime alice/client.pem)" 30
 raftctl cert renew alice --valid 5000d 2>warning
@@ -199,10 +200,74 @@ $(verdict alice/client-ca.pem stolen-2/server.pem)" "revoked revoked"
 raftctl cert client bob
 is "the name can get a new certificate" \
     "$(verdict 1/client-ca.pem certs/bob/client.pem)" OK
-raftctl cert rotate begin
+is "a server's file also lists servers" \
+    "$(verdict 1/client-ca.pem stolen-2/server.pem)" revoked
+is "a CA file shows other parsers only certificates" \
+    "$(grep -h '^-----' certs/*/*-ca.pem | grep -vc CERTIFICATE)" 0
+if command -v javac >/dev/null; then
+	cat >Count.java <<-END
+	class Count { public static void main(String[] a) throws Exception {
+	    System.out.println(java.security.cert.CertificateFactory
+	        .getInstance("X.509")
+	        .generateCertificates(System.in).size()); } }
+	END
+	is "Java reads a CA file with a list" "$(cat certs/1/*-ca.pem |
+	    java -Xshare:auto -XX:TieredStopAtLevel=1 Count.java)" 2
+else
+	skip "Java reads a CA file with a list" "there is no JDK"
+fi
+
+# Each way to replace a certificate leaves a valid predecessor.
+for step in 'client ann' 'renew ann' 'client --force ann' lost; do
+	[ "$step" != lost ] || { rm -r certs/ann; step='client ann'; }
+	# shellcheck disable=SC2086 # words
+	raftctl cert $step
+	cp certs/ann/client.pem "$(mktemp ann.XXXXXX)"
+done
+rm -r certs/ann
+cp certs/1/client-ca.pem earlier.pem
+is "revoke gives no warning if it knows all certificates" \
+    "$(raftctl cert revoke ann 2>&1; echo $?)" 0
+is "all certificates of the name are revoked, and no others" \
+    "$(for file in ann.* certs/joe/client.pem; do
+	verdict 1/client-ca.pem "$file"; done | xargs)" \
+    "revoked revoked revoked revoked OK"
+refused "revoking a name twice" 1 "*no server or client*" revoke ann
+cat certs/1/client-ca.pem >>earlier.pem
+set -- ann.*
+is "OpenSSL prefers the newer of two lists" \
+    "$(verdict ../earlier.pem "$1")" revoked
+is "each revocation increases the number of the list" \
+    "$(openssl crl -noout -crlnumber -in certs/1/client-ca.pem)" crlNumber=0x04
+
+# An earlier release records nothing, and has a list for each kind.
+for damage in 'rm certs/.kim.issued' 'echo x >>certs/.kim.issued'; do
+	raftctl cert client kim
+	sh -c "$damage"
+	cp certs/kim/client.pem kim.pem
+	raftctl cert renew kim
+	like "after '$damage', revoke warns" "$(raftctl cert revoke kim 2>&1)" \
+	    "*warning: earlier certificates of 'kim' can stay valid*rotate*"
+	is "it revokes the certificate that renew has found" \
+	    "$(verdict 1/client-ca.pem kim.pem)" revoked
+	rm certs/.kim.issued
+done
+set -- certs/*.client.crl
+cp "$1" before.crl
+raftctl cert client max
+revoke max
+cp before.crl "$1"
+raftctl cert renew 1
+is "lists that differ are merged" \
+    "$(verdict 1/client-ca.pem stolen-max/client.pem) \
+$(openssl crl -noout -text -in "$1" | grep 'Serial Number' | sort | uniq -d)" \
+    "revoked "
+{ sed '/BEGIN X509 CRL/,$d' earlier.pem; cat "$1"; } >certs/1/client-ca.pem
+ok "a rotation accepts a CA file with a plain list" raftctl cert rotate begin
+cp -R certs/joe stolen-old-joe
 raftctl cert rotate switch
 revoke joe
-for name in bob eve joe; do
+for name in bob eve joe old-joe; do
 	is "$name is revoked, also during a rotation" \
 	    "$(verdict 1/client-ca.pem stolen-$name/client.pem)" revoked
 done

@@ -58,6 +58,17 @@ is_refused_by_client() {
 }
 ok "a client refuses a revoked server" wait_for 30 is_refused_by_client
 
+# Revoke a copy of server 1, so that only the copy's CA files list the server.
+cp -R "$tls" copy
+raftctl cert -d copy revoke 1
+sed 's/  *-----BEGIN/ -----BEGIN/' copy/2/client-ca.pem >revoked.pem
+ok "a client finds a list that has lost its indentation" \
+    wait_for 30 is_refused_by_client
+sed 's/BEGIN X509 CRL/BEGIN/' copy/2/client-ca.pem >revoked.pem
+like "a client refuses a file with a damaged list" \
+    "$(RAFT_TLS_CA=revoked.pem raftctl -t 1s -s "$one" status 2>&1)" \
+    "*a revocation list is damaged*"
+
 peer_links() {
 	for id in 1 2; do
 		ss -Htn state established src "$(server_field "$id" peer)"
