@@ -44,6 +44,7 @@ static const struct {
     {"id", "into"},
     {"timeout", "topic"},
     /* raftd */
+    {"bootstrap", "bootstrap-managed"},
     {"gateway", "gateway-advertise"},
     {"gateway", "gateway-login"},
     {"gateway", "gateway-progress"},

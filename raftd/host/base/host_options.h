@@ -102,6 +102,7 @@ struct host_options {
 	const char *cluster; /* name, part of the cluster ID; may be NULL */
 	struct host_member bootstrap[HOST_MEMBERS_MAX];
 	unsigned bootstrap_count;
+	bool is_bootstrap_managed; /* --bootstrap-managed */
 	/* Alternative addresses to try for members.  `from` is the configured
 	 * address. */
 	struct host_move moved[HOST_MEMBERS_MAX];

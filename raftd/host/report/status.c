@@ -353,7 +353,8 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	if (h->opt.no_joint)
 		mp_put_str(b, "no-joint");
 	mp_put_kv_bool(b, "bootstrap",
-	    h->group_id == HOST_GROUP_DEFAULT && h->opt.bootstrap_count > 0);
+	    h->group_id == HOST_GROUP_DEFAULT && h->opt.bootstrap_count > 0 &&
+		!h->opt.is_bootstrap_managed);
 	mp_put_kv_bool(b, "removed", h->removed);
 	mp_put_kv_str(b, "disk", pressure_disk_state(h));
 	mp_put_kv_bool(b, "quarantined", data_loss_is_quarantined(h));
