@@ -59,6 +59,9 @@ is "the status has the cluster's facts" \
     "$(ctl a-0 -j status | jq -r .cluster) a-0 1"
 is "the volume can no longer found a cluster" \
     "$(get pvc/data-a-0 metadata.annotations.raftkit.io/server)" 1
+is "doctor does not advise against the founder's bootstrap" \
+    "$(ctl a-0 -t 10s -j doctor | jq -sc '[length > 0, any(.what == "bootstrap")]')" \
+    '[true,false]'
 is "each step is an event" "$(events Scale)" \
     "Normal $uid scale the StatefulSet to 1 pods"
 next_pass a
