@@ -9,6 +9,11 @@
 # write.  The network policy at the end of this file admits only pods of the
 # same namespace.
 apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: raftkit-operator
+---
+apiVersion: v1
 kind: Service
 metadata:
   name: raftkit
@@ -39,6 +44,7 @@ spec:
     metadata:
       labels: {app: raftkit}
     spec:
+      serviceAccountName: raftkit-operator
       terminationGracePeriodSeconds: 30
       affinity:
         podAntiAffinity:
@@ -54,25 +60,65 @@ spec:
         command: [sh, -c]
         # Pod 0 runs `raftctl init`, which founds a cluster only if the first
         # three pods are empty.  Later pods wait until the operator has added
-        # them.
+        # them.  Kubernetes replaces two dollar signs by one, hence ${$}.
         args:
         - |
           number=${HOSTNAME##*-}
+          volume=/data
+          id=$(cat "$volume/id" 2>/dev/null || echo $((number + 1)))
           first() {
               echo "raftkit-0.raftkit:$1,raftkit-1.raftkit:$1,raftkit-2.raftkit:$1"
           }
-          later_pod_has_data() {
-              for i in 3 4 5 6 7 8; do
-                  raftctl -t 2s -j -s "raftkit-$i.raftkit:7002" status 2>/dev/null &
-              done | grep -q '"cluster":"0*[1-9a-f]'
+
+          # A pod that is down can have data, so look for claims, not for pods.
+          later_volumes_are_empty() {
+              claims=$(kubectl get pvc --ignore-not-found -o name \
+                  data-raftkit-3 data-raftkit-4 data-raftkit-5 \
+                  data-raftkit-6 data-raftkit-7 data-raftkit-8) || return
+              for claim in $claims; do
+                  raftctl -t 2s -j -s "${claim#*data-}.raftkit:7002" status 2>/dev/null |
+                      grep -q '"cluster":"0*"' && continue
+                  echo "pod: not founding a cluster: $claim can have data;" \
+                      "start its pod, or delete the claim if you do not need it" >&2
+                  return 1
+              done
           }
-          [ "$number" != 0 ] || until later_pod_has_data; do
-              raftctl -t 5s -s "$(first 7002)" init
-              # Status 1: a pod already belongs to a cluster.
-              [ $? -gt 1 ] || break
-              sleep 1
-          done &
-          exec raftd -n $((number + 1)) -d /data --join "$(first 7001)" --insecure \
+          found() {
+              until raftctl -t 1s -s "$(first 7002)" wait leader >/dev/null 2>&1; do
+                  if later_volumes_are_empty; then
+                      raftctl -t 5s -s "$(first 7002)" init
+                      # Status 1: a pod already belongs to a cluster.
+                      [ $? -gt 1 ] || break
+                  fi
+                  sleep 1
+              done
+          }
+
+          # If the cluster has removed this server permanently, set $next to the
+          # first free ID of this pod, as the operator does.
+          is_removed() {
+              next=$(raftctl -t 2s -j -s "$(first 7002)" status 2>/dev/null |
+                  jq --argjson id "$id" 'select(.config.index <= .commit).config as $c |
+                      $id | until(IN($c.members[].id) or
+                          (. > $c.removed_floor and (IN($c.removed[]) | not)); . + 10)')
+              [ "${next:-$id}" != "$id" ]
+          }
+          replace_server() {
+              aside=$volume/quarantine/server-$id-$(date +%s)
+              for file in "$volume"/*; do
+                  case ${file##*/} in '*' | id | lost+found | quarantine) continue ;; esac
+                  mkdir -p "$aside" && mv -v "$file" "$aside" >&2 || return
+              done
+              echo "pod: server $id was removed: continuing as server $next" >&2
+              id=$next
+              echo "$id" >"$volume/id.new" && sync -f "$volume" &&
+                  mv "$volume/id.new" "$volume/id" && sync "$volume"
+          }
+
+          ! is_removed || replace_server || exit 74
+          { until is_removed; do sleep 5; done; kill ${$}; } &
+          [ "$number" != 0 ] || found &
+          exec raftd -n "$id" -d "$volume" --join "$(first 7001)" --insecure \
               -p 0.0.0.0:7001 --advertise "$HOSTNAME.raftkit:7001" \
               -c 0.0.0.0:7002 --http 0.0.0.0:7003 --gateway 0.0.0.0:2379
         ports:
@@ -128,11 +174,6 @@ spec:
         image: raftkit
         command: [/usr/share/raftkit/kubernetes/operator, raftkit]
 ---
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: raftkit-operator
----
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -140,6 +181,11 @@ metadata:
 rules:
 - apiGroups: [apps]
   resources: [statefulsets]
+  verbs: [get]
+- apiGroups: [""]
+  resources: [persistentvolumeclaims]
+  resourceNames: [data-raftkit-3, data-raftkit-4, data-raftkit-5,
+                  data-raftkit-6, data-raftkit-7, data-raftkit-8]
   verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -273,6 +273,9 @@ observe_pods(struct cluster *c, struct errtext *et)
 /*
  * A provisioner names a volume after the UID of its claim.  The volume is then
  * empty, unless the provisioner reuses directories.
+ *
+ * NOTE: an operator that cannot read logs relies on this.  It misses the data
+ * in a reused directory if the server also starts slowly.
  */
 static bool
 has_new_volume(const json_t *claim)

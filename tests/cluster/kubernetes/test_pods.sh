@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_pods.sh: the operator grows a cluster of Kubernetes pods from 3 to 5
-# members and shrinks it again, under load.
+# members, shrinks it and grows it again, under load.  Pod 0 founds no cluster
+# while another volume can have data.
 #
 # The pods of raftd/kubernetes run in network namespaces with DNS names, and get
 # a new address at each start.
@@ -51,9 +52,37 @@ child $!
 
 # Extract the script under args from the manifest, and change its data
 # directory.
-awk '/^        - \|$/ { here = 1; next } here && !/^          / { exit }
+awk '/^        - \|$/ { here = 1; next } here && !/^(          |$)/ { exit }
     here { print substr($0, 11) }' "$files/raftkit.yaml" >args
 ok "the manifest contains the command line of raftd" grep -q 'exec raftd' args
+mkdir tools
+cat >tools/kubectl <<-END
+	#!/bin/sh
+	cd "$T" || exit
+	case \$* in
+	"get statefulset raftkit -o jsonpath={.spec.replicas}") cat replicas ;;
+	"get pvc --ignore-not-found -o name "*)
+	    [ ! -e api-is-down ] || { echo "kubectl: no answer" >&2; exit 1; }
+	    for claim; do
+	        [ ! -d "data\${claim##*-}" ] || echo "persistentvolumeclaim/\$claim"
+	    done ;;
+	*) exit 1 ;;
+	esac
+END
+chmod +x tools/kubectl
+PATH=$T/tools:$PATH
+# Like the kubelet, restart a container that exits.  All its processes end with
+# the first, which ignores SIGTERM until it has become raftd.
+cat >kubelet <<-'END'
+	trap 'while kill $(pgrep -P $!) 2>/dev/null; do sleep 1; done
+	    wait; exit' TERM
+	while :; do
+		setpriv --pdeathsig KILL \
+		    unshare --pid --mount-proc --kill-child sh -c "$1" &
+		wait $!
+		sleep 1
+	done
+END
 starts=0
 start() { # NUMBER
 	starts=$((starts + 1))
@@ -70,7 +99,7 @@ start() { # NUMBER
 	put_zone
 	mkdir -p "data$1"
 	HOSTNAME=raftkit-$1 ip netns exec $pod \
-	    sh -c "$(sed "s|/data|$T/data$1|" args)" 2>>"$1.log" &
+	    sh kubelet "$(sed "s|=/data|='$T/data$1'|" args)" 2>>"$1.log" &
 	eval "pid$1=$!"
 	child $!
 }
@@ -108,16 +137,13 @@ child $load
 
 # ---- the operator -----------------------------------------------------------
 
-mkdir tools
-cat >tools/kubectl <<-END
-	#!/bin/sh
-	[ "\$*" = "get statefulset raftkit -o jsonpath={.spec.replicas}" ] &&
-	    cat "$T/replicas"
-END
-chmod +x tools/kubectl
 echo 3 >replicas
-PATH=$T/tools:$PATH INTERVAL=1 "$files/operator" raftkit >operator.log 2>&1 &
-child $!
+start_operator() {
+	INTERVAL=1 "$files/operator" raftkit >>operator.log 2>&1 &
+	operator=$!
+	child $operator
+}
+start_operator
 
 echo 5 >replicas
 start 3
@@ -139,6 +165,26 @@ ok "the operator removes the members of two deleted pods" \
     show operator.log members.err
 ok "the cluster is healthy after the pods were deleted" \
     raftctl -t 60s wait healthy
+is "a restart sets no data aside" "$(echo data*/quarantine/server-*)" \
+    'data*/quarantine/server-*'
+
+# Pod 3 returns with its volume, and pod 4 with an empty one.
+ids() { raftctl -t 20s -j members | jq .id | sort -n | xargs; }
+rm -r data4
+start 3
+start 4
+echo 5 >replicas
+ok "the cluster grows again" wait_for 120 voters 5 ||
+    show operator.log 3.log 4.log
+is "the pods have new IDs" "$(ids)" "1 2 3 14 15"
+ok "the data of the removed server is kept" \
+    test -s data3/quarantine/server-4-*/identity
+kill $operator
+wait $operator
+: >operator.log
+start_operator
+ok "a restarted operator converges" wait_for 60 grep converged operator.log
+is "it keeps the members" "$(ids)" "1 2 3 14 15"
 has_history() {
 	[ "$(grep -c . history)" -gt 1000 ]
 }
@@ -150,8 +196,35 @@ ok "the history of the clients is linearizable" loadgen check history
 
 # ---- lost volumes -----------------------------------------------------------
 
-for i in 0 1 2; do stop $i; done
+kill $operator
+for i in 0 1 2 3 4; do stop $i; done
 rm -r data0 data1 0.log
+mv data2 kept
+for i in 0 1 2; do start $i; done
+ok "three empty pods wait for a later pod that is down" \
+    wait_for 60 grep 'not founding.*data-raftkit-3' 0.log
+start 3
+wait_for 60 raftctl -t 1s -s raftkit-3.raftkit:7002 status
+has_refused_twice() { # PATTERN
+	[ "$(grep -c "$1" 0.log)" -ge 2 ]
+}
+: >0.log
+ok "they also wait when that pod reports data" \
+    wait_for 60 has_refused_twice 'not founding.*data-raftkit-3'
+: >api-is-down
+stop 3
+rm -r data3 data4
+ok "they wait while the claims are unknown" \
+    wait_for 60 has_refused_twice 'kubectl: no answer'
+must_fail "they have founded no cluster" 69 raftctl -t 1s get --read stale key
+start 3
+rm api-is-down
+ok "they found a cluster if the later pod is empty" \
+    raftctl -t 60s -s raftkit-0.raftkit:7002 wait healthy || show 0.log
+
+for i in 0 1 2 3; do stop $i; done
+rm -r data0 data1 data2 data3 0.log
+mv kept data2
 start 1
 start 0
 ok "two empty pods wait for the pod that is down" \
