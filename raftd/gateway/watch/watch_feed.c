@@ -479,6 +479,9 @@ pause_watch(struct watch *w)
  * Cancel a watch that only raftd knows, by treating it as one whose client has
  * left.  A slow raftd can start many watches whose calls have timed out.
  * They count toward its limit, and may send only their first notice.
+ *
+ * NOTE: a watch for a future revision has no first notice.  Such a stray counts
+ * toward the limit until the store reaches that revision.
  */
 static void
 cancel_stray(struct feed *f, uint64_t remote)
