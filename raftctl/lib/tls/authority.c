@@ -3,6 +3,7 @@
  */
 #include "raftctl/lib/tls/authority.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -57,7 +58,7 @@ free_certificates(STACK_OF(X509) * list)
 	sk_X509_pop_free(list, X509_free);
 }
 
-/* Add the list that follows a note.  This changes the text. */
+/* Add the list that follows a note, and move its end to a new line. */
 static bool
 add_indented_list(X509_STORE *store, char *note)
 {
@@ -84,6 +85,34 @@ add_indented_list(X509_STORE *store, char *note)
 	return ok;
 }
 
+/* Return true if base64 and spaces precede the end of a list on its line. */
+static bool
+has_indented_end(const char *text)
+{
+	for (const char *end = text;
+	     (end = strstr(end, " " INDENTED_LIST_END)) != NULL; end++) {
+		const char *p = end;
+
+		while (p > text && (*p == ' ' || *p == '\t'))
+			p--;
+		if (isalnum((unsigned char)*p) || strchr("+/=", *p) != NULL)
+			return true;
+	}
+	return false;
+}
+
+/* Add all lists, and return false if one is damaged.  This changes the text. */
+static bool
+add_lists_of_text(X509_STORE *store, char *text)
+{
+	for (char *note = text;
+	     (note = strstr(note, INDENTED_LIST_NOTE)) != NULL; note++)
+		if (!add_indented_list(store, note))
+			return false;
+	/* A program that strips comments leaves the rest of a list. */
+	return !has_indented_end(text);
+}
+
 /*
  * Add the lists of indented_list.h, which OpenSSL skips silently if their
  * spaces have changed.  The store ignores a list that it has.  Return 0 or
@@ -92,7 +121,7 @@ add_indented_list(X509_STORE *store, char *note)
 static int
 add_indented_lists(X509_STORE *store, const char *file, struct errtext *et)
 {
-	char *text = NULL, *note;
+	char *text = NULL;
 	size_t room = 0;
 	struct stat st;
 	int ret = 0;
@@ -104,14 +133,11 @@ add_indented_lists(X509_STORE *store, const char *file, struct errtext *et)
 	in = fopen(file, "re");
 	if (in == NULL || getdelim(&text, &room, '\0', in) < 0)
 		ret = errtext(et, -EIO, "'%.120s': %s", file, strerror(errno));
-	for (note = text; note != NULL && ret == 0 &&
-			  (note = strstr(note, INDENTED_LIST_NOTE)) != NULL;
-	     note++)
-		if (!add_indented_list(store, note))
-			ret = errtext(et, -EINVAL,
-			    "'%.120s': a revocation list is damaged: copy the "
-			    "file again",
-			    file);
+	else if (!add_lists_of_text(store, text))
+		ret = errtext(et, -EINVAL,
+		    "'%.120s': a revocation list is damaged: copy the file "
+		    "again",
+		    file);
 	if (in != NULL)
 		(void)fclose(in);
 	free(text);

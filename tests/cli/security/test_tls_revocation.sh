@@ -64,10 +64,15 @@ raftctl cert -d copy revoke 1
 sed 's/  *-----BEGIN/ -----BEGIN/' copy/2/client-ca.pem >revoked.pem
 ok "a client finds a list that has lost its indentation" \
     wait_for 30 is_refused_by_client
-sed 's/BEGIN X509 CRL/BEGIN/' copy/2/client-ca.pem >revoked.pem
-like "a client refuses a file with a damaged list" \
-    "$(RAFT_TLS_CA=revoked.pem raftctl -t 1s -s "$one" status 2>&1)" \
-    "*a revocation list is damaged*"
+for damage in 's/BEGIN X509 CRL/BEGIN/' '/^#/d' 's/#.*//; s/  */ /'; do
+	sed "$damage" copy/2/client-ca.pem >revoked.pem
+	like "a client refuses a list after '$damage'" \
+	    "$(RAFT_TLS_CA=revoked.pem raftctl -t 1s -s "$one" status 2>&1)" \
+	    "*a revocation list is damaged*"
+done
+{ cat "$RAFT_TLS_CA"; sed 's/^/# /' server.list; } >other.pem
+is "a client ignores a plain list in comments" \
+    "$(RAFT_TLS_CA=other.pem raftctl -s "$one" -g orders get k)" v
 
 peer_links() {
 	for id in 1 2; do
