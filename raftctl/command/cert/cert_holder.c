@@ -147,20 +147,6 @@ try_describe(const struct cert_directory *d, const char *name,
 	return ok;
 }
 
-/* Add the certificates in the holder's files to the record. */
-static int
-record_current(
-    struct cert_directory *d, const char *name, struct cert_record *r)
-{
-	struct issue_about about;
-	int status = -1;
-
-	for (const struct kind *k = kinds; status < 0 && k->name != NULL; k++)
-		if (try_describe(d, name, k, &about))
-			status = cert_record_add(d, r, &about);
-	return status;
-}
-
 /*
  * Read the record of a name, and bring it up to date in memory.  An earlier
  * release records nothing.  A certificate that the record lacks can therefore
@@ -186,7 +172,36 @@ load_record(struct cert_directory *d, const char *name, struct cert_record *r)
 		}
 	}
 	cert_record_prune(d, r);
-	return status < 0 ? record_current(d, name, r) : status;
+	/* Keep the current certificates even if they have expired. */
+	for (const struct kind *k = kinds; status < 0 && k->name != NULL; k++)
+		if (try_describe(d, name, k, &about))
+			status = cert_record_add(d, r, &about);
+	return status;
+}
+
+/* Write the record before the certificate, so that a crash leaves no gap. */
+static int
+write_recorded(struct cert_directory *d, const char *name, const char *path,
+    const char *identity)
+{
+	struct issue_about about;
+	struct cert_record r;
+	struct errtext et;
+	int status;
+
+	if (d->issue->describe(identity, &about, &et) < 0)
+		return cli_fail(d->cli, WIRE_BUG, "%s", et.text);
+	status = load_record(d, name, &r);
+	if (status < 0)
+		status = cert_record_add(d, &r, &about);
+	if (status < 0)
+		status = cert_record_write(d, &r);
+	if (status < 0 && (status = cert_write(d, path, identity, 0600)) >= 0) {
+		r.count--; /* a failed command changes nothing */
+		(void)cert_record_write(d, &r);
+	}
+	cert_record_release(&r);
+	return status;
 }
 
 /* ---- writing ----------------------------------------------------------- */
@@ -224,7 +239,7 @@ issue(struct cert_directory *d, const struct cert_holder *h,
 	if (text == NULL)
 		return cli_fail(d->cli, WIRE_BUG, "cannot create '%s/%s': %s",
 		    d->name, path, et.text);
-	status = cert_write(d, path, text, 0600);
+	status = write_recorded(d, s.name, path, text);
 	free(text);
 	if (status < 0 && k->role != ISSUE_PEER && ca->about.expires < s.until)
 		fprintf(stderr,
@@ -232,27 +247,6 @@ issue(struct cert_directory *d, const struct cert_holder *h,
 		    "authority, in %lld days\n",
 		    s.name,
 		    (long long)((ca->about.expires - d->now_s) / CERT_DAY_S));
-	return status;
-}
-
-/*
- * Write the record after the certificate.  After a crash between the two,
- * load_record() notices the gap.
- */
-static int
-issue_and_record(struct cert_directory *d, const struct cert_holder *h,
-    const struct kind *k, const char *path)
-{
-	struct cert_record r;
-	int status = load_record(d, h->subject.name, &r);
-
-	if (status < 0)
-		status = issue(d, h, k, path);
-	if (status < 0)
-		status = record_current(d, h->subject.name, &r);
-	if (status < 0)
-		status = cert_record_write(d, &r);
-	cert_record_release(&r);
 	return status;
 }
 
@@ -273,8 +267,7 @@ update_certificate(struct cert_directory *d, const struct cert_holder *h,
 			strcmp(about.subject.hosts, h->subject.hosts) == 0))
 			return status;
 	}
-	return action == CHECK ? fail_outdated(d, path)
-			       : issue_and_record(d, h, k, path);
+	return action == CHECK ? fail_outdated(d, path) : issue(d, h, k, path);
 }
 
 static int

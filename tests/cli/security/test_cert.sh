@@ -240,6 +240,17 @@ is "OpenSSL prefers the newer of two lists" \
 is "each revocation increases the number of the list" \
     "$(openssl crl -noout -crlnumber -in certs/1/client-ca.pem)" crlNumber=0x04
 
+# Kill renew before its second rename.
+if strace -o /dev/null true 2>/dev/null; then
+	raftctl cert client lee
+	strace -o /dev/null -e inject=/^rename:signal=KILL:when=2 \
+	    raftctl cert renew lee 2>/dev/null
+	is "an interrupted renewal leaves the record complete" \
+	    "$? $(raftctl cert revoke lee 2>&1)" "137 "
+else
+	skip "an interrupted renewal" "strace does not work"
+fi
+
 # An earlier release records nothing, and has a list for each kind.
 for damage in 'rm certs/.kim.issued' 'echo x >>certs/.kim.issued'; do
 	raftctl cert client kim
