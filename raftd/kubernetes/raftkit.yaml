@@ -70,14 +70,18 @@ spec:
               echo "raftkit-0.raftkit:$1,raftkit-1.raftkit:$1,raftkit-2.raftkit:$1"
           }
 
+          # Print "true" or "false", or nothing if the pod does not answer.
+          has_data() { # POD
+              raftctl -t 2s -j -s "$1.raftkit:7002" status 2>/dev/null |
+                  jq '.cluster | test("[^0]")'
+          }
           # A pod that is down can have data, so look for claims, not for pods.
           later_volumes_are_empty() {
               claims=$(kubectl get pvc --ignore-not-found -o name \
                   data-raftkit-3 data-raftkit-4 data-raftkit-5 \
                   data-raftkit-6 data-raftkit-7 data-raftkit-8) || return
               for claim in $claims; do
-                  raftctl -t 2s -j -s "${claim#*data-}.raftkit:7002" status 2>/dev/null |
-                      grep -q '"cluster":"0*"' && continue
+                  [ "$(has_data "${claim#*data-}")" != false ] || continue
                   echo "pod: not founding a cluster: $claim can have data;" \
                       "start its pod, or delete the claim if you do not need it" >&2
                   return 1
@@ -85,7 +89,9 @@ spec:
           }
           found() {
               until raftctl -t 1s -s "$(first 7002)" wait leader >/dev/null 2>&1; do
-                  if later_volumes_are_empty; then
+                  # With data in pod 0, init can only complete an earlier init.
+                  own=$(has_data raftkit-0)
+                  if [ "$own" = true ] || { [ -n "$own" ] && later_volumes_are_empty; }; then
                       raftctl -t 5s -s "$(first 7002)" init
                       # Status 1: a pod already belongs to a cluster.
                       [ $? -gt 1 ] || break

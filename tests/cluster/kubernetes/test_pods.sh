@@ -198,6 +198,12 @@ ok "the history of the clients is linearizable" loadgen check history
 
 kill $operator
 for i in 0 1 2 3 4; do stop $i; done
+rm 0.log
+start 0
+wait_for 60 grep -E '^(raftctl|pod):' 0.log
+is "a pod with data does not suggest deleting the claims of others" \
+    "$(grep -E '^(raftctl|pod):' 0.log | cut -d : -f 1 | uniq)" raftctl
+stop 0
 rm -r data0 data1 0.log
 mv data2 kept
 for i in 0 1 2; do start $i; done
