@@ -12,9 +12,9 @@ like "the second number of VERSION is the highest feature level" \
 
 # ---- the manual -------------------------------------------------------------
 
-is "raftkit-upgrades(7) lists the features of each level" \
-    "$(sed -n '/^\.Ss Features by version/,/^\.Ss/ s/^\.It 1\.//p' \
-    "$top/man/raftkit-upgrades.7" | xargs)" "$(seq "$level" | xargs)"
+is "raftkit-levels(7) lists the features of each level" \
+    "$(sed -n 's/^\.It 1\.//p' \
+    "$top/man/raftkit-levels.7" | xargs)" "$(seq "$level" | xargs)"
 
 # ---- an installation over other versions ------------------------------------
 
