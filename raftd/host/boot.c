@@ -143,7 +143,7 @@ replay_peer(struct host *h, const struct record *r)
 	struct peer *p;
 	uint64_t id;
 
-	if (r->len < 16 + IDENTITY_ID_LEN)
+	if (r->len < PEER_RECORD_LEN_MIN)
 		return -EBADMSG;
 	id = get_le64(r->payload);
 	if (id == h->identity.id) {
@@ -160,16 +160,7 @@ replay_peer(struct host *h, const struct record *r)
 		p = &h->peer[h->peer_count++];
 		*p = (struct peer){.id = id};
 	}
-	p->known = (struct host_peer_record){.boot = get_le64(r->payload + 8)};
-	memcpy(p->known.uuid, r->payload + 16, IDENTITY_ID_LEN);
-	/* Older releases wrote shorter records. */
-	if (r->len >= PEER_RECORD_LEN - 8) {
-		p->known.nonce = get_le64(r->payload + 32);
-		p->known.term = get_le64(r->payload + 40);
-		p->known.last = get_le64(r->payload + 48);
-	}
-	if (r->len >= PEER_RECORD_LEN)
-		p->known.life = get_le64(r->payload + 56);
+	peer_record_read(r->payload, r->len, &p->known);
 	return 0;
 }
 

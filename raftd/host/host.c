@@ -962,7 +962,7 @@ host_unused_exit_ns(const struct host *h)
 	if (h->group.is_outdated)
 		return last;
 	/* A replica without a vote has promised nothing in its term. */
-	if (h->hard.term != 0 && !h->identity.joining && !h->identity.forgetful)
+	if (h->hard.term != 0 && !replica_needs_leader(&h->identity))
 		return UINT64_MAX;
 	for (unsigned i = 0; i < h->peer_count; i++) {
 		if (h->peer[i].linked_in)

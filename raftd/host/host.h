@@ -37,6 +37,7 @@
 #include "raftd/host/requests/reply.h"
 #include "raftd/host/requests/span.h"
 #include "raftwal/directory/identity.h"
+#include "raftwal/directory/judge_replica.h"
 #include "raftwal/file/disk.h"
 #include "raftwal/repair/rebuild_segment.h"
 
@@ -265,16 +266,6 @@ unsigned host_pause(const struct host *);
 bool host_is_overloaded(const struct host *);
 
 /*
- * The record that a server keeps about another server, see data_loss.c.  If
- * `boot` is 0, there is no record.
- */
-struct host_peer_record {
-	uint64_t life, boot, nonce;
-	uint64_t term, last; /* last acknowledged entry; 0: unknown */
-	uint8_t uuid[IDENTITY_ID_LEN];
-};
-
-/*
  * A hello is the first message of a peer.  host_hello_check() returns NULL if
  * a link with the peer is allowed.  Otherwise it returns the reason as a static
  * string, which the caller logs and sends to the peer.  A refused hello changes
@@ -304,7 +295,7 @@ struct host_hello {
 	 * sender knows; 0: unknown. */
 	uint64_t config, quorum;
 	/* the sender's record about the receiver */
-	struct host_peer_record known;
+	struct peer_record known;
 	/* the sender may have lost data, so it follows but does not vote */
 	bool untrusted;
 	/* the sender began with an empty directory, and is not trusted yet */

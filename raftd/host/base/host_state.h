@@ -64,7 +64,7 @@ struct link_times {
 struct peer {
 	uint64_t id;
 	/* record about this peer, see data_loss.c */
-	struct host_peer_record known;
+	struct peer_record known;
 	/* The fields below are not saved in the log. */
 	/* nonce in the peer's last hello message; 0: none received yet */
 	uint64_t nonce;
@@ -75,7 +75,7 @@ struct peer {
 	bool joining; /* as in its hello, until it is trusted */
 	/* The record from the last hello that may replace `known`.  It waits
 	 * here while the peer is untrusted. */
-	struct host_peer_record offered;
+	struct peer_record offered;
 	bool reads_life;    /* the peer knows the message "life" */
 	uint64_t told_life; /* in the last such message to the peer */
 	/* in the last such message from the process with `nonce` */

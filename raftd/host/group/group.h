@@ -46,6 +46,9 @@ bool group_has_member(const struct host *, uint64_t peer);
 
 /* Return true if the record in the notice is about this group's history. */
 bool group_is_recorded(const struct host *);
+/* Describe this replica for the rules of judge_replica.h. */
+struct replica_facts group_get_facts(
+    const struct host *, const struct raft_status *);
 /* Return the address of a server that the notice lists, or NULL. */
 const char *group_find_server(const struct host *, uint64_t server);
 

@@ -139,6 +139,22 @@ group_is_recorded(const struct host *h)
 		   IDENTITY_ID_LEN) == 0;
 }
 
+struct replica_facts
+group_get_facts(const struct host *h, const struct raft_status *st)
+{
+	const struct config_at *committed = &h->group.config[0];
+
+	return (struct replica_facts){.term = st->hard.term,
+	    .last = st->durable,
+	    .is_damaged = st->damaged,
+	    .has_config = group_config(h)->config.count != 0,
+	    .config = h->group.config[h->group.config_count - 1].index,
+	    .committed_config = committed->index,
+	    .is_lone_voter = group_config_self_is_quorum(h),
+	    .is_member = config_find_member(&committed->e, h->opt.id) >= 0,
+	    .is_removed = h->removed};
+}
+
 const char *
 group_find_server(const struct host *h, uint64_t server)
 {

@@ -80,13 +80,7 @@ records_put_peer(struct host *h, const struct peer *p)
 	struct record r = {
 	    .kind = RECORD_PEER, .payload = payload, .len = sizeof(payload)};
 
-	put_le64(payload, p->id);
-	put_le64(payload + 8, p->known.boot);
-	memcpy(payload + 16, p->known.uuid, IDENTITY_ID_LEN);
-	put_le64(payload + 32, p->known.nonce);
-	put_le64(payload + 40, p->known.term);
-	put_le64(payload + 48, p->known.last);
-	put_le64(payload + 56, p->known.life);
+	peer_record_put(payload, p->id, &p->known);
 	records_put(h, &r);
 }
 

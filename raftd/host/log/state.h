@@ -11,7 +11,6 @@
 #include "raftd/host/log/job.h"
 
 #define FSYNC_SAMPLES 256
-#define PEER_RECORD_LEN (48 + IDENTITY_ID_LEN)
 /*
  * Number of writes whose start time is recorded.  Storage never has more writes
  * in progress than this.

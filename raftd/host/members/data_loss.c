@@ -5,7 +5,7 @@
  * Such a server has lost votes that it gave, or entries that it acknowledged.
  * The server cannot detect the loss by itself, because an old copy of a
  * directory looks intact.  Each server therefore keeps a record about each
- * other server (struct host_peer_record).  When two servers connect, each sends
+ * other server (struct peer_record).  When two servers connect, each sends
  * a message called "hello", which contains the sender's record about the
  * receiver.  The receiver compares the record with its own directory.  A server
  * decides only about itself.  It never decides that another server has lost
@@ -13,7 +13,8 @@
  *
  * A server that may have lost data is "in doubt": it follows, but has no vote.
  * raftd/core/forgotten_votes.c describes how such a server and its leader end
- * the doubt.  This file implements the following rules:
+ * the doubt.  This file implements the following rules, with the comparisons of
+ * raftwal/directory/judge_replica.h:
  *
  *  1. The record contains the directory (uuid) and the last start (boot counter
  *     and nonce) of the other server.  It also contains the other server's life
@@ -226,13 +227,6 @@ has_heard_enough(const struct host *h)
 	       (!h->identity.suspect || has_heard_voters(h));
 }
 
-/* Return true if hellos alone cannot end the doubt of this server. */
-static bool
-needs_leader(const struct host *h)
-{
-	return h->identity.forgetful || h->identity.joining;
-}
-
 static bool
 is_voter(const struct host *h, uint64_t id)
 {
@@ -245,8 +239,7 @@ is_voter(const struct host *h, uint64_t id)
 bool
 data_loss_is_quarantined(const struct host *h)
 {
-	return h->identity.forgetful ||
-	       (h->identity.joining && is_voter(h, h->opt.id));
+	return replica_is_quarantined(&h->identity, is_voter(h, h->opt.id));
 }
 
 /* ---- records about this server ----------------------------------------- */
@@ -264,10 +257,6 @@ was_always_alone(const struct host *h)
 /*
  * Return true if a hello proves that this server has lost data.
  *
- * If this server is the only voter, it takes part in every commit, so its log
- * has every configuration.  A hello with a newer configuration therefore proves
- * a loss, even if the directory was copied while the server was running.
- *
  * The sender must belong to this cluster, but the cluster ID does not always
  * prove that.  Two clusters get the same ID if they are bootstrapped with the
  * same name and the same two or more members.  If this cluster may have begun
@@ -280,46 +269,15 @@ has_lost_data(
     const struct host *h, const struct host_hello *hello, bool is_known_here)
 {
 	const struct identity *id = &h->identity;
-	const struct host_peer_record *m = &hello->known;
-	uint64_t nonce = id->nonce[m->boot % IDENTITY_NONCES_MAX];
+	struct replica_facts f;
 	struct raft_status st;
 
-	if (group_config_self_is_quorum(h)) {
-		if (!is_known_here && !was_always_alone(h) &&
-		    memcmp(m->uuid, id->uuid, IDENTITY_ID_LEN) != 0)
-			return false;
-		if (hello->config >
-		    h->group.config[h->group.config_count - 1].index)
-			return true;
-	}
-	if (m->boot == 0)
-		return false; /* the sender has no record */
-	if (m->life > id->life)
-		return true;
-	/* A peer that has missed the report of this life still has the old life
-	 * number.  Its record counts if the boot counter and the nonce belong
-	 * to this life. */
-	if (m->life < id->life &&
-	    (m->boot < id->life_boot || m->nonce != nonce))
-		return false;
-	if (memcmp(m->uuid, id->uuid, IDENTITY_ID_LEN) != 0)
-		return true;
-	if (m->boot > id->boot)
-		return true;
-	/*
-	 * An old copy can reach the same boot counter, but with a different
-	 * nonce.
-	 */
-	if (id->boot - m->boot < IDENTITY_NONCES_MAX && nonce != 0 &&
-	    m->nonce != 0 && m->nonce != nonce)
-		return true;
 	raft_status(h->raft, &st);
-	/* If the directory was copied while the server was running, only the
-	 * log can reveal the loss.  Skip this check for a damaged log, because
-	 * the core already handles its missing entries. */
-	return !st.damaged &&
-	       (st.hard.term < m->term ||
-		   (st.hard.term == m->term && st.durable < m->last));
+	f = group_get_facts(h, &st);
+	if (f.is_lone_voter && !is_known_here && !was_always_alone(h) &&
+	    memcmp(hello->known.uuid, id->uuid, IDENTITY_ID_LEN) != 0)
+		return false;
+	return replica_has_lost_data(id, &f, &hello->known, hello->config);
 }
 
 /*
@@ -399,7 +357,7 @@ data_loss_suspect(struct host *h)
 {
 	struct identity id = h->identity;
 
-	if (id.suspect || needs_leader(h) || has_heard_voters(h))
+	if (!replica_may_vote(&id) || has_heard_voters(h))
 		return;
 	id.suspect = true;
 	host_save_identity(h, &id);
@@ -430,7 +388,9 @@ data_loss_start(struct host *h)
 	h->members.wrote_alone =
 	    h->identity.forgetful && may_have_written_alone(h);
 	h->members.doubt =
-	    needs_leader(h) || !has_heard_enough(h) ? h->nonce : 0;
+	    replica_needs_leader(&h->identity) || !has_heard_enough(h)
+		? h->nonce
+		: 0;
 	return h->members.doubt;
 }
 
@@ -440,7 +400,7 @@ data_loss_start(struct host *h)
 static bool
 never_had_leader(const struct host *h)
 {
-	return !needs_leader(h) &&
+	return !replica_needs_leader(&h->identity) &&
 	       h->log.last ==
 		   (h->identity.restored != 0 ? h->identity.restored : 1);
 }
@@ -457,7 +417,7 @@ is_founded_by_init(const struct host *h)
 static void
 accept_record(struct host *h, struct peer *p)
 {
-	struct host_peer_record now = p->offered;
+	struct peer_record now = p->offered;
 
 	/* Without a report of its new life, the end of the peer's doubt would
 	 * go unnoticed. */
@@ -519,7 +479,7 @@ data_loss_update_peer(
 	 * it. */
 	if (hello->heard != h->nonce)
 		return;
-	p->offered = (struct host_peer_record){
+	p->offered = (struct peer_record){
 	    .life = hello->life, .boot = hello->boot, .nonce = hello->nonce};
 	memcpy(p->offered.uuid, hello->uuid, IDENTITY_ID_LEN);
 	accept_record(h, p);
@@ -727,7 +687,8 @@ data_loss_turn(struct host *h)
 	} else if (h->members.doubt != 0 && h->members.doubt == h->st.doubt) {
 		if (h->replicate.cleared != 0 && !h->identity.has_own_entries)
 			end_doubt(h);
-		else if (!needs_leader(h) && has_heard_enough(h))
+		else if (!replica_needs_leader(&h->identity) &&
+			 has_heard_enough(h))
 			drop_doubt(h);
 	}
 	h->replicate.cleared = 0;

@@ -409,7 +409,7 @@ hello_peer_linked(struct host *h, uint64_t peer, struct host_time now)
 }
 
 static void
-put_peer_record(struct mp_buf *b, const struct host_peer_record *m)
+put_peer_record(struct mp_buf *b, const struct peer_record *m)
 {
 	mp_put_map(b, 6);
 	mp_put_kv_u64(b, "life", m->life);
@@ -529,9 +529,9 @@ host_cluster_read(const struct mp_map *m, struct host_cluster *out)
  * two servers were never linked.
  */
 static int
-get_peer_record(const struct mp_map *hello, struct host_peer_record *out)
+get_peer_record(const struct mp_map *hello, struct peer_record *out)
 {
-	struct host_peer_record v;
+	struct peer_record v;
 	struct mp_cur cur;
 	struct mp_map m;
 	int err = mp_get(hello, "known", &cur);

@@ -18,7 +18,7 @@
 bool
 host_is_trusted(const struct host *h)
 {
-	return !h->identity.forgetful && !h->identity.joining &&
+	return !replica_needs_leader(&h->identity) &&
 	       h->applied >= h->identity.life;
 }
 
@@ -99,50 +99,20 @@ notice_names_others(const struct host *h)
 	return false;
 }
 
-/* Return true if a record has this member, or is about to add it. */
-static bool
-is_expected(const struct replica_set *s, uint64_t member)
-{
-	return replica_set_find_member(s, member) != NULL ||
-	       (s->moves > 0 && s->move[0].new_member == member);
-}
-
-/*
- * Return true if the group has gone on without this replica.  Member IDs are
- * never reused, and the only voter takes part in every change.
- */
-static bool
-has_missed_change(const struct host *h)
-{
-	const struct replica_set *s = &h->group.notice.set;
-	const struct config_at *committed = &h->group.config[0];
-
-	if (s->index <= committed->index || !group_is_recorded(h) ||
-	    group_config(h)->config.count == 0)
-		return false;
-	/* A learner can be removed before it has the entry that adds it. */
-	if (config_find_member(&committed->e, h->opt.id) < 0)
-		return !h->removed && !is_expected(s, h->opt.id);
-	return replica_set_find_member(s, h->opt.id) == NULL ||
-	       (group_config_self_is_quorum(h) &&
-		   s->index > h->group.config[h->group.config_count - 1].index);
-}
-
 void
 notice_check_replica(struct host *h)
 {
 	const struct group_notice *n = &h->group.notice;
+	const struct replica_facts f = group_get_facts(h, &h->st);
 	/* If all newer replicas are given up, this one is the best that is
 	 * left. */
 	const bool is_outdated =
-	    n->is_reported &&
-	    (replica_set_had_history(&n->set, h->identity.cluster) ||
-		has_missed_change(h)) &&
+	    n->is_reported && replica_is_outdated(&h->identity, &f, &n->set) &&
 	    notice_names_others(h);
 
 	/* No other member could end the doubt of a lone voter. */
 	h->group.is_unconfirmed =
-	    n->is_suspect && !n->is_trusted && group_config_self_is_quorum(h);
+	    n->is_suspect && !n->is_trusted && f.is_lone_voter;
 	if (is_outdated == h->group.is_outdated)
 		return;
 	h->group.is_outdated = is_outdated;

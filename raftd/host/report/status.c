@@ -310,7 +310,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 59 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
+	mp_put_map(b, 61 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
@@ -329,6 +329,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	put_log(h, digest, b); /* appends 11 keys */
 	put_hex(b, "uuid", h->identity.uuid);
 	mp_put_kv_u64(b, "boot", h->identity.boot);
+	mp_put_kv_u64(b, "life", h->identity.life);
 	mp_put_kv_u64(b, "epoch", h->identity.epoch);
 	mp_put_kv_u64(b, "last_term", h->st.last_term);
 	mp_put_kv_bool(b, "damaged", h->st.damaged);
@@ -358,6 +359,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	mp_put_kv_bool(b, "removed", h->removed);
 	mp_put_kv_str(b, "disk", pressure_disk_state(h));
 	mp_put_kv_bool(b, "quarantined", data_loss_is_quarantined(h));
+	mp_put_kv_bool(b, "trusted", replica_may_vote(&h->identity));
 	mp_put_kv_u64(b, "store_bytes", h->ops->used(h->fsm));
 	if (store_limit(h) != 0)
 		mp_put_kv_u64(b, "store_max", store_limit(h));

@@ -98,7 +98,7 @@ link_peer(uint64_t id)
 	hello.to = 1;
 	hello.heard = hello.nonce;
 	hello.nonce = id;
-	hello.known = (struct host_peer_record){0};
+	hello.known = (struct peer_record){0};
 	memset(hello.uuid, (int)id, sizeof(hello.uuid));
 	(void)snprintf(hello.address, HOST_ADDR_MAX, "peer:%u", (unsigned)id);
 	ck_assert_pstr_eq(host_hello_check(h, &hello, time_of(&server)), NULL);

@@ -992,7 +992,7 @@ start_with_three_members(void)
  * or NULL.
  */
 static void
-receive_hello(const struct host_peer_record *known)
+receive_hello(const struct peer_record *known)
 {
 	struct host_hello theirs;
 
@@ -1033,7 +1033,7 @@ END_TEST
  */
 START_TEST(test_new_directory_is_recognised_by_its_uuid)
 {
-	struct host_peer_record known = {.boot = 3, .nonce = 5, .uuid = {9}};
+	struct peer_record known = {.boot = 3, .nonce = 5, .uuid = {9}};
 	struct errtext et = {""};
 	struct identity id;
 	struct disk disk;
@@ -1343,7 +1343,7 @@ START_TEST(test_old_copy_is_recognised_without_its_uuid)
 	turn(&server);
 	h.known.uuid[0] ^= 1;
 	if (_i == 1)
-		h.known = (struct host_peer_record){0};
+		h.known = (struct peer_record){0};
 	h.config = server.host->group.config[0].index + 1;
 	ck_assert_ptr_nonnull(strstr(refuse_unknown(&h), "old copy"));
 	restart_old_copy();
@@ -1677,7 +1677,7 @@ receive_hello_from(
 	theirs.heard = theirs.nonce;
 	theirs.boot = boot;
 	theirs.nonce = nonce;
-	theirs.known = (struct host_peer_record){0};
+	theirs.known = (struct peer_record){0};
 	memset(theirs.uuid, directory, sizeof(theirs.uuid));
 	(void)snprintf(theirs.address, HOST_ADDR_MAX, "%s", address);
 	return host_hello_check(server.host, &theirs, time_of(&server));

@@ -16,7 +16,7 @@ set_up_replica(uint64_t id)
 	struct group_notice *n = &host.group.notice;
 
 	memset(&host, 0, sizeof(host));
-	host.opt.id = id;
+	host.opt.id = host.identity.id = id;
 	host.group.config_count = 1;
 	own->index = n->set.index = 1;
 	own->e.config.count = 2;

@@ -52,7 +52,7 @@ link_peer(uint64_t boot, uint64_t life)
 	theirs.life = life;
 	theirs.untrusted = is_untrusted;
 	theirs.level_known = peer_level;
-	theirs.known = (struct host_peer_record){0};
+	theirs.known = (struct peer_record){0};
 	(void)snprintf(theirs.address, HOST_ADDR_MAX, "peer:2");
 	ck_assert_ptr_null(
 	    host_hello_check(server.host, &theirs, time_of(&server)));
@@ -70,7 +70,7 @@ unlink_peer(void)
 }
 
 /* Return the record that the next hello to the peer contains. */
-static struct host_peer_record
+static struct peer_record
 get_record(void)
 {
 	struct host_hello ours;
