@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/jsontext.h"
 #include "raftwal/file/bytes.h"
 
 #define MEMBERS_MAX 64 /* limit per configuration; raftd allows fewer */
@@ -164,12 +165,7 @@ store_peer(struct facts *f, const uint8_t *p, size_t len)
 	struct peer_facts peer = {.id = get_le64(p)};
 	size_t i = 0;
 
-	if (len >= 16 + IDENTITY_ID_LEN) {
-		peer.boot = get_le64(p + 8);
-		memcpy(peer.uuid, p + 16, IDENTITY_ID_LEN);
-	}
-	if (len >= 64)
-		peer.life = get_le64(p + 56);
+	peer_record_read(p, len, &peer.known);
 	while (i < f->peer_count && f->peer[i].id != peer.id)
 		i++;
 	if (i == DIRECTORY_INFO_PEERS_MAX)
@@ -254,4 +250,21 @@ directory_info_group(const struct facts *f, uint32_t group)
 		if (f->group[i].log.group == group)
 			return &f->group[i];
 	return NULL;
+}
+
+bool
+directory_info_is_voter(const struct facts *f)
+{
+	for (size_t i = 0; i < f->count; i++) {
+		json_t *list = json_object_get(f->group[i].config, "members");
+
+		for (size_t k = 0; k < json_array_size(list); k++) {
+			const json_t *m = json_array_get(list, k);
+
+			if (jsontext_u64(m, "id") == f->identity.id &&
+			    jsontext_u64(m, "voter") != 0)
+				return true;
+		}
+	}
+	return false;
 }

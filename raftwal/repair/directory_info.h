@@ -15,7 +15,7 @@
 
 #include "raftctl/lib/base/errtext.h"
 #include "raftctl/lib/wire/mp.h"
-#include "raftwal/directory/identity.h"
+#include "raftwal/directory/judge_replica.h"
 #include "raftwal/file/disk.h"
 #include "raftwal/log/wal.h"
 
@@ -34,9 +34,8 @@ struct group_facts {
 
 /* Facts about another server, from RECORD_PEER records: see raftwal(5). */
 struct peer_facts {
-	uint64_t id, boot, life; /* `boot` is 0 if the peer never connected */
-	/* uuid of the data directory of the peer */
-	uint8_t uuid[IDENTITY_ID_LEN];
+	uint64_t id;
+	struct peer_record known;
 };
 
 struct facts {
@@ -59,6 +58,9 @@ void directory_info_release(struct facts *);
 /* Return the facts of a group, or NULL if the log does not contain it. */
 const struct group_facts *directory_info_group(
     const struct facts *, uint32_t group);
+
+/* Return true if the server votes in the last configuration of a group. */
+bool directory_info_is_voter(const struct facts *);
 
 /*
  * Convert the payload of a RECORD_CONFIG to JSON, with all keys.  Return NULL

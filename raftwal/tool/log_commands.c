@@ -370,21 +370,34 @@ stream_json(const struct stream_replica *r)
 	    r->has_base_snapshot, "complete", stream_replica_is_complete(r));
 }
 
+/* A nonce has too many bits for a JSON number. */
+static json_t *
+nonce_json(uint64_t nonce)
+{
+	return json_sprintf("%016" PRIx64, nonce);
+}
+
 static json_t *
 identity_json(const struct facts *f)
 {
+	const struct identity *id = &f->identity;
 	char cluster[33], uuid[33];
+	json_t *nonces;
 
 	if (!f->has_identity)
 		return json_null();
-	return json_pack("{s:s,s:s,s:I,s:I,s:I,s:I,s:b,s:I}", "cluster",
-	    tool_hex(f->identity.cluster, cluster), "uuid",
-	    tool_hex(f->identity.uuid, uuid), "id", (json_int_t)f->identity.id,
-	    "boot", (json_int_t)f->identity.boot, "epoch",
-	    (json_int_t)f->identity.epoch, "life", (json_int_t)f->identity.life,
-	    "quarantined",
-	    f->identity.forgetful || f->identity.joining || f->identity.suspect,
-	    "boots_missed", (json_int_t)f->identity.boots_missed);
+	nonces = json_array();
+	for (size_t i = 0; i < IDENTITY_NONCES_MAX; i++)
+		(void)json_array_append_new(nonces, nonce_json(id->nonce[i]));
+	return json_pack("{s:s,s:s,s:I,s:I,s:I,s:I,s:b,s:I,s:b,s:I,s:o,s:b}",
+	    "cluster", tool_hex(id->cluster, cluster), "uuid",
+	    tool_hex(id->uuid, uuid), "id", (json_int_t)id->id, "boot",
+	    (json_int_t)id->boot, "epoch", (json_int_t)id->epoch, "life",
+	    (json_int_t)id->life, "quarantined",
+	    replica_is_quarantined(id, directory_info_is_voter(f)),
+	    "boots_missed", (json_int_t)id->boots_missed, "trusted",
+	    replica_may_vote(id), "life_boot", (json_int_t)id->life_boot,
+	    "nonces", nonces, "streams", id->streams);
 }
 
 static json_t *
@@ -393,13 +406,17 @@ peers_json(const struct facts *f)
 	json_t *list = json_array();
 	char uuid[33];
 
-	for (size_t i = 0; i < f->peer_count; i++)
-		(void)json_array_append_new(
-		    list, json_pack("{s:I,s:s,s:I,s:I}", "id",
-			      (json_int_t)f->peer[i].id, "uuid",
-			      tool_hex(f->peer[i].uuid, uuid), "boot",
-			      (json_int_t)f->peer[i].boot, "life",
-			      (json_int_t)f->peer[i].life));
+	for (size_t i = 0; i < f->peer_count; i++) {
+		const struct peer_record *m = &f->peer[i].known;
+
+		(void)json_array_append_new(list,
+		    json_pack("{s:I,s:s,s:I,s:I,s:o,s:I,s:I}", "id",
+			(json_int_t)f->peer[i].id, "uuid",
+			tool_hex(m->uuid, uuid), "boot", (json_int_t)m->boot,
+			"life", (json_int_t)m->life, "nonce",
+			nonce_json(m->nonce), "term", (json_int_t)m->term,
+			"last", (json_int_t)m->last));
+	}
 	return list;
 }
 
