@@ -27,6 +27,8 @@ bool survivor_supplies(const struct survivor *from, const struct survivor *s);
  * Return false if `s` needs an entry that none of `all` has to reach the end of
  * the donor's log.  Such a voter can elect a leader, but never acknowledges a
  * write.  A snapshot replaces only the entries up to the donor's base.
+ * NOTE: the later base of another survivor is ignored, so a plan may offer a
+ * recovery that is not needed.
  */
 bool survivor_can_catch_up(const struct survivor *s,
     const struct survivor *donor, const struct survivor *all, unsigned count);

@@ -326,6 +326,11 @@ check_replaced_logs(struct recovery *r)
 static bool
 check_refill(struct recovery *r)
 {
+	if (r->donor->has_unknown_gap)
+		return refuse(r, RECOVERY_BLOCKED,
+		    "server %llu lacks old records: stop it, and run 'recover "
+		    "plan' with the directories",
+		    ULL(r->donor->id));
 	if (!r->donor->is_incomplete || survivor_repair(r->donor) == NULL)
 		return true;
 	return refuse(r, RECOVERY_BLOCKED,

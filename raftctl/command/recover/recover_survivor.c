@@ -14,9 +14,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/output.h"
@@ -33,6 +35,51 @@ copy_json_text(char *out, size_t size, json_t *o, const char *key)
 	const char *s = json_string_value(json_object_get(o, key));
 
 	(void)snprintf(out, size, "%s", s != NULL ? s : "");
+}
+
+static void
+read_id(uint8_t out[IDENTITY_ID_LEN], json_t *o, const char *key)
+{
+	const json_t *text = json_object_get(o, key);
+
+	if (json_string_length(text) == 2 * IDENTITY_ID_LEN)
+		(void)hex_decode(json_string_value(text), IDENTITY_ID_LEN, out);
+}
+
+/* Return 0 for an unknown nonce. */
+static uint64_t
+read_nonce(const json_t *text)
+{
+	return json_is_string(text)
+		   ? strtoull(json_string_value(text), NULL, 16)
+		   : 0;
+}
+
+/* Read the keys that `raftwal stat` and the status of a server share. */
+static void
+read_identity(struct survivor *s, json_t *o)
+{
+	struct identity *id = &s->identity;
+	const json_t *nonces = json_object_get(o, "nonces");
+
+	s->id = id->id = jsontext_u64(o, "id");
+	s->epoch = jsontext_u64(o, "epoch");
+	copy_json_text(s->cluster, sizeof(s->cluster), o, "cluster");
+	copy_json_text(s->uuid, sizeof(s->uuid), o, "uuid");
+	read_id(id->cluster, o, "cluster");
+	read_id(id->uuid, o, "uuid");
+	id->boot = jsontext_u64(o, "boot");
+	id->life = jsontext_u64(o, "life");
+	id->life_boot = jsontext_u64(o, "life_boot");
+	id->streams = json_is_true(json_object_get(o, "streams"));
+	for (size_t i = 0; i < IDENTITY_NONCES_MAX; i++)
+		id->nonce[i] = read_nonce(json_array_get(nonces, i));
+	/* A damaged copy of the identity may have had another start. */
+	if (jsontext_u64(o, "boots_missed") != 0)
+		id->nonce[++id->boot % IDENTITY_NONCES_MAX] = 0;
+	/* Earlier releases report only the first of these keys. */
+	s->lost_data |= json_is_true(json_object_get(o, "quarantined")) ||
+			json_is_false(json_object_get(o, "trusted"));
 }
 
 void
@@ -301,13 +348,7 @@ read_directory(struct survivor *s)
 		    s->detail, sizeof(s->detail), "its log has no entries");
 	else
 		s->ok = true;
-	s->id = jsontext_u64(id, "id");
-	s->epoch = jsontext_u64(id, "epoch");
-	s->boot = jsontext_u64(id, "boot") + jsontext_u64(id, "boots_missed");
-	s->life = jsontext_u64(id, "life");
-	s->lost_data |= json_is_true(json_object_get(id, "quarantined"));
-	copy_json_text(s->cluster, sizeof(s->cluster), id, "cluster");
-	copy_json_text(s->uuid, sizeof(s->uuid), id, "uuid");
+	read_identity(s, id);
 	s->group = jsontext_u64(group, "group");
 	s->term = jsontext_u64(group, "term");
 	s->first = jsontext_u64(group, "first");
@@ -333,11 +374,7 @@ static void
 read_status(struct survivor *s, json_t *st)
 {
 	s->ok = jsontext_u64(st, "last") > 0;
-	s->id = jsontext_u64(st, "id");
-	s->epoch = jsontext_u64(st, "epoch");
-	s->boot = jsontext_u64(st, "boot");
-	copy_json_text(s->cluster, sizeof(s->cluster), st, "cluster");
-	copy_json_text(s->uuid, sizeof(s->uuid), st, "uuid");
+	read_identity(s, st);
 	copy_json_text(s->address, sizeof(s->address), st, "address");
 	s->group = jsontext_u64(st, "group");
 	s->term = jsontext_u64(st, "term");
@@ -346,7 +383,8 @@ read_status(struct survivor *s, json_t *st)
 	s->last_term = jsontext_u64(st, "last_term");
 	s->commit = s->committed = jsontext_u64(st, "commit");
 	s->damaged = json_is_true(json_object_get(st, "damaged"));
-	s->lost_data = json_is_true(json_object_get(st, "quarantined"));
+	s->has_unknown_gap = s->is_incomplete =
+	    json_is_true(json_object_get(st, "lacks_records"));
 	s->has_leader = json_is_integer(json_object_get(st, "leader"));
 	s->config = json_incref(json_object_get(st, "config"));
 	(void)snprintf(s->detail, sizeof(s->detail),
@@ -379,33 +417,64 @@ query_server(struct cli *cli, struct survivor *s)
 
 /* ---- comparison of survivors ------------------------------------------ */
 
-/*
- * Return true if server `s` has lost data.  `peers` is the information that
- * another server has stored about its peers.  Data was lost if the entry for
- * `s` describes a data directory that is newer than, or different from, the
- * current directory of `s`.  raftd uses the same rule, see
- * raftd/host/members/data_loss.c.
- */
-static bool
-has_lost_data(const struct survivor *s, json_t *peers)
+/* Only the last configuration is known, so treat it as the committed one. */
+static struct replica_facts
+get_facts(const struct survivor *s)
 {
-	char uuid[40];
+	struct replica_facts f = {.term = s->term,
+	    .last = MAX(s->last, s->replacing_index),
+	    .is_damaged = s->damaged,
+	    .has_config = survivor_knows_members(s),
+	    .config = jsontext_u64(s->config, "index")};
+	bool votes = false, others_vote = false;
+	json_t *m;
+	size_t i;
+
+	json_array_foreach(json_object_get(s->config, "members"), i, m)
+	{
+		const bool is_self = jsontext_u64(m, "id") == s->id;
+
+		f.is_member |= is_self;
+		votes |= is_self && jsontext_u64(m, "voter") != 0;
+		others_vote |= !is_self && jsontext_u64(m, "voter") != 0;
+	}
+	f.is_lone_voter = votes && !others_vote;
+	/* A server that has stored its own removal is out of date, too. */
+	f.committed_config = f.is_member ? f.config : 0;
+	return f;
+}
+
+/* Return true if `s` will quarantine itself when it meets `peer`. */
+static bool
+is_exposed_by(const struct survivor *s, const struct survivor *peer)
+{
+	const struct replica_facts f = get_facts(s);
+	const uint64_t config = jsontext_u64(peer->config, "index");
+	struct peer_record m = {0};
 	json_t *p;
 	size_t i;
 
-	json_array_foreach(peers, i, p)
+	json_array_foreach(peer->peers, i, p)
 	{
-		uint64_t boot = jsontext_u64(p, "boot"),
-			 life = jsontext_u64(p, "life");
-
-		if (jsontext_u64(p, "id") != s->id || boot == 0 ||
-		    life < s->life)
+		if (jsontext_u64(p, "id") != s->id)
 			continue;
-		copy_json_text(uuid, sizeof(uuid), p, "uuid");
-		return life > s->life || strcmp(uuid, s->uuid) != 0 ||
-		       boot > s->boot;
+		m.life = jsontext_u64(p, "life");
+		m.boot = jsontext_u64(p, "boot");
+		m.nonce = read_nonce(json_object_get(p, "nonce"));
+		m.term = jsontext_u64(p, "term");
+		m.last = jsontext_u64(p, "last");
+		read_id(m.uuid, p, "uuid");
 	}
-	return false;
+	return replica_has_lost_data(
+	    &s->identity, &f, &m, config <= peer->committed ? config : 0);
+}
+
+bool
+survivor_is_outdated(const struct survivor *s, const struct replica_set *set)
+{
+	const struct replica_facts f = get_facts(s);
+
+	return replica_is_outdated(&s->identity, &f, set);
 }
 
 /*
@@ -545,8 +614,7 @@ read_survivors(struct cli *cli, struct survivor *all, unsigned count)
 		struct survivor *s = &all[i];
 
 		for (unsigned k = 0; k < count && s->ok; k++)
-			s->lost_data |=
-			    all[k].ok && has_lost_data(s, all[k].peers);
+			s->lost_data |= all[k].ok && is_exposed_by(s, &all[k]);
 	}
 	for (struct survivor *s = all; s < all + count; s++) {
 		if (s->ok && s->is_dir && (s->damaged || s->no_snapshot))

@@ -10,13 +10,15 @@
 #include <stdint.h>
 
 #include "raftctl/cli/cli.h"
+#include "raftwal/directory/judge_replica.h"
 
 #define SURVIVORS_MAX 16
 
 struct survivor {
 	const char *where;
 	bool is_dir;
-	uint64_t id, epoch, boot, life, group, term;
+	uint64_t id, epoch, group, term;
+	struct identity identity; /* only the fields for judge_replica.h */
 	/* first and last usable entry of the log, and the term of the last
 	 * one */
 	uint64_t first, last, last_term;
@@ -54,6 +56,8 @@ struct survivor {
 	 * cannot copy the group from this server. */
 	bool is_incomplete;
 	bool lacks_base_snapshot;
+	/* A running server lacks records, but does not say which. */
+	bool has_unknown_gap;
 	/* Shell command that restores some of these, or NULL. */
 	char *refill;
 	char detail[256];
@@ -75,6 +79,12 @@ bool survivor_continues(const struct survivor *with, const struct survivor *s);
 
 /* Return false if damage has destroyed all records of the members in a log. */
 bool survivor_knows_members(const struct survivor *);
+
+/*
+ * Return true if the group has gone on without a survivor, according to its
+ * record in group 1.
+ */
+bool survivor_is_outdated(const struct survivor *, const struct replica_set *);
 
 /* Return the command that repairs or refills a survivor, or NULL. */
 const char *survivor_repair(const struct survivor *);

@@ -32,6 +32,10 @@ plan() { # DIR...
 summary() {
 	jq -c '[.donor.id, (.missing | length), .lost != null]' "$T/plan"
 }
+is_refused() { # ID
+	raftctl -g logs recover plan "$(client_of "$1")" 2>&1 |
+	    grep 'lacks old records: stop it'
+}
 keeps_majority() { # DIR...
 	plan "$@" 2>&1 | grep 'no recovery is needed'
 }
@@ -60,6 +64,10 @@ copy_without "$RAFT_LAB/3/groups/2" 2000 "$T/third"
 ok "a voter with the same gap counts" keeps_majority "$T/gap" "$T/third"
 ok "a voter that cannot pass the gap does not count" plan "$T/gap" "$short"
 is "the plan keeps the records after the gap" "$(summary)" '[1,1,false]'
+segment_with "$RAFT_LAB/3/groups/2" 2000 | xargs -d '\n' rm
+raftlab start 3
+ok "a running donor that lacks records gets no plan" wait_for 30 is_refused 3
+raftlab stop 3
 
 # Server 1 keeps its snapshots, but loses all entries that server 2 lacks.
 rm -r "${long:?}/wal" "$long/archive"
