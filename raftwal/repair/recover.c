@@ -18,6 +18,7 @@
 
 #include "raftctl/lib/wire/feature_level.h"
 #include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/replica_set.h"
 
 #include "raftwal/archive/archive_owner.h"
 #include "raftwal/archive/archive_view.h"
@@ -351,6 +352,21 @@ put_number(struct mp_buf *b, struct record r, uint64_t number)
 	record_put(b, &r);
 }
 
+/* Append an entry with a command, and release the command. */
+static int
+put_command(struct mp_buf *b, struct record r, struct mp_buf *command)
+{
+	const int error = command->failed ? -ENOMEM : 0;
+
+	r.kind = RECORD_COMMAND;
+	r.payload = command->data;
+	r.len = (uint32_t)command->len;
+	if (error == 0)
+		record_put(b, &r);
+	mp_buf_release(command);
+	return error;
+}
+
 /*
  * Append the command `rules`, which makes the state machine advance its
  * counters for revisions, stream offsets, lease IDs and lock tokens.  This is
@@ -361,7 +377,6 @@ static int
 put_rules(struct mp_buf *b, struct record r, uint64_t now_ms)
 {
 	struct mp_buf command;
-	int error;
 
 	mp_buf_init(&command);
 	mp_put_str(&command, "rules");
@@ -370,14 +385,42 @@ put_rules(struct mp_buf *b, struct record r, uint64_t now_ms)
 	mp_put_u64(&command, 0); /* keep value_max */
 	mp_put_u64(&command, now_ms);
 	mp_put_bool(&command, true);
-	error = command.failed ? -ENOMEM : 0;
-	r.kind = RECORD_COMMAND;
-	r.payload = command.data;
-	r.len = (uint32_t)command.len;
-	if (error == 0)
-		record_put(b, &r);
-	mp_buf_release(&command);
-	return error;
+	return put_command(b, r, &command);
+}
+
+/*
+ * Append a command that adds a group to the registry.  The donor may have an
+ * uncommitted entry with that record or its removal, which must stay in force.
+ * Otherwise the counter is below the number of the group.
+ */
+static int
+put_group(struct mp_buf *b, struct record r, const struct registry_group *g)
+{
+	struct replica_set set = {.group = g->id,
+	    .born = g->born,
+	    .wanted = g->count,
+	    .count = g->count};
+	char key[32], value[REGISTRY_VALUE_MAX];
+	struct mp_buf command;
+
+	for (unsigned i = 0; i < g->count; i++)
+		set.replica[i] = (struct replica_place){
+		    g->member[i].id, g->member[i].id, .is_voter = true};
+	(void)snprintf(key, sizeof(key), REGISTRY_PREFIX "%u", g->id);
+	mp_buf_init(&command);
+	mp_put_str(&command, "txn");
+	mp_put_array(&command, 1);
+	mp_put_map(&command, 2);
+	mp_put_str(&command, "if");
+	mp_put_array(&command, 1);
+	registry_put_if(&command, key, 0);
+	mp_put_str(&command, "then");
+	mp_put_array(&command, 3);
+	registry_put_last(&command, g->id);
+	registry_put_then(
+	    &command, key, mp_span(value, registry_print(g, value)));
+	replica_set_put_then(&command, &set);
+	return put_command(b, r, &command);
 }
 
 /* Encode the first batch of the new cluster. */
@@ -401,15 +444,20 @@ put_beginning(struct mp_buf *b, const struct recover_plan *p, uint64_t index,
 	r.len = (uint32_t)config.len;
 	record_put(b, &r);
 	mp_buf_release(&config);
-	r.index = index + 1;
+	r.index = ++index;
 	if (put_rules(b, r, now_ms) < 0)
 		return -ENOMEM;
+	for (size_t i = 0; i < p->unlisted_count; i++) {
+		r.index = ++index;
+		if (put_group(b, r, &p->unlisted[i]) < 0)
+			return -ENOMEM;
+	}
 	r.index = 0;
 	r.kind = RECORD_STATE;
 	put_number(b, r, 0);
 	r.term = 0;
 	r.kind = RECORD_COMMIT;
-	put_number(b, r, index + 1);
+	put_number(b, r, index);
 	/* The plan accepts the loss of damaged entries, so declare the group
 	 * complete.  Otherwise, the donor might wait for these entries and not
 	 * vote. */

@@ -47,6 +47,9 @@ struct recover_plan {
 	unsigned members;
 	uint64_t removed[RECOVER_REMOVED_MAX]; /* in ascending order */
 	unsigned removed_count;
+	/* For group 1: the groups to add to its registry.  Not owned. */
+	const struct registry_group *unlisted;
+	size_t unlisted_count;
 	/* The content of the plan file.  The caller owns this memory.
 	 * recover_run() writes a copy to quarantine/. */
 	const char *text;
@@ -85,6 +88,7 @@ struct recover_server_plan {
 	bool has_server;	     /* the server remains in the cluster */
 	struct recover_group *group; /* group 1 is the first */
 	size_t count;
+	struct registry_group *unlisted; /* for the plan of group 1 */
 };
 
 /* Parse a plan for all groups.  The errors are those of recover_plan_read(). */

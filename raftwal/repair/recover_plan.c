@@ -294,6 +294,32 @@ get_group(const json_t *o, uint64_t server, struct recover_group *g,
 	return g->plan.group == g->id ? 0 : bad_key(et, "group");
 }
 
+/* Read the optional record that lists a group again. */
+static int
+get_record(const json_t *o, uint32_t id, struct recover_server_plan *p,
+    struct errtext *et)
+{
+	const json_t *text = json_object_get(o, "record");
+	struct recover_plan *first = &p->group[0].plan;
+	struct registry_group *all;
+	char key[32];
+
+	if (text == NULL || json_is_null(text))
+		return 0;
+	all =
+	    reallocarray(p->unlisted, first->unlisted_count + 1, sizeof(*all));
+	if (all == NULL)
+		return errtext(et, -ENOMEM, "out of memory");
+	first->unlisted = p->unlisted = all;
+	(void)snprintf(key, sizeof(key), REGISTRY_PREFIX "%u", id);
+	if (!json_is_string(text) ||
+	    registry_read(mp_span(key, strlen(key)),
+		mp_span(json_string_value(text), json_string_length(text)),
+		&all[first->unlisted_count++]) < 0)
+		return bad_key(et, "record");
+	return 0;
+}
+
 static int
 server_plan_get(const json_t *o, uint64_t server, struct recover_server_plan *p,
     struct errtext *et)
@@ -327,6 +353,8 @@ server_plan_get(const json_t *o, uint64_t server, struct recover_server_plan *p,
 			return -EBADMSG;
 		if ((g->id == 1) != (i == 0))
 			return bad_key(et, "groups");
+		if (get_record(json_array_get(groups, i), g->id, p, et) < 0)
+			return -EBADMSG;
 	}
 	return 0;
 }
@@ -356,5 +384,6 @@ void
 recover_server_plan_release(struct recover_server_plan *p)
 {
 	free(p->group);
+	free(p->unlisted);
 	memset(p, 0, sizeof(*p));
 }
