@@ -14,6 +14,7 @@
 #include "raftctl/command/recover/recover_compare.h"
 #include "raftctl/command/recover/recover_text.h"
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/program/json_input.h"
 #include "raftctl/lib/program/replica_dirs.h"
 
 #define PLAN_FORMAT 2
@@ -28,6 +29,8 @@ struct group {
 	/* The registry has another group with this number. */
 	bool is_foreign;
 	bool is_unlisted; /* the registry was read, and lacks this group */
+	/* its last report to this cluster; the index is 0 if there is none */
+	struct replica_set set;
 	/* the replica on each server, or NULL */
 	const char *path[SURVIVORS_MAX];
 };
@@ -39,10 +42,12 @@ struct planner {
 	struct group *group; /* without group 1; the registered ones first */
 	size_t count, registered;
 	bool has_registry;
-	json_t *rows; /* the key "groups" of the plan */
+	uint64_t last_number; /* that the registry has assigned */
+	json_t *rows;	      /* the key "groups" of the plan */
 	const struct group *current;
 	json_t *problems;     /* of the current group */
 	json_t *left_out;     /* servers whose replicas its plan omits */
+	json_t *record;	      /* that lists the current group again, or NULL */
 	unsigned planned;     /* groups with a plan */
 	unsigned problematic; /* groups with a problem */
 	bool has_failed;      /* no memory, or no random numbers */
@@ -98,15 +103,26 @@ end_row(struct planner *p, const char *state, json_t *plan)
 			    servers, json_integer((json_int_t)p->top.s[i].id));
 	p->planned += plan != NULL;
 	p->problematic += json_array_size(p->problems) > 0;
-	row = json_pack("{s:I, s:s, s:I, s:s, s:o, s:o, s:o, s:o?}", "group",
-	    (json_int_t)g->id, "name", g->name, "born", (json_int_t)g->born,
-	    "state", state, "servers", servers, "left_out", p->left_out,
-	    "problems", p->problems, "plan", plan);
+	row = json_pack("{s:I, s:s, s:I, s:s, s:o, s:o, s:o, s:o?, s:o?}",
+	    "group", (json_int_t)g->id, "name", g->name, "born",
+	    (json_int_t)g->born, "state", state, "servers", servers, "left_out",
+	    p->left_out, "problems", p->problems, "plan", plan, "record",
+	    p->record);
 	p->has_failed |= json_array_append_new(p->rows, row) < 0;
-	p->problems = p->left_out = NULL;
+	p->problems = p->left_out = p->record = NULL;
 	p->current = NULL;
 	if (p->cli->format == OUTPUT_TEXT && plan == NULL)
 		printf("%s: %s\n", describe_group(g, text), state);
+}
+
+static struct mp_span
+get_span(const json_t *object, const char *key)
+{
+	const json_t *text = json_object_get(object, key);
+
+	return json_is_string(text)
+		   ? mp_span(json_string_value(text), json_string_length(text))
+		   : mp_span("", 0);
 }
 
 /* ---- one group ----------------------------------------------------------- */
@@ -171,8 +187,8 @@ report_losses(struct planner *p, const struct recovery *r)
 	if (d->lost_data)
 		add_problem(p,
 		    "the donor '%s' may be an old copy, which lacks "
-		    "acknowledged entries",
-		    d->where);
+		    "acknowledged entries%s%s",
+		    d->where, d->detail[0] != '\0' ? ": " : "", d->detail);
 	if (survivor_lacks_records(d))
 		add_problem(p,
 		    "'%s' lacks old records, which the plan lists, so other "
@@ -240,6 +256,65 @@ add_verdict(struct planner *p, const struct recovery *r)
 	end_row(p, "recover", plan);
 }
 
+/* Return true if a listed or a newer group has the same name or number. */
+static bool
+has_rival(const struct planner *p, const struct group *g)
+{
+	for (const struct group *o = p->group; o < p->group + p->count; o++)
+		if (o != g && !o->is_removed && !o->is_foreign &&
+		    (o->id == g->id || strcmp(o->name, g->name) == 0) &&
+		    (!o->is_unlisted || o->born >= g->born))
+			return true;
+	return false;
+}
+
+/* Describe a group for the registry.  Return NULL if too little is known. */
+static json_t *
+make_record(const struct group *g, const struct recovery *r)
+{
+	const struct survivor *s = r->donor;
+	struct registry_group record = {.id = g->id, .born = g->born};
+	char text[REGISTRY_VALUE_MAX];
+	json_t *m;
+	size_t i;
+
+	for (unsigned k = 0; k < r->count && s == NULL; k++)
+		if (survivor_knows_members(&r->s[k]))
+			s = &r->s[k];
+	if (s == NULL || g->name[0] == '\0')
+		return NULL;
+	memcpy(record.name, g->name, sizeof(record.name));
+	record.streams = s->identity.streams;
+	json_array_foreach(json_object_get(s->config, "members"), i, m)
+	{
+		const struct mp_span address = get_span(m, "address");
+
+		/* The group wants as many replicas as its record lists. */
+		if (record.count == REGISTRY_MEMBERS_MAX ||
+		    (jsontext_u64(m, "voter") & 1) == 0)
+			continue;
+		record.member[record.count].id = jsontext_u64(m, "id");
+		(void)snprintf(record.member[record.count++].address,
+		    REGISTRY_ADDRESS_MAX, "%s", (const char *)address.p);
+	}
+	return record.count > 0
+		   ? json_stringn(text, registry_print(&record, text))
+		   : NULL;
+}
+
+/* Let the recovery of group 1 add a group whose creation the donor lacks. */
+static void
+list_again(struct planner *p, const struct group *g, const struct recovery *r)
+{
+	if (g->id > p->last_number && !has_rival(p, g))
+		p->record = make_record(g, r);
+	add_problem(p, "group 1 may have lost the creation of this group%s",
+	    p->record != NULL
+		? ": the recovery lists it again"
+		: ", and cannot list it again, so backups will omit it: see "
+		  "raftkit-recover(5)");
+}
+
 /*
  * Examine the replicas of a group.  A replica shares the fate of its server: it
  * cannot vote if the server has lost data, and it is of no use if the server
@@ -264,6 +339,12 @@ plan_replicas(struct planner *p, const struct group *g)
 	}
 	read_survivors(p->cli, r.s, r.count);
 	for (struct survivor *s = r.s; s < r.s + r.count; s++) {
+		if (g->set.index != 0 && s->ok &&
+		    survivor_is_outdated(s, &g->set)) {
+			s->lost_data = true;
+			(void)snprintf(s->detail, sizeof(s->detail),
+			    "group 1 has newer members for its group");
+		}
 		if (!s->is_given_up)
 			continue;
 		s->ok = false;
@@ -271,6 +352,8 @@ plan_replicas(struct planner *p, const struct group *g)
 		    "its server does not remain in the cluster");
 	}
 	recovery_decide(&r);
+	if (g->is_unlisted && p->top.verdict == RECOVERY_POSSIBLE)
+		list_again(p, g, &r);
 	for (const struct survivor *s = r.s; s < r.s + r.count; s++)
 		if (r.verdict == RECOVERY_BLOCKED && r.donor == NULL &&
 		    !s->is_given_up && survivor_repair(s) == NULL)
@@ -298,11 +381,6 @@ plan_group(struct planner *p, const struct group *g)
 				    g->path[i], (unsigned)g->id);
 		end_row(p, "foreign", NULL);
 	} else {
-		if (g->is_unlisted && p->top.verdict == RECOVERY_POSSIBLE)
-			add_problem(p,
-			    "group 1 may have lost the creation of this group: "
-			    "if 'raftctl group ls' lacks it after the "
-			    "recovery, see BUGS in raftkit-recover(5)");
 		plan_replicas(p, g);
 	}
 }
@@ -324,29 +402,47 @@ add_group(struct planner *p, uint32_t id, const char *name, uint64_t born)
 	return g;
 }
 
-static struct mp_span
-get_span(const json_t *object, const char *key)
+/* Store the record of a group's replicas, which follows that of the group. */
+static void
+add_replica_set(struct planner *p, json_t *record)
 {
-	const json_t *text = json_object_get(object, key);
+	struct group *g = &p->group[p->count - 1];
+	struct replica_set set;
+	struct mp_span value;
+	struct mp_buf b;
+	struct mp_cur c;
 
-	return json_is_string(text)
-		   ? mp_span(json_string_value(text), json_string_length(text))
-		   : mp_span("", 0);
+	mp_buf_init(&b);
+	if (json_input_put_bytes(&b, record, "value") == 0 && !b.failed) {
+		c = mp_cur(b.data, b.len);
+		if (mp_read_bytes(&c, &value) == 0 &&
+		    replica_set_read(value, &set) == 0 && set.born == g->born &&
+		    memcmp(set.cluster, p->top.donor->identity.cluster,
+			sizeof(set.cluster)) == 0)
+			g->set = set;
+	}
+	mp_buf_release(&b);
 }
 
 /* Add the groups in the registry of the donor.  Return false after an error. */
 static bool
 add_registered_groups(struct planner *p)
 {
-	json_t *records = survivor_read_keys(p->top.donor, REGISTRY_PREFIX);
+	json_t *records = survivor_read_keys(p->top.donor, REGISTRY_LAST);
 
 	if (records == NULL)
 		return false;
 	for (size_t i = 0; i < json_array_size(records); i++) {
-		const json_t *j = json_array_get(records, i);
+		json_t *j = json_array_get(records, i);
 		struct registry_group record;
 		struct group *g;
 
+		if (mp_span_eq(get_span(j, "key"), REGISTRY_LAST))
+			p->last_number = strtoull(
+			    (const char *)get_span(j, "value").p, NULL, 10);
+		if (p->count > 0 && replica_set_group(get_span(j, "key")) ==
+					p->group[p->count - 1].id)
+			add_replica_set(p, j);
 		if (registry_read(
 			get_span(j, "key"), get_span(j, "value"), &record) < 0)
 			continue;
