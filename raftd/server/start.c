@@ -68,7 +68,6 @@ open_groups(struct server *s)
 {
 	const struct groups_options opt = {.dir = s->conf->dir,
 	    .argv = s->argv,
-	    .has_joined = s->conf->join_count > 0,
 	    .election_ns = s->conf->host.election_ns,
 	    .take_back = server_handle_message,
 	    .ctx = s};

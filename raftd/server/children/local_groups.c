@@ -37,8 +37,6 @@ struct local_groups {
 	/* the address of this server has changed, and another server may have
 	 * used the new address before */
 	bool has_moved;
-	/* The server was started with --join, or has been in doubt before. */
-	bool may_have_lost_disk;
 	/* Since this server's start, group 1 was empty, or had lost data. */
 	bool was_untrusted, was_forgetful;
 	/* revision of the store when this process started; UINT64_MAX:
@@ -387,9 +385,12 @@ stop_processes(const struct local_groups *gs)
  * an empty one.
  *
  * A group that has reported its members has had a leader.  Below the feature
- * level of these reports, a server that joined the cluster waits even if the
- * group is young, because it may have lost its disk before this start.  So does
- * a recovered server, whose replica the recovery may have left out.
+ * level of these reports, any group may have had one.  A recovery can lose the
+ * report, and leave out the replica.
+ *
+ * NOTE: a recovered server learns `start_rev` just after its start.  If it is
+ * the only member of a group that is created before, `group add` times out, and
+ * the group must be removed and added again.
  */
 static bool
 has_lost_files(const struct local_groups *gs, const struct registry_group *g)
@@ -407,8 +408,7 @@ has_lost_files(const struct local_groups *gs, const struct registry_group *g)
 	if (known != NULL && known->set.index != 0)
 		return true;
 	return age_ms > LOST_MS || gs->was_untrusted ||
-	       (gs->may_have_lost_disk &&
-		   host_level(gs->host) < FSM_LEVEL_CLUSTER);
+	       host_level(gs->host) < FSM_LEVEL_CLUSTER;
 }
 
 static void
@@ -729,8 +729,8 @@ update_cluster(struct local_groups *gs)
 }
 
 struct local_groups *
-local_groups_new(struct host *host, const struct local_env *env,
-    uint64_t election_ns, bool has_joined)
+local_groups_new(
+    struct host *host, const struct local_env *env, uint64_t election_ns)
 {
 	struct local_groups *gs = calloc(1, sizeof(*gs));
 	const struct held_calls calls = {
@@ -751,7 +751,6 @@ local_groups_new(struct host *host, const struct local_env *env,
 	memcpy(gs->setup.client, self.client, sizeof(gs->setup.client));
 	gs->setup.moved_count = host_find_moved(host, gs->setup.moved);
 	gs->has_moved = host_has_moved(host);
-	gs->may_have_lost_disk = has_joined || host_identity(host)->life != 0;
 	gs->was_untrusted = !host_is_trusted(host);
 	gs->start_rev = host_current_rev(host);
 	gs->rev = UINT64_MAX;

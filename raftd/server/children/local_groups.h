@@ -87,12 +87,11 @@ struct local_groups;
 
 /*
  * Return NULL if out of memory.  The host serves group 1, and must outlive the
- * result.  `has_joined` means that the server was started with --join.  Before
- * the first tick, report each directory of a group, and call
+ * result.  Before the first tick, report each directory of a group, and call
  * local_groups_read_registry().
  */
-struct local_groups *local_groups_new(struct host *, const struct local_env *,
-    uint64_t election_ns, bool has_joined);
+struct local_groups *local_groups_new(
+    struct host *, const struct local_env *, uint64_t election_ns);
 void local_groups_add_directory(struct local_groups *, uint32_t group);
 void local_groups_read_registry(struct local_groups *);
 /* Stop no process.  The argument can be NULL. */

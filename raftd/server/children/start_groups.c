@@ -573,8 +573,7 @@ groups_new(struct event_base *base, struct host *host,
 	gs->host = host;
 	gs->opt = *opt;
 	gs->child = evsignal_new(base, SIGCHLD, child_cb, gs);
-	gs->local =
-	    local_groups_new(host, &env, opt->election_ns, opt->has_joined);
+	gs->local = local_groups_new(host, &env, opt->election_ns);
 	if (gs->local == NULL || gs->child == NULL ||
 	    event_add(gs->child, NULL) < 0) {
 		groups_free(gs);

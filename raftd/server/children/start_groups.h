@@ -38,7 +38,6 @@
 struct groups_options {
 	const char *dir; /* data directory of the server */
 	char **argv;	 /* our command line, reused for the group processes */
-	bool has_joined; /* the server was started with --join */
 	uint64_t election_ns;
 	/* Serve a held client that its group cannot take.  Take ownership of
 	 * the descriptor and the data. */

@@ -459,8 +459,8 @@ open_groups(struct machine *m)
 	    .free_client = route_release_cb};
 	const struct admin *a = m->admin;
 
-	m->groups = nonnull(local_groups_new(first_server(m)->host, &env,
-	    a->world.conf.election_us * SIM_US, a->node[m->node].joins));
+	m->groups = nonnull(local_groups_new(
+	    first_server(m)->host, &env, a->world.conf.election_us * SIM_US));
 	local_groups_set_spare_fds(m->groups, HELD_CLIENTS_MAX);
 	FOR_EACH_SLOT (slot, a) {
 		const uint32_t group = a->world.group[slot]->group;
