@@ -464,6 +464,8 @@ struct group_notice {
 	bool lacks_room;   /* the copy of the first move does not fit */
 	/* The replica is from a directory in which group 1 has lost data. */
 	bool is_suspect;
+	/* Since its start, the server has not read the current registry. */
+	bool is_tentative;
 	bool is_sick;	  /* see judge_server.h */
 	uint64_t reserve; /* see room_get_reserve() */
 };
@@ -473,11 +475,15 @@ struct plan;
 const struct plan *host_plan(struct host *);
 /* Return false until a server that began empty or old has caught up. */
 bool host_is_trusted(const struct host *);
+/* Return true if this server can elect itself. */
+bool host_is_lone_voter(const struct host *);
 /* Return a number that changes whenever the notices may have changed. */
 uint64_t host_notice_version(const struct host *);
-/* Fill a notice, except for `is_suspect`. */
+/* Fill a notice, except for `is_suspect` and `is_tentative`. */
 void host_fill_notice(const struct host *, const struct plan *, uint32_t group,
     struct group_notice *);
+/* Report in the status that the registry lacks a group of this server. */
+void host_set_unlisted(struct host *, bool has_unlisted);
 void host_handle_report(struct host *, const struct replica_set *);
 /* Pass a notice of group 1 to the replica of another group. */
 void host_handle_notice(struct host *, const struct group_notice *);

@@ -6,6 +6,9 @@
  * or because the group's leader is on a removed server, the command takes the
  * same steps itself, at once.
  *
+ * NOTE: if the target of a drain fails, each of its moves can wait for the time
+ * limit.  A repetition of the command then chooses another server.
+ *
  * Unless its comment says otherwise, each function returns a negative number if
  * the command should continue, else the exit status.
  */

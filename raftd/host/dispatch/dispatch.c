@@ -292,6 +292,15 @@ refuse_method(struct host *h, struct request *r)
 	answer_failed(h, r, &err);
 }
 
+/* Without group 1, an administrator can read the data, and move the group. */
+static bool
+needs_current_replica(const struct request *r)
+{
+	return r->kind != REQUEST_STALE && r->kind != REQUEST_LOCAL &&
+	       r->kind != REQUEST_LEADER && r->kind != REQUEST_CHANGE &&
+	       r->kind != REQUEST_REMOVAL;
+}
+
 void
 dispatch_call(struct host *h, struct request *r, struct mp_span call)
 {
@@ -322,6 +331,10 @@ dispatch_call(struct host *h, struct request *r, struct mp_span call)
 	err.status = check_request(h, r, m, &options, &err);
 	if (err.status != WIRE_OK) {
 		answer_failed(h, r, &err);
+		return;
+	}
+	if (group_is_tentative(h) && needs_current_replica(r)) {
+		answer_error(h, r, WIRE_STOPPING, GROUP_TENTATIVE_TEXT);
 		return;
 	}
 	if (r->own != NULL && guards_refuse(h, r))

@@ -70,6 +70,19 @@ const char *group_explain_no_leader(const struct host *);
 #define GROUP_UNCONFIRMED_TEXT                                             \
 	"this replica may be out of date: the server started with an old " \
 	"data directory, and waits for group 1"
+#define GROUP_TENTATIVE_TEXT                                                  \
+	"this replica may be out of date: it is its group's only voter, and " \
+	"waits for a leader of group 1 after a start; see raftkit-groups(7)"
+
+/*
+ * Return true if the group may have been removed or moved while the server was
+ * down.  With other voters, the replica would learn that from them.
+ */
+static inline bool
+group_is_tentative(const struct host *h)
+{
+	return h->group.notice.is_tentative && group_config_self_is_quorum(h);
+}
 
 /* Return why this server refuses all requests with WIRE_STOPPING, or NULL. */
 static inline const char *

@@ -23,6 +23,12 @@ host_is_trusted(const struct host *h)
 }
 
 bool
+host_is_lone_voter(const struct host *h)
+{
+	return group_config_self_is_quorum(h);
+}
+
+bool
 notice_is_current(const struct host *h)
 {
 	return host_level(h) >= FSM_LEVEL_CLUSTER && host_is_trusted(h) &&
@@ -75,6 +81,12 @@ host_fill_notice(const struct host *h, const struct plan *p, uint32_t group,
 		memcpy(
 		    n->server[i].address, p->server[i].address, HOST_ADDR_MAX);
 	}
+}
+
+void
+host_set_unlisted(struct host *h, bool has_unlisted)
+{
+	h->report.has_unlisted = has_unlisted;
 }
 
 void

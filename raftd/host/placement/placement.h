@@ -10,6 +10,9 @@
  * Invariant: a leader takes a step only while the record has its current
  * members.  Group 1 therefore knows each new replica before it gets a vote.
  *
+ * NOTE: a move therefore waits while the main process of the leader's server
+ * hangs.  Killing that server, or a transfer of the leadership, helps.
+ *
  * Each file below calls only functions of the files above it.
  */
 #ifndef RAFTD_HOST_PLACEMENT_PLACEMENT_H

@@ -134,6 +134,8 @@ host_health(const struct host *h, struct host_health *out)
 	    out, HEALTH_CLUSTER, h->group.is_outdated, GROUP_OUTDATED_TEXT);
 	add_problem(out, HEALTH_CLUSTER, h->group.is_unconfirmed,
 	    GROUP_UNCONFIRMED_TEXT);
+	add_problem(
+	    out, HEALTH_CLUSTER, group_is_tentative(h), GROUP_TENTATIVE_TEXT);
 	add_problem(out, HEALTH_CLUSTER,
 	    leads && status_replicas(h) < status_wanted(h),
 	    "the group has fewer replicas than wanted: see 'raftctl group "

@@ -12,6 +12,7 @@
 struct report_state {
 	char restart_for[HOST_RESTART_MAX]; /* see host_set_restart_for() */
 	const char *warning;		    /* see host_set_warning() */
+	bool has_unlisted;		    /* see host_set_unlisted() */
 	struct host_certificates certificates;
 };
 

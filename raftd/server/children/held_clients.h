@@ -8,7 +8,8 @@
  * time share one linearizable read, which returns only the newer records.
  *
  * The other groups must also work without group 1.  If it has had no leader, or
- * has not answered, for two election timeouts, no client waits any more.
+ * has not answered, for two election timeouts, no client waits any more.  A
+ * lone voter can still refuse it, see group_is_tentative().
  *
  * Threads: the event thread.
  */

@@ -42,6 +42,7 @@ struct local_groups {
 	/* revision of the store when this process started; UINT64_MAX:
 	 * unknown */
 	uint64_t start_rev;
+	bool is_informed; /* the registry was read at `start_rev` or later */
 	struct held_clients *held;
 	struct local_group *group[GROUPS_MAX];
 	unsigned count;
@@ -185,7 +186,11 @@ was_removed(const struct local_groups *gs, uint32_t id, uint64_t member)
 	return found;
 }
 
-/* A group with files runs here, even if it is not in the registry. */
+/*
+ * Let a group with files run here, even if it is not in the registry.
+ * NOTE: if a replica has lost its identity and has moved away, nothing deletes
+ * its other files.
+ */
 void
 local_groups_add_directory(struct local_groups *gs, uint32_t id)
 {
@@ -278,6 +283,9 @@ send_notice(
 		*plan = host_plan(gs->host);
 	host_fill_notice(gs->host, *plan, p->known ? p->record.id : 0, &n);
 	n.is_suspect = p->is_inherited && gs->was_forgetful;
+	/* The only voter of group 1 has nobody to ask. */
+	n.is_tentative = local_group_is_removed(p) ||
+			 (!gs->is_informed && !host_is_lone_voter(gs->host));
 	/* A difference in the padding would only repeat the notice. */
 	/* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison) */
 	if (p->version == 0 || memcmp(&n, &p->notice, sizeof(n)) != 0) {
@@ -388,9 +396,9 @@ stop_processes(const struct local_groups *gs)
  * level of these reports, any group may have had one.  A recovery can lose the
  * report, and leave out the replica.
  *
- * NOTE: a recovered server learns `start_rev` just after its start.  If it is
- * the only member of a group that is created before, `group add` times out, and
- * the group must be removed and added again.
+ * NOTE: in these two cases, a group also looks lost if it was created between
+ * the start and `start_rev`.  If this server is its only member, `group add`
+ * times out, and the group must be removed and added again.
  */
 static bool
 has_lost_files(const struct local_groups *gs, const struct registry_group *g)
@@ -769,6 +777,21 @@ local_groups_free(struct local_groups *gs)
 	free(gs);
 }
 
+/* Read all records again as soon as group 1 has caught up after the start. */
+static void
+await_registry(struct local_groups *gs)
+{
+	if (gs->is_informed)
+		return;
+	gs->start_rev = host_current_rev(gs->host);
+	if (gs->start_rev == UINT64_MAX)
+		return;
+	local_groups_read_registry(gs);
+	gs->is_informed = true;
+	for (unsigned i = 0; i < gs->count; i++)
+		gs->group[i]->version = 0;
+}
+
 static bool
 is_unused(const struct local_group *p)
 {
@@ -782,17 +805,14 @@ local_groups_tick(struct local_groups *gs, struct host_time t)
 	uint32_t share = local_groups_count(gs);
 	uint64_t next = held_tick(gs->held, t.mono_ns);
 	const struct plan *plan = NULL;
+	bool has_unlisted = false;
 	struct local_group *p;
 
 	if (gs->stopping)
 		return next;
 	gs->was_untrusted |= host_identity(gs->host)->forgetful;
 	update_cluster(gs);
-	if (gs->start_rev == UINT64_MAX) {
-		gs->start_rev = host_current_rev(gs->host);
-		if (gs->start_rev != UINT64_MAX)
-			gs->rev = UINT64_MAX; /* read all records again */
-	}
+	await_registry(gs);
 	if (host_rev(gs->host) != gs->rev) {
 		if (t.mono_ns - gs->read_ns >= GROUPS_READ_NS) {
 			gs->read_ns = t.mono_ns;
@@ -809,6 +829,7 @@ local_groups_tick(struct local_groups *gs, struct host_time t)
 			i--;
 			continue;
 		}
+		has_unlisted |= gs->is_informed && p->is_running && !p->known;
 		send_change(gs, p, FDPASS_SHARE, share, &p->share);
 		send_change(
 		    gs, p, FDPASS_LEVEL, host_level(gs->host), &p->level);
@@ -820,6 +841,7 @@ local_groups_tick(struct local_groups *gs, struct host_time t)
 		if (!p->is_running && p->retry_ns < next)
 			next = p->retry_ns;
 	}
+	host_set_unlisted(gs->host, has_unlisted);
 	return next;
 }
 

@@ -10,7 +10,12 @@
 
 typedef void local_registry_cb(const struct registry_group *, void *ctx);
 void local_registry_visit(const struct host *, local_registry_cb *, void *ctx);
-/* Return the former revision of a group (registry.h), or 0 if it has none. */
+/*
+ * Return the former revision of a group (registry.h), or 0 if it has none.
+ * NOTE: if no replica responded to `group rm`, the successor starts only above
+ * the clock and group 1.  That is too low if the old group was far ahead of
+ * both, for example through `raftsnap restore --advance`.
+ */
 uint64_t local_registry_former_rev(
     const struct host *, const struct registry_group *);
 
