@@ -23,6 +23,7 @@
  * 10. Once the faults end, each wish is finished, and leaves nothing behind.
  * 11. A copy of a replica makes no other replica refuse writes, and is refused
  *    only if it does not fit.
+ * 12. A group that needs no recovery, according to the plan, commits a write.
  *
  * To keep the condition of rule 1 true, one replica of each group is always
  * intact: the checker has found it complete, and nothing has harmed it since.
@@ -46,7 +47,7 @@
  *	strangers.c		old copies of directories, and a second cluster
  *	founding.c		`raftctl init`, and rule 6
  *	backups.c		backups and restores, and rule 3
- *	recovery.c		the recovery after a lost majority, and rule 4
+ *	recovery.c		the recovery after a lost majority, rules 4, 12
  *	revisions.c		a client with odd requests, and rule 5
  *	removal.c		the creation and the removal of groups
  *	programs.c		the programs, with a simulated clock

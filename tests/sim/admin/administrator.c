@@ -396,6 +396,7 @@ static const struct {
     {"neighbour", 3, strangers_meet_neighbour},
     {"rebuild", 8, wishes_await_rebuild},
     {"tight-disks", 25, volumes_copy_to_tight},
+    {"paused-copy", 4, strangers_survive_as_copy},
 };
 #define STEPS (sizeof(steps) / sizeof(steps[0]))
 
@@ -405,11 +406,13 @@ run_step(struct admin *a)
 	uint64_t weight[STEPS];
 	size_t i;
 
-	for (i = 0; i < STEPS; i++)
+	for (i = 0; i < STEPS; i++) {
 		weight[i] =
 		    (a->world.conf.admin_steps >> i & 1) * steps[i].weight;
-	/* The last step needs disks of finite size. */
-	weight[STEPS - 1] *= a->world.conf.disk_bytes != 0;
+		/* This step needs disks of finite size. */
+		if (steps[i].run == volumes_copy_to_tight)
+			weight[i] *= a->world.conf.disk_bytes != 0;
+	}
 	i = prng_weighted(&a->task->prng, weight, STEPS);
 	if (i == STEPS || admin_is_over(a))
 		return;

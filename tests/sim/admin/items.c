@@ -483,10 +483,13 @@ items_renew_topic(struct admin *a)
 		it->is_released |= it->group == STREAM_GROUP && it->is_kept;
 }
 
-void
+bool
 items_write(struct admin *a, uint32_t group, unsigned node)
 {
+	const size_t number = a->items->count;
+
 	write_item(a->task, group, node);
+	return a->items->item[number].acked_ns != 0;
 }
 
 void

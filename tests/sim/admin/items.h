@@ -35,8 +35,9 @@ void items_free(struct items *);
 
 /* Create the topics in the new stream group, and let the client begin. */
 void items_begin(struct admin *);
-/* Write one item through a node, or a few of each group, and wait. */
-void items_write(struct admin *, uint32_t group, unsigned node);
+/* Write one item through a node.  Return true if it was acknowledged. */
+bool items_write(struct admin *, uint32_t group, unsigned node);
+/* Write a few items of each group through a node. */
 void items_probe(struct admin *, unsigned node);
 
 /* Allow the loss of the items after this index, or after this time. */

@@ -17,7 +17,8 @@
 #include "tests/sim/admin/programs.h"
 #include "tests/sim/admin/revisions.h"
 
-#define PLANS_MAX 24 /* with repairs in between */
+#define PLANS_MAX 24  /* with repairs in between */
+#define WRITES_MAX 60 /* attempts, a second apart */
 #define START_NS (10 * SIM_S)
 /* time in which the other servers free the log that a survivor needs next */
 #define BEHIND_NS (100 * SIM_S)
@@ -329,7 +330,50 @@ recover_groups(struct recovery *r)
 		carry_out(r, n);
 	if (find_plan(r, KEY_GROUP) != NULL)
 		revisions_note_renewal(a, begun_ns, begun_ns);
-	json_decref(r->plan);
+}
+
+/* Return true if the plan says that a group only needs a start. */
+static bool
+has_majority(const struct recovery *r, uint32_t group)
+{
+	const char *state =
+	    json_string_value(json_object_get(find_row(r, group), "state"));
+
+	return state != NULL && strcmp(state, "majority") == 0;
+}
+
+static bool
+accepts_write(struct admin *a, uint32_t group)
+{
+	for (unsigned i = 0; i < WRITES_MAX && !admin_is_over(a); i++) {
+		if (items_write(a, group, node_choose(&a->task->prng, a->used)))
+			return true;
+		task_sleep(a->task, SIM_S);
+	}
+	return admin_is_over(a);
+}
+
+/* Check rule 12.  The plan warns if a server may not start. */
+static void
+check_majorities(const struct recovery *r)
+{
+	struct admin *a = r->admin;
+
+	FOR_EACH_NODE (n, a->used)
+		if (admin_server(a, KEY_GROUP, n)->state == SERVER_HALTED &&
+		    json_is_false(json_object_get(r->plan, "ok")))
+			return;
+	FOR_EACH_GROUP (g, a) {
+		if (!a->world.is_registered || a->group[g].is_doomed ||
+		    !has_majority(r, g))
+			continue;
+		mark(MARK_ADMIN_MAJORITY_CHECKED);
+		if (!accepts_write(a, g))
+			admin_fail(a,
+			    "no recovery is needed, but group '%s' commits no "
+			    "write",
+			    a->group[g].name);
+	}
 }
 
 /* ---- the steps ----------------------------------------------------------- */
@@ -378,6 +422,8 @@ recovery_run(struct admin *a)
 			node_switch_on(a, n);
 	}
 	task_sleep(a->task, START_NS);
+	check_majorities(&r);
+	json_decref(r.plan);
 	(void)items_read_all(a);
 	if (r.lacks_records) {
 		mark(MARK_ADMIN_DONOR_INCOMPLETE);

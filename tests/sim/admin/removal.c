@@ -143,12 +143,12 @@ removal_renew_any(struct admin *a)
 		if (remove_group(a, group))
 			break;
 	if (a->group[group].number == 0 && admin_one_in(a, 2))
-		items_write(a, group, node);
+		(void)items_write(a, group, node);
 	if (a->group[group].number == 0 && (!is_away || group == SOLO_GROUP))
 		(void)add_group(a, group);
 	if (is_away)
 		node_switch_on(a, node);
-	items_write(a, group, node);
+	(void)items_write(a, group, node);
 	task_start(&a->world, "crash", crash_soon, a);
 	items_probe(a, node);
 	mark(MARK_ADMIN_GROUP_RENEWED);

@@ -13,6 +13,7 @@
 #include "tests/sim/admin/members.h"
 #include "tests/sim/admin/nodes.h"
 #include "tests/sim/admin/programs.h"
+#include "tests/sim/admin/recovery.h"
 #include "tests/sim/admin/removal.h"
 #include "tests/sim/admin/sockets.h"
 #include "tests/sim/admin/wishes.h"
@@ -99,6 +100,48 @@ strangers_restore_old_copy(struct admin *a)
 	if (epoch == a->group[KEY_GROUP].epoch && groups_have_voters(a, 3) &&
 	    !admin_is_over(a))
 		start_old_copy(a, node);
+}
+
+/*
+ * Leave a bare majority of the servers, one of them as a copy that was taken
+ * while it ran.  Only the leader remembers what that server has acknowledged.
+ */
+void
+strangers_survive_as_copy(struct admin *a)
+{
+	struct prng *p = &a->task->prng;
+	const struct server *leader;
+	uint32_t witness, lost;
+	unsigned node;
+
+	administrator_verify(a);
+	leader = group_leader(a, KEY_GROUP);
+	witness = leader != NULL ? NODE_BIT(leader->number) : 0;
+	if (admin_is_over(a) || a->learners != 0 || !groups_have_voters(a, 3) ||
+	    (witness & a->group[KEY_GROUP].intact &
+		a->group[STREAM_GROUP].intact) == 0)
+		return;
+	node = node_choose(p, a->wanted & ~witness);
+	lost = nodes_choose(p, a->wanted & ~witness & ~NODE_BIT(node),
+	    (nodes_count(a->wanted) - 1) / 2);
+	node_export(a, node, "copy");
+	items_probe(a, node);
+	/* Let the intact server get all acknowledged writes. */
+	a->is_quiet = true;
+	task_sleep(a->task, SETTLE_NS);
+	a->group[DATA_GROUP].is_doomed |=
+	    (a->group[DATA_GROUP].intact & witness) == 0;
+	a->group[SOLO_GROUP].is_unchecked |=
+	    (group_nodes(a, SOLO_GROUP) & NODE_BIT(node)) != 0;
+	node_switch_off(a, node, true);
+	node_note_loss(a, node);
+	task_sleep(a->task, SETTLE_NS);
+	FOR_EACH_NODE (n, lost)
+		node_retire(a, n);
+	admin_log(a, "n%u gets a copy from while it ran", node + 1);
+	mark(MARK_ADMIN_PAUSED_COPY_SURVIVED);
+	node_import(a, node, "copy");
+	recovery_run(a);
 }
 
 /* ---- a second cluster ---------------------------------------------------- */

@@ -9,6 +9,7 @@
 /* Copy the directory of a server, change the cluster, and restore the copy. */
 void strangers_restore_old_copy(struct admin *);
 /* Add a server at the address of a dead server of a second cluster. */
+void strangers_survive_as_copy(struct admin *);
 void strangers_meet_neighbour(struct admin *);
 
 #endif
