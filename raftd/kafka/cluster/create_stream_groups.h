@@ -17,6 +17,8 @@ struct kafka;
  * otherwise do nothing.  `registry` is the list of all registry records,
  * starting with the key REGISTRY_LAST.  The list must not contain a stream
  * group.
+ * NOTE: the list must fit into one page.  After about 500 removed groups, only
+ * `raftctl group add --streams` can create the first stream group.
  */
 void newgroup_create(struct kafka *, struct mp_span registry);
 
