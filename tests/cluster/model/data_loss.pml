@@ -1,6 +1,7 @@
 /*
- * data_loss.pml - the rules of raftd/host/members/data_loss.c.  Comments name
- * the functions that a step models.
+ * data_loss.pml - the rules of raftd/host/members/data_loss.c and
+ * raftwal/directory/judge_replica.c.  Comments name the functions that a step
+ * models.
  */
 
 /* update_quorum() */
@@ -120,7 +121,7 @@ inline discard_log()
 	start();
 }
 
-/* has_lost_data() */
+/* has_lost_data() and replica_has_lost_data() */
 inline has_lost_data(p)
 {
 	n = (record[p].boot <= id.boot && id.boot - record[p].boot < nonces_kept
