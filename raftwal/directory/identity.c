@@ -20,7 +20,7 @@
  *	   344    8 life	     first field of format 3
  *	   352    4 flags	     1: forgetful, 2: streams (format 4),
  *				     4: entries that no other server has,
- *				     8: joining, 16: suspect
+ *				     8: joining, 16: suspect, 32: left
  *	   356    4 zero
  *	   360  128 nonces, 8 bytes each
  *	   488    8 boot in which the life began
@@ -91,7 +91,8 @@ block_put(uint8_t *b, uint64_t sequence, const struct identity *id)
 	put_le32(b + 352, id->forgetful | (uint32_t)id->streams << 1 |
 			      (uint32_t)id->has_own_entries << 2 |
 			      (uint32_t)id->joining << 3 |
-			      (uint32_t)id->suspect << 4);
+			      (uint32_t)id->suspect << 4 |
+			      (uint32_t)id->has_left << 5);
 	for (int i = 0; i < IDENTITY_NONCES_MAX; i++)
 		put_le64(b + 360 + 8 * i, id->nonce[i]);
 	put_le64(b + 488, id->life_boot);
@@ -133,6 +134,7 @@ block_read(struct copy *c)
 	c->id.has_own_entries = (get_le32(b + 352) & 4) != 0;
 	c->id.joining = (get_le32(b + 352) & 8) != 0;
 	c->id.suspect = (get_le32(b + 352) & 16) != 0;
+	c->id.has_left = (get_le32(b + 352) & 32) != 0;
 	for (int i = 0; i < IDENTITY_NONCES_MAX; i++)
 		c->id.nonce[i] = get_le64(b + 360 + 8 * i);
 	c->id.life_boot = get_le64(b + 488);
@@ -172,6 +174,7 @@ identity_set_cluster(
 	 * began in the old cluster. */
 	id->life = id->life_boot = id->restored = 0;
 	id->forgetful = id->has_own_entries = id->joining = id->suspect = false;
+	id->has_left = false;
 }
 
 /* Return the number of the newer valid copy, or -1 if both are damaged. */

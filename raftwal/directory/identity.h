@@ -62,6 +62,9 @@ struct identity {
 	/* Group 1 of the same server has lost data, and this directory was not
 	 * checked since.  Older raftkit versions clear this flag. */
 	bool suspect;
+	/* The server had read the current registry when it learned of its
+	 * removal.  Older raftkit versions clear this flag. */
+	bool has_left;
 	/* The last index of a directory that raftsnap has restored.  0: it was
 	 * not restored, or has been quarantined since. */
 	uint64_t restored;
