@@ -475,8 +475,11 @@ struct plan;
 const struct plan *host_plan(struct host *);
 /* Return false until a server that began empty or old has caught up. */
 bool host_is_trusted(const struct host *);
-/* Return true if this server can elect itself. */
-bool host_is_lone_voter(const struct host *);
+/*
+ * Return false if no other server can have news for this one: it is the only
+ * voter, or it was removed while it ran.
+ */
+bool host_needs_others(const struct host *);
 /* Return a number that changes whenever the notices may have changed. */
 uint64_t host_notice_version(const struct host *);
 /* Fill a notice, except for `is_suspect` and `is_tentative`. */

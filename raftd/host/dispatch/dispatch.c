@@ -296,9 +296,10 @@ refuse_method(struct host *h, struct request *r)
 static bool
 needs_current_replica(const struct request *r)
 {
-	return r->kind != REQUEST_STALE && r->kind != REQUEST_LOCAL &&
-	       r->kind != REQUEST_LEADER && r->kind != REQUEST_CHANGE &&
-	       r->kind != REQUEST_REMOVAL;
+	if (r->kind == REQUEST_STALE)
+		return r->is_bounded;
+	return r->kind != REQUEST_LOCAL && r->kind != REQUEST_LEADER &&
+	       r->kind != REQUEST_CHANGE && r->kind != REQUEST_REMOVAL;
 }
 
 void

@@ -25,11 +25,28 @@
 
 /* ---- removal of this server -------------------------------------------- */
 
+/*
+ * Let the other groups of this server work after its next start, too.  If it
+ * was down until now, it may have missed their removal, so they must wait.
+ */
+static void
+save_removal(struct host *h)
+{
+	const struct current_rev *c = &h->replicate.current_rev;
+	struct identity id = h->identity;
+
+	if (!c->is_wanted || c->rev == UINT64_MAX)
+		return;
+	id.has_left = true;
+	host_save_identity(h, &id);
+}
+
 void
 members_set_removed(struct host *h, uint64_t by)
 {
 	if (h->removed)
 		return;
+	save_removal(h);
 	h->removed = true;
 	h->group.linger_until = h->now.mono_ns + 2 * h->opt.election_ns;
 	host_log(h, HOST_WARN,

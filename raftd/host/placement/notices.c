@@ -23,9 +23,9 @@ host_is_trusted(const struct host *h)
 }
 
 bool
-host_is_lone_voter(const struct host *h)
+host_needs_others(const struct host *h)
 {
-	return group_config_self_is_quorum(h);
+	return !group_config_self_is_quorum(h) && !h->identity.has_left;
 }
 
 bool

@@ -274,18 +274,20 @@ send_notice(
     struct local_groups *gs, struct local_group *p, const struct plan **plan)
 {
 	const uint64_t version = host_notice_version(gs->host) + 1;
+	const bool is_tentative =
+	    local_group_is_removed(p) ||
+	    (!gs->is_informed && host_needs_others(gs->host));
 	struct group_notice n;
 
 	gs->was_forgetful |= host_identity(gs->host)->forgetful;
-	if (!p->is_running || p->version == version)
+	if (!p->is_running ||
+	    (p->version == version && p->notice.is_tentative == is_tentative))
 		return true;
 	if (*plan == NULL)
 		*plan = host_plan(gs->host);
 	host_fill_notice(gs->host, *plan, p->known ? p->record.id : 0, &n);
 	n.is_suspect = p->is_inherited && gs->was_forgetful;
-	/* The only voter of group 1 has nobody to ask. */
-	n.is_tentative = local_group_is_removed(p) ||
-			 (!gs->is_informed && !host_is_lone_voter(gs->host));
+	n.is_tentative = is_tentative;
 	/* A difference in the padding would only repeat the notice. */
 	/* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison) */
 	if (p->version == 0 || memcmp(&n, &p->notice, sizeof(n)) != 0) {
@@ -788,8 +790,6 @@ await_registry(struct local_groups *gs)
 		return;
 	local_groups_read_registry(gs);
 	gs->is_informed = true;
-	for (unsigned i = 0; i < gs->count; i++)
-		gs->group[i]->version = 0;
 }
 
 static bool

@@ -35,8 +35,9 @@ refuses() { # ID GROUP
 
 first="1=unix:$T/p1,2=unix:$T/p2,3=unix:$T/p3"
 start 1 2 3
-ok "server 3 has the only replicas of two groups" sh -ec 'raftctl wait healthy
+ok "three groups have one replica each" sh -ec 'raftctl wait healthy
 	raftctl group add --on 3 kept removed
+	raftctl group add --on 2 missed
 	raftctl -g kept put k old
 	raftctl -g removed put k old
 	raftctl wait healthy'
@@ -49,6 +50,8 @@ start 3
 ok "its status says that the replica waits" wait_for 30 is_held 3 removed
 ok "it refuses a write, and says why" wait_for 30 refuses 3 removed
 is "a stale read returns the data" "$(at 3 -g kept get --read stale k)" old
+must_fail "a read with a bound on its age is refused" 75 \
+    at 3 -t 500ms -g removed get --max-stale 1s k
 start 1
 ok "the other group serves when group 1 has a leader" at 3 -g kept put k new
 ok "the removed group is deleted" wait_for 30 test ! -e 3/groups/3
@@ -58,9 +61,21 @@ ok "a confirmed group works without group 1" at 3 -g kept put k alone
 # A removed server never hears from group 1 again.
 start 1 2
 ok "server 3 leaves, and keeps its replica" raftctl remove -w --keep-replicas 3
+ok "it learns that while it runs" wait_for 30 grep 'event=removed group=1' 3.log
 stop 3
 start 3
-ok "the replica waits after a start" wait_for 30 is_held 3 kept
-ok "it can move to a member" raftctl replace 3 1="unix:$T/p1"
-is "the group has its data there" "$(at 1 -g kept get k)" alone
+ok "it serves that replica after a start" at 3 -g kept put k outside
+ok "the replica can move to a member" raftctl replace 3 1="unix:$T/p1"
+is "the group has its data there" "$(at 1 -g kept get k)" outside
+
+ok "server 2 becomes a learner" raftctl demote -w 2
+stop 2
+ok "it is removed while it is down" raftctl remove -w --keep-replicas 2
+start 2
+ok "it learns that after a start" wait_for 30 grep 'event=removed group=1' 2.log
+stop 2
+start 2
+ok "its replica waits, because its registry may be old" \
+    wait_for 30 refuses 2 missed
+ok "that replica can move, too" raftctl replace 2 1="unix:$T/p1"
 end
