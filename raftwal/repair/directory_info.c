@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/jsontext.h"
 #include "raftwal/file/bytes.h"
 
 #define MEMBERS_MAX 64 /* limit per configuration; raftd allows fewer */
@@ -250,21 +249,4 @@ directory_info_group(const struct facts *f, uint32_t group)
 		if (f->group[i].log.group == group)
 			return &f->group[i];
 	return NULL;
-}
-
-bool
-directory_info_is_voter(const struct facts *f)
-{
-	for (size_t i = 0; i < f->count; i++) {
-		json_t *list = json_object_get(f->group[i].config, "members");
-
-		for (size_t k = 0; k < json_array_size(list); k++) {
-			const json_t *m = json_array_get(list, k);
-
-			if (jsontext_u64(m, "id") == f->identity.id &&
-			    jsontext_u64(m, "voter") != 0)
-				return true;
-		}
-	}
-	return false;
 }

@@ -59,9 +59,6 @@ void directory_info_release(struct facts *);
 const struct group_facts *directory_info_group(
     const struct facts *, uint32_t group);
 
-/* Return true if the server votes in the last configuration of a group. */
-bool directory_info_is_voter(const struct facts *);
-
 /*
  * Convert the payload of a RECORD_CONFIG to JSON, with all keys.  Return NULL
  * if the payload is invalid.

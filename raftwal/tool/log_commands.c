@@ -389,15 +389,14 @@ identity_json(const struct facts *f)
 	nonces = json_array();
 	for (size_t i = 0; i < IDENTITY_NONCES_MAX; i++)
 		(void)json_array_append_new(nonces, nonce_json(id->nonce[i]));
-	return json_pack("{s:s,s:s,s:I,s:I,s:I,s:I,s:b,s:I,s:b,s:I,s:o,s:b}",
+	return json_pack("{s:s,s:s,s:I,s:I,s:I,s:I,s:b,s:I,s:I,s:o,s:b}",
 	    "cluster", tool_hex(id->cluster, cluster), "uuid",
 	    tool_hex(id->uuid, uuid), "id", (json_int_t)id->id, "boot",
 	    (json_int_t)id->boot, "epoch", (json_int_t)id->epoch, "life",
-	    (json_int_t)id->life, "quarantined",
-	    replica_is_quarantined(id, directory_info_is_voter(f)),
-	    "boots_missed", (json_int_t)id->boots_missed, "trusted",
-	    replica_may_vote(id), "life_boot", (json_int_t)id->life_boot,
-	    "nonces", nonces, "streams", id->streams);
+	    (json_int_t)id->life, "quarantined", !replica_may_vote(id),
+	    "boots_missed", (json_int_t)id->boots_missed, "life_boot",
+	    (json_int_t)id->life_boot, "nonces", nonces, "streams",
+	    id->streams);
 }
 
 static json_t *
