@@ -70,14 +70,17 @@ read_identity(struct survivor *s, json_t *o)
 	read_id(id->uuid, o, "uuid");
 	id->boot = jsontext_u64(o, "boot");
 	id->life = jsontext_u64(o, "life");
-	id->life_boot = jsontext_u64(o, "life_boot");
+	/* Without this key, no record of an earlier life may count. */
+	id->life_boot = json_object_get(o, "life_boot") != NULL
+			    ? jsontext_u64(o, "life_boot")
+			    : UINT64_MAX;
 	id->streams = json_is_true(json_object_get(o, "streams"));
 	for (size_t i = 0; i < IDENTITY_NONCES_MAX; i++)
 		id->nonce[i] = read_nonce(json_array_get(nonces, i));
 	/* A damaged copy of the identity may have had another start. */
 	if (jsontext_u64(o, "boots_missed") != 0)
 		id->nonce[++id->boot % IDENTITY_NONCES_MAX] = 0;
-	/* Earlier releases report only the first of these keys. */
+	/* In a status, "quarantined" omits suspect replicas and new learners. */
 	s->lost_data |= json_is_true(json_object_get(o, "quarantined")) ||
 			json_is_false(json_object_get(o, "trusted"));
 }
@@ -387,6 +390,7 @@ read_status(struct survivor *s, json_t *st)
 	    json_is_true(json_object_get(st, "lacks_records"));
 	s->has_leader = json_is_integer(json_object_get(st, "leader"));
 	s->config = json_incref(json_object_get(st, "config"));
+	s->peers = json_incref(json_object_get(st, "peers"));
 	(void)snprintf(s->detail, sizeof(s->detail),
 	    "the server is running, so its files were not checked: stop it "
 	    "before you run 'raftwal recover'");
@@ -610,11 +614,15 @@ read_survivors(struct cli *cli, struct survivor *all, unsigned count)
 			read_directory(&all[i]);
 		else
 			query_server(cli, &all[i]);
+	/* Two running servers judge each other, and were asked at different
+	 * times. */
 	for (unsigned i = 0; i < count; i++) {
 		struct survivor *s = &all[i];
 
 		for (unsigned k = 0; k < count && s->ok; k++)
-			s->lost_data |= all[k].ok && is_exposed_by(s, &all[k]);
+			s->lost_data |= all[k].ok &&
+					(s->is_dir || all[k].is_dir) &&
+					is_exposed_by(s, &all[k]);
 	}
 	for (struct survivor *s = all; s < all + count; s++) {
 		if (s->ok && s->is_dir && (s->damaged || s->no_snapshot))

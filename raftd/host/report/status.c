@@ -308,6 +308,30 @@ put_days_left(
 		mp_put_i64(b, left / MS_PER_DAY - (left < 0));
 }
 
+/* Append the records about the other servers, as `raftwal stat` prints them. */
+static void
+put_peers(const struct host *h, struct mp_buf *b)
+{
+	char nonce[17];
+
+	mp_put_str(b, "peers");
+	mp_put_array(b, h->peer_count);
+	for (unsigned i = 0; i < h->peer_count; i++) {
+		const struct peer_record *m = &h->peer[i].known;
+
+		(void)snprintf(nonce, sizeof(nonce), "%016llx",
+		    (unsigned long long)m->nonce);
+		mp_put_map(b, 7);
+		mp_put_kv_u64(b, "id", h->peer[i].id);
+		put_hex(b, "uuid", m->uuid);
+		mp_put_kv_u64(b, "boot", m->boot);
+		mp_put_kv_u64(b, "life", m->life);
+		mp_put_kv_str(b, "nonce", nonce);
+		mp_put_kv_u64(b, "term", m->term);
+		mp_put_kv_u64(b, "last", m->last);
+	}
+}
+
 static void
 put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 {
@@ -315,7 +339,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 61 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
+	mp_put_map(b, 62 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
@@ -335,6 +359,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	put_hex(b, "uuid", h->identity.uuid);
 	mp_put_kv_u64(b, "boot", h->identity.boot);
 	mp_put_kv_u64(b, "life", h->identity.life);
+	put_peers(h, b);
 	mp_put_kv_u64(b, "epoch", h->identity.epoch);
 	mp_put_kv_u64(b, "last_term", h->st.last_term);
 	mp_put_kv_bool(b, "damaged", h->st.damaged);

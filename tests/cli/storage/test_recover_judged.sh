@@ -24,6 +24,17 @@ knows_more_than() { # DIR: server 1 remembers a later entry of server 2
 	    "$(raftwal stat "$1" | jq '.groups[0].last')" \
 	    'any(.peers[]; .id == 2 and .last > $last)'
 }
+is_exposed() { # DIR
+	raftctl -j recover plan "$(client_of 1)" "$1" |
+	    jq_true '[.survivors[].quarantined] == [false, true]'
+}
+keeps_majority() { # DIR
+	raftctl recover plan "$(client_of 1)" "$1" 2>&1 |
+	    grep 'no recovery is needed'
+}
+has_no_vote() { # DIR
+	raftwal stat "$1" | jq_true .identity.quarantined
+}
 fresh() { # ID...
 	for id; do rm -rf "$id" && cp -r "saved/$id" "$id"; done
 }
@@ -66,6 +77,32 @@ must_fail "two of them are a majority" 1 raftctl recover plan 1 2
 ok "a copy of a paused server does not count" raftctl -j recover plan 1 paused
 is "the plan marks the copy" \
     "$(jq -c '[.survivors[].quarantined]' "$T/tap.out")" '[false,true]'
+raftlab start 1
+ok "a running server exposes the copy, too" wait_for 30 is_exposed paused
+ok "it does not blame the proper directory" keeps_majority 2
+raftlab kill 1
+
+# An older raftwal prints fewer keys.  Pretend that server 2 has got a new disk
+# since server 1 last met it.
+mkdir older
+cp "$(command -v raftctl)" older
+cat >older/raftwal <<'EOF'
+#!/bin/sh
+raftwal "$@" | jq -c 'del(.identity.life_boot, .identity.nonces, .peers[].nonce) |
+    if .identity.id == 2 then .identity += {life: 999, uuid: ("0" * 32)}
+    else . end'
+EOF
+chmod +x older/raftwal
+like "an outdated record does not count with an older raftwal" \
+    "$(older/raftctl recover plan 1 2 2>&1)" "*no recovery is needed"
+
+# ---- a directory without a vote ---------------------------------------------
+
+# The planners of earlier releases know only this key.
+raftd -n 9 -d "$T/new" -p "unix:$T/p9" -c "unix:$T/c9" --join "unix:$T/p0" \
+    2>new.log &
+child $!
+ok "stat reports a server that no leader has checked" wait_for 30 has_no_vote new
 
 # ---- a replica that was moved away ------------------------------------------
 
