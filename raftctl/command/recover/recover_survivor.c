@@ -80,7 +80,7 @@ read_identity(struct survivor *s, json_t *o)
 	/* A damaged copy of the identity may have had another start. */
 	if (jsontext_u64(o, "boots_missed") != 0)
 		id->nonce[++id->boot % IDENTITY_NONCES_MAX] = 0;
-	/* In a status, "quarantined" omits suspect replicas and new learners. */
+	/* In a status, the first key omits suspects and new learners. */
 	s->lost_data |= json_is_true(json_object_get(o, "quarantined")) ||
 			json_is_false(json_object_get(o, "trusted"));
 }
