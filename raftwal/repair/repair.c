@@ -3,6 +3,7 @@
  */
 #include "raftwal/repair/repair.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,6 +18,7 @@
 
 #define PLACES_MAX 100000
 #define QUARANTINE_NAMES_MAX 1000
+#define APPEND_LEN (32u << 10) /* a batch of collected entries ends here */
 
 enum place_kind {
 	PLACE_BATCH,
@@ -42,6 +44,7 @@ struct repair {
 	struct scan scan;
 	struct place *place;
 	size_t count, cap;
+	uint64_t collected_commit; /* see repair_options.collect */
 };
 
 /* ---- list of damaged places -------------------------------------------- */
@@ -436,23 +439,76 @@ continues_log(uint64_t last, uint64_t last_term, const struct repair_entries *e)
 	return last == 0 || (e->prev_term == last_term && last_term != 0);
 }
 
-/* Fetch the entries from index s->from on, and name their source in `s`. */
+/*
+ * Get the entries that must be appended together, and report them as one step.
+ * e->len is 0 if there are none.
+ */
+static int
+collect_stranded(struct repair *r, const struct wal_group *g,
+    uint64_t last_term, struct repair_entries *e)
+{
+	struct repair_step s = {.group = g->group, .from = g->last + 1};
+	int error = 0;
+
+	*e = (struct repair_entries){0};
+	if (r->opt->collect != NULL)
+		error = r->opt->collect(r->opt->collect_ctx, s.from, e, r->et);
+	r->collected_commit = e->commit;
+	if (error < 0 || e->len == 0)
+		return error;
+	if (r->et != NULL)
+		r->et->text[0] = '\0';
+	if (!continues_log(g->last, last_term, e))
+		return -ENOENT;
+	s.to = e->to;
+	(void)snprintf(s.detail, sizeof(s.detail),
+	    "these entries are copied from the peer, and from the part of this "
+	    "log after the damage");
+	return report_step(r, &s, "append");
+}
+
+/* Append the collected entries.  Set *term to the term of the last one. */
+static int
+append_stranded(struct repair *r, struct wal *wal, uint32_t group,
+    struct repair_entries e, uint64_t *term)
+{
+	int error = 0;
+
+	while (e.len > 0 && error == 0) {
+		struct record entry;
+		size_t len = 0;
+
+		while (len < e.len && len < APPEND_LEN) {
+			const size_t size =
+			    record_read(e.records + len, e.len - len, &entry);
+
+			assert(size > 0);
+			*term = entry.term;
+			len += size;
+		}
+		error = append_entries(
+		    wal, wal_find_group(wal, group), &e, len, *term);
+		e.records += len;
+		e.len -= len;
+	}
+	if (error == 0)
+		error = wal_sync(wal);
+	return error == 0
+		   ? 0
+		   : errtext(r->et, -EIO,
+			 "cannot append the entries: %s; complete the repair "
+			 "before you start the server",
+			 strerror(-error));
+}
+
+/* Fetch the entries from index s->from on, and describe the step. */
 static int
 fetch_next(struct repair *r, struct repair_step *s, struct repair_entries *e)
 {
-	const struct repair_options *opt = r->opt;
-	int error =
-	    opt->fetch(opt->fetch_ctx, s->group, s->from, UINT64_MAX, e, r->et);
-	const bool is_own = error == -ENOENT && opt->read_own != NULL;
-
-	if (is_own)
-		error = opt->read_own(opt->read_own_ctx, s->from, e, r->et);
-	if (error == 0 && r->et != NULL)
-		r->et->text[0] = '\0';
 	(void)snprintf(s->detail, sizeof(s->detail),
-	    "these committed entries are copied from %s",
-	    is_own ? "the part of this log after the damage" : "the peer");
-	return error;
+	    "these committed entries are copied from the peer");
+	return r->opt->fetch(
+	    r->opt->fetch_ctx, s->group, s->from, UINT64_MAX, e, r->et);
 }
 
 /* Fetch and append entries until the group is intact or there are no more. */
@@ -465,8 +521,13 @@ append_missing(
 	struct repair_entries e;
 	uint64_t last, term;
 	size_t len;
-	int error;
+	int error = collect_stranded(r, g, last_term, &e);
 
+	if (error == 0 && e.len > 0)
+		error = append_stranded(r, wal, group, e, &last_term);
+	if (error < 0)
+		return error;
+	g = wal_find_group(wal, group);
 	while (g->damaged) {
 		s.from = g->last + 1;
 		error = fetch_next(r, &s, &e);
@@ -550,6 +611,25 @@ report_missing(struct repair *r, const struct wal_group *g, const char *why)
 }
 
 /*
+ * Report a log that has all known entries again, but stays marked as damaged.
+ * Lost batches may have held a damage note, and thus the only sign of later
+ * entries.  Only a leader can rule that out.
+ */
+static int
+report_unconfirmed(struct repair *r, const struct wal_group *g)
+{
+	struct repair_step s = {.group = g->group, .from = g->last + 1};
+
+	r->result->whole = false;
+	r->result->awaits_leader = true;
+	(void)snprintf(s.detail, sizeof(s.detail),
+	    "all known entries are restored, up to %" PRIu64
+	    "; the log stays marked as damaged until a leader confirms its end",
+	    g->last);
+	return report_step(r, &s, "leave");
+}
+
+/*
  * For a dry run: report the entries that a repair would copy from the peer.
  * Report nothing unless these entries directly follow the local log.
  */
@@ -560,8 +640,13 @@ report_append(struct repair *r, const struct group_facts *g)
 	struct repair_entries e;
 	uint64_t last, term;
 	size_t len;
+	int error = r->opt->fetch == NULL
+			? -ENOENT
+			: collect_stranded(r, &g->log, g->last_term, &e);
 
-	if (r->opt->fetch == NULL || fetch_next(r, &s, &e) < 0 ||
+	if (error == 0 && e.len > 0)
+		return 0;
+	if (error < 0 || fetch_next(r, &s, &e) < 0 ||
 	    check_entries(&e, g->log.group, g->log.last + 1, UINT64_MAX, &len,
 		&last, &term) < 0 ||
 	    !continues_log(g->log.last, g->last_term, &e))
@@ -661,7 +746,8 @@ repair_end(struct repair *r, const struct facts *f,
 	if (torn)
 		error = rewrite_states(wal);
 	for (size_t i = 0; i < f->count && error == 0; i++) {
-		uint32_t group = f->group[i].log.group;
+		const uint32_t group = f->group[i].log.group;
+		const uint64_t last = f->group[i].log.last;
 
 		g = wal_find_group(wal, group);
 		if (g == NULL || !g->damaged)
@@ -680,7 +766,10 @@ repair_end(struct repair *r, const struct facts *f,
 			g = wal_find_group(wal, group);
 		}
 		if (error == 0 && g->damaged)
-			error = report_missing(r, g, why.text);
+			error = g->last > last && g->last >= g->last_known &&
+					g->last >= r->collected_commit
+				    ? report_unconfirmed(r, g)
+				    : report_missing(r, g, why.text);
 	}
 	wal_close(wal);
 	if (error < 0 && r->et != NULL && r->et->text[0] == '\0')

@@ -13,7 +13,8 @@
  * like damaged blocks.
  *
  * Before readable bytes are overwritten, they are copied to quarantine/ and the
- * copy is synced.  A crash during the repair never makes the damage worse.
+ * copy is synced.  A crash during the repair destroys nothing, and the next run
+ * completes the repair.
  */
 #ifndef RAFTWAL_REPAIR_REPAIR_H
 #define RAFTWAL_REPAIR_REPAIR_H
@@ -70,11 +71,13 @@ struct repair_options {
 	 * the damage as "leave", or -errno. */
 	int (*defer)(uint64_t segment, void *);
 	void *defer_ctx;
-	/* NULL, or called like `fetch` if the peer lacks the next entry to
-	 * append.  Provides committed entries that follow the damage. */
-	int (*read_own)(
+	/* NULL, or called before entry `from` is appended.  Provides checked
+	 * entries, possibly none, that must all be appended.  Returns -ENOENT
+	 * if some are unavailable; the repair then appends nothing.  Sets
+	 * `commit` to the last entry that the state includes. */
+	int (*collect)(
 	    void *, uint64_t from, struct repair_entries *, struct errtext *);
-	void *read_own_ctx;
+	void *collect_ctx;
 };
 
 struct repair_result {
@@ -83,6 +86,8 @@ struct repair_result {
 	/* True if no group lacks entries after the repair.  A dry run predicts
 	 * this value.  Entries before the start of the log do not count. */
 	bool whole;
+	/* A log has all known entries again, but stays marked as damaged. */
+	bool awaits_leader;
 };
 
 int repair_run(struct disk *, const struct repair_options *,

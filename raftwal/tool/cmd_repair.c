@@ -88,7 +88,7 @@ leave_cb(const struct wal_problem *p, struct entry_range entries, void *ctx)
 
 	if (!wal_is_damage(p))
 		return 0;
-	o->is_ok = false;
+	o->is_ok = o->result.awaits_leader = false;
 	o->result.left++;
 	(void)snprintf(s.file, sizeof(s.file), "%s", p->file);
 	(void)snprintf(s.detail, sizeof(s.detail), "%s", p->detail);
@@ -149,6 +149,16 @@ print_end(const struct tool *t, const struct outcome *o)
 	return ferror(stdout) ? -EPIPE : 0;
 }
 
+static const char *
+describe_failure(const struct repair_result *r)
+{
+	if (r->awaits_leader)
+		return "all known entries are restored; start the server, so "
+		       "that a leader can confirm the end of its log";
+	return r->whole ? "some damage is not repaired"
+			: "entries are still missing";
+}
+
 static int
 repair_log(struct tool *t, const struct source *from)
 {
@@ -189,8 +199,7 @@ repair_log(struct tool *t, const struct source *from)
 		return o.result.steps + o.result.left > 0 ? SOMETHING_TO_DO : 0;
 	return o.is_ok ? 0
 		       : tool_fail(t, EX_DATAERR, "'%s': %s", t->dir,
-			     o.result.whole ? "some damage is not repaired"
-					    : "entries are still missing");
+			     describe_failure(&o.result));
 }
 
 /*

@@ -60,12 +60,12 @@ defer_cb(uint64_t number, void *ctx)
 }
 
 static int
-read_stranded_cb(
+collect_stranded_cb(
     void *ctx, uint64_t from, struct repair_entries *e, struct errtext *et)
 {
 	struct archive_repair *a = ctx;
 
-	return stranded_read(a->disk, from, &a->stranded, e, et);
+	return stranded_collect(a->disk, a->opt, from, &a->stranded, e, et);
 }
 
 /* Report a segment as rebuilt, or as still damaged if `why` is not NULL. */
@@ -164,8 +164,8 @@ repair_with_archive(struct disk *disk, const struct repair_options *opt,
 
 	in_place.defer = defer_cb;
 	in_place.defer_ctx = &a;
-	in_place.read_own = read_stranded_cb;
-	in_place.read_own_ctx = &a;
+	in_place.collect = collect_stranded_cb;
+	in_place.collect_ctx = &a;
 	if (error == 0)
 		error = repair_run(&all, &in_place, result, et);
 	if (error == 0)

@@ -1,75 +1,131 @@
 /*
- * stranded.c - read intact entries that follow damage in the log of a stream
- * group.
+ * stranded.c - collect the entries that a repair must append so that it hides
+ * no record of a stream group.
  */
 #include "raftwal/tool/stranded.h"
 
 #include <errno.h>
+#include <inttypes.h>
 
+#include "raftwal/archive/archive_view.h"
 #include "raftwal/log/scan.h"
 #include "raftwal/tool/stream_replica.h"
 
-/* Only a read of a single entry exceeds this size. */
-#define READ_LEN (16u << 20)
-
 struct search {
-	struct stream_replica replica;
-	uint64_t next;
+	const struct repair_options *opt;
+	const struct rebuild_options *log;
 	struct mp_buf *records;
+	struct errtext *et;
+	uint64_t next;	  /* first entry that is not collected */
+	uint64_t high;	  /* last intact entry that the scan has seen */
+	uint64_t lacking; /* an entry that the peer lacks, or 0 */
 };
 
-/* Return 1 to end the scan. */
-static int
-add_entry_cb(void *ctx, const struct record *r, uint64_t pos,
-    const struct scan_batch *b, bool ok)
+/* Return true if the state includes this entry. */
+static bool
+is_in_state(const struct search *s, const struct record *r)
 {
-	const size_t size = record_size(r->len);
-	struct search *s = ctx;
-
-	(void)b;
-	if (!ok || pos == 0 || !record_is_entry(r->kind) ||
-	    r->group != s->replica.log.group || r->index != s->next ||
-	    r->term != rebuild_term_of(&s->replica.log, r->index))
-		return 0;
-	if (s->records->len > 0 && s->records->len + size > READ_LEN)
-		return 1;
-	mp_put_raw(s->records, r->payload - RECORD_HEADER_LEN, size);
-	if (s->records->failed)
-		return -ENOMEM;
-	s->next++;
-	return s->next > s->replica.snapshot;
+	return record_is_entry(r->kind) && r->group == s->log->group &&
+	       r->term == rebuild_term_of(s->log, r->index);
 }
 
 static int
-find_entries(struct disk *disk, struct search *s, struct errtext *et)
+add_entry(struct search *s, const struct record *r)
 {
-	static const struct scan_visitor visitor = {.record = add_entry_cb};
-	struct scan scan;
-	int error = scan_init(&scan, disk, et);
+	mp_put_raw(
+	    s->records, r->payload - RECORD_HEADER_LEN, record_size(r->len));
+	s->next++;
+	return s->records->failed ? -ENOMEM : 0;
+}
 
+/* Add the entries of one response of the peer, up to entry `to`. */
+static int
+add_fetched(struct search *s, uint64_t to)
+{
+	struct repair_entries e;
+	struct record r;
+	size_t at = 0;
+	int error = s->opt->fetch(
+	    s->opt->fetch_ctx, s->log->group, s->next, to, &e, s->et);
+
+	while (error == 0 && s->next <= to && (at == 0 || at < e.len)) {
+		const size_t size = record_read(e.records + at, e.len - at, &r);
+
+		if (size == 0 || r.index != s->next || !is_in_state(s, &r))
+			return -ENOENT;
+		error = add_entry(s, &r);
+		at += size;
+	}
+	return error;
+}
+
+static int
+add_intact_cb(void *ctx, const struct record *r, uint64_t pos,
+    const struct scan_batch *b, bool ok)
+{
+	struct search *s = ctx;
+	int error = 0;
+
+	(void)b;
+	if (!ok || pos == 0 || !is_in_state(s, r))
+		return 0;
+	if (r->index > s->high)
+		s->high = r->index;
+	while (error == 0 && s->next < r->index && s->next != s->lacking)
+		error = add_fetched(s, r->index - 1);
+	/* A later part of the log can have another copy of the entry. */
+	if (error == -ENOENT) {
+		s->lacking = s->next;
+		return 0;
+	}
+	return error == 0 && r->index == s->next ? add_entry(s, r) : error;
+}
+
+static int
+find_entries(struct disk *disk, struct search *s)
+{
+	static const struct scan_visitor visitor = {.record = add_intact_cb};
+	struct archive_view archive = {.under = *disk, .last = UINT64_MAX};
+	struct disk all = archive_view_disk(&archive);
+	struct scan scan;
+	int error;
+
+	all.eio_is_damage = !s->opt->write;
+	error = scan_init(&scan, &all, s->et);
 	if (error < 0)
 		return error;
-	error = scan_run(&scan, &visitor, s, et);
+	error = scan_run(&scan, &visitor, s, s->et);
 	scan_release(&scan);
-	return error < 0 ? error : 0;
+	if (error == 0 && s->next <= s->high)
+		return errtext(s->et, -ENOENT,
+		    "it lacks entry %" PRIu64
+		    "; a partial repair would hide later records",
+		    s->next);
+	return error;
 }
 
 int
-stranded_read(struct disk *disk, uint64_t from, struct mp_buf *records,
-    struct repair_entries *e, struct errtext *et)
+stranded_collect(struct disk *disk, const struct repair_options *opt,
+    uint64_t from, struct mp_buf *records, struct repair_entries *e,
+    struct errtext *et)
 {
-	struct search s = {.next = from, .records = records};
-	int error = stream_replica_read(disk, &s.replica, et);
+	struct stream_replica replica;
+	struct search s = {.opt = opt,
+	    .log = &replica.log,
+	    .records = records,
+	    .et = et,
+	    .next = from};
+	int error = stream_replica_read(disk, &replica, et);
 
 	mp_buf_reset(records);
-	if (error == 0 && s.replica.has_state && from <= s.replica.snapshot)
-		error = find_entries(disk, &s, et);
+	if (error == 0 && replica.has_state && from <= replica.log.last)
+		error = find_entries(disk, &s);
 	*e = (struct repair_entries){.records = records->data,
 	    .len = records->len,
 	    .from = from,
 	    .to = s.next - 1,
-	    .prev_term = rebuild_term_of(&s.replica.log, from - 1),
-	    .commit = s.next - 1};
-	stream_replica_release(&s.replica);
-	return error == 0 && s.next == from ? -ENOENT : error;
+	    .prev_term = rebuild_term_of(&replica.log, from - 1),
+	    .commit = replica.log.last};
+	stream_replica_release(&replica);
+	return error;
 }

@@ -1,11 +1,15 @@
 /*
- * stranded.h - read intact entries that follow damage in the log of a stream
- * group.
+ * stranded.h - collect the entries that a repair must append so that it hides
+ * no record of a stream group.
  *
- * A repair appends the peer's entries from the damage onwards, which replaces
- * all later entries.  If a snapshot covers some of those, no leader sends them
- * again, although they hold records.  The repair must therefore append them,
- * too.  The snapshot proves that they are committed, and has their terms.
+ * An appended entry replaces all later entries, also for the search of a reader
+ * (stream_log.h).  But the intact entries after the damage hold records, and no
+ * leader sends them again if the state includes them.  A repair must therefore
+ * append all entries up to the last of them, or none.  The state has their
+ * terms.
+ *
+ * The entries are collected in memory, so that the loss of the peer cannot
+ * interrupt the append.  They are no larger than wal/ was.
  */
 #ifndef RAFTWAL_TOOL_STRANDED_H
 #define RAFTWAL_TOOL_STRANDED_H
@@ -14,11 +18,10 @@
 #include "raftwal/repair/repair.h"
 
 /*
- * Read consecutive entries from wal/ into the buffer, beginning with `from`,
- * and describe them.  Return 0, -ENOENT if entry `from` is not there or if no
- * snapshot covers it, or -errno.
+ * Implements repair_options.collect, and stores the records in the buffer.  The
+ * disk must be the plain directory, not an archive view.
  */
-int stranded_read(struct disk *, uint64_t from, struct mp_buf *,
-    struct repair_entries *, struct errtext *);
+int stranded_collect(struct disk *, const struct repair_options *,
+    uint64_t from, struct mp_buf *, struct repair_entries *, struct errtext *);
 
 #endif

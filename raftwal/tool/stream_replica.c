@@ -130,7 +130,6 @@ stream_replica_read(
 	newest = snapshot_list_find(&snapshots, 0, UINT64_MAX);
 	if (error == 0 && newest != NULL)
 		error = load_snapshot(disk, newest, &p);
-	r->snapshot = p.index;
 	if (error == 0)
 		error = apply_log(disk, &p, r);
 	if (error == 0 && r->has_state && p.fsm != NULL)

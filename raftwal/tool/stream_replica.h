@@ -37,8 +37,6 @@ struct stream_replica {
 	bool is_damaged; /* the state ends early, at damage in wal/ */
 	uint64_t base;	 /* the server reads only entries after this index */
 	uint64_t needs;	 /* first entry that the state refers to */
-	/* last entry of the newest valid snapshot, or 0 */
-	uint64_t snapshot;
 	/* A new replica can start from this one: the base is 0, or a valid
 	 * snapshot lies between the base and `needs`. */
 	bool has_base_snapshot;

@@ -47,8 +47,17 @@ ok "it appends no entry that may be uncommitted" \
 
 snapshot=$(find "$long/snap" -name '*.snap' | sed 's/.*-//; s/\.snap//' |
     sort -n | tail -n 1)
-# The log can remain marked as damaged, so ignore the status.
-raftwal repair --write --from-peer "$short" "$long" >"$T/steps" 2>&1
+cp -r "$long" "$T/wide"
+rm "$(segment_with "$T/wide" 1900 | head -n 1)"
+before=$(last_of "$T/wide")
+like "a peer that has only some of the lost entries is refused" \
+    "$(raftwal repair --write --from-peer "$short" "$T/wide" 2>/dev/null)" \
+    "*would hide later records*"
+is "that repair appends nothing" "$(last_of "$T/wide")" "$before"
+
+like "a complete repair says that only the mark of the damage remains" \
+    "$(raftwal repair --write --from-peer "$short" "$long" 2>&1)" \
+    "*all known entries are restored; start the server*"
 is "the repaired log reaches the snapshot" "$(last_of "$long")" "$snapshot"
 raftlab start 1 2 3
 for id in 1 2; do

@@ -13,7 +13,9 @@
 
 #include "raftd/fsm/stream/stream.h"
 #include "raftwal/archive/archive_view.h"
+#include "raftwal/archive/stream_log.h"
 #include "raftwal/directory/identity.h"
+#include "raftwal/log/scan.h"
 #include "raftwal/snapshot/archive.h"
 #include "raftwal/snapshot/snapshot.h"
 #include "raftwal/tool/repair_archive.h"
@@ -33,6 +35,7 @@ static struct memdisk *mem;
 static struct disk disk;
 static struct stream_replica replica;
 static uint64_t peer_lacks; /* an entry, or 0 */
+static int peer_error;	    /* for that entry */
 static uint8_t buf[64 * 1024];
 
 static size_t
@@ -110,6 +113,7 @@ add_entry(struct wal *wal, struct fsm *fsm, uint64_t index)
 		    snap_save(&disk, &m, 0, save_state_cb, fsm, &sum), 0);
 }
 
+static bool stays_in_wal;     /* no segment is archived */
 static const char *lost_path; /* deleted before it is archived, or NULL */
 
 /* Create a replica with the entries up to `last`. */
@@ -136,6 +140,7 @@ create(uint64_t base, uint64_t last)
 	mem = mem_new();
 	disk = mem_disk(mem);
 	peer_lacks = 0;
+	peer_error = -ENOENT;
 	ck_assert_int_eq(identity_write(&disk, &id, NULL), 0);
 	ck_assert_int_eq(archive_open(&archive, &disk, GROUP, UINT64_MAX), 0);
 	archive.keeps_all = true;
@@ -147,7 +152,8 @@ create(uint64_t base, uint64_t last)
 		if (i % EACH == 0)
 			ck_assert_int_eq(wal_roll(wal), 0);
 	}
-	write_number(wal, RECORD_START, CUT);
+	if (!stays_in_wal)
+		write_number(wal, RECORD_START, CUT);
 	write_number(wal, RECORD_STATE, 1);
 	if (lost_path != NULL)
 		ck_assert_int_eq(disk.ops->unlink(disk.ctx, lost_path), 0);
@@ -161,6 +167,7 @@ static void
 teardown(void)
 {
 	lost_path = NULL;
+	stays_in_wal = false;
 	stream_replica_release(&replica);
 	mem_free(mem);
 }
@@ -325,25 +332,35 @@ fetch_cb(void *ctx, uint32_t group, uint64_t from, uint64_t to,
     struct repair_entries *e, struct errtext *et)
 {
 	(void)ctx, (void)group, (void)to;
-	if (from == peer_lacks)
-		return errtext(et, -ENOENT, "entry not found");
+	if (from == peer_lacks || from > CUT)
+		return errtext(et, peer_error, "entry not found");
 	*e = (struct repair_entries){.records = buf,
 	    .len = put_entry(buf, from),
 	    .from = from,
-	    .to = from};
+	    .to = from,
+	    .prev_term = TERM,
+	    .commit = from};
 	return 0;
+}
+
+static int
+try_repair(bool write, struct repair_result *result, struct errtext *et)
+{
+	const struct repair_options opt = {
+	    .wal = {.server_id = 1, .segment_size = WAL_SEGMENT_SIZE_MIN},
+	    .write = write,
+	    .fetch = fetch_cb};
+
+	return repair_with_archive(&disk, &opt, result, et);
 }
 
 static struct repair_result
 repair(bool write)
 {
-	const struct repair_options opt = {
-	    .wal = {.server_id = 1}, .write = write, .fetch = fetch_cb};
 	struct repair_result result;
 	struct errtext et = {""};
 
-	ck_assert_msg(
-	    repair_with_archive(&disk, &opt, &result, &et) == 0, "%s", et.text);
+	ck_assert_msg(try_repair(write, &result, &et) == 0, "%s", et.text);
 	return result;
 }
 
@@ -389,6 +406,96 @@ START_TEST(test_repair_continues_after_an_entry_that_the_peer_lacks)
 }
 END_TEST
 
+/* Count the entries that a server finds, each with a new search. */
+static unsigned
+count_readable(void)
+{
+	struct stream_log *log;
+	unsigned count = 0;
+	uint64_t last;
+	size_t len;
+
+	ck_assert_int_eq(stream_log_open(&disk, GROUP, &log), 0);
+	for (uint64_t i = CUT; i > 0; i--)
+		count += stream_log_read(log, i, i, TERM, buf, sizeof(buf),
+			     &len, &last) == 0;
+	stream_log_close(log);
+	return count;
+}
+
+/* Lose the entries 31 to 60 and 101 to 110 in wal/, before the snapshot. */
+static void
+lose_live_segments(void)
+{
+	static const unsigned numbers[] = {4, 5, 6, 11};
+	char path[SEGMENT_PATH_LEN];
+
+	stays_in_wal = true;
+	create(0, CUT);
+	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
+		segment_path(numbers[i], path);
+		ck_assert_int_eq(disk.ops->unlink(disk.ctx, path), 0);
+	}
+	ck_assert_uint_eq(count_readable(), CUT - 40);
+}
+
+/* The peer lacks an entry of the first or the second gap, or goes down. */
+START_TEST(test_partial_repair_hides_no_entry)
+{
+	struct repair_result result;
+	struct errtext et = {""};
+
+	lose_live_segments();
+	peer_lacks = _i == 0 ? 55 : 105;
+	ck_assert_uint_eq(repair(false).steps, 0);
+	peer_error = _i == 2 ? -EHOSTUNREACH : -ENOENT;
+	ck_assert_int_eq(
+	    try_repair(true, &result, &et), _i == 2 ? -EHOSTUNREACH : 0);
+	ck_assert_uint_eq(count_readable(), CUT - 40);
+	ck_assert_uint_eq(result.steps, 0);
+	ck_assert(!result.awaits_leader);
+}
+END_TEST
+
+START_TEST(test_repair_joins_own_entries_and_those_of_the_peer)
+{
+	lose_live_segments();
+	peer_lacks = 70;
+	ck_assert_uint_eq(repair(false).steps, 1);
+	ck_assert(repair(true).awaits_leader);
+	ck_assert_uint_eq(count_readable(), CUT);
+}
+END_TEST
+
+START_TEST(test_second_run_completes_an_interrupted_repair)
+{
+	const struct repair_options partial = {
+	    .wal = {.server_id = 1}, .write = true, .fetch = fetch_cb};
+	struct repair_result result;
+
+	lose_live_segments();
+	peer_lacks = 55;
+	ck_assert_int_eq(repair_run(&disk, &partial, &result, NULL), 0);
+	/* The 24 appended entries hide the last segment. */
+	ck_assert_uint_eq(count_readable(), CUT - 40 + 24 - EACH);
+	peer_lacks = 70;
+	ck_assert(repair(true).awaits_leader);
+	ck_assert_uint_eq(count_readable(), CUT);
+}
+END_TEST
+
+START_TEST(test_repair_appends_a_part_of_a_lost_end)
+{
+	stays_in_wal = true;
+	create(0, CUT);
+	ck_assert_int_eq(
+	    disk.ops->unlink(disk.ctx, "wal/0000000000000019.wal"), 0);
+	peer_lacks = CUT - 4;
+	ck_assert(!repair(true).awaits_leader);
+	ck_assert_uint_eq(count_readable(), CUT - 5);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -409,6 +516,10 @@ main(void)
 	    sizeof(lost) / sizeof(lost[0]));
 	tcase_add_loop_test(
 	    tc, test_repair_continues_after_an_entry_that_the_peer_lacks, 0, 2);
+	tcase_add_loop_test(tc, test_partial_repair_hides_no_entry, 0, 3);
+	tcase_add_test(tc, test_repair_joins_own_entries_and_those_of_the_peer);
+	tcase_add_test(tc, test_second_run_completes_an_interrupted_repair);
+	tcase_add_test(tc, test_repair_appends_a_part_of_a_lost_end);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
 }
