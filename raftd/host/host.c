@@ -29,6 +29,7 @@
 #include "raftd/host/records/fetch_entries.h"
 #include "raftd/host/records/log_scans.h"
 #include "raftd/host/records/replica_report.h"
+#include "raftd/host/records/watch_archive.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/requests/request_trace.h"
 #include "raftd/host/requests/requests.h"
@@ -538,6 +539,8 @@ handle_done_jobs(struct host *h)
 			repair_roll_done(h, j);
 		} else if (j->kind == JOB_FIND_DELETED) {
 			repair_search_done(h, j);
+		} else if (j->kind == JOB_FIND_MISSING) {
+			watch_archive_done(h, j);
 		} else if (j->kind == JOB_SNAP_FIND_LOST) {
 			repair_lost_snapshots(h, j);
 		} else if (j->kind == JOB_RETRY) {

@@ -459,6 +459,83 @@ stream_log_segment(struct stream_log *k, uint64_t index, uint64_t *number)
 	return error < 0 ? error : stream_log_known_segment(k, index, number);
 }
 
+/* ---- missing segments -------------------------------------------------- */
+
+/* Set *index to the first entry from segment i on, if there is one. */
+static int
+find_entry_after(struct stream_log *k, size_t i, uint64_t *index)
+{
+	int error = 0;
+
+	while (i < k->count &&
+	       (error = find_first_entry(k, &k->segment[i])) == 0 &&
+	       k->segment[i].empty)
+		i++;
+	if (error == 0 && i < k->count)
+		*index = k->segment[i].first;
+	return error;
+}
+
+/* Like stream_log_find_missing(), but use the cached list. */
+static int
+find_missing(struct stream_log *k, uint64_t *from, uint64_t *to)
+{
+	uint64_t first = *to + 1, after = *to + 1;
+	size_t low = 0, high = 0; /* segments that follow a gap */
+	int error = 0;
+
+	for (size_t i = 1; i < k->count; i++)
+		if (k->segment[i].number != k->segment[i - 1].number + 1) {
+			low = low == 0 ? i : low;
+			high = i;
+		}
+	if (k->count > 0 && k->segment[0].number == 1)
+		first = 1;
+	else
+		error = find_entry_after(k, 0, &first);
+	if (error == 0 && high != 0)
+		error = find_entry_after(k, high, &after);
+	else
+		after = first;
+	/* A gap before the first entry is about to be deleted anyway. */
+	if (after <= *from && first <= *from) {
+		*from = *to = 0;
+		return error;
+	}
+	if (error == 0 && first <= *from)
+		error = find_first_entry(k, &k->segment[low - 1]);
+	if (first <= *from && k->segment[low - 1].first > *from)
+		*from = k->segment[low - 1].first;
+	*to = after - 1 > *from ? after - 1 : *from;
+	return error;
+}
+
+static int
+ignore_name(void *arg, const char *name)
+{
+	(void)arg, (void)name;
+	return 0;
+}
+
+int
+stream_log_find_missing(
+    struct stream_log *k, uint64_t *from, uint64_t *to, uint64_t *count)
+{
+	const struct disk *d = &k->archive.under;
+	int error = list_segments(k);
+
+	if (error == 0)
+		error = find_missing(k, from, to);
+	*count = k->count;
+	segment_file_close(&k->file);
+	if (error == 0 && *to == 0)
+		return 0;
+	k->count = 0; /* a rebuild can change what is cached */
+	if (error < 0)
+		return error == -ENOENT ? -EAGAIN : error;
+	return d->ops->list(d->ctx, ARCHIVE_VIEW_DIR "/wal", ignore_name, NULL);
+}
+
 /* ---- deletion ---------------------------------------------------------- */
 
 /* Advance *i to the next segment with entries, or to the end of the list. */

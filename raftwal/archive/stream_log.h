@@ -61,6 +61,16 @@ int stream_log_known_segment(
 int stream_log_extend(struct stream_log *);
 
 /*
+ * Look for missing segments in a log that must begin with entry *from, and that
+ * has archived the entries up to *to.  Set [*from..*to] to a range that covers
+ * their entries, or both to 0.  Set *count to the number of segments.  Only the
+ * names and the first sectors of a few segments are read.  -ENOENT: as for 0,
+ * but the archive's directory is missing, too.
+ */
+int stream_log_find_missing(
+    struct stream_log *, uint64_t *from, uint64_t *to, uint64_t *count);
+
+/*
  * Delete the oldest archived segment and its index file if the segment contains
  * no entry after `index`.  Return 1 if the next call may delete another
  * segment, otherwise 0.  The directories are listed only if the cached list is

@@ -27,6 +27,7 @@
 #include "raftd/host/disk/repair_online.h"
 
 #include "raftd/host/log/log.h"
+#include "raftd/host/records/watch_archive.h"
 #include "raftd/host/snapshots/snapshots.h"
 
 #define RETRY_NS UINT64_C(5000000000) /* time between two attempts */
@@ -107,6 +108,7 @@ search_deleted(struct host *h)
 	struct job *j;
 
 	m->search_ns = h->now.mono_ns + h->opt.search_deleted_ns;
+	watch_archive(h);
 	if (h->log.jobs_out >= JOB_JOBS_MAX ||
 	    (j = host_new_job(h, JOB_FIND_DELETED)) == NULL)
 		return;

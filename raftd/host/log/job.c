@@ -395,6 +395,10 @@ run_other_job(struct wal *wal, struct job *j, int error)
 	case JOB_FIND_DELETED:
 		job_find_deleted(wal, j);
 		return;
+	case JOB_FIND_MISSING:
+		j->error = stream_log_find_missing(
+		    j->stream_log, &j->from, &j->to, &j->last);
+		return;
 	case JOB_RETRY:
 		j->error = error < 0 ? error : job_retry(wal, j);
 		return;

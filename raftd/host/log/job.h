@@ -68,6 +68,10 @@ enum job_kind {
 	 * to 0, `to` to nonzero if the identity is missing, and `last` to
 	 * nonzero if the snapshot `path` is missing.  `path` can be empty. */
 	JOB_FIND_DELETED,
+	/* Look for missing segments with the archived entries [from..to].  Set
+	 * these fields and the error like stream_log_find_missing(), and `last`
+	 * to the number of segments. */
+	JOB_FIND_MISSING,
 	/* Prepare the file for the offered snapshot sum.id.  Set `path`, and
 	 * set `last` to the bytes that the file already has.  If `from` is not
 	 * 0 and a part of another snapshot exists, only describe that part in
@@ -92,7 +96,7 @@ struct job {
 	/* WRITE: sequence number; a job for a peer: ID of the peer */
 	uint64_t seq;
 	uint64_t sync_ns;  /* result: duration of the sync; 0: not measured */
-	uint64_t since_ns; /* WRITE: time of the turn that submitted the job */
+	uint64_t since_ns; /* WRITE, FIND_MISSING: time of the submission */
 	uint32_t group;
 	/* For WRITE: */
 	int iovcnt;

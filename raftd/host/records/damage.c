@@ -82,6 +82,7 @@ repair_archive_checked(struct host *h, const struct scrub_old *o)
 	h->records.damage.first_lost = o->first_lost;
 	if (o->left + o->mended == 0)
 		return false;
+	h->records.archive_watch.suspect = 0;
 	host_log(h, HOST_ERROR,
 	    "event=rot file=archive/%s offset=%llu group=%u problem=%s",
 	    o->problem.file, (unsigned long long)o->problem.offset, group,

@@ -14,9 +14,7 @@
 #include "raftd/host/records/release_base.h"
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/records/retains.h"
-#include "raftwal/archive/archive_view.h"
 #include "raftwal/archive/stream_log.h"
-#include "raftwal/log/scan.h"
 
 /* ---- start ------------------------------------------------------------- */
 
@@ -209,39 +207,14 @@ retain_watch_lack(struct host *h)
 	return retain_find_oldest(h) == NULL;
 }
 
-struct segment_numbers {
-	uint64_t low, high, count;
-};
-
-static int
-count_segment(void *arg, const char *name)
-{
-	struct segment_numbers *n = arg;
-	uint64_t number;
-
-	if (!segment_name_parse(name, &number))
-		return 0;
-	if (n->count++ == 0 || number < n->low)
-		n->low = number;
-	if (number > n->high)
-		n->high = number;
-	return 0;
-}
-
 bool
 retain_lacks_segments(const struct host *h)
 {
-	struct archive_view view = {.under = *h->disk, .last = UINT64_MAX};
-	struct disk all = archive_view_disk(&view);
-	struct segment_numbers n = {0};
-	uint64_t first = 0;
+	uint64_t from = h->st.first, to = h->records.log_from, count;
 
-	if (all.ops->list(all.ctx, "wal", count_segment, &n) < 0 ||
-	    n.count <= n.high - n.low)
-		return true;
-	return n.low > 1 &&
-	       (archive_view_first(&view, h->group_id, n.low, &first) < 0 ||
-		   first > h->st.first);
+	return stream_log_find_missing(
+		   h->records.stream_log, &from, &to, &count) < 0 ||
+	       to != 0;
 }
 
 /* ---- the base ---------------------------------------------------------- */

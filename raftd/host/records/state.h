@@ -53,6 +53,16 @@ struct damage {
 	bool suspects_archive;	  /* the first turn must request a check */
 };
 
+/* State of watch_archive.c. */
+struct archive_watch {
+	bool is_searching;
+	uint64_t next_ns;
+	/* first entry that the last search has missed, or 0, and since when */
+	uint64_t suspect, suspect_ns;
+	/* A check was requested.  If it finds nothing, it is not repeated. */
+	bool is_reported;
+};
+
 /* State of retain_log.c: does this replica have all that it must keep? */
 struct retained {
 	struct replica_lack lack;
@@ -115,6 +125,7 @@ struct records_state {
 	/* Only in stream groups: wal/ contains the entries after this index. */
 	uint64_t log_from;
 	struct retained retained;
+	struct archive_watch archive_watch;
 	struct release release;
 	/* when retain_log.c last looked for a new base index of the log */
 	uint64_t base_check_ns;

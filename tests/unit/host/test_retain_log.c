@@ -14,7 +14,7 @@
 #define RECORDS 60
 
 static uint32_t level;
-static bool takes_snapshots;
+static bool takes_snapshots, searches;
 static char events[1 << 16];
 
 static void
@@ -44,6 +44,7 @@ open_group(void)
 	o.snapshot_entries = takes_snapshots ? 10 : 0;
 	o.wal_segment_size = 256 * 1024; /* too large for other copies */
 	o.cache_bytes_max = 4096;
+	o.search_deleted_ns = searches ? 2000000000 : 0;
 	ck_assert_msg(
 	    server_open_as(&server, mem, &o, &et) == 0, "%s", et.text);
 	server.host->env.log = store_event;
@@ -499,27 +500,190 @@ START_TEST(test_continued_pass_skips_only_intact_segments)
 }
 END_TEST
 
-/* Delete the oldest archived segment, or the one after it. */
-START_TEST(test_start_notices_a_deleted_segment)
+static void
+fill_archive(void)
 {
-	const char *path = NULL;
-
 	start_at(FSM_LEVEL_COPIES - 1);
 	for (int i = 0; i < 300; i++)
 		must(&anyone, "append", "[`orders`,[`x`]]");
+}
+
+/* Return the name of an archived segment; 0 is the oldest one. */
+static struct mem_name *
+find_archived(int position)
+{
+	struct mem_name *name = NULL;
+
+	for (int number = 1, left = position + 1; left > 0; number++) {
+		ck_assert_int_lt(number, 20);
+		name = mem_find(mem, format("archive/wal/%016x.wal", number));
+		left -= name != NULL;
+	}
+	return name;
+}
+
+START_TEST(test_start_notices_a_deleted_segment)
+{
+	fill_archive();
 	restart();
 	pass_seconds(1);
 	ck_assert(!has_problem("damaged"));
-	for (int number = 1, left = _i + 1; left > 0; number++) {
-		ck_assert_int_lt(number, 20);
-		path = format("archive/wal/%016x.wal", number);
-		left -= mem_find(mem, path) != NULL;
-	}
-	ck_assert_int_eq(server.disk.ops->unlink(server.disk.ctx, path), 0);
+	find_archived(_i)->used = false;
 	restart();
 	pass_seconds(1);
 	ck_assert(has_problem("damaged"));
 	ck_assert(!members_in_sync(server.host, 1));
+}
+END_TEST
+
+static struct scrub_limit requested;
+static unsigned requests;
+
+static void
+note_request(void *ctx, uint64_t from, uint64_t to)
+{
+	(void)ctx;
+	requested = (struct scrub_limit){.from = from, .to = to};
+	requests++;
+}
+
+static void
+start_watching(void)
+{
+	searches = true;
+	fill_archive();
+	searches = false;
+	server.host->env.check_entries = note_request;
+	requests = 0;
+	pass_seconds(10);
+}
+
+START_TEST(test_running_server_notices_a_deleted_segment)
+{
+	struct mem_name *name;
+
+	start_watching();
+	name = find_archived(_i);
+	name->used = false;
+	pass_seconds(12);
+	ck_assert(has_problem("damaged"));
+	ck_assert(!members_in_sync(server.host, 1));
+	ck_assert_uint_eq(scrub(requested).left, 1);
+	pass_seconds(20);
+	ck_assert_uint_eq(requests, 1);
+	name->used = true;
+	ck_assert_uint_eq(scrub(requested).left, 0);
+	pass_seconds(20);
+	ck_assert(!has_problem("damaged"));
+}
+END_TEST
+
+START_TEST(test_absent_archive_counts_only_after_a_minute)
+{
+	struct mem_name *dir;
+
+	start_watching();
+	dir = mem_find(mem, "archive/wal");
+	for (int i = 0; i < 2; i++) {
+		dir->used = false;
+		pass_seconds(50);
+		dir->used = true;
+		pass_seconds(10);
+	}
+	ck_assert_uint_eq(requests, 0);
+	dir->used = false;
+	pass_seconds(75);
+	ck_assert(has_problem("damaged"));
+}
+END_TEST
+
+/* Run turns until a search is submitted, and take it from the queue. */
+static struct job *
+hold_search(void)
+{
+	for (int i = 0; i < 1000; i++) {
+		struct job *j;
+
+		server.now_ns += 100000000;
+		(void)host_turn(server.host, time_of(&server));
+		STAILQ_FOREACH (j, &server.jobs, link)
+			if (j->kind == JOB_FIND_MISSING) {
+				STAILQ_REMOVE(&server.jobs, j, job, link);
+				return j;
+			}
+		server.now_ns -= 100000000;
+		turn(&server);
+	}
+	return NULL;
+}
+
+static void
+finish_search(struct job *j)
+{
+	ck_assert_ptr_nonnull(j);
+	ck_assert(job_is_apart(j));
+	job_run(host_wal(server.host), &j, 1);
+	host_stored(server.host, j);
+}
+
+START_TEST(test_single_finding_and_errors_start_no_repair)
+{
+	struct mem_name *name;
+	struct job *j;
+
+	start_watching();
+	name = find_archived(1);
+	j = hold_search();
+	name->used = false;
+	finish_search(j);
+	name->used = true;
+	pass_seconds(10);
+	for (int i = 0; i < 4; i++) {
+		j = hold_search();
+		mem->fail_read = -EIO;
+		mem->fail_read_after = 1;
+		finish_search(j);
+	}
+	pass_seconds(10);
+	ck_assert_uint_eq(requests, 0);
+}
+END_TEST
+
+START_TEST(test_slow_archive_delays_only_the_next_search)
+{
+	struct job *j;
+
+	start_watching();
+	j = hold_search();
+	must(&anyone, "append", "[`orders`,[`x`]]");
+	ck_assert_ptr_null(hold_search());
+	finish_search(j);
+	ck_assert_ptr_null(hold_search());
+	ck_assert_uint_eq(requests, 0);
+}
+END_TEST
+
+START_TEST(test_search_ignores_archiving_and_retention)
+{
+	uint64_t first, bytes_read;
+
+	start_watching();
+	first = server.host->st.first;
+	for (int i = 1; i <= 600; i++) {
+		must(&anyone, "append", "[`orders`,[`x`]]");
+		if (i % 200 == 100)
+			must(&anyone, "stream.delete", "[`orders`]");
+		if (i % 200 == 150)
+			must(&anyone, "compact", "[]");
+	}
+	pass_seconds(20);
+	ck_assert_uint_gt(server.host->st.first, first + 300);
+	/* An idle group reads only names. */
+	bytes_read = mem->bytes_read;
+	finish_search(hold_search());
+	pass_seconds(20);
+	ck_assert_uint_eq(mem->bytes_read, bytes_read);
+	ck_assert_uint_eq(requests, 0);
 }
 END_TEST
 
@@ -662,6 +826,12 @@ main(void)
 	    t, test_damage_before_a_restart_counts_until_it_is_checked);
 	tcase_add_test(t, test_check_of_other_entries_keeps_known_damage);
 	tcase_add_loop_test(t, test_start_notices_a_deleted_segment, 0, 2);
+	tcase_add_loop_test(
+	    t, test_running_server_notices_a_deleted_segment, 0, 2);
+	tcase_add_test(t, test_absent_archive_counts_only_after_a_minute);
+	tcase_add_test(t, test_single_finding_and_errors_start_no_repair);
+	tcase_add_test(t, test_slow_archive_delays_only_the_next_search);
+	tcase_add_test(t, test_search_ignores_archiving_and_retention);
 	tcase_add_test(t, test_terms_before_the_base_are_known);
 	tcase_add_test(t, test_overlapping_backups_let_the_base_advance);
 	tcase_add_test(t, test_snapshot_of_a_backup_stays);
