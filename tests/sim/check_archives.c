@@ -8,12 +8,14 @@
 #include <string.h>
 
 #include "raftd/fsm/kv/kv.h"
+#include "raftd/host/records/retain_log.h"
 #include "raftsnap/base/option_values.h"
 #include "raftsnap/state/earlier_state.h"
 #include "raftsnap/state/state.h"
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/archive/stream_log.h"
 #include "raftwal/file/bytes.h"
+#include "tests/sim/check_repairs.h"
 #include "tests/sim/check_state.h"
 
 #define STATES_PER_SERVER 3 /* states per server */
@@ -147,16 +149,38 @@ archives_check_log(struct server *s)
 		check_segments(s);
 }
 
+/* Check that the search for deleted segments accepts an intact disk. */
+static void
+check_nothing_missing(struct server *s)
+{
+	struct simdisk_stat before, after;
+	bool lacks;
+
+	simdisk_stat(s->disk, &before);
+	lacks = retain_lacks_segments(s->host);
+	simdisk_stat(s->disk, &after);
+	if (lacks && after.faults == before.faults)
+		sim_fail(s->sim, "archive: s%u misses segments that it has",
+		    s->number + 1);
+}
+
 void
 archives_check_logs(struct sim *sim)
 {
+	struct server *intact = NULL;
+
 	for (unsigned i = 0; i < sim->server_count && !sim->failed; i++) {
 		struct server *s = sim->server[i];
 
 		if (server_is_up(s) && !s->unchecked && !s->damaged &&
-		    !s->replaced)
+		    !s->replaced) {
 			archives_check_log(s);
+			check_nothing_missing(s);
+			intact = s;
+		}
 	}
+	if (intact != NULL && !sim->failed)
+		repairs_check_copies(intact);
 }
 
 void

@@ -17,7 +17,10 @@ void archives_check(struct sim *);
  * that it claims to have.
  */
 void archives_check_log(struct server *);
-/* Do so for all servers with an intact disk.  Called at the end of a run. */
+/*
+ * Do so for all servers with an intact disk, and try repairs on copies of one.
+ * Called at the end of a run.
+ */
 void archives_check_logs(struct sim *);
 
 #endif
