@@ -23,6 +23,7 @@
 #include "raftctl/lib/program/child.h"
 #include "raftsnap/snaptool.h"
 #include "tests/sim/admin/sockets.h"
+#include "tests/sim/check_repairs.h"
 
 #define WORDS_MAX 32
 #define INTERRUPTED (128 + SIGINT)
@@ -308,6 +309,42 @@ clear_environment(void)
 	environ = only;
 }
 
+/* Open the directory that this command repairs.  Return false for others. */
+static bool
+open_repaired(char **argv, int argc, struct disk *disk)
+{
+	if (argc < 3 || strcmp(argv[1], "repair") != 0)
+		return false;
+	while (argc > 3 && argv[argc - 1][0] == '-')
+		argc--;
+	return disk_real_open(argv[argc - 1], false, false, disk, NULL) == 0;
+}
+
+/* Call main(), and check that a repair hides no record. */
+static int
+call_checked(struct program *p, char **argv, int argc)
+{
+	struct readable before;
+	struct disk disk;
+	const bool is_repair = open_repaired(argv, argc, &disk);
+	uint64_t lost;
+	int status;
+
+	if (is_repair)
+		readable_list(&disk, &before);
+	switch_to(p);
+	status = call_main(argv);
+	switch_to(NULL);
+	if (!is_repair)
+		return status;
+	lost = readable_find_lost(&disk, &before);
+	disk_real_close(&disk);
+	if (lost != 0)
+		admin_fail(p->admin, "a repair has made entry %llu unreadable",
+		    (unsigned long long)lost);
+	return status;
+}
+
 /* Kill the program after this many requests, unless the number is 0. */
 static int
 run_line(struct admin *a, char *line, uint64_t requests)
@@ -327,9 +364,7 @@ run_line(struct admin *a, char *line, uint64_t requests)
 	prng_init(&p.prng, prng_next(&a->task->prng), PRNG_ADMIN_PROGRAMS);
 	p.other_out = open_text(&output);
 	p.other_err = open_text(&errors);
-	switch_to(&p);
-	status = call_main(argv);
-	switch_to(NULL);
+	status = call_checked(&p, argv, argc);
 	(void)fclose(p.other_out);
 	(void)fclose(p.other_err);
 	sockets_close(&p.sockets);
