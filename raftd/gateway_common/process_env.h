@@ -47,6 +47,8 @@ struct process_env {
 	uint64_t (*now_ns)(const struct process *);
 	uint64_t (*wall_ms)(const struct process *);
 	bool (*random)(const struct process *, void *out, size_t len);
+	/* Write one line to the server's log, unless that would block. */
+	void (*warn)(const struct process *, const char *text);
 
 	/* Timers; see timer.h. */
 	void (*timer_init)(struct timer *);

@@ -352,6 +352,23 @@ plain_row(
 	    json_pack("[s]", sum.group->name), NULL);
 }
 
+/* Print a plain row, and warn if the Kafka topic `r` hides that topic. */
+static void
+print_plain(const struct survey *v, struct output_table *table,
+    const struct topic_record *r, const struct share **s,
+    const struct share *end)
+{
+	const struct share *first = *s;
+
+	output_record(table, plain_row(v, s, end));
+	if (r->id != 0 && first->group->is_streams)
+		cli_warn(v->cli,
+		    "topic '%.*s' in group '%s' is hidden from Kafka clients, "
+		    "because they see a topic with this name in another group",
+		    (int)first->name.len, (const char *)first->name.data,
+		    first->group->name);
+}
+
 /* Print the topics of the shares from `s` to `end`, which have one name. */
 static void
 print_name(struct survey *v, struct output_table *table,
@@ -376,7 +393,7 @@ print_name(struct survey *v, struct output_table *table,
 		    (selected != NULL && s->group != selected))
 			s++;
 		else
-			output_record(table, plain_row(v, &s, end));
+			print_plain(v, table, r, &s, end);
 	topic_record_release(&own);
 }
 

@@ -1,6 +1,8 @@
 /*
  * os_env.c - clocks, timers, calls to raftd, and the thread for jobs.
  */
+#include <poll.h>
+#include <stdio.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -191,6 +193,16 @@ start_job(struct process *d, const struct process_job *job)
 	return false;
 }
 
+static void
+print_warning(const struct process *d, const char *text)
+{
+	struct pollfd log = {.fd = STDERR_FILENO, .events = POLLOUT};
+
+	if (poll(&log, 1, 0) == 1 && log.revents == POLLOUT)
+		(void)fprintf(
+		    stderr, "%s: warning: %s\n", d->service->program, text);
+}
+
 void
 os_env_init(struct process_env *env)
 {
@@ -198,6 +210,7 @@ os_env_init(struct process_env *env)
 	    .now_ns = read_now_ns,
 	    .wall_ms = read_wall_ms,
 	    .random = read_random,
+	    .warn = print_warning,
 	    .timer_init = init_timer,
 	    .timer_start = start_timer,
 	    .timer_fire = fire_timer,

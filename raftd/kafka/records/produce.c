@@ -64,6 +64,7 @@ on_append(struct request *r, struct part *p, const struct client_reply *reply)
 	bool succeeded, is_duplicate;
 	struct mp_map m;
 
+	partitions_note_write(r->kafka, p->topic, reply);
 	partitions_check_reply(r, p, reply);
 	p->is_due = reply->status == WIRE_ABSENT ||
 		    (p->error == KAFKA_NOT_LEADER && !p->is_idempotent);

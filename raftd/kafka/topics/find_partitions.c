@@ -74,6 +74,7 @@ static void
 on_partitions_created(
     struct request *r, struct part *p, const struct client_reply *reply)
 {
+	partitions_note_write(r->kafka, p->topic, reply);
 	partitions_check_reply(r, p, reply);
 	if (reply->status != WIRE_OK)
 		share_error(r, p);

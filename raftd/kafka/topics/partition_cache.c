@@ -4,6 +4,7 @@
  */
 #include "raftd/kafka/topics/partition_cache.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,6 +17,9 @@
 
 #define ADOPT_EVERY_NS 10000000000ull
 #define ADOPT_PAGE 50 /* topics per request */
+/* Late requests for a deleted topic are refused for less than this time. */
+#define REFUSAL_NS 3000000000ull
+#define REFUSAL_MEMORY_NS 600000000000ull
 
 /* ---- cache --------------------------------------------------------------- */
 
@@ -109,6 +113,82 @@ partitions_close(struct kafka *k)
 	mp_buf_release(&k->cache.adoption.record);
 }
 
+/* ---- warnings ------------------------------------------------------------ */
+
+static void
+warn_of_topic(const struct kafka *k, const struct topic *t, const char *problem)
+{
+	char text[640];
+
+	(void)snprintf(text, sizeof(text), "topic '%.*s' %s", (int)t->name.len,
+	    (const char *)t->name.data, problem);
+	for (char *c = text; *c != '\0'; c++)
+		if ((unsigned char)*c < ' ')
+			*c = '?';
+	k->process.env->warn(&k->process, text);
+}
+
+void
+partitions_note_write(
+    struct kafka *k, struct mp_span topic, const struct client_reply *reply)
+{
+	const struct topic *t =
+	    reply->status == WIRE_ABSENT ? partitions_find(k, topic) : NULL;
+	struct refusal *r;
+	uint64_t now_ns;
+
+	if (t == NULL)
+		return;
+	now_ns = process_now(&k->process);
+	r = &k->cache.refusal[t->id % PARTITIONS_REFUSALS];
+	if (r->id != t->id || now_ns - r->since_ns > REFUSAL_MEMORY_NS)
+		*r = (struct refusal){.id = t->id, .since_ns = now_ns};
+	if (r->is_reported || now_ns - r->since_ns < REFUSAL_NS)
+		return;
+	r->is_reported = true;
+	warn_of_topic(k, t,
+	    "refuses writes: a stream group has deleted it, but group 1 "
+	    "still lists it; delete it with 'raftctl topic rm'");
+}
+
+/* Return the bit in topic.warned_groups of the group that is searched. */
+static uint64_t
+get_adoption_bit(const struct adoption *a)
+{
+	return UINT64_C(1) << (a->at - 1) % 64;
+}
+
+/*
+ * Return true if a record, which may be outdated, hides the topic of that name
+ * in the group that is searched, and if no warning has said so.
+ */
+static bool
+hides_topic(const struct adoption *a, const struct topic *t)
+{
+	for (unsigned i = 0; i < t->layout.groups; i++)
+		if (t->layout.group[i] == a->group)
+			return false;
+	return (t->warned_groups & get_adoption_bit(a)) == 0;
+}
+
+static void
+warn_of_hidden_topic(struct kafka *k, struct mp_span name)
+{
+	const struct adoption *a = &k->cache.adoption;
+	const struct streams *s = cluster_streams(k, a->group);
+	struct topic *t = partitions_find(k, name);
+	char problem[160 + REGISTRY_NAME_MAX];
+
+	if (t == NULL || s == NULL || !hides_topic(a, t))
+		return;
+	t->warned_groups |= get_adoption_bit(a);
+	(void)snprintf(problem, sizeof(problem),
+	    "in group '%s' is hidden from Kafka clients, because they see a "
+	    "topic with this name in another group",
+	    s->name);
+	warn_of_topic(k, t, problem);
+}
+
 /* ---- topics without a record --------------------------------------------- */
 
 bool
@@ -174,6 +254,7 @@ on_adoption_record(
 	case 1:
 		(void)partitions_add(
 		    k, topic, record, rev, own_keys_created(r));
+		warn_of_hidden_topic(k, topic);
 		query_adoption_page(k);
 		break;
 	default:
@@ -183,14 +264,15 @@ on_adoption_record(
 
 /*
  * Process a page of a stream group's topics.  Find the first topic that is not
- * in the cache, and request its record.  The reply callback continues with the
- * remaining topics.
+ * in the cache or seems hidden, and request its record.  The reply callback
+ * continues with the remaining topics.
  */
 static void
 on_adoption_page(
     struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
 	struct adoption *a = &k->cache.adoption;
+	const struct topic *t;
 	struct own_key key;
 	struct mp_span name;
 	struct mp_cur list;
@@ -209,7 +291,8 @@ on_adoption_page(
 		mp_buf_reset(&a->after);
 		mp_put_raw(&a->after, name.p, name.len);
 		mp_buf_reset(&a->record);
-		if (partitions_find(k, name) != NULL ||
+		t = partitions_find(k, name);
+		if ((t != NULL && !hides_topic(a, t)) ||
 		    !partitions_put_record(&topic, a->group, &a->record))
 			continue;
 		key = own_keys_topic(name);

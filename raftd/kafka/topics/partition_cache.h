@@ -24,7 +24,8 @@
  * Some topics have no record, because they were created directly in a group, by
  * raftctl(1) or by a release that supported only one stream group.  The missing
  * record is created when a client names the topic.  In addition, the leader of
- * each group regularly searches for topics without a record.
+ * each group regularly searches for topics without a record.  It warns if the
+ * record of that name belongs to a topic in other groups.
  */
 #ifndef RAFTD_KAFKA_TOPICS_PARTITION_CACHE_H
 #define RAFTD_KAFKA_TOPICS_PARTITION_CACHE_H
@@ -39,6 +40,7 @@
 
 #define PARTITIONS_MAX 100000 /* largest number of topics in the cache */
 #define PARTITIONS_BUCKETS 4096
+#define PARTITIONS_REFUSALS 64
 #define PARTITIONS_NO_ROUTE UINT8_MAX /* see partitions_route() */
 
 struct client_reply;
@@ -58,12 +60,20 @@ struct topic {
 	/* is_created[i]: the group layout.group[i] has all of its partitions of
 	 * this topic */
 	bool is_created[PARTITION_GROUPS_MAX];
+	/* Bit i: a warning has named cluster.streams[i], which has another
+	 * topic with this name. */
+	uint64_t warned_groups;
 	LIST_ENTRY(topic) link;
 };
 
 struct partition_cache {
 	LIST_HEAD(, topic) bucket[PARTITIONS_BUCKETS];
 	unsigned count;
+	/* Topics whose writes were refused, by a hash of their IDs. */
+	struct refusal {
+		uint64_t id, since_ns;
+		bool is_reported;
+	} refusal[PARTITIONS_REFUSALS];
 	/* State of the search for topics that have no record. */
 	struct adoption {
 		uint64_t next_ns;
@@ -131,6 +141,13 @@ void partitions_check_reply(
 bool partitions_add(struct kafka *, struct mp_span topic, struct mp_span record,
     uint64_t rev, uint64_t id);
 void partitions_remove(struct kafka *, struct mp_span topic);
+/*
+ * Warn if a group keeps refusing the writes of a cached topic as absent.  In a
+ * deletion, the record disappears first.  Call this before
+ * partitions_check_reply().
+ */
+void partitions_note_write(
+    struct kafka *, struct mp_span topic, const struct client_reply *);
 /*
  * Create the missing partitions of a topic in all groups that have a replica on
  * this server.  Store any error in part.error.

@@ -86,6 +86,24 @@ stop
 serve 11
 check_late_calls "after a restart"
 raftsnap save --streams "$T/backup"
+is "deletions of topics cause no warning" "$(grep ': warning' "$T/log")" ""
+
+# Delete the topic only in its group, as if group 1 had lost the deletion.
+warns_of_refusal() {
+	produce >/dev/null
+	grep -q "topic 't' refuses writes.*raftctl topic rm" "$T/log"
+}
+raftctl group add --streams other >/dev/null
+call stream.delete "[\"t\", {\"topic_id\": $id}]" >/dev/null
+RAFT_GROUP=other "$python" "$top/tests/common/rpc.py" "$RAFT_ENDPOINTS" \
+    call stream.create '["t", [0], {}]' >/dev/null
+like "topic ls warns of a topic that Kafka clients cannot see" \
+    "$(raftctl topic ls 2>&1)" "*'t' in group 'other' is hidden from Kafka*"
+ok "the server warns of a topic that refuses all writes" \
+    wait_for 60 warns_of_refusal
+ok "the server warns of the hidden topic" \
+    wait_for 60 grep -q "'t' in group 'other' is hidden from Kafka" "$T/log"
+ok "the advice works" raftctl -g streams topic rm t
 stop
 
 restore_cluster "$T/backup" new 1 >/dev/null

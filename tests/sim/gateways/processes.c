@@ -316,10 +316,17 @@ process_connect(
 
 /* ---- start and end ------------------------------------------------------- */
 
+static void
+ignore_warning(const struct process *d, const char *text)
+{
+	(void)d, (void)text;
+}
+
 static const struct process_env simulated_env = {
     .now_ns = read_now_ns,
     .wall_ms = read_wall_ms,
     .random = read_random,
+    .warn = ignore_warning,
     .timer_init = init_timer,
     .timer_start = start_timer,
     .timer_fire = fire_timer,
