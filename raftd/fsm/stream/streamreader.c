@@ -78,6 +78,10 @@ stream_reader_digest(const struct stream_reader *r)
 	return digest_with(sum, r->generation);
 }
 
+/*
+ * NOTE: this hashes all positions of each changed reader, every 64 entries.
+ * Commits cost more if many readers with thousands of positions take turns.
+ */
 struct fsm_digest
 stream_readers_digest(const struct fsm *f)
 {

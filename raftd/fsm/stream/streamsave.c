@@ -209,6 +209,8 @@ put_state(struct mp_buf *b, const struct fsm *f, struct stream_image *im)
 			    &f->reader[i]->chunk);
 		else
 			streamsave_put_reader(b, f, f->reader[i]);
+	/* NOTE: the sessions, the transactions and the topic IDs above are not
+	 * deferred, so many of them delay other requests. */
 	sessions_pack(&f->sessions, b);
 	if (f->recovery.offsets != 0)
 		PUT(b, f->recovery.offsets, f->recovery.log_bytes);
