@@ -3,7 +3,6 @@
  */
 #include "raftwal/repair/repair.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,10 +14,10 @@
 #include "raftwal/repair/directory_info.h"
 #include "raftwal/repair/lost_start.h"
 #include "raftwal/repair/repair_batch.h"
+#include "raftwal/repair/undo_append.h"
 
 #define PLACES_MAX 100000
 #define QUARANTINE_NAMES_MAX 1000
-#define APPEND_LEN (32u << 10) /* a batch of collected entries ends here */
 
 enum place_kind {
 	PLACE_BATCH,
@@ -385,7 +384,7 @@ count_places(const struct wal_problem *p, void *ctx)
  */
 static int
 append_entries(struct wal *wal, const struct wal_group *g,
-    const struct repair_entries *e, size_t len, uint64_t term)
+    const uint8_t *records, size_t len, uint64_t term)
 {
 	uint8_t state[64];
 	struct record r = {
@@ -397,7 +396,7 @@ append_entries(struct wal *wal, const struct wal_group *g,
 		record_seal(state, &r);
 		iov[0].iov_len = record_size(8);
 	}
-	memcpy(&iov[1].iov_base, &e->records, sizeof(e->records));
+	memcpy(&iov[1].iov_base, &records, sizeof(records));
 	return wal_write(wal, iov, 2);
 }
 
@@ -440,21 +439,22 @@ continues_log(uint64_t last, uint64_t last_term, const struct repair_entries *e)
 }
 
 /*
- * Get the entries that must be appended together, and report them as one step.
- * e->len is 0 if there are none.
+ * Find the entries that must be appended together, and report them as one step.
+ * e->to is g->last if there are none.
  */
 static int
-collect_stranded(struct repair *r, const struct wal_group *g,
-    uint64_t last_term, struct repair_entries *e)
+find_stranded(struct repair *r, const struct wal_group *g, uint64_t last_term,
+    struct repair_entries *e)
 {
 	struct repair_step s = {.group = g->group, .from = g->last + 1};
 	int error = 0;
 
-	*e = (struct repair_entries){0};
+	*e = (struct repair_entries){.to = g->last};
 	if (r->opt->collect != NULL)
-		error = r->opt->collect(r->opt->collect_ctx, s.from, e, r->et);
+		error = r->opt->collect(
+		    r->opt->collect_ctx, s.from, NULL, e, r->et);
 	r->collected_commit = e->commit;
-	if (error < 0 || e->len == 0)
+	if (error < 0 || e->to == g->last)
 		return error;
 	if (r->et != NULL)
 		r->et->text[0] = '\0';
@@ -467,38 +467,43 @@ collect_stranded(struct repair *r, const struct wal_group *g,
 	return report_step(r, &s, "append");
 }
 
-/* Append the collected entries.  Set *term to the term of the last one. */
+struct appending {
+	struct wal *wal;
+	uint32_t group;
+	uint64_t term; /* of the last entry */
+};
+
 static int
-append_stranded(struct repair *r, struct wal *wal, uint32_t group,
-    struct repair_entries e, uint64_t *term)
+append_cb(void *ctx, const uint8_t *records, size_t len, uint64_t term)
 {
-	int error = 0;
+	struct appending *a = ctx;
 
-	while (e.len > 0 && error == 0) {
-		struct record entry;
-		size_t len = 0;
+	a->term = term;
+	return append_entries(
+	    a->wal, wal_find_group(a->wal, a->group), records, len, term);
+}
 
-		while (len < e.len && len < APPEND_LEN) {
-			const size_t size =
-			    record_read(e.records + len, e.len - len, &entry);
+/* Append the entries that find_stranded() has found.  Every error is fatal. */
+static int
+append_stranded(
+    struct repair *r, struct appending *a, const struct repair_entries *found)
+{
+	struct repair_sink sink = {.put = append_cb, .ctx = a};
+	struct repair_entries e = {0};
+	struct errtext why = {""};
+	int error = undo_append_prepare(r->disk, a->wal);
 
-			assert(size > 0);
-			*term = entry.term;
-			len += size;
-		}
-		error = append_entries(
-		    wal, wal_find_group(wal, group), &e, len, *term);
-		e.records += len;
-		e.len -= len;
-	}
+	sink.segment = wal_last_segment(a->wal);
 	if (error == 0)
-		error = wal_sync(wal);
-	return error == 0
-		   ? 0
-		   : errtext(r->et, -EIO,
-			 "cannot append the entries: %s; complete the repair "
-			 "before you start the server",
-			 strerror(-error));
+		error = r->opt->collect(
+		    r->opt->collect_ctx, found->from, &sink, &e, &why);
+	if (error == 0)
+		error = e.to < found->to ? -EIO
+					 : undo_append_commit(r->disk, a->wal);
+	if (error == 0)
+		return 0;
+	return errtext(r->et, -EIO, "cannot append the entries: %.200s",
+	    why.text[0] != '\0' ? why.text : strerror(-error));
 }
 
 /* Fetch the entries from index s->from on, and describe the step. */
@@ -521,10 +526,13 @@ append_missing(
 	struct repair_entries e;
 	uint64_t last, term;
 	size_t len;
-	int error = collect_stranded(r, g, last_term, &e);
+	struct appending a = {.wal = wal, .group = group};
+	int error = find_stranded(r, g, last_term, &e);
 
-	if (error == 0 && e.len > 0)
-		error = append_stranded(r, wal, group, e, &last_term);
+	if (error == 0 && e.to > g->last) {
+		error = append_stranded(r, &a, &e);
+		last_term = a.term;
+	}
 	if (error < 0)
 		return error;
 	g = wal_find_group(wal, group);
@@ -542,7 +550,7 @@ append_missing(
 		s.to = last;
 		error = report_step(r, &s, "append");
 		if (error == 0)
-			error = append_entries(wal, g, &e, len, term);
+			error = append_entries(wal, g, e.records, len, term);
 		if (error < 0)
 			return error;
 		last_term = term;
@@ -642,9 +650,9 @@ report_append(struct repair *r, const struct group_facts *g)
 	size_t len;
 	int error = r->opt->fetch == NULL
 			? -ENOENT
-			: collect_stranded(r, &g->log, g->last_term, &e);
+			: find_stranded(r, &g->log, g->last_term, &e);
 
-	if (error == 0 && e.len > 0)
+	if (error == 0 && e.to > g->log.last)
 		return 0;
 	if (error < 0 || fetch_next(r, &s, &e) < 0 ||
 	    check_entries(&e, g->log.group, g->log.last + 1, UINT64_MAX, &len,

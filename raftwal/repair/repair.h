@@ -44,6 +44,13 @@ struct repair_entries {
 typedef int (*repair_fetch)(void *ctx, uint32_t group, uint64_t from,
     uint64_t to, struct repair_entries *, struct errtext *);
 
+struct repair_sink {
+	/* Take the next sealed entries.  The last of them has this term. */
+	int (*put)(void *ctx, const uint8_t *, size_t len, uint64_t term);
+	void *ctx;
+	uint64_t segment; /* first segment that put() writes to */
+};
+
 struct repair_step {
 	/* name of the file, or "" if the step appends entries */
 	char file[BADBLOCK_PATH_LEN];
@@ -71,12 +78,14 @@ struct repair_options {
 	 * the damage as "leave", or -errno. */
 	int (*defer)(uint64_t segment, void *);
 	void *defer_ctx;
-	/* NULL, or called before entry `from` is appended.  Provides checked
-	 * entries, possibly none, that must all be appended.  Returns -ENOENT
-	 * if some are unavailable; the repair then appends nothing.  Sets
-	 * `commit` to the last entry that the state includes. */
-	int (*collect)(
-	    void *, uint64_t from, struct repair_entries *, struct errtext *);
+	/* NULL, or called before entry `from` is appended.  Finds the entries,
+	 * possibly none, that must all be appended, and passes them to the sink
+	 * unless that is NULL.  Describes them without `records` and `len`;
+	 * `commit` is the last entry that the state includes.  Returns -ENOENT
+	 * if some are unavailable; the repair then appends nothing.  After any
+	 * other error of the repair, the caller must call undo_append(). */
+	int (*collect)(void *, uint64_t from, const struct repair_sink *,
+	    struct repair_entries *, struct errtext *);
 	void *collect_ctx;
 };
 

@@ -11,6 +11,7 @@
 
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/log/scan.h"
+#include "raftwal/repair/undo_append.h"
 #include "raftwal/tool/stranded.h"
 #include "raftwal/tool/stream_replica.h"
 
@@ -24,7 +25,6 @@ struct archive_repair {
 	uint64_t *damaged; /* numbers of archived segments, ascending */
 	size_t count, cap;
 	uint64_t next; /* all segments before this one had their turn */
-	struct mp_buf stranded;
 };
 
 static int
@@ -60,12 +60,12 @@ defer_cb(uint64_t number, void *ctx)
 }
 
 static int
-collect_stranded_cb(
-    void *ctx, uint64_t from, struct repair_entries *e, struct errtext *et)
+collect_stranded_cb(void *ctx, uint64_t from, const struct repair_sink *sink,
+    struct repair_entries *e, struct errtext *et)
 {
 	struct archive_repair *a = ctx;
 
-	return stranded_collect(a->disk, a->opt, from, &a->stranded, e, et);
+	return stranded_collect(a->disk, a->opt, from, sink, e, et);
 }
 
 /* Report a segment as rebuilt, or as still damaged if `why` is not NULL. */
@@ -160,17 +160,21 @@ repair_with_archive(struct disk *disk, const struct repair_options *opt,
 	    .under = *disk, .last = UINT64_MAX, .is_writable = opt->write};
 	struct disk all = archive_view_disk(&archive);
 	struct repair_options in_place = *opt;
-	int error = disk->ops->list(disk->ctx, "wal", find_live_cb, &a);
+	int error = opt->write ? undo_append(disk, et) : 0;
 
 	in_place.defer = defer_cb;
 	in_place.defer_ctx = &a;
 	in_place.collect = collect_stranded_cb;
 	in_place.collect_ctx = &a;
 	if (error == 0)
+		error = disk->ops->list(disk->ctx, "wal", find_live_cb, &a);
+	if (error == 0)
 		error = repair_run(&all, &in_place, result, et);
+	/* If this fails too, the next start or repair tries it again. */
+	if (error != 0 && opt->write)
+		(void)undo_append(disk, NULL);
 	if (error == 0)
 		error = rebuild_segments(&a);
 	free(a.damaged);
-	mp_buf_release(&a.stranded);
 	return error;
 }

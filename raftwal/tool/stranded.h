@@ -8,20 +8,20 @@
  * append all entries up to the last of them, or none.  The state has their
  * terms.
  *
- * The entries are collected in memory, so that the loss of the peer cannot
- * interrupt the append.  They are no larger than wal/ was.
+ * A first pass only checks that all entries are available.  The second pass
+ * reads them again, and appends them.  If it fails, undo_append.h removes them.
  */
 #ifndef RAFTWAL_TOOL_STRANDED_H
 #define RAFTWAL_TOOL_STRANDED_H
 
-#include "raftctl/lib/wire/mp.h"
 #include "raftwal/repair/repair.h"
 
 /*
- * Implements repair_options.collect, and stores the records in the buffer.  The
- * disk must be the plain directory, not an archive view.
+ * Implements repair_options.collect.  The disk must be the plain directory, not
+ * an archive view.
  */
 int stranded_collect(struct disk *, const struct repair_options *,
-    uint64_t from, struct mp_buf *, struct repair_entries *, struct errtext *);
+    uint64_t from, const struct repair_sink *, struct repair_entries *,
+    struct errtext *);
 
 #endif

@@ -15,14 +15,17 @@
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/records/retains.h"
 #include "raftwal/archive/stream_log.h"
+#include "raftwal/repair/undo_append.h"
 
 /* ---- start ------------------------------------------------------------- */
 
 int
 retain_open(struct host *h, struct errtext *et)
 {
-	int error;
+	int error = undo_append(h->disk, et);
 
+	if (error < 0)
+		return error;
 	error = archive_open(&h->log.archive, h->disk, h->group_id, UINT64_MAX);
 	if (error == 0)
 		error = stream_log_open(

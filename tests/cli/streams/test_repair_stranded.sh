@@ -59,8 +59,11 @@ like "a complete repair says that only the mark of the damage remains" \
     "$(raftwal repair --write --from-peer "$short" "$long" 2>&1)" \
     "*all known entries are restored; start the server*"
 is "the repaired log reaches the snapshot" "$(last_of "$long")" "$snapshot"
+: >"$long/wal/appending"
 raftlab start 1 2 3
 for id in 1 2; do
 	ok "server $id returns all records" wait_for 60 reads_all $id
 done
+ok "a start handles the file of an interrupted repair" \
+    test ! -e "$long/wal/appending"
 end

@@ -16,6 +16,7 @@
 #include "raftwal/archive/stream_log.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/log/scan.h"
+#include "raftwal/repair/undo_append.h"
 #include "raftwal/snapshot/archive.h"
 #include "raftwal/snapshot/snapshot.h"
 #include "raftwal/tool/repair_archive.h"
@@ -34,8 +35,10 @@
 static struct memdisk *mem;
 static struct disk disk;
 static struct stream_replica replica;
-static uint64_t peer_lacks; /* an entry, or 0 */
-static int peer_error;	    /* for that entry */
+static uint64_t peer_lacks;    /* an entry, or 0 */
+static int peer_error;	       /* for that entry */
+static unsigned peer_fails_at; /* number of a request, or 0 */
+static size_t padding;	       /* bytes that are added to each value */
 static uint8_t buf[64 * 1024];
 
 static size_t
@@ -53,8 +56,11 @@ put_entry(uint8_t *p, uint64_t index)
 	mp_put_array(&b, index == DELETE ? 2 : 3);
 	mp_put_str(&b, index <= OLD_END || index == DELETE ? "old" : "new");
 	if (index != DELETE) {
+		char value[1024] = "value";
+
+		memset(value + 5, 'x', padding);
 		mp_put_array(&b, 1);
-		mp_put_str(&b, "value");
+		mp_put_str(&b, value);
 	}
 	mp_put_map(&b, 0);
 	r.len = (uint32_t)b.len;
@@ -168,6 +174,7 @@ teardown(void)
 {
 	lost_path = NULL;
 	stays_in_wal = false;
+	padding = 0;
 	stream_replica_release(&replica);
 	mem_free(mem);
 }
@@ -332,6 +339,8 @@ fetch_cb(void *ctx, uint32_t group, uint64_t from, uint64_t to,
     struct repair_entries *e, struct errtext *et)
 {
 	(void)ctx, (void)group, (void)to;
+	if (peer_fails_at > 0 && --peer_fails_at == 0)
+		return errtext(et, -EHOSTUNREACH, "the peer is down");
 	if (from == peer_lacks || from > CUT)
 		return errtext(et, peer_error, "entry not found");
 	*e = (struct repair_entries){.records = buf,
@@ -452,6 +461,7 @@ START_TEST(test_partial_repair_hides_no_entry)
 	ck_assert_int_eq(
 	    try_repair(true, &result, &et), _i == 2 ? -EHOSTUNREACH : 0);
 	ck_assert_uint_eq(count_readable(), CUT - 40);
+	ck_assert_ptr_null(strstr(et.text, "cannot read"));
 	ck_assert_uint_eq(result.steps, 0);
 	ck_assert(!result.awaits_leader);
 }
@@ -481,6 +491,103 @@ START_TEST(test_second_run_completes_an_interrupted_repair)
 	peer_lacks = 70;
 	ck_assert(repair(true).awaits_leader);
 	ck_assert_uint_eq(count_readable(), CUT);
+}
+END_TEST
+
+/* Return the last entry of the log, after what a start does to it. */
+static uint64_t
+start_log(void)
+{
+	const struct wal_options opt = {.server_id = 1};
+	struct wal *wal;
+	uint64_t last;
+
+	ck_assert_int_eq(undo_append(&disk, NULL), 0);
+	ck_assert_int_eq(
+	    wal_open(&disk, &opt, NULL, NULL, &wal, NULL, NULL), 0);
+	last = wal_find_group(wal, GROUP)->last;
+	wal_close(wal);
+	return last;
+}
+
+START_TEST(test_failed_append_is_undone)
+{
+	struct repair_result result;
+	struct errtext et = {""};
+
+	padding = 1000;
+	lose_live_segments();
+	if (_i == 0)
+		peer_fails_at = 40 + 35;
+	else
+		mem->space_left = 3 * WAL_SEGMENT_SIZE_MIN;
+	ck_assert_int_eq(try_repair(true, &result, &et), -EIO);
+	ck_assert_ptr_nonnull(strstr(et.text, _i == 0 ? "is down" : "space"));
+	ck_assert_uint_eq(result.steps, 1);
+	ck_assert_uint_eq(count_readable(), CUT - 40);
+	mem->space_left = UINT64_MAX;
+	ck_assert_uint_eq(start_log(), 30);
+	ck_assert(repair(true).awaits_leader);
+	ck_assert_uint_eq(start_log(), CUT);
+	ck_assert_uint_eq(count_readable(), CUT);
+}
+END_TEST
+
+/* After each change of the repair, crash and start. */
+START_TEST(test_crash_in_append_hides_no_entry)
+{
+	struct memdisk *source;
+	struct mem_world w;
+	unsigned undone = 0;
+
+	padding = 1000;
+	lose_live_segments();
+	source = mem;
+	mem_world_init(&w, source);
+	mem_free(w.durable);
+	w.durable = mem_clone(source);
+	source->recording = true;
+	ck_assert(repair(true).awaits_leader);
+	w.durable->files = source->files;
+	w.pending =
+	    mem_must(reallocarray(w.pending, source->ops, sizeof(size_t)));
+	while (w.at < source->ops) {
+		mem_world_step(&w);
+		mem = mem_world_crash(&w, w.at, _i == 0 ? 256 : 128);
+		disk = mem_disk(mem);
+		undone += !disk_is_missing(&disk, UNDO_APPEND_PATH);
+		if (start_log() == 30)
+			ck_assert_uint_eq(count_readable(), CUT - 40);
+		else
+			ck_assert_uint_eq(count_readable(), CUT);
+		mem_free(mem);
+	}
+	ck_assert_uint_gt(undone, 0);
+	mem_world_release(&w);
+	mem = source;
+}
+END_TEST
+
+/* A release that ignores the file has started, and has used the segment. */
+START_TEST(test_undo_spares_a_log_that_was_used_since)
+{
+	const struct wal_options opt = {.server_id = 1};
+	struct identity id;
+	struct wal *wal;
+
+	create(0, CUT);
+	ck_assert_int_eq(
+	    wal_open(&disk, &opt, NULL, NULL, &wal, NULL, NULL), 0);
+	ck_assert_int_eq(undo_append_prepare(&disk, wal), 0);
+	ck_assert_int_eq(
+	    wal_write(wal, &(struct iovec){buf, put_entry(buf, CUT + 1)}, 1),
+	    0);
+	wal_close(wal);
+	ck_assert_int_eq(identity_read(&disk, &id, NULL), 0);
+	id.boot += _i;
+	ck_assert_int_eq(identity_write(&disk, &id, NULL), 0);
+	ck_assert_uint_eq(start_log(), CUT + _i);
+	ck_assert(disk_is_missing(&disk, UNDO_APPEND_PATH));
 }
 END_TEST
 
@@ -520,6 +627,10 @@ main(void)
 	tcase_add_test(tc, test_repair_joins_own_entries_and_those_of_the_peer);
 	tcase_add_test(tc, test_second_run_completes_an_interrupted_repair);
 	tcase_add_test(tc, test_repair_appends_a_part_of_a_lost_end);
+	tcase_add_loop_test(tc, test_failed_append_is_undone, 0, 2);
+	tcase_add_loop_test(tc, test_crash_in_append_hides_no_entry, 0, 2);
+	tcase_add_loop_test(
+	    tc, test_undo_spares_a_log_that_was_used_since, 0, 2);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
 }
