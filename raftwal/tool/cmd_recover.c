@@ -16,6 +16,7 @@
 #include "raftctl/lib/client/endpoint.h"
 #include "raftctl/lib/program/replica_dirs.h"
 #include "raftwal/repair/recover.h"
+#include "raftwal/repair/undo_append.h"
 #include "raftwal/tool/print.h"
 #include "raftwal/tool/stream_replica.h"
 #include "raftwal/tool/waltool.h"
@@ -161,9 +162,13 @@ check_dir(struct tool *t, const struct recover_plan *p, struct recover_job *job,
 {
 	int error = recover_check(&t->disk, p, job, et);
 
-	if (error == 0 && job->role == RECOVER_DONOR && !job->done)
-		error = check_records(t, p, et);
-	return error;
+	if (error != 0 || job->role != RECOVER_DONOR || job->done)
+		return error;
+	if (!disk_is_missing(&t->disk, UNDO_APPEND_PATH))
+		return errtext(et, -EINVAL,
+		    "a repair of the donor was interrupted: run 'raftwal "
+		    "repair --write' again, and make a new plan");
+	return check_records(t, p, et);
 }
 
 /* Carry out a plan that has passed check_dir().  Return the exit status. */

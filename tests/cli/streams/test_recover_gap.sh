@@ -79,6 +79,10 @@ raftlab stop 1
 ok "a gap at the end of the log leads to a plan" plan "$long" "$short"
 is "the voter without a gap is the donor, and the plan states the loss" \
     "$(summary)" '[2,0,true]'
+: >"$short/wal/appending"
+like "recover refuses a donor whose repair was interrupted" \
+    "$(raftwal recover --plan "$T/plan" "$short" 2>&1)" "*was interrupted*"
+rm "$short/wal/appending"
 ok "recover accepts the plan" raftwal recover --plan "$T/plan" --write \
     --confirm "$(jq -r .cluster "$T/plan")" "$short"
 mv "$long" "$T/left-out"
