@@ -39,7 +39,7 @@ flush_batch(struct search *s)
 {
 	int error = s->batch.failed ? -ENOMEM : 0;
 
-	if (error == 0 && s->batch.len > 0)
+	if (error == 0 && s->sink != NULL && s->batch.len > 0)
 		error = s->sink->put(s->sink->ctx, s->batch.data, s->batch.len,
 		    rebuild_term_of(s->log, s->next - 1));
 	mp_buf_reset(&s->batch);
