@@ -42,6 +42,8 @@ static const struct {
     {"version", "values"},
     /* raftsnap */
     {"id", "into"},
+    {"progress", "part-size"},
+    {"start", "skip-offsets"},
     {"timeout", "topic"},
     /* raftd */
     {"bootstrap", "bootstrap-managed"},
