@@ -583,9 +583,6 @@ start_server(struct server *s)
 		return log_start_advice(
 		    EXIT_CREATE, et.text, start_advise_dir(c, ret, advice));
 	s->has_disk = true;
-	if (s->group_process == NULL && !s->is_restart &&
-	    check_restored_below(s, &et) < 0)
-		return log_start_failed(EXIT_CONFIG, et.text);
 	if (archive_claim(c, &s->disk, ARCHIVE_TO_RUN, &s->archive_fd, &et) < 0)
 		return log_start_failed(EXIT_CONFIG, et.text);
 	s->shares = shares_new();
@@ -602,6 +599,9 @@ start_server(struct server *s)
 	if (ret < 0)
 		return log_start_advice(exit_status_of_listen(ret), et.text,
 		    start_advise_listen(ret, &et, advice));
+	if (s->group_process == NULL && !s->is_restart &&
+	    check_restored_below(s, &et) < 0)
+		return log_start_failed(EXIT_CONFIG, et.text);
 	ret = open_host(s, &et);
 	if (ret < 0)
 		return log_start_failed(exit_status_of_open(ret), et.text);
