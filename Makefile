@@ -114,11 +114,12 @@ DEPS = make gcc libc6-dev \
 DEB_DEPS = $(filter-out curl iproute2 jq,$(DEPS)) build-essential debhelper dpkg-dev
 LINT_DEPS = $(DEPS) check git clang-format clang-tidy shellcheck pyflakes3 mandoc
 # A test of `make check` may use only these.  tests/release/install checks that.
-QUICK_DEPS = $(DEPS) check libsubunit-dev git openssl procps python3-msgpack
+QUICK_DEPS = $(DEPS) check libsubunit-dev git openssl xxd procps kcat \
+	python3-msgpack python3-yaml
 # `make check-all` also tests the linters.  Earlier releases need libinih.
-CHECK_DEPS = $(QUICK_DEPS) $(LINT_DEPS) xxd zstd iptables strace e2fsprogs \
-	xfsprogs util-linux systemd zsh fish neovim kcat python3-pynvim \
-	python3-kafka python3-confluent-kafka python3-yaml g++ pkgconf libinih-dev
+CHECK_DEPS = $(QUICK_DEPS) $(LINT_DEPS) zstd iptables strace e2fsprogs xfsprogs \
+	util-linux bsdextrautils systemd zsh fish neovim python3-pynvim \
+	python3-kafka python3-confluent-kafka g++ pkgconf libinih-dev
 # The packages for `make long` have their names in Debian 12.  Other builds of
 # Node.js include npm, and Debian's package would replace them.
 LONG_DEPS = $(CHECK_DEPS) $(DEB_DEPS) \

@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_settings.sh: programs read the server addresses and other settings from a
 # client configuration file, for example under cron.
+# check-all: needs mandoc
 . "$(dirname "$0")/../../common/lib.sh"
 
 lab -n 1

@@ -3,6 +3,7 @@
 # libraftkit, and work with a cluster that uses TLS and loses its leader.
 # no-tls: it has its own certificates, and OpenSSL has too many allocations to
 # let each one fail
+# check-all: needs g++
 . "$(dirname "$0")/../../common/lib.sh"
 . "$top/tests/cli/library/common.sh"
 

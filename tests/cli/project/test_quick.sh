@@ -58,7 +58,7 @@ names() { # MODE
 }
 is "the slowest test starts first" "$(names all)" \
     "worst wanted slow best new test_x fast fish"
-is "quick are the fast, new and wanted tests, and the best of a slow folder" \
+is "quick are the fast, new and wanted tests, and the best of a slow subject" \
     "$(names quick)" "wanted best new test_x fast"
 ok "an update forgets a deleted test" sh -c '! grep deleted tests/times.txt'
 end

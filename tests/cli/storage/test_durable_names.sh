@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_durable_names.sh: a server syncs the parents of its directories, even if
 # another program created the directories.
+# check-all: needs strace
 . "$(dirname "$0")/../../common/lib.sh"
 
 if ! strace -y -o /dev/null true 2>/dev/null; then
