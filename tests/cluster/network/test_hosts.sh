@@ -4,7 +4,7 @@
 # no-tls: tests the paths of Unix sockets
 . "$(dirname "$0")/../../common/lib.sh"
 
-own_network "servers on several hosts"
+own_network -m "servers on several hosts"
 cd "$T" || exit 71
 mkdir run host1 host2 host3 other
 
