@@ -62,7 +62,7 @@ B := .build/$(VARIANT)
 
 # Compile on all processors, unless this make or its caller has -j.  Other goals
 # stay in their order, as `make clean all` and `make check lint` need.
-ifeq ($(filter-out all tests $(B)/% fuzzers deps install static,$(MAKECMDGOALS)),)
+ifeq ($(filter-out all tests fuzzers deps install static,$(MAKECMDGOALS)),)
 ifeq ($(filter -j%,$(shell echo "$$MAKEFLAGS")),)
 MAKEFLAGS += -j$(JOBS)
 endif
@@ -546,8 +546,8 @@ QUICK_TESTS = $(call once,QUICK_TESTS,$(shell tests/times quick $(CHECK_TESTS)))
 CHOSEN = $(if $(ONLY),$(call only,$(CHECK_TESTS)),$(QUICK_TESTS))
 LEFT = $(words $(filter-out $(CHOSEN),$(CHECK_TESTS)))
 check: $(if $(ONLY),deps-check,deps-quick)
-	@+$(MAKE) --no-print-directory all $(filter-out %.sh,$(CHOSEN)) \
-		$(if $(filter tests/sim/%,$(CHOSEN)),$(SIM))
+	@+$(MAKE) --no-print-directory all tests \
+		TESTS_BUILT='$(filter-out %.sh,$(CHOSEN:tests/sim/%=$(SIM)))'
 	@$(RUN) -n 'left $(LEFT) of $(words $(CHECK_TESTS)) tests to make check-all' \
 		$(call slowest_first,$(CHOSEN))
 check-all: deps-check
