@@ -15,6 +15,7 @@
 
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
+#include "raftd/host/log/probe_disk.h"
 #include "raftd/host/members/can_lead.h"
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/replicate/replicate.h"
@@ -33,12 +34,11 @@ static void
 save_removal(struct host *h)
 {
 	const struct current_rev *c = &h->replicate.current_rev;
-	struct identity id = h->identity;
 
 	if (!c->is_wanted || c->rev == UINT64_MAX)
 		return;
-	id.has_left = true;
-	host_save_identity(h, &id);
+	h->identity.has_left = true;
+	probe_save_identity(h);
 }
 
 void
