@@ -115,10 +115,8 @@ usage(FILE *f)
 		fprintf(f, "  %-8s %-26s %s\n", c->name, c->args, c->help);
 	fprintf(f,
 	    "  FILE can be s3://BUCKET/KEY; '-' is standard input or output\n"
-	    "  MOMENT is a time, or an age such as 10m; --at also accepts "
-	    "rev:N,\n"
-	    "  index:N, or before:KEY for the state before the key's last "
-	    "change\n"
+	    "  MOMENT is a time, or an age such as 10m\n"
+	    "  With --at, it can also be rev:N, index:N or before:KEY\n"
 	    "  If no source is given, 'save' reads from the servers in "
 	    "$RAFT_ENDPOINTS\n"
 	    "  With 'load', --endpoints names the cluster that gets the "
