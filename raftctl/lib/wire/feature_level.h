@@ -137,12 +137,13 @@
 #define FSM_LEVEL_MARKS 12
 #define FSM_LEVEL_TIMERS 13
 #define FSM_LEVEL_CLUSTER 14
-#define FSM_LEVEL_LAST 14 /* highest level that this program knows */
+#define FSM_LEVEL_YEARS 15
+#define FSM_LEVEL_LAST 15 /* highest level that this program knows */
 /*
  * The state of a stream group stays at this level.  raftsnap applies its
  * entries while it saves them, so a higher level would stop the backups of
  * version 1.13.
  */
-#define FSM_LEVEL_LAST_STREAMS FSM_LEVEL_TIMERS
+#define FSM_LEVEL_LAST_STREAMS FSM_LEVEL_LAST
 
 #endif

@@ -47,7 +47,7 @@ check_restored() { # NAME RECORDS
 }
 
 lab -n 1 -- --wal-segment 1M
-ok "group 1 reaches the current level" wait_for 30 has_level 1 14
+ok "group 1 reaches the current level" wait_for 30 has_level 1 15
 ok "the groups get their data" fill
 ok "the second group reaches the current level" wait_for 30 has_level orders 14
 ok "the stream group reports the current level" wait_for 30 has_level events 14
