@@ -15,30 +15,32 @@ rank_of(const struct streams *s, const struct replica *one)
 	return one->is_insync ? RANK_INSYNC : RANK_BEHIND;
 }
 
+unsigned
+replicas_count(const struct streams *s, unsigned factor)
+{
+	const unsigned copies = cluster_count_copies(s);
+
+	return factor != 0 && factor < copies ? factor : copies;
+}
+
 void
 replicas_choose(
     struct listed_replicas *list, const struct streams *s, unsigned factor)
 {
-	bool is_chosen[REGISTRY_MEMBERS_MAX] = {false};
-	unsigned left;
+	unsigned most;
 
 	list->count = list->insync_count = 0;
 	if (s == NULL)
 		return;
-	left = cluster_count_copies(s);
-	if (factor != 0 && factor < left)
-		left = factor;
+	most = replicas_count(s, factor);
 	for (enum rank rank = RANK_LEADER; rank < RANK_LEARNER; rank++)
-		for (unsigned i = 0; i < s->replicas && left > 0; i++)
-			if (rank_of(s, &s->replica[i]) == rank) {
-				is_chosen[i] = true;
-				left--;
-			}
-	for (unsigned i = 0; i < s->replicas; i++) {
-		if (!is_chosen[i])
-			continue;
-		list->node[list->count++] = s->replica[i].node;
-		if (s->replica[i].is_insync)
-			list->insync[list->insync_count++] = s->replica[i].node;
-	}
+		for (const struct replica *one = s->replica;
+		     one < s->replica + s->replicas && list->count < most;
+		     one++) {
+			if (rank_of(s, one) != rank)
+				continue;
+			list->node[list->count++] = one->node;
+			if (one->is_insync)
+				list->insync[list->insync_count++] = one->node;
+		}
 }

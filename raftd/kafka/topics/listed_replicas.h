@@ -2,9 +2,9 @@
  * listed_replicas.h - choose the replicas that Metadata lists for a partition.
  *
  * Each voter of a stream group has a copy of all its partitions.  Tools take
- * the length of the list as the replication factor, and Terraform deletes a
- * topic whose factor is not the one that it gave.  The list is therefore no
- * longer than the factor of the topic, nor than the number of voters.
+ * the length of the list as the replication factor, and Terraform expects the
+ * factor that it gave.  The list is therefore no longer than the factor of the
+ * topic, nor than the number of voters.
  */
 #ifndef RAFTD_KAFKA_TOPICS_LISTED_REPLICAS_H
 #define RAFTD_KAFKA_TOPICS_LISTED_REPLICAS_H
@@ -16,9 +16,11 @@ struct listed_replicas {
 	unsigned count, insync_count;
 };
 
+/* Return the length of the list.  The factor 0 means no limit. */
+unsigned replicas_count(const struct streams *, unsigned factor);
 /*
- * Choose the leader, then the voters that are in sync, and then the others.
- * Keep the order of the group, which can be NULL.  The factor 0 means no limit.
+ * List the leader, then the voters that are in sync, and then the others.
+ * Tools take the first one as the preferred leader.  The group can be NULL.
  */
 void replicas_choose(
     struct listed_replicas *, const struct streams *, unsigned factor);
