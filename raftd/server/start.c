@@ -391,7 +391,8 @@ open_service(struct server *s)
 {
 	const struct conf *c = s->conf;
 	struct service_options opt = {
-	    .frame_len_max = host_request_len_max(&c->host),
+	    .frame_len_max =
+		host_frame_len_max(&c->host, host_identity(s->host)->streams),
 	    .tls = s->client_tls,
 	};
 	unsigned count = s->clients;

@@ -71,6 +71,7 @@ struct host_options {
 	uint64_t heartbeat_ns, election_ns;
 	uint64_t request_timeout_ns; /* longest wait of a request */
 	uint64_t key_len_max, value_len_max;
+	uint64_t batch_len_max;	  /* see host_batch_len_max(); can be 0 */
 	uint64_t request_len_max; /* see host_request_len_max(); can be 0 */
 	uint64_t txn_ops_max;	  /* operations in one part of a transaction */
 	/* maximum length of a value after appending to it; 0: value_len_max */
@@ -136,6 +137,25 @@ host_request_len_max(const struct host_options *o)
 	return (o->request_len_max > o->value_len_max ? o->request_len_max
 						      : o->value_len_max) +
 	       WIRE_OVERHEAD_MAX;
+}
+
+/* Return the length of the longest batch that a stream group accepts. */
+static inline uint64_t
+host_batch_len_max(const struct host_options *o)
+{
+	return o->batch_len_max > o->value_len_max ? o->batch_len_max
+						   : o->value_len_max;
+}
+
+/* Return the length of the longest request, which can have such a batch. */
+static inline uint64_t
+host_frame_len_max(const struct host_options *o, bool has_batch)
+{
+	const uint64_t len = host_batch_len_max(o) + WIRE_OVERHEAD_MAX;
+
+	return has_batch && len > host_request_len_max(o)
+		   ? len
+		   : host_request_len_max(o);
 }
 
 #endif

@@ -132,7 +132,8 @@ static enum wire_status
 check_command(struct host *h, struct request *r, struct wire_error *err)
 {
 	const struct fsm_command c = {.method = r->method, .params = r->params};
-	struct limits limits = {.host = h, .err = err};
+	struct limits limits = {
+	    .host = h, .has_batch = limits_is_batch(r->method), .err = err};
 	const struct fsm_report report = {limits_check_touch, &limits};
 	struct fsm_traits t;
 	enum wire_status st = h->ops->accept(&c, &t, &report, err);

@@ -19,6 +19,13 @@ check_length(struct limits *l, const char *what, size_t len, size_t max,
 		    what, len, max, setting);
 }
 
+bool
+limits_is_batch(struct mp_span method)
+{
+	return mp_span_eq(method, "stream.append") ||
+	       mp_span_eq(method, "stream.rewrite");
+}
+
 void
 limits_check_touch(void *ctx, const struct fsm_touch *t)
 {
@@ -31,8 +38,9 @@ limits_check_touch(void *ctx, const struct fsm_touch *t)
 	check_length(l, "key",
 	    t->object == FSM_TOPIC ? t->key_len : t->name.len,
 	    h->opt.key_len_max, "key-max");
-	check_length(
-	    l, "value", t->value.len, h->opt.value_len_max, "value-max");
+	check_length(l, "value", t->value.len,
+	    l->has_batch ? host_batch_len_max(&h->opt) : h->opt.value_len_max,
+	    "value-max");
 }
 
 enum wire_status
@@ -55,7 +63,8 @@ limits_check_request(
 		return WIRE_TOO_LARGE;
 	}
 	check_length(l, "request", r->len - r->guard.len,
-	    host_request_len_max(opt), "value-max or gateway-request-max");
+	    host_frame_len_max(opt, l->has_batch),
+	    "value-max or gateway-request-max");
 	return l->status;
 }
 

@@ -6,6 +6,9 @@
  * report.  The limits are not part of the replicated state: entries in the log
  * are applied even if the limits are lower now.
  *
+ * Unless --value-max is set, a batch of Kafka's records can be longer.  The
+ * gateway applies the limit of its topic (raftd/kafka/topics/batch_limit.h).
+ *
  * --txn-ops-max limits the size of transactions in the same way.
  *
  * The limits do not apply to the cluster's own records about groups and topics,
@@ -19,10 +22,13 @@
 /* The check of one request.  `status` and *err show the first excess. */
 struct limits {
 	const struct host *host;
+	bool has_batch; /* see limits_is_batch() */
 	enum wire_status status;
 	struct wire_error *err;
 };
 
+/* Return true if this method stores a batch of Kafka's records. */
+bool limits_is_batch(struct mp_span method);
 /* Check one touch of the report.  `limits` is a struct limits. */
 void limits_check_touch(void *limits, const struct fsm_touch *);
 /* Check a command after its report.  Return WIRE_OK or WIRE_TOO_LARGE. */

@@ -625,5 +625,6 @@ conf_validate(struct conf *c, struct errtext *et)
 		return errtext(et, -EINVAL,
 		    "setting 'election' must be at least as long as two "
 		    "heartbeats");
+	c->host.batch_len_max = conf_is_set(c, "value-max") ? 0 : 16 * MB;
 	return conf_fit_limits(c, et);
 }
