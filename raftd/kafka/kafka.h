@@ -23,6 +23,7 @@
 #include "raftd/kafka/topics/partition_cache.h"
 #include "raftd/kafka/topics/remove_topics.h"
 #include "raftd/kafka/topics/spread_settings.h"
+#include "raftd/kafka/topics/topic_defaults.h"
 #include "raftd/kafka/topics/topic_ids.h"
 #include "raftd/kafka/transactions/transaction_expiry.h"
 #include "raftd/kafka/transactions/transaction_notes.h"
@@ -51,6 +52,8 @@ struct kafka {
 	bool creates_topics;	/* auto-create missing topics */
 	/* --client-output of raftd; 0: unknown */
 	uint64_t client_output_max;
+	/* raftd's limit for a batch; 0: --value-max is set, and applies */
+	uint64_t batch_len_max;
 	size_t input_bytes;
 	/* the only request that may be received beyond the memory limit */
 	struct request *allowed_request;
@@ -68,6 +71,7 @@ struct kafka {
 	struct removal removal;
 	struct spread spread;
 	struct settings_note settings_note;
+	struct topic_defaults defaults;
 	struct cleaner cleaner;
 	struct delivery delivery[DELIVERIES_MAX];
 	struct transaction_expiry expiry;

@@ -43,6 +43,8 @@ read_notes(struct kafka *k, const struct client_reply *r, bool *is_unwanted)
 		*is_unwanted = false;
 		if ((rest = own_key_rest(key, OWN_KEYS_LEADER)).p != NULL)
 			cluster_read_note(k, rest, value);
+		else if (mp_span_eq(key, DEFAULTS_KEY))
+			defaults_read(k, value, rev);
 		else if (mp_span_eq(key, OWN_KEYS_GENERATION))
 			coordinator_read_floor(k, value, rev);
 		else if (mp_span_eq(key, OWN_KEYS_READERS)) {

@@ -23,6 +23,7 @@ read_kafka_settings(struct process *d, const struct mp_map *m)
 		k->in_max = KAFKA_REQUEST_LEN;
 	return mp_get_u64(m, "partitions", &k->partitions) == 0 &&
 	       mp_opt_u64(m, "client_output", &k->client_output_max) == 0 &&
+	       mp_opt_u64(m, "batch_max", &k->batch_len_max) == 0 &&
 	       mp_opt_u64(m, "election_ms", &k->election_ms) == 0 &&
 	       mp_opt_bool(m, "insecure", &k->is_insecure) == 0 &&
 	       mp_get_u64(m, "access", &k->rules.wanted) == 0 &&

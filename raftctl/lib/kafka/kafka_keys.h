@@ -3,6 +3,7 @@
  * cluster, and transactions on them.
  *
  *	raftkit/topics/TOPIC			partition_record.h
+ *	raftkit/kafka/defaults			topic_defaults.h
  *	raftkit/kafka/generation		coordinator.h
  *	raftkit/kafka/leader/GROUP		kafka_cluster.h
  *	raftkit/kafka/readers			coordinator_slots.h

@@ -94,20 +94,66 @@ is_replica(const char *s)
 
 /* ---- the table ----------------------------------------------------------- */
 
-#define INT(name, least, most, preset)                                         \
-	{                                                                      \
-		name, SETTING_INT, least, most, NULL,                          \
-		    name " must be a number from " #least " to " #most, preset \
+/*
+ * These are the settings of Kafka 4.3, and a few of other releases.  A program
+ * that meets a refusal falls back to a topic with the defaults.  Each valid
+ * value is therefore accepted, unless it is a guarantee that we do not give.
+ *
+ * Applied by the stream groups:
+ *	cleanup.policy
+ *	delete.retention.ms
+ *	max.compaction.lag.ms
+ *	min.compaction.lag.ms
+ *	retention.bytes
+ *	retention.ms
+ *
+ * Applied to the batches of producers (raftd/kafka/records/produce_settings.h):
+ *	max.message.bytes		up to the limit of the server
+ *	message.timestamp.after.max.ms	no limit by default, as before Kafka 4
+ *	message.timestamp.before.max.ms
+ *	message.timestamp.difference.max.ms	removed in Kafka 4
+ *	message.timestamp.type
+ *
+ * Refused above a majority, because a commit waits for no more replicas:
+ *	min.insync.replicas
+ *
+ * Only stored, because we always do as much as any value demands:
+ *	flush.messages, flush.ms	each write is synced before its response
+ *	unclean.leader.election.enable	a leader has all committed records
+ *
+ * Only stored, because they tune Kafka's own storage:
+ *	compression.type		batches keep the producer's codec
+ *	compression.gzip.level, compression.lz4.level, compression.zstd.level
+ *	file.delete.delay.ms, index.interval.bytes, preallocate
+ *	segment.bytes, segment.index.bytes, segment.jitter.ms, segment.ms
+ *	internal.segment.bytes
+ *	min.cleanable.dirty.ratio	only says how soon compaction pays off
+ *	follower.replication.throttled.replicas	a reassignment moves no data
+ *	leader.replication.throttled.replicas
+ *	local.retention.bytes		all records are local; only retention.*
+ *	local.retention.ms		decides how long they can be read
+ *	remote.storage.enable, remote.log.copy.disable
+ *	remote.log.delete.on.disable
+ *	remote.copy.lag.bytes, remote.copy.lag.ms	added after Kafka 4.3
+ *	message.downconversion.enable, message.format.version	unused in 4
+ */
+
+#define INT(name, least, most, ...)                                     \
+	{                                                               \
+		name, SETTING_INT, least, most, NULL,                   \
+		    name " must be a number from " #least " to " #most, \
+		    __VA_ARGS__                                         \
 	}
-#define LONG(name, least, preset)                                        \
+#define LONG(name, least, ...)                                           \
 	{                                                                \
 		name, SETTING_LONG, least, INT64_MAX, NULL,              \
 		    name " must be a 64-bit number of at least " #least, \
-		    preset                                               \
+		    __VA_ARGS__                                          \
 	}
-#define TEXT(name, type, is_valid, valid, preset)                          \
-	{                                                                  \
-		name, type, 0, 0, is_valid, name " must be " valid, preset \
+#define TEXT(name, type, is_valid, valid, ...)                      \
+	{                                                           \
+		name, type, 0, 0, is_valid, name " must be " valid, \
+		    __VA_ARGS__                                     \
 	}
 #define BOOLEAN(name, value)                                     \
 	TEXT(name, SETTING_BOOLEAN, is_boolean, "true or false", \
@@ -115,17 +161,11 @@ is_replica(const char *s)
 #define REPLICAS(name)                       \
 	TEXT(name, SETTING_LIST, is_replica, \
 	    "'*' or a list of PARTITION:BROKER", .nominal = "")
-/* Describe a setting that promises a check which this server does not make. */
-#define UNLIMITED(name)                                               \
-	{                                                             \
-		name, SETTING_LONG, INT64_MAX, INT64_MAX, NULL,       \
-		    name ": only " SETTING_UNLIMITED " is supported", \
-		    .nominal = SETTING_UNLIMITED                      \
-	}
 
 const struct known_setting known_settings[] = {
     TEXT("cleanup.policy", SETTING_LIST, is_policy,
-	"'delete', 'compact' or 'compact,delete'", .usual = "delete"),
+	"'delete', 'compact' or 'compact,delete'", .usual = "delete",
+	.default_name = "log.cleanup.policy"),
     {"compression.gzip.level", SETTING_INT, -1, 9, is_gzip_level,
 	"compression.gzip.level must be -1, or a number from 1 to 9",
 	.nominal = "-1"},
@@ -134,36 +174,45 @@ const struct known_setting known_settings[] = {
 	"uncompressed, zstd, lz4, snappy, gzip or producer",
 	.usual = "producer"),
     INT("compression.zstd.level", -131072, 22, .nominal = "3"),
-    LONG("delete.retention.ms", 0, .usual = "86400000"),
+    LONG("delete.retention.ms", 0, .usual = "86400000",
+	.default_name = "log.cleaner.delete.retention.ms"),
     LONG("file.delete.delay.ms", 0, .nominal = "60000"),
     LONG("flush.messages", 1, .nominal = SETTING_UNLIMITED),
     LONG("flush.ms", 0, .nominal = SETTING_UNLIMITED),
     REPLICAS("follower.replication.throttled.replicas"),
     INT("index.interval.bytes", 0, 2147483647, .nominal = "4096"),
+    INT("internal.segment.bytes", -2147483648, 2147483647, .is_hidden = true),
     REPLICAS("leader.replication.throttled.replicas"),
     LONG("local.retention.bytes", -2, .nominal = "-2"),
     LONG("local.retention.ms", -2, .nominal = "-2"),
     LONG("max.compaction.lag.ms", 1, .usual = SETTING_UNLIMITED),
-    INT("max.message.bytes", 0, 2147483647, .usual = NULL),
+    INT("max.message.bytes", 0, 2147483647,
+	.default_name = "message.max.bytes"),
     BOOLEAN("message.downconversion.enable", "true"),
     TEXT("message.format.version", SETTING_STRING, is_release,
 	"a release of Kafka, such as 2.8 or 3.0-IV1", .nominal = "3.0-IV1"),
-    UNLIMITED("message.timestamp.after.max.ms"),
-    UNLIMITED("message.timestamp.before.max.ms"),
-    UNLIMITED("message.timestamp.difference.max.ms"),
+    LONG("message.timestamp.after.max.ms", 0, .nominal = SETTING_UNLIMITED),
+    LONG("message.timestamp.before.max.ms", 0, .nominal = SETTING_UNLIMITED),
+    LONG(
+	"message.timestamp.difference.max.ms", 0, .nominal = SETTING_UNLIMITED),
     TEXT("message.timestamp.type", SETTING_STRING, is_timestamp_type,
 	"CreateTime or LogAppendTime", .usual = "CreateTime"),
     TEXT("min.cleanable.dirty.ratio", SETTING_DOUBLE, is_ratio,
 	"a number from 0 to 1", .nominal = "0.5"),
-    LONG("min.compaction.lag.ms", 0, .usual = "0"),
+    LONG("min.compaction.lag.ms", 0, .usual = "0",
+	.default_name = "log.cleaner.min.compaction.lag.ms"),
     INT("min.insync.replicas", 1, 2147483647, .usual = NULL),
     BOOLEAN("preallocate", "false"),
+    LONG("remote.copy.lag.bytes", -1, .is_hidden = true),
+    LONG("remote.copy.lag.ms", -1, .is_hidden = true),
     BOOLEAN("remote.log.copy.disable", "false"),
     BOOLEAN("remote.log.delete.on.disable", "false"),
     BOOLEAN("remote.storage.enable", "false"),
     {"retention.bytes", SETTING_LONG, INT64_MIN, INT64_MAX, NULL,
-	"retention.bytes must be a 64-bit number", .usual = "-1"},
-    LONG("retention.ms", -1, .usual = "604800000"),
+	"retention.bytes must be a 64-bit number", .usual = "-1",
+	.default_name = "log.retention.bytes"},
+    LONG("retention.ms", -1, .usual = "604800000",
+	.default_name = "log.retention.ms"),
     INT("segment.bytes", 14, 2147483647, .nominal = "1073741824"),
     INT("segment.index.bytes", 4, 2147483647, .nominal = "10485760"),
     LONG("segment.jitter.ms", 0, .nominal = "0"),

@@ -31,9 +31,12 @@ struct known_setting {
 	/* further check of a value, or of an element of a list; can be NULL */
 	bool (*is_valid)(const char *);
 	const char *refusal; /* message for an invalid value */
-	/* The default is in `usual` if it has a meaning here, and otherwise in
+	/* The default is in `usual` if raftctl shows it, and otherwise in
 	 * `nominal`.  Both are NULL if the server determines it. */
 	const char *usual, *nominal;
+	/* name of the cluster's default, or NULL if there can be none */
+	const char *default_name;
+	bool is_hidden; /* listed only if it is set */
 };
 
 /* All settings, sorted by name.  The last name is NULL. */

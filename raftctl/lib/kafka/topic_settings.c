@@ -12,6 +12,8 @@
 
 #define NUMBER_MAX 24 /* length of a number or a policy, with its NUL */
 #define FACTOR "replication.factor"
+#define INHERITED "inherited"
+#define TIME_LIMIT(kind) "message.timestamp." kind ".max.ms"
 
 static const char unknown[] =
     "unknown topic setting: raftkit-kafka(7) lists the settings";
@@ -55,41 +57,72 @@ given_limit(const struct topic_settings *s, const char *name)
 		   : (uint64_t)strtoll((const char *)value.p, NULL, 10);
 }
 
-/* Begin the text of `given` with a replication factor.  Return its length. */
-static size_t
-print_factor(char text[TOPIC_GIVEN_MAX], unsigned factor)
+/* Return the name of field `i` in `given`, or NULL after the last one. */
+static const char *
+given_name(size_t i)
 {
-	text[0] = '\0';
-	if (factor == 0)
-		return 0;
-	return (size_t)snprintf(text, TOPIC_GIVEN_MAX, FACTOR ":%u;", factor);
+	return i == 0	? FACTOR
+	       : i == 1 ? INHERITED
+			: known_settings[i - 2].name;
 }
 
 /*
- * Replace the value of a setting, or remove it if `value` is NULL.  Keep the
+ * Replace the value of a field, or remove it if `value` is NULL.  Keep the
  * order of the table, so that equal settings have equal texts.
  */
 static bool
-replace_given(
-    struct settings_draft *d, const struct known_setting *k, const char *value)
+replace_given(struct settings_draft *d, const char *name, const char *value)
 {
-	char text[TOPIC_GIVEN_MAX];
-	size_t len = print_factor(text, settings_factor(&d->settings));
+	char text[TOPIC_GIVEN_MAX] = "";
 	struct mp_span one;
+	const char *at;
+	size_t len = 0;
 
-	for (const struct known_setting *at = known_settings;
-	     at->name != NULL && len < sizeof(text); at++) {
-		one = at != k	      ? find_given(&d->settings, at->name)
-		      : value != NULL ? span_of_text(value)
-				      : mp_span(NULL, 0);
+	for (size_t i = 0; (at = given_name(i)) != NULL && len < sizeof(text);
+	     i++) {
+		one = strcmp(at, name) != 0 ? find_given(&d->settings, at)
+		      : value != NULL	    ? span_of_text(value)
+					    : mp_span(NULL, 0);
 		if (one.p != NULL)
 			len += (size_t)snprintf(text + len, sizeof(text) - len,
-			    "%s:%.*s;", at->name, (int)one.len,
-			    (const char *)one.p);
+			    "%s:%.*s;", at, (int)one.len, (const char *)one.p);
 	}
 	if (len < sizeof(text))
 		memcpy(d->text, text, len + 1);
 	return len < sizeof(text);
+}
+
+static bool
+has_element(struct mp_span list, struct mp_span element)
+{
+	while (list.len > 0)
+		if (mp_span_compare(known_setting_take(&list), element) == 0)
+			return true;
+	return false;
+}
+
+bool
+settings_is_inherited(
+    const struct topic_settings *s, const struct known_setting *k)
+{
+	return has_element(find_given(s, INHERITED), span_of_text(k->name));
+}
+
+/* Add a setting to the inherited ones, or remove it from them. */
+static bool
+mark_inherited(
+    struct settings_draft *d, const struct known_setting *k, bool is_inherited)
+{
+	char list[TOPIC_GIVEN_MAX]; /* has room for all names */
+	size_t len = 0;
+
+	for (const struct known_setting *at = known_settings; at->name != NULL;
+	     at++)
+		if (at == k ? is_inherited
+			    : settings_is_inherited(&d->settings, at))
+			len += (size_t)snprintf(list + len, sizeof(list) - len,
+			    "%s%s", len > 0 ? "," : "", at->name);
+	return replace_given(d, INHERITED, len > 0 ? list : NULL);
 }
 
 /* ---- the numbers --------------------------------------------------------- */
@@ -186,7 +219,7 @@ prepare_policy(struct settings_draft *d, bool is_empty)
 		if (!is_retention(k))
 			continue;
 		if (settings_describe(&d->settings, k, value) &&
-		    !replace_given(d, k, value))
+		    !replace_given(d, k->name, value))
 			return false;
 		set_number(&d->settings, k, is_empty ? "-1" : value);
 	}
@@ -232,6 +265,39 @@ settings_batch_len_max(const struct topic_settings *s)
 	return given_limit(s, "max.message.bytes");
 }
 
+/* The older setting for both directions counts if the newer has no limit. */
+static uint64_t
+get_time_limit(const struct topic_settings *s, const char *name)
+{
+	const uint64_t ms = given_limit(s, name);
+
+	return ms < INT64_MAX ? ms : given_limit(s, TIME_LIMIT("difference"));
+}
+
+uint64_t
+settings_past_ms_max(const struct topic_settings *s)
+{
+	return get_time_limit(s, TIME_LIMIT("before"));
+}
+
+uint64_t
+settings_future_ms_max(const struct topic_settings *s)
+{
+	return get_time_limit(s, TIME_LIMIT("after"));
+}
+
+unsigned
+settings_copies_min(const struct topic_settings *s)
+{
+	const uint64_t insync = given_limit(s, "min.insync.replicas");
+	const unsigned factor = settings_factor(s);
+	/* the smallest group with this majority */
+	const unsigned copies =
+	    insync > 0 && insync <= INT16_MAX ? 2 * ((unsigned)insync - 1) : 0;
+
+	return copies > factor ? copies : factor;
+}
+
 unsigned
 settings_factor(const struct topic_settings *s)
 {
@@ -249,15 +315,6 @@ settings_equal(const struct topic_settings *a, const struct topic_settings *b)
 	       a->lag_ms == b->lag_ms &&
 	       strcmp(a->given != NULL ? a->given : "",
 		   b->given != NULL ? b->given : "") == 0;
-}
-
-const char *
-settings_check(const struct topic_settings *s)
-{
-	return s->lag_ms > given_limit(s, "max.compaction.lag.ms")
-		   ? "min.compaction.lag.ms must not exceed "
-		     "max.compaction.lag.ms"
-		   : NULL;
 }
 
 void
@@ -301,7 +358,25 @@ void
 settings_begin_with_factor(struct settings_draft *d, unsigned factor)
 {
 	settings_begin(d, NULL);
-	(void)print_factor(d->text, factor);
+	(void)settings_set_factor(d, factor);
+}
+
+const char *
+settings_set_factor(struct settings_draft *d, unsigned factor)
+{
+	char number[NUMBER_MAX];
+
+	(void)snprintf(number, sizeof(number), "%u", factor);
+	return replace_given(d, FACTOR, factor != 0 ? number : NULL) ? NULL
+								     : too_long;
+}
+
+static bool
+is_time_limit(const struct known_setting *k)
+{
+	return is_named(k, TIME_LIMIT("after")) ||
+	       is_named(k, TIME_LIMIT("before")) ||
+	       is_named(k, TIME_LIMIT("difference"));
 }
 
 /* Return the reason why the cluster cannot honor a valid value, or NULL. */
@@ -319,8 +394,12 @@ check_support(
 	if (is_named(k, "min.insync.replicas") &&
 	    strtoll(value, NULL, 10) > c.replicas / 2 + 1)
 		return "min.insync.replicas must be a number no larger than a "
-		       "majority of the replicas: to require more replicas, "
-		       "use raftd --min-insync";
+		       "majority of the replicas, because a write waits for no "
+		       "more: see raftd --min-insync";
+	if (is_time_limit(k) && strcmp(value, SETTING_UNLIMITED) != 0 &&
+	    c.level < FSM_LEVEL_YEARS)
+		return "limits for timestamps need feature level 15: upgrade "
+		       "all servers";
 	if (c.level >= FSM_LEVEL_TIMERS)
 		return NULL;
 	if (is_named(k, "message.timestamp.type") &&
@@ -344,8 +423,9 @@ set_value(struct settings_cluster c, struct settings_draft *d,
 
 	if (why != NULL)
 		return why;
+	(void)mark_inherited(d, k, false);
 	if (is_suspended(&d->settings, k))
-		return replace_given(d, k, value) ? NULL : too_long;
+		return replace_given(d, k->name, value) ? NULL : too_long;
 	if (is_named(k, "cleanup.policy") &&
 	    !prepare_policy(d, value[0] == '\0'))
 		return too_long;
@@ -356,28 +436,19 @@ set_value(struct settings_cluster c, struct settings_draft *d,
 	    c.level >= FSM_LEVEL_TIMERS &&
 	    (!print_number(&d->settings, k, number) ||
 		strcmp(value, number) != 0 || strcmp(value, k->usual) == 0);
-	return replace_given(d, k, needs_text ? value : NULL) ? NULL : too_long;
+	return replace_given(d, k->name, needs_text ? value : NULL) ? NULL
+								    : too_long;
 }
 
 static const char *
 reset_value(struct settings_draft *d, const struct known_setting *k)
 {
+	(void)mark_inherited(d, k, false);
 	if (is_named(k, "cleanup.policy") && !prepare_policy(d, false))
 		return too_long;
 	if (k->usual != NULL && !is_suspended(&d->settings, k))
 		set_number(&d->settings, k, k->usual);
-	return replace_given(d, k, NULL) ? NULL : too_long;
-}
-
-static bool
-has_element(const char *text, struct mp_span element)
-{
-	struct mp_span list = span_of_text(text);
-
-	while (list.len > 0)
-		if (mp_span_compare(known_setting_take(&list), element) == 0)
-			return true;
-	return false;
+	return replace_given(d, k->name, NULL) ? NULL : too_long;
 }
 
 /* Append each element of `from` that is neither in `out` nor in `except`. */
@@ -390,7 +461,8 @@ add_elements(char *out, size_t size, const char *from, const char *except)
 	while (list.len > 0) {
 		one = known_setting_take(&list);
 		len = strlen(out);
-		if (!has_element(out, one) && !has_element(except, one))
+		if (!has_element(span_of_text(out), one) &&
+		    !has_element(span_of_text(except), one))
 			(void)snprintf(out + len, size - len, "%s%.*s",
 			    len > 0 ? "," : "", (int)one.len,
 			    (const char *)one.p);
@@ -453,4 +525,78 @@ settings_change(struct settings_cluster c, struct settings_draft *d,
 		return "max.message.bytes needs feature level 13: upgrade all "
 		       "servers";
 	return settings_apply(c, d, SETTING_SET, name, value);
+}
+
+/* ---- the cluster's defaults ---------------------------------------------- */
+
+const char *
+settings_apply_default(struct settings_cluster c, struct settings_draft *d,
+    int operation, struct mp_span name, struct mp_span value)
+{
+	for (const struct known_setting *k = known_settings; k->name != NULL;
+	     k++)
+		if (k->default_name != NULL &&
+		    mp_span_eq(name, k->default_name))
+			return settings_apply(
+			    c, d, operation, span_of_text(k->name), value);
+	return operation == SETTING_RESET
+		   ? NULL
+		   : "this default cannot be changed: raftkit-kafka(7) lists "
+		     "those that can";
+}
+
+static bool
+has_valid_lags(const struct topic_settings *s)
+{
+	return s->lag_ms <= given_limit(s, "max.compaction.lag.ms");
+}
+
+/* Copy one default, unless the topic has a value of its own. */
+static const char *
+inherit_value(struct settings_cluster c, struct settings_draft *d,
+    const struct known_setting *k)
+{
+	char value[TOPIC_GIVEN_MAX];
+	const char *why;
+
+	if (settings_describe(&d->settings, k, value) &&
+	    !settings_is_inherited(&d->settings, k))
+		return NULL;
+	if (!settings_describe(c.defaults, k, value))
+		return reset_value(d, k);
+	why = set_value(c, d, k, value);
+	/* The topic's own max.compaction.lag.ms wins over a default. */
+	if (is_named(k, "min.compaction.lag.ms") &&
+	    !has_valid_lags(&d->settings))
+		return reset_value(d, k);
+	return why != NULL || mark_inherited(d, k, true) ? why : too_long;
+}
+
+const char *
+settings_finish(struct settings_cluster c, struct settings_draft *d)
+{
+	const char *why = NULL;
+
+	for (const struct known_setting *k = known_settings;
+	     k->name != NULL && why == NULL; k++)
+		if (c.defaults != NULL && k->default_name != NULL)
+			why = inherit_value(c, d, k);
+	if (why == NULL && !has_valid_lags(&d->settings))
+		why = "min.compaction.lag.ms must not exceed "
+		      "max.compaction.lag.ms";
+	return why;
+}
+
+void
+settings_keep_inherited(struct settings_draft *d)
+{
+	(void)replace_given(d, INHERITED, NULL);
+}
+
+const char *
+settings_check(const struct topic_settings *s)
+{
+	return has_valid_lags(s) ? NULL
+				 : "min.compaction.lag.ms must not exceed "
+				   "max.compaction.lag.ms";
 }

@@ -7,8 +7,13 @@
  * setting belongs to the topic if it is in `given` or differs from the default.
  * Below feature level 13, nothing is added to `given`.
  *
- * From level 14 on, `given` also has the replication factor that the topic was
- * created with.  It is not a setting, so no operation changes it.
+ * From level 14 on, `given` also has the replication factor of the topic.  It
+ * is not a setting, so no operation changes it.
+ *
+ * From level 15 on, the cluster can have defaults (DEFAULTS_KEY).  A topic
+ * stores a copy of each default that applies to it, like a value of its own.
+ * The field `inherited` of `given` lists the names of these copies.  An older
+ * raftctl drops that field, so the topic keeps the values as its own.
  *
  * An empty cleanup.policy keeps all records.  Its numbers are those of "delete"
  * without limits, so that an older raftctl passes no limit to the groups.
@@ -23,7 +28,8 @@
 /* The facts about a cluster that decide which settings are valid. */
 struct settings_cluster {
 	uint64_t level;	   /* feature level of the first group */
-	uint32_t replicas; /* of a stream group */
+	uint32_t replicas; /* of the smallest stream group of the topic */
+	const struct topic_settings *defaults; /* NULL: none were ever set */
 };
 
 /* Settings that are being changed.  Do not copy this struct. */
@@ -39,6 +45,8 @@ enum { SETTING_SET, SETTING_RESET, SETTING_ADD, SETTING_REMOVE };
 void settings_begin(struct settings_draft *, const struct topic_settings *from);
 /* Begin with the defaults and a replication factor, or with none if it is 0. */
 void settings_begin_with_factor(struct settings_draft *, unsigned factor);
+/* Change the replication factor.  Return NULL, or the reason for a refusal. */
+const char *settings_set_factor(struct settings_draft *, unsigned factor);
 /*
  * Apply one operation to the settings.  Return NULL, or the reason why the
  * operation is refused.  The draft must then be discarded.
@@ -51,23 +59,46 @@ const char *settings_apply(struct settings_cluster, struct settings_draft *,
  */
 const char *settings_change(struct settings_cluster, struct settings_draft *,
     struct mp_span name, struct mp_span value);
-/* After the last change, check that the settings agree.  Return as above. */
+/*
+ * Like settings_apply(), for a draft of the cluster's defaults.  `name` is the
+ * name of a default, such as log.retention.ms.
+ */
+const char *settings_apply_default(struct settings_cluster,
+    struct settings_draft *, int operation, struct mp_span name,
+    struct mp_span value);
+/*
+ * After the last change, copy the cluster's defaults for the settings that the
+ * topic lacks, and check that the settings agree.  Return as above.
+ */
+const char *settings_finish(struct settings_cluster, struct settings_draft *);
 const char *settings_check(const struct topic_settings *);
+/* Make the inherited values the topic's own. */
+void settings_keep_inherited(struct settings_draft *);
 bool settings_equal(
     const struct topic_settings *, const struct topic_settings *);
 /* Return true if the cluster can compact topics and change their settings. */
 bool settings_can_change(struct settings_cluster);
 
 /*
- * Return true if the setting was set for the topic, and write its value.
+ * Return true if the setting was set or inherited, and write its value.
  * Otherwise write the default, or "" if the table has none.
  */
 bool settings_describe(const struct topic_settings *,
     const struct known_setting *, char value[TOPIC_GIVEN_MAX]);
+bool settings_is_inherited(
+    const struct topic_settings *, const struct known_setting *);
 /* Return true if the timestamp type is LogAppendTime. */
 bool settings_has_append_time(const struct topic_settings *);
 /* Return max.message.bytes, or INT64_MAX if it is not set. */
 uint64_t settings_batch_len_max(const struct topic_settings *);
+/* Return how far a record's time may be before or after the server's clock. */
+uint64_t settings_past_ms_max(const struct topic_settings *);
+uint64_t settings_future_ms_max(const struct topic_settings *);
+/*
+ * Return the number of voters that a stream group needs for the replication
+ * factor and for min.insync.replicas.
+ */
+unsigned settings_copies_min(const struct topic_settings *);
 /* Return the replication factor, or 0 if the topic has none. */
 unsigned settings_factor(const struct topic_settings *);
 /*

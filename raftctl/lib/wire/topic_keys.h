@@ -16,6 +16,7 @@
 #define OWN_KEYS_REMOVED OWN_KEYS_PREFIX "removed/"
 #define OWN_KEYS_REMOVALS OWN_KEYS_PREFIX "removals"
 #define OWN_KEYS_TOPICS REGISTRY_TOPICS
+#define DEFAULTS_KEY OWN_KEYS_PREFIX "defaults"
 #define SETTINGS_KEY OWN_KEYS_PREFIX "settings"
 #define SETTINGS_NOTES SETTINGS_KEY "/"
 /* value of a removal note for a group without partitions of the topic */

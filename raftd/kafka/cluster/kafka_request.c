@@ -405,7 +405,9 @@ call_raftd(struct request *r, struct part *p, const char *who, uint32_t group,
 	    .status = WIRE_BUSY, .message = "out of memory"};
 	static const struct wire_error large = {
 	    .status = WIRE_TOO_LARGE, .message = "too large"};
-	bool fits = params->len <= request_call_len_max(r->kafka);
+	/* The caller has checked a batch against batch_limit.h. */
+	bool fits = params->len <= request_call_len_max(r->kafka) ||
+		    strcmp(method, "stream.append") == 0;
 	const struct client_reply failed = {
 	    .status = fits ? WIRE_BUSY : WIRE_TOO_LARGE,
 	    .error = fits ? &memory : &large};

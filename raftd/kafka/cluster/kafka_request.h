@@ -199,6 +199,8 @@ struct part {
 	/* For add_partitions.c: the new total number of partitions. */
 	uint32_t parts_wanted;
 	unsigned factor;	 /* replication factor of the topic; 0: none */
+	unsigned copies;	 /* see settings_copies_min() */
+	struct mp_span servers;	 /* see assigned_replicas.h */
 	bool is_new;		 /* the topic is to be created */
 	int32_t committed_epoch; /* leader epoch of a committed offset */
 	/* For topics_wait_for_removal(): its callback, and the number of groups
@@ -271,6 +273,8 @@ struct request {
 	bool wants_all;
 	/* CreateTopics and CreatePartitions: change nothing */
 	bool validates_only;
+	/* AlterPartitionReassignments: refuse lists of a new length */
+	bool keeps_factors;
 	/* DescribeGroups: include the allowed operations */
 	bool wants_operations;
 	struct part *part;
@@ -392,9 +396,9 @@ void request_put_parts(
 
 /*
  * Call a raftd method in a group on behalf of the client.  The function
- * releases `params`, which can have up to request_call_len_max() bytes.  cb
- * gets the reply before respond() runs, unless the client has disconnected.  If
- * a part is given, any error from raftd is stored in the part.
+ * releases `params`, which can have up to request_call_len_max() bytes, or a
+ * batch.  cb gets the reply before respond() runs, unless the client has
+ * disconnected.  If a part is given, any error from raftd is stored in it.
  */
 size_t request_call_len_max(const struct kafka *);
 typedef void request_cb(

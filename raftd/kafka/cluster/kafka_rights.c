@@ -146,6 +146,23 @@ rights_check_new_topic(struct request *r, struct mp_span topic)
 						: refuse_topic(r, topic, true);
 }
 
+enum kafka_error
+rights_check_all_topics(struct request *r)
+{
+	/* Only a rule for all groups matches a group that does not exist. */
+	static const struct streams later = {.group = 0};
+	const struct rules_query q = {.who = request_who(r),
+	    .writes = true,
+	    .streams = &later,
+	    .kind = RULES_KEY,
+	    .name = mp_span("", 0)};
+
+	if (rules_allow(r->kafka, &q))
+		return KAFKA_NONE;
+	rights_log_refusal(r, "write all topics", q.name);
+	return KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+}
+
 /* ---- transactional IDs and the cluster ----------------------------------- */
 
 bool

@@ -31,6 +31,8 @@ enum kafka_error rights_check_topic(
     struct request *, struct mp_span topic, const struct partition_record *);
 /* Check the right to create the topic in at least one stream group. */
 enum kafka_error rights_check_new_topic(struct request *, struct mp_span topic);
+/* Check the right to write every topic in every stream group. */
+enum kafka_error rights_check_all_topics(struct request *);
 enum kafka_error rights_check_transaction(struct request *, struct mp_span id);
 /* Like rights_check_transaction(), for a list.  Log no refusal. */
 bool rights_allow_transaction(const struct request *, struct mp_span id);

@@ -35,7 +35,8 @@ batch_records_open(
 	*b = (struct batch_records){.all = batch->records,
 	    .first_time = batch->first_time,
 	    .append_time = -1,
-	    .last_time = -1};
+	    .last_time = -1,
+	    .least_time = INT64_MAX};
 	mp_buf_init(&b->plain);
 	if (batch->codec != CODEC_NONE) {
 		error = messages_unpack(
@@ -53,6 +54,8 @@ batch_records_open(
 			b->len_max = r.content.len;
 		if (r.time > b->last_time)
 			b->last_time = r.time;
+		if (r.time != -1 && r.time < b->least_time)
+			b->least_time = r.time;
 		b->has_null_key |= r.key.p == NULL;
 	}
 	if (b->is_bad || count != batch->count || next != batch->offsets)

@@ -14,7 +14,9 @@ struct batch_records {
 	int64_t first_time;
 	int64_t append_time; /* replaces the time of each record, unless -1 */
 	int64_t last_time; /* largest time that is stored in a record, or -1 */
-	size_t len_max;	   /* size of the largest content */
+	/* smallest such time other than -1, which means none; or INT64_MAX */
+	int64_t least_time;
+	size_t len_max; /* size of the largest content */
 	bool has_null_key;
 };
 

@@ -10,6 +10,7 @@
 #include "raftctl/lib/client/client.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/topics/batch_limit.h"
 
 #define IDLE_NS 500000000ull	/* pause after a search without a result */
 #define FAILED_NS 2000000000ull /* pause after a search with an error */
@@ -286,8 +287,10 @@ on_run_begun(
     struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
 	struct cleaner *c = &k->cleaner;
-	struct survivors_options o = {
-	    .len_max = k->process.value_len_max, .emit = queue_piece, .ctx = c};
+	struct survivors_options o = {.len_max = batch_limit_of_server(k),
+	    .former_len_max = k->process.value_len_max,
+	    .emit = queue_piece,
+	    .ctx = c};
 	uint64_t retention_ms;
 	struct mp_map m;
 

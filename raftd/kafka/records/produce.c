@@ -24,6 +24,7 @@
 #include "raftd/kafka/protocol/record_batch.h"
 #include "raftd/kafka/records/produce_settings.h"
 #include "raftd/kafka/records/resume_sequence.h"
+#include "raftd/kafka/topics/batch_limit.h"
 #include "raftd/kafka/transactions/transaction_steps.h"
 
 #define APPEND_MS_MIN 1000 /* a shorter timeout would not cover an election */
@@ -108,10 +109,11 @@ on_append(struct request *r, struct part *p, const struct client_reply *reply)
  * it to a batch, which is stored in `made`.
  */
 static enum kafka_error
-convert_batch(struct request *r, struct mp_span *data, struct batch *batch,
+convert_batch(struct part *p, struct mp_span *data, struct batch *batch,
     struct mp_buf *made)
 {
-	size_t len_max = r->kafka->process.value_len_max;
+	struct request *r = p->request;
+	size_t len_max = batch_limit_of_write(r->kafka, p->topic);
 	enum kafka_error error = data->len > len_max ? KAFKA_MESSAGE_TOO_LARGE
 						     : batch_read(*data, batch);
 
@@ -150,6 +152,8 @@ check_records(struct part *p, const struct topic *t, const struct batch *batch,
 	    error == KAFKA_NONE && is_compacted && records.has_null_key;
 	if (p->lacks_key)
 		error = KAFKA_INVALID_RECORD;
+	if (error == KAFKA_NONE)
+		error = produce_check_times(p, t, &records);
 	*work += records.plain.len;
 	*last_time = records.last_time;
 	batch_records_close(&records);
@@ -234,7 +238,7 @@ append_batch(struct request *r, struct part *p, size_t *work)
 	mp_buf_init(&made);
 	p->error = produce_apply_settings(p, t);
 	if (p->error == KAFKA_NONE)
-		p->error = convert_batch(r, &data, &batch, &made);
+		p->error = convert_batch(p, &data, &batch, &made);
 	if (p->error == KAFKA_NONE)
 		p->error = check_records(p, t, &batch, work, &last_time);
 	if (p->error == KAFKA_NONE)
@@ -495,6 +499,9 @@ put_appended(struct request *r, const struct part *p)
 			? "the disk of the stream group is full"
 		    : p->error == KAFKA_MESSAGE_TOO_LARGE
 			? produce_explain_size(p)
+		    : p->error == KAFKA_INVALID_TIMESTAMP
+			? "the time of a record is further from the server's "
+			  "clock than message.timestamp.*.max.ms allows"
 		    : p->lacks_key
 			? "a compacted topic needs a key in each record"
 			: NULL);

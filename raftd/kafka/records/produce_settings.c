@@ -1,14 +1,14 @@
 /*
- * produce_settings.c - apply max.message.bytes and LogAppendTime to the batches
- * of a producer.
+ * produce_settings.c - apply max.message.bytes and message.timestamp.* to the
+ * batches of a producer.
  */
 #include "raftd/kafka/records/produce_settings.h"
 
 #include "raftctl/lib/kafka/topic_settings.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/protocol/batch_records.h"
 #include "raftd/kafka/protocol/old_messages.h"
+#include "raftd/kafka/topics/batch_limit.h"
 
 /* Check a batch, or each message of the old format.  Both begin alike. */
 static bool
@@ -29,25 +29,57 @@ has_larger_batch(struct mp_span data, uint64_t len_max)
 enum kafka_error
 produce_apply_settings(struct part *p, const struct topic *t)
 {
-	p->time = -1;
-	if (t == NULL || t->layout.settings.given == NULL)
-		return KAFKA_NONE;
-	if (settings_has_append_time(&t->layout.settings))
-		p->time = (int64_t)process_wall_ms(&p->request->kafka->process);
-	return has_larger_batch(
-		   p->data, settings_batch_len_max(&t->layout.settings))
+	const struct topic_settings *s = t != NULL ? &t->layout.settings : NULL;
+	const struct kafka *k = p->request->kafka;
+
+	p->time = s != NULL && settings_has_append_time(s)
+		      ? (int64_t)process_wall_ms(&k->process)
+		      : -1;
+	return has_larger_batch(p->data, batch_limit_of_topic(k, s))
 		   ? KAFKA_MESSAGE_TOO_LARGE
+		   : KAFKA_NONE;
+}
+
+/* Return true if `late` is more than limit_ms after `early`. */
+static bool
+exceeds(int64_t early, int64_t late, uint64_t limit_ms)
+{
+	return limit_ms < INT64_MAX && late > early &&
+	       (uint64_t)late - (uint64_t)early > limit_ms;
+}
+
+enum kafka_error
+produce_check_times(const struct part *p, const struct topic *t,
+    const struct batch_records *records)
+{
+	const struct topic_settings *s;
+	int64_t now;
+
+	if (t == NULL || t->layout.settings.given == NULL || p->time >= 0)
+		return KAFKA_NONE;
+	s = &t->layout.settings;
+	now = (int64_t)process_wall_ms(&p->request->kafka->process);
+	return exceeds(records->least_time, now, settings_past_ms_max(s)) ||
+		       exceeds(
+			   now, records->last_time, settings_future_ms_max(s))
+		   ? KAFKA_INVALID_TIMESTAMP
 		   : KAFKA_NONE;
 }
 
 const char *
 produce_explain_size(const struct part *p)
 {
-	return p->data.len > p->request->kafka->process.value_len_max
-		   ? "the batch is larger than raftd --value-max, which "
-		     "applies even if max.message.bytes is higher"
-		   : "the batch is larger than max.message.bytes, or too large "
-		     "when it is decompressed";
+	const struct kafka *k = p->request->kafka;
+
+	if (p->data.len <= batch_limit_of_server(k))
+		return "the batch is larger than max.message.bytes, or too "
+		       "large when it is decompressed";
+	if (k->batch_len_max != 0 && k->cluster.level < FSM_LEVEL_YEARS)
+		return "a batch above raftd --value-max needs feature level "
+		       "15: "
+		       "upgrade all servers";
+	return "the batch is larger than the server allows for any topic: "
+	       "raise raftd --value-max";
 }
 
 /* Take the time from a stored batch, unless the records are compacted away. */

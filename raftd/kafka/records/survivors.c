@@ -115,7 +115,8 @@ may_be_outdated(const struct survivors *s, const struct source *in)
 
 	return is_compacted(s, in->stored) && in->stored->count > 1 &&
 	       ((in->head.codec != CODEC_NONE && kt_i64(&data) != CLEAN_MARK) ||
-		   in->records.len_max > piece_len_max(s));
+		   in->records.len_max >
+		       s->options.former_len_max + RECORD_SPARE);
 }
 
 /* ---- keys ---------------------------------------------------------------- */

@@ -57,7 +57,8 @@ struct survivors_options {
 	uint64_t purge; /* tombstones before this offset have expired */
 	/* A piece has stamps from only one period of this length; 0: any. */
 	uint64_t period_ms;
-	size_t len_max; /* size limit for a batch */
+	size_t len_max;	       /* size limit for a batch */
+	size_t former_len_max; /* the limit that older releases have used */
 	/* Receives each piece, whose data is valid only during the call. */
 	void (*emit)(const struct stored_batch *, void *ctx);
 	void *ctx;

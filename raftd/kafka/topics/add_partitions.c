@@ -14,6 +14,7 @@
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/topics/assigned_replicas.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 
 #define REMOVAL_MS 500
@@ -40,7 +41,31 @@ leader_distance(
 static bool
 may_use_group(const struct part *p, const struct streams *s)
 {
-	return !s->is_deleted && rights_may_write(p->request, p->topic, s);
+	return !s->is_deleted && rights_may_write(p->request, p->topic, s) &&
+	       assignment_fits(p, s);
+}
+
+void
+topics_check_servers(struct part *p)
+{
+	const struct cluster *c = &p->request->kafka->cluster;
+	bool is_any_unknown = false;
+
+	if (p->servers.len == 0)
+		return;
+	for (const struct streams *s = c->streams; s < c->streams + c->groups;
+	     s++) {
+		if (may_use_group(p, s))
+			return;
+		is_any_unknown |= !s->is_deleted && s->replicas == 0;
+	}
+	if (is_any_unknown)
+		topics_set_error(p, KAFKA_LEADER_NOT_AVAILABLE,
+		    "the replicas of a stream group are not known yet");
+	else
+		topics_set_error(p, KAFKA_INVALID_ASSIGNMENT,
+		    "no stream group has replicas on all these servers: give "
+		    "only a replication factor");
 }
 
 unsigned
@@ -58,10 +83,10 @@ topics_factor_max(const struct part *p)
 
 /*
  * List the stream groups in which the client may write the topic, and which
- * have enough copies for its replication factor.  If all have shrunk below the
- * factor, list the largest.  If any of them accept new partitions, list only
- * those.  Order the list so that groups with the same leader are as far apart
- * as possible.
+ * have enough copies for its settings.  If all have shrunk below that number,
+ * list the largest.  If any of them accept new partitions, list only those.
+ * Order the list so that groups with the same leader are as far apart as
+ * possible.
  */
 static unsigned
 order_groups(const struct part *p, uint32_t group[CLUSTER_STREAMS_MAX])
@@ -69,7 +94,7 @@ order_groups(const struct part *p, uint32_t group[CLUSTER_STREAMS_MAX])
 	const struct kafka *k = p->request->kafka;
 	const struct cluster *c = &k->cluster;
 	const unsigned most = topics_factor_max(p);
-	const unsigned copies = p->factor < most ? p->factor : most;
+	const unsigned copies = p->copies < most ? p->copies : most;
 	bool is_taken[CLUSTER_STREAMS_MAX] = {false}, any = false;
 	unsigned count = 0, best, longest, n;
 
@@ -269,7 +294,7 @@ write_topic(struct request *r, struct part *p)
 		return;
 	}
 	if (t != NULL)
-		p->factor = settings_factor(&t->layout.settings);
+		p->copies = settings_copies_min(&t->layout.settings);
 	count = choose_groups(p, from, p->parts_wanted - from, group);
 	if (p->is_new) {
 		p->records.len = p->count; /* keep only the settings */
@@ -294,10 +319,6 @@ write_topic(struct request *r, struct part *p)
 void
 topics_create(struct request *r, struct part *p, uint32_t parts)
 {
-	const struct topic_settings usual = TOPIC_SETTINGS_DEFAULT;
-
-	if (p->records.len == 0)
-		partition_record_begin(&p->records, &usual);
 	p->count = (uint32_t)p->records.len;
 	p->is_new = true;
 	p->parts_wanted = parts;

@@ -2,101 +2,158 @@
  * alter_configs.c - AlterConfigs and IncrementalAlterConfigs.
  *
  * A request changes only the record of the topic.  The stream groups get the
- * new settings shortly afterwards, see spread_settings.h.
+ * new settings shortly afterwards, see spread_settings.h.  The server with the
+ * empty name means the cluster's defaults, see topic_defaults.h.
  */
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 #include "raftd/kafka/topics/topic_configs.h"
 
-#define OF_TOPIC 2
-
-static void
-on_record_changed(
-    struct request *r, struct part *p, const struct client_reply *reply)
-{
-	if (own_keys_succeeded(reply, &p->rev)) {
-		(void)partitions_add(r->kafka, p->topic,
-		    mp_span(p->records.data, p->records.len), p->rev,
-		    p->topic_id);
-		cluster_poll_now(r->kafka);
-	} else if (reply->status == WIRE_OK) {
-		topics_set_error(p, KAFKA_REQUEST_TIMED_OUT,
-		    "other clients are changing the topic: try again");
-	}
-}
-
-static void
-change_record(struct request *r, struct part *p, const struct topic *t,
-    const struct topic_settings *s)
-{
-	struct mp_buf b;
-
-	p->topic_id = t->id;
-	mp_buf_reset(&p->records);
-	partition_record_change(
-	    &p->records, mp_span(t->record.data, t->record.len), s);
-	own_keys_change_topic(&b, p->topic, t->rev, &t->layout, &p->records);
-	request_call_checked(r, p, &b, on_record_changed);
-}
-
-/* Apply the list of changes in p->records to a topic. */
+/* Apply the list of changes in r->reader to a topic. */
 static void
 alter_topic(struct request *r, struct part *p, const struct topic *t,
     bool is_incremental)
 {
+	const struct settings_cluster c = topics_cluster(r->kafka, &t->layout);
 	struct settings_draft d;
 	const char *why;
 	bool is_changed;
 
-	r->reader = kt_reader(mp_span(p->records.data, p->records.len));
 	if (is_incremental)
 		settings_begin(&d, &t->layout.settings);
 	else
 		settings_begin_with_factor(
 		    &d, settings_factor(&t->layout.settings));
-	why = configs_read_changes(r, is_incremental, &d);
+	why = configs_read_changes(r, is_incremental, settings_apply, c, &d);
+	if (why == NULL)
+		why = settings_finish(c, &d);
 	is_changed = !settings_equal(&d.settings, &t->layout.settings);
-	if (why == NULL && is_changed &&
-	    !settings_can_change(topics_cluster(r->kafka)))
+	if (why == NULL && is_changed && !settings_can_change(c))
 		why = "changing a topic needs feature level 5: upgrade all "
 		      "servers";
-	if (p->records.failed)
-		p->error = KAFKA_UNKNOWN_SERVER_ERROR;
-	else if (why != NULL)
+	if (why != NULL)
 		topics_set_error(p, KAFKA_INVALID_CONFIG, why);
 	else if (is_changed && !r->validates_only)
-		change_record(r, p, t, &d.settings);
+		topics_change(r, p, t, &d.settings);
 }
 
 static void
-alter_topics(struct request *r, bool is_incremental)
+on_defaults_changed(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	if (own_keys_succeeded(reply, &p->rev))
+		defaults_read(
+		    r->kafka, mp_span(p->records.data, p->records.len), p->rev);
+	else if (reply->status == WIRE_OK)
+		topics_set_error(p, KAFKA_REQUEST_TIMED_OUT,
+		    "other clients are changing the defaults: try again");
+}
+
+static void
+write_defaults(
+    struct request *r, struct part *p, const struct topic_settings *s)
+{
+	struct mp_buf b;
+
+	mp_buf_reset(&p->records);
+	partition_record_begin(&p->records, s);
+	own_keys_begin(&b, 1);
+	own_keys_if(&b, own_key(DEFAULTS_KEY), r->kafka->defaults.rev);
+	own_keys_then(&b, 1);
+	own_keys_put(
+	    &b, own_key(DEFAULTS_KEY), p->records.data, p->records.len);
+	b.failed |= p->records.failed;
+	request_call_checked(r, p, &b, on_defaults_changed);
+}
+
+static void
+alter_defaults(struct request *r, struct part *p, bool is_incremental)
+{
+	static const struct topic_settings usual = TOPIC_SETTINGS_DEFAULT;
+	const struct settings_cluster c = topics_cluster(r->kafka, NULL);
+	struct settings_draft d;
+	const char *why;
+
+	p->error = rights_check_all_topics(r);
+	if (p->error != KAFKA_NONE)
+		return;
+	settings_begin(&d, is_incremental ? c.defaults : NULL);
+	why = configs_read_changes(
+	    r, is_incremental, settings_apply_default, c, &d);
+	if (c.level < FSM_LEVEL_YEARS)
+		why = "changing a default needs feature level 15: upgrade all "
+		      "servers";
+	if (why != NULL)
+		topics_set_error(p, KAFKA_INVALID_CONFIG, why);
+	else if (!r->validates_only &&
+		 !settings_equal(
+		     &d.settings, c.defaults != NULL ? c.defaults : &usual))
+		write_defaults(r, p, &d.settings);
+}
+
+/* kafka-reassign-partitions ends by deleting the throttles of each server. */
+static const char *
+allow_only_reset(struct settings_cluster c, struct settings_draft *d,
+    int operation, struct mp_span name, struct mp_span value)
+{
+	(void)c, (void)d, (void)name, (void)value;
+	return operation == SETTING_RESET
+		   ? NULL
+		   : "clients can change only the settings of topics, and the "
+		     "cluster's defaults";
+}
+
+static void
+alter_server(struct request *r, struct part *p, bool is_incremental)
+{
+	const char *why = configs_read_changes(r, is_incremental,
+	    allow_only_reset, topics_cluster(r->kafka, NULL), NULL);
+
+	if (why != NULL)
+		topics_set_error(p, KAFKA_INVALID_REQUEST, why);
+}
+
+static void
+alter_resources(struct request *r, bool is_incremental)
 {
 	const struct topic *t;
+	struct part *p;
 
 	for (uint32_t i = 0; i < r->parts; i++) {
-		t = topics_get(r, &r->part[i]);
-		if (t != NULL)
-			alter_topic(r, &r->part[i], t, is_incremental);
+		p = &r->part[i];
+		if (p->records.failed)
+			p->error = KAFKA_UNKNOWN_SERVER_ERROR;
+		if (p->error != KAFKA_NONE)
+			continue;
+		r->reader = kt_reader(mp_span(p->records.data, p->records.len));
+		if (p->number == OF_SERVER && p->topic.len == 0)
+			alter_defaults(r, p, is_incremental);
+		else if (p->number == OF_SERVER)
+			alter_server(r, p, is_incremental);
+		else if ((t = topics_get(r, p)) != NULL)
+			alter_topic(r, p, t, is_incremental);
 	}
 }
 
 static void
 replace_settings(struct request *r)
 {
-	alter_topics(r, false);
+	alter_resources(r, false);
 }
 
 static void
 update_settings(struct request *r)
 {
-	alter_topics(r, true);
+	alter_resources(r, true);
 }
 
 static void
 start_alter(struct request *r, bool is_incremental)
 {
+	const struct settings_cluster unused = {.level = 0};
 	const uint8_t *from;
 	struct part *p;
 
@@ -108,21 +165,25 @@ start_alter(struct request *r, bool is_incremental)
 		p->number = kt_i8(&r->reader);
 		p->topic = field_text(r);
 		p->is_no_topic = p->number != OF_TOPIC;
-		if (p->is_no_topic)
+		p->is_due = true;
+		if (p->is_no_topic && p->number != OF_SERVER)
 			topics_set_error(p, KAFKA_INVALID_REQUEST,
-			    "clients can change only the settings of topics");
+			    "this type of resource has no settings");
 		/* Keep the changes until the current settings are known. */
 		from = r->reader.p;
-		(void)configs_read_changes(r, is_incremental, NULL);
+		(void)configs_read_changes(
+		    r, is_incremental, NULL, unused, NULL);
 		if (!r->reader.is_bad)
 			mp_put_raw(
 			    &p->records, from, (size_t)(r->reader.p - from));
 		field_end(r);
 	}
 	r->validates_only = kt_i8(&r->reader) != 0;
-	if (field_end_request(r))
-		topics_look_up(r, PARTITIONS_LEADER,
-		    is_incremental ? update_settings : replace_settings);
+	if (!field_end_request(r))
+		return;
+	defaults_refresh(r);
+	topics_look_up(r, PARTITIONS_LEADER,
+	    is_incremental ? update_settings : replace_settings);
 }
 
 static void

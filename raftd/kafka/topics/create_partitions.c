@@ -4,29 +4,45 @@
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/topics/assigned_replicas.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 
-/* Read one topic.  Store the requested number of partitions in p->offset. */
+/*
+ * Read one topic.  Store the requested number of partitions in p->offset, and
+ * the number of lists of replicas in p->count.
+ */
 static void
 read_partition_count(struct request *r, struct part *p)
 {
-	int32_t n;
+	struct assignment a = {.nodes = 0};
 
 	p->is_due = true;
 	p->topic = field_text(r);
 	p->offset = kt_i32(&r->reader);
-	n = field_count(r, 4);
-	if (n > 0)
-		topics_set_error(p, KAFKA_INVALID_ASSIGNMENT,
-		    "replica assignments are not supported");
-	for (; n > 0 && !r->reader.is_bad; n--) {
-		field_skip_numbers(r);
+	for (int32_t n = field_count(r, 4); n > 0 && !r->reader.is_bad; n--) {
+		assignment_read(r, &a);
 		field_end(r);
+		p->count++;
 	}
+	assignment_store(p, &a);
 	field_end(r);
 	if (p->offset < 1 || p->offset > TOPICS_PARTITIONS_MAX)
 		topics_set_error(p, KAFKA_INVALID_PARTITIONS,
 		    "the number of partitions must be 1 to 10000");
+}
+
+static void
+check_assignment(struct part *p, const struct topic *t)
+{
+	const unsigned factor = settings_factor(&t->layout.settings);
+
+	if (p->count != p->offset - t->layout.parts)
+		topics_set_error(p, KAFKA_INVALID_ASSIGNMENT,
+		    "give one list of replicas for each new partition");
+	if (factor != 0 && p->factor != factor)
+		topics_set_error(p, KAFKA_INVALID_ASSIGNMENT,
+		    "the length of each list must be the replication factor");
+	topics_check_servers(p);
 }
 
 /* Called after partitions_look_up(): add the partitions. */
@@ -44,7 +60,9 @@ add_all_partitions(struct request *r)
 		if (p->offset <= t->layout.parts)
 			topics_set_error(p, KAFKA_INVALID_PARTITIONS,
 			    "the number of partitions can only grow");
-		else if (!r->validates_only)
+		else if (p->count > 0)
+			check_assignment(p, t);
+		if (p->error == KAFKA_NONE && !r->validates_only)
 			topics_add_partitions(r, p, (uint32_t)p->offset);
 	}
 }

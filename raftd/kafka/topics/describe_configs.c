@@ -13,8 +13,6 @@
 #include "raftd/kafka/topics/kafka_topics.h"
 #include "raftd/kafka/topics/topic_configs.h"
 
-enum { OF_TOPIC = 2, OF_SERVER = 4 };
-
 struct description {
 	bool wants_synonyms, wants_notes;
 	/* the resource that is being written, and its settings so far */
@@ -72,6 +70,7 @@ static void
 describe_configs_start(struct request *r)
 {
 	struct description *d = calloc(1, sizeof(*d));
+	bool has_server = false;
 	struct part *p;
 
 	r->state = d;
@@ -95,7 +94,11 @@ describe_configs_start(struct request *r)
 			p->error = KAFKA_UNKNOWN_TOPIC;
 		else if (p->number == OF_SERVER)
 			p->error = rights_check_cluster(r);
+		has_server |= p->number == OF_SERVER;
 	}
+	/* Without a leader, the polled defaults are the best answer. */
+	if (has_server && r->kafka->cluster.first_leader != -1)
+		defaults_refresh(r);
 	topics_look_up(r, PARTITIONS_LOCAL, load_settings);
 }
 
@@ -131,8 +134,9 @@ put_setting_cb(const struct config *c, void *request)
 	struct description *d = r->state;
 	struct mp_buf *b = &d->configs;
 	/* In version 0, all other settings count as set for the resource. */
-	const bool is_default =
-	    d->part->number == OF_TOPIC && c->source != SOURCE_TOPIC;
+	const bool is_default = d->part->number == OF_TOPIC
+				    ? c->source != SOURCE_TOPIC
+				    : c->source == SOURCE_DEFAULT;
 
 	if (!is_setting_wanted(r, d->part, c->name))
 		return;
@@ -156,12 +160,12 @@ put_topic_settings(struct request *r, const struct part *p)
 {
 	struct partition_record layout;
 
-	if (partition_record_read_settings(
+	if (partition_record_read(
 		mp_span(p->records.data, p->records.len), &layout) < 0) {
 		r->out.failed = true;
 		return;
 	}
-	configs_list(r->kafka, &layout.settings, put_setting_cb, r);
+	configs_list(r->kafka, &layout, put_setting_cb, r);
 	partition_record_release(&layout);
 }
 
@@ -194,8 +198,9 @@ put_server_settings(struct request *r)
 
 	put_server_setting(r, "auto.create.topics.enable",
 	    k->creates_topics ? "true" : "false", SETTING_BOOLEAN);
-	put_server_number(r, "default.replication.factor", configs_replicas(k));
-	put_server_number(r, "message.max.bytes", k->process.value_len_max);
+	put_server_number(
+	    r, "default.replication.factor", topics_cluster(k, NULL).replicas);
+	configs_list_defaults(k, put_setting_cb, r);
 	put_server_number(r, "num.partitions", k->partitions);
 }
 

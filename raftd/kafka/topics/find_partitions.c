@@ -396,7 +396,7 @@ on_topic_record(
 	    p->has_created_without_id)
 		write_removal(r, p, t);
 	if (found > 0 && p->creation == CREATION_CHECKED && rev != p->rev &&
-	    settings_can_change(topics_cluster(r->kafka)))
+	    settings_can_change(topics_cluster(r->kafka, NULL)))
 		write_settings_notes(r, p, t);
 	if (found == 0)
 		partitions_remove(r->kafka, p->topic);

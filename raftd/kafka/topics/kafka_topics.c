@@ -11,6 +11,7 @@
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/topics/assigned_replicas.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 #include "raftd/kafka/topics/remove_topics.h"
 #include "raftd/kafka/topics/topic_configs.h"
@@ -82,6 +83,70 @@ topics_look_up(struct request *r, enum partitions_lookup lookup,
 	partitions_look_up(r, lookup, next);
 }
 
+/* ---- settings ------------------------------------------------------------ */
+
+/* Return the number of replicas in the smallest stream group of a topic. */
+static unsigned
+count_copies(const struct kafka *k, const struct partition_record *layout)
+{
+	const struct streams *s;
+	unsigned least = 0;
+
+	for (unsigned i = 0; layout != NULL && i < layout->groups; i++) {
+		s = cluster_streams(k, layout->group[i]);
+		if (s != NULL &&
+		    (least == 0 || cluster_count_copies(s) < least))
+			least = cluster_count_copies(s);
+	}
+	if (least != 0)
+		return least;
+	s = cluster_local(k);
+	return s == NULL ? 1 : cluster_count_copies(s);
+}
+
+struct settings_cluster
+topics_cluster(const struct kafka *k, const struct partition_record *layout)
+{
+	struct settings_cluster c = {
+	    .level = k->cluster.level, .replicas = count_copies(k, layout)};
+
+	if (k->defaults.rev == 0)
+		return c;
+	c.defaults = &k->defaults.values.settings;
+	if (c.level < FSM_LEVEL_YEARS) /* the polled level is behind */
+		c.level = FSM_LEVEL_YEARS;
+	return c;
+}
+
+static void
+on_record_changed(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	if (own_keys_succeeded(reply, &p->rev)) {
+		(void)partitions_add(r->kafka, p->topic,
+		    mp_span(p->records.data, p->records.len), p->rev,
+		    p->topic_id);
+		cluster_poll_now(r->kafka);
+	} else if (reply->status == WIRE_OK) {
+		topics_set_error(p, KAFKA_REQUEST_TIMED_OUT,
+		    "other clients are changing the topic: try again");
+	}
+}
+
+void
+topics_change(struct request *r, struct part *p, const struct topic *t,
+    const struct topic_settings *s)
+{
+	struct mp_buf b;
+
+	p->topic_id = t->id;
+	mp_buf_reset(&p->records);
+	partition_record_change(
+	    &p->records, mp_span(t->record.data, t->record.len), s);
+	own_keys_change_topic(&b, p->topic, t->rev, &t->layout, &p->records);
+	request_call_checked(r, p, &b, on_record_changed);
+}
+
 /* ---- CreateTopics -------------------------------------------------------- */
 
 void
@@ -93,10 +158,31 @@ topics_set_error(struct part *p, enum kafka_error error, const char *why)
 	p->data = mp_span(why, strlen(why));
 }
 
-struct settings_cluster
-topics_cluster(const struct kafka *k)
+/* Read the replicas of each partition.  Return the number of partitions. */
+static int32_t
+read_assignments(struct request *r, struct part *p)
 {
-	return (struct settings_cluster){k->cluster.level, configs_replicas(k)};
+	const int32_t count = field_count(r, 4 + 4);
+	bool is_listed[TOPICS_PARTITIONS_MAX];
+	struct assignment a = {.nodes = 0};
+
+	if (count <= 0)
+		return 0;
+	memset(is_listed, 0, sizeof(is_listed));
+	for (int32_t n = 0; n < count && !r->reader.is_bad; n++) {
+		const int32_t number = kt_i32(&r->reader);
+
+		if (number < 0 || number >= count ||
+		    number >= TOPICS_PARTITIONS_MAX || is_listed[number])
+			a.refusal = "the partitions must be numbered from 0 to "
+				    "at most 9999, without a gap";
+		else
+			is_listed[number] = true;
+		assignment_read(r, &a);
+		field_end(r);
+	}
+	assignment_store(p, &a);
+	return count;
 }
 
 /* Read one topic.  Store the requested number of partitions in p->offset. */
@@ -104,22 +190,20 @@ static void
 read_new_topic(struct request *r, struct part *p)
 {
 	int16_t replicas;
-	int32_t n;
+	int32_t assigned;
 
 	p->is_due = true;
 	p->topic = field_text(r);
 	p->offset = kt_i32(&r->reader);
 	replicas = kt_i16(&r->reader);
-	n = field_count(r, 4 + 4);
-	if (n > 0)
-		topics_set_error(p, KAFKA_INVALID_ASSIGNMENT,
-		    "replica assignments are not supported");
-	for (; n > 0 && !r->reader.is_bad; n--) {
-		(void)kt_i32(&r->reader);
-		field_skip_numbers(r);
-		field_end(r);
-	}
 	p->factor = replicas > 0 ? (unsigned)replicas : 0;
+	assigned = read_assignments(r, p);
+	if (assigned > 0 && (p->offset != -1 || replicas != -1))
+		topics_set_error(p, KAFKA_INVALID_ASSIGNMENT,
+		    "with an assignment, the number of partitions and the "
+		    "replication factor must be -1");
+	if (assigned > 0)
+		p->offset = assigned;
 	configs_read_new(r, p);
 	field_end(r);
 	if (p->offset == -1)
@@ -188,11 +272,13 @@ create_topics(struct request *r)
 		if (partitions_find(r->kafka, p->topic) != NULL)
 			topics_set_error(
 			    p, KAFKA_TOPIC_EXISTS, "the topic already exists");
-		else if (p->factor > topics_factor_max(p))
+		topics_check_servers(p);
+		if (p->factor > topics_factor_max(p))
 			topics_set_error(p, KAFKA_INVALID_REPLICATION,
 			    "no stream group has this many replicas: lower the "
 			    "replication factor, or use 'raftctl group grow'");
-		else if (!r->validates_only)
+		if (p->error == KAFKA_NONE && configs_finish_new(p) &&
+		    !r->validates_only)
 			topics_create(r, p, (uint32_t)p->offset);
 	}
 }
@@ -215,6 +301,7 @@ create_topics_start(struct request *r)
 		return;
 	}
 	cluster_find_new_groups(r);
+	defaults_refresh(r);
 	topics_look_up(r, PARTITIONS_LEADER, create_topics);
 }
 
@@ -236,7 +323,7 @@ put_created(struct request *r, const struct part *p)
 {
 	const bool is_ok = p->error == KAFKA_NONE;
 	const unsigned factor =
-	    p->factor != 0 ? p->factor : configs_replicas(r->kafka);
+	    p->factor != 0 ? p->factor : count_copies(r->kafka, NULL);
 
 	field_put_text(r, &r->out, p->topic);
 	if (r->version >= 7)

@@ -12,7 +12,12 @@
 
 #define TOPICS_PARTITIONS_MAX 10000 /* partitions per topic */
 
-struct settings_cluster topics_cluster(const struct kafka *);
+/*
+ * Return the facts that decide on the settings of a topic.  Without a layout,
+ * count the replicas of a stream group on this server.
+ */
+struct settings_cluster topics_cluster(
+    const struct kafka *, const struct partition_record *);
 
 /*
  * Begin the parameters of stream.topics.  The caller adds `more` options, and
@@ -40,10 +45,11 @@ void topics_look_up(
 
 /* Return the highest replication factor that the client can give the topic. */
 unsigned topics_factor_max(const struct part *);
+/* Set an error unless a stream group is on all servers in part.servers. */
+void topics_check_servers(struct part *);
 /*
- * Create a topic with this number of partitions.  The member `records` of the
- * part contains the settings, from partition_record_begin().  If it is empty,
- * the topic gets the default settings.
+ * Create a topic with this number of partitions.  The caller must have called
+ * configs_finish_new().
  */
 void topics_create(struct request *, struct part *, uint32_t parts);
 /*
@@ -51,6 +57,9 @@ void topics_create(struct request *, struct part *, uint32_t parts);
  * in the cache (partitions_find()).
  */
 void topics_add_partitions(struct request *, struct part *, uint32_t parts);
+/* Write other settings to the record of a topic.  This uses part.records. */
+void topics_change(struct request *, struct part *, const struct topic *,
+    const struct topic_settings *);
 /*
  * Wait until a removal note (remove_topics.h) of the topic changes after
  * revision p->rev, or until a short timeout expires.  Then call cb.  Return

@@ -16,6 +16,7 @@
 #include "raftd/kafka/records/leader_epochs.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 #include "raftd/kafka/topics/listed_replicas.h"
+#include "raftd/kafka/topics/topic_configs.h"
 
 #define EPOCH_UNTIL 9 /* last version that reports the leader epoch */
 /* A client that has ignored this many responses in a row is stuck. */
@@ -276,7 +277,8 @@ create_missing_topics(struct request *r)
 
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
-		if (p->is_due && p->error == KAFKA_NONE)
+		if (p->is_due && p->error == KAFKA_NONE &&
+		    configs_finish_new(p))
 			topics_create(r, p, (uint32_t)r->kafka->partitions);
 	}
 	r->next = look_up_created;
@@ -322,6 +324,7 @@ select_missing(struct request *r)
 	}
 	r->next = create_missing_topics;
 	cluster_find_new_groups(r);
+	defaults_refresh(r);
 }
 
 static void

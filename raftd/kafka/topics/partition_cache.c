@@ -236,6 +236,23 @@ on_adopted(struct kafka *k, struct own_call *call, const struct client_reply *r)
 	query_adoption_page(k);
 }
 
+/* Update a topic whose record was just read.  Then continue the search. */
+static void
+follow_defaults(struct kafka *k, struct mp_span topic)
+{
+	struct topic *t = partitions_find(k, topic);
+	struct mp_buf b;
+
+	if (t != NULL && defaults_put_update(&b, k, t)) {
+		(void)own_call_run(
+		    &k->cache.adoption.call, k, 1, "txn", &b, 0, on_adopted);
+		return;
+	}
+	if (t != NULL)
+		t->defaults_rev = k->defaults.rev;
+	query_adoption_page(k);
+}
+
 static void
 on_adoption_record(
     struct kafka *k, struct own_call *call, const struct client_reply *r)
@@ -255,7 +272,7 @@ on_adoption_record(
 		(void)partitions_add(
 		    k, topic, record, rev, own_keys_created(r));
 		warn_of_hidden_topic(k, topic);
-		query_adoption_page(k);
+		follow_defaults(k, topic);
 		break;
 	default:
 		break; /* try again in the next pass */
@@ -264,8 +281,8 @@ on_adoption_record(
 
 /*
  * Process a page of a stream group's topics.  Find the first topic that is not
- * in the cache or seems hidden, and request its record.  The reply callback
- * continues with the remaining topics.
+ * in the cache, seems hidden, or may lack the current defaults.  Request its
+ * record.  The reply callback continues with the remaining topics.
  */
 static void
 on_adoption_page(
@@ -292,7 +309,8 @@ on_adoption_page(
 		mp_put_raw(&a->after, name.p, name.len);
 		mp_buf_reset(&a->record);
 		t = partitions_find(k, name);
-		if ((t != NULL && !hides_topic(a, t)) ||
+		if ((t != NULL && !hides_topic(a, t) &&
+			t->defaults_rev == k->defaults.rev) ||
 		    !partitions_put_record(&topic, a->group, &a->record))
 			continue;
 		key = own_keys_topic(name);

@@ -25,7 +25,8 @@
  * raftctl(1) or by a release that supported only one stream group.  The missing
  * record is created when a client names the topic.  In addition, the leader of
  * each group regularly searches for topics without a record.  It warns if the
- * record of that name belongs to a topic in other groups.
+ * record of that name belongs to a topic in other groups.  The same search
+ * passes changed defaults to the records (topic_defaults.h).
  */
 #ifndef RAFTD_KAFKA_TOPICS_PARTITION_CACHE_H
 #define RAFTD_KAFKA_TOPICS_PARTITION_CACHE_H
@@ -55,6 +56,8 @@ struct topic {
 	uint64_t id;
 	/* value of cluster_changes() when the record was last read */
 	uint64_t checked;
+	/* revision of the defaults that the leader's record agreed with */
+	uint64_t defaults_rev;
 	/* ID of the last Metadata response that included this topic */
 	uint64_t list_id;
 	/* is_created[i]: the group layout.group[i] has all of its partitions of

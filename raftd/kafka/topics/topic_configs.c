@@ -8,75 +8,88 @@
 
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/topics/batch_limit.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 
 #define CHANGES_MAX 256 /* per topic; Kafka has far fewer settings */
 
-unsigned
-configs_replicas(const struct kafka *k)
-{
-	const struct streams *s = cluster_local(k);
-
-	return s == NULL ? 1 : cluster_count_copies(s);
-}
-
 /* Return a majority, but no more replicas than Metadata lists for the topic. */
 static unsigned
-count_min_insync(const struct kafka *k, const struct topic_settings *s)
+count_min_insync(const struct kafka *k, const struct partition_record *layout)
 {
-	const unsigned majority = configs_replicas(k) / 2 + 1;
-	const unsigned factor = settings_factor(s);
+	const unsigned majority = topics_cluster(k, layout).replicas / 2 + 1;
+	const unsigned factor = settings_factor(&layout->settings);
 
 	return factor != 0 && factor < majority ? factor : majority;
 }
 
-/* Write the default of a setting if the server determines it. */
+/* Describe one setting.  Return false if it is not listed. */
 static bool
-get_server_value(const struct kafka *k, const struct topic_settings *s,
-    const char *name, char value[TOPIC_GIVEN_MAX])
+describe(const struct kafka *k, const struct partition_record *layout,
+    const struct known_setting *one, struct config *c,
+    char value[TOPIC_GIVEN_MAX])
 {
-	size_t n;
+	const struct topic_settings *s = &layout->settings;
+	const bool is_set = settings_describe(s, one, value);
 
-	if (strcmp(name, "max.message.bytes") == 0)
-		n = k->process.value_len_max;
-	else if (strcmp(name, "min.insync.replicas") == 0)
-		n = count_min_insync(k, s);
-	else
-		return false;
-	return snprintf(value, TOPIC_GIVEN_MAX, "%zu", n) > 0;
+	*c = (struct config){.name = one->name,
+	    .value = !is_set && one->nominal != NULL ? one->nominal : value,
+	    .type = one->type,
+	    .source = SOURCE_STATIC};
+	if (strcmp(one->name, "max.message.bytes") == 0) {
+		(void)snprintf(
+		    value, TOPIC_GIVEN_MAX, "%zu", batch_limit_of_topic(k, s));
+		c->note = "the limit that applies, even if a higher one was "
+			  "set: see raftd --value-max";
+	} else if (strcmp(one->name, "min.insync.replicas") == 0 && !is_set) {
+		(void)snprintf(
+		    value, TOPIC_GIVEN_MAX, "%u", count_min_insync(k, layout));
+	} else {
+		c->source = SOURCE_DEFAULT;
+	}
+	if (is_set)
+		c->source = settings_is_inherited(s, one) ? SOURCE_CLUSTER
+							  : SOURCE_TOPIC;
+	return is_set || !one->is_hidden;
 }
 
 void
-configs_list(const struct kafka *k, const struct topic_settings *s,
-    void (*put)(const struct config *, void *ctx), void *ctx)
+configs_list(const struct kafka *k, const struct partition_record *layout,
+    config_cb *put, void *ctx)
 {
-	char value[TOPIC_GIVEN_MAX], note[80];
+	char value[TOPIC_GIVEN_MAX];
+	struct config c;
 
-	(void)snprintf(note, sizeof(note),
-	    "raftd --value-max limits batches to %zu bytes",
-	    k->process.value_len_max);
+	for (const struct known_setting *one = known_settings;
+	     one->name != NULL; one++)
+		if (describe(k, layout, one, &c, value))
+			put(&c, ctx);
+}
+
+void
+configs_list_defaults(const struct kafka *k, config_cb *put, void *ctx)
+{
+	struct partition_record layout = {.settings = TOPIC_SETTINGS_DEFAULT};
+	char value[TOPIC_GIVEN_MAX];
+	struct config c;
+
+	if (k->defaults.rev != 0)
+		layout.settings = k->defaults.values.settings;
 	for (const struct known_setting *one = known_settings;
 	     one->name != NULL; one++) {
-		struct config c = {
-		    .name = one->name, .value = value, .type = one->type};
-
-		if (settings_describe(s, one, value))
-			c.source = SOURCE_TOPIC;
-		else if (get_server_value(k, s, one->name, value))
-			c.source = SOURCE_STATIC;
-		else
-			c.source = SOURCE_DEFAULT;
-		if (c.source == SOURCE_DEFAULT && one->nominal != NULL)
-			c.value = one->nominal;
-		if (strcmp(one->name, "max.message.bytes") == 0)
-			c.note = note;
+		if (one->default_name == NULL ||
+		    !describe(k, &layout, one, &c, value))
+			continue;
+		c.name = one->default_name;
+		if (c.source == SOURCE_TOPIC)
+			c.source = SOURCE_CLUSTER;
 		put(&c, ctx);
 	}
 }
 
 const char *
-configs_read_changes(
-    struct request *r, bool is_incremental, struct settings_draft *d)
+configs_read_changes(struct request *r, bool is_incremental,
+    config_apply *apply, struct settings_cluster c, struct settings_draft *d)
 {
 	const char *why = NULL;
 	struct mp_span name, value;
@@ -91,11 +104,10 @@ configs_read_changes(
 		/* Each change takes time in proportion to all settings. */
 		if (why == NULL && n > CHANGES_MAX)
 			why = "too many settings for one topic";
-		if (why == NULL && d != NULL)
-			why = settings_apply(topics_cluster(r->kafka), d,
-			    operation, name, value);
+		if (why == NULL && apply != NULL)
+			why = apply(c, d, operation, name, value);
 	}
-	return why != NULL || d == NULL ? why : settings_check(&d->settings);
+	return why;
 }
 
 /* ---- CreateTopics -------------------------------------------------------- */
@@ -103,15 +115,52 @@ configs_read_changes(
 void
 configs_read_new(struct request *r, struct part *p)
 {
+	struct settings_cluster c = topics_cluster(r->kafka, NULL);
 	struct settings_draft d;
 	const char *why;
 
+	/* The topic gets only groups that are large enough for its settings. */
+	if (topics_is_name(p->topic) && topics_factor_max(p) > c.replicas)
+		c.replicas = topics_factor_max(p);
 	settings_begin_with_factor(
-	    &d, r->kafka->cluster.level >= FSM_LEVEL_CLUSTER ? p->factor : 0);
-	why = configs_read_changes(r, false, &d);
+	    &d, c.level >= FSM_LEVEL_CLUSTER ? p->factor : 0);
+	why = configs_read_changes(r, false, settings_apply, c, &d);
 	if (why != NULL)
 		topics_set_error(p, KAFKA_INVALID_CONFIG, why);
 	partition_record_begin(&p->records, &d.settings);
+}
+
+bool
+configs_finish_new(struct part *p)
+{
+	struct partition_record given = {.settings = TOPIC_SETTINGS_DEFAULT};
+	struct settings_draft d;
+	const char *why;
+
+	if (p->records.len > 0 &&
+	    partition_record_read_settings(
+		mp_span(p->records.data, p->records.len), &given) < 0)
+		p->records.failed = true;
+	if (p->records.failed) {
+		topics_set_error(
+		    p, KAFKA_UNKNOWN_SERVER_ERROR, "out of memory");
+		partition_record_release(&given);
+		return false;
+	}
+	settings_begin(&d, &given.settings);
+	partition_record_release(&given);
+	why = settings_finish(topics_cluster(p->request->kafka, NULL), &d);
+	p->copies = settings_copies_min(&d.settings);
+	if (why == NULL && p->copies > topics_factor_max(p))
+		why = "min.insync.replicas exceeds a majority of each stream "
+		      "group that the topic can use";
+	if (why != NULL)
+		topics_set_error(p, KAFKA_INVALID_CONFIG, why);
+	if (p->copies < p->factor) /* a low level stores no factor */
+		p->copies = p->factor;
+	mp_buf_reset(&p->records);
+	partition_record_begin(&p->records, &d.settings);
+	return why == NULL;
 }
 
 struct created_list {
@@ -148,7 +197,7 @@ configs_put_created(struct request *r, const struct part *p)
 		return;
 	}
 	mp_buf_init(&list.elements);
-	configs_list(r->kafka, &layout.settings, put_created_cb, &list);
+	configs_list(r->kafka, &layout, put_created_cb, &list);
 	field_put_list(r, &r->out, list.count, &list.elements);
 	mp_buf_release(&list.elements);
 	partition_record_release(&layout);

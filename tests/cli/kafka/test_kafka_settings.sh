@@ -1,6 +1,6 @@
 #!/bin/sh
 # test_kafka_settings.sh: the origin of settings, max.message.bytes and
-# LogAppendTime.
+# timestamps.
 . "$(dirname "$0")/../../common/lib.sh"
 small_segments
 
@@ -20,6 +20,7 @@ step() { # STEP
 }
 is "DescribeConfigs returns what was set, and only that" "$(step origins)" ok
 is "max.message.bytes and --value-max limit a batch" "$(step sizes)" ok
+is "the limits for timestamps apply" "$(step time_limits)" ok
 is "a record without a key is refused with a message" "$(step missing_key)" ok
 is "LogAppendTime holds for retries, searches, old clients and compaction" \
     "$(step append_time)" ok

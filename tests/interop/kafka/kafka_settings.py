@@ -12,7 +12,7 @@ import kafka_raw as raw
 client = raw.Client(sys.argv[1])
 SET, RESET, APPEND, SUBTRACT = range(4)
 TOPIC, STATIC, DEFAULT = 1, 4, 5
-TOO_LARGE, INVALID_CONFIG, INVALID_RECORD = 10, 40, 87
+TOO_LARGE, INVALID_TIMESTAMP, INVALID_CONFIG, INVALID_RECORD = 10, 32, 40, 87
 APPEND_TIME = 8
 
 
@@ -120,10 +120,29 @@ def sizes():
     check(produce("small", batch(b"k", bytes(201)))[0], 0)
 
     check(create("huge", {"max.message.bytes": "50000000"}), 0)
-    check(own("huge"), {"max.message.bytes": "50000000"})
-    assert b"65536" in describe("huge")["max.message.bytes"][6]
+    check(own("huge"), {"max.message.bytes": "65536"})
     error, _, _, message = produce("huge", batch(b"k", bytes(70000)))
     check((error, b"--value-max" in message), (TOO_LARGE, True))
+
+
+def time_limits():
+    def write(topic, *stamps):
+        return produce(topic, raw.pack_batch(list(stamps)))[0]
+
+    now, hour = int(time.time() * 1000), 3600000
+    after, before, both = ("message.timestamp.%s.max.ms" % kind
+                           for kind in ("after", "before", "difference"))
+    check(create("timely", {after: str(hour)}), 0)
+    check(write("timely", 1000, now + hour // 2), 0)
+    check(write("timely", now, now + 2 * hour, now), INVALID_TIMESTAMP)
+    check(change("timely", before, SET, str(hour)), 0)
+    check(write("timely", now, now - 2 * hour), INVALID_TIMESTAMP)
+    check(write("timely", -1), 0)
+    check(change("timely", "message.timestamp.type", SET, "LogAppendTime"), 0)
+    check(write("timely", 1000, now + 2 * hour), 0)
+    check(create("either", {both: str(hour), after: str(3 * hour)}), 0)
+    check(write("either", now + 2 * hour), 0)
+    check(write("either", now - 2 * hour), INVALID_TIMESTAMP)
 
 
 def missing_key():

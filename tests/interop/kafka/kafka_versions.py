@@ -189,7 +189,7 @@ def topics():
     expect(describe(name="twice"), error=UNKNOWN_TOPIC)
     for v in each_version("CreatePartitions"):
         more = dict(name=made["name"], count=v + 3, assigned=None)
-        bad = dict(more, assigned=[dict(nodes=[1])])
+        bad = dict(more, assigned=[dict(nodes=[12345])])
         bad, got = ask("CreatePartitions", v, topics=[bad, more])["topics"]
         expect(bad, error=39)
         expect(got, name=made["name"], error=0, text=None)

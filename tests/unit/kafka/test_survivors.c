@@ -196,6 +196,7 @@ run(void)
 	const struct survivors_options o = {.dirty = dirty,
 	    .purge = end,
 	    .len_max = len_max,
+	    .former_len_max = len_max,
 	    .emit = store,
 	    .ctx = &pieces};
 	struct survivors s;

@@ -16,7 +16,7 @@ static struct settings_draft draft;
 static void
 setup(void)
 {
-	cluster = (struct settings_cluster){FSM_LEVEL_TIMERS, 3};
+	cluster = (struct settings_cluster){FSM_LEVEL_TIMERS, 3, NULL};
 	settings_begin(&draft, NULL);
 }
 
@@ -136,6 +136,7 @@ static const struct {
     {"max.compaction.lag.ms", "0", NULL},
     {"message.timestamp.type", "logappendtime", NULL},
     {"message.timestamp.after.max.ms", "1000", NULL},
+    {"internal.segment.bytes", "100", "100"},
     {"no.such", "1", NULL},
 };
 #define VALUES ((int)(sizeof(values) / sizeof(values[0])))
@@ -258,6 +259,75 @@ START_TEST(test_long_settings_are_refused)
 }
 END_TEST
 
+START_TEST(test_time_limits_need_their_level)
+{
+	cluster.level = FSM_LEVEL_YEARS - 1;
+	ck_assert(!apply(SETTING_SET, "message.timestamp.after.max.ms", "5"));
+	cluster.level = FSM_LEVEL_YEARS;
+	ck_assert(apply(SETTING_SET, "message.timestamp.after.max.ms", "5"));
+	ck_assert_uint_eq(settings_future_ms_max(&draft.settings), 5);
+}
+END_TEST
+
+/* Change a default, or remove it if `value` is NULL.  Then update the draft. */
+static void
+change_default(const char *name, const char *value)
+{
+	static struct settings_draft defaults;
+
+	if (cluster.defaults == NULL)
+		settings_begin(&defaults, NULL);
+	cluster.level = FSM_LEVEL_YEARS;
+	cluster.defaults = &defaults.settings;
+	ck_assert_ptr_null(settings_apply_default(cluster, &defaults,
+	    value != NULL ? SETTING_SET : SETTING_RESET, span_of(name),
+	    span_of(value)));
+	ck_assert_ptr_null(settings_finish(cluster, &draft));
+	ck_assert_uint_eq(group_for_old_raftctl(record()), 8);
+}
+
+START_TEST(test_topic_follows_the_defaults)
+{
+	change_default("log.retention.ms", "70");
+	change_default("log.retention.bytes", "9");
+	change_default("log.cleanup.policy", "");
+	ck_assert_uint_eq(draft.settings.retention_ms, 0);
+	change_default("log.retention.ms", "80");
+	change_default("log.cleanup.policy", "compact,delete");
+	ck_assert_uint_eq(draft.settings.retention_ms, 80);
+	ck_assert_uint_eq(draft.settings.retention_bytes, 9);
+	change_default("log.cleanup.policy", NULL);
+	change_default("log.retention.ms", NULL);
+	change_default("log.retention.bytes", NULL);
+	ck_assert_str_eq(record(), "604800000 0 3=7,8");
+}
+END_TEST
+
+START_TEST(test_own_values_do_not_follow_the_defaults)
+{
+	change_default("log.retention.ms", "70");
+	ck_assert(apply(SETTING_SET, "retention.ms", "70"));
+	ck_assert(apply(SETTING_SET, "retention.bytes", "-1"));
+	ck_assert(apply(SETTING_SET, "max.compaction.lag.ms", "5"));
+	change_default("log.retention.ms", "1");
+	change_default("log.retention.bytes", "1");
+	change_default("log.cleaner.min.compaction.lag.ms", "6");
+	ck_assert_uint_eq(draft.settings.retention_ms, 70);
+	ck_assert_uint_eq(draft.settings.retention_bytes, 0);
+	ck_assert_uint_eq(draft.settings.lag_ms, 0);
+}
+END_TEST
+
+/* An older raftsnap can bring such a topic from another cluster. */
+START_TEST(test_inherited_value_stays_in_a_cluster_without_defaults)
+{
+	change_default("log.retention.ms", "-1");
+	cluster.defaults = NULL;
+	ck_assert_ptr_null(settings_finish(cluster, &draft));
+	ck_assert_uint_eq(draft.settings.retention_ms, 0);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -274,6 +344,11 @@ main(void)
 	    SETTING_SET, SETTING_ADD + 1);
 	tcase_add_test(t, test_stream_group_gets_the_largest_lag);
 	tcase_add_test(t, test_long_settings_are_refused);
+	tcase_add_test(t, test_time_limits_need_their_level);
+	tcase_add_test(t, test_topic_follows_the_defaults);
+	tcase_add_test(t, test_own_values_do_not_follow_the_defaults);
+	tcase_add_test(
+	    t, test_inherited_value_stays_in_a_cluster_without_defaults);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

@@ -1,0 +1,31 @@
+/*
+ * batch_limit.h - the size limits for batches of records.
+ *
+ * max.message.bytes decides, up to the limit of the server.  That limit is
+ * raftd's --value-max if an operator has set it, and otherwise 16 MiB.
+ *
+ * A stream group of any feature level stores such batches.  Older gateways,
+ * however, cannot compact them.  --value-max therefore always applies until the
+ * first group, which has all servers, is at level 15.
+ */
+#ifndef RAFTD_KAFKA_TOPICS_BATCH_LIMIT_H
+#define RAFTD_KAFKA_TOPICS_BATCH_LIMIT_H
+
+#include <stddef.h>
+
+#include "raftctl/lib/wire/mp.h"
+
+struct kafka;
+struct topic_settings;
+
+size_t batch_limit_of_server(const struct kafka *);
+/* Return the limit that a topic applies and reports.  Settings can be NULL. */
+size_t batch_limit_of_topic(
+    const struct kafka *, const struct topic_settings *);
+/*
+ * Return the limit for what a write stores in a topic.  It is never less than
+ * --value-max, because old messages and raftctl's values are joined.
+ */
+size_t batch_limit_of_write(const struct kafka *, struct mp_span topic);
+
+#endif

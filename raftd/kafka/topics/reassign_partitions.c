@@ -1,0 +1,215 @@
+/*
+ * reassign_partitions.c - AlterPartitionReassignments and
+ * ListPartitionReassignments.
+ *
+ * No data moves, so a reassignment is complete with its response.  Lists of a
+ * new length change the replication factor of the whole topic.  Their servers
+ * are then ignored, because Terraform picks them at random.  A list of the same
+ * length is meant as a move.  It is refused unless the copies already exist.
+ *
+ * The requests are offered at every feature level.  Without them, Terraform
+ * would delete a topic to change its factor.
+ */
+#include "raftd/kafka/cluster/kafka_fields.h"
+#include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/kafka.h"
+#include "raftd/kafka/topics/assigned_replicas.h"
+#include "raftd/kafka/topics/kafka_topics.h"
+#include "raftd/kafka/topics/listed_replicas.h"
+
+/* Keep the list in p->records until the right for the topic is checked. */
+static void
+keep_replicas(struct request *r, struct part *p)
+{
+	const uint8_t *from = r->reader.p;
+
+	field_skip_numbers(r);
+	if (!r->reader.is_bad)
+		mp_put_raw(&p->records, from, (size_t)(r->reader.p - from));
+}
+
+static bool
+read_replicas(struct request *r, struct part *p)
+{
+	struct assignment a = {.nodes = 0};
+
+	r->reader = kt_reader(mp_span(p->records.data, p->records.len));
+	if (p->records.failed)
+		topics_set_error(
+		    p, KAFKA_UNKNOWN_SERVER_ERROR, "out of memory");
+	else if (field_peek_count(r) < 0) /* a request to cancel */
+		topics_set_error(
+		    p, KAFKA_NO_REASSIGNMENT, "no reassignment is in progress");
+	assignment_read(r, &a);
+	assignment_store(p, &a);
+	return p->error == KAFKA_NONE;
+}
+
+/* Check one partition.  Return true if its list has a new length. */
+static bool
+check_partition(struct request *r, struct part *p)
+{
+	const struct topic *t = topics_get(r, p);
+	const struct streams *s = NULL;
+
+	if (t == NULL)
+		return false;
+	if (p->number >= 0 && (uint32_t)p->number < t->layout.parts)
+		s = cluster_streams(r->kafka,
+		    partition_record_group(&t->layout, (uint32_t)p->number));
+	if (s == NULL) {
+		topics_set_error(p, KAFKA_UNKNOWN_TOPIC, "no such partition");
+		return false;
+	}
+	if (!read_replicas(r, p))
+		return false;
+	if (p->factor ==
+	    replicas_count(s, settings_factor(&t->layout.settings))) {
+		if (!assignment_fits(p, s))
+			topics_set_error(p, KAFKA_INVALID_ASSIGNMENT,
+			    "a partition moves only with its stream group: use "
+			    "'raftctl group move'");
+	} else if (r->keeps_factors) {
+		topics_set_error(p, KAFKA_INVALID_REPLICATION,
+		    "the request does not allow a new replication factor");
+	} else {
+		return true;
+	}
+	return false;
+}
+
+/* Store p->factor in the record of the topic. */
+static void
+change_factor(struct request *r, struct part *p)
+{
+	const struct topic *t = partitions_topic_of(p);
+	const struct settings_cluster c = topics_cluster(r->kafka, &t->layout);
+	struct settings_draft d;
+	const char *why;
+
+	settings_begin(&d, &t->layout.settings);
+	if (c.level < FSM_LEVEL_CLUSTER)
+		why = "changing the replication factor needs feature level 14: "
+		      "upgrade all servers";
+	else if (p->factor > c.replicas)
+		why = "a stream group of the topic has fewer replicas: use "
+		      "'raftctl group grow'";
+	else
+		why = settings_set_factor(&d, p->factor);
+	if (why != NULL)
+		topics_set_error(p, KAFKA_INVALID_ASSIGNMENT, why);
+	else
+		topics_change(r, p, t, &d.settings);
+}
+
+/*
+ * Handle the parts of one topic.  Those that change the factor become due, and
+ * the first of them writes the record.
+ */
+static void
+reassign_topic(struct request *r, struct part *from, const struct part *end)
+{
+	struct part *first = NULL;
+
+	for (struct part *p = from; p < end; p++) {
+		p->is_due = check_partition(r, p);
+		if (p->is_due && first == NULL)
+			first = p;
+	}
+	if (first == NULL)
+		return;
+	for (const struct part *p = from; p < end; p++)
+		if (p->factor != 0 && p->factor != first->factor)
+			topics_set_error(first, KAFKA_INVALID_ASSIGNMENT,
+			    "all partitions of a topic must have the same "
+			    "number of replicas");
+	if (first->error == KAFKA_NONE)
+		change_factor(r, first);
+}
+
+static void
+reassign_topics(struct request *r)
+{
+	for (uint32_t i = 0, end = 0; i < r->parts; i = end) {
+		while (end < r->parts &&
+		       r->part[end].topic_number == r->part[i].topic_number)
+			end++;
+		reassign_topic(r, r->part + i, r->part + end);
+	}
+}
+
+static void
+alter_reassignments_start(struct request *r)
+{
+	(void)kt_i32(&r->reader); /* timeout */
+	r->keeps_factors = r->version >= 1 && kt_i8(&r->reader) == 0;
+	if (request_read_parts(r, 4 + 1, keep_replicas) && field_end_request(r))
+		topics_look_up(r, PARTITIONS_LEADER, reassign_topics);
+}
+
+/* Give the result of each write to the other parts that depend on it. */
+static void
+share_results(struct request *r)
+{
+	const struct part *first = NULL;
+
+	for (uint32_t i = 0; i < r->parts; i++) {
+		struct part *p = &r->part[i];
+
+		if (!p->is_due)
+			continue;
+		if (first == NULL || first->topic_number != p->topic_number)
+			first = p;
+		p->error = first->error;
+		p->data = first->data;
+	}
+}
+
+static void
+put_reassigned(struct request *r, const struct part *p)
+{
+	kt_put_i16(&r->out, (int16_t)p->error);
+	field_put_text(r, &r->out, p->data);
+}
+
+static void
+alter_reassignments_respond(struct request *r)
+{
+	share_results(r);
+	request_put_throttle_time(r, 0);
+	if (r->version >= 1)
+		kt_put_i8(&r->out, (int8_t)!r->keeps_factors);
+	kt_put_i16(&r->out, KAFKA_NONE);
+	field_put_str(r, &r->out, NULL);
+	request_put_parts(r, put_reassigned);
+	field_put_end(r, &r->out);
+	request_respond(r);
+}
+
+static void
+list_reassignments_start(struct request *r)
+{
+	(void)kt_i32(&r->reader); /* timeout */
+	for (int32_t n = field_count(r, 1); n > 0 && !r->reader.is_bad; n--) {
+		(void)field_text(r);
+		field_skip_numbers(r);
+		field_end(r);
+	}
+	if (!field_end_request(r))
+		return;
+	request_put_throttle_time(r, 0);
+	kt_put_i16(&r->out, KAFKA_NONE);
+	field_put_str(r, &r->out, NULL);
+	field_put_count(r, &r->out, 0);
+	field_put_end(r, &r->out);
+	request_respond(r);
+}
+
+const struct api_handler alter_reassignments_handler = {
+    .start = alter_reassignments_start,
+    .respond = alter_reassignments_respond,
+};
+
+const struct api_handler list_reassignments_handler = {
+    .start = list_reassignments_start,
+};
