@@ -68,6 +68,8 @@ extern const struct api_handler describe_log_dirs_handler;
 extern const struct api_handler create_topics_handler;
 extern const struct api_handler delete_topics_handler;
 extern const struct api_handler metadata_handler;
+extern const struct api_handler alter_reassignments_handler;
+extern const struct api_handler list_reassignments_handler;
 
 /* transactions/ */
 extern const struct api_handler init_producer_id_handler;
@@ -318,6 +320,18 @@ const struct api api_table[] = {
 	.version_max = 1,
 	.compact_from = 1,
 	.handler = &incremental_alter_configs_handler},
+    {.name = "AlterPartitionReassignments",
+	.needs = NEEDS_WHOLE_TOPIC,
+	.key = 45,
+	.version_max = 1,
+	.compact_from = COMPACT_ALWAYS,
+	.handler = &alter_reassignments_handler},
+    {.name = "ListPartitionReassignments",
+	.needs = NEEDS_NOTHING,
+	.key = 46,
+	.version_max = 0,
+	.compact_from = COMPACT_ALWAYS,
+	.handler = &list_reassignments_handler},
     {.name = "OffsetDelete",
 	.needs = NEEDS_WRITE_GROUP,
 	.key = 47,

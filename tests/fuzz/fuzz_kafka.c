@@ -411,6 +411,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		start_gateway();
 	if (size > 60000)
 		return 0;
+	kafka.defaults.rev = 0;
 	is_stranger = memmem(data, size, "stranger", 8) != NULL;
 	kafka.process.has_logins =
 	    is_stranger || memmem(data, size, "login", 5) != NULL;
