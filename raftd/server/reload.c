@@ -183,6 +183,7 @@ reload_get_gateway_options(
 	    .is_insecure = c->insecure,
 	    .access_version = s->access_version,
 	    .value_len_max = c->host.value_len_max,
+	    .batch_len_max = c->host.batch_len_max,
 	    .client_output_max = c->client_output_max,
 	    .connections_max = c->connections_max};
 	conf_tls(c, &o->tls, &peer);

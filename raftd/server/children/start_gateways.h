@@ -16,6 +16,7 @@
  * gateway starts, and after each change of the settings:
  *	socket		address at which the gateway connects to raftd
  *	value_max	maximum length of a value
+ *	batch_max	maximum length of a Kafka batch; 0: value_max
  *	connections	limit of connected clients
  *	progress_ms	interval of progress notifications for etcd's watches
  *	request_max	maximum size of a request; 0: derived from value_max
@@ -57,6 +58,7 @@ struct gateway_options {
 	int listener;
 	const char *socket;
 	uint64_t value_len_max, connections_max, client_output_max;
+	uint64_t batch_len_max;
 	uint64_t progress_ms, request_max, txn_ops_max;
 	uint64_t partitions, election_ms;
 	bool creates;
