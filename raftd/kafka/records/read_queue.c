@@ -10,6 +10,7 @@
 #include "raftd/gateway_common/connection.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/topics/batch_limit.h"
 
 /* interval of the checks for free memory */
 #define RETRY_NS (10 * TIMER_MS)
@@ -84,11 +85,12 @@ reads_add(struct part *p, size_t len, void (*start)(struct part *))
 	const struct kafka *k = p->request->kafka;
 	struct group_reads *g = group_of(p);
 	struct read_queue *q = k->reads;
+	const size_t batch_len = batch_limit_of_write(k, p->topic);
 
 	assert(p->read.len == 0);
 	/* raftd returns at least one batch, however little was requested. */
-	if (len < k->process.value_len_max)
-		len = k->process.value_len_max;
+	if (len < batch_len)
+		len = batch_len;
 	p->read = (struct part_read){start, len + WIRE_OVERHEAD_MAX, false};
 	p->request->reads++;
 	if (q->waiting == 0 && has_room(g, p) && !reads_lack_memory(k)) {
