@@ -306,6 +306,7 @@ struct changes {
 	const struct setting_change *change;
 	unsigned count;
 	struct settings_cluster cluster;
+	struct settings_draft defaults; /* memory of cluster.defaults */
 };
 
 static enum wire_status
@@ -323,7 +324,7 @@ apply_changes(
 			    "cannot set '%.*s': %s", (int)one->name.len,
 			    (const char *)one->name.p, why);
 	}
-	why = settings_check(&d->settings);
+	why = settings_finish(ch->cluster, d);
 	return why == NULL ? WIRE_OK : topic_fail(c, WIRE_USAGE, "%s", why);
 }
 
@@ -428,9 +429,37 @@ change_record(struct topic_cluster *c, struct found_topic *t,
 }
 
 static enum wire_status
-read_cluster(struct topic_cluster *c, const struct found_topic *t,
-    struct settings_cluster *out)
+read_defaults(struct topic_cluster *c, struct changes *ch)
 {
+	struct partition_record record;
+	struct topic_key k;
+	const enum wire_status st = topic_get(c, own_key(DEFAULTS_KEY), &k);
+
+	if (st != WIRE_OK || k.rev == 0)
+		return st;
+	if (partition_record_read_settings(k.value, &record) < 0)
+		return topic_fail(
+		    c, WIRE_DATA, "the key '" DEFAULTS_KEY "' is invalid");
+	settings_begin(&ch->defaults, &record.settings);
+	partition_record_release(&record);
+	ch->cluster.defaults = &ch->defaults.settings;
+	return WIRE_OK;
+}
+
+static bool
+sets_min_insync(const struct changes *ch)
+{
+	for (unsigned i = 0; i < ch->count; i++)
+		if (mp_span_eq(ch->change[i].name, "min.insync.replicas"))
+			return true;
+	return false;
+}
+
+static enum wire_status
+read_cluster(
+    struct topic_cluster *c, const struct found_topic *t, struct changes *ch)
+{
+	struct settings_cluster *out = &ch->cluster;
 	enum wire_status st = topic_read_status(c, c->first);
 	struct topic_group *g;
 
@@ -440,10 +469,14 @@ read_cluster(struct topic_cluster *c, const struct found_topic *t,
 		    "changing a topic needs feature level 5: upgrade all "
 		    "servers");
 	STAILQ_FOREACH (g, &c->groups, link)
-		if (st == WIRE_OK && out->replicas == 0 &&
-		    has_partitions(t, g) && topic_read_status(c, g) == WIRE_OK)
+		if (st == WIRE_OK && has_partitions(t, g) &&
+		    (out->replicas == 0 || sets_min_insync(ch)) &&
+		    topic_read_status(c, g) == WIRE_OK &&
+		    (out->replicas == 0 || g->replicas < out->replicas))
 			out->replicas = (uint32_t)g->replicas;
-	return st;
+	return st == WIRE_OK && out->level >= FSM_LEVEL_YEARS
+		   ? read_defaults(c, ch)
+		   : st;
 }
 
 static enum wire_status
@@ -455,7 +488,7 @@ configure_kafka_topic(
 	uint64_t began_ms;
 
 	if (st == WIRE_OK)
-		st = read_cluster(c, t, &ch->cluster);
+		st = read_cluster(c, t, ch);
 	if (st == WIRE_OK)
 		st = change_record(c, t, ch, &d);
 	if (st == WIRE_NOSPACE) {

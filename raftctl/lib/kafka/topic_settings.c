@@ -592,11 +592,3 @@ settings_keep_inherited(struct settings_draft *d)
 {
 	(void)replace_given(d, INHERITED, NULL);
 }
-
-const char *
-settings_check(const struct topic_settings *s)
-{
-	return has_valid_lags(s) ? NULL
-				 : "min.compaction.lag.ms must not exceed "
-				   "max.compaction.lag.ms";
-}

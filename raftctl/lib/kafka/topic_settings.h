@@ -71,7 +71,6 @@ const char *settings_apply_default(struct settings_cluster,
  * topic lacks, and check that the settings agree.  Return as above.
  */
 const char *settings_finish(struct settings_cluster, struct settings_draft *);
-const char *settings_check(const struct topic_settings *);
 /* Make the inherited values the topic's own. */
 void settings_keep_inherited(struct settings_draft *);
 bool settings_equal(

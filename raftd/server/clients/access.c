@@ -891,7 +891,9 @@ manages_topic(struct need *n, const struct fsm_touch *t)
 		return mp_span_eq(t->name, REGISTRY_PREFIX) &&
 		       t->from.p == NULL && t->to.p == NULL &&
 		       has_topic_right(n, RIGHT_READ, topic);
-	return t->object == FSM_KEY && own_keys_find_topic(t->name, &topic) &&
+	return t->object == FSM_KEY &&
+	       (mp_span_eq(t->name, DEFAULTS_KEY) ||
+		   own_keys_find_topic(t->name, &topic)) &&
 	       has_topic_right(n, RIGHT_READ, topic);
 }
 
