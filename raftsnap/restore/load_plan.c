@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/kafka/topic_settings.h"
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftctl/lib/wire/feature_level.h"
 #include "raftsnap/base/errors.h"
@@ -559,6 +560,7 @@ load_put_record(
 	const struct partition_record *layout =
 	    j->mode == LOAD_REPAIR ? &j->live.layout : &j->saved.layout;
 	uint32_t group[PARTITION_GROUPS_MAX];
+	struct settings_draft d;
 
 	memcpy(group, layout->group, sizeof(group));
 	for (uint32_t i = 0; i < j->parts; i++) {
@@ -567,8 +569,12 @@ load_put_record(
 		if (p->to != NULL && (j->mode == LOAD_NEW || is_lost(l, j, p)))
 			group[layout->at[p->number]] = p->to->id;
 	}
+	/* The defaults of this cluster could delete the restored records. */
+	settings_begin(&d, &layout->settings);
+	if (j->mode != LOAD_REPAIR)
+		settings_keep_inherited(&d);
 	mp_buf_init(b);
-	partition_record_move(b, &layout->settings, layout, group);
+	partition_record_move(b, &d.settings, layout, group);
 }
 
 /* Check that the record in the cluster is the one of an interrupted run. */
