@@ -1,0 +1,57 @@
+#!/bin/sh
+# test_kafka_defaults.sh: topics without a value of their own follow the
+# defaults of the cluster.
+. "$(dirname "$0")/../../common/lib.sh"
+small_segments
+
+python=$(find_python msgpack)
+if [ -z "$python" ]; then
+	skip "defaults" "python3-msgpack is missing"
+	end
+fi
+step() { # STEP [ARGUMENT...]
+	"$python" -B "$top/tests/interop/kafka/kafka_admin.py" "$(kafka_of 1)" \
+	    "$@" 2>&1
+}
+retention_of() { # TOPIC
+	raftctl -j topic show "$1" | jq -r '.settings["retention.ms"]'
+}
+keeps_all() { # TOPIC
+	RAFT_GROUP=streams "$python" "$top/tests/common/rpc.py" \
+	    "$(client_of 1)" call stream.topics "[\"$1\", {}]" |
+	    jq_true '.[-1].topics[0].retention_ms == 0'
+}
+export RAFT_TIMEOUT=30s
+
+rules() { # RULE
+	printf 'uid:%s admin\n%s\n' "$(id -u)" "$1" >"$T/access"
+}
+rules '* write'
+lab -n 1 -- --kafka 127.0.0.1:0 --access "$T/access"
+ok "a new cluster becomes healthy" raftctl wait healthy
+is "new and existing topics get the default, unless they have a value" \
+    "$(step defaults)" ok
+ok "the stream group gets the default" wait_for 30 keeps_all earlier
+raftctl topic set week retention.ms=
+is "raftctl resets a setting to the default" "$(retention_of week)" -1
+
+raftsnap save --streams "$T/backup"
+raftctl topic rm week
+ok "raftsnap restores a topic" raftsnap load --topic week "$T/backup"
+is "the topic keeps its retention, whatever the defaults are" \
+    "$(step reports week retention.ms -1 1)" ok
+
+rules '* write week'
+kill -s HUP "$(pid_of 1)"
+is_refused() {
+	[ "$(step refused_default 31)" = ok ]
+}
+ok "the right to some topics is not enough" wait_for 30 is_refused
+
+lab -n 1 -- --kafka 127.0.0.1:0 --level-max 14
+ok "a cluster at level 14 becomes healthy" raftctl wait healthy
+step make scans max.message.bytes=5000000 >/dev/null
+is "it refuses a default" "$(step refused_default 40)" ok
+is "its topics report --value-max" \
+    "$(step reports scans max.message.bytes 1048576 1)" ok
+end

@@ -1,0 +1,31 @@
+#!/bin/sh
+# test_kafka_replicas.sh: tools can change the replication factor and assign
+# replicas, but get no promise of copies that do not exist.
+# no-tls: its Kafka clients in Python have no certificate
+. "$(dirname "$0")/../../common/lib.sh"
+small_segments
+
+python=$(find_python json)
+if [ -z "$python" ]; then
+	skip "replicas" "python3 is missing"
+	end
+fi
+step() { # STEP [ARGUMENT...]
+	"$python" -B "$top/tests/interop/kafka/kafka_admin.py" "$(kafka_of 1)" \
+	    "$@" 2>&1
+}
+
+lab -n 3 -- --kafka 127.0.0.1:0
+ok "the cluster becomes healthy" raftctl -t 60s wait healthy
+is "each leader is the first replica of its partition" "$(step leaders)" ok
+is "a reassignment changes the replication factor" "$(step factors)" ok
+is "a new partition can have an assignment" "$(step assignments)" ok
+shrink() {
+	for group in streams streams-2 streams-3; do
+		raftctl -t 60s -g $group demote 3 || return
+	done
+	raftctl -t 60s -g streams demote 2
+}
+ok "the groups lose voters" shrink
+is "missing copies are not promised" "$(step small_groups)" ok
+end
