@@ -113,7 +113,7 @@ topics_cluster(const struct kafka *k, const struct partition_record *layout)
 	if (k->defaults.rev == 0)
 		return c;
 	c.defaults = &k->defaults.values.settings;
-	if (c.level < FSM_LEVEL_YEARS) /* the polled level is behind */
+	if (c.level < FSM_LEVEL_YEARS) /* the polled level is outdated */
 		c.level = FSM_LEVEL_YEARS;
 	return c;
 }

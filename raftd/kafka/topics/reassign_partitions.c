@@ -103,8 +103,8 @@ change_factor(struct request *r, struct part *p)
 }
 
 /*
- * Handle the parts of one topic.  Those that change the factor become due, and
- * the first of them writes the record.
+ * Handle the parts of one topic.  A part that changes the factor becomes due.
+ * The first such part writes the record.
  */
 static void
 reassign_topic(struct request *r, struct part *from, const struct part *end)

@@ -9,7 +9,7 @@
  * all its readers know the values that apply.  A request that writes settings
  * first reads the defaults from the leader.  The other topics follow when the
  * leader of one of their groups next searches its topics (partition_cache.h).
- * That write requires the revision of the defaults, so a server that is behind
+ * That write requires the revision of the defaults, so a lagging server
  * cannot bring back an earlier retention.
  */
 #ifndef RAFTD_KAFKA_TOPICS_TOPIC_DEFAULTS_H

@@ -183,6 +183,33 @@ START_TEST(test_note_is_dropped_only_if_its_group_stays_unknown)
 }
 END_TEST
 
+static bool
+needs_defaults(struct mp_span record, uint64_t rev)
+{
+	const struct mp_span key = S(DEFAULTS_KEY);
+	struct mp_buf b;
+
+	ck_assert(partitions_add(&kafka, S("t"), record, rev, REV));
+	if (!defaults_put_update(&b, &kafka, partitions_find(&kafka, S("t"))))
+		return false;
+	/* The write must fail if the defaults have changed again. */
+	ck_assert_ptr_nonnull(memmem(b.data, b.len, key.p, key.len));
+	mp_buf_release(&b);
+	return true;
+}
+
+START_TEST(test_only_a_topic_without_a_value_gets_the_newest_default)
+{
+	ck_assert(!needs_defaults(S("604800000 0 1=2"), REV));
+	defaults_read(&kafka, S("9 0"), 5);
+	ck_assert(needs_defaults(S("604800000 0 1=2"), REV));
+	ck_assert(!needs_defaults(S("7 0 1=2"), REV + 1));
+	defaults_read(&kafka, S("1 0"), 4); /* a stale read */
+	ck_assert(!needs_defaults(
+	    S("9 0 given=inherited:retention.ms; 1=2"), REV + 2));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -195,6 +222,8 @@ main(void)
 	    t, test_creation_waits_for_its_own_note_until_its_timeout);
 	tcase_add_test(t, test_topic_of_another_client_gets_no_partitions);
 	tcase_add_test(t, test_note_is_dropped_only_if_its_group_stays_unknown);
+	tcase_add_test(
+	    t, test_only_a_topic_without_a_value_gets_the_newest_default);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

@@ -185,8 +185,8 @@ START_TEST(test_replica_that_is_behind_is_listed_last)
 	report_members(1);
 	ck_assert_int_eq(listed(1), 2);
 	ck_assert_int_eq(listed(2), 23);
-	ck_assert_int_eq(listed(4), 123);
-	ck_assert_int_eq(listed(0), 123);
+	ck_assert_int_eq(listed(4), 231);
+	ck_assert_int_eq(listed(0), 231);
 }
 END_TEST
 

@@ -28,7 +28,7 @@ static struct partition {
 	unsigned count;
 } old, pieces;
 static uint64_t end, dirty, seed;
-static size_t len_max;
+static size_t len_max, former_len_max;
 /* offset after the record with the current value of a key; 0: no value */
 static uint64_t newest[KEYS];
 static struct batch_maker maker;
@@ -68,6 +68,7 @@ setup(void)
 	end = dirty = 0;
 	seed = 1;
 	len_max = 1 << 20;
+	former_len_max = 0;
 	memset(newest, 0, sizeof(newest));
 	mp_buf_init(&plain);
 	batch_begin(&maker, &plain, 0);
@@ -196,7 +197,7 @@ run(void)
 	const struct survivors_options o = {.dirty = dirty,
 	    .purge = end,
 	    .len_max = len_max,
-	    .former_len_max = len_max,
+	    .former_len_max = former_len_max != 0 ? former_len_max : len_max,
 	    .emit = store,
 	    .ctx = &pieces};
 	struct survivors s;
@@ -333,6 +334,22 @@ START_TEST(test_raised_limit_revives_no_value)
 }
 END_TEST
 
+/* An older release has copied a piece with a large record, and its mark. */
+START_TEST(test_higher_limit_for_batches_revives_no_value)
+{
+	add(0, 1);
+	add(1, 1000);
+	append(CODEC_STRONG);
+	run();
+	add(0, 0);
+	add(2, 1);
+	append(CODEC_NONE);
+	dirty = end;
+	former_len_max = 100;
+	ck_assert_uint_ne(compact(), 3); /* the tombstone stays, or both go */
+}
+END_TEST
+
 START_TEST(test_random_writes_keep_their_newest_values)
 {
 	seed = (uint64_t)_i;
@@ -388,6 +405,7 @@ main(void)
 	tcase_add_loop_test(
 	    t, test_random_writes_keep_their_newest_values, 0, 8);
 	tcase_add_test(t, test_piece_has_one_timestamp_type);
+	tcase_add_test(t, test_higher_limit_for_batches_revives_no_value);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
