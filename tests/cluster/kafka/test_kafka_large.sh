@@ -22,7 +22,8 @@ is_refused() { # TOPIC FILE
 	write "$1" key "$2" 2>&1 | grep -q 'Broker: Message size too large'
 }
 contains() { # TOPIC FILE
-	timeout 60 kcat -b "$(kafka_of 1)" -C -t "$1" -e -q -f %s | cmp -s - "$2"
+	timeout 60 kcat -b "$(kafka_of 1)" -C -t "$1" -e -q -f %s |
+	    cmp -s - "$2"
 }
 cd "$T" || exit 71
 export RAFT_TIMEOUT=60s
