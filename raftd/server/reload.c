@@ -42,8 +42,7 @@ reload_set_limits(struct server *s)
 			    ? TLS_DESCRIPTORS
 			    : 1;
 	struct service_options opt = {
-	    .frame_len_max =
-		host_frame_len_max(&c->host, host_identity(s->host)->streams),
+	    .frame_len_max = s->frame_len_max,
 	    .requests_max = (uint32_t)c->client_requests_max,
 	    .output_bytes_max = c->client_output_max,
 	    .input_bytes_max = SERVICE_INPUT_TOTAL_MAX,

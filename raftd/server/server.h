@@ -68,6 +68,7 @@ struct server {
 	 * it. */
 	struct net_listener internal;
 	char internal_address[HOST_ADDR_MAX];
+	size_t frame_len_max; /* longest message of a client */
 	struct event *timer;
 	uint64_t timer_ns; /* when `timer` fires; UINT64_MAX: never */
 	bool due;	   /* run the next turn without waiting for an event */

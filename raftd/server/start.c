@@ -398,6 +398,7 @@ open_service(struct server *s)
 	unsigned count = s->clients;
 	int ret;
 
+	s->frame_len_max = opt.frame_len_max;
 	if (s->internal.fd >= 0) {
 		s->client[count++] = s->internal;
 		s->internal.fd = -1;
