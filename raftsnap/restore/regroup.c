@@ -12,6 +12,7 @@
 #include "raftd/fsm/kv/store/kvstore.h"
 #include "raftsnap/base/option_values.h"
 #include "raftsnap/state/state.h"
+#include "raftwal/directory/membership.h"
 
 /* An address that no server can have. */
 #define NO_ADDRESS "lost"
@@ -79,6 +80,73 @@ regroup_choose(struct regroup *g, const struct snap_meta *first,
 		has[at] = true;
 	for (unsigned i = 0; i < g->count; i++)
 		g->replicas[i] += has[i];
+}
+
+/* Write a member with the name, the zone and the priority of an old one. */
+static void
+put_member(
+    struct mp_buf *b, const struct new_member *m, const struct tool_member *old)
+{
+	char name[REGISTRY_ADDRESS_MAX], zone[REGISTRY_ADDRESS_MAX];
+
+	(void)snprintf(name, sizeof(name), "%.*s", (int)old->name.len,
+	    (const char *)old->name.p);
+	(void)snprintf(zone, sizeof(zone), "%.*s", (int)old->zone.len,
+	    (const char *)old->zone.p);
+	membership_put(b, &(struct membership_member){.id = m->id,
+			      .voter = 1,
+			      .address = m->address,
+			      .name = name,
+			      .zone = zone,
+			      .priority = old->priority});
+}
+
+void
+regroup_put_config(const struct regroup *g, const struct snap_meta *first,
+    const struct snap_meta *group, const bool *has, struct mp_buf *b)
+{
+	struct tool_member server[TOOL_OLD_MEMBERS_MAX];
+	struct tool_member old[TOOL_OLD_MEMBERS_MAX];
+	const unsigned servers = tool_members(first, server);
+	const unsigned n = tool_members(group, old);
+	struct membership all = {.count = 0};
+
+	for (unsigned i = 0; i < g->count; i++)
+		all.count += has == NULL || has[i];
+	membership_begin(b, &all);
+	for (unsigned i = 0; i < g->count; i++) {
+		struct tool_member same = {
+		    .name = mp_span("", 0), .zone = mp_span("", 0)};
+
+		for (unsigned k = 0; k < n; k++)
+			if (find_same_server(
+				g, server, servers, old[k].address) == (int)i)
+				same = old[k];
+		if (has == NULL || has[i])
+			put_member(b, &g->member[i], &same);
+	}
+	membership_end(b, &all);
+}
+
+uint64_t
+regroup_find_zoneless(const struct regroup *g, const struct snap_meta *first)
+{
+	struct tool_member server[TOOL_OLD_MEMBERS_MAX];
+	const unsigned servers = tool_members(first, server);
+	bool has_zones = false, is_old[TOOL_MEMBERS_MAX] = {false};
+
+	for (unsigned i = 0; i < servers; i++) {
+		const int at =
+		    find_same_server(g, server, servers, server[i].address);
+
+		has_zones |= server[i].zone.len > 0;
+		if (at >= 0)
+			is_old[at] = true;
+	}
+	for (unsigned i = 0; i < g->count && has_zones; i++)
+		if (!is_old[i])
+			return g->member[i].id;
+	return 0;
 }
 
 /* ---- records ----------------------------------------------------------- */

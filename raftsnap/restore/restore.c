@@ -27,7 +27,6 @@
 #include "raftsnap/state/open_snapshot.h"
 #include "raftsnap/state/state.h"
 #include "raftsnap/state/stream_backup.h"
-#include "raftwal/directory/membership.h"
 
 /*
  * Return the argument of --id, or 0 if the option is not set.  Return
@@ -47,28 +46,6 @@ read_id(const struct new_member *m, unsigned n)
 	fprintf(stderr, "raftsnap: --id '%s': no --member has this ID\n",
 	    snaptool.id);
 	return UINT64_MAX;
-}
-
-/*
- * Write a Raft configuration that includes member m[i] if has[i] is true.  If
- * `has` is NULL, include all members.
- */
-static void
-put_config(
-    struct mp_buf *b, const struct new_member *m, unsigned n, const bool *has)
-{
-	struct membership all = {.count = 0};
-
-	for (unsigned i = 0; i < n; i++)
-		all.count += has == NULL || has[i];
-	membership_begin(b, &all);
-	for (unsigned i = 0; i < n; i++)
-		if (has == NULL || has[i])
-			membership_put(
-			    b, &(struct membership_member){.id = m[i].id,
-				   .voter = 1,
-				   .address = m[i].address});
-	membership_end(b, &all);
 }
 
 /* ---- id and revision of the new cluster -------------------------------- */
@@ -247,6 +224,19 @@ report_failure(const char *name, int error)
 		: NULL);
 }
 
+static void
+warn_of_zones(const struct restoring *r)
+{
+	const uint64_t id = regroup_find_zoneless(&r->members, &r->first.meta);
+
+	if (id != 0 && strcmp(snaptool.command, "restore") == 0)
+		fprintf(stderr,
+		    "raftsnap: the old cluster had zones, but no server %llu: "
+		    "give each server with a new ID a zone with 'raftctl tune "
+		    "--zone'\n",
+		    (unsigned long long)id);
+}
+
 /*
  * Write the state r->first as group 1, which every cluster needs.  If the input
  * is the snapshot of a single group, that group becomes group 1, regardless of
@@ -259,7 +249,9 @@ put_first(struct restoring *r, const char *name)
 	int status, error;
 
 	mp_buf_init(&config);
-	put_config(&config, r->members.member, r->members.count, NULL);
+	regroup_put_config(
+	    &r->members, &r->first.meta, &r->first.meta, NULL, &config);
+	warn_of_zones(r);
 	error = regroup_mark_lost(
 	    r->first.fsm, r->restored, r->count, r->lost_cb, &r->lost);
 	if (error == 0)
@@ -298,7 +290,8 @@ place_group(struct restoring *r, const struct tool_input *in,
 		    "the backup is inconsistent: it contains a group that is "
 		    "not in its list of groups (stored in group 1)");
 	regroup_choose(&r->members, &r->first.meta, meta, p->has);
-	put_config(&p->config, m, r->members.count, p->has);
+	regroup_put_config(
+	    &r->members, &r->first.meta, meta, p->has, &p->config);
 	g->count = 0;
 	for (unsigned i = 0; i < r->members.count; i++) {
 		if (!p->has[i])

@@ -158,7 +158,12 @@ tool_members(
 	    mp_get(&map, "members", &list) < 0 || mp_read_array(&list, &n) < 0)
 		return 0;
 	for (uint32_t i = 0; i < n && i < TOOL_OLD_MEMBERS_MAX; i++) {
+		m[i] = (struct tool_member){
+		    .name = mp_span("", 0), .zone = mp_span("", 0)};
 		if (mp_read_mapping(&list, &map) < 0 ||
+		    mp_opt_bytes(&map, "name", &m[i].name, 256) < 0 ||
+		    mp_opt_bytes(&map, "zone", &m[i].zone, 256) < 0 ||
+		    mp_opt_u64(&map, "priority", &m[i].priority) < 0 ||
 		    mp_get_u64(&map, "id", &m[i].id) < 0 ||
 		    mp_get_u64(&map, "voter", &voter) < 0 ||
 		    mp_get_bytes(&map, "address", &m[i].address, 256) < 0)

@@ -49,7 +49,8 @@ void state_digest(const struct fsm_ops *, const struct fsm *, uint8_t out[16]);
 struct tool_member {
 	uint64_t id;
 	bool voter;
-	struct mp_span address; /* points into the configuration */
+	uint64_t priority;
+	struct mp_span address, name, zone; /* point into the configuration */
 };
 unsigned tool_members(
     const struct snap_meta *, struct tool_member[TOOL_OLD_MEMBERS_MAX]);
