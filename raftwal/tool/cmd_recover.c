@@ -18,6 +18,7 @@
 #include "raftwal/repair/recover.h"
 #include "raftwal/repair/undo_append.h"
 #include "raftwal/tool/print.h"
+#include "raftwal/tool/recover_room.h"
 #include "raftwal/tool/stream_replica.h"
 #include "raftwal/tool/waltool.h"
 
@@ -205,6 +206,7 @@ static int
 recover_one_group(struct tool *t, const char *text, size_t len)
 {
 	struct recover_plan plan;
+	struct recover_room room = {.count = 0};
 	struct recover_job job;
 	struct errtext et = {""};
 	int status, error = recover_plan_read(text, len, &plan, &et);
@@ -217,8 +219,11 @@ recover_one_group(struct tool *t, const char *text, size_t len)
 	if (status >= 0)
 		return status;
 	error = check_dir(t, &plan, &job, &et);
-	return error < 0 ? tool_finish(t, error, &et)
-			 : finish_dir(t, &plan, &job);
+	if (error < 0)
+		return tool_finish(t, error, &et);
+	room_add(&room, t->dir, &job);
+	room_warn(&room, t);
+	return finish_dir(t, &plan, &job);
 }
 
 /* ---- all groups of a server -------------------------------------------- */
@@ -358,6 +363,18 @@ report_remaining(const struct replica *all, size_t count)
 	return status;
 }
 
+static void
+warn_of_room(const struct tool *t, const struct replica *r, size_t count)
+{
+	struct recover_room room = {.count = 0};
+
+	/* Begin with group 1, so that a warning names the data directory. */
+	for (size_t i = count; i-- > 0;)
+		if (r[i].is_checked)
+			room_add(&room, r[i].tool.dir, &r[i].job);
+	room_warn(&room, t);
+}
+
 /*
  * Change nothing unless the plan matches all replicas.  Recover group 1 last,
  * so that the server stays in the old cluster until its other groups are done.
@@ -379,6 +396,8 @@ recover_replicas(struct tool *t, const struct recover_server_plan *p,
 	}
 	r[count - 1] = (struct replica){.tool = *t, .group = &p->group[0]};
 	status = check_replicas(t, p, r, count);
+	if (status == 0)
+		warn_of_room(t, r, count);
 	for (size_t i = 0; i < count && status == 0; i++)
 		if (r[i].is_checked)
 			status = finish_dir(

@@ -104,6 +104,30 @@ like "the message names the lost group" "$(cat err)" \
     "*group 'four': none of these servers has a replica*"
 is "the other groups still get a plan" "$(state_of safe)" recover
 
+# ---- room for a second copy -------------------------------------------------
+
+# Make a dry run on a disk whose free space is this share of the server's data.
+warnings_with_room() { # DIR PERCENT
+	mkdir -p disk
+	# shellcheck disable=SC2016 # for the inner shell
+	unshare -m sh -ec 'mount -t tmpfs none disk
+	    cp -r --sparse=never "$1" disk/data
+	    size=$(($(du -sk disk | cut -f 1) * (100 + $2) / 100))
+	    mount -o remount,size=${size}k disk
+	    raftwal recover --all --plan plan.json disk/data 2>&1 >/dev/null' \
+	    - "$@"
+}
+if [ -n "$(missing mount)" ]; then
+	skip "raftwal warns of a small disk" "needs $(missing mount)"
+else
+	plan 3 4 2>/dev/null
+	like "raftwal warns if the old data leaves no room for the copy" \
+	    "$(warnings_with_room 4 30)" "*'disk/data' can fill up*quarantine/*"
+	is "it does not warn if there is room" "$(warnings_with_room 4 150)" ""
+	plan 3 2>/dev/null
+	is "it does not warn on a donor" "$(warnings_with_room 3 1)" ""
+fi
+
 # ---- a plan that does not match ---------------------------------------------
 
 plan 3 4 2>/dev/null
