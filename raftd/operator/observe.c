@@ -471,7 +471,7 @@ query_pods(struct cluster *c, unsigned limit_ms)
 		json_decref(lines);
 	}
 	/* If no pod responds, they may only be out of the operator's reach. */
-	if (v->responding != 0)
+	if (v->serving != 0)
 		c->silence.text[0] = '\0';
 	if (leader == NO_POD)
 		return;

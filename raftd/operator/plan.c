@@ -109,9 +109,12 @@ advise_founder(struct plan *p, unsigned kept)
 	}
 	if (founders == 0 && v->serving != 0 && empty != 0)
 		step_append(p->step,
-		    "; pod %s-%d has data, but pod %s-%d has none: see "
+		    "; pod %s-%d has data, but pod %s-%d has none: if the "
+		    "other volumes are lost, keep that data with 'kubectl exec "
+		    "%s-%d -- /usr/share/raftkit/kubernetes/pod recover', see "
 		    "raftkit-kubernetes(7)",
-		    v->name, pods_last(v->serving), v->name, pods_last(empty));
+		    v->name, pods_last(v->serving), v->name, pods_last(empty),
+		    v->name, pods_last(v->serving));
 	else if (founders > v->replicas)
 		step_append(p->step,
 		    "; the cluster was created with %u servers, and cannot "
@@ -172,8 +175,8 @@ plan_wait_for_leader(struct plan *p)
 		    pods_count(kept & v->last_voters),
 		    pods_count(v->last_voters));
 	(void)step_choose(p, STEP_BLOCKED, "NoLeader",
-	    "there is no leader: %u of %u pods respond",
-	    pods_count(v->responding), v->set_replicas);
+	    "there is no leader: %u of %u pods respond", pods_count(v->serving),
+	    v->set_replicas);
 	if (!v->has_cluster_id)
 		advise_founder(p, kept);
 	return true;

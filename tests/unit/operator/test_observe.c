@@ -676,6 +676,29 @@ START_TEST(test_cluster_that_cannot_form_names_the_way_out)
 }
 END_TEST
 
+/* A claim that a person has created for a retained volume has no ID. */
+START_TEST(test_only_kept_volume_is_recovered_before_any_deletion)
+{
+	const char *recover, *delete;
+
+	forget_status();
+	isolate_all();
+	for (size_t i = 0; i < PODS; i++) {
+		patch(pods, i, "{'metadata': {'annotations': null}}");
+		patch(claims, i, "{'metadata': {'annotations': null}}");
+	}
+	silence(0);
+	silence(1);
+	ck_assert_str_eq(observe(), "NoLeader");
+	recover = strstr(step.text,
+	    "kubectl exec db-2 -- /usr/share/raftkit/kubernetes/pod recover");
+	delete = strstr(step.text, "the resource and its claims");
+	ck_assert_msg(strstr(step.text, "1 of 3 pods respond") != NULL &&
+			  recover != NULL && delete != NULL && recover < delete,
+	    "%s", step.text);
+}
+END_TEST
+
 /* ---- old volumes --------------------------------------------------------- */
 
 /* Leave three unchecked founders, whose pods wait with empty volumes. */
@@ -901,6 +924,8 @@ main(void)
 	    sizeof(leftovers) / sizeof(leftovers[0]));
 	tcase_add_loop_test(t, test_cluster_that_cannot_form_names_the_way_out,
 	    0, sizeof(mistakes) / sizeof(mistakes[0]));
+	tcase_add_test(
+	    t, test_only_kept_volume_is_recovered_before_any_deletion);
 	tcase_add_test(
 	    t, test_advice_names_the_pod_that_crashes_with_the_new_template);
 	tcase_add_test(
