@@ -19,6 +19,7 @@
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/login/sasl.h"
+#include "raftd/kafka/send_away.h"
 
 #define HEAD_LEN 8 /* key, version and correlation ID */
 #define PAUSE_MS 20
@@ -145,8 +146,8 @@ queue_open(struct conn *c)
 
 /*
  * Read the header.  Return false if the connection must be closed: the request
- * or its version is not supported, or this server has no replica.  For
- * ApiVersions, accept any version.
+ * or its version is not supported, or the client must use another server.
+ * For ApiVersions, accept any version.
  */
 static bool
 read_header(struct request *r)
@@ -171,9 +172,9 @@ read_header(struct request *r)
 		kt_skip_tags(&r->reader);
 		kt_put_tags(&r->out);
 	}
-	return !cluster_has_no_replica(r->kafka) && !r->reader.is_bad &&
-	       r->api != NULL && r->version >= 0 &&
-	       (r->version <= r->api->version_max || key == 18);
+	return !r->reader.is_bad && r->api != NULL && r->version >= 0 &&
+	       (r->version <= r->api->version_max || key == 18) &&
+	       !send_away_refuses(r);
 }
 
 /*

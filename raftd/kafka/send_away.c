@@ -1,13 +1,17 @@
 /*
- * send_away.c - make clients leave a server that has lost its majority.
+ * send_away.c - make clients leave a server that cannot serve them.
  */
 #include "raftd/kafka/send_away.h"
 
 #include "raftd/gateway_common/connection.h"
+#include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
 
 #define FETCH_KEY 1
+#define METADATA_KEY 3
+#define FIND_COORDINATOR_KEY 10
+#define DESCRIBE_CLUSTER_KEY 60
 /* A Fetch that was reading when its group was lost begins to wait by then. */
 #define FETCHES_NS (1000 * TIMER_MS)
 
@@ -58,4 +62,25 @@ send_clients_away(struct kafka *k)
 		if (k->cluster.is_cut_off && is_served(c, now))
 			conn_abort(c);
 	}
+}
+
+static bool
+names_servers(const struct api *api)
+{
+	return api->key == METADATA_KEY || api->key == FIND_COORDINATOR_KEY ||
+	       api->key == DESCRIBE_CLUSTER_KEY;
+}
+
+bool
+send_away_refuses(const struct request *r)
+{
+	const struct kafka *k = r->kafka;
+	int32_t other;
+
+	if (r->api->needs_no_cluster || !cluster_has_no_replica(k))
+		return false;
+	/* If no server can be named, let the client try its next address. */
+	other = cluster_controller(k);
+	return !names_servers(r->api) || other == -1 ||
+	       other == k->cluster.self;
 }
