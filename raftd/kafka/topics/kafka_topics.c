@@ -65,7 +65,7 @@ void
 topics_look_up(struct request *r, enum partitions_lookup lookup,
     void (*next)(struct request *))
 {
-	const struct streams *s = cluster_local(r->kafka);
+	const struct streams *s = cluster_first(r->kafka);
 	struct part *p;
 
 	for (uint32_t i = 0; i < r->parts; i++) {

@@ -304,7 +304,7 @@ static void
 select_missing(struct request *r)
 {
 	const struct metadata *m = r->state;
-	const struct streams *s = cluster_local(r->kafka);
+	const struct streams *s = cluster_first(r->kafka);
 	bool any = false;
 	struct part *p;
 
@@ -357,7 +357,7 @@ read_topic_name(struct request *r, struct part *p)
 static void
 metadata_start(struct request *r)
 {
-	const struct streams *s = cluster_local(r->kafka);
+	const struct streams *s = cluster_first(r->kafka);
 	bool all = field_peek_count(r) < (r->version >= 1 ? 0 : 1);
 	struct metadata *m = calloc(1, sizeof(*m));
 
