@@ -88,7 +88,7 @@ const struct command cli_command_table[] = {
     {"members", "", "list the members of the cluster, as seen by the leader",
 	cmd_members, cmd_none_options},
     {"init", "", "found a new cluster with the empty servers at the endpoints",
-	cmd_init, cmd_none_options},
+	cmd_init, cmd_init_options},
     {"add", "ID=ADDR", "add a server; it becomes a voter once it has caught up",
 	cmd_add, cmd_add_options},
     {"promote", "ID",

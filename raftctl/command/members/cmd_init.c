@@ -4,6 +4,7 @@
  * The command collects the identities of the servers, and sends the whole list
  * to each one.  The servers decide, see raftd/host/dispatch/found_cluster.h.
  */
+#include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,6 +29,12 @@ struct founding {
 	unsigned count;
 	char cluster[ID_TEXT_MAX];
 	bool has_started; /* the cluster has had a leader */
+	bool if_absent;
+};
+
+const struct program_option cmd_init_options[] = {
+    {"if-absent", 0, NULL, "succeed if the servers are already a cluster"},
+    {0},
 };
 
 static const char *
@@ -182,6 +189,54 @@ await_founder(
 	    s->id, why);
 }
 
+/* Return true if a configuration has exactly the listed servers. */
+static bool
+has_same_members(const struct founding *f, json_t *config)
+{
+	json_t *members = json_object_get(config, "members");
+
+	for (unsigned i = 0; i < f->count; i++) {
+		json_t *m = json_array_get(members, i);
+
+		if (jsontext_integer(m, "id") != f->founder[i].id ||
+		    strcmp(get_text(m, "address"),
+			get_text(f->founder[i].status, "address")) != 0)
+			return false;
+	}
+	return json_array_size(members) == f->count;
+}
+
+/*
+ * Return true if the servers are all members of one cluster that has had a
+ * leader, and store its ID.  Empty members have no ID until they are contacted.
+ */
+static bool
+find_existing(struct founding *f)
+{
+	const char *cluster = NULL;
+	json_t *newest = NULL;
+
+	for (unsigned i = 0; i < f->count; i++) {
+		json_t *status = f->founder[i].status,
+		       *config = json_object_get(status, "config");
+		const char *id = get_text(status, "cluster");
+
+		if (id[strspn(id, "0")] == '\0')
+			continue;
+		if (cluster != NULL && strcmp(cluster, id) != 0)
+			return false;
+		cluster = id;
+		if (jsontext_integer(status, "last") > 1 &&
+		    jsontext_integer(config, "index") >=
+			jsontext_integer(newest, "index"))
+			newest = config;
+	}
+	if (newest == NULL || !has_same_members(f, newest))
+		return false;
+	(void)snprintf(f->cluster, sizeof(f->cluster), "%s", cluster);
+	return true;
+}
+
 static int
 found_cluster(struct cli *cli, struct founding *f)
 {
@@ -190,13 +245,16 @@ found_cluster(struct cli *cli, struct founding *f)
 	struct wire_error e;
 	int status = -1;
 
-	if (!send_list(cli, f, true, &e))
+	if (f->if_absent && find_existing(f))
+		f->has_started = true;
+	else if (!send_list(cli, f, true, &e))
 		return cli_error(cli, &e);
 	/* Once the cluster has run, an empty founder may be an old copy of its
 	 * directory.  It must get its vote from a leader. */
 	if (f->has_started) {
-		cli_warn(
-		    cli, "these servers have already founded their cluster");
+		if (!f->if_absent)
+			cli_warn(cli,
+			    "these servers have already founded their cluster");
 	} else if (!send_list(cli, f, false, &e)) {
 		cli_warn(cli, "the cluster may be partly founded: run 'init' "
 			      "again");
@@ -205,8 +263,10 @@ found_cluster(struct cli *cli, struct founding *f)
 	for (unsigned i = 0; i < f->count && status < 0; i++)
 		status = await_founder(cli, f, &f->founder[i]);
 	if (status < 0 && cli_wants_record(cli))
-		cli_print_record(
-		    cli, json_pack("{s:s}", "cluster", f->cluster), columns);
+		cli_print_record(cli,
+		    json_pack("{s:s, s:b}", "cluster", f->cluster, "founded",
+			!f->has_started),
+		    columns);
 	return status < 0 ? 0 : status;
 }
 
@@ -238,9 +298,15 @@ cmd_init(struct cli *cli, int argc, char **argv)
 	struct founding f = {.count = 0};
 	struct endpoint *endpoint = NULL;
 	unsigned count = 0;
-	int status = cli_expect_no_operands(cli, argc, argv);
+	int option, status = -1;
 
-	if (status < 0 && client_group(cli->group) != NULL)
+	while ((option = cli_next_option(cli, argc, argv)) >= 0)
+		f.if_absent = true;
+	if (option == CLI_EXIT)
+		return cli->status;
+	if (optind < argc)
+		return cli_usage(cli, "'init' takes no operands");
+	if (client_group(cli->group) != NULL)
 		status = cli_usage(cli, "'init' founds a whole cluster: create "
 					"a group with 'raftctl group add'");
 	if (status < 0)

@@ -21,6 +21,7 @@ int cmd_group(struct cli *, int, char **);
 int cmd_reconcile(struct cli *, int, char **);
 
 extern const struct program_option cmd_all_options[]; /* for status and hash */
+extern const struct program_option cmd_init_options[];
 extern const struct program_option cmd_add_options[];
 /* for promote and demote */
 extern const struct program_option cmd_change_options[];

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "raftctl/lib/base/hex.h"
 #include "raftd/host/base/join_list.h"
@@ -17,6 +18,9 @@
 
 #define ULL(n) ((unsigned long long)(n))
 #define HEX_ID_LEN ((size_t)2 * IDENTITY_ID_LEN)
+/* A member that is refused connects four times per election timeout. */
+#define ASKED_ELECTIONS 10
+#define LISTEN_NS_MAX (1000 * MS_NS)
 #define REFUSE(e, ...) \
 	wire_fail(e, WIRE_CONDITION, WIRE_REASON_NONE, __VA_ARGS__)
 
@@ -130,12 +134,35 @@ check_join_list(const struct host *h, const struct config_entry *first,
 	return WIRE_OK;
 }
 
+/* Check that no cluster has this server as a member. */
+static enum wire_status
+check_unclaimed(const struct host *h, struct wire_error *e)
+{
+	const struct members_state *s = &h->members;
+
+	if (s->asked_by != 0 &&
+	    h->now.mono_ns - s->asked_ns < ASKED_ELECTIONS * h->opt.election_ns)
+		return REFUSE(e,
+		    "server %llu already belongs to the cluster of server "
+		    "%llu, which keeps connecting: put that server's peer "
+		    "address into 'join', and restart server %llu",
+		    ULL(h->opt.id), ULL(s->asked_by), ULL(h->opt.id));
+	if (h->now.mono_ns - h->started_ns <
+	    MIN(h->opt.election_ns, LISTEN_NS_MAX))
+		return wire_fail(e, WIRE_BUSY, WIRE_REASON_NONE,
+		    "server %llu has just started, and waits for members of an "
+		    "existing cluster",
+		    ULL(h->opt.id));
+	return WIRE_OK;
+}
+
 static enum wire_status
 check_founders(
     const struct host *h, const struct founders *f, struct wire_error *e)
 {
 	const int at = config_find_member(&f->first, h->opt.id);
 	const bool is_bound = !hello_is_unbound(h->identity.cluster);
+	enum wire_status status;
 
 	if (is_bound &&
 	    memcmp(h->identity.cluster, f->cluster, IDENTITY_ID_LEN) != 0)
@@ -154,7 +181,8 @@ check_founders(
 	if (strcmp(f->first.address[at], h->opt.address) != 0)
 		return REFUSE(e, "server %llu has the peer address %s",
 		    ULL(h->opt.id), h->opt.address);
-	return check_join_list(h, &f->first, e);
+	status = check_join_list(h, &f->first, e);
+	return status == WIRE_OK ? check_unclaimed(h, e) : status;
 }
 
 /* Return true if this server has no entry, and has seen no election. */

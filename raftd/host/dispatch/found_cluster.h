@@ -12,6 +12,9 @@
  *     have the same effect in any order, and all others are refused.
  *  3. The list must have exactly the servers of the setting `join`.  Servers
  *     that have lost their disks thus cannot leave out one that has the data.
+ *  4. That setting is outdated if the cluster has grown.  A server therefore
+ *     refuses while a cluster asks for its ID.  After its start, it first gives
+ *     the members time to connect.
  *
  * A founder saves the cluster ID, writes entry 1 as a bootstrap does, and
  * restarts to read it.  After a crash between the two writes, it gets the entry

@@ -20,6 +20,9 @@
 
 static const char not_member[] =
     "the server that sent the hello message is not a member of the cluster";
+static const char not_invited[] =
+    "the new server's --join list lacks the address of a member: compare the "
+    "list with 'raftctl members'";
 /* NOTE: earlier releases compare the next two texts, see old_errors.c. */
 static const char removed[] = "removed from the cluster";
 /* The cluster ID depends on everything that this text lists. */
@@ -131,9 +134,7 @@ check_invitation(const struct host *h, const char *address)
 
 	if (at == -EAGAIN)
 		return host_hello_undecided;
-	return at >= 0 ? NULL
-		       : "the new server's --join list lacks the address of a "
-			 "member: compare the list with 'raftctl members'";
+	return at >= 0 ? NULL : not_invited;
 }
 
 static bool
@@ -340,6 +341,12 @@ host_hello_check(
 	struct peer *p = host_peer(h, hello->id);
 	const char *why = check_hello(h, hello, p, now);
 
+	/* See rule 4 in found_cluster.h. */
+	if ((why == not_invited || why == host_hello_undecided) &&
+	    hello->to == h->opt.id) {
+		h->members.asked_by = hello->id;
+		h->members.asked_ns = now.mono_ns;
+	}
 	if (why == NULL && p == NULL &&
 	    (p = host_add_peer(h, hello->id)) == NULL)
 		why = "too many servers";

@@ -47,6 +47,10 @@ struct members_state {
 	/* when this server became leader; 0: this server does not lead */
 	uint64_t leads_ns;
 
+	/* hello.c: the last server that has asked for this empty server as a
+	 * member of its cluster, but that the setting `join` does not list */
+	uint64_t asked_by, asked_ns;
+
 	/* link_probes.c */
 	uint64_t probed_ns; /* start of the current interval */
 	uint64_t probes;    /* number of ended intervals */

@@ -96,6 +96,7 @@ serve 3 --bootstrap "3=unix:$T/3.peer"
 refuses "init refuses a server of another cluster" 1,2,3 \
     "*server 3 already belongs*"
 raftctl -s "unix:$T/3.sock" wait ready
+must_fail "so does init --if-absent" 1 raftctl init --if-absent
 is "doctor advises against bootstrap, and does not count it as a problem" \
     "$(patient -s "unix:$T/3.sock" -j doctor |
     jq 'select(.what == "bootstrap").ok')" true
@@ -161,6 +162,10 @@ crash 2
 rm -r 2
 start 2
 refuses "init refuses after the loss of a disk" 1,2,3 "*already belongs*"
+is "init --if-absent succeeds, and has founded nothing" \
+    "$(raftctl -j init --if-absent | jq -c '[.cluster, .founded]')" \
+    "[$(jq .cluster first),false]"
+must_fail "it still refuses a part of the servers" 1 at 1,2 init --if-absent
 ok "the server returns with the same settings" raftctl wait healthy
 is "it has the data" "$(at 2 get --read stale invoice)" paid
 
@@ -206,5 +211,22 @@ start 1
 ok "the cluster recovers if one volume returns" raftctl wait healthy
 is "it has all data" "$(at 2 get invoice) $(at 2 -g orders get fruit)" \
     "paid fig"
+crash 1 2 3
+rm -r 1 2 3
+
+# ---- the first server of a grown cluster loses its disk ----
+
+serve 1 --join "unix:$T/1.peer"
+is "init --if-absent founds a single server" \
+    "$(at 1 -j init --if-absent | jq .founded)" true
+start 2
+ok "a second server joins" at 1 add --wait "2=unix:$T/2.peer"
+crash 1
+rm -r 1
+serve 1 --join "unix:$T/1.peer"
+refuses "init refuses while the cluster asks for the server" 1 \
+    "*cluster of server 2*'join'*"
+crash 2
+ok "init succeeds once that cluster is gone" wait_for 30 at 1 init
 
 end
