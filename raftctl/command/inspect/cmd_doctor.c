@@ -149,6 +149,12 @@ check_server(struct findings *f, const struct member_answer_row *row)
 		"needs a restart to take effect",
 		json_string_value(setting));
 	check_address(f, what, st);
+	/* Like `bootstrap`, this does no harm while the disk lasts. */
+	if (json_is_true(json_object_get(st, "join_outdated")))
+		add_finding(f, what, true,
+		    "its setting 'join' lists no other member, so it cannot "
+		    "return after a loss of its disk: add their peer "
+		    "addresses");
 	check_certificate(f, what, st, "client_cert_days", "clients");
 	check_certificate(f, what, st, "peer_cert_days", "other servers");
 }

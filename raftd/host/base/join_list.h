@@ -5,6 +5,7 @@
 #define RAFTD_HOST_BASE_JOIN_LIST_H
 
 #include "raftd/host/base/base.h"
+#include "raftd/host/base/message.h"
 
 /*
  * Return the index of an address in a list, or else of one that resolves to the
@@ -13,5 +14,10 @@
  */
 int join_find_address(const struct host *, const char (*list)[HOST_ADDR_MAX],
     unsigned count, const char *address);
+/*
+ * Return true if the configuration has other members, and `join` is known to
+ * list none of them.  With an empty disk, this server would refuse them all.
+ */
+bool join_lacks_members(const struct host *, const struct config_entry *);
 
 #endif

@@ -8,8 +8,10 @@
 #include <string.h>
 
 #include "raftctl/lib/base/hex.h"
+#include "raftd/host/base/join_list.h"
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/disk/store_limit.h"
+#include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/members/can_lead.h"
 #include "raftd/host/members/group_members.h"
@@ -339,7 +341,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 62 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
+	mp_put_map(b, 63 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
@@ -386,6 +388,9 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	mp_put_kv_bool(b, "bootstrap",
 	    h->group_id == HOST_GROUP_DEFAULT && h->opt.bootstrap_count > 0 &&
 		!h->opt.is_bootstrap_managed);
+	mp_put_kv_bool(b, "join_outdated",
+	    h->group_id == HOST_GROUP_DEFAULT &&
+		join_lacks_members(h, group_config(h)));
 	mp_put_kv_bool(b, "removed", h->removed);
 	mp_put_kv_str(b, "disk", pressure_disk_state(h));
 	mp_put_kv_bool(b, "quarantined", data_loss_is_quarantined(h));

@@ -219,8 +219,15 @@ rm -r 1 2 3
 serve 1 --join "unix:$T/1.peer"
 is "init --if-absent founds a single server" \
     "$(at 1 -j init --if-absent | jq .founded)" true
+outdated() { # ID,...
+	at "$1" -j doctor | jq -sc 'map(select(.detail | test("no other member")) |
+	    [.what, .ok])'
+}
+is "doctor accepts its join list" "$(outdated 1)" "[]"
 start 2
 ok "a second server joins" at 1 add --wait "2=unix:$T/2.peer"
+is "doctor names the server that lists only itself" "$(outdated 1,2)" \
+    '[["server 1",true]]'
 crash 1
 rm -r 1
 serve 1 --join "unix:$T/1.peer"
