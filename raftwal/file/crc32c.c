@@ -5,6 +5,7 @@
  */
 #include "raftwal/file/crc32c.h"
 
+#include <stdbool.h>
 #include <string.h>
 
 #define POLY 0x82f63b78u /* 0x1edc6f41 with reversed bits */
@@ -81,6 +82,47 @@ crc_table(uint32_t c, const uint8_t *p, size_t len)
 #if defined(__x86_64__)
 #include <nmmintrin.h>
 
+#define USES_INSTRUCTION __attribute__((target("sse4.2")))
+#define crc_word _mm_crc32_u64
+#define crc_byte _mm_crc32_u8
+
+static bool
+has_instruction(void)
+{
+	return __builtin_cpu_supports("sse4.2");
+}
+#elif defined(__AARCH64EL__)
+#include <sys/auxv.h>
+
+/* The compilers differ in how a single function can enable the intrinsics. */
+#define USES_INSTRUCTION
+
+static inline uint64_t
+crc_word(uint64_t c, uint64_t word)
+{
+	__asm__ volatile(".arch_extension crc\n\tcrc32cx %w0, %w0, %x1"
+			 : "+r"(c)
+			 : "r"(word));
+	return c;
+}
+
+static inline uint32_t
+crc_byte(uint32_t c, uint32_t byte)
+{
+	__asm__ volatile(".arch_extension crc\n\tcrc32cb %w0, %w0, %w1"
+			 : "+r"(c)
+			 : "r"(byte));
+	return c;
+}
+
+static bool
+has_instruction(void)
+{
+	return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+}
+#endif
+
+#ifdef USES_INSTRUCTION
 static uint32_t
 skip_lane(uint32_t by[4][256], uint32_t c)
 {
@@ -92,7 +134,7 @@ skip_lane(uint32_t by[4][256], uint32_t c)
  * Calculate the CRCs of three lanes, and combine them.  skip_lane() advances a
  * CRC state over one lane of zeroes.
  */
-__attribute__((target("sse4.2"), always_inline)) static inline uint32_t
+USES_INSTRUCTION __attribute__((always_inline)) static inline uint32_t
 crc_block(uint32_t c, const uint8_t *p, size_t lane, uint32_t by[4][256])
 {
 	uint64_t c0 = c, c1 = 0, c2 = 0, w0, w1, w2;
@@ -101,16 +143,16 @@ crc_block(uint32_t c, const uint8_t *p, size_t lane, uint32_t by[4][256])
 		memcpy(&w0, p + i, 8);
 		memcpy(&w1, p + lane + i, 8);
 		memcpy(&w2, p + 2 * lane + i, 8);
-		c0 = _mm_crc32_u64(c0, w0);
-		c1 = _mm_crc32_u64(c1, w1);
-		c2 = _mm_crc32_u64(c2, w2);
+		c0 = crc_word(c0, w0);
+		c1 = crc_word(c1, w1);
+		c2 = crc_word(c2, w2);
 	}
 	c = skip_lane(by, (uint32_t)c0) ^ (uint32_t)c1;
 	return skip_lane(by, c) ^ (uint32_t)c2;
 }
 
-__attribute__((target("sse4.2"))) static uint32_t
-crc_sse42(uint32_t c, const uint8_t *p, size_t len)
+USES_INSTRUCTION static uint32_t
+crc_instruction(uint32_t c, const uint8_t *p, size_t len)
 {
 	uint64_t wide, word;
 
@@ -122,11 +164,11 @@ crc_sse42(uint32_t c, const uint8_t *p, size_t len)
 	wide = c;
 	for (; len >= 8; p += 8, len -= 8) {
 		memcpy(&word, p, 8);
-		wide = _mm_crc32_u64(wide, word);
+		wide = crc_word(wide, word);
 	}
 	c = (uint32_t)wide;
 	for (; len > 0; p++, len--)
-		c = _mm_crc32_u8(c, *p);
+		c = crc_byte(c, *p);
 	return c;
 }
 #endif
@@ -134,9 +176,9 @@ crc_sse42(uint32_t c, const uint8_t *p, size_t len)
 uint32_t
 crc32c(uint32_t seed, const void *data, size_t len)
 {
-#if defined(__x86_64__)
-	if (__builtin_cpu_supports("sse4.2"))
-		return ~crc_sse42(~seed, data, len);
+#ifdef USES_INSTRUCTION
+	if (has_instruction())
+		return ~crc_instruction(~seed, data, len);
 #endif
 	return ~crc_table(~seed, data, len);
 }
