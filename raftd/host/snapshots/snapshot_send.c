@@ -5,8 +5,8 @@
  * The sender first sends a chunk without data, and the receiver replies with
  * the number of bytes that it already has.  The hash of the file identifies the
  * snapshot, so a transfer can continue after a restart of either server.  The
- * receiver acknowledges each chunk, and at most WINDOW bytes are
- * unacknowledged.  If a receiver is silent, the sender repeats the chunk
+ * receiver acknowledges each chunk, and snapshot_window.h limits the
+ * unacknowledged bytes.  If a receiver is silent, the sender repeats the chunk
  * without data.
  *
  * A receiver may have a part of another snapshot, from an earlier leader.  It
@@ -16,18 +16,24 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "raftd/host/log/log.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/snapshots/snapshots.h"
 
-#define WINDOW (4u * CHUNK_LEN_MAX)
 #define ASK_AGAIN_NS UINT64_C(500000000)
 /* end a transfer if the peer is silent for this long */
 #define GIVE_UP_NS UINT64_C(10000000000)
 #define RETRY_NS UINT64_C(1000000000)
 #define MILLION UINT64_C(1000000)
-#define JOBS_MAX 16 /* maximum queued writes for an incoming snapshot */
+/*
+ * A receiver queues this many writes, and drops further chunks.  A window must
+ * fit, with the smaller chunks from before its last growth.
+ */
+#define JOBS_MAX 40
+#define JOBS_MAX_OLD 16 /* of a server below feature level 15 */
+#define JOBS_SPARE 4
 
 /* ---- sending ----------------------------------------------------------- */
 
@@ -90,6 +96,17 @@ has_majority(const struct host *h, unsigned half)
 	return voters == 0 || able > voters / 2;
 }
 
+static uint64_t
+get_window_max(const struct host *h, uint64_t peer)
+{
+	const struct peer *p = host_find_peer(h, peer);
+	const uint64_t jobs =
+	    p != NULL && p->level >= FSM_LEVEL_YEARS ? JOBS_MAX : JOBS_MAX_OLD;
+
+	return MIN(
+	    h->opt.inflight_bytes_max, (jobs - JOBS_SPARE) * CHUNK_LEN_MAX);
+}
+
 void
 snapshot_send_start(struct host *h, uint64_t peer)
 {
@@ -110,6 +127,7 @@ snapshot_send_start(struct host *h, uint64_t peer)
 		return;
 	*w = (struct snap_send){
 	    .peer = peer, .held = *held, .heard_ns = h->now.mono_ns};
+	window_init(&w->window, get_window_max(h, peer), h->opt.election_ns);
 	host_log(h, HOST_INFO,
 	    "event=snapshot_send group=%u peer=%llu index=%llu bytes=%llu",
 	    h->group_id, (unsigned long long)peer,
@@ -176,7 +194,7 @@ static void
 read_piece(struct host *h, struct snap_send *w)
 {
 	uint64_t left = w->held.sum.file_len - w->next;
-	size_t len = left < CHUNK_LEN_MAX ? (size_t)left : CHUNK_LEN_MAX;
+	size_t len = (size_t)MIN(left, window_chunk_len(&w->window));
 	struct job *j;
 
 	if (h->opt.snapshot_rate != 0 && len > h->opt.snapshot_rate)
@@ -258,19 +276,34 @@ snapshot_send_ack(struct host *h, const struct chunk_ack *a, uint64_t peer)
 	if (!w->is_known || a->offset < w->acked) {
 		w->is_known = true;
 		w->next = a->offset;
+	} else {
+		window_add_acked(&w->window, a->offset - w->acked);
 	}
 	w->acked = a->offset;
 	if (w->next < w->acked)
 		w->next = w->acked;
 }
 
+/* Give each round trip of a heartbeat to the window, once. */
+static void
+follow_heartbeats(struct snap_send *w, const struct peer *p)
+{
+	if (p->rtt_start_ns == w->trip_start_ns)
+		return;
+	if (w->trip_start_ns != 0 && p->rtt_ns != 0)
+		window_add_trip(&w->window, p->rtt_ns);
+	w->trip_start_ns = p->rtt_start_ns;
+}
+
 static void
 send_turn(struct host *h, struct snap_send *w)
 {
-	uint64_t now = h->now.mono_ns;
+	const struct peer *p = host_find_peer(h, w->peer);
+	uint64_t now = h->now.mono_ns, silence_ns;
 	struct raft_peer_status ps;
 
-	if (h->st.role != RAFT_LEADER || !host_is_linked(h, w->peer) ||
+	if (h->st.role != RAFT_LEADER || p == NULL ||
+	    !host_is_linked(h, w->peer) ||
 	    raft_peer_status(h->raft, w->peer, &ps) < 0 ||
 	    ps.state != RAFT_SNAPSHOTTING || now - w->heard_ns > GIVE_UP_NS) {
 		host_log(h, HOST_INFO,
@@ -283,8 +316,11 @@ send_turn(struct host *h, struct snap_send *w)
 		w->peer = 0;
 		return;
 	}
-	if (now - w->heard_ns >= ASK_AGAIN_NS || w->offered_ns == 0) {
-		if (w->offered_ns != 0 && now - w->offered_ns < ASK_AGAIN_NS)
+	follow_heartbeats(w, p);
+	/* A repeated offer makes the whole window travel again. */
+	silence_ns = MIN(ASK_AGAIN_NS + 2 * p->rtt_ns, GIVE_UP_NS / 2);
+	if (now - w->heard_ns >= silence_ns || w->offered_ns == 0) {
+		if (w->offered_ns != 0 && now - w->offered_ns < silence_ns)
 			return;
 		/* Keep the position if no chunk can be lost.  Otherwise a piece
 		 * that the disk reads slowly could be discarded each time. */
@@ -295,7 +331,8 @@ send_turn(struct host *h, struct snap_send *w)
 		return;
 	}
 	if (w->is_known && !w->reading && w->next < w->held.sum.file_len &&
-	    w->next - w->acked < WINDOW &&
+	    w->next - w->acked + window_chunk_len(&w->window) <=
+		w->window.len &&
 	    h->env.peer_backlog(h->env.ctx, w->peer) < HOST_BACKLOG_MAX)
 		read_piece(h, w);
 }

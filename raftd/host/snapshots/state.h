@@ -6,6 +6,7 @@
 
 #include "raftd/host/base/base.h"
 #include "raftd/host/records/state.h"
+#include "raftd/host/snapshots/snapshot_window.h"
 #include "raftwal/snapshot/snapshot_view.h"
 
 /* A snapshot that is being sent to a peer. */
@@ -18,6 +19,8 @@ struct snap_send {
 	bool reading;	/* a disk read is in progress */
 	uint64_t heard_ns, offered_ns;
 	uint64_t sent; /* number of bytes sent */
+	struct snap_window window;
+	uint64_t trip_start_ns; /* of the heartbeat that is being measured */
 };
 
 /* A snapshot that is being received from the leader. */
