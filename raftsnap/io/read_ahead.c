@@ -3,6 +3,17 @@
  */
 #include "raftsnap/io/read_ahead.h"
 
+#include "raftctl/lib/base/clock.h"
+
+/*
+ * The client reports no round trip below WIRE_SLOW_MS.  A link also counts as
+ * long if several pieces in a row take a time in this range.  A longer time
+ * suggests a narrow link, which gains nothing.
+ */
+#define DISTANT_MS_MIN 10
+#define DISTANT_MS_MAX (4 * WIRE_SLOW_MS)
+#define DISTANT_PIECES 3
+
 static void
 piece_cb(const struct client_reply *reply, void *ctx)
 {
@@ -33,11 +44,20 @@ request_piece(struct read_ahead *r)
 	return has_begun;
 }
 
+static void
+count_distant(struct read_ahead *r, uint64_t ms)
+{
+	r->distant =
+	    ms >= DISTANT_MS_MIN && ms <= DISTANT_MS_MAX ? r->distant + 1 : 0;
+}
+
 enum wire_status
 read_ahead_get(struct read_ahead *r, uint64_t offset, uint32_t limit_ms,
     struct client_answer *a)
 {
+	const uint64_t begun_ms = mono_ms();
 	const bool is_slow =
+	    r->distant == DISTANT_PIECES ||
 	    client_round_trip_ms(client_sync_client(r->sync)) > 0;
 	const unsigned most = is_slow && r->piece_len > 0 ? READ_AHEAD_MAX : 1;
 	struct requested_piece *p = &r->piece[r->first];
@@ -54,6 +74,8 @@ read_ahead_get(struct read_ahead *r, uint64_t offset, uint32_t limit_ms,
 		return a->status;
 	}
 	client_sync_await(r->sync, &p->has_ended, limit_ms);
+	if (!is_slow)
+		count_distant(r, mono_ms() - begun_ms);
 	*a = p->answer;
 	r->first = (r->first + 1) % READ_AHEAD_MAX;
 	r->count--;

@@ -23,7 +23,8 @@ struct read_ahead {
 
 	struct requested_piece piece[READ_AHEAD_MAX]; /* a ring */
 	unsigned first, count;
-	uint64_t offset; /* of piece[first] */
+	uint64_t offset;  /* of piece[first] */
+	unsigned distant; /* pieces in a row that showed a long link */
 };
 
 /*

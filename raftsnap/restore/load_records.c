@@ -3,10 +3,12 @@
  *
  * The appends of a window are in flight together.  Each names the end that it
  * expects, so after a lost or reordered append the later ones have no effect.
- * The next attempt then begins at the end that the group reports.
+ * The next attempt then begins at the end that the group reports.  Each window
+ * costs two round trips, so it grows on a link that is long but not narrow.
  */
 #include "raftsnap/restore/load_records.h"
 
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftd/fsm/stream/streamstate.h"
 #include "raftsnap/base/errors.h"
@@ -14,6 +16,9 @@
 
 #define WINDOW_CALLS 256
 #define WINDOW_BYTES (1u << 20)
+#define WINDOW_BYTES_MAX (8u << 20)
+#define WINDOWS_PER_TIMEOUT 8 /* only a window this quick may double */
+#define LONG_TRIP_MS 10
 #define STALLS_MAX 8 /* attempts in a row that do not advance the end */
 #define STOPPED (-1) /* an append has failed; not an exit status */
 
@@ -25,6 +30,7 @@ struct sender {
 	uint64_t next;	  /* offset after the last append that was sent */
 	uint64_t time;	  /* of the last batch */
 	size_t calls, bytes, bytes_max; /* of the window */
+	uint64_t begun_ms, trip_ms;	/* of the window, and of its check */
 	bool is_reordered;
 	struct wire_error error; /* the first one */
 	struct mp_buf params;
@@ -46,9 +52,32 @@ appended_cb(const struct client_reply *r, void *ctx)
 }
 
 static int
+begin_window(struct sender *s)
+{
+	int status;
+
+	s->begun_ms = mono_ms();
+	/* Other clients may have used the room since the last window. */
+	status = load_check_room(s->load, s->part->to);
+	s->trip_ms = mono_ms() - s->begun_ms;
+	return status;
+}
+
+static bool
+may_grow_window(const struct sender *s)
+{
+	return s->bytes >= s->bytes_max && s->bytes_max < WINDOW_BYTES_MAX &&
+	       !s->is_reordered && s->trip_ms >= LONG_TRIP_MS &&
+	       mono_ms() - s->begun_ms <
+		   s->load->cluster.timeout_ms / WINDOWS_PER_TIMEOUT;
+}
+
+static int
 finish_window(struct sender *s)
 {
 	client_sync_finish(s->part->to->sync);
+	if (may_grow_window(s))
+		s->bytes_max *= 2;
 	meter_add(s->bytes);
 	meter_poke();
 	/* After a failure, send_all() reads the size from the group. */
@@ -103,9 +132,7 @@ send_batch(struct sender *s, const struct source_batch *b)
 		s->part->final_bytes += p->len + ENTRY_EXTRA;
 		return TOOL_OK;
 	}
-	/* Other clients may have used the room since the last window. */
-	status =
-	    s->calls == 0 ? load_check_room(s->load, s->part->to) : TOOL_OK;
+	status = s->calls == 0 ? begin_window(s) : TOOL_OK;
 	if (status != TOOL_OK)
 		return status;
 	if (client_call(client_sync_client(s->part->to->sync),
