@@ -85,7 +85,8 @@ fsm_read_rules(struct mp_span params, struct fsm_rules *out,
 					     : FSM_LEVEL_LAST + 1));
 	if (value_max == 0 || value_max > WIRE_VALUE_LEN_MAX)
 		value_max = WIRE_VALUE_LEN_MAX;
-	*out = (struct fsm_rules){(uint32_t)level, (uint32_t)value_max, false};
+	*out = (struct fsm_rules){
+	    .level = (uint32_t)level, .value_max = (uint32_t)value_max};
 	*start = (struct fsm_start){.ms = FSM_NO_START};
 	if (count >= 3 && mp_read_u64(&c, &start->ms) < 0)
 		start->ms = FSM_NO_START;

@@ -64,6 +64,8 @@ struct fsm_rules {
 	/* the cluster was restored and has not started, see
 	 * restored_cluster.h */
 	bool unstarted;
+	/* In group 1: stream groups may exceed FSM_LEVEL_HELD_STREAMS. */
+	bool streams_upgraded;
 };
 
 /* Changes that a client wants to receive. */
@@ -236,7 +238,8 @@ struct fsm_txn_size {
 /* Properties of a request that decide whether the host accepts it. */
 struct fsm_traits {
 	uint32_t level; /* feature level that the command needs */
-	bool grows; /* the command can enlarge the store, see state_size.h */
+	bool grows;    /* the command can enlarge the store, see state_size.h */
+	bool is_fence; /* it tells a stream group who may commit positions */
 	enum fsm_writer writer;
 	bool names_auth; /* the request names REGISTRY_AUTH */
 	struct fsm_txn_size txn;
@@ -485,7 +488,7 @@ struct fsm_ops {
 	    struct fsm *, int (*read)(void *ctx, void *, size_t), void *ctx);
 
 	/* The remaining members are optional, and can be NULL. */
-	uint32_t level_last; /* a group of this kind gets no higher level */
+	uint32_t level_held; /* highest level until `streams_upgraded` is set */
 	/* Return false if no lower level can represent the current state. */
 	bool (*lower_label)(const struct fsm *, struct fsm_label *);
 	/* For tools: return the last index, and write a whole image. */

@@ -33,8 +33,8 @@ plain_new(const struct plain_machine *machine)
 	if (f == NULL)
 		return NULL;
 	f->machine = machine;
-	f->rules =
-	    (struct fsm_rules){FSM_LEVEL_FIRST, WIRE_VALUE_LEN_MAX, false};
+	f->rules = (struct fsm_rules){
+	    .level = FSM_LEVEL_FIRST, .value_max = WIRE_VALUE_LEN_MAX};
 	sessions_init(&f->sessions);
 	f->sessions.form = SESSION_WITHOUT_TEXT;
 	mp_buf_init(&f->image);
@@ -295,8 +295,8 @@ unpack_image(struct fsm *f, struct mp_cur c)
 	    state.len != f->machine->size ||
 	    sessions_unpack(&f->sessions, &c) < 0 || !mp_done(&c))
 		return -EBADMSG;
-	f->rules =
-	    (struct fsm_rules){(uint32_t)level, (uint32_t)value_max, false};
+	f->rules = (struct fsm_rules){
+	    .level = (uint32_t)level, .value_max = (uint32_t)value_max};
 	memcpy(f->state, state.p, state.len);
 	return 0;
 }

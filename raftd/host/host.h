@@ -159,6 +159,9 @@ struct host_env {
 	/* Return the feature level of group 1 on this server, which limits the
 	 * level of this group.  In group 1, this function is NULL. */
 	uint32_t (*first_group_level)(void *ctx);
+	/* Return host_upgrades_streams() of group 1 on this server.  If this
+	 * function is NULL, a stream group does not wait for that step. */
+	bool (*upgrades_streams)(void *ctx);
 	/* Pass a changed record to host_handle_report() of group 1 on this
 	 * server, or drop it.  Only a host that gets notices calls this. */
 	void (*report_replicas)(void *ctx, const struct replica_set *);
@@ -221,14 +224,15 @@ const struct identity *host_identity(const struct host *);
  */
 #define HOST_OWN_CLIENT (UINT64_MAX - 1)
 enum host_request_flags {
-	HOST_ERRORS_AS_MAP = 1, /* encode errors as maps */
-	HOST_EXPLAIN = 2,	/* answers show where the time went */
-	HOST_SERVER = 4,	/* sent by a process of this server */
-	HOST_GATEWAY = 8,	/* sent by a gateway in the name of a client */
-	HOST_LIMITED = 16,	/* the client may not read all keys */
-	HOST_AT_LEADER = 32,	/* a follower forwards this read */
-	HOST_FOREIGN = 64,	/* the client does not use our library */
-	HOST_EARLIER = 128,	/* it uses that of version 1.13 or earlier */
+	HOST_ERRORS_AS_MAP = 1,	 /* encode errors as maps */
+	HOST_EXPLAIN = 2,	 /* answers show where the time went */
+	HOST_SERVER = 4,	 /* sent by a process of this server */
+	HOST_GATEWAY = 8,	 /* sent by a gateway in the name of a client */
+	HOST_LIMITED = 16,	 /* the client may not read all keys */
+	HOST_AT_LEADER = 32,	 /* a follower forwards this read */
+	HOST_FOREIGN = 64,	 /* the client does not use our library */
+	HOST_EARLIER = 128,	 /* it uses that of version 1.13 or earlier */
+	HOST_BEFORE_YEARS = 256, /* or that of any version before 1.15 */
 };
 void host_client_request(
     struct host *, uint64_t client, const struct frame *, unsigned flags);
@@ -630,6 +634,8 @@ uint32_t host_ids_left(const struct host *, struct mp_span id);
  */
 uint64_t host_applied(const struct host *);
 uint32_t host_level(const struct host *); /* feature level of the state */
+/* In group 1, return true if stream groups follow its feature level. */
+bool host_upgrades_streams(const struct host *);
 struct fsm_digest host_digest(const struct host *);
 /*
  * Query the state machine.  The answer comes from the applied state.  The

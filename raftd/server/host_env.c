@@ -301,6 +301,14 @@ env_first_group_level(void *ctx)
 	return s->group_process->setup.level;
 }
 
+static bool
+env_upgrades_streams(void *ctx)
+{
+	const struct server *s = ctx;
+
+	return s->group_process->setup.upgrades_streams != 0;
+}
+
 static void
 env_report_replicas(void *ctx, const struct replica_set *set)
 {
@@ -351,6 +359,8 @@ env_get_host_env(struct server *s)
 		s->group_process == NULL ? env_match_addresses : NULL,
 	    .first_group_level =
 		s->group_process != NULL ? env_first_group_level : NULL,
+	    .upgrades_streams =
+		s->group_process != NULL ? env_upgrades_streams : NULL,
 	};
 
 	return env;

@@ -140,10 +140,13 @@
 #define FSM_LEVEL_YEARS 15
 #define FSM_LEVEL_LAST 15 /* highest level that this program knows */
 /*
- * The state of a stream group stays at this level.  raftsnap applies its
- * entries while it saves them, so a higher level would stop the backups of
- * version 1.13.
+ * Before version 1.15, raftsnap applies the entries of a stream group while it
+ * saves them, and cannot save a state above this level.  The stream groups of
+ * an upgraded cluster therefore stay here until the command streams.upgrade.
+ * They report level 14, which changes nothing in their state.
  */
-#define FSM_LEVEL_LAST_STREAMS FSM_LEVEL_LAST
+#define FSM_LEVEL_HELD_STREAMS FSM_LEVEL_TIMERS
+/* The remedy for a stream group that lacks FSM_LEVEL_YEARS. */
+#define FSM_UPGRADE_STREAMS "run 'raftctl group upgrade'"
 
 #endif

@@ -31,8 +31,8 @@ stream_new(uint32_t group)
 		return NULL;
 	}
 	f->group = group;
-	f->rules =
-	    (struct fsm_rules){FSM_LEVEL_FIRST, WIRE_VALUE_LEN_MAX, false};
+	f->rules = (struct fsm_rules){
+	    .level = FSM_LEVEL_FIRST, .value_max = WIRE_VALUE_LEN_MAX};
 	f->due = UINT64_MAX;
 	sessions_init(&f->sessions);
 	f->sessions.form = SESSION_WITHOUT_TEXT;
@@ -145,6 +145,7 @@ stream_apply_append(struct fsm *f, const struct fsm_command *c,
 	uint64_t time = (a->given & STREAM_HAS_TIME) != 0
 			    ? a->time
 			    : stream_wall_time(f, c->index, c->stamp);
+	const uint64_t bytes = c->params.len + ENTRY_EXTRA;
 	bool numbered = (a->given & STREAM_HAS_PRODUCER) != 0;
 	uint64_t offset = 0;
 	const char *cause = NULL;
@@ -163,6 +164,9 @@ stream_apply_append(struct fsm *f, const struct fsm_command *c,
 		cause = "offset";
 	else if (numbered)
 		cause = check_numbered(f, p, a, &offset);
+	if (cause == NULL && a->fit != 0 && f->retention.bytes != 0 &&
+	    f->bytes + bytes > f->retention.bytes)
+		cause = "room";
 	if (cause != NULL) {
 		if (stream_skip_entry(p, c->index) < 0)
 			return kvargs_no_memory(err);
@@ -171,8 +175,7 @@ stream_apply_append(struct fsm *f, const struct fsm_command *c,
 		    cause[0] == '\0' ? NULL : cause, time, reply);
 		return WIRE_OK;
 	}
-	if (stream_add_records(f, p, a->count, c->params.len + ENTRY_EXTRA,
-		time, &offset) < 0 ||
+	if (stream_add_records(f, p, a->count, bytes, time, &offset) < 0 ||
 	    (numbered && stream_store_batch(f, p, a, offset) < 0))
 		return kvargs_no_memory(err);
 	stream_changed(f, p);
@@ -816,7 +819,7 @@ static const struct fsm_history_ops history_ops = {
 const struct fsm_ops stream_ops = {
     .name = "streams",
     .noun = "a stream group",
-    .level_last = FSM_LEVEL_LAST_STREAMS,
+    .level_held = FSM_LEVEL_HELD_STREAMS,
     .method = streammethods_describe,
     .new = stream_new,
     .free = stream_free,

@@ -25,6 +25,8 @@
  *	records; the server does not parse them.  A producer that numbers its
  *	batches can safely repeat a batch: the server appends it only once.  If
  *	"succeeded" is false, "cause" is "sequence", "epoch" or "producer".
+ *	With the option `fit`, an append fails with the cause "room" instead of
+ *	exceeding the size limit of the group, which would delete old records.
  *   stream.create [topic, [partition, ...], {retention_ms, retention_bytes}]
  *	If one of the partitions exists, create nothing and return "succeeded":
  *	false.
@@ -84,8 +86,9 @@
 #define STREAM_NO_EPOCH (-1) /* of a position */
 /*
  * The positions of a reader expire after this time without a commit and without
- * members.  Producers that were idle this long are removed when their partition
- * needs room for another producer.
+ * members, except those of TOPIC@NAME from level 15 on.  Producers that were
+ * idle this long are removed; below level 15, only from a partition that has
+ * more than STREAM_PRODUCERS_OWN or needs room.
  */
 #define STREAM_IDLE_MS (7ull * 24 * 3600 * 1000)
 

@@ -129,6 +129,7 @@ static const struct option {
     {14, "brief", STREAM_TOPICS, NUMBER, 1, 0, 0, AT(brief)},
     {14, "partitions", STREAM_POSITIONS, PARTITIONS, STREAM_POSITIONS_MAX,
 	STREAM_HAS_PARTITIONS, 0, 0},
+    {15, "fit", APPENDS, NUMBER, 1, 0, 0, AT(fit)},
 #undef AT
 };
 

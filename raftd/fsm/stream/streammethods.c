@@ -87,7 +87,7 @@ static const struct stream_row rows[] = {
 	 "topic, [value, ...], {options}",
 	 "bytes, array, {partition: integer, restore: integer, at: integer, "
 	 "time: integer, session: string, seq: integer, ack: integer, "
-	 "since: integer}",
+	 "since: integer, fit: integer}",
 	 "append records to a topic; option partition"},
 	{1, STREAM_APPEND_VALUES, "tv", "topic, [1 to 16384 values], {}"},
 	appends_to_topic, .apply = stream_apply_append, .grows = always_grows},
@@ -97,7 +97,7 @@ static const struct stream_row rows[] = {
 	 "producer: integer, epoch: integer, seq: integer, owner: bytes, "
 	 "transaction: integer, timeout_ms: integer, topic_id: integer, "
 	 "restore: integer, at: integer, aborted: integer, compacted: integer, "
-	 "resume: integer}",
+	 "resume: integer, fit: integer}",
 	 "append bytes that contain `count` records to a partition"},
 	{1, STREAM_APPEND_DATA, "tnd", "topic, partition, data, {}"},
 	appends_to_topic, .apply = stream_apply_append, .grows = always_grows},
@@ -141,7 +141,7 @@ static const struct stream_row rows[] = {
 	 "bytes, array, {term: integer, generation: integer, owner: bytes, "
 	 "transaction: integer, timeout_ms: integer, session: string, "
 	 "seq: integer, ack: integer, since: integer}",
-	 "store positions of a reader for 7 days"},
+	 "store positions of a reader"},
 	{1, STREAM_COMMIT, "tc",
 	    "reader, [[topic, partition, offset, metadata], ...], {}"},
 	changes_name, .apply = stream_apply_other, .grows = always_grows},
@@ -315,8 +315,9 @@ streammethods_accept(const struct fsm_command *c, struct fsm_traits *t,
 
 	if (st != WIRE_OK)
 		return st;
-	*t = (struct fsm_traits){
-	    .level = a.level, .grows = m->grows != NULL && m->grows(&a)};
+	*t = (struct fsm_traits){.level = a.level,
+	    .grows = m->grows != NULL && m->grows(&a),
+	    .is_fence = (a.method & (STREAM_FENCE | STREAM_MEMBERS)) != 0};
 	m->touches(&a, report);
 	/* A write in a transaction can abort the owner's earlier one. */
 	if (a.owner.len > 0)

@@ -34,10 +34,33 @@ stream_reader(const struct fsm *f, struct mp_span name)
 		   : NULL;
 }
 
+/*
+ * Return true for TOPIC@NAME, the reader of `raftctl tail`, if its topic
+ * exists.  All its positions are in that topic, unlike those of most consumer
+ * groups with such a name.
+ */
+static bool
+belongs_to_topic(const struct fsm *f, const struct stream_reader *r)
+{
+	const struct stream_position *first, *last;
+	struct mp_span topic;
+
+	if (r->positions == 0)
+		return false;
+	first = r->position[0];
+	last = r->position[r->positions - 1];
+	topic = mp_span(first->data, first->topic_len);
+	return r->len > topic.len && r->name[topic.len] == '@' &&
+	       memcmp(r->name, topic.p, topic.len) == 0 &&
+	       stream_compare(topic, last->data, last->topic_len) == 0 &&
+	       stream_topic(f, topic) != NULL;
+}
+
 bool
 stream_reader_has_expired(const struct fsm *f, const struct stream_reader *r)
 {
-	return r->members == NULL && r->stamp + STREAM_IDLE_MS <= f->time;
+	return r->members == NULL && r->stamp + STREAM_IDLE_MS <= f->time &&
+	       (f->rules.level < FSM_LEVEL_YEARS || !belongs_to_topic(f, r));
 }
 
 /* Combine a digest with a number that is 0 at earlier feature levels. */

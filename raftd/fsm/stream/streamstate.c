@@ -712,15 +712,33 @@ stream_trim_to(struct fsm *f, struct stream_part *p, uint64_t offset)
 	stream_changed(f, p);
 }
 
+/* Return the size of the correction in element i of fsm.clock, in ms. */
+static uint64_t
+get_clock_step(const struct fsm *f, uint32_t i)
+{
+	const uint64_t step = f->clock[i].ahead - f->clock[i - 1].ahead;
+
+	return step <= INT64_MAX ? step : -step;
+}
+
+static void
+drop_smallest_clock_step(struct fsm *f)
+{
+	uint32_t least = 1;
+
+	for (uint32_t i = 2; i < f->clocks; i++)
+		if (get_clock_step(f, i) < get_clock_step(f, least))
+			least = i;
+	f->clocks--;
+	memmove(f->clock + least, f->clock + least + 1,
+	    (f->clocks - least) * sizeof(f->clock[0]));
+}
+
 void
 stream_add_clock(struct fsm *f, uint64_t index, uint64_t ahead)
 {
-	if (f->clocks == CLOCKS_MAX) {
-		f->clocks--;
-		memmove(
-		    f->clock, f->clock + 1, f->clocks * sizeof(f->clock[0]));
-		f->clock[0].index = 0;
-	}
+	if (f->clocks == CLOCKS_MAX)
+		drop_smallest_clock_step(f);
 	f->clock[f->clocks++] = (struct stream_clock){index, ahead};
 }
 
@@ -785,7 +803,9 @@ has_room_for_producer(const struct fsm *f, const struct stream_part *p)
 static void
 purge_producers(struct fsm *f, struct stream_part *p)
 {
-	if (p->producers > STREAM_PRODUCERS_OWN && drop_idle_producers(f, p)) {
+	if ((f->rules.level >= FSM_LEVEL_YEARS ||
+		p->producers > STREAM_PRODUCERS_OWN) &&
+	    drop_idle_producers(f, p)) {
 		streamimage_pack(p->chunk);
 		stream_update_digest(f, p);
 	}

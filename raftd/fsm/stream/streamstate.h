@@ -417,8 +417,9 @@ void stream_retain(struct fsm *, struct stream_part *);
 void stream_trim_to(struct fsm *, struct stream_part *, uint64_t offset);
 /*
  * Store a wall-clock time that a leader wrote to the log.  If fsm.clock is
- * full, remove its oldest element.  The oldest remaining element then also
- * applies to all earlier entries of the log.
+ * full, forget the smallest correction, which shifts the times of the entries
+ * up to the next one.  Earlier releases forget another element.  That needs no
+ * feature level: the digest omits the table, and a new entry uses only its end.
  */
 void stream_add_clock(struct fsm *, uint64_t index, uint64_t ahead);
 /* Return the wall time of the entry with this index and stamp. */
@@ -454,7 +455,10 @@ struct stream_producer *stream_producer_next(
 /* Return the first producer whose ID is at least `id`, or NULL. */
 struct stream_producer *stream_producer_from(
     const struct stream_part *, uint64_t id);
-/* Remove the idle producers of partitions that use shared room. */
+/*
+ * Remove idle producers.  Below FSM_LEVEL_YEARS, do so only in the partitions
+ * that use shared room.
+ */
 void stream_producers_purge(struct fsm *);
 
 /* streamreader.c: committed positions of readers. */

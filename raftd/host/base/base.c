@@ -123,3 +123,9 @@ host_level(const struct host *h)
 {
 	return h->ops->rules(h->fsm).level;
 }
+
+bool
+host_upgrades_streams(const struct host *h)
+{
+	return h->ops->rules(h->fsm).streams_upgraded;
+}

@@ -147,6 +147,7 @@ check_command(struct host *h, struct request *r, struct wire_error *err)
 	if (st != WIRE_OK)
 		return st;
 	r->grows = t.grows;
+	r->is_fence = t.is_fence;
 	r->wait_ms =
 	    (uint32_t)(t.wait_ms < PARK_MS_MAX ? t.wait_ms : PARK_MS_MAX);
 	r->names_auth = t.names_auth;
@@ -466,14 +467,17 @@ forward_waiting(struct host *h)
 	}
 }
 
-/* Refuse all writes, because fewer than min_insync voters are in sync. */
+/*
+ * Refuse writes, because fewer than min_insync voters are in sync.  Accept
+ * fences, because consumers need them to go on reading.
+ */
 static void
 refuse_writes(struct host *h)
 {
 	struct request *r, *tmp;
 
 	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp)
-		if (r->kind == REQUEST_COMMAND)
+		if (r->kind == REQUEST_COMMAND && !r->is_fence)
 			answer_error(h, r, WIRE_BUSY,
 			    "writes are refused, because fewer than %llu "
 			    "voters are in sync (setting min-insync)",

@@ -156,10 +156,17 @@ void members_set_removed(struct host *, uint64_t by);
 /* ---- raise_level.c ------------------------------------------------------- */
 
 /*
- * Return the level for the status.  Levels above fsm_ops.level_last change
- * nothing in this group, so it has them as soon as group 1 does.
+ * Return the level for the status.  Scripts wait until all groups have the
+ * level of group 1, so a stream group that is held back reports that one.
  */
 uint32_t level_reported(const struct host *);
+/*
+ * Return the level whose features this group has.  Level 14 changes nothing in
+ * the state of a stream group.
+ */
+uint32_t level_in_effect(const struct host *);
+/* Return true if stream groups follow group 1, as far as this group knows. */
+bool level_upgrades_streams(const struct host *);
 /* Put this server's feature levels into its hello message. */
 void level_fill_hello(const struct host *, struct host_hello *);
 /*

@@ -14,6 +14,9 @@
  * the leader's server.  All servers can therefore go back to their previous
  * release until the level of group 1 rises.
  *
+ * Stream groups stay at FSM_LEVEL_HELD_STREAMS until group 1 has the rule
+ * `streams_upgraded` (raftd/fsm/kv/store/level.c).
+ *
  * The entry also sets the maximum length to which appends can grow a value,
  * because this limit must be the same on all servers.  The limit is the
  * leader's --value-max if an operator has set that option.  Otherwise it is the
@@ -76,16 +79,32 @@ level_read_hello(struct peer *p, const struct host_hello *hello)
 							    : FSM_LEVEL_LAST);
 }
 
+bool
+level_upgrades_streams(const struct host *h)
+{
+	return h->env.upgrades_streams != NULL
+		   ? h->env.upgrades_streams(h->env.ctx)
+		   : h->ops->level_held != 0 || host_upgrades_streams(h);
+}
+
 uint32_t
 level_reported(const struct host *h)
 {
 	const uint32_t level = h->ops->rules(h->fsm).level;
 	uint32_t first;
 
-	if (level != h->ops->level_last || h->env.first_group_level == NULL)
+	if (level != h->ops->level_held || h->env.first_group_level == NULL)
 		return level;
 	first = h->env.first_group_level(h->env.ctx);
 	return first > level ? first : level;
+}
+
+uint32_t
+level_in_effect(const struct host *h)
+{
+	const uint32_t level = h->ops->rules(h->fsm).level;
+
+	return level_reported(h) > level ? FSM_LEVEL_CLUSTER : level;
 }
 
 uint32_t
@@ -103,9 +122,12 @@ level_of_servers(const struct host *h)
 static uint32_t
 get_level_limit(const struct host *h)
 {
-	const uint32_t level = level_of_servers(h), last = h->ops->level_last;
+	const uint32_t level = level_of_servers(h), held = h->ops->level_held;
 
-	return last != 0 && last < level ? last : level;
+	if (held == 0 || level <= held)
+		return level;
+	return level >= FSM_LEVEL_YEARS && level_upgrades_streams(h) ? level
+								     : held;
 }
 
 /*
@@ -179,7 +201,8 @@ level_start_restored(struct host *h)
 	now = h->ops->rules(h->fsm);
 	if (now.unstarted) {
 		propose_rules(h, &now, 0);
-	} else if (h->opt.former_rev != 0 && h->ops->rev(h->fsm) == 0 &&
+	} else if (h->opt.former_rev != 0 && h->ops->keys != NULL &&
+		   h->ops->rev(h->fsm) == 0 &&
 		   get_level_limit(h) >= FSM_LEVEL_CLUSTER) {
 		/* Do not wait for all members: the level of group 1 proves
 		 * that they support this level. */
@@ -227,6 +250,12 @@ level_check_command(
 
 	if (needs <= now)
 		return WIRE_OK;
+	if (needs > get_level_limit(h) && level_of_servers(h) >= needs &&
+	    !level_upgrades_streams(h))
+		return wire_fail(err, WIRE_BUSY, WIRE_REASON_LEVEL,
+		    "the request needs feature level %u, but the stream groups "
+		    "have level %u: " FSM_UPGRADE_STREAMS,
+		    needs, level_in_effect(h));
 	return wire_fail(err, WIRE_BUSY,
 	    needs == FSM_LEVEL_GATEWAYS ? WIRE_REASON_LEVEL_GATEWAYS
 					: WIRE_REASON_LEVEL,

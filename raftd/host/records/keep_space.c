@@ -8,6 +8,7 @@
 
 #define RESERVE_SEGMENTS 4 /* for the writes that are in progress */
 #define RESERVE_PART 32	   /* of the log, for copies of old records */
+#define SPARE_PART 64	   /* of a segment, for deletions on a full disk */
 
 uint64_t
 retain_limited_bytes(const struct host *h)
@@ -91,13 +92,17 @@ retain_correct_room(struct host *h)
 
 /*
  * Allow only the commands of a stream group.  Such a group frees space only
- * when a command deletes records or shortens their retention.
+ * when a command deletes records or shortens their retention.  Consumers cannot
+ * join without fences, but those that grow must leave room for a deletion.
  */
 bool
 retain_makes_room(const struct host *h, const struct request *r)
 {
-	return retains(h) && !r->grows &&
-	       host_has_entry_space(h, record_size(r->len), false);
+	const uint64_t spare =
+	    r->grows ? wal_segment_size(h->wal) / SPARE_PART : 0;
+
+	return retains(h) && (!r->grows || r->is_fence) &&
+	       host_has_entry_space(h, record_size(r->len) + spare, false);
 }
 
 bool

@@ -22,6 +22,22 @@ refuse_without_streams(struct host *h, struct request *r)
 	return !retains(h);
 }
 
+/*
+ * Before version 1.15, raftsnap must apply all entries that it saves.  Its
+ * hello names its version, and thus its level.
+ */
+static bool
+refuse_outdated(struct host *h, struct request *r)
+{
+	if (!r->is_before_years || host_level(h) <= FSM_LEVEL_HELD_STREAMS)
+		return false;
+	answer_error(h, r, WIRE_METHOD,
+	    "stream group %u has feature level %u, which this raftsnap cannot "
+	    "save: use version 1.%u or later",
+	    h->group_id, host_level(h), FSM_LEVEL_YEARS);
+	return true;
+}
+
 static void
 put_base(struct mp_buf *b, const struct snap_held *base)
 {
@@ -38,10 +54,11 @@ answer_hold(struct host *h, struct request *r, const struct snap_held *base,
 {
 	struct mp_buf *b = answer_begin(h);
 
-	mp_put_map(b, base != NULL ? 6 : 4);
+	mp_put_map(b, base != NULL ? 7 : 5);
 	mp_put_kv_u64(b, "group", h->group_id);
 	mp_put_kv_u64(b, "base", base != NULL ? base->file.index : 0);
 	mp_put_kv_u64(b, "applied", h->applied);
+	mp_put_kv_u64(b, "level", host_level(h));
 	if (base != NULL)
 		put_base(b, base);
 	mp_put_str(b, "config");
@@ -93,7 +110,7 @@ serve_backup_hold(struct host *h, struct request *r)
 	const struct config_at *c = group_config_at(h, h->applied);
 	const struct hold_options o = read_hold_options(r->params);
 
-	if (refuse_without_streams(h, r))
+	if (refuse_without_streams(h, r) || refuse_outdated(h, r))
 		return;
 	core_refresh_status(h);
 	if (h->applied == 0 || c == NULL)

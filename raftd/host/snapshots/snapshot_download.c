@@ -149,13 +149,16 @@ add_view(struct host *h, struct snap_view *new)
 
 /* Only raftsnap gives the option `newest`; `raftctl snapshot` does not. */
 static bool
-needs_view(const struct request *r)
+needs_view(const struct host *h, const struct request *r)
 {
+	const bool lacks_level = host_level(h) >= FSM_LEVEL_YEARS
+				     ? r->is_before_years
+				     : r->is_earlier;
 	struct mp_cur cur = mp_cur_span(r->params), value;
 	struct mp_map opts;
 	uint32_t count;
 
-	return r->is_earlier && r->kind == REQUEST_SNAPSHOT &&
+	return lacks_level && r->kind == REQUEST_SNAPSHOT &&
 	       mp_read_array(&cur, &count) == 0 && count == 1 &&
 	       mp_read_mapping(&cur, &opts) == 0 &&
 	       mp_get(&opts, "newest", &value) == 0;
@@ -195,7 +198,8 @@ snapshot_download_offer(struct host *h, struct request *r)
 	const struct snap_view *v;
 
 	r->index = 0;
-	if (h->records.count == 0 || held->label.level == 0 || !needs_view(r))
+	if (h->records.count == 0 || held->label.level == 0 ||
+	    !needs_view(h, r))
 		return;
 	v = find_view(h, held->sum.id, true);
 	if (v != NULL)

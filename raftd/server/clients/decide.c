@@ -146,6 +146,7 @@ decide_request(const struct host *h, const struct sender *s, struct frame *f,
 		   : s->represents     ? HOST_GATEWAY
 				       : 0;
 	d->flags |= s->is_earlier ? HOST_EARLIER : 0;
+	d->flags |= s->is_before_years ? HOST_BEFORE_YEARS : 0;
 	d->is_admin = false;
 	if (guard_unwrap(f) < 0)
 		return kvargs_fail(&d->why, WIRE_USAGE, "%s", GUARD_USAGE);

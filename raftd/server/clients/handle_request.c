@@ -168,7 +168,8 @@ get_sender(struct conn *c, struct sender *s)
 	*s = (struct sender){.who = c->who,
 	    .represents = c->represents,
 	    .is_raftctl = c->is_raftctl,
-	    .is_earlier = c->is_earlier};
+	    .is_earlier = c->is_earlier,
+	    .is_before_years = c->is_before_years};
 	if (opt->access == NULL)
 		return true;
 	if (c->grants == NULL || c->grants_version != opt->access_version) {
@@ -540,6 +541,9 @@ handle_hello(struct conn *c, const struct frame *f)
 	    mp_opt_bytes(&map, "client", &client, SIZE_MAX) == 0) {
 		c->is_raftctl = mp_span_skip(&client, "raftctl/");
 		c->is_earlier = c->is_raftctl && is_earlier_version(client);
+		c->is_before_years =
+		    c->is_earlier ||
+		    (c->is_raftctl && mp_span_skip(&client, "1.14."));
 	}
 	if (protocol < WIRE_PROTOCOL_MIN || protocol > WIRE_PROTOCOL) {
 		conn_send_error(c, f->msgid, WIRE_PROTOCOL_ERROR,

@@ -50,7 +50,7 @@ sender_of(struct raftd_conn *c)
 		c->grants = nonnull(access_grants_new(
 		    rules, c->who, c->server->sim->group, NULL));
 	return (struct sender){c->who, c->represents, c->grants,
-	    strcmp(c->who, RAFTD_SERVICE_RAFTCTL) == 0, false};
+	    strcmp(c->who, RAFTD_SERVICE_RAFTCTL) == 0, false, false};
 }
 
 static bool

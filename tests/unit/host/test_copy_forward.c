@@ -503,7 +503,7 @@ START_TEST(test_restarted_full_replica_reports_only_a_current_end)
 {
 	const char *changes = "[0,{'wait':0,'max_stale':1000000}]";
 
-	start_at(FSM_LEVEL_LAST_STREAMS);
+	start_at(FSM_LEVEL_LAST);
 	write_quiet();
 	fill_disk();
 	server_close(&server);
@@ -514,6 +514,26 @@ START_TEST(test_restarted_full_replica_reports_only_a_current_end)
 	    "[`quiet`,0,0,{'read':'stale','max_stale':1000000}]");
 	ck_assert(last_reply_has("the old record"));
 	must(&anyone, "stream.changes", changes);
+}
+END_TEST
+
+START_TEST(test_group_that_refuses_writes_accepts_a_fence)
+{
+	start_at(FSM_LEVEL_LAST);
+	if (_i == 0)
+		fill_disk();
+	else
+		server.host->opt.min_insync = 2;
+	ck_assert(!append_bytes("busy", 1));
+	must(&anyone, "stream.fence", "[`r`,{'generation':1}]");
+	must(&anyone, "stream.members", "[`r`,`m`]");
+	for (int i = 0; i < 1000 && _i == 0; i++)
+		if (ask(&anyone, "stream.members", "[`r`,`m`]") != WIRE_OK)
+			break;
+	if (_i == 0) {
+		ck_assert_int_eq(last_status(), WIRE_NOSPACE);
+		must(&anyone, "stream.delete", "[`busy`]");
+	}
 }
 END_TEST
 
@@ -757,6 +777,8 @@ main(void)
 	tcase_add_loop_test(t, test_base_stays_if_nothing_can_be_freed, 0, 2);
 	tcase_add_loop_test(t, test_each_disk_has_its_own_reserve, 0, 3);
 	tcase_add_test(sizes, test_sizes_stay_accurate_with_few_samples);
+	tcase_add_loop_test(
+	    t, test_group_that_refuses_writes_accepts_a_fence, 0, 2);
 	suite_add_tcase(s, t);
 	suite_add_tcase(s, sizes);
 	return run_suite(s);

@@ -641,12 +641,12 @@ START_TEST(test_times_of_records_follow_the_clock)
 	ck_assert_uint_eq(reply_number("offset"), 1);
 	check_read("t", 0, 0, 3);
 	ck_assert_uint_eq(reply_number("time"), first + 500);
-	/*
-	 * If there are too many clock notes, the next one replaces the oldest.
-	 */
+	/* If there are too many clock notes, the smallest steps go. */
 	for (uint64_t i = 0; i < CLOCKS_MAX; i++)
 		note_clock(stamp + 2000 + i);
-	ck_assert_uint_eq(stream_wall_time(f, 1, 5), 2005);
+	ck_assert_uint_eq(stream_wall_time(f, 1, 5), 5);
+	ck_assert_uint_eq(stream_wall_time(f, f->clock[0].index, 5), 5 + year);
+	ck_assert_uint_eq(stream_wall_time(f, f->clock[1].index, 505), 5);
 	ck_assert_uint_eq(
 	    stream_wall_time(f, last, stamp), stamp + 2000 + CLOCKS_MAX - 1);
 }

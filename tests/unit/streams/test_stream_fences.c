@@ -239,6 +239,65 @@ START_TEST(test_partitions_share_the_room_for_more_producers)
 }
 END_TEST
 
+/* ---- expiry -------------------------------------------------------------- */
+
+#define HOUR_MS 3600000
+
+START_TEST(test_idle_producers_expire_from_level_15_on)
+{
+	set_level(_i == 0 ? FSM_LEVEL_HELD_STREAMS : FSM_LEVEL_YEARS);
+	subject = "t";
+	MUST("stream.append", "# d producer epoch seq", 0, 1, 0, 0);
+	pass_time(HOUR_MS);
+	MUST("stream.append", "# d producer epoch seq", 0, 2, 0, 0);
+	pass_time(STREAM_IDLE_MS - HOUR_MS);
+	ck_assert_int_eq(knows_producer(part(), 1), _i == 0);
+	ck_assert(knows_producer(part(), 2));
+}
+END_TEST
+
+START_TEST(test_only_the_reader_of_a_topic_stays)
+{
+	static const char *const others[] = {"t", "tt@a", "u@a", "u@b", "t@b"};
+
+	set_level(_i == 0 ? FSM_LEVEL_HELD_STREAMS : FSM_LEVEL_YEARS);
+	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
+		subject = others[i];
+		ck_assert_int_eq(commit_many(i < 3 ? "t" : "u", 1, 5), WIRE_OK);
+	}
+	ck_assert(commit(5, 0)); /* t@b reads two topics */
+	subject = "t@a";
+	ck_assert(commit(5, 0));
+	pass_time(100 * STREAM_IDLE_MS);
+	ck_assert_uint_eq(f->readers, _i);
+	ck_assert_int_eq(stream_reader(f, mp_span("t@a", 3)) != NULL, _i);
+	subject = "t";
+	MUST("stream.delete", "topic_id", 0);
+	ck_assert_uint_eq(f->readers, 0);
+}
+END_TEST
+
+/* ---- the size limit ------------------------------------------------------ */
+
+START_TEST(test_append_can_refuse_to_exceed_the_size_limit)
+{
+	uint64_t size;
+
+	set_level(FSM_LEVEL_YEARS);
+	subject = "t";
+	MUST("stream.append", "# d fit", 0, 1);
+	size = f->bytes;
+	f->retention.bytes = replica->retention.bytes = 2 * size;
+	MUST("stream.append", "# d fit", 0, 1);
+	ck_assert(succeeded());
+	MUST("stream.append", "# d fit", 0, 1);
+	ck_assert(!succeeded());
+	ck_assert_uint_eq(f->bytes, 2 * size);
+	MUST("stream.append", "# d fit", 0, 0);
+	ck_assert_int_eq(replied("offset"), 2);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -260,6 +319,10 @@ main(void)
 	tcase_add_test(tc, test_full_partition_replaces_producers_quickly);
 	tcase_add_test(tc, test_new_batch_makes_its_producer_the_youngest);
 	tcase_add_test(tc, test_partitions_share_the_room_for_more_producers);
+	tcase_add_loop_test(
+	    tc, test_idle_producers_expire_from_level_15_on, 0, 2);
+	tcase_add_loop_test(tc, test_only_the_reader_of_a_topic_stays, 0, 2);
+	tcase_add_test(tc, test_append_can_refuse_to_exceed_the_size_limit);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
 }

@@ -497,7 +497,7 @@ START_TEST(test_image_keeps_its_level)
 	begin_image(&wanted);
 	mp_buf_reset(&args);
 	mp_put_array(&args, 2);
-	mp_put_u64(&args, FSM_LEVEL_LAST_STREAMS);
+	mp_put_u64(&args, FSM_LEVEL_LAST);
 	mp_put_u64(&args, 1000);
 	run_command(FSM_RULES);
 	check_image(&wanted);
@@ -521,7 +521,7 @@ static void
 setup(void)
 {
 	start_group();
-	set_level(FSM_LEVEL_LAST_STREAMS);
+	set_level(FSM_LEVEL_LAST);
 	mp_buf_init(&args);
 }
 
