@@ -115,6 +115,10 @@ static const struct row rows[] = {
 	 "integer, {read: string}",
 	 "activated alarms, beginning with this member; option read"},
 	5, KV_ALARM_LIST, &kvargs_number, touches_nothing, .query = alarm_list},
+    {{"streams.upgrade", FSM_COMMAND, FSM_RIGHT_ADMIN, "{options}", "map",
+	 "let the stream groups follow the feature level of group 1"},
+	FSM_LEVEL_YEARS, KV_STREAMS_UPGRADE, &kvargs_nothing, touches_nothing,
+	.apply = level_upgrade_streams, .fingerprint = lockmethods_fingerprint},
     {{"watch.next", FSM_WATCH, FSM_RIGHT_TOUCHED, "key, {options}",
 	 "bytes, {prefix: boolean, since: integer, wait: integer, "
 	 "limit: integer, prev: boolean}",

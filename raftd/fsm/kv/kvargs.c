@@ -406,6 +406,13 @@ read_values(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 }
 
 static enum wire_status
+read_nothing(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
+{
+	(void)c, (void)a, (void)err;
+	return WIRE_OK;
+}
+
+static enum wire_status
 read_first_number(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 {
 	if (mp_read_u64(c, &a->number) < 0)
@@ -475,6 +482,7 @@ read_increment(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 	return st;
 }
 
+const struct kv_parser kvargs_nothing = {0, read_nothing};
 const struct kv_parser kvargs_one_key = {1, read_one_key};
 const struct kv_parser kvargs_keys = {1, read_delete_keys};
 const struct kv_parser kvargs_prefix = {1, read_prefix};

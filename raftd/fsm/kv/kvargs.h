@@ -49,6 +49,7 @@ enum kv_method {
 	KV_ALARM_DEACTIVATE = 1 << 25,
 	KV_ALARM_LIST = 1 << 26,
 	KV_HASH = 1 << 27, /* "keys.hash" */
+	KV_STREAMS_UPGRADE = 1 << 29,
 	KV_JOB_RETRY = 1 << 30,
 };
 #define KV_QUERIES                                                         \
@@ -160,9 +161,9 @@ struct kv_parser {
 	    struct mp_cur *, struct kv_args *, struct wire_error *);
 };
 
-extern const struct kv_parser kvargs_one_key, kvargs_keys, kvargs_prefix,
-    kvargs_watched, kvargs_key_value, kvargs_increment, kvargs_values,
-    kvargs_number, kvargs_leases;
+extern const struct kv_parser kvargs_nothing, kvargs_one_key, kvargs_keys,
+    kvargs_prefix, kvargs_watched, kvargs_key_value, kvargs_increment,
+    kvargs_values, kvargs_number, kvargs_leases;
 
 /*
  * Parse the params of a method.  Return WIRE_OK, or set *err and return its

@@ -25,7 +25,8 @@ kvform_read_header(const struct kvform_input *in, struct kvform_header *h)
 		error = kvform_read(in, rules, sizeof(rules));
 	*h = (struct kvform_header){.version = p[6] - (unsigned)'0',
 	    .group = kvform_get32(p + 8),
-	    .level = kvform_get32(p + 12),
+	    .level = kvform_get16(p + 12),
+	    .streams_upgraded = kvform_get16(p + 14),
 	    .rev = kvform_get64(p + 16),
 	    .time = kvform_get64(p + 24),
 	    .applied = kvform_get64(p + 32),

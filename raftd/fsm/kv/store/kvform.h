@@ -58,7 +58,7 @@ struct kvform_header {
 	uint32_t group, level;
 	uint64_t rev, time, applied, keys, bytes;
 	/* the following members are 0 before version 4 */
-	uint32_t value_max, unstarted;
+	uint32_t value_max, unstarted, streams_upgraded;
 	uint64_t compacted;
 };
 

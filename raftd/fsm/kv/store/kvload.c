@@ -406,7 +406,8 @@ load_header(
 	if (r < 0)
 		return r;
 	if (h->version < 2 || h->version > 4 || h->group != f->group ||
-	    h->rev > INT64_MAX)
+	    h->rev > INT64_MAX ||
+	    h->streams_upgraded > (h->level >= FSM_LEVEL_YEARS))
 		return -EBADMSG;
 	if (h->version < 4)
 		return h->level == 0 ? 0 : -EBADMSG;
@@ -420,6 +421,7 @@ load_header(
 	rules.level = h->level;
 	rules.value_max = h->value_max;
 	rules.unstarted = h->unstarted != 0;
+	rules.streams_upgraded = h->streams_upgraded != 0;
 	level_enter(f, rules);
 	return 0;
 }

@@ -194,7 +194,9 @@ put_image_header(uint8_t *p, const struct fsm *f)
 				    : KVFORM_MAGIC_2,
 	    KVFORM_MAGIC_LEN);
 	kvform_put32(p + 8, f->group);
-	kvform_put32(p + 12, has_rules ? f->rules.level : 0);
+	kvform_put16(p + 12, (uint16_t)(has_rules ? f->rules.level : 0));
+	/* The flag is among the bytes that kvsave_lower_label() replaces. */
+	kvform_put16(p + 14, f->rules.streams_upgraded);
 	kvform_put64(p + 16, f->rev);
 	kvform_put64(p + 24, f->time);
 	kvform_put64(p + 32, f->applied);
@@ -378,13 +380,17 @@ kvsave_end(struct fsm *f)
 	free(im);
 }
 
-/* Level 14 adds only keys, which the servers of level 13 keep and ignore. */
+/*
+ * The levels 14 and 15 add only a flag, and keys that the servers of level 13
+ * keep and ignore.
+ */
 bool
 kvsave_lower_label(const struct fsm *f, struct fsm_label *l)
 {
 	uint8_t head[KVFORM_HEADER_LEN + KVFORM_RULES_LEN];
 
-	if (f->rules.level != FSM_LEVEL_CLUSTER)
+	if (f->rules.level < FSM_LEVEL_CLUSTER ||
+	    f->rules.level > FSM_LEVEL_YEARS)
 		return false;
 	l->level = FSM_LEVEL_TIMERS;
 	l->digest = kvstore_digest_at(f, l->level);

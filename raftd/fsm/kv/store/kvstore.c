@@ -54,6 +54,8 @@ state_digest(const struct fsm *f, uint32_t level, struct fsm_digest sum,
 	    f->rules.value_max | (uint64_t)f->rules.unstarted << 32,
 	    f->compacted};
 
+	if (level >= FSM_LEVEL_YEARS && f->rules.streams_upgraded)
+		n[12] |= UINT64_C(1) << 33;
 	return digest_of_u64(n, level >= FSM_LEVEL_SECOND ? 14
 				: kvstore_has_leases(f)	  ? 11
 							  : 7);

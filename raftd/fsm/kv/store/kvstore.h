@@ -27,7 +27,8 @@
  *	0	8	"raftkv2\n", or "raftkv3\n" after the first lease,
  *			or "raftkv4\n" at feature level 2 or higher
  *	8	4	group
- *	12	4	feature level in raftkv4, otherwise 0
+ *	12	2	feature level in raftkv4, otherwise 0
+ *	14	2	fsm_rules.streams_upgraded
  *	16	8	revision
  *	24	8	replicated time, ms
  *	32	8	applied index

@@ -52,8 +52,31 @@ level_apply(struct fsm *f, struct mp_span params, struct wire_error *err)
 	if (f->rules.unstarted && start.ms != FSM_NO_START)
 		restored_start(f, start.ms);
 	rules.unstarted = f->rules.unstarted;
+	/* A new cluster rises from the first level.  That level has no stream
+	 * groups, so no earlier raftsnap can be saving them. */
+	rules.streams_upgraded =
+	    f->rules.streams_upgraded || (f->rules.level == FSM_LEVEL_FIRST &&
+					     rules.level >= FSM_LEVEL_YEARS);
 	level_enter(f, rules);
 	if (rules.level >= FSM_LEVEL_CLUSTER && start.former_rev != 0)
 		restored_succeed(f, start.former_rev, start.ms);
+	return WIRE_OK;
+}
+
+enum wire_status
+level_upgrade_streams(struct fsm *f, const struct kv_args *a,
+    struct mp_buf *reply, struct wire_error *err)
+{
+	const bool changes = !f->rules.streams_upgraded;
+
+	(void)a, (void)err;
+	f->rules.streams_upgraded = true;
+	if (reply == NULL)
+		return WIRE_OK;
+	mp_put_map(reply, 4);
+	mp_put_kv_u64(reply, "rev", f->rev);
+	mp_put_kv_u64(reply, "group", f->group);
+	mp_put_kv_bool(reply, "duplicate", false);
+	mp_put_kv_bool(reply, "changed", changes);
 	return WIRE_OK;
 }

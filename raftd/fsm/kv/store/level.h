@@ -19,4 +19,9 @@ void level_enter(struct fsm *, struct fsm_rules);
 enum wire_status level_apply(
     struct fsm *, struct mp_span params, struct wire_error *err);
 
+struct kv_args;
+/* Apply the command streams.upgrade. */
+enum wire_status level_upgrade_streams(struct fsm *, const struct kv_args *,
+    struct mp_buf *reply, struct wire_error *);
+
 #endif
