@@ -118,7 +118,7 @@ const struct command cli_command_table[] = {
 	cmd_none_options},
     {"group",
 	"add NAME | ls | keep GROUP | rm GROUP | grow GROUP [ID] | move GROUP "
-	"FROM TO | drain ID | balance | changes | cancel [GROUP]",
+	"FROM TO | drain ID | balance | changes | cancel [GROUP] | upgrade",
 	"manage Raft groups, which are separate stores on the same servers",
 	cmd_group, cmd_group_options},
     {"cert",

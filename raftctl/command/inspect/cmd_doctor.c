@@ -271,6 +271,33 @@ check_levels(struct findings *f, const struct member_answers *s)
 }
 
 /*
+ * Suggest the upgrade of the stream groups.  They work without it, so it does
+ * not change the exit status.  One server can lag behind the others.
+ */
+static void
+check_streams_upgraded(struct findings *f, const struct member_answers *s)
+{
+	bool is_due = false;
+
+	for (unsigned i = 0; i < s->count; i++) {
+		json_t *status = s->rows[i].status;
+
+		if (json_is_true(json_object_get(status, "streams_upgraded")))
+			return;
+		is_due |= jsontext_integer(status, "group") == 1 &&
+			  jsontext_integer(status, "level") >= FSM_LEVEL_YEARS;
+	}
+	if (is_due)
+		add_finding(f, "streams", true,
+		    "stream groups stay at feature level %d, so that an "
+		    "earlier "
+		    "raftsnap can save them; when all backups use version 1.%d "
+		    "or later, " FSM_UPGRADE_STREAMS
+		    ": see raftkit-upgrades(7)",
+		    FSM_LEVEL_CLUSTER, FSM_LEVEL_YEARS);
+}
+
+/*
  * Advise against `bootstrap`.  The setting does no harm while the disks last,
  * so it does not change the exit status.
  */
@@ -476,6 +503,7 @@ check_cluster(
 	check_clocks(f, s);
 	check_versions(f, s);
 	check_levels(f, s);
+	check_streams_upgraded(f, s);
 	check_bootstrap(f, s);
 	check_leadership(cli, f, &e);
 	check_requests(f, s, check_network(cli, f, s));

@@ -260,6 +260,7 @@ static const struct verb {
     {"balance", group_balance},
     {"changes", group_changes},
     {"cancel", group_cancel},
+    {"upgrade", group_upgrade},
 };
 
 static int
@@ -333,9 +334,9 @@ cmd_group(struct cli *cli, int argc, char **argv)
 		return status;
 	verb = cli_verb(&argc, &argv);
 	if (verb == NULL)
-		return cli_usage(cli,
-		    "'group' requires a subcommand: add, ls, "
-		    "keep, rm, grow, move, drain, balance, changes or cancel");
+		return cli_usage(cli, "'group' requires a subcommand: add, ls, "
+				      "keep, rm, grow, move, drain, balance, "
+				      "changes, cancel or upgrade");
 	status = parse_group_options(cli, argc, argv, &a);
 	if (status >= 0)
 		return status;
@@ -359,6 +360,6 @@ cmd_group(struct cli *cli, int argc, char **argv)
 			return verbs[i].run(cli, &a);
 	return cli_usage(cli,
 	    "'group' has no subcommand '%s': use add, ls, keep, rm, grow, "
-	    "move, drain, balance, changes or cancel",
+	    "move, drain, balance, changes, cancel or upgrade",
 	    verb);
 }

@@ -242,6 +242,7 @@ topic_read_status(struct topic_cluster *c, struct topic_group *g)
 		return st;
 	if (mp_get_u64(&m, "group", &id) < 0 || id > UINT32_MAX ||
 	    mp_opt_u64(&m, "level", &g->level) < 0 ||
+	    mp_opt_u64(&m, "level_in_effect", &g->level) < 0 ||
 	    mp_opt_u64(&m, "members", &g->replicas) < 0 ||
 	    mp_opt_bytes(&m, "kind", &kind, SIZE_MAX) < 0)
 		return topic_fail_response(c);

@@ -593,7 +593,8 @@ read_status(struct kafka *k, struct streams *s, const struct client_reply *r)
 
 	if (reply_map(r, &m) < 0 || mp_opt_u64(&m, "leader", &leader) < 0 ||
 	    mp_opt_u64(&m, "term", &s->term) < 0 ||
-	    mp_opt_u64(&m, "level", &level) < 0)
+	    mp_opt_u64(&m, "level", &level) < 0 ||
+	    mp_opt_u64(&m, "level_in_effect", &level) < 0)
 		return;
 	cluster_raise_level(k, s->group, level);
 	s->has_replica = true;

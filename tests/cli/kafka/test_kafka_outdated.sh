@@ -76,7 +76,7 @@ fi
 
 rm -r "$T/d"
 serve --kafka 127.0.0.1:0
-wait_for 60 has_level streams 14
+wait_for 60 has_level streams 15
 raftctl -t 20s group add --streams two >/dev/null
 slots=raftkit/kafka/readers
 ok "a second stream group gets coordinator slots" \
