@@ -4,7 +4,7 @@
  * The appends of a window are in flight together.  Each names the end that it
  * expects, so after a lost or reordered append the later ones have no effect.
  * The next attempt then begins at the end that the group reports.  Each window
- * costs two round trips, so it grows on a link that is long but not narrow.
+ * costs a round trip, so it grows on a link that is long but not narrow.
  */
 #include "raftsnap/restore/load_records.h"
 
@@ -18,7 +18,7 @@
 #define WINDOW_BYTES (1u << 20)
 #define WINDOW_BYTES_MAX (8u << 20)
 #define WINDOWS_PER_TIMEOUT 8 /* only a window this quick may double */
-#define LONG_TRIP_MS 10
+#define LONG_WAIT_MS 10
 #define STALLS_MAX 8 /* attempts in a row that do not advance the end */
 #define STOPPED (-1) /* an append has failed; not an exit status */
 
@@ -30,8 +30,8 @@ struct sender {
 	uint64_t next;	  /* offset after the last append that was sent */
 	uint64_t time;	  /* of the last batch */
 	size_t calls, bytes, bytes_max; /* of the window */
-	uint64_t begun_ms, trip_ms;	/* of the window, and of its check */
-	bool is_reordered;
+	uint64_t begun_ms;		/* of the window */
+	bool is_reordered, lacks_room;
 	struct wire_error error; /* the first one */
 	struct mp_buf params;
 };
@@ -41,33 +41,41 @@ appended_cb(const struct client_reply *r, void *ctx)
 {
 	struct mp_cur c = mp_cur_span(r->result);
 	struct sender *s = ctx;
+	struct mp_span cause;
 	bool succeeded = false;
 	struct mp_map m;
 
 	if (r->status != WIRE_OK && s->error.status == WIRE_OK)
 		s->error = *r->error;
-	if (r->status == WIRE_OK && mp_read_mapping(&c, &m) == 0)
+	if (r->status == WIRE_OK && mp_read_mapping(&c, &m) == 0) {
 		(void)mp_get_bool(&m, "succeeded", &succeeded);
+		s->lacks_room |=
+		    mp_get_bytes(&m, "cause", &cause, SIZE_MAX) == 0 &&
+		    mp_span_eq(cause, "room");
+	}
 	s->is_reordered |= !succeeded;
+}
+
+/* Return true if the group itself refuses appends that exceed its limit. */
+static bool
+has_fit(const struct sender *s)
+{
+	return s->part->to->level >= FSM_LEVEL_YEARS;
 }
 
 static int
 begin_window(struct sender *s)
 {
-	int status;
-
 	s->begun_ms = mono_ms();
 	/* Other clients may have used the room since the last window. */
-	status = load_check_room(s->load, s->part->to);
-	s->trip_ms = mono_ms() - s->begun_ms;
-	return status;
+	return has_fit(s) ? TOOL_OK : load_check_room(s->load, s->part->to);
 }
 
 static bool
-may_grow_window(const struct sender *s)
+may_grow_window(const struct sender *s, uint64_t wait_ms)
 {
 	return s->bytes >= s->bytes_max && s->bytes_max < WINDOW_BYTES_MAX &&
-	       !s->is_reordered && s->trip_ms >= LONG_TRIP_MS &&
+	       !s->is_reordered && wait_ms >= LONG_WAIT_MS &&
 	       mono_ms() - s->begun_ms <
 		   s->load->cluster.timeout_ms / WINDOWS_PER_TIMEOUT;
 }
@@ -75,8 +83,10 @@ may_grow_window(const struct sender *s)
 static int
 finish_window(struct sender *s)
 {
+	const uint64_t sent_ms = mono_ms();
+
 	client_sync_finish(s->part->to->sync);
-	if (may_grow_window(s))
+	if (may_grow_window(s, mono_ms() - sent_ms))
 		s->bytes_max *= 2;
 	meter_add(s->bytes);
 	meter_poke();
@@ -100,13 +110,13 @@ put_batch(struct sender *s, const struct source_batch *b)
 	mp_put_bin(p, s->job->name.text, s->job->name.len);
 	if (b->is_values) {
 		mp_put_raw(p, b->data.p, b->data.len);
-		mp_put_map(p, 4);
+		mp_put_map(p, 4 + has_fit(s));
 		mp_put_kv_u64(p, "partition", s->part->number);
 	} else {
 		mp_put_u64(p, s->part->number);
 		mp_put_bin(p, is_filler ? (const uint8_t *)"" : b->data.p,
 		    b->data.len);
-		mp_put_map(p, 4 + (is_filler || b->is_compacted));
+		mp_put_map(p, 4 + has_fit(s) + (is_filler || b->is_compacted));
 		if (is_filler || b->is_compacted)
 			mp_put_kv_u64(
 			    p, is_filler ? "aborted" : "compacted", 1);
@@ -115,6 +125,8 @@ put_batch(struct sender *s, const struct source_batch *b)
 	mp_put_kv_u64(p, "time", b->time);
 	mp_put_kv_u64(p, "restore", s->job->restore);
 	mp_put_kv_u64(p, "at", b->offset);
+	if (has_fit(s))
+		mp_put_kv_u64(p, "fit", 1);
 }
 
 static int
@@ -206,7 +218,7 @@ send_rest(struct sender *s)
 {
 	int status, last;
 
-	s->is_reordered = false;
+	s->is_reordered = s->lacks_room = false;
 	s->error.status = WIRE_OK;
 	client_sync_catch_up(s->part->to->sync);
 	status = walk_rest(s);
@@ -249,6 +261,9 @@ send_all(struct sender *s, struct load_job *j)
 		if (!is_transient(s->error.status))
 			break;
 		status = load_read_target(s->load, j, s->part->to);
+		/* The check reports the error, unless there is room again. */
+		if (status == TOOL_OK && s->lacks_room)
+			status = load_check_room(s->load, s->part->to);
 		if (status != TOOL_OK)
 			return status;
 		stalls = s->part->live.end > before ? 0 : stalls + 1;

@@ -1,9 +1,10 @@
 /*
  * load_room.h - keep raftsnap load within the size limit of a group.
  *
- * A group that exceeds its limit deletes its oldest records, of any topic.  It
- * never refuses an append for this reason, so the client has to check: before
- * the first change, before each window of appends, and after the last one.
+ * A group that exceeds its limit deletes its oldest records, of any topic.  The
+ * client therefore checks before the first change and after the last append.
+ * Its appends have the option `fit`.  A group below feature level 15 lacks that
+ * option, so the client also checks before each window of appends.
  */
 #ifndef RAFTSNAP_RESTORE_LOAD_ROOM_H
 #define RAFTSNAP_RESTORE_LOAD_ROOM_H

@@ -36,6 +36,7 @@ struct stream_source {
 	uint64_t mark, last; /* see stream_cut.h */
 	/* from the last response to backup.hold */
 	uint64_t base, applied;
+	uint64_t level; /* 0: the server reports none */
 	struct mp_buf config;
 	/* the bases in the first response, and the highest in any response */
 	uint64_t first_base, base_max;
@@ -49,6 +50,7 @@ struct copy {
 	struct backup_entry entry;
 	struct stream_backup state; /* after the entries that were written */
 	uint64_t base_min;
+	uint64_t level; /* of the group, at or after the last entry */
 	struct mp_buf base;
 	uint8_t base_id[SNAP_ID_LEN];
 	XXH3_state_t *hash;
@@ -92,7 +94,9 @@ hold_log(struct stream_source *s)
 
 	if (error < 0)
 		return error;
+	s->level = 0;
 	if (mp_get_u64(&m, "base", &s->base) < 0 ||
+	    mp_opt_u64(&m, "level", &s->level) < 0 ||
 	    mp_get_u64(&m, "applied", &s->applied) < 0 ||
 	    mp_get(&m, "config", &cur) < 0 || mp_read_raw(&cur, &config) < 0)
 		return download_set_error(s->in.remote, TOOL_PROTOCOL,
@@ -387,6 +391,8 @@ base_step(struct stream_source *s, void *copy)
 	status = stream_backup_init(&c->state, &s->in, c->entry.group);
 	/* A later base may lack records that the state at `last` needs. */
 	c->state.limit = s->base > s->first_base ? s->applied : s->last;
+	c->level = s->level;
+	c->state.is_opaque = s->level > FSM_LEVEL_LAST;
 	return status == TOOL_OK ? load_base(c) : status;
 }
 
@@ -463,10 +469,38 @@ write_some_entries(struct copy *c)
 		   : status;
 }
 
+/*
+ * Return true if the last state needs no entry up to the base.  Without the
+ * state, rely on the servers: the first base had all records of the state at
+ * that time, and a later base has those of the state at `limit`.
+ */
+static bool
+has_records(const struct copy *c)
+{
+	const struct stream_backup *b = &c->state;
+
+	if (!b->is_opaque)
+		return stream_backup_has_records(b);
+	return b->base == 1 || b->base <= c->source->first_base ||
+	       b->meta.index == b->limit;
+}
+
+static void
+warn_of_unchecked(const struct copy *c)
+{
+	fprintf(stderr,
+	    "raftsnap: stream group '%s' has feature level %llu, so this "
+	    "version has saved it without checking that its entries are valid, "
+	    "and consistent with the other groups: verify and restore the "
+	    "backup with version 1.%llu or later\n",
+	    c->entry.name, (unsigned long long)c->level,
+	    (unsigned long long)c->level);
+}
+
 static int
 write_end(struct copy *c)
 {
-	if (!stream_backup_has_records(&c->state))
+	if (!has_records(c))
 		return report(c->source, report_deleted(c->source));
 	return write_part(c, BACKUP_END, next_index(c), &(struct mp_buf){0});
 }
@@ -536,6 +570,8 @@ stream_source_save(struct stream_source *s, const struct stream_cut *cut,
 	if (status == TOOL_OK) {
 		XXH128_canonicalFromHash(&id, XXH3_128bits_digest(c.hash));
 		backup_note(&w->list, group, id.digest);
+		if (c.state.is_opaque)
+			warn_of_unchecked(&c);
 	}
 	(void)XXH3_freeState(c.hash);
 	stream_backup_close(&c.state);

@@ -6,7 +6,9 @@
  * raftrpc(5).  If a step fails, another server repeats it, because all servers
  * have the same committed entries.  Their bases differ, however.  raftsnap
  * therefore applies the entries, and checks that the last state needs none
- * before the base.  The steps of a backup are described in stream_cut.h.
+ * before the base.  If the group has a higher feature level than this program,
+ * raftsnap copies the entries without applying them.  The steps of a backup are
+ * described in stream_cut.h.
  *
  * An int result is 0, or an exit status after the error was printed.
  */

@@ -37,7 +37,8 @@ apply_entry(struct stream_backup *b, const struct record *r, struct errtext *et)
 	uint64_t ahead = b->meta.created_ms - b->meta.stamp, wall_ms;
 	struct wire_error why = {0};
 
-	if (fsm_run(&stream_ops, b->fsm, &c,
+	if (!b->is_opaque &&
+	    fsm_run(&stream_ops, b->fsm, &c,
 		r->kind == RECORD_COMMAND ? mp_span(r->payload, r->len)
 					  : mp_span(NULL, 0),
 		NULL, &why) == WIRE_BUG)
@@ -160,7 +161,7 @@ stream_backup_load(struct stream_backup *b, struct snap_reader *r,
     struct snap_sum *sum, struct errtext *et)
 {
 	struct snap_meta m = *snap_reader_meta(r);
-	int error = stream_ops.load(b->fsm, snap_read, r);
+	int error = b->is_opaque ? 0 : stream_ops.load(b->fsm, snap_read, r);
 
 	if (error == 0)
 		error = snap_reader_finish(r, sum, et);
@@ -170,10 +171,13 @@ stream_backup_load(struct stream_backup *b, struct snap_reader *r,
 	m.config_len = b->meta.config_len;
 	b->meta = m;
 	b->base = m.index;
+	if (m.index == 0 || m.index > b->limit)
+		return -EBADMSG;
+	if (b->is_opaque)
+		return 0;
 	update_meta(b);
 	return memcmp(m.digest, b->meta.digest, sizeof(m.digest)) != 0 ||
-		       m.index != stream_ops.applied(b->fsm) || m.index == 0 ||
-		       m.index > b->limit
+		       m.index != stream_ops.applied(b->fsm)
 		   ? -EBADMSG
 		   : 0;
 }

@@ -26,6 +26,9 @@ struct record; /* of the log */
 struct stream_backup {
 	struct tool_input *in;
 	struct fsm *fsm;
+	/* Only check the form of the base and the entries, and leave `fsm`
+	 * empty.  save sets this for a group of an unknown feature level. */
+	bool is_opaque;
 	/* describes the state, with the members at the time of the backup */
 	struct snap_meta meta;
 	uint8_t nonce[SNAP_ID_LEN]; /* differs in each backup */
@@ -47,7 +50,7 @@ void stream_backup_close(struct stream_backup *);
 
 /*
  * The steps of the reader, with which save checks the group that it writes.
- * After stream_backup_init(), the caller sets `limit`.
+ * After stream_backup_init(), the caller sets `limit` and `is_opaque`.
  */
 int stream_backup_init(
     struct stream_backup *, struct tool_input *, uint32_t group);

@@ -98,11 +98,13 @@ is "load continues with a higher limit, and counts only the rest" \
 is "the other topics have their records" \
     "$(listed old records) $(listed new records)" "1 1"
 
+# The record of the producer comes between the check and the only append.
 limit $((needed + $(listed new bytes) + 1000))
 ok "a load has one window" hold_load partition --topic old --as last backup
 { append_bytes new 900; } 3>gate
 wait "$loader"
 is "load fails if the group has reached its limit in the last window" $? 73
+is "the group has refused that append" "$(listed last bytes)" 0
 limit all
 
 # ---- records that are missing -----------------------------------------------

@@ -32,6 +32,7 @@ next_move.c note_room
 wire.c wire_error_text
 # not texts of errors
 final_state.c add_active_fault
+load_records.c appended_cb
 network_faults.c rate_undo
 produce.c on_append
 END

@@ -42,7 +42,7 @@ enum {
 struct mock {
 	int listener;
 	_Atomic uint64_t base, applied;
-	_Atomic uint64_t bad_entry;
+	_Atomic uint64_t bad_entry, level;
 	atomic_bool has_bad_base, has_lost_base, is_silent;
 	atomic_int refusal; /* enum wire_status of the requests */
 };
@@ -58,6 +58,7 @@ static struct mp_buf entry[LAST + 1], snapshot[LAST + 1];
 static struct stream_source *source;
 static struct stream_cut cut;
 static struct stream_backup saved;
+static int read_status; /* expected from reading the backup */
 
 /* ---- the log and its snapshots ------------------------------------------- */
 
@@ -137,7 +138,8 @@ make_log(void)
 static void
 put_hold(const struct mock *s, struct mp_buf *b)
 {
-	mp_put_map(b, 5);
+	mp_put_map(b, 6);
+	mp_put_kv_u64(b, "level", s->level);
 	mp_put_kv_u64(b, "base", s->base);
 	mp_put_kv_u64(b, "applied", s->applied);
 	mp_put_kv_u64(b, "bytes", snapshot[s->base].len);
@@ -277,6 +279,7 @@ setup(void)
 	    .server = "unix:0,unix:1", .timeout_ms = 60000};
 	cut = (struct stream_cut){.rev = 1000};
 	source = NULL;
+	read_status = TOOL_OK;
 	memset(&saved, 0, sizeof(saved));
 	memset(mock, 0, sizeof(mock));
 	make_log();
@@ -368,7 +371,7 @@ save(bool can_rewind)
 		ck_assert_int_eq(backup_write_end(&w), TOOL_OK);
 		ck_assert_int_eq(snaptool_open_whole("backup", &in), TOOL_OK);
 		ck_assert_int_eq(
-		    backup_walk(&in, read_group_cb, NULL), TOOL_OK);
+		    backup_walk(&in, read_group_cb, NULL), read_status);
 		snaptool_close(&in);
 	}
 	(void)close(out.fd);
@@ -479,6 +482,7 @@ move_base_after_the_range_is_chosen(void)
 
 START_TEST(test_moved_base_extends_the_log)
 {
+	mock[0].level = FSM_LEVEL_LAST + _i;
 	move_base_after_the_range_is_chosen();
 	must_save(false, LATER_BASE);
 }
@@ -487,6 +491,7 @@ END_TEST
 /* The log ends before DECISION, so its state still has the deleted records. */
 START_TEST(test_moved_base_fails_if_the_state_needs_earlier_entries)
 {
+	mock[0].level = FSM_LEVEL_LAST + _i;
 	move_base_after_the_range_is_chosen();
 	cut.rev = 100;
 	ck_assert_int_eq(save(false), TOOL_BUSY);
@@ -504,6 +509,47 @@ START_TEST(test_base_after_the_mark_is_refused)
 	cut.rev = 100;
 	ck_assert_int_eq(save(true), _i == 0 ? TOOL_BUSY : TOOL_OK);
 	ck_assert_uint_lt(saved.meta.index, DECISION);
+}
+END_TEST
+
+START_TEST(test_only_a_newer_group_can_have_unknown_entries)
+{
+	static const uint8_t unknown[] = {0xa3, 'n', 'e', 'w', 0x90};
+
+	mp_buf_reset(&entry[LAST]);
+	record_put(&entry[LAST], &(struct record){.group = GROUP,
+				     .kind = RECORD_COMMAND,
+				     .index = LAST,
+				     .term = 1,
+				     .payload = unknown,
+				     .len = sizeof(unknown)});
+	mock[0].level = FSM_LEVEL_LAST + _i;
+	choose_range();
+	read_status = TOOL_DATA;
+	ck_assert_int_eq(save(false), _i == 0 ? TOOL_DATA : TOOL_OK);
+	ck_assert_int_eq(saved.entries.len == entry[LAST].len, _i);
+}
+END_TEST
+
+START_TEST(test_newer_base_is_not_loaded_but_checked)
+{
+	const struct snap_meta m = {
+	    .group = GROUP, .index = 1, .term = 1, .level = FSM_LEVEL_LAST + 1};
+	struct snap_writer *w;
+
+	mp_buf_reset(&snapshot[1]);
+	ck_assert_int_eq(
+	    snap_writer_new(&m, 0, put_in_buffer, &snapshot[1], &w), 0);
+	ck_assert_int_eq(snap_write(w, "a new format", 12), 0);
+	ck_assert_int_eq(snap_writer_finish(w, NULL), 0);
+	snap_writer_free(w);
+	mock[0].level = mock[1].level = m.level;
+	mock[0].has_bad_base = mock[1].has_bad_base = true;
+	choose_range();
+	ck_assert_int_eq(save(true), TOOL_DATA);
+	mock[0].has_bad_base = mock[1].has_bad_base = false;
+	read_status = TOOL_DATA;
+	ck_assert_int_eq(save(true), TOOL_OK);
 }
 END_TEST
 
@@ -526,9 +572,12 @@ main(void)
 	tcase_add_test(tc, test_server_without_base_can_send_entries);
 	tcase_add_loop_test(
 	    tc, test_damaged_entry_that_the_other_server_has_deleted, 0, 2);
-	tcase_add_test(tc, test_moved_base_extends_the_log);
-	tcase_add_test(
-	    tc, test_moved_base_fails_if_the_state_needs_earlier_entries);
+	tcase_add_loop_test(tc, test_moved_base_extends_the_log, 0, 2);
+	tcase_add_loop_test(
+	    tc, test_moved_base_fails_if_the_state_needs_earlier_entries, 0, 2);
+	tcase_add_loop_test(
+	    tc, test_only_a_newer_group_can_have_unknown_entries, 0, 2);
+	tcase_add_test(tc, test_newer_base_is_not_loaded_but_checked);
 	tcase_add_loop_test(tc, test_base_after_the_mark_is_refused, 0, 2);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
