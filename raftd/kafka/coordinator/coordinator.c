@@ -507,6 +507,17 @@ result_of_store(const struct client_reply *r)
 	return is_refused(r) ? STORE_REFUSED : STORE_FAILED;
 }
 
+/*
+ * Return true if the members must not get assignments that were not stored.
+ * The next coordinator would accept the commits of the stored members.  From
+ * level 15 on, every server stores members although it refuses other writes.
+ */
+static bool
+needs_store(const struct kafka *k, enum store_result result)
+{
+	return result == STORE_REFUSED && k->cluster.level >= FSM_LEVEL_YEARS;
+}
+
 static void
 on_stored(struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
@@ -523,7 +534,7 @@ on_stored(struct kafka *k, struct own_call *call, const struct client_reply *r)
 		if (result != STORE_DONE)
 			st->home->retry_ms =
 			    coordinator_now_ms(k) + STORE_RETRY_MS;
-		if (is_fenced || is_deposed(r))
+		if (is_fenced || is_deposed(r) || needs_store(k, result))
 			consumer_groups_discard_assignments(
 			    groups, id, st->generation, coordinator_now_ms(k));
 		consumer_groups_end_store(groups, id, st->generation, result);

@@ -246,4 +246,7 @@ too_few() {
 }
 ok "a write with two of three in-sync replicas gets an error" \
     wait_for 60 too_few
+ok "a new consumer group can still read" \
+    k -G late -X auto.offset.reset=earliest -X enable.auto.offset.store=false \
+    -c 1 safe
 end

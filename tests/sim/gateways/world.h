@@ -88,6 +88,8 @@ struct world {
 		/* `emptied` when a coordinator last failed to read the floor */
 		uint64_t forgotten;
 		bool *is_refused; /* by generation: a write of it was refused */
+		bool
+		    must_be_stored; /* the coordinators know feature level 15 */
 		size_t refused_cap;
 	} generations;
 };

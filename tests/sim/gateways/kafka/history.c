@@ -62,6 +62,8 @@ history_is_fenced(struct kafka_history *h)
 {
 	if (!h->is_fenced)
 		h->is_fenced = history_knows_level(h, FSM_LEVEL_FENCES);
+	h->world->generations.must_be_stored |=
+	    history_knows_level(h, FSM_LEVEL_YEARS);
 	return h->is_fenced;
 }
 
