@@ -199,11 +199,14 @@ struct admin {
 	/* The servers look after the replicas.  They did so when the cluster
 	 * was last healthy. */
 	bool has_records;
-	bool is_changing; /* members may have changed since then */
-	bool is_calm;	  /* no new faults; those that can end have ended */
-	bool is_quiet;	  /* the client does not write */
-	bool is_renewed;  /* the cluster was recovered or restored */
-	bool is_done;	  /* the administrator has made the last check */
+	/* The cluster had an earlier level, and `group upgrade` has not run. */
+	bool holds_streams;
+	bool has_upgraded_streams; /* that command has run, maybe in part */
+	bool is_changing;	   /* members may have changed since then */
+	bool is_calm;	 /* no new faults; those that can end have ended */
+	bool is_quiet;	 /* the client does not write */
+	bool is_renewed; /* the cluster was recovered or restored */
+	bool is_done;	 /* the administrator has made the last check */
 	struct backup backup;
 	uint64_t rev; /* highest revision of any server of group 1 */
 	struct renewal renewal;

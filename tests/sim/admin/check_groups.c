@@ -220,6 +220,25 @@ has_level(const struct admin *a)
 	return leader != NULL && host_level(leader->host) >= FSM_LEVEL_CLUSTER;
 }
 
+/* Check that the stream group rises after `group upgrade`, and only then. */
+static bool
+awaits_stream_level(struct admin *a)
+{
+	const struct host *first = group_leader(a, KEY_GROUP)->host;
+	const struct server *leader = group_leader(a, STREAM_GROUP);
+
+	if (host_level(first) > FSM_LEVEL_FIRST &&
+	    host_level(first) < FSM_LEVEL_YEARS && !a->has_upgraded_streams)
+		a->holds_streams = true;
+	if (leader == NULL)
+		return false;
+	if (a->holds_streams &&
+	    host_level(leader->host) > FSM_LEVEL_HELD_STREAMS)
+		admin_fail(a, "the stream group rises without 'group upgrade'");
+	return host_upgrades_streams(first) &&
+	       host_level(leader->host) < host_level(first);
+}
+
 const char *
 groups_find_unfinished(struct admin *a)
 {
@@ -229,6 +248,8 @@ groups_find_unfinished(struct admin *a)
 		return "group 1 has no leader";
 	if (has_removed_group(a))
 		return "a removed group keeps a replica";
+	if (awaits_stream_level(a))
+		return "the stream group has not raised its level";
 	FOR_EACH_GROUP (g, a) {
 		const char *problem = has_level(a) ? find_in_group(a, g) : NULL;
 
