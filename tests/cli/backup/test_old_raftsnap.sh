@@ -1,7 +1,8 @@
 #!/bin/sh
-# test_old_raftsnap.sh: the raftsnap of release c820b0a5 saves the groups of a
-# current cluster.  It can verify, restore and load its backups, and the current
-# programs restore them, too.
+# test_old_raftsnap.sh: the raftsnap programs of the last two releases save the
+# groups of an upgraded cluster.  They can verify, restore and load their
+# backups, and the current programs restore them, too.  After `group upgrade`,
+# they save only keys.
 # long: builds an earlier release
 . "$(dirname "$0")/../../common/lib.sh"
 . "$top/tests/common/restored.sh"
@@ -11,6 +12,7 @@ if ! git -C "$top" cat-file -e c820b0a5 2>/dev/null; then
 	end
 fi
 old=$("$top/tests/release/build" c820b0a5)/raftsnap || exit 1
+later=$("$top/tests/release/build" b86390cf)/raftsnap || exit 1
 export RAFT_TIMEOUT=30s
 has_level() { # GROUP LEVEL
 	raftctl -g "$1" status -j | jq_true ".level >= $2"
@@ -33,11 +35,15 @@ check_backup() { # NAME RECORDS
 	ok "$1: the old raftsnap restores it, too" "$old" restore "$T/$1.tar" \
 	    "$T/$1-old" --member "1=unix:$T/$1-old.1.p"
 	check_restored "$1-old" "$2"
+	ok "$1: the raftsnap of 1.14 saves and verifies all groups" sh -c \
+	    '"$1" save --streams "$2" && "$1" verify "$2"' - "$later" "$T/$1.14"
+	ok "$1: its backup can be restored" restore_cluster "$T/$1.14" "$1-14" 1
+	check_restored "$1-14" "$2"
 }
 check_restored() { # NAME RECORDS
 	start_restored "$1" --wal-segment 1M
 	ok "$1: the restored cluster returns to the current level" \
-	    wait_for 30 status_shows '.level >= 14' -s "$restored"
+	    wait_for 30 status_shows '.level >= 15' -s "$restored"
 	is "$1: the restored cluster has the keys and records" "$({
 		raftctl -s "$restored" get k && echo
 		raftctl -s "$restored" -g orders get item && echo
@@ -46,11 +52,19 @@ check_restored() { # NAME RECORDS
 	stop_restored
 }
 
-lab -n 1 -- --wal-segment 1M
+lab -n 1 -- --wal-segment 1M --level-max 14
+wait_for 30 has_level 1 14
+raftsnap save "$T/current"
+"$later" save --newest "$T/first"
+ok "the raftsnap of 1.14 gets the file of its own level" \
+    cmp "$T/current" "$T/first"
+raftlab stop 1
+sed -i '/^--level-max$/,+1d' "$RAFT_LAB/args"
+raftlab start 1
 ok "group 1 reaches the current level" wait_for 30 has_level 1 15
 ok "the groups get their data" fill
 ok "the second group reaches the current level" wait_for 30 has_level orders 14
-ok "the stream group reports the current level" wait_for 30 has_level events 14
+ok "the stream group reports the current level" wait_for 30 has_level events 15
 
 # The snapshot needs several blocks.
 head -c 900000 /dev/urandom | raftctl put large -
@@ -60,12 +74,15 @@ ok "the snapshot is valid" raftsnap verify "$T/first"
 ok "the old raftsnap verifies it" "$old" verify "$T/first"
 raftsnap save --newest "$T/current"
 is "only the old raftsnap gets a lower level" \
-    "$(snapshot_level <"$T/first") $(snapshot_level <"$T/current")" "13 14"
+    "$(snapshot_level <"$T/first") $(snapshot_level <"$T/current")" "13 15"
 is "both have the same keys" "$("$old" export "$T/first" | cksum)" \
     "$(raftsnap export "$T/current" | cksum)"
-is "the old raftctl gets the hash of the server's file" \
-    "$("${old%snap}ctl" -j snapshot | jq -r .hash)" \
-    "$(raftctl -j snapshot | jq -r .hash)"
+# An entry for the lease can come between the two snapshots.
+gets_the_file() {
+	"${old%snap}ctl" -j snapshot >"$T/both" && raftctl -j snapshot >>"$T/both" &&
+	    jq_true -s '.[0].hash == .[1].hash' "$T/both"
+}
+ok "the old raftctl gets the hash of the server's file" wait_for 30 gets_the_file
 raftlab stop 1
 raftlab start 1
 ok "the old raftsnap gets a snapshot from before a restart" \
@@ -91,4 +108,17 @@ raftctl -g events topic rm web
 ok "the stream group frees the start of its log" wait_for 60 has_base
 raftctl -g events append web two
 check_backup base two
+
+ok "the stream groups can be upgraded" raftctl group upgrade
+for program in "$old" "$later"; do
+	must_fail "an old raftsnap then cannot save them" 76 \
+	    "$program" save --streams "$T/refused"
+	like "the error names the needed version" "$(cat "$T/err")" \
+	    "*use version 1.15 or later*"
+	ok "it still saves and verifies the keys" sh -c \
+	    '"$1" save --all "$2" && "$1" verify "$2"' - "$program" "$T/keys"
+done
+ok "the current raftsnap saves all groups" raftsnap save --streams "$T/new.tar"
+ok "its backup can be restored" restore_cluster "$T/new.tar" new 1
+check_restored new two
 end

@@ -74,6 +74,33 @@ has_bulk() { # OPTION...
 	    "$(seq -f '%0999.0f' 4000 | cksum)" ]
 }
 
+# Print the records of all stream groups.
+dump_streams() { # OPTION...
+	for group in $(raftctl -t 20s "$@" -j group ls |
+	    jq -r 'select(.kind == "streams").name'); do
+		for topic in $(raftctl -t 20s "$@" -g "$group" -j topic ls |
+		    jq -r .topic); do
+			raftctl -t 20s "$@" -g "$group" -j tail --all "$topic" ||
+			    echo "$topic: failed"
+		done
+	done
+}
+
+check_stream_upgrade() { # WHAT OPTION...
+	what=$1
+	shift
+	wait_for 60 status_shows '.level >= 15' "$@"
+	dump_streams "$@" >"$T/before"
+	ok "$name: $what waits for 'group upgrade'" \
+	    status_shows '.streams_upgraded == false' "$@"
+	ok "$name: its stream groups can be upgraded" \
+	    raftctl -t 60s "$@" group upgrade
+	dump_streams "$@" >"$T/after"
+	ok "$name: they have the same records afterwards" sh -c \
+	    'grep -q offset "$1" && ! grep "failed$" "$1" && cmp "$1" "$2"' - \
+	    "$T/before" "$T/after"
+}
+
 # Restore the backup of all groups of release $name, and read from its cluster.
 check_whole_backup() {
 	ok "$name: the backup of all groups can be restored" \
@@ -86,6 +113,7 @@ check_whole_backup() {
 	    "$(raftctl -t 20s -s "$restored" -g orders get item)" 2
 	ok "$name: the restored cluster has the records of the stream" \
 	    has_bulk -s "$restored"
+	check_stream_upgrade "the restored cluster" -s "$restored"
 	raftctl -t 20s -s "$restored" topic rm bulk
 	ok "$name: a deleted topic can be loaded from the backup" wait_for 60 \
 	    raftsnap -s "$restored" load --topic bulk "$data/whole.backup"
@@ -285,6 +313,15 @@ for release in "$top"/tests/release/*.tar.zst; do
 	fi
 	! is_level_10 ||
 	    ok "$name: the stream group has its archived records" has_bulk
+	if [ "$name" != 682571c ]; then
+		check_stream_upgrade "the cluster"
+		raftctl -t 10s -g events append web six >/dev/null
+		is "$name: a stream reader resumes after the upgrade" \
+		    "$(raftctl -t 10s -g events tail --reader late web | xargs)" \
+		    "five six"
+		ok "$name: the upgraded groups can be saved" \
+		    raftsnap -t 30s save --streams "$data/upgraded.backup"
+	fi
 	ok "$name: the cluster accepts a write" raftctl -t 10s put new 1
 	raftlab down
 

@@ -353,5 +353,6 @@ upgrade_and_return() {
 	follow raftkit-upgrades "Upgrade"
 	follow raftkit-upgrades "Raise the level"
 	must "the level rises" wait_for 100 runs new "$new"
+	follow raftkit-upgrades "Upgrade the stream groups"
 	check_cluster
 }
