@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_group_upgrade.sh: the stream groups of a new cluster have its feature
 # level.  Those of an upgraded cluster wait for `raftctl group upgrade`.
+# no-tls: its servers use only Unix sockets
 . "$(dirname "$0")/../../common/lib.sh"
 . "$top/tests/common/restored.sh"
 small_segments
@@ -23,10 +24,11 @@ has_level() { # GROUP LEVEL [OPTION...]
 add_group() { # NAME LEVEL
 	raftctl group add --streams "$1" && wait_for 30 has_level "$1" "$2"
 }
-# Print the status of doctor, and its note.
+# Print the note of doctor.  A slow machine causes other findings.
 advice() {
 	raftctl doctor -j >doctor
-	echo "$? $(jq -r 'select(.what == "streams") | "\(.ok) \(.detail)"' doctor)"
+	[ -s doctor ] || echo "no output"
+	jq -r 'select(.what == "streams") | "\(.ok) \(.detail)"' doctor
 }
 # Succeed if a group has level 14 after a write, which follows any rise.
 # For scripts, its `level` is that of group 1.
@@ -47,7 +49,7 @@ recover() {
 
 serve
 ok "a stream group of a new cluster gets level 15" add_group logs 15
-is "doctor has no note for a new cluster" "$(advice)" "0 "
+is "doctor has no note for a new cluster" "$(advice)" ""
 stop
 rm -r d
 
@@ -56,14 +58,14 @@ rm -r d
 serve --level-max 14
 add_group logs 14 >/dev/null
 must_fail "the step needs level 15 in group 1" 75 raftctl -t 300ms group upgrade
-is "doctor does not suggest it yet" "$(advice)" "0 "
+is "doctor does not suggest it yet" "$(advice)" ""
 stop
 serve
 ok "a stream group of an upgraded cluster stays at level 14" is_held logs
 raftctl group add --streams later >/dev/null
 ok "so does a group that is added later" is_held later
 like "doctor suggests the step in a note" "$(advice)" \
-    "0 true *'raftctl group upgrade'*"
+    "true *'raftctl group upgrade'*"
 if python=$(find_python msgpack); then
 	like "a request that needs the step names it" "$("$python" - <<'END'
 import msgpack, socket
@@ -96,7 +98,7 @@ is "the step raises all stream groups" \
     "$(raftctl group upgrade -j | jq -r '.name, .level' | xargs)" \
     "logs 15 later 15"
 ok "it can be repeated" raftctl group upgrade
-is "the note is gone" "$(advice)" "0 "
+is "the note is gone" "$(advice)" ""
 raftctl compact >/dev/null
 recover
 ok "a snapshot and a recovery keep the step" add_group last 15
