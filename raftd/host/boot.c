@@ -510,7 +510,6 @@ open_log(struct host *h, struct replay *rp, bool fresh,
 		if (err < 0)
 			return err;
 		o.keeper = &h->log.keeper;
-		o.may_allocate = true;
 	} else {
 		open_archive(h);
 		o.keeper = h->log.archives ? &h->log.keeper : NULL;

@@ -568,7 +568,7 @@ segment_advance(struct wal *w, uint64_t room, bool small)
 	use_segment(w, f, w->number + 1, h.nonce, size, SEGMENT_HEADER_LEN);
 	raise_segment_size(w, size);
 	w->next_ready = w->next.cannot_grow = false;
-	w->next.allocates = w->opt.may_allocate && is_busy(w);
+	w->next.allocates = is_busy(w);
 	w->stat_before = w->stat;
 	w->dirty = false;
 	w->stat.segments++;

@@ -33,7 +33,8 @@
  * The log consists of files called segments.  A segment is filled with zeroes
  * before use, because a sync of merely allocated space takes twice as long: the
  * file system must also record that the space was written.  With large syncs,
- * the zeroes cost more than they save; see wal_options.may_allocate.  The next
+ * the zeroes cost more than they save.  After a segment in which the log was
+ * busy, the next one that is prepared is therefore only allocated.  The next
  * segment is prepared before it is needed.  The first two segments are small,
  * so that an idle group takes little space.  The size then doubles with each
  * segment, up to the configured size, as long as the disk has room for that.
@@ -105,9 +106,6 @@ struct wal_options {
 	bool read_only;	 /* for tools: change nothing on disk */
 	bool must_exist; /* fail with -EBADMSG if there is no segment */
 	bool no_sync;	 /* --unsafe-no-fsync */
-	/* After a segment in which the log was busy, only allocate the next
-	 * one that is prepared, instead of filling it with zeroes. */
-	bool may_allocate;
 	/* Open the log even if terms and votes are lost.  The caller then
 	 * writes new terms and votes for a new cluster. */
 	bool accept_lost_state;

@@ -33,7 +33,7 @@ struct next_segment {
 	/* the last attempt to delete the temporary segment failed */
 	bool remove_failed;
 	bool cannot_grow; /* there was no space for a larger segment */
-	bool allocates;	  /* see wal_options.may_allocate */
+	bool allocates;	  /* the log is busy, so write no zeroes */
 };
 
 struct wal {

@@ -89,12 +89,12 @@ run_workload(struct run *run, uint64_t seed)
 	struct wal *wal;
 	struct wal_report report;
 	struct errtext et = {""};
+	const bool is_busy = seed % 3 == 0;
 	uint64_t rnd = seed;
 	size_t acked = 0;
 
 	/* With every other seed, the segments grow. */
 	options.segment_size = WAL_SEGMENT_SIZE_MIN << (seed % 2 == 0 ? 2 : 0);
-	options.may_allocate = seed % 3 == 0;
 	run->disk = mem_new();
 	run->disk->recording = true;
 	disk = mem_disk(run->disk);
@@ -104,7 +104,7 @@ run_workload(struct run *run, uint64_t seed)
 	for (size_t n = 1; n <= BATCHES; n++) {
 		/* Some batches are too long for a segment. */
 		uint32_t payload_max = mem_random(&rnd) % 12 == 0 ? 30000
-				       : options.may_allocate	  ? 7000
+				       : is_busy		  ? 7000
 								  : 1500;
 		size_t len = model_batch(
 		    &run->model, buf, sizeof(buf), &rnd, payload_max);
@@ -124,7 +124,7 @@ run_workload(struct run *run, uint64_t seed)
 		if (mem_random(&rnd) % 2 == 0 && prepare_or_retry(wal) < 0)
 			fail(seed, run->disk->ops, 0, "prepare");
 	}
-	if (options.may_allocate && run->disk->bytes_allocated == 0)
+	if (is_busy && run->disk->bytes_allocated == 0)
 		fail(seed, run->disk->ops, 0, "no segment was allocated");
 	wal_close(wal);
 }

@@ -211,7 +211,6 @@ count_zeroes(uint32_t len, uint64_t segments)
 
 START_TEST(test_only_small_syncs_get_segments_with_zeroes)
 {
-	opt.may_allocate = true;
 	opt.first_size = FULL;
 	reopen();
 	ck_assert_uint_eq(count_zeroes(10, 2), 2 * FULL);
@@ -226,10 +225,9 @@ START_TEST(test_only_small_syncs_get_segments_with_zeroes)
 }
 END_TEST
 
-/* The first case is a group of keys, the second an old file system. */
 START_TEST(test_large_syncs_get_zeroes_without_allocation)
 {
-	opt.may_allocate = mem->cannot_allocate = _i == 1;
+	mem->cannot_allocate = true;
 	opt.first_size = FULL;
 	reopen();
 	ck_assert_uint_eq(count_zeroes(WAL_BUSY_SYNC_LEN, 4), 4 * FULL);
@@ -238,7 +236,6 @@ END_TEST
 
 START_TEST(test_allocation_finds_a_full_disk_early)
 {
-	opt.may_allocate = true;
 	opt.first_size = FULL;
 	reopen();
 	(void)count_zeroes(WAL_BUSY_SYNC_LEN, 2);
@@ -268,8 +265,7 @@ main(void)
 	tcase_add_test(t, test_growth_counts_padding_marks_and_unused_ends);
 	tcase_add_test(t, test_growth_after_the_snapshot_survives_a_restart);
 	tcase_add_test(t, test_only_small_syncs_get_segments_with_zeroes);
-	tcase_add_loop_test(
-	    t, test_large_syncs_get_zeroes_without_allocation, 0, 2);
+	tcase_add_test(t, test_large_syncs_get_zeroes_without_allocation);
 	tcase_add_test(t, test_allocation_finds_a_full_disk_early);
 	suite_add_tcase(s, t);
 	return run_suite(s);
