@@ -92,6 +92,8 @@ struct fsm_term {
 	uint64_t first, term;
 };
 
+#define FSM_PLACE_NUMBERS 3
+
 /*
  * A query that reads the log.  The host reads the entries from `index` to
  * `last`.  The host can skip ahead if it knows which entry contains a later
@@ -111,7 +113,12 @@ struct fsm_scan {
 	 * is NULL.  After true, the data belongs at the current end of
 	 * `entries`, but the caller sends it from the entry. */
 	bool (*share_cb)(struct mp_span data, void *ctx);
+	/* Like share_cb, which comes second.  After true, the reply has the
+	 * numbers of `place` instead of the data. */
+	bool (*place_cb)(
+	    struct mp_span data, uint64_t place[FSM_PLACE_NUMBERS], void *ctx);
 	void *share_ctx;
+	uint64_t shared; /* the option of that name, or 0 */
 	/* the following members are private to the state machine */
 	unsigned method;
 	struct mp_span topic; /* borrowed from the params */

@@ -130,6 +130,7 @@ static const struct option {
     {14, "partitions", STREAM_POSITIONS, PARTITIONS, STREAM_POSITIONS_MAX,
 	STREAM_HAS_PARTITIONS, 0, 0},
     {15, "fit", APPENDS, NUMBER, 1, 0, 0, AT(fit)},
+    {15, "shared", STREAM_READ, NUMBER, INT64_MAX, 0, 0, AT(shared)},
 #undef AT
 };
 

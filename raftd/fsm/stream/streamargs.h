@@ -94,6 +94,7 @@ struct stream_args {
 	/* not 0: a read may stop at the end of a segment, and stream.topics
 	 * lists partitions as arrays */
 	uint64_t brief;
+	uint64_t shared; /* of a read, for the host */
 	/* options of transactions, for streamtxn.h */
 	struct mp_span owner;
 	uint64_t transaction; /* 0: the write is not in a transaction */

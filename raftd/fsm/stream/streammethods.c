@@ -230,6 +230,7 @@ static const struct stream_row rows[] = {
 	 "topic, partition, offset, {options}",
 	 "bytes, integer, integer, {bytes: integer, wait: integer, "
 	 "least: integer, brief: integer, uncommitted: integer, "
+	 "shared: integer, "
 	 "topic_id: integer, read: string, max_stale: integer}",
 	 "records from an offset on; options bytes, wait, least"},
 	{1, STREAM_READ, "tno", "topic, partition, offset, {}"}, reads_topic,

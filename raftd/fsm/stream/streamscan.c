@@ -217,6 +217,7 @@ streamscan_begin(const struct fsm *f, struct mp_span method,
 	    .time = a.offset,
 	    .is_search = a.method == STREAM_FIND,
 	    .reads_uncommitted = a.uncommitted != 0,
+	    .shared = a.shared,
 	    .bytes_max = BYTES_DEFAULT};
 	if ((a.given & STREAM_HAS_BYTES) != 0)
 		s->bytes_max =
@@ -322,6 +323,24 @@ put_or_share(struct fsm_scan *s, struct mp_buf *b, struct mp_span data)
 		mp_put_raw(b, data.p, data.len);
 }
 
+/* Write the place of data instead of the data, or return false. */
+static bool
+put_place(
+    struct fsm_scan *s, struct mp_buf *b, const char *key, struct mp_span data)
+{
+	uint64_t place[FSM_PLACE_NUMBERS];
+
+	if (s->place_cb == NULL || !s->place_cb(data, place, s->share_ctx))
+		return false;
+	mp_put_str(b, key);
+	mp_put_array(b, FSM_PLACE_NUMBERS);
+	for (unsigned i = 0; i < FSM_PLACE_NUMBERS; i++)
+		mp_put_u64(b, place[i]);
+	s->objects += FSM_PLACE_NUMBERS;
+	count_omitted(s, data.len);
+	return true;
+}
+
 /*
  * Write an entry of the reply.  In a compacted topic, add the time from which
  * the retention of its segment counts.  An entry of an aborted transaction has
@@ -346,11 +365,13 @@ put_entry(struct fsm_scan *s, struct mp_buf *b, const struct stream_part *p,
 	mp_put_kv_u64(b, "count", a->count);
 	mp_put_kv_u64(b, "time", time);
 	if (a->method == STREAM_APPEND_VALUES) {
+		if (put_place(s, b, "values_at", a->raw))
+			return;
 		mp_put_str(b, "values");
 		put_or_share(s, b, a->raw);
 	} else if (is_aborted || a->data.len == 0) {
 		mp_put_kv_bin(b, "data", "", 0);
-	} else {
+	} else if (!put_place(s, b, "data_at", a->data)) {
 		mp_put_str(b, "data");
 		mp_put_bin_head(b, a->data.len);
 		put_or_share(s, b, a->data);
