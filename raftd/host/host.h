@@ -70,6 +70,8 @@ struct host_usage {
 	uint64_t cpu_ns;	 /* of all processes of the server */
 };
 
+struct shared_reads;
+
 /*
  * Functions that the process or the simulator provides.  None of them calls the
  * host.
@@ -171,6 +173,7 @@ struct host_env {
 	 * is NULL, only equal strings match.
 	 */
 	int (*match_addresses)(void *ctx, const char *, const char *);
+	struct shared_reads *shared_reads; /* NULL: none */
 };
 #define HOST_LINK_KEYS 3
 

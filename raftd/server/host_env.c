@@ -361,6 +361,7 @@ env_get_host_env(struct server *s)
 		s->group_process != NULL ? env_first_group_level : NULL,
 	    .upgrades_streams =
 		s->group_process != NULL ? env_upgrades_streams : NULL,
+	    .shared_reads = s->shared_reads,
 	};
 
 	return env;

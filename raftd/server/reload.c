@@ -170,6 +170,7 @@ reload_get_gateway_options(
 
 	*o = (struct gateway_options){.name = gateway_name[f],
 	    .listener = s->gateway_listener[f].fd,
+	    .shared_reads_fd = f == GATEWAY_KAFKA ? s->shared_reads_fd : -1,
 	    .socket = s->internal_address,
 	    .progress_ms = c->gateway_progress_ns / 1000000,
 	    .request_max = c->host.request_len_max,

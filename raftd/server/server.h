@@ -69,6 +69,9 @@ struct server {
 	struct net_listener internal;
 	char internal_address[HOST_ADDR_MAX];
 	size_t frame_len_max; /* longest message of a client */
+	/* for the Kafka gateway; NULL and -1 without one */
+	struct shared_reads *shared_reads;
+	int shared_reads_fd;
 	struct event *timer;
 	uint64_t timer_ns; /* when `timer` fires; UINT64_MAX: never */
 	bool due;	   /* run the next turn without waiting for an event */

@@ -19,6 +19,7 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/version.h"
+#include "raftctl/lib/wire/shared_reads.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/fsm/kv/kv.h"
 #include "raftd/fsm/stream/stream.h"
@@ -68,6 +69,7 @@ open_groups(struct server *s)
 {
 	const struct groups_options opt = {.dir = s->conf->dir,
 	    .argv = s->argv,
+	    .shared_reads_fd = s->shared_reads_fd,
 	    .election_ns = s->conf->host.election_ns,
 	    .take_back = server_handle_message,
 	    .ctx = s};
@@ -733,9 +735,10 @@ int
 server_run(struct conf *c, int argc, char **argv)
 {
 	struct group_process group_process;
+	struct shared_reads *shared_reads;
 	uint32_t share = 1;
 	bool is_restart = false;
-	int status;
+	int status, shared_reads_fd = -1;
 
 	/* Use a single arena for malloc(3).  This is needed because the event
 	 * loop moves between threads (storage.h): each thread must be able to
@@ -747,13 +750,21 @@ server_run(struct conf *c, int argc, char **argv)
 		if (status >= 0)
 			return status;
 		share = group_process.setup.share;
+		shared_reads_fd = group_process.shared_reads_fd;
+	} else if (c->kafka[0] != '\0') {
+		/* After an error, the gateway gets all through its socket. */
+		shared_reads_fd = shared_reads_create();
 	}
+	shared_reads = shared_reads_open(shared_reads_fd, true);
 	for (;;) {
 		struct server s = {.conf = c,
 		    .share = share,
 		    .argc = argc,
 		    .argv = argv,
 		    .archive_fd = -1,
+		    .shared_reads = shared_reads,
+		    .shared_reads_fd =
+			shared_reads != NULL ? shared_reads_fd : -1,
 		    .http = {.fd = -1},
 		    .gateway_listener = {{.fd = -1}, {.fd = -1}},
 		    .internal = {.fd = -1},
@@ -761,8 +772,10 @@ server_run(struct conf *c, int argc, char **argv)
 		    .is_restart = is_restart};
 
 		if (serve_once(&s, &status))
-			return status;
+			break;
 		share = s.share;
 		is_restart = true;
 	}
+	shared_reads_close(shared_reads);
+	return status;
 }

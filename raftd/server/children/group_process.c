@@ -42,7 +42,7 @@ read_clients(struct group_process *w, const char *list)
 }
 
 static int
-receive_setup(const struct group_process *w, struct group_setup *s)
+receive_setup(struct group_process *w, struct group_setup *s)
 {
 	struct pollfd p = {.fd = w->channel, .events = POLLIN};
 	struct fdpass_message h;
@@ -56,8 +56,7 @@ receive_setup(const struct group_process *w, struct group_setup *s)
 	if (h.kind == FDPASS_SETUP && h.len == sizeof(*s))
 		memcpy(s, h.data, sizeof(*s));
 	ret = s->group == w->group ? 0 : -EPROTO;
-	if (h.fd >= 0)
-		(void)close(h.fd);
+	w->shared_reads_fd = h.fd;
 	free(h.data);
 	return ret;
 }

@@ -21,6 +21,7 @@
 
 struct group_process {
 	int channel;
+	int shared_reads_fd; /* from the first message, or -1 */
 	uint32_t group;
 	struct group_setup setup;	  /* FDPASS_LEVEL updates its level */
 	char name[REGISTRY_NAME_MAX + 1]; /* "": unknown */

@@ -18,6 +18,7 @@
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/program_files.h"
 #include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/shared_reads.h"
 #include "raftd/server/children/restart_delay.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/usage.h"
@@ -25,7 +26,7 @@
 struct gateway_process {
 	const char *name;
 	char path[PATH_MAX];
-	int listener;
+	int listener, shared_reads_fd;
 	struct mp_buf settings; /* encoded settings to send to the program */
 	pid_t pid;		/* 0: not running */
 	int channel;
@@ -69,8 +70,9 @@ spawn_gateway(struct gateway_process *g, int channel)
 	const struct child_program program = {.path = g->path,
 	    .argv = argv,
 	    .fd = {{channel, GATEWAY_FD_CHANNEL},
-		{g->listener, GATEWAY_FD_LISTENER}},
-	    .fds = 2,
+		{g->listener, GATEWAY_FD_LISTENER},
+		{g->shared_reads_fd, SHARED_READS_FD}},
+	    .fds = g->shared_reads_fd >= 0 ? 3 : 2,
 	    .own_group = true};
 
 	return child_spawn(&program, &g->pid);
@@ -164,6 +166,7 @@ gateway_process_new(struct event_base *base, const struct gateway_options *o,
 	g->name = o->name;
 	g->channel = -1;
 	g->listener = o->listener;
+	g->shared_reads_fd = o->shared_reads_fd;
 	mp_buf_init(&g->settings);
 	pack_settings(&g->settings, o);
 	g->ended = evsignal_new(base, SIGCHLD, child_cb, g);

@@ -31,6 +31,8 @@
  * new clients, finish its requests and exit.  The gateway exits immediately
  * when the channel is closed.  It therefore also exits if raftd is killed.
  *
+ * raftd-kafka also inherits the memory of raftctl/lib/wire/shared_reads.h.
+ *
  * Threads: the event thread.
  */
 #ifndef RAFTD_SERVER_CHILDREN_START_GATEWAYS_H
@@ -56,6 +58,7 @@
 struct gateway_options {
 	const char *name; /* "gateway" or "kafka", a static string */
 	int listener;
+	int shared_reads_fd; /* -1: none; stays open, like the listener */
 	const char *socket;
 	uint64_t value_len_max, connections_max, client_output_max;
 	uint64_t batch_len_max;

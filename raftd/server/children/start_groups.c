@@ -270,7 +270,8 @@ start_cb(void *ctx, const struct group_setup *s)
 
 	if (other_end < 0)
 		return other_end;
-	error = fdpass_send(p.channel, FDPASS_SETUP, -1, s, sizeof(*s));
+	error = fdpass_send(
+	    p.channel, FDPASS_SETUP, gs->opt.shared_reads_fd, s, sizeof(*s));
 	if (error == 0)
 		error = spawn_raftd(gs, s->group, other_end, &p.pid);
 	(void)close(other_end);

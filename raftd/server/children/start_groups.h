@@ -39,6 +39,7 @@ struct groups_options {
 	const char *dir; /* data directory of the server */
 	char **argv;	 /* our command line, reused for the group processes */
 	uint64_t election_ns;
+	int shared_reads_fd; /* for the group processes, or -1 */
 	/* Serve a held client that its group cannot take.  Take ownership of
 	 * the descriptor and the data. */
 	void (*take_back)(void *ctx, struct fdpass_message *);
