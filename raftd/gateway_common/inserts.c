@@ -5,10 +5,13 @@
 
 #include <stdlib.h>
 
+#include "raftctl/lib/wire/shared_reads.h"
+
 struct insert {
 	struct insert *next;
 	size_t at; /* bytes of the main buffer that precede the insert */
 	struct mp_buf bytes;
+	struct shared_buffer *shared; /* NULL: the insert owns the bytes */
 };
 
 static void
@@ -42,6 +45,44 @@ inserts_take(struct inserts *l, struct mp_buf *out, struct mp_buf *from)
 	*i = (struct insert){.at = out->len, .bytes = *from};
 	mp_buf_init(from);
 	append(l, i);
+}
+
+void
+inserts_share(struct inserts *l, struct mp_buf *out, struct shared_buffer *b,
+    struct mp_span bytes)
+{
+	struct insert *i = out->len > 0 ? malloc(sizeof(*i)) : NULL;
+
+	if (i == NULL) {
+		mp_put_raw(out, bytes.p, bytes.len);
+		return;
+	}
+	*i = (struct insert){.at = out->len,
+	    .bytes = {.data = b->data + (bytes.p - b->data), .len = bytes.len},
+	    .shared = shared_buffer_ref(b)};
+	append(l, i);
+}
+
+void
+inserts_flatten(struct inserts *l, struct mp_buf *out)
+{
+	struct mp_buf all;
+	size_t at = 0;
+
+	if (l->first == NULL)
+		return;
+	mp_buf_init(&all);
+	(void)mp_buf_reserve(&all, out->len + l->len);
+	for (const struct insert *i = l->first; i != NULL; i = i->next) {
+		mp_put_raw(&all, out->data + at, i->at - at);
+		mp_put_raw(&all, i->bytes.data, i->bytes.len);
+		at = i->at;
+	}
+	mp_put_raw(&all, out->data + at, out->len - at);
+	all.failed |= out->failed;
+	inserts_release(l);
+	mp_buf_release(out);
+	*out = all;
 }
 
 void
@@ -97,7 +138,9 @@ inserts_release(struct inserts *l)
 
 	for (struct insert *i = l->first; i != NULL; i = next) {
 		next = i->next;
-		mp_buf_release(&i->bytes);
+		if (i->shared == NULL)
+			mp_buf_release(&i->bytes);
+		shared_buffer_unref(i->shared);
 		free(i);
 	}
 	*l = (struct inserts){.len = 0};

@@ -17,6 +17,8 @@
 
 #define INSERT_LEN_MIN (32u << 10) /* shorter pieces are cheaper to copy */
 
+struct shared_buffer;
+
 struct inserts {
 	struct insert *first, *last;
 	size_t len; /* sum of their lengths */
@@ -24,6 +26,11 @@ struct inserts {
 
 /* Append the bytes of `from` to the output, and leave `from` released. */
 void inserts_take(struct inserts *, struct mp_buf *out, struct mp_buf *from);
+/* Append bytes of a shared buffer.  An insert adds a reference to it. */
+void inserts_share(struct inserts *, struct mp_buf *out, struct shared_buffer *,
+    struct mp_span);
+/* Copy all inserts into the main buffer, and release them. */
+void inserts_flatten(struct inserts *, struct mp_buf *out);
 /*
  * Move all inserts to the end of another list.  The caller appends their main
  * buffer to the other one, at position `at`.

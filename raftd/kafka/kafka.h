@@ -42,6 +42,7 @@ struct coordinator;
 struct consumer_groups;
 struct read_queue;
 struct request;
+struct shared_reads;
 struct tails;
 
 struct kafka {
@@ -77,6 +78,7 @@ struct kafka {
 	struct transaction_expiry expiry;
 	struct own_call newgroup;
 	struct read_queue *reads;
+	struct shared_reads *shared_reads; /* NULL: raftd has passed none */
 	struct tails *tails;
 	struct coordinator *coordinator;
 	struct consumer_groups

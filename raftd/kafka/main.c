@@ -3,8 +3,10 @@
  */
 #include <malloc.h>
 #include <signal.h>
+#include <unistd.h>
 
 #include "raftctl/lib/program/standard_streams.h"
+#include "raftctl/lib/wire/shared_reads.h"
 #include "raftd/gateway_common/os/os_process.h"
 #include "raftd/kafka/kafka.h"
 
@@ -15,8 +17,12 @@ int
 main(void)
 {
 	struct kafka k = {.input_bytes = 0};
+	int status;
 
 	streams_init();
+	k.shared_reads = shared_reads_open(SHARED_READS_FD, false);
+	if (k.shared_reads != NULL)
+		(void)close(SHARED_READS_FD);
 	/*
 	 * A Fetch of many partitions allocates and frees megabytes.  Keep them,
 	 * because the kernel would have to clear them again for each request.
@@ -30,5 +36,7 @@ main(void)
 	 * meant for raftd.
 	 */
 	(void)signal(SIGUSR1, SIG_IGN);
-	return os_process_run(&k.process, &kafka_service);
+	status = os_process_run(&k.process, &kafka_service);
+	shared_reads_close(k.shared_reads);
+	return status;
 }

@@ -6,6 +6,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "raftctl/lib/wire/shared_reads.h"
+
 struct blob *
 blob_new(size_t cap)
 {
@@ -30,14 +32,36 @@ blob_adopt(uint8_t *data, size_t len)
 }
 
 struct blob *
+blob_share(struct shared_buffer *shared, size_t cap)
+{
+	struct blob *b = blob_new(0);
+
+	assert(cap <= SHARED_BUFFER_LEN);
+	if (b == NULL) {
+		shared_buffer_unref(shared);
+		return NULL;
+	}
+	b->shared = shared;
+	b->data = shared->data;
+	b->cap = cap;
+	return b;
+}
+
+struct blob *
 blob_widen(struct blob *b, size_t cap)
 {
 	struct blob *wide;
 
 	assert(b->len == 0);
+	if (b->shared != NULL && cap <= SHARED_BUFFER_LEN) {
+		b->cap = cap;
+		return b;
+	}
 	wide = realloc(b, sizeof(*b) + cap);
 	if (wide == NULL)
 		return NULL;
+	shared_buffer_unref(wide->shared);
+	wide->shared = NULL;
 	wide->data = (uint8_t *)(wide + 1);
 	wide->cap = cap;
 	return wide;
@@ -59,6 +83,7 @@ blob_unref(struct blob *b)
 	assert(b->refs > 0);
 	if (--b->refs > 0)
 		return;
+	shared_buffer_unref(b->shared);
 	free(b->adopted);
 	free(b);
 }

@@ -15,11 +15,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct shared_buffer;
+
 struct blob {
 	uint32_t refs;
 	size_t len, cap;
 	uint8_t *data;
 	void *adopted; /* see blob_adopt(); NULL: the bytes follow the struct */
+	struct shared_buffer *shared; /* see blob_share() */
 };
 
 /* Return a blob with one reference, or NULL if out of memory. */
@@ -29,6 +32,11 @@ struct blob *blob_new(size_t cap);
  * If out of memory, return NULL; the caller then keeps `data`.
  */
 struct blob *blob_adopt(uint8_t *data, size_t len);
+/*
+ * Return an empty blob that uses `cap` bytes of a shared buffer, and takes
+ * ownership of the reference.  If out of memory, return NULL and drop it.
+ */
+struct blob *blob_share(struct shared_buffer *, size_t cap);
 struct blob *blob_ref(struct blob *);
 void blob_unref(struct blob *); /* accepts NULL */
 /*

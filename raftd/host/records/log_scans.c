@@ -27,8 +27,10 @@ struct scan {
 	/* entries that were read from disk, and the position in them */
 	struct blob *blob;
 	size_t at;
+	size_t last_len; /* of the last entry that was scanned there */
 	/* The blob has only the partition's entries up to this index; or 0. */
 	uint64_t filtered_last;
+	bool shares; /* read into the buffers of shared_reads.h */
 	bool is_old; /* the scan began on disk */
 	bool reading;
 	bool index_failed; /* the next read must not use the index */
@@ -178,6 +180,7 @@ scan_entry(
 	}
 	s->result.source = source;
 	s->fsm.share_cb = scan_result_share_cb;
+	s->fsm.place_cb = scan_result_place_cb;
 	s->fsm.share_ctx = &s->result;
 	return h->ops->log->scan_take(h->fsm, &s->fsm, &c, &s->result.entries);
 }
@@ -241,6 +244,7 @@ scan_blob(struct host *h, struct scan *s, size_t *budget)
 			    s->blob->data + s->at, s->blob->len - s->at, &r);
 		if (size == 0)
 			return STEP_LOST;
+		s->last_len = size;
 		*budget -= size < *budget ? size : *budget;
 		if (r.index >= s->fsm.index && !scan_entry(h, s, s->blob, &r))
 			return STEP_DONE;
@@ -269,20 +273,40 @@ last_of_term(const struct host *h, uint64_t from, uint64_t to)
 	return from;
 }
 
+static_assert(
+    SCANS_READ_LEN + INDEX_EXTENT_LEN_MAX <= SHARED_BUFFER_LEN, "a read fits");
+
+/* Return a buffer for a read, or NULL if out of memory. */
+static struct blob *
+new_buffer(struct host *h, const struct scan *s, size_t cap)
+{
+	struct shared_buffer *b = s->shares
+				      ? shared_buffer_take(h->env.shared_reads,
+					    h->now.mono_ns / MS_NS)
+				      : NULL;
+
+	return b != NULL ? blob_share(b, cap) : blob_new(cap);
+}
+
 /* Return a job that reads only the needed entries up to `to`, or NULL. */
 static struct job *
 new_indexed_read(struct host *h, const struct scan *s,
     const struct fsm_need *need, uint64_t to)
 {
 	uint64_t len = need->bytes;
+	struct blob *out;
 	struct job *j;
 
 	if (s->fsm.next < s->fsm.from && len < SCANS_SKIP_LEN)
 		len = SCANS_SKIP_LEN;
 	len = len < SCANS_READ_LEN ? len : SCANS_READ_LEN;
-	j = host_new_read(h, JOB_READ_KEY, len + INDEX_EXTENT_LEN_MAX);
-	if (j == NULL)
+	out = new_buffer(h, s, len + INDEX_EXTENT_LEN_MAX);
+	j = out != NULL ? host_new_job(h, JOB_READ_KEY) : NULL;
+	if (j == NULL) {
+		blob_unref(out);
 		return NULL;
+	}
+	j->out = out;
 	j->index_reader = h->records.scans->index_reader;
 	j->key = key_of(need);
 	j->len_max = s->result.entries.len > 0
@@ -333,6 +357,16 @@ submit_read(struct host *h, struct scan *s, const struct fsm_need *need)
 	host_submit_job(h, j);
 }
 
+/*
+ * Return true if the next entry probably does not fit.  To find out would cost
+ * the reader of a backlog another job for each answer.
+ */
+static bool
+seems_full(const struct scan *s, const struct fsm_need *need)
+{
+	return s->result.placed_count > 0 && need->bytes < s->last_len;
+}
+
 static enum step
 continue_scan(struct host *h, struct scan *s, size_t *budget)
 {
@@ -351,7 +385,7 @@ continue_scan(struct host *h, struct scan *s, size_t *budget)
 		else if (s->fsm.index >= h->recent.first)
 			step = scan_memory(h, s, &need, budget);
 		else
-			step = STEP_WAIT;
+			step = seems_full(s, &need) ? STEP_DONE : STEP_WAIT;
 		if (step == STEP_WAIT)
 			submit_read(h, s, &need);
 	}
@@ -652,6 +686,15 @@ find_first_entry(struct host *h, struct fsm_scan *is)
 	return is->index < h->recent.first;
 }
 
+/* Return true if the sender is the gateway that has this server's memory. */
+static bool
+has_shared_reads(
+    const struct host *h, const struct request *r, const struct fsm_scan *is)
+{
+	return r->is_gateway && h->env.shared_reads != NULL &&
+	       is->shared == shared_reads_id(h->env.shared_reads);
+}
+
 bool
 scans_begin(struct host *h, struct request *r)
 {
@@ -693,6 +736,7 @@ scans_begin(struct host *h, struct request *r)
 	t->count++;
 	t->old += is_old;
 	s->is_old = is_old;
+	s->shares = has_shared_reads(h, r, &is);
 	s->request = r->id;
 	s->fsm = is;
 	s->at = 0;

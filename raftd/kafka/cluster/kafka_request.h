@@ -224,6 +224,7 @@ struct part {
 	 * record; -1: no transaction is open, so both are `end` */
 	int64_t stable, written;
 	struct mp_buf records;
+	struct inserts inserts; /* of `records`, in shared buffers */
 	struct fetch_entry *entry;
 	TAILQ_ENTRY(part) waiting; /* in the queue of reads */
 	struct part_read read;

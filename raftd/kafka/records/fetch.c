@@ -19,18 +19,17 @@
  * For read_committed, raftd omits the data of aborted transactions.  Clients
  * therefore need no list of these transactions, and the log needs no markers.
  */
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/wire/shared_reads.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/protocol/merged_times.h"
-#include "raftd/kafka/protocol/old_messages.h"
-#include "raftd/kafka/protocol/record_batch.h"
 #include "raftd/kafka/records/fetch_list.h"
-#include "raftd/kafka/records/leader_epochs.h"
+#include "raftd/kafka/records/fetch_records.h"
 #include "raftd/kafka/records/offsets_by_time.h"
 #include "raftd/kafka/records/read_queue.h"
 #include "raftd/kafka/records/wait_for_records.h"
@@ -75,144 +74,37 @@ mark_due(struct part *p)
 		r->next_part = i;
 }
 
-/* First Fetch version in which clients support batches. */
-#define BATCHES_VERSION 4
-/* First Fetch version in which messages contain time stamps. */
-#define TIMES_VERSION 2
-
-/*
- * Append a batch to p->records in the old message format, or split by time.  If
- * the conversion fails and p->records already contains messages, ignore the
- * error.  The client gets the error later, because its next request starts at
- * the faulty batch.
- */
-static void
-append_messages(struct part *p, struct mp_span batch, uint64_t offset,
-    struct messages_wanted *old)
-{
-	size_t before = p->records.len;
-	enum kafka_error error =
-	    p->request->version < BATCHES_VERSION
-		? messages_from_batch(&p->records, batch, offset, old)
-		: merged_times_split(&p->records, batch, offset, old);
-
-	if (error == KAFKA_NONE)
-		return;
-	old->is_full = true;
-	if (before == 0) {
-		mp_buf_reset(&p->records);
-		p->error = error;
-	}
-}
-
-/*
- * Append plain values, as written by raftctl, to p->records in Kafka's format.
- */
-static int
-append_values(struct part *p, struct mp_cur values, uint64_t offset,
-    uint64_t time, struct messages_wanted *old)
-{
-	struct mp_buf batch;
-	int ret;
-
-	if (old == NULL)
-		return batch_put_values(&p->records, values, offset, time);
-	mp_buf_init(&batch);
-	ret = batch_put_values(&batch, values, offset, time);
-	if (ret == 0 && !batch.failed)
-		append_messages(p, mp_span(batch.data, batch.len), offset, old);
-	p->records.failed |= batch.failed;
-	mp_buf_release(&batch);
-	return ret;
-}
-
-/*
- * Make the client skip an aborted batch that ends at `end`.  The old message
- * format cannot express this, so read again after the batch instead.
- */
-static void
-skip_aborted(struct part *p, uint64_t end, uint64_t time, bool is_old)
-{
-	if (!is_old) {
-		batch_put_abort_marker(&p->records, end - 1, time);
-	} else if (p->records.len == 0) {
-		p->offset = (int64_t)end;
-		mark_due(p);
-	}
-}
-
-/*
- * Append the next entry of `list` to p->records.
- */
-static int
-append_entry(
-    struct part *p, struct mp_cur *list, struct messages_wanted *wanted)
-{
-	struct messages_wanted *old =
-	    p->request->version < BATCHES_VERSION ? wanted : NULL;
-	struct mp_span data = {NULL, 0};
-	uint64_t offset, count, time = 0;
-	struct mp_cur values;
-	struct mp_map m;
-
-	if (mp_read_mapping(list, &m) < 0 ||
-	    mp_get_u64(&m, "offset", &offset) < 0 ||
-	    mp_opt_u64(&m, "time", &time) < 0 ||
-	    mp_opt_bytes(&m, "data", &data, SIZE_MAX) < 0)
-		return -1;
-	if (data.p == NULL)
-		return mp_get(&m, "values", &values) < 0
-			   ? -1
-			   : append_values(p, values, offset, time, old);
-	if (data.len == 0 && mp_get(&m, "aborted", &values) == 0 &&
-	    mp_get_u64(&m, "count", &count) == 0)
-		skip_aborted(p, offset + count, time, old != NULL);
-	else if (old == NULL && !merged_times_are_in(data))
-		batch_put_stored(&p->records, data, offset);
-	else
-		append_messages(p, data, offset, wanted);
-	return 0;
-}
-
-static void
+/* Return false if the read must be repeated without shared buffers. */
+static bool
 append_records(
     struct request *r, struct part *p, const struct client_reply *reply)
 {
-	struct mp_cur entries;
-	struct messages_wanted old = {.format = r->version >= TIMES_VERSION,
-	    .from = (uint64_t)p->offset,
-	    .len_max = p->bytes_asked};
 	struct fetch *f = r->state;
 	uint64_t start, end, stable = UINT64_MAX, written = UINT64_MAX;
+	const int64_t offset = p->offset;
 	struct mp_map m;
-	uint32_t count;
-	int ret = 0;
+	int ret = -EPROTO;
 
-	if (reply_map(reply, &m) < 0 || mp_get_u64(&m, "start", &start) < 0 ||
-	    mp_get_u64(&m, "end", &end) < 0 ||
-	    mp_opt_u64(&m, "stable", &stable) < 0 ||
-	    mp_opt_u64(&m, "written", &written) < 0 ||
-	    reply_list(&m, "entries", &entries, &count) < 0)
-		ret = -1;
-	/* A buffer that grows with each batch would copy the earlier ones. */
-	if (ret == 0 && count > 1)
-		(void)mp_buf_reserve(&p->records, reply->result.len);
-	while (ret == 0 && count-- > 0 && !old.is_full)
-		ret = append_entry(p, &entries, &old);
-	if (r->version >= BATCHES_VERSION &&
-	    cluster_has_level(r->kafka, p->group, FSM_LEVEL_TIMERS))
-		batch_set_leader_epochs(&p->records, LEADER_EPOCH);
-	if (ret < 0 || p->records.failed) {
+	if (reply_map(reply, &m) == 0 && mp_get_u64(&m, "start", &start) == 0 &&
+	    mp_get_u64(&m, "end", &end) == 0 &&
+	    mp_opt_u64(&m, "stable", &stable) == 0 &&
+	    mp_opt_u64(&m, "written", &written) == 0)
+		ret = part_records_read(p, &m, reply->result.len);
+	if (ret == -ESTALE)
+		return false;
+	if (ret < 0) {
 		p->error = KAFKA_UNKNOWN_SERVER_ERROR;
-		mp_buf_release(&p->records);
-		return;
+		return true;
 	}
+	if (p->offset != offset)
+		mark_due(p);
 	p->start = (int64_t)start;
 	p->end = (int64_t)end;
 	p->stable = (int64_t)stable;
 	p->written = (int64_t)written;
-	f->bytes += p->records.len;
-	request_count_output(r, (int64_t)p->records.len);
+	f->bytes += part_records_len(p);
+	request_count_output(r, (int64_t)part_records_len(p));
+	return true;
 }
 
 /*
@@ -231,27 +123,31 @@ on_start_offset(
 		p->error = KAFKA_OFFSET_OUT_OF_RANGE;
 }
 
+static void read_partition(struct request *, struct part *, bool from_leader);
+
 static void
 handle_read(struct request *r, struct part *p, const struct client_reply *reply)
 {
 	struct fetch *f = r->state;
 
+	if (reply->status == WIRE_OK && !append_records(r, p, reply)) {
+		read_partition(r, p, true);
+		return;
+	}
 	f->bytes_asked -= p->bytes_asked;
 	reads_end(p);
-	if (reply->status == WIRE_OK)
-		append_records(r, p, reply);
-	else if (reply->status == WIRE_ABSENT)
+	if (reply->status == WIRE_ABSENT)
 		offsets_query(r, p, 0, on_start_offset);
 	f->has_error |= p->error != KAFKA_NONE;
 }
-
-static void read_partition(struct request *, struct part *, bool from_leader);
 
 static void
 on_local_read(
     struct request *r, struct part *p, const struct client_reply *reply)
 {
-	if (reply->status == WIRE_ABSENT) {
+	/* With a full disk, raftd forwards the read.  A leader of an earlier
+	 * release then refuses the option `shared`. */
+	if (reply->status == WIRE_ABSENT || reply->status == WIRE_USAGE) {
 		p->error = KAFKA_NONE;
 		read_partition(r, p, true);
 	} else
@@ -263,11 +159,16 @@ read_partition(struct request *r, struct part *p, bool from_leader)
 {
 	const bool is_uncommitted = part_reads_uncommitted(p);
 	const uint64_t id = part_read_id(p);
+	const bool shares = !from_leader && part_records_can_share(p);
 	struct mp_buf b;
 
 	request_put_partition(&b, p, 4);
 	mp_put_u64(&b, (uint64_t)p->offset);
-	mp_put_map(&b, 1 + 2 * !from_leader + is_uncommitted + (id != 0));
+	mp_put_map(
+	    &b, 1 + 2 * !from_leader + is_uncommitted + (id != 0) + shares);
+	if (shares)
+		mp_put_kv_u64(
+		    &b, "shared", shared_reads_id(r->kafka->shared_reads));
 	if (id != 0)
 		mp_put_kv_u64(&b, "topic_id", id);
 	if (is_uncommitted)
@@ -446,10 +347,9 @@ drop_records(struct request *r, struct part *p)
 {
 	struct fetch *f = r->state;
 
-	f->bytes -= p->records.len;
-	request_count_output(r, -(int64_t)p->records.len);
-	mp_buf_release(&p->records);
-	mp_buf_init(&p->records);
+	f->bytes -= part_records_len(p);
+	request_count_output(r, -(int64_t)part_records_len(p));
+	part_records_release(p);
 }
 
 static void
@@ -473,7 +373,7 @@ send_records(struct request *r)
 	fetch_list_put(&f->list, r, f->bytes_max);
 	field_put_end(r, &r->out);
 	for (uint32_t i = 0; i < r->parts; i++)
-		mp_buf_release(&r->part[i].records);
+		part_records_release(&r->part[i]);
 	request_count_output(r, -(int64_t)f->bytes);
 	f->bytes = 0;
 	request_respond(r);
@@ -644,6 +544,8 @@ fetch_release(struct request *r)
 	if (f == NULL)
 		return;
 	end_reads(r);
+	for (uint32_t i = 0; i < r->parts; i++)
+		part_records_release(&r->part[i]);
 	for (unsigned i = 0; i < f->refreshes; i++)
 		tails_cancel_refresh(&f->refresh[i]);
 	fetch_list_release(&f->list);

@@ -13,6 +13,7 @@
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/record_batch.h"
+#include "raftd/kafka/records/fetch_records.h"
 #include "raftd/kafka/records/partition_ends.h"
 
 #define TOPIC_LEN_MIN (2 + 4) /* of a topic in the request */
@@ -302,8 +303,13 @@ put_fetched(struct request *r, struct part *p, size_t len)
 	if (len == 0)
 		return;
 	field_put_count(r, &r->out, (uint32_t)len);
-	p->records.len = len;
-	inserts_take(&r->inserts, &r->out, &p->records);
+	p->records.len = len - p->inserts.len;
+	if (p->inserts.len > 0) {
+		inserts_move(&r->inserts, &p->inserts, r->out.len);
+		mp_put_raw(&r->out, p->records.data, p->records.len);
+	} else {
+		inserts_take(&r->inserts, &r->out, &p->records);
+	}
 	field_put_end(r, &r->out);
 }
 
@@ -321,6 +327,7 @@ static void
 put_entry(struct request *r, const struct fetch_entry *e, size_t *bytes,
     size_t bytes_max)
 {
+	const size_t room = *bytes < bytes_max ? bytes_max - *bytes : 0;
 	struct part *p = e->part;
 	size_t len;
 
@@ -328,8 +335,14 @@ put_entry(struct request *r, const struct fetch_entry *e, size_t *bytes,
 		put_idle(r, e);
 		return;
 	}
-	len = batch_fitting_len(mp_span(p->records.data, p->records.len),
-	    *bytes < bytes_max ? bytes_max - *bytes : 0, *bytes == 0);
+	len = part_records_len(p);
+	if (len > room) {
+		inserts_flatten(&p->inserts, &p->records);
+		r->out.failed |= p->records.failed;
+		len =
+		    batch_fitting_len(mp_span(p->records.data, p->records.len),
+			room, *bytes == 0);
+	}
 	*bytes += len;
 	put_fetched(r, p, len);
 }
