@@ -1,0 +1,233 @@
+/*
+ * tolerance.c - the failures that a group survives.
+ *
+ * A set of replicas has one bit for each.  A replica on a known server has the
+ * bit of that server, and the others have higher bits.
+ */
+#include "raftctl/lib/placement/tolerance.h"
+
+#include <assert.h>
+#include <sys/param.h>
+
+#define BIT(n) (UINT64_C(1) << (n))
+#define FIRST_STRAY REGISTRY_MEMBERS_MAX
+#define FIRST_TARGET (2 * REGISTRY_MEMBERS_MAX)
+#define CHANGES_MAX (REGISTRY_MEMBERS_MAX + REPLICA_MOVES_MAX)
+static_assert(FIRST_TARGET + REPLICA_MOVES_MAX <= 64, "a set has 64 bits");
+
+/* The sets of voters, each of which must keep a quorum. */
+struct quorums {
+	uint64_t voters[2 + 2 * CHANGES_MAX];
+	unsigned count;
+	uint64_t last;	   /* the voters after all changes so far */
+	uint64_t learners; /* the other replicas at that time */
+	uint64_t working;
+	uint64_t faulty; /* in sync, but not working */
+};
+
+static int
+count_bits(uint64_t set)
+{
+	return __builtin_popcountll(set);
+}
+
+static uint64_t
+find_server(const struct tolerance_facts *f, uint64_t id)
+{
+	for (unsigned i = 0; i < f->servers; i++)
+		if (f->server[i].id == id)
+			return BIT(i);
+	return 0;
+}
+
+static uint64_t
+find_member(const struct tolerance_facts *f, unsigned at)
+{
+	const uint64_t bit = find_server(f, f->member[at].server);
+
+	return bit != 0 ? bit : BIT(FIRST_STRAY + at);
+}
+
+/* Return the replica that a move takes away, whose server may have left. */
+static uint64_t
+find_source(const struct tolerance_facts *f, const struct replica_move *m)
+{
+	for (unsigned i = 0; i < f->members && m->from != 0; i++)
+		if (f->member[i].server == m->from)
+			return find_member(f, i);
+	return find_server(f, m->from);
+}
+
+/*
+ * Add the voters after a change, both with and without the earlier changes.  A
+ * replica gets its vote only when it is in sync, so it then works, unless it
+ * has another fault or its server is not chosen yet.
+ */
+static void
+add_change(struct quorums *q, uint64_t from, uint64_t to)
+{
+	const uint64_t now = q->voters[0];
+
+	if (to < BIT(FIRST_TARGET))
+		q->working |= to & ~now & ~q->faulty;
+	q->last = (q->last & ~from) | to;
+	q->learners &= ~from & ~to;
+	q->voters[q->count++] = q->last;
+	if (from == 0 || (from & now) != 0)
+		q->voters[q->count++] = (now & ~from) | to;
+}
+
+static void
+add_move(const struct tolerance_facts *f, struct quorums *q, unsigned at)
+{
+	const struct replica_move *m = &f->record->move[at];
+	const uint64_t from = find_source(f, m);
+	uint64_t to = find_server(f, m->to);
+
+	if (m->is_cancelled)
+		return;
+	if (m->is_learner || (from & q->learners) != 0) {
+		q->learners |= to & ~q->last;
+		return;
+	}
+	/* A move that has begun without a new member only removes the old. */
+	if (to == 0 && (m->old_member == 0 || m->new_member != 0))
+		to = BIT(FIRST_TARGET + at);
+	add_change(q, from, to);
+}
+
+static void
+list_quorums(const struct tolerance_facts *f, struct quorums *q)
+{
+	uint64_t old = 0;
+
+	*q = (struct quorums){.count = 1};
+	for (unsigned i = 0; i < f->members; i++) {
+		const struct tolerance_member *m = &f->member[i];
+		const uint64_t bit = find_member(f, i);
+
+		q->last |= m->halves & TOLERANCE_NEW ? bit : 0;
+		old |= m->halves & TOLERANCE_OLD ? bit : 0;
+		q->learners |= m->halves == 0 ? bit : 0;
+		q->working |= m->works ? bit : 0;
+		q->faulty |=
+		    !m->works && (m->is_in_sync || m->halves != 0) ? bit : 0;
+	}
+	q->voters[0] = q->last;
+	if (old != 0)
+		q->voters[q->count++] = old;
+	for (unsigned i = 0; i < f->members; i++)
+		if (f->member[i].is_leaving)
+			add_change(q, find_member(f, i), 0);
+		else if (f->member[i].will_vote)
+			add_change(q, 0, find_member(f, i));
+	for (unsigned i = 0; f->record != NULL && i < f->record->moves; i++)
+		add_move(f, q, i);
+}
+
+/* Return how many of the `running` voters are not needed; negative: too few. */
+static int
+count_spare(const struct tolerance_facts *f, uint64_t voters, uint64_t running)
+{
+	const int least = (int)MIN(f->min_insync, REGISTRY_MEMBERS_MAX + 1);
+
+	return count_bits(voters & running) -
+	       MAX(count_bits(voters) / 2 + 1, least);
+}
+
+bool
+tolerance_survives(const struct tolerance_facts *f, uint32_t stopped)
+{
+	struct quorums q;
+
+	list_quorums(f, &q);
+	for (unsigned i = 0; i < q.count; i++)
+		if (count_spare(
+			f, q.voters[i], q.working & ~(uint64_t)stopped) < 0)
+			return false;
+	return true;
+}
+
+/* ---- zones --------------------------------------------------------------- */
+
+static uint32_t
+find_exact_zone(const struct tolerance_facts *f, const char *zone)
+{
+	uint32_t set = 0;
+
+	for (unsigned i = 0; i < f->servers; i++)
+		if (strcmp(f->server[i].zone, zone) == 0)
+			set |= UINT32_C(1) << i;
+	return set;
+}
+
+uint32_t
+tolerance_find_zone(const struct tolerance_facts *f, const char *zone)
+{
+	/* The replicas on unknown servers have no zone either. */
+	const uint32_t strays = ~((UINT32_C(1) << FIRST_STRAY) - 1);
+
+	return find_exact_zone(f, zone) | find_exact_zone(f, "") | strays;
+}
+
+/* Return the servers of the zone that has the most of these replicas. */
+static uint64_t
+find_largest_zone(const struct tolerance_facts *f, uint64_t replicas)
+{
+	uint64_t largest = 0;
+
+	for (unsigned i = 0; i < f->servers; i++) {
+		const uint64_t zone =
+		    find_exact_zone(f, f->server[i].zone) & replicas;
+
+		if (count_bits(zone) > count_bits(largest))
+			largest = zone;
+	}
+	return largest;
+}
+
+static unsigned
+count_spare_zones(
+    const struct tolerance_facts *f, uint64_t voters, uint64_t working)
+{
+	uint64_t left =
+	    voters & working & ~(uint64_t)tolerance_find_zone(f, "");
+
+	for (unsigned zones = 0;; zones++) {
+		left &= ~find_largest_zone(f, left);
+		if (count_spare(f, voters, left) < 0)
+			return zones;
+	}
+}
+
+static unsigned
+count_cluster_zones(const struct tolerance_facts *f)
+{
+	uint32_t seen = find_exact_zone(f, "");
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < f->servers; i++) {
+		count += (seen & BIT(i)) == 0;
+		seen |= find_exact_zone(f, f->server[i].zone);
+	}
+	return count;
+}
+
+struct tolerance
+tolerance_count(const struct tolerance_facts *f)
+{
+	struct tolerance t = {
+	    REGISTRY_MEMBERS_MAX, REGISTRY_MEMBERS_MAX, count_cluster_zones(f)};
+	struct quorums q;
+
+	list_quorums(f, &q);
+	for (unsigned i = 0; i < q.count; i++) {
+		const int spare = count_spare(f, q.voters[i], q.working);
+		const unsigned zones =
+		    count_spare_zones(f, q.voters[i], q.working);
+
+		t.servers = MIN(t.servers, (unsigned)MAX(spare, 0));
+		t.zones = MIN(t.zones, zones);
+	}
+	return t;
+}

@@ -1,0 +1,160 @@
+/*
+ * test_tolerance.c - the failures that a group survives.
+ */
+#include <check.h>
+
+#include "raftctl/lib/placement/tolerance.h"
+#include "tests/common/suite.h"
+
+static struct tolerance_facts facts;
+static struct replica_set record;
+
+/*
+ * Each server has a letter in `zones`, or "-", and one in `members`:
+ *
+ *	v  a voter		x  a voter that does not work
+ *	o  only an old voter	n  only a new voter
+ *	l  a learner		p  a learner that will vote
+ *	f  a learner in sync, with a full disk
+ *	q  a voter that leaves	.  no replica
+ */
+static void
+set_up(const char *zones, const char *members)
+{
+	static char names[REGISTRY_MEMBERS_MAX][2];
+	const bool is_joint = strpbrk(members, "on") != NULL;
+
+	record = (struct replica_set){.moves = 0};
+	facts = (struct tolerance_facts){.record = &record};
+	for (unsigned i = 0; members[i] != '\0'; i++) {
+		const char c = members[i];
+
+		if (i < strlen(zones)) {
+			names[i][0] = (char)(zones[i] != '-' ? zones[i] : '\0');
+			facts.server[facts.servers++] =
+			    (struct tolerance_server){i + 1, names[i]};
+		}
+		if (c == '.')
+			continue;
+		facts.member[facts.members++] = (struct tolerance_member){i + 1,
+		    (strchr("vxnq", c) != NULL ? TOLERANCE_NEW : 0) |
+			(is_joint && strchr("vxo", c) != NULL ? TOLERANCE_OLD
+							      : 0),
+		    c == 'p', c == 'q', c != 'x', c != 'x' && c != 'f'};
+	}
+}
+
+static const struct {
+	const char *zones, *members;
+	uint64_t from, to; /* a move, unless both are 0 */
+	unsigned servers, tolerated_zones;
+} cases[] = {
+    {"a", "v", 0, 0, 0, 0},
+    {"abc", "vvv", 0, 0, 1, 1},
+    {"aab", "vvv", 0, 0, 1, 0},
+    {"abcd", "vvvv", 0, 0, 1, 1},
+    {"abcde", "vvv..", 0, 0, 1, 1},
+    {"abcde", "vvvvv", 0, 0, 2, 2},
+    {"aabbc", "vvvvv", 0, 0, 2, 1},
+    /* members that do not count */
+    {"abc", "vvx", 0, 0, 0, 0},
+    {"abc", "vxx", 0, 0, 0, 0},
+    {"abcde", "vvvll", 0, 0, 1, 1},
+    {"aabbc", "vvvvx", 0, 0, 1, 0},
+    /* unknown zones and servers */
+    {"ab-", "vvv", 0, 0, 1, 0},
+    {"abcd-", "vvvvv", 0, 0, 2, 1},
+    {"ab", "vvv", 0, 0, 1, 0},
+    /* joint configurations */
+    {"abca", "vvon", 0, 0, 1, 0},
+    {"abca", "vvno", 0, 0, 1, 0},
+    {"abcde", "vvvnn", 0, 0, 1, 1},
+    {"abcde", "vvxnn", 0, 0, 0, 0},
+    /* changes that are under way */
+    {"abca", "vvvp", 0, 0, 1, 0},
+    {"abc", "vvq", 0, 0, 0, 0},
+    {"abca", "vvv.", 3, 4, 1, 0},
+    {"abcc", "vvvl", 3, 4, 1, 1},
+    {"abcc", "vvvf", 3, 4, 0, 0},
+    {"abcc", "vvv.", 3, 0, 0, 0},
+    {"abcc", "vvxl", 3, 4, 0, 0},
+    {"aabc", "vvvl", 2, 4, 1, 0},
+    {"abca", "vvv.", 0, 4, 1, 0},
+    {"abcda", "vvvl.", 4, 5, 1, 1},
+};
+
+START_TEST(test_count_agrees_with_each_stop)
+{
+	unsigned least = REGISTRY_MEMBERS_MAX;
+	bool survives_zones = true;
+	struct tolerance t;
+
+	set_up(cases[_i].zones, cases[_i].members);
+	record.move[0] =
+	    (struct replica_move){.from = cases[_i].from, .to = cases[_i].to};
+	record.moves = cases[_i].from != 0 || cases[_i].to != 0;
+	t = tolerance_count(&facts);
+	ck_assert_uint_eq(t.servers, cases[_i].servers);
+	ck_assert_uint_eq(t.zones, cases[_i].tolerated_zones);
+	for (uint32_t set = 1; set < UINT32_C(1) << facts.servers; set++)
+		if (!tolerance_survives(&facts, set) &&
+		    (unsigned)__builtin_popcount(set) < least)
+			least = (unsigned)__builtin_popcount(set);
+	ck_assert_uint_eq(least, t.servers + 1);
+	for (unsigned i = 0; i < facts.servers; i++)
+		survives_zones &= tolerance_survives(
+		    &facts, tolerance_find_zone(&facts, facts.server[i].zone));
+	ck_assert_int_eq(survives_zones, t.zones > 0);
+}
+END_TEST
+
+START_TEST(test_server_that_does_not_count_can_stop)
+{
+	set_up("abcde", "vvxl.");
+	ck_assert(tolerance_survives(&facts, 4 | 8 | 16));
+	ck_assert(!tolerance_survives(&facts, 1));
+}
+END_TEST
+
+START_TEST(test_cancelled_move_changes_nothing)
+{
+	set_up("abca", "vvvl");
+	record.move[record.moves++] =
+	    (struct replica_move){3, 4, .is_cancelled = true};
+	ck_assert_uint_eq(tolerance_count(&facts).zones, 1);
+}
+END_TEST
+
+START_TEST(test_state_between_two_moves_counts)
+{
+	set_up("abcac", "vvv..");
+	record.move[record.moves++] = (struct replica_move){.from = 3, .to = 4};
+	record.move[record.moves++] = (struct replica_move){.from = 4, .to = 5};
+	ck_assert_uint_eq(tolerance_count(&facts).zones, 0);
+}
+END_TEST
+
+START_TEST(test_min_insync_raises_the_quorum)
+{
+	set_up("abcde", "vvvvv");
+	facts.min_insync = 4;
+	ck_assert_uint_eq(tolerance_count(&facts).servers, 1);
+	ck_assert(!tolerance_survives(&facts, 3));
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("tolerance");
+	TCase *t = tcase_create("tolerance");
+
+	tcase_add_loop_test(t, test_count_agrees_with_each_stop, 0,
+	    sizeof(cases) / sizeof(cases[0]));
+	tcase_add_test(t, test_server_that_does_not_count_can_stop);
+	tcase_add_test(t, test_cancelled_move_changes_nothing);
+	tcase_add_test(t, test_state_between_two_moves_counts);
+	tcase_add_test(t, test_min_insync_raises_the_quorum);
+	suite_add_tcase(s, t);
+	return run_suite(s);
+}
