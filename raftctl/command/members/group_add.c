@@ -307,6 +307,7 @@ try_add_group(struct cli *cli, const struct group_args *a, const char *name,
 {
 	uint32_t has = 0;
 	struct placement p;
+	struct new_group n = {.is_unnamed = a->on == NULL};
 	uint64_t number, now_ms = 0;
 	int r = -1;
 
@@ -322,11 +323,15 @@ try_add_group(struct cli *cli, const struct group_args *a, const char *name,
 	if (cli->status < 0)
 		cli->status = read_server_time(cli, &now_ms);
 	if (cli->status < 0) {
-		fill_record(&p, has, name, g);
-		g->born = now_ms;
-		g->streams = a->streams;
+		fill_record(&p, has, name, &n.record);
+		n.record.born = now_ms;
+		n.record.streams = a->streams;
+		/* Without a chosen size, the group grows with its cluster. */
+		n.wanted = a->on == NULL && a->replicas == 0 ? PLAN_REPLICAS
+							     : n.record.count;
 		r = a->dry_run ? 0
-			       : placement_assign_number(cli, &p, g, &number);
+			       : placement_assign_number(cli, &p, &n, &number);
+		*g = n.record;
 	}
 	placement_release(&p);
 	return r;

@@ -65,12 +65,16 @@ static void
 list_moves(struct output_table *t, const struct plan *p, const char *name,
     const struct replica_set *s)
 {
-	const struct replica_set missing = {
+	struct replica_set missing = {
 	    .move = {{.is_unasked = true}}, .error = s->error};
 
 	for (unsigned i = 0; i < s->moves; i++)
 		output_record(t, move_json(name, s, i));
-	if (s->moves == 0 && (is_short(p, s) || s->error.status != WIRE_OK))
+	for (unsigned i = 0; i < s->count; i++)
+		if (s->replica[i].is_gone && !s->replica[i].is_lost)
+			missing.move[0].from = s->replica[i].server;
+	if (s->moves == 0 && (is_short(p, s) || s->error.status != WIRE_OK ||
+				 missing.move[0].from != 0))
 		output_record(t, move_json(name, &missing, 0));
 }
 
@@ -109,6 +113,15 @@ is_named(const struct group_args *a, struct placement *p,
 	return false;
 }
 
+/* Keep the cluster from beginning a cancelled move between zones again. */
+static void
+pin_replicas(struct replica_set *s)
+{
+	s->is_unnamed = false;
+	for (unsigned i = 0; i < s->count; i++)
+		s->replica[i].is_unasked = false;
+}
+
 /*
  * Cancel moves of a record, and append them to `done`.  Return true after a
  * change.
@@ -128,6 +141,8 @@ cancel_moves(const struct plan *p, const char *name, struct replica_set *s,
 			continue;
 		(void)json_array_append_new(done, move_json(name, &was, i));
 		cancel_move(s, i);
+		if (m->spreads)
+			pin_replicas(s);
 	}
 	if (extent != CANCEL_REPLACEMENT)
 		s->lead = 0;

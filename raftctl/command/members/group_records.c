@@ -148,11 +148,9 @@ placement_load_registry(struct cli *cli, struct placement *p)
 	return e.status != WIRE_OK ? cli_error(cli, &e) : -1;
 }
 
-int
-placement_load_records(struct cli *cli, struct placement *p)
+void
+placement_read_level(struct placement *p, json_t *j)
 {
-	int status = placement_load_registry(cli, p);
-	json_t *j = status < 0 ? cli_call_object(cli, "status", &status) : NULL;
 	const char *id = json_string_value(json_object_get(j, "cluster"));
 
 	p->has_records =
@@ -160,6 +158,15 @@ placement_load_records(struct cli *cli, struct placement *p)
 		FSM_LEVEL_CLUSTER &&
 	    id != NULL &&
 	    hex_decode(id, sizeof(p->plan.cluster), p->plan.cluster);
+}
+
+int
+placement_load_records(struct cli *cli, struct placement *p)
+{
+	int status = placement_load_registry(cli, p);
+	json_t *j = status < 0 ? cli_call_object(cli, "status", &status) : NULL;
+
+	placement_read_level(p, j);
 	json_decref(j);
 	return status;
 }
@@ -290,14 +297,15 @@ placement_fail_busy(struct cli *cli)
 	    "other clients keep changing the groups: try again later");
 }
 
-/* Append the records of a new group, which wants the replicas that it has. */
 static void
 put_group(
-    struct mp_buf *b, const struct placement *p, const struct registry_group *g)
+    struct mp_buf *b, const struct placement *p, const struct new_group *n)
 {
+	const struct registry_group *g = &n->record;
 	struct replica_set s = {.group = g->id,
 	    .born = g->born,
-	    .wanted = g->count,
+	    .wanted = n->wanted,
+	    .is_unnamed = n->is_unnamed,
 	    .count = g->count};
 	char key[48], record[REGISTRY_VALUE_MAX];
 	const size_t len = registry_print(g, record);
@@ -313,7 +321,7 @@ put_group(
 
 int
 placement_assign_number(struct cli *cli, const struct placement *p,
-    struct registry_group *g, uint64_t *number)
+    struct new_group *g, uint64_t *number)
 {
 	struct mp_buf b;
 	bool succeeded;
@@ -325,7 +333,7 @@ placement_assign_number(struct cli *cli, const struct placement *p,
 	mp_put_array(&b, g == NULL ? 1 : 2 + p->has_records);
 	registry_put_last(&b, *number);
 	if (g != NULL) {
-		g->id = (uint32_t)*number;
+		g->record.id = (uint32_t)*number;
 		put_group(&b, p, g);
 	}
 	cli->status = send_write(cli, "txn", &b, &succeeded);

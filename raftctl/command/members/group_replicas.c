@@ -78,6 +78,17 @@ find_unasked(struct replica_set *s, uint64_t server)
 
 /* ---- grow and move ------------------------------------------------------- */
 
+/* Note that a command has named a server, so that the replicas stay. */
+static void
+pin_group(struct moves *m, struct placed_group *g)
+{
+	struct replica_set *s = &placement_planned(&m->placement, g)->set;
+
+	if (s->is_unnamed && moves_are_wishes(m, g))
+		g->is_changed = g->is_named = true;
+	s->is_unnamed = false;
+}
+
 /*
  * Let the command stand for a replica that the cluster is adding, or has added,
  * on this server or on any.  Return its server, or 0.
@@ -90,8 +101,8 @@ claim_replica(struct placed_group *g, struct replica_set *s, uint64_t server,
 	struct replica_move *v = s->moves > 0 ? &s->move[0] : NULL;
 
 	if (v != NULL && v->is_unasked && !v->is_cancelled && v->to != 0 &&
-	    (server == 0 || v->to == server)) {
-		v->is_unasked = false;
+	    (server == 0 ? !v->spreads : v->to == server)) {
+		v->is_unasked = v->spreads = false;
 		server = v->to;
 	} else if (r != NULL) {
 		server = r->server;
@@ -158,6 +169,8 @@ plan_grow(struct moves *m, const void *ctx)
 		    "server %llu does not exist, or already has a replica of "
 		    "group '%s'",
 		    ULL(to), r->group);
+	if (r->to != 0)
+		pin_group(m, g);
 	(void)moves_add(m, g, 0, to);
 	return -1;
 }
@@ -217,9 +230,16 @@ plan_move(struct moves *m, const void *ctx)
 		find_pending(&placement_planned(&m->placement, g)->set, r->from,
 		    r->to) == NULL))
 		status = check_move(m, g, r);
-	if (status < 0)
-		(void)moves_add(m, g, r->from, r->to);
-	return status;
+	if (status >= 0)
+		return status;
+	/* The command adopts a move that the cluster has begun by itself. */
+	if (find_pending(&placement_planned(&m->placement, g)->set, r->from,
+		r->to) != NULL)
+		(void)claim_replica(
+		    g, &placement_planned(&m->placement, g)->set, r->to, false);
+	pin_group(m, g);
+	(void)moves_add(m, g, r->from, r->to);
+	return -1;
 }
 
 int

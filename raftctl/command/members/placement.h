@@ -32,7 +32,14 @@ struct placed_group {
 	bool has_withdrawals;	 /* in its stored record */
 	bool is_changed;	 /* placement_write() must store its record */
 	bool is_claimed;	 /* that change is more than new moves */
+	bool is_named;		 /* that change clears `is_unnamed` */
 	uint32_t planned_before; /* plan_group.later before that change */
+};
+
+struct new_group {
+	struct registry_group record;
+	unsigned wanted; /* replicas */
+	bool is_unnamed; /* see struct replica_set */
 };
 
 struct placement {
@@ -76,6 +83,8 @@ enum wire_status placement_peek_registry(
 int placement_load_registry(struct cli *, struct placement *);
 /* Run placement_load_registry(), and set `has_records`. */
 int placement_load_records(struct cli *, struct placement *);
+/* Set `has_records` from the status of a server. */
+void placement_read_level(struct placement *, json_t *status);
 void placement_release(struct placement *);
 /* Ask the leader again which servers are in sync. */
 int placement_update_sync(struct cli *, struct placement *);
@@ -99,7 +108,7 @@ int placement_fail_busy(struct cli *);
  * negative number.
  */
 int placement_assign_number(struct cli *, const struct placement *,
-    struct registry_group *, uint64_t *number);
+    struct new_group *, uint64_t *number);
 
 /* ---- placement.c --------------------------------------------------------- */
 

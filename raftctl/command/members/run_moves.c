@@ -284,6 +284,7 @@ add_wishes(struct moves *m, struct placed_group *g, struct replica_set *s)
 		else if (w->group == g && w->is_new)
 			fits = fits && record_move(g, s, w);
 	forget_withdrawals(g, s);
+	s->is_unnamed &= !g->is_named;
 	return fits;
 }
 

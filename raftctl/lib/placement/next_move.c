@@ -4,6 +4,7 @@
 #include "raftctl/lib/placement/next_move.h"
 
 #include "raftctl/lib/placement/move_steps.h"
+#include "raftctl/lib/placement/spread_zones.h"
 
 /* ---- what is seen -------------------------------------------------------- */
 
@@ -159,6 +160,21 @@ choose_target(const struct plan *p, const struct plan_group *g, uint64_t from)
 	return to != PLAN_NOWHERE ? to : choose_unasked(p, g, at, 0);
 }
 
+/*
+ * Choose a drained server for a rebuild that has no other target.  The replica
+ * is silent anyway, so the group loses nothing if that server stops, too.
+ */
+static int
+choose_drained(const struct plan *p, const struct plan_group *g, uint64_t from)
+{
+	struct plan all = *p;
+
+	for (unsigned i = 0; i < p->servers; i++)
+		all.server[i].is_drained = replica_set_find_leaving(&p->first,
+					       p->server[i].id) != NULL;
+	return choose_target(&all, g, from);
+}
+
 /* Return true if a server could take a replica, at least after a restart. */
 static bool
 has_spare_server(const struct plan *p, const struct plan_group *g)
@@ -235,6 +251,13 @@ note_room(const struct plan *p, const struct plan_group *g, int to,
 	       decide(n, "no_room", &m);
 }
 
+/* Return true if a replica has long been silent, although its server runs. */
+static bool
+is_broken(const struct replica_place *r)
+{
+	return r != NULL && r->is_down && r->is_gone;
+}
+
 /* Return a replica that must be rebuilt on another server, or NULL. */
 static const struct replica_place *
 find_dead(const struct plan *p, const struct replica_set *s)
@@ -246,7 +269,8 @@ find_dead(const struct plan *p, const struct replica_set *s)
 
 		if (s->replica[i].is_lost)
 			return &s->replica[i];
-		if (at != PLAN_NOWHERE && p->server[at].is_gone)
+		if (at != PLAN_NOWHERE &&
+		    (p->server[at].is_gone || is_broken(&s->replica[i])))
 			found = &s->replica[i];
 	}
 	return found;
@@ -316,7 +340,8 @@ is_refused(const struct plan *p, const struct plan_group *g, uint64_t now_ms)
 	if (!m->is_unasked || g->set.error.status == WIRE_OK ||
 	    now_ms - m->begun_ms < MOVE_REFUSED_MS)
 		return false;
-	return (from != PLAN_NOWHERE && p->server[from].is_in_sync) ||
+	return (from != PLAN_NOWHERE && p->server[from].is_in_sync &&
+		   !is_broken(replica_set_find_server(&g->set, m->from))) ||
 	       choose_unasked(p, g, from,
 		   g->set.refusers | replica_set_refuser_bit(m->to)) !=
 		   PLAN_NOWHERE;
@@ -416,6 +441,28 @@ withdraw_move(uint64_t now_ms, struct next_move *n)
 	return decide(n, "withdraw", m);
 }
 
+/* Return true if a move that only relieves a zone holds up a rebuild. */
+static bool
+must_give_way(const struct plan *p, const struct replica_set *s)
+{
+	const struct replica_place *dead = find_dead(p, s);
+
+	return s->move[0].spreads && dead != NULL &&
+	       dead->server != s->move[0].from;
+}
+
+/* Avoid a target that has refused.  After an outage it is not steady anyway. */
+static void
+pause_spreading(
+    const struct plan *p, int to, uint64_t now_ms, struct replica_set *s)
+{
+	if (to == PLAN_NOWHERE || !p->server[to].is_in_sync ||
+	    s->error.status == WIRE_OK)
+		return;
+	s->refusers |= replica_set_refuser_bit(p->server[to].id);
+	s->withdrawn_ms = now_ms;
+}
+
 /* Keep a move that has begun in step with its target. */
 static bool
 check_move(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
@@ -432,9 +479,12 @@ check_move(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
 		return withdraw_move(now_ms, n);
 	if (to == PLAN_NOWHERE || heir != 0 || is_abandoned(p, m) ||
 	    (p->server[to].is_gone && !m->is_replacing) ||
-	    is_refused(p, g, now_ms) || blocks_repair(p, s, now_ms)) {
+	    must_give_way(p, s) || is_refused(p, g, now_ms) ||
+	    blocks_repair(p, s, now_ms)) {
 		m->is_cancelled = true;
-		if (m->is_unasked)
+		if (m->spreads)
+			pause_spreading(p, to, now_ms, s);
+		else if (m->is_unasked)
 			s->refusers |= replica_set_refuser_bit(m->to);
 		else if ((m->from != 0 || heir != 0) && !m->is_replacing &&
 			 s->moves < REPLICA_MOVES_MAX)
@@ -476,6 +526,9 @@ complete_group(const struct plan *p, const struct plan_group *g,
 	    (to = plan_find_learner(p, s)) != PLAN_NOWHERE)
 		m->new_member =
 		    replica_set_find_server(s, p->server[to].id)->member;
+	if (to == PLAN_NOWHERE && dead != NULL && !dead->is_lost &&
+	    dead->is_voter)
+		to = choose_drained(p, g, m->from);
 	return to != PLAN_NOWHERE && !awaits_room(p, g, to, now_ms) &&
 	       begin_move(p, to, now_ms, n);
 }
@@ -579,6 +632,70 @@ decide_for_group(const struct plan *p, const struct plan_group *g,
 	return check_move(p, g, now_ms, n) || queue_repair(p, g, now_ms, n);
 }
 
+/* ---- zones --------------------------------------------------------------- */
+
+/* Return true if all zones are known, and no server is being replaced. */
+static bool
+may_spread(const struct plan *p, uint64_t now_ms)
+{
+	for (unsigned i = 0; i < p->servers; i++)
+		if (p->server[i].is_voter && p->server[i].zone[0] == '\0')
+			return false;
+	return p->first.moves == 0 && may_begin(p, PLAN_NOWHERE, now_ms);
+}
+
+/* Return true if a group has no changes, and all its replicas run steadily. */
+static bool
+is_at_rest(const struct plan *p, const struct replica_set *s)
+{
+	for (unsigned i = 0; i < s->count; i++) {
+		const int at = plan_find_server(p, s->replica[i].server);
+
+		if (at == PLAN_NOWHERE || !p->server[at].is_steady ||
+		    !is_running(p, &s->replica[i], 0))
+			return false;
+	}
+	return plan_is_reported(p, s) && s->moves == 0 && s->lead == 0 &&
+	       s->error.status == WIRE_OK;
+}
+
+static uint32_t
+find_steady_targets(
+    const struct plan *p, const struct plan_group *g, uint64_t now_ms)
+{
+	const bool pauses = g->set.withdrawn_ms != 0 &&
+			    now_ms - g->set.withdrawn_ms < MOVE_SPREAD_PAUSE_MS;
+	const uint64_t refusers = pauses ? g->set.refusers : 0;
+	uint32_t targets = 0;
+
+	for (int i = 0; i < (int)p->servers; i++)
+		if (p->server[i].is_steady && p->server[i].is_in_sync &&
+		    takes_unasked(p, i) && plan_has_room(p, g, i) &&
+		    (refusers & replica_set_refuser_bit(p->server[i].id)) == 0)
+			targets |= plan_bit(i);
+	return targets;
+}
+
+/* Begin a move after which a group survives the loss of more zones. */
+static bool
+spread_group(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
+    struct next_move *n)
+{
+	int from, to;
+
+	if (!is_at_rest(p, &g->set) ||
+	    !spread_find_move(
+		p, g, find_steady_targets(p, g, now_ms), &from, &to) ||
+	    awaits_room(p, g, to, now_ms))
+		return false;
+	n->set = g->set;
+	n->set.moves = 1;
+	n->set.move[0] = (struct replica_move){
+	    .from = p->server[from].id, .is_unasked = true, .spreads = true};
+	return move_find_members(&n->set.move[0], &n->set) &&
+	       begin_move(p, to, now_ms, n);
+}
+
 bool
 next_move_find(const struct plan *p, uint64_t now_ms, struct next_move *n)
 {
@@ -592,6 +709,12 @@ next_move_find(const struct plan *p, uint64_t now_ms, struct next_move *n)
 	for (size_t i = 0; i < p->groups; i++)
 		if (plan_is_reported(p, &p->group[i].set) &&
 		    decide_for_group(p, &p->group[i], now_ms, n))
+			return true;
+	/* The repairs of all groups go first. */
+	if (!may_spread(p, now_ms))
+		return false;
+	for (size_t i = 0; i < p->groups; i++)
+		if (spread_group(p, &p->group[i], now_ms, n))
 			return true;
 	return false;
 }

@@ -17,6 +17,8 @@
 #define MOVE_REFUSED_MS 10000
 /* After a withdrawal, the servers need this time to report their room. */
 #define MOVE_WITHDRAWN_MS 3000
+/* A move that only relieves a zone avoids a refusing server for this time. */
+#define MOVE_SPREAD_PAUSE_MS (10 * 60 * 1000)
 
 struct next_move {
 	struct replica_set set; /* the record to write */

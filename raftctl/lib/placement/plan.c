@@ -309,9 +309,8 @@ plan_fail_no_room(
 
 /* ---- the rule ------------------------------------------------------------ */
 
-/* Count the servers of `has` in a server's zone.  No zone is a zone apart. */
-static unsigned
-count_in_zone(const struct plan *p, uint32_t has, int server)
+unsigned
+plan_count_in_zone(const struct plan *p, uint32_t has, int server)
 {
 	const char *zone = p->server[server].zone;
 	unsigned count = 0;
@@ -322,9 +321,8 @@ count_in_zone(const struct plan *p, uint32_t has, int server)
 	return count;
 }
 
-/* Return true if a server can take a copy of `g`, or with NULL a new group. */
-static bool
-has_room(const struct plan *p, const struct plan_group *g, int server)
+bool
+plan_has_room(const struct plan *p, const struct plan_group *g, int server)
 {
 	const struct plan_server *s = &p->server[server];
 
@@ -335,8 +333,8 @@ has_room(const struct plan *p, const struct plan_group *g, int server)
 static bool
 is_better(const struct plan *p, uint32_t others, int a, int b)
 {
-	const unsigned zone_a = count_in_zone(p, others, a);
-	const unsigned zone_b = count_in_zone(p, others, b);
+	const unsigned zone_a = plan_count_in_zone(p, others, a);
+	const unsigned zone_b = plan_count_in_zone(p, others, b);
 
 	if (p->server[a].is_drained != p->server[b].is_drained)
 		return p->server[b].is_drained;
@@ -353,7 +351,7 @@ plan_choose_for(
 	int best = PLAN_NOWHERE;
 
 	for (int i = 0; i < (int)p->servers; i++) {
-		if (has_room(p, g, i))
+		if (plan_has_room(p, g, i))
 			free |= plan_bit(i) & ~has & ~plan_bit(from);
 		if (p->server[i].is_voter)
 			voters |= plan_bit(i);
@@ -418,10 +416,10 @@ rate_move(const struct plan *p, const struct plan_group *g, int from, int to,
 
 	if (others == g->later || (g->later & plan_bit(to)) != 0 ||
 	    !a->is_in_sync || !b->is_in_sync || !b->is_voter ||
-	    !has_room(p, g, to) || (r != NULL && !r->is_voter))
+	    !plan_has_room(p, g, to) || (r != NULL && !r->is_voter))
 		return false;
-	before = count_in_zone(p, others, from);
-	after = count_in_zone(p, others, to);
+	before = plan_count_in_zone(p, others, from);
+	after = plan_count_in_zone(p, others, to);
 	*out = (struct gain){.rule = !a->is_voter || after < before,
 	    .replicas = (int)a->replicas - (int)b->replicas,
 	    .spares_leader = g->leader != from};

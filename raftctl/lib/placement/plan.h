@@ -22,6 +22,7 @@ struct plan_server {
 	char address[REGISTRY_ADDRESS_MAX], zone[REPLICA_ZONE_MAX];
 	bool is_voter, is_in_sync, is_leaving;
 	bool is_gone;	 /* silent for so long that its replicas are rebuilt */
+	bool is_steady;	 /* back for so long that replicas may return to it */
 	bool knows_room; /* a server of an earlier release reports none */
 	uint64_t room;	 /* bytes that copies may take on its disk */
 	/* set by plan_count(), as after all moves */
@@ -96,6 +97,10 @@ void plan_reserve(struct plan *, const struct plan_group *, int server);
 void plan_fail_no_room(
     struct wire_error *, const struct replica_set *, uint64_t server);
 
+/* Count the servers of `has` in a server's zone.  No zone is a zone apart. */
+unsigned plan_count_in_zone(const struct plan *, uint32_t has, int server);
+/* Return true if a server can take a copy of `g`, or with NULL a new group. */
+bool plan_has_room(const struct plan *, const struct plan_group *g, int server);
 /*
  * Choose an in-sync server for a new replica, or return PLAN_NOWHERE.  `has`
  * are the servers with a replica, and `from` is the one that gives it up, if

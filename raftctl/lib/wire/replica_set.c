@@ -69,6 +69,7 @@ read_replica(struct mp_cur *c, struct replica_place *r)
 	    mp_get_bool(&m, "voter", &r->is_voter) < 0 ||
 	    mp_get_bool(&m, "lost", &r->is_lost) < 0 ||
 	    mp_opt_bool(&m, "down", &r->is_down) < 0 ||
+	    mp_opt_bool(&m, "gone", &r->is_gone) < 0 ||
 	    mp_get_bool(&m, "unasked", &r->is_unasked) < 0)
 		return -EBADMSG;
 	return 0;
@@ -87,6 +88,7 @@ read_move(struct mp_cur *c, struct replica_move *v)
 	    mp_get_bool(&m, "replacing", &v->is_replacing) < 0 ||
 	    mp_opt_bool(&m, "any", &v->takes_any) < 0 ||
 	    mp_opt_bool(&m, "present", &v->has_replica) < 0 ||
+	    mp_opt_bool(&m, "spreads", &v->spreads) < 0 ||
 	    mp_get_u64(&m, "old", &v->old_member) < 0 ||
 	    mp_get_u64(&m, "new", &v->new_member) < 0 ||
 	    mp_get_bool(&m, "learner", &v->is_learner) < 0 ||
@@ -138,6 +140,7 @@ replica_set_read(struct mp_span value, struct replica_set *s)
 	    mp_get_u64(&m, "index", &s->index) < 0 ||
 	    mp_get_u64(&m, "refusers", &s->refusers) < 0 ||
 	    mp_opt_bool(&m, "shrunk", &s->has_shrunk) < 0 ||
+	    mp_opt_bool(&m, "unnamed", &s->is_unnamed) < 0 ||
 	    mp_opt_u64(&m, "bytes", &s->bytes) < 0 ||
 	    mp_opt_u64(&m, "withdrawals", &s->withdrawals) < 0 ||
 	    mp_opt_u64(&m, "withdrawn_ms", &s->withdrawn_ms) < 0 ||
@@ -155,7 +158,7 @@ replica_set_read(struct mp_span value, struct replica_set *s)
 static void
 put_replica(struct mp_buf *b, const struct replica_place *r)
 {
-	mp_put_map(b, 5 + r->is_down);
+	mp_put_map(b, 5 + r->is_down + r->is_gone);
 	mp_put_kv_u64(b, "member", r->member);
 	mp_put_kv_u64(b, "server", r->server);
 	mp_put_kv_bool(b, "voter", r->is_voter);
@@ -163,12 +166,14 @@ put_replica(struct mp_buf *b, const struct replica_place *r)
 	mp_put_kv_bool(b, "unasked", r->is_unasked);
 	if (r->is_down)
 		mp_put_kv_bool(b, "down", true);
+	if (r->is_gone)
+		mp_put_kv_bool(b, "gone", true);
 }
 
 static void
 put_move(struct mp_buf *b, const struct replica_move *v)
 {
-	mp_put_map(b, 12 + v->takes_any + v->has_replica);
+	mp_put_map(b, 12 + v->takes_any + v->has_replica + v->spreads);
 	mp_put_kv_u64(b, "from", v->from);
 	mp_put_kv_u64(b, "to", v->to);
 	mp_put_kv_bool(b, "unasked", v->is_unasked);
@@ -185,6 +190,8 @@ put_move(struct mp_buf *b, const struct replica_move *v)
 		mp_put_kv_bool(b, "any", true);
 	if (v->has_replica)
 		mp_put_kv_bool(b, "present", true);
+	if (v->spreads)
+		mp_put_kv_bool(b, "spreads", true);
 }
 
 void
@@ -193,8 +200,8 @@ replica_set_put(struct mp_buf *b, const struct replica_set *s)
 	const bool has_sizes =
 	    (s->bytes | s->withdrawals | s->withdrawn_ms) != 0;
 
-	mp_put_map(b,
-	    10 + 3 * has_sizes + s->has_shrunk + (s->error.status != WIRE_OK));
+	mp_put_map(b, 10 + 3 * has_sizes + s->has_shrunk + s->is_unnamed +
+			  (s->error.status != WIRE_OK));
 	mp_put_kv_u64(b, "born", s->born);
 	mp_put_kv_u64(b, "wanted", s->wanted);
 	mp_put_kv_bin(b, "cluster", s->cluster, sizeof(s->cluster));
@@ -206,6 +213,8 @@ replica_set_put(struct mp_buf *b, const struct replica_set *s)
 	mp_put_kv_u64(b, "lead", s->lead);
 	if (s->has_shrunk)
 		mp_put_kv_bool(b, "shrunk", true);
+	if (s->is_unnamed)
+		mp_put_kv_bool(b, "unnamed", true);
 	if (has_sizes) {
 		mp_put_kv_u64(b, "bytes", s->bytes);
 		mp_put_kv_u64(b, "withdrawals", s->withdrawals);

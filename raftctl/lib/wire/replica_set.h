@@ -33,6 +33,7 @@ struct replica_place {
 	bool is_lost;	 /* silent, and its server has left the cluster */
 	bool is_down;	 /* silent or in doubt, although its server runs */
 	bool is_unasked; /* the cluster has added it by itself */
+	bool is_gone;	 /* silent for the time of rebuild-after */
 };
 
 struct replica_move {
@@ -49,6 +50,7 @@ struct replica_move {
 	uint64_t priority;
 	bool takes_any;	  /* from the start: `to` may change for lack of room */
 	bool has_replica; /* the new member is older than the move: no copy */
+	bool spreads;	  /* from the start: it only relieves a zone */
 };
 
 struct replica_set {
@@ -57,6 +59,9 @@ struct replica_set {
 	uint64_t born;	/* as in the registry */
 	uint64_t wanted;
 	bool has_shrunk; /* it once had more voters than in a later report */
+	/* No command has named a server for it.  A program of an earlier
+	 * release drops this flag, so the replicas then stay. */
+	bool is_unnamed;
 	/* The last report: the cluster ID of group 1 at that time, that of the
 	 * group and those from before its recoveries, and the index of its
 	 * configuration.  Before the first report, the index is 0. */
@@ -75,7 +80,7 @@ struct replica_set {
 	/* The next fields are 0 again after the last move has succeeded. */
 	uint64_t bytes;	       /* of the leader's files; 0: unknown */
 	uint64_t withdrawals;  /* copies that were deleted for lack of room */
-	uint64_t withdrawn_ms; /* when a move last ended for lack of room */
+	uint64_t withdrawn_ms; /* when the cluster last gave up a copy */
 };
 
 static inline uint64_t

@@ -11,6 +11,7 @@
 #include "raftd/host/base/host_counters.h"
 #include "raftd/host/base/message.h"
 #include "raftd/host/base/peaks.h"
+#include "raftd/host/base/presence.h"
 #include "raftd/host/base/recent_entries.h"
 #include "raftd/host/disk/state.h"
 #include "raftd/host/dispatch/state.h"
@@ -114,6 +115,7 @@ struct peer {
 	bool link_up;	/* link from this server to the peer */
 	bool linked_in; /* link from the peer to this server */
 	uint64_t heard_ns;
+	struct presence presence; /* as seen by the leader of group 1 */
 	/* Round trips of heartbeats.  A peer answers each heartbeat
 	 * immediately, and in order. */
 	uint64_t rtt_ns; /* last round trip; 0: unknown */

@@ -83,9 +83,8 @@ read_registry(struct host *h)
 	h->members.plan_rev = h->ops->rev(h->fsm);
 }
 
-/* Return true if this leader has not heard from a server for too long. */
-static bool
-is_gone(const struct host *h, uint64_t id)
+bool
+cluster_is_gone(const struct host *h, uint64_t id)
 {
 	const struct peer *p = host_find_peer(h, id);
 	uint64_t since_ns = h->members.leads_ns;
@@ -96,6 +95,32 @@ is_gone(const struct host *h, uint64_t id)
 		since_ns = p->heard_ns;
 	return h->now.mono_ns > since_ns + h->opt.rebuild_ns &&
 	       !members_is_reachable(h, id);
+}
+
+/*
+ * Note the presence of a server, and return true if it is steady.  A change of
+ * the servers also needs time, because their zones are set one after the other.
+ */
+static bool
+watch_server(struct host *h, const struct plan_server *s)
+{
+	const uint64_t changed_ms =
+	    h->group.config[h->group.config_count - 1].stamp;
+	const uint64_t now_ns = h->now.mono_ns, rebuild_ns = h->opt.rebuild_ns;
+	struct peer *p = host_peer(h, s->id);
+	struct presence own = {0}, *seen = p != NULL ? &p->presence : &own;
+
+	if (rebuild_ns == 0 || h->members.leads_ns == 0)
+		return false;
+	presence_note(seen,
+	    s->is_gone			     ? PRESENCE_GONE
+	    : members_is_connected(h, s->id) ? PRESENCE_HERE
+					     : PRESENCE_AWAY,
+	    now_ns, rebuild_ns);
+	return now_ns >=
+		   presence_steady_ns(seen, h->members.leads_ns, rebuild_ns) &&
+	       replicated_now(h) >=
+		   changed_ms + presence_steady_ns(&own, 0, rebuild_ns) / MS_NS;
 }
 
 static void
@@ -115,7 +140,8 @@ read_servers(struct host *h)
 		s->is_voter = e->config.member[i].voter != 0;
 		s->is_leaving = e->info[i].leaving;
 		s->is_in_sync = members_in_sync(h, s->id);
-		s->is_gone = is_gone(h, s->id);
+		s->is_gone = cluster_is_gone(h, s->id);
+		s->is_steady = watch_server(h, s);
 		s->knows_room = host_get_room(h, s->id, &s->room);
 	}
 }

@@ -89,6 +89,8 @@ bool address_propose_moves(struct host *);
 
 /* ---- cluster_plan.c ------------------------------------------------------ */
 
+/* Return true if a member has been silent for the time of rebuild-after. */
+bool cluster_is_gone(const struct host *, uint64_t member);
 /*
  * Return the name of a group that would have no majority without the servers
  * that `target` lacks, or NULL.

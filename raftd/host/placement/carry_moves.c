@@ -102,6 +102,7 @@ mark_down(struct host *h, struct replica_set *seen)
 
 		if (!r->is_voter || members_is_reachable(h, r->member))
 			continue;
+		r->is_gone = cluster_is_gone(h, r->member);
 		r->is_down = was != NULL && was->is_down;
 		if (!r->is_down && is_linked(n, r->server)) {
 			r->is_down = is_due;

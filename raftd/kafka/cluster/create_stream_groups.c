@@ -144,6 +144,7 @@ put_replica_record(struct mp_buf *b, const struct registry_group *g)
 	struct replica_set s = {.group = g->id,
 	    .born = g->born,
 	    .wanted = PLAN_REPLICAS,
+	    .is_unnamed = true,
 	    .count = g->count};
 
 	for (unsigned i = 0; i < g->count; i++)

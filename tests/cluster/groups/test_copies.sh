@@ -21,7 +21,7 @@ lab -n 1 -- --election 1s --kafka 127.0.0.1:0 --gateway 127.0.0.1:0 \
     --http 127.0.0.1:0 --rebuild-after 8s
 settles "a single server creates a group for Kafka" "streams=1"
 raftctl -g streams append orders paid >/dev/null
-raftctl group add --streams own >/dev/null
+raftctl group add --streams -r 1 own >/dev/null
 ok "one copy is healthy on one server" raftctl wait healthy
 
 # ---- a shortfall ------------------------------------------------------------

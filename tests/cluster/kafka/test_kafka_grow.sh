@@ -57,7 +57,7 @@ lab -n 1 -- --kafka 127.0.0.1:0 --kafka-partitions 4 --election 2s \
     --rebuild-after 10s
 settles "one server has a group for Kafka" "streams=1"
 raftctl tune --zone a 1
-raftctl group add --streams more >/dev/null
+raftctl group add --streams -r 1 more >/dev/null
 brokers=$(kafka_of 1)
 "$python" "$top/tests/interop/kafka/kafka_flow.py" "$brokers" flow 4 50 \
     "$T/stop" >"$T/flow" 2>"$T/flow.err" &

@@ -106,16 +106,17 @@ START_TEST(test_record_reads_back_and_no_part_of_it)
 	    .formers = 1,
 	    .former = {{9}},
 	    .index = 77,
-	    .replica = {{4002, 2, true, true, true, true}},
+	    .replica = {{4002, 2, true, true, true, true, true}},
 	    .count = 1,
 	    .refusers = 4,
 	    .move = {{2, 3, true, true, true, 4002, 5003, true, 8, "a:1", "z z",
-		6, true, true}},
+		6, true, true, true}},
 	    .moves = 1,
 	    .lead = 3,
 	    .bytes = 900,
 	    .withdrawals = 2,
 	    .has_shrunk = true,
+	    .is_unnamed = true,
 	    .error = {WIRE_CONDITION, "no", .reason = WIRE_REASON_UNSAFE}};
 	struct replica_set out;
 	struct mp_buf a = {0}, b = {0};
@@ -126,7 +127,8 @@ START_TEST(test_record_reads_back_and_no_part_of_it)
 	ck_assert_uint_eq(a.len, b.len);
 	ck_assert_mem_eq(a.data, b.data, a.len);
 	ck_assert(out.replica[0].is_down && out.move[0].takes_any);
-	ck_assert(out.move[0].has_replica);
+	ck_assert(out.move[0].has_replica && out.move[0].spreads);
+	ck_assert(out.replica[0].is_gone && out.is_unnamed);
 	ck_assert(out.bytes == 900 && out.withdrawals == 2 && out.has_shrunk);
 	ck_assert_str_eq(out.move[0].zone, "z z");
 	ck_assert_int_eq(out.error.reason, WIRE_REASON_UNSAFE);
@@ -714,6 +716,160 @@ START_TEST(test_refused_drain_gives_way_only_to_a_possible_rebuild)
 }
 END_TEST
 
+START_TEST(test_broken_replica_on_a_running_server_is_rebuilt)
+{
+	struct replica_set *s;
+
+	set_servers("----");
+	s = add_group("123", 3);
+	s->replica[2].is_down = true;
+	ck_assert(!decide());
+	s->replica[2].is_gone = true;
+	ck_assert(decide());
+	ck_assert(s->move[0].from == 3 && s->move[0].to == 4);
+	/* Its running server is no reason to give up the only target. */
+	s->error.status = WIRE_BUSY;
+	ck_assert(!decide_at(1000 + MOVE_REFUSED_MS));
+}
+END_TEST
+
+START_TEST(test_drained_server_is_the_last_target_of_a_rebuild)
+{
+	struct replica_set *s;
+
+	set_servers("abcca");
+	s = add_group("123", 3);
+	plan.drained[plan.drained_count++] = 4;
+	plan.server[2].is_in_sync = false;
+	plan.server[2].is_gone = true;
+	ck_assert(decide() && s->move[0].to == 5);
+	s->moves = 0;
+	plan.servers = 4;
+	ck_assert(decide() && s->move[0].to == 4);
+}
+END_TEST
+
+/* Add a group whose last replica was rebuilt, and let all servers be steady. */
+static struct replica_set *
+add_rebuilt_group(const char *zones, const char *servers)
+{
+	struct replica_set *s;
+
+	set_servers(zones);
+	for (unsigned i = 0; i < plan.servers; i++)
+		plan.server[i].is_steady = true;
+	s = add_group(servers, strlen(servers));
+	s->replica[s->count - 1].is_unasked = true;
+	return s;
+}
+
+START_TEST(test_rebuilt_replica_returns_to_its_zone)
+{
+	struct replica_set *s = add_rebuilt_group("aabbc", "132");
+
+	s->is_unnamed = _i;
+	ck_assert(decide());
+	ck_assert(s->move[0].from == 2 && s->move[0].to == 5);
+	ck_assert(s->move[0].old_member == 2 && s->move[0].is_unasked);
+}
+END_TEST
+
+START_TEST(test_no_replica_returns_without_need_or_right)
+{
+	struct replica_set *s = add_rebuilt_group("aabbc", "132");
+
+	switch (_i) {
+	case 0: /* placed by name */
+		s->replica[2].is_unasked = false;
+		break;
+	case 1:
+		plan.server[4].is_steady = false;
+		break;
+	case 2:
+		plan.server[2].is_steady = false;
+		break;
+	case 3:
+		s->replica[1].is_down = true;
+		break;
+	case 4:
+		plan.drained[plan.drained_count++] = 5;
+		break;
+	case 5:
+		plan.server[4].is_voter = false;
+		break;
+	case 6:
+		plan.server[3].zone[0] = '\0';
+		break;
+	case 7: /* no room */
+		plan.server[4].knows_room = true;
+		break;
+	default: /* with two zones, the move gains nothing */
+		plan.server[2].zone[0] = 'a';
+		plan.server[4].zone[0] = 'b';
+	}
+	ck_assert(!decide());
+}
+END_TEST
+
+START_TEST(test_only_unnamed_group_leaves_a_single_zone)
+{
+	struct replica_set *s = add_rebuilt_group("aaabc", "123");
+	unsigned moves = 0;
+
+	ck_assert(!decide());
+	s->is_unnamed = true;
+	for (; moves < 9 && decide(); moves++) {
+		for (unsigned i = 0; i < s->count; i++)
+			if (s->replica[i].server == s->move[0].from)
+				s->replica[i].server = s->move[0].to;
+		s->moves = 0;
+	}
+	ck_assert_uint_eq(moves, 2);
+}
+END_TEST
+
+START_TEST(test_refused_return_pauses)
+{
+	struct replica_set *s = add_rebuilt_group("aabbc", "132");
+	const uint64_t refused_ms = 1000 + MOVE_REFUSED_MS;
+
+	ck_assert(decide());
+	s->error.status = WIRE_BUSY;
+	ck_assert(decide_at(refused_ms) && s->move[0].is_cancelled);
+	replica_set_drop_move(s, 0);
+	ck_assert(!decide_at(refused_ms + MOVE_SPREAD_PAUSE_MS - 1));
+	ck_assert(decide_at(refused_ms + MOVE_SPREAD_PAUSE_MS));
+}
+END_TEST
+
+START_TEST(test_return_gives_way_to_a_rebuild)
+{
+	struct replica_set *s = add_rebuilt_group("aabbc", "132");
+
+	ck_assert(decide() && !decide());
+	plan.server[2].is_in_sync = false;
+	plan.server[2].is_gone = true;
+	ck_assert(decide() && s->move[0].is_cancelled && s->refusers == 0);
+}
+END_TEST
+
+START_TEST(test_member_that_a_client_adds_pins_the_group)
+{
+	struct replica_set *s = add_rebuilt_group("aabbc", "132"), seen = *s;
+
+	s->is_unnamed = true;
+	ck_assert(decide());
+	seen.replica[seen.count++] = (struct replica_place){
+	    .member = s->move[0].new_member, .server = 5};
+	move_follow(s, &seen);
+	ck_assert(s->is_unnamed);
+	seen.replica[seen.count++] =
+	    (struct replica_place){.member = 9, .server = 4};
+	move_follow(s, &seen);
+	ck_assert(!s->is_unnamed);
+}
+END_TEST
+
 START_TEST(test_target_that_is_down_holds_up_no_other)
 {
 	set_servers("---");
@@ -880,6 +1036,15 @@ main(void)
 	    t, test_replacement_without_room_lets_a_rebuild_go_first);
 	tcase_add_test(t, test_vote_for_a_learner_is_no_copy);
 	tcase_add_test(t, test_balance_plans_only_copies_that_fit);
+	tcase_add_test(t, test_broken_replica_on_a_running_server_is_rebuilt);
+	tcase_add_test(t, test_drained_server_is_the_last_target_of_a_rebuild);
+	tcase_add_loop_test(t, test_rebuilt_replica_returns_to_its_zone, 0, 2);
+	tcase_add_loop_test(
+	    t, test_no_replica_returns_without_need_or_right, 0, 9);
+	tcase_add_test(t, test_only_unnamed_group_leaves_a_single_zone);
+	tcase_add_test(t, test_refused_return_pauses);
+	tcase_add_test(t, test_return_gives_way_to_a_rebuild);
+	tcase_add_test(t, test_member_that_a_client_adds_pins_the_group);
 	tcase_add_test(t, test_target_that_is_down_holds_up_no_other);
 	tcase_add_test(t, test_removal_must_leave_a_running_majority);
 	tcase_add_loop_test(t, test_step_follows_from_the_members, 0,
