@@ -89,7 +89,8 @@ const struct command_examples cli_example_table[] = {
 	     "raftctl user rm billing\n"},
     {"wait", "raftctl -t 30s wait healthy\n"
 	     "raftctl -t 1m wait key app/port\n"},
-    {"health", "raftctl health\n"},
+    {"health", "raftctl health\n"
+	       "raftctl health --can-stop 2\n"},
     {"doctor", "raftctl doctor\n"},
     {"top", "raftctl top\n"
 	    "raftctl top -j --count 2\n"},

@@ -463,6 +463,7 @@ struct group_notice {
 	struct replica_set set; /* set.group is 0 if the group is unknown */
 	bool is_reported;	/* see plan_is_reported() */
 	struct host_member server[HOST_MEMBERS_MAX];
+	char zone[HOST_MEMBERS_MAX][REPLICA_ZONE_MAX];
 	unsigned servers;
 	uint32_t linked;   /* a bit for each server that group 1 can reach */
 	unsigned capacity; /* see plan_capacity() */

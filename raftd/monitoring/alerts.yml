@@ -28,6 +28,9 @@ groups:
   - alert: RaftMemberBehind
     expr: raftd_peer_in_sync == 0
     for: 1m
+  - alert: RaftNoFailureTolerated
+    expr: raftd_failures_tolerated == 0 and raftd_failure_domains >= 3
+    for: 15m
   - alert: RaftLeaderChanges
     expr: increase(raftd_leader_changes_total[1h]) > 5
   - alert: RaftDisk

@@ -47,6 +47,8 @@ struct check {
 	struct placement placement;
 	struct event_base *base;
 	json_t *replicas; /* see check_groups() */
+	json_t *notes;	  /* see failures_note_group(); NULL: none */
+	const struct stop_request *stop; /* see check_groups_stop(), or NULL */
 	/* servers that respond */
 	const struct member_answer_row *server[PROBES_MAX];
 	unsigned servers;
@@ -257,7 +259,13 @@ check_member(const struct check *c, struct findings *f, const char *what,
 	(void)snprintf(who, sizeof(who), "%s %llu",
 	    server != 0 ? "its member on server" : "member",
 	    (unsigned long long)(server != 0 ? server : m->id));
-	if (!m->in_sync)
+	if (!m->in_sync && own != NULL &&
+	    own->status_error.reason == WIRE_REASON_NOT_RUNNING)
+		add_finding(f, what, false,
+		    "%s is not in sync: its process does not run, see that "
+		    "server's log",
+		    who);
+	else if (!m->in_sync)
 		add_finding(f, what, false, "%s is not in sync", who);
 	else if (own != NULL && own->status != NULL)
 		return;
@@ -345,6 +353,52 @@ advise_on_replicas(
 		    name, voters == 1 ? "one replica" : "two replicas", name);
 }
 
+/* Say which failures a group survives.  `p` is its first probe. */
+static void
+report_failures(struct check *c, struct findings *f, const struct probe *p)
+{
+	struct placed_group *g = p->group;
+	struct checked_group checked = {&c->placement, g, {NULL}};
+	const struct wire_error *e = &p->error;
+	char what[64];
+
+	placement_locate(&c->placement, g);
+	for (unsigned i = 0; i < g->members.count; i++) {
+		const struct probe *own =
+		    find_probe(c, p, &g->members.member[i], 0);
+
+		checked.status[i] = own != NULL ? own->status : NULL;
+	}
+	if (g->members.count > 0 && c->stop != NULL) {
+		failures_check_stop(f, &checked, c->stop);
+	} else if (g->members.count > 0) {
+		failures_note_group(c->notes, &checked);
+	} else if (c->stop != NULL) {
+		for (unsigned i = 0; i < c->servers; i++)
+			e = p[i].has_no_replica ? e : &p[i].error;
+		(void)snprintf(what, sizeof(what), "group %s", g->record.name);
+		add_finding(f, what, false, "its members are unknown: %s",
+		    error_reason(e));
+	}
+}
+
+/* Do the same for group 1, whose members are the servers. */
+static void
+report_server_failures(struct check *c, struct findings *f)
+{
+	const struct members *all = &c->placement.servers;
+	struct checked_group checked = {&c->placement, NULL, {NULL}};
+
+	for (unsigned i = 0; i < all->count; i++)
+		for (unsigned k = 0; k < c->servers; k++)
+			if (c->server[k]->id == all->member[i].id)
+				checked.status[i] = c->server[k]->status;
+	if (c->stop != NULL)
+		failures_check_stop(f, &checked, c->stop);
+	else
+		failures_note_group(c->notes, &checked);
+}
+
 /* Return true if a responding group among the first `count` has a problem. */
 static bool
 has_problem(const struct check *c, unsigned count)
@@ -409,9 +463,12 @@ check_batch(struct check *c, struct findings *f, unsigned first)
 		ask_servers(c, g, count);
 	}
 	for (unsigned i = 0; i < count; i++) {
-		report_group(c, f, &c->probe[i * c->servers]);
+		if (c->stop == NULL)
+			report_group(c, f, &c->probe[i * c->servers]);
 		if (c->replicas != NULL)
 			advise_on_replicas(c, f, &g[i]);
+		if (c->stop != NULL || c->notes != NULL)
+			report_failures(c, f, &c->probe[i * c->servers]);
 	}
 	if (c->replicas != NULL)
 		collect_replicas(c, count);
@@ -438,8 +495,9 @@ select_servers(struct check *c, const struct member_answers *s)
 		c->batch_max = PROBES_MAX / c->servers;
 }
 
-static void
-read_groups(struct cli *cli, struct findings *f, struct placement *p)
+/* Return false after an error.  A verdict on a stop needs the newest moves. */
+static bool
+read_groups(struct cli *cli, struct findings *f, struct check *c)
 {
 	struct cli own = *cli;
 	struct wire_error e = {0};
@@ -447,9 +505,60 @@ read_groups(struct cli *cli, struct findings *f, struct placement *p)
 	/* for the servers and the registry */
 	own.timeout_ms = 2 * cli_request_ms(ASK_MS_MAX);
 	cli_restart_timeout(&own);
-	if (placement_peek_registry(&own, p, &e) != WIRE_OK)
+	if (c->stop != NULL &&
+	    placement_read_registry(&own, &c->placement, &e) != WIRE_OK)
+		add_finding(f, "groups", false, "%s", error_reason(&e));
+	if (c->stop == NULL &&
+	    placement_peek_registry(&own, &c->placement, &e) != WIRE_OK)
 		add_error(f, "groups", &e);
 	cli->sync = own.sync;
+	return e.status == WIRE_OK;
+}
+
+static void
+check_all(struct cli *cli, struct findings *f, const struct member_answers *s,
+    enum check_extent extent, struct check *c)
+{
+	const bool is_read = read_groups(cli, f, c);
+	unsigned done = 0;
+
+	if (c->stop != NULL &&
+	    (!is_read || !failures_check_request(f, &c->placement, c->stop)))
+		return;
+	select_servers(c, s);
+	if (c->servers > 0)
+		placement_read_level(&c->placement, c->server[0]->status);
+	if (is_read && (c->stop != NULL || c->notes != NULL))
+		report_server_failures(c, f);
+	if (c->servers == 0 && c->placement.count > 0)
+		add_finding(f, "groups", false, "no server responds in time");
+	while (c->servers > 0 && done < c->placement.count &&
+	       (extent == CHECK_ALL || !f->bad))
+		done += check_batch(c, f, done);
+	failures_add_notes(f, c->notes);
+}
+
+static struct check *
+check_new(struct findings *f)
+{
+	struct check *c = calloc(1, sizeof(*c));
+
+	if (c != NULL && (c->base = event_base_new()) != NULL)
+		return c;
+	add_finding(f, "groups", false, "out of memory");
+	free(c);
+	return NULL;
+}
+
+static void
+check_free(struct check *c)
+{
+	for (unsigned i = 0; i < PROBES_MAX; i++)
+		json_decref(c->probe[i].status);
+	json_decref(c->notes);
+	placement_release(&c->placement);
+	event_base_free(c->base);
+	free(c);
 }
 
 void
@@ -457,7 +566,6 @@ check_groups(struct cli *cli, struct findings *f,
     const struct member_answers *s, enum check_extent extent, json_t *replicas)
 {
 	struct check *c;
-	unsigned done = 0;
 
 	if (!s->members_known) {
 		/* Without a leader, the cause was already reported. */
@@ -466,25 +574,23 @@ check_groups(struct cli *cli, struct findings *f,
 				"endpoints, because the members are unknown");
 		return;
 	}
-	if (client_group(cli->group) != NULL)
+	if (client_group(cli->group) != NULL || (c = check_new(f)) == NULL)
 		return;
-	c = calloc(1, sizeof(*c));
-	if (c == NULL || (c->base = event_base_new()) == NULL) {
-		add_finding(f, "groups", false, "out of memory");
-		free(c);
-		return;
-	}
 	c->replicas = replicas;
-	read_groups(cli, f, &c->placement);
-	select_servers(c, s);
-	if (c->servers == 0 && c->placement.count > 0)
-		add_finding(f, "groups", false, "no server responds in time");
-	while (c->servers > 0 && done < c->placement.count &&
-	       (extent == CHECK_ALL || !f->bad))
-		done += check_batch(c, f, done);
-	for (unsigned i = 0; i < PROBES_MAX; i++)
-		json_decref(c->probe[i].status);
-	placement_release(&c->placement);
-	event_base_free(c->base);
-	free(c);
+	c->notes = replicas != NULL ? json_object() : NULL;
+	check_all(cli, f, s, extent, c);
+	check_free(c);
+}
+
+void
+check_groups_stop(struct cli *cli, struct findings *f,
+    const struct member_answers *s, const struct stop_request *stop)
+{
+	struct check *c = check_new(f);
+
+	if (c == NULL)
+		return;
+	c->stop = stop;
+	check_all(cli, f, s, CHECK_ALL, c);
+	check_free(c);
 }

@@ -5,7 +5,7 @@
 #ifndef RAFTCTL_COMMAND_INSPECT_CHECK_GROUPS_H
 #define RAFTCTL_COMMAND_INSPECT_CHECK_GROUPS_H
 
-#include "raftctl/command/inspect/find_problems.h"
+#include "raftctl/command/inspect/check_failures.h"
 
 /*
  * Check that each group has a leader, and that its members are in sync and
@@ -18,9 +18,16 @@
  *
  * Unless `replicas` is NULL, append the status of each replica to this list,
  * group by group, with the ID of its server in the additional key "server".
- * Then also give advice on the number of replicas, and on room for new ones.
+ * Then also say which failures each group survives, and give advice on the
+ * number of replicas and on room for new ones.
  */
 void check_groups(struct cli *, struct findings *,
     const struct member_answers *servers, enum check_extent, json_t *replicas);
+/*
+ * Check only that each group, including group 1, can commit without some
+ * servers.  A group that cannot be checked fails.  The cli must select group 1.
+ */
+void check_groups_stop(struct cli *, struct findings *,
+    const struct member_answers *servers, const struct stop_request *);
 
 #endif

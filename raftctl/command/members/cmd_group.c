@@ -9,6 +9,7 @@
 
 #include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/group_commands.h"
+#include "raftctl/command/members/group_facts.h"
 #include "raftctl/command/members/query_members.h"
 #include "raftctl/lib/base/units.h"
 
@@ -73,6 +74,24 @@ member_json(const struct placement *p, const struct placed_group *g, unsigned i)
 	    "quarantined", m->quarantined);
 }
 
+/* Add how many servers and zones the group can lose; null: unknown. */
+static void
+add_tolerance(
+    json_t *j, const struct placement *p, const struct placed_group *g)
+{
+	const bool is_known = g->members.count > 0 && g->members.reports_work;
+	struct tolerance_facts f;
+	struct tolerance t;
+
+	placement_get_facts(p, g, &f);
+	t = tolerance_count(&f);
+	(void)json_object_set_new(j, "can_lose_servers",
+	    is_known ? json_integer(t.servers) : json_null());
+	(void)json_object_set_new(j, "can_lose_zones",
+	    is_known && t.cluster_zones > 0 ? json_integer(t.zones)
+					    : json_null());
+}
+
 static json_t *
 group_json(const struct placement *p, const struct placed_group *g)
 {
@@ -108,6 +127,7 @@ group_json(const struct placement *p, const struct placed_group *g)
 	(void)json_object_set_new(j, "moves",
 	    is_recorded ? json_integer(placement_planned(p, g)->set.moves)
 			: json_null());
+	add_tolerance(j, p, g);
 	if (g->members.count == 0)
 		(void)json_object_set_new(j, "error", output_error(&g->error));
 	return j;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/placement/tolerance.h"
 #include "raftctl/lib/wire/old_errors.h"
 
 static void
@@ -15,6 +16,21 @@ copy_member_text(char *out, size_t size, json_t *row, const char *key)
 	const char *s = json_string_value(json_object_get(row, key));
 
 	(void)snprintf(out, size, "%s", s != NULL ? s : "");
+}
+
+/* An older leader does not say in which half a voter is, so none counts. */
+static void
+read_work(json_t *row, struct member *m)
+{
+	if (json_object_get(row, "working") != NULL) {
+		m->works = json_is_true(json_object_get(row, "working"));
+		m->halves = (unsigned)jsontext_u64(row, "halves");
+		return;
+	}
+	m->works =
+	    m->in_sync && !json_is_true(json_object_get(row, "joint")) &&
+	    jsontext_u64(row, "match") >= jsontext_u64(row, "config_index");
+	m->halves = m->voter ? TOLERANCE_NEW : 0;
 }
 
 static void
@@ -53,6 +69,7 @@ read_member_row(json_t *row, struct member *m)
 	m->leaving = json_is_true(json_object_get(row, "leaving"));
 	m->quarantined = json_is_true(json_object_get(row, "quarantined"));
 	m->leader = role != NULL && strcmp(role, "leader") == 0;
+	read_work(row, m);
 }
 
 static void
@@ -62,6 +79,8 @@ read_config(json_t *row, struct members *m)
 	size_t i;
 
 	m->joint = json_is_true(json_object_get(row, "joint"));
+	m->reports_work = json_object_get(row, "working") != NULL;
+	m->min_insync = jsontext_u64(row, "min_insync");
 	m->bytes = jsontext_u64(row, "size_bytes");
 	m->config_index = jsontext_u64(row, "config_index");
 	m->config_committed =

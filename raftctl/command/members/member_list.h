@@ -26,12 +26,18 @@ struct member {
 	bool knows_room; /* and `room`, as in struct plan_server */
 	uint64_t room;
 	bool will_vote; /* a learner that the leader will promote by itself */
+	/* as in struct tolerance_member */
+	bool works;
+	unsigned halves;
 };
 
 struct members {
 	struct member member[MEMBERS_MAX];
 	unsigned count;
 	bool joint;
+	/* An earlier release reports neither full disks nor min-insync here. */
+	bool reports_work;
+	uint64_t min_insync;
 	uint64_t bytes; /* of the leader's files; 0: unknown */
 	/* The newest configuration: its index, its age, and whether it is
 	 * committed.  The age is UINT64_MAX if unknown. */

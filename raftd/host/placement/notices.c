@@ -80,6 +80,7 @@ host_fill_notice(const struct host *h, const struct plan *p, uint32_t group,
 		n->server[i].id = p->server[i].id;
 		memcpy(
 		    n->server[i].address, p->server[i].address, HOST_ADDR_MAX);
+		memcpy(n->zone[i], p->server[i].zone, REPLICA_ZONE_MAX);
 	}
 }
 

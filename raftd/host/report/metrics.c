@@ -15,6 +15,7 @@
 #include "raftd/host/report/health.h"
 #include "raftd/host/report/job_metrics.h"
 #include "raftd/host/report/report.h"
+#include "raftd/host/report/tolerated_failures.h"
 #include "raftd/host/requests/watchers.h"
 #include "raftd/host/snapshots/state.h"
 
@@ -370,6 +371,8 @@ host_metrics(struct host *h, struct mp_buf *b)
 	put_unsafe(h, b);
 	put_raft(h, &st, b);
 	put_peer_metrics(h, &st, b);
+	if (st.role == RAFT_LEADER)
+		failures_put_metrics(h, b);
 	put_request_metrics(h, b);
 	put_queues(h, b);
 	put_disk(h, b);

@@ -21,6 +21,7 @@
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/report/health.h"
 #include "raftd/host/report/report.h"
+#include "raftd/host/report/tolerated_failures.h"
 #include "raftd/host/snapshots/snapshots.h"
 
 /* ignore the durations of syncs that are older than this */
@@ -341,7 +342,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 65 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
+	mp_put_map(b, 66 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
@@ -374,6 +375,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	put_syncs(&h->counters.fsync, b);
 	mp_put_kv_u64(b, "leader_changes", h->counters.leaders);
 	mp_put_kv_u64(b, "election_ms", h->opt.election_ns / NS_PER_MS);
+	mp_put_kv_u64(b, "min_insync", h->opt.min_insync);
 	put_requests(h, b);
 	mp_put_str(b, "spent_ms");
 	explain_put_recent(h, b);
@@ -575,7 +577,7 @@ put_member(
 	struct peer *p = host_peer(h, id);
 	struct host_hello self;
 
-	mp_put_map(b, 33);
+	mp_put_map(b, 36);
 	mp_put_kv_u64(b, "id", id);
 	if (e->info[i].name[0] != '\0')
 		mp_put_kv_str(b, "name", e->info[i].name);
@@ -620,6 +622,9 @@ put_member(
 	mp_put_kv_u64(b, "group", h->group_id);
 	mp_put_kv_bool(b, "limping", probes_is_resting(h, id));
 	mp_put_kv_bool(b, "can_lead", member_can_lead(h, id, LEAD_OPTIONAL));
+	mp_put_kv_bool(b, "working", failures_member_works(h, id));
+	mp_put_kv_u64(b, "halves", e->config.member[i].voter);
+	mp_put_kv_u64(b, "min_insync", h->opt.min_insync);
 }
 
 void

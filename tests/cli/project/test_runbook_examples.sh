@@ -64,9 +64,11 @@ is "the pages of the runbooks pass all checks of mandoc" "$(
     10.0.0.1,10.0.0.2,10.0.0.3 steps "$top/man" >/dev/null
 mkdir stubs
 printf '#!/bin/sh\necho "$*" >>restarted\n' >stubs/ssh
-printf '#!/bin/sh\nexit 124\n' >stubs/raftctl
+printf '#!/bin/sh\n[ "$1" != "$FAILS" ]\n' >stubs/raftctl
 chmod +x stubs/*
-PATH=$T/stubs:$PATH sh steps/1
+FAILS=health PATH=$T/stubs:$PATH sh steps/1
+ok "the rolling restart stops no server that a group needs" test ! -e restarted
+FAILS=-t PATH=$T/stubs:$PATH sh steps/1
 is "the rolling restart stops no second server if one is unhealthy" \
     "$(cat restarted)" "root@10.0.0.1 systemctl restart raftd@1"
 

@@ -161,7 +161,8 @@ ok "the server logs that the damaged group exited with 65" wait_for 10 ended
 wait_for 30 lag_behind "orders $on"
 is "doctor names the group and server of the damaged replica" \
     "$(complaints patient)" \
-    "group orders: its member on server $on is not in sync"
+    "group orders: its member on server $on is not in sync: its process \
+does not run, see that server's log"
 must_fail "doctor exits with 1 if a replica is damaged" 1 raftctl -t 10s doctor
 is "the other replicas of the damaged group serve reads" \
     "$(raftctl -t 10s -g orders get k)" third

@@ -180,3 +180,23 @@ tests:
     eval_time: 6m
     exp_alerts:
     - exp_labels: {}
+- name: a group needs a spare zone only if the cluster has three
+  interval: 1m
+  input_series:
+  - series: raftd_failures_tolerated{instance="a",kind="server"}
+    values: 1x20
+  - series: raftd_failure_domains{instance="a",kind="server"}
+    values: 5x20
+  - series: raftd_failures_tolerated{instance="a",kind="zone"}
+    values: 0x20
+  - series: raftd_failure_domains{instance="a",kind="zone"}
+    values: 3x20
+  - series: raftd_failures_tolerated{instance="b",kind="zone"}
+    values: 0x20
+  - series: raftd_failure_domains{instance="b",kind="zone"}
+    values: 2x20
+  alert_rule_test:
+  - alertname: RaftNoFailureTolerated
+    eval_time: 16m
+    exp_alerts:
+    - exp_labels: {instance: a, kind: zone}

@@ -1,0 +1,242 @@
+/*
+ * check_failures.c - say which failures the groups survive.
+ */
+#include "raftctl/command/inspect/check_failures.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "raftctl/command/members/group_facts.h"
+#include "raftctl/lib/base/jsontext.h"
+
+#define TEXT_MAX 1024
+#define NOTE_NAMES_MAX 16 /* groups in one finding */
+
+static const char *
+get_name(const struct checked_group *c)
+{
+	return c->group != NULL ? c->group->record.name : "1";
+}
+
+static const struct members *
+get_members(const struct checked_group *c)
+{
+	return c->group != NULL ? &c->group->members : &c->placement->servers;
+}
+
+/* Return why a member does not count, or NULL.  `status` is its own report. */
+static const char *
+find_fault(const struct member *m, json_t *status)
+{
+	const char *disk = json_string_value(json_object_get(status, "disk"));
+
+	if (json_is_true(json_object_get(status, "damaged")) ||
+	    json_is_true(json_object_get(status, "lacks_records")))
+		return "is damaged";
+	if (disk != NULL && strcmp(disk, "ok") != 0)
+		return strcmp(disk, "full") == 0 ? "has a full disk"
+						 : "has a faulty disk";
+	if (m->quarantined ||
+	    json_is_true(json_object_get(status, "quarantined")))
+		return "is quarantined";
+	if (!m->works)
+		return "is not in sync";
+	if (status == NULL)
+		return "does not respond to this client";
+	return json_is_true(json_object_get(status, "ready")) ? NULL
+							      : "is not ready";
+}
+
+/* Any member can become the leader, so the highest min-insync applies. */
+static void
+get_facts(const struct checked_group *c, struct tolerance_facts *f)
+{
+	placement_get_facts(c->placement, c->group, f);
+	for (unsigned i = 0; i < f->members; i++) {
+		f->member[i].works = find_fault(&get_members(c)->member[i],
+					 c->status[i]) == NULL;
+		if (f->member[i].halves != 0)
+			f->min_insync = MAX(f->min_insync,
+			    jsontext_u64(c->status[i], "min_insync"));
+	}
+}
+
+static void __attribute__((format(printf, 2, 3)))
+append(char text[TEXT_MAX], const char *fmt, ...)
+{
+	const size_t len = strlen(text);
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(text + len, TEXT_MAX - len, fmt, ap);
+	va_end(ap);
+}
+
+/* Append what lowers the verdict below that of the voters' number. */
+static void
+append_causes(char text[TEXT_MAX], const struct checked_group *c,
+    const struct tolerance_facts *f)
+{
+	const struct members *all = get_members(c);
+	bool is_changing = all->joint || f->record->moves > 0;
+
+	for (unsigned i = 0; i < f->members; i++) {
+		const struct tolerance_member *m = &f->member[i];
+
+		is_changing |= m->will_vote || m->is_leaving;
+		if (m->halves == 0 || m->works)
+			continue;
+		append(text, ", %s %llu %s",
+		    m->server != 0 ? "server" : "member",
+		    (unsigned long long)(m->server != 0 ? m->server
+							: all->member[i].id),
+		    find_fault(&all->member[i], c->status[i]));
+	}
+	if (is_changing)
+		append(text, ", the members are changing");
+	if (f->min_insync > 1)
+		append(text, ", min-insync is %llu",
+		    (unsigned long long)f->min_insync);
+}
+
+/* ---- health --can-stop --------------------------------------------------- */
+
+static bool
+has_zone(const struct placement *p, const char *zone)
+{
+	for (unsigned i = 0; i < p->servers.count; i++)
+		if (strcmp(p->servers.member[i].zone, zone) == 0)
+			return true;
+	return false;
+}
+
+bool
+failures_check_request(
+    struct findings *f, const struct placement *p, const struct stop_request *r)
+{
+	const size_t before = json_array_size(f->list);
+
+	for (unsigned i = 0; i < r->servers; i++)
+		if (placement_find_server(p, r->server[i]) == PLAN_NOWHERE)
+			add_finding(f, "servers", false,
+			    "the cluster has no server with ID %llu",
+			    (unsigned long long)r->server[i]);
+	for (unsigned i = 0; i < r->zones; i++)
+		if (!has_zone(p, r->zone[i]))
+			add_finding(f, "servers", false,
+			    "no server is in zone '%s'", r->zone[i]);
+	return json_array_size(f->list) == before;
+}
+
+static void
+append_voters(char text[TEXT_MAX], const struct tolerance_facts *f)
+{
+	const char *before = "its voters are on servers ";
+
+	for (unsigned i = 0; i < f->members; i++) {
+		if (f->member[i].halves == 0)
+			continue;
+		append(text, "%s%llu", before,
+		    (unsigned long long)f->member[i].server);
+		before = ",";
+	}
+}
+
+/* Return true if a voter is of a release that does not report min-insync. */
+static bool
+hides_min_insync(const struct checked_group *c)
+{
+	for (unsigned i = 0; i < get_members(c)->count; i++)
+		if (get_members(c)->member[i].voter && c->status[i] != NULL &&
+		    json_object_get(c->status[i], "min_insync") == NULL)
+			return true;
+	return false;
+}
+
+void
+failures_check_stop(struct findings *out, const struct checked_group *c,
+    const struct stop_request *r)
+{
+	char what[64], text[TEXT_MAX] = "";
+	struct tolerance_facts f;
+	uint32_t stopped = 0;
+
+	(void)snprintf(what, sizeof(what), "group %s", get_name(c));
+	get_facts(c, &f);
+	for (unsigned i = 0; i < r->servers; i++)
+		stopped |=
+		    plan_bit(placement_find_server(c->placement, r->server[i]));
+	for (unsigned i = 0; i < r->zones; i++)
+		stopped |= tolerance_find_zone(&f, r->zone[i]);
+	if (tolerance_survives(&f, stopped)) {
+		add_finding(out, what, true, "keeps enough voters%s",
+		    hides_min_insync(c) ? "; " NOT_CHECKED "min-insync on "
+					  "servers of an earlier release"
+					: "");
+		return;
+	}
+	append_voters(text, &f);
+	append_causes(text, c, &f);
+	if (r->zones > 0 && has_zone(c->placement, ""))
+		append(text, ", a server without a zone counts as stopped");
+	add_finding(out, what, false, "would have too few voters: %s", text);
+}
+
+/* ---- doctor -------------------------------------------------------------- */
+
+void
+failures_note_group(json_t *notes, const struct checked_group *c)
+{
+	char text[TEXT_MAX] = "", causes[TEXT_MAX] = "";
+	struct tolerance_facts f;
+	struct tolerance t;
+
+	get_facts(c, &f);
+	t = tolerance_count(&f);
+	append(text, "%u server%s", t.servers, t.servers == 1 ? "" : "s");
+	if (t.cluster_zones > 0)
+		append(text, " or %u zone%s", t.zones, t.zones == 1 ? "" : "s");
+	append_causes(causes, c, &f);
+	if (causes[0] != '\0')
+		append(text, " (%s)", causes + strlen(", "));
+	else if (t.cluster_zones > 0 && has_zone(c->placement, ""))
+		append(text, "; give each server a zone with 'raftctl tune'");
+	else if (c->group != NULL && t.servers > 0 && t.zones == 0 &&
+		 t.cluster_zones >= PLAN_REPLICAS)
+		append(
+		    text, "; spread the replicas with 'raftctl group balance'");
+	if (json_object_get(notes, text) == NULL)
+		(void)json_object_set_new(notes, text, json_array());
+	(void)json_array_append_new(
+	    json_object_get(notes, text), json_string(get_name(c)));
+}
+
+static void
+add_note(struct findings *f, const char *verdict, json_t *names, size_t first)
+{
+	const size_t end = MIN(json_array_size(names), first + NOTE_NAMES_MAX);
+	char list[TEXT_MAX] = "";
+
+	for (size_t i = first; i < end; i++)
+		append(list, "%s%s", i > first ? ", " : "",
+		    json_string_value(json_array_get(names, i)));
+	add_finding(f, "failures", true,
+	    "group%s %s can survive the loss of %s", end - first > 1 ? "s" : "",
+	    list, verdict);
+}
+
+void
+failures_add_notes(struct findings *f, json_t *notes)
+{
+	const char *verdict;
+	json_t *names;
+
+	json_object_foreach(notes, verdict, names)
+	{
+		for (size_t i = 0; i < json_array_size(names);
+		     i += NOTE_NAMES_MAX)
+			add_note(f, verdict, names, i);
+	}
+}

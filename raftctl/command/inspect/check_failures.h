@@ -1,0 +1,38 @@
+/*
+ * check_failures.h - say which failures the groups survive, for `doctor` and
+ * `health --can-stop`.
+ *
+ * A member counts only if its leader and the member itself say that it works.
+ */
+#ifndef RAFTCTL_COMMAND_INSPECT_CHECK_FAILURES_H
+#define RAFTCTL_COMMAND_INSPECT_CHECK_FAILURES_H
+
+#include "raftctl/command/inspect/find_problems.h"
+#include "raftctl/command/members/placement.h"
+
+/* The servers and zones that a user wants to stop together. */
+struct stop_request {
+	uint64_t server[MEMBERS_MAX];
+	const char *zone[MEMBERS_MAX];
+	unsigned servers, zones;
+};
+
+/* A group that has listed its members. */
+struct checked_group {
+	const struct placement *placement;
+	const struct placed_group *group; /* NULL: group 1 */
+	json_t *status[MEMBERS_MAX];	  /* of each member; NULL: unknown */
+};
+
+/* Return false, and add a finding, if a server or a zone does not exist. */
+bool failures_check_request(
+    struct findings *, const struct placement *, const struct stop_request *);
+/* Add a finding that says whether the group survives the request. */
+void failures_check_stop(struct findings *, const struct checked_group *,
+    const struct stop_request *);
+
+/* Add a group to `notes`, an object that lists the groups of each verdict. */
+void failures_note_group(json_t *notes, const struct checked_group *);
+void failures_add_notes(struct findings *, json_t *notes);
+
+#endif
