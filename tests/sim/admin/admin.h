@@ -24,6 +24,8 @@
  * 11. A copy of a replica makes no other replica refuse writes, and is refused
  *    only if it does not fit.
  * 12. A group that needs no recovery, according to the plan, commits a write.
+ * 13. So does each group without the servers that `health --can-stop` allows.
+ * 14. With rebuild-after, replicas return to a zone, and then stop moving.
  *
  * To keep the condition of rule 1 true, one replica of each group is always
  * intact: the checker has found it complete, and nothing has harmed it since.
@@ -43,6 +45,7 @@
  *	administrator.c		the daily work, and the treatment of problems
  *	members.c		changes of servers
  *	wishes.c		changes of replicas
+ *	outages.c		stops of servers and zones, rules 13 and 14
  *	empty_disks.c		lost disks without witnesses, and late volumes
  *	strangers.c		old copies of directories, and a second cluster
  *	founding.c		`raftctl init`, and rule 6

@@ -19,6 +19,7 @@
 #include "tests/sim/admin/machines/processes.h"
 #include "tests/sim/admin/members.h"
 #include "tests/sim/admin/nodes.h"
+#include "tests/sim/admin/outages.h"
 #include "tests/sim/admin/programs.h"
 #include "tests/sim/admin/recovery.h"
 #include "tests/sim/admin/removal.h"
@@ -418,6 +419,8 @@ static const struct {
     {"rebuild", 8, wishes_await_rebuild},
     {"tight-disks", 25, volumes_copy_to_tight},
     {"paused-copy", 4, strangers_survive_as_copy},
+    {"stop-allowed", 15, outages_stop_allowed},
+    {"lose-zone", 15, outages_lose_zone},
 };
 #define STEPS (sizeof(steps) / sizeof(steps[0]))
 

@@ -504,15 +504,21 @@ end_faults(struct admin *a, uint64_t before_ns)
 }
 
 void
-harm_calm_down(struct admin *a)
+harm_pause(struct admin *a)
 {
 	if (!a->is_calm)
 		admin_log(a, "the faults pause");
 	a->is_calm = true;
-	end_faults(a, UINT64_MAX);
 	for (unsigned n = 0; n < a->world.nodes; n++)
 		FOR_EACH_SLOT (slot, a)
 			admin_slot_server(a, slot, n)->midwrite = 0;
+}
+
+void
+harm_calm_down(struct admin *a)
+{
+	harm_pause(a);
+	end_faults(a, UINT64_MAX);
 }
 
 static void

@@ -13,7 +13,9 @@
 void harm_start(struct admin *);
 /* Sometimes harm a node during the next move, which faults rarely hit. */
 void harm_next_move(struct admin *);
-/* Cause no more faults, and end those that pass by themselves. */
+/* Cause no more faults. */
+void harm_pause(struct admin *);
+/* Do the same, and end those that pass by themselves. */
 void harm_calm_down(struct admin *);
 /*
  * Return true if each durable group has an intact replica with all that was

@@ -23,7 +23,6 @@ configure_first(const struct admin *a, unsigned node, struct host_options *o)
 	const uint32_t unlisted = admin_uses_init(a) ? 0 : NODE_BIT(node);
 
 	o->places_groups = true;
-	o->rebuild_ns = a->world.conf.rebuild_ms * SIM_MS;
 	o->bootstrap_count = own->joins ? 0 : own->first_count;
 	for (unsigned i = 0; i < o->bootstrap_count; i++) {
 		o->bootstrap[i] = (struct host_member){.id = i + 1};
@@ -46,6 +45,7 @@ nodes_configure_cb(void *ctx, const struct server *s, struct host_options *o)
 	if (!own->is_upgraded)
 		o->level_max -= (uint32_t)a->world.conf.old_release;
 	o->in_sync_entries = a->world.conf.in_sync_entries;
+	o->rebuild_ns = a->world.conf.rebuild_ms * SIM_MS;
 	o->kafka[0] = o->gateway[0] = '\0';
 	snprintf(o->address, sizeof(o->address), PEER_ADDRESS, own->address);
 	snprintf(o->client[0], sizeof(o->client[0]), SOCKET_PATH, own->address);
