@@ -73,6 +73,10 @@ for group in $groups; do
 	ok "the full server cannot lead $group" wait_for 60 is_barred "$group"
 done
 ok "it hands over its groups" wait_for 60 avoids 1 3
+forbids_stop() {
+	raftctl health -j --can-stop 1 | grep -q 'server 3 has a full disk'
+}
+ok "no other server can stop meanwhile" wait_for 60 forbids_stop
 plans_none_for() { # ID
 	raftctl group balance -n -j >"$T/plan" &&
 	    jq_true -s "all(.to != $1)" <"$T/plan"
