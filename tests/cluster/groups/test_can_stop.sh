@@ -9,7 +9,8 @@ export RAFT_TIMEOUT=60s
 
 can_lose() {
 	raftctl group ls -j | jq -rs \
-	    'map("\(.name)=\(.can_lose_servers),\(.can_lose_zones)") | join(" ")'
+	    'map("\(.name)=\(.can_lose_servers),\(.can_lose_zones)") |
+	    join(" ")'
 }
 has_tolerance() { # EXPECTED
 	[ "$(can_lose)" = "$1" ]

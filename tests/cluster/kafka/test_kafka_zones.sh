@@ -9,7 +9,8 @@ small_segments
 
 python=$(find_python confluent_kafka)
 if [ -z "$python" ]; then
-	skip "Kafka clients while zones fail" "python3-confluent-kafka is missing"
+	skip "Kafka clients while zones fail" \
+	    "python3-confluent-kafka is missing"
 	end
 fi
 export RAFT_TIMEOUT=60s
@@ -17,7 +18,8 @@ export RAFT_TIMEOUT=60s
 # Servers 1 and 2 are zone 0, and so on.
 groups_are() { # CONDITION
 	has_no_changes && raftctl group ls -j | jq_true -s "length == 6 and
-	    all(.ok and (.members | length == 3 and all(.voter and .in_sync)) and
+	    all(.ok and
+	    (.members | length == 3 and all(.voter and .in_sync)) and
 	    (.servers | map((. - 1) / 2 | floor) | unique | $1))"
 }
 await_groups() { # NAME CONDITION
