@@ -478,9 +478,9 @@ check_move(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
 	if (s->error.reason == WIRE_REASON_NO_ROOM)
 		return withdraw_move(now_ms, n);
 	if (to == PLAN_NOWHERE || heir != 0 || is_abandoned(p, m) ||
+	    must_give_way(p, s) ||
 	    (p->server[to].is_gone && !m->is_replacing) ||
-	    must_give_way(p, s) || is_refused(p, g, now_ms) ||
-	    blocks_repair(p, s, now_ms)) {
+	    is_refused(p, g, now_ms) || blocks_repair(p, s, now_ms)) {
 		m->is_cancelled = true;
 		if (m->spreads)
 			pause_spreading(p, to, now_ms, s);
