@@ -416,6 +416,9 @@ struct fsm_key_ops {
 	 * WIRE_NOT_APPLIED, and resumes when the host calls query() again.
 	 */
 	void (*allow)(struct fsm *, uint64_t scans);
+	/* Set the replicated time as of which queries report remaining times
+	 * and ages, until the next entry is applied. */
+	void (*set_query_time)(struct fsm *, uint64_t now);
 	/* Call `visit` with the name of each key and each lock that belongs to
 	 * a client's lease, until `visit` returns false.  Return the number of
 	 * calls, -ENOENT if the lease has ended, or -EAGAIN if no applied entry
@@ -506,12 +509,6 @@ struct fsm_ops {
 	 * UINT64_MAX.  The leader must append an entry at that time, because
 	 * only an entry advances the time of the state machine. */
 	uint64_t (*due)(const struct fsm *);
-	/*
-	 * If this flag is set, the leader writes the time to the log each
-	 * second while a deadline is pending.  Therefore a restart of all
-	 * servers delays deadlines by no more than a second.
-	 */
-	bool keeps_time;
 	const struct fsm_history_ops *history;
 	const struct fsm_watch_ops *watch; /* needs `history` */
 	const struct fsm_wait_ops *waits;

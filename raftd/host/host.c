@@ -100,6 +100,7 @@ host_link_up(struct host *h, uint64_t peer)
 	p->report_ns = 0;
 	p->link_error[0] = '\0';
 	core_reset_rtt(p);
+	tick_note_link(h);
 	queue_event(h, RAFT_EV_PEER_UP, peer);
 }
 
@@ -916,6 +917,7 @@ host_stop(struct host *h)
 	core_refresh_status(h);
 	if (h->st.role != RAFT_LEADER)
 		return;
+	tick_before_stop(h);
 	/* With RAFT_NONE, the core takes any voter that responds. */
 	ev.u.peer.id = members_find_successor(h);
 	core_handle_event(h, &ev);

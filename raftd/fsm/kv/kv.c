@@ -445,6 +445,7 @@ advance_time(struct fsm *f, uint64_t index, uint64_t stamp)
 	/* Trim before any change, see kvstore_trim(). */
 	kvstore_trim(f);
 	f->applied = index;
+	f->query_ahead = 0;
 	if (stamp > f->time)
 		f->time = stamp;
 	if (!f->rules.unstarted && f->leases.due <= f->time &&
@@ -608,6 +609,12 @@ kv_allow(struct fsm *f, uint64_t scans)
 	progress_set_limit(f->progress, scans);
 }
 
+static void
+kv_set_query_time(struct fsm *f, uint64_t now)
+{
+	f->query_ahead = now > f->time ? now - f->time : 0;
+}
+
 static uint64_t
 kv_rev(const struct fsm *f)
 {
@@ -710,6 +717,7 @@ static const struct fsm_key_ops key_ops = {
     .has_alarm = alarm_is_active,
     .longest_grown = kv_longest_grown,
     .allow = kv_allow,
+    .set_query_time = kv_set_query_time,
     .visit_client_lease = lockmethods_visit_lease,
 };
 
@@ -738,7 +746,6 @@ const struct fsm_ops kv_ops = {
     .load = kvload,
     .lower_label = kvsave_lower_label,
     .due = kv_due,
-    .keeps_time = true,
     .history = &history_ops,
     .watch = &watch_ops,
     .waits = &wait_ops,

@@ -58,9 +58,15 @@ put_result_head(const struct fsm *f, struct mp_buf *b, uint32_t pairs)
 }
 
 static uint64_t
+reported_time(const struct fsm *f)
+{
+	return f->time + f->query_ahead;
+}
+
+static uint64_t
 remaining_ms(const struct fsm *f, const struct lease *l)
 {
-	return l->due > f->time ? l->due - f->time : 0;
+	return l->due > reported_time(f) ? l->due - reported_time(f) : 0;
 }
 
 static void
@@ -102,7 +108,7 @@ put_holder(const struct fsm *f, struct mp_buf *b, const struct lock_place *e)
 	mp_put_kv_bin(b, "host", e->data, e->host_len);
 	mp_put_kv_u64(b, "pid", e->pid);
 	put_slots(b, e->slots);
-	mp_put_kv_u64(b, "age_ms", f->time - e->since);
+	mp_put_kv_u64(b, "age_ms", reported_time(f) - e->since);
 	mp_put_kv_u64(b, "waiters", e->lock->waiter_count);
 }
 
@@ -352,7 +358,7 @@ lockmethods_list_leases(struct fsm *f, struct kv_args *a, struct mp_buf *reply,
 	mp_put_map(reply, 5);
 	mp_put_kv_u64(reply, "rev", f->rev);
 	mp_put_kv_u64(reply, "group", f->group);
-	mp_put_kv_u64(reply, "time", f->time);
+	mp_put_kv_u64(reply, "time", reported_time(f));
 	mp_put_kv_bool(reply, "more", l != NULL);
 	mp_put_str(reply, "leases");
 	mp_put_array(reply, count);
@@ -492,7 +498,7 @@ put_turn(const struct fsm *f, struct mp_buf *b, const struct lock *lock,
 	mp_put_kv_bin(b, "host", host, n->host_len);
 	mp_put_kv_u64(b, "pid", n->pid);
 	put_slots(b, n->slots);
-	mp_put_kv_u64(b, "age_ms", f->time - n->since);
+	mp_put_kv_u64(b, "age_ms", reported_time(f) - n->since);
 	mp_put_kv_u64(b, "waiters", lock == NULL ? 0 : lock->waiter_count);
 }
 

@@ -43,7 +43,7 @@ void host_send_wire(struct host *, uint64_t peer);
 bool host_is_linked(const struct host *, uint64_t peer);
 
 /* lease_clock.c */
-/* while any lease exists, the leader writes an entry at least this often */
+/* shortest interval of the ticks before a deadline, see tick.c */
 #define DUE_TICK_MS 1000
 void replicated_time_advance(struct host *, uint64_t mono_ns);
 uint64_t replicated_now(const struct host *); /* replicated time in ms */

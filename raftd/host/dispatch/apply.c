@@ -301,10 +301,12 @@ serve_read(struct host *h, struct request *r)
 }
 
 static void
-set_read_budget(struct host *h)
+prepare_reads(struct host *h)
 {
-	if (h->ops->keys != NULL)
-		h->ops->keys->allow(h->fsm, TURN_READS_MAX);
+	if (h->ops->keys == NULL)
+		return;
+	h->ops->keys->allow(h->fsm, TURN_READS_MAX);
+	h->ops->keys->set_query_time(h->fsm, replicated_now(h));
 }
 
 /*
@@ -405,7 +407,7 @@ apply_reads(struct host *h)
 	uint64_t until_ns = 0, last_client = 0, last_peer = 0;
 	bool more = false;
 
-	set_read_budget(h);
+	prepare_reads(h);
 	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp) {
 		if (r->index > h->applied || is_peer_slow(h, r) ||
 		    is_gateway_slow(h, r))
@@ -605,7 +607,7 @@ apply_polls(struct host *h, bool late)
 	}
 	find_due_polls(h);
 	find_due_waits(h);
-	set_read_budget(h);
+	prepare_reads(h);
 	while (!more && (r = polls_next_due(h->requests.polls)) != NULL)
 		more = !serve_poll(h, r);
 	while (late && (r = polls_find_expired(

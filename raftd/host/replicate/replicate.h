@@ -78,6 +78,10 @@ void send_release(struct host *);
  */
 void tick_note_clock(struct host *);
 void tick_turn(struct host *);
+/* Report a new link to a peer, which may have lost time by a restart. */
+void tick_note_link(struct host *);
+/* Call this before the leadership is handed over. */
+void tick_before_stop(struct host *);
 uint64_t tick_deadline(const struct host *);
 
 /* follower_lag.c */

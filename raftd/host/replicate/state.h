@@ -76,6 +76,7 @@ struct replicate_state {
 	 * time */
 	uint64_t tick_index;
 	uint64_t tick_retry_ns;
+	uint64_t linked_ns; /* clock.steady_ns at the last new link */
 };
 
 #endif

@@ -1,10 +1,13 @@
 /*
  * tick.c - entries that the leader writes as time passes.
  *
- * A tick entry records the wall clock, or ends expired leases.  The leader
- * writes a tick as soon as a lease expires.  While leases exist, the leader
- * also writes a tick at least every DUE_TICK_MS.  A restart of all servers
- * therefore adds at most DUE_TICK_MS to the remaining time of a lease.
+ * A tick entry records the wall clock, or advances the replicated time.  The
+ * leader writes a tick as soon as a lease or a record expires.
+ *
+ * A server that starts continues from the last stamp in its log, and loses the
+ * time since then.  That can only delay a deadline.  To limit the delay, the
+ * leader also writes ticks while a deadline is pending: at intervals, before it
+ * stops, and when a member connects, because that member may have restarted.
  *
  * A tick takes effect only when it is committed, like any other entry.  A
  * deposed leader that does not know about its successor therefore cannot end a
@@ -14,6 +17,9 @@
 
 /* delay before retrying a refused proposal */
 #define TICK_RETRY_NS (10u * 1000 * 1000)
+
+#define TICK_PART 100 /* of the time until the next deadline */
+#define TICK_MAX_MS (3600u * 1000)
 
 #define CLOCK_SLACK_MS 1000 /* precision of the wall time of entries */
 /* minimum interval between entries that record the wall clock */
@@ -51,6 +57,20 @@ tick_note_clock(struct host *h)
 	h->replicate.clock_note_term = h->hard.term;
 }
 
+/* Return the longest time from the last entry to the next tick. */
+static uint64_t
+get_interval(const struct host *h, uint64_t due)
+{
+	const uint64_t ms =
+	    due > h->clock.stamp ? (due - h->clock.stamp) / TICK_PART : 0;
+
+	/* Older releases report the time to live as of the last entry. */
+	if (ms < DUE_TICK_MS || h->replicate.linked_ns > h->clock.stamp_ns ||
+	    (h->ops->keys != NULL && host_level(h) < FSM_LEVEL_YEARS))
+		return DUE_TICK_MS;
+	return ms < TICK_MAX_MS ? ms : TICK_MAX_MS;
+}
+
 /*
  * Set *at to the replicated time at which the next tick is due, and return
  * true.  Return false if no tick is needed, or if an unapplied entry in the log
@@ -59,7 +79,7 @@ tick_note_clock(struct host *h)
 static bool
 get_next_tick(const struct host *h, uint64_t *at)
 {
-	uint64_t tick = h->clock.stamp + DUE_TICK_MS, due;
+	uint64_t tick, due;
 	bool is_pending = h->log.last > h->applied;
 
 	if (h->st.role != RAFT_LEADER || h->ops->due == NULL)
@@ -69,8 +89,25 @@ get_next_tick(const struct host *h, uint64_t *at)
 	    (is_pending && (h->clock.stamp >= due ||
 			       h->replicate.tick_index > h->applied)))
 		return false;
-	*at = due < tick || !h->ops->keeps_time ? due : tick;
+	tick = h->clock.stamp + get_interval(h, due);
+	*at = due < tick ? due : tick;
 	return true;
+}
+
+void
+tick_note_link(struct host *h)
+{
+	h->replicate.linked_ns = h->clock.steady_ns;
+}
+
+void
+tick_before_stop(struct host *h)
+{
+	uint64_t at;
+
+	if (!h->broken && get_next_tick(h, &at) &&
+	    replicated_now(h) >= h->clock.stamp + DUE_TICK_MS)
+		(void)core_propose_tick(h, 0);
 }
 
 void

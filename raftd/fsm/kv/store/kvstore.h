@@ -171,6 +171,9 @@ struct fsm {
 	uint64_t alarms;   /* number of live records of alarms, see alarm.h */
 	uint64_t auth_rev; /* mod_rev of REGISTRY_AUTH; 0: the key is absent */
 	struct fsm_grown longest_grown; /* not part of the state */
+	/* Time since the last entry, for queries.  It is 0 while an entry is
+	 * applied, because results must be equal on all servers. */
+	uint64_t query_ahead;
 	struct fsm_digest sum;
 	struct tree tree;
 	struct slab slab; /* memory of all records */
