@@ -7,25 +7,38 @@
  * million.  Timeouts change by the same rate, as with a real clock that runs
  * fast or slow.
  *
- * The library replaces only the functions that raftd and libevent use.
+ * FAULTS_CLOCK_AHEAD names a file of 8 bytes with a number of nanoseconds.  All
+ * clocks are ahead by that much.  A test raises the number to let time pass for
+ * running processes, see tests/common/moved_clock.sh.
+ *
+ * The library replaces only the functions that raftkit, libevent and the
+ * tests use.
  */
 #include <dlfcn.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
+#include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
+#include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
 
 #define NS 1000000000ll
 #define PPM 1000000ll
 #define CLOCKS 8 /* the highest clock ID is CLOCK_BOOTTIME, 7 */
+#define MS 1000000ll
+#define SLICE_MS 50 /* a waiting process notices a step after this time */
 
 static int64_t offset_ns, rate_ppm, start_ns[CLOCKS];
+static const _Atomic int64_t *ahead; /* NULL without FAULTS_CLOCK_AHEAD */
 
 static int64_t
 ns_of(const struct timespec *ts)
@@ -52,6 +65,26 @@ true_ns(clockid_t clock)
 	return ns_of(&ts);
 }
 
+static void
+map_ahead(const char *path)
+{
+	int fd = path != NULL ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	void *map;
+
+	if (fd < 0)
+		return;
+	map = mmap(NULL, sizeof(*ahead), PROT_READ, MAP_SHARED, fd, 0);
+	if (map != MAP_FAILED)
+		ahead = map;
+	(void)close(fd);
+}
+
+static int64_t
+ahead_ns(void)
+{
+	return ahead != NULL ? atomic_load(ahead) : 0;
+}
+
 /* Save the start time of all clocks before any other code reads a clock. */
 __attribute__((constructor)) static void
 begin(void)
@@ -59,6 +92,7 @@ begin(void)
 	const char *text = getenv("FAULTS_CLOCK");
 	char *end;
 
+	map_ahead(getenv("FAULTS_CLOCK_AHEAD"));
 	if (text == NULL)
 		return;
 	offset_ns = strtoll(text, &end, 10);
@@ -89,6 +123,7 @@ shown_ns(clockid_t clock)
 	/* this calculation cannot overflow for years, because the added drift
 	 * is at most the elapsed time */
 	t += (t - start_ns[clock]) / 1000 * rate_ppm / (PPM / 1000);
+	t += ahead_ns();
 	return is_wall(clock) ? t + offset_ns : t;
 }
 
@@ -129,17 +164,83 @@ time(time_t *out)
 	return t;
 }
 
+/* Return the real milliseconds to wait before checking the deadline again. */
+static int
+slice_ms(int64_t until_ns)
+{
+	int64_t ns = true_span(until_ns - shown_ns(CLOCK_MONOTONIC));
+	int64_t ms = ns > 0 ? (ns + MS - 1) / MS : 0;
+
+	return (int)(ahead != NULL && ms > SLICE_MS ? SLICE_MS : ms);
+}
+
 int
 epoll_wait(int fd, struct epoll_event *events, int max, int timeout_ms)
 {
-	int64_t ns;
+	int64_t until_ns = shown_ns(CLOCK_MONOTONIC) + timeout_ms * MS;
+	int n;
 
-	if (timeout_ms > 0) {
-		ns = true_span((int64_t)timeout_ms * 1000000);
-		timeout_ms = (int)((ns + 999999) / 1000000);
-	}
-	return (int)syscall(
-	    SYS_epoll_pwait, fd, events, max, timeout_ms, NULL, 0);
+	do
+		n = (int)syscall(SYS_epoll_pwait, fd, events, max,
+		    timeout_ms > 0 ? slice_ms(until_ns) : timeout_ms, NULL, 0);
+	while (n == 0 && slice_ms(until_ns) > 0);
+	return n;
+}
+
+int
+poll(struct pollfd *fds, nfds_t count, int timeout_ms)
+{
+	static int (*next)(struct pollfd *, nfds_t, int);
+	int64_t until_ns = shown_ns(CLOCK_MONOTONIC) + timeout_ms * MS;
+	int n;
+
+	if (next == NULL)
+		*(void **)&next = dlsym(RTLD_NEXT, "poll");
+	if (ahead == NULL || timeout_ms <= 0)
+		return next(fds, count, timeout_ms);
+	do
+		n = next(fds, count, slice_ms(until_ns));
+	while (n == 0 && slice_ms(until_ns) > 0);
+	return n;
+}
+
+/*
+ * Convert a deadline to the real clock.  Zero stays zero: it stops a timer.
+ *
+ * NOTE: A later step of the clocks does not shorten the wait.
+ */
+static struct timespec
+without_ahead(struct timespec at)
+{
+	int64_t step = ahead_ns();
+
+	if (step == 0 || (at.tv_sec == 0 && at.tv_nsec == 0))
+		return at;
+	return ts_of(ns_of(&at) > step ? ns_of(&at) - step : 1);
+}
+
+int
+timerfd_settime(
+    int fd, int flags, const struct itimerspec *to, struct itimerspec *old)
+{
+	struct itimerspec t = *to;
+
+	if ((flags & TFD_TIMER_ABSTIME) != 0)
+		t.it_value = without_ahead(t.it_value);
+	return (int)syscall(SYS_timerfd_settime, fd, flags, &t, old);
+}
+
+int
+clock_nanosleep(clockid_t clock, int flags, const struct timespec *to,
+    struct timespec *left)
+{
+	static int (*next)(
+	    clockid_t, int, const struct timespec *, struct timespec *);
+	struct timespec t = flags & TIMER_ABSTIME ? without_ahead(*to) : *to;
+
+	if (next == NULL)
+		*(void **)&next = dlsym(RTLD_NEXT, "clock_nanosleep");
+	return next(clock, flags, &t, left);
 }
 
 /*
