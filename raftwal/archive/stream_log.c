@@ -476,6 +476,26 @@ find_entry_after(struct stream_log *k, size_t i, uint64_t *index)
 	return error;
 }
 
+int
+stream_log_find_next(struct stream_log *k, uint64_t index, uint64_t *first)
+{
+	size_t at = 0;
+	int error = list_segments(k);
+
+	*first = 0;
+	if (error == 0)
+		error = find_entry_after(k, 0, first);
+	/* The segment may have been deleted already. */
+	if (error == 0 && *first <= index) {
+		*first = 0;
+		error = find_segment(k, index, &at);
+		if (error == 0)
+			error = find_entry_after(k, at + 1, first);
+	}
+	segment_file_close(&k->file);
+	return error;
+}
+
 /* Like stream_log_find_missing(), but use the cached list. */
 static int
 find_missing(struct stream_log *k, uint64_t *from, uint64_t *to)

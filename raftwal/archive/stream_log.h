@@ -57,6 +57,11 @@ int stream_log_segment(struct stream_log *, uint64_t index, uint64_t *number);
 /* Like stream_log_segment(), but use the cached list of segments. */
 int stream_log_known_segment(
     struct stream_log *, uint64_t index, uint64_t *number);
+/*
+ * Set *first to the first entry of the segments that follow the one with entry
+ * `index`, or to 0 if they have no entry.
+ */
+int stream_log_find_next(struct stream_log *, uint64_t index, uint64_t *first);
 /* Add the newest segments to the cached list, without listing the others. */
 int stream_log_extend(struct stream_log *);
 
