@@ -200,6 +200,8 @@ struct fsm_copy_ops {
 	uint64_t (*dead_bytes)(const struct fsm *);
 	/* Return the size of the pieces of all unfinished compactions. */
 	uint64_t (*run_bytes)(const struct fsm *);
+	/* Return true if a partition has lost its first records. */
+	bool (*has_removed)(const struct fsm *);
 	/* Return the index of the last copy that this process has applied. */
 	uint64_t (*last_copy)(const struct fsm *);
 	/* Write the command that keeps segments from growing. */
@@ -327,6 +329,10 @@ struct fsm_watch_ops {
 	/* Set how much history to keep for reads and watches: the changes of
 	 * the last ms_max milliseconds, but no more than bytes_max bytes. */
 	void (*keep)(struct fsm *, uint64_t bytes_max, uint64_t ms_max);
+	/* Remove some changes that are too old at the replicated time `now`.
+	 * Return true if there may be more. */
+	bool (*expire)(struct fsm *, uint64_t now);
+	uint64_t (*bytes)(const struct fsm *); /* memory of the history */
 };
 
 #define FSM_WAIT_SUBJECTS 2
@@ -416,6 +422,9 @@ struct fsm_key_ops {
 	 * WIRE_NOT_APPLIED, and resumes when the host calls query() again.
 	 */
 	void (*allow)(struct fsm *, uint64_t scans);
+	/* Images name the keys that the last revision has deleted.  Omit them
+	 * from now on.  Return false if there are none. */
+	bool (*omit_deleted)(struct fsm *);
 	/* Set the replicated time as of which queries report remaining times
 	 * and ages, until the next entry is applied. */
 	void (*set_query_time)(struct fsm *, uint64_t now);
@@ -509,6 +518,9 @@ struct fsm_ops {
 	 * UINT64_MAX.  The leader must append an entry at that time, because
 	 * only an entry advances the time of the state machine. */
 	uint64_t (*due)(const struct fsm *);
+	/* Return an index after which no entry contains the data that was
+	 * deleted since the state was loaded.  Return 0 if there is none. */
+	uint64_t (*last_deleted)(const struct fsm *);
 	const struct fsm_history_ops *history;
 	const struct fsm_watch_ops *watch; /* needs `history` */
 	const struct fsm_wait_ops *waits;

@@ -12,7 +12,9 @@
 #include "raftctl/lib/wire/guard.h"
 #include "raftd/host/boot.h"
 #include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/disk/erase_deleted.h"
 #include "raftd/host/disk/repair_online.h"
+#include "raftd/host/disk/return_memory.h"
 #include "raftd/host/disk/store_limit.h"
 #include "raftd/host/dispatch/dispatch.h"
 #include "raftd/host/dispatch/method.h"
@@ -293,6 +295,8 @@ host_peer_message(struct host *h, uint64_t peer, const struct frame *f)
 		return probes_handle_echo(h, p, f);
 	if (mp_span_eq(f->method, "lack"))
 		return replica_handle_report(h, p, f);
+	if (mp_span_eq(f->method, "erase"))
+		return replica_handle_erase(h, p, f);
 	if (mp_span_eq(f->method, "space")) {
 		if (space_read(f, &group, &full) < 0)
 			return -EPROTO;
@@ -537,6 +541,9 @@ handle_done_jobs(struct host *h)
 				h->log.compact.wanted = true;
 			h->log.compact.left = j->to;
 			repair_compact_done(h, j->from);
+			erase_compact_done(h, j);
+		} else if (erase_owns_job(j)) {
+			erase_job_done(h, j);
 		} else if (j->kind == JOB_ROLL) {
 			repair_roll_done(h, j);
 		} else if (j->kind == JOB_FIND_DELETED) {
@@ -859,6 +866,9 @@ host_turn(struct host *h, struct host_time now)
 		snapshot_send_start(h, h->replicate.needs_snapshot[i]);
 	h->replicate.needs_snapshot_count = 0;
 	snapshot_turn(h);
+	erase_turn(h);
+	if (memory_turn(h))
+		more = 1;
 	if (apply_reads(h))
 		more = 1;
 	if (apply_polls(h, now.mono_ns >= h->turn.sweep_ns))
@@ -881,6 +891,7 @@ host_turn(struct host *h, struct host_time now)
 	next = min_u64(next, snapshot_deadline(h));
 	next = min_u64(next, tick_deadline(h));
 	next = min_u64(next, repair_deadline(h));
+	next = min_u64(next, erase_deadline(h));
 	next = min_u64(next, pressure_deadline(h));
 	next = min_u64(next, probes_deadline(h));
 	next = min_u64(next, fetch_ns);
@@ -1075,6 +1086,7 @@ host_open(const struct host_options *opt, struct disk *disk,
 		host_close(h);
 		return err;
 	}
+	erase_open(h);
 	*out = h;
 	return 0;
 }

@@ -50,6 +50,7 @@
 
 /* A search for deleted files costs about ten system calls. */
 #define START_SEARCH_DELETED_NS UINT64_C(2000000000)
+#define START_CLEAN_MS (24u * 3600 * 1000)
 /*
  * Size limit for messages from other servers.  The longest message is the
  * answer to a forwarded request, including its envelope.  Messages that carry
@@ -295,6 +296,7 @@ get_host_options(const struct server *s, struct host_options *o)
 
 	*o = c->host;
 	o->search_deleted_ns = START_SEARCH_DELETED_NS;
+	o->clean_ms = START_CLEAN_MS;
 	o->client_output_max = c->client_output_max;
 	if (!conf_is_set(c, "value-max"))
 		o->append_len_max = WIRE_VALUE_LEN_MAX;

@@ -69,6 +69,8 @@ parse_message(const uint8_t *data, size_t len, struct frame *frame,
 		return lack_read(frame, &g, &lack) == 0 ? n : 0;
 	if (mp_span_eq(frame->method, "life"))
 		return life_read(frame, &g, &life) == 0 ? n : 0;
+	if (mp_span_eq(frame->method, "erase"))
+		return erase_read(frame, &g, &life) == 0 ? n : 0;
 	if (mp_span_eq(frame->method, "vouch"))
 		return vouch_read(frame, &g, &life) == 0 ? n : 0;
 	if (mp_span_eq(frame->method, "probe"))

@@ -645,6 +645,18 @@ kv_weight(const struct fsm *f)
 	return f->history.weight;
 }
 
+static uint64_t
+kv_history_bytes(const struct fsm *f)
+{
+	return f->history.bytes;
+}
+
+static uint64_t
+kv_last_deleted(const struct fsm *f)
+{
+	return f->last_deleted;
+}
+
 static struct fsm_grown
 kv_longest_grown(const struct fsm *f)
 {
@@ -690,6 +702,8 @@ static const struct fsm_watch_ops watch_ops = {
     .skip = watch_skip,
     .weight = kv_weight,
     .keep = kvstore_set_history,
+    .expire = kvstore_expire,
+    .bytes = kv_history_bytes,
 };
 
 static const struct fsm_wait_ops wait_ops = {
@@ -717,6 +731,7 @@ static const struct fsm_key_ops key_ops = {
     .has_alarm = alarm_is_active,
     .longest_grown = kv_longest_grown,
     .allow = kv_allow,
+    .omit_deleted = kvsave_omit_deleted,
     .set_query_time = kv_set_query_time,
     .visit_client_lease = lockmethods_visit_lease,
 };
@@ -746,6 +761,7 @@ const struct fsm_ops kv_ops = {
     .load = kvload,
     .lower_label = kvsave_lower_label,
     .due = kv_due,
+    .last_deleted = kv_last_deleted,
     .history = &history_ops,
     .watch = &watch_ops,
     .waits = &wait_ops,

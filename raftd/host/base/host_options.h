@@ -115,7 +115,8 @@ struct host_options {
 	/* highest feature level that this server allows; 0: FSM_LEVEL_FIRST */
 	uint64_t level_max;
 	uint64_t search_deleted_ns; /* how often to look for deleted files */
-	uint64_t priority;	/* priority if the configuration sets none */
+	uint64_t clean_ms; /* a day, see erase_deleted.h; 0: clean nothing */
+	uint64_t priority; /* priority if the configuration sets none */
 	bool keeps_slow_leader; /* turns limping_leader.h off */
 	/* number of in-sync voters that writes require; 0: off */
 	uint64_t min_insync;

@@ -109,7 +109,9 @@ struct peer {
 	 * to the peer, and the time of the next one. */
 	struct replica_lack lack, reported;
 	uint64_t report_ns;
-	bool reads_reports;
+	bool reads_reports, reads_erase;
+	uint64_t erase_base; /* from its last message "erase", or 0 */
+	uint64_t erase_ns;   /* time of the next such message to the peer */
 	/* duration of the peer's last write that it reported; 0: unknown */
 	uint64_t write_ns;
 	bool link_up;	/* link from this server to the peer */

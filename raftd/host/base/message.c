@@ -596,6 +596,18 @@ vouch_read(const struct frame *f, uint32_t *group, uint64_t *nonce)
 	return life_read(f, group, nonce); /* the layout is the same */
 }
 
+void
+erase_put(struct mp_buf *b, uint32_t group, uint64_t base)
+{
+	put_number(b, "erase", group, base);
+}
+
+int
+erase_read(const struct frame *f, uint32_t *group, uint64_t *base)
+{
+	return life_read(f, group, base); /* the layout is the same */
+}
+
 /* ---- probes ------------------------------------------------------------ */
 
 void

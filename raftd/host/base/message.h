@@ -157,6 +157,10 @@ int life_read(const struct frame *, uint32_t *group, uint64_t *life);
 void vouch_put(struct mp_buf *, uint32_t group, uint64_t nonce);
 int vouch_read(const struct frame *, uint32_t *group, uint64_t *nonce);
 
+/* Encode and decode "erase", see struct erase. */
+void erase_put(struct mp_buf *, uint32_t group, uint64_t base);
+int erase_read(const struct frame *, uint32_t *group, uint64_t *base);
+
 #define PROBE_PADDING_LEN 4096
 /* probe_read() limits durations to a minute, so that products fit. */
 #define PROBE_NS_MAX UINT64_C(60000000000)

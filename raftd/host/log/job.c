@@ -438,6 +438,14 @@ run_other_job(struct wal *wal, struct job *j, int error)
 		 * even though the file does not exist. */
 		(void)j->disk->ops->unlink(j->disk->ctx, ".raftd-probe");
 		return;
+	case JOB_SAVE_FILE:
+		j->error =
+		    disk_replace(j->disk, j->path, j->out->data, j->out->len);
+		return;
+	case JOB_FIND_NEXT_SEGMENT:
+		j->error =
+		    stream_log_find_next(j->stream_log, j->from, &j->last);
+		return;
 	case JOB_ARCHIVE:
 		job_archive(j);
 		return;

@@ -86,7 +86,11 @@ enum job_kind {
 	/* `out` has paths of SNAP_PATH_LEN bytes each.  Clear those that
 	 * exist. */
 	JOB_SNAP_FIND_LOST,
-	JOB_PROBE, /* wait until the file system accepts changes */
+	JOB_PROBE,     /* wait until the file system accepts changes */
+	JOB_SAVE_FILE, /* replace the small file `path` with the bytes of `out` */
+	/* Set `last` to the first entry of the segments after the one with
+	 * entry `from`, or to 0. */
+	JOB_FIND_NEXT_SEGMENT,
 };
 
 struct job {
@@ -145,7 +149,8 @@ struct job {
 	uint64_t key;			   /* READ_KEY */
 	/* READ_KEY: fail with -EMSGSIZE if the first entry is longer */
 	size_t len_max;
-	uint64_t request; /* READ: ID of a client's request; 0: for a peer */
+	/* READ: ID of a client's request; 0: for a peer.  ROLL: 0 in a repair. */
+	uint64_t request;
 	char path[SNAP_PATH_LEN];
 	/* SNAP_FINISH: the expected group, cluster, index and term.  The job
 	 * overwrites this field with the snapshot's header, but omits the
@@ -183,6 +188,7 @@ job_is_apart(const struct job *j)
 	case JOB_SNAP_VIEW:
 	case JOB_SNAP_DROP:
 	case JOB_RELEASE:
+	case JOB_SAVE_FILE:
 	case JOB_READ_KEY:
 	case JOB_STORE_INDEX:
 		return true;

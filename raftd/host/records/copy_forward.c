@@ -414,6 +414,27 @@ is_stuck(const struct host *h, const struct copier *c)
 		   !can_reach_snapshot(h, c));
 }
 
+/* Return the index before which a replica wants to erase the log, or 0. */
+static uint64_t
+get_erase_goal(const struct host *h, const struct copier *c)
+{
+	const uint64_t base = replica_erase_base(h);
+
+	return base != 0 && base >= c->needs && !is_full(h) ? base + 1 : 0;
+}
+
+/* Pause between these rounds, so that they do not delay the clients. */
+static uint64_t
+choose_for_erasing(const struct host *h, struct copier *c)
+{
+	const uint64_t goal = get_erase_goal(h, c);
+
+	if (goal == 0 || !has_space_for_copies(h, goal))
+		return 0;
+	c->next_ns = h->now.mono_ns + PAUSE_NS;
+	return limit_round(h, c, goal, ROUND_BYTES);
+}
+
 /* Set the end and the purpose of the next round.  The end can be 0. */
 static void
 choose_round(const struct host *h, struct copier *c)
@@ -450,7 +471,7 @@ static bool
 may_have_work(const struct host *h, const struct copier *c)
 {
 	return c->is_sweeping || get_repair_goal(h, c) != 0 ||
-	       is_worth_checking(h, c);
+	       get_erase_goal(h, c) != 0 || is_worth_checking(h, c);
 }
 
 static void
@@ -477,6 +498,8 @@ begin_round(struct host *h, struct copier *c)
 		fail_round(h, -ENOSPC);
 		return;
 	}
+	if (c->before == 0 && !c->is_step)
+		c->before = choose_for_erasing(h, c);
 	if (c->before == 0) {
 		c->next_ns = h->now.mono_ns + PAUSE_NS;
 		return;

@@ -22,6 +22,9 @@
  * (retain_log.h).  If the leader lacks the records, too, it reads them from
  * another member.
  *
+ * Rounds also let a replica erase deleted records in time
+ * (raftd/host/disk/erase_deleted.h).
+ *
  * A round also reads unreadable entries from another member.  If none has them,
  * it skips them, and fails only if one of them has records.
  *

@@ -50,6 +50,7 @@ needs_all(const struct host *h, unsigned *i)
 		between =
 		    kept->held[k - 1].file.index - kept->held[k + 1].file.index;
 		if (between < least &&
+		    kept->held[k].file.index != kept->erase.base &&
 		    !backup_holds_have(h, kept->held[k].file.index)) {
 			least = between;
 			*i = k;
@@ -91,6 +92,12 @@ retain_cut(struct host *h, bool to_newest, const struct transfers *t)
 		to = kept->held[0].file.index;
 	else if (kept->count > 1)
 		to = kept->held[1].file.index;
+	return retain_cut_to(h, to, t);
+}
+
+uint64_t
+retain_cut_to(struct host *h, uint64_t to, const struct transfers *t)
+{
 	if (retains(h)) {
 		retain_archive_to(h, to);
 		return 0;

@@ -34,12 +34,16 @@ bool retain_can_spare_oldest(const struct host *, const struct transfers *);
  * Return the last entry that the core may forget now, or 0.
  */
 uint64_t retain_cut(struct host *, bool to_newest, const struct transfers *);
+/* Do the same after the snapshot with this index. */
+uint64_t retain_cut_to(struct host *, uint64_t index, const struct transfers *);
 /*
  * Save a later base if possible, and return its index.  Otherwise return 0.
  * Call retain_base_moved() when the core has forgotten the entries up to there.
  */
 uint64_t retain_save_next_base(struct host *, const struct transfers *);
 void retain_base_moved(struct host *);
+/* Delete the archived segments of a stream group that precede the base. */
+void retain_drop_archived(struct host *);
 void retain_drop_done(struct host *, const struct job *);
 /*
  * Write the record that defines where the log begins.  Then write new copies of

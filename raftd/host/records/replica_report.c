@@ -9,12 +9,25 @@
 #include "raftd/host/records/records.h"
 #include "raftd/host/records/retains.h"
 
+static void
+report_erase_base(struct host *h, struct peer *p)
+{
+	if (p == NULL || !p->reads_erase || h->now.mono_ns < p->erase_ns)
+		return;
+	p->erase_ns = h->now.mono_ns + h->opt.election_ns;
+	mp_buf_reset(&h->wire);
+	erase_put(&h->wire, h->group_id, h->records.erase.base);
+	host_send_wire(h, p->id);
+}
+
 void
 replica_report_to(struct host *h, uint64_t peer)
 {
 	struct peer *p = retains(h) ? host_peer(h, peer) : NULL;
 	struct replica_lack own;
 
+	if (h->records.erase.base != 0)
+		report_erase_base(h, host_peer(h, peer));
 	if (p == NULL || !p->reads_reports)
 		return;
 	own = replica_lack_of(h, h->opt.id);
@@ -43,10 +56,38 @@ replica_handle_report(struct host *h, struct peer *p, const struct frame *f)
 	return 0;
 }
 
+int
+replica_handle_erase(struct host *h, struct peer *p, const struct frame *f)
+{
+	uint32_t group;
+	uint64_t base;
+
+	if (erase_read(f, &group, &base) < 0)
+		return -EPROTO;
+	if (group == h->group_id)
+		p->erase_base = base;
+	return 0;
+}
+
+uint64_t
+replica_erase_base(const struct host *h)
+{
+	uint64_t base = h->records.erase.base;
+
+	/* A later index is from another history, or not committed here. */
+	for (unsigned i = 0; i < h->peer_count; i++)
+		if (h->peer[i].erase_base > base &&
+		    h->peer[i].erase_base <= h->applied)
+			base = h->peer[i].erase_base;
+	return base;
+}
+
 void
 replica_read_hello(struct peer *p, const struct host_hello *hello)
 {
 	p->reads_reports = hello->level_known >= FSM_LEVEL_IDENTITY;
+	p->reads_erase = hello->level_known >= FSM_LEVEL_YEARS;
+	p->erase_base = 0;
 	if (!p->reads_reports)
 		p->lack = (struct replica_lack){0};
 }

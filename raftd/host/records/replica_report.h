@@ -16,6 +16,12 @@
 void replica_report_to(struct host *, uint64_t peer);
 /* Handle the report of a peer.  Return 0 or -EPROTO. */
 int replica_handle_report(struct host *, struct peer *, const struct frame *);
+int replica_handle_erase(struct host *, struct peer *, const struct frame *);
+/*
+ * Return the highest value of erase.base among the members, or 0.  They report
+ * it in both kinds of groups, see raftd/host/disk/erase_deleted.h.
+ */
+uint64_t replica_erase_base(const struct host *);
 void replica_read_hello(struct peer *, const struct host_hello *);
 /*
  * Return true if the state may need a damaged entry of the archive.  Damage in

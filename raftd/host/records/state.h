@@ -57,6 +57,8 @@ struct damage {
 struct archive_watch {
 	bool is_searching;
 	uint64_t next_ns;
+	/* last archived entry at the previous search, and since when */
+	uint64_t archived, archived_ns;
 	/* first entry that the last search has missed, or 0, and since when */
 	uint64_t suspect, suspect_ns;
 	/* A check was requested.  If it finds nothing, it is not repeated. */
@@ -100,10 +102,52 @@ struct fetch {
 
 /* State of backup_holds.c. */
 #define BACKUP_HOLDS_MAX 8
-static_assert(SNAP_KEEP + BACKUP_HOLDS_MAX < SNAP_RETAINED_MAX,
+static_assert(SNAP_KEEP + BACKUP_HOLDS_MAX + 1 < SNAP_RETAINED_MAX,
     "some snapshot between the base and the newest ones must be free");
 struct backup_hold {
 	uint64_t id, index, until_ns;
+};
+
+/* What raftd/host/disk/erase_deleted.c has to do.  Times are wall-clock ms. */
+struct erase_plan {
+	/* Deletions for which no cleaning has begun: when the first one was
+	 * noticed, or 0, and the last entry with their data. */
+	uint64_t new_ms, new_last;
+	/* The same for the cleaning that has begun, and when it began.  The
+	 * entries after `end` are in later segments. */
+	uint64_t begun_ms, last, end;
+};
+
+enum erase_step {
+	ERASE_WAIT,	/* for a time in the plan */
+	ERASE_ROLL,	/* for a new segment */
+	ERASE_SNAPSHOT, /* for a snapshot with the older segments */
+	ERASE_LOCATE,	/* for the end of the last segment with deleted data */
+	ERASE_CUT,	/* until the log begins after that segment */
+	ERASE_COMPACT,	/* until the segments have left wal/ */
+};
+
+struct erase {
+	struct erase_plan plan, saved;
+	enum erase_step step;
+	uint64_t seen;	 /* last result of fsm_ops.last_deleted */
+	uint64_t unseen; /* index of a snapshot that has replaced the log */
+	uint64_t taken;	 /* plan.new_last when the new segment was requested */
+	uint64_t end;	 /* last entry of the segments that the step is for */
+	/* The replica needs an entry after this index, or 0.  In a stream group,
+	 * the snapshot at this index must also become the base. */
+	uint64_t base;
+	uint64_t retry_ns, save_ns; /* earliest time after a failure */
+	uint64_t seq;		    /* of the first write to the new segment */
+	uint64_t warned_ms;
+	bool has_file, is_saving;
+	uint64_t saved_snapshot; /* snapshots.index at the last save */
+};
+
+/* State of raftd/host/disk/return_memory.c. */
+struct memory_use {
+	uint64_t peak;	     /* bytes since the heap was trimmed */
+	uint64_t checked_ms; /* wall-clock time of the last check */
 };
 
 struct copier; /* copy_forward.h */
@@ -132,6 +176,8 @@ struct records_state {
 	bool base_awaits_disk;	   /* look again when the disk responds */
 	uint64_t archive_retry_ns; /* see retain_resume_archiving() */
 	struct backup_hold backup[BACKUP_HOLDS_MAX];
+	struct erase erase;
+	struct memory_use memory;
 };
 
 #endif

@@ -14,6 +14,7 @@
 #define PAUSE_MAX_NS UINT64_C(600000000000)
 #define PAUSE_PER_SEGMENT_NS UINT64_C(10000000)
 #define PAUSE_PER_DURATION 20
+#define PAUSE_IDLE_PART 20 /* of the time since the archive has grown */
 /* A volume may be away for this long, for example to be mounted again. */
 #define ABSENCE_MAX_NS UINT64_C(60000000000)
 
@@ -42,6 +43,9 @@ watch_archive(struct host *h)
 	j->from = h->st.first;
 	j->to = h->records.log_from;
 	j->since_ns = h->now.mono_ns;
+	if (w->archived != j->to)
+		w->archived_ns = h->now.mono_ns;
+	w->archived = j->to;
 	w->is_searching = true;
 	host_submit_job(h, j);
 }
@@ -62,6 +66,9 @@ watch_archive_done(struct host *h, const struct job *j)
 		return;
 	if (j->to < h->st.first || !is_watched(h)) {
 		w->suspect = 0;
+		w->next_ns = MAX(w->next_ns,
+		    now_ns + MIN(PAUSE_MAX_NS,
+				 (now_ns - w->archived_ns) / PAUSE_IDLE_PART));
 	} else if (j->from != w->suspect) {
 		w->suspect = j->from;
 		w->suspect_ns = now_ns;

@@ -15,6 +15,8 @@
  */
 #include "raftd/host/replicate/replicate.h"
 
+#include "raftd/host/records/replica_report.h"
+
 /* delay before retrying a refused proposal */
 #define TICK_RETRY_NS (10u * 1000 * 1000)
 
@@ -84,7 +86,8 @@ get_next_tick(const struct host *h, uint64_t *at)
 
 	if (h->st.role != RAFT_LEADER || h->ops->due == NULL)
 		return false;
-	due = h->ops->due(h->fsm);
+	/* A cleaning needs one entry after the snapshot that it names. */
+	due = replica_erase_base(h) == h->log.last ? 0 : h->ops->due(h->fsm);
 	if (due == UINT64_MAX ||
 	    (is_pending && (h->clock.stamp >= due ||
 			       h->replicate.tick_index > h->applied)))

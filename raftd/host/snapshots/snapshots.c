@@ -338,10 +338,9 @@ report_saved(struct host *h, uint64_t index)
 }
 
 static void
-cut_log(struct host *h, bool to_newest)
+forget_entries(struct host *h, uint64_t to)
 {
-	const struct transfers t = snapshot_transfers(h);
-	const uint64_t before = h->st.first, to = retain_cut(h, to_newest, &t);
+	const uint64_t before = h->st.first;
 
 	if (to + 1 <= before)
 		return;
@@ -352,6 +351,14 @@ cut_log(struct host *h, bool to_newest)
 	    h->group_id, (unsigned long long)h->st.first,
 	    (unsigned long long)h->st.last);
 	records_put_start(h, RECORD_START);
+}
+
+static void
+cut_log(struct host *h, bool to_newest)
+{
+	const struct transfers t = snapshot_transfers(h);
+
+	forget_entries(h, retain_cut(h, to_newest, &t));
 }
 
 /*
@@ -820,6 +827,23 @@ snapshot_take_and_cut(struct host *h)
 }
 
 void
+snapshot_take_soon(struct host *h)
+{
+	if (!h->snap->running && h->now.mono_ns >= h->snap->retry_ns)
+		h->snap->requested = true;
+}
+
+void
+snapshot_drop_before(struct host *h, uint64_t index)
+{
+	const struct transfers t = snapshot_transfers(h);
+
+	forget_entries(h, retain_cut_to(h, index, &t));
+	drop_old_files(h);
+	drop_stale(h);
+}
+
+void
 snapshot_check_all(struct host *h)
 {
 	if (h->env.check_snapshots != NULL)
@@ -941,6 +965,9 @@ replace_state(struct host *h, struct snap_state *into)
 	const struct snap_meta *m = &into->meta;
 	struct fsm *old = h->fsm;
 
+	/* The skipped entries may have deleted what the old files contain. */
+	if (h->log.last > 1)
+		h->records.erase.unseen = m->index;
 	fail_pending(h);
 	if (h->snap->running && !h->snap->superseded) {
 		h->ops->image_end(old);

@@ -42,6 +42,10 @@ void snapshot_put_state(struct host *, struct mp_buf *);
  * lacks applied entries, take a new one first.
  */
 void snapshot_take_and_cut(struct host *);
+/* Take a snapshot, unless one is running or has just failed. */
+void snapshot_take_soon(struct host *);
+/* Cut the log after the snapshot at this index, and delete unusable ones. */
+void snapshot_drop_before(struct host *, uint64_t index);
 /* Let the scrub check all snapshots soon, because one may be damaged. */
 void snapshot_check_all(struct host *);
 /* Move a damaged snapshot to quarantine/, and take a new one. */

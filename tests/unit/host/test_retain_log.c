@@ -663,6 +663,18 @@ START_TEST(test_slow_archive_delays_only_the_next_search)
 }
 END_TEST
 
+START_TEST(test_quiet_archive_is_searched_rarely)
+{
+	start_watching();
+	pass_seconds(10);
+	server.now_ns += UINT64_C(86400000000000);
+	finish_search(hold_search());
+	ck_assert_ptr_null(hold_search()); /* for 100 seconds */
+	server.now_ns += UINT64_C(500000000000);
+	finish_search(hold_search());
+}
+END_TEST
+
 START_TEST(test_search_ignores_archiving_and_retention)
 {
 	uint64_t first, bytes_read;
@@ -831,6 +843,7 @@ main(void)
 	tcase_add_test(t, test_absent_archive_counts_only_after_a_minute);
 	tcase_add_test(t, test_single_finding_and_errors_start_no_repair);
 	tcase_add_test(t, test_slow_archive_delays_only_the_next_search);
+	tcase_add_test(t, test_quiet_archive_is_searched_rarely);
 	tcase_add_test(t, test_search_ignores_archiving_and_retention);
 	tcase_add_test(t, test_terms_before_the_base_are_known);
 	tcase_add_test(t, test_overlapping_backups_let_the_base_advance);

@@ -333,6 +333,23 @@ kvstore_trim(struct fsm *f)
 		history_pop(f);
 }
 
+bool
+kvstore_expire(struct fsm *f, uint64_t now)
+{
+	struct kv_history *h = &f->history;
+	unsigned removable = TRIM_MAX;
+	const size_t before = h->changes.count;
+
+	for (uint32_t i = 0; i < h->marks; i++)
+		if (h->mark[i].time + h->ms_max <= now)
+			h->old_rev = h->mark[i].rev;
+	if (f->time + h->ms_max <= now)
+		h->old_rev = f->rev;
+	while (h->changes.count > 0 && must_remove_first(f, &removable))
+		history_pop(f);
+	return h->changes.count < before;
+}
+
 void
 kvstore_drop_history(struct fsm *f)
 {
@@ -451,8 +468,10 @@ insert_record(struct fsm *f, struct tree_path *path, struct record *r)
 		return 0;
 	}
 	cur = tree_record(&f->tree, path);
-	if (record_is_live(cur))
+	if (record_is_live(cur)) {
 		remove_from_totals(f, cur);
+		f->last_deleted = f->applied;
+	}
 	record_set_older(r, cur);
 	cur->flags |= RECORD_REPLACED;
 	tree_replace(&f->tree, path, r);

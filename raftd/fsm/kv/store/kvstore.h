@@ -174,6 +174,9 @@ struct fsm {
 	/* Time since the last entry, for queries.  It is 0 while an entry is
 	 * applied, because results must be equal on all servers. */
 	uint64_t query_ahead;
+	/* last entry that has replaced or deleted a value; not saved */
+	uint64_t last_deleted;
+	uint64_t omitted_rev; /* images treat its changes as unknown */
 	struct fsm_digest sum;
 	struct tree tree;
 	struct slab slab; /* memory of all records */
@@ -229,6 +232,8 @@ void kvstore_set_history(struct fsm *, uint64_t bytes_max, uint64_t ms_max);
  * changes exceed the limits.  The current revision is always kept.
  */
 void kvstore_trim(struct fsm *);
+/* Do the same between entries, see fsm_watch_ops.expire. */
+bool kvstore_expire(struct fsm *, uint64_t now);
 
 /*
  * Access the changes after revision `floor` by their position in the history.
@@ -267,6 +272,7 @@ bool kvstore_check(const struct fsm *);
 int kvsave_begin(struct fsm *);
 int kvsave_read(struct fsm *, struct mp_buf *b, size_t want);
 void kvsave_end(struct fsm *);
+bool kvsave_omit_deleted(struct fsm *); /* see fsm_key_ops.omit_deleted */
 bool kvsave_lower_label(const struct fsm *, struct fsm_label *);
 /* Write the whole saved form in one call. */
 int kvsave_all(

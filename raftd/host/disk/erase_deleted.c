@@ -1,0 +1,438 @@
+/*
+ * erase_deleted.c - remove deleted data from the files of a replica in a
+ * limited time.
+ */
+#include "raftd/host/disk/erase_deleted.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "raftd/host/log/log.h"
+#include "raftd/host/records/retains.h"
+#include "raftd/host/snapshots/snapshots.h"
+#include "raftwal/file/bytes.h"
+#include "raftwal/file/crc32c.h"
+
+#define PATH "erase"
+#define FIELDS_LEN 40
+#define FILE_LEN (FIELDS_LEN + 4)
+
+#define STREAM_PERIODS 7
+/* Part of a period between the snapshots of different servers: a minute. */
+#define STAGGER_PART 1440
+#define STAGGER_STEPS 7
+/* A restart before the plan is saved only loses this much time. */
+#define SAVE_DELAY_MS 60000
+#define RETRY_NS UINT64_C(60000000000)
+#define STEP_POLL_NS UINT64_C(1000000000)
+
+/* ---- the plan ------------------------------------------------------------ */
+
+static bool
+is_enabled(const struct host *h)
+{
+	return h->opt.clean_ms != 0 && h->ops->last_deleted != NULL &&
+	       h->env.snapshot_start != NULL &&
+	       (h->opt.snapshot_bytes != 0 || h->opt.snapshot_entries != 0);
+}
+
+static uint64_t
+get_period_ms(const struct host *h)
+{
+	return MAX(h->opt.clean_ms, retains(h) ? 0 : h->opt.history_ns / MS_NS);
+}
+
+static uint64_t
+get_begin_ms(const struct host *h)
+{
+	return h->records.erase.plan.new_ms + get_period_ms(h) +
+	       h->opt.id % STAGGER_STEPS * (h->opt.clean_ms / STAGGER_PART);
+}
+
+static uint64_t
+get_cut_ms(const struct host *h)
+{
+	return h->records.erase.plan.begun_ms +
+	       get_period_ms(h) * (retains(h) ? STREAM_PERIODS : 1);
+}
+
+static void
+add_deletion(struct erase_plan *p, uint64_t last, uint64_t wall_ms)
+{
+	if (p->new_ms == 0 || wall_ms < p->new_ms)
+		p->new_ms = MAX(wall_ms, 1);
+	p->new_last = MAX(p->new_last, last);
+}
+
+static void
+update_plan(struct host *h)
+{
+	struct erase *e = &h->records.erase;
+	const uint64_t last = MAX(h->ops->last_deleted(h->fsm), e->unseen);
+
+	if (last > e->seen)
+		add_deletion(&e->plan, last, h->now.wall_ms);
+	e->seen = MAX(e->seen, last);
+	/* Someone has corrected a clock that was far ahead. */
+	if (e->plan.new_ms > h->now.wall_ms + h->opt.clean_ms)
+		e->plan.new_ms = MAX(h->now.wall_ms, 1);
+	if (e->plan.begun_ms > h->now.wall_ms + h->opt.clean_ms)
+		e->plan.begun_ms = MAX(h->now.wall_ms, 1);
+}
+
+static int
+read_plan(struct disk *disk, struct erase_plan *out)
+{
+	uint8_t *data;
+	size_t len;
+	int error = disk_read_file(disk, PATH, FILE_LEN, &data, &len);
+
+	if (error < 0)
+		return error;
+	if (len != FILE_LEN ||
+	    get_le32(data + FIELDS_LEN) != crc32c(0, data, FIELDS_LEN))
+		error = -EBADMSG;
+	else
+		*out = (struct erase_plan){.new_ms = get_le64(data),
+		    .new_last = get_le64(data + 8),
+		    .begun_ms = get_le64(data + 16),
+		    .last = get_le64(data + 24),
+		    .end = get_le64(data + 32)};
+	free(data);
+	return error;
+}
+
+void
+erase_open(struct host *h)
+{
+	struct erase *e = &h->records.erase;
+
+	if (!is_enabled(h))
+		return;
+	e->has_file = read_plan(h->disk, &e->plan) == 0;
+	e->saved = e->plan;
+	e->saved_snapshot = h->snap->index;
+	/* An older release has taken the snapshot, or the file is lost.  Do not
+	 * copy all records of a stream group on mere suspicion. */
+	if (!e->has_file && h->records.count > 0 &&
+	    (!retains(h) || h->ops->copy->has_removed(h->fsm)))
+		add_deletion(
+		    &e->plan, h->records.held[0].file.index, h->now.wall_ms);
+}
+
+static bool
+must_save(const struct host *h)
+{
+	const struct erase *e = &h->records.erase;
+
+	if (e->is_saving || h->now.mono_ns < e->save_ns)
+		return false;
+	/* A start no longer applies the entries of a new snapshot. */
+	if (e->saved_snapshot != h->snap->index || e->unseen != 0)
+		return !e->has_file ||
+		       memcmp(&e->plan, &e->saved, sizeof(e->plan)) != 0;
+	return e->plan.begun_ms != e->saved.begun_ms ||
+	       (e->plan.new_ms != e->saved.new_ms &&
+		   h->now.wall_ms >= e->plan.new_ms + SAVE_DELAY_MS);
+}
+
+static void
+save_plan(struct host *h)
+{
+	struct erase *e = &h->records.erase;
+	struct job *j = host_new_read(h, JOB_SAVE_FILE, FILE_LEN);
+	uint8_t *data;
+
+	if (j == NULL)
+		return;
+	data = j->out->data;
+	put_le64(data, e->plan.new_ms);
+	put_le64(data + 8, e->plan.new_last);
+	put_le64(data + 16, e->plan.begun_ms);
+	put_le64(data + 24, e->plan.last);
+	put_le64(data + 32, e->plan.end);
+	put_le32(data + FIELDS_LEN, crc32c(0, data, FIELDS_LEN));
+	j->out->len = FILE_LEN;
+	(void)snprintf(j->path, sizeof(j->path), PATH);
+	e->saved = e->plan;
+	e->saved_snapshot = h->snap->index;
+	e->unseen = 0;
+	e->has_file = e->is_saving = true;
+	host_submit_job(h, j);
+}
+
+/* ---- the steps ----------------------------------------------------------- */
+
+/* Return the index of the oldest snapshot that contains an entry, or 0. */
+static uint64_t
+find_snapshot(const struct host *h, uint64_t index)
+{
+	for (unsigned i = h->records.count; i > 0; i--)
+		if (h->records.held[i - 1].file.index >= index)
+			return h->records.held[i - 1].file.index;
+	return 0;
+}
+
+/* Return true if old files may be needed for a repair. */
+static bool
+is_repairing(const struct host *h)
+{
+	const struct damage *d = &h->records.damage;
+
+	return h->log.keeps_log || h->log.damaged || d->segment != 0 ||
+	       d->planned_from != 0 || h->snap->repair_jobs > 0;
+}
+
+static void
+begin_segment(struct host *h)
+{
+	struct erase *e = &h->records.erase;
+	struct job *j;
+
+	/* A queued entry could bring deleted data into the new segment. */
+	if (h->log.next_write != NULL || !STAILQ_EMPTY(&h->log.writes.parked) ||
+	    (j = host_new_job(h, JOB_ROLL)) == NULL)
+		return;
+	j->request = 1;
+	e->step = ERASE_ROLL;
+	e->taken = e->plan.new_last;
+	e->end = h->log.last;
+	/* The last snapshot may name a deleted key.  Another one needs a later
+	 * entry, which the leader writes when it learns of `base`. */
+	if (h->ops->keys != NULL && h->ops->keys->omit_deleted(h->fsm))
+		e->base = MAX(h->snap->index,
+		    h->records.count > 0 ? h->records.held[0].file.index : 0);
+	host_submit_job(h, j);
+}
+
+static void
+await_snapshot(struct host *h)
+{
+	struct erase *e = &h->records.erase;
+	struct erase_plan *p = &e->plan;
+
+	if (h->log.stored_seq < e->seq)
+		return;
+	e->end = MIN(e->end, h->log.last); /* a leader can replace entries */
+	if (e->base != 0)
+		e->end = MAX(e->end, e->base + 1);
+	if (find_snapshot(h, e->end) == 0) {
+		if (h->applied >= e->end)
+			snapshot_take_soon(h);
+		return;
+	}
+	p->begun_ms = MAX(h->now.wall_ms, 1);
+	p->last = MIN(e->taken, e->end);
+	p->end = e->end;
+	if (p->new_last > e->taken)
+		p->new_ms = p->begun_ms;
+	else
+		p->new_ms = p->new_last = 0;
+	e->base = 0;
+	e->step = ERASE_WAIT;
+}
+
+static void
+begin_cut(struct host *h)
+{
+	struct erase *e = &h->records.erase;
+	struct job *j;
+
+	e->end = e->plan.end;
+	if (!retains(h)) {
+		e->step = ERASE_CUT;
+		return;
+	}
+	j = host_new_job(h, JOB_FIND_NEXT_SEGMENT);
+	if (j == NULL)
+		return;
+	j->stream_log = h->records.stream_log;
+	j->from = e->plan.last;
+	e->step = ERASE_LOCATE;
+	host_submit_job(h, j);
+}
+
+static void
+end_cleaning(struct erase *e)
+{
+	e->plan.begun_ms = e->plan.last = e->plan.end = e->base = 0;
+	e->step = ERASE_WAIT;
+}
+
+/* Return true if neither the log nor a snapshot begins before an index. */
+static bool
+is_cut(const struct host *h, uint64_t index)
+{
+	return h->st.first > index &&
+	       h->records.held[h->records.count - 1].file.index >= index &&
+	       (!retains(h) || h->st.durable > index);
+}
+
+static void
+continue_cut(struct host *h)
+{
+	struct erase *e = &h->records.erase;
+	const uint64_t index = find_snapshot(h, e->end);
+
+	/* The snapshot is lost, or a recovery has shortened the log. */
+	if (index == 0) {
+		add_deletion(&e->plan, e->plan.last, e->plan.begun_ms);
+		end_cleaning(e);
+		return;
+	}
+	if (is_cut(h, e->end)) {
+		/* The previous record of the start may be in an old segment. */
+		retain_repeat_start(h);
+		e->step = ERASE_COMPACT;
+		e->base = 0;
+		return;
+	}
+	e->retry_ns = h->now.mono_ns + STEP_POLL_NS;
+	if (retains(h))
+		e->base = index;
+	/* Wait for the copies, because a start cannot use an older snapshot
+	 * after the cut. */
+	if (!retains(h) ||
+	    (index <= h->st.durable && index < h->ops->log->needs(h->fsm)))
+		snapshot_drop_before(h, index);
+}
+
+/* Warn once per period while a cleaning is late. */
+static void
+warn_if_late(struct host *h)
+{
+	struct erase *e = &h->records.erase;
+
+	if (e->step == ERASE_WAIT)
+		e->warned_ms = h->now.wall_ms;
+	if (h->now.wall_ms < e->warned_ms + h->opt.clean_ms)
+		return;
+	e->warned_ms = h->now.wall_ms;
+	host_log(h, HOST_WARN, "event=erase_late group=%u index=%llu",
+	    h->group_id, (unsigned long long)e->end);
+}
+
+static void
+take_step(struct host *h)
+{
+	struct erase *e = &h->records.erase;
+
+	if (e->step == ERASE_SNAPSHOT)
+		await_snapshot(h);
+	else if (e->step == ERASE_CUT)
+		continue_cut(h);
+	else if (e->step != ERASE_WAIT)
+		return;
+	else if (e->plan.begun_ms != 0 && h->now.wall_ms >= get_cut_ms(h))
+		begin_cut(h);
+	else if (e->plan.begun_ms == 0 && e->plan.new_ms != 0 &&
+		 h->now.wall_ms >= get_begin_ms(h))
+		begin_segment(h);
+}
+
+void
+erase_turn(struct host *h)
+{
+	if (!is_enabled(h) || h->broken || h->group.is_ended ||
+	    h->log.jobs_out >= JOB_JOBS_MAX)
+		return;
+	update_plan(h);
+	warn_if_late(h);
+	if (!h->stopping && !is_repairing(h) &&
+	    h->now.mono_ns >= h->records.erase.retry_ns)
+		take_step(h);
+	if (must_save(h))
+		save_plan(h);
+	else if (!h->records.erase.is_saving &&
+		 h->now.mono_ns >= h->records.erase.save_ns)
+		h->records.erase.saved_snapshot = h->snap->index;
+}
+
+uint64_t
+erase_deadline(const struct host *h)
+{
+	const struct erase *e = &h->records.erase;
+
+	if (e->step != ERASE_WAIT)
+		return h->now.mono_ns + STEP_POLL_NS;
+	return e->plan.new_ms != 0 || e->plan.begun_ms != 0
+		   ? h->now.mono_ns + RETRY_NS
+		   : UINT64_MAX;
+}
+
+/* ---- completed jobs ------------------------------------------------------ */
+
+bool
+erase_owns_job(const struct job *j)
+{
+	return j->kind == JOB_SAVE_FILE || j->kind == JOB_FIND_NEXT_SEGMENT ||
+	       (j->kind == JOB_ROLL && j->request != 0);
+}
+
+static void
+save_done(struct host *h, struct job *j)
+{
+	struct erase *e = &h->records.erase;
+
+	blob_unref(j->out);
+	j->out = NULL;
+	e->is_saving = false;
+	if (j->error == 0)
+		return;
+	e->has_file = false;
+	e->saved_snapshot = UINT64_MAX;
+	e->save_ns = h->now.mono_ns + RETRY_NS;
+}
+
+/* Write a record, because a start ignores a segment that is still empty. */
+static void
+roll_done(struct host *h)
+{
+	records_put_number(h, RECORD_STATE, h->hard.term, h->hard.vote);
+	h->records.erase.seq = h->log.job_seq + 1;
+	h->records.erase.step = ERASE_SNAPSHOT;
+}
+
+void
+erase_job_done(struct host *h, struct job *j)
+{
+	struct erase *e = &h->records.erase;
+
+	if (j->error < 0)
+		host_log(h, HOST_WARN,
+		    "event=erase_failed group=%u error=\"%s\"", h->group_id,
+		    strerror(-j->error));
+	if (j->kind == JOB_SAVE_FILE) {
+		save_done(h, j);
+	} else if (j->error < 0) {
+		e->step = ERASE_WAIT;
+		e->retry_ns = h->now.mono_ns + RETRY_NS;
+	} else if (j->kind == JOB_ROLL) {
+		roll_done(h);
+	} else {
+		if (j->last > e->plan.last)
+			e->end = MIN(e->end, j->last - 1);
+		e->step = ERASE_CUT;
+	}
+}
+
+void
+erase_compact_done(struct host *h, const struct job *j)
+{
+	struct erase *e = &h->records.erase;
+
+	if (e->step != ERASE_COMPACT || h->log.compact.wanted)
+		return;
+	if (j->error < 0) {
+		e->step = ERASE_CUT;
+		e->retry_ns = h->now.mono_ns + RETRY_NS;
+		return;
+	}
+	retain_drop_archived(h);
+	host_log(h, HOST_INFO, "event=erased group=%u index=%llu", h->group_id,
+	    (unsigned long long)e->plan.last);
+	end_cleaning(e);
+}
