@@ -706,6 +706,23 @@ stream_due(const struct fsm *f)
 	return f->due;
 }
 
+static uint64_t
+stream_last_deleted(const struct fsm *f)
+{
+	return f->last_deleted;
+}
+
+static bool
+stream_has_removed(const struct fsm *f)
+{
+	for (uint32_t i = 0; i < f->topics; i++)
+		for (uint32_t k = 0; k < f->topic[i]->parts; k++)
+			if (f->topic[i]->part[k]->start > 0 ||
+			    f->topic[i]->part[k]->clean.pieces > 0)
+				return true;
+	return false;
+}
+
 static struct fsm_digest
 stream_digest(const struct fsm *f)
 {
@@ -799,6 +816,7 @@ static const struct fsm_copy_ops copy_ops = {
     .record_bytes = collect_record_bytes,
     .dead_bytes = collect_dead_bytes,
     .run_bytes = collect_run_bytes,
+    .has_removed = stream_has_removed,
     .last_copy = collect_last_copy,
     .put_seal = collect_put_seal,
     .begin = collect_new,
@@ -841,6 +859,7 @@ const struct fsm_ops stream_ops = {
     .save = streamsave_all,
     .load = stream_load,
     .due = stream_due,
+    .last_deleted = stream_last_deleted,
     .history = &history_ops,
     .log = &stream_log,
     .copy = &copy_ops,

@@ -171,8 +171,11 @@ streamclean_query(
 /* ---- runs ---------------------------------------------------------------- */
 
 static void
-cancel_run(struct stream_part *p)
+cancel_run(struct fsm *f, struct stream_part *p)
 {
+	/* Either the pieces or the segments that they replace are dead. */
+	if (p->run.pieces > 0)
+		stream_note_deleted(f, f->applied);
 	streamimage_pack(p->chunk);
 	free(p->run.piece);
 	p->run = (struct stream_run){.id = 0};
@@ -201,7 +204,7 @@ begin_run(struct fsm *f, struct stream_part *p, struct mp_buf *reply,
 		    "the partition has no records to compact");
 	while (n < old && offset_of(p, n) - dirty < RUN_OFFSETS)
 		n++;
-	cancel_run(p);
+	cancel_run(f, p);
 	p->run = (struct stream_run){.id = f->applied,
 	    .next = p->start,
 	    .end = offset_of(p, n),
@@ -319,7 +322,7 @@ end_run(struct fsm *f, struct stream_part *p, const struct stream_args *a,
 		p->clean.tombstones_end = a->tombstones != 0 ? p->run.end : 0;
 		p->clean.tombstones_time = f->time;
 	}
-	cancel_run(p);
+	cancel_run(f, p);
 	stream_segments_replaced(f, p);
 	return WIRE_OK;
 }
@@ -352,7 +355,7 @@ configure(struct fsm *f, const struct stream_args *a, struct wire_error *err)
 	t->is_hidden = false; /* see streamrestore_check() */
 	/* Update the order by age first, because retention uses it. */
 	for (uint32_t i = 0; i < t->parts; i++) {
-		cancel_run(t->part[i]);
+		cancel_run(f, t->part[i]);
 		stream_reset_age(f, t->part[i]);
 		stream_changed(f, t->part[i]);
 	}

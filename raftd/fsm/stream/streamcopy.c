@@ -183,8 +183,10 @@ apply_copy(struct fsm *f, struct mp_cur c)
 	if (!read_head(&c, &topic, &partition))
 		return;
 	p = stream_part(stream_topic(f, topic), partition);
-	if (p == NULL)
+	if (p == NULL) {
+		stream_note_deleted(f, f->applied);
 		return;
+	}
 	streamimage_pack(p->chunk);
 	while (streamcopy_next(&c, &o) && o.entry.index > before &&
 	       o.args.partition == partition &&
@@ -194,6 +196,7 @@ apply_copy(struct fsm *f, struct mp_cur c)
 		if (m != NULL && m->index == o.entry.index)
 			seen = (struct progress){.mark = m};
 		if (m == NULL || m != seen.mark) {
+			stream_note_deleted(f, f->applied);
 			seen.mark = NULL;
 			continue;
 		}

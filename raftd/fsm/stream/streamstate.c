@@ -316,6 +316,8 @@ part_free(struct fsm *f, struct stream_part *p)
 {
 	streamimage_pack(p->chunk);
 	streamimage_pack(p->producer_chunk);
+	if (p->marks > 0 || p->run.pieces > 0)
+		stream_note_deleted(f, f->applied);
 	while (p->producers > 0)
 		drop_oldest_producer(f, p);
 	free(p->mark_array);
@@ -598,6 +600,7 @@ drop_unused_skips(struct fsm *f, struct stream_part *p)
 	       (p->marks == dirty || p->skip[skips] < p->mark[dirty].index))
 		skips++;
 	if (skips > 0) {
+		stream_note_deleted(f, p->skip[skips - 1]);
 		p->skips -= skips;
 		memmove(p->skip, p->skip + skips, p->skips * sizeof(*p->skip));
 	}
@@ -610,6 +613,8 @@ drop_first_segment(struct fsm *f, struct stream_part *p)
 	uint64_t start;
 
 	streamimage_pack(p->chunk);
+	stream_note_deleted(
+	    f, p->mark->copy != 0 ? p->mark->copy : p->mark->last);
 	f->bytes -= first_segment_bytes(p);
 	p->gone++;
 	p->mark++;

@@ -262,8 +262,9 @@ struct fsm {
 	struct stream_ages ages;
 	/* change[i % CHANGES] is the partition changed by revision i + 1 */
 	struct stream_part *change[CHANGES];
-	uint64_t floor;	    /* changes after this revision are available */
-	uint64_t last_copy; /* index of the last valid stream.copy */
+	uint64_t floor;	       /* changes after this revision are available */
+	uint64_t last_copy;    /* index of the last valid stream.copy */
+	uint64_t last_deleted; /* see fsm_ops.last_deleted */
 	uint64_t stored_producers;  /* summed over all partitions */
 	struct stream_image *image; /* or NULL */
 	uint32_t images;	    /* number of images that have begun */
@@ -310,6 +311,14 @@ static inline bool
 stream_is_sealed(const struct fsm *f, const struct stream_mark *m)
 {
 	return m->copy != 0 || m->index < f->sealed;
+}
+
+/* Note that this entry contains records that are no longer needed. */
+static inline void
+stream_note_deleted(struct fsm *f, uint64_t index)
+{
+	if (index > f->last_deleted)
+		f->last_deleted = index;
 }
 
 /* Return true if the topic has settings that need feature level 5. */
