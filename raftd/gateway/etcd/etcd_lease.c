@@ -36,8 +36,8 @@ round_up_to_s(uint64_t ttl_ms)
 }
 
 /*
- * Convert the remaining time to whole seconds.  raftd reports the time as of
- * its last log entry, so the true value is always smaller than left_ms.
+ * Convert the remaining time to whole seconds.  Time has passed since raftd
+ * reported it, so the true value is always smaller than left_ms.
  */
 static uint64_t
 remaining_s(uint64_t left_ms)
