@@ -345,6 +345,16 @@ update_home(struct kafka *k, const struct streams *s)
 		claim(k, s, on_postponed_claim);
 }
 
+bool
+coordinator_release(struct kafka *k, const struct streams *s)
+{
+	struct home *h = home_of(k, s);
+
+	if (h->leads)
+		resign(k, h);
+	return !own_call_is_open(&h->call);
+}
+
 static void
 update_homes(struct kafka *k)
 {

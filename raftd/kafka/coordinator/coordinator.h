@@ -57,6 +57,8 @@ uint64_t coordinator_now_ms(const struct kafka *);
  * leader is unknown, assume that it has not changed until the group is lost.
  */
 bool coordinator_leads(const struct kafka *, const struct streams *);
+/* Give up a deleted stream group.  Return false while a call is open. */
+bool coordinator_release(struct kafka *, const struct streams *);
 /* Return true if this server accepts requests for a consumer group. */
 bool coordinator_is_here(const struct kafka *, struct mp_span group);
 /* Return the group, or NULL if it has no members. */

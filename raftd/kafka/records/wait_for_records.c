@@ -190,13 +190,13 @@ open_group(struct kafka *k, unsigned index)
 {
 	struct group_tails *g = &k->tails->group[index];
 
+	g->group = k->cluster.streams[index].group;
 	if (g->ends != NULL)
 		return g;
 	g->ends = ends_new();
 	if (g->ends == NULL)
 		return NULL;
 	g->kafka = k;
-	g->group = k->cluster.streams[index].group;
 	timer_init(&g->timer, &g->kafka->process, resume_polls_cb, g);
 	TAILQ_INIT(&g->refreshed);
 	return g;
@@ -324,6 +324,23 @@ tails_new(struct kafka *k)
 	if (ts != NULL)
 		ts->kafka = k;
 	return ts;
+}
+
+bool
+tails_release(struct tails *ts, unsigned index)
+{
+	struct group_tails *g = &ts->group[index];
+
+	if (g->ends == NULL)
+		return true;
+	if (g->waiting > 0 || !TAILQ_EMPTY(&g->refreshed) ||
+	    own_call_is_open(&g->poll.call) ||
+	    own_call_is_open(&g->refresh.call))
+		return false;
+	timer_stop(&g->timer);
+	ends_reset(g->ends, wake_waiters_cb, g);
+	g->ends->rev = ENDS_UNKNOWN;
+	return true;
 }
 
 void
