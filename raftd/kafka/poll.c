@@ -10,6 +10,7 @@
 #include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/records/wait_for_records.h"
 #include "raftd/kafka/send_away.h"
 
 /* only every tenth poll asks for the data that rarely changes */
@@ -152,6 +153,13 @@ poll_raftd(struct kafka *k)
 	transaction_expiry_poll(k);
 }
 
+static bool
+release_streams_cb(struct kafka *k, const struct streams *s)
+{
+	return coordinator_release(k, s) &&
+	       tails_release(k->tails, (unsigned)(s - k->cluster.streams));
+}
+
 static void
 poll_cb(void *arg)
 {
@@ -166,6 +174,7 @@ poll_open(struct kafka *k)
 	c->self = c->first_leader = -1;
 	c->began_ns = process_now(&k->process);
 	c->notes_cb = on_refreshed_notes;
+	c->release_cb = release_streams_cb;
 	mp_buf_init(&c->after);
 	c->timer = timer_new(&k->process, poll_cb, k);
 	return c->timer != NULL &&

@@ -17,6 +17,8 @@
 #include "raftd/kafka/kafka.h"
 
 #define DEAD_MS 5000 /* a server that is silent this long counts as down */
+/* Work that has begun in a group ends within this time after its deletion. */
+#define REUSE_MS (3 * OWN_CALL_MS)
 
 /* ---- names --------------------------------------------------------------- */
 
@@ -443,14 +445,40 @@ find_streams(struct cluster *c, uint32_t group)
 	return NULL;
 }
 
+static bool
+is_reusable(const struct kafka *k, const struct streams *s)
+{
+	return s->is_deleted &&
+	       process_now(&k->process) - s->deleted_ns >=
+		   REUSE_MS * TIMER_MS &&
+	       !own_call_is_open(&s->status_call) &&
+	       !own_call_is_open(&s->members_call) &&
+	       !own_call_is_open(&s->note_call);
+}
+
+/* Return an empty place for a group, or NULL. */
+static struct streams *
+take_place(struct kafka *k)
+{
+	struct cluster *c = &k->cluster;
+
+	if (c->groups < CLUSTER_STREAMS_MAX)
+		return &c->streams[c->groups++];
+	for (struct streams *s = c->streams; s < c->streams + c->groups; s++)
+		if (is_reusable(k, s) && c->release_cb(k, s)) {
+			*s = (struct streams){.group = 0};
+			return s;
+		}
+	return NULL;
+}
+
 static void
 add_streams(struct kafka *k, const struct registry_group *g)
 {
 	struct cluster *c = &k->cluster;
 	struct streams *s = find_streams(c, g->id);
 
-	if (s == NULL && c->groups < CLUSTER_STREAMS_MAX) {
-		s = &c->streams[c->groups++];
+	if (s == NULL && (s = take_place(k)) != NULL) {
 		s->group = g->id;
 		memcpy(s->name, g->name, sizeof(s->name));
 		s->born_ms = g->born;
@@ -467,9 +495,11 @@ add_streams(struct kafka *k, const struct registry_group *g)
  * from the local replica, which may not yet have a group that the leader named.
  */
 static void
-finish_registry(struct cluster *c)
+finish_registry(struct cluster *c, uint64_t now_ns)
 {
 	for (unsigned i = 0; i < c->groups; i++) {
+		if (!c->streams[i].is_deleted)
+			c->streams[i].deleted_ns = now_ns;
 		c->streams[i].is_deleted = !c->streams[i].is_listed &&
 					   c->streams[i].group <= c->last_group;
 		c->streams[i].is_listed = false;
@@ -501,7 +531,7 @@ on_registry(
 		mp_put_raw(&c->after, p.last.p, p.last.len);
 		return;
 	}
-	finish_registry(c);
+	finish_registry(c, process_now(&k->process));
 	if (is_whole && cluster_first(k) == NULL)
 		newgroup_create(k, r->result);
 }

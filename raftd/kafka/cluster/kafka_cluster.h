@@ -96,13 +96,15 @@ struct contact {
 };
 
 /*
- * A stream group.  Pointers to this struct stay valid while the process runs.
+ * A stream group.  Pointers to this struct stay valid while the process runs,
+ * but a new group can take the place of one that was deleted some time ago.
  */
 struct streams {
 	uint32_t group;
 	char name[REGISTRY_NAME_MAX + 1];
 	bool is_listed; /* found in the current pass through the registry */
 	bool is_deleted;
+	uint64_t deleted_ns;
 	bool has_replica; /* this server has a replica */
 	int32_t leader;	  /* node of the leader; -1: unknown */
 	struct contact contact;
@@ -155,6 +157,9 @@ struct cluster {
 	 * the notes of topics and transactions, so poll.c processes it. */
 	void (*notes_cb)(
 	    struct request *, struct part *, const struct client_reply *);
+	/* Resets what other modules keep for a deleted group, or returns false
+	 * if they still use it. */
+	bool (*release_cb)(struct kafka *, const struct streams *);
 };
 
 /* Return a number that grows when a topic is deleted or gets new settings. */
