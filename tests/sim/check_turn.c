@@ -105,6 +105,8 @@ apply_to_model(
 		return;
 	}
 	configs_committed(sim, i, e);
+	if (sim->phase == PHASE_QUIET)
+		return;
 	if (!sim_is_alone(sim)) {
 		report_to_owner(sim, i, term, e);
 		return;

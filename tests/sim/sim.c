@@ -18,6 +18,7 @@
 #include "tests/sim/lock_clients.h"
 #include "tests/sim/operator.h"
 #include "tests/sim/planned_faults.h"
+#include "tests/sim/quiet_days.h"
 #include "tests/sim/sim_faults.h"
 #include "tests/sim/sim_network.h"
 #include "tests/sim/sim_server.h"
@@ -261,6 +262,12 @@ has_ready_leader(struct sim *sim)
 	}
 	return config_majority(sim, &st.config, follow) &&
 	       reachable_members(sim) != 0;
+}
+
+bool
+sim_has_ready_leader(struct sim *sim)
+{
+	return has_ready_leader(sim);
 }
 
 /*
@@ -616,7 +623,8 @@ sim_step(struct sim *sim)
 	sim->now = ev.at;
 	sim->event_count++;
 	sim_trace(sim, ev.at ^ (uint64_t)ev.type << 56);
-	dispatch_event(sim, &ev);
+	if (sim->phase != PHASE_QUIET || quiet_allows(&ev))
+		dispatch_event(sim, &ev);
 	if (sim->event_count > EVENTS_MAX)
 		sim_fail(sim, "more than %llu events", EVENTS_MAX);
 	return true;
@@ -631,5 +639,7 @@ sim_run(struct sim *sim)
 		archives_check(sim);
 	if (sim->conf.streams != 0 && !sim->failed)
 		archives_check_logs(sim);
+	if (sim->conf.quiet_days != 0 && !sim->failed)
+		quiet_run(sim);
 	return sim->failed ? 1 : 0;
 }

@@ -71,6 +71,7 @@ enum phase {
 	PHASE_CONVERGE,	 /* wait until the members have the same state */
 	PHASE_REPAIR,	 /* wait until disks with bit rot are repaired */
 	PHASE_DONE,
+	PHASE_QUIET, /* see quiet_days.h */
 };
 
 struct server;
@@ -84,6 +85,7 @@ struct contenders;
 struct watches;
 struct operator;
 struct planned_faults;
+struct quiet;
 
 /*
  * A simulation of several groups (gateways/world.h) has one struct sim for each
@@ -147,6 +149,7 @@ struct sim {
 	struct lease_holders *leases;
 	struct contenders *contenders;
 	struct watches *watches;
+	struct quiet *quiet;  /* in PHASE_QUIET */
 	uint64_t clock_jumps; /* on all servers */
 	uint64_t trace;	      /* hash of all events */
 	uint64_t event_count;
@@ -165,6 +168,8 @@ void sim_free(struct sim *);
 /* Create one of several groups.  The owner runs it with sim_step(). */
 struct sim *sim_new_group(const struct swarm_options *, const struct swarm *,
     uint32_t group, const struct sim_owner *, unsigned verbose);
+/* Return true if a majority follows a leader that is ready. */
+bool sim_has_ready_leader(struct sim *);
 /* Run the next event.  Return false if there is none. */
 bool sim_step(struct sim *);
 

@@ -12,7 +12,14 @@
 
 #include "tests/sim/sim.h"
 
-enum conn_kind { CONN_CLIENT, CONN_LEASE, CONN_LOCK, CONN_WATCHER, CONN_OWNER };
+enum conn_kind {
+	CONN_CLIENT,
+	CONN_LEASE,
+	CONN_LOCK,
+	CONN_WATCHER,
+	CONN_OWNER,
+	CONN_QUIET
+};
 
 /* Return the name of a connection, or a part of a name. */
 uint64_t conn_name(enum conn_kind, unsigned number, uint32_t epoch);

@@ -20,6 +20,7 @@
 #include "tests/sim/limping.h"
 #include "tests/sim/lock_clients.h"
 #include "tests/sim/planned_faults.h"
+#include "tests/sim/quiet_days.h"
 #include "tests/sim/sim_clients.h"
 #include "tests/sim/sim_network.h"
 #include "tests/sim/sim_scrub.h"
@@ -156,7 +157,8 @@ server_send_reply(void *ctx, uint64_t client, const struct host_reply *reply)
 	struct mp_buf head;
 	unsigned count;
 
-	if (s->unchecked)
+	if (s->unchecked ||
+	    (s->sim->phase == PHASE_QUIET && conn_kind(client) != CONN_QUIET))
 		return;
 	mp_buf_init(&head);
 	count = reply_pack(reply, &head, pieces);
@@ -169,6 +171,9 @@ server_send_reply(void *ctx, uint64_t client, const struct host_reply *reply)
 		break;
 	case CONN_WATCHER:
 		watches_sim_receive(s->sim, client, pieces, count);
+		break;
+	case CONN_QUIET:
+		quiet_reply(s->sim, pieces, count);
 		break;
 	case CONN_OWNER:
 		s->sim->owner.send(s->sim->owner.ctx, client, pieces, count);
@@ -234,6 +239,8 @@ env_log(void *ctx, enum host_log_level level, const char *fields)
 		mark(MARK_JOINER_LINKED);
 	if (strncmp(fields, "event=log_base", 14) == 0)
 		mark(MARK_STREAM_BASE);
+	if (strncmp(fields, "event=erased", 12) == 0)
+		mark(MARK_ERASED);
 	if (strncmp(fields, "event=base_released", 19) == 0)
 		mark(MARK_STREAM_RELEASED);
 	if (strncmp(fields, "event=copy_failed", 17) == 0) {
@@ -701,6 +708,7 @@ set_options(const struct server *s, struct host_options *o)
 	    .wal_first_size = WAL_SEGMENT_SIZE_MIN,
 	    .snapshot_entries = c->snapshot_entries,
 	    .archive_bytes = c->archive_bytes,
+	    .clean_ms = c->clean_ms,
 	    .streams = c->streams != 0,
 	    .level_max = server_is_upgraded(s) ? FSM_LEVEL_LAST : 0,
 	    .lease_drift_ppm = (uint32_t)c->lease_drift_ppm,

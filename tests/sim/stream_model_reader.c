@@ -1,6 +1,6 @@
 /*
  * stream_model_reader.c - readers in the model of streams: their positions and
- * generations.  No run is long enough for a position to expire.
+ * generations.  Positions expire only in quiet_days.c, without the model.
  */
 #include "tests/sim/marks.h"
 #include "tests/sim/stream_state.h"

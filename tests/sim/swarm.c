@@ -11,6 +11,7 @@
 #include "tests/sim/limping.h"
 #include "tests/sim/planned_faults.h"
 #include "tests/sim/prng.h"
+#include "tests/sim/quiet_days.h"
 
 static const struct {
 	const char *name;
@@ -513,6 +514,27 @@ draw_slow_turns(struct swarm *s, const struct swarm_options *o)
 		s->slow_turn_every = ONE_OF(&p, 2, 3, 10);
 }
 
+/*
+ * In one of four runs, the servers clean their files every few seconds, among
+ * all faults.  Some other runs end with quiet weeks and the real period.
+ */
+static void
+draw_quiet(struct swarm *s, const struct swarm_options *o)
+{
+	struct prng p;
+	uint64_t n;
+
+	prng_init(&p, o->seed, PRNG_QUIET);
+	n = prng_below(&p, 4);
+	if (n == 0) {
+		s->clean_ms = ONE_OF(&p, 200, 1000, 3000);
+	} else if (n == 1 && o->profile == PROFILE_NORMAL &&
+		   s->slow_disk_us == 0 && s->slow_link_us == 0) {
+		s->clean_ms = QUIET_DAY_MS;
+		s->quiet_days = QUIET_DAYS;
+	}
+}
+
 static bool
 is_set(const struct swarm_options *o, const char *name)
 {
@@ -601,6 +623,8 @@ swarm_draw(struct swarm *s, const struct swarm_options *o)
 		world_draw_watch_knobs(s, o->seed);
 	if (o->profile == PROFILE_ADMIN)
 		admin_draw_knobs(s, o->seed);
+	if (!is_set(o, "plots"))
+		draw_quiet(s, o);
 	draw_limp(s, o);
 	apply_overrides(s, o);
 	if (s->streams != 0)
