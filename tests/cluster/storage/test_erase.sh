@@ -1,0 +1,64 @@
+#!/bin/sh
+# test_erase.sh: deleted keys, expired records and deleted topics leave the
+# files of three quiet servers and new backups in the stated times.
+# long: 16 days pass on a moved clock
+. "$(dirname "$0")/../lib.sh"
+. "$top/tests/common/moved_clock.sh"
+
+lab -n 3 -- --wal-segment 1M
+ok "a stream group is added" raftctl -t 30s group add --streams visits
+ok "it becomes healthy" raftctl -t 30s -g visits wait healthy
+visits() {
+	raftctl -t 20m -g visits "$@"
+}
+has() { # TEXT
+	grep -Rq "$1" "$RAFT_LAB"/[123]/
+}
+lacks() { # TEXT
+	! has "$1"
+}
+# Timers of seconds end the cleaning, and they follow the moved clock, too.
+is_erased() { # TEXT
+	pass_time 1m
+	lacks "$1"
+}
+restart() { # ID
+	raftlab stop "$1" && raftlab start "$1" && pass_time 0s
+}
+
+{
+	raftctl put kept value && raftctl put key-of-alice value-of-alice &&
+	    raftctl del key-of-alice && visits append kept first &&
+	    visits append short record-of-bob && visits topic set --keep 1h short &&
+	    visits append gone record-of-carol && visits topic rm gone &&
+	    visits append kept second
+} >/dev/null
+is "the data is written and deleted" $? 0
+long_timeouts
+ok "the files have the deleted key" has of-alice
+ok "the files have the deleted record" has of-carol
+
+pass_time 25h
+for id in 1 2 3; do
+	restart $id
+done
+pass_time 24h
+ok "the key is gone after two days" wait_for 20 is_erased of-alice
+
+# Each replica takes its snapshots at other indexes than the leader.
+visits append kept third >/dev/null
+for id in 1 2 3; do
+	pass_time 4d
+	restart $id
+done
+ok "the expired record is gone after 14 days" wait_for 20 is_erased of-bob
+ok "the deleted topic is gone, too" wait_for 20 is_erased of-carol
+ok "a new backup is saved" raftsnap save --streams "$T/backup"
+ok "it has the live records" grep -Rq third "$T/backup"
+is "it lacks the deleted ones" "$(grep -Rl record-of "$T/backup")" ""
+is "the live records remain" "$(visits tail -n 9 kept | tr '\n' ' ')" \
+    "first second third "
+is "the live key remains" "$(raftctl -t 20m get kept)" value
+is "no cleaning has failed" \
+    "$(raftlab logs | grep -c 'event=\(erase_[fl]\|copy_failed\)')" 0
+end

@@ -1,0 +1,423 @@
+/*
+ * test_erase_deleted.c - when deleted data leaves the files and the memory of a
+ * quiet server, and that nothing else does.
+ */
+#define MEM_FILES_MAX 1024
+
+#include "raftd/host/snapshots/state.h"
+#include "tests/common/suite.h"
+#include "tests/unit/host/quiethelp.h"
+
+#define SECRET "a-personal-secret"
+#define OLD_LEVEL 13 /* of stream groups in upgraded clusters */
+/* The delays that raftkit-guarantees(7) states, in hours. */
+#define KEY_HOURS (2 * 24 + 1)
+#define RECORD_HOURS (14 * 24 + 1)
+
+static uint64_t copied, warnings;
+
+static void
+count_events(void *ctx, enum host_log_level severity, const char *fields)
+{
+	(void)ctx;
+	warnings += severity <= HOST_WARN;
+	if (strncmp(fields, "event=copy ", 11) == 0)
+		copied += strtoull(strstr(fields, "bytes=") + 6, NULL, 10);
+}
+
+static void
+start_group(bool streams)
+{
+	set_options(streams ? OLD_LEVEL : FSM_LEVEL_YEARS, streams);
+	start_quiet();
+	copied = warnings = 0;
+}
+
+static int
+search_snapshot(void *found, struct snap_reader *r)
+{
+	static uint8_t buf[1 << 20];
+	size_t len = 0;
+	int64_t n;
+
+	while ((n = snap_read_some(r, buf + len, sizeof(buf) - len)) > 0)
+		len += (size_t)n;
+	*(bool *)found |= memmem(buf, len, SECRET, strlen(SECRET)) != NULL;
+	return (int)n;
+}
+
+/* Return true if a file whose path begins with `prefix` has the secret. */
+static bool
+has_secret(const char *prefix)
+{
+	bool found = false;
+
+	for (unsigned i = 0; i < MEM_FILES_MAX; i++) {
+		const struct mem_name *n = &mem->name[i];
+		const struct mem_file *f = &mem->file[n->file];
+
+		if (!n->used || n->is_dir || f->size == 0 ||
+		    strncmp(n->path, prefix, strlen(prefix)) != 0)
+			continue;
+		found |=
+		    memmem(f->data, f->size, SECRET, strlen(SECRET)) != NULL;
+		if (strstr(n->path, "snap/") != NULL)
+			ck_assert_int_eq(
+			    snap_load(&server.disk, n->path, search_snapshot,
+				&found, NULL, NULL, NULL),
+			    0);
+	}
+	return found;
+}
+
+/* Let time pass, with a crash after each `hours_up`. */
+static void
+pass_with_crashes(uint64_t hours, uint64_t hours_up)
+{
+	for (; hours > hours_up; hours -= hours_up) {
+		pass_hours(hours_up);
+		crash_and_start();
+	}
+	pass_hours(hours);
+}
+
+/* The tests run without crashes, with daily ones, and with frequent ones. */
+static const uint64_t hours_up[] = {UINT64_MAX, 24, 5};
+
+static void
+check_no_writes(uint64_t hours)
+{
+	const size_t before = mem->ops;
+
+	mem->recording = true;
+	pass_ms(hours * HOUR_MS, HOUR_MS);
+	mem->recording = false;
+	ck_assert_uint_eq(mem->ops, before);
+}
+
+/* ---- keys ---------------------------------------------------------------- */
+
+static void
+put_and_delete(void)
+{
+	must(&anyone, "put", "[`kept`,`value`]");
+	must(&anyone, "put", "[`k`,`" SECRET "`]");
+	must(&anyone, "snapshot", "[]");
+	must(&anyone, "delete", "[`k`]");
+	ck_assert(has_secret("snap/"));
+}
+
+static void
+check_kept_key(void)
+{
+	crash_and_start();
+	must(&anyone, "get", "[`kept`]");
+	ck_assert(last_reply_has("value"));
+}
+
+START_TEST(test_deleted_key_leaves_the_files_in_two_days)
+{
+	start_group(false);
+	put_and_delete();
+	pass_with_crashes(KEY_HOURS, hours_up[_i]);
+	ck_assert(!has_secret(""));
+	ck_assert_uint_eq(warnings, 0);
+	check_kept_key();
+	check_no_writes(20 * 24);
+}
+END_TEST
+
+START_TEST(test_replaced_value_leaves_a_busy_log)
+{
+	start_group(false);
+	must(&anyone, "put", "[`other`,`0`]");
+	must(&anyone, "put", "[`k`,`" SECRET "`]");
+	must(&anyone, "put", "[`other`,`1`]");
+	pass_hours(25); /* the next change comes just after a snapshot */
+	must(&anyone, "put", "[`k`,`new`]");
+	for (int hour = 0; hour < KEY_HOURS; hour++) {
+		must(&anyone, "incr", "[`other`,1]");
+		pass_hours(1);
+	}
+	ck_assert(!has_secret(""));
+}
+END_TEST
+
+/* A start applies only the entries after the newest snapshot. */
+START_TEST(test_deletion_before_a_snapshot_survives_a_restart)
+{
+	start_group(false);
+	put_and_delete();
+	must(&anyone, "snapshot", "[]");
+	crash_and_start();
+	pass_hours(KEY_HOURS);
+	ck_assert(!has_secret(""));
+}
+END_TEST
+
+/* A snapshot names the keys that its last revision has deleted. */
+START_TEST(test_name_of_a_deleted_key_leaves_the_files)
+{
+	start_group(false);
+	must(&anyone, "put", "[`" SECRET "`,`v`]");
+	must(&anyone, "delete", "[`" SECRET "`]");
+	if (_i == 1)
+		must(&anyone, "compact", "[]");
+	pass_with_crashes(KEY_HOURS, 24);
+	ck_assert(!has_secret(""));
+	check_no_writes(20 * 24);
+}
+END_TEST
+
+START_TEST(test_files_of_an_older_release_are_cleaned)
+{
+	set_options(FSM_LEVEL_YEARS, false);
+	options.clean_ms = 0;
+	start_quiet();
+	put_and_delete();
+	must(&anyone, "snapshot", "[]");
+	options.clean_ms = DAY_MS;
+	crash_and_start();
+	pass_hours(KEY_HOURS);
+	ck_assert(!has_secret(""));
+}
+END_TEST
+
+START_TEST(test_log_stays_for_a_day_and_for_the_history)
+{
+	const uint64_t days = _i == 0 ? 1 : 5;
+
+	set_options(FSM_LEVEL_YEARS, false);
+	if (days > 1)
+		options.history_ns = days * DAY_MS * MS_NS;
+	start_quiet();
+	put_and_delete();
+	pass_hours(days * 24 - 1);
+	crash_and_start();
+	ck_assert_uint_eq(server.host->records.count, 1);
+	pass_hours(days * 24);
+	ck_assert(has_secret("wal/") && has_secret("snap/"));
+	pass_hours(2);
+	ck_assert(!has_secret(""));
+}
+END_TEST
+
+START_TEST(test_archive_keeps_the_old_files)
+{
+	set_options(FSM_LEVEL_YEARS, false);
+	options.archive_bytes = 1u << 30;
+	start_quiet();
+	put_and_delete();
+	pass_hours(KEY_HOURS);
+	ck_assert(!has_secret("wal/") && !has_secret("snap/"));
+	ck_assert(has_secret("archive/wal/") && has_secret("archive/snap/"));
+}
+END_TEST
+
+START_TEST(test_server_without_snapshots_cleans_nothing)
+{
+	set_options(FSM_LEVEL_YEARS, false);
+	options.snapshot_bytes = 0;
+	start_quiet();
+	put_and_delete();
+	run_turns(TURNS);
+	check_no_writes(10 * 24);
+}
+END_TEST
+
+START_TEST(test_group_without_deletions_writes_nothing)
+{
+	start_group(_i == 1);
+	for (int i = 0; i < 3; i++) {
+		must(&anyone, "append", "[`t`,[`v`]]");
+		must(&anyone, "snapshot", "[]");
+	}
+	run_turns(TURNS);
+	check_no_writes(20 * 24);
+	crash_and_start();
+	check_no_writes(20 * 24);
+}
+END_TEST
+
+START_TEST(test_history_shrinks_without_entries)
+{
+	static char params[100 * 1024];
+	const struct fsm_watch_ops *w = kv_ops.watch;
+
+	set_options(FSM_LEVEL_YEARS, false);
+	options.history_ns = 3 * HOUR_MS * MS_NS;
+	options.wal_segment_size = 4u << 20;
+	start_quiet();
+	(void)snprintf(params, sizeof(params), "[`k`,`%0100000d`]", 0);
+	for (int i = 0; i < 250; i++)
+		must(&anyone, "put", params);
+	pass_hours(2);
+	ck_assert_uint_gt(w->bytes(server.host->fsm), 24000000);
+	pass_hours(3);
+	ck_assert_uint_le(w->bytes(server.host->fsm), KV_HISTORY_BYTES_MAX);
+}
+END_TEST
+
+/* ---- records ------------------------------------------------------------- */
+
+static void
+append_around_secret(const char *settings)
+{
+	must(&anyone, "append", "[`kept`,[`first`]]");
+	must(&anyone, "stream.create", format("[`t`,[0],%s]", settings));
+	must(&anyone, "append", "[`t`,[`" SECRET "`]]");
+	must(&anyone, "append", "[`kept`,[`second`]]");
+}
+
+static void
+check_erased_record(uint64_t up)
+{
+	ck_assert(has_secret(""));
+	pass_with_crashes(RECORD_HOURS, up);
+	ck_assert(!has_secret(""));
+	ck_assert_uint_eq(warnings, 0);
+	crash_and_start();
+	must(&anyone, "stream.read", "[`kept`,0,0]");
+	ck_assert(last_reply_has("first") && last_reply_has("second"));
+	check_no_writes(20 * 24);
+}
+
+START_TEST(test_expired_record_leaves_the_files_in_two_weeks)
+{
+	start_group(true);
+	append_around_secret("{'retention_ms':3600000}");
+	pass_hours(1);
+	check_erased_record(hours_up[_i]);
+}
+END_TEST
+
+START_TEST(test_deleted_topic_leaves_the_files_in_two_weeks)
+{
+	start_group(true);
+	append_around_secret("{}");
+	must(&anyone, "stream.delete", "[`t`]");
+	must(&anyone, "compact", "[]");
+	check_erased_record(hours_up[_i]);
+}
+END_TEST
+
+/* The earlier deletion has just begun a cleaning, and copies the secret. */
+START_TEST(test_deletion_waits_for_one_cleaning_at_most)
+{
+	start_group(true);
+	append_around_secret("{}");
+	must(&anyone, "append", "[`early`,[`v`]]");
+	must(&anyone, "stream.delete", "[`early`]");
+	pass_hours(_i == 0 ? 25 : 9 * 24);
+	must(&anyone, "stream.trim", "[`t`,0,1]");
+	check_erased_record(24);
+}
+END_TEST
+
+START_TEST(test_compacted_record_leaves_the_files_in_two_weeks)
+{
+	uint64_t run;
+
+	start_group(true);
+	append_around_secret("{'cleanup':1}");
+	must(&anyone, "append", "[`t`,[`newer`]]");
+	must(&anyone, "stream.clean", "[`t`,0]");
+	run = server.host->applied;
+	must(&anyone, "stream.rewrite",
+	    format("[`t`,0,1,`newer`,{'run':%llu,'count':1}]",
+		(unsigned long long)run));
+	must(&anyone, "stream.replace",
+	    format("[`t`,0,{'run':%llu,'pieces':1}]", (unsigned long long)run));
+	check_erased_record(24);
+}
+END_TEST
+
+START_TEST(test_last_record_of_a_group_leaves_the_files)
+{
+	start_group(true);
+	must(&anyone, "append", "[`t`,[`" SECRET "`]]");
+	must(&anyone, "stream.delete", "[`t`]");
+	pass_hours(RECORD_HOURS);
+	ck_assert(!has_secret(""));
+	crash_and_start();
+	check_no_writes(20 * 24);
+}
+END_TEST
+
+/* The oldest records expire by themselves, so copies would be wasted. */
+START_TEST(test_steady_retention_needs_few_copies)
+{
+	static char params[21000];
+	const unsigned hours = 60 * 24;
+
+	set_options(OLD_LEVEL, true);
+	options.snapshot_bytes = 1u << 20;
+	options.wal_segment_size = 256 * 1024;
+	start_quiet();
+	copied = 0;
+	must(&anyone, "stream.create", "[`t`,[0],{'retention_ms':2592000000}]");
+	must(&anyone, "append", "[`t`,[`" SECRET "`]]");
+	(void)snprintf(params, sizeof(params), "[`t`,[`%020000d`]]", 0);
+	for (unsigned hour = 0; hour < hours; hour++) {
+		must(&anyone, "append", params);
+		pass_ms(HOUR_MS, HOUR_MS);
+		if (hour == 31 * 24 + RECORD_HOURS)
+			ck_assert(!has_secret(""));
+	}
+	ck_assert_uint_lt(copied, hours * 20000 / 10);
+}
+END_TEST
+
+START_TEST(test_cleaning_without_room_for_copies_warns_and_waits)
+{
+	start_group(true);
+	append_around_secret("{}");
+	must(&anyone, "stream.delete", "[`t`]");
+	pass_hours(7 * 24);
+	host_set_space(server.host, 100, 10);
+	pass_hours(3 * 24);
+	ck_assert_uint_eq(copied, 0);
+	ck_assert_uint_gt(warnings, 0);
+	host_set_space(server.host, 1u << 30, 10);
+	pass_hours(2);
+	ck_assert(!has_secret(""));
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("erase_deleted");
+	TCase *t = tcase_create("erase_deleted");
+
+	event_cb = count_events;
+	tcase_set_timeout(t, 60);
+	tcase_add_checked_fixture(t, NULL, stop_server);
+	tcase_add_loop_test(
+	    t, test_deleted_key_leaves_the_files_in_two_days, 0, 3);
+	tcase_add_test(t, test_replaced_value_leaves_a_busy_log);
+	tcase_add_test(t, test_deletion_before_a_snapshot_survives_a_restart);
+	tcase_add_loop_test(
+	    t, test_name_of_a_deleted_key_leaves_the_files, 0, 2);
+	tcase_add_test(t, test_files_of_an_older_release_are_cleaned);
+	tcase_add_loop_test(
+	    t, test_log_stays_for_a_day_and_for_the_history, 0, 2);
+	tcase_add_test(t, test_archive_keeps_the_old_files);
+	tcase_add_test(t, test_server_without_snapshots_cleans_nothing);
+	tcase_add_loop_test(
+	    t, test_group_without_deletions_writes_nothing, 0, 2);
+	tcase_add_test(t, test_history_shrinks_without_entries);
+	tcase_add_loop_test(
+	    t, test_expired_record_leaves_the_files_in_two_weeks, 0, 3);
+	tcase_add_loop_test(
+	    t, test_deleted_topic_leaves_the_files_in_two_weeks, 0, 3);
+	tcase_add_loop_test(
+	    t, test_deletion_waits_for_one_cleaning_at_most, 0, 2);
+	tcase_add_test(t, test_compacted_record_leaves_the_files_in_two_weeks);
+	tcase_add_test(t, test_last_record_of_a_group_leaves_the_files);
+	tcase_add_test(t, test_steady_retention_needs_few_copies);
+	tcase_add_test(
+	    t, test_cleaning_without_room_for_copies_warns_and_waits);
+	suite_add_tcase(s, t);
+	return run_suite(s);
+}
