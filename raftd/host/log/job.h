@@ -87,7 +87,7 @@ enum job_kind {
 	 * exist. */
 	JOB_SNAP_FIND_LOST,
 	JOB_PROBE,     /* wait until the file system accepts changes */
-	JOB_SAVE_FILE, /* replace the small file `path` with the bytes of `out` */
+	JOB_SAVE_FILE, /* replace the small file `path` with `out` */
 	/* Set `last` to the first entry of the segments after the one with
 	 * entry `from`, or to 0. */
 	JOB_FIND_NEXT_SEGMENT,
@@ -149,7 +149,8 @@ struct job {
 	uint64_t key;			   /* READ_KEY */
 	/* READ_KEY: fail with -EMSGSIZE if the first entry is longer */
 	size_t len_max;
-	/* READ: ID of a client's request; 0: for a peer.  ROLL: 0 in a repair. */
+	/* READ: ID of a client's request; 0: for a peer.  ROLL: 0 in a
+	 * repair. */
 	uint64_t request;
 	char path[SNAP_PATH_LEN];
 	/* SNAP_FINISH: the expected group, cluster, index and term.  The job

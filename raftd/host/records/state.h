@@ -134,8 +134,8 @@ struct erase {
 	uint64_t unseen; /* index of a snapshot that has replaced the log */
 	uint64_t taken;	 /* plan.new_last when the new segment was requested */
 	uint64_t end;	 /* last entry of the segments that the step is for */
-	/* The replica needs an entry after this index, or 0.  In a stream group,
-	 * the snapshot at this index must also become the base. */
+	/* The replica needs an entry after this index, or 0.  In a stream
+	 * group, the snapshot at this index must also become the base. */
 	uint64_t base;
 	uint64_t retry_ns, save_ns; /* earliest time after a failure */
 	uint64_t seq;		    /* of the first write to the new segment */

@@ -29,7 +29,8 @@ restart() { # ID
 {
 	raftctl put kept value && raftctl put key-of-alice value-of-alice &&
 	    raftctl del key-of-alice && visits append kept first &&
-	    visits append short record-of-bob && visits topic set --keep 1h short &&
+	    visits append short record-of-bob &&
+	    visits topic set --keep 1h short &&
 	    visits append gone record-of-carol && visits topic rm gone &&
 	    visits append kept second
 } >/dev/null
