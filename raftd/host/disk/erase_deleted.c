@@ -11,7 +11,7 @@
 #include <sys/param.h>
 
 #include "raftd/host/log/log.h"
-#include "raftd/host/records/retains.h"
+#include "raftd/host/records/erase_records.h"
 #include "raftd/host/snapshots/snapshots.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/file/crc32c.h"
@@ -20,7 +20,6 @@
 #define FIELDS_LEN 40
 #define FILE_LEN (FIELDS_LEN + 4)
 
-#define STREAM_PERIODS 7
 /* Part of a period between the snapshots of different servers: a minute. */
 #define STAGGER_PART 1440
 #define STAGGER_STEPS 7
@@ -42,7 +41,8 @@ is_enabled(const struct host *h)
 static uint64_t
 get_period_ms(const struct host *h)
 {
-	return MAX(h->opt.clean_ms, retains(h) ? 0 : h->opt.history_ns / MS_NS);
+	return MAX(h->opt.clean_ms,
+	    h->ops->watch != NULL ? h->opt.history_ns / MS_NS : 0);
 }
 
 static uint64_t
@@ -56,7 +56,7 @@ static uint64_t
 get_cut_ms(const struct host *h)
 {
 	return h->records.erase.plan.begun_ms +
-	       get_period_ms(h) * (retains(h) ? STREAM_PERIODS : 1);
+	       get_period_ms(h) * retain_erase_periods(h);
 }
 
 static void
@@ -115,10 +115,9 @@ erase_open(struct host *h)
 	e->has_file = read_plan(h->disk, &e->plan) == 0;
 	e->saved = e->plan;
 	e->saved_snapshot = h->snap->index;
-	/* An older release has taken the snapshot, or the file is lost.  Do not
-	 * copy all records of a stream group on mere suspicion. */
+	/* An older release has taken the snapshot, or the file is lost. */
 	if (!e->has_file && h->records.count > 0 &&
-	    (!retains(h) || h->ops->copy->has_removed(h->fsm)))
+	    retain_suspects_deletions(h))
 		add_deletion(
 		    &e->plan, h->records.held[0].file.index, h->now.wall_ms);
 }
@@ -239,20 +238,10 @@ static void
 begin_cut(struct host *h)
 {
 	struct erase *e = &h->records.erase;
-	struct job *j;
 
 	e->end = e->plan.end;
-	if (!retains(h)) {
-		e->step = ERASE_CUT;
-		return;
-	}
-	j = host_new_job(h, JOB_FIND_NEXT_SEGMENT);
-	if (j == NULL)
-		return;
-	j->stream_log = h->records.stream_log;
-	j->from = e->plan.last;
-	e->step = ERASE_LOCATE;
-	host_submit_job(h, j);
+	e->step =
+	    retain_search_segment(h, e->plan.last) ? ERASE_LOCATE : ERASE_CUT;
 }
 
 static void
@@ -266,9 +255,8 @@ end_cleaning(struct erase *e)
 static bool
 is_cut(const struct host *h, uint64_t index)
 {
-	return h->st.first > index &&
-	       h->records.held[h->records.count - 1].file.index >= index &&
-	       (!retains(h) || h->st.durable > index);
+	return retain_has_cut(h, index) &&
+	       h->records.held[h->records.count - 1].file.index >= index;
 }
 
 static void
@@ -291,12 +279,7 @@ continue_cut(struct host *h)
 		return;
 	}
 	e->retry_ns = h->now.mono_ns + STEP_POLL_NS;
-	if (retains(h))
-		e->base = index;
-	/* Wait for the copies, because a start cannot use an older snapshot
-	 * after the cut. */
-	if (!retains(h) ||
-	    (index <= h->st.durable && index < h->ops->log->needs(h->fsm)))
+	if (retain_prepare_cut(h, index))
 		snapshot_drop_before(h, index);
 }
 
