@@ -41,6 +41,7 @@ extern const struct api_handler describe_groups_handler;
 extern const struct api_handler list_groups_handler;
 extern const struct api_handler delete_groups_handler;
 extern const struct api_handler consumer_group_heartbeat_handler;
+extern const struct api_handler consumer_group_describe_handler;
 
 /* cluster/ */
 extern const struct api_handler describe_cluster_handler;
@@ -364,11 +365,18 @@ const struct api api_table[] = {
 	.compact_from = COMPACT_ALWAYS,
 	.handler = &list_transactions_handler},
     {.name = "ConsumerGroupHeartbeat",
-	.needs = NEEDS_NOTHING,
+	.needs = NEEDS_JOIN_GROUP | NEEDS_READ_TOPIC,
 	.key = 68,
 	.version_max = 1,
 	.compact_from = COMPACT_ALWAYS,
+	.names_group = true,
 	.handler = &consumer_group_heartbeat_handler},
+    {.name = "ConsumerGroupDescribe",
+	.needs = NEEDS_JOIN_GROUP,
+	.key = 69,
+	.version_max = 1,
+	.compact_from = COMPACT_ALWAYS,
+	.handler = &consumer_group_describe_handler},
     {.name = NULL},
 };
 

@@ -339,8 +339,10 @@ start_gateway(void)
 	kafka.cluster.level = s->level = FSM_LEVEL_TRANSACTIONS;
 	kafka.cluster.broker[0] = (struct broker){
 	    .node = 1, .host = "h", .port = 1, .is_up = true, .is_voter = true};
-	/* Requests about consumer groups wait until the groups are loaded. */
-	for (int i = 0; !coordinator_is_here(&kafka, mp_span("g", 1)); i++) {
+	/* Requests about consumer groups wait for the groups and topics. */
+	for (int i = 0; !coordinator_is_here(&kafka, mp_span("g", 1)) ||
+			!coordinator_catalog(&kafka)->is_ready;
+	     i++) {
 		assert(i < 1000);
 		(void)event_base_loop(os_of(&kafka.process)->base, EVLOOP_ONCE);
 	}

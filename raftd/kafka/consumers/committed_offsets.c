@@ -15,6 +15,7 @@
 #include "raftd/kafka/consumers/reader_names.h"
 #include "raftd/kafka/coordinator/consumer_group.h"
 #include "raftd/kafka/coordinator/coordinator.h"
+#include "raftd/kafka/coordinator/partition_owners.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/records/leader_epochs.h"
 
@@ -391,8 +392,9 @@ read_fetched_group(struct request *r)
 	r->parts = 0;
 	r->error = KAFKA_NONE;
 	r->group = field_name(r);
+	/* Skip the member and its epoch: any client may read the offsets. */
 	if (r->version >= 9) {
-		(void)field_text(r); /* member and its epoch, for KIP-848 */
+		(void)field_text(r);
 		(void)kt_i32(&r->reader);
 	}
 	r->wants_all = r->version >= 2 && field_peek_count(r) == -1;
@@ -565,10 +567,14 @@ subscribes(struct mp_span metadata, struct mp_span topic)
 static bool
 is_subscribed(const struct group *g, struct mp_span topic)
 {
+	const struct owned_topic *t =
+	    g->owners != NULL ? owners_find_topic(g->owners, topic) : NULL;
 	const struct member *m;
 
-	if (g->protocol.len == 0)
+	if (g->owners != NULL ? g->owners->version == 0 : g->protocol.len == 0)
 		return true; /* the topics are not known yet */
+	if (t != NULL && owners_has_subscribers(t))
+		return true; /* a pattern may match it */
 	TAILQ_FOREACH (m, &g->members, link)
 		if (subscribes(member_metadata(g, m), topic))
 			return true;

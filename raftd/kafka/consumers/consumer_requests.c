@@ -39,15 +39,14 @@ put_members(struct request *r, const struct group *g)
 }
 
 static void
-put_protocol(struct request *r, const struct group *g)
+put_protocol(struct request *r, const struct group *g, const struct member *m)
 {
 	const struct mp_span none = mp_span(r->version >= 7 ? NULL : "", 0);
 
 	if (r->version >= 7)
 		field_put_text(r, &r->out,
 		    g == NULL ? none : consumer_groups_text(&g->type));
-	field_put_text(
-	    r, &r->out, g == NULL ? none : consumer_groups_text(&g->protocol));
+	field_put_text(r, &r->out, g == NULL ? none : member_protocol(g, m));
 }
 
 static void
@@ -66,8 +65,8 @@ respond_join_group(void *waiter, enum kafka_error error, const struct group *g,
 	leads = m != NULL && kt_equal(id, leader);
 	request_put_throttle_time(r, 2);
 	kt_put_i16(&r->out, (int16_t)error);
-	kt_put_i32(&r->out, g == NULL ? -1 : g->generation);
-	put_protocol(r, g);
+	kt_put_i32(&r->out, g == NULL ? -1 : member_generation(g, m));
+	put_protocol(r, g, m);
 	field_put_text(r, &r->out, leader);
 	if (r->version >= SKIP_SINCE)
 		kt_put_i8(&r->out, leads && g->state == GROUP_STABLE);
@@ -80,8 +79,8 @@ respond_join_group(void *waiter, enum kafka_error error, const struct group *g,
 	request_respond(r);
 }
 
-static char *
-new_member_id(const struct request *r)
+char *
+consumer_new_id(const struct request *r)
 {
 	uint64_t random[2] = {process_now(&r->kafka->process), (uintptr_t)r};
 	struct mp_span client = r->client;
@@ -127,17 +126,9 @@ read_instance(struct request *r, int since)
 	return r->version >= since ? field_text(r) : mp_span(NULL, 0);
 }
 
-/*
- * Return true if the request must wait for offsets_check_topics().  The request
- * is still unread.
- */
-static bool
-waits_for_offsets(struct request *r)
+bool
+consumer_waits_for_offsets(struct request *r)
 {
-	const struct kt_reader unread = r->reader;
-
-	r->group = field_text(r);
-	r->reader = unread;
 	if (r->are_offsets_checked ||
 	    coordinator_find_group(r->kafka, r->group) != NULL ||
 	    rights_owns_group(r, r->group) ||
@@ -174,7 +165,7 @@ check_and_join(struct request *r, struct join *j)
 {
 	const char *host = r->queue->conn->address;
 
-	r->state = new_member_id(r);
+	r->state = consumer_new_id(r);
 	if (r->state == NULL) {
 		request_reject(r);
 		return;
@@ -209,7 +200,11 @@ join_group(struct request *r)
 static void
 join_group_start(struct request *r)
 {
-	if (waits_for_offsets(r))
+	const struct kt_reader unread = r->reader;
+
+	r->group = field_text(r);
+	r->reader = unread;
+	if (consumer_waits_for_offsets(r))
 		r->next = join_group;
 	else
 		join_group(r);
@@ -282,7 +277,7 @@ check_sync(struct request *r, const struct sync_protocol *p)
 	const struct group *g = coordinator_find_group(r->kafka, r->group);
 	enum kafka_error error = rights_check_group(r, r->group);
 
-	if (error != KAFKA_NONE || g == NULL ||
+	if (error != KAFKA_NONE || g == NULL || g->owners != NULL ||
 	    r->version < SYNC_PROTOCOL_SINCE ||
 	    (kt_equal(p->type, consumer_groups_text(&g->type)) &&
 		kt_equal(p->name, consumer_groups_text(&g->protocol))))
@@ -403,30 +398,6 @@ leave_group_start(struct request *r)
 	request_respond(r);
 }
 
-/* ---- ConsumerGroupHeartbeat ---------------------------------------------- */
-
-/*
- * Refuse consumers with group.protocol=consumer.  ApiVersions must still
- * advertise ConsumerGroupHeartbeat.  Otherwise some clients would search
- * endlessly for a server that supports it.
- */
-static void
-consumer_group_heartbeat_start(struct request *r)
-{
-	static const char why[] = "group.protocol=consumer is not supported: "
-				  "set group.protocol=classic";
-
-	request_put_throttle_time(r, 0);
-	kt_put_i16(&r->out, KAFKA_UNSUPPORTED_VERSION);
-	kt_put_compact(&r->out, mp_span(why, sizeof(why) - 1));
-	kt_put_compact(&r->out, mp_span(NULL, 0)); /* member ID */
-	kt_put_i32(&r->out, 0);			   /* member epoch */
-	kt_put_i32(&r->out, 0);			   /* heartbeat interval */
-	kt_put_i8(&r->out, -1);			   /* no partitions */
-	kt_put_tags(&r->out);
-	request_respond(r);
-}
-
 const struct consumer_groups_events consumer_responses = {
     respond_join_group, respond_sync_group};
 
@@ -448,8 +419,4 @@ const struct api_handler sync_group_handler = {
     .start = sync_group_start,
     .end_wait = sync_group_end_wait,
     .release = join_or_sync_release,
-};
-
-const struct api_handler consumer_group_heartbeat_handler = {
-    .start = consumer_group_heartbeat_start,
 };

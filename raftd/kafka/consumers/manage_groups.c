@@ -1,5 +1,5 @@
 /*
- * manage_groups.c - ListGroups, DescribeGroups and DeleteGroups.
+ * manage_groups.c - list, describe and delete consumer groups.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,12 +13,14 @@
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/consumers/group_rights.h"
+#include "raftd/kafka/consumers/heartbeat_request.h"
 #include "raftd/kafka/consumers/reader_names.h"
+#include "raftd/kafka/coordinator/assignors.h"
 #include "raftd/kafka/coordinator/consumer_group.h"
 #include "raftd/kafka/coordinator/coordinator.h"
+#include "raftd/kafka/coordinator/partition_owners.h"
 #include "raftd/kafka/kafka.h"
 
-#define CLASSIC "classic" /* type of all groups */
 #define NOT_FOUND_SINCE 6 /* of DescribeGroups, see KIP-1043 */
 
 /*
@@ -37,7 +39,7 @@ state_name(const struct group *g)
 	    [GROUP_STABLE] = "Stable",
 	};
 
-	return state[g->state];
+	return g->owners != NULL ? owners_state_name(g) : state[g->state];
 }
 
 /*
@@ -123,22 +125,28 @@ matches_filter(const struct request *r, int32_t number, const char *name)
 	return !is_any;
 }
 
+/* `g` is NULL for a group without members. */
 static void
-add_listed_group(struct request *r, struct mp_span id, struct mp_span type,
-    const char *state)
+add_listed_group(struct request *r, struct mp_span id, const struct group *g)
 {
+	const char *state = g != NULL ? state_name(g) : "Empty";
+	const char *kind =
+	    g != NULL && g->owners != NULL ? "consumer" : "classic";
 	struct group_list *l = r->state;
 
 	if (!matches_filter(r, BY_STATE, state) ||
-	    !matches_filter(r, BY_TYPE, CLASSIC))
+	    !matches_filter(r, BY_TYPE, kind))
 		return;
 	l->count++;
 	field_put_text(r, &l->groups, id);
-	field_put_text(r, &l->groups, type);
+	if (g != NULL)
+		field_put_text(r, &l->groups, consumer_groups_text(&g->type));
+	else
+		field_put_str(r, &l->groups, GROUPS_CONSUMER);
 	if (r->version >= 4)
 		field_put_str(r, &l->groups, state);
 	if (r->version >= 5)
-		field_put_str(r, &l->groups, CLASSIC);
+		field_put_str(r, &l->groups, kind);
 	field_put_end(r, &l->groups);
 }
 
@@ -229,8 +237,7 @@ add_listed_groups(struct request *r)
 	for (g = consumer_groups_first(r->kafka->groups); g != NULL;
 	     g = TAILQ_NEXT(g, link))
 		if (g->count > 0 && rights_may_join(r, g))
-			add_listed_group(r, consumer_groups_text(&g->id),
-			    consumer_groups_text(&g->type), state_name(g));
+			add_listed_group(r, consumer_groups_text(&g->id), g);
 	while (!kt_done(&names) && !names.is_bad) {
 		const struct mp_span id = group_of_reader(kt_text(&names));
 
@@ -238,8 +245,7 @@ add_listed_groups(struct request *r)
 		if (coordinator_find_group(r->kafka, id) == NULL &&
 		    (r->error == KAFKA_NONE ||
 			coordinator_is_here(r->kafka, id)))
-			add_listed_group(r, id,
-			    mp_span("consumer", strlen("consumer")), "Empty");
+			add_listed_group(r, id, NULL);
 	}
 }
 
@@ -348,6 +354,36 @@ put_host(struct request *r, const struct member *m)
 }
 
 static void
+put_assignment(struct request *r, const struct group *g, const struct member *m)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	if (m->is_kip848)
+		owners_put_classic(&b, g, m);
+	field_put_bytes(r, &r->out,
+	    consumer_groups_text(m->is_kip848 ? &b : &m->assignment));
+	r->out.failed |= b.failed;
+	mp_buf_release(&b);
+}
+
+/* Use only the names that tools for classic groups know. */
+static void
+put_state_and_protocol(struct request *r, const struct group *g)
+{
+	const char *state = state_name(g);
+
+	if (g->owners != NULL && strcmp(state, "Stable") != 0)
+		state = "CompletingRebalance";
+	field_put_str(r, &r->out, state);
+	field_put_text(r, &r->out, consumer_groups_text(&g->type));
+	if (g->owners != NULL)
+		field_put_str(r, &r->out, assignors_choose(g));
+	else
+		field_put_text(r, &r->out, consumer_groups_text(&g->protocol));
+}
+
+static void
 put_member(struct request *r, const struct group *g, const struct member *m)
 {
 	field_put_text(r, &r->out, consumer_groups_text(&m->id));
@@ -356,7 +392,7 @@ put_member(struct request *r, const struct group *g, const struct member *m)
 	field_put_text(r, &r->out, consumer_groups_text(&m->client));
 	put_host(r, m);
 	field_put_bytes(r, &r->out, member_metadata(g, m));
-	field_put_bytes(r, &r->out, consumer_groups_text(&m->assignment));
+	put_assignment(r, g, m);
 	field_put_end(r, &r->out);
 }
 
@@ -382,9 +418,7 @@ put_group(struct request *r, const struct part *p, const struct group *g)
 		field_put_str(r, &r->out, "");
 		field_put_count(r, &r->out, 0);
 	} else {
-		field_put_str(r, &r->out, state_name(g));
-		field_put_text(r, &r->out, consumer_groups_text(&g->type));
-		field_put_text(r, &r->out, consumer_groups_text(&g->protocol));
+		put_state_and_protocol(r, g);
 		field_put_count(r, &r->out, g->count);
 		TAILQ_FOREACH (m, &g->members, link)
 			put_member(r, g, m);
@@ -399,14 +433,14 @@ put_group(struct request *r, const struct part *p, const struct group *g)
  * request could produce a response that exhausts memory.
  */
 static void
-describe_groups_respond(struct request *r)
+respond_with_groups(struct request *r,
+    void (*put)(struct request *, const struct part *, const struct group *))
 {
 	struct consumer_groups *groups = r->kafka->groups;
 	uint64_t list_id = ++r->kafka->last_list_id;
 	const struct group *g;
 	struct part *p;
 
-	request_put_throttle_time(r, 1);
 	field_put_count(r, &r->out, r->parts);
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
@@ -421,10 +455,99 @@ describe_groups_respond(struct request *r)
 		if (g == NULL && p->error == KAFKA_NONE &&
 		    consumer_groups_find(groups, p->topic) != NULL)
 			p->error = KAFKA_INVALID_REQUEST;
-		put_group(r, p, g);
+		put(r, p, g);
 	}
 	field_put_end(r, &r->out);
 	request_respond(r);
+}
+
+static void
+describe_groups_respond(struct request *r)
+{
+	request_put_throttle_time(r, 1);
+	respond_with_groups(r, put_group);
+}
+
+/* ---- ConsumerGroupDescribe ----------------------------------------------- */
+
+static void
+consumer_group_describe_start(struct request *r)
+{
+	if (!request_read_list(r, 2, read_group_name))
+		return;
+	r->wants_operations = kt_i8(&r->reader) != 0;
+	(void)field_end_request(r);
+}
+
+static void
+put_subscription(
+    struct request *r, const struct group *g, const struct member *m)
+{
+	struct kt_reader f = kt_reader(member_metadata(g, m));
+	int32_t count;
+
+	(void)kt_i16(&f); /* version */
+	count = kt_count(&f, 2);
+	field_put_count(r, &r->out, count > 0 ? (uint32_t)count : 0);
+	for (; count > 0; count--) {
+		const struct mp_span name = kt_text(&f);
+
+		field_put_text(
+		    r, &r->out, name.p != NULL ? name : mp_span("", 0));
+	}
+	field_put_text(r, &r->out,
+	    mp_span(
+		m->pattern.len > 0 ? m->pattern.data : NULL, m->pattern.len));
+}
+
+static void
+put_owner(struct request *r, const struct group *g, const struct member *m)
+{
+	field_put_text(r, &r->out, consumer_groups_text(&m->id));
+	field_put_text(r, &r->out, member_instance(m));
+	field_put_text(r, &r->out,
+	    mp_span(m->rack.len > 0 ? m->rack.data : NULL, m->rack.len));
+	kt_put_i32(&r->out, m->is_away ? EPOCH_AWAY : m->epoch);
+	field_put_text(r, &r->out, consumer_groups_text(&m->client));
+	put_host(r, m);
+	put_subscription(r, g, m);
+	heartbeat_put_partitions(r, g, m, LIST_NAMES);
+	heartbeat_put_partitions(r, g, m, LIST_NAMES | LIST_TARGETS);
+	if (r->version >= 1)
+		kt_put_i8(&r->out, (int8_t)m->is_kip848);
+	field_put_end(r, &r->out);
+}
+
+/* After GROUP_ID_NOT_FOUND, clients ask again with DescribeGroups. */
+static void
+put_owners_group(struct request *r, const struct part *p, const struct group *g)
+{
+	const bool is_found = g != NULL && g->owners != NULL;
+	const bool is_missing = !is_found && p->error == KAFKA_NONE;
+	const struct member *m;
+
+	kt_put_i16(
+	    &r->out, (int16_t)(is_missing ? KAFKA_GROUP_NOT_FOUND : p->error));
+	field_put_str(r, &r->out,
+	    is_missing ? "no member uses group.protocol=consumer" : NULL);
+	field_put_text(r, &r->out, p->topic);
+	field_put_str(r, &r->out, is_found ? state_name(g) : "");
+	for (int i = 0; i < 2; i++) /* epochs of the group and its targets */
+		kt_put_i32(&r->out, is_found ? g->generation : 0);
+	field_put_str(r, &r->out, is_found ? assignors_choose(g) : "");
+	field_put_count(r, &r->out, is_found ? g->count : 0);
+	for (m = is_found ? TAILQ_FIRST(&g->members) : NULL; m != NULL;
+	     m = TAILQ_NEXT(m, link))
+		put_owner(r, g, m);
+	kt_put_i32(&r->out, r->wants_operations ? ALLOWED : INT32_MIN);
+	field_put_end(r, &r->out);
+}
+
+static void
+consumer_group_describe_respond(struct request *r)
+{
+	request_put_throttle_time(r, 0);
+	respond_with_groups(r, put_owners_group);
 }
 
 /* ---- DeleteGroups -------------------------------------------------------- */
@@ -518,6 +641,11 @@ delete_groups_respond(struct request *r)
 const struct api_handler describe_groups_handler = {
     .start = describe_groups_start,
     .respond = describe_groups_respond,
+};
+
+const struct api_handler consumer_group_describe_handler = {
+    .start = consumer_group_describe_start,
+    .respond = consumer_group_describe_respond,
 };
 
 const struct api_handler list_groups_handler = {

@@ -11,6 +11,7 @@
 #include "raftd/kafka/consumers/reader_names.h"
 #include "raftd/kafka/coordinator/consumer_group.h"
 #include "raftd/kafka/coordinator/coordinator.h"
+#include "raftd/kafka/coordinator/partition_owners.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/transactions/transaction_steps.h"
 
@@ -250,6 +251,8 @@ check_member_and_producer(struct request *r)
 	    r->instance.len > 0)
 		error = coordinator_check_commit(
 		    r->kafka, r->group, r->generation, r->member, r->instance);
+	if (t != NULL && error == KAFKA_STALE_EPOCH)
+		return KAFKA_ILLEGAL_GENERATION; /* producers know only this */
 	if (t == NULL ||
 	    (error != KAFKA_NONE && error != KAFKA_REBALANCE_IN_PROGRESS))
 		return error;
@@ -279,6 +282,51 @@ wait_for_store(struct request *r)
 	return KAFKA_NONE;
 }
 
+/* Return the member that commits if the server assigns its partitions. */
+static const struct member *
+find_owner(const struct request *r, const struct group *g)
+{
+	return g != NULL && g->owners != NULL
+		   ? consumer_groups_member(g, r->member)
+		   : NULL;
+}
+
+/*
+ * Refuse the offsets of the partitions that the member does not own.  A
+ * transaction must abort, so it gets the error for all partitions.
+ */
+static enum kafka_error
+check_partitions(struct request *r)
+{
+	const struct group *g = coordinator_find_group(r->kafka, r->group);
+	const struct member *m = find_owner(r, g);
+
+	for (uint32_t i = 0; m != NULL && i < r->parts; i++) {
+		struct part *p = &r->part[i];
+
+		if (!p->is_due ||
+		    owners_may_commit(g, m, r->generation, p->topic, p->number))
+			continue;
+		if (r->transaction != NULL)
+			return KAFKA_ILLEGAL_GENERATION;
+		p->is_due = false;
+		p->error = m->is_kip848 ? KAFKA_STALE_EPOCH
+					: KAFKA_REBALANCE_IN_PROGRESS;
+	}
+	return KAFKA_NONE;
+}
+
+/* An owner does not wait for the changes of other members. */
+static bool
+is_member_stored(const struct request *r)
+{
+	const struct group *g = coordinator_find_group(r->kafka, r->group);
+	const struct member *m = find_owner(r, g);
+
+	return m != NULL ? m->changed <= g->owners->stored
+			 : coordinator_is_stored(r->kafka, r->group);
+}
+
 /* Check the client and send its commit, with no event in between. */
 static void
 check_and_commit(struct request *r)
@@ -291,8 +339,9 @@ check_and_commit(struct request *r)
 		error = KAFKA_INVALID_COMMIT_SIZE;
 	if (error == KAFKA_NONE)
 		error = check_member_and_producer(r);
-	if (error == KAFKA_NONE && r->generation >= 0 &&
-	    !coordinator_is_stored(r->kafka, r->group))
+	if (error == KAFKA_NONE)
+		error = check_partitions(r);
+	if (error == KAFKA_NONE && r->generation >= 0 && !is_member_stored(r))
 		error = wait_for_store(r);
 	else if (error == KAFKA_NONE)
 		commit_offsets(r, on_checked_commit);

@@ -7,18 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftd/kafka/coordinator/group_parts.h"
+#include "raftd/kafka/coordinator/partition_owners.h"
 #include "raftd/kafka/protocol/kafka_types.h"
-
-#define BUCKETS 1024
-
-struct consumer_groups {
-	const struct consumer_groups_events *events;
-	LIST_HEAD(, group) bucket[BUCKETS];
-	TAILQ_HEAD(, group) list;
-	unsigned count;
-	size_t bytes;
-	int32_t floor;
-};
 
 /* ---- strings ------------------------------------------------------------- */
 
@@ -28,8 +19,8 @@ is_equal(const struct mp_buf *b, struct mp_span s)
 	return kt_equal(consumer_groups_text(b), s);
 }
 
-static void
-set_buf(struct consumer_groups *gs, struct mp_buf *b, struct mp_span s)
+void
+groups_set_buf(struct consumer_groups *gs, struct mp_buf *b, struct mp_span s)
 {
 	gs->bytes -= b->len;
 	mp_buf_reset(b);
@@ -46,19 +37,19 @@ release_buf(struct consumer_groups *gs, struct mp_buf *b)
 
 /* ---- groups and members -------------------------------------------------- */
 
-static struct group *
-find_group(const struct consumer_groups *gs, struct mp_span id)
+struct group *
+groups_find_any(const struct consumer_groups *gs, struct mp_span id)
 {
 	struct group *g;
 
-	LIST_FOREACH (g, &gs->bucket[kt_hash(id) % BUCKETS], bucket)
+	LIST_FOREACH (g, &gs->bucket[kt_hash(id) % GROUPS_BUCKETS], bucket)
 		if (is_equal(&g->id, id))
 			return g;
 	return NULL;
 }
 
-static struct group *
-group_new(struct consumer_groups *gs, struct mp_span id)
+struct group *
+groups_add(struct consumer_groups *gs, struct mp_span id)
 {
 	struct group *g;
 
@@ -73,8 +64,8 @@ group_new(struct consumer_groups *gs, struct mp_span id)
 	TAILQ_INIT(&g->members);
 	TAILQ_INIT(&g->pending);
 	g->generation = gs->floor;
-	set_buf(gs, &g->id, id);
-	LIST_INSERT_HEAD(&gs->bucket[kt_hash(id) % BUCKETS], g, bucket);
+	groups_set_buf(gs, &g->id, id);
+	LIST_INSERT_HEAD(&gs->bucket[kt_hash(id) % GROUPS_BUCKETS], g, bucket);
 	TAILQ_INSERT_TAIL(&gs->list, g, link);
 	gs->count++;
 	return g;
@@ -129,6 +120,7 @@ static void
 group_free(struct consumer_groups *gs, struct group *g)
 {
 	expire_pending(gs, g, UINT64_MAX);
+	owners_free(g);
 	LIST_REMOVE(g, bucket);
 	TAILQ_REMOVE(&gs->list, g, link);
 	gs->count--;
@@ -141,6 +133,8 @@ group_free(struct consumer_groups *gs, struct group *g)
 static void
 member_free(struct consumer_groups *gs, struct group *g, struct member *m)
 {
+	if (g->owners != NULL)
+		owners_remove_member(g, m);
 	TAILQ_REMOVE(&g->members, m, link);
 	g->count--;
 	if (g->leader == m)
@@ -152,11 +146,14 @@ member_free(struct consumer_groups *gs, struct group *g, struct member *m)
 	release_buf(gs, &m->who);
 	release_buf(gs, &m->protocols);
 	release_buf(gs, &m->assignment);
+	release_buf(gs, &m->pattern);
+	release_buf(gs, &m->rack);
 	free(m);
 }
 
-static struct member *
-member_new(struct consumer_groups *gs, struct group *g, struct mp_span id)
+struct member *
+groups_add_member(
+    struct consumer_groups *gs, struct group *g, struct mp_span id)
 {
 	struct member *m = calloc(1, sizeof(*m));
 
@@ -169,14 +166,16 @@ member_new(struct consumer_groups *gs, struct group *g, struct mp_span id)
 	mp_buf_init(&m->who);
 	mp_buf_init(&m->protocols);
 	mp_buf_init(&m->assignment);
-	set_buf(gs, &m->id, id);
+	mp_buf_init(&m->pattern);
+	mp_buf_init(&m->rack);
+	groups_set_buf(gs, &m->id, id);
 	TAILQ_INSERT_TAIL(&g->members, m, link);
 	g->count++;
 	return m;
 }
 
-static struct member *
-find_member(const struct group *g, struct mp_span id)
+struct member *
+groups_find_member(const struct group *g, struct mp_span id)
 {
 	struct member *m;
 
@@ -186,8 +185,8 @@ find_member(const struct group *g, struct mp_span id)
 	return NULL;
 }
 
-static struct member *
-find_instance(const struct group *g, struct mp_span instance)
+struct member *
+groups_find_instance(const struct group *g, struct mp_span instance)
 {
 	struct member *m;
 
@@ -222,13 +221,16 @@ static enum kafka_error
 check_member(const struct group *g, struct mp_span id, struct mp_span instance,
     int32_t generation, struct member **out)
 {
-	struct member *m = g == NULL ? NULL : find_member(g, id);
-	struct member *other = g == NULL ? NULL : find_instance(g, instance);
+	struct member *m = g == NULL ? NULL : groups_find_member(g, id);
+	struct member *other =
+	    g == NULL ? NULL : groups_find_instance(g, instance);
 
 	if (other != NULL && other != m)
 		return fence_error(other);
-	if (m == NULL || (instance.len > 0 && other == NULL))
+	if (m == NULL || m->is_kip848 || (instance.len > 0 && other == NULL))
 		return KAFKA_UNKNOWN_MEMBER;
+	if (m->epoch != 0)
+		generation = generation == m->epoch ? g->generation : -1;
 	if (generation != g->generation)
 		return KAFKA_ILLEGAL_GENERATION;
 	m->is_restored = false;
@@ -273,8 +275,9 @@ respond_generation(
 	void *waiter = m->joining;
 
 	m->joining = NULL;
-	respond_join(
-	    gs, waiter, KAFKA_NONE, g, m, consumer_groups_text(&g->leader->id));
+	respond_join(gs, waiter, KAFKA_NONE, g, m,
+	    g->leader != NULL ? consumer_groups_text(&g->leader->id)
+			      : mp_span("", 0));
 }
 
 /* ---- protocols ----------------------------------------------------------- */
@@ -299,12 +302,36 @@ supports_protocol(
 }
 
 struct mp_span
+member_protocol(const struct group *g, const struct member *m)
+{
+	struct kt_reader f = kt_reader(consumer_groups_text(&m->protocols));
+	const struct mp_span first = kt_text(&f);
+
+	if (g->owners == NULL)
+		return consumer_groups_text(&g->protocol);
+	return first.p != NULL ? first : mp_span("", 0);
+}
+
+struct mp_span
 member_metadata(const struct group *g, const struct member *m)
 {
 	struct mp_span s = {(const uint8_t *)"", 0};
 
-	(void)supports_protocol(m, consumer_groups_text(&g->protocol), &s);
+	(void)supports_protocol(m, member_protocol(g, m), &s);
 	return s;
+}
+
+struct mp_span
+member_owned(const struct group *g, const struct member *m)
+{
+	struct kt_reader f = kt_reader(member_metadata(g, m));
+	const int16_t version = kt_i16(&f);
+
+	for (int32_t n = kt_count(&f, 2); n > 0; n--)
+		(void)kt_text(&f);
+	(void)kt_bytes(&f); /* data of the assignor */
+	return mp_span(
+	    f.p, f.is_bad || version < 1 ? 0 : (size_t)(f.end - f.p));
 }
 
 /*
@@ -334,8 +361,8 @@ choose_protocol(
 }
 
 /*
- * Return true if the joining member and all other members have a protocol in
- * common.
+ * Return true if the joining member and all other classic members have a
+ * protocol in common.
  */
 static bool
 has_common_protocol(const struct group *g, const struct join *j)
@@ -348,11 +375,13 @@ has_common_protocol(const struct group *g, const struct join *j)
 		return true;
 	if (!is_equal(&g->type, j->type))
 		return false;
+	if (j->is_kip848)
+		return true;
 	for (int32_t i = 0; i < j->protocol_count; i++) {
 		name = kt_text(&f);
 		(void)kt_bytes(&f);
 		TAILQ_FOREACH (m, &g->members, link)
-			if (!is_equal(&m->id, j->member) &&
+			if (!m->is_kip848 && !is_equal(&m->id, j->member) &&
 			    (j->instance.len == 0 ||
 				!is_equal(&m->instance, j->instance)) &&
 			    !supports_protocol(m, name, NULL))
@@ -361,6 +390,88 @@ has_common_protocol(const struct group *g, const struct join *j)
 			return true;
 	}
 	return false;
+}
+
+/* ---- classic members in SERVER_ASSIGNS ----------------------------------- */
+
+void
+groups_raise_epoch(struct group *g, struct member *m)
+{
+	g->generation++;
+	m->previous_epoch = m->epoch != 0 ? m->epoch : g->generation;
+	m->epoch = g->generation;
+	owners_note_change(g, m);
+}
+
+bool
+groups_set_assignment(
+    struct consumer_groups *gs, struct group *g, struct member *m)
+{
+	gs->bytes -= m->assignment.len;
+	mp_buf_reset(&m->assignment);
+	owners_put_classic(&m->assignment, g, m);
+	gs->bytes += m->assignment.len;
+	return !m->assignment.failed;
+}
+
+void
+groups_answer_joins(struct consumer_groups *gs, struct group *g, uint64_t now)
+{
+	struct member *m;
+
+	TAILQ_FOREACH (m, &g->members, link) {
+		void *waiter = m->joining;
+		bool has_memory;
+
+		if (waiter == NULL)
+			continue;
+		respond_sync(gs, m, KAFKA_REBALANCE_IN_PROGRESS);
+		has_memory = owners_subscribe(g, m);
+		(void)owners_update(g, gs->catalog, GROUPS_REQUEST_BUDGET);
+		m->revoke_end_ms = 0;
+		(void)owners_step(g, m, OWNED_BY_NAME, member_owned(g, m), now);
+		groups_raise_epoch(g, m);
+		if (groups_set_assignment(gs, g, m) && has_memory) {
+			respond_generation(gs, g, m);
+		} else {
+			m->joining = NULL;
+			fail_join(gs, waiter, KAFKA_COORDINATOR_NOT_AVAILABLE);
+		}
+	}
+}
+
+/* Ask a classic member to join again if its partitions can change now. */
+static enum kafka_error
+check_progress(const struct group *g, struct member *m, uint64_t now)
+{
+	const enum member_progress progress = owners_progress(g, m);
+
+	if (progress != MEMBER_MUST_GIVE)
+		m->revoke_end_ms = 0;
+	else if (m->revoke_end_ms == 0)
+		m->revoke_end_ms = now + m->rebalance_ms;
+	return progress == MEMBER_MUST_GIVE || progress == MEMBER_CAN_GAIN
+		   ? KAFKA_REBALANCE_IN_PROGRESS
+		   : KAFKA_NONE;
+}
+
+/* Respond to the members that have waited for a write that has ended. */
+static void
+end_owners_store(
+    struct consumer_groups *gs, struct group *g, enum store_result result)
+{
+	struct owners *o = g->owners;
+	struct member *m;
+
+	if (result == STORE_DONE && o->storing != 0)
+		o->stored = o->storing;
+	if (result != STORE_FAILED && o->storing != 0)
+		o->released = o->storing;
+	TAILQ_FOREACH (m, &g->members, link)
+		if (m->changed <= o->released)
+			respond_sync(gs, m, KAFKA_NONE);
+		else if (result == STORE_FAILED)
+			respond_sync(gs, m, KAFKA_NOT_COORDINATOR);
 }
 
 /* ---- rebalancing --------------------------------------------------------- */
@@ -378,9 +489,10 @@ max_rebalance_ms(const struct group *g)
 	return longest;
 }
 
-static void
-set_empty(struct group *g)
+void
+groups_set_empty(struct group *g)
 {
+	owners_free(g);
 	g->state = GROUP_EMPTY;
 	g->is_unstored = true;
 }
@@ -390,7 +502,9 @@ start_rebalance(struct consumer_groups *gs, struct group *g, uint64_t now)
 {
 	struct member *m;
 
-	if (g->state == GROUP_PREPARING)
+	if (g->owners != NULL)
+		groups_answer_joins(gs, g, now);
+	if (g->owners != NULL || g->state == GROUP_PREPARING)
 		return;
 	g->was_empty = g->state == GROUP_EMPTY;
 	g->state = GROUP_PREPARING;
@@ -441,18 +555,20 @@ start_generation(struct consumer_groups *gs, struct group *g, uint64_t now)
 				break;
 	if (g->leader == NULL) { /* no member has joined */
 		if (g->count == 0)
-			set_empty(g);
+			groups_set_empty(g);
 		else
 			g->end_ms = now + GROUPS_INITIAL_DELAY_MS;
 		return;
 	}
 	(void)choose_protocol(g, g->leader, &protocol);
-	set_buf(gs, &g->protocol, protocol);
+	groups_set_buf(gs, &g->protocol, protocol);
 	g->generation++;
 	g->state = GROUP_COMPLETING;
 	g->end_ms = now + max_rebalance_ms(g);
-	TAILQ_FOREACH (m, &g->members, link)
-		set_buf(gs, &m->assignment, mp_span("", 0));
+	TAILQ_FOREACH (m, &g->members, link) {
+		groups_set_buf(gs, &m->assignment, mp_span("", 0));
+		m->epoch = m->previous_epoch = 0;
+	}
 	TAILQ_FOREACH (m, &g->members, link)
 		if (m->joining != NULL)
 			respond_generation(gs, g, m);
@@ -466,8 +582,8 @@ start_if_ready(struct consumer_groups *gs, struct group *g, uint64_t now)
 		start_generation(gs, g, now);
 }
 
-static void
-remove_member(
+void
+groups_remove_member(
     struct consumer_groups *gs, struct group *g, struct member *m, uint64_t now)
 {
 	void *joining = m->joining;
@@ -477,7 +593,7 @@ remove_member(
 	respond_sync(gs, m, KAFKA_UNKNOWN_MEMBER);
 	member_free(gs, g, m);
 	if (g->count == 0) {
-		set_empty(g);
+		groups_set_empty(g);
 		return;
 	}
 	start_rebalance(gs, g, now);
@@ -486,27 +602,28 @@ remove_member(
 
 /* ---- JoinGroup ----------------------------------------------------------- */
 
-/*
- * Copy the settings of a JoinGroup request to the member.  Return true if the
- * member's protocols changed.
- */
-static bool
-update_member(
+bool
+groups_update_member(
     struct consumer_groups *gs, struct member *m, const struct join *j)
 {
 	bool changes = !is_equal(&m->protocols, j->protocols);
 
 	if (changes)
-		set_buf(gs, &m->protocols, j->protocols);
+		groups_set_buf(gs, &m->protocols, j->protocols);
 	m->protocol_count = j->protocol_count;
 	m->session_ms = j->session_ms;
 	m->rebalance_ms = j->rebalance_ms;
 	if (!is_equal(&m->client, j->client))
-		set_buf(gs, &m->client, j->client);
-	set_buf(gs, &m->host, j->host);
-	set_buf(gs, &m->who, j->who);
+		groups_set_buf(gs, &m->client, j->client);
+	groups_set_buf(gs, &m->host, j->host);
+	groups_set_buf(gs, &m->who, j->who);
 	m->has_who = j->who.p != NULL;
-	m->is_restored = false;
+	if (!is_equal(&m->pattern, j->pattern))
+		groups_set_buf(gs, &m->pattern, j->pattern);
+	if (!is_equal(&m->rack, j->rack))
+		groups_set_buf(gs, &m->rack, j->rack);
+	m->is_kip848 = j->is_kip848;
+	m->is_restored = m->is_away = false;
 	return changes;
 }
 
@@ -547,6 +664,18 @@ has_same_topics(const struct member *m, const struct join *j)
 	return true;
 }
 
+void
+groups_fence_instance(
+    struct consumer_groups *gs, struct member *m, struct mp_span new_id)
+{
+	void *before = m->joining;
+
+	m->joining = NULL;
+	fail_join(gs, before, KAFKA_FENCED_INSTANCE);
+	respond_sync(gs, m, KAFKA_FENCED_INSTANCE);
+	groups_set_buf(gs, &m->id, new_id);
+}
+
 /*
  * Replace a static member (one with an instance ID) after its restart.  If the
  * new member subscribes to the same topics, no rebalance is necessary.  If the
@@ -560,15 +689,11 @@ replace_instance(struct consumer_groups *gs, struct group *g, struct member *m,
     const struct join *j, void *waiter, uint64_t now)
 {
 	struct mp_buf old = m->id;
-	void *before = m->joining;
 	bool is_leader = g->leader == m, changes = !has_same_topics(m, j);
 
-	m->joining = NULL;
-	fail_join(gs, before, KAFKA_FENCED_INSTANCE);
-	respond_sync(gs, m, KAFKA_FENCED_INSTANCE);
 	mp_buf_init(&m->id);
-	set_buf(gs, &m->id, j->new_id);
-	(void)update_member(gs, m, j);
+	groups_fence_instance(gs, m, j->new_id);
+	(void)groups_update_member(gs, m, j);
 	m->heartbeat_ms = now;
 	m->joining = waiter;
 	if (g->state == GROUP_STABLE && !changes) {
@@ -590,7 +715,7 @@ static void
 rejoin_member(struct consumer_groups *gs, struct group *g, struct member *m,
     const struct join *j, void *waiter, uint64_t now)
 {
-	bool changes = update_member(gs, m, j);
+	bool changes = groups_update_member(gs, m, j);
 	void *before = m->joining;
 
 	m->heartbeat_ms = now;
@@ -605,8 +730,8 @@ rejoin_member(struct consumer_groups *gs, struct group *g, struct member *m,
 	start_if_ready(gs, g, now);
 }
 
-static enum kafka_error
-check_join(const struct consumer_groups *gs, const struct group *g,
+enum kafka_error
+groups_check_join(const struct consumer_groups *gs, const struct group *g,
     const struct join *j)
 {
 	if (j->group.len == 0)
@@ -621,8 +746,8 @@ check_join(const struct consumer_groups *gs, const struct group *g,
 		return KAFKA_UNKNOWN_MEMBER;
 	if (gs->bytes + j->protocols.len > GROUPS_BYTES_MAX ||
 	    (g != NULL && g->count >= GROUPS_MEMBERS_MAX &&
-		find_member(g, j->member) == NULL &&
-		find_instance(g, j->instance) == NULL))
+		groups_find_member(g, j->member) == NULL &&
+		groups_find_instance(g, j->instance) == NULL))
 		return KAFKA_GROUP_MAX_SIZE;
 	return KAFKA_NONE;
 }
@@ -634,18 +759,18 @@ add_member(struct consumer_groups *gs, struct group *g, const struct join *j,
 	struct member *m;
 
 	if (g == NULL)
-		g = group_new(gs, j->group);
-	m = g == NULL
-		? NULL
-		: member_new(gs, g, j->member.len > 0 ? j->member : j->new_id);
+		g = groups_add(gs, j->group);
+	m = g == NULL ? NULL
+		      : groups_add_member(
+			    gs, g, j->member.len > 0 ? j->member : j->new_id);
 	if (m == NULL) {
 		fail_join(gs, waiter, KAFKA_GROUP_MAX_SIZE);
 		return;
 	}
 	if (g->count == 1)
-		set_buf(gs, &g->type, j->type);
-	set_buf(gs, &m->instance, j->instance);
-	(void)update_member(gs, m, j);
+		groups_set_buf(gs, &g->type, j->type);
+	groups_set_buf(gs, &m->instance, j->instance);
+	(void)groups_update_member(gs, m, j);
 	m->heartbeat_ms = now;
 	m->joining = waiter;
 	start_rebalance(gs, g, now);
@@ -663,12 +788,12 @@ add_pending(struct consumer_groups *gs, struct group *g, const struct join *j,
 	struct pending_member *p;
 
 	if (g == NULL)
-		g = group_new(gs, j->group);
+		g = groups_add(gs, j->group);
 	p = g == NULL ? NULL : calloc(1, sizeof(*p));
 	if (p == NULL)
 		return KAFKA_GROUP_MAX_SIZE;
 	mp_buf_init(&p->id);
-	set_buf(gs, &p->id, j->new_id);
+	groups_set_buf(gs, &p->id, j->new_id);
 	p->end_ms = now + j->session_ms;
 	TAILQ_INSERT_TAIL(&g->pending, p, link);
 	if (++g->pending_count > GROUPS_MEMBERS_MAX)
@@ -680,10 +805,11 @@ void
 consumer_groups_join(struct consumer_groups *gs, const struct join *j,
     void *waiter, uint64_t now_ms)
 {
-	struct group *g = find_group(gs, j->group);
-	struct member *m = g == NULL ? NULL : find_member(g, j->member);
-	struct member *other = g == NULL ? NULL : find_instance(g, j->instance);
-	enum kafka_error error = check_join(gs, g, j);
+	struct group *g = groups_find_any(gs, j->group);
+	struct member *m = g == NULL ? NULL : groups_find_member(g, j->member);
+	struct member *other =
+	    g == NULL ? NULL : groups_find_instance(g, j->instance);
+	enum kafka_error error = groups_check_join(gs, g, j);
 	const bool is_static = j->instance.len > 0;
 
 	if (error != KAFKA_NONE)
@@ -716,7 +842,7 @@ has_stranger(const struct group *g, struct mp_span list, int32_t count)
 	struct kt_reader f = kt_reader(list);
 
 	for (int32_t i = 0; i < count; i++) {
-		const struct member *m = find_member(g, kt_text(&f));
+		const struct member *m = groups_find_member(g, kt_text(&f));
 
 		if (kt_bytes(&f).len > 0 && m == NULL)
 			return true;
@@ -735,9 +861,9 @@ set_assignments(struct consumer_groups *gs, struct group *g,
 	for (int32_t i = 0; i < count; i++) {
 		id = kt_text(&f);
 		part = kt_bytes(&f);
-		m = find_member(g, id);
+		m = groups_find_member(g, id);
 		if (m != NULL)
-			set_buf(gs, &m->assignment, part);
+			groups_set_buf(gs, &m->assignment, part);
 	}
 	g->is_assigned = g->is_unstored = true;
 }
@@ -747,7 +873,7 @@ consumer_groups_sync(struct consumer_groups *gs, struct mp_span group,
     struct mp_span member, struct mp_span instance, int32_t generation,
     struct mp_span assignments, int32_t count, void *waiter, uint64_t now_ms)
 {
-	struct group *g = find_group(gs, group);
+	struct group *g = groups_find_any(gs, group);
 	struct member *m = NULL;
 	enum kafka_error error =
 	    check_member(g, member, instance, generation, &m);
@@ -770,6 +896,8 @@ consumer_groups_sync(struct consumer_groups *gs, struct mp_span group,
 	/* The next coordinator must know who has the partitions. */
 	if (g->state == GROUP_STABLE && !g->is_unstored && !g->is_storing)
 		respond_sync(gs, m, KAFKA_NONE);
+	else if (g->owners != NULL && m->changed <= g->owners->released)
+		respond_sync(gs, m, KAFKA_NONE);
 	else if (m == g->leader && !g->is_assigned)
 		set_assignments(gs, g, assignments, count);
 }
@@ -779,7 +907,7 @@ consumer_groups_heartbeat(struct consumer_groups *gs, struct mp_span group,
     struct mp_span member, struct mp_span instance, int32_t generation,
     uint64_t now_ms)
 {
-	struct group *g = find_group(gs, group);
+	struct group *g = groups_find_any(gs, group);
 	struct member *m = NULL;
 	enum kafka_error error =
 	    check_member(g, member, instance, generation, &m);
@@ -787,6 +915,8 @@ consumer_groups_heartbeat(struct consumer_groups *gs, struct mp_span group,
 	if (error != KAFKA_NONE)
 		return error;
 	m->heartbeat_ms = now_ms;
+	if (g->owners != NULL)
+		return check_progress(g, m, now_ms);
 	return g->state == GROUP_PREPARING ? KAFKA_REBALANCE_IN_PROGRESS
 					   : KAFKA_NONE;
 }
@@ -795,9 +925,10 @@ enum kafka_error
 consumer_groups_leave(struct consumer_groups *gs, struct mp_span group,
     struct mp_span member, struct mp_span instance, uint64_t now_ms)
 {
-	struct group *g = find_group(gs, group);
-	struct member *m = g == NULL ? NULL : find_member(g, member);
-	struct member *other = g == NULL ? NULL : find_instance(g, instance);
+	struct group *g = groups_find_any(gs, group);
+	struct member *m = g == NULL ? NULL : groups_find_member(g, member);
+	struct member *other =
+	    g == NULL ? NULL : groups_find_instance(g, instance);
 
 	if (member.len == 0)
 		m = other;
@@ -806,8 +937,26 @@ consumer_groups_leave(struct consumer_groups *gs, struct mp_span group,
 	if (m == NULL)
 		return take_pending(gs, g, member) ? KAFKA_NONE
 						   : KAFKA_UNKNOWN_MEMBER;
-	remove_member(gs, g, m, now_ms);
+	groups_remove_member(gs, g, m, now_ms);
 	return KAFKA_NONE;
+}
+
+/* Accept an earlier epoch, too.  owners_may_commit() checks it (KIP-1251). */
+static enum kafka_error
+check_owner(const struct group *g, struct mp_span id, struct mp_span instance,
+    int32_t epoch)
+{
+	const struct member *m = groups_find_member(g, id);
+	const struct member *other = groups_find_instance(g, instance);
+
+	if (other != NULL && other != m)
+		return fence_error(other);
+	if (m == NULL || m->is_away)
+		return KAFKA_UNKNOWN_MEMBER;
+	if (epoch <= 0 || epoch > m->epoch)
+		return m->is_kip848 ? KAFKA_STALE_EPOCH
+				    : KAFKA_ILLEGAL_GENERATION;
+	return g->refusal;
 }
 
 enum kafka_error
@@ -815,12 +964,14 @@ consumer_groups_check_commit(struct consumer_groups *gs, struct mp_span group,
     struct mp_span member, struct mp_span instance, int32_t generation,
     uint64_t now_ms)
 {
-	struct group *g = find_group(gs, group);
+	struct group *g = groups_find_any(gs, group);
 	struct member *m = NULL;
 	enum kafka_error error;
 
 	if (g == NULL || g->count == 0)
 		return generation < 0 ? KAFKA_NONE : KAFKA_ILLEGAL_GENERATION;
+	if (g->owners != NULL)
+		return check_owner(g, member, instance, generation);
 	error = check_member(g, member, instance, generation, &m);
 	if (error != KAFKA_NONE)
 		return error;
@@ -861,25 +1012,56 @@ expire_member(struct consumer_groups *gs, struct group *g, uint64_t now)
 		if (m->joining != NULL || m->syncing != NULL)
 			m->heartbeat_ms = now;
 		else if (now > m->heartbeat_ms + m->session_ms) {
-			remove_member(gs, g, m, now);
+			groups_remove_member(gs, g, m, now);
 			return true;
 		}
 	return false;
 }
 
+/*
+ * Remove the members that keep revoked partitions for too long.  If only
+ * classic members are left, let them assign the partitions again.
+ */
+static void
+check_owners(struct consumer_groups *gs, struct group *g, uint64_t now)
+{
+	struct member *m, *next;
+	bool has_kip848 = false;
+
+	for (m = TAILQ_FIRST(&g->members); m != NULL; m = next) {
+		next = TAILQ_NEXT(m, link);
+		has_kip848 |= m->is_kip848;
+		if (m->revoke_end_ms == 0 || now <= m->revoke_end_ms)
+			continue;
+		m->revoke_end_ms = 0;
+		if (owners_progress(g, m) == MEMBER_MUST_GIVE)
+			groups_remove_member(gs, g, m, now);
+	}
+	if (has_kip848 || g->is_unstored || g->is_storing || g->count == 0)
+		return;
+	owners_free(g);
+	start_rebalance(gs, g, now);
+}
+
 void
 consumer_groups_tick(struct consumer_groups *gs, uint64_t now_ms)
 {
+	const int64_t budget = GROUPS_TICK_BUDGET / (gs->updating + 1) + 1;
 	struct group *g, *next;
 
+	gs->updating = 0;
 	for (g = TAILQ_FIRST(&gs->list); g != NULL; g = next) {
 		next = TAILQ_NEXT(g, link);
 		expire_pending(gs, g, now_ms);
 		while (expire_member(gs, g, now_ms))
 			;
+		if (g->owners != NULL) {
+			gs->updating += !owners_update(g, gs->catalog, budget);
+			check_owners(gs, g, now_ms);
+		}
 		if (g->state == GROUP_COMPLETING && !g->is_assigned &&
 		    now_ms >= g->end_ms)
-			remove_member(gs, g, g->leader, now_ms);
+			groups_remove_member(gs, g, g->leader, now_ms);
 		else
 			start_if_ready(gs, g, now_ms);
 		/* Free groups only here, where no caller holds a pointer to
@@ -895,6 +1077,7 @@ remove_group(struct consumer_groups *gs, struct group *g, bool responds)
 {
 	struct member *m;
 
+	owners_free(g);
 	while ((m = TAILQ_FIRST(&g->members)) != NULL) {
 		if (responds) {
 			fail_join(gs, m->joining, KAFKA_NOT_COORDINATOR);
@@ -924,13 +1107,15 @@ consumer_groups_remove_moved(struct consumer_groups *gs,
 const struct group *
 consumer_groups_begin_store(struct consumer_groups *gs, struct mp_span group)
 {
-	struct group *g = find_group(gs, group);
+	struct group *g = groups_find_any(gs, group);
 
 	if (g == NULL || !g->is_unstored || g->is_storing ||
 	    (g->count > 0 && !g->is_assigned))
 		return NULL;
 	g->is_unstored = false;
 	g->is_storing = true;
+	if (g->owners != NULL)
+		g->owners->storing = g->owners->changed;
 	/* If the floor cannot be stored, leave room for groups with members. */
 	g->is_kept = is_above_floor(gs, g) && gs->count < GROUPS_MAX / 10 * 9;
 	return g;
@@ -940,7 +1125,7 @@ void
 consumer_groups_end_store(struct consumer_groups *gs, struct mp_span group,
     int32_t generation, enum store_result result)
 {
-	struct group *g = find_group(gs, group);
+	struct group *g = groups_find_any(gs, group);
 	struct member *m;
 	bool has_changed;
 
@@ -952,8 +1137,10 @@ consumer_groups_end_store(struct consumer_groups *gs, struct mp_span group,
 	g->refusal = result == STORE_REFUSED   ? KAFKA_COORDINATOR_NOT_AVAILABLE
 		     : result == STORE_NO_ROOM ? KAFKA_INVALID_COMMIT_SIZE
 					       : KAFKA_NONE;
-	if (has_changed || g->count == 0 || !g->is_assigned ||
-	    g->generation != generation)
+	if (g->owners != NULL)
+		end_owners_store(gs, g, result);
+	if (has_changed || g->owners != NULL || g->count == 0 ||
+	    !g->is_assigned || g->generation != generation)
 		return;
 	g->state = GROUP_STABLE;
 	TAILQ_FOREACH (m, &g->members, link)
@@ -964,9 +1151,11 @@ void
 consumer_groups_discard_assignments(struct consumer_groups *gs,
     struct mp_span group, int32_t generation, uint64_t now_ms)
 {
-	struct group *g = find_group(gs, group);
+	struct group *g = groups_find_any(gs, group);
 	struct member *m;
 
+	if (g != NULL && g->owners != NULL)
+		g->owners->storing = 0; /* release no change */
 	if (g == NULL || g->generation != generation)
 		return;
 	TAILQ_FOREACH (m, &g->members, link)
@@ -1008,39 +1197,47 @@ consumer_groups_restore(
     struct consumer_groups *gs, const struct stored_group *s)
 {
 	struct group *g =
-	    find_group(gs, s->id) != NULL ? NULL : group_new(gs, s->id);
+	    groups_find_any(gs, s->id) != NULL ? NULL : groups_add(gs, s->id);
 
 	if (g == NULL)
 		return NULL;
-	set_buf(gs, &g->type, s->type);
-	set_buf(gs, &g->protocol, s->protocol);
+	groups_set_buf(gs, &g->type, s->type);
+	groups_set_buf(gs, &g->protocol, s->protocol);
 	if (s->generation > 0) /* else the record is invalid */
 		g->generation = s->generation;
-	set_empty(g);
+	groups_set_empty(g);
 	return g;
 }
 
-void
+struct member *
 consumer_groups_restore_member(struct consumer_groups *gs, struct group *g,
     const struct stored_group *s, const struct join *j,
     struct mp_span assignment, uint64_t now_ms)
 {
 	struct member *m;
 
-	if (check_join(gs, g, j) != KAFKA_NONE ||
+	if (groups_check_join(gs, g, j) != KAFKA_NONE ||
 	    gs->bytes + assignment.len > GROUPS_BYTES_MAX ||
-	    (m = member_new(gs, g, j->member)) == NULL)
-		return;
-	set_buf(gs, &m->instance, j->instance);
-	set_buf(gs, &m->assignment, assignment);
-	(void)update_member(gs, m, j);
-	m->heartbeat_ms = now_ms;
+	    (s->server_assigns && g->owners == NULL &&
+		(g->owners = owners_new(&gs->bytes)) == NULL) ||
+	    (m = groups_add_member(gs, g, j->member)) == NULL)
+		return NULL;
+	groups_set_buf(gs, &m->instance, j->instance);
+	groups_set_buf(gs, &m->assignment, assignment);
+	(void)groups_update_member(gs, m, j);
+	if (g->owners != NULL && !owners_subscribe(g, m)) {
+		member_free(gs, g, m);
+		return NULL;
+	}
+	m->heartbeat_ms = now_ms + GROUPS_RESTORE_MS;
 	m->is_restored = true;
-	if (g->leader == NULL || kt_equal(j->member, s->leader))
+	if (g->owners == NULL &&
+	    (g->leader == NULL || kt_equal(j->member, s->leader)))
 		g->leader = m;
-	g->state = GROUP_STABLE;
+	g->state = g->owners != NULL ? GROUP_SERVER_ASSIGNS : GROUP_STABLE;
 	g->is_assigned = true;
 	g->is_unstored = false;
+	return m;
 }
 
 /* ---- finding groups ------------------------------------------------------ */
@@ -1048,7 +1245,7 @@ consumer_groups_restore_member(struct consumer_groups *gs, struct group *g,
 const struct group *
 consumer_groups_find(const struct consumer_groups *gs, struct mp_span group)
 {
-	const struct group *g = find_group(gs, group);
+	const struct group *g = groups_find_any(gs, group);
 
 	return g != NULL && g->count > 0 ? g : NULL;
 }
@@ -1057,7 +1254,7 @@ const struct group *
 consumer_groups_find_unlisted(
     struct consumer_groups *gs, struct mp_span group, uint64_t list_id)
 {
-	struct group *g = find_group(gs, group);
+	struct group *g = groups_find_any(gs, group);
 
 	if (g == NULL || g->count == 0 || g->list_id == list_id)
 		return NULL;
@@ -1069,6 +1266,19 @@ const struct group *
 consumer_groups_first(const struct consumer_groups *gs)
 {
 	return TAILQ_FIRST(&gs->list);
+}
+
+const struct member *
+consumer_groups_member(const struct group *g, struct mp_span id)
+{
+	return g != NULL ? groups_find_member(g, id) : NULL;
+}
+
+void
+consumer_groups_use_catalog(
+    struct consumer_groups *gs, const struct topic_catalog *catalog)
+{
+	gs->catalog = catalog;
 }
 
 struct consumer_groups *

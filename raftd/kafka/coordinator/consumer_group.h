@@ -13,8 +13,13 @@
  *	COMPLETING	the leader's assignments are stored	STABLE
  *	STABLE		a member joins, changes or leaves	PREPARING
  *
- * The caller stores a group when it becomes STABLE or EMPTY, so that the next
- * coordinator can restore it (coordinator.h).
+ * While a member uses the protocol of KIP-848 (group_heartbeat.h), the group is
+ * in the state SERVER_ASSIGNS (partition_owners.h).  Its classic members then
+ * join one by one when their partitions must change, and none of them leads.
+ * When only classic members are left, the group continues with PREPARING.
+ *
+ * The caller stores a group when it becomes STABLE or EMPTY, and after each
+ * change in SERVER_ASSIGNS.  The next coordinator restores it (coordinator.h).
  *
  * A member ID can join only once.  A removed member must get UNKNOWN_MEMBER,
  * because only this error makes it give up its partitions and positions.
@@ -57,12 +62,24 @@
  * same time then need only one rebalance.
  */
 #define GROUPS_INITIAL_DELAY_MS 500
+/*
+ * Extra time for the first request of a restored member.  Some clients need
+ * their whole session timeout to notice that their coordinator hangs.
+ */
+#define GROUPS_RESTORE_MS 10000
+/* Limits for the search of topics, in the units of topic_pattern.h. */
+#define GROUPS_REQUEST_BUDGET 200
+#define GROUPS_TICK_BUDGET 2000
+#define GROUPS_CONSUMER "consumer" /* the type of groups that read topics */
+
+struct topic_catalog;
 
 enum group_state {
 	GROUP_EMPTY,
 	GROUP_PREPARING,
 	GROUP_COMPLETING,
-	GROUP_STABLE
+	GROUP_STABLE,
+	GROUP_SERVER_ASSIGNS
 };
 
 struct member {
@@ -79,6 +96,17 @@ struct member {
 	uint64_t heartbeat_ms;
 	bool is_restored;	 /* no request has arrived since the restore */
 	void *joining, *syncing; /* waiters, or NULL */
+	/* The member's own generation, from SERVER_ASSIGNS until the next
+	 * generation of the whole group, or 0; and its value before. */
+	int32_t epoch, previous_epoch;
+	bool is_kip848;
+	bool is_away; /* see EPOCH_AWAY */
+	struct mp_buf pattern, rack;
+	/* for partition_owners.h: */
+	struct subscription *subscription;
+	uint64_t changed;	/* number of its last change */
+	uint64_t revoke_end_ms; /* deadline for its revoked partitions, or 0 */
+	unsigned number;	/* temporary position in the list of members */
 	TAILQ_ENTRY(member) link;
 };
 
@@ -95,6 +123,7 @@ struct group {
 	enum group_state state;
 	int32_t generation;
 	struct member *leader;
+	struct owners *owners; /* only in SERVER_ASSIGNS */
 	TAILQ_HEAD(member_list, member) members;
 	unsigned count;
 	TAILQ_HEAD(, pending_member) pending; /* oldest first */
@@ -124,6 +153,8 @@ struct join {
 	struct mp_span protocols;
 	int32_t protocol_count;
 	uint64_t session_ms, rebalance_ms;
+	bool is_kip848;
+	struct mp_span pattern, rack; /* only with is_kip848 */
 };
 
 struct consumer_groups_events {
@@ -144,6 +175,10 @@ struct consumer_groups *consumer_groups_new(
     const struct consumer_groups_events *);
 /* Free all groups, without a response to their waiters. */
 void consumer_groups_free(struct consumer_groups *);
+
+/* Set the topics for SERVER_ASSIGNS.  The catalog must stay valid. */
+void consumer_groups_use_catalog(
+    struct consumer_groups *, const struct topic_catalog *);
 
 void consumer_groups_join(struct consumer_groups *, const struct join *,
     void *waiter, uint64_t now_ms);
@@ -167,7 +202,8 @@ enum kafka_error consumer_groups_leave(struct consumer_groups *,
     uint64_t now_ms);
 /*
  * Check whether this member may commit offsets.  A client without a generation
- * may commit while the group has no members.
+ * may commit while the group has no members.  In SERVER_ASSIGNS, the caller must
+ * also check each partition with owners_may_commit().
  */
 enum kafka_error consumer_groups_check_commit(struct consumer_groups *,
     struct mp_span group, struct mp_span member, struct mp_span instance,
@@ -230,18 +266,19 @@ void consumer_groups_raise_floor(struct consumer_groups *, int32_t floor);
 struct stored_group {
 	struct mp_span id, type, protocol, leader;
 	int32_t generation;
+	bool server_assigns;
 };
 
 /*
  * Restore a stable group, and then each of its members.  A group that gets no
  * members is stored again as empty.  Do nothing if the group exists, a limit is
- * reached, or memory runs out; consumer_groups_restore() then returns NULL.
+ * reached, or memory runs out; the functions then return NULL.
  */
 struct group *consumer_groups_restore(
     struct consumer_groups *, const struct stored_group *);
-void consumer_groups_restore_member(struct consumer_groups *, struct group *,
-    const struct stored_group *, const struct join *, struct mp_span assignment,
-    uint64_t now_ms);
+struct member *consumer_groups_restore_member(struct consumer_groups *,
+    struct group *, const struct stored_group *, const struct join *,
+    struct mp_span assignment, uint64_t now_ms);
 
 /* Return the group, or NULL if it has no members. */
 const struct group *consumer_groups_find(
@@ -254,8 +291,21 @@ const struct group *consumer_groups_find(
 const struct group *consumer_groups_find_unlisted(
     struct consumer_groups *, struct mp_span group, uint64_t list_id);
 const struct group *consumer_groups_first(const struct consumer_groups *);
-/* Return the metadata of a member for the current protocol. */
+/* Return the member, or NULL.  The group can be NULL. */
+const struct member *consumer_groups_member(
+    const struct group *, struct mp_span id);
+/* Return the member's protocol; in SERVER_ASSIGNS, the one that it prefers. */
+struct mp_span member_protocol(const struct group *, const struct member *);
+/* Return the metadata of a member for that protocol. */
 struct mp_span member_metadata(const struct group *, const struct member *);
+/* Return the rest of a consumer's metadata, from its owned partitions on. */
+struct mp_span member_owned(const struct group *, const struct member *);
+
+static inline int32_t
+member_generation(const struct group *g, const struct member *m)
+{
+	return g->owners != NULL ? m->epoch : g->generation;
+}
 
 static inline struct mp_span
 consumer_groups_text(const struct mp_buf *b)

@@ -12,6 +12,7 @@
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/coordinator/group_record.h"
+#include "raftd/kafka/coordinator/topic_catalog.h"
 #include "raftd/kafka/kafka.h"
 
 #define TICK_MS 100
@@ -24,6 +25,8 @@
 #define NEW_GROUP_MS 60000 /* longest time until the first coordinator loads */
 #define WAIT_MS 2000 /* longest wait for a closed slot, or for the loading */
 #define PAUSE_MS 20
+#define CATALOG_IDLE_MS \
+	10000	       /* keep the catalog this long after its last use */
 #define STORES_MAX 256 /* open writes of members */
 #define STORE_RETRY_MS 1000
 #define FLOOR_TRIES 3  /* reads of the floor while loading */
@@ -73,6 +76,8 @@ struct coordinator {
 	struct own_call floor_call; /* write of OWN_KEYS_GENERATION */
 	int32_t floor_sent;
 	uint64_t floor_rev; /* revision of that key; 0: missing or unknown */
+	struct topic_catalog catalog;
+	uint64_t catalog_end_ms;
 };
 
 uint64_t
@@ -717,6 +722,34 @@ coordinator_heartbeat(struct kafka *k, struct mp_span group, int32_t generation,
 		   : error;
 }
 
+/* ---- topics -------------------------------------------------------------- */
+
+const struct topic_catalog *
+coordinator_catalog(struct kafka *k)
+{
+	struct coordinator *co = k->coordinator;
+
+	co->catalog_end_ms = coordinator_now_ms(k) + CATALOG_IDLE_MS;
+	catalog_poll(&co->catalog, k, coordinator_now_ms(k));
+	return &co->catalog;
+}
+
+static void
+update_catalog(struct kafka *k)
+{
+	struct coordinator *co = k->coordinator;
+	const struct group *g = consumer_groups_first(k->groups);
+
+	while (g != NULL && g->owners == NULL)
+		g = TAILQ_NEXT(g, link);
+	if (g != NULL)
+		(void)coordinator_catalog(k);
+	else if (coordinator_now_ms(k) < co->catalog_end_ms)
+		catalog_poll(&co->catalog, k, coordinator_now_ms(k));
+	else if (!own_call_is_open(&co->catalog.call))
+		catalog_reset(&co->catalog);
+}
+
 /* ---- start and end ------------------------------------------------------- */
 
 static void
@@ -727,6 +760,7 @@ coordinator_tick_cb(void *arg)
 	update_homes(k);
 	consumer_groups_remove_moved(k->groups, is_coordinator, k);
 	write_floor(k); /* before the tick frees empty groups */
+	update_catalog(k);
 	consumer_groups_tick(coordinator_change(k), coordinator_now_ms(k));
 }
 
@@ -740,6 +774,8 @@ coordinator_open(
 	if (co == NULL)
 		return false;
 	k->groups = consumer_groups_new(responses);
+	if (k->groups != NULL)
+		consumer_groups_use_catalog(k->groups, &co->catalog);
 	co->tick = timer_new(&k->process, coordinator_tick_cb, k);
 	co->changed = timer_new(&k->process, store_changed_cb, k);
 	return k->groups != NULL && co->tick != NULL && co->changed != NULL &&
@@ -760,5 +796,6 @@ coordinator_close(struct kafka *k)
 	for (unsigned i = 0; i < CLUSTER_STREAMS_MAX; i++)
 		mp_buf_release(&co->home[i].after);
 	consumer_groups_free(k->groups);
+	catalog_reset(&co->catalog);
 	free(co);
 }

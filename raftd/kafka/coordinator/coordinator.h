@@ -97,6 +97,8 @@ void coordinator_mark_slots(const struct kafka *, bool *slots);
  * group does not know about yet.
  */
 bool coordinator_is_stored(const struct kafka *, struct mp_span group);
+/* Return the catalog, and keep it up to date for a while. */
+const struct topic_catalog *coordinator_catalog(struct kafka *);
 /* Check a member's commit or heartbeat, after rights_check_group(). */
 enum kafka_error coordinator_check_commit(struct kafka *, struct mp_span group,
     int32_t generation, struct mp_span member, struct mp_span instance);

@@ -77,6 +77,8 @@ is "each list has exactly the topics and groups that prefix rules allow" \
 is "rights apply to each group and transactional ID of a request" \
     "$(run_case batches)" \
     "([(30, []), (0, ['shop-a'])], [(53, []), (0, ['shop-a'])], ['shop-id'])"
+is "a pattern matches only the topics that the client may read" \
+    "$(run_case patterns)" "(29, ['stock'])"
 
 cp access rules
 kill -s HUP $server

@@ -113,9 +113,6 @@ is "offsets cannot be deleted while a consumer reads the topic" \
 is "a list of consumer groups can be filtered by state and type" \
     "$(raw listed)" \
     "empty=Empty=classic,lives=CompletingRebalance=classic empty=Empty=classic empty=Empty=classic none"
-is "a consumer with the new protocol gets a hint to use classic" \
-    "$(raw newer)" \
-    "35 group.protocol=consumer is not supported: set group.protocol=classic"
 is "a commit can be larger than the value limit" "$(raw large)" "{0} 1000 1"
 
 is "a produce request above the limit gets error 10" \

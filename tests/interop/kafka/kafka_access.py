@@ -19,6 +19,7 @@ batches    fetch offsets of several groups, and list and describe transactions,
 revoked    send changes that raftd-kafka reads before it learns of a reload;
            without TLS; CLIENT is the process ID of raftd
 waiting    remove the right of a client whose Fetch waits, and write a record
+patterns   subscribe by name and by pattern with the protocol of KIP-848
 beat       send a heartbeat as CLIENT to the group of the case `workers`
 
 The last line is the result."""
@@ -29,6 +30,7 @@ import struct
 import sys
 import time
 
+import kafka_fields
 import kafka_raw
 from kafka_raw import TOPIC, create
 
@@ -46,7 +48,7 @@ REFUSALS = {
     37: TOPIC_DENIED, 42: GROUP_DENIED, 44: TOPIC_DENIED, 47: GROUP_DENIED,
     29: OPEN, 30: OPEN, 31: OPEN, 61: TOPIC_DENIED, 65: ID_DENIED, 66: EMPTY,
     45: TOPIC_DENIED, 46: OPEN,
-    23: TOPIC_DENIED, 60: OPEN, 68: OPEN}
+    23: TOPIC_DENIED, 60: OPEN, 68: GROUP_DENIED, 69: GROUP_DENIED}
 
 
 class Client(kafka_raw.Client):
@@ -124,6 +126,27 @@ def walk(name):
     if client.join("g", "bills") != GROUP_DENIED:
         bad.append("joined the empty group, which has offsets")
     return bad or "all refused"
+
+
+def patterns():
+    def beat(epoch, **fields):
+        return kafka_fields.ask(
+            client, "ConsumerGroupHeartbeat", group="shop-new", member="m",
+            epoch=epoch, rebalance=1000, **fields)
+
+    client = Client("shop")
+    create(Client("owner"), "stock", "stocks")
+    refused = beat(0, names=["stocks"])["error"]
+    got = beat(0, pattern="stock.*")
+    for _ in range(300):
+        if got["assignment"]["topics"]:
+            break
+        time.sleep(0.1)
+        got = beat(got["epoch"], names=None)
+    member, = kafka_fields.ask(client, "ConsumerGroupDescribe",
+                               groups=["shop-new"])["groups"][0]["members"]
+    beat(-1)
+    return refused, [t["name"] for t in member["target"]["topics"]]
 
 
 def readers():

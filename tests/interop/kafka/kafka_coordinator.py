@@ -473,14 +473,14 @@ def after_upgrade():
         {"producers": [{"first": -1}, {"producer": -1, "first": 0}]}]))
 
 
-def run(step):
+def run(step, steps=globals()):
     try:
-        globals()[step]()
+        steps[step]()
         return step + " ok"
     except Exception as e:
         return "%s failed in lines %s: %r" % (step, [
             f.lineno for f in traceback.extract_tb(e.__traceback__)
-            if f.filename == __file__], e)
+            if f.filename == steps["__file__"]], e)
 
 
 if __name__ == "__main__":

@@ -7,7 +7,8 @@ The descriptions follow the message definitions of Kafka 4.2.  A field is
 NAME:TYPE, with @3 if it exists since version 3, or @2-4 for a range.  The types
 are b, h, i and q for integers, s for a string, B for bytes, and U for a UUID.
 "?" allows null, "*" makes a list, and NAME[ ... ] is a list of structures.
-After "]?", a response can have null in place of that list.
+After "]?", a response can have null in place of that list.  NAME[ ... ]! is a
+single structure in a response, and "]!?" allows null for it.
 
 Requests carry an unknown tagged field wherever they can.  A response must end
 with its last field.
@@ -21,6 +22,7 @@ PRODUCER = "id:s producer:q epoch:h"
 ERRORS = "topics[ name:s@0-9 uuid:U@10 parts[ number:i error:h ] ]"
 FETCHED = "parts[ number:i offset:q epoch:i@5 metadata:s? error:h ]"
 ACL = "kind:b name:s? pattern:b@1 principal:s? host:s? operation:b allows:b"
+SHARE = "[ topics[ uuid:U name:s numbers:i* ] ]! "
 # name: key, last version, first compact version, request, response
 MESSAGES = {
     "OffsetCommit": (
@@ -106,6 +108,18 @@ MESSAGES = {
     "ListTransactions": (
         66, 2, 0, "states:s* producers:q* duration:q@1 pattern:s?@2",
         "throttle:i error:h unknown:s* states[ id:s producer:q state:s ]"),
+    "ConsumerGroupHeartbeat": (
+        68, 1, 0,
+        "group:s member:s epoch:i instance:s? rack:s? rebalance:i names:s* "
+        "pattern:s?@1 assignor:s? owned[ uuid:U numbers:i* ]",
+        "throttle:i error:h message:s? member:s? epoch:i interval:i "
+        "assignment[ topics[ uuid:U numbers:i* ] ]!?"),
+    "ConsumerGroupDescribe": (
+        69, 1, 0, "groups:s* operations:b",
+        "throttle:i groups[ error:h message:s? group:s state:s epoch:i "
+        "target_epoch:i assignor:s members[ member:s instance:s? rack:s? "
+        "epoch:i client:s host:s names:s* pattern:s? assignment" + SHARE +
+        "target" + SHARE + "kind:b@1 ] operations:i ]"),
 }
 UNKNOWN_TAG = b"\1\x63\2ab"
 
@@ -190,6 +204,9 @@ class Decoder:
             fields = {name: self.value(k) for name, k in kind}
             self.tags()
             return fields
+        if isinstance(kind, list) and kind[1].startswith("!"):
+            is_null = kind[1] == "!?" and self.number("b") < 0
+            return None if is_null else self.value(kind[0])
         if isinstance(kind, list):
             n = self.length(">i", "?" in kind)
             return None if n < 0 else [self.value(kind[0]) for _ in range(n)]

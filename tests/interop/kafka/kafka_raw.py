@@ -28,7 +28,6 @@ recreate   commit offsets of 20 groups, delete their topic, commit again, and
            create the topic again; print the error codes and the offsets
 listed     list a group with offsets and a group with members, filtered by state
            and type
-newer      use the newer consumer protocol, and print the error
 large      commit 1000 offsets with 4000 bytes of metadata each; print the error
            codes, the number of offsets read back, and whether another client
            still gets a response
@@ -144,12 +143,13 @@ APIS = {
     68: ("s s i s s i [ s ] s@1 s [ s [ i ] ]",
          ["g", "m", 0, None, None, 1000, [[TOPIC]], None, None, []],
          "i h s s i i b"),
+    69: ("[ s ] b", [[["g"]], 0], "i [ h s s s i i s [ s ] i ]"),
     44: ("[ b s [ s b s ] ] b",
          [[[2, TOPIC, [["retention.ms", 0, "1000"]]]], 1], "i [ h s b s ]"),
 }
 COMPACT = {0: 9, 2: 6, 3: 9, 9: 6, 16: 3, 22: 2, 24: 3, 25: 3, 26: 3, 28: 3,
            32: 4, 33: 2, 44: 1, 45: 0, 46: 0,
-           35: 2, 68: 0}
+           35: 2, 68: 0, 69: 0}
 COMPACT.update({1: 12, 19: 5, 20: 4, 21: 2, 23: 4, 37: 2})
 COMPACT.update({8: 8, 10: 3, 11: 6, 12: 4, 13: 4, 14: 4, 15: 5, 29: 2, 30: 2,
                 31: 2, 42: 2, 60: 0, 61: 0, 65: 0, 66: 0})
@@ -515,11 +515,6 @@ def listed(broker):
 
     return " ".join([names([]), names(["empty"]), names(["Stable", "Empty"]),
                      names([], ["consumer"]) or "none"])
-
-
-def newer(broker):
-    answer = Client(broker).ask(68, 1)
-    return "%d %s" % (answer[1], answer[2].decode())
 
 
 def large(broker):

@@ -211,7 +211,8 @@ START_TEST(test_new_coordinator_keeps_members_and_assignments)
 	struct asked b;
 
 	change_coordinator();
-	pass_time(SESSION - 1);
+	/* A client may need its whole session to notice the change. */
+	pass_time(SESSION + 10000 - 1);
 	ck_assert_int_eq(send_heartbeat("b", generation), KAFKA_NONE);
 	ck_assert_int_eq(send_heartbeat("c", generation), KAFKA_UNKNOWN_MEMBER);
 	sync_as(&b, "b", generation, NULL, NULL);

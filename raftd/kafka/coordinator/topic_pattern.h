@@ -1,0 +1,37 @@
+/*
+ * topic_pattern.h - find the topics whose whole names match a pattern.
+ *
+ * Clients write patterns for RE2/J.  PCRE2 accepts that syntax, but can need
+ * exponential time.  Each name therefore has a limit of steps, and a search
+ * pauses when it has used the caller's budget.  One unit of the budget takes at
+ * most about ten microseconds.
+ */
+#ifndef RAFTD_KAFKA_COORDINATOR_TOPIC_PATTERN_H
+#define RAFTD_KAFKA_COORDINATOR_TOPIC_PATTERN_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "raftd/kafka/coordinator/topic_catalog.h"
+
+#define TOPIC_PATTERN_LEN_MAX 8192
+
+struct topic_pattern;
+
+/* Return NULL if the pattern is invalid or too long, or if out of memory. */
+struct topic_pattern *topic_pattern_new(struct mp_span text);
+void topic_pattern_free(struct topic_pattern *);
+/* Return the memory that the compiled pattern uses. */
+size_t topic_pattern_size(const struct topic_pattern *);
+/*
+ * Test the new names, and return true if none is left.  A name can make the
+ * pattern too costly only if `who` may read its topic.
+ */
+bool topic_pattern_search(struct topic_pattern *, const struct topic_catalog *,
+    struct mp_span who, int64_t *budget);
+/* Return true if the entry with this index has matched. */
+bool topic_pattern_has(const struct topic_pattern *, uint32_t index);
+/* Return true if a name has exceeded the limit.  Its result is unknown. */
+bool topic_pattern_is_too_costly(const struct topic_pattern *);
+
+#endif

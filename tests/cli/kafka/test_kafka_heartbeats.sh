@@ -1,0 +1,47 @@
+#!/bin/sh
+# test_kafka_heartbeats.sh: the requests of Kafka's consumer protocol KIP-848.
+. "$(dirname "$0")/../../common/lib.sh"
+small_segments
+
+python=$(find_python confluent_kafka,kafka,msgpack)
+if [ -z "$python" ]; then
+	skip "heartbeats" "python3-kafka or python3-confluent-kafka is missing"
+	end
+fi
+export RAFT_ENDPOINTS="$T/d/raftd.sock"
+has_level() { # GROUP LEVEL
+	raftctl -t 10s -g "$1" status -j | jq_true ".level >= $2"
+}
+serve() { # LEVEL
+	raftd -n 1 -d "$T/d" -p "unix:$T/p" --bootstrap "1=unix:$T/p" \
+	    --kafka 127.0.0.1:0 --level-max "$1" 2>>"$T/log" &
+	server=$!
+	child $server
+	raftctl -t 20s wait healthy >/dev/null
+	wait_for 60 has_level 1 "$1"
+	wait_for 60 has_level streams 13
+}
+steps() { # STEP...
+	"$python" -B "$top/tests/interop/kafka/kafka_heartbeats.py" \
+	    "$(raftctl -t 20s status -j | jq -r .kafka)" "$@" >"$T/steps" 2>&1
+}
+passed() { # STEP DESCRIPTION
+	is "$2" "$(grep "^$1 " "$T/steps" || cat "$T/steps")" "$1 ok"
+}
+
+serve 14
+steps too_early
+passed too_early "below level 15, a consumer learns why it cannot join"
+kill "$server"
+wait "$server"
+serve 15
+steps handover mistakes restarts patterns described in_transaction mixed custom
+passed handover "a partition moves only after its owner has given it up"
+passed mistakes "an invalid heartbeat gets its error, and creates no group"
+passed restarts "a static member keeps its partitions while it restarts"
+passed patterns "a pattern follows the topics; a costly one is refused"
+passed described "each request for lists and descriptions shows the group"
+passed in_transaction "a transaction commits only for the member's partitions"
+passed mixed "a group changes its protocol in both directions"
+passed custom "a group with its own assignor keeps the classic protocol"
+end

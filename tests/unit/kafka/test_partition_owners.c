@@ -1,0 +1,437 @@
+/*
+ * test_partition_owners.c - groups whose partitions the coordinator assigns.
+ */
+#include <check.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "raftd/kafka/coordinator/group_heartbeat.h"
+#include "raftd/kafka/coordinator/group_record.h"
+#include "raftd/kafka/coordinator/partition_owners.h"
+#include "raftd/kafka/coordinator/topic_pattern.h"
+#include "raftd/kafka/protocol/kafka_types.h"
+#include "tests/common/suite.h"
+
+#define SESSION 45000
+#define REBALANCE 20000
+#define RECORD_MAX (1 << 20) /* the default of --value-max */
+
+static const struct consumer_groups_events no_events;
+static struct consumer_groups *groups;
+static struct topic_catalog catalog;
+static struct mp_buf stored;
+static const char *assignor;
+static uint64_t now;
+
+static struct mp_span
+text(const char *s)
+{
+	return mp_span(s, strlen(s));
+}
+
+static void
+set_topic(const char *name, uint64_t id, unsigned partitions)
+{
+	char record[32];
+
+	(void)snprintf(record, sizeof(record), "0 0 %u=2", partitions);
+	ck_assert(catalog_set(&catalog, text(name), id, text(record)));
+	if (id > catalog.rev)
+		catalog.rev = id;
+}
+
+static void
+open_groups(void)
+{
+	groups = consumer_groups_new(&no_events);
+	consumer_groups_use_catalog(groups, &catalog);
+}
+
+static void
+setup(void)
+{
+	now = 1000000;
+	assignor = "";
+	catalog.is_ready = true;
+	set_topic("t", 1, 6);
+	open_groups();
+}
+
+static void
+teardown(void)
+{
+	consumer_groups_free(groups);
+	catalog_reset(&catalog);
+	mp_buf_release(&stored);
+}
+
+static const struct group *
+group(void)
+{
+	return consumer_groups_find(groups, text("g"));
+}
+
+static const struct member *
+member(const char *id)
+{
+	return consumer_groups_member(group(), text(id));
+}
+
+static void
+store(enum store_result result)
+{
+	const struct group *g = consumer_groups_begin_store(groups, text("g"));
+
+	if (g == NULL)
+		return;
+	if (result == STORE_DONE) {
+		mp_buf_reset(&stored);
+		group_record_put(&stored, g, RECORD_MAX);
+	}
+	consumer_groups_end_store(groups, text("g"), g->generation, result);
+}
+
+static void
+change_coordinator(void)
+{
+	struct mp_cur c = mp_cur(stored.data, stored.len);
+	struct mp_span record;
+
+	consumer_groups_free(groups);
+	open_groups();
+	ck_assert_int_eq(mp_read_bytes(&c, &record), 0);
+	group_record_restore(groups, text("g"), record, now);
+}
+
+static void
+pass_time(uint64_t ms)
+{
+	now += ms;
+	consumer_groups_tick(groups, now);
+	store(STORE_DONE);
+}
+
+/* Send a heartbeat.  A report says that no revoked partition is left. */
+static enum kafka_error
+send_heartbeat(
+    struct mp_span id, int32_t epoch, struct mp_span pattern, bool reports)
+{
+	struct join j = {.group = text("g"),
+	    .member = id,
+	    .type = text(GROUPS_CONSUMER),
+	    .protocol_count = 1,
+	    .session_ms = SESSION,
+	    .rebalance_ms = REBALANCE,
+	    .is_kip848 = true,
+	    .pattern = pattern};
+	enum kafka_error error;
+	struct mp_buf protocols;
+	const char *why;
+
+	mp_buf_init(&protocols);
+	kt_put_str(&protocols, assignor);
+	kt_put_bytes(&protocols, mp_span("\0\0\0\0\0\0", 6));
+	j.protocols = consumer_groups_text(&protocols);
+	error = group_heartbeat(groups, &j, epoch,
+	    reports ? text("\1") : mp_span(NULL, 0), now, &why);
+	mp_buf_release(&protocols);
+	return error;
+}
+
+static void
+join(const char *id, const char *pattern)
+{
+	ck_assert_int_eq(
+	    send_heartbeat(text(id), EPOCH_JOIN, text(pattern), true),
+	    KAFKA_NONE);
+}
+
+static void
+beat(const struct member *m, bool reports)
+{
+	if (send_heartbeat(consumer_groups_text(&m->id), m->epoch,
+		consumer_groups_text(&m->pattern), reports) != KAFKA_NONE)
+		ck_abort_msg("a heartbeat has failed");
+}
+
+/* Let all members give up and take their partitions. */
+static void
+settle(void)
+{
+	const struct member *m;
+
+	for (int round = 0; round < 2; round++)
+		TAILQ_FOREACH (m, &group()->members, link)
+			beat(m, true);
+	store(STORE_DONE);
+	ck_assert_str_eq(owners_state_name(group()), "Stable");
+}
+
+/* Return the first letter of each owner; a capital if it must give it up. */
+static const char *
+owners_of(const char *topic)
+{
+	static char all[64];
+	const struct owned_topic *t =
+	    owners_find_topic(group()->owners, text(topic));
+
+	memset(all, 0, sizeof(all));
+	for (uint32_t i = 0; t != NULL && i < t->count; i++) {
+		const struct owned_partition *p = &t->partition[i];
+
+		all[i] = (char)(p->owner == NULL ? '-'
+				: p->is_revoked	 ? p->owner->id.data[0] - 32
+						 : p->owner->id.data[0]);
+	}
+	return all;
+}
+
+static unsigned
+count_partitions(const struct member *m, bool is_target)
+{
+	const struct owners *o = group()->owners;
+	unsigned count = 0;
+
+	for (uint32_t i = 0; i < o->topics; i++)
+		count += owners_count_listed(o->topic[i], m, is_target);
+	return count;
+}
+
+static unsigned
+count_moves(void)
+{
+	const struct owners *o = group()->owners;
+	unsigned count = 0;
+
+	for (uint32_t i = 0; i < o->topics; i++)
+		for (uint32_t n = 0; n < o->topic[i]->count; n++)
+			count += o->topic[i]->partition[n].owner !=
+				 o->topic[i]->partition[n].target;
+	return count;
+}
+
+START_TEST(test_uniform_moves_as_few_partitions_as_possible)
+{
+	set_topic("t", 1, 20);
+	join("a", "t");
+	join("b", "t");
+	settle();
+	join("c", "t");
+	ck_assert_uint_eq(count_moves(), 6);
+	settle();
+	change_coordinator();
+	pass_time(1);
+	ck_assert_uint_eq(count_moves(), 0);
+}
+END_TEST
+
+START_TEST(test_uniform_follows_different_subscriptions)
+{
+	set_topic("u", 2, 3);
+	join("a", "t|u");
+	join("b", "u");
+	join("c", "t");
+	settle();
+	ck_assert_str_eq(owners_of("u"), "bbb");
+	ck_assert_uint_eq(count_partitions(member("a"), false), 3);
+	ck_assert_uint_eq(count_partitions(member("c"), false), 3);
+}
+END_TEST
+
+START_TEST(test_range_gives_the_same_partitions_of_each_topic)
+{
+	assignor = "range";
+	set_topic("t", 1, 7);
+	set_topic("u", 2, 7);
+	join("c", "t|u");
+	join("a", "t|u");
+	join("b", "t|u");
+	settle();
+	ck_assert_str_eq(owners_of("t"), "aaabbcc");
+	ck_assert_str_eq(owners_of("u"), "aaabbcc");
+}
+END_TEST
+
+START_TEST(test_member_is_removed_only_if_it_keeps_a_revoked_partition)
+{
+	join("a", "t");
+	pass_time(REBALANCE + 1);
+	join("b", "t");
+	beat(member("a"), false);
+	pass_time(REBALANCE);
+	beat(member("b"), true);
+	ck_assert_str_eq(owners_of("t"), "aaaAAA");
+	if (_i == 1)
+		beat(member("a"), true);
+	pass_time(1);
+	beat(member("b"), true);
+	ck_assert_str_eq(owners_of("t"), _i == 1 ? "aaabbb" : "bbbbbb");
+}
+END_TEST
+
+START_TEST(test_new_coordinator_continues_a_handover)
+{
+	join("a", "t");
+	join("b", "t");
+	beat(member("a"), false);
+	store(STORE_DONE);
+	change_coordinator();
+	pass_time(SESSION + GROUPS_RESTORE_MS);
+	beat(member("b"), true);
+	ck_assert_str_eq(owners_of("t"), "aaaAAA");
+	settle();
+	ck_assert_str_eq(owners_of("t"), "aaabbb");
+	pass_time(SESSION);
+	beat(member("b"), true);
+	pass_time(1);
+	ck_assert_ptr_null(member("a"));
+}
+END_TEST
+
+START_TEST(test_change_is_released_only_after_its_write)
+{
+	const struct owners *o;
+	const struct member *a;
+
+	join("a", "t");
+	o = group()->owners;
+	a = member("a");
+	store(STORE_FAILED);
+	ck_assert_uint_gt(a->changed, o->released);
+	/* Consumers must be able to read from a full disk, but not commit. */
+	store(STORE_REFUSED);
+	ck_assert(a->changed <= o->released && a->changed > o->stored);
+	store(STORE_DONE);
+	join("b", "t");
+	beat(a, false);
+	ck_assert_uint_le(a->changed, o->stored);
+	beat(a, true);
+	ck_assert_uint_gt(a->changed, o->released);
+}
+END_TEST
+
+START_TEST(test_catalog_that_lags_takes_no_partition)
+{
+	set_topic("u", 9, 2);
+	join("a", "t|u");
+	store(STORE_DONE);
+	change_coordinator();
+	set_topic("u", _i == 0 ? 0 : 5, 1);
+	catalog.rev = 8;
+	beat(member("a"), true);
+	ck_assert_str_eq(owners_of("u"), "aa");
+	catalog.rev = 10;
+	set_topic("u", _i == 0 ? 0 : 10, 1);
+	beat(member("a"), true);
+	ck_assert_str_eq(owners_of("u"), _i == 0 ? "" : "a");
+}
+END_TEST
+
+START_TEST(test_pattern_search_keeps_its_budget)
+{
+	struct topic_pattern *p = topic_pattern_new(text("(x+x+)+[yz]"));
+	int64_t budget = GROUPS_TICK_BUDGET;
+	char name[200];
+
+	for (int i = 0; i < 100; i++) {
+		(void)snprintf(name, sizeof(name), "%0150d", i);
+		memset(name, 'x', 100);
+		set_topic(name, 2, 1);
+	}
+	ck_assert(!topic_pattern_search(p, &catalog, text(""), &budget));
+	ck_assert_int_gt(budget, -500);
+	ck_assert(topic_pattern_is_too_costly(p));
+	topic_pattern_free(p);
+}
+END_TEST
+
+START_TEST(test_subscription_beyond_the_limit_harms_no_other_member)
+{
+	char name[16];
+
+	join("a", "t");
+	for (unsigned i = 0; i <= OWNERS_PARTITIONS_MAX / 10000; i++) {
+		(void)snprintf(name, sizeof(name), "big%u", i);
+		set_topic(name, 2 + i, 10000);
+	}
+	ck_assert_int_eq(
+	    send_heartbeat(text("b"), EPOCH_JOIN, text(".*"), true),
+	    KAFKA_GROUP_MAX_SIZE);
+	settle();
+	ck_assert_uint_eq(group()->owners->partitions, 6);
+	ck_assert_str_eq(owners_of("t"), "aaaaaa");
+}
+END_TEST
+
+static double
+lap_ms(void)
+{
+	static clock_t last;
+	const clock_t before = last;
+
+	last = clock();
+	return (double)(last - before) * 1000 / CLOCKS_PER_SEC;
+}
+
+/* Set RAFTKIT_TIMES to see the processor times. */
+START_TEST(test_largest_group)
+{
+	const struct member *m;
+	double joins, beats, load;
+	char name[40];
+
+	assignor = _i == 0 ? "uniform" : "range";
+	for (unsigned i = 0; i < 10; i++) {
+		(void)snprintf(name, sizeof(name), "big%u", i);
+		set_topic(name, 2 + i, 1000);
+	}
+	(void)lap_ms();
+	for (unsigned i = 0; i < GROUPS_MEMBERS_MAX; i++) {
+		(void)snprintf(name, sizeof(name), "%022u", i);
+		join(name, "big.*");
+	}
+	joins = lap_ms() / GROUPS_MEMBERS_MAX;
+	settle();
+	beats = lap_ms() / GROUPS_MEMBERS_MAX / 2;
+	change_coordinator();
+	pass_time(1);
+	load = lap_ms();
+	ck_assert_uint_eq(group()->count, GROUPS_MEMBERS_MAX);
+	ck_assert_uint_eq(count_moves(), 0);
+	TAILQ_FOREACH (m, &group()->members, link)
+		if (count_partitions(m, false) != 10)
+			ck_abort_msg("the assignment is not balanced");
+	ck_assert_int_eq(send_heartbeat(text("x"), EPOCH_JOIN, text("t"), true),
+	    KAFKA_GROUP_MAX_SIZE);
+	if (getenv("RAFTKIT_TIMES") != NULL)
+		printf("%s: join %.3f ms, heartbeat %.3f ms, restore %.1f ms, "
+		       "record %zu bytes\n",
+		    assignor, joins, beats, load, stored.len);
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("partition_owners");
+	TCase *t = tcase_create("partition_owners");
+
+	tcase_add_checked_fixture(t, setup, teardown);
+	tcase_set_timeout(t, 120);
+	tcase_add_test(t, test_uniform_moves_as_few_partitions_as_possible);
+	tcase_add_test(t, test_uniform_follows_different_subscriptions);
+	tcase_add_test(t, test_range_gives_the_same_partitions_of_each_topic);
+	tcase_add_loop_test(t,
+	    test_member_is_removed_only_if_it_keeps_a_revoked_partition, 0, 2);
+	tcase_add_test(t, test_new_coordinator_continues_a_handover);
+	tcase_add_test(t, test_change_is_released_only_after_its_write);
+	tcase_add_loop_test(t, test_catalog_that_lags_takes_no_partition, 0, 2);
+	tcase_add_test(t, test_pattern_search_keeps_its_budget);
+	tcase_add_test(
+	    t, test_subscription_beyond_the_limit_harms_no_other_member);
+	tcase_add_loop_test(t, test_largest_group, 0, 2);
+	suite_add_tcase(s, t);
+	return run_suite(s);
+}
