@@ -118,6 +118,9 @@ note_failure(
 	w->generations.is_refused = grow_array(w->generations.is_refused,
 	    &w->generations.refused_cap, generation, sizeof(bool));
 	w->generations.is_refused[generation] = true;
+	/* With KIP-848, one write can have any number of new epochs. */
+	if (memmem(a->params.p, a->params.len, "owners", 6) != NULL)
+		memset(w->generations.is_refused, true, generation);
 }
 
 static void

@@ -150,6 +150,7 @@ world_draw_knobs(struct swarm *s, uint64_t seed)
 		s->node_without_kafka = prng_range(&p, 1, s->servers);
 	s->busy_claim_ppm = ONE_OF(&p, 0, 0, 200000);
 	draw_disk_faults(s, &p);
+	s->kip848_ppm = ONE_OF(&p, 0, 0, 500000, 1000000);
 }
 
 void

@@ -7,8 +7,8 @@
 #include <stdio.h>
 
 #include "raftd/kafka/topics/topic_ids.h"
+#include "tests/sim/gateways/kafka/heartbeat.h"
 
-#define REBALANCE_MS 2000
 #define MEMBERS_MAX 64 /* includes members whose client has given up */
 
 /* The members in a response to JoinGroup.  Only the leader gets them. */
@@ -59,8 +59,10 @@ find_coordinator(struct member *m)
  * passes id_requested, and a commit passes id_received.
  */
 static uint64_t
-rank_of(const struct member *m, uint32_t id_time)
+rank_of(const struct member *m, unsigned partition, uint32_t id_time)
 {
+	if (m->is_kip848 && m->generation != 0)
+		return (uint64_t)m->owned_since[partition] << 32;
 	return m->generation == 0 ? 0 : (uint64_t)m->generation << 32 | id_time;
 }
 
@@ -73,9 +75,14 @@ handle_code(struct member *m, int error)
 		error = KAFKA_UNKNOWN_MEMBER;
 	if (error == KAFKA_UNKNOWN_MEMBER) {
 		mark(MARK_KAFKA_EXPELLED);
+		if (!m->is_kip848)
+			m->id[0] = '\0';
+	}
+	if (error == KAFKA_UNSUPPORTED_VERSION) {
+		m->is_kip848 = false;
 		m->id[0] = '\0';
 	}
-	if (error == KAFKA_UNKNOWN_MEMBER ||
+	if (error == KAFKA_UNKNOWN_MEMBER || error == KAFKA_FENCED_EPOCH ||
 	    error == KAFKA_ILLEGAL_GENERATION ||
 	    error == KAFKA_REBALANCE_IN_PROGRESS)
 		m->generation = 0;
@@ -103,6 +110,51 @@ read_id(struct kafka_client *c, char id[MEMBER_ID_MAX])
 
 /* ---- generations --------------------------------------------------------- */
 
+/* Write the type of the group, and the start of its only protocol. */
+static void
+put_type(struct kafka_client *c, bool is_list)
+{
+	kafka_put_text(c, "consumer");
+	if (is_list)
+		kafka_put_count(c, 1);
+	kafka_put_text(c, "range");
+}
+
+/* Write a consumer's metadata, or its assignment if `number` is not 0. */
+static void
+put_consumer_data(struct kafka_client *c, unsigned bits, int32_t number)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	kt_put_i16(&b, 0); /* version, and one topic */
+	kt_put_i32(&b, 1);
+	kt_put_str(&b, c->topic);
+	if (number != 0)
+		kt_put_i32(&b, __builtin_popcount(bits));
+	for (int32_t p = 0; p < SIM_PARTITIONS_MAX; p++)
+		if ((bits >> p & 1) != 0)
+			kt_put_i32(&b, p);
+	kt_put_i32(&b, 4); /* data of the assignor */
+	kt_put_i32(&b, number);
+	put_bytes(c, b.data, b.len);
+	mp_buf_release(&b);
+}
+
+/* Return the number of the assignment, or 0 if the server has made it. */
+static int32_t
+read_consumer_data(struct kt_reader *f, uint8_t *bits)
+{
+	*bits = 0;
+	(void)kt_i16(f);
+	for (int32_t topics = kt_count(f, 1); topics > 0; topics--) {
+		(void)kt_text(f);
+		for (int32_t n = kt_count(f, 4); n > 0; n--)
+			*bits |= (uint8_t)(1u << kt_i32(f));
+	}
+	return kt_i32(f) > 0 ? kt_i32(f) : 0;
+}
+
 static int
 join_group(struct member *m, int32_t *generation, struct member_list *list)
 {
@@ -117,17 +169,16 @@ join_group(struct member *m, int32_t *generation, struct member_list *list)
 	is_new = begin_request(m, API_JOIN_GROUP, 5, 9);
 	kafka_put_text(c, c->group);
 	kt_put_i32(&c->out, MEMBER_SESSION_MS);
-	kt_put_i32(&c->out, REBALANCE_MS);
+	kt_put_i32(&c->out, MEMBER_REBALANCE_MS);
 	kafka_put_text(c, m->id);
 	kafka_put_text(c, m->instance);
-	kafka_put_text(c, "sim"); /* type, and one protocol without data */
-	kafka_put_count(c, 1);
-	kafka_put_text(c, "bits");
-	put_bytes(c, "", 0);
+	put_type(c, true);
+	put_consumer_data(c, 0, 0);
 	kafka_put_tags(c);
 	if (is_new)
 		kafka_put_text(c, NULL); /* reason */
-	if (!kafka_send(c, node) || !kafka_receive(c, node, REBALANCE_MS, NULL))
+	if (!kafka_send(c, node) ||
+	    !kafka_receive(c, node, MEMBER_REBALANCE_MS, NULL))
 		return NO_ANSWER;
 	error = kafka_read_code(c);
 	*generation = kt_i32(&c->in);
@@ -172,11 +223,7 @@ put_assignments(struct member *m, const struct member_list *list)
 			bits |= (unsigned)((number + p) % list->count == i)
 				<< p;
 		kafka_put_text(c, list->id[i]);
-		put_bytes(c,
-		    (const uint8_t[]){(uint8_t)bits, (uint8_t)(number >> 24),
-			(uint8_t)(number >> 16), (uint8_t)(number >> 8),
-			(uint8_t)number},
-		    1 + 4);
+		put_consumer_data(c, bits, (int32_t)number);
 		kafka_put_tags(c);
 	}
 }
@@ -188,16 +235,16 @@ sync_group(struct member *m, int32_t generation, const struct member_list *list)
 	const int node = find_coordinator(m);
 	const bool is_fenced = history_is_fenced(m->history);
 	struct kt_reader assignment;
+	int32_t number;
 	int error;
 
 	(void)begin_request(m, API_SYNC_GROUP, 3, 5);
 	put_membership(m, generation);
-	if (c->is_compact) {
-		kafka_put_text(c, "sim");
-		kafka_put_text(c, "bits");
-	}
+	if (c->is_compact)
+		put_type(c, false);
 	put_assignments(m, list);
-	if (!kafka_send(c, node) || !kafka_receive(c, node, REBALANCE_MS, NULL))
+	if (!kafka_send(c, node) ||
+	    !kafka_receive(c, node, MEMBER_REBALANCE_MS, NULL))
 		return NO_ANSWER;
 	error = kafka_read_code(c);
 	if (error != KAFKA_NONE)
@@ -213,14 +260,13 @@ sync_group(struct member *m, int32_t generation, const struct member_list *list)
 		    " has no assignment",
 		    generation);
 	m->generation = generation;
-	m->partitions = (uint8_t)kt_i8(&assignment);
+	number = read_consumer_data(&assignment, &m->partitions);
 	world_log(m->history->world,
 	    "c%u: generation %" PRId32 ", partitions %#x", c->task->number,
 	    generation, m->partitions);
 	mark(MARK_KAFKA_JOINED);
-	if (is_fenced)
-		check_assignment(
-		    m->history, generation, (unsigned)kt_i32(&assignment));
+	if (is_fenced && number != 0)
+		check_assignment(m->history, generation, (unsigned)number);
 	return KAFKA_NONE;
 }
 
@@ -230,6 +276,8 @@ member_join(struct member *m)
 	struct member_list list = {.count = 0};
 	int32_t generation = 0;
 
+	if (m->is_kip848)
+		return handle_code(m, heartbeat_exchange(m));
 	return handle_code(m, join_group(m, &generation, &list)) &&
 	       handle_code(m, sync_group(m, generation, &list));
 }
@@ -240,14 +288,16 @@ member_heartbeat(struct member *m)
 	struct kafka_client *c = m->client;
 	const int node = find_coordinator(m);
 
+	if (m->is_kip848)
+		return handle_code(m, heartbeat_exchange(m));
 	(void)begin_request(m, API_HEARTBEAT, 3, 4);
 	put_membership(m, m->generation);
 	return handle_code(
 	    m, kafka_exchange(c, node, NULL) ? kafka_read_code(c) : NO_ANSWER);
 }
 
-void
-member_leave(struct member *m)
+static void
+leave_classic(struct member *m)
 {
 	struct kafka_client *c = m->client;
 	const int node = find_coordinator(m);
@@ -266,8 +316,27 @@ member_leave(struct member *m)
 		(void)kafka_exchange(c, node, NULL);
 	else
 		kafka_client_move(c);
+}
+
+void
+member_start(struct member *m)
+{
+	struct task *t = m->client->task;
+	const uint64_t ppm = t->world->conf.kip848_ppm;
+
 	m->id[0] = '\0';
 	m->generation = 0;
+	m->is_kip848 = ppm != 0 && prng_below(&t->prng, 1000000) < ppm;
+}
+
+void
+member_leave(struct member *m)
+{
+	if (m->is_kip848)
+		heartbeat_leave(m);
+	else
+		leave_classic(m);
+	member_start(m);
 }
 
 /* ---- offsets ------------------------------------------------------------- */
@@ -336,7 +405,7 @@ member_read_offset(struct member *m, unsigned partition)
 	world_log(m->history->world, "c%u: partition %u has offset %" PRId64,
 	    c->task->number, partition, offset);
 	check_offset_read(
-	    m->history, &read, rank_of(m, m->id_requested), offset);
+	    m->history, &read, rank_of(m, partition, m->id_requested), offset);
 	return true;
 }
 
@@ -366,8 +435,8 @@ put_transactional_commit(struct member *m, const struct producer *p)
 bool
 member_commit(struct member *m, unsigned partition, struct producer *p)
 {
-	const struct kafka_write commit = {
-	    .partition = partition, .rank = rank_of(m, m->id_received)};
+	const struct kafka_write commit = {.partition = partition,
+	    .rank = rank_of(m, partition, m->id_received)};
 	struct kafka_client *c = m->client;
 	const int node = find_coordinator(m);
 	const uint32_t n = p != NULL

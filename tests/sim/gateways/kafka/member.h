@@ -8,6 +8,7 @@
 
 #define MEMBER_ID_MAX 128
 #define MEMBER_SESSION_MS 3000
+#define MEMBER_REBALANCE_MS 2000
 
 struct member {
 	struct kafka_client *client;
@@ -18,8 +19,14 @@ struct member {
 	uint32_t id_requested, id_received;
 	int32_t generation; /* 0: it must join */
 	uint8_t partitions; /* its assignment, one bit each */
+	bool is_kip848;	    /* see heartbeat.h; `generation` is its epoch */
+	bool must_report;
+	uint8_t uuid[KT_UUID_LEN];
+	int32_t owned_since[SIM_PARTITIONS_MAX]; /* an epoch */
 };
 
+/* Begin without an ID, and choose a protocol. */
+void member_start(struct member *);
 /* The functions return false after an error, which may end the generation. */
 bool member_join(struct member *);
 bool member_heartbeat(struct member *);

@@ -138,6 +138,7 @@ work_as_member(
 	const unsigned partition = any_partition(t, m->history);
 	const unsigned bit = 1u << partition;
 
+	*known &= m->partitions;
 	if ((m->partitions & bit) == 0 || is_chosen(t, 25))
 		(void)member_heartbeat(m);
 	else if ((*known & bit) == 0 || is_chosen(t, 50))
@@ -169,6 +170,7 @@ run_member(struct task *t, void *h)
 	    shares_ids ? t->number / 2 : t->number);
 	m.instance = is_chosen(t, shares_ids ? 80 : 40) ? instance : NULL;
 	kafka_client_init(&c, t);
+	member_start(&m);
 	while (task_continues(t)) {
 		if (m.generation == 0) {
 			known = 0;
