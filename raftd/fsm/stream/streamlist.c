@@ -242,8 +242,10 @@ put_reader_positions(const struct fsm *f, struct mp_buf *b,
 		if (p != NULL)
 			list_position(&l, p, f->time - r->stamp);
 	}
-	mp_put_map(b, 2);
+	mp_put_map(b, 2 + r->is_standalone);
 	mp_put_kv_bin(b, "reader", r->name, r->len);
+	if (r->is_standalone)
+		mp_put_kv_bool(b, "standalone", true);
 	move_positions(b, "positions", &l);
 }
 

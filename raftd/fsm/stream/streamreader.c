@@ -98,6 +98,7 @@ stream_reader_digest(const struct stream_reader *r)
 
 		sum = digest_of_u64(n, sizeof(n) / sizeof(n[0]));
 	}
+	sum = digest_with(sum, (uint64_t)r->is_standalone << 63);
 	return digest_with(sum, r->generation);
 }
 
@@ -312,6 +313,7 @@ add_new_reader(struct fsm *f, struct mp_span name)
 	if (r == NULL)
 		return NULL;
 	r->generation = f->generation;
+	r->is_standalone = f->rules.level >= FSM_LEVEL_YEARS;
 	if (stream_reader_add(f, r) < 0) {
 		free(r);
 		return NULL;
@@ -541,6 +543,7 @@ stream_reader_copy_members(struct stream_reader *r, struct mp_span data)
 	free(r->members);
 	r->members = copy;
 	r->members_len = (uint32_t)data.len;
+	r->is_standalone &= data.len == 0;
 	return 0;
 }
 

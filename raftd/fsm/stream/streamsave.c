@@ -135,6 +135,8 @@ streamsave_put_reader(
 		mp_put_u64(b, r->generation);
 	if (r->members != NULL)
 		mp_put_bin(b, r->members, r->members_len);
+	else if (r->is_standalone)
+		mp_put_bin(b, "", 0);
 	mp_put_array(b, r->positions);
 	for (uint32_t i = 0; i < r->positions; i++) {
 		const struct stream_position *p = r->position[i];
@@ -539,6 +541,8 @@ streamsave_get_reader(struct stream_input *input, const struct fsm *f)
 	}
 	r->stamp = get_number(input);
 	r->generation = get_fence(input, f);
+	r->is_standalone =
+	    f->rules.level >= FSM_LEVEL_YEARS && mp_peek(&input->c) != MP_ARRAY;
 	if (mp_peek(&input->c) != MP_ARRAY &&
 	    stream_reader_copy_members(
 		r, get_bytes(input, WIRE_VALUE_LEN_MAX)) < 0)

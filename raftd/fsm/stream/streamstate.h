@@ -182,6 +182,7 @@ struct stream_reader {
 	uint64_t generation; /* see stream_reader_fence() */
 	uint8_t *members;    /* data of stream.members; NULL: no members */
 	uint32_t members_len;
+	bool is_standalone; /* it is known never to have had members */
 	struct stream_position **position; /* sorted by topic and partition */
 	uint32_t positions;
 	bool is_hashed; /* `digest` is current, see stream_reader_digests */
