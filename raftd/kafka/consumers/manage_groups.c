@@ -61,6 +61,17 @@ read_reader_page(const struct client_reply *reply, struct mp_cur *list,
 		   : 0;
 }
 
+/* Kafka reports no type for a group that has only committed offsets. */
+static struct mp_span
+type_of_reader(const struct mp_map *reader)
+{
+	bool is_standalone = false;
+
+	(void)mp_opt_bool(reader, "standalone", &is_standalone);
+	return mp_span(
+	    GROUPS_CONSUMER, is_standalone ? 0 : strlen(GROUPS_CONSUMER));
+}
+
 /*
  * Call as this process, because a client with a prefix rule may not list all
  * readers.  The caller checks the right for each consumer group.
@@ -80,7 +91,7 @@ query_readers(struct request *r, struct part *p, uint32_t group,
 
 struct group_list {
 	uint64_t version;      /* see coordinator_list_version() */
-	struct mp_buf readers; /* names of the groups with offsets */
+	struct mp_buf readers; /* name and type of each group with offsets */
 	struct mp_buf groups;  /* elements of the response */
 	uint32_t count;
 };
@@ -127,7 +138,8 @@ matches_filter(const struct request *r, int32_t number, const char *name)
 
 /* `g` is NULL for a group without members. */
 static void
-add_listed_group(struct request *r, struct mp_span id, const struct group *g)
+add_listed_group(struct request *r, struct mp_span id, struct mp_span type,
+    const struct group *g)
 {
 	const char *state = g != NULL ? state_name(g) : "Empty";
 	const char *kind =
@@ -139,10 +151,7 @@ add_listed_group(struct request *r, struct mp_span id, const struct group *g)
 		return;
 	l->count++;
 	field_put_text(r, &l->groups, id);
-	if (g != NULL)
-		field_put_text(r, &l->groups, consumer_groups_text(&g->type));
-	else
-		field_put_str(r, &l->groups, GROUPS_CONSUMER);
+	field_put_text(r, &l->groups, type);
 	if (r->version >= 4)
 		field_put_str(r, &l->groups, state);
 	if (r->version >= 5)
@@ -180,8 +189,11 @@ on_listed_readers(
 			return;
 		}
 		s = coordinator_streams(r->kafka, id);
-		if (s != NULL && s->group == group && rights_owns_group(r, id))
+		if (s != NULL && s->group == group &&
+		    rights_owns_group(r, id)) {
 			kt_put_text(&l->readers, id);
+			kt_put_text(&l->readers, type_of_reader(&m));
+		}
 	}
 	/* An older server sends an empty page if its readers have expired. */
 	if (more && id.len == 0)
@@ -237,15 +249,17 @@ add_listed_groups(struct request *r)
 	for (g = consumer_groups_first(r->kafka->groups); g != NULL;
 	     g = TAILQ_NEXT(g, link))
 		if (g->count > 0 && rights_may_join(r, g))
-			add_listed_group(r, consumer_groups_text(&g->id), g);
+			add_listed_group(r, consumer_groups_text(&g->id),
+			    consumer_groups_text(&g->type), g);
 	while (!kt_done(&names) && !names.is_bad) {
 		const struct mp_span id = group_of_reader(kt_text(&names));
+		const struct mp_span type = kt_text(&names);
 
 		/* After a change of the coordinator, it may have members. */
 		if (coordinator_find_group(r->kafka, id) == NULL &&
 		    (r->error == KAFKA_NONE ||
 			coordinator_is_here(r->kafka, id)))
-			add_listed_group(r, id, NULL);
+			add_listed_group(r, id, type, NULL);
 	}
 }
 
@@ -299,14 +313,15 @@ read_group_name(struct request *r, struct part *p)
 }
 
 /*
- * Process the reply for a consumer group without members.  Set p->is_due if the
- * group has committed offsets.
+ * Process the reply for a consumer group without members.  If the group has
+ * committed offsets, set p->is_due, and store its type in p->data.
  */
 static void
 on_described_reader(
     struct request *r, struct part *p, const struct client_reply *reply)
 {
 	struct mp_cur list;
+	struct mp_map m;
 	uint32_t count;
 	bool more;
 
@@ -314,7 +329,9 @@ on_described_reader(
 	if (reply->status != WIRE_OK)
 		p->error = kafka_group_error_of(reply->error);
 	else if (read_reader_page(reply, &list, &count, &more) == 0)
-		p->is_due = count > 0;
+		p->is_due = count > 0 && mp_read_mapping(&list, &m) == 0;
+	if (p->is_due)
+		p->data = type_of_reader(&m);
 }
 
 static void
@@ -414,7 +431,8 @@ put_group(struct request *r, const struct part *p, const struct group *g)
 		    p->error != KAFKA_NONE ? ""
 		    : is_dead		   ? "Dead"
 					   : "Empty");
-		field_put_str(r, &r->out, p->is_due ? "consumer" : "");
+		field_put_text(
+		    r, &r->out, p->is_due ? p->data : mp_span("", 0));
 		field_put_str(r, &r->out, "");
 		field_put_count(r, &r->out, 0);
 	} else {

@@ -19,7 +19,7 @@ serve() { # LEVEL
 	child $server
 	raftctl -t 20s wait healthy >/dev/null
 	wait_for 60 has_level 1 "$1"
-	wait_for 60 has_level streams 13
+	wait_for 60 has_level streams "$1"
 }
 steps() { # STEP...
 	"$python" -B "$top/tests/interop/kafka/kafka_heartbeats.py" \
@@ -35,7 +35,8 @@ passed too_early "below level 15, a consumer learns why it cannot join"
 kill "$server"
 wait "$server"
 serve 15
-steps handover mistakes restarts patterns described in_transaction mixed custom
+steps handover mistakes restarts patterns described in_transaction mixed \
+    custom types
 passed handover "a partition moves only after its owner has given it up"
 passed mistakes "an invalid heartbeat gets its error, and creates no group"
 passed restarts "a static member keeps its partitions while it restarts"
@@ -44,4 +45,5 @@ passed described "each request for lists and descriptions shows the group"
 passed in_transaction "a transaction commits only for the member's partitions"
 passed mixed "a group changes its protocol in both directions"
 passed custom "a group with its own assignor keeps the classic protocol"
+passed types "a group has no type until it has had members"
 end

@@ -154,6 +154,21 @@ def described():
            groups=[{"error": NOT_EMPTY}])
 
 
+def types():
+    c = base.Client("types")
+
+    def reported():
+        listed, = [g for g in c.call("ListGroups")["groups"]
+                   if g["group"] == c.name]
+        one, = c.call("DescribeGroups", groups=[c.name])["groups"]
+        return listed["type"], one["type"], one["state"]
+
+    check((commit(c, "", -1, 0), reported()), (0, ("", "", "Empty")))
+    joined(c, "a", 2).send(epoch=-1)
+    check((commit(c, "", -1, 0), reported()),
+          (0, ("consumer", "consumer", "Empty")))
+
+
 def in_transaction():
     p = base.Producer("offsets")
     a = joined(p, "a", 2)
