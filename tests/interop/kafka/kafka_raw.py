@@ -141,7 +141,7 @@ APIS = {
     65: ("[ s ]", [[["id"]]], "i [ h s s i q q h [ s [ i ] ] ]"),
     66: ("[ s ] [ q ] q@1 s@2", [[], [], -1, None], "i h [ s ] [ s q s ]"),
     68: ("s s i s s i [ s ] s@1 s [ s [ i ] ]",
-         ["g", "m", 0, None, None, 1000, [[TOPIC]], None, None, []],
+         ["g", "m", 1, None, None, 1000, [[TOPIC]], None, None, []],
          "i h s s i i b"),
     69: ("[ s ] b", [[["g"]], 0], "i [ h s s s i i s [ s ] i ]"),
     44: ("[ b s [ s b s ] ] b",
