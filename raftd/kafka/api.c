@@ -376,6 +376,7 @@ const struct api api_table[] = {
 	.key = 69,
 	.version_max = 1,
 	.compact_from = COMPACT_ALWAYS,
+	.allows_empty_group = true,
 	.handler = &consumer_group_describe_handler},
     {.name = NULL},
 };

@@ -23,6 +23,7 @@
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/os/os_process.h"
 #include "raftd/kafka/coordinator/coordinator.h"
+#include "raftd/kafka/coordinator/topic_catalog.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/login/sasl.h"
 #include "raftd/kafka/protocol/kafka_types.h"
@@ -421,6 +422,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	kafka.cluster.level = kafka.cluster.streams[0].level =
 	    memmem(data, size, "old", 3) != NULL ? FSM_LEVEL_TRANSACTIONS
 						 : FSM_LEVEL_LAST;
+	(void)coordinator_catalog(&kafka); /* a join would wait for a new one */
 	mp_buf_init(&in);
 	mp_buf_init(&out);
 	count = write_requests(&in, data, size);

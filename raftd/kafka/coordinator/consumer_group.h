@@ -68,8 +68,8 @@
  */
 #define GROUPS_RESTORE_MS 10000
 /* Limits for the search of topics, in the units of topic_pattern.h. */
-#define GROUPS_REQUEST_BUDGET 200
-#define GROUPS_TICK_BUDGET 2000
+#define GROUPS_REQUEST_BUDGET 100
+#define GROUPS_TICK_BUDGET 1000
 #define GROUPS_CONSUMER "consumer" /* the type of groups that read topics */
 
 struct topic_catalog;

@@ -9,8 +9,9 @@
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 
-#define STEPS_PER_UNIT 250
-#define UNITS_PER_NAME_MAX 400
+#define STEPS_PER_UNIT 500
+#define STEPS_PER_NAME_MAX 50000
+#define NAMED_GROUPS_MAX 32 /* a step can copy all of them */
 #define HEAP_KIB 1024
 
 struct topic_pattern {
@@ -26,17 +27,22 @@ struct topic_pattern *
 topic_pattern_new(struct mp_span text)
 {
 	struct topic_pattern *p = calloc(1, sizeof(*p));
+	uint32_t groups = UINT32_MAX;
 	PCRE2_SIZE at;
 	int error;
 
 	if (p != NULL && text.len <= TOPIC_PATTERN_LEN_MAX)
 		p->code = pcre2_compile(text.p, text.len,
 		    PCRE2_ANCHORED | PCRE2_ENDANCHORED | PCRE2_UTF |
-			PCRE2_MATCH_INVALID_UTF | PCRE2_NEVER_BACKSLASH_C,
+			PCRE2_MATCH_INVALID_UTF | PCRE2_NEVER_BACKSLASH_C |
+			PCRE2_NO_AUTO_CAPTURE | PCRE2_AUTO_CALLOUT,
 		    &error, &at, NULL);
 	if (p != NULL && p->code != NULL)
+		(void)pcre2_pattern_info(
+		    p->code, PCRE2_INFO_CAPTURECOUNT, &groups);
+	if (groups <= NAMED_GROUPS_MAX)
 		return p;
-	free(p);
+	topic_pattern_free(p);
 	return NULL;
 }
 
@@ -59,21 +65,29 @@ topic_pattern_size(const struct topic_pattern *p)
 	return size;
 }
 
-/* Match with a low limit first, because PCRE2 does not report its steps. */
+/*
+ * Count each item of the pattern that is tried, by its length.  PCRE2's own
+ * limit counts only branches, and thousands of items can follow each of them.
+ */
+static int
+count_step_cb(pcre2_callout_block *item, void *ctx)
+{
+	size_t *steps = ctx;
+
+	*steps += 1 + item->next_item_length;
+	return *steps > STEPS_PER_NAME_MAX ? PCRE2_ERROR_CALLOUT : 0;
+}
+
 static int
 match_name(const struct topic_pattern *p, struct mp_span name,
     pcre2_match_data *data, pcre2_match_context *limits, int64_t *budget)
 {
-	int result = PCRE2_ERROR_MATCHLIMIT;
+	size_t steps = 0;
+	int result;
 
-	for (uint32_t units = 1;
-	     units <= UNITS_PER_NAME_MAX && result == PCRE2_ERROR_MATCHLIMIT;
-	     units *= 20) {
-		(void)pcre2_set_match_limit(limits, units * STEPS_PER_UNIT);
-		result =
-		    pcre2_match(p->code, name.p, name.len, 0, 0, data, limits);
-		*budget -= units;
-	}
+	(void)pcre2_set_callout(limits, count_step_cb, &steps);
+	result = pcre2_match(p->code, name.p, name.len, 0, 0, data, limits);
+	*budget -= (int64_t)(1 + steps / STEPS_PER_UNIT);
 	return result;
 }
 
@@ -110,7 +124,9 @@ topic_pattern_search(struct topic_pattern *p, const struct topic_catalog *c,
 	has_memory = limits != NULL && data != NULL && make_room(p, c->count);
 	if (has_memory)
 		(void)pcre2_set_heap_limit(limits, HEAP_KIB);
-	for (; has_memory && *budget > 0 && p->tested < c->count; p->tested++) {
+	for (; has_memory && !p->is_too_costly && *budget > 0 &&
+	       p->tested < c->count;
+	     p->tested++) {
 		const struct catalog_entry *e = c->entry[p->tested];
 		const int result = match_name(p, e->name, data, limits, budget);
 
@@ -122,7 +138,7 @@ topic_pattern_search(struct topic_pattern *p, const struct topic_catalog *c,
 	}
 	pcre2_match_data_free(data);
 	pcre2_match_context_free(limits);
-	return p->tested == c->count;
+	return p->is_too_costly || p->tested == c->count;
 }
 
 bool

@@ -3,8 +3,8 @@
  *
  * Clients write patterns for RE2/J.  PCRE2 accepts that syntax, but can need
  * exponential time.  Each name therefore has a limit of steps, and a search
- * pauses when it has used the caller's budget.  One unit of the budget takes at
- * most about ten microseconds.
+ * pauses when it has used the caller's budget.  An ordinary name costs one unit
+ * of the budget.
  */
 #ifndef RAFTD_KAFKA_COORDINATOR_TOPIC_PATTERN_H
 #define RAFTD_KAFKA_COORDINATOR_TOPIC_PATTERN_H
@@ -14,7 +14,7 @@
 
 #include "raftd/kafka/coordinator/topic_catalog.h"
 
-#define TOPIC_PATTERN_LEN_MAX 8192
+#define TOPIC_PATTERN_LEN_MAX 4096
 
 struct topic_pattern;
 
@@ -24,8 +24,8 @@ void topic_pattern_free(struct topic_pattern *);
 /* Return the memory that the compiled pattern uses. */
 size_t topic_pattern_size(const struct topic_pattern *);
 /*
- * Test the new names, and return true if none is left.  A name can make the
- * pattern too costly only if `who` may read its topic.
+ * Test the new names, and return true if the search has ended.  A name can make
+ * the pattern too costly only if `who` may read its topic.
  */
 bool topic_pattern_search(struct topic_pattern *, const struct topic_catalog *,
     struct mp_span who, int64_t *budget);

@@ -331,18 +331,23 @@ END_TEST
 
 START_TEST(test_pattern_search_keeps_its_budget)
 {
-	struct topic_pattern *p = topic_pattern_new(text("(x+x+)+[yz]"));
-	int64_t budget = GROUPS_TICK_BUDGET;
+	static const char *const pattern[] = {".*x.*7", "(x+x+)+[yz]"};
+	struct topic_pattern *p = topic_pattern_new(text(pattern[_i]));
+	int64_t budget = 5;
 	char name[200];
 
 	for (int i = 0; i < 100; i++) {
-		(void)snprintf(name, sizeof(name), "%0150d", i);
-		memset(name, 'x', 100);
+		(void)snprintf(name, sizeof(name), "%060d", i);
+		memset(name, 'x', 50);
 		set_topic(name, 2, 1);
 	}
-	ck_assert(!topic_pattern_search(p, &catalog, text(""), &budget));
-	ck_assert_int_gt(budget, -500);
-	ck_assert(topic_pattern_is_too_costly(p));
+	ck_assert_int_eq(
+	    topic_pattern_search(p, &catalog, text(""), &budget), _i);
+	ck_assert_int_gt(budget, -200);
+	budget = INT32_MAX;
+	ck_assert(topic_pattern_search(p, &catalog, text(""), &budget));
+	ck_assert_int_eq(topic_pattern_is_too_costly(p), _i);
+	ck_assert_int_eq(topic_pattern_has(p, 1 + 97), !_i);
 	topic_pattern_free(p);
 }
 END_TEST
@@ -428,7 +433,7 @@ main(void)
 	tcase_add_test(t, test_new_coordinator_continues_a_handover);
 	tcase_add_test(t, test_change_is_released_only_after_its_write);
 	tcase_add_loop_test(t, test_catalog_that_lags_takes_no_partition, 0, 2);
-	tcase_add_test(t, test_pattern_search_keeps_its_budget);
+	tcase_add_loop_test(t, test_pattern_search_keeps_its_budget, 0, 2);
 	tcase_add_test(
 	    t, test_subscription_beyond_the_limit_harms_no_other_member);
 	tcase_add_loop_test(t, test_largest_group, 0, 2);
