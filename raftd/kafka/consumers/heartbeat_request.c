@@ -3,7 +3,7 @@
  *
  * A client omits the settings that have not changed.  Each response contains
  * the member's whole assignment, so a lost response needs no special care.
- * Clients treat most errors as fatal, and retry only those of the coordinator.
+ * Clients treat most errors as fatal, and retry only coordinator errors.
  */
 #include "raftd/kafka/consumers/heartbeat_request.h"
 
@@ -332,7 +332,7 @@ has_levels(const struct request *r)
 		   coordinator_has_fences(r->kafka, r->group));
 }
 
-/* A join waits briefly, because a process that has just started knows little. */
+/* A join waits briefly, because a new process lacks the level and topics. */
 static void
 check_and_apply(struct request *r)
 {

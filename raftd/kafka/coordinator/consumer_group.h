@@ -202,8 +202,8 @@ enum kafka_error consumer_groups_leave(struct consumer_groups *,
     uint64_t now_ms);
 /*
  * Check whether this member may commit offsets.  A client without a generation
- * may commit while the group has no members.  In SERVER_ASSIGNS, the caller must
- * also check each partition with owners_may_commit().
+ * may commit while the group has no members.  In SERVER_ASSIGNS, the caller
+ * must also check each partition with owners_may_commit().
  */
 enum kafka_error consumer_groups_check_commit(struct consumer_groups *,
     struct mp_span group, struct mp_span member, struct mp_span instance,

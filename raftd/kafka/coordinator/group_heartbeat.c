@@ -119,7 +119,7 @@ check_newcomer(const struct consumer_groups *gs, const struct group *g,
 	return groups_check_join(gs, g, j);
 }
 
-/* Find or add the member.  A static member inherits its predecessor's targets. */
+/* Find or add a member.  A static one inherits its predecessor's targets. */
 static enum kafka_error
 admit_member(struct consumer_groups *gs, struct group *g, const struct join *j,
     uint64_t now, struct member **out)

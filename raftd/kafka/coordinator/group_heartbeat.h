@@ -16,8 +16,8 @@
 
 /*
  * Process a heartbeat.  `join` has all settings of the member.  Its only
- * protocol has the name of the assignor, and the metadata of a classic consumer.
- * `owned` is the request's list of partitions; owned.p is NULL if there is none.
+ * protocol has the name of the assignor, and a classic consumer's metadata.
+ * `owned` is the request's list of partitions; owned.p is NULL for a null list.
  * After an error, *why can be set to a message.
  */
 enum kafka_error group_heartbeat(struct consumer_groups *, const struct join *,

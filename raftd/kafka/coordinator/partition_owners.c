@@ -523,8 +523,9 @@ must_leave(const struct owned_partition *p)
 }
 
 /*
- * Take the steps 1 and 2.  Return true if a revoked partition is left.  A classic
- * member reads the offset of an unreported partition again, so free that, too.
+ * Take the steps 1 and 2.  Return true if a revoked partition is left.  Also
+ * free each partition that a classic member does not report, because the member
+ * reads its offset again.
  */
 static bool
 revoke_partitions(struct group *g, struct member *m, bool has_report)

@@ -35,7 +35,7 @@ struct owned_partition {
 	struct member *owner, *target; /* or NULL */
 	int32_t epoch; /* the owner's, when it got the partition */
 	bool is_revoked;
-	bool is_reported; /* the current request says that the owner has it */
+	bool is_reported; /* in the owner's current request */
 };
 
 struct owned_topic {
@@ -67,12 +67,12 @@ struct owners {
 	uint64_t version;
 	bool needs_targets;
 	/* The number of the last change of a member, and of the last change
-	 * that is in the open write, is stored, or may be told to members. */
+	 * that is in the open write, is stored, or may be sent to members. */
 	uint64_t changed, storing, stored, released;
 	size_t *bytes; /* total for GROUPS_BYTES_MAX */
 };
 
-/* What a request says about the partitions that its member has. */
+/* The format in which a request reports the partitions of its member. */
 enum owned_format {
 	OWNED_UNKNOWN,
 	OWNED_BY_NAME, /* a list as in the metadata of a classic consumer */

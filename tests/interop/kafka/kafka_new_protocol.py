@@ -285,7 +285,7 @@ def judge(group, written):
     def records(kind):
         return [r for m in members if m.group == group for r in m.records(kind)]
 
-    last = {(p, max(offset for _, offset in written)) for p in range(PARTITIONS)}
+    last = {(p, max(written)[1]) for p in range(PARTITIONS)}
     until(lambda: last <= set(records("read")))
     committed = records("committed")
     result[group] = {"skipped": len(written - set(records("read"))),
@@ -302,7 +302,7 @@ def main():
         try:
             left = faults(*calm_join())
             # These run while the sessions of the dead members expire.
-            for job in [pool.submit(f) for f in (change_protocol, transactions)]:
+            for job in pool.submit(change_protocol), pool.submit(transactions):
                 job.result()
             recovery(*left)
         finally:
