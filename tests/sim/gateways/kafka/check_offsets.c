@@ -98,6 +98,16 @@ check_offset_read(struct kafka_history *h, const struct offset_read *r,
 }
 
 void
+check_owner(struct kafka_history *h, int32_t owned_since, int32_t newest)
+{
+	if (owned_since < newest && !may_be_forgotten(h, (uint64_t)newest))
+		world_fail(h->world,
+		    "kafka: two owners: epoch %" PRId32
+		    " commits after epoch %" PRId32 " has got the partition",
+		    owned_since, newest);
+}
+
+void
 check_assignment(struct kafka_history *h, int32_t generation, unsigned assigner)
 {
 	h->assigner = grow_array(h->assigner, &h->assigner_cap,

@@ -93,6 +93,8 @@ accept_response(struct member *m)
 		if (((bits & ~m->partitions) >> p & 1) != 0 &&
 		    epoch != m->generation) {
 			m->owned_since[p] = epoch;
+			if (m->history->partition[p].owner_epoch < epoch)
+				m->history->partition[p].owner_epoch = epoch;
 			mark(MARK_KAFKA_PARTITION_GAINED);
 		}
 	m->must_report = bits != m->partitions;
@@ -113,6 +115,7 @@ heartbeat_exchange(struct member *m)
 		snprintf(
 		    m->id, sizeof(m->id), "k%" PRIu32, ++m->history->joins);
 	if (m->generation == EPOCH_JOIN) {
+		(void)kafka_leader(m->client, 0); /* creates the topic */
 		m->partitions = 0;
 		m->must_report = true;
 	}

@@ -57,6 +57,7 @@ struct partition_history {
 	/* the last read of the committed offset by the highest rank */
 	uint64_t reader_rank;
 	uint32_t read_commit;
+	int32_t owner_epoch; /* highest at which a heartbeat has gained it */
 };
 
 struct kafka_history {
@@ -116,6 +117,8 @@ struct offset_read check_begin_offset_read(
 /* `rank` is that of the reader, or 0.  `offset` is -1 for none. */
 void check_offset_read(struct kafka_history *, const struct offset_read *,
     uint64_t rank, int64_t offset);
+/* A commit has succeeded that began when `newest` was the owner's epoch. */
+void check_owner(struct kafka_history *, int32_t owned_since, int32_t newest);
 void check_assignment(
     struct kafka_history *, int32_t generation, unsigned assigner);
 

@@ -442,6 +442,7 @@ member_commit(struct member *m, unsigned partition, struct producer *p)
 	const uint32_t n = p != NULL
 			       ? producer_add_write(p, TARGET_OFFSETS, commit)
 			       : history_add_write(m->history, commit);
+	const int32_t newest = m->history->partition[partition].owner_epoch;
 
 	world_log(m->history->world,
 	    "c%u: commit offset %" PRIu32 " for partition %u%s",
@@ -463,6 +464,8 @@ member_commit(struct member *m, unsigned partition, struct producer *p)
 	if (!handle_code(m, kafka_read_partition_code(c)))
 		return false;
 	mark(MARK_KAFKA_OFFSET_COMMITTED);
+	if (m->is_kip848 && m->generation != 0)
+		check_owner(m->history, m->owned_since[partition], newest);
 	history_acknowledge(m->history, n);
 	return true;
 }
