@@ -19,7 +19,7 @@ serve() { # LEVEL
 	child $server
 	raftctl -t 20s wait healthy >/dev/null
 	wait_for 60 has_level 1 "$1"
-	wait_for 60 has_level streams "$1"
+	wait_for 60 has_level streams 13
 }
 steps() { # STEP...
 	"$python" -B "$top/tests/interop/kafka/kafka_heartbeats.py" \
@@ -35,8 +35,7 @@ passed too_early "below level 15, a consumer learns why it cannot join"
 kill "$server"
 wait "$server"
 serve 15
-steps handover mistakes restarts patterns described in_transaction mixed \
-    custom types
+steps handover mistakes restarts patterns described in_transaction mixed custom
 passed handover "a partition moves only after its owner has given it up"
 passed mistakes "an invalid heartbeat gets its error, and creates no group"
 passed restarts "a static member keeps its partitions while it restarts"
@@ -45,5 +44,13 @@ passed described "each request for lists and descriptions shows the group"
 passed in_transaction "a transaction commits only for the member's partitions"
 passed mixed "a group changes its protocol in both directions"
 passed custom "a group with its own assignor keeps the classic protocol"
+kill "$server"
+wait "$server"
+
+# The stream groups of an upgraded cluster can still have level 13.
+rm -r "$T/d"
+serve 15
+wait_for 60 has_level streams 15
+steps types
 passed types "a group has no type until it has had members"
 end
