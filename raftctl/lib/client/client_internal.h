@@ -212,6 +212,7 @@ struct client {
 	uint32_t epoch; /* epoch of the current session */
 	uint64_t since; /* start of this session, in replicated time */
 	uint64_t last_seq;
+	uint64_t session_used_ns; /* boot_ns() of its start or newest call */
 	struct call_list session_calls; /* sorted by epoch and seq */
 };
 TAILQ_HEAD(client_list, client);

@@ -5,8 +5,8 @@
  * cluster's replicated time, taken from the response to the `hello` request.
  * Each call in a session gets a sequence number when it is first sent, and
  * keeps that number for all retries.  If the servers have forgotten the
- * session, the client increments its epoch counter and begins a new session.
- * The epoch is part of the session's name.
+ * session, or may soon do so, the client increments its epoch counter and
+ * begins a new session.  The epoch is part of the session's name.
  */
 #include <assert.h>
 #include <stdio.h>
@@ -24,6 +24,11 @@
  * larger span, they would forget the outcome of the oldest call.
  */
 #define OPEN_MAX 1024
+/*
+ * Half of the time for which the servers keep an unused session.  They refuse a
+ * write in an expired one.  If that write is a retry, its outcome is unknown.
+ */
+#define IDLE_NS_MAX (30 * 60 * UINT64_C(1000000000))
 
 void
 session_init(struct client *cl)
@@ -48,17 +53,40 @@ session_hello(struct client *cl, struct mp_span result)
 				    mp_get_u64(&m, "time", &cl->since) == 0
 				? SESSION_READY
 				: SESSION_NONE;
+	cl->session_used_ns = boot_ns();
 	client_schedule(cl);
+}
+
+/* Ask for the start time of the next session. */
+static void
+begin_next_session(struct client *cl)
+{
+	struct conn *c = &cl->conns[cl->current];
+
+	cl->epoch++;
+	cl->last_seq = 0;
+	cl->session_state = SESSION_WANTED;
+	/* A new connection already waits for a greeting. */
+	if (c->state == CONN_OPEN && c->has_responded)
+		conn_send_hello(c);
 }
 
 bool
 session_assign_number(struct client *cl, struct call *call)
 {
+	uint64_t now_ns;
+
 	if ((call->flags & CLIENT_SESSION) == 0 || call->seq != 0 ||
 	    cl->session_state == SESSION_NONE)
 		return true;
+	now_ns = boot_ns();
+	if (cl->session_state == SESSION_READY &&
+	    TAILQ_EMPTY(&cl->session_calls) &&
+	    now_ns - cl->session_used_ns > IDLE_NS_MAX)
+		begin_next_session(cl);
 	if (cl->session_state == SESSION_WANTED)
 		return false;
+	cl->session_used_ns = now_ns;
 	call->seq = ++cl->last_seq;
 	call->epoch = cl->epoch;
 	call->since = cl->since;
@@ -96,15 +124,8 @@ session_remove_call(struct call *call)
 void
 session_restart(struct client *cl, struct call *call)
 {
-	struct conn *c = &cl->conns[cl->current];
-
-	if (call->epoch == cl->epoch) {
-		cl->epoch++;
-		cl->last_seq = 0;
-		cl->session_state = SESSION_WANTED;
-		if (c->state == CONN_OPEN)
-			conn_send_hello(c);
-	}
+	if (call->epoch == cl->epoch)
+		begin_next_session(cl);
 	session_remove_call(call);
 }
 
