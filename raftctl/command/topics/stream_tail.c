@@ -19,6 +19,7 @@
 #include "raftctl/command/topics/kafka_topic.h"
 #include "raftctl/command/topics/offset_origin.h"
 #include "raftctl/lib/base/array.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/point_in_time.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/wire/topic_part.h"
@@ -28,6 +29,13 @@
 #define YEAR_10000_MS UINT64_C(253402300800000)
 #define LINES_DEFAULT 10
 #define GAP_MIN UINT64_C(1000000000) /* offsets that a recovery skips */
+/*
+ * Below feature level 15, a group deletes a position that is not written for a
+ * week.  A reader therefore also writes an unchanged position: at its start,
+ * and then at this interval.
+ */
+#define RENEW_MS (UINT64_C(24) * 3600 * 1000)
+#define RENEW_AGAIN_MS (10 * 60 * 1000) /* after a failure */
 
 struct part {
 	uint64_t number, start, end;
@@ -55,6 +63,7 @@ struct tail {
 	/* records were handled since the position was stored */
 	bool is_unsaved;
 	bool is_discarded; /* the next records were already discarded */
+	uint64_t renew_ns; /* in boot_ns(); UINT64_MAX: no stored position */
 };
 
 /* ---- calls ------------------------------------------------------------- */
@@ -337,6 +346,12 @@ put_reader_name(struct mp_buf *b, const struct tail *t)
 	mp_put_raw(b, t->options->reader, name);
 }
 
+static void
+plan_renewal(struct tail *t, uint64_t after_ms)
+{
+	t->renew_ns = boot_ns() + after_ms * 1000000;
+}
+
 static int
 parse_offsets(struct tail *t, const struct client_answer *a)
 {
@@ -364,8 +379,11 @@ parse_offsets(struct tail *t, const struct client_answer *a)
 			return fail_bad_response(t);
 		for (; five > 3; five--)
 			(void)mp_skip(&list);
-		if (mp_span_eq(topic, t->options->topic))
-			set_next_offset(t, partition, offset);
+		if (!mp_span_eq(topic, t->options->topic))
+			continue;
+		set_next_offset(t, partition, offset);
+		/* The reported age omits the time since the last write. */
+		plan_renewal(t, 0);
 	}
 	return -1;
 }
@@ -391,35 +409,58 @@ read_reader_offsets(struct tail *t)
 	return status;
 }
 
+static void
+put_commit(struct mp_buf *b, const struct tail *t)
+{
+	struct mp_buf name = {0};
+
+	put_reader_name(&name, t);
+	mp_put_array(b, 3);
+	mp_put_bin(b, name.data, name.len);
+	mp_buf_release(&name);
+	mp_put_array(b, (uint32_t)t->parts);
+	for (size_t i = 0; i < t->parts; i++) {
+		mp_put_array(b, 4);
+		mp_put_bin(b, t->options->topic, strlen(t->options->topic));
+		mp_put_u64(b, t->part[i].number);
+		mp_put_u64(b, t->part[i].next);
+		mp_put_bin(b, "", 0);
+	}
+	mp_put_map(b, 0);
+}
+
 static int
 write_reader_offsets(struct tail *t)
 {
 	struct client_answer a;
-	struct mp_buf b, name;
+	struct mp_buf b = {0};
 	int status = -1;
 
-	mp_buf_init(&b);
-	mp_buf_init(&name);
-	put_reader_name(&name, t);
-	mp_put_array(&b, 3);
-	mp_put_bin(&b, name.data, name.len);
-	mp_buf_release(&name);
-	mp_put_array(&b, (uint32_t)t->parts);
-	for (size_t i = 0; i < t->parts; i++) {
-		mp_put_array(&b, 4);
-		mp_put_bin(&b, t->options->topic, strlen(t->options->topic));
-		mp_put_u64(&b, t->part[i].number);
-		mp_put_u64(&b, t->part[i].next);
-		mp_put_bin(&b, "", 0);
-	}
-	mp_put_map(&b, 0);
+	put_commit(&b, t);
 	/* Retries are safe, because writing a position is idempotent. */
 	if (call_with_retries(t, "stream.commit", &b, CLIENT_SESSION, &a) !=
 	    WIRE_OK)
 		status = cli_error(t->cli, &a.error);
+	plan_renewal(t, RENEW_MS);
 	mp_buf_release(&b);
 	mp_buf_release(&a.result);
 	return status;
+}
+
+/* A failure does not end the command, because the position lasts for days. */
+static void
+renew_reader_offsets(struct tail *t)
+{
+	struct client_answer a;
+	struct mp_buf b = {0};
+
+	put_commit(&b, t);
+	cli_restart_timeout(t->cli);
+	(void)cli_try_call(
+	    t->cli, "stream.commit", &b, CLIENT_SESSION, UINT32_MAX, &a);
+	plan_renewal(t, a.status == WIRE_OK ? RENEW_MS : RENEW_AGAIN_MS);
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
 }
 
 static int
@@ -428,8 +469,13 @@ store_offsets(struct tail *t)
 	int status;
 
 	/* After an error of the output, the offsets are too far ahead. */
-	if (!t->is_unsaved || !output_ok())
+	if (!output_ok())
 		return -1;
+	if (!t->is_unsaved) {
+		if (t->parts > 0 && boot_ns() >= t->renew_ns)
+			renew_reader_offsets(t);
+		return -1;
+	}
 	t->is_unsaved = false;
 	status = t->options->reader != NULL   ? write_reader_offsets(t)
 		 : t->options->cursor != NULL ? write_offsets_file(t)
@@ -1099,6 +1145,7 @@ tail_stream(const struct stream_tail_options *options)
 	struct tail t = {.options = options,
 	    .cli = options->cli,
 	    .left = options->left,
+	    .renew_ns = UINT64_MAX,
 	    .watch = {.cli = options->cli,
 		.handler = options->handler,
 		.stores_position =
