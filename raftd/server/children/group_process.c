@@ -322,6 +322,7 @@ group_process_begin(struct group_process *w, struct conf *c)
 {
 	const struct group_setup *s = &w->setup;
 	struct registry_note note;
+	char name[24];
 	int ret;
 
 	*w = (struct group_process){
@@ -329,6 +330,10 @@ group_process_begin(struct group_process *w, struct conf *c)
 	/* Have the kernel kill this process when the first process exits,
 	 * because only the first process accepts connections. */
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+	/* The name in top(1) would be "exe".  The new name lacks "raftd",
+	 * because a stop signal from pkill(1) must reach only the server. */
+	(void)snprintf(name, sizeof(name), "raft-group%u", w->group);
+	(void)prctl(PR_SET_NAME, name);
 	ret = receive_setup(w, &w->setup);
 	if (ret == 0)
 		ret = set_directory(c, w->group);
