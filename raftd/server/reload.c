@@ -6,6 +6,7 @@
 
 #include <errno.h>
 
+#include "raftctl/lib/base/clock.h"
 #include "raftd/server/children/group_process.h"
 #include "raftd/server/children/start_gateways.h"
 #include "raftd/server/children/start_groups.h"
@@ -111,11 +112,10 @@ reload_tls(struct server *s, struct errtext *et)
 	return ret == 0 ? load_tls(&peer, &s->peer_tls, et) : ret;
 }
 
-void
-reload_check_setup(const struct server *s)
+static void
+check_certificates(struct server *s, uint64_t now_ms)
 {
 	const struct conf *c = s->conf;
-	const struct setup setup = env_get_setup(s);
 	/* Only the first process reports on the certificate for clients. */
 	const struct tls *client =
 	    s->group_process == NULL ? s->client_tls : NULL;
@@ -126,7 +126,28 @@ reload_check_setup(const struct server *s)
 		s->peer_tls, CERTIFICATE_PEERS, c->peer_tls.cert)};
 
 	host_set_certificates(s->host, &end);
+	/* Check daily, and when a certificate expires. */
+	s->certificate_check_ms = now_ms + CERTIFICATE_CHECK_MS;
+	if (end.client_ms > now_ms && end.client_ms < s->certificate_check_ms)
+		s->certificate_check_ms = end.client_ms;
+	if (end.peer_ms > now_ms && end.peer_ms < s->certificate_check_ms)
+		s->certificate_check_ms = end.peer_ms;
+}
+
+void
+reload_check_setup(struct server *s)
+{
+	const struct setup setup = env_get_setup(s);
+
+	check_certificates(s, wall_ms());
 	setup_log_hints(&setup);
+}
+
+void
+reload_repeat_check(struct server *s, uint64_t now_ms)
+{
+	if (s->group_process == NULL && now_ms >= s->certificate_check_ms)
+		check_certificates(s, now_ms);
 }
 
 int

@@ -19,7 +19,9 @@ void reload_set_limits(struct server *);
 /* Read the TLS files for clients and for other servers. */
 int reload_tls(struct server *, struct errtext *);
 /* Check the certificates and the other settings, and log the problems. */
-void reload_check_setup(const struct server *);
+void reload_check_setup(struct server *);
+/* Check the certificates again if that is due.  `now_ms` is the wall clock. */
+void reload_repeat_check(struct server *, uint64_t now_ms);
 /* Read the access rules.  After an error, keep the existing rules. */
 int reload_access_rules(struct server *, struct errtext *);
 /* Get the options of a gateway process from the configuration. */

@@ -639,6 +639,7 @@ run_turn(struct server *s)
 		t = now();
 	}
 	report_waiting(s);
+	reload_repeat_check(s, t.wall_ms);
 	if (host_needs_restart(s->host) && !s->stopping) {
 		restart_server(s);
 		t = now();

@@ -52,6 +52,7 @@ struct server {
 	struct address_cache *addresses; /* NULL until `join` needs it */
 	struct service *service;
 	struct tls *client_tls, *peer_tls; /* NULL: no TLS */
+	uint64_t certificate_check_ms;	   /* wall time of the next check */
 	struct access *access;		   /* NULL: everything is allowed */
 	unsigned access_version;
 	/* number of request IDs that each user has taken */

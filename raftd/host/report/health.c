@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "raftctl/lib/wire/wire.h"
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/disk/store_limit.h"
 #include "raftd/host/group/group.h"
@@ -21,6 +22,7 @@
  */
 #define DISK_LOW_PERCENT 5
 #define DISK_OK_PERCENT 6
+#define CERTIFICATE_WARNING_MS (UINT64_C(24) * 3600 * 1000 * WIRE_CERT_DAYS)
 
 void
 host_check_space(struct host *h, uint64_t free_bytes, uint64_t disk_bytes)
@@ -110,6 +112,21 @@ is_behind(const struct host *h, const struct raft_status *st)
 	       h->snap->receive.active || replica_lacks_old_records(h);
 }
 
+/* `end_ms` is 0 without a certificate. */
+static void
+check_certificate(const struct host *h, struct host_health *out,
+    uint64_t end_ms, const char *problem)
+{
+	if (end_ms == 0)
+		return;
+	add_problem(out, HEALTH_OWN, end_ms <= h->now.wall_ms, problem);
+	if (end_ms > h->now.wall_ms &&
+	    end_ms - h->now.wall_ms < CERTIFICATE_WARNING_MS)
+		out->certificate_warning =
+		    "a certificate of the server expires within two weeks: "
+		    "renew it, and reload the server";
+}
+
 void
 host_health(const struct host *h, struct host_health *out)
 {
@@ -178,4 +195,8 @@ host_health(const struct host *h, struct host_health *out)
 	    replica_describe_damage(h));
 	add_problem(out, HEALTH_CLUSTER, data_loss_is_quarantined(h),
 	    "the server started with an empty or an old data directory");
+	check_certificate(h, out, h->report.certificates.client_ms,
+	    "the certificate for clients has expired");
+	check_certificate(h, out, h->report.certificates.peer_ms,
+	    "the certificate for other servers has expired");
 }

@@ -30,6 +30,8 @@ struct host_health {
 	enum health_kind kind[HEALTH_PROBLEMS_MAX]; /* of each problem */
 	unsigned problems;
 	const char *warning; /* a problem that will occur soon, or NULL */
+	/* The same for certificates.  The status has their days instead. */
+	const char *certificate_warning;
 };
 void host_health(const struct host *, struct host_health *);
 

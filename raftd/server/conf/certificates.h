@@ -22,6 +22,7 @@
 enum certificate_for { CERTIFICATE_CLIENTS, CERTIFICATE_PEERS };
 
 #define CERTIFICATE_TEXT_MAX 80
+#define CERTIFICATE_CHECK_MS (24 * 3600 * 1000) /* between repeated warnings */
 
 /*
  * Describe in `text` when the certificate expires, or what is wrong with it.

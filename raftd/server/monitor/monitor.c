@@ -225,7 +225,13 @@ static void
 put_health(const struct host_health *h, uint32_t group, struct mp_buf *b)
 {
 	char text[96], leader[24] = "null";
+	const char *warning[2];
+	unsigned warnings = 0;
 
+	if (h->warning != NULL)
+		warning[warnings++] = h->warning;
+	if (h->certificate_warning != NULL)
+		warning[warnings++] = h->certificate_warning;
 	if (h->leader != 0)
 		(void)snprintf(leader, sizeof(leader), "%llu",
 		    (unsigned long long)h->leader);
@@ -236,7 +242,7 @@ put_health(const struct host_health *h, uint32_t group, struct mp_buf *b)
 	put_text(b, text);
 	put_sentences(b, h->problem, h->problems);
 	put_text(b, ",\"warnings\":");
-	put_sentences(b, &h->warning, h->warning != NULL);
+	put_sentences(b, warning, warnings);
 	(void)snprintf(text, sizeof(text), ",\"group\":%u}\n", group);
 	put_text(b, text);
 }

@@ -237,6 +237,7 @@ static const struct {
     {"the store is", "Delete keys, or raise <code>--store-max</code>."},
     {"disk does not respond", "Check the disk of this server."},
     {"is damaged", "Wait for the automatic repair, then replace the disk."},
+    {"has expired", "Renew the certificate, and send SIGHUP to raftd."},
     {"not added", "Add this server with <code>raftctl add</code>."},
 };
 
@@ -284,13 +285,12 @@ find_own_problems(struct problems *t, const struct mp_map *status)
 		    "slow disk: 1%% of the syncs take %.0f ms or more", x);
 	}
 	for (int i = 0; i < 2; i++)
-		if (get_real(status, keys[i], &x) && x < WIRE_CERT_DAYS) {
+		if (get_real(status, keys[i], &x) && x >= 0 &&
+		    x < WIRE_CERT_DAYS) {
 			begin_problem(t);
 			mp_put_fmt(&t->list,
-			    x < 0 ? "the certificate of this server for %s has "
-				    "expired"
-				  : "the certificate of this server for %s "
-				    "expires in %.0f days",
+			    "the certificate of this server for %s expires in "
+			    "%.0f days",
 			    i == 0 ? "clients" : "other servers", x);
 			mp_put_fmt(&t->advice,
 			    " Renew the certificate for %s, and send SIGHUP to "
