@@ -252,6 +252,10 @@ explain_answer(struct host *h, const struct request *r, enum request_class kind,
 {
 	uint64_t took;
 
+	/* The duration of a read that has waited for records is no latency. */
+	if (kind == CLASS_READ && r->until_ns != 0 &&
+	    r->state != REQUEST_FORWARDED)
+		kind = CLASS_OTHER;
 	s->done_ns = h->requests.done_ns;
 	s->count = s->stores = 0;
 	add_parts(h, r, s);
