@@ -10,6 +10,7 @@ cd "$T" || exit 71
 export RAFT_LEVEL_MAX=13 RAFT_TIMEOUT=
 lab -n 1 --tcp -- --election 10m --request-timeout 10m
 raftctl -t 30s group add --streams shop >/dev/null
+ok "the process of the group has a name" pgrep -x -P "$(pid_of 1)" raft-group2
 records() { raftctl -t 30s "$@" | xargs; }
 has_lines() { [ "$(wc -l <"$2")" -eq "$1" ]; } # COUNT FILE
 log_has() { [ "$(records tail log | wc -w)" -eq "$1" ]; } # COUNT
@@ -53,6 +54,11 @@ is_renewed() { # NAME
 }
 applied() { raftctl -t 30s -g shop status -j | jq .applied; }
 seq 5 | raftctl -t 30s -g shop append orders >/dev/null
+RAFT_GROUP=shop "$python" "$top/tests/common/rpc.py" "$(client_of 1)" \
+    call stream.read '["orders", 0, 5, {"wait": 600}]' >waited
+ok "a read waits for records" jq_true '.[1].entries == []' waited
+is "that wait is not logged as slow" \
+    "$(grep -c 'event=slow .*method=stream.read' "$RAFT_LAB/1.log")" 0
 raftctl -t 30s -g shop tail --reader weekly orders >/dev/null
 raftctl -t 30s -g shop tail --reader retired orders >/dev/null
 raftctl -g shop tail -f --reader billing orders >billed 2>errors &
