@@ -7,9 +7,9 @@
  * million.  Timeouts change by the same rate, as with a real clock that runs
  * fast or slow.
  *
- * FAULTS_CLOCK_AHEAD names a file of 8 bytes with a number of nanoseconds.  All
- * clocks are ahead by that much.  A test raises the number to let time pass for
- * running processes, see tests/common/moved_clock.sh.
+ * FAULTS_CLOCK_AHEAD names a file with two 64-bit numbers of nanoseconds.  All
+ * clocks are ahead by the first, and the wall clock also by the second.  A test
+ * raises them to let time pass, see tests/common/moved_clock.sh.
  *
  * The library replaces only the functions that raftkit, libevent and the
  * tests use.
@@ -73,16 +73,10 @@ map_ahead(const char *path)
 
 	if (fd < 0)
 		return;
-	map = mmap(NULL, sizeof(*ahead), PROT_READ, MAP_SHARED, fd, 0);
+	map = mmap(NULL, 2 * sizeof(*ahead), PROT_READ, MAP_SHARED, fd, 0);
 	if (map != MAP_FAILED)
 		ahead = map;
 	(void)close(fd);
-}
-
-static int64_t
-ahead_ns(void)
-{
-	return ahead != NULL ? atomic_load(ahead) : 0;
 }
 
 /* Save the start time of all clocks before any other code reads a clock. */
@@ -116,6 +110,15 @@ is_wall(clockid_t clock)
 }
 
 static int64_t
+ahead_ns(clockid_t clock)
+{
+	if (ahead == NULL)
+		return 0;
+	return atomic_load(ahead) +
+	       (is_wall(clock) ? atomic_load(ahead + 1) : 0);
+}
+
+static int64_t
 shown_ns(clockid_t clock)
 {
 	int64_t t = true_ns(clock);
@@ -123,7 +126,7 @@ shown_ns(clockid_t clock)
 	/* this calculation cannot overflow for years, because the added drift
 	 * is at most the elapsed time */
 	t += (t - start_ns[clock]) / 1000 * rate_ppm / (PPM / 1000);
-	t += ahead_ns();
+	t += ahead_ns(clock);
 	return is_wall(clock) ? t + offset_ns : t;
 }
 
@@ -210,9 +213,9 @@ poll(struct pollfd *fds, nfds_t count, int timeout_ms)
  * NOTE: A later step of the clocks does not shorten the wait.
  */
 static struct timespec
-without_ahead(struct timespec at)
+without_ahead(clockid_t clock, struct timespec at)
 {
-	int64_t step = ahead_ns();
+	int64_t step = ahead_ns(clock);
 
 	if (step == 0 || (at.tv_sec == 0 && at.tv_nsec == 0))
 		return at;
@@ -226,7 +229,7 @@ timerfd_settime(
 	struct itimerspec t = *to;
 
 	if ((flags & TFD_TIMER_ABSTIME) != 0)
-		t.it_value = without_ahead(t.it_value);
+		t.it_value = without_ahead(CLOCK_BOOTTIME, t.it_value);
 	return (int)syscall(SYS_timerfd_settime, fd, flags, &t, old);
 }
 
@@ -236,7 +239,8 @@ clock_nanosleep(clockid_t clock, int flags, const struct timespec *to,
 {
 	static int (*next)(
 	    clockid_t, int, const struct timespec *, struct timespec *);
-	struct timespec t = flags & TIMER_ABSTIME ? without_ahead(*to) : *to;
+	struct timespec t =
+	    flags & TIMER_ABSTIME ? without_ahead(clock, *to) : *to;
 
 	if (next == NULL)
 		*(void **)&next = dlsym(RTLD_NEXT, "clock_nanosleep");

@@ -20,11 +20,18 @@ UNITS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
 PATIENCE_S = 60
 
 with open(os.environ["FAULTS_CLOCK_AHEAD"], "r+b") as file:
-    ahead = ctypes.c_int64.from_buffer(mmap.mmap(file.fileno(), 8))
+    shared = mmap.mmap(file.fileno(), 16)
+ahead = ctypes.c_int64.from_buffer(shared)
+wall_ahead = ctypes.c_int64.from_buffer(shared, 8)
 
 
 def jump(seconds):
     ahead.value += seconds * 10**9
+
+
+def set_date_ahead(seconds):
+    """Move only the wall clock, which no timeout and no lease notices."""
+    wall_ahead.value += seconds * 10**9
 
 
 def real_time():
@@ -75,9 +82,7 @@ def find_replicas(addresses):
     return replicas
 
 
-def pass_time(seconds, addresses):
-    replicas = find_replicas(addresses)
-    step = ELECTION_S * (5 if len(addresses) > 1 else 10) // 6
+def pass_time(seconds, replicas, step=ELECTION_S * 5 // 6):
     while seconds > 0:
         jump(min(step, seconds))
         seconds -= step
@@ -91,8 +96,10 @@ def main():
     seconds = int(duration[:-1]) * UNITS[duration[-1]]
     if command == "jump":
         jump(seconds)
+    elif len(sys.argv) == 4:  # a lone server stays the leader
+        pass_time(seconds, find_replicas(sys.argv[3:]), ELECTION_S * 10 // 6)
     else:
-        pass_time(seconds, sys.argv[3:])
+        pass_time(seconds, find_replicas(sys.argv[3:]))
 
 
 if __name__ == "__main__":

@@ -26,7 +26,7 @@ gcc:?* | clang:?*) ;;
 	end
 	;;
 esac
-head -c 8 /dev/zero >"$T/clock"
+head -c 16 /dev/zero >"$T/clock"
 export FAULTS_CLOCK_AHEAD="$T/clock"
 # The loader splits LD_PRELOAD at spaces, so pass the directory separately.
 export LD_LIBRARY_PATH="$build/lib/raftkit${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
