@@ -25,6 +25,7 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <sys/timerfd.h>
@@ -264,9 +265,10 @@ pthread_cond_timedwait(pthread_cond_t *restrict cond,
 
 	if (next == NULL)
 		*(void **)&next = dlsym(RTLD_NEXT, "pthread_cond_timedwait");
+	/* After a step, the deadline can be older than the real clock. */
 	if (llabs(wall) < llabs(mono))
-		ts = ts_of(true_ns(CLOCK_REALTIME) + true_span(wall));
+		ts = ts_of(true_ns(CLOCK_REALTIME) + true_span(MAX(wall, 0)));
 	else
-		ts = ts_of(true_ns(CLOCK_MONOTONIC) + true_span(mono));
+		ts = ts_of(true_ns(CLOCK_MONOTONIC) + true_span(MAX(mono, 0)));
 	return next(cond, lock, &ts);
 }
