@@ -1,0 +1,50 @@
+# quiet_kafka.py: a producer and a consumer for test_quiet_years.sh.
+#
+#	quiet_kafka.py BROKERS CERTIFICATE
+#
+# Write each line of the input to a topic, and print the topic's records.  The
+# program does not run on the moved clock, so it would refuse a renewed
+# certificate of a server as not yet valid.
+
+import select
+import sys
+
+from confluent_kafka import Consumer, Producer
+
+TOPIC = "events"
+
+settings = {"bootstrap.servers": sys.argv[1], "security.protocol": "ssl",
+    "ssl.certificate.location": sys.argv[2], "ssl.key.location": sys.argv[2],
+    "enable.ssl.certificate.verification": False, "log_level": 2,
+    "reconnect.backoff.max.ms": 200, "allow.auto.create.topics": True}
+producer = Producer({**settings, "enable.idempotence": True})
+producer.list_topics(TOPIC, 60)
+consumer = Consumer({**settings, "group.id": "audit",
+    "auto.offset.reset": "earliest", "auto.commit.interval.ms": 100,
+    "heartbeat.interval.ms": 100, "session.timeout.ms": 1800000,
+    "max.poll.interval.ms": 1800000, "topic.metadata.refresh.interval.ms": 1000})
+consumer.subscribe([TOPIC])
+
+
+def check_delivery(error, _):
+    if error is not None:
+        sys.exit("produce: %s" % error)
+
+
+while True:
+    if select.select([sys.stdin], [], [], 0)[0]:
+        line = sys.stdin.readline()
+        if line == "":
+            break
+        producer.produce(TOPIC, line.strip(), on_delivery=check_delivery)
+    producer.poll(0)
+    record = consumer.poll(0.05)
+    if record is None:
+        continue
+    if record.error() is None:
+        print(record.value().decode(), flush=True)
+    else:
+        # librdkafka gives up on the offsets if their coordinator keeps moving.
+        print(record.error(), file=sys.stderr, flush=True)
+        consumer.unsubscribe()
+        consumer.subscribe([TOPIC])
