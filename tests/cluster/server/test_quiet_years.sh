@@ -91,11 +91,11 @@ holders() {
 }
 has_both_locks() { [ "$(holders | wc -w)" -eq 2 ]; }
 
+etcd_events() { grep '^{' etcd.out | jq -c '.Events[]?.kv'; }
 # etcdctl exits if its server has no leader.  Resume after the last event.
 watch_etcd() {
 	while :; do
-		last=$(jq -s "[$rev, .[].Events[]?.kv.mod_revision] | max" \
-		    etcd.out)
+		last=$(etcd_events | jq -s "[$rev, .[].mod_revision] | max")
 		setpriv --pdeathsig KILL \
 		    etcdctl -w json watch --rev $((last + 1)) --prefix etcd/
 		sleep 0.2
@@ -120,7 +120,7 @@ received() { # NAME
 	case $1 in
 	watch) jq -r '.value // empty' watch.out ;;
 	library) sed 's/.*: //' library.out ;;
-	etcd) jq -r '.Events[]?.kv.value // empty | @base64d' etcd.out ;;
+	etcd) etcd_events | jq -r '.value // empty | @base64d' ;;
 	*) cat "$1.out" ;;
 	esac | xargs
 }
