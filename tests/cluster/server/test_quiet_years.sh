@@ -32,6 +32,7 @@ raftctl -t 60s -g shop wait healthy
 export RAFT_SLOW_REQUEST=0s RAFT_GATEWAY=127.0.0.1:0 RAFT_KAFKA=127.0.0.1:0
 # A watch can be disconnected for days while the clocks race.
 export RAFT_HISTORY=$((2 * quiet_days))d
+export RAFT_CACHE=1M # the default would hold most of the burst below
 long_timeouts
 brokers=$(kafka_of 1 2 3)
 gateways=$(for i in 1 2 3; do echo "https://$(gateway_of $i)"; done)
@@ -179,8 +180,7 @@ for quarter in 1 2 3 4 5 6 7 8; do
 	3)
 		memory=$(memory_mb) disk=$(disk_mb)
 		ok "the servers accept a burst of data" burst
-		note "memory: $memory MB, after the burst $(memory_mb) MB"
-		note "disk: $disk MB, after the burst $(disk_mb) MB"
+		memory_peak=$(memory_mb) disk_peak=$(disk_mb)
 		;;
 	7) ok "the certificates are renewed" renew_certificates ;;
 	esac
@@ -193,9 +193,16 @@ for quarter in 1 2 3 4 5 6 7 8; do
 	[ $quarter -ne 1 ] || ok "the servers restart in turn" restart_all
 done
 
-note "at the end: memory $(memory_mb) MB, disk $(disk_mb) MB"
-ok "the memory follows the live data" [ "$(memory_mb)" -le $((memory + 30)) ]
-ok "the disk follows the live data" [ "$(disk_mb)" -le $((disk + 15)) ]
+# Spare segments and buffers remain, but their size has a limit.
+has_shrunk() { # BEFORE PEAK NOW
+	[ $((2 * ($3 - $1))) -le $(($2 - $1)) ]
+}
+note "MB of memory: $memory, with the burst $memory_peak, now $(memory_mb)"
+note "MB of disk: $disk, with the burst $disk_peak, now $(disk_mb)"
+ok "most memory of the burst is free again" \
+    has_shrunk "$memory" "$memory_peak" "$(memory_mb)"
+ok "most disk space of the burst is free again" \
+    has_shrunk "$disk" "$disk_peak" "$(disk_mb)"
 is "no file contains deleted data" \
     "$(grep -rl personal0 "$RAFT_LAB"/[123] | xargs)" ""
 
