@@ -407,7 +407,7 @@ change_record(struct topic_cluster *c, struct found_topic *t,
 		struct mp_buf text, b;
 		enum wire_status st;
 
-		settings_begin(d, &r->layout.settings);
+		settings_begin_existing(ch->cluster, d, &r->layout.settings);
 		st = apply_changes(c, ch, d);
 		if (st != WIRE_OK ||
 		    settings_equal(&d->settings, &r->layout.settings))

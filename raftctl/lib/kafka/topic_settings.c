@@ -551,6 +551,37 @@ has_valid_lags(const struct topic_settings *s)
 	return s->lag_ms <= given_limit(s, "max.compaction.lag.ms");
 }
 
+static bool
+has_own_value(const struct topic_settings *s, const struct known_setting *k)
+{
+	char value[TOPIC_GIVEN_MAX];
+
+	return settings_describe(s, k, value) && !settings_is_inherited(s, k);
+}
+
+/*
+ * The record that a stream of raftctl gets has no factor, and the stream's own
+ * retention.ms.  Its other values were not left open, but look like that.
+ */
+void
+settings_begin_existing(struct settings_cluster c, struct settings_draft *d,
+    const struct topic_settings *from)
+{
+	char value[TOPIC_GIVEN_MAX];
+
+	settings_begin(d, from);
+	if (c.defaults == NULL || settings_factor(from) != 0 ||
+	    !has_own_value(
+		from, known_setting_find(span_of_text("retention.ms"))))
+		return;
+	for (const struct known_setting *k = known_settings; k->name != NULL;
+	     k++)
+		if ((is_named(k, "cleanup.policy") || is_retention(k)) &&
+		    settings_describe(c.defaults, k, value) &&
+		    !settings_describe(from, k, value))
+			(void)set_value(c, d, k, value);
+}
+
 /* Copy one default, unless the topic has a value of its own. */
 static const char *
 inherit_value(struct settings_cluster c, struct settings_draft *d,
@@ -559,8 +590,7 @@ inherit_value(struct settings_cluster c, struct settings_draft *d,
 	char value[TOPIC_GIVEN_MAX];
 	const char *why;
 
-	if (settings_describe(&d->settings, k, value) &&
-	    !settings_is_inherited(&d->settings, k))
+	if (has_own_value(&d->settings, k))
 		return NULL;
 	if (!settings_describe(c.defaults, k, value))
 		return reset_value(d, k);

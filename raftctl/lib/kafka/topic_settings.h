@@ -43,6 +43,12 @@ enum { SETTING_SET, SETTING_RESET, SETTING_ADD, SETTING_REMOVE };
 
 /* Begin with a copy of `from`, or with the defaults if it is NULL. */
 void settings_begin(struct settings_draft *, const struct topic_settings *from);
+/*
+ * Begin a change of an existing topic.  If it may be a stream of raftctl, keep
+ * the cluster's defaults from removing its records.
+ */
+void settings_begin_existing(struct settings_cluster, struct settings_draft *,
+    const struct topic_settings *from);
 /* Begin with the defaults and a replication factor, or with none if it is 0. */
 void settings_begin_with_factor(struct settings_draft *, unsigned factor);
 /* Change the replication factor.  Return NULL, or the reason for a refusal. */

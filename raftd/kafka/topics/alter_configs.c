@@ -23,7 +23,7 @@ alter_topic(struct request *r, struct part *p, const struct topic *t,
 	bool is_changed;
 
 	if (is_incremental)
-		settings_begin(&d, &t->layout.settings);
+		settings_begin_existing(c, &d, &t->layout.settings);
 	else
 		settings_begin_with_factor(
 		    &d, settings_factor(&t->layout.settings));

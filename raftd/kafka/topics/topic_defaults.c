@@ -55,11 +55,12 @@ defaults_put_update(
     struct mp_buf *b, const struct kafka *k, const struct topic *t)
 {
 	const struct mp_span name = mp_span(t->name.data, t->name.len);
+	const struct settings_cluster c = topics_cluster(k, &t->layout);
 	struct settings_draft d;
 	struct mp_buf record;
 
-	settings_begin(&d, &t->layout.settings);
-	if (settings_finish(topics_cluster(k, &t->layout), &d) != NULL ||
+	settings_begin_existing(c, &d, &t->layout.settings);
+	if (settings_finish(c, &d) != NULL ||
 	    settings_equal(&d.settings, &t->layout.settings))
 		return false;
 	mp_buf_init(&record);

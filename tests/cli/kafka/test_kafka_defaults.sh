@@ -41,6 +41,10 @@ ok "raftsnap restores a topic" raftsnap load --topic week "$T/backup"
 is "the topic keeps its retention, whatever the defaults are" \
     "$(step reports week retention.ms -1 1)" ok
 
+raftctl -g streams append audit record >/dev/null
+is "a default removes no records from a stream of raftctl" \
+    "$(step stream_defaults)" ok
+
 rules '* write week'
 kill -s HUP "$(pid_of 1)"
 is_refused() {

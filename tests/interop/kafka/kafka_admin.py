@@ -150,6 +150,21 @@ def defaults():
     check(value("week"), ("604800000", TOPIC))
 
 
+def stream_defaults():
+    """The topic "audit" is a stream of raftctl, which has no limits."""
+    check(value("audit"), ("-1", TOPIC))
+    check(new_topic("kept", 1, 1, [["retention.ms", "-1"]]), 0)
+    for name, default, own_value in (("retention.bytes", YEAR, "-1"),
+                                     ("cleanup.policy", "compact", "delete")):
+        check(change_server("log." + name, default), 0)
+        until(lambda: value("kept", name), (default, CLUSTER))
+        until(lambda: value("audit", name)[1] != DEFAULT, True)
+        check(value("audit", name), (own_value, TOPIC))
+    check(change("audit", "retention.bytes", RESET, None), 0)
+    check(change("audit", "segment.ms", SET, "5"), 0)
+    check(value("audit", "retention.bytes"), (YEAR, CLUSTER))
+
+
 def refused_default(error):
     check(change_server("log.retention.ms", "5"), int(error))
 
