@@ -310,11 +310,12 @@ struct changes {
 };
 
 static enum wire_status
-apply_changes(
-    struct topic_cluster *c, const struct changes *ch, struct settings_draft *d)
+apply_changes(struct topic_cluster *c, const struct changes *ch,
+    const struct topic_settings *from, struct settings_draft *d)
 {
 	const char *why;
 
+	settings_begin_existing(ch->cluster, d, from);
 	for (unsigned i = 0; i < ch->count; i++) {
 		const struct setting_change *one = &ch->change[i];
 
@@ -324,7 +325,7 @@ apply_changes(
 			    "cannot set '%.*s': %s", (int)one->name.len,
 			    (const char *)one->name.p, why);
 	}
-	why = settings_finish(ch->cluster, d);
+	why = settings_finish_existing(ch->cluster, d, from);
 	return why == NULL ? WIRE_OK : topic_fail(c, WIRE_USAGE, "%s", why);
 }
 
@@ -407,8 +408,7 @@ change_record(struct topic_cluster *c, struct found_topic *t,
 		struct mp_buf text, b;
 		enum wire_status st;
 
-		settings_begin_existing(ch->cluster, d, &r->layout.settings);
-		st = apply_changes(c, ch, d);
+		st = apply_changes(c, ch, &r->layout.settings, d);
 		if (st != WIRE_OK ||
 		    settings_equal(&d->settings, &r->layout.settings))
 			return st;
@@ -533,6 +533,7 @@ static enum wire_status
 configure_stream_topic(
     struct topic_cluster *c, struct found_topic *t, struct changes *ch)
 {
+	struct topic_settings from = TOPIC_SETTINGS_DEFAULT;
 	struct settings_draft d;
 	uint64_t id = t->record.store_rev;
 	struct topic_listing now;
@@ -545,10 +546,9 @@ configure_stream_topic(
 		st = check_limits_only(c, ch, &now.has_retention_ms);
 	if (st != WIRE_OK)
 		return st;
-	settings_begin(&d, NULL);
-	d.settings.retention_ms = now.retention_ms;
-	d.settings.retention_bytes = now.retention_bytes;
-	st = apply_changes(c, ch, &d);
+	from.retention_ms = now.retention_ms;
+	from.retention_bytes = now.retention_bytes;
+	st = apply_changes(c, ch, &from, &d);
 	if (st != WIRE_OK)
 		return st;
 	mp_buf_init(&b);

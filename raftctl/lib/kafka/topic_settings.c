@@ -13,6 +13,7 @@
 #define NUMBER_MAX 24 /* length of a number or a policy, with its NUL */
 #define FACTOR "replication.factor"
 #define INHERITED "inherited"
+#define FORMER_LEN "former.message.bytes"
 #define TIME_LIMIT(kind) "message.timestamp." kind ".max.ms"
 
 static const char unknown[] =
@@ -63,7 +64,8 @@ given_name(size_t i)
 {
 	return i == 0	? FACTOR
 	       : i == 1 ? INHERITED
-			: known_settings[i - 2].name;
+	       : i == 2 ? FORMER_LEN
+			: known_settings[i - 3].name;
 }
 
 /*
@@ -263,6 +265,17 @@ uint64_t
 settings_batch_len_max(const struct topic_settings *s)
 {
 	return given_limit(s, "max.message.bytes");
+}
+
+uint64_t
+settings_stored_len_max(const struct topic_settings *s)
+{
+	uint64_t now = settings_batch_len_max(s);
+	const uint64_t former = given_limit(s, FORMER_LEN);
+
+	if (now == INT64_MAX || now < SETTINGS_BATCH_LEN_USUAL)
+		now = SETTINGS_BATCH_LEN_USUAL;
+	return former != INT64_MAX && former > now ? former : now;
 }
 
 /* The older setting for both directions counts if the newer has no limit. */
@@ -615,6 +628,21 @@ settings_finish(struct settings_cluster c, struct settings_draft *d)
 		why = "min.compaction.lag.ms must not exceed "
 		      "max.compaction.lag.ms";
 	return why;
+}
+
+const char *
+settings_finish_existing(struct settings_cluster c, struct settings_draft *d,
+    const struct topic_settings *from)
+{
+	const uint64_t len = settings_stored_len_max(from);
+	const char *why = settings_finish(c, d);
+	char number[NUMBER_MAX];
+
+	if (why != NULL || c.level < FSM_LEVEL_YEARS ||
+	    len <= settings_stored_len_max(&d->settings))
+		return why;
+	(void)snprintf(number, sizeof(number), "%" PRIu64, len);
+	return replace_given(d, FORMER_LEN, number) ? NULL : too_long;
 }
 
 void

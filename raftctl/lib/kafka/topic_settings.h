@@ -25,6 +25,8 @@
 #include "raftctl/lib/kafka/known_settings.h"
 #include "raftctl/lib/wire/partition_record.h"
 
+#define SETTINGS_BATCH_LEN_USUAL 1048588 /* default of max.message.bytes */
+
 /* The facts about a cluster that decide which settings are valid. */
 struct settings_cluster {
 	uint64_t level;	   /* feature level of the first group */
@@ -77,6 +79,9 @@ const char *settings_apply_default(struct settings_cluster,
  * topic lacks, and check that the settings agree.  Return as above.
  */
 const char *settings_finish(struct settings_cluster, struct settings_draft *);
+/* Like settings_finish(), but remember a size limit that was lowered. */
+const char *settings_finish_existing(struct settings_cluster,
+    struct settings_draft *, const struct topic_settings *from);
 /* Make the inherited values the topic's own. */
 void settings_keep_inherited(struct settings_draft *);
 bool settings_equal(
@@ -96,6 +101,8 @@ bool settings_is_inherited(
 bool settings_has_append_time(const struct topic_settings *);
 /* Return max.message.bytes, or INT64_MAX if it is not set. */
 uint64_t settings_batch_len_max(const struct topic_settings *);
+/* Return the highest max.message.bytes so far, but at least the default. */
+uint64_t settings_stored_len_max(const struct topic_settings *);
 /* Return how far a record's time may be before or after the server's clock. */
 uint64_t settings_past_ms_max(const struct topic_settings *);
 uint64_t settings_future_ms_max(const struct topic_settings *);

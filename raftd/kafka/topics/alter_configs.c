@@ -29,7 +29,7 @@ alter_topic(struct request *r, struct part *p, const struct topic *t,
 		    &d, settings_factor(&t->layout.settings));
 	why = configs_read_changes(r, is_incremental, settings_apply, c, &d);
 	if (why == NULL)
-		why = settings_finish(c, &d);
+		why = settings_finish_existing(c, &d, &t->layout.settings);
 	is_changed = !settings_equal(&d.settings, &t->layout.settings);
 	if (why == NULL && is_changed && !settings_can_change(c))
 		why = "changing a topic needs feature level 5: upgrade all "

@@ -7,8 +7,6 @@
 #include "raftctl/lib/wire/feature_level.h"
 #include "raftd/kafka/kafka.h"
 
-#define BATCH_LEN_USUAL 1048588 /* Kafka's default of max.message.bytes */
-
 size_t
 batch_limit_of_server(const struct kafka *k)
 {
@@ -30,7 +28,7 @@ batch_limit_of_topic(const struct kafka *k, const struct topic_settings *s)
 	uint64_t len = s != NULL ? settings_batch_len_max(s) : INT64_MAX;
 
 	if (len == INT64_MAX && k->batch_len_max != 0)
-		len = BATCH_LEN_USUAL;
+		len = SETTINGS_BATCH_LEN_USUAL;
 	return len < most ? (size_t)len : most;
 }
 
@@ -42,4 +40,16 @@ batch_limit_of_write(const struct kafka *k, struct mp_span topic)
 	    batch_limit_of_topic(k, t != NULL ? &t->layout.settings : NULL);
 
 	return len > k->process.value_len_max ? len : k->process.value_len_max;
+}
+
+size_t
+batch_limit_of_read(const struct kafka *k, struct mp_span topic)
+{
+	const struct topic *t = partitions_find(k, topic);
+	const size_t most = batch_limit_of_server(k);
+	const uint64_t len = t != NULL && k->batch_len_max != 0
+				 ? settings_stored_len_max(&t->layout.settings)
+				 : most;
+
+	return len < most ? (size_t)len : most;
 }

@@ -27,5 +27,7 @@ size_t batch_limit_of_topic(
  * --value-max, because old messages and raftctl's values are joined.
  */
 size_t batch_limit_of_write(const struct kafka *, struct mp_span topic);
+/* Return the length of the longest batch that a topic can contain. */
+size_t batch_limit_of_read(const struct kafka *, struct mp_span topic);
 
 #endif

@@ -60,7 +60,7 @@ defaults_put_update(
 	struct mp_buf record;
 
 	settings_begin_existing(c, &d, &t->layout.settings);
-	if (settings_finish(c, &d) != NULL ||
+	if (settings_finish_existing(c, &d, &t->layout.settings) != NULL ||
 	    settings_equal(&d.settings, &t->layout.settings))
 		return false;
 	mp_buf_init(&record);

@@ -318,6 +318,25 @@ START_TEST(test_own_values_do_not_follow_the_defaults)
 }
 END_TEST
 
+START_TEST(test_lowered_size_limit_is_remembered)
+{
+	struct settings_draft old;
+
+	cluster.level = FSM_LEVEL_YEARS;
+	ck_assert(apply(SETTING_SET, "max.message.bytes", "9000000"));
+	for (int i = 0; i < 2; i++) { /* AlterConfigs replaces all settings */
+		settings_begin(&old, &draft.settings);
+		settings_begin(&draft, NULL);
+		ck_assert_ptr_null(
+		    settings_finish_existing(cluster, &draft, &old.settings));
+		ck_assert_uint_eq(
+		    settings_stored_len_max(&draft.settings), 9000000);
+	}
+	ck_assert_uint_eq(settings_batch_len_max(&draft.settings), INT64_MAX);
+	ck_assert_uint_eq(group_for_old_raftctl(record()), 8);
+}
+END_TEST
+
 /* An older raftsnap can bring such a topic from another cluster. */
 START_TEST(test_inherited_value_stays_in_a_cluster_without_defaults)
 {
@@ -345,6 +364,7 @@ main(void)
 	tcase_add_test(t, test_stream_group_gets_the_largest_lag);
 	tcase_add_test(t, test_long_settings_are_refused);
 	tcase_add_test(t, test_time_limits_need_their_level);
+	tcase_add_test(t, test_lowered_size_limit_is_remembered);
 	tcase_add_test(t, test_topic_follows_the_defaults);
 	tcase_add_test(t, test_own_values_do_not_follow_the_defaults);
 	tcase_add_test(
