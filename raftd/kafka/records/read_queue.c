@@ -85,7 +85,7 @@ reads_add(struct part *p, size_t len, void (*start)(struct part *))
 	const struct kafka *k = p->request->kafka;
 	struct group_reads *g = group_of(p);
 	struct read_queue *q = k->reads;
-	const size_t batch_len = batch_limit_of_write(k, p->topic);
+	const size_t batch_len = batch_limit_of_read(k, p->topic);
 
 	assert(p->read.len == 0);
 	/* raftd returns at least one batch, however little was requested. */
