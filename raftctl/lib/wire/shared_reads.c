@@ -41,6 +41,13 @@ struct shared_reads {
 	struct shared_buffer buffer[SHARED_BUFFERS];
 };
 
+/* A ticket has the high half of the state, and the number of the buffer. */
+static uint64_t
+state_of(uint64_t ticket, uint32_t holder)
+{
+	return ticket >> 32 << 32 | holder;
+}
+
 /* ---- the memory ---------------------------------------------------------- */
 
 static int
@@ -79,6 +86,31 @@ shared_reads_create(void)
 	return ret;
 }
 
+static bool
+is_dead(uint32_t holder)
+{
+	return holder != FREE && holder != OFFERED &&
+	       kill((pid_t)holder, 0) < 0 && errno == ESRCH;
+}
+
+/*
+ * Free the buffers of a predecessor before its process ID is used again, and
+ * makes them look held.  The new process itself can already have that ID.
+ */
+static void
+free_orphans(const struct shared_reads *s)
+{
+	for (unsigned i = 0; i < SHARED_BUFFERS; i++) {
+		uint64_t state = s->table->slot[i].state;
+		const uint32_t holder = (uint32_t)state;
+
+		if (holder == s->pid || is_dead(holder))
+			(void)atomic_compare_exchange_strong(
+			    &s->table->slot[i].state, &state,
+			    state_of(state, FREE));
+	}
+}
+
 struct shared_reads *
 shared_reads_open(int fd, bool writes)
 {
@@ -108,6 +140,7 @@ shared_reads_open(int fd, bool writes)
 	for (size_t i = 0; i < SHARED_BUFFERS; i++)
 		s->buffer[i] = (struct shared_buffer){
 		    .memory = s, .data = data + i * SHARED_BUFFER_LEN};
+	free_orphans(s);
 	return s;
 }
 
@@ -137,13 +170,6 @@ shared_reads_count_held(const struct shared_reads *s)
 
 /* ---- buffers ------------------------------------------------------------- */
 
-/* A ticket has the high half of the state, and the number of the buffer. */
-static uint64_t
-state_of(uint64_t ticket, uint32_t holder)
-{
-	return ticket >> 32 << 32 | holder;
-}
-
 /* Hold the buffer of a ticket, unless its state has changed. */
 static struct shared_buffer *
 hold(struct shared_reads *s, uint64_t ticket, uint64_t state)
@@ -172,8 +198,7 @@ is_abandoned(
 {
 	if (holder == OFFERED)
 		return now_ms > s->table->slot[i].offered_ms + SHARED_OFFER_MS;
-	return holder != FREE && holder != s->pid &&
-	       kill((pid_t)holder, 0) < 0 && errno == ESRCH;
+	return holder != s->pid && is_dead(holder);
 }
 
 /* Prefer the first buffers, so that the others need no memory. */

@@ -49,8 +49,8 @@ struct shared_buffer {
 /* Return a new descriptor above SHARED_READS_FD, or -errno. */
 int shared_reads_create(void);
 /*
- * Map the memory.  The caller keeps the descriptor.  Return NULL after an
- * error, or if the descriptor is something else.
+ * Map the memory.  The process must hold no buffer, and keeps the descriptor.
+ * Return NULL after an error, or if the descriptor is something else.
  */
 struct shared_reads *shared_reads_open(int fd, bool writes);
 void shared_reads_close(struct shared_reads *); /* accepts NULL */

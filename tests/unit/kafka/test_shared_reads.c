@@ -88,6 +88,17 @@ START_TEST(test_only_a_dead_holder_loses_its_buffer)
 }
 END_TEST
 
+/* This process holds all other buffers, as if a predecessor had had its ID. */
+START_TEST(test_successor_with_the_same_id_frees_all_but_offers)
+{
+	shared_reads_close(raftd);
+	raftd = shared_reads_open(fd, true);
+	for (int i = 1; i < SHARED_BUFFERS; i++)
+		ck_assert_ptr_nonnull(shared_buffer_take(raftd, NOW_MS));
+	ck_assert_ptr_nonnull(shared_buffer_claim(gateway, ticket));
+}
+END_TEST
+
 START_TEST(test_gateway_cannot_change_or_truncate_the_buffers)
 {
 	const struct shared_buffer *b = shared_buffer_claim(gateway, ticket);
@@ -130,6 +141,7 @@ main(void)
 	    t, test_claimed_buffer_stays_until_its_last_reference_ends);
 	tcase_add_test(t, test_late_claim_does_not_get_the_next_offer);
 	tcase_add_test(t, test_only_a_dead_holder_loses_its_buffer);
+	tcase_add_test(t, test_successor_with_the_same_id_frees_all_but_offers);
 	tcase_add_test(t, test_gateway_cannot_change_or_truncate_the_buffers);
 	tcase_add_test(t, test_other_descriptors_and_tickets_are_refused);
 	tcase_add_test(t, test_limit_of_file_sizes_is_no_signal);
