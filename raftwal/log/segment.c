@@ -522,9 +522,11 @@ static bool
 is_busy(const struct wal *w)
 {
 	uint64_t syncs = w->stat.syncs - w->stat_before.syncs;
+	uint32_t len =
+	    w->opt.prefers_latency ? WAL_LARGE_SYNC_LEN : WAL_BUSY_SYNC_LEN;
 
 	return w->stat.bytes - w->stat_before.bytes >=
-	       (syncs > 0 ? syncs : 1) * WAL_BUSY_SYNC_LEN;
+	       (syncs > 0 ? syncs : 1) * len;
 }
 
 int

@@ -80,6 +80,11 @@
 #define WAL_RESERVE_MAX (1u << 20)
 /* Average bytes per sync from which a log counts as busy. */
 #define WAL_BUSY_SYNC_LEN (16u * 1024)
+/*
+ * The same with wal_options.prefers_latency.  A sync of allocated space takes
+ * about as much longer as a disk needs for this many zeroes.
+ */
+#define WAL_LARGE_SYNC_LEN (64u * 1024)
 /* limit for one batch */
 #define WAL_BATCH_LEN_MAX (RECORD_PAYLOAD_MAX + 64u * 1024)
 
@@ -106,6 +111,8 @@ struct wal_options {
 	bool read_only;	 /* for tools: change nothing on disk */
 	bool must_exist; /* fail with -EBADMSG if there is no segment */
 	bool no_sync;	 /* --unsafe-no-fsync */
+	/* Spend zeroes as long as they make the writers faster. */
+	bool prefers_latency;
 	/* Open the log even if terms and votes are lost.  The caller then
 	 * writes new terms and votes for a new cluster. */
 	bool accept_lost_state;
