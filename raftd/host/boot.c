@@ -513,6 +513,7 @@ open_log(struct host *h, struct replay *rp, bool fresh,
 	} else {
 		open_archive(h);
 		o.keeper = h->log.archives ? &h->log.keeper : NULL;
+		o.prefers_latency = true;
 	}
 	err = wal_open(h->disk, &o, replay_cb, rp, &h->wal, report, et);
 	if (err < 0)

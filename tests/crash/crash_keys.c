@@ -5,12 +5,13 @@
  * Large values make the log busy, so that its segments are only allocated.
  * Small and large values then go into such segments, also after a restart.
  * After each crash, the server starts without damage, has all acknowledged
- * values, and accepts a new one.
+ * values, and accepts a new one.  Smaller syncs must still get zeroes.
  */
 #include "tests/crash/memserver.h"
 
-#define KEYS 24
-#define LARGE_LEN (2 * WAL_BUSY_SYNC_LEN)
+#define KEYS 14
+#define LARGE_LEN (WAL_LARGE_SYNC_LEN * 5 / 4)
+#define MEDIUM_LEN (100 * 400) /* of a sync with 100 small puts */
 #define VARIANTS 4
 
 static size_t acknowledged_at[KEYS]; /* number of disk operations */
@@ -35,7 +36,7 @@ static const char *
 value_of(unsigned i)
 {
 	static char value[LARGE_LEN + 1];
-	const size_t len = i % 12 < 7 ? LARGE_LEN : 100;
+	const size_t len = i % (KEYS / 2) < 5 ? LARGE_LEN : 100;
 
 	memset(value, 'A' + (int)i, len);
 	value[len] = '\0';
@@ -51,6 +52,23 @@ open_server(struct server *s, struct memdisk *m, size_t at)
 		fail(at, et.text);
 	if (!becomes_leader(s))
 		fail(at, "no leader");
+}
+
+static void
+check_medium_syncs_get_zeroes(void)
+{
+	struct memdisk *m = mem_new();
+	struct server s;
+
+	open_server(&s, m, 0);
+	for (unsigned i = 0; i < KEYS; i++)
+		if (!call(&s, "put", key_of(i),
+			value_of(0) + LARGE_LEN - MEDIUM_LEN))
+			fail(m->ops, "a put failed");
+	server_close(&s);
+	if (m->bytes_allocated > 0)
+		fail(m->ops, "medium syncs got a segment without zeroes");
+	mem_free(m);
 }
 
 static void
@@ -99,6 +117,7 @@ main(void)
 	struct mem_world world;
 	unsigned states = 0;
 
+	check_medium_syncs_get_zeroes();
 	m->recording = true;
 	run_workload(m);
 	mem_world_init(&world, m);
