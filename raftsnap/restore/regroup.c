@@ -102,9 +102,18 @@ put_member(
 }
 
 void
-regroup_put_config(const struct regroup *g, const struct snap_meta *first,
-    const struct snap_meta *group, const bool *has, struct mp_buf *b)
+new_config_release(struct new_config *c)
 {
+	mp_buf_release(&c->stored);
+	mp_buf_release(&c->plain);
+}
+
+void
+regroup_put_config(const struct regroup *g, const struct snap_meta *first,
+    const struct snap_meta *group, const bool *has, struct new_config *c)
+{
+	const struct tool_member none = {
+	    .name = mp_span("", 0), .zone = mp_span("", 0)};
 	struct tool_member server[TOOL_OLD_MEMBERS_MAX];
 	struct tool_member old[TOOL_OLD_MEMBERS_MAX];
 	const unsigned servers = tool_members(first, server);
@@ -113,19 +122,23 @@ regroup_put_config(const struct regroup *g, const struct snap_meta *first,
 
 	for (unsigned i = 0; i < g->count; i++)
 		all.count += has == NULL || has[i];
-	membership_begin(b, &all);
+	membership_begin(&c->stored, &all);
+	membership_begin(&c->plain, &all);
 	for (unsigned i = 0; i < g->count; i++) {
-		struct tool_member same = {
-		    .name = mp_span("", 0), .zone = mp_span("", 0)};
+		const struct tool_member *same = &none;
 
+		if (has != NULL && !has[i])
+			continue;
 		for (unsigned k = 0; k < n; k++)
 			if (find_same_server(
 				g, server, servers, old[k].address) == (int)i)
-				same = old[k];
-		if (has == NULL || has[i])
-			put_member(b, &g->member[i], &same);
+				same = &old[k];
+		put_member(&c->stored, &g->member[i], same);
+		put_member(&c->plain, &g->member[i], &none);
 	}
-	membership_end(b, &all);
+	membership_end(&c->stored, &all);
+	membership_end(&c->plain, &all);
+	c->stored.failed |= c->plain.failed;
 }
 
 uint64_t

@@ -25,13 +25,18 @@ struct regroup {
 };
 void regroup_choose(struct regroup *, const struct snap_meta *first,
     const struct snap_meta *group, bool has[TOOL_MEMBERS_MAX]);
+struct new_config {
+	struct mp_buf stored;
+	struct mp_buf plain; /* without attributes, for the cluster ID */
+};
+void new_config_release(struct new_config *);
 /*
  * Write the new configuration of a group, with member i if has[i] is true, or
  * with all members if `has` is NULL.  A member keeps the name, the zone and the
  * priority that the server with its ID had in that group.
  */
 void regroup_put_config(const struct regroup *, const struct snap_meta *first,
-    const struct snap_meta *group, const bool *has, struct mp_buf *);
+    const struct snap_meta *group, const bool *has, struct new_config *);
 /* If the old cluster had zones, return a member that it lacked, or else 0. */
 uint64_t regroup_find_zoneless(
     const struct regroup *, const struct snap_meta *first);

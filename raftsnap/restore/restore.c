@@ -81,10 +81,11 @@ hash_choice(XXH3_state_t *s, const char *name, uint64_t value)
 
 /*
  * Create the new cluster ID, which always differs from the old one.  `lost`
- * counts the groups whose data is not restored.
+ * counts the groups whose data is not restored.  Names, zones and priorities do
+ * not count, because earlier releases drop them.
  */
 static int
-cluster_id(const uint8_t source[SNAP_ID_LEN], const struct mp_buf *config,
+cluster_id(const uint8_t source[SNAP_ID_LEN], const struct new_config *config,
     unsigned lost, bool fixed_id, uint8_t *id)
 {
 	const char *name = snaptool.cluster != NULL ? snaptool.cluster : "";
@@ -99,7 +100,7 @@ cluster_id(const uint8_t source[SNAP_ID_LEN], const struct mp_buf *config,
 	(void)XXH3_128bits_reset(s);
 	(void)XXH3_128bits_update(s, source, SNAP_ID_LEN);
 	(void)XXH3_128bits_update(s, name, strlen(name) + 1);
-	(void)XXH3_128bits_update(s, config->data, config->len);
+	(void)XXH3_128bits_update(s, config->plain.data, config->plain.len);
 	if (snaptool.start_ms != 0)
 		(void)XXH3_128bits_update(
 		    s, &snaptool.start_ms, sizeof(snaptool.start_ms));
@@ -184,13 +185,13 @@ struct restoring {
 
 /* Turn the state from a snapshot into the initial state of the new cluster. */
 static int
-make_initial_state(struct state *s, uint32_t group, const struct mp_buf *config,
-    const struct restoring *r)
+make_initial_state(struct state *s, uint32_t group,
+    const struct new_config *config, const struct restoring *r)
 {
 	const struct restored_jump jump = plan_jump(s->fsm);
 	int error;
 
-	if (config->failed)
+	if (config->stored.failed)
 		return -ENOMEM;
 	s->meta.group = s->fsm->group = group;
 	if (s->meta.rev >= RESTORED_REV_MAX ||
@@ -208,8 +209,8 @@ make_initial_state(struct state *s, uint32_t group, const struct mp_buf *config,
 		restored_mark_unstarted(s->fsm);
 	else
 		kvstore_advance(s->fsm, jump.revs, jump.ids);
-	s->meta.config = config->data;
-	s->meta.config_len = (uint32_t)config->len;
+	s->meta.config = config->stored.data;
+	s->meta.config_len = (uint32_t)config->stored.len;
 	s->meta.config_index = s->meta.index;
 	state_update_meta(s);
 	return 0;
@@ -245,10 +246,9 @@ warn_of_zones(const struct restoring *r)
 static int
 put_first(struct restoring *r, const char *name)
 {
-	struct mp_buf config;
+	struct new_config config = {0};
 	int status, error;
 
-	mp_buf_init(&config);
 	regroup_put_config(
 	    &r->members, &r->first.meta, &r->first.meta, NULL, &config);
 	warn_of_zones(r);
@@ -258,14 +258,14 @@ put_first(struct restoring *r, const char *name)
 		error = make_initial_state(&r->first, BACKUP_FIRST, &config, r);
 	status = error < 0 ? report_failure(name, error)
 			   : directories_write(r->dirs, &r->first);
-	mp_buf_release(&config);
+	new_config_release(&config);
 	return status;
 }
 
 /* The place of a group other than group 1 in the new cluster. */
 struct placement {
 	struct registry_group record;
-	struct mp_buf config;
+	struct new_config config;
 	/* has[i] is true if the i-th new directory gets a replica */
 	bool has[TOOL_MEMBERS_MAX];
 };
@@ -282,7 +282,7 @@ place_group(struct restoring *r, const struct tool_input *in,
 	struct registry_group *g = &p->record;
 	int error;
 
-	mp_buf_init(&p->config);
+	p->config = (struct new_config){0};
 	if (r->count == BACKUP_GROUPS_MAX ||
 	    regroup_find(r->first.fsm, meta->group, g) < 0 ||
 	    g->streams != (in->entry.part != BACKUP_SNAPSHOT))
@@ -305,7 +305,8 @@ place_group(struct restoring *r, const struct tool_input *in,
 		if (m[i].id == r->self)
 			p->has[0] = p->has[i];
 	r->restored[r->count++] = g->id;
-	error = p->config.failed ? -ENOMEM : regroup_rewrite(r->first.fsm, g);
+	error = p->config.stored.failed ? -ENOMEM
+					: regroup_rewrite(r->first.fsm, g);
 	if (error == -ENOENT)
 		return snaptool_fail(-EBADMSG, in->name,
 		    "the backup is inconsistent: the record of a group has a "
@@ -326,7 +327,7 @@ add_group(struct restoring *r, struct state *s, const struct tool_input *in)
 				   : directories_write_group(
 					 r->dirs, s, &p.record, p.has);
 	}
-	mp_buf_release(&p.config);
+	new_config_release(&p.config);
 	return status;
 }
 
@@ -337,8 +338,8 @@ put_stream(struct restoring *r, struct stream_backup *b)
 	int status = place_group(r, b->in, &b->meta, &p), error;
 
 	if (status == TOOL_OK) {
-		b->meta.config = p.config.data;
-		b->meta.config_len = (uint32_t)p.config.len;
+		b->meta.config = p.config.stored.data;
+		b->meta.config_len = (uint32_t)p.config.stored.len;
 		b->meta.config_index = b->meta.index;
 		error = cluster_id(
 		    b->nonce, &p.config, 0, r->fixed_id, b->meta.cluster);
@@ -346,7 +347,7 @@ put_stream(struct restoring *r, struct stream_backup *b)
 			     ? report_failure(b->in->name, error)
 			     : restore_stream(r->dirs, b, &p.record, p.has);
 	}
-	mp_buf_release(&p.config);
+	new_config_release(&p.config);
 	return status;
 }
 
