@@ -20,7 +20,7 @@
 #define HEX_ID_LEN ((size_t)2 * IDENTITY_ID_LEN)
 /* A member that is refused connects four times per election timeout. */
 #define ASKED_ELECTIONS 10
-#define LISTEN_NS_MAX (1000 * MS_NS)
+#define LISTEN_NS (1000 * MS_NS)
 #define REFUSE(e, ...) \
 	wire_fail(e, WIRE_CONDITION, WIRE_REASON_NONE, __VA_ARGS__)
 
@@ -134,6 +134,13 @@ check_join_list(const struct host *h, const struct config_entry *first,
 	return WIRE_OK;
 }
 
+/* Return a time within which each member connects at least once. */
+static uint64_t
+get_listen_ns(const struct host *h)
+{
+	return MAX(MIN(h->opt.election_ns, LISTEN_NS), h->opt.election_ns / 3);
+}
+
 /* Check that no cluster has this server as a member. */
 static enum wire_status
 check_unclaimed(const struct host *h, struct wire_error *e)
@@ -147,11 +154,11 @@ check_unclaimed(const struct host *h, struct wire_error *e)
 		    "%llu, which keeps connecting: put that server's peer "
 		    "address into 'join', and restart server %llu",
 		    ULL(h->opt.id), ULL(s->asked_by), ULL(h->opt.id));
-	if (h->now.mono_ns - h->started_ns <
-	    MIN(h->opt.election_ns, LISTEN_NS_MAX))
+	/* A server whose name was being resolved can be another founder. */
+	if (h->now.mono_ns - MAX(h->started_ns, s->asked_ns) < get_listen_ns(h))
 		return wire_fail(e, WIRE_BUSY, WIRE_REASON_NONE,
-		    "server %llu has just started, and waits for members of an "
-		    "existing cluster",
+		    "server %llu still waits for members of an existing "
+		    "cluster",
 		    ULL(h->opt.id));
 	return WIRE_OK;
 }

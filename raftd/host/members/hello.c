@@ -344,7 +344,8 @@ host_hello_check(
 	/* See rule 4 in found_cluster.h. */
 	if ((why == not_invited || why == host_hello_undecided) &&
 	    hello->to == h->opt.id) {
-		h->members.asked_by = hello->id;
+		if (why == not_invited)
+			h->members.asked_by = hello->id;
 		h->members.asked_ns = now.mono_ns;
 	}
 	if (why == NULL && p == NULL &&

@@ -48,7 +48,8 @@ struct members_state {
 	uint64_t leads_ns;
 
 	/* hello.c: the last server that has asked for this empty server as a
-	 * member of its cluster, but that the setting `join` does not list */
+	 * member of its cluster, but that the setting `join` does not list.
+	 * The time also counts servers whose names are being resolved. */
 	uint64_t asked_by, asked_ns;
 
 	/* link_probes.c */

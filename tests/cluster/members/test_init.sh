@@ -235,5 +235,10 @@ refuses "init refuses while the cluster asks for the server" 1 \
     "*cluster of server 2*'join'*"
 crash 2
 ok "init succeeds once that cluster is gone" wait_for 30 at 1 init
+crash 1
+rm -r 1
+# Members with this timeout connect only every 150 seconds.
+serve 1 --join "unix:$T/1.peer" --election 10m
+must_fail "init waits longer if members connect rarely" 75 at 1 -t 2s init
 
 end
