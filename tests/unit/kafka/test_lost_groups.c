@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "raftd/gateway_common/connection.h"
+#include "raftd/kafka/api.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/kafka_types.h"
 #include "raftd/kafka/send_away.h"
@@ -19,6 +20,7 @@
 #define LEADER 3 /* has no Kafka address */
 #define ELECTION_MS 1000
 #define LOST_MS (CLUSTER_LOST_ELECTIONS * ELECTION_MS)
+#define FETCH 1
 #define METADATA 3
 #define API_VERSIONS 18
 
@@ -228,6 +230,36 @@ START_TEST(test_servers_name_the_same_controller)
 }
 END_TEST
 
+static bool
+is_refused(int16_t key)
+{
+	struct request r = {.kafka = &kafka, .api = api_table};
+
+	while (r.api->key != key)
+		r.api++;
+	return send_away_refuses(&r);
+}
+
+START_TEST(test_server_without_a_replica_only_names_other_servers)
+{
+	struct cluster *c = &kafka.cluster;
+
+	c->first_leader = 1;
+	ck_assert(!is_refused(FETCH));
+	now_ms += 60000;
+	group->failures = CLUSTER_FAILURES;
+	group->replicas = 1;
+	group->replica[0].node = 1;
+	ck_assert(is_refused(FETCH));
+	ck_assert(!is_refused(METADATA));
+	/* The only replica is down, so the client needs its next address. */
+	c->first_leader = LEADER;
+	c->broker[0].is_up = false;
+	ck_assert(is_refused(METADATA));
+	ck_assert(!is_refused(API_VERSIONS));
+}
+END_TEST
+
 START_TEST(test_separate_elections_do_not_add_up)
 {
 	for (int i = 0; i < 3; i++) {
@@ -298,6 +330,8 @@ main(void)
 	tcase_add_test(t, test_replica_that_is_behind_is_listed_last);
 	tcase_add_test(t, test_learner_is_not_listed_by_any_server);
 	tcase_add_test(t, test_servers_name_the_same_controller);
+	tcase_add_test(
+	    t, test_server_without_a_replica_only_names_other_servers);
 	tcase_add_test(t, test_separate_elections_do_not_add_up);
 	tcase_add_test(t, test_slow_client_gets_its_metadata);
 	tcase_add_test(t, test_clients_are_accepted_once_the_groups_are_known);
