@@ -6,11 +6,19 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/jsontext.h"
 
 #define BATCH_BYTES ((size_t)256 * 1024) /* send a batch at this size */
 #define OPERATION_OVERHEAD 32 /* bytes of a put, apart from its data */
 #define READS_GROWTH 8	      /* factor between the first rounds of reads */
+/*
+ * A batch costs two round trips, so it grows on a link that is long but not
+ * narrow.  A server with the default limits accepts the largest size.
+ */
+#define DOUBLINGS_MAX 2
+#define LONG_TRIP_MS 20
+#define BATCHES_PER_LIMIT 8 /* only a batch this quick may double */
 
 static size_t
 item_len(const struct import_item *item)
@@ -25,11 +33,17 @@ import_item_name(const struct import_item *item, char text[IMPORT_NAME_MAX])
 	return text;
 }
 
-/* Return BATCH_BYTES, or less if the server accepts less. */
+static size_t
+batch_bytes(const struct import_queue *q)
+{
+	return BATCH_BYTES << q->doublings;
+}
+
+/* Return the size of a batch, or less if the server accepts less. */
 static size_t
 batch_bytes_max(const struct import_queue *q)
 {
-	return q->refused_bytes != 0 ? q->refused_bytes / 2 : BATCH_BYTES;
+	return q->refused_bytes != 0 ? q->refused_bytes / 2 : batch_bytes(q);
 }
 
 /* ---- comparing --------------------------------------------------------- */
@@ -133,7 +147,7 @@ read_round(struct cli *cli, struct import_queue *q, unsigned from)
 			longest = q->item[i].old_len;
 	count *= READS_GROWTH;
 	q->round_keys =
-	    count < BATCH_BYTES / longest ? count : BATCH_BYTES / longest;
+	    count < batch_bytes(q) / longest ? count : batch_bytes(q) / longest;
 	return to;
 }
 
@@ -330,14 +344,27 @@ write_items(struct cli *cli, struct import_queue *q, unsigned *done)
 	return status;
 }
 
+static bool
+may_double(const struct cli *cli, const struct import_queue *q,
+    uint64_t read_ms, uint64_t total_ms)
+{
+	return q->doublings < DOUBLINGS_MAX && q->bytes > batch_bytes(q) / 2 &&
+	       read_ms >= LONG_TRIP_MS &&
+	       total_ms < cli->timeout_ms / BATCHES_PER_LIMIT;
+}
+
 int
 import_queue_flush(struct cli *cli, struct import_queue *q)
 {
+	const uint64_t begun_ms = mono_ms();
 	int status = q->count > 0 ? compare_items(cli, q) : -1;
+	const uint64_t read_ms = mono_ms() - begun_ms;
 	unsigned done = 0;
 
 	if (status < 0)
 		status = write_items(cli, q, &done);
+	if (may_double(cli, q, read_ms, mono_ms() - begun_ms))
+		q->doublings++;
 	q->keys += done;
 	if (status >= 0 && !q->changes->dry_run)
 		fprintf(stderr,
@@ -359,7 +386,7 @@ import_queue_add(
 	int status = -1;
 
 	if (q->count == IMPORT_BATCH_KEYS ||
-	    q->bytes + item_len(item) > BATCH_BYTES)
+	    q->bytes + item_len(item) > batch_bytes(q))
 		status = import_queue_flush(cli, q);
 	if (status >= 0) {
 		mp_buf_release(&item->data);

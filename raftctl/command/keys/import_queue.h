@@ -41,6 +41,7 @@ struct import_queue {
 	struct import_item item[IMPORT_BATCH_KEYS];
 	unsigned count;
 	size_t bytes;
+	unsigned doublings;	 /* of the size of a batch */
 	size_t refused_bytes;	 /* size of a refused transaction, or 0 */
 	size_t round_keys;	 /* keys to read at the same time; 0: one */
 	struct wire_error error; /* first error of a read */
