@@ -34,7 +34,7 @@ summed() { # TOPIC
 lab -n 1
 head -c 9000000 /dev/urandom | base64 -w 100000 >lines
 
-long_link import 0.02 5000000
+long_link import 0.05 5000000
 as_keys k/ <lines >keys
 ok "import succeeds" raftctl -s "$far" import keys
 ok "its connection was cut" was_cut import
@@ -57,10 +57,10 @@ is "the snapshot has each value" \
 raftctl group add --streams logs >/dev/null
 raftctl -g logs append web <lines >/dev/null
 ok "the stream group is saved" raftsnap -t 60s save --streams backup
-long_link load 0.05 6000000
+long_link load 0.2 9000000
 ok "load succeeds" raftsnap -s "$far" -t 60s load --topic web --as copy backup
 ok "its connection was cut" was_cut load
-ok "its window has grown" test "$(most_bytes load)" -gt 1500000
+ok "its window has grown" test "$(most_bytes load)" -gt 2600000
 is "each record has its offset, and none is repeated" \
     "$(summed copy)" "$(summed web)"
 end
