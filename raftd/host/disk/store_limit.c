@@ -178,7 +178,8 @@ store_limit_refuse_writes(struct host *h)
 	if (used + h->requests.request_bytes < limit)
 		return;
 	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp) {
-		if (r->kind != REQUEST_COMMAND || !r->grows)
+		/* The members of readers do not count towards the limit. */
+		if (r->kind != REQUEST_COMMAND || !r->grows || r->is_fence)
 			continue;
 		if (used >= limit)
 			answer_error(h, r, WIRE_NOSPACE,

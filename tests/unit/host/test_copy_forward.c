@@ -522,8 +522,10 @@ START_TEST(test_group_that_refuses_writes_accepts_a_fence)
 	start_at(FSM_LEVEL_LAST);
 	if (_i == 0)
 		fill_disk();
-	else
+	else if (_i == 1)
 		server.host->opt.min_insync = 2;
+	else
+		server.host->opt.store_max = 1;
 	ck_assert(!append_bytes("busy", 1));
 	must(&anyone, "stream.fence", "[`r`,{'generation':1}]");
 	must(&anyone, "stream.members", "[`r`,`m`]");
@@ -778,7 +780,7 @@ main(void)
 	tcase_add_loop_test(t, test_each_disk_has_its_own_reserve, 0, 3);
 	tcase_add_test(sizes, test_sizes_stay_accurate_with_few_samples);
 	tcase_add_loop_test(
-	    t, test_group_that_refuses_writes_accepts_a_fence, 0, 2);
+	    t, test_group_that_refuses_writes_accepts_a_fence, 0, 3);
 	suite_add_tcase(s, t);
 	suite_add_tcase(s, sizes);
 	return run_suite(s);
