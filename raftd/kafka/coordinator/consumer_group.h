@@ -244,8 +244,8 @@ enum store_result {
 /*
  * Send the assignments of the given generation to the waiting members.  Do so
  * even if the write has failed, because consumers must be able to read from a
- * full disk below feature level 15.  In that case,
- * consumer_groups_begin_store() returns the group again.
+ * full disk.  In that case, consumer_groups_begin_store() returns the group
+ * again.
  */
 void consumer_groups_end_store(struct consumer_groups *, struct mp_span group,
     int32_t generation, enum store_result);

@@ -525,12 +525,13 @@ result_of_store(const struct client_reply *r)
 /*
  * Return true if the members must not get assignments that were not stored.
  * The next coordinator would accept the commits of the stored members.  From
- * level 15 on, every server stores members although it refuses other writes.
+ * level 15 on, a stream group refuses members only briefly, unless its disk has
+ * no room at all.  Consumers must still be able to read from such a disk.
  */
 static bool
-needs_store(const struct kafka *k, enum store_result result)
+needs_store(const struct kafka *k, const struct client_reply *r)
 {
-	return result == STORE_REFUSED && k->cluster.level >= FSM_LEVEL_YEARS;
+	return r->status == WIRE_BUSY && k->cluster.level >= FSM_LEVEL_YEARS;
 }
 
 static void
@@ -549,7 +550,7 @@ on_stored(struct kafka *k, struct own_call *call, const struct client_reply *r)
 		if (result != STORE_DONE)
 			st->home->retry_ms =
 			    coordinator_now_ms(k) + STORE_RETRY_MS;
-		if (is_fenced || is_deposed(r) || needs_store(k, result))
+		if (is_fenced || is_deposed(r) || needs_store(k, r))
 			consumer_groups_discard_assignments(
 			    groups, id, st->generation, coordinator_now_ms(k));
 		consumer_groups_end_store(groups, id, st->generation, result);

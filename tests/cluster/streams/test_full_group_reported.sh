@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_full_group_reported.sh: producers, health, doctor and the metrics report
-# a stream group whose disk is full, although group 1 still works.
+# a stream group whose disk is full, although group 1 still works.  Consumers
+# go on reading.
 # long: fills a disk
 # no-tls: starts raftd by hand, on Unix sockets
 . "$(dirname "$0")/../lib.sh"
@@ -16,7 +17,8 @@ unshare -m sh -c 'mount -t tmpfs -o size=64m none "$1/disk" &&
     exec raftd -n 1 -d "$1/disk/d" --bootstrap "1=unix:$1/p" -c "unix:$1/c" \
     --wal-segment 2M --snapshot-size 1M --kafka 127.0.0.1:0 \
     --http 127.0.0.1:0' - "$T" 2>"$T/log" &
-child $!
+server=$!
+child $server
 export RAFT_ENDPOINTS="unix:$T/c"
 has_broker() {
 	broker=$(raftctl -t 5s status -j | jq -er .kafka)
@@ -55,6 +57,36 @@ sync_page() {
 	"$python" "$top/tests/common/http.py" get "$http" /groups/syncz | paste -s
 }
 like "/groups/syncz names the full group" "$(sync_page)" '503 *"streams"*'
+
+consume() { # GROUP
+	timeout 40 kcat -b "$broker" -G "$1" -X auto.offset.reset=earliest \
+	    -X enable.auto.offset.store=false -c 1 -f '%o\n' web
+}
+ok "a consumer group can read from the full disk" consume early
+# Store members until the group refuses them.
+use_up_reserve() {
+	"$1" - "$T/c" <<'END'
+import msgpack, socket, sys
+link = socket.socket(socket.AF_UNIX)
+link.connect(sys.argv[1])
+replies = msgpack.Unpacker(link.makefile("rb", 0))
+def call(*request):
+    link.sendall(msgpack.packb([0, 1, *request]))
+    return next(replies)[2]
+call("hello", [{"group": "streams"}])
+for size in 50000, 1000, 1:
+    if not any(call("stream.members", ["r", b"m" * size]) for _ in range(999)):
+        sys.exit("the group accepts all members")
+END
+}
+if with_msgpack=$(find_python msgpack); then
+	cat /dev/zero >"/proc/$server/root$T/disk/other" 2>/dev/null
+	ok "another program takes the reserve" use_up_reserve "$with_msgpack"
+	ok "a consumer group can still read" consume late
+	rm "/proc/$server/root$T/disk/other"
+else
+	skip "a consumer without the reserve" "python3-msgpack is missing"
+fi
 
 delete() {
 	[ "$("$python" "$top/tests/interop/kafka/kafka_raw.py" delete \

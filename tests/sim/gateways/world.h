@@ -88,8 +88,7 @@ struct world {
 		/* `emptied` when a coordinator last failed to read the floor */
 		uint64_t forgotten;
 		bool *is_refused; /* by generation: a write of it was refused */
-		bool
-		    must_be_stored; /* the coordinators know feature level 15 */
+		bool must_be_stored; /* unless a disk is full: level 15 */
 		size_t refused_cap;
 	} generations;
 };

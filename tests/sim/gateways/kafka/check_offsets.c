@@ -40,7 +40,7 @@ check_begin_offset_read(struct kafka_history *h, unsigned partition)
 
 /*
  * Return true if the next coordinator may not know of a generation.
- * EXCUSE: "and 15 while a stream group refuses writes"
+ * EXCUSE: "partitions that a member gets while the disk of its stream group"
  * EXCUSE: "can repeat the generations from before the group was last empty"
  */
 static bool
