@@ -490,9 +490,8 @@ warn_of_unchecked(const struct copy *c)
 {
 	fprintf(stderr,
 	    "raftsnap: stream group '%s' has feature level %llu, so this "
-	    "version has saved it without checking that its entries are valid, "
-	    "and consistent with the other groups: verify and restore the "
-	    "backup with version 1.%llu or later\n",
+	    "version has saved it without checking its entries: verify and "
+	    "restore the backup with version 1.%llu or later\n",
 	    c->entry.name, (unsigned long long)c->level,
 	    (unsigned long long)c->level);
 }

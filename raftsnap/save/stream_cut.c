@@ -189,8 +189,7 @@ stream_cut_copy(const struct stream_cut *c, uint64_t mark,
 	} else if (r.kind == RECORD_COMMAND && r.index > mark &&
 		   mp_read_bytes(&cur, &method) == 0 &&
 		   mp_read_raw(&cur, &params) == 0 &&
-		   streammethods_read(method, params, NULL, &a, NULL) ==
-		       WIRE_OK) {
+		   streammethods_read_known(method, params, &a)) {
 		if (is_late(c, &a))
 			return false;
 		if (a.method == STREAM_COMMIT && a.transaction == 0) {

@@ -20,6 +20,10 @@
  *
  * A transaction that is committed in the snapshot therefore has all its records
  * and positions in the backup, and no group shows any other as committed.
+ *
+ * This also holds for a group of a later feature level, whose entries raftsnap
+ * does not apply.  Such a level may add options and methods.  Positions,
+ * transactions and decisions must keep their present methods and parameters.
  */
 #ifndef RAFTSNAP_SAVE_STREAM_CUT_H
 #define RAFTSNAP_SAVE_STREAM_CUT_H

@@ -205,6 +205,8 @@ read_stream_option(struct mp_span name, struct mp_cur *c, struct stream_args *a,
 	while (o < end &&
 	       (!mp_span_eq(name, o->name) || (a->method & o->methods) == 0))
 		o++;
+	if (o == end && a->skips_unknown && mp_skip(c) == 0)
+		return WIRE_OK;
 	if (o == end)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "option '%.*s' is not valid for this method in a stream "
@@ -410,8 +412,8 @@ check_stream_options(struct stream_args *a, struct wire_error *err)
 }
 
 enum wire_status
-streamargs_read(const struct stream_syntax *syntax, struct mp_span params,
-    struct stream_args *a, struct wire_error *err)
+streamargs_read(const struct stream_syntax *syntax, bool skips_unknown,
+    struct mp_span params, struct stream_args *a, struct wire_error *err)
 {
 	struct mp_cur c = mp_cur_span(params);
 	enum wire_status st = WIRE_OK;
@@ -422,6 +424,7 @@ streamargs_read(const struct stream_syntax *syntax, struct mp_span params,
 	memset(a, 0, sizeof(*a));
 	a->method = syntax->method;
 	a->level = syntax->level;
+	a->skips_unknown = skips_unknown;
 	if (mp_read_array(&c, &count) < 0 || count < n || count > n + 1)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "invalid parameters: expected [%s]", syntax->usage);

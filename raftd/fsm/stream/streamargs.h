@@ -107,6 +107,7 @@ struct stream_args {
 	/* options of a session, for session.h */
 	struct session_args session;
 	uint32_t level; /* feature level that the method and its options need */
+	bool skips_unknown; /* see streamargs_read() */
 };
 
 /* An element of the list of stream.commit. */
@@ -136,10 +137,12 @@ struct stream_syntax {
 const char *streamargs_name(size_t i, unsigned *methods, uint32_t *level);
 /*
  * Parse the params of a method.  Return WIRE_OK, or set *err and return its
- * status.  `err` can be NULL.
+ * status.  `err` can be NULL.  With `skips_unknown`, an unknown option is no
+ * error.
  */
 enum wire_status streamargs_read(const struct stream_syntax *,
-    struct mp_span params, struct stream_args *, struct wire_error *err);
+    bool skips_unknown, struct mp_span params, struct stream_args *,
+    struct wire_error *err);
 /* Read an element from a copy of stream_args.list of stream.commit. */
 struct listed_position streamargs_next_position(struct mp_cur *);
 /* Do the same for the option `partitions`, which has no offsets. */

@@ -81,6 +81,7 @@ has_data(const struct stream_args *a)
  * A server with an older release stops when it finds an unknown method in an
  * entry.  Therefore a new command needs a new level (feature_level.h).  The
  * levels of queries have no effect, because queries are not in the log.
+ * A later level must also respect raftsnap/save/stream_cut.h.
  */
 static const struct stream_row rows[] = {
     {{"append", FSM_COMMAND, FSM_RIGHT_TOUCHED,
@@ -302,7 +303,17 @@ streammethods_read(struct mp_span method, struct mp_span params,
 	}
 	if (row != NULL)
 		*row = m;
-	return streamargs_read(&m->syntax, params, a, err);
+	return streamargs_read(&m->syntax, false, params, a, err);
+}
+
+bool
+streammethods_read_known(
+    struct mp_span method, struct mp_span params, struct stream_args *a)
+{
+	const struct stream_row *m = find_row(method);
+
+	return m != NULL &&
+	       streamargs_read(&m->syntax, true, params, a, NULL) == WIRE_OK;
 }
 
 enum wire_status

@@ -33,6 +33,9 @@ const struct stream_row *streammethods_at(size_t i);
 enum wire_status streammethods_read(struct mp_span method,
     struct mp_span params, const struct stream_row **row, struct stream_args *,
     struct wire_error *err);
+/* Parse an entry, except the options of later levels.  Return success. */
+bool streammethods_read_known(
+    struct mp_span method, struct mp_span params, struct stream_args *);
 /* Implement the members of struct fsm_ops and struct fsm_log_ops. */
 const struct fsm_method *streammethods_describe(size_t i);
 enum wire_status streammethods_accept(const struct fsm_command *,

@@ -220,6 +220,24 @@ START_TEST(test_settings_after_the_snapshot_end_the_log)
 }
 END_TEST
 
+START_TEST(test_options_of_a_later_level_do_not_hide_a_late_entry)
+{
+	const struct stream_cut c = {.rev_before = 90, .rev = 100};
+	struct record r = command(MARK + 1, "append", "t", 0);
+
+	mp_buf_reset(&payload);
+	mp_put_str(&payload, "stream.configure");
+	mp_put_array(&payload, 2);
+	mp_put_str(&payload, "t");
+	mp_put_map(&payload, 2);
+	mp_put_kv_str(&payload, "future", "x");
+	mp_put_kv_u64(&payload, "version", c.rev + _i);
+	r.payload = payload.data;
+	r.len = (uint32_t)payload.len;
+	ck_assert_int_eq(stream_cut_copy(&c, MARK, &r, &log_part), !_i);
+}
+END_TEST
+
 /* The topic was created during the backup, so only the ID shows the order. */
 START_TEST(test_deletion_after_the_snapshot_ends_the_log)
 {
@@ -564,6 +582,8 @@ main(void)
 	    tc, test_settings_after_the_snapshot_end_the_log, 0, 4);
 	tcase_add_loop_test(
 	    tc, test_deletion_after_the_snapshot_ends_the_log, 0, 2);
+	tcase_add_loop_test(
+	    tc, test_options_of_a_later_level_do_not_hide_a_late_entry, 0, 2);
 	tcase_add_test(tc, test_old_members_are_not_saved);
 	tcase_add_test(
 	    tc, test_restore_skips_producer_numbers_in_all_snapshots);
