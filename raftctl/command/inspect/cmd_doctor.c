@@ -290,9 +290,8 @@ check_streams_upgraded(struct findings *f, const struct member_answers *s)
 	if (is_due)
 		add_finding(f, "streams", true,
 		    "stream groups stay at feature level %d, so that an "
-		    "earlier "
-		    "raftsnap can save them; when all backups use version 1.%d "
-		    "or later, " FSM_UPGRADE_STREAMS
+		    "earlier raftsnap can save them; when all backups use "
+		    "version 1.%d or later, " FSM_UPGRADE_STREAMS
 		    ": see raftkit-upgrades(7)",
 		    FSM_LEVEL_CLUSTER, FSM_LEVEL_YEARS);
 }

@@ -24,11 +24,10 @@ has_level() { # GROUP LEVEL [OPTION...]
 add_group() { # NAME LEVEL
 	raftctl group add --streams "$1" && wait_for 30 has_level "$1" "$2"
 }
-# Print the note of doctor.  A slow machine causes other findings.
+# Print the problems that doctor finds, and its note.
 advice() {
-	raftctl doctor -j >doctor
-	[ -s doctor ] || echo "no output"
-	jq -r 'select(.what == "streams") | "\(.ok) \(.detail)"' doctor
+	complaints
+	raftctl doctor -j | jq -r 'select(.what == "streams") | "\(.ok) \(.detail)"'
 }
 # Succeed if a group has level 14 after a write, which follows any rise.
 # For scripts, its `level` is that of group 1.
@@ -50,7 +49,13 @@ recover() {
 serve
 ok "a stream group of a new cluster gets level 15" add_group logs 15
 is "doctor has no note for a new cluster" "$(advice)" ""
+raftsnap save --streams new
 stop
+restore_cluster new again 1 >/dev/null
+start_restored again
+ok "its backup needs no step either" \
+    status_shows .streams_upgraded -s "$restored"
+stop_restored
 rm -r d
 
 # ---- before the step --------------------------------------------------------
