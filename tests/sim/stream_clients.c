@@ -192,6 +192,21 @@ choose_compound(struct sim *sim, struct op *op, struct prng *p)
 		op->stream_op = STREAM_OP_UNCOMMITTED;
 }
 
+/*
+ * With the knob fit_bytes, first set the size limit.  All appends then have the
+ * option `fit`, so the group must never delete a record.
+ */
+static void
+keep_all_records(struct sim *sim, struct op *op)
+{
+	const struct topics *t = check_topics(sim);
+
+	if (!topics_have_size_limit(t) || topics_level(t) < TOPICS_LEVEL_FIT)
+		op->stream_op = STREAM_OP_CREATE;
+	else if (op->stream_op == STREAM_OP_TRIM)
+		op->stream_op = STREAM_OP_READ;
+}
+
 void
 streams_sim_next(struct sim *sim, struct op *op, struct prng *p, uint64_t *seq)
 {
@@ -209,6 +224,8 @@ streams_sim_next(struct sim *sim, struct op *op, struct prng *p, uint64_t *seq)
 	is_race = choose_race(sim, op, p);
 	if (!is_race && op->stream_op != STREAM_OP_CREATE)
 		choose_compound(sim, op, p);
+	if (sim->conf.fit_bytes != 0)
+		keep_all_records(sim, op);
 	if (op->stream_op == STREAM_OP_NUMBERED && op->batch == 0 &&
 	    op->id % 3 == 0 &&
 	    topics_level(check_topics(sim)) >= TOPICS_LEVEL_RESUME)
@@ -273,13 +290,34 @@ put_create(struct sim *sim, const struct op *op, struct mp_buf *b)
 }
 
 static void
+put_keep(struct sim *sim, const struct op *op, struct mp_buf *b)
+{
+	mp_buf_reset(b);
+	frame_put_request(b, (uint32_t)op->id, "stream.keep");
+	mp_put_array(b, 1);
+	mp_put_map(b, CLIENT_SESSION_PAIRS + 1);
+	mp_put_kv_u64(b, "retention_bytes", sim->conf.fit_bytes);
+	clients_put_session(b, op);
+}
+
+/* Begin the options of an append, to which the caller adds `more`. */
+static void
+begin_append_options(const struct sim *sim, struct mp_buf *b, uint32_t more)
+{
+	mp_put_map(b, more + (sim->conf.fit_bytes != 0));
+	if (sim->conf.fit_bytes != 0)
+		mp_put_kv_u64(b, "fit", 1);
+}
+
+static void
 put_values(struct sim *sim, const struct op *op, struct mp_buf *b)
 {
 	put_request(b, op, "append", topics_name(op->key), 3);
 	mp_put_array(b, (uint32_t)op->count);
 	for (uint64_t i = 0; i < op->count; i++)
 		clients_put_value(sim, b, op->id);
-	mp_put_map(b, 1 + (op->seq > 0 ? CLIENT_SESSION_PAIRS : 0));
+	begin_append_options(
+	    sim, b, 1 + (op->seq > 0 ? CLIENT_SESSION_PAIRS : 0));
 	mp_put_kv_u64(b, "partition", topics_number(op->key));
 	if (op->seq > 0)
 		clients_put_session(b, op);
@@ -294,8 +332,8 @@ put_batch(struct sim *sim, const struct op *op, struct mp_buf *b)
 	put_request(b, op, "stream.append", topics_name(op->key), 4);
 	mp_put_u64(b, topics_number(op->key));
 	clients_put_value(sim, b, op->id);
-	mp_put_map(
-	    b, 1 + resumes + (is_numbered(op) ? STREAM_PRODUCER_PAIRS : 0));
+	begin_append_options(sim, b,
+	    1 + resumes + (is_numbered(op) ? STREAM_PRODUCER_PAIRS : 0));
 	if (resumes)
 		mp_put_kv_u64(b, "resume", 1);
 	mp_put_kv_u64(b, "count", op->count);
@@ -357,7 +395,10 @@ streams_sim_encode(struct sim *sim, const struct op *op, struct mp_buf *b)
 {
 	switch (op->stream_op) {
 	case STREAM_OP_CREATE:
-		put_create(sim, op, b);
+		if (sim->conf.fit_bytes != 0 && op->id % 2 == 0)
+			put_keep(sim, op, b);
+		else
+			put_create(sim, op, b);
 		break;
 	case STREAM_OP_VALUES:
 		put_values(sim, op, b);

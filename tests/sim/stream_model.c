@@ -13,6 +13,7 @@
  * a whole.  From TOPICS_LEVEL_MERGES on, a segment can cover twice that time.
  */
 #define PIECES 32
+#define APPEND_EXTRA 48 /* an append counts as its parameters and this */
 
 static const struct {
 	const char *topic;
@@ -108,6 +109,12 @@ uint64_t
 topics_level(const struct topics *t)
 {
 	return t->level;
+}
+
+bool
+topics_have_size_limit(const struct topics *t)
+{
+	return t->bytes_max != 0;
 }
 
 const struct expected *
@@ -223,7 +230,8 @@ read_stream_command(
 	    .payload = mp_span(payload, len), .count = 1};
 	if (mp_read_bytes(&cur, &c->method) < 0 ||
 	    mp_read_array(&cur, &n) < 0 || n == 0 ||
-	    mp_read_bytes(&cur, &c->topic) < 0)
+	    (!mp_span_eq(c->method, "stream.keep") &&
+		mp_read_bytes(&cur, &c->topic) < 0))
 		return false;
 	c->id_name = c->topic;
 	while (c->reader < TOPICS_READERS &&
@@ -371,6 +379,8 @@ append_records(
 	struct producer *w =
 	    &p->producer[c->producer <= PRODUCERS ? c->producer : 0];
 	const char *cause = c->transaction != 0 ? topics_join(t, c) : NULL;
+	const uint64_t bytes =
+	    c->payload.len - (1 + c->method.len) + APPEND_EXTRA;
 
 	if (cause == NULL && c->is_numbered)
 		cause = check_sequence(w, c, r);
@@ -381,8 +391,14 @@ append_records(
 		r->is_repeat = false;
 		r->offset = 0;
 	}
+	if (cause == NULL && !r->is_repeat && option_of(c, "fit") != 0 &&
+	    t->bytes + bytes > t->bytes_max) {
+		cause = "room";
+		mark(MARK_STREAM_NO_ROOM);
+	}
 	r->succeeded = cause == NULL;
 	if (r->succeeded && !r->is_repeat) {
+		t->bytes += bytes;
 		r->offset = batches_end(&p->appended);
 		if (c->is_numbered)
 			add_to_producer(w, c, r->offset);
@@ -460,6 +476,8 @@ is_run_method(struct mp_span method)
 static uint64_t
 level_of(const struct stream_command *c)
 {
+	if (option_of(c, "fit") != 0)
+		return TOPICS_LEVEL_FIT;
 	if (option_of(c, "resume") != 0)
 		return TOPICS_LEVEL_RESUME;
 	if (option_of(c, "lag_max_ms") != 0)
@@ -485,6 +503,8 @@ apply_command(
 {
 	if (t->level < level_of(c)) {
 		return; /* must not be in the log, so no response is right */
+	} else if (mp_span_eq(c->method, "stream.keep")) {
+		t->bytes_max = option_of(c, "retention_bytes");
 	} else if (mp_span_eq(c->topic, RESTORED_TOPIC)) {
 		stream_restore_apply(t, c);
 	} else if (mp_span_eq(c->method, "stream.reset")) {

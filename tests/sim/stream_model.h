@@ -32,6 +32,7 @@
 #define TOPICS_LEVEL_RESUME 13
 #define TOPICS_LEVEL_LAG_MAX 13
 #define TOPICS_LEVEL_EPOCHS 13
+#define TOPICS_LEVEL_FIT 15
 
 struct expected;
 struct topics;
@@ -71,6 +72,7 @@ void topics_apply(struct topics *, uint64_t index, const uint8_t *payload,
     size_t len, struct topics_result *);
 
 uint64_t topics_level(const struct topics *);
+bool topics_have_size_limit(const struct topics *);
 /* Return the responses to the commands of transactions and compaction. */
 const struct expected *topics_expected(const struct topics *);
 bool topics_exists(const struct topics *, unsigned part);

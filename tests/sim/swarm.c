@@ -385,6 +385,11 @@ adapt_to_streams(struct swarm *s)
 	s->faults &= ~(1ull << FAULT_ROT_MANY);
 	if (s->snapshot_entries == 0)
 		s->snapshot_entries = 50;
+	/* The model knows the size of a group only if nothing is deleted. */
+	if (s->fit_bytes != 0) {
+		s->keep_ms = s->compound_ppm = s->first_group_ms = 0;
+		s->levels = 1u << 31;
+	}
 }
 
 static void

@@ -11,4 +11,7 @@ for profile in $profiles; do
 	    "$sim" --seeds 1..2 --profile "$profile" --quiet --no-shrink --twice 0
 	like "both have run" "$(cat "$T/tap.out")" "*seeds 2 failed 0 *"
 done
+ok "appends with the option fit never make a full group delete records" \
+    "$sim" --seeds 1..6 --set streams=1 --set fit_bytes=30000 --set plots=0 \
+    --quiet --no-shrink --twice 0
 end
