@@ -111,6 +111,14 @@
  *		A Kafka topic stores its replication factor, and can have an
  *		empty cleanup policy (topic_settings.h).
  *
+ *	15	Group 1 stores whether stream groups may rise (level.h).
+ *		Idle producers expire in every partition, a reader TOPIC@NAME
+ *		stays as long as its topic, and an append can refuse to exceed
+ *		the size limit (stream.h).
+ *		Kafka topics follow the defaults of the cluster
+ *		(topic_settings.h), and a consumer group can store the owners
+ *		of its partitions (raftd/kafka/coordinator/group_record.h).
+ *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
  * level of each of them.
