@@ -15,12 +15,16 @@
  */
 #include "raftd/host/replicate/replicate.h"
 
+#include <sys/param.h>
+
 #include "raftd/host/records/replica_report.h"
 
 /* delay before retrying a refused proposal */
 #define TICK_RETRY_NS (10u * 1000 * 1000)
 
 #define TICK_PART 100 /* of the time until the next deadline */
+/* Records need no exact expiry, and with many partitions one is always near. */
+#define STREAM_TICK_MIN_MS 60000
 #define TICK_MAX_MS (3600u * 1000)
 
 #define CLOCK_SLACK_MS 1000 /* precision of the wall time of entries */
@@ -65,12 +69,14 @@ get_interval(const struct host *h, uint64_t due)
 {
 	const uint64_t ms =
 	    due > h->clock.stamp ? (due - h->clock.stamp) / TICK_PART : 0;
+	const uint64_t least =
+	    h->ops->keys != NULL ? DUE_TICK_MS : STREAM_TICK_MIN_MS;
 
 	/* Older releases report the time to live as of the last entry. */
-	if (ms < DUE_TICK_MS || h->replicate.linked_ns > h->clock.stamp_ns ||
+	if (h->replicate.linked_ns > h->clock.stamp_ns ||
 	    (h->ops->keys != NULL && host_level(h) < FSM_LEVEL_YEARS))
 		return DUE_TICK_MS;
-	return ms < TICK_MAX_MS ? ms : TICK_MAX_MS;
+	return MIN(MAX(ms, least), TICK_MAX_MS);
 }
 
 /*

@@ -150,6 +150,19 @@ START_TEST(test_daily_crashes_do_not_stop_retention)
 }
 END_TEST
 
+/* With many partitions, the next expiry is always near. */
+START_TEST(test_near_expiry_causes_one_entry_per_minute)
+{
+	set_options(FSM_LEVEL_MARKS + 1, true);
+	start_quiet();
+	must(&anyone, "stream.create", "[`t`,[0],{'retention_ms':200000}]");
+	must(&anyone, "append", "[`t`,[`old record`]]");
+	ck_assert_uint_le(count_entries(202000, 1000), 4);
+	(void)ask(&anyone, "stream.read", "[`t`,0,0]");
+	ck_assert(!last_reply_has("old record"));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -165,6 +178,7 @@ main(void)
 	tcase_add_test(t, test_crash_extends_a_lease_by_at_most_one_percent);
 	tcase_add_test(t, test_new_link_causes_one_entry);
 	tcase_add_test(t, test_daily_crashes_do_not_stop_retention);
+	tcase_add_test(t, test_near_expiry_causes_one_entry_per_minute);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
