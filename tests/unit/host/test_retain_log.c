@@ -675,6 +675,20 @@ START_TEST(test_quiet_archive_is_searched_rarely)
 }
 END_TEST
 
+START_TEST(test_quiet_archive_loses_no_segment_unnoticed)
+{
+	start_watching();
+	pass_seconds(10);
+	server.now_ns += UINT64_C(86400000000000);
+	finish_search(hold_search());
+	pass_seconds(1);
+	find_archived(1)->used = false;
+	server.now_ns += UINT64_C(600000000000);
+	pass_seconds(12);
+	ck_assert(has_problem("damaged"));
+}
+END_TEST
+
 START_TEST(test_search_ignores_archiving_and_retention)
 {
 	uint64_t first, bytes_read;
@@ -844,6 +858,7 @@ main(void)
 	tcase_add_test(t, test_single_finding_and_errors_start_no_repair);
 	tcase_add_test(t, test_slow_archive_delays_only_the_next_search);
 	tcase_add_test(t, test_quiet_archive_is_searched_rarely);
+	tcase_add_test(t, test_quiet_archive_loses_no_segment_unnoticed);
 	tcase_add_test(t, test_search_ignores_archiving_and_retention);
 	tcase_add_test(t, test_terms_before_the_base_are_known);
 	tcase_add_test(t, test_overlapping_backups_let_the_base_advance);
