@@ -26,6 +26,7 @@
 /* A restart before the plan is saved only loses this much time. */
 #define SAVE_DELAY_MS 60000
 #define RETRY_NS UINT64_C(60000000000)
+#define COST_CHECKS 24 /* per period, while copies are too expensive */
 #define STEP_POLL_NS UINT64_C(1000000000)
 
 /* ---- the plan ------------------------------------------------------------ */
@@ -259,6 +260,31 @@ is_cut(const struct host *h, uint64_t index)
 	       h->records.held[h->records.count - 1].file.index >= index;
 }
 
+static bool
+can_afford_cut(const struct host *h, uint64_t index)
+{
+	const uint64_t periods = retain_copy_periods(h, index);
+
+	return periods <= retain_erase_periods(h) ||
+	       h->now.wall_ms >=
+		   h->records.erase.plan.begun_ms + periods * get_period_ms(h);
+}
+
+/*
+ * Ask for a snapshot after the one at this index, so that a start survives
+ * damage in one of them.  Return true if it exists.
+ */
+static bool
+prepare_spare_snapshot(struct host *h, uint64_t index)
+{
+	if (h->records.held[0].file.index > index)
+		return true;
+	h->records.erase.base = index;
+	if (h->applied > index)
+		snapshot_take_soon(h);
+	return false;
+}
+
 static void
 continue_cut(struct host *h)
 {
@@ -278,8 +304,15 @@ continue_cut(struct host *h)
 		e->base = 0;
 		return;
 	}
+	if (e->base != index && !can_afford_cut(h, index)) {
+		e->base = 0;
+		e->step = ERASE_WAIT;
+		e->retry_ns =
+		    h->now.mono_ns + h->opt.clean_ms / COST_CHECKS * MS_NS;
+		return;
+	}
 	e->retry_ns = h->now.mono_ns + STEP_POLL_NS;
-	if (retain_prepare_cut(h, index))
+	if (retain_prepare_cut(h, index) && prepare_spare_snapshot(h, index))
 		snapshot_drop_before(h, index);
 }
 

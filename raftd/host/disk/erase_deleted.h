@@ -9,6 +9,7 @@
  *     snapshot.  All deleted data is then in older files.
  *  2. Another period later, it deletes these files.  Until then, they serve
  *     slow followers and a recovery to an earlier time, as after any snapshot.
+ *     If only one snapshot would remain, it first takes a second one.
  *
  * Deletions after step 1 wait for the next cleaning.  The period is
  * host_options.clean_ms, or the time for which the history is kept.
@@ -17,7 +18,10 @@
  * after the last segment with deleted records.  The replica reports this index,
  * and the leader copies the live records before it (copy_forward.h).  Copies
  * are expensive, so step 2 waits for seven periods.  If all topics have the
- * same retention, the base has usually passed that segment by then.
+ * same retention, the base has usually passed that segment by then.  Step 2
+ * waits longer if there is much to copy.  One small deletion per week would
+ * otherwise rewrite all permanent records each week, and so would the next
+ * incremental backup.
  *
  * The times are those of the wall clock, so that they need no entries, and pass
  * while the server is down.  A wrong clock only changes when dead data goes.

@@ -3,15 +3,31 @@
  */
 #include "raftd/host/records/erase_records.h"
 
+#include <sys/param.h>
+
 #include "raftd/host/log/log.h"
 #include "raftd/host/records/retains.h"
 
 #define STREAM_PERIODS 7
+/* Copies per period, in multiples of the size between snapshots: 2 GB. */
+#define COPIES_PER_PERIOD 32
 
 unsigned
 retain_erase_periods(const struct host *h)
 {
 	return retains(h) ? STREAM_PERIODS : 1;
+}
+
+uint64_t
+retain_copy_periods(const struct host *h, uint64_t index)
+{
+	const uint64_t size =
+	    MAX(h->opt.snapshot_bytes, h->opt.wal_segment_size);
+
+	if (!retains(h))
+		return 0;
+	return h->ops->copy->survey(h->fsm, index + 1).bytes /
+	       (COPIES_PER_PERIOD * size);
 }
 
 /* Do not copy all records of a stream group without a sign of a deletion. */

@@ -9,6 +9,8 @@
 
 /* Return the number of periods between the two steps of a cleaning. */
 unsigned retain_erase_periods(const struct host *);
+/* Return how many periods pay for the copies of a cut after this index. */
+uint64_t retain_copy_periods(const struct host *, uint64_t index);
 /* Return true if unknown deletions may precede the loaded snapshot. */
 bool retain_suspects_deletions(const struct host *);
 /*

@@ -2,7 +2,7 @@
  * test_erase_deleted.c - when deleted data leaves the files and the memory of a
  * quiet server, and that nothing else does.
  */
-#define MEM_FILES_MAX 1024
+#define MEM_FILES_MAX 2048
 
 #include "raftd/host/snapshots/state.h"
 #include "tests/common/suite.h"
@@ -368,6 +368,28 @@ START_TEST(test_steady_retention_needs_few_copies)
 }
 END_TEST
 
+/* 20 MB of copies need ten days at 32 times 64 KB per day. */
+START_TEST(test_many_permanent_records_are_copied_rarely)
+{
+	static char params[31000];
+
+	set_options(OLD_LEVEL, true);
+	options.snapshot_bytes = options.wal_segment_size = 64 * 1024;
+	start_quiet();
+	(void)snprintf(params, sizeof(params), "[`kept`,[`%030000d`]]", 0);
+	for (int i = 0; i < 700; i++)
+		must(&anyone, "append", params);
+	append_around_secret("{}");
+	must(&anyone, "stream.delete", "[`t`]");
+	copied = warnings = 0;
+	pass_with_crashes(10 * 24 + 12, 4 * 24);
+	ck_assert_uint_eq(copied, 0);
+	pass_hours(2 * 24);
+	ck_assert(!has_secret(""));
+	ck_assert_uint_eq(warnings, 0);
+}
+END_TEST
+
 START_TEST(test_cleaning_without_room_for_copies_warns_and_waits)
 {
 	start_group(true);
@@ -381,6 +403,29 @@ START_TEST(test_cleaning_without_room_for_copies_warns_and_waits)
 	host_set_space(server.host, 1u << 30, 10);
 	pass_hours(2);
 	ck_assert(!has_secret(""));
+}
+END_TEST
+
+/* ---- redundancy ---------------------------------------------------------- */
+
+START_TEST(test_cleaned_server_starts_without_its_newest_snapshot)
+{
+	start_group(_i == 1);
+	if (_i == 1) {
+		append_around_secret("{}");
+		must(&anyone, "stream.delete", "[`t`]");
+	} else {
+		put_and_delete();
+	}
+	pass_hours(RECORD_HOURS);
+	ck_assert(!has_secret(""));
+	mem_find(mem, server.host->records.held[0].file.path)->used = false;
+	crash_and_start();
+	if (_i == 1)
+		must(&anyone, "stream.read", "[`kept`,0,0]");
+	else
+		must(&anyone, "get", "[`kept`]");
+	ck_assert(last_reply_has(_i == 1 ? "second" : "value"));
 }
 END_TEST
 
@@ -418,6 +463,9 @@ main(void)
 	tcase_add_test(t, test_steady_retention_needs_few_copies);
 	tcase_add_test(
 	    t, test_cleaning_without_room_for_copies_warns_and_waits);
+	tcase_add_test(t, test_many_permanent_records_are_copied_rarely);
+	tcase_add_loop_test(
+	    t, test_cleaned_server_starts_without_its_newest_snapshot, 0, 2);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
