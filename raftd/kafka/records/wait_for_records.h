@@ -50,9 +50,9 @@ struct refresh {
 };
 
 struct tails *tails_new(struct kafka *); /* NULL if out of memory */
-/* the caller must first cancel all waits; the argument can be NULL */
 /* Forget the ends of a deleted group.  Return false while they are in use. */
 bool tails_release(struct tails *, unsigned group_index);
+/* the caller must first cancel all waits; the argument can be NULL */
 void tails_free(struct tails *);
 
 /*
