@@ -1,7 +1,7 @@
 #!/bin/sh
 # test_erase.sh: deleted keys, expired records and deleted topics leave the
 # files of three quiet servers and new backups in the stated times.
-# long: 16 days pass on a moved clock
+# long: eight days pass on a moved clock
 . "$(dirname "$0")/../lib.sh"
 . "$top/tests/common/moved_clock.sh"
 
@@ -19,8 +19,14 @@ lacks() { # TEXT
 }
 # Timers of seconds end the cleaning, and they follow the moved clock, too.
 is_erased() { # TEXT
-	pass_time 1m
+	pass_time 5m
 	lacks "$1"
+}
+# The third number in the file "erase" is the time when the cleaning began.
+have_begun() {
+	pass_time 5m
+	[ "$(find "$RAFT_LAB"/[123]/ -name erase \
+	    -exec od -An -j16 -N8 -tu8 {} \; | grep -c '[1-9]')" = 6 ]
 }
 restart() { # ID
 	raftlab stop "$1" && raftlab start "$1" && pass_time 0s
@@ -39,20 +45,23 @@ long_timeouts
 ok "the files have the deleted key" has of-alice
 ok "the files have the deleted record" has of-carol
 
-pass_time 25h
+# Only the expiry needs replicated time.  The cleaning follows the wall clock.
+pass_time 2h
+jump_clock 22h
+ok "all replicas begin to clean after a day" wait_for 20 have_begun
 for id in 1 2 3; do
 	restart $id
 done
-pass_time 24h
+jump_clock 24h
 ok "the key is gone after two days" wait_for 20 is_erased of-alice
 
 # Each replica takes its snapshots at other indexes than the leader.
 visits append kept third >/dev/null
 for id in 1 2 3; do
-	pass_time 4d
+	jump_clock 2d
 	restart $id
 done
-ok "the expired record is gone after 14 days" wait_for 20 is_erased of-bob
+ok "the expired record is gone after eight days" wait_for 20 is_erased of-bob
 ok "the deleted topic is gone, too" wait_for 20 is_erased of-carol
 ok "a new backup is saved" raftsnap save --streams "$T/backup"
 ok "it has the live records" grep -Rq third "$T/backup"

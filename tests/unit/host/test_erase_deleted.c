@@ -249,12 +249,15 @@ START_TEST(test_history_shrinks_without_entries)
 	options.wal_segment_size = 4u << 20;
 	start_quiet();
 	(void)snprintf(params, sizeof(params), "[`k`,`%0100000d`]", 0);
-	for (int i = 0; i < 250; i++)
+	for (int i = 0; i < 400; i++)
 		must(&anyone, "put", params);
 	pass_hours(2);
 	ck_assert_uint_gt(w->bytes(server.host->fsm), 24000000);
+	ck_assert_uint_gt(server.host->records.memory.peak, 24000000);
 	pass_hours(3);
 	ck_assert_uint_le(w->bytes(server.host->fsm), KV_HISTORY_BYTES_MAX);
+	/* Only a trim of the heap lowers the peak. */
+	ck_assert_uint_lt(server.host->records.memory.peak, 24000000);
 }
 END_TEST
 
