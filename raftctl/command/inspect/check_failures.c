@@ -26,10 +26,37 @@ get_members(const struct checked_group *c)
 	return c->group != NULL ? &c->group->members : &c->placement->servers;
 }
 
-/* Return why a member does not count, or NULL.  `status` is its own report. */
 static const char *
-find_fault(const struct member *m, json_t *status)
+find_missing_proof(const struct stop_proof *proof, const struct member *m)
 {
+	if (proof == NULL || m->leader)
+		return NULL;
+	if (m->contact_ms >= proof->contact_ms)
+		return "does not respond to its leader";
+	return m->match < proof->match ? "has not caught up" : NULL;
+}
+
+bool
+failures_await_proof(
+    struct stop_proof *proof, const struct members *all, uint64_t age_ms)
+{
+	proof->contact_ms = age_ms;
+	for (unsigned i = 0; i < all->count && proof->match == 0; i++)
+		if (all->member[i].leader)
+			proof->match = all->member[i].match;
+	for (unsigned i = 0; i < all->count; i++)
+		if (all->member[i].works &&
+		    find_missing_proof(proof, &all->member[i]) != NULL)
+			return true;
+	return false;
+}
+
+/* Return why the member at this position does not count, or NULL. */
+static const char *
+find_fault(const struct checked_group *c, unsigned at)
+{
+	const struct member *m = &get_members(c)->member[at];
+	json_t *status = c->status[at];
 	const char *disk = json_string_value(json_object_get(status, "disk"));
 
 	if (json_is_true(json_object_get(status, "damaged")) ||
@@ -45,8 +72,9 @@ find_fault(const struct member *m, json_t *status)
 		return "is not in sync";
 	if (status == NULL)
 		return "does not respond to this client";
-	return json_is_true(json_object_get(status, "ready")) ? NULL
-							      : "is not ready";
+	if (!json_is_true(json_object_get(status, "ready")))
+		return "is not ready";
+	return find_missing_proof(c->proof, m);
 }
 
 /* Any member can become the leader, so the highest min-insync applies. */
@@ -55,8 +83,7 @@ get_facts(const struct checked_group *c, struct tolerance_facts *f)
 {
 	placement_get_facts(c->placement, c->group, f);
 	for (unsigned i = 0; i < f->members; i++) {
-		f->member[i].works = find_fault(&get_members(c)->member[i],
-					 c->status[i]) == NULL;
+		f->member[i].works = find_fault(c, i) == NULL;
 		if (f->member[i].halves != 0)
 			f->min_insync = MAX(f->min_insync,
 			    jsontext_u64(c->status[i], "min_insync"));
@@ -92,7 +119,7 @@ append_causes(char text[TEXT_MAX], const struct checked_group *c,
 		    m->server != 0 ? "server" : "member",
 		    (unsigned long long)(m->server != 0 ? m->server
 							: all->member[i].id),
-		    find_fault(&all->member[i], c->status[i]));
+		    find_fault(c, i));
 	}
 	if (is_changing)
 		append(text, ", the members are changing");

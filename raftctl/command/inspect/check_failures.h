@@ -17,12 +17,30 @@ struct stop_request {
 	unsigned servers, zones;
 };
 
+/*
+ * What a member must have shown since the question about a stop.  A leader
+ * calls a member in sync even if it was just cut off, or still lags a little.
+ */
+struct stop_proof {
+	uint64_t contact_ms; /* it has responded within this time */
+	uint64_t match;	     /* it has this entry */
+};
+
 /* A group that has listed its members. */
 struct checked_group {
 	const struct placement *placement;
 	const struct placed_group *group; /* NULL: group 1 */
 	json_t *status[MEMBERS_MAX];	  /* of each member; NULL: unknown */
+	const struct stop_proof *proof;	  /* NULL: none is needed */
 };
+
+/*
+ * Update a proof, which is zero at first, from a list of members that was
+ * requested `age_ms` after the question.  Return true if a later list may show
+ * more.
+ */
+bool failures_await_proof(
+    struct stop_proof *, const struct members *, uint64_t age_ms);
 
 /* Return false, and add a finding, if a server or a zone does not exist. */
 bool failures_check_request(

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "raftctl/command/members/placement.h"
 #include "raftctl/lib/base/clock.h"
@@ -49,6 +50,10 @@ struct check {
 	json_t *replicas; /* see check_groups() */
 	json_t *notes;	  /* see failures_note_group(); NULL: none */
 	const struct stop_request *stop; /* see check_groups_stop(), or NULL */
+	/* With `stop`: the times of the question and of the last requests, and
+	 * the proofs for group 1 or for the groups of a batch. */
+	uint64_t began_ms, asked_ms, proof_wait_ms;
+	struct stop_proof proof[PROBES_MAX];
 	/* servers that respond */
 	const struct member_answer_row *server[PROBES_MAX];
 	unsigned servers;
@@ -160,6 +165,7 @@ is_waiting(const struct check *c, unsigned count)
 static void
 ask_servers(struct check *c, struct placed_group *g, unsigned count)
 {
+	c->asked_ms = mono_ms();
 	for (unsigned i = 0; i < count; i++)
 		g[i].members.count = 0;
 	for (unsigned i = 0; i < count * c->servers; i++)
@@ -358,7 +364,7 @@ static void
 report_failures(struct check *c, struct findings *f, const struct probe *p)
 {
 	struct placed_group *g = p->group;
-	struct checked_group checked = {&c->placement, g, {NULL}};
+	struct checked_group checked = {&c->placement, g, {NULL}, NULL};
 	const struct wire_error *e = &p->error;
 	char what[64];
 
@@ -370,6 +376,7 @@ report_failures(struct check *c, struct findings *f, const struct probe *p)
 		checked.status[i] = own != NULL ? own->status : NULL;
 	}
 	if (g->members.count > 0 && c->stop != NULL) {
+		checked.proof = &c->proof[(p - c->probe) / c->servers];
 		failures_check_stop(f, &checked, c->stop);
 	} else if (g->members.count > 0) {
 		failures_note_group(c->notes, &checked);
@@ -387,7 +394,8 @@ static void
 report_server_failures(struct check *c, struct findings *f)
 {
 	const struct members *all = &c->placement.servers;
-	struct checked_group checked = {&c->placement, NULL, {NULL}};
+	struct checked_group checked = {
+	    &c->placement, NULL, {NULL}, c->stop != NULL ? c->proof : NULL};
 
 	for (unsigned i = 0; i < all->count; i++)
 		for (unsigned k = 0; k < c->servers; k++)
@@ -439,6 +447,31 @@ collect_replicas(const struct check *c, unsigned count)
 	}
 }
 
+/* A member that responds does so within an election timeout. */
+static uint64_t
+get_proof_wait_ms(const struct member_answers *s)
+{
+	uint64_t wait_ms = SETTLE_MS;
+
+	for (unsigned i = 0; i < s->count; i++)
+		wait_ms = MAX(
+		    wait_ms, jsontext_u64(s->rows[i].status, "election_ms"));
+	return wait_ms;
+}
+
+/* Update the proofs of a batch.  Return true if they need more time. */
+static bool
+awaits_proofs(struct check *c, unsigned count, uint64_t end_ms)
+{
+	bool waits = false;
+
+	for (unsigned i = 0; i < count && c->stop != NULL; i++)
+		waits |= failures_await_proof(&c->proof[i],
+		    &c->probe[i * c->servers].group->members,
+		    c->asked_ms - c->began_ms);
+	return waits && c->asked_ms < end_ms;
+}
+
 /*
  * Check as many groups as possible at the same time.  Return their number, or 0
  * if the check must be repeated with smaller batches.
@@ -448,6 +481,7 @@ check_batch(struct check *c, struct findings *f, unsigned first)
 {
 	struct placed_group *g = &c->placement.group[first];
 	const uint64_t end_ms = mono_ms() + SETTLE_MS;
+	const uint64_t proof_end_ms = mono_ms() + c->proof_wait_ms;
 	const unsigned few = (PROBES_FEW + c->servers - 1) / c->servers;
 	unsigned count = c->placement.count - first;
 
@@ -458,7 +492,9 @@ check_batch(struct check *c, struct findings *f, unsigned first)
 		c->batch_max = few;
 		return 0;
 	}
-	while (!f->bad && has_problem(c, count) && mono_ms() < end_ms) {
+	memset(c->proof, 0, sizeof(c->proof));
+	while (awaits_proofs(c, count, proof_end_ms) ||
+	       (!f->bad && has_problem(c, count) && mono_ms() < end_ms)) {
 		cli_sleep(POLL_MS);
 		ask_servers(c, g, count);
 	}
@@ -515,11 +551,31 @@ read_groups(struct cli *cli, struct findings *f, struct check *c)
 	return e.status == WIRE_OK;
 }
 
+/* Do the same until the servers have given their proofs, if these matter. */
+static bool
+read_proven_groups(struct cli *cli, struct findings *f, struct check *c)
+{
+	const uint64_t end_ms = mono_ms() + c->proof_wait_ms;
+
+	for (;;) {
+		c->asked_ms = mono_ms();
+		if (!read_groups(cli, f, c))
+			return false;
+		if (c->stop == NULL ||
+		    !failures_await_proof(c->proof, &c->placement.servers,
+			c->asked_ms - c->began_ms) ||
+		    c->asked_ms >= end_ms)
+			return true;
+		placement_release(&c->placement);
+		cli_sleep(POLL_MS);
+	}
+}
+
 static void
 check_all(struct cli *cli, struct findings *f, const struct member_answers *s,
     enum check_extent extent, struct check *c)
 {
-	const bool is_read = read_groups(cli, f, c);
+	const bool is_read = read_proven_groups(cli, f, c);
 	unsigned done = 0;
 
 	if (c->stop != NULL &&
@@ -591,6 +647,8 @@ check_groups_stop(struct cli *cli, struct findings *f,
 	if (c == NULL)
 		return;
 	c->stop = stop;
+	c->began_ms = mono_ms();
+	c->proof_wait_ms = get_proof_wait_ms(s);
 	check_all(cli, f, s, CHECK_ALL, c);
 	check_free(c);
 }

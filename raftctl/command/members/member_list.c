@@ -27,9 +27,8 @@ read_work(json_t *row, struct member *m)
 		m->halves = (unsigned)jsontext_u64(row, "halves");
 		return;
 	}
-	m->works =
-	    m->in_sync && !json_is_true(json_object_get(row, "joint")) &&
-	    jsontext_u64(row, "match") >= jsontext_u64(row, "config_index");
+	m->works = m->in_sync && !json_is_true(json_object_get(row, "joint")) &&
+		   m->match >= jsontext_u64(row, "config_index");
 	m->halves = m->voter ? TOLERANCE_NEW : 0;
 }
 
@@ -39,6 +38,7 @@ read_member_row(json_t *row, struct member *m)
 	const char *role = json_string_value(json_object_get(row, "role"));
 
 	m->id = jsontext_u64(row, "id");
+	m->match = jsontext_u64(row, "match");
 	m->lag = jsontext_u64(row, "lag_entries");
 	m->contact_ms = json_is_integer(json_object_get(row, "contact_ms"))
 			    ? jsontext_u64(row, "contact_ms")

@@ -11,7 +11,7 @@
 #define MEMBERS_LAG_MAX 256 /* largest lag that counts as caught up */
 
 struct member {
-	uint64_t id, lag, priority;
+	uint64_t id, match, lag, priority;
 	/* time since the member's last message; UINT64_MAX: no message yet */
 	uint64_t contact_ms;
 	/* bytes of the snapshot that the member is receiving; 0: none */

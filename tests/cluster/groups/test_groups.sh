@@ -164,6 +164,12 @@ is "doctor names the group and server of the damaged replica" \
     "group orders: its member on server $on is not in sync: its process \
 does not run, see that server's log"
 must_fail "doctor exits with 1 if a replica is damaged" 1 raftctl -t 10s doctor
+sound=$(patient group ls -j |
+    jq "select(.name == \"orders\").servers - [$on] | .[0]")
+like "the server of a sound replica cannot stop meanwhile" \
+    "$(patient health -j --can-stop "$sound" |
+	jq -r 'select(.what == "group orders" and (.ok | not)).detail')" \
+    "*server $on is not in sync*"
 is "the other replicas of the damaged group serve reads" \
     "$(raftctl -t 10s -g orders get k)" third
 is "the damaged replica is not set aside without a replacement" \
