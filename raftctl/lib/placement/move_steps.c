@@ -150,6 +150,8 @@ move_follow(struct replica_set *s, const struct replica_set *seen)
 		r->is_unasked = old != NULL
 				    ? old->is_unasked
 				    : r->member == m.new_member && m.is_unasked;
+		r->is_guest =
+		    r->is_unasked && (old != NULL ? old->is_guest : m.is_guest);
 		/* A client has added it to the group itself, by its address. */
 		if (continues && old == NULL && r->member != m.new_member)
 			s->is_unnamed = false;

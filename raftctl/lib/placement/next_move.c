@@ -527,8 +527,10 @@ complete_group(const struct plan *p, const struct plan_group *g,
 		m->new_member =
 		    replica_set_find_server(s, p->server[to].id)->member;
 	if (to == PLAN_NOWHERE && dead != NULL && !dead->is_lost &&
-	    dead->is_voter)
+	    dead->is_voter) {
 		to = choose_drained(p, g, m->from);
+		m->is_guest = true;
+	}
 	return to != PLAN_NOWHERE && !awaits_room(p, g, to, now_ms) &&
 	       begin_move(p, to, now_ms, n);
 }
@@ -634,14 +636,13 @@ decide_for_group(const struct plan *p, const struct plan_group *g,
 
 /* ---- zones --------------------------------------------------------------- */
 
-/* Return true if all zones are known, and no server is being replaced. */
 static bool
-may_spread(const struct plan *p, uint64_t now_ms)
+are_zones_known(const struct plan *p)
 {
 	for (unsigned i = 0; i < p->servers; i++)
 		if (p->server[i].is_voter && p->server[i].zone[0] == '\0')
 			return false;
-	return p->first.moves == 0 && may_begin(p, PLAN_NOWHERE, now_ms);
+	return true;
 }
 
 /* Return true if a group has no changes, and all its replicas run steadily. */
@@ -676,17 +677,45 @@ find_steady_targets(
 	return targets;
 }
 
-/* Begin a move after which a group survives the loss of more zones. */
+/* Find a move that takes a guest off its drained server, and crowds no zone. */
+static bool
+find_guest_move(const struct plan *p, const struct plan_group *g,
+    uint32_t targets, int *from, int *to)
+{
+	for (unsigned i = 0; i < g->set.count; i++) {
+		const struct replica_place *r = &g->set.replica[i];
+		uint32_t others;
+
+		*from = plan_find_server(p, r->server);
+		if (!r->is_guest || !r->is_unasked ||
+		    !p->server[*from].is_drained)
+			continue;
+		*to = plan_choose_for(p, g, g->now, *from);
+		others = g->now & ~plan_bit(*from);
+		if ((targets & plan_bit(*to)) != 0 &&
+		    plan_count_in_zone(p, others, *to) <=
+			plan_count_in_zone(p, others, *from))
+			return true;
+	}
+	return false;
+}
+
+/* Begin a move that empties a drained server again, or relieves a zone. */
 static bool
 spread_group(const struct plan *p, const struct plan_group *g, uint64_t now_ms,
     struct next_move *n)
 {
+	uint32_t targets;
 	int from, to;
 
-	if (!is_at_rest(p, &g->set) ||
-	    !spread_find_move(
-		p, g, find_steady_targets(p, g, now_ms), &from, &to) ||
-	    awaits_room(p, g, to, now_ms))
+	if (!is_at_rest(p, &g->set))
+		return false;
+	targets = find_steady_targets(p, g, now_ms);
+	if (!find_guest_move(p, g, targets, &from, &to) &&
+	    !(are_zones_known(p) &&
+		spread_find_move(p, g, targets, &from, &to)))
+		return false;
+	if (awaits_room(p, g, to, now_ms))
 		return false;
 	n->set = g->set;
 	n->set.moves = 1;
@@ -711,7 +740,7 @@ next_move_find(const struct plan *p, uint64_t now_ms, struct next_move *n)
 		    decide_for_group(p, &p->group[i], now_ms, n))
 			return true;
 	/* The repairs of all groups go first. */
-	if (!may_spread(p, now_ms))
+	if (p->first.moves > 0 || !may_begin(p, PLAN_NOWHERE, now_ms))
 		return false;
 	for (size_t i = 0; i < p->groups; i++)
 		if (spread_group(p, &p->group[i], now_ms, n))

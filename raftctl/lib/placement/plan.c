@@ -182,6 +182,18 @@ apply_moves(const struct plan *p, const struct plan_group *g)
 	return has;
 }
 
+/* Return true if the replica that a server has, or gets, is only a guest. */
+static bool
+is_guest(const struct replica_set *s, uint64_t server)
+{
+	const struct replica_place *r = replica_set_find_server(s, server);
+
+	if (r != NULL)
+		return r->is_guest && r->is_unasked;
+	return s->moves > 0 && s->move[0].to == server && s->move[0].is_guest &&
+	       s->move[0].is_unasked;
+}
+
 void
 plan_count(struct plan *p)
 {
@@ -189,15 +201,20 @@ plan_count(struct plan *p)
 		p->group[i].later = apply_moves(p, &p->group[i]);
 	for (int at = 0; at < (int)p->servers; at++) {
 		struct plan_server *s = &p->server[at];
+		unsigned guests = 0;
 
 		s->replicas = 0;
 		s->is_drained =
 		    replica_set_find_leaving(&p->first, s->id) != NULL;
-		for (size_t i = 0; i < p->groups; i++)
-			s->replicas += (p->group[i].later & plan_bit(at)) != 0;
+		for (size_t i = 0; i < p->groups; i++) {
+			if ((p->group[i].later & plan_bit(at)) == 0)
+				continue;
+			s->replicas++;
+			guests += is_guest(&p->group[i].set, s->id);
+		}
 		for (unsigned i = 0; i < p->drained_count; i++)
 			s->is_drained |=
-			    p->drained[i] == s->id && s->replicas == 0;
+			    p->drained[i] == s->id && s->replicas == guests;
 	}
 }
 

@@ -70,6 +70,7 @@ read_replica(struct mp_cur *c, struct replica_place *r)
 	    mp_get_bool(&m, "lost", &r->is_lost) < 0 ||
 	    mp_opt_bool(&m, "down", &r->is_down) < 0 ||
 	    mp_opt_bool(&m, "gone", &r->is_gone) < 0 ||
+	    mp_opt_bool(&m, "guest", &r->is_guest) < 0 ||
 	    mp_get_bool(&m, "unasked", &r->is_unasked) < 0)
 		return -EBADMSG;
 	return 0;
@@ -89,6 +90,7 @@ read_move(struct mp_cur *c, struct replica_move *v)
 	    mp_opt_bool(&m, "any", &v->takes_any) < 0 ||
 	    mp_opt_bool(&m, "present", &v->has_replica) < 0 ||
 	    mp_opt_bool(&m, "spreads", &v->spreads) < 0 ||
+	    mp_opt_bool(&m, "guest", &v->is_guest) < 0 ||
 	    mp_get_u64(&m, "old", &v->old_member) < 0 ||
 	    mp_get_u64(&m, "new", &v->new_member) < 0 ||
 	    mp_get_bool(&m, "learner", &v->is_learner) < 0 ||
@@ -158,7 +160,7 @@ replica_set_read(struct mp_span value, struct replica_set *s)
 static void
 put_replica(struct mp_buf *b, const struct replica_place *r)
 {
-	mp_put_map(b, 5 + r->is_down + r->is_gone);
+	mp_put_map(b, 5 + r->is_down + r->is_gone + r->is_guest);
 	mp_put_kv_u64(b, "member", r->member);
 	mp_put_kv_u64(b, "server", r->server);
 	mp_put_kv_bool(b, "voter", r->is_voter);
@@ -168,12 +170,15 @@ put_replica(struct mp_buf *b, const struct replica_place *r)
 		mp_put_kv_bool(b, "down", true);
 	if (r->is_gone)
 		mp_put_kv_bool(b, "gone", true);
+	if (r->is_guest)
+		mp_put_kv_bool(b, "guest", true);
 }
 
 static void
 put_move(struct mp_buf *b, const struct replica_move *v)
 {
-	mp_put_map(b, 12 + v->takes_any + v->has_replica + v->spreads);
+	mp_put_map(
+	    b, 12 + v->takes_any + v->has_replica + v->spreads + v->is_guest);
 	mp_put_kv_u64(b, "from", v->from);
 	mp_put_kv_u64(b, "to", v->to);
 	mp_put_kv_bool(b, "unasked", v->is_unasked);
@@ -192,6 +197,8 @@ put_move(struct mp_buf *b, const struct replica_move *v)
 		mp_put_kv_bool(b, "present", true);
 	if (v->spreads)
 		mp_put_kv_bool(b, "spreads", true);
+	if (v->is_guest)
+		mp_put_kv_bool(b, "guest", true);
 }
 
 void

@@ -34,6 +34,7 @@ struct replica_place {
 	bool is_down;	 /* silent or in doubt, although its server runs */
 	bool is_unasked; /* the cluster has added it by itself */
 	bool is_gone;	 /* silent for the time of rebuild-after */
+	bool is_guest;	 /* rebuilt on a drained server, which stays drained */
 };
 
 struct replica_move {
@@ -50,7 +51,8 @@ struct replica_move {
 	uint64_t priority;
 	bool takes_any;	  /* from the start: `to` may change for lack of room */
 	bool has_replica; /* the new member is older than the move: no copy */
-	bool spreads;	  /* from the start: it only relieves a zone */
+	bool spreads;	  /* from the start: it only improves the places */
+	bool is_guest;	  /* the new member will be, see struct replica_place */
 };
 
 struct replica_set {

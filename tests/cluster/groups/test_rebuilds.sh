@@ -23,9 +23,16 @@ raftctl tune --zone c 4
 raftctl group add --on 1,3,4 spread >/dev/null
 raftctl -g spread put fruit fig
 
-# ---- the return to a zone ---------------------------------------------------
+# ---- a drained server -------------------------------------------------------
 
 raftctl group drain 2
+raftlab kill 1
+settles "a drained server stands in for another in its zone" "spread=2,3,4"
+raftlab start 1
+settles "it is emptied again when the other returns" "spread=1,3,4"
+
+# ---- the return to a zone ---------------------------------------------------
+
 raftlab kill 4
 settles "a drained server takes a rebuild as the last resort" "spread=1,2,3"
 raftctl group add --on 1,2,3 named >/dev/null

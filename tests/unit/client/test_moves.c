@@ -106,11 +106,11 @@ START_TEST(test_record_reads_back_and_no_part_of_it)
 	    .formers = 1,
 	    .former = {{9}},
 	    .index = 77,
-	    .replica = {{4002, 2, true, true, true, true, true}},
+	    .replica = {{4002, 2, true, true, true, true, true, true}},
 	    .count = 1,
 	    .refusers = 4,
 	    .move = {{2, 3, true, true, true, 4002, 5003, true, 8, "a:1", "z z",
-		6, true, true, true}},
+		6, true, true, true, true}},
 	    .moves = 1,
 	    .lead = 3,
 	    .bytes = 900,
@@ -129,6 +129,7 @@ START_TEST(test_record_reads_back_and_no_part_of_it)
 	ck_assert(out.replica[0].is_down && out.move[0].takes_any);
 	ck_assert(out.move[0].has_replica && out.move[0].spreads);
 	ck_assert(out.replica[0].is_gone && out.is_unnamed);
+	ck_assert(out.replica[0].is_guest && out.move[0].is_guest);
 	ck_assert(out.bytes == 900 && out.withdrawals == 2 && out.has_shrunk);
 	ck_assert_str_eq(out.move[0].zone, "z z");
 	ck_assert_int_eq(out.error.reason, WIRE_REASON_UNSAFE);
@@ -746,6 +747,8 @@ START_TEST(test_drained_server_is_the_last_target_of_a_rebuild)
 	s->moves = 0;
 	plan.servers = 4;
 	ck_assert(decide() && s->move[0].to == 4);
+	plan_count(&plan);
+	ck_assert(plan.server[3].is_drained);
 }
 END_TEST
 
@@ -808,6 +811,27 @@ START_TEST(test_no_replica_returns_without_need_or_right)
 		plan.server[4].zone[0] = 'b';
 	}
 	ck_assert(!decide());
+}
+END_TEST
+
+START_TEST(test_only_a_guest_leaves_a_drained_server)
+{
+	struct replica_set *s = add_rebuilt_group("abcc", "124");
+
+	plan.drained[plan.drained_count++] = 4;
+	ck_assert(!decide());
+	s->replica[2].is_guest = true;
+	/* After `group balance`, the server is no longer drained. */
+	plan.drained_count = 0;
+	ck_assert(!decide());
+	plan.drained_count = 1;
+	plan.server[2].is_steady = false;
+	ck_assert(!decide());
+	plan.server[2].is_steady = true;
+	plan.server[2].zone[0] = 'a';
+	ck_assert(!decide());
+	plan.server[2].zone[0] = '\0';
+	ck_assert(decide() && s->move[0].from == 4 && s->move[0].to == 3);
 }
 END_TEST
 
@@ -1042,6 +1066,7 @@ main(void)
 	tcase_add_loop_test(
 	    t, test_no_replica_returns_without_need_or_right, 0, 9);
 	tcase_add_test(t, test_only_unnamed_group_leaves_a_single_zone);
+	tcase_add_test(t, test_only_a_guest_leaves_a_drained_server);
 	tcase_add_test(t, test_refused_return_pauses);
 	tcase_add_test(t, test_return_gives_way_to_a_rebuild);
 	tcase_add_test(t, test_member_that_a_client_adds_pins_the_group);
