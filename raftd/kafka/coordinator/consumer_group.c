@@ -417,6 +417,7 @@ groups_set_assignment(
 void
 groups_answer_joins(struct consumer_groups *gs, struct group *g, uint64_t now)
 {
+	int64_t budget = GROUPS_REQUEST_BUDGET;
 	struct member *m;
 
 	TAILQ_FOREACH (m, &g->members, link) {
@@ -427,7 +428,7 @@ groups_answer_joins(struct consumer_groups *gs, struct group *g, uint64_t now)
 			continue;
 		respond_sync(gs, m, KAFKA_REBALANCE_IN_PROGRESS);
 		has_memory = owners_subscribe(g, m);
-		(void)owners_update(g, gs->catalog, GROUPS_REQUEST_BUDGET);
+		owners_update(g, gs->catalog, &budget);
 		m->revoke_end_ms = 0;
 		(void)owners_step(g, m, OWNED_BY_NAME, member_owned(g, m), now);
 		groups_raise_epoch(g, m);
@@ -1046,17 +1047,16 @@ check_owners(struct consumer_groups *gs, struct group *g, uint64_t now)
 void
 consumer_groups_tick(struct consumer_groups *gs, uint64_t now_ms)
 {
-	const int64_t budget = GROUPS_TICK_BUDGET / (gs->updating + 1) + 1;
+	int64_t budget = GROUPS_TICK_BUDGET;
 	struct group *g, *next;
 
-	gs->updating = 0;
 	for (g = TAILQ_FIRST(&gs->list); g != NULL; g = next) {
 		next = TAILQ_NEXT(g, link);
 		expire_pending(gs, g, now_ms);
 		while (expire_member(gs, g, now_ms))
 			;
 		if (g->owners != NULL) {
-			gs->updating += !owners_update(g, gs->catalog, budget);
+			owners_update(g, gs->catalog, &budget);
 			check_owners(gs, g, now_ms);
 		}
 		if (g->state == GROUP_COMPLETING && !g->is_assigned &&

@@ -67,7 +67,10 @@
  * their whole session timeout to notice that their coordinator hangs.
  */
 #define GROUPS_RESTORE_MS 10000
-/* Limits for the search of topics, in the units of topic_pattern.h. */
+/*
+ * Limits for the search of topics, in the units of topic_pattern.h.  All groups
+ * share the budget of a tick.  Its own requests keep a group from starving.
+ */
 #define GROUPS_REQUEST_BUDGET 100
 #define GROUPS_TICK_BUDGET 1000
 #define GROUPS_CONSUMER "consumer" /* the type of groups that read topics */

@@ -180,6 +180,8 @@ static enum kafka_error
 subscribe_member(struct consumer_groups *gs, struct group *g, struct member *m,
     const struct join *j, const char **why)
 {
+	int64_t budget = GROUPS_REQUEST_BUDGET;
+
 	if (m->epoch == EPOCH_JOIN || !has_settings(m, j)) {
 		if (groups_check_join(gs, g, j) != KAFKA_NONE)
 			return KAFKA_GROUP_MAX_SIZE;
@@ -189,7 +191,7 @@ subscribe_member(struct consumer_groups *gs, struct group *g, struct member *m,
 		if (!owners_subscribe(g, m))
 			return KAFKA_GROUP_MAX_SIZE;
 	}
-	(void)owners_update(g, gs->catalog, GROUPS_REQUEST_BUDGET);
+	owners_update(g, gs->catalog, &budget);
 	if (m->subscription->is_too_large) {
 		*why = "the subscribed topics have too many partitions";
 		return KAFKA_GROUP_MAX_SIZE;

@@ -14,7 +14,6 @@ struct consumer_groups {
 	LIST_HEAD(, group) bucket[GROUPS_BUCKETS];
 	TAILQ_HEAD(, group) list;
 	unsigned count;
-	unsigned updating; /* groups with work left after the last tick */
 	size_t bytes;
 	int32_t floor;
 };

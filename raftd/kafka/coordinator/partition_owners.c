@@ -329,7 +329,7 @@ is_catalog_behind(const struct owners *o, const struct topic_catalog *c)
 }
 
 static bool
-update_topics(struct owners *o, const struct topic_catalog *c, int64_t budget)
+update_topics(struct owners *o, const struct topic_catalog *c, int64_t *budget)
 {
 	struct subscription *s;
 
@@ -338,7 +338,7 @@ update_topics(struct owners *o, const struct topic_catalog *c, int64_t budget)
 	if (is_catalog_behind(o, c))
 		return false;
 	TAILQ_FOREACH (s, &o->subscriptions, link)
-		if (s->version != c->version && !resolve(o, s, c, &budget))
+		if (s->version != c->version && !resolve(o, s, c, budget))
 			return false;
 	o->version = c->version;
 	return true;
@@ -437,19 +437,18 @@ owners_adopt(struct group *g, struct member *m, bool are_revoked)
 	return true;
 }
 
-bool
-owners_update(struct group *g, const struct topic_catalog *c, int64_t budget)
+void
+owners_update(struct group *g, const struct topic_catalog *c, int64_t *budget)
 {
 	struct owners *o = g->owners;
 
 	if (c == NULL || !c->is_ready ||
 	    (o->version != c->version && !update_topics(o, c, budget)))
-		return false;
+		return;
 	if (o->needs_targets) {
 		remove_topics(o, NULL);
 		o->needs_targets = !assignors_run(g);
 	}
-	return !o->needs_targets;
 }
 
 /* ---- steps --------------------------------------------------------------- */

@@ -113,11 +113,11 @@ void owners_remove_member(struct group *, struct member *);
  */
 bool owners_adopt(struct group *, struct member *, bool are_revoked);
 /*
- * Bring the topics and the targets up to date.  Return false if more work is
- * left.  topic_pattern.h defines the budget.
+ * Bring the topics and the targets up to date, as far as the budget
+ * (topic_pattern.h) allows.
  */
-bool owners_update(
-    struct group *, const struct topic_catalog *, int64_t budget);
+void owners_update(
+    struct group *, const struct topic_catalog *, int64_t *budget);
 
 /* Take the next steps for a member.  Return true if it gains a partition. */
 bool owners_step(struct group *, struct member *, enum owned_format,

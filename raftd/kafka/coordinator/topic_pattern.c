@@ -10,7 +10,7 @@
 #include <pcre2.h>
 
 #define STEPS_PER_UNIT 500
-#define STEPS_PER_NAME_MAX 50000
+#define STEPS_PER_NAME_MAX 500000
 #define NAMED_GROUPS_MAX 32 /* a step can copy all of them */
 #define HEAP_KIB 1024
 
@@ -68,13 +68,17 @@ topic_pattern_size(const struct topic_pattern *p)
 /*
  * Count each item of the pattern that is tried, by its length.  PCRE2's own
  * limit counts only branches, and thousands of items can follow each of them.
+ * An item of several characters can be a repeat, which can read the rest of the
+ * name without a callout.
  */
 static int
 count_step_cb(pcre2_callout_block *item, void *ctx)
 {
+	const size_t len = item->next_item_length;
+	const size_t rest = item->subject_length - item->current_position;
 	size_t *steps = ctx;
 
-	*steps += 1 + item->next_item_length;
+	*steps += (1 + len) * (len > 1 ? 1 + rest / 2 : 1);
 	return *steps > STEPS_PER_NAME_MAX ? PCRE2_ERROR_CALLOUT : 0;
 }
 

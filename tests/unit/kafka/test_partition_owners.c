@@ -22,7 +22,7 @@ static const struct consumer_groups_events no_events;
 static struct consumer_groups *groups;
 static struct topic_catalog catalog;
 static struct mp_buf stored;
-static const char *assignor;
+static const char *assignor, *group_name;
 static uint64_t now;
 
 static struct mp_span
@@ -54,6 +54,7 @@ setup(void)
 {
 	now = 1000000;
 	assignor = "";
+	group_name = "g";
 	catalog.is_ready = true;
 	set_topic("t", 1, 6);
 	open_groups();
@@ -118,7 +119,7 @@ static enum kafka_error
 send_heartbeat(
     struct mp_span id, int32_t epoch, struct mp_span pattern, bool reports)
 {
-	struct join j = {.group = text("g"),
+	struct join j = {.group = text(group_name),
 	    .member = id,
 	    .type = text(GROUPS_CONSUMER),
 	    .protocol_count = 1,
@@ -343,12 +344,58 @@ START_TEST(test_pattern_search_keeps_its_budget)
 	}
 	ck_assert_int_eq(
 	    topic_pattern_search(p, &catalog, text(""), &budget), _i);
-	ck_assert_int_gt(budget, -200);
+	ck_assert_int_gt(budget, -2 * GROUPS_TICK_BUDGET);
 	budget = INT32_MAX;
 	ck_assert(topic_pattern_search(p, &catalog, text(""), &budget));
 	ck_assert_int_eq(topic_pattern_is_too_costly(p), _i);
 	ck_assert_int_eq(topic_pattern_has(p, 1 + 97), !_i);
 	topic_pattern_free(p);
+}
+END_TEST
+
+static void
+add_names(unsigned count, size_t len)
+{
+	char name[250];
+
+	memset(name, 'x', len);
+	for (unsigned i = 0; i < count; i++) {
+		(void)snprintf(name + len - 4, 5, "%04u", i % 10000);
+		set_topic(name, 2, 1);
+	}
+}
+
+/* The pattern has few items, but one of them reads the name many times. */
+START_TEST(test_pattern_pays_for_the_characters_of_a_repeat)
+{
+	struct topic_pattern *p = topic_pattern_new(text(".*\\X*+[yz]"));
+	int64_t budget = GROUPS_TICK_BUDGET;
+
+	add_names(100, 249);
+	ck_assert(!topic_pattern_search(p, &catalog, text(""), &budget));
+	topic_pattern_free(p);
+}
+END_TEST
+
+START_TEST(test_groups_share_the_budget_of_a_tick)
+{
+	static const char *const name[] = {"g", "h", "i", "j"};
+	unsigned done = 0;
+
+	for (unsigned i = 0; i < 4; i++) {
+		group_name = name[i];
+		join("a", "t");
+	}
+	add_names(GROUPS_TICK_BUDGET * 3 / 4, 10);
+	for (unsigned ticks = 1; ticks <= 4; ticks++) {
+		pass_time(1);
+		done = 0;
+		for (const struct group *g = consumer_groups_first(groups);
+		     g != NULL; g = TAILQ_NEXT(g, link))
+			done += g->owners->version == catalog.version;
+		ck_assert_uint_le(done * 3, ticks * 4);
+	}
+	ck_assert_uint_eq(done, 4);
 }
 END_TEST
 
@@ -434,6 +481,8 @@ main(void)
 	tcase_add_test(t, test_change_is_released_only_after_its_write);
 	tcase_add_loop_test(t, test_catalog_that_lags_takes_no_partition, 0, 2);
 	tcase_add_loop_test(t, test_pattern_search_keeps_its_budget, 0, 2);
+	tcase_add_test(t, test_pattern_pays_for_the_characters_of_a_repeat);
+	tcase_add_test(t, test_groups_share_the_budget_of_a_tick);
 	tcase_add_test(
 	    t, test_subscription_beyond_the_limit_harms_no_other_member);
 	tcase_add_loop_test(t, test_largest_group, 0, 2);
