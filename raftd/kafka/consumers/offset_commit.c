@@ -24,6 +24,8 @@
 /* A commit waits this long for the members of its group to be stored. */
 #define STORE_WAIT_MS 2000
 #define STORE_PAUSE_MS 10
+/* first version of OffsetCommit that members with KIP-848 use */
+#define KIP848_SINCE 9
 /* versions of TxnOffsetCommit, see struct transaction */
 #define ABORTABLE_SINCE 4
 #define IMPLICIT_SINCE 5
@@ -253,6 +255,12 @@ check_member_and_producer(struct request *r)
 		    r->kafka, r->group, r->generation, r->member, r->instance);
 	if (t != NULL && error == KAFKA_STALE_EPOCH)
 		return KAFKA_ILLEGAL_GENERATION; /* producers know only this */
+	/* The last member of a group was removed.  With KIP-848, which needs
+	 * this version, Java does not expect ILLEGAL_GENERATION. */
+	if (t == NULL && r->version >= KIP848_SINCE &&
+	    error == KAFKA_ILLEGAL_GENERATION &&
+	    coordinator_find_group(r->kafka, r->group) == NULL)
+		return KAFKA_UNKNOWN_MEMBER;
 	if (t == NULL ||
 	    (error != KAFKA_NONE && error != KAFKA_REBALANCE_IN_PROGRESS))
 		return error;
@@ -294,6 +302,10 @@ find_owner(const struct request *r, const struct group *g)
 /*
  * Refuse the offsets of the partitions that the member does not own.  A
  * transaction must abort, so it gets the error for all partitions.
+ *
+ * After STALE_EPOCH, clients repeat an automatic commit for minutes, and delay
+ * their next assignment.  Use that error only if a newer epoch exists.  After
+ * UNKNOWN_MEMBER, they give up the commit, but stay in the group.
  */
 static enum kafka_error
 check_partitions(struct request *r)
@@ -310,8 +322,9 @@ check_partitions(struct request *r)
 		if (r->transaction != NULL)
 			return KAFKA_ILLEGAL_GENERATION;
 		p->is_due = false;
-		p->error = m->is_kip848 ? KAFKA_STALE_EPOCH
-					: KAFKA_REBALANCE_IN_PROGRESS;
+		p->error = !m->is_kip848 ? KAFKA_REBALANCE_IN_PROGRESS
+			   : r->generation < m->epoch ? KAFKA_STALE_EPOCH
+						      : KAFKA_UNKNOWN_MEMBER;
 	}
 	return KAFKA_NONE;
 }

@@ -75,13 +75,14 @@ def handover():
     b = joined(c, "b", 0)
     kept, = a.beat()
     moved = 1 - kept
-    check((b.beat(), b.commit(moved), a.commit(moved)), ([], STALE, 0))
+    check((b.beat(), b.commit(moved), a.commit(moved)),
+          ([], UNKNOWN_MEMBER, 0))
     expect(describe(c), state="Reconciling")
     check((a.beat(owned=None), b.beat()), ([kept], []))
     a.beat()
     before = b.epoch
     check((b.beat(), a.epoch), ([moved], first))
-    check((a.commit(moved), a.commit(kept)), (STALE, 0))
+    check((a.commit(moved), a.commit(kept)), (UNKNOWN_MEMBER, 0))
     check((b.commit(moved, before), b.commit(moved)), (STALE, 0))
     check(b.beat(epoch=before), [moved])  # the response was lost
     expect(b.send(epoch=b.epoch + 1), error=FENCED)
@@ -89,6 +90,8 @@ def handover():
     check((b.send()["error"], b.commit(moved)), (UNKNOWN_MEMBER,) * 2)
     check(a.beat(), [0, 1])
     check((a.commit(kept, first), a.commit(moved, first)), (0, STALE))
+    a.send(epoch=-1)
+    check(a.commit(kept), UNKNOWN_MEMBER)
 
 
 def mistakes():
