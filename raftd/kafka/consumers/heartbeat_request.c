@@ -28,6 +28,7 @@
 #define WAITING_INTERVAL_MS 1000 /* while the member's partitions move */
 #define WAIT_MS 2000 /* longest wait for the level, the topics or a write */
 #define PAUSE_MS 5
+#define MEMBERS_PER_PAUSE_MS 20 /* in a large group, many requests can wait */
 
 struct heartbeat {
 	struct join join; /* a NULL pointer means that a setting is omitted */
@@ -110,7 +111,11 @@ respond_assignment(
 static bool
 pause_until(struct request *r, void (*next)(struct request *))
 {
-	if (!request_may_retry(r, WAIT_MS) || !request_delay(r, PAUSE_MS))
+	const struct group *g = coordinator_find_group(r->kafka, r->group);
+	const unsigned more = g != NULL ? g->count / MEMBERS_PER_PAUSE_MS : 0;
+
+	if (!request_may_retry(r, WAIT_MS) ||
+	    !request_delay(r, PAUSE_MS + more))
 		return false;
 	r->next = next;
 	return true;

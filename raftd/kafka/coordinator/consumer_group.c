@@ -468,6 +468,7 @@ end_owners_store(
 		o->stored = o->storing;
 	if (result != STORE_FAILED && o->storing != 0)
 		o->released = o->storing;
+	o->pause = g->count / GROUPS_MEMBERS_PER_PAUSE;
 	TAILQ_FOREACH (m, &g->members, link)
 		if (m->changed <= o->released)
 			respond_sync(gs, m, KAFKA_NONE);
@@ -1056,6 +1057,7 @@ consumer_groups_tick(struct consumer_groups *gs, uint64_t now_ms)
 		while (expire_member(gs, g, now_ms))
 			;
 		if (g->owners != NULL) {
+			g->owners->pause -= g->owners->pause > 0;
 			owners_update(g, gs->catalog, &budget);
 			check_owners(gs, g, now_ms);
 		}
@@ -1110,7 +1112,8 @@ consumer_groups_begin_store(struct consumer_groups *gs, struct mp_span group)
 	struct group *g = groups_find_any(gs, group);
 
 	if (g == NULL || !g->is_unstored || g->is_storing ||
-	    (g->count > 0 && !g->is_assigned))
+	    (g->count > 0 && !g->is_assigned) ||
+	    (g->owners != NULL && g->owners->pause > 0))
 		return NULL;
 	g->is_unstored = false;
 	g->is_storing = true;

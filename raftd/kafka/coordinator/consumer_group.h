@@ -73,6 +73,11 @@
  */
 #define GROUPS_REQUEST_BUDGET 100
 #define GROUPS_TICK_BUDGET 1000
+/*
+ * In SERVER_ASSIGNS, each change of a member rewrites the whole group.  After a
+ * write, a group therefore collects changes for one tick per this many members.
+ */
+#define GROUPS_MEMBERS_PER_PAUSE 200
 #define GROUPS_CONSUMER "consumer" /* the type of groups that read topics */
 
 struct topic_catalog;

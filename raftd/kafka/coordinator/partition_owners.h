@@ -69,7 +69,8 @@ struct owners {
 	/* The number of the last change of a member, and of the last change
 	 * that is in the open write, is stored, or may be sent to members. */
 	uint64_t changed, storing, stored, released;
-	size_t *bytes; /* total for GROUPS_BYTES_MAX */
+	unsigned pause; /* ticks until the next write may begin */
+	size_t *bytes;	/* total for GROUPS_BYTES_MAX */
 };
 
 /* The format in which a request reports the partitions of its member. */

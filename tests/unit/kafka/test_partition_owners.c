@@ -417,6 +417,29 @@ START_TEST(test_subscription_beyond_the_limit_harms_no_other_member)
 }
 END_TEST
 
+/* Ten members join in each tick.  Count the joins that are written at once. */
+START_TEST(test_only_a_large_group_delays_its_writes)
+{
+	unsigned writes = 0;
+	char name[16];
+
+	for (unsigned i = 1; i <= GROUPS_MEMBERS_MAX; i++) {
+		(void)snprintf(name, sizeof(name), "%u", i);
+		join(name, "t");
+		store(STORE_DONE);
+		writes += !group()->is_unstored;
+		if (i < GROUPS_MEMBERS_PER_PAUSE)
+			ck_assert_uint_eq(writes, i);
+		if (i % 10 == 0)
+			pass_time(100);
+	}
+	ck_assert_uint_lt(writes, GROUPS_MEMBERS_PER_PAUSE + 80);
+	for (int i = 0; i < 5; i++)
+		pass_time(100);
+	ck_assert(!group()->is_unstored);
+}
+END_TEST
+
 static double
 lap_ms(void)
 {
@@ -485,6 +508,7 @@ main(void)
 	tcase_add_test(t, test_groups_share_the_budget_of_a_tick);
 	tcase_add_test(
 	    t, test_subscription_beyond_the_limit_harms_no_other_member);
+	tcase_add_test(t, test_only_a_large_group_delays_its_writes);
 	tcase_add_loop_test(t, test_largest_group, 0, 2);
 	suite_add_tcase(s, t);
 	return run_suite(s);
