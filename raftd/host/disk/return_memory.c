@@ -4,12 +4,18 @@
 #include "raftd/host/disk/return_memory.h"
 
 #include <malloc.h>
+#include <sys/mman.h>
+#include <sys/param.h>
+#include <unistd.h>
 
 #include "raftd/host/log/log.h"
 
 #define CHECKS_PER_PERIOD 24 /* of host_options.clean_ms */
 /* Trimming blocks malloc(3), so it must free a quarter and this much. */
 #define FREED_MIN (8u << 20)
+/* The newest entries stay at any age, because they show a follower's lag. */
+#define CACHE_MIN (64u << 10)
+#define RELEASED_MAX 4096 /* entries per turn */
 
 static uint64_t
 get_bytes(const struct host *h)
@@ -18,10 +24,55 @@ get_bytes(const struct host *h)
 	       (h->ops->watch != NULL ? h->ops->watch->bytes(h->fsm) : 0);
 }
 
+/* Release cached entries of this age.  Return true if more may be left. */
+static bool
+release_old_entries(struct host *h, uint64_t age_ms)
+{
+	const uint64_t first = h->recent.first, now = replicated_now(h),
+		       done = MIN(h->st.durable, h->applied);
+	const struct recent_slot *s;
+	uint64_t end = first;
+
+	while (end <= done && end - first < RELEASED_MAX &&
+	       (s = recent_at(&h->recent, end)) != NULL &&
+	       record_stamp(s->blob->data + s->offset) + age_ms <= now)
+		end++;
+	recent_trim(&h->recent, CACHE_MIN, end - 1);
+	return h->recent.first - first == RELEASED_MAX;
+}
+
+/*
+ * The size of the state omits the buffers of past requests, entries and
+ * snapshots.  A group with few writes therefore also trims once per period.  A
+ * busy group would need the memory again at once.
+ */
+static bool
+is_trim_due(const struct host *h, uint64_t bytes)
+{
+	const struct memory_use *m = &h->records.memory;
+
+	return bytes + FREED_MIN <= m->peak - m->peak / 4 ||
+	       (m->checked_ms / h->opt.clean_ms !=
+		       h->now.wall_ms / h->opt.clean_ms &&
+		   h->recent.bytes <=
+		       MAX(CACHE_MIN, h->opt.cache_bytes_max / 2));
+}
+
 static void
 trim_heap(void *unused)
 {
+	extern char end; /* of the program's data; the heap follows */
+	const uintptr_t page = (uintptr_t)getpagesize();
+	const uintptr_t from = roundup((uintptr_t)&end, page),
+			to = (uintptr_t)sbrk(0);
+
 	(void)unused;
+	/*
+	 * The kernel would soon fill the holes again, to make huge pages of
+	 * them.  Existing huge pages stay, and a growing heap gets new ones.
+	 */
+	if (to > from)
+		(void)madvise((void *)from, to - from, MADV_NOHUGEPAGE);
 	(void)malloc_trim(0);
 }
 
@@ -30,6 +81,7 @@ memory_turn(struct host *h)
 {
 	struct memory_use *m = &h->records.memory;
 	const uint64_t bytes = get_bytes(h);
+	const uint64_t interval_ms = h->opt.clean_ms / CHECKS_PER_PERIOD;
 	struct job *j;
 
 	if (bytes > m->peak)
@@ -37,19 +89,18 @@ memory_turn(struct host *h)
 	if (m->checked_ms == 0 || m->checked_ms > h->now.wall_ms)
 		m->checked_ms = h->now.wall_ms;
 	if (h->opt.clean_ms == 0 || h->broken || h->stopping ||
-	    h->now.wall_ms - m->checked_ms <
-		h->opt.clean_ms / CHECKS_PER_PERIOD)
+	    h->now.wall_ms - m->checked_ms < interval_ms)
 		return false;
-	if (h->ops->watch != NULL &&
-	    h->ops->watch->expire(h->fsm, replicated_now(h)))
+	if ((h->ops->watch != NULL &&
+		h->ops->watch->expire(h->fsm, replicated_now(h))) ||
+	    release_old_entries(h, interval_ms))
 		return true;
+	if (is_trim_due(h, bytes) && h->log.jobs_out < JOB_JOBS_MAX &&
+	    (j = host_new_job(h, JOB_RELEASE)) != NULL) {
+		m->peak = bytes;
+		j->release = trim_heap;
+		host_submit_job(h, j);
+	}
 	m->checked_ms = h->now.wall_ms;
-	if (bytes + FREED_MIN > m->peak - m->peak / 4 ||
-	    h->log.jobs_out >= JOB_JOBS_MAX ||
-	    (j = host_new_job(h, JOB_RELEASE)) == NULL)
-		return false;
-	m->peak = bytes;
-	j->release = trim_heap;
-	host_submit_job(h, j);
 	return false;
 }

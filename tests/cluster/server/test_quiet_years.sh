@@ -32,7 +32,6 @@ raftctl -t 60s -g shop wait healthy
 export RAFT_SLOW_REQUEST=0s RAFT_GATEWAY=127.0.0.1:0 RAFT_KAFKA=127.0.0.1:0
 # A watch can be disconnected for days while the clocks race.
 export RAFT_HISTORY=$((2 * quiet_days))d
-export RAFT_CACHE=1M # the default would hold most of the burst below
 long_timeouts
 brokers=$(kafka_of 1 2 3)
 gateways=$(for i in 1 2 3; do echo "https://$(gateway_of $i)"; done)

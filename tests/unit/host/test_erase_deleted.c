@@ -261,6 +261,26 @@ START_TEST(test_history_shrinks_without_entries)
 }
 END_TEST
 
+START_TEST(test_cache_releases_only_old_entries)
+{
+	static char params[32 * 1024];
+
+	set_options(FSM_LEVEL_YEARS, false);
+	options.cache_bytes_max = 16u << 20;
+	options.wal_segment_size = 4u << 20;
+	start_quiet();
+	(void)snprintf(params, sizeof(params), "[`k`,`%030000d`]", 0);
+	pass_ms(30 * MINUTE_MS, 10 * MINUTE_MS);
+	for (int i = 0; i < 50; i++)
+		must(&anyone, "put", params);
+	pass_ms(50 * MINUTE_MS, 10 * MINUTE_MS);
+	ck_assert_uint_gt(server.host->recent.bytes, 1500000);
+	pass_hours(2);
+	ck_assert_uint_le(server.host->recent.bytes, 64u << 10);
+	ck_assert_uint_gt(server.host->recent.bytes, 0);
+}
+END_TEST
+
 /* ---- records ------------------------------------------------------------- */
 
 static void
@@ -455,6 +475,7 @@ main(void)
 	tcase_add_loop_test(
 	    t, test_group_without_deletions_writes_nothing, 0, 2);
 	tcase_add_test(t, test_history_shrinks_without_entries);
+	tcase_add_test(t, test_cache_releases_only_old_entries);
 	tcase_add_loop_test(
 	    t, test_expired_record_leaves_the_files_in_two_weeks, 0, 3);
 	tcase_add_loop_test(
