@@ -43,6 +43,24 @@ check_address(struct findings *f, const char *what, json_t *status)
 	}
 }
 
+/* A server reports no problem for an unused certificate, nor if it is older. */
+static bool
+reports_expiry(json_t *status, const char *peers)
+{
+	json_t *problems = json_object_get(status, "problems");
+	char text[64];
+
+	(void)snprintf(
+	    text, sizeof(text), "certificate for %s has expired", peers);
+	for (size_t i = 0; i < json_array_size(problems); i++) {
+		const char *p = json_string_value(json_array_get(problems, i));
+
+		if (p != NULL && strstr(p, text) != NULL)
+			return true;
+	}
+	return false;
+}
+
 /*
  * Check how long a certificate remains valid.  `key` is client_cert_days or
  * peer_cert_days.
@@ -56,12 +74,12 @@ check_certificate(struct findings *f, const char *what, json_t *status,
 
 	if (!json_is_integer(days) || left >= WIRE_CERT_DAYS)
 		return;
-	if (left < 0)
-		add_finding(f, what, false,
-		    "its certificate for %s has expired", peers);
-	else
+	if (left >= 0)
 		add_finding(f, what, false,
 		    "its certificate for %s expires in %lld days", peers, left);
+	else if (!reports_expiry(status, peers))
+		add_finding(f, what, false,
+		    "its certificate for %s has expired", peers);
 }
 
 /*

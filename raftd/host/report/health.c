@@ -112,19 +112,32 @@ is_behind(const struct host *h, const struct raft_status *st)
 	       h->snap->receive.active || replica_lacks_old_records(h);
 }
 
-/* `end_ms` is 0 without a certificate. */
+/* Clients use no TLS on a Unix socket. */
+static bool
+has_tcp_clients(const struct host_options *o)
+{
+	for (unsigned i = 0; i < o->client_count; i++)
+		if (o->client[i][0] != '/' &&
+		    strncmp(o->client[i], "unix:", 5) != 0)
+			return true;
+	return o->gateway[0] != '\0' || o->kafka[0] != '\0';
+}
+
+/* `end_ms` is 0 without a certificate.  An unused one causes only a warning. */
 static void
 check_certificate(const struct host *h, struct host_health *out,
-    uint64_t end_ms, const char *problem)
+    uint64_t end_ms, bool is_used, const char *problem)
 {
-	if (end_ms == 0)
+	if (end_ms == 0 || end_ms >= h->now.wall_ms + CERTIFICATE_WARNING_MS)
 		return;
-	add_problem(out, HEALTH_OWN, end_ms <= h->now.wall_ms, problem);
-	if (end_ms > h->now.wall_ms &&
-	    end_ms - h->now.wall_ms < CERTIFICATE_WARNING_MS)
+	if (end_ms > h->now.wall_ms)
 		out->certificate_warning =
 		    "a certificate of the server expires within two weeks: "
 		    "renew it, and reload the server";
+	else if (is_used)
+		add_problem(out, HEALTH_OWN, true, problem);
+	else
+		out->certificate_warning = problem;
 }
 
 void
@@ -196,7 +209,9 @@ host_health(const struct host *h, struct host_health *out)
 	add_problem(out, HEALTH_CLUSTER, data_loss_is_quarantined(h),
 	    "the server started with an empty or an old data directory");
 	check_certificate(h, out, h->report.certificates.client_ms,
+	    has_tcp_clients(&h->opt),
 	    "the certificate for clients has expired");
 	check_certificate(h, out, h->report.certificates.peer_ms,
+	    group_config(h)->config.count != 1,
 	    "the certificate for other servers has expired");
 }
