@@ -23,13 +23,15 @@ serve() { # NAME MEMBERS
 	tls=$RAFT_LAB/tls/1
 	raftd -n 1 -d "$T/$1" -c "$T/$1.c" -p "unix:$T/$1.p" --bootstrap "$2" \
 	    --peer-tls-ca "$tls/peer-ca.pem" --peer-tls-cert "$tls/peer.pem" \
-	    --peer-tls-key "$tls/peer.pem" --client-tls-ca "$tls/client-ca.pem" \
+	    --peer-tls-key "$tls/peer.pem" \
+	    --client-tls-ca "$tls/client-ca.pem" \
 	    --client-tls-cert "$tls/server.pem" \
 	    --client-tls-key "$tls/server.pem" 2>"$T/$1.log" &
 	child $!
 }
 doctor_finds() { # NAME COUNT
-	[ "$(raftctl -t 3s -s "$T/$1.c" doctor | grep -c 'has expired')" = "$2" ]
+	raftctl -t 3s -s "$T/$1.c" doctor | grep -c 'has expired' |
+	    grep -qx "$2"
 }
 serve lone "1=unix:$T/lone.p"
 serve pair "1=unix:$T/pair.p,2=unix:$T/absent.p"
