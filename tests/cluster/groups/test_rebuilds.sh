@@ -20,19 +20,21 @@ raftctl tune --zone a 1
 raftctl tune --zone a 2
 raftctl tune --zone b 3
 raftctl tune --zone c 4
-raftctl group add --on 1,3,4 spread >/dev/null
-raftctl -g spread put fruit fig
 
 # ---- a drained server -------------------------------------------------------
 
+raftctl group add --on 1,3,4 first >/dev/null
 raftctl group drain 2
 raftlab kill 1
-settles "a drained server stands in for another in its zone" "spread=2,3,4"
+settles "a drained server stands in for another in its zone" "first=2,3,4"
 raftlab start 1
-settles "it is emptied again when the other returns" "spread=1,3,4"
+settles "it is emptied again when the other returns" "first=1,3,4"
+raftctl group rm first
 
 # ---- the return to a zone ---------------------------------------------------
 
+raftctl group add --on 1,3,4 spread >/dev/null
+raftctl -g spread put fruit fig
 raftlab kill 4
 settles "a drained server takes a rebuild as the last resort" "spread=1,2,3"
 raftctl group add --on 1,2,3 named >/dev/null
