@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "raftctl/command/members/group_facts.h"
+#include "raftctl/command/members/placement.h"
 #include "raftctl/lib/base/jsontext.h"
 
 #define TEXT_MAX 1024

@@ -9,7 +9,7 @@
 
 #include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/group_commands.h"
-#include "raftctl/command/members/group_facts.h"
+#include "raftctl/command/members/placement.h"
 #include "raftctl/command/members/query_members.h"
 #include "raftctl/lib/base/units.h"
 

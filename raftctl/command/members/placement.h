@@ -14,6 +14,7 @@
 
 #include "raftctl/command/members/member_list.h"
 #include "raftctl/lib/placement/plan.h"
+#include "raftctl/lib/placement/tolerance.h"
 
 struct placed_group {
 	struct registry_group record;
@@ -187,5 +188,12 @@ int placement_wait_for_server(
  * sync only after receiving a message from that server.
  */
 int placement_wait_in_sync(struct cli *, struct placement *, int but);
+
+/*
+ * Fill the facts from the leader's list of members, in its order.  The group
+ * must have been located; NULL is group 1.  The facts point into the placement.
+ */
+void placement_get_facts(const struct placement *, const struct placed_group *,
+    struct tolerance_facts *);
 
 #endif
