@@ -8,12 +8,14 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
+#include "raftd/host/replicate/replicate.h"
 
 #define CHECKS_PER_PERIOD 24 /* of host_options.clean_ms */
 /* Trimming blocks malloc(3), so it must free a quarter and this much. */
 #define FREED_MIN (8u << 20)
-/* The newest entries stay at any age, because they show a follower's lag. */
+/* The newest entries stay at any age. */
 #define CACHE_MIN (64u << 10)
 #define RELEASED_MAX 4096 /* entries per turn */
 
@@ -24,12 +26,25 @@ get_bytes(const struct host *h)
 	       (h->ops->watch != NULL ? h->ops->watch->bytes(h->fsm) : 0);
 }
 
+/* Return the last entry that neither this server nor a follower needs. */
+static uint64_t
+find_last_unneeded(const struct host *h)
+{
+	const struct raft_config *c = &group_config(h)->config;
+	uint64_t last = MIN(h->st.durable, h->applied);
+
+	/* The lag of a follower in bytes counts only cached entries. */
+	for (uint32_t i = 0; h->st.role == RAFT_LEADER && i < c->count; i++)
+		last = MIN(last, members_match(h, c->member[i].id));
+	return last;
+}
+
 /* Release cached entries of this age.  Return true if more may be left. */
 static bool
 release_old_entries(struct host *h, uint64_t age_ms)
 {
 	const uint64_t first = h->recent.first, now = replicated_now(h),
-		       done = MIN(h->st.durable, h->applied);
+		       done = find_last_unneeded(h);
 	const struct recent_slot *s;
 	uint64_t end = first;
 

@@ -2406,6 +2406,39 @@ START_TEST(test_member_without_progress_is_not_in_sync)
 }
 END_TEST
 
+START_TEST(test_old_entries_stay_cached_while_a_member_lacks_them)
+{
+	struct raft_status st;
+	struct fsm_digest digest;
+	uint64_t applied, match;
+
+	start_with_three_members();
+	for (sender = 3; sender > 1; sender--) {
+		ck_assert_ptr_null(
+		    receive_hello_from(sender == 2 ? "peer:2" : "peer:3", 1,
+			10 * sender, (uint8_t)sender));
+		host_link_up(server.host, sender);
+		host_peer_linked(server.host, sender, time_of(&server));
+	}
+	gain_followers(0);
+	server.host->opt.clean_ms = 2400;
+	server.host->opt.cache_bytes_max = 16u << 20;
+	inspect(&server, &st, &digest, &applied);
+	match = st.last;
+	for (int i = 0; i < 30; i++) {
+		if (i < 10)
+			send_put(20000);
+		server.now_ns += UINT64_C(100000000);
+		turn(&server);
+		inspect(&server, &st, &digest, &applied);
+		sender = 3;
+		send_success(&st);
+		turn(&server);
+	}
+	ck_assert_uint_gt(members_lag_bytes(server.host, match), 200000);
+}
+END_TEST
+
 /*
  * While clients write, each turn brings more entries than a learner may lack,
  * and the acknowledgements for the turn before.  So a learner counts as up to
@@ -3168,6 +3201,8 @@ main(void)
 	tcase_add_test(t, test_disconnected_member_keeps_its_match_index);
 	tcase_add_test(t, test_crashed_member_does_not_count);
 	tcase_add_test(t, test_member_without_progress_is_not_in_sync);
+	tcase_add_test(
+	    t, test_old_entries_stay_cached_while_a_member_lacks_them);
 	tcase_add_test(t, test_a_learner_catches_up_under_load);
 	tcase_add_loop_test(t, test_stuck_learner_is_not_promoted, 0, 2);
 	tcase_add_test(t, test_single_server_updates_its_own_address);
