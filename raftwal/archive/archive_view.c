@@ -181,6 +181,15 @@ archive_view_truncate(void *ctx, struct disk_file *f, uint64_t size)
 }
 
 static int
+archive_view_allocate(void *ctx, struct disk_file *f, uint64_t size)
+{
+	const struct archive_view *p = ctx;
+
+	return p->is_writable ? p->under.ops->allocate(p->under.ctx, f, size)
+			      : -EROFS;
+}
+
+static int
 archive_view_rename(void *ctx, const char *from, const char *to)
 {
 	const struct archive_view *p = ctx;
@@ -224,6 +233,7 @@ static const struct disk_ops archive_view_ops = {
     .sync = archive_view_sync,
     .size = archive_view_size,
     .truncate = archive_view_truncate,
+    .allocate = archive_view_allocate,
     .rename = archive_view_rename,
     .unlink = archive_view_unlink,
     .mkdir = archive_view_mkdir,
