@@ -311,7 +311,7 @@ static bool
 add_to_page(const struct stream_reader *r, size_t *len, size_t *objects)
 {
 	*len += r->len;
-	*objects += READER_OBJECTS;
+	*objects += READER_OBJECTS + (r->is_standalone ? 2 : 0);
 	for (uint32_t i = 0; i < r->positions; i++) {
 		const struct stream_position *p = r->position[i];
 
