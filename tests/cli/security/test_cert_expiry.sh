@@ -39,7 +39,7 @@ serve pair "1=unix:$T/pair.p,2=unix:$T/absent.p"
 jump_clock 715d
 ok "/health has no warning 15 days before" wait_for 30 shows /health '[200,0,0]'
 is "the log has no warning 15 days before" "$(logged '')" 0
-jump_clock 2d
+jump_clock 49h
 ok "/health warns 13 days before, but succeeds" \
     wait_for 30 shows /health '[200,0,1]'
 ok "a warning does not fail /readyz" shows /readyz '[200,0,1]'
