@@ -49,7 +49,7 @@ stop "$a1"
 # Cluster B has a group with the same number, but not on its second server.
 serve b1 1 b1 --bootstrap "1=unix:$T/b1.p"
 b1=$pid
-at b1 group add carts >/dev/null
+at b1 group add -r 1 carts >/dev/null
 serve b2 2 a2 --join "unix:$T/b1.p"
 b2=$pid
 ok "a server of cluster B takes an address of A" \
