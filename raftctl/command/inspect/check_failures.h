@@ -18,7 +18,7 @@ struct stop_request {
 };
 
 /*
- * What a member must have shown since the question about a stop.  A leader
+ * The progress that a member must show after a question about a stop.  A leader
  * calls a member in sync even if it was just cut off, or still lags a little.
  */
 struct stop_proof {

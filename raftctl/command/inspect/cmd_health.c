@@ -70,7 +70,7 @@ check_stop(struct cli *cli, const struct stop_request *stop, bool is_strict)
 	struct members servers;
 	int status;
 
-	/* A server stops with all its groups, whichever one is selected. */
+	/* A server stops with all its groups, so ignore the selected one. */
 	cli->group = "1";
 	if (read_members(cli, &servers, &e) == WIRE_OK) {
 		cli_restart_timeout(cli);

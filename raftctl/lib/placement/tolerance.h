@@ -32,7 +32,7 @@ struct tolerance_member {
 	bool works; /* it is in sync, and can vote and store entries */
 };
 
-/* What is known about a group. */
+/* The known state of a group. */
 struct tolerance_facts {
 	struct tolerance_server server[REGISTRY_MEMBERS_MAX]; /* of group 1 */
 	unsigned servers;
@@ -42,7 +42,7 @@ struct tolerance_facts {
 	uint64_t min_insync;
 };
 
-/* How many servers, or else zones, a group can lose, whichever they are. */
+/* The number of servers, or else zones, that a group can always lose. */
 struct tolerance {
 	unsigned servers, zones;
 	unsigned cluster_zones; /* 0: no server has a zone */

@@ -16,7 +16,7 @@
  *	free -> take() -> held by raftd -> offer() -> offered
  *	offered -> claim() -> held by the gateway -> unref() -> free
  *
- * Nobody waits for a buffer.  If none is free, raftd takes back one whose
+ * No read waits for a buffer.  If all are in use, raftd takes back one whose
  * holder is dead, or whose offer was not claimed within SHARED_OFFER_MS.  A
  * late claim then fails, because each use has a new ticket.  Without a buffer,
  * the records go through the socket.

@@ -59,7 +59,7 @@ release_old_entries(struct host *h, uint64_t age_ms)
 /*
  * The size of the state omits the buffers of past requests, entries and
  * snapshots.  A group with few writes therefore also trims once per period.  A
- * busy group would need the memory again at once.
+ * busy group would need the memory again immediately.
  */
 static bool
 is_trim_due(const struct host *h, uint64_t bytes)

@@ -18,7 +18,7 @@ bool retain_suspects_deletions(const struct host *);
  * simply remove all segments from before the cleaning.
  */
 bool retain_search_segment(struct host *, uint64_t index);
-/* Ask for what a cut after this snapshot needs.  Return true if it may run. */
+/* Prepare a cut after this snapshot.  Return true if the cut may run. */
 bool retain_prepare_cut(struct host *, uint64_t index);
 /* Return true if the segments with the entries up to an index can go. */
 bool retain_has_cut(const struct host *, uint64_t index);

@@ -965,7 +965,7 @@ replace_state(struct host *h, struct snap_state *into)
 	const struct snap_meta *m = &into->meta;
 	struct fsm *old = h->fsm;
 
-	/* The skipped entries may have deleted what the old files contain. */
+	/* The skipped entries may have deleted data in the old files. */
 	if (h->log.last > 1)
 		h->records.erase.unseen = m->index;
 	fail_pending(h);

@@ -45,7 +45,7 @@ has_plain_consumers(const struct group *g)
 	return true;
 }
 
-/* Record what the classic members own.  Return false at a limit. */
+/* Record the partitions of classic members.  Return false at a limit. */
 static bool
 adopt_members(struct group *g)
 {

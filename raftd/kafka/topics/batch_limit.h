@@ -23,7 +23,7 @@ size_t batch_limit_of_server(const struct kafka *);
 size_t batch_limit_of_topic(
     const struct kafka *, const struct topic_settings *);
 /*
- * Return the limit for what a write stores in a topic.  It is never less than
+ * Return the limit for a batch that is stored in a topic.  It is at least
  * --value-max, because old messages and raftctl's values are joined.
  */
 size_t batch_limit_of_write(const struct kafka *, struct mp_span topic);
