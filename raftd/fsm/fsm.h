@@ -422,9 +422,6 @@ struct fsm_key_ops {
 	 * WIRE_NOT_APPLIED, and resumes when the host calls query() again.
 	 */
 	void (*allow)(struct fsm *, uint64_t scans);
-	/* Images name the keys that the last revision has deleted.  Omit them
-	 * from now on.  Return false if there are none. */
-	bool (*omit_deleted)(struct fsm *);
 	/* Set the replicated time as of which queries report remaining times
 	 * and ages, until the next entry is applied. */
 	void (*set_query_time)(struct fsm *, uint64_t now);

@@ -731,7 +731,6 @@ static const struct fsm_key_ops key_ops = {
     .has_alarm = alarm_is_active,
     .longest_grown = kv_longest_grown,
     .allow = kv_allow,
-    .omit_deleted = kvsave_omit_deleted,
     .set_query_time = kv_set_query_time,
     .visit_client_lease = lockmethods_visit_lease,
 };

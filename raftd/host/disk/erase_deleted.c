@@ -200,11 +200,6 @@ begin_segment(struct host *h)
 	e->step = ERASE_ROLL;
 	e->taken = e->plan.new_last;
 	e->end = h->log.last;
-	/* The last snapshot may name a deleted key.  Another one needs a later
-	 * entry, which the leader writes when it learns of `base`. */
-	if (h->ops->keys != NULL && h->ops->keys->omit_deleted(h->fsm))
-		e->base = MAX(h->snap->index,
-		    h->records.count > 0 ? h->records.held[0].file.index : 0);
 	host_submit_job(h, j);
 }
 
@@ -217,8 +212,6 @@ await_snapshot(struct host *h)
 	if (h->log.stored_seq < e->seq)
 		return;
 	e->end = MIN(e->end, h->log.last); /* a leader can replace entries */
-	if (e->base != 0)
-		e->end = MAX(e->end, e->base + 1);
 	if (find_snapshot(h, e->end) == 0) {
 		if (h->applied >= e->end)
 			snapshot_take_soon(h);
@@ -231,7 +224,6 @@ await_snapshot(struct host *h)
 		p->new_ms = p->begun_ms;
 	else
 		p->new_ms = p->new_last = 0;
-	e->base = 0;
 	e->step = ERASE_WAIT;
 }
 

@@ -156,13 +156,17 @@ START_TEST(test_deletion_before_a_snapshot_survives_a_restart)
 END_TEST
 
 /* A snapshot names the keys that its last revision has deleted. */
-START_TEST(test_name_of_a_deleted_key_leaves_the_files)
+START_TEST(test_name_of_a_deleted_key_leaves_after_the_next_write)
 {
 	start_group(false);
 	must(&anyone, "put", "[`" SECRET "`,`v`]");
 	must(&anyone, "delete", "[`" SECRET "`]");
 	if (_i == 1)
 		must(&anyone, "compact", "[]");
+	pass_with_crashes(KEY_HOURS, 24);
+	check_no_writes(20 * 24);
+	ck_assert(has_secret("snap/"));
+	must(&anyone, "put", "[`new`,`v`]");
 	pass_with_crashes(KEY_HOURS, 24);
 	ck_assert(!has_secret(""));
 	check_no_writes(20 * 24);
@@ -466,7 +470,7 @@ main(void)
 	tcase_add_test(t, test_replaced_value_leaves_a_busy_log);
 	tcase_add_test(t, test_deletion_before_a_snapshot_survives_a_restart);
 	tcase_add_loop_test(
-	    t, test_name_of_a_deleted_key_leaves_the_files, 0, 2);
+	    t, test_name_of_a_deleted_key_leaves_after_the_next_write, 0, 2);
 	tcase_add_test(t, test_files_of_an_older_release_are_cleaned);
 	tcase_add_loop_test(
 	    t, test_log_stays_for_a_day_and_for_the_history, 0, 2);

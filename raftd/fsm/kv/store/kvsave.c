@@ -233,8 +233,7 @@ get_change_type(const struct record *r)
 static void
 begin_last_revision(const struct fsm *f, struct kv_image *im)
 {
-	const bool is_known = (f->floor < f->rev || f->has_floor_changes) &&
-			      (f->omitted_rev == 0 || f->omitted_rev != f->rev);
+	const bool is_known = f->floor < f->rev || f->has_floor_changes;
 	const size_t count = f->history.changes.count;
 	size_t i = is_known ? kvstore_since(f, f->rev - 1) : count;
 
@@ -242,20 +241,6 @@ begin_last_revision(const struct fsm *f, struct kv_image *im)
 	put_change(&im->changes, is_known, mp_span("", 0));
 	im->next_change = f->history.changes.first + i;
 	im->changes_left = count - i;
-}
-
-bool
-kvsave_omit_deleted(struct fsm *f)
-{
-	const struct record *r;
-
-	for (size_t i = kvstore_since(f, f->rev - 1);
-	     (r = kvstore_change(f, i)) != NULL; i++)
-		if (!record_is_live(r)) {
-			f->omitted_rev = f->rev;
-			return true;
-		}
-	return false;
 }
 
 static void

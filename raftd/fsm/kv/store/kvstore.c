@@ -453,6 +453,21 @@ remove_from_totals(struct fsm *f, const struct record *r)
 	job_index_remove(f, r);
 }
 
+/*
+ * An image names the keys that its last revision has deleted, so that this
+ * revision can be watched.  Only the next revision makes the names erasable.
+ */
+static void
+note_deleted_names(struct fsm *f, const struct record *r)
+{
+	if (f->deleting_rev != 0 && record_mod_rev(r) > f->deleting_rev) {
+		f->last_deleted = f->applied;
+		f->deleting_rev = 0;
+	}
+	if ((r->flags & RECORD_TOMBSTONE) != 0)
+		f->deleting_rev = record_mod_rev(r);
+}
+
 /* Insert r at `path`, and replace the existing record of the key, if any. */
 static int
 insert_record(struct fsm *f, struct tree_path *path, struct record *r)
@@ -461,6 +476,7 @@ insert_record(struct fsm *f, struct tree_path *path, struct record *r)
 
 	if (ring_reserve(&f->history.changes, r) < 0)
 		return -ENOMEM;
+	note_deleted_names(f, r);
 	if (!path->found) {
 		if (tree_insert(&f->tree, path, r) < 0)
 			return -ENOMEM;
@@ -599,6 +615,7 @@ kvstore_add_change(struct fsm *f, struct record *r)
 {
 	if (ring_reserve(&f->history.changes, r) < 0)
 		return -ENOMEM;
+	note_deleted_names(f, r);
 	history_push(&f->history, r);
 	return 0;
 }

@@ -176,7 +176,7 @@ struct fsm {
 	uint64_t query_ahead;
 	/* last entry that has replaced or deleted a value; not saved */
 	uint64_t last_deleted;
-	uint64_t omitted_rev; /* images treat its changes as unknown */
+	uint64_t deleting_rev; /* the last revision, if it has deleted a key */
 	struct fsm_digest sum;
 	struct tree tree;
 	struct slab slab; /* memory of all records */
@@ -272,7 +272,6 @@ bool kvstore_check(const struct fsm *);
 int kvsave_begin(struct fsm *);
 int kvsave_read(struct fsm *, struct mp_buf *b, size_t want);
 void kvsave_end(struct fsm *);
-bool kvsave_omit_deleted(struct fsm *); /* see fsm_key_ops.omit_deleted */
 bool kvsave_lower_label(const struct fsm *, struct fsm_label *);
 /* Write the whole saved form in one call. */
 int kvsave_all(
