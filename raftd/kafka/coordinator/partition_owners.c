@@ -14,12 +14,14 @@
 #define TOPICS_PER_UNIT 16 /* of the budget, for a search by name */
 
 /* Loop over the slot `p` of each partition.  `break` ends only one topic. */
+/* NOLINTBEGIN(bugprone-macro-parentheses): `p` is declared here */
 #define FOR_EACH_SLOT(p, o)                                                  \
 	for (uint32_t at_ = 0; at_ < (o)->topics; at_++)                     \
 		for (struct owned_partition *p = (o)->topic[at_]->partition, \
 					    *end_ =                          \
 						p + (o)->topic[at_]->count;  \
 		     p < end_; p++)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 /* ---- topics -------------------------------------------------------------- */
 
