@@ -22,6 +22,16 @@ tolerates() { # NAME EXPECTED
 obstacles() { # OPTION...
 	raftctl health -j "$@" | jq -r 'select(.ok | not).what' | xargs
 }
+has_obstacles() { # GROUPS OPTION...
+	[ "$(shift && obstacles "$@")" = "$1" ]
+}
+# These groups always object.  Another one does while a member is slow.
+forbids() { # NAME GROUPS OPTION...
+	forbidden=$1
+	shift
+	like "$forbidden" "$(shift && obstacles "$@")" "*$1*"
+	ok "$forbidden, and no other group objects" wait_for 30 has_obstacles "$@"
+}
 allows() { # NAME OPTION...
 	allowed=$1
 	shift
@@ -50,12 +60,11 @@ add_server 3
 settles "only a group without a chosen size grows" "grows=1,2,3 one=1"
 like "doctor names the group with one copy" "$(raftctl doctor -j)" \
     "*group 'one' has one replica*"
-is "that group needs its server" "$(obstacles --can-stop 1)" "group one"
+forbids "that group needs its server" "group one" --can-stop 1
 must_fail "even if another group is selected" 1 \
     raftctl -g grows health --can-stop 1
 allows "another server can stop" --can-stop 2
-is "but not two of three" "$(obstacles --can-stop 2 --can-stop 3)" \
-    "group 1 group grows"
+forbids "but not two of three" "group 1 group grows" --can-stop 2 --can-stop 3
 must_fail "an unknown server gets no yes" 1 raftctl health --can-stop 9
 must_fail "nor does an unknown zone" 1 raftctl health --can-stop-zone a
 must_fail "an ID must be a number" 64 raftctl health --can-stop a
@@ -69,8 +78,8 @@ raftctl group add --on 1,2,4 near >/dev/null
 tolerates "five servers do not help three replicas" "grows=1,null near=1,null"
 raftctl tune --zone a 1
 raftctl tune --zone b 2
-is "a server without a zone may be in any" "$(obstacles --can-stop-zone b)" \
-    "group 1 group grows group near"
+forbids "a server without a zone may be in any" \
+    "group 1 group grows group near" --can-stop-zone b
 raftctl tune --zone c 3
 raftctl tune --zone b 4
 raftctl tune --zone c 5
@@ -84,18 +93,16 @@ with 'raftctl group balance'"
 is "the metrics agree" "$(metrics)" \
     'raftd_failures_tolerated{group="near",kind="server"} 1
 raftd_failures_tolerated{group="near",kind="zone"} 0'
-is "a zone with a majority cannot stop" "$(obstacles --can-stop-zone b)" \
-    "group near"
+forbids "a zone with a majority cannot stop" "group near" --can-stop-zone b
 allows "another zone can" --can-stop-zone c
 
 # ---- faults -----------------------------------------------------------------
 
 raftlab kill 4
-is "a dead replica does not count" "$(obstacles --can-stop 1)" "group near"
+forbids "a dead replica does not count" "group near" --can-stop 1
 allows "its own server can stop" --can-stop 4
 raftlab kill 2
-is "a group without a leader forbids each stop" "$(obstacles --can-stop 4)" \
-    "group near"
+forbids "a group without a leader forbids each stop" "group near" --can-stop 4
 raftlab start 2 4
 raftctl wait healthy
 
