@@ -23,7 +23,7 @@ restored_ids() { # RAFTSNAP DIR
 	    jq -r .cluster
 }
 
-RAFTLAB_BIN=$old
+export RAFTLAB_BIN="$old"
 lab -n 1
 ok "an old cluster with zones and priorities is saved" prepare
 ids=$(restored_ids "$old/raftsnap" "$T/old")
