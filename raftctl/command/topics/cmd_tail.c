@@ -9,7 +9,6 @@
 #include "raftctl/command/keys/watch_changes.h"
 #include "raftctl/command/topics/commands.h"
 #include "raftctl/command/topics/stream_tail.h"
-#include "raftctl/lib/base/point_in_time.h"
 #include "raftctl/lib/base/units.h"
 
 const struct program_option cmd_tail_options[] = {
@@ -207,13 +206,13 @@ static int
 find_first_entry(struct tail *t)
 {
 	bool has_position = t->watch.cursor != NULL || t->reader != NULL;
-	struct point_in_time day;
 
 	if (t->only_new)
 		return find_end(t);
+	/* An ID has one hyphen, and a day has two. */
 	if (t->from != NULL &&
 	    (strspn(t->from, "0123456789-") != strlen(t->from) ||
-		point_in_time_parse(t->from, &day) == 0))
+		strchr(t->from, '-') != strrchr(t->from, '-')))
 		return cli_usage(t->watch.cli,
 		    "--from must be an entry ID, not '%s': use -j to see the "
 		    "IDs; only stream groups accept a time",

@@ -11,6 +11,8 @@ lab -n 1 -d "$T/lab"
 
 raftctl append events deployed
 must_fail "a day is no entry ID" 64 raftctl tail --from 2026-12-21 events
+must_fail "a day that does not exist is no entry ID" 64 \
+    raftctl tail --from 2026-02-31 events
 is "an entry ID is no day" \
     "$(raftctl tail --from "$(raftctl tail -j events | jq -r .id)" events)" \
     deployed
