@@ -40,7 +40,8 @@ used() {
 }
 wait_for 20 same_digest # a follower may answer the next requests
 ok "import stores records up to the limit" [ "$(used)" -gt 4000000 ]
-ok "import exceeds the limit only slightly" [ "$(used)" -lt 5300000 ]
+# The last batch has up to 128 records, and fewer on a slow machine.
+ok "import exceeds the limit by at most one batch" [ "$(used)" -lt 5500000 ]
 must_fail "a put into a full store exits with 75" 75 raftctl -t 10s put again 1
 like "the error message says that the store is full" \
     "$(cat "$T/err")" "*store is full*"
@@ -65,9 +66,10 @@ raftlab kill "$smaller"
 RAFT_STORE_MAX=4M raftlab start "$smaller"
 ok "a restarted server has the same state as the others" wait_for 60 same_digest
 
+excess=$((($(used) - 4194304) / 10000))
+# shellcheck disable=SC2046 # several words
 ok "deletes from a full store succeed" \
-    raftctl -t 20s del site/1 site/2 site/3 site/4 site/5 \
-    site/6 site/7 site/8 site/9 site/10 site/11 site/12 site/13
+    raftctl -t 20s del $(seq -f site/%g $((excess + 2)))
 ok "a put succeeds right after the deletes" raftctl -t 10s put again 1
 no_alarm() { [ "$(alarms)" = '[]' ]; }
 ok "the alarm ends after the deletes" wait_for 20 no_alarm
