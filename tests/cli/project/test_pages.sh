@@ -55,6 +55,13 @@ for program in "$build"/bin/* "$top/bin/raftlab"; do
 	ok "$name has a manual page" \
 	    sh -c 'ls "$1/man/$2".[18]' _ "$top" "$name"
 done
+for page in "$top"/man/*.[1-8]; do
+	name=${page##*/}
+	[ "$name" = raftkit.7 ] ||
+	    grep -q "^\.It .*Xr ${name%.?} ${name##*.}" "$top/man/raftkit.7" ||
+	    echo "$name"
+done >"$T/unlisted"
+is "raftkit(7) lists each page" "$(cat "$T/unlisted")" ""
 
 # Print the literal blocks in the EXAMPLES section of a page.  The loop below
 # runs them, with a new shell and scratch directory for each page, so an example
