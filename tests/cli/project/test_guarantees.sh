@@ -1,7 +1,8 @@
 #!/bin/sh
 # test_guarantees.sh: each guarantee in raftkit-guarantees(7) names tests in
 # comments, and these files exist and are executable.  Each excuse of the
-# simulator quotes a limit of a guarantee that names its file.
+# simulator quotes a limit of a guarantee that names its file, or for an old
+# feature level, raftkit-levels(7).
 . "$(dirname "$0")/../../common/lib.sh"
 
 page=$top/man/raftkit-guarantees.7
@@ -44,13 +45,15 @@ limits() { # PAGE: print "FILE<TAB>LIMITS" for each file of each guarantee
 }
 unstated() { # PAGE TREE: print the excuses that the page does not state
 	limits "$1" >"$T/limits"
-	(cd "$2" && grep -r EXCUSE tests/sim) | awk -F '\t' '
+	(cd "$2" && grep -r EXCUSE tests/sim) |
+	    LEVELS=$(tr '\n' ' ' <"$top/man/raftkit-levels.7") awk -F '\t' '
 	NR == FNR { limits[$1] = limits[$1] "\n" $2; next }
 	{
 		file = substr($0, 1, index($0, ":") - 1)
 		words = match($0, /EXCUSE: "[^"]+"/) ? \
 		    substr($0, RSTART + 9, RLENGTH - 10) : "(no quotation)"
-		if (!index(limits[file], words))
+		text = /LEVEL EXCUSE/ ? ENVIRON["LEVELS"] : limits[file]
+		if (!index(text, words))
 			print file ": " words
 	}' "$T/limits" -
 }
@@ -66,9 +69,11 @@ cat >"$T/tests/sim/stream_model.c" <<'END'
 /* EXCUSE: "a lease has no owner" */
 /* EXCUSE: "compaction or a client" */
 /* EXCUSE: it is rare */
+/* LEVEL EXCUSE: "can outlast an age limit" */
 END
 is "an excuse needs a limit of its own guarantee" "$(unstated "$page" "$T")" \
     "tests/sim/stream_model.c: a lease has no owner
 tests/sim/stream_model.c: compaction or a client
-tests/sim/stream_model.c: (no quotation)"
+tests/sim/stream_model.c: (no quotation)
+tests/sim/stream_model.c: can outlast an age limit"
 end

@@ -160,7 +160,7 @@ job_check_start(struct job_history *h, unsigned queue, const struct job_slot *s)
 		    "jobs: attempt %" PRIu64 " of job %u starts while another "
 		    "one runs",
 		    job->attempt, n);
-	/* EXCUSE: "Below feature level 11, a delayed job can start" */
+	/* LEVEL EXCUSE: "a delayed job can start while an import stores it" */
 	if ((is_exact(h, queue) || !h->was_imported_early) &&
 	    w->now < h->job[QUEUE_FIRST][n].not_before_ns)
 		world_fail(
@@ -172,7 +172,7 @@ job_check_start(struct job_history *h, unsigned queue, const struct job_slot *s)
 	f->started_ns = w->now;
 	check_retry(h, queue, n);
 	/* Level 10 has the methods job.*, but not their option `override`.
-	 * EXCUSE: "a worker cannot change the number for a job" */
+	 * LEVEL EXCUSE: "a worker cannot change the attempts of a job" */
 	if (limit == 0 && s->options->overrides && s->level != FSM_LEVEL_JOBS)
 		limit = s->options->attempts;
 	if (job->attempt > job->attempts ||

@@ -40,8 +40,11 @@ check_begin_offset_read(struct kafka_history *h, unsigned partition)
 
 /*
  * Return true if the next coordinator may not know of a generation.
- * EXCUSE: "partitions that a member gets while the disk of its stream group"
- * EXCUSE: "can repeat the generations from before the group was last empty"
+ * A generation is not stored while even the reserve of the disk is gone.
+ * Without group 1, a coordinator can repeat the generations from before the
+ * consumer group was last empty.
+ * EXCUSE: "if the stream group's disk was completely full"
+ * EXCUSE: "or if group 1 is unavailable"
  */
 static bool
 may_be_forgotten(const struct kafka_history *h, uint64_t generation)
@@ -61,7 +64,7 @@ check_commit(struct kafka_history *h, const struct offset_read *r, uint32_t n)
 	check_committed_read(h, n);
 	w->was_read = true;
 	/* Without the fences, a transaction overwrites later commits.
-	 * EXCUSE: "The guarantee needs feature level 8" */
+	 * LEVEL EXCUSE: "of former Kafka consumers" */
 	if (w->acked_before != 0 && w->acked_before <= r->newest &&
 	    (w->is_fenced || w->transaction == 0))
 		world_fail(h->world,

@@ -113,7 +113,7 @@ producer_put_identity(struct producer *p)
  * Return true if one of these strays can act on the next transaction.  With the
  * fences, it cannot once its server knows that the client has given up.
  * EXCUSE: "Their delayed write or EndTxn can reach the next transaction"
- * EXCUSE: "Below feature level 8, it can do so in other cases"
+ * LEVEL EXCUSE: "and of earlier transactions"
  */
 static bool
 may_act(struct producer *p, const unsigned *strays)

@@ -449,7 +449,7 @@ replace_topic_run(struct task *t, void *history)
 	kafka_client_init(&r.client, t);
 	r.client.topic = r.client.group = "replaced";
 	r.client.replaces_topic = true;
-	/* EXCUSE: "the rule needs feature level 11" */
+	/* LEVEL EXCUSE: "cannot change a later Kafka topic" */
 	while (task_continues(t) &&
 	       !history_knows_level(r.history, FSM_LEVEL_IDENTITY))
 		task_sleep(t, POLL_NS);

@@ -202,7 +202,7 @@ window_of(const struct rights *r, const struct request *q)
 	    .checks_lease = true};
 
 	/* EXCUSE: "reads and watches follow the users of their server"
-	 * EXCUSE: "Below feature level 8, a write is checked" */
+	 * LEVEL EXCUSE: "a write is checked only against the users" */
 	if (is_local(q) || (!q->has_fences && is_write(q) && !q->has_login))
 		w.first = oldest_applied(r, q);
 	/* A new server must not rely on entries from before its start. */
