@@ -21,7 +21,11 @@
 
 #include "raftd/fsm/stream/streamstate.h"
 
-/* Clean this many dirty bytes at once, and fewer bytes after a pause. */
+/*
+ * A partition needs a run when its dirty records are as large as its clean
+ * ones.  With fewer than DIRTY_BYTES, the run first waits for a pause in the
+ * writes.  Runs never slow producers down, so a burst can outrun them.
+ */
 #define DIRTY_BYTES (16u * 1024)
 #define DIRTY_PAUSE_MS 5000
 /* A run adds no segment after this many dirty offsets, to limit its memory. */

@@ -2,6 +2,14 @@
  * test_plan.c - run the operator's decision through random schedules of user
  * changes and failures.
  *
+ * The model of Kubernetes and Raft has stale views, restarts of containers and
+ * kubelets, drains, bad templates, and resources that are created again.
+ * Further schedules let an old volume appear while a cluster is founded.
+ *
+ * Other tests run the whole operator with real servers: tests/cli/operator
+ * against a mock of Kubernetes, and tests/cluster/kubernetes with real pods.
+ * The real pods have one node, and no driver that enlarges volumes.
+ *
  * SCHEDULE=N runs only that schedule, and prints its events.  SCHEDULES=N sets
  * their number.
  */
