@@ -13,13 +13,13 @@
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/report/report.h"
 
-#define BUSY_NS (20 * MS_NS) /* between two looks at a move */
+#define BUSY_NS (20 * MS_NS) /* between two checks of a move */
 #define IDLE_NS (1000 * MS_NS)
 /* A new replica often refuses its first link, so report only lasting errors. */
 #define FAILING_NS (1000 * MS_NS)
 /* A silent replica may be restarting, or a successor may inherit it. */
 #define SILENT_NS (5000 * MS_NS)
-#define SIZE_PART 8 /* of a group, by which its recorded size may be wrong */
+#define SIZE_PART 8 /* a group's recorded size may be off by this fraction */
 
 static uint64_t
 get_config_index(const struct host *h)
@@ -112,7 +112,7 @@ mark_down(struct host *h, struct replica_set *seen)
 	set_waiting(h, &h->placement.down_ns, waits);
 }
 
-/* Mark the silent members whose servers have left the cluster. */
+/* Mark the silent members on servers that have left the cluster. */
 static void
 mark_lost(struct host *h, struct replica_set *seen)
 {
@@ -170,7 +170,7 @@ follow_size(const struct host *h, struct replica_set *s)
 		s->bytes = bytes;
 }
 
-/* Note what the successor of a server inherits, while that is known. */
+/* Record a server's zone and priority for its successor, while it exists. */
 static void
 follow_servers(const struct host *h, struct replica_set *s)
 {
@@ -196,7 +196,7 @@ is_deposed(const struct host *h, const struct replica_set *s)
 
 /*
  * Return true if a step of a replacement must wait until the old server has no
- * replicas.  Only a server whose successor needs its address leaves earlier.
+ * replicas.  The server leaves earlier only if its successor needs its address.
  */
 static bool
 needs_drained_server(const struct config_entry *e, const struct replica_move *m,
@@ -297,7 +297,7 @@ check_room(const struct host *h, struct replica_set *s, struct move_step step)
 	const int at = config_find_member(e, m->new_member);
 	bool lacks_room = step.action == MOVE_ADD && h->group.notice.lacks_room;
 
-	/* Without sizes, nothing would tell when to try again. */
+	/* Without a size, the planner could not decide when to retry. */
 	if (h->group_id == HOST_GROUP_DEFAULT || m->is_cancelled ||
 	    m->has_replica || s->bytes == 0)
 		return false;
@@ -311,7 +311,7 @@ check_room(const struct host *h, struct replica_set *s, struct move_step step)
 	return lacks_room;
 }
 
-/* Take the next step, or note in the record that none is left. */
+/* Take the next step, or remove the finished move from the record. */
 static void
 continue_move(struct host *h, struct replica_set *s)
 {

@@ -1,9 +1,9 @@
 /*
- * topic_catalog.h - a list of all topics, for the consumer groups whose
- * partitions the coordinator assigns.
+ * topic_catalog.h - a list of all topics, for consumer groups with server-side
+ * assignment (KIP-848).
  *
- * The catalog follows the local replica of the first group, so it can lag
- * behind the catalog of an earlier coordinator.  It is empty while no consumer
+ * The catalog follows the local replica of the first group, so it can be older
+ * than the catalog of an earlier coordinator.  It is empty while no consumer
  * group needs it.
  *
  * An entry keeps its index until `era` changes, even if its topic is deleted.
@@ -49,7 +49,7 @@ bool catalog_set(struct topic_catalog *, struct mp_span name, uint64_t id,
 /* Return the topic, or NULL if it does not exist. */
 const struct catalog_entry *catalog_find(
     const struct topic_catalog *, struct mp_span name);
-/* who.p is NULL for a member whose client is unknown, see member_who(). */
+/* who.p is NULL if the member's client is unknown, see member_who(). */
 bool catalog_allows(const struct topic_catalog *, struct mp_span who,
     const struct catalog_entry *);
 /* Update the catalog.  Call this regularly while it is needed. */

@@ -19,7 +19,7 @@
  */
 #define REPLICA_LEFT "left"
 
-/* What the first process tells the process of a group at its start. */
+/* The parameters that the parent passes to a group's process at startup. */
 struct group_setup {
 	uint32_t group;
 	uint64_t server;	     /* ID of this server */
@@ -35,14 +35,14 @@ struct group_setup {
 	 * and the adding member's address; otherwise 0 and "". */
 	uint64_t to;
 	char join[HOST_ADDR_MAX];
-	/* the servers whose address differed from the configuration of group 1
-	 * when this server started */
+	/* the servers that had another address than in the configuration of
+	 * group 1 when this server started */
 	struct host_move moved[HOST_MEMBERS_MAX];
 	unsigned moved_count;
 	uint32_t share;		   /* number of groups that share the memory */
 	uint32_t level;		   /* feature level of group 1 */
 	uint32_t upgrades_streams; /* see host_upgrades_streams() */
-	uint64_t former_rev;	   /* see registry.h; 0 if there is none */
+	uint64_t former_rev;	   /* see registry.h; 0: no earlier group */
 	struct host_cluster server_cluster;
 };
 
@@ -50,12 +50,12 @@ struct group_setup {
 struct replica_files {
 	struct disk *disk;
 	/* Delete all files except REPLICA_LEFT, and REPLICA_IDENTITY last.
-	 * They are from this removed member; 0: from an incomplete replica. */
+	 * `member` is their removed owner, or 0 for an incomplete replica. */
 	void (*clear)(void *ctx, uint64_t member);
 	void *ctx;
 };
 
-/* The settings of a replica that differ from those of its server. */
+/* The settings of a replica that override the server's settings. */
 struct replica_start {
 	uint64_t id;
 	/* The next four fields are set only for a new replica. */

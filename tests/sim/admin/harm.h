@@ -3,7 +3,7 @@
  *
  * Any file of any node can be damaged or lost, as long as another replica is
  * intact.  Only deleted records are damaged on the last intact node, or on all
- * nodes at once.
+ * nodes together.
  */
 #ifndef TESTS_SIM_ADMIN_HARM_H
 #define TESTS_SIM_ADMIN_HARM_H
@@ -15,11 +15,11 @@ void harm_start(struct admin *);
 void harm_next_move(struct admin *);
 /* Cause no more faults. */
 void harm_pause(struct admin *);
-/* Do the same, and end those that pass by themselves. */
+/* Cause no more faults, and end the temporary ones. */
 void harm_calm_down(struct admin *);
 /*
- * Return true if each durable group has an intact replica with all that was
- * acknowledged, which is not on these nodes and will stay where it is.
+ * Return true if each durable group has an intact replica outside these nodes.
+ * That replica must have every acknowledged write, and must not be moving.
  */
 bool harm_is_allowed(const struct admin *, uint32_t nodes);
 /*

@@ -13,7 +13,7 @@
 #define LATE_MEMBERS 4
 #define LATE_PROGRESS (1u << 11)
 
-/* Faults that each group has on its own, apart from those of disks. */
+/* Faults that hit each group separately, except for disk faults. */
 static const enum fault group_faults[] = {FAULT_KILL, FAULT_POWER,
     FAULT_KILL_LEADER, FAULT_PAUSE, FAULT_ISOLATE_LEADER, FAULT_ONEWAY,
     FAULT_CLOG, FAULT_RESET, FAULT_STALL, FAULT_STOP};
@@ -64,7 +64,7 @@ draw_faults(struct swarm *s, struct prng *p)
 	s->late_ppm = ONE_OF(p, 0, 3000, 10000, 50000);
 	s->late_call_ppm = ONE_OF(p, 0, 0, 1000, 10000);
 	s->late_ms = ONE_OF(p, 300, 1000, 3000);
-	/* A race needs one late message while the others are fast. */
+	/* A race needs one late message while all other messages are fast. */
 	s->late_requests = prng_below(p, 1 << 8);
 	if (prng_below(p, 2) == 0)
 		s->late_requests &= prng_below(p, 1 << 8);

@@ -18,7 +18,7 @@ text(const char *s)
 	return mp_span(s, strlen(s));
 }
 
-/* Add one server for each letter, which is its zone, or "-" for none. */
+/* Add one server for each letter, which is its zone; "-" means no zone. */
 static void
 set_servers(const char *zones)
 {
@@ -728,7 +728,7 @@ START_TEST(test_broken_replica_on_a_running_server_is_rebuilt)
 	s->replica[2].is_gone = true;
 	ck_assert(decide());
 	ck_assert(s->move[0].from == 3 && s->move[0].to == 4);
-	/* Its running server is no reason to give up the only target. */
+	/* The move keeps its only target, although the old server runs. */
 	s->error.status = WIRE_BUSY;
 	ck_assert(!decide_at(1000 + MOVE_REFUSED_MS));
 }
@@ -752,7 +752,7 @@ START_TEST(test_drained_server_is_the_last_target_of_a_rebuild)
 }
 END_TEST
 
-/* Add a group whose last replica was rebuilt, and let all servers be steady. */
+/* Add a group with a rebuilt last replica, and make all servers steady. */
 static struct replica_set *
 add_rebuilt_group(const char *zones, const char *servers)
 {
@@ -821,7 +821,7 @@ START_TEST(test_only_a_guest_leaves_a_drained_server)
 	plan.drained[plan.drained_count++] = 4;
 	ck_assert(!decide());
 	s->replica[2].is_guest = true;
-	/* After `group balance`, the server is no longer drained. */
+	/* After `group balance`, the server does not count as drained. */
 	plan.drained_count = 0;
 	ck_assert(!decide());
 	plan.drained_count = 1;
@@ -942,7 +942,7 @@ END_TEST
 		id, "new", false, is_ready, false \
 	}
 
-/* Member 1 moves to member 5 at the address "new", beside member 2. */
+/* Member 1 moves to member 5 at the address "new".  Member 2 stays. */
 static const struct {
 	struct move_member member[2];
 	bool is_cancelled;

@@ -1,5 +1,5 @@
 /*
- * test_partition_owners.c - groups whose partitions the coordinator assigns.
+ * test_partition_owners.c - consumer groups with server-side assignment.
  */
 #include <check.h>
 #include <stdio.h>
@@ -417,7 +417,7 @@ START_TEST(test_subscription_beyond_the_limit_harms_no_other_member)
 }
 END_TEST
 
-/* Ten members join in each tick.  Count the joins that are written at once. */
+/* Ten members join in each tick.  Count the joins stored without delay. */
 START_TEST(test_only_a_large_group_delays_its_writes)
 {
 	unsigned writes = 0;
