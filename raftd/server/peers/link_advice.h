@@ -9,7 +9,7 @@
 
 #define LINK_CAUSE_MAX 288 /* size of a cause, including the NUL */
 
-/* Causes that peer.c reports in addition to system and TLS errors. */
+/* Causes of failed links, in addition to system and TLS errors. */
 #define LINK_NO_CONNECTION "timeout: no response to the connection attempt"
 #define LINK_NO_HELLO "timeout: connected, but no response to the handshake"
 #define LINK_CLOSED "closed by peer"

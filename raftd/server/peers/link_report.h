@@ -2,7 +2,7 @@
  * link_report.h - remember, log and report why connections between servers
  * fail.
  *
- * peer.c records each failed attempt to connect to a member, and each
+ * A server records each failed attempt to connect to a member, and each
  * connection that it refuses.  The log gets one line per cause and minute.  The
  * method `status` returns the latest causes.
  *
