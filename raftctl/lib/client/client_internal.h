@@ -20,6 +20,7 @@
 #include "raftctl/lib/client/tls_environment.h"
 #include "raftctl/lib/wire/frame.h"
 
+#define MS 1000000ull
 #define CLIENT_OUT_MAX (1024 * 1024) /* limit of unsent bytes per connection */
 /* largest number of read(2) calls per connection and turn of the event loop */
 #define CLIENT_READS_MAX 8
@@ -246,13 +247,54 @@ struct client_set {
 	uint64_t rng;
 };
 
-/* client.c */
-/* End all calls as if their deadlines had passed. */
-void client_expire_calls(struct client *);
+/* client_queue.c */
 void client_set_deadline(
     struct client_set *, struct deadline *, uint64_t at_ns);
 /* Process the queue of the client in this turn of the event loop. */
 void client_schedule(struct client *);
+void client_timer_cb(evutil_socket_t fd, short what, void *ctx);
+void client_flush_cb(evutil_socket_t fd, short what, void *ctx);
+
+/* client_call.c */
+void call_handle_response(struct call *, const struct frame *);
+void call_unlink(struct call *);
+void call_free(struct call *);
+void call_fail(struct call *, const struct wire_error *, const char *endpoint);
+/*
+ * End a write, and report that its outcome is unknown.  `c` is the connection
+ * on which the write was sent, or NULL.
+ */
+void call_end_unknown(struct call *, const struct conn *, const char *message);
+/*
+ * Stop retrying a call and report its failure.  The last attempt was not
+ * applied, but an earlier attempt may have been.
+ */
+void call_give_up(struct call *);
+uint64_t client_backoff_ns(struct client_set *, uint32_t tries);
+/* Return when to cancel a write, so that the response is in time. */
+uint64_t call_last_send_ns(const struct call *, uint32_t round_trip_ms);
+void call_queue(struct call *);
+void call_wait(struct call *, uint64_t until_ns);
+/*
+ * Retry a call after a failed attempt.  The caller has already removed the call
+ * from its list.
+ */
+void call_retry(struct call *, enum wire_status status);
+/*
+ * Record that this attempt may have been applied.  The response to the next
+ * attempt will reveal the outcome.
+ */
+void call_mark_uncertain(struct call *);
+/* End all calls as if their deadlines had passed. */
+void client_expire_calls(struct client *);
+/*
+ * Return the time at which the client must next check a call that is waiting
+ * for its response.
+ */
+uint64_t call_next_action_ns(const struct call *, uint64_t now);
+void call_deadline_cb(struct deadline *);
+
+/* client_failover.c */
 /*
  * Store the cause of a failure.  A call that later gives up reports this
  * cause.
@@ -283,7 +325,16 @@ void client_connection_lost(
     struct client *, struct conn *, enum wire_status why);
 /* Queue the reads again that were sent before the server's greeting. */
 void client_take_back_reads(struct conn *);
-void call_handle_response(struct call *, const struct frame *);
+/* Return true if there is another server to switch to. */
+bool client_has_others(const struct client *);
+/* Leave a server that has failed. */
+void client_switch_server(struct client *);
+/*
+ * Return true if a connection should stay open, because its server may still be
+ * the first to respond.  A later server would execute the requests that have
+ * moved on, and send the events of a second watch.
+ */
+bool conn_may_be_first(const struct client *, const struct conn *);
 
 /* client_servers.c; the numbers are indexes in the list of servers */
 void servers_init(struct client_set *);

@@ -13,7 +13,6 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client_internal.h"
 
-#define MS 1000000ull
 /* Round trips to wait for a response, enough to retransmit a lost packet. */
 #define RESPONSE_TRIPS 3
 /* The kernel backs off after each lost SYN, so a new attempt is quicker. */
