@@ -1,8 +1,11 @@
 /*
  * cmd_lock.c - lock: run a command while holding a lock.
  */
+#include <arpa/inet.h>
 #include <getopt.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "raftctl/cli/hidden_options.h"
 #include "raftctl/command/locks/commands.h"
@@ -164,6 +167,28 @@ parse_lock_option(
 	}
 }
 
+/*
+ * Return true if the name of a lock begins with an unmistakable address.  Other
+ * host names do not count, because "job:42" is an ordinary name.
+ */
+static bool
+is_address(const char *name)
+{
+	char host[INET6_ADDRSTRLEN], port[2];
+	struct in6_addr ip;
+	struct stat st;
+
+	if (strncmp(name, "unix:", 5) == 0)
+		return true;
+	if (name[0] == '/')
+		return stat(name, &st) == 0 && S_ISSOCK(st.st_mode);
+	if (sscanf(name, "[%45[^]]]:%1[0-9]", host, port) == 2)
+		return inet_pton(AF_INET6, host, &ip) == 1;
+	return sscanf(name, "%45[^:]:%1[0-9]", host, port) == 2 &&
+	       (strcmp(host, "localhost") == 0 ||
+		   inet_pton(AF_INET, host, &ip) == 1);
+}
+
 int
 cmd_lock(struct cli *cli, int argc, char **argv)
 {
@@ -193,5 +218,10 @@ cmd_lock(struct cli *cli, int argc, char **argv)
 	status = cli_read_command(cli, argc, argv, optind + 1, &o.command);
 	if (status < 0)
 		status = lock_check_options(cli, &o);
-	return status < 0 ? run_with_lock(cli, &o) : status;
+	if (status >= 0)
+		return status;
+	if (cli->hiding == &cmd_lock_options[SHARED] && is_address(o.name))
+		cli_warn(cli, "'%.100s' is used as the name of the lock%s",
+		    o.name, hidden_explain(cli));
+	return run_with_lock(cli, &o);
 }

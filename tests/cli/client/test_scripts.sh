@@ -121,6 +121,13 @@ is "lock --list -s takes the next word as a prefix" \
     cut -f 1)" app/x
 like "lock --list -s warns that the word is no address" "$(cat "$T/err")" \
     "*$conflict 'lock'"
+for name in unix:x 127.0.0.1:1,127.0.0.2:1 '[::1]:1' localhost:1; do
+	like "lock -s warns that $name is used as a name" \
+	    "$(raftctl lock -s "$name" -- echo ran 2>&1)" "*$conflict 'lock'?ran"
+done
+is "lock does not warn of other names, or with --shared" "$(exec 2>&1
+    raftctl lock -s job:42 -- true; raftctl lock -s /tmp -- true
+    raftctl lock --shared unix:x -- true)" ""
 said "before the command to run" lock --shared -t5s x true
 ok "lock accepts --endpoints" env RAFT_ENDPOINTS="unix:$T/none" \
     raftctl lock --endpoints "$RAFT_ENDPOINTS" -s x -- true
