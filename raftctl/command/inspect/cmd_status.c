@@ -8,6 +8,7 @@
 #include "raftctl/command/inspect/check_links.h"
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/members/query_members.h"
+#include "raftctl/lib/base/jsontext.h"
 
 static const struct output_column status_columns[] = {
     {"ID", "id"},
@@ -34,12 +35,15 @@ static const char *const dispensable[] = {"digest", "client", "last", "commit",
     "endpoint", "level", "rev", "term", NULL};
 
 /*
- * Print the connections of a server that is not ready, below its table.  The
- * other formats are for scripts, which find this information in the record.
+ * Say below the table that a server is not ready, and why.  The column OK means
+ * only that it has responded.  The other formats are for scripts, which find
+ * this information in the record.
  */
 static void
-print_links(const struct output_table *t, json_t *status)
+warn_if_not_ready(const struct output_table *t, json_t *status)
 {
+	const char *problem = json_string_value(
+	    json_array_get(json_object_get(status, "problems"), 0));
 	struct findings f;
 	json_t *finding;
 	size_t i;
@@ -50,6 +54,9 @@ print_links(const struct output_table *t, json_t *status)
 	f = (struct findings){json_array(), false};
 	check_links(&f, status);
 	(void)fflush(stdout);
+	warnx("server %llu responds, but is not ready%s%s",
+	    (unsigned long long)jsontext_u64(status, "id"),
+	    problem != NULL ? ": " : "", problem != NULL ? problem : "");
 	json_array_foreach(f.list, i, finding)
 	    warnx("%s: %s", json_string_value(json_object_get(finding, "what")),
 		json_string_value(json_object_get(finding, "detail")));
@@ -75,7 +82,7 @@ status_all(struct cli *cli)
 	}
 	fit_end_table(&t, dispensable);
 	for (unsigned i = 0; i < s.count; i++)
-		print_links(&t, s.rows[i].status);
+		warn_if_not_ready(&t, s.rows[i].status);
 	member_answers_release(&s);
 	return ok ? 0 : 1;
 }
@@ -99,7 +106,7 @@ cmd_status(struct cli *cli, int argc, char **argv)
 	output_begin(&t, cli->format, status_columns);
 	output_record(&t, json_incref(j));
 	fit_end_table(&t, dispensable);
-	print_links(&t, j);
+	warn_if_not_ready(&t, j);
 	json_decref(j);
 	return 0;
 }
