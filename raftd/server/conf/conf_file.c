@@ -113,6 +113,22 @@ copy_value(const struct file_reader *r, const struct conf_setting *s,
 	return strdup(value);
 }
 
+/* Return a copy of a path without its quotes if that exists, or NULL. */
+static char *
+copy_quoted_path(const struct file_reader *r, const struct conf_setting *s,
+    const char *value)
+{
+	char *bare = strdup(value), *path = NULL;
+
+	if (bare != NULL && setting_unquote(bare))
+		path = copy_value(r, s, bare);
+	free(bare);
+	if (path != NULL && access(path, F_OK) == 0)
+		return path;
+	free(path);
+	return NULL;
+}
+
 /* Change a setting.  Name a missing newline as the cause of a bad value. */
 static void
 set_value(struct file_reader *r, const char *name, const char *value)
@@ -131,12 +147,18 @@ static void
 add_setting(struct file_reader *r, const char *name, const char *value)
 {
 	const struct conf_setting *s = find_setting(name, strlen(name));
-	char *copy = copy_value(r, s, value);
+	char *copy = copy_value(r, s, value), *unquoted = NULL;
 
+	if (copy != NULL && s != NULL && is_path(s) && access(copy, F_OK) < 0 &&
+	    errno == ENOENT)
+		unquoted = copy_quoted_path(r, s, value);
 	if (copy == NULL)
 		set_error(r, "out of memory");
+	else if (unquoted != NULL)
+		set_value(r, name, unquoted);
 	else if (s == NULL || strip_value(r, s, copy))
 		set_value(r, name, copy);
+	free(unquoted);
 	free(copy);
 	r->previous = s;
 }

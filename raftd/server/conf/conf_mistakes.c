@@ -100,6 +100,41 @@ conf_check_newline(const char *value, bool is_valid, struct errtext *et)
 	return 0;
 }
 
+/* Return true if '#' begins a word other than a number, as in "rack #2". */
+static bool
+has_comment(const char *value)
+{
+	for (const char *p = value; (p = strchr(p, '#')) != NULL; p++)
+		if ((p == value || isblank((unsigned char)p[-1])) &&
+		    !isdigit((unsigned char)p[1]))
+			return true;
+	return false;
+}
+
+static bool
+has_quotes(const char *value)
+{
+	const size_t len = strlen(value);
+
+	return len >= 2 && strchr("\"'", value[0]) != NULL &&
+	       value[len - 1] == value[0];
+}
+
+const char *
+conf_find_stray_text(const struct conf *c, const struct conf_setting *s)
+{
+	const char *value = (const char *)c + s->offset;
+	const enum conf_source source = c->source[s - conf_settings];
+
+	/* A file of systemd's EnvironmentFile= keeps such a comment, too. */
+	if (s->type != CONF_TEXT || strcmp(s->argument, "NAME") != 0 ||
+	    (source != CONF_FILE && source != CONF_ENVIRONMENT))
+		return NULL;
+	if (has_comment(value))
+		return "a comment";
+	return has_quotes(value) ? "quotes" : NULL;
+}
+
 static bool
 is_same_address(const char *x, const char *y)
 {

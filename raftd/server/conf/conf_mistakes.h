@@ -1,7 +1,7 @@
 /*
  * conf_mistakes.h - recognize common typing errors in settings.
  *
- * The functions return 0, or -EINVAL with a text that names the mistake.
+ * The checks return 0, or -EINVAL with a text that names the mistake.
  */
 #ifndef RAFTD_SERVER_CONF_CONF_MISTAKES_H
 #define RAFTD_SERVER_CONF_CONF_MISTAKES_H
@@ -21,5 +21,12 @@ int conf_check_newline(const char *value, bool is_valid, struct errtext *);
  * directory is in use already.  The list has then lost its effect.
  */
 int conf_check_members(const struct conf *, struct errtext *);
+/*
+ * Return "a comment" or "quotes" if the setting is a name that seems to contain
+ * these by mistake, else NULL.  They stay in the name, because the ID of an
+ * existing cluster can depend on them.
+ */
+const char *conf_find_stray_text(
+    const struct conf *, const struct conf_setting *);
 
 #endif

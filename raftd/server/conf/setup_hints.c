@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftd/server/conf/conf_mistakes.h"
 #include "raftd/server/os/log.h"
 
 #define HINT_LEN_MAX 832
@@ -120,6 +121,24 @@ check_first_list(const struct host *host, char *hint)
 	return true;
 }
 
+static bool
+check_stray_text(const struct conf *c, const struct conf_setting *s, char *hint)
+{
+	const char *stray = conf_find_stray_text(c, s);
+
+	if (stray == NULL)
+		return false;
+	(void)snprintf(hint, HINT_LEN_MAX,
+	    "the value of '%s' includes %s (%s): correct it%s, or pass it with "
+	    "--%s to keep it",
+	    s->name, stray, (const char *)c + s->offset,
+	    strcmp(s->name, "cluster") == 0
+		? " on all servers before the cluster is founded"
+		: "",
+	    s->name);
+	return true;
+}
+
 static unsigned
 find_hints(const struct setup *s, char hint[HINTS_MAX][HINT_LEN_MAX])
 {
@@ -156,6 +175,10 @@ setup_log_hints(const struct setup *s)
 
 	for (unsigned i = 0; i < n; i++)
 		log_hint(hint[i]);
+	for (size_t i = 0; s->conf->group == 0 && i < conf_settings_count();
+	     i++)
+		if (check_stray_text(s->conf, &conf_settings[i], hint[0]))
+			log_hint(hint[0]);
 }
 
 void
@@ -202,6 +225,9 @@ setup_print_hints(const struct conf *c, const struct tls *tls, FILE *to)
 	struct net_addr self;
 	struct binding peer;
 
+	for (size_t i = 0; i < conf_settings_count(); i++)
+		if (check_stray_text(c, &conf_settings[i], hint))
+			print_hint(hint, to);
 	for (unsigned i = 0; i < c->client_count; i++)
 		print_name_hint("client", c->client[i], to);
 	print_name_hint("http", c->http, to);

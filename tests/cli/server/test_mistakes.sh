@@ -42,6 +42,18 @@ dir = /data/hostname=a
 election = 1s # heartbeat = 1s
 END
 
+for line in 'cluster = prod # note' 'cluster = "prod"' 'name = one #note'; do
+	check "$line"
+	like "raftd warns of '$line', and keeps the value" "$? $(cat err)" \
+	    "0 *warning: *'${line%% *}' includes *(${line#*= })*"
+done
+for line in 'cluster = prod ; note' 'cluster = c#' 'name = rack #2'; do
+	check "$line"
+	is "raftd does not warn of '$line'" "$?$(cat err)" 0
+done
+is "raftd does not warn of a name in an option" \
+    "$(raftd -f conf --cluster 'a # b' --check-config 2>&1)" ""
+
 raftd -n 1 -d d --bootstrap 1=localhost:1 -c localhost:1 --check-config 2>err
 like "raftd names the client port in 'bootstrap'" "$? $(cat err)" \
     "78 *same address*'bootstrap'*need different ports"
@@ -92,6 +104,19 @@ ok "a server logs these warnings" \
     wait_for 20 grep -q 'level=warn event=access.line .*line 7' ruled.log
 kill $ruled
 
+# ---- a server without a cluster ---------------------------------------------
+
+RAFT_CLUSTER='prod # note' raftd -n 1 -d empty -p "unix:$T/e" \
+    --join "unix:$T/e" 2>empty.log &
+empty=$!
+child $empty
+raftctl -t 20s -s "$T/empty/raftd.sock" -o text status >out 2>err
+like "status says that a server has no cluster" "$? $(cat err)" \
+    "0 *server 1 responds, but is not ready: *raftctl init*"
+ok "a server logs a comment in the name of its cluster" \
+    wait_for 20 grep -q "event=setup .*'cluster' includes a comment" empty.log
+kill $empty
+
 # ---- relative paths ---------------------------------------------------------
 
 mkdir etc
@@ -99,6 +124,17 @@ mkdir etc
 printf '%s\n' 'id = 1' 'dir = d' 'peer = 127.0.0.1:1' 'peer-tls-ca = ca.pem' \
     'peer-tls-cert = own.pem' 'peer-tls-key = own.key' >etc/conf
 ok "raftd finds files next to its configuration" raftd -f etc/conf --check-config
+mkdir d
+sed 's/= \(.*\)/= "\1"/' etc/conf >etc/quoted
+is "existing paths can be in quotes" \
+    "$(raftd -f etc/quoted --print-config 2>err | grep -E '^(dir|peer-tls-ca)')" \
+    "$(printf '%s\n' 'dir = d' 'peer-tls-ca = etc/ca.pem')"
+mkdir '"d"'
+is "a path whose name has quotes comes first" \
+    "$(raftd -f etc/quoted --print-config 2>err | grep '^dir')" 'dir = "d"'
+rmdir d '"d"'
+must_fail "a missing directory cannot be in quotes" 78 \
+    raftd -f etc/quoted --check-config
 mv etc/own.key .
 echo broken >etc/own.key
 ok "a file in the current directory comes first" raftd -f etc/conf --check-config
@@ -161,6 +197,8 @@ is "the table of doctor prints the same advice only once" \
 
 lab -n 3 -- --election 2s
 raftctl -t 30s wait healthy
+is "status has no warning for a healthy cluster" \
+    "$(raftctl -t 10s -o text status 2>&1 >out)" ""
 raftctl -t 10s -s "$(client_of 1),$T/gone" -j doctor >doctor
 like "doctor only warns of an endpoint that leads to no member" \
     "$(jq -r 'select(.what == "endpoint" and .ok).detail' doctor)" \
