@@ -57,9 +57,9 @@ cat >"$T/faults" <<'END'
 {"kind":"delay","detail":"1>3 20ms","since":1040000,"until":1040010}
 END
 report_text --faults "$T/faults" "$T/killed" >"$T/text"
-like "the report says when the leader was lost, and which server leads" \
+like "the report names the first and the last leader, and blames no fault" \
     "$(cat "$T/text")" \
-    '*Server 2 led at the start*At 20.0 s, the fault kill server 2 hit*Server 3 led at the end*'
+    '*Server 2 led at the start (term 1). Server 3 led at the end*'
 like "the report names the fault of an outage" "$(cat "$T/text")" \
     '*At 20.0 s, writes stopped for 700 ms, during kill server 2. Then*'
 like "the report counts the servers with problems" "$(cat "$T/text")" \
