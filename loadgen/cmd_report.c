@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -178,12 +179,49 @@ add_fault(struct report *r, const char *path, unsigned n, json_t *j)
 	return 0;
 }
 
+/* Read a file of results.  A failed run leaves an empty one. */
+static int
+read_results(const char *path, struct report *r)
+{
+	unsigned before = r->run_count;
+	int status = read_values(path, "result", r, add_result);
+
+	if (status == 0 && r->run_count == before)
+		warnx("'%s' is empty, and is missing from the report", path);
+	return status;
+}
+
+/* Return true if a regular file begins like results, faults or a history. */
+static bool
+has_json(const char *path)
+{
+	struct stat st;
+	char first = '\0';
+	bool is_json;
+	FILE *in;
+
+	if (strcmp(path, "-") == 0 || stat(path, &st) < 0 ||
+	    !S_ISREG(st.st_mode) || (in = fopen(path, "re")) == NULL)
+		return false;
+	is_json = fscanf(in, " %c", &first) == 1 && first == '{';
+	(void)fclose(in);
+	return is_json;
+}
+
 static int
 write_report(const struct report *r, const char *path)
 {
-	FILE *out = strcmp(path, "-") == 0 ? stdout : fopen(path, "we");
+	FILE *out;
 	int err;
 
+	/* With `-o *.json`, the first result would become the page. */
+	if (has_json(path)) {
+		warnx("will not overwrite the JSON in '%s': -o names the page, "
+		      "as in '-o report.html'",
+		    path);
+		return EX_CANTCREAT;
+	}
+	out = strcmp(path, "-") == 0 ? stdout : fopen(path, "we");
 	if (out == NULL) {
 		warn("cannot create '%s'", path);
 		return EX_CANTCREAT;
@@ -227,7 +265,7 @@ cmd_report(int argc, char **argv)
 		return EX_USAGE;
 	}
 	for (; optind < argc && status == 0; optind++)
-		status = read_values(argv[optind], "result", &r, add_result);
+		status = read_results(argv[optind], &r);
 	if (status == 0 && faults != NULL)
 		status = read_values(faults, "fault", &r, add_fault);
 	if (status == 0 && r.run_count == 0) {

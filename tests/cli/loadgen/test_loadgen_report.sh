@@ -46,6 +46,15 @@ for t in 1 0.01; do
 	    '*d="M* *L* *"/>'
 done
 
+cp "$T/run" "$T/first.json"
+must_fail "report refuses to write its page over a result" 73 \
+    loadgen report -o "$T/first.json" "$T/run"
+ok "that result is unchanged" cmp "$T/run" "$T/first.json"
+: >"$T/empty"
+like "report names an empty file of results" \
+    "$(loadgen report -o "$T/page" "$T/run" "$T/empty" 2>&1)" "*/empty' is empty*"
+ok "report replaces an earlier page" loadgen report -o "$T/page" "$T/run"
+
 # The leader is killed, and a fault of 10 ms follows.
 jq -c '.began_ms = 1000000 | .seconds = 60 | .outages = [{t: 20, ms: 700}] |
     .conditions.first_leader = {id: 2, term: 1} | .conditions.servers =
