@@ -299,7 +299,7 @@ select_results(json_t *result)
 {
 	static const char *const keys[] = {"ops", "seconds", "ops_per_s",
 	    "errors", "unknown", "latency_ms", "by_op", "intervals", "late",
-	    "watch", "lock"};
+	    "absent", "watch", "lock"};
 	json_t *o = json_object();
 
 	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
@@ -345,11 +345,13 @@ run_steps_bench(struct bench *b)
 	int status;
 
 	opt.endpoints = b->lab.endpoints;
+	run_options_warn_connections(&opt);
+	run_options_start_empty(&opt);
 	quiet = run_load(b, &opt, false, &c);
 	json_decref(c);
 	c = NULL;
 	/* The second load runs until steps_main() has completed all steps. */
-	opt.load = false;
+	opt.load = opt.preloads = false;
 	opt.ops = 0;
 	opt.time_ms = UINT64_C(3600) * 1000;
 	if (quiet != NULL)

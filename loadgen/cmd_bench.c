@@ -661,6 +661,8 @@ cmd_bench(int argc, char **argv)
 		return err == -EINTR ? 128 + stop : EX_UNAVAILABLE;
 	}
 	b.run.endpoints = b.lab.endpoints;
+	run_options_warn_connections(&b.run);
+	run_options_start_empty(&b.run);
 	b.fsync = lab_fsync(&b.lab);
 	status = is_failover(&b) ? run_failover(&b) : run_steady(&b);
 	if (status <= 1 || b.result != NULL) {

@@ -4,6 +4,7 @@
 #include <err.h>
 #include <sysexits.h>
 
+#include "loadgen/keyspace.h"
 #include "loadgen/loadgen_commands.h"
 #include "loadgen/measure.h"
 #include "loadgen/summary.h"
@@ -24,7 +25,7 @@ cmd_run(int argc, char **argv)
 	const struct measure m = {.opt = &o, .stop = &stop};
 	struct errtext et;
 	json_t *result;
-	int status, printed;
+	int status, printed = 0, cleaned;
 
 	if (settings_read(&et) < 0) {
 		warnx("%s", et.text);
@@ -34,10 +35,16 @@ cmd_run(int argc, char **argv)
 	if (status >= 0)
 		return status;
 	measure_catch_signals(run_stop_cb);
-	result = measure(&m, &status);
-	if (result == NULL)
+	if (o.is_fresh)
+		measure_catch_hangup(run_stop_cb);
+	run_options_warn_connections(&o);
+	status = keyspace_begin(&o);
+	if (status != 0)
 		return status;
-	printed = summary_output(result, &o);
+	result = measure(&m, &status);
+	if (result != NULL)
+		printed = summary_output(result, &o);
 	json_decref(result);
-	return status != 0 ? status : printed;
+	cleaned = keyspace_end(&o);
+	return status != 0 ? status : printed != 0 ? printed : cleaned;
 }

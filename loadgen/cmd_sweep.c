@@ -10,6 +10,8 @@
 #include <sysexits.h>
 
 #include "loadgen/curve.h"
+#include "loadgen/draw.h"
+#include "loadgen/keyspace.h"
 #include "loadgen/loadgen_commands.h"
 #include "loadgen/measure.h"
 #include "loadgen/option.h"
@@ -22,7 +24,9 @@
 #define STEPS_MAX CURVE_POINTS_MAX
 #define STEP_LEN_MAX 24
 #define ARGS_MAX 256
-#define DEFAULT_CLIENTS "1,2,4,8,16,32,64,128"
+#define DEFAULT_CLIENTS "1,2,4,8,16,32,64,128,256,512,1024"
+/* A last step that gains this factor has not reached the limit. */
+#define RISE_MIN 1.1
 #define RATE_CLIENTS "256" /* default of --clients in a sweep over rates */
 
 struct sweep {
@@ -47,7 +51,7 @@ sweep_stop_cb(int sig)
 }
 
 static const struct program_option sweep_options[] = {
-    {"clients", 0, "N,...", "client counts; default " DEFAULT_CLIENTS},
+    {"clients", 0, "N,...", "client counts; default 1,2,4 and so on to 1024"},
     {"rate", 0, "R,...",
 	"rates to test with " RATE_CLIENTS " clients, in ops/s"},
     {"html", 0, "FILE", "also write the results to FILE as an HTML page"},
@@ -287,6 +291,25 @@ write_sweep_page(struct sweep *s, FILE *page)
 	return 0;
 }
 
+/* Warn if a complete sweep has ended before the throughput reached its top. */
+static void
+warn_if_rising(const struct sweep *s)
+{
+	unsigned last = s->count - 1;
+	double top = draw_value(s->result[last], "ops_per_s");
+
+	if (last == 0 || top == 0 || stop != 0 || s->rate != NULL ||
+	    !run_options_want_warnings(&s->run[last]))
+		return;
+	for (unsigned i = 0; i < last; i++)
+		if (s->run[i].clients >= s->run[last].clients ||
+		    draw_value(s->result[i], "ops_per_s") * RISE_MIN > top)
+			return;
+	warnx("the throughput was still rising at %s clients; to find its "
+	      "limit, raise --clients",
+	    s->step[last]);
+}
+
 static int
 run_steps(struct sweep *s, bool as_text)
 {
@@ -300,6 +323,8 @@ run_steps(struct sweep *s, bool as_text)
 
 		/* Store the keys only before the first step. */
 		s->run[i].load = s->run[i].load && i == 0;
+		s->run[i].preloads = s->run[i].preloads && i == 0;
+		s->run[i].prefix = s->run[0].prefix;
 		s->result[i] = measure(&m, &status);
 		if (s->result[i] == NULL || status == EX_PROTOCOL)
 			break;
@@ -318,13 +343,14 @@ run_steps(struct sweep *s, bool as_text)
 		else
 			print_json(s->result[i]);
 		status = option_end_output(0);
-		if (as_text || s->run[i].progress == RUN_TEXT)
-			summary_warn_overload(s->result[i]);
+		if (run_options_want_warnings(&s->run[i]))
+			summary_warn(s->result[i]);
 		if (ferror(stdout))
 			break;
 	}
 	if (as_text && !s->is_page && status == 0 && s->result[0] != NULL)
 		print_curve(s);
+	warn_if_rising(s);
 	return status != 0 ? status : failed;
 }
 
@@ -334,7 +360,7 @@ cmd_sweep(int argc, char **argv)
 	static struct sweep s;
 	struct errtext et;
 	FILE *page = NULL;
-	int status, written;
+	int status, written, cleaned;
 	bool as_text;
 
 	if (settings_read(&et) < 0) {
@@ -351,7 +377,15 @@ cmd_sweep(int argc, char **argv)
 	s.is_page = s.html != NULL && strcmp(s.html, "-") == 0;
 	as_text = run_options_want_text(&s.run[0]);
 	measure_catch_signals(sweep_stop_cb);
-	status = run_steps(&s, as_text);
+	if (s.run[0].is_fresh)
+		measure_catch_hangup(sweep_stop_cb);
+	run_options_warn_connections(&s.run[s.count - 1]);
+	status = keyspace_begin(&s.run[0]);
+	if (status == 0) {
+		status = run_steps(&s, as_text);
+		cleaned = keyspace_end(&s.run[0]);
+		status = status != 0 ? status : cleaned;
+	}
 	if (page != NULL) {
 		written = write_sweep_page(&s, page);
 		status = status != 0 ? status : written;

@@ -23,9 +23,8 @@
 
 static char *command_line; /* shell-quoted; never freed */
 
-/* Print a word of the command line, with quotes if a shell needs them. */
-static void
-put_word(FILE *to, const char *word)
+void
+conditions_put_word(FILE *to, const char *word)
 {
 	static const char plain[] = "abcdefghijklmnopqrstuvwxyz"
 				    "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -55,7 +54,7 @@ conditions_save_command(int argc, char **argv)
 	fputs("loadgen", to);
 	for (int i = 1; i < argc; i++) {
 		fputc(' ', to);
-		put_word(to, argv[i]);
+		conditions_put_word(to, argv[i]);
 	}
 	(void)fclose(to);
 }
@@ -105,7 +104,8 @@ conditions_json(const struct run_options *o)
 	    (json_int_t)o->connections, "mix", mix_json(&o->work), "dist",
 	    work_dist_name(o->work.dist), "keys", (json_int_t)o->work.keys,
 	    "prefix", o->prefix, "value_size", (json_int_t)o->value_size,
-	    "read", run_read_names[o->read], "load", (int)o->load, "rate",
+	    "read", run_read_names[o->read], "load",
+	    (int)(o->load || o->preloads), "rate",
 	    o->rate > 0 ? json_real(o->rate) : json_null(), "warmup_s",
 	    (double)o->warmup_ms / 1e3, "timeout_s",
 	    (double)o->timeout_ms / 1e3, "limit_ops", (json_int_t)o->ops,

@@ -18,6 +18,8 @@
 #include "loadgen/option.h"
 #include "raftctl/lib/program/child.h"
 
+#define PRELOAD_PIPELINE 256
+
 struct running {
 	const struct measure *m;
 	struct recorder *recorder;
@@ -188,6 +190,32 @@ run_measurement(struct running *r, struct run *run, int *status)
 	return result;
 }
 
+/*
+ * Store each key once, with many puts in flight: a load of one client would
+ * need minutes.  Give up at the first error.  The measurement then reports
+ * either the same error, or the reads that found no key.
+ */
+static void
+preload(const struct measure *m, struct run *run, struct endpoint *endpoints,
+    unsigned count)
+{
+	struct run_options o = *m->opt;
+
+	o.work = (struct work_options){
+	    .share[WORK_PUT] = 1, .dist = WORK_SEQ, .keys = o.work.keys};
+	o.ops = o.work.keys;
+	o.clients = o.connections = 1;
+	o.pipeline = PRELOAD_PIPELINE;
+	o.rate = 0;
+	o.warmup_ms = 0;
+	o.progress = RUN_QUIET;
+	if (run_init(run, &o, endpoints, count, NULL) < 0)
+		return;
+	run->ends_at_error = true;
+	(void)run_go(run, m->stop);
+	run_release(run);
+}
+
 json_t *
 measure(const struct measure *m, int *status)
 {
@@ -210,6 +238,8 @@ measure(const struct measure *m, int *status)
 		free(endpoints);
 		return NULL;
 	}
+	if (m->opt->preloads)
+		preload(m, &run, endpoints, count);
 	err = run_init(&run, m->opt, endpoints, count, r.recorder);
 	if (err < 0) {
 		warnx("cannot start the load: %s", strerror(-err));

@@ -34,8 +34,8 @@ json_t *measure(const struct measure *, int *status);
  */
 void measure_catch_signals(void (*cb)(int));
 /*
- * Call cb after SIGHUP, too.  Commands that start servers need this, so that
- * they can stop the servers.  If SIGHUP is already ignored, as under nohup(1),
+ * Call cb after SIGHUP, too.  Commands need this if they must stop servers or
+ * delete keys at the end.  If SIGHUP is already ignored, as under nohup(1),
  * it stays ignored.
  */
 void measure_catch_hangup(void (*cb)(int));

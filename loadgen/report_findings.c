@@ -51,16 +51,21 @@ count_unhealthy(const json_t *servers)
 }
 
 static void
-put_advice(FILE *out, const json_t *servers, bool is_overloaded)
+put_advice(
+    FILE *out, const json_t *servers, bool is_overloaded, bool lacks_keys)
 {
 	size_t n = json_array_size(servers), bad = count_unhealthy(servers);
 
-	if (n == 0 && !is_overloaded)
+	if (n == 0 && !is_overloaded && !lacks_keys)
 		return;
 	fputs("<li><b>What to do:</b>", out);
 	if (is_overloaded)
 		fputs(" Repeat the run with a lower <code>--rate</code> or "
 		      "more <code>--clients</code>.",
+		    out);
+	if (lacks_keys)
+		fputs(" To measure reads of values, store the keys first with "
+		      "<code>--load</code>.",
 		    out);
 	if (bad > 0)
 		fprintf(out,
@@ -68,7 +73,7 @@ put_advice(FILE *out, const json_t *servers, bool is_overloaded)
 		    "did "
 		    "not respond or reported a problem.</b>",
 		    bad, n);
-	else if (!is_overloaded)
+	else if (!is_overloaded && !lacks_keys)
 		fprintf(out,
 		    " Nothing. At the end, %zu of %zu servers were healthy.", n,
 		    n);
@@ -81,7 +86,8 @@ put_items(FILE *out, const struct report *r, const json_t *run)
 {
 	const json_t *servers =
 	    json_object_get(json_object_get(run, "conditions"), "servers");
-	char overload[SUMMARY_OVERLOAD_LEN];
+	char overload[SUMMARY_TEXT_LEN], absent[SUMMARY_TEXT_LEN];
+	bool lacks_keys = summary_absent(run, absent);
 	bool is_overloaded = summary_overload(run, overload);
 
 	if (is_overloaded)
@@ -90,13 +96,15 @@ put_items(FILE *out, const struct report *r, const json_t *run)
 		    "for a free client, and omit the operations that never "
 		    "started.</li>\n",
 		    overload);
+	if (lacks_keys)
+		fprintf(out, "<li><b>Absent:</b> %s.</li>\n", absent);
 	report_list_outages(out, r, run);
 	put_errors(out, run);
 	if (ftell(out) == 0 && count_unhealthy(servers) == 0 &&
 	    !report_has_faults(r, run))
 		return;
 	report_put_steady_leader(out, run, "li");
-	put_advice(out, servers, is_overloaded);
+	put_advice(out, servers, is_overloaded, lacks_keys);
 }
 
 void

@@ -15,6 +15,8 @@
  */
 #define OVERLOAD_SHARE 0.01
 #define OVERLOAD_ADVICE "lower --rate or raise --clients"
+#define ABSENT_SHARE 0.1 /* report reads of missing keys from this share on */
+#define ABSENT_ADVICE "--load stores the keys first"
 
 static double
 get_number(const json_t *o, const char *key)
@@ -23,7 +25,7 @@ get_number(const json_t *o, const char *key)
 }
 
 bool
-summary_overload(const json_t *result, char text[SUMMARY_OVERLOAD_LEN])
+summary_overload(const json_t *result, char text[SUMMARY_TEXT_LEN])
 {
 	double late = draw_value(result, "late");
 	double due =
@@ -35,7 +37,7 @@ summary_overload(const json_t *result, char text[SUMMARY_OVERLOAD_LEN])
 	/* The last operation can become due just as a signal ends the run. */
 	if (late < 2 || late < due * OVERLOAD_SHARE)
 		return false;
-	(void)snprintf(text, SUMMARY_OVERLOAD_LEN,
+	(void)snprintf(text, SUMMARY_TEXT_LEN,
 	    "%.0f of %.0f operations (%.1f%%) were never started, because no "
 	    "client was free at --rate %.10g",
 	    late, due, 100 * late / due,
@@ -43,13 +45,34 @@ summary_overload(const json_t *result, char text[SUMMARY_OVERLOAD_LEN])
 	return true;
 }
 
-void
-summary_warn_overload(const json_t *result)
+bool
+summary_absent(const json_t *result, char text[SUMMARY_TEXT_LEN])
 {
-	char text[SUMMARY_OVERLOAD_LEN];
+	const json_t *by_op = json_object_get(result, "by_op");
+	double absent = draw_value(result, "absent");
+	double reads = draw_value(json_object_get(by_op, "get"), "ops") +
+		       draw_value(json_object_get(by_op, "rmw"), "ops");
+
+	/* An rmw counts as absent even if its put has failed. */
+	if (absent > reads)
+		absent = reads;
+	if (absent == 0 || absent < reads * ABSENT_SHARE)
+		return false;
+	(void)snprintf(text, SUMMARY_TEXT_LEN,
+	    "%.0f of %.0f reads (%.0f%%) found no key, and returned no value",
+	    absent, reads, 100 * absent / reads);
+	return true;
+}
+
+void
+summary_warn(const json_t *result)
+{
+	char text[SUMMARY_TEXT_LEN];
 
 	if (summary_overload(result, text))
 		warnx("overloaded: %s; " OVERLOAD_ADVICE, text);
+	if (summary_absent(result, text))
+		warnx("absent: %s; " ABSENT_ADVICE, text);
 }
 
 static void
@@ -127,6 +150,20 @@ print_probe(const json_t *result, const char *name, const char *count,
 		print_latency(what, get_number(part, count), part, to);
 }
 
+/* Print the load that really ran.  The two runs of a bench do not have it. */
+static void
+print_load(const json_t *result, FILE *to)
+{
+	const json_t *c = json_object_get(result, "conditions");
+
+	if (c != NULL)
+		(void)fprintf(to,
+		    "clients: %.0f, pipeline: %.0f, connections: %.0f, keys: "
+		    "%.0f\n",
+		    get_number(c, "clients"), get_number(c, "pipeline"),
+		    get_number(c, "connections"), get_number(c, "keys"));
+}
+
 static void
 print_run(const json_t *result, FILE *to)
 {
@@ -134,7 +171,7 @@ print_run(const json_t *result, FILE *to)
 		const json_t *from;
 		json_t *to;
 	} by_op = {json_object_get(result, "by_op")};
-	char overload[SUMMARY_OVERLOAD_LEN];
+	char text[SUMMARY_TEXT_LEN];
 	const char *name;
 	const json_t *part;
 
@@ -145,10 +182,13 @@ print_run(const json_t *result, FILE *to)
 		? ", interrupted"
 		: "");
 	print_errors(result, to);
-	if (summary_overload(result, overload))
+	if (summary_overload(result, text))
 		(void)fprintf(
-		    to, "overloaded: %s; " OVERLOAD_ADVICE "\n", overload);
+		    to, "overloaded: %s; " OVERLOAD_ADVICE "\n", text);
+	if (summary_absent(result, text))
+		(void)fprintf(to, "absent: %s; " ABSENT_ADVICE "\n", text);
 	print_outages(result, to);
+	print_load(result, to);
 	(void)fprintf(to, "\n%-8s %10s %9s %9s %9s %9s %9s  ms\n", "", "ops",
 	    "p50", "p90", "p99", "p99.9", "max");
 	print_latency("all", get_number(result, "ops"), result, to);
@@ -267,8 +307,11 @@ summary_output(const json_t *result, const struct run_options *o)
 		print_text(result, stdout);
 		return option_end_output(ferror(stdout) ? -1 : 0);
 	}
-	if (o->progress == RUN_TEXT)
-		summary_warn_overload(result);
+	if (run_options_want_warnings(o)) {
+		summary_warn(result);
+		summary_warn(json_object_get(result, "quiet"));
+		summary_warn(json_object_get(result, "during"));
+	}
 	if (!is_printed)
 		return 0;
 	failed =

@@ -644,6 +644,25 @@ abandon_operations(struct run *r, uint64_t now)
 			slot_give_up(r, &r->slots[i], WIRE_TIMEOUT, now);
 }
 
+/* Wait for the open requests, so that none stores a key after the cleanup. */
+static void
+await_responses(struct run *r)
+{
+	uint64_t end = mono_ns() + r->opt->timeout_ms * UINT64_C(1000000);
+
+	while (r->open > 0 && mono_ns() < end) {
+		flush_links(r);
+		wait_events(r, RUN_SWEEP_NS);
+	}
+}
+
+static bool
+has_failed(const struct run *r)
+{
+	return r->refusal.status != WIRE_OK ||
+	       (r->ends_at_error && r->tally.now_errors > 0);
+}
+
 /*
  * Start no more operations, because of a signal or a refusal.  Return true as
  * long as the loop may still wait for outstanding responses.
@@ -723,8 +742,7 @@ run_go(struct run *r, const volatile int *stop)
 			break;
 		if (is_unreachable(r, now))
 			return -EHOSTUNREACH;
-		if ((*stop != 0 || r->refusal.status != WIRE_OK) &&
-		    !may_finish(r, now))
+		if ((*stop != 0 || has_failed(r)) && !may_finish(r, now))
 			break;
 		if (is_open_loop(r))
 			pump_open(r, now);
@@ -736,6 +754,10 @@ run_go(struct run *r, const volatile int *stop)
 	}
 	if (r->phase == RUN_MEASURE)
 		r->end_ns = now;
+	if (r->opt->is_fresh) {
+		await_responses(r);
+		now = mono_ns();
+	}
 	abandon_operations(r, now);
 	end_outage(r);
 	if (r->tally.now.count > 0 || r->tally.now_errors > 0)

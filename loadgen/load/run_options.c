@@ -22,6 +22,9 @@
 
 /* A longer duration is reduced, because a run counts in nanoseconds. */
 #define DURATION_MS_MAX (100000 * UINT64_C(86400000))
+/* Without --load, store no more than this, because servers keep it in memory. */
+#define PRELOAD_KEYS_MAX 1000000u
+#define PRELOAD_BYTES_MAX (64u << 20)
 
 const char *const run_read_names[RUN_READS] = {
     "linearizable", "lease", "stale"};
@@ -47,6 +50,7 @@ enum {
 	OPT_DIST,
 	OPT_KEYS,
 	OPT_PREFIX,
+	OPT_FRESH,
 	OPT_VALUE_SIZE,
 	OPT_VALUES,
 	OPT_WATCHERS,
@@ -72,7 +76,7 @@ static const struct program_option run_options[] = {
     [OPT_PIPELINE] = {"pipeline", 0, "N",
 	"maximum requests in flight per client; default 1"},
     [OPT_CONNECTIONS] = {"connections", 0, "N",
-	"connections shared by all clients; default 16"},
+	"connections shared by the clients; default up to 16"},
     [OPT_RATE] = {"rate", 0, "R", "start R operations per second (open loop)"},
     [OPT_TIME] = {"time", 0, "D", "duration of the measurement; default 10s"},
     [OPT_OPS] = {"ops", 0, "N",
@@ -89,6 +93,8 @@ static const struct program_option run_options[] = {
     [OPT_KEYS] = {"keys", 0, "N", "number of keys; default 100000"},
     [OPT_PREFIX] = {"prefix", 0, "TEXT",
 	"prefix of the generated keys; default empty"},
+    [OPT_FRESH] = {"fresh", 0, NULL,
+	"use a new prefix, and delete its keys at the end"},
     [OPT_VALUE_SIZE] = {"value-size", 0, "SIZE",
 	"size of each value; default 256 bytes"},
     [OPT_VALUES] = {"values", 0, "KIND",
@@ -313,7 +319,7 @@ set_run_option(int c, const char *name, const char *arg, struct run_options *o)
 		return parse_count32(name, arg, 1, RUN_SLOTS_MAX, &o->pipeline);
 	case OPT_CONNECTIONS:
 		return parse_count32(
-		    name, arg, 1, RUN_LINKS_MAX, &o->connections);
+		    name, arg, 1, RUN_LINKS_MAX, &o->asked_connections);
 	case OPT_RATE:
 		return parse_rate(arg, &o->rate);
 	case OPT_TIME:
@@ -336,7 +342,11 @@ set_run_option(int c, const char *name, const char *arg, struct run_options *o)
 		return parse_value_size(
 		    name, arg, WIRE_VALUE_LEN_MAX, &o->value_size);
 	case OPT_PREFIX:
+		o->has_prefix = true;
 		return parse_prefix(arg, &o->prefix);
+	case OPT_FRESH:
+		o->is_fresh = true;
+		return -1;
 	case OPT_VALUES:
 		r = parse_name(
 		    name, arg, run_values_names, RUN_VALUES_KINDS, &choice);
@@ -474,6 +484,27 @@ check_work(const struct run_options *o)
 	return -1;
 }
 
+static int
+check_fresh(const struct run_options *o)
+{
+	if (!o->is_fresh)
+		return -1;
+	if (work_has_streams(&o->work)) {
+		fprintf(stderr,
+		    "loadgen: --fresh needs keys; for streams, use "
+		    "a new group: raftctl group add --streams NAME\n");
+		return EX_USAGE;
+	}
+	if (strlen(o->prefix) > RUN_PREFIX_MAX - RUN_FRESH_LEN) {
+		fprintf(stderr,
+		    "loadgen: with --fresh, --prefix must have at most %d "
+		    "bytes\n",
+		    RUN_PREFIX_MAX - RUN_FRESH_LEN);
+		return EX_USAGE;
+	}
+	return -1;
+}
+
 /* Check combinations of options. */
 static int
 check_run_options(struct run_options *o)
@@ -503,16 +534,17 @@ check_run_options(struct run_options *o)
 		    RUN_SLOTS_MAX);
 		return EX_USAGE;
 	}
-	if (check_work(o) >= 0 || check_files(o) >= 0)
+	if (check_work(o) >= 0 || check_files(o) >= 0 || check_fresh(o) >= 0)
 		return EX_USAGE;
+	if (o->is_fresh)
+		run_options_start_empty(o);
 	/* Choose the default for --values.  A history of complete requests
 	 * contains the whole values, so use readable text in that case. */
 	if (o->values == RUN_VALUES_KINDS)
 		o->values = o->history != NULL && work_needs_calls(&o->work)
 				? RUN_VALUES_TEXT
 				: RUN_VALUES_RANDOM;
-	if (o->connections == 0)
-		o->connections = 16;
+	o->connections = o->asked_connections > 0 ? o->asked_connections : 16;
 	if (o->connections > o->clients)
 		o->connections = o->clients;
 	if (o->warmup_ms == UINT64_MAX)
@@ -562,4 +594,34 @@ run_options_want_text(const struct run_options *o)
 {
 	return o->output == RUN_OUTPUT_TEXT ||
 	       (o->output == RUN_OUTPUT_AUTO && isatty(STDOUT_FILENO));
+}
+
+bool
+run_options_want_warnings(const struct run_options *o)
+{
+	return o->progress == RUN_TEXT || run_options_want_text(o) ||
+	       isatty(STDERR_FILENO);
+}
+
+void
+run_options_warn_connections(const struct run_options *o)
+{
+	if (o->asked_connections > o->clients && run_options_want_warnings(o))
+		fprintf(stderr,
+		    "loadgen: warning: opening only %u of %u connections, one "
+		    "per client; add --clients %u\n",
+		    o->connections, o->asked_connections, o->asked_connections);
+}
+
+void
+run_options_start_empty(struct run_options *o)
+{
+	const unsigned *share = o->work.share;
+	bool reads = share[WORK_GET] > 0 || share[WORK_RMW] > 0 ||
+		     share[WORK_SCAN] > 0 || share[WORK_RANGE] > 0;
+
+	/* A history must contain every write. */
+	o->preloads = reads && !o->load && o->history == NULL &&
+		      o->work.keys <= PRELOAD_KEYS_MAX &&
+		      o->work.keys * o->value_size <= PRELOAD_BYTES_MAX;
 }

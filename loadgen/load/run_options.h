@@ -13,6 +13,7 @@
 #define RUN_SLOTS_MAX (1u << 20) /* limit for clients * pipeline */
 #define RUN_LINKS_MAX 4096
 #define RUN_PREFIX_MAX 64
+#define RUN_FRESH_LEN 17 /* bytes that --fresh adds to the prefix */
 
 enum run_read { RUN_LINEARIZABLE, RUN_LEASE, RUN_STALE, RUN_READS };
 enum run_target { RUN_ANY, RUN_LEADER, RUN_TARGETS };
@@ -29,7 +30,8 @@ struct run_options {
 	uint32_t clients;
 	uint32_t pipeline;    /* maximum operations in flight per client */
 	uint32_t connections; /* number of connections that all clients share */
-	double rate;	      /* operations per second, 0: closed loop */
+	uint32_t asked_connections; /* argument of --connections, or 0 */
+	double rate;		    /* operations per second, 0: closed loop */
 	uint64_t time_ms;
 	/* number of operations to measure; 0: measure for time_ms */
 	uint64_t ops;
@@ -38,7 +40,10 @@ struct run_options {
 	struct work_options work;
 	uint32_t value_size;
 	enum run_values values;
-	bool load; /* store each key once before the warm-up */
+	bool load;	 /* store each key once before the warm-up */
+	bool preloads;	 /* the same in a separate, faster run */
+	bool is_fresh;	 /* --fresh, see keyspace.h */
+	bool has_prefix; /* --prefix was given */
 	enum run_read read;
 	enum run_target target;
 	bool has_target; /* --target was given */
@@ -66,5 +71,17 @@ int run_options_parse(int argc, char **argv, struct run_options *);
 bool run_options_fill_stdout(const struct run_options *);
 /* Return true if the result is text: on a terminal, or with -o text. */
 bool run_options_want_text(const struct run_options *);
+/*
+ * Return true if advice belongs on standard error.  A script that has turned
+ * off the text of the progress may parse that stream.
+ */
+bool run_options_want_warnings(const struct run_options *);
+/* Warn if --connections was more than the clients can use. */
+void run_options_warn_connections(const struct run_options *);
+/*
+ * Prepare a load that begins without keys: set `preloads` if the mix reads
+ * keys, and they are small enough to store unasked.
+ */
+void run_options_start_empty(struct run_options *);
 
 #endif

@@ -57,6 +57,7 @@ ok "report replaces an earlier page" loadgen report -o "$T/page" "$T/run"
 
 # The leader is killed, and a fault of 10 ms follows.
 jq -c '.began_ms = 1000000 | .seconds = 60 | .outages = [{t: 20, ms: 700}] |
+    .absent = 0 |
     .conditions.first_leader = {id: 2, term: 1} | .conditions.servers =
     [{ok: true, leader: 3, term: 2}, {ok: false},
     {ok: true, problems: ["disk"]}]' \

@@ -58,6 +58,15 @@ like "sweep -o text prints a table and a curve" "$(loadgen sweep -o text \
 is "sweep --html - prints only the page" \
     "$(loadgen sweep --clients 1 --time 100ms \
     --warmup 0s --progress none --html - | grep -c -e '^<!DOCTYPE' -e '^{')" 1
+# After its first call, a watch without changes takes 200 ms.
+count_rising() { # OPTIONS...
+	loadgen sweep -o text --progress none --timeout 30s "$@" 2>&1 |
+	    grep -c 'still rising'
+}
+is "a sweep that ends below the limit says so" \
+    "$(count_rising --clients 1,16 --mix watch=1 --ops 16)" 1
+is "a sweep whose last step is not the largest does not" \
+    "$(count_rising --clients 2,1 --mix get=1 --ops 5)" 0
 must_fail "sweep --html into a missing directory exits with 73" 73 \
     loadgen sweep --clients 1 \
     --time 100ms --html "$T/none/page"
@@ -76,7 +85,7 @@ must_fail "sweep to a full disk exits with 74" 74 \
 loadgen sweep --clients 1,2,3 --time 1m --warmup 0s >"$T/out" 2>"$T/err" &
 pid=$!
 child $pid
-wait_for 20 test -s "$T/err" # the progress after the first second
+wait_for 20 grep -q ops/s "$T/err" # the progress after the first second
 kill -INT $pid
 wait $pid
 is "an interrupted sweep exits with 0" $? 0
