@@ -3,7 +3,8 @@
 #
 # The test runs each code block after "<!-- run -->", all in one shell.  The
 # output must equal the block after the next "<!-- prints -->".  A block with no
-# "<!-- prints -->" marker must print nothing.
+# "<!-- prints -->" marker must print nothing.  If the output varies, the marker
+# "<!-- matches PATTERN -->" gives a regular expression instead.
 # check: every user begins with this tour
 . "$(dirname "$0")/../../common/lib.sh"
 
@@ -21,6 +22,7 @@ mkdir "$T/tour"
 awk -v dir="$T/tour" '
 /^<!-- run -->$/ { what = "run"; n++ }
 /^<!-- prints -->$/ { what = "prints" }
+/^<!-- matches .* -->$/ { print $3 > (dir "/" n ".matches") }
 /^```/ && what != "" {
 	if (inside) {
 		inside = 0
@@ -42,7 +44,8 @@ i=0
 	echo 'set -e'
 	echo 'trap "exit 130" INT TERM'
 	# shellcheck disable=SC2016
-	echo 'trap '\''[ ! -f "${RAFT_LAB-/}/lab" ] || raftlab down'\'' EXIT'
+	echo 'trap '\''[ ! -f "${RAFT_LAB-/}/lab" ] ||
+	    { kill $! || :; raftlab down; }'\'' EXIT'
 	while [ $i -lt "$count" ]; do
 		i=$((i + 1))
 		sed -E 's/.*--ttl ([0-9]+)s.*/&; sleep $((\1 + 1))/' "$T/tour/$i.run"
@@ -63,9 +66,17 @@ is "the tour takes less than five minutes" \
 i=0
 while [ $i -lt "$count" ]; do
 	i=$((i + 1))
+	if [ -f "$T/tour/$i.matches" ]; then
+		ok "the output of block $i of the tour matches its pattern" \
+		    grep -qE -f "$T/tour/$i.matches" "$T/tour/$i.got"
+		continue
+	fi
 	touch "$T/tour/$i.prints" "$T/tour/$i.got"
 	ok "block $i of the tour prints the output shown in README.md" \
 	    diff "$T/tour/$i.prints" "$T/tour/$i.got"
+done
+for command in 'raftsnap save' 'loadgen run' 'faults ' 'loadgen check'; do
+	ok "the tour runs $command" grep -q "^$command" "$T/tour.sh"
 done
 for word in 'make demo' 'make check'; do
 	ok "README.md names $word" grep -q "$word" "$top/README.md"
