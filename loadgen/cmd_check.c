@@ -24,6 +24,7 @@
 #include "loadgen/judge/order/ordercheck.h"
 #include "loadgen/loadgen_commands.h"
 #include "loadgen/option.h"
+#include "loadgen/report.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/units.h"
@@ -629,6 +630,11 @@ write_html(const struct check *c, const struct result *a)
 	view.verdict = lincheck_verdict_name(a->verdict);
 	view.why = a->why;
 	view.conflict = a->conflict;
+	if (report_file_has_json(c->html))
+		return print_error(c, EX_CANTCREAT, "CANNOT_CREATE",
+		    "will not overwrite the JSON in '%s': --html names the "
+		    "page",
+		    c->html);
 	f = option_create(c->html);
 	if (f == NULL)
 		return print_error(c, EX_CANTCREAT, "CANNOT_CREATE",

@@ -7,7 +7,6 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -191,31 +190,13 @@ read_results(const char *path, struct report *r)
 	return status;
 }
 
-/* Return true if a regular file begins like results, faults or a history. */
-static bool
-has_json(const char *path)
-{
-	struct stat st;
-	char first = '\0';
-	bool is_json;
-	FILE *in;
-
-	if (strcmp(path, "-") == 0 || stat(path, &st) < 0 ||
-	    !S_ISREG(st.st_mode) || (in = fopen(path, "re")) == NULL)
-		return false;
-	is_json = fscanf(in, " %c", &first) == 1 && first == '{';
-	(void)fclose(in);
-	return is_json;
-}
-
 static int
 write_report(const struct report *r, const char *path)
 {
 	FILE *out;
 	int err;
 
-	/* With `-o *.json`, the first result would become the page. */
-	if (has_json(path)) {
+	if (report_file_has_json(path)) {
 		warnx("will not overwrite the JSON in '%s': -o names the page, "
 		      "as in '-o report.html'",
 		    path);

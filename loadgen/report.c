@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "loadgen/conditions_html.h"
 #include "loadgen/curve.h"
@@ -695,4 +696,20 @@ report_check_fault(const json_t *j)
 		       json_is_string(json_object_get(j, "kind"))
 		   ? 0
 		   : -EBADMSG;
+}
+
+bool
+report_file_has_json(const char *path)
+{
+	struct stat st;
+	char first = '\0';
+	bool is_json;
+	FILE *in;
+
+	if (strcmp(path, "-") == 0 || stat(path, &st) < 0 ||
+	    !S_ISREG(st.st_mode) || (in = fopen(path, "re")) == NULL)
+		return false;
+	is_json = fscanf(in, " %c", &first) == 1 && first == '{';
+	(void)fclose(in);
+	return is_json;
 }

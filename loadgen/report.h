@@ -9,6 +9,7 @@
 #define LOADGEN_REPORT_H
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stdio.h>
 
 #define REPORT_RUNS_MAX 32
@@ -31,6 +32,12 @@ struct report {
 int report_check_run(const json_t *);
 /* Return 0, or -EBADMSG if the object is not a fault. */
 int report_check_fault(const json_t *);
+
+/*
+ * Return true if a regular file begins like results, faults or a history.  A
+ * page must not replace it: after `-o *.json`, it is the first input.
+ */
+bool report_file_has_json(const char *path);
 
 /* Write the page.  Return 0 or -EIO. */
 int report_write(FILE *, const struct report *);

@@ -124,6 +124,9 @@ is "--html - prints only the page on standard output" \
     "$(loadgen check --html - \
     "$T/good" | sed -n '1p;$p' | tr '\n' ' ')" \
     "$(sed -n '1p;$p' "$T/page.html" | tr '\n' ' ')"
+cp "$T/good" "$T/other"
+must_fail "check --html refuses to overwrite a history" 73 \
+    loadgen check --html "$T/other" "$T/good"
 must_fail "check --html into a missing directory exits with 73" 73 \
     loadgen check --html "$T/no/page.html" "$T/good"
 
