@@ -109,7 +109,7 @@ print_command(const struct run_options *o, const char *text, const char *option,
 }
 
 /*
- * Return 1 if a key with this prefix exists, 0 if none does, or -1.  If `to` is
+ * Return 1 if a key with this prefix exists, 0 if not, or -1.  If `to` is
  * not NULL, consider only the keys from `from` up to but excluding `to`.
  */
 static int
@@ -133,7 +133,7 @@ has_key(struct caller *c, const char *prefix, const char *from, const char *to)
 	return get_items(c, "records", &records);
 }
 
-/* Return 1 if the stream group has a topic, 0 if it has none, or -1. */
+/* Return 1 if the stream group has a topic, 0 if not, or -1. */
 static int
 has_topic(struct caller *c)
 {
@@ -291,7 +291,7 @@ delete_page(struct caller *c, const char *prefix, struct mp_buf *after,
 	return call(c, "delete", &b, CLIENT_SESSION) < 0 ? -1 : count;
 }
 
-/* Delete the load's keys, until a whole pass finds none.  Return 0 or -1. */
+/* Delete the load's keys, until a pass finds no key.  Return 0 or -1. */
 static int
 delete_keys(struct caller *c, const char *prefix)
 {

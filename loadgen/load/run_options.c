@@ -22,7 +22,7 @@
 
 /* A longer duration is reduced, because a run counts in nanoseconds. */
 #define DURATION_MS_MAX (100000 * UINT64_C(86400000))
-/* Without --load, store no more than this, because servers keep it in memory. */
+/* Limits of the keys that are stored unasked, and take the servers' memory. */
 #define PRELOAD_KEYS_MAX 1000000u
 #define PRELOAD_BYTES_MAX (64u << 20)
 
@@ -76,7 +76,7 @@ static const struct program_option run_options[] = {
     [OPT_PIPELINE] = {"pipeline", 0, "N",
 	"maximum requests in flight per client; default 1"},
     [OPT_CONNECTIONS] = {"connections", 0, "N",
-	"connections shared by the clients; default up to 16"},
+	"connections, at most one per client; default 16"},
     [OPT_RATE] = {"rate", 0, "R", "start R operations per second (open loop)"},
     [OPT_TIME] = {"time", 0, "D", "duration of the measurement; default 10s"},
     [OPT_OPS] = {"ops", 0, "N",
