@@ -23,6 +23,7 @@
 #include "faults/lab.h"
 #include "faults/links.h"
 #include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/program/command_table.h"
 
 #define FAULTS_MAX 64 /* active faults per lab */
 #define PPM 1000000u  /* probabilities are in parts per million */
@@ -45,9 +46,7 @@ struct fault;
 struct lab_faults;
 
 struct kind {
-	const char *name;
-	const char *args;
-	const char *help;
+	COMMAND_TEXTS;
 	enum undo_order order;
 	/* true if the fault affects the process of its server; a server can
 	 * have only one fault with this flag at a time */

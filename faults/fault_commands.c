@@ -21,6 +21,7 @@
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/options.h"
+#include "raftctl/lib/program/output.h"
 #include "raftctl/lib/program/version.h"
 
 #define EXIT_REFUSED 75
@@ -36,7 +37,7 @@ struct options {
 };
 
 struct command {
-	const char *name, *args, *help;
+	COMMAND_TEXTS;
 	int (*run)(struct options *, int argc, char **argv);
 };
 
@@ -80,7 +81,7 @@ static const struct program_option options[] = {
     {"rounds", 0, "N", "with repro: number of repetitions (default 1)"},
     {"json", 'j', NULL, "print JSON even on a terminal"},
     {"help", 'h', NULL, "print this help"},
-    {"version", 0, NULL, "print the version"},
+    {"version", 'V', NULL, "print the version"},
     {0},
 };
 enum {
@@ -98,32 +99,69 @@ enum {
 	VERSION
 };
 
-static void
-usage(FILE *to)
+static const struct command_subject subjects[] = {
+    {"partition", "network faults"},
+    {"kill", "process faults"},
+    {"demote", "member changes"},
+    {"disk", "disk faults"},
+    {"resume", "commands"},
+    {0},
+};
+
+/* Without a hint, a user who typed 'rm' might try 'remove'. */
+static const struct command_hint hints[] = {
+    {"rm del delete clear undo end cancel restore recover",
+	"'heal' ends faults"},
+    {"ls status show ps", "did you mean 'list'?"},
+    {"latency lag slow", "did you mean 'delay' or 'disk slow'?"},
+    {"drop", "did you mean 'loss'?"},
+    {"bandwidth throttle", "did you mean 'rate'?"},
+    {"split block", "did you mean 'partition' or 'isolate'?"},
+    {"crash", "did you mean 'kill'?"},
+    {"freeze suspend", "did you mean 'pause'?"},
+    {"unpause", "did you mean 'resume'?"},
+    {"start", "did you mean 'restart'?"},
+    {"random chaos", "did you mean 'nemesis'?"},
+    {"inject create", "begin with the fault, as in 'faults kill leader'"},
+    {0},
+};
+
+static const struct program program = {.name = "faults",
+    .usage = "faults [--lab DIR] [--really] [--for TIME] FAULT ...\n"
+	     "       faults [--lab DIR] COMMAND ...",
+    .tables = {{kinds, sizeof(*kinds)}, {commands, sizeof(*commands)}},
+    .options = options,
+    .subjects = subjects,
+    .hints = hints,
+    .notes =
+	"A lab is a test cluster that was started with 'raftlab up'.\n"
+	"Without --for, a fault lasts until you run 'faults heal'.\n"
+	"KINDS is a comma-separated list of fault names or categories.\n"
+	"The categories are network, process, disk, members and clients.\n"
+	"LINKS selects packets: N (sent by server N), A>B (from A to B),\n"
+	"or A,B|C|D (between two or more groups of servers, in both "
+	"directions).\n"
+	"In LINKS, the word 'clients' can replace the servers on one side.\n"
+	"The word 'leader' can replace the ID of a server.\n"
+	"In a shell, quote arguments that contain | or >.\n"};
+
+static int
+fail_unknown(const char *word)
 {
-	(void)fputs(
-	    "usage: faults [--lab DIR] [--really] [--for TIME] FAULT ...\n"
-	    "       faults [--lab DIR] COMMAND ...\n\n",
-	    to);
-	options_print(to, options);
-	(void)fputs(
-	    "\nA lab is a test cluster that was started with 'raftlab up'.\n"
-	    "Without --for, a fault lasts until you run 'faults heal'.\n"
-	    "KINDS is a comma-separated list of fault names or categories.\n"
-	    "The categories are network, process, disk, members and clients.\n"
-	    "LINKS selects packets: N (sent by server N), A>B (from A to B),\n"
-	    "or A,B|C,D (between two groups of servers, in both directions).\n"
-	    "In LINKS, the word 'clients' can replace the servers on one "
-	    "side.\n"
-	    "The word 'leader' can replace the ID of a server.\n"
-	    "In a shell, quote arguments that contain | or >.\n\n",
-	    to);
-	for (const struct kind *k = kinds; k->name != NULL; k++)
-		(void)fprintf(
-		    to, "  %s %s\n\t\t%s\n", k->name, k->args, k->help);
-	for (const struct command *c = commands; c->name != NULL; c++)
-		(void)fprintf(
-		    to, "  %s %s\n\t\t%s\n", c->name, c->args, c->help);
+	char text[PROGRAM_UNKNOWN_MAX];
+
+	(void)fprintf(stderr, "faults: %s\n",
+	    program_explain_unknown(&program, word, text));
+	return EX_USAGE;
+}
+
+static int
+print_help(const char *command)
+{
+	if (command != NULL && program_find_command(&program, command) == NULL)
+		return fail_unknown(command);
+	program_print_help(&program, command, NULL);
+	return 0;
 }
 
 static int
@@ -132,7 +170,6 @@ fail_usage(const char *why, const char *word)
 	(void)fprintf(stderr, "faults: %s%s%s%s\n", why,
 	    word != NULL ? " '" : "", word != NULL ? word : "",
 	    word != NULL ? "'" : "");
-	(void)fprintf(stderr, "Try 'faults --help'.\n");
 	return EX_USAGE;
 }
 
@@ -189,6 +226,13 @@ heal_filtered(struct options *o, const struct fault_filter *filter, bool sweep,
 	return ret < 0 ? report_error(ret, &et) : 0;
 }
 
+/* Parse the ID of a fault, with or without the "f" of the table of `list`. */
+static int
+parse_fault_id(const char *word, uint64_t *id)
+{
+	return units_u64(word + (word[0] == 'f'), id);
+}
+
 static int
 heal_one(struct options *o, const char *word)
 {
@@ -196,7 +240,7 @@ heal_one(struct options *o, const char *word)
 	unsigned ended;
 	int status;
 
-	(void)units_u64(word, &one.id);
+	(void)parse_fault_id(word, &one.id);
 	status = heal_filtered(o, &one, false, &ended);
 	if (status == 0 && ended == 0) {
 		(void)fprintf(
@@ -225,7 +269,7 @@ cmd_heal(struct options *o, int argc, char **argv)
 	if (argc == 0 && (ret = heal_filtered(o, &all, o->all, &ended)) != 0)
 		return ret;
 	for (int i = 0; i < argc; i++)
-		if (units_u64(argv[i], &id) < 0 || id == 0)
+		if (parse_fault_id(argv[i], &id) < 0 || id == 0)
 			return fail_usage("heal: invalid fault ID", argv[i]);
 	for (int i = 0; i < argc; i++)
 		if ((ret = heal_one(o, argv[i])) != 0)
@@ -247,21 +291,30 @@ put_time(uint64_t ms, char text[16])
 		(void)snprintf(text, 16, "-");
 }
 
+/* Print the IDs like f1, because `faults remove 1` would delete a server. */
 static void
 list_text(const struct lab_faults *s)
 {
-	(void)printf("%-4s %-10s %-9s %-9s %-10s %s\n", "ID", "FAULT", "SINCE",
-	    "UNTIL", "BY", "WHAT");
+	static const struct output_column columns[] = {{"ID", "id"},
+	    {"FAULT", "kind"}, {"SINCE", "since"}, {"UNTIL", "until"},
+	    {"BY", "mechanism"}, {"WHAT", "detail"}, {0}};
+	struct output_table table;
+
+	output_begin(&table, OUTPUT_TEXT, columns);
 	for (unsigned i = 0; i < s->count; i++) {
 		const struct fault *f = &s->fault[i];
 		char since[16], until[16];
 
 		put_time(f->since_ms, since);
 		put_time(f->until_ms, until);
-		(void)printf("%-4llu %-10s %-9s %-9s %-10s %s\n",
-		    (unsigned long long)f->id, f->kind->name, since, until,
-		    f->mechanism, f->detail);
+		output_record(&table,
+		    json_pack("{s:o, s:s, s:s, s:s, s:s, s:s}", "id",
+			json_sprintf("f%llu", (unsigned long long)f->id),
+			"kind", f->kind->name, "since", since, "until", until,
+			"mechanism", f->mechanism, "detail", f->detail));
 	}
+	output_end(&table);
+	(void)printf("\nEnd a fault with 'faults heal ID'.\n");
 }
 
 static void
@@ -646,6 +699,40 @@ cmd_repro(struct options *o, int argc, char **argv)
 	return ret < 0 ? report_error(ret, &et) : ret;
 }
 
+/*
+ * Check whether the operand of `remove` may mean a fault instead of a server.
+ * Scripts remove servers while faults are active, so a number is only worth a
+ * warning.  Return -1 to continue, or the exit status.
+ */
+static int
+check_removal(const struct options *o, const char *word)
+{
+	static struct lab_faults s;
+	struct errtext et = {""};
+	uint64_t id;
+
+	if (parse_fault_id(word, &id) < 0)
+		return -1;
+	if (word[0] == 'f') {
+		(void)fprintf(stderr,
+		    "faults: 'remove' deletes a server; to end this fault, run "
+		    "'faults heal %s'\n",
+		    word);
+		return EX_USAGE;
+	}
+	s.lab = o->lab;
+	if (faults_lock(&s, &et) < 0)
+		return -1;
+	faults_unlock(&s);
+	for (unsigned i = 0; i < s.count; i++)
+		if (s.fault[i].id == id)
+			(void)fprintf(stderr,
+			    "faults: warning: 'remove %s' deletes server %s; "
+			    "'faults heal %s' ends the fault with this ID\n",
+			    word, word, word);
+	return -1;
+}
+
 static int
 run_fault(struct options *o, int argc, char **argv)
 {
@@ -653,6 +740,9 @@ run_fault(struct options *o, int argc, char **argv)
 	uint64_t id;
 	int ret;
 
+	if (strcmp(argv[0], "remove") == 0 && argc == 2 &&
+	    (ret = check_removal(o, argv[1])) >= 0)
+		return ret;
 	/* "pause N TIME" is the same as "--for TIME pause N" */
 	if (strcmp(argv[0], "pause") == 0 && argc == 3) {
 		if (o->for_ms > 0)
@@ -719,9 +809,6 @@ take_option(struct options *o, int option)
 	case JSON:
 		o->json = true;
 		return -1;
-	case HELP:
-		usage(stdout);
-		return 0;
 	case VERSION:
 		(void)printf("faults %s\n", raftkit_version);
 		return 0;
@@ -781,11 +868,11 @@ mark_numbers(int argc, char **argv)
 	return 0;
 }
 
-int
-faults_main(int argc, char **argv)
+static int
+run_line(int argc, char **argv)
 {
 	static struct options o;
-	const struct command *c = commands;
+	const struct command *c;
 	const char *stray;
 	char why[64];
 	int opt, status;
@@ -793,19 +880,27 @@ faults_main(int argc, char **argv)
 	if (mark_numbers(argc, argv) < 0)
 		return EX_OSERR;
 	while ((opt = options_next(options, NULL, true, argc, argv, NULL)) !=
-	       OPTIONS_END)
+	       OPTIONS_END) {
+		if (opt == HELP)
+			return print_help(
+			    program_named_command(&program, argc, argv));
 		if ((status = take_option(&o, opt)) >= 0)
 			return status;
+	}
 	argc -= optind;
 	argv += optind;
 	for (int i = 0; i < argc; i++)
 		argv[i] += argv[i][0] == MARK;
 	if (argc == 0)
-		return fail_usage("no command", NULL);
-	while (c->name != NULL && strcmp(c->name, argv[0]) != 0)
-		c++;
-	if (c->name == NULL && kind_by_name(kinds, argv[0]) == NULL)
-		return fail_usage("unknown command or fault", argv[0]);
+		return fail_usage("no command given", NULL);
+	if (strcmp(argv[0], "help") == 0)
+		return print_help(argv[1]);
+	if (program_find_command(&program, argv[0]) == NULL)
+		return fail_unknown(argv[0]);
+	/* For the name of a fault, c is the empty last row. */
+	for (c = commands; c->name != NULL && strcmp(c->name, argv[0]) != 0;
+	     c++)
+		continue;
 	stray = stray_option(&o, argv[0]);
 	if (stray != NULL) {
 		(void)snprintf(
@@ -821,4 +916,15 @@ faults_main(int argc, char **argv)
 	if (c->name == NULL)
 		return run_fault(&o, argc, argv);
 	return c->run(&o, argc - 1, argv + 1);
+}
+
+int
+faults_main(int argc, char **argv)
+{
+	const int status = run_line(argc, argv);
+
+	if (status == EX_USAGE)
+		program_suggest_help(
+		    &program, program_named_command(&program, argc, argv));
+	return status;
 }

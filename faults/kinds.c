@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "faults/fault.h"
 #include "raftctl/lib/base/units.h"
@@ -47,7 +48,7 @@ parse_rate(const char *word, uint64_t *bits, struct errtext *et)
 		goto bad;
 	v = strtoul(word, &end, 10);
 	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
-		if (strcmp(end, units[i].unit) == 0 &&
+		if (strcasecmp(end, units[i].unit) == 0 &&
 		    v <= RATE_MAX_BITS / units[i].is) {
 			*bits = v * units[i].is;
 			if (*bits >= 1000)
@@ -318,7 +319,8 @@ const struct kind kinds[] = {
 	UNDO_MEMBERS, false, server_parse, demote_apply, demote_undo},
     {"add", "", "add a new server; remove it when the fault ends", UNDO_MEMBERS,
 	false, add_parse, add_apply, add_undo},
-    {"remove", "N", "remove server N; add a new server when the fault ends",
+    {"remove", "N",
+	"delete server N and its data; add a new server when the fault ends",
 	UNDO_MEMBERS, true, server_parse, remove_apply, remove_undo},
     {"replace", "N", "permanently replace server N with a new server",
 	UNDO_MEMBERS, true, server_parse, replace_apply, replace_undo},

@@ -232,7 +232,8 @@ parse_bench_options(struct bench *b, int argc, char **argv)
 		}
 	if (argc < 2 || (strcmp(argv[1], "steady") != 0 &&
 			    strcmp(argv[1], "failover") != 0)) {
-		bench_usage(stderr);
+		warnx("bench requires steady, failover, snapshot or "
+		      "reconfigure as its first argument");
 		return EX_USAGE;
 	}
 	b->name = argv[1];

@@ -236,14 +236,14 @@ parse_check_options(struct check *c, int argc, char **argv)
 			warnx("invalid value '%s' for --%s", optarg,
 			    check_options[opt].name);
 		if (err < 0) {
-			check_usage(stderr);
+			warnx("try 'loadgen check --help'");
 			return EX_USAGE;
 		}
 	}
 	if (argc - optind != 1) {
 		warnx("the check command requires exactly one HISTORY argument "
 		      "after the options");
-		check_usage(stderr);
+		warnx("try 'loadgen check --help'");
 		return EX_USAGE;
 	}
 	c->file = argv[optind];

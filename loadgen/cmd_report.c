@@ -237,12 +237,11 @@ cmd_report(int argc, char **argv)
 			report_usage(stdout);
 			return 0;
 		default:
-			report_usage(stderr);
 			return EX_USAGE;
 		}
 	}
 	if (output == NULL || optind == argc) {
-		report_usage(stderr);
+		warnx("report requires -o FILE and at least one result");
 		return EX_USAGE;
 	}
 	for (; optind < argc && status == 0; optind++)

@@ -12,6 +12,7 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/child.h"
+#include "raftctl/lib/program/command_table.h"
 #include "raftctl/lib/program/flush_output.h"
 #include "raftctl/lib/program/options.h"
 #include "raftctl/lib/program/progress_meter.h"
@@ -31,7 +32,7 @@
 #define TIMEOUT_MS 10000
 
 static const struct command {
-	const char *name, *args, *help;
+	COMMAND_TEXTS;
 	int (*run)(int argc, char **argv);
 } commands[] = {
     {"save", "[FILE|-] FILE|-", "verify a snapshot and copy it to a file",
@@ -107,23 +108,39 @@ enum {
 	VERSION
 };
 
-static void
-usage(FILE *f)
+static const struct command_hint hints[] = {
+    {"create backup snapshot take new", "did you mean 'save'?"},
+    {"status stat stats inspect describe show", "did you mean 'info'?"},
+    {"check fsck validate test", "did you mean 'verify'?"},
+    {"list keys", "did you mean 'ls'?"},
+    {"get read", "did you mean 'cat'?"},
+    {"dump", "did you mean 'export'?"},
+    {"compare cmp", "did you mean 'diff'?"},
+    {"recover", "did you mean 'restore' or 'raftctl recover'?"},
+    {0},
+};
+
+static const struct program program = {.name = "raftsnap",
+    .usage = "raftsnap [OPTIONS] COMMAND OPERAND ...",
+    .tables = {{commands, sizeof(*commands)}},
+    .options = options,
+    .hints = hints,
+    .notes =
+	"FILE can be s3://BUCKET/KEY; '-' is standard input or output.\n"
+	"MOMENT is a time, or an age such as 10m.\n"
+	"With --at, it can also be rev:N, index:N or before:KEY.\n"
+	"If no source is given, 'save' reads from the servers in "
+	"$RAFT_ENDPOINTS.\n"
+	"With 'load', --endpoints names the cluster that gets the topics.\n"
+	"By default, 'restore' derives the revision from the current time.\n"};
+
+static int
+print_help(const char *command)
 {
-	fprintf(f, "usage: raftsnap [options] command operands\n");
-	for (const struct command *c = commands; c->name != NULL; c++)
-		fprintf(f, "  %-8s %-26s %s\n", c->name, c->args, c->help);
-	fprintf(f,
-	    "  FILE can be s3://BUCKET/KEY; '-' is standard input or output\n"
-	    "  MOMENT is a time, or an age such as 10m\n"
-	    "  With --at, it can also be rev:N, index:N or before:KEY\n"
-	    "  If no source is given, 'save' reads from the servers in "
-	    "$RAFT_ENDPOINTS\n"
-	    "  With 'load', --endpoints names the cluster that gets the "
-	    "topics\n"
-	    "  By default, 'restore' derives the revision from the "
-	    "current time\n");
-	options_print(f, options);
+	if (command != NULL && program_find_command(&program, command) == NULL)
+		return program_fail_unknown(&program, command);
+	program_print_help(&program, command, NULL);
+	return TOOL_OK;
 }
 
 static int
@@ -233,9 +250,6 @@ check_option(int i)
 	case PROGRESS:
 		return meter_init(optarg) < 0 ? bad_value("progress", optarg)
 					      : -1;
-	case HELP:
-		usage(stdout);
-		return TOOL_OK;
 	default: /* VERSION */
 		printf("raftsnap %s\n", raftkit_version);
 		return TOOL_OK;
@@ -309,11 +323,12 @@ read_options(int argc, char **argv)
 	while (status < 0 && (i = options_next(options, NULL, true, argc, argv,
 				  error)) != OPTIONS_END) {
 		if (i == OPTIONS_ERROR) {
-			fprintf(stderr,
-			    "raftsnap: %s\nraftsnap: try 'raftsnap --help'\n",
-			    error);
+			fprintf(stderr, "raftsnap: %s\n", error);
 			return TOOL_USAGE;
 		}
+		if (i == HELP)
+			return print_help(
+			    program_named_command(&program, argc, argv));
 		status = take_option(i);
 	}
 	if (status < 0 && snaptool.dir != NULL && snaptool.server != NULL) {
@@ -394,24 +409,27 @@ run_command(const struct command *c, int argc, char **argv)
 int
 snaptool_main(int argc, char **argv)
 {
-	const char *name;
+	const struct command *c;
 	int status;
 
 	snaptool = (struct tool_options){
 	    .advance = ADVANCE_BY_TIME, .timeout_ms = TIMEOUT_MS};
 	(void)meter_init(NULL);
 	status = read_options(argc, argv);
-	if (status >= 0)
-		return status;
-	name = optind < argc ? argv[optind] : NULL;
-	if (name == NULL) {
-		usage(stderr);
-		return TOOL_USAGE;
+	if (status < 0 && optind == argc) {
+		fputs("raftsnap: no command given\n", stderr);
+		status = TOOL_USAGE;
 	}
-	for (const struct command *c = commands; c->name != NULL; c++)
-		if (strcmp(c->name, name) == 0)
-			return run_command(
-			    c, argc - optind - 1, argv + optind + 1);
-	fprintf(stderr, "raftsnap: unknown command '%s'\n", name);
-	return TOOL_USAGE;
+	if (status < 0) {
+		if (strcmp(argv[optind], "help") == 0)
+			return print_help(argv[optind + 1]);
+		c = program_find_command(&program, argv[optind]);
+		if (c == NULL)
+			return program_fail_unknown(&program, argv[optind]);
+		status = run_command(c, argc - optind - 1, argv + optind + 1);
+	}
+	if (status == TOOL_USAGE)
+		program_suggest_help(
+		    &program, program_named_command(&program, argc, argv));
+	return status;
 }

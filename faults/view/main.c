@@ -235,13 +235,14 @@ cmd_timeline(int argc, char **argv)
 	    .json = !isatty(STDOUT_FILENO),
 	    .dir = getenv("RAFT_LAB")};
 	static struct timeline s[RUNS_MAX];
+	static char name[] = "raftlab";
 	char *own[1], **path = own;
 	struct errtext et = {""};
 	unsigned count = 1;
 	int option, ret;
 
-	/* getopt prints this name in its messages */
-	argv[0] = (char[]){"raftlab"};
+	/* options_next() prints this name in its messages */
+	program_invocation_short_name = name;
 	while ((option = options_next(options, NULL, true, argc, argv, NULL)) !=
 	       OPTIONS_END)
 		if ((ret = take_option(&o, option, optarg)) != 0)

@@ -15,7 +15,6 @@
 
 #include "raftctl/cli/hidden_options.h"
 #include "raftctl/cli/late_options.h"
-#include "raftctl/cli/unknown_command.h"
 #include "raftctl/cli/use_agent.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/jsontext.h"
@@ -57,83 +56,36 @@ enum {
 	VERSION
 };
 
-/* ---- usage ------------------------------------------------------------ */
-
 /*
- * Print the operands of a command, starting at `column`.  If the line becomes
- * too long, break it before the " | " between two alternatives.
+ * Commands of other programs, such as etcdctl, and what to use instead.
+ * Without a hint, a user who typed 'rm' might try 'remove', which removes a
+ * server.
  */
-static void
-print_args(const char *args, int column)
-{
-	int len;
+static const struct command_hint hints[] = {
+    {"alarm", "'health' lists the problems; an alarm ends with its cause"},
+    {"auth", "'user' manages users; see raftkit-etcd-auth(7) for the rest"},
+    {"backup", "did you mean 'raftsnap save'?"},
+    {"cat", "did you mean 'get'?"},
+    {"compaction", "did you mean 'compact REV'?"},
+    {"defrag", "none is needed, but 'compact' truncates a server's log"},
+    {"delete rm", "did you mean 'del'?"},
+    {"endpoint", "did you mean 'status --all', 'health' or 'hash --all'?"},
+    {"keys list", "did you mean 'ls'?"},
+    {"member", "did you mean 'members', 'add', 'promote' or 'remove'?"},
+    {"move-leader", "did you mean 'transfer'?"},
+    {"restore", "did you mean 'raftsnap restore'?"},
+    {"role", "'user' manages users; see raftkit-etcd-auth(7) for roles"},
+    {0},
+};
 
-	for (; *args != '\0'; args += len) {
-		const char *bar = strstr(args + 1, " | ");
-
-		len = bar == NULL ? (int)strlen(args) : (int)(bar - args);
-		if (column + len > 80)
-			column = printf("\n       ") - 1;
-		column += printf("%.*s", len, args);
-	}
-}
-
-/* Return the examples of the current command, one per line, or "". */
-static const char *
-find_examples(const struct cli *cli)
-{
-	for (const struct command_examples *e = cli->examples;
-	     e->command != NULL; e++)
-		if (strcmp(e->command, cli->command->name) == 0)
-			return e->lines;
-	return "";
-}
-
-static void
-print_examples(const char *lines)
-{
-	if (*lines != '\0')
-		printf("\nexamples:\n");
-	while (*lines != '\0') {
-		int len = (int)strcspn(lines, "\n");
-
-		printf("  %.*s\n", len, lines);
-		lines += len + (lines[len] == '\n');
-	}
-}
-
-static void
+static int
 print_help(const struct cli *cli)
 {
-	const struct command_subject *subject = cli->subjects;
 	const struct command *c = cli->command;
 
-	if (c != NULL) {
-		print_args(
-		    c->args, printf("usage: raftctl [OPTIONS] %s%s%s", c->name,
-				 c->options->name != NULL ? " [OPTIONS]" : "",
-				 c->args[0] != '\0' ? " " : ""));
-		printf("\n\n%s\n", c->help);
-		if (c->options->name != NULL)
-			printf("\noptions of %s:\n", c->name);
-		options_print(stdout, c->options);
-		printf("\noptions of raftctl:\n");
-		hidden_print_globals(c);
-		print_examples(find_examples(cli));
-		return;
-	}
-	printf("usage: raftctl [-s ADDR,...] [-g GROUP] [-o FORMAT | -j] "
-	       "[-t TIMEOUT]\n               COMMAND ...\n");
-	for (c = cli->commands; c->name != NULL; c++) {
-		if (subject->first != NULL &&
-		    strcmp(subject->first, c->name) == 0)
-			printf("\n%s:\n", subject++->title);
-		print_args(c->args,
-		    printf("  %s%s", c->name, c->args[0] != '\0' ? " " : ""));
-		printf("\n      %s\n", c->help);
-	}
-	printf("\noptions:\n");
-	options_print(stdout, globals);
+	program_print_help(cli->program, c != NULL ? c->name : NULL,
+	    c != NULL ? c->options : NULL);
+	return output_close();
 }
 
 /* ---- errors ----------------------------------------------------------- */
@@ -253,9 +205,8 @@ cli_usage(struct cli *cli, const char *fmt, ...)
 	va_end(ap);
 	cli_error(cli, &e);
 	if (cli->format != OUTPUT_JSON)
-		fprintf(stderr, "raftctl: try 'raftctl%s%s --help'\n",
-		    cli->command == NULL ? "" : " ",
-		    cli->command == NULL ? "" : cli->command->name);
+		program_suggest_help(cli->program,
+		    cli->command == NULL ? NULL : cli->command->name);
 	return wire_status_info(WIRE_USAGE)->exit;
 }
 
@@ -347,8 +298,7 @@ apply_global_option(struct cli *cli, int option, const char *value)
 		cli->progress = value;
 		return -1;
 	case HELP:
-		print_help(cli);
-		return output_close();
+		return print_help(cli);
 	default:
 		printf("raftctl %s\n", raftkit_version);
 		return output_close();
@@ -783,10 +733,16 @@ cli_globals(void)
 const struct command *
 cli_find_command(const struct cli *cli, const char *name)
 {
-	for (const struct command *c = cli->commands; c->name != NULL; c++)
-		if (strcmp(c->name, name) == 0)
-			return c;
-	return NULL;
+	return program_find_command(cli->program, name);
+}
+
+static int
+fail_unknown_command(struct cli *cli, const char *word)
+{
+	char text[PROGRAM_UNKNOWN_MAX];
+
+	return cli_usage(
+	    cli, "%s", program_explain_unknown(cli->program, word, text));
 }
 
 /* Run `help` or `help COMMAND`. */
@@ -795,9 +751,8 @@ print_command_help(struct cli *cli, const char *name)
 {
 	if (name != NULL &&
 	    (cli->command = cli_find_command(cli, name)) == NULL)
-		return cli_fail_unknown_command(cli, name);
-	print_help(cli);
-	return output_close();
+		return fail_unknown_command(cli, name);
+	return print_help(cli);
 }
 
 static int
@@ -813,7 +768,7 @@ run_command(struct cli *cli, int argc, char **argv)
 		return print_command_help(cli, argv[optind + 1]);
 	cli->command = cli_find_command(cli, argv[optind]);
 	if (cli->command == NULL)
-		return cli_fail_unknown_command(cli, argv[optind]);
+		return fail_unknown_command(cli, argv[optind]);
 	first = optind;
 	status = late_options_move(cli, argc - first, argv + first);
 	if (status >= 0)
@@ -827,9 +782,16 @@ int
 cli_main(const struct command *commands, const struct command_subject *subjects,
     const struct command_examples *examples, int argc, char **argv)
 {
-	struct cli cli = {.commands = commands,
+	const struct program program = {.name = "raftctl",
+	    .usage = "raftctl [-s ADDR,...] [-g GROUP] [-o FORMAT | -j] "
+		     "[-t TIMEOUT]\n               COMMAND ...",
+	    .tables = {{commands, sizeof(*commands)}},
+	    .options = globals,
 	    .subjects = subjects,
 	    .examples = examples,
+	    .hints = hints};
+	struct cli cli = {.program = &program,
+	    .commands = commands,
 	    .timeout_ms = TIMEOUT_MS_DEFAULT};
 	int status, closed;
 

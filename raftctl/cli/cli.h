@@ -16,14 +16,13 @@
 #include <stdint.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftctl/lib/program/command_table.h"
 #include "raftctl/lib/program/options.h"
 #include "raftctl/lib/program/output.h"
 
 struct cli {
-	const char *program;
+	const struct program *program;
 	const struct command *commands; /* all commands */
-	const struct command_subject *subjects;
-	const struct command_examples *examples;
 	const struct command *command;
 	/* option that was given with the letter of a global one, or NULL */
 	const struct program_option *hiding;
@@ -46,22 +45,11 @@ struct cli {
 };
 
 struct command {
-	const char *name;
-	const char *args; /* operands, for the usage text */
-	const char *help;
+	COMMAND_TEXTS;
 	/* Run the command and return its exit status.  argv[0] is the name of
 	 * the command.  Its options and operands follow. */
 	int (*run)(struct cli *, int argc, char **argv);
 	const struct program_option *options; /* the last row's name is NULL */
-};
-
-/* A heading in the list of commands, and the command that follows it. */
-struct command_subject {
-	const char *first, *title;
-};
-
-struct command_examples {
-	const char *command, *lines;
 };
 
 /*

@@ -15,29 +15,6 @@ find_by_letter(const struct program_option *o, int letter)
 	return NULL;
 }
 
-static bool
-has_name(const struct program_option *o, const char *name)
-{
-	for (; o->name != NULL; o++)
-		if (strcmp(o->name, name) == 0)
-			return true;
-	return false;
-}
-
-void
-hidden_print_globals(const struct command *c)
-{
-	for (const struct program_option *g = cli_globals(); g->name != NULL;
-	     g++) {
-		struct program_option row[2] = {*g};
-
-		if (find_by_letter(c->options, g->letter) != NULL)
-			row[0].letter = 0;
-		if (!has_name(c->options, g->name))
-			options_print(stdout, row);
-	}
-}
-
 void
 hidden_record_use(
     struct cli *cli, const struct program_option *o, const char *word)

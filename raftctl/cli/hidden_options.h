@@ -7,8 +7,6 @@
 
 #include "raftctl/cli/cli.h"
 
-/* Print the global options without the letters and names that are hidden. */
-void hidden_print_globals(const struct command *);
 /*
  * Record in cli->hiding that the command line has this option of the command,
  * if its letter hides a global option.  `word` is the option as it was written.

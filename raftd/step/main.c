@@ -3,6 +3,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -19,8 +20,8 @@ static const struct program_option options[] = {
 	"print each command that is read from a pipe"},
     [OPT_REWRITE] = {"rewrite", 0, NULL,
 	"update each FILE to expect the actual output"},
-    [OPT_HELP] = {"help", 0, NULL, "print this help"},
-    [OPT_VERSION] = {"version", 0, NULL, "print the version"},
+    [OPT_HELP] = {"help", 'h', NULL, "print this help"},
+    [OPT_VERSION] = {"version", 'V', NULL, "print the version"},
     {NULL, 0, NULL, NULL},
 };
 
@@ -39,6 +40,14 @@ usage_error(const char *text)
 {
 	(void)fprintf(stderr, "raftstep: %s\nTry 'raftstep --help'.\n", text);
 	return EX_USAGE;
+}
+
+/* Return true for the operand "help", unless a scenario has this name. */
+static bool
+is_help(const char *word)
+{
+	return word != NULL && strcmp(word, "help") == 0 &&
+	       access(word, F_OK) < 0;
 }
 
 static int
@@ -70,7 +79,7 @@ main(int argc, char *argv[])
 		given[i] = true;
 	if (i == OPTIONS_ERROR)
 		return usage_error(error);
-	if (given[OPT_HELP]) {
+	if (given[OPT_HELP] || is_help(argv[optind])) {
 		usage();
 		return 0;
 	}

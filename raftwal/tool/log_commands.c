@@ -19,6 +19,7 @@
 #include "raftwal/repair/directory_info.h"
 #include "raftwal/tool/check_directory.h"
 #include "raftwal/tool/print.h"
+#include "raftwal/tool/record_table.h"
 #include "raftwal/tool/skipped.h"
 #include "raftwal/tool/waltool.h"
 
@@ -68,9 +69,10 @@ wait_for_retry(const struct tool *t, int tries)
 /* ---- printing ---------------------------------------------------------- */
 
 static void
-print_head(const struct tool *t)
+print_head(struct tool *t)
 {
-	if (t->output == OUTPUT_TEXT)
+	record_table_open(t);
+	if (t->output == OUTPUT_TEXT && t->table == NULL)
 		printf("%-24s %10s %8s %5s %-6s %8s %6s %-3s %s\n", "FILE",
 		    "OFFSET", "LEN", "GROUP", "KIND", "INDEX", "TERM", "SUM",
 		    "OPERATION");
@@ -83,6 +85,10 @@ print_record(
 	char line[160];
 
 	tool_warn_if_secret(r->payload, r->len);
+	if (t->table != NULL) {
+		record_table_add(t, p, r);
+		return 0;
+	}
 	switch (t->output) {
 	case OUTPUT_JSON:
 		return tool_print_json(show_record(p, r, t->encoding));
@@ -90,6 +96,7 @@ print_record(
 		if (r->payload != NULL)
 			(void)fwrite(r->payload, 1, r->len, stdout);
 		break;
+	case OUTPUT_DEFAULT:
 	case OUTPUT_TEXT:
 	case OUTPUT_FIELDS:
 		show_op_line(r, line, sizeof(line));
@@ -126,6 +133,8 @@ dump_place(const struct wal_place *p, const struct record *r, void *ctx)
 {
 	const struct tool *t = ctx;
 
+	if (r != NULL)
+		record_table_read_clock(t, r);
 	if (r == NULL || !is_wanted(t, r))
 		return 0;
 	return print_record(t, p, r);
@@ -135,9 +144,12 @@ static int
 run_dump(struct tool *t)
 {
 	struct errtext et = {""};
+	int error;
 
 	print_head(t);
-	return tool_finish(t, wal_walk(&t->disk, dump_place, t, &et), &et);
+	error = wal_walk(&t->disk, dump_place, t, &et);
+	record_table_close(t);
+	return tool_finish(t, error, &et);
 }
 
 /* ---- tail -------------------------------------------------------------- */
@@ -158,6 +170,7 @@ tail_record(void *ctx, const struct record *r, uint64_t pos,
 	    .checksum_ok = ok && pos != 0,
 	    .what = "record"};
 
+	record_table_read_clock(tail->tool, r);
 	if (!is_wanted(tail->tool, r) || tail->seen++ < tail->skip ||
 	    tail->count_only)
 		return 0;
@@ -174,6 +187,7 @@ tail_follow(struct tail *tail, struct scan *s, struct errtext *et)
 	int error = 0;
 
 	while (error == 0) {
+		record_table_flush(tail->tool);
 		if (fflush(stdout) != 0)
 			return -EPIPE;
 		(void)nanosleep(&pause, NULL);
@@ -205,6 +219,7 @@ run_tail(struct tool *t)
 	}
 	if (error == 0 && t->follow)
 		error = tail_follow(&tail, &s, &et);
+	record_table_close(t);
 	scan_release(&s);
 	return tool_finish(t, error, &et);
 }
@@ -259,7 +274,7 @@ listing_begin(struct listing *l, const char *file)
 static int
 listing_print(struct listing *l)
 {
-	enum tool_output o = l->tool->output;
+	enum output_format o = l->tool->output;
 
 	if (l->file[0] == '\0')
 		return 0;

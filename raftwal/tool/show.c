@@ -372,6 +372,7 @@ show_record(
 struct line {
 	char *buf;
 	size_t size, len;
+	bool is_terminal;
 };
 
 static void
@@ -383,12 +384,53 @@ line_add(struct line *l, const char *text, size_t len)
 	l->buf[l->len] = '\0';
 }
 
+/* Return the length of the first character if it is printable UTF-8, or 0. */
+static size_t
+printable_len(const uint8_t *p, size_t len)
+{
+	const size_t n = *p >= 0xf0 ? 4 : *p >= 0xe0 ? 3 : 2;
+	json_t *valid;
+
+	if (*p < 0x80)
+		return *p >= ' ' && *p < 127;
+	if (n > len || (*p == 0xc2 && p[1] < 0xa0))
+		return 0;
+	valid = json_stringn((const char *)p, n);
+	if (valid == NULL)
+		return 0;
+	json_decref(valid);
+	return n;
+}
+
+/* Add as many whole characters as fit, and escape all other bytes. */
+static void
+line_escaped(struct line *l, struct mp_span b)
+{
+	const size_t escape_len = strlen("\\xff");
+
+	for (size_t i = 0, n; i < b.len && l->len + escape_len < l->size;
+	     i += n == 0 ? 1 : n) {
+		n = printable_len(b.p + i, b.len - i);
+		if (n == 0)
+			(void)snprintf(
+			    l->buf + l->len, escape_len + 1, "\\x%02x", b.p[i]);
+		memcpy(l->buf + l->len, b.p + i, n);
+		l->len += n == 0 ? escape_len : n;
+		l->buf[l->len] = '\0';
+	}
+}
+
 static void
 line_word(struct line *l, struct mp_span b)
 {
 	char head[WORD_LEN_MAX];
 	size_t n = b.len < sizeof(head) ? b.len : sizeof(head);
 
+	if (l->is_terminal && b.len > 0) {
+		line_add(l, " ", 1);
+		line_escaped(l, b);
+		return;
+	}
 	memcpy(head, b.len == 0 ? (const void *)"" : b.p, n);
 	line_add(l, " ", 1);
 	line_add(l, b.len == 0 ? "''" : head, b.len == 0 ? 2 : n);
@@ -461,43 +503,61 @@ line_config(struct line *l, struct mp_span payload)
 	json_decref(config);
 }
 
-void
-show_op_line(const struct record *r, char *buf, size_t size)
+/* Add the parameters as JSON, for a command such as a transaction. */
+static void
+line_params(struct line *l, struct mp_span params)
 {
-	struct line l = {buf, size, 0};
+	struct mp_cur c = mp_cur_span(params);
+	json_t *j = value_json(&c, SHOW_AUTO);
+	char *text = json_dumps(j, JSON_COMPACT);
+
+	if (text != NULL)
+		line_word(l, mp_span(text, strlen(text)));
+	free(text);
+	json_decref(j);
+}
+
+static void
+line_command(struct line *l, const struct command *cmd)
+{
+	struct mp_cur c = mp_cur_span(cmd->params);
+	struct mp_span b;
+	uint32_t i, n;
+
+	line_add(l, (const char *)cmd->method.p, cmd->method.len);
+	if (mp_read_array(&c, &n) < 0)
+		return;
+	for (i = 0; i < n && mp_read_bytes(&c, &b) == 0; i++)
+		line_word(l, b);
+	if (l->is_terminal && i == 0 && n > 0)
+		line_params(l, cmd->params);
+}
+
+static void
+line_record(struct line *l, const struct record *r)
+{
 	struct command cmd;
 	char text[64];
-	struct mp_cur c;
-	struct mp_span b;
-	uint32_t n;
 	int k = 0;
 
-	buf[0] = '\0';
-	if (r->payload == NULL || size < 2)
-		return;
 	if (r->kind == RECORD_COMMAND && command_read(r, &cmd) == 0) {
-		line_add(&l, (const char *)cmd.method.p, cmd.method.len);
-		c = mp_cur_span(cmd.params);
-		if (mp_read_array(&c, &n) < 0)
-			return;
-		for (uint32_t i = 0; i < n && mp_read_bytes(&c, &b) == 0; i++)
-			line_word(&l, b);
+		line_command(l, &cmd);
 		return;
 	}
 	if (r->kind == RECORD_CONFIG) {
-		line_config(&l, mp_span(r->payload, r->len));
+		line_config(l, mp_span(r->payload, r->len));
 		return;
 	}
 	if ((r->kind == RECORD_START || r->kind == RECORD_RESET) &&
 	    r->len > 16) {
-		line_number(&l, "index ", get_le64(r->payload));
-		line_text(&l, ", ");
-		line_config(&l, mp_span(r->payload + 16, r->len - 16));
+		line_number(l, "index ", get_le64(r->payload));
+		line_text(l, ", ");
+		line_config(l, mp_span(r->payload + 16, r->len - 16));
 		return;
 	}
 	if (r->kind == RECORD_PEER && r->len >= 16) {
-		line_number(&l, "server ", get_le64(r->payload));
-		line_number(&l, ", boot ", get_le64(r->payload + 8));
+		line_number(l, "server ", get_le64(r->payload));
+		line_number(l, ", boot ", get_le64(r->payload + 8));
 		return;
 	}
 	if ((r->len == 8 && r->kind != RECORD_COMMAND) ||
@@ -507,5 +567,30 @@ show_op_line(const struct record *r, char *buf, size_t size)
 		    get_le64(r->payload));
 	else
 		k = snprintf(text, sizeof(text), "%" PRIu32 " bytes", r->len);
-	line_add(&l, text, (size_t)k);
+	line_add(l, text, (size_t)k);
+}
+
+void
+show_op_line(const struct record *r, char *buf, size_t size)
+{
+	struct line l = {buf, size, 0, false};
+
+	buf[0] = '\0';
+	if (r->payload != NULL && size >= 2)
+		line_record(&l, r);
+}
+
+void
+show_op_for_terminal(const struct record *r, char *buf, size_t size)
+{
+	struct line l = {buf, size, 0, true};
+
+	buf[0] = '\0';
+	if (r->kind != RECORD_COMMAND || r->payload == NULL)
+		line_text(&l, show_kind(r));
+	if (r->payload == NULL || r->kind == RECORD_NOOP)
+		return;
+	if (l.len > 0)
+		line_text(&l, ": ");
+	line_record(&l, r);
 }

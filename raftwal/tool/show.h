@@ -40,5 +40,10 @@ json_t *show_record(
     const struct wal_place *, const struct record *, enum show_encoding);
 /* Describe the operation in one short line without control characters. */
 void show_op_line(const struct record *, char *buf, size_t size);
+/*
+ * Do the same for a terminal: begin with the kind of record unless it is a
+ * command, keep UTF-8, and write other bytes like \xff.
+ */
+void show_op_for_terminal(const struct record *, char *buf, size_t size);
 
 #endif

@@ -46,8 +46,8 @@ static const struct program_option options[] = {
 	"old cluster's ID; required for 'recover --write'"},
     {"all", 'a', NULL, "let 'recover' work on all groups of the server"},
     {"progress", 0, "HOW", "format of progress reports: text, json or none"},
-    {"help", 0, NULL, "print this help"},
-    {"version", 0, NULL, "print the version"},
+    {"help", 'h', NULL, "print this help"},
+    {"version", 'V', NULL, "print the version"},
     {0},
 };
 enum {
@@ -76,16 +76,73 @@ enum {
 
 /* ---- usage ------------------------------------------------------------- */
 
-static void
-usage(FILE *f)
+static const struct command_hint hints[] = {
+    {"verify fsck validate scrub", "did you mean 'check'?"},
+    {"stats status info", "did you mean 'stat'?"},
+    {"list segments", "did you mean 'ls'?"},
+    {"cat show print read log decode inspect", "did you mean 'dump'?"},
+    {"follow watch", "did you mean 'tail -f'?"},
+    {"compare cmp", "did you mean 'diff'?"},
+    {"fix", "did you mean 'repair'?"},
+    {"truncate trim prune purge", "did you mean 'compact'?"},
+    {"backup snapshot save", "did you mean 'raftsnap save'?"},
+    {"restore", "did you mean 'raftsnap restore'?"},
+    {0},
+};
+
+static const struct program program = {.name = "raftwal",
+    .usage = "raftwal [-d DIR] [-o FORMAT | -j] COMMAND [OPTIONS] [DIR]",
+    .tables = {{tool_commands, sizeof(*tool_commands)}},
+    .options = options,
+    .hints = hints,
+    .notes = "Unlike in raftctl, '-o fields' prints columns with tabs between "
+	     "them,\nand '-o raw' prints the payloads of the records.\n"};
+
+/* The bit that a command needs for an option.  0: all commands accept it. */
+static const unsigned option_bit[sizeof(options) / sizeof(*options)] = {
+    [FROM] = OPTION_RANGE,
+    [TO] = OPTION_RANGE,
+    [TYPE] = OPTION_RANGE,
+    [GROUP] = OPTION_GROUP,
+    [ENCODING] = OPTION_ENCODING,
+    [FOLLOW] = OPTION_FOLLOW,
+    [LINES] = OPTION_COUNT,
+    [WRITE] = OPTION_WRITE,
+    [FORCE] = OPTION_FORCE,
+    [FROM_PEER] = OPTION_PEER,
+    [SERVER] = OPTION_SERVER,
+    [HISTORY] = OPTION_HISTORY,
+    [PLAN] = OPTION_PLAN,
+    [CONFIRM] = OPTION_PLAN,
+    [ALL] = OPTION_ALL,
+    [PROGRESS] = OPTION_PROGRESS,
+};
+
+static int
+fail_unknown(const struct tool *t, const char *word)
 {
-	fprintf(f, "usage: raftwal [-d DIR] [-o FORMAT | -j] COMMAND [OPTIONS] "
-		   "[DIR]\n\n");
-	for (const struct tool_command *c = tool_commands; c->name != NULL; c++)
-		fprintf(f, "  %-6s%s%s\n        %s\n", c->name,
-		    c->args[0] == '\0' ? "" : " ", c->args, c->help);
-	fputc('\n', f);
-	options_print(f, options);
+	char text[PROGRAM_UNKNOWN_MAX];
+
+	return tool_fail(
+	    t, EX_USAGE, "%s", program_explain_unknown(&program, word, text));
+}
+
+/* Print the help of a command with the options that it accepts, or all help. */
+static int
+print_help(const struct tool *t, const char *name)
+{
+	struct program_option shown[sizeof(options) / sizeof(*options)] = {{0}};
+	const struct tool_command *c = NULL;
+	struct program p = program;
+
+	if (name != NULL && (c = program_find_command(&p, name)) == NULL)
+		return fail_unknown(t, name);
+	for (size_t i = 0, n = 0; options[i].name != NULL; i++)
+		if (c == NULL || (option_bit[i] & ~c->options) == 0)
+			shown[n++] = options[i];
+	p.options = shown;
+	program_print_help(&p, name, NULL);
+	return 0;
 }
 
 static int
@@ -113,20 +170,7 @@ number_read(const char *text, uint64_t max, uint64_t *out)
 	return 0;
 }
 
-static int
-output_read(const char *text, enum tool_output *out)
-{
-	static const char *const name[] = {"text", "json", "raw", "fields"};
-
-	for (unsigned i = 0; i < 4; i++)
-		if (strcmp(text, name[i]) == 0) {
-			*out = (enum tool_output)i;
-			return 0;
-		}
-	return -EINVAL;
-}
-
-static enum tool_output
+static enum output_format
 default_output(void)
 {
 	return isatty(STDOUT_FILENO) ? OUTPUT_TEXT : OUTPUT_JSON;
@@ -167,12 +211,9 @@ stray_option(unsigned stray)
 	return "an option";
 }
 
-/*
- * Process one option, and set its flag (enum tool_option) in *used.  Return 0,
- * or -EINVAL for an invalid value.
- */
+/* Process one option.  Return 0, or -EINVAL for an invalid value. */
 static int
-option_take(struct tool *t, int option, const char *arg, unsigned *used)
+option_take(struct tool *t, int option, const char *arg)
 {
 	uint64_t n;
 	int error = 0;
@@ -180,7 +221,7 @@ option_take(struct tool *t, int option, const char *arg, unsigned *used)
 	switch (option) {
 	case OUTPUT:
 		t->chose_output = true;
-		error = output_read(arg, &t->output);
+		error = output_format_by_name(arg, &t->output);
 		t->json_errors = error == 0 && t->output == OUTPUT_JSON;
 		break;
 	case JSON:
@@ -193,69 +234,53 @@ option_take(struct tool *t, int option, const char *arg, unsigned *used)
 		break;
 	case FROM:
 		error = number_read(arg, UINT64_MAX, &t->from);
-		*used |= OPTION_RANGE;
 		break;
 	case TO:
 		error = number_read(arg, UINT64_MAX, &t->to);
-		*used |= OPTION_RANGE;
 		break;
 	case TYPE:
 		t->type = arg;
-		*used |= OPTION_RANGE;
 		break;
 	case GROUP:
 		error = number_read(arg, UINT32_MAX, &n);
 		t->group = error == 0 ? (uint32_t)n : 0;
 		t->has_group = true;
-		*used |= OPTION_GROUP;
 		break;
 	case ENCODING:
 		error = encoding_read(arg, &t->encoding);
-		*used |= OPTION_ENCODING;
 		break;
 	case FOLLOW:
 		t->follow = true;
-		*used |= OPTION_FOLLOW;
 		break;
 	case LINES:
 		error = number_read(arg, UINT64_MAX, &t->count);
-		*used |= OPTION_COUNT;
 		break;
 	case WRITE:
 		t->write = true;
-		*used |= OPTION_WRITE;
 		break;
 	case FORCE:
 		t->force = true;
-		*used |= OPTION_FORCE;
 		break;
 	case SERVER:
 		t->server = arg;
-		*used |= OPTION_SERVER;
 		break;
 	case HISTORY:
 		t->history = true;
-		*used |= OPTION_HISTORY;
 		break;
 	case FROM_PEER:
 		t->peer = arg;
-		*used |= OPTION_PEER;
 		break;
 	case PROGRESS:
 		error = meter_init(arg);
-		*used |= OPTION_PROGRESS;
 		break;
 	case PLAN:
 		t->plan = arg;
-		*used |= OPTION_PLAN;
 		break;
 	case CONFIRM:
 		t->confirm = arg;
-		*used |= OPTION_PLAN;
 		break;
 	case ALL:
 		t->all = true;
-		*used |= OPTION_ALL;
 		break;
 	default:
 		break;
@@ -277,15 +302,6 @@ type_check(const char *type)
 	return -EINVAL;
 }
 
-static const struct tool_command *
-command_find(const char *name)
-{
-	for (const struct tool_command *c = tool_commands; c->name != NULL; c++)
-		if (strcmp(name, c->name) == 0)
-			return c;
-	return NULL;
-}
-
 /*
  * Read the options, which can be before or after the command.  Return -1 to
  * continue, or the exit status.
@@ -298,21 +314,20 @@ options_read(struct tool *t, int argc, char **argv, unsigned *used)
 
 	while ((i = options_next(options, NULL, true, argc, argv, error)) !=
 	       OPTIONS_END) {
-		if (i == HELP) {
-			usage(stdout);
-			return 0;
-		}
+		if (i == HELP)
+			return print_help(
+			    t, program_named_command(&program, argc, argv));
 		if (i == VERSION) {
 			printf("raftwal (raftkit) %s\n", raftkit_version);
 			return 0;
 		}
 		if (i == OPTIONS_ERROR)
-			return tool_fail(
-			    t, EX_USAGE, "%s (see raftwal --help)", error);
-		if (option_take(t, i, optarg, used) < 0)
+			return tool_fail(t, EX_USAGE, "%s", error);
+		*used |= option_bit[i];
+		if (option_take(t, i, optarg) < 0)
 			return tool_fail(t, EX_USAGE,
-			    "invalid value for --%s: '%s' (see raftwal --help)",
-			    options[i].name, optarg);
+			    "invalid value for --%s: '%s'", options[i].name,
+			    optarg);
 	}
 	return -1;
 }
@@ -360,11 +375,12 @@ operands_read(struct tool *t, int argc, char **argv, unsigned used,
 	const struct tool_command *c;
 
 	if (argc == 0)
-		return tool_fail(
-		    t, EX_USAGE, "no command given (see raftwal --help)");
-	c = command_find(argv[0]);
+		return tool_fail(t, EX_USAGE, "no command given");
+	if (strcmp(argv[0], "help") == 0)
+		return print_help(t, argv[1]);
+	c = program_find_command(&program, argv[0]);
 	if (c == NULL)
-		return fail_usage(t, "unknown command", argv[0]);
+		return fail_unknown(t, argv[0]);
 	if (dirs_read(t, argc - 1, argv + 1, (c->options & DIRS_TWO) != 0) < 0)
 		return EX_USAGE;
 	if ((used & ~c->options) != 0)
@@ -379,7 +395,11 @@ operands_read(struct tool *t, int argc, char **argv, unsigned used,
 		t->output = default_output();
 	}
 	if (type_check(t->type) < 0)
-		return fail_usage(t, "unknown record type", t->type);
+		return tool_fail(t, EX_USAGE,
+		    "unknown record type: '%.40s'; the types are entry, noop, "
+		    "config, level, state, commit, peer, damage, start and "
+		    "reset",
+		    t->type);
 	*out = c;
 	return -1;
 }
@@ -538,13 +558,17 @@ tool_main(int argc, char **argv)
 	(void)signal(SIGPIPE, SIG_IGN);
 	(void)meter_init(NULL);
 	t.output = default_output();
-	if (env != NULL && env[0] != '\0' && output_read(env, &t.output) < 0)
+	if (env != NULL && env[0] != '\0' &&
+	    output_format_by_name(env, &t.output) < 0)
 		return fail_usage(
 		    &t, "invalid output format in RAFT_OUTPUT", env);
 	status = options_read(&t, argc, argv, &used);
 	if (status < 0)
 		status =
 		    operands_read(&t, argc - optind, argv + optind, used, &c);
+	if (status == EX_USAGE && !t.json_errors)
+		program_suggest_help(
+		    &program, program_named_command(&program, argc, argv));
 	if (status >= 0)
 		return status;
 	if (t.dir == NULL)

@@ -7,10 +7,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "raftctl/lib/program/command_table.h"
+#include "raftctl/lib/program/output.h"
 #include "raftwal/file/disk.h"
 #include "raftwal/tool/show.h"
-
-enum tool_output { OUTPUT_TEXT, OUTPUT_JSON, OUTPUT_RAW, OUTPUT_FIELDS };
 
 /* The options that a command accepts, as bits. */
 enum tool_option {
@@ -36,9 +36,10 @@ struct tool {
 	struct disk disk, disk2; /* with the archive of a stream group */
 	struct disk files;	 /* `disk` without that archive */
 	bool is_stream;		 /* `disk` is the directory of a stream group */
-	enum tool_output output;
+	enum output_format output;
 	bool chose_output; /* `output` was set by -o or -j */
 	bool json_errors;
+	struct record_table *table; /* NULL: records are printed one by one */
 	enum show_encoding encoding;
 	uint64_t from, to;
 	uint32_t group;
@@ -56,7 +57,7 @@ struct tool {
 };
 
 struct tool_command {
-	const char *name, *args, *help;
+	COMMAND_TEXTS;
 	unsigned options; /* enum tool_option bits */
 	int (*run)(struct tool *);
 };

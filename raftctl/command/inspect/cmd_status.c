@@ -4,11 +4,11 @@
 #include <err.h>
 #include <stdio.h>
 
-#include "raftctl/cli/fit_terminal.h"
 #include "raftctl/command/inspect/check_links.h"
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/members/query_members.h"
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/program/fit_terminal.h"
 
 static const struct output_column status_columns[] = {
     {"ID", "id"},

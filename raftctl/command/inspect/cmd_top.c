@@ -20,10 +20,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftctl/cli/fit_terminal.h"
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/members/query_members.h"
 #include "raftctl/lib/base/units.h"
+#include "raftctl/lib/program/fit_terminal.h"
 
 #define INTERVAL_MS_DEFAULT 1000
 #define INTERVAL_MS_MIN 100

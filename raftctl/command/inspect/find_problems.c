@@ -11,10 +11,10 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "raftctl/cli/fit_terminal.h"
 #include "raftctl/command/inspect/check_groups.h"
 #include "raftctl/command/inspect/check_links.h"
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/program/fit_terminal.h"
 
 #define ASK_MS_MAX 1000 /* timeout of one request */
 /* time limit for the list of members and the status of all servers */

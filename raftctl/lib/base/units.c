@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stddef.h>
 #include <string.h>
+#include <strings.h>
 
 #define DIGITS "0123456789"
 #define SECOND_NS UINT64_C(1000000000)
@@ -42,7 +43,7 @@ parse_scaled(const char *s, const struct unit *units, size_t count, uint64_t *v)
 	if (parse_digits(s, &n, &end) < 0)
 		return -EINVAL;
 	for (size_t i = 0; i < count; i++) {
-		if (strcmp(end, units[i].name) != 0)
+		if (strcasecmp(end, units[i].name) != 0)
 			continue;
 		if (__builtin_mul_overflow(n, units[i].factor, &n))
 			return -EINVAL;
@@ -149,7 +150,9 @@ units_size(const char *s, uint64_t *v)
 {
 	static const struct unit units[] = {{"", 1}, {"B", 1}, {"K", 1 << 10},
 	    {"M", 1 << 20}, {"G", 1 << 30}, {"T", 1ull << 40}, {"KiB", 1 << 10},
-	    {"MiB", 1 << 20}, {"GiB", 1 << 30}, {"TiB", 1ull << 40}};
+	    {"MiB", 1 << 20}, {"GiB", 1 << 30}, {"TiB", 1ull << 40},
+	    {"KB", 1 << 10}, {"MB", 1 << 20}, {"GB", 1 << 30},
+	    {"TB", 1ull << 40}};
 
 	return parse_scaled(s, units, sizeof(units) / sizeof(units[0]), v);
 }

@@ -4,6 +4,7 @@
 #include "raftctl/lib/program/options.h"
 
 #include <assert.h>
+#include <err.h>
 #include <getopt.h>
 #include <string.h>
 
@@ -87,6 +88,23 @@ options_print(FILE *f, const struct program_option *o)
 	}
 }
 
+bool
+options_is_typo(const char *word, size_t len, const char *name)
+{
+	size_t a = len, b = strlen(name);
+
+	for (; a > 0 && b > 0 && *word == *name; a--, b--) {
+		word++;
+		name++;
+	}
+	while (a > 0 && b > 0 && word[a - 1] == name[b - 1]) {
+		a--;
+		b--;
+	}
+	return (a <= 1 && b <= 1) ||
+	       (a == 2 && b == 2 && word[0] == name[1] && word[1] == name[0]);
+}
+
 /* Return the index of a long option, or t->count if there is no such option. */
 static size_t
 find_long(const struct getopt_tables *t, const char *name)
@@ -162,6 +180,23 @@ find_letter(const struct program_option *o, int letter, int base)
 	return -1;
 }
 
+static void
+describe_unknown_option(const struct getopt_tables *t, const char *option,
+    char error[OPTIONS_ERROR_MAX])
+{
+	const char *name = option + strspn(option, "-");
+
+	for (size_t i = 0; i < t->count; i++)
+		if (options_is_typo(
+			name, strcspn(name, "="), t->longs[i].name)) {
+			(void)snprintf(error, OPTIONS_ERROR_MAX,
+			    "no such option '%s'; did you mean '--%s'?", option,
+			    t->longs[i].name);
+			return;
+		}
+	(void)snprintf(error, OPTIONS_ERROR_MAX, "no such option '%s'", option);
+}
+
 /* Explain why getopt_long() has refused an option. */
 static void
 describe_option_error(const struct getopt_tables *t, int c, const char *option,
@@ -197,8 +232,7 @@ describe_option_error(const struct getopt_tables *t, int c, const char *option,
 		    "option '%s' is ambiguous: --%s or --%s", option, name[0],
 		    name[1]);
 	else
-		(void)snprintf(
-		    error, OPTIONS_ERROR_MAX, "no such option '%s'", option);
+		describe_unknown_option(t, option, error);
 }
 
 int
@@ -207,13 +241,13 @@ options_next(const struct program_option *own,
     char *error)
 {
 	struct getopt_tables t = {0};
+	char text[OPTIONS_ERROR_MAX];
 	int c;
 
 	/* '+': options come before operands; ':': getopt prints no errors */
 	if (!anywhere)
 		t.shorts[t.letters++] = '+';
-	if (error != NULL)
-		t.shorts[t.letters++] = ':';
+	t.shorts[t.letters++] = ':';
 	add_options(&t, own, OWN_BASE);
 	add_options(&t, common, COMMON_BASE);
 	hide_newer_options(&t, peek_option(argc, argv));
@@ -221,8 +255,10 @@ options_next(const struct program_option *own,
 	if (c == -1)
 		return OPTIONS_END;
 	if (c == ':' || c == '?') {
-		if (error != NULL)
-			describe_option_error(&t, c, argv[optind - 1], error);
+		describe_option_error(
+		    &t, c, argv[optind - 1], error != NULL ? error : text);
+		if (error == NULL)
+			warnx("%s", text);
 		return OPTIONS_ERROR;
 	}
 	if (c < OWN_BASE) {

@@ -27,6 +27,11 @@ struct program_option {
 };
 
 void options_print(FILE *, const struct program_option *);
+/*
+ * Return true if the `len` bytes of `word` are `name` with at most one typo: a
+ * wrong, missing or extra letter, or two swapped letters.
+ */
+bool options_is_typo(const char *word, size_t len, const char *name);
 
 /*
  * Read the next option, and store its value in optarg.  Return the index of the
@@ -38,7 +43,7 @@ void options_print(FILE *, const struct program_option *);
  * missing; in this case, `error` contains a message without a newline.
  *
  * If `anywhere` is true, accept options after operands, too.  If `error` is
- * NULL, getopt_long(3) prints the message.
+ * NULL, print the message with warnx(3).
  */
 enum { OPTIONS_END = -1, OPTIONS_ERROR = -2, OPTIONS_COMMON = 256 };
 int options_next(const struct program_option *own,

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 #include <wchar.h>
 
@@ -504,10 +505,29 @@ print_cell(const char *text, size_t width, bool first, bool last)
 		output_text(" ");
 }
 
+/* Shorten a text that is wider than `width`, and end it with dots. */
+static void
+cut_cell(char *text, size_t width)
+{
+	static const char dots[] = "...";
+	size_t len = strlen(text);
+
+	if (width < sizeof(dots) || len < sizeof(dots) ||
+	    width_of(text) <= width)
+		return;
+	len -= strlen(dots);
+	do {
+		while (len > 0 && (text[len] & 0xc0) == 0x80)
+			len--;
+		memcpy(text + len, dots, sizeof(dots));
+	} while (width_of(text) > width && len-- > 0);
+}
+
 /* The columns to print, in this order. */
 struct shown {
 	const struct output_column *column[OUTPUT_COLUMNS_MAX];
 	size_t width[OUTPUT_COLUMNS_MAX], count;
+	size_t last_width_max; /* 0: no limit */
 };
 
 /* Print one line of a table, or the titles if row is NULL. */
@@ -522,6 +542,8 @@ print_row(enum output_format format, const struct shown *s, json_t *row)
 		    row == NULL
 			? NULL
 			: cell_text(find_cell(row, s->column[i]->path), format);
+		if (cell != NULL && i + 1 == s->count)
+			cut_cell(cell, s->last_width_max);
 		text = cell != NULL  ? cell
 		       : row == NULL ? s->column[i]->title
 				     : "?";
@@ -565,9 +587,8 @@ show_columns(struct shown *s, struct output_table *t, bool errors)
 	return has_new;
 }
 
-/* Print the rows of a text table that were kept, and release them. */
-static void
-print_kept_rows(struct output_table *t)
+void
+output_print_rows(struct output_table *t)
 {
 	struct shown s = {.count = 0};
 	bool has_new = show_columns(&s, t, false);
@@ -575,6 +596,9 @@ print_kept_rows(struct output_table *t)
 	size_t i;
 
 	has_new |= show_columns(&s, t, true);
+	s.last_width_max = t->line_width;
+	for (i = 0; i + 1 < s.count; i++)
+		s.last_width_max -= MIN(s.last_width_max, s.width[i] + 2);
 	if (has_new)
 		print_row(OUTPUT_TEXT, &s, NULL);
 	json_array_foreach(t->rows, i, row) print_row(OUTPUT_TEXT, &s, row);
@@ -597,7 +621,7 @@ keep_row(struct output_table *t, json_t *record)
 	}
 	(void)json_array_append_new(t->rows, row);
 	if (json_array_size(t->rows) == OUTPUT_ROWS_MAX)
-		print_kept_rows(t);
+		output_print_rows(t);
 }
 
 static void
@@ -656,7 +680,7 @@ void
 output_end(struct output_table *t)
 {
 	if (t->format == OUTPUT_TEXT)
-		print_kept_rows(t);
+		output_print_rows(t);
 	json_decref(t->rows);
 }
 

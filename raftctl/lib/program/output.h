@@ -81,6 +81,8 @@ struct output_table {
 	bool any;
 	/* width of each column in the printed rows; 0: not shown */
 	size_t width[OUTPUT_COLUMNS_MAX];
+	/* unless 0, text output cuts the last column to fit this line width */
+	size_t line_width;
 };
 
 /*
@@ -96,6 +98,8 @@ void output_begin(
 void output_record(struct output_table *, json_t *);
 /* Return the width that the unprinted rows have in text output. */
 size_t output_width(const struct output_table *);
+/* Print the rows of a text table that were kept.  More rows can follow. */
+void output_print_rows(struct output_table *);
 void output_end(struct output_table *);
 void output_drop(struct output_table *); /* discard the unprinted rows */
 

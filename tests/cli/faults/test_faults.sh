@@ -29,6 +29,10 @@ if script -qec 'test -t 1' /dev/null >/dev/null; then
 	like "list prints a table to a terminal" \
 	    "$(script -qec 'faults list' /dev/null |
 	    tr '\n' ' ')" 'ID *FAULT * pause *SIGSTOP *2*'
+	shown=$(script -qec 'faults list' /dev/null | awk 'NR == 2 { print $1 }')
+	must_fail "remove refuses the ID in this table" 64 faults remove "$shown"
+	like "it names the command that ends a fault" "$(cat "$T/err")" \
+	    "*'faults heal $shown'*"
 	like "list -j prints JSON to a terminal" \
 	    "$(script -qec 'faults list -j' /dev/null)" '{"id":*'
 	like "probe prints a table of available faults to a terminal" \
@@ -42,6 +46,10 @@ ok "resume succeeds" faults resume 2
 is "resume continues the paused server" "$(state 2)" running
 ok "no fault is active after resume" faults list
 must_fail "resume of a running server exits with 1" 1 faults resume 2
+
+id=$(faults pause 2 | jq -r .id)
+ok "heal accepts an ID as the table shows it" faults heal "f$id"
+ok "that fault has ended" faults list
 
 ok "kill succeeds" faults kill 3
 is "kill ends the server" "$(state 3)" dead

@@ -18,7 +18,11 @@ is "add prints the id of the new server" \
 ok "the new server gets a vote" wait_for 20 have "1 2 3 4 "
 ok "heal of an add succeeds" faults heal
 ok "heal removes the added server" wait_for 20 have "1 2 3 "
+# The next fault has the ID 2, like the server.
+faults cpu 1 100% >/dev/null
 ok "remove succeeds" faults remove 2
+like "remove warns that a fault has the same ID" "$(cat "$T/tap.err")" \
+    "*deletes server 2; 'faults heal 2'*"
 ok "remove leaves the other two servers" wait_for 20 have "1 3 "
 must_fail "pause of a removed server exits with 75" 75 faults pause 2
 ok "heal of a remove succeeds" faults heal

@@ -209,4 +209,39 @@ is "dump -o fields prints the voters and learners" \
 like "dump -o fields prints the id and boot number of a peer" \
     "$(configs peer)" '*server 2, boot 1*'
 
+# ---- the table on a terminal ------------------------------------------------
+
+on_terminal() { # COMMAND
+	script -qec "stty cols 80; raftwal $1 \"\$RAFT_LAB/1\"" /dev/null \
+	    </dev/null | tr -d '\r' >"$T/table"
+}
+row() { grep -F -e "$1" "$T/table"; }
+if script -qec 'test -t 1' /dev/null >/dev/null; then
+	export RAFT_TIMEOUT=20s
+	raftctl put early 1
+	for i in 1 2; do
+		raftctl put "$(printf 'x\377\033')" $i
+		raftctl compact >/dev/null
+	done
+	raftctl put größe 1
+	raftctl put long "$(seq 100 | xargs)"
+	for command in dump tail; do
+		on_terminal $command
+		like "$command shows time, operation and key" "$(row größe)" \
+		    '* ??:??:??  *put größe 1'
+		like "$command cuts a long operation" "$(row long)" '*long 1 2*...'
+		is "$command fits into 80 columns" \
+		    "$(LC_ALL=C grep -E '.{81}' "$T/table")" ""
+	done
+	on_terminal dump
+	like "dump escapes other bytes" "$(row 'put x')" '*put x\\xff\\x1b 2'
+	like "dump calls an entry compacted" "$(row early)" '* compacted *'
+	is "dump calls no live entry compacted" \
+	    "$(row größe | grep -c compacted)" 0
+else
+	skip "dump prints a table to a terminal" "no terminal to be had"
+fi
+like "dump -o text keeps its columns in a pipe" \
+    "$(raftwal dump -o text "$RAFT_LAB/1" | head -n 1)" 'FILE *OFFSET *OPERATION'
+
 end

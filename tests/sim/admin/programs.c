@@ -54,7 +54,7 @@ struct text {
 	size_t len;
 };
 
-struct program {
+struct running_program {
 	struct admin *admin;
 	struct sockets sockets;
 	struct prng prng;
@@ -63,7 +63,8 @@ struct program {
 	int child_status;
 };
 
-static struct program *running; /* NULL while the simulator has control */
+static struct running_program
+    *running; /* NULL while the simulator has control */
 static struct text output, errors;
 static bool was_interrupted;
 
@@ -71,9 +72,9 @@ static bool was_interrupted;
 
 /* Give control to the program, or with NULL to the simulator. */
 static void
-switch_to(struct program *to)
+switch_to(struct running_program *to)
 {
-	struct program *p = to != NULL ? to : running;
+	struct running_program *p = to != NULL ? to : running;
 	FILE *out = stdout, *error = stderr;
 
 	stdout = p->other_out;
@@ -92,7 +93,7 @@ now_ns(void)
 static void
 read_requests(void)
 {
-	struct program *p = running;
+	struct running_program *p = running;
 
 	switch_to(NULL);
 	sockets_read(&p->sockets);
@@ -103,7 +104,7 @@ read_requests(void)
 static void
 wait_for_response(uint64_t until_ns)
 {
-	struct program *p = running;
+	struct running_program *p = running;
 	const uint64_t left_ns = until_ns - now_ns();
 
 	/* A killed program runs to its end unnoticed, to free its memory. */
@@ -322,7 +323,7 @@ open_repaired(char **argv, int argc, struct disk *disk)
 
 /* Call main(), and check that a repair hides no record. */
 static int
-call_checked(struct program *p, char **argv, int argc)
+call_checked(struct running_program *p, char **argv, int argc)
 {
 	struct readable before;
 	struct disk disk;
@@ -349,7 +350,8 @@ call_checked(struct program *p, char **argv, int argc)
 static int
 run_line(struct admin *a, char *line, uint64_t requests)
 {
-	struct program p = {.admin = a, .sockets.requests_left = requests};
+	struct running_program p = {
+	    .admin = a, .sockets.requests_left = requests};
 	char *argv[WORDS_MAX + 1] = {NULL}, *rest;
 	int argc = 0, status;
 

@@ -270,7 +270,11 @@ START_TEST(test_sizes_and_numbers_are_parsed)
 	ck_assert_uint_eq(v, 2ull << 40);
 	ck_assert_int_eq(units_size("12", &v), 0);
 	ck_assert_uint_eq(v, 12);
-	ck_assert_int_eq(units_size("12k", &v), -EINVAL);
+	ck_assert_int_eq(units_size("12k", &v), 0);
+	ck_assert_uint_eq(v, 12 << 10);
+	ck_assert_int_eq(units_size("2GB", &v), 0);
+	ck_assert_uint_eq(v, UINT64_C(2) << 30);
+	ck_assert_int_eq(units_size("12kbit", &v), -EINVAL);
 	ck_assert_int_eq(units_u64("18446744073709551615", &v), 0);
 	ck_assert_uint_eq(v, UINT64_MAX);
 	ck_assert_int_eq(units_u64("18446744073709551616", &v), -EINVAL);

@@ -171,7 +171,7 @@ static const struct {
     {"value-max", "1B", 0},
     {"value-max", "65M", -EINVAL},
     {"value-max", "1048576", 0},
-    {"value-max", "64k", -EINVAL},
+    {"value-max", "64kbit", -EINVAL},
     {"value-max", "64MiB", 0},
     {"value-max", "65MiB", -EINVAL},
     {"insecure", "Yes", 0},

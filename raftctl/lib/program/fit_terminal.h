@@ -1,8 +1,8 @@
 /*
  * fit_terminal.h - fit text and tables of servers into the terminal's width.
  */
-#ifndef RAFTCTL_CLI_FIT_TERMINAL_H
-#define RAFTCTL_CLI_FIT_TERMINAL_H
+#ifndef RAFTCTL_LIB_PROGRAM_FIT_TERMINAL_H
+#define RAFTCTL_LIB_PROGRAM_FIT_TERMINAL_H
 
 #include "raftctl/lib/program/output.h"
 

@@ -1,7 +1,7 @@
 /*
  * fit_terminal.c - fit text and tables of servers into the terminal's width.
  */
-#include "raftctl/cli/fit_terminal.h"
+#include "raftctl/lib/program/fit_terminal.h"
 
 #include <assert.h>
 #include <stdio.h>
