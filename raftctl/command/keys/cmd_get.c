@@ -220,11 +220,14 @@ cmd_get(struct cli *cli, int argc, char **argv)
 	}
 	if (option == CLI_EXIT)
 		return cli->status;
-	if (argc - optind == 2 && a.show_record && a.rev == 0 &&
-	    units_u64(argv[optind], &a.rev) == 0)
-		return cli_usage(cli,
-		    "--rev requires '=' before the revision: use --rev=%s",
-		    argv[optind]);
+	/* The number is the last operand in `get KEY --rev 2`. */
+	if (argc - optind == 2 && a.show_record && a.rev == 0)
+		for (int i = optind; i < argc; i++)
+			if (units_u64(argv[i], &a.rev) == 0)
+				return cli_usage(cli,
+				    "--rev requires '=' before the revision: "
+				    "use --rev=%s",
+				    argv[i]);
 	if (argc - optind != 1)
 		return cli_usage(cli, a.prefix
 					  ? "'get --prefix' takes one prefix"

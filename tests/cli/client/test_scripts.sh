@@ -132,6 +132,7 @@ said "before the command to run" lock --shared -t5s x true
 ok "lock accepts --endpoints" env RAFT_ENDPOINTS="unix:$T/none" \
     raftctl lock --endpoints "$RAFT_ENDPOINTS" -s x -- true
 said "--rev=3" get --rev 3 k
+said "--rev=3" get k --rev 3
 said "option '--json' takes no argument" get --json=1 k
 said "option '--re' is ambiguous: --read or --rev" get --re k
 said "no such option '--none'" get --none k
