@@ -405,9 +405,14 @@ conf_parse_options(struct conf *c, int argc, char **argv, struct errtext *et)
 			return -EINVAL;
 	if (i == OPTIONS_ERROR)
 		return errtext(et, -EINVAL, "%s", error);
+	if (optind < argc && strcmp(argv[optind], "help") == 0)
+		return conf_set(c, "help", "yes", CONF_FLAG, et);
 	if (optind < argc)
-		return errtext(
-		    et, -EINVAL, "unexpected argument '%.64s'", argv[optind]);
+		return errtext(et, -EINVAL,
+		    "unexpected argument '%.64s': raftd takes only options, "
+		    "and "
+		    "raftctl has the commands",
+		    argv[optind]);
 	return 0;
 }
 
