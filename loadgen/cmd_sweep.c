@@ -319,7 +319,8 @@ run_steps(struct sweep *s, bool as_text)
 		print_head(s);
 	for (unsigned i = 0; i < s->count && status == 0 && stop == 0; i++) {
 		const struct measure m = {.opt = &s->run[i], .stop = &stop};
-		double at = strtod(s->step[i], NULL);
+		double at = strcmp(s->over, "rate") == 0 ? s->run[i].rate
+							 : s->run[i].clients;
 
 		/* Store the keys only before the first step. */
 		s->run[i].load = s->run[i].load && i == 0;

@@ -158,6 +158,15 @@ parse_integer(const char *text, uint64_t *v, const char **rest)
 	return errno != 0 ? -EINVAL : 0;
 }
 
+/* Return the factor of the text after a count or a rate, or 0 if invalid. */
+static uint64_t
+parse_factor(const char *unit)
+{
+	if (strcmp(unit, "k") == 0 || strcmp(unit, "K") == 0)
+		return 1000;
+	return strcmp(unit, "M") == 0 ? 1000000 : unit[0] == '\0';
+}
+
 static int
 parse_count(const char *name, const char *arg, uint64_t min, uint64_t max,
     uint64_t *out)
@@ -165,7 +174,8 @@ parse_count(const char *name, const char *arg, uint64_t min, uint64_t max,
 	const char *rest;
 	uint64_t v;
 
-	if (parse_integer(arg, &v, &rest) < 0 || *rest != '\0')
+	if (parse_integer(arg, &v, &rest) < 0 || parse_factor(rest) == 0 ||
+	    __builtin_mul_overflow(v, parse_factor(rest), &v))
 		return option_error(name, arg, "a number");
 	if (v < min || v > max) {
 		fprintf(stderr,
@@ -204,19 +214,10 @@ parse_duration(const char *name, const char *arg, uint64_t *ms)
 static int
 parse_value_size(const char *name, const char *arg, uint32_t max, uint32_t *out)
 {
-	static const char units[] = "KMG";
-	const char *rest, *unit;
 	uint64_t v;
 
-	if (parse_integer(arg, &v, &rest) < 0)
+	if (units_size(arg, &v) < 0)
 		return option_error(name, arg, "a size such as 256 or 4K");
-	if (*rest != '\0') {
-		unit = strchr(units, *rest);
-		if (unit == NULL || rest[1] != '\0' || v > max)
-			return option_error(
-			    name, arg, "a size such as 256 or 4K");
-		v <<= 10 * (unit - units + 1);
-	}
 	if (v > max) {
 		fprintf(stderr,
 		    "loadgen: --%s must be at most %u bytes, not '%s'\n", name,
@@ -250,8 +251,8 @@ parse_rate(const char *arg, double *rate)
 
 	errno = 0;
 	*rate = strtod(arg, &end);
-	if (errno != 0 || end == arg || *end != '\0' || !(*rate > 0) ||
-	    *rate > 1e9)
+	*rate *= (double)parse_factor(end);
+	if (errno != 0 || end == arg || !(*rate > 0) || *rate > 1e9)
 		return option_error(
 		    "rate", arg, "a number of operations per second");
 	return -1;
@@ -561,10 +562,8 @@ run_options_parse(int argc, char **argv, struct run_options *o)
 	optind = 0; /* reset getopt, because an earlier call may have used it */
 	while ((c = options_next(run_options, NULL, true, argc, argv, NULL)) !=
 	       OPTIONS_END) {
-		if (c == OPTIONS_ERROR) {
-			run_usage(stderr);
+		if (c == OPTIONS_ERROR)
 			return EX_USAGE;
-		}
 		r = set_run_option(c, run_options[c].name, optarg, o);
 		if (r >= 0)
 			return r;
