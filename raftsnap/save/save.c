@@ -18,13 +18,13 @@
 #include "raftsnap/bucket/s3.h"
 #include "raftsnap/bucket/s3_upload.h"
 #include "raftsnap/io/backup_groups.h"
-#include "raftsnap/io/group_directory.h"
 #include "raftsnap/io/output.h"
 #include "raftsnap/io/read_source.h"
 #include "raftsnap/io/server_snapshot.h"
 #include "raftsnap/save/save_groups.h"
 #include "raftsnap/state/open_snapshot.h"
 #include "raftsnap/state/stream_backup.h"
+#include "raftwal/open/data_directory.h"
 
 #define TMP_SUFFIX ".tmp"
 
@@ -210,7 +210,7 @@ warn_of_other_groups(const struct tool_input *in, const char *source)
 {
 	const int has_others = in->remote != NULL
 				   ? download_has_others(in->remote)
-				   : groups_exist(source);
+				   : data_directory_has_groups(source);
 
 	if (has_others > 0)
 		fprintf(stderr,

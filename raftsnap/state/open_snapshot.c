@@ -19,56 +19,23 @@
 #include "raftsnap/bucket/s3.h"
 #include "raftsnap/bucket/s3_download.h"
 #include "raftsnap/io/backup_groups.h"
-#include "raftsnap/io/group_directory.h"
 #include "raftsnap/io/output.h"
 #include "raftsnap/io/read_source.h"
 #include "raftsnap/io/server_snapshot.h"
 #include "raftsnap/state/earlier_state.h"
 #include "raftsnap/state/state.h"
 #include "raftwal/directory/identity.h"
-#include "raftwal/log/wal.h"
+#include "raftwal/open/data_directory.h"
 
-#define GROUP_DEFAULT 1 /* group to assume if a directory has no data */
 #define LISTINGS_MAX 10 /* attempts to find a snapshot that still exists */
 
-static int
-set_group_of_name(void *group, const char *name)
-{
-	struct snap_file f;
-
-	if (snap_name(name, &f))
-		*(uint32_t *)group = f.group;
-	return 0;
-}
-
-/*
- * Store the record's group number in *group.  Return 1, so that the caller
- * stops after the first log record.
- */
-static int
-set_group_of_record(const struct record *r, void *group)
-{
-	*(uint32_t *)group = r->group;
-	return 1;
-}
-
-/*
- * Return the number of the Raft group whose data is in this directory.  Each
- * directory holds only one group, see raftkit-groups(7).
- */
+/* Assume group 1 if a directory has no data. */
 static uint32_t
 group_of(struct disk *disk)
 {
-	const struct wal_options opt = {.read_only = true};
-	struct wal_report report;
-	struct wal *wal = NULL;
-	uint32_t group = 0;
+	const uint32_t group = data_directory_group(disk);
 
-	(void)disk->ops->list(disk->ctx, "snap", set_group_of_name, &group);
-	if (group == 0 && wal_open(disk, &opt, set_group_of_record, &group,
-			      &wal, &report, NULL) == 0)
-		wal_close(wal);
-	return group != 0 ? group : GROUP_DEFAULT;
+	return group != 0 ? group : 1;
 }
 
 /*
@@ -151,18 +118,6 @@ open_error_status(int error)
 	return error == -ENOENT || error == -ENOTDIR || error == -EACCES
 		   ? TOOL_INPUT
 		   : TOOL_IO;
-}
-
-static int
-open_disk(const char *dir, struct disk *disk)
-{
-	struct errtext et = {""};
-	int error = disk_real_open(dir, false, false, disk, &et);
-
-	if (error == 0)
-		return TOOL_OK;
-	fprintf(stderr, "raftsnap: %s\n", et.text);
-	return open_error_status(error);
 }
 
 /* Return 0 or -errno, like open_newest_listed(). */
@@ -336,17 +291,18 @@ is_dir(const char *name)
 static int
 open_dir(struct tool_input *in, const char *dir, bool at_moment)
 {
-	char path[4096];
-	struct disk disk;
-	int status = groups_dir(dir, path, sizeof(path));
+	struct data_directory d;
+	struct errtext et = {""};
+	int status,
+	    error = data_directory_open(dir, snaptool.group, false, &d, &et);
 
-	if (status == TOOL_OK)
-		status = open_disk(path, &disk);
-	if (status != TOOL_OK)
-		return status;
-	status = at_moment ? open_moment(in, &disk, path, &snaptool.at)
-			   : open_current(in, &disk, path);
-	disk_real_close(&disk);
+	if (error < 0) {
+		fprintf(stderr, "raftsnap: %s\n", et.text);
+		return open_error_status(error);
+	}
+	status = at_moment ? open_moment(in, &d.disk, d.path, &snaptool.at)
+			   : open_current(in, &d.disk, d.path);
+	data_directory_close(&d);
 	return status;
 }
 

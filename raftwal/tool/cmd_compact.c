@@ -17,12 +17,12 @@
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/program_files.h"
 #include "raftwal/directory/identity.h"
+#include "raftwal/open/data_directory.h"
 #include "raftwal/repair/compact.h"
 #include "raftwal/tool/print.h"
 #include "raftwal/tool/remote.h"
 #include "raftwal/tool/waltool.h"
 
-#define GROUP_DEFAULT 1
 #define SNAPS_MAX 64
 
 struct snap_name {
@@ -110,7 +110,7 @@ print_result(const struct tool *t, uint32_t group, const struct snap_name *s,
 static int
 compact_dir(struct tool *t)
 {
-	struct snaps s = {.group = t->has_group ? t->group : GROUP_DEFAULT};
+	struct snaps s = {.group = data_directory_group(&t->disk)};
 	struct wal_options opt = {0};
 	struct compact_snapshot snapshot;
 	struct compact_result result;
@@ -158,12 +158,9 @@ compact_server(struct tool *t)
 	struct mp_span result;
 	struct mp_cur cur;
 	struct errtext et = {""};
-	char group[16];
 	int status = EX_UNAVAILABLE, error;
 
-	(void)snprintf(group, sizeof(group), "%" PRIu32, t->group);
-	error =
-	    remote_open(t->server, t->has_group ? group : NULL, &server, &et);
+	error = remote_open(t->server, t->group, &server, &et);
 	if (error != 0)
 		return tool_fail(t, error, "'%s': %s", t->server, et.text);
 	error = remote_compact(server, &result, &status, &et);

@@ -248,8 +248,7 @@ diff_groups(struct tool *t, struct side side[2], int log, struct summary *sum)
 		has[log] = &facts->group[i];
 		has[1 - log] = directory_info_group(
 		    &side[1 - log].facts, has[log]->log.group);
-		if ((log == 0 || has[0] == NULL) &&
-		    (!t->has_group || has[log]->log.group == t->group))
+		if (log == 0 || has[0] == NULL)
 			error = diff_group(t, side, has, sum);
 	}
 	return error;
@@ -261,11 +260,9 @@ warn_skipped(const struct tool *t, const struct side *s)
 {
 	const struct facts *f = &s->facts;
 
-	if (!t->has_group)
-		skipped_warn_groups(t, s->dir);
+	skipped_warn_groups(t, s->dir);
 	for (size_t i = 0; i < f->count; i++)
-		if (!t->has_group || f->group[i].log.group == t->group)
-			skipped_warn_entries(t, s->dir, f, &f->group[i].log);
+		skipped_warn_entries(t, s->dir, f, &f->group[i].log);
 }
 
 int
@@ -293,8 +290,8 @@ run_diff(struct tool *t)
 	if (error != 0 && error != -EPIPE)
 		return tool_finish(t, error, &et);
 	if (sum.groups == 0)
-		return tool_fail(t, EX_NOINPUT,
-		    "nothing was compared: neither log contains the group");
+		return tool_fail(
+		    t, EX_NOINPUT, "nothing was compared: both logs are empty");
 	if (sum.is_unknown)
 		return tool_fail(t, UNKNOWN,
 		    "nothing was compared: the logs have no common entries");

@@ -116,7 +116,6 @@ static bool
 is_wanted(const struct tool *t, const struct record *r)
 {
 	return record_is_entry(r->kind) &&
-	       (!t->has_group || r->group == t->group) &&
 	       (t->type == NULL || strcmp(t->type, show_kind(r)) == 0) &&
 	       r->index >= t->from && r->index <= t->to;
 }
@@ -395,8 +394,6 @@ check_complete(const struct export *e, struct errtext *et)
 	for (size_t i = 0; i < e->facts.count; i++) {
 		const struct wal_group *g = &e->facts.group[i].log;
 
-		if (t->has_group && g->group != t->group)
-			continue;
 		skipped_warn_entries(t, t->dir, &e->facts, g);
 		if (g->damaged && t->to > g->last)
 			error =

@@ -470,6 +470,9 @@ run_recover(struct tool *t)
 
 	if (t->plan == NULL)
 		return tool_fail(t, EX_USAGE, "option --plan is required");
+	if (t->all && t->group != NULL)
+		return tool_fail(
+		    t, EX_USAGE, "--all and --group cannot be combined");
 	error = text_load(t->plan, RECOVER_PLAN_LEN_MAX, &text, &len, &et);
 	if (error < 0)
 		return tool_fail(t,

@@ -11,7 +11,7 @@
 
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftwal/directory/identity.h"
-#include "raftwal/repair/directory_info.h"
+#include "raftwal/open/data_directory.h"
 #include "raftwal/repair/repair.h"
 #include "raftwal/tool/check_directory.h"
 #include "raftwal/tool/offline.h"
@@ -232,42 +232,45 @@ check_cluster(struct tool *t, const struct source *from)
 	return 0;
 }
 
-/* Connect to the peer's replica of the group that is being repaired. */
+/*
+ * Open the peer's replica of the group that is being repaired.  Return an exit
+ * status.
+ */
 static int
-open_remote(struct tool *t, struct remote **remote, struct errtext *et)
+open_peer(struct tool *t, struct source *from)
 {
-	char group[16] = "";
-	struct facts f;
+	const uint32_t own = data_directory_group(&t->files);
+	/* If no file and no option shows the group, the peer's directory or
+	 * RAFT_GROUP selects it. */
+	const char *group = t->group;
+	struct errtext et = {""};
+	char number[16];
+	struct stat st;
+	int status;
 
-	/* Without a readable log, RAFT_GROUP names the group. */
-	if (directory_info_read(&t->files, &f, NULL) == 0) {
-		if (f.count == 1)
-			(void)snprintf(group, sizeof(group), "%" PRIu32,
-			    f.group[0].log.group);
-		directory_info_release(&f);
+	if (own != 0) {
+		(void)snprintf(number, sizeof(number), "%" PRIu32, own);
+		group = number;
 	}
-	return remote_open(
-	    t->peer, group[0] != '\0' ? group : NULL, remote, et);
+	if (stat(t->peer, &st) == 0 && S_ISDIR(st.st_mode)) {
+		const int error =
+		    offline_open(t->peer, group, &from->offline, &et);
+
+		status = error < 0 ? tool_status(error) : 0;
+	} else {
+		status = remote_open(t->peer, group, &from->remote, &et);
+	}
+	if (status != 0)
+		return tool_fail(t, status, "'%s': %s", t->peer, et.text);
+	return check_cluster(t, from);
 }
 
 int
 run_repair(struct tool *t)
 {
 	struct source from = {NULL, NULL};
-	struct errtext et = {""};
-	struct stat st;
-	int status = 0, error;
+	int status = t->peer != NULL ? open_peer(t, &from) : 0;
 
-	if (t->peer != NULL && stat(t->peer, &st) == 0 && S_ISDIR(st.st_mode)) {
-		error = offline_open(t->peer, &from.offline, &et);
-		status = error < 0 ? tool_status(error) : 0;
-	} else if (t->peer != NULL) {
-		status = open_remote(t, &from.remote, &et);
-	}
-	if (status != 0)
-		return tool_fail(t, status, "'%s': %s", t->peer, et.text);
-	if (t->peer != NULL)
-		status = check_cluster(t, &from);
 	if (status == 0)
 		status = repair_log(t, &from);
 	remote_close(from.remote);

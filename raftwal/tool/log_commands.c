@@ -118,8 +118,6 @@ print_record(
 static bool
 is_wanted(const struct tool *t, const struct record *r)
 {
-	if (t->has_group && r->group != t->group)
-		return false;
 	if (t->type != NULL && strcmp(t->type, show_kind(r)) != 0)
 		return false;
 	if (t->from == 0 && t->to == UINT64_MAX)
@@ -672,11 +670,11 @@ const struct tool_command tool_commands[] = {
 	run_stat},
     {"dump", "[--from INDEX] [--to INDEX] [-t TYPE] [-g GROUP] [DIR]",
 	"print the records of the log in decoded form",
-	OPTION_RANGE | OPTION_GROUP | OPTION_ENCODING | OPTION_RAW, run_dump},
+	OPTION_RANGE | OPTION_ENCODING | OPTION_RAW, run_dump},
     {"tail", "[-f] [-n COUNT] [-t TYPE] [-g GROUP] [DIR]",
 	"print the last records; with -f, keep printing new records",
-	OPTION_RANGE | OPTION_GROUP | OPTION_ENCODING | OPTION_RAW |
-	    OPTION_FOLLOW | OPTION_COUNT,
+	OPTION_RANGE | OPTION_ENCODING | OPTION_RAW | OPTION_FOLLOW |
+	    OPTION_COUNT,
 	run_tail},
     {"check", "[--progress HOW] [DIR]",
 	"check one group; exit with 0 if intact, 4 if damaged, 8 if unreadable",
@@ -684,16 +682,14 @@ const struct tool_command tool_commands[] = {
     {"diff", "[-g GROUP] [--progress HOW] DIR1 DIR2",
 	"find the first difference between two logs; exit with 1 if they "
 	"differ",
-	DIRS_TWO | OPTION_GROUP | OPTION_ENCODING | OPTION_PROGRESS, run_diff},
+	DIRS_TWO | OPTION_ENCODING | OPTION_PROGRESS, run_diff},
     {"export",
 	"[--history] [--from INDEX] [--to INDEX] [-t TYPE] [-g GROUP] [DIR]",
 	"print the logged operations as JSON, or as input for 'loadgen check'",
-	OPTION_RANGE | OPTION_GROUP | OPTION_ENCODING | OPTION_HISTORY,
-	run_export},
+	OPTION_RANGE | OPTION_ENCODING | OPTION_HISTORY, run_export},
     {"compact", "[--progress HOW] [-g GROUP] [--write] [DIR] | -s ADDR",
 	"delete the log entries that the newest snapshot covers",
-	OPTION_WRITE | OPTION_GROUP | OPTION_SERVER | OPTION_PROGRESS,
-	run_compact},
+	OPTION_WRITE | OPTION_SERVER | OPTION_PROGRESS, run_compact},
     {"repair", "[--write] [--force] [--from-peer ADDR] [--progress HOW] [DIR]",
 	"repair a damaged log, but only where checksums can verify the result",
 	OPTION_WRITE | OPTION_FORCE | OPTION_PEER | OPTION_PROGRESS,

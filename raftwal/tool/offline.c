@@ -8,6 +8,7 @@
 
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/archive/stream_log.h"
+#include "raftwal/open/data_directory.h"
 #include "raftwal/repair/directory_info.h"
 #include "raftwal/tool/print.h"
 #include "raftwal/tool/stream_replica.h"
@@ -15,7 +16,7 @@
 #define READ_LEN (1u << 20)
 
 struct offline {
-	struct disk disk;
+	struct data_directory dir;
 	struct archive_view archive; /* includes the archived segments */
 	struct disk view;
 	struct facts facts;
@@ -30,15 +31,16 @@ struct offline {
 static int
 open_old_entries(struct offline *o, struct errtext *et)
 {
-	int error = stream_replica_read(&o->disk, &o->replica, et);
+	int error = stream_replica_read(&o->dir.disk, &o->replica, et);
 
 	if (error < 0 || !o->replica.has_state)
 		return error;
-	return stream_log_open(&o->disk, o->replica.log.group, &o->old);
+	return stream_log_open(&o->dir.disk, o->replica.log.group, &o->old);
 }
 
 int
-offline_open(const char *dir, struct offline **out, struct errtext *et)
+offline_open(const char *dir, const char *group, struct offline **out,
+    struct errtext *et)
 {
 	const struct wal_options opt = {.read_only = true, .must_exist = true};
 	struct offline *o = calloc(1, sizeof(*o));
@@ -46,13 +48,13 @@ offline_open(const char *dir, struct offline **out, struct errtext *et)
 
 	if (o == NULL)
 		return -ENOMEM;
-	error = disk_real_open(dir, false, false, &o->disk, et);
+	error = data_directory_open(dir, group, false, &o->dir, et);
 	if (error < 0) {
 		free(o);
 		return error;
 	}
 	o->archive =
-	    (struct archive_view){.under = o->disk, .last = UINT64_MAX};
+	    (struct archive_view){.under = o->dir.disk, .last = UINT64_MAX};
 	o->view = archive_view_disk(&o->archive);
 	error = directory_info_read(&o->view, &o->facts, et);
 	if (error == 0)
@@ -80,7 +82,7 @@ offline_close(struct offline *o)
 	stream_replica_release(&o->replica);
 	wal_close(o->wal);
 	directory_info_release(&o->facts);
-	disk_real_close(&o->disk);
+	data_directory_close(&o->dir);
 	free(o->buf);
 	free(o);
 }

@@ -9,8 +9,9 @@
 
 struct offline;
 
-/* Return 0 or -errno. */
-int offline_open(const char *dir, struct offline **, struct errtext *);
+/* Select the group as data_directory_open() does.  Return 0 or -errno. */
+int offline_open(
+    const char *dir, const char *group, struct offline **, struct errtext *);
 void offline_close(struct offline *); /* accepts NULL */
 /*
  * Write the id of the directory's cluster as 32 hex digits.  Return -errno if

@@ -3,18 +3,16 @@
  */
 #include "raftwal/tool/skipped.h"
 
-#include <dirent.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "raftwal/archive/archive_view.h"
+#include "raftwal/open/data_directory.h"
 #include "raftwal/tool/print.h"
 
-#define GROUPS_TEXT                                                        \
-	"skipped the other groups; run the command for each directory in " \
-	"'groups'"
+#define GROUPS_TEXT "skipped the other groups; select each of them with --group"
 
 static bool
 has_file(const char *dir, const char *name)
@@ -25,31 +23,10 @@ has_file(const char *dir, const char *name)
 	return access(path, F_OK) == 0;
 }
 
-static bool
-has_groups(const char *dir)
-{
-	char groups[PATH_MAX], identity[NAME_MAX + sizeof("/identity")];
-	const struct dirent *e;
-	bool found = false;
-	DIR *d;
-
-	(void)snprintf(groups, sizeof(groups), "%.3000s/groups", dir);
-	d = opendir(groups);
-	if (d == NULL)
-		return false;
-	while (!found && (e = readdir(d)) != NULL) {
-		(void)snprintf(
-		    identity, sizeof(identity), "%s/identity", e->d_name);
-		found = e->d_name[0] != '.' && has_file(groups, identity);
-	}
-	(void)closedir(d);
-	return found;
-}
-
 void
 skipped_warn_groups(const struct tool *t, const char *dir)
 {
-	if (has_groups(dir))
+	if (t->group == NULL && data_directory_has_groups(dir))
 		tool_warn(t, "'%s': %s", dir, GROUPS_TEXT);
 }
 
@@ -66,7 +43,7 @@ skipped_files(const struct tool *t, bool skips_index)
 {
 	json_t *list = json_array();
 
-	if (has_groups(t->dir))
+	if (data_directory_has_groups(t->dir))
 		add_part(t, list, "groups", GROUPS_TEXT);
 	if (!t->is_stream && has_file(t->dir, ARCHIVE_VIEW_DIR "/wal"))
 		add_part(t, list, "archive",

@@ -17,9 +17,11 @@
 #include "raftctl/lib/program/options.h"
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftctl/lib/program/version.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/file/owner.h"
+#include "raftwal/open/data_directory.h"
 #include "raftwal/tool/print.h"
 
 #define TAIL_COUNT 10
@@ -31,7 +33,7 @@ static const struct program_option options[] = {
     {"from", 0, "INDEX", "index of the first entry to print"},
     {"to", 0, "INDEX", "index of the last entry to print"},
     {"type", 't', "TYPE", "print only records of this type; see raftwal(8)"},
-    {"group", 'g', "GROUP", "work only on the Raft group with this number"},
+    {"group", 'g', "GROUP", "select one Raft group by name or number"},
     {"encoding", 0, "FORM", "print all keys and values in base64 or hex"},
     {"follow", 'f', NULL, "keep running and print new records as they arrive"},
     {"lines", 'n', "COUNT", "with tail: print COUNT records; default 10"},
@@ -103,7 +105,6 @@ static const unsigned option_bit[sizeof(options) / sizeof(*options)] = {
     [FROM] = OPTION_RANGE,
     [TO] = OPTION_RANGE,
     [TYPE] = OPTION_RANGE,
-    [GROUP] = OPTION_GROUP,
     [ENCODING] = OPTION_ENCODING,
     [FOLLOW] = OPTION_FOLLOW,
     [LINES] = OPTION_COUNT,
@@ -202,8 +203,8 @@ stray_option(unsigned stray)
 	    {OPTION_ENCODING, "--encoding"}, {OPTION_WRITE, "--write"},
 	    {OPTION_PLAN, "--plan or --confirm"}, {OPTION_PEER, "--from-peer"},
 	    {OPTION_SERVER, "--server"}, {OPTION_HISTORY, "--history"},
-	    {OPTION_GROUP, "--group"}, {OPTION_PROGRESS, "--progress"},
-	    {OPTION_FORCE, "--force"}, {OPTION_ALL, "--all"}};
+	    {OPTION_PROGRESS, "--progress"}, {OPTION_FORCE, "--force"},
+	    {OPTION_ALL, "--all"}};
 
 	for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); i++)
 		if ((stray & groups[i].bit) != 0)
@@ -242,9 +243,9 @@ option_take(struct tool *t, int option, const char *arg)
 		t->type = arg;
 		break;
 	case GROUP:
-		error = number_read(arg, UINT32_MAX, &n);
-		t->group = error == 0 ? (uint32_t)n : 0;
-		t->has_group = true;
+		t->group = registry_group_text(arg);
+		if (!registry_is_name(arg))
+			error = number_read(arg, UINT32_MAX, &n);
 		break;
 	case ENCODING:
 		error = encoding_read(arg, &t->encoding);
@@ -449,29 +450,6 @@ run_metered(struct tool *t, const struct tool_command *c)
 
 /* ---- the program ------------------------------------------------------- */
 
-static bool
-is_absent(const char *path)
-{
-	return access(path, F_OK) < 0 && (errno == ENOENT || errno == ENOTDIR);
-}
-
-/*
- * Return true if `dir` is a server's data directory.  The tool must not create
- * files in any other directory, not even the lock file.
- */
-static bool
-is_data_dir(const char *dir)
-{
-	char path[4096];
-
-	if ((size_t)snprintf(path, sizeof(path), "%s/wal", dir) >= sizeof(path))
-		return false;
-	if (!is_absent(path))
-		return true;
-	(void)snprintf(path, sizeof(path), "%s/identity", dir);
-	return !is_absent(path);
-}
-
 /*
  * Return the exit status for an unreadable directory: 8 for 'check', otherwise
  * `status`.
@@ -492,7 +470,7 @@ check_dirs(const struct tool *t, const struct tool_command *c)
 	const char *dir[] = {t->dir, t->dir2};
 
 	for (int i = 0; i < 2; i++)
-		if (dir[i] != NULL && !is_data_dir(dir[i]))
+		if (dir[i] != NULL && !data_directory_is_valid(dir[i]))
 			return tool_fail(t, status_for(c, EX_NOINPUT),
 			    "'%s' is not the data directory of a server: it "
 			    "has no 'wal' subdirectory",
@@ -550,7 +528,7 @@ tool_main(int argc, char **argv)
 	const struct tool_command *c = NULL;
 	const char *env = getenv("RAFT_OUTPUT");
 	struct errtext et = {""};
-	struct disk real, real2;
+	struct data_directory real, real2;
 	struct archive_view archive[2];
 	unsigned used = 0;
 	int status, error;
@@ -573,23 +551,22 @@ tool_main(int argc, char **argv)
 		return status;
 	if (t.dir == NULL)
 		return c->run(&t);
-	if (t.write && !is_data_dir(t.dir))
-		return tool_fail(&t, EX_NOINPUT,
-		    "'%s' is not the data directory of a server", t.dir);
-	error = t.write ? disk_real_open_stopped(t.dir, false, &t.disk, &et)
-			: disk_real_open(t.dir, false, false, &t.disk, &et);
+	error = data_directory_open(t.dir, t.group, t.write, &real, &et);
 	if (error < 0)
 		return tool_fail(
 		    &t, status_for(c, tool_status(error)), "%s", et.text);
 	if (t.dir2 != NULL) {
-		error = disk_real_open(t.dir2, false, false, &t.disk2, &et);
+		error =
+		    data_directory_open(t.dir2, t.group, false, &real2, &et);
 		if (error < 0) {
-			disk_real_close(&t.disk);
+			data_directory_close(&real);
 			return tool_fail(&t, tool_status(error), "%s", et.text);
 		}
+		t.dir2 = real2.path;
+		t.disk2 = real2.disk;
 	}
-	real = t.disk;
-	real2 = t.disk2;
+	t.dir = real.path;
+	t.disk = real.disk;
 	if ((c->options & OPTION_PROGRESS) != 0)
 		meter_disks(&t);
 	status = check_dirs(&t, c);
@@ -599,9 +576,9 @@ tool_main(int argc, char **argv)
 		status = (c->options & OPTION_PROGRESS) != 0
 			     ? run_metered(&t, c)
 			     : c->run(&t);
-	disk_real_close(&real);
+	data_directory_close(&real);
 	if (t.dir2 != NULL)
-		disk_real_close(&real2);
+		data_directory_close(&real2);
 	if (owner_missed())
 		fprintf(stderr, "raftwal: '%s': " OWNER_MISSED "\n", t.dir);
 	/* A closed pipe is not an error, but a full disk is. */

@@ -24,7 +24,6 @@ enum tool_option {
 	OPTION_PEER = 128,
 	OPTION_SERVER = 256,
 	OPTION_HISTORY = 512,
-	OPTION_GROUP = 1024,
 	DIRS_TWO = 2048, /* takes two directories */
 	OPTION_PROGRESS = 4096,
 	OPTION_FORCE = 8192,
@@ -42,9 +41,8 @@ struct tool {
 	struct record_table *table; /* NULL: records are printed one by one */
 	enum show_encoding encoding;
 	uint64_t from, to;
-	uint32_t group;
-	bool has_group;
-	const char *type; /* NULL: any */
+	const char *group; /* name or number; NULL: that of the directory */
+	const char *type;  /* NULL: any */
 	bool follow;
 	uint64_t count; /* number of records for the `tail` command */
 	bool write;	/* --write: the directory is locked */
