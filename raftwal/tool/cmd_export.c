@@ -19,6 +19,7 @@
 
 #include "raftwal/repair/directory_info.h"
 #include "raftwal/tool/print.h"
+#include "raftwal/tool/select_records.h"
 #include "raftwal/tool/skipped.h"
 #include "raftwal/tool/waltool.h"
 
@@ -113,14 +114,6 @@ hashes_add(struct hashes *h, uint64_t x)
 /* ---- entries ----------------------------------------------------------- */
 
 static bool
-is_wanted(const struct tool *t, const struct record *r)
-{
-	return record_is_entry(r->kind) &&
-	       (t->type == NULL || strcmp(t->type, show_kind(r)) == 0) &&
-	       r->index >= t->from && r->index <= t->to;
-}
-
-static bool
 is_committed(const struct export *e, const struct record *r)
 {
 	const struct group_facts *g = directory_info_group(&e->facts, r->group);
@@ -134,7 +127,7 @@ export_entry(const struct record *r, void *ctx)
 	struct export *e = ctx;
 	char line[160];
 
-	if (!is_wanted(e->tool, r))
+	if (!record_is_entry(r->kind) || !select_matches(e->tool, r))
 		return 0;
 	tool_warn_if_secret(r->payload, r->len);
 	if (e->tool->output == OUTPUT_JSON)
@@ -334,7 +327,7 @@ history_entry(const struct record *r, void *ctx)
 	bool copy, sure;
 	int error;
 
-	if (r->kind != RECORD_COMMAND || !is_wanted(e->tool, r) ||
+	if (r->kind != RECORD_COMMAND || !select_matches(e->tool, r) ||
 	    mp_read_bytes(&c, &method) < 0 || mp_read_raw(&c, &params) < 0 ||
 	    mp_scan(params.p, params.len) < 0)
 		return 0;
@@ -411,6 +404,7 @@ run_export(struct tool *t)
 
 	if (error != 0)
 		return tool_finish(t, error, &et);
+	select_check_options(t, true);
 	if (t->history) {
 		e.counting = true;
 		error = read_log(&e, history_entry, &et);

@@ -20,6 +20,7 @@
 #include "raftwal/tool/check_directory.h"
 #include "raftwal/tool/print.h"
 #include "raftwal/tool/record_table.h"
+#include "raftwal/tool/select_records.h"
 #include "raftwal/tool/skipped.h"
 #include "raftwal/tool/waltool.h"
 
@@ -115,17 +116,6 @@ print_record(
 
 /* ---- dump -------------------------------------------------------------- */
 
-static bool
-is_wanted(const struct tool *t, const struct record *r)
-{
-	if (t->type != NULL && strcmp(t->type, show_kind(r)) != 0)
-		return false;
-	if (t->from == 0 && t->to == UINT64_MAX)
-		return true;
-	return record_is_entry(r->kind) && r->index >= t->from &&
-	       r->index <= t->to;
-}
-
 static int
 dump_place(const struct wal_place *p, const struct record *r, void *ctx)
 {
@@ -133,7 +123,7 @@ dump_place(const struct wal_place *p, const struct record *r, void *ctx)
 
 	if (r != NULL)
 		record_table_read_clock(t, r);
-	if (r == NULL || !is_wanted(t, r))
+	if (r == NULL || !select_matches(t, r))
 		return 0;
 	return print_record(t, p, r);
 }
@@ -144,6 +134,7 @@ run_dump(struct tool *t)
 	struct errtext et = {""};
 	int error;
 
+	select_check_options(t, false);
 	print_head(t);
 	error = wal_walk(&t->disk, dump_place, t, &et);
 	record_table_close(t);
@@ -169,7 +160,7 @@ tail_record(void *ctx, const struct record *r, uint64_t pos,
 	    .what = "record"};
 
 	record_table_read_clock(tail->tool, r);
-	if (!is_wanted(tail->tool, r) || tail->seen++ < tail->skip ||
+	if (!select_matches(tail->tool, r) || tail->seen++ < tail->skip ||
 	    tail->count_only)
 		return 0;
 	segment_path(b->segment->number, p.file);
@@ -202,6 +193,7 @@ run_tail(struct tool *t)
 	struct scan s;
 	int error;
 
+	select_check_options(t, false);
 	error = scan_init(&s, &t->disk, &et);
 	if (error < 0)
 		return tool_finish(t, error, &et);

@@ -69,6 +69,12 @@ skipped_warn_entries(const struct tool *t, const char *dir,
 		    "'%s': skipped the old entries %" PRIu64 " to %" PRIu64
 		    " of the stream group; 'raftwal dump' prints them",
 		    dir, f->identity.kept + 1, g->first - 1);
+	else if (g->first > 1 &&
+		 (t->to < g->first || (t->from != 0 && t->from < g->first)))
+		tool_warn(t,
+		    "'%s': skipped the entries before %" PRIu64
+		    ", because a snapshot has replaced them",
+		    dir, g->first);
 	if (g->damaged && t->to > g->last)
 		tool_warn(t,
 		    "'%s': skipped all entries after %" PRIu64

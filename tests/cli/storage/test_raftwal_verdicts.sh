@@ -18,6 +18,11 @@ raftctl put fig fourth-value
 raftctl group add more >/dev/null
 wait_for 60 raftctl -t 5s -g more put key value
 ok "compact -s -g succeeds" raftwal compact -s "$(client_of 1)" -g 2
+like "compact -s warns that it does not wait for --write" \
+    "$(cat "$T/tap.err")" "*no dry run*--write*"
+is "compact -s --write accepts a name, and does not warn" \
+    "$(raftwal compact --write -s "$(client_of 1)" -g more 2>&1 >/dev/null)" ""
+raftctl -g more put key other-value
 raftlab stop 1
 ok "compact -s -g truncates the log of that group" \
     test "$(raftwal stat "$RAFT_LAB/1/groups/2" | jq '.groups[0].first')" -gt 1
@@ -34,6 +39,42 @@ segment=$d/wal/0000000000000001.wal
 offset_of() { # TEXT
 	grep -abo "$1" "$segment" | sed -n '1s/:.*//p'
 }
+
+# ---- groups and options -----------------------------------------------------
+
+fresh
+for command in ls stat dump tail export check repair compact; do
+	want=$(raftwal $command "$d/groups/2" 2>&1)
+	is "$command finds a group by its name or number" \
+	    "$(raftwal $command -g more "$d" 2>&1 &&
+		raftwal $command -g 2 "$d" 2>&1 &&
+		raftwal $command -g more "$d/groups/2" 2>&1)" \
+	    "$(printf '%s\n' "$want" "$want" "$want")"
+done
+is "diff compares that group" \
+    "$(raftwal diff -g more "$d" "$RAFT_LAB/1" 2>&1 | jq -c '[.group, .ok]')" \
+    '[2,true]'
+must_fail "dump refuses a group that the server lacks" 66 raftwal dump -g 9 "$d"
+like "the error names the groups" "$(cat "$T/err")" "*it has 1, 2 more"
+must_fail "dump refuses the directory of another group" 66 \
+    raftwal dump -g 1 "$d/groups/2"
+must_fail "recover refuses --all with --group" 64 \
+    raftwal recover --all -g more --plan /dev/null "$d"
+other=$d/groups/2/wal/0000000000000001.wal
+spoil "$other" "$(grep -abo other-value "$other" | sed -n '1s/:.*//p')"
+must_fail "check -g finds damage in that group" 4 raftwal check -g more "$d"
+ok "repair reads the same group in the directory of its peer" \
+    raftwal repair --write -g more --from-peer "$RAFT_LAB/1" "$d"
+
+for words in "dump --from 2 --to 1" "tail -t state --from 1" \
+    "dump -o fields --encoding hex" "export -t state" "export --from 1" \
+    "export --history -t noop" "export --history -o text" \
+    "export --history --encoding hex"; do
+	# shellcheck disable=SC2086 # several arguments
+	like "'$words' warns" "$(raftwal $words "$d" 2>&1 >/dev/null)" "*warning*"
+done
+is "options with an effect cause no warning" \
+    "$(raftwal export -t entry --to 999 --encoding hex "$d" 2>&1 >/dev/null)" ""
 
 # ---- check and repair -------------------------------------------------------
 

@@ -1,0 +1,60 @@
+/*
+ * select_records.c - the options that select the records to print.
+ */
+#include "raftwal/tool/select_records.h"
+
+#include <string.h>
+
+#include "raftwal/tool/print.h"
+
+static bool
+has_range(const struct tool *t)
+{
+	return t->from != 0 || t->to != UINT64_MAX;
+}
+
+bool
+select_matches(const struct tool *t, const struct record *r)
+{
+	if (t->type != NULL && strcmp(t->type, show_kind(r)) != 0)
+		return false;
+	return !has_range(t) || (record_is_entry(r->kind) &&
+				    r->index >= t->from && r->index <= t->to);
+}
+
+static bool
+is_entry_type(const char *type)
+{
+	return strcmp(type, "entry") == 0 || strcmp(type, "level") == 0 ||
+	       strcmp(type, "noop") == 0 || strcmp(type, "config") == 0;
+}
+
+static void
+check_selection(const struct tool *t, bool only_entries)
+{
+	if (t->from > t->to)
+		tool_warn(t, "nothing can match: --from is above --to");
+	if (t->type == NULL)
+		return;
+	if (t->history && strcmp(t->type, "entry") != 0)
+		tool_warn(t, "nothing can match: --history prints only the "
+			     "type 'entry'");
+	else if (!is_entry_type(t->type) && (only_entries || has_range(t)))
+		tool_warn(t,
+		    "nothing can match: records of the type '%s' have no "
+		    "index; use 'raftwal dump' without --from and --to",
+		    t->type);
+}
+
+void
+select_check_options(const struct tool *t, bool only_entries)
+{
+	check_selection(t, only_entries);
+	if (t->history && t->chose_output && t->output != OUTPUT_JSON)
+		tool_warn(t, "ignoring --output: a history is always JSON");
+	if (t->history && t->encoding == SHOW_HEX)
+		tool_warn(
+		    t, "ignoring --encoding: a history can use only base64");
+	if (!t->history && t->encoding != SHOW_AUTO && t->output != OUTPUT_JSON)
+		tool_warn(t, "ignoring --encoding: it needs --json");
+}
