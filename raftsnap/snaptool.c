@@ -21,6 +21,7 @@
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
 #include "raftsnap/bucket/s3_upload.h"
+#include "raftsnap/ignored_options.h"
 #include "raftsnap/import.h"
 #include "raftsnap/restore/load.h"
 #include "raftsnap/restore/restore.h"
@@ -390,6 +391,7 @@ run_command(const struct command *c, int argc, char **argv)
 	snaptool.replays_log = c->run == snapcmd_save ||
 			       c->run == snapcmd_verify ||
 			       c->run == snapcmd_restore;
+	warn_of_ignored_options(argc, argv);
 	signals_init();
 	status = c->run(argc, argv);
 	if (status == TOOL_USAGE)

@@ -186,8 +186,9 @@ image_next(struct image *im, struct image_record *rec, uint8_t *key)
 	error = kvform_read_record(&in, &info);
 	if (error < 0)
 		return error;
-	if (info.value_len > im->value_cap) {
-		uint8_t *more = realloc(im->value, info.value_len);
+	/* An empty value needs an address, too. */
+	if (im->value == NULL || info.value_len > im->value_cap) {
+		uint8_t *more = realloc(im->value, (size_t)info.value_len + 1);
 
 		if (more == NULL)
 			return -ENOMEM;

@@ -31,6 +31,21 @@ is "a server notes its last commit when it stops" \
 is "--newest omits the log" "$(saved "$one" price --newest)" first
 like "cat warns of the writes that the snapshot lacks" \
     "$(raftsnap cat "$one" price 2>&1)" "*lacks the last 1 write of*first"
+
+# Print the options that raftsnap says it ignores.
+ignored() { # ARGUMENT...
+	raftsnap "$@" 2>&1 >/dev/null | sed 's/.* ignoring \([^:]*\):.*/\1/' | xargs
+}
+echo '{"key":"a","value":""}' >lines
+is "import names the options that it ignores" \
+    "$(ignored import -d "$one" --part-size 5M -n 1 -0 lines empty)" \
+    "--id --zero --part-size --dir"
+is "cat does so, too" "$(ignored cat --streams -j --newest empty a)" \
+    "--streams --json --newest"
+is "an option with an effect causes no warning" \
+    "$(ignored ls -0 --newest "$one")" ""
+is "export prints an empty first value as text" \
+    "$(raftsnap export empty | jq .value)" '""'
 raftlab start 1
 raftctl put price killed
 raftlab kill 1
@@ -54,6 +69,10 @@ raftctl -g logs append web again
 raftlab stop 1
 is "save includes the log of another group" "$(saved "$one" fruit -g orders)" \
     fig
+is "--group accepts the directory of that group" \
+    "$(saved "$one/groups/3" fruit -g orders)" fig
+must_fail "--group refuses the directory of another group" 66 \
+    raftsnap -g 1 ls "$one/groups/3"
 must_fail "save refuses the directory of a stream group" 65 \
     raftsnap -d "$one" -g logs save refused
 damage() { # COPY TEXT: change this text in a copy of the log
