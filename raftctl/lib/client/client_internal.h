@@ -431,8 +431,6 @@ void cluster_check_end(struct conn *, struct mp_buf *greeting);
 /* client_link.c */
 void link_note_connected(struct conn *); /* while c->fd is the socket */
 void link_note_greeting(struct conn *);
-/* Estimate the round trip from the last greeting. */
-uint64_t link_greeting_trip_ns(const struct conn *);
 void link_note_pong(struct conn *);
 void link_note_closed(struct conn *);
 /* Extend a limit for a response, if the link is slow. */

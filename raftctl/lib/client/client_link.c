@@ -47,7 +47,8 @@ link_note_connected(struct conn *c)
 		set_round_trip(c, c->connect_trip_ns, true);
 }
 
-uint64_t
+/* Estimate the round trip from the last greeting. */
+static uint64_t
 link_greeting_trip_ns(const struct conn *c)
 {
 	const unsigned trips = 1 + (c->endpoint->port[0] != '\0') + c->uses_tls;
