@@ -640,6 +640,7 @@ run_turn(struct server *s)
 	}
 	report_waiting(s);
 	reload_repeat_check(s, t.wall_ms);
+	store_memory_tick(s, t.mono_ns);
 	if (host_needs_restart(s->host) && !s->stopping) {
 		restart_server(s);
 		t = now();

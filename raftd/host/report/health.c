@@ -215,3 +215,12 @@ host_health(const struct host *h, struct host_health *out)
 	    group_config(h)->config.count != 1,
 	    "the certificate for other servers has expired");
 }
+
+struct host_store
+host_store(const struct host *h)
+{
+	const uint64_t limit = store_limit(h);
+
+	return (struct host_store){
+	    h->ops->used(h->fsm), limit != 0 ? limit : h->opt.memory_max};
+}

@@ -35,4 +35,10 @@ struct host_health {
 };
 void host_health(const struct host *, struct host_health *);
 
+struct host_store {
+	uint64_t bytes;
+	uint64_t limit; /* without a limit, the memory of the server */
+};
+struct host_store host_store(const struct host *);
+
 #endif

@@ -30,8 +30,9 @@
 struct process {
 	uint32_t group;
 	pid_t pid;
-	int channel;		/* see fdpass.h */
-	struct event *readable; /* of the channel */
+	int channel;		 /* see fdpass.h */
+	struct event *readable;	 /* of the channel */
+	struct host_store store; /* as last reported */
 };
 
 struct groups {
@@ -164,6 +165,14 @@ has_room_cb(void *ctx, uint32_t group)
 }
 
 static void
+note_store(struct groups *gs, int channel, const struct fdpass_message *m)
+{
+	for (unsigned i = 0; i < gs->count; i++)
+		if (gs->process[i].channel == channel)
+			memcpy(&gs->process[i].store, m->data, m->len);
+}
+
+static void
 report_cb(evutil_socket_t fd, short what, void *arg)
 {
 	struct groups *gs = arg;
@@ -177,6 +186,9 @@ report_cb(evutil_socket_t fd, short what, void *arg)
 			memcpy(&set, m.data, sizeof(set));
 			host_handle_report(gs->host, &set);
 		}
+		if (m.kind == FDPASS_STORE &&
+		    m.len == sizeof(struct host_store))
+			note_store(gs, fd, &m);
 		free(m.data);
 	}
 	for (unsigned i = 0; i < gs->count && ret == -EPIPE; i++)
@@ -616,6 +628,15 @@ groups_cpu_ns(const struct groups *gs)
 	for (unsigned i = 0; i < gs->count; i++)
 		ns += usage_cpu_ns(gs->process[i].pid);
 	return ns;
+}
+
+void
+groups_add_stores(const struct groups *gs, struct host_store *sum)
+{
+	for (unsigned i = 0; i < gs->count; i++) {
+		sum->bytes += gs->process[i].store.bytes;
+		sum->limit += gs->process[i].store.limit;
+	}
 }
 
 void

@@ -28,6 +28,7 @@
 #include <stdbool.h>
 
 #include "raftd/host/host.h"
+#include "raftd/host/report/health.h"
 #include "raftd/server/children/held_clients.h"
 #include "raftd/server/children/local_groups.h"
 #include "raftd/server/clients/service.h"
@@ -79,6 +80,8 @@ uint32_t groups_count(const struct groups *);
 bool groups_unused(const struct groups *);
 /* Return the processor time of the running processes. */
 uint64_t groups_cpu_ns(const struct groups *);
+/* Add the sizes and limits that the running processes have reported. */
+void groups_add_stores(const struct groups *, struct host_store *sum);
 /* Send SIGHUP or SIGUSR1 to all processes. */
 void groups_signal(struct groups *, int signal);
 

@@ -33,8 +33,9 @@ enum fdpass_kind {
 	FDPASS_LEVEL = 'l',   /* data: feature level of group 1, as uint32_t */
 	FDPASS_STREAMS = 'u', /* data: host_upgrades_streams(), as uint32_t */
 	FDPASS_NOTICE = 'n',  /* data: struct group_notice */
-	/* the only message to the first process; data: struct replica_set */
-	FDPASS_REPORT = 'R',
+	/* messages to the first process */
+	FDPASS_REPORT = 'R', /* data: struct replica_set */
+	FDPASS_STORE = 'S',  /* data: struct host_store */
 };
 
 /*

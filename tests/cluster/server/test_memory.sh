@@ -118,4 +118,39 @@ raftctl -t 20s group rm two
 wait_for 20 grep -q 'event=group.end group=3' "$T/4.log"
 is "a group keeps more old revisions after another one was removed" \
     "$(kept 45)" 45
+
+# ---- stores that are too large together -------------------------------------
+
+# shared [OPTIONS]: start server 5, which has room for stores of 123 MB.
+shared() {
+	(
+		ulimit -d 300000
+		exec raftd -n 5 -d "$T/5" --bootstrap "5=unix:$T/5.peer" "$@" \
+		    2>"$T/5.log"
+	) &
+	server=$!
+	child $server
+	raftctl -t 20s wait healthy
+}
+warnings() { grep -c event=store_memory "$T/5.log"; }
+# has_run SECONDS: test the uptime of the server.
+has_run() { raftctl status -j | jq_true ".uptime_ms > $1 * 1000"; }
+RAFT_ENDPOINTS=unix:$T/5/raftd.sock
+head -n 52 "$T/records" >"$T/half"
+shared
+raftctl -t 20s group add one >/dev/null
+raftctl -t 60s -g one import "$T/half" >/dev/null
+is "a server with small stores does not warn of its memory" \
+    "$(cat "$T/log" "$T/4.log" "$T/5.log" | grep -c event=store_memory)" 0
+raftctl -t 60s import "$T/half" >/dev/null
+ok "a server warns if its stores together approach the memory" \
+    wait_for 20 grep -q 'level=warn event=store_memory .*122 MB' "$T/5.log"
+kill "$server"
+wait "$server"
+is "the server warns only once" "$(warnings)" 1
+shared --store-max 58M
+wait_for 20 has_run 3
+is "a server whose limits fit its memory does not warn" \
+    "$(raftctl -t 10s -g one status -j | jq '.store_bytes > 52e6') $(warnings)" \
+    "true 0"
 end
