@@ -150,7 +150,7 @@ wait "$server"
 is "the server warns only once" "$(warnings)" 1
 shared --store-max 58M
 wait_for 20 has_run 3
+is_loaded=$(raftctl -t 10s -g one status -j | jq '.store_bytes > 52e6')
 is "a server whose limits fit its memory does not warn" \
-    "$(raftctl -t 10s -g one status -j | jq '.store_bytes > 52e6') $(warnings)" \
-    "true 0"
+    "$is_loaded $(warnings)" "true 0"
 end
