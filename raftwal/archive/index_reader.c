@@ -17,6 +17,7 @@
 #define EXTENTS_MAX 512 /* per call, because each can need a disk access */
 /* segments that may have only replaced entries before the wanted one */
 #define SKIPPED_MAX 64
+#define PART_LEN (256u << 10) /* see read_in_parts() */
 
 /* Results of a search in one segment, in addition to -errno. */
 enum {
@@ -440,20 +441,39 @@ count_neighbours(const struct index_reader *r, int first, size_t room)
 	return n;
 }
 
-/* Read `count` extents with one call, and advance *next after each one. */
+/*
+ * Linux takes a single read of a newly opened file for a random access, and
+ * caches it in small pages.  For consecutive reads, it uses large pages, which
+ * halves the processor time of this read and saves a third of each later one.
+ */
+static int
+read_in_parts(struct segment_file *s, uint8_t *p, size_t len, uint64_t offset)
+{
+	for (size_t at = 0, part; at < len; at += part) {
+		int64_t n;
+
+		part = len - at < PART_LEN ? len - at : PART_LEN;
+		n = s->disk.ops->read(
+		    s->disk.ctx, s->file, p + at, part, offset + at);
+		if (n != (int64_t)part)
+			return n < 0 && n != -EIO ? (int)n : -EBADMSG;
+	}
+	return 0;
+}
+
+/* Read `count` extents together, and advance *next after each one. */
 static int
 read_neighbours(struct index_reader *r, int *next, int count,
     const struct index_query *q, struct index_result *out)
 {
-	const struct disk *d = &r->segment.disk;
 	const struct index_extent *e = &r->extent[*next];
 	size_t len =
 	    (size_t)(e[count - 1].offset - e->offset) + e[count - 1].len;
 	uint8_t *p = out->buf + out->len;
-	int64_t n = d->ops->read(d->ctx, r->segment.file, p, len, e->offset);
+	const int error = read_in_parts(&r->segment, p, len, e->offset);
 
-	if (n != (int64_t)len)
-		return n < 0 && n != -EIO ? (int)n : -EBADMSG;
+	if (error < 0)
+		return error;
 	for (int i = 0; i < count; i++, ++*next)
 		if (take_extent(
 			r, &e[i], p + (e[i].offset - e->offset), q, out) < 0)

@@ -1,5 +1,11 @@
 /*
  * shared_reads.c - memory in which raftd passes records to its Kafka gateway.
+ *
+ * Two copies remain: from the kernel's cache, and into the socket.  Both ways
+ * to avoid the second were measured and rejected.  After sendfile(2) from a
+ * buffer, the kernel refers to its pages for an unknown time, and new pages
+ * cost more than the copy.  Pages of the segment can change after their check,
+ * and mapping them costs almost as much as reading them.
  */
 #include "raftctl/lib/wire/shared_reads.h"
 
