@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftd/host/log/backlog.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/records/recent_index.h"
 #include "raftd/host/records/records.h"
@@ -32,6 +33,8 @@ struct scan {
 	uint64_t filtered_last;
 	bool shares; /* read into the buffers of shared_reads.h */
 	bool is_old; /* the scan began on disk */
+	/* what the next query of a sequential reader will need; 0: unknown */
+	uint64_t ahead_key, ahead_len;
 	bool reading;
 	bool index_failed; /* the next read must not use the index */
 	bool is_full;	   /* the next entry does not fit into the answer */
@@ -52,6 +55,7 @@ struct scans {
 	struct index_reader *index_reader; /* NULL until its first use */
 	struct recent_index recent;
 	struct scan_hints hints;
+	struct backlog backlog;
 };
 
 struct scans *
@@ -69,6 +73,7 @@ scans_free(struct scans *t)
 		blob_unref(t->scan[i].blob);
 		scan_result_release(&t->scan[i].result);
 	}
+	backlog_release(&t->backlog);
 	index_reader_free(t->index_reader);
 	recent_index_release(&t->recent);
 	free(t);
@@ -288,33 +293,45 @@ new_buffer(struct host *h, const struct scan *s, size_t cap)
 	return b != NULL ? blob_share(b, cap) : blob_new(cap);
 }
 
-/* Return a job that reads only the needed entries up to `to`, or NULL. */
+/* Return a job that reads from the scan's position up to `to`, or NULL. */
 static struct job *
-new_indexed_read(struct host *h, const struct scan *s,
-    const struct fsm_need *need, uint64_t to)
+new_key_read(struct host *h, const struct scan *s, uint64_t key, uint64_t len,
+    uint64_t to)
 {
-	uint64_t len = need->bytes;
-	struct blob *out;
-	struct job *j;
+	struct blob *out = new_buffer(h, s,
+	    (len < SCANS_READ_LEN ? len : SCANS_READ_LEN) +
+		INDEX_EXTENT_LEN_MAX);
+	struct job *j = out != NULL ? host_new_job(h, JOB_READ_KEY) : NULL;
 
-	if (s->fsm.next < s->fsm.from && len < SCANS_SKIP_LEN)
-		len = SCANS_SKIP_LEN;
-	len = len < SCANS_READ_LEN ? len : SCANS_READ_LEN;
-	out = new_buffer(h, s, len + INDEX_EXTENT_LEN_MAX);
-	j = out != NULL ? host_new_job(h, JOB_READ_KEY) : NULL;
 	if (j == NULL) {
 		blob_unref(out);
 		return NULL;
 	}
 	j->out = out;
 	j->index_reader = h->records.scans->index_reader;
-	j->key = key_of(need);
-	j->len_max = s->result.entries.len > 0
-			 ? need->bytes + INDEX_EXTENT_LEN_MAX
-			 : SIZE_MAX;
+	j->key = key;
 	j->from = s->fsm.index;
 	j->to = last_of_term(h, j->from, to);
 	j->term = raft_term_at(h->raft, j->from);
+	return j;
+}
+
+/* Return a job that reads only the needed entries up to `to`, or NULL. */
+static struct job *
+new_indexed_read(struct host *h, const struct scan *s,
+    const struct fsm_need *need, uint64_t to)
+{
+	uint64_t len = need->bytes;
+	struct job *j;
+
+	if (s->fsm.next < s->fsm.from && len < SCANS_SKIP_LEN)
+		len = SCANS_SKIP_LEN;
+	j = new_key_read(h, s, key_of(need), len, to);
+	if (j == NULL)
+		return NULL;
+	j->len_max = s->result.entries.len > 0
+			 ? need->bytes + INDEX_EXTENT_LEN_MAX
+			 : SIZE_MAX;
 	return j;
 }
 
@@ -332,15 +349,27 @@ new_plain_read(struct host *h, const struct scan *s, uint64_t to)
 	return j;
 }
 
+static uint64_t
+last_on_disk(const struct host *h, const struct scan *s)
+{
+	return s->fsm.last < h->recent.first ? s->fsm.last
+					     : h->recent.first - 1;
+}
+
+static bool
+may_read(const struct host *h)
+{
+	return h->log.jobs_out < CLIENT_JOBS_MAX &&
+	       h->records.scans->reads < SCANS_READS_MAX;
+}
+
 static void
 submit_read(struct host *h, struct scan *s, const struct fsm_need *need)
 {
-	uint64_t to =
-	    s->fsm.last < h->recent.first ? s->fsm.last : h->recent.first - 1;
+	const uint64_t to = last_on_disk(h, s);
 	struct job *j;
 
-	if (h->log.jobs_out >= CLIENT_JOBS_MAX ||
-	    h->records.scans->reads == SCANS_READS_MAX)
+	if (!may_read(h))
 		return;
 	if (s->index_failed || s->fsm.index < h->st.first ||
 	    get_index_reader(h) == NULL)
@@ -355,6 +384,48 @@ submit_read(struct host *h, struct scan *s, const struct fsm_need *need)
 	h->records.scans->reads += j->kind == JOB_READ_KEY;
 	h->records.scans->first = (unsigned)(s - h->records.scans->scan) + 1;
 	host_submit_job(h, j);
+}
+
+/* After the answer of a scan, read the entries for the next query. */
+static void
+read_ahead(struct host *h, const struct scan *s)
+{
+	struct backlog *b = &h->records.scans->backlog;
+	const uint64_t to = last_on_disk(h, s);
+	struct job *j;
+
+	if (s->ahead_len == 0 || s->index_failed ||
+	    s->fsm.index < h->st.first || s->fsm.index > to || !may_read(h) ||
+	    !backlog_has_room(b) ||
+	    backlog_find(b, s->ahead_key, s->fsm.index) != NULL ||
+	    get_index_reader(h) == NULL)
+		return;
+	j = new_key_read(h, s, s->ahead_key, s->ahead_len, to);
+	if (j == NULL)
+		return;
+	j->len_max = SHARED_BUFFER_LEN;
+	backlog_add(b, j);
+	h->records.scans->reads++;
+	host_submit_job(h, j);
+}
+
+/* Take the entries that were read ahead, wait for them, or begin a read. */
+static enum step
+get_entries(struct host *h, struct scan *s, const struct fsm_need *need)
+{
+	struct backlog_read *r = backlog_find(
+	    &h->records.scans->backlog, key_of(need), s->fsm.index);
+
+	if (r == NULL || !s->shares || r->to > s->fsm.last) {
+		submit_read(h, s, need);
+		return STEP_WAIT;
+	}
+	if (r->job != NULL)
+		return STEP_WAIT;
+	s->filtered_last = r->last;
+	s->blob = backlog_take(r);
+	s->at = 0;
+	return STEP_MORE;
 }
 
 /*
@@ -387,7 +458,7 @@ continue_scan(struct host *h, struct scan *s, size_t *budget)
 		else
 			step = seems_full(s, &need) ? STEP_DONE : STEP_WAIT;
 		if (step == STEP_WAIT)
-			submit_read(h, s, &need);
+			step = get_entries(h, s, &need);
 	}
 	return step;
 }
@@ -462,7 +533,10 @@ run_scans(struct host *h, bool in_memory, size_t budget)
 		case STEP_WAIT:
 			break;
 		case STEP_DONE:
-			more |= !answer_scan(h, s, r);
+			if (answer_scan(h, s, r))
+				read_ahead(h, s);
+			else
+				more = true;
 			break;
 		case STEP_LOST:
 			answer_error(h, r, WIRE_BUG,
@@ -489,6 +563,7 @@ scans_turn(struct host *h)
 		return false;
 	beside = is_log_busy(h);
 	recent_index_trim(&t->recent, &h->recent);
+	backlog_expire(&t->backlog, h->now.mono_ns);
 	if (t->count == 0 && !t->has_ready)
 		return false;
 	more_recent = run_scans(h, true, SCANS_TURN_BYTES);
@@ -506,11 +581,13 @@ uint64_t
 scans_deadline(const struct host *h)
 {
 	const struct scans *t = h->records.scans;
+	const uint64_t next =
+	    t != NULL ? backlog_deadline(&t->backlog) : UINT64_MAX;
 
 	return t != NULL && (t->count > 0 || t->has_ready) &&
-		       t->next_ns > h->now.mono_ns
+		       t->next_ns > h->now.mono_ns && t->next_ns < next
 		   ? t->next_ns
-		   : UINT64_MAX;
+		   : next;
 }
 
 static struct scan *
@@ -602,6 +679,11 @@ scans_read_done(struct host *h, struct job *j)
 	struct scan *s = find_scan(h->records.scans, j->request);
 
 	h->records.scans->reads -= j->kind == JOB_READ_KEY;
+	if (j->request == 0) {
+		backlog_read_done(
+		    &h->records.scans->backlog, j, h->now.mono_ns);
+		return;
+	}
 	if (s != NULL && j->kind == JOB_READ_KEY && !check_indexed_read(s, j)) {
 		s->reading = false;
 		s = NULL;
@@ -673,16 +755,23 @@ wait_for_more(struct host *h, struct request *r, const struct fsm_scan *is)
 		    error == -EBUSY ? "too many long polls" : "out of memory");
 }
 
-/* Move a new scan to its first entry.  Return true if that is on disk. */
+/*
+ * Move a new scan to its first entry.  Return true if that is on disk.  Set
+ * *again if the scan continues an earlier one, because a third is then likely.
+ */
 static bool
-find_first_entry(struct host *h, struct fsm_scan *is)
+find_first_entry(struct host *h, struct fsm_scan *is, struct fsm_need *again)
 {
 	const struct mp_buf none = {.len = 0};
+	struct fsm_need need;
+	bool continues;
 
 	if (is->index == 0)
 		return false;
-	hints_use(&h->records.scans->hints, is);
-	(void)h->ops->log->scan_seek(h->fsm, is, &none);
+	continues = hints_use(&h->records.scans->hints, is);
+	need = h->ops->log->scan_seek(h->fsm, is, &none);
+	if (continues)
+		*again = need;
 	return is->index < h->recent.first;
 }
 
@@ -703,6 +792,7 @@ scans_begin(struct host *h, struct request *r)
 	bool over = r->client == 0 || r->since == HAS_WAITED;
 	struct scans *t = h->records.scans;
 	struct wire_error err = {0};
+	struct fsm_need again = {0};
 	struct scan *s = t->scan;
 	struct fsm_scan is;
 	enum wire_status st;
@@ -723,7 +813,7 @@ scans_begin(struct host *h, struct request *r)
 		wait_for_more(h, r, &is);
 		return true;
 	}
-	is_old = find_first_entry(h, &is);
+	is_old = find_first_entry(h, &is, &again);
 	if (!has_slot(t, is_old)) {
 		r->lacks_slot = true;
 		r->is_old_scan = is_old;
@@ -737,6 +827,9 @@ scans_begin(struct host *h, struct request *r)
 	t->old += is_old;
 	s->is_old = is_old;
 	s->shares = has_shared_reads(h, r, &is);
+	s->ahead_len =
+	    s->shares && is_old && again.is_appends ? again.bytes : 0;
+	s->ahead_key = s->ahead_len > 0 ? key_of(&again) : 0;
 	s->request = r->id;
 	s->fsm = is;
 	s->at = 0;

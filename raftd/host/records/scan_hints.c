@@ -40,7 +40,7 @@ is_for_scan(const struct scan_hint *h, const struct fsm_scan *s)
 	return h->key == s->key && h->offset == s->from && h->index >= s->index;
 }
 
-void
+bool
 hints_use(struct scan_hints *t, struct fsm_scan *s)
 {
 	const struct scan_hint *set = t->by_key[s->key % HINTS_SETS];
@@ -51,7 +51,8 @@ hints_use(struct scan_hints *t, struct fsm_scan *s)
 	if (is_for_scan(last, s))
 		*h = *last;
 	if (!is_for_scan(h, s))
-		return;
+		return false;
 	s->index = h->index;
 	s->next = h->offset;
+	return true;
 }

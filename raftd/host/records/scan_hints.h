@@ -27,7 +27,7 @@ struct scan_hints {
 
 /* Remember where a scan has ended. */
 void hints_store(struct scan_hints *, const struct fsm_scan *);
-/* Move a new scan to the end of an earlier one, if that is known. */
-void hints_use(struct scan_hints *, struct fsm_scan *);
+/* Move a new scan to the end of an earlier one, or return false. */
+bool hints_use(struct scan_hints *, struct fsm_scan *);
 
 #endif
