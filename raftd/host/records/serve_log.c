@@ -2,6 +2,8 @@
  * serve_log.c - send committed entries to clients, for `raftwal repair` and
  * backups.
  */
+#include <sys/param.h>
+
 #include <errno.h>
 #include <string.h>
 
@@ -11,9 +13,11 @@
 #include "raftd/host/requests/requests.h"
 
 #define LOG_READ_LEN (1u << 20) /* bytes of records per answer, soft limit */
+/* Highest value of the option `bytes`.  A read can delay the log's writes. */
+#define LOG_READ_LEN_MAX (4u << 20)
 
 static bool
-read_range(struct request *r, uint64_t *from, uint64_t *to)
+read_range(struct request *r, uint64_t *from, uint64_t *to, uint64_t *len)
 {
 	struct mp_cur cur = mp_cur_span(r->params);
 	struct mp_span key;
@@ -24,14 +28,17 @@ read_range(struct request *r, uint64_t *from, uint64_t *to)
 	    mp_read_u64(&cur, from) < 0 || mp_read_u64(&cur, to) < 0)
 		return false;
 	if (count == 3) {
-		if (mp_read_mapping(&cur, &opts) < 0)
+		if (mp_read_mapping(&cur, &opts) < 0 ||
+		    mp_opt_u64(&opts, "bytes", len) < 0)
 			return false;
 		for (uint32_t i = 0; i < opts.count; i++)
 			if (mp_read_bytes(&opts.body, &key) < 0 ||
 			    mp_skip(&opts.body) < 0 ||
-			    !mp_span_eq(key, "group"))
+			    !(mp_span_eq(key, "group") ||
+				mp_span_eq(key, "bytes")))
 				return false;
 	}
+	*len = MAX(LOG_READ_LEN, MIN(*len, LOG_READ_LEN_MAX));
 	return *from > 0 && *to >= *from;
 }
 
@@ -39,9 +46,9 @@ void
 serve_log_request(struct host *h, struct request *r)
 {
 	struct job *j;
-	uint64_t from, to;
+	uint64_t from, to, len = 0;
 
-	if (!read_range(r, &from, &to)) {
+	if (!read_range(r, &from, &to, &len)) {
 		answer_error(h, r, WIRE_USAGE,
 		    "invalid parameters: expected [from, to, {}]");
 		return;
@@ -55,7 +62,7 @@ serve_log_request(struct host *h, struct request *r)
 		return;
 	}
 	j = h->log.jobs_out < CLIENT_JOBS_MAX
-		? host_new_read(h, JOB_READ, LOG_READ_LEN)
+		? host_new_read(h, JOB_READ, (size_t)len)
 		: NULL;
 	if (j == NULL) {
 		answer_error(
