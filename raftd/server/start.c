@@ -733,6 +733,14 @@ serve_once(struct server *s, int *status)
 	return !s->restarts;
 }
 
+/* The Kafka gateway then gets all records through its socket. */
+static void
+warn_of_unshared_reads(const struct conf *c, int error)
+{
+	log_event(HOST_WARN, "event=kafka.unshared group=%u error=\"%s\"",
+	    c->group != 0 ? (unsigned)c->group : 1, strerror(error));
+}
+
 int
 server_run(struct conf *c, int argc, char **argv)
 {
@@ -754,10 +762,13 @@ server_run(struct conf *c, int argc, char **argv)
 		share = group_process.setup.share;
 		shared_reads_fd = group_process.shared_reads_fd;
 	} else if (c->kafka[0] != '\0') {
-		/* After an error, the gateway gets all through its socket. */
 		shared_reads_fd = shared_reads_create();
+		if (shared_reads_fd < 0)
+			warn_of_unshared_reads(c, -shared_reads_fd);
 	}
 	shared_reads = shared_reads_open(shared_reads_fd, true);
+	if (shared_reads == NULL && shared_reads_fd >= 0)
+		warn_of_unshared_reads(c, errno);
 	for (;;) {
 		struct server s = {.conf = c,
 		    .share = share,

@@ -15,6 +15,9 @@ consume() { # CASE [ARGUMENT...]
 	timeout 100 "$python" -B "$top/tests/interop/kafka/kafka_read_ahead.py" \
 	    "$name" "$broker" "$@" 2>"$T/err" || show "$T/err"
 }
+lacks_warning() {
+	! grep -q event=kafka.unshared "$RAFT_LAB/1.log"
+}
 
 is "a producer writes a backlog" "$(consume write)" 200
 group=$(sed -n 's/.*event=group.start group=2.* pid=\([0-9]*\).*/\1/p' \
@@ -30,4 +33,12 @@ is "a record that was read ahead and then deleted is not sent" \
 is "a consumer gets right records during a compaction" \
     "$(consume compact)" True
 is "a consumer gets right records until they expire" "$(consume expire)" True
+ok "the server has not warned of missing buffers" lacks_warning
+raftlab down
+
+# The memory counts as a file, and has more than 32 MiB.
+ulimit -f 30000
+lab -n 1 -- --kafka 127.0.0.1:0
+ok "a server without shared buffers says so" \
+    wait_for 20 grep -q 'level=warn event=kafka.unshared' "$RAFT_LAB/1.log"
 end
