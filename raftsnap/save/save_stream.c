@@ -3,6 +3,8 @@
  */
 #include "raftsnap/save/save_stream.h"
 
+#include <sys/param.h>
+
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -27,6 +29,9 @@
 #define READ_PAUSE_MS 250 /* lets the server repair a segment */
 #define COPIES_MAX 4	  /* attempts to copy a group, each with a later base */
 #define PIECE_LEN 65536
+#define LONG_LINK_MS 10		 /* shortest round trip of a long link */
+#define LONG_READ_LEN (4u << 20) /* per request; the default is 1 MiB */
+#define QUICK_PARTS 16 /* a quick read takes this part of the time limit */
 
 struct stream_source {
 	struct tool_input in;
@@ -40,6 +45,10 @@ struct stream_source {
 	struct mp_buf config;
 	/* the bases in the first response, and the highest in any response */
 	uint64_t first_base, base_max;
+	/* about the link to the current server */
+	uint64_t round_trip_ms; /* of the quickest backup.hold */
+	bool was_quick;		/* the last backup.read */
+	bool refuses_long_reads;
 };
 
 /* A copy in progress. */
@@ -70,6 +79,7 @@ report(const struct stream_source *s, int error)
 static int
 call_hold(struct stream_source *s, bool releases, struct mp_map *m)
 {
+	const uint64_t begun_ms = mono_ms();
 	struct mp_buf b;
 	int error;
 
@@ -80,6 +90,7 @@ call_hold(struct stream_source *s, bool releases, struct mp_map *m)
 	mp_put_kv_u64(&b, "base_max", s->hold_after);
 	mp_put_kv_bool(&b, "release", releases);
 	error = download_call(s->in.remote, "backup.hold", &b, m);
+	s->round_trip_ms = MIN(s->round_trip_ms, mono_ms() - begun_ms);
 	mp_buf_release(&b);
 	return error;
 }
@@ -137,27 +148,52 @@ wait_for_log(struct stream_source *s)
 	return error;
 }
 
+/*
+ * Send backup.read.  On a long link, ask for more bytes per round trip.  Repeat
+ * the request without that option after an error: servers before version 1.15
+ * refuse it, and the response may be too long for the server or the link.
+ */
+static int
+call_read(struct stream_source *s, uint64_t from, struct mp_map *m)
+{
+	const bool is_long = s->round_trip_ms >= LONG_LINK_MS && s->was_quick &&
+			     !s->refuses_long_reads;
+	const uint64_t begun_ms = mono_ms();
+	struct mp_buf b;
+	int error;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2 + is_long);
+	mp_put_u64(&b, from);
+	mp_put_u64(&b, s->last);
+	if (is_long) {
+		mp_put_map(&b, 1);
+		mp_put_kv_u64(&b, "bytes", LONG_READ_LEN);
+	}
+	error = download_call(s->in.remote, "backup.read", &b, m);
+	mp_buf_release(&b);
+	s->was_quick = error == 0 &&
+		       mono_ms() - begun_ms < snaptool.timeout_ms / QUICK_PARTS;
+	if (error == 0 || !is_long || snaptool_signal != 0)
+		return error;
+	s->refuses_long_reads = download_status(s->in.remote) != TOOL_NO;
+	return call_read(s, from, m);
+}
+
 /* Read some entries from `from` on.  They are valid until the next request. */
 static int
 read_entries(struct stream_source *s, uint64_t from, struct mp_span *records)
 {
 	unsigned tries = 0;
-	struct mp_buf b;
 	struct mp_map m;
 	int error;
 
 	if (snaptool_signal != 0)
 		return -EINTR;
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_u64(&b, from);
-	mp_put_u64(&b, s->last);
 	/* A read fails if its segment has just moved, or is being repaired. */
-	while (
-	    (error = download_call(s->in.remote, "backup.read", &b, &m)) < 0 &&
-	    download_status(s->in.remote) == TOOL_NO && ++tries < READ_TRIES)
+	while ((error = call_read(s, from, &m)) < 0 &&
+	       download_status(s->in.remote) == TOOL_NO && ++tries < READ_TRIES)
 		(void)poll(NULL, 0, tries > 1 ? READ_PAUSE_MS : 0);
-	mp_buf_release(&b);
 	if (error < 0 && download_status(s->in.remote) == TOOL_NO) {
 		(void)hold_log(s); /* the base may have moved */
 		return report_deleted(s);
@@ -195,6 +231,8 @@ choose_server(struct stream_source *s)
 	/* This read finds a server that is in contact with a leader. */
 	const int error = download_index(s->in.remote, &index, &rev);
 
+	s->round_trip_ms = UINT64_MAX;
+	s->was_quick = s->refuses_long_reads = false;
 	return report(s, error < 0 ? error : download_stay(s->in.remote));
 }
 

@@ -56,7 +56,9 @@ is "the snapshot has each value" \
 
 raftctl group add --streams logs >/dev/null
 raftctl -g logs append web <lines >/dev/null
-ok "the stream group is saved" raftsnap -t 60s save --streams backup
+long_link streams 0.02 0
+ok "the stream group is saved" raftsnap -s "$far" -t 60s save --streams backup
+ok "its reads have grown" test "$(most_bytes streams)" -gt 2600000
 long_link load 0.2 9000000
 ok "load succeeds" raftsnap -s "$far" -t 60s load --topic web --as copy backup
 ok "its connection was cut" was_cut load
