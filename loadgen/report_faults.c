@@ -278,11 +278,52 @@ find_last_leader(const json_t *run)
 	return best;
 }
 
+/* Return true if the fault affects only the server that led at the start. */
+static bool
+hits_first_leader(const json_t *run, const json_t *fault)
+{
+	const json_t *to = json_object_get(fault, "to");
+
+	return json_array_size(to) == 1 &&
+	       json_array_size(json_object_get(fault, "from")) == 0 &&
+	       json_equal(json_array_get(to, 0),
+		   json_object_get(get_first_leader(run), "id"));
+}
+
+static bool
+has_server(const json_t *ids, const json_t *id)
+{
+	for (size_t i = 0; i < json_array_size(ids); i++)
+		if (json_equal(json_array_get(ids, i), id))
+			return true;
+	return false;
+}
+
+/*
+ * Return true if another fault can have deposed the first leader instead of
+ * this one: it began earlier, or it also involves that server.
+ */
+static bool
+has_rival(const struct report *r, const json_t *run, const struct span *hit)
+{
+	const json_t *id = json_object_get(get_first_leader(run), "id");
+	struct span s;
+
+	for (unsigned i = 0; next_span(r, run, &i, &s);)
+		if (s.fault != hit->fault &&
+		    (s.since <= hit->since ||
+			has_server(json_object_get(s.fault, "to"), id) ||
+			has_server(json_object_get(s.fault, "from"), id)))
+			return true;
+	return false;
+}
+
 static void
-put_leaders(FILE *out, const json_t *run)
+put_leaders(FILE *out, const struct report *r, const json_t *run)
 {
 	const json_t *first = get_first_leader(run),
 		     *last = find_last_leader(run);
+	struct span s;
 
 	if (draw_value(first, "id") == 0 || last == NULL ||
 	    draw_value(first, "term") >= draw_value(last, "term"))
@@ -292,6 +333,16 @@ put_leaders(FILE *out, const json_t *run)
 	    "election. Server %.0f led at the start (term %.0f).",
 	    draw_value(last, "term") - draw_value(first, "term"),
 	    draw_value(first, "id"), draw_value(first, "term"));
+	for (unsigned i = 0; next_span(r, run, &i, &s);) {
+		if (!hits_first_leader(run, s.fault))
+			continue;
+		if (has_rival(r, run, &s))
+			break;
+		fprintf(out, " At %.1f s, the fault <i>", s.since);
+		put_name(out, s.fault);
+		fputs("</i> hit that server.", out);
+		break;
+	}
 	fprintf(out, " Server %.0f led at the end (term %.0f).</li>\n",
 	    draw_value(last, "leader"), draw_value(last, "term"));
 }
@@ -368,7 +419,7 @@ report_list_outages(FILE *out, const struct report *r, const json_t *run)
 	size_t i, n = 0;
 	double at, ms;
 
-	put_leaders(out, run);
+	put_leaders(out, r, run);
 	json_array_foreach(outages, i, o)
 	{
 		at = draw_value(o, "t");

@@ -51,21 +51,16 @@ count_unhealthy(const json_t *servers)
 }
 
 static void
-put_advice(
-    FILE *out, const json_t *servers, bool is_overloaded, bool lacks_keys)
+put_advice(FILE *out, const json_t *servers, bool is_overloaded)
 {
 	size_t n = json_array_size(servers), bad = count_unhealthy(servers);
 
-	if (n == 0 && !is_overloaded && !lacks_keys)
+	if (n == 0 && !is_overloaded)
 		return;
 	fputs("<li><b>What to do:</b>", out);
 	if (is_overloaded)
 		fputs(" Repeat the run with a lower <code>--rate</code> or "
 		      "more <code>--clients</code>.",
-		    out);
-	if (lacks_keys)
-		fputs(" To measure reads of values, store the keys first with "
-		      "<code>--load</code>.",
 		    out);
 	if (bad > 0)
 		fprintf(out,
@@ -73,7 +68,7 @@ put_advice(
 		    "did "
 		    "not respond or reported a problem.</b>",
 		    bad, n);
-	else if (!is_overloaded && !lacks_keys)
+	else if (!is_overloaded)
 		fprintf(out,
 		    " Nothing. At the end, %zu of %zu servers were healthy.", n,
 		    n);
@@ -86,8 +81,7 @@ put_items(FILE *out, const struct report *r, const json_t *run)
 {
 	const json_t *servers =
 	    json_object_get(json_object_get(run, "conditions"), "servers");
-	char overload[SUMMARY_TEXT_LEN], absent[SUMMARY_TEXT_LEN];
-	bool lacks_keys = summary_absent(run, absent);
+	char overload[SUMMARY_TEXT_LEN];
 	bool is_overloaded = summary_overload(run, overload);
 
 	if (is_overloaded)
@@ -96,15 +90,29 @@ put_items(FILE *out, const struct report *r, const json_t *run)
 		    "for a free client, and omit the operations that never "
 		    "started.</li>\n",
 		    overload);
-	if (lacks_keys)
-		fprintf(out, "<li><b>Absent:</b> %s.</li>\n", absent);
 	report_list_outages(out, r, run);
 	put_errors(out, run);
 	if (ftell(out) == 0 && count_unhealthy(servers) == 0 &&
 	    !report_has_faults(r, run))
 		return;
 	report_put_steady_leader(out, run, "li");
-	put_advice(out, servers, is_overloaded, lacks_keys);
+	put_advice(out, servers, is_overloaded);
+}
+
+static void
+put_absent(FILE *out, const json_t *run)
+{
+	char text[SUMMARY_TEXT_LEN];
+	bool is_only_item = ftell(out) == 0;
+
+	if (!summary_absent(run, text))
+		return;
+	fprintf(out,
+	    "<li><b>Absent:</b> %s. To measure reads of values, store the keys "
+	    "first with <code>--load</code>.</li>\n",
+	    text);
+	if (is_only_item)
+		report_put_steady_leader(out, run, "li");
 }
 
 void
@@ -118,6 +126,7 @@ report_put_findings(
 	if (list == NULL)
 		return;
 	put_items(list, r, run->json);
+	put_absent(list, run->json);
 	if (fclose(list) == 0 && len > 0) {
 		fputs("<div class=\"findings\">", out);
 		if (r->run_count > 1) {

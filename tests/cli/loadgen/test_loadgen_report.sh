@@ -57,7 +57,6 @@ ok "report replaces an earlier page" loadgen report -o "$T/page" "$T/run"
 
 # The leader is killed, and a fault of 10 ms follows.
 jq -c '.began_ms = 1000000 | .seconds = 60 | .outages = [{t: 20, ms: 700}] |
-    .absent = 0 |
     .conditions.first_leader = {id: 2, term: 1} | .conditions.servers =
     [{ok: true, leader: 3, term: 2}, {ok: false},
     {ok: true, problems: ["disk"]}]' \
@@ -67,9 +66,16 @@ cat >"$T/faults" <<'END'
 {"kind":"delay","detail":"1>3 20ms","since":1040000,"until":1040010}
 END
 report_text --faults "$T/faults" "$T/killed" >"$T/text"
-like "the report names the first and the last leader, and blames no fault" \
+like "the report says when the leader was lost, and which server leads" \
     "$(cat "$T/text")" \
-    '*Server 2 led at the start (term 1). Server 3 led at the end*'
+    '*Server 2 led at the start*At 20.0 s, the fault kill server 2 hit*Server 3 led at the end*'
+for other in '"isolate","from":[2],"to":[1,3],"since":1010000' \
+    '"pause","from":[],"to":[2],"since":1030000'; do
+	echo "{\"kind\":$other,\"until\":null}" | cat "$T/faults" - >"$T/two"
+	like "the report blames no fault if ${other%%,*} also hit the leader" \
+	    "$(report_text --faults "$T/two" "$T/killed")" \
+	    '*Server 2 led at the start (term 1). Server 3 led at the end*'
+done
 like "the report names the fault of an outage" "$(cat "$T/text")" \
     '*At 20.0 s, writes stopped for 700 ms, during kill server 2. Then*'
 like "the report counts the servers with problems" "$(cat "$T/text")" \
