@@ -38,7 +38,8 @@ ok "README.md has a tour of at least five blocks" test "$count" -ge 5
 
 # Run all blocks in one shell, each with its own output file.  The trap stops
 # the lab if the tour fails.  A reader who types the commands is slow, so let
-# each key with a time to live expire before the next command.
+# each key with a time to live expire before the next command.  Keep the
+# history, its result and its faults, which the tour discards.
 i=0
 {
 	echo 'set -e'
@@ -48,14 +49,18 @@ i=0
 	    { kill $! || :; raftlab down; }'\'' EXIT'
 	while [ $i -lt "$count" ]; do
 		i=$((i + 1))
-		sed -E 's/.*--ttl ([0-9]+)s.*/&; sleep $((\1 + 1))/' "$T/tour/$i.run"
+		sed -E -e 's/.*--ttl ([0-9]+)s.*/&; sleep $((\1 + 1))/' \
+		    -e 's|(--history .*>)/dev/null|\1"$KEPT/run"|' \
+		    -e 's|^(faults .*>)/dev/null|\1"$KEPT/faults"|' \
+		    -e 's|^loadgen check.*|&; cp "$RAFT_LAB/history" "$KEPT"|' \
+		    "$T/tour/$i.run"
 		# shellcheck disable=SC2016
 		echo "exec >'$T/tour/$((i + 1)).got'"
 	done
 } >"$T/tour.sh"
 : >"$T/tour/1.got"
 # The tour expects that the leader changes only when it is killed.
-export RAFT_ELECTION=2s
+export RAFT_ELECTION=2s KEPT="$T/tour"
 start=$(date +%s)
 (cd "$top" && exec sh "$T/tour.sh") >"$T/tour/1.got" 2>"$T/tour.err" \
     </dev/null
@@ -75,6 +80,14 @@ while [ $i -lt "$count" ]; do
 	ok "block $i of the tour prints the output shown in README.md" \
 	    diff "$T/tour/$i.prints" "$T/tour/$i.got"
 done
+# shellcheck disable=SC2016 # of jq
+ok "the history begins before the fault, and has reads from after it" \
+    jq_true -s --slurpfile run "$KEPT/run" --slurpfile faults "$KEPT/faults" '
+    map(select(.type == "ok") | .time = .time / 1e6 + $run[0].began_ms) |
+    $run[0].began_ms < $faults[-1].since and any(.f == "put") and
+    any(.f == "get" and .time > $faults[-1].until)' "$KEPT/history"
+ok "the leader has changed during that history" jq_true '.conditions |
+    .first_leader.term < ([.servers[].term] | max)' "$KEPT/run"
 for command in 'raftsnap save' 'loadgen run' 'faults ' 'loadgen check'; do
 	ok "the tour runs $command" grep -q "^$command" "$T/tour.sh"
 done
