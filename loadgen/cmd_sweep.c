@@ -24,7 +24,7 @@
 #define STEPS_MAX CURVE_POINTS_MAX
 #define STEP_LEN_MAX 24
 #define ARGS_MAX 256
-#define DEFAULT_CLIENTS "1,2,4,8,16,32,64,128,256,512,1024"
+#define DEFAULT_CLIENTS "1,2,4,8,16,32,64,128"
 /* A last step that gains this factor has not reached the limit. */
 #define RISE_MIN 1.1
 #define RATE_CLIENTS "256" /* default of --clients in a sweep over rates */
@@ -51,7 +51,7 @@ sweep_stop_cb(int sig)
 }
 
 static const struct program_option sweep_options[] = {
-    {"clients", 0, "N,...", "client counts; default 1,2,4 and so on to 1024"},
+    {"clients", 0, "N,...", "client counts; default " DEFAULT_CLIENTS},
     {"rate", 0, "R,...",
 	"rates to test with " RATE_CLIENTS " clients, in ops/s"},
     {"html", 0, "FILE", "also write the results to FILE as an HTML page"},

@@ -5,20 +5,27 @@
 
 #include <err.h>
 #include <inttypes.h>
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 #include <sysexits.h>
 
 #include "loadgen/conditions.h"
+#include "loadgen/load/operations.h"
+#include "loadgen/load/probes.h"
+#include "loadgen/measure.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/settings.h"
 
 /* The --timeout of a load can be shorter than an election. */
 #define CALL_MS_MIN 5000u
-#define LOOK_MS 2000u /* how long the warning can delay the load */
+/* Limits of the search for users' keys, which delays the load. */
+#define LOOK_MS_MIN 2000u
+#define LOOK_KEYS_MAX 200000u
+#define LOOK_BYTES_MAX (64u << 20)
 #define PAGE_KEYS 1000u
-/* A write with an unknown outcome can take effect during a pass. */
+/* A pass can meet an election, or a write with an unknown outcome. */
 #define PASSES_MAX 5
 #define DIGITS_MIN 8	     /* of the number in a key */
 #define NUMBER_MAX 99999999u /* higher numbers do not sort after lower ones */
@@ -108,12 +115,9 @@ print_command(const struct run_options *o, const char *text, const char *option,
 	fprintf(stderr, "%s%s\n", second[0] != '\0' ? " " : "", second);
 }
 
-/*
- * Return 1 if a key with this prefix exists, 0 if not, or -1.  If `to` is
- * not NULL, consider only the keys from `from` up to but excluding `to`.
- */
+/* Return 1 if a key with this prefix exists, 0 if not, or -1. */
 static int
-has_key(struct caller *c, const char *prefix, const char *from, const char *to)
+has_key(struct caller *c, const char *prefix)
 {
 	struct mp_cur records;
 	struct mp_buf b;
@@ -121,99 +125,29 @@ has_key(struct caller *c, const char *prefix, const char *from, const char *to)
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, prefix, strlen(prefix));
-	mp_put_map(&b, to != NULL ? 4 : 2);
+	mp_put_map(&b, 2);
 	mp_put_kv_u64(&b, "limit", 1);
 	mp_put_kv_bool(&b, "keys_only", true);
-	if (to != NULL) {
-		mp_put_kv_bin(&b, "from", from, strlen(from));
-		mp_put_kv_bin(&b, "to", to, strlen(to));
-	}
 	if (call(c, "list", &b, CLIENT_READ) < 0)
 		return -1;
 	return get_items(c, "records", &records);
 }
 
-/* Return 1 if the stream group has a topic, 0 if not, or -1. */
+/* Return 1 if a topic with this prefix exists, 0 if not, or -1. */
 static int
-has_topic(struct caller *c)
+has_topic(struct caller *c, const char *prefix)
 {
 	struct mp_cur topics;
 	struct mp_buf b;
 
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
-	mp_put_bin(&b, "", 0);
+	mp_put_bin(&b, prefix, strlen(prefix));
 	mp_put_map(&b, 1);
 	mp_put_kv_u64(&b, "limit", 1);
 	if (call(c, "stream.topics", &b, CLIENT_READ) < 0)
 		return -1;
 	return get_items(c, "topics", &topics);
-}
-
-/* ---- without a prefix ---------------------------------------------------- */
-
-/* Print how to delete the load's keys, if a range has all and only those. */
-static void
-print_range(struct caller *c, const struct run_options *o)
-{
-	/* A txn also writes the key after the last one. */
-	uint64_t end = o->work.keys + 1;
-	char to[24];
-
-	if (end > NUMBER_MAX || o->work.share[WORK_INSERT] > 0 ||
-	    o->watchers > 0)
-		return;
-	(void)snprintf(to, sizeof(to), "%08" PRIu64, end);
-	if (has_key(c, "", "00000000", to) == 0)
-		print_command(o, "no key is in its range yet; to clean up",
-		    "--range", "00000000", to);
-}
-
-static void
-warn_if_used(struct caller *c, const struct run_options *o)
-{
-	bool is_stream = work_has_streams(&o->work);
-	int found;
-
-	c->timeout_ms = LOOK_MS;
-	found = is_stream ? has_topic(c) : has_key(c, "", NULL, NULL);
-	/* The load itself reports these two errors. */
-	if (found == 0 || c->answer.status == WIRE_UNREACHABLE ||
-	    c->answer.status == WIRE_METHOD)
-		return;
-	if (is_stream) {
-		warnx("warning: this load changes existing topics with names "
-		      "such as 00000042; use --prefix, or a group of its own");
-		return;
-	}
-	warnx("warning: this load overwrites existing keys with names such as "
-	      "00000042, and leaves its keys behind; --fresh avoids both");
-	if (found > 0)
-		print_range(c, o);
-}
-
-/* ---- with --fresh -------------------------------------------------------- */
-
-static int
-choose_prefix(struct caller *c, struct run_options *o)
-{
-	static char prefix[RUN_PREFIX_MAX + 1];
-	uint64_t random;
-	int found;
-
-	if (getrandom(&random, sizeof(random), 0) != sizeof(random))
-		return errtext(&c->et, -1, "no random numbers are available");
-	(void)snprintf(prefix, sizeof(prefix), "%s%016" PRIx64 "/",
-	    o->has_prefix ? o->prefix : "loadgen/", random);
-	found = has_key(c, prefix, NULL, NULL);
-	if (found > 0)
-		return errtext(&c->et, -1, "'%s' is in use", prefix);
-	if (found < 0)
-		return -1;
-	o->prefix = prefix;
-	print_command(
-	    o, "if this run is killed, clean up with", "--prefix", prefix, "");
-	return 0;
 }
 
 /*
@@ -229,12 +163,199 @@ is_own(struct mp_span name)
 		i++;
 	if (i < DIGITS_MIN)
 		return mp_span_eq(name, "watched");
+	if (i > DIGITS_MIN && name.p[0] == '0')
+		return false;
 	if (i < name.len && name.p[i++] != '/')
 		return false;
 	for (; i < name.len; i++)
 		if (name.p[i] != '-' && (name.p[i] < '0' || name.p[i] > '9'))
 			return false;
 	return true;
+}
+
+/* ---- without a prefix ---------------------------------------------------- */
+
+/* A search for a key that the load would overwrite, and that no load wrote. */
+struct look {
+	const struct run_options *opt;
+	uint64_t keys, bytes; /* listed so far */
+	struct mp_buf from;   /* the lowest key that the next page can have */
+	char found[48];
+};
+
+static bool
+is_users(const struct look *l, struct mp_span key, struct mp_span value)
+{
+	if (mp_span_eq(key, "watched"))
+		return value.len != PROBES_VALUE_LEN;
+	return is_own(key) && !ops_is_load_value(l->opt, value);
+}
+
+/* Examine the next keys below `to`.  Return their number, or -1. */
+static int
+look_at_page(struct caller *c, struct look *l, const char *to)
+{
+	struct mp_span key = {0}, value;
+	struct mp_cur records;
+	struct mp_map record;
+	struct mp_buf b;
+	int count;
+
+	if (l->from.failed)
+		return errtext(&c->et, -1, "out of memory");
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, "", 0);
+	mp_put_map(&b, 3);
+	mp_put_kv_u64(&b, "limit", PAGE_KEYS);
+	mp_put_kv_bin(&b, "from", l->from.data, l->from.len);
+	mp_put_kv_bin(&b, "to", to, strlen(to));
+	if (call(c, "list", &b, CLIENT_READ) < 0)
+		return -1;
+	count = get_items(c, "records", &records);
+	if (count <= 0)
+		return count;
+	for (int i = 0; i < count && l->found[0] == '\0'; i++) {
+		if (mp_read_mapping(&records, &record) < 0 ||
+		    mp_get_bytes(&record, "key", &key, SIZE_MAX) < 0 ||
+		    mp_get_bytes(&record, "value", &value, SIZE_MAX) < 0)
+			return errtext(&c->et, -1, "the response is malformed");
+		if (is_users(l, key, value))
+			(void)snprintf(l->found, sizeof(l->found), "%.*s",
+			    (int)key.len, (const char *)key.p);
+	}
+	l->keys += (uint64_t)count;
+	l->bytes += c->answer.result.len;
+	l->from.len = 0;
+	mp_put_raw(&l->from, key.p, key.len);
+	mp_put_raw(&l->from, "", 1);
+	return count;
+}
+
+/* Search from `from` up to but excluding `to`.  Return 0 or -1. */
+static int
+look_at_range(
+    struct caller *c, struct look *l, const char *from, const char *to)
+{
+	int count = 1;
+
+	mp_buf_init(&l->from);
+	mp_put_raw(&l->from, from, strlen(from));
+	while (count > 0 && l->found[0] == '\0')
+		count = l->keys > LOOK_KEYS_MAX || l->bytes > LOOK_BYTES_MAX
+			    ? errtext(&c->et, -1, "too many to check")
+			    : look_at_page(c, l, to);
+	mp_buf_release(&l->from);
+	return count < 0 ? -1 : 0;
+}
+
+/* Warn in the format of the progress, which a script may parse. */
+static void
+print_warning(const struct run_options *o, const char *text)
+{
+	json_t *line;
+
+	if (o->progress != RUN_JSON) {
+		warnx("warning: %s", text);
+		return;
+	}
+	line = json_pack("{s:s}", "warning", text);
+	if (line != NULL && json_dumpf(line, stderr, JSON_COMPACT) == 0)
+		(void)fputc('\n', stderr);
+	json_decref(line);
+}
+
+/* Return true if the load itself will report why the last call has failed. */
+static bool
+is_hopeless(const struct caller *c)
+{
+	return c->answer.status == WIRE_UNREACHABLE ||
+	       c->answer.status == WIRE_METHOD;
+}
+
+static void
+warn_of_topics(struct caller *c, const struct run_options *o)
+{
+	if (has_topic(c, "0") != 0 && !is_hopeless(c))
+		print_warning(o,
+		    "this load changes existing topics with names such as "
+		    "00000042; use --prefix, or a group of its own");
+}
+
+static void
+warn_of_keys(struct caller *c, const struct run_options *o)
+{
+	const unsigned *share = o->work.share;
+	/* A txn also writes the key after the last one. */
+	uint64_t end = o->work.keys + (share[WORK_TXN] > 0);
+	bool has_end = end <= NUMBER_MAX && share[WORK_INSERT] == 0 &&
+		       share[WORK_LEASE] == 0;
+	char to[24] = ":"; /* sorts after all digits */
+	struct look l = {.opt = o};
+	struct errtext text;
+	int err;
+
+	if (has_end)
+		(void)snprintf(to, sizeof(to), "%08" PRIu64, end);
+	err = look_at_range(c, &l, "00000000", to);
+	if (err == 0 && o->watchers > 0)
+		err = look_at_range(c, &l, "watched", "watched\1");
+	if (err < 0 && is_hopeless(c))
+		return;
+	if (err < 0) {
+		(void)errtext(&text, 0,
+		    "this load may overwrite existing keys (%.100s); --fresh "
+		    "avoids that",
+		    c->et.text);
+		print_warning(o, text.text);
+	} else if (l.found[0] != '\0') {
+		(void)errtext(&text, 0,
+		    "this load overwrites existing keys such as %s, and leaves "
+		    "its keys behind; --fresh avoids both",
+		    l.found);
+		print_warning(o, text.text);
+	} else if (l.keys == 0 && o->progress != RUN_JSON &&
+		   run_options_want_warnings(o) && has_key(c, "") > 0) {
+		print_warning(o, "this load leaves its keys among the existing "
+				 "ones; --fresh avoids that");
+		if (has_end && o->watchers == 0)
+			print_command(
+			    o, "clean up with", "--range", "00000000", to);
+	}
+}
+
+static void
+warn_if_used(struct caller *c, const struct run_options *o)
+{
+	c->timeout_ms = o->timeout_ms < CALL_MS_MIN ? LOOK_MS_MIN : CALL_MS_MIN;
+	if (work_has_streams(&o->work))
+		warn_of_topics(c, o);
+	else
+		warn_of_keys(c, o);
+}
+
+/* ---- with --fresh -------------------------------------------------------- */
+
+static int
+choose_prefix(struct caller *c, struct run_options *o)
+{
+	static char prefix[RUN_PREFIX_MAX + 1];
+	uint64_t random;
+	int found;
+
+	if (getrandom(&random, sizeof(random), 0) != sizeof(random))
+		return errtext(&c->et, -1, "no random numbers are available");
+	(void)snprintf(prefix, sizeof(prefix), "%s%016" PRIx64 "/",
+	    o->has_prefix ? o->prefix : "loadgen/", random);
+	found = has_key(c, prefix);
+	if (found > 0)
+		return errtext(&c->et, -1, "'%s' is in use", prefix);
+	if (found < 0)
+		return -1;
+	o->prefix = prefix;
+	print_command(
+	    o, "if this run is killed, clean up with", "--prefix", prefix, "");
+	return 0;
 }
 
 /*
@@ -295,20 +416,24 @@ delete_page(struct caller *c, const char *prefix, struct mp_buf *after,
 static int
 delete_keys(struct caller *c, const char *prefix)
 {
+	int count = 0;
+
 	for (int pass = 0; pass < PASSES_MAX; pass++) {
 		bool has_deleted = false;
 		struct mp_buf after;
-		int count;
 
 		mp_buf_init(&after);
 		do
 			count = delete_page(c, prefix, &after, &has_deleted);
 		while (count > 0);
 		mp_buf_release(&after);
-		if (count < 0 || !has_deleted)
-			return count;
+		if (count == 0 && !has_deleted)
+			return 0;
+		if (count < 0 &&
+		    (is_hopeless(c) || c->answer.status == WIRE_DENIED))
+			break;
 	}
-	return errtext(&c->et, -1, "new keys keep appearing");
+	return count < 0 ? -1 : errtext(&c->et, -1, "new keys keep appearing");
 }
 
 int
@@ -318,15 +443,17 @@ keyspace_begin(struct run_options *o)
 	struct caller c;
 	int status = 0;
 
-	if (!o->is_fresh &&
-	    (o->has_prefix || !writes || !run_options_want_warnings(o)))
+	if (!o->is_fresh && (o->has_prefix || !writes))
 		return 0;
 	if (caller_open(&c, o) < 0 || (o->is_fresh && choose_prefix(&c, o) < 0))
 		status = o->is_fresh ? EX_UNAVAILABLE : 0;
 	else if (!o->is_fresh)
 		warn_if_used(&c, o);
 	if (status != 0)
-		warnx("cannot find a fresh prefix: %s", c.et.text);
+		warnx("cannot find a fresh prefix: %s%s", c.et.text,
+		    c.answer.status == WIRE_DENIED
+			? "; give a --prefix under which you may write"
+			: "");
 	caller_close(&c);
 	return status;
 }
@@ -343,6 +470,12 @@ keyspace_end(const struct run_options *o)
 		warnx("cannot delete the keys of the load: %s", c.et.text);
 		print_command(o, "clean up with", "--prefix", o->prefix, "");
 		status = EX_UNAVAILABLE;
+	} else if (measure_has_unknown_writes()) {
+		/* No request can tell whether a stalled server holds one. */
+		print_command(o,
+		    "a write with an unknown outcome may still store a key; "
+		    "clean up later with",
+		    "--prefix", o->prefix, "");
 	}
 	caller_close(&c);
 	return status;

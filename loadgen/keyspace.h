@@ -2,7 +2,9 @@
  * keyspace.h - keep a load apart from the keys of a cluster's users.
  *
  * With --fresh, the load gets a random prefix, and its keys are deleted at the
- * end.  A load without any prefix gets a warning if the group is not empty.
+ * end.  A load without any prefix always gets a warning if it would overwrite
+ * values that no load has written.  The keys of an earlier load get none, so
+ * that a script can repeat a load in silence.
  */
 #ifndef LOADGEN_KEYSPACE_H
 #define LOADGEN_KEYSPACE_H

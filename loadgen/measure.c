@@ -20,6 +20,8 @@
 
 #define PRELOAD_PIPELINE 256
 
+static bool has_unknown_writes;
+
 struct running {
 	const struct measure *m;
 	struct recorder *recorder;
@@ -170,6 +172,7 @@ run_measurement(struct running *r, struct run *run, int *status)
 		return NULL;
 	leader = conditions_leader(run->set.endpoints, run->set.count);
 	err = run_go(run, stop);
+	has_unknown_writes |= run->has_unknown;
 	if (err == -EHOSTUNREACH) {
 		json_decref(leader);
 		warnx("found no usable server: %s", run->why);
@@ -213,6 +216,7 @@ preload(const struct measure *m, struct run *run, struct endpoint *endpoints,
 		return;
 	run->ends_at_error = true;
 	(void)run_go(run, m->stop);
+	has_unknown_writes |= run->has_unknown;
 	run_release(run);
 }
 
@@ -255,6 +259,12 @@ measure(const struct measure *m, int *status)
 		run_release(&run);
 	free(endpoints);
 	return result;
+}
+
+bool
+measure_has_unknown_writes(void)
+{
+	return has_unknown_writes;
 }
 
 static void

@@ -26,6 +26,8 @@ struct measure {
  * Print the reason for each error.
  */
 json_t *measure(const struct measure *, int *status);
+/* Return true if a write of any measurement so far had an unknown outcome. */
+bool measure_has_unknown_writes(void);
 
 /*
  * Call cb after SIGINT or SIGTERM.  A second signal of the same kind terminates

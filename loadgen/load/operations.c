@@ -296,6 +296,36 @@ parse_value(const struct ops *o, struct mp_span value, struct mp_span *token,
 		   value.len - ID_LEN_MAX) == 0;
 }
 
+bool
+ops_is_load_value(const struct run_options *opt, struct mp_span value)
+{
+	size_t end = value.len < ID_LEN_MAX ? value.len : ID_LEN_MAX, len = 0;
+	uint64_t id = 0;
+
+	while (
+	    len < end && len < 19 && value.p[len] >= '0' && value.p[len] <= '9')
+		id = id * 10 + (uint64_t)(value.p[len++] - '0');
+	if (len == 0)
+		return false;
+	if (len == value.len)
+		return len + 1 >= opt->value_size;
+	/* A mix with appends writes lists such as "7,12,". */
+	if (value.p[len] == ',') {
+		for (size_t i = len; i < value.len; i++)
+			if (value.p[i] != ',' &&
+			    (value.p[i] < '0' || value.p[i] > '9'))
+				return false;
+		return value.p[value.len - 1] == ',';
+	}
+	if (value.p[len++] != ' ' || len == end)
+		return false;
+	if (filler_matches(value.p, len, end, id))
+		return true;
+	while (len < end && value.p[len] == text_letter((uint32_t)len))
+		len++;
+	return len == end;
+}
+
 static void
 set_known(struct ops *o, const struct op *op, uint64_t id)
 {

@@ -86,6 +86,11 @@ void ops_failed(struct ops *, struct op *, enum wire_status, uint64_t time_ns);
  * until the next call.
  */
 struct mp_span ops_value(struct ops *, uint64_t id);
+/*
+ * Return true if the value begins like one that a load has written.  A bare
+ * number could be anybody's, and counts only if this load writes such values.
+ */
+bool ops_is_load_value(const struct run_options *, struct mp_span value);
 /* Return the key with this number.  The key is valid until the next call. */
 struct mp_span ops_key(struct ops *, uint64_t key);
 

@@ -62,6 +62,8 @@ struct change {
 	uint64_t run, due_ns;
 };
 
+static_assert(sizeof(struct change) == PROBES_VALUE_LEN, "see probes.h");
+
 struct open_put {
 	struct probes *all;
 	uint64_t due_ns;

@@ -29,6 +29,7 @@
  */
 #define PROBES_CLIENTS_MAX 500
 #define PROBES_EVERY_MS 10
+#define PROBES_VALUE_LEN 16 /* bytes in the key that the watchers watch */
 /* a watcher connects to another server if it receives nothing for this time */
 #define PROBES_SILENT_MS 1000
 #define PROBES_FINISH_MS 10000 /* how long to wait for responses at the end */

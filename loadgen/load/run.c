@@ -199,8 +199,10 @@ slot_end(struct run *r, struct run_slot *s, enum wire_status st, uint64_t now)
 	/* If the outcome is unknown, the operation may still take effect, so it
 	 * remains open in the history.  The client therefore continues with a
 	 * new process number. */
-	if (st == WIRE_UNKNOWN || st == WIRE_PROTOCOL_ERROR)
+	if (st == WIRE_UNKNOWN || st == WIRE_PROTOCOL_ERROR) {
 		s->op.process += r->slot_count;
+		r->has_unknown = true;
+	}
 	/* The put may not have stored this key, so make --load continue from
 	 * this key. */
 	if (st != WIRE_OK && s->loading && s->op.key < r->loaded)

@@ -102,6 +102,7 @@ struct run {
 	uint64_t connected_ns; /* last time at which a link was up */
 	uint64_t reconnect_ns; /* RUN_RECONNECT_NS, except in tests */
 	uint64_t began_ms;     /* start of the measurement, in ms since 1970 */
+	bool has_unknown;      /* a write of any phase had an unknown outcome */
 	bool ends_at_error;    /* set this member after run_init(), too */
 	/* Called at the start of each phase; can be NULL.  Set this member
 	 * after run_init(), which clears the structure. */

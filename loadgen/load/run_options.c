@@ -598,8 +598,7 @@ run_options_want_text(const struct run_options *o)
 bool
 run_options_want_warnings(const struct run_options *o)
 {
-	return o->progress == RUN_TEXT || run_options_want_text(o) ||
-	       isatty(STDERR_FILENO);
+	return o->progress == RUN_TEXT || run_options_want_text(o);
 }
 
 void

@@ -25,7 +25,7 @@ raftctl del --all >/dev/null
 raftctl put mine precious
 load run --mix txn=1 --keys 5 --ops 50
 like "a load without a prefix warns first" "$(head -n 1 "$T/err")" \
-    '*overwrites existing keys*--fresh*'
+    '*leaves its keys among*--fresh*'
 clean_up >/dev/null
 is "the printed command deletes only its keys" "$(raftctl ls)" mine
 raftctl put 00000003 invoice
@@ -39,11 +39,32 @@ load run --mix get=1 --ops 1
 is "a load of reads gets no such warning" "$(count_errors overwrites)" 0
 load run --mix delete=1 --prefix p/ --ops 1
 is "a load with a prefix gets no warning" "$(count_errors warning)" 0
-load run --mix delete=1 --keys 1 --ops 1 --progress none
-is "a script without progress gets no warning" "$(cat "$T/err")" ""
+load run --mix delete=1 --keys 3 --ops 1 --progress none
+is "a script gets no warning if it overwrites nothing" "$(cat "$T/err")" ""
+raftctl del 00000003 >/dev/null
+for options in --values=text --values=random --mix=append=1 --watchers=1; do
+	load run --keys 1500 --clients 50 --ops 3000 --dist seq $options \
+	    --progress none
+	load run --keys 1500 --ops 1 --watchers 1
+	is "the keys of a load with $options get no warning" \
+	    "$(count_errors warning)" 0
+done
+for value in 42 '42 apples' 1,5 ''; do
+	raftctl put 00001400 "$value"
+	load run --keys 1500 --ops 1 --dist seq --progress none
+	is "a script is warned of the value '$value' among those keys" \
+	    "$(count_errors 'overwrites existing keys such as 00001400')" 1
+done
+load run --keys 1500 --ops 1 --dist seq --progress json
+ok "with --progress json, the warning is JSON" \
+    jq_true -s '.[0].warning' "$T/err"
+raftctl del --range 0 1 >/dev/null
+raftctl put 00000003 invoice
 raftctl group add --streams logs >/dev/null
 raftctl -g logs append web hello >/dev/null
 load run -g logs --mix produce=1 --keys 1 --ops 2
+is "topics with other names get no warning" "$(count_errors warning)" 0
+load run -g logs --mix produce=1 --keys 1 --ops 2 --progress none
 is "a load warns about existing topics" "$(count_errors 'existing topics')" 1
 must_fail "--fresh refuses a stream mix" 64 loadgen run --fresh --mix produce=1
 
@@ -89,6 +110,17 @@ for signal in INT TERM; do
 	raftctl del "${prefix}00000001.txt" >/dev/null
 done
 
+# The pause keeps the writes in flight until the server dies.
+start_load 30s
+raftlab pause 1
+raftlab kill 1
+raftlab start 1
+kill $pid
+wait $pid
+like "after writes with an unknown outcome, the command is repeated" \
+    "$? $(tail -n 1 "$T/err")" "0 *unknown outcome*raftctl del --prefix $prefix"
+clean_up >/dev/null
+
 start_load 1s
 raftlab stop 1
 kill $pid
@@ -121,7 +153,7 @@ load bench steady --servers 1 --mix get=1 --value-size 1M --ops 3
 is "a bench does not store 100 gigabytes unasked" \
     "$(jq .absent "$T/out") $(count_errors 'no key')" "3 1"
 load sweep --mix get=1 --prefix none/ --ops 1
-is "the default sweep ends with 1024 clients" \
-    "$(jq -s '.[-1].sweep.at' "$T/out")" 1024
+is "the default sweep ends with 128 clients" \
+    "$(jq -s '.[-1].sweep.at' "$T/out")" 128
 
 end

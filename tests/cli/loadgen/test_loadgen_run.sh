@@ -62,10 +62,10 @@ like "run -o text prints a table" \
     '50 operations in * errors: none * all * 50 * put * get *'
 if script -qec 'test -t 1' /dev/null >/dev/null; then
 	like "run prints text to a terminal" "$(script -qec \
-	    'loadgen run --ops 50 2>/dev/null' /dev/null)" \
+	    'loadgen run --ops 50 --progress none' /dev/null)" \
 	    '50 operations*'
 	like "run -j prints JSON to a terminal" "$(script -qec \
-	    'loadgen run -j --ops 50 2>/dev/null' /dev/null)" '{"ops":50,*'
+	    'loadgen run -j --ops 50 --progress none' /dev/null)" '{"ops":50,*'
 else
 	skip "run prints text to a terminal" "no terminal to be had"
 fi
@@ -167,7 +167,7 @@ is "--progress none prints no progress" "$(wc -c <"$T/err")" 0
 loadgen run --time 1m --warmup 0ms --mix put=1 >"$T/out" 2>"$T/err" &
 pid=$!
 child $pid
-wait_for 20 grep -q ops/s "$T/err" # the progress after the first second
+wait_for 20 test -s "$T/err" # the progress after the first second
 kill -INT $pid
 wait $pid
 is "an interrupted run exits with 0" $? 0
@@ -184,7 +184,7 @@ loadgen run --clients 2 --time 4s --warmup 0s --watchers 3 >"$T/out" \
     2>"$T/err" &
 pid=$!
 child $pid
-wait_for 20 grep -q ops/s "$T/err" # the progress after the first second
+wait_for 20 test -s "$T/err" # the progress after the first second
 old=$(leader)
 raftlab kill "$old"
 wait $pid

@@ -85,7 +85,7 @@ must_fail "sweep to a full disk exits with 74" 74 \
 loadgen sweep --clients 1,2,3 --time 1m --warmup 0s >"$T/out" 2>"$T/err" &
 pid=$!
 child $pid
-wait_for 20 grep -q ops/s "$T/err" # the progress after the first second
+wait_for 20 test -s "$T/err" # the progress after the first second
 kill -INT $pid
 wait $pid
 is "an interrupted sweep exits with 0" $? 0
