@@ -155,6 +155,10 @@ echo mine >"$T/own/file"
 raftlab down
 is "down keeps files that up did not create" "$(ls "$T/own")" file
 must_fail "up in a directory with files exits with 73" 73 raftlab up -d "$T/own"
+lab -n 1 -d "$T/made"
+echo mine >"$T/made/file"
+like "down succeeds, and says that it keeps its directory for a user's file" \
+    "$(raftlab down 2>&1; echo "$?" "$(ls "$T/made")")" "*keeping*made*0 file"
 
 # ---- failures ---------------------------------------------------------------
 
