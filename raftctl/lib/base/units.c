@@ -4,6 +4,7 @@
 #include "raftctl/lib/base/units.h"
 
 #include <errno.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 #include <strings.h>
@@ -145,6 +146,17 @@ units_duration_ns(const char *s, uint64_t *v)
 	return parse_duration(s, 1, v);
 }
 
+/*
+ * Return true if the unit of a size can mean something else: "m" is a minute
+ * in a duration, and a small "b" after a capital letter is a bit.
+ */
+static bool
+is_ambiguous_size(const char *unit)
+{
+	return strcmp(unit, "m") == 0 ||
+	       (*unit >= 'A' && *unit <= 'Z' && strchr(unit, 'b') != NULL);
+}
+
 int
 units_size(const char *s, uint64_t *v)
 {
@@ -154,6 +166,8 @@ units_size(const char *s, uint64_t *v)
 	    {"KB", 1 << 10}, {"MB", 1 << 20}, {"GB", 1 << 30},
 	    {"TB", 1ull << 40}};
 
+	if (is_ambiguous_size(s + strspn(s, DIGITS)))
+		return -EINVAL;
 	return parse_scaled(s, units, sizeof(units) / sizeof(units[0]), v);
 }
 

@@ -274,7 +274,12 @@ START_TEST(test_sizes_and_numbers_are_parsed)
 	ck_assert_uint_eq(v, 12 << 10);
 	ck_assert_int_eq(units_size("2GB", &v), 0);
 	ck_assert_uint_eq(v, UINT64_C(2) << 30);
+	ck_assert_int_eq(units_size("3mb", &v), 0);
+	ck_assert_uint_eq(v, 3 << 20);
 	ck_assert_int_eq(units_size("12kbit", &v), -EINVAL);
+	ck_assert_int_eq(units_size("100Mb", &v), -EINVAL);
+	ck_assert_int_eq(units_size("1Gib", &v), -EINVAL);
+	ck_assert_int_eq(units_size("30m", &v), -EINVAL);
 	ck_assert_int_eq(units_u64("18446744073709551615", &v), 0);
 	ck_assert_uint_eq(v, UINT64_MAX);
 	ck_assert_int_eq(units_u64("18446744073709551616", &v), -EINVAL);
