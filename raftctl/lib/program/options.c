@@ -180,15 +180,34 @@ find_letter(const struct program_option *o, int letter, int base)
 	return -1;
 }
 
+/* Return true if etcd's or Kafka's tools, or wrk, say `word` for `name`. */
+static bool
+is_foreign_name(const char *word, size_t len, const char *name)
+{
+	static const char *const pairs[][2] = {
+	    {"bootstrap-server", "endpoints"}, {"conns", "connections"},
+	    {"duration", "time"}, {"num-records", "ops"},
+	    {"record-size", "value-size"}, {"threads", "clients"},
+	    {"throughput", "rate"}, {"total", "ops"},
+	    {"val-size", "value-size"}, {"write-out", "output"}};
+
+	for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++)
+		if (strlen(pairs[i][0]) == len &&
+		    strncmp(word, pairs[i][0], len) == 0)
+			return strcmp(name, pairs[i][1]) == 0;
+	return false;
+}
+
 static void
 describe_unknown_option(const struct getopt_tables *t, const char *option,
     char error[OPTIONS_ERROR_MAX])
 {
 	const char *name = option + strspn(option, "-");
+	const size_t len = strcspn(name, "=");
 
 	for (size_t i = 0; i < t->count; i++)
-		if (options_is_typo(
-			name, strcspn(name, "="), t->longs[i].name)) {
+		if (options_is_typo(name, len, t->longs[i].name) ||
+		    is_foreign_name(name, len, t->longs[i].name)) {
 			(void)snprintf(error, OPTIONS_ERROR_MAX,
 			    "no such option '%s'; did you mean '--%s'?", option,
 			    t->longs[i].name);
