@@ -410,8 +410,7 @@ conf_parse_options(struct conf *c, int argc, char **argv, struct errtext *et)
 	if (optind < argc)
 		return errtext(et, -EINVAL,
 		    "unexpected argument '%.64s': raftd takes only options, "
-		    "and "
-		    "raftctl has the commands",
+		    "and raftctl has the commands",
 		    argv[optind]);
 	return 0;
 }

@@ -72,6 +72,7 @@ raftctl list:'ls'?
 raftctl version:'--version'?
 raftwal dmup d:'dump'?
 raftwal dump --form 1 d:'--from'?
+raftwal ls --write-out=json d:'--output'?
 raftwal verify d:'check'?
 raftwal stats d:'stat'?
 raftwal cat d:'dump'?
@@ -87,6 +88,8 @@ loadgen swep:'sweep'?
 loadgen run --cleints 2:'--clients'?
 loadgen sweep --tiem 1s:'--time'?
 loadgen check --modle kv f:'--model'?
+loadgen run --duration 30s:'--time'?
+loadgen run --record-size=1k:'--value-size'?
 loadgen put:--mix put=1
 loadgen failover:'bench'
 loadgen --clients 2 run:follow the command
