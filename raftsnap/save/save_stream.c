@@ -31,7 +31,9 @@
 #define PIECE_LEN 65536
 #define LONG_LINK_MS 10		 /* shortest round trip of a long link */
 #define LONG_READ_LEN (4u << 20) /* per request; the default is 1 MiB */
-#define QUICK_PARTS 16 /* a quick read takes this part of the time limit */
+#define QUICK_PARTS 16	  /* a quick read takes this part of the time limit */
+#define QUICK_MS_MAX 2000 /* a long read must not outlast the server's hold */
+#define TELLING_LEN_MIN (512u << 10) /* less is quick on a slow link, too */
 
 struct stream_source {
 	struct tool_input in;
@@ -47,7 +49,7 @@ struct stream_source {
 	uint64_t first_base, base_max;
 	/* about the link to the current server */
 	uint64_t round_trip_ms; /* of the quickest backup.hold */
-	bool was_quick;		/* the last backup.read */
+	bool was_quick;		/* the last backup.read that was not short */
 	bool refuses_long_reads;
 };
 
@@ -159,6 +161,7 @@ call_read(struct stream_source *s, uint64_t from, struct mp_map *m)
 	const bool is_long = s->round_trip_ms >= LONG_LINK_MS && s->was_quick &&
 			     !s->refuses_long_reads;
 	const uint64_t begun_ms = mono_ms();
+	struct mp_span records;
 	struct mp_buf b;
 	int error;
 
@@ -172,8 +175,13 @@ call_read(struct stream_source *s, uint64_t from, struct mp_map *m)
 	}
 	error = download_call(s->in.remote, "backup.read", &b, m);
 	mp_buf_release(&b);
-	s->was_quick = error == 0 &&
-		       mono_ms() - begun_ms < snaptool.timeout_ms / QUICK_PARTS;
+	if (error < 0 ||
+	    mono_ms() - begun_ms >=
+		MIN(snaptool.timeout_ms / QUICK_PARTS, QUICK_MS_MAX))
+		s->was_quick = false;
+	else if (mp_get_bytes(m, "records", &records, SIZE_MAX) == 0 &&
+		 records.len >= TELLING_LEN_MIN)
+		s->was_quick = true;
 	if (error == 0 || !is_long || snaptool_signal != 0)
 		return error;
 	s->refuses_long_reads = download_status(s->in.remote) != TOOL_NO;

@@ -5,7 +5,8 @@
 #
 # All data is delayed by SECONDS in each direction.  The first connection that
 # has carried BYTES in one direction is cut; 0 means never.  The program prints
-# "cut" then, and each new maximum of the bytes that are under way.
+# "cut" then, "long read" for each backup.read with the option `bytes`, and each
+# new maximum of the bytes that are under way.
 
 import asyncio
 import sys
@@ -20,6 +21,8 @@ async def receive(reader, queue):
     global held, most
     try:
         while data := await reader.read(1 << 20):
+            if b"backup.read" in data and b"\xa5bytes" in data:
+                print("long read", flush=True)
             held += len(data)
             if held > most:
                 most = held

@@ -21,7 +21,7 @@ was_cut() { # NAME
 	grep -qx cut "$1.link"
 }
 most_bytes() { # NAME
-	grep -vx cut "$1.link" | tail -n 1
+	grep '^[0-9]' "$1.link" | tail -n 1
 }
 as_keys() { # PREFIX
 	awk -v p="$1" \
@@ -30,8 +30,32 @@ as_keys() { # PREFIX
 summed() { # TOPIC
 	raftctl -g logs -j tail --all "$1" | jq -c '[.offset, .value]' | cksum
 }
+saves=0
+save_wide() { # SECONDS TIME-LIMIT
+	saves=$((saves + 1))
+	long_link "wide$saves" "$1" 0
+	raftsnap -s "$far" -t "$2" save --streams "wide$saves"
+}
+saves_without_long_reads() { # SECONDS TIME-LIMIT
+	save_wide "$@" && ! grep -qx 'long read' "wide$saves.link"
+}
 
 lab -n 1
+
+# Group 1 is still empty, so its snapshot hides nothing.  The first read of
+# group 2 is short, because a record of 1 MiB does not fit into it.
+raftctl group add --streams logs >/dev/null
+head -c 2359296 /dev/urandom | base64 -w 1048576 | split -l 1 - record.
+for record in record.*; do
+	raftctl -g logs append wide <"$record" >/dev/null
+done
+ok "wide records are saved" save_wide 0.02 60s
+ok "reads do not grow after a short one" test "$(most_bytes wide1)" -lt 2600000
+ok "reads do not grow near the time limit" saves_without_long_reads 0.15 4s
+# A busy machine can make this link long for a moment.
+ok "reads do not grow on a short link" \
+    wait_for 30 saves_without_long_reads 0 60s
+
 head -c 9000000 /dev/urandom | base64 -w 100000 >lines
 
 long_link import 0.05 5000000
@@ -54,10 +78,10 @@ is "the snapshot has each value" \
     "$(raftsnap export first | jq -r 'select(.key | test("^k/")).value' |
     cksum)" "$(cksum <lines)"
 
-raftctl group add --streams logs >/dev/null
 raftctl -g logs append web <lines >/dev/null
 long_link streams 0.02 0
 ok "the stream group is saved" raftsnap -s "$far" -t 60s save --streams backup
+ok "it has asked for long reads" grep -qx 'long read' streams.link
 ok "its reads have grown" test "$(most_bytes streams)" -gt 2600000
 long_link load 0.2 9000000
 ok "load succeeds" raftsnap -s "$far" -t 60s load --topic web --as copy backup
