@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_kafka_read_ahead.sh: a server reads ahead only for a consumer that reads
 # in order, and compaction and retention during the read give no wrong bytes.
+# check-all: waits for a compaction and for retention
 # no-tls: its Kafka clients in Python have no certificate
 . "$(dirname "$0")/../../common/lib.sh"
 small_segments
