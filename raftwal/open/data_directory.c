@@ -3,15 +3,17 @@
  */
 #include "raftwal/open/data_directory.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/replica_dirs.h"
 #include "raftwal/directory/registry_note.h"
-#include "raftwal/log/wal.h"
+#include "raftwal/log/scan.h"
 #include "raftwal/snapshot/snapshot.h"
 
 static int
@@ -24,21 +26,36 @@ store_group_cb(void *group, const char *name)
 	return 0;
 }
 
+/* Stop the scan at the first record. */
+static int
+store_record_group_cb(void *group, const struct record *r, uint64_t pos,
+    const struct scan_batch *b, bool ok)
+{
+	(void)pos;
+	(void)b;
+	(void)ok;
+	*(uint32_t *)group = r->group;
+	return 1;
+}
+
 uint32_t
 data_directory_group(struct disk *disk)
 {
-	const struct wal_options opt = {.read_only = true};
-	const struct wal_group *groups;
-	struct wal *wal;
+	static const struct scan_visitor visitor = {
+	    .record = store_record_group_cb};
+	struct errtext et = {""};
+	struct scan s;
 	uint32_t group = 0;
 
-	(void)disk->ops->list(disk->ctx, "snap", store_group_cb, &group);
-	if (group != 0 ||
-	    wal_open(disk, &opt, NULL, NULL, &wal, NULL, NULL) < 0)
-		return group;
-	if (wal_groups(wal, &groups) > 0)
-		group = groups[0].group;
-	wal_close(wal);
+	/* Ask the log first: a user may have added any snapshot to snap/. */
+	if (scan_init(&s, disk, &et) == 0) {
+		s.live = true;
+		(void)scan_run(&s, &visitor, &group, &et);
+		scan_release(&s);
+	}
+	if (group == 0)
+		(void)disk->ops->list(
+		    disk->ctx, "snap", store_group_cb, &group);
 	return group;
 }
 
@@ -81,6 +98,27 @@ is_selected(const char *word, uint32_t group, const char *name)
 	return name[0] != '\0' && strcmp(word, name) == 0;
 }
 
+/* Return N if `dir` is groups/N or its archive, otherwise 0. */
+static uint32_t
+group_of_path(const char *dir)
+{
+	char path[PATH_MAX], *name;
+	uint64_t n;
+
+	if (realpath(dir, path) == NULL)
+		return 0;
+	name = strrchr(path, '/');
+	if (name != NULL && strcmp(name, "/archive") == 0) {
+		*name = '\0';
+		name = strrchr(path, '/');
+	}
+	if (name == NULL || units_u64(name + 1, &n) < 0 || n > UINT32_MAX)
+		return 0;
+	*name = '\0';
+	name = strrchr(path, '/');
+	return name != NULL && strcmp(name, "/groups") == 0 ? (uint32_t)n : 0;
+}
+
 /* Return 1 if `dir` itself has this group, 0 if it has another, or -errno. */
 static int
 is_own_group(const char *dir, const char *word, struct errtext *et)
@@ -96,6 +134,8 @@ is_own_group(const char *dir, const char *word, struct errtext *et)
 		note.name[0] = '\0';
 	group = data_directory_group(&disk);
 	disk_real_close(&disk);
+	if (group == 0)
+		group = group_of_path(dir);
 	/* Only the groups in subdirectories have a name. */
 	if (group == 0 && note.name[0] == '\0')
 		group = 1;
@@ -104,16 +144,24 @@ is_own_group(const char *dir, const char *word, struct errtext *et)
 
 /* Report a missing group, with the names of those that exist. */
 static int
-report_missing(const char *dir, const char *word,
-    const struct replica_dirs *list, struct errtext *et)
+report_missing(const char *dir, const char *word, struct errtext *et)
 {
+	struct replica_dirs list = {0};
 	char names[96] = "";
 	size_t len = 0;
+	const int error = replica_dirs_read(dir, &list, et);
 
-	for (size_t i = 0; i < list->count && len < sizeof(names); i++)
+	if (error < 0)
+		return error;
+	for (size_t i = 0; i < list.count && len < sizeof(names); i++) {
+		const char *name = list.dir[i].note.name;
+
 		len += (size_t)snprintf(names + len, sizeof(names) - len,
-		    "%s %u %s", i == 0 ? "; it has 1," : ",",
-		    (unsigned)list->dir[i].group, list->dir[i].note.name);
+		    "%s %u%s%s", i == 0 ? "; it has 1," : ",",
+		    (unsigned)list.dir[i].group, name[0] != '\0' ? " " : "",
+		    name);
+	}
+	replica_dirs_release(&list);
 	if (len >= sizeof(names))
 		memcpy(names + sizeof(names) - sizeof("..."), "...",
 		    sizeof("..."));
@@ -122,28 +170,66 @@ report_missing(const char *dir, const char *word,
 	    names);
 }
 
+/* Return true if `path`, an entry of groups/, has files of the group. */
+static bool
+has_replica(const char *path, const char *entry, const char *word)
+{
+	struct registry_note note;
+	uint64_t n;
+
+	if (entry[0] == '0' || units_u64(entry, &n) < 0 || n < REGISTRY_FIRST ||
+	    n > UINT32_MAX)
+		return false;
+	return is_selected(word, (uint32_t)n,
+		   note_read(path, &note) ? note.name : "") &&
+	       (data_directory_is_valid(path) || may_have_file(path, "snap"));
+}
+
+/*
+ * Count the subdirectories that have the group, and store the path of one.
+ * Unlike replica_dirs_read(), include replicas that a server would not start,
+ * because they may have the last copy of some data.
+ */
+static int
+count_replicas(const char *dir, const char *word, char found[PATH_MAX])
+{
+	char path[PATH_MAX];
+	const struct dirent *e;
+	int count = 0;
+	DIR *d;
+
+	if ((size_t)snprintf(path, sizeof(path), "%s/groups", dir) >=
+		sizeof(path) ||
+	    (d = opendir(path)) == NULL)
+		return 0;
+	while ((e = readdir(d)) != NULL)
+		if ((size_t)snprintf(path, sizeof(path), "%s/groups/%s", dir,
+			e->d_name) < sizeof(path) &&
+		    has_replica(path, e->d_name, word)) {
+			memcpy(found, path, sizeof(path));
+			count++;
+		}
+	(void)closedir(d);
+	return count;
+}
+
 /* Replace `path`, a copy of `dir`, by the directory of the group. */
 static int
 find_group(
     const char *dir, const char *word, char path[PATH_MAX], struct errtext *et)
 {
-	struct replica_dirs list = {0};
-	const int listed = replica_dirs_read(dir, &list, et);
-	int found = 0;
+	int found = count_replicas(dir, word, path);
 
-	for (size_t i = 0; i < list.count && found == 0; i++) {
-		const struct replica_dir *d = &list.dir[i];
-
-		found = is_selected(word, d->group, d->note.name);
-		if (found != 0)
-			memcpy(path, d->path, sizeof(d->path));
-	}
+	/* A removed group can leave a replica with the name of a new group. */
+	if (found > 1)
+		return errtext(et, -ENOENT,
+		    "'%s': %d replicas have the name '%s'; select the group by "
+		    "its number",
+		    dir, found, word);
 	if (found == 0)
 		found = is_own_group(dir, word, et);
 	if (found == 0)
-		found =
-		    listed < 0 ? listed : report_missing(dir, word, &list, et);
-	replica_dirs_release(&list);
+		return report_missing(dir, word, et);
 	return found < 0 ? found : 0;
 }
 

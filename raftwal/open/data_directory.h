@@ -26,8 +26,8 @@ struct data_directory {
  * itself, or another one of its server.  NULL selects the group of `dir`.  With
  * `writes`, lock the directory, so that no server can use it.
  *
- * Return -ENOENT if the directory or the group does not exist, or another
- * -errno.  The error text names the directory.
+ * Return -ENOENT if the directory or the group does not exist, or if the name
+ * is ambiguous, or another -errno.  The error text names the directory.
  */
 int data_directory_open(const char *dir, const char *group, bool writes,
     struct data_directory *, struct errtext *);
@@ -35,7 +35,7 @@ void data_directory_close(struct data_directory *);
 
 /*
  * Return the number of the group whose files are on this disk, or 0 if they do
- * not show it.  Without a snapshot, this reads the whole log.
+ * not show it.
  */
 uint32_t data_directory_group(struct disk *);
 /* Return false if the directory has neither a log nor an identity. */
