@@ -2,8 +2,11 @@
  * walk.c - functions that the tools use to list the content and the problems of
  * a whole log.  Nothing on disk is changed.
  */
+#include "raftwal/repair/walk.h"
+
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "raftwal/log/log_groups.h"
@@ -17,10 +20,12 @@ struct walk {
 	struct repaired_places repaired;
 	bool has_repaired;
 	struct wal_report *report;
+	void (*preview_cb)(const struct record *, void *ctx);
 	wal_walk_cb walk_cb;
 	wal_problem_cb problem_cb;
 	void *ctx;
-	size_t headers; /* number of segment headers reported so far */
+	size_t headers;		 /* number of segment headers reported so far */
+	uint64_t known_sequence; /* the last batch that `groups` includes */
 };
 
 static int
@@ -32,6 +37,10 @@ add_record(void *ctx, const struct record *r, uint64_t pos,
 
 	if (w->report != NULL)
 		w->report->records++;
+	if (w->preview_cb != NULL)
+		w->preview_cb(r, w->ctx);
+	if (b->head->sequence > w->known_sequence)
+		w->known_sequence = b->head->sequence;
 	if (!ok) {
 		repaired_add_loss(&w->repaired);
 		return groups_lost_record(&w->groups, r, b->head->sequence);
@@ -98,7 +107,8 @@ report_record(void *ctx, const struct record *r, uint64_t pos,
 	    .what = "record"};
 
 	segment_path(b->segment->number, p.file);
-	p.hidden = !groups_is_in_force(&w->groups, r, pos);
+	p.hidden = b->head->sequence <= w->known_sequence &&
+		   !groups_is_in_force(&w->groups, r, pos);
 	return w->walk_cb(&p, r, w->ctx);
 }
 
@@ -113,26 +123,73 @@ static const struct scan_visitor report_visitor = {
 };
 
 int
-wal_walk(struct disk *disk, wal_walk_cb cb, void *ctx, struct errtext *et)
+walk_open(struct disk *disk, const struct walk_options *opt, struct walk **out,
+    struct errtext *et)
 {
-	struct walk w = {.walk_cb = cb, .ctx = ctx};
+	struct walk *w = malloc(sizeof(*w));
 	int error;
 
-	error = scan_init(&w.scan, disk, et);
-	if (error < 0)
+	if (w == NULL)
+		return errtext(et, -ENOMEM, "out of memory");
+	*w = (struct walk){.preview_cb = opt->preview_cb,
+	    .walk_cb = opt->walk_cb,
+	    .ctx = opt->ctx};
+	error = scan_init(&w->scan, disk, et);
+	if (error < 0) {
+		free(w);
 		return error;
-	w.scan.live = true;
-	w.groups.first_deleted = scan_first_deleted(&w.scan);
-	error = scan_run(&w.scan, &group_visitor, &w, et);
-	if (error == 0 && groups_need_second_scan(&w.groups))
-		error = scan_run(&w.scan, &group_visitor, &w, et);
+	}
+	w->scan.live = true;
+	w->scan.follow = opt->follow;
+	w->groups.first_deleted = scan_first_deleted(&w->scan);
+	error = scan_run(&w->scan, &group_visitor, w, et);
+	w->preview_cb = NULL;
+	if (error == 0 && groups_need_second_scan(&w->groups))
+		error = scan_run(&w->scan, &group_visitor, w, et);
 	if (error == 0)
-		error = scan_run(&w.scan, &report_visitor, &w, et);
-	if (error == 0)
-		error = report_headers(&w, w.scan.count);
-	repaired_release(&w.repaired);
-	groups_release(&w.groups);
-	scan_release(&w.scan);
+		*out = w;
+	else
+		walk_close(w);
+	return error;
+}
+
+void
+walk_close(struct walk *w)
+{
+	if (w == NULL)
+		return;
+	repaired_release(&w->repaired);
+	groups_release(&w->groups);
+	scan_release(&w->scan);
+	free(w);
+}
+
+int
+walk_run(struct walk *w, struct errtext *et)
+{
+	const int error = scan_run(&w->scan, &report_visitor, w, et);
+
+	return error != 0 ? error : report_headers(w, w->scan.count);
+}
+
+int
+walk_more(struct walk *w, struct errtext *et)
+{
+	static const struct scan_visitor visitor = {.record = report_record};
+
+	return scan_more(&w->scan, &visitor, w, et);
+}
+
+int
+wal_walk(struct disk *disk, wal_walk_cb cb, void *ctx, struct errtext *et)
+{
+	const struct walk_options opt = {.walk_cb = cb, .ctx = ctx};
+	struct walk *w = NULL;
+	int error = walk_open(disk, &opt, &w, et);
+
+	if (w != NULL)
+		error = walk_run(w, et);
+	walk_close(w);
 	return error;
 }
 

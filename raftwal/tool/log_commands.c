@@ -17,6 +17,7 @@
 #include "raftwal/log/log_groups.h"
 #include "raftwal/log/scan.h"
 #include "raftwal/repair/directory_info.h"
+#include "raftwal/repair/walk.h"
 #include "raftwal/tool/check_directory.h"
 #include "raftwal/tool/print.h"
 #include "raftwal/tool/record_table.h"
@@ -144,43 +145,46 @@ run_dump(struct tool *t)
 /* ---- tail -------------------------------------------------------------- */
 
 struct tail {
-	struct tool *tool;
-	uint64_t seen, skip;
-	bool count_only;
+	const struct tool *tool;
+	uint64_t left; /* matching records that are not skipped yet */
 };
 
-static int
-tail_record(void *ctx, const struct record *r, uint64_t pos,
-    const struct scan_batch *b, bool ok)
+static void
+tail_count(const struct record *r, void *ctx)
 {
 	struct tail *tail = ctx;
-	struct wal_place p = {.offset = pos == 0 ? b->offset : pos_offset(pos),
-	    .len = record_size(r->len),
-	    .checksum_ok = ok && pos != 0,
-	    .what = "record"};
 
-	record_table_read_clock(tail->tool, r);
-	if (!select_matches(tail->tool, r) || tail->seen++ < tail->skip ||
-	    tail->count_only)
-		return 0;
-	segment_path(b->segment->number, p.file);
-	return print_record(tail->tool, &p, r);
+	tail->left += select_matches(tail->tool, r);
 }
 
-static const struct scan_visitor tail_visitor = {.record = tail_record};
+static int
+tail_place(const struct wal_place *p, const struct record *r, void *ctx)
+{
+	struct tail *tail = ctx;
+
+	if (r == NULL)
+		return 0;
+	record_table_read_clock(tail->tool, r);
+	if (!select_matches(tail->tool, r))
+		return 0;
+	if (tail->left <= tail->tool->count)
+		return print_record(tail->tool, p, r);
+	tail->left--;
+	return 0;
+}
 
 static int
-tail_follow(struct tail *tail, struct scan *s, struct errtext *et)
+tail_follow(const struct tool *t, struct walk *w, struct errtext *et)
 {
 	const struct timespec pause = {.tv_nsec = POLL_NS};
 	int error = 0;
 
 	while (error == 0) {
-		record_table_flush(tail->tool);
+		record_table_flush(t);
 		if (fflush(stdout) != 0)
 			return -EPIPE;
 		(void)nanosleep(&pause, NULL);
-		error = scan_more(s, &tail_visitor, tail, et);
+		error = walk_more(w, et);
 	}
 	return error;
 }
@@ -188,29 +192,25 @@ tail_follow(struct tail *tail, struct scan *s, struct errtext *et)
 static int
 run_tail(struct tool *t)
 {
-	struct tail tail = {.tool = t, .count_only = true};
+	struct tail tail = {.tool = t};
+	const struct walk_options opt = {.follow = t->follow,
+	    .preview_cb = tail_count,
+	    .walk_cb = tail_place,
+	    .ctx = &tail};
 	struct errtext et = {""};
-	struct scan s;
+	struct walk *w = NULL;
 	int error;
 
 	select_check_options(t, false);
-	error = scan_init(&s, &t->disk, &et);
-	if (error < 0)
+	error = walk_open(&t->disk, &opt, &w, &et);
+	if (error != 0)
 		return tool_finish(t, error, &et);
-	s.live = true;
-	s.follow = t->follow;
-	error = scan_run(&s, &tail_visitor, &tail, &et);
-	if (error == 0) {
-		tail.skip = tail.seen > t->count ? tail.seen - t->count : 0;
-		tail.seen = 0;
-		tail.count_only = false;
-		print_head(t);
-		error = scan_run(&s, &tail_visitor, &tail, &et);
-	}
+	print_head(t);
+	error = walk_run(w, &et);
 	if (error == 0 && t->follow)
-		error = tail_follow(&tail, &s, &et);
+		error = tail_follow(t, w, &et);
 	record_table_close(t);
-	scan_release(&s);
+	walk_close(w);
 	return tool_finish(t, error, &et);
 }
 
@@ -655,9 +655,9 @@ run_check(struct tool *t)
 }
 
 const struct tool_command tool_commands[] = {
-    {"ls", "[DIR]", "list the segment files of the log, with a summary of each",
-	0, run_ls},
-    {"stat", "[DIR]",
+    {"ls", "[-g GROUP] [DIR]",
+	"list the segment files of the log, with a summary of each", 0, run_ls},
+    {"stat", "[-g GROUP] [DIR]",
 	"show the server's identity, log statistics and each group's state", 0,
 	run_stat},
     {"dump", "[--from INDEX] [--to INDEX] [-t TYPE] [-g GROUP] [DIR]",
@@ -668,7 +668,7 @@ const struct tool_command tool_commands[] = {
 	OPTION_RANGE | OPTION_ENCODING | OPTION_RAW | OPTION_FOLLOW |
 	    OPTION_COUNT,
 	run_tail},
-    {"check", "[--progress HOW] [DIR]",
+    {"check", "[-g GROUP] [--progress HOW] [DIR]",
 	"check one group; exit with 0 if intact, 4 if damaged, 8 if unreadable",
 	OPTION_PROGRESS, run_check},
     {"diff", "[-g GROUP] [--progress HOW] DIR1 DIR2",
@@ -682,11 +682,12 @@ const struct tool_command tool_commands[] = {
     {"compact", "[--progress HOW] [-g GROUP] [--write] [DIR] | -s ADDR",
 	"delete the log entries that the newest snapshot covers",
 	OPTION_WRITE | OPTION_SERVER | OPTION_PROGRESS, run_compact},
-    {"repair", "[--write] [--force] [--from-peer ADDR] [--progress HOW] [DIR]",
+    {"repair", "[-g GROUP] [--write] [--force] [--from-peer ADDR] [DIR]",
 	"repair a damaged log, but only where checksums can verify the result",
 	OPTION_WRITE | OPTION_FORCE | OPTION_PEER | OPTION_PROGRESS,
 	run_repair},
-    {"recover", "[--all] --plan FILE [--write --confirm CLUSTER] [DIR]",
+    {"recover",
+	"[--all | -g GROUP] --plan FILE [--write --confirm CLUSTER] [DIR]",
 	"make DIR part of a new cluster after a permanent loss of quorum",
 	OPTION_PLAN | OPTION_WRITE | OPTION_ALL, run_recover},
     {NULL, NULL, NULL, 0, NULL},

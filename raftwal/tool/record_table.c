@@ -19,6 +19,7 @@ struct record_table {
 	struct output_table rows;
 	uint32_t group;
 	uint64_t start;	     /* the log has discarded the entries up to here */
+	uint64_t last;	     /* index of the last entry that is not hidden */
 	uint64_t first_note; /* index of the first clock note; 0: none */
 	bool has_clock;
 	uint64_t clock_ahead_ms; /* time of day minus replicated time */
@@ -109,6 +110,8 @@ survey_cb(const struct wal_place *p, const struct record *r, void *ctx)
 	table->group = r->group;
 	if (table->first_note == 0 && read_note(r, &wall_ms))
 		table->first_note = r->index;
+	if (!p->hidden && record_is_entry(r->kind) && r->index > table->last)
+		table->last = r->index;
 	if (!p->hidden && r->payload != NULL && r->len >= sizeof(uint64_t) &&
 	    (r->kind == RECORD_START || r->kind == RECORD_RESET))
 		table->start = get_le64(r->payload);
@@ -133,13 +136,17 @@ record_table_open(struct tool *t)
 }
 
 static const char *
-describe_state(const struct record_table *table, const struct wal_place *p,
-    const struct record *r)
+describe_state(
+    const struct tool *t, const struct wal_place *p, const struct record *r)
 {
 	if (!p->checksum_ok)
 		return "damaged";
-	if (record_is_entry(r->kind) && r->index <= table->start)
-		return "compacted";
+	/* The old entries of a stream group still hold its records. */
+	if (record_is_entry(r->kind) && r->index <= t->table->start)
+		return t->is_stream ? "old" : "compacted";
+	/* Damage, too, hides the entries after it. */
+	if (p->hidden && record_is_entry(r->kind) && r->index > t->table->last)
+		return "unused";
 	return p->hidden ? "replaced" : NULL;
 }
 
@@ -155,7 +162,7 @@ record_table_add(
 	    json_pack("{s:o?, s:o?, s:o?, s:s*, s:o}", "index",
 		is_entry ? json_integer((json_int_t)r->index) : NULL, "term",
 		r->term != 0 ? json_integer((json_int_t)r->term) : NULL, "time",
-		time_json(t->table, r), "note", describe_state(t->table, p, r),
+		time_json(t->table, r), "note", describe_state(t, p, r),
 		"operation", jsontext_string(operation)));
 }
 

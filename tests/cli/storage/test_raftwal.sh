@@ -60,6 +60,7 @@ raftctl put late arrival
 wait_for 5 grep -q late "$T/follow"
 is "tail -f -n 1 prints the last record and then new records" \
     "$(jq -r .op.key "$T/follow" | tr '\n' ' ')" "apple late "
+is "tail -f calls no new record hidden" "$(jq .hidden "$T/follow" | uniq)" false
 ok "dump to a closed pipe succeeds" into_closed_pipe raftwal dump "$d"
 head -c 20000 /dev/zero | raftctl put large -
 ok "tail to a closed pipe succeeds" into_closed_pipe raftwal tail -o raw "$d"

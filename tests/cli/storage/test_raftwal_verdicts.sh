@@ -66,6 +66,41 @@ must_fail "check -g finds damage in that group" 4 raftwal check -g more "$d"
 ok "repair reads the same group in the directory of its peer" \
     raftwal repair --write -g more --from-peer "$RAFT_LAB/1" "$d"
 
+fresh
+for i in 2 3 4 5 6 7 8 9; do
+	: >"$d/snap/$i-1-99.snap"
+done
+is "snapshots of other groups do not confuse compact" \
+    "$(raftwal compact -g 1 "$d" | jq .group)" 1
+fresh
+cp -r "$d/groups/2" "$d/groups/5"
+must_fail "compact refuses a name that two replicas have" 66 \
+    raftwal compact --write -g more "$d"
+fresh
+echo 1 >"$d/groups/2/left"
+rm "$d/groups/2/group"
+ok "raftsnap reads a replica that its server would delete" \
+    raftsnap -g 2 ls --newest "$d"
+rm -r "$d/groups/2/snap" "$d"/groups/2/wal/*
+must_fail "repair does not mistake an empty replica for group 1" 66 \
+    raftwal repair --write -g 1 "$d/groups/2"
+like "the error says so" "$(cat "$T/err")" "*no replica of group '1'*"
+mkdir -p "$d/groups/2/archive/wal"
+ok "dump accepts the empty archive of the group" \
+    raftwal dump -g 2 "$d/groups/2/archive"
+
+fresh
+is "tail marks the same records as hidden as dump" \
+    "$(raftwal tail -n 999 "$d" | jq -c 'select(.hidden)')" \
+    "$(raftwal dump "$d" | jq -c 'select(.hidden)')"
+like "there are such records" "$(raftwal tail -n 999 "$d")" '*"hidden":true*'
+if script -qec 'test -t 1' /dev/null >/dev/null; then
+	spoil "$segment" "$(offset_of third-value)"
+	like "a terminal does not call the entries after damage replaced" \
+	    "$(d=$d script -qec 'stty cols 80; raftwal tail -n 99 "$d"' \
+		/dev/null </dev/null | grep fourth-value)" '* unused *'
+	fresh
+fi
 for words in "dump --from 2 --to 1" "tail -t state --from 1" \
     "dump -o fields --encoding hex" "export -t state" "export --from 1" \
     "export --history -t noop" "export --history -o text" \
