@@ -146,7 +146,7 @@ run_dump(struct tool *t)
 
 struct tail {
 	const struct tool *tool;
-	uint64_t left; /* matching records that are not skipped yet */
+	uint64_t left; /* counted records that are still to come */
 };
 
 static void
@@ -167,10 +167,12 @@ tail_place(const struct wal_place *p, const struct record *r, void *ctx)
 	record_table_read_clock(tail->tool, r);
 	if (!select_matches(tail->tool, r))
 		return 0;
-	if (tail->left <= tail->tool->count)
-		return print_record(tail->tool, p, r);
-	tail->left--;
-	return 0;
+	/* Only --follow prints what a server has written since the count. */
+	if (tail->left == 0)
+		return tail->tool->follow ? print_record(tail->tool, p, r) : 0;
+	return tail->left-- <= tail->tool->count
+		   ? print_record(tail->tool, p, r)
+		   : 0;
 }
 
 static int

@@ -242,6 +242,14 @@ if script -qec 'test -t 1' /dev/null >/dev/null; then
 else
 	skip "dump prints a table to a terminal" "no terminal to be had"
 fi
+loadgen run --fresh >/dev/null 2>&1 &
+load=$!
+child $load
+has_load() { [ "$(raftwal stat "$RAFT_LAB/1" | jq '.groups[0].last')" -gt 500 ]; }
+wait_for 30 has_load
+is "tail -n prints only that many records of a busy server" \
+    "$(for i in 1 2 3 4 5; do raftwal tail -n 2 "$RAFT_LAB/1"; done | wc -l)" 10
+kill $load
 like "dump -o text keeps its columns in a pipe" \
     "$(raftwal dump -o text "$RAFT_LAB/1" | head -n 1)" 'FILE *OFFSET *OPERATION'
 
