@@ -7,6 +7,10 @@ the library.  Each consumer is a process that commits after each batch, and
 writes its events to a file in the current directory.
 
 The last line is a JSON object with the results.
+
+librdkafka 2.14 hangs if its request for the committed offsets fails while a
+partition is revoked.  No step therefore revokes a partition that was assigned
+just before, unless the coordinator stays where it is.
 """
 import concurrent.futures
 import ctypes
@@ -84,6 +88,8 @@ def consume(brokers, group, name, settings):
         for r in consumer.consume(1000, 0):
             if r.error() is None:
                 ranges.setdefault(r.partition(), []).append(r.offset())
+            else:
+                print(name, r.error(), file=sys.stderr, flush=True)
         if not ranges:
             continue
         log("read", list(ranges.items()))
@@ -220,11 +226,16 @@ def faults(a, b, c):
                           if i + 1 != server))
 
     hang(server, meanwhile)
+    subprocess.check_call(["raftctl", "-t", "60s", "wait", "healthy"],
+                          stdout=subprocess.DEVNULL)
+    subprocess.check_call([os.path.dirname(__file__) + "/kafka_balanced.sh"])
     return a, c, late[0]
 
 
 def recovery(a, c, e):
     share(a, e)
+    until(lambda: all(m.owned() <= {p for p, _ in m.records("read")}
+                      for m in (a, e)))
     c.release("commit")
     count = len(c.events("committed", "refused"))
     c.process.send_signal(signal.SIGCONT)

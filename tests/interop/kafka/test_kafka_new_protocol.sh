@@ -23,7 +23,8 @@ cd "$T/events" || exit 1
 LIBRDKAFKA="$library/lib/librdkafka.so.1" timeout 360 "$python" -B \
     "$top/tests/interop/kafka/kafka_new_protocol.py" \
     "$(kafka_of 1)" "$(kafka_of 2)" "$(kafka_of 3)" >"$T/out" 2>"$T/err"
-is "all consumers get their partitions" $? 0 || show "$T/err"
+is "all consumers get their partitions" $? 0 ||
+    note "$(tail -n 30 "$T/err")"
 
 result() { # FILTER
 	tail -n 1 "$T/out" | jq -c "$1"
