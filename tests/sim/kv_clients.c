@@ -27,7 +27,7 @@
 #define LEVELS_EXTRA (1u << 17)
 
 struct client {
-	unsigned server; /* SERVERLESS: not connected */
+	unsigned server; /* NO_SERVER: not connected */
 	uint32_t epoch;	 /* number of the connection */
 	uint64_t op;	 /* the open operation, or 0 */
 	uint64_t seq;	 /* last number in its session */
@@ -701,6 +701,20 @@ clients_open_ops(const struct sim *sim)
 	for (unsigned i = 0; i < sim->conf.clients; i++)
 		n += sim->clients->client[i].op != 0;
 	return n;
+}
+
+uint32_t
+clients_busy_servers(const struct sim *sim)
+{
+	uint32_t servers = 0;
+
+	for (unsigned i = 0; i < sim->conf.clients; i++) {
+		const struct client *c = &sim->clients->client[i];
+
+		if (c->op != 0 && c->server != NO_SERVER)
+			servers |= 1u << c->server;
+	}
+	return servers;
 }
 
 /* ---- responses ---------------------------------------------------------- */

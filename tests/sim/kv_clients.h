@@ -125,6 +125,8 @@ void clients_stop(struct sim *);
 /* Start operations again, only on these servers. */
 void clients_resume(struct sim *, uint32_t servers);
 unsigned clients_open_ops(const struct sim *);
+/* Return the servers that have an open operation, one bit each. */
+uint32_t clients_busy_servers(const struct sim *);
 
 struct op *clients_op(struct sim *, uint64_t id); /* NULL: no such operation */
 uint64_t clients_op_count(const struct sim *);

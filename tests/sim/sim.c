@@ -33,6 +33,7 @@
 #define RESPONSE_TIMEOUTS 20
 #define CONVERGE_TIMEOUTS 20
 #define CAUGHT_UP_LAG 256
+#define BEHIND_LAG 16 /* more than the entries in flight of an idle group */
 /* Priorities and the remaining faults can cause a few elections. */
 #define SLOW_TERMS_MAX 8
 #define EVENTS_MAX 400000000ull /* limit for one run, against endless loops */
@@ -390,6 +391,26 @@ is_scanning(const struct sim *sim)
 	return sim->now < sim->scanned_ns + election_timeouts(sim, 2);
 }
 
+/*
+ * Extend the time limit if a client waits for a follower that is still catching
+ * up.  That can take a round trip for each entry.
+ */
+static bool
+extend_for_followers(struct sim *sim)
+{
+	const uint32_t busy = clients_busy_servers(sim);
+	const uint64_t applied = sum_applied(sim, busy);
+	const uint64_t count = (uint64_t)__builtin_popcount(busy);
+
+	if (applied <= sim->busy_applied ||
+	    applied + BEHIND_LAG >= count * check_committed(sim))
+		return false;
+	sim_log(sim, "clients wait while servers %#x catch up", busy);
+	sim->busy_applied = applied;
+	sim->phase_until = sim->now + election_timeouts(sim, LEADER_TIMEOUTS);
+	return true;
+}
+
 static void
 phase_responses(struct sim *sim)
 {
@@ -404,7 +425,8 @@ phase_responses(struct sim *sim)
 		sim->phase_until =
 		    sim->now + election_timeouts(sim, CONVERGE_TIMEOUTS);
 		sim_schedule(sim, 0, EV_PHASE, 0, PHASE_CONVERGE, 0);
-	} else if (sim->now > sim->phase_until && !is_scanning(sim)) {
+	} else if (sim->now > sim->phase_until && !is_scanning(sim) &&
+		   !extend_for_followers(sim)) {
 		log_servers(sim);
 		sim_fail(sim,
 		    "liveness: %u operations without a response after %d "

@@ -135,6 +135,7 @@ struct sim {
 	uint64_t live_term;    /* term of the first leader after the faults */
 	uint64_t progress_ns;  /* last progress in PHASE_REPAIR */
 	uint64_t scanned_ns;   /* last progress of a scan on disk */
+	uint64_t busy_applied; /* see extend_for_followers() */
 	uint32_t quorum;       /* must be live from PHASE_LIVENESS on */
 	uint32_t to_repair;    /* must repair their disks in PHASE_REPAIR */
 	unsigned server_count; /* conf.servers + conf.spares */
