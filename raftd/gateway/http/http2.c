@@ -34,6 +34,7 @@
 /* The limit before a login.  RFC 9113, 6.5.2, recommends at least 100. */
 #define STRANGER_STREAMS_MAX 100
 #define FIELDS_MAX 16 /* headers in a response */
+#define NUMBER_LEN 12 /* of an int as text, with its NUL */
 #define PING_LEN 8
 #define PING_WAIT_NS 10000000ull
 
@@ -335,15 +336,16 @@ make_header(const char *name, const char *value, uint8_t flags)
 
 /*
  * Return a header whose value is the number n.  If n equals `usual`, use the
- * string `usual_text`.  Otherwise format n into `text`.
+ * string `usual_text`.  Otherwise format n into `text`, which has NUMBER_LEN
+ * bytes.  gcc 11 would apply an array's size to the wrong argument.
  */
 static nghttp2_nv
 make_number_header(
-    const char *name, int n, int usual, const char *usual_text, char text[12])
+    const char *name, int n, int usual, const char *usual_text, char *text)
 {
 	if (n == usual)
 		return make_header(name, usual_text, LITERALS);
-	(void)snprintf(text, 12, "%d", n);
+	(void)snprintf(text, NUMBER_LEN, "%d", n);
 	return make_header(name, text, LITERAL_NAME);
 }
 
@@ -352,7 +354,7 @@ make_number_header(
  * number of trailers.  `text` is a buffer for the status code.
  */
 static size_t
-put_trailers(const struct exchange *x, nghttp2_nv *nv, char text[12])
+put_trailers(const struct exchange *x, nghttp2_nv *nv, char text[NUMBER_LEN])
 {
 	nv[0] = make_number_header("grpc-status", x->grpc_status, 0, "0", text);
 	if (x->grpc_message[0] == '\0')
@@ -370,7 +372,7 @@ read_body(nghttp2_session *session, int32_t stream, uint8_t *buf, size_t len,
 	struct http2 *h = c->state;
 	size_t n = x->out.len - x->out_sent;
 	nghttp2_nv nv[2];
-	char text[12];
+	char text[NUMBER_LEN];
 
 	if (n > len)
 		n = len;
@@ -411,7 +413,7 @@ submit_response(struct http2 *h, struct exchange *x)
 	    .source = {.ptr = x}, .read_callback = read_body};
 	const char *p = exchange_headers(x), *end = p + x->out_headers.len;
 	nghttp2_nv nv[FIELDS_MAX];
-	char status[12], text[12];
+	char status[NUMBER_LEN], text[NUMBER_LEN];
 	size_t n = 0;
 
 	nv[n++] = make_number_header(":status", x->status, 200, "200", status);
