@@ -146,7 +146,8 @@
 #define FSM_LEVEL_TIMERS 13
 #define FSM_LEVEL_CLUSTER 14
 #define FSM_LEVEL_YEARS 15
-#define FSM_LEVEL_LAST 15 /* highest level that this program knows */
+#define FSM_LEVEL_ERASURE 16
+#define FSM_LEVEL_LAST 16 /* highest level that this program knows */
 /*
  * Before version 1.15, raftsnap applies the entries of a stream group while it
  * saves them, and cannot save a state above this level.  The stream groups of

@@ -61,10 +61,10 @@ ok "the raftsnap of 1.14 gets the file of its own level" \
 raftlab stop 1
 sed -i '/^--level-max$/,+1d' "$RAFT_LAB/args"
 raftlab start 1
-ok "group 1 reaches the current level" wait_for 30 has_level 1 15
+ok "group 1 reaches the current level" wait_for 30 has_level 1 16
 ok "the groups get their data" fill
 ok "the second group reaches the current level" wait_for 30 has_level orders 14
-ok "the stream group reports the current level" wait_for 30 has_level events 15
+ok "the stream group reports the current level" wait_for 30 has_level events 16
 
 # The snapshot needs several blocks.
 head -c 900000 /dev/urandom | raftctl put large -
@@ -74,7 +74,7 @@ ok "the snapshot is valid" raftsnap verify "$T/first"
 ok "the old raftsnap verifies it" "$old" verify "$T/first"
 raftsnap save --newest "$T/current"
 is "only the old raftsnap gets a lower level" \
-    "$(snapshot_level <"$T/first") $(snapshot_level <"$T/current")" "13 15"
+    "$(snapshot_level <"$T/first") $(snapshot_level <"$T/current")" "13 16"
 is "both have the same keys" "$("$old" export "$T/first" | cksum)" \
     "$(raftsnap export "$T/current" | cksum)"
 # An entry for the lease can come between the two snapshots.

@@ -59,7 +59,7 @@ done
 at=$(gateway_of "$(follower)")
 is "the first put gets revision 2" \
     "$(etcd kv/put '{key: "YQ=="}' .header.revision)" 2
-ok "the cluster reaches feature level 15" wait_for 30 has_level 15
+ok "the cluster reaches feature level 16" wait_for 30 has_level 16
 
 # ---- limits -----------------------------------------------------------------
 

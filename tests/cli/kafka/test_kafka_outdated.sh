@@ -51,7 +51,7 @@ stop
 # A new stream group has level 1 for a moment.  --level-max keeps it there.
 rm -r "$T/d"
 serve
-wait_for 60 has_level 1 15
+wait_for 60 has_level 1 16
 stop
 serve --kafka 127.0.0.1:0 --level-max 1
 ok "a new stream group has level 1" wait_for 60 has_level streams 1
@@ -76,7 +76,7 @@ fi
 
 rm -r "$T/d"
 serve --kafka 127.0.0.1:0
-wait_for 60 has_level streams 15
+wait_for 60 has_level streams 16
 raftctl -t 20s group add --streams two >/dev/null
 slots=raftkit/kafka/readers
 ok "a second stream group gets coordinator slots" \

@@ -32,10 +32,10 @@ advice() {
 # Succeed if a group has level 14 after a write, which follows any rise.
 # For scripts, its `level` is that of group 1.
 is_held() { # GROUP [ENDPOINT]
-	wait_for 30 has_level 1 15 "${2-}" &&
+	wait_for 30 has_level 1 16 "${2-}" &&
 	    wait_for 30 has_level "$1" 14 "${2-}" &&
 	    raftctl ${2:+-s "$2"} -g "$1" append web x &&
-	    status_shows '.level == 15 and .level_in_effect == 14' \
+	    status_shows '.level == 16 and .level_in_effect == 14' \
 		-g "$1" ${2:+-s "$2"}
 }
 recover() {
@@ -47,7 +47,7 @@ recover() {
 }
 
 serve
-ok "a stream group of a new cluster gets level 15" add_group logs 15
+ok "a stream group of a new cluster gets level 16" add_group logs 16
 is "doctor has no note for a new cluster" "$(advice)" ""
 raftsnap save --streams new
 stop
@@ -101,12 +101,12 @@ ok "a recovered cluster also waits" is_held logs
 
 is "the step raises all stream groups" \
     "$(raftctl group upgrade -j | jq -r '.name, .level' | xargs)" \
-    "logs 15 later 15"
+    "logs 16 later 16"
 ok "it can be repeated" raftctl group upgrade
 is "the note is gone" "$(advice)" ""
 raftctl compact >/dev/null
 recover
-ok "a snapshot and a recovery keep the step" add_group last 15
+ok "a snapshot and a recovery keep the step" add_group last 16
 raftsnap save --streams upgraded
 restore_cluster upgraded after 1 >/dev/null
 start_restored after

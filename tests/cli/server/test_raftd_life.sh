@@ -318,9 +318,9 @@ like "the error for a TTL names the required feature level" \
 stop
 # shellcheck disable=SC2086
 ok "the server starts without --level-max" server $me
-ok "the feature level rises to 15 without --level-max" wait_for 10 is_level 15
+ok "the feature level rises to 16 without --level-max" wait_for 10 is_level 16
 is "doctor has no note on the highest level" "$(level_note)" ""
-ok "a transaction with a TTL succeeds at feature level 15" \
+ok "a transaction with a TTL succeeds at feature level 16" \
     sh -c 'raftctl txn <"$1"' _ "$T/txn"
 ok "a key with a TTL expires" wait_for 10 sh -c '! raftctl get soon'
 stop

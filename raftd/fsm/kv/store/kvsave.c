@@ -381,8 +381,8 @@ kvsave_end(struct fsm *f)
 }
 
 /*
- * The levels 14 and 15 add only a flag, and keys that the servers of level 13
- * keep and ignore.
+ * To the saved state, the levels 14 to 16 add only a flag, and keys that the
+ * servers of level 13 keep and ignore.
  */
 bool
 kvsave_lower_label(const struct fsm *f, struct fsm_label *l)
@@ -390,7 +390,7 @@ kvsave_lower_label(const struct fsm *f, struct fsm_label *l)
 	uint8_t head[KVFORM_HEADER_LEN + KVFORM_RULES_LEN];
 
 	if (f->rules.level < FSM_LEVEL_CLUSTER ||
-	    f->rules.level > FSM_LEVEL_YEARS)
+	    f->rules.level > FSM_LEVEL_ERASURE)
 		return false;
 	l->level = FSM_LEVEL_TIMERS;
 	l->digest = kvstore_digest_at(f, l->level);
