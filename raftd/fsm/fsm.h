@@ -202,6 +202,8 @@ struct fsm_copy_ops {
 	uint64_t (*run_bytes)(const struct fsm *);
 	/* Return true if a partition has lost its first records. */
 	bool (*has_removed)(const struct fsm *);
+	/* Return true if a method can remove records without such a trace. */
+	bool (*removes)(struct mp_span method);
 	/* Return the index of the last copy that this process has applied. */
 	uint64_t (*last_copy)(const struct fsm *);
 	/* Write the command that keeps segments from growing. */

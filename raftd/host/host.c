@@ -15,6 +15,7 @@
 #include "raftd/host/disk/erase_deleted.h"
 #include "raftd/host/disk/repair_online.h"
 #include "raftd/host/disk/return_memory.h"
+#include "raftd/host/disk/search_deletions.h"
 #include "raftd/host/disk/store_limit.h"
 #include "raftd/host/dispatch/dispatch.h"
 #include "raftd/host/dispatch/method.h"
@@ -526,6 +527,9 @@ handle_done_jobs(struct host *h)
 			continue;
 		if (j->kind == JOB_READ && j->request == COPY_REQUEST) {
 			copy_read_done(h, j);
+		} else if (j->kind == JOB_READ &&
+			   j->request == SEARCH_REQUEST) {
+			search_read_done(h, j);
 		} else if (j->kind == JOB_READ && j->request != 0) {
 			handle_client_read(h, j);
 		} else if (j->kind == JOB_READ) {
@@ -867,6 +871,7 @@ host_turn(struct host *h, struct host_time now)
 	h->replicate.needs_snapshot_count = 0;
 	snapshot_turn(h);
 	erase_turn(h);
+	search_turn(h);
 	if (memory_turn(h))
 		more = 1;
 	if (apply_reads(h))
@@ -892,6 +897,7 @@ host_turn(struct host *h, struct host_time now)
 	next = min_u64(next, tick_deadline(h));
 	next = min_u64(next, repair_deadline(h));
 	next = min_u64(next, erase_deadline(h));
+	next = min_u64(next, search_deadline(h));
 	next = min_u64(next, pressure_deadline(h));
 	next = min_u64(next, probes_deadline(h));
 	next = min_u64(next, fetch_ns);

@@ -723,6 +723,12 @@ stream_has_removed(const struct fsm *f)
 	return false;
 }
 
+static bool
+stream_removes(struct mp_span method)
+{
+	return mp_span_eq(method, "stream.delete");
+}
+
 static struct fsm_digest
 stream_digest(const struct fsm *f)
 {
@@ -817,6 +823,7 @@ static const struct fsm_copy_ops copy_ops = {
     .dead_bytes = collect_dead_bytes,
     .run_bytes = collect_run_bytes,
     .has_removed = stream_has_removed,
+    .removes = stream_removes,
     .last_copy = collect_last_copy,
     .put_seal = collect_put_seal,
     .begin = collect_new,

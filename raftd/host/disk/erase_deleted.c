@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "raftd/host/disk/search_deletions.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/records/erase_records.h"
 #include "raftd/host/snapshots/snapshots.h"
@@ -116,11 +117,13 @@ erase_open(struct host *h)
 	e->has_file = read_plan(h->disk, &e->plan) == 0;
 	e->saved = e->plan;
 	e->saved_snapshot = h->snap->index;
-	/* An older release has taken the snapshot, or the file is lost. */
-	if (!e->has_file && h->records.count > 0 &&
-	    retain_suspects_deletions(h))
-		add_deletion(
-		    &e->plan, h->records.held[0].file.index, h->now.wall_ms);
+	/* The snapshot is from a backup or an older release, or the file is
+	 * lost. */
+	if (e->has_file || h->records.count == 0)
+		return;
+	if (e->plan.new_ms == 0)
+		search_begin(h, h->records.held[0].file.index);
+	add_deletion(&e->plan, h->records.held[0].file.index, h->now.wall_ms);
 }
 
 static bool

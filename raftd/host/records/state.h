@@ -30,6 +30,8 @@ struct snap_held {
 	struct snap_label label; /* see snapshot_download.c */
 	/* time when a client last read a piece of this snapshot */
 	uint64_t read_ns;
+	/* size of the log since the next older snapshot, or since its start */
+	uint64_t log_bytes;
 	/* taken before "raftwal recover" changed the cluster ID, so peers
 	 * reject it */
 	bool is_former;
@@ -85,6 +87,26 @@ struct release {
 	/* A log that begins with this entry needs fewer segments; or 0. */
 	uint64_t first;
 	bool is_active; /* the base is missing because it was released */
+};
+
+struct log_sizes; /* log_sizes.h */
+
+/* State of erase_records.c. */
+struct erase_room {
+	bool wants_copies; /* this leader has records to copy for a cleaning */
+	const struct log_sizes *sizes; /* of the copier */
+	uint64_t asked_ns; /* a peer last needed the room; 0: never */
+	uint64_t next_ns;  /* time of the next update; 0: nobody asks */
+	bool is_known;	   /* `spare` is valid */
+	uint64_t spare;
+	uint64_t fresh_ns; /* earlier reports may not include the last copy */
+};
+
+/* State of raftd/host/disk/search_deletions.c. */
+struct deletion_search {
+	uint64_t next, last; /* entries that remain; last 0: no search */
+	uint64_t next_ns;
+	bool is_reading;
 };
 
 /* State of fetch_entries.c.  Each scan (SCANS_MAX), the scrub and the copier
@@ -171,6 +193,8 @@ struct records_state {
 	struct retained retained;
 	struct archive_watch archive_watch;
 	struct release release;
+	struct erase_room erase_room;
+	struct deletion_search search;
 	/* when retain_log.c last looked for a new base index of the log */
 	uint64_t base_check_ns;
 	bool base_awaits_disk;	   /* look again when the disk responds */
