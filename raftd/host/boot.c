@@ -193,6 +193,7 @@ replay_cb(const struct record *r, void *ctx)
 	if (r->group != h->group_id)
 		return errtext(rp->et, -EBADMSG,
 		    "the log has a record of a different group (%u)", r->group);
+	history_count_record(h, r);
 	if (record_is_entry(r->kind))
 		return replay_entry(rp, h, r);
 	if (r->kind == RECORD_PEER)
@@ -713,6 +714,7 @@ boot_open(struct host *h, struct errtext *et)
 	free(rp.run);
 	if (err < 0)
 		return err;
+	history_replay(h);
 	host_log(h, HOST_INFO,
 	    "event=open group=%u term=%llu last=%llu applied=%llu "
 	    "boot=%llu records=%llu",

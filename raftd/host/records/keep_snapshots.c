@@ -3,6 +3,7 @@
  * saved or sent.
  */
 #include <string.h>
+#include <sys/param.h>
 
 #include "raftd/host/records/backup_holds.h"
 #include "raftd/host/records/records.h"
@@ -59,12 +60,39 @@ needs_all(const struct host *h, unsigned *i)
 	return false;
 }
 
+/* The log must be shorter than one that causes a snapshot by itself. */
+bool
+retain_has_history(const struct host *h, unsigned i)
+{
+	const struct snap_held *held = h->records.held;
+	const struct host_options *o = &h->opt;
+	const uint64_t from = i < h->records.count ? held[i].file.index : 0;
+	uint64_t bytes = 0;
+
+	if (retains(h) || o->clean_ms == 0 || h->ops->watch == NULL ||
+	    i > h->records.count || from + 1 < h->st.first)
+		return false;
+	for (unsigned k = 0; k < i; k++)
+		bytes += held[k].log_bytes;
+	return bytes < MAX(held[0].sum.file_len,
+			   MAX(o->snapshot_bytes, o->wal_segment_size)) &&
+	       (o->snapshot_entries == 0 ||
+		   held[0].file.index - from < o->snapshot_entries);
+}
+
 bool
 retain_find_unneeded(
     const struct host *h, const struct transfers *t, unsigned *i)
 {
 	if (retains(h))
 		return !needs_all(h, i);
+	/* A cleaning can begin just after the last snapshot of the previous
+	 * one.  The history then needs the oldest snapshot and its log. */
+	*i = 1;
+	if (h->records.erase.step == ERASE_SNAPSHOT &&
+	    h->records.count > SNAP_KEEP && retain_has_history(h, SNAP_KEEP) &&
+	    !is_in_use(h, t, &h->records.held[1]))
+		return true;
 	for (*i = SNAP_KEEP; *i < h->records.count; ++*i)
 		if (!is_in_use(h, t, &h->records.held[*i]))
 			return true;

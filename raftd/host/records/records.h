@@ -21,6 +21,12 @@ struct transfers {
 
 /* ---- what must stay ---------------------------------------------------- */
 
+/*
+ * Return true if a start should apply the log between the newest snapshot and
+ * the one at position `i` again, to restore the history.  The position after
+ * the last snapshot means the empty state.
+ */
+bool retain_has_history(const struct host *, unsigned i);
 /* Set *i to the position of a snapshot to delete, or return false. */
 bool retain_find_unneeded(
     const struct host *, const struct transfers *, unsigned *i);

@@ -1,6 +1,8 @@
 /*
  * snapshot_boot.c - start from the newest valid snapshot and the log after it.
  *
+ * replay_history.c can add the history from before that snapshot.
+ *
  * If the log ends before the snapshot or contradicts it, the snapshot came from
  * the leader.  The server stopped before it could record this snapshot in the
  * log.  The snapshot therefore replaces the log.

@@ -239,6 +239,8 @@ forget_snapshot(struct host *h, unsigned i)
 {
 	struct snap_held *held = h->records.held;
 
+	if (i > 0)
+		held[i - 1].log_bytes += held[i].log_bytes;
 	h->records.count--;
 	memmove(held + i, held + i + 1, (h->records.count - i) * sizeof(*held));
 }
@@ -482,6 +484,7 @@ handle_end(struct host *h)
 	struct snapshots *s = h->snap;
 	struct snap_held held = {.sum = s->sum,
 	    .label = s->label,
+	    .log_bytes = s->bytes_at - s->bytes_before,
 	    .file = {.group = h->group_id, .term = s->term, .index = s->index}};
 	int error = s->result;
 

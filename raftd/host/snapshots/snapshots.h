@@ -7,6 +7,7 @@
  *
  *	snapshots.c		take, keep and install; cut the log; requests
  *	snapshot_boot.c		start from a snapshot
+ *	replay_history.c	restore the history from before that snapshot
  *	snapshot_send.c		send to peers, and receive
  *	snapshot_download.c	send to clients
  *
@@ -110,6 +111,13 @@ int snapshot_boot_load(struct host *, struct errtext *);
 int snapshot_boot_match(struct host *, const struct config_at *,
     const struct raft_run *, uint32_t runs, bool *reset, struct raft_boot *,
     struct errtext *);
+
+/* ---- replay_history.c --------------------------------------------------- */
+
+/* Count a record while the start reads the log. */
+void history_count_record(struct host *, const struct record *);
+/* Call this at the end of the start.  It can replace h->fsm. */
+void history_replay(struct host *);
 
 /* ---- snapshot_send.c ---------------------------------------------------- */
 
