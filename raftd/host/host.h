@@ -476,6 +476,12 @@ struct group_notice {
 	bool is_tentative;
 	bool is_sick;	  /* see judge_server.h */
 	uint64_t reserve; /* see room_get_reserve() */
+	/* For cleanings, see records/erase_records.h: the number of stream
+	 * groups, this group's position among them, and the room of each server
+	 * of an earlier release. */
+	unsigned streams, position;
+	bool knows_room[HOST_MEMBERS_MAX];
+	uint64_t room[HOST_MEMBERS_MAX];
 };
 
 struct plan;

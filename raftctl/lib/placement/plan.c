@@ -52,6 +52,7 @@ add_group(struct plan *p, const struct registry_group *g)
 	new = memset(&all[p->groups++], 0, sizeof(*new));
 	memcpy(new->name, g->name, sizeof(new->name));
 	new->leader = PLAN_NOWHERE;
+	new->streams = g->streams;
 	new->set.group = g->id;
 	new->set.born = g->born;
 	new->set.count = g->count;

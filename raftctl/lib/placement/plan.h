@@ -37,6 +37,7 @@ struct plan_group {
 	uint32_t now;	/* servers with a replica */
 	uint32_t later; /* the same after all moves; set by plan_count() */
 	int leader;	/* PLAN_NOWHERE: unknown */
+	bool streams;	/* it is a stream group */
 	bool stays;	/* plan_improve() must not move it */
 };
 

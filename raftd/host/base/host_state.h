@@ -109,9 +109,11 @@ struct peer {
 	 * to the peer, and the time of the next one. */
 	struct replica_lack lack, reported;
 	uint64_t report_ns;
-	bool reads_reports, reads_erase;
+	bool reads_reports, reads_erase, reports_spare;
 	uint64_t erase_base; /* from its last message "erase", or 0 */
-	uint64_t erase_ns;   /* time of the next such message to the peer */
+	uint64_t erase_ns;   /* time of the last such message to the peer */
+	/* see erase_records.h: its last report, and the time of that, or 0 */
+	uint64_t spare, spare_ns;
 	/* duration of the peer's last write that it reported; 0: unknown */
 	uint64_t write_ns;
 	bool link_up;	/* link from this server to the peer */

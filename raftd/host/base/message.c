@@ -608,6 +608,23 @@ erase_read(const struct frame *f, uint32_t *group, uint64_t *base)
 	return life_read(f, group, base); /* the layout is the same */
 }
 
+void
+erase_put_spare(struct mp_buf *b, uint32_t group, uint64_t base, uint64_t spare)
+{
+	size_t start = checksum_begin(b, "erase", 3);
+
+	mp_put_u64(b, group);
+	mp_put_u64(b, base);
+	checksum_put(b, start);
+	mp_put_u64(b, spare);
+}
+
+int
+erase_read_spare(const struct frame *f, uint64_t *spare)
+{
+	return space_read_room(f, spare); /* the layout is the same */
+}
+
 /* ---- probes ------------------------------------------------------------ */
 
 void

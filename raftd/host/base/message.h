@@ -22,6 +22,7 @@
  *						then a traceparent
  *	"answer"				a value of time_report.h
  *	"space"					the room for copies
+ *	"erase"					the spare room
  *
  * `records` is a MessagePack bin with consecutive, complete, sealed records
  * (raftwal/log/record.h).  These are the same bytes that the leader wrote to
@@ -160,6 +161,10 @@ int vouch_read(const struct frame *, uint32_t *group, uint64_t *nonce);
 /* Encode and decode "erase", see struct erase. */
 void erase_put(struct mp_buf *, uint32_t group, uint64_t base);
 int erase_read(const struct frame *, uint32_t *group, uint64_t *base);
+/* Do the same with the sender's spare room.  -ENOENT: it has sent none. */
+void erase_put_spare(
+    struct mp_buf *, uint32_t group, uint64_t base, uint64_t spare);
+int erase_read_spare(const struct frame *, uint64_t *spare);
 
 #define PROBE_PADDING_LEN 4096
 /* probe_read() limits durations to a minute, so that products fit. */

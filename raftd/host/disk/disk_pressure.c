@@ -91,6 +91,7 @@ pressure_write_done(struct host *h, struct job *j)
 	if (j->is_short)
 		start_shortage(h);
 	h->log.space.room = j->is_short ? j->room : estimate_room(h);
+	h->log.space.unused = j->room;
 	if (!job_is_nospace(j->error))
 		return false;
 	start_shortage(h);

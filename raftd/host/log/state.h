@@ -55,14 +55,16 @@ struct log_space {
 	uint64_t log_least;
 	/* size limit for the log while a snapshot is written, or UINT64_MAX */
 	uint64_t log_most;
-	bool is_short; /* the log cannot grow */
-	uint64_t last; /* last entry on disk when is_short was set */
-	uint64_t room; /* if is_short: bytes left for entries */
+	bool is_short;	 /* the log cannot grow */
+	uint64_t last;	 /* last entry on disk when is_short was set */
+	uint64_t room;	 /* if is_short: bytes left for entries */
+	uint64_t unused; /* of the current segment, after the last write */
 	/* attempts to transfer leadership since is_short was set */
 	unsigned handovers;
 	/* from host_set_disk() */
 	struct host_disk disk; /* size 0: not measured yet */
 	uint64_t copy_room;    /* for copies of other groups */
+	uint64_t kept_free;    /* by the copies of a cleaning */
 	/* of a copy whose archive is apart; otherwise 0 */
 	uint64_t copy_margin;
 	uint64_t cramped_ns;  /* since when it lacks that margin, or 0 */

@@ -8,6 +8,8 @@
  * of the copy would cut into the margin, and reports a full disk to its leader.
  * That protects the other groups even if no server withdraws the move.
  *
+ * The copies of a cleaning leave the same margin, see records/erase_records.h.
+ *
  * A disk that is mounted for an archive adds room for only one group.  Until it
  * is in use, the server reports an unknown room, and the new replica decides.
  *
@@ -18,6 +20,7 @@
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/placement/placement.h"
+#include "raftd/host/records/erase_records.h"
 
 /*
  * A stream group refuses writes with less than four segments and 1/32 of its
@@ -142,6 +145,8 @@ host_set_disk(struct host *h, struct host_disk disk)
 	const uint64_t kept = margin + SLACK_SEGMENTS * segment;
 
 	h->log.space.disk = disk;
+	/* A cleaning counts up to one allocated segment as free. */
+	h->log.space.kept_free = margin + segment;
 	h->log.space.copy_room = disk.free > kept ? disk.free - kept : 0;
 	h->log.space.is_copy_stopped = is_copy(h) && lacks_margin(h, margin);
 	if (disk.has_empty_archive)
@@ -154,7 +159,30 @@ host_measure_ns(const struct host *h)
 {
 	if (is_copy(h))
 		return COPY_MEASURE_NS;
+	if (h->records.erase_room.next_ns != 0)
+		return ERASE_ROOM_NS;
 	return has_other_groups(h) ? ROOM_MEASURE_NS : UINT64_MAX;
+}
+
+void
+room_fill_notice(const struct host *h, const struct plan *p,
+    const struct plan_group *g, struct group_notice *n)
+{
+	if (!g->streams)
+		return;
+	for (size_t i = 0; i < p->groups; i++) {
+		if (&p->group[i] == g)
+			n->position = n->streams;
+		n->streams += p->group[i].streams;
+	}
+	for (unsigned i = 0; i < p->servers; i++) {
+		const struct plan_server *s = &p->server[i];
+		const struct peer *peer = host_find_peer(h, s->id);
+
+		n->knows_room[i] =
+		    s->knows_room && peer != NULL && !peer->reports_spare;
+		n->room[i] = n->knows_room[i] ? s->room : 0;
+	}
 }
 
 static void
@@ -220,6 +248,8 @@ void
 room_handle_report(struct host *h, struct peer *p, const struct frame *f)
 {
 	if (space_read_room(f, &p->room) == 0) {
+		/* The notices pass the room of an earlier release on. */
+		h->placement.version += !p->reports_spare;
 		p->room_until = h->now.mono_ns + REPEATS_MISSED_MAX * REPEAT_NS;
 		h->placement.is_promoted |= p->room == UINT64_MAX;
 	} else if (h->group_id != HOST_GROUP_DEFAULT &&

@@ -51,6 +51,9 @@ bool notice_names_others(const struct host *);
  * can become larger than the largest one and the free space together.
  */
 uint64_t room_get_reserve(const struct host *, const struct host_disk *);
+/* Fill in what the cleaning of a stream group must know about other groups. */
+void room_fill_notice(const struct host *, const struct plan *,
+    const struct plan_group *, struct group_notice *);
 /* Report the room of this server, or the lack of it, to the peers. */
 void room_turn(struct host *);
 /* Handle a valid message "space", after pressure_set_peer(). */

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "raftd/host/log/log.h"
+#include "raftd/host/records/erase_records.h"
 #include "raftd/host/records/log_sizes.h"
 #include "raftd/host/records/records.h"
 #include "raftd/host/records/release_base.h"
@@ -16,10 +17,9 @@
 #include "raftd/host/records/retain_log.h"
 #include "raftd/host/records/retains.h"
 
-#define SLACK_SEGMENTS 4	/* minimum slack, in segments of the log */
-#define SAMPLES_PER_SLACK 16	/* precision of log_sizes.h */
-#define ROUND_BYTES (16u << 20) /* records that a round keeps in memory */
-#define BURST_BYTES (4u << 20)	/* copies that may be uncommitted */
+#define SLACK_SEGMENTS 4       /* minimum slack, in segments of the log */
+#define SAMPLES_PER_SLACK 16   /* precision of log_sizes.h */
+#define BURST_BYTES (4u << 20) /* copies that may be uncommitted */
 #define READ_FAILURES_MAX 3
 #define PAUSE_NS UINT64_C(1000000000)	/* after a check without a round */
 #define FAILED_NS UINT64_C(10000000000) /* after an error */
@@ -176,12 +176,7 @@ has_space_for_copies(const struct host *h, uint64_t before)
 static bool
 can_reach_snapshot(const struct host *h, const struct copier *c)
 {
-	uint64_t index = h->applied;
-
-	for (unsigned i = 0; i < h->records.count; i++)
-		if (h->records.held[i].file.index >= c->needs)
-			index = h->records.held[i].file.index;
-	return has_space_for_copies(h, index + 1);
+	return has_space_for_copies(h, retain_next_stop(h, c->needs));
 }
 
 /* Estimate the dead bytes that all entries except for copies have caused. */
@@ -420,7 +415,7 @@ get_erase_goal(const struct host *h, const struct copier *c)
 {
 	const uint64_t base = replica_erase_base(h);
 
-	return base != 0 && base >= c->needs && !is_full(h) ? base + 1 : 0;
+	return base != 0 && base >= c->needs ? base + 1 : 0;
 }
 
 /* Pause between these rounds, so that they do not delay the clients. */
@@ -428,11 +423,14 @@ static uint64_t
 choose_for_erasing(const struct host *h, struct copier *c)
 {
 	const uint64_t goal = get_erase_goal(h, c);
+	const uint64_t most =
+	    goal != 0 && !is_full(h) ? erase_room_allow(h) : 0;
 
-	if (goal == 0 || !has_space_for_copies(h, goal))
+	if (most == 0)
 		return 0;
 	c->next_ns = h->now.mono_ns + PAUSE_NS;
-	return limit_round(h, c, goal, ROUND_BYTES);
+	c->is_step = most < 2 * (uint64_t)ROUND_BYTES;
+	return limit_round(h, c, goal, min_u64(most, ROUND_BYTES));
 }
 
 /* Set the end and the purpose of the next round.  The end can be 0. */
@@ -483,6 +481,7 @@ begin_round(struct host *h, struct copier *c)
 	if (h->now.mono_ns < c->next_ns || !may_have_work(h, c))
 		return;
 	c->needs = h->ops->log->needs(h->fsm);
+	erase_room_set_wanted(h, get_erase_goal(h, c) != 0);
 	if (!may_have_work(h, c))
 		return;
 	/* Never fill the log with copies that have no effect.  A new feature
@@ -760,6 +759,7 @@ copy_proposed(struct host *h)
 	c->growth_max += c->call.len;
 	c->burst_used += record_size((uint32_t)c->call.len);
 	c->has_calls = c->collection != NULL; /* a seal is a single call */
+	erase_room_note_copy(h);
 	mp_buf_reset(&c->call);
 }
 
@@ -862,6 +862,9 @@ copy_turn(struct host *h)
 		c->goal = 0;
 	if (!may_copy(h))
 		c->is_sweeping = false;
+	if (!may_copy(h) || get_erase_goal(h, c) == 0)
+		erase_room_set_wanted(h, false);
+	erase_room_turn(h, &c->sizes);
 	if (!may_copy(h) || c->term != h->hard.term)
 		c->growth_max = wal_growth(h->wal) + get_slack(h);
 	if (!may_copy(h) || c->reading || has_pending_entry(h, c))

@@ -23,7 +23,8 @@
  * another member.
  *
  * Rounds also let a replica erase deleted records in time
- * (raftd/host/disk/erase_deleted.h).
+ * (raftd/host/disk/erase_deleted.h).  They are not urgent, so they wait until
+ * all members have room (erase_records.h).
  *
  * A round also reads unreadable entries from another member.  If none has them,
  * it skips them, and fails only if one of them has records.
@@ -35,6 +36,7 @@
 
 #include "raftd/host/base/base.h"
 
+#define ROUND_BYTES (16u << 20) /* records that a round keeps in memory */
 /* Value of job.request in the reads of a round.  No request has this ID. */
 #define COPY_REQUEST UINT32_MAX
 

@@ -1,17 +1,36 @@
 /*
  * erase_records.h - how the removal of deleted data differs in a stream group.
  * raftd/host/disk/erase_deleted.h describes that removal.
+ *
+ * Its copies leave the same margin free as a move (placement/disk_room.c).
+ * They free nothing until they reach a snapshot, which differs between the
+ * replicas.  While a cleaning needs copies, each replica therefore reports its
+ * "spare" room: what remains above the margin after the copies up to its own
+ * next snapshot.  The leader begins a round only if all members have some.  For
+ * an earlier release, it uses the room that group 1 knows for moves.
+ *
+ * Other groups use the same disks, and have other leaders.  If the spare room
+ * suffices for a round of each stream group, the leader need not care.
+ * Otherwise the groups take turns by the wall clock, so that each sees the
+ * effect of the others.  The group that has copied last can then always reach
+ * its snapshot and free space, so the groups never all wait for each other.
+ *
+ * The last report of a silent member stays valid, because the member gets the
+ * copies when it returns.  A member that has never reported does not count.
  */
 #ifndef RAFTD_HOST_RECORDS_ERASE_RECORDS_H
 #define RAFTD_HOST_RECORDS_ERASE_RECORDS_H
 
 #include "raftd/host/base/base.h"
 
+/* time between measurements of the disk, and between reports */
+#define ERASE_ROOM_NS (250 * MS_NS)
+
 /* Return the number of periods between the two steps of a cleaning. */
 unsigned retain_erase_periods(const struct host *);
 /* Return how many periods pay for the copies of a cut after this index. */
 uint64_t retain_copy_periods(const struct host *, uint64_t index);
-/* Return true if unknown deletions may precede the loaded snapshot. */
+/* Return false if only the log can show deletions before the snapshot. */
 bool retain_suspects_deletions(const struct host *);
 /*
  * Submit a JOB_FIND_NEXT_SEGMENT for an entry.  Return false if the cut should
@@ -20,7 +39,22 @@ bool retain_suspects_deletions(const struct host *);
 bool retain_search_segment(struct host *, uint64_t index);
 /* Prepare a cut after this snapshot.  Return true if the cut may run. */
 bool retain_prepare_cut(struct host *, uint64_t index);
+/*
+ * Return true while this leader holds back the copies of a cleaning, because
+ * the disk of a member lacks room.  Set *server to the ID of its server.
+ */
+bool retain_lacks_room(const struct host *, uint64_t *server);
+/* Return true while it holds them back for those of other groups. */
+bool retain_awaits_turn(const struct host *);
 /* Return true if the segments with the entries up to an index can go. */
 bool retain_has_cut(const struct host *, uint64_t index);
+
+/* Update the spare room if a cleaning needs it.  The sizes must stay valid. */
+void erase_room_turn(struct host *, const struct log_sizes *);
+/* The next three functions are for the leader's copier. */
+void erase_room_set_wanted(struct host *, bool wants_copies);
+/* Return how many bytes a round may copy now.  0: it must wait. */
+uint64_t erase_room_allow(const struct host *);
+void erase_room_note_copy(struct host *);
 
 #endif

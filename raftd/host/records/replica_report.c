@@ -6,29 +6,43 @@
 
 #include <errno.h>
 
+#include "raftd/host/records/erase_records.h"
 #include "raftd/host/records/records.h"
 #include "raftd/host/records/retains.h"
 
+/* A leader passes the wish of any member on, so that all report their room. */
 static void
 report_erase_base(struct host *h, struct peer *p)
 {
-	if (p == NULL || !p->reads_erase || h->now.mono_ns < p->erase_ns)
+	const struct erase_room *room = &h->records.erase_room;
+	const uint64_t base =
+	    room->wants_copies ? replica_erase_base(h) : h->records.erase.base;
+	const bool has_spare = room->is_known && p->id == h->st.leader;
+	const uint64_t every_ns =
+	    has_spare ? ERASE_ROOM_NS : h->opt.election_ns;
+
+	if (!p->reads_erase || (base == 0 && !has_spare) ||
+	    (p->erase_ns != 0 && h->now.mono_ns - p->erase_ns < every_ns))
 		return;
-	p->erase_ns = h->now.mono_ns + h->opt.election_ns;
+	p->erase_ns = h->now.mono_ns;
 	mp_buf_reset(&h->wire);
-	erase_put(&h->wire, h->group_id, h->records.erase.base);
+	if (has_spare)
+		erase_put_spare(&h->wire, h->group_id, base, room->spare);
+	else
+		erase_put(&h->wire, h->group_id, base);
 	host_send_wire(h, p->id);
 }
 
 void
 replica_report_to(struct host *h, uint64_t peer)
 {
-	struct peer *p = retains(h) ? host_peer(h, peer) : NULL;
+	struct peer *p = host_peer(h, peer);
 	struct replica_lack own;
 
-	if (h->records.erase.base != 0)
-		report_erase_base(h, host_peer(h, peer));
-	if (p == NULL || !p->reads_reports)
+	if (p == NULL)
+		return;
+	report_erase_base(h, p);
+	if (!retains(h) || !p->reads_reports)
 		return;
 	own = replica_lack_of(h, h->opt.id);
 	if (h->now.mono_ns < p->report_ns &&
@@ -64,8 +78,13 @@ replica_handle_erase(struct host *h, struct peer *p, const struct frame *f)
 
 	if (erase_read(f, &group, &base) < 0)
 		return -EPROTO;
-	if (group == h->group_id)
-		p->erase_base = base;
+	if (group != h->group_id)
+		return 0;
+	p->erase_base = base;
+	if (base != 0)
+		h->records.erase_room.asked_ns = h->now.mono_ns;
+	if (erase_read_spare(f, &p->spare) == 0)
+		p->spare_ns = h->now.mono_ns;
 	return 0;
 }
 
@@ -87,7 +106,8 @@ replica_read_hello(struct peer *p, const struct host_hello *hello)
 {
 	p->reads_reports = hello->level_known >= FSM_LEVEL_IDENTITY;
 	p->reads_erase = hello->level_known >= FSM_LEVEL_YEARS;
-	p->erase_base = 0;
+	p->reports_spare = hello->level_known >= FSM_LEVEL_ERASURE;
+	p->erase_base = p->erase_ns = 0;
 	if (!p->reads_reports)
 		p->lack = (struct replica_lack){0};
 }

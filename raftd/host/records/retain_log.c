@@ -266,6 +266,15 @@ retain_find_next_base(const struct host *h, uint64_t index_max)
 	return NULL;
 }
 
+uint64_t
+retain_next_stop(const struct host *h, uint64_t needs)
+{
+	for (unsigned i = h->records.count; i > 0; i--)
+		if (h->records.held[i - 1].file.index >= needs)
+			return h->records.held[i - 1].file.index + 1;
+	return h->applied + 1;
+}
+
 /*
  * Delete archived files that contain no needed entry.  Unless `first` is 0,
  * also find out whether a log that begins with that entry would be smaller.

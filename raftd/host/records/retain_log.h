@@ -61,6 +61,11 @@ const struct snap_held *retain_find_base(const struct host *);
 /* Return the newest snapshot up to this index that can become the base. */
 const struct snap_held *retain_find_next_base(
     const struct host *, uint64_t index_max);
+/*
+ * Return the index before which the records must be copied, so that the base
+ * can advance again.  `needs` is the first entry that the state needs.
+ */
+uint64_t retain_next_stop(const struct host *, uint64_t needs);
 /* Return the term of an entry, even before the base, or 0 if it is unknown. */
 uint64_t retain_term_at(const struct host *, uint64_t index);
 
