@@ -22,7 +22,7 @@
  * 9. In a healthy cluster, each group has its wanted replicas.
  * 10. Once the faults end, each wish is finished, and leaves nothing behind.
  * 11. A copy of a replica makes no other replica refuse writes, and is refused
- *    only if it does not fit.
+ *    only if it does not fit.  Nor does a cleaning, which ends if it has room.
  * 12. A group that needs no recovery, according to the plan, commits a write.
  * 13. So does each group without the servers that `health --can-stop` allows.
  * 14. With rebuild-after, replicas return to a zone, and then stop moving.
@@ -107,7 +107,7 @@ struct replica {
 struct volume {
 	struct admin *admin;
 	unsigned node;
-	bool is_tight;
+	bool is_tight, is_cleaning;
 	uint64_t left, needed, squeezed;
 	uint32_t copies, finished; /* slots */
 	uint64_t taken[WORLD_GROUPS_MAX + 1];

@@ -421,6 +421,7 @@ static const struct {
     {"paused-copy", 4, strangers_survive_as_copy},
     {"stop-allowed", 15, outages_stop_allowed},
     {"lose-zone", 15, outages_lose_zone},
+    {"tight-cleaning", 8, volumes_clean_on_tight},
 };
 #define STEPS (sizeof(steps) / sizeof(steps[0]))
 
@@ -433,8 +434,9 @@ run_step(struct admin *a)
 	for (i = 0; i < STEPS; i++) {
 		weight[i] =
 		    (a->world.conf.admin_steps >> i & 1) * steps[i].weight;
-		/* This step needs disks of finite size. */
-		if (steps[i].run == volumes_copy_to_tight)
+		/* These steps need disks of finite size. */
+		if (steps[i].run == volumes_copy_to_tight ||
+		    steps[i].run == volumes_clean_on_tight)
 			weight[i] *= a->world.conf.disk_bytes != 0;
 	}
 	i = prng_weighted(&a->task->prng, weight, STEPS);

@@ -8,6 +8,9 @@
  * `copies` had no replica at first.  A copy has `taken` its bytes for good when
  * it is `finished`.  Sometimes the other files grow during a copy, until only
  * `squeezed` bytes are free.
+ *
+ * During a cleaning, the client pauses and the other files do not give way.
+ * `left` is then the space for all groups together.
  */
 #include "tests/sim/admin/volumes.h"
 
@@ -18,12 +21,18 @@
 #include "tests/sim/admin/administrator.h"
 #include "tests/sim/admin/groups.h"
 #include "tests/sim/admin/harm.h"
+#include "tests/sim/admin/machines/routes.h"
 #include "tests/sim/admin/nodes.h"
 #include "tests/sim/admin/programs.h"
 #include "tests/sim/admin/wishes.h"
 
 #define REPORT_NS (5 * SIM_S) /* until the servers know the free space */
 #define COPY_NS (30 * SIM_S)
+#define CLEAN_MS 500 /* period of the cleaning */
+#define CLEAN_SECONDS 150
+#define CALL_MS 5000
+#define BALLAST_LEN 2900
+#define BALLAST_RECORDS 400
 
 static uint64_t
 get_size(const struct volume *v)
@@ -52,15 +61,23 @@ count_copied(const struct volume *v)
 }
 
 static uint64_t
+count_used(const struct volume *v)
+{
+	uint64_t bytes = 0;
+
+	FOR_EACH_SLOT (slot, v->admin)
+		bytes += get_used(v, slot);
+	return bytes;
+}
+
+static uint64_t
 free_cb(void *volume)
 {
 	const struct volume *v = volume;
-	const uint64_t all = v->is_tight ? v->left : get_size(v);
-	uint64_t used = v->is_tight ? count_copied(v) : 0;
+	const uint64_t all =
+	    v->is_tight || v->is_cleaning ? v->left : get_size(v);
+	const uint64_t used = v->is_tight ? count_copied(v) : count_used(v);
 
-	for (unsigned slot = 1; !v->is_tight && slot <= v->admin->world.groups;
-	     slot++)
-		used += get_used(v, slot);
 	return used < all ? all - used : 0;
 }
 
@@ -107,6 +124,11 @@ volumes_check_turn(struct admin *a, const struct server *s)
 	struct volume *v = &a->volume[s->number];
 	const unsigned slot = admin_slot_of(a, s);
 
+	if (v->is_cleaning && s->host->log.space.is_short)
+		admin_fail(a,
+		    "a cleaning fills a disk: group %" PRIu32
+		    " refuses writes on n%u, with %" PRIu64 " bytes free",
+		    s->sim->group, s->number + 1, free_cb(v));
 	if (!v->is_tight)
 		return;
 	if ((v->copies & ~v->finished) >> slot & 1)
@@ -211,4 +233,109 @@ volumes_copy_to_tight(struct admin *a)
 	task_sleep(a->task, COPY_NS);
 	for (unsigned n = 0; n < a->world.nodes; n++)
 		a->volume[n].is_tight = false;
+}
+
+/* ---- a cleaning ---------------------------------------------------------- */
+
+/* Append to a topic, or delete it if `len` is 0. */
+static bool
+change_topic(struct admin *a, const char *topic, size_t len)
+{
+	static const char record[BALLAST_LEN];
+	struct upstream_call c = {.timeout_ms = CALL_MS,
+	    .method = len > 0 ? "append" : "stream.delete"};
+	const struct server *s = group_leader(a, STREAM_GROUP);
+	struct mp_buf b = {0};
+	uint32_t number;
+	bool is_done;
+
+	mp_put_array(&b, len > 0 ? 2 : 1);
+	mp_put_str(&b, topic);
+	if (len > 0) {
+		mp_put_array(&b, 1);
+		mp_put_bin(&b, record, len);
+	}
+	c.params = mp_span(b.data, b.len);
+	is_done = s != NULL && !admin_is_over(a) &&
+		  route_call(a->task, s->number, a->group[STREAM_GROUP].name, c,
+		      NULL, &number) == WIRE_OK;
+	mp_buf_release(&b);
+	return is_done;
+}
+
+/* Set the period of the stream group.  Return true if a cleaning is due. */
+static bool
+set_cleaning(struct admin *a, uint64_t period_ms)
+{
+	bool is_due = false;
+
+	FOR_EACH_NODE (n, group_nodes(a, STREAM_GROUP) & a->wanted) {
+		struct server *s = admin_server(a, STREAM_GROUP, n);
+
+		if (!server_is_up(s))
+			continue;
+		is_due |= s->host->opt.clean_ms != period_ms ||
+			  s->host->records.erase.plan.new_ms != 0 ||
+			  s->host->records.erase.plan.begun_ms != 0;
+		s->host->opt.clean_ms = period_ms;
+		server_wake(s);
+	}
+	return is_due;
+}
+
+static bool
+await_cleaning(struct admin *a, unsigned seconds)
+{
+	for (; seconds > 0 && !admin_is_over(a); seconds--) {
+		if (!set_cleaning(a, CLEAN_MS))
+			return true;
+		task_sleep(a->task, SIM_S);
+	}
+	return admin_is_over(a);
+}
+
+/* Leave each disk room for a part of the records, or for several copies. */
+static void
+tighten_for_cleaning(struct admin *a, unsigned node)
+{
+	struct volume *v = &a->volume[node];
+	const uint64_t ballast = (uint64_t)BALLAST_RECORDS * BALLAST_LEN;
+	const uint64_t room = admin_one_in(a, 2) ? 3 * ballast : 0;
+
+	v->left = count_used(v) + get_margin(v) -
+		  2 * a->world.conf.segment_size + room +
+		  prng_below(&a->task->prng, ballast / 2);
+	v->is_cleaning = true;
+	admin_log(a, "n%u has %" PRIu64 " bytes free", node + 1, free_cb(v));
+}
+
+void
+volumes_clean_on_tight(struct admin *a)
+{
+	bool is_ready;
+
+	administrator_verify(a);
+	is_ready = a->has_records && !admin_is_over(a);
+	for (unsigned i = 0; i < BALLAST_RECORDS && is_ready; i++)
+		is_ready = change_topic(a, "ballast", BALLAST_LEN);
+	a->is_quiet = true;
+	if (is_ready && change_topic(a, "secret", 1) &&
+	    change_topic(a, "secret", 0)) {
+		task_sleep(a->task, COPY_NS); /* for the usual copies */
+		FOR_EACH_NODE (n, a->wanted)
+			tighten_for_cleaning(a, n);
+		admin_log(a, "the cleaning %s",
+		    await_cleaning(a, CLEAN_SECONDS / 2) ? "has ended"
+							 : "waits");
+		for (unsigned n = 0; n < a->world.nodes; n++)
+			a->volume[n].is_cleaning = false;
+		if (!await_cleaning(a, CLEAN_SECONDS))
+			admin_fail(a, "liveness: a cleaning does not end");
+		(void)set_cleaning(a, 0);
+	}
+	for (unsigned i = 0; i < CLEAN_SECONDS && !admin_is_over(a) &&
+			     !change_topic(a, "ballast", 0);
+	     i++)
+		task_sleep(a->task, SIM_S);
+	a->is_quiet = false;
 }

@@ -11,5 +11,7 @@ void volume_attach(struct admin *, unsigned node, struct simdisk *);
 void volumes_check_turn(struct admin *, const struct server *);
 /* Leave little space on the disks, and cause copies of replicas. */
 void volumes_copy_to_tight(struct admin *);
+/* Do the same, but cause the copies of a cleaning. */
+void volumes_clean_on_tight(struct admin *);
 
 #endif
