@@ -15,9 +15,10 @@
 #define STREAM_PERIODS 7
 /* Copies per period, in multiples of the size between snapshots: 2 GB. */
 #define COPIES_PER_PERIOD 32
-#define ASKED_TIMEOUTS 4 /* a peer repeats its question after each */
-#define OVERHEAD_PART 8	 /* of the copies, for headers and padding */
-#define SLACK_SEGMENTS 2 /* above the reserve */
+#define ASKED_TIMEOUTS 4	 /* a peer repeats its question after each */
+#define OVERHEAD_PART 8		 /* of the copies, for headers and padding */
+#define PIECE_BYTES (512 * 1024) /* can stay unused at the end of a segment */
+#define SLACK_SEGMENTS 2	 /* above the reserve */
 /* Rounds begin only early in a turn, so that their effect is known in time. */
 #define TURN_MS 5000
 #define TURN_OPEN_MS 2500
@@ -92,7 +93,9 @@ get_need(const struct host *h)
 	const uint64_t stop = retain_next_stop(h, h->ops->log->needs(h->fsm));
 	const uint64_t bytes = h->ops->copy->survey(h->fsm, stop).bytes;
 
-	return bytes + bytes / OVERHEAD_PART;
+	/* With too low an estimate, a group could stop halfway. */
+	return bytes + bytes / OVERHEAD_PART +
+	       bytes / MAX(h->opt.wal_segment_size / PIECE_BYTES, 2);
 }
 
 /*
@@ -178,11 +181,21 @@ get_lag(const struct host *h, const struct peer *p)
 {
 	struct raft_peer_status ps;
 
-	if (is_silent(h, p) || raft_peer_status(h->raft, p->id, &ps) < 0)
+	/* A snapshot replaces the log of a member that is far behind. */
+	if (raft_peer_status(h->raft, p->id, &ps) < 0 ||
+	    ps.match + 1 < h->st.first || ps.match == 0)
 		return 0;
 	return sizes_between(
 		   h->records.erase_room.sizes, ps.match + 1, h->applied + 1) *
 	       MAX(h->group.notice.streams, 1);
+}
+
+/* Another group may write two rounds and begin a segment before that shows. */
+static bool
+needs_turns(const struct host *h, uint64_t spare)
+{
+	return spare / (2 * (uint64_t)ROUND_BYTES + h->opt.wal_segment_size) <
+	       subtract(h->group.notice.streams, 1);
 }
 
 /* Return the spare room of a member, or UINT64_MAX if it is unknown. */
@@ -200,6 +213,9 @@ get_spare(const struct host *h, uint64_t member)
 		return 0;
 	if (!p->reports_spare)
 		return subtract(estimate_spare(h, member), get_lag(h, p));
+	/* Turns do not help if the groups cannot see each other's effect. */
+	if (p->spare_ns != 0 && is_silent(h, p) && needs_turns(h, p->spare))
+		return 0;
 	return p->spare_ns != 0 ? subtract(p->spare, get_lag(h, p))
 				: UINT64_MAX;
 }
@@ -239,14 +255,6 @@ awaits_report(const struct host *h)
 }
 
 /* ---- the decision of the leader ------------------------------------------ */
-
-/* Another group may write two rounds and begin a segment before that shows. */
-static bool
-needs_turns(const struct host *h, uint64_t spare)
-{
-	return spare / (2 * (uint64_t)ROUND_BYTES + h->opt.wal_segment_size) <
-	       subtract(h->group.notice.streams, 1);
-}
 
 static bool
 has_turn(const struct host *h)

@@ -23,7 +23,6 @@ ok "the groups are healthy" raftctl wait healthy
 
 # The margin of this disk is 3328K, and each group must copy 4000K at once.
 leave_room() { # KILOBYTES
-	truncate -s 0 "$disk/other"
 	fallocate -l \
 	    "$(($(df -k --output=avail "$disk" | tail -n 1) - 3328 - $1))K" \
 	    "$disk/other"
@@ -54,8 +53,9 @@ sleep 10 # nothing must happen
 is "no group copies while a follower lacks room" "$(count_events copy)" 0
 
 # The room suffices for one group at a time.
-leave_room 6000
-ok "all groups finish" wait_for 180 is_erased
+truncate -s -7000K "$disk/other"
+ok "all groups finish" wait_for 180 is_erased ||
+    grep 'event=\(copy\|log_base\|erased\) ' "$RAFT_LAB"/[123].log | sed 's/^/# /'
 is "no replica has run out of space" "$(count_events nospace)" 0
 for group in $groups; do
 	is "group $group has its records" \
