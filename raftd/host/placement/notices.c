@@ -74,6 +74,7 @@ host_fill_notice(const struct host *h, const struct plan *p, uint32_t group,
 	    g->set.moves > 0 &&
 	    !next_move_fits(p, g, plan_find_server(p, g->set.move[0].to));
 	n->reserve = room_get_reserve(h, &h->log.space.disk);
+	room_fill_notice(h, p, g, n);
 	n->servers = p->servers;
 	n->linked = notice_get_links(h);
 	for (unsigned i = 0; i < p->servers; i++) {
