@@ -12,6 +12,7 @@
 
 #include "loadgen/load/probes.h"
 #include "raftctl/lib/base/units.h"
+#include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/discover.h"
 #include "raftctl/lib/client/endpoint.h"
 #include "raftctl/lib/client/settings.h"
@@ -506,6 +507,35 @@ check_fresh(const struct run_options *o)
 	return -1;
 }
 
+/*
+ * If the given servers lack the group, use a server that has it.  Leave all
+ * errors to the load.
+ */
+static void
+find_replica(struct run_options *o)
+{
+	static char found[ENDPOINT_TEXT_MAX];
+	const uint32_t wait_ms = client_server_wait_ms(o->timeout_ms);
+	const struct client_config config = {.endpoints = o->endpoints,
+	    .finds_replicas = true,
+	    .connect_ms = wait_ms,
+	    .greet_ms = wait_ms};
+	struct client_answer a;
+	struct client_sync *c;
+
+	if (client_group(NULL) == NULL ||
+	    client_sync_open(&config, &c, NULL) < 0)
+		return;
+	if (client_sync_call(c, "hello", mp_span(NULL, 0),
+		CLIENT_READ | CLIENT_ONCE, o->timeout_ms, &a) == WIRE_OK &&
+	    !client_set_is_given(client_sync_set(c), a.server)) {
+		(void)snprintf(found, sizeof(found), "%s", a.endpoint);
+		o->endpoints = found;
+	}
+	mp_buf_release(&a.result);
+	client_sync_close(c);
+}
+
 /* Check combinations of options. */
 static int
 check_run_options(struct run_options *o)
@@ -537,6 +567,7 @@ check_run_options(struct run_options *o)
 	}
 	if (check_work(o) >= 0 || check_files(o) >= 0 || check_fresh(o) >= 0)
 		return EX_USAGE;
+	find_replica(o);
 	if (o->is_fresh)
 		run_options_start_empty(o);
 	/* Choose the default for --values.  A history of complete requests

@@ -118,21 +118,36 @@ error_json(const struct wire_error *e, const char *subject)
 	return j;
 }
 
+/* Say why the command has not tried the servers that have its group. */
+static void
+explain_refusal(const struct cli *cli, struct wire_error *e)
+{
+	const size_t len = strlen(e->cause);
+
+	if (cli->is_about_server && cli->sync != NULL && len > 0 &&
+	    client_lacks_replica(client_sync_client(cli->sync)))
+		(void)snprintf(e->cause + len, sizeof(e->cause) - len,
+		    "; this command asks only the given server: 'raftctl group "
+		    "ls' shows the servers of each group");
+}
+
 int
-cli_error(struct cli *cli, const struct wire_error *e)
+cli_error(struct cli *cli, const struct wire_error *error)
 {
 	char subject[REGISTRY_NAME_MAX + 16] = "", text[WIRE_ERROR_TEXT_MAX];
+	struct wire_error e = *error;
 
+	explain_refusal(cli, &e);
 	if (cli->subject != NULL)
 		(void)snprintf(
 		    subject, sizeof(subject), "group '%s': ", cli->subject);
 	meter_hide();
 	fflush(stdout);
 	if (cli->format == OUTPUT_JSON || cli->quiet)
-		print_json_message("error", error_json(e, subject));
+		print_json_message("error", error_json(&e, subject));
 	else
-		output_message("%s%s", subject, wire_error_text(e, text));
-	return wire_status_info(e->status)->exit;
+		output_message("%s%s", subject, wire_error_text(&e, text));
+	return wire_status_info(e.status)->exit;
 }
 
 enum wire_status
@@ -472,6 +487,7 @@ cli_client_config(const struct cli *cli, uint32_t left)
 {
 	struct client_config config = {.endpoints = cli->endpoints,
 	    .group = cli->group,
+	    .finds_replicas = !cli->is_about_server,
 	    .first = cli->first,
 	    .lookup_ms = left,
 	    .connect_ms = client_server_wait_ms(left),
@@ -704,6 +720,7 @@ cli_check_read(struct cli *cli, const struct cli_read *r)
 	if (r->bounded && r->mode != NULL && strcmp(r->mode, "stale") != 0)
 		return cli_usage(cli,
 		    "--max-stale cannot be combined with --read=%s", r->mode);
+	cli->is_about_server = cli_reads_stale(r);
 	return -1;
 }
 

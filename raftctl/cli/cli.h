@@ -27,7 +27,10 @@ struct cli {
 	/* option that was given with the letter of a global one, or NULL */
 	const struct program_option *hiding;
 	const char *endpoints;
-	const char *group;   /* name or number of the group; NULL: not given */
+	const char *group; /* name or number of the group; NULL: not given */
+	/* The command is about the given server, so it must not look for the
+	 * group on others.  Set this before the first call. */
+	bool is_about_server;
 	uint64_t timeout_ms; /* see cli_limit_ms() */
 	bool has_timeout;    /* the user has set a time limit */
 	/* when the time limit began; the limit covers the whole command */
@@ -216,6 +219,7 @@ struct cli_read {
 };
 int cli_set_read_mode(struct cli *, struct cli_read *, const char *mode);
 int cli_set_max_stale(struct cli *, struct cli_read *, const char *value);
+/* Check the options.  A stale read shows the state of the given server. */
 int cli_check_read(struct cli *, const struct cli_read *);
 /* Return the number of pairs that cli_put_read() appends. */
 uint32_t cli_read_count(const struct cli_read *);

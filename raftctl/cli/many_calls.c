@@ -158,7 +158,9 @@ open_question(const struct cli *cli, struct event_base *base,
 	struct errtext et = {""};
 	int r;
 
-	config.endpoints = q->endpoints;
+	config.finds_replicas = q->endpoints == NULL;
+	if (q->endpoints != NULL)
+		config.endpoints = q->endpoints;
 	config.group = q->group;
 	config.lookup_ms = (uint32_t)cli_request_ms(limit_ms);
 	config.explain = false;

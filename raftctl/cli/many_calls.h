@@ -36,7 +36,8 @@ void cli_request_release(struct cli_request *);
 
 /* A read without params, which needs a connection of its own. */
 struct cli_question {
-	const char *endpoints, *group;
+	const char *endpoints; /* NULL: any server that has the group */
+	const char *group;
 	struct client_answer answer; /* the caller releases answer.result */
 	struct client_set *set;	     /* private */
 	struct client *client;	     /* private */

@@ -113,5 +113,6 @@ cmd_clients(struct cli *cli, int argc, char **argv)
 		return cli->status;
 	if (argc != optind)
 		return cli_usage(cli, "'clients' takes no operands");
+	cli->is_about_server = true;
 	return client != NULL ? close_client(cli, client) : list_clients(cli);
 }

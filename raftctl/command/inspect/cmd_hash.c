@@ -341,6 +341,7 @@ cmd_hash(struct cli *cli, int argc, char **argv)
 		return status;
 	if (all)
 		return hash_all(cli);
+	cli->is_about_server = true;
 	j = cli_call_object(cli, "status", &status);
 	if (j == NULL)
 		return status;

@@ -100,6 +100,7 @@ cmd_status(struct cli *cli, int argc, char **argv)
 		return status;
 	if (all)
 		return status_all(cli);
+	cli->is_about_server = true;
 	j = cli_call_object(cli, "status", &status);
 	if (j == NULL)
 		return status;

@@ -26,6 +26,7 @@ take_snapshot(struct cli *cli, const char *method)
 	struct client_answer a;
 	json_t *j;
 
+	cli->is_about_server = true;
 	if (cli_connect(cli, &a) != WIRE_OK)
 		return cli_error(cli, &a.error);
 	meter_begin(method, 0);

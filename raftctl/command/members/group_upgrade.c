@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "raftctl/command/members/group_commands.h"
-#include "raftctl/command/members/query_members.h"
 #include "raftctl/lib/wire/feature_level.h"
 
 static const struct output_column columns[] = {
@@ -31,10 +30,15 @@ allow_upgrade(struct cli *cli)
 	return a.status == WIRE_OK ? -1 : wire_status_info(a.status)->exit;
 }
 
-/* Return the level of a group, or 0.  Wait until it is at least `wanted`. */
+/*
+ * Wait until the level of a group is at least `wanted`.  Return the level, or 0
+ * with the reason in *e.
+ */
 static uint64_t
-await_level(struct cli *cli, uint32_t group, uint64_t wanted)
+await_level(
+    struct cli *cli, uint32_t group, uint64_t wanted, struct wire_error *e)
 {
+	struct client_answer a;
 	uint64_t level = 0;
 	char number[12];
 	struct cli in;
@@ -43,12 +47,20 @@ await_level(struct cli *cli, uint32_t group, uint64_t wanted)
 	cli_restart_timeout(cli);
 	in = placement_select_group(cli, number);
 	for (;;) {
-		(void)query_status_number(
-		    &in, "level_in_effect", cli_left_ms(cli), &level);
+		struct mp_cur c;
+		struct mp_map m;
+
+		(void)cli_try_call(&in, "status", NULL,
+		    CLIENT_READ | CLIENT_ANY_SERVER, cli_left_ms(cli), &a);
+		c = mp_cur(a.result.data, a.result.len);
+		if (mp_read_mapping(&c, &m) == 0)
+			(void)mp_get_u64(&m, "level_in_effect", &level);
+		mp_buf_release(&a.result);
 		if (level >= wanted || cli_left_ms(cli) <= 2 * GROUP_POLL_MS)
 			break;
 		cli_sleep(GROUP_POLL_MS);
 	}
+	*e = a.error;
 	client_sync_close(in.sync);
 	return level;
 }
@@ -63,17 +75,23 @@ report_levels(struct cli *cli, const struct placement *p, uint64_t wanted)
 	output_begin(&t, cli->format, columns);
 	for (unsigned i = 0; i < p->count; i++) {
 		const struct registry_group *g = &p->group[i].record;
+		char text[WIRE_ERROR_TEXT_MAX];
+		struct wire_error e;
 		uint64_t level;
 
 		if (!g->streams)
 			continue;
-		level = await_level(cli, g->id, wanted);
+		level = await_level(cli, g->id, wanted, &e);
 		output_record(
 		    &t, json_pack("{s:I, s:s, s:o}", "group", (json_int_t)g->id,
 			    "name", g->name, "level",
 			    level > 0 ? json_integer((json_int_t)level)
 				      : json_null()));
-		if (level < wanted)
+		if (level == 0 && wanted > 0 && e.status != WIRE_OK)
+			status = cli_fail(cli, WIRE_TIMEOUT,
+			    "cannot read the feature level of group '%s': %s",
+			    g->name, wire_error_text(&e, text));
+		else if (level < wanted)
 			status = cli_fail(cli, WIRE_TIMEOUT,
 			    "group '%s' has not reached feature level %d yet: "
 			    "it rises when all its replicas run",

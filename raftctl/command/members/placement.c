@@ -207,12 +207,12 @@ read_groups(struct cli *cli, struct placement *p, struct placed_group *g,
 
 	for (unsigned i = 0; i < count; i++) {
 		(void)snprintf(id[i], sizeof(id[i]), "%u", g[i].record.id);
-		q[i] = (struct cli_question){
-		    .endpoints = cli->endpoints, .group = id[i]};
+		q[i] = (struct cli_question){.group = id[i]};
 	}
-	/* Each server without a replica may first refuse a connection. */
+	/* Each server without a replica may first refuse a connection, and the
+	 * search for other servers takes one more. */
 	cli_ask_many(
-	    cli, "members", q, count, GROUP_MS_MAX, 1 + p->servers.count / 2);
+	    cli, "members", q, count, GROUP_MS_MAX, 2 + p->servers.count / 2);
 	for (unsigned i = 0; i < count; i++) {
 		struct client_answer *a = &q[i].answer;
 

@@ -412,6 +412,9 @@ add_silent(struct member_answers *s, unsigned members,
 {
 	const struct wire_error *e = &row->error;
 
+	/* This server responds, but has no replica of the selected group. */
+	if (e->status == WIRE_NO_LEADER)
+		return;
 	for (unsigned i = 0; i < members; i++)
 		if (strcmp(s->rows[i].endpoint, row->endpoint) == 0)
 			return;
@@ -490,6 +493,24 @@ merge_rows(struct member_answers *s)
 	s->count = kept;
 }
 
+/*
+ * If the user has named no replica of a group without a leader, add the members
+ * that a replica on another server knows.
+ */
+static void
+add_found(struct cli *cli, struct member_answers *s, struct query *queries)
+{
+	struct client_answer a;
+
+	if (!client_has_found_servers(client_sync_client(cli->sync)))
+		return;
+	if (cli_try_call(cli, "members.local", NULL, CLIENT_READ,
+		cli_left_ms(cli) / 2, &a) == WIRE_OK)
+		(void)add_members(
+		    s, queries, mp_span(a.result.data, a.result.len));
+	mp_buf_release(&a.result);
+}
+
 static enum wire_status
 query_once(struct cli *cli, const char *method, struct member_answers *s,
     struct wire_error *e)
@@ -520,6 +541,8 @@ query_once(struct cli *cli, const char *method, struct member_answers *s,
 			   add_members(s, queries,
 			       mp_span(answer.result.data, answer.result.len));
 	mp_buf_release(&answer.result);
+	if (status != WIRE_OK)
+		add_found(cli, s, queries);
 	/* If the user gave only TCP endpoints, avoid the members' Unix sockets,
 	 * because on this machine the same paths may belong to another
 	 * cluster. */

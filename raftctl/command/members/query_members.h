@@ -2,7 +2,7 @@
  * query_members.h - query all members of a cluster in parallel.
  *
  * The leader knows the members.  Without a leader, the servers that the user
- * has named are queried instead.
+ * has named are queried instead, or the replicas that the client has found.
  */
 #ifndef RAFTCTL_COMMAND_MEMBERS_QUERY_MEMBERS_H
 #define RAFTCTL_COMMAND_MEMBERS_QUERY_MEMBERS_H

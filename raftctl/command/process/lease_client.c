@@ -11,6 +11,7 @@ lease_client_open(struct cli *cli, struct event_base *base, uint64_t ttl_ms,
 {
 	struct client_config config = {.endpoints = cli->endpoints,
 	    .group = cli->group,
+	    .finds_replicas = true,
 	    .traceparent = cli->traceparent,
 	    .connect_ms = lease_stall_ms(ttl_ms),
 	    .stall_ms = lease_stall_ms(ttl_ms),

@@ -93,7 +93,7 @@ client_set_new(struct event_base *base, const struct client_config *config,
 		free(set);
 		return r;
 	}
-	servers_init(set);
+	servers_init(set, config->finds_replicas && set->group != NULL);
 	set->base = base;
 	set->delay = config->delay;
 	set->has_soft_deadlines = config->has_soft_deadlines;
@@ -186,9 +186,11 @@ client_new(struct client_set *set, unsigned first)
 		return NULL;
 	}
 	cl->set = set;
-	cl->current = first % set->endpoint_count;
+	cl->current = first % set->given_count;
 	cl->trace = set->trace;
-	cl->leader.is_wanted = set->seeks_leader && n > 1;
+	cl->leader.is_wanted =
+	    set->seeks_leader &&
+	    (set->given_count > 1 || endpoint_is_name(&set->endpoints[0]));
 	TAILQ_INIT(&cl->queue);
 	TAILQ_INIT(&cl->held);
 	TAILQ_INIT(&cl->waiting);
@@ -219,6 +221,7 @@ client_free(struct client *cl)
 	if (cl == NULL)
 		return;
 	client_free(cl->leader.scout);
+	search_close(cl);
 	set = cl->set;
 	drop_calls(&cl->queue);
 	drop_calls(&cl->held);

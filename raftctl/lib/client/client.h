@@ -88,6 +88,9 @@ struct client_config {
 	/* name or number of the group; if NULL, use RAFT_GROUP, or group 1 if
 	 * RAFT_GROUP is unset */
 	const char *group;
+	/* If no endpoint has a replica of the group, also use the other servers
+	 * of their cluster, see client_search.c. */
+	bool finds_replicas;
 	/* use only servers whose group 1 has this ID; NULL or "": any */
 	const char *cluster_id;
 	/* called if the set continues in another cluster; or NULL */
@@ -202,6 +205,8 @@ int client_set_new(struct event_base *, const struct client_config *,
 void client_set_free(struct client_set *); /* free its clients first */
 /* Return the number of the group if a server has reported it, else 1. */
 uint32_t client_set_group(const struct client_set *);
+/* Return false if finds_replicas has added the server with this index. */
+bool client_set_is_given(const struct client_set *, unsigned server);
 /* Change connect_ms, stall_ms and greet_ms to this time. */
 void client_set_server_wait(struct client_set *, uint32_t ms);
 
@@ -227,6 +232,10 @@ struct client *client_new(struct client_set *, unsigned first);
 unsigned client_server(const struct client *);
 /* Return true if a server has not had the time for a first response yet. */
 bool client_has_untried_server(const struct client *);
+/* Return true if a server has refused the group, and none has served it since. */
+bool client_lacks_replica(const struct client *);
+/* Return true if finds_replicas has added servers. */
+bool client_has_found_servers(const struct client *);
 /* Return the round trip to the current server; 0: short, or not known. */
 uint32_t client_round_trip_ms(const struct client *);
 /* Return true if a first connection to a server still waits for `hello`. */

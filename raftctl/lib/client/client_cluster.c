@@ -113,15 +113,20 @@ cluster_note_response(struct conn *c)
 
 int
 cluster_check_id(
-    const struct client_set *set, struct mp_span greeting, struct errtext *et)
+    const struct conn *c, struct mp_span greeting, struct errtext *et)
 {
+	const struct client_set *set = c->client->set;
 	struct mp_span id;
 
 	if (!read_cluster(greeting, &id))
 		return errtext(
 		    et, -EPERM, "the server does not report its cluster");
-	if (mp_span_eq(id, set->cluster_id))
+	if (mp_span_eq(id, search_wanted_cluster(c)))
 		return 0;
+	if (set->cluster_id[0] == '\0')
+		return errtext(et, -EPERM,
+		    "on this machine, the address of that member leads to "
+		    "another cluster");
 	return errtext(et, -EPERM,
 	    "the server belongs to cluster %.*s, but cluster-id is %s",
 	    (int)id.len, (const char *)id.p, set->cluster_id);

@@ -307,7 +307,7 @@ queue_first_hello(struct conn *c)
 
 	c->next_msgid = 1;
 	c->leader_msgid = 0;
-	c->is_unproven = set->cluster_id[0] != '\0';
+	c->is_unproven = search_wanted_cluster(c)[0] != '\0';
 	/* Group 1 must show its ID before it passes the connection on. */
 	if (c->is_unproven && set->group != NULL)
 		c->hello_msgid = put_plain_request(c, "hello");
@@ -369,8 +369,8 @@ static int
 begin_tls(struct conn *c)
 {
 	struct client_set *set = c->client->set;
-	const struct tls_target to = {
-	    c->endpoint->host, set->cluster_id[0] == '\0' ? set->group : NULL};
+	const struct tls_target to = {c->endpoint->host,
+	    search_wanted_cluster(c)[0] == '\0' ? set->group : NULL};
 	int r;
 
 	event_del(&c->on_write);
@@ -641,9 +641,11 @@ check_group_response(struct conn *c, const struct frame *f)
 		return true;
 	if (f->error.len != 1 || f->error.p[0] != 0xc0) {
 		wire_read_error(f->error, &e);
+		search_note_refusal(c, &e);
 	} else if (mp_read_mapping(&result, &m) == 0 &&
 		   mp_get_u64(&m, "group", &group) == 0) {
 		set->group_id = (uint32_t)group;
+		c->client->search.refuser = NULL;
 		return true;
 	} else
 		(void)snprintf(e.message, sizeof(e.message),
@@ -758,7 +760,7 @@ check_sender(struct conn *c, const struct frame *f, struct errtext *why)
 		    "the server was not added to a cluster yet, and is empty");
 	if (!c->is_unproven)
 		return 1;
-	if (cluster_check_id(c->client->set, f->result, why) < 0)
+	if (cluster_check_id(c, f->result, why) < 0)
 		return -EPERM;
 	c->is_unproven = false;
 	if (c->client->set->group == NULL)

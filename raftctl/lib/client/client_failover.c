@@ -66,6 +66,7 @@ client_server_failed(struct client *cl, struct conn *c)
 	    mono_ns() + client_backoff_ns(cl->set, cl->rounds);
 	if (cl->rounds < UINT16_MAX)
 		cl->rounds++;
+	search_begin(cl);
 }
 
 void

@@ -174,6 +174,13 @@ struct race {
 	uint64_t usual_ns; /* expected time for a greeting; 0: not known */
 };
 
+struct group_search {
+	const struct conn *refuser; /* see client_lacks_replica(); or NULL */
+	struct client *asker;	    /* of group 1, in its own set; or NULL */
+	bool is_open;
+	uint64_t next_ns; /* earliest time for another search */
+};
+
 struct client {
 	struct client_set *set;
 	TAILQ_ENTRY(client) schedule_link;
@@ -203,6 +210,7 @@ struct client {
 	struct trace_context trace;  /* for new calls */
 	struct leader_search leader; /* client_leader.c */
 	struct race race;	     /* client_race.c */
+	struct group_search search;  /* client_search.c */
 	/* ID from the last greeting of a current server; "": unknown */
 	char cluster[CLIENT_CLUSTER_LEN_MAX + 1];
 	/* session: client_session.c */
@@ -221,7 +229,10 @@ TAILQ_HEAD(client_list, client);
 struct client_set {
 	struct event_base *base;
 	struct endpoint *endpoints;
-	unsigned endpoint_count;
+	/* The endpoints after the given ones are empty until a search. */
+	unsigned endpoint_count, given_count;
+	/* the ID of group 1 that those must have; "": none was found */
+	char found_cluster[CLIENT_CLUSTER_LEN_MAX + 1];
 	unsigned server_max;	  /* number of indexes, see client_servers.c */
 	struct link_delay *delay; /* from client_config */
 	struct client_tls tls;	  /* for connections over TCP */
@@ -337,7 +348,7 @@ void client_switch_server(struct client *);
 bool conn_may_be_first(const struct client *, const struct conn *);
 
 /* client_servers.c; the numbers are indexes in the list of servers */
-void servers_init(struct client_set *);
+void servers_init(struct client_set *, bool finds_replicas);
 unsigned servers_count(const struct client_set *);
 /*
  * Return true if another entry may lead to another server.  A lone name with
@@ -414,13 +425,24 @@ bool race_is_spare(const struct conn *);
  */
 enum race_verdict race_judge(struct conn *, const struct frame *);
 
+/* client_search.c */
+/* Note the error with which a server has responded to `hello`. */
+void search_note_refusal(struct conn *, const struct wire_error *);
+/* Ask for the other servers, if that may help after all servers have failed. */
+void search_begin(struct client *);
+/* Return true if the calls must wait for the result of the search. */
+bool search_holds_calls(const struct client *);
+/* Return the ID that group 1 of this server must have, or "". */
+const char *search_wanted_cluster(const struct conn *);
+void search_close(struct client *);
+
 /* client_cluster.c; `greeting` is the result of `hello` */
 void cluster_remember(struct conn *, struct mp_span greeting);
 /* Report a change of the cluster.  Call this when a response ends a call. */
 void cluster_note_response(struct conn *);
-/* Compare the greeting of group 1 with cluster_id.  Return 0 or -EPERM. */
+/* Check that a greeting of group 1 has the wanted ID.  Return 0 or -EPERM. */
 int cluster_check_id(
-    const struct client_set *, struct mp_span greeting, struct errtext *);
+    const struct conn *, struct mp_span greeting, struct errtext *);
 /* Begin the check of a spare.  Set conn.check if it needs the members. */
 enum race_verdict cluster_check_begin(struct conn *, struct mp_span greeting);
 enum race_verdict cluster_check_response(struct conn *, const struct frame *);

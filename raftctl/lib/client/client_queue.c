@@ -243,6 +243,8 @@ process_queue(struct client *cl)
 		return;
 	}
 	if (c->state == CONN_CLOSED) {
+		if (search_holds_calls(cl))
+			return;
 		if (mono_ns() < cl->connect_after_ns) {
 			is_denied = cl->denied >=
 				    DENIED_ROUNDS * servers_count(cl->set);

@@ -6,16 +6,34 @@
  *
  * The address k of the endpoint e has the index k * endpoint_count + e.  A
  * lookup adds and removes entries, but an address keeps its index.  Some
- * indexes below server_max are therefore unused.
+ * indexes below server_max are therefore unused.  So are those of the empty
+ * endpoints, which are reserved for client_search.c.
  */
+#include <assert.h>
+
 #include "raftctl/lib/client/client_internal.h"
 
-void
-servers_init(struct client_set *set)
+#define FOUND_MAX 32 /* a path and a TCP address for each member */
+
+static bool
+is_empty(const struct endpoint *e)
 {
+	return e->text[0] == '\0';
+}
+
+void
+servers_init(struct client_set *set, bool finds_replicas)
+{
+	const unsigned given = set->given_count = set->endpoint_count;
+
+	/* With a multiple, an index means the same given endpoint in each set. */
+	if (finds_replicas)
+		set->endpoint_count += FOUND_MAX / given * given;
+	assert(set->endpoint_count <= ENDPOINTS_MAX);
 	set->server_max = set->endpoint_count;
 	for (unsigned i = 0; i < set->endpoint_count; i++)
-		if (endpoint_is_name(&set->endpoints[i]))
+		if (is_empty(&set->endpoints[i]) ||
+		    endpoint_is_name(&set->endpoints[i]))
 			set->server_max =
 			    set->endpoint_count * ENDPOINT_ADDRS_MAX;
 }
@@ -42,7 +60,8 @@ bool
 server_is_listed(const struct client_set *set, unsigned i)
 {
 	return server_address(set, i)->len != 0 ||
-	       (i < set->endpoint_count && set->endpoints[i].count == 0);
+	       (i < set->endpoint_count && set->endpoints[i].count == 0 &&
+		   !is_empty(&set->endpoints[i]));
 }
 
 unsigned
@@ -68,8 +87,9 @@ servers_count(const struct client_set *set)
 	unsigned count = 0;
 
 	for (unsigned i = 0; i < set->endpoint_count; i++)
-		count +=
-		    set->endpoints[i].count > 0 ? set->endpoints[i].count : 1;
+		count += set->endpoints[i].count > 0
+			     ? set->endpoints[i].count
+			     : !is_empty(&set->endpoints[i]);
 	return count;
 }
 
@@ -79,7 +99,7 @@ servers_have_choice(const struct client_set *set)
 	const struct endpoint *e = &set->endpoints[0];
 	const unsigned count = servers_count(set);
 
-	if (count != 2 || set->endpoint_count == 2)
+	if (count != 2 || e->count != 2)
 		return count > 1;
 	return endpoint_address(e, 0)->sa.ss_family ==
 	       endpoint_address(e, 1)->sa.ss_family;

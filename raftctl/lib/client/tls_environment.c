@@ -113,6 +113,15 @@ client_tls_init(struct client_tls *t, const struct client_config *config,
 	return 0;
 }
 
+void
+client_tls_allow_tcp(struct client_tls *t)
+{
+	struct tls_files files;
+	const char *first;
+
+	t->is_on = find_tls_files(t->settings, &files, &first) < 3;
+}
+
 int
 client_tls_begin(struct client_tls *t, int *fd, const struct tls_target *to,
     struct tls_conn **out)

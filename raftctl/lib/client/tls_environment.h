@@ -52,6 +52,8 @@ struct client_tls {
 /* Set up TLS like tls_from_environment(), with the same errors. */
 int client_tls_init(struct client_tls *, const struct client_config *,
     const struct endpoint *, unsigned count, struct errtext *);
+/* Prepare for TCP addresses that come later.  Errors appear when connecting. */
+void client_tls_allow_tcp(struct client_tls *);
 /*
  * Begin TLS on a connected socket.  Either set *out, or replace *fd with a
  * socket of the agent.  Return 0 or -errno.

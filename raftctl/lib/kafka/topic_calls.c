@@ -68,6 +68,7 @@ connect_group(struct topic_cluster *c, struct topic_group *g)
 	/* A group that is created later can have the same name. */
 	(void)snprintf(number, sizeof(number), "%u", g->id);
 	config.group = g->id != 0 ? number : g->name;
+	config.finds_replicas = true;
 	if (c->first->sync != NULL)
 		config.first = client_sync_server(c->first->sync);
 	error = client_sync_open(&config, &g->sync, &et);

@@ -75,8 +75,8 @@ like "the error message contains the unknown group name" \
     "$(cat "$T/err")" "*group 'nobody' does not exist*"
 must_fail "put to an unknown group number exits with 64" 64 \
     raftctl -g 4000 put k v
-must_fail "put exits with 69 if the only endpoint has no replica" 69 \
-    raftctl -t 2s -s "$(client_of 1)" -g solo put k v
+must_fail "status exits with 69 if the only endpoint has no replica" 69 \
+    raftctl -t 2s -s "$(client_of 1)" -g solo status
 like "the error message says that the server has no replica" \
     "$(cat "$T/err")" "*'solo' has no replica on this server*"
 ok "raftctl skips endpoints without a replica of the group" \
