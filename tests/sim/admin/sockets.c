@@ -153,6 +153,13 @@ handle_hello(struct socket_end *e, const struct frame *f)
 		(void)mp_opt_bytes(&m, "group", &group, sizeof(name) - 1);
 	snprintf(name, sizeof(name), "%.*s", (int)group.len, group.p);
 	e->hello_id = f->msgid;
+	/* A client that checks the cluster greets group 1 first. */
+	if (e->server != NULL && e->server->sim->group == KEY_GROUP &&
+	    strcmp(name, "1") != 0) {
+		link_close(e->link);
+		e->link = NULL;
+		e->server = NULL;
+	}
 	if (e->server != NULL)
 		accept_hello(e, e->server);
 	else if (!e->is_refused)
