@@ -474,6 +474,8 @@ struct group_notice {
 	bool is_suspect;
 	/* Since its start, the server has not read the current registry. */
 	bool is_tentative;
+	/* Servers that lose the group's files may still found it again. */
+	bool is_young;
 	bool is_sick;	  /* see judge_server.h */
 	uint64_t reserve; /* see room_get_reserve() */
 };
@@ -490,7 +492,7 @@ bool host_is_trusted(const struct host *);
 bool host_needs_others(const struct host *);
 /* Return a number that changes whenever the notices may have changed. */
 uint64_t host_notice_version(const struct host *);
-/* Fill a notice, except for `is_suspect` and `is_tentative`. */
+/* Fill a notice, except for `is_suspect`, `is_tentative` and `is_young`. */
 void host_fill_notice(const struct host *, const struct plan *, uint32_t group,
     struct group_notice *);
 /* Report in the status that the registry lacks a group of this server. */

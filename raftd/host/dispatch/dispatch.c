@@ -498,6 +498,37 @@ refuse_full(struct host *h)
 }
 
 /*
+ * Return true if writes must wait until group 1 has stored the first report.
+ * Data proves that this has happened, even if this server's group 1 lags.  The
+ * successor of a removed group begins with a revision other than 0.
+ */
+static bool
+awaits_first_report(const struct host *h)
+{
+	if (!h->group.notice.is_young)
+		return false;
+	return h->opt.former_rev != 0 && h->ops->keys != NULL
+		   ? h->ops->used(h->fsm) == 0
+		   : h->ops->rev(h->fsm) == 0;
+}
+
+/* A report takes a moment, so the writes to a new leader wait at first. */
+static void
+refuse_unreported(struct host *h)
+{
+	struct request *r, *tmp;
+
+	if (h->members.leads_ns == 0 ||
+	    h->now.mono_ns - h->members.leads_ns < h->opt.election_ns)
+		return;
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp)
+		if (r->kind == REQUEST_COMMAND)
+			answer_error(h, r, WIRE_BUSY,
+			    "this new group accepts no write until a leader of "
+			    "group 1 has stored its members");
+}
+
+/*
  * Propose the waiting writes, or wait for more.  Waiting reads are counted as
  * if they were writes, so a batch may be proposed slightly early.
  */
@@ -530,6 +561,11 @@ process_as_leader(struct host *h)
 		} else if (r->kind == REQUEST_REMOVAL) {
 			removal_propose(h);
 		}
+	}
+	if (awaits_first_report(h)) {
+		refuse_unreported(h);
+		core_start_reads(h);
+		return;
 	}
 	if (!members_enough_in_sync(h))
 		refuse_writes(h);

@@ -29,6 +29,8 @@
  * young group without files can look old, and then does not start.
  */
 #define LOST_MS 600000
+/* Such a group delays its writes for longer, because the clocks differ. */
+#define YOUNG_MS (2 * LOST_MS)
 
 struct local_groups {
 	struct host *host;
@@ -202,8 +204,10 @@ local_groups_add_directory(struct local_groups *gs, uint32_t id)
 	    (p = add_group(gs, id)) == NULL)
 		return;
 	p->wanted = p->is_inherited = true;
-	if (read_note(gs, id, &note))
-		memcpy(p->record.name, note.name, sizeof(note.name));
+	if (!read_note(gs, id, &note))
+		return;
+	memcpy(p->record.name, note.name, sizeof(note.name));
+	p->record.born = note.born;
 }
 
 static bool
@@ -266,6 +270,22 @@ send_change(const struct local_groups *gs, const struct local_group *p,
 }
 
 /*
+ * Return true unless this server knows that has_lost_files() is true for the
+ * group on all servers.  After a start, its registry can lack a new group.
+ */
+static bool
+is_young(const struct local_groups *gs, const struct local_group *p,
+    const struct replica_set *set)
+{
+	if (gs->env.now(gs->env.ctx).wall_ms > p->record.born + YOUNG_MS)
+		return false;
+	if (!p->known)
+		return !gs->is_informed;
+	return host_level(gs->host) >= FSM_LEVEL_CLUSTER && set->rev != 0 &&
+	       set->index == 0;
+}
+
+/*
  * Send a notice to a group's process if the last one is out of date.  Return
  * false if the channel is full.
  */
@@ -280,14 +300,16 @@ send_notice(
 	struct group_notice n;
 
 	gs->was_forgetful |= host_identity(gs->host)->forgetful;
-	if (!p->is_running ||
-	    (p->version == version && p->notice.is_tentative == is_tentative))
+	/* The version changes only after a pause, but writes are waiting. */
+	if (!p->is_running || (p->version == version && !p->notice.is_young &&
+				  p->notice.is_tentative == is_tentative))
 		return true;
 	if (*plan == NULL)
 		*plan = host_plan(gs->host);
 	host_fill_notice(gs->host, *plan, p->known ? p->record.id : 0, &n);
 	n.is_suspect = p->is_inherited && gs->was_forgetful;
 	n.is_tentative = is_tentative;
+	n.is_young = is_young(gs, p, &n.set);
 	/* A difference in the padding would only repeat the notice. */
 	/* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison) */
 	if (p->version == 0 || memcmp(&n, &p->notice, sizeof(n)) != 0) {
@@ -396,11 +418,12 @@ stop_processes(const struct local_groups *gs)
  * majority of members could start without files and replace the old store with
  * an empty one.
  *
- * A group that has reported its members has had a leader.  Below the feature
- * level of these reports, any group may have had one.  A recovery can lose the
- * report, and leave out the replica.
+ * A new group accepts no write until its first report has changed the record of
+ * its replicas, see is_young().  Without that guarantee, any group may have had
+ * writes: if it was created without such a record, or if an earlier release may
+ * have led it.  A recovery can lose the report, and leave out the replica.
  *
- * NOTE: in these two cases, a group also looks lost if it was created between
+ * NOTE: in these cases, a group also looks lost if it was created between
  * the start and `start_rev`.  If this server is its only member, `group add`
  * times out, and the group must be removed and added again.
  */
@@ -417,10 +440,11 @@ has_lost_files(const struct local_groups *gs, const struct registry_group *g)
 		return false;
 	if (host_identity(gs->host)->former_count > 0)
 		return true;
-	if (known != NULL && known->set.index != 0)
+	if (known == NULL || known->set.rev != g->rev || known->set.index != 0)
 		return true;
 	return age_ms > LOST_MS || gs->was_untrusted ||
-	       host_level(gs->host) < FSM_LEVEL_CLUSTER;
+	       host_level(gs->host) <
+		   (g->count > 1 ? FSM_LEVEL_ERASURE : FSM_LEVEL_CLUSTER);
 }
 
 static void

@@ -16,7 +16,8 @@
  * 5. A restored or recovered cluster starts above all earlier revisions, at a
  *    revision that no client can influence.
  * 6. In a cluster of `raftctl init`, servers that have lost their volumes serve
- *    nothing without a majority, and `init` refuses them.
+ *    nothing without a majority, and `init` refuses them.  A group that
+ *    has acknowledged a write is never founded again.
  * 7. A group has one history, and answers nothing after its removal.
  * 8. No server has a replica of another cluster.
  * 9. In a healthy cluster, each group has its wanted replicas.
@@ -48,7 +49,7 @@
  *	outages.c		stops of servers and zones, rules 13 and 14
  *	empty_disks.c		lost disks without witnesses, and late volumes
  *	strangers.c		old copies of directories, and a second cluster
- *	founding.c		`raftctl init`, and rule 6
+ *	founding.c		`raftctl init`, young groups, and rule 6
  *	backups.c		backups and restores, and rule 3
  *	recovery.c		the recovery after a lost majority, rules 4, 12
  *	revisions.c		a client with odd requests, and rule 5

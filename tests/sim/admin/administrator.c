@@ -421,6 +421,7 @@ static const struct {
     {"paused-copy", 4, strangers_survive_as_copy},
     {"stop-allowed", 15, outages_stop_allowed},
     {"lose-zone", 15, outages_lose_zone},
+    {"young-group", 5, founding_lose_young_group},
 };
 #define STEPS (sizeof(steps) / sizeof(steps[0]))
 

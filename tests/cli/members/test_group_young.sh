@@ -1,0 +1,62 @@
+#!/bin/sh
+# test_group_young.sh: a new group acknowledges no write while a server without
+# its files would found it again.
+. "$(dirname "$0")/../../common/lib.sh"
+small_segments
+export RAFT_TIMEOUT=30s
+
+on_third() { # RAFTCTL-ARGUMENT...
+	raftctl -s "$(client_of 3)" "$@"
+}
+refuses() { # NAME RAFTCTL-ARGUMENT...
+	name=$1
+	shift
+	must_fail "$name refuses a write before its report" 75 on_third -t 5s "$@"
+	like "the error says why" "$(cat "$T/err")" '*new group accepts no write*'
+}
+lose_files() { # GROUP
+	raftlab kill 3
+	rm -r "${RAFT_LAB:?}/3/groups/$1"
+	raftlab start 3
+}
+is_listed() { # GROUP
+	on_third get "raftkit/groups/$1"
+}
+
+lab -n 3
+raftctl wait healthy >/dev/null
+raftctl group add --on 3 again >/dev/null
+ok "a write right after group add succeeds" raftctl -g again put k v
+raftctl group rm again
+raftctl group add --on 3 old >/dev/null
+
+# A file in place of a directory delays the start of the next three groups.
+for number in 4 5 6; do : >"$RAFT_LAB/3/groups/$number"; done
+raftctl -t 1s group add --on 3 keys >/dev/null 2>&1
+ok "the group of keys is registered" wait_for 30 is_listed 4
+raftctl -t 1s group add --on 3 --streams logs >/dev/null 2>&1
+ok "the stream group is registered" wait_for 30 is_listed 5
+raftctl -t 1s group add --on 3 again >/dev/null 2>&1
+ok "the successor of a group is registered" wait_for 30 is_listed 6
+raftlab pause 1 2
+rm "$RAFT_LAB"/3/groups/[456]
+for group in keys logs again; do
+	ok "$group has a leader without group 1" on_third -g $group wait ready
+done
+
+refuses "a group of keys" -g keys put k v
+refuses "a stream group" -g logs append t first
+refuses "a successor" -g again put k v
+must_fail "a new group serves reads" 1 on_third -g keys get k
+ok "a reported group accepts its first write" on_third -g old put k v
+
+raftlab resume 1 2
+ok "the group accepts the write after its report" raftctl -g keys put k v
+ok "so does the stream group" raftctl -g logs append t first
+ok "so does the successor" raftctl -g again put k v
+lose_files 4
+ok "the server does not found the group again" \
+    wait_for 30 grep -q 'event=group.lost group=4 ' "$RAFT_LAB/3.log"
+must_fail "the key cannot be created a second time" 69 \
+    raftctl -t 1s -g keys put --if-absent k w
+end
