@@ -51,7 +51,9 @@ start 1 1
 # A server that has met no peer cannot know that it is a copy.
 wait_for 30 grep -q 'event=quarantine group=1 ' 1.log
 is "the old replica serves no client" \
-    "$(at 1 -t 2s -g moved get k 2>/dev/null || echo refused)" refused
+    "$(at 1 -t 2s -g moved get --max-stale 1h k 2>/dev/null ||
+    echo refused)" refused
+is "a read continues at the new replica" "$(at 1 -g moved get k)" new
 ok "it deletes its files when the group has confirmed its removal" \
     wait_for 30 test ! -e 1/groups/2/identity
 is "a lone replica that has not moved serves again" \
