@@ -232,7 +232,7 @@ struct client *client_new(struct client_set *, unsigned first);
 unsigned client_server(const struct client *);
 /* Return true if a server has not had the time for a first response yet. */
 bool client_has_untried_server(const struct client *);
-/* Return true if a server has refused the group, and none has served it since. */
+/* Return true if a server has refused the group since the last greeting. */
 bool client_lacks_replica(const struct client *);
 /* Return true if finds_replicas has added servers. */
 bool client_has_found_servers(const struct client *);

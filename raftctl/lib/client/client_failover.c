@@ -132,7 +132,8 @@ client_server_greeted(struct client *cl, struct conn *c)
 		cl->current = conn_server(c);
 	/* Another connection is closed before it can confirm a measurement. */
 	if (c == &cl->conns[cl->current]) {
-		link_note_greeting(c);
+		if (link_note_greeting(c))
+			conn_ping(c);
 		race_note_greeting(c);
 	}
 	/* Their responses may be ready for this turn of the event loop. */

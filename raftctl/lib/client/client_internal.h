@@ -258,12 +258,14 @@ struct client_set {
 	uint64_t rng;
 };
 
-/* client_queue.c */
+/* client_timer.c */
 void client_set_deadline(
     struct client_set *, struct deadline *, uint64_t at_ns);
 /* Process the queue of the client in this turn of the event loop. */
 void client_schedule(struct client *);
 void client_timer_cb(evutil_socket_t fd, short what, void *ctx);
+
+/* client_queue.c */
 void client_flush_cb(evutil_socket_t fd, short what, void *ctx);
 
 /* client_call.c */
@@ -452,7 +454,8 @@ void cluster_check_end(struct conn *, struct mp_buf *greeting);
 
 /* client_link.c */
 void link_note_connected(struct conn *); /* while c->fd is the socket */
-void link_note_greeting(struct conn *);
+/* Return true if a ping must confirm the measurement. */
+bool link_note_greeting(struct conn *);
 void link_note_pong(struct conn *);
 void link_note_closed(struct conn *);
 /* Extend a limit for a response, if the link is slow. */

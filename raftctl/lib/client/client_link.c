@@ -56,7 +56,7 @@ link_greeting_trip_ns(const struct conn *c)
 	return (c->responded_ns - c->dialed_ns) / trips;
 }
 
-void
+bool
 link_note_greeting(struct conn *c)
 {
 	struct link_delay *d = c->client->set->delay;
@@ -64,8 +64,7 @@ link_note_greeting(struct conn *c)
 	set_round_trip(c, link_greeting_trip_ns(c), false);
 	if (d != NULL)
 		d->is_measured = true;
-	if (c->round_trip_ms > 0)
-		conn_ping(c);
+	return c->round_trip_ms > 0;
 }
 
 void

@@ -26,7 +26,7 @@ servers_init(struct client_set *set, bool finds_replicas)
 {
 	const unsigned given = set->given_count = set->endpoint_count;
 
-	/* With a multiple, an index means the same given endpoint in each set. */
+	/* With a multiple, an index means the same given one in each set. */
 	if (finds_replicas)
 		set->endpoint_count += FOUND_MAX / given * given;
 	assert(set->endpoint_count <= ENDPOINTS_MAX);

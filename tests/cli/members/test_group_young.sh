@@ -11,8 +11,10 @@ on_third() { # RAFTCTL-ARGUMENT...
 refuses() { # NAME RAFTCTL-ARGUMENT...
 	name=$1
 	shift
-	must_fail "$name refuses a write before its report" 75 on_third -t 5s "$@"
-	like "the error says why" "$(cat "$T/err")" '*new group accepts no write*'
+	must_fail "$name refuses a write before its report" 75 \
+	    on_third -t 5s "$@"
+	like "the error says why" "$(cat "$T/err")" \
+	    '*new group accepts no write*'
 }
 lose_files() { # GROUP
 	raftlab kill 3

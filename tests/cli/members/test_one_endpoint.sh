@@ -111,8 +111,8 @@ stays ls --max-stale 1m
 raftlab kill 3
 works -g far put k again
 raftlab kill 4
-is "$how: status --all finds the last replica" "$(raftctl -g far -j status --all |
-    jq -s -c 'map(select(.role).id)')" '[5]'
+is "$how: status --all finds the last replica" \
+    "$(raftctl -g far -j status --all | jq -s -c 'map(select(.role).id)')" '[5]'
 raftlab start 3 4
 
 # ---- an address that leads to another cluster -------------------------------
