@@ -443,8 +443,7 @@ has_lost_files(const struct local_groups *gs, const struct registry_group *g)
 	if (known == NULL || known->set.rev != g->rev || known->set.index != 0)
 		return true;
 	return age_ms > LOST_MS || gs->was_untrusted ||
-	       host_level(gs->host) <
-		   (g->count > 1 ? FSM_LEVEL_ERASURE : FSM_LEVEL_CLUSTER);
+	       (g->count > 1 && host_level(gs->host) < FSM_LEVEL_ERASURE);
 }
 
 static void

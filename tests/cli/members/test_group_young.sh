@@ -13,8 +13,6 @@ refuses() { # NAME RAFTCTL-ARGUMENT...
 	shift
 	must_fail "$name refuses a write before its report" 75 \
 	    on_third -t 5s "$@"
-	like "the error says why" "$(cat "$T/err")" \
-	    '*new group accepts no write*'
 }
 lose_files() { # GROUP
 	raftlab kill 3
@@ -49,6 +47,15 @@ done
 refuses "a group of keys" -g keys put k v
 refuses "a stream group" -g logs append t first
 refuses "a successor" -g again put k v
+# raftctl may cancel its last attempt, and then reports that instead.
+python=$(find_python msgpack)
+if [ -n "$python" ]; then
+	like "the error says why" "$(RAFT_GROUP=keys "$python" \
+	    "$top/tests/common/rpc.py" "$(client_of 3)" call put '["k", "v"]')" \
+	    '*new group accepts no write*'
+else
+	skip "the error says why" "python3-msgpack is missing"
+fi
 must_fail "a new group serves reads" 1 on_third -g keys get k
 ok "a reported group accepts its first write" on_third -g old put k v
 
@@ -61,4 +68,12 @@ ok "the server does not found the group again" \
     wait_for 30 grep -q 'event=group.lost group=4 ' "$RAFT_LAB/3.log"
 must_fail "the key cannot be created a second time" 69 \
     raftctl -t 1s -g keys put --if-absent k w
+
+# ---- a group that has never run ---------------------------------------------
+
+: >"$RAFT_LAB/3/groups/7"
+raftctl -t 1s group add --on 2,3 late >/dev/null 2>&1
+ok "a group with two members is registered" wait_for 30 is_listed 7
+lose_files 7
+ok "the server founds it after its restart" raftctl -g late put k v
 end
