@@ -186,6 +186,7 @@ configure_client(const char *endpoints, const char *group, bool is_choosing)
 	const uint64_t share_ms = snaptool.timeout_ms / 4;
 	struct client_config c = {.endpoints = endpoints,
 	    .group = group,
+	    .finds_replicas = is_choosing,
 	    .cluster_id = settings_get("RAFT_CLUSTER_ID"),
 	    .stall_ms = SNAPSHOT_MS,
 	    .race_ms = RACE_MS};
@@ -221,12 +222,22 @@ download_stay(struct download *r)
 	return use_servers(r, r->server, false);
 }
 
+static bool
+has_failed(const struct download *r, const char *server, size_t len)
+{
+	char name[ENDPOINT_TEXT_MAX + 2];
+
+	(void)snprintf(name, sizeof(name), ",%.*s,", (int)len, server);
+	return r->failed.len > 0 && memmem(r->failed.data, r->failed.len, name,
+					strlen(name)) != NULL;
+}
+
 /* Put the servers that have not failed into a list, and count them. */
 static unsigned
 list_usable(const struct download *r, struct mp_buf *list)
 {
 	struct errtext et = {""};
-	char *found = NULL, name[ENDPOINT_TEXT_MAX + 2];
+	char *found = NULL;
 	unsigned count = 0;
 	const char *at;
 
@@ -237,9 +248,7 @@ list_usable(const struct download *r, struct mp_buf *list)
 		size_t len;
 		const char *item = units_item(&at, &len);
 
-		(void)snprintf(name, sizeof(name), ",%.*s,", (int)len, item);
-		if (memmem(r->failed.data, r->failed.len, name, strlen(name)) !=
-		    NULL)
+		if (has_failed(r, item, len))
 			continue;
 		if (count++ > 0)
 			mp_put_raw(list, ",", 1);
@@ -264,6 +273,9 @@ download_fail_over(struct download *r, int status)
 	if (status == TOOL_OK || status == TOOL_USAGE || status == TOOL_OS ||
 	    snaptool_signal != 0 || (!is_known && status == TOOL_UNAVAILABLE) ||
 	    ++r->failures == ENDPOINTS_MAX)
+		return false;
+	/* The search for a replica can lead to the same server again. */
+	if (is_known && has_failed(r, server, strlen(server)))
 		return false;
 	mp_put_raw(&r->failed, ",", 1);
 	mp_put_raw(&r->failed, server, strlen(server));

@@ -280,6 +280,9 @@ cmd_wait(struct cli *cli, int argc, char **argv)
 	if (is_strict && g.reached != reached_healthy)
 		return cli_usage(cli, "--strict is only for 'wait healthy'");
 	g.is_strict = is_strict;
+	cli->is_about_server = g.reached == reached_leader ||
+			       g.reached == reached_ready ||
+			       g.reached == reached_applied;
 	for (int i = 0; i < argc && used < sizeof(what); i++)
 		used += (size_t)snprintf(what + used, sizeof(what) - used,
 		    "%s%s", i > 0 ? " " : "", argv[i]);

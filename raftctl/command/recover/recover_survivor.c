@@ -404,6 +404,7 @@ query_server(struct cli *cli, struct survivor *s)
 	json_t *st;
 
 	in.endpoints = s->where;
+	in.is_about_server = true;
 	in.sync = NULL;
 	(void)cli_try_call(&in, "status", NULL, CLIENT_READ, ASK_MS_MAX, &a);
 	if (a.status != WIRE_OK) {

@@ -32,6 +32,8 @@ check_ways() {
 	works -g logs append t first
 	works topic show t
 	works -g far health
+	ok "$how: raftsnap save" raftsnap save --streams "$T/backup"
+	ok "$how: raftsnap load" raftsnap load --topic t --as "t$n" "$T/backup"
 	ok "$how: loadgen run" loadgen run -g far --prefix "load$n/" \
 	    --clients 2 --ops 20 --progress none
 	n=$((n + 1))
@@ -107,6 +109,9 @@ stays snapshot
 stays compact
 stays get --read stale k
 stays ls --max-stale 1m
+stays wait leader
+stays wait ready
+stays wait applied 1
 
 raftlab kill 3
 works -g far put k again
