@@ -8,6 +8,9 @@
  * operation changed a key, the key is omitted, because its values cannot be
  * calculated without the state of the store.  If a session contains the same
  * write twice, the second one is omitted, because it had no effect.
+ *
+ * The state machine decodes the commands.  A warning counts those with a write
+ * that the history cannot express.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -17,6 +20,8 @@
 
 #include "raftctl/lib/wire/mp.h"
 
+#include "raftd/fsm/kv/kv.h"
+#include "raftd/fsm/kv/txnargs.h"
 #include "raftwal/repair/directory_info.h"
 #include "raftwal/tool/print.h"
 #include "raftwal/tool/select_records.h"
@@ -28,8 +33,10 @@
  * more than 100 days.
  */
 #define NS_PER_MS 1000000
-/* maximum number of keys per delete, and of operations per transaction */
-#define OPS_MAX 1024
+/* Options that cannot change the outcome of a put or a delete. */
+#define SURE_OPTIONS                                               \
+	(KV_OPT_SESSION | KV_OPT_SEQ | KV_OPT_ACK | KV_OPT_SINCE | \
+	    KV_OPT_HOST_GROUP | KV_OPT_APPEND | KV_OPT_PREV)
 
 /*
  * A set of hashes with open addressing.  0 marks a free slot and is never a
@@ -52,6 +59,8 @@ struct export
 	/* timestamp of the first write; times in the history are relative to
 	 * it */
 	uint64_t stamp;
+	/* entries with an omitted write: their number, the first, the last */
+	uint64_t omitted, first_omitted, last_omitted;
 };
 
 static uint64_t
@@ -149,9 +158,18 @@ export_entry(const struct record *r, void *ctx)
 
 struct write_op {
 	const char *f;
-	struct mp_span key, value, old;
-	bool has_value, has_old, sure;
+	struct mp_span key, value;
+	bool has_value, sure;
 };
+
+static void
+omit_write(struct export *e, const struct record *r)
+{
+	if (e->omitted == 0)
+		e->first_omitted = r->index;
+	e->omitted += r->index != e->last_omitted;
+	e->last_omitted = r->index;
+}
 
 static json_t *
 event_json(struct export *e, const struct record *r, const struct write_op *w,
@@ -177,8 +195,10 @@ put_write(struct export *e, const struct record *r, const struct write_op *w)
 	int error;
 
 	if (hashes_has(&e->counters,
-		hash(14695981039346656037u, w->key.p, w->key.len)))
+		hash(14695981039346656037u, w->key.p, w->key.len))) {
+		omit_write(e, r);
 		return 0;
+	}
 	tool_warn_if_secret(w->key.p, w->key.len);
 	error = tool_print_json(event_json(e, r, w, "invoke"));
 	if (error == 0)
@@ -192,18 +212,28 @@ put_write(struct export *e, const struct record *r, const struct write_op *w)
 }
 
 /*
- * Set *copy to true if a write with the same session and sequence number
- * occurred earlier in the log.  Remember the write for later calls.
+ * Set *copy to true if a command with the same session and sequence number
+ * occurred earlier in the log.  Remember the command for later calls.  All
+ * commands have these options in their last parameter.
  */
 static int
-is_copy(struct export *e, const struct mp_map *opts, bool *copy)
+is_copy(struct export *e, struct mp_span params, bool *copy)
 {
+	struct mp_cur c = mp_cur_span(params);
 	struct mp_span session = mp_span("", 0);
+	struct mp_map opts;
 	uint64_t seq = 0, x;
+	uint32_t n;
 
 	*copy = false;
-	if (mp_opt_bytes(opts, "session", &session, 64) < 0 ||
-	    mp_opt_u64(opts, "seq", &seq) < 0 || session.len == 0 || seq == 0)
+	if (mp_read_array(&c, &n) < 0)
+		return 0;
+	for (; n > 1; n--)
+		if (mp_skip(&c) < 0)
+			return 0;
+	if (mp_read_mapping(&c, &opts) < 0 ||
+	    mp_opt_bytes(&opts, "session", &session, SIZE_MAX) < 0 ||
+	    mp_opt_u64(&opts, "seq", &seq) < 0 || session.len == 0 || seq == 0)
 		return 0;
 	x = hash(hash(14695981039346656037u, session.p, session.len), &seq,
 	    sizeof(seq));
@@ -211,159 +241,191 @@ is_copy(struct export *e, const struct mp_map *opts, bool *copy)
 	return hashes_add(&e->seen, x);
 }
 
-static bool
-has_condition(const struct mp_map *opts)
-{
-	static const char *const word[] = {"if_absent", "if_rev", "if_value",
-	    "if_changed", "if_lock", "lease", "ttl"};
-	struct mp_cur c;
-
-	for (size_t i = 0; i < sizeof(word) / sizeof(word[0]); i++)
-		if (mp_get(opts, word[i], &c) == 0)
-			return true;
-	return false;
-}
-
 static int
-put_op(struct export *e, const struct record *r, struct mp_cur *c,
-    const struct mp_map *opts, bool sure)
+export_put(struct export *e, const struct record *r, struct mp_span key,
+    struct mp_span value, bool append, bool sure)
 {
-	struct write_op w = {.f = "put", .sure = sure};
-	bool append = false;
+	const struct write_op w = {.f = append ? "append" : "put",
+	    .key = key,
+	    .value = value,
+	    .has_value = true,
+	    .sure = sure};
 
-	(void)mp_opt_bool(opts, "append", &append);
-	if (append)
-		w.f = "append";
-	if (mp_read_bytes(c, &w.key) < 0 || mp_read_bytes(c, &w.value) < 0)
-		return 0; /* the servers rejected this malformed write */
-	w.has_value = true;
 	return put_write(e, r, &w);
 }
 
 static int
-delete_op(struct export *e, const struct record *r, struct mp_cur *c, bool sure)
+export_delete(
+    struct export *e, const struct record *r, struct mp_span key, bool sure)
 {
-	struct write_op w = {.f = "delete", .sure = sure};
-	uint32_t n = 1;
+	const struct write_op w = {.f = "delete", .key = key, .sure = sure};
+
+	return put_write(e, r, &w);
+}
+
+static int
+export_deletes(struct export *e, const struct record *r,
+    const struct kv_args *a, bool sure)
+{
+	struct mp_cur keys = a->keys;
+	struct mp_span key;
 	int error = 0;
 
-	if (mp_peek(c) == MP_ARRAY && mp_read_array(c, &n) < 0)
-		return 0;
-	for (uint32_t i = 0; i < n && i < OPS_MAX && error == 0; i++) {
-		if (mp_read_bytes(c, &w.key) < 0)
-			return 0;
-		error = put_write(e, r, &w);
-	}
+	for (uint32_t i = 0; i < a->key_count && error == 0; i++)
+		if (mp_read_bytes(&keys, &key) == 0)
+			error = export_delete(e, r, key, sure);
 	return error;
 }
 
-static int txn_list(struct export *, const struct record *,
-    const struct mp_map *, const char *which);
+static int export_txn(struct export *, const struct record *, struct mp_cur);
+
+static int
+export_operation(
+    struct export *e, const struct record *r, const struct txn_op *o)
+{
+	switch (o->kind) {
+	case TXN_PUT:
+		return o->keep_value ? 0
+				     : export_put(e, r, o->key, o->value,
+					   o->append, false);
+	case TXN_DEL:
+		if (!o->is_range)
+			return export_delete(e, r, o->key, false);
+		/* The log does not list the keys of a range. */
+		omit_write(e, r);
+		break;
+	case TXN_NESTED:
+		return export_txn(e, r, o->txn);
+	case TXN_GET:
+	case TXN_RANGE:
+		break;
+	}
+	return 0;
+}
+
+static int
+export_branch(
+    struct export *e, const struct record *r, struct mp_cur c, uint32_t count)
+{
+	struct txn_op o;
+	int error = 0;
+
+	while (
+	    count-- > 0 && error == 0 && txn_read_op(&c, &o, NULL) == WIRE_OK)
+		error = export_operation(e, r, &o);
+	return error;
+}
 
 /*
  * Export both branches of a transaction, because the log does not record which
- * branch was executed.
+ * branch was executed.  The parser has checked them, and limited their depth.
  */
 static int
-txn_lists(struct export *e, const struct record *r, const struct mp_map *m)
+export_txn(struct export *e, const struct record *r, struct mp_cur txn)
 {
-	int error = txn_list(e, r, m, "then");
+	struct txn_lists l;
+	int error;
 
-	return error == 0 ? txn_list(e, r, m, "else") : error;
+	(void)txn_read_lists(txn, &l, NULL);
+	error = export_branch(e, r, l.yes, l.yes_ops);
+	return error == 0 ? export_branch(e, r, l.no, l.no_ops) : error;
 }
 
-/*
- * Export one branch of a transaction.  Range deletes are omitted, because the
- * log does not list the deleted keys.
- */
-static int
-txn_list(struct export *e, const struct record *r, const struct mp_map *m,
-    const char *which)
+static void
+note_change_cb(void *ctx, const struct fsm_touch *t)
 {
-	struct mp_cur list, c;
-	struct mp_map op, args;
-	uint32_t n;
-	int error = 0;
+	bool *changes_keys = ctx;
 
-	if (mp_get(m, which, &list) < 0 || mp_read_array(&list, &n) < 0)
+	*changes_keys |=
+	    t->use != FSM_READS && t->object != FSM_NAME && !t->keeps_lease;
+}
+
+/* Return true unless the state machine says that a command changes no key. */
+static bool
+may_change_keys(const struct fsm_command *c)
+{
+	bool changes_keys = false;
+	const struct fsm_report report = {note_change_cb, &changes_keys};
+	struct fsm_traits traits;
+
+	if (mp_span_eq(c->method, FSM_TICK) || mp_span_eq(c->method, FSM_RULES))
+		return false;
+	return kv_ops.accept(c, &traits, &report, NULL) != WIRE_OK ||
+	       changes_keys;
+}
+
+/* Parse a command.  Return false for all but the methods of single keys. */
+static bool
+read_args(const struct fsm_command *c, struct kv_args *a)
+{
+	static const struct {
+		const char *name;
+		enum kv_method number;
+		const struct kv_parser *parser;
+	} methods[] = {
+	    {"put", KV_PUT, &kvargs_key_value},
+	    {"delete", KV_DELETE, &kvargs_keys},
+	    {"incr", KV_INCR, &kvargs_increment},
+	    {"txn", KV_TXN, &txn_parser},
+	};
+
+	for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++)
+		if (mp_span_eq(c->method, methods[i].name))
+			return kvargs_read(methods[i].number, methods[i].parser,
+				   c->params, a, NULL) == WIRE_OK;
+	return false;
+}
+
+static int
+export_command(struct export *e, const struct record *r,
+    const struct fsm_command *c, bool has_guard)
+{
+	struct kv_args a;
+	bool sure;
+
+	if (!read_args(c, &a) || a.method == KV_INCR) {
+		if (may_change_keys(c))
+			omit_write(e, r);
 		return 0;
-	for (uint32_t i = 0; i < n && i < OPS_MAX && error == 0; i++) {
-		struct write_op w = {.f = "put", .has_value = true};
-		bool append = false;
-
-		if (mp_read_mapping(&list, &op) < 0)
-			return 0;
-		if (mp_get(&op, "put", &c) == 0 &&
-		    mp_read_mapping(&c, &args) == 0 &&
-		    mp_get_bytes(&args, "key", &w.key, SIZE_MAX) == 0 &&
-		    mp_get_bytes(&args, "value", &w.value, SIZE_MAX) == 0) {
-			(void)mp_opt_bool(&args, "append", &append);
-			w.f = append ? "append" : "put";
-			error = put_write(e, r, &w);
-		} else if (mp_get(&op, "del", &c) == 0 &&
-			   mp_read_mapping(&c, &args) == 0 &&
-			   mp_get_bytes(&args, "key", &w.key, SIZE_MAX) == 0) {
-			w.f = "delete";
-			w.has_value = false;
-			error = put_write(e, r, &w);
-		} else if (mp_get(&op, "txn", &c) == 0 &&
-			   mp_read_mapping(&c, &args) == 0) {
-			error = txn_lists(e, r, &args);
-		}
 	}
-	return error;
+	sure = !has_guard && (a.given & ~(unsigned)SURE_OPTIONS) == 0;
+	if (a.method == KV_PUT)
+		return export_put(e, r, a.key, a.value, a.append, sure);
+	return a.method == KV_DELETE ? export_deletes(e, r, &a, sure)
+				     : export_txn(e, r, a.txn);
 }
 
 static int
 history_entry(const struct record *r, void *ctx)
 {
-	static const uint8_t none[1] = {0x80}; /* an empty map of options */
 	struct export *e = ctx;
-	struct mp_cur c = mp_cur(r->payload, r->len), at, rest;
-	struct mp_cur empty = mp_cur(none, sizeof(none));
-	struct mp_span method, params;
-	struct mp_map opts;
-	uint32_t n;
-	bool copy, sure;
+	struct mp_cur cur = mp_cur(r->payload, r->len);
+	struct fsm_command c = {.index = r->index};
+	struct kv_args a;
+	bool copy;
 	int error;
 
-	if (r->kind != RECORD_COMMAND || !select_matches(e->tool, r) ||
-	    mp_read_bytes(&c, &method) < 0 || mp_read_raw(&c, &params) < 0 ||
-	    mp_scan(params.p, params.len) < 0)
+	if (r->kind != RECORD_COMMAND || !select_matches(e->tool, r))
 		return 0;
-	at = mp_cur_span(params);
-	if (mp_read_array(&at, &n) < 0 || n == 0)
+	if (mp_read_bytes(&cur, &c.method) < 0 ||
+	    mp_read_raw(&cur, &c.params) < 0 ||
+	    mp_scan(c.params.p, c.params.len) < 0) {
+		if (!e->counting)
+			omit_write(e, r);
 		return 0;
-	rest = at;
-	for (uint32_t i = 1; i < n; i++)
-		if (mp_skip(&rest) < 0)
-			return 0;
-	if (mp_peek(&rest) != MP_MAP || n < 2)
-		rest = empty;
-	if (mp_read_mapping(&rest, &opts) < 0)
-		return 0;
-	if (e->counting) {
-		struct mp_span key;
-
-		if (!mp_span_eq(method, "incr") || mp_read_bytes(&at, &key) < 0)
-			return 0;
-		return hashes_add(
-		    &e->counters, hash(14695981039346656037u, key.p, key.len));
 	}
+	if (e->counting)
+		return read_args(&c, &a) && a.method == KV_INCR
+			   ? hashes_add(
+				 &e->counters, hash(14695981039346656037u,
+						   a.key.p, a.key.len))
+			   : 0;
 	if (e->event == 0)
 		e->stamp = r->stamp;
-	error = is_copy(e, &opts, &copy);
+	error = is_copy(e, c.params, &copy);
 	if (error < 0 || copy)
 		return error;
-	/* A guard after the params is also a condition. */
-	sure = mp_done(&c) && !has_condition(&opts);
-	if (mp_span_eq(method, "put"))
-		return put_op(e, r, &at, &opts, sure);
-	if (mp_span_eq(method, "delete"))
-		return delete_op(e, r, &at, sure);
-	if (mp_span_eq(method, "txn") && mp_read_mapping(&at, &opts) == 0)
-		return txn_lists(e, r, &opts);
-	return 0;
+	return export_command(e, r, &c, !mp_done(&cur));
 }
 
 static int
@@ -413,6 +475,12 @@ run_export(struct tool *t)
 			error = read_log(&e, history_entry, &et);
 	} else
 		error = read_log(&e, export_entry, &et);
+	if (error == 0 && e.omitted > 0)
+		tool_warn(t,
+		    "the history omits writes of %" PRIu64 " entr%s, beginning "
+		    "with entry %" PRIu64 ": it cannot express counters, range "
+		    "deletes, revoked leases, topics or jobs",
+		    e.omitted, e.omitted == 1 ? "y" : "ies", e.first_omitted);
 	if (error == 0)
 		error = check_complete(&e, &et);
 	directory_info_release(&e.facts);

@@ -41,11 +41,13 @@ is "export prints the same entries for two servers" \
 is "export --from --to prints a range of entries" \
     "$(raftwal export --from 3 --to 4 "$a" |
     jq .index | tr '\n' ' ')" "3 4 "
-raftwal export --history "$a" >"$T/history"
+raftwal export --history "$a" >"$T/history" 2>"$T/omitted"
 is "export --history prints writes but omits counters" \
     "$(jq -r 'select(.type != "invoke" and .key != "blob") | [.f, .key // .key_b64, .type] |
 	@csv' "$T/history" | tr -d '"' | tr '\n' ' ')" \
     "put,apple,ok put,apple,info put,pear,ok append,pear,ok delete,apple,ok "
+like "a warning counts the omitted writes" "$(cat "$T/omitted")" \
+    "*omits writes of 1 entry,*"
 ok "loadgen check accepts an exported history" loadgen check "$T/history"
 ok "loadgen check reads an exported history from a pipe" \
     sh -c 'raftwal export --history "$1" |
@@ -265,5 +267,30 @@ done
 raftlab stop 2
 must_fail "compact exits with 66 if the snapshots are damaged" 66 \
     raftwal compact --write "$b"
+raftlab down
+
+# ---- a history of other operations ------------------------------------------
+
+lab -n 1 -- --txn-ops-max 8192
+wait_for 20 status_shows '.level > 1'
+jq -n '{then: [range(2000) | {put: {key: "k\(.)", value: "v"}}]}' |
+    raftctl txn >"$T/out"
+echo '{"then": [{"txn": {"else": [{"del": {"key": "nested"}}]}},
+    {"put": {"key": "k1", "keep_value": true}}]}' | raftctl txn >"$T/out"
+raftctl put --request-id once twice 1
+raftctl put --request-id once twice 1
+raftctl lease grant 1h >"$T/out"
+# Print the number of writes of each key without its digits, and the warnings.
+writes() {
+	raftwal export --history "$RAFT_LAB/1" 2>"$T/omitted" |
+	    jq -r 'select(.type == "invoke").key' | tr -d 0-9 | uniq -c | xargs
+	cat "$T/omitted"
+}
+is "a history has each write once, also of a large transaction" "$(writes)" \
+    "2000 k 1 nested 1 twice"
+echo '{"then": [{"del": {"prefix": "k"}}]}' | raftctl txn >"$T/out"
+raftctl append topic record
+like "a warning counts range deletes and appends to a topic" "$(writes)" \
+    "2000 k 1 nested 1 twice*omits writes of 2 entries,*"
 
 end
