@@ -376,9 +376,7 @@ read_leases(struct tool_input *in, struct leased_keys *leases)
 	*in = start;
 	if (s.state == -ENOMEM)
 		return snaptool_fail(s.state, in->name, NULL);
-	if (lseek(in->fd, at, SEEK_SET) < 0)
-		return snaptool_fail(-errno, in->name, NULL);
-	return TOOL_OK;
+	return snaptool_rewind(in, at);
 }
 
 static void

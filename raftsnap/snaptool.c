@@ -388,9 +388,6 @@ run_command(const struct command *c, int argc, char **argv)
 		return TOOL_USAGE;
 	}
 	snaptool.command = c->name;
-	snaptool.replays_log = c->run == snapcmd_save ||
-			       c->run == snapcmd_verify ||
-			       c->run == snapcmd_restore;
 	warn_of_ignored_options(argc, argv);
 	signals_init();
 	status = c->run(argc, argv);

@@ -28,7 +28,6 @@ struct moment {
 /* The values of the options. */
 struct tool_options {
 	const char *command; /* name of the command */
-	bool replays_log;    /* the command reads a data directory's log, too */
 	const char *dir;     /* --dir */
 	const char *server;  /* --endpoints */
 	const char *group;   /* --group */

@@ -28,6 +28,8 @@ snaptool_close(struct tool_input *in)
 	in->remote = NULL;
 	s3_download_close(in->object);
 	in->object = NULL;
+	encoder_free(in->replayed);
+	in->replayed = NULL;
 }
 
 static int64_t
@@ -51,6 +53,8 @@ snaptool_get_source(struct tool_input *in, void *buf, size_t len)
 		return download_get(in->remote, buf, len);
 	if (in->object != NULL)
 		return s3_download_get(in->object, buf, len);
+	if (in->replayed != NULL)
+		return encoder_get(in->replayed, buf, len);
 	n = read(in->fd, buf, len);
 	return n < 0 ? -errno : n;
 }
@@ -102,7 +106,8 @@ snaptool_make_seekable(struct tool_input *in)
 	int64_t n = 0;
 	int fd, error = 0;
 
-	if (in->fd >= 0 && fstat(in->fd, &st) == 0 && S_ISREG(st.st_mode))
+	if (in->replayed != NULL ||
+	    (in->fd >= 0 && fstat(in->fd, &st) == 0 && S_ISREG(st.st_mode)))
 		return TOOL_OK;
 	fd = snaptool_temp_file();
 	if (fd < 0)
@@ -120,6 +125,16 @@ snaptool_make_seekable(struct tool_input *in)
 	(void)lseek(fd, 0, SEEK_SET);
 	in->fd = fd;
 	in->left = left;
+	return TOOL_OK;
+}
+
+int
+snaptool_rewind(struct tool_input *in, off_t offset)
+{
+	if (in->replayed != NULL)
+		encoder_rewind(in->replayed);
+	else if (lseek(in->fd, offset, SEEK_SET) < 0)
+		return snaptool_fail(-errno, in->name, NULL);
 	return TOOL_OK;
 }
 

@@ -7,16 +7,18 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "raftsnap/bucket/s3_download.h"
+#include "raftsnap/io/encode_state.h"
 #include "raftsnap/io/output.h"
 #include "raftsnap/io/server_snapshot.h"
 #include "raftwal/snapshot/backup_format.h"
 #include "raftwal/snapshot/snapshot.h"
 
 /*
- * A source of snapshots: a file, standard input, the newest snapshot in a data
- * directory, a server, or an object in a bucket.
+ * A source of snapshots: a file, standard input, a server, an object in a
+ * bucket, or the state of a data directory.
  */
 struct tool_input {
 	const char *name; /* name in messages */
@@ -24,6 +26,7 @@ struct tool_input {
 	int fd;
 	struct download *remote;
 	struct s3_download *object;
+	struct encoder *replayed; /* state from a log, or NULL */
 	uint64_t total;		  /* length in bytes; 0: unknown */
 	struct tool_output *copy; /* gets a copy of all input, or NULL */
 	/* first block of the file, which shows whether it is a backup */
@@ -41,6 +44,8 @@ void snaptool_close(struct tool_input *);
  * be read twice.  Return 0, or an exit status after the error was printed.
  */
 int snaptool_make_seekable(struct tool_input *);
+/* Return to a descriptor's `offset`, or to the start of a replayed state. */
+int snaptool_rewind(struct tool_input *, off_t offset);
 /* Read from the snapshot, or from the current snapshot of a backup. */
 int64_t snaptool_get(void *input, void *, size_t);
 /*

@@ -207,7 +207,7 @@ make_initial_state(struct state *s, uint32_t group,
 	s->fsm->rules.unstarted = false;
 	if (starts_later(r->fixed_id))
 		restored_mark_unstarted(s->fsm);
-	else
+	else if (jump.revs > 0 || jump.ids > 0)
 		kvstore_advance(s->fsm, jump.revs, jump.ids);
 	s->meta.config = config->stored.data;
 	s->meta.config_len = (uint32_t)config->stored.len;

@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/point_in_time.h"
@@ -24,8 +26,9 @@
 #define SNAPSHOTS_MAX 4096 /* maximum number of snapshots per group */
 #define REACHED 1	   /* return value that stops a replay */
 #define CANDIDATES_MAX 5   /* number of candidates that fit into a warning */
-#define ATTEMPTS_MAX 3	   /* to read a log that its server is truncating */
-#define PRECISION_MS 1000  /* precision of the time of an entry */
+#define ATTEMPTS_MAX 20	   /* to read a log that its server is truncating */
+#define FAILURES_MAX 3	  /* of these attempts, while the files stay the same */
+#define PRECISION_MS 1000 /* precision of the time of an entry */
 /* A time is in the future if it is this far ahead of the local clock. */
 #define FUTURE_MS 60000
 
@@ -738,62 +741,99 @@ check_end(struct disk *disk, uint32_t group, uint64_t index, struct errtext *et)
 }
 
 static int
-count_entry(const struct record *r, void *ctx)
+stop_at_entry(const struct record *r, void *ctx)
 {
-	struct later_entries *later = ctx;
-
-	later->count++;
-	later->writes += is_write(r);
-	return snaptool_signal != 0 ? -EINTR : 0;
+	(void)r, (void)ctx;
+	return REACHED;
 }
 
-int
-earlier_state_count_later(struct disk *disk, uint32_t group, uint64_t index,
-    struct later_entries *later, struct errtext *et)
+bool
+earlier_state_is_last(struct disk *disk, uint32_t group, uint64_t index)
 {
 	struct archive_view past = {
 	    .under = *disk, .last = UINT64_MAX, .includes_open = true};
+
+	return archive_view_replay(
+		   &past, group, index + 1, stop_at_entry, NULL, NULL) == 0 &&
+	       check_end(disk, group, index, NULL) == 0;
+}
+
+static int
+hash_name(void *ctx, const char *name)
+{
+	uint64_t *sum = ctx;
+
+	*sum += XXH3_64bits(name, strlen(name));
+	return 0;
+}
+
+/* Return a hash of the names of all segments and snapshots. */
+static uint64_t
+hash_files(struct disk *disk)
+{
+	uint64_t sum = 0;
+
+	(void)disk->ops->list(disk->ctx, "wal", hash_name, &sum);
+	(void)disk->ops->list(disk->ctx, "snap", hash_name, &sum);
+	return sum;
+}
+
+/* Make one attempt of replay_all(). */
+static int
+replay_once(struct disk *disk, uint32_t group, uint64_t last, const char *key,
+    struct replay *rp, struct errtext *et)
+{
+	struct state *s = rp->state;
+	struct identity who = {0};
 	int error;
 
-	*later = (struct later_entries){0};
-	error = archive_view_replay(
-	    &past, group, index + 1, count_entry, later, et);
-	return error < 0 ? error
-			 : check_end(disk, group, index + later->count, et);
+	(void)identity_read(disk, &who, NULL);
+	(void)errtext(et, 0, "%s", "");
+	*rp = new_replay(disk, s, at_index(last));
+	rp->past.includes_open = true;
+	rp->self = who.id;
+	rp->key = key;
+	error = replay_log(rp, group, et);
+	if (error == 0 && last == UINT64_MAX)
+		error = check_end(disk, group, s->meta.index, et);
+	else if (error == 0 && s->meta.index < last)
+		error = errtext(et, -ENOENT,
+		    "the log no longer contains entry %llu",
+		    (unsigned long long)last);
+	/* A recovery after the snapshot changes the cluster ID. */
+	if (error == 0 && last == UINT64_MAX && who.id != 0)
+		memcpy(s->meta.cluster, who.cluster, sizeof(s->meta.cluster));
+	return error;
 }
 
 /*
  * Replay the log up to index `last`, including the entries that are not known
  * to be committed.  UINT64_MAX is the end of the log.
+ *
+ * A log looks damaged if its server truncates it during the replay.  A failure
+ * therefore counts only if no file was added or removed in the meantime.
  */
 static int
 replay_all(struct disk *disk, uint32_t group, uint64_t last, const char *key,
     struct replay *rp, struct errtext *et)
 {
-	struct state *s = rp->state;
-	struct identity who = {0};
-	int error = -ENOENT;
+	int failures = 0;
 
-	(void)identity_read(disk, &who, NULL);
-	for (int i = 0;
-	     i < ATTEMPTS_MAX && (error == -ENOENT || error == -EBADMSG); i++) {
-		(void)errtext(et, 0, "%s", "");
-		*rp = new_replay(disk, s, at_index(last));
-		rp->past.includes_open = true;
-		rp->self = who.id;
-		rp->key = key;
-		error = replay_log(rp, group, et);
-		if (error == 0 && last == UINT64_MAX)
-			error = check_end(disk, group, s->meta.index, et);
-		else if (error == 0 && s->meta.index < last)
-			error = errtext(et, -ENOENT,
-			    "the log no longer contains entry %llu",
-			    (unsigned long long)last);
+	for (int i = 0; i < ATTEMPTS_MAX; i++) {
+		const uint64_t files = hash_files(disk);
+		const int error = replay_once(disk, group, last, key, rp, et);
+
+		if (error != -ENOENT && error != -EBADMSG)
+			return error;
+		if (snaptool_signal != 0)
+			return errtext(et, -EINTR, "interrupted");
+		if (hash_files(disk) == files && ++failures == FAILURES_MAX)
+			return error;
 	}
-	/* A recovery after the snapshot changes the cluster ID. */
-	if (error == 0 && last == UINT64_MAX && who.id != 0)
-		memcpy(s->meta.cluster, who.cluster, sizeof(s->meta.cluster));
-	return error;
+	return errtext(et, -EBUSY,
+	    "the server kept replacing its files during %d attempts to read "
+	    "the log: try again, or read from the server with --endpoints",
+	    ATTEMPTS_MAX);
 }
 
 /*

@@ -6,6 +6,7 @@
 #ifndef RAFTSNAP_STATE_EARLIER_STATE_H
 #define RAFTSNAP_STATE_EARLIER_STATE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "raftctl/lib/base/errtext.h"
@@ -35,20 +36,13 @@ int earlier_state_parse(const char *, uint64_t now_ms, struct moment *);
  * leaves acknowledged writes among them.
  *
  * Return -ENOENT if the log ends before the moment, or no longer reaches back
- * to it.  Return -EBADMSG if necessary data is damaged.
+ * to it.  Return -EBADMSG if necessary data is damaged.  For MOMENT_END and
+ * MOMENT_BEFORE, return -EBUSY if a server kept replacing the files.
  */
 int earlier_state_load(struct disk *, uint32_t group, const struct moment *,
     struct state *s, struct errtext *);
 
-struct later_entries {
-	uint64_t count;
-	uint64_t writes; /* entries with a command of a client */
-};
-/*
- * Count the entries of the log after `index`, committed or not.  Return -errno
- * if some are missing or damaged.
- */
-int earlier_state_count_later(struct disk *, uint32_t group, uint64_t index,
-    struct later_entries *, struct errtext *);
+/* Return true if the log is intact, and has no entry after `index`. */
+bool earlier_state_is_last(struct disk *, uint32_t group, uint64_t index);
 
 #endif

@@ -15,11 +15,10 @@
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
-#include "raftsnap/base/write_file.h"
 #include "raftsnap/bucket/s3.h"
 #include "raftsnap/bucket/s3_download.h"
 #include "raftsnap/io/backup_groups.h"
-#include "raftsnap/io/output.h"
+#include "raftsnap/io/encode_state.h"
 #include "raftsnap/io/read_source.h"
 #include "raftsnap/io/server_snapshot.h"
 #include "raftsnap/state/earlier_state.h"
@@ -137,15 +136,18 @@ open_newest(
 	return error;
 }
 
-/* Reconstruct the state of a moment, and save it as a temporary snapshot. */
+/*
+ * Reconstruct the state of a moment in memory, and return an exit status.  Set
+ * *is_damaged if necessary entries are damaged or missing.
+ */
 static int
 open_moment(struct tool_input *in, struct disk *disk, const char *dir,
-    const struct moment *at)
+    const struct moment *at, bool *is_damaged)
 {
 	struct errtext et = {""};
 	struct identity who;
 	struct state s;
-	int error, status = TOOL_OK;
+	int error;
 
 	meter_begin("replay", 0);
 	if (identity_read(disk, &who, NULL) == 0 && who.streams)
@@ -154,21 +156,21 @@ open_moment(struct tool_input *in, struct disk *disk, const char *dir,
 	else
 		error = earlier_state_load(disk, group_of(disk), at, &s, &et);
 	meter_end();
-	if (error < 0)
-		return snaptool_fail(error, dir, et.text);
+	*is_damaged = error == -EBADMSG || error == -ENOENT;
+	if (error < 0) {
+		const int status = snaptool_fail(error, dir, et.text);
+
+		return error == -EBUSY ? TOOL_BUSY : status;
+	}
 	if (et.text[0] != '\0')
 		fprintf(stderr, "raftsnap: '%s': %s\n", dir, et.text);
-	in->fd = snaptool_temp_file();
-	if (in->fd < 0)
-		status = snaptool_fail(in->fd, "temporary file", NULL);
-	if (status == TOOL_OK)
-		status = state_write(&s, &(struct tool_output){.fd = in->fd});
+	in->total = 0;
+	in->replayed = encoder_new(s.fsm, &s.meta);
+	if (in->replayed != NULL)
+		s.fsm = NULL;
 	state_release(&s);
-	if (status != TOOL_OK)
-		return status;
-	in->total = (uint64_t)lseek(in->fd, 0, SEEK_CUR);
-	(void)lseek(in->fd, 0, SEEK_SET);
-	return TOOL_OK;
+	return in->replayed != NULL ? TOOL_OK
+				    : snaptool_fail(-ENOMEM, dir, NULL);
 }
 
 static int
@@ -193,49 +195,13 @@ has_log_of_keys(struct disk *disk)
 		   disk->ops->list(disk->ctx, "wal", stop_listing, NULL) > 0);
 }
 
-/* Warn if the log has writes that the snapshot at `index` lacks. */
-static void
-warn_of_log(struct disk *disk, const char *dir, uint64_t index)
-{
-	struct later_entries later;
-	struct errtext et = {""};
-
-	if (earlier_state_count_later(
-		disk, group_of(disk), index, &later, &et) < 0)
-		fprintf(stderr,
-		    "raftsnap: '%s': the newest snapshot may lack later "
-		    "writes: %s\n",
-		    dir, et.text);
-	else if (later.writes > 0)
-		fprintf(stderr,
-		    "raftsnap: '%s': the newest snapshot lacks the last %llu "
-		    "write%s of the log: for the current state, use --dir with "
-		    "--at 0s; to omit this warning, use --newest\n",
-		    dir, (unsigned long long)later.writes,
-		    later.writes == 1 ? "" : "s");
-}
-
-/* Return true if the log is intact, and has no entry after `index`. */
-static bool
-is_last_entry(struct disk *disk, uint64_t index)
-{
-	struct later_entries later;
-
-	return earlier_state_count_later(
-		   disk, group_of(disk), index, &later, NULL) == 0 &&
-	       later.count == 0;
-}
-
-/*
- * Open the newest snapshot.  For a command that makes or checks a backup, add
- * the later entries of the log.
- */
+/* Open the newest snapshot.  Without --newest, add the rest of the log. */
 static int
 open_current(struct tool_input *in, struct disk *disk, const char *dir)
 {
 	static const struct moment end = {.kind = MOMENT_END};
-	const bool has_log = !snaptool.newest && has_log_of_keys(disk);
-	const bool replays = has_log && snaptool.replays_log;
+	const bool replays = !snaptool.newest && has_log_of_keys(disk);
+	bool is_damaged;
 	uint64_t index = 0;
 	int status, error = open_newest(in, disk, dir, &index);
 
@@ -244,16 +210,15 @@ open_current(struct tool_input *in, struct disk *disk, const char *dir)
 		    error == -ENOENT	? "no snapshot found"
 		    : error == -EBADMSG ? "no valid snapshot found"
 					: NULL);
-	if (has_log && !replays)
-		warn_of_log(disk, dir, index);
-	if (error == 0 && (!replays || is_last_entry(disk, index))) {
+	if (error == 0 &&
+	    (!replays || earlier_state_is_last(disk, group_of(disk), index))) {
 		in->name = in->path;
 		return TOOL_OK;
 	}
 	snaptool_close(in);
 	in->fd = -1;
-	status = open_moment(in, disk, dir, &end);
-	if (status != TOOL_OK && error == 0 && snaptool_signal == 0)
+	status = open_moment(in, disk, dir, &end, &is_damaged);
+	if (is_damaged && error == 0)
 		fprintf(stderr,
 		    "raftsnap: use another server's directory, or accept the "
 		    "loss of writes: --newest omits the log, and --dir with "
@@ -293,6 +258,7 @@ open_dir(struct tool_input *in, const char *dir, bool at_moment)
 {
 	struct data_directory d;
 	struct errtext et = {""};
+	bool is_damaged;
 	int status,
 	    error = data_directory_open(dir, snaptool.group, false, &d, &et);
 
@@ -300,7 +266,8 @@ open_dir(struct tool_input *in, const char *dir, bool at_moment)
 		fprintf(stderr, "raftsnap: %s\n", et.text);
 		return open_error_status(error);
 	}
-	status = at_moment ? open_moment(in, &d.disk, d.path, &snaptool.at)
+	status = at_moment ? open_moment(
+				 in, &d.disk, d.path, &snaptool.at, &is_damaged)
 			   : open_current(in, &d.disk, d.path);
 	data_directory_close(&d);
 	return status;

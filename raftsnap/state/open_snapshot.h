@@ -9,8 +9,8 @@
 
 /*
  * Open a source.  `name` is a file, "-", s3://BUCKET/KEY, or a data directory.
- * From a data directory, the newest valid snapshot is used, and with
- * snaptool.replays_log also the log after it.  If `name` is NULL, the source is
+ * From a data directory, the newest valid snapshot is used, and without
+ * --newest also the log after it.  If `name` is NULL, the source is
  * set by --dir (and --at) or by --endpoints.  Return 0, or an exit status after
  * the error was printed.
  */

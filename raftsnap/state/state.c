@@ -67,6 +67,21 @@ load_state(struct state *s, struct snap_reader *r, struct errtext *et)
 	return 0;
 }
 
+/*
+ * Take the state of a replayed log, because a copy would double the memory.
+ * Read its snapshot only for the ID.
+ */
+static int
+take_state(struct state *s, struct tool_input *in, struct snap_reader *r,
+    struct errtext *et)
+{
+	const int error = snap_reader_finish(r, &s->sum, et);
+
+	if (error == 0)
+		s->fsm = encoder_take_state(in->replayed);
+	return error;
+}
+
 int
 state_read(struct tool_input *in, struct state *s)
 {
@@ -83,7 +98,8 @@ state_read(struct tool_input *in, struct state *s)
 	meter_begin(what, in->is_backup ? in->left : in->total);
 	error = snaptool_reader(in, &r, &et);
 	if (error == 0)
-		error = load_state(s, r, &et);
+		error = in->replayed != NULL ? take_state(s, in, r, &et)
+					     : load_state(s, r, &et);
 	meter_end();
 	if (error == 0) {
 		s->meta = *snap_reader_meta(r);

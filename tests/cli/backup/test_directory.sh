@@ -1,5 +1,5 @@
 #!/bin/sh
-# test_directory.sh: a backup of a data directory includes its log, and a server
+# test_directory.sh: raftsnap reads a data directory with its log, and a server
 # does not start empty next to its restored data.
 . "$(dirname "$0")/../../common/lib.sh"
 small_segments
@@ -21,7 +21,7 @@ raftctl put price first
 is "save reads a running server that has no snapshot" "$(saved "$one" price)" \
     first
 raftctl snapshot >/dev/null
-is "cat does not warn if the snapshot has all writes" \
+is "cat reads a snapshot that has all writes" \
     "$(raftsnap cat "$one" price 2>&1)" first
 raftctl put price stopped
 raftlab stop 1
@@ -29,8 +29,28 @@ is "save includes the log of a stopped server" "$(saved "$one" price)" stopped
 is "a server notes its last commit when it stops" \
     "$(raftsnap -d "$one" --at 0s cat price 2>&1)" stopped
 is "--newest omits the log" "$(saved "$one" price --newest)" first
-like "cat warns of the writes that the snapshot lacks" \
-    "$(raftsnap cat "$one" price 2>&1)" "*lacks the last 1 write of*first"
+is "cat includes the log" "$(raftsnap cat "$one" price 2>&1)" stopped
+is "cat --newest omits it" "$(raftsnap cat --newest "$one" price 2>&1)" first
+
+# Print the results of all commands that read a state.
+results() { # SOURCE
+	raftsnap verify "$1" && raftsnap ls -j "$1" && raftsnap export "$1" &&
+	    raftsnap info "$1" | jq -c 'del(.file)' &&
+	    raftsnap restore "$1" same -n 1 -m 1=a:1,2=a:2 --advance 0 &&
+	    cksum same/snap/* && rm -r same
+}
+raftlab start 1
+for n in 1 2; do head -c 400000 /dev/urandom | raftctl put "large/$n" -; done
+raftctl put --ttl 1h leased 1
+raftctl del large/1
+raftlab stop 1
+ok "save needs no temporary file" env TMPDIR=missing raftsnap save "$one" whole
+ok "a directory does not differ from its backup" \
+    env TMPDIR=missing raftsnap diff "$one" whole
+ok "all commands read the backup" results whole
+is "they give the same results for the directory, without a temporary file" \
+    "$(export TMPDIR=missing && results "$one" | cksum)" \
+    "$(results whole | cksum)"
 
 # Print the options that raftsnap says it ignores.
 ignored() { # ARGUMENT...
@@ -88,8 +108,8 @@ must_fail "save fails if the log is damaged after the snapshot" 65 \
     raftsnap save late refused
 like "the error names the alternatives" "$(cat err)" "*damaged*--newest*"
 must_fail "verify fails, too" 65 raftsnap verify late
-like "cat warns of the damage" "$(raftsnap cat late price 2>&1)" \
-    "*may lack later writes*first"
+must_fail "cat fails, too" 65 raftsnap cat late price
+is "cat --newest reads the snapshot" "$(raftsnap cat --newest late price)" first
 rm late/wal/*.wal
 must_fail "save fails if the log has no segments" 65 raftsnap save late refused
 rm -r late/wal

@@ -59,6 +59,9 @@ identity=$(echo "$D"/groups/*/identity)
 
 must_fail "raftsnap does not fall back to an old snapshot after a read error" \
     74 failing "$newest" raftsnap -d "$D" info
+must_fail "raftsnap fails if it cannot read the log" \
+    74 failing "$segment" raftsnap verify "$D"
+is "it does not advise giving up the log" "$(grep -e --newest "$T/err")" ""
 must_fail "raftwal check does not report a read error as damage" 8 \
     failing "$segment" raftwal check "$D"
 must_fail "raftwal repair exits with 74 for a wholly unreadable segment" 74 \

@@ -7,11 +7,13 @@
  */
 #include <check.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "raftsnap/state/earlier_state.h"
 #include "raftwal/archive/archive_view.h"
+#include "raftwal/directory/identity.h"
 #include "raftwal/snapshot/archive.h"
 #include "raftwal/snapshot/snapshot.h"
 #include "tests/common/suite.h"
@@ -367,6 +369,80 @@ START_TEST(test_files_move_to_an_archive_on_another_disk)
 }
 END_TEST
 
+/* ---- a server that truncates its log during a replay --------------------- */
+
+static unsigned truncations, truncations_max;
+static bool is_listing_fixed;
+
+/* Fail like a segment that its server is deleting in steps. */
+static int
+open_late(void *ctx, const char *path, int flags, struct disk_file **f)
+{
+	if (strncmp(path, "wal/", 4) != 0 || truncations == truncations_max)
+		return disk.ops->open(ctx, path, flags, f);
+	truncations++;
+	return -EBADMSG;
+}
+
+static int
+list_changing(void *ctx, const char *path,
+    int (*fn)(void *arg, const char *name), void *arg)
+{
+	char name[32];
+
+	(void)snprintf(name, sizeof(name), "%u", truncations);
+	if (!is_listing_fixed && strcmp(path, "snap") == 0)
+		ck_assert_int_eq(fn(arg, name), 0);
+	return disk.ops->list(ctx, path, fn, arg);
+}
+
+/* Load the end of the log, while `count` attempts to open a segment fail. */
+static int
+load_during_truncations(unsigned count, bool changes_files)
+{
+	const struct moment end = {.kind = MOMENT_END};
+	struct identity who = {
+	    .format = IDENTITY_FORMAT, .id = 1, .cluster = {1}};
+	struct disk_ops ops = *disk.ops;
+	struct disk busy = {.ops = &ops, .ctx = disk.ctx};
+	struct errtext et = {""};
+	struct state s;
+	int error;
+
+	ck_assert_int_eq(identity_write(&disk, &who, NULL), 0);
+	write_one(RECORD_NOOP, 1, 1, 0);
+	ops.open = open_late;
+	ops.list = list_changing;
+	truncations = 0;
+	truncations_max = count;
+	is_listing_fixed = !changes_files;
+	error = earlier_state_load(&busy, GROUP, &end, &s, &et);
+	ck_assert_uint_ge(truncations, 1);
+	ck_assert_uint_eq(s.meta.index, error == 0 ? 1 : 0);
+	state_release(&s);
+	return error;
+}
+
+START_TEST(test_replay_is_repeated_after_truncations)
+{
+	ck_assert_int_eq(load_during_truncations(10, true), 0);
+}
+END_TEST
+
+START_TEST(test_endless_truncations_are_not_damage)
+{
+	ck_assert_int_eq(load_during_truncations(1000, true), -EBUSY);
+}
+END_TEST
+
+START_TEST(test_failure_without_a_truncation_is_damage)
+{
+	ck_assert_int_eq(load_during_truncations(10, false), -EBADMSG);
+}
+END_TEST
+
+/* ---- points in time ---------------------------------------------------- */
+
 #define NOW UINT64_C(1800000000000)
 
 static void
@@ -425,6 +501,9 @@ main(void)
 	tcase_add_test(t, test_archive_size_is_counted_at_start);
 	tcase_add_test(t, test_archive_works_after_its_directory_was_deleted);
 	tcase_add_test(t, test_files_move_to_an_archive_on_another_disk);
+	tcase_add_test(t, test_replay_is_repeated_after_truncations);
+	tcase_add_test(t, test_endless_truncations_are_not_damage);
+	tcase_add_test(t, test_failure_without_a_truncation_is_damage);
 	tcase_add_test(t, test_points_in_time_are_parsed);
 	suite_add_tcase(s, t);
 	return run_suite(s);
