@@ -1,18 +1,18 @@
 #!/bin/sh
-# test_old_raftsnap.sh: the raftsnap programs of the last two releases save the
-# groups of an upgraded cluster.  They can verify, restore and load their
+# test_old_raftsnap.sh: the raftsnap of a release from before `group upgrade`
+# saves the groups of an upgraded cluster.  It can verify, restore and load its
 # backups, and the current programs restore them, too.  After `group upgrade`,
-# they save only keys.
+# it saves only keys.  An argument selects another release.
 # long: builds an earlier release
 . "$(dirname "$0")/../../common/lib.sh"
 . "$top/tests/common/restored.sh"
 
-if ! git -C "$top" cat-file -e c820b0a5 2>/dev/null; then
+release=${1:-c820b0a5}
+if ! git -C "$top" cat-file -e "$release" 2>/dev/null; then
 	skip "backups by an earlier raftsnap" "the Git history is missing"
 	end
 fi
-old=$("$top/tests/release/build" c820b0a5)/raftsnap || exit 1
-later=$("$top/tests/release/build" b86390cf)/raftsnap || exit 1
+old=$("$top/tests/release/build" "$release")/raftsnap || exit 1
 export RAFT_TIMEOUT=30s
 has_level() { # GROUP LEVEL
 	raftctl -g "$1" status -j | jq_true ".level >= $2"
@@ -35,10 +35,6 @@ check_backup() { # NAME RECORDS
 	ok "$1: the old raftsnap restores it, too" "$old" restore "$T/$1.tar" \
 	    "$T/$1-old" --member "1=unix:$T/$1-old.1.p"
 	check_restored "$1-old" "$2"
-	ok "$1: the raftsnap of 1.14 saves and verifies all groups" sh -c \
-	    '"$1" save --streams "$2" && "$1" verify "$2"' - "$later" "$T/$1.14"
-	ok "$1: its backup can be restored" restore_cluster "$T/$1.14" "$1-14" 1
-	check_restored "$1-14" "$2"
 }
 check_restored() { # NAME RECORDS
 	start_restored "$1" --wal-segment 1M
@@ -54,10 +50,12 @@ check_restored() { # NAME RECORDS
 
 lab -n 1 -- --wal-segment 1M --level-max 14
 wait_for 30 has_level 1 14
-raftsnap save "$T/current"
-"$later" save --newest "$T/first"
-ok "the raftsnap of 1.14 gets the file of its own level" \
-    cmp "$T/current" "$T/first"
+if "$old" --version | grep -qF ' 1.14'; then
+	raftsnap save "$T/current"
+	"$old" save --newest "$T/first"
+	ok "the raftsnap of 1.14 gets the file of its own level" \
+	    cmp "$T/current" "$T/first"
+fi
 raftlab stop 1
 sed -i '/^--level-max$/,+1d' "$RAFT_LAB/args"
 raftlab start 1
@@ -110,14 +108,12 @@ raftctl -g events append web two
 check_backup base two
 
 ok "the stream groups can be upgraded" raftctl group upgrade
-for program in "$old" "$later"; do
-	must_fail "an old raftsnap then cannot save them" 76 \
-	    "$program" save --streams "$T/refused"
-	like "the error names the needed version" "$(cat "$T/err")" \
-	    "*use version 1.15 or later*"
-	ok "it still saves and verifies the keys" sh -c \
-	    '"$1" save --all "$2" && "$1" verify "$2"' - "$program" "$T/keys"
-done
+must_fail "the old raftsnap then cannot save them" 76 \
+    "$old" save --streams "$T/refused"
+like "the error names the needed version" "$(cat "$T/err")" \
+    "*use version 1.15 or later*"
+ok "it still saves and verifies the keys" sh -c \
+    '"$1" save --all "$2" && "$1" verify "$2"' - "$old" "$T/keys"
 ok "the current raftsnap saves all groups" raftsnap save --streams "$T/new.tar"
 ok "its backup can be restored" restore_cluster "$T/new.tar" new 1
 check_restored new two

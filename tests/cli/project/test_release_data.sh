@@ -2,7 +2,7 @@
 # test_release_data.sh: the current programs read and serve the data that each
 # release wrote, without loss.
 #
-# seconds: 600 on a busy machine
+# seconds: 800 on a busy machine
 #
 # The script tests/release/store created each tests/release/COMMIT.tar.zst with
 # the programs of release COMMIT.  The archive also contains their output.
@@ -45,6 +45,8 @@ unreadable() { # FOLDER
 	    sed 's|/wal/[^/]*$||' | sort -u | while read -r path; do
 		case $path in
 		*.snap) raftsnap verify "$path" ;;
+		# This archive begins after a snapshot in its directory.
+		*/skipped/*) raftwal check "${path%/archive}" ;;
 		*) raftwal check "$path" ;;
 		esac >/dev/null || echo "$path"
 	done
@@ -91,8 +93,13 @@ check_stream_upgrade() { # WHAT OPTION...
 	shift
 	wait_for 60 status_shows '.level >= 15' "$@"
 	dump_streams "$@" >"$T/before"
-	ok "$name: $what waits for 'group upgrade'" \
-	    status_shows '.streams_upgraded == false' "$@"
+	if [ -d "$data/newer" ]; then
+		ok "$name: $what needs no 'group upgrade'" \
+		    status_shows '.streams_upgraded' "$@"
+	else
+		ok "$name: $what waits for 'group upgrade'" \
+		    status_shows '.streams_upgraded == false' "$@"
+	fi
 	ok "$name: its stream groups can be upgraded" \
 	    raftctl -t 60s "$@" group upgrade
 	dump_streams "$@" >"$T/after"
@@ -194,6 +201,41 @@ check_grown() {
 	    raftsnap verify "$data/grown.backup"
 }
 
+# Check the data that version 1.15 has added.
+check_newer() {
+	# Server 2 was removed.
+	sed -i '/^2	/d' "$data/newer/addresses"
+	lab -d "$data/newer"
+	ok "$name: a server starts from the data of feature level 15" \
+	    raftctl -t 60s wait healthy
+	if python=$(find_python confluent_kafka,kafka,msgpack); then
+		ok "$name: Kafka has its owners, defaults and large batches" \
+		    "$python" -B "$top/tests/release/kafka_newer.py" \
+		    "$(kafka_of 1)" check
+	else
+		skip "$name: newer Kafka data" "a Python module is missing"
+	fi
+	is "$name: the only member has its zone" \
+	    "$(raftctl -t 20s members -j | jq -r .zone)" east
+	ok "$name: a job has its kept result" \
+	    raftctl -t 20s job wait mail "$(cat "$data/job")"
+	raftlab down
+
+	mv "$data/skipped" "$T/k$name"
+	start_restored "k$name" --wal-segment 1M
+	raftctl -t 20s -s "$restored" -g streams append web two >/dev/null
+	is "$name: a restored stream skips the offsets of lost records" \
+	    "$(raftctl -t 20s -s "$restored" -g streams -j tail --all web |
+		jq '.value, .offset > 1000' | xargs)" "one false two true"
+	stop_restored
+
+	ok "$name: recover accepts a plan with the record of a group" \
+	    raftwal recover --all --plan "$data/unlisted.json" --write \
+	    --confirm "$(jq -r .cluster "$data/unlisted.json")" "$data/unlisted"
+	like "$name: the recovered log lists that group" \
+	    "$(raftsnap cat "$data/unlisted" raftkit/groups/2 2>&1)" "*orders*"
+}
+
 # Renew the server's files from the archived authority and its revocation list.
 check_certificates() {
 	certs=$data/certs
@@ -267,7 +309,7 @@ for release in "$top"/tests/release/*.tar.zst; do
 
 	# The directory and all addresses differ from those in the archive.  A
 	# fourth column in "addresses" would start the server with --join again.
-	for lab in lab joint apps grown; do
+	for lab in lab joint apps grown newer; do
 		[ -d "$data/$lab" ] || continue
 		sed -i "s|/tmp/raftkit-store|$data|g" "$data/$lab/addresses" \
 		    "$data/$lab/lab"
@@ -348,6 +390,7 @@ for release in "$top"/tests/release/*.tar.zst; do
 
 	[ ! -d "$data/apps" ] || check_apps
 	[ ! -d "$data/grown" ] || check_grown
+	[ ! -d "$data/newer" ] || check_newer
 	[ ! -d "$data/certs" ] || check_certificates
 done
 
