@@ -49,7 +49,7 @@ wait "$server"
 
 # The stream groups of an upgraded cluster can still have level 13.
 rm -r "$T/d"
-serve 15
+serve 16
 wait_for 60 has_level streams 16
 steps types
 passed types "a group has no type until it has had members"
