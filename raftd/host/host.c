@@ -26,6 +26,7 @@
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/members/limping_leader.h"
 #include "raftd/host/members/link_probes.h"
+#include "raftd/host/members/link_reports.h"
 #include "raftd/host/placement/placement.h"
 #include "raftd/host/records/copy_forward.h"
 #include "raftd/host/records/fetch_entries.h"
@@ -293,6 +294,8 @@ host_peer_message(struct host *h, uint64_t peer, const struct frame *f)
 		return probes_handle_probe(h, p, f);
 	if (mp_span_eq(f->method, "echo"))
 		return probes_handle_echo(h, p, f);
+	if (mp_span_eq(f->method, "links"))
+		return links_handle_report(h, p, f);
 	if (mp_span_eq(f->method, "lack"))
 		return replica_handle_report(h, p, f);
 	if (mp_span_eq(f->method, "erase"))
@@ -841,6 +844,7 @@ host_turn(struct host *h, struct host_time now)
 	pressure_turn(h);
 	yield_disk_turn(h);
 	limp_turn(h);
+	links_turn(h);
 	members_turn(h);
 	level_start_restored(h);
 	tick_note_clock(h);

@@ -26,11 +26,12 @@ enum message_type {
 	LACK,
 	LIFE,
 	PROBE,
+	LINKS,
 	TYPE_COUNT
 };
 
 static const char *const method[TYPE_COUNT] = {"hello", "raft", "append",
-    "space", "removed", "forward", "answer", "lack", "life", "probe"};
+    "space", "removed", "forward", "answer", "lack", "life", "probe", "links"};
 
 /* Parse a message and encode it again.  Return false if it is invalid. */
 static bool
@@ -45,6 +46,7 @@ encode_again(
 	struct request_times spent;
 	struct replica_lack lack;
 	struct probe probe;
+	struct link_list links;
 	struct frame f;
 	uint32_t group;
 	uint64_t life;
@@ -88,6 +90,11 @@ encode_again(
 		if (probe_read(&f, &group, &probe) < 0)
 			return false;
 		probe_put(out, group, &probe, false);
+		return true;
+	case LINKS:
+		if (link_list_read(&f, &group, &links) < 0)
+			return false;
+		link_list_put(out, group, &links);
 		return true;
 	case REMOVED:
 		if (removed_read(&f, &group) < 0)

@@ -47,6 +47,7 @@ parse_message(const uint8_t *data, size_t len, struct frame *frame,
 	struct chunk_ack ack;
 	struct replica_lack lack;
 	struct probe probe;
+	struct link_list links;
 	size_t n = peer_frame_read(data, len, frame);
 	uint64_t life;
 	uint32_t g;
@@ -77,6 +78,8 @@ parse_message(const uint8_t *data, size_t len, struct frame *frame,
 		return probe_read(frame, &g, &probe) == 0 ? n : 0;
 	if (mp_span_eq(frame->method, "echo"))
 		return echo_read(frame, &g, &life) == 0 ? n : 0;
+	if (mp_span_eq(frame->method, "links"))
+		return link_list_read(frame, &g, &links) == 0 ? n : 0;
 	if (mp_span_eq(frame->method, "space"))
 		return space_read(frame, &g, &full) == 0 ? n : 0;
 	if (message_read(frame, 1, 2, group, m, &records) < 0)

@@ -22,7 +22,8 @@ struct quorums {
 	uint64_t last;	   /* the voters after all changes so far */
 	uint64_t learners; /* the other replicas at that time */
 	uint64_t working;
-	uint64_t faulty; /* in sync, but not working */
+	uint64_t faulty;	    /* in sync, but not working */
+	uint64_t cut[FIRST_TARGET]; /* the replicas that each does not reach */
 };
 
 static int
@@ -96,6 +97,40 @@ add_move(const struct tolerance_facts *f, struct quorums *q, unsigned at)
 	add_change(q, from, to);
 }
 
+static bool
+has_link(const struct tolerance_facts *f, const struct tolerance_links *l,
+    unsigned a, unsigned b)
+{
+	const uint32_t age_ms = MAX(l->age_ms[a][b], l->age_ms[b][a]);
+
+	return a == b || (age_ms != TOLERANCE_NO_LINK &&
+			     (f->link_ms_max == 0 || age_ms <= f->link_ms_max));
+}
+
+bool
+tolerance_has_link(const struct tolerance_facts *f, unsigned a, unsigned b)
+{
+	return has_link(f, &f->links, a, b);
+}
+
+static void
+list_cuts(const struct tolerance_facts *f, struct quorums *q)
+{
+	uint64_t bit[REGISTRY_MEMBERS_MAX], members = 0;
+
+	for (unsigned a = 0; a < f->members; a++)
+		members |= bit[a] = find_member(f, a);
+	for (unsigned a = 0; a < f->members; a++)
+		for (unsigned b = 0; b < f->members; b++)
+			if (!tolerance_has_link(f, a, b))
+				q->cut[__builtin_ctzll(bit[a])] |= bit[b];
+	for (unsigned a = 0; a < f->servers; a++)
+		for (unsigned b = 0; b < f->servers; b++)
+			if (((BIT(a) | BIT(b)) & ~members) != 0 &&
+			    !has_link(f, &f->server_links, a, b))
+				q->cut[a] |= BIT(b);
+}
+
 static void
 list_quorums(const struct tolerance_facts *f, struct quorums *q)
 {
@@ -123,16 +158,41 @@ list_quorums(const struct tolerance_facts *f, struct quorums *q)
 			add_change(q, 0, find_member(f, i));
 	for (unsigned i = 0; f->record != NULL && i < f->record->moves; i++)
 		add_move(f, q, i);
+	list_cuts(f, q);
 }
 
-/* Return how many of the `running` voters are not needed; negative: too few. */
-static int
-count_spare(const struct tolerance_facts *f, uint64_t voters, uint64_t running)
+static bool
+has_quorums(
+    const struct tolerance_facts *f, const struct quorums *q, uint64_t running)
 {
 	const int least = (int)MIN(f->min_insync, REGISTRY_MEMBERS_MAX + 1);
 
-	return count_bits(voters & running) -
-	       MAX(count_bits(voters) / 2 + 1, least);
+	for (unsigned i = 0; i < q->count; i++)
+		if (count_bits(q->voters[i] & running) <
+		    MAX(count_bits(q->voters[i]) / 2 + 1, least))
+			return false;
+	return true;
+}
+
+/*
+ * A replica that reaches no quorum cannot win an election.  If it has the
+ * longest log, it gives no vote either (5.4.1), so the others must do without
+ * it.  Among the replicas that remain, the one with the longest log can win.
+ */
+static bool
+survives(
+    const struct tolerance_facts *f, const struct quorums *q, uint64_t stopped)
+{
+	uint64_t left = q->working & ~stopped, before;
+
+	do {
+		before = left;
+		for (unsigned i = 0; i < FIRST_TARGET; i++)
+			if ((left & BIT(i)) != 0 && (left & q->cut[i]) != 0 &&
+			    !has_quorums(f, q, left & ~q->cut[i]))
+				left &= ~BIT(i);
+	} while (left != before);
+	return has_quorums(f, q, left);
 }
 
 bool
@@ -141,11 +201,7 @@ tolerance_survives(const struct tolerance_facts *f, uint32_t stopped)
 	struct quorums q;
 
 	list_quorums(f, &q);
-	for (unsigned i = 0; i < q.count; i++)
-		if (count_spare(
-			f, q.voters[i], q.working & ~(uint64_t)stopped) < 0)
-			return false;
-	return true;
+	return survives(f, &q, stopped);
 }
 
 /* ---- zones --------------------------------------------------------------- */
@@ -170,64 +226,63 @@ tolerance_find_zone(const struct tolerance_facts *f, const char *zone)
 	return find_exact_zone(f, zone) | find_exact_zone(f, "") | strays;
 }
 
-/* Return the servers of the zone that has the most of these replicas. */
-static uint64_t
-find_largest_zone(const struct tolerance_facts *f, uint64_t replicas)
+/* ---- counts -------------------------------------------------------------- */
+
+/* The sets of replicas that fail together: servers, or else zones. */
+struct domains {
+	uint64_t set[FIRST_TARGET];
+	unsigned count;
+};
+
+/* Return true if the group survives the loss of any `more` further domains. */
+static bool
+survives_any(const struct tolerance_facts *f, const struct quorums *q,
+    const struct domains *d, unsigned first, unsigned more, uint64_t lost)
 {
-	uint64_t largest = 0;
-
-	for (unsigned i = 0; i < f->servers; i++) {
-		const uint64_t zone =
-		    find_exact_zone(f, f->server[i].zone) & replicas;
-
-		if (count_bits(zone) > count_bits(largest))
-			largest = zone;
-	}
-	return largest;
+	if (more == 0)
+		return survives(f, q, lost);
+	for (unsigned i = first; i + more <= d->count; i++)
+		if (!survives_any(f, q, d, i + 1, more - 1, lost | d->set[i]))
+			return false;
+	return true;
 }
 
 static unsigned
-count_spare_zones(
-    const struct tolerance_facts *f, uint64_t voters, uint64_t working)
+count_spare(const struct tolerance_facts *f, const struct quorums *q,
+    const struct domains *d, uint64_t lost)
 {
-	uint64_t left =
-	    voters & working & ~(uint64_t)tolerance_find_zone(f, "");
+	unsigned spare = 0;
 
-	for (unsigned zones = 0;; zones++) {
-		left &= ~find_largest_zone(f, left);
-		if (count_spare(f, voters, left) < 0)
-			return zones;
-	}
-}
-
-static unsigned
-count_cluster_zones(const struct tolerance_facts *f)
-{
-	uint32_t seen = find_exact_zone(f, "");
-	unsigned count = 0;
-
-	for (unsigned i = 0; i < f->servers; i++) {
-		count += (seen & BIT(i)) == 0;
-		seen |= find_exact_zone(f, f->server[i].zone);
-	}
-	return count;
+	while (spare < d->count && survives_any(f, q, d, 0, spare + 1, lost))
+		spare++;
+	return spare;
 }
 
 struct tolerance
 tolerance_count(const struct tolerance_facts *f)
 {
-	struct tolerance t = {
-	    REGISTRY_MEMBERS_MAX, REGISTRY_MEMBERS_MAX, count_cluster_zones(f)};
+	struct domains servers = {.count = 0}, zones = {.count = 0};
+	uint64_t voters = 0, seen = find_exact_zone(f, "");
+	struct tolerance t = {.cluster_zones = 0};
 	struct quorums q;
 
 	list_quorums(f, &q);
-	for (unsigned i = 0; i < q.count; i++) {
-		const int spare = count_spare(f, q.voters[i], q.working);
-		const unsigned zones =
-		    count_spare_zones(f, q.voters[i], q.working);
+	for (unsigned i = 0; i < q.count; i++)
+		voters |= q.voters[i] & q.working;
+	for (unsigned i = 0; i < FIRST_TARGET; i++)
+		if ((voters & BIT(i)) != 0)
+			servers.set[servers.count++] = BIT(i);
+	for (unsigned i = 0; i < f->servers; i++) {
+		const uint64_t zone = find_exact_zone(f, f->server[i].zone);
 
-		t.servers = MIN(t.servers, (unsigned)MAX(spare, 0));
-		t.zones = MIN(t.zones, zones);
+		if ((seen & zone) != 0)
+			continue;
+		seen |= zone;
+		t.cluster_zones++;
+		if ((zone & voters) != 0)
+			zones.set[zones.count++] = zone;
 	}
+	t.servers = count_spare(f, &q, &servers, 0);
+	t.zones = count_spare(f, &q, &zones, tolerance_find_zone(f, ""));
 	return t;
 }

@@ -56,6 +56,11 @@ struct link_times {
 	struct link_width width;
 	struct probe ours, theirs; /* last probes to and from the peer */
 	uint64_t theirs_until_ns;
+	/* See link_reports.h. */
+	bool reports_links;
+	uint64_t echo_ns;	/* arrival of the last echo or hello */
+	struct link_list links; /* the peer's last report */
+	uint64_t links_ns;	/* arrival of that report */
 };
 
 /*

@@ -668,6 +668,44 @@ probe_read(const struct frame *f, uint32_t *group_out, struct probe *out)
 }
 
 void
+link_list_put(struct mp_buf *b, uint32_t group, const struct link_list *l)
+{
+	size_t start = checksum_begin(b, "links", 2);
+
+	mp_put_u64(b, group);
+	mp_put_array(b, 2 * l->count);
+	for (unsigned i = 0; i < l->count; i++) {
+		mp_put_u64(b, l->link[i].id);
+		mp_put_u64(b, l->link[i].age_ns);
+	}
+	checksum_put(b, start);
+}
+
+int
+link_list_read(
+    const struct frame *f, uint32_t *group_out, struct link_list *out)
+{
+	struct mp_cur cur = mp_cur_span(f->params);
+	struct link_list l = {.count = 0};
+	uint32_t count;
+	uint64_t group;
+
+	if (mp_read_array(&cur, &count) < 0 || mp_read_u64(&cur, &group) < 0 ||
+	    group > UINT32_MAX || mp_read_array(&cur, &count) < 0 ||
+	    count % 2 != 0 || count / 2 > HOST_MEMBERS_MAX)
+		return -EPROTO;
+	for (; l.count < count / 2; l.count++)
+		if (mp_read_u64(&cur, &l.link[l.count].id) < 0 ||
+		    read_duration(&cur, &l.link[l.count].age_ns) < 0)
+			return -EPROTO;
+	if (checksum_read(&cur, f->params.p) < 0)
+		return -EPROTO;
+	*group_out = (uint32_t)group;
+	*out = l;
+	return 0;
+}
+
+void
 echo_put(struct mp_buf *b, uint32_t group, uint64_t sent_ns)
 {
 	put_number(b, "echo", group, sent_ns);

@@ -185,6 +185,19 @@ int probe_read(const struct frame *, uint32_t *group, struct probe *);
 void echo_put(struct mp_buf *, uint32_t group, uint64_t sent_ns);
 int echo_read(const struct frame *, uint32_t *group, uint64_t *sent_ns);
 
+/* The working links of the sender, see link_reports.h. */
+struct link_list {
+	struct {
+		uint64_t id;
+		uint64_t age_ns; /* since that peer has last responded */
+	} link[HOST_MEMBERS_MAX];
+	unsigned count;
+};
+
+/* Encode and decode "links". */
+void link_list_put(struct mp_buf *, uint32_t group, const struct link_list *);
+int link_list_read(const struct frame *, uint32_t *group, struct link_list *);
+
 /*
  * Encode and decode "removed", which says that the receiver is no longer a
  * member.  removed_put() appends a whole frame.

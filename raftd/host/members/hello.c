@@ -12,6 +12,7 @@
 #include "raftd/host/group/group.h"
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/members/link_probes.h"
+#include "raftd/host/members/link_reports.h"
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/replicate/replicate.h"
 
@@ -369,6 +370,7 @@ host_hello_check(
 	level_read_hello(p, hello);
 	replica_read_hello(p, hello);
 	probes_read_hello(p, hello);
+	links_read_hello(p, hello, now.mono_ns);
 	p->nonce = hello->nonce;
 	p->server = hello->server;
 	p->heard_ns = now.mono_ns;

@@ -63,9 +63,11 @@ probes_handle_echo(struct host *h, struct peer *p, const struct frame *f)
 
 	if (echo_read(f, &group, &sent_ns) < 0)
 		return -EPROTO;
-	if (group != h->group_id || width_handle_echo(h, p, sent_ns) ||
-	    t->waiting_ns == 0 || sent_ns < t->waiting_ns ||
-	    sent_ns > t->ours.sent_ns)
+	if (group != h->group_id)
+		return 0;
+	t->echo_ns = h->now.mono_ns;
+	if (width_handle_echo(h, p, sent_ns) || t->waiting_ns == 0 ||
+	    sent_ns < t->waiting_ns || sent_ns > t->ours.sent_ns)
 		return 0;
 	trip_ns = h->env.clock(h->env.ctx) - sent_ns;
 	t->waiting_ns =

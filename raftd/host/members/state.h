@@ -42,6 +42,12 @@ struct limp_state {
 	uint64_t rest_ns, rest_until_ns; /* length and end of the last rest */
 };
 
+/* The state at the last report of link_reports.c. */
+struct links_sent {
+	uint64_t leader, probes;
+	uint32_t linked; /* bits of host.peer */
+};
+
 struct members_state {
 	struct level_raise raise;
 	/* when this server became leader; 0: this server does not lead */
@@ -61,6 +67,8 @@ struct members_state {
 	uint64_t keep_ns;		 /* the results are valid until then */
 	uint64_t tested_until_ns;
 	uint64_t millicores; /* see struct probe */
+
+	struct links_sent links_sent; /* link_reports.c */
 
 	struct judge_state judge; /* judge_server.c */
 	struct limp_state limp;	  /* limping_leader.c */

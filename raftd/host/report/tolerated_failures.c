@@ -11,6 +11,7 @@
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/members/group_members.h"
+#include "raftd/host/members/link_reports.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/report/metrics_text.h"
 
@@ -80,6 +81,9 @@ failures_put_metrics(const struct host *h, struct mp_buf *b)
 		    find_server(h, m->id), m->voter, e->info[i].promote,
 		    e->info[i].leaving, members_in_sync(h, m->id),
 		    failures_member_works(h, m->id)};
+		for (uint32_t k = 0; k < e->config.count; k++)
+			f.links.age_ms[i][k] =
+			    links_age_ms(h, m->id, e->config.member[k].id);
 	}
 	t = tolerance_count(&f);
 	metric_begin(b, tolerated, "gauge",

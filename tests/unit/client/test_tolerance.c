@@ -143,6 +143,66 @@ START_TEST(test_min_insync_raises_the_quorum)
 }
 END_TEST
 
+/* Let the first server of each pair of digits report a failed link. */
+static void
+cut_links(struct tolerance_links *links, const char *pairs)
+{
+	for (const char *p = pairs; *p != '\0'; p += p[2] == ' ' ? 3 : 2)
+		links->age_ms[p[0] - '1'][p[1] - '1'] = TOLERANCE_NO_LINK;
+}
+
+static const struct {
+	const char *zones, *members, *cuts;
+	uint32_t stopped;
+	bool survives;
+	unsigned servers, tolerated_zones;
+} cuts[] = {
+    {"abc", "vvv", "23", 1, false, 0, 0},
+    {"abc", "vvv", "32", 1, false, 0, 0},
+    {"abc", "vvv", "23", 2, true, 0, 0},
+    {"abcd", "vvvl", "24 34", 1, true, 1, 1},
+    {"abcde", "vvvvv", "23", 1, true, 1, 1},
+    {"aabbc", "vvvvv", "34", 1 | 2, false, 1, 0},
+    {"abcde", "vvvvv", "23 45", 1, true, 1, 1},
+    /* Only server 2 reaches a quorum, but another log can be longer. */
+    {"abcde", "vvvvv", "34 35 45", 1, false, 0, 0},
+    /* The new half of a joint configuration needs its links, too. */
+    {"abcd", "vvon", "24", 1, false, 0, 0},
+};
+
+START_TEST(test_survivors_need_links)
+{
+	set_up(cuts[_i].zones, cuts[_i].members);
+	cut_links(&facts.links, cuts[_i].cuts);
+	ck_assert_int_eq(
+	    tolerance_survives(&facts, cuts[_i].stopped), cuts[_i].survives);
+	ck_assert_uint_eq(tolerance_count(&facts).servers, cuts[_i].servers);
+	ck_assert_uint_eq(
+	    tolerance_count(&facts).zones, cuts[_i].tolerated_zones);
+}
+END_TEST
+
+START_TEST(test_old_link_does_not_count)
+{
+	set_up("abc", "vvv");
+	facts.links.age_ms[1][2] = 500;
+	facts.link_ms_max = 500;
+	ck_assert(tolerance_survives(&facts, 1));
+	facts.link_ms_max = 499;
+	ck_assert(!tolerance_survives(&facts, 1));
+}
+END_TEST
+
+START_TEST(test_future_replica_has_the_links_of_its_server)
+{
+	set_up("abcd", "vvv.");
+	cut_links(&facts.server_links, "24");
+	ck_assert(tolerance_survives(&facts, 1));
+	record.move[record.moves++] = (struct replica_move){.from = 3, .to = 4};
+	ck_assert(!tolerance_survives(&facts, 1));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -155,6 +215,10 @@ main(void)
 	tcase_add_test(t, test_cancelled_move_changes_nothing);
 	tcase_add_test(t, test_state_between_two_moves_counts);
 	tcase_add_test(t, test_min_insync_raises_the_quorum);
+	tcase_add_loop_test(
+	    t, test_survivors_need_links, 0, sizeof(cuts) / sizeof(cuts[0]));
+	tcase_add_test(t, test_old_link_does_not_count);
+	tcase_add_test(t, test_future_replica_has_the_links_of_its_server);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
