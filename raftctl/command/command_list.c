@@ -132,7 +132,8 @@ const struct command cli_command_table[] = {
     {"status", "", "print the status of one server, or of all members with -a",
 	cmd_status, cmd_all_options},
     {"wait",
-	"leader | ready | healthy | applied REV | member ID voter | key KEY",
+	"leader | ready | healthy | applied REV | member ID voter | key KEY | "
+	"--can-stop ID | --can-stop-zone ZONE",
 	"wait until a condition is true", cmd_wait, cmd_health_options},
     {"health", "", "check that the cluster is healthy, and list problems",
 	cmd_health, cmd_health_options},

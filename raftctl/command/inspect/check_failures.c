@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "raftctl/command/inspect/check_links.h"
 #include "raftctl/command/members/placement.h"
 #include "raftctl/lib/base/jsontext.h"
 
@@ -36,10 +37,26 @@ find_missing_proof(const struct stop_proof *proof, const struct member *m)
 	return m->match < proof->match ? "has not caught up" : NULL;
 }
 
-bool
-failures_await_proof(
-    struct stop_proof *proof, const struct members *all, uint64_t age_ms)
+/* Return true if the link of two working members is older than the proof. */
+static bool
+has_unproven_link(
+    const struct stop_proof *proof, const struct tolerance_facts *f)
 {
+	for (unsigned a = 0; a < f->members; a++)
+		for (unsigned b = 0; b < f->members; b++)
+			if (f->member[a].works && f->member[b].works &&
+			    a != b && f->links.age_ms[a][b] > proof->contact_ms)
+				return true;
+	return false;
+}
+
+bool
+failures_await_proof(struct stop_proof *proof, const struct placement *p,
+    const struct placed_group *g, uint64_t age_ms)
+{
+	const struct members *all = g != NULL ? &g->members : &p->servers;
+	struct tolerance_facts f;
+
 	proof->contact_ms = age_ms;
 	for (unsigned i = 0; i < all->count && proof->match == 0; i++)
 		if (all->member[i].leader)
@@ -48,7 +65,8 @@ failures_await_proof(
 		if (all->member[i].works &&
 		    find_missing_proof(proof, &all->member[i]) != NULL)
 			return true;
-	return false;
+	placement_get_facts(p, g, &f);
+	return has_unproven_link(proof, &f);
 }
 
 /* Return why the member at this position does not count, or NULL. */
@@ -77,12 +95,22 @@ find_fault(const struct checked_group *c, unsigned at)
 	return find_missing_proof(c->proof, m);
 }
 
-/* Any member can become the leader, so the highest min-insync applies. */
+/*
+ * Any member can become the leader, so the highest min-insync applies.  A
+ * member of an earlier release reports its links only in its own status.
+ */
 static void
 get_facts(const struct checked_group *c, struct tolerance_facts *f)
 {
+	const struct members *all = get_members(c);
+
 	placement_get_facts(c->placement, c->group, f);
+	if (c->proof != NULL)
+		f->link_ms_max = MAX(c->proof->contact_ms, 1);
 	for (unsigned i = 0; i < f->members; i++) {
+		for (unsigned k = 0; k < f->members; k++)
+			if (status_lacks_link(c->status[i], all->member[k].id))
+				f->links.age_ms[i][k] = TOLERANCE_NO_LINK;
 		f->member[i].works = find_fault(c, i) == NULL;
 		if (f->member[i].halves != 0)
 			f->min_insync = MAX(f->min_insync,
@@ -101,6 +129,32 @@ append(char text[TEXT_MAX], const char *fmt, ...)
 	va_end(ap);
 }
 
+static void
+append_member(char text[TEXT_MAX], const char *before,
+    const struct checked_group *c, const struct tolerance_facts *f, unsigned at)
+{
+	const uint64_t server = f->member[at].server;
+
+	append(text, "%s%s %llu", before, server != 0 ? "server" : "member",
+	    (unsigned long long)(server != 0 ? server
+					     : get_members(c)->member[at].id));
+}
+
+static void
+append_links(char text[TEXT_MAX], const struct checked_group *c,
+    const struct tolerance_facts *f)
+{
+	for (unsigned a = 0; a < f->members; a++)
+		for (unsigned b = a + 1; b < f->members; b++) {
+			if (!f->member[a].works || !f->member[b].works ||
+			    tolerance_has_link(f, a, b))
+				continue;
+			append_member(text, ", ", c, f, a);
+			append_member(
+			    text, " has no working link to ", c, f, b);
+		}
+}
+
 /* Append what lowers the verdict below that of the voters' number. */
 static void
 append_causes(char text[TEXT_MAX], const struct checked_group *c,
@@ -115,12 +169,10 @@ append_causes(char text[TEXT_MAX], const struct checked_group *c,
 		is_changing |= m->will_vote || m->is_leaving;
 		if (m->halves == 0 || m->works)
 			continue;
-		append(text, ", %s %llu %s",
-		    m->server != 0 ? "server" : "member",
-		    (unsigned long long)(m->server != 0 ? m->server
-							: all->member[i].id),
-		    find_fault(c, i));
+		append_member(text, ", ", c, f, i);
+		append(text, " %s", find_fault(c, i));
 	}
+	append_links(text, c, f);
 	if (is_changing)
 		append(text, ", the members are changing");
 	if (f->min_insync > 1)
@@ -171,15 +223,94 @@ append_voters(char text[TEXT_MAX], const struct tolerance_facts *f)
 	}
 }
 
-/* Return true if a voter is of a release that does not report min-insync. */
-static bool
-hides_min_insync(const struct checked_group *c)
+/* Return a note on the facts that a voter of an earlier release lacks. */
+static const char *
+name_unchecked(const struct checked_group *c)
 {
-	for (unsigned i = 0; i < get_members(c)->count; i++)
-		if (get_members(c)->member[i].voter && c->status[i] != NULL &&
-		    json_object_get(c->status[i], "min_insync") == NULL)
-			return true;
-	return false;
+	const char *note = "";
+
+	for (unsigned i = 0; i < get_members(c)->count; i++) {
+		json_t *status = c->status[i];
+
+		if (!get_members(c)->member[i].voter || status == NULL ||
+		    json_object_get(status, "min_insync") != NULL)
+			continue;
+		/* Without probes, nothing tests an idle link. */
+		if (jsontext_u64(status, "level_known") < FSM_LEVEL_CLUSTER)
+			return "; " NOT_CHECKED "min-insync on servers of an "
+			       "earlier release, and their idle links";
+		note = "; " NOT_CHECKED
+		       "min-insync on servers of an earlier release";
+	}
+	return note;
+}
+
+/* Return true if neither this client nor a leader reaches a server. */
+static bool
+is_down(const struct checked_group *c, int server)
+{
+	const struct member *own =
+	    c->group != NULL && c->group->members.count > 0
+		? placement_find_member(c->group, server)
+		: NULL;
+
+	return (c->silent & plan_bit(server)) != 0 &&
+	       c->placement->servers.member[server].link_error[0] != '\0' &&
+	       (own == NULL || own->link_error[0] != '\0');
+}
+
+/* Return true if the group runs on a server, or may do so before it stops. */
+static bool
+may_use(const struct checked_group *c, int server)
+{
+	const struct placement *p = c->placement;
+	const struct replica_set *record;
+
+	if (is_down(c, server))
+		return false;
+	if (c->group == NULL || (c->running & plan_bit(server)) != 0)
+		return true;
+	record = &placement_planned(p, c->group)->set;
+	if (c->group->members.count > 0 && record->moves > 0)
+		return true;
+	if ((c->idle & plan_bit(server)) != 0)
+		return false;
+	if (c->group->members.count > 0)
+		return placement_find_member(c->group, server) != NULL;
+	return !placement_is_recorded(p, c->group) || record->moves > 0 ||
+	       replica_set_find_server(record, p->servers.member[server].id) !=
+		   NULL;
+}
+
+/* Return true if the stop takes no running replica from the group. */
+static bool
+is_unaffected(const struct checked_group *c, const struct tolerance_facts *f,
+    uint32_t stopped)
+{
+	for (unsigned i = 0; i < f->servers; i++)
+		if ((stopped & plan_bit((int)i)) != 0 && may_use(c, (int)i))
+			return false;
+	/* A member on an unknown server can be on any of them. */
+	for (unsigned i = 0; i < f->members; i++)
+		if (f->member[i].is_in_sync &&
+		    placement_find_server(c->placement, f->member[i].server) ==
+			PLAN_NOWHERE)
+			return false;
+	return true;
+}
+
+static uint32_t
+find_stopped(const struct checked_group *c, const struct tolerance_facts *f,
+    const struct stop_request *r)
+{
+	uint32_t stopped = 0;
+
+	for (unsigned i = 0; i < r->servers; i++)
+		stopped |=
+		    plan_bit(placement_find_server(c->placement, r->server[i]));
+	for (unsigned i = 0; i < r->zones; i++)
+		stopped |= tolerance_find_zone(f, r->zone[i]);
+	return stopped;
 }
 
 void
@@ -188,27 +319,30 @@ failures_check_stop(struct findings *out, const struct checked_group *c,
 {
 	char what[64], text[TEXT_MAX] = "";
 	struct tolerance_facts f;
-	uint32_t stopped = 0;
+	uint32_t stopped;
 
 	(void)snprintf(what, sizeof(what), "group %s", get_name(c));
 	get_facts(c, &f);
-	for (unsigned i = 0; i < r->servers; i++)
-		stopped |=
-		    plan_bit(placement_find_server(c->placement, r->server[i]));
-	for (unsigned i = 0; i < r->zones; i++)
-		stopped |= tolerance_find_zone(&f, r->zone[i]);
-	if (tolerance_survives(&f, stopped)) {
+	stopped = find_stopped(c, &f, r);
+	if (f.members > 0 && tolerance_survives(&f, stopped)) {
 		add_finding(out, what, true, "keeps enough voters%s",
-		    hides_min_insync(c) ? "; " NOT_CHECKED "min-insync on "
-					  "servers of an earlier release"
-					: "");
-		return;
+		    name_unchecked(c));
+	} else if (is_unaffected(c, &f, stopped)) {
+		add_finding(out, what, true,
+		    "loses no running replica, but already %s",
+		    f.members > 0 ? "has too few voters" : "does not respond");
+	} else if (f.members == 0) {
+		add_finding(
+		    out, what, false, "its members are unknown: %s", c->error);
+	} else {
+		append_voters(text, &f);
+		append_causes(text, c, &f);
+		if (r->zones > 0 && has_zone(c->placement, ""))
+			append(text,
+			    ", a server without a zone counts as stopped");
+		add_finding(
+		    out, what, false, "would have too few voters: %s", text);
 	}
-	append_voters(text, &f);
-	append_causes(text, c, &f);
-	if (r->zones > 0 && has_zone(c->placement, ""))
-		append(text, ", a server without a zone counts as stopped");
-	add_finding(out, what, false, "would have too few voters: %s", text);
 }
 
 /* ---- doctor -------------------------------------------------------------- */

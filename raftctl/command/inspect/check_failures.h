@@ -3,6 +3,7 @@
  * `health --can-stop`.
  *
  * A member counts only if its leader and the member itself say that it works.
+ * The same holds for a link between two members.
  */
 #ifndef RAFTCTL_COMMAND_INSPECT_CHECK_FAILURES_H
 #define RAFTCTL_COMMAND_INSPECT_CHECK_FAILURES_H
@@ -22,30 +23,34 @@ struct stop_request {
  * calls a member in sync even if it was just cut off, or still lags a little.
  */
 struct stop_proof {
-	uint64_t contact_ms; /* it has responded within this time */
+	uint64_t contact_ms; /* it and its peers have responded since then */
 	uint64_t match;	     /* it has this entry */
 };
 
-/* A group that has listed its members. */
+/* A group.  Its members can be unknown only for failures_check_stop(). */
 struct checked_group {
 	const struct placement *placement;
 	const struct placed_group *group; /* NULL: group 1 */
 	json_t *status[MEMBERS_MAX];	  /* of each member; NULL: unknown */
 	const struct stop_proof *proof;	  /* NULL: none is needed */
+	/* Bits of placement.servers: those that do not respond to this client,
+	 * and those that have said that they run a replica, or run none. */
+	uint32_t silent, running, idle;
+	const char *error; /* why the members are unknown */
 };
 
 /*
  * Update a proof, which is zero at first, from a list of members that was
  * requested `age_ms` after the question.  Return true if a later list may show
- * more.
+ * more.  The group must have been located; NULL is group 1.
  */
-bool failures_await_proof(
-    struct stop_proof *, const struct members *, uint64_t age_ms);
+bool failures_await_proof(struct stop_proof *, const struct placement *,
+    const struct placed_group *, uint64_t age_ms);
 
 /* Return false, and add a finding, if a server or a zone does not exist. */
 bool failures_check_request(
     struct findings *, const struct placement *, const struct stop_request *);
-/* Add a finding that says whether the group survives the request. */
+/* Add a finding that says whether the request can harm the group. */
 void failures_check_stop(struct findings *, const struct checked_group *,
     const struct stop_request *);
 

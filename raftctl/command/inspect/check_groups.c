@@ -30,6 +30,8 @@
  * its members to connect. */
 #define SETTLE_MS 1000
 #define POLL_MS 100
+/* A follower tests a link in one interval, and reports it after the next. */
+#define LINK_REPORT_MS 1000
 
 /* The requests about one group to one server. */
 struct probe {
@@ -359,14 +361,33 @@ advise_on_replicas(
 		    name, voters == 1 ? "one replica" : "two replicas", name);
 }
 
+/* Return the bit of a responding server, among those of the placement. */
+static uint32_t
+get_server_bit(const struct check *c, unsigned at)
+{
+	return plan_bit(
+	    placement_find_server(&c->placement, c->server[at]->id));
+}
+
+static uint32_t
+find_silent(const struct check *c)
+{
+	uint32_t silent = UINT32_MAX;
+
+	for (unsigned i = 0; i < c->servers; i++)
+		silent &= ~get_server_bit(c, i);
+	return silent;
+}
+
 /* Say which failures a group survives.  `p` is its first probe. */
 static void
 report_failures(struct check *c, struct findings *f, const struct probe *p)
 {
 	struct placed_group *g = p->group;
-	struct checked_group checked = {&c->placement, g, {NULL}, NULL};
-	const struct wire_error *e = &p->error;
-	char what[64];
+	struct checked_group checked = {.placement = &c->placement,
+	    .group = g,
+	    .silent = find_silent(c),
+	    .error = error_reason(&p->error)};
 
 	placement_locate(&c->placement, g);
 	for (unsigned i = 0; i < g->members.count; i++) {
@@ -375,17 +396,19 @@ report_failures(struct check *c, struct findings *f, const struct probe *p)
 
 		checked.status[i] = own != NULL ? own->status : NULL;
 	}
-	if (g->members.count > 0 && c->stop != NULL) {
+	for (unsigned i = 0; i < c->servers; i++) {
+		if (p[i].status != NULL)
+			checked.running |= get_server_bit(c, i);
+		if (p[i].status_error.status == WIRE_NO_LEADER)
+			checked.idle |= get_server_bit(c, i);
+		if (!p[i].has_no_replica)
+			checked.error = error_reason(&p[i].error);
+	}
+	if (c->stop != NULL) {
 		checked.proof = &c->proof[(p - c->probe) / c->servers];
 		failures_check_stop(f, &checked, c->stop);
 	} else if (g->members.count > 0) {
 		failures_note_group(c->notes, &checked);
-	} else if (c->stop != NULL) {
-		for (unsigned i = 0; i < c->servers; i++)
-			e = p[i].has_no_replica ? e : &p[i].error;
-		(void)snprintf(what, sizeof(what), "group %s", g->record.name);
-		add_finding(f, what, false, "its members are unknown: %s",
-		    error_reason(e));
 	}
 }
 
@@ -394,8 +417,9 @@ static void
 report_server_failures(struct check *c, struct findings *f)
 {
 	const struct members *all = &c->placement.servers;
-	struct checked_group checked = {
-	    &c->placement, NULL, {NULL}, c->stop != NULL ? c->proof : NULL};
+	struct checked_group checked = {.placement = &c->placement,
+	    .proof = c->stop != NULL ? c->proof : NULL,
+	    .silent = find_silent(c)};
 
 	for (unsigned i = 0; i < all->count; i++)
 		for (unsigned k = 0; k < c->servers; k++)
@@ -456,7 +480,7 @@ get_proof_wait_ms(const struct member_answers *s)
 	for (unsigned i = 0; i < s->count; i++)
 		wait_ms = MAX(
 		    wait_ms, jsontext_u64(s->rows[i].status, "election_ms"));
-	return wait_ms;
+	return wait_ms + LINK_REPORT_MS;
 }
 
 /* Update the proofs of a batch.  Return true if they need more time. */
@@ -465,10 +489,13 @@ awaits_proofs(struct check *c, unsigned count, uint64_t end_ms)
 {
 	bool waits = false;
 
-	for (unsigned i = 0; i < count && c->stop != NULL; i++)
-		waits |= failures_await_proof(&c->proof[i],
-		    &c->probe[i * c->servers].group->members,
-		    c->asked_ms - c->began_ms);
+	for (unsigned i = 0; i < count && c->stop != NULL; i++) {
+		struct placed_group *g = c->probe[i * c->servers].group;
+
+		placement_locate(&c->placement, g);
+		waits |= failures_await_proof(
+		    &c->proof[i], &c->placement, g, c->asked_ms - c->began_ms);
+	}
 	return waits && c->asked_ms < end_ms;
 }
 
@@ -562,7 +589,7 @@ read_proven_groups(struct cli *cli, struct findings *f, struct check *c)
 		if (!read_groups(cli, f, c))
 			return false;
 		if (c->stop == NULL ||
-		    !failures_await_proof(c->proof, &c->placement.servers,
+		    !failures_await_proof(c->proof, &c->placement, NULL,
 			c->asked_ms - c->began_ms) ||
 		    c->asked_ms >= end_ms)
 			return true;

@@ -25,7 +25,8 @@ void check_groups(struct cli *, struct findings *,
     const struct member_answers *servers, enum check_extent, json_t *replicas);
 /*
  * Check only that each group, including group 1, can commit without some
- * servers.  A group that cannot be checked fails.  The cli must select group 1.
+ * servers.  A group that cannot be checked fails, unless none of these servers
+ * runs a replica of it.  The cli must select group 1.
  */
 void check_groups_stop(struct cli *, struct findings *,
     const struct member_answers *servers, const struct stop_request *);

@@ -174,6 +174,22 @@ check_links(struct findings *f, json_t *status)
 	}
 }
 
+bool
+status_lacks_link(json_t *status, uint64_t peer)
+{
+	json_t *link;
+	size_t i;
+
+	json_array_foreach(json_object_get(status, "links"), i, link)
+	{
+		if (jsontext_u64(link, "id") == peer)
+			return json_is_false(
+				   json_object_get(link, "outgoing")) ||
+			       json_is_false(json_object_get(link, "incoming"));
+	}
+	return false;
+}
+
 /* ---- slow links -------------------------------------------------------- */
 
 static bool

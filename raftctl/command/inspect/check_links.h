@@ -13,6 +13,8 @@
  * settings.  If the server is not ready, add the working connections too.
  */
 void check_links(struct findings *, json_t *status);
+/* Return true if a status shows that a connection from or to a peer is down. */
+bool status_lacks_link(json_t *status, uint64_t peer);
 /*
  * Return true if load explains the delays in the cluster: a server judges
  * itself busy, and none sick.  Such delays are notes, not problems.

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/command/inspect/check_stop.h"
 #include "raftctl/command/inspect/commands.h"
-#include "raftctl/command/inspect/find_problems.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/units.h"
 
@@ -24,7 +24,7 @@ struct goal {
 	uint64_t number;  /* operand REV or ID */
 	const char *text; /* operand KEY */
 	json_t *skipped;  /* sentences on what the last attempt did not check */
-	bool is_strict;	  /* nothing may be skipped */
+	const struct health_options *options;
 };
 
 static int
@@ -96,9 +96,13 @@ reached_healthy(struct cli *cli, const struct goal *g, struct wire_error *e)
 	size_t i;
 
 	(void)json_array_clear(g->skipped);
-	check_leadership(cli, &f, e);
-	if (!f.bad)
-		check_servers(cli, &f, CHECK_UNTIL_PROBLEM);
+	if (!g->options->asks_stop) {
+		check_leadership(cli, &f, e);
+		if (!f.bad)
+			check_servers(cli, &f, CHECK_UNTIL_PROBLEM);
+	} else if (check_stop(cli, &f, &g->options->stop, e) != WIRE_OK) {
+		f.bad = true;
+	}
 	json_array_foreach(f.list, i, finding)
 	{
 		(void)json_unpack(
@@ -111,7 +115,8 @@ reached_healthy(struct cli *cli, const struct goal *g, struct wire_error *e)
 			(void)snprintf(e->message, sizeof(e->message),
 			    "%.60s: %.180s", what, detail);
 	}
-	if (!f.bad && g->is_strict && json_array_size(g->skipped) > 0) {
+	if (!f.bad && g->options->is_strict &&
+	    json_array_size(g->skipped) > 0) {
 		f.bad = true;
 		(void)snprintf(e->message, sizeof(e->message), "%s",
 		    json_string_value(json_array_get(g->skipped, 0)));
@@ -259,30 +264,49 @@ wait_for_goal(struct cli *cli, const struct goal *g, const char *what)
 	return 0;
 }
 
+/* Write the condition as the user would type it. */
+static void
+name_goal(const struct stop_request *r, int argc, char **argv, char *what,
+    size_t size)
+{
+	size_t used = 0;
+
+	for (unsigned i = 0; i < r->servers && used < size; i++)
+		used += (size_t)snprintf(what + used, size - used,
+		    "%s--can-stop %llu", used > 0 ? " " : "",
+		    (unsigned long long)r->server[i]);
+	for (unsigned i = 0; i < r->zones && used < size; i++)
+		used += (size_t)snprintf(what + used, size - used,
+		    "%s--can-stop-zone %s", used > 0 ? " " : "", r->zone[i]);
+	for (int i = 0; i < argc && used < size; i++)
+		used += (size_t)snprintf(what + used, size - used, "%s%s",
+		    used > 0 ? " " : "", argv[i]);
+}
+
 int
 cmd_wait(struct cli *cli, int argc, char **argv)
 {
-	struct goal g = {0};
+	struct goal g = {.reached = reached_healthy};
+	struct health_options o;
 	char what[256];
-	size_t used = 0;
-	bool is_strict = false;
-	int option, status;
+	int status = health_read_options(cli, argc, argv, &o);
 
-	while ((option = cli_next_option(cli, argc, argv)) >= 0)
-		is_strict = true;
-	if (option == CLI_EXIT)
-		return cli->status;
-	argc -= optind;
-	argv += optind;
-	status = read_goal(cli, argc, argv, &g);
 	if (status >= 0)
 		return status;
-	if (is_strict && g.reached != reached_healthy)
+	argc -= optind;
+	argv += optind;
+	if ((argc > 0 || !o.asks_stop) &&
+	    (status = read_goal(cli, argc, argv, &g)) >= 0)
+		return status;
+	if (o.asks_stop && g.reached != reached_healthy)
+		return cli_usage(cli,
+		    "--can-stop and --can-stop-zone cannot be combined with "
+		    "the condition '%s'",
+		    g.name);
+	if (o.is_strict && g.reached != reached_healthy)
 		return cli_usage(cli, "--strict is only for 'wait healthy'");
-	g.is_strict = is_strict;
-	for (int i = 0; i < argc && used < sizeof(what); i++)
-		used += (size_t)snprintf(what + used, sizeof(what) - used,
-		    "%s%s", i > 0 ? " " : "", argv[i]);
+	g.options = &o;
+	name_goal(&o.stop, argc, argv, what, sizeof(what));
 	g.skipped = json_array();
 	status = wait_for_goal(cli, &g, what);
 	json_decref(g.skipped);

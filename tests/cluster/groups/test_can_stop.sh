@@ -35,7 +35,7 @@ forbids() { # NAME GROUPS OPTION...
 allows() { # NAME OPTION...
 	allowed=$1
 	shift
-	ok "$allowed" wait_for 30 raftctl health "$@"
+	ok "$allowed" raftctl health "$@"
 }
 notes() {
 	raftctl doctor -j | jq -r 'select(.what == "failures" and .ok).detail'
@@ -55,9 +55,13 @@ lab -n 1 -- --election 2s --http 127.0.0.1:0
 raftctl group add grows >/dev/null
 raftctl group add -r 1 one >/dev/null
 must_fail "the only server cannot stop" 1 raftctl health --can-stop 1
+must_fail "nor does waiting help" 124 raftctl -t 1s wait --can-stop 1 healthy
+must_fail "a stop goes with no other condition" 64 \
+    raftctl wait --can-stop 1 leader
 add_server 2
 add_server 3
 settles "only a group without a chosen size grows" "grows=1,2,3 one=1"
+raftctl wait healthy
 like "doctor names the group with one copy" "$(raftctl doctor -j)" \
     "*group 'one' has one replica*"
 forbids "that group needs its server" "group one" --can-stop 1
@@ -101,14 +105,32 @@ allows "another zone can" --can-stop-zone c
 raftlab kill 4
 forbids "a dead replica does not count" "group near" --can-stop 1
 allows "its own server can stop" --can-stop 4
+like "wait names the last cause" "$(raftctl -t 3s wait --can-stop 1 2>&1)" \
+    "*'--can-stop 1' is still false*group near*server 4 is not in sync*"
+raftctl wait --can-stop 1 &
+waiter=$!
+raftlab start 4
+ok "wait ends when the replica is back" wait $waiter
+is "and not before" "$(raftctl -g near members -j | jq -s 'all(.in_sync)')" true
+
+raftctl group add --on 4 lone >/dev/null
+raftctl wait healthy
+raftlab kill 4
+raftctl wait leader
+allows "a group that is down lets its dead server stop" --can-stop 4
+allows "and a server that it does not use" --can-stop 5
 raftlab kill 2
-forbids "a group without a leader forbids each stop" "group near" --can-stop 4
+raftctl -g grows wait leader
+like "but not the server of its last running replica" \
+    "$(obstacles --can-stop 1)" "*group near*"
 raftlab start 2 4
 raftctl wait healthy
+raftctl group rm lone
 
 ok "the command of raftkit-setup(7) adds replicas" sh -ec "$(sed -n \
     '/range(5 /,/group grow/p' "$top/man/raftkit-setup.7")"
 tolerates "five replicas survive two failures" "grows=2,1 near=2,1"
+raftctl wait healthy
 allows "two servers can then stop" --can-stop 1 --can-stop 2
 raftlab kill 1 2
 ok "and the groups commit without them" raftctl -g near put fruit fig

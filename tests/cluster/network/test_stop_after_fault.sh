@@ -37,7 +37,7 @@ last=$(raftctl -s "$(client_of 3)" -g orders status -j | jq .last)
 faults rate '3>1' 8mbit >/dev/null
 raftlab start 1
 ok "it can stop some time after that one has restarted" \
-    wait_for 60 raftctl health --can-stop 2
+    raftctl wait --can-stop 2
 is "by then that one has caught up" "$(raftctl -s "$(client_of 1)" -g orders \
     status -j | jq ".last >= $last")" true
 faults heal >/dev/null
