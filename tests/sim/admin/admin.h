@@ -24,7 +24,8 @@
  * 11. A copy of a replica makes no other replica refuse writes, and is refused
  *    only if it does not fit.
  * 12. A group that needs no recovery, according to the plan, commits a write.
- * 13. So does each group without the servers that `health --can-stop` allows.
+ * 13. So does each group without the servers that `health --can-stop` allows,
+ *    if it ran on one of them, also while cables are cut.
  * 14. With rebuild-after, replicas return to a zone, and then stop moving.
  *
  * To keep the condition of rule 1 true, one replica of each group is always

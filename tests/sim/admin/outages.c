@@ -54,13 +54,13 @@ ask_for_zone(struct admin *a)
 		   : 0;
 }
 
-/* Do the same for one or two servers. */
+/* Do the same for one or two of these nodes. */
 static uint32_t
-ask_for_servers(struct admin *a)
+ask_for_servers(struct admin *a, uint32_t nodes)
 {
-	const unsigned one = node_choose(&a->task->prng, a->used);
+	const unsigned one = node_choose(&a->task->prng, nodes);
 	const unsigned two =
-	    admin_one_in(a, 2) ? one : node_choose(&a->task->prng, a->used);
+	    admin_one_in(a, 2) ? one : node_choose(&a->task->prng, nodes);
 
 	return program_raftctl(a,
 		   "health --can-stop %" PRIu64 " --can-stop %" PRIu64,
@@ -99,14 +99,30 @@ commits(struct admin *a, uint32_t group, uint32_t stopped)
 	return admin_is_over(a);
 }
 
-/* Switch nodes off, and check rule 13.  Return those that were on. */
+/* Store the nodes on which each group runs, unless they are isolated. */
+static void
+find_running(struct admin *a, uint32_t running[GROUP_ROLES])
+{
+	memset(running, 0, GROUP_ROLES * sizeof(running[0]));
+	FOR_EACH_GROUP (g, a)
+		FOR_EACH_NODE (n, group_nodes(a, g))
+			if (server_is_up(admin_server(a, g, n)) &&
+			    a->node[n].cut_until == 0)
+				running[g] |= NODE_BIT(n);
+}
+
+/*
+ * Switch nodes off, and check rule 13 for the groups that ran on them before
+ * the question.  Return the nodes that were on.
+ */
 static uint32_t
-stop_nodes(struct admin *a, uint32_t nodes)
+stop_nodes(struct admin *a, uint32_t nodes, const uint32_t *running)
 {
 	uint32_t were_on = 0, checked = 0;
 
 	FOR_EACH_GROUP (g, a)
-		if (!a->group[g].is_doomed && !has_hidden_fault(a, g, nodes))
+		if ((running[g] & nodes) != 0 && !a->group[g].is_doomed &&
+		    !has_hidden_fault(a, g, nodes))
 			checked |= UINT32_C(1) << g;
 	FOR_EACH_NODE (n, nodes) {
 		if (!a->node[n].is_on)
@@ -135,10 +151,64 @@ start_nodes(struct admin *a, uint32_t nodes)
 		node_switch_on(a, n);
 }
 
+/* Let a node that SOLO_GROUP does not need lead all its groups.  Return it. */
+static uint32_t
+gather_leaders(struct admin *a)
+{
+	const uint32_t nodes = a->used & ~group_nodes(a, SOLO_GROUP);
+	const unsigned n =
+	    node_choose(&a->task->prng, nodes != 0 ? nodes : a->used);
+
+	FOR_EACH_GROUP (g, a)
+		if ((group_nodes(a, g) & NODE_BIT(n)) != 0)
+			(void)program_raftctl(a,
+			    "-g %" PRIu32 " transfer %" PRIu64,
+			    a->group[g].number, admin_server(a, g, n)->id);
+	return NODE_BIT(n);
+}
+
+/*
+ * Cut some cables between two nodes each, and store the other ends in `cut`.
+ * Mostly spare the leaders, so that Raft notices nothing.  Return their node.
+ */
+static uint32_t
+cut_cables(struct admin *a, uint32_t cut[SIM_SERVERS_MAX])
+{
+	struct prng *p = &a->task->prng;
+	const uint32_t spared = admin_one_in(a, 4) ? 0 : gather_leaders(a);
+	const uint32_t nodes = a->used & ~spared;
+
+	for (uint64_t i = prng_range(p, 1, nodes_count(a->used) - 2); i > 0;
+	     i--) {
+		const unsigned one = node_choose(p, nodes);
+		const unsigned two = node_choose(p, nodes & ~NODE_BIT(one));
+
+		admin_log(
+		    a, "the cable from n%u to n%u is cut", one + 1, two + 1);
+		nodes_set_cut(a, one, NODE_BIT(two), true);
+		cut[one] |= NODE_BIT(two);
+	}
+	/* Otherwise, ask before any connection has timed out. */
+	if (admin_one_in(a, 2))
+		task_sleep(a->task, DETECT_NS);
+	return spared;
+}
+
+static void
+repair_cables(struct admin *a, const uint32_t cut[SIM_SERVERS_MAX])
+{
+	for (unsigned one = 0; one < a->world.nodes; one++)
+		FOR_EACH_NODE (two, cut[one])
+			nodes_set_cut(a, one, NODE_BIT(two),
+			    (a->node[one].cut_until | a->node[two].cut_until) !=
+				0);
+}
+
 void
 outages_stop_allowed(struct admin *a)
 {
-	uint32_t nodes = 0;
+	uint32_t nodes = 0, running[GROUP_ROLES], cut[SIM_SERVERS_MAX] = {0};
+	uint32_t spared = 0;
 
 	task_sleep(a->task,
 	    prng_exp(&a->task->prng, a->world.conf.world_nemesis_ms * SIM_MS));
@@ -146,17 +216,24 @@ outages_stop_allowed(struct admin *a)
 	task_sleep(a->task, DETECT_NS);
 	if (admin_one_in(a, 2))
 		wishes_make(a);
+	if (nodes_count(a->used) >= 3 && admin_one_in(a, 2))
+		spared = cut_cables(a, cut);
 	for (int i = 0; i < QUESTIONS_MAX && nodes == 0; i++) {
 		if (admin_is_over(a) || a->used == 0)
-			return;
-		nodes = a->world.conf.zones != 0 && admin_one_in(a, 2)
-			    ? ask_for_zone(a)
-			    : ask_for_servers(a);
+			break;
+		find_running(a, running);
+		if (i == 0 && spared != 0)
+			nodes = ask_for_servers(a, spared);
+		else if (a->world.conf.zones != 0 && admin_one_in(a, 2))
+			nodes = ask_for_zone(a);
+		else
+			nodes = ask_for_servers(a, a->used);
 		if (nodes == 0)
 			mark(MARK_ADMIN_STOP_REFUSED);
 	}
 	if (nodes != 0)
-		start_nodes(a, stop_nodes(a, nodes));
+		start_nodes(a, stop_nodes(a, nodes, running));
+	repair_cables(a, cut);
 	a->is_calm = false;
 }
 
@@ -215,7 +292,7 @@ void
 outages_lose_zone(struct admin *a)
 {
 	const uint64_t wait_ns = a->world.conf.rebuild_ms * SIM_MS;
-	uint32_t spread, nodes;
+	uint32_t spread, nodes, running[GROUP_ROLES];
 	uint64_t copies;
 
 	if (wait_ns == 0 || a->world.conf.zones == 0)
@@ -226,10 +303,11 @@ outages_lose_zone(struct admin *a)
 	/* No replica returns to these servers. */
 	if (a->drained != 0 || a->learners != 0 || find_zone(a, "") != 0)
 		spread = 0;
+	find_running(a, running);
 	if (admin_is_over(a) || (nodes = ask_for_zone(a)) == 0)
 		return;
 	a->is_changing = true;
-	nodes = stop_nodes(a, nodes);
+	nodes = stop_nodes(a, nodes, running);
 	task_sleep(a->task, wait_ns + COPY_NS);
 	copies = count_copies(a);
 	start_nodes(a, nodes);
