@@ -64,11 +64,20 @@ is "the pages of the runbooks pass all checks of mandoc" "$(
     10.0.0.1,10.0.0.2,10.0.0.3 steps "$top/man" >/dev/null
 mkdir stubs
 printf '#!/bin/sh\necho "$*" >>restarted\n' >stubs/ssh
-printf '#!/bin/sh\n[ "$1" != "$FAILS" ]\n' >stubs/raftctl
+cat >stubs/raftctl <<'END'
+#!/bin/sh
+while [ $# -gt 0 ] && [ "$1" != -- ]; do
+	[ "$1" != "$FAILS" ] || exit 1
+	shift
+done
+[ $# -eq 0 ] || { shift && exec "$@"; }
+END
 chmod +x stubs/*
-FAILS=health PATH=$T/stubs:$PATH sh steps/1
+FAILS=lock PATH=$T/stubs:$PATH sh steps/1
+ok "the rolling restart stops no server without the lock" test ! -e restarted
+FAILS=--can-stop PATH=$T/stubs:$PATH sh steps/1
 ok "the rolling restart stops no server that a group needs" test ! -e restarted
-FAILS=-t PATH=$T/stubs:$PATH sh steps/1
+FAILS=healthy PATH=$T/stubs:$PATH sh steps/1
 is "the rolling restart stops no second server if one is unhealthy" \
     "$(cat restarted)" "root@10.0.0.1 systemctl restart raftd@1"
 
