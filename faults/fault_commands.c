@@ -79,7 +79,7 @@ static const struct program_option options[] = {
     {"kinds", 0, "KINDS", "with nemesis: fault names or categories to use"},
     {"dry-run", 0, NULL, "with run or nemesis: only print the scenario"},
     {"rounds", 0, "N", "with repro: number of repetitions (default 1)"},
-    {"json", 'j', NULL, "print JSON even on a terminal"},
+    {"json", 'j', NULL, "with list, probe or repro: always print JSON"},
     {"help", 'h', NULL, "print this help"},
     {"version", 'V', NULL, "print the version"},
     {0},
@@ -155,12 +155,38 @@ fail_unknown(const char *word)
 	return EX_USAGE;
 }
 
+/*
+ * Return true if a command or a fault has no use for an option.  The help of
+ * the other options names their commands, see struct program.
+ */
+static bool
+is_useless(int option, const char *name)
+{
+	const bool is_fault = kind_by_name(kinds, name) != NULL;
+	const bool injects = is_fault || strcmp(name, "nemesis") == 0;
+
+	if (option == REALLY)
+		return !injects && strcmp(name, "run") != 0 &&
+		       strcmp(name, "probe") != 0;
+	return (option == FOR && !injects) ||
+	       (option == LAB && strcmp(name, "repro") == 0);
+}
+
 static int
 print_help(const char *command)
 {
+	struct program_option useful[sizeof(options) / sizeof(*options)] = {
+	    {0}};
+	struct program shown = program;
+	size_t count = 0;
+
 	if (command != NULL && program_find_command(&program, command) == NULL)
 		return fail_unknown(command);
-	program_print_help(&program, command, NULL);
+	for (int i = 0; options[i].name != NULL; i++)
+		if (command == NULL || !is_useless(i, command))
+			useful[count++] = options[i];
+	shown.options = useful;
+	program_print_help(&shown, command, NULL);
 	return 0;
 }
 
@@ -825,7 +851,6 @@ static const char *
 stray_option(const struct options *o, const char *name)
 {
 	bool is_nemesis = strcmp(name, "nemesis") == 0;
-	bool is_command = kind_by_name(kinds, name) == NULL;
 
 	if ((o->all || o->reset) && strcmp(name, "heal") != 0)
 		return "--all or --reset";
@@ -833,7 +858,7 @@ stray_option(const struct options *o, const char *name)
 		return "--seed or --kinds";
 	if (o->dry_run && !is_nemesis && strcmp(name, "run") != 0)
 		return "--dry-run";
-	if (o->for_ms > 0 && is_command && !is_nemesis)
+	if (o->for_ms > 0 && is_useless(FOR, name))
 		return "--for";
 	if (o->rounds > 0 && strcmp(name, "repro") != 0)
 		return "--rounds";
