@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/placement/tolerance.h"
 #include "raftctl/lib/wire/old_errors.h"
 
 static void
@@ -99,6 +98,27 @@ read_config(json_t *row, struct members *m)
 	}
 }
 
+/* Read the links of the member at a position, after all rows. */
+static void
+read_links(json_t *links, struct members *all, unsigned at)
+{
+	uint32_t *age_ms = all->links.age_ms[at];
+	json_t *link;
+	size_t i;
+
+	for (i = 0; i < all->count && json_is_array(links); i++)
+		age_ms[i] = TOLERANCE_NO_LINK;
+	json_array_foreach(links, i, link)
+	{
+		const struct member *to =
+		    find_member(all, jsontext_u64(link, "id"));
+		const uint64_t ms = jsontext_u64(link, "contact_ms");
+
+		if (to != NULL && ms < TOLERANCE_NO_LINK)
+			age_ms[to - all->member] = (uint32_t)ms;
+	}
+}
+
 enum wire_status
 parse_members(struct mp_span result, struct members *out, struct wire_error *e)
 {
@@ -113,6 +133,9 @@ parse_members(struct mp_span result, struct members *out, struct wire_error *e)
 		read_config(row, out);
 		read_member_row(row, &out->member[out->count++]);
 	}
+	for (unsigned at = 0; at < out->count; at++)
+		read_links(json_object_get(json_array_get(list, at), "links"),
+		    out, at);
 	json_decref(list);
 	if (out->count > 0)
 		return WIRE_OK;

@@ -5,6 +5,7 @@
 #define RAFTCTL_COMMAND_MEMBERS_MEMBER_LIST_H
 
 #include "raftctl/cli/cli.h"
+#include "raftctl/lib/placement/tolerance.h"
 
 #define MEMBERS_MAX 16
 #define MEMBERS_CHANGES_MAX 64
@@ -38,6 +39,7 @@ struct members {
 	/* An earlier release reports neither full disks nor min-insync here. */
 	bool reports_work;
 	uint64_t min_insync;
+	struct tolerance_links links;
 	uint64_t bytes; /* of the leader's files; 0: unknown */
 	/* The newest configuration: its index, its age, and whether it is
 	 * committed.  The age is UINT64_MAX if unknown. */

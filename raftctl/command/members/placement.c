@@ -577,7 +577,9 @@ placement_get_facts(const struct placement *p, const struct placed_group *g,
 	    .members = all->count,
 	    .record =
 		g != NULL ? &placement_planned(p, g)->set : &p->plan.first,
-	    .min_insync = all->min_insync};
+	    .min_insync = all->min_insync,
+	    .links = all->links,
+	    .server_links = p->servers.links};
 	for (unsigned i = 0; i < f->servers; i++)
 		f->server[i] = (struct tolerance_server){
 		    p->servers.member[i].id, p->servers.member[i].zone};

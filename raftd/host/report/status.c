@@ -17,6 +17,7 @@
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/members/judge_server.h"
 #include "raftd/host/members/link_probes.h"
+#include "raftd/host/members/link_reports.h"
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/report/health.h"
@@ -577,7 +578,7 @@ put_member(
 	struct peer *p = host_peer(h, id);
 	struct host_hello self;
 
-	mp_put_map(b, 36);
+	mp_put_map(b, 37);
 	mp_put_kv_u64(b, "id", id);
 	if (e->info[i].name[0] != '\0')
 		mp_put_kv_str(b, "name", e->info[i].name);
@@ -619,6 +620,8 @@ put_member(
 	put_config(h, b); /* appends 4 keys */
 	put_changes(h, b, id == h->opt.id);
 	put_link(b, p); /* appends 2 keys */
+	mp_put_str(b, "links");
+	links_put_member(h, b, id);
 	mp_put_kv_u64(b, "group", h->group_id);
 	mp_put_kv_bool(b, "limping", probes_is_resting(h, id));
 	mp_put_kv_bool(b, "can_lead", member_can_lead(h, id, LEAD_OPTIONAL));
