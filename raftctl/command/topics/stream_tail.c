@@ -15,6 +15,7 @@
 #include "raftctl/command/keys/watch_changes.h"
 #include "raftctl/command/members/query_members.h"
 #include "raftctl/command/process/defer_signals.h"
+#include "raftctl/command/topics/found_batch.h"
 #include "raftctl/command/topics/kafka_batch.h"
 #include "raftctl/command/topics/kafka_topic.h"
 #include "raftctl/command/topics/offset_origin.h"
@@ -565,13 +566,6 @@ set_first_offsets(struct tail *t)
 	return status;
 }
 
-/* The batch that contains or follows an offset. */
-struct found_batch {
-	bool exists, is_compacted;
-	uint64_t offset, time; /* 0 if it does not exist */
-	struct offset_origin origin;
-};
-
 static void
 put_batch_query(struct mp_buf *b, const struct tail *t, const struct part *p,
     uint64_t offset)
@@ -584,26 +578,6 @@ put_batch_query(struct mp_buf *b, const struct tail *t, const struct part *p,
 	mp_put_kv_u64(b, "bytes", 1);
 }
 
-static struct found_batch
-parse_batch(const struct client_answer *a)
-{
-	struct mp_cur c = mp_cur(a->result.data, a->result.len);
-	struct found_batch b = {.exists = false};
-	struct mp_map m;
-	uint32_t count;
-
-	if (a->status != WIRE_OK || mp_read_mapping(&c, &m) < 0)
-		return b;
-	b.origin = origin_of_result(&m, a->cluster);
-	b.exists = mp_get(&m, "entries", &c) == 0 &&
-		   mp_read_array(&c, &count) == 0 && count > 0 &&
-		   mp_read_mapping(&c, &m) == 0 &&
-		   mp_get_u64(&m, "offset", &b.offset) == 0 &&
-		   mp_get_u64(&m, "time", &b.time) == 0 &&
-		   mp_opt_bool(&m, "compacted", &b.is_compacted) == 0;
-	return b;
-}
-
 static int
 find_batch(struct tail *t, const struct part *p, uint64_t offset,
     struct found_batch *found)
@@ -614,7 +588,7 @@ find_batch(struct tail *t, const struct part *p, uint64_t offset,
 
 	put_batch_query(&b, t, p, offset);
 	status = call_stream(t, "stream.read", &b, &a);
-	*found = parse_batch(&a);
+	*found = found_batch_parse(&a, p->next);
 	mp_buf_release(&a.result);
 	return status;
 }
@@ -689,29 +663,103 @@ find_first_records(struct tail *t)
 
 /* ---- other histories --------------------------------------------------- */
 
+/* Like find_batch(), but skip the aborted batches that end before `limit`. */
+static int
+find_records(struct tail *t, const struct part *p, uint64_t offset,
+    uint64_t limit, struct found_batch *b)
+{
+	int status;
+
+	do {
+		status = find_batch(t, p, offset, b);
+		offset = MAX(offset + 1, b->offset + b->count);
+	} while (status < 0 && b->is_aborted && offset < limit);
+	return status;
+}
+
+/* Find the last batch that has a record before p->next, if there is any. */
+static int
+find_batch_before(
+    struct tail *t, const struct part *p, struct found_batch *last)
+{
+	struct found_batch b;
+
+	*last = (struct found_batch){.exists = false};
+	for (uint64_t low = p->start, high = p->next; low < high;) {
+		const uint64_t middle = low + (high - low) / 2;
+		const int status = find_records(t, p, middle, high, &b);
+
+		if (status >= 0 || t->is_discarded)
+			return status;
+		if (b.before.exists) {
+			*last = b;
+			low = MAX(middle + 1, b.offset + b.count);
+		} else {
+			high = middle;
+		}
+	}
+	return -1;
+}
+
+/*
+ * Judge an offset whose previous record is missing.  If that record was
+ * compacted away or aborted, its time lies between those of its neighbors.
+ * That is no proof, but another history rarely has such records there.
+ */
+static int
+judge_by_neighbors(
+    struct tail *t, const struct part *p, bool is_aborted, bool *is_valid)
+{
+	struct found_batch last, following;
+	int status = find_batch_before(t, p, &last);
+
+	*is_valid = !last.exists; /* the reader can skip nothing */
+	if (status >= 0 || t->is_discarded || !last.exists ||
+	    !(last.is_compacted || is_aborted) ||
+	    last.before.time > p->origin.time)
+		return status;
+	status = find_records(t, p, p->next, p->end, &following);
+	if (status >= 0 || t->is_discarded)
+		return status;
+	*is_valid = following.after.exists
+			? following.after.time >= p->origin.time
+			: is_aborted;
+	if (*is_valid)
+		cli_warn(t->cli,
+		    "offset %" PRIu64 " of partition %" PRIu64
+		    " seems to be from before a restore, but the record before "
+		    "it is gone: continuing, although earlier records may be "
+		    "unread",
+		    p->next, p->number);
+	return -1;
+}
+
 /* Find out whether p->next skips no record of the history `now`. */
 static int
 judge_offset(struct tail *t, const struct part *p,
     const struct offset_origin *now, bool *is_valid)
 {
 	const bool is_recovered = origin_is_recovered(&p->origin, now);
+	const uint64_t time = p->origin.time;
 	struct found_batch b;
-	int status = find_batch(t, p, p->next - 1, &b);
+	const int status = find_batch(t, p, p->next - 1, &b);
 
 	if (status >= 0 || t->is_discarded)
 		return status;
-	/* A backup has the record before the offset, unless it is too old. */
-	if (b.exists && b.offset < p->next) {
+	if (b.exists && b.offset < p->next)
+		/* A cursor can also have the time of the whole batch. */
+		*is_valid = b.time == time ||
+			    (is_recovered && (b.is_compacted || time == 0));
+	else /* the offset is in a gap */
 		*is_valid =
-		    b.time == p->origin.time ||
-		    (is_recovered && (b.is_compacted || p->origin.time == 0));
+		    is_recovered || now->born == 0 || p->origin.born == 0;
+	if (*is_valid)
 		return -1;
-	}
-	/* The offset is in a gap, or compaction has removed that record. */
-	status = find_batch(t, p, p->start, &b);
-	*is_valid = is_recovered || !b.exists || b.offset >= p->next ||
-		    now->born == 0 || p->origin.born == 0;
-	return status;
+	if (!b.before.exists || b.before.offset != p->next - 1)
+		return judge_by_neighbors(t, p, b.is_aborted, is_valid);
+	/* A backup has the record before the offset, unless it is too old. */
+	*is_valid = b.before.time == time;
+	return -1;
 }
 
 /*
@@ -759,10 +807,11 @@ find_origin_time(struct tail *t, struct part *p)
 	cli_restart_timeout(t->cli);
 	(void)cli_try_call(t->cli, "stream.read", &b, CLIENT_READ | CLIENT_ONCE,
 	    UINT32_MAX, &a);
-	found = parse_batch(&a);
+	found = found_batch_parse(&a, p->next);
 	if (found.exists && found.offset < p->next &&
 	    origin_continues(&p->origin, &found.origin))
-		p->origin.time = found.time;
+		p->origin.time =
+		    found.before.exists ? found.before.time : found.time;
 	mp_buf_release(&b);
 	mp_buf_release(&a.result);
 }
@@ -792,6 +841,8 @@ check_origins(struct tail *t)
 
 struct entry {
 	uint64_t offset, time;
+	/* `time` can be that of the batch, which a compaction does not keep. */
+	uint64_t own_time;
 	struct mp_span value;
 };
 
@@ -882,7 +933,7 @@ process_record(struct tail *t, struct part *p, const struct entry *e)
 	if (status >= 0)
 		return status;
 	p->next = e->offset + 1;
-	p->origin.time = e->time;
+	p->origin.time = e->own_time != 0 ? e->own_time : e->time;
 	p->from_ms = 0;
 	t->is_unsaved = true;
 	if (t->left != UINT64_MAX && --t->left == 0)
@@ -907,6 +958,7 @@ process_batched_record(
 
 	b->entry.offset = b->offset + place;
 	b->entry.value = value;
+	b->entry.own_time = time > 0 ? (uint64_t)time : 0;
 	if (b->is_compacted && time > 0) {
 		b->entry.time = (uint64_t)time;
 		if (b->entry.time < b->part->from_ms)
@@ -918,7 +970,7 @@ process_batched_record(
 static int
 process_entry(struct tail *t, struct part *p, struct mp_map *m)
 {
-	struct entry e;
+	struct entry e = {.own_time = 0};
 	struct mp_cur values;
 	uint64_t count;
 	uint32_t n = 1;
