@@ -572,7 +572,7 @@ load_put_record(
 	/* The defaults of this cluster could delete the restored records. */
 	settings_begin(&d, &layout->settings);
 	if (j->mode != LOAD_REPAIR)
-		settings_keep_inherited(&d);
+		settings_stop_following(&d);
 	mp_buf_init(b);
 	partition_record_move(b, &d.settings, layout, group);
 }
@@ -692,9 +692,11 @@ check_settings(struct load *l, const struct load_job *j)
 {
 	struct topic_group *first = l->cluster.first;
 	enum wire_status st = WIRE_OK;
+	struct settings_draft d;
 
-	if (j->parts == 0 || j->mode != LOAD_NEW ||
-	    j->saved.layout.settings.given == NULL)
+	settings_begin(&d, &j->saved.layout.settings);
+	settings_stop_following(&d);
+	if (j->parts == 0 || j->mode != LOAD_NEW || d.text[0] == '\0')
 		return WIRE_OK;
 	if (first->level < FSM_LEVEL_TIMERS)
 		st = topic_read_status(&l->cluster, first);

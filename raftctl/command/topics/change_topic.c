@@ -315,7 +315,7 @@ apply_changes(struct topic_cluster *c, const struct changes *ch,
 {
 	const char *why;
 
-	settings_begin_existing(ch->cluster, d, from);
+	settings_begin(d, from);
 	for (unsigned i = 0; i < ch->count; i++) {
 		const struct setting_change *one = &ch->change[i];
 

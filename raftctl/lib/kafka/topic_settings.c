@@ -13,6 +13,8 @@
 #define NUMBER_MAX 24 /* length of a number or a policy, with its NUL */
 #define FACTOR "replication.factor"
 #define INHERITED "inherited"
+#define FOLLOWS "follows"
+#define FOLLOWS_ALL "all"
 #define FORMER_LEN "former.message.bytes"
 #define TIME_LIMIT(kind) "message.timestamp." kind ".max.ms"
 
@@ -65,7 +67,8 @@ given_name(size_t i)
 	return i == 0	? FACTOR
 	       : i == 1 ? INHERITED
 	       : i == 2 ? FORMER_LEN
-			: known_settings[i - 3].name;
+	       : i == 3 ? FOLLOWS
+			: known_settings[i - 4].name;
 }
 
 /*
@@ -103,28 +106,52 @@ has_element(struct mp_span list, struct mp_span element)
 	return false;
 }
 
+static bool
+is_listed(const struct topic_settings *s, const char *field, const char *name)
+{
+	return has_element(find_given(s, field), span_of_text(name));
+}
+
 bool
 settings_is_inherited(
     const struct topic_settings *s, const struct known_setting *k)
 {
-	return has_element(find_given(s, INHERITED), span_of_text(k->name));
+	return is_listed(s, INHERITED, k->name);
 }
 
-/* Add a setting to the inherited ones, or remove it from them. */
+/* Add a setting to the list in a field, or remove it from that list. */
 static bool
-mark_inherited(
-    struct settings_draft *d, const struct known_setting *k, bool is_inherited)
+mark_in_list(struct settings_draft *d, const char *field,
+    const struct known_setting *k, bool is_marked)
 {
 	char list[TOPIC_GIVEN_MAX]; /* has room for all names */
 	size_t len = 0;
 
 	for (const struct known_setting *at = known_settings; at->name != NULL;
 	     at++)
-		if (at == k ? is_inherited
-			    : settings_is_inherited(&d->settings, at))
+		if (at == k ? is_marked
+			    : is_listed(&d->settings, field, at->name))
 			len += (size_t)snprintf(list + len, sizeof(list) - len,
 			    "%s%s", len > 0 ? "," : "", at->name);
-	return replace_given(d, INHERITED, len > 0 ? list : NULL);
+	return replace_given(d, field, len > 0 ? list : NULL);
+}
+
+static bool
+mark_inherited(
+    struct settings_draft *d, const struct known_setting *k, bool is_inherited)
+{
+	return mark_in_list(d, INHERITED, k, is_inherited);
+}
+
+/*
+ * Return true if a setting without a value of its own may take any default.
+ * max.message.bytes has no number in which a chosen value could hide.
+ */
+static bool
+may_follow(const struct topic_settings *s, const struct known_setting *k)
+{
+	return k->usual == NULL || is_listed(s, FOLLOWS, FOLLOWS_ALL) ||
+	       is_listed(s, FOLLOWS, k->name);
 }
 
 /* ---- the numbers --------------------------------------------------------- */
@@ -368,10 +395,29 @@ settings_begin(struct settings_draft *d, const struct topic_settings *from)
 }
 
 void
-settings_begin_with_factor(struct settings_draft *d, unsigned factor)
+settings_begin_new(
+    struct settings_cluster c, struct settings_draft *d, unsigned factor)
 {
 	settings_begin(d, NULL);
 	(void)settings_set_factor(d, factor);
+	if (c.level >= FSM_LEVEL_TIMERS)
+		(void)replace_given(d, FOLLOWS, FOLLOWS_ALL);
+}
+
+void
+settings_begin_stream(struct settings_cluster c, struct settings_draft *d,
+    uint64_t retention_ms, uint64_t retention_bytes)
+{
+	char number[NUMBER_MAX];
+
+	settings_begin(d, NULL);
+	d->settings.retention_bytes = retention_bytes;
+	/* Servers of version 1.15 spare a stream only if it has this text. */
+	(void)snprintf(number, sizeof(number), "%" PRIu64, retention_ms);
+	if (c.level >= FSM_LEVEL_TIMERS &&
+	    retention_ms == d->settings.retention_ms)
+		(void)replace_given(d, "retention.ms", number);
+	d->settings.retention_ms = retention_ms;
 }
 
 const char *
@@ -445,8 +491,10 @@ set_value(struct settings_cluster c, struct settings_draft *d,
 	/* Below its level, a field would be unreadable for older servers. */
 	if (settings_can_change(c) || is_retention(k))
 		set_number(&d->settings, k, value);
+	/* A record with FOLLOWS proves that c.level is outdated. */
 	needs_text =
-	    c.level >= FSM_LEVEL_TIMERS &&
+	    (c.level >= FSM_LEVEL_TIMERS ||
+		find_given(&d->settings, FOLLOWS).p != NULL) &&
 	    (!print_number(&d->settings, k, number) ||
 		strcmp(value, number) != 0 || strcmp(value, k->usual) == 0);
 	return replace_given(d, k->name, needs_text ? value : NULL) ? NULL
@@ -462,6 +510,19 @@ reset_value(struct settings_draft *d, const struct known_setting *k)
 	if (k->usual != NULL && !is_suspended(&d->settings, k))
 		set_number(&d->settings, k, k->usual);
 	return replace_given(d, k->name, NULL) ? NULL : too_long;
+}
+
+/* Reset a setting at a client's request, and let it follow the default. */
+static const char *
+give_up_value(struct settings_cluster c, struct settings_draft *d,
+    const struct known_setting *k)
+{
+	const char *why = reset_value(d, k);
+
+	if (why != NULL || c.level < FSM_LEVEL_TIMERS ||
+	    k->default_name == NULL || may_follow(&d->settings, k))
+		return why;
+	return mark_in_list(d, FOLLOWS, k, true) ? NULL : too_long;
 }
 
 /* Append each element of `from` that is neither in `out` nor in `except`. */
@@ -511,7 +572,7 @@ settings_apply(struct settings_cluster c, struct settings_draft *d,
 	if (k == NULL)
 		return operation == SETTING_RESET ? NULL : unknown;
 	if (operation == SETTING_RESET)
-		return reset_value(d, k);
+		return give_up_value(c, d, k);
 	if (value.p == NULL)
 		return "the value of a topic setting must not be null";
 	if (operation != SETTING_SET && k->type != SETTING_LIST)
@@ -550,8 +611,10 @@ settings_apply_default(struct settings_cluster c, struct settings_draft *d,
 	     k++)
 		if (k->default_name != NULL &&
 		    mp_span_eq(name, k->default_name))
-			return settings_apply(
-			    c, d, operation, span_of_text(k->name), value);
+			return operation == SETTING_RESET
+				   ? reset_value(d, k)
+				   : settings_apply(c, d, operation,
+					 span_of_text(k->name), value);
 	return operation == SETTING_RESET
 		   ? NULL
 		   : "this default cannot be changed: raftkit-kafka(7) lists "
@@ -572,40 +635,34 @@ has_own_value(const struct topic_settings *s, const struct known_setting *k)
 	return settings_describe(s, k, value) && !settings_is_inherited(s, k);
 }
 
-/*
- * The record that a stream of raftctl gets has no factor, and the stream's own
- * retention.ms.  Its other values were not left open, but look like that.
- */
-void
-settings_begin_existing(struct settings_cluster c, struct settings_draft *d,
-    const struct topic_settings *from)
+/* Return true if `value` deletes no record that `old` keeps. */
+static bool
+keeps_as_much(const struct known_setting *k, const char *value, const char *old)
 {
-	char value[TOPIC_GIVEN_MAX];
+	const int64_t n = strtoll(value, NULL, 10);
+	const int64_t old_n = strtoll(old, NULL, 10);
 
-	settings_begin(d, from);
-	if (c.defaults == NULL || settings_factor(from) != 0 ||
-	    !has_own_value(
-		from, known_setting_find(span_of_text("retention.ms"))))
-		return;
-	for (const struct known_setting *k = known_settings; k->name != NULL;
-	     k++)
-		if ((is_named(k, "cleanup.policy") || is_retention(k)) &&
-		    settings_describe(c.defaults, k, value) &&
-		    !settings_describe(from, k, value))
-			(void)set_value(c, d, k, value);
+	if (is_named(k, "cleanup.policy"))
+		return value[0] == '\0' || strcmp(value, old) == 0;
+	return n < 0 || (old_n >= 0 && n >= old_n);
 }
 
-/* Copy one default, unless the topic has a value of its own. */
+/* Copy one default, unless the topic has, or may have, a value of its own. */
 static const char *
 inherit_value(struct settings_cluster c, struct settings_draft *d,
     const struct known_setting *k)
 {
-	char value[TOPIC_GIVEN_MAX];
+	char value[TOPIC_GIVEN_MAX], old[TOPIC_GIVEN_MAX];
+	const bool has_default = settings_describe(c.defaults, k, value);
+	const bool has_copy = settings_describe(&d->settings, k, old);
 	const char *why;
 
 	if (has_own_value(&d->settings, k))
 		return NULL;
-	if (!settings_describe(c.defaults, k, value))
+	if (!may_follow(&d->settings, k) &&
+	    (has_copy ? !keeps_as_much(k, value, old) : has_default))
+		return set_value(c, d, k, old);
+	if (!has_default)
 		return reset_value(d, k);
 	why = set_value(c, d, k, value);
 	/* The topic's own max.compaction.lag.ms wins over a default. */
@@ -646,7 +703,8 @@ settings_finish_existing(struct settings_cluster c, struct settings_draft *d,
 }
 
 void
-settings_keep_inherited(struct settings_draft *d)
+settings_stop_following(struct settings_draft *d)
 {
+	(void)replace_given(d, FOLLOWS, NULL);
 	(void)replace_given(d, INHERITED, NULL);
 }

@@ -15,6 +15,16 @@
  * The field `inherited` of `given` lists the names of these copies.  An older
  * raftctl drops that field, so the topic keeps the values as its own.
  *
+ * A number that equals Kafka's default and has no text can still be a value
+ * that somebody chose, before level 13 or for a stream of raftctl.  A setting
+ * therefore follows the cluster's default only if the field `follows` lists
+ * it, or is "all".  A reset and the creation by a Kafka client write this
+ * field.  Programs before version 1.16 drop it, which deletes no record.
+ *
+ * Any other setting keeps its value, which becomes the topic's own once the
+ * cluster has a default.  Version 1.15 has also copied defaults over chosen
+ * values.  Such a copy follows only as long as that keeps more records.
+ *
  * An empty cleanup.policy keeps all records.  Its numbers are those of "delete"
  * without limits, so that an older raftctl passes no limit to the groups.
  * The limits that were set are then only in `given`.
@@ -46,13 +56,14 @@ enum { SETTING_SET, SETTING_RESET, SETTING_ADD, SETTING_REMOVE };
 /* Begin with a copy of `from`, or with the defaults if it is NULL. */
 void settings_begin(struct settings_draft *, const struct topic_settings *from);
 /*
- * Begin a change of an existing topic.  If it may be a stream of raftctl, keep
- * the cluster's defaults from removing its records.
+ * Begin a topic whose settings all come from a Kafka client or from the
+ * cluster's defaults.  With `factor` 0, it has no replication factor.
  */
-void settings_begin_existing(struct settings_cluster, struct settings_draft *,
-    const struct topic_settings *from);
-/* Begin with the defaults and a replication factor, or with none if it is 0. */
-void settings_begin_with_factor(struct settings_draft *, unsigned factor);
+void settings_begin_new(
+    struct settings_cluster, struct settings_draft *, unsigned factor);
+/* Begin with the limits of a stream of raftctl, which follows no default. */
+void settings_begin_stream(struct settings_cluster, struct settings_draft *,
+    uint64_t retention_ms, uint64_t retention_bytes);
 /* Change the replication factor.  Return NULL, or the reason for a refusal. */
 const char *settings_set_factor(struct settings_draft *, unsigned factor);
 /*
@@ -75,15 +86,15 @@ const char *settings_apply_default(struct settings_cluster,
     struct settings_draft *, int operation, struct mp_span name,
     struct mp_span value);
 /*
- * After the last change, copy the cluster's defaults for the settings that the
- * topic lacks, and check that the settings agree.  Return as above.
+ * After the last change, copy the cluster's defaults for the settings that
+ * follow them, and check that the settings agree.  Return as above.
  */
 const char *settings_finish(struct settings_cluster, struct settings_draft *);
 /* Like settings_finish(), but remember a size limit that was lowered. */
 const char *settings_finish_existing(struct settings_cluster,
     struct settings_draft *, const struct topic_settings *from);
-/* Make the inherited values the topic's own. */
-void settings_keep_inherited(struct settings_draft *);
+/* Keep the current values, whatever the cluster's defaults are. */
+void settings_stop_following(struct settings_draft *);
 bool settings_equal(
     const struct topic_settings *, const struct topic_settings *);
 /* Return true if the cluster can compact topics and change their settings. */

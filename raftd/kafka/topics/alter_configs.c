@@ -23,10 +23,9 @@ alter_topic(struct request *r, struct part *p, const struct topic *t,
 	bool is_changed;
 
 	if (is_incremental)
-		settings_begin_existing(c, &d, &t->layout.settings);
+		settings_begin(&d, &t->layout.settings);
 	else
-		settings_begin_with_factor(
-		    &d, settings_factor(&t->layout.settings));
+		settings_begin_new(c, &d, settings_factor(&t->layout.settings));
 	why = configs_read_changes(r, is_incremental, settings_apply, c, &d);
 	if (why == NULL)
 		why = settings_finish_existing(c, &d, &t->layout.settings);

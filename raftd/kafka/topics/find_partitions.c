@@ -313,7 +313,7 @@ on_topic_search(
 	p->error = KAFKA_NONE;
 	mp_buf_init(&record);
 	if (reply->status == WIRE_OK && topics_find(reply, p->topic, &topic) &&
-	    partitions_put_record(&topic, p->group, &record)) {
+	    partitions_put_record(r->kafka, &topic, p->group, &record)) {
 		partitions_put_adoption(
 		    &b, r->kafka, p->topic, &record, p->removals);
 		request_call_internal(r, p, 1, "txn", &b, 0, on_topic_adopted);

@@ -192,17 +192,17 @@ warn_of_hidden_topic(struct kafka *k, struct mp_span name)
 /* ---- topics without a record --------------------------------------------- */
 
 bool
-partitions_put_record(
-    const struct mp_map *topic, uint32_t group, struct mp_buf *record)
+partitions_put_record(const struct kafka *k, const struct mp_map *topic,
+    uint32_t group, struct mp_buf *record)
 {
-	struct topic_settings s = {.tombstone_ms = TOPIC_DAY_MS};
+	struct settings_draft d;
 	struct topic_part p;
-	uint64_t last = 0;
+	uint64_t last = 0, ms = 0, bytes = 0;
 	struct mp_cur list;
 	uint32_t count;
 
-	if (mp_opt_u64(topic, "retention_ms", &s.retention_ms) < 0 ||
-	    mp_opt_u64(topic, "retention_bytes", &s.retention_bytes) < 0 ||
+	if (mp_opt_u64(topic, "retention_ms", &ms) < 0 ||
+	    mp_opt_u64(topic, "retention_bytes", &bytes) < 0 ||
 	    reply_list(topic, "partitions", &list, &count) < 0 || count == 0)
 		return false;
 	for (; count > 0; count--) {
@@ -211,7 +211,8 @@ partitions_put_record(
 			return false;
 		last = p.number > last ? p.number : last;
 	}
-	partition_record_begin(record, &s);
+	settings_begin_stream(topics_cluster(k, NULL), &d, ms, bytes);
+	partition_record_begin(record, &d.settings);
 	partition_record_add(record, (uint32_t)last + 1, &group, 1);
 	return !record->failed;
 }
@@ -311,7 +312,7 @@ on_adoption_page(
 		t = partitions_find(k, name);
 		if ((t != NULL && !hides_topic(a, t) &&
 			t->defaults_rev == k->defaults.rev) ||
-		    !partitions_put_record(&topic, a->group, &a->record))
+		    !partitions_put_record(k, &topic, a->group, &a->record))
 			continue;
 		key = own_keys_topic(name);
 		mp_buf_init(&b);

@@ -162,8 +162,8 @@ void partitions_create(struct request *, struct part *);
  * the map that describes the topic in a stream.topics reply.  Return false if
  * the topic cannot have a record, for example because it has no partitions.
  */
-bool partitions_put_record(
-    const struct mp_map *topic, uint32_t group, struct mp_buf *record);
+bool partitions_put_record(const struct kafka *, const struct mp_map *topic,
+    uint32_t group, struct mp_buf *record);
 /*
  * Write the transaction that stores this record.  The transaction fails if the
  * topic already has a record or a removal note, or if any topic was deleted

@@ -122,8 +122,7 @@ configs_read_new(struct request *r, struct part *p)
 	/* The topic gets only groups that are large enough for its settings. */
 	if (topics_is_name(p->topic) && topics_factor_max(p) > c.replicas)
 		c.replicas = topics_factor_max(p);
-	settings_begin_with_factor(
-	    &d, c.level >= FSM_LEVEL_CLUSTER ? p->factor : 0);
+	settings_begin_new(c, &d, c.level >= FSM_LEVEL_CLUSTER ? p->factor : 0);
 	why = configs_read_changes(r, false, settings_apply, c, &d);
 	if (why != NULL)
 		topics_set_error(p, KAFKA_INVALID_CONFIG, why);
@@ -133,7 +132,9 @@ configs_read_new(struct request *r, struct part *p)
 bool
 configs_finish_new(struct part *p)
 {
-	struct partition_record given = {.settings = TOPIC_SETTINGS_DEFAULT};
+	const struct settings_cluster c =
+	    topics_cluster(p->request->kafka, NULL);
+	struct partition_record given = {.parts = 0};
 	struct settings_draft d;
 	const char *why;
 
@@ -147,9 +148,12 @@ configs_finish_new(struct part *p)
 		partition_record_release(&given);
 		return false;
 	}
-	settings_begin(&d, &given.settings);
+	if (p->records.len > 0)
+		settings_begin(&d, &given.settings);
+	else
+		settings_begin_new(c, &d, 0);
 	partition_record_release(&given);
-	why = settings_finish(topics_cluster(p->request->kafka, NULL), &d);
+	why = settings_finish(c, &d);
 	p->copies = settings_copies_min(&d.settings);
 	if (why == NULL && p->copies > topics_factor_max(p))
 		why = "min.insync.replicas exceeds a majority of each stream "

@@ -59,7 +59,7 @@ defaults_put_update(
 	struct settings_draft d;
 	struct mp_buf record;
 
-	settings_begin_existing(c, &d, &t->layout.settings);
+	settings_begin(&d, &t->layout.settings);
 	if (settings_finish_existing(c, &d, &t->layout.settings) != NULL ||
 	    settings_equal(&d.settings, &t->layout.settings))
 		return false;

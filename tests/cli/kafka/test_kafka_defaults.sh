@@ -10,8 +10,8 @@ if [ -z "$python" ]; then
 	end
 fi
 step() { # STEP [ARGUMENT...]
-	"$python" -B "$top/tests/interop/kafka/kafka_admin.py" "$(kafka_of 1)" \
-	    "$@" 2>&1
+	"$python" -B "$top/tests/interop/kafka/kafka_admin.py" \
+	    "$(raftctl status -j | jq -r .kafka)" "$@" 2>&1
 }
 retention_of() { # TOPIC
 	raftctl -j topic show "$1" | jq -r '.settings["retention.ms"]'
@@ -52,10 +52,52 @@ is_refused() {
 }
 ok "the right to some topics is not enough" wait_for 30 is_refused
 
+# Without the Kafka service, nothing adopts the streams too early.
+cd "$T" || exit 71
+export RAFT_ENDPOINTS="unix:$T/c"
+serve() { # [OPTION...]
+	raftd -n 1 -d data -c "unix:$T/c" --bootstrap "1=unix:$T/p" "$@" 2>>log &
+	server=$!
+	child $server
+	raftctl wait healthy >out || exit 71
+}
+serve
+raftctl group add -r 1 --streams logs >out
+for topic in adopted stored; do
+	raftctl -g logs append $topic record >out
+	raftctl topic set --keep 7d $topic >out
+done
+# Versions 1.14 and 1.15 write this record.
+RAFT_WHO=raftd "$python" "$top/tests/common/rpc.py" "unix:$T/c" call put \
+    '["raftkit/topics/stored", "604800000 0 1=2"]' >out
+kill $server && wait $server
+serve --kafka 127.0.0.1:0
+step implicit restored >out
+raftsnap save --streams plain
+raftctl topic rm restored
+is "a default does not replace a stream's retention of seven days" \
+    "$(step week_defaults)" ok
+like "the record of a new stream protects it from version 1.15, too" \
+    "$(raftctl get raftkit/topics/adopted)" "*retention.ms:*"
+is "the stream keeps its records" "$(raftctl -g logs tail stored)" record
+raftctl topic set stored retention.ms=
+is "after a reset, it follows the default" "$(retention_of stored)" 1
+raftsnap load --topic restored plain >out
+raftctl topic set restored segment.ms=5 # also applies the defaults
+is "a lower default spares a restored topic" \
+    "$(retention_of restored)" 604800000
+kill $server && wait $server
+
 lab -n 1 -- --kafka 127.0.0.1:0 --level-max 14
 ok "a cluster at level 14 becomes healthy" raftctl wait healthy
 step make scans max.message.bytes=5000000 >/dev/null
 is "it refuses a default" "$(step refused_default 40)" ok
 is "its topics report --value-max" \
     "$(step reports scans max.message.bytes 1048576 1)" ok
+
+lab -n 1 -- --kafka 127.0.0.1:0 --level-max 12
+ok "a cluster at level 12 creates its stream group" \
+    wait_for 60 raftctl -g streams wait healthy
+ok "it accepts the backup of a topic without settings" \
+    raftsnap load --topic restored --into streams plain
 end

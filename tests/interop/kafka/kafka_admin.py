@@ -165,6 +165,22 @@ def stream_defaults():
     check(value("audit", "retention.bytes"), (YEAR, CLUSTER))
 
 
+def week_defaults():
+    """These streams keep seven days, which is also Kafka's default."""
+    streams = ("adopted", "stored")
+    for topic in streams:
+        check(value(topic)[0], "604800000")
+    check(change_server("log.retention.ms", "1"), 0)
+    for topic in streams:
+        until(lambda t=topic: value(t)[1] != DEFAULT, True)
+        check(value(topic), ("604800000", TOPIC))
+
+
+def implicit(topic):
+    client.ask(3, 4, [[[topic]], 1])
+    check(value(topic), ("604800000", DEFAULT))
+
+
 def refused_default(error):
     check(change_server("log.retention.ms", "5"), int(error))
 

@@ -145,6 +145,7 @@ START_TEST(test_value_is_stored_or_refused)
 {
 	const char *name = values[_i].name;
 
+	settings_begin_new(cluster, &draft, 0);
 	ck_assert_int_eq(apply(SETTING_SET, name, values[_i].given),
 	    values[_i].stored != NULL);
 	if (values[_i].stored == NULL)
@@ -153,7 +154,7 @@ START_TEST(test_value_is_stored_or_refused)
 	ck_assert_uint_eq(group_for_old_raftctl(record()), 8);
 	ck_assert(apply(SETTING_RESET, name, NULL));
 	ck_assert_str_eq(stored(name), "unset");
-	ck_assert_str_eq(record(), "604800000 0 3=7,8");
+	ck_assert_str_eq(record(), "604800000 0 given=follows:all;_ 3=7,8");
 }
 END_TEST
 
@@ -168,7 +169,8 @@ END_TEST
 
 START_TEST(test_changes_keep_the_replication_factor)
 {
-	settings_begin_with_factor(&draft, 2);
+	settings_begin(&draft, NULL);
+	ck_assert_ptr_null(settings_set_factor(&draft, 2));
 	ck_assert(apply(SETTING_SET, "segment.ms", "5"));
 	ck_assert(apply(SETTING_RESET, "replication.factor", NULL));
 	ck_assert(!apply(SETTING_SET, "replication.factor", "3"));
@@ -288,6 +290,7 @@ change_default(const char *name, const char *value)
 
 START_TEST(test_topic_follows_the_defaults)
 {
+	settings_begin_new(cluster, &draft, 0);
 	change_default("log.retention.ms", "70");
 	change_default("log.retention.bytes", "9");
 	change_default("log.cleanup.policy", "");
@@ -299,12 +302,13 @@ START_TEST(test_topic_follows_the_defaults)
 	change_default("log.cleanup.policy", NULL);
 	change_default("log.retention.ms", NULL);
 	change_default("log.retention.bytes", NULL);
-	ck_assert_str_eq(record(), "604800000 0 3=7,8");
+	ck_assert_str_eq(record(), "604800000 0 given=follows:all;_ 3=7,8");
 }
 END_TEST
 
 START_TEST(test_own_values_do_not_follow_the_defaults)
 {
+	settings_begin_new(cluster, &draft, 0);
 	change_default("log.retention.ms", "70");
 	ck_assert(apply(SETTING_SET, "retention.ms", "70"));
 	ck_assert(apply(SETTING_SET, "retention.bytes", "-1"));
@@ -315,6 +319,78 @@ START_TEST(test_own_values_do_not_follow_the_defaults)
 	ck_assert_uint_eq(draft.settings.retention_ms, 70);
 	ck_assert_uint_eq(draft.settings.retention_bytes, 0);
 	ck_assert_uint_eq(draft.settings.lag_ms, 0);
+}
+END_TEST
+
+static void
+begin_stored(const char *text)
+{
+	struct partition_record stored;
+
+	ck_assert_int_eq(partition_record_read(span_of(text), &stored), 0);
+	settings_begin(&draft, &stored.settings);
+	partition_record_release(&stored);
+}
+
+/* Records of earlier releases, whose values somebody may have chosen. */
+static const char *const unmarked[] = {
+    "604800000 0 1=2",
+    "604800000 0 given=replication.factor:3; 1=2",
+    "0 0 given=replication.factor:3; 1=2",
+    "0 0 given=inherited:retention.ms; 1=2",
+    "70 9 policy=1,5,6 given=inherited:cleanup.policy,delete.retention.ms,"
+    "min.compaction.lag.ms,retention.bytes,retention.ms; 1=2",
+};
+
+START_TEST(test_default_deletes_nothing_from_an_unmarked_topic)
+{
+	struct topic_settings old;
+
+	change_default("log.retention.ms", "1");
+	change_default("log.retention.bytes", "1");
+	change_default("log.cleanup.policy", "compact,delete");
+	change_default("log.cleaner.delete.retention.ms", "1");
+	change_default("log.cleaner.min.compaction.lag.ms", "1");
+	begin_stored(unmarked[_i]);
+	old = draft.settings; /* shares the text, so only the numbers count */
+	change_default("message.max.bytes", "500");
+	ck_assert(settings_equal(&draft.settings, &old));
+	ck_assert_uint_eq(settings_batch_len_max(&draft.settings), 500);
+}
+END_TEST
+
+START_TEST(test_unmarked_setting_follows_only_after_its_reset)
+{
+	begin_stored("604800000 0 1=2");
+	change_default("log.retention.ms", "-1");
+	ck_assert_uint_eq(draft.settings.retention_ms, 604800000);
+	ck_assert(apply(SETTING_RESET, "retention.ms", NULL));
+	change_default("log.retention.ms", NULL);
+	change_default("log.retention.ms", "1");
+	change_default("log.retention.bytes", "1");
+	ck_assert_uint_eq(draft.settings.retention_ms, 1);
+	ck_assert_uint_eq(draft.settings.retention_bytes, 0);
+}
+END_TEST
+
+START_TEST(test_unmarked_copy_follows_a_default_that_keeps_more)
+{
+	begin_stored("70 0 given=inherited:retention.ms; 1=2");
+	change_default("log.retention.ms", "80");
+	ck_assert_uint_eq(draft.settings.retention_ms, 80);
+	change_default("log.retention.ms", "-1");
+	change_default("log.retention.ms", NULL);
+	ck_assert_str_eq(record(), "0 0 3=7,8");
+}
+END_TEST
+
+START_TEST(test_outdated_level_does_not_hide_a_chosen_value)
+{
+	settings_begin_new(cluster, &draft, 0);
+	cluster.level = FSM_LEVEL_TIMERS - 1;
+	ck_assert(apply(SETTING_SET, "retention.ms", "604800000"));
+	change_default("log.retention.ms", "1");
+	ck_assert_uint_eq(draft.settings.retention_ms, 604800000);
 }
 END_TEST
 
@@ -340,6 +416,7 @@ END_TEST
 /* An older raftsnap can bring such a topic from another cluster. */
 START_TEST(test_inherited_value_stays_in_a_cluster_without_defaults)
 {
+	settings_begin_new(cluster, &draft, 0);
 	change_default("log.retention.ms", "-1");
 	cluster.defaults = NULL;
 	ck_assert_ptr_null(settings_finish(cluster, &draft));
@@ -369,6 +446,12 @@ main(void)
 	tcase_add_test(t, test_own_values_do_not_follow_the_defaults);
 	tcase_add_test(
 	    t, test_inherited_value_stays_in_a_cluster_without_defaults);
+	tcase_add_loop_test(t,
+	    test_default_deletes_nothing_from_an_unmarked_topic, 0,
+	    sizeof(unmarked) / sizeof(unmarked[0]));
+	tcase_add_test(t, test_unmarked_setting_follows_only_after_its_reset);
+	tcase_add_test(t, test_unmarked_copy_follows_a_default_that_keeps_more);
+	tcase_add_test(t, test_outdated_level_does_not_hide_a_chosen_value);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
