@@ -15,8 +15,7 @@ struct found_record {
 /* The batch that contains or follows the offset that was asked for. */
 struct found_batch {
 	bool exists, is_compacted;
-	bool
-	    is_aborted; /* has no records; raftsnap load fills gaps with these */
+	bool is_aborted; /* has no records, like a gap after raftsnap load */
 	uint64_t offset, count, time; /* 0 if it does not exist */
 	struct found_record before;   /* last record before `next` */
 	struct found_record after;    /* first record at or after `next` */

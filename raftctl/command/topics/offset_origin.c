@@ -39,26 +39,30 @@ origin_is_recovered(
 void
 origin_update(struct offset_origin *o, const struct offset_origin *now)
 {
-	const uint64_t time = o->time;
+	const struct offset_origin old = *o;
 
 	/* A server of an earlier release knows less about the same history. */
 	if (now->born == 0 && strcmp(o->cluster, now->cluster) == 0)
 		return;
 	*o = *now;
-	o->time = time;
+	o->time = old.time;
+	o->own_time = old.own_time;
 }
 
 void
 origin_put_line(
     struct mp_buf *b, uint64_t partition, const struct offset_origin *o)
 {
-	char line[128];
+	char line[160], own_time[24] = "";
 
 	if (o->cluster[0] == '\0')
 		return;
+	if (o->own_time != o->time)
+		(void)snprintf(
+		    own_time, sizeof(own_time), " %" PRIu64, o->own_time);
 	(void)snprintf(line, sizeof(line),
-	    "%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %s\n", partition,
-	    o->born, o->skipped, o->time, o->cluster);
+	    "%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %s%s\n", partition,
+	    o->born, o->skipped, o->time, o->cluster, own_time);
 	mp_put_raw(b, line, strlen(line));
 }
 
@@ -66,7 +70,12 @@ bool
 origin_parse_line(
     const char *line, uint64_t *partition, struct offset_origin *o)
 {
-	return sscanf(line,
-		   "%" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %32s",
-		   partition, &o->born, &o->skipped, &o->time, o->cluster) == 5;
+	const int count = sscanf(line,
+	    "%" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %32s %" SCNu64,
+	    partition, &o->born, &o->skipped, &o->time, o->cluster,
+	    &o->own_time);
+
+	if (count == 5)
+		o->own_time = o->time;
+	return count >= 5;
 }

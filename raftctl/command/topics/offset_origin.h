@@ -6,7 +6,8 @@
  * offsets that may be lost.  See stream.read in raftrpc(5).
  *
  * The origin of a cursor file (position_file.h) has one line per partition:
- * "PARTITION BORN SKIPPED TIME CLUSTER".
+ * "PARTITION BORN SKIPPED TIME CLUSTER [OWN_TIME]".  OWN_TIME is omitted if it
+ * equals TIME.  Version 1.15 ignores it.
  */
 #ifndef RAFTCTL_COMMAND_TOPICS_OFFSET_ORIGIN_H
 #define RAFTCTL_COMMAND_TOPICS_OFFSET_ORIGIN_H
@@ -17,6 +18,8 @@ struct offset_origin {
 	char cluster[CLIENT_CLUSTER_LEN_MAX + 1]; /* "": unknown */
 	uint64_t born, skipped;			  /* born 0: neither is known */
 	uint64_t time; /* of the record before the offset; 0: unknown */
+	/* `time` can be that of the batch, which a compaction does not keep. */
+	uint64_t own_time;
 };
 
 /* Return the origin of the offsets in `m`, the result of stream.read. */

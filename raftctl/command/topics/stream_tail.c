@@ -716,13 +716,13 @@ judge_by_neighbors(
 	*is_valid = !last.exists; /* the reader can skip nothing */
 	if (status >= 0 || t->is_discarded || !last.exists ||
 	    !(last.is_compacted || is_aborted) ||
-	    last.before.time > p->origin.time)
+	    last.before.time > p->origin.own_time)
 		return status;
 	status = find_records(t, p, p->next, p->end, &following);
 	if (status >= 0 || t->is_discarded)
 		return status;
 	*is_valid = following.after.exists
-			? following.after.time >= p->origin.time
+			? following.after.time >= p->origin.own_time
 			: is_aborted;
 	if (*is_valid)
 		cli_warn(t->cli,
@@ -747,7 +747,6 @@ judge_offset(struct tail *t, const struct part *p,
 	if (status >= 0 || t->is_discarded)
 		return status;
 	if (b.exists && b.offset < p->next)
-		/* A cursor can also have the time of the whole batch. */
 		*is_valid = b.time == time ||
 			    (is_recovered && (b.is_compacted || time == 0));
 	else /* the offset is in a gap */
@@ -758,7 +757,7 @@ judge_offset(struct tail *t, const struct part *p,
 	if (!b.before.exists || b.before.offset != p->next - 1)
 		return judge_by_neighbors(t, p, b.is_aborted, is_valid);
 	/* A backup has the record before the offset, unless it is too old. */
-	*is_valid = b.before.time == time;
+	*is_valid = b.before.time == p->origin.own_time;
 	return -1;
 }
 
@@ -785,7 +784,7 @@ enter_history(struct tail *t, struct part *p, const struct offset_origin *now)
 			  "recovery"
 			: "another topic of this name");
 		p->next = p->start;
-		p->origin.time = 0;
+		p->origin.time = p->origin.own_time = 0;
 		t->is_unsaved = true;
 	}
 	origin_update(&p->origin, now);
@@ -809,9 +808,11 @@ find_origin_time(struct tail *t, struct part *p)
 	    UINT32_MAX, &a);
 	found = found_batch_parse(&a, p->next);
 	if (found.exists && found.offset < p->next &&
-	    origin_continues(&p->origin, &found.origin))
-		p->origin.time =
+	    origin_continues(&p->origin, &found.origin)) {
+		p->origin.time = found.time;
+		p->origin.own_time =
 		    found.before.exists ? found.before.time : found.time;
+	}
 	mp_buf_release(&b);
 	mp_buf_release(&a.result);
 }
@@ -841,8 +842,7 @@ check_origins(struct tail *t)
 
 struct entry {
 	uint64_t offset, time;
-	/* `time` can be that of the batch, which a compaction does not keep. */
-	uint64_t own_time;
+	uint64_t own_time; /* in a batch of Kafka; 0: unknown */
 	struct mp_span value;
 };
 
@@ -933,7 +933,8 @@ process_record(struct tail *t, struct part *p, const struct entry *e)
 	if (status >= 0)
 		return status;
 	p->next = e->offset + 1;
-	p->origin.time = e->own_time != 0 ? e->own_time : e->time;
+	p->origin.time = e->time;
+	p->origin.own_time = e->own_time != 0 ? e->own_time : e->time;
 	p->from_ms = 0;
 	t->is_unsaved = true;
 	if (t->left != UINT64_MAX && --t->left == 0)
@@ -998,7 +999,7 @@ process_entry(struct tail *t, struct part *p, struct mp_map *m)
 			status = process_record(t, p, &e);
 		if (status < 0 && p->next < e.offset + count) {
 			p->next = e.offset + count;
-			p->origin.time = e.time;
+			p->origin.time = p->origin.own_time = e.time;
 		}
 		return status;
 	}

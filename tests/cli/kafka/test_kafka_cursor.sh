@@ -13,7 +13,15 @@ cd "$T" || exit 71
 export RAFT_TIMEOUT=30s
 read_topic() { raftctl -g streams tail "$@" t; }
 # Print the records and messages.  Work on a copy, which keeps the origin.
-from() { cp -a "$1" copy && read_topic --cursor copy 2>&1 | xargs; }
+from() { # CURSOR
+	cp -a "$1" copy
+	[ ! -f "$1.origin" ] || cp "$1.origin" copy.origin
+	read_topic --cursor copy 2>&1 | xargs
+}
+origin_of() { # CURSOR
+	cat "$1.origin" 2>/dev/null || "$python" -c 'import os, sys
+print(os.getxattr(sys.argv[1], "user.raftkit.origin").decode())' "$1"
+}
 fill() { # TIME KEYS...
 	PYTHONPATH=$top/tests/interop/kafka "$python" -B \
 	    "$top/tests/cli/kafka/fill_compacted.py" "$(kafka_of 1)" t "$@" ||
@@ -32,6 +40,9 @@ fill 5000 xa bcx dex f
 for count in 1 3 5; do
 	read_topic --cursor early$count --count $count >out
 done
+# Version 1.15 compares the fourth word with the time of the batch.
+is "the origin of a cursor has the times of the batch and of its record" \
+    "$(origin_of early3 | cut -s -d ' ' -f 4,6)" "5004 5002"
 raftsnap save --streams uncompacted
 compact "1 2 3 5 6 7 8"
 read_topic --cursor late --count 2 >out
