@@ -692,11 +692,9 @@ check_settings(struct load *l, const struct load_job *j)
 {
 	struct topic_group *first = l->cluster.first;
 	enum wire_status st = WIRE_OK;
-	struct settings_draft d;
 
-	settings_begin(&d, &j->saved.layout.settings);
-	settings_stop_following(&d);
-	if (j->parts == 0 || j->mode != LOAD_NEW || d.text[0] == '\0')
+	if (j->parts == 0 || j->mode != LOAD_NEW ||
+	    j->saved.layout.settings.given == NULL)
 		return WIRE_OK;
 	if (first->level < FSM_LEVEL_TIMERS)
 		st = topic_read_status(&l->cluster, first);

@@ -14,7 +14,7 @@
 #define FACTOR "replication.factor"
 #define INHERITED "inherited"
 #define FOLLOWS "follows"
-#define FOLLOWS_ALL "all"
+#define HELD "held"
 #define FORMER_LEN "former.message.bytes"
 #define TIME_LIMIT(kind) "message.timestamp." kind ".max.ms"
 
@@ -64,11 +64,11 @@ given_limit(const struct topic_settings *s, const char *name)
 static const char *
 given_name(size_t i)
 {
-	return i == 0	? FACTOR
-	       : i == 1 ? INHERITED
-	       : i == 2 ? FORMER_LEN
-	       : i == 3 ? FOLLOWS
-			: known_settings[i - 4].name;
+	static const char *const field[] = {
+	    FACTOR, INHERITED, FORMER_LEN, FOLLOWS, HELD};
+	const size_t count = sizeof(field) / sizeof(field[0]);
+
+	return i < count ? field[i] : known_settings[i - count].name;
 }
 
 /*
@@ -136,11 +136,12 @@ mark_in_list(struct settings_draft *d, const char *field,
 	return replace_given(d, field, len > 0 ? list : NULL);
 }
 
-static bool
-mark_inherited(
-    struct settings_draft *d, const struct known_setting *k, bool is_inherited)
+/* Remove a setting from the lists of values that depend on a default. */
+static void
+clear_marks(struct settings_draft *d, const struct known_setting *k)
 {
-	return mark_in_list(d, INHERITED, k, is_inherited);
+	(void)mark_in_list(d, INHERITED, k, false);
+	(void)mark_in_list(d, HELD, k, false);
 }
 
 /*
@@ -150,7 +151,7 @@ mark_inherited(
 static bool
 may_follow(const struct topic_settings *s, const struct known_setting *k)
 {
-	return k->usual == NULL || is_listed(s, FOLLOWS, FOLLOWS_ALL) ||
+	return k->usual == NULL || s->follows_all ||
 	       is_listed(s, FOLLOWS, k->name);
 }
 
@@ -352,7 +353,7 @@ settings_equal(const struct topic_settings *a, const struct topic_settings *b)
 	return a->retention_ms == b->retention_ms &&
 	       a->retention_bytes == b->retention_bytes &&
 	       a->cleanup == b->cleanup && a->tombstone_ms == b->tombstone_ms &&
-	       a->lag_ms == b->lag_ms &&
+	       a->lag_ms == b->lag_ms && a->follows_all == b->follows_all &&
 	       strcmp(a->given != NULL ? a->given : "",
 		   b->given != NULL ? b->given : "") == 0;
 }
@@ -400,8 +401,7 @@ settings_begin_new(
 {
 	settings_begin(d, NULL);
 	(void)settings_set_factor(d, factor);
-	if (c.level >= FSM_LEVEL_TIMERS)
-		(void)replace_given(d, FOLLOWS, FOLLOWS_ALL);
+	d->settings.follows_all = c.level >= FSM_LEVEL_TIMERS;
 }
 
 void
@@ -412,8 +412,8 @@ settings_begin_stream(struct settings_cluster c, struct settings_draft *d,
 
 	settings_begin(d, NULL);
 	d->settings.retention_bytes = retention_bytes;
-	/* Servers of version 1.15 spare a stream only if it has this text. */
 	(void)snprintf(number, sizeof(number), "%" PRIu64, retention_ms);
+	/* Without a text, seven days would not count as a chosen value. */
 	if (c.level >= FSM_LEVEL_TIMERS &&
 	    retention_ms == d->settings.retention_ms)
 		(void)replace_given(d, "retention.ms", number);
@@ -482,7 +482,7 @@ set_value(struct settings_cluster c, struct settings_draft *d,
 
 	if (why != NULL)
 		return why;
-	(void)mark_inherited(d, k, false);
+	clear_marks(d, k);
 	if (is_suspended(&d->settings, k))
 		return replace_given(d, k->name, value) ? NULL : too_long;
 	if (is_named(k, "cleanup.policy") &&
@@ -491,10 +491,10 @@ set_value(struct settings_cluster c, struct settings_draft *d,
 	/* Below its level, a field would be unreadable for older servers. */
 	if (settings_can_change(c) || is_retention(k))
 		set_number(&d->settings, k, value);
-	/* A record with FOLLOWS proves that c.level is outdated. */
+	/* A setting that may follow proves that c.level is outdated. */
 	needs_text =
-	    (c.level >= FSM_LEVEL_TIMERS ||
-		find_given(&d->settings, FOLLOWS).p != NULL) &&
+	    (c.level >= FSM_LEVEL_TIMERS || d->settings.follows_all ||
+		is_listed(&d->settings, FOLLOWS, k->name)) &&
 	    (!print_number(&d->settings, k, number) ||
 		strcmp(value, number) != 0 || strcmp(value, k->usual) == 0);
 	return replace_given(d, k->name, needs_text ? value : NULL) ? NULL
@@ -504,7 +504,7 @@ set_value(struct settings_cluster c, struct settings_draft *d,
 static const char *
 reset_value(struct settings_draft *d, const struct known_setting *k)
 {
-	(void)mark_inherited(d, k, false);
+	clear_marks(d, k);
 	if (is_named(k, "cleanup.policy") && !prepare_policy(d, false))
 		return too_long;
 	if (k->usual != NULL && !is_suspended(&d->settings, k))
@@ -632,19 +632,61 @@ has_own_value(const struct topic_settings *s, const struct known_setting *k)
 {
 	char value[TOPIC_GIVEN_MAX];
 
-	return settings_describe(s, k, value) && !settings_is_inherited(s, k);
+	return settings_describe(s, k, value) && !settings_is_inherited(s, k) &&
+	       !is_listed(s, HELD, k->name);
 }
 
-/* Return true if `value` deletes no record that `old` keeps. */
-static bool
-keeps_as_much(const struct known_setting *k, const char *value, const char *old)
+/* Convert a valid limit to a number that grows with the records it keeps. */
+static uint64_t
+reach_of(const char *limit)
 {
-	const int64_t n = strtoll(value, NULL, 10);
-	const int64_t old_n = strtoll(old, NULL, 10);
+	const int64_t n = strtoll(limit, NULL, 10);
 
-	if (is_named(k, "cleanup.policy"))
-		return value[0] == '\0' || strcmp(value, old) == 0;
-	return n < 0 || (old_n >= 0 && n >= old_n);
+	return n < 0 ? UINT64_MAX : (uint64_t)n;
+}
+
+/*
+ * Return the value of a setting in doubt, or NULL if that is the cluster's
+ * default `value`.  Somebody may have chosen k->usual.  The records that the
+ * current value `old` deletes are already lost.
+ */
+static const char *
+find_held_value(
+    const struct known_setting *k, const char *value, const char *old)
+{
+	const char *least;
+
+	if (is_named(k, "cleanup.policy")) {
+		if (strstr(value, "compact") == NULL ||
+		    strstr(old, "compact") != NULL)
+			return NULL;
+		/* "compact" keeps old records that "delete" removes. */
+		return strstr(value, "delete") != NULL ? "delete" : "";
+	}
+	least = reach_of(old) < reach_of(k->usual) ? old : k->usual;
+	return reach_of(value) < reach_of(least) ? least : NULL;
+}
+
+/*
+ * Return true if the record can be that of a stream with a chosen retention.
+ * Another policy could end that retention, and no release gives it one.
+ */
+static bool
+keeps_policy(const struct topic_settings *s)
+{
+	return settings_factor(s) == 0 &&
+	       has_own_value(
+		   s, known_setting_find(span_of_text("retention.ms")));
+}
+
+/* Store a value that is not the topic's own, and list it in `field`. */
+static const char *
+set_marked(struct settings_cluster c, struct settings_draft *d,
+    const struct known_setting *k, const char *value, const char *field)
+{
+	const char *why = set_value(c, d, k, value);
+
+	return why != NULL || mark_in_list(d, field, k, true) ? why : too_long;
 }
 
 /* Copy one default, unless the topic has, or may have, a value of its own. */
@@ -653,23 +695,27 @@ inherit_value(struct settings_cluster c, struct settings_draft *d,
     const struct known_setting *k)
 {
 	char value[TOPIC_GIVEN_MAX], old[TOPIC_GIVEN_MAX];
-	const bool has_default = settings_describe(c.defaults, k, value);
-	const bool has_copy = settings_describe(&d->settings, k, old);
-	const char *why;
+	const bool is_set = settings_describe(&d->settings, k, old);
+	const char *held, *why;
 
 	if (has_own_value(&d->settings, k))
 		return NULL;
-	if (!may_follow(&d->settings, k) &&
-	    (has_copy ? !keeps_as_much(k, value, old) : has_default))
-		return set_value(c, d, k, old);
-	if (!has_default)
+	if (!settings_describe(c.defaults, k, value))
 		return reset_value(d, k);
-	why = set_value(c, d, k, value);
+	if (!may_follow(&d->settings, k)) {
+		if (is_named(k, "cleanup.policy") && !is_set &&
+		    keeps_policy(&d->settings))
+			return set_value(c, d, k, old);
+		held = find_held_value(k, value, old);
+		if (held != NULL)
+			return set_marked(c, d, k, held, HELD);
+	}
+	why = set_marked(c, d, k, value, INHERITED);
 	/* The topic's own max.compaction.lag.ms wins over a default. */
 	if (is_named(k, "min.compaction.lag.ms") &&
 	    !has_valid_lags(&d->settings))
 		return reset_value(d, k);
-	return why != NULL || mark_inherited(d, k, true) ? why : too_long;
+	return why;
 }
 
 const char *
@@ -705,6 +751,8 @@ settings_finish_existing(struct settings_cluster c, struct settings_draft *d,
 void
 settings_stop_following(struct settings_draft *d)
 {
+	d->settings.follows_all = false;
 	(void)replace_given(d, FOLLOWS, NULL);
 	(void)replace_given(d, INHERITED, NULL);
+	(void)replace_given(d, HELD, NULL);
 }

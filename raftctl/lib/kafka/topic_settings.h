@@ -17,13 +17,17 @@
  *
  * A number that equals Kafka's default and has no text can still be a value
  * that somebody chose, before level 13 or for a stream of raftctl.  A setting
- * therefore follows the cluster's default only if the field `follows` lists
- * it, or is "all".  A reset and the creation by a Kafka client write this
- * field.  Programs before version 1.16 drop it, which deletes no record.
+ * therefore follows every default only if the field `follows` lists it, which a
+ * reset does, or with follows_all, which a Kafka client's creation sets.
  *
- * Any other setting keeps its value, which becomes the topic's own once the
- * cluster has a default.  Version 1.15 has also copied defaults over chosen
- * values.  Such a copy follows only as long as that keeps more records.
+ * Any other setting without a value of its own is in doubt.  That includes the
+ * copies, because version 1.15 has copied defaults over chosen values.  Such a
+ * setting keeps each record that either reading keeps.  If it therefore differs
+ * from the default, it is stored and reported as the topic's own.  The field
+ * `held` lists it, so that it can still follow a later default.
+ *
+ * When programs before version 1.16 change a record, they drop follows_all and
+ * these two fields.
  *
  * An empty cleanup.policy keeps all records.  Its numbers are those of "delete"
  * without limits, so that an older raftctl passes no limit to the groups.
@@ -93,7 +97,7 @@ const char *settings_finish(struct settings_cluster, struct settings_draft *);
 /* Like settings_finish(), but remember a size limit that was lowered. */
 const char *settings_finish_existing(struct settings_cluster,
     struct settings_draft *, const struct topic_settings *from);
-/* Keep the current values, whatever the cluster's defaults are. */
+/* Let no default delete a record that the current values keep. */
 void settings_stop_following(struct settings_draft *);
 bool settings_equal(
     const struct topic_settings *, const struct topic_settings *);

@@ -109,8 +109,10 @@ read_settings(struct mp_span *s, struct partition_record *p)
 	struct topic_settings *out = &p->settings;
 
 	*out = (struct topic_settings)TOPIC_SETTINGS_DEFAULT;
-	if (read_decimal(s, ' ', UINT64_MAX, &out->retention_ms) < 0 ||
-	    read_decimal(s, ' ', UINT64_MAX, &out->retention_bytes) < 0)
+	if (read_decimal(s, ' ', UINT64_MAX, &out->retention_ms) < 0)
+		return -EBADMSG;
+	out->follows_all = s->len > 1 && s->p[0] == '0' && s->p[1] != ' ';
+	if (read_decimal(s, ' ', UINT64_MAX, &out->retention_bytes) < 0)
 		return -EBADMSG;
 	if (mp_span_skip(s, POLICY) &&
 	    (read_decimal(s, ',', CLEANUP_BOTH, &out->cleanup) < 0 ||
@@ -210,6 +212,8 @@ partition_record_begin(struct mp_buf *record, const struct topic_settings *s)
 	const struct topic_settings usual = TOPIC_SETTINGS_DEFAULT;
 
 	put_decimal(record, s->retention_ms, ' ');
+	if (s->follows_all)
+		mp_put_raw(record, "0", 1);
 	put_decimal(record, s->retention_bytes, ' ');
 	if (s->cleanup != usual.cleanup ||
 	    s->tombstone_ms != usual.tombstone_ms ||

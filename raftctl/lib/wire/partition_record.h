@@ -18,6 +18,9 @@
  * The field `given` exists from feature level 13 on, see topic_settings.h.  It
  * is padded with underscores, so that an older raftctl also reads it as 0.
  *
+ * A leading zero in RETENTION_BYTES is the member follows_all.  It is no field,
+ * because scripts find the groups of a plain topic after the first "=".
+ *
  * These functions parse and format records; they make no calls to raftd.
  */
 #ifndef RAFTCTL_LIB_WIRE_PARTITION_RECORD_H
@@ -41,6 +44,7 @@ struct topic_settings {
 	uint64_t tombstone_ms; /* delete.retention.ms */
 	uint64_t lag_ms;       /* min.compaction.lag.ms */
 	const char *given;     /* NAME:VALUE; for further settings, or NULL */
+	bool follows_all;      /* see topic_settings.h */
 };
 
 /* Default settings, as in Kafka. */

@@ -56,7 +56,8 @@ ok "the right to some topics is not enough" wait_for 30 is_refused
 cd "$T" || exit 71
 export RAFT_ENDPOINTS="unix:$T/c"
 serve() { # [OPTION...]
-	raftd -n 1 -d data -c "unix:$T/c" --bootstrap "1=unix:$T/p" "$@" 2>>log &
+	raftd -n 1 -d data -c "unix:$T/c" --bootstrap "1=unix:$T/p" "$@" \
+	    2>>log &
 	server=$!
 	child $server
 	raftctl wait healthy >out || exit 71
@@ -73,12 +74,12 @@ RAFT_WHO=raftd "$python" "$top/tests/common/rpc.py" "unix:$T/c" call put \
 kill $server && wait $server
 serve --kafka 127.0.0.1:0
 step implicit restored >out
+like "the groups of a plain topic follow the first '=' of its record" \
+    "$(raftctl get raftkit/topics/restored | cut -d = -f 2-)" "[0-9]"
 raftsnap save --streams plain
 raftctl topic rm restored
-is "a default does not replace a stream's retention of seven days" \
+is "no default shortens a retention that may be a stream's own" \
     "$(step week_defaults)" ok
-like "the record of a new stream protects it from version 1.15, too" \
-    "$(raftctl get raftkit/topics/adopted)" "*retention.ms:*"
 is "the stream keeps its records" "$(raftctl -g logs tail stored)" record
 raftctl topic set stored retention.ms=
 is "after a reset, it follows the default" "$(retention_of stored)" 1

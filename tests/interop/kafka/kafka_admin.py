@@ -174,6 +174,12 @@ def week_defaults():
     for topic in streams:
         until(lambda t=topic: value(t)[1] != DEFAULT, True)
         check(value(topic), ("604800000", TOPIC))
+    # The record of "stored" can also be that of a Kafka topic.
+    check(change_server("log.retention.ms", "-1"), 0)
+    until(lambda: value("stored"), ("-1", CLUSTER))
+    check(value("adopted"), ("604800000", TOPIC))
+    check(change_server("log.retention.ms", "1"), 0)
+    until(lambda: value("stored"), ("604800000", TOPIC))
 
 
 def implicit(topic):

@@ -60,7 +60,7 @@ def lead_elsewhere(topic):
     """Move the leaders, then write with producers that have stale metadata."""
     write(topic)
     place = raftctl("get", "raftkit/topics/" + topic)
-    for group in place.split("=")[-1].split(","):
+    for group in place.split("=")[1].split(","):
         raftctl("-g", group, "transfer")
     write(topic)
 

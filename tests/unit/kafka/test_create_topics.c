@@ -202,12 +202,11 @@ START_TEST(test_only_a_topic_without_a_value_gets_the_newest_default)
 {
 	ck_assert(!needs_defaults(S("604800000 0 1=2"), REV));
 	defaults_read(&kafka, S("9 0"), 5);
-	ck_assert(
-	    needs_defaults(S("604800000 0 given=follows:all; 1=2"), REV + 1));
-	ck_assert(!needs_defaults(S("7 0 given=follows:all; 1=2"), REV + 2));
+	ck_assert(needs_defaults(S("604800000 00 1=2"), REV + 1));
+	ck_assert(!needs_defaults(S("7 00 1=2"), REV + 2));
 	defaults_read(&kafka, S("1 0"), 4); /* a stale read */
 	ck_assert(!needs_defaults(
-	    S("9 0 given=inherited:retention.ms;follows:all; 1=2"), REV + 3));
+	    S("9 00 given=inherited:retention.ms; 1=2"), REV + 3));
 }
 END_TEST
 

@@ -154,7 +154,7 @@ START_TEST(test_value_is_stored_or_refused)
 	ck_assert_uint_eq(group_for_old_raftctl(record()), 8);
 	ck_assert(apply(SETTING_RESET, name, NULL));
 	ck_assert_str_eq(stored(name), "unset");
-	ck_assert_str_eq(record(), "604800000 0 given=follows:all;_ 3=7,8");
+	ck_assert_str_eq(record(), "604800000 00 3=7,8");
 }
 END_TEST
 
@@ -302,7 +302,7 @@ START_TEST(test_topic_follows_the_defaults)
 	change_default("log.cleanup.policy", NULL);
 	change_default("log.retention.ms", NULL);
 	change_default("log.retention.bytes", NULL);
-	ck_assert_str_eq(record(), "604800000 0 given=follows:all;_ 3=7,8");
+	ck_assert_str_eq(record(), "604800000 00 3=7,8");
 }
 END_TEST
 
@@ -325,45 +325,68 @@ END_TEST
 static void
 begin_stored(const char *text)
 {
-	struct partition_record stored;
+	struct partition_record layout;
 
-	ck_assert_int_eq(partition_record_read(span_of(text), &stored), 0);
-	settings_begin(&draft, &stored.settings);
-	partition_record_release(&stored);
+	ck_assert_int_eq(partition_record_read(span_of(text), &layout), 0);
+	settings_begin(&draft, &layout.settings);
+	partition_record_release(&layout);
 }
 
-/* Records of earlier releases, whose values somebody may have chosen. */
-static const char *const unmarked[] = {
-    "604800000 0 1=2",
-    "604800000 0 given=replication.factor:3; 1=2",
-    "0 0 given=replication.factor:3; 1=2",
-    "0 0 given=inherited:retention.ms; 1=2",
-    "70 9 policy=1,5,6 given=inherited:cleanup.policy,delete.retention.ms,"
-    "min.compaction.lag.ms,retention.bytes,retention.ms; 1=2",
+#define WEEK "604800000"
+#define PLAIN WEEK " 0 1=2" /* a stream with --keep 7d, or a Kafka topic */
+#define FACTOR " given=replication.factor:3; 1=2"
+#define COPY(name) " given=inherited:" name "; 1=2"
+
+/* A record, two successive values of a default, and the topic's last value. */
+static const struct {
+	const char *record, *name, *first, *second, *value;
+	bool is_inherited;
+} doubts[] = {
+    {WEEK " 00 1=2", "retention.ms", "-1", "1", "1", true},
+    {WEEK " 09 1=2", "retention.bytes", "-1", "1", "9", false},
+    {PLAIN, "retention.ms", "1", "0", WEEK, false},
+    {WEEK " 0" FACTOR, "retention.ms", "1", "1", WEEK, false},
+    {PLAIN, "retention.ms", "1", "-1", "-1", true},
+    {PLAIN, "retention.ms", "-1", "1", WEEK, false},
+    {PLAIN, "retention.ms", "-1", WEEK "0", WEEK "0", true},
+    {PLAIN, "retention.ms", "1", NULL, "unset", false},
+    {"70 0" COPY("retention.ms"), "retention.ms", "70", "70", "70", true},
+    {"70 0" COPY("retention.ms"), "retention.ms", "80", "1", "80", false},
+    {"0 0" COPY("retention.ms"), "retention.ms", "-1", "1", WEEK, false},
+    {PLAIN, "retention.bytes", "9", "9", "-1", false},
+    {"0 9" COPY("retention.bytes"), "retention.bytes", "1", "10", "10", true},
+    {PLAIN, "delete.retention.ms", "1", "1", "86400000", false},
+    {PLAIN, "min.compaction.lag.ms", "9", "1", "1", true},
+    {PLAIN, "max.message.bytes", "900", "500", "500", true},
+    {PLAIN, "cleanup.policy", "compact", "compact", "", false},
+    {PLAIN, "cleanup.policy", "compact", "compact,delete", "delete", false},
+    {PLAIN, "cleanup.policy", "compact", "", "", true},
+    {PLAIN, "cleanup.policy", "compact", NULL, "unset", false},
+    {"70 0 1=2", "cleanup.policy", "compact", "", "delete", false},
+    {"70 0" FACTOR, "cleanup.policy", "compact", "compact", "", false},
+    {"70 0 policy=1,5,6" COPY("cleanup.policy"), "cleanup.policy", "compact",
+	"compact", "compact", true},
 };
 
-START_TEST(test_default_deletes_nothing_from_an_unmarked_topic)
+START_TEST(test_setting_in_doubt_keeps_what_either_reading_keeps)
 {
-	struct topic_settings old;
+	const struct known_setting *k =
+	    known_setting_find(span_of(doubts[_i].name));
 
-	change_default("log.retention.ms", "1");
-	change_default("log.retention.bytes", "1");
-	change_default("log.cleanup.policy", "compact,delete");
-	change_default("log.cleaner.delete.retention.ms", "1");
-	change_default("log.cleaner.min.compaction.lag.ms", "1");
-	begin_stored(unmarked[_i]);
-	old = draft.settings; /* shares the text, so only the numbers count */
-	change_default("message.max.bytes", "500");
-	ck_assert(settings_equal(&draft.settings, &old));
-	ck_assert_uint_eq(settings_batch_len_max(&draft.settings), 500);
+	begin_stored(doubts[_i].record);
+	change_default(k->default_name, doubts[_i].first);
+	begin_stored(record());
+	change_default(k->default_name, doubts[_i].second);
+	ck_assert_str_eq(stored(k->name), doubts[_i].value);
+	ck_assert_int_eq(
+	    settings_is_inherited(&draft.settings, k), doubts[_i].is_inherited);
 }
 END_TEST
 
-START_TEST(test_unmarked_setting_follows_only_after_its_reset)
+START_TEST(test_reset_ends_the_doubt_about_one_setting)
 {
-	begin_stored("604800000 0 1=2");
-	change_default("log.retention.ms", "-1");
-	ck_assert_uint_eq(draft.settings.retention_ms, 604800000);
+	begin_stored(PLAIN);
+	change_default("log.retention.ms", "1");
 	ck_assert(apply(SETTING_RESET, "retention.ms", NULL));
 	change_default("log.retention.ms", NULL);
 	change_default("log.retention.ms", "1");
@@ -373,14 +396,23 @@ START_TEST(test_unmarked_setting_follows_only_after_its_reset)
 }
 END_TEST
 
-START_TEST(test_unmarked_copy_follows_a_default_that_keeps_more)
+START_TEST(test_held_value_can_become_the_own_value)
 {
-	begin_stored("70 0 given=inherited:retention.ms; 1=2");
-	change_default("log.retention.ms", "80");
-	ck_assert_uint_eq(draft.settings.retention_ms, 80);
+	begin_stored(PLAIN);
+	change_default("log.retention.ms", "1");
+	ck_assert(apply(SETTING_SET, "retention.ms", WEEK));
 	change_default("log.retention.ms", "-1");
-	change_default("log.retention.ms", NULL);
-	ck_assert_str_eq(record(), "0 0 3=7,8");
+	ck_assert_str_eq(stored("retention.ms"), WEEK);
+}
+END_TEST
+
+START_TEST(test_restored_topic_keeps_a_held_value)
+{
+	begin_stored(PLAIN);
+	change_default("log.cleanup.policy", "compact");
+	settings_stop_following(&draft);
+	change_default("log.cleanup.policy", NULL);
+	ck_assert_uint_eq(draft.settings.retention_ms, 0);
 }
 END_TEST
 
@@ -447,10 +479,11 @@ main(void)
 	tcase_add_test(
 	    t, test_inherited_value_stays_in_a_cluster_without_defaults);
 	tcase_add_loop_test(t,
-	    test_default_deletes_nothing_from_an_unmarked_topic, 0,
-	    sizeof(unmarked) / sizeof(unmarked[0]));
-	tcase_add_test(t, test_unmarked_setting_follows_only_after_its_reset);
-	tcase_add_test(t, test_unmarked_copy_follows_a_default_that_keeps_more);
+	    test_setting_in_doubt_keeps_what_either_reading_keeps, 0,
+	    sizeof(doubts) / sizeof(doubts[0]));
+	tcase_add_test(t, test_reset_ends_the_doubt_about_one_setting);
+	tcase_add_test(t, test_held_value_can_become_the_own_value);
+	tcase_add_test(t, test_restored_topic_keeps_a_held_value);
 	tcase_add_test(t, test_outdated_level_does_not_hide_a_chosen_value);
 	suite_add_tcase(s, t);
 	return run_suite(s);
