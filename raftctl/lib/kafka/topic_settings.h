@@ -15,6 +15,20 @@
  * The field `inherited` of `given` lists the names of these copies.  An older
  * raftctl drops that field, so the topic keeps the values as its own.
  *
+ * A number that equals Kafka's default and has no text can still be a value
+ * that somebody chose, before level 13 or for a stream of raftctl.  A setting
+ * therefore follows every default only if the field `follows` lists it, which a
+ * reset does, or with follows_all, which a Kafka client's creation sets.
+ *
+ * Any other setting without a value of its own is in doubt.  That includes the
+ * copies, because version 1.15 has copied defaults over chosen values.  Such a
+ * setting keeps each record that either reading keeps.  If it therefore differs
+ * from the default, it is stored and reported as the topic's own.  The field
+ * `held` lists it, so that it can still follow a later default.
+ *
+ * When programs before version 1.16 change a record, they drop follows_all and
+ * these two fields.
+ *
  * An empty cleanup.policy keeps all records.  Its numbers are those of "delete"
  * without limits, so that an older raftctl passes no limit to the groups.
  * The limits that were set are then only in `given`.
@@ -46,13 +60,14 @@ enum { SETTING_SET, SETTING_RESET, SETTING_ADD, SETTING_REMOVE };
 /* Begin with a copy of `from`, or with the defaults if it is NULL. */
 void settings_begin(struct settings_draft *, const struct topic_settings *from);
 /*
- * Begin a change of an existing topic.  If it may be a stream of raftctl, keep
- * the cluster's defaults from removing its records.
+ * Begin a topic whose settings all come from a Kafka client or from the
+ * cluster's defaults.  With `factor` 0, it has no replication factor.
  */
-void settings_begin_existing(struct settings_cluster, struct settings_draft *,
-    const struct topic_settings *from);
-/* Begin with the defaults and a replication factor, or with none if it is 0. */
-void settings_begin_with_factor(struct settings_draft *, unsigned factor);
+void settings_begin_new(
+    struct settings_cluster, struct settings_draft *, unsigned factor);
+/* Begin with the limits of a stream of raftctl, which follows no default. */
+void settings_begin_stream(struct settings_cluster, struct settings_draft *,
+    uint64_t retention_ms, uint64_t retention_bytes);
 /* Change the replication factor.  Return NULL, or the reason for a refusal. */
 const char *settings_set_factor(struct settings_draft *, unsigned factor);
 /*
@@ -75,15 +90,15 @@ const char *settings_apply_default(struct settings_cluster,
     struct settings_draft *, int operation, struct mp_span name,
     struct mp_span value);
 /*
- * After the last change, copy the cluster's defaults for the settings that the
- * topic lacks, and check that the settings agree.  Return as above.
+ * After the last change, copy the cluster's defaults for the settings that
+ * follow them, and check that the settings agree.  Return as above.
  */
 const char *settings_finish(struct settings_cluster, struct settings_draft *);
 /* Like settings_finish(), but remember a size limit that was lowered. */
 const char *settings_finish_existing(struct settings_cluster,
     struct settings_draft *, const struct topic_settings *from);
-/* Make the inherited values the topic's own. */
-void settings_keep_inherited(struct settings_draft *);
+/* Let no default delete a record that the current values keep. */
+void settings_stop_following(struct settings_draft *);
 bool settings_equal(
     const struct topic_settings *, const struct topic_settings *);
 /* Return true if the cluster can compact topics and change their settings. */

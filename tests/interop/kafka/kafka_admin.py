@@ -165,6 +165,28 @@ def stream_defaults():
     check(value("audit", "retention.bytes"), (YEAR, CLUSTER))
 
 
+def week_defaults():
+    """These streams keep seven days, which is also Kafka's default."""
+    streams = ("adopted", "stored")
+    for topic in streams:
+        check(value(topic)[0], "604800000")
+    check(change_server("log.retention.ms", "1"), 0)
+    for topic in streams:
+        until(lambda t=topic: value(t)[1] != DEFAULT, True)
+        check(value(topic), ("604800000", TOPIC))
+    # The record of "stored" can also be that of a Kafka topic.
+    check(change_server("log.retention.ms", "-1"), 0)
+    until(lambda: value("stored"), ("-1", CLUSTER))
+    check(value("adopted"), ("604800000", TOPIC))
+    check(change_server("log.retention.ms", "1"), 0)
+    until(lambda: value("stored"), ("604800000", TOPIC))
+
+
+def implicit(topic):
+    client.ask(3, 4, [[[topic]], 1])
+    check(value(topic), ("604800000", DEFAULT))
+
+
 def refused_default(error):
     check(change_server("log.retention.ms", "5"), int(error))
 
