@@ -13,6 +13,8 @@
 #define NUMBER_MAX 24 /* length of a number or a policy, with its NUL */
 #define FACTOR "replication.factor"
 #define INHERITED "inherited"
+#define FOLLOWS "follows"
+#define HELD "held"
 #define FORMER_LEN "former.message.bytes"
 #define TIME_LIMIT(kind) "message.timestamp." kind ".max.ms"
 
@@ -62,10 +64,11 @@ given_limit(const struct topic_settings *s, const char *name)
 static const char *
 given_name(size_t i)
 {
-	return i == 0	? FACTOR
-	       : i == 1 ? INHERITED
-	       : i == 2 ? FORMER_LEN
-			: known_settings[i - 3].name;
+	static const char *const field[] = {
+	    FACTOR, INHERITED, FORMER_LEN, FOLLOWS, HELD};
+	const size_t count = sizeof(field) / sizeof(field[0]);
+
+	return i < count ? field[i] : known_settings[i - count].name;
 }
 
 /*
@@ -103,28 +106,53 @@ has_element(struct mp_span list, struct mp_span element)
 	return false;
 }
 
+static bool
+is_listed(const struct topic_settings *s, const char *field, const char *name)
+{
+	return has_element(find_given(s, field), span_of_text(name));
+}
+
 bool
 settings_is_inherited(
     const struct topic_settings *s, const struct known_setting *k)
 {
-	return has_element(find_given(s, INHERITED), span_of_text(k->name));
+	return is_listed(s, INHERITED, k->name);
 }
 
-/* Add a setting to the inherited ones, or remove it from them. */
+/* Add a setting to the list in a field, or remove it from that list. */
 static bool
-mark_inherited(
-    struct settings_draft *d, const struct known_setting *k, bool is_inherited)
+mark_in_list(struct settings_draft *d, const char *field,
+    const struct known_setting *k, bool is_marked)
 {
 	char list[TOPIC_GIVEN_MAX]; /* has room for all names */
 	size_t len = 0;
 
 	for (const struct known_setting *at = known_settings; at->name != NULL;
 	     at++)
-		if (at == k ? is_inherited
-			    : settings_is_inherited(&d->settings, at))
+		if (at == k ? is_marked
+			    : is_listed(&d->settings, field, at->name))
 			len += (size_t)snprintf(list + len, sizeof(list) - len,
 			    "%s%s", len > 0 ? "," : "", at->name);
-	return replace_given(d, INHERITED, len > 0 ? list : NULL);
+	return replace_given(d, field, len > 0 ? list : NULL);
+}
+
+/* Remove a setting from the lists of values that depend on a default. */
+static void
+clear_marks(struct settings_draft *d, const struct known_setting *k)
+{
+	(void)mark_in_list(d, INHERITED, k, false);
+	(void)mark_in_list(d, HELD, k, false);
+}
+
+/*
+ * Return true if a setting without a value of its own may take any default.
+ * max.message.bytes has no number in which a chosen value could hide.
+ */
+static bool
+may_follow(const struct topic_settings *s, const struct known_setting *k)
+{
+	return k->usual == NULL || s->follows_all ||
+	       is_listed(s, FOLLOWS, k->name);
 }
 
 /* ---- the numbers --------------------------------------------------------- */
@@ -325,7 +353,7 @@ settings_equal(const struct topic_settings *a, const struct topic_settings *b)
 	return a->retention_ms == b->retention_ms &&
 	       a->retention_bytes == b->retention_bytes &&
 	       a->cleanup == b->cleanup && a->tombstone_ms == b->tombstone_ms &&
-	       a->lag_ms == b->lag_ms &&
+	       a->lag_ms == b->lag_ms && a->follows_all == b->follows_all &&
 	       strcmp(a->given != NULL ? a->given : "",
 		   b->given != NULL ? b->given : "") == 0;
 }
@@ -368,10 +396,28 @@ settings_begin(struct settings_draft *d, const struct topic_settings *from)
 }
 
 void
-settings_begin_with_factor(struct settings_draft *d, unsigned factor)
+settings_begin_new(
+    struct settings_cluster c, struct settings_draft *d, unsigned factor)
 {
 	settings_begin(d, NULL);
 	(void)settings_set_factor(d, factor);
+	d->settings.follows_all = c.level >= FSM_LEVEL_TIMERS;
+}
+
+void
+settings_begin_stream(struct settings_cluster c, struct settings_draft *d,
+    uint64_t retention_ms, uint64_t retention_bytes)
+{
+	char number[NUMBER_MAX];
+
+	settings_begin(d, NULL);
+	d->settings.retention_bytes = retention_bytes;
+	(void)snprintf(number, sizeof(number), "%" PRIu64, retention_ms);
+	/* Without a text, seven days would not count as a chosen value. */
+	if (c.level >= FSM_LEVEL_TIMERS &&
+	    retention_ms == d->settings.retention_ms)
+		(void)replace_given(d, "retention.ms", number);
+	d->settings.retention_ms = retention_ms;
 }
 
 const char *
@@ -436,7 +482,7 @@ set_value(struct settings_cluster c, struct settings_draft *d,
 
 	if (why != NULL)
 		return why;
-	(void)mark_inherited(d, k, false);
+	clear_marks(d, k);
 	if (is_suspended(&d->settings, k))
 		return replace_given(d, k->name, value) ? NULL : too_long;
 	if (is_named(k, "cleanup.policy") &&
@@ -445,8 +491,10 @@ set_value(struct settings_cluster c, struct settings_draft *d,
 	/* Below its level, a field would be unreadable for older servers. */
 	if (settings_can_change(c) || is_retention(k))
 		set_number(&d->settings, k, value);
+	/* A setting that may follow proves that c.level is outdated. */
 	needs_text =
-	    c.level >= FSM_LEVEL_TIMERS &&
+	    (c.level >= FSM_LEVEL_TIMERS || d->settings.follows_all ||
+		is_listed(&d->settings, FOLLOWS, k->name)) &&
 	    (!print_number(&d->settings, k, number) ||
 		strcmp(value, number) != 0 || strcmp(value, k->usual) == 0);
 	return replace_given(d, k->name, needs_text ? value : NULL) ? NULL
@@ -456,12 +504,25 @@ set_value(struct settings_cluster c, struct settings_draft *d,
 static const char *
 reset_value(struct settings_draft *d, const struct known_setting *k)
 {
-	(void)mark_inherited(d, k, false);
+	clear_marks(d, k);
 	if (is_named(k, "cleanup.policy") && !prepare_policy(d, false))
 		return too_long;
 	if (k->usual != NULL && !is_suspended(&d->settings, k))
 		set_number(&d->settings, k, k->usual);
 	return replace_given(d, k->name, NULL) ? NULL : too_long;
+}
+
+/* Reset a setting at a client's request, and let it follow the default. */
+static const char *
+give_up_value(struct settings_cluster c, struct settings_draft *d,
+    const struct known_setting *k)
+{
+	const char *why = reset_value(d, k);
+
+	if (why != NULL || c.level < FSM_LEVEL_TIMERS ||
+	    k->default_name == NULL || may_follow(&d->settings, k))
+		return why;
+	return mark_in_list(d, FOLLOWS, k, true) ? NULL : too_long;
 }
 
 /* Append each element of `from` that is neither in `out` nor in `except`. */
@@ -511,7 +572,7 @@ settings_apply(struct settings_cluster c, struct settings_draft *d,
 	if (k == NULL)
 		return operation == SETTING_RESET ? NULL : unknown;
 	if (operation == SETTING_RESET)
-		return reset_value(d, k);
+		return give_up_value(c, d, k);
 	if (value.p == NULL)
 		return "the value of a topic setting must not be null";
 	if (operation != SETTING_SET && k->type != SETTING_LIST)
@@ -550,8 +611,10 @@ settings_apply_default(struct settings_cluster c, struct settings_draft *d,
 	     k++)
 		if (k->default_name != NULL &&
 		    mp_span_eq(name, k->default_name))
-			return settings_apply(
-			    c, d, operation, span_of_text(k->name), value);
+			return operation == SETTING_RESET
+				   ? reset_value(d, k)
+				   : settings_apply(c, d, operation,
+					 span_of_text(k->name), value);
 	return operation == SETTING_RESET
 		   ? NULL
 		   : "this default cannot be changed: raftkit-kafka(7) lists "
@@ -569,50 +632,90 @@ has_own_value(const struct topic_settings *s, const struct known_setting *k)
 {
 	char value[TOPIC_GIVEN_MAX];
 
-	return settings_describe(s, k, value) && !settings_is_inherited(s, k);
+	return settings_describe(s, k, value) && !settings_is_inherited(s, k) &&
+	       !is_listed(s, HELD, k->name);
+}
+
+/* Convert a valid limit to a number that grows with the records it keeps. */
+static uint64_t
+reach_of(const char *limit)
+{
+	const int64_t n = strtoll(limit, NULL, 10);
+
+	return n < 0 ? UINT64_MAX : (uint64_t)n;
 }
 
 /*
- * The record that a stream of raftctl gets has no factor, and the stream's own
- * retention.ms.  Its other values were not left open, but look like that.
+ * Return the value of a setting in doubt, or NULL if that is the cluster's
+ * default `value`.  Somebody may have chosen k->usual.  The records that the
+ * current value `old` deletes are already lost.
  */
-void
-settings_begin_existing(struct settings_cluster c, struct settings_draft *d,
-    const struct topic_settings *from)
+static const char *
+find_held_value(
+    const struct known_setting *k, const char *value, const char *old)
 {
-	char value[TOPIC_GIVEN_MAX];
+	const char *least;
 
-	settings_begin(d, from);
-	if (c.defaults == NULL || settings_factor(from) != 0 ||
-	    !has_own_value(
-		from, known_setting_find(span_of_text("retention.ms"))))
-		return;
-	for (const struct known_setting *k = known_settings; k->name != NULL;
-	     k++)
-		if ((is_named(k, "cleanup.policy") || is_retention(k)) &&
-		    settings_describe(c.defaults, k, value) &&
-		    !settings_describe(from, k, value))
-			(void)set_value(c, d, k, value);
+	if (is_named(k, "cleanup.policy")) {
+		if (strstr(value, "compact") == NULL ||
+		    strstr(old, "compact") != NULL)
+			return NULL;
+		/* "compact" keeps old records that "delete" removes. */
+		return strstr(value, "delete") != NULL ? "delete" : "";
+	}
+	least = reach_of(old) < reach_of(k->usual) ? old : k->usual;
+	return reach_of(value) < reach_of(least) ? least : NULL;
 }
 
-/* Copy one default, unless the topic has a value of its own. */
+/*
+ * Return true if the record can be that of a stream with a chosen retention.
+ * Another policy could end that retention, and no release gives it one.
+ */
+static bool
+keeps_policy(const struct topic_settings *s)
+{
+	return settings_factor(s) == 0 &&
+	       has_own_value(
+		   s, known_setting_find(span_of_text("retention.ms")));
+}
+
+/* Store a value that is not the topic's own, and list it in `field`. */
+static const char *
+set_marked(struct settings_cluster c, struct settings_draft *d,
+    const struct known_setting *k, const char *value, const char *field)
+{
+	const char *why = set_value(c, d, k, value);
+
+	return why != NULL || mark_in_list(d, field, k, true) ? why : too_long;
+}
+
+/* Copy one default, unless the topic has, or may have, a value of its own. */
 static const char *
 inherit_value(struct settings_cluster c, struct settings_draft *d,
     const struct known_setting *k)
 {
-	char value[TOPIC_GIVEN_MAX];
-	const char *why;
+	char value[TOPIC_GIVEN_MAX], old[TOPIC_GIVEN_MAX];
+	const bool is_set = settings_describe(&d->settings, k, old);
+	const char *held, *why;
 
 	if (has_own_value(&d->settings, k))
 		return NULL;
 	if (!settings_describe(c.defaults, k, value))
 		return reset_value(d, k);
-	why = set_value(c, d, k, value);
+	if (!may_follow(&d->settings, k)) {
+		if (is_named(k, "cleanup.policy") && !is_set &&
+		    keeps_policy(&d->settings))
+			return set_value(c, d, k, old);
+		held = find_held_value(k, value, old);
+		if (held != NULL)
+			return set_marked(c, d, k, held, HELD);
+	}
+	why = set_marked(c, d, k, value, INHERITED);
 	/* The topic's own max.compaction.lag.ms wins over a default. */
 	if (is_named(k, "min.compaction.lag.ms") &&
 	    !has_valid_lags(&d->settings))
 		return reset_value(d, k);
-	return why != NULL || mark_inherited(d, k, true) ? why : too_long;
+	return why;
 }
 
 const char *
@@ -646,7 +749,10 @@ settings_finish_existing(struct settings_cluster c, struct settings_draft *d,
 }
 
 void
-settings_keep_inherited(struct settings_draft *d)
+settings_stop_following(struct settings_draft *d)
 {
+	d->settings.follows_all = false;
+	(void)replace_given(d, FOLLOWS, NULL);
 	(void)replace_given(d, INHERITED, NULL);
+	(void)replace_given(d, HELD, NULL);
 }
