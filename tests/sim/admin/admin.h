@@ -16,7 +16,8 @@
  * 5. A restored or recovered cluster starts above all earlier revisions, at a
  *    revision that no client can influence.
  * 6. In a cluster of `raftctl init`, servers that have lost their volumes serve
- *    nothing without a majority, and `init` refuses them.
+ *    nothing without a majority, and `init` refuses them.  A group that
+ *    has acknowledged a write is never founded again.
  * 7. A group has one history, and answers nothing after its removal.
  * 8. No server has a replica of another cluster.
  * 9. In a healthy cluster, each group has its wanted replicas.
@@ -24,7 +25,8 @@
  * 11. A copy of a replica makes no other replica refuse writes, and is refused
  *    only if it does not fit.  Nor does a cleaning, which ends if it has room.
  * 12. A group that needs no recovery, according to the plan, commits a write.
- * 13. So does each group without the servers that `health --can-stop` allows.
+ * 13. So does each group without the servers that `health --can-stop` allows,
+ *    if it ran on one of them, also while cables are cut.
  * 14. With rebuild-after, replicas return to a zone, and then stop moving.
  *
  * To keep the condition of rule 1 true, one replica of each group is always
@@ -48,7 +50,7 @@
  *	outages.c		stops of servers and zones, rules 13 and 14
  *	empty_disks.c		lost disks without witnesses, and late volumes
  *	strangers.c		old copies of directories, and a second cluster
- *	founding.c		`raftctl init`, and rule 6
+ *	founding.c		`raftctl init`, young groups, and rule 6
  *	backups.c		backups and restores, and rule 3
  *	recovery.c		the recovery after a lost majority, rules 4, 12
  *	revisions.c		a client with odd requests, and rule 5
