@@ -12,7 +12,7 @@
 #include "raftctl/command/recover/recover_text.h"
 
 const struct program_option cmd_recover_options[] = {
-    {"all", 'a', NULL, "plan for all groups in the data directories"},
+    {"all", 'a', NULL, "plan for all groups of the given servers"},
     {0},
 };
 

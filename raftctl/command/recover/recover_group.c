@@ -479,7 +479,7 @@ plan_survivors(const struct recovery *r)
 
 		(void)json_array_append_new(list,
 		    json_pack("{s:o, s:I, s:o, s:I, s:I, s:I, s:I, s:I, s:b, "
-			      "s:b, s:b, s:o, s:o, s:O?}",
+			      "s:b, s:b, s:b, s:o, s:o, s:O?}",
 			"where", jsontext_string(s->where), "id",
 			(json_int_t)s->id, "uuid",
 			s->uuid[0] != '\0' ? json_string(s->uuid) : json_null(),
@@ -488,7 +488,8 @@ plan_survivors(const struct recovery *r)
 			(json_int_t)s->last_term, "last_known",
 			(json_int_t)s->last_known, "commit",
 			(json_int_t)s->commit, "damaged", s->damaged,
-			"quarantined", s->lost_data, "ok", s->ok, "repair",
+			"quarantined", s->lost_data, "unreadable",
+			s->is_unreadable, "ok", s->ok, "repair",
 			survivor_repair(s) != NULL
 			    ? jsontext_string(survivor_repair(s))
 			    : json_null(),
@@ -583,6 +584,21 @@ bool
 recovery_had_member(const struct recovery *r, uint64_t id)
 {
 	return find_config_member(r->donor->config, id) != NULL;
+}
+
+bool
+recovery_needs_only(const struct recovery *r, const struct survivor *s)
+{
+	const json_t *self = find_config_member(r->donor->config, s->id);
+	struct quorum own = {0};
+
+	for (const struct survivor *o = r->s; o < r->s + r->count; o++)
+		if (o->is_unreadable || survivor_is_better(o, s))
+			return false;
+	if ((jsontext_u64(self, "voter") & 1) != 0)
+		count_voter(&own, s);
+	return s->ok && (s == r->donor || !s->lost_data) &&
+	       r->now.left <= r->now.voters / 2 + own.left;
 }
 
 uint64_t

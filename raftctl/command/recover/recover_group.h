@@ -50,6 +50,11 @@ bool recovery_had_member(const struct recovery *, uint64_t id);
  * that entry already.
  */
 uint64_t recovery_repairable_index(const struct recovery *);
+/*
+ * Return true if a plan from this survivor alone loses nothing: no other one
+ * has more entries, and the others cannot commit any without it.
+ */
+bool recovery_needs_only(const struct recovery *, const struct survivor *);
 /* Return the plan, or NULL if getrandom(2) fails. */
 json_t *recovery_plan(const struct recovery *);
 

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 
 #include "raftctl/command/recover/recover_compare.h"
+#include "raftctl/command/recover/recover_running.h"
 #include "raftctl/command/recover/recover_text.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/program/json_input.h"
@@ -47,6 +48,7 @@ struct planner {
 	const struct group *current;
 	json_t *problems;     /* of the current group */
 	json_t *left_out;     /* servers whose replicas its plan omits */
+	json_t *sufficient;   /* servers that can recover it alone */
 	json_t *record;	      /* that lists the current group again, or NULL */
 	unsigned planned;     /* groups with a plan */
 	unsigned problematic; /* groups with a problem */
@@ -71,6 +73,7 @@ begin_row(struct planner *p, const struct group *g)
 	p->current = g;
 	p->problems = json_array();
 	p->left_out = json_array();
+	p->sufficient = json_array();
 }
 
 /* Print a problem of the current group, and add it to the plan. */
@@ -103,13 +106,13 @@ end_row(struct planner *p, const char *state, json_t *plan)
 			    servers, json_integer((json_int_t)p->top.s[i].id));
 	p->planned += plan != NULL;
 	p->problematic += json_array_size(p->problems) > 0;
-	row = json_pack("{s:I, s:s, s:I, s:s, s:o, s:o, s:o, s:o?, s:o?}",
+	row = json_pack("{s:I, s:s, s:I, s:s, s:o, s:o, s:o, s:o, s:o?, s:o?}",
 	    "group", (json_int_t)g->id, "name", g->name, "born",
 	    (json_int_t)g->born, "state", state, "servers", servers, "left_out",
-	    p->left_out, "problems", p->problems, "plan", plan, "record",
-	    p->record);
+	    p->left_out, "sufficient", p->sufficient, "problems", p->problems,
+	    "plan", plan, "record", p->record);
 	p->has_failed |= json_array_append_new(p->rows, row) < 0;
-	p->problems = p->left_out = p->record = NULL;
+	p->problems = p->left_out = p->sufficient = p->record = NULL;
 	p->current = NULL;
 	if (p->cli->format == OUTPUT_TEXT && plan == NULL)
 		printf("%s: %s\n", describe_group(g, text), state);
@@ -134,6 +137,13 @@ is_unbound(const struct survivor *s)
 	return !s->is_unreadable && s->cluster[strspn(s->cluster, "0")] == '\0';
 }
 
+/* Return true if a running replica has not received any data yet. */
+static bool
+is_waiting(const struct survivor *s)
+{
+	return !s->is_dir && s->last == 0 && !s->damaged;
+}
+
 /*
  * Report each reason why a plan would lose entries that can still be saved.
  * Return true if there is none.
@@ -151,7 +161,12 @@ check_plan(struct planner *p, const struct recovery *r)
 		is_safe = false;
 	}
 	for (const struct survivor *s = r->s; s < r->s + r->count; s++) {
-		if (s->is_unreadable)
+		if (s->is_unreadable && !s->is_dir)
+			add_problem(p,
+			    "'%s' may have the newest entries, but its replica "
+			    "does not respond: %s",
+			    s->where, s->detail);
+		else if (s->is_unreadable)
 			add_problem(p,
 			    "'%s' may have the newest entries, but %s; to give "
 			    "them up, move that directory away",
@@ -201,7 +216,7 @@ report_losses(struct planner *p, const struct recovery *r)
 		    "before you recover the other servers",
 		    d->where);
 	for (const struct survivor *s = r->s; s < r->s + r->count; s++) {
-		if (s->is_given_up || is_unbound(s))
+		if (s->is_given_up || is_unbound(s) || is_waiting(s))
 			continue;
 		if (!s->ok)
 			add_problem(p, "the plan leaves out '%s': %s", s->where,
@@ -225,6 +240,17 @@ list_left_out(struct planner *p, const struct recovery *r)
 				    json_integer((json_int_t)p->top.s[i].id));
 }
 
+static void
+list_sufficient(struct planner *p, const struct recovery *r)
+{
+	for (unsigned i = 0; i < p->top.count && r->donor != NULL; i++)
+		for (const struct survivor *s = r->s; s < r->s + r->count; s++)
+			if (s->where == p->current->path[i] &&
+			    recovery_needs_only(r, s))
+				(void)json_array_append_new(p->sufficient,
+				    json_integer((json_int_t)p->top.s[i].id));
+}
+
 /* Finish the row of a group that recovery_decide() has examined. */
 static void
 add_verdict(struct planner *p, const struct recovery *r)
@@ -232,6 +258,7 @@ add_verdict(struct planner *p, const struct recovery *r)
 	char text[64];
 	json_t *plan;
 
+	list_sufficient(p, r);
 	if (r->verdict == RECOVERY_NOT_NEEDED) {
 		end_row(p, "majority", NULL);
 		return;
@@ -328,6 +355,7 @@ plan_replicas(struct planner *p, const struct group *g)
 	for (unsigned i = 0; i < p->top.count; i++)
 		if (g->path[i] != NULL)
 			r.s[r.count++] = (struct survivor){.where = g->path[i],
+			    .group = g->id,
 			    .lost_data = p->top.s[i].lost_data,
 			    .is_given_up = p->top.s[i].is_given_up};
 	if (r.count == 0) {
@@ -404,29 +432,40 @@ add_group(struct planner *p, uint32_t id, const char *name, uint64_t born)
 
 /* Store the record of a group's replicas, which follows that of the group. */
 static void
-add_replica_set(struct planner *p, json_t *record)
+add_replica_set(struct planner *p, struct mp_span value)
 {
 	struct group *g = &p->group[p->count - 1];
 	struct replica_set set;
-	struct mp_span value;
-	struct mp_buf b;
-	struct mp_cur c;
 
-	mp_buf_init(&b);
-	if (json_input_put_bytes(&b, record, "value") == 0 && !b.failed) {
-		c = mp_cur(b.data, b.len);
-		if (mp_read_bytes(&c, &value) == 0 &&
-		    replica_set_read(value, &set) == 0 && set.born == g->born &&
-		    memcmp(set.cluster, p->top.donor->identity.cluster,
-			sizeof(set.cluster)) == 0)
-			g->set = set;
-	}
-	mp_buf_release(&b);
+	if (replica_set_read(value, &set) == 0 && set.born == g->born &&
+	    memcmp(set.cluster, p->top.donor->identity.cluster,
+		sizeof(set.cluster)) == 0)
+		g->set = set;
 }
 
-/* Add the groups in the registry of the donor.  Return false after an error. */
+static void
+add_record_cb(struct mp_span key, struct mp_span value, void *ctx)
+{
+	struct planner *p = ctx;
+	struct registry_group record;
+	struct group *g;
+	char number[24] = "";
+
+	if (mp_span_eq(key, REGISTRY_LAST) && value.len < sizeof(number)) {
+		memcpy(number, value.p, value.len);
+		p->last_number = strtoull(number, NULL, 10);
+	}
+	if (p->count > 0 && replica_set_group(key) == p->group[p->count - 1].id)
+		add_replica_set(p, value);
+	if (registry_read(key, value, &record) < 0)
+		return;
+	g = add_group(p, record.id, record.name, record.born);
+	if (g != NULL)
+		g->is_removed = record.removed;
+}
+
 static bool
-add_registered_groups(struct planner *p)
+read_stored_registry(struct planner *p)
 {
 	json_t *records = survivor_read_keys(p->top.donor, REGISTRY_LAST);
 
@@ -434,26 +473,33 @@ add_registered_groups(struct planner *p)
 		return false;
 	for (size_t i = 0; i < json_array_size(records); i++) {
 		json_t *j = json_array_get(records, i);
-		struct registry_group record;
-		struct group *g;
+		struct mp_span value;
+		struct mp_buf b;
+		struct mp_cur c;
 
-		if (mp_span_eq(get_span(j, "key"), REGISTRY_LAST))
-			p->last_number = strtoull(
-			    (const char *)get_span(j, "value").p, NULL, 10);
-		if (p->count > 0 && replica_set_group(get_span(j, "key")) ==
-					p->group[p->count - 1].id)
-			add_replica_set(p, j);
-		if (registry_read(
-			get_span(j, "key"), get_span(j, "value"), &record) < 0)
-			continue;
-		g = add_group(p, record.id, record.name, record.born);
-		if (g != NULL)
-			g->is_removed = record.removed;
+		mp_buf_init(&b);
+		if (json_input_put_bytes(&b, j, "value") == 0 && !b.failed) {
+			c = mp_cur(b.data, b.len);
+			if (mp_read_bytes(&c, &value) == 0)
+				add_record_cb(get_span(j, "key"), value, p);
+		}
+		mp_buf_release(&b);
 	}
 	json_decref(records);
-	p->registered = p->count;
-	p->has_registry = true;
 	return true;
+}
+
+/* Add the groups in the registry of the donor.  Return false after an error. */
+static bool
+add_registered_groups(struct planner *p)
+{
+	const struct survivor *d = p->top.donor;
+
+	p->has_registry = d->is_dir ? read_stored_registry(p)
+				    : running_read_registry(
+					  p->cli, d->where, add_record_cb, p);
+	p->registered = p->count;
+	return p->has_registry;
 }
 
 /* Add a replica to its group, which can be newer than the donor's registry. */
@@ -498,12 +544,28 @@ has_replica(const struct group *g)
 	return false;
 }
 
+/* A running server can have replicas that its own registry does not list. */
+static void
+ask_for_registered(struct planner *p, unsigned server)
+{
+	const struct registry_note unknown = {0};
+
+	for (size_t i = 0; i < p->registered; i++)
+		if (!p->group[i].is_removed)
+			p->has_failed |=
+			    !running_add_replica(p->cli, p->top.s[server].where,
+				p->group[i].id, &unknown, &p->replicas[server]);
+}
+
 static void
 plan_other_groups(struct planner *p)
 {
-	for (unsigned i = 0; i < p->top.count; i++)
+	for (unsigned i = 0; i < p->top.count; i++) {
+		if (!p->top.s[i].is_dir)
+			ask_for_registered(p, i);
 		for (size_t k = 0; k < p->replicas[i].count; k++)
 			add_replica(p, i, &p->replicas[i].dir[k]);
+	}
 	if (p->count > 0)
 		qsort(p->group, p->count, sizeof(*p->group), compare_groups);
 	for (size_t i = 0; i < p->count; i++)
@@ -563,10 +625,10 @@ plan_first_group(struct planner *p)
 	}
 	if (r->donor != NULL && !add_registered_groups(p))
 		add_problem(p,
-		    "raftsnap cannot read the list of groups in '%s', so a "
+		    "%s cannot read the list of groups in '%s', so a "
 		    "group may be lost: after the recovery, check with "
 		    "'raftctl group ls'",
-		    r->donor->where);
+		    r->donor->is_dir ? "raftsnap" : "raftctl", r->donor->where);
 	add_verdict(p, r);
 }
 
@@ -623,16 +685,37 @@ read_servers(struct planner *p, char **dirs, unsigned count)
 	for (unsigned i = 0; i < count; i++) {
 		struct stat st;
 
-		if (stat(dirs[i], &st) < 0)
+		if (stat(dirs[i], &st) == 0)
+			errno =
+			    -replica_dirs_read(dirs[i], &p->replicas[i], NULL);
+		else if (strchr(dirs[i], ':') != NULL)
+			errno = 0;
+		else
 			return cli_fail_file(
 			    p->cli, CLI_EXIT_INPUT, "open", dirs[i]);
-		errno = -replica_dirs_read(dirs[i], &p->replicas[i], NULL);
 		if (errno != 0)
 			return cli_fail_file(p->cli, CLI_EXIT_INPUT,
 			    "list the groups in", dirs[i]);
 		r->s[r->count++].where = dirs[i];
 	}
+	p->cli->group = "1";
 	read_survivors(p->cli, r->s, r->count);
+	for (unsigned i = 0; i < count; i++) {
+		const struct survivor *s = &r->s[i];
+
+		if (s->is_dir)
+			continue;
+		if (s->is_unreadable)
+			return cli_fail(p->cli, WIRE_UNREACHABLE,
+			    "'%.80s' is no directory, and no server responds "
+			    "there: %.120s",
+			    s->where, s->detail);
+		if (!running_list_replicas(p->cli, s->where, &p->replicas[i]) &&
+		    s->ok && !s->lost_data)
+			return cli_fail(p->cli, WIRE_UNREACHABLE,
+			    "cannot list the groups of the server at '%.100s'",
+			    s->where);
+	}
 	for (unsigned i = 0; i < count; i++)
 		if (r->s[i].group > 1)
 			return cli_usage(p->cli,

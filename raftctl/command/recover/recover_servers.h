@@ -1,6 +1,6 @@
 /*
  * recover_servers.h - recover plan --all: plan the recovery of all groups in
- * the data directories of the remaining servers.
+ * the data directories of the remaining servers, or on running servers.
  *
  * Group 1 comes first.  It decides which servers remain in the cluster, and its
  * registry lists the groups that must exist.  Each group then gets the verdict

@@ -18,6 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "raftctl/command/recover/recover_running.h"
 #include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/program/child.h"
@@ -26,7 +27,6 @@
 
 #define OUTPUT_MAX (4u << 20) /* limit for the output of raftwal */
 #define ARGS_MAX 10
-#define ASK_MS_MAX 2000
 #define SNAPSHOTS_MAX 16
 
 static void
@@ -376,6 +376,9 @@ read_directory(struct survivor *s)
 static void
 read_status(struct survivor *s, json_t *st)
 {
+	char kind[16];
+
+	copy_json_text(kind, sizeof(kind), st, "kind");
 	s->ok = jsontext_u64(st, "last") > 0;
 	read_identity(s, st);
 	copy_json_text(s->address, sizeof(s->address), st, "address");
@@ -386,6 +389,7 @@ read_status(struct survivor *s, json_t *st)
 	s->last_term = jsontext_u64(st, "last_term");
 	s->commit = s->committed = jsontext_u64(st, "commit");
 	s->damaged = json_is_true(json_object_get(st, "damaged"));
+	s->identity.streams = strcmp(kind, "streams") == 0;
 	s->has_unknown_gap = s->is_incomplete =
 	    json_is_true(json_object_get(st, "lacks_records"));
 	s->has_leader = json_is_integer(json_object_get(st, "leader"));
@@ -399,14 +403,14 @@ read_status(struct survivor *s, json_t *st)
 static void
 query_server(struct cli *cli, struct survivor *s)
 {
-	struct cli in = *cli;
 	struct client_answer a;
 	json_t *st;
 
-	in.endpoints = s->where;
-	in.sync = NULL;
-	(void)cli_try_call(&in, "status", NULL, CLIENT_READ, ASK_MS_MAX, &a);
-	if (a.status != WIRE_OK) {
+	if (!running_ask_status(cli, s->where, s->group, &a)) {
+		(void)snprintf(s->detail, sizeof(s->detail),
+		    "the server has no replica of this group");
+	} else if (a.status != WIRE_OK) {
+		s->is_unreadable = true;
 		(void)snprintf(s->detail, sizeof(s->detail), "%.200s",
 		    a.error.cause[0] != '\0' ? a.error.cause : a.error.message);
 	} else {
@@ -416,7 +420,6 @@ query_server(struct cli *cli, struct survivor *s)
 		json_decref(st);
 	}
 	mp_buf_release(&a.result);
-	client_sync_close(in.sync);
 }
 
 /* ---- comparison of survivors ------------------------------------------ */

@@ -35,7 +35,7 @@ struct survivor {
 	bool ok; /* can be a member of the new cluster */
 	bool has_leader;
 	bool is_given_up;   /* its server does not remain in the cluster */
-	bool is_unreadable; /* the content of the directory is unknown */
+	bool is_unreadable; /* the content of the replica is unknown */
 	/* durable entries are missing, so the server cannot vote */
 	bool damaged;
 	/* The log does not begin with the first entry, and no snapshot contains
@@ -66,7 +66,7 @@ struct survivor {
 /*
  * Read the data of the survivors without changing it.  The caller must first
  * set each survivor's `where` field to a data directory or a server address.
- * The caller can also set `lost_data`.
+ * The caller can also set `lost_data`, and the `group` to ask a server for.
  */
 void read_survivors(struct cli *, struct survivor *, unsigned count);
 void survivor_release_all(struct survivor *, unsigned count);
