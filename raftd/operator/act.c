@@ -27,17 +27,31 @@ make_note(json_t *value)
 	    "{s:{s:{s:o}}}", "metadata", "annotations", NOTE_SERVER, value);
 }
 
+/* Return the value of NOTE_SERVER for the claim of a step, or a JSON null. */
+static json_t *
+describe_claim(const struct cluster *c, const struct step *s)
+{
+	const unsigned long long id = s->id;
+	char pods[2 * PODS_MAX + 1] = "", *end = pods;
+
+	if (s->founders != 0)
+		return json_sprintf("%llu %u %s", id, s->founders, c->uid);
+	if (s->survivors == 0)
+		return id != 0 ? json_sprintf("%llu", id) : json_null();
+	for (int i = 0; i < PODS_MAX; i++)
+		if (s->survivors & pod_bit(i)) {
+			*end++ = ' ';
+			*end++ = (char)('0' + i);
+		}
+	return json_sprintf("%llu" NOTE_SURVIVORS "%s", id, pods);
+}
+
 static int
 write_claim(const struct cluster *c, const struct step *s, struct errtext *et)
 {
-	const unsigned long long id = s->id;
-	json_t *note = make_note(s->founders != 0 ? json_sprintf("%llu %u %s",
-							id, s->founders, c->uid)
-						  : json_sprintf("%llu", id));
+	json_t *note = make_note(describe_claim(c, s));
 	json_t *notes = doc_get(note, "metadata.annotations"), *claim;
 
-	if (s->id == 0)
-		(void)json_object_set_new(notes, NOTE_SERVER, json_null());
 	(void)json_object_set_new(notes, NOTE_UNCHECKED,
 	    s->founders != 0 && s->kind != STEP_CHECK_CLAIM
 		? json_string("true")

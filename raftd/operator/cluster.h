@@ -14,6 +14,11 @@
 #define LABEL_CLUSTER "raftkit.io/cluster"
 /* On claims and pods: "ID", or "ID FOUNDERS UID" for a founder. */
 #define NOTE_SERVER "raftkit.io/server"
+/*
+ * The second line of NOTE_SERVER on a volume that may have outlived a majority.
+ * It ends with the numbers of all such pods, which the script "pod" reads.
+ */
+#define NOTE_SURVIVORS "\nsurvivors"
 /* On the claim of a founder: its volume is not yet known to be empty. */
 #define NOTE_UNCHECKED "raftkit.io/unchecked"
 /* On objects and pods: a hash of what the operator has applied. */
@@ -36,6 +41,7 @@ struct cluster {
 	json_t *set, *budget, *cron_job, *pod[PODS_MAX], *claim[PODS_MAX];
 	json_t *jobs;		     /* of the CronJob; NULL: unknown */
 	struct errtext jobs_failure; /* why the jobs are unknown, or "" */
+	json_t *status[PODS_MAX];    /* of each server */
 	json_t *leader;		     /* status of the leader of group 1 */
 	json_t *members;	     /* of group 1 */
 	json_t *groups;		     /* output of `group ls` */

@@ -126,6 +126,17 @@ is_orphan(const struct cluster *c, const json_t *claim)
 	       !cluster_owns(c, claim);
 }
 
+static unsigned
+read_survivors(const char *note)
+{
+	const char *at = strstr(note, NOTE_SURVIVORS);
+	unsigned pods = 0;
+
+	for (; at != NULL && *at != '\0'; at++)
+		add_if(&pods, *at - '0', *at >= '0' && *at < '0' + PODS_MAX);
+	return pods;
+}
+
 int
 observe_claims(struct cluster *c, struct errtext *et)
 {
@@ -141,6 +152,7 @@ observe_claims(struct cluster *c, struct errtext *et)
 		    strtoull(doc_annotation(claim, NOTE_SERVER), &rest, 10);
 		founders = strtoul(rest, &rest, 10);
 		v->founders[i] = founders <= PODS_MAX ? (unsigned)founders : 0;
+		v->noted[i] = read_survivors(rest);
 		add_if(&v->claims, i, claim != NULL);
 		add_if(&v->deleted_claims, i,
 		    is_deleted(claim) || is_orphan(c, claim));
@@ -300,29 +312,58 @@ get_running_script(const json_t *pod)
 	return doc_get(container, "state.running") != NULL ? container : NULL;
 }
 
+/* Without an ID from the operator, only old data starts a server. */
+static bool
+waits_for_id(const json_t *container)
+{
+	return !doc_flag(container, "started") &&
+	       is_older(doc_time(container, "state.running.startedAt"),
+		   START_SECONDS);
+}
+
+/* Return 1 if a log reports an empty volume, 0, or -errno. */
+static int
+read_report(const json_t *pod, const json_t *container, struct errtext *et)
+{
+	char line[sizeof(EMPTY_LINE) + 1];
+	const int error = kube_read_last_line(
+	    pod, doc_text(container, "name"), line, sizeof(line), et);
+
+	return error < 0 ? error : strcmp(line, EMPTY_LINE) == 0;
+}
+
+bool
+observe_is_empty(const struct cluster *c, int i)
+{
+	const json_t *container = get_running_script(c->pod[i]);
+	struct errtext et;
+	int report;
+
+	if (container == NULL || c->view.id[i] != 0)
+		return false;
+	report = read_report(c->pod[i], container, &et);
+	return report >= 0
+		   ? report == 1
+		   : has_new_volume(c->claim[i]) && waits_for_id(container);
+}
+
 /* Only a pod can look into a volume, and it reports the result in its log. */
 static void
 observe_volume(struct cluster *c, int i)
 {
 	const json_t *container = get_running_script(c->pod[i]);
 	struct view *v = &c->view;
-	char line[sizeof(EMPTY_LINE) + 1];
 	struct errtext et;
 	int error;
 
 	if (container == NULL)
 		return;
-	error = kube_read_last_line(
-	    c->pod[i], doc_text(container, "name"), line, sizeof(line), &et);
-	if (error == 0) {
-		add_if(&v->empty_claims, i, strcmp(line, EMPTY_LINE) == 0);
+	error = read_report(c->pod[i], container, &et);
+	if (error >= 0) {
+		add_if(&v->empty_claims, i, error == 1);
 	} else if (doc_annotation(c->claim[i], NOTE_UNCHECKED)[0] != '\0' &&
 		   has_new_volume(c->claim[i])) {
-		/* This pod has had no ID, so only old data starts a server. */
-		add_if(&v->empty_claims, i,
-		    !doc_flag(container, "started") &&
-			is_older(doc_time(container, "state.running.startedAt"),
-			    START_SECONDS));
+		add_if(&v->empty_claims, i, waits_for_id(container));
 	} else {
 		add_if(&v->forbidden_logs, i, error == -EPERM);
 		cluster_note_problem(c, &et);
@@ -456,6 +497,8 @@ query_pods(struct cluster *c, unsigned limit_ms)
 		if (running & pod_bit(i))
 			(void)raftctl_finish(&query[i], &lines, &c->silence);
 		status = json_array_get(lines, 0);
+		json_decref(c->status[i]);
+		c->status[i] = json_incref(status);
 		add_if(&v->serving, i, status != NULL);
 		add_if(&v->responding, i,
 		    status != NULL && doc_number(status, "id") == v->id[i]);

@@ -18,6 +18,9 @@ int observe_pods(struct cluster *, struct errtext *);
 int observe_founding(struct cluster *, struct errtext *);
 void observe_servers(struct cluster *);
 
+/* Return true if a pod without an ID has found its volume empty. */
+bool observe_is_empty(const struct cluster *, int pod);
+
 /* Return the safety mode for changes.  The leader must run in that mode. */
 const char *observe_mode(const struct cluster *);
 /* Return the members of a group, by its index in the view. */

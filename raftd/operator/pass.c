@@ -10,6 +10,7 @@
 #include "raftd/operator/certificates.h"
 #include "raftd/operator/objects.h"
 #include "raftd/operator/observe.h"
+#include "raftd/operator/recovery/survivors.h"
 #include "raftd/operator/report.h"
 #include "raftd/operator/storage/backups.h"
 #include "raftd/operator/storage/deletion.h"
@@ -160,6 +161,7 @@ take_step(struct cluster *c, struct report *r)
 	int error;
 
 	observe_servers(c);
+	survivors_observe(c);
 	plan_next_step(&c->view, s);
 	error = act(c, s, &et);
 	r->is_observed = !is_out_of_reach(c, s);

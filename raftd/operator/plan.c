@@ -17,14 +17,20 @@ summarize(struct plan *p)
 	const struct view *v = p->v;
 
 	p->wanted = pod_bit((int)v->replicas) - 1;
+	p->used = v->needed;
+	p->is_calm = true;
 	for (unsigned i = 0; i < v->groups; i++) {
 		const struct group_view *g = &v->group[i];
 
 		p->used |= g->voters | g->learners;
 		p->hosts |= i > 0 ? g->voters | g->learners : 0;
-		if (p->unsettled == NULL &&
-		    (g->leader == NO_POD || g->is_changing || g->has_stranger))
+		if (g->leader != NO_POD && !g->is_changing && !g->has_stranger)
+			continue;
+		/* A group that can settle by itself comes first. */
+		if (p->unsettled == NULL ||
+		    (p->is_calm && g->loss == LOSS_UNKNOWN))
 			p->unsettled = g;
+		p->is_calm &= g->loss != LOSS_UNKNOWN;
 	}
 	if (v->groups > 0) {
 		p->servers = v->group[0].voters | v->group[0].learners;
@@ -107,15 +113,13 @@ advise_founder(struct plan *p, unsigned kept)
 		    v->name, pods_last(doubtful));
 		return;
 	}
-	if (founders == 0 && v->serving != 0 && empty != 0)
-		step_append(p->step,
-		    "; pod %s-%d has data, but pod %s-%d has none: if the "
-		    "other volumes are lost, keep that data with 'kubectl exec "
-		    "%s-%d -- /usr/share/raftkit/kubernetes/pod recover', see "
-		    "raftkit-kubernetes(7)",
-		    v->name, pods_last(v->serving), v->name, pods_last(empty),
-		    v->name, pods_last(v->serving));
-	else if (founders > v->replicas)
+	if (founders == 0 && v->serving != 0 &&
+	    (empty != 0 || v->is_majority_lost)) {
+		if (step_advise_recovery(p))
+			step_append(p->step, START_AGAIN);
+		return;
+	}
+	if (founders > v->replicas)
 		step_append(p->step,
 		    "; the cluster was created with %u servers, and cannot "
 		    "shrink before %u of them run",
@@ -156,7 +160,8 @@ plan_wait_for_leader(struct plan *p)
 		    "the operator get pods/log",
 		    v->name, pods_last(v->forbidden_logs));
 	}
-	if (!v->has_cluster_id && v->claims != 0 && (alive & ~v->young) == 0)
+	if (!v->has_cluster_id && v->claims != 0 && (alive & ~v->young) == 0 &&
+	    !v->is_majority_lost)
 		return step_choose(p, STEP_WAIT, "PodStarting",
 		    "wait until the pods have elected a leader");
 	p->phase = PHASE_DEGRADED;
@@ -168,12 +173,16 @@ plan_wait_for_leader(struct plan *p)
 		return step_choose(p, STEP_BLOCKED, "MajorityLost",
 		    "all volumes are lost: see "
 		    "raftkit-kubernetes(7)" START_AGAIN);
-	if (v->last_voters != 0 && !pods_are_majority(kept, v->last_voters))
-		return step_choose(p, STEP_BLOCKED, "MajorityLost",
-		    "only %u of %u voters still have their volumes: see "
-		    "raftkit-kubernetes(7)",
-		    pods_count(kept & v->last_voters),
+	if (v->last_voters != 0 &&
+	    (v->is_majority_lost || !pods_are_majority(kept, v->last_voters))) {
+		(void)step_choose(p, STEP_BLOCKED, "MajorityLost",
+		    "only %u of %u voters still have their volumes",
+		    pods_count((v->is_majority_lost ? v->survivors : kept) &
+			       v->last_voters),
 		    pods_count(v->last_voters));
+		(void)step_advise_recovery(p);
+		return true;
+	}
 	(void)step_choose(p, STEP_BLOCKED, "NoLeader",
 	    "there is no leader: %u of %u pods respond", pods_count(v->serving),
 	    v->set_replicas);
@@ -190,6 +199,8 @@ plan_wait_for_health(struct plan *p)
 
 	if (p->unsettled != NULL)
 		return step_wait_for_group(p);
+	if (v->needed != 0)
+		return step_keep_claim(p);
 	for (unsigned i = 1; i < v->groups; i++)
 		behind |= v->group[i].voters & ~v->group[i].in_sync;
 	if (behind != 0)
@@ -209,10 +220,12 @@ plan_next_step(const struct view *v, struct step *step)
 	    plan_found,
 	    plan_end_founding,
 	    plan_record,
+	    plan_note_survivors,
 	    plan_replace_failing_pod,
 	    plan_start_pods,
 	    plan_replace_isolated_pod,
 	    plan_wait_for_leader,
+	    plan_wait_for_recovery,
 	    plan_release_pods,
 	    plan_replace_broken_pod,
 	    plan_add_servers,

@@ -6,7 +6,8 @@
  *
  * Invariants: no step takes an in-sync majority away from a group, except that
  * zero replicas stop all pods.  That includes a majority which only waits for
- * the restart of a container.  No step deletes the claim of a member.
+ * the restart of a container.  No step deletes the claim of a member, or one
+ * that may have the last replica of a group.
  * Founders are chosen only before the first pod exists.  No pod learns that it
  * is a founder while any claim may have the data of an earlier cluster.
  */
@@ -22,7 +23,7 @@ enum step_kind {
 	STEP_WAIT,	   /* the cluster is expected to advance by itself */
 	STEP_BLOCKED,	   /* a failure or a refusal needs a person */
 	STEP_RECORD,	   /* store the cluster ID in the status */
-	STEP_WRITE_CLAIM,  /* pod, id, founders: create or change a claim */
+	STEP_WRITE_CLAIM,  /* pod, id, founders, survivors: set a claim */
 	STEP_CHECK_CLAIM,  /* the same, for a founder that has no data */
 	STEP_DELETE_CLAIM, /* pod */
 	STEP_SCALE,	   /* replicas: create or change the StatefulSet */
@@ -42,7 +43,7 @@ struct step {
 	char text[640];
 	int pod, to;
 	unsigned group; /* index in view.group */
-	unsigned voters, learners, replicas, founders;
+	unsigned voters, learners, replicas, founders, survivors;
 	uint64_t id;
 	enum budget budget; /* with a step of any kind */
 };

@@ -14,11 +14,14 @@ struct plan {
 	enum phase phase; /* for the step that is chosen next */
 	unsigned wanted;  /* pods that the resource asks for */
 	unsigned servers; /* members of group 1 */
-	unsigned used;	  /* members of any group that has a leader */
+	unsigned
+	    used; /* members of any group that has a leader, and view.needed */
 	unsigned hosts;	  /* members of such a group other than group 1 */
 	unsigned healthy; /* servers that are ready and in sync */
 	/* the first group that has no leader or is changing, or NULL */
 	const struct group_view *unsettled;
+	/* Each such group has a loss, so waiting would not help. */
+	bool is_calm;
 };
 
 /* Set the step, and return true. */
@@ -34,6 +37,8 @@ bool step_wait_for_group(struct plan *);
 int pods_last(unsigned pods);
 bool pods_are_majority(unsigned pods, unsigned voters);
 
+/* Delete the last one of these claims. */
+bool step_delete_claim(struct plan *, unsigned claims, const char *why);
 bool plan_wait_for_claims(struct plan *);
 bool plan_found(struct plan *);
 bool plan_end_founding(struct plan *);
@@ -49,6 +54,18 @@ bool plan_replace_working_pod(struct plan *);
 /* Add to the text of a blocked step which pod a person should look at. */
 void plan_advise_restart(struct plan *);
 enum budget plan_budget(const struct view *);
+
+bool plan_note_survivors(struct plan *);
+bool plan_wait_for_recovery(struct plan *);
+/* Say why the claim of a pod in view.needed stays. */
+bool step_keep_claim(struct plan *);
+/* Name the remedy for p->unsettled, which has a loss. */
+bool step_report_loss(struct plan *);
+/*
+ * Add to a step how to recover group 1.  Return false if a pod that may have
+ * data does not respond.
+ */
+bool step_advise_recovery(struct plan *);
 
 bool plan_add_servers(struct plan *);
 bool plan_place_replicas(struct plan *);

@@ -48,11 +48,13 @@ plan_add_servers(struct plan *p)
 	const struct view *v = p->v;
 	const struct group_view *g = &v->group[0];
 	const unsigned alive = v->responding & ~v->terminating,
-		       missing = p->wanted & ~p->servers,
+		       missing = p->wanted & ~p->servers & ~v->needed,
 		       startable =
 			   missing & alive & ~v->removed & ~v->deleted_claims,
-		       behind =
-			   g->learners & ~(v->votes_early ? alive : p->healthy);
+		       /* A replica of a lost group keeps its pod unready. */
+	    fit = p->unsettled != NULL && p->is_calm ? g->in_sync & alive
+						     : p->healthy,
+		       behind = g->learners & ~(v->votes_early ? alive : fit);
 	const int extra = pods_last(g->learners & ~p->wanted);
 
 	/* A learner of group 1 can be a voter of another group. */
@@ -249,6 +251,9 @@ plan_place_replicas(struct plan *p)
 		const struct group_view *g = &v->group[i];
 
 		if (g->leader == NO_POD || g->has_stranger)
+			continue;
+		/* The servers refuse replicas from another cluster's server. */
+		if (v->former & pod_bit(g->leader))
 			continue;
 		/* Wait, so that only one group copies its data at a time. */
 		if (g->is_changing) {

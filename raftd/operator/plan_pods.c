@@ -17,8 +17,8 @@ write_claim(struct plan *p, int pod, uint64_t id, unsigned founders)
 	    (unsigned long long)id);
 }
 
-static bool
-delete_claim(struct plan *p, unsigned claims, const char *why)
+bool
+step_delete_claim(struct plan *p, unsigned claims, const char *why)
 {
 	p->step->pod = pods_last(claims);
 	return step_choose(p, STEP_DELETE_CLAIM, "DeleteClaim",
@@ -71,7 +71,7 @@ plan_found(struct plan *p)
 	/* An earlier resource can have had a wrong class, or a wrong size. */
 	if (v->claims != v->own_founders)
 		return v->claims == (v->blank_claims & view_founders(v)) &&
-		       delete_claim(p, v->claims, "has never started");
+		       step_delete_claim(p, v->claims, "has never started");
 	founders =
 	    v->claims != 0 ? v->founders[pods_last(v->claims)] : v->replicas;
 	for (int i = 0; i < (int)founders; i++)
@@ -136,7 +136,7 @@ plan_claims(struct plan *p)
 		if (p->servers & pod_bit(i))
 			return write_claim(p, i, v->group[0].id[i], 0);
 		/* A group can still have the replica of a removed server. */
-		if ((p->wanted & ~p->used & pod_bit(i)) && p->unsettled == NULL)
+		if ((p->wanted & ~p->used & pod_bit(i)) && p->is_calm)
 			return write_claim(p, i, v->unused_id[i], 0);
 	}
 	return false;
@@ -174,7 +174,7 @@ plan_start_pods(struct plan *p)
 	if (v->groups > 0)
 		needed |= p->wanted;
 	/* Any volume may be needed to elect a missing leader. */
-	if (v->groups == 0 || (p->unsettled && p->unsettled->voters == 0))
+	if (v->groups == 0 || (!p->is_calm && p->unsettled->voters == 0))
 		needed |= v->claims & ~v->deleted_claims & ~v->removed;
 	if (pods_last(needed) >= (int)v->set_replicas)
 		return scale(p, needed);
@@ -194,7 +194,7 @@ plan_release_pods(struct plan *p)
 		       claims = unused & v->claims & ~v->deleted_claims,
 		       pods = unused & ~beyond & v->scheduled & ~v->terminating;
 
-	if (p->unsettled != NULL)
+	if (!p->is_calm)
 		return false;
 	if (pods_last(p->used | p->wanted) + 1 < (int)v->set_replicas) {
 		p->phase = PHASE_RECONFIGURING;
@@ -202,7 +202,7 @@ plan_release_pods(struct plan *p)
 	}
 	if (claims != 0) {
 		p->phase = PHASE_RECONFIGURING;
-		return delete_claim(p, claims, "is not a member");
+		return step_delete_claim(p, claims, "is not a member");
 	}
 	return pods != 0 &&
 	       step_replace_pod(p, pods_last(pods), "needs a new volume");

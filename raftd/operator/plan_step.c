@@ -74,6 +74,8 @@ step_wait_for_group(struct plan *p)
 {
 	const struct group_view *g = p->unsettled;
 
+	if (g->loss != LOSS_UNKNOWN)
+		return step_report_loss(p);
 	if (g->is_changing)
 		return step_choose(p, STEP_WAIT, "MembersChanging",
 		    "wait until group %s has changed its members", g->name);

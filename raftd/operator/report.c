@@ -125,6 +125,23 @@ set_no_leader(json_t *status)
 	doc_set(status, "inSync", json_integer(0));
 }
 
+/*
+ * A recovery must raise the recorded epoch, see rank_leader().  But a server
+ * that has joined after the last recovery counts from 0.
+ */
+static void
+lower_epoch(const struct cluster *c, json_t *status)
+{
+	for (int i = 0; i < PODS_MAX; i++)
+		if (c->status[i] != NULL &&
+		    doc_is(status, "clusterId",
+			doc_text(c->status[i], "cluster")) &&
+		    doc_number(c->status[i], "epoch") <
+			doc_number(status, "epoch"))
+			doc_set(status, "epoch",
+			    json_incref(doc_get(c->status[i], "epoch")));
+}
+
 /* ---- conditions ---------------------------------------------------------- */
 
 static void
@@ -230,6 +247,8 @@ set_observations(const struct cluster *c, json_t *status)
 		set_members(c, status);
 	else
 		set_no_leader(status);
+	if (c->view.is_majority_lost)
+		lower_epoch(c, status);
 }
 
 static json_t *

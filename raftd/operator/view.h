@@ -39,6 +39,19 @@ enum budget {
 	BUDGET_OPEN,	 /* the cluster is broken, so a drain may evict them */
 };
 
+/* What `raftctl recover plan` says about a group without a leader. */
+enum loss {
+	LOSS_UNKNOWN,  /* the group may elect a leader by itself */
+	LOSS_MAJORITY, /* it needs a recovery */
+	LOSS_ALL,      /* no member of group 1 has a replica */
+};
+
+/* A replica that the members of the cluster cannot replace. */
+struct last_replica {
+	unsigned group; /* its number; 0: the pod does not say what it has */
+	char name[REGISTRY_NAME_MAX + 1];
+};
+
 /* A Raft group as its leader sees it.  Without a leader, the sets are empty. */
 struct group_view {
 	char name[REGISTRY_NAME_MAX + 1];
@@ -51,6 +64,7 @@ struct group_view {
 	unsigned voters, learners;
 	unsigned in_sync; /* excludes quarantined members */
 	uint64_t id[PODS_MAX];
+	enum loss loss;
 };
 
 struct view {
@@ -78,6 +92,7 @@ struct view {
 	uint64_t id[PODS_MAX];	     /* 0: none */
 	unsigned founders[PODS_MAX]; /* size of the new cluster, or 0 */
 	unsigned own_founders;	     /* founders of this very resource */
+	unsigned noted[PODS_MAX];    /* the pods in NOTE_SURVIVORS, or 0 */
 	unsigned unchecked;	     /* founders whose volumes may have data */
 
 	/* the claims again, read after the pods, and only to found a cluster */
@@ -111,6 +126,15 @@ struct view {
 	uint64_t unused_id[PODS_MAX];
 	struct group_view *group; /* group[0] is group 1 */
 	unsigned groups;	  /* 0: group 1 has no leader */
+
+	/* a recovery, while group 1 has no leader */
+	unsigned survivors;    /* have data, or may have some */
+	bool is_majority_lost; /* even if all survivors run */
+
+	/* and afterwards */
+	unsigned former; /* the server has data of another cluster */
+	unsigned needed; /* no member, but has or may have a last replica */
+	struct last_replica last_replica[PODS_MAX];
 };
 
 static inline unsigned
@@ -132,6 +156,17 @@ view_founders(const struct view *v)
 
 	for (int i = 0; i < PODS_MAX; i++)
 		pods |= v->founders[i] != 0 ? pod_bit(i) : 0;
+	return pods;
+}
+
+/* Return the claims that are noted as survivors. */
+static inline unsigned
+view_noted(const struct view *v)
+{
+	unsigned pods = 0;
+
+	for (int i = 0; i < PODS_MAX; i++)
+		pods |= v->noted[i] != 0 ? pod_bit(i) : 0;
 	return pods;
 }
 

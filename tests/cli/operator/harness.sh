@@ -21,6 +21,7 @@
 #	ch NAME SPEC			change it, and begin a pass
 #	ready NAME			wait until it is Ready for its generation
 #	ctl POD ARGUMENT...		run raftctl in a pod
+#	pod POD ARGUMENT...		run the script "pod" in a pod
 #	get OBJECT|KIND [PATH]		print a value, or nothing
 #	await OBJECT|KIND PATH PATTERN	wait until the value matches
 #	create KIND DOCUMENT		these four print the answer only if it
@@ -258,6 +259,12 @@ ready() { # NAME
 	    await "raft/$1" status.conditions.Ready.status True && return
 	get "raft/$1" status.step >&2
 	return 1
+}
+
+pod() { # POD ARGUMENT...
+	mock_script=$K/pods/$space.$1/exec
+	shift
+	sh "$mock_script" "$@"
 }
 
 ctl() { # POD ARGUMENT...

@@ -11,6 +11,7 @@
 
 #include "raftd/operator/observe.h"
 #include "raftd/operator/plan.h"
+#include "raftd/operator/recovery/survivors.h"
 #include "raftd/operator/run_raftctl.h"
 #include "tests/common/suite.h"
 
@@ -18,7 +19,7 @@
 #define ALL_PODS 7u
 #define EMPTY "pod: the volume is empty: waiting for the operator\n"
 /* Numbers of the outputs of raftctl.  A lower number is the status of a pod. */
-enum { GROUPS = PODS, MEMBERS, OUTPUTS };
+enum { GROUPS = PODS, MEMBERS, PLAN, PLAN_OF_LAST_POD, OUTPUTS };
 
 static struct cluster cluster;
 static const struct view *const view = &cluster.view;
@@ -104,6 +105,9 @@ raftctl_start(struct raftctl *r, const json_t *input, const char *format, ...)
 	va_end(ap);
 	if (strstr(words, " status") != NULL)
 		r->out = cluster_pod_of(&cluster, words + strlen("-s "));
+	else if (strstr(words, "recover plan") != NULL)
+		r->out = strstr(words, "--all db-2") != NULL ? PLAN_OF_LAST_POD
+							     : PLAN;
 	else
 		r->out = strstr(words, " members") != NULL ? MEMBERS : GROUPS;
 }
@@ -156,8 +160,8 @@ setup(void)
 	memset(last_line, 0, sizeof(last_line));
 	claims = json_array();
 	pods = json_array();
-	output[GROUPS] = json_array();
-	output[MEMBERS] = json_array();
+	for (int i = GROUPS; i < OUTPUTS; i++)
+		output[i] = json_array();
 	for (int i = 0; i < PODS; i++)
 		add_pod(i);
 }
@@ -183,6 +187,7 @@ teardown(void)
 	for (int i = 0; i < PODS; i++) {
 		json_decref(cluster.pod[i]);
 		json_decref(cluster.claim[i]);
+		json_decref(cluster.status[i]);
 	}
 	free(cluster.view.group);
 }
@@ -196,6 +201,7 @@ observe(void)
 	ck_assert_int_eq(observe_pods(&cluster, NULL), 0);
 	ck_assert_int_eq(observe_founding(&cluster, NULL), 0);
 	observe_servers(&cluster);
+	survivors_observe(&cluster);
 	plan_next_step(view, &step);
 	return step.reason;
 }
@@ -649,7 +655,7 @@ static const struct {
 	int silent; /* number of pods without a server */
 } mistakes[] = {
     {"1 1 uid", "Pending", "the claim data-db-0 is pending", 3},
-    {"", "Bound", "pod db-2 has data, but pod db-0 has none", 1},
+    {"", "Bound", "2 pods have data", 1},
     {"", "Bound", "the new volume of pod db-0 cannot found a cluster", 3},
     {"1 5 uid", "Bound", "created with 5 servers, and cannot shrink before 3",
 	3},
@@ -689,6 +695,7 @@ START_TEST(test_only_kept_volume_is_recovered_before_any_deletion)
 	}
 	silence(0);
 	silence(1);
+	last_line[0] = last_line[1] = EMPTY;
 	ck_assert_str_eq(observe(), "NoLeader");
 	recover = strstr(step.text,
 	    "kubectl exec db-2 -- /usr/share/raftkit/kubernetes/pod recover");
@@ -696,6 +703,116 @@ START_TEST(test_only_kept_volume_is_recovered_before_any_deletion)
 	ck_assert_msg(strstr(step.text, "1 of 3 pods respond") != NULL &&
 			  recover != NULL && delete != NULL && recover < delete,
 	    "%s", step.text);
+}
+END_TEST
+
+/* ---- recoveries ---------------------------------------------------------- */
+
+static void
+set_note(int pod, const char *note)
+{
+	json_t *notes = json_pack("{s:s}", NOTE_SERVER, note);
+
+	doc_set(
+	    json_array_get(pods, (size_t)pod), "metadata.annotations", notes);
+	doc_set(json_array_get(claims, (size_t)pod), "metadata.annotations",
+	    json_incref(notes));
+}
+
+static const struct {
+	const char *line; /* of pod 1, which has no ID and does not respond */
+	const char *note; /* of pod 2 */
+	const char *reason, *text;
+} outages[] = {
+    {EMPTY, "3", "WriteClaim", "may need the volume of pod db-2"},
+    {EMPTY, "3\nsurvivors 1 2", "WriteClaim", "may need the volume"},
+    {EMPTY, "3\nsurvivors 2", "MajorityLost", "; only pod db-2 has data"},
+    {"", "3", "MajorityLost", "; pod db-1 may have data, but does not"},
+    {NULL, "3", "MajorityLost", "; pod db-1 may have data, but does not"},
+};
+
+START_TEST(test_silent_pod_is_empty_only_if_it_says_so)
+{
+	doc_set(cluster.resource, "status.members",
+	    parse("[{'pod': 'db-0'}, {'pod': 'db-1'}, {'pod': 'db-2'}]"));
+	isolate_all();
+	for (int i = 0; i < 2; i++) {
+		silence(i);
+		set_note(i, "");
+	}
+	set_note(2, outages[_i].note);
+	last_line[0] = EMPTY;
+	last_line[1] = outages[_i].line;
+	ck_assert_str_eq(observe(), outages[_i].reason);
+	ck_assert_msg(
+	    strstr(step.text, outages[_i].text) != NULL, "%s", step.text);
+}
+END_TEST
+
+#define GROUP_2(state, born)                                                  \
+	"[{'groups': [{'group': 1}, {'group': 2, 'name': 'g', 'born': " #born \
+	", 'state': '" state "', 'servers': [2]}]}]"
+
+static void
+set_output(int number, const char *text)
+{
+	json_decref(output[number]);
+	output[number] = parse("%s", text);
+}
+
+static const struct {
+	const char *own, *members; /* plans; own is NULL if the pod is silent */
+	const char *reason;
+} outsiders[] = {
+    {GROUP_2("recover", 7), GROUP_2("majority", 7), "DeleteClaim"},
+    {GROUP_2("removed", 7), "[{'groups': []}]", "DeleteClaim"},
+    {GROUP_2("recover", 7), GROUP_2("lost", 7), "LastReplica"},
+    {GROUP_2("recover", 7), GROUP_2("recover", 7), "LastReplica"},
+    {GROUP_2("recover", 7), GROUP_2("majority", 8), "LastReplica"},
+    {GROUP_2("recover", 7), "[{'groups': []}]", "LastReplica"},
+    {GROUP_2("recover", 7), "[]", "LastReplica"},
+    {"[]", GROUP_2("majority", 7), "LastReplica"},
+    {NULL, GROUP_2("majority", 7), "LastReplica"},
+};
+
+/* A recovery has left out pod 2. */
+START_TEST(test_claim_stays_unless_the_members_have_all_its_groups)
+{
+	ck_assert_int_eq(json_array_remove(output[MEMBERS], 2), 0);
+	patch(output[0], 0, "{'config': {'removed': [3]}}");
+	patch(output[2], 0, "{'cluster': 'former', 'last': 20}");
+	set_note(2, "3\nsurvivors 0 1 2");
+	set_output(PLAN, outsiders[_i].members);
+	if (outsiders[_i].own != NULL)
+		set_output(PLAN_OF_LAST_POD, outsiders[_i].own);
+	else
+		silence(2);
+	ck_assert_str_eq(observe(), outsiders[_i].reason);
+}
+END_TEST
+
+static const struct {
+	const char *plan;
+	bool is_silent; /* pod 2 */
+	const char *reason, *text;
+} losses[] = {
+    {GROUP_2("lost", 7), false, "GroupLost", "raftctl group rm g'"},
+    {GROUP_2("recover", 7), false, "MajorityLost", "for n in 0 1 2; do"},
+    {GROUP_2("lost", 7), true, "NoLeader", "group g"},
+    {GROUP_2("majority", 7), false, "NoLeader", "group g"},
+    {GROUP_2("blocked", 7), false, "NoLeader", "group g"},
+    {"[]", false, "NoLeader", "group g"},
+};
+
+START_TEST(test_group_counts_as_lost_only_if_all_members_respond)
+{
+	set_output(GROUPS, "[{'group': 2, 'name': 'g'}]");
+	set_output(PLAN, losses[_i].plan);
+	if (losses[_i].is_silent)
+		silence(2);
+	ck_assert_str_eq(observe(), losses[_i].reason);
+	ck_assert_msg(
+	    strstr(step.text, losses[_i].text) != NULL, "%s", step.text);
 }
 END_TEST
 
@@ -950,6 +1067,14 @@ main(void)
 	    test_operator_does_not_compete_with_the_servers_for_a_group, 0,
 	    sizeof(placements) / sizeof(placements[0]));
 	tcase_add_loop_test(t, test_only_a_server_ends_the_founding, 0, 2);
+	tcase_add_loop_test(t, test_silent_pod_is_empty_only_if_it_says_so, 0,
+	    sizeof(outages) / sizeof(outages[0]));
+	tcase_add_loop_test(t,
+	    test_claim_stays_unless_the_members_have_all_its_groups, 0,
+	    sizeof(outsiders) / sizeof(outsiders[0]));
+	tcase_add_loop_test(t,
+	    test_group_counts_as_lost_only_if_all_members_respond, 0,
+	    sizeof(losses) / sizeof(losses[0]));
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

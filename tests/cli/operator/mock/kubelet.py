@@ -9,6 +9,7 @@ import base64
 import contextlib
 import os
 import re
+import shlex
 import signal
 import socket
 import subprocess
@@ -148,11 +149,16 @@ class Sandbox:
             return
         with open(f"{self.root}/pod", "w") as file:
             file.write(self.move_paths(self.node.script))
+        env = self.environment(container, programs)
+        with open(f"{self.root}/exec", "w") as file:
+            file.write(shlex.join(
+                ["exec", "env", "-i", *(f"{k}={v}" for k, v in env.items()),
+                 "/bin/sh", f"{self.root}/pod"]) + ' "$@"\n')
         with open(f"{self.node.folder}/{self.title}.log", "ab") as log:
             self.process = subprocess.Popen(
                 ["/bin/sh", f"{self.root}/pod", *command[1:]], cwd=self.root,
-                env=self.environment(container, programs), stdout=log,
-                stderr=log, stdin=subprocess.DEVNULL, start_new_session=True)
+                env=env, stdout=log, stderr=log, stdin=subprocess.DEVNULL,
+                start_new_session=True)
         self.started_at = timestamp()
 
     def kill(self) -> None:
