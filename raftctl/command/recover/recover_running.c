@@ -7,9 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ASK_MS_MAX 2000
+/* A plan for one group can continue without a server. */
+#define OPTIONAL_MS_MAX 2000
 /* After its start, a server holds the clients of other groups for a while. */
-#define REPLICA_MS_MAX 10000
+#define ASK_MS_MAX 10000
 
 static struct cli
 select_server(const struct cli *cli, const char *address)
@@ -50,7 +51,7 @@ running_ask_status(const struct cli *cli, const char *address, uint64_t group,
 	    in.group == NULL || strcmp(registry_group_text(in.group), "1") == 0;
 	(void)cli_try_call(&in, "status", NULL,
 	    is_first ? CLIENT_READ : CLIENT_READ | CLIENT_ONCE,
-	    is_first ? ASK_MS_MAX : REPLICA_MS_MAX, a);
+	    is_first && group == 0 ? OPTIONAL_MS_MAX : ASK_MS_MAX, a);
 	client_sync_close(in.sync);
 	return is_first || !denies_replica(a);
 }

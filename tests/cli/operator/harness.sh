@@ -28,6 +28,8 @@
 #	merge OBJECT[/status] PATCH	is an error; the answer is also in
 #	delete OBJECT [OPTIONS]		$K/answer
 #	evict POD
+#	lose_volumes POD...		delete claims and their pods; this stops
+#					the controller "sets"
 #	backdate OBJECT MINUTES		let an object be that old
 #	stop_controller NAME		NAME is kubelet, or one of CONTROLLERS
 #	start_controller NAME		in mock/controllers.py
@@ -259,6 +261,14 @@ ready() { # NAME
 	    await "raft/$1" status.conditions.Ready.status True && return
 	get "raft/$1" status.step >&2
 	return 1
+}
+
+lose_volumes() { # POD...
+	stop_controller sets
+	for mock_pod; do
+		delete "pvc/data-$mock_pod" && delete "pods/$mock_pod"
+	done
+	for mock_pod; do await "pvc/data-$mock_pod" metadata.name ''; done
 }
 
 pod() { # POD ARGUMENT...

@@ -2,7 +2,7 @@
 # test_recovery.sh: after the loss of a majority, the operator's advice and the
 # script "pod" keep the data of all pods, unless a person accepts a loss.
 # check-all: recovers a cluster of five pods three times
-# seconds: 400 each recovery adds most pods again
+# seconds: 900 each recovery adds most pods again
 . "$(dirname "$0")/../../common/lib.sh"
 # shellcheck source=tests/cli/operator/harness.sh
 . "$top/tests/cli/operator/harness.sh"
@@ -23,11 +23,6 @@ value_of() { # GROUP KEY
 		ctl a-$n -g "$1" -o raw get "$2"
 		return
 	done
-}
-lose_volumes() { # POD...
-	stop_controller sets
-	for n; do delete "pvc/data-a-$n" && delete "pods/a-$n"; done
-	for n; do await "pvc/data-a-$n" metadata.name ''; done
 }
 stop_pod() { # POD
 	stop_controller sets
@@ -71,7 +66,7 @@ stop_pod 4
 ctl a-0 put late yes
 ctl a-0 -g both put late yes
 wait_for 60 ctl a-3 get --read stale late
-lose_volumes 0 1 2
+lose_volumes a-0 a-1 a-2
 delete raft/a
 await pods '#' 0
 start_controller sets
@@ -108,7 +103,7 @@ stop_pod 4
 stop_pod 3
 cp "$(data_of 3)/identity" "$T/identity"
 echo damaged >"$(data_of 3)/identity"
-lose_volumes 0 1 2
+lose_volumes a-0 a-1 a-2
 start_controller sets
 start_operator
 stalls "a silent pod does not count as empty" MajorityLost \
@@ -128,7 +123,7 @@ stalls "it also stays for the last replica of a group" LastReplica \
 # Save the group as the manual says.
 number=$(number_of old)
 cp -r "$(data_of 3)/groups/$number" "$T/saved"
-lose_volumes 3
+lose_volumes a-3
 start_controller sets
 ok "the pod joins with a new volume" await raft/a status.voters 5
 mkdir -p "$(data_of 3)/groups"
@@ -150,7 +145,7 @@ add_group last 0 3 4
 stop_pod 4
 ctl a-0 -g last put late yes
 wait_for 60 ctl a-3 -g last get --read stale late
-lose_volumes 0 1 2
+lose_volumes a-0 a-1 a-2
 claim=$(get pvc/data-a-4 metadata.uid)
 start_controller sets
 start_operator

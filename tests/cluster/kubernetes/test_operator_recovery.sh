@@ -2,7 +2,7 @@
 # test_operator_recovery.sh: two of five claims remain, and one of them is
 # stale.  The commands that the operator names keep the data of both.
 # long: starts Kubernetes, and five pods twice
-# seconds: 900 each change waits for pods
+# seconds: 1200 each change waits for pods
 # no-tls: the operator chooses the transport
 . "$(dirname "$0")/../../common/lib.sh"
 export VOLUMES=8 DNS_TTL=1
@@ -23,11 +23,11 @@ read_topics() { # GROUP...
 	done
 }
 step_has() { # TEXT
-	field back step >step && grep -q "$1" step
+	field back step >advice && grep -q "$1" advice
 }
 # Run the command that the last step has in quotes.
 follow_step() {
-	sh -c "$(sed "s/[^']*'\([^']*\)'.*/\1/" step)"
+	sh -c "$(sed "s/[^']*'\([^']*\)'.*/\1/" advice)"
 }
 
 create back "$spec" >out
@@ -67,7 +67,7 @@ create back "$spec" >out
 # ---- the recovery -----------------------------------------------------------
 
 must "the operator gives its advice" eventually step_has 'kubectl exec'
-note "$(cat step)"
+note "$(cat advice)"
 must_fail "the stale pod refuses to recover alone" 1 \
     kubectl exec back-4 -- /usr/share/raftkit/kubernetes/pod recover
 must "the advice works" follow_step

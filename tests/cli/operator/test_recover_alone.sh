@@ -1,0 +1,48 @@
+#!/bin/sh
+# test_recover_alone.sh: "pod recover" needs no plan if one pod has all
+# remaining data of a group, or of the cluster.
+# check-all: waits twice for a missing leader
+. "$(dirname "$0")/../../common/lib.sh"
+# shellcheck source=tests/cli/operator/harness.sh
+. "$top/tests/cli/operator/harness.sh"
+
+start_mock
+start_operator
+mk a 'reconfigPolicy: {cooldown: 0s}, settings: {heartbeat: 200ms, election: 1s}'
+ready a
+
+# ---- one group --------------------------------------------------------------
+
+# The operator would add a third replica.
+stop_operator
+ctl a-1 group add --on 1,2 pair >/dev/null
+ctl a-1 -g pair put key pair
+lose_volumes a-0
+start_controller sets
+start_operator
+ok "the operator reports the group" \
+    await raft/a status.step 'group pair has lost its majority*'
+wait_for 60 test -e "$K/pods/default.a-0/data/raftd/groups/2/identity"
+like "an empty replica is refused as the donor" \
+    "$(pod a-0 recover 2 2>&1; echo "status $?")" '*lacks, in group 2*status 1'
+ok "the pod with the data recovers the group" pod a-1 recover 2
+rm -r "$K/pods/default.a-0/data/raftd/groups/2"
+delete pods/a-0
+ok "the cluster becomes ready" ready a
+
+# ---- all groups -------------------------------------------------------------
+
+ctl a-2 put key first
+wait_for 60 ctl a-2 get --read stale key
+stop_operator
+lose_volumes a-0 a-1
+start_controller sets
+start_operator
+ok "the operator names the only pod with data" await raft/a status.step \
+    "only 1 of 3 voters*; only pod a-2 has data*exec a-2 -- *pod recover'*"
+ok "that pod recovers next to two empty ones" pod a-2 recover
+await raft/a status.voters 1
+ok "the cluster becomes ready again" ready a
+is "it has the data of both groups" \
+    "$(ctl a-0 -o raw get key) $(ctl a-0 -g pair -o raw get key)" "first pair"
+end_mock
