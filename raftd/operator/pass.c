@@ -10,10 +10,10 @@
 #include "raftd/operator/certificates.h"
 #include "raftd/operator/objects.h"
 #include "raftd/operator/observe.h"
-#include "raftd/operator/recovery/survivors.h"
 #include "raftd/operator/report.h"
 #include "raftd/operator/storage/backups.h"
 #include "raftd/operator/storage/deletion.h"
+#include "raftd/operator/storage/survivors.h"
 #include "raftd/operator/storage/volumes.h"
 
 /*

@@ -14,8 +14,7 @@ struct plan {
 	enum phase phase; /* for the step that is chosen next */
 	unsigned wanted;  /* pods that the resource asks for */
 	unsigned servers; /* members of group 1 */
-	unsigned
-	    used; /* members of any group that has a leader, and view.needed */
+	unsigned used;	  /* members of groups with a leader, and view.needed */
 	unsigned hosts;	  /* members of such a group other than group 1 */
 	unsigned healthy; /* servers that are ready and in sync */
 	/* the first group that has no leader or is changing, or NULL */

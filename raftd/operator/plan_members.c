@@ -50,11 +50,12 @@ plan_add_servers(struct plan *p)
 	const unsigned alive = v->responding & ~v->terminating,
 		       missing = p->wanted & ~p->servers & ~v->needed,
 		       startable =
-			   missing & alive & ~v->removed & ~v->deleted_claims,
-		       /* A replica of a lost group keeps its pod unready. */
-	    fit = p->unsettled != NULL && p->is_calm ? g->in_sync & alive
-						     : p->healthy,
-		       behind = g->learners & ~(v->votes_early ? alive : fit);
+			   missing & alive & ~v->removed & ~v->deleted_claims;
+	/* A replica of a lost group keeps its pod unready. */
+	const unsigned fit = p->unsettled != NULL && p->is_calm
+				 ? g->in_sync & alive
+				 : p->healthy;
+	const unsigned behind = g->learners & ~(v->votes_early ? alive : fit);
 	const int extra = pods_last(g->learners & ~p->wanted);
 
 	/* A learner of group 1 can be a voter of another group. */

@@ -21,7 +21,7 @@ bool running_ask_status(const struct cli *, const char *address, uint64_t group,
  */
 bool running_add_replica(const struct cli *, const char *address,
     uint32_t group, const struct registry_note *, struct replica_dirs *);
-/* Do that for each group that the server knows.  Return false after an error. */
+/* Do that for each group that the server knows.  Return false on error. */
 bool running_list_replicas(
     const struct cli *, const char *address, struct replica_dirs *);
 

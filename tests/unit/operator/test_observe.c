@@ -11,8 +11,8 @@
 
 #include "raftd/operator/observe.h"
 #include "raftd/operator/plan.h"
-#include "raftd/operator/recovery/survivors.h"
 #include "raftd/operator/run_raftctl.h"
+#include "raftd/operator/storage/survivors.h"
 #include "tests/common/suite.h"
 
 #define PODS 3

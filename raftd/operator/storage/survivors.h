@@ -4,8 +4,8 @@
  * A pod counts as empty only if it says so, or has never had a volume.
  * `raftctl recover plan` finds the replicas of the groups.
  */
-#ifndef RAFTD_OPERATOR_RECOVERY_SURVIVORS_H
-#define RAFTD_OPERATOR_RECOVERY_SURVIVORS_H
+#ifndef RAFTD_OPERATOR_STORAGE_SURVIVORS_H
+#define RAFTD_OPERATOR_STORAGE_SURVIVORS_H
 
 #include "raftd/operator/cluster.h"
 

@@ -1,7 +1,7 @@
 /*
  * survivors.c - find out which pods have data that a recovery needs.
  */
-#include "raftd/operator/recovery/survivors.h"
+#include "raftd/operator/storage/survivors.h"
 
 #include <string.h>
 
