@@ -572,7 +572,7 @@ load_put_record(
 	/* The defaults of this cluster could delete the restored records. */
 	settings_begin(&d, &layout->settings);
 	if (j->mode != LOAD_REPAIR)
-		settings_keep_inherited(&d);
+		settings_stop_following(&d);
 	mp_buf_init(b);
 	partition_record_move(b, &d.settings, layout, group);
 }

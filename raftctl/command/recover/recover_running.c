@@ -18,6 +18,7 @@ select_server(const struct cli *cli, const char *address)
 	struct cli in = *cli;
 
 	in.endpoints = address;
+	in.is_about_server = true;
 	in.sync = NULL;
 	cli_restart_timeout(&in);
 	return in;

@@ -66,6 +66,7 @@ client_server_failed(struct client *cl, struct conn *c)
 	    mono_ns() + client_backoff_ns(cl->set, cl->rounds);
 	if (cl->rounds < UINT16_MAX)
 		cl->rounds++;
+	search_begin(cl);
 }
 
 void
@@ -131,7 +132,8 @@ client_server_greeted(struct client *cl, struct conn *c)
 		cl->current = conn_server(c);
 	/* Another connection is closed before it can confirm a measurement. */
 	if (c == &cl->conns[cl->current]) {
-		link_note_greeting(c);
+		if (link_note_greeting(c))
+			conn_ping(c);
 		race_note_greeting(c);
 	}
 	/* Their responses may be ready for this turn of the event loop. */
