@@ -21,12 +21,15 @@
 #	ch NAME SPEC			change it, and begin a pass
 #	ready NAME			wait until it is Ready for its generation
 #	ctl POD ARGUMENT...		run raftctl in a pod
+#	pod POD ARGUMENT...		run the script "pod" in a pod
 #	get OBJECT|KIND [PATH]		print a value, or nothing
 #	await OBJECT|KIND PATH PATTERN	wait until the value matches
 #	create KIND DOCUMENT		these four print the answer only if it
 #	merge OBJECT[/status] PATCH	is an error; the answer is also in
 #	delete OBJECT [OPTIONS]		$K/answer
 #	evict POD
+#	lose_volumes POD...		delete claims and their pods; this stops
+#					the controller "sets"
 #	backdate OBJECT MINUTES		let an object be that old
 #	stop_controller NAME		NAME is kubelet, or one of CONTROLLERS
 #	start_controller NAME		in mock/controllers.py
@@ -258,6 +261,20 @@ ready() { # NAME
 	    await "raft/$1" status.conditions.Ready.status True && return
 	get "raft/$1" status.step >&2
 	return 1
+}
+
+lose_volumes() { # POD...
+	stop_controller sets
+	for mock_pod; do
+		delete "pvc/data-$mock_pod" && delete "pods/$mock_pod"
+	done
+	for mock_pod; do await "pvc/data-$mock_pod" metadata.name ''; done
+}
+
+pod() { # POD ARGUMENT...
+	mock_script=$K/pods/$space.$1/exec
+	shift
+	sh "$mock_script" "$@"
 }
 
 ctl() { # POD ARGUMENT...
