@@ -414,6 +414,9 @@ struct fsm_key_ops {
 	    struct fsm_txn_size, uint32_t list_max, struct wire_error *);
 	/* Return true if a client has activated the alarm NOSPACE. */
 	bool (*has_alarm)(const struct fsm *);
+	/* Return true if a session stores a reply with keys or values, and a
+	 * tick removes it once the session is old enough. */
+	bool (*has_expiring_replies)(const struct fsm *);
 	/* Return the longest result of an append since the state was loaded. */
 	struct fsm_grown (*longest_grown)(const struct fsm *);
 	/*

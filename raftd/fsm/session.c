@@ -252,8 +252,8 @@ session_end_idle(struct sessions *t, struct session *s)
 	session_remove(t, s);
 }
 
-static void
-remove_expired(struct sessions *t, uint64_t now)
+void
+sessions_expire(struct sessions *t, uint64_t now)
 {
 	static const uint64_t idle_ms[SESSION_KINDS] = {
 	    SESSION_IDLE_MS, SESSION_LASTING_MS};
@@ -445,6 +445,15 @@ repeat_outcome(
 	return WIRE_OK;
 }
 
+/* An image must not read a session that has changed, see sessionsave.c. */
+static void
+move_to_end(struct sessions *t, struct session *s)
+{
+	TAILQ_REMOVE(&t->idle[s->kind], s, link);
+	s->position = ++t->last_position;
+	TAILQ_INSERT_TAIL(&t->idle[s->kind], s, link);
+}
+
 static void
 mark_used(struct sessions *t, struct session *s, uint64_t now, uint64_t ack)
 {
@@ -458,9 +467,7 @@ mark_used(struct sessions *t, struct session *s, uint64_t now, uint64_t ack)
 	session_count(t, s, true);
 	while ((o = TAILQ_FIRST(&s->outcomes)) != NULL && o->seq < s->ack)
 		outcome_remove(t, s, o);
-	TAILQ_REMOVE(&t->idle[s->kind], s, link);
-	s->position = ++t->last_position;
-	TAILQ_INSERT_TAIL(&t->idle[s->kind], s, link);
+	move_to_end(t, s);
 }
 
 /*
@@ -532,7 +539,7 @@ session_begin(struct sessions *t, uint64_t now, const struct session_args *a,
 	struct outcome *o;
 	struct session *s;
 
-	remove_expired(t, now);
+	sessions_expire(t, now);
 	s = session_find(t, a->session);
 	if (s == NULL) {
 		*status = open_session(t, now, a, &s, err);
@@ -581,9 +588,19 @@ sessions_have_outcome(const struct sessions *t, struct mp_span id, uint64_t seq)
 	return s != NULL && outcome_find(s, seq) != NULL;
 }
 
-/* Copy a reply and replace its long values by nil. */
+typedef bool field_test_fn(struct mp_span key, struct mp_span value);
+
+static bool
+is_long_field(struct mp_span key, struct mp_span value)
+{
+	(void)key;
+	return value.len > SHORT_LEN;
+}
+
+/* Copy a reply, replace the values of some fields by nil, and flag it. */
 static struct mp_span
-shorten_reply(struct sessions *t, struct mp_span reply)
+shorten_reply(struct sessions *t, struct mp_span reply, field_test_fn *drops,
+    bool has_flag)
 {
 	struct mp_cur c = mp_cur_span(reply);
 	struct mp_span key, value;
@@ -593,17 +610,18 @@ shorten_reply(struct sessions *t, struct mp_span reply)
 	mp_buf_reset(&t->short_reply);
 	r = mp_read_map(&c, &count);
 	assert(r == 0);
-	mp_put_map(&t->short_reply, count + 1);
+	mp_put_map(&t->short_reply, count + !has_flag);
 	for (i = 0; i < count; i++) {
 		r = mp_read_raw(&c, &key) < 0 ? -1 : mp_read_raw(&c, &value);
 		assert(r == 0);
 		mp_put_raw(&t->short_reply, key.p, key.len);
-		if (value.len <= SHORT_LEN)
-			mp_put_raw(&t->short_reply, value.p, value.len);
-		else
+		if (drops(key, value))
 			mp_put_nil(&t->short_reply);
+		else
+			mp_put_raw(&t->short_reply, value.p, value.len);
 	}
-	mp_put_kv_bool(&t->short_reply, "shortened", true);
+	if (!has_flag)
+		mp_put_kv_bool(&t->short_reply, "shortened", true);
 	return mp_span(t->short_reply.data, t->short_reply.len);
 }
 
@@ -622,7 +640,7 @@ session_end(struct sessions *t, struct session *s, const struct session_args *a,
 	if (status != WIRE_OK)
 		data = mp_span(err->message, strlen(err->message));
 	else if (is_long)
-		data = shorten_reply(t, data);
+		data = shorten_reply(t, data, is_long_field, false);
 	o = t->short_reply.failed
 		? NULL
 		: session_add_outcome(t, s, a->seq, fingerprint, status, data);
@@ -631,6 +649,128 @@ session_end(struct sessions *t, struct session *s, const struct session_args *a,
 	if (s->kind == SESSION_TIMED)
 		remove_idle(t, s);
 	return o != NULL;
+}
+
+/* ---- records in replies ------------------------------------------------ */
+
+/* Return true if a field of a reply has a key or a value, which are bins. */
+static bool
+has_record(struct mp_span key, struct mp_span value)
+{
+	struct mp_cur c = mp_cur_span(key);
+	struct mp_span name;
+	uint32_t count;
+
+	if (mp_read_bytes(&c, &name) < 0 ||
+	    !(mp_span_eq(name, "prev") || mp_span_eq(name, "results") ||
+		mp_span_eq(name, "job")))
+		return false;
+	for (c = mp_cur_span(value); !mp_done(&c);) {
+		const enum mp_type type = mp_peek(&c);
+
+		if (type == MP_BIN)
+			return true;
+		if ((type == MP_MAP	   ? mp_read_map(&c, &count)
+			: type == MP_ARRAY ? mp_read_array(&c, &count)
+					   : mp_skip(&c)) < 0)
+			return false;
+	}
+	return false;
+}
+
+/* Check all fields, because a loaded reply can be malformed. */
+static bool
+outcome_has_records(const struct outcome *o)
+{
+	struct mp_cur c = mp_cur(o->data, o->len);
+	struct mp_span key, value;
+	bool found = false;
+	uint32_t count;
+
+	if (o->status != WIRE_OK || mp_read_map(&c, &count) < 0)
+		return false;
+	for (; count > 0; count--) {
+		if (mp_read_raw(&c, &key) < 0 || mp_read_raw(&c, &value) < 0)
+			return false;
+		found = found || has_record(key, value);
+	}
+	return found;
+}
+
+bool
+sessions_have_records(const struct sessions *t)
+{
+	const struct session *s;
+	const struct outcome *o;
+
+	for (int kind = 0; kind < SESSION_KINDS; kind++)
+		TAILQ_FOREACH (s, &t->idle[kind], link)
+			TAILQ_FOREACH (o, &s->outcomes, link)
+				if (outcome_has_records(o))
+					return true;
+	return false;
+}
+
+static bool
+is_shortened(const struct outcome *o)
+{
+	struct mp_cur c = mp_cur(o->data, o->len), flag;
+	struct mp_map map;
+
+	return mp_read_mapping(&c, &map) == 0 &&
+	       mp_get(&map, "shortened", &flag) == 0;
+}
+
+/* Replace an outcome by one without records.  False: out of memory. */
+static bool
+shorten_outcome(struct sessions *t, struct session *s, struct outcome *o)
+{
+	const struct mp_span data = shorten_reply(
+	    t, mp_span(o->data, o->len), has_record, is_shortened(o));
+	const uint64_t seq = o->seq, fingerprint = o->fingerprint;
+	struct mp_buf complete;
+
+	mp_buf_init(&complete);
+	if (o->full_reply != NULL)
+		mp_put_raw(&complete, o->full_reply, o->full_reply_len);
+	else
+		mp_put_raw(&complete, o->data, o->len);
+	outcome_remove(t, s, o);
+	o = t->short_reply.failed
+		? NULL
+		: session_add_outcome(t, s, seq, fingerprint, WIRE_OK, data);
+	if (o != NULL && s->kind == SESSION_TIMED && !complete.failed)
+		full_reply_store(t, o, mp_span(complete.data, complete.len));
+	mp_buf_release(&complete);
+	return o != NULL;
+}
+
+static bool
+session_drop_records(struct sessions *t, struct session *s)
+{
+	struct outcome *o, *next;
+
+	sessions_image_copy(t, s);
+	move_to_end(t, s);
+	TAILQ_FOREACH_SAFE (o, &s->outcomes, link, next) {
+		if (s->kind == SESSION_LASTING)
+			full_reply_free(t, o);
+		if (outcome_has_records(o) && !shorten_outcome(t, s, o))
+			return false;
+	}
+	return true;
+}
+
+/* Each session moves to the end once, so the lists keep their order. */
+bool
+sessions_drop_records(struct sessions *t)
+{
+	for (int kind = 0; kind < SESSION_KINDS; kind++)
+		for (uint32_t i = 0; i < t->count[kind]; i++)
+			if (!session_drop_records(
+				t, TAILQ_FIRST(&t->idle[kind])))
+				return false;
+	return true;
 }
 
 /* ---- invariants -------------------------------------------------------- */

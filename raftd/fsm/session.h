@@ -188,6 +188,16 @@ bool sessions_have_outcome(
  */
 uint32_t sessions_room(const struct sessions *, struct mp_span id);
 
+/* Remove the sessions that have expired.  Each write does this, too. */
+void sessions_expire(struct sessions *, uint64_t now);
+/* Return true if a stored reply contains a key or a value of the store. */
+bool sessions_have_records(const struct sessions *);
+/*
+ * Shorten these replies.  A timed session keeps the complete ones in memory,
+ * because its client may just be retrying.  Return false if out of memory.
+ */
+bool sessions_drop_records(struct sessions *);
+
 struct fsm_digest sessions_digest(const struct sessions *);
 /* For tests: compute the result of sessions_digest() from all sessions. */
 struct fsm_digest sessions_recount(const struct sessions *);

@@ -18,6 +18,7 @@
 #include "raftd/fsm/kv/lock_methods.h"
 #include "raftd/fsm/kv/reserved.h"
 #include "raftd/fsm/kv/state_size.h"
+#include "raftd/fsm/kv/store/erase_history.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 #include "raftd/fsm/kv/store/level.h"
 #include "raftd/fsm/kv/store/long_queries.h"
@@ -99,6 +100,10 @@ static const struct row rows[] = {
 	 "integer, map", "discard the history before this revision"},
 	2, KV_COMPACT, &kvargs_number, touches_nothing,
 	.apply = keymethods_compact, .fingerprint = lockmethods_fingerprint},
+    {{"history.erase", FSM_COMMAND, FSM_RIGHT_ADMIN, "{options}", "map",
+	 "discard the whole history, and the records in stored replies"},
+	FSM_LEVEL_ERASURE, KV_ERASE, &kvargs_nothing, touches_nothing,
+	.apply = erase_history, .fingerprint = lockmethods_fingerprint},
     {{"keys.hash", FSM_QUERY, FSM_RIGHT_READ_ALL, "rev, {options}",
 	 "integer, {read: string}",
 	 "a digest of all records at this revision; option read"},
@@ -531,6 +536,7 @@ kv_apply(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
 	if (st != WIRE_OK)
 		return kvargs_no_memory(err);
 	if (mp_span_eq(c->method, FSM_TICK)) {
+		erase_history_tick(f);
 		if (reply != NULL)
 			mp_put_nil(reply);
 		return WIRE_OK;
@@ -729,6 +735,7 @@ static const struct fsm_key_ops key_ops = {
     .prefetch = kv_prefetch,
     .check_txn = kv_check_txn,
     .has_alarm = alarm_is_active,
+    .has_expiring_replies = erase_history_has_replies,
     .longest_grown = kv_longest_grown,
     .allow = kv_allow,
     .set_query_time = kv_set_query_time,

@@ -48,7 +48,8 @@ enum kv_method {
 	KV_ALARM_ACTIVATE = 1 << 24,
 	KV_ALARM_DEACTIVATE = 1 << 25,
 	KV_ALARM_LIST = 1 << 26,
-	KV_HASH = 1 << 27, /* "keys.hash" */
+	KV_HASH = 1 << 27,  /* "keys.hash" */
+	KV_ERASE = 1 << 28, /* "history.erase" */
 	KV_STREAMS_UPGRADE = 1 << 29,
 	KV_JOB_RETRY = 1 << 30,
 };

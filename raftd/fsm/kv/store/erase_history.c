@@ -1,0 +1,45 @@
+/*
+ * erase_history.c - remove deleted data from the state itself.
+ */
+#include "raftd/fsm/kv/store/erase_history.h"
+
+#include "raftctl/lib/wire/feature_level.h"
+#include "raftd/fsm/kv/store/kvstore.h"
+
+enum wire_status
+erase_history(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
+    struct wire_error *err)
+{
+	(void)a;
+	if (!sessions_drop_records(&f->sessions)) {
+		f->broken = true;
+		return kvargs_no_memory(err);
+	}
+	/* A revision without changes names no key, and has no previous values.
+	 * A watch that is up to date can still continue. */
+	f->compacted = ++f->rev;
+	f->deleting_rev = 0;
+	f->last_deleted = f->applied;
+	if (reply == NULL)
+		return WIRE_OK;
+	mp_put_map(reply, 4);
+	mp_put_kv_u64(reply, "rev", f->rev);
+	mp_put_kv_u64(reply, "group", f->group);
+	mp_put_kv_bool(reply, "duplicate", false);
+	mp_put_kv_u64(reply, "compacted", f->compacted);
+	return WIRE_OK;
+}
+
+void
+erase_history_tick(struct fsm *f)
+{
+	if (f->rules.level >= FSM_LEVEL_ERASURE && !f->rules.unstarted)
+		sessions_expire(&f->sessions, f->time);
+}
+
+bool
+erase_history_has_replies(const struct fsm *f)
+{
+	return f->rules.level >= FSM_LEVEL_ERASURE &&
+	       sessions_have_records(&f->sessions);
+}
