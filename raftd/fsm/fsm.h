@@ -213,6 +213,8 @@ struct fsm_copy_ops {
 	struct collection *(*begin)(
 	    const struct fsm *, uint64_t before, bool has_room);
 	void (*end)(struct collection *); /* accepts NULL */
+	/* Let the copies overwrite trimmed records, for a cleaning. */
+	void (*blank)(struct collection *);
 	/* Raise *from to the next wanted entry, and set *to to the last one.
 	 * Return false if no entry is wanted any more. */
 	bool (*range)(struct collection *, uint64_t *from, uint64_t *to);
@@ -401,6 +403,18 @@ struct fsm_grown {
 	uint64_t rev, len;
 };
 
+/* Trimmed records that are stored together with live ones. */
+struct fsm_trimmed {
+	/* last entry that may contain some that a copy would remove, or 0 */
+	uint64_t last;
+	/* Number of partitions where no copy removes them, because they share a
+	 * batch with live records.  The first of them, and the offset after its
+	 * batch.  The span is valid until the next entry is applied. */
+	uint64_t split_count;
+	struct mp_span topic;
+	uint64_t partition, split_end;
+};
+
 /* Functions of a state machine that stores keys. */
 struct fsm_key_ops {
 	/* Prefetch the keys of at most FSM_PREFETCH_MAX commands that will be
@@ -523,6 +537,8 @@ struct fsm_ops {
 	/* Return an index after which no entry contains the data that was
 	 * deleted since the state was loaded.  Return 0 if there is none. */
 	uint64_t (*last_deleted)(const struct fsm *);
+	/* Describe what remains of the trims up to an entry. */
+	struct fsm_trimmed (*trimmed)(const struct fsm *, uint64_t index);
 	const struct fsm_history_ops *history;
 	const struct fsm_watch_ops *watch; /* needs `history` */
 	const struct fsm_wait_ops *waits;

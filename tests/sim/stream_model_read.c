@@ -9,7 +9,7 @@ struct reading {
 	const struct topics *topics;
 	const struct part *part;
 	bool is_uncommitted;
-	uint64_t asked, end;
+	uint64_t asked, start, end;
 	struct mp_cur entries;
 	uint32_t count;
 	uint64_t index;
@@ -69,6 +69,9 @@ check_entry(struct reading *r, const struct batch *b, bool is_piece)
 	if (mp_get_bytes(&m, "data", &raw, SIZE_MAX) < 0 &&
 	    (mp_get(&m, "values", &c) < 0 || mp_read_raw(&c, &raw) < 0))
 		return "an entry without records";
+	/* A cleaning can have overwritten the trimmed values of a batch. */
+	if (b->is_copied && offset < r->start && mp_get(&m, "values", &c) == 0)
+		return NULL;
 	if (is_aborted ? raw.len > 0 : expected_hash(raw.p, raw.len) != b->hash)
 		return "an entry with wrong records";
 	if (b->is_copied)
@@ -144,6 +147,7 @@ topics_check_read(const struct topics *t, unsigned part, uint64_t asked,
 	    mp_get(m, "entries", &r.entries) < 0 ||
 	    mp_read_array(&r.entries, &r.count) < 0)
 		return "an invalid result";
+	r.start = start;
 	stable = written = r.end;
 	(void)mp_opt_u64(m, "stable", &stable);
 	(void)mp_opt_u64(m, "written", &written);

@@ -319,8 +319,10 @@ check_entries(struct streamcheck *j, size_t call)
 		if (next > s->end)
 			return report_violation(j, call, CALL_NONE, s->part,
 			    "a record is beyond the end of its partition");
-		err = add_claim(j, &(struct claim){e->offset, e->count, call, 0,
-				       s->part, e->what, true});
+		if (!e->is_blank)
+			err =
+			    add_claim(j, &(struct claim){e->offset, e->count,
+					     call, 0, s->part, e->what, true});
 	}
 	return err;
 }

@@ -197,10 +197,30 @@ add_span(const struct event *e, const struct stream_span *span)
 	return err;
 }
 
+/* Find out whether the first value of an entry consists of zeros. */
 static int
-read_entry(const struct event *e, uint32_t part, json_t *o)
+find_blank(const struct event *e, json_t *values, bool *is_blank)
 {
-	struct stream_span s = {.part = part};
+	const struct intern_item *first;
+	uint32_t id;
+	int err;
+
+	if (json_array_size(values) == 0)
+		return 0;
+	err = event_bytes(e, &e->h->values, json_array_get(values, 0), &id);
+	if (err < 0 || id == HISTORY_NULL)
+		return err;
+	first = &e->h->values.items[id];
+	*is_blank = true;
+	for (size_t i = 0; i < first->len; i++)
+		*is_blank = *is_blank && first->data[i] == 0;
+	return 0;
+}
+
+static int
+read_entry(const struct event *e, const struct stream_call *call, json_t *o)
+{
+	struct stream_span s = {.part = call->part};
 	int err = read_required(e, o, "offset", &s.offset);
 
 	if (err == 0)
@@ -208,6 +228,8 @@ read_entry(const struct event *e, uint32_t part, json_t *o)
 	if (err == 0)
 		err = add_content(e, json_object_get(o, "data"),
 		    json_object_get(o, "values"), s.count, &s.what);
+	if (err == 0 && s.offset < call->start)
+		err = find_blank(e, json_object_get(o, "values"), &s.is_blank);
 	return err < 0 ? err : add_span(e, &s);
 }
 
@@ -266,7 +288,7 @@ read_stream_list(const struct event *e, json_t *result, struct stream_call *s)
 	json_array_foreach(list, i, o)
 	{
 		if (err == 0)
-			err = is_read ? read_entry(e, s->part, o)
+			err = is_read ? read_entry(e, s, o)
 				      : read_topic(e, o, is_limited);
 	}
 	s->spans = first;

@@ -17,6 +17,7 @@ struct stream_span {
 	/* the content of an entry, or the topic of a partition */
 	uint32_t what;
 	bool is_limited;
+	bool is_blank; /* a cleaning has overwritten its trimmed values */
 };
 
 /*

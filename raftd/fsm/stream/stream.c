@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "raftd/fsm/stream/streamblank.h"
 #include "raftd/fsm/stream/streamchanges.h"
 #include "raftd/fsm/stream/streamcollect.h"
 #include "raftd/fsm/stream/streamcopy.h"
@@ -828,6 +829,7 @@ static const struct fsm_copy_ops copy_ops = {
     .put_seal = collect_put_seal,
     .begin = collect_new,
     .end = collect_free,
+    .blank = collect_blank,
     .range = collect_range,
     .take = collect_entry,
     .is_complete = collect_is_complete,
@@ -867,6 +869,7 @@ const struct fsm_ops stream_ops = {
     .load = stream_load,
     .due = stream_due,
     .last_deleted = stream_last_deleted,
+    .trimmed = streamblank_survey,
     .history = &history_ops,
     .log = &stream_log,
     .copy = &copy_ops,

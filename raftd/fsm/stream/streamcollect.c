@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "raftd/fsm/stream/streamblank.h"
 #include "raftd/fsm/stream/streamcopy.h"
 #include "raftd/fsm/stream/streammerge.h"
 
@@ -36,6 +37,7 @@ struct collection {
 	size_t written;	    /* number of segments that need no more copy */
 	uint64_t wide_last; /* last entry of the wide segments that are due */
 	uint32_t level;	    /* feature level when the collection began */
+	bool blanks;
 };
 
 /* ---- selection ----------------------------------------------------------- */
@@ -255,6 +257,12 @@ collect_free(struct collection *c)
 	free(c);
 }
 
+void
+collect_blank(struct collection *c)
+{
+	c->blanks = true;
+}
+
 /* ---- reading ------------------------------------------------------------- */
 
 bool
@@ -401,13 +409,14 @@ put_segments(struct collection *c, const struct stream_args *a,
 int
 collect_put_copy(struct collection *c, const struct fsm *f, struct mp_buf *b)
 {
+	const struct stream_part *p;
 	const struct stream_mark *m;
 	struct stream_original o;
 	struct stream_list list;
 
 	/* A new level can have merged the collected segments. */
 	while (c->written < c->count && f->rules.level == c->level) {
-		const struct wanted *w = &c->wanted[c->written++];
+		struct wanted *w = &c->wanted[c->written++];
 		struct mp_cur cur;
 
 		if (w->entries.failed)
@@ -417,13 +426,16 @@ collect_put_copy(struct collection *c, const struct fsm *f, struct mp_buf *b)
 		cur = mp_cur(w->entries.data, w->entries.len);
 		if (!streamcopy_next(&cur, &o))
 			return -EBADMSG;
-		m = streamcopy_find(part_of(f, &o), &o, &list);
+		p = part_of(f, &o);
+		m = streamcopy_find(p, &o, &list);
 		if (m == NULL) /* deleted or compacted meanwhile */
 			continue;
 		if (!is_complete(w, &list, m) && w->is_optional)
 			continue;
 		if (!is_complete(w, &list, m))
 			return -EBADMSG;
+		if (c->blanks && m == p->mark)
+			streamblank_fill(p, &w->entries);
 		put_segments(c, &o.args, &list, m, b);
 		return b->failed ? -ENOMEM : 1;
 	}

@@ -3,6 +3,7 @@
  */
 #include "raftd/fsm/stream/streamcopy.h"
 
+#include "raftd/fsm/stream/streamblank.h"
 #include "raftd/fsm/stream/streammerge.h"
 #include "raftd/fsm/stream/streammethods.h"
 
@@ -147,6 +148,7 @@ streamcopy_next(struct mp_cur *c, struct stream_original *o)
 struct progress {
 	struct stream_mark *mark; /* NULL: the copy is not valid */
 	uint64_t bytes, records;
+	struct mp_cur entries; /* of the whole copy */
 };
 
 static void
@@ -161,6 +163,8 @@ use_copy(struct fsm *f, struct stream_part *p, const struct stream_list *list,
 		return;
 	if (m != list->mark && m[-1].copy == 0)
 		return;
+	if (m == p->mark)
+		streamblank_check(f, p, seen->entries);
 	m->copy = f->applied;
 	m->records = seen->records;
 	m->is_wide = false;
@@ -188,13 +192,15 @@ apply_copy(struct fsm *f, struct mp_cur c)
 		return;
 	}
 	streamimage_pack(p->chunk);
+	seen.entries = c;
 	while (streamcopy_next(&c, &o) && o.entry.index > before &&
 	       o.args.partition == partition &&
 	       mp_span_compare(o.args.topic, topic) == 0) {
 		before = o.entry.index;
 		m = streamcopy_find(p, &o, &list);
 		if (m != NULL && m->index == o.entry.index)
-			seen = (struct progress){.mark = m};
+			seen = (struct progress){
+			    .mark = m, .entries = seen.entries};
 		if (m == NULL || m != seen.mark) {
 			stream_note_deleted(f, f->applied);
 			seen.mark = NULL;

@@ -10,7 +10,8 @@
  *	Close the segments that begin before this index.  Otherwise an append
  *	could invalidate each copy of a slowly growing segment.
  *   stream.copy [topic, partition, [[index, stamp, method, params], ...]]
- *	Store the unchanged entries of consecutive segments, in order.
+ *	Store the entries of consecutive segments, in order.  Only trimmed
+ *	records differ from the originals, see streamblank.h.
  *
  * A copy changes only the place from which a segment is read: stream_mark.copy.
  * The mark keeps its offset, size, times and original indexes.  Retention,

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "raftd/fsm/stream/streamblank.h"
 #include "raftd/fsm/stream/streammerge.h"
 
 /* ---- arrays ------------------------------------------------------------ */
@@ -709,11 +710,14 @@ stream_segments_replaced(struct fsm *f, struct stream_part *p)
 void
 stream_trim_to(struct fsm *f, struct stream_part *p, uint64_t offset)
 {
-	if (offset <= p->start)
+	const uint64_t before = p->start;
+
+	if (offset <= before)
 		return;
 	streamimage_pack(p->chunk);
 	p->start = offset;
 	drop_segments_before(f, p, offset);
+	streamblank_note_trim(f, p, before);
 	stream_changed(f, p);
 }
 

@@ -1022,6 +1022,19 @@ $stream
 2 stream.read ["t",0,0]
 2 = {"start":0,"end":5,"entries":[$xy]}
 END
+blank='{"offset":0,"count":2,"time":1,"values":["\u0000","y"]}'
+good "a trimmed value that a cleaning has overwritten" <<END
+$stream
+2 stream.trim ["t",0,1]
+2 = {"rev":5,"succeeded":true,"start":1}
+2 stream.read ["t",0,1]
+2 = {"start":1,"end":5,"entries":[$blank]}
+END
+bad "a live value that is overwritten" "two records have the same offset" <<END
+$stream
+2 stream.read ["t",0,0]
+2 = {"start":0,"end":5,"entries":[$blank]}
+END
 good "records that disappear after the retention time" <<END
 $stream
 $(listing "$some" 0)

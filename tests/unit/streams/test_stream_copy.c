@@ -82,6 +82,7 @@ collect(uint64_t before, uint64_t omitted)
 {
 	struct collection *c = collect_new(f, before, true);
 
+	collect_blank(c);
 	for (uint64_t i = 1, to; collect_range(c, &i, &to); i++) {
 		ck_assert_uint_ge(i, stream_first_needed(f));
 		if (i != omitted)
@@ -211,6 +212,27 @@ update_plain(void)
 			(void)stream_ops.apply(plain, &entry[i], NULL, NULL);
 }
 
+/* Fill the trimmed values of the first batch with zeros, as a copy may. */
+static void
+blank_trimmed(struct mp_buf *found)
+{
+	struct mp_cur c = mp_cur(found->data, found->len), values;
+	struct mp_span value;
+	struct mp_map batch;
+	uint64_t offset;
+	uint32_t count;
+
+	if (mp_read_mapping(&c, &batch) < 0 ||
+	    mp_get(&batch, "values", &values) < 0)
+		return;
+	ck_assert_int_eq(mp_get_u64(&batch, "offset", &offset), 0);
+	ck_assert_int_eq(mp_read_array(&values, &count), 0);
+	for (; offset < part()->start; offset++) {
+		ck_assert_int_eq(mp_read_bytes(&values, &value), 0);
+		memset(found->data + (value.p - found->data), 0, value.len);
+	}
+}
+
 /* Compare all entries from an offset on.  Return their size. */
 static size_t
 compare_reads(uint64_t offset, uint64_t bytes, bool is_uncommitted)
@@ -229,6 +251,8 @@ compare_reads(uint64_t offset, uint64_t bytes, bool is_uncommitted)
 	q.bytes = bytes;
 	q.is_brief = draw(2);
 	got = read_to_end(replica, q);
+	blank_trimmed(&want);
+	blank_trimmed(&got);
 	len = want.len;
 	ck_assert_uint_eq(got.len, len);
 	ck_assert(len == 0 || memcmp(got.data, want.data, len) == 0);

@@ -1,0 +1,34 @@
+/*
+ * streamblank.h - overwrite trimmed records in the copy of their segment.
+ *
+ * A trim can end inside the first segment of a partition.  That segment stays,
+ * and a copy (streamcopy.h) must have all of its entries at their full length.
+ * For a cleaning, the leader therefore fills the trimmed records with zeros.  No
+ * read can ask for them, and the digest ignores them, so this needs no feature
+ * level.  Other copies stay exact, because a read returns whole batches, and
+ * loadgen before version 1.16 compares all of their values.
+ *
+ * A batch of Kafka is opaque.  Its trimmed records stay while it has live ones.
+ *
+ * Each replica checks the copies that it applies, because it cannot know which
+ * the leader has filled, and a trim can overtake a copy.  The result is not part
+ * of the state.
+ */
+#ifndef RAFTD_FSM_STREAM_STREAMBLANK_H
+#define RAFTD_FSM_STREAM_STREAMBLANK_H
+
+#include "raftd/fsm/stream/streamstate.h"
+
+/* Overwrite the trimmed records in the entries of the first segment. */
+void streamblank_fill(const struct stream_part *, struct mp_buf *entries);
+/*
+ * Check a copy that the first segment is about to use.  The cursor is at the
+ * first entry of the copy.
+ */
+void streamblank_check(struct fsm *, struct stream_part *, struct mp_cur);
+/* Note a trim that ends inside the first segment.  `before` is the old start. */
+void streamblank_note_trim(struct fsm *, struct stream_part *, uint64_t before);
+/* Implement fsm_ops.trimmed. */
+struct fsm_trimmed streamblank_survey(const struct fsm *, uint64_t index);
+
+#endif
