@@ -532,7 +532,7 @@ handle_done_jobs(struct host *h)
 			copy_read_done(h, j);
 		} else if (j->kind == JOB_READ &&
 			   j->request == SEARCH_REQUEST) {
-			search_read_done(h, j);
+			deletions_search_read_done(h, j);
 		} else if (j->kind == JOB_READ && j->request != 0) {
 			handle_client_read(h, j);
 		} else if (j->kind == JOB_READ) {
@@ -875,7 +875,7 @@ host_turn(struct host *h, struct host_time now)
 	h->replicate.needs_snapshot_count = 0;
 	snapshot_turn(h);
 	erase_turn(h);
-	search_turn(h);
+	deletions_search_turn(h);
 	if (memory_turn(h))
 		more = 1;
 	if (apply_reads(h))
@@ -901,7 +901,7 @@ host_turn(struct host *h, struct host_time now)
 	next = min_u64(next, tick_deadline(h));
 	next = min_u64(next, repair_deadline(h));
 	next = min_u64(next, erase_deadline(h));
-	next = min_u64(next, search_deadline(h));
+	next = min_u64(next, deletions_search_deadline(h));
 	next = min_u64(next, pressure_deadline(h));
 	next = min_u64(next, probes_deadline(h));
 	next = min_u64(next, fetch_ns);

@@ -171,6 +171,11 @@ void snap_part_path(
     uint32_t group, const uint8_t id[SNAP_ID_LEN], char path[SNAP_PATH_LEN]);
 /* Return true and set `id` if the group has a partly received snapshot. */
 bool snap_find_part(struct disk *, uint32_t group, uint8_t id[SNAP_ID_LEN]);
+/*
+ * Return 1 if the group has a snapshot before an index, even one that is being
+ * deleted.  Otherwise return 0 or -errno.
+ */
+int snap_exists_before(struct disk *, uint32_t group, uint64_t index);
 /* Delete the partly received snapshots, except the file `keep`. */
 int snap_tidy_parts(struct disk *, const char *keep);
 /*

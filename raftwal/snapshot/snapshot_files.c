@@ -290,6 +290,37 @@ remove_other_files(struct disk *d, const char *keep, const char *suffix)
 	return error;
 }
 
+struct old_search {
+	uint32_t group;
+	uint64_t before;
+	bool is_found;
+};
+
+static int
+find_old_snapshot(void *arg, const char *name)
+{
+	const size_t suffix =
+	    ends_in(name, TMP_SUFFIX) ? strlen(TMP_SUFFIX) : 0;
+	struct old_search *s = arg;
+	char plain[SNAP_PATH_LEN];
+	struct snap_file f;
+
+	(void)snprintf(
+	    plain, sizeof(plain), "%.*s", (int)(strlen(name) - suffix), name);
+	s->is_found |=
+	    snap_name(plain, &f) && f.group == s->group && f.index < s->before;
+	return 0;
+}
+
+int
+snap_exists_before(struct disk *d, uint32_t group, uint64_t index)
+{
+	struct old_search s = {.group = group, .before = index};
+	const int error = d->ops->list(d->ctx, "snap", find_old_snapshot, &s);
+
+	return error < 0 && error != -ENOENT ? error : s.is_found;
+}
+
 int
 snap_tidy_parts(struct disk *d, const char *keep)
 {

@@ -18,8 +18,9 @@
 #include "raftwal/file/crc32c.h"
 
 #define PATH "erase"
-#define FIELDS_LEN 40
+#define FIELDS_LEN 48
 #define FILE_LEN (FIELDS_LEN + 4)
+#define SHORT_FILE_LEN (FILE_LEN - 8) /* without erase_plan.deleted_ms */
 
 /* Part of a period between the snapshots of different servers: a minute. */
 #define STAGGER_PART 1440
@@ -29,11 +30,12 @@
 #define RETRY_NS UINT64_C(60000000000)
 #define COST_CHECKS 24 /* per period, while copies are too expensive */
 #define STEP_POLL_NS UINT64_C(1000000000)
+#define URGENT_POLL_NS UINT64_C(100000000)
 
 /* ---- the plan ------------------------------------------------------------ */
 
-static bool
-is_enabled(const struct host *h)
+bool
+erase_is_enabled(const struct host *h)
 {
 	return h->opt.clean_ms != 0 && h->ops->last_deleted != NULL &&
 	       h->env.snapshot_start != NULL &&
@@ -61,6 +63,12 @@ get_cut_ms(const struct host *h)
 	       get_period_ms(h) * retain_erase_periods(h);
 }
 
+static uint64_t
+get_poll_ns(const struct erase *e)
+{
+	return e->urgent != 0 ? URGENT_POLL_NS : STEP_POLL_NS;
+}
+
 static void
 add_deletion(struct erase_plan *p, uint64_t last, uint64_t wall_ms)
 {
@@ -83,8 +91,10 @@ update_plan(struct host *h)
 		e->plan.new_ms = MAX(h->now.wall_ms, 1);
 	if (e->plan.begun_ms > h->now.wall_ms + h->opt.clean_ms)
 		e->plan.begun_ms = MAX(h->now.wall_ms, 1);
+	e->plan.deleted_ms = MIN(e->plan.deleted_ms, e->plan.begun_ms);
 }
 
+/* Return the length of the file, or -errno. */
 static int
 read_plan(struct disk *disk, struct erase_plan *out)
 {
@@ -94,27 +104,32 @@ read_plan(struct disk *disk, struct erase_plan *out)
 
 	if (error < 0)
 		return error;
-	if (len != FILE_LEN ||
-	    get_le32(data + FIELDS_LEN) != crc32c(0, data, FIELDS_LEN))
+	if ((len != FILE_LEN && len != SHORT_FILE_LEN) ||
+	    get_le32(data + len - 4) != crc32c(0, data, len - 4))
 		error = -EBADMSG;
 	else
 		*out = (struct erase_plan){.new_ms = get_le64(data),
 		    .new_last = get_le64(data + 8),
 		    .begun_ms = get_le64(data + 16),
 		    .last = get_le64(data + 24),
-		    .end = get_le64(data + 32)};
+		    .end = get_le64(data + 32),
+		    .deleted_ms = get_le64(data + (len == FILE_LEN ? 40 : 16))};
 	free(data);
-	return error;
+	return error < 0 ? error : (int)len;
 }
 
 void
 erase_open(struct host *h)
 {
 	struct erase *e = &h->records.erase;
+	int len;
 
-	if (!is_enabled(h))
+	if (!erase_is_enabled(h))
 		return;
-	e->has_file = read_plan(h->disk, &e->plan) == 0;
+	len = read_plan(h->disk, &e->plan);
+	/* The plan of version 1.15 can lack trims and deleted topics. */
+	e->has_file = len == FILE_LEN ||
+		      (len == SHORT_FILE_LEN && h->ops->trimmed == NULL);
 	e->saved = e->plan;
 	e->saved_snapshot = h->snap->index;
 	/* The snapshot is from a backup or an older release, or the file is
@@ -122,7 +137,7 @@ erase_open(struct host *h)
 	if (e->has_file || h->records.count == 0)
 		return;
 	if (e->plan.new_ms == 0)
-		search_begin(h, h->records.held[0].file.index);
+		deletions_search_begin(h, h->records.held[0].file.index);
 	add_deletion(&e->plan, h->records.held[0].file.index, h->now.wall_ms);
 }
 
@@ -157,6 +172,7 @@ save_plan(struct host *h)
 	put_le64(data + 16, e->plan.begun_ms);
 	put_le64(data + 24, e->plan.last);
 	put_le64(data + 32, e->plan.end);
+	put_le64(data + 40, e->plan.deleted_ms);
 	put_le32(data + FIELDS_LEN, crc32c(0, data, FIELDS_LEN));
 	j->out->len = FILE_LEN;
 	(void)snprintf(j->path, sizeof(j->path), PATH);
@@ -179,14 +195,20 @@ find_snapshot(const struct host *h, uint64_t index)
 	return 0;
 }
 
-/* Return true if old files may be needed for a repair. */
-static bool
-is_repairing(const struct host *h)
+bool
+erase_awaits_repair(const struct host *h)
 {
 	const struct damage *d = &h->records.damage;
 
 	return h->log.keeps_log || h->log.damaged || d->segment != 0 ||
 	       d->planned_from != 0 || h->snap->repair_jobs > 0;
+}
+
+static bool
+has_replies(const struct host *h)
+{
+	return h->ops->keys != NULL &&
+	       h->ops->keys->has_expiring_replies(h->fsm);
 }
 
 static void
@@ -201,9 +223,25 @@ begin_segment(struct host *h)
 		return;
 	j->request = 1;
 	e->step = ERASE_ROLL;
+	e->base = 0;
+	e->has_replies = has_replies(h);
 	e->taken = e->plan.new_last;
 	e->end = h->log.last;
 	host_submit_job(h, j);
+}
+
+/* Ask for a tick first, or the snapshot would keep the expired replies. */
+static void
+begin_cleaning(struct host *h)
+{
+	struct erase *e = &h->records.erase;
+
+	if (e->urgent != 0 || !has_replies(h)) {
+		begin_segment(h);
+		return;
+	}
+	e->step = ERASE_TICK;
+	e->base = h->applied;
 }
 
 static void
@@ -223,10 +261,14 @@ await_snapshot(struct host *h)
 	p->begun_ms = MAX(h->now.wall_ms, 1);
 	p->last = MIN(e->taken, e->end);
 	p->end = e->end;
+	p->deleted_ms = MIN(p->new_ms, p->begun_ms);
 	if (p->new_last > e->taken)
 		p->new_ms = p->begun_ms;
 	else
 		p->new_ms = p->new_last = 0;
+	/* Another cleaning must follow when these replies have expired. */
+	if (e->has_replies)
+		add_deletion(p, e->end, p->begun_ms);
 	e->step = ERASE_WAIT;
 }
 
@@ -243,8 +285,18 @@ begin_cut(struct host *h)
 static void
 end_cleaning(struct erase *e)
 {
-	e->plan.begun_ms = e->plan.last = e->plan.end = e->base = 0;
+	e->plan.begun_ms = e->plan.deleted_ms = 0;
+	e->plan.last = e->plan.end = e->base = 0;
+	e->is_costly = false;
 	e->step = ERASE_WAIT;
+}
+
+/* Leave the deletions of this cleaning to the next one. */
+static void
+abandon_cleaning(struct erase *e)
+{
+	add_deletion(&e->plan, e->plan.last, e->plan.deleted_ms);
+	end_cleaning(e);
 }
 
 /* Return true if neither the log nor a snapshot begins before an index. */
@@ -255,14 +307,20 @@ is_cut(const struct host *h, uint64_t index)
 	       h->records.held[h->records.count - 1].file.index >= index;
 }
 
+/* Return the time from which the copies for a cut are affordable. */
+static uint64_t
+get_affordable_ms(const struct host *h, uint64_t index)
+{
+	return h->records.erase.plan.begun_ms +
+	       retain_copy_periods(h, index) * get_period_ms(h);
+}
+
 static bool
 can_afford_cut(const struct host *h, uint64_t index)
 {
-	const uint64_t periods = retain_copy_periods(h, index);
-
-	return periods <= retain_erase_periods(h) ||
-	       h->now.wall_ms >=
-		   h->records.erase.plan.begun_ms + periods * get_period_ms(h);
+	return h->records.erase.urgent != 0 ||
+	       get_affordable_ms(h, index) <=
+		   MAX(get_cut_ms(h), h->now.wall_ms);
 }
 
 /*
@@ -288,8 +346,7 @@ continue_cut(struct host *h)
 
 	/* The snapshot is lost, or a recovery has shortened the log. */
 	if (index == 0) {
-		add_deletion(&e->plan, e->plan.last, e->plan.begun_ms);
-		end_cleaning(e);
+		abandon_cleaning(e);
 		return;
 	}
 	if (is_cut(h, e->end)) {
@@ -299,16 +356,33 @@ continue_cut(struct host *h)
 		e->base = 0;
 		return;
 	}
-	if (e->base != index && !can_afford_cut(h, index)) {
+	e->is_costly = e->base != index && !can_afford_cut(h, index);
+	if (e->is_costly) {
 		e->base = 0;
 		e->step = ERASE_WAIT;
 		e->retry_ns =
 		    h->now.mono_ns + h->opt.clean_ms / COST_CHECKS * MS_NS;
 		return;
 	}
-	e->retry_ns = h->now.mono_ns + STEP_POLL_NS;
+	e->retry_ns = h->now.mono_ns + get_poll_ns(e);
 	if (retain_prepare_cut(h, index) && prepare_spare_snapshot(h, index))
 		snapshot_drop_before(h, index);
+}
+
+static void
+sweep_files(struct host *h)
+{
+	struct erase *e = &h->records.erase;
+	struct job *j;
+
+	if (e->is_sweeping || (j = host_new_job(h, JOB_SWEEP)) == NULL)
+		return;
+	j->stream_log = h->records.stream_log;
+	j->from = e->end;
+	j->to = h->st.first - 1;
+	j->request = !h->snap->receive.active && !h->snap->receive.preparing;
+	e->is_sweeping = true;
+	host_submit_job(h, j);
 }
 
 /* Warn once per period while a cleaning is late. */
@@ -327,32 +401,49 @@ warn_if_late(struct host *h)
 }
 
 static void
-take_step(struct host *h)
+begin_due_step(struct host *h)
 {
 	struct erase *e = &h->records.erase;
+	const struct erase_plan *p = &e->plan;
 
-	if (e->step == ERASE_SNAPSHOT)
+	/* One cleaning for all deletions copies the records only once. */
+	if (p->begun_ms != 0 && e->urgent > p->last)
+		abandon_cleaning(e);
+	if (p->begun_ms != 0) {
+		if (e->urgent != 0 || h->now.wall_ms >= get_cut_ms(h))
+			begin_cut(h);
+	} else if (p->new_ms != 0) {
+		if (e->urgent != 0 || h->now.wall_ms >= get_begin_ms(h))
+			begin_cleaning(h);
+	}
+}
+
+static void
+take_step(struct host *h)
+{
+	const struct erase *e = &h->records.erase;
+
+	if (e->step == ERASE_WAIT)
+		begin_due_step(h);
+	else if (e->step == ERASE_TICK && h->applied > e->base)
+		begin_segment(h);
+	else if (e->step == ERASE_SNAPSHOT)
 		await_snapshot(h);
 	else if (e->step == ERASE_CUT)
 		continue_cut(h);
-	else if (e->step != ERASE_WAIT)
-		return;
-	else if (e->plan.begun_ms != 0 && h->now.wall_ms >= get_cut_ms(h))
-		begin_cut(h);
-	else if (e->plan.begun_ms == 0 && e->plan.new_ms != 0 &&
-		 h->now.wall_ms >= get_begin_ms(h))
-		begin_segment(h);
+	else if (e->step == ERASE_SWEEP)
+		sweep_files(h);
 }
 
 void
 erase_turn(struct host *h)
 {
-	if (!is_enabled(h) || h->broken || h->group.is_ended ||
+	if (!erase_is_enabled(h) || h->broken || h->group.is_ended ||
 	    h->log.jobs_out >= JOB_JOBS_MAX)
 		return;
 	update_plan(h);
 	warn_if_late(h);
-	if (!h->stopping && !is_repairing(h) &&
+	if (!h->stopping && !erase_awaits_repair(h) &&
 	    h->now.mono_ns >= h->records.erase.retry_ns)
 		take_step(h);
 	if (must_save(h))
@@ -367,11 +458,50 @@ erase_deadline(const struct host *h)
 {
 	const struct erase *e = &h->records.erase;
 
-	if (e->step != ERASE_WAIT)
-		return h->now.mono_ns + STEP_POLL_NS;
+	if (e->step != ERASE_WAIT || e->urgent != 0)
+		return h->now.mono_ns + get_poll_ns(e);
 	return e->plan.new_ms != 0 || e->plan.begun_ms != 0
 		   ? h->now.mono_ns + RETRY_NS
 		   : UINT64_MAX;
+}
+
+uint64_t
+erase_due_ms(const struct host *h)
+{
+	const struct erase_plan *p = &h->records.erase.plan;
+
+	if (p->begun_ms == 0)
+		return get_begin_ms(h);
+	return h->records.erase.is_costly
+		   ? get_affordable_ms(
+			 h, find_snapshot(h, h->records.erase.end))
+		   : get_cut_ms(h);
+}
+
+void
+erase_order(struct host *h, uint64_t index)
+{
+	struct erase *e = &h->records.erase;
+	uint64_t trimmed = 0;
+
+	if (!erase_is_enabled(h) || index > h->applied ||
+	    (index <= e->ordered && e->urgent != 0))
+		return;
+	/* The plan lacks the trims of earlier releases.  A copy that was under
+	 * way can also have carried trimmed records past the cleaning. */
+	if (h->ops->trimmed != NULL)
+		trimmed = h->ops->trimmed(h->fsm, index).last;
+	if (index <= e->ordered && trimmed == 0)
+		return;
+	update_plan(h);
+	if (trimmed != 0)
+		add_deletion(&e->plan, trimmed, h->now.wall_ms);
+	e->ordered = MAX(e->ordered, index);
+	/* A recovery can have shortened the log since the plan was saved. */
+	e->urgent = MIN(MAX(e->plan.last, e->plan.new_last), h->applied);
+	e->retry_ns = 0;
+	host_log(h, HOST_INFO, "event=erase_ordered group=%u index=%llu",
+	    h->group_id, (unsigned long long)index);
 }
 
 /* ---- completed jobs ------------------------------------------------------ */
@@ -380,7 +510,7 @@ bool
 erase_owns_job(const struct job *j)
 {
 	return j->kind == JOB_SAVE_FILE || j->kind == JOB_FIND_NEXT_SEGMENT ||
-	       (j->kind == JOB_ROLL && j->request != 0);
+	       j->kind == JOB_SWEEP || (j->kind == JOB_ROLL && j->request != 0);
 }
 
 static void
@@ -407,6 +537,27 @@ roll_done(struct host *h)
 	h->records.erase.step = ERASE_SNAPSHOT;
 }
 
+static void
+sweep_done(struct host *h, const struct job *j)
+{
+	struct erase *e = &h->records.erase;
+
+	e->is_sweeping = false;
+	if (j->error < 0) {
+		e->retry_ns = h->now.mono_ns + RETRY_NS;
+	} else if (j->last != 0) {
+		e->swept++;
+	} else if (j->from != 0) {
+		e->retry_ns = h->now.mono_ns + get_poll_ns(e);
+	} else {
+		host_log(h, HOST_INFO, "event=erased group=%u index=%llu",
+		    h->group_id, (unsigned long long)e->plan.last);
+		if (e->plan.last >= e->urgent)
+			e->urgent = 0;
+		end_cleaning(e);
+	}
+}
+
 void
 erase_job_done(struct host *h, struct job *j)
 {
@@ -416,8 +567,12 @@ erase_job_done(struct host *h, struct job *j)
 		host_log(h, HOST_WARN,
 		    "event=erase_failed group=%u error=\"%s\"", h->group_id,
 		    strerror(-j->error));
+	if (j->kind != JOB_SAVE_FILE)
+		e->has_failed = j->error < 0;
 	if (j->kind == JOB_SAVE_FILE) {
 		save_done(h, j);
+	} else if (j->kind == JOB_SWEEP) {
+		sweep_done(h, j);
 	} else if (j->error < 0) {
 		e->step = ERASE_WAIT;
 		e->retry_ns = h->now.mono_ns + RETRY_NS;
@@ -437,13 +592,8 @@ erase_compact_done(struct host *h, const struct job *j)
 
 	if (e->step != ERASE_COMPACT || h->log.compact.wanted)
 		return;
-	if (j->error < 0) {
-		e->step = ERASE_CUT;
+	e->has_failed = j->error < 0;
+	e->step = e->has_failed ? ERASE_CUT : ERASE_SWEEP;
+	if (e->has_failed)
 		e->retry_ns = h->now.mono_ns + RETRY_NS;
-		return;
-	}
-	retain_drop_archived(h);
-	host_log(h, HOST_INFO, "event=erased group=%u index=%llu", h->group_id,
-	    (unsigned long long)e->plan.last);
-	end_cleaning(e);
 }

@@ -6,7 +6,8 @@
  * enough.  Each replica therefore cleans its files after a deletion:
  *
  *  1. One period after the deletion, it begins a new segment and takes a
- *     snapshot.  All deleted data is then in older files.
+ *     snapshot.  All deleted data is then in older files.  If sessions store
+ *     replies with values, it first asks for a tick, at which they expire.
  *  2. Another period later, it deletes these files.  Until then, they serve
  *     slow followers and a recovery to an earlier time, as after any snapshot.
  *     If only one snapshot would remain, it first takes a second one.
@@ -22,6 +23,9 @@
  * waits longer if there is much to copy.  One small deletion per week would
  * otherwise rewrite all permanent records each week, and so would the next
  * incremental backup.
+ *
+ * An administrator can order both steps at once, see erase_report.h.  That
+ * skips all of these waits, but not those for room, backups and repairs.
  *
  * The times are those of the wall clock, so that they need no entries, and pass
  * while the server is down.  A wrong clock only changes when dead data goes.
@@ -39,6 +43,16 @@ void erase_open(struct host *);
 /* Call this after snapshot_turn(). */
 void erase_turn(struct host *);
 uint64_t erase_deadline(const struct host *);
+bool erase_is_enabled(const struct host *);
+/* Return true if old files may be needed for a repair. */
+bool erase_awaits_repair(const struct host *);
+/* Return the wall-clock time at which the current or next step is due. */
+uint64_t erase_due_ms(const struct host *);
+/*
+ * Erase all deletions up to an entry without waiting for a period, if it is
+ * applied.  A repeated call only checks that nothing was missed.
+ */
+void erase_order(struct host *, uint64_t index);
 bool erase_owns_job(const struct job *);
 void erase_job_done(struct host *, struct job *);
 /* Handle the result of any JOB_COMPACT. */

@@ -13,20 +13,20 @@
 #define PAUSE_NS (50 * MS_NS)
 
 void
-search_begin(struct host *h, uint64_t last)
+deletions_search_begin(struct host *h, uint64_t last)
 {
 	if (!retain_suspects_deletions(h))
 		h->records.search =
 		    (struct deletion_search){.next = h->st.first, .last = last};
 }
 
-/* Return true if the plan now waits for real deletions, too. */
+/* Return true if the plan now waits for real deletions, or for an order. */
 static bool
 has_seen_deletions(const struct host *h)
 {
 	const struct erase *e = &h->records.erase;
 
-	return e->seen != 0 || e->unseen != 0 ||
+	return e->seen != 0 || e->unseen != 0 || e->urgent != 0 ||
 	       h->ops->last_deleted(h->fsm) != 0;
 }
 
@@ -43,7 +43,7 @@ withdraw_assumption(struct host *h)
 }
 
 void
-search_turn(struct host *h)
+deletions_search_turn(struct host *h)
 {
 	struct deletion_search *s = &h->records.search;
 	struct job *j;
@@ -74,7 +74,7 @@ search_turn(struct host *h)
 }
 
 uint64_t
-search_deadline(const struct host *h)
+deletions_search_deadline(const struct host *h)
 {
 	const struct deletion_search *s = &h->records.search;
 
@@ -106,7 +106,7 @@ skip_harmless(struct host *h, const uint8_t *data, size_t len)
 }
 
 void
-search_read_done(struct host *h, struct job *j)
+deletions_search_read_done(struct host *h, struct job *j)
 {
 	h->records.search.is_reading = false;
 	if (j->error != 0 || !skip_harmless(h, j->out->data, j->out->len))

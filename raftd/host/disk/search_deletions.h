@@ -18,9 +18,9 @@
 #define SEARCH_REQUEST (UINT32_MAX - 1)
 
 /* Search up to this entry.  The plan must have no other new deletions. */
-void search_begin(struct host *, uint64_t last);
-void search_turn(struct host *);
-uint64_t search_deadline(const struct host *);
-void search_read_done(struct host *, struct job *);
+void deletions_search_begin(struct host *, uint64_t last);
+void deletions_search_turn(struct host *);
+uint64_t deletions_search_deadline(const struct host *);
+void deletions_search_read_done(struct host *, struct job *);
 
 #endif

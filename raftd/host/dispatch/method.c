@@ -3,6 +3,7 @@
  */
 #include "raftd/host/dispatch/method.h"
 
+#include "raftd/host/disk/erase_report.h"
 #include "raftd/host/dispatch/found_cluster.h"
 #include "raftd/host/dispatch/group_removal.h"
 #include "raftd/host/records/serve_backup.h"
@@ -51,6 +52,10 @@ static const struct method own[] = {
 	 "take a snapshot and delete the log entries that it covers"},
 	.kind = REQUEST_COMPACT, .begin = snapshot_request,
 	.put = snapshot_answer},
+    {{"erase", HOST, ADMIN, "index", "integer",
+	 "remove all that was deleted up to this entry from this server's "
+	 "files; return the progress"},
+	.kind = REQUEST_LOCAL, .begin = erase_request},
     {{"log.read", HOST, ADMIN, "from, to, {}", "integer, integer, map",
 	 "entries of the log"},
 	.kind = REQUEST_LOG_READ, .begin = serve_log_request},

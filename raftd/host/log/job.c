@@ -357,6 +357,21 @@ job_drop_archived(struct job *j)
 }
 
 static void
+job_sweep(struct job *j)
+{
+	int result =
+	    j->stream_log != NULL ? stream_log_drop(j->stream_log, j->to) : 0;
+
+	j->last = result > 0;
+	if (result >= 0 && j->request != 0)
+		result = snap_tidy_parts(j->disk, NULL);
+	if (result >= 0)
+		result = snap_exists_before(j->disk, j->group, j->from);
+	j->from = result > 0;
+	j->error = result < 0 ? result : 0;
+}
+
+static void
 job_find_deleted(struct wal *wal, struct job *j)
 {
 	j->from = wal_find_deleted(wal);
@@ -445,6 +460,9 @@ run_other_job(struct wal *wal, struct job *j, int error)
 	case JOB_FIND_NEXT_SEGMENT:
 		j->error =
 		    stream_log_find_next(j->stream_log, j->from, &j->last);
+		return;
+	case JOB_SWEEP:
+		job_sweep(j);
 		return;
 	case JOB_ARCHIVE:
 		job_archive(j);

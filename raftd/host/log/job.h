@@ -91,6 +91,11 @@ enum job_kind {
 	/* Set `last` to the first entry of the segments after the one with
 	 * entry `from`, or to 0. */
 	JOB_FIND_NEXT_SEGMENT,
+	/* Delete archived segments like DROP_ARCHIVED, if there is a
+	 * `stream_log`.  If `request` is not 0, delete partly received
+	 * snapshots.  Set `from` to nonzero if a file of a snapshot before that
+	 * index still exists. */
+	JOB_SWEEP,
 };
 
 struct job {
@@ -190,6 +195,7 @@ job_is_apart(const struct job *j)
 	case JOB_SNAP_DROP:
 	case JOB_RELEASE:
 	case JOB_SAVE_FILE:
+	case JOB_SWEEP:
 	case JOB_READ_KEY:
 	case JOB_STORE_INDEX:
 		return true;

@@ -71,6 +71,16 @@ retain_prepare_cut(struct host *h, uint64_t index)
 	return index <= h->st.durable && index < h->ops->log->needs(h->fsm);
 }
 
+uint64_t
+retain_bytes_to_copy(const struct host *h)
+{
+	const uint64_t base = h->records.erase.base;
+
+	return retains(h) && base != 0
+		   ? h->ops->copy->survey(h->fsm, base + 1).bytes
+		   : 0;
+}
+
 /* Only a later entry shows where an archived segment ends. */
 bool
 retain_has_cut(const struct host *h, uint64_t index)

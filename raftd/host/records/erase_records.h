@@ -46,6 +46,8 @@ bool retain_prepare_cut(struct host *, uint64_t index);
 bool retain_lacks_room(const struct host *, uint64_t *server);
 /* Return true while it holds them back for those of other groups. */
 bool retain_awaits_turn(const struct host *);
+/* Return the size of the live records that the current cut must copy. */
+uint64_t retain_bytes_to_copy(const struct host *);
 /* Return true if the segments with the entries up to an index can go. */
 bool retain_has_cut(const struct host *, uint64_t index);
 

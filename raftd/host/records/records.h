@@ -48,8 +48,6 @@ uint64_t retain_cut_to(struct host *, uint64_t index, const struct transfers *);
  */
 uint64_t retain_save_next_base(struct host *, const struct transfers *);
 void retain_base_moved(struct host *);
-/* Delete the archived segments of a stream group that precede the base. */
-void retain_drop_archived(struct host *);
 void retain_drop_done(struct host *, const struct job *);
 /*
  * Write the record that defines where the log begins.  Then write new copies of

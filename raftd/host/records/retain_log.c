@@ -298,13 +298,6 @@ drop_archived(struct host *h)
 	drop_and_compare(h, 0);
 }
 
-void
-retain_drop_archived(struct host *h)
-{
-	if (retains(h))
-		drop_archived(h);
-}
-
 /* Return the highest base that backups allow.  None can pass a lost entry. */
 static uint64_t
 get_base_limit(const struct host *h)

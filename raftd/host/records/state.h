@@ -138,15 +138,18 @@ struct erase_plan {
 	/* The same for the cleaning that has begun, and when it began.  The
 	 * entries after `end` are in later segments. */
 	uint64_t begun_ms, last, end;
+	uint64_t deleted_ms; /* when the first of its deletions was noticed */
 };
 
 enum erase_step {
 	ERASE_WAIT,	/* for a time in the plan */
+	ERASE_TICK,	/* for an entry at which idle sessions expire */
 	ERASE_ROLL,	/* for a new segment */
 	ERASE_SNAPSHOT, /* for a snapshot with the older segments */
 	ERASE_LOCATE,	/* for the end of the last segment with deleted data */
 	ERASE_CUT,	/* until the log begins after that segment */
 	ERASE_COMPACT,	/* until the segments have left wal/ */
+	ERASE_SWEEP,	/* until a job finds no old file */
 };
 
 struct erase {
@@ -162,6 +165,15 @@ struct erase {
 	uint64_t retry_ns, save_ns; /* earliest time after a failure */
 	uint64_t seq;		    /* of the first write to the new segment */
 	uint64_t warned_ms;
+	/* An administrator has ordered the erasure of all deletions up to the
+	 * entry `ordered`.  Their data is in the entries up to `urgent`, which
+	 * is 0 when it is gone. */
+	uint64_t ordered, urgent;
+	bool has_replies; /* the snapshot of this step can have deleted data */
+	bool is_sweeping; /* a job of the step ERASE_SWEEP is running */
+	uint64_t swept;	  /* number of such jobs that have deleted something */
+	bool is_costly;	  /* the cut waits until its copies are affordable */
+	bool has_failed;  /* the last job of a step has failed */
 	bool has_file, is_saving;
 	uint64_t saved_snapshot; /* snapshots.index at the last save */
 };

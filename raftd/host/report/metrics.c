@@ -8,6 +8,8 @@
 
 #include "raftctl/lib/base/hex.h"
 #include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/disk/erase_deleted.h"
+#include "raftd/host/disk/erase_report.h"
 #include "raftd/host/disk/store_limit.h"
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/members/link_probes.h"
@@ -315,6 +317,27 @@ put_disk(const struct host *h, struct mp_buf *b)
 }
 
 static void
+put_erasure(const struct host *h, struct mp_buf *b)
+{
+	static const char age[] = "raftd_unerased_age_seconds";
+	static const char waits[] = "raftd_erasure_waits";
+	const struct erase_report r = erase_report(h);
+	char label[METRIC_LABEL_MAX];
+
+	metric_begin(b, age, "gauge",
+	    "Age of the oldest deletion that may still be in the files.");
+	if (erase_is_enabled(h))
+		metric_u64(b, age, "", r.age_ms / 1000);
+	metric_begin(b, waits, "gauge",
+	    "1 for the reason why deleted data is still in the files.");
+	if (r.waits != NULL)
+		metric_u64(b, waits, metric_label(label, "for", r.waits), 1);
+	metric_gauge(b, "raftd_erasure_late",
+	    "1 if the removal of deleted data is more than a day late.",
+	    r.is_late);
+}
+
+static void
 put_certificates(const struct host *h, struct mp_buf *b)
 {
 	static const char name[] = "raftd_certificate_end_seconds";
@@ -376,6 +399,7 @@ host_metrics(struct host *h, struct mp_buf *b)
 	put_request_metrics(h, b);
 	put_queues(h, b);
 	put_disk(h, b);
+	put_erasure(h, b);
 	job_metrics_put(h, b);
 }
 

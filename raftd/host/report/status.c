@@ -10,6 +10,7 @@
 #include "raftctl/lib/base/hex.h"
 #include "raftd/host/base/join_list.h"
 #include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/disk/erase_report.h"
 #include "raftd/host/disk/store_limit.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
@@ -343,7 +344,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 66 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
+	mp_put_map(b, 67 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
@@ -408,6 +409,8 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	mp_put_kv_u64(b, "memory_max", h->opt.memory_max);
 	mp_put_str(b, "snapshots");
 	snapshot_put_state(h, b);
+	mp_put_str(b, "erasure");
+	erase_put_status(h, b);
 	put_problems(h, b);
 	put_alarms(h, b);
 	put_strings(b, "restart_for", h->report.restart_for);

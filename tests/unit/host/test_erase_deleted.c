@@ -4,7 +4,10 @@
  */
 #define MEM_FILES_MAX 2048
 
+#include "raftd/host/disk/erase_report.h"
 #include "raftd/host/snapshots/state.h"
+#include "raftwal/file/bytes.h"
+#include "raftwal/file/crc32c.h"
 #include "tests/common/suite.h"
 #include "tests/unit/host/quiethelp.h"
 
@@ -411,6 +414,7 @@ START_TEST(test_many_permanent_records_are_copied_rarely)
 	copied = warnings = 0;
 	pass_with_crashes(10 * 24 + 12, 4 * 24);
 	ck_assert_uint_eq(copied, 0);
+	ck_assert_str_eq(erase_report(server.host).waits, "cost");
 	pass_hours(2 * 24);
 	ck_assert(!has_secret(""));
 	ck_assert_uint_eq(warnings, 0);
@@ -427,9 +431,306 @@ START_TEST(test_cleaning_without_room_for_copies_warns_and_waits)
 	pass_hours(3 * 24);
 	ck_assert_uint_eq(copied, 0);
 	ck_assert_uint_gt(warnings, 0);
+	ck_assert_str_eq(erase_report(server.host).waits, "room");
+	ck_assert(erase_report(server.host).is_late);
 	host_set_space(server.host, 1u << 30, 10);
 	pass_hours(2);
 	ck_assert(!has_secret(""));
+}
+END_TEST
+
+static void
+append_trimmed_secret(int variant)
+{
+	if (variant == 0) {
+		must(&anyone, "append", "[`t`,[`" SECRET "`,`live`]]");
+	} else {
+		must(&anyone, "stream.append",
+		    "[`t`,0,`" SECRET "`,{'count':1}]");
+		must(&anyone, "stream.append", "[`t`,0,`live`,{'count':1}]");
+	}
+	must(&anyone, "stream.trim", "[`t`,0,1]");
+}
+
+static void
+check_live_record(void)
+{
+	crash_and_start();
+	must(&anyone, "stream.read", "[`t`,0,1]");
+	ck_assert(last_reply_has("live"));
+}
+
+START_TEST(test_trimmed_record_leaves_the_segment_of_live_ones)
+{
+	start_group(true);
+	must(&anyone, "stream.create", "[`t`,[0]]");
+	append_trimmed_secret(_i);
+	pass_hours(RECORD_HOURS);
+	ck_assert(!has_secret(""));
+	check_live_record();
+	check_no_writes(20 * 24);
+}
+END_TEST
+
+/* ---- stored replies ------------------------------------------------------ */
+
+#define LASTING "'session':'s','seq':1"
+#define TIMED LASTING ",'since':0"
+
+static const char *const writes_with_records[][2] = {
+    {"delete", "[`k`,{'prev':true,%s}]"},
+    {"put", "[`k`,`new`,{'prev':true,%s}]"},
+    {"txn", "[{'then':[{'get':{'key':`k`}},{'del':{'key':`k`}}]},{%s}]"},
+};
+
+static void
+write_with_record(int i, const char *session)
+{
+	char params[128];
+	const char *form = writes_with_records[i][1];
+	const int head = (int)strcspn(form, "%");
+
+	(void)snprintf(params, sizeof(params), "%.*s%s%s", head, form, session,
+	    form + head + 2);
+	must(&anyone, writes_with_records[i][0], params);
+}
+
+static void
+store_reply(int i, const char *session)
+{
+	set_options(FSM_LEVEL_ERASURE, false);
+	start_quiet();
+	must(&anyone, "put", "[`k`,`" SECRET "`]");
+	write_with_record(i, session);
+	ck_assert(last_reply_has(SECRET));
+}
+
+START_TEST(test_stored_reply_leaves_a_quiet_group)
+{
+	store_reply(_i, TIMED);
+	pass_hours(KEY_HOURS);
+	ck_assert(!has_secret(""));
+	ck_assert(!erase_report(server.host).has_deletion);
+	check_no_writes(20 * 24);
+}
+END_TEST
+
+/* The retry renews the session, so the first cleaning cannot remove it. */
+START_TEST(test_reply_to_a_request_id_leaves_with_a_later_cleaning)
+{
+	store_reply(0, LASTING);
+	pass_hours(20);
+	write_with_record(0, LASTING);
+	ck_assert(last_reply_has(SECRET));
+	pass_hours(KEY_HOURS - 20);
+	ck_assert(has_secret("snap/"));
+	ck_assert(erase_report(server.host).has_deletion);
+	pass_hours(25);
+	ck_assert(!has_secret(""));
+	check_no_writes(20 * 24);
+}
+END_TEST
+
+/* ---- orders and reports -------------------------------------------------- */
+
+static bool
+reply_is_true(const char *key)
+{
+	return last_reply_has(format("%s\xc3", key));
+}
+
+/* Repeat an order for up to a minute.  Return true if it is confirmed. */
+static bool
+order_erasure(void)
+{
+	const unsigned long long index = server.host->applied;
+
+	for (int i = 0; i < 60; i++) {
+		must(&anyone, "erase", format("[%llu]", index));
+		if (reply_is_true("erased"))
+			return true;
+		pass_ms(1000, 100);
+	}
+	return false;
+}
+
+START_TEST(test_order_erases_values_names_and_replies)
+{
+	store_reply(_i % 3, _i < 3 ? TIMED : LASTING);
+	must(&anyone, "put", "[`" SECRET "`,`v`]");
+	must(&anyone, "snapshot", "[]");
+	must(&anyone, "delete", "[`" SECRET "`]");
+	must(&anyone, "history.erase", "[{}]");
+	ck_assert(order_erasure());
+	ck_assert(!has_secret(""));
+	/* Only a client that may just be retrying still gets the value. */
+	write_with_record(_i % 3, _i < 3 ? TIMED : LASTING);
+	ck_assert(reply_is_true("duplicate"));
+	ck_assert(last_reply_has(SECRET) == (_i < 3));
+	crash_and_start();
+	write_with_record(_i % 3, _i < 3 ? TIMED : LASTING);
+	ck_assert(reply_is_true("duplicate") && reply_is_true("shortened"));
+	ck_assert(!last_reply_has(SECRET));
+}
+END_TEST
+
+/* A regular cleaning may have begun before the second deletion. */
+START_TEST(test_order_erases_a_topic_with_one_round_of_copies)
+{
+	start_group(true);
+	append_around_secret("{}");
+	must(&anyone, "append", "[`early`,[`v`]]");
+	must(&anyone, "stream.delete", "[`early`]");
+	pass_hours(_i == 0 ? 1 : 25);
+	must(&anyone, "stream.delete", "[`t`]");
+	ck_assert(order_erasure());
+	ck_assert(!has_secret(""));
+	ck_assert_uint_eq(
+	    copied, server.host->ops->copy->record_bytes(server.host->fsm));
+	ck_assert(!erase_report(server.host).has_deletion);
+}
+END_TEST
+
+START_TEST(test_order_without_deletions_copies_nothing)
+{
+	start_group(true);
+	append_around_secret("{}");
+	ck_assert(order_erasure());
+	ck_assert_uint_eq(copied, 0);
+	ck_assert_uint_eq(server.host->records.count, 0);
+}
+END_TEST
+
+/* Earlier releases did not count such a trim as a deletion. */
+START_TEST(test_order_finds_a_trim_that_the_plan_lacks)
+{
+	start_group(true);
+	must(&anyone, "stream.create", "[`t`,[0]]");
+	append_trimmed_secret(_i);
+	must(&anyone, "snapshot", "[]");
+	server.host->records.erase.plan = (struct erase_plan){0};
+	ck_assert(order_erasure());
+	ck_assert(!has_secret("") && !last_reply_has("partitions"));
+	check_live_record();
+}
+END_TEST
+
+/* A client that keeps trimming must not delay the confirmation. */
+START_TEST(test_order_ignores_later_trims)
+{
+	unsigned long long index;
+
+	start_group(true);
+	must(&anyone, "append", "[`t`,[`" SECRET "`,`b`,`c`,`live`]]");
+	must(&anyone, "stream.trim", "[`t`,0,1]");
+	index = server.host->applied;
+	ck_assert(order_erasure());
+	must(&anyone, "stream.trim", "[`t`,0,2]");
+	must(&anyone, "erase", format("[%llu]", index));
+	ck_assert(reply_is_true("erased"));
+	ck_assert(erase_report(server.host).has_deletion);
+}
+END_TEST
+
+START_TEST(test_order_names_a_batch_that_is_partly_trimmed)
+{
+	start_group(true);
+	must(&anyone, "stream.create", "[`t`,[0]]");
+	must(&anyone, "stream.append", "[`t`,0,`" SECRET "`,{'count':5}]");
+	must(&anyone, "stream.append", "[`t`,0,`live`,{'count':1}]");
+	must(&anyone, "stream.trim", "[`t`,0,4]");
+	ck_assert(order_erasure());
+	ck_assert(last_reply_has("end\x05"));
+	must(&anyone, "stream.read", "[`t`,0,4]");
+	ck_assert(last_reply_has(SECRET));
+	must(&anyone, "stream.trim", "[`t`,0,5]");
+	ck_assert(order_erasure());
+	ck_assert(!has_secret("") && !last_reply_has("partitions"));
+}
+END_TEST
+
+START_TEST(test_order_waits_for_a_backup)
+{
+	start_group(true);
+	append_around_secret("{}");
+	must(&anyone, "stream.delete", "[`t`]");
+	must(&anyone, "backup.hold", "[{'id':7}]");
+	must(&anyone, "erase", "[2]");
+	for (int second = 0; second < 30; second++) {
+		must(&anyone, "backup.hold", "[{'id':7}]");
+		pass_ms(1000, 1000);
+	}
+	ck_assert(has_secret(""));
+	ck_assert_str_eq(erase_report(server.host).waits, "backup");
+	must(&anyone, "backup.hold", "[{'id':7,'release':true}]");
+	ck_assert(order_erasure());
+	ck_assert(!has_secret(""));
+}
+END_TEST
+
+START_TEST(test_order_is_not_confirmed_while_an_old_file_exists)
+{
+	struct disk *d = &server.disk;
+
+	start_group(false);
+	put_and_delete();
+	ck_assert_int_eq(
+	    disk_replace(d, "snap/1-1-1.snap.tmp", SECRET, strlen(SECRET)), 0);
+	ck_assert(!order_erasure());
+	ck_assert_str_eq(erase_report(server.host).waits, "files");
+	ck_assert_int_eq(d->ops->unlink(d->ctx, "snap/1-1-1.snap.tmp"), 0);
+	ck_assert(order_erasure());
+}
+END_TEST
+
+START_TEST(test_order_is_not_confirmed_early_or_without_snapshots)
+{
+	set_options(FSM_LEVEL_ERASURE, false);
+	if (_i == 1)
+		options.snapshot_bytes = 0;
+	start_quiet();
+	must(&anyone, "erase", _i == 0 ? "[1000]" : "[1]");
+	ck_assert(!reply_is_true("erased"));
+	ck_assert(last_reply_has(_i == 0 ? "lag" : "off"));
+}
+END_TEST
+
+/* Version 1.15 wrote five numbers, and could miss a deleted topic. */
+START_TEST(test_order_does_not_trust_the_plan_of_an_earlier_release)
+{
+	uint8_t empty[44] = {0};
+
+	start_group(true);
+	append_around_secret("{}");
+	must(&anyone, "stream.delete", "[`t`]");
+	must(&anyone, "snapshot", "[]");
+	run_turns(TURNS);
+	put_le32(empty + 40, crc32c(0, empty, 40));
+	ck_assert_int_eq(
+	    disk_replace(&server.disk, "erase", empty, sizeof(empty)), 0);
+	crash_and_start();
+	ck_assert(order_erasure());
+	ck_assert(!has_secret(""));
+}
+END_TEST
+
+START_TEST(test_report_keeps_the_age_of_the_oldest_deletion)
+{
+	struct erase_report r;
+
+	start_group(true);
+	append_around_secret("{}");
+	ck_assert(!erase_report(server.host).has_deletion);
+	must(&anyone, "stream.delete", "[`t`]");
+	pass_with_crashes(3 * 24, 30);
+	r = erase_report(server.host);
+	ck_assert_uint_eq(r.age_ms / HOUR_MS, 3 * 24);
+	ck_assert_str_eq(r.waits, "period");
+	ck_assert_uint_eq((r.due_ms + HOUR_MS / 2) / HOUR_MS, 5 * 24);
+	ck_assert(!r.is_late);
+	pass_hours(6 * 24);
+	r = erase_report(server.host);
+	ck_assert(!r.has_deletion && r.waits == NULL);
 }
 END_TEST
 
@@ -492,6 +793,27 @@ main(void)
 	tcase_add_test(
 	    t, test_cleaning_without_room_for_copies_warns_and_waits);
 	tcase_add_test(t, test_many_permanent_records_are_copied_rarely);
+	tcase_add_loop_test(
+	    t, test_trimmed_record_leaves_the_segment_of_live_ones, 0, 2);
+	tcase_add_loop_test(t, test_stored_reply_leaves_a_quiet_group, 0, 3);
+	tcase_add_test(
+	    t, test_reply_to_a_request_id_leaves_with_a_later_cleaning);
+	tcase_add_loop_test(
+	    t, test_order_erases_values_names_and_replies, 0, 6);
+	tcase_add_loop_test(
+	    t, test_order_erases_a_topic_with_one_round_of_copies, 0, 2);
+	tcase_add_test(t, test_order_without_deletions_copies_nothing);
+	tcase_add_loop_test(
+	    t, test_order_finds_a_trim_that_the_plan_lacks, 0, 2);
+	tcase_add_test(t, test_order_ignores_later_trims);
+	tcase_add_test(t, test_order_names_a_batch_that_is_partly_trimmed);
+	tcase_add_test(t, test_order_waits_for_a_backup);
+	tcase_add_test(t, test_order_is_not_confirmed_while_an_old_file_exists);
+	tcase_add_loop_test(
+	    t, test_order_is_not_confirmed_early_or_without_snapshots, 0, 2);
+	tcase_add_test(
+	    t, test_order_does_not_trust_the_plan_of_an_earlier_release);
+	tcase_add_test(t, test_report_keeps_the_age_of_the_oldest_deletion);
 	tcase_add_loop_test(
 	    t, test_cleaned_server_starts_without_its_newest_snapshot, 0, 2);
 	suite_add_tcase(s, t);

@@ -51,7 +51,7 @@ START_TEST(test_deletion_during_the_search_is_erased)
 {
 	start_streams();
 	append_kept(3000);
-	search_begin(server.host, server.host->applied);
+	deletions_search_begin(server.host, server.host->applied);
 	delete_secret_topic();
 	ck_assert_uint_ne(server.host->records.erase.plan.new_ms, 0);
 	pass_hours(RECORD_HOURS);
