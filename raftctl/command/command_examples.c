@@ -98,6 +98,8 @@ const struct command_examples cli_example_table[] = {
     {"hash", "raftctl hash -a\n"},
     {"snapshot", "raftctl snapshot\n"},
     {"compact", "raftctl compact\n"},
+    {"erase", "raftctl erase -n\n"
+	      "raftctl erase\n"},
     {"shell", "printf 'put a 1\\nput b 2\\n' | raftctl shell\n"},
     {"complete", "raftctl complete get app/\n"},
     {0},

@@ -151,6 +151,8 @@ const struct command cli_command_table[] = {
     {"compact", "[REV]",
 	"take a snapshot and truncate the log, or discard history before REV",
 	cmd_compact, cmd_none_options},
+    {"erase", "", "remove deleted data from the files of all replicas now",
+	cmd_erase, cmd_erase_options},
     {"shell", "", "read commands from a prompt or from standard input",
 	cmd_shell, cmd_none_options},
     {"complete", "[WORD...]", "print the possible completions of the last WORD",

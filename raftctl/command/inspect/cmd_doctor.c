@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "raftctl/command/inspect/check_erasure.h"
 #include "raftctl/command/inspect/check_groups.h"
 #include "raftctl/command/inspect/check_links.h"
 #include "raftctl/command/inspect/check_stores.h"
@@ -527,6 +528,7 @@ check_cluster(
 	check_slow_links(f, s);
 	check_groups(cli, f, s, CHECK_ALL, replicas);
 	check_stores(f, s, replicas);
+	check_erasure(f, s, replicas);
 	json_decref(replicas);
 }
 

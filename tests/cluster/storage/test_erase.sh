@@ -12,7 +12,9 @@ visits() {
 	raftctl -t 20m -g visits "$@"
 }
 has() { # TEXT
-	grep -Rq "$1" "$RAFT_LAB"/[123]/
+	"$top/tests/common/find_bytes.py" "$1" "$RAFT_LAB"/[123]/ >"$T/holders" ||
+	    exit 1
+	[ -s "$T/holders" ]
 }
 lacks() { # TEXT
 	! has "$1"
@@ -65,7 +67,8 @@ ok "the expired record is gone after eight days" wait_for 20 is_erased of-bob
 ok "the deleted topic is gone, too" wait_for 20 is_erased of-carol
 ok "a new backup is saved" raftsnap save --streams "$T/backup"
 ok "it has the live records" grep -Rq third "$T/backup"
-is "it lacks the deleted ones" "$(grep -Rl record-of "$T/backup")" ""
+is "it lacks the deleted ones" \
+    "$("$top/tests/common/find_bytes.py" record-of "$T/backup" 2>&1)" ""
 is "the live records remain" "$(visits tail -n 9 kept | tr '\n' ' ')" \
     "first second third "
 is "the live key remains" "$(raftctl -t 20m get kept)" value

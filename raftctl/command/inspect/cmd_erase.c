@@ -1,0 +1,369 @@
+/*
+ * cmd_erase.c - erase: remove all deleted data from the files of all replicas,
+ * and wait until each has confirmed that.
+ */
+#include <getopt.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/command/inspect/check_erasure.h"
+#include "raftctl/command/inspect/commands.h"
+#include "raftctl/command/inspect/erase_group.h"
+#include "raftctl/command/inspect/find_problems.h"
+#include "raftctl/command/members/placement.h"
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/jsontext.h"
+
+/* A replica keeps a file for up to a minute after a backup has read it. */
+#define PATIENCE_MS 90000
+#define DETAIL_MAX 640
+
+const struct program_option cmd_erase_options[] = {
+    {"dry-run", 'n', NULL, "only say what would be given up"},
+    {0},
+};
+
+static const struct output_column columns[] = {
+    {"GROUP", "group"},
+    {"NAME", "name"},
+    {"ID", "id"},
+    {"ERASED", "erased"},
+    {"DETAIL", "detail"},
+    {0},
+};
+
+struct groups {
+	struct erasure *group;
+	unsigned count;
+};
+
+static const char *
+get_text(json_t *object, const char *key)
+{
+	return json_string_value(json_object_get(object, key));
+}
+
+/* ---- the groups ---------------------------------------------------------- */
+
+static void
+add_group(struct groups *all, uint32_t id, const char *name, bool streams)
+{
+	struct erasure *g = &all->group[all->count++];
+
+	(void)snprintf(g->number, sizeof(g->number), "%u", id);
+	(void)snprintf(g->name, sizeof(g->name), "%s", name);
+	g->streams = streams;
+}
+
+static bool
+is_selected(const struct cli *cli, uint32_t id, const char *name)
+{
+	char number[12];
+
+	(void)snprintf(number, sizeof(number), "%u", id);
+	return cli->group == NULL || strcmp(cli->group, number) == 0 ||
+	       strcmp(cli->group, name) == 0;
+}
+
+/*
+ * List the selected groups.  Group 1 comes last, because the removal of a topic
+ * from the others deletes keys there.  Return -1, or the exit status.
+ */
+static int
+list_groups(struct cli *cli, struct groups *all)
+{
+	struct cli first = placement_select_group(cli, "1");
+	struct placement p;
+	struct wire_error e;
+	int status = -1;
+
+	if (placement_read_registry(&first, &p, &e) != WIRE_OK)
+		status = cli_error(cli, &e);
+	else if ((all->group = calloc(p.count + 1, sizeof(*all->group))) ==
+		 NULL)
+		status = cli_fail(cli, WIRE_BUG, "out of memory");
+	for (unsigned i = 0; all->group != NULL && i < p.count; i++) {
+		const struct registry_group *r = &p.group[i].record;
+
+		if (is_selected(cli, r->id, r->name))
+			add_group(all, r->id, r->name, r->streams);
+	}
+	if (all->group != NULL && is_selected(cli, 1, "1"))
+		add_group(all, 1, "1", false);
+	if (status < 0 && all->count == 0)
+		status = cli_usage(cli, "no such group: '%s'", cli->group);
+	placement_release(&p);
+	client_sync_close(first.sync);
+	return status;
+}
+
+/* ---- the notice ---------------------------------------------------------- */
+
+static void
+name_unreached(const struct cli *cli, const struct erasure *g)
+{
+	json_t *r;
+	size_t i;
+
+	if (g->error.status != WIRE_OK)
+		cli_warn(cli, "cannot reach group '%s': %s", g->name,
+		    error_reason(&g->error));
+	json_array_foreach(g->replicas, i, r)
+	{
+		const unsigned long long id = jsontext_u64(r, "id");
+
+		if (get_text(r, "error") != NULL)
+			cli_warn(cli,
+			    "cannot reach member %llu of group '%s': %s", id,
+			    g->name, get_text(r, "error"));
+		else if (json_is_true(json_object_get(
+			     json_object_get(r, "erasure"), "archive")))
+			cli_warn(cli,
+			    "member %llu of group '%s' has an archive, which "
+			    "keeps deleted data: delete its files by hand",
+			    id, g->name);
+	}
+}
+
+static void
+print_notice(struct cli *cli, const struct groups *all)
+{
+	bool has_keys = false, has_streams = false;
+
+	for (unsigned i = 0; i < all->count; i++) {
+		has_keys |= !all->group[i].streams;
+		has_streams |= all->group[i].streams;
+	}
+	cli_warn(cli, "erasing gives up the old log, so that raftsnap cannot "
+		      "go back to an earlier time with it");
+	if (has_keys)
+		cli_warn(cli, "it discards the history of keys: reads and "
+			      "watches of earlier revisions fail");
+	if (has_streams)
+		cli_warn(cli,
+		    "a stream group with deletions rewrites its older "
+		    "records, and the next backup saves them again");
+	cli_warn(cli,
+	    "it does not reach backups, archives, quarantine/ and the "
+	    "directories of removed servers");
+	for (unsigned i = 0; i < all->count; i++) {
+		erasure_read_status(cli, &all->group[i]);
+		name_unreached(cli, &all->group[i]);
+	}
+}
+
+/* ---- waiting ------------------------------------------------------------- */
+
+enum replica_state { REPLICA_DONE, REPLICA_SILENT, REPLICA_BUSY };
+
+static bool
+is_erased(json_t *replica)
+{
+	return json_is_true(json_object_get(replica, "erased"));
+}
+
+static bool
+never_cleans(json_t *replica)
+{
+	const char *waits = get_text(replica, "waits");
+
+	return waits != NULL && strcmp(waits, "off") == 0;
+}
+
+/* Return the highest state of a group's replicas. */
+static enum replica_state
+get_state(const struct erasure *g)
+{
+	enum replica_state state =
+	    g->error.status != WIRE_OK ? REPLICA_SILENT : REPLICA_DONE;
+	json_t *r;
+	size_t i;
+
+	json_array_foreach(g->replicas, i, r)
+	{
+		if (get_text(r, "error") != NULL)
+			state = REPLICA_SILENT;
+		else if (!is_erased(r) && !never_cleans(r))
+			return REPLICA_BUSY;
+	}
+	return state;
+}
+
+/* Return true if a replica that is not blocked reports something new. */
+static bool
+has_advanced(json_t *before, json_t *replicas)
+{
+	json_t *r;
+	size_t i;
+
+	json_array_foreach(replicas, i, r)
+	{
+		if (json_is_false(json_object_get(r, "blocked")) &&
+		    !json_equal(r, json_array_get(before, i)))
+			return true;
+	}
+	return false;
+}
+
+/* Poll a group.  Return true if it has made progress. */
+static bool
+poll_group(struct cli *cli, struct erasure *g)
+{
+	json_t *before = json_incref(g->replicas);
+	bool advances;
+
+	erasure_poll(cli, g);
+	advances = has_advanced(before, g->replicas);
+	json_decref(before);
+	return advances;
+}
+
+/* Wait until no replica is busy, or none has advanced within the time limit. */
+static void
+await_groups(struct cli *cli, const struct groups *all)
+{
+	uint64_t advanced_ms = mono_ms();
+
+	for (bool is_first = true;; is_first = false) {
+		enum replica_state state = REPLICA_DONE;
+		uint64_t limit_ms = cli_limit_ms(cli);
+
+		for (unsigned i = 0; i < all->count; i++) {
+			struct erasure *g = &all->group[i];
+
+			if (g->index == 0)
+				continue;
+			if ((is_first || get_state(g) != REPLICA_DONE) &&
+			    poll_group(cli, g))
+				advanced_ms = mono_ms();
+			if (get_state(g) > state)
+				state = get_state(g);
+		}
+		if (state == REPLICA_BUSY && !cli->has_timeout)
+			limit_ms = PATIENCE_MS;
+		if (state == REPLICA_DONE ||
+		    mono_ms() - advanced_ms >= limit_ms)
+			return;
+		cli_sleep(ERASE_POLL_MS);
+	}
+}
+
+/* ---- the result ---------------------------------------------------------- */
+
+static void
+describe_split(json_t *split, char detail[DETAIL_MAX])
+{
+	const char *topic = get_text(split, "topic");
+	const unsigned long long count = jsontext_u64(split, "partitions");
+
+	(void)snprintf(detail, DETAIL_MAX,
+	    "in %llu partition%s, trimmed records share a batch with live "
+	    "ones: trim partition %llu of topic '%s' before offset %llu",
+	    count, count == 1 ? "" : "s",
+	    (unsigned long long)jsontext_u64(split, "partition"),
+	    topic != NULL ? topic : "?",
+	    (unsigned long long)jsontext_u64(split, "end"));
+}
+
+/* Return WIRE_OK if a replica has erased all.  Otherwise set `detail`. */
+static enum wire_status
+judge_replica(json_t *r, char detail[DETAIL_MAX])
+{
+	json_t *split = json_object_get(r, "split");
+
+	if (get_text(r, "error") != NULL) {
+		(void)snprintf(detail, DETAIL_MAX, "%s", get_text(r, "error"));
+		return (enum wire_status)jsontext_integer(r, "status");
+	}
+	if (!is_erased(r)) {
+		describe_erasure_wait(r, detail, DETAIL_MAX);
+		return never_cleans(r) ? WIRE_CONDITION : WIRE_TIMEOUT;
+	}
+	if (!json_is_object(split))
+		return WIRE_OK;
+	describe_split(split, detail);
+	return WIRE_CONDITION;
+}
+
+struct report {
+	struct output_table table;
+	struct wire_error first; /* failure */
+	unsigned failures;
+};
+
+/* Print a row.  `replica` is NULL if the whole group has failed. */
+static void
+add_row(struct report *report, const struct erasure *g, json_t *replica,
+    enum wire_status status, const char *detail)
+{
+	output_record(&report->table,
+	    json_pack("{s:I, s:s, s:O?, s:O?, s:b, s:o}", "group",
+		(json_int_t)strtoll(g->number, NULL, 10), "name", g->name, "id",
+		json_object_get(replica, "id"), "endpoint",
+		json_object_get(replica, "endpoint"), "erased",
+		status == WIRE_OK, "detail",
+		status == WIRE_OK ? json_null() : jsontext_string(detail)));
+	if (status == WIRE_OK || report->failures++ > 0)
+		return;
+	report->first.status = status;
+	(void)snprintf(report->first.message, sizeof(report->first.message),
+	    "group '%.40s': %.200s", g->name, detail);
+}
+
+static int
+print_results(struct cli *cli, const struct groups *all)
+{
+	struct report report = {.failures = 0};
+	char detail[DETAIL_MAX] = "";
+	json_t *r;
+	size_t k;
+
+	output_begin(&report.table, cli->format, columns);
+	for (const struct erasure *g = all->group; g < all->group + all->count;
+	     g++) {
+		if (g->error.status != WIRE_OK) {
+			add_row(&report, g, NULL, g->error.status,
+			    error_reason(&g->error));
+			continue;
+		}
+		json_array_foreach(g->replicas, k, r)
+		    add_row(&report, g, r, judge_replica(r, detail), detail);
+	}
+	output_end(&report.table);
+	(void)fflush(stdout);
+	return report.failures == 0 ? 0
+				    : cli_fail(cli, report.first.status,
+					  "the erasure is not confirmed: %s",
+					  report.first.message);
+}
+
+int
+cmd_erase(struct cli *cli, int argc, char **argv)
+{
+	struct groups all = {NULL, 0};
+	bool is_dry_run = false;
+	int status;
+
+	while ((status = cli_next_option(cli, argc, argv)) >= 0)
+		is_dry_run = true;
+	if (status == CLI_EXIT)
+		return cli->status;
+	if (argc != optind)
+		return cli_usage(cli,
+		    "'erase' takes no operands: first delete the data with "
+		    "'del' or 'topic', and then erase all that was deleted");
+	status = list_groups(cli, &all);
+	if (status < 0)
+		print_notice(cli, &all);
+	if (status < 0 && !is_dry_run) {
+		for (unsigned i = 0; i < all.count; i++)
+			erasure_begin(cli, &all.group[i]);
+		await_groups(cli, &all);
+		status = print_results(cli, &all);
+	}
+	for (unsigned i = 0; i < all.count; i++)
+		json_decref(all.group[i].replicas);
+	free(all.group);
+	return status < 0 ? 0 : status;
+}

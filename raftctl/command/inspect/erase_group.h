@@ -1,0 +1,32 @@
+/*
+ * erase_group.h - the requests with which `erase` removes the deleted data of
+ * one group from all of its replicas.
+ */
+#ifndef RAFTCTL_COMMAND_INSPECT_ERASE_GROUP_H
+#define RAFTCTL_COMMAND_INSPECT_ERASE_GROUP_H
+
+#include "raftctl/cli/cli.h"
+#include "raftctl/lib/wire/registry.h"
+
+#define ERASE_POLL_MS 200
+
+struct erasure {
+	char number[12];
+	char name[REGISTRY_NAME_MAX + 1]; /* group 1 has only its number */
+	bool streams;
+	uint64_t index; /* the deletions up to this entry must go */
+	/* The group could not begin, or its members are unknown. */
+	struct wire_error error;
+	/* For each member: its `id` and `endpoint`, and either an `error` with
+	 * the enum wire_status `status`, or the keys of its last response. */
+	json_t *replicas;
+};
+
+/* Fill `replicas` with the status of each member. */
+void erasure_read_status(struct cli *, struct erasure *);
+/* Then make all deletions complete, and set `index` or `error`. */
+void erasure_begin(struct cli *, struct erasure *);
+/* Order the erasure on each member, and fill `replicas` with the results. */
+void erasure_poll(struct cli *, struct erasure *);
+
+#endif
