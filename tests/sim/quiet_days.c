@@ -108,25 +108,14 @@ read_reply(struct quiet *q)
 	return mp_read_mapping(&cur, &q->result) == 0 ? WIRE_OK : WIRE_ABSENT;
 }
 
-/*
- * Call the leader, with params as in kvtext.h.  Return true after success, and
- * false after the error `allowed`.  Give up after any other error.
- */
-static __attribute__((format(printf, 4, 5))) bool
-call(struct quiet *q, enum wire_status allowed, const char *method,
-    const char *fmt, ...)
+/* Call a server, with params as in kvtext.h. */
+static enum wire_status
+call_server(
+    struct quiet *q, struct server *s, const char *method, const char *params)
 {
-	struct server *s = await_leader(q);
 	enum wire_status status;
 	struct mp_buf b = {0};
-	char params[256];
-	va_list ap;
 
-	if (s == NULL)
-		return false;
-	va_start(ap, fmt);
-	(void)vsnprintf(params, sizeof(params), fmt, ap);
-	va_end(ap);
 	frame_put_request(&b, ++q->msgid, method);
 	kvtext_pack(&b, params);
 	q->has_reply = false;
@@ -136,6 +125,28 @@ call(struct quiet *q, enum wire_status allowed, const char *method,
 		run_for(q, q->sim->conf.heartbeat_us * SIM_US);
 	status = read_reply(q);
 	sim_log(q->sim, "quiet: %s %s: status %d", method, params, status);
+	return status;
+}
+
+/*
+ * Call the leader in the same way.  Return true after success, and
+ * false after the error `allowed`.  Give up after any other error.
+ */
+static __attribute__((format(printf, 4, 5))) bool
+call(struct quiet *q, enum wire_status allowed, const char *method,
+    const char *fmt, ...)
+{
+	struct server *s = await_leader(q);
+	enum wire_status status;
+	char params[256];
+	va_list ap;
+
+	if (s == NULL)
+		return false;
+	va_start(ap, fmt);
+	(void)vsnprintf(params, sizeof(params), fmt, ap);
+	va_end(ap);
+	status = call_server(q, s, method, params);
 	q->is_given_up |= status != WIRE_OK && status != allowed;
 	return status == WIRE_OK;
 }
@@ -299,22 +310,32 @@ has_secret_in(struct server *s, const char *dir)
 	return search.is_found;
 }
 
-/* Return true if a healthy member has the secret.  An archive may keep it. */
+/* An archive of a key-value group may keep the secret. */
 static bool
-has_secret(struct quiet *q)
+has_secret_in_log(const struct quiet *q, struct server *s)
+{
+	return has_secret_in(s, "wal") ||
+	       (q->sim->conf.streams != 0 && has_secret_in(s, "archive/wal"));
+}
+
+static bool
+is_healthy_member(const struct quiet *q, const struct server *s)
 {
 	const struct server *leader = server_leader(q->sim);
 
+	return server_is_up(s) && (q->sim->quorum >> s->number & 1) != 0 &&
+	       !s->damaged && !s->unchecked && !s->removed &&
+	       (leader == NULL || s->host->st.leader == leader->id);
+}
+
+/* Return true if a healthy member has the secret. */
+static bool
+has_secret(struct quiet *q)
+{
 	for (unsigned i = 0; i < q->sim->server_count; i++) {
 		struct server *s = q->sim->server[i];
 
-		if (!server_is_up(s) || (q->sim->quorum >> i & 1) == 0 ||
-		    s->damaged || s->unchecked || s->removed ||
-		    (leader != NULL && s->host->st.leader != leader->id))
-			continue;
-		if (has_secret_in(s, "wal") ||
-		    (q->sim->conf.streams != 0 &&
-			has_secret_in(s, "archive/wal")))
+		if (is_healthy_member(q, s) && has_secret_in_log(q, s))
 			return true;
 	}
 	return false;
@@ -399,6 +420,107 @@ pass_days(struct quiet *q, uint64_t days)
 	}
 }
 
+/* ---- an ordered erasure -------------------------------------------------- */
+
+/* Leave the secret in a stored reply, or in a batch with a live record. */
+static void
+hide_secret(struct quiet *q)
+{
+	if (q->sim->conf.streams != 0) {
+		(void)call(q, WIRE_OK, "append",
+		    "[`quiet-trimmed`,[`" SECRET "`,`live-record`]]");
+		(void)call(q, WIRE_OK, "stream.trim", "[`quiet-trimmed`,0,1]");
+		return;
+	}
+	(void)call(q, WIRE_OK, "put", "[`ordered`,`" SECRET "`]");
+	(void)call(q, WIRE_OK, "delete",
+	    "[`ordered`,{'prev':true,'session':'ordered','seq':1}]");
+	(void)call(q, WIRE_OK, "history.erase", "[{}]");
+}
+
+static int
+search_state(void *is_found, struct snap_reader *r)
+{
+	struct mp_buf state = {0};
+	uint8_t piece[4096];
+	int64_t n;
+
+	while ((n = snap_read_some(r, piece, sizeof(piece))) > 0)
+		mp_put_raw(&state, piece, (size_t)n);
+	*(bool *)is_found |=
+	    state.len > 0 &&
+	    memmem(state.data, state.len, SECRET, strlen(SECRET)) != NULL;
+	mp_buf_release(&state);
+	return (int)n;
+}
+
+static bool
+has_secret_in_snapshots(struct server *s)
+{
+	bool is_found = false;
+
+	for (unsigned i = 0; i < s->host->records.count; i++)
+		(void)snap_load(simdisk_disk(s->disk),
+		    s->host->records.held[i].file.path, search_state, &is_found,
+		    NULL, NULL, NULL);
+	return is_found;
+}
+
+/* Order the erasure on each member.  Return true if all have confirmed it. */
+static bool
+poll_members(struct quiet *q, uint64_t index)
+{
+	bool is_confirmed = true;
+	char params[32];
+
+	(void)snprintf(params, sizeof(params), "[%" PRIu64 "]", index);
+	for (unsigned i = 0; i < q->sim->server_count; i++) {
+		struct server *s = q->sim->server[i];
+
+		if (!is_healthy_member(q, s))
+			continue;
+		if (call_server(q, s, "erase", params) != WIRE_OK ||
+		    !is_true(q, "erased"))
+			is_confirmed = false;
+		else if (server_is_up(s) && (has_secret_in_log(q, s) ||
+						has_secret_in_snapshots(s)))
+			sim_fail(q->sim,
+			    "server %" PRIu64 " confirms an erasure, but still "
+			    "has the data",
+			    s->id);
+	}
+	return is_confirmed;
+}
+
+/* Follow `raftctl erase`, while members restart. */
+static void
+order_erasure(struct quiet *q)
+{
+	const struct server *leader;
+	bool is_confirmed = false;
+	uint64_t index;
+
+	hide_secret(q);
+	if ((leader = await_leader(q)) == NULL)
+		return;
+	index = leader->host->applied;
+	for (int n = 0; n < ERASE_SECONDS && !is_confirmed && !is_over(q);
+	     n++) {
+		is_confirmed = poll_members(q, index);
+		if (n < 4)
+			restart_one(q);
+		run_for(q, SIM_S);
+	}
+	if (await_leader(q) != NULL)
+		expect(q, is_confirmed, MARK_QUIET_ORDER_ERASED);
+	if (q->sim->conf.streams != 0 &&
+	    call(q, WIRE_OK, "stream.read", "[`quiet-trimmed`,0,1]") &&
+	    !reply_has(q, "live-record"))
+		sim_fail(q->sim, "an erasure has damaged a live record");
+}
+
+/* ---- the weeks ----------------------------------------------------------- */
+
 static void
 run_weeks(struct quiet *q)
 {
@@ -430,6 +552,10 @@ run_weeks(struct quiet *q)
 	expect(q, ok && !is_true(q, "duplicate"), MARK_QUIET_REQUEST_ID);
 	if (streams)
 		check_records(q);
+	s = await_leader(q);
+	if (s != NULL && q->sim->conf.snapshot_entries != 0 &&
+	    (streams || s->level >= FSM_LEVEL_ERASURE))
+		order_erasure(q);
 	expect(q, true, MARK_QUIET_DONE);
 }
 

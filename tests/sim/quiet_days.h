@@ -4,6 +4,7 @@
  * One client stores something of each kind that expires.  Weeks then pass,
  * while servers stop and crash.  Nothing may expire early, everything must
  * expire in time, and deleted data must leave the files of each replica.
+ * At last the client orders an erasure, which no replica may confirm too early.
  *
  * Heartbeats for weeks would take hours.  The time therefore passes in lapses,
  * which advance the wall clocks and the replicated time of the running servers,
