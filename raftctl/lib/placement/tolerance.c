@@ -113,22 +113,44 @@ tolerance_has_link(const struct tolerance_facts *f, unsigned a, unsigned b)
 	return has_link(f, &f->links, a, b);
 }
 
+/* Return true if another position may have a link to this one. */
+static bool
+is_reached(const struct tolerance_links *l, unsigned count, unsigned at)
+{
+	for (unsigned i = 0; i < count; i++)
+		if (i != at && l->age_ms[i][at] != TOLERANCE_NO_LINK)
+			return true;
+	return false;
+}
+
+/*
+ * A future voter that has not started yet will have the links of its server.
+ * If that server is down, the replica gets no vote, so its links do not matter.
+ */
 static void
 list_cuts(const struct tolerance_facts *f, struct quorums *q)
 {
-	uint64_t bit[REGISTRY_MEMBERS_MAX], members = 0;
+	uint64_t bit[REGISTRY_MEMBERS_MAX] = {0}, members = 0, future = 0;
 
 	for (unsigned a = 0; a < f->members; a++)
-		members |= bit[a] = find_member(f, a);
+		if (f->member[a].halves != 0 || f->member[a].works ||
+		    is_reached(&f->links, f->members, a))
+			members |= bit[a] = find_member(f, a);
 	for (unsigned a = 0; a < f->members; a++)
 		for (unsigned b = 0; b < f->members; b++)
-			if (!tolerance_has_link(f, a, b))
+			if (bit[a] != 0 && !tolerance_has_link(f, a, b))
 				q->cut[__builtin_ctzll(bit[a])] |= bit[b];
 	for (unsigned a = 0; a < f->servers; a++)
+		if (is_reached(&f->server_links, f->servers, a))
+			future |= BIT(a) & ~members;
+	for (unsigned a = 0; a < f->servers; a++)
 		for (unsigned b = 0; b < f->servers; b++)
-			if (((BIT(a) | BIT(b)) & ~members) != 0 &&
-			    !has_link(f, &f->server_links, a, b))
+			if ((future & BIT(a)) != 0 &&
+			    ((future | members) & BIT(b)) != 0 &&
+			    !has_link(f, &f->server_links, a, b)) {
 				q->cut[a] |= BIT(b);
+				q->cut[b] |= BIT(a);
+			}
 }
 
 static void

@@ -98,27 +98,30 @@ links_handle_report(struct host *h, struct peer *p, const struct frame *f)
 	return 0;
 }
 
-/* A member that has never connected may report, so its links are unknown. */
+/* A member without a peer is the leader itself, or has never connected. */
 static bool
 owes_reports(const struct host *h, uint64_t id)
 {
 	const struct peer *p = host_find_peer(h, id);
 
-	return h->st.role == RAFT_LEADER && id != h->opt.id &&
+	return h->st.role == RAFT_LEADER &&
 	       (p == NULL || p->nonce == 0 || p->times.reports_links);
 }
 
-/* Return the age of a link, or UINT64_MAX if the last report lacks it. */
+/* Return the age of a link, or UINT64_MAX.  The leader knows its own links. */
 static uint64_t
-find_age_ns(const struct host *h, const struct peer *p, uint64_t to)
+find_age_ns(const struct host *h, uint64_t from, uint64_t to)
 {
-	const struct link_list *list = &p->times.links;
+	const struct peer *p = host_find_peer(h, from == h->opt.id ? to : from);
 
-	if (to == h->opt.id && p->link_up && p->linked_in)
-		return get_age_ns(h, p->heard_ns);
-	for (unsigned i = 0; i < list->count && to != h->opt.id; i++)
-		if (list->link[i].id == to)
-			return list->link[i].age_ns +
+	if (p == NULL)
+		return UINT64_MAX;
+	if (from == h->opt.id || to == h->opt.id)
+		return p->link_up && p->linked_in ? get_age_ns(h, p->heard_ns)
+						  : UINT64_MAX;
+	for (unsigned i = 0; i < p->times.links.count; i++)
+		if (p->times.links.link[i].id == to)
+			return p->times.links.link[i].age_ns +
 			       get_age_ns(h, p->times.links_ns);
 	return UINT64_MAX;
 }
@@ -126,12 +129,11 @@ find_age_ns(const struct host *h, const struct peer *p, uint64_t to)
 uint32_t
 links_age_ms(const struct host *h, uint64_t from, uint64_t to)
 {
-	const struct peer *p = host_find_peer(h, from);
 	uint64_t ns;
 
 	if (from == to || !owes_reports(h, from))
 		return 0;
-	ns = p != NULL ? find_age_ns(h, p, to) : UINT64_MAX;
+	ns = find_age_ns(h, from, to);
 	if (ns > MAX(h->opt.election_ns, REPORT_DELAY_NS) + REPORT_DELAY_NS)
 		return TOLERANCE_NO_LINK;
 	return (uint32_t)MIN(ns / MS_NS, TOLERANCE_NO_LINK);

@@ -23,8 +23,8 @@ void links_turn(struct host *);
 /*
  * On the leader: return how long ago the link between two members has worked,
  * according to the first.  Return TOLERANCE_NO_LINK if it has failed, or if the
- * report is missing.  Return 0 if that member never reports: it is the leader,
- * or of an earlier release.
+ * report is missing.  Return 0 if that member is of an earlier release, and so
+ * never reports.
  */
 uint32_t links_age_ms(const struct host *, uint64_t from, uint64_t to);
 /* Append the value of the key "links" in the row of a member. */

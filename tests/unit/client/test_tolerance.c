@@ -203,6 +203,38 @@ START_TEST(test_future_replica_has_the_links_of_its_server)
 }
 END_TEST
 
+/* No replica gets a vote on a server that is down. */
+START_TEST(test_future_voter_that_is_down_forbids_nothing)
+{
+	set_up("abcd", "vvvp");
+	facts.member[3].is_in_sync = facts.member[3].works = false;
+	cut_links(&facts.links, "14 24 34 41 42 43");
+	facts.server_links = facts.links;
+	ck_assert(tolerance_survives(&facts, 1));
+	ck_assert_uint_eq(tolerance_count(&facts).servers, 1);
+
+	set_up("abcd", "vvv.");
+	cut_links(&facts.server_links, "14 24 34 41 42 43");
+	record.move[record.moves++] = (struct replica_move){.from = 3, .to = 4};
+	ck_assert(tolerance_survives(&facts, 1));
+}
+END_TEST
+
+START_TEST(test_future_voter_that_can_start_needs_links)
+{
+	set_up("abcd", "vvvp");
+	facts.member[3].is_in_sync = facts.member[3].works = false;
+	/* It cannot report to the leader, but server 3 could promote it. */
+	cut_links(&facts.links, "14 41 42 43");
+	ck_assert(!tolerance_survives(&facts, 2));
+
+	/* Only its server runs so far. */
+	cut_links(&facts.links, "24 34");
+	cut_links(&facts.server_links, "14");
+	ck_assert(!tolerance_survives(&facts, 2));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -219,6 +251,8 @@ main(void)
 	    t, test_survivors_need_links, 0, sizeof(cuts) / sizeof(cuts[0]));
 	tcase_add_test(t, test_old_link_does_not_count);
 	tcase_add_test(t, test_future_replica_has_the_links_of_its_server);
+	tcase_add_test(t, test_future_voter_that_is_down_forbids_nothing);
+	tcase_add_test(t, test_future_voter_that_can_start_needs_links);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
