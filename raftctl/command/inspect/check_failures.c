@@ -109,7 +109,8 @@ get_facts(const struct checked_group *c, struct tolerance_facts *f)
 		f->link_ms_max = MAX(c->proof->contact_ms, 1);
 	for (unsigned i = 0; i < f->members; i++) {
 		for (unsigned k = 0; k < f->members; k++)
-			if (status_lacks_link(c->status[i], all->member[k].id))
+			if (!all->member[i].reports_links &&
+			    status_lacks_link(c->status[i], all->member[k].id))
 				f->links.age_ms[i][k] = TOLERANCE_NO_LINK;
 		f->member[i].works = find_fault(c, i) == NULL;
 		if (f->member[i].halves != 0)

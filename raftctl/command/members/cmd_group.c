@@ -60,18 +60,37 @@ static const struct output_column table_columns[] = {
 
 /* ---- ls ---------------------------------------------------------------- */
 
+/* Return the links of the member at a position, in the form of `members`. */
+static json_t *
+links_json(const struct members *all, unsigned at)
+{
+	const uint32_t *age_ms = all->links.age_ms[at];
+	json_t *links;
+
+	if (!all->member[at].reports_links)
+		return json_null();
+	links = json_array();
+	for (unsigned i = 0; i < all->count; i++)
+		if (age_ms[i] != TOLERANCE_NO_LINK)
+			(void)json_array_append_new(
+			    links, json_pack("{s:I, s:I}", "id",
+				       (json_int_t)all->member[i].id,
+				       "contact_ms", (json_int_t)age_ms[i]));
+	return links;
+}
+
 static json_t *
 member_json(const struct placement *p, const struct placed_group *g, unsigned i)
 {
 	const struct member *m = &g->members.member[i];
 
-	return json_pack("{s:I, s:o, s:s, s:b, s:b, s:b}", "id",
+	return json_pack("{s:I, s:o, s:s, s:b, s:b, s:b, s:o}", "id",
 	    (json_int_t)m->id, "server",
 	    g->server[i] == PLAN_NOWHERE
 		? json_null()
 		: json_integer(placement_server_id(p, g->server[i])),
 	    "address", m->address, "voter", m->voter, "in_sync", m->in_sync,
-	    "quarantined", m->quarantined);
+	    "quarantined", m->quarantined, "links", links_json(&g->members, i));
 }
 
 /* Add how many servers and zones the group can lose; null: unknown. */

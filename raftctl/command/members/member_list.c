@@ -106,6 +106,7 @@ read_links(json_t *links, struct members *all, unsigned at)
 	json_t *link;
 	size_t i;
 
+	all->member[at].reports_links = json_is_array(links);
 	for (i = 0; i < all->count && json_is_array(links); i++)
 		age_ms[i] = TOLERANCE_NO_LINK;
 	json_array_foreach(links, i, link)

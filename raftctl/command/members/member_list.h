@@ -26,6 +26,7 @@ struct member {
 	bool can_lead;	 /* the leader would hand over to it without need */
 	bool knows_room; /* and `room`, as in struct plan_server */
 	uint64_t room;
+	bool reports_links; /* otherwise its row of members.links has zeros */
 	bool will_vote; /* a learner that the leader will promote by itself */
 	/* as in struct tolerance_member */
 	bool works;

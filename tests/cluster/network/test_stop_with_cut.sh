@@ -25,10 +25,13 @@ counts() {
 		    sed -n 's/^raftd_failures_tolerated.*"orders".* //p'
 	} | xargs
 }
-# Succeed if the leader lists this many links for each follower.
-has_links() { # COUNT
-	raftctl -g orders members -j | jq -s . | jq_true \
-	    "map(select(.role != \"leader\").links | length) == [$1, $1]"
+# Print the links of each member, from `members` and from `group ls`.
+count_links() {
+	{ raftctl -g orders members -j && raftctl group ls -j; } |
+	    jq '(.members[]? // .).links | length' | xargs
+}
+has_only_leader_links() {
+	[ "$(count_links)" = "2 1 1 2 1 1" ]
 }
 
 raftctl wait healthy && raftctl transfer 1 && raftctl -g orders transfer 1
@@ -41,7 +44,7 @@ for fault in "cut 2 3" "oneway 3 2"; do
 	is "$fault: the leader cannot stop, even at once" "$(obstacles 1)" \
 	    "group 1 group orders"
 	is "$fault: a follower can" "$(obstacles 2)" ""
-	ok "$fault: the leader learns of it" wait_for 60 has_links 1
+	ok "$fault: the leader learns of it" wait_for 60 has_only_leader_links
 	is "$fault: the group can lose no server" "$(counts)" "0 0 0"
 	like "$fault: wait names the link" \
 	    "$(raftctl -t 1s wait --can-stop 1 2>&1)" \
