@@ -576,6 +576,29 @@ observe_members(const struct cluster *c, unsigned group)
 		   : doc_get(json_array_get(c->groups, group - 1), "members");
 }
 
+/* Return the pods of the other members that a member's links do not name. */
+static unsigned
+find_unreached(const struct cluster *c, const json_t *members, const json_t *m)
+{
+	const json_t *links = doc_get(m, "links"), *other, *link;
+	unsigned pods = 0;
+	size_t i, k;
+
+	json_array_foreach(members, i, other)
+	{
+		bool is_reached = other == m || !json_is_array(links);
+
+		json_array_foreach(links, k, link)
+		{
+			is_reached |=
+			    doc_number(link, "id") == doc_number(other, "id");
+		}
+		add_if(&pods, cluster_pod_of(c, doc_text(other, "address")),
+		    !is_reached);
+	}
+	return pods;
+}
+
 static void
 observe_group(const struct cluster *c, unsigned index)
 {
@@ -598,6 +621,8 @@ observe_group(const struct cluster *c, unsigned index)
 			continue;
 		}
 		g->id[pod] = doc_number(m, "id");
+		g->unreached[pod] =
+		    find_unreached(c, observe_members(c, index), m);
 		add_if(doc_flag(m, "voter") ? &g->voters : &g->learners, pod,
 		    true);
 		add_if(&g->in_sync, pod,

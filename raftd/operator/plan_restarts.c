@@ -8,6 +8,8 @@
  */
 #include "raftd/operator/plan_internal.h"
 
+#include "raftctl/lib/placement/tolerance.h"
+
 /*
  * A drain can take another pod after the view was made.  The budget then
  * refuses the eviction of a ready pod.  While a pod stays unready, the budget
@@ -89,7 +91,29 @@ plan_replace_isolated_pod(struct plan *p)
 
 /* ---- pods that the groups can spare -------------------------------------- */
 
-/* Return the first group that has no in-sync majority without a pod. */
+/* Return true if these pods of a group can elect a leader and commit. */
+static bool
+can_work(const struct group_view *g, unsigned pods)
+{
+	struct tolerance_facts f = {.members = PODS_MAX};
+
+	for (int i = 0; i < PODS_MAX; i++) {
+		f.member[i].halves = g->voters & pod_bit(i) ? TOLERANCE_NEW : 0;
+		f.member[i].works = g->voters & pods & pod_bit(i);
+		for (int k = 0; k < PODS_MAX; k++)
+			if (g->unreached[i] & pod_bit(k))
+				f.links.age_ms[i][k] = TOLERANCE_NO_LINK;
+	}
+	return tolerance_survives(&f, 0);
+}
+
+static unsigned
+get_survivors(const struct plan *p, const struct group_view *g, int pod)
+{
+	return g->voters & g->in_sync & p->healthy & ~pod_bit(pod);
+}
+
+/* Return the first group that would stop without a pod. */
 static const struct group_view *
 find_dependent_group(const struct plan *p, int pod)
 {
@@ -97,8 +121,7 @@ find_dependent_group(const struct plan *p, int pod)
 		const struct group_view *g = &p->v->group[i];
 
 		if ((g->voters & pod_bit(pod)) &&
-		    !pods_are_majority(
-			g->in_sync & p->healthy & ~pod_bit(pod), g->voters))
+		    !can_work(g, get_survivors(p, g, pod)))
 			return g;
 	}
 	return NULL;
@@ -129,6 +152,20 @@ plan_replace_broken_pod(struct plan *p)
 	return false;
 }
 
+/* A pod that has just started may need some time for its connections. */
+static bool
+wait_for_link(struct plan *p, const struct group_view *g, unsigned survivors)
+{
+	unsigned ends = 0;
+
+	for (int i = 0; i < PODS_MAX; i++)
+		if ((survivors & pod_bit(i)) && (survivors & g->unreached[i]))
+			ends |= pod_bit(i) | (survivors & g->unreached[i]);
+	return step_wait_for_pods(p,
+	    ends & p->v->young ? ends & p->v->young : ends,
+	    "to reach the other members of group %s", g->name);
+}
+
 /* All servers are healthy now.  Replace the leader last. */
 bool
 plan_replace_working_pod(struct plan *p)
@@ -144,6 +181,8 @@ plan_replace_working_pod(struct plan *p)
 	g = find_dependent_group(p, pod);
 	if (g == NULL)
 		return replace_spare_pod(p, pod, "is outdated");
+	if (pods_are_majority(get_survivors(p, g, pod), g->voters))
+		return wait_for_link(p, g, get_survivors(p, g, pod));
 	return step_choose(p, STEP_BLOCKED, "RestartRefused",
 	    "pod %s-%d is outdated, but group %s has no majority without it: "
 	    "use 3 replicas, or delete the pod and accept a short outage",

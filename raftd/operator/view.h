@@ -58,6 +58,8 @@ struct group_view {
 	int leader;	   /* NO_POD: none, or it is not a pod */
 	bool is_changing;  /* a change of the members is not complete */
 	bool has_stranger; /* a member is not a pod */
+	/* the pods that each pod does not reach; 0 for an earlier release */
+	unsigned unreached[PODS_MAX];
 	/* From feature level 14 on, the servers place replicas themselves. */
 	bool has_moves;	 /* they are carrying out a move, or will */
 	unsigned wanted; /* they grow the group to this number of voters */

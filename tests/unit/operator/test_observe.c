@@ -265,6 +265,44 @@ START_TEST(test_unfit_member_delays_a_restart)
 }
 END_TEST
 
+#define ONLY_LEADER "{'links': [{'id': 1}]}"
+#define ALSO(id) "{'links': [{'id': 1}, {'id': " #id "}]}"
+#define UNREPORTED "{'links': null}" /* by an earlier release */
+
+static const struct {
+	const char *row[2]; /* of pods 1 and 2 */
+	int outdated;
+	const char *reason;
+} meshes[] = {
+    {{ALSO(3), ALSO(2)}, 0, "ReplacePod"},
+    {{ALSO(3), ONLY_LEADER}, 0, "PodDown"},
+    {{ONLY_LEADER, ONLY_LEADER}, 2, "ReplacePod"},
+    {{UNREPORTED, UNREPORTED}, 0, "ReplacePod"},
+    {{UNREPORTED, ALSO(2)}, 0, "ReplacePod"},
+    {{ONLY_LEADER, UNREPORTED}, 0, "PodDown"},
+};
+
+START_TEST(test_restart_needs_links_between_the_other_pods)
+{
+	outdate(meshes[_i].outdated);
+	patch(output[MEMBERS], 1, meshes[_i].row[0]);
+	patch(output[MEMBERS], 2, meshes[_i].row[1]);
+	ck_assert_str_eq(observe(), meshes[_i].reason);
+}
+END_TEST
+
+START_TEST(test_new_pod_gets_time_for_its_links)
+{
+	outdate(0);
+	patch(output[MEMBERS], 1, ONLY_LEADER);
+	patch(pods, 2,
+	    "{'metadata': {'creationTimestamp': '2999-01-01T00:00:00Z'}}");
+	ck_assert_str_eq(observe(), "PodStarting");
+	ck_assert_str_eq(step.text,
+	    "wait for pod db-2 to reach the other members of group 1");
+}
+END_TEST
+
 START_TEST(test_server_with_another_id_does_not_count_as_responding)
 {
 	patch(output[2], 0, "{'id': 13}");
@@ -1007,6 +1045,9 @@ main(void)
 	    sizeof(rivals) / sizeof(rivals[0]));
 	tcase_add_loop_test(t, test_unfit_member_delays_a_restart, 0,
 	    sizeof(unfit) / sizeof(unfit[0]));
+	tcase_add_loop_test(t, test_restart_needs_links_between_the_other_pods,
+	    0, sizeof(meshes) / sizeof(meshes[0]));
+	tcase_add_test(t, test_new_pod_gets_time_for_its_links);
 	tcase_add_test(
 	    t, test_server_with_another_id_does_not_count_as_responding);
 	tcase_add_loop_test(t, test_removal_counts_only_after_its_change, 0,
