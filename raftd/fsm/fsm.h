@@ -505,7 +505,7 @@ struct fsm_ops {
 
 	/* The remaining members are optional, and can be NULL. */
 	uint32_t level_held; /* highest level until `streams_upgraded` is set */
-	/* Return false if no lower level can represent the current state. */
+	/* Fill in a label for its level.  False: the state has none there. */
 	bool (*lower_label)(const struct fsm *, struct fsm_label *);
 	/* For tools: return the last index, and write a whole image. */
 	uint64_t (*applied)(const struct fsm *);

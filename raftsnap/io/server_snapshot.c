@@ -21,6 +21,7 @@
 #include "raftctl/lib/client/discover.h"
 #include "raftctl/lib/client/settings.h"
 #include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/wire/feature_level.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
@@ -358,6 +359,18 @@ call_snapshot(struct download *r, const struct mp_buf *params)
 	return r->answer.status;
 }
 
+static enum wire_status
+call_with_options(struct download *r, struct mp_buf *b, bool has_level)
+{
+	mp_buf_reset(b);
+	mp_put_array(b, 1);
+	mp_put_map(b, 1 + has_level);
+	mp_put_kv_bool(b, "newest", snaptool.newest);
+	if (has_level)
+		mp_put_kv_u64(b, "level", FSM_LEVEL_LAST);
+	return call_snapshot(r, b);
+}
+
 /*
  * Ask the server for a snapshot.  The parameter `from` is the lowest acceptable
  * snapshot index.
@@ -365,15 +378,15 @@ call_snapshot(struct download *r, const struct mp_buf *params)
 static int
 request_snapshot(struct download *r, struct mp_buf *b, uint64_t from)
 {
-	mp_buf_reset(b);
-	mp_put_array(b, 1);
-	mp_put_map(b, 1);
-	mp_put_kv_bool(b, "newest", snaptool.newest);
 	for (unsigned i = 0; i < SNAPSHOT_TRIES && snaptool_signal == 0; i++) {
+		enum wire_status status = call_with_options(r, b, true);
 		uint64_t index = 0;
 		int error;
 
-		if (call_snapshot(r, b) != WIRE_OK)
+		/* Servers before version 1.16 refuse the option `level`. */
+		if (status == WIRE_USAGE)
+			status = call_with_options(r, b, false);
+		if (status != WIRE_OK)
 			return set_error(r, &r->answer.error);
 		error = read_snapshot_answer(r, &index);
 		if (error < 0 || index >= from)

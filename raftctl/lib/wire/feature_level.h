@@ -155,6 +155,11 @@
  * They report level 14, which changes nothing in their state.
  */
 #define FSM_LEVEL_HELD_STREAMS FSM_LEVEL_TIMERS
+/*
+ * No later level changes a stream group.  Its state therefore stays here, where
+ * the raftsnap of version 1.15 can read it.  It reports the level of group 1.
+ */
+#define FSM_LEVEL_LAST_STREAMS FSM_LEVEL_YEARS
 /* The remedy for a stream group that lacks FSM_LEVEL_YEARS. */
 #define FSM_UPGRADE_STREAMS "run 'raftctl group upgrade'"
 

@@ -159,12 +159,12 @@ void members_set_removed(struct host *, uint64_t by);
 
 /*
  * Return the level for the status.  Scripts wait until all groups have the
- * level of group 1, so a stream group that is held back reports that one.
+ * level of group 1, so a stream group that stays below it reports that one.
  */
 uint32_t level_reported(const struct host *);
 /*
- * Return the level whose features this group has.  Level 14 changes nothing in
- * the state of a stream group.
+ * Return the level whose features this group has.  The levels 14 and 16 change
+ * nothing in the state of a stream group.
  */
 uint32_t level_in_effect(const struct host *);
 /* Return true if stream groups follow group 1, as far as this group knows. */

@@ -15,7 +15,8 @@
  * release until the level of group 1 rises.
  *
  * Stream groups stay at FSM_LEVEL_HELD_STREAMS until group 1 has the rule
- * `streams_upgraded` (raftd/fsm/kv/store/level.c).
+ * `streams_upgraded` (raftd/fsm/kv/store/level.c).  They then rise to
+ * FSM_LEVEL_LAST_STREAMS.
  *
  * The entry also sets the maximum length to which appends can grow a value,
  * because this limit must be the same on all servers.  The limit is the
@@ -91,9 +92,11 @@ uint32_t
 level_reported(const struct host *h)
 {
 	const uint32_t level = h->ops->rules(h->fsm).level;
+	const uint32_t held = h->ops->level_held;
 	uint32_t first;
 
-	if (level != h->ops->level_held || h->env.first_group_level == NULL)
+	if (held == 0 || (level != held && level != FSM_LEVEL_LAST_STREAMS) ||
+	    h->env.first_group_level == NULL)
 		return level;
 	first = h->env.first_group_level(h->env.ctx);
 	return first > level ? first : level;
@@ -103,8 +106,11 @@ uint32_t
 level_in_effect(const struct host *h)
 {
 	const uint32_t level = h->ops->rules(h->fsm).level;
+	const uint32_t reported = level_reported(h);
 
-	return level_reported(h) > level ? FSM_LEVEL_CLUSTER : level;
+	return level == h->ops->level_held && reported > level
+		   ? FSM_LEVEL_CLUSTER
+		   : reported;
 }
 
 uint32_t
@@ -126,8 +132,9 @@ get_level_limit(const struct host *h)
 
 	if (held == 0 || level <= held)
 		return level;
-	return level >= FSM_LEVEL_YEARS && level_upgrades_streams(h) ? level
-								     : held;
+	if (level < FSM_LEVEL_YEARS || !level_upgrades_streams(h))
+		return held;
+	return level < FSM_LEVEL_LAST_STREAMS ? level : FSM_LEVEL_LAST_STREAMS;
 }
 
 /*

@@ -6,9 +6,9 @@
  * after the other.  Snapshots that were read recently are kept, so that a slow
  * client can read the rest.
  *
- * The raftsnap of version 1.13 can save a snapshot of level 14, but cannot
- * verify or restore it.  It therefore gets a view of the file, which has the
- * same state at level 13 (snapshot_view.h).
+ * A raftsnap can save a snapshot of a higher feature level than its own, but
+ * cannot verify or restore it.  It therefore gets a view of the file, which has
+ * the same state at a lower level (snapshot_view.h).
  */
 #include <assert.h>
 #include <string.h>
@@ -39,7 +39,7 @@ put_id(struct mp_buf *b, const char *key, const uint8_t *id)
 	mp_put_kv_str(b, key, hex);
 }
 
-/* Return true if the map has no keys other than `a` and `b`. */
+/* Return true if the map has no keys other than `a`, `b` and "group". */
 static bool
 has_only_keys(const struct mp_map *m, const char *a, const char *b)
 {
@@ -48,7 +48,8 @@ has_only_keys(const struct mp_map *m, const char *a, const char *b)
 
 	for (uint32_t i = 0; i < m->count; i++)
 		if (mp_read_bytes(&cur, &key) < 0 || mp_skip(&cur) < 0 ||
-		    (!mp_span_eq(key, a) && !mp_span_eq(key, b)))
+		    (!mp_span_eq(key, a) && !mp_span_eq(key, "group") &&
+			(b == NULL || !mp_span_eq(key, b))))
 			return false;
 	return true;
 }
@@ -58,6 +59,7 @@ snapshot_download_options(struct mp_span params, bool *newest)
 {
 	struct mp_cur cur = mp_cur_span(params);
 	struct mp_map opts;
+	uint64_t level = 0;
 	uint32_t count;
 
 	*newest = false;
@@ -66,8 +68,9 @@ snapshot_download_options(struct mp_span params, bool *newest)
 	if (count == 0)
 		return true;
 	return mp_read_mapping(&cur, &opts) == 0 &&
-	       has_only_keys(&opts, "newest", "group") &&
-	       mp_opt_bool(&opts, "newest", newest) == 0;
+	       has_only_keys(&opts, "newest", "level") &&
+	       mp_opt_bool(&opts, "newest", newest) == 0 &&
+	       mp_opt_u64(&opts, "level", &level) == 0;
 }
 
 void
@@ -99,33 +102,52 @@ find_snapshot(struct host *h, const uint8_t *id)
 
 /* ---- views --------------------------------------------------------------- */
 
-struct snap_label
-snapshot_download_label(const struct host *h, const struct fsm *f)
+static struct snap_label
+make_label(const struct host *h, const struct fsm *f, uint32_t level)
 {
 	struct snap_label label = {.level = 0};
-	struct fsm_label l;
+	struct fsm_label l = {.level = level};
 
 	static_assert(sizeof(l.first) == SNAP_LABEL_LEN &&
 			  sizeof(l.last) == SNAP_LABEL_LEN,
 	    "a view replaces these bytes");
 	if (h->ops->lower_label == NULL || !h->ops->lower_label(f, &l))
 		return label;
-	label.level = l.level;
+	label.level = level;
 	snapshot_put_digest(l.digest, label.digest);
 	memcpy(label.first, l.first, SNAP_LABEL_LEN);
 	memcpy(label.last, l.last, SNAP_LABEL_LEN);
 	return label;
 }
 
-/* Find a view by its own hash, or by that of its file. */
-static const struct snap_view *
-find_view(const struct host *h, const uint8_t *id, bool is_source)
+struct snap_labels
+snapshot_download_label(const struct host *h, const struct fsm *f)
 {
-	for (unsigned i = 0; i < SNAP_HELD_MAX; i++) {
+	return (struct snap_labels){{make_label(h, f, FSM_LEVEL_YEARS),
+	    make_label(h, f, FSM_LEVEL_TIMERS)}};
+}
+
+/* Find a view by its own hash. */
+static const struct snap_view *
+find_view(const struct host *h, const uint8_t *id)
+{
+	for (unsigned i = 0; i < SNAP_HELD_MAX * SNAP_LABELS; i++) {
 		const struct snap_view *v = h->snap->view[i];
 
-		if (v != NULL && memcmp(is_source ? v->source.id : v->sum.id,
-				     id, SNAP_ID_LEN) == 0)
+		if (v != NULL && memcmp(v->sum.id, id, SNAP_ID_LEN) == 0)
+			return v;
+	}
+	return NULL;
+}
+
+static const struct snap_view *
+find_view_of(const struct host *h, const struct snap_held *held, uint32_t level)
+{
+	for (unsigned i = 0; i < SNAP_HELD_MAX * SNAP_LABELS; i++) {
+		const struct snap_view *v = h->snap->view[i];
+
+		if (v != NULL && v->label.level == level &&
+		    memcmp(v->source.id, held->sum.id, SNAP_ID_LEN) == 0)
 			return v;
 	}
 	return NULL;
@@ -135,7 +157,7 @@ find_view(const struct host *h, const uint8_t *id, bool is_source)
 static void
 add_view(struct host *h, struct snap_view *new)
 {
-	for (unsigned i = 0; i < SNAP_HELD_MAX; i++) {
+	for (unsigned i = 0; i < SNAP_HELD_MAX * SNAP_LABELS; i++) {
 		struct snap_view **v = &h->snap->view[i];
 
 		if (*v != NULL && find_snapshot(h, (*v)->source.id) != NULL)
@@ -147,21 +169,42 @@ add_view(struct host *h, struct snap_view *new)
 	assert(new == NULL);
 }
 
-/* Only raftsnap gives the option `newest`; `raftctl snapshot` does not. */
-static bool
-needs_view(const struct host *h, const struct request *r)
+/*
+ * Return the highest feature level that the client can read.  Before version
+ * 1.16, raftsnap names no level, but always gives the option `newest`.  `raftctl
+ * snapshot` gives neither, and gets the file.
+ */
+static uint64_t
+get_client_level(const struct host *h, const struct request *r)
 {
 	const bool lacks_level = host_level(h) >= FSM_LEVEL_YEARS
 				     ? r->is_before_years
 				     : r->is_earlier;
 	struct mp_cur cur = mp_cur_span(r->params), value;
+	uint64_t level = FSM_LEVEL_LAST;
 	struct mp_map opts;
 	uint32_t count;
 
-	return lacks_level && r->kind == REQUEST_SNAPSHOT &&
-	       mp_read_array(&cur, &count) == 0 && count == 1 &&
-	       mp_read_mapping(&cur, &opts) == 0 &&
-	       mp_get(&opts, "newest", &value) == 0;
+	if (r->kind != REQUEST_SNAPSHOT || mp_read_array(&cur, &count) < 0 ||
+	    count != 1 || mp_read_mapping(&cur, &opts) < 0)
+		return level;
+	if (mp_get(&opts, "newest", &value) == 0)
+		level = lacks_level ? FSM_LEVEL_TIMERS : FSM_LEVEL_YEARS;
+	(void)mp_opt_u64(&opts, "level", &level);
+	return level;
+}
+
+/* Return the label of the view for a request, or NULL for the file itself. */
+static const struct snap_label *
+choose_label(
+    const struct host *h, const struct snap_held *held, const struct request *r)
+{
+	const uint64_t level = get_client_level(h, r);
+
+	for (unsigned i = 0; i < SNAP_LABELS; i++)
+		if (level != 0 && held->label.at[i].level == level)
+			return &held->label.at[i];
+	return NULL;
 }
 
 static void
@@ -173,9 +216,10 @@ answer_view(struct host *h, struct request *r, const struct snap_held *held,
 }
 
 static bool
-start_view(struct host *h, struct snap_held *held)
+start_view(
+    struct host *h, struct snap_held *held, const struct snap_label *label)
 {
-	struct snap_view *v = snap_view_new(&held->sum, &held->label);
+	struct snap_view *v = snap_view_new(&held->sum, label);
 	struct job *j = v != NULL ? host_new_job(h, JOB_SNAP_VIEW) : NULL;
 
 	if (j == NULL) {
@@ -195,16 +239,17 @@ void
 snapshot_download_offer(struct host *h, struct request *r)
 {
 	struct snap_held *held = &h->records.held[0];
+	const struct snap_label *label =
+	    h->records.count > 0 ? choose_label(h, held, r) : NULL;
 	const struct snap_view *v;
 
 	r->index = 0;
-	if (h->records.count == 0 || held->label.level == 0 ||
-	    !needs_view(h, r))
+	if (label == NULL)
 		return;
-	v = find_view(h, held->sum.id, true);
+	v = find_view_of(h, held, label->level);
 	if (v != NULL)
 		answer_view(h, r, held, v);
-	else if (h->snap->is_building_view || start_view(h, held))
+	else if (h->snap->is_building_view || start_view(h, held, label))
 		r->index = AWAITS_VIEW;
 	else
 		answer_error(h, r, WIRE_BUSY, "out of memory");
@@ -228,12 +273,13 @@ snapshot_download_view_done(struct host *h, struct job *j)
 	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp) {
 		if (r->kind != REQUEST_SNAPSHOT || r->index != AWAITS_VIEW)
 			continue;
-		if (held == NULL)
-			snapshot_download_offer(h, r);
-		else if (j->error == 0)
+		if (held != NULL && j->error < 0)
+			r->index = 0; /* the client finds the damage itself */
+		else if (held != NULL &&
+			 get_client_level(h, r) == v->label.level)
 			answer_view(h, r, held, v);
 		else
-			r->index = 0; /* the client finds the damage itself */
+			snapshot_download_offer(h, r);
 	}
 }
 
@@ -255,7 +301,7 @@ read_piece_params(
 	    mp_read_u64(&cur, offset) < 0)
 		return false;
 	if (count == 3 && (mp_read_mapping(&cur, &opts) < 0 ||
-			      !has_only_keys(&opts, "limit", "group") ||
+			      !has_only_keys(&opts, "limit", NULL) ||
 			      mp_opt_u64(&opts, "limit", limit) < 0))
 		return false;
 	return *limit > 0;
@@ -277,7 +323,7 @@ snapshot_download_request(struct host *h, struct request *r)
 		    "invalid parameters: expected [hash, offset, {limit}]");
 		return;
 	}
-	v = find_view(h, id, false);
+	v = find_view(h, id);
 	held = find_snapshot(h, v != NULL ? v->source.id : id);
 	if (held == NULL) {
 		answer_error(h, r, WIRE_ABSENT, SNAPSHOT_GONE);
@@ -337,7 +383,7 @@ answer_piece(
 static void
 answer_view_piece(struct host *h, struct request *r, const struct job *j)
 {
-	const struct snap_view *v = find_view(h, j->sum.id, false);
+	const struct snap_view *v = find_view(h, j->sum.id);
 	struct mp_buf piece;
 
 	if (v == NULL) {

@@ -748,7 +748,7 @@ snapshot_request(struct host *h, struct request *r)
 
 	if (!snapshot_download_options(r->params, &newest)) {
 		answer_error(h, r, WIRE_USAGE,
-		    "invalid parameters: the only option is 'newest'");
+		    "invalid parameters: expected [{newest, level}]");
 		return;
 	}
 	if (h->env.snapshot_start == NULL || h->applied == 0) {

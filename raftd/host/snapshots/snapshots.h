@@ -142,8 +142,8 @@ void snapshot_download_done(struct host *, struct job *);
 bool snapshot_download_options(struct mp_span params, bool *newest);
 /* Encode a digest for the header of a snapshot. */
 void snapshot_put_digest(struct fsm_digest, uint8_t out[16]);
-/* Return the label for a snapshot of this state. */
-struct snap_label snapshot_download_label(
+/* Return the labels for a snapshot of this state. */
+struct snap_labels snapshot_download_label(
     const struct host *, const struct fsm *);
 /* Let a request for a snapshot get its answer, now that the file exists. */
 void snapshot_download_offer(struct host *, struct request *);

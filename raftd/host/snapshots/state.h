@@ -50,7 +50,7 @@ struct snapshots {
 	int result;
 	struct snap_sum sum; /* of the file, if `result` is 0 */
 	struct snap_meta meta;
-	struct snap_label label;
+	struct snap_labels label;
 	struct mp_buf config; /* encoded configuration for `meta` */
 	uint64_t index, term, started_ns, ended_ns;
 	uint64_t written_bytes; /* of the state, before compression */
@@ -72,7 +72,7 @@ struct snapshots {
 	 * because it could get the name of such a file. */
 	unsigned repair_jobs;
 	/* Views of kept snapshots, or NULL; see snapshot_download.c. */
-	struct snap_view *view[SNAP_HELD_MAX];
+	struct snap_view *view[SNAP_HELD_MAX * SNAP_LABELS];
 	bool is_building_view;
 	/* transfers */
 	struct snap_send send[SNAP_SENDS_MAX];

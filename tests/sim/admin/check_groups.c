@@ -232,11 +232,13 @@ awaits_stream_level(struct admin *a)
 		a->holds_streams = true;
 	if (leader == NULL)
 		return false;
+	if (host_level(leader->host) > FSM_LEVEL_LAST_STREAMS)
+		admin_fail(a, "the stream group rises above its last level");
 	if (a->holds_streams &&
 	    host_level(leader->host) > FSM_LEVEL_HELD_STREAMS)
 		admin_fail(a, "the stream group rises without 'group upgrade'");
 	return host_upgrades_streams(first) &&
-	       host_level(leader->host) < host_level(first);
+	       host_level(leader->host) < FSM_LEVEL_LAST_STREAMS;
 }
 
 const char *

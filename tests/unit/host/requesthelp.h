@@ -34,6 +34,8 @@ start_server(uint32_t level, bool streams)
 	o.streams = streams;
 	if (streams && level == FSM_LEVEL_CLUSTER)
 		level = FSM_LEVEL_HELD_STREAMS;
+	if (streams && level > FSM_LEVEL_LAST_STREAMS)
+		level = FSM_LEVEL_LAST_STREAMS;
 	mem = mem_new();
 	ck_assert_msg(
 	    server_open_as(&server, mem, &o, &et) == 0, "%s", et.text);

@@ -381,21 +381,22 @@ kvsave_end(struct fsm *f)
 }
 
 /*
- * To the saved state, the levels 14 to 16 add only a flag, and keys that the
- * servers of level 13 keep and ignore.
+ * To the saved state, the levels 14 and 15 add only a flag, and keys that the
+ * servers of level 13 keep and ignore.  Level 16 adds nothing.
  */
 bool
 kvsave_lower_label(const struct fsm *f, struct fsm_label *l)
 {
 	uint8_t head[KVFORM_HEADER_LEN + KVFORM_RULES_LEN];
 
-	if (f->rules.level < FSM_LEVEL_CLUSTER ||
+	if (l->level < FSM_LEVEL_TIMERS || l->level >= f->rules.level ||
 	    f->rules.level > FSM_LEVEL_ERASURE)
 		return false;
-	l->level = FSM_LEVEL_TIMERS;
 	l->digest = kvstore_digest_at(f, l->level);
 	(void)put_image_header(head, f);
-	kvform_put32(head + 12, l->level);
+	kvform_put16(head + 12, (uint16_t)l->level);
+	if (l->level < FSM_LEVEL_YEARS)
+		kvform_put16(head + 14, 0);
 	memcpy(l->first, head, sizeof(l->first));
 	kvform_put64(l->last, l->digest.lo);
 	kvform_put64(l->last + 8, l->digest.hi);
