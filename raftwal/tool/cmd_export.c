@@ -477,7 +477,8 @@ run_export(struct tool *t)
 		error = read_log(&e, export_entry, &et);
 	if (error == 0 && e.omitted > 0)
 		tool_warn(t,
-		    "the history omits writes of %" PRIu64 " entr%s, beginning "
+		    "the history may lack writes of %" PRIu64
+		    " entr%s, beginning "
 		    "with entry %" PRIu64 ": it cannot express counters, range "
 		    "deletes, revoked leases, topics or jobs",
 		    e.omitted, e.omitted == 1 ? "y" : "ies", e.first_omitted);

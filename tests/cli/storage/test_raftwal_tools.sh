@@ -47,7 +47,7 @@ is "export --history prints writes but omits counters" \
 	@csv' "$T/history" | tr -d '"' | tr '\n' ' ')" \
     "put,apple,ok put,apple,info put,pear,ok append,pear,ok delete,apple,ok "
 like "a warning counts the omitted writes" "$(cat "$T/omitted")" \
-    "*omits writes of 1 entry,*"
+    "*may lack writes of 1 entry,*"
 ok "loadgen check accepts an exported history" loadgen check "$T/history"
 ok "loadgen check reads an exported history from a pipe" \
     sh -c 'raftwal export --history "$1" |
@@ -291,6 +291,6 @@ is "a history has each write once, also of a large transaction" "$(writes)" \
 echo '{"then": [{"del": {"prefix": "k"}}]}' | raftctl txn >"$T/out"
 raftctl append topic record
 like "a warning counts range deletes and appends to a topic" "$(writes)" \
-    "2000 k 1 nested 1 twice*omits writes of 2 entries,*"
+    "2000 k 1 nested 1 twice*may lack writes of 2 entries,*"
 
 end
