@@ -171,8 +171,8 @@ add_view(struct host *h, struct snap_view *new)
 
 /*
  * Return the highest feature level that the client can read.  Before version
- * 1.16, raftsnap names no level, but always gives the option `newest`.  `raftctl
- * snapshot` gives neither, and gets the file.
+ * 1.16, raftsnap names no level, but always gives the option `newest`.
+ * `raftctl snapshot` gives neither, and gets the file.
  */
 static uint64_t
 get_client_level(const struct host *h, const struct request *r)

@@ -41,17 +41,17 @@ offered_level(void)
 }
 
 static const struct {
-	bool is_before_years;
 	const char *params;
+	bool is_before_years;
 	uint32_t level;
 } choices[] = {
-    {false, "[]", FSM_LEVEL_LAST},
-    {true, "[]", FSM_LEVEL_LAST},
-    {false, "[{'newest':false}]", FSM_LEVEL_YEARS},
-    {true, "[{'newest':false}]", FSM_LEVEL_TIMERS},
-    {false, "[{'newest':true,'level':16}]", FSM_LEVEL_LAST},
-    {false, "[{'newest':true,'level':99}]", FSM_LEVEL_LAST},
-    {false, "[{'level':0}]", FSM_LEVEL_LAST},
+    {"[]", false, FSM_LEVEL_LAST},
+    {"[]", true, FSM_LEVEL_LAST},
+    {"[{'newest':false}]", false, FSM_LEVEL_YEARS},
+    {"[{'newest':false}]", true, FSM_LEVEL_TIMERS},
+    {"[{'newest':true,'level':16}]", false, FSM_LEVEL_LAST},
+    {"[{'newest':true,'level':99}]", false, FSM_LEVEL_LAST},
+    {"[{'level':0}]", false, FSM_LEVEL_LAST},
 };
 
 START_TEST(test_options_choose_the_level)
