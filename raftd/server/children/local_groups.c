@@ -29,8 +29,6 @@
  * young group without files can look old, and then does not start.
  */
 #define LOST_MS 600000
-/* Such a group delays its writes for longer, because the clocks differ. */
-#define YOUNG_MS (2 * LOST_MS)
 
 struct local_groups {
 	struct host *host;
@@ -204,10 +202,8 @@ local_groups_add_directory(struct local_groups *gs, uint32_t id)
 	    (p = add_group(gs, id)) == NULL)
 		return;
 	p->wanted = p->is_inherited = true;
-	if (!read_note(gs, id, &note))
-		return;
-	memcpy(p->record.name, note.name, sizeof(note.name));
-	p->record.born = note.born;
+	if (read_note(gs, id, &note))
+		memcpy(p->record.name, note.name, sizeof(note.name));
 }
 
 static bool
@@ -270,15 +266,13 @@ send_change(const struct local_groups *gs, const struct local_group *p,
 }
 
 /*
- * Return true unless this server knows that has_lost_files() is true for the
- * group on all servers.  After a start, its registry can lack a new group.
+ * Return true if the group may still owe its first report.  After a start, this
+ * server's registry can lack a new group.
  */
 static bool
 is_young(const struct local_groups *gs, const struct local_group *p,
     const struct replica_set *set)
 {
-	if (gs->env.now(gs->env.ctx).wall_ms > p->record.born + YOUNG_MS)
-		return false;
 	if (!p->known)
 		return !gs->is_informed;
 	return host_level(gs->host) >= FSM_LEVEL_CLUSTER && set->rev != 0 &&
@@ -419,11 +413,11 @@ stop_processes(const struct local_groups *gs)
  * an empty one.
  *
  * A new group accepts no write until its first report has changed the record of
- * its replicas, see is_young().  Without that guarantee, any group may have had
- * writes: if it was created without such a record, or if an earlier release may
- * have led it.  A recovery can lose the report, and leave out the replica.
+ * its replicas, see is_young().  A group that was created without such a record
+ * may have had writes.  A recovery can lose the report, and leave out the
+ * replica.
  *
- * NOTE: in these cases, a group also looks lost if it was created between
+ * NOTE: in these two cases, a group also looks lost if it was created between
  * the start and `start_rev`.  If this server is its only member, `group add`
  * times out, and the group must be removed and added again.
  */
@@ -442,8 +436,7 @@ has_lost_files(const struct local_groups *gs, const struct registry_group *g)
 		return true;
 	if (known == NULL || known->set.rev != g->rev || known->set.index != 0)
 		return true;
-	return age_ms > LOST_MS || gs->was_untrusted ||
-	       (g->count > 1 && host_level(gs->host) < FSM_LEVEL_ERASURE);
+	return age_ms > LOST_MS || gs->was_untrusted;
 }
 
 static void
