@@ -641,7 +641,6 @@ check_group_response(struct conn *c, const struct frame *f)
 		return true;
 	if (f->error.len != 1 || f->error.p[0] != 0xc0) {
 		wire_read_error(f->error, &e);
-		search_note_refusal(c, &e);
 	} else if (mp_read_mapping(&result, &m) == 0 &&
 		   mp_get_u64(&m, "group", &group) == 0) {
 		set->group_id = (uint32_t)group;
@@ -651,7 +650,8 @@ check_group_response(struct conn *c, const struct frame *f)
 		(void)snprintf(e.message, sizeof(e.message),
 		    "cannot select a group: this server supports only group 1");
 	c->sent_error = true;
-	client_refused(c->client, c, &e);
+	if (!search_note_refusal(c, &e))
+		client_refused(c->client, c, &e);
 	return false;
 }
 

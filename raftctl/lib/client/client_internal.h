@@ -428,8 +428,11 @@ bool race_is_spare(const struct conn *);
 enum race_verdict race_judge(struct conn *, const struct frame *);
 
 /* client_search.c */
-/* Note the error with which a server has responded to `hello`. */
-void search_note_refusal(struct conn *, const struct wire_error *);
+/*
+ * Note the error with which a server has responded to `hello`.  Return true if
+ * it would only hide why the servers that were found have failed.
+ */
+bool search_note_refusal(struct conn *, const struct wire_error *);
 /* Ask for the other servers, if that may help after all servers have failed. */
 void search_begin(struct client *);
 /* Return true if the calls must wait for the result of the search. */

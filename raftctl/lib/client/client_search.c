@@ -157,12 +157,16 @@ members_cb(const struct client_reply *r, void *ctx)
 	}
 }
 
-void
+bool
 search_note_refusal(struct conn *c, const struct wire_error *e)
 {
+	struct client *cl = c->client;
+
 	/* A replica that is not running may be restarting. */
-	if (e->status == WIRE_NO_LEADER && e->reason == WIRE_REASON_NONE)
-		c->client->search.refuser = c;
+	if (e->status != WIRE_NO_LEADER || e->reason != WIRE_REASON_NONE)
+		return false;
+	cl->search.refuser = c;
+	return client_has_found_servers(cl) && cl->last.status != WIRE_OK;
 }
 
 void

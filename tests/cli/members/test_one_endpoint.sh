@@ -119,6 +119,12 @@ raftlab kill 4
 is "$how: status --all finds the last replica" \
     "$(raftctl -g far -j status --all | jq -s -c 'map(select(.role).id)')" '[5]'
 raftlab start 3 4
+raftctl group add --on 5 lone >/dev/null
+raftlab kill 5
+must_fail "a group that is down gives status 69" 69 raftctl -t 3s -g lone get k
+like "the error names its server" "$(cat "$T/err")" \
+    "*cannot connect to $(client_of 5)*"
+raftlab start 5
 
 # ---- an address that leads to another cluster -------------------------------
 
@@ -132,6 +138,7 @@ other=${RAFT_ENDPOINTS#unix:}
 for path in $paths; do ln -sf "$other" "$path"; done
 must_fail "a write does not go to another cluster with the same group" 69 \
     raftctl -t 2s -s "$one" -g far put stray v
+like "the error says why" "$(cat "$T/err")" '*leads to another cluster*'
 must_fail "that cluster lacks the key" 1 raftctl -g far get stray
 raftlab down
 raftlab -d "$first" down
