@@ -25,7 +25,7 @@ stays() { # RAFTCTL-ARGUMENT...
 # One command for each way to open a connection.
 check_ways() {
 	is "$how: group ls finds the leaders" \
-	    "$(raftctl -j group ls | jq -s -c 'map(.ok) | unique')" '[true]'
+	    "$(patient -j group ls | jq -s -c 'map(.ok) | unique')" '[true]'
 	works group upgrade
 	works -g far put k v
 	works -g far lock l -- true
