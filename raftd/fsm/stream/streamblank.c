@@ -16,10 +16,17 @@ struct walk {
 	uint64_t split_end;    /* see stream_part.split_end */
 };
 
+/* Return true if the first segment can have records before an offset. */
 static bool
-is_partly_trimmed(const struct stream_part *p)
+may_begin_before(const struct stream_part *p, uint64_t offset)
 {
-	return p->marks > 0 && p->mark[0].offset < p->start;
+	if (p->marks == 0 || offset == 0)
+		return false;
+	if (p->mark[0].offset != offset)
+		return p->mark[0].offset < offset;
+	/* The batch of a piece can begin before its mark. */
+	return p->clean.pieces > 0 &&
+	       (p->whole_from == 0 || p->mark[0].index < p->whole_from);
 }
 
 /* Return the last entry of the log that has data of the first segment. */
@@ -81,7 +88,7 @@ streamblank_fill(const struct stream_part *p, struct mp_buf *entries)
 {
 	struct walk w = {.part = p, .filled = entries};
 
-	if (is_partly_trimmed(p))
+	if (may_begin_before(p, p->start))
 		visit_segment(&w, mp_cur(entries->data, entries->len));
 }
 
@@ -90,7 +97,7 @@ streamblank_check(struct fsm *f, struct stream_part *p, struct mp_cur c)
 {
 	struct walk w = {.part = p};
 
-	if (!is_partly_trimmed(p))
+	if (!may_begin_before(p, p->start))
 		return;
 	visit_segment(&w, c);
 	if (w.has_data) {
@@ -108,18 +115,31 @@ streamblank_check(struct fsm *f, struct stream_part *p, struct mp_cur c)
 void
 streamblank_note_trim(struct fsm *f, struct stream_part *p, uint64_t before)
 {
-	if (!is_partly_trimmed(p))
+	/* The retry of a trimmed append can come long after its segment. */
+	if (p->skips > 0)
+		stream_note_deleted(f, p->skip[p->skips - 1]);
+	if (!may_begin_before(p, p->start))
 		return;
-	stream_note_deleted(f, get_last_place(p));
-	if (before <= p->mark[0].offset ||
+	if (p->mark[0].offset < p->start)
+		stream_note_deleted(f, get_last_place(p));
+	if (!may_begin_before(p, before) ||
 	    (before == p->blank_start && p->split_end == 0))
 		p->trim_index = f->applied;
+}
+
+void
+streamblank_note_piece(struct stream_part *p, uint64_t index, bool is_whole)
+{
+	if (!is_whole)
+		p->whole_from = 0;
+	else if (p->whole_from == 0)
+		p->whole_from = index;
 }
 
 static void
 survey_part(const struct stream_part *p, uint64_t index, struct fsm_trimmed *t)
 {
-	if (!is_partly_trimmed(p) || p->trim_index > index)
+	if (!may_begin_before(p, p->start) || p->trim_index > index)
 		return;
 	/* A compaction can replace a checked segment by a piece. */
 	if (p->blank_start != p->start || p->mark[0].copy == 0) {

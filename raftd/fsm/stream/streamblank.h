@@ -26,8 +26,11 @@ void streamblank_fill(const struct stream_part *, struct mp_buf *entries);
  * first entry of the copy.
  */
 void streamblank_check(struct fsm *, struct stream_part *, struct mp_cur);
-/* Note a trim that ends inside the first segment.  `before` is the old start. */
+/* Note a trim after its segments were dropped.  `before` is the old start. */
 void streamblank_note_trim(struct fsm *, struct stream_part *, uint64_t before);
+/* Note the entry of a new piece, and whether it has no trimmed records. */
+void streamblank_note_piece(
+    struct stream_part *, uint64_t index, bool is_whole);
 /* Implement fsm_ops.trimmed. */
 struct fsm_trimmed streamblank_survey(const struct fsm *, uint64_t index);
 

@@ -19,6 +19,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "raftd/fsm/stream/streamblank.h"
 #include "raftd/fsm/stream/streamstate.h"
 
 /*
@@ -248,6 +249,7 @@ add_piece(const struct fsm *f, struct stream_part *p,
 	if (stream_reserve(
 		&r->piece, r->pieces, &r->pieces_cap, sizeof(*r->piece)) < 0)
 		return kvargs_no_memory(err);
+	streamblank_note_piece(p, c->index, a->offset >= r->next);
 	/* The piece expires together with its newest original record. */
 	source = stream_mark(p, end - 1);
 	r->piece[r->pieces++] = (struct stream_mark){.offset = r->next,

@@ -129,6 +129,7 @@ struct stream_part {
 	uint64_t trim_index;  /* no trim before this entry has left records */
 	uint64_t blank_start; /* `start` at the last copy that was filled */
 	uint64_t split_end;   /* of a batch that it could not fill, or 0 */
+	uint64_t whole_from;  /* first of the pieces without a split, or 0 */
 	struct stream_mark *mark; /* first mark, at ->mark_array + ->gone */
 	uint32_t marks, marks_cap, gone;
 	struct stream_mark *mark_array;

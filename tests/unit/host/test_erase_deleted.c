@@ -649,6 +649,85 @@ START_TEST(test_order_names_a_batch_that_is_partly_trimmed)
 }
 END_TEST
 
+/* Replace the records up to offset 4 by a piece that begins at this offset. */
+static void
+compact_from(int offset, const char *data)
+{
+	unsigned long long run;
+
+	must(&anyone, "stream.clean", "[`t`,0]");
+	run = server.host->applied;
+	must(&anyone, "stream.rewrite",
+	    format("[`t`,0,%d,`%s`,{'run':%llu,'count':%d}]", offset, data, run,
+		5 - offset));
+	must(&anyone, "stream.replace",
+	    format("[`t`,0,{'run':%llu,'pieces':1}]", run));
+}
+
+static void
+start_with_split_batch(void)
+{
+	start_group(true);
+	must(&anyone, "stream.create", "[`t`,[0],{'cleanup':2}]");
+	must(&anyone, "stream.append", "[`t`,0,`" SECRET "`,{'count':5}]");
+	must(&anyone, "stream.trim", "[`t`,0,4]");
+}
+
+/* A compaction keeps a batch unchanged if it would otherwise grow. */
+START_TEST(test_order_names_a_trimmed_batch_that_was_compacted)
+{
+	start_with_split_batch();
+	compact_from(0, SECRET);
+	if (_i == 1) {
+		must(&anyone, "snapshot", "[]");
+		crash_and_start();
+	}
+	ck_assert(order_erasure());
+	ck_assert(last_reply_has("end\x05"));
+	must(&anyone, "stream.read", "[`t`,0,4]");
+	ck_assert(last_reply_has(SECRET));
+}
+END_TEST
+
+START_TEST(test_order_ignores_later_compactions)
+{
+	unsigned long long index;
+
+	start_with_split_batch();
+	compact_from(4, "live");
+	index = server.host->applied;
+	ck_assert(order_erasure());
+	ck_assert(!has_secret("") && !last_reply_has("partitions"));
+	compact_from(4, "live");
+	must(&anyone, "erase", format("[%llu]", index));
+	ck_assert(reply_is_true("erased"));
+}
+END_TEST
+
+/* A repeated append adds no record, but its entry has the data. */
+START_TEST(test_order_erases_the_retry_of_a_trimmed_record)
+{
+	static const char append[] =
+	    "[`t`,[`" SECRET "`,`live`],{" LASTING "}]";
+	static char filler[21000];
+
+	set_options(OLD_LEVEL, true);
+	options.snapshot_bytes = 512 * 1024;
+	options.wal_segment_size = 128 * 1024;
+	start_quiet();
+	must(&anyone, "append", append);
+	(void)snprintf(filler, sizeof(filler), "[`kept`,[`%020000d`]]", 0);
+	for (int i = 0; i < 75; i++)
+		must(&anyone, "append", filler);
+	must(&anyone, "append", append);
+	ck_assert(reply_is_true("duplicate"));
+	must(&anyone, "stream.trim", "[`t`,0,1]");
+	ck_assert(order_erasure());
+	ck_assert(!has_secret(""));
+	check_live_record();
+}
+END_TEST
+
 START_TEST(test_order_waits_for_a_backup)
 {
 	start_group(true);
@@ -807,6 +886,10 @@ main(void)
 	    t, test_order_finds_a_trim_that_the_plan_lacks, 0, 2);
 	tcase_add_test(t, test_order_ignores_later_trims);
 	tcase_add_test(t, test_order_names_a_batch_that_is_partly_trimmed);
+	tcase_add_loop_test(
+	    t, test_order_names_a_trimmed_batch_that_was_compacted, 0, 2);
+	tcase_add_test(t, test_order_ignores_later_compactions);
+	tcase_add_test(t, test_order_erases_the_retry_of_a_trimmed_record);
 	tcase_add_test(t, test_order_waits_for_a_backup);
 	tcase_add_test(t, test_order_is_not_confirmed_while_an_old_file_exists);
 	tcase_add_loop_test(
