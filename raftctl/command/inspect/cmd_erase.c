@@ -117,6 +117,11 @@ name_unreached(const struct cli *cli, const struct erasure *g)
 			cli_warn(cli,
 			    "cannot reach member %llu of group '%s': %s", id,
 			    g->name, get_text(r, "error"));
+		else if (json_object_get(r, "erasure") == NULL)
+			cli_warn(cli,
+			    "member %llu of group '%s' cannot erase: its "
+			    "version is older than 1.16",
+			    id, g->name);
 		else if (json_is_true(json_object_get(
 			     json_object_get(r, "erasure"), "archive")))
 			cli_warn(cli,
@@ -124,6 +129,29 @@ name_unreached(const struct cli *cli, const struct erasure *g)
 			    "keeps deleted data: delete its files by hand",
 			    id, g->name);
 	}
+}
+
+/* A server that has missed a move still has the files of its former replica. */
+static void
+name_silent_servers(struct cli *cli)
+{
+	struct erasure first = {.number = "1"};
+	json_t *r;
+	size_t i;
+
+	erasure_read_status(cli, &first);
+	if (first.error.status != WIRE_OK)
+		cli_warn(cli, "cannot find out whether a server is down: %s",
+		    error_reason(&first.error));
+	json_array_foreach(first.replicas, i, r)
+	{
+		if (get_text(r, "error") != NULL)
+			cli_warn(cli,
+			    "cannot reach server %llu: if a replica has moved "
+			    "away from it, its files stay until it is back",
+			    (unsigned long long)jsontext_u64(r, "id"));
+	}
+	json_decref(first.replicas);
 }
 
 static void
@@ -147,6 +175,12 @@ print_notice(struct cli *cli, const struct groups *all)
 	cli_warn(cli,
 	    "it does not reach backups, archives, quarantine/ and the "
 	    "directories of removed servers");
+	if (has_streams)
+		cli_warn(cli,
+		    "it keeps the names of deleted topics, aborted records, "
+		    "and values that await compaction, even after a tombstone");
+	if (!is_selected(cli, 1, "1"))
+		name_silent_servers(cli);
 	for (unsigned i = 0; i < all->count; i++) {
 		erasure_read_status(cli, &all->group[i]);
 		name_unreached(cli, &all->group[i]);
@@ -219,15 +253,19 @@ poll_group(struct cli *cli, struct erasure *g)
 	return advances;
 }
 
-/* Wait until no replica is busy, or none has advanced within the time limit. */
+/*
+ * Wait until no replica is busy, or none has advanced within the time limit.  A
+ * replica that falls silent after a long wait gets the usual time to return.
+ */
 static void
 await_groups(struct cli *cli, const struct groups *all)
 {
-	uint64_t advanced_ms = mono_ms();
+	const uint64_t patience_ms =
+	    cli->has_timeout ? cli_limit_ms(cli) : PATIENCE_MS;
+	uint64_t advanced_ms = mono_ms(), busy_ms = advanced_ms;
 
 	for (bool is_first = true;; is_first = false) {
 		enum replica_state state = REPLICA_DONE;
-		uint64_t limit_ms = cli_limit_ms(cli);
 
 		for (unsigned i = 0; i < all->count; i++) {
 			struct erasure *g = &all->group[i];
@@ -236,14 +274,15 @@ await_groups(struct cli *cli, const struct groups *all)
 				continue;
 			if ((is_first || get_state(g) != REPLICA_DONE) &&
 			    poll_group(cli, g))
-				advanced_ms = mono_ms();
+				advanced_ms = busy_ms = mono_ms();
 			if (get_state(g) > state)
 				state = get_state(g);
 		}
-		if (state == REPLICA_BUSY && !cli->has_timeout)
-			limit_ms = PATIENCE_MS;
+		if (state == REPLICA_BUSY)
+			busy_ms = mono_ms();
 		if (state == REPLICA_DONE ||
-		    mono_ms() - advanced_ms >= limit_ms)
+		    mono_ms() - advanced_ms >= patience_ms ||
+		    mono_ms() - busy_ms >= cli_limit_ms(cli))
 			return;
 		cli_sleep(ERASE_POLL_MS);
 	}

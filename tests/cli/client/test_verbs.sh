@@ -103,6 +103,8 @@ cat >"$T/verbs" <<END
 0 hash --all
 0 snapshot
 0 compact
+0 -t 60s erase
+0 erase --dry-run
 0 transfer
 0 wait healthy
 0 add --dry-run 9=unix:$T/9
@@ -159,7 +161,7 @@ export RAFT_ENDPOINTS
 for verb in 'get a' 'put a 1' 'del a' 'ls' 'incr a' "txn $T/txn" 'watch a' \
     'append t 1' 'tail t' 'tail -f --reader r t' 'ask t 1' 'replicate t -- cat' \
     'lease ls' 'status' 'members' 'transfer' 'hash' 'snapshot' 'compact' \
-    'remove 3' 'edit a'; do
+    'erase' 'remove 3' 'edit a'; do
 	must_fail "raftctl $verb exits with 69 if no server is running" 69 \
 	    sh -c "exec raftctl -t 100ms -j $verb </dev/null"
 	is "raftctl $verb prints a JSON error if no server is running" \
@@ -168,7 +170,7 @@ for verb in 'get a' 'put a 1' 'del a' 'ls' 'incr a' "txn $T/txn" 'watch a' \
 done
 for verb in get put del ls incr txn watch append tail replicate ask lease \
     status members wait transfer add promote remove set tune replace \
-    reconcile health doctor hash snapshot compact edit shell; do
+    reconcile health doctor hash snapshot compact erase edit shell; do
 	must_fail "$verb rejects an unknown option" 64 raftctl $verb --no-such
 done
 must_fail "txn rejects invalid JSON" 65 sh -c 'echo "{" | raftctl txn'
