@@ -1,11 +1,12 @@
 #!/bin/sh
 # test_erase.sh: deleted keys, expired records and deleted topics leave the
-# files of three quiet servers and new backups in the stated times.
+# files of three quiet servers and new backups in the stated times.  The
+# metrics and doctor report a cleaning that is late.
 # long: eight days pass on a moved clock
 . "$(dirname "$0")/../lib.sh"
 . "$top/tests/common/moved_clock.sh"
 
-lab -n 3 -- --wal-segment 1M
+lab -n 3 -- --wal-segment 1M --http 127.0.0.1:0
 ok "a stream group is added" raftctl -t 30s group add --streams visits
 ok "it becomes healthy" raftctl -t 30s -g visits wait healthy
 visits() {
@@ -29,6 +30,18 @@ have_begun() {
 	pass_time 5m
 	[ "$(find "$RAFT_LAB"/[123]/ -name erase \
 	    -exec od -An -j16 -N8 -tu8 {} \; | grep -c '[1-9]')" = 6 ]
+}
+# Print the age in days, the cause and the lateness of server 1's stream group.
+metrics() {
+	curl -s -m 600 "http://$(raftctl -t 20m -s "$(client_of 1)" status -j |
+	    jq -r .http)/groups/visits/metrics" | awk '
+	    /^raftd_unerased_age_seconds/ { print int($2 / 86400) }
+	    /^raftd_erasure_waits.* 1$/ { sub(/.*for="/, ""); sub(/".*/, ""); print }
+	    /^raftd_erasure_late/ { print $2 }' | xargs
+}
+metrics_show() { # TEXT
+	jump_clock 1m
+	[ "$(metrics)" = "$1" ]
 }
 restart() { # ID
 	raftlab stop "$1" && raftlab start "$1" && pass_time 0s
@@ -74,4 +87,17 @@ is "the live records remain" "$(visits tail -n 9 kept | tr '\n' ' ')" \
 is "the live key remains" "$(raftctl -t 20m get kept)" value
 is "no cleaning has failed" \
     "$(raftlab logs | grep -c 'event=\(erase_[fl]\|copy_failed\)')" 0
+
+ok "the metrics show no deletion" wait_for 20 metrics_show "0 0"
+visits append gone record-of-dave >/dev/null && visits topic rm gone
+raftctl -t 20m del kept
+ok "they show why a new one waits" wait_for 20 metrics_show "0 period 0"
+raftlab stop 2 3
+jump_clock 25h
+ok "they show its age" wait_for 20 metrics_show "1 period 0"
+jump_clock 10d
+ok "without a majority, it is late" wait_for 20 metrics_show "11 leader 1"
+like "doctor fails for that" "$(raftctl -t 20s -j doctor |
+    jq -r 'select(.what == "erasure" and .ok == false) | .detail')" \
+    "*deleted 1? days ago*group 1 on server 1: the group has no leader*"
 end
