@@ -191,11 +191,14 @@ plan_release_pods(struct plan *p)
 	const unsigned beyond = ~(pod_bit((int)v->set_replicas) - 1),
 		       spent = (v->removed | v->deleted_claims) & p->wanted,
 		       unused = (beyond | spent) & ~p->used,
-		       claims = unused & v->claims & ~v->deleted_claims,
 		       pods = unused & ~beyond & v->scheduled & ~v->terminating;
+	unsigned claims = unused & v->claims & ~v->deleted_claims;
 
 	if (!p->is_calm)
 		return false;
+	/* Any volume may have a lost group, so delete only to make room. */
+	if (p->unsettled != NULL)
+		claims &= spent;
 	if (pods_last(p->used | p->wanted) + 1 < (int)v->set_replicas) {
 		p->phase = PHASE_RECONFIGURING;
 		return scale(p, p->used | p->wanted);

@@ -143,8 +143,8 @@ step_keep_claim(struct plan *p)
 	if (last->group == 0)
 		return step_choose(p, STEP_BLOCKED, "LastReplica",
 		    "the claim data-%s-%d is kept, because its pod does not "
-		    "respond, and may have the last replica of a group: start "
-		    "the pod, or delete the claim and the pod" SEE,
+		    "list its groups, and may have the last replica of one: "
+		    "start the pod, or delete the claim and the pod" SEE,
 		    v->name, pod);
 	return step_choose(p, STEP_BLOCKED, "LastReplica",
 	    "the claim data-%s-%d is kept, because it may have the last "

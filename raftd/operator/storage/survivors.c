@@ -140,8 +140,9 @@ find_last_replica(struct cluster *c, int pod, const json_t *plan)
 	json_t *own;
 	size_t i;
 
+	/* Without its log of group 1, a server cannot list its groups. */
 	if (has_empty_log(c->status[pod]))
-		return false;
+		return may_have_data(c, pod, c->leader);
 	if (c->status[pod] == NULL || plan == NULL ||
 	    (own = make_plan(c, pod_bit(pod))) == NULL)
 		return true;
@@ -166,7 +167,8 @@ static void
 observe_replicas(struct cluster *c)
 {
 	struct view *v = &c->view;
-	const unsigned members = v->group[0].voters | v->group[0].learners;
+	const unsigned members = v->group[0].voters | v->group[0].learners,
+		       others = v->claims & ~v->deleted_claims & ~members;
 	unsigned outsiders, asked;
 	bool lacks_leader = false;
 	json_t *plan;
@@ -177,9 +179,7 @@ observe_replicas(struct cluster *c)
 			v->former |= pod_bit(i);
 	for (unsigned i = 1; i < v->groups; i++)
 		lacks_leader |= v->group[i].leader == NO_POD;
-	outsiders =
-	    view_noted(v) | (v->removed & (lacks_leader ? ~0u : v->former));
-	outsiders &= v->claims & ~v->deleted_claims & ~members;
+	outsiders = others & (view_noted(v) | v->former);
 	if (outsiders == 0 && !lacks_leader)
 		return;
 	asked = members & v->serving & ~v->former;
@@ -190,6 +190,12 @@ observe_replicas(struct cluster *c)
 
 		if (v->group[i].leader == NO_POD)
 			v->group[i].loss = get_loss(find_group(plan, number));
+		/*
+		 * A removed server exits, and cannot show what it has.  Its
+		 * claim then needs a person, so an election is not enough.
+		 */
+		if (v->group[i].loss != LOSS_UNKNOWN)
+			outsiders |= others & v->removed;
 	}
 	for (int i = 0; i < PODS_MAX; i++)
 		if ((outsiders & pod_bit(i)) && find_last_replica(c, i, plan))

@@ -816,6 +816,57 @@ START_TEST(test_group_counts_as_lost_only_if_all_members_respond)
 }
 END_TEST
 
+static const struct {
+	const char *plan, *reason;
+} removals[] = {
+    {GROUP_2("majority", 7), "NoLeader"},
+    {"[]", "NoLeader"},
+    {GROUP_2("lost", 7), "WriteClaim"},
+};
+
+/* A removed server exits, so its pod can never show that it has no replica. */
+START_TEST(test_election_does_not_keep_the_claim_of_a_removed_server)
+{
+	doc_set(cluster.resource, "spec.replicas", json_integer(2));
+	ck_assert_int_eq(json_array_remove(output[MEMBERS], 2), 0);
+	patch(output[0], 0, "{'config': {'removed': [3]}}");
+	silence(2);
+	set_output(GROUPS, "[{'group': 2, 'name': 'g'}]");
+	set_output(PLAN, removals[_i].plan);
+	ck_assert_str_eq(observe(), removals[_i].reason);
+}
+END_TEST
+
+static const struct {
+	const char
+	    *status; /* of pod 2; NULL: the StatefulSet has no such pod */
+	const char *note, *reason;
+} strangers[] = {
+    {"{'cluster': 'former', 'last': 20}", "3", "WriteClaim"},
+    {"{'cluster': 'other', 'last': 0}", "3\nsurvivors 0 1 2", "LastReplica"},
+    {NULL, "3", "GroupLost"},
+};
+
+/* The donor of a recovery has never known pod 2, and so has not removed it. */
+START_TEST(test_claim_of_an_unknown_server_stays_while_a_group_is_lost)
+{
+	doc_set(cluster.resource, "spec.replicas", json_integer(2));
+	ck_assert_int_eq(json_array_remove(output[MEMBERS], 2), 0);
+	set_note(2, strangers[_i].note);
+	if (strangers[_i].status != NULL) {
+		patch(output[2], 0, strangers[_i].status);
+	} else {
+		doc_set(cluster.set, "spec.replicas", json_integer(2));
+		ck_assert_int_eq(json_array_remove(pods, 2), 0);
+	}
+	set_output(GROUPS, "[{'group': 2, 'name': 'g'}]");
+	set_output(PLAN, GROUP_2("lost", 7));
+	set_output(PLAN_OF_LAST_POD, GROUP_2("recover", 7));
+	ck_assert_str_eq(observe(), strangers[_i].reason);
+	ck_assert(step.kind != STEP_WRITE_CLAIM || step.survivors != 0);
+}
+END_TEST
+
 /* ---- old volumes --------------------------------------------------------- */
 
 /* Leave three unchecked founders, whose pods wait with empty volumes. */
@@ -1075,6 +1126,12 @@ main(void)
 	tcase_add_loop_test(t,
 	    test_group_counts_as_lost_only_if_all_members_respond, 0,
 	    sizeof(losses) / sizeof(losses[0]));
+	tcase_add_loop_test(t,
+	    test_election_does_not_keep_the_claim_of_a_removed_server, 0,
+	    sizeof(removals) / sizeof(removals[0]));
+	tcase_add_loop_test(t,
+	    test_claim_of_an_unknown_server_stays_while_a_group_is_lost, 0,
+	    sizeof(strangers) / sizeof(strangers[0]));
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
