@@ -72,12 +72,16 @@ append_numbers(struct plan *p, unsigned pods)
 			step_append(p->step, " %d", i);
 }
 
-/* Append the command that makes one plan, and carries it out on these pods. */
+/*
+ * Append the command that makes one plan, and carries it out on these pods.
+ * After an interruption, `pod plan` fails, and the first plan must survive.
+ */
 static void
 append_plan(struct plan *p, unsigned pods)
 {
 	step_append(p->step,
-	    "'kubectl exec %s-%d -- " SCRIPT " plan >plan.json && for n in",
+	    "'kubectl exec %s-%d -- " SCRIPT " plan >plan.new && "
+	    "mv plan.new plan.json && for n in",
 	    p->v->name, __builtin_ctz(pods));
 	append_numbers(p, pods);
 	step_append(p->step,
