@@ -673,6 +673,13 @@ check_clusters(struct planner *p)
 	return -1;
 }
 
+/* A path can have a colon, too, but only after a slash. */
+static bool
+is_address(const char *operand)
+{
+	return operand[strcspn(operand, ":/")] == ':';
+}
+
 /*
  * List the replicas, and examine group 1.  Return a negative number if the
  * command should continue, else the exit status.
@@ -688,7 +695,7 @@ read_servers(struct planner *p, char **dirs, unsigned count)
 		if (stat(dirs[i], &st) == 0)
 			errno =
 			    -replica_dirs_read(dirs[i], &p->replicas[i], NULL);
-		else if (strchr(dirs[i], ':') != NULL)
+		else if (is_address(dirs[i]))
 			errno = 0;
 		else
 			return cli_fail_file(

@@ -98,6 +98,7 @@ like "the text describes each group" "$(raftctl -o text recover plan -a 3 4 2>&1
     "group 1: recover*group 'four': recover*donor 4/groups/4*'safe': majority*"
 must_fail "--all refuses the directory of a group" 64 plan 3/groups/2
 must_fail "--all refuses a missing directory" 66 plan 3 nowhere
+must_fail "a path with a colon is no address" 66 plan 3 "$T/copy-12:00"
 must_fail "--all makes no plan without a server that does not respond" 69 \
     plan 3 "unix:$T/nowhere"
 
