@@ -1,6 +1,6 @@
 #!/bin/sh
 # test_recover_alone.sh: "pod recover" needs no plan if one pod has all
-# remaining data of a group, or of the cluster.
+# remaining data of a group, or of the cluster.  An outage needs no recovery.
 # check-all: waits twice for a missing leader
 . "$(dirname "$0")/../../common/lib.sh"
 # shellcheck source=tests/cli/operator/harness.sh
@@ -10,6 +10,18 @@ start_mock
 start_operator
 mk a 'reconfigPolicy: {cooldown: 0s}, settings: {heartbeat: 200ms, election: 1s}'
 ready a
+
+# ---- an outage --------------------------------------------------------------
+
+stop_controller sets
+delete pods/a-0
+delete pods/a-1
+ok "the operator reports an outage" \
+    await raft/a status.step 'there is no leader*'
+start_controller sets
+ok "the cluster returns by itself" ready a
+is "neither the start nor the outage has counted as a loss" \
+    "$(requests 'survivors|MajorityLost|GroupLost|LastReplica')" 0
 
 # ---- one group --------------------------------------------------------------
 

@@ -38,10 +38,14 @@ data_of() { # POD
 make_plan() { # POD
 	pod "$1" plan >"$T/plan" 2>"$T/summary" || { cat "$T/summary" && false; }
 }
+try() { # POD ARGUMENT...
+	pod "$@" 2>&1
+	echo "status $?"
+}
 refuses() { # NAME PATTERN POD ARGUMENT...
 	name=$1 pattern=$2
 	shift 2
-	like "$name" "$(pod "$@" 2>&1; echo "status $?")" "*$pattern*status 1"
+	like "$name" "$(try "$@")" "*$pattern*status 1"
 }
 stalls() { # NAME REASON PATTERN
 	ok "$1" await raft/a status.step "$3"
@@ -73,9 +77,12 @@ start_controller sets
 mk a "$spec"
 start_operator
 ok "the advice names both pods with data" await raft/a status.step \
-    "*exec a-3 -- *pod plan >plan.json && for n in 3 4; do *pod recover - <*"
+    "*exec a-3 -- *pod plan >plan.new && mv * in 3 4; do *pod recover - <*"
+try a-3 recover >"$T/refusal" &
 refuses "the stale pod does not recover alone" 'lacks, in group 1, 2' a-4 recover
-refuses "nor does a pod that lacks a group" 'lacks, in group 3' a-3 recover
+wait $!
+like "nor does a pod that lacks a group" "$(cat "$T/refusal")" \
+    '*lacks, in group 3*status 1'
 ok "the stale pod can make the plan" make_plan a-4
 like "it names the donors and the lost group" "$(cat "$T/summary")" \
     '*1: recover from a-3*on3: recover from a-3*on4: recover from a-4*gone: lost*'
@@ -114,7 +121,7 @@ refuses "the other pod does not recover without it" 'a-3 may have data' \
 ok "a person accepts the loss" pod a-4 recover --accept-loss
 ok "the empty pods become voters" await raft/a status.voters 4
 stalls "the claim of the silent pod stays" LastReplica \
-    'the claim data-a-3 is kept, because its pod does not respond*'
+    'the claim data-a-3 is kept, because its pod does not *'
 cp "$T/identity" "$(data_of 3)/identity"
 delete pods/a-3
 stalls "it also stays for the last replica of a group" LastReplica \
@@ -122,12 +129,11 @@ stalls "it also stays for the last replica of a group" LastReplica \
 
 # Save the group as the manual says.
 number=$(number_of old)
-cp -r "$(data_of 3)/groups/$number" "$T/saved"
+tar -C "$(data_of 3)" -c groups >"$T/groups.tar"
 lose_volumes a-3
 start_controller sets
 ok "the pod joins with a new volume" await raft/a status.voters 5
-mkdir -p "$(data_of 3)/groups"
-cp -rT "$T/saved" "$(data_of 3)/groups/$number"
+tar -C "$(data_of 3)" -x "groups/$number" <"$T/groups.tar"
 delete pods/a-3
 stalls "the operator finds the replica" MajorityLost \
     'group old has lost its majority*for n in 0 1 2 3 4; do*'

@@ -54,7 +54,8 @@ kubectl cordon "$node" >out
 kubectl delete pod back-4 >out
 export RAFT_ENDPOINTS=back:7002
 write_keys() {
-	seq 100 | xargs -I N raftctl -s "$(address_of back-3)" put key/N N
+	seq 100 | jq -c '{key: "key/\(.)", value: tostring}' |
+	    raftctl -s "$(address_of back-3)" import
 }
 must "100 keys are written without pod 4" write_keys
 must "pod 3 has them" eventually \
