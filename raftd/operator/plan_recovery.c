@@ -9,6 +9,7 @@
 
 #define SCRIPT "/usr/share/raftkit/kubernetes/pod"
 #define SEE ", see \"Lost volumes\" in raftkit-kubernetes(7)"
+#define SEE_GROUPS ", see \"Lost groups\" in raftkit-kubernetes(7)"
 
 /* ---- the notes ----------------------------------------------------------- */
 
@@ -148,12 +149,12 @@ step_keep_claim(struct plan *p)
 		return step_choose(p, STEP_BLOCKED, "LastReplica",
 		    "the claim data-%s-%d is kept, because its pod does not "
 		    "list its groups, and may have the last replica of one: "
-		    "start the pod, or delete the claim and the pod" SEE,
+		    "start the pod, or delete the claim and the pod" SEE_GROUPS,
 		    v->name, pod);
 	return step_choose(p, STEP_BLOCKED, "LastReplica",
 	    "the claim data-%s-%d is kept, because it may have the last "
 	    "replica of group %s (number %u): save that group, or give it up "
-	    "by deleting the claim and its pod" SEE,
+	    "by deleting the claim and its pod" SEE_GROUPS,
 	    v->name, pod, last->name, last->group);
 }
 
@@ -176,7 +177,8 @@ step_report_loss(struct plan *p)
 	}
 	(void)step_choose(p, STEP_BLOCKED, "GroupLost",
 	    "no pod has a replica of group %s: restore it from a backup, or "
-	    "give it up with 'kubectl exec %s-%d -- raftctl group rm %s'" SEE,
+	    "give it up with 'kubectl exec %s-%d -- raftctl group rm "
+	    "%s'" SEE_GROUPS,
 	    first->name, v->name, pods_last(v->group[0].voters), first->name);
 	for (const struct group_view *g = first + 1; g < v->group + v->groups;
 	     g++)
