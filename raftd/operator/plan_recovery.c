@@ -9,6 +9,7 @@
 
 #define SCRIPT "/usr/share/raftkit/kubernetes/pod"
 #define SEE ", see \"Lost volumes\" in raftkit-kubernetes(7)"
+#define SEE_GROUPS ", see \"Lost groups\" in raftkit-kubernetes(7)"
 
 /* ---- the notes ----------------------------------------------------------- */
 
@@ -72,12 +73,16 @@ append_numbers(struct plan *p, unsigned pods)
 			step_append(p->step, " %d", i);
 }
 
-/* Append the command that makes one plan, and carries it out on these pods. */
+/*
+ * Append the command that makes one plan, and carries it out on these pods.
+ * After an interruption, `pod plan` fails, and the first plan must survive.
+ */
 static void
 append_plan(struct plan *p, unsigned pods)
 {
 	step_append(p->step,
-	    "'kubectl exec %s-%d -- " SCRIPT " plan >plan.json && for n in",
+	    "'kubectl exec %s-%d -- " SCRIPT " plan >plan.new && "
+	    "mv plan.new plan.json && for n in",
 	    p->v->name, __builtin_ctz(pods));
 	append_numbers(p, pods);
 	step_append(p->step,
@@ -143,13 +148,13 @@ step_keep_claim(struct plan *p)
 	if (last->group == 0)
 		return step_choose(p, STEP_BLOCKED, "LastReplica",
 		    "the claim data-%s-%d is kept, because its pod does not "
-		    "respond, and may have the last replica of a group: start "
-		    "the pod, or delete the claim and the pod" SEE,
+		    "list its groups, and may have the last replica of one: "
+		    "start the pod, or delete the claim and the pod" SEE_GROUPS,
 		    v->name, pod);
 	return step_choose(p, STEP_BLOCKED, "LastReplica",
 	    "the claim data-%s-%d is kept, because it may have the last "
 	    "replica of group %s (number %u): save that group, or give it up "
-	    "by deleting the claim and its pod" SEE,
+	    "by deleting the claim and its pod" SEE_GROUPS,
 	    v->name, pod, last->name, last->group);
 }
 
@@ -172,7 +177,8 @@ step_report_loss(struct plan *p)
 	}
 	(void)step_choose(p, STEP_BLOCKED, "GroupLost",
 	    "no pod has a replica of group %s: restore it from a backup, or "
-	    "give it up with 'kubectl exec %s-%d -- raftctl group rm %s'" SEE,
+	    "give it up with 'kubectl exec %s-%d -- raftctl group rm "
+	    "%s'" SEE_GROUPS,
 	    first->name, v->name, pods_last(v->group[0].voters), first->name);
 	for (const struct group_view *g = first + 1; g < v->group + v->groups;
 	     g++)
