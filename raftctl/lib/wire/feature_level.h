@@ -119,7 +119,7 @@
  *		(topic_settings.h), and a consumer group can store the owners
  *		of its partitions (raftd/kafka/coordinator/group_record.h).
  *
- *	16	One command erases the history and the records in stored replies.
+ *	16	A command erases the history and the records in stored replies.
  *		A tick removes expired sessions (erase_history.h).
  *
  * Each new method, option or transaction keyword needs a new level.  The tables

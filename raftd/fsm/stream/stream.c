@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "raftd/fsm/stream/streamblank.h"
 #include "raftd/fsm/stream/streamchanges.h"
 #include "raftd/fsm/stream/streamcollect.h"
 #include "raftd/fsm/stream/streamcopy.h"
@@ -14,6 +13,7 @@
 #include "raftd/fsm/stream/streammethods.h"
 #include "raftd/fsm/stream/streamrestore.h"
 #include "raftd/fsm/stream/streamseek.h"
+#include "raftd/fsm/stream/streamtrim.h"
 
 #define PURGE_MS (3600u * 1000) /* how often idle readers are removed */
 
@@ -869,7 +869,7 @@ const struct fsm_ops stream_ops = {
     .load = stream_load,
     .due = stream_due,
     .last_deleted = stream_last_deleted,
-    .trimmed = streamblank_survey,
+    .trimmed = streamtrim_survey,
     .history = &history_ops,
     .log = &stream_log,
     .copy = &copy_ops,

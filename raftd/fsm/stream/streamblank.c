@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "raftd/fsm/stream/streamcopy.h"
+#include "raftd/fsm/stream/streamtrim.h"
 
 /* A walk through the trimmed records in a copy of the first segment. */
 struct walk {
@@ -15,26 +16,6 @@ struct walk {
 	bool has_data;	       /* a trimmed record is not filled */
 	uint64_t split_end;    /* see stream_part.split_end */
 };
-
-/* Return true if the first segment can have records before an offset. */
-static bool
-may_begin_before(const struct stream_part *p, uint64_t offset)
-{
-	if (p->marks == 0 || offset == 0)
-		return false;
-	if (p->mark[0].offset != offset)
-		return p->mark[0].offset < offset;
-	/* The batch of a piece can begin before its mark. */
-	return p->clean.pieces > 0 &&
-	       (p->whole_from == 0 || p->mark[0].index < p->whole_from);
-}
-
-/* Return the last entry of the log that has data of the first segment. */
-static uint64_t
-get_last_place(const struct stream_part *p)
-{
-	return p->mark[0].copy != 0 ? p->mark[0].copy : p->mark[0].last;
-}
 
 static void
 visit_bytes(struct walk *w, struct mp_span bytes)
@@ -88,7 +69,7 @@ streamblank_fill(const struct stream_part *p, struct mp_buf *entries)
 {
 	struct walk w = {.part = p, .filled = entries};
 
-	if (may_begin_before(p, p->start))
+	if (streamtrim_begins_before(p, p->start))
 		visit_segment(&w, mp_cur(entries->data, entries->len));
 }
 
@@ -97,7 +78,7 @@ streamblank_check(struct fsm *f, struct stream_part *p, struct mp_cur c)
 {
 	struct walk w = {.part = p};
 
-	if (!may_begin_before(p, p->start))
+	if (!streamtrim_begins_before(p, p->start))
 		return;
 	visit_segment(&w, c);
 	if (w.has_data) {
@@ -107,57 +88,7 @@ streamblank_check(struct fsm *f, struct stream_part *p, struct mp_cur c)
 	}
 	/* This replica may have loaded the trim from a snapshot. */
 	if (p->blank_start != p->start)
-		stream_note_deleted(f, get_last_place(p));
+		stream_note_deleted(f, streamtrim_last_place(p));
 	p->blank_start = p->start;
 	p->split_end = w.split_end;
-}
-
-void
-streamblank_note_trim(struct fsm *f, struct stream_part *p, uint64_t before)
-{
-	/* The retry of a trimmed append can come long after its segment. */
-	if (p->skips > 0)
-		stream_note_deleted(f, p->skip[p->skips - 1]);
-	if (!may_begin_before(p, p->start))
-		return;
-	if (p->mark[0].offset < p->start)
-		stream_note_deleted(f, get_last_place(p));
-	if (!may_begin_before(p, before) ||
-	    (before == p->blank_start && p->split_end == 0))
-		p->trim_index = f->applied;
-}
-
-void
-streamblank_note_piece(struct stream_part *p, uint64_t index, bool is_whole)
-{
-	if (!is_whole)
-		p->whole_from = 0;
-	else if (p->whole_from == 0)
-		p->whole_from = index;
-}
-
-static void
-survey_part(const struct stream_part *p, uint64_t index, struct fsm_trimmed *t)
-{
-	if (!may_begin_before(p, p->start) || p->trim_index > index)
-		return;
-	/* A compaction can replace a checked segment by a piece. */
-	if (p->blank_start != p->start || p->mark[0].copy == 0) {
-		t->last = MAX(t->last, get_last_place(p));
-	} else if (p->split_end != 0 && t->split_count++ == 0) {
-		t->topic = mp_span(p->topic->name, p->topic->len);
-		t->partition = p->number;
-		t->split_end = p->split_end;
-	}
-}
-
-struct fsm_trimmed
-streamblank_survey(const struct fsm *f, uint64_t index)
-{
-	struct fsm_trimmed t = {.last = 0};
-
-	for (uint32_t i = 0; i < f->topics; i++)
-		for (uint32_t k = 0; k < f->topic[i]->parts; k++)
-			survey_part(f->topic[i]->part[k], index, &t);
-	return t;
 }

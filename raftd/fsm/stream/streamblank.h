@@ -3,16 +3,16 @@
  *
  * A trim can end inside the first segment of a partition.  That segment stays,
  * and a copy (streamcopy.h) must have all of its entries at their full length.
- * For a cleaning, the leader therefore fills the trimmed records with zeros.  No
- * read can ask for them, and the digest ignores them, so this needs no feature
- * level.  Other copies stay exact, because a read returns whole batches, and
- * loadgen before version 1.16 compares all of their values.
+ * For a cleaning, the leader therefore fills the trimmed records with zeros.
+ * No read can ask for them, and the digest ignores them, so this needs no
+ * feature level.  Other copies stay exact, because a read returns whole
+ * batches, and loadgen before version 1.16 compares all of their values.
  *
  * A batch of Kafka is opaque.  Its trimmed records stay while it has live ones.
  *
  * Each replica checks the copies that it applies, because it cannot know which
- * the leader has filled, and a trim can overtake a copy.  The result is not part
- * of the state.
+ * the leader has filled, and a trim can overtake a copy.  streamtrim.h uses the
+ * result.
  */
 #ifndef RAFTD_FSM_STREAM_STREAMBLANK_H
 #define RAFTD_FSM_STREAM_STREAMBLANK_H
@@ -26,12 +26,5 @@ void streamblank_fill(const struct stream_part *, struct mp_buf *entries);
  * first entry of the copy.
  */
 void streamblank_check(struct fsm *, struct stream_part *, struct mp_cur);
-/* Note a trim after its segments were dropped.  `before` is the old start. */
-void streamblank_note_trim(struct fsm *, struct stream_part *, uint64_t before);
-/* Note the entry of a new piece, and whether it has no trimmed records. */
-void streamblank_note_piece(
-    struct stream_part *, uint64_t index, bool is_whole);
-/* Implement fsm_ops.trimmed. */
-struct fsm_trimmed streamblank_survey(const struct fsm *, uint64_t index);
 
 #endif

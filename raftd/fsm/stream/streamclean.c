@@ -19,8 +19,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "raftd/fsm/stream/streamblank.h"
 #include "raftd/fsm/stream/streamstate.h"
+#include "raftd/fsm/stream/streamtrim.h"
 
 /*
  * A partition needs a run when its dirty records are as large as its clean
@@ -249,7 +249,7 @@ add_piece(const struct fsm *f, struct stream_part *p,
 	if (stream_reserve(
 		&r->piece, r->pieces, &r->pieces_cap, sizeof(*r->piece)) < 0)
 		return kvargs_no_memory(err);
-	streamblank_note_piece(p, c->index, a->offset >= r->next);
+	streamtrim_note_piece(p, c->index, a->offset >= r->next);
 	/* The piece expires together with its newest original record. */
 	source = stream_mark(p, end - 1);
 	r->piece[r->pieces++] = (struct stream_mark){.offset = r->next,

@@ -7,8 +7,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "raftd/fsm/stream/streamblank.h"
 #include "raftd/fsm/stream/streammerge.h"
+#include "raftd/fsm/stream/streamtrim.h"
 
 /* ---- arrays ------------------------------------------------------------ */
 
@@ -717,7 +717,7 @@ stream_trim_to(struct fsm *f, struct stream_part *p, uint64_t offset)
 	streamimage_pack(p->chunk);
 	p->start = offset;
 	drop_segments_before(f, p, offset);
-	streamblank_note_trim(f, p, before);
+	streamtrim_note(f, p, before);
 	stream_changed(f, p);
 }
 

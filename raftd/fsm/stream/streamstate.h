@@ -125,7 +125,7 @@ struct stream_part {
 	/* Records of the last append, or 0 if unknown.  This is not part of the
 	 * replicated state, and only shortens scans. */
 	uint64_t last_count;
-	/* These are not part of the state either, see streamblank.h. */
+	/* These are not part of the state either, see streamtrim.h. */
 	uint64_t trim_index;  /* no trim before this entry has left records */
 	uint64_t blank_start; /* `start` at the last copy that was filled */
 	uint64_t split_end;   /* of a batch that it could not fill, or 0 */
