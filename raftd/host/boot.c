@@ -712,9 +712,10 @@ boot_open(struct host *h, struct errtext *et)
 	if (err == 0 && report.damaged + (retains(h) ? report.repaired : 0) > 0)
 		repair_plan(h);
 	free(rp.run);
+	if (err == 0)
+		err = history_replay(h, et);
 	if (err < 0)
 		return err;
-	history_replay(h);
 	host_log(h, HOST_INFO,
 	    "event=open group=%u term=%llu last=%llu applied=%llu "
 	    "boot=%llu records=%llu",

@@ -4,12 +4,17 @@
  * A snapshot has no old revisions, and a cleaning takes snapshots even in a
  * quiet group (raftd/host/disk/erase_deleted.h).  If the log since the snapshot
  * before is short, the start therefore builds the state a second time from
- * there.  It uses the result only if the digests are equal, so a failure costs
- * only the history.  Erased data cannot return, because its files are gone.
+ * there.  It first frees the loaded state, because two might not fit into the
+ * memory.  If the result has another digest, or the older files are damaged, it
+ * loads the newest snapshot again.  Erased data cannot return, because its
+ * files are gone.
  */
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
 
+#include "raftd/host/disk/erase_deleted.h"
 #include "raftd/host/snapshots/snapshots.h"
 
 #define READ_BYTES (1u << 20)
@@ -32,8 +37,7 @@ history_count_record(struct host *h, const struct record *r)
 }
 
 static int
-apply_records(
-    const struct host *h, struct fsm *f, const uint8_t *data, size_t len)
+apply_records(struct host *h, const uint8_t *data, size_t len)
 {
 	size_t size;
 
@@ -50,7 +54,8 @@ apply_records(
 		    .index = r.index, .term = r.term, .stamp = r.stamp};
 		if (r.kind == RECORD_COMMAND)
 			payload = mp_span(r.payload, r.len);
-		if (fsm_run(h->ops, f, &c, payload, NULL, &err) == WIRE_BUG)
+		if (fsm_run(h->ops, h->fsm, &c, payload, NULL, &err) ==
+		    WIRE_BUG)
 			return -ENOMEM;
 	}
 	return 0;
@@ -58,7 +63,7 @@ apply_records(
 
 /* Apply the entries after `last`, until the state is as new as the host's. */
 static int
-apply_log(const struct host *h, struct fsm *f, uint64_t last)
+apply_log(struct host *h, uint64_t last)
 {
 	size_t cap = READ_BYTES, len = 0;
 	uint8_t *buf = malloc(cap);
@@ -72,7 +77,7 @@ apply_log(const struct host *h, struct fsm *f, uint64_t last)
 			buf = malloc(cap = len);
 			error = 0;
 		} else if (error == 0) {
-			error = apply_records(h, f, buf, len);
+			error = apply_records(h, buf, len);
 		}
 	}
 	if (buf == NULL)
@@ -81,43 +86,84 @@ apply_log(const struct host *h, struct fsm *f, uint64_t last)
 	return error;
 }
 
-static bool
-has_same_digest(const struct host *h, const struct fsm *f)
+/* Replace the state.  Begin with this snapshot, or with nothing if it is NULL. */
+static int
+rebuild_state(
+    struct host *h, const struct snap_held *from, struct fsm_digest expected)
 {
-	const struct fsm_digest a = h->ops->digest(h->fsm),
-				b = h->ops->digest(f);
-
-	return a.lo == b.lo && a.hi == b.hi;
-}
-
-static void
-swap_states(struct host *h, struct snap_state *s)
-{
-	struct fsm *loaded = h->fsm;
-
-	/* The plan already knows the deletions before the newest snapshot. */
-	if (h->ops->last_deleted(loaded) == 0)
-		h->records.erase.seen = h->ops->last_deleted(s->fsm);
-	h->fsm = s->fsm;
-	s->fsm = loaded;
-}
-
-void
-history_replay(struct host *h)
-{
-	const struct snap_file *older =
-	    h->records.count > 1 ? &h->records.held[1].file : NULL;
-	struct snap_state *s;
+	struct snap_state *s = snapshot_state_new(h);
+	struct fsm_digest digest;
 	int error = 0;
 
-	if (!retain_has_history(h, 1) || (s = snapshot_state_new(h)) == NULL)
-		return;
-	if (older != NULL)
-		error = snap_load_once(
-		    h->disk, older->path, snapshot_read_state, s, NULL, NULL);
-	if (error == 0)
-		error = apply_log(h, s->fsm, older != NULL ? older->index : 0);
-	if (error == 0 && has_same_digest(h, s->fsm))
-		swap_states(h, s);
+	if (s == NULL)
+		return -ENOMEM;
+	h->ops->free(h->fsm);
+	h->fsm = s->fsm;
+	if (from != NULL)
+		error = snap_load_once(h->disk, from->file.path,
+		    snapshot_read_state, s, NULL, NULL);
+	s->fsm = NULL;
 	snapshot_state_free(s);
+	if (error == 0)
+		error = apply_log(h, from != NULL ? from->file.index : 0);
+	if (error < 0)
+		return error;
+	digest = h->ops->digest(h->fsm);
+	return digest.lo == expected.lo && digest.hi == expected.hi ? 0
+								    : -EBADMSG;
+}
+
+/* Return the revision of a snapshot, or UINT64_MAX if it is unreadable. */
+static uint64_t
+read_rev(const struct host *h, const struct snap_held *held)
+{
+	struct snap_meta meta;
+	struct snap_sum sum;
+
+	return snap_peek(h->disk, held->file.path, &meta, &sum, NULL) == 0
+		   ? meta.rev
+		   : UINT64_MAX;
+}
+
+static bool
+gains_history(const struct host *h, const struct snap_held *older)
+{
+	const struct snap_held *newest = &h->records.held[0];
+	const uint64_t floor = h->ops->history->floor(h->fsm);
+
+	/* After many deletions, the older state may not fit into the memory. */
+	if (older != NULL &&
+	    older->sum.plain_len >
+		newest->sum.plain_len +
+		    MAX(h->opt.history_bytes, FSM_HISTORY_WEIGHT))
+		return false;
+	/* A higher floor shows that even later changes have left the history. */
+	return floor == read_rev(h, newest) &&
+	       floor > (older != NULL ? read_rev(h, older) : 0);
+}
+
+int
+history_replay(struct host *h, struct errtext *et)
+{
+	const struct snap_held *newest = &h->records.held[0];
+	const struct snap_held *older =
+	    h->records.count > 1 ? newest + 1 : NULL;
+	struct fsm_digest digest;
+	int error;
+
+	if (!retain_has_history(h, 1) || erase_awaits_repair(h) ||
+	    !gains_history(h, older))
+		return 0;
+	digest = h->ops->digest(h->fsm);
+	error = rebuild_state(h, older, digest);
+	if (error < 0)
+		error = rebuild_state(h, newest, digest);
+	if (error < 0)
+		return errtext(et, error,
+		    "cannot read '%s' and the log after it again: %s",
+		    newest->file.path, strerror(-error));
+	/* The plan already knows the deletions up to the newest snapshot. */
+	h->records.erase.seen =
+	    MIN(h->ops->last_deleted(h->fsm), newest->file.index);
+	return 0;
 }

@@ -126,6 +126,26 @@ START_TEST(test_restart_brings_back_nothing_erased)
 }
 END_TEST
 
+START_TEST(test_second_replay_forgets_no_deletion)
+{
+	uint64_t rev;
+
+	start_keys();
+	must(&anyone, "put", "[`k`,`old`]");
+	rev = get_rev();
+	must(&anyone, "put", "[`k`,`v`]");
+	pass_hours(25);
+	must(&anyone, "put", "[`s`,`" SECRET "`]");
+	must(&anyone, "delete", "[`s`]");
+	crash_and_start();
+	ck_assert(has_revision(rev));
+	ck_assert_uint_gt(server.host->records.erase.plan.new_last,
+	    server.host->records.held[0].file.index);
+	pass_hours(4 * 24);
+	ck_assert(!log_has_secret());
+}
+END_TEST
+
 START_TEST(test_start_does_not_repeat_a_long_log)
 {
 	static char params[31000];
@@ -178,6 +198,7 @@ main(void)
 	tcase_add_test(t, test_deletion_during_the_search_is_erased);
 	tcase_add_loop_test(t, test_history_survives_each_restart, 0, 2);
 	tcase_add_test(t, test_restart_brings_back_nothing_erased);
+	tcase_add_test(t, test_second_replay_forgets_no_deletion);
 	tcase_add_test(t, test_start_does_not_repeat_a_long_log);
 	tcase_add_test(t, test_start_needs_no_older_snapshot);
 	suite_add_tcase(s, t);
