@@ -17,6 +17,8 @@
  * group may then need the replica to commit anything, so a member that has this
  * entry answers with an unlimited room, and the replica continues.
  */
+#include <sys/param.h>
+
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/placement/placement.h"
@@ -134,14 +136,49 @@ get_margin_part(const struct host *h, const struct host_disk *d)
 	return reserve != 0 && reserve < most ? reserve : most;
 }
 
+/* The groups may have a smaller disk, and then use smaller segments. */
+static uint64_t
+get_segment(const struct host *h, const struct host_disk *d)
+{
+	const uint64_t part = get_margin_part(h, d);
+
+	return h->opt.wal_segment_size < part ? h->opt.wal_segment_size : part;
+}
+
+static uint64_t
+get_margin(const struct host *h, const struct host_disk *d)
+{
+	return MARGIN_SEGMENTS * get_segment(h, d) + get_margin_part(h, d);
+}
+
+static unsigned
+count_streams(const struct plan *p)
+{
+	unsigned count = 0;
+
+	for (size_t i = 0; i < p->groups; i++)
+		count += p->group[i].streams;
+	return count;
+}
+
+/* The margin covers one segment, but all stream groups may begin one at once. */
+bool
+room_allows_segment(const struct host *h)
+{
+	const struct log_space *s = &h->log.space;
+	const unsigned streams =
+	    MAX(count_streams(&h->members.plan), h->group.notice.streams);
+
+	return streams == 0 || s->log_bytes == 0 || s->is_archive_apart ||
+	       s->free_bytes >= get_margin(h, &s->disk) +
+				    (streams - 1) * get_segment(h, &s->disk);
+}
+
 void
 host_set_disk(struct host *h, struct host_disk disk)
 {
-	const uint64_t part = get_margin_part(h, &disk);
-	/* The groups may have a smaller disk, and then use smaller segments. */
-	const uint64_t segment =
-	    h->opt.wal_segment_size < part ? h->opt.wal_segment_size : part;
-	const uint64_t margin = MARGIN_SEGMENTS * segment + part;
+	const uint64_t segment = get_segment(h, &disk);
+	const uint64_t margin = get_margin(h, &disk);
 	const uint64_t kept = margin + SLACK_SEGMENTS * segment;
 
 	h->log.space.disk = disk;
@@ -168,20 +205,19 @@ void
 room_fill_notice(const struct host *h, const struct plan *p,
     const struct plan_group *g, struct group_notice *n)
 {
+	n->streams = count_streams(p);
 	if (!g->streams)
 		return;
-	for (size_t i = 0; i < p->groups; i++) {
-		if (&p->group[i] == g)
-			n->position = n->streams;
-		n->streams += p->group[i].streams;
-	}
+	for (const struct plan_group *o = p->group; o < g; o++)
+		n->position += o->streams;
+	/* The last report of a server that is down stays valid here. */
 	for (unsigned i = 0; i < p->servers; i++) {
-		const struct plan_server *s = &p->server[i];
-		const struct peer *peer = host_find_peer(h, s->id);
+		const struct peer *peer = host_find_peer(h, p->server[i].id);
 
-		n->knows_room[i] =
-		    s->knows_room && peer != NULL && !peer->reports_spare;
-		n->room[i] = n->knows_room[i] ? s->room : 0;
+		n->knows_room[i] = peer != NULL && peer->room_until != 0 &&
+				   peer->room != ROOM_UNKNOWN &&
+				   (!peer->reports_spare || !peer->link_up);
+		n->room[i] = n->knows_room[i] ? peer->room : 0;
 	}
 }
 

@@ -162,7 +162,7 @@ get_server(const struct host *h, uint64_t member)
 	return place != NULL ? place->server : member;
 }
 
-/* Return the spare room of a member of an earlier release. */
+/* Use the room for moves if the member is down, or of an earlier release. */
 static uint64_t
 estimate_spare(const struct host *h, uint64_t member)
 {
@@ -214,6 +214,7 @@ get_spare(const struct host *h, uint64_t member)
 {
 	const struct erase_room *r = &h->records.erase_room;
 	const struct peer *p = host_find_peer(h, member);
+	uint64_t spare;
 
 	if (member == h->opt.id)
 		return r->is_known ? r->spare : UINT64_MAX;
@@ -221,13 +222,15 @@ get_spare(const struct host *h, uint64_t member)
 		return UINT64_MAX;
 	if (host_disk_is_full(h, member))
 		return 0;
-	if (!p->reports_spare)
-		return subtract(estimate_spare(h, member), get_lag(h, p));
+	spare = estimate_spare(h, member);
+	if (spare == UINT64_MAX && p->reports_spare && p->spare_ns != 0)
+		spare = p->spare;
+	if (spare == UINT64_MAX)
+		return spare;
 	/* Turns do not help if the groups cannot see each other's effect. */
-	if (p->spare_ns != 0 && is_silent(h, p) && needs_turns(h, p->spare))
+	if (is_silent(h, p) && needs_turns(h, spare))
 		return 0;
-	return p->spare_ns != 0 ? subtract(p->spare, get_lag(h, p))
-				: UINT64_MAX;
+	return subtract(spare, get_lag(h, p));
 }
 
 /* Return the least spare room, and set *member to its owner. */

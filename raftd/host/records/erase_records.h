@@ -15,8 +15,8 @@
  * effect of the others.  The group that has copied last can then always reach
  * its snapshot and free space, so the groups never all wait for each other.
  *
- * The last report of a silent member stays valid, because the member gets the
- * copies when it returns.  A member that has never reported does not count.
+ * A member that is down gets the copies when it returns.  It therefore counts
+ * with the last room that group 1 knows, or else with its last report.
  */
 #ifndef RAFTD_HOST_RECORDS_ERASE_RECORDS_H
 #define RAFTD_HOST_RECORDS_ERASE_RECORDS_H
