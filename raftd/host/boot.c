@@ -712,8 +712,6 @@ boot_open(struct host *h, struct errtext *et)
 	if (err == 0 && report.damaged + (retains(h) ? report.repaired : 0) > 0)
 		repair_plan(h);
 	free(rp.run);
-	if (err == 0)
-		err = history_replay(h, et);
 	if (err < 0)
 		return err;
 	host_log(h, HOST_INFO,

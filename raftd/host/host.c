@@ -1092,11 +1092,14 @@ host_open(const struct host_options *opt, struct disk *disk,
 			&h->requests.pool, HOST_REQUESTS_MAX + HOST_POLLS_MAX);
 	if (err == 0)
 		err = boot_open(h, et);
+	if (err == 0) {
+		erase_open(h);
+		err = history_replay(h, et);
+	}
 	if (err < 0) {
 		host_close(h);
 		return err;
 	}
-	erase_open(h);
 	*out = h;
 	return 0;
 }

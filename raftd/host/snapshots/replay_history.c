@@ -131,6 +131,9 @@ gains_history(const struct host *h, const struct snap_held *older)
 	const struct snap_held *newest = &h->records.held[0];
 	const uint64_t floor = h->ops->history->floor(h->fsm);
 
+	/* A finished cleaning leaves two snapshots, so none took this one. */
+	if (older == NULL && h->records.erase.plan.begun_ms == 0)
+		return false;
 	/* After many deletions, the older state may not fit into the memory. */
 	if (older != NULL &&
 	    older->sum.plain_len >

@@ -116,7 +116,7 @@ int snapshot_boot_match(struct host *, const struct config_at *,
 
 /* Count a record while the start reads the log. */
 void history_count_record(struct host *, const struct record *);
-/* Call this at the end of the start.  It can replace h->fsm. */
+/* Call this after erase_open().  It can replace h->fsm. */
 int history_replay(struct host *, struct errtext *);
 
 /* ---- snapshot_send.c ---------------------------------------------------- */

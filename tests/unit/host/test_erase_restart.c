@@ -152,6 +152,7 @@ START_TEST(test_start_does_not_repeat_a_long_log)
 	uint64_t rev;
 
 	start_keys();
+	must(&anyone, "snapshot", "[]");
 	must(&anyone, "put", "[`k`,`v`]");
 	rev = get_rev();
 	(void)snprintf(params, sizeof(params), "[`k`,`%030000d`]", 0);
@@ -161,6 +162,20 @@ START_TEST(test_start_does_not_repeat_a_long_log)
 	crash_and_start();
 	ck_assert(has_revision(rev));
 	options.snapshot_bytes = 1u << 20;
+	crash_and_start();
+	ck_assert(!has_revision(rev));
+}
+END_TEST
+
+START_TEST(test_start_keeps_a_first_snapshot_that_no_cleaning_took)
+{
+	uint64_t rev;
+
+	start_keys();
+	must(&anyone, "put", "[`k`,`v`]");
+	rev = get_rev();
+	must(&anyone, "put", "[`k`,`w`]");
+	must(&anyone, "snapshot", "[]");
 	crash_and_start();
 	ck_assert(!has_revision(rev));
 }
@@ -200,6 +215,8 @@ main(void)
 	tcase_add_test(t, test_restart_brings_back_nothing_erased);
 	tcase_add_test(t, test_second_replay_forgets_no_deletion);
 	tcase_add_test(t, test_start_does_not_repeat_a_long_log);
+	tcase_add_test(
+	    t, test_start_keeps_a_first_snapshot_that_no_cleaning_took);
 	tcase_add_test(t, test_start_needs_no_older_snapshot);
 	suite_add_tcase(s, t);
 	return run_suite(s);
