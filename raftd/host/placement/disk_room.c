@@ -161,7 +161,7 @@ count_streams(const struct plan *p)
 	return count;
 }
 
-/* The margin covers one segment, but all stream groups may begin one at once. */
+/* The margin covers one segment, but each stream group may begin one. */
 bool
 room_allows_segment(const struct host *h)
 {

@@ -48,7 +48,12 @@ jump_clock 25h
 ok "all replicas begin to clean" wait_for 60 have_begun
 leave_room 1500
 ok "a server with a large disk leads" lead_from 1
+sleep 5 # for the next report of the room
+raftlab stop 3
 jump_clock 8d
+sleep 5 # nothing must happen
+is "no group copies while that follower is down" "$(count_events copy)" 0
+raftlab start 3
 sleep 10 # nothing must happen
 is "no group copies while a follower lacks room" "$(count_events copy)" 0
 
