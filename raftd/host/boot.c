@@ -714,7 +714,6 @@ boot_open(struct host *h, struct errtext *et)
 	free(rp.run);
 	if (err < 0)
 		return err;
-	history_replay(h);
 	host_log(h, HOST_INFO,
 	    "event=open group=%u term=%llu last=%llu applied=%llu "
 	    "boot=%llu records=%llu",
