@@ -481,7 +481,7 @@ struct group_notice {
 	/* For cleanings, see records/erase_records.h: the number of stream
 	 * groups, this group's position among them, and the room of each server
 	 * of an earlier release. */
-	unsigned streams, position;
+	unsigned stream_groups, position;
 	bool knows_room[HOST_MEMBERS_MAX];
 	uint64_t room[HOST_MEMBERS_MAX];
 };

@@ -195,6 +195,16 @@ is_guest(const struct replica_set *s, uint64_t server)
 	       s->move[0].is_unasked;
 }
 
+unsigned
+plan_count_streams(const struct plan *p, size_t count)
+{
+	unsigned streams = 0;
+
+	for (size_t i = 0; i < count; i++)
+		streams += p->group[i].streams;
+	return streams;
+}
+
 void
 plan_count(struct plan *p)
 {

@@ -76,6 +76,8 @@ bool plan_is_reported(const struct plan *, const struct replica_set *);
 void plan_locate(struct plan *);
 /* Count the replicas again, after a change of `now` or of the moves. */
 void plan_count(struct plan *);
+/* Return the number of stream groups among the first `count` groups. */
+unsigned plan_count_streams(const struct plan *, size_t count);
 
 /* Return the number of servers on which the cluster puts replicas by itself. */
 unsigned plan_capacity(const struct plan *);

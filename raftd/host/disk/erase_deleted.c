@@ -412,7 +412,7 @@ begin_due_step(struct host *h)
 	if (p->begun_ms != 0) {
 		if (e->urgent != 0 || h->now.wall_ms >= get_cut_ms(h))
 			begin_cut(h);
-	} else if (p->new_ms != 0) {
+	} else if (p->new_ms != 0 && erase_room_allows_segment(h)) {
 		if (e->urgent != 0 || h->now.wall_ms >= get_begin_ms(h))
 			begin_cleaning(h);
 	}

@@ -98,7 +98,7 @@ skip_harmless(struct host *h, const uint8_t *data, size_t len)
 		cur = mp_cur(r.payload, r.len);
 		if (r.kind == RECORD_COMMAND &&
 		    mp_read_bytes(&cur, &method) == 0 &&
-		    h->ops->copy->removes(method))
+		    retain_may_remove(h, method))
 			return false;
 		h->records.search.next++;
 	}

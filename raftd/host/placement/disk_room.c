@@ -151,29 +151,6 @@ get_margin(const struct host *h, const struct host_disk *d)
 	return MARGIN_SEGMENTS * get_segment(h, d) + get_margin_part(h, d);
 }
 
-static unsigned
-count_streams(const struct plan *p)
-{
-	unsigned count = 0;
-
-	for (size_t i = 0; i < p->groups; i++)
-		count += p->group[i].streams;
-	return count;
-}
-
-/* The margin covers one segment, but each stream group may begin one. */
-bool
-room_allows_segment(const struct host *h)
-{
-	const struct log_space *s = &h->log.space;
-	const unsigned streams =
-	    MAX(count_streams(&h->members.plan), h->group.notice.streams);
-
-	return streams == 0 || s->log_bytes == 0 || s->is_archive_apart ||
-	       s->free_bytes >= get_margin(h, &s->disk) +
-				    (streams - 1) * get_segment(h, &s->disk);
-}
-
 void
 host_set_disk(struct host *h, struct host_disk disk)
 {
@@ -182,8 +159,10 @@ host_set_disk(struct host *h, struct host_disk disk)
 	const uint64_t kept = margin + SLACK_SEGMENTS * segment;
 
 	h->log.space.disk = disk;
-	/* A cleaning counts up to one allocated segment as free. */
-	h->log.space.kept_free = margin + segment;
+	h->log.space.margin = margin;
+	h->log.space.margin_segment = segment;
+	h->log.space.stream_groups =
+	    plan_count_streams(&h->members.plan, h->members.plan.groups);
 	h->log.space.copy_room = disk.free > kept ? disk.free - kept : 0;
 	h->log.space.is_copy_stopped = is_copy(h) && lacks_margin(h, margin);
 	if (disk.has_empty_archive)
@@ -205,11 +184,13 @@ void
 room_fill_notice(const struct host *h, const struct plan *p,
     const struct plan_group *g, struct group_notice *n)
 {
-	n->streams = count_streams(p);
-	if (!g->streams)
+	const size_t at = (size_t)(g - p->group);
+
+	n->stream_groups = plan_count_streams(p, p->groups);
+	n->position = plan_count_streams(p, at);
+	/* Only a stream group copies for a cleaning. */
+	if (plan_count_streams(p, at + 1) == n->position)
 		return;
-	for (const struct plan_group *o = p->group; o < g; o++)
-		n->position += o->streams;
 	/* The last report of a server that is down stays valid here. */
 	for (unsigned i = 0; i < p->servers; i++) {
 		const struct peer *peer = host_find_peer(h, p->server[i].id);

@@ -51,11 +51,6 @@ bool notice_names_others(const struct host *);
  * can become larger than the largest one and the free space together.
  */
 uint64_t room_get_reserve(const struct host *, const struct host_disk *);
-/*
- * Return true if a cleaning may begin a new segment.  Below the margin, that
- * space could be the reserve without which a stream group refuses writes.
- */
-bool room_allows_segment(const struct host *);
 /* Fill in what a cleaning must know about other groups and servers. */
 void room_fill_notice(const struct host *, const struct plan *,
     const struct plan_group *, struct group_notice *);

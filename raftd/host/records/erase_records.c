@@ -48,6 +48,12 @@ retain_suspects_deletions(const struct host *h)
 }
 
 bool
+retain_may_remove(const struct host *h, struct mp_span method)
+{
+	return h->ops->copy->removes(method);
+}
+
+bool
 retain_search_segment(struct host *h, uint64_t index)
 {
 	struct job *j =
@@ -118,8 +124,9 @@ measure_spare(const struct host *h)
 	const struct log_space *s = &h->log.space;
 	const uint64_t own =
 	    pressure_reserve(h) + SLACK_SEGMENTS * wal_segment_size(h->wal);
+	/* Up to one allocated segment counts as free. */
 	const uint64_t kept =
-	    s->is_archive_apart ? own : MAX(own, s->kept_free);
+	    s->is_archive_apart ? own : MAX(own, s->margin + s->margin_segment);
 
 	if (s->is_short)
 		return 0;
@@ -127,6 +134,18 @@ measure_spare(const struct host *h)
 		return INT64_MAX;
 	return subtract(MIN(retain_free_bytes(h), INT64_MAX) + s->unused,
 	    kept + get_need(h));
+}
+
+/* The margin covers one segment, but each stream group may begin one. */
+bool
+erase_room_allows_segment(const struct host *h)
+{
+	const struct log_space *s = &h->log.space;
+	const unsigned groups =
+	    MAX(s->stream_groups, h->group.notice.stream_groups);
+
+	return groups == 0 || s->log_bytes == 0 || s->is_archive_apart ||
+	       s->free_bytes >= s->margin + (groups - 1) * s->margin_segment;
 }
 
 void
@@ -197,7 +216,7 @@ get_lag(const struct host *h, const struct peer *p)
 		return 0;
 	return sizes_between(
 		   h->records.erase_room.sizes, ps.match + 1, h->applied + 1) *
-	       MAX(h->group.notice.streams, 1);
+	       MAX(h->group.notice.stream_groups, 1);
 }
 
 /* Another group may write two rounds and begin a segment before that shows. */
@@ -205,7 +224,7 @@ static bool
 needs_turns(const struct host *h, uint64_t spare)
 {
 	return spare / (2 * (uint64_t)ROUND_BYTES + h->opt.wal_segment_size) <
-	       subtract(h->group.notice.streams, 1);
+	       subtract(h->group.notice.stream_groups, 1);
 }
 
 /* Return the spare room of a member, or UINT64_MAX if it is unknown. */
@@ -274,7 +293,7 @@ has_turn(const struct host *h)
 {
 	const struct group_notice *n = &h->group.notice;
 
-	return h->now.wall_ms / TURN_MS % n->streams == n->position &&
+	return h->now.wall_ms / TURN_MS % n->stream_groups == n->position &&
 	       h->now.wall_ms % TURN_MS < TURN_OPEN_MS;
 }
 

@@ -32,6 +32,8 @@ unsigned retain_erase_periods(const struct host *);
 uint64_t retain_copy_periods(const struct host *, uint64_t index);
 /* Return false if only the log can show deletions before the snapshot. */
 bool retain_suspects_deletions(const struct host *);
+/* Return true if a command of a stream group can remove records unseen. */
+bool retain_may_remove(const struct host *, struct mp_span method);
 /*
  * Submit a JOB_FIND_NEXT_SEGMENT for an entry.  Return false if the cut should
  * simply remove all segments from before the cleaning.
@@ -51,6 +53,11 @@ uint64_t retain_bytes_to_copy(const struct host *);
 /* Return true if the segments with the entries up to an index can go. */
 bool retain_has_cut(const struct host *, uint64_t index);
 
+/*
+ * Return true if a cleaning may begin a new segment.  Below the margin, that
+ * space could be the reserve without which a stream group refuses writes.
+ */
+bool erase_room_allows_segment(const struct host *);
 /* Update the spare room if a cleaning needs it.  The sizes must stay valid. */
 void erase_room_turn(struct host *, const struct log_sizes *);
 /* The next three functions are for the leader's copier. */

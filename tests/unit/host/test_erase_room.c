@@ -4,6 +4,7 @@
  */
 #define MEM_FILES_MAX 2048
 
+#include "raftd/host/disk/erase_report.h"
 #include "raftd/host/records/erase_records.h"
 #include "raftd/host/snapshots/state.h"
 #include "tests/common/suite.h"
@@ -48,6 +49,20 @@ START_TEST(test_copies_leave_the_margin_of_moves)
 }
 END_TEST
 
+/* The new segment of the first step could take a stream group's reserve. */
+START_TEST(test_no_cleaning_begins_below_the_margin)
+{
+	start_with_deletion(300, MARGIN - 1);
+	server.host->group.notice.stream_groups = 1;
+	pass_hours(3 * 24);
+	ck_assert_uint_eq(server.host->records.erase.plan.begun_ms, 0);
+	ck_assert_str_eq(erase_report(server.host).waits, "room");
+	set_free(MARGIN);
+	pass_hours(2);
+	ck_assert_uint_ne(server.host->records.erase.plan.begun_ms, 0);
+}
+END_TEST
+
 static uint64_t
 count_file_bytes(void)
 {
@@ -85,7 +100,7 @@ START_TEST(test_groups_take_turns_only_on_a_tight_disk)
 
 	start_with_deletion(300, is_tight ? 20 * MB : 100 * MB);
 	n = &server.host->group.notice;
-	n->streams = 3;
+	n->stream_groups = 3;
 	n->position = (unsigned)(server.host->now.wall_ms / 5000 + 1) % 3;
 	while (copied == 0 && !retain_awaits_turn(server.host)) {
 		pass_ms(HOUR_MS, HOUR_MS);
@@ -137,6 +152,7 @@ main(void)
 	tcase_set_timeout(t, 60);
 	tcase_add_checked_fixture(t, NULL, stop_server);
 	tcase_add_test(t, test_copies_leave_the_margin_of_moves);
+	tcase_add_test(t, test_no_cleaning_begins_below_the_margin);
 	tcase_add_test(t, test_room_up_to_the_next_snapshot_suffices);
 	tcase_add_loop_test(
 	    t, test_groups_take_turns_only_on_a_tight_disk, 0, 2);
