@@ -327,8 +327,8 @@ judge_replica(json_t *r, char detail[DETAIL_MAX])
 
 struct report {
 	struct output_table table;
-	struct wire_error first; /* failure */
-	unsigned failures;
+	struct wire_error error; /* of the row that best explains a failure */
+	bool has_cause;		 /* that replica is not just waiting */
 };
 
 /* Print a row.  `replica` is NULL if the whole group has failed. */
@@ -343,17 +343,18 @@ add_row(struct report *report, const struct erasure *g, json_t *replica,
 		json_object_get(replica, "endpoint"), "erased",
 		status == WIRE_OK, "detail",
 		status == WIRE_OK ? json_null() : jsontext_string(detail)));
-	if (status == WIRE_OK || report->failures++ > 0)
+	if (status == WIRE_OK || report->has_cause)
 		return;
-	report->first.status = status;
-	(void)snprintf(report->first.message, sizeof(report->first.message),
+	report->has_cause = !json_is_false(json_object_get(replica, "blocked"));
+	report->error.status = status;
+	(void)snprintf(report->error.message, sizeof(report->error.message),
 	    "group '%.40s': %.200s", g->name, detail);
 }
 
 static int
 print_results(struct cli *cli, const struct groups *all)
 {
-	struct report report = {.failures = 0};
+	struct report report = {.error = {.status = WIRE_OK}};
 	char detail[DETAIL_MAX] = "";
 	json_t *r;
 	size_t k;
@@ -371,10 +372,11 @@ print_results(struct cli *cli, const struct groups *all)
 	}
 	output_end(&report.table);
 	(void)fflush(stdout);
-	return report.failures == 0 ? 0
-				    : cli_fail(cli, report.first.status,
-					  "the erasure is not confirmed: %s",
-					  report.first.message);
+	return report.error.status == WIRE_OK
+		   ? 0
+		   : cli_fail(cli, report.error.status,
+			 "the erasure is not confirmed: %s",
+			 report.error.message);
 }
 
 int
