@@ -195,15 +195,6 @@ find_snapshot(const struct host *h, uint64_t index)
 	return 0;
 }
 
-bool
-erase_awaits_repair(const struct host *h)
-{
-	const struct damage *d = &h->records.damage;
-
-	return h->log.keeps_log || h->log.damaged || d->segment != 0 ||
-	       d->planned_from != 0 || h->snap->repair_jobs > 0;
-}
-
 static bool
 has_replies(const struct host *h)
 {
@@ -443,7 +434,7 @@ erase_turn(struct host *h)
 		return;
 	update_plan(h);
 	warn_if_late(h);
-	if (!h->stopping && !erase_awaits_repair(h) &&
+	if (!h->stopping && !snapshot_awaits_repair(h) &&
 	    h->now.mono_ns >= h->records.erase.retry_ns)
 		take_step(h);
 	if (must_save(h))

@@ -44,8 +44,6 @@ void erase_open(struct host *);
 void erase_turn(struct host *);
 uint64_t erase_deadline(const struct host *);
 bool erase_is_enabled(const struct host *);
-/* Return true if old files may be needed for a repair. */
-bool erase_awaits_repair(const struct host *);
 /* Return the wall-clock time at which the current or next step is due. */
 uint64_t erase_due_ms(const struct host *);
 /*

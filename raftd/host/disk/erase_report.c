@@ -104,7 +104,7 @@ find_cause(const struct host *h, uint64_t *server)
 		return CAUSE_OFF;
 	if (e->plan.new_ms == 0 && e->plan.begun_ms == 0)
 		return CAUSE_NONE;
-	if (erase_awaits_repair(h))
+	if (snapshot_awaits_repair(h))
 		return CAUSE_REPAIR;
 	if (e->has_failed)
 		return CAUSE_ERROR;

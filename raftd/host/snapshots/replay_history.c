@@ -14,7 +14,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "raftd/host/disk/erase_deleted.h"
 #include "raftd/host/snapshots/snapshots.h"
 
 #define READ_BYTES (1u << 20)
@@ -86,7 +85,7 @@ apply_log(struct host *h, uint64_t last)
 	return error;
 }
 
-/* Replace the state.  Begin with this snapshot, or with nothing if it is NULL. */
+/* Replace the state.  Begin with this snapshot, unless it is NULL. */
 static int
 rebuild_state(
     struct host *h, const struct snap_held *from, struct fsm_digest expected)
@@ -140,7 +139,7 @@ gains_history(const struct host *h, const struct snap_held *older)
 		newest->sum.plain_len +
 		    MAX(h->opt.history_bytes, FSM_HISTORY_WEIGHT))
 		return false;
-	/* A higher floor shows that even later changes have left the history. */
+	/* With a higher floor, even later changes have left the history. */
 	return floor == read_rev(h, newest) &&
 	       floor > (older != NULL ? read_rev(h, older) : 0);
 }
@@ -154,7 +153,7 @@ history_replay(struct host *h, struct errtext *et)
 	struct fsm_digest digest;
 	int error;
 
-	if (!retain_has_history(h, 1) || erase_awaits_repair(h) ||
+	if (!retain_has_history(h, 1) || snapshot_awaits_repair(h) ||
 	    !gains_history(h, older))
 		return 0;
 	digest = h->ops->digest(h->fsm);

@@ -836,6 +836,15 @@ snapshot_take_soon(struct host *h)
 		h->snap->requested = true;
 }
 
+bool
+snapshot_awaits_repair(const struct host *h)
+{
+	const struct damage *d = &h->records.damage;
+
+	return h->log.keeps_log || h->log.damaged || d->segment != 0 ||
+	       d->planned_from != 0 || h->snap->repair_jobs > 0;
+}
+
 void
 snapshot_drop_before(struct host *h, uint64_t index)
 {

@@ -47,6 +47,8 @@ void snapshot_take_and_cut(struct host *);
 void snapshot_take_soon(struct host *);
 /* Cut the log after the snapshot at this index, and delete unusable ones. */
 void snapshot_drop_before(struct host *, uint64_t index);
+/* Return true if old files may be needed for a repair. */
+bool snapshot_awaits_repair(const struct host *);
 /* Let the scrub check all snapshots soon, because one may be damaged. */
 void snapshot_check_all(struct host *);
 /* Move a damaged snapshot to quarantine/, and take a new one. */
