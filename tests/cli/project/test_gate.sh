@@ -79,7 +79,7 @@ is "a changed helper selects the tests of its folder" \
 # ---- the beginning of a change ----------------------------------------------
 
 has_runbooks() { # FOLDER
-	"$1/.ci/run" -n long | grep -c runbooks
+	"$1/.ci/run" -n long | grep -c test_runbooks
 }
 now=$(date +%s)
 hours_later() { # HOURS FILE
