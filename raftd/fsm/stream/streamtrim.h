@@ -1,9 +1,9 @@
 /*
  * streamtrim.h - track the trimmed records that share a segment with live ones.
  *
- * They stay in the log until a copy overwrites them, see streamblank.h.  What a
- * replica knows about them is not part of the state.  After loading a snapshot,
- * it assumes that none was overwritten.
+ * They stay in the log until a copy overwrites them, see streamblank.h.  This
+ * progress is not part of the state.  After loading a snapshot, a replica
+ * assumes that all of them remain.
  */
 #ifndef RAFTD_FSM_STREAM_STREAMTRIM_H
 #define RAFTD_FSM_STREAM_STREAMTRIM_H
