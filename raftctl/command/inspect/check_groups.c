@@ -379,10 +379,11 @@ find_silent(const struct check *c)
 	return silent;
 }
 
-/* Say which failures a group survives.  `p` is its first probe. */
+/* Say which failures the group at this position of the batch survives. */
 static void
-report_failures(struct check *c, struct findings *f, const struct probe *p)
+report_failures(struct check *c, struct findings *f, unsigned at)
 {
+	const struct probe *p = &c->probe[at * c->servers];
 	struct placed_group *g = p->group;
 	struct checked_group checked = {.placement = &c->placement,
 	    .group = g,
@@ -405,7 +406,7 @@ report_failures(struct check *c, struct findings *f, const struct probe *p)
 			checked.error = error_reason(&p[i].error);
 	}
 	if (c->stop != NULL) {
-		checked.proof = &c->proof[(p - c->probe) / c->servers];
+		checked.proof = &c->proof[at];
 		failures_check_stop(f, &checked, c->stop);
 	} else if (g->members.count > 0) {
 		failures_note_group(c->notes, &checked);
@@ -531,7 +532,7 @@ check_batch(struct check *c, struct findings *f, unsigned first)
 		if (c->replicas != NULL)
 			advise_on_replicas(c, f, &g[i]);
 		if (c->stop != NULL || c->notes != NULL)
-			report_failures(c, f, &c->probe[i * c->servers]);
+			report_failures(c, f, i);
 	}
 	if (c->replicas != NULL)
 		collect_replicas(c, count);
