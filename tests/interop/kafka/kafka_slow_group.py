@@ -102,5 +102,7 @@ print(json.dumps({
     "refused": refused,
     "once": all(len(h) > 1 and h == list(range(len(h))) for h in handled),
     "committed": [o.offset for o in offsets] == [len(h) for h in handled]}))
-for worker in workers:
-    worker.consumer.close()
+# Each close would start a rebalance of the others.  If an assignment is then
+# queued, close() of librdkafka 2.0.2 can wait forever in rd_kafka_assign().
+sys.stdout.flush()
+os._exit(0)
