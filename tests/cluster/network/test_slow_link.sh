@@ -115,6 +115,7 @@ start run_recovery
 
 run_founding() {
 	far '*"cluster":*' raftctl init -j
+	far '*"erased":true*"erased":true*' raftctl erase -j
 }
 
 # Empty the servers, and give them the setting 'join' instead of 'bootstrap'.
