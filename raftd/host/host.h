@@ -480,7 +480,7 @@ struct group_notice {
 	uint64_t reserve; /* see room_get_reserve() */
 	/* For cleanings, see records/erase_records.h: the number of stream
 	 * groups, this group's position among them, and the room of each server
-	 * of an earlier release. */
+	 * that is down or runs an earlier release. */
 	unsigned stream_groups, position;
 	bool knows_room[HOST_MEMBERS_MAX];
 	uint64_t room[HOST_MEMBERS_MAX];

@@ -22,6 +22,7 @@ enum cause {
 	/* From here on, the cleaning is blocked. */
 	CAUSE_OFF,
 	CAUSE_ROOM,
+	CAUSE_MEMBER,
 	CAUSE_LEADER,
 	CAUSE_BACKUP,
 	CAUSE_TRANSFER,
@@ -44,6 +45,8 @@ static const struct {
     [CAUSE_OFF] = {"off",
 	"automatic snapshots are turned off, so the replica never cleans"},
     [CAUSE_ROOM] = {"room", "a disk lacks the room that the cleaning needs"},
+    [CAUSE_MEMBER] = {"member",
+	"a replica that does not respond may lack room for the copies"},
     [CAUSE_LEADER] = {"leader", "the group has no leader that can commit"},
     [CAUSE_BACKUP] = {"backup", "a backup is reading the old files"},
     [CAUSE_TRANSFER] = {"transfer", "another member is receiving a snapshot"},
@@ -85,7 +88,7 @@ explain_cut(const struct host *h, uint64_t *server)
 	    h->st.leader == RAFT_NONE)
 		return CAUSE_LEADER;
 	if (needs_copies && retain_lacks_room(h, server))
-		return CAUSE_ROOM;
+		return retain_awaits_member(h) ? CAUSE_MEMBER : CAUSE_ROOM;
 	if (needs_copies)
 		return retain_awaits_turn(h) ? CAUSE_TURN : CAUSE_COPIES;
 	if (h->records.count > 0 && h->records.held[0].file.index <= e->base)

@@ -197,7 +197,7 @@ estimate_spare(const struct host *h, uint64_t member)
 static bool
 is_silent(const struct host *h, const struct peer *p)
 {
-	return p->heard_ns == 0 ||
+	return p == NULL || p->heard_ns == 0 ||
 	       h->now.mono_ns - p->heard_ns > h->opt.election_ns;
 }
 
@@ -227,7 +227,10 @@ needs_turns(const struct host *h, uint64_t spare)
 	       subtract(h->group.notice.stream_groups, 1);
 }
 
-/* Return the spare room of a member, or UINT64_MAX if it is unknown. */
+/*
+ * Return the spare room of a member.  Return UINT64_MAX if it runs, but has not
+ * reported any room: awaits_report() covers all members that are able to.
+ */
 static uint64_t
 get_spare(const struct host *h, uint64_t member)
 {
@@ -237,15 +240,13 @@ get_spare(const struct host *h, uint64_t member)
 
 	if (member == h->opt.id)
 		return r->is_known ? r->spare : UINT64_MAX;
-	if (p == NULL)
-		return UINT64_MAX;
-	if (host_disk_is_full(h, member))
+	if (p == NULL || host_disk_is_full(h, member))
 		return 0;
-	spare = estimate_spare(h, member);
-	if (spare == UINT64_MAX && p->reports_spare && p->spare_ns != 0)
-		spare = p->spare;
+	spare = p->spare_ns != 0 && !is_silent(h, p)
+		    ? p->spare
+		    : estimate_spare(h, member);
 	if (spare == UINT64_MAX)
-		return spare;
+		return is_silent(h, p) ? 0 : UINT64_MAX;
 	/* Turns do not help if the groups cannot see each other's effect. */
 	if (is_silent(h, p) && needs_turns(h, spare))
 		return 0;
@@ -335,6 +336,15 @@ retain_lacks_room(const struct host *h, uint64_t *server)
 		return false;
 	*server = get_server(h, member);
 	return true;
+}
+
+bool
+retain_awaits_member(const struct host *h)
+{
+	uint64_t member = 0;
+
+	return find_least(h, &member) == 0 && member != h->opt.id &&
+	       is_silent(h, host_find_peer(h, member));
 }
 
 bool

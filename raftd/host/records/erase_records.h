@@ -15,8 +15,8 @@
  * effect of the others.  The group that has copied last can then always reach
  * its snapshot and free space, so the groups never all wait for each other.
  *
- * A member that is down gets the copies when it returns.  It therefore counts
- * with the last room that group 1 knows, or else with its last report.
+ * A silent member gets the copies when it returns.  If its server is down, it
+ * counts with the last room that group 1 knows.  Otherwise the copies wait.
  */
 #ifndef RAFTD_HOST_RECORDS_ERASE_RECORDS_H
 #define RAFTD_HOST_RECORDS_ERASE_RECORDS_H
@@ -46,7 +46,9 @@ bool retain_prepare_cut(struct host *, uint64_t index);
  * the disk of a member lacks room.  Set *server to the ID of its server.
  */
 bool retain_lacks_room(const struct host *, uint64_t *server);
-/* Return true while it holds them back for those of other groups. */
+/* Return true if that member is silent, so that its room is uncertain. */
+bool retain_awaits_member(const struct host *);
+/* Return true while the leader waits for the copies of other groups. */
 bool retain_awaits_turn(const struct host *);
 /* Return the size of the live records that the current cut must copy. */
 uint64_t retain_bytes_to_copy(const struct host *);

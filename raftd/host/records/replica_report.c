@@ -107,7 +107,7 @@ replica_read_hello(struct peer *p, const struct host_hello *hello)
 	p->reads_reports = hello->level_known >= FSM_LEVEL_IDENTITY;
 	p->reads_erase = hello->level_known >= FSM_LEVEL_YEARS;
 	p->reports_spare = hello->level_known >= FSM_LEVEL_ERASURE;
-	p->erase_base = p->erase_ns = 0;
+	p->erase_base = p->erase_ns = p->spare_ns = 0;
 	if (!p->reads_reports)
 		p->lack = (struct replica_lack){0};
 }

@@ -38,6 +38,12 @@ have_begun() {
 is_erased() {
 	! grep -Rq record-of-carol "$RAFT_LAB"/[123]/
 }
+awaits_silent_server() { # GROUP
+	statuses_show 'any(.erasure | .waits == "member" and .server == 3)' -g "$1"
+}
+signal_replicas() { # SIGNAL ID
+	pgrep -P "$(pid_of "$2")" | xargs kill -s "$1"
+}
 lead_from() { # ID
 	for group in $groups; do
 		raftctl -g "$group" transfer "$1" || return
@@ -49,10 +55,23 @@ ok "all replicas begin to clean" wait_for 60 have_begun
 leave_room 1500
 ok "a server with a large disk leads" lead_from 1
 sleep 5 # for the next report of the room
-raftlab stop 3
+
+# Group 1 keeps its link, as when the replicas of a server start slowly.
+ok "the follower's replicas are suspended" signal_replicas STOP 3
 jump_clock 8d
 sleep 5 # nothing must happen
+is "no group copies while they are silent" "$(count_events copy)" 0
+signal_replicas KILL 3
+raftlab kill 3
+sleep 5 # nothing must happen
 is "no group copies while that follower is down" "$(count_events copy)" 0
+raftlab stop 1 2
+raftlab start 1 2
+for group in $groups; do
+	ok "after a restart, the leader of $group names the silent server" \
+	    wait_for 30 awaits_silent_server "$group"
+done
+is "no group copies while its room is unknown" "$(count_events copy)" 0
 raftlab start 3
 sleep 10 # nothing must happen
 is "no group copies while a follower lacks room" "$(count_events copy)" 0

@@ -30,6 +30,7 @@
 #define COPY_NS (30 * SIM_S)
 #define CLEAN_MS 500 /* period of the cleaning */
 #define CLEAN_SECONDS 150
+#define ABSENT_SECONDS 20
 #define CALL_MS 5000
 #define BALLAST_LEN 2900
 #define BALLAST_RECORDS 400
@@ -263,7 +264,7 @@ change_topic(struct admin *a, const char *topic, size_t len)
 	return is_done;
 }
 
-/* Set the period of the stream group.  Return true if a cleaning is due. */
+/* Set the period of the stream group.  Return true if a cleaning may be due. */
 static bool
 set_cleaning(struct admin *a, uint64_t period_ms)
 {
@@ -272,6 +273,7 @@ set_cleaning(struct admin *a, uint64_t period_ms)
 	FOR_EACH_NODE (n, group_nodes(a, STREAM_GROUP) & a->wanted) {
 		struct server *s = admin_server(a, STREAM_GROUP, n);
 
+		is_due |= !server_is_up(s);
 		if (!server_is_up(s))
 			continue;
 		is_due |= s->host->opt.clean_ms != period_ms ||
@@ -309,6 +311,22 @@ tighten_for_cleaning(struct admin *a, unsigned node)
 	admin_log(a, "n%u has %" PRIu64 " bytes free", node + 1, free_cb(v));
 }
 
+/* Let the cleaning begin while a member is down, and nobody knows its room. */
+static void
+clean_without_member(struct admin *a)
+{
+	const uint32_t members = group_nodes(a, STREAM_GROUP) & a->wanted;
+	const unsigned absent = node_choose(&a->task->prng, members);
+
+	admin_log(a, "all servers restart, and n%u is late", absent + 1);
+	FOR_EACH_NODE (n, a->wanted)
+		node_switch_off(a, n, false);
+	FOR_EACH_NODE (n, a->wanted & ~NODE_BIT(absent))
+		node_switch_on(a, n);
+	(void)await_cleaning(a, ABSENT_SECONDS);
+	node_switch_on(a, absent);
+}
+
 void
 volumes_clean_on_tight(struct admin *a)
 {
@@ -324,6 +342,8 @@ volumes_clean_on_tight(struct admin *a)
 		task_sleep(a->task, COPY_NS); /* for the usual copies */
 		FOR_EACH_NODE (n, a->wanted)
 			tighten_for_cleaning(a, n);
+		if (!admin_is_over(a) && admin_one_in(a, 2))
+			clean_without_member(a);
 		admin_log(a, "the cleaning %s",
 		    await_cleaning(a, CLEAN_SECONDS / 2) ? "has ended"
 							 : "waits");
