@@ -4,7 +4,6 @@
  */
 #include "raftd/host/disk/erase_deleted.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,9 +17,9 @@
 #include "raftwal/file/crc32c.h"
 
 #define PATH "erase"
-#define FIELDS_LEN 48
+#define FIELDS_LEN 56
 #define FILE_LEN (FIELDS_LEN + 4)
-#define SHORT_FILE_LEN (FILE_LEN - 8) /* without erase_plan.deleted_ms */
+#define SHORT_FILE_LEN (FILE_LEN - 16) /* of version 1.15 */
 
 /* Part of a period between the snapshots of different servers: a minute. */
 #define STAGGER_PART 1440
@@ -94,48 +93,59 @@ update_plan(struct host *h)
 	e->plan.deleted_ms = MIN(e->plan.deleted_ms, e->plan.begun_ms);
 }
 
-/* Return the length of the file, or -errno. */
-static int
-read_plan(struct disk *disk, struct erase_plan *out)
+/* Return the index of the newest snapshot, which may be unfinished. */
+static uint64_t
+get_newest_snapshot(const struct host *h)
 {
+	const uint64_t held =
+	    h->records.count > 0 ? h->records.held[0].file.index : 0;
+
+	/* The leader can send a snapshot of entries that wait in the log. */
+	return MAX(h->snap->index, MIN(held, h->applied));
+}
+
+/* Return true if the file has all deletions up to the newest snapshot. */
+static bool
+read_plan(const struct host *h, struct erase_plan *out)
+{
+	bool is_complete = false;
 	uint8_t *data;
 	size_t len;
-	int error = disk_read_file(disk, PATH, FILE_LEN, &data, &len);
 
-	if (error < 0)
-		return error;
-	if ((len != FILE_LEN && len != SHORT_FILE_LEN) ||
-	    get_le32(data + len - 4) != crc32c(0, data, len - 4))
-		error = -EBADMSG;
-	else
+	if (disk_read_file(h->disk, PATH, FILE_LEN, &data, &len) < 0)
+		return false;
+	if ((len == FILE_LEN || len == SHORT_FILE_LEN) &&
+	    get_le32(data + len - 4) == crc32c(0, data, len - 4)) {
 		*out = (struct erase_plan){.new_ms = get_le64(data),
 		    .new_last = get_le64(data + 8),
 		    .begun_ms = get_le64(data + 16),
 		    .last = get_le64(data + 24),
 		    .end = get_le64(data + 32),
 		    .deleted_ms = get_le64(data + (len == FILE_LEN ? 40 : 16))};
+		/* Version 1.15 can miss trims and deleted topics. */
+		is_complete = len == FILE_LEN ? get_le64(data + 48) >=
+						    get_newest_snapshot(h)
+					      : h->ops->trimmed == NULL;
+	}
 	free(data);
-	return error < 0 ? error : (int)len;
+	return is_complete;
 }
 
 void
 erase_open(struct host *h)
 {
 	struct erase *e = &h->records.erase;
-	int len;
+	bool is_complete;
 
 	if (!erase_is_enabled(h))
 		return;
-	len = read_plan(h->disk, &e->plan);
-	/* The plan of version 1.15 can lack trims and deleted topics. */
-	e->has_file = len == FILE_LEN ||
-		      (len == SHORT_FILE_LEN && h->ops->trimmed == NULL);
+	is_complete = read_plan(h, &e->plan);
 	e->saved = e->plan;
-	e->saved_snapshot = h->snap->index;
-	/* The snapshot is from a backup or an older release, or the file is
-	 * lost. */
-	if (e->has_file || h->records.count == 0)
+	e->saved_snapshot = get_newest_snapshot(h);
+	if (is_complete || h->records.count == 0)
 		return;
+	/* The snapshot is from a backup or an older release, or the server
+	 * stopped before it could save the plan. */
 	if (e->plan.new_ms == 0)
 		deletions_search_begin(h, h->records.held[0].file.index);
 	add_deletion(&e->plan, h->records.held[0].file.index, h->now.wall_ms);
@@ -149,9 +159,8 @@ must_save(const struct host *h)
 	if (e->is_saving || h->now.mono_ns < e->save_ns)
 		return false;
 	/* A start no longer applies the entries of a new snapshot. */
-	if (e->saved_snapshot != h->snap->index || e->unseen != 0)
-		return !e->has_file ||
-		       memcmp(&e->plan, &e->saved, sizeof(e->plan)) != 0;
+	if (e->saved_snapshot != get_newest_snapshot(h) || e->unseen != 0)
+		return true;
 	return e->plan.begun_ms != e->saved.begun_ms ||
 	       (e->plan.new_ms != e->saved.new_ms &&
 		   h->now.wall_ms >= e->plan.new_ms + SAVE_DELAY_MS);
@@ -173,13 +182,14 @@ save_plan(struct host *h)
 	put_le64(data + 24, e->plan.last);
 	put_le64(data + 32, e->plan.end);
 	put_le64(data + 40, e->plan.deleted_ms);
+	put_le64(data + 48, get_newest_snapshot(h));
 	put_le32(data + FIELDS_LEN, crc32c(0, data, FIELDS_LEN));
 	j->out->len = FILE_LEN;
 	(void)snprintf(j->path, sizeof(j->path), PATH);
 	e->saved = e->plan;
-	e->saved_snapshot = h->snap->index;
+	e->saved_snapshot = get_newest_snapshot(h);
 	e->unseen = 0;
-	e->has_file = e->is_saving = true;
+	e->is_saving = true;
 	host_submit_job(h, j);
 }
 
@@ -439,9 +449,6 @@ erase_turn(struct host *h)
 		take_step(h);
 	if (must_save(h))
 		save_plan(h);
-	else if (!h->records.erase.is_saving &&
-		 h->now.mono_ns >= h->records.erase.save_ns)
-		h->records.erase.saved_snapshot = h->snap->index;
 }
 
 uint64_t
@@ -514,7 +521,6 @@ save_done(struct host *h, struct job *j)
 	e->is_saving = false;
 	if (j->error == 0)
 		return;
-	e->has_file = false;
 	e->saved_snapshot = UINT64_MAX;
 	e->save_ns = h->now.mono_ns + RETRY_NS;
 }

@@ -180,8 +180,8 @@ struct erase {
 	uint64_t swept;	  /* number of such jobs that have deleted something */
 	bool is_costly;	  /* the cut waits until its copies are affordable */
 	bool has_failed;  /* the last job of a step has failed */
-	bool has_file, is_saving;
-	uint64_t saved_snapshot; /* snapshots.index at the last save */
+	bool is_saving;
+	uint64_t saved_snapshot; /* newest snapshot at the last save */
 };
 
 /* State of raftd/host/disk/return_memory.c. */

@@ -2,7 +2,7 @@
  * test_erase_deleted.c - when deleted data leaves the files and the memory of a
  * quiet server, and that nothing else does.
  */
-#define MEM_FILES_MAX 2048
+#define MEM_FILES_MAX 4096
 
 #include "raftd/host/disk/erase_report.h"
 #include "raftd/host/snapshots/state.h"

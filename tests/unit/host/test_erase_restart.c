@@ -34,6 +34,42 @@ START_TEST(test_topic_that_no_plan_knows_is_erased)
 }
 END_TEST
 
+/* A crash or a full disk can prevent the saving of the plan. */
+START_TEST(test_plan_from_before_the_snapshot_hides_no_deletion)
+{
+	uint8_t *plan;
+	size_t len;
+
+	start_streams();
+	append_kept(20);
+	must(&anyone, "snapshot", "[]");
+	run_turns(TURNS);
+	ck_assert_int_eq(
+	    disk_read_file(&server.disk, "erase", 100, &plan, &len), 0);
+	delete_secret_topic();
+	must(&anyone, "snapshot", "[]");
+	run_turns(TURNS);
+	ck_assert_int_eq(disk_replace(&server.disk, "erase", plan, len), 0);
+	free(plan);
+	crash_and_start();
+	pass_hours(RECORD_HOURS);
+	ck_assert(!log_has_secret());
+}
+END_TEST
+
+START_TEST(test_current_plan_causes_no_second_cleaning)
+{
+	start_streams();
+	must(&anyone, "append", "[`t`,[`" SECRET "`,`kept`]]");
+	must(&anyone, "stream.trim", "[`t`,0,1]");
+	pass_hours(RECORD_HOURS);
+	append_kept(1500);
+	run_turns(TURNS);
+	crash_and_start();
+	ck_assert_uint_eq(server.host->records.erase.plan.new_ms, 0);
+}
+END_TEST
+
 START_TEST(test_group_without_deletions_copies_nothing)
 {
 	start_streams();
@@ -209,6 +245,8 @@ main(void)
 	tcase_set_timeout(t, 60);
 	tcase_add_checked_fixture(t, NULL, stop_server);
 	tcase_add_loop_test(t, test_topic_that_no_plan_knows_is_erased, 0, 3);
+	tcase_add_test(t, test_plan_from_before_the_snapshot_hides_no_deletion);
+	tcase_add_test(t, test_current_plan_causes_no_second_cleaning);
 	tcase_add_test(t, test_group_without_deletions_copies_nothing);
 	tcase_add_test(t, test_deletion_during_the_search_is_erased);
 	tcase_add_loop_test(t, test_history_survives_each_restart, 0, 2);
