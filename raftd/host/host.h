@@ -541,6 +541,11 @@ void host_snapshot_done(struct host *, int error, const struct snap_sum *);
  */
 void host_set_space(struct host *, uint64_t free_bytes, uint64_t log_bytes);
 /*
+ * Report whether the first measurement is still running.  Cleanings wait for
+ * it, but not for a file system that reports no size at all.
+ */
+void host_set_unmeasured(struct host *, bool is_unmeasured);
+/*
  * Return how many bytes of the archive are deleted when space is needed.  They
  * count as free space, and the other bytes count as log.
  */

@@ -510,6 +510,7 @@ report_disk_space(struct server *s)
 	uint64_t spare;
 
 	storage_stat(s->storage, &st);
+	host_set_unmeasured(s->host, !st.has_measured);
 	if (st.disk_bytes == 0)
 		return;
 	spare = host_spare_archive(s->host, st.archive_bytes);

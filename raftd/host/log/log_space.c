@@ -24,6 +24,12 @@ host_set_space(struct host *h, uint64_t free_bytes, uint64_t log_bytes)
 		s->log_least = log_bytes;
 }
 
+void
+host_set_unmeasured(struct host *h, bool is_unmeasured)
+{
+	h->log.space.is_unmeasured = is_unmeasured;
+}
+
 bool
 snapshot_blocks_log(const struct host *h)
 {

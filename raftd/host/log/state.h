@@ -47,6 +47,7 @@ struct log_writes {
 struct log_space {
 	/* free disk space and size of the log, from host_set_space() */
 	uint64_t free_bytes, log_bytes; /* log_bytes 0: not known yet */
+	bool is_unmeasured;		/* see host_set_unmeasured() */
 	/* The records of a stream group end up on another disk, which has this
 	 * much space left for new entries. */
 	bool is_archive_apart;

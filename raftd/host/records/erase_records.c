@@ -128,7 +128,7 @@ measure_spare(const struct host *h)
 	const uint64_t kept =
 	    s->is_archive_apart ? own : MAX(own, s->margin + s->margin_segment);
 
-	if (s->is_short)
+	if (s->is_short || s->is_unmeasured)
 		return 0;
 	if (s->log_bytes == 0)
 		return INT64_MAX;
@@ -144,6 +144,8 @@ erase_room_allows_segment(const struct host *h)
 	const unsigned groups =
 	    MAX(s->stream_groups, h->group.notice.stream_groups);
 
+	if (s->is_unmeasured)
+		return false;
 	return groups == 0 || s->log_bytes == 0 || s->is_archive_apart ||
 	       s->free_bytes >= s->margin + (groups - 1) * s->margin_segment;
 }

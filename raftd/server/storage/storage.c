@@ -562,6 +562,7 @@ measure_space(struct storage *s)
 	s->stat.archive_free_bytes = st.archive_free_bytes;
 	s->stat.archive_disk_bytes = st.archive_disk_bytes;
 	s->stat.copies = st.copies;
+	s->stat.has_measured = true;
 }
 
 /*

@@ -63,6 +63,23 @@ START_TEST(test_no_cleaning_begins_below_the_margin)
 }
 END_TEST
 
+/* After a start, the first measurement of a large archive takes a while. */
+START_TEST(test_both_steps_wait_for_the_first_measurement)
+{
+	start_streams();
+	append_kept(300);
+	delete_secret_topic();
+	pass_hours(_i == 0 ? 0 : 25);
+	host_set_unmeasured(server.host, true);
+	pass_hours(RECORD_HOURS);
+	ck_assert_int_eq(server.host->records.erase.plan.begun_ms != 0, _i);
+	ck_assert_uint_eq(copied, 0);
+	host_set_unmeasured(server.host, false);
+	pass_hours(RECORD_HOURS);
+	ck_assert(!log_has_secret());
+}
+END_TEST
+
 static uint64_t
 count_file_bytes(void)
 {
@@ -153,6 +170,8 @@ main(void)
 	tcase_add_checked_fixture(t, NULL, stop_server);
 	tcase_add_test(t, test_copies_leave_the_margin_of_moves);
 	tcase_add_test(t, test_no_cleaning_begins_below_the_margin);
+	tcase_add_loop_test(
+	    t, test_both_steps_wait_for_the_first_measurement, 0, 2);
 	tcase_add_test(t, test_room_up_to_the_next_snapshot_suffices);
 	tcase_add_loop_test(
 	    t, test_groups_take_turns_only_on_a_tight_disk, 0, 2);
