@@ -296,13 +296,13 @@ await_cleaning(struct admin *a, unsigned seconds)
 	return admin_is_over(a);
 }
 
-/* Leave each disk room for a part of the records, or for several copies. */
+/* Leave a disk room for a part of the records, or for several copies. */
 static void
-tighten_for_cleaning(struct admin *a, unsigned node)
+tighten_for_cleaning(struct admin *a, unsigned node, bool has_room)
 {
 	struct volume *v = &a->volume[node];
 	const uint64_t ballast = (uint64_t)BALLAST_RECORDS * BALLAST_LEN;
-	const uint64_t room = admin_one_in(a, 2) ? 3 * ballast : 0;
+	const uint64_t room = has_room ? 3 * ballast : 0;
 
 	v->left = count_used(v) + get_margin(v) -
 		  2 * a->world.conf.segment_size + room +
@@ -311,7 +311,7 @@ tighten_for_cleaning(struct admin *a, unsigned node)
 	admin_log(a, "n%u has %" PRIu64 " bytes free", node + 1, free_cb(v));
 }
 
-/* Let the cleaning begin while a member is down, and nobody knows its room. */
+/* Begin to clean while the only tight member is down, with an unknown room. */
 static void
 clean_without_member(struct admin *a)
 {
@@ -319,8 +319,10 @@ clean_without_member(struct admin *a)
 	const unsigned absent = node_choose(&a->task->prng, members);
 
 	admin_log(a, "all servers restart, and n%u is late", absent + 1);
-	FOR_EACH_NODE (n, a->wanted)
+	FOR_EACH_NODE (n, a->wanted) {
+		tighten_for_cleaning(a, n, n != absent);
 		node_switch_off(a, n, false);
+	}
 	FOR_EACH_NODE (n, a->wanted & ~NODE_BIT(absent))
 		node_switch_on(a, n);
 	(void)await_cleaning(a, ABSENT_SECONDS);
@@ -340,10 +342,11 @@ volumes_clean_on_tight(struct admin *a)
 	if (is_ready && change_topic(a, "secret", 1) &&
 	    change_topic(a, "secret", 0)) {
 		task_sleep(a->task, COPY_NS); /* for the usual copies */
-		FOR_EACH_NODE (n, a->wanted)
-			tighten_for_cleaning(a, n);
 		if (!admin_is_over(a) && admin_one_in(a, 2))
 			clean_without_member(a);
+		else
+			FOR_EACH_NODE (n, a->wanted)
+				tighten_for_cleaning(a, n, admin_one_in(a, 2));
 		admin_log(a, "the cleaning %s",
 		    await_cleaning(a, CLEAN_SECONDS / 2) ? "has ended"
 							 : "waits");
