@@ -46,7 +46,7 @@ static const struct {
 	"automatic snapshots are turned off, so the replica never cleans"},
     [CAUSE_ROOM] = {"room", "a disk lacks the room that the cleaning needs"},
     [CAUSE_MEMBER] = {"member",
-	"a replica that does not respond may lack room for the copies"},
+	"the copies wait for a replica that does not respond"},
     [CAUSE_LEADER] = {"leader", "the group has no leader that can commit"},
     [CAUSE_BACKUP] = {"backup", "a backup is reading the old files"},
     [CAUSE_TRANSFER] = {"transfer", "another member is receiving a snapshot"},

@@ -60,6 +60,13 @@ bool host_has_entry_space(const struct host *, uint64_t bytes, bool leads);
  */
 bool host_disk_is_full(const struct host *, uint64_t peer);
 /*
+ * Return the highest index at which the member's log matches this leader's log.
+ * If the member is unreachable, return the last index that it acknowledged in
+ * this term.  If it has acknowledged nothing, return 0, so that the whole log
+ * counts as lag.
+ */
+uint64_t members_match(const struct host *, uint64_t id);
+/*
  * Get the bytes that copies of other groups may take on the disk of a member of
  * group 1.  Return false if they are unknown.
  */

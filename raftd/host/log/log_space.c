@@ -56,6 +56,25 @@ host_has_entry_space(const struct host *h, uint64_t bytes, bool leads)
 	       h->log.bytes_out < JOB_BYTES_MAX;
 }
 
+uint64_t
+members_match(const struct host *h, uint64_t id)
+{
+	const struct peer *p = host_find_peer(h, id);
+	struct raft_peer_status ps;
+
+	if (id == h->opt.id)
+		return h->st.durable;
+	if (raft_peer_status(h->raft, id, &ps) < 0)
+		return 0;
+	/* The core forgets the position of a member when the link closes.  In
+	 * that case use the last acknowledged position, unless the member has
+	 * since rejected an append at that position. */
+	if (ps.match == 0 && p != NULL && !p->untrusted &&
+	    p->known.term == h->hard.term && p->known.last < ps.next)
+		return p->known.last;
+	return ps.match;
+}
+
 bool
 host_disk_is_full(const struct host *h, uint64_t peer)
 {

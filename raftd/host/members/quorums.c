@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "raftd/host/group/group.h"
+#include "raftd/host/log/log.h"
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/replicate/replicate.h"

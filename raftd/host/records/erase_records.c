@@ -210,14 +210,11 @@ is_silent(const struct host *h, const struct peer *p)
 static uint64_t
 get_lag(const struct host *h, const struct peer *p)
 {
-	struct raft_peer_status ps;
+	/* If its position is unknown, the member may lack the whole log. */
+	const uint64_t next = MAX(members_match(h, p->id) + 1, h->st.first);
 
-	/* A snapshot replaces the log of a member that is far behind. */
-	if (raft_peer_status(h->raft, p->id, &ps) < 0 ||
-	    ps.match + 1 < h->st.first || ps.match == 0)
-		return 0;
 	return sizes_between(
-		   h->records.erase_room.sizes, ps.match + 1, h->applied + 1) *
+		   h->records.erase_room.sizes, next, h->applied + 1) *
 	       MAX(h->group.notice.stream_groups, 1);
 }
 
@@ -230,8 +227,8 @@ needs_turns(const struct host *h, uint64_t spare)
 }
 
 /*
- * Return the spare room of a member.  Return UINT64_MAX if it runs, but has not
- * reported any room: awaits_report() covers all members that are able to.
+ * Return the spare room of a member.  An unknown room counts as 0 if the member
+ * is silent, and otherwise as UINT64_MAX, because awaits_report() then decides.
  */
 static uint64_t
 get_spare(const struct host *h, uint64_t member)

@@ -16,7 +16,8 @@
  * its snapshot and free space, so the groups never all wait for each other.
  *
  * A silent member gets the copies when it returns.  If its server is down, it
- * counts with the last room that group 1 knows.  Otherwise the copies wait.
+ * counts with the last room that group 1 knows, less the entries that it lacks.
+ * The copies wait if that room is unknown, or if only the replica is silent.
  */
 #ifndef RAFTD_HOST_RECORDS_ERASE_RECORDS_H
 #define RAFTD_HOST_RECORDS_ERASE_RECORDS_H
@@ -46,7 +47,7 @@ bool retain_prepare_cut(struct host *, uint64_t index);
  * the disk of a member lacks room.  Set *server to the ID of its server.
  */
 bool retain_lacks_room(const struct host *, uint64_t *server);
-/* Return true if that member is silent, so that its room is uncertain. */
+/* Return true if the member that holds back the copies is silent. */
 bool retain_awaits_member(const struct host *);
 /* Return true while the leader waits for the copies of other groups. */
 bool retain_awaits_turn(const struct host *);

@@ -100,13 +100,6 @@ bool members_is_reachable(const struct host *, uint64_t id);
  */
 bool members_is_connected(const struct host *, uint64_t id);
 /*
- * Return the highest index at which the member's log matches this leader's log.
- * If the member is unreachable, return the last index that it acknowledged in
- * this term.  If it has acknowledged nothing, return 0, so that the whole log
- * counts as lag.
- */
-uint64_t members_match(const struct host *, uint64_t id);
-/*
  * Return the member's lag in entries.  If the core does not know the member's
  * position, for example after the link has closed, count all entries.
  */

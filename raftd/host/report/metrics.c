@@ -11,6 +11,7 @@
 #include "raftd/host/disk/erase_deleted.h"
 #include "raftd/host/disk/erase_report.h"
 #include "raftd/host/disk/store_limit.h"
+#include "raftd/host/log/log.h"
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/members/link_probes.h"
 #include "raftd/host/replicate/replicate.h"
