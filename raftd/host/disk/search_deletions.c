@@ -39,6 +39,7 @@ withdraw_assumption(struct host *h)
 	if (e->plan.new_ms == 0 && e->plan.last == h->records.search.last)
 		e->plan.begun_ms = e->plan.last = e->plan.end = 0;
 	e->plan.new_ms = e->plan.new_last = 0;
+	e->saved_snapshot = UINT64_MAX; /* or each start would search again */
 	h->records.search.last = 0;
 }
 

@@ -181,7 +181,7 @@ struct erase {
 	bool is_costly;	  /* the cut waits until its copies are affordable */
 	bool has_failed;  /* the last job of a step has failed */
 	bool is_saving;
-	uint64_t saved_snapshot; /* newest snapshot at the last save */
+	uint64_t saved_snapshot; /* at the last save; UINT64_MAX: save again */
 };
 
 /* State of raftd/host/disk/return_memory.c. */

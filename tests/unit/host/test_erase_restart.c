@@ -83,6 +83,17 @@ START_TEST(test_group_without_deletions_copies_nothing)
 }
 END_TEST
 
+START_TEST(test_result_of_the_search_is_saved)
+{
+	start_streams();
+	append_kept(20);
+	start_without_plan();
+	pass_ms(1000, 100);
+	ck_assert_uint_eq(server.host->records.erase.plan.new_ms, 0);
+	ck_assert_ptr_nonnull(mem_find(mem, "erase"));
+}
+END_TEST
+
 START_TEST(test_deletion_during_the_search_is_erased)
 {
 	start_streams();
@@ -248,6 +259,7 @@ main(void)
 	tcase_add_test(t, test_plan_from_before_the_snapshot_hides_no_deletion);
 	tcase_add_test(t, test_current_plan_causes_no_second_cleaning);
 	tcase_add_test(t, test_group_without_deletions_copies_nothing);
+	tcase_add_test(t, test_result_of_the_search_is_saved);
 	tcase_add_test(t, test_deletion_during_the_search_is_erased);
 	tcase_add_loop_test(t, test_history_survives_each_restart, 0, 2);
 	tcase_add_test(t, test_restart_brings_back_nothing_erased);
