@@ -158,6 +158,9 @@ struct host_env {
 	/* Append HOST_LINK_KEYS keys and values to the status.  They describe
 	 * the connections with other servers.  This function can be NULL. */
 	void (*put_links)(void *ctx, struct mp_buf *);
+	/* Append the names of the other groups' directories that have files.
+	 * This function is NULL except in group 1. */
+	void (*put_directories)(void *ctx, struct mp_buf *);
 	/* Return the feature level of group 1 on this server, which limits the
 	 * level of this group.  In group 1, this function is NULL. */
 	uint32_t (*first_group_level)(void *ctx);

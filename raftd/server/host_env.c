@@ -8,6 +8,7 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftd/server/children/group_process.h"
+#include "raftd/server/children/list_directories.h"
 #include "raftd/server/children/start_gateways.h"
 #include "raftd/server/children/start_groups.h"
 #include "raftd/server/clients/service.h"
@@ -159,6 +160,14 @@ env_get_setup(const struct server *s)
 	    .host = s->host,
 	    .peer = peers_listener(s->peers),
 	    .tls = s->peer_tls};
+}
+
+static void
+env_put_directories(void *ctx, struct mp_buf *b)
+{
+	const struct server *s = ctx;
+
+	group_directories_put(s->conf->dir, b);
 }
 
 static void
@@ -354,6 +363,8 @@ env_get_host_env(struct server *s)
 	    .check_snapshots = env_check_snapshots,
 	    .fatal = env_fatal,
 	    .put_links = env_put_links,
+	    .put_directories =
+		s->group_process == NULL ? env_put_directories : NULL,
 	    .report_replicas = env_report_replicas,
 	    .match_addresses =
 		s->group_process == NULL ? env_match_addresses : NULL,

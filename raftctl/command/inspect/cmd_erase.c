@@ -10,6 +10,7 @@
 #include "raftctl/command/inspect/check_erasure.h"
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/inspect/erase_group.h"
+#include "raftctl/command/inspect/erase_leftovers.h"
 #include "raftctl/command/inspect/find_problems.h"
 #include "raftctl/command/members/placement.h"
 #include "raftctl/lib/base/clock.h"
@@ -149,6 +150,11 @@ name_silent_servers(struct cli *cli)
 			cli_warn(cli,
 			    "cannot reach server %llu: if a replica has moved "
 			    "away from it, its files stay until it is back",
+			    (unsigned long long)jsontext_u64(r, "id"));
+		else if (json_object_get(r, "erasure") == NULL)
+			cli_warn(cli,
+			    "cannot check server %llu for the files of a "
+			    "former replica: its version is older than 1.16",
 			    (unsigned long long)jsontext_u64(r, "id"));
 	}
 	json_decref(first.replicas);
@@ -351,8 +357,19 @@ add_row(struct report *report, const struct erasure *g, json_t *replica,
 	    "group '%.40s': %.200s", g->name, detail);
 }
 
+static void
+await_leftovers(struct cli *cli, const struct groups *all, struct wire_error *e)
+{
+	if (cli->group == NULL)
+		erasure_await_leftovers(cli, 0, e);
+	else if (!is_selected(cli, 1, "1"))
+		erasure_await_leftovers(
+		    cli, (uint32_t)strtoul(all->group[0].number, NULL, 10), e);
+}
+
+/* Print the rows, check the former replicas, and return the exit status. */
 static int
-print_results(struct cli *cli, const struct groups *all)
+conclude(struct cli *cli, const struct groups *all)
 {
 	struct report report = {.error = {.status = WIRE_OK}};
 	char detail[DETAIL_MAX] = "";
@@ -372,11 +389,13 @@ print_results(struct cli *cli, const struct groups *all)
 	}
 	output_end(&report.table);
 	(void)fflush(stdout);
+	if (report.error.status == WIRE_OK)
+		await_leftovers(cli, all, &report.error);
 	return report.error.status == WIRE_OK
 		   ? 0
 		   : cli_fail(cli, report.error.status,
 			 "the erasure is not confirmed: %s",
-			 report.error.message);
+			 error_reason(&report.error));
 }
 
 int
@@ -401,7 +420,7 @@ cmd_erase(struct cli *cli, int argc, char **argv)
 		for (unsigned i = 0; i < all.count; i++)
 			erasure_begin(cli, &all.group[i]);
 		await_groups(cli, &all);
-		status = print_results(cli, &all);
+		status = conclude(cli, &all);
 	}
 	for (unsigned i = 0; i < all.count; i++)
 		json_decref(all.group[i].replicas);

@@ -14,8 +14,8 @@
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/wire/topic_keys.h"
 
-static struct cli
-select_group(const struct cli *cli, const char *group)
+struct cli
+erasure_select_group(const struct cli *cli, const char *group)
 {
 	struct cli in = placement_select_group(cli, group);
 
@@ -67,7 +67,7 @@ static void
 order_replica(const struct cli *in, struct erasure *g,
     const struct member_answer_row *row)
 {
-	struct cli one = select_group(in, g->number);
+	struct cli one = erasure_select_group(in, g->number);
 	struct wire_error e;
 	struct mp_buf params;
 	json_t *response;
@@ -94,7 +94,7 @@ order_replica(const struct cli *in, struct erasure *g,
 static void
 ask_replicas(struct cli *cli, struct erasure *g, bool orders)
 {
-	struct cli in = select_group(cli, g->number);
+	struct cli in = erasure_select_group(cli, g->number);
 	struct member_answers s;
 
 	json_decref(g->replicas);
@@ -133,7 +133,7 @@ erasure_poll(struct cli *cli, struct erasure *g)
 static void
 await_removals(struct cli *cli, struct erasure *g)
 {
-	struct cli first = select_group(cli, "1");
+	struct cli first = erasure_select_group(cli, "1");
 	struct mp_buf params;
 	const char *note;
 	char prefix[64];
@@ -228,7 +228,7 @@ erasure_begin(struct cli *cli, struct erasure *g)
 		return;
 	if (g->streams)
 		await_removals(cli, g);
-	in = select_group(cli, g->number);
+	in = erasure_select_group(cli, g->number);
 	if (!g->streams)
 		erase_history(&in, g);
 	if (g->error.status == WIRE_OK)

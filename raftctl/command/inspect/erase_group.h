@@ -22,6 +22,8 @@ struct erasure {
 	json_t *replicas;
 };
 
+/* Return a client of a group, with a new time limit.  Close its `sync`. */
+struct cli erasure_select_group(const struct cli *, const char *group);
 /* Fill `replicas` with the status of each member. */
 void erasure_read_status(struct cli *, struct erasure *);
 /* Then make all deletions complete, and set `index` or `error`. */

@@ -41,7 +41,7 @@ struct member_answers {
 };
 
 /*
- * Query all members.  `method` is "status" or "hash"; both return a map with an
+ * Query all members.  `method` takes no parameters, and returns a map with an
  * `id`.  Return WIRE_OK, or the reason why no server could be queried.
  */
 enum wire_status query_members(struct cli *, const char *method,

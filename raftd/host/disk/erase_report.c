@@ -195,6 +195,20 @@ erase_put_status(const struct host *h, struct mp_buf *b)
 	mp_put_kv_bool(b, "archive", h->log.archives);
 }
 
+void
+erase_put_directories(struct host *h, struct mp_buf *b)
+{
+	mp_put_map(b, 3);
+	mp_put_kv_u64(b, "id", h->opt.id);
+	mp_put_kv_u64(b, "server",
+	    h->group_id == HOST_GROUP_DEFAULT ? h->opt.id : h->opt.server);
+	mp_put_str(b, "directories");
+	if (h->env.put_directories != NULL)
+		h->env.put_directories(h->env.ctx, b);
+	else
+		mp_put_array(b, 0);
+}
+
 /* Append numbers of which one changes whenever the cleaning advances. */
 static void
 put_progress(const struct host *h, struct mp_buf *b, bool lags)

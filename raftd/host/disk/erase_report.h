@@ -26,6 +26,8 @@ struct erase_report {
 struct erase_report erase_report(const struct host *);
 /* Append the value of the key "erasure". */
 void erase_put_status(const struct host *, struct mp_buf *);
+/* Append the result of the method "directories". */
+void erase_put_directories(struct host *, struct mp_buf *);
 /* Handle the method "erase". */
 void erase_request(struct host *, struct request *);
 

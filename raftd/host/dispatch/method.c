@@ -56,6 +56,9 @@ static const struct method own[] = {
 	 "remove all that was deleted up to this entry from this server's "
 	 "files; return the progress"},
 	.kind = REQUEST_LOCAL, .begin = erase_request},
+    {{"directories", HOST, ANY, "", "",
+	 "the directories of other groups that have files on this server"},
+	.kind = REQUEST_LOCAL, .put = erase_put_directories},
     {{"log.read", HOST, ADMIN, "from, to, {}", "integer, integer, map",
 	 "entries of the log"},
 	.kind = REQUEST_LOG_READ, .begin = serve_log_request},

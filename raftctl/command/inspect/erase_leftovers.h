@@ -1,0 +1,18 @@
+/*
+ * erase_leftovers.h - wait until the servers have deleted the files of their
+ * former replicas.  No member of a group can confirm that for `erase`.
+ */
+#ifndef RAFTCTL_COMMAND_INSPECT_ERASE_LEFTOVERS_H
+#define RAFTCTL_COMMAND_INSPECT_ERASE_LEFTOVERS_H
+
+#include "raftctl/cli/cli.h"
+
+/*
+ * Wait for the usual time limit, and set *e to WIRE_OK or to the first cause
+ * that remains.  If `group` is not 0, check only its directories, and only on
+ * the servers that can list them.
+ */
+void erasure_await_leftovers(
+    struct cli *, uint32_t group, struct wire_error *e);
+
+#endif
