@@ -37,6 +37,7 @@ static const struct output_column columns[] = {
 struct groups {
 	struct erasure *group;
 	unsigned count;
+	json_t *excused; /* the servers that the notice names as unchecked */
 };
 
 static const char *
@@ -134,7 +135,7 @@ name_unreached(const struct cli *cli, const struct erasure *g)
 
 /* A server that has missed a move still has the files of its former replica. */
 static void
-name_silent_servers(struct cli *cli)
+name_silent_servers(struct cli *cli, json_t *named)
 {
 	struct erasure first = {.number = "1"};
 	json_t *r;
@@ -146,12 +147,15 @@ name_silent_servers(struct cli *cli)
 		    error_reason(&first.error));
 	json_array_foreach(first.replicas, i, r)
 	{
+		if (json_object_get(r, "erasure") != NULL)
+			continue;
+		(void)json_array_append(named, r);
 		if (get_text(r, "error") != NULL)
 			cli_warn(cli,
 			    "cannot reach server %llu: if a replica has moved "
 			    "away from it, its files stay until it is back",
 			    (unsigned long long)jsontext_u64(r, "id"));
-		else if (json_object_get(r, "erasure") == NULL)
+		else
 			cli_warn(cli,
 			    "cannot check server %llu for the files of a "
 			    "former replica: its version is older than 1.16",
@@ -186,7 +190,7 @@ print_notice(struct cli *cli, const struct groups *all)
 		    "it keeps the names of deleted topics, aborted records, "
 		    "and values that await compaction, even after a tombstone");
 	if (!is_selected(cli, 1, "1"))
-		name_silent_servers(cli);
+		name_silent_servers(cli, all->excused);
 	for (unsigned i = 0; i < all->count; i++) {
 		erasure_read_status(cli, &all->group[i]);
 		name_unreached(cli, &all->group[i]);
@@ -361,10 +365,11 @@ static void
 await_leftovers(struct cli *cli, const struct groups *all, struct wire_error *e)
 {
 	if (cli->group == NULL)
-		erasure_await_leftovers(cli, 0, e);
+		erasure_await_leftovers(cli, 0, all->excused, e);
 	else if (!is_selected(cli, 1, "1"))
-		erasure_await_leftovers(
-		    cli, (uint32_t)strtoul(all->group[0].number, NULL, 10), e);
+		erasure_await_leftovers(cli,
+		    (uint32_t)strtoul(all->group[0].number, NULL, 10),
+		    all->excused, e);
 }
 
 /* Print the rows, check the former replicas, and return the exit status. */
@@ -401,7 +406,7 @@ conclude(struct cli *cli, const struct groups *all)
 int
 cmd_erase(struct cli *cli, int argc, char **argv)
 {
-	struct groups all = {NULL, 0};
+	struct groups all = {NULL, 0, NULL};
 	bool is_dry_run = false;
 	int status;
 
@@ -413,6 +418,7 @@ cmd_erase(struct cli *cli, int argc, char **argv)
 		return cli_usage(cli,
 		    "'erase' takes no operands: first delete the data with "
 		    "'del' or 'topic', and then erase all that was deleted");
+	all.excused = json_array();
 	status = list_groups(cli, &all);
 	if (status < 0)
 		print_notice(cli, &all);
@@ -425,5 +431,6 @@ cmd_erase(struct cli *cli, int argc, char **argv)
 	for (unsigned i = 0; i < all.count; i++)
 		json_decref(all.group[i].replicas);
 	free(all.group);
+	json_decref(all.excused);
 	return status < 0 ? 0 : status;
 }

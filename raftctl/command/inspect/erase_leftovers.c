@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "raftctl/command/inspect/erase_group.h"
+#include "raftctl/command/inspect/find_problems.h"
 #include "raftctl/command/members/placement.h"
 #include "raftctl/command/members/query_members.h"
 #include "raftctl/lib/base/clock.h"
@@ -104,9 +105,28 @@ check_server(const struct member_answer_row *row, uint32_t group, json_t *used,
 	}
 }
 
+static bool
+is_excused(json_t *excused, uint64_t server)
+{
+	for (size_t i = 0; i < json_array_size(excused); i++)
+		if (jsontext_u64(json_array_get(excused, i), "id") == server)
+			return true;
+	return false;
+}
+
+static void
+report_silent(const struct member_answer_row *row, struct wire_error *e)
+{
+	*e = (struct wire_error){.status = row->error.status};
+	(void)snprintf(e->message, sizeof(e->message),
+	    "cannot list the directories of server %llu: %.160s",
+	    (unsigned long long)row->id, error_reason(&row->error));
+}
+
 /* Read the directories first, so that a new replica is a member by then. */
 static void
-find_leftover(const struct cli *cli, uint32_t group, struct wire_error *e)
+find_leftover(const struct cli *cli, uint32_t group, json_t *excused,
+    struct wire_error *e)
 {
 	struct member_answers servers;
 	json_t *used = json_object();
@@ -117,22 +137,23 @@ find_leftover(const struct cli *cli, uint32_t group, struct wire_error *e)
 	for (unsigned i = 0; i < servers.count && e->status == WIRE_OK; i++) {
 		if (servers.rows[i].status != NULL)
 			check_server(&servers.rows[i], group, used, e);
-		else if (group == 0)
-			*e = servers.rows[i].error;
+		else if (!is_excused(excused, servers.rows[i].id))
+			report_silent(&servers.rows[i], e);
 	}
 	member_answers_release(&servers);
 	json_decref(used);
 }
 
 void
-erasure_await_leftovers(struct cli *cli, uint32_t group, struct wire_error *e)
+erasure_await_leftovers(
+    struct cli *cli, uint32_t group, json_t *excused, struct wire_error *e)
 {
 	const uint64_t began_ms = mono_ms();
 
-	find_leftover(cli, group, e);
+	find_leftover(cli, group, excused, e);
 	while (
 	    e->status != WIRE_OK && mono_ms() - began_ms < cli_limit_ms(cli)) {
 		cli_sleep(ERASE_POLL_MS);
-		find_leftover(cli, group, e);
+		find_leftover(cli, group, excused, e);
 	}
 }

@@ -9,10 +9,10 @@
 
 /*
  * Wait for the usual time limit, and set *e to WIRE_OK or to the first cause
- * that remains.  If `group` is not 0, check only its directories, and only on
- * the servers that can list them.
+ * that remains.  If `group` is not 0, check only its directories.  `excused`
+ * lists objects with the `id` of each server that need not respond.
  */
 void erasure_await_leftovers(
-    struct cli *, uint32_t group, struct wire_error *e);
+    struct cli *, uint32_t group, json_t *excused, struct wire_error *e);
 
 #endif

@@ -46,6 +46,17 @@ ok "the server returns" raftctl wait healthy
 must_fail "the erasure of that group fails" 1 raftctl -t 10s -g moved erase
 like "the error names its directory" "$(cat "$T/err")" \
     "*server 3 has files in 'groups/$number'*"
+# The command prints its rows before it checks the directories.
+raftctl -t 10s -g moved erase >"$T/rows" 2>"$T/notice" &
+erasure=$!
+child $erasure
+wait_for 60 test -s "$T/rows"
+raftlab kill 3
+wait $erasure
+like "it also fails if that server dies meanwhile" $? "[1-9]*"
+ok "a server that is down from the start is excused" raftctl -g moved erase
+raftlab start 3
+ok "the server returns again" raftctl wait healthy
 ok "the erasure of the unrelated group succeeds" raftctl -g other erase
 rm -r "$RAFT_LAB/3/groups/$number"
 ok "a healthy replica moves, and leaves a note" raftctl group move other 2 4
