@@ -8,6 +8,7 @@
 
 #include "raftctl/lib/wire/frame.h"
 #include "raftd/host/base/base.h"
+#include "raftd/host/records/erase_records.h"
 #include "tests/sim/sim_clients.h"
 #include "tests/sim/sim_server.h"
 #include "tests/unit/keys/kvtext.h"
@@ -420,6 +421,22 @@ pass_days(struct quiet *q, uint64_t days)
 	}
 }
 
+/* Return true if the copies wait for a member that stays down or cut off. */
+static bool
+awaits_lost_member(const struct quiet *q)
+{
+	const struct server *leader = server_leader(q->sim);
+	uint64_t id;
+
+	if (leader == NULL || !retain_lacks_room(leader->host, &id))
+		return false;
+	for (unsigned i = 0; i < q->sim->server_count; i++)
+		if (q->sim->server[i]->id == id &&
+		    is_healthy_member(q, q->sim->server[i]))
+			return false;
+	return true;
+}
+
 /* ---- an ordered erasure -------------------------------------------------- */
 
 /* Leave the secret in a stored reply, or in a batch with a live record. */
@@ -511,7 +528,7 @@ order_erasure(struct quiet *q)
 			restart_one(q);
 		run_for(q, SIM_S);
 	}
-	if (await_leader(q) != NULL)
+	if (await_leader(q) != NULL && !awaits_lost_member(q))
 		expect(q, is_confirmed, MARK_QUIET_ORDER_ERASED);
 	if (q->sim->conf.streams != 0 &&
 	    call(q, WIRE_OK, "stream.read", "[`quiet-trimmed`,0,1]") &&
@@ -543,7 +560,7 @@ run_weeks(struct quiet *q)
 	q->is_given_up |= q->lost_ms > QUIET_DAY_MS;
 	(void)await_leader(q);
 	await_cleaning(q);
-	if (q->sim->conf.snapshot_entries != 0)
+	if (q->sim->conf.snapshot_entries != 0 && !awaits_lost_member(q))
 		expect(q, !has_secret(q),
 		    streams ? MARK_QUIET_RECORD_ERASED : MARK_QUIET_KEY_ERASED);
 	ok = write_in_session(q);
