@@ -361,15 +361,24 @@ add_row(struct report *report, const struct erasure *g, json_t *replica,
 	    "group '%.40s': %.200s", g->name, detail);
 }
 
+/* A failure gets a row, because a pipeline can lose the exit status. */
 static void
-await_leftovers(struct cli *cli, const struct groups *all, struct wire_error *e)
+await_leftovers(
+    struct cli *cli, const struct groups *all, struct report *report)
 {
+	struct wire_error *e = &report->error;
+
 	if (cli->group == NULL)
 		erasure_await_leftovers(cli, 0, all->excused, e);
 	else if (!is_selected(cli, 1, "1"))
 		erasure_await_leftovers(cli,
 		    (uint32_t)strtoul(all->group[0].number, NULL, 10),
 		    all->excused, e);
+	if (e->status != WIRE_OK)
+		output_record(&report->table,
+		    json_pack("{s:n, s:n, s:n, s:n, s:b, s:o}", "group", "name",
+			"id", "endpoint", "erased", false, "detail",
+			jsontext_string(error_reason(e))));
 }
 
 /* Print the rows, check the former replicas, and return the exit status. */
@@ -392,10 +401,11 @@ conclude(struct cli *cli, const struct groups *all)
 		json_array_foreach(g->replicas, k, r)
 		    add_row(&report, g, r, judge_replica(r, detail), detail);
 	}
-	output_end(&report.table);
 	(void)fflush(stdout);
 	if (report.error.status == WIRE_OK)
-		await_leftovers(cli, all, &report.error);
+		await_leftovers(cli, all, &report);
+	output_end(&report.table);
+	(void)fflush(stdout);
 	return report.error.status == WIRE_OK
 		   ? 0
 		   : cli_fail(cli, report.error.status,

@@ -17,6 +17,13 @@ count_holders() { # NAME
 	grep -Rls "secret-of-$1" "$RAFT_LAB"/[1234]/ | wc -l
 }
 
+# ---- a directory that cannot be listed --------------------------------------
+
+: >"$RAFT_LAB/4/groups"
+must_fail "the erasure fails without a server's list" 1 raftctl -t 10s -o text erase
+like "the table names that server" "$(cat "$T/out")" "*server 4 cannot read*"
+rm "$RAFT_LAB/4/groups"
+
 # ---- a removed group whose process hangs ------------------------------------
 
 ok "a group has a record" add_group removed
@@ -27,6 +34,8 @@ ok "it is removed while a replica hangs" raftctl group rm removed
 must_fail "the erasure fails" 1 raftctl -t 10s erase
 like "the error names the directory" "$(cat "$T/err")" \
     "*not confirmed: server 3 has files in 'groups/$number'*"
+like "so does a row that is not erased" \
+    "$(jq -r 'select(.erased == false) | .detail' "$T/out")" "*'groups/$number'*"
 ok "the erasure of group 1 does not depend on it" raftctl -g 1 erase
 kill -s CONT "$replica"
 ok "the erasure succeeds when the replica continues" raftctl erase
