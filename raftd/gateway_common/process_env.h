@@ -62,6 +62,7 @@ struct process_env {
 	void (*caller_close)(struct caller *);
 	int (*call)(struct caller *, const struct upstream_call *);
 	size_t (*pending)(const struct caller *);
+	bool (*abandon)(struct caller *, const void *ctx); /* can be NULL */
 
 	/* Accept clients from now on: call conn_start() for each of them. */
 	void (*listen)(struct process *);

@@ -27,6 +27,14 @@ caller_pending(const struct caller *c)
 	return c->upstream->process->env->pending(c);
 }
 
+bool
+caller_abandon(struct caller *c, const void *ctx)
+{
+	const struct process_env *env = c->upstream->process->env;
+
+	return env->abandon != NULL && env->abandon(c, ctx);
+}
+
 int
 caller_send(struct caller *c, const struct upstream_call *call)
 {

@@ -59,6 +59,8 @@ bool caller_open(
 /* The callbacks of pending calls are not called. */
 void caller_close(struct caller *);
 size_t caller_pending(const struct caller *);
+/* Give up one read, like client_abandon(). */
+bool caller_abandon(struct caller *, const void *ctx);
 /* Begin a call, like client_call(). */
 int caller_call(struct caller *, const char *method, struct mp_span params,
     unsigned flags, uint32_t timeout_ms, client_cb *, void *ctx);

@@ -101,6 +101,9 @@ client_set_new(struct event_base *base, const struct client_config *config,
 	if (config->cluster_id != NULL)
 		(void)snprintf(set->cluster_id, sizeof(set->cluster_id), "%s",
 		    config->cluster_id);
+	if (config->who != NULL && config->from != NULL)
+		(void)snprintf(
+		    set->from, sizeof(set->from), "%s", config->from);
 	set->cluster_cb = config->cluster_cb;
 	set->cluster_ctx = config->cluster_ctx;
 	set->explain = config->explain;

@@ -99,6 +99,7 @@ struct client_config {
 	/* user on whose behalf the client sends requests, see raftrpc(5); or
 	 * NULL */
 	const char *who;
+	const char *from; /* with `who`: the address of that user, or NULL */
 	/* `first` of client_new(), for client_sync_open() */
 	unsigned first;
 	/* timeout of the DNS lookup in discover.h; 0: 2000 ms */
@@ -264,6 +265,13 @@ void client_put_request_id(struct mp_buf *, const char *id);
  * does not send it to a server without support for traces.
  */
 void client_use_trace(struct client *, const struct trace_context *);
+
+/*
+ * Give up one pending read with this `ctx`, and ask its server to skip it.  The
+ * callback gets WIRE_TIMEOUT in a later turn.  Return false if there is no such
+ * read.  The search begins at the oldest calls.
+ */
+bool client_abandon(struct client *, const void *ctx);
 
 /* Return the number of pending calls. */
 size_t client_pending(const struct client *);

@@ -378,14 +378,19 @@ server_is_silent(const struct call *call)
 static void
 call_expired(struct call *call)
 {
+	static const struct wire_error abandoned = {
+	    .status = WIRE_TIMEOUT, .message = "the read was abandoned"};
 	struct client *cl = call->client;
 	struct conn *c = call->conn;
 	bool ignored = server_is_silent(call);
 
 	call_unlink(call);
-	if (call->place != CALL_SENT) {
+	if (call->is_abandoned) {
+		call_fail(call, &abandoned, NULL);
+	} else if (call->place != CALL_SENT) {
 		call_give_up(call);
 	} else if (call->flags & CLIENT_READ) {
+		conn_cancel_later(c, call);
 		/* If a server refused an earlier attempt and the last attempt
 		 * merely ran out of time, report the refusal, because it
 		 * explains the failure better than a timeout. */
@@ -425,6 +430,35 @@ client_expire_calls(struct client *cl)
 	expire_list(&cl->queue);
 	expire_list(&cl->held);
 	expire_list(&cl->waiting);
+}
+
+static bool
+abandon_in(struct call_list *list, const void *ctx)
+{
+	struct call *call;
+
+	TAILQ_FOREACH (call, list, link)
+		if (call->ctx == ctx && (call->flags & CLIENT_READ) != 0 &&
+		    !call->is_abandoned)
+			break;
+	if (call == NULL)
+		return false;
+	if (call->place == CALL_SENT)
+		conn_cancel_later(call->conn, call);
+	call_unlink(call);
+	call->is_abandoned = true;
+	call->limit_ns = mono_ns();
+	call_wait(call, call->limit_ns);
+	return true;
+}
+
+bool
+client_abandon(struct client *cl, const void *ctx)
+{
+	for (unsigned i = 0; i < cl->set->server_max; i++)
+		if (abandon_in(&cl->conns[i].calls, ctx))
+			return true;
+	return abandon_in(&cl->queue, ctx) || abandon_in(&cl->waiting, ctx);
 }
 
 /*

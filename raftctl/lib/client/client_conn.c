@@ -262,11 +262,14 @@ put_hello(struct conn *c)
 	mp_put_array(&c->out, 1);
 	mp_put_map(&c->out, 3 + (c->client->set->group != NULL) +
 				(c->client->set->who != NULL) +
+				(c->client->set->from[0] != '\0') +
 				c->client->set->explain);
 	if (c->client->set->explain)
 		mp_put_kv_bool(&c->out, "explain", true);
 	if (c->client->set->who != NULL)
 		mp_put_kv_str(&c->out, "who", c->client->set->who);
+	if (c->client->set->from[0] != '\0')
+		mp_put_kv_str(&c->out, "from", c->client->set->from);
 	if (c->client->set->group != NULL)
 		mp_put_kv_str(&c->out, "group", c->client->set->group);
 	mp_put_kv_str(&c->out, "errors", "map");
@@ -523,8 +526,8 @@ conn_send(struct conn *c, struct call *call)
 	return true;
 }
 
-void
-conn_cancel(struct conn *c, const struct call *call)
+static void
+put_cancel(struct conn *c, const struct call *call)
 {
 	size_t len = c->out.len;
 
@@ -534,10 +537,23 @@ conn_cancel(struct conn *c, const struct call *call)
 	if (c->out.failed) {
 		c->out.failed = false;
 		c->out.len = len;
-		return;
 	}
 	c->out_total += c->out.len - len;
+}
+
+void
+conn_cancel(struct conn *c, const struct call *call)
+{
+	put_cancel(c, call);
 	conn_flush(c);
+}
+
+void
+conn_cancel_later(struct conn *c, const struct call *call)
+{
+	put_cancel(c, call);
+	if (!c->write_armed)
+		event_active(&c->on_write, EV_WRITE, 0);
 }
 
 /*

@@ -57,8 +57,9 @@ struct call {
 	uint8_t last_status;
 	bool maybe_applied; /* an attempt may have been applied */
 	/* the `cancel` notification was sent for the last attempt; always true
-	 * for a read, which needs no cancellation */
+	 * for a read, which is cancelled only when it ends */
 	bool cancelled;
+	bool is_abandoned;		/* see client_abandon() */
 	bool answered;			/* the last attempt got a response */
 	TAILQ_ENTRY(call) session_link; /* linked while seq is not 0 */
 	/* `epoch` identifies the call's session, and `since` is the start time
@@ -236,8 +237,9 @@ struct client_set {
 	unsigned server_max;	  /* number of indexes, see client_servers.c */
 	struct link_delay *delay; /* from client_config */
 	struct client_tls tls;	  /* for connections over TCP */
-	char *group; /* NULL: the first group, which always exists */
-	char *who;   /* clients act on behalf of this user; or NULL */
+	char *group;   /* NULL: the first group, which always exists */
+	char *who;     /* clients act on behalf of this user; or NULL */
+	char from[64]; /* the address of that user, or "" */
 	uint32_t group_id;
 	/* from client_config */
 	char cluster_id[CLIENT_CLUSTER_LEN_MAX + 1];
@@ -500,6 +502,8 @@ void conn_flush(struct conn *);
  * sending fails, this function closes the connection and may end calls.
  */
 void conn_cancel(struct conn *, const struct call *);
+/* Do the same later in this turn, so that no call ends meanwhile. */
+void conn_cancel_later(struct conn *, const struct call *);
 void conn_remove_call(struct conn *, struct call *); /* remove a sent call */
 
 #endif

@@ -33,6 +33,7 @@ static const struct {
     [WIRE_REASON_OTHER_ID] = {NULL, "OTHER_ID"},
     [WIRE_REASON_NO_LISTENER] = {NULL, "NO_LISTENER"},
     [WIRE_REASON_NO_ROOM] = {NULL, "NO_ROOM"},
+    [WIRE_REASON_OVERLOADED] = {NULL, "OVERLOADED"},
 };
 static_assert(sizeof(reasons) / sizeof(reasons[0]) == WIRE_REASON_COUNT,
     "a row for each reason");

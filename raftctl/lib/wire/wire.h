@@ -137,6 +137,7 @@ enum wire_reason {
 	WIRE_REASON_OTHER_ID,	 /* the peer has expected another server */
 	WIRE_REASON_NO_LISTENER, /* no process listens on the address */
 	WIRE_REASON_NO_ROOM,	 /* the copy of a group does not fit */
+	WIRE_REASON_OVERLOADED,	 /* the request has not got its turn */
 	WIRE_REASON_COUNT
 };
 

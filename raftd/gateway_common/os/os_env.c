@@ -141,6 +141,12 @@ count_pending(const struct caller *c)
 	return client_pending(c->handle);
 }
 
+static bool
+abandon(struct caller *c, const void *ctx)
+{
+	return client_abandon(c->handle, ctx);
+}
+
 /* ---- jobs ---------------------------------------------------------------- */
 
 static void *
@@ -220,6 +226,7 @@ os_env_init(struct process_env *env)
 	    .caller_close = close_caller,
 	    .call = call,
 	    .pending = count_pending,
+	    .abandon = abandon,
 	    .job_start = start_job,
 	    .job_cancel = join_job,
 	    .password_cost = PASSWORD_COST,

@@ -59,6 +59,7 @@ conn_free(struct conn *c)
 	free(c->wanted_group);
 	access_grants_free(c->grants);
 	users_remove(s->users, c->user);
+	users_remove(s->sharers, c->sharer);
 	if (c->tls != NULL)
 		tls_close(c->tls);
 	else if (c->fd >= 0)

@@ -33,6 +33,8 @@
  */
 #define NAMELESS "cn:"
 
+#define CONN_FROM_MAX 64
+
 /* The ID of a client consists of a slot (24 bits) and a number (32 bits). */
 #define SLOT_BITS 24
 #define SLOTS_MAX (1u << SLOT_BITS)
@@ -68,7 +70,11 @@ struct conn {
 	STAILQ_HEAD(, answer_times) times;
 	unsigned times_count;
 	struct trace_context trace; /* for the next message */
-	struct user *user;
+	struct user *user;	    /* of the socket */
+	/* Name and address together, for all shares but that of connections.
+	 * NULL until the first request. */
+	struct user *sharer;
+	char from[CONN_FROM_MAX]; /* address of a gateway's client, or "" */
 	/* start of the turn in which the last request arrived */
 	uint64_t request_ns;
 	bool watches;	     /* the client has received events of a watch */
@@ -112,7 +118,7 @@ struct service {
 	unsigned listeners;
 	/* when to resume accepting; 0 if not paused */
 	uint64_t accept_retry_ns;
-	struct users *users;
+	struct users *users, *sharers;
 	struct conn **slot;
 	uint32_t slots;	     /* number of allocated slots */
 	uint32_t *free_slot; /* stack of free slots */
@@ -173,6 +179,13 @@ conn_by_id(const struct service *s, uint64_t id)
 	if (i >= s->slots || s->slot[i] == NULL || s->slot[i]->id != id)
 		return NULL;
 	return s->slot[i];
+}
+
+/* Return the address of the client, also if it uses a gateway. */
+static inline const char *
+conn_get_address(const struct conn *c)
+{
+	return c->from[0] != '\0' ? c->from : users_get_name(c->user);
 }
 
 static inline void

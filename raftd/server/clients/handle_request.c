@@ -52,6 +52,19 @@ identify_client(struct conn *c)
 		(void)snprintf(c->who, sizeof(c->who), "cn:%s", name);
 }
 
+/* Find the user in whose share the requests of a connection count. */
+static void
+find_sharer(struct conn *c)
+{
+	char name[USERS_NAME_MAX];
+
+	identify_client(c);
+	(void)snprintf(
+	    name, sizeof(name), "%s %s", conn_get_address(c), c->who);
+	users_remove(c->service->sharers, c->sharer);
+	c->sharer = users_add(c->service->sharers, name);
+}
+
 /*
  * Return true if the request reads another piece of a snapshot or of the log.
  * Only the first request of such a download is logged.
@@ -131,10 +144,20 @@ log_admin(struct conn *c, const struct frame *f, struct mp_span name)
 		    quote_span(method, sizeof(method), name, 32));
 }
 
+static void
+note_first_change(void *ctx, const struct fsm_touch *t)
+{
+	struct mp_span *first = ctx;
+
+	if (first->len == 0 && t->use != FSM_READS)
+		*first = t->name.len > 0 ? t->name : t->from;
+}
+
 /*
- * Log a request that can change the state.  If its first parameter is a string,
- * log that string as the key.  service_flush() waits for all these lines
- * together, before the host executes the requests.
+ * Log a request that can change the state.  The key is its first parameter if
+ * that is a string, and otherwise the first key that it may change.
+ * service_flush() waits for all these lines together, before the host executes
+ * the requests.
  */
 static void
 log_change(struct conn *c, const struct frame *f)
@@ -144,19 +167,23 @@ log_change(struct conn *c, const struct frame *f)
 	struct mp_cur cur = mp_cur_span(f->params);
 	char who[400], key[200], quoted[600];
 	struct mp_span first = {0};
+	const struct fsm_report report = {note_first_change, &first};
+	struct fsm_traits traits;
+	struct wire_error err;
 	uint32_t count;
 
 	if (m == NULL || m->kind != FSM_COMMAND)
 		return;
 	if (mp_read_array(&cur, &count) < 0 || count == 0 ||
 	    mp_read_bytes(&cur, &first) < 0)
-		first.len = 0;
+		(void)method_accept(host_machine(c->service->host), m,
+		    f->params, &traits, &report, &err);
 	(void)snprintf(key, sizeof(key), "%.*s", (int)first.len,
 	    first.len > 0 ? (const char *)first.p : "");
 	identify_client(c);
 	log_queue(HOST_INFO, "event=asked who=%s from=%s method=%s key=%s",
-	    log_quote(who, sizeof(who), c->who), users_get_name(c->user),
-	    m->name, log_quote(quoted, sizeof(quoted), key));
+	    log_quote(who, sizeof(who), c->who), conn_get_address(c), m->name,
+	    log_quote(quoted, sizeof(quoted), key));
 }
 
 /* Describe the client of a connection.  Return false if out of memory. */
@@ -468,27 +495,39 @@ answer_hello(struct conn *c, uint64_t msgid)
 	conn_send_answer(c, &b);
 }
 
+/* Return true if a text fits into conn.from, and needs no quotes in the log. */
+static bool
+is_address(struct mp_span s)
+{
+	for (size_t i = 0; i < s.len; i++)
+		if (s.p[i] <= ' ' || s.p[i] > '~' || s.p[i] == '"')
+			return false;
+	return s.len < CONN_FROM_MAX;
+}
+
 /*
- * Set the name of the client that this connection acts for.  A gateway does
+ * Set the name and address of the client that this connection acts for.  A gateway does
  * this for clients of other protocols.
  *
  * Return false unless the gateway runs as the same user as this server.  That
  * user is trusted because it can read the data files anyway.
  */
 static bool
-set_represented_client(struct conn *c, struct mp_span who)
+set_represented_client(struct conn *c, struct mp_span who, struct mp_span from)
 {
 	const size_t head = strlen(WIRE_SERVER_CHECKED);
 	struct ucred u;
 	socklen_t len = sizeof(u);
 
-	if (!c->is_unix || who.len >= sizeof(c->who) ||
+	if (!c->is_unix || !is_address(from) || who.len >= sizeof(c->who) ||
 	    memchr(who.p, '\0', who.len) != NULL ||
 	    getsockopt(c->fd, SOL_SOCKET, SO_PEERCRED, &u, &len) < 0 ||
 	    u.uid != geteuid())
 		return false;
 	memcpy(c->who, who.p, who.len);
 	c->who[who.len] = '\0';
+	memcpy(c->from, from.p, from.len);
+	c->from[from.len] = '\0';
 	c->represents = true;
 	c->checked_version = 0;
 	if (strncmp(c->who, WIRE_SERVER_CHECKED, head) == 0 &&
@@ -496,6 +535,7 @@ set_represented_client(struct conn *c, struct mp_span who)
 		c->who[strlen(WIRE_SERVER)] = '\0';
 	access_grants_free(c->grants);
 	c->grants = NULL;
+	find_sharer(c);
 	return true;
 }
 
@@ -509,13 +549,14 @@ is_earlier_version(struct mp_span version)
 
 /*
  * Handle the request "hello".  Its optional parameter is a map with the options
- * "errors", "protocol", "group", "who" and "explain"; see raftrpc(5).
+ * of raftrpc(5) and raftkit-internals(5).
  */
 static void
 handle_hello(struct conn *c, const struct frame *f)
 {
 	struct mp_cur cur = mp_cur_span(f->params);
 	struct mp_span errors = {0}, who = {0}, client = {0};
+	struct mp_span from = mp_span("", 0);
 	uint64_t protocol = WIRE_PROTOCOL;
 	char group[GROUP_TEXT_MAX] = "";
 	struct mp_map map;
@@ -559,7 +600,9 @@ handle_hello(struct conn *c, const struct frame *f)
 		    "\"string\"");
 		return;
 	}
-	if (who.p != NULL && !set_represented_client(c, who)) {
+	if (who.p != NULL)
+		(void)mp_opt_bytes(&map, "from", &from, SIZE_MAX);
+	if (who.p != NULL && !set_represented_client(c, who, from)) {
 		conn_send_error(c, f->msgid, WIRE_DENIED,
 		    "hello: the option 'who' requires a valid client name and "
 		    "a Unix socket connection from the user that runs the "
@@ -589,7 +632,7 @@ put_client(struct mp_buf *b, struct conn *c)
 	mp_put_map(b, 7);
 	mp_put_kv_str(b, "client", id);
 	mp_put_kv_str(b, "who", c->who);
-	mp_put_kv_str(b, "from", users_get_name(c->user));
+	mp_put_kv_str(b, "from", conn_get_address(c));
 	mp_put_kv_u64(b, "age_ms", (boot_ns() - c->since_ns) / 1000000);
 	mp_put_kv_u64(b, "requests", c->requests_total);
 	mp_put_kv_u64(b, "open", c->requests);
@@ -783,6 +826,8 @@ handle_frame(struct conn *c, struct frame *f)
 		return; /* ignore the response: the server sends no requests */
 	s->stat.requests++;
 	c->request_ns = s->turn_ns;
+	if (c->sharer == NULL)
+		find_sharer(c);
 	if (c->must_leave && f->type == FRAME_REQUEST) {
 		accept_refuse_request(c, f->msgid);
 		return;

@@ -146,7 +146,7 @@ service_user(const struct service *s, uint64_t client)
 {
 	const struct conn *c = conn_by_id(s, client);
 
-	return c != NULL ? users_get_number(c->user) : 0;
+	return c != NULL && c->sharer != NULL ? users_get_number(c->sharer) : 0;
 }
 
 size_t
@@ -401,6 +401,7 @@ service_new(struct event_base *base, struct host *host,
 	s->host = host;
 	s->opt = *opt;
 	s->users = users_new();
+	s->sharers = users_new();
 	mp_buf_init(&s->head);
 	TAILQ_INIT(&s->dirty);
 	TAILQ_INIT(&s->paused);
@@ -412,7 +413,7 @@ service_new(struct event_base *base, struct host *host,
 		s->listening[i].listener = listener[i];
 	}
 	s->listeners = count;
-	if (s->users == NULL) {
+	if (s->users == NULL || s->sharers == NULL) {
 		service_free(s);
 		return -ENOMEM;
 	}
@@ -483,6 +484,7 @@ service_free(struct service *s)
 		if (s->slot[i] != NULL)
 			conn_free(s->slot[i]);
 	users_free(s->users);
+	users_free(s->sharers);
 	frame_reader_release(&s->shared);
 	mp_buf_release(&s->head);
 	free(s->slot);

@@ -1,8 +1,8 @@
 /*
  * user_connections.h - count the connections of each user.
  *
- * Over a Unix socket, users are identified by their user ID.  Over TCP, all
- * clients with the same IP address count as one user.
+ * A new connection has no name yet, so the limit of connections knows users by
+ * their sockets: the user ID of a Unix socket, or the IP address.
  *
  * Threads: the event thread.
  */
@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define USERS_NAME_MAX 80 /* size of a name, including the NUL */
+#define USERS_NAME_MAX 160 /* size of a name, including the NUL */
 
 struct user;
 struct users;
