@@ -462,6 +462,7 @@ init_group(struct host *h)
 	h->group.config_count = 1;
 	STAILQ_INIT(&h->replicate.held);
 	TAILQ_INIT(&h->requests.released);
+	window_reset(&h->requests.window, 0);
 	for (int i = 0; i < REQUEST_STATE_COUNT; i++)
 		TAILQ_INIT(&h->requests.queue[i]);
 	h->fsm = host_new_fsm(h);

@@ -19,6 +19,7 @@
 #include "raftd/host/disk/store_limit.h"
 #include "raftd/host/dispatch/dispatch.h"
 #include "raftd/host/dispatch/method.h"
+#include "raftd/host/dispatch/overload.h"
 #include "raftd/host/dispatch/parked_commands.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
@@ -392,6 +393,7 @@ host_client_traced(struct host *h, uint64_t client, const struct frame *f,
 void
 host_client_ended(struct host *h, uint64_t client)
 {
+	overload_drop_client(h, client, true);
 	parked_client_ended(h, client);
 }
 
@@ -403,6 +405,7 @@ host_client_gone(struct host *h, uint64_t client)
 
 	watchers_client_gone(h, client);
 	parked_client_gone(h, client);
+	overload_drop_client(h, client, false);
 	/* Cancel the requests that have not begun.  The other requests
 	 * continue, but their answers are dropped. */
 	TAILQ_FOREACH_SAFE (r, q, link, tmp) {
@@ -463,25 +466,6 @@ host_pause(const struct host *h)
 	    !h->disk_state.pressure.is_stalled)
 		bits |= PAUSE_STORE;
 	return bits;
-}
-
-bool
-host_is_overloaded(const struct host *h)
-{
-	static const enum request_state waits[] = {
-	    REQUEST_WAITING, REQUEST_PENDING, REQUEST_FORWARDED};
-	const struct request *r;
-
-	for (size_t i = 0; i < sizeof(waits) / sizeof(waits[0]); i++) {
-		r = TAILQ_FIRST(&h->requests.queue[waits[i]]);
-		/* The leader may have parked a command that waits for work. */
-		while (r != NULL && r->wait_ms > 0)
-			r = TAILQ_NEXT(r, link);
-		if (r != NULL && h->now.mono_ns > r->arrived_ns &&
-		    h->now.mono_ns - r->arrived_ns > HOST_OVERLOAD_NS)
-			return true;
-	}
-	return false;
 }
 
 /* ---- storage ----------------------------------------------------------- */
@@ -842,7 +826,7 @@ host_turn(struct host *h, struct host_time now)
 {
 	uint64_t next, fetch_ns;
 	int more;
-	bool copies;
+	bool copies, sends;
 
 	handle_input(h, now);
 	pressure_turn(h);
@@ -865,7 +849,7 @@ host_turn(struct host *h, struct host_time now)
 		records_put_commit(h);
 	if (h->log.next_write != NULL && host_can_submit(h))
 		host_submit_write(h);
-	send_entries(h);
+	sends = send_entries(h);
 	more = apply_committed(h);
 	if (more < 0)
 		host_fail(h, 70, "the state machine cannot apply an entry");
@@ -892,6 +876,8 @@ host_turn(struct host *h, struct host_time now)
 		explain_copy_counters(h);
 		h->turn.sweep_ns = now.mono_ns + SWEEP_NS;
 	}
+	if (sends || overload_can_begin_write(h))
+		more = 1;
 	next = min_u64(h->replicate.deadline_ns, h->replicate.notice.due_ns);
 	if (h->dispatch.is_gathering)
 		next = min_u64(next, gather_deadline(&h->dispatch.gather));
@@ -1047,6 +1033,8 @@ host_close(struct host *h)
 	copier_free(h);
 	plan_release(&h->members.plan);
 	boot_free(h);
+	fair_release(&h->requests.writes);
+	fair_release(&h->requests.reads);
 	request_pool_release(&h->requests.pool);
 	blob_unref(h->log.arena);
 	blob_unref(h->log.scratch);

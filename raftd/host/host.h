@@ -117,7 +117,7 @@ struct host_env {
 	/*
 	 * Return a number that identifies the user of a client.  Each user gets
 	 * a share of the server-wide limits.  If this callback is NULL, each
-	 * client counts as a separate user.
+	 * client counts as a separate user.  Return 0 if the client has left.
 	 */
 	uint64_t (*client_user)(void *ctx, uint64_t client);
 	/* Read the monotonic clock now, instead of using the time at which the
@@ -268,12 +268,23 @@ enum host_pause {
 	PAUSE_STORE = 2,    /* storage is overloaded */
 };
 unsigned host_pause(const struct host *);
+/* Return true if requests are open, and none has succeeded for a while. */
+bool host_is_stalled(const struct host *);
 /*
- * A server is overloaded if its oldest requests have waited longer than this.
- * New requests should then be refused instead of queued.
+ * Return true if any request, or one of this client, waits for its turn.  See
+ * dispatch/overload.h.
  */
-#define HOST_OVERLOAD_NS 250000000ull
-bool host_is_overloaded(const struct host *);
+bool host_has_queue(const struct host *);
+bool host_client_waits(const struct host *, uint64_t client);
+/*
+ * Return true if the queue is full, and the client has more than its share of
+ * it.  `len` bytes of its next request have arrived.
+ */
+bool host_client_must_yield(const struct host *, uint64_t client, size_t len);
+/* Refuse the reads of a client that wait for their turn. */
+void host_client_gave_up(struct host *, uint64_t client);
+/* Return how long a write currently takes after it has got its turn. */
+uint64_t host_write_ns(const struct host *);
 
 /*
  * A hello is the first message of a peer.  host_hello_check() returns NULL if

@@ -100,6 +100,8 @@ env_client_user(void *ctx, uint64_t client)
 {
 	struct server *s = ctx;
 
+	if (client == HELD_CLIENT_ID)
+		return HELD_CLIENT_ID;
 	return s->service != NULL ? service_user(s->service, client) : 0;
 }
 

@@ -75,8 +75,10 @@ reload_set_limits(struct server *s)
 	} else {
 		spare = fds - clients * each - SERVER_RESERVED_FDS;
 	}
+	opt.gateways_max =
+	    spare / 2 < UINT32_MAX ? (uint32_t)(spare / 2) : UINT32_MAX;
 	if (s->groups != NULL)
-		groups_set_spare_fds(s->groups, spare);
+		groups_set_spare_fds(s->groups, spare - opt.gateways_max);
 	opt.connections_max = (uint32_t)clients;
 	opt.admins_max = ADMIN_CONNECTIONS;
 	service_set_options(s->service, &opt);

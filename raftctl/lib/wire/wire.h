@@ -32,6 +32,15 @@
 /* WIRE_SERVER while the access rules have the version that follows this text */
 #define WIRE_SERVER_CHECKED WIRE_SERVER "@"
 
+/* The notification that requests wait for their turn, and its interval. */
+#define WIRE_WAITING "waiting"
+#define WIRE_WAITING_NS 100000000ull
+/*
+ * A client that closes only its sending side does so right after its last
+ * request.  One that closes later than this has usually run out of time.
+ */
+#define WIRE_HALF_CLOSE_NS 250000000ull
+
 /* Hard limits; raftd can be configured with lower limits. */
 #define WIRE_KEY_LEN_MAX 4096
 #define WIRE_VALUE_LEN_MAX (64u * 1024 * 1024)

@@ -3,7 +3,6 @@
  * requests that wait for them.
  */
 #include <assert.h>
-#include <string.h>
 
 #include "raftd/host/dispatch/dispatch.h"
 #include "raftd/host/dispatch/group_removal.h"
@@ -17,12 +16,6 @@
 #include "raftd/host/requests/requests.h"
 #include "raftd/host/requests/watchers.h"
 
-/*
- * Maximum number of records and changes that all queries together read in one
- * turn.  These reads take a few ms in total.  Long polls have a separate limit
- * of the same size.
- */
-#define TURN_READS_MAX (1u << 15)
 /* entries applied per turn, see count_for_turn() */
 #define APPLY_TURN_MIN 128
 #define APPLY_TURN_MAX 4096
@@ -187,17 +180,6 @@ count_for_turn(uint64_t waiting)
 	return count < waiting ? count : waiting;
 }
 
-/*
- * Return how long a turn may apply entries, or serve reads.  A count is not
- * enough, because one request may take as long as thousands of others.  A
- * leader that takes too long loses its leadership.
- */
-static uint64_t
-get_budget_ns(const struct host *h)
-{
-	return h->opt.heartbeat_ns / 4;
-}
-
 int
 apply_committed(struct host *h)
 {
@@ -205,7 +187,7 @@ apply_committed(struct host *h)
 	uint64_t until, keep;
 
 	h->requests.done_ns = h->env.clock(h->env.ctx);
-	until = h->requests.done_ns + get_budget_ns(h);
+	until = h->requests.done_ns + dispatch_budget_ns(h);
 	to = before + count_for_turn(to - before);
 	while (h->applied < to && h->requests.done_ns <= until) {
 		const struct recent_slot *s =
@@ -243,192 +225,6 @@ apply_committed(struct host *h)
 	keep = h->st.durable < h->applied ? h->st.durable : h->applied;
 	recent_trim(&h->recent, h->opt.cache_bytes_max, keep);
 	return h->applied < h->commit;
-}
-
-/* ---- reads ------------------------------------------------------------- */
-
-/*
- * Return true if the result of a read is still valid.  Return false if the read
- * relied on a leader lease that has since expired.  In that case, move the
- * request to WAITING, so that it is confirmed without a lease.
- */
-static bool
-confirm_read(struct host *h, struct request *r)
-{
-	if (r->leased && !core_has_lease(h)) {
-		r->leased = false;
-		request_move(h, r, REQUEST_WAITING);
-		return false;
-	}
-	if (r->kind == REQUEST_QUERY && r->asked_ns > h->dispatch.fresh_ns)
-		h->dispatch.fresh_ns = r->asked_ns;
-	return true;
-}
-
-/* Answer a read.  Return false if the read must continue in the next turn. */
-static bool
-serve_read(struct host *h, struct request *r)
-{
-	struct wire_error err = {0};
-	struct mp_buf *reply = answer_begin(h);
-	enum wire_status status = WIRE_OK;
-
-	if (guards_refuse(h, r))
-		return true;
-	/* A scan sees the state as it was when the scan began, however long it
-	 * runs. */
-	if (r->own == NULL && scans_is_query(h, r)) {
-		if (confirm_read(h, r))
-			(void)scans_begin(h, r);
-		return true;
-	}
-	if (r->own != NULL && r->is_limited && r->own->put_limited != NULL)
-		r->own->put_limited(h, reply);
-	else if (r->own != NULL)
-		r->own->put(h, reply);
-	else
-		status =
-		    h->ops->query(h->fsm, r->method, r->params, reply, &err);
-	if (status == WIRE_NOT_APPLIED)
-		return false;
-	if (!confirm_read(h, r))
-		return true;
-	if (status == WIRE_OK)
-		answer_ok(h, r);
-	else
-		answer_failed(h, r, &err);
-	return true;
-}
-
-static void
-prepare_reads(struct host *h)
-{
-	if (h->ops->keys == NULL)
-		return;
-	h->ops->keys->allow(h->fsm, TURN_READS_MAX);
-	h->ops->keys->set_query_time(h->fsm, replicated_now(h));
-}
-
-/*
- * Return true if a peer forwarded this read, and too much data is already
- * queued for that peer.  The caller then delays the answer, which could be
- * large.
- */
-static bool
-is_peer_slow(const struct host *h, const struct request *r)
-{
-	const struct host_env *env = &h->env;
-	size_t backlog =
-	    r->client == 0 ? env->peer_backlog(env->ctx, r->peer) : 0;
-
-	return backlog > HOST_BACKLOG_MAX && backlog != SIZE_MAX;
-}
-
-/*
- * Return true if a gateway sent this read, and has many unread answers.  The
- * caller then delays the answer.  Otherwise the server would close the
- * connection, which all clients of the gateway share.
- */
-static bool
-is_gateway_slow(const struct host *h, const struct request *r)
-{
-	const struct host_env *env = &h->env;
-	const uint64_t max = h->opt.client_output_max;
-
-	return (r->is_gateway || r->is_server) && r->client != 0 && max != 0 &&
-	       env->client_backlog != NULL &&
-	       env->client_backlog(env->ctx, r->client) > max / 4;
-}
-
-/* Return true if this turn may serve another read.  *until_ns begins as 0. */
-static bool
-has_time(const struct host *h, uint64_t *until_ns)
-{
-	const uint64_t now_ns = h->env.clock(h->env.ctx);
-
-	if (*until_ns == 0)
-		*until_ns = now_ns + get_budget_ns(h);
-	return now_ns <= *until_ns;
-}
-
-/* Return true for a `get`, and for a `list` whose range is a single key. */
-static bool
-reads_one_key(const struct request *r)
-{
-	struct mp_cur cur = mp_cur_span(r->params);
-	struct mp_span from, to;
-	struct mp_map opts;
-	uint32_t count;
-
-	if (!mp_span_eq(r->method, "list"))
-		return mp_span_eq(r->method, "get");
-	return mp_read_array(&cur, &count) == 0 && count > 1 &&
-	       mp_skip(&cur) == 0 && mp_read_mapping(&cur, &opts) == 0 &&
-	       mp_get_bytes(&opts, "from", &from, SIZE_MAX) == 0 &&
-	       mp_get_bytes(&opts, "to", &to, SIZE_MAX) == 0 &&
-	       to.len == from.len + 1 && to.p[from.len] == 0 &&
-	       memcmp(to.p, from.p, from.len) == 0;
-}
-
-/*
- * Let connections take turns: move the reads of one connection, beginning at
- * `r`, to the end of the queue, and keep their order.
- *
- * The clients of a gateway share a connection.  If its next read is a scan,
- * its reads of one key keep their places.  They do not always pass, because
- * enough of them would starve the scan.
- */
-static void
-postpone_reads(
-    struct host *h, struct request *r, uint64_t client, uint64_t peer)
-{
-	struct request_queue *q = &h->requests.queue[REQUEST_READY];
-	struct request_queue later = TAILQ_HEAD_INITIALIZER(later);
-	bool lets_pass = false;
-
-	for (struct request *next; r != NULL; r = next) {
-		next = TAILQ_NEXT(r, link);
-		if (r->client != client || r->peer != peer ||
-		    (lets_pass && reads_one_key(r)))
-			continue;
-		if (TAILQ_EMPTY(&later))
-			lets_pass = (r->is_gateway || r->is_server) &&
-				    !reads_one_key(r);
-		TAILQ_REMOVE(q, r, link);
-		TAILQ_INSERT_TAIL(&later, r, link);
-	}
-	TAILQ_CONCAT(q, &later, link);
-}
-
-bool
-apply_reads(struct host *h)
-{
-	struct request *r, *tmp, *first_late = NULL;
-	uint64_t until_ns = 0, last_client = 0, last_peer = 0;
-	bool more = false;
-
-	prepare_reads(h);
-	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp) {
-		if (r->index > h->applied || is_peer_slow(h, r) ||
-		    is_gateway_slow(h, r))
-			continue;
-		/* The server's own methods, such as `status`, never wait. */
-		if (r->own == NULL) {
-			if (first_late == NULL && !has_time(h, &until_ns))
-				first_late = r;
-			if (first_late != NULL)
-				continue;
-			last_client = r->client;
-			last_peer = r->peer;
-		}
-		if (!serve_read(h, r))
-			more = true;
-	}
-	/* A read that has begun keeps its place, because the state machine
-	 * stores the progress of only a few reads. */
-	if (first_late != NULL)
-		postpone_reads(h, first_late, last_client, last_peer);
-	return more || first_late != NULL;
 }
 
 /* ---- long polls -------------------------------------------------------- */
@@ -607,7 +403,7 @@ apply_polls(struct host *h, bool late)
 	}
 	find_due_polls(h);
 	find_due_waits(h);
-	prepare_reads(h);
+	reads_prepare(h);
 	while (!more && (r = polls_next_due(h->requests.polls)) != NULL)
 		more = !serve_poll(h, r);
 	while (late && (r = polls_find_expired(

@@ -18,6 +18,7 @@
 #include "raftd/host/dispatch/group_removal.h"
 #include "raftd/host/dispatch/key_limits.h"
 #include "raftd/host/dispatch/method.h"
+#include "raftd/host/dispatch/overload.h"
 #include "raftd/host/dispatch/parked_commands.h"
 #include "raftd/host/dispatch/repeated_fields.h"
 #include "raftd/host/group/group.h"
@@ -146,6 +147,7 @@ check_command(struct host *h, struct request *r, struct wire_error *err)
 		st = check_writer(r, &t, err);
 	if (st != WIRE_OK)
 		return st;
+	r->has_range = limits.has_range;
 	r->grows = t.grows;
 	r->is_fence = t.is_fence;
 	r->wait_ms =
@@ -356,6 +358,8 @@ dispatch_call(struct host *h, struct request *r, struct mp_span call)
 	else if (r->kind == REQUEST_LOCAL || r->kind == REQUEST_STALE)
 		/* index 0: wait for no entry */
 		request_move(h, r, REQUEST_READY);
+	else if (r->kind == REQUEST_COMMAND)
+		overload_add_write(h, r);
 	else
 		request_move(h, r, REQUEST_WAITING);
 }
@@ -713,6 +717,7 @@ dispatch_turn(struct host *h)
 	bool leads = h->st.role == RAFT_LEADER;
 
 	removal_answer_requests(h);
+	overload_begin_writes(h);
 	check_ages(h);
 	parked_turn(h);
 	h->dispatch.is_gathering = false;
@@ -882,8 +887,7 @@ end_expired(struct host *h, struct request *r)
 			break;
 		}
 		if (r->own == NULL && r->index <= h->applied) {
-			answer_error(h, r, WIRE_BUSY,
-			    "the read has waited too long for other reads");
+			overload_refuse(h, r);
 			break;
 		}
 		/* FALLTHROUGH */
@@ -898,10 +902,27 @@ end_expired(struct host *h, struct request *r)
 	}
 }
 
+/*
+ * The search is short, because clients cancel their oldest requests first, and
+ * these are at the front of the queue.
+ */
+static struct request *
+find_request(const struct host *h, enum request_state state, uint64_t client,
+    uint64_t msgid)
+{
+	struct request *r;
+
+	TAILQ_FOREACH (r, &h->requests.queue[state], link)
+		if (r->client == client && r->msgid == msgid)
+			break;
+	return r;
+}
+
 void
 dispatch_cancel(struct host *h, uint64_t client, struct mp_span params)
 {
 	struct mp_cur c = mp_cur_span(params);
+	bool only_queued = false;
 	struct request *r;
 	uint64_t msgid;
 	uint32_t count;
@@ -909,20 +930,22 @@ dispatch_cancel(struct host *h, uint64_t client, struct mp_span params)
 	if (mp_read_array(&c, &count) < 0 || count == 0 ||
 	    mp_read_u64(&c, &msgid) < 0)
 		return;
-	/* Only waiting requests can be cancelled, because a leader may still
-	 * execute requests that were forwarded or are in a log.  The search is
-	 * short, because clients cancel their oldest requests first, and these
-	 * are at the front of the queue. */
-	TAILQ_FOREACH (r, &h->requests.queue[REQUEST_WAITING], link) {
-		if (r->client != client || r->msgid != msgid)
-			continue;
-		if (status_ready(h, &h->st))
-			answer_error(h, r, WIRE_NOT_APPLIED,
-			    "the request was cancelled before it started");
-		else
-			end_expired(h, r);
+	if (count > 1)
+		(void)mp_read_bool(&c, &only_queued);
+	/* A leader may still execute a request that was forwarded or is in a
+	 * log, so such a request cannot be cancelled. */
+	r = overload_find(h, client, msgid);
+	if (r == NULL && !only_queued)
+		r = find_request(h, REQUEST_WAITING, client, msgid);
+	if (r == NULL)
 		return;
-	}
+	if (r->place != NULL && !host_is_stalled(h))
+		overload_refuse(h, r);
+	else if (status_ready(h, &h->st))
+		answer_error(h, r, WIRE_NOT_APPLIED,
+		    "the request was cancelled before it started");
+	else
+		end_expired(h, r);
 }
 
 void
@@ -936,7 +959,7 @@ dispatch_check_timeouts(struct host *h)
 		    s == REQUEST_PARKED)
 			continue; /* long polls have their own timeout */
 		TAILQ_FOREACH_SAFE (r, &h->requests.queue[s], link, tmp) {
-			if (h->now.mono_ns - r->arrived_ns >
+			if (h->now.mono_ns - overload_get_start(h, r) >
 			    h->opt.request_timeout_ns)
 				end_expired(h, r);
 			else if (s == REQUEST_FORWARDED && r->until_ns != 0 &&

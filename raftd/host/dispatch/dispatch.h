@@ -6,6 +6,17 @@
 
 #include "raftd/host/base/base.h"
 
+/*
+ * Return how long a turn may apply entries, or serve reads.  A count is not
+ * enough, because one request may take as long as thousands of others.  A
+ * leader that takes too long loses its leadership.
+ */
+static inline uint64_t
+dispatch_budget_ns(const struct host *h)
+{
+	return h->opt.heartbeat_ns / 4;
+}
+
 /* dispatch.c */
 /*
  * Process a new request.  The caller must have set the request's fields
@@ -47,15 +58,19 @@ int apply_committed(struct host *);
  */
 int apply_entry(struct host *, const struct record *);
 /*
- * Answer the reads that are ready.  Return true if a read is unfinished and
- * continues in the next turn.
- */
-bool apply_reads(struct host *);
-/*
  * Answer each long poll if the change that it waits for has happened.  If
  * `late` is true, also answer the polls that have timed out.  Return true if
  * the check of a poll is unfinished and continues in the next turn.
  */
 bool apply_polls(struct host *, bool late);
+
+/* serve_reads.c */
+/*
+ * Answer the reads that are ready.  Return true if a read is unfinished and
+ * continues in the next turn.
+ */
+bool apply_reads(struct host *);
+/* Give the state machine its limit and the time for the next queries. */
+void reads_prepare(struct host *);
 
 #endif

@@ -92,8 +92,9 @@ can_finish(const struct request *r)
 void
 removal_answer_requests(struct host *h)
 {
-	static const enum request_state states[] = {REQUEST_WAITING,
-	    REQUEST_PENDING, REQUEST_FORWARDED, REQUEST_READING, REQUEST_READY};
+	static const enum request_state states[] = {REQUEST_HELD,
+	    REQUEST_WAITING, REQUEST_PENDING, REQUEST_FORWARDED,
+	    REQUEST_READING, REQUEST_READY};
 	struct request *r, *tmp;
 
 	if (!h->group.is_ended)

@@ -26,12 +26,21 @@ limits_is_batch(struct mp_span method)
 	       mp_span_eq(method, "stream.rewrite");
 }
 
+bool
+limits_is_one_key(struct mp_span from, struct mp_span to)
+{
+	return from.len > 0 && to.len == from.len + 1 && to.p[from.len] == 0 &&
+	       memcmp(to.p, from.p, from.len) == 0;
+}
+
 void
 limits_check_touch(void *ctx, const struct fsm_touch *t)
 {
 	struct limits *l = ctx;
 	const struct host *h = l->host;
 
+	l->has_range |=
+	    t->object == FSM_RANGE && !limits_is_one_key(t->from, t->to);
 	if ((t->use != FSM_STORES && t->use != FSM_COMPUTES) ||
 	    (t->object == FSM_KEY && registry_is_ours(t->name)))
 		return;

@@ -25,10 +25,13 @@ struct limits {
 	bool has_batch; /* see limits_is_batch() */
 	enum wire_status status;
 	struct wire_error *err;
+	bool has_range; /* a touch has reported a range of keys */
 };
 
 /* Return true if this method stores a batch of Kafka's records. */
 bool limits_is_batch(struct mp_span method);
+/* Return true if a range can contain only its first key. */
+bool limits_is_one_key(struct mp_span from, struct mp_span to);
 /* Check one touch of the report.  `limits` is a struct limits. */
 void limits_check_touch(void *limits, const struct fsm_touch *);
 /* Check a command after its report.  Return WIRE_OK or WIRE_TOO_LARGE. */

@@ -182,7 +182,7 @@ parked_may_wait(const struct request *r)
 {
 	return r->wait_ms > 0 &&
 	       (r->state == REQUEST_WAITING || r->state == REQUEST_PARKED ||
-		   r->state == REQUEST_FORWARDED);
+		   r->state == REQUEST_FORWARDED || r->state == REQUEST_HELD);
 }
 
 static void
@@ -243,7 +243,7 @@ cancel(struct host *h, struct request *r)
 }
 
 static const enum request_state wait_states[] = {
-    REQUEST_PARKED, REQUEST_WAITING, REQUEST_FORWARDED};
+    REQUEST_PARKED, REQUEST_WAITING, REQUEST_FORWARDED, REQUEST_HELD};
 #define WAIT_STATES (sizeof(wait_states) / sizeof(wait_states[0]))
 
 void

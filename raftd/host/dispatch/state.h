@@ -9,6 +9,14 @@
 
 #include "raftd/host/dispatch/gather.h"
 
+#define READ_TIMES_MAX 4096 /* more connections replace each other's times */
+
+/* The durations of a connection's last reads; 0: unknown. */
+struct read_times {
+	uint64_t sender;
+	uint32_t last_ns, previous_ns;
+};
+
 struct dispatch_state {
 	/* arrival of the first input since the last turn; 0: no input */
 	uint64_t input_ns;
@@ -24,6 +32,9 @@ struct dispatch_state {
 	uint64_t wait_changes;	 /* at the last check of waits for locks */
 	uint64_t supply_changes; /* at the last check of parked commands */
 	uint64_t removal_term;	 /* in which this server proposed the removal */
+	uint64_t unfinished_read; /* ID of the read that continues first */
+	/* for scans, and for reads of one key */
+	struct read_times read_times[READ_TIMES_MAX][2];
 };
 
 #endif

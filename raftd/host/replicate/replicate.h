@@ -66,7 +66,8 @@ const char *core_propose_config(struct host *, const struct config_entry *);
 bool core_transfer(struct host *, uint64_t to);
 
 /* send_entries.c */
-void send_entries(struct host *);
+/* Return true if the next turn may send more, even without new input. */
+bool send_entries(struct host *);
 void send_read_done(struct host *, struct job *);
 void send_release(struct host *);
 

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
@@ -16,6 +17,9 @@
 #define SEND_PIECES_MAX 32
 #define CATCHUP_READ_LEN (1u << 20) /* bytes of old entries per read */
 #define SEND_MESSAGES_MAX 8	    /* messages per peer and turn */
+
+/* Entries that may wait in the queue of a link, see has_enough_queued(). */
+#define QUEUED_BYTES_MAX (256u << 10)
 
 static_assert(CATCHUP_READ_LEN <= JOB_READ_MAX,
     "the entries of one read must fit into a message to a peer");
@@ -186,6 +190,20 @@ send_append(struct host *h, uint64_t peer, struct raft_msg *m, uint64_t last,
 }
 
 /*
+ * Return true if the next entries of a peer shall stay in the log for now.  The
+ * answers to its clients use the same link, and cannot pass entries.  A follower
+ * that lags would otherwise get each answer seconds late.
+ */
+static bool
+has_enough_queued(struct host *h, uint64_t peer, const struct raft_want *w)
+{
+	const uint64_t unconfirmed = h->opt.inflight_bytes_max - w->bytes_max;
+
+	return w->first <= h->commit && unconfirmed > QUEUED_BYTES_MAX &&
+	       h->env.peer_backlog(h->env.ctx, peer) > QUEUED_BYTES_MAX;
+}
+
+/*
  * Send the next message to a peer.  Return true if the message had entries and
  * more entries may remain to be sent.
  */
@@ -211,9 +229,11 @@ send_next(struct host *h, uint64_t peer)
 		send_append(h, peer, m, w.first - 1, piece, 0, 0);
 		return false;
 	}
+	if (has_enough_queued(h, peer, &w))
+		return false;
 	if (w.first >= h->recent.first) {
-		bytes_max = w.bytes_max < SEND_BYTES_MAX ? (size_t)w.bytes_max
-							 : SEND_BYTES_MAX;
+		bytes_max = (size_t)MIN(w.bytes_max,
+		    w.first <= h->commit ? QUEUED_BYTES_MAX : SEND_BYTES_MAX);
 		last = recent_pieces(&h->recent, w.first, w.last, bytes_max,
 		    piece + 1, SEND_PIECES_MAX, &count, &bytes);
 		if (h->group.config_count > 1 ||
@@ -240,25 +260,34 @@ send_next(struct host *h, uint64_t peer)
 	return true;
 }
 
-void
+/* Return true if messages were sent, and more may follow at once. */
+static bool
+send_to_peer(struct host *h, uint64_t peer)
+{
+	int n = 0;
+
+	while (n < SEND_MESSAGES_MAX &&
+	       h->env.peer_backlog(h->env.ctx, peer) <= HOST_BACKLOG_MAX &&
+	       send_next(h, peer))
+		n++;
+	return n > 0;
+}
+
+bool
 send_entries(struct host *h)
 {
+	bool more = false;
+
 	core_refresh_status(h);
 	free_catchups(h);
 	h->replicate.notice.due_ns = UINT64_MAX;
 	if (h->st.role != RAFT_LEADER)
-		return;
+		return false;
 	for (uint32_t i = 0; i < h->st.config.count; i++) {
 		uint64_t peer = h->st.config.member[i].id;
 
-		if (peer == h->opt.id)
-			continue;
-		for (int n = 0; n < SEND_MESSAGES_MAX; n++) {
-			if (h->env.peer_backlog(h->env.ctx, peer) >
-			    HOST_BACKLOG_MAX)
-				break;
-			if (!send_next(h, peer))
-				break;
-		}
+		if (peer != h->opt.id)
+			more |= send_to_peer(h, peer);
 	}
+	return more;
 }

@@ -246,6 +246,7 @@ put_queues(const struct host *h, struct mp_buf *b)
 		enum request_state state;
 		const char *labels;
 	} queue[] = {
+	    {REQUEST_HELD, "state=\"held\""},
 	    {REQUEST_WAITING, "state=\"waiting\""},
 	    {REQUEST_PENDING, "state=\"pending\""},
 	    {REQUEST_FORWARDED, "state=\"forwarded\""},

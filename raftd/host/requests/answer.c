@@ -16,7 +16,9 @@ may_move(enum request_state from, enum request_state to)
 {
 	static const uint16_t allowed[REQUEST_STATE_COUNT] = {
 	    [REQUEST_FREE] = 1 << REQUEST_WAITING | 1 << REQUEST_READY |
-			     1 << REQUEST_WATCHING | 1 << REQUEST_AWAITING,
+			     1 << REQUEST_WATCHING | 1 << REQUEST_AWAITING |
+			     1 << REQUEST_HELD,
+	    [REQUEST_HELD] = 1 << REQUEST_WAITING,
 	    [REQUEST_WAITING] = 1 << REQUEST_PENDING | 1 << REQUEST_FORWARDED |
 				1 << REQUEST_READING | 1 << REQUEST_READY |
 				1 << REQUEST_CHANGING | 1 << REQUEST_PARKED,
@@ -51,6 +53,8 @@ remove_from_queue(struct host *h, struct request *r)
 		return;
 	TAILQ_REMOVE(&h->requests.queue[r->state], r, link);
 	h->requests.queued[r->state]--;
+	if (r->place != NULL)
+		fair_remove(r->place);
 }
 
 /* Let another parked command have the work that this one was released for. */
@@ -111,8 +115,13 @@ answer_begin(struct host *h)
 }
 
 static void
-end_request(struct host *h, struct request *r)
+end_request(struct host *h, struct request *r, bool has_outcome)
 {
+	if (r->is_in_window)
+		window_end_write(&h->requests.window, r,
+		    has_outcome && r->state != REQUEST_WAITING,
+		    (struct window_clock){
+			h->requests.done_ns, h->state.applied_bytes});
 	count_bytes(h, r, false);
 	remove_from_queue(h, r);
 	/* A change of members continues even if no client waits for it. */
@@ -251,7 +260,7 @@ answer_ok_with(
 		reply.spent = explain_answer(h, r, kind, &spent);
 		h->env.client_send(h->env.ctx, r->client, &reply);
 	}
-	end_request(h, r);
+	end_request(h, r, true);
 }
 
 void
@@ -309,7 +318,8 @@ answer_failed(struct host *h, struct request *r, const struct wire_error *err)
 	    (wire_status_info(e.status)->retry || e.status == WIRE_SESSION))
 		e.status = WIRE_UNKNOWN;
 	answer_send_error(h, r, &e);
-	end_request(h, r);
+	end_request(h, r,
+	    e.status != WIRE_UNKNOWN && !wire_status_info(e.status)->retry);
 }
 
 void

@@ -4,6 +4,7 @@
  * A request is always in exactly one queue of its group.  There is one queue
  * for each state.  Allowed transitions:
  *
+ *	HELD      -> WAITING | answered
  *	WAITING   -> PENDING | FORWARDED | READING | READY | CHANGING | PARKED |
  *		     answered
  *	PENDING   -> WAITING (certainly not applied) | answered
@@ -17,6 +18,7 @@
  *	AWAITING  -> answered
  *	PARKED    -> WAITING | answered
  *
+ * HELD		a write that waits for its turn, see overload.h
  * WAITING		not started; needs a leader, a link or the next turn
  * PENDING		in this server's log at (index, term); may be committed
  * FORWARDED	sent to the leader, which has not answered yet
@@ -59,6 +61,7 @@ enum request_state {
 	REQUEST_AWAITING,
 	REQUEST_CHANGING,
 	REQUEST_PARKED,
+	REQUEST_HELD,
 	REQUEST_STATE_COUNT
 };
 
@@ -89,6 +92,7 @@ enum request_kind {
 	REQUEST_CONNECTION,
 };
 
+struct fair_node;
 struct method;
 struct share_user;
 
@@ -148,6 +152,10 @@ struct request {
 	bool maybe_applied;
 	/* host->requests.request_bytes includes the size of this request */
 	bool counted;
+	bool has_range;	   /* the command reads or changes a range */
+	bool is_in_window; /* of the term window_term, see write_window.h */
+	uint64_t window_term;
+	struct fair_node *place; /* while it waits in a fair_queue */
 	/* PENDING: position in the log; READY: only the index */
 	uint64_t index, term;
 	/* READING: ID under which the core confirms the read */

@@ -7,9 +7,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "raftctl/lib/base/fair_queue.h"
 #include "raftd/host/requests/long_polls.h"
 #include "raftd/host/requests/request.h"
 #include "raftd/host/requests/request_times.h"
+#include "raftd/host/requests/write_window.h"
 
 struct watchers; /* watchers.h */
 
@@ -17,11 +19,14 @@ struct requests_state {
 	struct request_pool pool;
 	struct request_queue queue[REQUEST_STATE_COUNT];
 	unsigned queued[REQUEST_STATE_COUNT];
+	/* see overload.h */
+	struct fair_queue writes, reads;
+	struct write_window window;
 	/* see parked_commands.h */
 	struct request_queue released;
 	unsigned released_count;
 	bool has_ended_release; /* since the last check of parked commands */
-	/* bytes of commands that are not in the log yet */
+	/* bytes of commands that have begun, and are not in the log yet */
 	size_t request_bytes;
 	/* index of the last proposal that may change REGISTRY_AUTH */
 	uint64_t auth_index;

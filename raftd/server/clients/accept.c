@@ -8,7 +8,9 @@
  * immediately.  A busy client gets an error for its next request.
  *
  * Administrators may open extra connections beyond the normal limit, so that
- * other users cannot lock them out.
+ * other users cannot lock them out.  A gateway has connections for each of its
+ * users, and limits its clients itself.  These connections are extra, too, as
+ * far as there are descriptors.
  */
 #include "raftd/server/clients/accept.h"
 
@@ -18,9 +20,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/user_connections.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/clients/connection.h"
-#include "raftd/server/clients/user_connections.h"
 
 /*
  * Maximum number of busy connections that are waiting to be closed, see
@@ -89,7 +91,7 @@ find_least_used(const struct service *s, const struct user *u)
 	for (uint32_t i = 0; i < s->slots; i++) {
 		c = s->slot[i];
 		if (c == NULL || c->user != u || c->state != CONN_OPEN ||
-		    c->is_admin_place || c->must_leave)
+		    c->is_admin_place || c->is_gateway_place || c->must_leave)
 			continue;
 		waits = c->requests > 0 || c->watches;
 		if (best == NULL || waits < best_waits ||
@@ -158,8 +160,8 @@ accept_close_leaving(struct service *s)
 enum place
 accept_find_place(struct service *s, const char *user, bool is_unix)
 {
-	uint32_t open =
-	    count_connections(s) - s->admins_open - s->leaving_count;
+	uint32_t open = count_connections(s) - s->admins_open -
+			s->gateways_open - s->leaving_count;
 
 	if (open < s->opt.connections_max)
 		return PLACE_NORMAL;
@@ -173,4 +175,19 @@ accept_take_place(struct conn *c, enum place place)
 {
 	c->is_admin_place = place == PLACE_ADMIN;
 	c->service->admins_open += c->is_admin_place;
+}
+
+void
+accept_note_gateway(struct conn *c)
+{
+	struct service *s = c->service;
+
+	if (c->is_gateway_place || c->must_leave ||
+	    s->gateways_open >= s->opt.gateways_max)
+		return;
+	s->admins_open -= c->is_admin_place;
+	c->is_admin_place = false;
+	c->is_gateway_place = true;
+	s->gateways_open++;
+	users_set_exempt(c->user, true);
 }

@@ -21,6 +21,8 @@ struct service;
 enum place accept_find_place(struct service *, const char *user, bool is_unix);
 /* Record the result of accept_find_place() for the new connection. */
 void accept_take_place(struct conn *, enum place);
+/* Free the place of a connection that has turned out to be a gateway's. */
+void accept_note_gateway(struct conn *);
 /* Refuse a request of a connection that has must_leave set. */
 void accept_refuse_request(struct conn *, uint64_t msgid);
 /*

@@ -10,9 +10,9 @@
 #include <sys/queue.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/user_connections.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/wire.h"
-#include "raftd/server/clients/user_connections.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/output_queue.h"
 
@@ -58,6 +58,10 @@ conn_free(struct conn *c)
 	frame_reader_release(&c->reader);
 	free(c->wanted_group);
 	access_grants_free(c->grants);
+	if (c->is_gateway_place) {
+		s->gateways_open--;
+		users_set_exempt(c->user, false);
+	}
 	users_remove(s->users, c->user);
 	users_remove(s->sharers, c->sharer);
 	if (c->tls != NULL)
@@ -88,18 +92,37 @@ close_slow_client(struct conn *c)
 	outq_release(&c->out);
 }
 
-/* Free memory: disconnect the client with the most unread answers. */
+static bool
+has_output(const struct conn *c)
+{
+	return c != NULL && c->state != CONN_DEAD && c->sharer != NULL &&
+	       c->out.bytes > 0;
+}
+
+static bool
+has_more_output(const struct conn *a, const struct conn *b)
+{
+	return a->sharer != b->sharer
+		   ? *users_sum(a->sharer) > *users_sum(b->sharer)
+		   : a->out.bytes > b->out.bytes;
+}
+
+/* Free memory: close the largest connection of the largest user. */
 static void
 close_slowest_client(struct service *s)
 {
 	struct conn *most = NULL, *c;
 
-	for (uint32_t i = 0; i < s->slots; i++) {
-		c = s->slot[i];
-		if (c != NULL && c->state != CONN_DEAD &&
-		    (most == NULL || c->out.bytes > most->out.bytes))
+	for (uint32_t i = 0; i < s->slots; i++)
+		if (has_output(c = s->slot[i]))
+			*users_sum(c->sharer) = 0;
+	for (uint32_t i = 0; i < s->slots; i++)
+		if (has_output(c = s->slot[i]))
+			*users_sum(c->sharer) += c->out.bytes;
+	for (uint32_t i = 0; i < s->slots; i++)
+		if (has_output(c = s->slot[i]) &&
+		    (most == NULL || has_more_output(c, most)))
 			most = c;
-	}
 	if (most != NULL)
 		close_slow_client(most);
 }

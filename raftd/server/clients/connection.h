@@ -6,6 +6,7 @@
  *	service.c		listeners, new connections, answers of the host
  *	socket_io.c		reads and writes
  *	handle_request.c	requests
+ *	backpressure.c		clients that send too fast
  *	accept.c		the limit of connections
  *	connection.c		queued answers, and the end of a connection
  */
@@ -19,11 +20,11 @@
 #include <stdlib.h>
 #include <sys/queue.h>
 
+#include "raftctl/lib/base/user_connections.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/traceparent.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/clients/service.h"
-#include "raftd/server/clients/user_connections.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/output_queue.h"
 
@@ -67,6 +68,8 @@ struct conn {
 	bool errors_as_map, errors_as_string;
 	/* the client asked in its hello request for the timing of requests */
 	bool explains;
+	bool wants_waiting;	     /* it asked there for WIRE_WAITING */
+	uint64_t impatient_until_ns; /* see backpressure.h */
 	STAILQ_HEAD(, answer_times) times;
 	unsigned times_count;
 	struct trace_context trace; /* for the next message */
@@ -80,6 +83,7 @@ struct conn {
 	bool watches;	     /* the client has received events of a watch */
 	bool must_leave;     /* will be closed to make room for another user */
 	bool is_admin_place; /* an extra connection for administrators */
+	bool is_gateway_place; /* an extra connection for gateways */
 	bool is_unix;
 	bool has_logged_snapshot, has_logged_log; /* see continues_download() */
 	/* the client is a gateway that acts on behalf of `who` */
@@ -123,9 +127,10 @@ struct service {
 	uint32_t slots;	     /* number of allocated slots */
 	uint32_t *free_slot; /* stack of free slots */
 	uint32_t free_slots;
-	uint32_t number;      /* number of the last connection */
-	uint32_t open;	      /* number of connections */
-	uint32_t admins_open; /* extra connections of administrators */
+	uint32_t number;	/* number of the last connection */
+	uint32_t open;		/* number of connections */
+	uint32_t admins_open;	/* extra connections of administrators */
+	uint32_t gateways_open; /* extra connections of gateways */
 	struct conn_list dirty, paused, linger;
 	/* connections that hold a buffer, least recently active first */
 	struct conn_list holding;
@@ -133,6 +138,7 @@ struct service {
 	struct conn_list leaving;
 	uint32_t leaving_count;
 	uint64_t turn_ns;	    /* start of this turn */
+	uint64_t notice_ns;	    /* earliest time for WIRE_WAITING */
 	struct frame_reader shared; /* owns the shared read buffer */
 	struct mp_buf head;	    /* start of the answer being queued */
 	size_t output_bytes;	    /* queued output of all connections */

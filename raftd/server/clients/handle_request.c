@@ -14,6 +14,7 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/user_connections.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/guard.h"
 #include "raftctl/lib/wire/registry.h"
@@ -22,10 +23,10 @@
 #include "raftd/fsm/args.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/server/clients/accept.h"
+#include "raftd/server/clients/backpressure.h"
 #include "raftd/server/clients/connection.h"
 #include "raftd/server/clients/decide.h"
 #include "raftd/server/clients/request_id_share.h"
-#include "raftd/server/clients/user_connections.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/net.h"
 
@@ -469,7 +470,10 @@ answer_hello(struct conn *c, uint64_t msgid)
 	(void)hex_encode(id->cluster, IDENTITY_ID_LEN, cluster);
 	mp_buf_init(&b);
 	frame_put_ok(&b, msgid);
-	mp_put_map(&b, 10 + c->explains + (id->former_count > 0));
+	mp_put_map(
+	    &b, 10 + c->explains + c->wants_waiting + (id->former_count > 0));
+	if (c->wants_waiting)
+		mp_put_kv_u64(&b, "requests", c->service->opt.requests_max);
 	if (c->explains)
 		mp_put_kv_bool(&b, "explain", true);
 	mp_put_kv_u64(&b, "protocol", WIRE_PROTOCOL);
@@ -506,8 +510,8 @@ is_address(struct mp_span s)
 }
 
 /*
- * Set the name and address of the client that this connection acts for.  A gateway does
- * this for clients of other protocols.
+ * Set the name and address of the client that this connection acts for.  A
+ * gateway does this for clients of other protocols.
  *
  * Return false unless the gateway runs as the same user as this server.  That
  * user is trusted because it can read the data files anyway.
@@ -536,6 +540,7 @@ set_represented_client(struct conn *c, struct mp_span who, struct mp_span from)
 	access_grants_free(c->grants);
 	c->grants = NULL;
 	find_sharer(c);
+	accept_note_gateway(c);
 	return true;
 }
 
@@ -586,6 +591,8 @@ handle_hello(struct conn *c, const struct frame *f)
 		    c->is_earlier ||
 		    (c->is_raftctl && mp_span_skip(&client, "1.14."));
 	}
+	if (count == 1)
+		(void)mp_opt_bool(&map, WIRE_WAITING, &c->wants_waiting);
 	if (protocol < WIRE_PROTOCOL_MIN || protocol > WIRE_PROTOCOL) {
 		conn_send_error(c, f->msgid, WIRE_PROTOCOL_ERROR,
 		    "protocol version %llu is not supported: use %d to %d",
@@ -773,21 +780,27 @@ handle_access_method(struct conn *c, const struct frame *f)
 
 /* ---- requests of the group --------------------------------------------- */
 
-/*
- * Return true if new requests must be refused.  Usually, the server only stops
- * reading from a client that sends too fast.  But if the oldest requests have
- * already waited too long, the server is overloaded.  It must then keep
- * reading, so that it can refuse the new requests.  Otherwise they would wait
- * in the socket, and the client could not distinguish them from lost requests.
- */
+/* Refuse a request that has no room and cannot wait, see backpressure.h. */
 static bool
-is_overloaded(const struct conn *c)
+refuse_overload(struct conn *c, const struct frame *f)
 {
-	const struct service *s = c->service;
+	static const struct wire_error overloaded = {.status = WIRE_BUSY,
+	    .reason = WIRE_REASON_OVERLOADED,
+	    .message = "too many requests: the server is overloaded"};
+	struct service *s = c->service;
 
-	return (c->requests >= s->opt.requests_max ||
-		   host_pause(s->host) != 0) &&
-	       host_is_overloaded(s->host);
+	if (f->type == FRAME_NOTIFY && mp_span_eq(f->method, "cancel")) {
+		backpressure_note_cancel(c);
+		return false;
+	}
+	if ((c->requests < s->opt.requests_max && host_pause(s->host) == 0 &&
+		!host_client_must_yield(s->host, c->id, f->call.len)) ||
+	    !backpressure_refuses(c))
+		return false;
+	s->stat.flooded++;
+	if (f->type == FRAME_REQUEST)
+		conn_send_failure(c, f->msgid, &overloaded);
+	return true;
 }
 
 static void
@@ -850,13 +863,8 @@ handle_frame(struct conn *c, struct frame *f)
 			    "the access rules have changed");
 		return;
 	}
-	if (is_overloaded(c)) {
-		s->stat.flooded++;
-		if (f->type == FRAME_REQUEST)
-			conn_send_error(c, f->msgid, WIRE_BUSY,
-			    "too many requests: the server is overloaded");
+	if (refuse_overload(c, f))
 		return;
-	}
 	if (decide_is_server(&sender) && handle_access_method(c, f))
 		return;
 	if (is_allowed(c, f, &room, &flags))
@@ -915,11 +923,8 @@ conn_read_frames(struct conn *c)
 	struct frame f;
 	int ret;
 
-	while (c->state == CONN_OPEN && c->pause == 0) {
-		if (host_pause(c->service->host) != 0 && !is_overloaded(c)) {
-			conn_pause(c, PAUSE_CONN_HOST);
-			return;
-		}
+	while (
+	    c->state == CONN_OPEN && c->pause == 0 && !backpressure_pause(c)) {
 		ret = frame_next(&c->reader, &f);
 		if (ret < 0)
 			refuse_malformed(c, ret);

@@ -16,13 +16,14 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/user_connections.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/clients/accept.h"
+#include "raftd/server/clients/backpressure.h"
 #include "raftd/server/clients/connection.h"
 #include "raftd/server/clients/handle_request.h"
 #include "raftd/server/clients/socket_io.h"
-#include "raftd/server/clients/user_connections.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/output_queue.h"
 
@@ -282,7 +283,7 @@ add_socket(struct service *s, int fd, bool is_unix)
 	enum place place;
 	struct conn *c;
 
-	users_name_of_socket(fd, user);
+	net_name_user(fd, user);
 	place = accept_find_place(s, user, is_unix);
 	if (place == PLACE_NONE || conn_new(s, fd, user, &c) < 0) {
 		refuse_connection(s, fd, in_clear);
@@ -361,7 +362,7 @@ service_add_connection(
 	if (strncmp(who, NAMELESS, strlen(NAMELESS)) == 0)
 		(void)snprintf(user, sizeof(user), "%s", who);
 	else
-		users_name_of_socket(fd, user);
+		net_name_user(fd, user);
 	is_unix = strncmp(user, "uid:", 4) == 0;
 	place = accept_find_place(s, user, is_unix);
 	if (place == PLACE_NONE || conn_new(s, fd, user, &c) < 0) {
@@ -508,12 +509,15 @@ uint64_t
 service_tick(struct service *s, struct host_time t)
 {
 	struct conn *c, *following;
-	uint64_t next;
+	uint64_t next, notice_ns;
 	unsigned i;
 
 	s->turn_ns = t.mono_ns;
 	/* This runs in every turn, and usually no connection is leaving. */
 	next = s->leaving_count > 0 ? accept_close_leaving(s) : UINT64_MAX;
+	notice_ns = backpressure_notify(s);
+	if (notice_ns < next)
+		next = notice_ns;
 	if (s->accept_retry_ns != 0 && t.mono_ns >= s->accept_retry_ns) {
 		s->accept_retry_ns = 0;
 		for (i = 0; i < s->listeners; i++)

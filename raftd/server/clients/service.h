@@ -11,9 +11,8 @@
  * client.
  *
  * The PAUSE_CONN_* bits are the four reasons to stop reading from a connection.
- * The service resumes reading when no bit is set.  If the oldest requests have
- * already waited too long, the service continues to read, but refuses the new
- * requests.
+ * The service resumes reading when no bit is set.  backpressure.h says when it
+ * refuses requests instead.
  *
  * An idle connection has no buffer.  All connections read into one shared
  * buffer, and a connection needs its own buffer only for an incomplete message.
@@ -48,7 +47,7 @@
 #define SERVICE_LISTENERS_MAX 5
 /*
  * Maximum total bytes of answers that clients have not read yet.  Above this
- * limit, the client with the most unread bytes is disconnected.
+ * limit, the user with the most unread bytes loses its largest connection.
  */
 #define SERVICE_OUTPUT_TOTAL_MAX (1024u << 20)
 /*
@@ -72,7 +71,7 @@
 enum {
 	PAUSE_CONN_REQUESTS = 1, /* too many open requests */
 	PAUSE_CONN_OUTPUT = 2,	 /* the client does not read its answers */
-	PAUSE_CONN_HOST = 4,	 /* host_pause() has returned a reason */
+	PAUSE_CONN_HOST = 4,	 /* see backpressure_lacks_room() */
 	PAUSE_CONN_LOOKUP = 8,	 /* the group is being looked up */
 };
 
@@ -103,6 +102,7 @@ struct service_options {
 	size_t frame_len_max;
 	uint32_t connections_max;
 	uint32_t admins_max;   /* extra connections for local administrators */
+	uint32_t gateways_max; /* extra connections for gateways */
 	uint32_t requests_max; /* limit of open requests per connection */
 	/* maximum bytes of unread answers per connection; the service stops
 	 * reading requests at 1/16 of this limit */

@@ -12,11 +12,12 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/user_connections.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/wire.h"
+#include "raftd/server/clients/backpressure.h"
 #include "raftd/server/clients/connection.h"
 #include "raftd/server/clients/handle_request.h"
-#include "raftd/server/clients/user_connections.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/output_queue.h"
 
@@ -118,6 +119,8 @@ handle_read_end(struct conn *c, int err)
 		c->state = CONN_ENDED;
 		(void)event_del(&c->read_ev);
 		conn_mark_dirty(c);
+		if (boot_ns() - c->request_ns > WIRE_HALF_CLOSE_NS)
+			host_client_gave_up(c->service->host, c->id);
 		host_client_ended(c->service->host, c->id);
 		return;
 	}
@@ -151,12 +154,8 @@ conn_read_cb(evutil_socket_t fd, short what, void *arg)
 		discard_input(c);
 		return;
 	}
-	if (c->state != CONN_OPEN)
+	if (c->state != CONN_OPEN || backpressure_pause(c))
 		return;
-	if (host_pause(c->service->host) != 0) {
-		conn_pause(c, PAUSE_CONN_HOST);
-		return;
-	}
 	borrow_buffer(c);
 	p = frame_room(&c->reader, &room);
 	if (p == NULL) {
@@ -280,20 +279,22 @@ static void
 resume_paused(struct service *s)
 {
 	struct conn *c, *next;
-	bool flooded;
+	bool flooded, refuses;
 
 	if (TAILQ_EMPTY(&s->paused))
 		return;
-	flooded = host_is_overloaded(s->host);
+	flooded = host_is_stalled(s->host);
 	if (host_pause(s->host) != 0 && !flooded)
 		return;
 	for (c = TAILQ_FIRST(&s->paused); c != NULL; c = next) {
 		next = TAILQ_NEXT(c, paused);
-		c->pause &= ~(unsigned)PAUSE_CONN_HOST;
+		refuses = flooded || s->turn_ns < c->impatient_until_ns;
+		if (refuses || !backpressure_lacks_room(c))
+			c->pause &= ~(unsigned)PAUSE_CONN_HOST;
 		/* Resume only when the open requests have dropped to half the
 		 * limit.  Otherwise the connection would pause after each
 		 * request. */
-		if (c->requests <= s->opt.requests_max / 2 || flooded)
+		if (c->requests <= s->opt.requests_max / 2 || refuses)
 			c->pause &= ~(unsigned)PAUSE_CONN_REQUESTS;
 		if (c->out.bytes <= s->opt.output_bytes_max / 32)
 			c->pause &= ~(unsigned)PAUSE_CONN_OUTPUT;

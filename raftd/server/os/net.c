@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -453,4 +454,31 @@ net_socket_pair(int pair[2])
 	const int type = SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC;
 
 	return socketpair(AF_UNIX, type, 0, pair) == 0 ? 0 : -errno;
+}
+
+void
+net_name_user(int fd, char name[USERS_NAME_MAX])
+{
+	union {
+		struct sockaddr sa;
+		struct sockaddr_in in4;
+		struct sockaddr_in6 in6;
+		struct sockaddr_storage any;
+	} peer;
+	socklen_t len = sizeof(peer), cred_len;
+	struct ucred cred;
+
+	name[0] = '\0';
+	if (getpeername(fd, &peer.sa, &len) < 0)
+		return;
+	cred_len = sizeof(cred);
+	if (peer.sa.sa_family == AF_INET)
+		(void)inet_ntop(
+		    AF_INET, &peer.in4.sin_addr, name, USERS_NAME_MAX);
+	else if (peer.sa.sa_family == AF_INET6)
+		(void)inet_ntop(
+		    AF_INET6, &peer.in6.sin6_addr, name, USERS_NAME_MAX);
+	else if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &cred, &cred_len) == 0)
+		(void)snprintf(
+		    name, USERS_NAME_MAX, "uid:%lu", (unsigned long)cred.uid);
 }

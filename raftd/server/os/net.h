@@ -16,6 +16,7 @@
 #include <sys/un.h>
 
 #include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/base/user_connections.h"
 #include "raftd/host/host.h"
 
 #define NET_BACKLOG 1024 /* connections that may wait for net_accept() */
@@ -85,6 +86,11 @@ void net_listener_close(struct net_listener *);
 
 /* Accept a connection.  Return its descriptor or -errno. */
 int net_accept(const struct net_listener *);
+/*
+ * Set `name` to "uid:NUMBER" for a Unix socket, or to the client's IP address
+ * for a TCP socket.  If the user is unknown, set it to "".
+ */
+void net_name_user(int fd, char name[USERS_NAME_MAX]);
 
 /*
  * Start connecting to the address `to`.  If `from` is not NULL, first bind the

@@ -438,7 +438,7 @@ accept_connection(struct peers *ps, int fd, bool uses_tls)
 	char from[USERS_NAME_MAX];
 	struct inbound *in;
 
-	users_name_of_socket(fd, from);
+	net_name_user(fd, from);
 	net_set_user_timeout(fd, handshake_ns(ps));
 	waiter.ctx = in = inbound_new(ps, fd, from);
 	if (in == NULL)

@@ -16,8 +16,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "raftctl/lib/base/user_connections.h"
 #include "raftctl/lib/wire/mp.h"
-#include "raftd/server/clients/user_connections.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/net.h"
 #include "raftd/server/peers/link_advice.h"

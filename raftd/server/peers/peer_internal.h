@@ -9,8 +9,8 @@
 #include <event2/event_struct.h>
 #include <sys/queue.h>
 
+#include "raftctl/lib/base/user_connections.h"
 #include "raftctl/lib/wire/frame.h"
-#include "raftd/server/clients/user_connections.h"
 #include "raftd/server/os/output_queue.h"
 #include "raftd/server/peers/link_report.h"
 #include "raftd/server/peers/peer.h"

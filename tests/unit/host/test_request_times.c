@@ -199,17 +199,18 @@ END_TEST
 /*
  * Reads in their order of arrival, and the order of the responses.  A read is
  * its connection, and g for `get`, k for `list` of one key, or s for a scan.
- * Connection 3 is a gateway.
+ * Connection 3 is a gateway.  Each read takes 30 ms, so a read of a kind that
+ * its connection has not used yet is expected to be cheaper, and passes.
  */
 static const struct {
 	const char *reads, *order;
 } turns[] = {
     {"1s1s1s2g", "0312"},
-    {"1s1s1s2s2s4g", "035142"},
+    {"1s1s1s2s2s4g", "053142"},
     {"1s1s1g1k", "0123"},
-    {"3s3s3s3k3g", "03412"},
-    {"3g3g3g3s", "0123"},
-    {"3g3g3s3g3g", "01342"},
+    {"3s3s3s3k3g", "03142"},
+    {"3g3g3g3s", "0312"},
+    {"3g3g3s3g3g", "02134"},
     {"3s3s2g", "021"},
 };
 

@@ -22,6 +22,7 @@
 #include "raftd/core/raft.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/server/clients/accept.h"
+#include "raftd/server/clients/connection.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/os/clocks.h"
 #include "tests/common/suite.h"
@@ -35,9 +36,11 @@
  */
 
 struct host {
+	uint64_t waiting; /* the client whose requests wait for their turn */
+	bool is_full, is_stalled;
 	struct identity identity;
 	unsigned pause;
-	unsigned requests, notifications, gone;
+	unsigned requests, notifications, gone, gave_up;
 	struct {
 		uint64_t client, msgid;
 	} open[OPEN_MAX];
@@ -141,10 +144,42 @@ host_pause(const struct host *h)
 }
 
 bool
-host_is_overloaded(const struct host *h)
+host_is_stalled(const struct host *h)
+{
+	return h->is_stalled;
+}
+
+bool
+host_has_queue(const struct host *h)
+{
+	return h->waiting != 0;
+}
+
+bool
+host_client_waits(const struct host *h, uint64_t client)
+{
+	return client == h->waiting;
+}
+
+bool
+host_client_must_yield(const struct host *h, uint64_t client, size_t len)
+{
+	(void)len;
+	return h->is_full && client == h->waiting;
+}
+
+void
+host_client_gave_up(struct host *h, uint64_t client)
+{
+	(void)client;
+	h->gave_up++;
+}
+
+uint64_t
+host_write_ns(const struct host *h)
 {
 	(void)h;
-	return false;
+	return 70000000;
 }
 
 const struct identity *
@@ -1324,6 +1359,145 @@ START_TEST(test_late_answer_reaches_no_other_client)
 }
 END_TEST
 
+/* ---- users and their shares ---------------------------------------------- */
+
+/* Connect, and send a hello with these options.  Both texts can be NULL. */
+static int
+greet(const char *who, const char *from)
+{
+	const int fd = client();
+	struct frame_reader r;
+	struct mp_buf b = {0};
+	struct frame f;
+
+	frame_put_request(&b, 1, "hello");
+	mp_put_array(&b, 1);
+	mp_put_map(&b, who != NULL ? 3 : 1);
+	mp_put_kv_bool(&b, WIRE_WAITING, true);
+	if (who != NULL) {
+		mp_put_kv_str(&b, "who", who);
+		mp_put_kv_str(&b, "from", from);
+	}
+	send_all(fd, b.data, b.len);
+	frame_reader_init(&r, 1 << 20);
+	ck_assert_int_eq(receive(fd, &r, &f), 1);
+	ck_assert(mp_span_eq(f.error, "\xc0"));
+	frame_reader_release(&r);
+	mp_buf_release(&b);
+	return fd;
+}
+
+/* Send a request, and return the ID that the host has for this client. */
+static uint64_t
+identify(int fd)
+{
+	send_get(fd, 2);
+	return fake.client;
+}
+
+START_TEST(test_name_and_address_make_the_user)
+{
+	const int fd[] = {greet("cn:a", "10.0.0.1"), greet("cn:a", "10.0.0.1"),
+	    greet("cn:a", "10.0.0.2"), greet("cn:b", "10.0.0.1"),
+	    greet(NULL, NULL)};
+	uint64_t user[5];
+
+	for (int i = 0; i < 5; i++)
+		user[i] = service_user(service, identify(fd[i]));
+	for (int i = 0; i < 5; i++) {
+		ck_assert_uint_ne(user[i], 0);
+		ck_assert_int_eq(user[i] == user[0], i < 2);
+		close(fd[i]);
+	}
+}
+END_TEST
+
+START_TEST(test_gateways_take_no_places_of_clients)
+{
+	enum { GATEWAYS = 20, ALL = GATEWAYS + 8 };
+	struct service_options opt = options();
+	int fd[ALL + 1];
+
+	opt.gateways_max = GATEWAYS;
+	service_set_options(service, &opt);
+	for (int i = 0; i < ALL; i++)
+		fd[i] = greet("cn:a", "10.0.0.1");
+	ck_assert_uint_eq(stat_now().refused, 0);
+	fd[ALL] = client();
+	ck_assert_uint_eq(stat_now().refused, 1);
+	for (int i = 0; i <= ALL; i++)
+		close(fd[i]);
+}
+END_TEST
+
+START_TEST(test_user_with_most_unread_output_loses_a_connection)
+{
+	enum { LEN = 68 << 20 }; /* the limit has room for 15 answers */
+	const int fd[] = {
+	    greet("cn:a", ""), greet("cn:b", ""), greet("cn:b", "")};
+	static const uint32_t answers[] = {6, 5, 5};
+	struct service_options opt = options();
+	uint64_t id[3];
+
+	opt.output_bytes_max = (size_t)2 * SERVICE_OUTPUT_TOTAL_MAX;
+	service_set_options(service, &opt);
+	for (int i = 0; i < 3; i++)
+		id[i] = identify(fd[i]);
+	result_new(LEN);
+	for (int i = 0; i < 3; i++)
+		for (uint32_t n = 0; n < answers[i]; n++)
+			answer(id[i], 100 + n);
+	turn();
+	ck_assert_uint_eq(stat_now().slow, 1);
+	ck_assert_uint_ne(service_user(service, id[0]), 0);
+	for (int i = 0; i < 3; i++)
+		close(fd[i]);
+}
+END_TEST
+
+START_TEST(test_only_the_heavy_client_waits_and_is_not_refused)
+{
+	const int heavy = greet(NULL, NULL), light = greet(NULL, NULL);
+	struct frame_reader r;
+	struct frame f;
+
+	fake.waiting = identify(heavy);
+	frame_reader_init(&r, 1 << 20);
+	ck_assert_int_eq(receive(heavy, &r, &f), 1);
+	fake.is_full = true;
+	send_get(heavy, 3);
+	send_get(light, 4);
+	ck_assert_uint_eq(fake.requests, 2);
+	(void)service_tick(service, (struct host_time){.mono_ns = boot_ns()});
+	ck_assert_int_eq(receive(heavy, &r, &f), 1);
+	ck_assert(f.type == FRAME_NOTIFY && mp_span_eq(f.method, WIRE_WAITING));
+	/* Without progress, the client could not tell waiting from a loss. */
+	fake.is_stalled = _i == 1;
+	fake.is_full = _i == 1;
+	ck_assert_int_eq(receive(heavy, &r, &f), 1);
+	ck_assert_uint_eq(f.msgid, 3);
+	ck_assert_int_eq(mp_span_eq(f.error, "\xc0"), _i == 0);
+	frame_reader_release(&r);
+	close(heavy);
+	close(light);
+}
+END_TEST
+
+START_TEST(test_only_a_late_end_of_input_gives_up_reads)
+{
+	const uint64_t age_ns = _i == 0 ? 0 : 2 * WIRE_HALF_CLOSE_NS;
+	const int fd = client();
+
+	fake.hold = true;
+	send_get(fd, 1);
+	conn_by_id(service, fake.client)->request_ns = boot_ns() - age_ns;
+	ck_assert_int_eq(shutdown(fd, SHUT_WR), 0);
+	turn();
+	ck_assert_uint_eq(fake.gave_up, _i);
+	close(fd);
+}
+END_TEST
+
 static Suite *
 suite(void)
 {
@@ -1365,6 +1539,13 @@ suite(void)
 	tcase_add_loop_test(
 	    t, test_unavailable_or_unknown_group_is_refused, 0, 2);
 	tcase_add_test(t, test_group_must_be_selected_before_other_requests);
+	tcase_add_test(t, test_name_and_address_make_the_user);
+	tcase_add_test(t, test_gateways_take_no_places_of_clients);
+	tcase_add_test(t, test_user_with_most_unread_output_loses_a_connection);
+	tcase_add_loop_test(
+	    t, test_only_the_heavy_client_waits_and_is_not_refused, 0, 2);
+	tcase_add_loop_test(
+	    t, test_only_a_late_end_of_input_gives_up_reads, 0, 2);
 	suite_add_tcase(s, t);
 	return s;
 }

@@ -1,13 +1,13 @@
 /*
  * user_connections.h - count the connections of each user.
  *
- * A new connection has no name yet, so the limit of connections knows users by
- * their sockets: the user ID of a Unix socket, or the IP address.
+ * The caller chooses the names.  A new connection has no name yet, so the limits
+ * of connections know users by their sockets: the account, or the IP address.
  *
  * Threads: the event thread.
  */
-#ifndef RAFTD_SERVER_CLIENTS_USER_CONNECTIONS_H
-#define RAFTD_SERVER_CLIENTS_USER_CONNECTIONS_H
+#ifndef RAFTCTL_LIB_BASE_USER_CONNECTIONS_H
+#define RAFTCTL_LIB_BASE_USER_CONNECTIONS_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -25,12 +25,6 @@ struct users *users_new(void); /* return NULL if out of memory */
  */
 void users_free(struct users *);
 
-/*
- * Set `name` to "uid:NUMBER" for a Unix socket, or to the client's IP address
- * for a TCP socket.  If the user is unknown, set it to "".
- */
-void users_name_of_socket(int fd, char name[USERS_NAME_MAX]);
-
 uint32_t users_count(const struct users *, const char *name);
 /*
  * Return the user with the most connections.  Return NULL unless that user's
@@ -43,8 +37,12 @@ const struct user *users_largest(const struct users *, uint32_t than);
  */
 struct user *users_add(struct users *, const char *name);
 void users_remove(struct users *, struct user *); /* the user can be NULL */
-const char *users_get_name(
-    const struct user *); /* see users_name_of_socket() */
+/* Begin or end to omit one connection from the counts above. */
+void users_set_exempt(struct user *, bool is_exempt);
+/* Return a variable in which the caller can add up a figure for this user. */
+size_t *users_sum(struct user *);
+const char *users_get_name(const struct user *);
+uint32_t users_get_count(const struct user *);
 /* Return the user's unique number, which is never 0. */
 uint64_t users_get_number(const struct user *);
 

@@ -1,21 +1,20 @@
 /*
  * user_connections.c - count the connections of each user.
  */
-#include "raftd/server/clients/user_connections.h"
+#include "raftctl/lib/base/user_connections.h"
 
-#include <arpa/inet.h>
 #include <assert.h>
 #include <bsd/sys/tree.h>
-#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 
 struct user {
 	RB_ENTRY(user) node;
 	uint64_t number;
 	uint32_t count;
+	uint32_t exempt; /* of these connections */
+	size_t sum;
 	char name[USERS_NAME_MAX];
 };
 RB_HEAD(user_tree, user);
@@ -51,33 +50,6 @@ users_free(struct users *us)
 	free(us);
 }
 
-void
-users_name_of_socket(int fd, char name[USERS_NAME_MAX])
-{
-	union {
-		struct sockaddr sa;
-		struct sockaddr_in in4;
-		struct sockaddr_in6 in6;
-		struct sockaddr_storage any;
-	} peer;
-	socklen_t len = sizeof(peer), cred_len;
-	struct ucred cred;
-
-	name[0] = '\0';
-	if (getpeername(fd, &peer.sa, &len) < 0)
-		return;
-	cred_len = sizeof(cred);
-	if (peer.sa.sa_family == AF_INET)
-		(void)inet_ntop(
-		    AF_INET, &peer.in4.sin_addr, name, USERS_NAME_MAX);
-	else if (peer.sa.sa_family == AF_INET6)
-		(void)inet_ntop(
-		    AF_INET6, &peer.in6.sin6_addr, name, USERS_NAME_MAX);
-	else if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &cred, &cred_len) == 0)
-		(void)snprintf(
-		    name, USERS_NAME_MAX, "uid:%lu", (unsigned long)cred.uid);
-}
-
 static struct user *
 find_user(const struct users *us, const char *name)
 {
@@ -93,7 +65,7 @@ users_count(const struct users *us, const char *name)
 {
 	const struct user *u = find_user(us, name);
 
-	return u != NULL ? u->count : 0;
+	return u != NULL ? u->count - u->exempt : 0;
 }
 
 const struct user *
@@ -103,8 +75,8 @@ users_largest(const struct users *us, uint32_t than)
 	struct user *u, *largest = NULL;
 
 	RB_FOREACH (u, user_tree, all) {
-		if (u->count > than) {
-			than = u->count;
+		if (u->count - u->exempt > than) {
+			than = u->count - u->exempt;
 			largest = u;
 		}
 	}
@@ -137,6 +109,21 @@ users_remove(struct users *us, struct user *u)
 	free(u);
 }
 
+void
+users_set_exempt(struct user *u, bool is_exempt)
+{
+	if (is_exempt)
+		u->exempt++;
+	else
+		u->exempt--;
+}
+
+size_t *
+users_sum(struct user *u)
+{
+	return &u->sum;
+}
+
 const char *
 users_get_name(const struct user *u)
 {
@@ -147,4 +134,10 @@ uint64_t
 users_get_number(const struct user *u)
 {
 	return u->number;
+}
+
+uint32_t
+users_get_count(const struct user *u)
+{
+	return u->count - u->exempt;
 }

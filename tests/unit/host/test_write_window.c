@@ -1,0 +1,125 @@
+/*
+ * test_write_window.c - the size of the window on links of all kinds.
+ *
+ * A client always has more writes.  They cross one link in order, and are then
+ * confirmed after a fixed delay.
+ */
+#include <check.h>
+#include <sys/param.h>
+
+#include "raftd/host/requests/request.h"
+#include "raftd/host/requests/write_window.h"
+#include "tests/common/suite.h"
+
+#define MS UINT64_C(1000000)
+#define SETTLED_MS 10000
+#define END_MS 30000
+#define OPEN_MAX 8192
+
+static const struct link {
+	uint64_t bytes_per_ms, delay_ms;
+	uint32_t write_len;
+	uint64_t wait_ms_max; /* of a write, after the first seconds */
+} links[] = {
+    {6000, 1, 1000000, 520},
+    {6000, 1, 100000, 280},
+    {6000, 1, 1000, 280},
+    {1000, 1, 10000, 540}, /* twice the time of WINDOW_MIN */
+    {100000, 1, 1000000, 280},
+    {100000, 80, 1000000, 280},
+    {10000, 80, 10000, 280},
+    {10000, 400, 10000, 900},
+};
+
+static struct {
+	struct request request;
+	uint64_t begun_ns, done_ns;
+} writes[OPEN_MAX];
+
+START_TEST(test_window_fills_the_link_with_a_short_queue)
+{
+	const struct link *l = &links[_i];
+	uint64_t first = 1, next = 1, free_ns = 0, settled = 0, wait_ns = 0;
+	struct window_clock now = {0, 0};
+	struct write_window w = {0};
+
+	window_reset(&w, 1);
+	for (now.ns = MS; now.ns < END_MS * MS; now.ns += MS) {
+		for (;
+		     first < next && writes[first % OPEN_MAX].done_ns <= now.ns;
+		     first++) {
+			now.applied += l->write_len;
+			window_end_write(
+			    &w, &writes[first % OPEN_MAX].request, true, now);
+			if (now.ns < SETTLED_MS * MS)
+				continue;
+			settled += l->write_len;
+			wait_ns = MAX(wait_ns,
+			    now.ns - writes[first % OPEN_MAX].begun_ns);
+		}
+		for (; next - first < OPEN_MAX; next++) {
+			struct request *r = &writes[next % OPEN_MAX].request;
+
+			*r = (struct request){.id = next, .len = l->write_len};
+			if (!window_has_room(&w, r, now.ns))
+				break;
+			window_begin_write(&w, r);
+			free_ns = MAX(free_ns, now.ns) +
+				  l->write_len * MS / l->bytes_per_ms;
+			writes[next % OPEN_MAX].begun_ns = now.ns;
+			writes[next % OPEN_MAX].done_ns =
+			    free_ns + l->delay_ms * MS;
+		}
+		window_end_turn(&w, now);
+	}
+	ck_assert_uint_le(wait_ns / MS, l->wait_ms_max);
+	ck_assert_uint_ge(
+	    100 * settled / (END_MS - SETTLED_MS) / l->bytes_per_ms, 95);
+}
+END_TEST
+
+START_TEST(test_one_slow_write_does_not_raise_the_target)
+{
+	struct window_clock now = {MS, 0};
+	struct write_window w = {0};
+
+	window_reset(&w, 1);
+	for (uint64_t id = 1; id <= 2; id++) {
+		struct request r = {.id = id, .len = 100};
+
+		ck_assert_uint_eq(w.lone_target_ns, 0);
+		window_begin_write(&w, &r);
+		window_end_turn(&w, now);
+		now.ns += 1000 * MS;
+		window_end_write(&w, &r, true, now);
+	}
+	ck_assert_uint_eq(w.lone_target_ns, 2000 * MS);
+}
+END_TEST
+
+START_TEST(test_old_measurement_allows_no_large_burst)
+{
+	struct request r = {.len = 1000000};
+	struct write_window w = {0};
+
+	window_reset(&w, 1);
+	w.size = WINDOW_MAX;
+	w.open = 2 * (uint64_t)WINDOW_FIRST;
+	ck_assert(window_has_room(&w, &r, WINDOW_KEEP_NS));
+	ck_assert(!window_has_room(&w, &r, WINDOW_KEEP_NS + 1));
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("write_window");
+	TCase *t = tcase_create("write_window");
+
+	tcase_add_loop_test(t, test_window_fills_the_link_with_a_short_queue, 0,
+	    sizeof(links) / sizeof(links[0]));
+	tcase_add_test(t, test_old_measurement_allows_no_large_burst);
+	tcase_add_test(t, test_one_slow_write_does_not_raise_the_target);
+	suite_add_tcase(s, t);
+	return run_suite(s);
+}
