@@ -32,31 +32,32 @@
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/gateway/auth/auth_state.h"
+#include "raftd/gateway/etcd/large_ranges.h"
 #include "raftd/gateway/grpc/call_times.h"
 #include "raftd/gateway/grpc/require_leader.h"
 #include "raftd/gateway_common/process.h"
 
 /*
  * Limit for all request bodies in memory.  Above it, the gateway refuses the
- * oldest incomplete request.
+ * oldest incomplete request of a large client, see usage.h.
  */
 #define GATEWAY_INPUT_MAX (256u << 20)
 /*
- * Limit on open calls to raftd per client identity.  Above it, new requests are
- * refused.  A call is open until raftd responds or the call times out, even if
- * the client cancels the call or disconnects.  Each call needs 1.5 KiB of
- * memory.
+ * Limit on open calls to raftd per user.  Above it, new requests are refused.  A
+ * write is open until raftd responds or the call times out, even if the client
+ * cancels the call or disconnects.
  */
 #define GATEWAY_CALLS_MAX 65536
 /*
- * Limit of the total size of the parameters of all open calls, in bytes.  Above
- * it, new requests are refused.  The gateway and its client library each keep
- * a copy.
+ * Limit of the total size of all open calls, in bytes.  Above it, the requests
+ * of large clients are refused, but slow_down.h usually prevents that.  The
+ * gateway and its client library each keep a copy of the parameters.
  */
 #define GATEWAY_CALL_BYTES_MAX (256u << 20)
-#define GATEWAY_TXN_OPS 128	 /* default of txn_ops_max */
-#define GATEWAY_REQUEST_MS 10000 /* timeout of requests that do not set one */
-#define GATEWAY_LOCK_LISTS 251	 /* see gateway.lock_writes */
+#define GATEWAY_CALL_OVERHEAD 1536 /* memory of a call without parameters */
+#define GATEWAY_TXN_OPS 128	   /* default of txn_ops_max */
+#define GATEWAY_REQUEST_MS 10000   /* timeout of requests that do not set one */
+#define GATEWAY_LOCK_LISTS 251	   /* see gateway.lock_writes */
 
 struct exchange;
 struct exchange_router;
@@ -77,7 +78,9 @@ struct gateway {
 	/* the process uses SCHED_BATCH, see startup.c */
 	bool uses_batch;
 	size_t input_bytes;
-	size_t call_bytes; /* size of the parameters of all open calls */
+	size_t call_bytes;   /* size of all open calls, except for long polls */
+	struct timer resume; /* see slow_down.h */
+	struct large_ranges large_ranges;
 	/* number of watches that raftd is still starting although their clients
 	 * have disconnected */
 	size_t orphaned_watches;

@@ -200,6 +200,7 @@ close_method(struct exchange *x)
 		rpc_count_call(x, GRPC_CANCELED);
 	deadline_close(x);
 	require_leader_close(x);
+	large_ranges_leave(x);
 	if (rpc_of(x)->method->close != NULL)
 		rpc_of(x)->method->close(x);
 }
@@ -209,7 +210,7 @@ free_rpc(struct exchange *x)
 {
 	struct rpc *r = rpc_of(x);
 
-	x->gateway->process.output_bytes -= r->answer_counted;
+	exchange_count(x, USAGE_OUTPUT, -(int64_t)r->answer_counted);
 	mp_buf_release(&r->text);
 	mp_buf_release(&r->answer);
 	mp_buf_release(&r->after);

@@ -10,9 +10,11 @@
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/http/detect_http.h"
 #include "raftd/gateway/http/exchange.h"
+#include "raftd/gateway/http/slow_down.h"
 #include "raftd/gateway/method_table.h"
 #include "raftd/gateway/route.h"
 #include "raftd/gateway/watch/watch_feed.h"
+#include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
 
 #define BODY_SPARE 65536
@@ -62,23 +64,36 @@ set_scheduling(struct gateway *g)
 		g->uses_batch = wanted;
 }
 
+/* The time in which the gateway has not read does not count. */
 static void
-gateway_tick(struct process *d)
+refuse_late_bodies(struct gateway *g)
 {
-	struct gateway *g = gateway_of(d);
-	uint64_t now = process_now(&g->process);
-	struct exchange *x;
+	const uint64_t now = process_now(&g->process);
+	struct exchange *x, *next;
 
-	gateway_poll_raftd(g);
-	auth_tick(d);
-	set_scheduling(g);
-	while ((x = TAILQ_FIRST(&g->unfinished)) != NULL &&
-	       now - x->began_ns > EXCHANGE_BODY_NS) {
+	for (x = TAILQ_FIRST(&g->unfinished);
+	     x != NULL && now - x->began_ns > EXCHANGE_BODY_NS; x = next) {
+		next = TAILQ_NEXT(x, unfinished);
+		if (x->conn->is_paused ||
+		    (x->conn->resumed_ns > x->began_ns &&
+			now - x->conn->resumed_ns <= EXCHANGE_BODY_NS))
+			continue;
 		TAILQ_REMOVE(&g->unfinished, x, unfinished);
 		x->is_unfinished = false;
 		exchange_refuse(x, WIRE_TIMEOUT,
 		    "timeout: the request body was incomplete after 60 s");
 	}
+}
+
+static void
+gateway_tick(struct process *d)
+{
+	struct gateway *g = gateway_of(d);
+
+	gateway_poll_raftd(g);
+	auth_tick(d);
+	set_scheduling(g);
+	refuse_late_bodies(g);
 }
 
 static bool
@@ -88,6 +103,8 @@ gateway_start(struct process *d)
 
 	TAILQ_INIT(&g->unfinished);
 	g->router = &gateway_router;
+	slow_down_init(g);
+	large_ranges_init(&g->large_ranges, d);
 	method_table_init_calls(&g->calls);
 	return auth_start(d);
 }
@@ -97,6 +114,8 @@ gateway_stop(struct process *d)
 {
 	require_leader_release(&gateway_of(d)->require_leader);
 	auth_stop(d);
+	slow_down_release(gateway_of(d));
+	large_ranges_release(&gateway_of(d)->large_ranges);
 }
 
 static void

@@ -29,7 +29,8 @@ conn_mark_dirty(struct conn *c)
 bool
 conn_set_reading(struct conn *c, bool reads)
 {
-	return c->process->env->conn_read(c, reads);
+	return c->process->env->conn_read(
+	    c, reads && (!c->is_paused || c->is_lingering));
 }
 
 void
@@ -84,6 +85,7 @@ conn_pause(struct conn *c)
 	if (c->is_paused)
 		return;
 	c->is_paused = true;
+	TAILQ_INSERT_TAIL(&c->process->paused, c, paused);
 	(void)conn_set_reading(c, false);
 }
 
@@ -93,6 +95,8 @@ conn_resume(struct conn *c)
 	if (!c->is_paused)
 		return;
 	c->is_paused = false;
+	c->resumed_ns = process_now(c->process);
+	TAILQ_REMOVE(&c->process->paused, c, paused);
 	if (!c->is_dead && !c->is_input_ended && !conn_set_reading(c, true))
 		conn_abort(c);
 }
@@ -106,8 +110,12 @@ conn_free(struct conn *c)
 		c->protocol->close(c);
 	if (c->is_dirty)
 		TAILQ_REMOVE(&d->dirty, c, dirty);
+	if (c->is_paused)
+		TAILQ_REMOVE(&d->paused, c, paused);
 	TAILQ_REMOVE(&d->conns, c, link);
 	d->connections--;
+	users_remove(d->origins, c->origin);
+	usage_end(c, &c->usage);
 	upstream_release(c->upstream);
 	d->output_bytes -= c->output_counted;
 	mp_buf_release(&c->out);
@@ -147,7 +155,8 @@ find_identity(struct conn *c)
 	c->has_who = true;
 	if (c->process->env->conn_identify(c))
 		c->needs_login = false;
-	c->upstream = upstream_get(c->process, c->who, "1");
+	c->upstream =
+	    upstream_of_new_client(c->process, c->who, conn_get_origin(c));
 	return c->upstream != NULL;
 }
 
@@ -310,7 +319,10 @@ flush_conn(struct conn *c)
 static void
 count_output(struct conn *c)
 {
-	c->process->output_bytes += conn_output_len(c) - c->output_counted;
+	const size_t more = conn_output_len(c) - c->output_counted;
+
+	c->process->output_bytes += more;
+	usage_add(c, NULL, USAGE_OUTPUT, (int64_t)more);
 	c->output_counted = conn_output_len(c);
 }
 
@@ -334,58 +346,18 @@ conn_flush_all(struct process *d)
 
 /* ---- new connections and timeouts ---------------------------------------- */
 
-static bool
-is_stranger(const struct conn *c)
-{
-	return c->needs_login && !c->has_login;
-}
-
-static bool
-has_many_strangers(const struct process *d)
-{
-	const struct conn *c;
-	uint32_t count = 0;
-
-	TAILQ_FOREACH (c, &d->conns, link)
-		count += !c->is_dead && is_stranger(c);
-	return count > d->connections_max / 4;
-}
-
-static void
-abort_oldest(struct process *d)
-{
-	const bool takes_stranger = d->has_logins && has_many_strangers(d);
-	struct conn *c, *oldest = NULL;
-
-	TAILQ_FOREACH (c, &d->conns, link)
-		if (!c->is_dead &&
-		    (takes_stranger
-			    ? is_stranger(c)
-			    : c->protocol == NULL || c->protocol->is_idle(c)) &&
-		    (oldest == NULL || c->active_ns < oldest->active_ns))
-			oldest = c;
-	if (oldest != NULL)
-		conn_abort(oldest);
-}
-
-bool
-conn_make_room(struct process *d)
-{
-	if (d->connections >= d->connections_max)
-		abort_oldest(d);
-	return d->connections <= d->connections_max;
-}
-
 void
-conn_start(struct process *d, struct conn *c)
+conn_start(struct process *d, struct conn *c, const char *origin)
 {
 	c->process = d;
+	c->origin = users_add(d->origins, origin);
 	c->needs_login = d->has_logins;
 	c->active_ns = c->head_ns = process_now(c->process);
 	mp_buf_init(&c->out);
 	TAILQ_INSERT_TAIL(&d->conns, c, link);
 	d->connections++;
-	if (conn_set_protocol(c, d->service->protocol) < 0 ||
+	if (c->origin == NULL ||
+	    conn_set_protocol(c, d->service->protocol) < 0 ||
 	    !conn_set_reading(c, true))
 		conn_abort(c);
 }

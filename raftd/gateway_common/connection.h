@@ -7,16 +7,16 @@
  * Limits: the head of a request has at most CONN_HEAD_MAX bytes and must arrive
  * within CONN_HEAD_NS.  A client that reads nothing of its response for
  * CONN_STALL_NS is disconnected.  If the connection limit is reached or the
- * total unread output is large, the timeout is CONN_STALL_SHORT_NS instead.  At
- * the connection limit, a new connection replaces the one that has been idle
- * longest.  Clients that have yet to log in replace each other as soon as they
- * have a quarter of the connections.
+ * total unread output is large, the timeout is CONN_STALL_SHORT_NS instead.  See
+ * also connection_limit.h and usage.h.
  */
 #ifndef RAFTD_GATEWAY_COMMON_CONNECTION_H
 #define RAFTD_GATEWAY_COMMON_CONNECTION_H
 
+#include "raftctl/lib/base/user_connections.h"
 #include "raftd/gateway_common/inserts.h"
 #include "raftd/gateway_common/process.h"
+#include "raftd/gateway_common/usage.h"
 
 #define CONN_HEAD_MAX 32768
 #define CONN_HEAD_NS 10000000000ull
@@ -98,6 +98,8 @@ struct conn {
 	uint64_t head_ns;    /* start of the wait for a request head */
 	bool is_input_ended; /* no more input will be read */
 	bool is_paused;	     /* no input is read until conn_resume() */
+	bool has_resumed;    /* and has begun no call since then */
+	uint64_t resumed_ns;
 	/* the connection is closed after all output was written */
 	bool is_closing;
 	bool resets;	   /* see conn_set_reset() */
@@ -108,19 +110,27 @@ struct conn {
 	size_t linger_bytes;
 	bool is_dead, is_dirty, is_writing;
 	char address[CONN_ADDRESS_MAX]; /* IP address of the client, or "" */
+	struct user *origin;		/* see connection_limit.h */
+	struct usage usage;
 	bool has_who;
 	/* the process has logins, and the client has shown no certificate */
 	bool needs_login;
 	bool has_login; /* the client has proved that it is a user */
 	char who[CONN_WHO_MAX];
 	struct upstream *upstream; /* calls to raftd for this client */
-	TAILQ_ENTRY(conn) link, dirty;
+	TAILQ_ENTRY(conn) link, dirty, paused;
 };
 
 static inline size_t
 conn_output_len(const struct conn *c)
 {
 	return c->out.len + c->inserts.len;
+}
+
+static inline const char *
+conn_get_origin(const struct conn *c)
+{
+	return users_get_name(c->origin);
 }
 
 /*
@@ -157,10 +167,11 @@ void conn_close_all(struct process *);
 
 /* ---- called by the process_env ------------------------------------------- */
 
-/* Return false if a new client must be refused. */
-bool conn_make_room(struct process *);
-/* Serve a new client.  The struct is zero, except for its address. */
-void conn_start(struct process *, struct conn *);
+/*
+ * Serve a new client, after conn_make_room().  The struct is zero, except for
+ * its address.
+ */
+void conn_start(struct process *, struct conn *, const char *origin);
 /* Handle received bytes.  Return true if more may follow in this turn. */
 bool conn_input(struct conn *, const uint8_t *, size_t);
 void conn_input_ended(struct conn *);

@@ -8,6 +8,8 @@
  * connection when the client loses nothing.
  *
  *	connection.h	connections: read and write bytes, for any protocol
+ *	connection_limit.h	which client to drop when connections run out
+ *	usage.h		the memory of each connection and user
  *	upstream.h	calls to raftd, with the rights of a client
  *	timer.h		timers
  *	process_env.h	what all of this needs from the outside
@@ -22,6 +24,7 @@
 #ifndef RAFTD_GATEWAY_COMMON_PROCESS_H
 #define RAFTD_GATEWAY_COMMON_PROCESS_H
 
+#include <bsd/sys/tree.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -33,7 +36,7 @@
 
 /*
  * Limit on the total buffered output for all clients; above it, large responses
- * are refused.
+ * are refused, see usage.h.
  */
 #define PROCESS_OUTPUT_MAX (512u << 20)
 /*
@@ -47,7 +50,7 @@ struct conn_protocol;
 struct process;
 struct upstream;
 TAILQ_HEAD(conn_list, conn);
-TAILQ_HEAD(upstream_list, upstream);
+RB_HEAD(upstream_tree, upstream);
 
 struct process_service {
 	const char *program; /* name in error messages */
@@ -85,10 +88,15 @@ struct process {
 	size_t cleanups;
 	size_t value_len_max;
 	uint32_t connections_max, connections;
-	struct conn_list conns, dirty;
+	struct conn_list conns, dirty, paused;
+	struct users *origins; /* of the connections */
+	uint64_t refused;      /* connections refused, or closed to make room */
+	uint64_t refusal_warning_ns; /* earliest time for the next one */
 	size_t output_bytes;
-	struct upstream_list upstreams;
+	struct upstream_tree upstreams;
 	uint32_t upstream_count;
+	uint64_t callers;   /* number of connections to raftd */
+	uint64_t spare_fds; /* beyond those for clients and the process */
 };
 
 /* Return the monotonic time in ns. */

@@ -33,6 +33,8 @@ struct upstream_call {
 	client_cb *cb;
 	void *ctx;
 	const struct trace_context *trace; /* NULL: none */
+	uint32_t wait_ms;		   /* see client_let_wait() */
+	void **handle; /* gets the argument for abandon(); can be NULL */
 };
 
 /* Work that would take too long for the event loop. */
@@ -62,7 +64,7 @@ struct process_env {
 	void (*caller_close)(struct caller *);
 	int (*call)(struct caller *, const struct upstream_call *);
 	size_t (*pending)(const struct caller *);
-	bool (*abandon)(struct caller *, const void *ctx); /* can be NULL */
+	void (*abandon)(void *handle, bool is_certain);
 
 	/* Accept clients from now on: call conn_start() for each of them. */
 	void (*listen)(struct process *);

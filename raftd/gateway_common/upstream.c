@@ -3,21 +3,36 @@
  */
 #include "raftd/gateway_common/upstream.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* Callers for addresses and lanes that need no spare descriptors. */
+#define CALLERS_MIN 32
+/* Of the spare descriptors, leave most for the users that are admitted. */
+#define SPARE_PARTS 4
+/* Lane 0 is for fewer open bytes, and each further lane for 16 times more. */
+#define FIRST_LANE_BYTES 4096
+#define LANE_FACTOR 16
+
+/* ---- callers ------------------------------------------------------------- */
 
 bool
 caller_open(
     struct caller *c, struct upstream *u, client_notify_cb *notify, void *ctx)
 {
 	*c = (struct caller){.upstream = u};
-	return u->process->env->caller_open(c, notify, ctx);
+	if (!u->process->env->caller_open(c, notify, ctx)) {
+		c->upstream = NULL;
+		return false;
+	}
+	u->process->callers++;
+	return true;
 }
 
 void
 caller_close(struct caller *c)
 {
+	c->upstream->process->callers--;
 	c->upstream->process->env->caller_close(c);
 }
 
@@ -25,14 +40,6 @@ size_t
 caller_pending(const struct caller *c)
 {
 	return c->upstream->process->env->pending(c);
-}
-
-bool
-caller_abandon(struct caller *c, const void *ctx)
-{
-	const struct process_env *env = c->upstream->process->env;
-
-	return env->abandon != NULL && env->abandon(c, ctx);
 }
 
 int
@@ -63,18 +70,96 @@ upstream_call(struct upstream *u, const char *method, struct mp_span params,
 	    &u->caller, method, params, flags, timeout_ms, cb, ctx);
 }
 
+void
+upstream_abandon(struct process *d, void *handle, bool is_certain)
+{
+	d->env->abandon(handle, is_certain);
+}
+
+/* ---- lanes --------------------------------------------------------------- */
+
+static bool
+has_descriptors(const struct process *d)
+{
+	return d->callers < CALLERS_MIN + d->spare_fds / SPARE_PARTS;
+}
+
+unsigned
+upstream_choose_lane(const struct process *d, size_t bytes)
+{
+	/* Without descriptors, a user gets only one further lane. */
+	const unsigned last = has_descriptors(d) ? UPSTREAM_LANES - 1 : 1;
+	unsigned lane = 0;
+
+	for (bytes /= FIRST_LANE_BYTES; bytes > 0 && lane < last;
+	     bytes /= LANE_FACTOR)
+		lane++;
+	return lane;
+}
+
+struct caller *
+upstream_lane(struct upstream *u, unsigned lane)
+{
+	struct caller *c = lane == 0 ? &u->caller : &u->lane[lane - 1];
+
+	return c->upstream != NULL || caller_open(c, u, NULL, NULL) ? c : NULL;
+}
+
+size_t
+upstream_pending(const struct upstream *u)
+{
+	size_t count = caller_pending(&u->caller);
+
+	for (int i = 0; i < UPSTREAM_LANES - 1; i++)
+		if (u->lane[i].upstream != NULL)
+			count += caller_pending(&u->lane[i]);
+	return count;
+}
+
+/* ---- upstreams ----------------------------------------------------------- */
+
+static int
+compare_upstreams(const struct upstream *a, const struct upstream *b)
+{
+	int order = strcmp(a->from, b->from);
+
+	if (order == 0)
+		order = strcmp(a->group, b->group);
+	if (order != 0)
+		return order;
+	return a->who != NULL && b->who != NULL
+		   ? strcmp(a->who, b->who)
+		   : (a->who != NULL) - (b->who != NULL);
+}
+
+RB_GENERATE_INTERNAL(upstream_tree, upstream, node, compare_upstreams,
+    __attribute__((unused)) static)
+
 static void
 upstream_free(struct upstream *u)
 {
 	struct process *d = u->process;
 
-	TAILQ_REMOVE(&d->upstreams, u, link);
+	RB_REMOVE(upstream_tree, &d->upstreams, u);
 	d->upstream_count--;
 	if (d->service->free_state != NULL)
 		d->service->free_state(u);
+	for (int i = 0; i < UPSTREAM_LANES - 1; i++)
+		if (u->lane[i].upstream != NULL)
+			caller_close(&u->lane[i]);
 	caller_close(&u->caller);
-	free(u->who);
 	free(u);
+}
+
+static bool
+is_used(const struct upstream *u)
+{
+	const struct process *d = u->process;
+
+	return u->refs > 0 ||
+	       process_now(d) - u->released_ns < UPSTREAM_KEEP_NS ||
+	       upstream_pending(u) > 0 ||
+	       (d->service->is_used != NULL && d->service->is_used(u));
 }
 
 void
@@ -82,58 +167,91 @@ upstream_free_idle(struct process *d)
 {
 	struct upstream *u, *next;
 
-	for (u = TAILQ_FIRST(&d->upstreams);
-	     u != NULL && d->upstream_count > UPSTREAM_IDLE_MAX; u = next) {
-		next = TAILQ_NEXT(u, link);
-		if (u->refs == 0 && caller_pending(&u->caller) == 0 &&
-		    (d->service->is_used == NULL || !d->service->is_used(u)))
+	RB_FOREACH_SAFE (u, upstream_tree, &d->upstreams, next)
+		if ((d->upstream_count > UPSTREAM_IDLE_MAX ||
+			u->from[0] != '\0') &&
+		    !is_used(u))
 			upstream_free(u);
+}
+
+/* Copy a string to *at, and advance *at.  The string can be NULL. */
+static const char *
+copy_text(char **at, const char *text)
+{
+	const char *copy = *at;
+
+	if (text == NULL)
+		return NULL;
+	*at = stpcpy(*at, text) + 1;
+	return copy;
+}
+
+static struct upstream *
+upstream_new(struct process *d, const struct upstream *key)
+{
+	struct upstream *u =
+	    calloc(1, sizeof(*u) + (key->who != NULL ? strlen(key->who) : 0) +
+			  strlen(key->from) + strlen(key->group) + 3);
+	char *at;
+
+	if (u == NULL)
+		return NULL;
+	at = u->text;
+	u->process = d;
+	u->who = copy_text(&at, key->who);
+	u->from = copy_text(&at, key->from);
+	u->group = copy_text(&at, key->group);
+	LIST_INIT(&u->feeds);
+	if (!caller_open(&u->caller, u, NULL, NULL)) {
+		free(u);
+		return NULL;
 	}
+	(void)RB_INSERT(upstream_tree, &d->upstreams, u);
+	d->upstream_count++;
+	return u;
+}
+
+struct upstream *
+upstream_get_from(
+    struct process *d, const char *who, const char *from, const char *group)
+{
+	struct upstream key = {.who = who, .from = from, .group = group};
+	struct upstream *u = RB_FIND(upstream_tree, &d->upstreams, &key);
+
+	if (u == NULL)
+		u = upstream_new(d, &key);
+	if (u != NULL)
+		u->refs++;
+	return u;
 }
 
 struct upstream *
 upstream_get(struct process *d, const char *who, const char *group)
 {
-	struct upstream *u;
+	return upstream_get_from(d, who, "", group);
+}
 
-	TAILQ_FOREACH (u, &d->upstreams, link)
-		if (strcmp(u->group, group) == 0 &&
-		    (who == NULL
-			    ? u->who == NULL
-			    : u->who != NULL && strcmp(u->who, who) == 0)) {
-			u->refs++;
-			return u;
-		}
-	u = calloc(1, sizeof(*u));
-	if (u == NULL)
-		return NULL;
-	u->process = d;
-	u->refs = 1;
-	LIST_INIT(&u->feeds);
-	(void)snprintf(u->group, sizeof(u->group), "%s", group);
-	if (who != NULL)
-		u->who = strdup(who);
-	if ((who != NULL && u->who == NULL) ||
-	    !caller_open(&u->caller, u, NULL, NULL)) {
-		free(u->who);
-		free(u);
-		return NULL;
-	}
-	TAILQ_INSERT_TAIL(&d->upstreams, u, link);
-	d->upstream_count++;
-	return u;
+struct upstream *
+upstream_of_new_client(struct process *d, const char *who, const char *origin)
+{
+	struct upstream key = {.who = who, .from = origin, .group = "1"};
+	const bool has_own =
+	    has_descriptors(d) ||
+	    RB_FIND(upstream_tree, &d->upstreams, &key) != NULL;
+
+	return upstream_get_from(d, who, has_own ? origin : "", "1");
 }
 
 void
 upstream_release(struct upstream *u)
 {
-	if (u != NULL)
-		u->refs--;
+	if (u != NULL && --u->refs == 0)
+		u->released_ns = process_now(u->process);
 }
 
 void
 upstream_free_all(struct process *d)
 {
-	while (!TAILQ_EMPTY(&d->upstreams))
-		upstream_free(TAILQ_FIRST(&d->upstreams));
+	while (!RB_EMPTY(&d->upstreams))
+		upstream_free(RB_ROOT(&d->upstreams));
 }

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "raftd/gateway_common/connection.h"
+#include "raftd/gateway_common/upstream.h"
 #include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/coordinator/coordinator.h"
@@ -23,6 +24,8 @@
 
 #define HEAD_LEN 8 /* key, version and correlation ID */
 #define PAUSE_MS 20
+/* A move to a higher lane costs a round trip, so a producer keeps its lane. */
+#define LANE_KEEP_NS (10000 * TIMER_MS)
 
 /* ---- creation and release ------------------------------------------------ */
 
@@ -47,6 +50,7 @@ request_new(struct request_queue *q)
 static void
 detach_request(struct request *r)
 {
+	usage_end(r->queue->conn, &r->usage);
 	r->queue = NULL;
 	if (r->calls == 0)
 		kafka_request_free(r);
@@ -99,6 +103,23 @@ start_request(struct request *r)
 	request_continue(r);
 }
 
+/*
+ * Choose the lane for a request, see upstream.h.  Return false if the request
+ * must wait: appends in different lanes could reach the log in any order.
+ */
+static bool
+take_lane(struct request_queue *q, bool is_free)
+{
+	const unsigned lane = upstream_choose_lane(q->conn->process, q->bytes);
+	const uint64_t now = process_now(q->conn->process);
+
+	if (is_free && (lane > q->lane || now - q->lane_ns > LANE_KEEP_NS))
+		q->lane = lane;
+	if (lane == q->lane)
+		q->lane_ns = now;
+	return lane <= q->lane;
+}
+
 static void
 start_requests(struct request_queue *q)
 {
@@ -113,7 +134,7 @@ start_requests(struct request_queue *q)
 			break;
 		if (!r->is_started &&
 		    (is_free || (only_overlapping && r->api->overlaps)) &&
-		    sasl_may_start(r))
+		    take_lane(q, is_free) && sasl_may_start(r))
 			start_request(r);
 		if (r->is_done) {
 			unsent += request_response_len(r);
@@ -177,6 +198,14 @@ read_header(struct request *r)
 	       !send_away_refuses(r);
 }
 
+static bool
+has_memory(const struct conn *c)
+{
+	return usage_fits(
+	    c, (struct usage_limit){USAGE_INPUT, 0,
+		   kafka_of(c->process)->input_bytes + 1, REQUEST_INPUT_MAX});
+}
+
 /*
  * Return true if more input may be read from the connection.  Even at the
  * memory limit, one request is allowed to arrive in full.  Otherwise incomplete
@@ -187,7 +216,7 @@ may_read(const struct request_queue *q)
 {
 	struct kafka *k = kafka_of(q->conn->process);
 
-	if (k->input_bytes < REQUEST_INPUT_MAX)
+	if (has_memory(q->conn))
 		return true;
 	if (k->allowed_request == NULL && q->next != NULL &&
 	    q->next->in_len > 0)
@@ -282,6 +311,7 @@ read_requests(struct conn *c, const uint8_t *p, size_t len)
 		if (q->next->in.failed)
 			return false;
 		q->next->kafka->input_bytes += n;
+		usage_add(c, &q->next->usage, USAGE_INPUT, (int64_t)n);
 		p += n;
 		len -= n;
 		if (q->next->in.len == q->next->in_len && !accept_request(q))
@@ -363,8 +393,7 @@ queue_has_partial_head(const struct conn *c)
 
 	if (sasl_is_pending(q) && TAILQ_EMPTY(&q->open))
 		return true;
-	return q->next != NULL &&
-	       kafka_of(c->process)->input_bytes >= REQUEST_INPUT_MAX;
+	return q->next != NULL && !has_memory(c);
 }
 
 static bool

@@ -36,9 +36,8 @@ resume_paused(struct process *d)
 {
 	struct conn *c;
 
-	TAILQ_FOREACH (c, &d->conns, link)
-		if (c->is_paused)
-			conn_mark_dirty(c);
+	TAILQ_FOREACH (c, &d->paused, paused)
+		conn_mark_dirty(c);
 }
 
 static void

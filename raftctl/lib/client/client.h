@@ -267,11 +267,22 @@ void client_put_request_id(struct mp_buf *, const char *id);
 void client_use_trace(struct client *, const struct trace_context *);
 
 /*
- * Give up one pending read with this `ctx`, and ask its server to skip it.  The
- * callback gets WIRE_TIMEOUT in a later turn.  Return false if there is no such
- * read.  The search begins at the oldest calls.
+ * Return the call that client_call() has just begun.  The result is valid until
+ * the callback of that call runs.
  */
-bool client_abandon(struct client *, const void *ctx);
+struct call *client_last_call(const struct client *);
+/*
+ * Extend the timeout of a call while the server reports that requests wait for
+ * their turn, up to a total of `ms`.
+ */
+void client_let_wait(struct call *, uint32_t ms);
+/*
+ * Tell the library that nobody needs the result of a call.  Its server skips a
+ * read, and a write that waits for its turn.  The callback still runs in a later
+ * turn, usually with an error.  Without `is_certain`, skip only a read that waits
+ * for its turn.
+ */
+void client_abandon(struct call *, bool is_certain);
 
 /* Return the number of pending calls. */
 size_t client_pending(const struct client *);

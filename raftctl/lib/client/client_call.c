@@ -139,6 +139,10 @@ call_give_up(struct call *call)
 	}
 	if (e.status == WIRE_OK)
 		e.status = WIRE_UNREACHABLE;
+	if ((e.status == WIRE_UNREACHABLE || e.message[0] == '\0') &&
+	    overload_has_queue(cl, call->begun_ns))
+		(void)wire_fail(&e, WIRE_BUSY, WIRE_REASON_OVERLOADED,
+		    "the request timed out: the server is overloaded");
 	if (e.message[0] == '\0')
 		(void)snprintf(e.message, sizeof(e.message), "%s",
 		    explain_failure(call, e.status));
@@ -162,9 +166,8 @@ client_backoff_ns(struct client_set *set, uint32_t tries)
 	return ns / 2 + set->rng % (ns / 2);
 }
 
-/* Return the latest time at which the client must check the call again. */
-static uint64_t
-latest_check_ns(const struct call *call)
+uint64_t
+call_latest_check_ns(const struct call *call)
 {
 	uint64_t at =
 	    call->flags & CLIENT_NO_WAIT ? mono_ns() + NO_WAIT_NS : UINT64_MAX;
@@ -189,7 +192,7 @@ call_queue(struct call *call)
 
 	call->place = CALL_QUEUED;
 	TAILQ_INSERT_TAIL(&cl->queue, call, link);
-	client_set_deadline(cl->set, &call->wake, latest_check_ns(call));
+	client_set_deadline(cl->set, &call->wake, call_latest_check_ns(call));
 	client_schedule(cl);
 }
 
@@ -313,7 +316,9 @@ call_handle_response(struct call *call, const struct frame *f)
 	}
 	if (!again)
 		cluster_note_response(c);
-	if (!again || (call->flags & CLIENT_ONCE)) {
+	if (!again || (call->flags & CLIENT_ONCE) ||
+	    (call->is_late && !call->maybe_applied &&
+		e.reason == WIRE_REASON_OVERLOADED)) {
 		call_fail(call, &e, c->endpoint->text);
 		return;
 	}
@@ -379,7 +384,7 @@ static void
 call_expired(struct call *call)
 {
 	static const struct wire_error abandoned = {
-	    .status = WIRE_TIMEOUT, .message = "the read was abandoned"};
+	    .status = WIRE_TIMEOUT, .message = "the call was abandoned"};
 	struct client *cl = call->client;
 	struct conn *c = call->conn;
 	bool ignored = server_is_silent(call);
@@ -390,7 +395,7 @@ call_expired(struct call *call)
 	} else if (call->place != CALL_SENT) {
 		call_give_up(call);
 	} else if (call->flags & CLIENT_READ) {
-		conn_cancel_later(c, call);
+		conn_cancel_later(c, call, false);
 		/* If a server refused an earlier attempt and the last attempt
 		 * merely ran out of time, report the refusal, because it
 		 * explains the failure better than a timeout. */
@@ -432,35 +437,6 @@ client_expire_calls(struct client *cl)
 	expire_list(&cl->waiting);
 }
 
-static bool
-abandon_in(struct call_list *list, const void *ctx)
-{
-	struct call *call;
-
-	TAILQ_FOREACH (call, list, link)
-		if (call->ctx == ctx && (call->flags & CLIENT_READ) != 0 &&
-		    !call->is_abandoned)
-			break;
-	if (call == NULL)
-		return false;
-	if (call->place == CALL_SENT)
-		conn_cancel_later(call->conn, call);
-	call_unlink(call);
-	call->is_abandoned = true;
-	call->limit_ns = mono_ns();
-	call_wait(call, call->limit_ns);
-	return true;
-}
-
-bool
-client_abandon(struct client *cl, const void *ctx)
-{
-	for (unsigned i = 0; i < cl->set->server_max; i++)
-		if (abandon_in(&cl->conns[i].calls, ctx))
-			return true;
-	return abandon_in(&cl->queue, ctx) || abandon_in(&cl->waiting, ctx);
-}
-
 /*
  * Return the deadline for the next message from the call's server.  After this
  * deadline, the call counts as stalled.
@@ -478,7 +454,7 @@ uint64_t
 call_next_action_ns(const struct call *call, uint64_t now)
 {
 	uint64_t at = stall_at(call), last = call->last_ns;
-	uint64_t latest = latest_check_ns(call);
+	uint64_t latest = call_latest_check_ns(call);
 
 	if (at <= now)
 		at = now + silence_limit_ns(call, call->conn);

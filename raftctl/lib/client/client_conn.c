@@ -16,6 +16,7 @@
 #include "raftctl/lib/client/tls_environment.h"
 
 #define SLOTS_MIN 16
+#define REQUESTS_DEFAULT 4096 /* of the setting client-requests */
 #define RESOLVE_POLL_NS (5 * 1000000)
 
 static_assert(sizeof(struct wire_error) <= 1024, "kept in each client");
@@ -159,9 +160,17 @@ slot_find(const struct conn *c, uint64_t msgid)
 	return call != NULL && call->msgid == msgid ? call : NULL;
 }
 
+static bool
+is_full(const struct conn *c)
+{
+	return c->slots_used > 1 && c->slots_used + 1 >= c->requests_max;
+}
+
 void
 conn_remove_call(struct conn *c, struct call *call)
 {
+	if (is_full(c))
+		client_schedule(c->client);
 	c->slots[call->msgid & (c->slot_count - 1)] = NULL;
 	c->slots_used--;
 	TAILQ_REMOVE(&c->calls, call, link);
@@ -260,7 +269,7 @@ put_hello(struct conn *c)
 	c->hello_msgid = c->next_msgid++;
 	frame_put_request(&c->out, c->hello_msgid, "hello");
 	mp_put_array(&c->out, 1);
-	mp_put_map(&c->out, 3 + (c->client->set->group != NULL) +
+	mp_put_map(&c->out, 4 + (c->client->set->group != NULL) +
 				(c->client->set->who != NULL) +
 				(c->client->set->from[0] != '\0') +
 				c->client->set->explain);
@@ -272,6 +281,7 @@ put_hello(struct conn *c)
 		mp_put_kv_str(&c->out, "from", c->client->set->from);
 	if (c->client->set->group != NULL)
 		mp_put_kv_str(&c->out, "group", c->client->set->group);
+	mp_put_kv_bool(&c->out, WIRE_WAITING, true);
 	mp_put_kv_str(&c->out, "errors", "map");
 	mp_put_kv_u64(&c->out, "protocol", WIRE_PROTOCOL);
 	mp_put_kv_str(&c->out, "client", "raftctl/" RAFTKIT_VERSION);
@@ -310,6 +320,7 @@ queue_first_hello(struct conn *c)
 
 	c->next_msgid = 1;
 	c->leader_msgid = 0;
+	c->requests_max = REQUESTS_DEFAULT;
 	c->is_unproven = search_wanted_cluster(c)[0] != '\0';
 	/* Group 1 must show its ID before it passes the connection on. */
 	if (c->is_unproven && set->group != NULL)
@@ -495,7 +506,8 @@ conn_send(struct conn *c, struct call *call)
 {
 	size_t len = c->out.len;
 
-	if (len - c->out_sent > CLIENT_OUT_MAX || slot_assign(c, call) < 0)
+	if (len - c->out_sent > CLIENT_OUT_MAX || is_full(c) ||
+	    slot_assign(c, call) < 0)
 		return false;
 	if (trace_is_sampled(&call->trace) && c->accepts_traces) {
 		frame_put_notify(&c->out, TRACE_METHOD);
@@ -527,13 +539,15 @@ conn_send(struct conn *c, struct call *call)
 }
 
 static void
-put_cancel(struct conn *c, const struct call *call)
+put_cancel(struct conn *c, const struct call *call, bool only_queued)
 {
 	size_t len = c->out.len;
 
 	frame_put_notify(&c->out, "cancel");
-	mp_put_array(&c->out, 1);
+	mp_put_array(&c->out, 1 + only_queued);
 	mp_put_u64(&c->out, call->msgid);
+	if (only_queued)
+		mp_put_bool(&c->out, true);
 	if (c->out.failed) {
 		c->out.failed = false;
 		c->out.len = len;
@@ -544,14 +558,14 @@ put_cancel(struct conn *c, const struct call *call)
 void
 conn_cancel(struct conn *c, const struct call *call)
 {
-	put_cancel(c, call);
+	put_cancel(c, call, false);
 	conn_flush(c);
 }
 
 void
-conn_cancel_later(struct conn *c, const struct call *call)
+conn_cancel_later(struct conn *c, const struct call *call, bool only_queued)
 {
-	put_cancel(c, call);
+	put_cancel(c, call, only_queued);
 	if (!c->write_armed)
 		event_active(&c->on_write, EV_WRITE, 0);
 }
@@ -672,8 +686,9 @@ check_group_response(struct conn *c, const struct frame *f)
 }
 
 /*
- * Record whether the server can report the timings of calls, and whether it
- * accepts traces.  Its response to the `hello` request has a field for each.
+ * Record whether the server can report the timings of calls, whether it
+ * accepts traces, and its limit of open calls.  Its response to the `hello`
+ * request has a field for each.
  */
 static void
 read_support(struct conn *c, const struct frame *f)
@@ -682,11 +697,13 @@ read_support(struct conn *c, const struct frame *f)
 	struct mp_map m;
 
 	c->explains = c->accepts_traces = false;
+	c->requests_max = UINT64_MAX;
 	if (mp_read_mapping(&result, &m) < 0)
 		return;
 	if (c->client->set->explain)
 		(void)mp_opt_bool(&m, "explain", &c->explains);
 	(void)mp_opt_bool(&m, TRACE_METHOD, &c->accepts_traces);
+	(void)mp_opt_u64(&m, "requests", &c->requests_max);
 }
 
 static void
@@ -806,6 +823,9 @@ handle_frames(struct conn *c, struct errtext *why)
 				return -ECANCELED;
 		} else if (f.type == FRAME_RESPONSE) {
 			handle_response(c, &f);
+		} else if (f.type == FRAME_NOTIFY &&
+			   mp_span_eq(f.method, WIRE_WAITING)) {
+			overload_handle_waiting(c, f.params);
 		} else if (f.type == FRAME_NOTIFY &&
 			   c->client->notify != NULL) {
 			c->client->notify(&f, c->client->notify_ctx);

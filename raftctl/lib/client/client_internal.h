@@ -33,8 +33,9 @@ enum call_place {
 };
 
 struct call {
-	struct deadline wake; /* time of the next action; at most limit_ns */
-	uint64_t limit_ns;    /* deadline given by the caller */
+	struct deadline wake;	/* time of the next action; at most limit_ns */
+	uint64_t limit_ns;	/* deadline given by the caller */
+	uint64_t wait_until_ns; /* see client_let_wait() */
 	/* do not send a write after this time */
 	uint64_t last_ns;
 	uint64_t begun_ns, sent_ns;
@@ -59,6 +60,7 @@ struct call {
 	/* the `cancel` notification was sent for the last attempt; always true
 	 * for a read, which is cancelled only when it ends */
 	bool cancelled;
+	bool is_late;			/* see overload_handle_waiting() */
 	bool is_abandoned;		/* see client_abandon() */
 	bool answered;			/* the last attempt got a response */
 	TAILQ_ENTRY(call) session_link; /* linked while seq is not 0 */
@@ -128,6 +130,7 @@ struct conn {
 	uint64_t out_total;	/* total bytes appended to `out` */
 	uint64_t written_total; /* total bytes written to the socket */
 	uint64_t received_ns;
+	uint64_t waiting_ns; /* arrival of the last WIRE_WAITING */
 	uint32_t next_msgid;
 	uint32_t hello_msgid;
 	uint32_t leader_msgid; /* see conn_ask_for_leader(); 0: none */
@@ -136,6 +139,9 @@ struct conn {
 	struct call_list calls;
 	struct call **slots; /* indexed by msgid & (slot_count - 1) */
 	uint32_t slot_count, slots_used;
+	/* With this many open calls, the server would stop reading, and would
+	 * not see cancellations. */
+	uint64_t requests_max;
 };
 
 enum leader_state {
@@ -307,7 +313,18 @@ void client_expire_calls(struct client *);
  * for its response.
  */
 uint64_t call_next_action_ns(const struct call *, uint64_t now);
+/* Return the latest time at which the client must check the call again. */
+uint64_t call_latest_check_ns(const struct call *);
 void call_deadline_cb(struct deadline *);
+
+/* client_overload.c */
+/* Return true if the server has just sent WIRE_WAITING, and after this time. */
+bool overload_has_queue(const struct client *, uint64_t since_ns);
+/*
+ * Handle WIRE_WAITING.  Extend the calls that may wait, and cancel those that
+ * could not finish in time if they got their turn after the next notification.
+ */
+void overload_handle_waiting(struct conn *, struct mp_span params);
 
 /* client_failover.c */
 /*
@@ -502,8 +519,11 @@ void conn_flush(struct conn *);
  * sending fails, this function closes the connection and may end calls.
  */
 void conn_cancel(struct conn *, const struct call *);
-/* Do the same later in this turn, so that no call ends meanwhile. */
-void conn_cancel_later(struct conn *, const struct call *);
+/*
+ * Do the same later in this turn, so that no call ends meanwhile.  With
+ * `only_queued`, the server cancels the call only if it waits for its turn.
+ */
+void conn_cancel_later(struct conn *, const struct call *, bool only_queued);
 void conn_remove_call(struct conn *, struct call *); /* remove a sent call */
 
 #endif

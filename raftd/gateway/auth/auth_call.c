@@ -12,6 +12,7 @@
 #include "raftd/gateway/auth/auth_log.h"
 #include "raftd/gateway/auth/lease_ranges.h"
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway/http/slow_down.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
 
@@ -156,7 +157,9 @@ send_message(struct auth_call *c, uint32_t timeout_ms)
 	    .timeout_ms = timeout_ms,
 	    .cb = on_reply,
 	    .ctx = c,
-	    .trace = &c->x->trace};
+	    .trace = &c->x->trace,
+	    .wait_ms = c->opt.wait_ms,
+	    .handle = c->opt.may_abandon ? &c->x->open_call : NULL};
 
 	return !c->message.failed && caller_send(c->opt.caller, &call) == 0;
 }
@@ -290,6 +293,8 @@ on_reply(const struct client_reply *r, void *ctx)
 	bool is_denied =
 	    r->status == WIRE_DENIED && c->has_ranges && !c->opt.is_single;
 
+	if (c->opt.may_abandon)
+		c->x->open_call = NULL;
 	if (auth_is_outdated(r) && is_uncertain(c, r)) {
 		fail_call(c, WIRE_UNKNOWN,
 		    "the users have changed, and the outcome is unknown");
@@ -374,7 +379,7 @@ on_next_reply(const struct client_reply *r, void *ctx)
 	exchange_reply_cb *cb = x->reply;
 
 	x->reply = NULL;
-	x->gateway->call_bytes -= x->call_len;
+	exchange_count(x, USAGE_CALLS, -(int64_t)x->call_len);
 	if (x->conn != NULL && !x->out_ended) {
 		if (auth_is_outdated(r))
 			x->auth.restart(x);
@@ -423,6 +428,12 @@ begin_next_call(struct exchange *x, struct auth_call_options opt,
 	}
 	opt.cb = on_next_reply;
 	opt.ctx = x;
+	/* A long poll has no work for raftd, and must not pause its client. */
+	len = opt.is_single ? 0 : len + GATEWAY_CALL_OVERHEAD;
+	if (opt.caller == NULL)
+		opt.caller = upstream_lane(
+		    x->upstream, upstream_choose_lane(&x->gateway->process,
+				     x->conn->usage.bytes[USAGE_CALLS] + len));
 	if (!auth_begin_call(x, &opt, params)) {
 		exchange_refuse(x, WIRE_BUSY, "out of memory");
 		return;
@@ -430,15 +441,19 @@ begin_next_call(struct exchange *x, struct auth_call_options opt,
 	exchange_ref(x);
 	x->reply = cb;
 	x->call_len = len;
-	x->gateway->call_bytes += len;
+	exchange_count(x, USAGE_CALLS, (int64_t)len);
+	slow_down_note_call(x->conn);
 }
 
 void
 auth_call(struct exchange *x, const char *method, struct mp_buf *params,
     unsigned flags, uint32_t timeout_ms, exchange_reply_cb *cb)
 {
-	const struct auth_call_options opt = {
-	    .method = method, .flags = flags, .timeout_ms = timeout_ms};
+	const struct auth_call_options opt = {.method = method,
+	    .flags = flags,
+	    .timeout_ms = timeout_ms,
+	    .wait_ms = flags & CLIENT_ONCE ? 0 : x->wait_ms,
+	    .may_abandon = true};
 
 	begin_next_call(x, opt, params, cb);
 }

@@ -26,12 +26,14 @@ struct auth_call_options {
 	const char *method;
 	unsigned flags; /* enum client_flags */
 	uint32_t timeout_ms;
+	uint32_t wait_ms; /* see client_let_wait() */
 	/* NULL: the first connection of the client's upstream */
 	struct caller *caller;
 	/* the lease that the call names; 0: the leases of the request */
 	uint64_t lease;
 	/* Do not repeat the call: report the refusal of its guard. */
 	bool is_single;
+	bool may_abandon; /* when the client leaves */
 	client_cb *cb;
 	void *ctx;
 };

@@ -18,6 +18,7 @@
 
 #include "raftctl/lib/client/client.h"
 #include "raftd/gateway/etcd/etcd_kv.h"
+#include "raftd/gateway/etcd/large_ranges.h"
 #include "raftd/gateway/grpc/map_fields.h"
 
 /* A page of raftd's method `list`. */
@@ -64,6 +65,20 @@ restart_range(struct exchange *x, bool scans)
 		r->revision = 0;
 	if (rpc_count_answer(x))
 		query_page(x, scans);
+}
+
+/* Give the memory of the pages back. */
+static void
+free_pages(struct exchange *x)
+{
+	struct rpc *r = rpc_of(x);
+	struct mp_buf kept;
+
+	mp_buf_init(&kept);
+	mp_put_raw(&kept, r->answer.data, r->id);
+	mp_buf_release(&r->answer);
+	r->answer = kept;
+	(void)rpc_count_answer(x);
 }
 
 /*
@@ -136,10 +151,28 @@ read_page(struct exchange *x, const struct client_reply *reply, struct page *p)
 }
 
 static void
+restart_pages(struct exchange *x)
+{
+	restart_range(x, false);
+}
+
+static void
+restart_scan(struct exchange *x)
+{
+	restart_range(x, true);
+}
+
+static void
 continue_range(struct exchange *x, const struct page *p, bool scans)
 {
 	struct rpc *r = rpc_of(x);
 
+	/* A stream, such as Snapshot, would end without an open call. */
+	if (!r->method->is_stream &&
+	    !large_ranges_admit(x, scans ? restart_scan : restart_pages)) {
+		free_pages(x);
+		return;
+	}
 	mp_buf_reset(&r->after);
 	mp_put_raw(&r->after, p->last.p, p->last.len);
 	r->answer.failed |= r->after.failed;
@@ -153,6 +186,7 @@ end_range(struct exchange *x, uint64_t total, bool more)
 	struct rpc *r = rpc_of(x);
 	struct mp_buf b;
 
+	large_ranges_leave(x);
 	/* The caller of etcd_get_all() expects nothing but KeyValues. */
 	if (r->on_all_keys == NULL || r->past_txn != NULL) {
 		pb_put_u64(&r->answer, RANGED_MORE, more);

@@ -166,15 +166,11 @@ count_keys(struct pb answer)
 static void *
 alloc_counted(struct exchange *x, struct snapshot *s, size_t count, size_t size)
 {
-	struct process *d = &x->gateway->process;
-	size_t left = 0;
-
-	if (d->output_bytes < PROCESS_OUTPUT_MAX)
-		left = PROCESS_OUTPUT_MAX - d->output_bytes;
-	if (count > left / size)
+	if (count > PROCESS_OUTPUT_MAX / size ||
+	    !exchange_may_grow(x, count * size))
 		return NULL;
 	s->output_counted += count * size;
-	d->output_bytes += count * size;
+	exchange_count(x, USAGE_OUTPUT, (int64_t)(count * size));
 	return calloc(count > 0 ? count : 1, size);
 }
 
@@ -380,7 +376,7 @@ etcd_snapshot_close(struct exchange *x)
 	r->stream = NULL;
 	if (s == NULL)
 		return;
-	x->gateway->process.output_bytes -= s->output_counted;
+	exchange_count(x, USAGE_OUTPUT, -(int64_t)s->output_counted);
 	bolt_free(s->file);
 	free(s->key);
 	free(s->lease);

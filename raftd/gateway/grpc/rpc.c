@@ -36,6 +36,7 @@
  * fail while that server has no leader.
  */
 #define TRY_OTHER_SERVER "there is no connection available"
+#define TIMED_OUT "etcdserver: request timed out"
 #define SERVER_STOPPED "etcdserver: server stopped"
 
 void
@@ -215,8 +216,7 @@ rpc_send(struct exchange *x, struct mp_buf *b)
 		mp_buf_release(b);
 		return;
 	}
-	if (b->failed || b->len > UINT32_MAX ||
-	    x->gateway->process.output_bytes + b->len > PROCESS_OUTPUT_MAX) {
+	if (b->failed || b->len > UINT32_MAX || !exchange_may_grow(x, b->len)) {
 		mp_buf_release(b);
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED,
 		    "etcdserver: too many requests");
@@ -265,10 +265,10 @@ rpc_count_answer(struct exchange *x)
 {
 	struct rpc *r = rpc_of(x);
 
-	x->gateway->process.output_bytes += r->answer.len - r->answer_counted;
+	exchange_count(
+	    x, USAGE_OUTPUT, (int64_t)(r->answer.len - r->answer_counted));
 	r->answer_counted = r->answer.len;
-	if (!r->answer.failed &&
-	    x->gateway->process.output_bytes <= PROCESS_OUTPUT_MAX)
+	if (!r->answer.failed && exchange_may_grow(x, 0))
 		return true;
 	/* Clients recognize etcd's exact text, so only the calls that cause the
 	 * shortage get a longer one. */
@@ -296,7 +296,7 @@ rpc_reply_answer(struct exchange *x, struct mp_buf *b)
 	b->failed |= r->answer.failed;
 	/* Subtract `answer` from output_bytes, because rpc_reply() adds the
 	 * same bytes again. */
-	x->gateway->process.output_bytes -= r->answer_counted;
+	exchange_count(x, USAGE_OUTPUT, -(int64_t)r->answer_counted);
 	r->answer_counted = 0;
 	mp_buf_release(&r->answer);
 	mp_buf_init(&r->answer);
@@ -402,6 +402,12 @@ enum grpc_code
 rpc_convert_error(const struct wire_error *e, const char **message)
 {
 	*message = e->message;
+	if (e->reason == WIRE_REASON_OVERLOADED) {
+		/* The library has retried raftd's refusal until the timeout. */
+		if (e->status == WIRE_BUSY)
+			*message = TIMED_OUT;
+		return GRPC_UNAVAILABLE;
+	}
 	switch (e->status) {
 	case WIRE_COMPACTED:
 		*message = "etcdserver: mvcc: required revision has been "
@@ -455,7 +461,7 @@ rpc_convert_error(const struct wire_error *e, const char **message)
 	case WIRE_UNKNOWN:
 	case WIRE_SESSION:
 	case WIRE_TIMEOUT:
-		*message = "etcdserver: request timed out";
+		*message = TIMED_OUT;
 		return GRPC_UNAVAILABLE;
 	case WIRE_OK:
 	case WIRE_BUG:
@@ -489,6 +495,10 @@ rpc_fail(struct exchange *x, const struct wire_error *e)
 	const char *message;
 	enum grpc_code code = rpc_convert_error(e, &message);
 
+	/* A call without a response says nothing about the leader. */
+	if ((e->status == WIRE_UNREACHABLE || e->status == WIRE_NOT_APPLIED) &&
+	    e->reason != WIRE_REASON_OVERLOADED && x->gateway->leader != 0)
+		message = TIMED_OUT;
 	if (r != NULL && r->method->is_indirect)
 		code = GRPC_UNKNOWN;
 	else if (e->status == WIRE_NO_LEADER && is_leaderless(x->gateway) &&
@@ -528,6 +538,10 @@ void
 rpc_call(struct exchange *x, const char *method, struct mp_buf *params,
     unsigned flags, exchange_reply_cb *cb)
 {
+	const uint64_t left_ms = deadline_left_ns(x) / TIMER_MS;
+
+	x->wait_ms =
+	    left_ms < EXCHANGE_WAIT_MS ? (uint32_t)left_ms : EXCHANGE_WAIT_MS;
 	auth_call(x, method, params, flags, rpc_timeout_ms(x), cb);
 }
 

@@ -15,6 +15,7 @@
 /* size of the prefix of a gRPC message: a flag and a length */
 #define RPC_PREFIX_LEN 5
 
+struct fair_node;
 struct timer;
 
 /* The gRPC status codes that the gateway uses. */
@@ -65,6 +66,7 @@ struct rpc {
 	/* set by a stream's method: do not read the next message yet; do not
 	 * end the stream yet */
 	bool is_input_paused, owes_responses;
+	bool has_turn;		 /* see large_ranges.h */
 	struct mp_buf text;	 /* a JSON request, converted to a message */
 	struct pbjson_scan scan; /* of the next JSON message in a stream */
 	/* the last request message; valid until the end of a unary call */
@@ -79,6 +81,9 @@ struct rpc {
 	struct timer *deadline; /* see deadline.h; NULL: not started */
 	/* used by the method: last key of the previous page */
 	struct mp_buf after;
+	/* used by large_ranges.c */
+	struct fair_node *place;
+	void (*on_turn)(struct exchange *);
 	/* state of a method that is a stream */
 	void *stream;
 	/* State of lock_queue.c and etcd_election.c.  They cannot use `stream`,
@@ -117,7 +122,7 @@ void rpc_reply_or_fail(struct exchange *, struct mp_buf *, int ret);
 
 /*
  * Add the bytes that were appended to rpc.answer since the last check to
- * process.output_bytes.  If the total exceeds the limit, end the call and
+ * process.output_bytes.  If the client exceeds its share, end the call and
  * return false.
  */
 bool rpc_count_answer(struct exchange *);

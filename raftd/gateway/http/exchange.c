@@ -14,6 +14,7 @@
 #include "raftctl/lib/base/http_target.h"
 #include "raftctl/lib/program/output.h"
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway/http/slow_down.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
 
@@ -57,8 +58,11 @@ exchange_new(struct gateway *g, struct conn *c, exchange_ready_cb *ready)
 
 	if (x == NULL)
 		return NULL;
-	*x = (struct exchange){
-	    .gateway = g, .conn = c, .ready = ready, .refs = 1};
+	*x = (struct exchange){.gateway = g,
+	    .conn = c,
+	    .ready = ready,
+	    .refs = 1,
+	    .wait_ms = EXCHANGE_WAIT_MS};
 	if (c != NULL)
 		x->upstream = c->upstream;
 	mp_buf_init(&x->in);
@@ -94,9 +98,21 @@ exchange_ref(struct exchange *x)
 }
 
 void
+exchange_count(struct exchange *x, enum usage_kind kind, int64_t bytes)
+{
+	struct gateway *g = x->gateway;
+	size_t *const total[] = {[USAGE_INPUT] = &g->input_bytes,
+	    [USAGE_CALLS] = &g->call_bytes,
+	    [USAGE_OUTPUT] = &g->process.output_bytes};
+
+	*total[kind] += (size_t)bytes;
+	usage_add(x->conn, &x->usage, kind, bytes);
+}
+
+void
 exchange_free_input(struct exchange *x)
 {
-	x->gateway->input_bytes -= x->in.len;
+	exchange_count(x, USAGE_INPUT, -(int64_t)x->in.len);
 	mp_buf_release(&x->in);
 	mp_buf_init(&x->in);
 	x->in_read = 0;
@@ -119,7 +135,7 @@ exchange_unref(struct exchange *x)
 	if (x->handler != NULL && x->handler->release != NULL)
 		x->handler->release(x);
 	exchange_free_input(x);
-	x->gateway->process.output_bytes -= x->out.len;
+	exchange_count(x, USAGE_OUTPUT, -(int64_t)x->out.len);
 	mp_buf_release(&x->auth.leases);
 	mp_buf_release(&x->out_headers);
 	mp_buf_release(&x->out);
@@ -142,7 +158,11 @@ forget_guarded_stream(struct exchange *x)
 void
 exchange_detach(struct exchange *x)
 {
+	usage_end(x->conn, &x->usage);
 	x->conn = NULL;
+	if (x->open_call != NULL)
+		upstream_abandon(&x->gateway->process, x->open_call, true);
+	x->open_call = NULL;
 	finish_input(x);
 	forget_guarded_stream(x);
 	if (x->handler != NULL && x->handler->close != NULL)
@@ -377,12 +397,21 @@ exchange_start(struct exchange *x)
 	exchange_unref(x);
 }
 
-/* Refuse the oldest incomplete request to free memory for faster clients. */
+/*
+ * Refuse the oldest incomplete request of a large client, to free memory for
+ * `len` bytes of faster ones.
+ */
 static void
-refuse_oldest(struct gateway *g)
+refuse_oldest(struct gateway *g, size_t len)
 {
+	enum { SPARED_MAX = 64 }; /* bounds the search */
+	const struct usage_limit input = {
+	    USAGE_INPUT, 0, g->input_bytes + len, GATEWAY_INPUT_MAX};
 	struct exchange *x = TAILQ_FIRST(&g->unfinished);
 
+	for (int i = 0;
+	     x != NULL && i < SPARED_MAX && usage_fits(x->conn, input); i++)
+		x = TAILQ_NEXT(x, unfinished);
 	if (x == NULL)
 		return;
 	finish_input(x);
@@ -397,7 +426,7 @@ exchange_input(struct exchange *x, const void *p, size_t len)
 	if (x->out_ended || x->handler == NULL)
 		return; /* already refused: discard the rest */
 	if (x->in_read > 0) {
-		g->input_bytes -= x->in_read;
+		exchange_count(x, USAGE_INPUT, -(int64_t)x->in_read);
 		x->in.len -= x->in_read;
 		memmove(x->in.data, x->in.data + x->in_read, x->in.len);
 		x->in_read = 0;
@@ -411,14 +440,16 @@ exchange_input(struct exchange *x, const void *p, size_t len)
 		return;
 	}
 	if (g->input_bytes + len > GATEWAY_INPUT_MAX)
-		refuse_oldest(g);
+		refuse_oldest(g, len);
 	mp_put_raw(&x->in, p, len);
 	if (x->in.failed) {
 		x->in.failed = false;
 		exchange_refuse(x, WIRE_BUSY, "out of memory");
 		return;
 	}
-	g->input_bytes += len;
+	exchange_count(x, USAGE_INPUT, (int64_t)len);
+	if (x->conn != NULL)
+		slow_down_note_input(x->conn);
 	if (x->handler->is_stream)
 		x->handler->input(x);
 }
@@ -430,6 +461,16 @@ exchange_input_end(struct exchange *x)
 	x->in_ended = true;
 	if (!x->out_ended && x->handler != NULL)
 		x->handler->input(x);
+}
+
+void
+exchange_half_close(struct exchange *x)
+{
+	struct process *d = &x->gateway->process;
+
+	if (x->open_call != NULL &&
+	    process_now(d) - x->conn->active_ns > WIRE_HALF_CLOSE_NS)
+		upstream_abandon(d, x->open_call, false);
 }
 
 /* Spare a new request, because it may complete without waiting. */
@@ -489,7 +530,15 @@ exchange_put(struct exchange *x, const void *p, size_t len)
 		x->out_sent = 0;
 	}
 	mp_put_raw(&x->out, p, len);
-	x->gateway->process.output_bytes += x->out.len - before;
+	exchange_count(x, USAGE_OUTPUT, (int64_t)(x->out.len - before));
+}
+
+bool
+exchange_may_grow(const struct exchange *x, size_t len)
+{
+	return usage_fits(x->conn,
+	    (struct usage_limit){USAGE_OUTPUT, len,
+		x->gateway->process.output_bytes + len, PROCESS_OUTPUT_MAX});
 }
 
 void
@@ -506,7 +555,7 @@ exchange_put_buf(
 		b->len += len;
 		x->out = *b;
 		mp_buf_init(b);
-		x->gateway->process.output_bytes += x->out.len;
+		exchange_count(x, USAGE_OUTPUT, (int64_t)x->out.len);
 		return;
 	}
 	exchange_put(x, prefix, len);
@@ -667,18 +716,23 @@ exchange_resume(struct exchange *x)
 bool
 exchange_check_limits(struct exchange *x)
 {
+	static const struct wire_error overloaded = {.status = WIRE_UNREACHABLE,
+	    .reason = WIRE_REASON_OVERLOADED,
+	    .message = "too many requests are waiting for a response from "
+		       "raftd: the server is overloaded"};
 	const struct gateway *g = x->gateway;
+	const struct usage_limit bytes = {
+	    USAGE_CALLS, x->in.len, g->call_bytes + 1, GATEWAY_CALL_BYTES_MAX};
 	size_t calls;
 
 	if (x->is_accepted)
 		return true;
-	calls = caller_pending(&x->upstream->caller) + g->orphaned_watches +
-		g->waiting;
+	calls =
+	    upstream_pending(x->upstream) + g->orphaned_watches + g->waiting;
 	x->is_accepted =
-	    calls < GATEWAY_CALLS_MAX && g->call_bytes < GATEWAY_CALL_BYTES_MAX;
+	    calls < GATEWAY_CALLS_MAX && usage_fits(x->conn, bytes);
 	if (!x->is_accepted)
-		exchange_refuse(x, WIRE_UNREACHABLE,
-		    "too many requests are waiting for a response from raftd");
+		exchange_fail(x, &overloaded);
 	return x->is_accepted;
 }
 
@@ -698,7 +752,7 @@ exchange_begin_wait(struct exchange *x)
 	exchange_ref(x);
 	x->reply = ignore_reply;
 	x->call_len = x->in.len;
-	x->gateway->call_bytes += x->call_len;
+	exchange_count(x, USAGE_CALLS, (int64_t)x->call_len);
 	x->gateway->waiting++;
 	return true;
 }
@@ -707,7 +761,7 @@ bool
 exchange_end_wait(struct exchange *x)
 {
 	x->reply = NULL;
-	x->gateway->call_bytes -= x->call_len;
+	exchange_count(x, USAGE_CALLS, -(int64_t)x->call_len);
 	x->gateway->waiting--;
 	return x->conn != NULL && !x->out_ended;
 }

@@ -24,15 +24,18 @@
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/traceparent.h"
 #include "raftctl/lib/wire/wire.h"
+#include "raftd/gateway_common/usage.h"
 
 #define EXCHANGE_BODY_NS 60000000000ull
+/* How long a call can wait for its turn in raftd, unless the client says less. */
+#define EXCHANGE_WAIT_MS 600000
 /*
  * Length limit for path and query.  It is high because percent encoding can
  * triple the length of a key.
  */
 #define EXCHANGE_PATH_MAX 16384
 #define EXCHANGE_HEADER_MAX 1024 /* longest header value that we use */
-#define EXCHANGE_STATE_MAX 288
+#define EXCHANGE_STATE_MAX 304
 /* size of the buffer for path and headers; a gRPC call needs 100 bytes */
 #define EXCHANGE_TEXT_LEN 160
 /*
@@ -140,7 +143,10 @@ struct exchange {
 	void *state; /* owned by the handler */
 	/* callback of the outstanding call, or NULL */
 	exchange_reply_cb *reply;
-	size_t call_len; /* length of the parameters of the outstanding call */
+	size_t call_len; /* of the outstanding call, as counted in call_bytes */
+	void *open_call; /* for upstream_abandon(), or NULL */
+	uint32_t wait_ms; /* limit for a call that waits for its turn */
+	struct usage usage;
 
 	char method[16];
 	/* percent-encoded, as received; `query` is "" if the URL has no
@@ -227,6 +233,8 @@ int exchange_store_header(struct exchange *, const char *name, size_t name_len,
 void exchange_start(struct exchange *);
 void exchange_input(struct exchange *, const void *, size_t len);
 void exchange_input_end(struct exchange *);
+/* Called if the client has closed, but may still read the response. */
+void exchange_half_close(struct exchange *);
 /* Called repeatedly while the process drains, see handler.drain(). */
 void exchange_drain(struct exchange *);
 /* Drop the reference of the connection. */
@@ -256,6 +264,10 @@ void exchange_end(struct exchange *);
  * client cannot mistake it for a complete one.
  */
 void exchange_end_with_error(struct exchange *);
+/* Count more or fewer bytes of memory, for the process and for the client. */
+void exchange_count(struct exchange *, enum usage_kind, int64_t bytes);
+/* Return true if the response may grow by this many bytes. */
+bool exchange_may_grow(const struct exchange *, size_t len);
 /*
  * Check the limits for outstanding calls to raftd.  If a limit is exceeded,
  * refuse the request and return false.  Once a request is accepted, it is not

@@ -596,7 +596,7 @@ http1_has_partial_head(const struct conn *c)
 {
 	const struct http1 *h = c->state;
 
-	return h->state == HEAD && h->in.len > 0;
+	return h->state == HEAD && h->in.len > 0 && !c->is_paused;
 }
 
 /*
@@ -611,6 +611,7 @@ http1_may_still_read(const struct conn *c)
 
 	if (h->x == NULL)
 		return c->out.len > 0;
+	exchange_half_close(h->x);
 	return h->state == RESPONSE && !h->x->is_endless;
 }
 

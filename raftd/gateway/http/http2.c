@@ -554,7 +554,7 @@ http2_has_partial_head(const struct conn *c)
 {
 	const struct http2 *h = c->state;
 
-	return h->heading != NULL;
+	return h->heading != NULL && !c->is_paused;
 }
 
 /* Return true if HTTP/2 flow control is holding back some output. */

@@ -50,7 +50,7 @@ send_revision(struct stream *s, struct mp_buf *b, uint64_t rev)
 	}
 	mp_put_bin(&s->held, b->data, b->len);
 	mp_buf_release(b);
-	s->x->gateway->process.output_bytes += s->held.len - before;
+	exchange_count(s->x, USAGE_OUTPUT, (int64_t)(s->held.len - before));
 	if (s->held.failed)
 		rpc_end(s->x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
 }
@@ -61,7 +61,7 @@ take_held(struct stream *s)
 {
 	const struct mp_buf held = s->held;
 
-	s->x->gateway->process.output_bytes -= held.len;
+	exchange_count(s->x, USAGE_OUTPUT, -(int64_t)held.len);
 	mp_buf_init(&s->held);
 	s->hold_rev = 0;
 	return held;

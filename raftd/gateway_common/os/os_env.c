@@ -111,7 +111,8 @@ open_caller(struct caller *c, client_notify_cb *notify, void *ctx)
 	const struct os_process *os = os_of(u->process);
 	const struct client_config config = {.endpoints = os->socket,
 	    .group = u->group,
-	    .who = u->who != NULL ? u->who : WIRE_SERVER};
+	    .who = u->who != NULL ? u->who : WIRE_SERVER,
+	    .from = u->from};
 	struct client_set *set = u->handle;
 	struct errtext et;
 
@@ -130,9 +131,17 @@ open_caller(struct caller *c, client_notify_cb *notify, void *ctx)
 static int
 call(struct caller *c, const struct upstream_call *a)
 {
+	int ret;
+
 	client_use_trace(c->handle, a->trace);
-	return client_call(c->handle, a->method, a->params, a->flags,
+	ret = client_call(c->handle, a->method, a->params, a->flags,
 	    a->timeout_ms, a->cb, a->ctx);
+	if (ret < 0)
+		return ret;
+	client_let_wait(client_last_call(c->handle), a->wait_ms);
+	if (a->handle != NULL)
+		*a->handle = client_last_call(c->handle);
+	return 0;
 }
 
 static size_t
@@ -141,10 +150,10 @@ count_pending(const struct caller *c)
 	return client_pending(c->handle);
 }
 
-static bool
-abandon(struct caller *c, const void *ctx)
+static void
+abandon(void *handle, bool is_certain)
 {
-	return client_abandon(c->handle, ctx);
+	client_abandon(handle, is_certain);
 }
 
 /* ---- jobs ---------------------------------------------------------------- */

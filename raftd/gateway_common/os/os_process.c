@@ -77,6 +77,7 @@ set_connections(struct process *d, uint64_t wanted)
 	most = files.rlim_cur > 2 * RESERVED_FDS ? files.rlim_cur - RESERVED_FDS
 						 : files.rlim_cur / 2;
 	d->connections_max = (uint32_t)(wanted < most ? wanted : most);
+	d->spare_fds = most - d->connections_max;
 }
 
 static bool

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "raftd/gateway_common/connection.h"
+#include "raftd/gateway_common/connection_limit.h"
 #include "raftd/gateway_common/os/os_process.h"
 
 #define ACCEPT_MAX 64
@@ -113,19 +114,25 @@ write_bytes(struct conn *c, const struct iovec *piece, int count)
 	return n;
 }
 
+static void
+read_account(int fd, char *name, size_t size)
+{
+	struct ucred u;
+	socklen_t len = sizeof(u);
+
+	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &u, &len) == 0)
+		(void)snprintf(name, size, "uid:%lu", (unsigned long)u.uid);
+}
+
 static bool
 identify(struct conn *c)
 {
 	const struct process *d = c->process;
 	const struct socket_conn *s = socket_of(c);
 	char name[TLS_NAME_MAX];
-	struct ucred u;
-	socklen_t len = sizeof(u);
 
-	if (d->is_unix &&
-	    getsockopt(s->fd, SOL_SOCKET, SO_PEERCRED, &u, &len) == 0)
-		(void)snprintf(
-		    c->who, sizeof(c->who), "uid:%lu", (unsigned long)u.uid);
+	if (d->is_unix)
+		read_account(s->fd, c->who, sizeof(c->who));
 	else if (s->tls != NULL && tls_name(s->tls, name))
 		(void)snprintf(c->who, sizeof(c->who), "cn:%s", name);
 	return c->who[0] != '\0' ||
@@ -226,24 +233,22 @@ void
 sockets_add(struct process *d, int fd)
 {
 	struct os_process *os = os_of(d);
-	char address[CONN_ADDRESS_MAX] = "";
+	char origin[CONN_ADDRESS_MAX] = "";
 	struct socket_conn *s;
 
-	if (!conn_make_room(d)) {
-		(void)close(fd);
-		return;
-	}
-	if (!d->is_unix) {
-		set_tcp_options(fd);
-		read_address(fd, address);
-	}
-	s = calloc(1, sizeof(*s));
-	if (s == NULL) {
+	if (d->is_unix)
+		read_account(fd, origin, sizeof(origin));
+	else
+		read_address(fd, origin);
+	if (!conn_make_room(d, origin) || (s = calloc(1, sizeof(*s))) == NULL) {
 		(void)close(fd);
 		return;
 	}
 	s->fd = fd;
-	memcpy(s->conn.address, address, sizeof(address));
+	if (!d->is_unix) {
+		set_tcp_options(fd);
+		memcpy(s->conn.address, origin, sizeof(origin));
+	}
 	(void)event_assign(
 	    &s->read_ev, os->base, fd, EV_READ | EV_PERSIST, read_cb, s);
 	(void)event_assign(&s->write_ev, os->base, fd, EV_WRITE, write_cb, s);
@@ -251,7 +256,7 @@ sockets_add(struct process *d, int fd)
 		free_socket(&s->conn);
 		return;
 	}
-	conn_start(d, &s->conn);
+	conn_start(d, &s->conn, origin);
 	if (d->is_unix)
 		waive_login(&s->conn);
 }

@@ -77,6 +77,12 @@ free_parts(struct request *r)
 	r->parts = 0;
 }
 
+struct conn *
+request_conn(const struct request *r)
+{
+	return r->queue != NULL ? r->queue->conn : NULL;
+}
+
 void
 kafka_request_free(struct request *r)
 {
@@ -86,6 +92,7 @@ kafka_request_free(struct request *r)
 	r->kafka->process.output_bytes -= r->output_counted;
 	if (r->is_started && r->api->handler->release != NULL)
 		r->api->handler->release(r);
+	usage_end(request_conn(r), &r->usage);
 	free_parts(r);
 	free_copies(r);
 	free(r->transaction);
@@ -100,6 +107,7 @@ request_count_output(struct request *r, int64_t len)
 {
 	r->output_counted += (size_t)len;
 	r->kafka->process.output_bytes += (size_t)len;
+	usage_add(request_conn(r), &r->usage, USAGE_OUTPUT, len);
 }
 
 enum kafka_error
@@ -112,6 +120,7 @@ request_count_unpacked(struct request *r, size_t len)
 		return KAFKA_NOT_ENOUGH_REPLICAS;
 	r->unpacked_len += len;
 	r->kafka->input_bytes += len;
+	usage_add(request_conn(r), &r->usage, USAGE_INPUT, (int64_t)len);
 	return KAFKA_NONE;
 }
 
@@ -156,7 +165,7 @@ request_respond(struct request *r)
 void
 request_reject(struct request *r)
 {
-	struct conn *c = r->queue != NULL ? r->queue->conn : NULL;
+	struct conn *c = request_conn(r);
 
 	r->is_done = r->is_silent = true;
 	if (c != NULL && !c->discards_output)
@@ -405,20 +414,24 @@ call_raftd(struct request *r, struct part *p, const char *who, uint32_t group,
 	    .status = WIRE_BUSY, .message = "out of memory"};
 	static const struct wire_error large = {
 	    .status = WIRE_TOO_LARGE, .message = "too large"};
+	const bool is_append = strcmp(method, "stream.append") == 0;
 	/* The caller has checked a batch against batch_limit.h. */
-	bool fits = params->len <= request_call_len_max(r->kafka) ||
-		    strcmp(method, "stream.append") == 0;
+	bool fits = params->len <= request_call_len_max(r->kafka) || is_append;
 	const struct client_reply failed = {
 	    .status = fits ? WIRE_BUSY : WIRE_TOO_LARGE,
 	    .error = fits ? &memory : &large};
 	struct call *c = malloc(sizeof(*c));
+	struct caller *caller = NULL;
 	struct upstream *u;
 	char name[12];
 	int ret = -ENOMEM;
 
 	(void)snprintf(name, sizeof(name), "%u", group);
-	u = upstream_get(&r->kafka->process, who, name);
-	if (c != NULL && u != NULL && !params->failed && fits) {
+	u = upstream_get_from(&r->kafka->process, who,
+	    who != NULL ? r->queue->conn->upstream->from : "", name);
+	if (u != NULL)
+		caller = upstream_lane(u, is_append ? r->queue->lane : 0);
+	if (c != NULL && caller != NULL && !params->failed && fits) {
 		*c = (struct call){.request = r,
 		    .part = p,
 		    .upstream = u,
@@ -426,9 +439,9 @@ call_raftd(struct request *r, struct part *p, const char *who, uint32_t group,
 		    .is_checked =
 			who != NULL && strncmp(who, WIRE_SERVER_CHECKED,
 					   strlen(WIRE_SERVER_CHECKED)) == 0};
-		ret =
-		    upstream_call(u, method, mp_span(params->data, params->len),
-			flags, timeout_ms, call_cb, c);
+		ret = caller_call(caller, method,
+		    mp_span(params->data, params->len), flags, timeout_ms,
+		    call_cb, c);
 	}
 	mp_buf_release(params);
 	if (ret == 0) {
@@ -489,7 +502,7 @@ request_call_checked(
 		    r->queue->conn->is_dead ? 0 : r->kafka->users.table_rev);
 	(void)snprintf(who, sizeof(who), WIRE_SERVER_CHECKED "%llu",
 	    (unsigned long long)r->rules_version);
-	call_raftd(r, p, r->rules_version != 0 ? who : NULL, 1,
+	call_raftd(r, p, r->rules_version != 0 ? who : WIRE_SERVER, 1,
 	    has_login ? GUARD_METHOD : "txn", params, 0, REQUEST_MS, cb);
 }
 

@@ -32,6 +32,7 @@
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftd/gateway_common/inserts.h"
+#include "raftd/gateway_common/usage.h"
 #include "raftd/kafka/protocol/kafka_errors.h"
 #include "raftd/kafka/protocol/kafka_types.h"
 #include "raftd/kafka/topics/partition_cache.h"
@@ -49,6 +50,7 @@
 #define REQUEST_QUICK_MS 200
 
 struct conn;
+struct fair_node;
 struct fetch_entry;
 struct kafka;
 struct part;
@@ -146,6 +148,8 @@ struct request_queue {
 	unsigned count;
 	size_t bytes;
 	struct request *next; /* request that is being received */
+	unsigned lane;	      /* of the open appends, see upstream.h */
+	uint64_t lane_ns;     /* when the connection last needed that lane */
 	/* The transaction that this connection has added to and not ended: the
 	 * hash of its ID, and its number or 0. */
 	uint32_t transaction_id;
@@ -166,8 +170,8 @@ struct request_queue {
 /* The state of a read, see read_queue.h. */
 struct part_read {
 	void (*start)(struct part *);
-	size_t len; /* bytes to reserve; 0: the part has no read */
-	bool is_queued;
+	size_t len;		 /* bytes to reserve; 0: the part has no read */
+	struct fair_node *place; /* NULL unless the read waits */
 };
 
 /* One partition of a request, and the state of its processing. */
@@ -226,7 +230,6 @@ struct part {
 	struct mp_buf records;
 	struct inserts inserts; /* of `records`, in shared buffers */
 	struct fetch_entry *entry;
-	TAILQ_ENTRY(part) waiting; /* in the queue of reads */
 	struct part_read read;
 	bool
 	    needs_batch; /* for offsets_by_time.c: read the batch at `offset` */
@@ -259,6 +262,7 @@ struct request {
 	size_t output_counted;
 	/* size of decompressed data, which counts as input */
 	size_t unpacked_len;
+	struct usage usage;
 	bool is_started, is_done;
 	bool is_silent; /* the client wants no response */
 	/* the coordinator was checked again, see coordinator_recheck() */
@@ -470,6 +474,8 @@ void request_continue(struct request *);
 
 /* Free a request that is in no queue and has no open calls. */
 void kafka_request_free(struct request *);
+/* Return NULL if the client has disconnected. */
+struct conn *request_conn(const struct request *);
 /*
  * Free all open calls when the process exits.  All clients must have
  * disconnected.

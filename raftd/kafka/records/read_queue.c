@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "raftctl/lib/base/fair_queue.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/kafka/cluster/kafka_request.h"
@@ -21,7 +22,7 @@
 
 struct group_reads {
 	size_t reserved;
-	TAILQ_HEAD(, part) waiting;
+	struct fair_queue waiting;
 };
 
 struct read_queue {
@@ -63,20 +64,52 @@ has_room(const struct group_reads *g, const struct part *p)
 				       p->request->kafka->client_output_max / 2;
 }
 
+/* Return true if the client may use the reserve of usage.h. */
+static bool
+has_memory(const struct part *p)
+{
+	const struct kafka *k = p->request->kafka;
+
+	return !reads_lack_memory(k) ||
+	       usage_fits(request_conn(p->request),
+		   (struct usage_limit){USAGE_OUTPUT, p->read.len,
+		       k->process.output_bytes + k->reads->reserved +
+			   p->read.len,
+		       PROCESS_OUTPUT_MAX});
+}
+
+static void
+count_reservation(struct part *p, int64_t len)
+{
+	usage_add(
+	    request_conn(p->request), &p->request->usage, USAGE_OUTPUT, len);
+}
+
 static void
 start_read(struct read_queue *q, struct group_reads *g, struct part *p)
 {
 	g->reserved += p->read.len;
 	q->reserved += p->read.len;
+	count_reservation(p, (int64_t)p->read.len);
 	p->read.start(p);
 }
 
 static void
-dequeue(struct read_queue *q, struct group_reads *g, struct part *p)
+enqueue(struct read_queue *q, struct group_reads *g, struct part *p)
 {
-	TAILQ_REMOVE(&g->waiting, p, waiting);
-	p->read.is_queued = false;
-	q->waiting--;
+	struct conn *c = request_conn(p->request);
+	const struct fair_sender sender = {
+	    (uintptr_t)c->upstream, (uintptr_t)c};
+	const struct fair_item item = {
+	    .request = p, .place = &p->read.place, .cost = 1};
+
+	if (!fair_add(&g->waiting, sender, item)) {
+		conn_abort(c);
+		start_read(q, g, p); /* so that reads_end() has a reservation */
+		return;
+	}
+	q->waiting++;
+	timer_fire(&q->timer);
 }
 
 void
@@ -91,16 +124,14 @@ reads_add(struct part *p, size_t len, void (*start)(struct part *))
 	/* raftd returns at least one batch, however little was requested. */
 	if (len < batch_len)
 		len = batch_len;
-	p->read = (struct part_read){start, len + WIRE_OVERHEAD_MAX, false};
+	p->read = (struct part_read){start, len + WIRE_OVERHEAD_MAX, NULL};
 	p->request->reads++;
-	if (q->waiting == 0 && has_room(g, p) && !reads_lack_memory(k)) {
+	/* While memory is lacking, the queue does not move. */
+	if ((q->waiting == 0 || reads_lack_memory(k)) && has_room(g, p) &&
+	    has_memory(p))
 		start_read(q, g, p);
-		return;
-	}
-	p->read.is_queued = true;
-	TAILQ_INSERT_TAIL(&g->waiting, p, waiting);
-	q->waiting++;
-	timer_fire(&q->timer);
+	else
+		enqueue(q, g, p);
 }
 
 void
@@ -112,9 +143,11 @@ reads_end(struct part *p)
 	if (p->read.len == 0)
 		return;
 	g = group_of(p);
-	if (p->read.is_queued) {
-		dequeue(q, g, p);
+	if (p->read.place != NULL) {
+		fair_remove(p->read.place);
+		q->waiting--;
 	} else {
+		count_reservation(p, -(int64_t)p->read.len);
 		g->reserved -= p->read.len;
 		q->reserved -= p->read.len;
 	}
@@ -159,14 +192,15 @@ serve_next_group(struct read_queue *q)
 
 	q->turn = (q->turn + 1) % q->kafka->cluster.groups;
 	g = &q->group[q->turn];
-	p = TAILQ_FIRST(&g->waiting);
+	p = fair_peek(&g->waiting);
 	if (p == NULL || !has_room(g, p))
 		return false;
 	if (p->request->queue == NULL) { /* the client has disconnected */
 		reads_end(p);
 		return true;
 	}
-	dequeue(q, g, p);
+	fair_take(&g->waiting);
+	q->waiting--;
 	start_read(q, g, p);
 	request_continue(p->request);
 	return true;
@@ -197,8 +231,6 @@ reads_new(struct kafka *k)
 		return NULL;
 	q->kafka = k;
 	timer_init(&q->timer, &k->process, serve_queue_cb, q);
-	for (unsigned i = 0; i < CLUSTER_STREAMS_MAX; i++)
-		TAILQ_INIT(&q->group[i].waiting);
 	return q;
 }
 

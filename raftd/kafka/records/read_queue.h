@@ -4,11 +4,12 @@
  * Clients share the connections to raftd, and raftd closes a connection that
  * has too many unread replies.  A read therefore reserves the largest size of
  * its reply before it starts.  The reservations in one stream group total at
- * most half of raftd's --client-output.  No read starts while the reservations
- * and the unsent responses of this process reach PROCESS_OUTPUT_MAX.
+ * most half of raftd's --client-output.  While the reservations and the unsent
+ * responses of this process reach PROCESS_OUTPUT_MAX, only the reads of small
+ * clients start, see usage.h.
  *
- * The reads of a group start in the order of their arrival, and the groups take
- * turns.  If reads wait for memory, the clients that have stopped reading their
+ * The groups take turns, and so do the users and connections in each group.
+ * If reads wait for memory, the clients that have stopped reading their
  * responses are disconnected, so that they cannot block the others.
  */
 #ifndef RAFTD_KAFKA_RECORDS_READ_QUEUE_H

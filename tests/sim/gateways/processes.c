@@ -8,6 +8,7 @@
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/startup.h"
 #include "raftd/gateway_common/connection.h"
+#include "raftd/gateway_common/connection_limit.h"
 #include "raftd/gateway_common/upstream.h"
 #include "raftd/kafka/kafka.h"
 #include "tests/sim/gateways/raftd_client.h"
@@ -301,7 +302,7 @@ process_connect(
 	struct link *link;
 
 	if (p->process == NULL || !p->process->is_open ||
-	    !conn_make_room(p->process))
+	    !conn_make_room(p->process, ""))
 		return NULL;
 	link = link_new(w, w->conf.delay_us * SIM_US, w->conf.late_ppm);
 	l = nonnull(calloc(1, sizeof(*l)));
@@ -310,7 +311,7 @@ process_connect(
 	alarm_init(&l->ended, w, &p->stalled_until, on_input_end, l);
 	alarm_init(&l->writable, w, &p->stalled_until, on_writable, l);
 	link_attach(l->end, &handler, l, &p->stalled_until);
-	conn_start(p->process, &l->conn);
+	conn_start(p->process, &l->conn, "");
 	return link;
 }
 
@@ -336,6 +337,7 @@ static const struct process_env simulated_env = {
     .caller_close = close_caller,
     .call = begin_call,
     .pending = count_pending,
+    .abandon = raftd_client_abandon,
     .listen = start_listening,
     .conn_read = set_reading,
     .conn_write = write_output,

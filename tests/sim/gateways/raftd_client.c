@@ -492,6 +492,8 @@ raftd_client_call(struct raftd_client *cl, const struct upstream_call *a)
 	alarm_init(&c->alarm, cl->world, cl->stalled_until, on_call_alarm, c);
 	TAILQ_INSERT_TAIL(&cl->calls, c, entry);
 	cl->pending++;
+	if (a->handle != NULL)
+		*a->handle = c;
 	note_generation(cl->world, a);
 	if (is_busy(c))
 		retry_later(c, WIRE_BUSY);
@@ -501,6 +503,22 @@ raftd_client_call(struct raftd_client *cl, const struct upstream_call *a)
 				   prng_below(&cl->world->prng, OVERTAKEN_NS));
 	else
 		send_attempt(c);
+}
+
+void
+raftd_client_abandon(void *handle, bool is_certain)
+{
+	struct raftd_call *c = handle;
+
+	/* The model has no WIRE_WAITING, so the other calls continue. */
+	if (!is_read(c) || !is_certain)
+		return;
+	if (c->msgid != 0)
+		send_cancel(c);
+	c->msgid = 0;
+	c->last_status = WIRE_TIMEOUT;
+	c->limit_ns = c->client->world->now;
+	alarm_set(&c->alarm, c->limit_ns);
 }
 
 /* ---- clients ------------------------------------------------------------- */

@@ -19,6 +19,7 @@ void raftd_client_on_notify(struct raftd_client *, client_notify_cb *, void *);
 /* The callbacks of pending calls are not called. */
 void raftd_client_free(struct raftd_client *);
 void raftd_client_call(struct raftd_client *, const struct upstream_call *);
+void raftd_client_abandon(void *handle, bool is_certain);
 size_t raftd_client_pending(const struct raftd_client *);
 
 #endif

@@ -59,8 +59,8 @@ struct server {
 	const char *busy_for;	   /* method that is always refused, or NULL */
 	enum wire_status no_group; /* response to a request for a group */
 	unsigned group;		   /* group in hello, 0: groups unknown */
-	unsigned accepted, calls;  /* counters */
-	const char *cluster;	   /* cluster in hello, NULL: "ours" */
+	unsigned accepted, calls, cancels; /* counters */
+	const char *cluster;		   /* cluster in hello, NULL: "ours" */
 	/* its addresses in the list of members; NULL: its path */
 	const char *client, *peer;
 	bool is_sick;
@@ -74,6 +74,7 @@ static char list[SERVERS * 120];
 static struct event_base *base;
 static struct server servers[SERVERS];
 static unsigned leader;	  /* leader in hello, 1 to SERVERS; 0: none */
+static bool has_queue;	  /* the servers send WIRE_WAITING */
 static bool has_sessions; /* hello contains the server's time */
 static struct {
 	char id[64];
@@ -166,7 +167,9 @@ put_fail(struct mp_buf *b, uint64_t msgid, enum wire_status status)
 	struct wire_error e = {.status = status,
 	    .message = "simulated error",
 	    .reason = status == WIRE_NO_LEADER ? WIRE_REASON_NOT_RUNNING
-					       : WIRE_REASON_NONE};
+		      : status == WIRE_BUSY && has_queue
+			  ? WIRE_REASON_OVERLOADED
+			  : WIRE_REASON_NONE};
 
 	frame_put_error(b, msgid);
 	wire_put_error(b, &e, true);
@@ -265,6 +268,7 @@ answer(struct peer *p, const struct frame *f)
 		ck_assert(mp_span_eq(f->method, "cancel"));
 		ck_assert_int_eq(mp_read_array(&c, &count), 0);
 		ck_assert_int_eq(mp_read_u64(&c, &msgid), 0);
+		s->cancels++;
 		if (s->mode == PATIENT)
 			put_fail(&p->out, msgid, s->status);
 		return true;
@@ -2044,6 +2048,90 @@ START_TEST(test_overlapping_writes_leave_a_sick_follower)
 }
 END_TEST
 
+/* ---- an overloaded server ---------------------------------------------- */
+
+/* Let the first server report a queue for this long, or until no call is open. */
+static void
+report_queue(uint64_t ms)
+{
+	static const char waiting[] = "\x93\x02\xa7" WIRE_WAITING "\x91\x32";
+
+	has_queue = true;
+	servers[0].mode = PATIENT;
+	servers[0].status = WIRE_BUSY;
+	for (uint64_t i = 0; i < ms && client_pending(client) > 0; i++) {
+		turn();
+		/* The first server may be silent for only 50 ms. */
+		if (i % 10 == 0 && servers[0].peers[0].server != NULL)
+			ck_assert_int_gt(write(servers[0].peers[0].fd, waiting,
+					     sizeof(waiting) - 1),
+			    0);
+	}
+}
+
+START_TEST(test_call_that_gets_no_turn_ends_as_overloaded)
+{
+	const uint64_t begun_ms = clock_ms;
+	struct outcome o = {0};
+
+	start_call(&o, _i == 0 ? CLIENT_READ : 0, 1000);
+	report_queue(5000);
+	ck_assert_int_eq(o.status, WIRE_BUSY);
+	ck_assert_int_eq(o.error.reason, WIRE_REASON_OVERLOADED);
+	ck_assert_uint_gt(clock_ms - begun_ms, 700);
+	ck_assert_uint_le(clock_ms - begun_ms, 1010);
+	ck_assert_uint_eq(servers[0].calls, 1);
+	ck_assert_uint_eq(servers[1].calls + servers[2].calls, 0);
+}
+END_TEST
+
+START_TEST(test_patient_call_waits_only_up_to_its_limit)
+{
+	struct outcome o = {0};
+
+	start_call(&o, 0, 1000);
+	client_let_wait(client_last_call(client), 9000);
+	report_queue(8000);
+	ck_assert_uint_eq(o.done + servers[0].cancels, 0);
+	report_queue(1010);
+	ck_assert_int_eq(o.status, WIRE_BUSY);
+}
+END_TEST
+
+START_TEST(test_patient_call_does_not_wait_for_a_silent_server)
+{
+	const uint64_t begun_ms = clock_ms;
+	struct outcome o = {0};
+
+	servers[0].mode = SILENT;
+	start_call(&o, 0, 1000);
+	client_let_wait(client_last_call(client), 9000);
+	wait_for_calls();
+	ck_assert_uint_le(clock_ms - begun_ms, 1010);
+}
+END_TEST
+
+/* A read, a write in a queue, and a write to a server without a queue. */
+START_TEST(test_abandoned_call_is_cancelled_unless_it_runs_anyway)
+{
+	struct outcome o = {0};
+	struct call *handle;
+
+	servers[0].mode = PATIENT;
+	start_call(&o, _i == 0 ? CLIENT_READ : 0, 60000);
+	handle = client_last_call(client);
+	for (int i = 0; i < 10; i++)
+		turn();
+	if (_i == 1)
+		report_queue(20);
+	client_abandon(handle, true);
+	for (int i = 0; i < 10; i++)
+		turn();
+	ck_assert_uint_eq(servers[0].cancels, _i < 2);
+	ck_assert_uint_eq(o.done, _i < 2);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -2155,6 +2243,12 @@ main(void)
 	tcase_add_test(t, test_overlapping_writes_leave_a_sick_follower);
 	tcase_add_test(
 	    t, test_only_one_command_of_a_series_waits_for_a_late_server);
+	tcase_add_loop_test(
+	    t, test_call_that_gets_no_turn_ends_as_overloaded, 0, 2);
+	tcase_add_test(t, test_patient_call_waits_only_up_to_its_limit);
+	tcase_add_test(t, test_patient_call_does_not_wait_for_a_silent_server);
+	tcase_add_loop_test(
+	    t, test_abandoned_call_is_cancelled_unless_it_runs_anyway, 0, 3);
 	suite_add_tcase(s, t);
 	/* Some tests end in the middle of a call, so run each in its own
 	 * process. */

@@ -212,7 +212,18 @@ START_TEST(test_request_over_the_byte_limit_is_refused)
 {
 	(void)start_request();
 	gateway.call_bytes = GATEWAY_CALL_BYTES_MAX;
+	usage_add(TAILQ_FIRST(&gateway.process.conns), NULL, USAGE_CALLS,
+	    GATEWAY_CALL_BYTES_MAX);
 	ck_assert_ptr_nonnull(strstr(answer(), "too many requests are"));
+}
+END_TEST
+
+START_TEST(test_bytes_of_other_clients_refuse_no_small_request)
+{
+	(void)start_request();
+	gateway.call_bytes = GATEWAY_CALL_BYTES_MAX;
+	ck_assert_str_eq(answer(), "");
+	ck_assert(!TAILQ_FIRST(&gateway.process.conns)->is_paused);
 }
 END_TEST
 
@@ -281,9 +292,9 @@ START_TEST(test_abandoned_call_counts_until_it_ends)
 	mp_put_str(&b, "key");
 	x->auth.is_public = true;
 	auth_call(x, "get", &b, CLIENT_READ, 10, NULL);
-	ck_assert_uint_eq(gateway.call_bytes, 5);
+	ck_assert_uint_eq(gateway.call_bytes, 5 + GATEWAY_CALL_OVERHEAD);
 	exchange_detach(x);
-	ck_assert_uint_eq(gateway.call_bytes, 5);
+	ck_assert_uint_eq(gateway.call_bytes, 5 + GATEWAY_CALL_OVERHEAD);
 	while (gateway.call_bytes != 0)
 		(void)event_base_loop(
 		    os_of(&gateway.process)->base, EVLOOP_ONCE);
@@ -307,6 +318,7 @@ main(void)
 	tcase_add_test(tc, test_request_below_the_limits_is_accepted);
 	tcase_add_test(tc, test_request_over_the_call_limit_is_refused);
 	tcase_add_test(tc, test_request_over_the_byte_limit_is_refused);
+	tcase_add_test(tc, test_bytes_of_other_clients_refuse_no_small_request);
 	tcase_add_test(tc, test_request_too_large_for_raftd_is_refused);
 	tcase_add_test(tc, test_abandoned_call_counts_until_it_ends);
 	tcase_add_test(tc, test_abandoned_watch_counts_until_it_ends);

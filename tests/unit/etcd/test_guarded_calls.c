@@ -8,6 +8,7 @@
 
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/startup.h"
+#include "raftd/gateway_common/usage.h"
 #include "tests/common/recorded_calls.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvtext.h"
@@ -379,6 +380,8 @@ START_TEST(test_refusal_of_a_large_range_names_the_limit)
 			"'value':}]}");
 	mp_put_bin(&b, value, sizeof(value));
 	gateway.process.output_bytes += others;
+	usage_add(TAILQ_FIRST(&gateway.process.conns), NULL, USAGE_OUTPUT,
+	    (int64_t)others);
 	answer(find_call("list"), &b);
 	gateway.process.output_bytes -= others;
 	ck_assert(has_response("512 MiB"));

@@ -472,19 +472,31 @@ START_TEST(test_disconnected_clients_free_their_places)
 }
 END_TEST
 
+/* The limit of the memory, and the reserve of usage.h. */
+#define ALL_MEMORY (PROCESS_OUTPUT_MAX / 2 * 3)
+
 /* Pretend that the first client has a huge response to read. */
 static void
-fill_the_memory(void)
+fill_the_memory(size_t len)
 {
 	struct conn *c = TAILQ_FIRST(&kafka.process.conns);
 
 	c->is_writing = true;
-	c->output_counted = kafka.process.output_bytes = PROCESS_OUTPUT_MAX;
+	c->output_counted = kafka.process.output_bytes = len;
 }
+
+START_TEST(test_small_client_reads_while_memory_is_full)
+{
+	fill_the_memory(PROCESS_OUTPUT_MAX);
+	send_fetch(1, 1, 0);
+	await_reads(1);
+	ck_assert_uint_eq(kafka.process.connections, CLIENTS);
+}
+END_TEST
 
 START_TEST(test_stalled_client_makes_room)
 {
-	fill_the_memory();
+	fill_the_memory(ALL_MEMORY);
 	send_fetch(1, 1, 0);
 	clock_ns += 1000 * TIMER_MS;
 	for (int i = 0; i < 30; i++)
@@ -500,7 +512,7 @@ START_TEST(test_fetch_without_a_turn_is_empty)
 {
 	const char *response = "";
 
-	kafka.process.output_bytes = PROCESS_OUTPUT_MAX;
+	kafka.process.output_bytes = ALL_MEMORY;
 	send_fetch(0, 1, 0);
 	clock_ns += 11000 * TIMER_MS;
 	for (int i = 0; i < TRIES_MAX && *response == '\0'; i++) {
@@ -591,6 +603,7 @@ main(void)
 	tcase_add_test(t, test_new_records_do_not_delay_a_complete_response);
 	tcase_add_test(t, test_reads_start_in_order);
 	tcase_add_test(t, test_disconnected_clients_free_their_places);
+	tcase_add_test(t, test_small_client_reads_while_memory_is_full);
 	tcase_add_test(t, test_stalled_client_makes_room);
 	tcase_add_test(t, test_fetch_without_a_turn_is_empty);
 	tcase_add_test(

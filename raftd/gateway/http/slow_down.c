@@ -1,0 +1,72 @@
+/*
+ * slow_down.c - stop reading from the clients that have the most open calls.
+ */
+#include "raftd/gateway/http/slow_down.h"
+
+#include "raftd/gateway/gateway.h"
+#include "raftd/gateway_common/connection.h"
+
+/* A single user gets half of this, which is more than raftd works on. */
+#define SHARED_BYTES (GATEWAY_CALL_BYTES_MAX / 2)
+#define SMALL_BYTES (64u << 10) /* a connection with less never pauses */
+#define CHECK_NS (10 * TIMER_MS)
+
+/* `more` is expected from the connections that have just resumed. */
+static bool
+exceeds_share(const struct conn *c, size_t more)
+{
+	return gateway_of(c->process)->call_bytes +
+		   usage_of_user(c, USAGE_CALLS) + more >=
+	       SHARED_BYTES;
+}
+
+static void
+resume_cb(void *arg)
+{
+	struct gateway *g = arg;
+	struct conn *c, *next;
+	size_t more = 0;
+
+	for (c = TAILQ_FIRST(&g->process.paused); c != NULL; c = next) {
+		next = TAILQ_NEXT(c, paused);
+		if (exceeds_share(c, more))
+			continue;
+		more += 2 * g->in_max;
+		c->has_resumed = true;
+		conn_resume(c);
+	}
+	if (!TAILQ_EMPTY(&g->process.paused))
+		(void)timer_start(&g->resume, CHECK_NS);
+}
+
+void
+slow_down_note_input(struct conn *c)
+{
+	struct timer *resume = &gateway_of(c->process)->resume;
+
+	if (c->has_resumed || c->is_paused || !exceeds_share(c, 0) ||
+	    c->usage.bytes[USAGE_INPUT] + c->usage.bytes[USAGE_CALLS] <
+		SMALL_BYTES)
+		return;
+	if (!TAILQ_EMPTY(&c->process->paused) || timer_start(resume, CHECK_NS))
+		conn_pause(c);
+}
+
+void
+slow_down_note_call(struct conn *c)
+{
+	c->has_resumed = false;
+	slow_down_note_input(c);
+}
+
+void
+slow_down_init(struct gateway *g)
+{
+	timer_init(&g->resume, &g->process, resume_cb, g);
+}
+
+void
+slow_down_release(struct gateway *g)
+{
+	timer_stop(&g->resume);
+}

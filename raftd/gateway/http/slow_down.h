@@ -1,0 +1,22 @@
+/*
+ * slow_down.h - stop reading from the clients that have the most open calls.
+ *
+ * raftd lets writes wait for their turn, and meanwhile the gateway keeps them
+ * in memory.  A connection pauses if it has more than a few small requests,
+ * while its user's calls exceed the memory that is left for calls.  Paused
+ * connections resume in order.  Each can then complete at least one request.
+ */
+#ifndef RAFTD_GATEWAY_HTTP_SLOW_DOWN_H
+#define RAFTD_GATEWAY_HTTP_SLOW_DOWN_H
+
+struct conn;
+struct gateway;
+
+void slow_down_init(struct gateway *);
+void slow_down_release(struct gateway *);
+/* Call this after a part of a body has arrived. */
+void slow_down_note_input(struct conn *);
+/* Call this after a request has begun a call. */
+void slow_down_note_call(struct conn *);
+
+#endif

@@ -1,0 +1,54 @@
+/*
+ * usage.c - count the memory of each request, connection and user.
+ */
+#include "raftd/gateway_common/usage.h"
+
+#include "raftd/gateway_common/connection.h"
+#include "raftd/gateway_common/upstream.h"
+
+/* The parts of the free reserve that a user, or else a connection, may have. */
+#define USER_PARTS 4
+#define CONNECTION_PARTS 256
+
+void
+usage_add(
+    struct conn *c, struct usage *request, enum usage_kind kind, int64_t bytes)
+{
+	if (c == NULL || c->upstream == NULL)
+		return;
+	c->usage.bytes[kind] += (size_t)bytes;
+	c->upstream->usage.bytes[kind] += (size_t)bytes;
+	if (request != NULL)
+		request->bytes[kind] += (size_t)bytes;
+}
+
+void
+usage_end(struct conn *c, struct usage *request)
+{
+	for (int i = 0; i < USAGE_KINDS; i++) {
+		usage_add(
+		    c, NULL, (enum usage_kind)i, -(int64_t)request->bytes[i]);
+		request->bytes[i] = 0;
+	}
+}
+
+size_t
+usage_of_user(const struct conn *c, enum usage_kind kind)
+{
+	return c->upstream != NULL ? c->upstream->usage.bytes[kind] : 0;
+}
+
+bool
+usage_fits(const struct conn *c, struct usage_limit l)
+{
+	const size_t end = l.max + l.max / 2;
+
+	if (l.total <= l.max)
+		return true;
+	if (c == NULL || l.total >= end)
+		return false;
+	return usage_of_user(c, l.kind) + l.wanted <
+		   (end - l.total) / USER_PARTS ||
+	       c->usage.bytes[l.kind] + l.wanted <
+		   (end - l.total) / CONNECTION_PARTS;
+}
