@@ -270,7 +270,7 @@ $(foreach d,$(SHARED) $(PUBLIC) raftctl/lib/users,$(B)/$(d)/%.o): private CFLAGS
 
 LIBS_tls = -levent_core -lssl -lcrypto
 $(B)/$(TLS): $(call obj_of,$(TLS_SOURCES) raftctl/lib/base/thread.c \
-    raftctl/lib/base/event_loop.c)
+    raftctl/lib/base/event_loop.c raftctl/lib/base/fair_queue.c)
 	@mkdir -p $(@D)
 	$(call say,link $@)
 	$(LINK) -shared $(LIBS_tls)

@@ -20,6 +20,7 @@
 #include <pthread.h>
 #include <sys/queue.h>
 
+#include "raftctl/lib/base/fair_queue.h"
 #include "raftctl/lib/tls/tls.h"
 
 #define TLS_GROUP_MAX 64 /* includes the NUL */
@@ -69,6 +70,8 @@ struct tls_conn {
 	/* Used by the thread. */
 	void (*begin)(struct tls_conn *);
 	struct event ready, limit;
+	struct fair_node *place; /* in tls.steps */
+	bool is_late;		 /* the next step is the last one */
 	struct relay *relay;
 	void (*end_relay)(struct tls_conn *);
 	TAILQ_ENTRY(tls_conn) link;
@@ -85,6 +88,7 @@ struct tls {
 	/* Used only by the thread. */
 	struct event_base *base;
 	struct tls_conns held;
+	struct fair_queue steps; /* of handshakes whose sockets are ready */
 	bool is_stopping;
 	/* Protected by lock. */
 	pthread_mutex_t lock;  /* exists without the thread, too */

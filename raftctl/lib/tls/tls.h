@@ -21,8 +21,8 @@
  * can pass the socket on before the handshake.  Otherwise, tls_relay() is
  * needed.
  *
- * Limits: a handshake in the thread takes at most TLS_HANDSHAKE_S.  Only a
- * fixed number of idle connections have buffers.
+ * Limits: a handshake in the thread takes at most TLS_HANDSHAKE_S, unless it
+ * waits for its turn.  Only a fixed number of idle connections have buffers.
  *
  * Threads: any thread can call these functions, but only one at a time for a
  * struct tls and its connections.  Clients can share a struct tls, though: each

@@ -1,11 +1,17 @@
 /*
  * worker.c - the thread that runs handshakes and lets connections linger.
  *
+ * The steps of handshakes take milliseconds, so the addresses of the peers take
+ * turns.  Thousands of clients that reconnect thus delay no other machine.
+ *
  * Closing a socket with unread input resets the connection, which destroys the
  * output that has not arrived yet.  A lingering connection has ended its
  * output, and discards input until the peer closes, too.
  */
 #include <errno.h>
+#include <netinet/in.h>
+#include <poll.h>
+#include <string.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -169,28 +175,80 @@ return_handshake(struct tls_conn *c, enum tls_step step)
 	put(c, &c->tls->returned, &c->tls->on_return);
 }
 
-static void
-handshake_cb(evutil_socket_t fd, short what, void *ctx)
-{
-	struct tls_conn *c = ctx;
-	enum tls_step step = handshake_step(c);
+static void ready_cb(evutil_socket_t, short what, void *ctx);
 
-	(void)fd;
+static void
+run_step(struct tls_conn *c)
+{
+	struct pollfd peer = {.fd = c->fd, .events = POLLRDHUP};
+	enum tls_step step;
+
+	/* Sign nothing for a client that has left while it waited. */
+	if (!c->has_peeked && c->tls->steps.root != NULL &&
+	    poll(&peer, 1, 0) == 1) {
+		return_handshake(c, handshake_refuse(c, TLS_PEER_LEFT));
+		return;
+	}
+	step = handshake_step(c);
 	if (step != TLS_NEEDS_READ && step != TLS_NEEDS_WRITE)
 		return_handshake(c, step);
-	else if (what == EV_TIMEOUT)
+	else if (c->is_late)
 		return_handshake(
 		    c, handshake_refuse(c, "TLS handshake timed out"));
-	else if (!wait_for(c, step == TLS_NEEDS_READ ? EV_READ : EV_WRITE,
-		     handshake_cb))
+	else if (!wait_for(
+		     c, step == TLS_NEEDS_READ ? EV_READ : EV_WRITE, ready_cb))
+		return_handshake(c, handshake_refuse(c, "out of memory"));
+}
+
+/* Return a number for the IP address of the peer. */
+static uint64_t
+hash_address(int fd)
+{
+	union {
+		struct sockaddr sa;
+		struct sockaddr_in in4;
+		struct sockaddr_in6 in6;
+	} peer = {.sa.sa_family = AF_UNSPEC};
+	socklen_t len = sizeof(peer);
+	uint64_t half[2];
+
+	(void)getpeername(fd, &peer.sa, &len);
+	if (peer.sa.sa_family != AF_INET6)
+		return peer.sa.sa_family == AF_INET ? peer.in4.sin_addr.s_addr
+						    : 0;
+	memcpy(half, &peer.in6.sin6_addr, sizeof(half));
+	return half[0] * 31 + half[1];
+}
+
+/*
+ * Queue the next step of a handshake.  Steps that finish a handshake do not
+ * wait behind all those that begin one.
+ */
+static void
+ready_cb(evutil_socket_t fd, short what, void *ctx)
+{
+	struct tls_conn *c = ctx;
+	const struct fair_item item = {
+	    .request = c, .place = &c->place, .cost = 1};
+
+	(void)fd;
+	/* A peer that waits for its turn is not late. */
+	if (c->place != NULL) {
+		(void)set_limit(c, TLS_HANDSHAKE_S, ready_cb);
+		return;
+	}
+	c->is_late = what == EV_TIMEOUT;
+	(void)event_del(&c->ready);
+	if (!fair_add(&c->tls->steps,
+		(struct fair_sender){hash_address(c->fd), c->has_peeked}, item))
 		return_handshake(c, handshake_refuse(c, "out of memory"));
 }
 
 static void
 begin_handshake(struct tls_conn *c)
 {
-	if (set_limit(c, TLS_HANDSHAKE_S, handshake_cb))
-		handshake_cb(c->fd, EV_READ, c);
+	if (set_limit(c, TLS_HANDSHAKE_S, ready_cb))
+		ready_cb(c->fd, EV_READ, c);
 	else
 		return_handshake(c, handshake_refuse(c, "out of memory"));
 }
@@ -264,8 +322,17 @@ thread_main(void *arg)
 	struct tls *t = arg;
 	struct tls_conn *c, *next;
 
-	while (!is_finished(t))
-		(void)event_base_loop(t->base, EVLOOP_ONCE);
+	while (!is_finished(t)) {
+		(void)event_base_loop(
+		    t->base, EVLOOP_ONCE |
+				 (t->steps.root != NULL ? EVLOOP_NONBLOCK : 0));
+		c = fair_peek(&t->steps);
+		if (c != NULL) {
+			fair_take(&t->steps);
+			run_step(c);
+		}
+	}
+	fair_release(&t->steps);
 	for (c = TAILQ_FIRST(&t->held); c != NULL; c = next) {
 		next = TAILQ_NEXT(c, link);
 		if (c->relay != NULL)
