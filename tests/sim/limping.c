@@ -65,33 +65,11 @@ limping_draw_knobs(struct swarm *s, uint64_t seed)
 	struct prng p;
 
 	prng_init(&p, seed, ((uint64_t)PRNG_PLOT << 32) + PLANNED_LIMP + 1);
-	s->servers = ONE_OF(&p, 3, 3, 5);
-	s->faults = s->spares = s->operator_ms = s->settings = s->streams = 0;
-	s->slow_disk_us = s->slow_link_us = s->datagram = s->scrub_ms = 0;
-	s->store_spike_ppm = s->compound_ppm = s->archive_bytes = 0;
-	s->leases = s->lockers = s->watchers = s->forward_reads = 0;
-	/* A large drift could put the probes in step with a quota. */
-	s->drift_ppm = MIN(s->drift_ppm, 1000);
-	s->heartbeat_us = 50000;
-	s->election_us = 500000;
-	s->dial_ms = 100;
-	s->link_timeout_ms = 1000;
-	s->delay_us = s->delay_floor_us = prng_range(&p, 20, 300);
-	s->store_us = prng_range(&p, 100, 2000);
-	s->turn_us = 10;
-	s->store_batch_max = 64;
-	s->append_entries_max = 2;
-	s->inflight_bytes_max = s->uncommitted_bytes_max = 8 << 20;
-	s->cache_bytes_max = 16 << 20;
-	s->snapshot_entries = 0;
-	s->mix_put = 10;
-	s->mix_get = 1;
-	s->mix_cas = s->mix_append = s->mix_delete = s->session_ppm = 0;
+	planned_calm_down(s, &p);
 	s->clients = get_scenario(s)->bytes_per_s != 0 ? 32 : 3;
 	s->value_max = get_scenario(s)->bytes_per_s != 0 ? 4000 : 16;
 	s->think_us = is_flooded ? 100000 : 300000;
 	s->client_timeout_ms = is_flooded ? 100 : 10000;
-	s->request_timeout_ms = 10000;
 	/* A priority could bring the leadership back after the first rest. */
 	s->duration_ms = (SETTLED_NS + 10 * SIM_S) / SIM_MS;
 	if (get_scenario(s)->has_priority)

@@ -4,9 +4,11 @@
 #include "tests/sim/planned_faults.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "raftd/host/base/base.h"
 #include "tests/sim/check_storage.h"
+#include "tests/sim/greedy_client.h"
 #include "tests/sim/limping.h"
 #include "tests/sim/lost_base.h"
 #include "tests/sim/sim_faults.h"
@@ -14,7 +16,16 @@
 #include "tests/sim/sim_server.h"
 
 /* Actions of EV_PLANNED events. */
-enum { TWO_LEADERS, HEAL, LATE_SNAPSHOT, OLD_COPY, REMOVED, LOST_BASE, LIMP };
+enum {
+	TWO_LEADERS,
+	HEAL,
+	LATE_SNAPSHOT,
+	OLD_COPY,
+	REMOVED,
+	LOST_BASE,
+	LIMP,
+	GREEDY
+};
 
 /* Steps of PLANNED_TWO_LEADERS. */
 enum step {
@@ -50,6 +61,34 @@ is_planned(const struct sim *sim, enum planned_fault fault)
 }
 
 void
+planned_calm_down(struct swarm *s, struct prng *p)
+{
+	s->servers = ONE_OF(p, 3, 3, 5);
+	s->faults = s->spares = s->operator_ms = s->settings = s->streams = 0;
+	s->slow_disk_us = s->slow_link_us = s->datagram = s->scrub_ms = 0;
+	s->store_spike_ppm = s->compound_ppm = s->archive_bytes = 0;
+	s->leases = s->lockers = s->watchers = s->forward_reads = 0;
+	/* A large drift could put the probes in step with a quota. */
+	s->drift_ppm = MIN(s->drift_ppm, 1000);
+	s->heartbeat_us = 50000;
+	s->election_us = 500000;
+	s->dial_ms = 100;
+	s->link_timeout_ms = 1000;
+	s->delay_us = s->delay_floor_us = prng_range(p, 20, 300);
+	s->store_us = prng_range(p, 100, 2000);
+	s->turn_us = 10;
+	s->store_batch_max = 64;
+	s->append_entries_max = 2;
+	s->inflight_bytes_max = s->uncommitted_bytes_max = 8 << 20;
+	s->cache_bytes_max = 16 << 20;
+	s->snapshot_entries = 0;
+	s->mix_put = 10;
+	s->mix_get = 1;
+	s->mix_cas = s->mix_append = s->mix_delete = s->session_ppm = 0;
+	s->request_timeout_ms = 10000;
+}
+
+void
 planned_init(struct sim *sim)
 {
 	struct planned_faults *w = nonnull(calloc(1, sizeof(*w)));
@@ -67,6 +106,8 @@ planned_init(struct sim *sim)
 		sim_schedule(sim, 2 * SIM_S, EV_PLANNED, LOST_BASE, 0, 0);
 	if (sim->conf.plots == PLANNED_LIMP)
 		sim_schedule(sim, 0, EV_PLANNED, LIMP, 0, 0);
+	if (sim->conf.plots == PLANNED_GREEDY)
+		sim_schedule(sim, 0, EV_PLANNED, GREEDY, 0, 0);
 	if ((sim->conf.plots & PLANNED_OLD_COPY) != 0)
 		sim_schedule(sim, prng_below(&w->prng, 2 * SIM_S), EV_PLANNED,
 		    OLD_COPY, 0, 0);
@@ -506,6 +547,9 @@ planned_event(struct sim *sim, const struct event *ev)
 	} else if (ev->target == LIMP) {
 		limping_step(sim, &sim->planned->limping);
 		sim_schedule(sim, LIMPING_STEP_NS, EV_PLANNED, LIMP, 0, 0);
+	} else if (ev->target == GREEDY) {
+		greedy_step(sim);
+		sim_schedule(sim, GREEDY_STEP_NS, EV_PLANNED, GREEDY, 0, 0);
 	} else if (ev->target == OLD_COPY) {
 		step_old_copy(sim);
 		sim_schedule(

@@ -21,6 +21,7 @@
  *    a leader.
  *  - PLANNED_LOST_BASE: a stream replica loses old data, see lost_base.h.
  *  - PLANNED_LIMP: links become slow, see limping.h.
+ *  - PLANNED_GREEDY: a client overloads the links, see greedy_client.h.
  *
  * The seed selects the faults of a run.  The knob "plots" contains them as a
  * sum of enum planned_fault.
@@ -41,11 +42,14 @@ enum planned_fault {
 	PLANNED_REMOVED = 16,
 	PLANNED_LOST_BASE = 32,
 	PLANNED_LIMP = 64,
+	PLANNED_GREEDY = 128,
 };
 
 struct planned_faults;
 struct server;
 
+/* Set the knobs for a healthy cluster without any other fault. */
+void planned_calm_down(struct swarm *, struct prng *);
 void planned_init(struct sim *);
 void planned_free(struct planned_faults *);
 void planned_event(struct sim *, const struct event *);

@@ -13,6 +13,7 @@
 
 #include "tests/sim/check_archives.h"
 #include "tests/sim/check_storage.h"
+#include "tests/sim/greedy_client.h"
 #include "tests/sim/kv_clients.h"
 #include "tests/sim/lease_clients.h"
 #include "tests/sim/lock_clients.h"
@@ -146,6 +147,7 @@ sim_free(struct sim *sim)
 		server_free(sim->server[i]);
 	nemesis_free(sim->nemesis);
 	planned_free(sim->planned);
+	greedy_free(sim->greedy);
 	operator_free(sim->operator);
 	leases_sim_free(sim->leases);
 	locks_sim_free(sim->contenders);

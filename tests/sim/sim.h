@@ -84,6 +84,7 @@ struct lease_holders;
 struct contenders;
 struct watches;
 struct operator;
+struct greedy;
 struct planned_faults;
 struct quiet;
 
@@ -147,6 +148,7 @@ struct sim {
 	struct nemesis *nemesis;
 	struct operator* operator;
 	struct planned_faults *planned;
+	struct greedy *greedy; /* NULL until PLANNED_GREEDY begins */
 	struct lease_holders *leases;
 	struct contenders *contenders;
 	struct watches *watches;

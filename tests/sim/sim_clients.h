@@ -18,7 +18,8 @@ enum conn_kind {
 	CONN_LOCK,
 	CONN_WATCHER,
 	CONN_OWNER,
-	CONN_QUIET
+	CONN_QUIET,
+	CONN_GREEDY
 };
 
 /* Return the name of a connection, or a part of a name. */

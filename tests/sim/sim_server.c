@@ -15,6 +15,7 @@
 #include "raftd/fsm/stream/stream.h"
 #include "raftd/host/base/base.h"
 #include "tests/sim/check_storage.h"
+#include "tests/sim/greedy_client.h"
 #include "tests/sim/kv_clients.h"
 #include "tests/sim/lease_clients.h"
 #include "tests/sim/limping.h"
@@ -174,6 +175,9 @@ server_send_reply(void *ctx, uint64_t client, const struct host_reply *reply)
 		break;
 	case CONN_QUIET:
 		quiet_reply(s->sim, pieces, count);
+		break;
+	case CONN_GREEDY:
+		greedy_reply(s->sim, client, pieces, count);
 		break;
 	case CONN_OWNER:
 		s->sim->owner.send(s->sim->owner.ctx, client, pieces, count);

@@ -8,6 +8,7 @@
 
 #include "tests/sim/admin/admin_knobs.h"
 #include "tests/sim/gateways/world_knobs.h"
+#include "tests/sim/greedy_client.h"
 #include "tests/sim/limping.h"
 #include "tests/sim/planned_faults.h"
 #include "tests/sim/prng.h"
@@ -579,6 +580,20 @@ draw_limp(struct swarm *s, const struct swarm_options *o)
 		limping_draw_knobs(s, o->seed);
 }
 
+/* In one of forty clusters, a client is greedy.  The same condition applies. */
+static void
+draw_greed(struct swarm *s, const struct swarm_options *o)
+{
+	struct prng p;
+
+	prng_init(&p, o->seed, ((uint64_t)PRNG_PLOT << 32) + PLANNED_GREEDY);
+	if (o->profile == PROFILE_NORMAL && o->set_count == 0 &&
+	    s->plots != PLANNED_LIMP && prng_below(&p, 40) == 0)
+		s->plots = PLANNED_GREEDY;
+	if (s->plots == PLANNED_GREEDY)
+		greedy_draw_knobs(s, o->seed);
+}
+
 void
 swarm_draw(struct swarm *s, const struct swarm_options *o)
 {
@@ -631,6 +646,7 @@ swarm_draw(struct swarm *s, const struct swarm_options *o)
 	if (!is_set(o, "plots"))
 		draw_quiet(s, o);
 	draw_limp(s, o);
+	draw_greed(s, o);
 	apply_overrides(s, o);
 	if (s->streams != 0)
 		adapt_to_streams(s);
