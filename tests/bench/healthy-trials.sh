@@ -23,27 +23,6 @@
 # true if nothing has moved or failed, and the rate is at least 90 % of that.
 # shellcheck disable=SC2154 # sick-server sets the variables
 
-# On one shared disk, the snapshot of a server would delay the others' syncs.
-separate_disks() {
-	for id in 1 2 3; do
-		mv "$lab/$id" "$dir/files$id" && mkdir "$lab/$id" &&
-		    mount -t tmpfs none "$lab/$id" &&
-		    cp -a "$dir/files$id/." "$lab/$id" || return
-	done
-}
-
-# Give each address of a server its own queue.
-limit_cards() {
-	tc qdisc add dev lo root handle 1: htb || return
-	for id in 1 2 3; do
-		tc class add dev lo parent 1: classid "1:$id" htb rate 20mbit \
-		    burst 32k cburst 32k quantum 1514 &&
-		    tc qdisc add dev lo parent "1:$id" bfifo limit 150k &&
-		    tc filter add dev lo parent 1: protocol ip u32 \
-		    match ip src "$(host "$id")" flowid "1:$id" || return
-	done
-}
-
 store_megabytes() { # COUNT
 	loadgen run --mix put=1 --dist seq --prefix bulk/ --keys "${1}0" \
 	    --ops "${1}0" --value-size 100000 --clients 4 --timeout 1m \
@@ -116,7 +95,7 @@ begin_limits() {
 	case $fault in
 	distant) return ;;
 	quota) for id in 1 2 3; do faults cpu "$id" 20% || return; done ;;
-	*) limit_cards || return ;;
+	*) limit_cards 20mbit 32k 150k || return ;;
 	esac
 	case $fault in
 	backup) repeat_backups & pids="$pids $!" ;;
