@@ -672,12 +672,14 @@ def crc32c(data):
     return crc ^ 0xffffffff
 
 
-def pack_batch(stamps, producer=(-1, -1, -1), transaction=None):
+def pack_batch(stamps, producer=(-1, -1, -1), transaction=None, value=None):
+    data = zigzag(-1) if value is None else zigzag(len(value)) + value
     body = struct.pack(">hiqqqhii", 16 * (transaction is not None),
                        len(stamps) - 1, stamps[0], max(stamps), *producer,
                        len(stamps))
     for i, stamp in enumerate(stamps):
-        record = b"\0" + zigzag(stamp - stamps[0]) + zigzag(i) + b"\1\1\0"
+        record = (b"\0" + zigzag(stamp - stamps[0]) + zigzag(i) + b"\1" + data +
+                  b"\0")
         body += zigzag(len(record)) + record
     return struct.pack(">qiibI", 0, len(body) + 9, -1, 2, crc32c(body)) + body
 
