@@ -8,25 +8,6 @@
 ETCD_PORT=2379
 KAFKA_PORT=9092
 
-# Use the programs in this folder, for the servers and for raftctl.
-use_programs() { # BIN
-	[ -x "$1/raftd" ] || fail 69 "no raftd in '$1'"
-	RAFTLAB_BIN=$(cd "$1" && pwd)
-	PATH=$RAFTLAB_BIN:$PATH
-}
-
-# Read a table whose first column has names.  Print the lines that match one of
-# the patterns, or fail if a pattern matches none.
-select_rows() { # PATTERN...
-	table=$(cat)
-	for pattern; do
-		echo "$table" | while read -r name rest; do
-			# shellcheck disable=SC2254 # a pattern
-			case $name in $pattern) echo "$name $rest" ;; esac
-		done | grep . || fail 64 "no row matches '$pattern'"
-	done
-}
-
 serve_port() { # VARIABLE PORT
 	for id in 1 2 3; do
 		echo "$1=$(host $id):$2" >>"$lab/$id.env"
@@ -53,6 +34,10 @@ start_kafka() {
 	    serve_port RAFT_KAFKA $KAFKA_PORT && start_raftkit && find_roles &&
 	    raftctl -t 30s -g logs tune "$leader" --priority 1 &&
 	    raftctl -t 30s -g logs transfer "$leader"
+}
+
+server_of() { # leader|follower
+	if [ "$1" = leader ]; then echo "$leader"; else echo "$follower"; fi
 }
 
 endpoint() { # PROTOCOL ID
