@@ -121,6 +121,8 @@
  *
  *	16	A command erases the history and the records in stored replies.
  *		A tick removes expired sessions (erase_history.h).
+ *		Leases and lock places have reserves above their limits
+ *		(lease.h, lock.h).
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the

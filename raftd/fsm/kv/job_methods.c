@@ -512,7 +512,7 @@ jobmethods_take(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	if (!job_key_is_queue(a->key))
 		return fail_queue(err);
 	if (!has_lease_room(f))
-		return lockmethods_leases_full(err);
+		return lockmethods_leases_full(f, LEASE_FOR_KEY, err);
 	result = take_job(f, a, a->claim);
 	if (f->broken)
 		return kvargs_no_memory(err);

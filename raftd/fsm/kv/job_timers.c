@@ -40,7 +40,8 @@ write_stand_in_key(uint64_t id, uint8_t key[STAND_IN_KEY_LEN])
 bool
 job_timers_have_room(const struct fsm *f, uint32_t count)
 {
-	return has_timers(f) || f->leases.count + count <= LEASE_COUNT_MAX;
+	return has_timers(f) ||
+	       f->leases.count + count <= leases_limit(f, LEASE_FOR_KEY);
 }
 
 struct lease *
@@ -48,7 +49,7 @@ job_timers_delay(struct fsm *f, uint64_t ms, bool *full)
 {
 	*full = false;
 	return has_timers(f) ? timer_grant(f, ms, true)
-			     : lease_grant(f, ms, true, full);
+			     : lease_grant(f, ms, LEASE_FOR_KEY, full);
 }
 
 struct lease *

@@ -118,7 +118,7 @@ get_put_lease(struct fsm *f, const struct kv_args *a, const struct record *cur,
 		if (*l == NULL && !full)
 			return kvargs_no_memory(err);
 		if (*l == NULL)
-			return lockmethods_leases_full(err);
+			return lockmethods_leases_full(f, LEASE_FOR_KEY, err);
 	} else if ((a->given & KV_OPT_LEASE) != 0) {
 		return lockmethods_find_lease(f, a->lease, cur, l, err);
 	}

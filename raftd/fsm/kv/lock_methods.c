@@ -132,10 +132,12 @@ put_place_pairs(struct mp_buf *b, const struct lock *l,
 /* ---- leases ------------------------------------------------------------ */
 
 enum wire_status
-lockmethods_leases_full(struct wire_error *err)
+lockmethods_leases_full(
+    const struct fsm *f, enum lease_purpose purpose, struct wire_error *err)
 {
 	return kvargs_fail(err, WIRE_BUSY,
-	    "there are %u leases, which is the limit", LEASE_COUNT_MAX);
+	    "there are %u leases, which is the limit",
+	    leases_limit(f, purpose));
 }
 
 enum wire_status
@@ -154,10 +156,11 @@ lockmethods_lease(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 		    "lease %llu already exists", (unsigned long long)a->lease);
 	if (a->method == KV_LEASE_GRANT) {
 		l = a->lease == 0
-			? lease_grant(f, a->number, false, &full)
+			? lease_grant(f, a->number, LEASE_FOR_GRANT, &full)
 			: lease_grant_as(f, a->lease, a->number, &full);
 		if (l == NULL)
-			return full ? lockmethods_leases_full(err)
+			return full ? lockmethods_leases_full(
+					  f, LEASE_FOR_GRANT, err)
 				    : kvargs_no_memory(err);
 	} else {
 		l = lease_find(f, a->number);
@@ -204,12 +207,13 @@ get_lock_lease(struct fsm *f, const struct kv_args *a, struct lease **l,
 	if ((a->given & KV_OPT_LEASE) != 0)
 		*l = lease_find(f, a->lease);
 	else
-		*l = lease_grant(f, a->ttl, true, &full);
+		*l = lease_grant(f, a->ttl, LEASE_FOR_LOCK, &full);
 	if (*l != NULL)
 		return WIRE_OK;
 	if ((a->given & KV_OPT_LEASE) != 0)
 		return no_such_lease(a->lease, err);
-	return full ? lockmethods_leases_full(err) : kvargs_no_memory(err);
+	return full ? lockmethods_leases_full(f, LEASE_FOR_LOCK, err)
+		    : kvargs_no_memory(err);
 }
 
 enum wire_status
@@ -231,10 +235,10 @@ lockmethods_lock(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	    (l = lease_find(f, a->lease)) != NULL)
 		e = lock_find_place(lock, l);
 	if (e == NULL && (a->queue || lock_is_free(lock, place.slots))) {
-		if (f->locks.places >= LOCK_PLACES_MAX)
+		if (!lock_has_room(f, lock))
 			return kvargs_fail(err, WIRE_BUSY,
 			    "too many hold locks or wait: %u",
-			    (unsigned)LOCK_PLACES_MAX);
+			    (unsigned)f->locks.places);
 		st = get_lock_lease(f, a, &l, err);
 		if (st != WIRE_OK)
 			return st;

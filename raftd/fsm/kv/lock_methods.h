@@ -62,10 +62,9 @@ int lockmethods_visit_lease(const struct fsm *, uint64_t lease,
 /* Return a fingerprint of the command, see session.h. */
 uint64_t lockmethods_fingerprint(const struct kv_args *);
 
-/*
- * Set the error for too many leases (LEASE_COUNT_MAX), and return its status.
- */
-enum wire_status lockmethods_leases_full(struct wire_error *);
+/* Set the error for too many leases, and return its status. */
+enum wire_status lockmethods_leases_full(
+    const struct fsm *, enum lease_purpose, struct wire_error *);
 /*
  * Find the lease to which a key will be attached.  `cur` is the current record
  * of the key, or NULL.  Return WIRE_ABSENT if there is no such lease, or

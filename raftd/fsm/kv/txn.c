@@ -292,8 +292,8 @@ check_lease(const struct fsm *f, const struct txn_op *o, struct usage *t,
 	enum wire_status st;
 
 	if (o->ttl != 0 && !lease_is_timer_key(f, o->key) &&
-	    ++t->granted > LEASE_COUNT_MAX - f->leases.count)
-		return lockmethods_leases_full(err);
+	    f->leases.count + ++t->granted > leases_limit(f, LEASE_FOR_KEY))
+		return lockmethods_leases_full(f, LEASE_FOR_KEY, err);
 	if (o->lease == 0)
 		return WIRE_OK;
 	st = lockmethods_find_lease(f, o->lease, NULL, &l, err);

@@ -241,7 +241,7 @@ load_lease(const struct kvform_input *in, struct fsm *f, unsigned version,
 	    kvform_get32(head + 32) > LEASE_KEYS_MAX ||
 	    (has_name && (automatic || !is_timer)) ||
 	    (is_timer ? f->rules.level < FSM_LEVEL_TIMERS
-		      : t->count >= LEASE_COUNT_MAX))
+		      : t->count >= leases_limit(f, LEASE_FOR_LOCK)))
 		return -EBADMSG;
 	*last_id = id;
 	l = lease_add(t, is_timer ? LEASE_TIMER : LEASE_OF_CLIENT, id, ttl, due,
@@ -307,7 +307,8 @@ load_place(const struct kvform_input *in, struct fsm *f, struct lock *lock,
 	    kvform_get64(head) > t->last_order ||
 	    kvform_get64(head + 16) > f->rev ||
 	    (kvform_get64(head + 16) != 0) != holds ||
-	    kvform_get64(head + 24) > f->time || t->places >= LOCK_PLACES_MAX ||
+	    kvform_get64(head + 24) > f->time || !lock_has_room(f, NULL) ||
+	    lock->holder_count + lock->waiter_count >= t->limit ||
 	    lock_find_place(lock, l) != NULL)
 		return -EBADMSG;
 	r = read_item_part(in, data, host_len + holder_len, left);

@@ -382,7 +382,8 @@ kvsave_end(struct fsm *f)
 
 /*
  * To the saved state, the levels 14 and 15 add only a flag, and keys that the
- * servers of level 13 keep and ignore.  Level 16 adds nothing.
+ * servers of level 13 keep and ignore.  Level 16 adds only the reserves of
+ * leases and lock places, which an earlier release cannot load.
  */
 bool
 kvsave_lower_label(const struct fsm *f, struct fsm_label *l)
@@ -390,7 +391,9 @@ kvsave_lower_label(const struct fsm *f, struct fsm_label *l)
 	uint8_t head[KVFORM_HEADER_LEN + KVFORM_RULES_LEN];
 
 	if (l->level < FSM_LEVEL_TIMERS || l->level >= f->rules.level ||
-	    f->rules.level > FSM_LEVEL_ERASURE)
+	    f->rules.level > FSM_LEVEL_ERASURE ||
+	    f->leases.count > f->leases.limit ||
+	    f->locks.places > f->locks.limit)
 		return false;
 	l->digest = kvstore_digest_at(f, l->level);
 	(void)put_image_header(head, f);

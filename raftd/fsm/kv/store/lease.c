@@ -103,6 +103,8 @@ void
 leases_init(struct leases *t)
 {
 	memset(t, 0, sizeof(*t));
+	t->limit = LEASE_COUNT_MAX;
+	t->reserve = LEASE_RESERVE;
 	t->due = UINT64_MAX;
 }
 
@@ -215,10 +217,21 @@ grant_next(struct fsm *f, enum lease_kind kind, uint64_t ttl, bool automatic)
 	    t, kind, t->last_id, ttl, deadline_after(f, ttl), automatic);
 }
 
-struct lease *
-lease_grant(struct fsm *f, uint64_t ttl, bool automatic, bool *full)
+uint32_t
+leases_limit(const struct fsm *f, enum lease_purpose purpose)
 {
-	*full = f->leases.count >= LEASE_COUNT_MAX;
+	const uint32_t reserves =
+	    f->rules.level >= FSM_LEVEL_ERASURE ? (uint32_t)purpose : 0;
+
+	return f->leases.limit + reserves * f->leases.reserve;
+}
+
+struct lease *
+lease_grant(struct fsm *f, uint64_t ttl, enum lease_purpose purpose, bool *full)
+{
+	const bool automatic = purpose != LEASE_FOR_GRANT;
+
+	*full = f->leases.count >= leases_limit(f, purpose);
 	return *full ? NULL : grant_next(f, LEASE_OF_CLIENT, ttl, automatic);
 }
 
@@ -226,7 +239,7 @@ struct lease *
 lease_grant_as(struct fsm *f, uint64_t id, uint64_t ttl, bool *full)
 {
 	assert(id > 0 && ttl > 0 && ttl <= LEASE_TTL_MAX_MS);
-	*full = f->leases.count >= LEASE_COUNT_MAX;
+	*full = f->leases.count >= leases_limit(f, LEASE_FOR_GRANT);
 	return *full ? NULL
 		     : lease_add(&f->leases, LEASE_OF_CLIENT, id, ttl,
 			   deadline_after(f, ttl), false);
@@ -317,8 +330,9 @@ struct lease *
 lease_grant_for(struct fsm *f, struct mp_span key, uint64_t ttl, bool *full)
 {
 	*full = false;
-	return lease_is_timer_key(f, key) ? timer_grant(f, ttl, true)
-					  : lease_grant(f, ttl, true, full);
+	return lease_is_timer_key(f, key)
+		   ? timer_grant(f, ttl, true)
+		   : lease_grant(f, ttl, LEASE_FOR_KEY, full);
 }
 
 void

@@ -28,6 +28,11 @@
  * creates an automatic lease.  Such a lease ends as soon as it has no key and
  * neither holds nor waits for a lock.
  *
+ * A group has room for LEASE_COUNT_MAX leases.  From FSM_LEVEL_ERASURE on, two
+ * reserves lie above this limit, so that keys leave room for locks.  The first
+ * is open to lease.grant, which the locks of etcd's clients need.  Only the
+ * automatic leases of locks can also use the second.
+ *
  * A timer is a lease that holds claims or delays of jobs.  Timers exist from
  * FSM_LEVEL_TIMERS on.  They get their IDs in the same way, but are in trees of
  * their own: they are not listed, do not count towards LEASE_COUNT_MAX, and
@@ -51,6 +56,7 @@
 #include "raftd/fsm/kv/store/key_version.h"
 
 #define LEASE_COUNT_MAX (1u << 20)
+#define LEASE_RESERVE 65536 /* size of each reserve */
 #define LEASE_KEYS_MAX 4096 /* maximum number of keys per lease */
 #define LEASE_TTL_MAX_MS (366u * 24 * 3600 * 1000ull)
 /* approximate limit on the leases and keys that expire per applied entry */
@@ -69,6 +75,8 @@ RB_HEAD(attachment_tree, attachment);
 TAILQ_HEAD(lock_place_list, lock_place);
 
 enum lease_kind { LEASE_OF_CLIENT, LEASE_TIMER, LEASE_KINDS };
+/* The value is the number of reserves that a new lease can use. */
+enum lease_purpose { LEASE_FOR_KEY, LEASE_FOR_GRANT, LEASE_FOR_LOCK };
 
 /*
  * The name of a timer.  It stays if the key is deleted, and a client needs the
@@ -114,6 +122,8 @@ struct leases {
 	struct lease_due_tree by_due[LEASE_KINDS];
 	struct timer_name_tree names;
 	uint32_t count; /* without the timers */
+	/* LEASE_COUNT_MAX and LEASE_RESERVE; only tests lower them */
+	uint32_t limit, reserve;
 	uint64_t timer_count;
 	uint64_t last_id; /* last assigned ID; clients may choose others */
 	uint64_t born;	  /* number of leases that were ever created */
@@ -127,12 +137,15 @@ void leases_init(struct leases *);
 /* Call this after the records and locks were freed. */
 void leases_release(struct leases *);
 
+/* Return the number of leases from which such a new lease is refused. */
+uint32_t leases_limit(const struct fsm *, enum lease_purpose);
 /*
- * Create a lease.  `ttl` is 1..LEASE_TTL_MAX_MS.  Return NULL if out of memory.
- * If there are already LEASE_COUNT_MAX leases, set *full and return NULL.
+ * Create a lease, which is automatic unless it is for lease.grant.  `ttl` is
+ * 1..LEASE_TTL_MAX_MS.  Return NULL if out of memory.  At leases_limit(), set
+ * *full and return NULL.
  */
 struct lease *lease_grant(
-    struct fsm *, uint64_t ttl, bool automatic, bool *full);
+    struct fsm *, uint64_t ttl, enum lease_purpose, bool *full);
 /*
  * Create a lease with an ID that a client has chosen.  There must be no other
  * lease with this ID.

@@ -182,6 +182,7 @@ void
 locks_init(struct locks *t)
 {
 	memset(t, 0, sizeof(*t));
+	t->limit = LOCK_PLACES_MAX;
 	RB_INIT(&t->tree);
 	TAILQ_INIT(&t->history);
 }
@@ -388,6 +389,17 @@ lock_is_free(const struct lock *l, uint32_t slots)
 {
 	return l == NULL ||
 	       (TAILQ_EMPTY(&l->waiters) && has_free_slot(l, slots));
+}
+
+bool
+lock_has_room(const struct fsm *f, const struct lock *l)
+{
+	const struct locks *t = &f->locks;
+	const uint32_t own = l == NULL ? 0 : l->holder_count + l->waiter_count;
+
+	return f->rules.level >= FSM_LEVEL_ERASURE
+		   ? t->places + own < 2 * t->limit
+		   : t->places < t->limit;
 }
 
 bool

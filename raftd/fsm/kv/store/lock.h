@@ -15,6 +15,11 @@
  * new holder gets a new revision as its token.  This token is higher than all
  * earlier tokens of all locks, so clients can use it as a fencing token.
  *
+ * All locks together have room for LOCK_PLACES_MAX places.  From
+ * FSM_LEVEL_ERASURE on, a reserve of the same size lies above this limit.  A
+ * lock can use it while it has fewer places than remain free.  No lock therefore
+ * exceeds LOCK_PLACES_MAX, and a long queue leaves room for other locks.
+ *
  * When a lease ends, all its places are removed.  The next waiters get the
  * released locks while the same log entry is applied.
  *
@@ -34,7 +39,7 @@
 
 #include "raftd/fsm/kv/store/lease.h"
 
-#define LOCK_PLACES_MAX 16384 /* total holders and waiters of all locks */
+#define LOCK_PLACES_MAX 16384 /* holders and waiters, without the reserve */
 #define LOCK_HOLDER_LEN_MAX 1024
 #define LOCK_HOST_LEN_MAX 255
 #define LOCK_SHARED UINT32_MAX /* value of slots for shared locks */
@@ -109,6 +114,7 @@ struct lock_event {
 struct locks {
 	struct lock_tree tree;
 	uint32_t places;
+	uint32_t limit; /* LOCK_PLACES_MAX; only tests lower it */
 	/* number of changes to places, not counting new waiters */
 	uint64_t changes;
 	uint64_t last_order; /* last arrival number */
@@ -149,6 +155,8 @@ uint32_t lock_position(const struct lock_place *);
  * immediately.
  */
 bool lock_is_free(const struct lock *, uint32_t slots);
+/* Return true if a lock can get another place.  NULL is a new lock. */
+bool lock_has_room(const struct fsm *, const struct lock *);
 /* Return true if a holder has this token and its lease has not expired. */
 bool lock_has_token(const struct fsm *, struct mp_span name, uint64_t token);
 
