@@ -8,6 +8,7 @@
 #include "raftd/host/base/host_state.h"
 #include "raftwal/log/record.h"
 #include "tests/sim/check_state.h"
+#include "tests/sim/small_tables.h"
 #include "tests/sim/stream_clients.h"
 
 void
@@ -18,6 +19,7 @@ check_init(struct sim *sim)
 	for (unsigned i = 0; i < SIM_SERVERS_MAX; i++)
 		c->shadow[i].pending_end = &c->shadow[i].pending;
 	c->model = model_new();
+	small_tables_set(&sim->conf, model_locks(c->model));
 	c->topics = topics_new(sim->conf.keep_ms);
 	sim->checker = c;
 }

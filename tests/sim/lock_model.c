@@ -6,9 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/marks.h"
 #include "tests/sim/sim.h"
 
 #define PLACES_MAX 256
+#define LEVEL_RESERVES 16
 
 /*
  * A client in the queue of a lock, in order of arrival.  Clients with a token
@@ -27,6 +29,8 @@ struct lock {
 struct lock_model {
 	struct lock_model_ops ops;
 	uint64_t time, next_due;
+	uint32_t lease_limit, place_limit; /* 0: none */
+	bool has_reserves;
 	struct model_lease *lease; /* by number */
 	uint64_t lease_last;
 	size_t lease_cap;
@@ -67,6 +71,64 @@ lock_model_result(struct lock_model *t, uint64_t request)
 	t->result = grow_array(
 	    t->result, &t->result_cap, request, sizeof(t->result[0]));
 	return &t->result[request];
+}
+
+/* ---- limits ------------------------------------------------------------- */
+
+void
+lock_model_set_limits(struct lock_model *t, uint32_t leases, uint32_t places)
+{
+	t->lease_limit = leases;
+	t->place_limit = places;
+}
+
+void
+lock_model_set_level(struct lock_model *t, uint64_t level)
+{
+	t->has_reserves = level >= LEVEL_RESERVES;
+}
+
+/* In the simulator, each reserve of leases is as large as their limit. */
+static bool
+has_lease_room(const struct lock_model *t, unsigned wanted, unsigned reserves)
+{
+	uint64_t count = wanted;
+
+	if (t->lease_limit == 0)
+		return true;
+	for (uint64_t i = 1; i <= t->lease_last; i++)
+		count += t->lease[i].exists;
+	if (count <= t->lease_limit)
+		return true;
+	if (!t->has_reserves || count > (1 + reserves) * t->lease_limit) {
+		mark(MARK_LEASE_REFUSED);
+		return false;
+	}
+	mark(MARK_LEASE_RESERVE);
+	return true;
+}
+
+bool
+lock_model_has_room(const struct lock_model *t, unsigned keys)
+{
+	return has_lease_room(t, keys, 0);
+}
+
+static bool
+has_place(const struct lock_model *t, const struct lock *l)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < LOCK_MODEL_LOCKS; i++)
+		count += t->lock[i].count;
+	if (t->place_limit == 0 || count < t->place_limit)
+		return true;
+	if (!t->has_reserves || l->count >= 2 * t->place_limit - count) {
+		mark(MARK_LOCK_NO_PLACE);
+		return false;
+	}
+	mark(MARK_LOCK_RESERVE);
+	return true;
 }
 
 /* ---- leases ------------------------------------------------------------- */
@@ -238,10 +300,11 @@ apply_lock(struct lock_model *t, struct mp_span name, const struct mp_map *o)
 	if (l == NULL || l->count == PLACES_MAX)
 		abort();
 	a = lock_model_result(t, pid);
-	a->known = true;
 	/* Without a queue, the client gets a place only if a slot is free.  All
 	 * clients of a lock specify the same number of slots. */
 	if (queue || l->count < slots) {
+		if (!has_place(t, l) || !has_lease_room(t, 1, 2))
+			return;
 		lease = lock_model_grant(t, ttl, true);
 		l->place[l->count++] =
 		    (struct place){.lease = lease, .slots = (uint32_t)slots};
@@ -249,6 +312,7 @@ apply_lock(struct lock_model *t, struct mp_span name, const struct mp_map *o)
 		a->lease = lease;
 		a->token = t->lease[lease].token;
 	}
+	a->known = true;
 	a->rev = t->ops.rev(t->ops.ctx, false);
 }
 
@@ -270,7 +334,8 @@ apply_lease(struct lock_model *t, struct mp_span method, uint64_t number)
 	struct model_lease *l;
 
 	if (mp_span_eq(method, "lease.grant")) {
-		(void)lock_model_grant(t, number, false);
+		if (has_lease_room(t, 1, 1))
+			(void)lock_model_grant(t, number, false);
 		return true;
 	}
 	l = find_lease(t, number);

@@ -29,7 +29,7 @@ struct model_lease {
 
 /* The result of a command. */
 struct lock_result {
-	bool known; /* the command was committed */
+	bool known; /* the command was committed, and had room */
 	bool succeeded;
 	bool absent; /* no such lease */
 	uint64_t rev, lease, token;
@@ -51,6 +51,13 @@ struct lock_model_ops {
 
 struct lock_model *lock_model_new(const struct lock_model_ops *);
 void lock_model_free(struct lock_model *);
+
+/* Set the limits of leases, and of the places of all locks.  0: no limit. */
+void lock_model_set_limits(
+    struct lock_model *, uint32_t leases, uint32_t places);
+void lock_model_set_level(struct lock_model *, uint64_t level);
+/* Return true if this number of keys can get leases of their own. */
+bool lock_model_has_room(const struct lock_model *, unsigned keys);
 
 /* Advance the time and expire leases. */
 void lock_model_time(struct lock_model *, uint64_t stamp);

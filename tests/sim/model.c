@@ -473,8 +473,10 @@ apply_put(struct model *m, const struct command *c, struct model_result *r)
 
 	if (c->request != 0)
 		a = lock_model_result(m->locks, c->request);
-	a->known = true;
 	if (is_condition_true(m, k, c)) {
+		r->is_refused = c->ttl > 0 && !lock_model_has_room(m->locks, 1);
+		if (r->is_refused)
+			return;
 		a->absent = c->lease != 0 && (l == NULL || !l->exists);
 		r->succeeded = !a->absent;
 	}
@@ -483,6 +485,7 @@ apply_put(struct model *m, const struct command *c, struct model_result *r)
 		    c->ttl > 0 ? lock_model_grant(m->locks, c->ttl, true)
 			       : c->lease,
 		    m->rev + 1);
+	a->known = true;
 	a->succeeded = r->succeeded;
 	a->rev = m->rev;
 }
@@ -563,6 +566,7 @@ apply_other(struct model *m, struct mp_cur cur)
 	if (mp_span_eq(method, "rules")) {
 		if (mp_read_u64(&cur, &level) == 0 && level > m->level)
 			m->level = level;
+		lock_model_set_level(m->locks, m->level);
 	} else if (!m->has_alarm || !mp_span_eq(method, "lease.grant")) {
 		(void)lock_model_apply(m->locks, method, &cur);
 	}

@@ -40,7 +40,7 @@ void model_parse(const uint8_t *payload, size_t len, struct model_command *);
 struct model_result {
 	bool succeeded;
 	uint64_t rev;
-	bool is_refused; /* by the alarm; a retry can still take effect */
+	bool is_refused; /* by the alarm or a limit; a retry can take effect */
 };
 /*
  * Advance the time to the stamp of an entry, which may be of any kind, and

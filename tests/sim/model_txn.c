@@ -21,7 +21,9 @@ struct txn {
 	/* the results of the `if` lists, in the order of execution */
 	bool succeeded[BRANCHES_MAX];
 	unsigned decided, executed;
-	bool lacks_key; /* for keep_value or keep_lease */
+	unsigned leases; /* that its puts create */
+	/* of the first put that fails */
+	enum wire_status status;
 };
 
 /* The elements of a list that were not read yet. */
@@ -193,6 +195,20 @@ needs_level(const struct mp_map *txn)
 	return false;
 }
 
+static enum wire_status
+check_operation(struct txn *t, const struct mp_map *args)
+{
+	uint64_t ttl;
+
+	if ((is_set(args, "keep_value") || is_set(args, "keep_lease")) &&
+	    get_record(t->model, args).version == NULL)
+		return WIRE_CONDITION;
+	if (mp_get_u64(args, "ttl", &ttl) == 0 &&
+	    !lock_model_has_room(t->model->locks, ++t->leases))
+		return WIRE_BUSY;
+	return WIRE_OK;
+}
+
 static void
 decide(struct txn *t, const struct mp_map *txn)
 {
@@ -210,10 +226,8 @@ decide(struct txn *t, const struct mp_map *txn)
 	while (next_operation(&l, &name, &args)) {
 		if (mp_span_eq(name, "txn"))
 			decide(t, &args);
-		else if (is_set(&args, "keep_value") ||
-			 is_set(&args, "keep_lease"))
-			t->lacks_key |=
-			    get_record(t->model, &args).version == NULL;
+		else if (t->status == WIRE_OK)
+			t->status = check_operation(t, &args);
 	}
 }
 
@@ -335,9 +349,10 @@ model_txn(struct model *m, struct mp_cur params, struct model_result *r)
 	if (r->is_refused)
 		return WIRE_NOSPACE;
 	decide(&t, &txn);
-	if (t.lacks_key) {
+	r->is_refused = t.status == WIRE_BUSY;
+	if (t.status != WIRE_OK) {
 		mark(MARK_TXN_REFUSED);
-		return WIRE_CONDITION;
+		return t.status;
 	}
 	if (m->level < MODEL_LEVEL_RANGES)
 		mark(MARK_TXN_FIRST_LEVEL);

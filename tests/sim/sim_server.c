@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "raftd/fsm/fsm.h"
-#include "raftd/fsm/kv/kv.h"
 #include "raftd/fsm/stream/stream.h"
 #include "raftd/host/base/base.h"
 #include "tests/sim/check_storage.h"
@@ -24,6 +23,7 @@
 #include "tests/sim/sim_clients.h"
 #include "tests/sim/sim_network.h"
 #include "tests/sim/sim_scrub.h"
+#include "tests/sim/small_tables.h"
 #include "tests/sim/watch_clients.h"
 
 #define IDLE_MS 5	 /* without jobs, until storage prepares a segment */
@@ -680,7 +680,7 @@ add_gateways(const struct server *s, struct host_options *o)
 static const struct fsm_ops *
 env_choose_machine(const struct identity *id)
 {
-	return id->streams ? &stream_ops : &kv_ops;
+	return id->streams ? &stream_ops : small_tables_ops();
 }
 
 static void

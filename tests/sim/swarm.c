@@ -540,6 +540,22 @@ draw_quiet(struct swarm *s, const struct swarm_options *o)
 	}
 }
 
+/*
+ * In one of three runs with locks, the clients fill the tables of leases and
+ * places.
+ */
+static void
+draw_limits(struct swarm *s, const struct swarm_options *o)
+{
+	struct prng p;
+
+	prng_init(&p, o->seed, PRNG_LOCK + 2);
+	if (s->lockers == 0 || s->streams != 0 || prng_below(&p, 3) != 0)
+		return;
+	s->lease_limit = ONE_OF(&p, 0, 2, 4, 8);
+	s->place_limit = ONE_OF(&p, 2, 3, 5);
+}
+
 static bool
 is_set(const struct swarm_options *o, const char *name)
 {
@@ -631,7 +647,11 @@ swarm_draw(struct swarm *s, const struct swarm_options *o)
 	if (!is_set(o, "plots"))
 		draw_quiet(s, o);
 	draw_limp(s, o);
+	draw_limits(s, o);
 	apply_overrides(s, o);
+	/* The tools that read an archive have the real limits. */
+	if (s->lease_limit != 0 || s->place_limit != 0)
+		s->archive_bytes = 0;
 	if (s->streams != 0)
 		adapt_to_streams(s);
 	s->faults &= ~o->without;
