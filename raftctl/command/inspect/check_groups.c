@@ -232,6 +232,27 @@ check_replicas(const struct check *c, struct findings *f, const char *what,
 	}
 }
 
+/* Add the warnings of these replicas, which leave the group healthy. */
+static void
+add_replica_warnings(const struct check *c, struct findings *f,
+    const char *what, const struct probe *p)
+{
+	json_t *warning;
+	size_t k;
+
+	for (unsigned i = 0; i < c->servers; i++) {
+		if (!is_relevant(&p[i]))
+			continue;
+		json_array_foreach(
+		    json_object_get(p[i].status, "warnings"), k, warning)
+		{
+			add_finding(f, what, true, "on server %llu: %s",
+			    (unsigned long long)c->server[i]->id,
+			    json_string_value(warning));
+		}
+	}
+}
+
 /*
  * Return the probe that was sent to a member, or NULL.  `server` is the ID of
  * the member's server, or 0.  `p` is the first probe of the group.
@@ -331,6 +352,7 @@ report_group(const struct check *c, struct findings *f, const struct probe *p)
 	else if (json_array_size(f->list) == before)
 		add_finding(f, what, true, "%u members in sync%s",
 		    members->count, skipped);
+	add_replica_warnings(c, f, what, p);
 }
 
 /*
