@@ -126,7 +126,7 @@ shares_take_id(
     struct shares *s, const char *who, uint32_t free, uint64_t now_ns)
 {
 	uint64_t hour = now_ns / HOUR_NS, taken = 0;
-	struct user *u = get_user(s, who);
+	struct user *u = free == UINT32_MAX ? NULL : get_user(s, who);
 
 	if (u == NULL)
 		return true;

@@ -38,7 +38,7 @@ bool shares_get_id(const struct frame *, struct mp_span *id);
 /*
  * Count a new request ID for this user.  `free` is the number of IDs that are
  * still free.  If the user has already taken too many, return false and count
- * nothing.
+ * nothing.  An ID that is already stored has UINT32_MAX, and does not count.
  */
 bool shares_take_id(
     struct shares *, const char *who, uint32_t free, uint64_t now_ns);

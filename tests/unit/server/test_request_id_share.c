@@ -59,6 +59,14 @@ START_TEST(test_ids_of_a_user_expire_after_a_day)
 }
 END_TEST
 
+START_TEST(test_stored_id_is_not_counted_again)
+{
+	for (unsigned i = 0; i < SHARES_PART; i++)
+		ck_assert(shares_take_id(shares, "uid:1", UINT32_MAX, 0));
+	ck_assert(shares_take_id(shares, "uid:1", 1, 0));
+}
+END_TEST
+
 START_TEST(test_number_of_tracked_users_is_limited)
 {
 	char who[32];
@@ -120,6 +128,7 @@ main(void)
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_test(t, test_one_user_cannot_take_all_ids);
 	tcase_add_test(t, test_ids_of_a_user_expire_after_a_day);
+	tcase_add_test(t, test_stored_id_is_not_counted_again);
 	tcase_add_test(t, test_number_of_tracked_users_is_limited);
 	tcase_add_test(t, test_only_ids_of_permanent_sessions_are_counted);
 	suite_add_tcase(s, t);
