@@ -31,6 +31,7 @@
 #include "raftd/fsm/key_set.h"
 #include "raftd/fsm/report.h"
 
+struct fixed_tables;
 struct fsm; /* defined by the implementation */
 
 struct fsm_command {
@@ -539,6 +540,9 @@ struct fsm_ops {
 	uint64_t (*last_deleted)(const struct fsm *);
 	/* Describe what remains of the trims up to an entry. */
 	struct fsm_trimmed (*trimmed)(const struct fsm *, uint64_t index);
+	/* Add a row for each table that clients can fill, except for the
+	 * request IDs, see raftctl/lib/wire/fixed_tables.h. */
+	void (*add_tables)(const struct fsm *, struct fixed_tables *);
 	const struct fsm_history_ops *history;
 	const struct fsm_watch_ops *watch; /* needs `history` */
 	const struct fsm_wait_ops *waits;

@@ -5,6 +5,7 @@
 
 #include <sched.h>
 
+#include "raftctl/lib/wire/fixed_tables.h"
 #include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/etcd/renewal_queue.h"
 #include "raftd/gateway/gateway.h"
@@ -81,6 +82,15 @@ gateway_tick(struct process *d)
 	}
 }
 
+static void
+add_gateway_tables(struct process *d, struct fixed_tables *list)
+{
+	fixed_tables_add(list, "gateway_connections", d->connections,
+	    d->connections_max,
+	    "restart the etcd or HTTP client that leaks connections, or raise "
+	    "the setting 'connections'");
+}
+
 static bool
 gateway_start(struct process *d)
 {
@@ -114,6 +124,7 @@ const struct process_service gateway_service = {
     .start = gateway_start,
     .stop = gateway_stop,
     .tick = gateway_tick,
+    .add_tables = add_gateway_tables,
     .is_used = etcd_watch_is_used,
     .free_state = free_upstream_state,
 };

@@ -44,6 +44,7 @@
 
 struct conn;
 struct conn_protocol;
+struct fixed_tables;
 struct process;
 struct upstream;
 TAILQ_HEAD(conn_list, conn);
@@ -63,6 +64,8 @@ struct process_service {
 	void (*stop)(struct process *);
 	/* called at the start and then once per second */
 	void (*tick)(struct process *);
+	/* Add a row for each table that clients can fill, for raftd. */
+	void (*add_tables)(struct process *, struct fixed_tables *);
 	/* The service can attach state to an upstream.  is_used() returns true
 	 * while this state is in use, and free_state() frees it.  NULL: there
 	 * is no such state. */
@@ -85,6 +88,7 @@ struct process {
 	size_t cleanups;
 	size_t value_len_max;
 	uint32_t connections_max, connections;
+	uint64_t refused; /* connections refused, or closed to make room */
 	struct conn_list conns, dirty;
 	size_t output_bytes;
 	struct upstream_list upstreams;

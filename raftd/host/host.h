@@ -62,6 +62,7 @@ struct host_time {
 
 enum host_log_level { HOST_ERROR, HOST_WARN, HOST_INFO, HOST_DEBUG };
 
+struct fixed_tables;
 struct fsm_ops;
 
 /* What a server has used up to now, see judge_server.h. */
@@ -158,6 +159,8 @@ struct host_env {
 	/* Append HOST_LINK_KEYS keys and values to the status.  They describe
 	 * the connections with other servers.  This function can be NULL. */
 	void (*put_links)(void *ctx, struct mp_buf *);
+	/* Add the fixed tables outside the host.  This can be NULL. */
+	void (*add_tables)(void *ctx, struct fixed_tables *);
 	/* Append the names of the other groups' directories that have files.
 	 * This function is NULL except in group 1. */
 	void (*put_directories)(void *ctx, struct mp_buf *);

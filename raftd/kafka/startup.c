@@ -3,6 +3,7 @@
  */
 #include "raftd/kafka/kafka.h"
 
+#include "raftctl/lib/wire/fixed_tables.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/consumers/consumer_requests.h"
@@ -48,6 +49,16 @@ tick_kafka(struct process *d)
 	users_tick(kafka_of(d));
 }
 
+static void
+add_kafka_tables(struct process *d, struct fixed_tables *list)
+{
+	fixed_tables_add(list, "kafka_connections", d->connections,
+	    d->connections_max,
+	    "restart the Kafka client that leaks connections, or raise the "
+	    "setting 'connections'");
+	consumer_groups_add_tables(kafka_of(d)->groups, list);
+}
+
 static bool
 start_kafka(struct process *d)
 {
@@ -86,4 +97,5 @@ const struct process_service kafka_service = {
     .start = start_kafka,
     .stop = stop_kafka,
     .tick = tick_kafka,
+    .add_tables = add_kafka_tables,
 };

@@ -42,6 +42,9 @@ groups:
   - alert: RaftStoreSoonFull
     expr: raftd_store_max_bytes > 0 and raftd_store_bytes / raftd_store_max_bytes > 0.8
     for: 1m
+  - alert: RaftTableSoonFull
+    expr: raftd_table_fill_ratio >= 0.8
+    for: 1m
   - alert: RaftSnapshotsFail
     expr: increase(raftd_snapshots_failed_total[1h]) > 0
   - alert: RaftOutcomeUnknown

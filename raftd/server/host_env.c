@@ -12,6 +12,7 @@
 #include "raftd/server/children/start_gateways.h"
 #include "raftd/server/children/start_groups.h"
 #include "raftd/server/clients/service.h"
+#include "raftd/server/clients/service_tables.h"
 #include "raftd/server/conf/setup_hints.h"
 #include "raftd/server/monitor/monitor.h"
 #include "raftd/server/monitor/span_writer.h"
@@ -179,6 +180,18 @@ env_put_links(void *ctx, struct mp_buf *b)
 	peers_put_links(s->peers, b);
 	mp_put_str(b, "hints");
 	setup_put_hints(&setup, b);
+}
+
+static void
+env_add_tables(void *ctx, struct fixed_tables *list)
+{
+	const struct server *s = ctx;
+
+	if (s->service != NULL)
+		service_add_tables(s->service, list);
+	for (unsigned i = 0; i < GATEWAYS; i++)
+		if (s->gateway[i] != NULL)
+			gateway_process_add_tables(s->gateway[i], list);
 }
 
 void
@@ -363,6 +376,7 @@ env_get_host_env(struct server *s)
 	    .check_snapshots = env_check_snapshots,
 	    .fatal = env_fatal,
 	    .put_links = env_put_links,
+	    .add_tables = env_add_tables,
 	    .put_directories =
 		s->group_process == NULL ? env_put_directories : NULL,
 	    .report_replicas = env_report_replicas,

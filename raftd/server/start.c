@@ -175,7 +175,8 @@ start_gateways(struct server *s, struct errtext *et)
 		if (s->gateway_listener[i].fd < 0)
 			continue;
 		reload_get_gateway_options(s, i, &opt);
-		ret = gateway_process_new(s->base, &opt, &s->gateway[i], et);
+		ret = gateway_process_new(s->base, &opt,
+		    &s->monitor.gateways_refused, &s->gateway[i], et);
 	}
 	return ret;
 }

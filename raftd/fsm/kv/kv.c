@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "raftctl/lib/wire/fixed_tables.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftctl/lib/wire/topic_keys.h"
 #include "raftd/fsm/kv/alarm.h"
@@ -675,6 +676,17 @@ kv_due(const struct fsm *f)
 	return f->rules.unstarted ? UINT64_MAX : f->leases.due;
 }
 
+static void
+kv_add_tables(const struct fsm *f, struct fixed_tables *list)
+{
+	fixed_tables_add(list, "leases", f->leases.count, f->leases.limit,
+	    "delete keys that have a time to live, or revoke leases: see "
+	    "'raftctl lease ls'");
+	fixed_tables_add(list, "lock_places", f->locks.places, f->locks.limit,
+	    "stop the clients that hold or wait for too many locks: see "
+	    "'raftctl lock --list'");
+}
+
 void
 kv_stat(const struct fsm *f, struct kv_stat *s)
 {
@@ -768,6 +780,7 @@ const struct fsm_ops kv_ops = {
     .lower_label = kvsave_lower_label,
     .due = kv_due,
     .last_deleted = kv_last_deleted,
+    .add_tables = kv_add_tables,
     .history = &history_ops,
     .watch = &watch_ops,
     .waits = &wait_ops,

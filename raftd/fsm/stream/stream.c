@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "raftctl/lib/wire/fixed_tables.h"
 #include "raftd/fsm/stream/streamchanges.h"
 #include "raftd/fsm/stream/streamcollect.h"
 #include "raftd/fsm/stream/streamcopy.h"
@@ -707,6 +708,18 @@ stream_due(const struct fsm *f)
 	return f->due;
 }
 
+static void
+stream_add_tables(const struct fsm *f, struct fixed_tables *list)
+{
+	fixed_tables_add(list, "partitions", f->parts, STREAM_PARTS_MAX,
+	    "delete topics, or add a stream group for new ones");
+	fixed_tables_add(list, "readers", f->readers, STREAM_READERS_MAX,
+	    "delete unused consumer groups and readers, and let clients reuse "
+	    "their names");
+	fixed_tables_add(list, "transactions", streamtxn_count_open(f),
+	    STREAM_TXNS_MAX, "stop the producers that leave transactions open");
+}
+
 static uint64_t
 stream_last_deleted(const struct fsm *f)
 {
@@ -870,6 +883,7 @@ const struct fsm_ops stream_ops = {
     .due = stream_due,
     .last_deleted = stream_last_deleted,
     .trimmed = streamtrim_survey,
+    .add_tables = stream_add_tables,
     .history = &history_ops,
     .log = &stream_log,
     .copy = &copy_ops,

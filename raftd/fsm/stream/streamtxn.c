@@ -234,6 +234,16 @@ streamtxn_release(struct fsm *f)
 	free(f->txn);
 }
 
+uint32_t
+streamtxn_count_open(const struct fsm *f)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < f->txns; i++)
+		count += f->txn[i]->is_open;
+	return count;
+}
+
 /* Forget the old ended transactions, or all of them if the table is full. */
 static void
 forget_ended(struct fsm *f)

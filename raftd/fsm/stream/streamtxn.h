@@ -119,6 +119,8 @@ void streamtxn_reset_topic(struct fsm *, struct mp_span topic);
 void streamtxn_release_part(struct fsm *, struct stream_part *);
 /* Free all transactions, after all partitions were released. */
 void streamtxn_release(struct fsm *);
+/* Count only open transactions, because ended ones give way to new ones. */
+uint32_t streamtxn_count_open(const struct fsm *);
 
 /* Write or read the end of the saved form, see streamtxnsave.c. */
 void streamtxn_save(struct mp_buf *, const struct fsm *);

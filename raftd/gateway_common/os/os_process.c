@@ -13,6 +13,8 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#include "raftd/gateway_common/os/send_report.h"
+
 #define SETTINGS_MAX 4096
 #define RESERVED_FDS 128
 #define DRAIN_STEP_US 5000
@@ -210,6 +212,7 @@ os_process_run(struct process *d, const struct process_service *s)
 	socklen_t len = sizeof(sa);
 	uint8_t data[SETTINGS_MAX];
 	ssize_t n = recv(PROCESS_FD_CHANNEL, data, sizeof(data), 0);
+	struct report_sender reports;
 	char hint[64];
 
 	d->service = s;
@@ -230,11 +233,13 @@ os_process_run(struct process *d, const struct process_service *s)
 		    "raftd and this program have different versions");
 		return EX_CONFIG;
 	}
-	if (!process_open(d))
+	if (!process_open(d) ||
+	    !report_sender_start(&reports, d, PROCESS_FD_CHANNEL))
 		return fail_to_start(d);
 	/* tick() calls process_accept_clients() when the service is ready. */
 	s->tick(d);
 	(void)event_base_dispatch(os_of(d)->base);
+	report_sender_stop(&reports);
 	os_process_close(d);
 	return 0;
 }

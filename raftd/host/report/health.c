@@ -140,6 +140,30 @@ check_certificate(const struct host *h, struct host_health *out,
 		out->certificate_warning = problem;
 }
 
+/*
+ * Like a full store, a full table leaves the server ready and in sync.  A
+ * restart or another leader would not help, so no probe may ask for one.
+ */
+static void
+check_tables(const struct host *h, struct host_health *out)
+{
+	struct fixed_tables list;
+
+	host_tables(h, &list);
+	for (unsigned i = 0; i < list.count; i++) {
+		const uint64_t percent = fixed_table_percent(&list.row[i]);
+		char *text = out->table_text[i];
+
+		if (percent < FIXED_TABLE_WARN_PERCENT)
+			continue;
+		table_report_describe(&list.row[i], text);
+		if (percent < 100)
+			out->table_warning[out->table_warnings++] = text;
+		else
+			add_problem(out, HEALTH_NOSPACE, true, text);
+	}
+}
+
 void
 host_health(const struct host *h, struct host_health *out)
 {
@@ -214,6 +238,7 @@ host_health(const struct host *h, struct host_health *out)
 	check_certificate(h, out, h->report.certificates.peer_ms,
 	    group_config(h)->config.count != 1,
 	    "the certificate for other servers has expired");
+	check_tables(h, out);
 }
 
 struct host_store

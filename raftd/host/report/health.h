@@ -9,8 +9,9 @@
 #include <stdint.h>
 
 #include "raftd/host/host.h"
+#include "raftd/host/report/table_report.h"
 
-#define HEALTH_PROBLEMS_MAX 12
+#define HEALTH_PROBLEMS_MAX (12 + FIXED_TABLES_MAX)
 
 /* The kinds of problems, as bits.  A probe can ask to ignore some of them. */
 enum health_kind {
@@ -32,6 +33,10 @@ struct host_health {
 	const char *warning; /* a problem that will occur soon, or NULL */
 	/* The same for certificates.  The status has their days instead. */
 	const char *certificate_warning;
+	const char *table_warning[FIXED_TABLES_MAX]; /* nearly full tables */
+	unsigned table_warnings;
+	/* The sentences about tables point here, so do not copy the struct. */
+	char table_text[FIXED_TABLES_MAX][TABLE_TEXT_MAX];
 };
 void host_health(const struct host *, struct host_health *);
 

@@ -18,6 +18,7 @@
 #include "raftd/host/report/health.h"
 #include "raftd/host/report/job_metrics.h"
 #include "raftd/host/report/report.h"
+#include "raftd/host/report/table_report.h"
 #include "raftd/host/report/tolerated_failures.h"
 #include "raftd/host/requests/watchers.h"
 #include "raftd/host/snapshots/state.h"
@@ -399,6 +400,7 @@ host_metrics(struct host *h, struct mp_buf *b)
 		failures_put_metrics(h, b);
 	put_request_metrics(h, b);
 	put_queues(h, b);
+	table_report_put_metric(h, b);
 	put_disk(h, b);
 	put_erasure(h, b);
 	job_metrics_put(h, b);

@@ -28,6 +28,13 @@ struct fair_share {
 	uint32_t count, max; /* sum for all users, and its limit */
 };
 
+/* Return the slots that a single user gets.  Below that, no user is refused. */
+static inline uint32_t
+share_of_one_user(uint32_t max)
+{
+	return max - max / (SHARE_OF_FREE + 1);
+}
+
 void share_init(struct fair_share *, uint32_t max);
 /*
  * Take one slot for a user.  On success, return 0 and store the user's entry in

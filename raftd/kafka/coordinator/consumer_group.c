@@ -48,6 +48,21 @@ groups_find_any(const struct consumer_groups *gs, struct mp_span id)
 	return NULL;
 }
 
+void
+consumer_groups_add_tables(
+    const struct consumer_groups *gs, struct fixed_tables *list)
+{
+	/* A request that does not fit is refused before the last byte is used. */
+	const size_t request_len = 1u << 20;
+
+	fixed_tables_add(list, "kafka_groups", gs->count, GROUPS_MAX,
+	    "stop the Kafka consumers that each join a new group");
+	fixed_tables_add(list, "kafka_group_bytes", gs->bytes,
+	    GROUPS_BYTES_MAX - request_len,
+	    "stop the Kafka consumers with the largest subscriptions or "
+	    "assignments");
+}
+
 struct group *
 groups_add(struct consumer_groups *gs, struct mp_span id)
 {

@@ -45,6 +45,7 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
+#include "raftctl/lib/wire/fixed_tables.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftd/kafka/protocol/kafka_errors.h"
 
@@ -183,6 +184,8 @@ struct consumer_groups *consumer_groups_new(
     const struct consumer_groups_events *);
 /* Free all groups, without a response to their waiters. */
 void consumer_groups_free(struct consumer_groups *);
+void consumer_groups_add_tables(
+    const struct consumer_groups *, struct fixed_tables *);
 
 /* Set the topics for SERVER_ASSIGNS.  The catalog must stay valid. */
 void consumer_groups_use_catalog(

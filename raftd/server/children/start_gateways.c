@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <event2/event.h>
+#include <event2/event_struct.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,11 +18,14 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/program_files.h"
+#include "raftctl/lib/wire/fixed_tables.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/shared_reads.h"
 #include "raftd/server/children/restart_delay.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/usage.h"
+
+#define REPORT_LEN_MAX 4096 /* enough for FIXED_TABLES_MAX rows */
 
 struct gateway_process {
 	const char *name;
@@ -33,6 +37,10 @@ struct gateway_process {
 	bool is_draining;
 	struct restart_delay delay;
 	struct event *ended, *retry;
+	struct event report; /* added while the channel is open */
+	struct fixed_tables tables;
+	uint64_t refused;	 /* in the last report of this process */
+	uint64_t *refused_total; /* borrowed */
 };
 
 static void
@@ -61,6 +69,38 @@ pack_settings(struct mp_buf *b, const struct gateway_options *o)
 		mp_put_kv_str(b, "cert", o->tls.certificate);
 		mp_put_kv_str(b, "key", o->tls.key);
 	}
+}
+
+static void
+report_cb(evutil_socket_t fd, short what, void *arg)
+{
+	struct gateway_process *g = arg;
+	uint8_t data[REPORT_LEN_MAX];
+	const ssize_t n = recv(fd, data, sizeof(data), 0);
+	struct mp_cur c = mp_cur(data, n > 0 ? (size_t)n : 0);
+	struct mp_map m;
+	uint64_t refused;
+
+	(void)what;
+	if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
+		(void)event_del(&g->report); /* child_cb() follows */
+	if (mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_u64(&m, "refused", &refused) < 0 ||
+	    mp_get(&m, "tables", &c) < 0 ||
+	    fixed_tables_read(&c, &g->tables) < 0)
+		return;
+	*g->refused_total += refused - g->refused;
+	g->refused = refused;
+}
+
+static void
+close_channel(struct gateway_process *g)
+{
+	(void)event_del(&g->report);
+	(void)close(g->channel);
+	g->channel = -1;
+	g->tables.count = 0;
+	g->refused = 0;
 }
 
 static int
@@ -98,6 +138,9 @@ start_gateway(struct gateway_process *g)
 		return error;
 	}
 	g->channel = pair[0];
+	(void)event_assign(&g->report, event_get_base(g->retry), g->channel,
+	    EV_READ | EV_PERSIST, report_cb, g);
+	(void)event_add(&g->report, NULL);
 	log_event(HOST_INFO, "event=%s.start pid=%d", g->name, (int)g->pid);
 	return 0;
 }
@@ -145,8 +188,7 @@ child_cb(evutil_socket_t sig, short what, void *arg)
 	    "event=%s.end pid=%d status=%d signal=%d", g->name, (int)g->pid,
 	    WIFEXITED(status) ? WEXITSTATUS(status) : -1,
 	    WIFSIGNALED(status) ? WTERMSIG(status) : 0);
-	(void)close(g->channel);
-	g->channel = -1;
+	close_channel(g);
 	g->pid = 0;
 	if (!g->is_draining)
 		schedule_restart(g);
@@ -154,7 +196,7 @@ child_cb(evutil_socket_t sig, short what, void *arg)
 
 int
 gateway_process_new(struct event_base *base, const struct gateway_options *o,
-    struct gateway_process **out, struct errtext *et)
+    uint64_t *refused, struct gateway_process **out, struct errtext *et)
 {
 	struct gateway_process *g = calloc(1, sizeof(*g));
 	char program[64];
@@ -165,6 +207,7 @@ gateway_process_new(struct event_base *base, const struct gateway_options *o,
 	(void)snprintf(program, sizeof(program), "raftd-%s", o->name);
 	g->name = o->name;
 	g->channel = -1;
+	g->refused_total = refused;
 	g->listener = o->listener;
 	g->shared_reads_fd = o->shared_reads_fd;
 	mp_buf_init(&g->settings);
@@ -234,6 +277,15 @@ gateway_process_cpu_ns(const struct gateway_process *g)
 }
 
 void
+gateway_process_add_tables(
+    const struct gateway_process *g, struct fixed_tables *list)
+{
+	for (unsigned i = 0;
+	     i < g->tables.count && list->count < FIXED_TABLES_MAX; i++)
+		list->row[list->count++] = g->tables.row[i];
+}
+
+void
 gateway_process_free(struct gateway_process *g)
 {
 	if (g == NULL)
@@ -248,7 +300,7 @@ gateway_process_free(struct gateway_process *g)
 			    "event=%s.killed pid=%d text=\"the process did not "
 			    "finish its requests in time\"",
 			    g->name, (int)g->pid);
-		(void)close(g->channel);
+		close_channel(g);
 		(void)kill(g->pid, SIGKILL);
 		(void)waitpid(g->pid, NULL, 0);
 	}

@@ -31,6 +31,11 @@
  * new clients, finish its requests and exit.  The gateway exits immediately
  * when the channel is closed.  It therefore also exits if raftd is killed.
  *
+ * A gateway sends a report on the same channel at its start, and within a second
+ * after each change.  A report is a map:
+ *	tables		its fixed tables, see raftctl/lib/wire/fixed_tables.h
+ *	refused		connections that it has refused, or closed to make room
+ *
  * raftd-kafka also inherits the memory of raftctl/lib/wire/shared_reads.h.
  *
  * Threads: the event thread.
@@ -71,15 +76,17 @@ struct gateway_options {
 };
 
 struct event_base;
+struct fixed_tables;
 struct gateway_process;
 
 /*
  * Start the program.  The listener and the name must stay valid until
  * gateway_process_free().  The other strings are needed only during this call.
- * Return 0, -ENOENT if the program is not installed, or another -errno.
+ * The refusals of its reports are added to *refused.  Return 0, -ENOENT if the
+ * program is not installed, or another -errno.
  */
 int gateway_process_new(struct event_base *, const struct gateway_options *,
-    struct gateway_process **, struct errtext *);
+    uint64_t *refused, struct gateway_process **, struct errtext *);
 /*
  * Send changed settings to the program.  Later restarts also use them.  The
  * listener cannot change.
@@ -90,6 +97,9 @@ void gateway_process_update(
 void gateway_process_drain(struct gateway_process *);
 bool gateway_process_is_running(const struct gateway_process *);
 uint64_t gateway_process_cpu_ns(const struct gateway_process *);
+/* Add the tables of the last report, unless the program has exited since. */
+void gateway_process_add_tables(
+    const struct gateway_process *, struct fixed_tables *);
 /* Kill the program if it is still running.  The argument can be NULL. */
 void gateway_process_free(struct gateway_process *);
 

@@ -121,11 +121,37 @@ get_user(struct shares *s, const char *who)
 	return u;
 }
 
+/* Count the IDs that a user has taken in the HOURS that end with `hour`. */
+static uint64_t
+count_taken(const struct user *u, uint64_t hour)
+{
+	uint64_t taken = 0;
+
+	for (uint64_t age = 0; hour - u->hour + age < HOURS; age++)
+		taken += u->taken[(u->hour + HOURS - age) % HOURS];
+	return taken;
+}
+
+uint64_t
+shares_reserved(const struct shares *s, uint64_t now_ns)
+{
+	const struct user *u;
+	uint64_t most = 0;
+
+	TAILQ_FOREACH (u, &s->order, link) {
+		const uint64_t taken = count_taken(u, now_ns / HOUR_NS);
+
+		if (taken > most)
+			most = taken;
+	}
+	return most / SHARES_PART;
+}
+
 bool
 shares_take_id(
     struct shares *s, const char *who, uint32_t free, uint64_t now_ns)
 {
-	uint64_t hour = now_ns / HOUR_NS, taken = 0;
+	uint64_t hour = now_ns / HOUR_NS;
 	struct user *u = free == UINT32_MAX ? NULL : get_user(s, who);
 
 	if (u == NULL)
@@ -136,9 +162,7 @@ shares_take_id(
 		while (u->hour < hour)
 			u->taken[++u->hour % HOURS] = 0;
 	u->hour = hour;
-	for (int i = 0; i < HOURS; i++)
-		taken += u->taken[i];
-	if (taken >= (uint64_t)SHARES_PART * free)
+	if (count_taken(u, hour) >= (uint64_t)SHARES_PART * free)
 		return false;
 	u->taken[hour % HOURS]++;
 	TAILQ_REMOVE(&s->order, u, link);

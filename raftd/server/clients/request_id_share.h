@@ -42,5 +42,7 @@ bool shares_get_id(const struct frame *, struct mp_span *id);
  */
 bool shares_take_id(
     struct shares *, const char *who, uint32_t free, uint64_t now_ns);
+/* Return the highest number of free IDs at which some user is refused. */
+uint64_t shares_reserved(const struct shares *, uint64_t now_ns);
 
 #endif

@@ -19,6 +19,8 @@
 #include "raftd/server/peers/peer.h"
 #include "raftd/server/storage/storage.h"
 
+#define TABLES_CHECK_NS UINT64_C(1000000000)
+
 /* ---- metrics ----------------------------------------------------------- */
 
 static uint64_t
@@ -56,18 +58,18 @@ put_process(struct mp_buf *b)
 }
 
 static void
-put_clients(const struct service *s, struct mp_buf *b)
+put_clients(const struct monitor *m, struct mp_buf *b)
 {
 	struct service_stat st;
 
-	service_stat(s, &st);
+	service_stat(m->service, &st);
 	metric_gauge(
 	    b, "raftd_clients", "Number of connected clients.", st.connections);
 	metric_counter(b, "raftd_clients_accepted_total",
 	    "Number of accepted client connections.", st.accepted);
 	metric_counter(b, "raftd_clients_refused_total",
 	    "Number of client connections refused at the connection limit.",
-	    st.refused);
+	    st.refused + m->gateways_refused);
 	metric_counter(b, "raftd_clients_slow_total",
 	    "Number of connections closed because the client did not read its "
 	    "responses.",
@@ -149,7 +151,7 @@ put_metrics(const struct monitor *m, struct mp_buf *b)
 	struct http_stat st;
 
 	host_metrics(m->host, b);
-	put_clients(m->service, b);
+	put_clients(m, b);
 	put_peers(m->peers, b);
 	put_storage(m->storage, b);
 	if (m->spans != NULL)
@@ -225,13 +227,15 @@ static void
 put_health(const struct host_health *h, uint32_t group, struct mp_buf *b)
 {
 	char text[96], leader[24] = "null";
-	const char *warning[2];
+	const char *warning[2 + FIXED_TABLES_MAX];
 	unsigned warnings = 0;
 
 	if (h->warning != NULL)
 		warning[warnings++] = h->warning;
 	if (h->certificate_warning != NULL)
 		warning[warnings++] = h->certificate_warning;
+	for (unsigned i = 0; i < h->table_warnings; i++)
+		warning[warnings++] = h->table_warning[i];
 	if (h->leader != 0)
 		(void)snprintf(leader, sizeof(leader), "%llu",
 		    (unsigned long long)h->leader);
@@ -271,13 +275,26 @@ record_activity(struct monitor *m, uint64_t now_ns)
 	activity_add(&m->activity, now_ns, leader, total);
 }
 
+static void
+log_tables(struct monitor *m, uint64_t now_ns)
+{
+	struct fixed_tables list;
+
+	m->tables_due_ns = now_ns + TABLES_CHECK_NS;
+	host_tables(m->host, &list);
+	table_log_update(&m->tables, &list);
+}
+
 void
 monitor_turn(struct monitor *m, uint64_t now_ns)
 {
 	m->turns++;
-	if (m->host != NULL &&
-	    activity_is_due(&m->activity, now_ns, host_known_leader(m->host)))
+	if (m->host == NULL)
+		return;
+	if (activity_is_due(&m->activity, now_ns, host_known_leader(m->host)))
 		record_activity(m, now_ns);
+	if (now_ns >= m->tables_due_ns)
+		log_tables(m, now_ns);
 }
 
 static void

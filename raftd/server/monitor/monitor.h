@@ -14,6 +14,7 @@
 
 #include "raftd/server/monitor/activity.h"
 #include "raftd/server/monitor/http.h"
+#include "raftd/server/monitor/table_log.h"
 
 struct host;
 struct peers;
@@ -37,11 +38,14 @@ struct monitor {
 	/* this process serves a group other than the first */
 	bool is_group_process;
 	struct activity activity;
+	struct table_log tables;
+	uint64_t tables_due_ns;	   /* time of their next check */
+	uint64_t gateways_refused; /* connections, see start_gateways.h */
 };
 
 /*
- * Count a turn of the event loop, and record the activity for the status page.
- * All pointers of the monitor may be NULL.
+ * Count a turn of the event loop, record the activity for the status page, and
+ * log the tables that fill up.  All pointers of the monitor may be NULL.
  */
 void monitor_turn(struct monitor *, uint64_t now_ns);
 

@@ -16,6 +16,8 @@ tests:
     values: 0.001x60
   - series: raftd_disk{instance="a",state="ok"}
     values: 1x60
+  - series: raftd_table_fill_ratio{instance="a",table="leases"}
+    values: 0.79x60
   - series: raftd_disk_free_bytes{instance="a"}
     values: 50x60
   - series: raftd_disk_size_bytes{instance="a"}
@@ -48,6 +50,9 @@ tests:
   - alertname: RaftStoreSoonFull
     eval_time: 9m
     exp_alerts: []
+  - alertname: RaftTableSoonFull
+    eval_time: 9m
+    exp_alerts: []
   - alertname: RaftCertificateEnds
     eval_time: 9m
     exp_alerts: []
@@ -77,6 +82,10 @@ tests:
     values: 900x60
   - series: raftd_store_max_bytes{instance="a"}
     values: 1000x60
+  - series: raftd_table_fill_ratio{instance="a",table="leases"}
+    values: 1.01x60
+  - series: raftd_table_fill_ratio{instance="b",group="logs",table="readers"}
+    values: 0.8x60
   - series: raftd_requests_total{instance="a",kind="write",outcome="UNKNOWN"}
     values: 0+1x60
   - series: raftd_certificate_end_seconds{instance="a",for="peers"}
@@ -107,6 +116,11 @@ tests:
     eval_time: 9m
     exp_alerts:
     - exp_labels: {instance: a}
+  - alertname: RaftTableSoonFull
+    eval_time: 9m
+    exp_alerts:
+    - exp_labels: {instance: a, table: leases}
+    - exp_labels: {instance: b, group: logs, table: readers}
   - alertname: RaftOutcomeUnknown
     eval_time: 9m
     exp_alerts:

@@ -319,6 +319,7 @@ END_TEST
 
 START_TEST(test_group_beyond_the_limit_is_refused)
 {
+	struct fixed_tables tables = {.count = 0};
 	struct stored_group s = {.generation = 1};
 	char id[16];
 
@@ -328,6 +329,9 @@ START_TEST(test_group_beyond_the_limit_is_refused)
 		ck_assert_ptr_nonnull(consumer_groups_restore(ms, &s));
 	}
 	ck_assert_int_eq(join_error("", ""), KAFKA_GROUP_MAX_SIZE);
+	consumer_groups_add_tables(ms, &tables);
+	ck_assert_uint_eq(fixed_table_percent(&tables.row[0]), 100);
+	ck_assert_uint_gt(tables.row[1].used, GROUPS_MAX);
 }
 END_TEST
 

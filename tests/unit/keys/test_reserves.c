@@ -5,6 +5,7 @@
 #include <check.h>
 #include <errno.h>
 
+#include "raftctl/lib/wire/fixed_tables.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvhelp.h"
 #include "tests/unit/keys/kvtext.h"
@@ -168,6 +169,19 @@ START_TEST(test_keys_and_grants_leave_room_for_locks)
 }
 END_TEST
 
+START_TEST(test_table_is_full_when_keys_are_refused)
+{
+	struct fixed_tables list = {.count = 0};
+
+	lower_lease_limits();
+	raise_level(FSM_LEVEL_ERASURE);
+	ck_assert_uint_eq(fill("put", "['k#','v',{'ttl':9}]"), LEASES);
+	kv_ops.add_tables(h.f, &list);
+	ck_assert_str_eq(list.row[0].name, "leases");
+	ck_assert_uint_eq(fixed_table_percent(&list.row[0]), 100);
+}
+END_TEST
+
 START_TEST(test_no_key_gets_a_lease_while_the_reserve_is_in_use)
 {
 	lower_lease_limits();
@@ -199,6 +213,7 @@ main(void)
 	tcase_add_test(t, test_one_lock_gets_as_many_places_as_before);
 	tcase_add_test(t, test_leases_have_no_reserve_below_the_level);
 	tcase_add_loop_test(t, test_keys_and_grants_leave_room_for_locks, 0, 2);
+	tcase_add_test(t, test_table_is_full_when_keys_are_refused);
 	tcase_add_test(t, test_no_key_gets_a_lease_while_the_reserve_is_in_use);
 	suite_add_tcase(s, t);
 	return run_suite(s);

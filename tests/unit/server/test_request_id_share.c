@@ -67,6 +67,17 @@ START_TEST(test_stored_id_is_not_counted_again)
 }
 END_TEST
 
+START_TEST(test_reserve_is_that_of_the_largest_user)
+{
+	const uint32_t left = ALL - take_all("uid:1", ALL, 5 * HOUR);
+
+	ck_assert(shares_take_id(shares, "uid:2", left, 6 * HOUR));
+	ck_assert_uint_eq(shares_reserved(shares, 6 * HOUR), left);
+	ck_assert_uint_eq(shares_reserved(shares, 29 * HOUR), left);
+	ck_assert_uint_eq(shares_reserved(shares, 30 * HOUR), 0);
+}
+END_TEST
+
 START_TEST(test_number_of_tracked_users_is_limited)
 {
 	char who[32];
@@ -129,6 +140,7 @@ main(void)
 	tcase_add_test(t, test_one_user_cannot_take_all_ids);
 	tcase_add_test(t, test_ids_of_a_user_expire_after_a_day);
 	tcase_add_test(t, test_stored_id_is_not_counted_again);
+	tcase_add_test(t, test_reserve_is_that_of_the_largest_user);
 	tcase_add_test(t, test_number_of_tracked_users_is_limited);
 	tcase_add_test(t, test_only_ids_of_permanent_sessions_are_counted);
 	suite_add_tcase(s, t);

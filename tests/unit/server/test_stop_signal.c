@@ -30,6 +30,13 @@ gateway_process_drain(struct gateway_process *g)
 	g->is_draining = true;
 }
 
+void
+gateway_process_add_tables(
+    const struct gateway_process *g, struct fixed_tables *list)
+{
+	(void)g, (void)list;
+}
+
 uint64_t
 gateway_process_cpu_ns(const struct gateway_process *g)
 {

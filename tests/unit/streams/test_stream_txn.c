@@ -1,6 +1,7 @@
 /*
  * test_stream_txn.c - transactions of a stream group.
  */
+#include "raftctl/lib/wire/fixed_tables.h"
 #include "tests/common/suite.h"
 #include "tests/unit/streams/streamhelp.h"
 
@@ -374,6 +375,18 @@ add_open_transactions(struct fsm *to)
 	}
 }
 
+static bool
+reports_full_table(void)
+{
+	struct fixed_tables list = {.count = 0};
+	bool is_full = false;
+
+	stream_ops.add_tables(f, &list);
+	for (unsigned i = 0; i < list.count; i++)
+		is_full |= fixed_table_percent(&list.row[i]) >= 100;
+	return is_full;
+}
+
 START_TEST(test_open_transactions_are_limited)
 {
 	ck_assert_int_eq(write_in("a", 5), 0);
@@ -385,7 +398,9 @@ START_TEST(test_open_transactions_are_limited)
 	    call("stream.commit", "c" OPTIONS, 10, IN("b", 5)), WIRE_BUSY);
 	subject = "t";
 	ck_assert_int_eq(write_in("a", 5), 2);
+	ck_assert(reports_full_table());
 	end("a", 5, true);
+	ck_assert(!reports_full_table());
 	ck_assert_int_eq(write_in("b", 5), 4);
 	ck_assert_str_eq(read_all(false), "0 2 ");
 }

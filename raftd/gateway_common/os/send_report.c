@@ -1,0 +1,53 @@
+/*
+ * send_report.c - report the fixed tables and the refused connections of a
+ * gateway to its raftd.
+ */
+#include "raftd/gateway_common/os/send_report.h"
+
+#include <sys/socket.h>
+
+#include "raftctl/lib/wire/fixed_tables.h"
+
+#define REPORT_NS (1000 * TIMER_MS)
+
+static void
+send_report_cb(void *ctx)
+{
+	struct report_sender *s = ctx;
+	struct process *d = s->timer.process;
+	struct fixed_tables list = {.count = 0};
+	struct mp_buf b;
+
+	d->service->add_tables(d, &list);
+	mp_buf_init(&b);
+	mp_put_map(&b, 2);
+	mp_put_kv_u64(&b, "refused", d->refused);
+	mp_put_str(&b, "tables");
+	fixed_tables_put(&b, &list);
+	if (b.failed ||
+	    mp_span_compare(mp_span(b.data, b.len),
+		mp_span(s->sent.data, s->sent.len)) == 0 ||
+	    send(s->channel, b.data, b.len, MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
+		mp_buf_release(&b);
+		return;
+	}
+	mp_buf_release(&s->sent);
+	s->sent = b;
+}
+
+bool
+report_sender_start(struct report_sender *s, struct process *d, int channel)
+{
+	s->channel = channel;
+	mp_buf_init(&s->sent);
+	timer_init(&s->timer, d, send_report_cb, s);
+	send_report_cb(s);
+	return timer_repeat(&s->timer, REPORT_NS);
+}
+
+void
+report_sender_stop(struct report_sender *s)
+{
+	timer_stop(&s->timer);
+	mp_buf_release(&s->sent);
+}

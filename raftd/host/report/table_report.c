@@ -1,0 +1,57 @@
+/*
+ * table_report.c - collect the fixed tables of a process, and describe them.
+ */
+#include "raftd/host/report/table_report.h"
+
+#include <stdio.h>
+
+#include "raftd/host/report/metrics_text.h"
+#include "raftd/host/requests/fair_share.h"
+#include "raftd/host/requests/requests.h"
+#include "raftd/host/requests/watchers.h"
+
+void
+host_tables(const struct host *h, struct fixed_tables *list)
+{
+	list->count = 0;
+	if (h->ops->add_tables != NULL)
+		h->ops->add_tables(h->fsm, list);
+	if (h->ops->watch != NULL)
+		fixed_tables_add(list, "watches", watchers_count(h),
+		    share_of_one_user(WATCHERS_MAX),
+		    "restart the client that leaks watches");
+	fixed_tables_add(list, "long_polls", host_count_polls(h),
+	    share_of_one_user(HOST_POLLS_MAX),
+	    "find the client with the most open requests in 'raftctl "
+	    "clients', and restart it");
+	if (h->env.add_tables != NULL)
+		h->env.add_tables(h->env.ctx, list);
+}
+
+void
+table_report_describe(const struct fixed_table *t, char text[TABLE_TEXT_MAX])
+{
+	const bool is_full = fixed_table_percent(t) >= 100;
+
+	(void)snprintf(text, TABLE_TEXT_MAX,
+	    "the table '%s' is %s (%llu of %llu)%s; %s", t->name,
+	    is_full ? "full" : "nearly full", (unsigned long long)t->used,
+	    (unsigned long long)t->limit,
+	    is_full ? ", so requests can be refused" : "", t->remedy);
+}
+
+void
+table_report_put_metric(const struct host *h, struct mp_buf *b)
+{
+	static const char name[] = "raftd_table_fill_ratio";
+	char label[METRIC_LABEL_MAX];
+	struct fixed_tables list;
+
+	host_tables(h, &list);
+	metric_begin(b, name, "gauge",
+	    "Entries of a fixed table, divided by its limit.");
+	for (unsigned i = 0; i < list.count; i++)
+		mp_put_fmt(b, "%s{%s} %.9g\n", name,
+		    metric_label(label, "table", list.row[i].name),
+		    (double)list.row[i].used / (double)list.row[i].limit);
+}

@@ -1,0 +1,37 @@
+/*
+ * service_tables.c - the fixed tables that the service shares among its users.
+ */
+#include "raftd/server/clients/service_tables.h"
+
+#include <sys/param.h>
+
+#include "raftctl/lib/base/clock.h"
+#include "raftd/fsm/session.h"
+#include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/request_id_share.h"
+
+/* Count as accept_find_place() does. */
+static uint32_t
+count_normal_places(const struct service *s)
+{
+	const uint32_t relays = s->opt.tls != NULL ? tls_relays(s->opt.tls) : 0;
+
+	return s->open + relays - s->admins_open - s->leaving_count;
+}
+
+void
+service_add_tables(const struct service *s, struct fixed_tables *list)
+{
+	const uint32_t ids_left = host_ids_left(s->host, mp_span("", 0));
+	const uint64_t reserved =
+	    s->opt.access != NULL ? shares_reserved(s->opt.shares, boot_ns())
+				  : 0;
+
+	fixed_tables_add(list, "request_ids", SESSION_COUNT_MAX - ids_left,
+	    SESSION_COUNT_MAX - MIN(reserved, SESSION_COUNT_MAX),
+	    "let clients use fewer request IDs, each of which stays for a day");
+	fixed_tables_add(list, "connections", count_normal_places(s),
+	    s->opt.connections_max,
+	    "restart the client that has the most in 'raftctl clients', or "
+	    "raise the setting 'connections'");
+}
