@@ -141,8 +141,8 @@ check_certificate(const struct host *h, struct host_health *out,
 }
 
 /*
- * Like a full store, a full table leaves the server ready and in sync.  A
- * restart or another leader would not help, so no probe may ask for one.
+ * Like a full store, a full table leaves the server ready and in sync.  The
+ * leak of one client must not make a probe take servers out of service.
  */
 static void
 check_tables(const struct host *h, struct host_health *out)

@@ -52,7 +52,7 @@ void
 consumer_groups_add_tables(
     const struct consumer_groups *gs, struct fixed_tables *list)
 {
-	/* A request that does not fit is refused before the last byte is used. */
+	/* Requests are refused before the last byte is used. */
 	const size_t request_len = 1u << 20;
 
 	fixed_tables_add(list, "kafka_groups", gs->count, GROUPS_MAX,

@@ -31,8 +31,8 @@
  * new clients, finish its requests and exit.  The gateway exits immediately
  * when the channel is closed.  It therefore also exits if raftd is killed.
  *
- * A gateway sends a report on the same channel at its start, and within a second
- * after each change.  A report is a map:
+ * A gateway sends a report on the same channel at its start, and within a
+ * second after each change.  A report is a map:
  *	tables		its fixed tables, see raftctl/lib/wire/fixed_tables.h
  *	refused		connections that it has refused, or closed to make room
  *
