@@ -157,13 +157,17 @@ accept_close_leaving(struct service *s)
 	return s->leaving_count > 0 ? s->turn_ns + SERVICE_IDLE_NS : UINT64_MAX;
 }
 
+uint32_t
+accept_count_places(const struct service *s)
+{
+	return count_connections(s) - s->admins_open - s->gateways_open -
+	       s->leaving_count;
+}
+
 enum place
 accept_find_place(struct service *s, const char *user, bool is_unix)
 {
-	uint32_t open = count_connections(s) - s->admins_open -
-			s->gateways_open - s->leaving_count;
-
-	if (open < s->opt.connections_max)
+	if (accept_count_places(s) < s->opt.connections_max)
 		return PLACE_NORMAL;
 	if (is_unix && s->admins_open < s->opt.admins_max && is_admin(s, user))
 		return PLACE_ADMIN;

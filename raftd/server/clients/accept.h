@@ -17,6 +17,8 @@ enum place { PLACE_NONE, PLACE_NORMAL, PLACE_ADMIN };
 struct conn;
 struct service;
 
+/* Return the number of connections that count against their limit. */
+uint32_t accept_count_places(const struct service *);
 /* Decide whether the limits allow a new connection. */
 enum place accept_find_place(struct service *, const char *user, bool is_unix);
 /* Record the result of accept_find_place() for the new connection. */

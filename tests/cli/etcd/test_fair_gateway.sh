@@ -26,7 +26,7 @@ count_reads() { metric 'raftd_requests_total.*"read".*"OK"'; }
 # ---- addresses and connections ----------------------------------------------
 
 lab -n 1 -- --gateway 127.0.0.1:0 --kafka 127.0.0.1:0 --log-changes \
-    --connections 50 --election 5s
+    --http 127.0.0.1:0 --connections 50 --election 5s
 at=$(gateway_of 1)
 ok "a transaction succeeds" curl -sf -m 60 --interface 127.0.0.77 \
     "http://$at/v3/kv/txn" -d '{"success":[{"request_put":{"key":"a2V5"}}]}'
@@ -41,6 +41,8 @@ is "a leak of connections leaves room for another address" \
     "$(clients connections "$at")" "True 200 10"
 ok "the log names the address of the leak" \
     wait_for 20 has_log_line 'raftd-gateway: .*too many connections.* 127.0.0.2 has'
+has_refusals() { [ "$(metric raftd_clients_refused_total)" -ge 10 ]; }
+ok "a metric counts the refusals" wait_for 20 has_refusals
 is "the same holds for Kafka" "$(clients kafka "$(kafka_of 1)")" "True True 60"
 
 holders=
