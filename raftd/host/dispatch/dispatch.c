@@ -147,6 +147,7 @@ check_command(struct host *h, struct request *r, struct wire_error *err)
 		st = check_writer(r, &t, err);
 	if (st != WIRE_OK)
 		return st;
+	r->touches = limits.touches;
 	r->has_range = limits.has_range;
 	r->grows = t.grows;
 	r->is_fence = t.is_fence;

@@ -39,6 +39,7 @@ limits_check_touch(void *ctx, const struct fsm_touch *t)
 	struct limits *l = ctx;
 	const struct host *h = l->host;
 
+	l->touches++;
 	l->has_range |=
 	    t->object == FSM_RANGE && !limits_is_one_key(t->from, t->to);
 	if ((t->use != FSM_STORES && t->use != FSM_COMPUTES) ||

@@ -25,6 +25,7 @@ struct limits {
 	bool has_batch; /* see limits_is_batch() */
 	enum wire_status status;
 	struct wire_error *err;
+	uint32_t touches;
 	bool has_range; /* a touch has reported a range of keys */
 };
 

@@ -152,6 +152,7 @@ struct request {
 	bool maybe_applied;
 	/* host->requests.request_bytes includes the size of this request */
 	bool counted;
+	uint32_t touches;  /* the keys and other objects that a command names */
 	bool has_range;	   /* the command reads or changes a range */
 	bool is_in_window; /* of the term window_term, see write_window.h */
 	uint64_t window_term;

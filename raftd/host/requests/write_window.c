@@ -7,7 +7,7 @@
 
 #include "raftd/host/requests/request.h"
 
-#define WRITE_OVERHEAD 128 /* even an empty write takes time */
+#define KEY_OVERHEAD 128 /* even a key without a value takes time */
 /* A range can have many keys, so a short request can take long to apply. */
 #define RANGE_OVERHEAD (WINDOW_MIN / 4)
 /*
@@ -28,7 +28,8 @@ window_reset(struct write_window *w, uint64_t term)
 uint64_t
 window_cost(const struct request *r)
 {
-	return r->len + (r->has_range ? RANGE_OVERHEAD : WRITE_OVERHEAD);
+	return r->len + (uint64_t)MAX(r->touches, 1) * KEY_OVERHEAD +
+	       (r->has_range ? RANGE_OVERHEAD : 0);
 }
 
 bool
