@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #include "raftd/host/group/group.h"
+#include "raftd/host/members/link_probes.h"
 #include "raftd/host/requests/requests.h"
 
 #define PEER_USER (UINT64_C(1) << 63)
@@ -109,6 +110,22 @@ overload_can_begin_write(struct host *h)
 	       window_has_room(&h->requests.window, r, h->now.mono_ns);
 }
 
+static uint64_t
+get_longest_backlog(const struct host *h)
+{
+	uint64_t longest = 0;
+
+	for (uint32_t i = 0; i < h->st.config.count; i++) {
+		const uint64_t id = h->st.config.member[i].id;
+		const size_t bytes =
+		    id != h->opt.id ? h->env.peer_backlog(h->env.ctx, id) : 0;
+
+		if (bytes != SIZE_MAX)
+			longest = MAX(longest, bytes);
+	}
+	return longest;
+}
+
 void
 overload_begin_writes(struct host *h)
 {
@@ -117,6 +134,9 @@ overload_begin_writes(struct host *h)
 
 	if (s->window.term != h->hard.term)
 		window_reset(&s->window, h->hard.term);
+	if (h->st.role == RAFT_LEADER && s->queued[REQUEST_HELD] > 0)
+		window_note_unsent(
+		    &s->window, get_longest_backlog(h), h->now.mono_ns);
 	while (overload_can_begin_write(h)) {
 		r = fair_peek(&s->writes);
 		fair_take(&s->writes);
@@ -127,10 +147,10 @@ overload_begin_writes(struct host *h)
 		else
 			begin_write(h, r);
 	}
-	if (h->st.leader != RAFT_NONE)
-		window_end_turn(
-		    &s->window, (struct window_clock){
-				    h->now.mono_ns, h->state.applied_bytes});
+	if (h->st.leader != RAFT_NONE && s->window.newest != 0)
+		window_end_turn(&s->window, probes_usual_ns(h),
+		    (struct window_clock){
+			h->now.mono_ns, h->state.applied_bytes});
 }
 
 /* ---- the requests of one client ------------------------------------------ */

@@ -196,6 +196,19 @@ probes_floor_ns(const struct host *h)
 	return time_with_leader(h, RAFT_NONE, time_of_floor);
 }
 
+static uint64_t
+time_as_usual(const struct host *h, const struct peer *p)
+{
+	(void)h;
+	return p->times.usual_ns;
+}
+
+uint64_t
+probes_usual_ns(const struct host *h)
+{
+	return time_with_leader(h, RAFT_NONE, time_as_usual);
+}
+
 /*
  * The middle span rises before a link counts as slow, and falls afterwards.  If
  * all links change together, no follower therefore seems better for a moment.

@@ -51,6 +51,8 @@ uint64_t probes_slow_quorum_ns(const struct host *);
 uint64_t probes_delay_ns(const struct host *);
 /* Return the part of that delay that every recent round trip has had. */
 uint64_t probes_floor_ns(const struct host *);
+/* Return the shortest round trip to the leader and a majority, or 0. */
+uint64_t probes_usual_ns(const struct host *);
 /* Return true if `ns` exceeds `other_ns` by more than the usual jitter. */
 bool probes_is_much_slower(uint64_t ns, uint64_t other_ns);
 /* Append the array "slow_links" of the status. */

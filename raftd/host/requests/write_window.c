@@ -10,19 +10,21 @@
 #define KEY_OVERHEAD 128 /* even a key without a value takes time */
 /* A range can have many keys, so a short request can take long to apply. */
 #define RANGE_OVERHEAD (WINDOW_MIN / 4)
-/*
- * The largest growth after one measurement.  A write can be quick by chance, for
- * example if those before it were nearly done.  The second limit applies for
- * WINDOW_KEEP_NS after a write has missed the target, so that the size settles.
- */
-#define GROWTH_PERCENT 400
-#define CAREFUL_PERCENT 125
+#define SMALL_COST (WINDOW_MIN / 16)
+#define LAG_WAIT_NS (3 * WINDOW_TARGET_NS)
+/* With a larger window, the network card is fast enough for all followers. */
+#define LAG_SIZE_MAX 2000000
+#define GROWTH_PERCENT 400 /* at most, after one measurement */
 
 void
 window_reset(struct write_window *w, uint64_t term)
 {
-	*w = (struct write_window){
-	    .term = term, .size = WINDOW_FIRST, .progress_ns = w->progress_ns};
+	*w = (struct write_window){.term = term,
+	    .size = WINDOW_FIRST,
+	    .idle_since_ns = UINT64_MAX,
+	    .trip = w->trip,
+	    .last_percent = GROWTH_PERCENT,
+	    .progress_ns = w->progress_ns};
 }
 
 uint64_t
@@ -38,22 +40,44 @@ window_has_room(
 {
 	if (w->size > WINDOW_FIRST && now_ns > w->confirmed_ns + WINDOW_KEEP_NS)
 		w->size = WINDOW_FIRST;
-	/* Round up, because large writes must overlap to fill a link. */
-	return w->open < WINDOW_MIN || w->open + window_cost(r) / 3 <= w->size;
+	/* A small write need not wait until a large one has made room. */
+	if (window_cost(r) <= SMALL_COST && w->small_open < WINDOW_MIN)
+		return true;
+	return w->open < MAX(w->size, WINDOW_MIN) && now_ns >= w->lag_until_ns;
+}
+
+void
+window_note_unsent(struct write_window *w, uint64_t bytes, uint64_t now_ns)
+{
+	if (bytes > 0)
+		w->idle_since_ns = UINT64_MAX;
+	else if (w->idle_since_ns == UINT64_MAX)
+		w->idle_since_ns = now_ns;
+	if (w->size >= LAG_SIZE_MAX || bytes <= w->open + WINDOW_MIN / 4)
+		w->lag_until_ns =
+		    now_ns < w->lag_until_ns ? 0 : w->lag_until_ns;
+	else if (w->lag_until_ns == 0 ||
+		 now_ns >= w->lag_until_ns + WINDOW_KEEP_NS)
+		w->lag_until_ns = now_ns + LAG_WAIT_NS;
 }
 
 void
 window_begin_write(struct write_window *w, struct request *r)
 {
-	w->open += window_cost(r);
+	const uint64_t cost = window_cost(r);
+
+	w->open += cost;
+	w->small_open += cost <= SMALL_COST ? cost : 0;
 	w->newest = r->id;
 	r->is_in_window = true;
 	r->window_term = w->term;
 }
 
 void
-window_end_turn(struct write_window *w, struct window_clock now)
+window_end_turn(
+    struct write_window *w, uint64_t link_ns, struct window_clock now)
 {
+	w->link_ns = link_ns;
 	if (w->timed.id == 0) {
 		w->timed.id = w->newest;
 		w->timed.open = w->open;
@@ -62,43 +86,53 @@ window_end_turn(struct write_window *w, struct window_clock now)
 	w->newest = 0;
 }
 
-/*
- * Allow twice the time of a lone write, because a write usually waits for the
- * sync of the previous batch.  Allow less for a large write, whose time is
- * mostly that of its own transfer.  Use the shorter of two lone writes, because
- * one can be slow by chance.
- */
-static uint64_t
-update_target(struct write_window *w, uint64_t cost, struct window_clock now)
+/* Keep the shorter of two times, because one write can be slow by chance. */
+static void
+note_time(struct window_time *t, uint64_t ns, bool is_typical)
 {
-	const uint64_t applied = now.applied - w->timed.begun.applied;
-	const bool was_alone = MAX(w->timed.open, applied) <= cost + WINDOW_MIN;
-	const uint64_t suitable_ns = was_alone && cost > WINDOW_MIN
-					 ? w->latency_ns / 5 * 7
-					 : 2 * w->latency_ns;
+	t->ns = MIN(is_typical ? t->last_ns : t->ns, ns);
+	if (is_typical)
+		t->last_ns = ns;
+}
 
-	w->lone_target_ns = MIN(
-	    was_alone ? w->last_suitable_ns : w->lone_target_ns, suitable_ns);
-	if (was_alone)
-		w->last_suitable_ns = suitable_ns;
-	return MAX(w->lone_target_ns, WINDOW_TARGET_NS);
+/* Return the share of the timed bytes that would have met the target. */
+static uint64_t
+get_percent(const struct write_window *w)
+{
+	const uint64_t trip_ns =
+	    MIN(MAX(w->link_ns, w->trip.ns), w->latency_ns);
+	const uint64_t target_ns =
+	    MAX(WINDOW_TARGET_NS + 2 * trip_ns, w->lone.ns / 5 * 7);
+
+	return MIN(GROWTH_PERCENT,
+	    100 * (target_ns - trip_ns) / (w->latency_ns - trip_ns + 1));
 }
 
 static void
 resize(struct write_window *w, uint64_t cost, struct window_clock now)
 {
-	uint64_t target_ns, percent, size;
+	const uint64_t applied = now.applied - w->timed.begun.applied;
+	const uint64_t bytes = MAX(w->timed.open, applied);
+	const bool was_alone = bytes <= cost + WINDOW_MIN;
+	const uint64_t last_percent = w->last_percent;
+	uint64_t size;
 
 	w->latency_ns = MAX(now.ns, w->timed.begun.ns + 1) - w->timed.begun.ns;
-	target_ns = update_target(w, cost, now);
-	percent = MIN(100 * target_ns / w->latency_ns,
-	    now.ns < w->careful_until_ns ? CAREFUL_PERCENT : GROWTH_PERCENT);
-	if (percent < 100)
-		w->careful_until_ns = now.ns + WINDOW_KEEP_NS;
-	size = MIN(w->timed.open * percent / 100, WINDOW_MAX);
-	/* A few fast writes do not prove that the window is too large. */
-	if (percent < 100 || size > w->size)
-		w->size = size;
+	note_time(&w->trip, w->latency_ns,
+	    bytes <= SMALL_COST ||
+		(was_alone && cost > WINDOW_MIN &&
+		    w->idle_since_ns < now.ns - w->latency_ns / 2));
+	note_time(&w->lone, w->latency_ns, was_alone && cost <= WINDOW_MIN);
+	w->last_percent = get_percent(w);
+	if (w->last_percent < 100) {
+		/* A smaller window would not have helped a lone write. */
+		if (!was_alone)
+			w->size = w->timed.open * w->last_percent / 100;
+		return;
+	}
+	/* One write can be quick by chance, so two must agree. */
+	size = w->timed.open * MIN(w->last_percent, last_percent) / 100;
+	w->size = MIN(MAX(w->size, size), WINDOW_MAX);
 	if (size >= w->size / 2)
 		w->confirmed_ns = now.ns;
 }
@@ -107,9 +141,12 @@ void
 window_end_write(struct write_window *w, const struct request *r,
     bool was_applied, struct window_clock now)
 {
+	const uint64_t cost = window_cost(r);
+
 	if (r->window_term != w->term)
 		return;
-	w->open -= window_cost(r);
+	w->open -= cost;
+	w->small_open -= cost <= SMALL_COST ? cost : 0;
 	if (was_applied)
 		w->progress_ns = now.ns;
 	if (r->id == w->newest)
@@ -118,5 +155,5 @@ window_end_write(struct write_window *w, const struct request *r,
 		return;
 	w->timed.id = 0;
 	if (was_applied)
-		resize(w, window_cost(r), now);
+		resize(w, cost, now);
 }

@@ -6,9 +6,10 @@
  * completes in WINDOW_TARGET_NS.  It times one write after another, and sizes
  * the window by the bytes that were ahead of that write.
  *
- * On a long link or a slow disk, even a lone write needs longer.  The target
- * then follows the time of such a write, so that the window costs no
- * throughput.  A write that waited for others never raises the target.
+ * The window must cost no throughput.  On a long link or a slow disk, even a
+ * small write takes long, so the target includes twice that time.  If even the
+ * smallest window misses the target, the target becomes 1.4 times its time.  A
+ * write that waited for others never raises the target.
  *
  * Threads: the event thread.
  */
@@ -18,9 +19,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define WINDOW_TARGET_NS 200000000ull
+#define WINDOW_TARGET_NS 120000000ull
 #define WINDOW_MIN (256u << 10) /* a batch of a thousand small writes */
-#define WINDOW_FIRST (2u << 20) /* the size without a measurement */
+#define WINDOW_FIRST 1000000u	/* the size without a measurement */
 #define WINDOW_MAX (48u << 20)	/* below HOST_REQUEST_BYTES_MAX */
 /* A larger size than the first expires unless a measurement confirms it. */
 #define WINDOW_KEEP_NS 10000000000ull
@@ -32,14 +33,23 @@ struct window_clock {
 	uint64_t ns, applied;
 };
 
+struct window_time {
+	uint64_t ns, last_ns;
+};
+
 struct write_window {
 	uint64_t term;
-	uint64_t size, open;
-	uint64_t confirmed_ns, careful_until_ns;
-	uint64_t lone_target_ns;   /* the target that suits a lone write */
-	uint64_t last_suitable_ns; /* the same for the last such write only */
-	uint64_t latency_ns;	   /* of the last timed write */
-	uint64_t progress_ns;	   /* when the last write was applied */
+	uint64_t size, open, small_open;
+	uint64_t confirmed_ns;
+	uint64_t lag_until_ns; /* see window_note_unsent(); 0: no wait */
+	/* since when a leader's links have no queue, or UINT64_MAX */
+	uint64_t idle_since_ns;
+	uint64_t link_ns;
+	struct window_time trip; /* of a lone write, without its transfer */
+	struct window_time lone; /* of a write in the smallest window */
+	uint64_t last_percent;	 /* what the last timed write suggested */
+	uint64_t latency_ns;	 /* of the last timed write */
+	uint64_t progress_ns;	 /* when the last write was applied */
 	uint64_t newest; /* ID of a write that began in this turn, or 0 */
 	struct {
 		uint64_t id; /* 0: none */
@@ -56,9 +66,20 @@ void window_reset(struct write_window *, uint64_t term);
 uint64_t window_cost(const struct request *);
 bool window_has_room(
     struct write_window *, const struct request *, uint64_t now_ns);
+/*
+ * Note the longest queue of a leader's links.  A follower that falls behind on
+ * a full network card would stay behind, and its clients would get each answer
+ * late.  Large writes therefore wait briefly for it.  If that does not help,
+ * its own link is slow, and they do not wait again for WINDOW_KEEP_NS.
+ */
+void window_note_unsent(struct write_window *, uint64_t bytes, uint64_t now_ns);
 void window_begin_write(struct write_window *, struct request *);
-/* Time the newest write of this turn, unless another one is being timed. */
-void window_end_turn(struct write_window *, struct window_clock);
+/*
+ * Time the newest write of this turn, unless another one is being timed.
+ * `link_ns` is the round trip of the idle network.
+ */
+void window_end_turn(
+    struct write_window *, uint64_t link_ns, struct window_clock);
 void window_end_write(struct write_window *, const struct request *,
     bool was_applied, struct window_clock);
 

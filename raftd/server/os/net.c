@@ -422,6 +422,13 @@ net_set_user_timeout(int fd, uint64_t ns)
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof(ms));
 }
 
+void
+net_limit_unsent(int fd, int bytes)
+{
+	(void)setsockopt(
+	    fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof(bytes));
+}
+
 bool
 net_set_quick_acks(int fd, bool is_on)
 {

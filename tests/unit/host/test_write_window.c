@@ -21,14 +21,15 @@ static const struct link {
 	uint32_t write_len;
 	uint64_t wait_ms_max; /* of a write, after the first seconds */
 } links[] = {
-    {6000, 1, 1000000, 520},
-    {6000, 1, 100000, 280},
-    {6000, 1, 1000, 280},
-    {1000, 1, 10000, 540}, /* twice the time of WINDOW_MIN */
-    {100000, 1, 1000000, 280},
-    {100000, 80, 1000000, 280},
-    {10000, 80, 10000, 280},
-    {10000, 400, 10000, 900},
+    {6000, 1, 1000000, 200},
+    {6000, 1, 100000, 160},
+    {6000, 1, 1000, 160},
+    {1000, 1, 10000, 400}, /* 1.4 times the time of WINDOW_MIN */
+    {100000, 1, 1000000, 160},
+    /* The target includes two round trips. */
+    {100000, 80, 1000000, 320},
+    {10000, 80, 10000, 320},
+    {10000, 400, 10000, 1050},
 };
 
 static struct {
@@ -70,7 +71,7 @@ START_TEST(test_window_fills_the_link_with_a_short_queue)
 			writes[next % OPEN_MAX].done_ns =
 			    free_ns + l->delay_ms * MS;
 		}
-		window_end_turn(&w, now);
+		window_end_turn(&w, l->delay_ms * MS, now);
 	}
 	ck_assert_uint_le(wait_ns / MS, l->wait_ms_max);
 	ck_assert_uint_ge(
@@ -87,13 +88,13 @@ START_TEST(test_one_slow_write_does_not_raise_the_target)
 	for (uint64_t id = 1; id <= 2; id++) {
 		struct request r = {.id = id, .len = 100};
 
-		ck_assert_uint_eq(w.lone_target_ns, 0);
+		ck_assert_uint_eq(w.trip.ns + w.lone.ns, 0);
 		window_begin_write(&w, &r);
-		window_end_turn(&w, now);
+		window_end_turn(&w, 0, now);
 		now.ns += 1000 * MS;
 		window_end_write(&w, &r, true, now);
 	}
-	ck_assert_uint_eq(w.lone_target_ns, 2000 * MS);
+	ck_assert_uint_eq(w.trip.ns, 1000 * MS);
 }
 END_TEST
 
@@ -110,6 +111,62 @@ START_TEST(test_old_measurement_allows_no_large_burst)
 }
 END_TEST
 
+START_TEST(test_small_writes_pass_a_full_window_up_to_a_limit)
+{
+	struct request large = {.len = 1000000}, small = {.len = 896};
+	struct write_window w = {0};
+	uint32_t passed = 0;
+
+	window_reset(&w, 1);
+	window_begin_write(&w, &large);
+	ck_assert(!window_has_room(&w, &large, 0));
+	for (; passed < 1000 && window_has_room(&w, &small, 0); passed++)
+		window_begin_write(&w, &small);
+	ck_assert_uint_eq(passed, WINDOW_MIN / 1024);
+}
+END_TEST
+
+START_TEST(test_each_key_of_a_transaction_counts)
+{
+	const struct request put = {.len = 100, .touches = 1};
+	const struct request txn = {.len = 100, .touches = 100};
+
+	ck_assert_uint_gt(window_cost(&txn), 50 * window_cost(&put));
+}
+END_TEST
+
+START_TEST(test_large_writes_wait_until_a_follower_has_caught_up)
+{
+	struct request large = {.len = 100000}, small = {.len = 100};
+	struct write_window w = {0};
+
+	window_reset(&w, 1);
+	window_note_unsent(&w, 4000000, MS);
+	ck_assert(!window_has_room(&w, &large, MS));
+	ck_assert(window_has_room(&w, &small, MS));
+	window_note_unsent(&w, 0, 2 * MS);
+	ck_assert(window_has_room(&w, &large, 2 * MS));
+}
+END_TEST
+
+START_TEST(test_slow_follower_costs_little_time)
+{
+	struct request large = {.len = 100000};
+	struct write_window w = {0};
+	uint64_t waited_ms = 0;
+
+	window_reset(&w, 1);
+	/* A fast network card never waits. */
+	w.size = _i == 0 ? WINDOW_FIRST : WINDOW_MAX;
+	for (uint64_t ms = 1; ms <= END_MS; ms++) {
+		w.confirmed_ns = ms * MS;
+		window_note_unsent(&w, 4000000, ms * MS);
+		waited_ms += !window_has_room(&w, &large, ms * MS);
+	}
+	ck_assert_uint_le(waited_ms, _i == 0 ? END_MS / 25 : 0);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -120,6 +177,11 @@ main(void)
 	    sizeof(links) / sizeof(links[0]));
 	tcase_add_test(t, test_old_measurement_allows_no_large_burst);
 	tcase_add_test(t, test_one_slow_write_does_not_raise_the_target);
+	tcase_add_test(t, test_small_writes_pass_a_full_window_up_to_a_limit);
+	tcase_add_test(t, test_each_key_of_a_transaction_counts);
+	tcase_add_test(
+	    t, test_large_writes_wait_until_a_follower_has_caught_up);
+	tcase_add_loop_test(t, test_slow_follower_costs_little_time, 0, 2);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
