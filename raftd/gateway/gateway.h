@@ -43,9 +43,9 @@
  */
 #define GATEWAY_INPUT_MAX (256u << 20)
 /*
- * Limit on open calls to raftd per user.  Above it, new requests are refused.  A
- * write is open until raftd responds or the call times out, even if the client
- * cancels the call or disconnects.
+ * Limit on open calls to raftd per user.  Above it, new requests are refused.
+ * A write is open until raftd responds or the call times out, even if the
+ * client cancels the call or disconnects.
  */
 #define GATEWAY_CALLS_MAX 65536
 /*

@@ -7,8 +7,8 @@
  * Limits: the head of a request has at most CONN_HEAD_MAX bytes and must arrive
  * within CONN_HEAD_NS.  A client that reads nothing of its response for
  * CONN_STALL_NS is disconnected.  If the connection limit is reached or the
- * total unread output is large, the timeout is CONN_STALL_SHORT_NS instead.  See
- * also connection_limit.h and usage.h.
+ * total unread output is large, the timeout is CONN_STALL_SHORT_NS instead.
+ * See also connection_limit.h and usage.h.
  */
 #ifndef RAFTD_GATEWAY_COMMON_CONNECTION_H
 #define RAFTD_GATEWAY_COMMON_CONNECTION_H

@@ -8,7 +8,7 @@
 
 /* Callers for addresses and lanes that need no spare descriptors. */
 #define CALLERS_MIN 32
-/* Of the spare descriptors, leave most for the users that are admitted. */
+/* Leave most spare descriptors for the users that are admitted. */
 #define SPARE_PARTS 4
 /* Lane 0 is for fewer open bytes, and each further lane for 16 times more. */
 #define FIRST_LANE_BYTES 4096

@@ -223,7 +223,7 @@ void
 fair_release(struct fair_queue *q)
 {
 	while (q->root != NULL)
-		fair_remove(q->root->next);
+		fair_take(q);
 }
 
 void *

@@ -1,8 +1,9 @@
 /*
  * user_connections.h - count the connections of each user.
  *
- * The caller chooses the names.  A new connection has no name yet, so the limits
- * of connections know users by their sockets: the account, or the IP address.
+ * The caller chooses the names.  A new connection has no name yet, so the
+ * limits of connections know users by their sockets: the account, or the IP
+ * address.
  *
  * Threads: the event thread.
  */

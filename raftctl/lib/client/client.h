@@ -278,9 +278,9 @@ struct call *client_last_call(const struct client *);
 void client_let_wait(struct call *, uint32_t ms);
 /*
  * Tell the library that nobody needs the result of a call.  Its server skips a
- * read, and a write that waits for its turn.  The callback still runs in a later
- * turn, usually with an error.  Without `is_certain`, skip only a read that waits
- * for its turn.
+ * read, and a write that waits for its turn.  The callback still runs in a
+ * later turn, usually with an error.  Without `is_certain`, skip only a read
+ * that waits for its turn.
  */
 void client_abandon(struct call *, bool is_certain);
 

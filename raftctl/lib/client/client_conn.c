@@ -825,7 +825,7 @@ handle_frames(struct conn *c, struct errtext *why)
 			handle_response(c, &f);
 		} else if (f.type == FRAME_NOTIFY &&
 			   mp_span_eq(f.method, WIRE_WAITING)) {
-			overload_handle_waiting(c, f.params);
+			call_handle_waiting(c, f.params);
 		} else if (f.type == FRAME_NOTIFY &&
 			   c->client->notify != NULL) {
 			c->client->notify(&f, c->client->notify_ctx);

@@ -60,7 +60,7 @@ struct call {
 	/* the `cancel` notification was sent for the last attempt; always true
 	 * for a read, which is cancelled only when it ends */
 	bool cancelled;
-	bool is_late;			/* see overload_handle_waiting() */
+	bool is_late;			/* see call_handle_waiting() */
 	bool is_abandoned;		/* see client_abandon() */
 	bool answered;			/* the last attempt got a response */
 	TAILQ_ENTRY(call) session_link; /* linked while seq is not 0 */
@@ -316,15 +316,13 @@ uint64_t call_next_action_ns(const struct call *, uint64_t now);
 /* Return the latest time at which the client must check the call again. */
 uint64_t call_latest_check_ns(const struct call *);
 void call_deadline_cb(struct deadline *);
-
-/* client_overload.c */
 /* Return true if the server has just sent WIRE_WAITING, and after this time. */
-bool overload_has_queue(const struct client *, uint64_t since_ns);
+bool call_server_has_queue(const struct client *, uint64_t since_ns);
 /*
  * Handle WIRE_WAITING.  Extend the calls that may wait, and cancel those that
  * could not finish in time if they got their turn after the next notification.
  */
-void overload_handle_waiting(struct conn *, struct mp_span params);
+void call_handle_waiting(struct conn *, struct mp_span params);
 
 /* client_failover.c */
 /*

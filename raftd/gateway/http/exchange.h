@@ -27,7 +27,7 @@
 #include "raftd/gateway_common/usage.h"
 
 #define EXCHANGE_BODY_NS 60000000000ull
-/* How long a call can wait for its turn in raftd, unless the client says less. */
+/* The longest wait of a call for its turn, unless the client says less. */
 #define EXCHANGE_WAIT_MS 600000
 /*
  * Length limit for path and query.  It is high because percent encoding can

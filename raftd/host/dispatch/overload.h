@@ -15,12 +15,12 @@
 
 #include "raftd/host/base/base.h"
 
-/* Above this size of a queue, the server stops reading from its largest users. */
+/* Above this size of a queue, the server stops reading from large users. */
 #define OVERLOAD_BYTES_MAX (32u << 20)
 
 /*
  * Return the sender of a read.  Several clients can share a connection of a
- * gateway or a peer, so its reads of one key count as a connection of their own.
+ * gateway or a peer, so its reads of one key count as another connection.
  */
 struct fair_sender overload_get_reader(
     const struct host *, const struct request *, bool reads_one_key);

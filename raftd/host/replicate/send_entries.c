@@ -191,8 +191,8 @@ send_append(struct host *h, uint64_t peer, struct raft_msg *m, uint64_t last,
 
 /*
  * Return true if the next entries of a peer shall stay in the log for now.  The
- * answers to its clients use the same link, and cannot pass entries.  A follower
- * that lags would otherwise get each answer seconds late.
+ * answers to its clients use the same link, and cannot pass entries.  A
+ * follower that lags would otherwise get each answer seconds late.
  */
 static bool
 has_enough_queued(struct host *h, uint64_t peer, const struct raft_want *w)

@@ -2050,7 +2050,7 @@ END_TEST
 
 /* ---- an overloaded server ---------------------------------------------- */
 
-/* Let the first server report a queue for this long, or until no call is open. */
+/* Let the first server report a queue for this long, while calls are open. */
 static void
 report_queue(uint64_t ms)
 {
