@@ -11,7 +11,7 @@
 /* Leave most spare descriptors for the users that are admitted. */
 #define SPARE_PARTS 4
 /* Lane 0 is for fewer open bytes, and each further lane for 16 times more. */
-#define FIRST_LANE_BYTES 4096
+#define FIRST_LANE_BYTES 2048
 #define LANE_FACTOR 16
 
 /* ---- callers ------------------------------------------------------------- */

@@ -94,6 +94,11 @@ struct host_env {
 	 */
 	size_t (*peer_backlog)(void *ctx, uint64_t peer);
 	/*
+	 * Return the bytes for a peer that the kernel has not sent yet.  This
+	 * costs a system call.  May be NULL.
+	 */
+	size_t (*peer_unsent)(void *ctx, uint64_t peer);
+	/*
 	 * Connect to these servers, and close all incoming and outgoing links
 	 * with other servers.  Called after the start, and when the members
 	 * have changed.  The list can also contain a server that is being

@@ -57,6 +57,14 @@ env_peer_backlog(void *ctx, uint64_t peer)
 	return peers_backlog(s->peers, peer);
 }
 
+static size_t
+env_peer_unsent(void *ctx, uint64_t peer)
+{
+	struct server *s = ctx;
+
+	return peers_unsent(s->peers, peer);
+}
+
 static void
 env_peers_changed(void *ctx, const struct host_member *m, unsigned count)
 {
@@ -362,6 +370,7 @@ env_get_host_env(struct server *s)
 	    .job_submit = env_store_submit,
 	    .peer_send = env_peer_send,
 	    .peer_backlog = env_peer_backlog,
+	    .peer_unsent = env_peer_unsent,
 	    .peers_changed = env_peers_changed,
 	    .peers_reset = env_peers_reset,
 	    .client_send = env_client_send,

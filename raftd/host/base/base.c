@@ -93,6 +93,19 @@ host_is_linked(const struct host *h, uint64_t peer)
 	return h->env.peer_backlog(h->env.ctx, peer) != SIZE_MAX;
 }
 
+size_t
+host_get_unsent(const struct host *h, uint64_t peer)
+{
+	const struct host_env *env = &h->env;
+	const size_t backlog = env->peer_backlog(env->ctx, peer);
+
+	if (backlog == SIZE_MAX)
+		return 0;
+	return backlog + (env->peer_unsent != NULL
+				 ? env->peer_unsent(env->ctx, peer)
+				 : 0);
+}
+
 static void
 limit_history(const struct host *h, struct fsm *f)
 {

@@ -41,6 +41,8 @@ void host_save_identity(struct host *, const struct identity *);
  */
 void host_send_wire(struct host *, uint64_t peer);
 bool host_is_linked(const struct host *, uint64_t peer);
+/* Return the unsent bytes for a peer, including those in the kernel. */
+size_t host_get_unsent(const struct host *, uint64_t peer);
 
 /* lease_clock.c */
 /* shortest interval of the ticks before a deadline, see tick.c */

@@ -111,17 +111,16 @@ overload_can_begin_write(struct host *h)
 }
 
 static uint64_t
-get_longest_backlog(const struct host *h)
+get_most_unsent(const struct host *h)
 {
 	uint64_t longest = 0;
 
 	for (uint32_t i = 0; i < h->st.config.count; i++) {
 		const uint64_t id = h->st.config.member[i].id;
 		const size_t bytes =
-		    id != h->opt.id ? h->env.peer_backlog(h->env.ctx, id) : 0;
+		    id != h->opt.id ? host_get_unsent(h, id) : 0;
 
-		if (bytes != SIZE_MAX)
-			longest = MAX(longest, bytes);
+		longest = MAX(longest, bytes);
 	}
 	return longest;
 }
@@ -136,7 +135,7 @@ overload_begin_writes(struct host *h)
 		window_reset(&s->window, h->hard.term);
 	if (h->st.role == RAFT_LEADER && s->queued[REQUEST_HELD] > 0)
 		window_note_unsent(
-		    &s->window, get_longest_backlog(h), h->now.mono_ns);
+		    &s->window, get_most_unsent(h), h->now.mono_ns);
 	while (overload_can_begin_write(h)) {
 		r = fair_peek(&s->writes);
 		fair_take(&s->writes);

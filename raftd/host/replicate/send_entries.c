@@ -200,7 +200,7 @@ has_enough_queued(struct host *h, uint64_t peer, const struct raft_want *w)
 	const uint64_t unconfirmed = h->opt.inflight_bytes_max - w->bytes_max;
 
 	return w->first <= h->commit && unconfirmed > QUEUED_BYTES_MAX &&
-	       h->env.peer_backlog(h->env.ctx, peer) > QUEUED_BYTES_MAX;
+	       host_get_unsent(h, peer) > QUEUED_BYTES_MAX;
 }
 
 /*

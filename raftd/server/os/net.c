@@ -5,11 +5,13 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <linux/sockios.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -422,11 +424,12 @@ net_set_user_timeout(int fd, uint64_t ns)
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof(ms));
 }
 
-void
-net_limit_unsent(int fd, int bytes)
+size_t
+net_get_unsent(int fd)
 {
-	(void)setsockopt(
-	    fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof(bytes));
+	int bytes;
+
+	return ioctl(fd, SIOCOUTQNSD, &bytes) == 0 ? (size_t)bytes : 0;
 }
 
 bool

@@ -106,8 +106,8 @@ int net_get_dial_result(int fd);
  * data within this time.
  */
 void net_set_user_timeout(int fd, uint64_t ns);
-/* Let a TCP socket accept only this many bytes that it cannot send at once. */
-void net_limit_unsent(int fd, int bytes);
+/* Return the bytes that a TCP socket has accepted and not sent yet. */
+size_t net_get_unsent(int fd);
 /*
  * Set TCP_QUICKACK, see tcp(7).  Turning it on sends a pending acknowledgement.
  * Return false for a Unix socket.

@@ -14,9 +14,6 @@
 #include "raftd/server/os/log.h"
 #include "raftd/server/peers/peer_internal.h"
 
-/* The rest waits in our queue, where the host can see that the link is busy. */
-#define UNSENT_MAX (128 << 10)
-
 static void link_read_cb(evutil_socket_t, short, void *);
 static void link_write_cb(evutil_socket_t, short, void *);
 
@@ -172,7 +169,6 @@ link_dial_sock(struct link *p, const struct net_sock *to)
 	fd = net_dial(to, from, &done);
 	if (fd >= 0) {
 		net_set_user_timeout(fd, handshake_ns(ps));
-		net_limit_unsent(fd, UNSENT_MAX);
 		if (chan_open(&p->chan, ps->base, fd, link_read_cb,
 			link_write_cb, p) < 0) {
 			(void)close(fd);

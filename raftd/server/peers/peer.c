@@ -236,6 +236,15 @@ peers_backlog(struct peers *ps, uint64_t id)
 	return p->chan.out.bytes;
 }
 
+size_t
+peers_unsent(struct peers *ps, uint64_t id)
+{
+	const struct link *p = find_link(ps, id);
+
+	return p != NULL && p->state == LINK_UP ? net_get_unsent(p->chan.fd)
+						: 0;
+}
+
 void
 peers_reset(struct peers *ps)
 {

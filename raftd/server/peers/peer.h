@@ -120,14 +120,15 @@ void peers_add_connection(struct peers *, int fd, uint8_t *, size_t len);
 void peers_add_tls_socket(struct peers *, int fd);
 
 /*
- * The next three functions implement the callbacks `peers_changed`, `peer_send`
- * and `peer_backlog` of struct host_env.
+ * The next four functions implement the callbacks `peers_changed`, `peer_send`,
+ * `peer_backlog` and `peer_unsent` of struct host_env.
  */
 void peers_set_members(
     struct peers *, const struct host_member *, unsigned count);
 void peers_send(
     struct peers *, uint64_t id, const struct piece *, unsigned count);
 size_t peers_backlog(struct peers *, uint64_t id);
+size_t peers_unsent(struct peers *, uint64_t id);
 void peers_reset(struct peers *);
 
 /* Write the queued messages.  Call this after each turn. */
