@@ -80,6 +80,8 @@ struct conn {
 	char from[CONN_FROM_MAX]; /* address of a gateway's client, or "" */
 	/* start of the turn in which the last request arrived */
 	uint64_t request_ns;
+	uint64_t input_ns;   /* of the last input, or the end of a pause */
+	bool has_notified;   /* it has sent a call that gets no answer */
 	bool watches;	     /* the client has received events of a watch */
 	bool must_leave;     /* will be closed to make room for another user */
 	bool is_admin_place; /* an extra connection for administrators */

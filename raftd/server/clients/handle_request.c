@@ -815,6 +815,8 @@ pass_request(struct conn *c, const struct frame *f, unsigned flags)
 	if (guard_of_call(f->call, f->params).len == 0 &&
 	    handle_clients_method(c, f))
 		return;
+	c->has_notified |=
+	    f->type == FRAME_NOTIFY && !mp_span_eq(f->method, "cancel");
 	if (f->type == FRAME_REQUEST && ++c->requests >= s->opt.requests_max)
 		conn_pause(c, PAUSE_CONN_REQUESTS);
 	flags |= (c->errors_as_map ? HOST_ERRORS_AS_MAP : 0) |

@@ -10,7 +10,7 @@
  * Each connection has a unique number, which the host uses as the ID of the
  * client.
  *
- * The PAUSE_CONN_* bits are the four reasons to stop reading from a connection.
+ * The PAUSE_CONN_* bits are the reasons to stop reading from a connection.
  * The service resumes reading when no bit is set.  backpressure.h says when it
  * refuses requests instead.
  *
@@ -73,6 +73,7 @@ enum {
 	PAUSE_CONN_OUTPUT = 2,	 /* the client does not read its answers */
 	PAUSE_CONN_HOST = 4,	 /* see backpressure_lacks_room() */
 	PAUSE_CONN_LOOKUP = 8,	 /* the group is being looked up */
+	PAUSE_CONN_END = 16,	 /* notifications wait at the end of input */
 };
 
 /* Functions to reach the other groups. */

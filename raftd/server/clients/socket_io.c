@@ -113,13 +113,19 @@ conn_limit_input(struct conn *c)
 static void
 handle_read_end(struct conn *c, int err)
 {
+	/* Nothing else would keep the connection for its notifications. */
+	if (err == 0 && c->has_notified &&
+	    host_client_waits(c->service->host, c->id)) {
+		conn_pause(c, PAUSE_CONN_END);
+		return;
+	}
 	if (err == 0 && (c->requests > 0 || c->out.bytes > 0)) {
 		/* Send the remaining answers, because the client may still be
 		 * reading, as in `printf ... | nc -N`. */
 		c->state = CONN_ENDED;
 		(void)event_del(&c->read_ev);
 		conn_mark_dirty(c);
-		if (boot_ns() - c->request_ns > WIRE_HALF_CLOSE_NS)
+		if (boot_ns() - c->input_ns > WIRE_HALF_CLOSE_NS)
 			host_client_gave_up(c->service->host, c->id);
 		host_client_ended(c->service->host, c->id);
 		return;
@@ -164,6 +170,7 @@ conn_read_cb(evutil_socket_t fd, short what, void *arg)
 	}
 	n = c->tls != NULL ? tls_read(c->tls, p, room) : read(fd, p, room);
 	if (n > 0) {
+		c->input_ns = boot_ns();
 		frame_filled(&c->reader, (size_t)n);
 		conn_read_frames(c);
 	} else if (n == 0)
@@ -298,8 +305,13 @@ resume_paused(struct service *s)
 			c->pause &= ~(unsigned)PAUSE_CONN_REQUESTS;
 		if (c->out.bytes <= s->opt.output_bytes_max / 32)
 			c->pause &= ~(unsigned)PAUSE_CONN_OUTPUT;
+		if ((c->pause & PAUSE_CONN_END) != 0 &&
+		    !host_client_waits(s->host, c->id))
+			c->pause &= ~(unsigned)PAUSE_CONN_END;
 		if (c->pause != 0)
 			continue;
+		/* The end of its input may have arrived during the pause. */
+		c->input_ns = boot_ns();
 		TAILQ_REMOVE(&s->paused, c, paused);
 		c->is_paused = false;
 		if (c->state != CONN_OPEN)

@@ -1490,11 +1490,49 @@ START_TEST(test_only_a_late_end_of_input_gives_up_reads)
 
 	fake.hold = true;
 	send_get(fd, 1);
-	conn_by_id(service, fake.client)->request_ns = boot_ns() - age_ns;
+	conn_by_id(service, fake.client)->input_ns = boot_ns() - age_ns;
 	ck_assert_int_eq(shutdown(fd, SHUT_WR), 0);
 	turn();
 	ck_assert_uint_eq(fake.gave_up, _i);
 	close(fd);
+}
+END_TEST
+
+START_TEST(test_pause_does_not_make_an_end_of_input_late)
+{
+	const int fd = client();
+	struct conn *c;
+
+	fake.hold = true;
+	send_get(fd, 1);
+	c = conn_by_id(service, fake.client);
+	conn_pause(c, PAUSE_CONN_OUTPUT);
+	c->input_ns = boot_ns() - 2 * WIRE_HALF_CLOSE_NS;
+	ck_assert_int_eq(shutdown(fd, SHUT_WR), 0);
+	turn();
+	turn();
+	ck_assert_int_eq(c->state, CONN_ENDED);
+	ck_assert_uint_eq(fake.gave_up, 0);
+	close(fd);
+}
+END_TEST
+
+START_TEST(test_waiting_notification_outlives_the_end_of_input)
+{
+	static const char put[] = "\x93\x02\xa3put\x92\xa1k\xa1v";
+	const int fd = client();
+
+	fake.hold = true;
+	send_all(fd, put, sizeof(put) - 1);
+	fake.waiting = fake.client;
+	close(fd);
+	turn();
+	turn();
+	ck_assert_ptr_nonnull(conn_by_id(service, fake.client));
+	fake.waiting = 0;
+	turn();
+	turn();
+	ck_assert_ptr_null(conn_by_id(service, fake.client));
 }
 END_TEST
 
@@ -1546,6 +1584,8 @@ suite(void)
 	    t, test_only_the_heavy_client_waits_and_is_not_refused, 0, 2);
 	tcase_add_loop_test(
 	    t, test_only_a_late_end_of_input_gives_up_reads, 0, 2);
+	tcase_add_test(t, test_pause_does_not_make_an_end_of_input_late);
+	tcase_add_test(t, test_waiting_notification_outlives_the_end_of_input);
 	suite_add_tcase(s, t);
 	return s;
 }
