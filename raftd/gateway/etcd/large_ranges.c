@@ -13,28 +13,42 @@
 /* A single user gets an eighth of this, and many users together get all. */
 #define SHARED_BYTES (PROCESS_OUTPUT_MAX / 2)
 #define USER_WEIGHT 7
+#define SMALL_BYTES (1u << 20) /* a user with less always has room */
 /*
- * Finished responses can use up a share, too.  The next turn then waits only
- * this long, because the client may want to read another response first.
+ * Finished responses can use up a share, too.  The output then grows by only
+ * about this much per period.  A longer wait could block a client that wants to
+ * read another response first.
  */
-#define UNREAD_WAIT_NS (1000 * TIMER_MS)
+#define PERIOD_BYTES (2u << 20)
+#define PERIOD_NS (1000 * TIMER_MS)
 #define CHECK_NS (5 * TIMER_MS)
 
 static bool
 has_room(const struct exchange *x)
 {
-	return x->gateway->process.output_bytes +
-		   USER_WEIGHT * usage_of_user(x->conn, USAGE_OUTPUT) <
-	       SHARED_BYTES;
+	const size_t own = usage_of_user(x->conn, USAGE_OUTPUT);
+
+	return own < SMALL_BYTES ||
+	       x->gateway->process.output_bytes + USER_WEIGHT * own <
+		   SHARED_BYTES;
+}
+
+static bool
+may_grow(struct large_ranges *l)
+{
+	const struct process *d = l->timer.process;
+
+	if (process_now(d) >= l->period_end_ns) {
+		l->period_end_ns = process_now(d) + PERIOD_NS;
+		l->output_max = d->output_bytes + PERIOD_BYTES;
+	}
+	return d->output_bytes < l->output_max;
 }
 
 static void
 begin_turn(struct exchange *x)
 {
-	struct large_ranges *l = &x->gateway->large_ranges;
-
-	l->turns++;
-	l->given_ns = process_now(&x->gateway->process);
+	x->gateway->large_ranges.turns++;
 	rpc_of(x)->has_turn = true;
 }
 
@@ -45,9 +59,7 @@ give_turns_cb(void *arg)
 	struct exchange *x;
 
 	while (l->turns < TURNS_MAX && (x = fair_peek(&l->waiting)) != NULL) {
-		if (!x->out_ended && !has_room(x) &&
-		    process_now(l->timer.process) - l->given_ns <
-			UNREAD_WAIT_NS) {
+		if (!x->out_ended && !has_room(x) && !may_grow(l)) {
 			(void)timer_start(&l->timer, CHECK_NS);
 			return;
 		}

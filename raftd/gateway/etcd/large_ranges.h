@@ -16,8 +16,10 @@ struct exchange;
 
 struct large_ranges {
 	struct fair_queue waiting;
-	unsigned turns;	   /* ranges that have a turn */
-	uint64_t given_ns; /* when the last turn began */
+	unsigned turns; /* ranges that have a turn */
+	/* Until this time, a turn needs room or less than this output. */
+	uint64_t period_end_ns;
+	size_t output_max;
 	struct timer timer;
 };
 

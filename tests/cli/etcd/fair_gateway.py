@@ -8,6 +8,7 @@ kafka         the same with idle connections to Kafka's port
 watches       leak watches, then start the watch of another address
 writes        send many large puts, and then a small one from the same address
 lists         read a large range on many connections at once
+unread        leave responses unread, and read small ranges of several pages
 leave         send expensive reads, and disconnect
 
 The noisy client is at 127.0.0.2.  The output is one line with the results."""
@@ -124,6 +125,24 @@ def lists():
 
     with concurrent.futures.ThreadPoolExecutor(len(links)) as pool:
         print(*set(pool.map(read_count, links)))
+
+
+def unread():
+    """Print the distinct counts, and whether the ranges were quick."""
+    most = {"key": b64("list/"), "range_end": b64("list0"), "limit": 900}
+    small = {"key": b64("many/1"), "range_end": b64("many/2"), "limit": 1500}
+    stuck = [post(connect(NOISY), "kv/range", most) for _ in range(8)]
+    for link in stuck:
+        link.sock.recv(1, socket.MSG_PEEK)
+
+    def read_count(_):
+        link = post(connect(NOISY), "kv/range", small)
+        return link.getresponse().read().count(b'"key"')
+
+    began = time.monotonic()
+    with concurrent.futures.ThreadPoolExecutor(30) as pool:
+        print(*set(pool.map(read_count, range(30))),
+              time.monotonic() - began < 20)
 
 
 def leave():

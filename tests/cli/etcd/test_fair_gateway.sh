@@ -80,6 +80,8 @@ is "a leak of watches leaves some for another address" \
     "$(clients watches "$at")" "16 1"
 
 jq -nc 'range(60000) | {key: "many/\(.)", value: "v"}' | raftctl import
+is "unread responses do not delay each range by a second" \
+    "$(clients unread "$at")" "1500 True"
 before=$(count_reads)
 is "clients send expensive reads, and leave" "$(clients leave "$at")" 800
 is_idle() {
