@@ -19,6 +19,8 @@
 #define FIXED_TABLE_NAME_MAX 32	    /* includes the NUL */
 #define FIXED_TABLE_REMEDY_MAX 128  /* includes the NUL */
 #define FIXED_TABLE_WARN_PERCENT 80 /* as in raftd/monitoring/alerts.yml */
+/* Each warning and problem about a table begins with this text. */
+#define FIXED_TABLE_TEXT "the table '"
 
 struct fixed_table {
 	char name[FIXED_TABLE_NAME_MAX];

@@ -6,7 +6,9 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
+#include "raftctl/lib/wire/fixed_tables.h"
 #include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/gateway.h"
@@ -46,6 +48,18 @@ put_alarm_text(struct mp_buf *b, uint64_t member, const char *name)
 }
 
 /*
+ * Tools such as Cluster API replace a member that reports any error.  That
+ * would not help against a client that has filled a table.
+ */
+static bool
+is_about_table(struct mp_span text)
+{
+	const size_t len = strlen(FIXED_TABLE_TEXT);
+
+	return text.len >= len && memcmp(text.p, FIXED_TABLE_TEXT, len) == 0;
+}
+
+/*
  * Append the errors to rpc.answer, and return true if the server has a problem.
  * If it has the alarm NOSPACE, set rpc.id to its ID.
  */
@@ -60,7 +74,8 @@ put_errors(struct rpc *r, const struct mp_map *status, bool has_leader)
 
 	if (reply_list(status, "problems", &list, &count) == 0)
 		while (count-- > 0 && mp_read_bytes(&list, &text) == 0)
-			pb_put_bytes(&r->answer, STATUS_ERRORS, text);
+			if (!is_about_table(text))
+				pb_put_bytes(&r->answer, STATUS_ERRORS, text);
 	if (!has_leader)
 		pb_put_text(&r->answer, STATUS_ERRORS, "etcdserver: no leader");
 	(void)mp_opt_u64(status, "id", &id);

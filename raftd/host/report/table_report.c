@@ -34,7 +34,7 @@ table_report_describe(const struct fixed_table *t, char text[TABLE_TEXT_MAX])
 	const bool is_full = fixed_table_percent(t) >= 100;
 
 	(void)snprintf(text, TABLE_TEXT_MAX,
-	    "the table '%s' is %s (%llu of %llu)%s; %s", t->name,
+	    FIXED_TABLE_TEXT "%s' is %s (%llu of %llu)%s; %s", t->name,
 	    is_full ? "full" : "nearly full", (unsigned long long)t->used,
 	    (unsigned long long)t->limit,
 	    is_full ? ", so requests can be refused" : "", t->remedy);

@@ -38,6 +38,9 @@ must_fail "health fails" 1 patient health
 like "doctor names the table and a remedy" "$(findings doctor)" \
     "false server 1: the table 'lock_places' is full (16384 of 16384)*lock --list*"
 is "the page /health fails" "$(page /health)" 503
+is "etcd's tools see no error of the member" "$(curl -sf -m 30 -d '{}' \
+    "http://$(gateway_of 1)/v3/maintenance/status" |
+    jq -c '[has("leader"), .errors]')" '[true,null]'
 is "the metric is 1" "$(ratio lock_places)" 1
 ok "the log has the problem" wait_for 30 logged table_full lock_places
 ok "another lock works" raftctl lock -n deploy -- true
