@@ -21,6 +21,10 @@
  * of the same size.
  */
 #define TURN_READS_MAX (1u << 15)
+/* Unread answers of a gateway, see is_gateway_slow(). */
+#define UNREAD_BYTES_MAX (2u << 20)
+/* A turn looks at only this many queued reads of such gateways. */
+#define SKIPS_MAX 8
 /* The assumed time for the first read of a connection. */
 #define FIRST_KEY_NS 10000
 #define FIRST_SCAN_NS 100000
@@ -28,6 +32,7 @@
 /* The progress of apply_reads(). */
 struct pass {
 	uint64_t now_ns, until_ns; /* 0 before the first read */
+	unsigned skips;		   /* since the last answer */
 	bool has_unfinished;
 };
 
@@ -111,7 +116,8 @@ is_peer_slow(const struct host *h, const struct request *r)
 /*
  * Return true if a gateway sent this read, and has many unread answers.  The
  * caller then delays the answer.  Otherwise the server would close the
- * connection, which several clients of the gateway share.
+ * connection, which several clients of the gateway share.  The gateway can
+ * also cancel a read that waits, but must convert every answer.
  */
 static bool
 is_gateway_slow(const struct host *h, const struct request *r)
@@ -121,7 +127,8 @@ is_gateway_slow(const struct host *h, const struct request *r)
 
 	return (r->is_gateway || r->is_server) && r->client != 0 && max != 0 &&
 	       env->client_backlog != NULL &&
-	       env->client_backlog(env->ctx, r->client) > max / 4;
+	       env->client_backlog(env->ctx, r->client) >
+		   MIN(max / 4, UNREAD_BYTES_MAX);
 }
 
 /* Return true for a `get`, and for a `list` whose range is a single key. */
@@ -235,11 +242,14 @@ serve_next(struct host *h, struct pass *p)
 	/* Reads that stay unanswered keep this order for the next turn. */
 	TAILQ_REMOVE(ready, r, link);
 	TAILQ_INSERT_TAIL(ready, r, link);
+	p->skips = is_gateway_slow(h, r) ? p->skips + 1 : 0;
 	if (can_serve(h, r))
 		serve_timed(h, r, p);
 	r = fair_first_of(q, sender);
+	/* The reads of a slow gateway must not pass any others. */
 	if (r != NULL)
-		fair_set_cost(r->place, get_cost(h, r));
+		fair_set_cost(r->place,
+		    p->skips > 0 ? dispatch_budget_ns(h) : get_cost(h, r));
 }
 
 bool
@@ -248,12 +258,20 @@ apply_reads(struct host *h)
 	const struct fair_queue *q = &h->requests.reads;
 	struct request *r, *tmp;
 	struct pass p = {0};
+	bool has_more;
 
 	reads_prepare(h);
 	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp)
 		if (r->place == NULL && can_serve(h, r))
 			serve_or_queue(h, r, &p);
-	while (q->root != NULL && p.now_ns <= p.until_ns)
+	while (q->root != NULL && p.now_ns <= p.until_ns && p.skips < SKIPS_MAX)
 		serve_next(h, &p);
-	return p.has_unfinished || q->root != NULL;
+	has_more = p.has_unfinished || (q->root != NULL && p.skips < SKIPS_MAX);
+	/* In the queue, they can be cancelled, and cause WIRE_WAITING. */
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp)
+		if (r->place == NULL && r->own == NULL &&
+		    r->index <= h->applied && is_gateway_slow(h, r))
+			overload_add_read(
+			    h, r, get_sender(h, r), get_cost(h, r));
+	return has_more;
 }

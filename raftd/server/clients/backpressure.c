@@ -44,7 +44,7 @@ static bool
 needs_notice(const struct conn *c)
 {
 	return c != NULL && c->wants_waiting && c->state == CONN_OPEN &&
-	       c->out.bytes == 0 &&
+	       (c->pause & PAUSE_CONN_OUTPUT) == 0 &&
 	       ((c->pause & PAUSE_CONN_HOST) != 0 ||
 		   (c->requests > 0 &&
 		       host_client_waits(c->service->host, c->id)));

@@ -18,6 +18,7 @@ static struct {
 	uint64_t msgid;
 	bool has_left;
 } seen[3];
+static unsigned flags; /* of all requests */
 
 static void
 note_reply(void *ctx, uint64_t client, const struct host_reply *reply)
@@ -55,6 +56,7 @@ setup(void)
 	     i++)
 		turn(&server);
 	memset(seen, 0, sizeof(seen));
+	flags = 0;
 	server.host->env.client_send = note_reply;
 	server.host->env.client_user = get_user;
 }
@@ -65,7 +67,7 @@ pass(uint64_t client, struct mp_buf *b)
 	struct frame f;
 
 	ck_assert_int_eq(frame_parse(b->data, b->len, &f), 0);
-	host_client_request(server.host, client, &f, 0);
+	host_client_request(server.host, client, &f, flags);
 	mp_buf_release(b);
 }
 
@@ -207,6 +209,38 @@ START_TEST(test_waiting_read_can_be_cancelled)
 }
 END_TEST
 
+static size_t unread;
+
+static size_t
+get_unread(void *ctx, uint64_t client)
+{
+	(void)ctx;
+	return client == HEAVY ? unread : 0;
+}
+
+START_TEST(test_reads_of_a_slow_gateway_wait_in_the_queue)
+{
+	server.host->opt.client_output_max = 64 << 20;
+	server.host->env.client_backlog = get_unread;
+	unread = 3 << 20;
+	flags = HOST_GATEWAY;
+	for (unsigned i = 1; i <= BURST; i++)
+		send_call(HEAVY, i, "list", "['']");
+	turn(&server);
+	send_call(LIGHT, 1, "list", "['']");
+	turn(&server);
+	ck_assert_uint_eq(seen[LIGHT].ok, 1);
+	ck_assert_uint_eq(seen[HEAVY].ok, 0);
+	ck_assert(host_client_waits(server.host, HEAVY));
+	for (unsigned i = 2; i <= BURST; i++)
+		cancel(HEAVY, i);
+	ck_assert_uint_eq(seen[HEAVY].overloaded, BURST - 1);
+	unread = 0;
+	finish();
+	ck_assert_uint_eq(seen[HEAVY].ok, 1);
+}
+END_TEST
+
 /* The client leaves while its reads wait for their turn, or for the leader. */
 START_TEST(test_reads_end_with_their_client)
 {
@@ -236,6 +270,7 @@ main(void)
 	tcase_add_test(t, test_waiting_write_can_be_cancelled);
 	tcase_add_test(t, test_only_the_heavy_writer_must_yield);
 	tcase_add_test(t, test_waiting_read_can_be_cancelled);
+	tcase_add_test(t, test_reads_of_a_slow_gateway_wait_in_the_queue);
 	tcase_add_loop_test(t, test_reads_end_with_their_client, 0, 2);
 	suite_add_tcase(s, t);
 	return run_suite(s);
