@@ -260,8 +260,11 @@ check_member(struct replica *r, struct errtext *et)
 	/* The server deletes a replica that has never joined its group. */
 	if (error < 0 || memcmp(id.cluster, none, sizeof(none)) == 0)
 		return error;
+	/* A running server can join a group that others have recovered. */
 	if (!r->group->is_here)
-		return errtext(et, -EBADMSG, NOT_SEEN);
+		return memcmp(id.cluster, p->new_cluster, sizeof(none)) == 0
+			   ? 0
+			   : errtext(et, -EBADMSG, NOT_SEEN);
 	r->is_left_out = !recover_has_member(p, id.id);
 	if (r->is_left_out)
 		return 0;

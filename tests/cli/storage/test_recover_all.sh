@@ -209,6 +209,14 @@ cp 4/quarantine/recover-1/plan.json .
 ok "the donor follows the saved plan" recover 3
 
 copy
+plan 3 4 2>/dev/null
+recover 3 >/dev/null 2>&1
+cp -r 3/groups/3 4/groups/3
+before=$(sums 4/groups/3)
+ok "a new replica of a recovered group does not prevent the rest" recover 4
+is "that replica stays as it is" "$(sums 4/groups/3)" "$before"
+
+copy
 damage 3 raftkit/groups/6
 must_fail "the plan fails if group 1 has lost the creation of a group" 1 plan 3
 like "the message names that group" "$(cat err)" "*'moved': group 1 may have lost*"
