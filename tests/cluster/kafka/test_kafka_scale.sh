@@ -60,5 +60,14 @@ ok "16384 transactional IDs are listed" step most_transactions
 ok "65536 consumer groups are listed, and the next is refused" step most_groups
 
 is "there was no election" "$(terms)" "$before"
-ok "the cluster is still healthy" raftctl wait healthy
+problems() {
+	{ raftctl -j status --all && streams -j status --all; } |
+	    jq -r '.problems[] | sub(" [(].*"; "")' | sort -u | paste -sd ,
+}
+has_only_full_tables() {
+	[ "$(problems)" = \
+	    "the table 'partitions' is full,the table 'readers' is full" ]
+}
+ok "the only problems are the full tables" wait_for 60 has_only_full_tables
+note "problems: $(problems)"
 end
