@@ -15,6 +15,8 @@ CLOSED = "client: connection closed"
 # As in raftctl, a cancellation precedes the deadline by a quarter of the limit,
 # but at most by this time.
 CANCEL_SECONDS_MAX = 0.25
+# Without this limit, a late client would queue gigabytes in one turn.
+OUTPUT_BYTES_MAX = 1 << 20
 
 # asyncio allocates a buffer of this size for each connection; 256K by default.
 asyncio.sslproto.SSLProtocol.max_size = 1 << 16
@@ -33,7 +35,7 @@ class Link(asyncio.Protocol):
     def __init__(self) -> None:
         self.loop = asyncio.get_running_loop()
         self.calls: dict[int, tuple[asyncio.Future, asyncio.TimerHandle]] = {}
-        self.output: list[bytes] = []
+        self.output = bytearray()
         self.is_paused = False
         self.is_closed = False
         self.watch_error: str | None = None
@@ -79,7 +81,7 @@ class Link(asyncio.Protocol):
 
     def is_blocked(self) -> bool:
         """Return true if the server does not read what was already sent."""
-        return self.is_paused
+        return self.is_paused or len(self.output) > OUTPUT_BYTES_MAX
 
     def count_only(self, marker: bytes) -> None:
         """Stop decoding the input, and only count this text in it."""
@@ -126,12 +128,12 @@ class Link(asyncio.Protocol):
     def send(self, data: bytes) -> None:
         if not self.output:
             self.loop.call_soon(self.flush)
-        self.output.append(data)
+        self.output += data
 
     def flush(self) -> None:
         if not self.is_closed and not self.transport.is_closing():
-            self.transport.write(b"".join(self.output))
-        self.output.clear()
+            self.transport.write(self.output)
+        self.output = bytearray()
 
     def close(self) -> None:
         if hasattr(self, "transport") and not self.is_closed:
