@@ -600,22 +600,32 @@ extend_calls(struct call_list *list, uint64_t needed_ns, uint32_t trip_ms)
 	}
 }
 
-/* Even a call with little time may wait for a third of it. */
+/*
+ * Return true if a call has no time to wait for the next notification.  Even a
+ * call with little time may wait for a third of it.
+ */
 static bool
-is_late(const struct call *call, uint64_t now_ns, uint64_t answer_ns)
+is_late(const struct call *call, uint64_t now_ns, uint64_t work_ns,
+    bool has_late_calls)
 {
-	return answer_ns >= call->limit_ns && !call->maybe_applied &&
-	       now_ns - call->begun_ns >= (call->limit_ns - call->begun_ns) / 3;
+	const uint64_t total_ns = call->limit_ns - call->begun_ns;
+	uint64_t margin_ns = 2 * WIRE_WAITING_NS;
+
+	/* A single burst may still end in time. */
+	if (!has_late_calls)
+		margin_ns = MIN(margin_ns, total_ns / 4);
+	return now_ns + margin_ns + work_ns >= call->limit_ns &&
+	       now_ns - call->begun_ns >= total_ns / 3 && !call->maybe_applied;
 }
 
 void
 call_handle_waiting(struct conn *c, struct mp_span params)
 {
 	const uint64_t now_ns = mono_ns();
-	const uint64_t read_ns =
-	    now_ns + 2 * WIRE_WAITING_NS + c->round_trip_ms * MS;
+	const uint64_t read_ns = c->round_trip_ms * MS;
+	const bool has_late_calls = now_ns < c->late_until_ns;
 	struct mp_cur cur = mp_cur_span(params);
-	uint64_t write_ms = 0, write_ns;
+	uint64_t write_ms = 0, write_ns, needed_ns;
 	struct call *call;
 	uint32_t count;
 
@@ -623,13 +633,16 @@ call_handle_waiting(struct conn *c, struct mp_span params)
 	if (mp_read_array(&cur, &count) == 0 && count > 0)
 		(void)mp_read_u64(&cur, &write_ms);
 	write_ns = read_ns + MIN(write_ms, UINT32_MAX) * MS;
-	extend_calls(&c->calls, write_ns + SPARE_NS, c->round_trip_ms);
-	extend_calls(&c->client->queue, write_ns + SPARE_NS, 0);
-	extend_calls(&c->client->held, write_ns + SPARE_NS, 0);
+	needed_ns = now_ns + 2 * WIRE_WAITING_NS + write_ns + SPARE_NS;
+	extend_calls(&c->calls, needed_ns, c->round_trip_ms);
+	extend_calls(&c->client->queue, needed_ns, 0);
+	extend_calls(&c->client->held, needed_ns, 0);
 	TAILQ_FOREACH (call, &c->calls, link) {
 		if (!is_late(call, now_ns,
-			call->flags & CLIENT_READ ? read_ns : write_ns))
+			call->flags & CLIENT_READ ? read_ns : write_ns,
+			has_late_calls))
 			continue;
+		c->late_until_ns = now_ns + 5 * WIRE_WAITING_NS;
 		call->is_late = true;
 		conn_cancel_later(c, call, true);
 	}

@@ -130,7 +130,8 @@ struct conn {
 	uint64_t out_total;	/* total bytes appended to `out` */
 	uint64_t written_total; /* total bytes written to the socket */
 	uint64_t received_ns;
-	uint64_t waiting_ns; /* arrival of the last WIRE_WAITING */
+	uint64_t waiting_ns;	/* arrival of the last WIRE_WAITING */
+	uint64_t late_until_ns; /* see call_handle_waiting() */
 	uint32_t next_msgid;
 	uint32_t hello_msgid;
 	uint32_t leader_msgid; /* see conn_ask_for_leader(); 0: none */

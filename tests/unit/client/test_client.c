@@ -2085,6 +2085,22 @@ START_TEST(test_call_that_gets_no_turn_ends_as_overloaded)
 }
 END_TEST
 
+START_TEST(test_short_read_is_cancelled_early_only_after_a_late_one)
+{
+	struct outcome o = {0};
+
+	start_call(&o, CLIENT_READ, 400);
+	report_queue(280);
+	ck_assert_uint_eq(o.done + servers[0].cancels, 0);
+	report_queue(120);
+	ck_assert_int_eq(o.status, WIRE_BUSY);
+	o = (struct outcome){0};
+	start_call(&o, CLIENT_READ, 400);
+	report_queue(280);
+	ck_assert_int_eq(o.status, WIRE_BUSY);
+}
+END_TEST
+
 START_TEST(test_patient_call_waits_only_up_to_its_limit)
 {
 	struct outcome o = {0};
@@ -2245,6 +2261,8 @@ main(void)
 	    t, test_only_one_command_of_a_series_waits_for_a_late_server);
 	tcase_add_loop_test(
 	    t, test_call_that_gets_no_turn_ends_as_overloaded, 0, 2);
+	tcase_add_test(
+	    t, test_short_read_is_cancelled_early_only_after_a_late_one);
 	tcase_add_test(t, test_patient_call_waits_only_up_to_its_limit);
 	tcase_add_test(t, test_patient_call_does_not_wait_for_a_silent_server);
 	tcase_add_loop_test(
