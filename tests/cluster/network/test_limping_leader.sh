@@ -7,7 +7,9 @@
 own_network "a leader with a slow link"
 needs "a leader with a slow link" iptables
 ip link set lo mtu 1500
-export RAFT_ELECTION=2s # no ordinary election may replace the leader
+# No ordinary election may replace the leader.  After a stall of 0.3 s, the next
+# batch of entries occupies the narrow links for 4 s.
+export RAFT_ELECTION=6s
 lab -n 3 --tcp -- --http 127.0.0.1:0
 ok "the cluster is healthy" raftctl -t 30s wait healthy
 
