@@ -78,7 +78,7 @@ class GrpcLink(Link):
         self.send(frame(WINDOW_UPDATE, 0, 0, WINDOW.to_bytes(4, "big")))
 
     def is_blocked(self) -> bool:
-        return self.is_paused or bool(self.unsent)
+        return super().is_blocked() or bool(self.unsent)
 
     def send_call(self, request: Request, limit: float) -> int:
         number = self.open_stream(request[0], max(1, round(limit * 1000)))

@@ -80,7 +80,7 @@ class Link(asyncio.Protocol):
         """Tell the server that the deadline of a call has passed."""
 
     def is_blocked(self) -> bool:
-        """Return true if the server does not read what was already sent."""
+        """Return true if too much output is waiting to be sent."""
         return self.is_paused or len(self.output) > OUTPUT_BYTES_MAX
 
     def count_only(self, marker: bytes) -> None:
