@@ -1,5 +1,5 @@
 /*
- * fair_queue.c - a queue in which no user or connection holds up the others.
+ * fair_queue.c - a queue in which users and connections take turns.
  *
  * The nodes form a tree: the root, users, connections, and requests.  Only
  * requests have no children.
@@ -133,7 +133,7 @@ choose_next(struct fair_node *n)
 	set_rank(n, n->ahead + n->cost);
 }
 
-/* Update a node and its ancestors.  Free those that have no children. */
+/* Update a node and its ancestors.  Free each node without children. */
 static void
 update(struct fair_node *n)
 {

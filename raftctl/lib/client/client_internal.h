@@ -322,6 +322,7 @@ bool call_server_has_queue(const struct client *, uint64_t since_ns);
 /*
  * Handle WIRE_WAITING.  Extend the calls that may wait, and cancel those that
  * could not finish in time if they got their turn after the next notification.
+ * For half a second after such a call, cancel short calls earlier.
  */
 void call_handle_waiting(struct conn *, struct mp_span params);
 

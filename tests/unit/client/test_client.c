@@ -2098,6 +2098,13 @@ START_TEST(test_short_read_is_cancelled_early_only_after_a_late_one)
 	start_call(&o, CLIENT_READ, 400);
 	report_queue(280);
 	ck_assert_int_eq(o.status, WIRE_BUSY);
+	for (int i = 0; i < 600; i++)
+		turn();
+	o = (struct outcome){0};
+	start_call(&o, CLIENT_READ, 400);
+	report_queue(280);
+	ck_assert_uint_eq(o.done, 0);
+	report_queue(120);
 }
 END_TEST
 
