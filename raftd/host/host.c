@@ -391,10 +391,16 @@ host_client_traced(struct host *h, uint64_t client, const struct frame *f,
 }
 
 void
-host_client_ended(struct host *h, uint64_t client)
+host_client_ended(struct host *h, uint64_t client, bool may_read)
 {
+	struct request *r;
+
 	overload_drop_client(h, client, true);
 	parked_client_ended(h, client);
+	/* Our library never closes only its sending side. */
+	while ((r = polls_find_by_client(h->requests.polls, client)) != NULL &&
+	       !(may_read && r->is_foreign))
+		answer_error(h, r, WIRE_NOT_APPLIED, "client gone");
 }
 
 void

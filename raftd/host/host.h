@@ -254,10 +254,11 @@ void host_client_request(
 void host_client_traced(struct host *, uint64_t client, const struct frame *,
     unsigned flags, const struct trace_context *);
 /*
- * Report the end of a client's input.  The client may still read, or may have
- * died.  Its requests continue, but no command waits for work any longer.
+ * Report the end of a client's input.  Its requests continue, but no command
+ * waits for work any longer.  Its long polls end if it cannot read their
+ * answers; `may_read` is false if the socket shows that.
  */
-void host_client_ended(struct host *, uint64_t client);
+void host_client_ended(struct host *, uint64_t client, bool may_read);
 void host_client_gone(struct host *, uint64_t client);
 /*
  * End the open reads, long polls and watches for which allows() returns false,

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <event2/event.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
@@ -110,6 +111,15 @@ conn_limit_input(struct conn *c)
 	}
 }
 
+/* Only a Unix socket tells a close from a half-close. */
+static bool
+may_read(const struct conn *c)
+{
+	struct pollfd p = {.fd = c->fd};
+
+	return poll(&p, 1, 0) <= 0 || (p.revents & POLLHUP) == 0;
+}
+
 static void
 handle_read_end(struct conn *c, int err)
 {
@@ -127,7 +137,7 @@ handle_read_end(struct conn *c, int err)
 		conn_mark_dirty(c);
 		if (boot_ns() - c->input_ns > WIRE_HALF_CLOSE_NS)
 			host_client_gave_up(c->service->host, c->id);
-		host_client_ended(c->service->host, c->id);
+		host_client_ended(c->service->host, c->id, may_read(c));
 		return;
 	}
 	conn_kill(c);

@@ -12,10 +12,11 @@ is_reported() { # TABLE
 	    "false server 1: the table '$1' is full *"
 }
 
+# Wait for less time than the long polls do.
 release() { # TABLE
 	kill "$holder"
 	ok "the problem of $1 ends with its client" \
-	    wait_for 60 status_shows '.problems + .warnings == []'
+	    wait_for 30 status_shows '.problems + .warnings == []'
 }
 
 echo "uid:$(id -u) admin" >"$T/access"

@@ -2735,6 +2735,31 @@ START_TEST(test_long_polls_do_not_block_other_clients)
 }
 END_TEST
 
+START_TEST(test_long_polls_end_if_the_client_cannot_read)
+{
+	struct frame f;
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	frame_put_request(&b, 7, "watch.next");
+	mp_put_array(&b, 2);
+	mp_put_str(&b, "k");
+	mp_put_map(&b, 2);
+	mp_put_kv_u64(&b, "since", 0);
+	mp_put_kv_u64(&b, "wait", 60000);
+	ck_assert_int_eq(frame_parse(b.data, b.len, &f), 0);
+	host_client_request(server.host, 2, &f, HOST_FOREIGN);
+	host_client_request(server.host, 3, &f, 0);
+	mp_buf_release(&b);
+	host_client_ended(server.host, 2, true);
+	ck_assert_uint_eq(host_count_polls(server.host), 2);
+	host_client_ended(server.host, 3, true);
+	ck_assert_uint_eq(host_count_polls(server.host), 1);
+	host_client_ended(server.host, 2, false);
+	ck_assert_uint_eq(host_count_polls(server.host), 0);
+}
+END_TEST
+
 /*
  * Make more changes than queries scan in a few turns, with few revisions.  The
  * prefix "quiet" gets so many keys that its polls must scan the history.
@@ -3212,6 +3237,7 @@ main(void)
 	tcase_add_test(t, test_slow_commit_gets_only_one_clock_record);
 	tcase_add_test(t, test_leader_knows_that_a_lease_does_not_exist);
 	tcase_add_test(t, test_long_polls_do_not_block_other_clients);
+	tcase_add_test(t, test_long_polls_end_if_the_client_cannot_read);
 	tcase_add_test(t, test_answer_over_the_output_limit_is_an_error);
 	tcase_add_test(t, test_internal_keys_may_exceed_the_limits);
 	tcase_add_test(t, test_clients_cannot_write_internal_records);

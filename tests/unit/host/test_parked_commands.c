@@ -143,10 +143,10 @@ START_TEST(test_wait_ends_with_the_input_of_its_own_client)
 	take("a", 1, "");
 	if (_i == 1)
 		settle();
-	host_client_ended(server.host, 2);
+	host_client_ended(server.host, 2, true);
 	if (_i == 1)
 		ck_assert_uint_eq(count_parked(), 1);
-	host_client_ended(server.host, 1);
+	host_client_ended(server.host, 1, true);
 	settle();
 	ck_assert_uint_eq(server.replies, replies + 1);
 	ck_assert(last_reply_has("job\xc0"));
@@ -157,7 +157,7 @@ START_TEST(test_client_without_input_gets_an_existing_job)
 {
 	add_jobs("a", "'x'");
 	take("a", 1, "");
-	host_client_ended(server.host, 1);
+	host_client_ended(server.host, 1, true);
 	settle();
 	ck_assert(last_reply_has("attempt\x01"));
 }

@@ -124,8 +124,9 @@ host_client_traced(struct host *h, uint64_t client, const struct frame *f,
 }
 
 void
-host_client_ended(struct host *h, uint64_t client)
+host_client_ended(struct host *h, uint64_t client, bool may_read)
 {
+	(void)may_read;
 	(void)h;
 	(void)client;
 }
