@@ -502,12 +502,14 @@ deps-long-conda:
 	@tests/fetch conda-kafka $(CONDA_KAFKA_DEPS)
 
 # The linters for Go and JavaScript are large, so install each only if a file
-# needs it.
+# needs it.  go vet also needs the source of etcd's client.
 NEW = $(shell git ls-files -co --exclude-standard '*.go' '*.js' | \
 	grep -vxFf tests/lint-exempt.txt)
 deps-lint:
 	$(call install_packages,$(LINT_DEPS) \
 	    $(if $(filter %.go,$(NEW)),golang-go) $(if $(filter %.js,$(NEW)),eslint))
+	@$(if $(filter %.go,$(NEW)),! command -v apt-get >/dev/null || \
+	    tests/fetch debian-go $(GO_CLIENT))
 
 # The name of clang's runtime library depends on the version of clang.
 deps-clang:
