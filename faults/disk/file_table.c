@@ -33,7 +33,8 @@ node_of(struct disk *d, int path_fd, struct node **out)
 
 	if (fstatat(path_fd, "", &st, AT_EMPTY_PATH) < 0)
 		return -errno;
-	if (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode))
+	if (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode) &&
+	    !S_ISSOCK(st.st_mode))
 		return -ENOTSUP;
 	/* another file system is mounted there */
 	if (st.st_dev != d->dev)

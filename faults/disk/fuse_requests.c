@@ -218,6 +218,34 @@ serve_mkdir(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode)
 		(void)fuse_reply_entry(req, &e);
 }
 
+/*
+ * Create the name of a Unix socket for bind(2).  The kernel handles the
+ * connections itself, so no fault affects them.
+ */
+static void
+serve_mknod(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode,
+    dev_t device)
+{
+	struct node *dir = node_at(parent);
+	struct fuse_entry_param e;
+	int ret = S_ISSOCK(mode) ? begin_call(CALL_CREATE, NULL) : -EPERM;
+
+	if (ret < 0) {
+		(void)fuse_reply_err(req, -ret);
+		return;
+	}
+	ret = names_save(served.disk, dir, name, NULL, NULL);
+	if (ret == 0 && mknodat(dir->path_fd, name, mode, device) < 0)
+		ret = -errno;
+	if (ret == 0)
+		ret = finish_create(req, parent, name, &e);
+	end_call();
+	if (ret < 0)
+		(void)fuse_reply_err(req, -ret);
+	else
+		(void)fuse_reply_entry(req, &e);
+}
+
 static void
 serve_unlink(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
@@ -682,6 +710,7 @@ static const struct fuse_lowlevel_ops ops = {
     .getattr = serve_getattr,
     .setattr = serve_setattr,
     .mkdir = serve_mkdir,
+    .mknod = serve_mknod,
     .unlink = serve_unlink,
     .rmdir = serve_rmdir,
     .rename = serve_rename,

@@ -193,7 +193,8 @@ data_lose(struct disk *d, struct node *n, struct disk_order *o)
 	int ret;
 
 	ret = node_stat(n, &st);
-	if (ret < 0 || (!n->is_changed && st.st_nlink > 0))
+	if (ret < 0 || S_ISSOCK(st.st_mode) ||
+	    (!n->is_changed && st.st_nlink > 0))
 		return ret;
 	ret = node_open(n);
 	if (ret < 0)

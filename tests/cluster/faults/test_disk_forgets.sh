@@ -94,6 +94,19 @@ ok "faults heal frees a full disk" faults heal
 ok "a healed disk has its space back: $(free_kb) of $had kB are free" \
     test "$(free_kb)" -gt $((had - 4000))
 
+# ---- sockets -----------------------------------------------------------------
+
+"$python" -c 'import os, socket, sys
+os.chdir(sys.argv[1])
+for name in "synced.sock", "removed.sock", "unsynced.sock":
+    os.fsync(os.open(".", os.O_RDONLY))
+    socket.socket(socket.AF_UNIX).bind(name)' "$d"
+rm "$d/removed.sock"
+ok "faults turns the power off and on after changes of sockets" lose
+is "exactly the synced sockets exist after the power loss" \
+    "$(find "$d" -maxdepth 1 -type s -printf '%f\n' | sort | xargs)" \
+    "removed.sock synced.sock"
+
 # ---- torn writes -------------------------------------------------------------
 
 dd if=/dev/zero of="$d/torn" bs=512 count=256 conv=fsync 2>/dev/null
