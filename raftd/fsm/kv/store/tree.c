@@ -44,6 +44,7 @@ struct tree_node {
 	struct tree_node *next, *prev; /* only in leaves */
 	/* only in leaves: bit i is set if record i is live */
 	uint64_t live;
+	uint64_t newest; /* see the invariants; a removal does not lower it */
 };
 static_assert(TREE_FANOUT == 64, "as many as there are bits in live");
 static_assert(TREE_FANOUT % LEAF_STEP == 0, "a leaf grows to its limit");
@@ -133,7 +134,7 @@ node_new(bool inner, unsigned capacity)
 		n->count = 0;
 		n->skip = 0;
 		n->capacity = (uint16_t)capacity;
-		n->live = 0;
+		n->live = n->newest = 0;
 		n->next = n->prev = NULL;
 	}
 	return n;
@@ -155,6 +156,16 @@ tree_compare(const uint8_t *a, size_t a_len, const uint8_t *b, size_t b_len)
 	if (c != 0)
 		return c;
 	return a_len < b_len ? -1 : a_len > b_len;
+}
+
+size_t
+tree_common_len(struct mp_span a, struct mp_span b)
+{
+	size_t i = 0;
+
+	while (i < a.len && i < b.len && a.p[i] == b.p[i])
+		i++;
+	return i;
 }
 
 static uint64_t
@@ -361,6 +372,21 @@ node_live(const struct tree_node *n, bool inner)
 	return live;
 }
 
+/* Return an upper bound for the revisions at position i. */
+static uint64_t
+newest_at(const struct tree_node *n, unsigned i, bool inner)
+{
+	return inner ? node_children(n)[i].node->newest
+		     : record_mod_rev(record_at(n, i));
+}
+
+static void
+node_raise(struct tree_node *n, uint64_t rev)
+{
+	if (n->newest < rev)
+		n->newest = rev;
+}
+
 static void
 node_put(struct tree_node *n, unsigned i, struct record *r,
     const struct tree_child *child)
@@ -383,6 +409,7 @@ node_put(struct tree_node *n, unsigned i, struct record *r,
 	}
 	n->count++;
 	node_set(n, i, r);
+	node_raise(n, newest_at(n, i, child != NULL));
 }
 
 static void
@@ -421,6 +448,8 @@ node_move(struct tree_node *to, struct tree_node *n, unsigned from, bool inner)
 		to->live |= n->live >> from << to->count;
 		n->live &= bits_below(from);
 	}
+	for (unsigned i = from; i < n->count; i++)
+		node_raise(to, newest_at(n, i, inner));
 	to->count = (uint16_t)(to->count + count);
 	n->count = (uint16_t)from;
 	if (to->count > 0)
@@ -439,6 +468,7 @@ leaf_resize(struct tree_node **at, unsigned capacity)
 	n->count = old->count;
 	n->skip = old->skip;
 	n->live = old->live;
+	n->newest = old->newest;
 	n->next = old->next;
 	n->prev = old->prev;
 	memcpy(prefix_slot(n, 0), prefix_slot(old, 0), n->count * SLOT);
@@ -601,6 +631,16 @@ path_set_live(struct tree *t, struct tree_path *p, bool live)
 	path_count(p, t->depth - 1, live ? 1 : UINT64_MAX);
 }
 
+/* Raise `newest` in the top `d` nodes of a path. */
+static void
+path_raise(const struct tree_path *p, unsigned d, const struct record *r)
+{
+	const uint64_t rev = record_mod_rev(r);
+
+	while (d-- > 0)
+		node_raise(p->node[d], rev);
+}
+
 void
 tree_replace(struct tree *t, struct tree_path *p, struct record *r)
 {
@@ -608,6 +648,7 @@ tree_replace(struct tree *t, struct tree_path *p, struct record *r)
 
 	assert(p->found);
 	path_set_live(t, p, record_is_live(r));
+	path_raise(p, t->depth, r);
 	for (d = t->depth; d-- > 0;) {
 		record_set(p->node[d], p->at[d], r);
 		if (p->at[d] > 0)
@@ -750,6 +791,7 @@ tree_insert(struct tree *t, struct tree_path *p, struct record *r)
 	}
 	d = t->depth - 1;
 	at = p->at[d];
+	path_raise(p, d, r);
 	if (at == 0) {
 		/*
 		 * The new record is the smallest in the tree, so it becomes the
@@ -885,7 +927,13 @@ tree_seek(const struct tree *t, const uint8_t *key, size_t len)
 	if (t->root == NULL)
 		return (struct tree_pos){t, NULL, 0};
 	tree_find(t, key, len, &p);
-	return (struct tree_pos){t, p.node[t->depth - 1], p.at[t->depth - 1]};
+	return tree_pos_of(t, &p);
+}
+
+struct tree_pos
+tree_pos_of(const struct tree *t, const struct tree_path *p)
+{
+	return (struct tree_pos){t, p->node[t->depth - 1], p->at[t->depth - 1]};
 }
 
 struct tree_pos
@@ -1026,6 +1074,44 @@ tree_prev_live(struct tree_pos *pos)
 	return record_at(pos->leaf, pos->at);
 }
 
+/* Return the first leaf after a record's own that changed after `rev`. */
+static struct tree_node *
+find_newer_leaf(const struct tree *t, const struct record *r, uint64_t rev)
+{
+	struct tree_path p;
+	unsigned d = t->depth - 1; /* look for a node at this depth */
+
+	tree_find(t, record_key(r), record_key_len(r), &p);
+	while (d > 0) {
+		struct tree_node *n;
+
+		if (++p.at[d - 1] == p.node[d - 1]->count) {
+			d--;
+			continue;
+		}
+		n = node_children(p.node[d - 1])[p.at[d - 1]].node;
+		if (n->newest <= rev)
+			continue;
+		if (d == t->depth - 1)
+			return n;
+		p.node[d] = n;
+		p.at[d++] = UINT16_MAX; /* before the first child */
+	}
+	return NULL;
+}
+
+struct record *
+tree_next_newer(struct tree_pos *pos, uint64_t rev)
+{
+	struct record *r = tree_next(pos);
+
+	if (r == NULL || pos->leaf->newest > rev)
+		return r;
+	pos->leaf = find_newer_leaf(pos->tree, r, rev);
+	pos->at = 0;
+	return tree_next(pos);
+}
+
 static bool
 is_less(const struct record *a, const struct record *b)
 {
@@ -1049,7 +1135,8 @@ node_check(const struct tree_node *n, unsigned depth, bool root,
 		    prefix_at(n, i) != prefix_of_record(a, n->skip))
 			return false;
 		b = i > 0 ? record_at(n, i - 1) : NULL;
-		if (b != NULL && !is_less(b, a))
+		if ((b != NULL && !is_less(b, a)) ||
+		    newest_at(n, i, depth > 1) > n->newest)
 			return false;
 		if (depth == 1 &&
 		    (n->live >> i & 1) != (uint64_t)record_is_live(a))

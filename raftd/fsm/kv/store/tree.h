@@ -20,6 +20,7 @@
  *  - A leaf has a bit for each live record, and an inner node stores the number
  *    of live records below each child.  Counting the keys of a range is
  *    therefore as fast as finding a key.
+ *  - No record below a node has a mod_rev above the node's `newest`.
  *
  * Ownership: the tree owns its nodes, and the caller owns the records.  Paths
  * and positions are valid until a record is inserted or removed.
@@ -92,6 +93,8 @@ void tree_remove(struct tree *, struct tree_path *);
  * Return the position before the first record whose key is >= `key`.
  */
 struct tree_pos tree_seek(const struct tree *, const uint8_t *key, size_t len);
+/* Return the position before the record at a path. */
+struct tree_pos tree_pos_of(const struct tree *, const struct tree_path *);
 /* Return the position after the last record. */
 struct tree_pos tree_end(const struct tree *);
 /* Move past one record and return it, or return NULL at the end. */
@@ -103,6 +106,11 @@ struct record *tree_prev(struct tree_pos *);
  */
 struct record *tree_next_live(struct tree_pos *);
 struct record *tree_prev_live(struct tree_pos *);
+/*
+ * Like tree_next(), but skip the nodes that have not changed after revision
+ * `rev`.  The result can still be an older record.
+ */
+struct record *tree_next_newer(struct tree_pos *, uint64_t rev);
 
 /* Return the number of live records whose key is less than `key`. */
 uint64_t tree_rank(const struct tree *, const uint8_t *key, size_t len);
@@ -110,6 +118,8 @@ uint64_t tree_rank(const struct tree *, const uint8_t *key, size_t len);
 /* Compare like memcmp(3); a key sorts after its own prefixes. */
 int tree_compare(
     const uint8_t *a, size_t a_len, const uint8_t *b, size_t b_len);
+/* Return the length of the common prefix of two keys. */
+size_t tree_common_len(struct mp_span a, struct mp_span b);
 
 /* For tests: return true if the invariants hold. */
 bool tree_check(const struct tree *);
