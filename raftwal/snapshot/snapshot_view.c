@@ -122,11 +122,15 @@ static int
 add_block(struct builder *b, size_t len)
 {
 	struct snap_view *v = b->view;
-	const bool is_first = patch_block(b, len, 0, v->label.first);
-	const bool is_last = patch_block(
-	    b, len, v->source.plain_len - SNAP_LABEL_LEN, v->label.last);
+	const uint64_t end = v->source.plain_len - v->label.omitted_len;
+	bool is_first, is_last;
 	int error = 0;
 
+	len = overlap(v->sum.plain_len, len, 0, end);
+	if (len == 0)
+		return 0;
+	is_first = patch_block(b, len, 0, v->label.first);
+	is_last = patch_block(b, len, end - SNAP_LABEL_LEN, v->label.last);
 	if (is_first || is_last) {
 		error = pack_block(b, len, is_first ? &v->head : &v->tail);
 	} else {

@@ -22,6 +22,7 @@ struct snap_label {
 	uint32_t level; /* 0: the snapshot has no view */
 	uint8_t digest[16];
 	uint8_t first[SNAP_LABEL_LEN], last[SNAP_LABEL_LEN]; /* of the state */
+	uint64_t omitted_len; /* bytes before `last` that the view lacks */
 };
 
 struct snap_view {

@@ -413,13 +413,16 @@ START_TEST(test_view_equals_a_snapshot_with_that_label)
 {
 	const size_t lens[] = {32, SNAP_BLOCK_LEN, SNAP_BLOCK_LEN + 5,
 	    2 * SNAP_BLOCK_LEN, 2 * SNAP_BLOCK_LEN + 5, sizeof(state)};
-	struct snap_label l = {.level = 13};
+	const size_t omitted[] = {0, 7, SNAP_BLOCK_LEN + 7};
+	struct snap_label l = {.level = 13, .omitted_len = omitted[_i / 6]};
 	struct snap_meta m = make_meta(3, 77);
 	struct mp_buf file, got, want;
 	struct snap_sum sum;
 	struct snap_view *v;
 
-	state_len = lens[_i];
+	state_len = lens[_i % 6] + l.omitted_len;
+	if (state_len > sizeof(state))
+		state_len = sizeof(state);
 	memset(l.digest, 0xe3, sizeof(l.digest));
 	memset(l.first, 'f', sizeof(l.first));
 	memset(l.last, 'l', sizeof(l.last));
@@ -429,6 +432,7 @@ START_TEST(test_view_equals_a_snapshot_with_that_label)
 	ck_assert_int_eq(snap_view_build(v, &disk, PATH), 0);
 	read_view(v, &file, 1009, &got);
 
+	state_len -= l.omitted_len;
 	m.level = l.level;
 	memcpy(m.digest, l.digest, sizeof(m.digest));
 	memcpy(state, l.first, SNAP_LABEL_LEN);
@@ -482,7 +486,7 @@ main(void)
 	tcase_add_test(t, test_a_large_file_is_synced_in_parts);
 	tcase_add_test(t, test_crash_leaves_only_complete_snapshots);
 	tcase_add_loop_test(
-	    t, test_view_equals_a_snapshot_with_that_label, 0, 6);
+	    t, test_view_equals_a_snapshot_with_that_label, 0, 18);
 	tcase_add_loop_test(t, test_damaged_file_gets_no_view, 0, 5);
 	tcase_set_timeout(t, 120);
 	suite_add_tcase(s, t);
