@@ -50,12 +50,13 @@ struct fsm_digest {
 
 /*
  * The same state at a lower feature level.  Its image differs only in the first
- * and the last bytes.
+ * and the last bytes, and lacks omitted_len bytes before the last ones.
  */
 struct fsm_label {
 	uint32_t level;
 	struct fsm_digest digest;
 	uint8_t first[16], last[16];
+	size_t omitted_len;
 };
 
 /* Rules for applying entries.  They are part of the state (feature_level.h). */

@@ -24,4 +24,11 @@ key_set_contains(const struct key_set *s, struct mp_span key)
 	       (s->to.p == NULL || mp_span_compare(key, s->to) < 0);
 }
 
+/* Return a key that is not greater than any key of the set. */
+static inline struct mp_span
+key_set_first(const struct key_set *s)
+{
+	return mp_span_compare(s->from, s->key) > 0 ? s->from : s->key;
+}
+
 #endif

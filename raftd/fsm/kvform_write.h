@@ -34,6 +34,7 @@ enum kvform_section {
 	KVFORM_LEASES = 2,
 	KVFORM_LOCKS = 3,
 	KVFORM_CHANGES = 4,
+	KVFORM_DELETIONS = 5,
 };
 
 static inline void

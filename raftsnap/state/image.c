@@ -31,6 +31,7 @@ image_open(struct image *im, struct snap_reader *r)
 	    .left = h.keys,
 	    .bytes = h.bytes,
 	    .has_changes = h.level >= FSM_LEVEL_TIMERS,
+	    .has_deletions = h.level >= FSM_LEVEL_ERASURE,
 	    .tables = h.version <= 2 ? h.version - 1 : IMAGE_TABLES};
 	return 0;
 }
@@ -151,6 +152,8 @@ read_tables(struct image *im)
 	}
 	if (error == 0 && im->has_changes)
 		error = read_table(&t, KVFORM_CHANGES);
+	if (error == 0 && im->has_deletions)
+		error = read_table(&t, KVFORM_DELETIONS);
 	(void)XXH3_freeState(t.hash);
 	return error;
 }

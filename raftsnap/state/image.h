@@ -26,7 +26,8 @@ struct image {
 	} table[IMAGE_TABLES]; /* valid after the last record */
 	/* if not NULL, receives the leases after the last record */
 	struct leased_keys *leases;
-	bool has_changes; /* the state has the changes of its last revision */
+	bool has_changes;   /* the state has the changes of its last revision */
+	bool has_deletions; /* it has a summary of deletions */
 	bool ended;
 	uint8_t *value; /* buffer, extended if necessary */
 	size_t value_cap;

@@ -123,6 +123,8 @@
  *		A tick removes expired sessions (erase_history.h).
  *		Leases and lock places have reserves above their limits
  *		(lease.h, lock.h).
+ *		The saved state of the store has a summary of deletions
+ *		(quiet_keys.h).
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the

@@ -4,17 +4,25 @@
 #include "raftd/fsm/kv/watch.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/kv/kvargs.h"
 #include "raftd/fsm/kv/kvlist.h"
 #include "raftd/fsm/kv/store/long_queries.h"
+#include "raftd/fsm/kv/store/quiet_keys.h"
 
 /* Number of events that fit into one reply, with up to 35 objects each. */
 #define REPLY_EVENTS_MAX (MP_OBJECTS_MAX / 36)
 /* A poll that is this many changes behind tries watch_skip() first. */
 #define SKIP_CHANGES_MIN 2048
 #define SKIP_SCANS 256
+/*
+ * Versions that is_quiet() may read.  It cannot wait for the next turn, so it
+ * gets the minimum even if this turn has no scans left.
+ */
+#define QUIET_SCANS_MIN 1024
+#define QUIET_SCANS_MAX 65536
 
 static bool
 matches_watch(const struct kv_args *a, const struct record *r)
@@ -173,6 +181,19 @@ watch_oldest(const struct fsm *f, bool needs_prev)
 	return f->floor - 1;
 }
 
+static bool
+is_quiet(const struct fsm *f, const struct fsm_watch *want, uint64_t oldest)
+{
+	const uint64_t turn = progress_scans_left(f->progress);
+	const uint64_t max = MIN(MAX(turn, QUIET_SCANS_MIN), QUIET_SCANS_MAX);
+	uint64_t left = max;
+	const bool quiet =
+	    quiet_between(f, &want->keys, want->since, oldest, &left);
+
+	progress_add_scans(f->progress, max - left);
+	return quiet;
+}
+
 bool
 watch_resume(const struct fsm *f, const struct fsm_watch *want, uint64_t *rev)
 {
@@ -193,23 +214,19 @@ watch_resume(const struct fsm *f, const struct fsm_watch *want, uint64_t *rev)
 	/* Revision 0 is the start of the group, even if it then has jumped. */
 	if (want->since == 0 && oldest <= f->first_rev)
 		return true;
-	if (want->keys.prefix)
-		return false;
-	/*
-	 * The watch misses nothing if the key has not changed after
-	 * want->since.
-	 */
-	tree_find(&f->tree, want->keys.key.p, want->keys.key.len, &path);
-	r = path.found ? tree_record(&f->tree, &path) : NULL;
-	return record_is_live(r) && record_mod_rev(r) <= want->since;
+	/* A key that exists shows by itself that it has not changed. */
+	r = want->keys.prefix ? NULL : kvstore_find(f, want->keys.key, &path);
+	if (r != NULL && record_mod_rev(r) <= want->since)
+		return true;
+	/* Clients of etcd expect the error after their own compaction. */
+	return want->since + 1 >= f->compacted && is_quiet(f, want, oldest);
 }
 
 bool
 watch_skip(const struct fsm *f, const struct key_set *keys, uint32_t scans,
     uint64_t *rev)
 {
-	const struct mp_span first =
-	    mp_span_compare(keys->from, keys->key) > 0 ? keys->from : keys->key;
+	const struct mp_span first = key_set_first(keys);
 	struct tree_pos pos = tree_seek(&f->tree, first.p, first.len);
 	uint64_t quiet = f->rev;
 	const struct record *r;
@@ -239,7 +256,7 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 	struct fsm_watch want = {
 	    .keys = {.key = a.key, .prefix = a.prefix}, .needs_prev = a.prev};
 	uint64_t from = *since, rev = watch_oldest(f, a.prev);
-	bool begins = from == UINT64_MAX;
+	bool resumes = from == UINT64_MAX || from < rev;
 	uint32_t count = 0;
 	size_t i, end;
 
@@ -264,11 +281,11 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 	want.since = from;
 	/* A watch that has already started ignores compaction, as long as this
 	 * server still has the changes that the watch needs. */
-	if (begins ? !watch_resume(f, &want, &rev) : from < rev)
+	if (resumes && !watch_resume(f, &want, &rev))
 		return kvargs_fail(err, WIRE_COMPACTED,
 		    "revision %llu is no longer kept, the oldest is %llu",
 		    (unsigned long long)from, (unsigned long long)rev);
-	if (begins)
+	if (resumes)
 		from = rev;
 	i = end = kvstore_since(f, from);
 	rev = from;

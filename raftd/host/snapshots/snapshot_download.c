@@ -114,6 +114,7 @@ make_label(const struct host *h, const struct fsm *f, uint32_t level)
 	if (h->ops->lower_label == NULL || !h->ops->lower_label(f, &l))
 		return label;
 	label.level = level;
+	label.omitted_len = l.omitted_len;
 	snapshot_put_digest(l.digest, label.digest);
 	memcpy(label.first, l.first, SNAP_LABEL_LEN);
 	memcpy(label.last, l.last, SNAP_LABEL_LEN);

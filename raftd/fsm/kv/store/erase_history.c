@@ -4,7 +4,7 @@
 #include "raftd/fsm/kv/store/erase_history.h"
 
 #include "raftctl/lib/wire/feature_level.h"
-#include "raftd/fsm/kv/store/kvstore.h"
+#include "raftd/fsm/kv/store/quiet_keys.h"
 
 enum wire_status
 erase_history(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
@@ -15,6 +15,7 @@ erase_history(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 		f->broken = true;
 		return kvargs_no_memory(err);
 	}
+	quiet_forget(f, f->rev);
 	/* A revision without changes names no key, and has no previous values.
 	 * A watch that is up to date can still continue. */
 	f->compacted = ++f->rev;

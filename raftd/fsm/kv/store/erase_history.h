@@ -3,7 +3,8 @@
  *
  * A snapshot has only live records, but two other parts of it can contain
  * deleted data: the replies that sessions store for retries, and the names of
- * the keys that the last revision has deleted.
+ * the keys that the last revision has deleted.  The command also empties the
+ * summary of deletions, whose short hashes could support a guess of a name.
  */
 #ifndef RAFTD_FSM_KV_STORE_ERASE_HISTORY_H
 #define RAFTD_FSM_KV_STORE_ERASE_HISTORY_H

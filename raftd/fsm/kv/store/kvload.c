@@ -427,6 +427,18 @@ load_header(
 	return 0;
 }
 
+/* Load the summary of deletions.  An earlier level has none. */
+static int
+load_deletions(const struct kvform_input *in, struct fsm *f)
+{
+	int r = 0;
+
+	deletions_reset(&f->deleted, f->rev);
+	if (f->rules.level >= FSM_LEVEL_ERASURE)
+		r = deletions_load(&f->deleted, in, f->rev);
+	return r < 0 ? r : deletions_copy(&f->discarded, &f->deleted);
+}
+
 int
 kvload(struct fsm *f, int (*read)(void *ctx, void *, size_t), void *ctx)
 {
@@ -460,6 +472,8 @@ kvload(struct fsm *f, int (*read)(void *ctx, void *, size_t), void *ctx)
 		r = load_locks(&in, f);
 	if (r == 0 && h.level >= FSM_LEVEL_TIMERS)
 		r = kvload_last_revision(f, &in, puts);
+	if (r == 0)
+		r = load_deletions(&in, f);
 	if (r == 0)
 		r = kvform_read(&in, trailer, sizeof(trailer));
 	if (r == 0 && f->broken)

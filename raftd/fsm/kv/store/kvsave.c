@@ -8,6 +8,7 @@
  *  - Sessions, leases and locks have their own images.
  *  - The changes of the last revision are read from the history, or packed when
  *    they leave it.
+ *  - The summary of deletions is small, and is packed at the beginning.
  *  - Records are read from the tree of the store, in the order of their keys.
  *    If a record changes before it was read, the image keeps a copy of the old
  *    record.
@@ -38,6 +39,7 @@ enum stage {
 	STAGE_LEASES,
 	STAGE_LOCKS,
 	STAGE_CHANGES,
+	STAGE_DELETIONS,
 	STAGE_DONE,
 };
 
@@ -52,6 +54,8 @@ struct kv_image {
 	 * in the history.  next_change counts like ring.first. */
 	struct mp_buf changes;
 	size_t changes_read, next_change, changes_left;
+	struct mp_buf deletions;
+	size_t deletions_read;
 	/* Copies of records that changed after the image began, but before they
 	 * were read. */
 	struct tree copies;
@@ -264,23 +268,35 @@ kvsave_copy_change(struct fsm *f)
 		put_next_change(f, &im->changes);
 }
 
+/* Append packed bytes until b has `want` bytes.  Return true if any remain. */
+static bool
+read_packed(
+    const struct mp_buf *from, size_t *offset, struct mp_buf *b, size_t want)
+{
+	size_t len = from->len - *offset;
+
+	if (b->len >= want)
+		return len > 0;
+	if (len > want - b->len)
+		len = want - b->len;
+	if (len > 0)
+		mp_put_raw(b, from->data + *offset, len);
+	*offset += len;
+	return *offset < from->len;
+}
+
 /* Append changes until b has `want` bytes.  Return true if changes remain. */
 static bool
 read_changes(struct fsm *f, struct mp_buf *b, size_t want)
 {
 	struct kv_image *im = f->image;
-	size_t len = im->changes.len - im->changes_read;
 
-	if (b->len >= want)
+	if (b->len >= want ||
+	    read_packed(&im->changes, &im->changes_read, b, want))
 		return true;
-	if (len > want - b->len)
-		len = want - b->len;
-	if (len > 0)
-		mp_put_raw(b, im->changes.data + im->changes_read, len);
-	im->changes_read += len;
 	while (im->changes_left > 0 && b->len < want)
 		put_next_change(f, b);
-	return im->changes_left > 0 || im->changes_read < im->changes.len;
+	return im->changes_left > 0;
 }
 
 static void
@@ -312,6 +328,9 @@ kvsave_begin(struct fsm *f)
 	mp_buf_init(&im->changes);
 	if (f->rules.level >= FSM_LEVEL_TIMERS)
 		begin_last_revision(f, im);
+	mp_buf_init(&im->deletions);
+	if (f->rules.level >= FSM_LEVEL_ERASURE)
+		deletions_save(&f->deleted, &im->deletions);
 	f->image = im;
 	if (sessions_image_begin(&f->sessions) == 0 &&
 	    (!im->has_leases || (leases_image_begin(f) == 0 &&
@@ -350,11 +369,15 @@ kvsave_read(struct fsm *f, struct mp_buf *b, size_t want)
 	}
 	if (im->stage == STAGE_LOCKS && !locks_image_read(&f->locks, b, want))
 		im->stage = STAGE_CHANGES;
-	if (im->stage == STAGE_CHANGES && !read_changes(f, b, want)) {
+	if (im->stage == STAGE_CHANGES && !read_changes(f, b, want))
+		im->stage = STAGE_DELETIONS;
+	if (im->stage == STAGE_DELETIONS &&
+	    !read_packed(&im->deletions, &im->deletions_read, b, want)) {
 		put_trailer(b, im->digest);
 		im->stage = STAGE_DONE;
 	}
-	if (im->failed || im->changes.failed || b->failed)
+	if (im->failed || im->changes.failed || im->deletions.failed ||
+	    b->failed)
 		return -ENOMEM;
 	return im->stage != STAGE_DONE;
 }
@@ -377,13 +400,15 @@ kvsave_end(struct fsm *f)
 		kvstore_record_free(f, r);
 	tree_release(&im->copies);
 	mp_buf_release(&im->changes);
+	mp_buf_release(&im->deletions);
 	free(im);
 }
 
 /*
  * To the saved state, the levels 14 and 15 add only a flag, and keys that the
- * servers of level 13 keep and ignore.  Level 16 adds only the reserves of
- * leases and lock places, which an earlier release cannot load.
+ * servers of level 13 keep and ignore.  Level 16 adds the summary of deletions,
+ * which the label omits.  It also adds the reserves of leases and lock places,
+ * which an earlier release cannot load.
  */
 bool
 kvsave_lower_label(const struct fsm *f, struct fsm_label *l)
@@ -396,6 +421,9 @@ kvsave_lower_label(const struct fsm *f, struct fsm_label *l)
 	    f->locks.places > f->locks.limit)
 		return false;
 	l->digest = kvstore_digest_at(f, l->level);
+	l->omitted_len = f->rules.level >= FSM_LEVEL_ERASURE
+			     ? deletions_saved_len(&f->deleted)
+			     : 0;
 	(void)put_image_header(head, f);
 	kvform_put16(head + 12, (uint16_t)l->level);
 	if (l->level < FSM_LEVEL_YEARS)

@@ -13,6 +13,7 @@
 #include "raftd/fsm/kv/store/alarm_record.h"
 #include "raftd/fsm/kv/store/level.h"
 #include "raftd/fsm/kv/store/long_queries.h"
+#include "raftd/fsm/kv/store/quiet_keys.h"
 
 /*
  * Minimum weight of a change.  Because of this minimum, FSM_HISTORY_WEIGHT
@@ -144,6 +145,7 @@ kvstore_reset(struct fsm *f)
 	job_index_release(&f->jobs);
 	slab_release(&f->slab);
 	ring_release(&f->history.changes);
+	quiet_forget(f, 0);
 	sessions_release(&f->sessions);
 	locks_release(&f->locks);
 	leases_release(&f->leases);
@@ -242,6 +244,7 @@ history_pop(struct fsm *f)
 		/* No reader can see an older version any more. */
 		tree_find(&f->tree, record_key(r), record_key_len(r), &path);
 		assert(tree_record(&f->tree, &path) == r);
+		quiet_note_discard(f, &path);
 		tree_remove(&f->tree, &path);
 		kvstore_record_free(f, r);
 	}
@@ -353,6 +356,7 @@ kvstore_expire(struct fsm *f, uint64_t now)
 void
 kvstore_drop_history(struct fsm *f)
 {
+	quiet_forget(f, f->rev);
 	while (f->history.changes.count > 0)
 		history_pop(f);
 }
@@ -589,6 +593,7 @@ kvstore_delete(
 	if (r == NULL)
 		return -ENOMEM;
 	memcpy(record_bytes(r), record_key(cur), info.key_len);
+	quiet_note_deletion(f, path, rev);
 	if (insert_record(f, path, r) < 0) {
 		kvstore_record_free(f, r);
 		return -ENOMEM;
@@ -630,6 +635,7 @@ kvstore_advance(struct fsm *f, uint64_t revs, uint64_t ids)
 	if (revs > 0) {
 		kvstore_drop_history(f);
 		f->has_floor_changes = true; /* the new revision has none */
+		quiet_forget(f, f->rev + revs);
 	}
 	f->rev += revs;
 	f->floor = f->rev;

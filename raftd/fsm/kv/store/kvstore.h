@@ -111,6 +111,15 @@
  *		and the others, in the order of the history, are
  *		1	0 put, 1 delete, 2 expire
  *		...	key
+ *	type 5	the summary of deletions (deletions.h), from feature level 16
+ *		on.  Its items begin with their lengths, too.  The first item is
+ *		8	revision after which the summary is complete
+ *		...	the cells that are not 0, ascending: 2 bytes of number,
+ *			and 8 bytes of revision
+ *		and the others are the stems, ascending:
+ *		8	last deletion in a branch without keys
+ *		8	last deletion in any branch
+ *		...	stem
  *	end	16	digest of the state, low half first
  *
  * A saved state is valid if these conditions are true: the keys are strictly
@@ -123,6 +132,7 @@
 
 #include "raftd/fsm/fsm.h"
 #include "raftd/fsm/kv/kv.h"
+#include "raftd/fsm/kv/store/deletions.h"
 #include "raftd/fsm/kv/store/job_index.h"
 #include "raftd/fsm/kv/store/lock.h"
 #include "raftd/fsm/kv/store/ring.h"
@@ -181,6 +191,7 @@ struct fsm {
 	struct tree tree;
 	struct slab slab; /* memory of all records */
 	struct kv_history history;
+	struct deletions deleted, discarded; /* see quiet_keys.h */
 	struct sessions sessions;
 	struct leases leases;
 	struct locks locks;

@@ -8,6 +8,8 @@
 void
 level_enter(struct fsm *f, struct fsm_rules rules)
 {
+	if (f->rules.level < FSM_LEVEL_ERASURE)
+		deletions_reset(&f->deleted, f->rev);
 	f->rules = rules;
 	f->sessions.form = rules.level < FSM_LEVEL_SECOND
 			       ? SESSION_WITH_TEXT
