@@ -11,6 +11,7 @@
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/fsm/kv/kv.h"
+#include "raftd/host/base/base.h"
 #include "tests/sim/check_storage.h"
 #include "tests/sim/model.h"
 #include "tests/sim/sim_clients.h"
@@ -31,11 +32,13 @@
 struct watcher {
 	char key[8];
 	bool prefix, slow;
-	uint64_t read_ns; /* time between two reads */
+	bool resumes_at_event; /* it ignores the revisions of other notices */
+	uint64_t read_ns;      /* time between two reads */
 	/* NULL: not connected */
 	struct server *server;
 	uint32_t life, epoch;
-	uint64_t id; /* ID of the watch; 0: no response yet */
+	uint64_t id;	   /* ID of the watch; 0: no response yet */
+	bool is_discarded; /* the watch began before the server's history */
 	uint64_t last_read;
 	struct mp_buf in; /* sent by the server, read up to `taken` */
 	size_t taken;
@@ -89,6 +92,7 @@ watches_sim_init(struct sim *sim)
 		struct watcher *x = &w->watcher[i];
 
 		choose_key(w, x);
+		x->resumes_at_event = (sim->options.seed + i) % 2 == 0;
 		x->slow = prng_below(&w->prng, 3) == 0;
 		x->read_ns = (UINT64_C(4) << prng_below(&w->prng, 7)) * SIM_MS;
 		mp_buf_init(&x->in);
@@ -194,6 +198,8 @@ start_watch(struct sim *sim, struct watcher *x)
 	x->server = s;
 	x->life = s->life;
 	x->last_read = sim->now;
+	x->is_discarded =
+	    x->pos < s->host->ops->watch->floor(s->host->fsm, false);
 	mark(MARK_WATCH_BEGUN);
 }
 
@@ -276,6 +282,8 @@ on_progress(struct sim *sim, struct watcher *x, uint64_t rev)
 		    x->key, x->pos, rev, e == NULL ? 0 : e->rev);
 		return;
 	}
+	if (x->resumes_at_event)
+		return;
 	x->pos = rev;
 	x->at_pos = x->at;
 }
@@ -363,6 +371,8 @@ on_event(struct sim *sim, struct watcher *x, struct mp_span params)
 		on_progress(sim, x, rev);
 		return false;
 	}
+	if (mp_span_eq(type, "sync") && x->is_discarded)
+		mark(MARK_WATCH_RESUMED);
 	if (mp_span_eq(type, "sync") || mp_span_eq(type, "progress"))
 		on_progress(sim, x, rev);
 	else

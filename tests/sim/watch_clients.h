@@ -5,7 +5,9 @@
  * It reads from its connection periodically.  Some clients read slowly, so that
  * events queue up on the server.  A client continues on another server after
  * the last complete revision: when its watch ends, when its server dies, after
- * a long silence, and sometimes without a reason.
+ * a long silence, and sometimes without a reason.  Half of the clients continue
+ * after their last change, as those of etcd do.  The server has often discarded
+ * that revision, and must then prove that the client misses nothing.
  *
  * The events are compared with all committed changes (model_event).  Each
  * matching event arrives once and in order, with the right type and value, and
