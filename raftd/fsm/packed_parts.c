@@ -32,15 +32,6 @@ packed_add(struct packed_tree *t, int kind, uint64_t position)
 	return p;
 }
 
-bool
-packed_has(const struct packed_tree *tree, int kind, uint64_t position)
-{
-	struct packed_tree *t = (struct packed_tree *)(uintptr_t)tree;
-	struct packed key = {.kind = kind, .position = position};
-
-	return RB_FIND(packed_tree, t, &key) != NULL;
-}
-
 struct packed *
 packed_first(const struct packed_tree *tree)
 {

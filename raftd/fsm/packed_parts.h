@@ -1,16 +1,15 @@
 /*
  * packed_parts.h - items that were packed before an image reached them.
  *
- * sessionsave.c and leasesave.c write an image of the sessions and leases while
- * these items continue to change.  If an item changes before the image has
- * reached it, its old content is packed and stored here.  The image uses the
- * stored content when it reaches the item.
+ * sessionsave.c writes an image of the sessions while these items continue to
+ * change.  If an item changes before the image has reached it, its old content
+ * is packed and stored here.  The image uses the stored content when it reaches
+ * the item.
  */
 #ifndef RAFTD_FSM_PACKED_PARTS_H
 #define RAFTD_FSM_PACKED_PARTS_H
 
 #include <bsd/sys/tree.h>
-#include <stdbool.h>
 
 #include "raftctl/lib/wire/mp.h"
 
@@ -27,7 +26,6 @@ RB_HEAD(packed_tree, packed);
  * have a buffer yet.  Return NULL if out of memory.
  */
 struct packed *packed_add(struct packed_tree *, int kind, uint64_t position);
-bool packed_has(const struct packed_tree *, int kind, uint64_t position);
 /* Return the first buffer in the order of kind and position, or NULL. */
 struct packed *packed_first(const struct packed_tree *);
 /* Append the bytes of a buffer to b, and remove the buffer. */

@@ -12,12 +12,13 @@
  * NOTE: each lease, and each lock, is still packed in one step, which delays
  * other requests.  A lock with all its holders and waiters can have 21 MB.
  */
+#include <endian.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "raftd/fsm/kv/store/kvform.h"
 #include "raftd/fsm/kv/store/kvstore.h"
-#include "raftd/fsm/packed_parts.h"
 
 /*
  * Additional cost of reading a lease: the number of bytes that could be written
@@ -33,8 +34,11 @@ struct lease_image {
 	uint64_t limit;
 	uint64_t read;		  /* ID of the last lease that was read */
 	const struct lease *next; /* next lease to read; NULL: no more */
-	struct packed_tree copies;
-	bool failed; /* out of memory for a packed lease */
+	/* Records whose key is a big-endian ID, and whose value is the packed
+	 * lease.  One entry can add a million, too many for a binary tree. */
+	struct tree copies;
+	struct mp_buf packed; /* space to pack one lease */
+	bool failed;	      /* out of memory for a packed lease */
 };
 
 static void
@@ -75,6 +79,71 @@ put_saved_lease(struct mp_buf *b, const struct lease *l)
 	}
 }
 
+/* Return true if a lease has a copy.  Set the path of that copy in any case. */
+static bool
+find_copy(const struct lease_image *im, uint64_t id, struct tree_path *path)
+{
+	const uint64_t key = htobe64(id);
+
+	tree_find(&im->copies, (const uint8_t *)&key, sizeof(key), path);
+	return path->found;
+}
+
+/* Return false if out of memory. */
+static bool
+add_copy(struct fsm *f, const struct lease *l, struct tree_path *path)
+{
+	struct lease_image *im = f->leases.image;
+	const uint64_t key = htobe64(l->id);
+	struct record_info info = {.version = 1, .key_len = sizeof(key)};
+	struct record *r;
+
+	mp_buf_reset(&im->packed);
+	put_saved_lease(&im->packed, l);
+	info.value_len = im->packed.len;
+	/* A packed lease can be too long for kvstore_record_new(). */
+	if (im->packed.failed ||
+	    (r = slab_get(&f->slab, record_size_for(&info))) == NULL)
+		return false;
+	record_init(r, &info);
+	memcpy(record_bytes(r), &key, sizeof(key));
+	memcpy(record_bytes(r) + sizeof(key), im->packed.data, im->packed.len);
+	if (tree_insert(&im->copies, path, r) == 0)
+		return true;
+	kvstore_record_free(f, r);
+	return false;
+}
+
+static uint64_t
+get_copy_id(const struct record *copy)
+{
+	uint64_t key;
+
+	memcpy(&key, record_key(copy), sizeof(key));
+	return be64toh(key);
+}
+
+static struct record *
+first_copy(const struct lease_image *im)
+{
+	struct tree_pos pos = tree_seek(&im->copies, NULL, 0);
+
+	return tree_next(&pos);
+}
+
+/* Append the bytes of a copy to b, and remove the copy. */
+static void
+take_copy(struct fsm *f, struct record *copy, struct mp_buf *b)
+{
+	struct lease_image *im = f->leases.image;
+	struct tree_path path;
+
+	mp_put_raw(b, record_value(copy), record_value_len(copy));
+	(void)find_copy(im, get_copy_id(copy), &path);
+	tree_remove(&im->copies, &path);
+	kvstore_record_free(f, copy);
+}
+
 /*
  * Return the first lease after `l` that belongs to the snapshot image.
  * im->next must never point to a lease outside the image: if that lease were
@@ -98,7 +167,8 @@ leases_image_begin(struct fsm *f)
 	if (im == NULL)
 		return -ENOMEM;
 	mp_buf_init(&im->head);
-	RB_INIT(&im->copies);
+	mp_buf_init(&im->packed);
+	tree_init(&im->copies);
 	kvform_put_section(&im->head, KVFORM_LEASES,
 	    1 + f->leases.timer_count + f->leases.count);
 	kvform_put32(first, 8);
@@ -115,11 +185,17 @@ void
 leases_image_end(struct fsm *f)
 {
 	struct lease_image *im = f->leases.image;
+	struct tree_pos pos;
+	struct record *copy;
 
 	if (im == NULL)
 		return;
 	f->leases.image = NULL;
-	packed_release(&im->copies);
+	pos = tree_seek(&im->copies, NULL, 0);
+	while ((copy = tree_next(&pos)) != NULL)
+		kvstore_record_free(f, copy);
+	tree_release(&im->copies);
+	mp_buf_release(&im->packed);
 	mp_buf_release(&im->head);
 	free(im);
 }
@@ -128,7 +204,7 @@ void
 leases_image_copy(struct fsm *f, const struct lease *l)
 {
 	struct lease_image *im = f->leases.image;
-	struct packed *p;
+	struct tree_path path;
 
 	if (im == NULL || l->born > im->limit || l->id <= im->read)
 		return;
@@ -136,12 +212,8 @@ leases_image_copy(struct fsm *f, const struct lease *l)
 	 * caller may free the lease. */
 	if (im->next == l)
 		im->next = find_next(f, l);
-	if (packed_has(&im->copies, 0, l->id))
-		return;
-	p = packed_add(&im->copies, 0, l->id);
-	if (p != NULL)
-		put_saved_lease(&p->bytes, l);
-	im->failed |= p == NULL || p->bytes.failed;
+	if (!find_copy(im, l->id, &path) && !add_copy(f, l, &path))
+		im->failed = true;
 }
 
 /* Return the next lease that has no copy in im->copies, or NULL. */
@@ -149,8 +221,9 @@ static const struct lease *
 next_uncopied(const struct fsm *f)
 {
 	struct lease_image *im = f->leases.image;
+	struct tree_path path;
 
-	while (im->next != NULL && packed_has(&im->copies, 0, im->next->id))
+	while (im->next != NULL && find_copy(im, im->next->id, &path))
 		im->next = find_next(f, im->next);
 	return im->next;
 }
@@ -160,17 +233,17 @@ leases_image_read(struct fsm *f, struct mp_buf *b, size_t want)
 {
 	struct lease_image *im = f->leases.image;
 	const struct lease *l = next_uncopied(f);
-	struct packed *p = packed_first(&im->copies);
+	struct record *p = first_copy(im);
 	size_t cost = 0;
 
 	mp_put_raw(b, im->head.data, im->head.len);
 	mp_buf_reset(&im->head);
 	for (; (l != NULL || p != NULL) && b->len + cost < want;
 	     cost += LEASE_COST) {
-		if (p != NULL && (l == NULL || p->position < l->id)) {
-			im->read = p->position;
-			packed_take(&im->copies, p, b);
-			p = packed_first(&im->copies);
+		if (p != NULL && (l == NULL || get_copy_id(p) < l->id)) {
+			im->read = get_copy_id(p);
+			take_copy(f, p, b);
+			p = first_copy(im);
 			continue;
 		}
 		put_saved_lease(b, l);
