@@ -35,7 +35,7 @@ fsm_run(const struct fsm_ops *ops, struct fsm *f, struct fsm_command *c,
 	    (mp_done(&cur) || has_guards(ops, f))) {
 		c->guard = guard_of_call(payload, c->params);
 		st = ops->apply(f, c, reply, err);
-		if (st == WIRE_OK || st == WIRE_BUG ||
+		if (st == WIRE_OK || st == WIRE_BUG || st == WIRE_NOT_APPLIED ||
 		    mp_span_eq(c->method, FSM_TICK) ||
 		    ops->admit(c, NULL) == WIRE_OK)
 			return st;

@@ -41,6 +41,7 @@ struct fsm_command {
 	struct mp_span method; /* content of the MessagePack string */
 	struct mp_span params; /* MessagePack array, not decoded */
 	struct mp_span guard;  /* raftctl/lib/wire/guard.h; can be empty */
+	bool may_pause;	       /* see fsm_key_ops.is_paused */
 };
 
 /* 128-bit digest of the whole state.  Equal states have equal digests. */
@@ -428,6 +429,14 @@ struct fsm_key_ops {
 	 * lists.  0 means the default limit. */
 	enum wire_status (*check_txn)(
 	    struct fsm_txn_size, uint32_t list_max, struct wire_error *);
+	/*
+	 * Return true if an entry is partly applied.  If a long command has
+	 * may_pause, apply() does one step and returns WIRE_NOT_APPLIED.  The
+	 * caller repeats the call until it gets the result.  Meanwhile, rev(),
+	 * digest() and the history do not show the entry.  The caller must not
+	 * run queries or begin an image, but can continue to read one.
+	 */
+	bool (*is_paused)(const struct fsm *);
 	/* Return true if a client has activated the alarm NOSPACE. */
 	bool (*has_alarm)(const struct fsm *);
 	/* Return true if a session stores a reply with keys or values, and a

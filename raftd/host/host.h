@@ -676,6 +676,8 @@ uint64_t host_applied(const struct host *);
 uint32_t host_level(const struct host *); /* feature level of the state */
 /* In group 1, return true if stream groups follow its feature level. */
 bool host_upgrades_streams(const struct host *);
+/* Return true if an entry is partly applied, see fsm_key_ops.is_paused. */
+bool host_has_paused_entry(const struct host *);
 struct fsm_digest host_digest(const struct host *);
 /*
  * Query the state machine.  The answer comes from the applied state.  The

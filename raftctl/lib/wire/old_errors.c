@@ -51,6 +51,8 @@ static const struct {
     {WIRE_REASON_UNCOMPACTED, WIRE_COMPACTED, "* the oldest is 0"},
     {WIRE_REASON_TWICE, WIRE_USAGE, "a key is written twice*"},
     {WIRE_REASON_OPERATIONS, WIRE_TOO_LARGE, "* operations *"},
+    {WIRE_REASON_DELETIONS, WIRE_TOO_LARGE, "too many keys to delete at *"},
+    {WIRE_REASON_DELETIONS, WIRE_TOO_LARGE, "too much deleted data for *"},
     {WIRE_REASON_LEVEL_GATEWAYS, WIRE_BUSY,
 	"the request needs feature level 5,*"},
     {WIRE_REASON_LEVEL, WIRE_BUSY, "the request needs feature level*"},

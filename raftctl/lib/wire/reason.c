@@ -34,6 +34,7 @@ static const struct {
     [WIRE_REASON_NO_LISTENER] = {NULL, "NO_LISTENER"},
     [WIRE_REASON_NO_ROOM] = {NULL, "NO_ROOM"},
     [WIRE_REASON_OVERLOADED] = {NULL, "OVERLOADED"},
+    [WIRE_REASON_DELETIONS] = {NULL, "DELETIONS"},
 };
 static_assert(sizeof(reasons) / sizeof(reasons[0]) == WIRE_REASON_COUNT,
     "a row for each reason");

@@ -147,6 +147,7 @@ enum wire_reason {
 	WIRE_REASON_NO_LISTENER, /* no process listens on the address */
 	WIRE_REASON_NO_ROOM,	 /* the copy of a group does not fit */
 	WIRE_REASON_OVERLOADED,	 /* the request has not got its turn */
+	WIRE_REASON_DELETIONS,	 /* a transaction deletes too many keys */
 	WIRE_REASON_COUNT
 };
 

@@ -215,9 +215,10 @@ follow_entry(struct fsm *f, struct mp_span key)
 static bool
 is_ahead(const struct fsm *f, const struct record *r)
 {
-	const uint64_t number = read_key(record_key_span(r));
+	const uint64_t number =
+	    record_is_live(r) ? read_key(record_key_span(r)) : 0;
 
-	return number > f->rev && number <= FOLLOWED_MAX && record_is_live(r) &&
+	return number > f->rev && number <= FOLLOWED_MAX &&
 	       !registry_is_ours(record_key_span(r));
 }
 

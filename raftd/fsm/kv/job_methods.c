@@ -188,15 +188,14 @@ delete_remains(const struct job_change *j)
 }
 
 int
-jobmethods_clean(struct fsm *f, size_t first_change)
+jobmethods_clean(struct fsm *f, size_t first, size_t end)
 {
-	const size_t end = f->history.changes.count;
 	struct job_change j = {.f = f, .rev = f->rev};
 	enum job_part part;
 
 	if (f->rules.level < FSM_LEVEL_IDENTITY)
 		return 0;
-	for (size_t i = first_change; i < end; i++) {
+	for (size_t i = first; i < end; i++) {
 		const struct record *r = kvstore_change(f, i);
 
 		if (!record_is_live(r) &&

@@ -42,10 +42,10 @@ int jobmethods_add(
 
 /*
  * Delete the other keys of the jobs that a client has deleted, in the same
- * revision.  The command's changes begin at this index of the history.  Return
- * 0 or -ENOMEM.
+ * revision.  The command's changes are at the indexes `first` to before `end`
+ * of the history.  Return 0 or -ENOMEM.
  */
-int jobmethods_clean(struct fsm *, size_t first_change);
+int jobmethods_clean(struct fsm *, size_t first, size_t end);
 
 /* Return the attempts of a job.  They are zero if the job has no such key. */
 struct job_attempts jobmethods_attempts(const struct fsm *, struct job_name);

@@ -211,7 +211,7 @@ keymethods_delete(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 			return kvargs_no_memory(err);
 		deleted++;
 	}
-	if (jobmethods_clean(f, first_change) < 0)
+	if (jobmethods_clean(f, first_change, f->history.changes.count) < 0)
 		return kvargs_no_memory(err);
 	put_write_result(f, reply, true, a->prev ? cur : NULL, &deleted, NULL);
 	return WIRE_OK;
@@ -368,13 +368,7 @@ enum wire_status
 keymethods_txn(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
     struct wire_error *err)
 {
-	const size_t first_change = f->history.changes.count;
-	enum wire_status st = txn_apply(f, a->txn, reply, a->reply_max, err);
-
-	if (st == WIRE_OK && (jobmethods_clean(f, first_change) < 0 ||
-				 entry_raise_leads(f, first_change) < 0))
-		return kvargs_no_memory(err);
-	return st;
+	return txn_apply(f, a, reply, err);
 }
 
 uint64_t

@@ -24,6 +24,7 @@
 #include "raftd/fsm/kv/store/level.h"
 #include "raftd/fsm/kv/store/long_queries.h"
 #include "raftd/fsm/kv/touches.h"
+#include "raftd/fsm/kv/txn_execute.h"
 #include "raftd/fsm/kv/txnargs.h"
 #include "raftd/fsm/kv/watch.h"
 
@@ -488,6 +489,7 @@ apply_write(void *ctx, struct session_result *out)
 	out->is_unstored = st != WIRE_OK;
 	if (st == WIRE_OK)
 		st = apply_method(w->f, w->m, w->a, out->reply, &out->err);
+	out->is_unstored |= st == WIRE_NOT_APPLIED;
 	out->is_cut =
 	    w->m->number == KV_TXN && out->reply->len > w->a->reply_max;
 	return st;
@@ -495,7 +497,7 @@ apply_write(void *ctx, struct session_result *out)
 
 static enum wire_status
 apply_in_session(struct fsm *f, const struct row *m, struct kv_args *a,
-    struct mp_buf *reply, struct wire_error *err)
+    session_apply_fn *apply, struct mp_buf *reply, struct wire_error *err)
 {
 	struct session_write w = {f, m, a};
 	const struct session_args options = {
@@ -509,7 +511,7 @@ apply_in_session(struct fsm *f, const struct row *m, struct kv_args *a,
 	if (reply == NULL)
 		a->reply_max = SESSION_FULL_TXN_MAX;
 	return sessions_apply(&f->sessions, f->time, &options,
-	    m->fingerprint(a), apply_write, &w, reply, err);
+	    m->fingerprint(a), apply, &w, reply, err);
 }
 
 static enum wire_status
@@ -526,7 +528,7 @@ apply_rules(struct fsm *f, struct mp_span params, struct wire_error *err)
 }
 
 static enum wire_status
-kv_apply(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
+begin_command(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
     struct wire_error *err)
 {
 	enum wire_status st;
@@ -559,12 +561,88 @@ kv_apply(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
 		return kvargs_fail(err, WIRE_USAGE,
 		    "the command needs feature level %u", a.level);
 	a.reply_max = SIZE_MAX;
+	a.may_pause = c->may_pause;
 	if ((a.given & KV_OPT_SESSION) != 0)
-		return apply_in_session(f, m, &a, reply, err);
+		return apply_in_session(f, m, &a, apply_write, reply, err);
 	st = check_guard_auth(f, &a.guard, err);
 	if (st != WIRE_OK)
 		return st;
 	return apply_method(f, m, &a, reply, err);
+}
+
+static enum wire_status
+copy_paused_reply(void *ctx, struct session_result *out)
+{
+	const struct session_write *w = ctx;
+	const struct mp_buf *reply = &w->f->paused->reply;
+
+	mp_put_raw(out->reply, reply->data, reply->len);
+	out->is_cut = reply->len > w->a->reply_max;
+	return WIRE_OK;
+}
+
+/*
+ * Return the result of a paused command, and store it in its session.  The
+ * session admits the command again, because no other entry came in between.
+ */
+static enum wire_status
+end_paused(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
+    struct wire_error *err)
+{
+	const struct row *m = find_command(c->method);
+	struct kv_args a;
+	enum wire_status st = read_request(m, c, &a, err);
+
+	assert(st == WIRE_OK);
+	a.reply_max = SIZE_MAX;
+	if ((a.given & KV_OPT_SESSION) != 0)
+		st = apply_in_session(f, m, &a, copy_paused_reply, reply, err);
+	else if (reply != NULL)
+		mp_put_raw(reply, f->paused->reply.data, f->paused->reply.len);
+	paused_end(f);
+	return st;
+}
+
+static enum wire_status
+continue_command(struct fsm *f, const struct fsm_command *c,
+    struct mp_buf *reply, struct wire_error *err)
+{
+	int more;
+
+	assert(c->index == f->applied);
+	paused_show_changes(f);
+	more = txn_continue(f);
+	f->broken |= more < 0 || f->paused->reply.failed;
+	if (more == 0 && !f->broken)
+		return end_paused(f, c, reply, err);
+	paused_hide_changes(f);
+	return f->broken ? kvargs_no_memory(err) : WIRE_NOT_APPLIED;
+}
+
+static enum wire_status
+kv_apply(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
+    struct wire_error *err)
+{
+	struct entry_start start;
+	enum wire_status st;
+
+	if (f->paused != NULL)
+		return continue_command(f, c, reply, err);
+	if (!c->may_pause || !mp_span_eq(c->method, "txn"))
+		return begin_command(f, c, reply, err);
+	start = (struct entry_start){paused_get_marks(f), kvstore_digest(f)};
+	st = begin_command(f, c, reply, err);
+	if (f->paused != NULL) {
+		f->paused->start = start;
+		paused_hide_changes(f);
+	}
+	return st;
+}
+
+static struct fsm_digest
+kv_digest(const struct fsm *f)
+{
+	return f->paused != NULL ? f->paused->start.digest : kvstore_digest(f);
 }
 
 static uint64_t
@@ -746,6 +824,7 @@ static const struct fsm_guard_ops guard_ops = {
 static const struct fsm_key_ops key_ops = {
     .prefetch = kv_prefetch,
     .check_txn = kv_check_txn,
+    .is_paused = paused_is_active,
     .has_alarm = alarm_is_active,
     .has_expiring_replies = erase_history_has_replies,
     .longest_grown = kv_longest_grown,
@@ -768,7 +847,7 @@ const struct fsm_ops kv_ops = {
     .rules = kv_rules,
     .used = quota_used,
     .ids_left = quota_ids_left,
-    .digest = kvstore_digest,
+    .digest = kv_digest,
     .rev = kv_rev,
     .applied = kv_applied,
     .time = kv_time,

@@ -142,6 +142,7 @@ struct kv_args {
 	/* kv.c sets these two members, which are not in the params. */
 	struct guard guard;
 	size_t reply_max; /* see txn_apply() */
+	bool may_pause;	  /* see fsm_command */
 	/* name of a condition that was given as nil; NULL if there is none */
 	const char *nil_condition;
 	uint32_t level;	    /* feature level that the options need */

@@ -1,15 +1,17 @@
 /*
- * txn.c - execute transactions.
+ * txn.c - evaluate the comparisons of a transaction, and check its limits.
  */
 #include "raftd/fsm/kv/txn.h"
 
 #include <assert.h>
 #include <string.h>
 
+#include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/kv/entry_ids.h"
 #include "raftd/fsm/kv/kvlist.h"
 #include "raftd/fsm/kv/lock_methods.h"
 #include "raftd/fsm/kv/store/level.h"
+#include "raftd/fsm/kv/txn_execute.h"
 
 /* ---- the limit on work ------------------------------------------------- */
 
@@ -206,42 +208,6 @@ choose_lists(const struct fsm *f, struct mp_cur txn, struct txn_choice *choice,
 	return st;
 }
 
-/* ---- deletion of ranges ------------------------------------------------ */
-
-static void
-put_deleted_records(
-    const struct fsm *f, const struct range *g, struct mp_buf *b)
-{
-	struct range_walk w = range_walk(f, g, false, RANGE_NOW);
-	const struct record *r;
-	uint32_t count = 0;
-
-	while (range_next(&w) != NULL)
-		count++;
-	mp_put_str(b, "prev");
-	mp_put_array(b, count);
-	w = range_walk(f, g, false, RANGE_NOW);
-	while ((r = range_next(&w)) != NULL)
-		kvlist_put_record(f, b, r, false);
-}
-
-static int
-delete_range(
-    struct fsm *f, const struct range *g, uint64_t rev, uint64_t *count)
-{
-	struct range_walk w = range_walk(f, g, false, RANGE_NOW);
-	const struct record *r;
-	struct tree_path path;
-
-	while ((r = range_next(&w)) != NULL) {
-		tree_find(&f->tree, record_key(r), record_key_len(r), &path);
-		if (kvstore_delete(f, rev, &path, 0) < 0)
-			return -1;
-		++*count;
-	}
-	return 0;
-}
-
 /* ---- checks before the first change ------------------------------------ */
 
 /*
@@ -277,7 +243,8 @@ struct usage {
 	uint64_t put_keys, put_bytes;
 	uint64_t objects; /* upper limit for the objects in the reply */
 	bool has_range;
-	uint64_t rev; /* revision that the puts require, see entry_ids.h */
+	bool changes_own; /* it changes the cluster's own keys */
+	uint64_t rev;	  /* revision that the puts require, see entry_ids.h */
 };
 
 /*
@@ -364,6 +331,22 @@ check_range_scan(const struct fsm *f, const struct txn_op *o, struct usage *t,
 }
 
 static enum wire_status
+check_deleted(
+    const struct fsm *f, const struct usage *t, struct wire_error *err)
+{
+	const unsigned max =
+	    f->rules.level >= FSM_LEVEL_ERASURE && !t->changes_own
+		? TXN_DELETE_MAX
+		: TXN_DELETE_UNPAUSED_MAX;
+
+	if (t->deleted <= max)
+		return WIRE_OK;
+	return kvargs_fail_for(err, WIRE_TOO_LARGE, WIRE_REASON_DELETIONS,
+	    "too many keys to delete at once: %llu, the limit is %u",
+	    (unsigned long long)t->deleted, max);
+}
+
+static enum wire_status
 check_range_del(const struct fsm *f, const struct txn_op *o, struct usage *t,
     struct wire_error *err)
 {
@@ -376,10 +359,9 @@ check_range_del(const struct fsm *f, const struct txn_op *o, struct usage *t,
 	range_skip_own(&g);
 	count = range_count(f, &g);
 	t->deleted += count;
-	if (t->deleted > TXN_DELETE_MAX)
-		return kvargs_fail(err, WIRE_TOO_LARGE,
-		    "too many keys to delete at once: %llu, the limit is %u",
-		    (unsigned long long)t->deleted, (unsigned)TXN_DELETE_MAX);
+	t->changes_own |= !g.skips_own;
+	if (check_deleted(f, t, err) != WIRE_OK)
+		return WIRE_TOO_LARGE;
 	if (!o->prev)
 		return WIRE_OK;
 	t->objects += count * RECORD_OBJECTS;
@@ -391,7 +373,8 @@ check_range_del(const struct fsm *f, const struct txn_op *o, struct usage *t,
 		    RECORD_OVERHEAD + record_key_len(r) + record_value_len(r);
 	if (count > WIRE_LIST_LIMIT_MAX ||
 	    t->returned_bytes > TXN_RANGE_BYTES_MAX)
-		return kvargs_fail(err, WIRE_TOO_LARGE,
+		return kvargs_fail_for(err, WIRE_TOO_LARGE,
+		    WIRE_REASON_DELETIONS,
 		    "too much deleted data for prev: the limit is "
 		    "%u keys and %u bytes",
 		    (unsigned)WIRE_LIST_LIMIT_MAX,
@@ -413,6 +396,7 @@ check_op(const struct fsm *f, const struct txn_op *o, struct usage *t,
 		return WIRE_OK;
 	if (o->is_range)
 		return check_range_del(f, o, t, err);
+	t->changes_own |= o->kind != TXN_GET && registry_is_ours(o->key);
 	r = kvstore_find(f, o->key, &path);
 	if (o->kind == TXN_PUT)
 		st = check_put(f, o, r, t, err);
@@ -470,158 +454,33 @@ check_ops(const struct fsm *f, struct mp_cur c, uint32_t count,
 	return st;
 }
 
-/* ---- execution --------------------------------------------------------- */
-
-struct execution {
-	uint64_t rev;  /* revision of all changes */
-	uint64_t left; /* remaining number of records for range results */
-	size_t room;   /* remaining number of bytes for range results */
-	struct txn_choice *choice;
-	struct mp_buf *reply; /* NULL: no reply is needed */
-	size_t reply_max;
-};
-
-static bool
-returns_results(const struct execution *w)
+/* Check that all operations in the chosen branch can be executed. */
+static enum wire_status
+check_choice(const struct fsm *f, struct mp_cur ops, uint32_t count,
+    struct txn_choice *choice, struct usage *t, struct wire_error *err)
 {
-	return w->reply != NULL && w->reply->len <= w->reply_max;
-}
+	bool nests = choice->count > 1, twice;
+	enum wire_status st = WIRE_OK;
 
-static void
-apply_range(const struct fsm *f, struct txn_op *o, struct execution *w)
-{
-	/*
-	 * Read the current state, including the changes of earlier operations.
-	 */
-	o->range.rev = RANGE_NOW;
-	if ((o->range.given & KV_OPT_LIMIT) == 0 || o->range.limit > w->left)
-		o->range.limit = w->left;
-	o->range.given |= KV_OPT_LIMIT;
-	w->left -= kvlist_range(f, &o->range, &w->room, w->reply);
-}
-
-/*
- * Find or create the lease for the key of a put.  Set *l to NULL if the put
- * has no lease.  Return -1 if out of memory.
- */
-static int
-get_op_lease(struct fsm *f, const struct txn_op *o, const struct record *cur,
-    struct lease **l)
-{
-	bool full;
-
-	*l = NULL;
-	if (o->ttl != 0)
-		*l = lease_grant_for(f, o->key, o->ttl, &full);
-	else if (o->lease != 0)
-		*l = lease_find(f, o->lease);
-	else if ((o->append || o->keep_lease) && cur != NULL &&
-		 (cur->flags & RECORD_LEASED) != 0)
-		*l = record_attachment(cur)->lease;
-	return o->ttl != 0 && *l == NULL ? -1 : 0;
-}
-
-/* The following functions return false if out of memory. */
-
-static bool
-apply_put_op(struct fsm *f, struct txn_op *o, struct execution *w)
-{
-	struct tree_path path;
-	const struct record *cur = kvstore_find(f, o->key, &path);
-	struct lease *l;
-
-	if (o->keep_value && cur != NULL)
-		o->value = mp_span(record_value(cur), record_value_len(cur));
-	if (get_op_lease(f, o, cur, &l) < 0 ||
-	    kvstore_put(f, w->rev, &path, o->key, o->value, o->append, l) < 0)
-		return false;
-	if (!returns_results(w))
-		return true;
-	mp_put_map(w->reply, KVLIST_RECORD_PAIRS + o->prev);
-	kvlist_put_pairs(f, w->reply, kvstore_find(f, o->key, &path), true);
-	if (o->prev) {
-		mp_put_str(w->reply, "prev");
-		kvlist_put_record(f, w->reply, cur, false);
-	}
-	return true;
-}
-
-/* Delete a key or a range.  The reply has the same format for both. */
-static bool
-apply_del_op(struct fsm *f, const struct txn_op *o, struct execution *w)
-{
-	struct mp_buf *b = returns_results(w) ? w->reply : NULL;
-	struct tree_path path;
-	const struct record *r = NULL;
-	uint64_t deleted = 0;
-	struct range g;
-
-	if (b != NULL)
-		mp_put_map(b, 1 + o->prev);
-	if (o->is_range) {
-		range_init(&g, &o->range, false);
-		range_skip_own(&g);
-		if (b != NULL && o->prev)
-			put_deleted_records(f, &g, b);
-		if (delete_range(f, &g, w->rev, &deleted) < 0)
-			return false;
-	} else {
-		r = kvstore_find(f, o->key, &path);
-		deleted = r != NULL;
-		if (r != NULL && kvstore_delete(f, w->rev, &path, 0) < 0)
-			return false;
-	}
-	if (b != NULL && o->prev && !o->is_range) {
-		mp_put_str(b, "prev");
-		mp_put_array(b, r != NULL);
-		if (r != NULL)
-			kvlist_put_record(f, b, r, false);
-	}
-	if (b != NULL)
-		mp_put_kv_u64(b, "deleted", deleted);
-	return true;
-}
-
-static bool apply_ops(
-    struct fsm *, struct mp_cur, uint32_t, struct execution *);
-
-static bool
-apply_nested(struct fsm *f, const struct txn_op *o, struct execution *w)
-{
-	bool holds = w->choice->holds[w->choice->at];
-	struct mp_cur ops = o->txn;
-	uint32_t count = txn_next_list(w->choice, o->txn, &ops);
-
-	if (w->reply != NULL) {
-		mp_put_map(w->reply, 2);
-		mp_put_kv_bool(w->reply, "succeeded", holds);
-		mp_put_str(w->reply, "results");
-		mp_put_array(w->reply, count);
-	}
-	return apply_ops(f, ops, count, w);
-}
-
-static bool
-apply_op(struct fsm *f, struct txn_op *o, struct execution *w)
-{
-	bool silent = w->reply != NULL && !returns_results(w);
-	struct tree_path path;
-	bool done = true;
-
-	if (o->kind == TXN_NESTED)
-		return apply_nested(f, o, w);
-	if (o->kind == TXN_PUT)
-		done = apply_put_op(f, o, w);
-	else if (o->kind == TXN_DEL)
-		done = apply_del_op(f, o, w);
-	else if (returns_results(w) && o->kind == TXN_RANGE)
-		apply_range(f, o, w);
-	else if (returns_results(w))
-		kvlist_put_record(
-		    f, w->reply, kvstore_find(f, o->key, &path), false);
-	if (silent)
-		mp_put_nil(w->reply);
-	return done;
+	t->puts = nests ? TXN_ALL_OPS_MAX : TXN_OPS_MAX;
+	t->rev = f->rev + 1;
+	/* If there are no nested transactions, txn_parser has already checked
+	 * for conflicting writes. */
+	if (nests)
+		st = txn_check_writes(ops, count, choice, &twice, err);
+	if (st == WIRE_OK)
+		st = check_ops(f, ops, count, choice, t, err);
+	/* An operation after the ranges can lower the limit. */
+	if (st == WIRE_OK)
+		st = check_deleted(f, t, err);
+	if (st == WIRE_OK && t->objects > REPLY_OBJECTS_MAX &&
+	    f->rules.level >= FSM_LEVEL_GATEWAYS)
+		st = kvargs_fail(err, WIRE_TOO_LARGE,
+		    "the result of the transaction would have too many "
+		    "records: "
+		    "split the transaction");
+	choice->at = 1;
+	return st;
 }
 
 /*
@@ -651,86 +510,33 @@ keep_leases_alive(
 	}
 }
 
-static bool
-apply_ops(struct fsm *f, struct mp_cur c, uint32_t count, struct execution *w)
-{
-	struct txn_op o;
-
-	while (count-- > 0)
-		if (txn_read_op(&c, &o, NULL) != WIRE_OK || !apply_op(f, &o, w))
-			return false;
-	return true;
-}
-
-/*
- * Check that all operations in the chosen branch can be executed.  Set *rev to
- * the revision of their changes.
- */
-static enum wire_status
-check_choice(const struct fsm *f, struct mp_cur ops, uint32_t count,
-    struct txn_choice *choice, struct work work, uint64_t *rev,
+enum wire_status
+txn_apply(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
     struct wire_error *err)
 {
-	bool nests = choice->count > 1, twice;
-	struct usage t = {.puts = nests ? TXN_ALL_OPS_MAX : TXN_OPS_MAX,
-	    .work = work,
-	    .rev = f->rev + 1};
-	enum wire_status st = WIRE_OK;
-
-	/* If there are no nested transactions, txn_parser has already checked
-	 * for conflicting writes. */
-	if (nests)
-		st = txn_check_writes(ops, count, choice, &twice, err);
-	if (st == WIRE_OK)
-		st = check_ops(f, ops, count, choice, &t, err);
-	if (st == WIRE_OK && t.objects > REPLY_OBJECTS_MAX &&
-	    f->rules.level >= FSM_LEVEL_GATEWAYS)
-		st = kvargs_fail(err, WIRE_TOO_LARGE,
-		    "the result of the transaction would have too many "
-		    "records: "
-		    "split the transaction");
-	choice->at = 1;
-	*rev = t.rev;
-	return st;
-}
-
-enum wire_status
-txn_apply(struct fsm *f, struct mp_cur c, struct mp_buf *reply,
-    size_t reply_max, struct wire_error *err)
-{
 	struct txn_choice choice;
-	struct execution w = {.left = WIRE_LIST_LIMIT_MAX,
-	    .room = TXN_RANGE_BYTES_MAX,
-	    .choice = &choice,
-	    .reply = reply,
-	    .reply_max = reply_max};
-	struct mp_cur ops = c;
-	struct work work = {0, 0};
+	struct txn_plan plan = {.choice = &choice};
+	struct mp_cur ops = a->txn;
+	struct usage t = {0};
 	uint32_t count;
 	enum wire_status st;
+	int more;
 
 	choice.count = choice.at = 0;
-	st = choose_lists(f, c, &choice, &work, err);
+	st = choose_lists(f, a->txn, &choice, &t.work, err);
 	if (st != WIRE_OK)
 		return st;
-	count = txn_next_list(&choice, c, &ops);
-	st = check_choice(f, ops, count, &choice, work, &w.rev, err);
+	count = txn_next_list(&choice, a->txn, &ops);
+	st = check_choice(f, ops, count, &choice, &t, err);
 	if (st != WIRE_OK)
 		return st;
-	if (reply != NULL) {
-		mp_put_map(reply, 5);
-		mp_put_kv_u64(reply, "group", f->group);
-		mp_put_kv_bool(reply, "duplicate", false);
-		mp_put_kv_bool(reply, "succeeded", choice.holds[0]);
-		mp_put_str(reply, "results");
-		mp_put_array(reply, count);
-	}
 	if (f->rules.level >= FSM_LEVEL_SECOND)
 		keep_leases_alive(f, ops, count, &choice);
-	choice.at = 1;
-	if (!apply_ops(f, ops, count, &w))
+	plan.rev = t.rev;
+	plan.pauses =
+	    a->may_pause && t.deleted > f->step_keys && !t.changes_own;
+	more = txn_execute(f, a, &plan, reply);
+	if (more < 0)
 		return kvargs_no_memory(err);
-	if (reply != NULL)
-		mp_put_kv_u64(reply, "rev", f->rev);
-	return WIRE_OK;
+	return more ? WIRE_NOT_APPLIED : WIRE_OK;
 }

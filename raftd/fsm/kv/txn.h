@@ -43,11 +43,20 @@
 #define RAFTD_FSM_KV_TXN_H
 
 #include "raftd/fsm/kv/store/kvstore.h"
+#include "raftd/fsm/kv/txn_execute.h"
 #include "raftd/fsm/kv/txnargs.h"
 
-#define TXN_RANGE_BYTES_MAX (4u * WIRE_LIST_BYTES_MAX)
-/* maximum number of keys that the ranges of a transaction may delete */
-#define TXN_DELETE_MAX 65536
+/*
+ * Maximum number of keys that the ranges of a transaction may delete.  Later
+ * entries wait for the deletion, which can take some seconds at this size.
+ */
+#define TXN_DELETE_MAX (1u << 21)
+/*
+ * The maximum below FSM_LEVEL_ERASURE.  It also applies to a transaction that
+ * changes the cluster's own keys.  Such a transaction is never paused, because
+ * the host reads these keys at any time.
+ */
+#define TXN_DELETE_UNPAUSED_MAX 65536
 /*
  * A comparison of a range scans each key, and so does a range with a filter or
  * a sort order.  Below feature level 5, such a range can have KVLIST_SCAN_MAX
@@ -63,12 +72,15 @@
 
 /*
  * Execute a transaction that txn_parser accepted.  Append the results to
- * `reply`.  Once `reply` contains reply_max bytes, append nil for each
+ * `reply`.  Once `reply` contains a->reply_max bytes, append nil for each
  * remaining result.  This limit saves time if the reply will only be stored in
  * a session, because a session shortens long replies anyway.  If `reply` is
  * NULL, no results are produced.
+ *
+ * If a->may_pause is set and the transaction deletes many keys, only check it,
+ * create f->paused, and return WIRE_NOT_APPLIED.
  */
-enum wire_status txn_apply(struct fsm *, struct mp_cur, struct mp_buf *reply,
-    size_t reply_max, struct wire_error *);
+enum wire_status txn_apply(struct fsm *, const struct kv_args *a,
+    struct mp_buf *reply, struct wire_error *);
 
 #endif

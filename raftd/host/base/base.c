@@ -142,3 +142,9 @@ host_upgrades_streams(const struct host *h)
 {
 	return h->ops->rules(h->fsm).streams_upgraded;
 }
+
+bool
+host_has_paused_entry(const struct host *h)
+{
+	return h->ops->keys != NULL && h->ops->keys->is_paused(h->fsm);
+}

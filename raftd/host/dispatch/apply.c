@@ -19,13 +19,17 @@
 /* entries applied per turn, see count_for_turn() */
 #define APPLY_TURN_MIN 128
 #define APPLY_TURN_MAX 4096
+/* After more changes, each long poll searches the history, within a budget. */
+#define POLL_CHANGES_MAX 65536
 
 static enum wire_status
-apply_record(struct host *h, const struct record *r, struct mp_buf *reply,
-    struct wire_error *err)
+apply_record(struct host *h, const struct record *r, bool may_pause,
+    struct mp_buf *reply, struct wire_error *err)
 {
-	struct fsm_command c = {
-	    .index = r->index, .term = r->term, .stamp = r->stamp};
+	struct fsm_command c = {.index = r->index,
+	    .term = r->term,
+	    .stamp = r->stamp,
+	    .may_pause = may_pause};
 	struct mp_span payload = mp_span(NULL, 0);
 	enum wire_status st;
 	uint64_t wall_ms;
@@ -80,7 +84,7 @@ apply_entry(struct host *h, const struct record *r)
 	assert(r->index == h->applied + 1);
 	if (removal_check_entry(h, r))
 		return 0;
-	if (apply_record(h, r, NULL, &err) == WIRE_BUG)
+	if (apply_record(h, r, false, NULL, &err) == WIRE_BUG)
 		return -1;
 	set_applied(h, r);
 	return 0;
@@ -103,6 +107,7 @@ requeue_replaced(struct host *h, const struct record *r)
 	}
 }
 
+/* Return 0, 1 if the entry continues in the next turn, or -1. */
 static int
 apply_and_answer(struct host *h, const struct record *r)
 {
@@ -117,10 +122,12 @@ apply_and_answer(struct host *h, const struct record *r)
 		q = NULL;
 	if (q != NULL)
 		reply = answer_begin(h);
-	status = apply_record(h, r, reply, &err);
+	status = apply_record(h, r, true, reply, &err);
 	if (status == WIRE_BUG)
 		return -1;
 	h->requests.done_ns = h->env.clock(h->env.ctx);
+	if (status == WIRE_NOT_APPLIED)
+		return 1;
 	set_applied(h, r);
 	if (q == NULL)
 		return 0;
@@ -184,7 +191,9 @@ int
 apply_committed(struct host *h)
 {
 	uint64_t before = h->applied, to = h->commit;
+	const bool was_paused = host_has_paused_entry(h);
 	uint64_t until, keep;
+	int paused = 0;
 
 	h->requests.done_ns = h->env.clock(h->env.ctx);
 	until = h->requests.done_ns + dispatch_budget_ns(h);
@@ -202,8 +211,12 @@ apply_committed(struct host *h)
 		(void)record_decode(s->blob->data + s->offset, &r);
 		if (removal_check_entry(h, &r))
 			break;
-		if (apply_and_answer(h, &r) < 0)
+		paused = apply_and_answer(h, &r);
+		if (paused < 0)
 			return -1;
+		/* After a long entry, first serve the waiting reads. */
+		if (paused || was_paused)
+			break;
 		if (watchers_pass_is_due(h)) {
 			watchers_send_changes(h);
 			/* Serve the long polls now, because the next entry may
@@ -220,7 +233,7 @@ apply_committed(struct host *h)
 	    (h->applied > h->st.applied && h->applied <= h->st.commit))
 		report_applied(h);
 	if (h->applied == before)
-		return 0;
+		return paused;
 	limits_warn_of_appends(h);
 	keep = h->st.durable < h->applied ? h->st.durable : h->applied;
 	recent_trim(&h->recent, h->opt.cache_bytes_max, keep);
@@ -313,6 +326,19 @@ serve_poll(struct host *h, struct request *r)
 	return true;
 }
 
+/* Return true if the history has all changes since the last check, and few. */
+static bool
+can_match_changes(const struct host *h)
+{
+	const struct fsm_history_ops *history = h->ops->history;
+	const uint64_t rev = h->dispatch.polls_rev;
+	struct fsm_event e;
+
+	return rev >= history->floor(h->fsm) &&
+	       !history->event(
+		   h->fsm, history->since(h->fsm, rev) + POLL_CHANGES_MAX, &e);
+}
+
 /* Find the long polls whose keys have changed. */
 static void
 find_due_polls(struct host *h)
@@ -326,9 +352,7 @@ find_due_polls(struct host *h)
 		return;
 	if (TAILQ_EMPTY(q)) {
 		;
-	} else if (h->dispatch.polls_rev < h->ops->history->floor(h->fsm)) {
-		/* The history no longer contains all changes since the last
-		 * check, so check all polls. */
+	} else if (!can_match_changes(h)) {
 		TAILQ_FOREACH (r, q, link)
 			polls_set_due(
 			    h->requests.polls, r, h->dispatch.polls_rev);
@@ -401,6 +425,8 @@ apply_polls(struct host *h, bool late)
 		end_polls(h, WIRE_NO_LEADER, h->requests.blockage);
 		return false;
 	}
+	if (host_has_paused_entry(h))
+		return false;
 	find_due_polls(h);
 	find_due_waits(h);
 	reads_prepare(h);

@@ -111,7 +111,8 @@ check_arrivals(struct host *h)
 		if (r->wait_ms == 0 || r->is_released)
 			continue;
 		s = h->ops->supply->find(h->fsm, r->params, NULL);
-		if (has_work(h, r, s))
+		/* During a paused entry, the supply is unknown. */
+		if (has_work(h, r, s) || host_has_paused_entry(h))
 			release(h, r);
 		else if (s.is_over || r->is_hurried)
 			parked_answer_no_work(h, r);
@@ -167,10 +168,12 @@ parked_turn(struct host *h)
 		       NULL)
 			unpark(h, r);
 	end_hurried(h);
-	if (parked_is_due(h))
-		check_parked(h);
-	h->requests.has_ended_release = false;
-	h->dispatch.supply_changes = h->ops->supply->changes(h->fsm);
+	if (!host_has_paused_entry(h)) {
+		if (parked_is_due(h))
+			check_parked(h);
+		h->requests.has_ended_release = false;
+		h->dispatch.supply_changes = h->ops->supply->changes(h->fsm);
+	}
 	if (h->st.role == RAFT_LEADER && !h->broken)
 		check_arrivals(h);
 }

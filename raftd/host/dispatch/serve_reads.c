@@ -203,7 +203,8 @@ static bool
 can_serve(const struct host *h, const struct request *r)
 {
 	return r->index <= h->applied && !is_peer_slow(h, r) &&
-	       !is_gateway_slow(h, r);
+	       !is_gateway_slow(h, r) &&
+	       (r->own != NULL || !host_has_paused_entry(h));
 }
 
 static struct fair_sender
@@ -264,6 +265,8 @@ apply_reads(struct host *h)
 	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp)
 		if (r->place == NULL && can_serve(h, r))
 			serve_or_queue(h, r, &p);
+	if (host_has_paused_entry(h))
+		return false;
 	while (q->root != NULL && p.now_ns <= p.until_ns && p.skips < SKIPS_MAX)
 		serve_next(h, &p);
 	has_more = p.has_unfinished || (q->root != NULL && p.skips < SKIPS_MAX);

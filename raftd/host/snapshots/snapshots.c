@@ -617,7 +617,8 @@ start_snapshot(struct host *h)
 	uint64_t before = h->env.clock(h->env.ctx), log_most;
 	int error;
 
-	if (c == NULL || raft_term_at(h->raft, h->applied) == 0)
+	if (c == NULL || raft_term_at(h->raft, h->applied) == 0 ||
+	    host_has_paused_entry(h))
 		return; /* try again in a later turn */
 	if (!retain_may_save(h))
 		return;

@@ -30,6 +30,12 @@ static_assert(FSM_HISTORY_WEIGHT <= KV_HISTORY_BYTES_MAX / 2,
  * apply while the history exceeds its size limit.
  */
 #define TRIM_MAX 1024
+/*
+ * The maximum that applies in any case; this many removals take a few ms.  It
+ * is far above the keys that an entry can add, so the history cannot keep
+ * growing.
+ */
+#define TRIM_OVERSIZE_MAX 16384
 
 /*
  * When bytes_max is reduced, the effective limit falls gradually: by this
@@ -100,6 +106,7 @@ init_state(struct fsm *f, uint32_t group)
 {
 	memset(f, 0, sizeof(*f));
 	f->group = group;
+	f->step_keys = PAUSED_STEP_KEYS;
 	tree_init(&f->tree);
 	slab_init(&f->slab);
 	ring_init(&f->history.changes);
@@ -133,6 +140,7 @@ kvstore_reset(struct fsm *f)
 	uint32_t group = f->group;
 
 	kvsave_end(f);
+	paused_end(f);
 	/* Free records one by one until no record from malloc is left.
 	 * slab_release() then frees all other records. */
 	while (f->slab.others > 0 && (r = tree_next(&pos)) != NULL) {
@@ -312,7 +320,7 @@ must_remove_first(const struct fsm *f, unsigned *removable)
 	const struct kv_history *h = &f->history;
 	uint64_t rev = record_mod_rev(change_at(h, 0));
 
-	if (rev == f->rev)
+	if (rev >= f->rev)
 		return false;
 	/* Also count the changes, because revisions can jump (entry_ids.h). */
 	if (h->bytes <= KV_HISTORY_BYTES_MAX &&
@@ -324,23 +332,29 @@ must_remove_first(const struct fsm *f, unsigned *removable)
 	return (rev <= h->old_rev || rev < f->compacted) && (*removable)-- > 0;
 }
 
+static void
+remove_old_changes(struct fsm *f)
+{
+	unsigned removable = TRIM_MAX, left = TRIM_OVERSIZE_MAX;
+
+	while (left-- > 0 && f->history.changes.count > 0 &&
+	       must_remove_first(f, &removable))
+		history_pop(f);
+}
+
 void
 kvstore_trim(struct fsm *f)
 {
-	unsigned removable = TRIM_MAX;
-
 	if (f->history.bytes_max > f->history.bytes_goal)
 		lower_bytes_max(&f->history);
 	find_old_changes(f);
-	while (f->history.changes.count > 0 && must_remove_first(f, &removable))
-		history_pop(f);
+	remove_old_changes(f);
 }
 
 bool
 kvstore_expire(struct fsm *f, uint64_t now)
 {
 	struct kv_history *h = &f->history;
-	unsigned removable = TRIM_MAX;
 	const size_t before = h->changes.count;
 
 	for (uint32_t i = 0; i < h->marks; i++)
@@ -348,8 +362,7 @@ kvstore_expire(struct fsm *f, uint64_t now)
 			h->old_rev = h->mark[i].rev;
 	if (f->time + h->ms_max <= now)
 		h->old_rev = f->rev;
-	while (h->changes.count > 0 && must_remove_first(f, &removable))
-		history_pop(f);
+	remove_old_changes(f);
 	return h->changes.count < before;
 }
 
@@ -381,8 +394,12 @@ const struct record *
 kvstore_change(const struct fsm *f, size_t i)
 {
 	const struct kv_history *h = &f->history;
+	const struct record *r = i < h->changes.count ? change_at(h, i) : NULL;
 
-	return i < h->changes.count ? change_at(h, i) : NULL;
+	/* The changes of a paused entry are hidden. */
+	return f->paused != NULL && r != NULL && record_mod_rev(r) > f->rev
+		   ? NULL
+		   : r;
 }
 
 const struct record *

@@ -135,6 +135,7 @@
 #include "raftd/fsm/kv/store/deletions.h"
 #include "raftd/fsm/kv/store/job_index.h"
 #include "raftd/fsm/kv/store/lock.h"
+#include "raftd/fsm/kv/store/paused_entry.h"
 #include "raftd/fsm/kv/store/ring.h"
 #include "raftd/fsm/kv/store/slab.h"
 #include "raftd/fsm/kv/store/tree.h"
@@ -196,8 +197,10 @@ struct fsm {
 	struct leases leases;
 	struct locks locks;
 	struct job_index jobs;
-	struct kv_image *image;	   /* image that is being read, or NULL */
-	struct progress *progress; /* progress of long queries, or NULL */
+	struct kv_image *image;	     /* image that is being read, or NULL */
+	struct progress *progress;   /* progress of long queries, or NULL */
+	struct paused_entry *paused; /* partly applied entry, or NULL */
+	uint32_t step_keys;	     /* PAUSED_STEP_KEYS; only tests lower it */
 	/* a change ran out of memory halfway; no more entries may be applied */
 	bool broken;
 };
@@ -240,7 +243,8 @@ void kvstore_set_history(struct fsm *, uint64_t bytes_max, uint64_t ms_max);
  * Remove changes that exceed the limits of kvstore_set_history(), or that a
  * client has compacted.  Call this before an entry is applied, never after it.
  * This order lets watchers receive all changes of an entry, even if these
- * changes exceed the limits.  The current revision is always kept.
+ * changes exceed the limits.  The current revision is always kept.  One call
+ * removes a limited number of changes, so a large revision leaves in parts.
  */
 void kvstore_trim(struct fsm *);
 /* Do the same between entries, see fsm_watch_ops.expire. */
