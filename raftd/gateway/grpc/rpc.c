@@ -423,6 +423,9 @@ rpc_convert_error(const struct wire_error *e, const char **message)
 	case WIRE_DATA:
 		return GRPC_INVALID_ARGUMENT;
 	case WIRE_TOO_LARGE:
+		/* etcd has no such limit, so keep the text that names it. */
+		if (e->reason == WIRE_REASON_DELETIONS)
+			return GRPC_INVALID_ARGUMENT;
 		*message = e->reason == WIRE_REASON_OPERATIONS
 			       ? "etcdserver: too many operations in txn "
 				 "request"
