@@ -464,7 +464,9 @@ check_digest(struct server *s)
 		    s->number + 1, applied, sh->commit);
 	/* Only entries change the state, so compare digests after each new
 	 * entry.  Occasional checks in between find other changes earlier. */
-	if (applied == sh->applied && s->sim->event_count % 16 != 0)
+	if (host_has_paused_entry(s->host))
+		mark(MARK_TXN_PAUSED);
+	else if (applied == sh->applied && s->sim->event_count % 16 != 0)
 		return;
 	sh->applied = applied;
 	d = host_digest(s->host);

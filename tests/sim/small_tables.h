@@ -1,6 +1,6 @@
 /*
  * small_tables.h - key-value stores whose limits the clients of a run can
- * reach, see the knobs lease_limit and place_limit.
+ * reach, see the knobs lease_limit, place_limit and step_keys.
  */
 #ifndef TESTS_SIM_SMALL_TABLES_H
 #define TESTS_SIM_SMALL_TABLES_H

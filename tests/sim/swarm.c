@@ -557,6 +557,16 @@ draw_limits(struct swarm *s, const struct swarm_options *o)
 	s->place_limit = ONE_OF(&p, 2, 3, 5);
 }
 
+/* Let the few keys of a run be enough for a paused entry. */
+static void
+draw_step(struct swarm *s, const struct swarm_options *o)
+{
+	struct prng p;
+
+	prng_init(&p, o->seed, PRNG_LOCK + 3);
+	s->step_keys = ONE_OF(&p, 0, 1, 1, 2);
+}
+
 static bool
 is_set(const struct swarm_options *o, const char *name)
 {
@@ -664,6 +674,7 @@ swarm_draw(struct swarm *s, const struct swarm_options *o)
 	draw_limp(s, o);
 	draw_greed(s, o);
 	draw_limits(s, o);
+	draw_step(s, o);
 	apply_overrides(s, o);
 	/* The tools that read an archive have the real limits. */
 	if (s->lease_limit != 0 || s->place_limit != 0)
