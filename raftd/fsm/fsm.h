@@ -75,8 +75,8 @@ struct fsm_rules {
 struct fsm_watch {
 	struct key_set keys;
 	bool prev;
-	bool needs_prev; /* end the watch if a previous record is unknown */
-	bool state, stale, checkpoints; /* options of `watch`, see raftrpc(5) */
+	bool needs_prev;   /* end the watch if a previous record is unknown */
+	bool state, stale; /* options of `watch`, see raftrpc(5) */
 	/* only changes after this revision; UINT64_MAX: only new changes */
 	uint64_t since;
 	uint64_t progress_ms; /* interval of progress events, or 0 */
@@ -336,6 +336,9 @@ struct fsm_watch_ops {
 	/* Set how much history to keep for reads and watches: the changes of
 	 * the last ms_max milliseconds, but no more than bytes_max bytes. */
 	void (*keep)(struct fsm *, uint64_t bytes_max, uint64_t ms_max);
+	/* Keep the changes from this revision on, whatever these limits say.
+	 * 0 ends that. */
+	void (*hold)(struct fsm *, uint64_t rev);
 	/* Remove some changes that are too old at the replicated time `now`.
 	 * Return true if there may be more. */
 	bool (*expire)(struct fsm *, uint64_t now);

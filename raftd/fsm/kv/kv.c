@@ -798,6 +798,7 @@ static const struct fsm_watch_ops watch_ops = {
     .skip = watch_skip,
     .weight = kv_weight,
     .keep = kvstore_set_history,
+    .hold = watch_hold,
     .expire = kvstore_expire,
     .bytes = kv_history_bytes,
 };

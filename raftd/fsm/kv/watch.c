@@ -142,7 +142,6 @@ watch_args(
 	want->needs_prev = a.prev && !a.prev_optional;
 	want->state = a.state;
 	want->stale = a.stale;
-	want->checkpoints = a.checkpoints;
 	want->since = (a.given & KV_OPT_SINCE) != 0 ? a.since : UINT64_MAX;
 	want->progress_ms = a.progress;
 	return WIRE_OK;
@@ -164,6 +163,12 @@ void
 watch_put_event(const struct fsm *f, size_t i, bool prev, struct mp_buf *b)
 {
 	put_watch_event(f, b, kvstore_change(f, i), prev);
+}
+
+void
+watch_hold(struct fsm *f, uint64_t rev)
+{
+	f->history.held_rev = rev;
 }
 
 uint64_t
@@ -308,6 +313,12 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 		    "revision %llu has not reached this server, its latest is "
 		    "%llu",
 		    (unsigned long long)from, (unsigned long long)f->rev);
+	/* Do not pack a reply that is certain to be refused. */
+	if (count > MP_OBJECTS_MAX / 19)
+		return kvargs_fail(err, WIRE_TOO_LARGE,
+		    "the answer is too large: a message can have at most %u "
+		    "objects",
+		    (unsigned)MP_OBJECTS_MAX);
 	mp_put_map(reply, 3);
 	mp_put_kv_u64(reply, "rev", rev);
 	mp_put_kv_u64(reply, "group", f->group);

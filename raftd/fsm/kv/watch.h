@@ -22,6 +22,7 @@ enum wire_status watch_args(
     struct mp_span params, struct fsm_watch *, struct wire_error *err);
 bool watch_event(const struct fsm *, size_t i, struct fsm_event *);
 void watch_put_event(const struct fsm *, size_t i, bool prev, struct mp_buf *);
+void watch_hold(struct fsm *, uint64_t rev);
 uint64_t watch_floor(const struct fsm *);
 uint64_t watch_oldest(const struct fsm *, bool needs_prev);
 bool watch_resume(const struct fsm *, const struct fsm_watch *, uint64_t *rev);

@@ -89,6 +89,7 @@ struct host_options {
 	/* Disconnect a client that leaves more than this many bytes unread; 0:
 	 * no limit. */
 	uint64_t client_output_max;
+	uint64_t watch_work_max; /* for tests; 0: WATCH_WORK_MAX */
 	/* store_max limits the size of the state in memory, in bytes.  If it is
 	 * 0, store_default applies.  If both are 0, there is no limit.  See
 	 * store_limit.c. */

@@ -103,7 +103,8 @@ static const struct method own[] = {
 	 "prev_optional, from, to"},
 	.kind = REQUEST_SUBSCRIBE, .parsed_as = "watch.next",
 	.begin = watchers_request},
-    {{"watch.cancel", HOST, ANY, "id", "integer", "end a watch"},
+    {{"watch.cancel", HOST, ANY, "id, keep", "integer, boolean",
+	 "end a watch; with keep, only its events"},
 	.kind = REQUEST_UNSUBSCRIBE, .begin = watchers_request},
     {{"watch.progress", HOST, ANY, "[id, ...]", "array",
 	 "the progress of the listed watches; without IDs: of all watches of "

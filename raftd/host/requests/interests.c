@@ -18,7 +18,8 @@ TAILQ_HEAD(interested_list, interested);
 /* A set of keys, and its subscribers. */
 struct interest {
 	RB_ENTRY(interest) node;
-	struct interested_list who;
+	struct interested_list who, paused;
+	struct change_mark mark;
 	struct key_set keys;
 	uint8_t bytes[]; /* of the spans in `keys` */
 };
@@ -109,6 +110,7 @@ interest_get(struct interests *is, const struct key_set *keys)
 	room = move_span(&in->keys.from, room);
 	(void)move_span(&in->keys.to, room);
 	TAILQ_INIT(&in->who);
+	TAILQ_INIT(&in->paused);
 	old = RB_INSERT(interest_tree, &is->all, in);
 	if (old != NULL) {
 		free(in);
@@ -132,15 +134,30 @@ interests_add(
 }
 
 void
+interests_set_paused(struct interested *who, bool is_paused)
+{
+	struct interest *in = who->in;
+	struct interested_list *from = is_paused ? &in->who : &in->paused;
+	struct interested_list *to = is_paused ? &in->paused : &in->who;
+
+	if (who->is_paused == is_paused)
+		return;
+	who->is_paused = is_paused;
+	TAILQ_REMOVE(from, who, same);
+	TAILQ_INSERT_TAIL(to, who, same);
+}
+
+void
 interests_remove(struct interests *is, struct interested *who)
 {
 	struct interest *in = who->in;
 
 	if (in == NULL)
 		return;
+	interests_set_paused(who, false);
 	who->in = NULL;
 	TAILQ_REMOVE(&in->who, who, same);
-	if (!TAILQ_EMPTY(&in->who))
+	if (!TAILQ_EMPTY(&in->who) || !TAILQ_EMPTY(&in->paused))
 		return;
 	RB_REMOVE(interest_tree, &is->all, in);
 	if (in->keys.prefix && --is->with_len[in->keys.key.len] == 0)
@@ -163,34 +180,62 @@ interests_get_keys(const struct interested *who)
 	return &who->in->keys;
 }
 
+struct change_mark
+interests_get_mark(const struct interested *who)
+{
+	return who->in->mark;
+}
+
+struct search {
+	struct mp_span key;
+	struct change_mark mark;
+	void (*visit)(void *ctx, struct interested *);
+	void *ctx;
+	unsigned passed;
+};
+
 /* Visit the subscribers of a key whose sets name its first `len` bytes. */
 static void
-visit_subscribers(struct interests *is, struct mp_span key, bool prefix,
-    size_t len, void (*visit)(void *ctx, struct interested *), void *ctx)
+visit_subscribers(
+    struct interests *is, struct search *s, bool prefix, size_t len)
 {
 	struct interest probe = {
-	    .keys = {.key = mp_span(key.p, len), .prefix = prefix}};
+	    .keys = {.key = mp_span(s->key.p, len), .prefix = prefix}};
 	struct interest *in = RB_NFIND(interest_tree, &is->all, &probe);
-	struct interested *who;
+	struct interested *who, *next;
 
-	while (in != NULL && compare_keys(&in->keys, &probe.keys) == 0 &&
-	       mp_span_compare(in->keys.from, key) <= 0) {
-		if (key_set_contains(&in->keys, key))
-			TAILQ_FOREACH (who, &in->who, same)
-				visit(ctx, who);
-		in = RB_NEXT(interest_tree, &is->all, in);
+	for (; in != NULL && compare_keys(&in->keys, &probe.keys) == 0 &&
+	       mp_span_compare(in->keys.from, s->key) <= 0;
+	     in = RB_NEXT(interest_tree, &is->all, in)) {
+		s->passed++;
+		if (!key_set_contains(&in->keys, s->key))
+			continue;
+		in->mark = s->mark;
+		TAILQ_FOREACH_SAFE (who, &in->who, same, next)
+			s->visit(s->ctx, who);
 	}
+}
+
+unsigned
+interests_mark_each(struct interests *is, struct mp_span key,
+    struct change_mark mark, void (*visit)(void *ctx, struct interested *),
+    void *ctx)
+{
+	struct search s = {key, mark, visit, ctx, 0};
+
+	if (key.len > WIRE_KEY_LEN_MAX || RB_EMPTY(&is->all))
+		return 0;
+	visit_subscribers(is, &s, false, key.len);
+	for (uint32_t k = 0; k < is->lens && is->len[k] <= key.len; k++)
+		if (!registry_is_spared(key, is->len[k]))
+			visit_subscribers(is, &s, true, is->len[k]);
+	return s.passed;
 }
 
 void
 interests_each(struct interests *is, struct mp_span key,
     void (*visit)(void *ctx, struct interested *), void *ctx)
 {
-	if (key.len > WIRE_KEY_LEN_MAX || RB_EMPTY(&is->all))
-		return;
-	visit_subscribers(is, key, false, key.len, visit, ctx);
-	for (uint32_t k = 0; k < is->lens && is->len[k] <= key.len; k++)
-		if (!registry_is_spared(key, is->len[k]))
-			visit_subscribers(
-			    is, key, true, is->len[k], visit, ctx);
+	(void)interests_mark_each(
+	    is, key, (struct change_mark){0, 0}, visit, ctx);
 }

@@ -24,6 +24,13 @@ struct interested {
 	TAILQ_ENTRY(interested) same; /* subscribers with the same interest */
 	/* NULL if the subscriber has no interest */
 	struct interest *in;
+	bool is_paused;
+};
+
+/* A place in the history. */
+struct change_mark {
+	uint64_t rev;
+	size_t number; /* within the revision, from 0 */
 };
 
 struct interests *interests_new(void); /* returns NULL if out of memory */
@@ -41,6 +48,8 @@ bool interests_add(
     struct interests *, struct interested *, const struct key_set *);
 /* Remove a subscriber.  Does nothing if it has no interest. */
 void interests_remove(struct interests *, struct interested *);
+/* Hide a subscriber from the searches, or show it again. */
+void interests_set_paused(struct interested *, bool is_paused);
 
 /*
  * Return true if the subscriber is interested in the key.  A prefix does not
@@ -50,10 +59,19 @@ void interests_remove(struct interests *, struct interested *);
 bool interests_match(const struct interested *, struct mp_span key);
 /*
  * Call `visit` for each subscriber that is interested in the key.  `visit` must
- * not add or remove subscribers.
+ * not add or remove subscribers, but may pause the one that it gets.
  */
 void interests_each(struct interests *, struct mp_span key,
     void (*visit)(void *ctx, struct interested *), void *ctx);
+/*
+ * Do the same, and mark each set that contains the key, even if its subscribers
+ * are paused.  Return the number of sets that the search has passed.
+ */
+unsigned interests_mark_each(struct interests *, struct mp_span key,
+    struct change_mark, void (*visit)(void *ctx, struct interested *),
+    void *ctx);
+/* Return the last mark of the subscriber's set, or revision 0. */
+struct change_mark interests_get_mark(const struct interested *);
 const struct key_set *interests_get_keys(const struct interested *);
 
 #endif

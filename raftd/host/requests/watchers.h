@@ -9,11 +9,16 @@
  * or when its client has not read for a while.  Such a watcher gets the changes
  * from the history, as fast as the client reads them.
  *
+ * The live watchers and the others each have a budget of WATCH_WORK_MAX in a
+ * turn.  Beyond it, a crowd that watches the same key falls behind, so that it
+ * delays no other watcher.  At twice the budget, the pass over the new changes
+ * stops until the next turn.  The history is held for such watchers, for a while.
+ *
  * Invariants: Each watcher gets every matching change after its start revision,
  * exactly once and in order, revision by revision.  A live watcher has received
  * all changes up to revision max(pos, watchers.rev).  The events queued on one
- * connection are limited to WATCH_UNREAD_MAX bytes plus one revision.  A
- * revision that is too large to queue at once is sent in parts.
+ * connection are limited to WATCH_UNREAD_MAX bytes plus one event for each
+ * watcher.  A revision that is too large to queue at once is sent in parts.
  *
  * A watcher is dropped if its events stay unread for WATCH_SLOW_NS, or if the
  * history no longer has its next change.  All watchers are dropped when this
@@ -37,12 +42,14 @@
 
 #define WATCHERS_MAX 65536
 #define WATCHERS_CLIENT_MAX 4096
+/* in units of about a nanosecond, including the writes to the sockets */
+#define WATCH_WORK_MAX (UINT64_C(16) << 20)
 #define WATCH_UNREAD_MAX (1u << 20)
 /*
  * If all connections together have more unread bytes than this, a connection
  * may queue only 1/16 of its usual number of bytes.
  */
-#define WATCH_UNREAD_TOTAL_MAX (256u << 20)
+#define WATCH_UNREAD_TOTAL_MAX (64u << 20)
 /*
  * No more events are queued while all connections together have more unread
  * bytes than this.  At 1 GiB (SERVICE_OUTPUT_TOTAL_MAX), the server would close
@@ -76,8 +83,8 @@ void watchers_review(struct host *, host_review_cb *allows, void *ctx);
  */
 bool watchers_pass_is_due(const struct host *);
 /*
- * Send all changes since the last call to the live watchers.  Each call is one
- * "pass".
+ * Send the changes since the last call to the live watchers, as far as the
+ * budget allows.  Each call is one "pass".
  */
 void watchers_send_changes(struct host *);
 /*

@@ -22,12 +22,13 @@ static struct past {
 } history[CHANGES_MAX];
 static size_t changes;
 static uint64_t rev_now, oldest;
+static uint64_t held_rev;
 static bool has_floor_changes; /* the history includes revision `oldest` */
 
 static struct host host;
-static bool stale, checkpoints, needs_prev; /* options of new watches */
-static size_t all, backlog, event_len;	    /* simulated sizes */
-static char sent[SENT_MAX][48];		    /* "1 put a 5+", "at 5" */
+static bool stale, needs_prev;	       /* options of new watches */
+static size_t all, backlog, event_len; /* simulated sizes */
+static char sent[SENT_MAX][48];	       /* "1 put a 5+", "at 5" */
 static unsigned sents;
 
 /* ---- the history ------------------------------------------------------- */
@@ -50,7 +51,6 @@ fake_args(struct mp_span params, struct fsm_watch *want, struct wire_error *err)
 	want->since = since;
 	want->progress_ms = progress;
 	want->stale = stale;
-	want->checkpoints = checkpoints;
 	want->needs_prev = needs_prev;
 	return WIRE_OK;
 }
@@ -113,7 +113,7 @@ fake_resume(const struct fsm *f, const struct fsm_watch *want, uint64_t *rev)
 {
 	(void)f;
 	*rev = want->since < oldest ? oldest : want->since;
-	return want->since >= oldest;
+	return want->since >= oldest || mp_span_eq(want->keys.key, "quiet");
 }
 
 /* Report a high cost for each change. */
@@ -124,12 +124,32 @@ fake_weight(const struct fsm *f)
 	return changes * (WATCH_PASS_WEIGHT + 1);
 }
 
+static bool
+fake_skip(const struct fsm *f, const struct key_set *keys, uint32_t scans,
+    uint64_t *rev)
+{
+	(void)f;
+	(void)keys;
+	(void)scans;
+	(void)rev;
+	return false;
+}
+
+static void
+fake_hold(struct fsm *f, uint64_t rev)
+{
+	(void)f;
+	held_rev = rev;
+}
+
 static const struct fsm_history_ops history_ops = {
     .since = fake_since, .event = fake_event, .floor = fake_floor};
 static const struct fsm_watch_ops watch_ops = {.args = fake_args,
     .put_event = fake_put_event,
     .floor = fake_watch_floor,
     .resume = fake_resume,
+    .skip = fake_skip,
+    .hold = fake_hold,
     .weight = fake_weight};
 static const struct fsm_ops ops = {
     .rev = fake_rev, .history = &history_ops, .watch = &watch_ops};
@@ -203,10 +223,9 @@ setup(void)
 {
 	memset(&host, 0, sizeof(host));
 	host.group.config_count = 1;
-	host.state.index_at = 0;
-	stale = checkpoints = needs_prev = has_floor_changes = false;
+	stale = needs_prev = has_floor_changes = false;
 	changes = 0;
-	rev_now = oldest = 0;
+	rev_now = oldest = held_rev = 0;
 	all = backlog = event_len = 0;
 	sents = 0;
 	host.env.client_send = fake_send;
@@ -384,11 +403,10 @@ END_TEST
 /* The client reads during the transfer, and gets each event once. */
 START_TEST(test_large_revision_is_sent_in_several_turns)
 {
-	host.opt.client_output_max = 4u << 20;
 	watch("a", true, 0, 0);
 	turn(1);
 	sents = 0;
-	event_len = 1600u << 10;
+	event_len = 600u << 10;
 	put("a1", false);
 	for (const char *p = "23456"; *p != '\0'; p++)
 		put((char[]){'a', *p, '\0'}, true);
@@ -399,10 +417,11 @@ START_TEST(test_large_revision_is_sent_in_several_turns)
 	EXPECT_NOTHING();
 	backlog = 0;
 	turn(1);
-	EXPECT("1 put a3 1+", "1 put a4 1+");
+	EXPECT("1 put a3 1+");
 	backlog = 0;
+	event_len = 200u << 10;
 	turn(1);
-	EXPECT("1 put a5 1+", "1 put a6 1");
+	EXPECT("1 put a4 1+", "1 put a5 1+", "1 put a6 1");
 	backlog = 0;
 	turn(1);
 	EXPECT("1 put a7 2");
@@ -610,54 +629,151 @@ START_TEST(test_stale_watch_works_without_a_leader)
 }
 END_TEST
 
-START_TEST(test_checkpoint_precedes_the_end_of_the_history)
+/* The state machine knows that the key "quiet" has never changed. */
+START_TEST(test_quiet_watch_survives_a_loaded_state)
 {
-	watch("a", false, 0, 0);
-	checkpoints = true;
-	watch("a", false, 0, 0);
+	watch("quiet", false, 0, 0);
 	turn(1);
 	sents = 0;
-	for (int i = 0; i < 10; i++)
-		put("b", false);
-	turn(1);
-	EXPECT("2 checkpoint 10");
-	/* Revision 10 is in the newer half of the history. */
-	for (int i = 0; i < 4; i++)
-		put("b", false);
+	rev_now = oldest = 9;
 	turn(1);
 	EXPECT_NOTHING();
-	oldest = 6;
+	put("quiet", false);
 	turn(1);
-	EXPECT("2 checkpoint 14");
+	EXPECT("1 put quiet 10");
 }
 END_TEST
 
-START_TEST(test_snapshot_causes_a_checkpoint)
+/* ---- the budget -------------------------------------------------------- */
+
+#define CROWD 20
+
+static unsigned
+count_sent(const char *text)
 {
-	put("a", false);
-	put("b", false);
-	checkpoints = true;
-	watch("a", false, 2, 0);
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < sents; i++)
+		count += strstr(sent[i], text) != NULL;
+	return count;
+}
+
+/* Start the watches 1 to CROWD of the prefix "a", and one of the key "b". */
+static void
+start_crowd(uint64_t budget)
+{
+	for (int i = 0; i < CROWD; i++)
+		watch("a", true, 0, 0);
+	watch("b", false, 0, 0);
 	turn(1);
 	sents = 0;
-	host.state.index_at = 9;
+	backlog = 1; /* no event costs a write */
+	host.opt.watch_work_max = budget;
+	put("a0", false);
+	for (char c = '1'; c <= '9'; c++)
+		put((char[]){'a', c, '\0'}, true);
+	put("b", false);
+}
+
+START_TEST(test_crowd_is_served_in_turns_and_delays_nobody)
+{
+	unsigned turns = 0, before;
+
+	start_crowd(16000);
+	ck_assert_uint_eq(turn(1), host.now.mono_ns);
+	ck_assert_uint_eq(count_sent("put b"), 1);
+	ck_assert_uint_lt(sents, 150);
+	ck_assert_uint_gt(held_rev, 0);
+	do {
+		before = sents;
+		ck_assert_uint_lt(turns++, 50);
+		turn(1);
+		ck_assert_uint_lt(sents - before, 60);
+	} while (held_rev > 0);
+	ck_assert_uint_eq(sents, 10 * CROWD + 1);
+	ck_assert_uint_eq(count_sent("put a8 1+"), CROWD);
+	ck_assert_uint_eq(count_sent("put a9 1"), CROWD);
+	ck_assert_uint_eq(count_sent("put a9 1+"), 0);
+}
+END_TEST
+
+START_TEST(test_pass_continues_in_the_next_turn)
+{
+	start_crowd(200);
+	for (int i = 0; turn(1) == host.now.mono_ns; i++) {
+		ck_assert_int_lt(i, 500);
+		ck_assert_uint_gt(held_rev, 0);
+	}
+	ck_assert_uint_eq(sents, 10 * CROWD + 1);
+	ck_assert_uint_eq(held_rev, 0);
+}
+END_TEST
+
+START_TEST(test_hold_ends_after_many_newer_changes)
+{
+	watch("a", true, 0, 0);
 	turn(1);
-	EXPECT("1 checkpoint 2");
+	event_len = 2 * WATCH_UNREAD_MAX;
+	put("a1", false);
+	put("a2", true);
+	put("a3", true);
 	turn(1);
-	EXPECT_NOTHING();
-	/* A new watch gets the checkpoint only if it starts earlier. */
+	put("b", false);
+	turn(1);
+	ck_assert_uint_eq(held_rev, 1);
+	for (int i = 0; i < 3; i++)
+		put("b", false);
+	for (int i = 0; i < 2; i++) {
+		turn(1);
+		ck_assert_uint_eq(held_rev, 0);
+	}
+}
+END_TEST
+
+START_TEST(test_history_is_not_held_for_a_slow_client)
+{
 	watch("a", false, 0, 0);
-	watch("a", false, 2, 0);
 	turn(1);
-	EXPECT("2 put a 1", "2 sync 2", "2 checkpoint 2", "3 sync 2");
-	/* A slow client gets the checkpoint after it has read its events. */
 	backlog = WATCH_UNREAD_MAX + 1;
-	host.state.index_at = 10;
+	put("a", false);
 	turn(1);
-	EXPECT_NOTHING();
+	ck_assert_uint_eq(held_rev, 0);
+}
+END_TEST
+
+START_TEST(test_watchers_of_one_connection_catch_up_in_turns)
+{
+	for (int i = 0; i < 3; i++)
+		put("a", false);
+	watch("a", false, 0, 0);
+	watch("a", false, 0, 0);
+	event_len = WATCH_UNREAD_MAX;
+	turn(1);
 	backlog = 0;
 	turn(1);
-	EXPECT("1 checkpoint 2", "2 checkpoint 2", "3 checkpoint 2");
+	EXPECT("1 put a 1", "2 put a 1");
+}
+END_TEST
+
+/* ---- places ------------------------------------------------------------ */
+
+START_TEST(test_muted_watch_only_keeps_its_place)
+{
+	struct request *r = request_new(&host.requests.pool);
+
+	watch("a", false, 0, 100);
+	turn(1);
+	sents = 0;
+	r->kind = REQUEST_UNSUBSCRIBE;
+	r->client = ME;
+	r->params = mp_span("\x92\x01\xc3", 3); /* [1, true] */
+	watchers_request(&host, r);
+	put("a", false);
+	turn(200);
+	rev_now = oldest = 9;
+	turn(1);
+	EXPECT_NOTHING();
+	ck_assert_uint_eq(watchers_count(&host), 1);
 }
 END_TEST
 
@@ -741,8 +857,13 @@ main(void)
 	tcase_add_test(t, test_progress_messages_are_sent_regularly);
 	tcase_add_test(t, test_watches_end_without_a_leader);
 	tcase_add_test(t, test_stale_watch_works_without_a_leader);
-	tcase_add_test(t, test_checkpoint_precedes_the_end_of_the_history);
-	tcase_add_test(t, test_snapshot_causes_a_checkpoint);
+	tcase_add_test(t, test_quiet_watch_survives_a_loaded_state);
+	tcase_add_test(t, test_crowd_is_served_in_turns_and_delays_nobody);
+	tcase_add_test(t, test_pass_continues_in_the_next_turn);
+	tcase_add_test(t, test_hold_ends_after_many_newer_changes);
+	tcase_add_test(t, test_history_is_not_held_for_a_slow_client);
+	tcase_add_test(t, test_watchers_of_one_connection_catch_up_in_turns);
+	tcase_add_test(t, test_muted_watch_only_keeps_its_place);
 	tcase_add_test(t, test_watches_of_a_disconnected_client_are_deleted);
 	tcase_add_test(t, test_one_user_cannot_take_all_watches);
 	suite_add_tcase(s, t);

@@ -320,7 +320,7 @@ must_remove_first(const struct fsm *f, unsigned *removable)
 	const struct kv_history *h = &f->history;
 	uint64_t rev = record_mod_rev(change_at(h, 0));
 
-	if (rev >= f->rev)
+	if (rev >= f->rev || (h->held_rev != 0 && rev >= h->held_rev))
 		return false;
 	/* Also count the changes, because revisions can jump (entry_ids.h). */
 	if (h->bytes <= KV_HISTORY_BYTES_MAX &&

@@ -161,6 +161,7 @@ struct kv_history {
 	} mark[KV_HISTORY_MARKS];
 	uint32_t marks;
 	uint64_t old_rev;
+	uint64_t held_rev; /* see fsm_watch_ops.hold */
 };
 
 struct progress; /* see long_queries.h */

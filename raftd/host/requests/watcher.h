@@ -1,0 +1,112 @@
+/*
+ * watcher.h - the state that watchers.c and watch_delivery.c share.
+ *
+ * watchers.h describes the design.
+ */
+#ifndef RAFTD_HOST_REQUESTS_WATCHER_H
+#define RAFTD_HOST_REQUESTS_WATCHER_H
+
+#include <bsd/sys/tree.h>
+
+#include "raftd/host/requests/event_cache.h"
+#include "raftd/host/requests/fair_share.h"
+#include "raftd/host/requests/interests.h"
+#include "raftd/host/requests/watchers.h"
+
+/* limit on the unread bytes of a watcher that is catching up */
+#define CATCH_UNREAD_MAX (256u << 10)
+
+enum watcher_state {
+	WATCHER_MUTED, /* gets no changes, see watch.cancel in raftrpc(5) */
+	WATCHER_BEHIND,
+	WATCHER_LIVE
+};
+
+struct watcher {
+	RB_ENTRY(watcher) node;
+	TAILQ_ENTRY(watcher) wait;  /* link in the list `behind` or `sending` */
+	struct interested interest; /* paused unless the watcher is live */
+	struct share_user *taker;   /* user who owns the watcher */
+	uint64_t client, id;
+	uint32_t count; /* of the client's watchers; valid in its first one */
+	enum watcher_state state;
+	uint64_t pos; /* all changes up to here were sent, see watchers.h */
+	/* changes of the next revision that were scanned while behind */
+	size_t scanned;
+	/* An event waits until it is known whether it is the last of its
+	 * revision.  This is its number there, counted from 1; 0: none. */
+	size_t held;
+	struct blob *pending; /* the held event of a live watcher */
+	/* changes of other keys that were scanned in a row: now, and at the
+	 * last attempt of skip_other_keys() */
+	uint64_t gap, tried_gap;
+	uint64_t progress_ns, progress_at;
+	/* when the client began to read too slowly; 0: it is fast enough */
+	uint64_t slow_since;
+	bool synced, prev, needs_prev;
+	bool stale;   /* the watch continues without a leader */
+	bool is_owed; /* it is behind because a turn had too much for it */
+	/* oldest possible start revision if the requested one is too old,
+	 * otherwise 0 */
+	uint64_t too_old;
+	bool has_auth; /* the watch has a guard with this field */
+	uint64_t auth;
+};
+RB_HEAD(watcher_tree, watcher);
+TAILQ_HEAD(watcher_list, watcher);
+
+struct watchers {
+	struct watcher_tree all; /* all watchers, ordered by client and ID */
+	struct interests *interests;
+	struct watcher_list behind, sending;
+	struct fair_share takers;
+	struct event_cache cache;
+	uint32_t behind_count, owed_count;
+	uint32_t stale_count; /* number of watchers with the option `stale` */
+	uint64_t next_id;
+	uint64_t rev;	/* the passes have sent the changes up to here */
+	size_t scanned; /* and have scanned so many of the next revision */
+	uint64_t
+	    owed_rev; /* newest revision at which a watcher was postponed */
+	uint64_t held_rev, last_held_rev, held_weight; /* see hold_history() */
+	uint64_t gap_rev;  /* the passes have missed changes up to here */
+	uint64_t work;	   /* of this turn, see WATCH_WORK_MAX */
+	uint64_t weight;   /* weight of all changes at the last pass */
+	uint64_t auth_rev; /* fsm_guard_ops.auth_rev at the last pass */
+	uint64_t denials;  /* reviews that have ended a watch with a guard */
+	uint64_t look_ns;  /* when the next progress event is due */
+};
+
+RB_PROTOTYPE(watcher_tree, watcher, node, watcher_cmp)
+
+/* ---- watchers.c ---------------------------------------------------------- */
+
+/* Change the state, and drop a pending event. */
+void watcher_set_state(struct watchers *, struct watcher *, enum watcher_state);
+/*
+ * Send an event about the watch itself.  `code` is the reason why the watch
+ * ends, or NULL if the watch continues.
+ */
+void watcher_send_notice(struct host *, const struct watcher *,
+    const char *type, uint64_t rev, const char *code);
+/* Check a watcher that lags.  Return true if it can get events now. */
+bool watcher_check_behind(struct host *, struct watcher *);
+
+/* ---- watch_delivery.c ---------------------------------------------------- */
+
+/* Return true if more events may be queued to this connection. */
+bool watch_has_room(struct host *, uint64_t client, size_t unread_max);
+/* Queue an event, and release nothing. */
+void watch_queue_event(
+    struct host *, const struct watcher *, struct blob *event, bool more);
+/* Copy the content of b to a shared blob.  Stop the host if out of memory. */
+struct blob *watch_copy_to_blob(struct host *, const struct mp_buf *b);
+/* Send new changes to the live watchers, as far as the budget allows. */
+void watch_serve_live(struct host *);
+/*
+ * Send old events to the watchers that are behind, and begin the budget of the
+ * next turn.  Return true if there may be more to do immediately.
+ */
+bool watch_serve_behind(struct host *);
+
+#endif
