@@ -84,11 +84,14 @@ struct gateway {
 	/* number of watches that raftd is still starting although their clients
 	 * have disconnected */
 	size_t orphaned_watches;
+	/* the sources that other watches can join, see watch_internal.h */
+	RB_HEAD(source_tree, source) watch_sources;
 	/* the last state that raftd reported, see etcd_cluster.c */
 	uint64_t cluster, member, term, leader, revision, level;
 	char address[256]; /* address that raftd reports to clients */
 	/* time when raftd lost its leader; 0: there is a leader */
 	uint64_t leaderless_ns;
+	bool has_had_leader; /* since the start of this process */
 	bool is_polling;
 	/* the store has revision 0, see etcd_await_first_revision() */
 	bool is_empty;

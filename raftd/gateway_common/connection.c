@@ -10,6 +10,13 @@
 
 #define ROUNDS_MAX 8  /* writes to one connection per turn */
 #define PIECES_MAX 64 /* of one write */
+/*
+ * Limit on the writes to connections with shared output in one turn.  A system
+ * call counts as WRITE_BYTES.  Other clients are served in between, and later
+ * events join the output of the connections that still wait.
+ */
+#define TURN_BYTES_MAX (256u << 10)
+#define WRITE_BYTES 8192
 
 /* ---- life cycle ---------------------------------------------------------- */
 
@@ -108,7 +115,9 @@ conn_free(struct conn *c)
 
 	if (c->protocol != NULL)
 		c->protocol->close(c);
-	if (c->is_dirty)
+	if (c->is_waiting)
+		TAILQ_REMOVE(&d->waiting, c, dirty);
+	else if (c->is_dirty)
 		TAILQ_REMOVE(&d->dirty, c, dirty);
 	if (c->is_paused)
 		TAILQ_REMOVE(&d->paused, c, paused);
@@ -256,6 +265,7 @@ write_out(struct conn *c)
 		if (n < 0)
 			return false;
 		c->out_sent += (size_t)n;
+		c->process->turn_bytes += WRITE_BYTES + (size_t)n;
 		c->active_ns = process_now(c->process);
 	}
 	if (c->out.cap > CONN_OUT_HIGH)
@@ -319,11 +329,23 @@ flush_conn(struct conn *c)
 static void
 count_output(struct conn *c)
 {
-	const size_t more = conn_output_len(c) - c->output_counted;
+	const size_t len = conn_output_len(c) - c->inserts.borrowed_len;
+	const size_t more = len - c->output_counted;
 
 	c->process->output_bytes += more;
 	usage_add(c, NULL, USAGE_OUTPUT, (int64_t)more);
-	c->output_counted = conn_output_len(c);
+	c->output_counted = len;
+}
+
+static void
+serve_dirty(struct conn *c)
+{
+	c->is_dirty = c->is_waiting = c->has_shared_output = false;
+	if (!c->is_dead && !c->is_writing)
+		flush_conn(c);
+	count_output(c);
+	if (c->is_dead)
+		conn_free(c);
 }
 
 void
@@ -335,13 +357,24 @@ conn_flush_all(struct process *d)
 	TAILQ_CONCAT(&now, &d->dirty, dirty);
 	while ((c = TAILQ_FIRST(&now)) != NULL) {
 		TAILQ_REMOVE(&now, c, dirty);
-		c->is_dirty = false;
-		if (!c->is_dead && !c->is_writing)
-			flush_conn(c);
-		count_output(c);
-		if (c->is_dead)
-			conn_free(c);
+		c->is_waiting = c->has_shared_output && !c->is_dead;
+		if (c->is_waiting)
+			TAILQ_INSERT_TAIL(&d->waiting, c, dirty);
+		else
+			serve_dirty(c);
 	}
+	d->turn_bytes = 0;
+	while ((c = TAILQ_FIRST(&d->waiting)) != NULL &&
+	       d->turn_bytes < TURN_BYTES_MAX) {
+		TAILQ_REMOVE(&d->waiting, c, dirty);
+		serve_dirty(c);
+	}
+	if (c == NULL)
+		return;
+	/* Unlike a fired timer, this one lets the process read first. */
+	timer_stop(&d->flush);
+	if (!timer_start(&d->flush, 0))
+		timer_fire(&d->flush);
 }
 
 /* ---- new connections and timeouts ---------------------------------------- */

@@ -94,6 +94,8 @@ struct conn {
 	size_t out_sent;	/* of conn_output_len() */
 	/* bytes of output that are included in process.output_bytes */
 	size_t output_counted;
+	/* the next write is probably one of many with the same bytes */
+	bool has_shared_output;
 	uint64_t active_ns;  /* time of the last read or write */
 	uint64_t head_ns;    /* start of the wait for a request head */
 	bool is_input_ended; /* no more input will be read */
@@ -109,6 +111,7 @@ struct conn {
 	bool is_disconnected;
 	size_t linger_bytes;
 	bool is_dead, is_dirty, is_writing;
+	bool is_waiting; /* it is dirty, but in the list process.waiting */
 	char address[CONN_ADDRESS_MAX]; /* IP address of the client, or "" */
 	struct user *origin;		/* see connection_limit.h */
 	struct usage usage;

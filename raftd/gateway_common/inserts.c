@@ -6,12 +6,18 @@
 #include <stdlib.h>
 
 #include "raftctl/lib/wire/shared_reads.h"
+#include "raftd/gateway_common/shared_bytes.h"
+
+/* Shared bytes are copied below this length.  Longer ones save memory. */
+#define BORROW_LEN_MIN 2048
 
 struct insert {
 	struct insert *next;
 	size_t at; /* bytes of the main buffer that precede the insert */
 	struct mp_buf bytes;
-	struct shared_buffer *shared; /* NULL: the insert owns the bytes */
+	/* both NULL: the insert owns the bytes */
+	struct shared_buffer *shared;
+	struct shared_bytes *borrowed;
 };
 
 static void
@@ -24,6 +30,8 @@ append(struct inserts *l, struct insert *i)
 		l->first = i;
 	l->last = i;
 	l->len += i->bytes.len;
+	if (i->borrowed != NULL)
+		l->borrowed_len += i->bytes.len;
 }
 
 void
@@ -61,6 +69,84 @@ inserts_share(struct inserts *l, struct mp_buf *out, struct shared_buffer *b,
 	    .bytes = {.data = b->data + (bytes.p - b->data), .len = bytes.len},
 	    .shared = shared_buffer_ref(b)};
 	append(l, i);
+}
+
+void
+inserts_borrow(struct inserts *l, struct mp_buf *out, struct shared_bytes *b,
+    struct mp_span bytes)
+{
+	struct insert *i = out->len > 0 && bytes.len >= BORROW_LEN_MIN
+			       ? malloc(sizeof(*i))
+			       : NULL;
+
+	if (i == NULL) {
+		mp_put_raw(out, bytes.p, bytes.len);
+		return;
+	}
+	b->refs++;
+	*i = (struct insert){.at = out->len,
+	    .bytes = {.data = b->bytes.data + (bytes.p - b->bytes.data),
+		.len = bytes.len},
+	    .borrowed = b};
+	append(l, i);
+}
+
+/* Remove bytes from the first insert, which is borrowed. */
+static void
+consume_first(struct inserts *l, size_t len)
+{
+	struct insert *i = l->first;
+
+	i->bytes.data += len;
+	i->bytes.len -= len;
+	l->len -= len;
+	l->borrowed_len -= len;
+	if (i->bytes.len > 0)
+		return;
+	l->first = i->next;
+	if (l->first == NULL)
+		l->last = NULL;
+	shared_bytes_unref(i->borrowed);
+	free(i);
+}
+
+void
+inserts_pull(struct inserts *l, struct mp_buf *out, struct inserts *queue,
+    const struct mp_buf *queue_out, size_t *sent, size_t len)
+{
+	for (size_t n; len > 0; len -= n) {
+		const struct insert *i = queue->first;
+
+		if (i != NULL && i->at == *sent) {
+			n = len < i->bytes.len ? len : i->bytes.len;
+			inserts_borrow(
+			    l, out, i->borrowed, mp_span(i->bytes.data, n));
+			consume_first(queue, n);
+		} else {
+			n = i != NULL && i->at - *sent < len ? i->at - *sent
+							     : len;
+			mp_put_raw(out, queue_out->data + *sent, n);
+			*sent += n;
+		}
+	}
+}
+
+size_t
+inserts_len_before(const struct inserts *l, size_t at)
+{
+	size_t len = 0;
+
+	for (const struct insert *i = l->first; i != NULL && i->at <= at;
+	     i = i->next)
+		len += i->bytes.len;
+	return len;
+}
+
+void
+inserts_shift(struct inserts *l, size_t len)
+{
+	for (struct insert *i = l->first; i != NULL; i = i->next)
+		i->at -= len;
 }
 
 void
@@ -138,9 +224,10 @@ inserts_release(struct inserts *l)
 
 	for (struct insert *i = l->first; i != NULL; i = next) {
 		next = i->next;
-		if (i->shared == NULL)
+		if (i->shared == NULL && i->borrowed == NULL)
 			mp_buf_release(&i->bytes);
 		shared_buffer_unref(i->shared);
+		shared_bytes_unref(i->borrowed);
 		free(i);
 	}
 	*l = (struct inserts){.len = 0};

@@ -18,10 +18,12 @@
 #define INSERT_LEN_MIN (32u << 10) /* shorter pieces are cheaper to copy */
 
 struct shared_buffer;
+struct shared_bytes;
 
 struct inserts {
 	struct insert *first, *last;
-	size_t len; /* sum of their lengths */
+	size_t len;	     /* sum of their lengths */
+	size_t borrowed_len; /* the part of it that is in shared_bytes */
 };
 
 /* Append the bytes of `from` to the output, and leave `from` released. */
@@ -29,6 +31,19 @@ void inserts_take(struct inserts *, struct mp_buf *out, struct mp_buf *from);
 /* Append bytes of a shared buffer.  An insert adds a reference to it. */
 void inserts_share(struct inserts *, struct mp_buf *out, struct shared_buffer *,
     struct mp_span);
+/* Do the same for shared bytes. */
+void inserts_borrow(struct inserts *, struct mp_buf *out, struct shared_bytes *,
+    struct mp_span);
+/*
+ * Move the first `len` bytes of a queue to the end of other output.  The queue
+ * has only borrowed inserts, and begins at *sent in its main buffer.
+ */
+void inserts_pull(struct inserts *, struct mp_buf *out, struct inserts *queue,
+    const struct mp_buf *queue_out, size_t *sent, size_t len);
+/* Return the length of the inserts before a position of the main buffer. */
+size_t inserts_len_before(const struct inserts *, size_t at);
+/* Adjust the positions after the main buffer has lost its first bytes. */
+void inserts_shift(struct inserts *, size_t len);
 /* Copy all inserts into the main buffer, and release them. */
 void inserts_flatten(struct inserts *, struct mp_buf *out);
 /*

@@ -57,6 +57,7 @@ process_open(struct process *d)
 {
 	TAILQ_INIT(&d->conns);
 	TAILQ_INIT(&d->dirty);
+	TAILQ_INIT(&d->waiting);
 	TAILQ_INIT(&d->paused);
 	RB_INIT(&d->upstreams);
 	d->origins = users_new();

@@ -92,10 +92,12 @@ struct process {
 	size_t value_len_max;
 	uint32_t connections_max, connections;
 	struct conn_list conns, dirty, paused;
-	struct users *origins; /* of the connections */
-	uint64_t refused;      /* connections refused, or closed to make room */
+	struct conn_list waiting; /* for their turn to write shared output */
+	struct users *origins;	  /* of the connections */
+	uint64_t refused; /* connections refused, or closed to make room */
 	uint64_t refusal_warning_ns; /* earliest time for the next one */
 	size_t output_bytes;
+	size_t turn_bytes; /* written by the current conn_flush_all() */
 	struct upstream_tree upstreams;
 	uint32_t upstream_count;
 	uint64_t callers;   /* number of connections to raftd */

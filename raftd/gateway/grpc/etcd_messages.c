@@ -117,8 +117,7 @@ SCHEMA(etcd_watch_response, HEADER, FIELD("watch_id", WATCHED_ID, PB_INT),
     FIELD("compact_revision", WATCHED_COMPACTED, PB_INT),
     FIELD("cancel_reason", WATCHED_REASON, PB_TEXT),
     FIELD("fragment", WATCHED_IS_FRAGMENT, PB_BOOL),
-    PARTS("events", WATCHED_EVENTS, event),
-    LIST("events", WATCHED_NO_EVENTS, PB_INT));
+    PARTS("events", WATCHED_EVENTS, event));
 
 /* ---- Lease --------------------------------------------------------------- */
 

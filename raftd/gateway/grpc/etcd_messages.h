@@ -118,7 +118,6 @@ enum {
 	WATCHED_REASON,
 	WATCHED_IS_FRAGMENT,
 	WATCHED_EVENTS = 11,
-	WATCHED_NO_EVENTS, /* not in etcd; gives "events":[] in JSON */
 };
 enum { EVENT_TYPE = 1, EVENT_KV, EVENT_PREV };
 enum { EVENT_PUT, EVENT_DELETE };

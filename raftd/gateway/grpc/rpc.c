@@ -16,7 +16,9 @@
 #include "raftd/gateway/grpc/map_fields.h"
 #include "raftd/gateway/grpc/pb_schema.h"
 #include "raftd/gateway/grpc/pbjson.h"
+#include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/reply.h"
+#include "raftd/gateway_common/shared_bytes.h"
 
 /* Timeout for calls.  etcd has the same timeout, and clients rely on it. */
 #define CALL_MS 7000
@@ -206,29 +208,42 @@ put_json(struct exchange *x, const struct mp_buf *b)
 	mp_buf_release(&text);
 }
 
-void
-rpc_send(struct exchange *x, struct mp_buf *b)
+/*
+ * Prepare the response for a message and `more_len` shared bytes.  If it cannot
+ * be sent, release the message and return false.
+ */
+static bool
+begin_message(struct exchange *x, struct mp_buf *b, size_t more_len)
 {
-	uint8_t prefix[RPC_PREFIX_LEN] = {0};
-	uint32_t len = htonl((uint32_t)b->len);
-
 	if (x->conn == NULL || x->out_ended) {
 		mp_buf_release(b);
-		return;
+		return false;
 	}
-	if (b->failed || b->len > UINT32_MAX || !exchange_may_grow(x, b->len)) {
+	if (b->failed || b->len + more_len > UINT32_MAX ||
+	    !exchange_may_grow(x, b->len)) {
 		mp_buf_release(b);
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED,
 		    "etcdserver: too many requests");
-		return;
+		return false;
 	}
-	x->gateway->calls.out_bytes += b->len;
+	x->gateway->calls.out_bytes += b->len + more_len;
 	if (x->status == 0) {
 		exchange_set_status(x, 200,
 		    is_json(x) ? "application/json" : "application/grpc");
 		if (is_json(x) && rpc_of(x)->method->is_stream)
 			exchange_disable_buffering(x);
 	}
+	return true;
+}
+
+void
+rpc_send(struct exchange *x, struct mp_buf *b)
+{
+	uint8_t prefix[RPC_PREFIX_LEN] = {0};
+	uint32_t len = htonl((uint32_t)b->len);
+
+	if (!begin_message(x, b, 0))
+		return;
 	if (is_json(x)) {
 		put_json(x, b);
 		mp_buf_release(b);
@@ -238,6 +253,78 @@ rpc_send(struct exchange *x, struct mp_buf *b)
 	}
 	if (rpc_of(x)->method->is_stream)
 		exchange_flush(x);
+}
+
+/* Return the part in the client's encoding, or NULL if memory is short. */
+static struct shared_bytes *
+encode_part(struct exchange *x, struct rpc_part *part)
+{
+	struct shared_bytes **form = is_json(x) ? &part->json : &part->grpc;
+	struct mp_buf b;
+
+	if (*form != NULL || x->conn == NULL ||
+	    !exchange_may_grow(x, part->fields.len))
+		return *form;
+	mp_buf_init(&b);
+	if (is_json(x))
+		pbjson_write(
+		    pb_of(part->fields), rpc_of(x)->method->response, &b);
+	else
+		mp_put_raw(&b, part->fields.p, part->fields.len);
+	*form = shared_bytes_new(x->conn->upstream, &b);
+	return *form;
+}
+
+/* Join two JSON objects, neither of which is empty. */
+static void
+put_json_with_part(
+    struct exchange *x, const struct mp_buf *b, struct shared_bytes *part)
+{
+	struct mp_buf text;
+
+	mp_buf_init(&text);
+	mp_put_raw(&text, "{\"result\":", 10);
+	pbjson_write(pb_of(mp_span(b->data, b->len)),
+	    rpc_of(x)->method->response, &text);
+	x->out.failed |= text.failed;
+	if (!text.failed) {
+		text.data[text.len - 1] = ',';
+		exchange_put(x, text.data, text.len);
+		exchange_put_shared(x, part,
+		    mp_span(part->bytes.data + 1, part->bytes.len - 1));
+		exchange_put(x, "}\n", 2);
+	}
+	mp_buf_release(&text);
+}
+
+void
+rpc_send_with_part(struct exchange *x, struct mp_buf *b, struct rpc_part *part)
+{
+	const uint32_t len = htonl((uint32_t)(b->len + part->fields.len));
+	struct shared_bytes *form = encode_part(x, part);
+	uint8_t prefix[RPC_PREFIX_LEN] = {0};
+
+	b->failed |= form == NULL;
+	if (!begin_message(x, b, part->fields.len))
+		return;
+	if (is_json(x)) {
+		put_json_with_part(x, b, form);
+	} else {
+		memcpy(prefix + 1, &len, sizeof(len));
+		exchange_put(x, prefix, sizeof(prefix));
+		exchange_put(x, b->data, b->len);
+		exchange_put_shared(
+		    x, form, mp_span(form->bytes.data, form->bytes.len));
+	}
+	mp_buf_release(b);
+	exchange_flush(x);
+}
+
+void
+rpc_part_release(struct rpc_part *part)
+{
+	shared_bytes_unref(part->grpc);
+	shared_bytes_unref(part->json);
 }
 
 void

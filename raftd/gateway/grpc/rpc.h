@@ -109,6 +109,17 @@ rpc_of(const struct exchange *x)
 void rpc_begin(struct exchange *, struct mp_buf *, uint64_t revision);
 /* Send a message and release it.  More messages can follow. */
 void rpc_send(struct exchange *, struct mp_buf *);
+
+/* The last fields of a message, which several streams of a method send. */
+struct rpc_part {
+	struct mp_span fields;
+	struct shared_bytes *grpc, *json; /* NULL until a client needs it */
+};
+
+/* Send a message of a stream that ends with a part, and release the message. */
+void rpc_send_with_part(struct exchange *, struct mp_buf *, struct rpc_part *);
+void rpc_part_release(struct rpc_part *);
+
 /* Send the last message, release it and end the call. */
 void rpc_reply(struct exchange *, struct mp_buf *);
 /* Send only a header, and end the call. */

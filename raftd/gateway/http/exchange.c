@@ -159,6 +159,7 @@ void
 exchange_detach(struct exchange *x)
 {
 	usage_end(x->conn, &x->usage);
+	inserts_release(&x->inserts);
 	x->conn = NULL;
 	if (x->open_call != NULL)
 		upstream_abandon(&x->gateway->process, x->open_call, true);
@@ -527,10 +528,32 @@ exchange_put(struct exchange *x, const void *p, size_t len)
 	if (x->out_sent > 0 && x->out_sent >= x->out.len - x->out_sent) {
 		x->out.len -= x->out_sent;
 		memmove(x->out.data, x->out.data + x->out_sent, x->out.len);
+		inserts_shift(&x->inserts, x->out_sent);
 		x->out_sent = 0;
 	}
 	mp_put_raw(&x->out, p, len);
 	exchange_count(x, USAGE_OUTPUT, (int64_t)(x->out.len - before));
+}
+
+void
+exchange_put_shared(
+    struct exchange *x, struct shared_bytes *b, struct mp_span bytes)
+{
+	const size_t copied = x->out.len;
+
+	inserts_borrow(&x->inserts, &x->out, b, bytes);
+	x->conn->has_shared_output = true;
+	exchange_count(x, USAGE_OUTPUT, (int64_t)(x->out.len - copied));
+}
+
+void
+exchange_pull(struct exchange *x, size_t len)
+{
+	struct conn *c = x->conn;
+
+	c->has_shared_output |= x->inserts.len > 0;
+	inserts_pull(
+	    &c->inserts, &c->out, &x->inserts, &x->out, &x->out_sent, len);
 }
 
 bool

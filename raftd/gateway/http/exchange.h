@@ -24,6 +24,7 @@
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/traceparent.h"
 #include "raftctl/lib/wire/wire.h"
+#include "raftd/gateway_common/inserts.h"
 #include "raftd/gateway_common/usage.h"
 
 #define EXCHANGE_BODY_NS 60000000000ull
@@ -181,6 +182,7 @@ struct exchange {
 	struct mp_buf
 	    out_headers; /* additional headers, each as "name\0value\0" */
 	struct mp_buf out;
+	struct inserts inserts; /* of `out`; only those that are not sent */
 	size_t out_sent;
 	bool out_ended;
 	bool is_cut_short; /* see exchange_end_with_error() */
@@ -251,6 +253,16 @@ void exchange_put(struct exchange *, const void *, size_t len);
 /* Append a prefix and a buffer, and release the buffer. */
 void exchange_put_buf(
     struct exchange *, const void *prefix, size_t len, struct mp_buf *);
+/* Append bytes that are not copied.  Other output must precede them. */
+void exchange_put_shared(
+    struct exchange *, struct shared_bytes *, struct mp_span);
+static inline size_t
+exchange_unsent(const struct exchange *x)
+{
+	return x->out.len - x->out_sent + x->inserts.len;
+}
+/* Called by connections to move unsent output to their own. */
+void exchange_pull(struct exchange *, size_t len);
 /* Free the body after the handler has processed it. */
 void exchange_free_input(struct exchange *);
 /* Add headers that prevent proxies from buffering an endless response. */

@@ -476,7 +476,8 @@ put_head(struct conn *c, struct exchange *x)
 	}
 	h->is_chunked = has_body && !x->out_ended && !h->is_old;
 	if (has_body && x->out_ended)
-		mp_put_fmt(&c->out, "Content-Length: %zu\r\n", x->out.len);
+		mp_put_fmt(
+		    &c->out, "Content-Length: %zu\r\n", exchange_unsent(x));
 	else if (h->is_chunked)
 		mp_put_fmt(&c->out, "Transfer-Encoding: chunked\r\n");
 	else if (x->announced_len > 0)
@@ -511,25 +512,26 @@ measure_part(const struct http1 *h, const struct exchange *x)
 	if (h->is_chunked && x->type != NULL &&
 	    strcmp(x->type, "application/json") == 0)
 		newline = memchr(p, '\n', n);
-	return newline != NULL ? (size_t)(newline - p) + 1 : n;
+	/* An insert contains no end of a line. */
+	if (newline != NULL)
+		n = (size_t)(newline - p) + 1;
+	n += inserts_len_before(&x->inserts, x->out_sent + n);
+	return n < CONN_OUT_HIGH ? n : CONN_OUT_HIGH;
 }
 
 static void
 put_body(struct conn *c, struct exchange *x)
 {
 	struct http1 *h = c->state;
-	const size_t begun = x->out_sent;
 
-	while (
-	    x->out_sent < x->out.len && x->out_sent - begun < CONN_OUT_HIGH) {
-		const size_t n = measure_part(h, x);
-
+	for (size_t n, len = 0; exchange_unsent(x) > 0 && len < CONN_OUT_HIGH;
+	     len += n) {
+		n = measure_part(h, x);
 		if (h->is_chunked)
 			mp_put_fmt(&c->out, "%zx\r\n", n);
-		mp_put_raw(&c->out, x->out.data + x->out_sent, n);
+		exchange_pull(x, n);
 		if (h->is_chunked)
 			mp_put_raw(&c->out, "\r\n", 2);
-		x->out_sent += n;
 	}
 }
 
@@ -540,7 +542,7 @@ continue_body(struct conn *c, struct exchange *x)
 	struct http1 *h = c->state;
 
 	put_body(c, x);
-	if (x->out_sent < x->out.len)
+	if (exchange_unsent(x) > 0)
 		return false;
 	if (!x->out_ended) {
 		if (x->handler != NULL && x->handler->resume != NULL)

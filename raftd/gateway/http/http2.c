@@ -33,8 +33,9 @@
 #define STREAMS_MAX 16384 /* open streams per client */
 /* The limit before a login.  RFC 9113, 6.5.2, recommends at least 100. */
 #define STRANGER_STREAMS_MAX 100
-#define FIELDS_MAX 16 /* headers in a response */
-#define NUMBER_LEN 12 /* of an int as text, with its NUL */
+#define FIELDS_MAX 16	 /* headers in a response */
+#define NUMBER_LEN 12	 /* of an int as text, with its NUL */
+#define FRAME_HEAD_LEN 9 /* RFC 9113, 4.1 */
 #define PING_LEN 8
 #define PING_WAIT_NS 10000000ull
 
@@ -370,12 +371,17 @@ read_body(nghttp2_session *session, int32_t stream, uint8_t *buf, size_t len,
 	struct exchange *x = source->ptr;
 	struct conn *c = arg;
 	struct http2 *h = c->state;
-	size_t n = x->out.len - x->out_sent;
+	size_t n = exchange_unsent(x);
 	nghttp2_nv nv[2];
 	char text[NUMBER_LEN];
 
 	if (n > len)
 		n = len;
+	if (x->inserts.len > 0) {
+		*flags |=
+		    NGHTTP2_DATA_FLAG_NO_COPY; /* see put_shared_frame() */
+		return (ssize_t)n;
+	}
 	if (n > 0)
 		memcpy(buf, x->out.data + x->out_sent, n);
 	x->out_sent += n;
@@ -402,6 +408,20 @@ read_body(nghttp2_session *session, int32_t stream, uint8_t *buf, size_t len,
 		return (ssize_t)n;
 	x->is_deferred = true;
 	return NGHTTP2_ERR_DEFERRED;
+}
+
+/* Append a DATA frame without copying its shared bytes. */
+static int
+put_shared_frame(nghttp2_session *session, nghttp2_frame *f,
+    const uint8_t *head, size_t len, nghttp2_data_source *source, void *arg)
+{
+	struct conn *c = arg;
+
+	(void)session;
+	(void)f;
+	mp_put_raw(&c->out, head, FRAME_HEAD_LEN);
+	exchange_pull(source->ptr, len);
+	return conn_output_len(c) < CONN_OUT_HIGH ? 0 : NGHTTP2_ERR_PAUSE;
 }
 
 static void
@@ -500,7 +520,7 @@ put_frames(struct conn *c)
 	const uint8_t *p;
 	ssize_t n = 0;
 
-	while (c->out.len < CONN_OUT_HIGH &&
+	while (conn_output_len(c) < CONN_OUT_HIGH &&
 	       (n = nghttp2_session_mem_send(h->session, &p)) > 0)
 		mp_put_raw(&c->out, p, (size_t)n);
 	return n < 0 ? (int)n : 0;
@@ -565,7 +585,7 @@ http2_has_unsent(const struct conn *c)
 	const struct exchange *x;
 
 	TAILQ_FOREACH (x, &h->open, open)
-		if (x->out_sent < x->out.len)
+		if (exchange_unsent(x) > 0)
 			return true;
 	return false;
 }
@@ -637,6 +657,7 @@ open_session(struct conn *c, struct http2 *h)
 	nghttp2_session_callbacks_set_on_stream_close_callback(
 	    cb, on_stream_close);
 	nghttp2_session_callbacks_set_on_frame_send_callback(cb, on_frame_sent);
+	nghttp2_session_callbacks_set_send_data_callback(cb, put_shared_frame);
 	ret = nghttp2_option_new(&option);
 	if (ret == 0) {
 		nghttp2_option_set_no_closed_streams(option, 1);

@@ -73,8 +73,8 @@ common_prefix(const struct watch *w)
 static void
 set_filter(struct watch *w, uint64_t filter)
 {
-	w->no_put |= filter == FILTER_NO_PUT;
-	w->no_delete |= filter == FILTER_NO_DELETE;
+	w->filter.no_put |= filter == FILTER_NO_PUT;
+	w->filter.no_delete |= filter == FILTER_NO_DELETE;
 }
 
 static void
@@ -140,12 +140,10 @@ watch_new(struct stream *s, struct pb m, int64_t id)
 	w->prefix_len = common_prefix(w);
 	w->has_sent_rev = start != 0;
 	w->sent_rev = start > 0 ? (uint64_t)start - 1 : 0;
-	w->reported_rev = w->sent_rev;
-	w->prev = pb_u64(m, CREATE_PREV) != 0;
+	w->filter.prev = pb_u64(m, CREATE_PREV) != 0;
 	w->progress = pb_u64(m, CREATE_PROGRESS) != 0;
 	w->takes_fragments = pb_u64(m, CREATE_FRAGMENTS) != 0;
 	read_filters(w, m);
-	mp_buf_init(&w->events);
 	w->id = id;
 	w->stream = s;
 	w->feed = f;
@@ -185,7 +183,7 @@ create_watch(struct stream *s, struct pb m)
 	}
 	w->answer = watch_add_answer(s);
 	if (w->answer == NULL) {
-		watch_end(w, true);
+		watch_end(w);
 		return;
 	}
 	w->answer->watch = w;
@@ -200,7 +198,7 @@ cancel_watch(struct stream *s, int64_t id)
 	if (w == NULL)
 		return;
 	watch_answer_cancel(w);
-	watch_end(w, false);
+	watch_end(w);
 }
 
 /* Take further requests only if their answers have room. */
@@ -303,6 +301,6 @@ etcd_watch_close(struct exchange *x)
 		return;
 	rpc_of(x)->stream = NULL;
 	while (!RB_EMPTY(&s->watches))
-		watch_end(RB_ROOT(&s->watches), false);
+		watch_end(RB_ROOT(&s->watches));
 	watch_stream_close(s);
 }

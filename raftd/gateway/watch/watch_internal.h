@@ -2,11 +2,18 @@
  * watch_internal.h - the state of the watches of etcd clients.
  *
  * A call of Watch is a stream with any number of watches.  For each of them,
- * the gateway starts a watch in raftd.  Many watches share one connection to
- * raftd; such a connection is called a feed.  Each watch stores the last
- * revision whose events were all sent to its client.  After an interruption,
- * the watch resumes from this revision.  The client therefore does not notice
- * if the connection to raftd broke, or if the client itself was too slow.
+ * the gateway starts a watch in raftd with the client's rights, called a
+ * source.  Many sources share one connection to raftd, called a feed.  Each
+ * watch stores the last revision whose events were all sent to its client.
+ * After an interruption, the watch resumes from this revision.  The client
+ * therefore does not notice if the connection to raftd broke, or if the client
+ * itself was too slow.
+ *
+ * Watches with the same terms become members of one source, whoever their
+ * clients are.  Its events are encoded once, and the responses share the bytes.
+ * The own source of such a watch is muted, and only counts for its user.  A
+ * source lasts as long as it has members or its owner.  When it ends, each
+ * member starts again with its own rights.
  *
  * The watches of a stream can be in several feeds, and raftd's replies can
  * arrive in any order.  Therefore all responses pass through watch_responses.c,
@@ -21,7 +28,8 @@
  *    gateway asks all feeds again.
  *
  *	etcd_watch.c		requests that create and cancel watches
- *	watch_feed.c		watches in raftd, and their events
+ *	watch_feed.c		calls that start and cancel sources
+ *	watch_source.c		the members of sources, and their events
  *	watch_responses.c	responses to the client
  *	watch_progress.c	progress requests
  */
@@ -31,13 +39,13 @@
 #include <bsd/sys/tree.h>
 #include <sys/queue.h>
 
+#include "raftd/gateway/grpc/require_leader.h"
 #include "raftd/gateway/grpc/rpc.h"
 #include "raftd/gateway/watch/etcd_watch.h"
 #include "raftd/gateway_common/upstream.h"
 
 #define FEED_SLOTS 1024
-/* Least time from events to an empty list, see watch_send_checkpoint(). */
-#define WATCH_QUIET_NS (5000 * TIMER_MS)
+#define WATCH_RETRY_MS 200
 
 struct upstream;
 struct stream;
@@ -50,41 +58,77 @@ struct answer {
 	STAILQ_ENTRY(answer) link;
 };
 
+struct watch_filter {
+	bool prev, no_put, no_delete;
+};
+
 struct watch {
-	/* NULL: the watch has ended, but raftd or a call still refers to it */
+	/* NULL: the watch has ended, but a call or a loop still refers to it */
 	struct stream *stream;
 	struct feed *feed;
 	int64_t id;
-	uint64_t remote;   /* ID of raftd's watch; 0: none at the moment */
+	/* The source that was started for this watch, and the one that sends
+	 * its events.  Both are NULL during an interruption. */
+	struct source *own, *source;
 	uint64_t sent_rev; /* the client has all events up to this revision */
 	bool has_sent_rev; /* false: the client wants only new events */
-	/* revision of the last events or progress that the client received */
-	uint64_t reported_rev;
-	uint64_t quiet_ns;	  /* WATCH_QUIET_NS after the last events */
-	struct timer *checkpoint; /* waits for quiet_ns; may be NULL */
-	uint64_t progress_ms;	  /* interval of the current watch in raftd */
-	bool had_events;	  /* events were sent in the current interval */
-	struct mp_span key, end;  /* range of keys; both point into `text` */
-	size_t prefix_len;	  /* length of the prefix that raftd watches */
+	uint64_t progress_ms;	 /* interval of the current watch in raftd */
+	bool had_events;	 /* events were sent in the current interval */
+	struct mp_span key, end; /* range of keys; both point into `text` */
+	size_t prefix_len;	 /* length of the prefix that raftd watches */
 	bool is_single, has_end;
-	bool prev, progress, no_put, no_delete;
+	struct watch_filter filter;
+	bool progress;
 	/* the client accepts the events of one revision in several messages */
 	bool takes_fragments;
 	struct answer *answer; /* NULL: the client knows the watch */
 	bool is_starting, is_due;
 	bool is_paused; /* the client must read its output first */
-	/* drop the events of the current watch in raftd, and start a new one */
-	bool is_restarting;
-	bool is_catching_up; /* the watch is receiving past events */
-	/* unsent events: of one revision, or of several past revisions */
-	struct mp_buf events;
-	uint64_t events_rev; /* revision of the last event in `events` */
 	RB_ENTRY(watch) same;
-	TAILQ_ENTRY(watch) slot, due;
+	TAILQ_ENTRY(watch) member, due;
 	uint8_t text[];
 };
 TAILQ_HEAD(watch_list, watch);
 RB_HEAD(watch_tree, watch);
+
+/* A watch in raftd. */
+struct source {
+	struct feed *feed;
+	uint64_t remote; /* its ID there */
+	bool has_ended;	 /* in raftd */
+	bool is_due;
+	struct watch *owner; /* NULL: it has left */
+	bool is_counted;     /* in its feed, since its first owner has left */
+	struct watch_list members;
+	unsigned member_count;
+	struct watch *next_member; /* during a loop */
+	struct mp_buf terms;	   /* empty: the source cannot be shared */
+	bool is_listed;		   /* in gateway.watch_sources */
+	uint64_t sent_rev;	   /* no member has less */
+	bool is_catching_up;	   /* the source is receiving past events */
+	/* unsent events: of one revision, or of several past revisions */
+	struct mp_buf events;
+	uint64_t events_rev; /* revision of the last event in `events` */
+	/* the revision that is arriving, and the events before it */
+	uint64_t open_rev, earlier_rev;
+	size_t earlier_len;
+	struct watch_filter filter;
+	RB_ENTRY(source) node;
+	TAILQ_ENTRY(source) slot, due;
+	size_t end_len; /* 0: raftd applies the end of the range */
+	uint8_t end[];
+};
+TAILQ_HEAD(source_list, source);
+
+/* The events of one response, for all members of a source. */
+struct event_batch {
+	struct rpc_part whole;
+	struct rpc_part *fragment; /* NULL until a client needs them */
+	size_t fragment_count;
+	uint64_t rev, events_rev; /* of the header, and of the last event */
+	bool is_shared;
+	bool has_failed; /* out of memory */
+};
 
 struct stream {
 	struct exchange *x;
@@ -105,7 +149,6 @@ struct stream {
 	 * feed. */
 	struct timer *retry;
 	unsigned open_calls, tries;
-	LIST_ENTRY(stream) asking; /* in one feed while calls are open */
 	uint64_t progress;
 	/* false: a watch may not have sent all events up to revision
 	 * `progress` */
@@ -119,13 +162,15 @@ struct feed {
 	struct upstream *upstream;
 	struct caller caller;
 	struct timer *wake;
-	unsigned count;
-	struct watch_list slot[FEED_SLOTS]; /* hash table by `remote` */
-	/* watches to be started or canceled in raftd; some can be paused */
+	unsigned count; /* watches, and sources with `is_counted` */
+	struct source_list slot[FEED_SLOTS]; /* hash table by `remote` */
+	/* watches to be started or freed; some can be paused */
 	struct watch_list due;
+	struct source_list idle; /* to be muted or canceled; linked by `due` */
+	bool is_asked;		 /* used by try_progress() */
 	/* These wait for replies, which never come if the feed is closed. */
 	struct watch_list orphans; /* ended while starting; linked by `due` */
-	LIST_HEAD(, stream) asking;
+	LIST_HEAD(, progress_call) asking;
 	LIST_ENTRY(feed) link;
 };
 
@@ -143,15 +188,44 @@ RB_GENERATE_INTERNAL(
 /* Return a feed with room for another watch, or NULL if out of memory. */
 struct feed *watch_feed_get(struct upstream *);
 void watch_start_remote(struct watch *);
+/* Start the watch in raftd after `ms` milliseconds. */
+void watch_set_due(struct watch *, unsigned ms);
+/* Mute or cancel the source then, if it has no members. */
+void source_set_due(struct source *, unsigned ms);
+/* Remove a watch from its stream.  It is freed later. */
+void watch_end(struct watch *);
+/* End the stream because the disk keeps changes out. */
+void watch_end_blocked(struct watch *);
+
+static inline bool
+watch_needs_leader(const struct watch *w)
+{
+	return require_leader_ends(w->stream->x);
+}
+
+/* Return true if the watch waits for the answers to earlier requests. */
+static inline bool
+watch_awaits_turn(const struct watch *w)
+{
+	return w->answer != NULL && w->answer->is_ready;
+}
+
+/* ---- watch_source.c ------------------------------------------------------ */
+
+/*
+ * Return a source for the reply of raftd, with its owner as a member.  Both may
+ * be NULL.  Return NULL if out of memory.
+ */
+struct source *source_new(struct feed *, uint64_t remote, struct watch *owner,
+    const struct mp_map *reply);
+/* Free a source that has neither an owner nor members. */
+void source_free(struct source *);
+void source_handle_event(struct source *, struct mp_cur event, bool more);
+/* Let the owner and the members start again. */
+void source_restart_watches(struct source *);
+void watch_leave_sources(struct watch *);
 /* Return true if the client must read its output before it gets more. */
 bool watch_has_much_unread(const struct stream *);
-/* Start or cancel the watch in raftd after `ms` milliseconds. */
-void watch_set_due(struct watch *, unsigned ms);
-/*
- * Remove a watch from its stream.  has_ended is true if the corresponding watch
- * in raftd has already ended.  Otherwise that watch will be canceled soon.
- */
-void watch_end(struct watch *, bool has_ended);
 
 /* ---- watch_responses.c --------------------------------------------------- */
 
@@ -176,15 +250,15 @@ void watch_release_held(struct stream *);
 /* Free the responses that wait, because the client has disconnected. */
 void watch_discard_responses(struct stream *);
 void watch_send_progress(struct watch *, uint64_t rev);
-/* Keep a quiet watch resumable, if the client does not know `rev` yet. */
-void watch_send_checkpoint(struct watch *, uint64_t rev);
-/* Send the events in watch.events, if there are any. */
-void watch_send_events(struct watch *, uint64_t rev);
+void watch_send_events(struct watch *, struct event_batch *);
+void event_batch_release(struct event_batch *);
 
 /* ---- watch_progress.c ---------------------------------------------------- */
 
 void watch_request_progress(struct stream *);
 /* Free a stream without watches, now or after raftd's last response. */
 void watch_stream_close(struct stream *);
+/* Forget the calls of a feed that was closed. */
+void watch_forget_progress_calls(struct feed *);
 
 #endif

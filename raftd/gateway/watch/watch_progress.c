@@ -18,6 +18,11 @@
 #define PROGRESS_RETRY_MS 50
 #define PROGRESS_TRIES 100
 
+struct progress_call {
+	struct stream *stream;
+	LIST_ENTRY(progress_call) link; /* in feed.asking */
+};
+
 static void
 stream_free(struct stream *s)
 {
@@ -61,16 +66,37 @@ report_progress(struct stream *s)
 	}
 }
 
+/* Free a call, and return its stream. */
+static struct stream *
+end_call(struct progress_call *c)
+{
+	struct stream *s = c->stream;
+
+	LIST_REMOVE(c, link);
+	free(c);
+	s->open_calls--;
+	return s;
+}
+
+void
+watch_forget_progress_calls(struct feed *f)
+{
+	struct progress_call *c, *next;
+
+	for (c = LIST_FIRST(&f->asking); c != NULL; c = next) {
+		next = LIST_NEXT(c, link);
+		stream_free(end_call(c));
+	}
+}
+
 static void
 on_progress(const struct client_reply *r, void *ctx)
 {
-	struct stream *s = ctx;
+	struct stream *s = end_call(ctx);
 	struct mp_map m;
 	uint64_t rev;
 	bool synced;
 
-	if (--s->open_calls == 0)
-		LIST_REMOVE(s, asking);
 	if (r->status != WIRE_OK || reply_map(r, &m) < 0 ||
 	    mp_get_u64(&m, "rev", &rev) < 0 ||
 	    mp_get_bool(&m, "synced", &synced) < 0 || !synced)
@@ -85,33 +111,32 @@ on_progress(const struct client_reply *r, void *ctx)
 static void
 query_progress(struct stream *s, struct feed *f)
 {
+	struct progress_call *c = malloc(sizeof(*c));
 	struct mp_buf b;
 	struct watch *w;
 	uint32_t count = 0;
 
+	f->is_asked = true;
 	RB_FOREACH (w, watch_tree, &s->watches)
-		count += w->feed == f;
-	if (count == 0 && !RB_EMPTY(&s->watches))
-		return;
+		count += w->source->feed == f;
 	mp_buf_init(&b);
 	mp_put_array(&b, 1);
 	mp_put_array(&b, count);
 	RB_FOREACH (w, watch_tree, &s->watches)
-		if (w->feed == f)
-			mp_put_u64(&b, w->remote);
-	if (b.failed || caller_call(&f->caller, "watch.progress",
-			    mp_span(b.data, b.len), CLIENT_ONCE | CLIENT_READ,
-			    GATEWAY_REQUEST_MS, on_progress, s) != 0)
+		if (w->source->feed == f)
+			mp_put_u64(&b, w->source->remote);
+	if (c == NULL || b.failed ||
+	    caller_call(&f->caller, "watch.progress", mp_span(b.data, b.len),
+		CLIENT_ONCE | CLIENT_READ, GATEWAY_REQUEST_MS, on_progress,
+		c) != 0) {
 		s->is_synced = false;
-	else if (s->open_calls++ == 0)
-		LIST_INSERT_HEAD(&f->asking, s, asking);
+		free(c);
+	} else {
+		c->stream = s;
+		LIST_INSERT_HEAD(&f->asking, c, link);
+		s->open_calls++;
+	}
 	mp_buf_release(&b);
-}
-
-static bool
-is_active(const struct watch *w)
-{
-	return w->remote != 0 && !w->is_restarting;
 }
 
 /*
@@ -128,18 +153,20 @@ try_progress(struct stream *s)
 		retry_progress(s);
 		return;
 	}
-	RB_FOREACH (w, watch_tree, &s->watches)
-		if (!is_active(w)) {
+	RB_FOREACH (w, watch_tree, &s->watches) {
+		if (w->source == NULL) {
 			retry_progress(s);
 			return;
 		}
+		w->source->feed->is_asked = false;
+	}
 	s->is_synced = true;
 	s->progress = UINT64_MAX;
 	if (RB_EMPTY(&s->watches))
 		query_progress(s, f);
-	else
-		LIST_FOREACH (f, &s->x->upstream->feeds, link)
-			query_progress(s, f);
+	RB_FOREACH (w, watch_tree, &s->watches)
+		if (!w->source->feed->is_asked)
+			query_progress(s, w->source->feed);
 	if (s->open_calls == 0)
 		retry_progress(s);
 }

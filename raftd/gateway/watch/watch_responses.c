@@ -36,6 +36,12 @@ begin_response(struct watch *w, struct mp_buf *b, uint64_t rev)
 
 /* ---- responses that wait for a progress notification --------------------- */
 
+static bool
+must_hold(const struct stream *s, uint64_t rev)
+{
+	return s->hold_rev != 0 && rev > s->hold_rev;
+}
+
 /* Send or hold the events or the progress up to `rev`.  Release the message. */
 static void
 send_revision(struct stream *s, struct mp_buf *b, uint64_t rev)
@@ -44,7 +50,7 @@ send_revision(struct stream *s, struct mp_buf *b, uint64_t rev)
 
 	if (rev > s->reported_rev)
 		s->reported_rev = rev;
-	if (s->hold_rev == 0 || rev <= s->hold_rev || b->failed) {
+	if (!must_hold(s, rev) || b->failed) {
 		send_message(s, b);
 		return;
 	}
@@ -130,7 +136,7 @@ complete_answer(struct stream *s, struct answer *a)
 		send_message(s, &a->message);
 		if (a->watch != NULL) {
 			a->watch->answer = NULL;
-			if (a->watch->remote == 0)
+			if (a->watch->own == NULL)
 				watch_set_due(a->watch, 0);
 		}
 		free(a);
@@ -216,56 +222,13 @@ watch_discard_responses(struct stream *s)
 
 /* ---- events -------------------------------------------------------------- */
 
-/* Return true for a JSON client that has not asked for progress. */
-static bool
-expects_only_events(const struct watch *w)
-{
-	return !w->progress && !w->stream->x->is_grpc;
-}
-
 void
 watch_send_progress(struct watch *w, uint64_t rev)
 {
 	struct mp_buf b;
 
-	w->reported_rev = rev;
 	begin_response(w, &b, rev);
-	/* APISIX fails on a response without the list. */
-	if (expects_only_events(w))
-		pb_put_item(&b, WATCHED_NO_EVENTS, mp_span("", 0));
 	send_revision(w->stream, &b, rev);
-}
-
-static void
-checkpoint_cb(void *arg)
-{
-	struct watch *w = arg;
-
-	if (w->stream != NULL)
-		watch_send_checkpoint(w, w->sent_rev);
-}
-
-/*
- * lua-resty-etcd, the client of APISIX, loses an event if a proxy puts it into
- * one chunk with a later response without events.  Therefore, such a response
- * waits until the proxy has had ample time to pass the event on.
- */
-void
-watch_send_checkpoint(struct watch *w, uint64_t rev)
-{
-	struct process *p = &w->stream->x->gateway->process;
-	const uint64_t now_ns = process_now(p);
-
-	if (rev <= w->reported_rev)
-		return;
-	if (now_ns >= w->quiet_ns) {
-		watch_send_progress(w, rev);
-		return;
-	}
-	if (w->checkpoint == NULL)
-		w->checkpoint = timer_new(p, checkpoint_cb, w);
-	if (w->checkpoint != NULL)
-		(void)timer_start(w->checkpoint, w->quiet_ns - now_ns);
 }
 
 /*
@@ -285,35 +248,68 @@ next_fragment(struct pb *events)
 	return mp_span(begun, (size_t)(end - begun));
 }
 
-void
-watch_send_events(struct watch *w, uint64_t rev)
+/* Divide a batch into fragments.  Return false if out of memory. */
+static bool
+split_batch(struct event_batch *batch)
 {
-	struct mp_span part = mp_span(w->events.data, w->events.len);
-	struct pb left = pb_of(part);
+	/* Two neighbors together are longer than FRAGMENT_LEN. */
+	const size_t count_max = batch->whole.fields.len / FRAGMENT_LEN * 2 + 2;
+	struct pb left = pb_of(batch->whole.fields);
+
+	if (batch->fragment == NULL)
+		batch->fragment = calloc(count_max, sizeof(*batch->fragment));
+	if (batch->fragment == NULL || batch->fragment_count > 0)
+		return batch->fragment != NULL;
+	while (left.p < left.end) {
+		assert(batch->fragment_count < count_max);
+		batch->fragment[batch->fragment_count++].fields =
+		    next_fragment(&left);
+	}
+	return true;
+}
+
+static void
+send_part(struct watch *w, const struct event_batch *batch,
+    struct rpc_part *part, bool is_fragment)
+{
+	struct stream *s = w->stream;
 	struct mp_buf b;
 
-	if (part.len == 0)
+	begin_response(w, &b, batch->rev);
+	pb_put_u64(&b, WATCHED_IS_FRAGMENT, is_fragment);
+	if (!batch->is_shared || s->on_response != NULL ||
+	    must_hold(s, batch->events_rev)) {
+		mp_put_raw(&b, part->fields.p, part->fields.len);
+		send_revision(s, &b, batch->events_rev);
 		return;
-	w->reported_rev = w->events_rev;
-	if (expects_only_events(w)) {
-		/* APISIX reads all keys again if a header repeats `rev`. */
-		w->reported_rev = rev;
-		w->quiet_ns = process_now(&w->stream->x->gateway->process) +
-			      WATCH_QUIET_NS;
 	}
+	if (s->reported_rev < batch->events_rev)
+		s->reported_rev = batch->events_rev;
+	rpc_send_with_part(s->x, &b, part);
+}
+
+void
+watch_send_events(struct watch *w, struct event_batch *batch)
+{
+	const bool splits =
+	    w->takes_fragments && batch->whole.fields.len > FRAGMENT_LEN;
+
 	w->had_events = true;
-	do {
-		if (w->takes_fragments && !w->events.failed)
-			part = next_fragment(&left);
-		else
-			left.p = left.end;
-		begin_response(w, &b, rev);
-		pb_put_u64(&b, WATCHED_IS_FRAGMENT, left.p < left.end);
-		mp_put_raw(&b, part.p, part.len);
-		b.failed |= w->events.failed;
-		send_revision(w->stream, &b, w->events_rev);
-	} while (left.p < left.end);
-	if (w->events.cap > CONN_OUT_HIGH)
-		mp_buf_release(&w->events);
-	mp_buf_reset(&w->events);
+	if (batch->has_failed || (splits && !split_batch(batch)))
+		rpc_end(w->stream->x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
+	else if (!splits)
+		send_part(w, batch, &batch->whole, false);
+	else
+		for (size_t i = 0; i < batch->fragment_count; i++)
+			send_part(w, batch, &batch->fragment[i],
+			    i + 1 < batch->fragment_count);
+}
+
+void
+event_batch_release(struct event_batch *batch)
+{
+	rpc_part_release(&batch->whole);
+	for (size_t i = 0; i < batch->fragment_count; i++)
+		rpc_part_release(&batch->fragment[i]);
+	free(batch->fragment);
 }

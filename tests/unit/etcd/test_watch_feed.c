@@ -232,8 +232,6 @@ responses(void)
 			fputs(is_created ? "refused;" : "canceled;", out);
 		else if (is_created)
 			fputs("created;", out);
-		else if (strstr(line, "\"events\":[]") != NULL)
-			fprintf(out, "empty %ld;", rev);
 		else
 			fprintf(out, "%s %ld;",
 			    strstr(line, "events") ? "event" : "progress", rev);
@@ -271,79 +269,6 @@ START_TEST(test_each_response_has_its_own_chunk)
 		p += 2 + len + 2;
 	}
 	ck_assert_str_eq(p, "");
-}
-END_TEST
-
-START_TEST(test_quiet_watch_gets_checkpoints)
-{
-	open_stream();
-	send_requests(_i == 0 ? WATCH
-			      : "{\"create_request\": {\"key\": \"YQ==\", "
-				"\"progress_notify\": true}}");
-	(void)accept_watch();
-	send_event("checkpoint", 10, false);
-	ck_assert_str_eq(responses(), "0 created;");
-	send_event("checkpoint", 12, false);
-	ck_assert_str_eq(
-	    responses(), _i == 0 ? "0 empty 12;" : "0 progress 12;");
-}
-END_TEST
-
-static uint64_t clock_now_ns;
-
-static uint64_t
-read_test_clock(const struct process *p)
-{
-	(void)p;
-	return clock_now_ns;
-}
-
-static void
-stop_clock(void)
-{
-	clock_now_ns = process_now(&gateway.process);
-	os_of(&gateway.process)->env.now_ns = read_test_clock;
-}
-
-/* Let time pass, and run the timer of the delayed checkpoint. */
-static void
-run_checkpoint_after(uint64_t ns)
-{
-	struct watch *w =
-	    TAILQ_FIRST(&((struct feed *)feed)->slot[remote % FEED_SLOTS]);
-
-	clock_now_ns += ns;
-	ck_assert(w->checkpoint != NULL && timer_is_pending(w->checkpoint));
-	ck_assert(timer_start(w->checkpoint, 0));
-}
-
-START_TEST(test_empty_list_does_not_follow_an_event_closely)
-{
-	stop_clock();
-	start_watch();
-	send_event("put", 11, false);
-	send_event("checkpoint", 12, false);
-	run_checkpoint_after(WATCH_QUIET_NS - 1000 * TIMER_MS);
-	ck_assert_str_eq(responses(), "0 created;0 event 11;");
-	run_checkpoint_after(1000 * TIMER_MS);
-	ck_assert_str_eq(responses(), "0 empty 12;");
-	/* A later event makes the delayed checkpoint unnecessary. */
-	send_event("put", 13, false);
-	send_event("checkpoint", 14, false);
-	send_event("put", 15, false);
-	run_checkpoint_after(WATCH_QUIET_NS);
-	ck_assert_str_eq(responses(), "0 event 13;0 event 15;");
-}
-END_TEST
-
-START_TEST(test_empty_list_does_not_repeat_a_revision)
-{
-	stop_clock();
-	start_catching_up();
-	send_event("sync", 14, false);
-	clock_now_ns += WATCH_QUIET_NS;
-	send_event("checkpoint", 14, false);
-	ck_assert_str_eq(responses(), "0 created;0 event 14;");
 }
 END_TEST
 
@@ -475,6 +400,174 @@ START_TEST(test_held_events_precede_the_end_of_their_watch)
 }
 END_TEST
 
+/* ---- shared sources ------------------------------------------------------ */
+
+/* Start one more watch, which raftd accepts with these rights. */
+static void
+accept_with_rights(const char *request, uint64_t auth, uint64_t denials)
+{
+	struct mp_buf b = {0};
+
+	send_requests(request);
+	mp_put_map(&b, 4);
+	mp_put_kv_u64(&b, "rev", 10);
+	mp_put_kv_u64(&b, "id", ++remote);
+	mp_put_kv_u64(&b, "auth", auth);
+	mp_put_kv_u64(&b, "denials", denials);
+	answer(find_call("watch"), &b);
+}
+
+static void
+add_watch(const char *request, uint64_t auth, uint64_t denials)
+{
+	accept_with_rights(request, auth, denials);
+	send_event("sync", 10, false);
+	(void)responses();
+}
+
+/* Answer the next call of watch.cancel, and return its parameters. */
+static const char *
+take_cancel(void)
+{
+	struct seen_call *s = find_call("watch.cancel");
+	struct mp_buf b = {0};
+	const char *text;
+
+	if (s == NULL)
+		return "none";
+	text = kvtext_of(&s->params);
+	mp_put_bool(&b, true);
+	answer(s, &b);
+	return text;
+}
+
+/* Let watch 1 join the source of watch 0, which gets the next events. */
+static void
+share_source(void)
+{
+	open_stream();
+	add_watch(WATCH, 0, 0);
+	add_watch(WATCH, 0, 0);
+	ck_assert_str_eq(take_cancel(), "[2,t]");
+	send_event("put", 11, false); /* was on its way */
+	remote = 1;
+}
+
+START_TEST(test_source_outlives_the_watch_that_started_it)
+{
+	share_source();
+	send_event("put", 11, false);
+	ck_assert_str_eq(responses(), "0 event 11;1 event 11;");
+	send_requests("{\"cancel_request\": {\"watch_id\": 0}}");
+	send_event("put", 12, false);
+	ck_assert_str_eq(responses(), "0 canceled;1 event 12;");
+	ck_assert_str_eq(take_cancel(), "[2]");
+	ck_assert_str_eq(take_cancel(), "none");
+	send_requests("{\"cancel_request\": {\"watch_id\": 1}}");
+	ck_assert_str_eq(take_cancel(), "[1]");
+}
+END_TEST
+
+/* The second watch has revision 11 before the source of the first. */
+START_TEST(test_member_skips_what_it_had_before_it_joined)
+{
+	open_stream();
+	add_watch(WATCH, 0, 0);
+	accept_with_rights(WATCH, 0, 0);
+	send_event("put", 11, false);
+	ck_assert_str_eq(responses(), "1 created;1 event 11;");
+	remote = 1;
+	send_event("put", 11, false);
+	send_event("put", 12, false);
+	ck_assert_str_eq(responses(), "0 event 11;0 event 12;1 event 12;");
+}
+END_TEST
+
+START_TEST(test_watch_joins_a_source_only_after_it_has_caught_up)
+{
+	open_stream();
+	add_watch(WATCH, 0, 0);
+	send_event("put", 11, false);
+	add_watch(WATCH, 0, 0);
+	ck_assert_str_eq(take_cancel(), "none");
+	send_event("put", 11, false);
+	ck_assert_str_eq(responses(), "1 event 11;");
+	ck_assert_str_eq(take_cancel(), "[2,t]");
+}
+END_TEST
+
+START_TEST(test_members_start_again_when_their_source_ends)
+{
+	share_source();
+	send_event("put", 11, false);
+	send_event("put", 12, true);
+	send_event("end", 11, false);
+	ck_assert_str_eq(responses(), "0 event 11;1 event 11;");
+	ck_assert_uint_eq(accept_watch(), 11);
+	ck_assert_uint_eq(accept_watch(), 11);
+}
+END_TEST
+
+/* A change of the users ends both sources, but only one knows the revision. */
+START_TEST(test_quiet_member_resumes_where_its_source_has_ended)
+{
+	share_source();
+	remote = 2;
+	send_event("end", 10, false);
+	run_events();
+	ck_assert_ptr_null(find_call("watch"));
+	remote = 1;
+	send_event("end", 50, false);
+	ck_assert_uint_eq(accept_watch(), 50);
+	ck_assert_uint_eq(accept_watch(), 50);
+}
+END_TEST
+
+START_TEST(test_watches_that_catch_up_share_a_long_revision)
+{
+	open_stream();
+	accept_with_rights("{\"create_request\": {\"key\": \"YQ==\", "
+			   "\"start_revision\": 5}}",
+	    0, 0);
+	accept_with_rights("{\"create_request\": {\"key\": \"YQ==\", "
+			   "\"start_revision\": 3}}",
+	    0, 0);
+	send_event("put", 3, false);
+	for (remote = 1; remote <= 2; remote++)
+		for (int i = 0; i < 10000; i++)
+			send_event("delete", 9, true);
+	ck_assert_str_eq(responses(), "0 created;1 created;1 event 8;");
+	ck_assert_str_eq(take_cancel(), "[2,t]");
+}
+END_TEST
+
+static const struct {
+	const char *options;
+	uint64_t auth, denials;
+} other_terms[] = {
+    {"", 1, 0},
+    {"", 0, 1},
+    {", \"prev_kv\": true", 0, 0},
+    {", \"progress_notify\": true", 0, 0},
+    {", \"filters\": [\"NOPUT\"]", 0, 0},
+    {", \"filters\": [\"NODELETE\"]", 0, 0},
+    {", \"range_end\": \"Yg==\"", 0, 0},
+};
+
+START_TEST(test_watches_with_other_terms_share_nothing)
+{
+	char request[128];
+
+	snprintf(request, sizeof(request),
+	    "{\"create_request\": {\"key\": \"YQ==\"%s}}",
+	    other_terms[_i].options);
+	open_stream();
+	add_watch(WATCH, 0, 0);
+	add_watch(request, other_terms[_i].auth, other_terms[_i].denials);
+	ck_assert_str_eq(take_cancel(), "none");
+}
+END_TEST
+
 /* ---- limits and ranges --------------------------------------------------- */
 
 START_TEST(test_waiting_answers_are_limited)
@@ -484,7 +577,7 @@ START_TEST(test_waiting_answers_are_limited)
 	open_stream();
 	send_requests(WATCH);
 	(void)accept_watch();
-	s = TAILQ_FIRST(&((struct feed *)feed)->slot[remote])->stream;
+	s = TAILQ_FIRST(&((struct feed *)feed)->slot[remote])->owner->stream;
 	s->answer_count += 39999;
 	send_requests(WATCH EMPTY_RANGE);
 	ck_assert_uint_eq(s->answer_count, 40000);
@@ -501,7 +594,7 @@ START_TEST(test_unread_events_are_limited)
 	size_t len;
 
 	start_watch();
-	w = TAILQ_FIRST(&((struct feed *)feed)->slot[remote]);
+	w = TAILQ_FIRST(&((struct feed *)feed)->slot[remote])->owner;
 	gateway.process.output_bytes += PROCESS_OUTPUT_MAX / 2;
 	exchange_put(w->stream->x, unread, sizeof(unread) >> _i);
 	len = w->stream->x->out.len;
@@ -578,15 +671,21 @@ main(void)
 	tcase_add_test(t, test_dropped_revisions_are_requested_again);
 	tcase_add_test(t, test_watch_that_ends_after_a_revision_sends_it);
 	tcase_add_test(t, test_each_response_has_its_own_chunk);
-	tcase_add_loop_test(t, test_quiet_watch_gets_checkpoints, 0, 2);
-	tcase_add_test(t, test_empty_list_does_not_follow_an_event_closely);
-	tcase_add_test(t, test_empty_list_does_not_repeat_a_revision);
 	tcase_add_loop_test(t, test_watch_ends_if_a_previous_record_is_lost, 0,
 	    sizeof(bare_events) / sizeof(bare_events[0]));
 	tcase_add_test(t, test_answers_follow_the_order_of_requests);
 	tcase_add_test(t, test_no_event_precedes_the_answer);
 	tcase_add_test(t, test_constant_writes_do_not_prevent_progress);
 	tcase_add_test(t, test_held_events_precede_the_end_of_their_watch);
+	tcase_add_test(t, test_source_outlives_the_watch_that_started_it);
+	tcase_add_test(t, test_member_skips_what_it_had_before_it_joined);
+	tcase_add_test(
+	    t, test_watch_joins_a_source_only_after_it_has_caught_up);
+	tcase_add_test(t, test_quiet_member_resumes_where_its_source_has_ended);
+	tcase_add_test(t, test_watches_that_catch_up_share_a_long_revision);
+	tcase_add_test(t, test_members_start_again_when_their_source_ends);
+	tcase_add_loop_test(t, test_watches_with_other_terms_share_nothing, 0,
+	    sizeof(other_terms) / sizeof(other_terms[0]));
 	tcase_add_test(t, test_waiting_answers_are_limited);
 	tcase_add_loop_test(t, test_unread_events_are_limited, 0, 2);
 	tcase_add_loop_test(t, test_range_uses_its_longest_prefix, 0,

@@ -132,7 +132,8 @@ check_revision(struct client_stream *s, struct client_watch *w,
 		    w - s->watch, rev, w->position);
 		return SIZE_MAX;
 	}
-	if ((h->readable >> w->zone & 1) == 0 && rev > h->removed_rev[w->zone])
+	if (!s->is_trusted && (h->readable >> w->zone & 1) == 0 &&
+	    rev > h->removed_rev[w->zone])
 		FAIL(s, "watch %td gets an event without the right",
 		    w - s->watch);
 	advance_watch(s, w, rev - 1);
@@ -203,8 +204,9 @@ check_end(struct client_stream *s, struct client_watch *w, const json_t *m)
 			mark(MARK_WATCHES_NO_PREVIOUS);
 		mark(MARK_WATCHES_COMPACTED);
 	} else if (has_field(m, "cancel_reason")) {
-		if ((h->readable >> w->zone & 1) != 0 &&
-		    h->granted_ns[w->zone] < w->requested_ns)
+		if (s->is_trusted ||
+		    ((h->readable >> w->zone & 1) != 0 &&
+			h->granted_ns[w->zone] < w->requested_ns))
 			FAIL(s, "watch %td is denied despite its right",
 			    w - s->watch);
 		mark(MARK_WATCHES_DENIED);
@@ -233,6 +235,8 @@ check_watch(struct client_stream *s, size_t id, const json_t *m, uint64_t rev)
 		for (size_t i = 0; i < json_array_size(events);)
 			i = check_revision(s, w, events, i);
 	} else if (!has_field(m, "created")) {
+		if (!w->wants_progress)
+			FAIL(s, "watch %zu gets progress without asking", id);
 		note_revision(s, w, rev);
 		advance_watch(s, w, rev);
 	}

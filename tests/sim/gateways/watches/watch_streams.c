@@ -49,6 +49,7 @@ create_watch(struct stream_client *c, struct client_watch w, const char *key,
 
 	s->watch = grow_array(s->watch, &s->watch_cap, id, sizeof(w));
 	w.requested_ns = c->task->world->now;
+	w.wants_progress = w.keys != 0 && id % 2 == 0;
 	s->watch[id] = w;
 	await_answer(s, ANSWER_CREATED, id);
 	ADD_REQUEST(c,
@@ -57,7 +58,7 @@ create_watch(struct stream_client *c, struct client_watch w, const char *key,
 	    id, in_base64(key).s, in_base64(end).s, w.start,
 	    w.wants_previous ? ",\"prev_kv\":true" : "",
 	    w.omits_puts ? ",\"filters\":[\"NOPUT\"]" : "",
-	    w.keys != 0 && id % 2 == 0 ? ",\"progress_notify\":true" : "");
+	    w.wants_progress ? ",\"progress_notify\":true" : "");
 	return id;
 }
 
@@ -278,16 +279,18 @@ run_watch_streams(struct task *t, void *history)
 {
 	struct watch_history *h = history;
 	const struct swarm *conf = &t->world->conf;
-	const uint64_t idle = h->stream_count++ == 0 ? conf->idle_watches : 0;
+	const unsigned number = h->stream_count++;
+	const uint64_t idle = number == 0 ? conf->idle_watches : 0;
 
 	for (task_think(t); task_continues(t); task_think(t)) {
-		struct stream_client c = {.task = t, .s.history = h};
+		struct stream_client c = {.task = t,
+		    .s = {.history = h, .is_trusted = number % 2 == 1}};
 
 		/* Most streams share their feeds with the idle watches. */
 		if (idle == 0 && prng_below(&t->prng, 2) == 0)
 			c.node = (unsigned)prng_below(&t->prng, conf->servers);
 		if (socket_open(&c.call.socket, t, c.node, SERVICE_GATEWAY,
-			WATCHER_NAME))
+			c.s.is_trusted ? TRUSTED_NAME : WATCHER_NAME))
 			run_stream(&c, idle);
 		http_close(&c.call);
 		mp_buf_release(&c.out);

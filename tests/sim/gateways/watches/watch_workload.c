@@ -164,7 +164,7 @@ load_rules(const struct watch_history *h)
 {
 	struct access *rules;
 	struct errtext err;
-	char text[256] = "cn:root admin\n";
+	char text[256] = "cn:root admin\n" TRUSTED_NAME " read 1 z\n";
 	size_t len = strlen(text);
 
 	for (unsigned z = 0; z < ZONES; z++)

@@ -18,6 +18,8 @@
 #define ZONE_KEYS 20 /* "za/a" to "za/t" */
 #define WATCHED_KEYS (ZONES * ZONE_KEYS)
 #define WATCHER_NAME "cn:watcher"
+/* This client may always read, and shares sources with the other. */
+#define TRUSTED_NAME "cn:trusted"
 
 /* The keys after a revision.  A set of keys has one bit for each key. */
 struct revision {
@@ -44,7 +46,7 @@ struct client_watch {
 	uint64_t keys; /* the set of keys in its range */
 	unsigned zone;
 	uint64_t start; /* 0: only new events */
-	bool wants_previous, omits_puts;
+	bool wants_previous, wants_progress, omits_puts;
 	uint64_t requested_ns;
 	bool is_created, is_canceled; /* is_canceled: by the client */
 	bool has_ended;
@@ -56,6 +58,7 @@ enum answer_kind { ANSWER_CREATED, ANSWER_REFUSED, ANSWER_CANCELED };
 
 struct client_stream {
 	struct watch_history *history;
+	bool is_trusted;
 	struct client_watch *watch; /* by ID, from 1 to `last_id` */
 	size_t watch_cap, last_id;
 	/* the answers that the requests must get, in order */
