@@ -765,6 +765,9 @@ handle_input(struct host *h, struct host_time now)
 
 	assert(now.mono_ns >= h->now.mono_ns);
 	replicated_time_advance(h, now.mono_ns);
+	/* A server that did not run has not searched for a leader in vain. */
+	if (slept && h->requests.leader_seen_ns == h->now.mono_ns)
+		h->requests.leader_seen_ns = now.mono_ns - 1; /* not now */
 	h->now = now;
 	h->requests.done_ns = now.mono_ns;
 	h->dispatch.input_ns = 0;

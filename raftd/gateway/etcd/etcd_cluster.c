@@ -167,6 +167,7 @@ on_raftd_status(const struct client_reply *r, void *ctx)
 		return;
 	g->leader = 0;
 	(void)field_opt_u64(v[LEADER], &g->leader);
+	g->has_had_leader |= g->leader != 0;
 	if (g->leader != 0)
 		g->leaderless_ns = 0;
 	else if (g->leaderless_ns == 0)

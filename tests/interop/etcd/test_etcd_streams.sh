@@ -70,21 +70,31 @@ watch filtered ', "filters": ["NOPUT"]'
 put a2
 put c
 ok "the server takes a snapshot" raftctl -s "$here" compact
-ok "a quiet watch gets a newer revision when the server takes a snapshot" \
-    wait_for 30 has_messages quiet 2
-ok "a quiet JSON watch gets it with an empty list of events" wait_for 30 \
-    has filtered ".[-1] | .events == [] and (.header.revision | tonumber) >= $rev"
 raftctl put c marker
+raftctl put q marker
 put a3
+ok "a quiet watch gets the next event" wait_for 30 grep -q marker "$T/quiet"
+ok "the snapshot has caused no response" has_messages quiet 2
 ok "a gRPC watch gets the next event" wait_for 30 grep -q marker "$T/current"
 ok "a watch that is up to date gets only events" has_messages current 3
 ok "a JSON watch gets the next event" wait_for 30 grep -q YTM= "$T/busy"
 ok "without progress_notify, each later response has a list of events" \
     has busy 'all(.[1:][]; .events) and (map(.events[]?) | length) == 2'
+is "a quiet JSON watch has got nothing" "$(wc -l <"$T/filtered")" 1
+
+# ---- a frozen server --------------------------------------------------------
+
+required='hasleader: true'
+watch frozen '' -H "$required"
+raftlab pause 1
+sleep 3 # more than two election timeouts
+raftlab resume 1
+raftctl del a3
+ok "a watch that requires a leader survives a freeze" \
+    wait_for 30 has frozen 'any(.events)'
 
 # ---- without a leader -------------------------------------------------------
 
-required='hasleader: true'
 curl -s "$at/v3/lease/grant" -d '{"ID": 7, "TTL": 600}' >"$T/out"
 stream observer election/observe '{"name": "ZQ=="}' -H "$required"
 watch strict '' -H "$required"
@@ -108,7 +118,7 @@ for call in 'lock/lock {"name": "bA==", "lease": 7}' \
 done
 watch late ", \"start_revision\": $first"
 ok "a new watch gets past events without a leader" \
-    wait_for 30 has late '[.[].events[]?] | length == 3'
+    wait_for 30 has late '[.[].events[]?] | length == 4'
 
 ok "a majority starts again" raftlab start 2
 renews() {
@@ -121,4 +131,16 @@ for name in late busy; do
 	ok "a watch continues when there is a leader again: $name" \
 	    wait_for 30 grep -q YTQ= "$T/$name"
 done
+
+# ---- a server that has just started -----------------------------------------
+
+raftlab kill 1 2
+raftlab start 1
+wait_for 30 curl_gateway 1 /version -sf
+at=http://$(gateway_of 1)
+stream early watch '{"create_request": {"key": "YQ=="}}' -H "$required"
+wait_for 30 grep -q '"code"' "$T/early"
+is "a stream ends with an error after which clients try again" \
+    "$(jq -c 'select(.code) | [.code, .message]' "$T/early")" \
+    '[14,"this server has found no leader since its start"]'
 end
