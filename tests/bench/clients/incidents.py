@@ -110,13 +110,19 @@ async def hot_key(noise: Noise) -> None:
     require(count_events(noise, watchers) > 20000, "under 20,000 events")
 
 
-async def prefix_delete(noise: Noise) -> None:
+async def prefix_delete(noise: Noise, key_count: int = 40000,
+                        links: int = 100, each: int = 1) -> None:
     """Delete 40,000 keys that 100 clients watch, in one request."""
     link = await noise.open()
-    await store_keys(link, PREFIX, 40000)
-    watchers = await noise.open_watchers(PREFIX, 100)
+    await store_keys(link, PREFIX, key_count)
+    watchers = await noise.open_watchers(PREFIX, links, each)
     await noise.attempt(link.call(link.delete_prefix(PREFIX), 30))
     await check_deleted(noise, link, watchers)
+
+
+async def mass_delete(noise: Noise) -> None:
+    """Delete a million keys that have 10,000 watches on 5000 connections."""
+    await prefix_delete(noise, 1000000, 5000, 2)
 
 
 async def mass_expiry(noise: Noise, watcher_count: int = 0) -> None:
@@ -203,9 +209,9 @@ async def consumer_leak(noise: Noise) -> None:
 
 INCIDENTS = {f.__name__.replace("_", "-"): f for f in (
     small_writes, bulk, retry_storm, scans, unpaged_lists, reconnect_storm,
-    hot_key, prefix_delete, mass_expiry, watched_expiry, connection_leak,
-    watch_leak, lock_waiters, lease_leak, full_store, consumer_leak,
-    producer_leak)}
+    hot_key, prefix_delete, mass_delete, mass_expiry, watched_expiry,
+    connection_leak, watch_leak, lock_waiters, lease_leak, full_store,
+    consumer_leak, producer_leak)}
 
 
 async def main(incident: str, protocol: str, address: str,

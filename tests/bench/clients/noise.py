@@ -28,11 +28,13 @@ class Noise:
     async def open_all(self, count: int = CONNECTIONS) -> list[Any]:
         return await run_all(lambda _: self.open(), count, CONNECTIONS)
 
-    async def open_watchers(self, prefix: bytes, count: int) -> list[Any]:
-        """Return connections that count the events of a prefix."""
+    async def open_watchers(self, prefix: bytes, count: int,
+                            each: int = 1) -> list[Any]:
+        """Return connections that count the events of `each` watches."""
         async def start(_: int) -> Any:
             link = await self.open()
-            await link.watch(prefix)
+            for _ in range(each):
+                await link.watch(prefix)
             link.count_only(prefix)
             return link
 
