@@ -9,8 +9,8 @@
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/kv/kvargs.h"
 #include "raftd/fsm/kv/kvlist.h"
+#include "raftd/fsm/kv/quiet/quiet_keys.h"
 #include "raftd/fsm/kv/store/long_queries.h"
-#include "raftd/fsm/kv/store/quiet_keys.h"
 
 /* Number of events that fit into one reply, with up to 35 objects each. */
 #define REPLY_EVENTS_MAX (MP_OBJECTS_MAX / 36)

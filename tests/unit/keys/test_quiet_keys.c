@@ -139,7 +139,7 @@ discard(bool restarts)
 {
 	const uint64_t rev = h.f->rev;
 
-	for (int i = 0; i < (restarts ? 2 : 20); i++)
+	for (int i = 0; i < (restarts ? 2 : 40); i++)
 		change(&h, "~filler", restarts ? 1 : SIZE_MAX);
 	if (restarts)
 		restart();

@@ -10,10 +10,10 @@
 
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/digest.h"
+#include "raftd/fsm/kv/quiet/quiet_keys.h"
 #include "raftd/fsm/kv/store/alarm_record.h"
 #include "raftd/fsm/kv/store/level.h"
 #include "raftd/fsm/kv/store/long_queries.h"
-#include "raftd/fsm/kv/store/quiet_keys.h"
 
 /*
  * Minimum weight of a change.  Because of this minimum, FSM_HISTORY_WEIGHT

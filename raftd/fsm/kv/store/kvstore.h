@@ -132,7 +132,7 @@
 
 #include "raftd/fsm/fsm.h"
 #include "raftd/fsm/kv/kv.h"
-#include "raftd/fsm/kv/store/deletions.h"
+#include "raftd/fsm/kv/quiet/deletions.h"
 #include "raftd/fsm/kv/store/job_index.h"
 #include "raftd/fsm/kv/store/lock.h"
 #include "raftd/fsm/kv/store/paused_entry.h"

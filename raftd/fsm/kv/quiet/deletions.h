@@ -23,8 +23,8 @@
  *
  * A summary belongs to the thread of its store.  kvstore.h has the saved form.
  */
-#ifndef RAFTD_FSM_KV_STORE_DELETIONS_H
-#define RAFTD_FSM_KV_STORE_DELETIONS_H
+#ifndef RAFTD_FSM_KV_QUIET_DELETIONS_H
+#define RAFTD_FSM_KV_QUIET_DELETIONS_H
 
 #include "raftd/fsm/key_set.h"
 #include "raftd/fsm/kv/store/kvform.h"

@@ -2,7 +2,7 @@
  * quiet_keys.c - prove that keys have not changed in revisions that the history
  * no longer has.
  */
-#include "raftd/fsm/kv/store/quiet_keys.h"
+#include "raftd/fsm/kv/quiet/quiet_keys.h"
 
 #include <sys/param.h>
 

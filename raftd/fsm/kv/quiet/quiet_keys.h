@@ -12,8 +12,8 @@
  *
  * Neither summary affects commands or the digest.
  */
-#ifndef RAFTD_FSM_KV_STORE_QUIET_KEYS_H
-#define RAFTD_FSM_KV_STORE_QUIET_KEYS_H
+#ifndef RAFTD_FSM_KV_QUIET_QUIET_KEYS_H
+#define RAFTD_FSM_KV_QUIET_QUIET_KEYS_H
 
 #include "raftd/fsm/kv/store/kvstore.h"
 
