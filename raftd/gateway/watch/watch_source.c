@@ -97,7 +97,7 @@ give_up_own(struct watch *w)
 }
 
 /*
- * Let a member take over a source, so that its muted one frees a place in raftd.
+ * Let a member take over a source, so that its muted one frees its place.
  * It needs the same name, because raftd checks only the rights of that name.
  */
 static void
@@ -412,8 +412,8 @@ send_to_member(struct watch *w, struct event_batch *b)
 }
 
 /*
- * Send the first `len` bytes of the collected events.  They are all events up to
- * `rev`, and the last one has `events_rev`.
+ * Send the first `len` bytes of the collected events.  They are all events up
+ * to `rev`, and the last one has `events_rev`.
  */
 static void
 send_first(struct source *s, size_t len, uint64_t events_rev, uint64_t rev)

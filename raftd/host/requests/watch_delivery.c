@@ -13,8 +13,6 @@
 #define WORK_SCAN 128
 #define WORK_EVENT 256
 #define WORK_WRITE 8192 /* the system call for a connection's first event */
-/* The most parts of the budget for catching up, so that a write is worthwhile. */
-#define SHARES_MAX 512
 /* Watchers of one change that stay live when the budget is used up. */
 #define CROWD_MAX 4
 /* See skip_other_keys(). */
@@ -23,13 +21,6 @@
 #define SKIP_SCANS_MAX 20000
 
 /* ---- output -------------------------------------------------------------- */
-
-static uint64_t
-get_budget(const struct host *h)
-{
-	return h->opt.watch_work_max != 0 ? h->opt.watch_work_max
-					  : WATCH_WORK_MAX;
-}
 
 static size_t
 get_unread(struct host *h, uint64_t client)
@@ -61,8 +52,8 @@ watch_has_room(struct host *h, uint64_t client, size_t unread_max)
 	return !is_full(h) && get_unread(h, client) <= unread_max;
 }
 
-void
-watch_queue_event(
+static void
+queue_event(
     struct host *h, const struct watcher *w, struct blob *event, bool more)
 {
 	const struct host_reply reply = {.type = REPLY_EVENT,
@@ -76,8 +67,8 @@ watch_queue_event(
 	h->env.client_send(h->env.ctx, w->client, &reply);
 }
 
-struct blob *
-watch_copy_to_blob(struct host *h, const struct mp_buf *b)
+static struct blob *
+copy_to_blob(struct host *h, const struct mp_buf *b)
 {
 	struct blob *blob = b->failed ? NULL : blob_new(b->len);
 
@@ -95,10 +86,60 @@ encode_event(struct host *h, size_t i, bool prev)
 {
 	mp_buf_reset(&h->requests.reply);
 	h->ops->watch->put_event(h->fsm, i, prev, &h->requests.reply);
-	return watch_copy_to_blob(h, &h->requests.reply);
+	return copy_to_blob(h, &h->requests.reply);
+}
+
+void
+watcher_send_notice(struct host *h, const struct watcher *w, const char *type,
+    uint64_t rev, const char *code)
+{
+	const bool is_blocked = code != NULL && h->requests.blockage != NULL;
+	struct mp_buf *b = &h->requests.reply;
+	struct blob *blob;
+
+	mp_buf_reset(b);
+	mp_put_map(b, (code != NULL ? 10 : 9) + is_blocked);
+	mp_put_kv_str(b, "type", type);
+	mp_put_kv_u64(b, "rev", rev);
+	mp_put_kv_u64(b, "group", h->group_id);
+	mp_put_kv_nil(b, "key");
+	mp_put_kv_nil(b, "value");
+	mp_put_kv_nil(b, "prev");
+	mp_put_kv_u64(b, "create_rev", 0);
+	mp_put_kv_u64(b, "version", 0);
+	mp_put_kv_u64(b, "lease", 0);
+	if (code != NULL)
+		mp_put_kv_str(b, "code", code);
+	if (is_blocked)
+		mp_put_kv_bool(b, "blocked", true);
+	blob = copy_to_blob(h, b);
+	if (blob != NULL)
+		queue_event(h, w, blob, false);
+	blob_unref(blob);
 }
 
 /* ---- the pass ------------------------------------------------------------ */
+
+void
+watcher_set_state(
+    struct watchers *ws, struct watcher *w, enum watcher_state state)
+{
+	if (w->state == WATCHER_BEHIND) {
+		TAILQ_REMOVE(&ws->behind, w, wait);
+		ws->behind_count--;
+	} else if (w->pending != NULL)
+		TAILQ_REMOVE(&ws->sending, w, wait);
+	blob_unref(w->pending);
+	w->pending = NULL;
+	ws->owed_count -= w->is_owed;
+	w->is_owed = false;
+	w->state = state;
+	interests_set_paused(&w->interest, state != WATCHER_LIVE);
+	if (state == WATCHER_BEHIND) {
+		TAILQ_INSERT_TAIL(&ws->behind, w, wait);
+		ws->behind_count++;
+	}
+}
 
 /* A change on its way to the live watchers. */
 struct fanout {
@@ -157,7 +198,7 @@ add_event(void *ctx, struct interested *interested)
 
 	if (w->pos >= c->rev)
 		return;
-	if (++c->watchers > CROWD_MAX && ws->work >= get_budget(h)) {
+	if (++c->watchers > CROWD_MAX && ws->work >= watch_budget(h)) {
 		postpone(ws, w, c->rev - 1);
 		return;
 	}
@@ -172,7 +213,7 @@ add_event(void *ctx, struct interested *interested)
 	if (event == NULL)
 		return;
 	if (w->pending != NULL)
-		watch_queue_event(h, w, w->pending, true);
+		queue_event(h, w, w->pending, true);
 	else
 		TAILQ_INSERT_TAIL(&ws->sending, w, wait);
 	blob_unref(w->pending);
@@ -190,11 +231,11 @@ end_revision(struct host *h, uint64_t rev)
 
 	while ((w = TAILQ_FIRST(&ws->sending)) != NULL) {
 		if (is_full(h) ||
-		    (++count > CROWD_MAX && ws->work >= get_budget(h))) {
+		    (++count > CROWD_MAX && ws->work >= watch_budget(h))) {
 			postpone(ws, w, rev - 1);
 			continue;
 		}
-		watch_queue_event(h, w, w->pending, false);
+		queue_event(h, w, w->pending, false);
 		watcher_set_state(ws, w, WATCHER_LIVE);
 		w->held = 0;
 		w->pos = rev;
@@ -241,7 +282,7 @@ scan_changes(struct host *h)
 	struct fsm_event e, next;
 	bool has_next = h->ops->history->event(h->fsm, i, &next);
 
-	while (has_next && ws->work < 2 * get_budget(h)) {
+	while (has_next && ws->work < 2 * watch_budget(h)) {
 		e = next;
 		add_change(h, &e, i);
 		has_next = h->ops->history->event(h->fsm, ++i, &next);
@@ -284,7 +325,7 @@ send_held(struct host *h, struct watcher *w, struct revision r, bool more)
 
 	ws->cache.used_ns = h->now.mono_ns;
 	if (event != NULL) {
-		watch_queue_event(h, w, event, more);
+		queue_event(h, w, event, more);
 		return true;
 	}
 	event = encode_event(h, r.first + w->held - 1, w->prev);
@@ -292,7 +333,7 @@ send_held(struct host *h, struct watcher *w, struct revision r, bool more)
 		return false;
 	if (ws->behind_count > 1)
 		event_cache_add(&ws->cache, name, event);
-	watch_queue_event(h, w, event, more);
+	queue_event(h, w, event, more);
 	blob_unref(event);
 	return true;
 }
@@ -365,9 +406,8 @@ send_revision(
 	return w->held == 0 || send_held(h, w, r, false);
 }
 
-/* Send changes until none is left, or as far as send_revision() allows. */
-static void
-catch_up(struct host *h, struct watcher *w, uint64_t until)
+void
+watch_catch_up(struct host *h, struct watcher *w, uint64_t until)
 {
 	struct watchers *ws = h->requests.watchers;
 	struct revision r = {.first = h->ops->history->since(h->fsm, w->pos)};
@@ -395,29 +435,4 @@ catch_up(struct host *h, struct watcher *w, uint64_t until)
 	if (!w->synced)
 		watcher_send_notice(h, w, "sync", w->pos, NULL);
 	w->synced = true;
-}
-
-bool
-watch_serve_behind(struct host *h)
-{
-	struct watchers *ws = h->requests.watchers;
-	uint32_t left = ws->behind_count;
-	const uint32_t shares = left < SHARES_MAX ? left : SHARES_MAX;
-	struct watcher *w, *next = TAILQ_FIRST(&ws->behind);
-	bool more;
-
-	for (ws->work = 0; left > 0 && ws->work < get_budget(h); left--) {
-		w = next;
-		next = TAILQ_NEXT(w, wait);
-		if (!watcher_check_behind(h, w))
-			continue;
-		/* Move the watcher to the end, so that each one is served in
-		 * turn, even if they share a connection. */
-		TAILQ_REMOVE(&ws->behind, w, wait);
-		TAILQ_INSERT_TAIL(&ws->behind, w, wait);
-		catch_up(h, w, ws->work + get_budget(h) / shares + 1);
-	}
-	more = ws->work > 0 && ws->behind_count > 0;
-	ws->work = 0;
-	return more;
 }

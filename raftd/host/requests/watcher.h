@@ -77,9 +77,25 @@ struct watchers {
 	uint64_t look_ns;  /* when the next progress event is due */
 };
 
-RB_PROTOTYPE(watcher_tree, watcher, node, watcher_cmp)
+static inline int
+watcher_cmp(const struct watcher *a, const struct watcher *b)
+{
+	if (a->client != b->client)
+		return a->client < b->client ? -1 : 1;
+	return a->id < b->id ? -1 : a->id > b->id;
+}
 
-/* ---- watchers.c ---------------------------------------------------------- */
+RB_GENERATE_INTERNAL(
+    watcher_tree, watcher, node, watcher_cmp, __attribute__((unused)) static)
+
+static inline uint64_t
+watch_budget(const struct host *h)
+{
+	return h->opt.watch_work_max != 0 ? h->opt.watch_work_max
+					  : WATCH_WORK_MAX;
+}
+
+/* ---- watch_delivery.c ---------------------------------------------------- */
 
 /* Change the state, and drop a pending event. */
 void watcher_set_state(struct watchers *, struct watcher *, enum watcher_state);
@@ -89,24 +105,14 @@ void watcher_set_state(struct watchers *, struct watcher *, enum watcher_state);
  */
 void watcher_send_notice(struct host *, const struct watcher *,
     const char *type, uint64_t rev, const char *code);
-/* Check a watcher that lags.  Return true if it can get events now. */
-bool watcher_check_behind(struct host *, struct watcher *);
-
-/* ---- watch_delivery.c ---------------------------------------------------- */
-
 /* Return true if more events may be queued to this connection. */
 bool watch_has_room(struct host *, uint64_t client, size_t unread_max);
-/* Queue an event, and release nothing. */
-void watch_queue_event(
-    struct host *, const struct watcher *, struct blob *event, bool more);
-/* Copy the content of b to a shared blob.  Stop the host if out of memory. */
-struct blob *watch_copy_to_blob(struct host *, const struct mp_buf *b);
 /* Send new changes to the live watchers, as far as the budget allows. */
 void watch_serve_live(struct host *);
 /*
- * Send old events to the watchers that are behind, and begin the budget of the
- * next turn.  Return true if there may be more to do immediately.
+ * Send old changes to a watcher that is behind, until none is left, its client
+ * must read first, or watchers.work has reached `until`.
  */
-bool watch_serve_behind(struct host *);
+void watch_catch_up(struct host *, struct watcher *, uint64_t until);
 
 #endif

@@ -13,21 +13,13 @@
 
 /* The cache of events is emptied if it was not used for this long. */
 #define CACHE_IDLE_NS 1000000000u
+/* Most parts of the budget for catching up.  Each must be worth a write. */
+#define SHARES_MAX 512
 #define HOLD_WEIGHT (2 * (uint64_t)FSM_HISTORY_WEIGHT)
 /* interval at which slow clients and due heartbeats are checked */
 #define CHECK_NS (20u * 1000 * 1000)
 #define PROGRESS_MS_MIN 50
 #define PROGRESS_MS_MAX 3600000
-
-static int
-watcher_cmp(const struct watcher *a, const struct watcher *b)
-{
-	if (a->client != b->client)
-		return a->client < b->client ? -1 : 1;
-	return a->id < b->id ? -1 : a->id > b->id;
-}
-
-RB_GENERATE(watcher_tree, watcher, node, watcher_cmp)
 
 /* ---- start and end ----------------------------------------------------- */
 
@@ -67,27 +59,6 @@ count_watchers(struct watchers *ws, uint64_t client)
 	const struct watcher *first = find_first(ws, client);
 
 	return first != NULL ? first->count : 0;
-}
-
-void
-watcher_set_state(
-    struct watchers *ws, struct watcher *w, enum watcher_state state)
-{
-	if (w->state == WATCHER_BEHIND) {
-		TAILQ_REMOVE(&ws->behind, w, wait);
-		ws->behind_count--;
-	} else if (w->pending != NULL)
-		TAILQ_REMOVE(&ws->sending, w, wait);
-	blob_unref(w->pending);
-	w->pending = NULL;
-	ws->owed_count -= w->is_owed;
-	w->is_owed = false;
-	w->state = state;
-	interests_set_paused(&w->interest, state != WATCHER_LIVE);
-	if (state == WATCHER_BEHIND) {
-		TAILQ_INSERT_TAIL(&ws->behind, w, wait);
-		ws->behind_count++;
-	}
 }
 
 static void
@@ -132,37 +103,6 @@ watchers_client_gone(struct host *h, uint64_t client)
 
 	while ((w = find_first(h->requests.watchers, client)) != NULL)
 		remove_watcher(h->requests.watchers, w);
-}
-
-/* ---- notices ----------------------------------------------------------- */
-
-void
-watcher_send_notice(struct host *h, const struct watcher *w, const char *type,
-    uint64_t rev, const char *code)
-{
-	const bool is_blocked = code != NULL && h->requests.blockage != NULL;
-	struct mp_buf *b = &h->requests.reply;
-	struct blob *blob;
-
-	mp_buf_reset(b);
-	mp_put_map(b, (code != NULL ? 10 : 9) + is_blocked);
-	mp_put_kv_str(b, "type", type);
-	mp_put_kv_u64(b, "rev", rev);
-	mp_put_kv_u64(b, "group", h->group_id);
-	mp_put_kv_nil(b, "key");
-	mp_put_kv_nil(b, "value");
-	mp_put_kv_nil(b, "prev");
-	mp_put_kv_u64(b, "create_rev", 0);
-	mp_put_kv_u64(b, "version", 0);
-	mp_put_kv_u64(b, "lease", 0);
-	if (code != NULL)
-		mp_put_kv_str(b, "code", code);
-	if (is_blocked)
-		mp_put_kv_bool(b, "blocked", true);
-	blob = watch_copy_to_blob(h, b);
-	if (blob != NULL)
-		watch_queue_event(h, w, blob, false);
-	blob_unref(blob);
 }
 
 static uint64_t
@@ -555,8 +495,9 @@ skip_discarded(struct host *h, struct watcher *w)
 	}
 }
 
-bool
-watcher_check_behind(struct host *h, struct watcher *w)
+/* Check a watcher that lags.  Return true if it can get events now. */
+static bool
+check_behind(struct host *h, struct watcher *w)
 {
 	uint64_t oldest = h->ops->watch->floor(h->fsm, w->needs_prev);
 
@@ -578,6 +519,35 @@ watcher_check_behind(struct host *h, struct watcher *w)
 	if (h->now.mono_ns - w->slow_since >= WATCH_SLOW_NS)
 		end_watch(h, w, WIRE_BUSY);
 	return false;
+}
+
+/*
+ * Send old events to the watchers that are behind, and begin the budget of the
+ * next turn.  Return true if there may be more to do immediately.
+ */
+static bool
+serve_behind(struct host *h)
+{
+	struct watchers *ws = h->requests.watchers;
+	uint32_t left = ws->behind_count;
+	const uint32_t shares = left < SHARES_MAX ? left : SHARES_MAX;
+	struct watcher *w, *next = TAILQ_FIRST(&ws->behind);
+	bool more;
+
+	for (ws->work = 0; left > 0 && ws->work < watch_budget(h); left--) {
+		w = next;
+		next = TAILQ_NEXT(w, wait);
+		if (!check_behind(h, w))
+			continue;
+		/* Move the watcher to the end, so that each one is served in
+		 * turn, even if they share a connection. */
+		TAILQ_REMOVE(&ws->behind, w, wait);
+		TAILQ_INSERT_TAIL(&ws->behind, w, wait);
+		watch_catch_up(h, w, ws->work + watch_budget(h) / shares + 1);
+	}
+	more = ws->work > 0 && ws->behind_count > 0;
+	ws->work = 0;
+	return more;
 }
 
 static void
@@ -633,7 +603,7 @@ watchers_turn(struct host *h)
 		end_all(h, WIRE_NO_LEADER, false);
 	else if (ws->takers.count > ws->stale_count && has_lost_leader(h))
 		end_all(h, WIRE_NO_LEADER, true);
-	more = watch_serve_behind(h);
+	more = serve_behind(h);
 	hold_history(h);
 	if (now - ws->cache.used_ns >= CACHE_IDLE_NS)
 		event_cache_reset(&ws->cache);

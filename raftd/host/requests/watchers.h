@@ -12,7 +12,7 @@
  * The live watchers and the others each have a budget of WATCH_WORK_MAX in a
  * turn.  Beyond it, a crowd that watches the same key falls behind, so that it
  * delays no other watcher.  At twice the budget, the pass over the new changes
- * stops until the next turn.  The history is held for such watchers, for a while.
+ * stops until the next turn.  For a while, the history waits for them.
  *
  * Invariants: Each watcher gets every matching change after its start revision,
  * exactly once and in order, revision by revision.  A live watcher has received

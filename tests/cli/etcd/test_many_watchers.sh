@@ -1,6 +1,6 @@
 #!/bin/sh
-# test_many_watchers.sh: etcd clients that watch the same keys share the bytes of
-# the events, and each gets what it would get alone.
+# test_many_watchers.sh: etcd clients that watch the same keys share the bytes
+# of the events, and each gets what it would get alone.
 # check-all: reads 800 MB
 . "$(dirname "$0")/../../common/lib.sh"
 
@@ -32,9 +32,10 @@ is "only clients that ask for fragments get them" "$(clients fragments)" \
 # Watch the keys from "g" to END with gRPC, and store the bytes in $T/NAME.
 grpc_watch() { # NAME END
 	printf '\0\0\0\0\10\n\6\n\1g\22\1%s' "$2" >"$T/$1.request"
+	: >"$T/$1"
 	curl -sN -m 120 --http2-prior-knowledge --data-binary "@$T/$1.request" \
 	    -H 'Content-Type: application/grpc' \
-	    "http://$at/etcdserverpb.Watch/Watch" >"$T/$1" &
+	    "http://$at/etcdserverpb.Watch/Watch" >>"$T/$1" &
 	child $!
 	wait_for 60 test -s "$T/$1"
 }

@@ -18,7 +18,7 @@
 #define ZONE_KEYS 20 /* "za/a" to "za/t" */
 #define WATCHED_KEYS (ZONES * ZONE_KEYS)
 #define WATCHER_NAME "cn:watcher"
-/* This client may always read, and shares sources with the other. */
+/* a client that may always read, and shares sources with the other */
 #define TRUSTED_NAME "cn:trusted"
 
 /* The keys after a revision.  A set of keys has one bit for each key. */
