@@ -91,7 +91,7 @@ struct gateway {
 	char address[256]; /* address that raftd reports to clients */
 	/* time when raftd lost its leader; 0: there is a leader */
 	uint64_t leaderless_ns;
-	bool has_had_leader; /* since the start of this process */
+	uint64_t leaders_seen; /* by raftd, since its start */
 	bool is_polling;
 	/* the store has revision 0, see etcd_await_first_revision() */
 	bool is_empty;

@@ -144,10 +144,11 @@ has_joined(const struct client_reply *r, uint64_t self)
 static void
 on_raftd_status(const struct client_reply *r, void *ctx)
 {
-	enum { ID, CLUSTER_ID, LEADER, TERM, LEVEL, REV, GATEWAY, KEYS };
+	enum { ID, CLUSTER_ID, LEADER, SEEN, TERM, LEVEL, REV, GATEWAY, KEYS };
 	static const struct mp_span keys[KEYS] = {[ID] = FIELD_KEY("id"),
 	    [CLUSTER_ID] = FIELD_KEY("cluster"),
 	    [LEADER] = FIELD_KEY("leader"),
+	    [SEEN] = FIELD_KEY("leader_changes"),
 	    [TERM] = FIELD_KEY("term"),
 	    [LEVEL] = FIELD_KEY("level"),
 	    [REV] = FIELD_KEY("rev"),
@@ -167,7 +168,7 @@ on_raftd_status(const struct client_reply *r, void *ctx)
 		return;
 	g->leader = 0;
 	(void)field_opt_u64(v[LEADER], &g->leader);
-	g->has_had_leader |= g->leader != 0;
+	(void)field_opt_u64(v[SEEN], &g->leaders_seen);
 	if (g->leader != 0)
 		g->leaderless_ns = 0;
 	else if (g->leaderless_ns == 0)

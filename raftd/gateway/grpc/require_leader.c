@@ -41,7 +41,7 @@ require_leader_fail(struct exchange *x)
 	/* "no leader" ends a stream for good, but etcd serves nobody before it
 	 * has joined.  After any other text, its clients try again. */
 	const bool is_starting =
-	    !x->gateway->has_had_leader && rpc_of(x)->method->is_stream;
+	    x->gateway->leaders_seen == 0 && rpc_of(x)->method->is_stream;
 
 	rpc_end(x, GRPC_UNAVAILABLE,
 	    is_starting ? "this server has found no leader since its start"
