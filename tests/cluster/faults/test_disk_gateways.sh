@@ -2,6 +2,7 @@
 # test_disk_gateways.sh: a lab with disks serves etcd and Kafka clients, and
 # their acknowledged writes survive a power loss.
 # long: needs etcdctl
+# no-tls: its etcd and Kafka clients have no certificates
 . "$(dirname "$0")/../../common/lib.sh"
 . "$top/tests/common/fetched.sh"
 
