@@ -219,7 +219,7 @@ static const char *const transactions[] = {
     ONLY_DELETE,
     MIXED "]",
     MIXED SESSION,
-    "[{'then':[{'del':{'from':'b'}}]}" SESSION,
+    ("[{'then':[{'del':{'from':'b'}}]}" SESSION),
     "[{'then':[{'del':{'prefix':'jobs/q/open/'}}]}]",
 };
 
