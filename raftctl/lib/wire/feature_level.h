@@ -125,7 +125,7 @@
  *		(lease.h, lock.h).
  *		A transaction can delete more than 65536 keys (txn.h).
  *		The saved state of the store has a summary of deletions
- *		(quiet_keys.h).
+ *		(quiet_keys.c).
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the

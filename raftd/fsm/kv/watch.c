@@ -9,7 +9,6 @@
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/kv/kvargs.h"
 #include "raftd/fsm/kv/kvlist.h"
-#include "raftd/fsm/kv/quiet/quiet_keys.h"
 #include "raftd/fsm/kv/store/long_queries.h"
 
 /* Number of events that fit into one reply, with up to 35 objects each. */

@@ -4,7 +4,7 @@
 #include "raftd/fsm/kv/store/erase_history.h"
 
 #include "raftctl/lib/wire/feature_level.h"
-#include "raftd/fsm/kv/quiet/quiet_keys.h"
+#include "raftd/fsm/kv/store/kvstore.h"
 
 enum wire_status
 erase_history(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,

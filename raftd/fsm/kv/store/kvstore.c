@@ -10,7 +10,6 @@
 
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/digest.h"
-#include "raftd/fsm/kv/quiet/quiet_keys.h"
 #include "raftd/fsm/kv/store/alarm_record.h"
 #include "raftd/fsm/kv/store/level.h"
 #include "raftd/fsm/kv/store/long_queries.h"

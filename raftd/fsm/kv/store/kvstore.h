@@ -132,7 +132,7 @@
 
 #include "raftd/fsm/fsm.h"
 #include "raftd/fsm/kv/kv.h"
-#include "raftd/fsm/kv/quiet/deletions.h"
+#include "raftd/fsm/kv/store/deletions.h"
 #include "raftd/fsm/kv/store/job_index.h"
 #include "raftd/fsm/kv/store/lock.h"
 #include "raftd/fsm/kv/store/paused_entry.h"
@@ -193,7 +193,7 @@ struct fsm {
 	struct tree tree;
 	struct slab slab; /* memory of all records */
 	struct kv_history history;
-	struct deletions deleted, discarded; /* see quiet_keys.h */
+	struct deletions deleted, discarded; /* see quiet_keys.c */
 	struct sessions sessions;
 	struct leases leases;
 	struct locks locks;

@@ -23,8 +23,8 @@
  *
  * A summary belongs to the thread of its store.  kvstore.h has the saved form.
  */
-#ifndef RAFTD_FSM_KV_QUIET_DELETIONS_H
-#define RAFTD_FSM_KV_QUIET_DELETIONS_H
+#ifndef RAFTD_FSM_KV_STORE_DELETIONS_H
+#define RAFTD_FSM_KV_STORE_DELETIONS_H
 
 #include "raftd/fsm/key_set.h"
 #include "raftd/fsm/kv/store/kvform.h"
@@ -69,5 +69,25 @@ size_t deletions_saved_len(const struct deletions *);
  */
 int deletions_load(
     struct deletions *, const struct kvform_input *, uint64_t rev);
+
+/* ---- quiet_keys.c: the summaries of a store ------------------------------ */
+
+struct fsm;
+struct tree_path;
+
+/* Call this before the live record at `path` is deleted. */
+void quiet_note_deletion(struct fsm *, const struct tree_path *, uint64_t rev);
+/* Call this before the tombstone at `path` leaves the tree. */
+void quiet_note_discard(struct fsm *, const struct tree_path *);
+/* Empty both summaries.  They then prove nothing up to revision `rev`. */
+void quiet_forget(struct fsm *, uint64_t rev);
+/*
+ * Return true if it is certain that none of these keys changed after revision
+ * `since`, up to revision `oldest`.  The history must have all later changes.
+ * Read at most *scans versions, and subtract their number.  A proof reads only
+ * the leaves at the ends of its range, and those with changes.
+ */
+bool quiet_between(const struct fsm *, const struct key_set *, uint64_t since,
+    uint64_t oldest, uint64_t *scans);
 
 #endif

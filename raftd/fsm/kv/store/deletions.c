@@ -1,7 +1,7 @@
 /*
  * deletions.c - a bounded summary of deletions, without the deleted names.
  */
-#include "raftd/fsm/kv/quiet/deletions.h"
+#include "raftd/fsm/kv/store/deletions.h"
 
 #include <assert.h>
 #include <errno.h>

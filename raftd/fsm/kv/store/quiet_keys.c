@@ -1,10 +1,20 @@
 /*
  * quiet_keys.c - prove that keys have not changed in revisions that the history
  * no longer has.
+ *
+ * A put leaves its revision in the tree until the key's deletion leaves the
+ * history.  Two summaries (deletions.h) cover the deletions:
+ *
+ *  - `discarded` has those that have left this server's history.  Watches use
+ *    it, because a later deletion is no reason to refuse a watch.
+ *  - `deleted` has all, from FSM_LEVEL_ERASURE on.  Snapshots contain it,
+ *    because it does not depend on the length of the history.
+ *
+ * Neither summary affects commands or the digest.
  */
-#include "raftd/fsm/kv/quiet/quiet_keys.h"
-
 #include <sys/param.h>
+
+#include "raftd/fsm/kv/store/kvstore.h"
 
 static size_t
 get_shared_len(struct mp_span key, const struct record *r)
