@@ -356,6 +356,18 @@ answer_progress(uint64_t rev)
 	answer(find_call("watch.progress"), &b);
 }
 
+START_TEST(test_watch_restarts_after_the_progress_of_its_stream)
+{
+	open_stream();
+	send_requests(WATCH);
+	(void)accept_watch();
+	send_requests(PROGRESS);
+	answer_progress(20);
+	notify(NULL, feed); /* the connection breaks */
+	ck_assert_uint_eq(accept_watch(), 20);
+}
+END_TEST
+
 /* Create watches in two feeds.  Let the second feed overtake the first. */
 static void
 overtake_progress(void)
@@ -675,6 +687,7 @@ main(void)
 	    sizeof(bare_events) / sizeof(bare_events[0]));
 	tcase_add_test(t, test_answers_follow_the_order_of_requests);
 	tcase_add_test(t, test_no_event_precedes_the_answer);
+	tcase_add_test(t, test_watch_restarts_after_the_progress_of_its_stream);
 	tcase_add_test(t, test_constant_writes_do_not_prevent_progress);
 	tcase_add_test(t, test_held_events_precede_the_end_of_their_watch);
 	tcase_add_test(t, test_source_outlives_the_watch_that_started_it);

@@ -26,6 +26,7 @@ static uint64_t held_rev;
 static bool has_floor_changes; /* the history includes revision `oldest` */
 
 static struct host host;
+static struct mp_span guard;
 static bool stale, needs_prev;	       /* options of new watches */
 static size_t all, backlog, event_len; /* simulated sizes */
 static char sent[SENT_MAX][48];	       /* "1 put a 5+", "at 5" */
@@ -224,6 +225,7 @@ setup(void)
 	memset(&host, 0, sizeof(host));
 	host.group.config_count = 1;
 	stale = needs_prev = has_floor_changes = false;
+	guard = mp_span(NULL, 0);
 	changes = 0;
 	rev_now = oldest = held_rev = 0;
 	all = backlog = event_len = 0;
@@ -276,6 +278,7 @@ watch_as(uint64_t client, const char *key, bool prefix, uint64_t since,
 	mp_put_u64(&b, progress);
 	r->kind = REQUEST_SUBSCRIBE;
 	r->client = client;
+	r->guard = guard;
 	r->params = mp_span(b.data, b.len);
 	watchers_request(&host, r);
 	mp_buf_release(&b);
@@ -777,6 +780,37 @@ START_TEST(test_muted_watch_only_keeps_its_place)
 }
 END_TEST
 
+/* Deny the watches of the key that `ctx` names, which has one letter. */
+static bool
+allows_other_keys(
+    uint64_t client, struct mp_span method, struct mp_span params, void *ctx)
+{
+	(void)client;
+	(void)method;
+	return params.p[3] != *(const uint8_t *)ctx;
+}
+
+/* A gateway may serve the denied client from any watch with a guard. */
+START_TEST(test_denial_of_a_guarded_watch_ends_the_other_ones)
+{
+	char native[] = "n", guarded[] = "g";
+
+	watch("n", false, 0, 0);
+	watch("a", false, 0, 0);
+	guard = mp_span("\x81\xa4"
+			"auth\x00",
+	    7);
+	watch("g", false, 0, 0);
+	watch("a", false, 0, 0);
+	turn(1);
+	sents = 0;
+	watchers_review(&host, allows_other_keys, native);
+	EXPECT("1 end 0");
+	watchers_review(&host, allows_other_keys, guarded);
+	EXPECT("3 end 0", "4 end 0");
+}
+END_TEST
+
 START_TEST(test_watches_of_a_disconnected_client_are_deleted)
 {
 	watch("a", false, 0, 0);
@@ -864,6 +898,7 @@ main(void)
 	tcase_add_test(t, test_history_is_not_held_for_a_slow_client);
 	tcase_add_test(t, test_watchers_of_one_connection_catch_up_in_turns);
 	tcase_add_test(t, test_muted_watch_only_keeps_its_place);
+	tcase_add_test(t, test_denial_of_a_guarded_watch_ends_the_other_ones);
 	tcase_add_test(t, test_watches_of_a_disconnected_client_are_deleted);
 	tcase_add_test(t, test_one_user_cannot_take_all_watches);
 	suite_add_tcase(s, t);
