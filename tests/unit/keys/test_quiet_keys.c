@@ -146,6 +146,36 @@ discard(bool restarts)
 	ck_assert_uint_gt(kv_ops.watch->floor(h.f, false), rev);
 }
 
+/* An entry has two revisions if keys expire before its command. */
+START_TEST(test_large_expiry_stays_for_its_watchers)
+{
+	static const char value[KV_HISTORY_BYTES_MAX / 16];
+	uint64_t rev;
+
+	for (int i = 0; i < 20; i++) {
+		const uint8_t key = (uint8_t)('a' + i);
+
+		mp_buf_reset(&h.params);
+		mp_put_array(&h.params, 3);
+		mp_put_bin(&h.params, &key, 1);
+		mp_put_bin(&h.params, value, sizeof(value));
+		mp_put_map(&h.params, 1);
+		mp_put_kv_u64(&h.params, "ttl", 10);
+		ck_assert_int_eq(kvhelp_apply(&h, "put"), WIRE_OK);
+	}
+	rev = h.f->rev;
+	h.stamp += 1000;
+	put("x");
+	ck_assert_uint_le(kv_ops.watch->floor(h.f, false), rev);
+	kv_ops.watch->hold(h.f, rev + 1);
+	put("y");
+	ck_assert_uint_le(kv_ops.watch->floor(h.f, false), rev);
+	kv_ops.watch->hold(h.f, 0);
+	put("z");
+	ck_assert_uint_gt(kv_ops.watch->floor(h.f, false), rev);
+}
+END_TEST
+
 static bool
 resumes_set(struct key_set keys, uint64_t since)
 {
@@ -576,6 +606,7 @@ main(void)
 
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_set_timeout(t, 120);
+	tcase_add_test(t, test_large_expiry_stays_for_its_watchers);
 	tcase_add_loop_test(t, test_only_unchanged_keys_resume, 0, 2);
 	tcase_add_loop_test(
 	    t, test_later_changes_neither_prevent_nor_hide, 0, 2);
