@@ -514,8 +514,8 @@ cli_connect(struct cli *cli, struct client_answer *a)
 	if (cli->endpoints == NULL || cli->endpoints[0] == '\0')
 		return cli_set_error(a, WIRE_USAGE,
 		    "no server given: use -s ADDR or set RAFT_ENDPOINTS");
-	if (cli->command != NULL)
-		config.tls_agent = agent_for_command(cli->command->name);
+	if (cli->command != NULL && cli->command->tls == AGENT_TLS)
+		config.tls_agent = agent_get();
 	r = client_sync_open(&config, &cli->sync, &et);
 	if (r == 0)
 		return WIRE_OK;

@@ -53,6 +53,9 @@ struct command {
 	 * the command.  Its options and operands follow. */
 	int (*run)(struct cli *, int argc, char **argv);
 	const struct program_option *options; /* the last row's name is NULL */
+	const struct command_form *forms;     /* see command_form.h */
+	/* A command that can run for long must not depend on the TLS agent. */
+	enum { OWN_TLS, AGENT_TLS } tls;
 };
 
 /*

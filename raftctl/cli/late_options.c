@@ -5,46 +5,28 @@
 
 #include <ctype.h>
 #include <getopt.h>
-#include <limits.h>
 #include <string.h>
 
-/* Commands that are not listed accept options after any operand. */
-static const struct rule {
-	const char *command;
-	/* Further words belong to a command that lacks its "--".  With 0, the
-	 * command accepts no late options. */
-	int operands_max;
-	/* The second operand is any text, and can look like an option. */
-	bool has_text;
-} rules[] = {
-    {"put", 2, true},
-    {"append", 2, true},
-    {"ask", 2, true},
-    {"elect", 2, true},
-    {"lock", 1, false},
-    {"watch", 1, false},
-    {"tail", 1, false},
-    {"replicate", 1, false},
-    /* a late option could also be a key to delete */
-    {"del", 0, false},
-    {"complete", 0, false},
-};
-
-static struct rule
-find_rule(const struct command *c)
+const struct command_form *
+late_options_form(const struct command *c, const char *first)
 {
-	for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
-		if (strcmp(rules[i].command, c->name) == 0)
-			return rules[i];
-	return (struct rule){c->name, INT_MAX, false};
+	const struct command_form *f = c->forms;
+
+	while (f->verb != NULL && strcmp(f->verb, first) != 0)
+		f++;
+	return f;
+}
+
+static bool
+have_options_ended(const struct command_form *f, int operands)
+{
+	return f->options_end != 0 && operands >= f->options_end;
 }
 
 bool
-late_options_allowed(const struct command *c, int operands)
+late_options_allowed(const struct command_form *f, int operands)
 {
-	struct rule r = find_rule(c);
-
-	return operands <= r.operands_max && !(r.has_text && operands == 1);
+	return !have_options_ended(f, operands) && operands + 1 != f->text_at;
 }
 
 /* Return true for "-x" and "--name", but not for "-" or a negative number. */
@@ -90,7 +72,8 @@ int
 late_options_move(struct cli *cli, int argc, char **argv)
 {
 	const struct command *c = cli->command;
-	struct rule r = find_rule(c);
+	const struct command_form *f;
+	bool has_text = true;
 	char error[OPTIONS_ERROR_MAX];
 	int option, first, end, words;
 
@@ -100,22 +83,17 @@ late_options_move(struct cli *cli, int argc, char **argv)
 		/* `elect --observe NAME` has no value */
 		if (option < OPTIONS_COMMON &&
 		    strcmp(c->options[option].name, "observe") == 0)
-			r.has_text = false;
+			has_text = false;
 	first = optind;
 	if (option == OPTIONS_ERROR || first == argc ||
 	    strcmp(argv[first - 1], "--") == 0)
 		return -1;
-	if (strcmp(c->name, "wait") == 0 && strcmp(argv[first], "key") == 0)
-		r.has_text = true;
+	f = late_options_form(c, argv[first]);
 	for (end = first; end < argc && strcmp(argv[end], "--") != 0; end++)
 		continue;
-	if (r.has_text && end - first == 2)
+	if (has_text && end - first == f->text_at)
 		return -1;
-	/* In `job add QUEUE VALUE`, the third operand is any text. */
-	if (strcmp(c->name, "job") == 0 && strcmp(argv[first], "add") == 0 &&
-	    end - first == 3)
-		return -1;
-	for (int at = first; at < end && at - first <= r.operands_max;) {
+	for (int at = first; at < end && !have_options_ended(f, at - first);) {
 		if (!is_option(c, argv[at])) {
 			at++;
 			continue;

@@ -9,6 +9,7 @@
 #define RAFTCTL_CLI_LATE_OPTIONS_H
 
 #include "raftctl/cli/cli.h"
+#include "raftctl/cli/command_form.h"
 
 /*
  * Reorder the arguments of cli->command.  argv[0] is the name of the command.
@@ -16,7 +17,10 @@
  * status.  The caller must reset optind afterwards.
  */
 int late_options_move(struct cli *, int argc, char **argv);
+/* Return the form of the command that its first operand selects. */
+const struct command_form *late_options_form(
+    const struct command *, const char *first);
 /* Return true if an option can follow this number of operands. */
-bool late_options_allowed(const struct command *, int operands);
+bool late_options_allowed(const struct command_form *, int operands);
 
 #endif

@@ -298,11 +298,8 @@ agent_decline(void)
 }
 
 const struct tls_agent *
-agent_for_command(const char *name)
+agent_get(void)
 {
-	/* Commands that run for long must not depend on another process. */
-	static const char *const quick[] = {"get", "put", "del", "ls", "ttl",
-	    "incr", "txn", "members", "status", NULL};
 	static const struct tls_agent agent = {find, wrap, was_late, set_late};
 	const char *wanted = getenv("RAFT_TLS_AGENT");
 	/* A preloaded library may change the clock or the sockets. */
@@ -311,8 +308,5 @@ agent_for_command(const char *name)
 	if (is_declined || (wanted != NULL && strcmp(wanted, "no") == 0) ||
 	    (preload != NULL && preload[0] != '\0'))
 		return NULL;
-	for (const char *const *q = quick; *q != NULL; q++)
-		if (strcmp(*q, name) == 0)
-			return &agent;
-	return NULL;
+	return &agent;
 }

@@ -12,8 +12,8 @@
 /* Name of the process that guards a command, in ps(1) and for killall(1). */
 #define GUARD_NAME "lock-guard"
 
-/* Return the agent for this command, or NULL if it must run TLS itself. */
-const struct tls_agent *agent_for_command(const char *name);
+/* Return the agent, or NULL if the command must run TLS itself. */
+const struct tls_agent *agent_get(void);
 /* Use no agent, because this form of a short command runs for long. */
 void agent_decline(void);
 

@@ -24,113 +24,15 @@
 
 #define COMPLETE_MS 400
 
-enum kind {
-	NOTHING,
-	KEYS,
-	MEMBERS,
-	LEASES,
-	LOCKS,
-	GROUPS,
-	TOPICS,	      /* of all groups, unless -g selects one */
-	GROUP_TOPICS, /* of one group */
-	QUEUES,
-	JOBS,
-	FAILED_JOBS,
-	USERS,
-	CERTIFICATES,
-	STEPS, /* of `cert rotate` */
-	COMMANDS
-};
-
-/*
- * The kinds of a command's operands.  kind[2] applies to the third operand and
- * all later ones.
- */
-static const struct operands {
-	const char *command;
-	enum kind kind[3];
-} operands[] = {
-    {"get", {KEYS}},
-    {"put", {KEYS}},
-    {"del", {KEYS, KEYS, KEYS}},
-    {"ls", {KEYS}},
-    {"ttl", {KEYS}},
-    {"export", {KEYS}},
-    {"incr", {KEYS}},
-    {"edit", {KEYS}},
-    {"watch", {KEYS}},
-    {"append", {GROUP_TOPICS}},
-    {"tail", {GROUP_TOPICS}},
-    {"replicate", {GROUP_TOPICS}},
-    {"ask", {GROUP_TOPICS}},
-    {"lock", {LOCKS}},
-    {"elect", {LOCKS}},
-    {"promote", {MEMBERS}},
-    {"demote", {MEMBERS}},
-    {"remove", {MEMBERS}},
-    {"replace", {MEMBERS}},
-    {"tune", {MEMBERS}},
-    {"transfer", {MEMBERS}},
-    {"complete", {COMMANDS}},
-};
-
-/* Fixed words: values of an option, or the first operand of a command. */
+/* Options whose value is one of a few words. */
 static const struct words {
-	const char *command; /* NULL: any command */
-	const char *option;  /* option before the word; NULL: first operand */
-	const char *list;
+	const char *option, *list;
 } words[] = {
-    {NULL, "--output", "text json raw fields"},
-    {NULL, "--encoding", "auto base64 hex"},
-    {NULL, "--read", "linearizable lease stale"},
-    {NULL, "--on-compacted", "fail resync"},
-    {NULL, "--sort", "version create_rev mod_rev value"},
-    {"wait", NULL, "leader ready healthy applied member key"},
-    {"lease", NULL, "grant ls show renew revoke"},
-    {"job", NULL, "add run ls queues wait retry rm"},
-    {"topic", NULL, "ls show set rm"},
-    {"group", NULL,
-	"add ls keep rm grow move drain balance changes cancel upgrade"},
-    {"cert", NULL, "init server client ls renew revoke rotate"},
-    {"recover", NULL, "plan"},
-    {"user", NULL, "add ls passwd rm"},
-};
-
-/*
- * The kinds of the operands after a subcommand.  kind[3] applies to the fourth
- * of them and all later ones.
- */
-static const struct subcommand {
-	const char *command, *name;
-	enum kind kind[4];
-} subcommands[] = {
-    {"wait", "member", {MEMBERS}},
-    {"wait", "key", {KEYS}},
-    {"lease", "show", {LEASES}},
-    {"lease", "renew", {LEASES}},
-    {"lease", "revoke", {LEASES}},
-    {"job", "add", {QUEUES}},
-    {"job", "run", {QUEUES}},
-    {"job", "ls", {QUEUES}},
-    {"job", "queues", {QUEUES}},
-    {"job", "wait", {QUEUES, JOBS, JOBS, JOBS}},
-    {"job", "retry", {QUEUES, FAILED_JOBS, FAILED_JOBS, FAILED_JOBS}},
-    {"job", "rm", {QUEUES, JOBS, JOBS, JOBS}},
-    {"topic", "ls", {TOPICS}},
-    {"topic", "show", {TOPICS}},
-    {"topic", "set", {TOPICS}},
-    {"topic", "rm", {TOPICS}},
-    {"group", "keep", {GROUPS}},
-    {"group", "rm", {GROUPS}},
-    {"group", "grow", {GROUPS, MEMBERS}},
-    {"group", "move", {GROUPS, MEMBERS, MEMBERS}},
-    {"group", "drain", {MEMBERS}},
-    {"group", "cancel", {GROUPS, GROUPS, GROUPS, GROUPS}},
-    {"cert", "renew", {CERTIFICATES, CERTIFICATES, CERTIFICATES, CERTIFICATES}},
-    {"cert", "revoke", {CERTIFICATES}},
-    {"cert", "rotate", {STEPS}},
-    {"user", "passwd", {USERS}},
-    {"user", "rm", {USERS}},
+    {"--output", "text json raw fields"},
+    {"--encoding", "auto base64 hex"},
+    {"--read", "linearizable lease stale"},
+    {"--on-compacted", "fail resync"},
+    {"--sort", "version create_rev mod_rev value"},
 };
 
 /*
@@ -138,7 +40,7 @@ static const struct subcommand {
  */
 static const struct option_kind {
 	const char *option;
-	enum kind kind;
+	enum operand_kind kind;
 } option_kinds[] = {
     {"--prefix", KEYS},
     {"--after", KEYS},
@@ -450,7 +352,7 @@ offer_certificates(struct completion *st)
 }
 
 static void
-offer_kind(struct completion *st, enum kind kind)
+offer_kind(struct completion *st, enum operand_kind kind)
 {
 	switch (kind) {
 	case KEYS:
@@ -542,8 +444,7 @@ offer_values(struct completion *st, const struct program_option *o)
 
 	(void)snprintf(name, sizeof(name), "--%s", o->name);
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
-		if (words[i].option != NULL &&
-		    strcmp(words[i].option, name) == 0)
+		if (strcmp(words[i].option, name) == 0)
 			offer_words(st, words[i].list);
 	for (size_t i = 0; i < sizeof(option_kinds) / sizeof(option_kinds[0]);
 	     i++)
@@ -554,19 +455,14 @@ offer_values(struct completion *st, const struct program_option *o)
 static void
 offer_operand(struct completion *st, const struct command *c, int place)
 {
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
-		if (place == 0 && words[i].command != NULL &&
-		    strcmp(words[i].command, c->name) == 0)
-			offer_words(st, words[i].list);
-	for (size_t i = 0; i < sizeof(operands) / sizeof(operands[0]); i++)
-		if (strcmp(operands[i].command, c->name) == 0)
-			offer_kind(st, operands[i].kind[place < 2 ? place : 2]);
-	for (size_t i = 0; i < sizeof(subcommands) / sizeof(subcommands[0]);
-	     i++)
-		if (place > 0 && strcmp(subcommands[i].command, c->name) == 0 &&
-		    strcmp(subcommands[i].name, st->operand[0]) == 0)
-			offer_kind(
-			    st, subcommands[i].kind[place < 4 ? place - 1 : 3]);
+	const struct command_form *f = late_options_form(c, st->operand[0]);
+
+	if (place == 0)
+		for (f = c->forms; f->verb != NULL; f++)
+			offer(st, f->verb, strlen(f->verb));
+	if (f->verb != NULL)
+		place--;
+	offer_kind(st, f->kinds[place < FORM_KINDS ? place : FORM_KINDS - 1]);
 }
 
 /* Apply an option that says where to look for names. */
@@ -633,7 +529,9 @@ complete_words(struct cli *cli, int argc, char **argv, bool caller_quotes,
 			}
 		}
 	}
-	ended = ended || (c != NULL && !late_options_allowed(c, place));
+	if (c != NULL &&
+	    !late_options_allowed(late_options_form(c, st.operand[0]), place))
+		ended = true;
 	o = ended ? NULL : parse_option_word(c, st.word);
 	if (o != NULL && strchr(st.word, '=') != NULL) {
 		size_t len = strcspn(st.word, "=") + 1;

@@ -138,8 +138,15 @@ while read -r want line; do
 	    "$(cat "$T/out" "$T/err" | jq -c type 2>&1 | sort -u)" '"object"' ||
 	    show "$T/out" "$T/err"
 done <"$T/verbs"
+verbs_of() { # COMMAND
+	raftctl help "$1" | sed '/^$/q' | tr -d '\n' |
+	    sed -E "s/.*] $1( .OPTIONS])?/|/" | grep -o '| [a-z][a-z-]*' | cut -c 3-
+}
 for verb in $(raftctl --help |
     sed -n 's/^  \([a-z][a-z]*\)\( .*\)\{0,1\}$/\1/p' | sort -u); do
+	[ "$verb" = complete ] ||
+	    is "complete lists the verbs in the usage of $verb" \
+	    "$(RAFT_ENDPOINTS='' raftctl complete "$verb" '')" "$(verbs_of "$verb")"
 	case " $elsewhere " in *" $verb "*) continue ;; esac
 	ok "this test covers the command $verb" \
 	    grep -qE "^[0-9]+ (-t [a-z0-9]+ )?$verb( |\$)" "$T/verbs"
