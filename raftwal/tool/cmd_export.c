@@ -33,10 +33,6 @@
  * more than 100 days.
  */
 #define NS_PER_MS 1000000
-/* Options that cannot change the outcome of a put or a delete. */
-#define SURE_OPTIONS                                               \
-	(KV_OPT_SESSION | KV_OPT_SEQ | KV_OPT_ACK | KV_OPT_SINCE | \
-	    KV_OPT_HOST_GROUP | KV_OPT_APPEND | KV_OPT_PREV)
 
 /*
  * A set of hashes with open addressing.  0 marks a free slot and is never a
@@ -388,7 +384,9 @@ export_command(struct export *e, const struct record *r,
 			omit_write(e, r);
 		return 0;
 	}
-	sure = !has_guard && (a.given & ~(unsigned)SURE_OPTIONS) == 0;
+	/* Only these options cannot change the outcome. */
+	sure =
+	    !has_guard && a.own_options == (uint32_t)a.has.append + a.has.prev;
 	if (a.method == KV_PUT)
 		return export_put(e, r, a.key, a.value, a.append, sure);
 	return a.method == KV_DELETE ? export_deletes(e, r, &a, sure)

@@ -81,8 +81,7 @@ enum wire_status
 job_queues_list(struct fsm *f, struct kv_args *a, struct mp_buf *reply,
     struct wire_error *err)
 {
-	const uint64_t limit =
-	    (a->given & KV_OPT_LIMIT) != 0 ? a->limit : WIRE_LIST_LIMIT_MAX;
+	const uint64_t limit = a->has.limit ? a->limit : WIRE_LIST_LIMIT_MAX;
 	const struct queue_counts *first =
 	    mp_span_compare(a->after, a->key) >= 0
 		? find_after(f, a->after)

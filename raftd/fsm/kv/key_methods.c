@@ -75,16 +75,14 @@ static bool
 conditions_hold(
     const struct fsm *f, const struct kv_args *a, const struct record *cur)
 {
-	if ((a->given & KV_OPT_IF_LOCK) != 0 &&
-	    !lock_has_token(f, a->if_lock, a->if_token))
+	if (a->has.if_lock && !lock_has_token(f, a->if_lock, a->if_token))
 		return false;
 	if (a->if_absent && cur != NULL)
 		return false;
-	if ((a->given & KV_OPT_IF_REV) != 0 &&
+	if (a->has.if_rev &&
 	    a->if_rev != (cur == NULL ? 0 : record_mod_rev(cur)))
 		return false;
-	if ((a->given & KV_OPT_IF_VALUE) != 0 &&
-	    (cur == NULL || !value_is(cur, a->if_value)))
+	if (a->has.if_value && (cur == NULL || !value_is(cur, a->if_value)))
 		return false;
 	return true;
 }
@@ -92,9 +90,9 @@ conditions_hold(
 static bool
 is_unchanged(const struct kv_args *a, const struct record *cur)
 {
-	bool lease = (a->given & KV_OPT_LEASE) != 0 || !a->append;
+	bool lease = a->has.lease || !a->append;
 
-	if (cur == NULL || (a->given & KV_OPT_TTL) != 0 ||
+	if (cur == NULL || a->has.ttl ||
 	    (lease && a->lease != record_lease(cur)))
 		return false;
 	return a->append ? a->value.len == 0 : value_is(cur, a->value);
@@ -112,14 +110,14 @@ get_put_lease(struct fsm *f, const struct kv_args *a, const struct record *cur,
 	bool full = false;
 
 	*l = a->append ? record_live_lease(cur) : NULL;
-	if ((a->given & KV_OPT_TTL) != 0 || a->delay > 0) {
+	if (a->has.ttl || a->delay > 0) {
 		*l = a->delay > 0 ? job_timers_delay(f, a->delay, &full)
 				  : lease_grant_for(f, a->key, a->ttl, &full);
 		if (*l == NULL && !full)
 			return kvargs_no_memory(err);
 		if (*l == NULL)
 			return lockmethods_leases_full(f, LEASE_FOR_KEY, err);
-	} else if ((a->given & KV_OPT_LEASE) != 0) {
+	} else if (a->has.lease) {
 		return lockmethods_find_lease(f, a->lease, cur, l, err);
 	}
 	return WIRE_OK;
@@ -136,11 +134,10 @@ is_renewal(
 {
 	const struct lease *l = record_live_lease(cur);
 
-	return f->rules.level >= FSM_LEVEL_SECOND &&
-	       (a->given & KV_OPT_TTL) != 0 && !a->append && l != NULL &&
-	       l->automatic && l->key_count == 1 && TAILQ_EMPTY(&l->places) &&
-	       l->ttl == a->ttl && lease_is_live(f, l) &&
-	       value_is(cur, a->value);
+	return f->rules.level >= FSM_LEVEL_SECOND && a->has.ttl && !a->append &&
+	       l != NULL && l->automatic && l->key_count == 1 &&
+	       TAILQ_EMPTY(&l->places) && l->ttl == a->ttl &&
+	       lease_is_live(f, l) && value_is(cur, a->value);
 }
 
 enum wire_status

@@ -417,7 +417,7 @@ kv_check_guard(
 	    (st == WIRE_OK && g.set_count == 0 && !g.needs_content) ||
 	    read_request(m, c, &a, NULL) != WIRE_OK)
 		return st;
-	if ((a.given & KV_OPT_SESSION) != 0 &&
+	if (a.has.session &&
 	    sessions_have_outcome(&f->sessions, a.session, a.seq))
 		return WIRE_OK;
 	return st != WIRE_OK ? st : check_guard_leases(f, &a, m->touches, err);
@@ -502,7 +502,7 @@ apply_in_session(struct fsm *f, const struct row *m, struct kv_args *a,
 	struct session_write w = {f, m, a};
 	const struct session_args options = {
 	    .given = SESSION_HAS_ID | SESSION_HAS_SEQ |
-		     ((a->given & KV_OPT_SINCE) != 0 ? SESSION_HAS_SINCE : 0),
+		     (a->has.since ? SESSION_HAS_SINCE : 0),
 	    .session = a->session,
 	    .seq = a->seq,
 	    .ack = a->ack,
@@ -562,7 +562,7 @@ begin_command(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
 		    "the command needs feature level %u", a.level);
 	a.reply_max = SIZE_MAX;
 	a.may_pause = c->may_pause;
-	if ((a.given & KV_OPT_SESSION) != 0)
+	if (a.has.session)
 		return apply_in_session(f, m, &a, apply_write, reply, err);
 	st = check_guard_auth(f, &a.guard, err);
 	if (st != WIRE_OK)
@@ -595,7 +595,7 @@ end_paused(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
 
 	assert(st == WIRE_OK);
 	a.reply_max = SIZE_MAX;
-	if ((a.given & KV_OPT_SESSION) != 0)
+	if (a.has.session)
 		st = apply_in_session(f, m, &a, copy_paused_reply, reply, err);
 	else if (reply != NULL)
 		mp_put_raw(reply, f->paused->reply.data, f->paused->reply.len);

@@ -12,7 +12,8 @@
 #include "raftd/fsm/kv/store/lock.h"
 #include "raftd/fsm/session.h"
 
-#define JOB_COMMANDS (KV_JOB_TAKE | KV_JOB_RENEW | KV_JOB_END)
+#define FOR(...) ((const enum kv_method[]){__VA_ARGS__, KV_NO_METHOD})
+#define JOB_COMMANDS KV_JOB_TAKE, KV_JOB_RENEW, KV_JOB_END
 #define BATCH_LEASES_MAX 1000 /* limits the work of one entry */
 
 enum option_type {
@@ -34,98 +35,88 @@ enum option_type {
 static const struct option {
 	uint32_t level;
 	const char *name;
-	unsigned methods; /* methods that accept it: enum kv_method */
-	enum kv_option bit;
+	const enum kv_method *methods; /* methods that accept it */
 	enum option_type type;
-	size_t at;
+	size_t given_at, at; /* offsets of its flag and of its value */
 } options[] = {
-#define AT(field) offsetof(struct kv_args, field)
+#define GIVEN(field) offsetof(struct kv_args, has.field)
+#define AT(field) GIVEN(field), offsetof(struct kv_args, field)
     /* Session options.  All commands accept them. */
-    {1, "session", KV_COMMANDS, KV_OPT_SESSION, OPT_NAME, AT(session)},
-    {1, "seq", KV_COMMANDS, KV_OPT_SEQ, OPT_U64, AT(seq)},
-    {1, "ack", KV_COMMANDS, KV_OPT_ACK, OPT_U64, AT(ack)},
-    {1, "since", KV_COMMANDS | KV_WATCH | KV_LOCK_WAIT, KV_OPT_SINCE, OPT_U64,
-	AT(since)},
-    {1, "if_absent", KV_PUT, KV_OPT_IF_ABSENT, OPT_BOOL, AT(if_absent)},
-    {1, "if_rev", KV_PUT | KV_DELETE | KV_INCR, KV_OPT_IF_REV, OPT_U64,
-	AT(if_rev)},
-    {1, "if_value", KV_PUT, KV_OPT_IF_VALUE, OPT_VALUE, AT(if_value)},
-    {1, "if_changed", KV_PUT, KV_OPT_IF_CHANGED, OPT_BOOL, AT(if_changed)},
-    {1, "append", KV_PUT, KV_OPT_APPEND, OPT_BOOL, AT(append)},
-    {1, "prev", KV_PUT | KV_DELETE | KV_WATCH, KV_OPT_PREV, OPT_BOOL, AT(prev)},
-    {1, "from", KV_LIST | KV_RANGE, KV_OPT_FROM, OPT_KEY, AT(from)},
-    {1, "to", KV_LIST | KV_RANGE, KV_OPT_TO, OPT_KEY, AT(to)},
-    {1, "after", KV_LIST | KV_LOCK_LIST | KV_JOB_QUEUES, KV_OPT_AFTER, OPT_KEY,
-	AT(after)},
+    {1, "session", FOR(KV_COMMANDS), OPT_NAME, AT(session)},
+    {1, "seq", FOR(KV_COMMANDS), OPT_U64, AT(seq)},
+    {1, "ack", FOR(KV_COMMANDS), OPT_U64, AT(ack)},
+    {1, "since", FOR(KV_COMMANDS, KV_WATCH, KV_LOCK_WAIT), OPT_U64, AT(since)},
+    {1, "if_absent", FOR(KV_PUT), OPT_BOOL, AT(if_absent)},
+    {1, "if_rev", FOR(KV_PUT, KV_DELETE, KV_INCR), OPT_U64, AT(if_rev)},
+    {1, "if_value", FOR(KV_PUT), OPT_VALUE, AT(if_value)},
+    {1, "if_changed", FOR(KV_PUT), OPT_BOOL, AT(if_changed)},
+    {1, "append", FOR(KV_PUT), OPT_BOOL, AT(append)},
+    {1, "prev", FOR(KV_PUT, KV_DELETE, KV_WATCH), OPT_BOOL, AT(prev)},
+    {1, "from", FOR(KV_LIST, KV_RANGE), OPT_KEY, AT(from)},
+    {1, "to", FOR(KV_LIST, KV_RANGE), OPT_KEY, AT(to)},
+    {1, "after", FOR(KV_LIST, KV_LOCK_LIST, KV_JOB_QUEUES), OPT_KEY, AT(after)},
     {1, "limit",
-	KV_LIST | KV_RANGE | KV_WATCH | KV_LEASE_LIST | KV_LOCK_LIST |
-	    KV_JOB_QUEUES,
-	KV_OPT_LIMIT, OPT_U64, AT(limit)},
-    {2, "reverse", KV_LIST | KV_RANGE, KV_OPT_REVERSE, OPT_BOOL, AT(reverse)},
-    {2, "sort", KV_LIST | KV_RANGE, KV_OPT_NO_BIT, OPT_SORT, AT(sort)},
-    {2, "min_mod_rev", KV_LIST | KV_RANGE, KV_OPT_NO_BIT, OPT_U64,
-	AT(min_mod_rev)},
-    {2, "max_mod_rev", KV_LIST | KV_RANGE, KV_OPT_NO_BIT, OPT_U64,
-	AT(max_mod_rev)},
-    {2, "min_create_rev", KV_LIST | KV_RANGE, KV_OPT_NO_BIT, OPT_U64,
-	AT(min_create_rev)},
-    {2, "max_create_rev", KV_LIST | KV_RANGE, KV_OPT_NO_BIT, OPT_U64,
-	AT(max_create_rev)},
-    {1, "rev", KV_LIST | KV_GET, KV_OPT_REV, OPT_U64, AT(rev)},
-    {2, "keys_only", KV_LIST | KV_RANGE, KV_OPT_KEYS_ONLY, OPT_BOOL,
-	AT(keys_only)},
-    {2, "count", KV_LIST | KV_RANGE, KV_OPT_COUNT, OPT_BOOL, AT(count)},
-    {1, "read", KV_QUERIES, KV_OPT_HOST_READ, OPT_KEY, AT(read)},
-    {1, "max_stale", KV_LIST | KV_GET, KV_OPT_HOST_STALE, OPT_SKIP, 0},
-    {1, "state", KV_GET, KV_OPT_STATE, OPT_BOOL, AT(state)},
-    {1, "group", KV_COMMANDS | KV_QUERIES | KV_WATCH | KV_LOCK_WAIT,
-	KV_OPT_HOST_GROUP, OPT_SKIP, 0},
-    {1, "progress", KV_WATCH, KV_OPT_PROGRESS, OPT_U64, AT(progress)},
-    {1, "prefix", KV_WATCH, KV_OPT_PREFIX, OPT_BOOL, AT(prefix)},
-    {5, "state", KV_WATCH, KV_OPT_STATE, OPT_BOOL, AT(state)},
-    {5, "stale", KV_WATCH, KV_OPT_NO_BIT, OPT_BOOL, AT(stale)},
-    {5, "checkpoints", KV_WATCH, KV_OPT_NO_BIT, OPT_BOOL, AT(checkpoints)},
-    {FSM_LEVEL_TIMERS, "prev_optional", KV_WATCH, KV_OPT_NO_BIT, OPT_BOOL,
+	FOR(KV_LIST, KV_RANGE, KV_WATCH, KV_LEASE_LIST, KV_LOCK_LIST,
+	    KV_JOB_QUEUES),
+	OPT_U64, AT(limit)},
+    {2, "reverse", FOR(KV_LIST, KV_RANGE), OPT_BOOL, AT(reverse)},
+    {2, "sort", FOR(KV_LIST, KV_RANGE), OPT_SORT, AT(sort)},
+    {2, "min_mod_rev", FOR(KV_LIST, KV_RANGE), OPT_U64, AT(min_mod_rev)},
+    {2, "max_mod_rev", FOR(KV_LIST, KV_RANGE), OPT_U64, AT(max_mod_rev)},
+    {2, "min_create_rev", FOR(KV_LIST, KV_RANGE), OPT_U64, AT(min_create_rev)},
+    {2, "max_create_rev", FOR(KV_LIST, KV_RANGE), OPT_U64, AT(max_create_rev)},
+    {1, "rev", FOR(KV_LIST, KV_GET), OPT_U64, AT(rev)},
+    {2, "keys_only", FOR(KV_LIST, KV_RANGE), OPT_BOOL, AT(keys_only)},
+    {2, "count", FOR(KV_LIST, KV_RANGE), OPT_BOOL, AT(count)},
+    {1, "read", FOR(KV_QUERIES), OPT_KEY, AT(read)},
+    {1, "max_stale", FOR(KV_LIST, KV_GET), OPT_SKIP, GIVEN(max_stale), 0},
+    {1, "state", FOR(KV_GET), OPT_BOOL, AT(state)},
+    {1, "group", FOR(KV_COMMANDS, KV_QUERIES, KV_WATCH, KV_LOCK_WAIT), OPT_SKIP,
+	GIVEN(group), 0},
+    {1, "progress", FOR(KV_WATCH), OPT_U64, AT(progress)},
+    {1, "prefix", FOR(KV_WATCH), OPT_BOOL, AT(prefix)},
+    {5, "state", FOR(KV_WATCH), OPT_BOOL, AT(state)},
+    {5, "stale", FOR(KV_WATCH), OPT_BOOL, AT(stale)},
+    {5, "checkpoints", FOR(KV_WATCH), OPT_BOOL, AT(checkpoints)},
+    {FSM_LEVEL_TIMERS, "prev_optional", FOR(KV_WATCH), OPT_BOOL,
 	AT(prev_optional)},
-    {FSM_LEVEL_CLUSTER, "from", KV_WATCH, KV_OPT_FROM, OPT_KEY, AT(from)},
-    {FSM_LEVEL_CLUSTER, "to", KV_WATCH, KV_OPT_TO, OPT_KEY, AT(to)},
-    {1, "wait", KV_WATCH | KV_LOCK_WAIT | KV_JOB_TAKE, KV_OPT_WAIT, OPT_U64,
-	AT(wait)},
-    {1, "lease", KV_PUT | KV_LOCK | KV_UNLOCK | KV_LOCK_WAIT, KV_OPT_LEASE,
-	OPT_U64, AT(lease)},
-    {2, "lease", KV_LEASE_GRANT, KV_OPT_LEASE, OPT_U64, AT(lease)},
-    {1, "ttl", KV_PUT | KV_APPEND | KV_LOCK | KV_JOB_TAKE | KV_JOB_END,
-	KV_OPT_TTL, OPT_U64, AT(ttl)},
-    {1, "if_lock", KV_PUT | KV_DELETE | KV_INCR | KV_APPEND, KV_OPT_IF_LOCK,
-	OPT_KEY, AT(if_lock)},
-    {1, "if_token", KV_PUT | KV_DELETE | KV_INCR | KV_APPEND, KV_OPT_IF_TOKEN,
-	OPT_U64, AT(if_token)},
-    {1, "slots", KV_LOCK, KV_OPT_SLOTS, OPT_U64, AT(slots)},
-    {1, "shared", KV_LOCK, KV_OPT_NO_BIT, OPT_BOOL, AT(shared)},
-    {1, "queue", KV_LOCK, KV_OPT_NO_BIT, OPT_BOOL, AT(queue)},
-    {1, "holder", KV_LOCK, KV_OPT_NO_BIT, OPT_KEY, AT(holder)},
-    {1, "host", KV_LOCK, KV_OPT_NO_BIT, OPT_KEY, AT(host)},
-    {1, "pid", KV_LOCK, KV_OPT_NO_BIT, OPT_U64, AT(pid)},
-    {1, "order", KV_LOCK_WAIT, KV_OPT_NO_BIT, OPT_U64, AT(order)},
-    {1, "changed", KV_LOCK_WAIT, KV_OPT_CHANGED, OPT_U64, AT(changed)},
-    {FSM_LEVEL_JOBS, "claim", JOB_COMMANDS, KV_OPT_NO_BIT, OPT_KEY, AT(claim)},
-    {FSM_LEVEL_JOBS, "id", KV_JOB_RENEW | KV_JOB_END, KV_OPT_NO_BIT, OPT_KEY,
-	AT(id)},
-    {FSM_LEVEL_JOBS, "attempts", KV_APPEND | KV_JOB_TAKE | KV_JOB_END,
-	KV_OPT_NO_BIT, OPT_U64, AT(attempts)},
-    {FSM_LEVEL_JOBS, "delay", KV_APPEND | KV_JOB_END, KV_OPT_NO_BIT, OPT_U64,
-	AT(delay)},
-    {FSM_LEVEL_JOBS, "drain", KV_JOB_TAKE, KV_OPT_NO_BIT, OPT_BOOL, AT(drain)},
-    {FSM_LEVEL_JOBS, "status", KV_JOB_END, KV_OPT_NO_BIT, OPT_U64, AT(status)},
-    {FSM_LEVEL_JOBS, "next", KV_JOB_END, KV_OPT_NO_BIT, OPT_KEY, AT(next)},
-    {FSM_LEVEL_IDENTITY, "override", KV_JOB_TAKE | KV_JOB_END, KV_OPT_NO_BIT,
-	OPT_BOOL, AT(override)},
-    {FSM_LEVEL_TIMERS, "max_running", KV_JOB_TAKE | KV_JOB_END, KV_OPT_NO_BIT,
-	OPT_U64, AT(max_running)},
-    {FSM_LEVEL_TIMERS, "final", KV_JOB_END, KV_OPT_NO_BIT, OPT_BOOL, AT(final)},
-    {FSM_LEVEL_CLUSTER, "from_token", KV_LOCK_LIST, KV_OPT_NO_BIT, OPT_U64,
+    {FSM_LEVEL_CLUSTER, "from", FOR(KV_WATCH), OPT_KEY, AT(from)},
+    {FSM_LEVEL_CLUSTER, "to", FOR(KV_WATCH), OPT_KEY, AT(to)},
+    {1, "wait", FOR(KV_WATCH, KV_LOCK_WAIT, KV_JOB_TAKE), OPT_U64, AT(wait)},
+    {1, "lease", FOR(KV_PUT, KV_LOCK, KV_UNLOCK, KV_LOCK_WAIT), OPT_U64,
+	AT(lease)},
+    {2, "lease", FOR(KV_LEASE_GRANT), OPT_U64, AT(lease)},
+    {1, "ttl", FOR(KV_PUT, KV_APPEND, KV_LOCK, KV_JOB_TAKE, KV_JOB_END),
+	OPT_U64, AT(ttl)},
+    {1, "if_lock", FOR(KV_PUT, KV_DELETE, KV_INCR, KV_APPEND), OPT_KEY,
+	AT(if_lock)},
+    {1, "if_token", FOR(KV_PUT, KV_DELETE, KV_INCR, KV_APPEND), OPT_U64,
+	AT(if_token)},
+    {1, "slots", FOR(KV_LOCK), OPT_U64, AT(slots)},
+    {1, "shared", FOR(KV_LOCK), OPT_BOOL, AT(shared)},
+    {1, "queue", FOR(KV_LOCK), OPT_BOOL, AT(queue)},
+    {1, "holder", FOR(KV_LOCK), OPT_KEY, AT(holder)},
+    {1, "host", FOR(KV_LOCK), OPT_KEY, AT(host)},
+    {1, "pid", FOR(KV_LOCK), OPT_U64, AT(pid)},
+    {1, "order", FOR(KV_LOCK_WAIT), OPT_U64, AT(order)},
+    {1, "changed", FOR(KV_LOCK_WAIT), OPT_U64, AT(changed)},
+    {FSM_LEVEL_JOBS, "claim", FOR(JOB_COMMANDS), OPT_KEY, AT(claim)},
+    {FSM_LEVEL_JOBS, "id", FOR(KV_JOB_RENEW, KV_JOB_END), OPT_KEY, AT(id)},
+    {FSM_LEVEL_JOBS, "attempts", FOR(KV_APPEND, KV_JOB_TAKE, KV_JOB_END),
+	OPT_U64, AT(attempts)},
+    {FSM_LEVEL_JOBS, "delay", FOR(KV_APPEND, KV_JOB_END), OPT_U64, AT(delay)},
+    {FSM_LEVEL_JOBS, "drain", FOR(KV_JOB_TAKE), OPT_BOOL, AT(drain)},
+    {FSM_LEVEL_JOBS, "status", FOR(KV_JOB_END), OPT_U64, AT(status)},
+    {FSM_LEVEL_JOBS, "next", FOR(KV_JOB_END), OPT_KEY, AT(next)},
+    {FSM_LEVEL_IDENTITY, "override", FOR(KV_JOB_TAKE, KV_JOB_END), OPT_BOOL,
+	AT(override)},
+    {FSM_LEVEL_TIMERS, "max_running", FOR(KV_JOB_TAKE, KV_JOB_END), OPT_U64,
+	AT(max_running)},
+    {FSM_LEVEL_TIMERS, "final", FOR(KV_JOB_END), OPT_BOOL, AT(final)},
+    {FSM_LEVEL_CLUSTER, "from_token", FOR(KV_LOCK_LIST), OPT_U64,
 	AT(from_token)},
 #undef AT
+#undef GIVEN
 };
 
 #define OPTIONS (sizeof(options) / sizeof(options[0]))
@@ -170,6 +161,18 @@ kvargs_value(struct mp_cur *c, const char *what, struct mp_span *value,
 	return WIRE_OK;
 }
 
+static bool
+is_among(enum kv_method method, const enum kv_method *list)
+{
+	const enum kv_method section = method > KV_COMMANDS  ? KV_COMMANDS
+				       : method > KV_QUERIES ? KV_QUERIES
+							     : method;
+
+	while (*list != KV_NO_METHOD && *list != method && *list != section)
+		list++;
+	return *list != KV_NO_METHOD;
+}
+
 static const struct option *
 find_option(enum kv_method method, struct mp_span name)
 {
@@ -178,8 +181,8 @@ find_option(enum kv_method method, struct mp_span name)
 	if (name.len == 0)
 		return NULL;
 	for (o = options; o < options + OPTIONS; o++)
-		if ((o->methods & method) != 0 &&
-		    o->name[0] == (char)name.p[0] && mp_span_eq(name, o->name))
+		if (o->name[0] == (char)name.p[0] &&
+		    mp_span_eq(name, o->name) && is_among(method, o->methods))
 			return o;
 	return NULL;
 }
@@ -262,20 +265,26 @@ read_option_value(struct mp_cur *c, const struct option *o, struct kv_args *a,
 			    err, WIRE_USAGE, "option %s is truncated", o->name);
 		break;
 	}
-	a->given |= (unsigned)o->bit;
+	*((uint8_t *)a + o->given_at) = true;
+	a->own_options += o->methods[0] != KV_COMMANDS;
 	if (o->level > a->level)
 		a->level = o->level;
 	return WIRE_OK;
 }
 
 const char *
-kvargs_option_name(size_t i, unsigned *methods, uint32_t *level)
+kvargs_option_name(size_t i, uint32_t *level)
 {
 	if (i >= OPTIONS)
 		return NULL;
-	*methods = options[i].methods;
 	*level = options[i].level;
 	return options[i].name;
+}
+
+bool
+kvargs_option_is_for(size_t i, enum kv_method method)
+{
+	return is_among(method, options[i].methods);
 }
 
 bool
@@ -299,9 +308,8 @@ read_kv_options(struct mp_cur *c, enum kv_method method, struct kv_args *a,
 	struct mp_span name;
 	enum wire_status st;
 	uint32_t count, i;
-	uint64_t seen = 0, bit;
+	bool seen[OPTIONS] = {false};
 
-	static_assert(OPTIONS <= 64, "a bit for each row");
 	if (mp_read_map(c, &count) < 0)
 		return kvargs_fail(err, WIRE_USAGE, "options must be a map");
 	for (i = 0; i < count; i++) {
@@ -317,11 +325,10 @@ read_kv_options(struct mp_cur *c, enum kv_method method, struct kv_args *a,
 			    "no such option: '%.*s'",
 			    (int)(name.len < 64 ? name.len : 64),
 			    (const char *)name.p);
-		bit = 1ull << (o - options);
-		if ((seen & bit) != 0)
+		if (seen[o - options])
 			return kvargs_fail(err, WIRE_USAGE,
 			    "option '%s' is given twice", o->name);
-		seen |= bit;
+		seen[o - options] = true;
 		if (mp_read_nil(c) == 0) {
 			/*
 			 * Ignore an option with the value nil.  kv_accept()
@@ -496,11 +503,11 @@ const struct kv_parser kvargs_leases = {1, read_leases};
 static enum wire_status
 check_session(const struct kv_args *a, struct wire_error *err)
 {
-	if ((a->given & KV_OPT_SESSION) == 0)
+	if (!a->has.session)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "options 'seq', 'ack' and 'since' require option "
 		    "'session'");
-	if ((a->given & KV_OPT_SEQ) == 0 || a->seq == 0 || a->seq > INT64_MAX)
+	if (!a->has.seq || a->seq == 0 || a->seq > INT64_MAX)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "option 'session' requires option 'seq', an integer from 1 "
 		    "to 2^63-1");
@@ -525,29 +532,25 @@ static enum wire_status
 check_lock_options(
     enum kv_method method, const struct kv_args *a, struct wire_error *err)
 {
-	unsigned pair = a->given & (KV_OPT_LEASE | KV_OPT_TTL);
-
 	if (method == KV_LEASE_GRANT && check_ttl(a->number, err) != WIRE_OK)
 		return WIRE_USAGE;
-	if (method == KV_LEASE_GRANT && (a->given & KV_OPT_LEASE) != 0 &&
+	if (method == KV_LEASE_GRANT && a->has.lease &&
 	    (a->lease == 0 || a->lease > INT64_MAX))
 		return kvargs_fail(err, WIRE_USAGE,
 		    "a lease ID must be an integer from 1 to 2^63-1");
-	if ((a->given & KV_OPT_TTL) != 0 && check_ttl(a->ttl, err) != WIRE_OK)
+	if (a->has.ttl && check_ttl(a->ttl, err) != WIRE_OK)
 		return WIRE_USAGE;
-	if (pair == (KV_OPT_LEASE | KV_OPT_TTL) ||
-	    (method == KV_LOCK && pair == 0))
+	if (a->has.lease == a->has.ttl && (a->has.ttl || method == KV_LOCK))
 		return kvargs_fail(err, WIRE_USAGE,
 		    "options 'lease' and 'ttl' cannot be combined; a lock "
 		    "requires one of them");
-	if (method == KV_UNLOCK && pair == 0)
+	if (method == KV_UNLOCK && !a->has.lease)
 		return kvargs_fail(
 		    err, WIRE_USAGE, "method 'unlock' requires option 'lease'");
-	if (((a->given & KV_OPT_IF_LOCK) == 0) !=
-	    ((a->given & KV_OPT_IF_TOKEN) == 0))
+	if (a->has.if_lock != a->has.if_token)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "options 'if_lock' and 'if_token' must be given together");
-	if ((a->given & KV_OPT_SLOTS) != 0 &&
+	if (a->has.slots &&
 	    (a->shared || a->slots == 0 || a->slots >= LOCK_SHARED))
 		return kvargs_fail(err, WIRE_USAGE,
 		    "option 'slots' must be 1 to 2^32-2 and cannot be combined "
@@ -605,11 +608,10 @@ check_job_options(
 enum wire_status
 kvargs_check_range(const struct kv_args *a, struct wire_error *err)
 {
-	if ((a->given & KV_OPT_LIMIT) != 0 &&
-	    (a->limit == 0 || a->limit > WIRE_LIST_LIMIT_MAX))
+	if (a->has.limit && (a->limit == 0 || a->limit > WIRE_LIST_LIMIT_MAX))
 		return kvargs_fail(err, WIRE_USAGE,
 		    "option 'limit' must be from 1 to %u", WIRE_LIST_LIMIT_MAX);
-	if (a->sort != KV_SORT_KEY && (a->given & KV_OPT_AFTER) != 0)
+	if (a->sort != KV_SORT_KEY && a->has.after)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "option 'after' requires a list that is sorted by key");
 	return WIRE_OK;
@@ -620,24 +622,22 @@ static enum wire_status
 check_combinations(
     enum kv_method method, const struct kv_args *a, struct wire_error *err)
 {
-	if ((method & KV_COMMANDS & ~(unsigned)KV_TXN) != 0 &&
+	if (method > KV_COMMANDS && method != KV_TXN &&
 	    check_lock_options(method, a, err) != WIRE_OK)
 		return err == NULL ? WIRE_USAGE : err->status;
-	if ((method & (JOB_COMMANDS | KV_APPEND)) != 0 &&
+	if (is_among(method, FOR(JOB_COMMANDS, KV_APPEND)) &&
 	    check_job_options(method, a, err) != WIRE_OK)
 		return WIRE_USAGE;
-	if ((method & (KV_WATCH | KV_LOCK_WAIT)) == 0 &&
-	    (a->given & (KV_OPT_SESSION | KV_OPT_SEQ | KV_OPT_ACK |
-			    KV_OPT_SINCE)) != 0 &&
+	if (method > KV_COMMANDS &&
+	    (a->has.session || a->has.seq || a->has.ack || a->has.since) &&
 	    check_session(a, err) != WIRE_OK)
 		return WIRE_USAGE;
 	if (method == KV_DELETE && a->key_count > 1 &&
-	    ((a->given & KV_OPT_IF_REV) != 0 || a->prev))
+	    (a->has.if_rev || a->prev))
 		return kvargs_fail(err, WIRE_USAGE,
 		    "options 'if_rev' and 'prev' cannot be used with more than "
 		    "one key");
-	if (method == KV_LEASE_RENEW && a->key_count > 0 &&
-	    (a->given & KV_OPT_SESSION) != 0)
+	if (method == KV_LEASE_RENEW && a->key_count > 0 && a->has.session)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "option 'session' cannot be used with an array of leases");
 	if (method == KV_WATCH && a->key.len == 0 && !a->prefix)

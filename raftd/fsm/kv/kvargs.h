@@ -18,83 +18,60 @@
 #include "raftd/fsm/fsm.h"
 
 /*
- * The numbers of the methods are bits, so that an option can list the methods
- * that accept it.  NOTE: stored fingerprints of sessions depend on the numbers.
+ * The methods.  In a list of methods, KV_QUERIES and KV_COMMANDS each mean all
+ * methods of the section that they begin, and KV_NO_METHOD is the last item.
  */
 enum kv_method {
-	KV_PUT = 1,
-	KV_DELETE = 2,
-	KV_GET = 4,
-	KV_LIST = 8,
+	KV_RANGE = -32767, /* not a method: the range of a transaction */
+	KV_WATCH,
+	KV_LOCK_WAIT,
+
+	KV_QUERIES,
+	KV_GET,
+	KV_LIST,
+	KV_LEASE_SHOW,
+	KV_LEASE_LIST,
+	KV_LOCK_LIST,
+	KV_JOB_QUEUES,
+	KV_ALARM_LIST,
+	KV_HASH, /* "keys.hash" */
+
+	KV_NO_METHOD = -1,
+	/* NOTE: stored fingerprints contain the numbers of the commands.  Add a
+	 * new command at the end, where it needs no explicit number. */
+	KV_COMMANDS,
+	KV_PUT,
+	KV_DELETE,
 	KV_INCR = 16,
 	KV_TXN = 32,
-	KV_WATCH = 64,
 	KV_LEASE_GRANT = 1 << 8,
 	KV_LEASE_RENEW = 1 << 9,
 	KV_LEASE_REVOKE = 1 << 10,
-	KV_LEASE_SHOW = 1 << 11,
-	KV_LEASE_LIST = 1 << 12,
 	KV_LOCK = 1 << 13,
 	KV_UNLOCK = 1 << 14,
-	KV_LOCK_LIST = 1 << 15,
-	KV_LOCK_WAIT = 1 << 16,
 	KV_APPEND = 1 << 17,  /* adds values to a topic */
 	KV_COMPACT = 1 << 18, /* "history.compact" */
-	KV_RANGE = 1 << 19,   /* not a method: the range of a transaction */
 	KV_JOB_TAKE = 1 << 20,
 	KV_JOB_RENEW = 1 << 21,
 	KV_JOB_END = 1 << 22,
-	KV_JOB_QUEUES = 1 << 23,
 	KV_ALARM_ACTIVATE = 1 << 24,
 	KV_ALARM_DEACTIVATE = 1 << 25,
-	KV_ALARM_LIST = 1 << 26,
-	KV_HASH = 1 << 27,  /* "keys.hash" */
 	KV_ERASE = 1 << 28, /* "history.erase" */
 	KV_STREAMS_UPGRADE = 1 << 29,
 	KV_JOB_RETRY = 1 << 30,
 };
-#define KV_QUERIES                                                         \
-	(KV_GET | KV_LIST | KV_LEASE_SHOW | KV_LEASE_LIST | KV_LOCK_LIST | \
-	    KV_ALARM_LIST | KV_HASH | KV_JOB_QUEUES)
-#define KV_UNUSED (1 << 7)
-/* All other numbers are commands, and accept the options of sessions. */
-#define KV_COMMANDS                                                    \
-	(~(unsigned)(KV_QUERIES | KV_WATCH | KV_LOCK_WAIT | KV_RANGE | \
-		     KV_UNUSED))
 
-enum kv_option {	   /* bits of kv_args.given */
-	KV_OPT_NO_BIT = 0, /* the option has no bit, only a value */
-	KV_OPT_IF_ABSENT = 1 << 0,
-	KV_OPT_IF_REV = 1 << 1,
-	KV_OPT_IF_VALUE = 1 << 2,
-	KV_OPT_IF_CHANGED = 1 << 3,
-	KV_OPT_APPEND = 1 << 4,
-	KV_OPT_PREV = 1 << 5,
-	KV_OPT_FROM = 1 << 6,
-	KV_OPT_TO = 1 << 7,
-	KV_OPT_AFTER = 1 << 8,
-	KV_OPT_LIMIT = 1 << 9,
-	KV_OPT_REVERSE = 1 << 10,
-	KV_OPT_REV = 1 << 11,
-	KV_OPT_KEYS_ONLY = 1 << 12,
-	KV_OPT_COUNT = 1 << 13,
-	KV_OPT_HOST_READ = 1 << 14,  /* checked by raftd/host */
-	KV_OPT_HOST_GROUP = 1 << 15, /* used by raftd/host */
-	KV_OPT_SESSION = 1 << 16,
-	KV_OPT_SEQ = 1 << 17,
-	KV_OPT_ACK = 1 << 18,
-	KV_OPT_SINCE = 1 << 19, /* option of a session or a watch */
-	KV_OPT_PREFIX = 1 << 20,
-	KV_OPT_WAIT = 1 << 21,
-	KV_OPT_PROGRESS = 1 << 28,
-	KV_OPT_HOST_STALE = 1 << 29,
-	KV_OPT_STATE = 1 << 30,
-	KV_OPT_LEASE = 1 << 22, /* ID of a client's lease */
-	KV_OPT_TTL = 1 << 23,
-	KV_OPT_IF_LOCK = 1 << 24,
-	KV_OPT_IF_TOKEN = 1 << 25,
-	KV_OPT_SLOTS = 1 << 26,
-	KV_OPT_CHANGED = 1 << 27,
+/* The options that a request contains with a value other than nil. */
+struct kv_given {
+	bool session, seq, ack, since, group, read, max_stale;
+	bool if_absent, if_rev, if_value, if_changed, append, prev;
+	bool from, to, after, limit, reverse, sort, rev, keys_only, count;
+	bool min_mod_rev, max_mod_rev, min_create_rev, max_create_rev;
+	bool state, progress, prefix, stale, checkpoints, prev_optional, wait;
+	bool lease, ttl, if_lock, if_token, slots, shared, queue, holder, host;
+	bool pid, order, changed, from_token;
+	bool claim, id, attempts, delay, drain, status, next, override;
+	bool max_running, final;
 };
 
 /*
@@ -123,7 +100,9 @@ struct kv_args {
 	struct fsm_txn_size txn_size;
 	uint64_t number; /* lease ID, time to live in ms, revision or member */
 
-	unsigned given; /* options in the request: enum kv_option */
+	struct kv_given has;
+	/* number of these options, except those that all commands accept */
+	uint32_t own_options;
 	bool if_absent, if_changed, append, prev;
 	bool reverse, keys_only, count, prefix, state, stale, checkpoints;
 	bool prev_optional;
@@ -175,11 +154,11 @@ enum wire_status kvargs_read(enum kv_method, const struct kv_parser *,
     struct mp_span params, struct kv_args *, struct wire_error *err);
 
 /*
- * Return the name of option i.  Set *methods to the methods that accept the
- * option, and *level to the feature level that it needs.  Return NULL if i is
- * after the last option.
+ * Return the name of option i, or NULL after the last option.  Set *level to
+ * the feature level that it needs.
  */
-const char *kvargs_option_name(size_t i, unsigned *methods, uint32_t *level);
+const char *kvargs_option_name(size_t i, uint32_t *level);
+bool kvargs_option_is_for(size_t i, enum kv_method);
 bool kvargs_has_option(enum kv_method, struct mp_span option);
 /* Read the value of an option.  The method must accept this option. */
 enum wire_status kvargs_read_option(enum kv_method, struct mp_span option,

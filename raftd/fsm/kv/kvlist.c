@@ -251,8 +251,7 @@ static bool
 read_page(const struct fsm *f, const struct kv_args *a, const struct range *g,
     size_t *room, struct page *p)
 {
-	uint64_t limit =
-	    (a->given & KV_OPT_LIMIT) != 0 ? a->limit : WIRE_LIST_LIMIT_MAX;
+	uint64_t limit = a->has.limit ? a->limit : WIRE_LIST_LIMIT_MAX;
 	uint64_t scans = UINT64_MAX;
 	struct range_walk w;
 	const struct record *r;

@@ -204,13 +204,13 @@ get_lock_lease(struct fsm *f, const struct kv_args *a, struct lease **l,
 {
 	bool full = false;
 
-	if ((a->given & KV_OPT_LEASE) != 0)
+	if (a->has.lease)
 		*l = lease_find(f, a->lease);
 	else
 		*l = lease_grant(f, a->ttl, LEASE_FOR_LOCK, &full);
 	if (*l != NULL)
 		return WIRE_OK;
-	if ((a->given & KV_OPT_LEASE) != 0)
+	if (a->has.lease)
 		return no_such_lease(a->lease, err);
 	return full ? lockmethods_leases_full(f, LEASE_FOR_LOCK, err)
 		    : kvargs_no_memory(err);
@@ -223,15 +223,15 @@ lockmethods_lock(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	struct lock_request place = {.host = a->host,
 	    .holder = a->holder,
 	    .pid = a->pid,
-	    .slots = a->shared			      ? LOCK_SHARED
-		     : (a->given & KV_OPT_SLOTS) != 0 ? (uint32_t)a->slots
-						      : 1};
+	    .slots = a->shared	    ? LOCK_SHARED
+		     : a->has.slots ? (uint32_t)a->slots
+				    : 1};
 	const struct lock *lock = lock_find(f, a->key);
 	struct lock_place *e = NULL;
 	struct lease *l = NULL;
 	enum wire_status st;
 
-	if ((a->given & KV_OPT_LEASE) != 0 && lock != NULL &&
+	if (a->has.lease && lock != NULL &&
 	    (l = lease_find(f, a->lease)) != NULL)
 		e = lock_find_place(lock, l);
 	if (e == NULL && (a->queue || lock_is_free(lock, place.slots))) {
@@ -326,7 +326,7 @@ lockmethods_show(struct fsm *f, struct kv_args *a, struct mp_buf *reply,
 static uint64_t
 page_limit(const struct kv_args *a)
 {
-	return (a->given & KV_OPT_LIMIT) != 0 ? a->limit : WIRE_LIST_LIMIT_MAX;
+	return a->has.limit ? a->limit : WIRE_LIST_LIMIT_MAX;
 }
 
 /* Return the approximate size of a lease and its keys in a reply. */
@@ -459,8 +459,7 @@ static const struct lock_place *
 find_own_place(
     const struct fsm *f, const struct kv_args *a, const struct lock *lock)
 {
-	const struct lease *l =
-	    (a->given & KV_OPT_LEASE) != 0 ? lease_find(f, a->lease) : NULL;
+	const struct lease *l = a->has.lease ? lease_find(f, a->lease) : NULL;
 
 	return l != NULL && lock != NULL ? lock_find_place(lock, l) : NULL;
 }
@@ -472,7 +471,7 @@ lockmethods_wait_subject(const struct fsm *f, struct mp_span params)
 	struct kv_args a;
 
 	(void)kvargs_read(KV_LOCK_WAIT, &kvargs_one_key, params, &a, NULL);
-	if ((a.given & KV_OPT_LEASE) == 0)
+	if (!a.has.lease)
 		return digest_of(a.key.p, a.key.len).lo;
 	e = find_own_place(f, &a, lock_find(f, a.key));
 	return e != NULL ? e->order : LOCK_NEW_PLACE;
@@ -573,9 +572,9 @@ static bool
 must_keep_waiting(const struct kv_args *a, const struct lock *lock,
     const struct lock_turn *turn)
 {
-	if ((a->given & KV_OPT_SINCE) != 0)
+	if (a->has.since)
 		return turn == NULL;
-	return (a->given & KV_OPT_CHANGED) != 0 &&
+	return a->has.changed &&
 	       a->changed == (lock == NULL ? 0 : lock->changed);
 }
 
@@ -595,19 +594,19 @@ answer_wait(const struct fsm *f, struct mp_span params, bool now, bool is_short,
 	if (st != WIRE_OK)
 		return st;
 	lock = lock_find(f, a.key);
-	ours = (a.given & KV_OPT_LEASE) != 0;
+	ours = a.has.lease;
 	e = find_own_place(f, &a, lock);
-	if ((a.given & KV_OPT_SINCE) != 0 && a.since < f->locks.floor)
+	if (a.has.since && a.since < f->locks.floor)
 		return kvargs_fail(err, WIRE_COMPACTED,
 		    "change %llu is no longer kept, the oldest is %llu",
 		    (unsigned long long)a.since,
 		    (unsigned long long)f->locks.floor);
-	if ((a.given & KV_OPT_SINCE) != 0)
+	if (a.has.since)
 		turn = find_turn(lock_turns_after(f, a.since), a.key);
 	/* Never return a lower `since` than the client sent, because another
 	 * server may have reported a change that this server has not applied
 	 * yet. */
-	if ((a.given & KV_OPT_SINCE) != 0 && a.since > since)
+	if (a.has.since && a.since > since)
 		since = a.since;
 	/* This server may not have applied the entry that created the place. */
 	yet = ours && e == NULL && f->locks.last_order < a.order;

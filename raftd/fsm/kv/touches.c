@@ -6,11 +6,6 @@
 #include "raftd/fsm/kv/kv.h"
 #include "raftd/fsm/kv/txnargs.h"
 
-/* Options that affect the request, but not the record. */
-#define REQUEST_OPTIONS                                            \
-	(KV_OPT_SESSION | KV_OPT_SEQ | KV_OPT_ACK | KV_OPT_SINCE | \
-	    KV_OPT_HOST_GROUP)
-
 static void
 report_named(const struct fsm_report *r, enum fsm_object object,
     enum fsm_use use, struct mp_span name)
@@ -53,12 +48,12 @@ static inline void
 report_options(
     const struct kv_args *a, const struct fsm_report *r, bool is_simple)
 {
-	if ((a->given & KV_OPT_IF_LOCK) != 0)
+	if (a->has.if_lock)
 		fsm_report(r, &(struct fsm_touch){.object = FSM_NAME,
 				  .use = FSM_READS,
 				  .name = a->if_lock,
 				  .is_simple = is_simple});
-	if ((a->given & KV_OPT_LEASE) != 0)
+	if (a->has.lease)
 		report_kept_lease(r, a->lease, is_simple);
 }
 
@@ -71,7 +66,7 @@ report_simple(const struct kv_args *a, const struct fsm_report *r,
 	    .name = key,
 	    .value = a->value,
 	    .is_simple = true,
-	    .is_plain = (a->given & ~(unsigned)REQUEST_OPTIONS) == 0};
+	    .is_plain = a->own_options == 0};
 
 	fsm_report(r, &t);
 }

@@ -110,9 +110,9 @@ apply_range(const struct fsm *f, struct txn_op *o, struct execution *w)
 	 * Read the current state, including the changes of earlier operations.
 	 */
 	o->range.rev = RANGE_NOW;
-	if ((o->range.given & KV_OPT_LIMIT) == 0 || o->range.limit > w->left)
+	if (!o->range.has.limit || o->range.limit > w->left)
 		o->range.limit = w->left;
-	o->range.given |= KV_OPT_LIMIT;
+	o->range.has.limit = true;
 	w->left -= kvlist_range(f, &o->range, &w->room, w->reply);
 }
 

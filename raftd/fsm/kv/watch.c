@@ -87,8 +87,7 @@ static uint32_t
 select_changes(const struct fsm *f, const struct kv_args *a, size_t i,
     size_t *end, uint64_t *rev)
 {
-	uint64_t limit =
-	    (a->given & KV_OPT_LIMIT) != 0 ? a->limit : WIRE_LIST_LIMIT_MAX;
+	uint64_t limit = a->has.limit ? a->limit : WIRE_LIST_LIMIT_MAX;
 	uint64_t scans = progress_scans_left(f->progress);
 	const struct record *r;
 	uint32_t count = 0, earlier = 0; /* events before the last revision */
@@ -129,11 +128,11 @@ watch_args(
 
 	if (st != WIRE_OK)
 		return st;
-	if ((a.given & (KV_OPT_WAIT | KV_OPT_LIMIT)) != 0)
+	if (a.has.wait || a.has.limit)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "options 'wait' and 'limit' are valid for method "
 		    "'watch.next', but not for 'watch'");
-	if ((a.given & (KV_OPT_FROM | KV_OPT_TO)) != 0 && !a.prefix)
+	if ((a.has.from || a.has.to) && !a.prefix)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "options 'from' and 'to' require option 'prefix'");
 	want->keys = (struct key_set){a.key, a.prefix, a.from, a.to};
@@ -141,7 +140,7 @@ watch_args(
 	want->needs_prev = a.prev && !a.prev_optional;
 	want->state = a.state;
 	want->stale = a.stale;
-	want->since = (a.given & KV_OPT_SINCE) != 0 ? a.since : UINT64_MAX;
+	want->since = a.has.since ? a.since : UINT64_MAX;
 	want->progress_ms = a.progress;
 	return WIRE_OK;
 }
@@ -266,11 +265,11 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 
 	if (st != WIRE_OK)
 		return st;
-	if ((a.given & KV_OPT_PROGRESS) != 0)
+	if (a.has.progress)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "option 'progress' is valid for method 'watch', but not "
 		    "for 'watch.next'");
-	if ((a.given & (KV_OPT_FROM | KV_OPT_TO)) != 0)
+	if (a.has.from || a.has.to)
 		return kvargs_fail_for(err, WIRE_USAGE, WIRE_REASON_UNKNOWN,
 		    "options 'from' and 'to' are valid for method 'watch', but "
 		    "not for 'watch.next'");
@@ -280,8 +279,8 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 		    "'prev_optional' are valid for method 'watch', but not for "
 		    "'watch.next'");
 	if (from == UINT64_MAX)
-		from = (a.given & KV_OPT_SINCE) != 0 ? a.since : f->rev;
-	now = now || (a.given & KV_OPT_SINCE) == 0;
+		from = a.has.since ? a.since : f->rev;
+	now = now || !a.has.since;
 	want.since = from;
 	/* A watch that has already started ignores compaction, as long as this
 	 * server still has the changes that the watch needs. */

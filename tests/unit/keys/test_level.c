@@ -262,10 +262,20 @@ stream_method_word(size_t i, unsigned *methods, uint32_t *level)
 static const char *
 option_word(size_t i, unsigned *methods, uint32_t *level)
 {
-	const char *name = kvargs_option_name(i, methods, level);
+	/* The position is the bit in `released`.  Bit 7 was never used. */
+	static const enum kv_method known[] = {KV_PUT, KV_DELETE, KV_GET,
+	    KV_LIST, KV_INCR, KV_TXN, KV_WATCH, KV_NO_METHOD, KV_LEASE_GRANT,
+	    KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASE_SHOW, KV_LEASE_LIST,
+	    KV_LOCK, KV_UNLOCK, KV_LOCK_LIST, KV_LOCK_WAIT, KV_APPEND,
+	    KV_COMPACT, KV_RANGE};
+	const char *name = kvargs_option_name(i, level);
 
-	if (name != NULL)
-		*methods &= 2 * KV_RANGE - 1;
+	*methods = 0;
+	for (size_t k = 0; name != NULL && k < sizeof(known) / sizeof(known[0]);
+	     k++)
+		if (known[k] != KV_NO_METHOD &&
+		    kvargs_option_is_for(i, known[k]))
+			*methods |= 1u << k;
 	return name;
 }
 
@@ -313,9 +323,8 @@ START_TEST(test_client_recognises_errors_of_older_servers)
 			if ((in >> k & 1) != 0)
 				assert_older(where[k], name);
 	}
-	for (size_t i = 0; (name = kvargs_option_name(i, &in, &level)) != NULL;
-	     i++)
-		if (level > 1 && (in & KV_RANGE) != 0)
+	for (size_t i = 0; (name = kvargs_option_name(i, &level)) != NULL; i++)
+		if (level > 1 && kvargs_option_is_for(i, KV_RANGE))
 			assert_older("range", name);
 }
 END_TEST

@@ -80,11 +80,11 @@ range_init(struct range *g, const struct kv_args *a, bool with_after)
 	g->low = g->high = mp_span(NULL, 0);
 	g->low_strict = g->bounded = g->skips_own = false;
 	limit_to_prefix(g, a->key);
-	if ((a->given & KV_OPT_FROM) != 0)
+	if (a->has.from)
 		raise_low(g, a->from, false);
-	if ((a->given & KV_OPT_TO) != 0)
+	if (a->has.to)
 		lower_high(g, a->to);
-	if ((a->given & KV_OPT_AFTER) == 0 || !with_after)
+	if (!a->has.after || !with_after)
 		return;
 	if (a->reverse)
 		lower_high(g, a->after);
