@@ -442,6 +442,9 @@ struct fsm_key_ops {
 	bool (*is_paused)(const struct fsm *);
 	/* Return true if a client has activated the alarm NOSPACE. */
 	bool (*has_alarm)(const struct fsm *);
+	/* Return the revision of REGISTRY_BLOCKS, or 0.  Unless `value` is
+	 * NULL, set it to the list, which is valid until the next entry. */
+	uint64_t (*blocks)(struct fsm *, struct mp_span *value);
 	/* Return true if a session stores a reply with keys or values, and a
 	 * tick removes it once the session is old enough. */
 	bool (*has_expiring_replies)(const struct fsm *);

@@ -27,9 +27,9 @@ static const char *const methods[] = {"put", "delete", "get", "list", "append",
     "alarm.list", GUARD_METHOD};
 
 /* The highest first bytes select these methods. */
-#define JOB_BYTE_MIN 251
-static const char *const job_methods[] = {
-    "job.retry", "job.take", "job.renew", "job.end", "job.queues"};
+#define LATER_BYTE_MIN 250
+static const char *const later_methods[] = {"clients.block", "job.retry",
+    "job.take", "job.renew", "job.end", "job.queues"};
 
 static void
 run_command(struct kvhelp *a, struct kvhelp *b, const char *method)
@@ -125,8 +125,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	for (n = 0; n < COMMANDS_MAX && size >= 3; n++) {
 		which = data[0] % (sizeof(methods) / sizeof(methods[0]));
-		method = data[0] >= JOB_BYTE_MIN
-			     ? job_methods[data[0] - JOB_BYTE_MIN]
+		method = data[0] >= LATER_BYTE_MIN
+			     ? later_methods[data[0] - LATER_BYTE_MIN]
 			     : methods[which];
 		a.stamp += data[0] / (sizeof(methods) / sizeof(methods[0]));
 		len = (size_t)data[1] << 8 | data[2];

@@ -7,6 +7,7 @@
 #include <stdarg.h>
 
 #include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftd/host/base/base.h"
 #include "raftd/host/records/erase_records.h"
 #include "tests/sim/sim_clients.h"
@@ -15,6 +16,7 @@
 
 #define LAPSE_MS (QUIET_DAY_MS / 3)
 #define LIFE_MS (3 * QUIET_DAY_MS) /* of the lease and of the record */
+#define BLOCK_MS (2 * QUIET_DAY_MS)
 #define SECRET "quiet-secret"
 #define LEADER_TIMEOUTS 30
 #define ERASE_SECONDS 120 /* for the steps of a cleaning that follow timers */
@@ -32,6 +34,7 @@ struct quiet {
 	struct mp_map result;
 	uint64_t since, lease;
 	uint64_t lapsed_ms, lost_ms;
+	bool has_block;
 };
 
 bool
@@ -209,10 +212,16 @@ produce(struct quiet *q, unsigned seq)
 static void
 store_keys(struct quiet *q)
 {
+	const struct server *s;
+
 	(void)call(q, WIRE_OK, "put", "[`quiet`,`" SECRET "`]");
 	(void)call(q, WIRE_OK, "delete", "[`quiet`]");
 	if (call(q, WIRE_OK, "lease.grant", "[%" PRIu64 "]", LIFE_MS))
 		(void)mp_get_u64(&q->result, "lease", &q->lease);
+	if (!is_over(q) && (s = await_leader(q)) != NULL &&
+	    s->level >= FSM_LEVEL_BLOCKS)
+		q->has_block = call(q, WIRE_OK, "clients.block",
+		    "[`cn:quiet`,%" PRIu64 "]", BLOCK_MS);
 }
 
 static void
@@ -261,6 +270,20 @@ check_life(struct quiet *q)
 		    q->sim->conf.streams != 0 ? MARK_QUIET_RETENTION
 					      : MARK_QUIET_LEASE);
 	return !lives;
+}
+
+/* Check that a block lasts through restarts, and ends without a request. */
+static void
+check_block(struct quiet *q)
+{
+	q->has_block = call(q, WIRE_ABSENT, "get", "[`" REGISTRY_BLOCKS "`]");
+	if (!q->has_block && !is_over(q) && q->lapsed_ms < BLOCK_MS)
+		sim_fail(q->sim,
+		    "a block of two days has ended after %" PRIu64
+		    " quiet hours",
+		    q->lapsed_ms / 3600000);
+	else if (!q->has_block || q->lapsed_ms > BLOCK_MS + q->lost_ms)
+		expect(q, !q->has_block, MARK_QUIET_BLOCK);
 }
 
 static void
@@ -416,6 +439,8 @@ pass_days(struct quiet *q, uint64_t days)
 			q->lost_ms += LAPSE_MS;
 		if (!has_expired)
 			has_expired = check_life(q);
+		if (q->has_block)
+			check_block(q);
 		await_cleaning(q);
 		restart_one(q);
 	}

@@ -163,7 +163,7 @@ add_to_batch(
 	/* Refuse to delete records of the group registry.  The client checks
 	 * this because servers of earlier releases would delete them. */
 	if (registry_is_ours(key) && !registry_is_auth(key) &&
-	    !registry_is_user_key(key) && !registry_is_lead(key))
+	    !registry_is_disposable(key))
 		return cli_fail(cli, WIRE_DENIED,
 		    "'%.*s' is reserved for the cluster: use 'raftctl group "
 		    "rm' to remove a group",

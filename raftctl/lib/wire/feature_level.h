@@ -126,6 +126,7 @@
  *		A transaction can delete more than 65536 keys (txn.h).
  *		The saved state of the store has a summary of deletions
  *		(quiet_keys.c).
+ *		Group 1 stores a list of blocked clients (block_methods.h).
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
@@ -155,6 +156,7 @@
 #define FSM_LEVEL_CLUSTER 14
 #define FSM_LEVEL_YEARS 15
 #define FSM_LEVEL_ERASURE 16
+#define FSM_LEVEL_BLOCKS 16
 #define FSM_LEVEL_LAST 16 /* highest level that this program knows */
 /*
  * Before version 1.15, raftsnap applies the entries of a stream group while it

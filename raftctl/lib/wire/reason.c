@@ -35,6 +35,7 @@ static const struct {
     [WIRE_REASON_NO_ROOM] = {NULL, "NO_ROOM"},
     [WIRE_REASON_OVERLOADED] = {NULL, "OVERLOADED"},
     [WIRE_REASON_DELETIONS] = {NULL, "DELETIONS"},
+    [WIRE_REASON_BLOCKED] = {NULL, "BLOCKED"},
 };
 static_assert(sizeof(reasons) / sizeof(reasons[0]) == WIRE_REASON_COUNT,
     "a row for each reason");

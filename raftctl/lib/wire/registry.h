@@ -55,6 +55,8 @@
 #define REGISTRY_TOPICS REGISTRY_OURS "topics/"
 /* users and passwords of etcd clients; all ranges and watches skip this key */
 #define REGISTRY_AUTH REGISTRY_OURS "etcd/auth"
+/* the clients that are shut out, see blocks.h */
+#define REGISTRY_BLOCKS REGISTRY_OURS "clients/blocks"
 /* prefix of the leads of topics, see raftd/fsm/kv/entry_ids.h */
 #define REGISTRY_LEADS REGISTRY_OURS "ids/"
 #define REGISTRY_REV_SUFFIX "/rev"
@@ -99,6 +101,12 @@ registry_is_auth(struct mp_span key)
 }
 
 static inline bool
+registry_is_blocks(struct mp_span key)
+{
+	return mp_span_eq(key, REGISTRY_BLOCKS);
+}
+
+static inline bool
 registry_is_lead(struct mp_span key)
 {
 	return key.len >= strlen(REGISTRY_LEADS) &&
@@ -122,7 +130,15 @@ registry_is_user_key(struct mp_span key)
 		    memcmp(key.p, used[i], strlen(used[i])) == 0)
 			return false;
 	return registry_is_ours(key) && !registry_is_auth(key) &&
-	       !mp_span_eq(key, REGISTRY_LAST);
+	       !registry_is_blocks(key) && !mp_span_eq(key, REGISTRY_LAST);
+}
+
+/* Return true for the internal keys that a client may delete by name. */
+static inline bool
+registry_is_disposable(struct mp_span key)
+{
+	return registry_is_user_key(key) || registry_is_lead(key) ||
+	       registry_is_blocks(key);
 }
 
 /*

@@ -148,6 +148,7 @@ enum wire_reason {
 	WIRE_REASON_NO_ROOM,	 /* the copy of a group does not fit */
 	WIRE_REASON_OVERLOADED,	 /* the request has not got its turn */
 	WIRE_REASON_DELETIONS,	 /* a transaction deletes too many keys */
+	WIRE_REASON_BLOCKED,	 /* the client is shut out, see blocks.h */
 	WIRE_REASON_COUNT
 };
 

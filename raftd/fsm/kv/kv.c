@@ -10,6 +10,7 @@
 #include "raftctl/lib/wire/registry.h"
 #include "raftctl/lib/wire/topic_keys.h"
 #include "raftd/fsm/kv/alarm.h"
+#include "raftd/fsm/kv/blocks/block_methods.h"
 #include "raftd/fsm/kv/check_guard.h"
 #include "raftd/fsm/kv/job_methods.h"
 #include "raftd/fsm/kv/job_queues.h"
@@ -122,6 +123,11 @@ static const struct row rows[] = {
 	 "integer, {read: string}",
 	 "activated alarms, beginning with this member; option read"},
 	5, KV_ALARM_LIST, &kvargs_number, touches_nothing, .query = alarm_list},
+    {{"clients.block", FSM_COMMAND, FSM_RIGHT_ADMIN,
+	 "client, milliseconds, {options}", "bytes, integer, map",
+	 "shut out a name or an address for this time; 0 lifts the block"},
+	FSM_LEVEL_BLOCKS, KV_BLOCK, &blockmethods_parser, touches_nothing,
+	.apply = blockmethods_block, .fingerprint = lockmethods_fingerprint},
     {{"streams.upgrade", FSM_COMMAND, FSM_RIGHT_ADMIN, "{options}", "map",
 	 "let the stream groups follow the feature level of group 1"},
 	FSM_LEVEL_YEARS, KV_STREAMS_UPGRADE, &kvargs_nothing, touches_nothing,
@@ -442,8 +448,8 @@ check_alarm(const struct fsm *f, const struct row *m, const struct kv_args *a,
 /* ---- commands ---------------------------------------------------------- */
 
 /*
- * Trim the history, advance the time and end expired leases.  This must happen
- * before the entry is applied.
+ * Trim the history, advance the time, and end expired leases and blocks.  This
+ * must happen before the entry is applied.
  */
 static enum wire_status
 advance_time(struct fsm *f, uint64_t index, uint64_t stamp)
@@ -457,6 +463,9 @@ advance_time(struct fsm *f, uint64_t index, uint64_t stamp)
 		f->time = stamp;
 	if (!f->rules.unstarted && f->leases.due <= f->time &&
 	    leases_expire(f) < 0)
+		f->broken = true;
+	if (!f->rules.unstarted && blockmethods_due(f) <= f->time &&
+	    blockmethods_expire(f) < 0)
 		f->broken = true;
 	return f->broken ? WIRE_BUG : WIRE_OK;
 }
@@ -751,7 +760,11 @@ kv_longest_grown(const struct fsm *f)
 static uint64_t
 kv_due(const struct fsm *f)
 {
-	return f->rules.unstarted ? UINT64_MAX : f->leases.due;
+	const uint64_t block_due = blockmethods_due(f);
+
+	if (f->rules.unstarted)
+		return UINT64_MAX;
+	return block_due < f->leases.due ? block_due : f->leases.due;
 }
 
 static void
@@ -827,6 +840,7 @@ static const struct fsm_key_ops key_ops = {
     .check_txn = kv_check_txn,
     .is_paused = paused_is_active,
     .has_alarm = alarm_is_active,
+    .blocks = blockmethods_get,
     .has_expiring_replies = erase_history_has_replies,
     .longest_grown = kv_longest_grown,
     .allow = kv_allow,

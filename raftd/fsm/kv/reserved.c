@@ -180,7 +180,7 @@ writer_of_put(const struct fsm_touch *t)
 static enum fsm_writer
 writer_of_delete(const struct fsm_touch *t)
 {
-	if (registry_is_user_key(t->name) || registry_is_lead(t->name) ||
+	if (registry_is_disposable(t->name) ||
 	    (registry_is_auth(t->name) && t->is_simple && t->is_plain &&
 		is_packed_text(t->name)))
 		return FSM_WRITER_CLIENT;

@@ -21,7 +21,7 @@
  *			value must be well-formed.
  *	other keys	written only by the processes of a server.  Clients can
  *			delete them by name if the cluster does not use them,
- *			see registry_is_user_key().
+ *			see registry_is_disposable().
  */
 #ifndef RAFTD_FSM_KV_RESERVED_H
 #define RAFTD_FSM_KV_RESERVED_H

@@ -21,8 +21,8 @@
  * `ignored` lists the other options.  Released fingerprints omit them, so do
  * not add one that changes what a write stores.
  *
- * Version 1.15 computed the fingerprints, except that of history.erase, which
- * it lacks.  They must never change.
+ * Version 1.15 computed the fingerprints, except those of history.erase and
+ * clients.block, which it lacks.  They must never change.
  */
 static const struct sample {
 	const char *method, *operands, *options, *ignored;
@@ -42,6 +42,7 @@ static const struct sample {
     {"history.erase", "", "", "", 0xc7daf0db6cb3df78},
     {"alarm.activate", "2,", "", "", 0xb78c200c1718645b},
     {"alarm.deactivate", "2,", "", "", 0xfd3e5e65be42f449},
+    {"clients.block", "`cn:a`,2,", "", "", 0xa22e500602449b20},
     {"streams.upgrade", "", "", "", 0xc600c2bc4ff1a7c4},
     {"lease.grant", "2,", "'lease':4,", "", 0xcc774de8ba97d042},
     {"lease.renew", "2,", "", "", 0x7a35a204bf7b9d68},

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/wire/blocks.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/store/alarm_record.h"
@@ -449,6 +450,12 @@ is_auth_record(const struct record *r)
 	return registry_is_auth(mp_span(record_key(r), record_key_len(r)));
 }
 
+static bool
+is_blocks_record(const struct record *r)
+{
+	return registry_is_blocks(mp_span(record_key(r), record_key_len(r)));
+}
+
 static void
 add_to_totals(struct fsm *f, struct record *r)
 {
@@ -457,6 +464,11 @@ add_to_totals(struct fsm *f, struct record *r)
 	f->alarms += alarm_is_record(r);
 	if (is_auth_record(r))
 		f->auth_rev = record_mod_rev(r);
+	if (is_blocks_record(r)) {
+		f->blocks_rev = record_mod_rev(r);
+		f->blocks_end_ms = blocks_first_end(
+		    mp_span(record_value(r), record_value_len(r)));
+	}
 	f->bytes += record_key_len(r) + record_value_len(r);
 	job_index_add(f, r);
 }
@@ -469,6 +481,8 @@ remove_from_totals(struct fsm *f, const struct record *r)
 	f->alarms -= alarm_is_record(r);
 	if (is_auth_record(r))
 		f->auth_rev = 0;
+	if (is_blocks_record(r))
+		f->blocks_rev = f->blocks_end_ms = 0;
 	f->bytes -= record_key_len(r) + record_value_len(r);
 	job_index_remove(f, r);
 }

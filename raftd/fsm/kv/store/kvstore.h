@@ -182,6 +182,8 @@ struct fsm {
 	uint64_t keys, bytes;
 	uint64_t alarms;   /* number of live records of alarms, see alarm.h */
 	uint64_t auth_rev; /* mod_rev of REGISTRY_AUTH; 0: the key is absent */
+	/* The same for REGISTRY_BLOCKS, and the end of its first block. */
+	uint64_t blocks_rev, blocks_end_ms;
 	struct fsm_grown longest_grown; /* not part of the state */
 	/* Time since the last entry, for queries.  It is 0 while an entry is
 	 * applied, because results must be equal on all servers. */
