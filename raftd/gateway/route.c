@@ -7,12 +7,34 @@
 #include "raftd/gateway/grpc/rpc.h"
 #include "raftd/gateway/http/browser.h"
 #include "raftd/gateway/method_table.h"
+#include "raftd/gateway_common/blocked_conns.h"
+
+/* Wait for the body of plain HTTP, because some clients miss an early error. */
+static void
+refuse_blocked(struct exchange *x)
+{
+	const struct block *b = conn_find_block(x->conn);
+	struct wire_error e;
+
+	if (!x->in_ended && !x->is_grpc)
+		return;
+	if (b != NULL)
+		block_explain(b, &e);
+	else
+		(void)wire_fail(&e, WIRE_BUSY, WIRE_REASON_NONE,
+		    "the block of this client has just ended: try again");
+	exchange_fail(x, &e);
+}
 
 static const struct handler *
 find_handler(struct exchange *x)
 {
-	const struct handler *h = x->is_grpc ? NULL : curl_api_find_page(x);
+	static const struct handler blocked = {.input = refuse_blocked};
+	const struct handler *h;
 
+	if (conn_is_blocked(x->conn))
+		return &blocked;
+	h = x->is_grpc ? NULL : curl_api_find_page(x);
 	if (h == NULL)
 		h = browser_find_refusal(x);
 	if (h != NULL)

@@ -6,6 +6,7 @@
 #include <sched.h>
 
 #include "raftctl/lib/wire/fixed_tables.h"
+#include "raftd/gateway/auth/auth_guard.h"
 #include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/etcd/renewal_queue.h"
 #include "raftd/gateway/gateway.h"
@@ -146,4 +147,5 @@ const struct process_service gateway_service = {
     .add_tables = add_gateway_tables,
     .is_used = etcd_watch_is_used,
     .free_state = free_upstream_state,
+    .review_blocks = auth_review_blocks,
 };

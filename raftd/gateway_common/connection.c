@@ -155,6 +155,15 @@ conn_format_login(char who[CONN_WHO_MAX], struct mp_span user)
 	return true;
 }
 
+void
+conn_check_blocks(struct conn *c)
+{
+	if (c->block_steps > 0 || conn_find_block(c) == NULL)
+		return;
+	c->block_steps = 1;
+	c->holds_output = true;
+}
+
 /* Determine the identity of the client, see raftd.access(5). */
 static bool
 find_identity(struct conn *c)
@@ -164,6 +173,7 @@ find_identity(struct conn *c)
 	c->has_who = true;
 	if (c->process->env->conn_identify(c))
 		c->needs_login = false;
+	conn_check_blocks(c);
 	c->upstream =
 	    upstream_of_new_client(c->process, c->who, conn_get_origin(c));
 	return c->upstream != NULL;
@@ -341,8 +351,9 @@ static void
 serve_dirty(struct conn *c)
 {
 	c->is_dirty = c->is_waiting = c->has_shared_output = false;
-	if (!c->is_dead && !c->is_writing)
+	if (!c->is_dead && !c->is_writing && !c->holds_output)
 		flush_conn(c);
+	c->holds_output = c->block_steps > 0;
 	count_output(c);
 	if (c->is_dead)
 		conn_free(c);
@@ -393,6 +404,8 @@ conn_start(struct process *d, struct conn *c, const char *origin)
 	    conn_set_protocol(c, d->service->protocol) < 0 ||
 	    !conn_set_reading(c, true))
 		conn_abort(c);
+	else
+		conn_check_blocks(c);
 }
 
 /*

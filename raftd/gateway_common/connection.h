@@ -120,7 +120,10 @@ struct conn {
 	bool needs_login;
 	bool has_login; /* the client has proved that it is a user */
 	char who[CONN_WHO_MAX];
-	struct upstream *upstream; /* calls to raftd for this client */
+	char last_login[CONN_WHO_MAX]; /* if each request has its own */
+	uint8_t block_steps;	       /* 0: not blocked, see blocked_conns.h */
+	bool holds_output;	       /* until the next of these steps */
+	struct upstream *upstream;     /* calls to raftd for this client */
 	TAILQ_ENTRY(conn) link, dirty, paused;
 };
 
@@ -136,6 +139,14 @@ conn_get_origin(const struct conn *c)
 	return users_get_name(c->origin);
 }
 
+static inline const struct block *
+conn_find_block(const struct conn *c)
+{
+	return blocks_find(&c->process->blocks, c->who, conn_get_origin(c));
+}
+
+/* Mark a blocked connection.  Call this again after `who` has changed. */
+void conn_check_blocks(struct conn *);
 /*
  * Write the name that a user has in raftd.access(5).  Return false if the user
  * has none, because its name is too long or contains a NUL.

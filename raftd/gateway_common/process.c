@@ -3,6 +3,7 @@
  */
 #include "raftd/gateway_common/process.h"
 
+#include "raftd/gateway_common/blocked_conns.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
 
@@ -63,6 +64,7 @@ process_open(struct process *d)
 	d->origins = users_new();
 	timer_init(&d->tick, d, tick_cb, d);
 	timer_init(&d->flush, d, flush_cb, d);
+	blocked_conns_init(d);
 	return d->origins != NULL && timer_repeat(&d->tick, TICK_NS) &&
 	       (d->service->start == NULL || d->service->start(d));
 }
@@ -77,4 +79,5 @@ process_close(struct process *d)
 	users_free(d->origins);
 	timer_stop(&d->tick);
 	timer_stop(&d->flush);
+	timer_stop(&d->block_step);
 }

@@ -9,6 +9,7 @@
  *
  *	connection.h	connections: read and write bytes, for any protocol
  *	connection_limit.h	which client to drop when connections run out
+ *	blocked_conns.h	clients that are shut out
  *	usage.h		the memory of each connection and user
  *	upstream.h	calls to raftd, with the rights of a client
  *	timer.h		timers
@@ -30,6 +31,7 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
+#include "raftctl/lib/wire/blocks.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftd/gateway_common/process_env.h"
 #include "raftd/gateway_common/timer.h"
@@ -74,12 +76,15 @@ struct process_service {
 	 * is no such state. */
 	bool (*is_used)(const struct upstream *);
 	void (*free_state)(struct upstream *);
+	/* Apply new blocks to requests that have a login of their own.  NULL:
+	 * all requests of a connection have the same name. */
+	void (*review_blocks)(struct process *);
 };
 
 struct process {
 	const struct process_service *service;
 	struct process_env *env;
-	struct timer tick, flush;
+	struct timer tick, flush, block_step;
 	bool is_unix; /* the listening socket is a Unix socket */
 	bool has_tls; /* clients over TCP use TLS */
 	/* a client without a certificate must log in with a password */
@@ -102,6 +107,7 @@ struct process {
 	uint32_t upstream_count;
 	uint64_t callers;   /* number of connections to raftd */
 	uint64_t spare_fds; /* beyond those for clients and the process */
+	struct blocks blocks;
 };
 
 /* Return the monotonic time in ns. */

@@ -1123,6 +1123,12 @@ host_rev(const struct host *h)
 }
 
 uint64_t
+host_blocks(const struct host *h, struct mp_span *value)
+{
+	return h->ops->keys != NULL ? h->ops->keys->blocks(h->fsm, value) : 0;
+}
+
+uint64_t
 host_current_rev(struct host *h)
 {
 	struct current_rev *c = &h->replicate.current_rev;

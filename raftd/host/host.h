@@ -686,6 +686,8 @@ struct fsm_digest host_digest(const struct host *);
 enum wire_status host_query(const struct host *, const char *method,
     struct mp_span params, struct mp_buf *reply);
 uint64_t host_rev(const struct host *);
+/* Call fsm_key_ops.blocks.  The host must serve group 1. */
+uint64_t host_blocks(const struct host *, struct mp_span *value);
 /*
  * Return the revision that the cluster had shortly after the first call of this
  * function.  The revision is sampled only once.  Records with a higher revision

@@ -291,7 +291,7 @@ server_handle_stop_signals(struct server *s)
 static void
 add_client(struct server *s, struct fdpass_message *h)
 {
-	char who[ACCESS_WHO_MAX];
+	char who[SERVICE_PASSED_NAME_MAX];
 	size_t len = strnlen((const char *)h->data, h->len);
 
 	if (len == h->len || len >= sizeof(who)) {
@@ -360,6 +360,10 @@ server_handle_message(void *server, struct fdpass_message *h)
 			break;
 		memcpy(&s->group_process->notice, h->data, h->len);
 		host_handle_notice(s->host, &s->group_process->notice);
+		break;
+	case FDPASS_BLOCKS:
+		if (h->len == sizeof(struct blocks))
+			service_set_blocks(s->service, (const void *)h->data);
 		break;
 	case FDPASS_REMOVE:
 		s->is_group_removed = true;
@@ -653,6 +657,7 @@ run_turn(struct server *s)
 	next = min_ns(next, open_port_tick(s, t.mono_ns));
 	if (s->groups != NULL) {
 		next = min_ns(next, groups_tick(s->groups, t));
+		next = min_ns(next, spread_blocks_tick(s, t.mono_ns));
 		set_share(s, groups_count(s->groups));
 	}
 	if (s->stopping)

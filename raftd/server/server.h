@@ -5,6 +5,7 @@
  *	start.c		opens and closes all parts of the server
  *	server.c	runs the event loop
  *	open_port.c	warns of a port that bypasses authentication
+ *	spread_blocks.c	passes on the list of blocked clients
  *	store_memory.c	warns if the stores outgrow the memory
  *	reload.c	applies the settings that can change
  *	host_env.c	serves the calls of the host
@@ -22,6 +23,7 @@
 #include "raftd/server/open_port.h"
 #include "raftd/server/os/fdpass.h"
 #include "raftd/server/os/net.h"
+#include "raftd/server/spread_blocks.h"
 #include "raftd/server/store_memory.h"
 
 #define SERVER_SIGNALS 5
@@ -65,6 +67,7 @@ struct server {
 	unsigned clients;
 	struct open_port open_port;
 	struct store_memory store_memory;
+	struct spread_blocks blocks;
 	struct net_listener http;
 	struct net_listener gateway_listener[GATEWAYS];
 	struct gateway_process *gateway[GATEWAYS]; /* NULL: not started */

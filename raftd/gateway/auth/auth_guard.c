@@ -83,6 +83,7 @@ use_login(struct exchange *x, struct mp_span user)
 	if (u == NULL)
 		return false;
 	x->upstream = u;
+	memcpy(x->conn->last_login, who, sizeof(who));
 	if (!x->conn->has_login)
 		conn_mark_dirty(x->conn); /* HTTP/2 raises its limit */
 	x->auth.has_login = x->conn->has_login = true;
@@ -203,6 +204,28 @@ refuse(struct exchange *x, const struct auth_guard *guard, struct mp_span user,
 	guard->refuse(x, verdict);
 }
 
+static const struct block *
+find_login_block(const struct exchange *x)
+{
+	return x->auth.has_login ? blocks_find(&x->gateway->process.blocks,
+				       x->upstream->who, "")
+				 : NULL;
+}
+
+/* Refuse a blocked login.  Other users of the connection can continue. */
+static bool
+refuse_blocked_login(struct exchange *x)
+{
+	const struct block *b = find_login_block(x);
+	struct wire_error e;
+
+	if (b == NULL)
+		return false;
+	block_explain(b, &e);
+	exchange_fail(x, &e);
+	return true;
+}
+
 /* Return true if a request can do without a leader, and no leader responds. */
 static bool
 relies_on_local_table(const struct exchange *x)
@@ -238,6 +261,8 @@ auth_allows(struct exchange *x, const struct auth_guard *guard, unsigned flags)
 		refuse(x, guard, user, verdict);
 		return false;
 	}
+	if (refuse_blocked_login(x))
+		return false;
 	permit(x, user);
 	x->auth.guard = guard;
 	if ((flags & GUARD_STREAM) != 0 && !x->auth.is_stream) {
@@ -291,4 +316,13 @@ auth_review_streams(struct auth_state *s, const struct auth_table *before)
 		else
 			refuse(x, x->auth.guard, x->auth.user, AUTH_REVOKED);
 	}
+}
+
+void
+auth_review_blocks(struct process *d)
+{
+	struct exchange *x;
+
+	TAILQ_FOREACH (x, &gateway_of(d)->auth.streams, auth.link)
+		(void)refuse_blocked_login(x);
 }

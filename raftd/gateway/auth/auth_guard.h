@@ -82,5 +82,7 @@ bool auth_limits_leases(const struct exchange *);
 
 /* End the streams that have lost their token or a permission. */
 void auth_review_streams(struct auth_state *, const struct auth_table *before);
+/* End the streams of blocked logins, see process_service.review_blocks. */
+void auth_review_blocks(struct process *);
 
 #endif

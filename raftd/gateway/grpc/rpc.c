@@ -535,7 +535,8 @@ rpc_convert_error(const struct wire_error *e, const char **message)
 		*message = "etcdserver: mvcc: database space exceeded";
 		return GRPC_RESOURCE_EXHAUSTED;
 	case WIRE_DENIED:
-		*message = "etcdserver: permission denied";
+		if (e->reason != WIRE_REASON_BLOCKED)
+			*message = "etcdserver: permission denied";
 		return GRPC_PERMISSION_DENIED;
 	case WIRE_METHOD:
 		return GRPC_UNIMPLEMENTED;

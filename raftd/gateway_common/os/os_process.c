@@ -13,9 +13,11 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#include "raftd/gateway_common/blocked_conns.h"
 #include "raftd/gateway_common/os/send_report.h"
 
 #define SETTINGS_MAX 4096
+#define PACKET_MAX (SETTINGS_MAX + BLOCKS_LEN_MAX)
 #define RESERVED_FDS 128
 #define DRAIN_STEP_US 5000
 
@@ -127,19 +129,27 @@ start_draining(struct process *d)
 		(void)event_base_loopbreak(os_of(d)->base);
 }
 
-static bool
-is_drain_packet(const uint8_t *data, size_t len)
+static void
+handle_packet(struct process *d, const uint8_t *data, size_t len)
 {
 	struct mp_cur c = mp_cur(data, len);
+	struct blocks list;
 	struct mp_map m;
 
-	return mp_read_mapping(&c, &m) == 0 && mp_get(&m, "drain", &c) == 0;
+	if (mp_read_mapping(&c, &m) < 0)
+		return;
+	if (mp_get(&m, "drain", &c) == 0)
+		start_draining(d);
+	else if (mp_get(&m, "blocks", &c) < 0)
+		(void)read_settings(d, data, len);
+	else if (blocks_read(mp_span(c.p, (size_t)(c.end - c.p)), &list) == 0)
+		blocked_conns_set(d, &list);
 }
 
 static void
 channel_cb(evutil_socket_t fd, short what, void *arg)
 {
-	uint8_t data[SETTINGS_MAX];
+	uint8_t data[PACKET_MAX];
 	ssize_t n = recv(fd, data, sizeof(data), 0);
 	struct process *d = arg;
 
@@ -148,10 +158,8 @@ channel_cb(evutil_socket_t fd, short what, void *arg)
 		return;
 	if (n <= 0) /* raftd has exited */
 		(void)event_base_loopbreak(os_of(d)->base);
-	else if (is_drain_packet(data, (size_t)n))
-		start_draining(d);
 	else
-		(void)read_settings(d, data, (size_t)n);
+		handle_packet(d, data, (size_t)n);
 }
 
 /* ---- the loop ------------------------------------------------------------ */

@@ -196,12 +196,17 @@ read_address(int fd, char address[CONN_ADDRESS_MAX])
 		address[0] = '\0';
 }
 
-/* Free a known client from the limits for strangers before its first input. */
+/*
+ * Find the name of a client before its first input.  That frees it from the
+ * limits for strangers, and lets a block find it even if it stays silent.
+ */
 static void
-waive_login(struct conn *c)
+name_early(struct conn *c)
 {
-	if (c->needs_login && identify(c))
+	if (identify(c))
 		c->needs_login = false;
+	if (!c->is_dead)
+		conn_check_blocks(c);
 }
 
 static void
@@ -211,7 +216,7 @@ handshake_cb(enum tls_step step, void *ctx)
 
 	s->is_in_handshake = false;
 	if (step == TLS_DONE)
-		waive_login(&s->conn);
+		name_early(&s->conn);
 	else if (step == TLS_REFUSED)
 		refusal_log_add(&os_of(s->conn.process)->refusals, &s->conn,
 		    tls_refusal(s->tls));
@@ -258,7 +263,7 @@ sockets_add(struct process *d, int fd)
 	}
 	conn_start(d, &s->conn, origin);
 	if (d->is_unix)
-		waive_login(&s->conn);
+		name_early(&s->conn);
 }
 
 static void

@@ -18,6 +18,7 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/program_files.h"
+#include "raftctl/lib/wire/blocks.h"
 #include "raftctl/lib/wire/fixed_tables.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/shared_reads.h"
@@ -41,6 +42,7 @@ struct gateway_process {
 	struct fixed_tables tables;
 	uint64_t refused;	 /* in the last report of this process */
 	uint64_t *refused_total; /* borrowed */
+	uint64_t blocks_rev;	 /* of the list that this process has */
 };
 
 static void
@@ -100,7 +102,7 @@ close_channel(struct gateway_process *g)
 	(void)close(g->channel);
 	g->channel = -1;
 	g->tables.count = 0;
-	g->refused = 0;
+	g->refused = g->blocks_rev = 0;
 }
 
 static int
@@ -248,6 +250,24 @@ gateway_process_update(
 {
 	pack_settings(&g->settings, o);
 	send_packet(g, &g->settings);
+}
+
+bool
+gateway_process_send_blocks(
+    struct gateway_process *g, const struct blocks *list, uint64_t rev)
+{
+	struct mp_buf b;
+
+	if (g->channel < 0 || g->blocks_rev == rev)
+		return true;
+	mp_buf_init(&b);
+	mp_put_map(&b, 1);
+	mp_put_str(&b, "blocks");
+	blocks_put(&b, list);
+	if (!b.failed && send(g->channel, b.data, b.len, MSG_NOSIGNAL) >= 0)
+		g->blocks_rev = rev;
+	mp_buf_release(&b);
+	return g->blocks_rev == rev;
 }
 
 void

@@ -30,6 +30,7 @@
  * A packet with the key `drain` has no settings.  It makes the gateway refuse
  * new clients, finish its requests and exit.  The gateway exits immediately
  * when the channel is closed.  It therefore also exits if raftd is killed.
+ * A packet with the key `blocks` has only the list of blocked clients.
  *
  * A gateway sends a report on the same channel at its start, and within a
  * second after each change.  A report is a map:
@@ -75,6 +76,7 @@ struct gateway_options {
 	struct tls_files tls;
 };
 
+struct blocks;
 struct event_base;
 struct fixed_tables;
 struct gateway_process;
@@ -93,6 +95,12 @@ int gateway_process_new(struct event_base *, const struct gateway_options *,
  */
 void gateway_process_update(
     struct gateway_process *, const struct gateway_options *);
+/*
+ * Send the list of blocked clients, unless the program has this revision of it.
+ * Return false if the channel has no room.
+ */
+bool gateway_process_send_blocks(
+    struct gateway_process *, const struct blocks *, uint64_t rev);
 /* Ask the program to finish its requests and exit.  Do not restart it. */
 void gateway_process_drain(struct gateway_process *);
 bool gateway_process_is_running(const struct gateway_process *);

@@ -33,6 +33,7 @@ struct process {
 	int channel;		 /* see fdpass.h */
 	struct event *readable;	 /* of the channel */
 	struct host_store store; /* as last reported */
+	uint64_t blocks_rev;	 /* of the last list that was sent */
 };
 
 struct groups {
@@ -146,6 +147,22 @@ send_to_group(const struct groups *gs, uint32_t group, enum fdpass_kind kind,
 {
 	return fdpass_send(
 	    get_process(gs, group)->channel, kind, fd, data, len);
+}
+
+bool
+groups_send_blocks(struct groups *gs, const struct blocks *list, uint64_t rev)
+{
+	bool is_sent = true;
+
+	for (struct process *p = gs->process; p < gs->process + gs->count;
+	     p++) {
+		if (p->blocks_rev != rev &&
+		    fdpass_send(p->channel, FDPASS_BLOCKS, -1, list,
+			sizeof(*list)) == 0)
+			p->blocks_rev = rev;
+		is_sent &= p->blocks_rev == rev;
+	}
+	return is_sent;
 }
 
 static int

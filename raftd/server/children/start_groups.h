@@ -47,6 +47,7 @@ struct groups_options {
 	void *ctx;
 };
 
+struct blocks;
 struct event_base;
 struct groups;
 
@@ -82,6 +83,11 @@ bool groups_unused(const struct groups *);
 uint64_t groups_cpu_ns(const struct groups *);
 /* Add the sizes and limits that the running processes have reported. */
 void groups_add_stores(const struct groups *, struct host_store *sum);
+/*
+ * Send the list of blocked clients to each process that lacks this revision of
+ * it.  Return true if all processes have it.
+ */
+bool groups_send_blocks(struct groups *, const struct blocks *, uint64_t rev);
 /* Send SIGHUP or SIGUSR1 to all processes. */
 void groups_signal(struct groups *, int signal);
 

@@ -42,6 +42,15 @@ count_connections(const struct service *s)
 	return s->open + (s->opt.tls != NULL ? tls_relays(s->opt.tls) : 0);
 }
 
+bool
+accept_is_own_account(const char *user)
+{
+	char own[USERS_NAME_MAX];
+
+	(void)snprintf(own, sizeof(own), "uid:%lu", (unsigned long)geteuid());
+	return strcmp(user, own) == 0;
+}
+
 /*
  * Return true if the user of a Unix socket is an administrator.  It is enough
  * if the user has `admin` access to the Raft group of this process.
@@ -51,12 +60,11 @@ is_admin(const struct service *s, const char *user)
 {
 	const struct service_options *opt = &s->opt;
 	struct access_grants *g;
-	char own[USERS_NAME_MAX];
 	bool is;
 
-	(void)snprintf(own, sizeof(own), "uid:%lu", (unsigned long)geteuid());
 	if (opt->access == NULL)
-		return strcmp(user, "uid:0") == 0 || strcmp(user, own) == 0;
+		return strcmp(user, "uid:0") == 0 ||
+		       accept_is_own_account(user);
 	g = access_grants_new(opt->access, user, opt->group, opt->group_name);
 	is = g != NULL && access_is_admin(g);
 	access_grants_free(g);

@@ -17,6 +17,8 @@ enum place { PLACE_NONE, PLACE_NORMAL, PLACE_ADMIN };
 struct conn;
 struct service;
 
+/* Return true if the server runs as this user, such as "uid:0". */
+bool accept_is_own_account(const char *user);
 /* Return the number of connections that count against their limit. */
 uint32_t accept_count_places(const struct service *);
 /* Decide whether the limits allow a new connection. */

@@ -6,6 +6,7 @@
  *	service.c		listeners, new connections, answers of the host
  *	socket_io.c		reads and writes
  *	handle_request.c	requests
+ *	blocked_clients.c	clients that are shut out
  *	backpressure.c		clients that send too fast
  *	accept.c		the limit of connections
  *	connection.c		queued answers, and the end of a connection
@@ -87,6 +88,9 @@ struct conn {
 	bool is_admin_place; /* an extra connection for administrators */
 	bool is_gateway_place; /* an extra connection for gateways */
 	bool is_unix;
+	bool is_named;	     /* the handshake is over, and `who` is known */
+	bool has_refusal;    /* see blocked_pause() */
+	uint8_t block_steps; /* 0: not blocked, see blocked_clients.h */
 	bool has_logged_snapshot, has_logged_log; /* see continues_download() */
 	/* the client is a gateway that acts on behalf of `who` */
 	bool represents;
@@ -146,6 +150,9 @@ struct service {
 	size_t output_bytes;	    /* queued output of all connections */
 	size_t input_bytes;
 	struct service_stat stat;
+	struct blocks blocks;
+	uint64_t blocks_rev;	/* see service_confirm_blocks() */
+	uint64_t block_step_ns; /* 0: no connection waits for a step */
 	struct log_limit denials;
 	struct log_recent refusals; /* recent log lines about refusals */
 };

@@ -24,6 +24,7 @@
 #include "raftd/host/dispatch/method.h"
 #include "raftd/server/clients/accept.h"
 #include "raftd/server/clients/backpressure.h"
+#include "raftd/server/clients/blocked_clients.h"
 #include "raftd/server/clients/connection.h"
 #include "raftd/server/clients/decide.h"
 #include "raftd/server/clients/request_id_share.h"
@@ -51,6 +52,13 @@ identify_client(struct conn *c)
 		    c->who, sizeof(c->who), "uid:%lu", (unsigned long)u.uid);
 	else if (c->tls != NULL && tls_name(c->tls, name))
 		(void)snprintf(c->who, sizeof(c->who), "cn:%s", name);
+}
+
+void
+conn_admit(struct conn *c)
+{
+	identify_client(c);
+	blocked_check_new(c);
 }
 
 /* Find the user in whose share the requests of a connection count. */
@@ -319,12 +327,15 @@ conn_handle_lookup_answer(struct conn *c, const struct host_reply *reply)
  * name from the same request.
  */
 static const char *
-get_passed_name(struct conn *c)
+get_passed_name(struct conn *c, char text[SERVICE_PASSED_NAME_MAX])
 {
-	identify_client(c);
 	if (c->represents)
 		return "";
-	return c->tls != NULL && c->who[0] == '\0' ? NAMELESS : c->who;
+	if (c->tls == NULL)
+		return c->who;
+	(void)snprintf(text, SERVICE_PASSED_NAME_MAX, "%s %.63s",
+	    c->who[0] != '\0' ? c->who : NAMELESS, conn_get_address(c));
+	return text;
 }
 
 /*
@@ -352,6 +363,7 @@ pass_connection(struct conn *c, const struct frame *f, const char *group,
 {
 	const struct service_route *route = c->service->opt.route;
 	const struct frame_reader *r = &c->reader;
+	char name[SERVICE_PASSED_NAME_MAX];
 	struct mp_buf b;
 	int pair[2], ret = -ENOMEM;
 
@@ -368,7 +380,7 @@ pass_connection(struct conn *c, const struct frame *f, const char *group,
 	mp_put_raw(&b, f->params.p, f->params.len);
 	mp_put_raw(&b, r->data + r->start, r->end - r->start);
 	if (!b.failed)
-		ret = route->pass(route->ctx, group, get_passed_name(c),
+		ret = route->pass(route->ctx, group, get_passed_name(c, name),
 		    c->tls != NULL ? pair[1] : c->fd, b.data, b.len, why);
 	mp_buf_release(&b);
 	if (c->tls == NULL)
@@ -815,6 +827,8 @@ pass_request(struct conn *c, const struct frame *f, unsigned flags)
 	if (guard_of_call(f->call, f->params).len == 0 &&
 	    handle_clients_method(c, f))
 		return;
+	if (blocked_handle_method(c, f))
+		return;
 	c->has_notified |=
 	    f->type == FRAME_NOTIFY && !mp_span_eq(f->method, "cancel");
 	if (f->type == FRAME_REQUEST && ++c->requests >= s->opt.requests_max)
@@ -843,6 +857,8 @@ handle_frame(struct conn *c, struct frame *f)
 	c->request_ns = s->turn_ns;
 	if (c->sharer == NULL)
 		find_sharer(c);
+	if (c->block_steps > 0 && blocked_refuse(c, f))
+		return;
 	if (c->must_leave && f->type == FRAME_REQUEST) {
 		accept_refuse_request(c, f->msgid);
 		return;

@@ -8,6 +8,8 @@
 
 #include "raftd/server/clients/connection.h"
 
+/* Find the name of a new client, and apply the blocks before it is read. */
+void conn_admit(struct conn *);
 /*
  * Handle the complete messages in the buffer, until the connection is paused.
  */

@@ -21,6 +21,7 @@
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/clients/accept.h"
 #include "raftd/server/clients/backpressure.h"
+#include "raftd/server/clients/blocked_clients.h"
 #include "raftd/server/clients/connection.h"
 #include "raftd/server/clients/handle_request.h"
 #include "raftd/server/clients/socket_io.h"
@@ -232,7 +233,8 @@ conn_new(struct service *s, int fd, const char *user, struct conn **out)
 static void
 start_reading(struct conn *c)
 {
-	if (event_add(&c->read_ev, NULL) < 0)
+	conn_admit(c);
+	if (c->pause == 0 && event_add(&c->read_ev, NULL) < 0)
 		conn_kill(c);
 }
 
@@ -349,13 +351,17 @@ accept_cb(evutil_socket_t lfd, short what, void *arg)
 
 void
 service_add_connection(
-    struct service *s, int fd, const char *who, uint8_t *data, size_t len)
+    struct service *s, int fd, const char *name, uint8_t *data, size_t len)
 {
-	char user[USERS_NAME_MAX];
+	const char *address = strrchr(name, ' ');
+	char user[USERS_NAME_MAX], who[ACCESS_WHO_MAX];
 	enum place place;
 	struct conn *c;
 	bool is_unix;
 
+	(void)snprintf(who, sizeof(who), "%.*s",
+	    (int)(address != NULL ? (size_t)(address - name) : strlen(name)),
+	    name);
 	/* The first process decrypts and relays the data of a TLS client.  The
 	 * socket's credentials are therefore those of the server itself, so use
 	 * the client's name instead. */
@@ -374,6 +380,8 @@ service_add_connection(
 	c->is_unix = is_unix;
 	if (strcmp(who, NAMELESS) != 0)
 		(void)snprintf(c->who, sizeof(c->who), "%s", who);
+	if (address != NULL)
+		(void)snprintf(c->from, sizeof(c->from), "%s", address + 1);
 	c->reader.data = data;
 	c->reader.end = c->reader.cap = len;
 	start_reading(c);
@@ -509,7 +517,7 @@ uint64_t
 service_tick(struct service *s, struct host_time t)
 {
 	struct conn *c, *following;
-	uint64_t next, notice_ns;
+	uint64_t next, notice_ns, step_ns;
 	unsigned i;
 
 	s->turn_ns = t.mono_ns;
@@ -518,6 +526,9 @@ service_tick(struct service *s, struct host_time t)
 	notice_ns = backpressure_notify(s);
 	if (notice_ns < next)
 		next = notice_ns;
+	step_ns = blocked_tick(s);
+	if (step_ns < next)
+		next = step_ns;
 	if (s->accept_retry_ns != 0 && t.mono_ns >= s->accept_retry_ns) {
 		s->accept_retry_ns = 0;
 		for (i = 0; i < s->listeners; i++)

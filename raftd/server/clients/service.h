@@ -40,11 +40,18 @@
 
 #include "raftctl/lib/base/errtext.h"
 #include "raftctl/lib/tls/tls.h"
+#include "raftctl/lib/wire/blocks.h"
 #include "raftd/host/host.h"
 #include "raftd/server/clients/access.h"
 #include "raftd/server/os/net.h"
 
 #define SERVICE_LISTENERS_MAX 5
+/*
+ * Size of the name with which a client is passed to another group.  For a TLS
+ * client, a space and its address follow, because the other process sees only
+ * a local socket.
+ */
+#define SERVICE_PASSED_NAME_MAX (ACCESS_WHO_MAX + 64)
 /*
  * Maximum total bytes of answers that clients have not read yet.  Above this
  * limit, the user with the most unread bytes loses its largest connection.
@@ -74,6 +81,7 @@ enum {
 	PAUSE_CONN_HOST = 4,	 /* see backpressure_lacks_room() */
 	PAUSE_CONN_LOOKUP = 8,	 /* the group is being looked up */
 	PAUSE_CONN_END = 16,	 /* notifications wait at the end of input */
+	PAUSE_CONN_BLOCK = 32,	 /* see blocked_clients.h */
 };
 
 /* Functions to reach the other groups. */
@@ -142,6 +150,10 @@ int service_new(struct event_base *, struct host *,
 void service_free(struct service *);
 /* New access rules end the open reads and watches that they forbid. */
 void service_set_options(struct service *, const struct service_options *);
+/* Set the list of blocked clients, see blocked_clients.h. */
+void service_set_blocks(struct service *, const struct blocks *);
+/* Note that all processes of the server have the list of this revision. */
+void service_confirm_blocks(struct service *, uint64_t rev);
 
 /*
  * Add a connection that another process has accepted, with the name of the
@@ -149,7 +161,7 @@ void service_set_options(struct service *, const struct service_options *);
  * `fd` and of the buffer, which must come from malloc().
  */
 void service_add_connection(
-    struct service *, int fd, const char *who, uint8_t *, size_t len);
+    struct service *, int fd, const char *name, uint8_t *, size_t len);
 /* Add a socket that another process has passed before the TLS handshake. */
 void service_add_tls_socket(struct service *, int fd);
 

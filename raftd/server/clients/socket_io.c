@@ -17,6 +17,7 @@
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/clients/backpressure.h"
+#include "raftd/server/clients/blocked_clients.h"
 #include "raftd/server/clients/connection.h"
 #include "raftd/server/clients/handle_request.h"
 #include "raftd/server/os/log.h"
@@ -183,6 +184,7 @@ conn_read_cb(evutil_socket_t fd, short what, void *arg)
 		c->input_ns = boot_ns();
 		frame_filled(&c->reader, (size_t)n);
 		conn_read_frames(c);
+		blocked_pause(c);
 	} else if (n == 0)
 		handle_read_end(c, 0);
 	else if (errno != EAGAIN && errno != EINTR)

@@ -33,6 +33,7 @@ enum fdpass_kind {
 	FDPASS_LEVEL = 'l',   /* data: feature level of group 1, as uint32_t */
 	FDPASS_STREAMS = 'u', /* data: host_upgrades_streams(), as uint32_t */
 	FDPASS_NOTICE = 'n',  /* data: struct group_notice */
+	FDPASS_BLOCKS = 'b',  /* data: struct blocks */
 	/* messages to the first process */
 	FDPASS_REPORT = 'R', /* data: struct replica_set */
 	FDPASS_STORE = 'S',  /* data: struct host_store */

@@ -1,0 +1,34 @@
+/*
+ * blocked_clients.h - shut out the clients that an administrator has blocked.
+ *
+ * A new block closes the connections of its client, and ends their requests.
+ * A later connection is marked.  Each of its requests gets an error, but it is
+ * read only once per BLOCK_STEP_NS, and closed after BLOCK_STEPS_MAX steps.
+ *
+ * No block applies to a client with the right `admin`.  If everybody has that
+ * right, only root counts as an administrator.  No block applies to the
+ * server's own account either, or to the gateways, which shut out their clients
+ * themselves.
+ *
+ * Threads: the event thread.
+ */
+#ifndef RAFTD_SERVER_CLIENTS_BLOCKED_CLIENTS_H
+#define RAFTD_SERVER_CLIENTS_BLOCKED_CLIENTS_H
+
+#include "raftd/server/clients/connection.h"
+
+/* Mark and pause a new connection if it is blocked.  Its name must be known. */
+void blocked_check_new(struct conn *);
+/* Take the next step for the marked connections.  Return the next deadline. */
+uint64_t blocked_tick(struct service *);
+/* Refuse the request of a marked connection.  Return false if it is free. */
+bool blocked_refuse(struct conn *, const struct frame *);
+/* Wait for the next step if the last read has led to a refusal. */
+void blocked_pause(struct conn *);
+/*
+ * Answer clients.blocks, and refuse a clients.block that would be without
+ * effect or shut out its sender.  Return false for all other requests.
+ */
+bool blocked_handle_method(struct conn *, const struct frame *);
+
+#endif
