@@ -95,6 +95,9 @@ const struct command_examples cli_example_table[] = {
     {"top", "raftctl top\n"
 	    "raftctl top -j --count 2\n"},
     {"clients", "raftctl clients\n"},
+    {"block", "raftctl block cn:reports 10m\n"
+	      "raftctl block --list\n"
+	      "raftctl block --lift cn:reports\n"},
     {"hash", "raftctl hash -a\n"},
     {"snapshot", "raftctl snapshot\n"},
     {"compact", "raftctl compact\n"},

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "raftctl/command/inspect/check_blocks.h"
 #include "raftctl/command/inspect/check_erasure.h"
 #include "raftctl/command/inspect/check_groups.h"
 #include "raftctl/command/inspect/check_links.h"
@@ -526,6 +527,7 @@ check_cluster(
 	check_leadership(cli, f, &e);
 	check_requests(f, s, check_network(cli, f, s));
 	check_slow_links(f, s);
+	check_blocks(cli, f);
 	check_groups(cli, f, s, CHECK_ALL, replicas);
 	check_stores(f, s, replicas);
 	check_erasure(f, s, replicas);

@@ -1,13 +1,14 @@
 /*
- * commands.h - the command for the users of the gateways.
+ * commands.h - the commands that admit users and shut out clients.
  */
 #ifndef RAFTCTL_COMMAND_USERS_COMMANDS_H
 #define RAFTCTL_COMMAND_USERS_COMMANDS_H
 
 #include "raftctl/cli/cli.h"
 
+int cmd_block(struct cli *, int, char **);
 int cmd_user(struct cli *, int, char **);
 
-extern const struct program_option cmd_user_options[];
+extern const struct program_option cmd_block_options[], cmd_user_options[];
 
 #endif

@@ -30,4 +30,24 @@ like "a wrong password fails" "$(etcd_client --user root:wrong get a)" \
     "*authentication failed*"
 like "a client without a password gets nothing" "$(etcd_client get a)" \
     "*user name is empty*"
+
+# ---- blocks -----------------------------------------------------------------
+
+: >"$T/events"
+etcd_client --user root:secret watch --rev 1 a >"$T/events" &
+watcher=$!
+child $watcher
+ok "a user watches a key" wait_for 30 grep -q PUT "$T/events"
+ok "its login is blocked" raftctl -t 30s block login:root 10m
+ok "that ends the watch" wait_for 30 gone $watcher
+like "the user learns why" "$(etcd_client --user root:secret put a 2)" \
+    "*has blocked the client 'login:root'*"
+ok "the block is lifted" raftctl -t 30s block --lift login:root
+is "the user can write again" "$(etcd_client --user root:secret put a 3)" OK
+
+raftctl cert client -d "$RAFT_LAB/tls" app >/dev/null
+ok "a certificate is blocked" raftctl -t 30s block cn:app 10m
+pem=$RAFT_LAB/tls/app/client.pem
+like "its client learns why" "$(etcd_client --cert "$pem" --key "$pem" get a)" \
+    "*has blocked the client 'cn:app'*"
 end

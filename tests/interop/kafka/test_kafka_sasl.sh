@@ -105,4 +105,8 @@ fi
 library=
 is "no refused record was written" \
     "$(kcat_as PLAIN admin "$password" -C -t news -e -q)" news
+ok "a login is blocked" raftctl -t 30s block "login:$name" 10m
+like "its client learns why" "$(kcat_as PLAIN "$name" "$password" -L -m 5 2>&1)" \
+    "*has blocked the client 'login:$name'*"
+ok "another user can still log in" kcat_as PLAIN admin "$password" -L
 end
