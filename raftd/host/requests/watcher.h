@@ -33,8 +33,8 @@ struct watcher {
 	uint64_t pos; /* all changes up to here were sent, see watchers.h */
 	/* changes of the next revision that were scanned while behind */
 	size_t scanned;
-	/* An event waits until it is known whether it is the last of its
-	 * revision.  This is its number there, counted from 1; 0: none. */
+	/* An event is held until it is known whether more of its revision
+	 * follow.  This is its position in the revision, from 1; 0: none. */
 	size_t held;
 	struct blob *pending; /* the held event of a live watcher */
 	/* changes of other keys that were scanned in a row: now, and at the
@@ -45,7 +45,7 @@ struct watcher {
 	uint64_t slow_since;
 	bool synced, prev, needs_prev;
 	bool stale;   /* the watch continues without a leader */
-	bool is_owed; /* it is behind because a turn had too much for it */
+	bool is_owed; /* it is behind because the budget was used up */
 	/* oldest possible start revision if the requested one is too old,
 	 * otherwise 0 */
 	uint64_t too_old;
@@ -65,9 +65,9 @@ struct watchers {
 	uint32_t stale_count; /* number of watchers with the option `stale` */
 	uint64_t next_id;
 	uint64_t rev;	/* the passes have sent the changes up to here */
-	size_t scanned; /* and have scanned so many of the next revision */
-	uint64_t
-	    owed_rev; /* newest revision at which a watcher was postponed */
+	size_t scanned; /* number of scanned changes of the next revision */
+	/* newest revision at which a watcher was postponed */
+	uint64_t owed_rev;
 	uint64_t held_rev, last_held_rev, held_weight; /* see hold_history() */
 	uint64_t gap_rev;  /* the passes have missed changes up to here */
 	uint64_t work;	   /* of this turn, see WATCH_WORK_MAX */

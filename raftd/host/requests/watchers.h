@@ -2,17 +2,18 @@
  * watchers.h - send each change to the clients that watch its key, as soon as
  * this server applies the change.
  *
- * A watcher is in one of two states: "live" or "behind".  For each new change,
- * one search by key and prefix length finds all live watchers that match.  The
- * event is encoded once, or twice if some watchers want the previous value, and
- * all connections share the encoded bytes.  A watcher is behind when it is new,
- * or when its client has not read for a while.  Such a watcher gets the changes
- * from the history, as fast as the client reads them.
+ * A watcher is live, behind or muted.  For each new change, one search by key
+ * and prefix length finds all live watchers that match.  The event is encoded
+ * once, or twice if some watchers want the previous value, and all connections
+ * share the encoded bytes.  A watcher is behind when it is new, or when its
+ * client has not read for a while.  Such a watcher gets the changes from the
+ * history, as fast as the client reads them.  A muted watcher gets no changes.
  *
- * The live watchers and the others each have a budget of WATCH_WORK_MAX in a
- * turn.  Beyond it, a crowd that watches the same key falls behind, so that it
- * delays no other watcher.  At twice the budget, the pass over the new changes
- * stops until the next turn.  For a while, the history waits for them.
+ * In each turn, the live watchers can use a budget of WATCH_WORK_MAX, and so
+ * can those that are behind.  When the first budget is used up, a large group
+ * of watchers of the same key falls behind, so that it does not delay others.
+ * At twice the budget, the remaining changes wait for the next turn.  The
+ * history keeps the changes that were postponed, but only up to a limit.
  *
  * Invariants: Each watcher gets every matching change after its start revision,
  * exactly once and in order, revision by revision.  A live watcher has received
