@@ -195,19 +195,22 @@ serve_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode,
 		(void)fuse_reply_create(req, &e, fi);
 }
 
+/* Create a directory, or a socket if the mode says so, and reply. */
 static void
-serve_mkdir(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode)
+create_name(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode)
 {
 	struct node *dir = node_at(parent);
 	struct fuse_entry_param e;
-	int ret = begin_call(CALL_MKDIR, NULL);
+	int ret = begin_call(S_ISSOCK(mode) ? CALL_CREATE : CALL_MKDIR, NULL);
 
 	if (ret < 0) {
 		(void)fuse_reply_err(req, -ret);
 		return;
 	}
 	ret = names_save(served.disk, dir, name, NULL, NULL);
-	if (ret == 0 && mkdirat(dir->path_fd, name, mode) < 0)
+	if (ret == 0 &&
+	    (S_ISSOCK(mode) ? mknodat(dir->path_fd, name, mode, 0)
+			    : mkdirat(dir->path_fd, name, mode)) < 0)
 		ret = -errno;
 	if (ret == 0)
 		ret = finish_create(req, parent, name, &e);
@@ -226,24 +229,11 @@ static void
 serve_mknod(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode,
     dev_t device)
 {
-	struct node *dir = node_at(parent);
-	struct fuse_entry_param e;
-	int ret = S_ISSOCK(mode) ? begin_call(CALL_CREATE, NULL) : -EPERM;
-
-	if (ret < 0) {
-		(void)fuse_reply_err(req, -ret);
-		return;
-	}
-	ret = names_save(served.disk, dir, name, NULL, NULL);
-	if (ret == 0 && mknodat(dir->path_fd, name, mode, device) < 0)
-		ret = -errno;
-	if (ret == 0)
-		ret = finish_create(req, parent, name, &e);
-	end_call();
-	if (ret < 0)
-		(void)fuse_reply_err(req, -ret);
+	(void)device;
+	if (S_ISSOCK(mode))
+		create_name(req, parent, name, mode);
 	else
-		(void)fuse_reply_entry(req, &e);
+		(void)fuse_reply_err(req, EPERM);
 }
 
 static void
@@ -709,7 +699,7 @@ static const struct fuse_lowlevel_ops ops = {
     .forget_multi = serve_forget_multi,
     .getattr = serve_getattr,
     .setattr = serve_setattr,
-    .mkdir = serve_mkdir,
+    .mkdir = create_name,
     .mknod = serve_mknod,
     .unlink = serve_unlink,
     .rmdir = serve_rmdir,
