@@ -19,6 +19,8 @@ const struct command_examples cli_example_table[] = {
     {"ls", "raftctl ls app/\n"
 	   "raftctl ls --count app/\n"
 	   "raftctl ls --sort mod_rev -r --limit 5\n"},
+    {"du", "raftctl du\n"
+	   "raftctl du --depth 2 --top 5 app/\n"},
     {"ttl", "raftctl put --ttl 5m session/7 alice\n"
 	    "raftctl ttl session/7\n"
 	    "raftctl ttl session/7 1h\n"},

@@ -132,6 +132,8 @@ const struct command cli_command_table[] = {
 	cmd_del_options, many_keys, AGENT_TLS},
     {"ls", "[PREFIX]", "list the keys, sorted by name", cmd_ls, cmd_ls_options,
 	a_key, AGENT_TLS},
+    {"du", "[PREFIX]", "show the keys and bytes of each level below PREFIX",
+	cmd_du, cmd_du_options, a_key, OWN_TLS},
     {"ttl", "KEY [TIME|forever]",
 	"print the seconds until a key expires, or set its time to live",
 	cmd_ttl, cmd_none_options, a_key, AGENT_TLS},

@@ -27,9 +27,9 @@ static const char *const methods[] = {"put", "delete", "get", "list", "append",
     "alarm.list", GUARD_METHOD};
 
 /* The highest first bytes select these methods. */
-#define LATER_BYTE_MIN 250
-static const char *const later_methods[] = {"clients.block", "job.retry",
-    "job.take", "job.renew", "job.end", "job.queues"};
+#define LATER_BYTE_MIN 249
+static const char *const later_methods[] = {"keys.usage", "clients.block",
+    "job.retry", "job.take", "job.renew", "job.end", "job.queues"};
 
 static void
 run_command(struct kvhelp *a, struct kvhelp *b, const char *method)

@@ -26,8 +26,8 @@ static bool
 is_cluster_read(struct mp_span method)
 {
 	static const char *const names[] = {"get", "list", "txn", "lease.show",
-	    "lease.list", "lock.list", "job.queues", "stream.topics",
-	    "backup.index", NULL};
+	    "lease.list", "lock.list", "job.queues", "keys.usage",
+	    "stream.topics", "backup.index", NULL};
 
 	for (const char *const *name = names; *name != NULL; name++)
 		if (mp_span_eq(method, *name))

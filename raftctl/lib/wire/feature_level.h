@@ -157,6 +157,8 @@
 #define FSM_LEVEL_YEARS 15
 #define FSM_LEVEL_ERASURE 16
 #define FSM_LEVEL_BLOCKS 16
+#define FSM_LEVEL_USAGE 16
+#define FSM_LEVEL_STORE_MESSAGE 16
 #define FSM_LEVEL_LAST 16 /* highest level that this program knows */
 /*
  * Before version 1.15, raftsnap applies the entries of a stream group while it

@@ -53,6 +53,9 @@
  * A server stops adding records once a `list` response exceeds this length.
  */
 #define WIRE_LIST_BYTES_MAX (1u << 20)
+/* Limits of the options of keys.usage. */
+#define WIRE_DEPTH_MAX 64
+#define WIRE_SEPARATOR_LEN_MAX 16
 /*
  * Maximum length of a response.  Transactions have the longest responses.  In
  * one transaction, the results for single keys can hold 64 MiB of values in

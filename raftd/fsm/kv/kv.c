@@ -111,6 +111,13 @@ static const struct row rows[] = {
 	 "integer, {read: string}",
 	 "a digest of all records at this revision; option read"},
 	5, KV_HASH, &kvargs_number, touches_nothing, .query = keymethods_hash},
+    {{"keys.usage", FSM_QUERY, FSM_RIGHT_TOUCHED, "prefix, {options}",
+	 "bytes, {depth: integer, separator: bytes, after: bytes, "
+	 "read: string, max_stale: integer}",
+	 "keys and bytes of each level below a prefix; options depth, "
+	 "separator, after, read, max_stale"},
+	FSM_LEVEL_USAGE, KV_USAGE, &kvargs_prefix, touches_range,
+	.query = quota_usage},
     {{"alarm.activate", FSM_COMMAND, FSM_RIGHT_ADMIN, "member, {options}",
 	 "integer, map", "activate the alarm NOSPACE, which refuses new data"},
 	5, KV_ALARM_ACTIVATE, &kvargs_number, touches_nothing,

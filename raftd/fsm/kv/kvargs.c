@@ -54,7 +54,8 @@ static const struct option {
     {1, "prev", FOR(KV_PUT, KV_DELETE, KV_WATCH), OPT_BOOL, AT(prev)},
     {1, "from", FOR(KV_LIST, KV_RANGE), OPT_KEY, AT(from)},
     {1, "to", FOR(KV_LIST, KV_RANGE), OPT_KEY, AT(to)},
-    {1, "after", FOR(KV_LIST, KV_LOCK_LIST, KV_JOB_QUEUES), OPT_KEY, AT(after)},
+    {1, "after", FOR(KV_LIST, KV_LOCK_LIST, KV_JOB_QUEUES, KV_USAGE), OPT_KEY,
+	AT(after)},
     {1, "limit",
 	FOR(KV_LIST, KV_RANGE, KV_WATCH, KV_LEASE_LIST, KV_LOCK_LIST,
 	    KV_JOB_QUEUES),
@@ -69,7 +70,8 @@ static const struct option {
     {2, "keys_only", FOR(KV_LIST, KV_RANGE), OPT_BOOL, AT(keys_only)},
     {2, "count", FOR(KV_LIST, KV_RANGE), OPT_BOOL, AT(count)},
     {1, "read", FOR(KV_QUERIES), OPT_KEY, AT(read)},
-    {1, "max_stale", FOR(KV_LIST, KV_GET), OPT_SKIP, GIVEN(max_stale), 0},
+    {1, "max_stale", FOR(KV_LIST, KV_GET, KV_USAGE), OPT_SKIP, GIVEN(max_stale),
+	0},
     {1, "state", FOR(KV_GET), OPT_BOOL, AT(state)},
     {1, "group", FOR(KV_COMMANDS, KV_QUERIES, KV_WATCH, KV_LOCK_WAIT), OPT_SKIP,
 	GIVEN(group), 0},
@@ -115,6 +117,8 @@ static const struct option {
     {FSM_LEVEL_TIMERS, "final", FOR(KV_JOB_END), OPT_BOOL, AT(final)},
     {FSM_LEVEL_CLUSTER, "from_token", FOR(KV_LOCK_LIST), OPT_U64,
 	AT(from_token)},
+    {FSM_LEVEL_USAGE, "depth", FOR(KV_USAGE), OPT_U64, AT(depth)},
+    {FSM_LEVEL_USAGE, "separator", FOR(KV_USAGE), OPT_KEY, AT(separator)},
 #undef AT
 #undef GIVEN
 };

@@ -34,7 +34,8 @@ enum kv_method {
 	KV_LOCK_LIST,
 	KV_JOB_QUEUES,
 	KV_ALARM_LIST,
-	KV_HASH, /* "keys.hash" */
+	KV_HASH,  /* "keys.hash" */
+	KV_USAGE, /* "keys.usage" */
 
 	KV_NO_METHOD = -1,
 	/* NOTE: stored fingerprints contain the numbers of the commands.  Add a
@@ -72,7 +73,7 @@ struct kv_given {
 	bool lease, ttl, if_lock, if_token, slots, shared, queue, holder, host;
 	bool pid, order, changed, from_token;
 	bool claim, id, attempts, delay, drain, status, next, override;
-	bool max_running, final;
+	bool max_running, final, depth, separator;
 };
 
 /*
@@ -110,6 +111,8 @@ struct kv_args {
 	uint64_t if_rev, rev, limit;
 	struct mp_span if_value, from, to, after;
 	enum kv_sort sort;
+	uint64_t depth; /* see quota_usage() */
+	struct mp_span separator;
 	/* inclusive bounds for the method `list`; 0: no bound */
 	uint64_t min_mod_rev, max_mod_rev, min_create_rev, max_create_rev;
 	struct mp_span session; /* see session.h */

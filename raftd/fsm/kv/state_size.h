@@ -1,6 +1,6 @@
 /*
- * state_size.h - the memory size of the state, and the commands that enlarge
- * it.
+ * state_size.h - the memory size of the state and of its parts, and the
+ * commands that enlarge it.
  *
  * Only the leader checks the size limit of the store, and it does so before a
  * command enters the log (raftd/host/disk/store_limit.c).  Every server applies
@@ -19,6 +19,11 @@
  * own limits.  A delete therefore frees space immediately.
  */
 uint64_t quota_used(const struct fsm *);
+/*
+ * Answer the method keys.usage: divide that size among the levels below a
+ * prefix, see raftrpc(5).  One call scans a limited number of keys.
+ */
+kv_query_fn quota_usage;
 /*
  * Return true if a valid command can add keys or leases, or make values longer.
  * Most commands need no such function, because their report shows it.  Locks do

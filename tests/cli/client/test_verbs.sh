@@ -168,7 +168,7 @@ export RAFT_ENDPOINTS
 for verb in 'get a' 'put a 1' 'del a' 'ls' 'incr a' "txn $T/txn" 'watch a' \
     'append t 1' 'tail t' 'tail -f --reader r t' 'ask t 1' 'replicate t -- cat' \
     'lease ls' 'status' 'members' 'transfer' 'hash' 'snapshot' 'compact' \
-    'erase' 'remove 3' 'edit a'; do
+    'du' 'erase' 'remove 3' 'edit a'; do
 	must_fail "raftctl $verb exits with 69 if no server is running" 69 \
 	    sh -c "exec raftctl -t 100ms -j $verb </dev/null"
 	is "raftctl $verb prints a JSON error if no server is running" \

@@ -1816,7 +1816,7 @@ START_TEST(test_every_method_is_listed)
 		}
 	}
 	ck_assert_uint_eq(commands, 19);
-	ck_assert_uint_eq(queries, 8);
+	ck_assert_uint_eq(queries, 9);
 }
 END_TEST
 

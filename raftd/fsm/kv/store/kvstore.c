@@ -595,7 +595,7 @@ kvstore_put(struct fsm *f, uint64_t rev, struct tree_path *path,
 	}
 	if (lease != NULL) {
 		leases_image_copy(f, lease);
-		lease_attach(lease, a, r);
+		lease_attach(f, lease, a, r);
 		lease->ending = false;
 	}
 	if (append && value.len > 0 &&
@@ -733,7 +733,7 @@ kvstore_attach_lease(struct fsm *f, struct mp_span key, struct lease *lease)
 	remove_from_totals(f, cur);
 	tree_replace(&f->tree, &path, r);
 	kvstore_record_free(f, cur);
-	lease_attach(lease, a, r);
+	lease_attach(f, lease, a, r);
 	add_to_totals(f, r);
 	return 0;
 }

@@ -168,6 +168,7 @@ leases_release(struct leases *t)
 			RB_REMOVE(attachment_tree, &l->keys, a);
 			free(a);
 		}
+		t->with_keys[l->kind] -= l->key_count > 0;
 		remove_lease(t, l);
 	}
 }
@@ -340,7 +341,9 @@ timer_adopt(struct fsm *f, struct lease *l)
 {
 	leases_image_copy(f, l);
 	unlink_lease(&f->leases, l);
+	f->leases.with_keys[l->kind] -= l->key_count > 0;
 	l->kind = LEASE_TIMER;
+	f->leases.with_keys[l->kind] += l->key_count > 0;
 	link_lease(&f->leases, l);
 }
 
@@ -411,13 +414,14 @@ attachment_new(void)
 }
 
 void
-lease_attach(struct lease *l, struct attachment *a, struct record *r)
+lease_attach(
+    struct fsm *f, struct lease *l, struct attachment *a, struct record *r)
 {
 	a->lease = l;
 	a->record = r;
 	record_set_lease(r, l->id, a);
 	RB_INSERT(attachment_tree, &l->keys, a);
-	l->key_count++;
+	f->leases.with_keys[l->kind] += l->key_count++ == 0;
 }
 
 void
@@ -428,7 +432,7 @@ lease_detach(struct fsm *f, struct record *r)
 
 	leases_image_copy(f, l);
 	RB_REMOVE(attachment_tree, &l->keys, a);
-	l->key_count--;
+	f->leases.with_keys[l->kind] -= --l->key_count == 0;
 	record_set_lease(r, l->id, NULL);
 	free(a);
 	lease_end_unused(f, l);
@@ -443,6 +447,15 @@ lease_next_key(const struct lease *l, const struct record *r)
 
 	if (r != NULL)
 		a = RB_NEXT(attachment_tree, &lease->keys, a);
+	return a == NULL ? NULL : a->record;
+}
+
+const struct record *
+lease_previous_key(const struct record *r)
+{
+	const struct attachment *a =
+	    RB_PREV(attachment_tree, NULL, record_attachment(r));
+
 	return a == NULL ? NULL : a->record;
 }
 
@@ -547,7 +560,7 @@ leases_check(const struct fsm *f)
 	struct lease *l;
 
 	for (enum lease_kind kind = 0; kind < LEASE_KINDS; kind++) {
-		uint64_t ids = 0, dues = 0;
+		uint64_t ids = 0, dues = 0, with_keys = 0;
 
 		RB_FOREACH (l, lease_id_tree, &t->by_id[kind]) {
 			if (!check_lease_keys(l) || l->kind != kind ||
@@ -557,12 +570,13 @@ leases_check(const struct fsm *f)
 				l->id > t->last_id))
 				return false;
 			ids++;
+			with_keys += l->key_count > 0;
 		}
 		RB_FOREACH (l, lease_due_tree, &t->by_due[kind]) {
 			if (dues++ == 0 && l->due < due)
 				due = l->due;
 		}
-		if (dues != ids ||
+		if (dues != ids || with_keys != t->with_keys[kind] ||
 		    ids != (kind == LEASE_TIMER ? t->timer_count : t->count))
 			return false;
 	}

@@ -125,6 +125,7 @@ struct leases {
 	/* LEASE_COUNT_MAX and LEASE_RESERVE; only tests lower them */
 	uint32_t limit, reserve;
 	uint64_t timer_count;
+	uint64_t with_keys[LEASE_KINDS]; /* number of those that have a key */
 	uint64_t last_id; /* last assigned ID; clients may choose others */
 	uint64_t born;	  /* number of leases that were ever created */
 	uint64_t checks;  /* guards that were checked; not part of the state */
@@ -204,7 +205,8 @@ int leases_expire(struct fsm *);
  * lease.
  */
 struct attachment *attachment_new(void); /* NULL if out of memory */
-void lease_attach(struct lease *, struct attachment *, struct record *);
+void lease_attach(
+    struct fsm *, struct lease *, struct attachment *, struct record *);
 void lease_detach(struct fsm *, struct record *);
 
 /*
@@ -230,6 +232,8 @@ struct lease *lease_add(struct leases *, enum lease_kind, uint64_t id,
  */
 const struct record *lease_next_key(
     const struct lease *, const struct record *r);
+/* Return the key before r in the lease of r, or NULL. */
+const struct record *lease_previous_key(const struct record *r);
 /* Return the last key of a lease that has keys. */
 const struct record *lease_last_key(const struct lease *);
 
