@@ -3,9 +3,12 @@
  */
 #include "raftctl/command/inspect/check_stores.h"
 
+#include <stdio.h>
 #include <string.h>
 
+#include "raftctl/command/inspect/count_levels.h"
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/wire/fixed_tables.h"
 #include "raftctl/lib/wire/revision_schedule.h"
 
 #define MB 1e6
@@ -14,6 +17,10 @@
 #define MEMORY_BASE_MB 500
 #define STREAM_GROUP_MB 150
 #define WARN_SHARE 0.8 /* of the size that this rule allows */
+#define PREFIX_DEPTH 3 /* of the longest prefix that a finding names */
+/* A prefix of only these characters needs no quotes in a shell. */
+#define PLAIN \
+	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/_.:@-"
 
 /* What the sizing rule counts on one server. */
 struct memory_use {
@@ -21,13 +28,19 @@ struct memory_use {
 	double fixed_mb; /* needed even if the stores are empty */
 };
 
-static void
-add_replica(struct memory_use *use, json_t *status)
+static bool
+is_stream_group(json_t *status)
 {
 	const char *kind = json_string_value(json_object_get(status, "kind"));
 
+	return kind != NULL && strcmp(kind, "streams") == 0;
+}
+
+static void
+add_replica(struct memory_use *use, json_t *status)
+{
 	use->stores_mb += (double)jsontext_u64(status, "store_bytes") / MB;
-	if (kind != NULL && strcmp(kind, "streams") == 0)
+	if (is_stream_group(status))
 		use->fixed_mb += STREAM_GROUP_MB;
 }
 
@@ -104,4 +117,158 @@ check_stores(
 	}
 	for (size_t i = 0; i < json_array_size(replicas); i++)
 		check_revision(f, json_array_get(replicas, i), &warned);
+}
+
+/* ---- the largest prefix -------------------------------------------------- */
+
+enum measure { BY_BYTES, BY_LEASES, MEASURES };
+
+/* The largest level of each depth.  Depth 0 is the whole store. */
+struct largest {
+	struct candidate {
+		uint64_t amount;
+		bool is_key, is_keyless;
+		char name[LEVEL_TEXT_MAX];
+	} of[MEASURES][PREFIX_DEPTH + 1];
+};
+
+static bool
+keep_largest_cb(const struct level *l, void *ctx)
+{
+	struct largest *largest = ctx;
+
+	for (enum measure m = 0; m < MEASURES; m++) {
+		struct candidate *c = &largest->of[m][l->depth];
+		const uint64_t amount = m == BY_BYTES ? l->bytes : l->leases;
+
+		if (amount <= c->amount)
+			continue;
+		c->amount = amount;
+		c->is_key = l->is_key;
+		c->is_keyless = l->name.p == NULL;
+		level_text(l, c->name);
+	}
+	return true;
+}
+
+/*
+ * Name the longest prefix that has more than half of the amount, or else the
+ * largest one of the first level.
+ */
+static void
+name_largest(struct findings *f, const char *what, unsigned group,
+    enum measure m, const struct candidate *by_depth)
+{
+	const struct candidate *c;
+	char du[LEVEL_TEXT_MAX + 64], subject[LEVEL_TEXT_MAX + 64],
+	    option[24] = "";
+	char amount[LEVEL_SIZE_MAX], all[LEVEL_SIZE_MAX];
+	unsigned depth = PREFIX_DEPTH;
+
+	while (depth > 1 && by_depth[depth].amount <= by_depth[0].amount / 2)
+		depth--;
+	c = &by_depth[depth];
+	if (c->amount == 0)
+		return;
+	if (group != 1)
+		(void)snprintf(option, sizeof(option), " -g %u", group);
+	if (c->is_keyless)
+		(void)snprintf(du, sizeof(du), "lease ls");
+	else if (!c->is_key && c->name[0] != '-' &&
+		 c->name[strspn(c->name, PLAIN)] == '\0')
+		(void)snprintf(du, sizeof(du), "du %s", c->name);
+	else
+		(void)snprintf(du, sizeof(du), "du -d %u", depth);
+	if (c->is_keyless)
+		(void)snprintf(
+		    subject, sizeof(subject), "leases without keys have");
+	else
+		(void)snprintf(subject, sizeof(subject),
+		    "the largest %s, '%s', has", c->is_key ? "key" : "prefix",
+		    c->name);
+	if (m == BY_BYTES)
+		add_finding(f, what, true, "%s %s of %s; see 'raftctl%s %s'",
+		    subject, level_size(c->amount, amount),
+		    level_size(by_depth[0].amount, all), option, du);
+	else
+		add_finding(f, what, true,
+		    "%s %llu of %llu leases; see 'raftctl%s %s'", subject,
+		    (unsigned long long)c->amount,
+		    (unsigned long long)by_depth[0].amount, option, du);
+}
+
+static void
+count_group(const struct cli *cli, struct findings *f, unsigned group,
+    const bool is_short[MEASURES])
+{
+	const struct level_query q = {
+	    .prefix = "", .separator = "/", .depth = PREFIX_DEPTH};
+	struct largest largest = {0};
+	struct cli own = *cli;
+	struct wire_error e;
+	char number[12], what[32] = "store";
+
+	(void)snprintf(number, sizeof(number), "%u", group);
+	if (group != 1)
+		(void)snprintf(what, sizeof(what), "store of group %u", group);
+	own.group = number;
+	own.sync = NULL;
+	if (count_levels(&own, &q, keep_largest_cb, &largest, &e) != WIRE_OK)
+		add_finding(f, what, true, NOT_CHECKED "the largest prefix: %s",
+		    e.message);
+	for (enum measure m = 0; m < MEASURES && e.status == WIRE_OK; m++)
+		if (is_short[m])
+			name_largest(f, what, group, m, largest.of[m]);
+	client_sync_close(own.sync);
+}
+
+/* Return true if a list of problems or warnings names the table of leases. */
+static bool
+names_leases(json_t *list)
+{
+	static const char start[] = FIXED_TABLE_TEXT "leases'";
+
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const char *text = json_string_value(json_array_get(list, i));
+
+		if (text != NULL && strncmp(text, start, strlen(start)) == 0)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Check a group once, when one of its replicas is short of room and can serve
+ * reads.  *checked is the previous such group.
+ */
+static void
+check_replica(const struct cli *cli, struct findings *f, json_t *status,
+    unsigned *checked)
+{
+	const unsigned group = (unsigned)jsontext_u64(status, "group");
+	const uint64_t max = jsontext_u64(status, "store_max");
+	const bool is_short[MEASURES] = {
+	    [BY_BYTES] = max != 0 && jsontext_u64(status, "store_bytes") >=
+					 max / 100 * FIXED_TABLE_WARN_PERCENT,
+	    [BY_LEASES] = names_leases(json_object_get(status, "problems")) ||
+			  names_leases(json_object_get(status, "warnings"))};
+
+	if (group == *checked || is_stream_group(status) ||
+	    !json_is_true(json_object_get(status, "ready")) ||
+	    (!is_short[BY_BYTES] && !is_short[BY_LEASES]))
+		return;
+	*checked = group;
+	count_group(cli, f, group, is_short);
+}
+
+void
+check_prefixes(const struct cli *cli, struct findings *f,
+    const struct member_answers *s, json_t *replicas)
+{
+	unsigned checked = 0;
+
+	for (unsigned i = 0; i < s->count; i++)
+		check_replica(cli, f, s->rows[i].status, &checked);
+	for (size_t i = 0; i < json_array_size(replicas); i++)
+		check_replica(cli, f, json_array_get(replicas, i), &checked);
 }

@@ -11,5 +11,11 @@
 /* `replicas` is the list that check_groups() has filled. */
 void check_stores(
     struct findings *, const struct member_answers *, json_t *replicas);
+/*
+ * Name the largest prefix of each group whose store or table of leases is full
+ * or nearly full.  This counts all keys of such a group.
+ */
+void check_prefixes(const struct cli *, struct findings *,
+    const struct member_answers *, json_t *replicas);
 
 #endif

@@ -530,6 +530,7 @@ check_cluster(
 	check_blocks(cli, f);
 	check_groups(cli, f, s, CHECK_ALL, replicas);
 	check_stores(f, s, replicas);
+	check_prefixes(cli, f, s, replicas);
 	check_erasure(f, s, replicas);
 	json_decref(replicas);
 }
