@@ -27,40 +27,54 @@ static const struct output_column status_columns[] = {
     {"ERROR", "error.message"},
     {"CAUSE", "error.cause"},
     {"LEVEL", "level"},
+    {"STORE", "store_bytes"},
     {0},
 };
 
 /* A narrow terminal loses these columns, in this order. */
 static const char *const dispensable[] = {"digest", "client", "last", "commit",
-    "endpoint", "level", "rev", "term", NULL};
+    "endpoint", "level", "store_bytes", "rev", "term", NULL};
 
-/*
- * Say below the table that a server is not ready, and why.  The column OK means
- * only that it has responded.  The other formats are for scripts, which find
- * this information in the record.
- */
 static void
-warn_if_not_ready(const struct output_table *t, json_t *status)
+warn_of_links(json_t *status)
 {
-	const char *problem = json_string_value(
-	    json_array_get(json_object_get(status, "problems"), 0));
-	struct findings f;
+	struct findings f = {json_array(), false};
 	json_t *finding;
 	size_t i;
 
-	if (t->format != OUTPUT_TEXT ||
-	    !json_is_false(json_object_get(status, "ready")))
-		return;
-	f = (struct findings){json_array(), false};
 	check_links(&f, status);
-	(void)fflush(stdout);
-	warnx("server %llu responds, but is not ready%s%s",
-	    (unsigned long long)jsontext_u64(status, "id"),
-	    problem != NULL ? ": " : "", problem != NULL ? problem : "");
 	json_array_foreach(f.list, i, finding)
 	    warnx("%s: %s", json_string_value(json_object_get(finding, "what")),
 		json_string_value(json_object_get(finding, "detail")));
 	json_decref(f.list);
+}
+
+/*
+ * Print the problems of a server below the table.  The column OK means only
+ * that it has responded.  The other formats are for scripts, which find this
+ * information in the record.
+ */
+static void
+warn_of_problems(const struct output_table *t, json_t *status)
+{
+	const unsigned long long id = jsontext_u64(status, "id");
+	json_t *problems = json_object_get(status, "problems");
+	const char *problem = json_string_value(json_array_get(problems, 0));
+
+	if (t->format != OUTPUT_TEXT)
+		return;
+	(void)fflush(stdout);
+	if (json_is_false(json_object_get(status, "ready"))) {
+		warnx("server %llu responds, but is not ready%s%s", id,
+		    problem != NULL ? ": " : "",
+		    problem != NULL ? problem : "");
+		warn_of_links(status);
+		return;
+	}
+	for (size_t i = 1; problem != NULL; i++) {
+		warnx("server %llu: %s", id, problem);
+		problem = json_string_value(json_array_get(problems, i));
+	}
 }
 
 static int
@@ -82,7 +96,7 @@ status_all(struct cli *cli)
 	}
 	fit_end_table(&t, dispensable);
 	for (unsigned i = 0; i < s.count; i++)
-		warn_if_not_ready(&t, s.rows[i].status);
+		warn_of_problems(&t, s.rows[i].status);
 	member_answers_release(&s);
 	return ok ? 0 : 1;
 }
@@ -107,7 +121,7 @@ cmd_status(struct cli *cli, int argc, char **argv)
 	output_begin(&t, cli->format, status_columns);
 	output_record(&t, json_incref(j));
 	fit_end_table(&t, dispensable);
-	warn_if_not_ready(&t, j);
+	warn_of_problems(&t, j);
 	json_decref(j);
 	return 0;
 }
