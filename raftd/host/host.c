@@ -298,6 +298,8 @@ host_peer_message(struct host *h, uint64_t peer, const struct frame *f)
 		return probes_handle_echo(h, p, f);
 	if (mp_span_eq(f->method, "links"))
 		return links_handle_report(h, p, f);
+	if (mp_span_eq(f->method, "store"))
+		return store_limit_handle_report(h, p, f);
 	if (mp_span_eq(f->method, "lack"))
 		return replica_handle_report(h, p, f);
 	if (mp_span_eq(f->method, "erase"))

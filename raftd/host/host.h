@@ -424,6 +424,8 @@ void host_answers_sent(struct host *);
 struct request_times;
 void host_log_slow(struct host *, const struct request_times *);
 void host_set_slow(struct host *, uint64_t slow_ns);
+/* Change host_options.store_max, and report it to the other members. */
+void host_set_store_max(struct host *, uint64_t bytes);
 /*
  * Set how many bytes of output a client may leave unread.  Reads with a longer
  * result are refused.

@@ -87,6 +87,7 @@ reload_set_limits(struct server *s)
 	 * whose queue exceeds the limit. */
 	peers_set_backlog_max(s->peers, c->peer_backlog_max + HOST_BACKLOG_MAX);
 	host_set_slow(s->host, c->host.slow_ns);
+	host_set_store_max(s->host, c->host.store_max);
 	host_set_client_output(s->host, c->client_output_max);
 	log_level_set((enum host_log_level)c->log_level);
 }

@@ -27,11 +27,13 @@ enum message_type {
 	LIFE,
 	PROBE,
 	LINKS,
+	STORE,
 	TYPE_COUNT
 };
 
 static const char *const method[TYPE_COUNT] = {"hello", "raft", "append",
-    "space", "removed", "forward", "answer", "lack", "life", "probe", "links"};
+    "space", "removed", "forward", "answer", "lack", "life", "probe", "links",
+    "store"};
 
 /* Parse a message and encode it again.  Return false if it is invalid. */
 static bool
@@ -95,6 +97,11 @@ encode_again(
 		if (link_list_read(&f, &group, &links) < 0)
 			return false;
 		link_list_put(out, group, &links);
+		return true;
+	case STORE:
+		if (store_max_read(&f, &group, &life, &full) < 0)
+			return false;
+		store_max_put(out, group, life, full);
 		return true;
 	case REMOVED:
 		if (removed_read(&f, &group) < 0)

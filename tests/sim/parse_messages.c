@@ -80,6 +80,8 @@ parse_message(const uint8_t *data, size_t len, struct frame *frame,
 		return echo_read(frame, &g, &life) == 0 ? n : 0;
 	if (mp_span_eq(frame->method, "links"))
 		return link_list_read(frame, &g, &links) == 0 ? n : 0;
+	if (mp_span_eq(frame->method, "store"))
+		return store_max_read(frame, &g, &life, &full) == 0 ? n : 0;
 	if (mp_span_eq(frame->method, "space"))
 		return space_read(frame, &g, &full) == 0 ? n : 0;
 	if (message_read(frame, 1, 2, group, m, &records) < 0)

@@ -103,6 +103,7 @@ struct peer {
 	/* limit of the peer's store, or 0; see store_limit.c */
 	uint64_t store_max;
 	bool store_is_default;
+	bool reads_store; /* the peer knows the message "store" */
 	/* The link to a removed peer stays open until this time, so that
 	 * outstanding answers can still be sent. */
 	uint64_t linger_until;

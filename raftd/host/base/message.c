@@ -734,6 +734,39 @@ echo_read(const struct frame *f, uint32_t *group, uint64_t *sent_ns)
 	return life_read(f, group, sent_ns); /* the layout is the same */
 }
 
+/* ---- the limit of the store ---------------------------------------------- */
+
+void
+store_max_put(struct mp_buf *b, uint32_t group, uint64_t max, bool is_default)
+{
+	size_t start = checksum_begin(b, "store", 3);
+
+	mp_put_u64(b, group);
+	mp_put_u64(b, max);
+	mp_put_bool(b, is_default);
+	checksum_put(b, start);
+}
+
+int
+store_max_read(const struct frame *f, uint32_t *group_out, uint64_t *max_out,
+    bool *is_default_out)
+{
+	struct mp_cur cur = mp_cur_span(f->params);
+	uint64_t group, max;
+	uint32_t count;
+	bool is_default;
+
+	if (mp_read_array(&cur, &count) < 0 || mp_read_u64(&cur, &group) < 0 ||
+	    group > UINT32_MAX || mp_read_u64(&cur, &max) < 0 ||
+	    mp_read_bool(&cur, &is_default) < 0 ||
+	    checksum_read(&cur, f->params.p) < 0)
+		return -EPROTO;
+	*group_out = (uint32_t)group;
+	*max_out = max;
+	*is_default_out = is_default;
+	return 0;
+}
+
 /* ---- removed members, forwarded requests ------------------------------- */
 
 void

@@ -203,6 +203,12 @@ struct link_list {
 void link_list_put(struct mp_buf *, uint32_t group, const struct link_list *);
 int link_list_read(const struct frame *, uint32_t *group, struct link_list *);
 
+/* Encode and decode "store": the sender's limit, as in its hello message. */
+void store_max_put(
+    struct mp_buf *, uint32_t group, uint64_t max, bool is_default);
+int store_max_read(
+    const struct frame *, uint32_t *group, uint64_t *max, bool *is_default);
+
 /*
  * Encode and decode "removed", which says that the receiver is no longer a
  * member.  removed_put() appends a whole frame.

@@ -41,6 +41,10 @@ struct disk_state {
 	 * record */
 	uint64_t copied_cut;
 	bool store_warned; /* store_limit.c has logged its warning */
+	/* time of the next message "store"; 0: the limit has never changed */
+	uint64_t store_report_ns;
+	/* when the store was last full; 0: the log says that it is not full */
+	uint64_t store_full_ns;
 };
 
 #endif

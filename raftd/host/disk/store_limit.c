@@ -8,7 +8,9 @@
  *
  * Each server sends its limit in its hello message, and the smallest limit
  * applies.  This server does not know the limit of another server until the two
- * have connected.
+ * have connected.  After a reload has changed the limit, the server also sends
+ * it in the message "store".  It repeats that message, because a hello with the
+ * old limit can still be under way on the other connection.
  *
  * An operator can set the limit; the default depends on the amount of memory.
  * The first release had no limit, so the default applies only at feature level
@@ -18,6 +20,9 @@
  * the largest value.
  */
 #include "raftd/host/disk/store_limit.h"
+
+#include <errno.h>
+
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/probe_disk.h"
 #include "raftd/host/records/records.h"
@@ -26,6 +31,9 @@
 #define LOW_PERCENT 80 /* warn operators at this percentage of the limit */
 /* round store_room up to a multiple of this, so that all servers agree */
 #define ROOM_STEP (4u << 20)
+#define REPORT_INTERVAL_NS (1000 * MS_NS)
+/* A store that hovers around its limit is logged as full only once. */
+#define ROOM_LASTS_NS (5000 * MS_NS)
 
 /*
  * Return the smallest limit that operators have set.  If is_default is true,
@@ -73,6 +81,16 @@ store_limit(const struct host *h)
 	return set == 0 || (usual != 0 && usual < set) ? usual : set;
 }
 
+static const char *
+get_remedy(const struct host *h)
+{
+	return h->ops->keys != NULL
+		   ? "see 'raftctl du' and delete keys to free space, or raise "
+		     "the setting store-max"
+		   : "delete topics or readers to free space, or raise the "
+		     "setting store-max";
+}
+
 static void
 save_room(struct host *h, uint64_t room)
 {
@@ -99,8 +117,8 @@ warn_once(struct host *h, uint64_t limit)
 	    (unsigned long long)limit);
 }
 
-void
-store_limit_update(struct host *h)
+static void
+raise_default(struct host *h)
 {
 	uint64_t usual = get_smallest_limit(h, true), limit, used;
 
@@ -138,8 +156,84 @@ store_limit_read_hello(
 {
 	p->store_max = hello->store_max;
 	p->store_is_default = hello->store_is_default;
+	p->reads_store = hello->level_known >= FSM_LEVEL_STORE_MESSAGE;
 	if (hello->store_room > h->identity.store_room)
 		save_room(h, hello->store_room);
+}
+
+void
+host_set_store_max(struct host *h, uint64_t bytes)
+{
+	if (bytes != h->opt.store_max)
+		h->disk_state.store_report_ns = 1;
+	h->opt.store_max = bytes;
+}
+
+static void
+report_limit(struct host *h)
+{
+	struct host_hello hello = {0};
+
+	h->disk_state.store_report_ns = h->now.mono_ns + REPORT_INTERVAL_NS;
+	store_limit_fill_hello(h, &hello);
+	for (unsigned i = 0; i < h->peer_count; i++) {
+		if (!h->peer[i].link_up || !h->peer[i].reads_store)
+			continue;
+		mp_buf_reset(&h->wire);
+		store_max_put(&h->wire, h->group_id, hello.store_max,
+		    hello.store_is_default);
+		host_send_wire(h, h->peer[i].id);
+	}
+}
+
+int
+store_limit_handle_report(struct host *h, struct peer *p, const struct frame *f)
+{
+	uint32_t group;
+	uint64_t max;
+	bool is_default;
+
+	if (store_max_read(f, &group, &max, &is_default) < 0)
+		return -EPROTO;
+	if (group == h->group_id) {
+		p->store_max = max;
+		p->store_is_default = is_default;
+	}
+	return 0;
+}
+
+static void
+log_state(struct host *h)
+{
+	const unsigned long long limit = store_limit(h),
+				 used = retain_limited_bytes(h);
+	uint64_t *full_ns = &h->disk_state.store_full_ns;
+
+	if (limit != 0 && used >= limit) {
+		if (*full_ns == 0)
+			host_log(h, HOST_WARN,
+			    "event=store_full group=%u used=%llu limit=%llu "
+			    "text=\"%s\"",
+			    h->group_id, used, limit, get_remedy(h));
+		*full_ns = h->now.mono_ns | 1;
+	} else if (*full_ns != 0 && h->now.mono_ns > *full_ns + ROOM_LASTS_NS) {
+		host_log(h, HOST_INFO,
+		    "event=store_ok group=%u used=%llu limit=%llu", h->group_id,
+		    used, limit);
+		*full_ns = 0;
+	}
+}
+
+void
+store_limit_update(struct host *h)
+{
+	const uint64_t report_ns = h->disk_state.store_report_ns;
+
+	raise_default(h);
+	if (report_ns != 0 && h->now.mono_ns >= report_ns)
+		report_limit(h);
+	if (!h->broken)
+		log_state(h);
 }
 
 enum quota_state
@@ -183,10 +277,8 @@ store_limit_refuse_writes(struct host *h)
 			continue;
 		if (used >= limit)
 			answer_error(h, r, WIRE_NOSPACE,
-			    "the store is full: its limit is %llu MB; delete "
-			    "keys to free space, or raise the setting "
-			    "store-max",
-			    (unsigned long long)(limit >> 20));
+			    "the store is full: its limit is %llu MB; %s",
+			    (unsigned long long)(limit >> 20), get_remedy(h));
 		else
 			used += r->len;
 	}

@@ -13,8 +13,8 @@ enum quota_state { QUOTA_OK, QUOTA_LOW, QUOTA_FULL };
  */
 uint64_t store_limit(const struct host *);
 /*
- * Raise the default limit if the store has outgrown it.  Call this in each
- * turn.
+ * Raise the default limit if the store has outgrown it, report a changed limit
+ * to the peers, and log whether the store is full.  Call this in each turn.
  */
 void store_limit_update(struct host *);
 /* Put this server's store limit into its hello message. */
@@ -22,6 +22,9 @@ void store_limit_fill_hello(const struct host *, struct host_hello *);
 /* Save the store limit from a peer's hello message. */
 void store_limit_read_hello(
     struct host *, struct peer *, const struct host_hello *);
+/* Handle the message "store".  Return 0 or -EPROTO. */
+int store_limit_handle_report(
+    struct host *, struct peer *, const struct frame *);
 enum quota_state store_limit_state(const struct host *);
 /* Leader only: refuse waiting commands for which the store has no room. */
 void store_limit_refuse_writes(struct host *);

@@ -234,7 +234,8 @@ static const struct {
 } remedies[] = {
     {"disk is full", "Free up disk space on this server."},
     {"majority are full", "Free up disk space on the other servers."},
-    {"the store is", "Delete keys, or raise <code>--store-max</code>."},
+    {"the store is", "See <code>raftctl du</code> and delete keys, or raise "
+		     "<code>--store-max</code>."},
     {"disk does not respond", "Check the disk of this server."},
     {"is damaged", "Wait for the automatic repair, then replace the disk."},
     {"has expired", "Renew the certificate, and send SIGHUP to raftd."},

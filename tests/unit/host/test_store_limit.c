@@ -317,6 +317,73 @@ START_TEST(test_smallest_limit_of_a_member_applies)
 }
 END_TEST
 
+/* ---- a reload, and the log ----------------------------------------------- */
+
+#define SECOND_NS 1000000000ull
+
+static unsigned reports[4];   /* messages to each peer */
+static unsigned fulls, rooms; /* lines of the log */
+
+static void
+count_report(void *ctx, uint64_t peer, const struct piece *p, unsigned count)
+{
+	(void)ctx, (void)p, (void)count;
+	reports[peer]++;
+}
+
+static void
+count_line(void *ctx, enum host_log_level level, const char *line)
+{
+	(void)ctx, (void)level;
+	fulls += strstr(line, "event=store_full ") != NULL;
+	rooms += strstr(line, "event=store_ok ") != NULL;
+}
+
+static void
+reload_after(uint64_t ns, uint64_t store_max)
+{
+	server.host->now.mono_ns += ns;
+	host_set_store_max(server.host, store_max);
+	store_limit_update(server.host);
+}
+
+/* An earlier release would close the link after an unknown message. */
+START_TEST(test_only_a_changed_limit_is_reported_to_newer_peers)
+{
+	struct host *h = open_three();
+	struct host_hello old = {.level_known = FSM_LEVEL_STORE_MESSAGE - 1};
+
+	receive_hello(2, 0, 0);
+	receive_hello(3, 0, 0);
+	store_limit_read_hello(h, host_peer(h, 3), &old);
+	host_peer(h, 2)->link_up = host_peer(h, 3)->link_up = true;
+	h->env.peer_send = count_report;
+	reload_after(SECOND_NS, 0);
+	ck_assert_uint_eq(reports[2], 0);
+	reload_after(1, LIMIT);
+	reload_after(1, LIMIT);
+	ck_assert_uint_eq(reports[2], 1);
+	reload_after(SECOND_NS, LIMIT);
+	ck_assert_uint_eq(reports[2], 2);
+	ck_assert_uint_eq(reports[3], 0);
+}
+END_TEST
+
+START_TEST(test_a_store_at_its_limit_is_logged_once)
+{
+	server.host->env.log = count_line;
+	(void)fill();
+	for (int i = 0; i < 10; i++) {
+		reload_after(SECOND_NS, 2 * LIMIT);
+		reload_after(SECOND_NS, LIMIT);
+	}
+	ck_assert(fulls == 1 && rooms == 0);
+	reload_after(6 * SECOND_NS, 2 * LIMIT);
+	reload_after(6 * SECOND_NS, 2 * LIMIT);
+	ck_assert(fulls == 1 && rooms == 1);
+}
+END_TEST
+
 /* ---- the default limit --------------------------------------------------- */
 
 static void
@@ -437,6 +504,8 @@ main(void)
 	tcase_add_test(t, test_warning_precedes_a_full_store);
 	tcase_add_test(t, test_full_store_still_grants_locks);
 	tcase_add_test(t, test_smallest_limit_of_a_member_applies);
+	tcase_add_test(t, test_only_a_changed_limit_is_reported_to_newer_peers);
+	tcase_add_test(t, test_a_store_at_its_limit_is_logged_once);
 	tcase_add_test(t, test_default_limit_exceeds_the_data_of_older_servers);
 	tcase_add_test(t, test_members_agree_on_the_default_limit);
 	tcase_add_test(t, test_producers_do_not_fill_the_store);
