@@ -234,8 +234,10 @@ level_size(uint64_t bytes, char text[LEVEL_SIZE_MAX])
 	const char *unit = "BKMGTPE";
 	double size = (double)bytes;
 
-	for (; size >= 1024; size /= 1024)
+	for (; bytes >= 1024; bytes /= 1024) {
+		size /= 1024;
 		unit++;
+	}
 	(void)snprintf(text, LEVEL_SIZE_MAX, "%.*f%c",
 	    *unit != 'B' && size < 100, size, *unit);
 	return text;

@@ -59,6 +59,7 @@ cat >"$T/verbs" <<END
 0 tail --all topic
 0 watch --since 0 --once n
 0 watch --initial --prefix --count 2 ""
+0 du
 0 lease ls
 0 lease show $lease
 0 lease renew $lease

@@ -51,7 +51,8 @@ total_is_store "the total is the size of the store"
 
 # ---- many pages -------------------------------------------------------------
 
-seq 20000 | jq -c '{key: "many/\(.)/k", value: ""}' | raftctl import - >/dev/null
+seq 20000 | jq -c '{key: "many/\(.)/k", value: ""}' |
+    raftctl import - >/dev/null
 is "a level that spans pages is printed once" "$(rows many)" \
     "many/=20000 many=20000"
 is "each of many levels is printed once" \
@@ -73,9 +74,11 @@ printf '%s\n' '{"key": "odd/\u001b[2J\n\u0000\"/k", "value": ""}' \
     raftctl import - >/dev/null
 is "JSON has the exact bytes" \
     "$(raftctl du odd/ | jq -acs 'map((.prefix // .prefix_b64)[:16])')" \
-    '["odd/\u001b[2J\n\u0000\"/","odd/z00000000000","odd/\u00e4/","b2RkL//+Lw==","odd/"]'
+    '["odd/\u001b[2J\n\u0000\"/","odd/z00000000000",'\
+'"odd/\u00e4/","b2RkL//+Lw==","odd/"]'
 like "a table escapes them" "$(raftctl du -o text odd/ | tr '\n' ' ')" \
-    '*0... *odd/\\x1b[[]2J\\x0a\\x00"/ *odd/'"$(printf '\303\244')"'/ *odd/\\xff\\xfe/ *(total)*'
+    '*0... *odd/\\x1b[[]2J\\x0a\\x00"/ *odd/'\
+"$(printf '\303\244')"'/ *odd/\\xff\\xfe/ *(total)*'
 is "--encoding applies" \
     "$(raftctl du --encoding hex -d 0 a/ | jq -r .prefix_hex)" 612f
 if [ -n "$python" ]; then
