@@ -15,13 +15,14 @@
 /* Log the clients of one list that the other lacks. */
 static void
 log_difference(
-    const char *event, const struct blocks *list, const struct blocks *other)
+    const struct blocks *list, const struct blocks *other, bool is_new)
 {
 	char quoted[6 * BLOCK_CLIENT_MAX];
 
 	for (unsigned i = 0; i < list->count; i++)
 		if (blocks_find(other, list->row[i].client, "") == NULL)
-			log_event(HOST_INFO, "event=%s client=%s", event,
+			log_event(HOST_INFO, "event=%s client=%s",
+			    is_new ? "block.start" : "block.end",
 			    log_quote(
 				quoted, sizeof(quoted), list->row[i].client));
 }
@@ -34,8 +35,8 @@ adopt_list(struct server *s)
 	struct blocks list;
 
 	(void)blocks_read(value, &list);
-	log_difference("block.end", &s->blocks.list, &list);
-	log_difference("block.start", &list, &s->blocks.list);
+	log_difference(&s->blocks.list, &list, false);
+	log_difference(&list, &s->blocks.list, true);
 	s->blocks = (struct spread_blocks){list, rev};
 	service_set_blocks(s->service, &list);
 }

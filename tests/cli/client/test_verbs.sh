@@ -99,6 +99,10 @@ cat >"$T/verbs" <<END
 0 health
 0 doctor
 0 clients
+0 block cn:noisy 1m
+0 block --list
+0 block --lift cn:noisy
+1 block --lift cn:noisy
 1 clients --close 1
 0 hash
 0 hash --all
