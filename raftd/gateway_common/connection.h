@@ -113,7 +113,8 @@ struct conn {
 	bool is_dead, is_dirty, is_writing;
 	bool is_waiting; /* it is dirty, but in the list process.waiting */
 	char address[CONN_ADDRESS_MAX]; /* IP address of the client, or "" */
-	struct user *origin;		/* see connection_limit.h */
+	unsigned listener; /* 0: the main one; else 1 + index of a named one */
+	struct user *origin; /* see connection_limit.h */
 	struct usage usage;
 	bool has_who;
 	/* the process has logins, and the client has shown no certificate */
@@ -183,7 +184,7 @@ void conn_close_all(struct process *);
 
 /*
  * Serve a new client, after conn_make_room().  The struct is zero, except for
- * its address.
+ * its address and its listener.
  */
 void conn_start(struct process *, struct conn *, const char *origin);
 /* Handle received bytes.  Return true if more may follow in this turn. */

@@ -347,8 +347,9 @@ struct host_hello {
 	char client[4 * HOST_ADDR_MAX];
 	char gateway[HOST_ADDR_MAX]; /* address for HTTP and etcd, or "" */
 	char kafka[HOST_ADDR_MAX];   /* address for Kafka, or "" */
-	char http[HOST_ADDR_MAX];    /* address for metrics and health, or "" */
-	char name[HOST_TITLE_MAX];   /* name of the server, or "" */
+	char kafka_listeners[HOST_LISTENERS_MAX];
+	char http[HOST_ADDR_MAX];  /* address for metrics and health, or "" */
+	char name[HOST_TITLE_MAX]; /* name of the server, or "" */
 	char ip[48]; /* IP address from which the sender connects, or "" */
 };
 void host_hello_fill(const struct host *, uint64_t to, struct host_hello *);

@@ -16,6 +16,7 @@
 #include "raftd/gateway_common/process.h"
 #include "raftd/kafka/cluster/access_rules.h"
 #include "raftd/kafka/cluster/kafka_cluster.h"
+#include "raftd/kafka/cluster/listeners.h"
 #include "raftd/kafka/cluster/spread_leaders.h"
 #include "raftd/kafka/coordinator/coordinator_slots.h"
 #include "raftd/kafka/login/users.h"
@@ -66,6 +67,7 @@ struct kafka {
 	struct users_copy users;
 	bool is_insecure; /* accept a password without TLS */
 	struct cluster cluster;
+	struct listeners listeners;
 	struct partition_cache cache;
 	struct topic_index index;
 	struct coordinator_slots slots;

@@ -80,7 +80,7 @@ send_away_refuses(const struct request *r)
 	if (r->api->needs_no_cluster || !cluster_has_no_replica(k))
 		return false;
 	/* If no server can be named, let the client try its next address. */
-	other = cluster_controller(k);
+	other = listeners_controller(r);
 	return !names_servers(r->api) || other == -1 ||
 	       other == k->cluster.self;
 }

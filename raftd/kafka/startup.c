@@ -28,6 +28,7 @@ read_kafka_settings(struct process *d, const struct mp_map *m)
 	       mp_opt_u64(m, "election_ms", &k->election_ms) == 0 &&
 	       mp_opt_bool(m, "insecure", &k->is_insecure) == 0 &&
 	       mp_get_u64(m, "access", &k->rules.wanted) == 0 &&
+	       listeners_read_names(&k->listeners, m) &&
 	       mp_get_bool(m, "creates", &k->creates_topics) == 0;
 }
 

@@ -217,6 +217,8 @@ env_exit_now(struct server *s, int status)
 	net_listener_close(&s->internal);
 	for (i = 0; i < GATEWAYS; i++)
 		net_listener_close(&s->gateway_listener[i]);
+	for (i = 0; i < s->kafka_listeners; i++)
+		net_listener_close(&s->kafka_listener[i]);
 	http_free(s->monitor.http);
 	peers_free(s->peers);
 	log_thread_flush();

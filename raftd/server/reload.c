@@ -210,6 +210,11 @@ reload_get_gateway_options(
 	    .batch_len_max = c->host.batch_len_max,
 	    .client_output_max = c->client_output_max,
 	    .connections_max = c->connections_max};
+	o->named_count = f == GATEWAY_KAFKA ? s->kafka_listeners : 0;
+	for (unsigned i = 0; i < o->named_count; i++) {
+		o->named_fd[i] = s->kafka_listener[i].fd;
+		o->names[i] = c->kafka_listener[i].name;
+	}
 	conf_tls(c, &o->tls, &peer);
 }
 

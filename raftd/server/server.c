@@ -699,6 +699,8 @@ server_close_connections(struct server *s)
 		gateway_process_free(s->gateway[i]);
 		net_listener_close(&s->gateway_listener[i]);
 	}
+	for (i = 0; i < s->kafka_listeners; i++)
+		net_listener_close(&s->kafka_listener[i]);
 	net_listener_close(&s->internal);
 	http_free(s->monitor.http);
 	groups_free(s->groups);

@@ -70,6 +70,9 @@ struct server {
 	struct spread_blocks blocks;
 	struct net_listener http;
 	struct net_listener gateway_listener[GATEWAYS];
+	/* in the order of conf->kafka_listener */
+	struct net_listener kafka_listener[KAFKA_LISTENERS_MAX];
+	unsigned kafka_listeners;
 	struct gateway_process *gateway[GATEWAYS]; /* NULL: not started */
 	/* The gateways connect to this listener.  After startup, `service` owns
 	 * it. */

@@ -149,6 +149,26 @@ open_gateway(struct server *s, enum gateway_kind f, const char *address,
 }
 
 static int
+open_kafka_listeners(struct server *s, struct errtext *et)
+{
+	const struct conf *c = s->conf;
+	struct net_addr addr;
+
+	for (unsigned i = 0; i < c->kafka_listener_count; i++) {
+		int ret =
+		    net_addr_parse(c->kafka_listener[i].address, &addr, et);
+
+		if (ret == 0)
+			ret = net_listen(&addr, &s->kafka_listener[i], et);
+		if (ret < 0)
+			return start_name_setting(c, "kafka-listener", ret, et);
+		s->kafka_listeners++;
+		setup_check_listener("kafka-listener", &s->kafka_listener[i]);
+	}
+	return 0;
+}
+
+static int
 open_gateways(struct server *s, struct errtext *et)
 {
 	const struct conf *c = s->conf;
@@ -157,6 +177,8 @@ open_gateways(struct server *s, struct errtext *et)
 
 	if (ret == 0)
 		ret = open_gateway(s, GATEWAY_KAFKA, c->kafka, et);
+	if (ret == 0)
+		ret = open_kafka_listeners(s, et);
 	if (ret < 0 || (c->gateway[0] == '\0' && c->kafka[0] == '\0'))
 		return ret;
 	(void)snprintf(s->internal_address, sizeof(s->internal_address),
@@ -290,6 +312,22 @@ copy_gateway_address(char out[HOST_ADDR_MAX], const struct net_listener *l,
 }
 
 static void
+list_kafka_listeners(char out[HOST_LISTENERS_MAX], const struct server *s)
+{
+	char address[HOST_ADDR_MAX] = "";
+	size_t len = 0;
+
+	for (unsigned i = 0; i < s->kafka_listeners; i++) {
+		const struct conf_listener *l = &s->conf->kafka_listener[i];
+
+		copy_gateway_address(
+		    address, &s->kafka_listener[i], l->advertise);
+		len += (size_t)snprintf(out + len, HOST_LISTENERS_MAX - len,
+		    "%s%s=%s", i > 0 ? "," : "", l->name, address);
+	}
+}
+
+static void
 get_host_options(const struct server *s, struct host_options *o)
 {
 	const struct conf *c = s->conf;
@@ -334,6 +372,7 @@ get_host_options(const struct server *s, struct host_options *o)
 	    c->gateway_advertise);
 	copy_gateway_address(
 	    o->kafka, &s->gateway_listener[GATEWAY_KAFKA], c->kafka_advertise);
+	list_kafka_listeners(o->kafka_listeners, s);
 	/* The seed only varies the election timeouts, so it need not be
 	 * secure. */
 	if (getrandom(&o->seed, sizeof(o->seed), 0) != sizeof(o->seed))

@@ -339,7 +339,7 @@ start_gateway(void)
 	s->has_replica = true;
 	kafka.cluster.level = s->level = FSM_LEVEL_TRANSACTIONS;
 	kafka.cluster.broker[0] = (struct broker){
-	    .node = 1, .host = "h", .port = 1, .is_up = true, .is_voter = true};
+	    .node = 1, .address = {"h", 1}, .is_up = true, .is_voter = true};
 	/* Requests about consumer groups wait for the groups and topics. */
 	for (int i = 0; !coordinator_is_here(&kafka, mp_span("g", 1)) ||
 			!coordinator_catalog(&kafka)->is_ready;

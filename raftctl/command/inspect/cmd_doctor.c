@@ -10,6 +10,7 @@
 #include "raftctl/command/inspect/check_erasure.h"
 #include "raftctl/command/inspect/check_groups.h"
 #include "raftctl/command/inspect/check_links.h"
+#include "raftctl/command/inspect/check_listeners.h"
 #include "raftctl/command/inspect/check_stores.h"
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/inspect/find_problems.h"
@@ -524,6 +525,7 @@ check_cluster(
 	check_levels(f, s);
 	check_streams_upgraded(f, s);
 	check_bootstrap(f, s);
+	check_listeners(f, s);
 	check_leadership(cli, f, &e);
 	check_requests(f, s, check_network(cli, f, s));
 	check_slow_links(f, s);

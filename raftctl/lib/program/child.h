@@ -76,7 +76,7 @@ struct child_program {
 		 * of the program.  Every `ours` must be greater than every
 		 * `theirs`, so that no copy overwrites a descriptor that is
 		 * still needed. */
-	} fd[3];
+	} fd[8];
 	unsigned fds;
 	/* signals that stay blocked until the new program unblocks them, or
 	 * NULL */

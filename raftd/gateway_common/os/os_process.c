@@ -104,6 +104,25 @@ read_settings(struct process *d, const uint8_t *data, size_t len)
 	return d->service->settings(d, &m);
 }
 
+/* Add the main listener, and one for each name in the first settings. */
+static bool
+add_listeners(struct process *d, const uint8_t *data, size_t len)
+{
+	struct mp_cur c = mp_cur(data, len);
+	uint32_t count = 0;
+	struct mp_map m;
+
+	if (mp_read_mapping(&c, &m) < 0 ||
+	    (mp_get(&m, "listeners", &c) == 0 &&
+		mp_read_array(&c, &count) < 0) ||
+	    count > KAFKA_LISTENERS_MAX)
+		return false;
+	sockets_add_listener(d, PROCESS_FD_LISTENER);
+	for (int i = 0; i < (int)count; i++)
+		sockets_add_listener(d, KAFKA_LISTENERS_FD + i);
+	return true;
+}
+
 /* ---- the channel and the stop -------------------------------------------- */
 
 static void
@@ -114,7 +133,7 @@ drain_cb(evutil_socket_t fd, short what, void *arg)
 	(void)fd;
 	(void)what;
 	if (!d->is_draining)
-		sockets_close_listener(d);
+		sockets_close_listeners(d);
 	if (process_drain(d))
 		(void)event_base_loopbreak(os_of(d)->base);
 }
@@ -165,7 +184,7 @@ channel_cb(evutil_socket_t fd, short what, void *arg)
 /* ---- the loop ------------------------------------------------------------ */
 
 static bool
-open_env(struct process *d, int listener, int channel)
+open_env(struct process *d, int channel)
 {
 	struct os_process *os = calloc(1, sizeof(*os));
 
@@ -178,8 +197,6 @@ open_env(struct process *d, int listener, int channel)
 	}
 	os_env_init(&os->env);
 	d->env = &os->env;
-	(void)event_assign(&os->accept, os->base, listener,
-	    EV_READ | EV_PERSIST, sockets_accept_cb, d);
 	(void)event_assign(&os->channel, os->base, channel,
 	    EV_READ | EV_PERSIST, channel_cb, d);
 	(void)event_assign(&os->drain, os->base, -1, EV_PERSIST, drain_cb, d);
@@ -190,7 +207,7 @@ bool
 os_process_open(struct process *d, const struct process_service *s)
 {
 	d->service = s;
-	return open_env(d, -1, -1) && process_open(d);
+	return open_env(d, -1) && process_open(d);
 }
 
 void
@@ -199,7 +216,8 @@ os_process_close(struct process *d)
 	struct os_process *os = os_of(d);
 
 	process_close(d);
-	(void)event_del(&os->accept);
+	for (unsigned i = 0; i < os->listeners; i++)
+		(void)event_del(&os->accept[i]);
 	(void)event_del(&os->channel);
 	(void)event_del(&os->drain);
 	tls_free(os->tls);
@@ -234,10 +252,10 @@ os_process_run(struct process *d, const struct process_service *s)
 	}
 	d->is_unix = sa.ss_family == AF_UNIX;
 	(void)fcntl(PROCESS_FD_CHANNEL, F_SETFD, FD_CLOEXEC);
-	(void)fcntl(PROCESS_FD_LISTENER, F_SETFD, FD_CLOEXEC);
-	if (!open_env(d, PROCESS_FD_LISTENER, PROCESS_FD_CHANNEL))
+	if (!open_env(d, PROCESS_FD_CHANNEL))
 		return fail_to_start(d);
-	if (!read_settings(d, data, (size_t)n)) {
+	if (!read_settings(d, data, (size_t)n) ||
+	    !add_listeners(d, data, (size_t)n)) {
 		print_error(d, "cannot read the settings",
 		    "raftd and this program have different versions");
 		return EX_CONFIG;

@@ -17,6 +17,7 @@
 #include <pthread.h>
 
 #include "raftctl/lib/tls/tls.h"
+#include "raftctl/lib/wire/kafka_listeners.h"
 #include "raftd/gateway_common/os/refusal_log.h"
 #include "raftd/gateway_common/process.h"
 
@@ -28,7 +29,10 @@ struct os_process {
 	struct process_env env; /* first member, see os_of() */
 	struct event_base *base;
 	struct refusal_log refusals;
-	struct event accept, channel, drain;
+	/* the main listener, and then the named ones */
+	struct event accept[1 + KAFKA_LISTENERS_MAX];
+	unsigned listeners;
+	struct event channel, drain;
 	struct tls *tls;  /* for clients over TCP; NULL: no TLS */
 	char socket[256]; /* of raftd */
 	struct process_job job;
@@ -61,13 +65,14 @@ void os_env_init(struct process_env *);
 
 /* sockets.c */
 void sockets_init_env(struct process_env *);
-void sockets_accept_cb(evutil_socket_t listener, short what, void *process);
+/* Add a listener, which accepts clients when the process is ready. */
+void sockets_add_listener(struct process *, int fd);
 /*
  * Stop listening in two steps, a few milliseconds apart.  The first step admits
  * no new clients.  The second step accepts those that have connected.
  */
 void sockets_hold_new_clients(struct process *);
-void sockets_close_listener(struct process *);
+void sockets_close_listeners(struct process *);
 /* Serve a client.  The process closes the descriptor. */
 void sockets_add(struct process *, int fd);
 

@@ -2,6 +2,7 @@
  * sockets.c - the sockets of the clients of a gateway process.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/filter.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -234,8 +235,8 @@ start_handshake(struct os_process *os, struct socket_conn *s)
 	return s->tls != NULL && tls_start(s->tls, os->base, &waiter) == 0;
 }
 
-void
-sockets_add(struct process *d, int fd)
+static void
+add_client(struct process *d, int fd, unsigned listener)
 {
 	struct os_process *os = os_of(d);
 	char origin[CONN_ADDRESS_MAX] = "";
@@ -250,6 +251,7 @@ sockets_add(struct process *d, int fd)
 		return;
 	}
 	s->fd = fd;
+	s->conn.listener = listener;
 	if (!d->is_unix) {
 		set_tcp_options(fd);
 		memcpy(s->conn.address, origin, sizeof(origin));
@@ -266,16 +268,23 @@ sockets_add(struct process *d, int fd)
 		name_early(&s->conn);
 }
 
-static void
-accept_clients(struct process *d, int listener, int max)
+void
+sockets_add(struct process *d, int fd)
 {
+	add_client(d, fd, 0);
+}
+
+static void
+accept_clients(struct process *d, unsigned listener, int max)
+{
+	struct event *accept = &os_of(d)->accept[listener];
 	int fd;
 
 	for (int i = 0; i < max; i++) {
-		fd =
-		    accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+		fd = accept4(event_get_fd(accept), NULL, NULL,
+		    SOCK_NONBLOCK | SOCK_CLOEXEC);
 		if (fd >= 0) {
-			sockets_add(d, fd);
+			add_client(d, fd, listener);
 			continue;
 		}
 		/*
@@ -283,23 +292,39 @@ accept_clients(struct process *d, int listener, int max)
 		 */
 		if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS ||
 		    errno == ENOMEM)
-			(void)event_del(&os_of(d)->accept);
+			(void)event_del(accept);
 		return;
 	}
 }
 
-void
-sockets_accept_cb(evutil_socket_t listener, short what, void *arg)
+static void
+accept_cb(evutil_socket_t fd, short what, void *arg)
 {
+	const struct os_process *os = os_of(arg);
+
 	(void)what;
-	accept_clients(arg, listener, ACCEPT_MAX);
+	for (unsigned i = 0; i < os->listeners; i++)
+		if (event_get_fd(&os->accept[i]) == fd)
+			accept_clients(arg, i, ACCEPT_MAX);
+}
+
+void
+sockets_add_listener(struct process *d, int fd)
+{
+	struct os_process *os = os_of(d);
+
+	(void)fcntl(fd, F_SETFD, FD_CLOEXEC);
+	(void)event_assign(&os->accept[os->listeners++], os->base, fd,
+	    EV_READ | EV_PERSIST, accept_cb, d);
 }
 
 static void
 start_accepting(struct process *d)
 {
-	if (!d->is_draining)
-		(void)event_add(&os_of(d)->accept, NULL);
+	struct os_process *os = os_of(d);
+
+	for (unsigned i = 0; i < os->listeners && !d->is_draining; i++)
+		(void)event_add(&os->accept[i], NULL);
 }
 
 /*
@@ -318,11 +343,11 @@ sockets_hold_new_clients(struct process *d)
 	};
 	const struct sock_fprog filter = {
 	    sizeof(drop_syn) / sizeof(drop_syn[0]), drop_syn};
-	int listener = event_get_fd(&os_of(d)->accept);
+	const struct os_process *os = os_of(d);
 
-	if (!d->is_unix)
-		(void)setsockopt(listener, SOL_SOCKET, SO_ATTACH_FILTER,
-		    &filter, sizeof(filter));
+	for (unsigned i = 0; i < os->listeners && !d->is_unix; i++)
+		(void)setsockopt(event_get_fd(&os->accept[i]), SOL_SOCKET,
+		    SO_ATTACH_FILTER, &filter, sizeof(filter));
 }
 
 /*
@@ -330,16 +355,20 @@ sockets_hold_new_clients(struct process *d)
  * keeps its waiting clients after shutdown(), but a TCP socket does not.
  */
 void
-sockets_close_listener(struct process *d)
+sockets_close_listeners(struct process *d)
 {
-	int listener = event_get_fd(&os_of(d)->accept);
+	struct os_process *os = os_of(d);
 
-	(void)event_del(&os_of(d)->accept);
-	if (d->is_unix)
-		(void)shutdown(listener, SHUT_RD);
-	if (d->is_open)
-		accept_clients(d, listener, SOMAXCONN);
-	(void)shutdown(listener, SHUT_RD);
+	for (unsigned i = 0; i < os->listeners; i++) {
+		const int fd = event_get_fd(&os->accept[i]);
+
+		(void)event_del(&os->accept[i]);
+		if (d->is_unix)
+			(void)shutdown(fd, SHUT_RD);
+		if (d->is_open)
+			accept_clients(d, i, SOMAXCONN);
+		(void)shutdown(fd, SHUT_RD);
+	}
 }
 
 void

@@ -7,12 +7,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "raftctl/lib/wire/kafka_listeners.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftwal/directory/identity.h"
 
 #define HOST_GROUP_DEFAULT 1
 #define HOST_MEMBERS_MAX 16
 #define HOST_ADDR_MAX 128
+/* size of a list of named listeners, in the form NAME=ADDRESS,... */
+#define HOST_LISTENERS_MAX \
+	(KAFKA_LISTENERS_MAX * (KAFKA_LISTENER_NAME_MAX + HOST_ADDR_MAX))
 #define HOST_TITLE_MAX 64 /* name of a server, with its NUL */
 
 struct host_member {
@@ -66,6 +70,7 @@ struct host_options {
 	char http[HOST_ADDR_MAX];    /* address for metrics, or "" */
 	char gateway[HOST_ADDR_MAX]; /* address for HTTP and etcd, or "" */
 	char kafka[HOST_ADDR_MAX];   /* address for Kafka, or "" */
+	char kafka_listeners[HOST_LISTENERS_MAX];
 	char version[32];
 	uint64_t seed;
 	uint64_t heartbeat_ns, election_ns;

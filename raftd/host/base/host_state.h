@@ -92,6 +92,7 @@ struct peer {
 	char client[4 * HOST_ADDR_MAX];
 	char gateway[HOST_ADDR_MAX]; /* address for HTTP and etcd, or "" */
 	char kafka[HOST_ADDR_MAX];   /* address for Kafka, or "" */
+	char kafka_listeners[HOST_LISTENERS_MAX];
 	char http[HOST_ADDR_MAX];    /* address for metrics and health, or "" */
 	char name[HOST_TITLE_MAX];   /* name of the server, or "" */
 	char address[HOST_ADDR_MAX]; /* address in the peer's last hello */

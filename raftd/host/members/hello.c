@@ -92,6 +92,8 @@ host_hello_fill(const struct host *h, uint64_t to, struct host_hello *hello)
 	memcpy(hello->address, address_of_self(h), HOST_ADDR_MAX);
 	memcpy(hello->gateway, h->opt.gateway, HOST_ADDR_MAX);
 	memcpy(hello->kafka, h->opt.kafka, HOST_ADDR_MAX);
+	memcpy(
+	    hello->kafka_listeners, h->opt.kafka_listeners, HOST_LISTENERS_MAX);
 	memcpy(hello->http, h->opt.http, HOST_ADDR_MAX);
 	memcpy(hello->name, h->opt.name, HOST_TITLE_MAX);
 	for (unsigned i = 0; i < h->opt.client_count; i++)
@@ -377,6 +379,7 @@ host_hello_check(
 	memcpy(p->client, hello->client, sizeof(p->client));
 	memcpy(p->gateway, hello->gateway, sizeof(p->gateway));
 	memcpy(p->kafka, hello->kafka, sizeof(p->kafka));
+	memcpy(p->kafka_listeners, hello->kafka_listeners, HOST_LISTENERS_MAX);
 	memcpy(p->http, hello->http, sizeof(p->http));
 	memcpy(p->name, hello->name, sizeof(p->name));
 	memcpy(p->address, hello->address, sizeof(p->address));
@@ -442,7 +445,7 @@ host_hello_put(struct mp_buf *b, const struct host_hello *h)
 			  (h->gateway[0] != '\0') + (h->kafka[0] != '\0') +
 			  (h->http[0] != '\0') + (h->name[0] != '\0') +
 			  (h->ip[0] != '\0') + (h->server_cluster.count > 0) +
-			  (h->server != 0));
+			  (h->server != 0) + (h->kafka_listeners[0] != '\0'));
 	mp_put_kv_u64(b, "protocol_min", h->protocol_min);
 	mp_put_kv_u64(b, "protocol_max", h->protocol_max);
 	mp_put_kv_bin(b, "cluster", h->cluster, IDENTITY_ID_LEN);
@@ -486,6 +489,8 @@ host_hello_put(struct mp_buf *b, const struct host_hello *h)
 		mp_put_kv_str(b, "gateway", h->gateway);
 	if (h->kafka[0] != '\0')
 		mp_put_kv_str(b, "kafka", h->kafka);
+	if (h->kafka_listeners[0] != '\0')
+		mp_put_kv_str(b, "kafka_listeners", h->kafka_listeners);
 	if (h->http[0] != '\0')
 		mp_put_kv_str(b, "http", h->http);
 	if (h->name[0] != '\0')
@@ -584,6 +589,9 @@ host_hello_read(struct mp_span params, struct host_hello *out)
 		get_text(&m, "gateway", h.gateway, sizeof(h.gateway)) < 0) ||
 	    (mp_get(&m, "kafka", &at) == 0 &&
 		get_text(&m, "kafka", h.kafka, sizeof(h.kafka)) < 0) ||
+	    (mp_get(&m, "kafka_listeners", &at) == 0 &&
+		get_text(&m, "kafka_listeners", h.kafka_listeners,
+		    sizeof(h.kafka_listeners)) < 0) ||
 	    (mp_get(&m, "http", &at) == 0 &&
 		get_text(&m, "http", h.http, sizeof(h.http)) < 0) ||
 	    (mp_get(&m, "name", &at) == 0 &&

@@ -187,6 +187,25 @@ put_strings(struct mp_buf *b, const char *key, const char *comma_separated)
 	}
 }
 
+/* Append a list of the form NAME=ADDRESS,... as a map. */
+static void
+put_listeners(struct mp_buf *b, const char *list)
+{
+	uint32_t n = *list != '\0';
+
+	for (const char *c = list; *c != '\0'; c++)
+		n += *c == ',';
+	mp_put_str(b, "kafka_listeners");
+	mp_put_map(b, n);
+	for (uint32_t i = 0; i < 2 * n; i++) {
+		const bool is_name = i % 2 == 0;
+		const size_t len = strcspn(list, is_name ? "=," : ",");
+
+		mp_put_strn(b, list, len);
+		list += len + (list[len] == (is_name ? '=' : ','));
+	}
+}
+
 static void
 put_name(struct mp_buf *b, struct host *h, uint64_t id)
 {
@@ -346,7 +365,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 67 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
+	mp_put_map(b, 68 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
@@ -354,6 +373,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	put_text(b, "http", h->opt.http);
 	put_text(b, "gateway", h->opt.gateway);
 	put_text(b, "kafka", h->opt.kafka);
+	put_listeners(b, h->opt.kafka_listeners);
 	put_hex(b, "cluster", h->identity.cluster);
 	mp_put_kv_str(b, "version", h->opt.version);
 	mp_put_kv_u64(b, "protocol", WIRE_PROTOCOL);
@@ -583,7 +603,7 @@ put_member(
 	struct peer *p = host_peer(h, id);
 	struct host_hello self;
 
-	mp_put_map(b, 37);
+	mp_put_map(b, 38);
 	mp_put_kv_u64(b, "id", id);
 	if (e->info[i].name[0] != '\0')
 		mp_put_kv_str(b, "name", e->info[i].name);
@@ -603,6 +623,9 @@ put_member(
 	    id == h->opt.id ? self.kafka
 	    : p != NULL	    ? p->kafka
 			    : "");
+	put_listeners(b, id == h->opt.id ? self.kafka_listeners
+			 : p != NULL	 ? p->kafka_listeners
+					 : "");
 	mp_put_kv_str(b, "http",
 	    id == h->opt.id ? self.http
 	    : p != NULL	    ? p->http

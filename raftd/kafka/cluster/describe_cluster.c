@@ -19,14 +19,17 @@ brokers_put(struct request *r, bool has_racks, bool has_fences)
 	uint32_t count = 0;
 
 	for (unsigned i = 0; i < c->brokers; i++)
-		count += cluster_is_usable(r->kafka, &c->broker[i]);
+		count += listeners_include(r, &c->broker[i]);
 	field_put_count(r, &r->out, count);
 	for (unsigned i = 0; i < c->brokers; i++) {
-		if (!cluster_is_usable(r->kafka, &c->broker[i]))
+		const struct broker_address *a =
+		    listeners_address(r, &c->broker[i]);
+
+		if (!listeners_include(r, &c->broker[i]))
 			continue;
 		kt_put_i32(&r->out, c->broker[i].node);
-		field_put_str(r, &r->out, c->broker[i].host);
-		kt_put_i32(&r->out, c->broker[i].port);
+		field_put_str(r, &r->out, a->host);
+		kt_put_i32(&r->out, a->port);
 		if (has_racks)
 			field_put_str(r, &r->out, NULL);
 		if (has_fences)
@@ -70,7 +73,7 @@ describe_cluster_start(struct request *r)
 	if (r->version >= ENDPOINTS_SINCE)
 		kt_put_i8(&r->out, ENDPOINT_BROKERS);
 	field_put_str(r, &r->out, r->kafka->cluster.id);
-	kt_put_i32(&r->out, cluster_controller(r->kafka));
+	kt_put_i32(&r->out, listeners_controller(r));
 	brokers_put(r, true, r->version >= FENCES_SINCE);
 	kt_put_i32(&r->out, NO_OPERATIONS);
 	field_put_end(r, &r->out);

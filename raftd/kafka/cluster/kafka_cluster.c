@@ -36,13 +36,9 @@ copy_text(char *out, size_t size, struct mp_span s)
 	    s.p == NULL ? "" : (const char *)s.p);
 }
 
-/*
- * Read the address for Kafka clients.  Replace a wildcard host with the host
- * from the server's peer address, because clients cannot connect to a wildcard
- * address.
- */
-static void
-read_address(struct broker *b, struct mp_span kafka)
+void
+cluster_read_address(
+    struct broker_address *a, struct mp_span kafka, struct mp_span peer)
 {
 	char text[REGISTRY_ADDRESS_MAX], *host = text, *port;
 	uint64_t number;
@@ -54,11 +50,10 @@ read_address(struct broker *b, struct mp_span kafka)
 	*port++ = '\0';
 	if (units_u64(port, &number) < 0 || number > UINT16_MAX)
 		return;
-	b->port = (int32_t)number;
+	a->port = (int32_t)number;
 	if (host[0] == '\0' || strcmp(host, "0.0.0.0") == 0 ||
 	    strcmp(host, "[::]") == 0) {
-		copy_text(
-		    text, sizeof(text), mp_span(b->peer, strlen(b->peer)));
+		copy_text(text, sizeof(text), peer);
 		port = strrchr(text, ':');
 		if (port == NULL || strncmp(text, "unix:", 5) == 0)
 			(void)snprintf(text, sizeof(text), "127.0.0.1");
@@ -69,7 +64,7 @@ read_address(struct broker *b, struct mp_span kafka)
 		host++;
 		host[strcspn(host, "]")] = '\0';
 	}
-	(void)snprintf(b->host, sizeof(b->host), "%s", host);
+	(void)snprintf(a->host, sizeof(a->host), "%s", host);
 }
 
 const struct broker *
@@ -111,8 +106,8 @@ cluster_reachable_broker(const struct kafka *k, int32_t node)
 {
 	const struct broker *b = cluster_broker(k, node);
 
-	return b != NULL && b->port != 0 && is_running(&k->cluster, b) &&
-		       !k->cluster.is_cut_off
+	return b != NULL && b->address.port != 0 &&
+		       is_running(&k->cluster, b) && !k->cluster.is_cut_off
 		   ? b
 		   : NULL;
 }
@@ -297,7 +292,7 @@ cluster_is_usable(const struct kafka *k, const struct broker *b)
 	bool is_any = false;
 
 	/* A server that is cut off does not know which servers are up. */
-	if (b->port == 0 ||
+	if (b->address.port == 0 ||
 	    (c->is_cut_off ? b->node == c->self : !is_running(c, b)))
 		return false;
 	for (unsigned i = 0; i < c->groups; i++) {
@@ -412,7 +407,7 @@ read_server(struct kafka *k, struct mp_cur *list, struct broker *b)
 	b->is_up = contact < DEAD_MS || b->node == k->cluster.self;
 	copy_text(b->peer, sizeof(b->peer), address);
 	copy_text(b->zone, sizeof(b->zone), zone);
-	read_address(b, kafka);
+	cluster_read_address(&b->address, kafka, address);
 	if (mp_span_eq(role, "leader"))
 		k->cluster.first_leader = b->node;
 	return true;
@@ -434,6 +429,7 @@ on_servers(struct kafka *k, struct own_call *call, const struct client_reply *r)
 	while (count-- > 0 && c->brokers < CLUSTER_BROKERS_MAX &&
 	       read_server(k, &list, &b))
 		c->broker[c->brokers++] = b;
+	listeners_read_members(k, r->result);
 }
 
 static struct streams *
@@ -547,7 +543,7 @@ leader_for_clients(const struct kafka *k, const struct streams *s, int32_t node)
 {
 	const struct broker *b = cluster_broker(k, node);
 
-	if (b == NULL || b->port != 0 || !b->is_up)
+	if (b == NULL || b->address.port != 0 || !b->is_up)
 		return node;
 	for (unsigned i = 0; i < s->replicas; i++)
 		if (s->replica[i].is_insync &&

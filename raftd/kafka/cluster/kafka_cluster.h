@@ -71,11 +71,15 @@ struct kafka;
 struct part;
 struct request;
 
-struct broker {
-	int32_t node; /* server ID for clients, in 31 bits */
+struct broker_address {
 	char host[CLUSTER_HOST_MAX];
-	int32_t port; /* 0: the server accepts no Kafka clients */
-	bool is_up;   /* the leader of the first group has contact with it */
+	int32_t port; /* 0: the server accepts no Kafka clients here */
+};
+
+struct broker {
+	int32_t node;		       /* server ID for clients, in 31 bits */
+	struct broker_address address; /* see also listeners.h */
+	bool is_up; /* the leader of the first group has contact with it */
 	bool is_voter;
 	uint64_t id;
 	char peer[REGISTRY_ADDRESS_MAX]; /* address for other servers */
@@ -188,6 +192,13 @@ void cluster_query_list(struct kafka *, struct own_call *, const char *prefix,
 void cluster_read_note(
     struct kafka *, struct mp_span group, struct mp_span value);
 
+/*
+ * Read an address for Kafka clients.  Replace a wildcard host with the host
+ * from the server's peer address, because clients cannot connect to a wildcard
+ * address.
+ */
+void cluster_read_address(
+    struct broker_address *, struct mp_span kafka, struct mp_span peer);
 const struct broker *cluster_broker(const struct kafka *, int32_t node);
 /* Return the broker only if it is known to run, and has a Kafka address. */
 const struct broker *cluster_reachable_broker(

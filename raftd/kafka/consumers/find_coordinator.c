@@ -17,8 +17,9 @@ struct found {
 };
 
 static struct found
-find(const struct kafka *k, int8_t type, struct mp_span name)
+find(const struct request *r, int8_t type, struct mp_span name)
 {
+	const struct kafka *k = r->kafka;
 	const struct streams *s = coordinator_streams(k, name);
 	struct found f = {KAFKA_COORDINATOR_NOT_AVAILABLE, NULL, NULL};
 
@@ -34,6 +35,11 @@ find(const struct kafka *k, int8_t type, struct mp_span name)
 		f.why = "transactions need feature level 6";
 	} else if (s != NULL) {
 		f.broker = cluster_reachable_broker(k, s->leader);
+	}
+	if (f.broker != NULL && listeners_address(r, f.broker) == NULL) {
+		f.broker = NULL;
+		f.why =
+		    "the coordinator lacks this listener: run 'raftctl doctor'";
 	}
 	if (f.broker != NULL)
 		f.error = KAFKA_NONE;
@@ -51,9 +57,12 @@ put_error(struct request *r, struct found f)
 static void
 put_broker(struct request *r, const struct broker *b)
 {
-	kt_put_i32(&r->out, b != NULL ? b->node : -1);
-	field_put_str(r, &r->out, b != NULL ? b->host : "");
-	kt_put_i32(&r->out, b != NULL ? b->port : -1);
+	const struct broker_address *a =
+	    b != NULL ? listeners_address(r, b) : NULL;
+
+	kt_put_i32(&r->out, a != NULL ? b->node : -1);
+	field_put_str(r, &r->out, a != NULL ? a->host : "");
+	kt_put_i32(&r->out, a != NULL ? a->port : -1);
 }
 
 static void
@@ -67,7 +76,7 @@ put_batch(struct request *r, int8_t type)
 {
 	field_put_count(r, &r->out, r->parts);
 	for (uint32_t i = 0; i < r->parts; i++) {
-		const struct found f = find(r->kafka, type, r->part[i].topic);
+		const struct found f = find(r, type, r->part[i].topic);
 
 		field_put_text(r, &r->out, r->part[i].topic);
 		put_broker(r, f.broker);
@@ -91,7 +100,7 @@ find_coordinator_start(struct request *r)
 	if (is_batch) {
 		put_batch(r, type);
 	} else {
-		const struct found f = find(r->kafka, type, name);
+		const struct found f = find(r, type, name);
 
 		put_error(r, f);
 		put_broker(r, f.broker);

@@ -91,15 +91,22 @@ put_partition(struct request *r, struct mp_buf *b, int32_t number,
 	const struct streams *s = cluster_streams(r->kafka, group);
 	const struct broker *node =
 	    s == NULL ? NULL : cluster_reachable_broker(r->kafka, s->leader);
+	const bool lacks_listener =
+	    node != NULL && listeners_address(r, node) == NULL;
+	const enum kafka_error error = lacks_listener && r->version >= 6
+					   ? KAFKA_LISTENER_NOT_FOUND
+					   : KAFKA_LEADER_NOT_AVAILABLE;
 	int32_t leader =
-	    node != NULL && group != m->stuck_group ? node->node : -1;
+	    node != NULL && !lacks_listener && group != m->stuck_group
+		? node->node
+		: -1;
 	struct listed_replicas list;
 
 	/* Name any other server, which corrects the client.  kafkajs ignores a
 	 * whole response if a partition has an error, and would stay here. */
 	if (r->kafka->cluster.is_cut_off)
-		leader = cluster_controller(r->kafka);
-	kt_put_i16(b, leader == -1 ? KAFKA_LEADER_NOT_AVAILABLE : KAFKA_NONE);
+		leader = listeners_controller(r);
+	kt_put_i16(b, (int16_t)(leader == -1 ? error : KAFKA_NONE));
 	kt_put_i32(b, number);
 	kt_put_i32(b, leader);
 	if (r->version >= 7)
@@ -445,7 +452,7 @@ metadata_respond(struct request *r)
 	if (r->version >= 2)
 		field_put_str(r, &r->out, c->id);
 	if (r->version >= 1)
-		kt_put_i32(&r->out, cluster_controller(r->kafka));
+		kt_put_i32(&r->out, listeners_controller(r));
 	field_put_list(r, &r->out, m->count, &m->topics);
 	if (r->version >= 8 && r->version <= 10)
 		kt_put_i32(&r->out, NO_OPERATIONS);

@@ -271,6 +271,7 @@ clear_server_settings(struct conf *c)
 {
 	c->client_count = c->bootstrap_count = c->join_count = 0;
 	c->http[0] = c->gateway[0] = c->kafka[0] = '\0';
+	c->kafka_listener_count = 0;
 	c->cluster[0] = c->advertise[0] = '\0';
 	c->ready_fd = UINT64_MAX;
 	(void)unsetenv("NOTIFY_SOCKET");

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <event2/event.h>
 #include <event2/event_struct.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,6 +33,8 @@ struct gateway_process {
 	const char *name;
 	char path[PATH_MAX];
 	int listener, shared_reads_fd;
+	int named_fd[KAFKA_LISTENERS_MAX]; /* our own copies */
+	unsigned named_count;
 	struct mp_buf settings; /* encoded settings to send to the program */
 	pid_t pid;		/* 0: not running */
 	int channel;
@@ -51,7 +54,7 @@ pack_settings(struct mp_buf *b, const struct gateway_options *o)
 	bool tls = o->tls.authority != NULL;
 
 	mp_buf_reset(b);
-	mp_put_map(b, 14 + (tls ? 3 : 0));
+	mp_put_map(b, 15 + (tls ? 3 : 0));
 	mp_put_kv_str(b, "socket", o->socket);
 	mp_put_kv_u64(b, "value_max", o->value_len_max);
 	mp_put_kv_u64(b, "batch_max", o->batch_len_max);
@@ -66,6 +69,10 @@ pack_settings(struct mp_buf *b, const struct gateway_options *o)
 	mp_put_kv_u64(b, "access", o->access_version);
 	mp_put_kv_bool(b, "login", o->has_logins);
 	mp_put_kv_bool(b, "insecure", o->is_insecure);
+	mp_put_str(b, "listeners");
+	mp_put_array(b, o->named_count);
+	for (unsigned i = 0; i < o->named_count; i++)
+		mp_put_str(b, o->names[i]);
 	if (tls) {
 		mp_put_kv_str(b, "ca", o->tls.authority);
 		mp_put_kv_str(b, "cert", o->tls.certificate);
@@ -109,7 +116,7 @@ static int
 spawn_gateway(struct gateway_process *g, int channel)
 {
 	char *argv[] = {g->path, NULL};
-	const struct child_program program = {.path = g->path,
+	struct child_program program = {.path = g->path,
 	    .argv = argv,
 	    .fd = {{channel, GATEWAY_FD_CHANNEL},
 		{g->listener, GATEWAY_FD_LISTENER},
@@ -117,7 +124,26 @@ spawn_gateway(struct gateway_process *g, int channel)
 	    .fds = g->shared_reads_fd >= 0 ? 3 : 2,
 	    .own_group = true};
 
+	for (unsigned i = 0; i < g->named_count; i++) {
+		program.fd[program.fds].ours = g->named_fd[i];
+		program.fd[program.fds++].theirs = KAFKA_LISTENERS_FD + (int)i;
+	}
 	return child_spawn(&program, &g->pid);
+}
+
+/* Copy the named listeners to descriptors that no spawn overwrites. */
+static bool
+copy_listeners(struct gateway_process *g, const struct gateway_options *o)
+{
+	while (g->named_count < o->named_count) {
+		const int fd = fcntl(o->named_fd[g->named_count],
+		    F_DUPFD_CLOEXEC, KAFKA_LISTENERS_FD + KAFKA_LISTENERS_MAX);
+
+		if (fd < 0)
+			return false;
+		g->named_fd[g->named_count++] = fd;
+	}
+	return true;
 }
 
 static int
@@ -219,6 +245,8 @@ gateway_process_new(struct event_base *base, const struct gateway_options *o,
 	if (g->ended == NULL || g->retry == NULL || g->settings.failed ||
 	    event_add(g->ended, NULL) < 0)
 		error = errtext(et, -ENOMEM, "out of memory");
+	else if (!copy_listeners(g, o))
+		error = errtext(et, -errno, "cannot copy a listener: %m");
 	else if (!self_library(program, g->path))
 		error = errtext(et, -ENOENT,
 		    "cannot find the program '../lib/raftkit/%s' (relative to "
@@ -324,6 +352,8 @@ gateway_process_free(struct gateway_process *g)
 		(void)kill(g->pid, SIGKILL);
 		(void)waitpid(g->pid, NULL, 0);
 	}
+	for (unsigned i = 0; i < g->named_count; i++)
+		(void)close(g->named_fd[i]);
 	mp_buf_release(&g->settings);
 	free(g);
 }

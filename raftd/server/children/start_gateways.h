@@ -26,6 +26,7 @@
  *	access		version of the access rules; 0: there are none
  *	login		true: a client without a certificate must log in
  *	insecure	true: accept passwords without TLS
+ *	listeners	names of the further listeners, in their order
  *	ca, cert, key	TLS files; missing without TLS
  * A packet with the key `drain` has no settings.  It makes the gateway refuse
  * new clients, finish its requests and exit.  The gateway exits immediately
@@ -37,7 +38,8 @@
  *	tables		its fixed tables, see raftctl/lib/wire/fixed_tables.h
  *	refused		connections that it has refused, or closed to make room
  *
- * raftd-kafka also inherits the memory of raftctl/lib/wire/shared_reads.h.
+ * raftd-kafka also inherits the memory of raftctl/lib/wire/shared_reads.h, and
+ * the listeners of raftctl/lib/wire/kafka_listeners.h.
  *
  * Threads: the event thread.
  */
@@ -49,6 +51,7 @@
 
 #include "raftctl/lib/base/errtext.h"
 #include "raftctl/lib/tls/tls.h"
+#include "raftctl/lib/wire/kafka_listeners.h"
 
 #define GATEWAY_FD_CHANNEL \
 	3 /* same numbers as in raftd/gateway_common/process.h */
@@ -65,6 +68,10 @@ struct gateway_options {
 	const char *name; /* "gateway" or "kafka", a static string */
 	int listener;
 	int shared_reads_fd; /* -1: none; stays open, like the listener */
+	/* further listeners, which have names */
+	int named_fd[KAFKA_LISTENERS_MAX];
+	const char *names[KAFKA_LISTENERS_MAX];
+	unsigned named_count;
 	const char *socket;
 	uint64_t value_len_max, connections_max, client_output_max;
 	uint64_t batch_len_max;
@@ -82,7 +89,7 @@ struct fixed_tables;
 struct gateway_process;
 
 /*
- * Start the program.  The listener and the name must stay valid until
+ * Start the program.  The listeners and the name must stay valid until
  * gateway_process_free().  The other strings are needed only during this call.
  * The refusals of its reports are added to *refused.  Return 0, -ENOENT if the
  * program is not installed, or another -errno.
@@ -91,7 +98,7 @@ int gateway_process_new(struct event_base *, const struct gateway_options *,
     uint64_t *refused, struct gateway_process **, struct errtext *);
 /*
  * Send changed settings to the program.  Later restarts also use them.  The
- * listener cannot change.
+ * listeners cannot change.
  */
 void gateway_process_update(
     struct gateway_process *, const struct gateway_options *);

@@ -103,6 +103,9 @@ const struct conf_setting conf_settings[] = {
     {"kafka-advertise", 0, "RAFT_KAFKA_ADVERTISE", CONF_ADDRESS,
 	TEXT(kafka_advertise), .argument = "ADDR",
 	.help = "Kafka address to report to clients"},
+    {"kafka-listener", 0, "RAFT_KAFKA_LISTENER", CONF_LISTENERS,
+	AT(kafka_listener), .argument = "NAME=ADDR",
+	.help = "further Kafka port; /ADDR adds what to report"},
     {"kafka-login", 0, "RAFT_KAFKA_LOGIN", CONF_BOOL, AT(kafka_login),
 	.help = "Kafka clients: password or certificate"},
     {"kafka-partitions", 0, "RAFT_KAFKA_PARTITIONS", CONF_NUMBER,
@@ -472,6 +475,27 @@ check_kafka(const struct conf *c, struct errtext *et)
 			    : 0;
 }
 
+static int
+check_kafka_listener(
+    const struct conf *c, const struct conf_listener *l, struct errtext *et)
+{
+	struct net_addr addr;
+
+	if (c->kafka[0] == '\0')
+		return errtext(
+		    et, -EINVAL, "'kafka-listener' is set, but 'kafka' is not");
+	if (check_address(c, l->address, &c->client_tls, et) < 0)
+		return -EINVAL;
+	if (l->advertise[0] == '\0' ||
+	    (net_addr_parse(l->advertise, &addr, et) == 0 &&
+		is_connectable(&addr)))
+		return 0;
+	return errtext(et, -EINVAL,
+	    "clients cannot connect to the address '%.64s' of the Kafka "
+	    "listener '%s': use a specific host and a nonzero port",
+	    l->advertise, l->name);
+}
+
 /* Return the advice for an address that `peer` shares with another setting. */
 static const char *
 advise_on_peer(const struct conf *c)
@@ -491,7 +515,7 @@ check_distinct(const struct conf *c, struct errtext *et)
 {
 	struct listener {
 		const char *setting, *address;
-	} all[4 + CONF_CLIENTS_MAX] = {
+	} all[4 + CONF_CLIENTS_MAX + KAFKA_LISTENERS_MAX] = {
 	    {"peer", c->peer},
 	    {"http", c->http},
 	    {"gateway", c->gateway},
@@ -501,6 +525,9 @@ check_distinct(const struct conf *c, struct errtext *et)
 
 	for (unsigned i = 0; i < c->client_count; i++)
 		all[n++] = (struct listener){"client", c->client[i]};
+	for (unsigned i = 0; i < c->kafka_listener_count; i++)
+		all[n++] = (struct listener){
+		    "kafka-listener", c->kafka_listener[i].address};
 	for (unsigned i = 0; i < n; i++) {
 		const char *port = strrchr(all[i].address, ':');
 
@@ -537,6 +564,9 @@ check_addresses(const struct conf *c, struct errtext *et)
 		return -EINVAL;
 	if (c->kafka[0] != '\0' && check_kafka(c, et) < 0)
 		return -EINVAL;
+	for (i = 0; i < c->kafka_listener_count; i++)
+		if (check_kafka_listener(c, &c->kafka_listener[i], et) < 0)
+			return -EINVAL;
 	if (check_gateway_advertised(
 		"gateway", c->gateway, c->gateway_advertise, et) < 0 ||
 	    check_gateway_advertised(

@@ -62,6 +62,13 @@ enum conf_users {
 	CONF_USERS_ALL,
 };
 
+/* A named listener for Kafka clients.  Unused bytes are zero. */
+struct conf_listener {
+	char name[KAFKA_LISTENER_NAME_MAX];
+	char address[HOST_ADDR_MAX];
+	char advertise[HOST_ADDR_MAX]; /* "": the listening address */
+};
+
 struct conf {
 	uint64_t id;
 	char dir[256];
@@ -78,6 +85,8 @@ struct conf {
 	uint64_t gateway_progress_ns;
 	char kafka[HOST_ADDR_MAX]; /* address for Kafka clients; "": off */
 	uint64_t kafka_partitions;
+	struct conf_listener kafka_listener[KAFKA_LISTENERS_MAX];
+	unsigned kafka_listener_count;
 	bool kafka_no_create;
 	bool gateway_login, kafka_login;
 	struct host_member bootstrap[HOST_MEMBERS_MAX];
@@ -119,6 +128,7 @@ enum conf_type {
 	CONF_ADDRESSES, /* list of addresses; can be repeated */
 	CONF_JOIN,	/* addresses of other servers; can be repeated */
 	CONF_MEMBERS,	/* ID=ADDR,...; can be repeated */
+	CONF_LISTENERS, /* NAME=ADDR[/ADVERTISED],...; can be repeated */
 	CONF_NUMBER,
 	CONF_DURATION,
 	CONF_SIZE,

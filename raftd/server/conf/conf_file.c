@@ -47,7 +47,7 @@ static bool
 is_list(const struct conf_setting *s)
 {
 	return s->type == CONF_ADDRESSES || s->type == CONF_JOIN ||
-	       s->type == CONF_MEMBERS;
+	       s->type == CONF_MEMBERS || s->type == CONF_LISTENERS;
 }
 
 /* Return whether the value is the name of a file or directory. */

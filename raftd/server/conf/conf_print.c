@@ -37,6 +37,20 @@ print_members(FILE *f, const struct conf_setting *s, const struct conf *c)
 }
 
 static void
+print_listeners(FILE *f, const struct conf_setting *s, const struct conf *c)
+{
+	if (c->kafka_listener_count == 0)
+		print_line(f, s, "");
+	for (unsigned i = 0; i < c->kafka_listener_count; i++) {
+		const struct conf_listener *l = &c->kafka_listener[i];
+
+		(void)fprintf(f, "%s = %s=%s%s%s\n", s->name, l->name,
+		    l->address, l->advertise[0] != '\0' ? "/" : "",
+		    l->advertise);
+	}
+}
+
+static void
 print_quantity(FILE *f, const struct conf_setting *s, uint64_t n)
 {
 	char text[32];
@@ -67,6 +81,9 @@ print_setting(FILE *f, const struct conf_setting *s, const struct conf *c)
 		break;
 	case CONF_MEMBERS:
 		print_members(f, s, c);
+		break;
+	case CONF_LISTENERS:
+		print_listeners(f, s, c);
 		break;
 	case CONF_NUMBER:
 	case CONF_DURATION:

@@ -182,6 +182,11 @@ is_equal(
 	case CONF_JOIN:
 		return a->join_count == b->join_count &&
 		       are_equal(a->join, b->join, a->join_count);
+	case CONF_LISTENERS:
+		return a->kafka_listener_count == b->kafka_listener_count &&
+		       memcmp(x, y,
+			   a->kafka_listener_count *
+			       sizeof(a->kafka_listener[0])) == 0;
 	case CONF_BOOL:
 		return *(const bool *)x == *(const bool *)y;
 	default:

@@ -283,6 +283,65 @@ add_members(struct conf *c, const char *value, struct errtext *et)
 }
 
 static int
+parse_tcp_address(const char *text, char out[HOST_ADDR_MAX], struct errtext *et)
+{
+	struct net_addr addr;
+
+	if (strncmp(text, "unix:", strlen("unix:")) == 0)
+		return errtext(et, -EINVAL,
+		    "Kafka clients support only TCP, not Unix sockets");
+	if (net_addr_parse(text, &addr, et) < 0)
+		return -EINVAL;
+	memcpy(out, addr.text, strlen(addr.text) + 1);
+	return 0;
+}
+
+static int
+add_listener(struct conf *c, char *item, struct errtext *et)
+{
+	const size_t len =
+	    strspn(item, "abcdefghijklmnopqrstuvwxyz0123456789-_");
+	char *advertised = strchr(item, '/');
+	struct conf_listener l = {.name = ""};
+
+	if (len == 0 || len >= sizeof(l.name) || item[len] != '=')
+		return errtext(et, -EINVAL,
+		    "invalid listener '%.64s': use NAME=ADDRESS[/ADVERTISED], "
+		    "with a name of up to %zu lower-case letters, digits, '-' "
+		    "and '_'",
+		    item, sizeof(l.name) - 1);
+	memcpy(l.name, item, len);
+	if (advertised != NULL)
+		*advertised++ = '\0';
+	if (parse_tcp_address(item + len + 1, l.address, et) < 0 ||
+	    (advertised != NULL &&
+		parse_tcp_address(advertised, l.advertise, et) < 0))
+		return -EINVAL;
+	for (unsigned i = 0; i < c->kafka_listener_count; i++)
+		if (strcmp(c->kafka_listener[i].name, l.name) == 0)
+			return errtext(et, -EINVAL,
+			    "the listener '%s' is listed twice", l.name);
+	if (c->kafka_listener_count == KAFKA_LISTENERS_MAX)
+		return errtext(et, -EINVAL,
+		    "the list has more than %d listeners", KAFKA_LISTENERS_MAX);
+	c->kafka_listener[c->kafka_listener_count++] = l;
+	return 0;
+}
+
+static int
+add_listeners(struct conf *c, const char *value, struct errtext *et)
+{
+	char item[sizeof(struct conf_listener)];
+
+	do {
+		if (next_item(&value, item, sizeof(item), et) < 0 ||
+		    add_listener(c, item, et) < 0)
+			return -EINVAL;
+	} while (*value != '\0');
+	return 0;
+}
+
+static int
 parse_value(struct conf *c, const struct conf_setting *s, const char *value,
     struct errtext *et)
 {
@@ -298,6 +357,8 @@ parse_value(struct conf *c, const struct conf_setting *s, const char *value,
 		return add_members(c, value, et);
 	case CONF_JOIN:
 		return add_join_addresses(c, value, et);
+	case CONF_LISTENERS:
+		return add_listeners(c, value, et);
 	case CONF_DURATION:
 		return parse_duration(s, value, field, et);
 	case CONF_NUMBER:
@@ -320,6 +381,8 @@ clear_list(struct conf *c, const struct conf_setting *s)
 		c->bootstrap_count = 0;
 	if (s->type == CONF_JOIN)
 		c->join_count = 0;
+	if (s->type == CONF_LISTENERS)
+		c->kafka_listener_count = 0;
 }
 
 static int

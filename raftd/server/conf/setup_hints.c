@@ -233,6 +233,9 @@ setup_print_hints(const struct conf *c, const struct tls *tls, FILE *to)
 	print_name_hint("http", c->http, to);
 	print_name_hint("gateway", c->gateway, to);
 	print_name_hint("kafka", c->kafka, to);
+	for (unsigned i = 0; i < c->kafka_listener_count; i++)
+		print_name_hint(
+		    "kafka-listener", c->kafka_listener[i].address, to);
 	if (net_addr_parse(conf_own_address(c), &self, NULL) < 0)
 		return;
 	if (predict_binding(c->peer, &peer) && check_peer(&peer, &self, hint))

@@ -360,6 +360,7 @@ def copy(name):
                   c.consumer_group_metadata())
             p.flush(10)
             retry(p.commit_transaction if commits else p.abort_transaction)
+        print("committed", flush=True)
 
 
 def copied(level="read_committed"):

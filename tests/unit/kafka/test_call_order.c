@@ -520,7 +520,8 @@ START_TEST(test_only_a_leader_known_to_lack_kafka_is_replaced)
 	struct mp_buf b = {0};
 
 	c->brokers = s->replicas = 2;
-	c->broker[0] = (struct broker){.node = 1, .port = 1, .is_up = true};
+	c->broker[0] =
+	    (struct broker){.node = 1, .address.port = 1, .is_up = true};
 	c->broker[1] = (struct broker){.node = 2, .is_up = _i};
 	s->replica[0] = (struct replica){.node = 1, .member = 1};
 	s->replica[1] = (struct replica){.node = 2, .member = 2};
@@ -540,7 +541,7 @@ START_TEST(test_coordinator_is_found_only_with_its_address)
 
 	kafka.cluster.brokers = 1;
 	kafka.cluster.broker[0] =
-	    (struct broker){.node = 1, .port = _i, .is_up = true};
+	    (struct broker){.node = 1, .address.port = _i, .is_up = true};
 	begin_request(&b, FIND_COORDINATOR, 0);
 	kt_put_str(&b, "g");
 	send_request(&b);

@@ -134,7 +134,7 @@ setup(void)
 	*group = (struct streams){.group = 2, .leader = -1};
 	for (int32_t id = 1; id <= SERVERS; id++)
 		c->broker[c->brokers++] = (struct broker){.node = id,
-		    .port = id == LEADER ? 0 : 9092,
+		    .address.port = id == LEADER ? 0 : 9092,
 		    .is_up = true,
 		    .peer = {(char)('0' + id)}};
 }

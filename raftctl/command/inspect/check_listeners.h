@@ -1,0 +1,11 @@
+/*
+ * check_listeners.h - find servers that lack a Kafka listener, for `doctor`.
+ */
+#ifndef RAFTCTL_COMMAND_INSPECT_CHECK_LISTENERS_H
+#define RAFTCTL_COMMAND_INSPECT_CHECK_LISTENERS_H
+
+#include "raftctl/command/inspect/find_problems.h"
+
+void check_listeners(struct findings *, const struct member_answers *);
+
+#endif
