@@ -19,6 +19,7 @@
 #include "raftd/kafka/cluster/listeners.h"
 #include "raftd/kafka/cluster/spread_leaders.h"
 #include "raftd/kafka/coordinator/coordinator_slots.h"
+#include "raftd/kafka/coordinator/group_settings.h"
 #include "raftd/kafka/login/users.h"
 #include "raftd/kafka/records/cleaner.h"
 #include "raftd/kafka/topics/partition_cache.h"
@@ -56,6 +57,9 @@ struct kafka {
 	uint64_t client_output_max;
 	/* raftd's limit for a batch; 0: --value-max is set, and applies */
 	uint64_t batch_len_max;
+	/* lower bounds for the settings of consumer groups */
+	uint64_t group_min_ms[GROUP_SETTINGS];
+	uint64_t group_changes; /* revision of GROUP_SETTINGS_CHANGES */
 	size_t input_bytes;
 	/* the only request that may be received beyond the memory limit */
 	struct request *allowed_request;

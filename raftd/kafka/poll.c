@@ -46,6 +46,8 @@ read_notes(struct kafka *k, const struct client_reply *r, bool *is_unwanted)
 			cluster_read_note(k, rest, value);
 		else if (mp_span_eq(key, DEFAULTS_KEY))
 			defaults_read(k, value, rev);
+		else if (mp_span_eq(key, GROUP_SETTINGS_CHANGES))
+			k->group_changes = rev;
 		else if (mp_span_eq(key, OWN_KEYS_GENERATION))
 			coordinator_read_floor(k, value, rev);
 		else if (mp_span_eq(key, OWN_KEYS_READERS)) {

@@ -26,6 +26,10 @@ read_kafka_settings(struct process *d, const struct mp_map *m)
 	       mp_opt_u64(m, "client_output", &k->client_output_max) == 0 &&
 	       mp_opt_u64(m, "batch_max", &k->batch_len_max) == 0 &&
 	       mp_opt_u64(m, "election_ms", &k->election_ms) == 0 &&
+	       mp_opt_u64(
+		   m, "session_min_ms", &k->group_min_ms[GROUP_SESSION]) == 0 &&
+	       mp_opt_u64(m, "heartbeat_min_ms",
+		   &k->group_min_ms[GROUP_INTERVAL]) == 0 &&
 	       mp_opt_bool(m, "insecure", &k->is_insecure) == 0 &&
 	       mp_get_u64(m, "access", &k->rules.wanted) == 0 &&
 	       listeners_read_names(&k->listeners, m) &&

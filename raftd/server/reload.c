@@ -202,6 +202,8 @@ reload_get_gateway_options(
 	    .partitions = c->kafka_partitions,
 	    .election_ms = c->host.election_ns / 1000000,
 	    .creates = !c->kafka_no_create,
+	    .session_min_ms = c->kafka_session_min_ns / 1000000,
+	    .heartbeat_min_ms = c->kafka_heartbeat_min_ns / 1000000,
 	    .has_logins =
 		f == GATEWAY_KAFKA ? c->kafka_login : c->gateway_login,
 	    .is_insecure = c->insecure,

@@ -415,6 +415,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size > 60000)
 		return 0;
 	kafka.defaults.rev = 0;
+	kafka.group_changes = size % 2; /* heartbeats read the settings */
 	is_stranger = memmem(data, size, "stranger", 8) != NULL;
 	kafka.process.has_logins =
 	    is_stranger || memmem(data, size, "login", 5) != NULL;

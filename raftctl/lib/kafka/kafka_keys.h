@@ -3,6 +3,8 @@
  * cluster, and transactions on them.
  *
  *	raftkit/topics/TOPIC			partition_record.h
+ *	raftkit/consumer-groups/NAME		group_settings.h
+ *	raftkit/kafka/consumer-groups		group_settings.h
  *	raftkit/kafka/defaults			topic_defaults.h
  *	raftkit/kafka/generation		coordinator.h
  *	raftkit/kafka/leader/GROUP		kafka_cluster.h

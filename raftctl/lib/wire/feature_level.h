@@ -127,6 +127,8 @@
  *		The saved state of the store has a summary of deletions
  *		(quiet_keys.c).
  *		Group 1 stores a list of blocked clients (block_methods.h).
+ *		A consumer group can have settings
+ *		(raftd/kafka/coordinator/group_settings.h).
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
@@ -159,6 +161,7 @@
 #define FSM_LEVEL_BLOCKS 16
 #define FSM_LEVEL_USAGE 16
 #define FSM_LEVEL_STORE_MESSAGE 16
+#define FSM_LEVEL_GROUP_SETTINGS 16
 #define FSM_LEVEL_LAST 16 /* highest level that this program knows */
 /*
  * Before version 1.15, raftsnap applies the entries of a stream group while it

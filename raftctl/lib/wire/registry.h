@@ -53,6 +53,8 @@
 #define REGISTRY_DRAINED REGISTRY_PREFIX "1"
 /* prefix of the records of Kafka topics, see raftkit-internals(5) */
 #define REGISTRY_TOPICS REGISTRY_OURS "topics/"
+/* prefix of the settings of Kafka's consumer groups */
+#define REGISTRY_CONSUMERS REGISTRY_OURS "consumer-groups/"
 /* users and passwords of etcd clients; all ranges and watches skip this key */
 #define REGISTRY_AUTH REGISTRY_OURS "etcd/auth"
 /* the clients that are shut out, see blocks.h */
@@ -123,7 +125,7 @@ registry_is_user_key(struct mp_span key)
 	/* NOTE: add the prefix of each new kind of internal record. */
 	static const char *const used[] = {REGISTRY_PREFIX, REGISTRY_TOPICS,
 	    REGISTRY_OURS "alarms/NOSPACE/", REGISTRY_OURS "kafka/",
-	    REGISTRY_OURS "transactions/", REGISTRY_LEADS};
+	    REGISTRY_OURS "transactions/", REGISTRY_LEADS, REGISTRY_CONSUMERS};
 
 	for (size_t i = 0; i < sizeof(used) / sizeof(used[0]); i++)
 		if (key.len >= strlen(used[i]) &&

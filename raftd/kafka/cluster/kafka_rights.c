@@ -196,6 +196,23 @@ rights_has_any(const struct request *r, bool writes)
 }
 
 enum kafka_error
+rights_check_group_name(
+    struct request *r, struct mp_span group, const struct streams *s)
+{
+	const struct rules_query q = {.who = request_who(r),
+	    .writes = (r->api->needs & NEEDS_WRITE_GROUP) != 0,
+	    .streams = s,
+	    .kind = RULES_KEY,
+	    .name = group};
+
+	assert(q.writes || (r->api->needs & NEEDS_READ_GROUP) != 0);
+	if (rules_allow(r->kafka, &q))
+		return KAFKA_NONE;
+	rights_log_refusal(r, "use the consumer group", group);
+	return KAFKA_GROUP_AUTHORIZATION_FAILED;
+}
+
+enum kafka_error
 rights_check_cluster(struct request *r)
 {
 	const bool writes = (r->api->needs & NEEDS_WRITE_ANY) != 0;

@@ -4,7 +4,7 @@
  * A handler never chooses a right.  It passes each topic and transactional ID
  * to a function here, which applies the rights of the table.
  * partitions_look_up() does this for the topics of all requests.
- * group_rights.h has the functions for consumer groups.
+ * group_rights.h has the functions for consumer groups and their members.
  *
  * The functions rights_check_*() return KAFKA_NONE or an error for the client,
  * and make raftd log the first refusal of each request.  raftd.access(5)
@@ -36,6 +36,9 @@ enum kafka_error rights_check_all_topics(struct request *);
 enum kafka_error rights_check_transaction(struct request *, struct mp_span id);
 /* Like rights_check_transaction(), for a list.  Log no refusal. */
 bool rights_allow_transaction(const struct request *, struct mp_span id);
+/* Check the right for a consumer group's name, in its coordinator's group. */
+enum kafka_error rights_check_group_name(
+    struct request *, struct mp_span group, const struct streams *);
 /* Check the right for a request, or a part of it, that names no object. */
 enum kafka_error rights_check_cluster(struct request *);
 

@@ -14,6 +14,7 @@
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
+#include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/consumers/consumer_requests.h"
 #include "raftd/kafka/consumers/group_rights.h"
 #include "raftd/kafka/coordinator/assignors.h"
@@ -22,9 +23,6 @@
 #include "raftd/kafka/coordinator/topic_pattern.h"
 #include "raftd/kafka/kafka.h"
 
-#define SESSION_MS 45000 /* Kafka's default */
-/* NOTE: librdkafka also uses the interval as the timeout of the request. */
-#define INTERVAL_MS 3000
 #define WAITING_INTERVAL_MS 1000 /* while the member's partitions move */
 #define WAIT_MS 2000 /* longest wait for the level, the topics or a write */
 #define PAUSE_MS 5
@@ -36,6 +34,8 @@ struct heartbeat {
 	struct mp_span names, assignor, owned; /* the lists are still encoded */
 	struct mp_buf protocols;
 	char *new_id;
+	bool has_settings; /* join.settings is set */
+	uint64_t changes;  /* kafka.group_changes before the query */
 };
 
 /* ---- response ------------------------------------------------------------ */
@@ -93,14 +93,19 @@ static void
 respond_assignment(
     struct request *r, const struct group *g, const struct member *m)
 {
+	const struct heartbeat *h = r->state;
+	uint32_t interval_ms =
+	    group_settings_get(&h->join.settings, GROUP_INTERVAL);
+
+	if (owners_progress(g, m) != MEMBER_SETTLED &&
+	    interval_ms > WAITING_INTERVAL_MS)
+		interval_ms = WAITING_INTERVAL_MS;
 	request_put_throttle_time(r, 0);
 	kt_put_i16(&r->out, KAFKA_NONE);
 	field_put_str(r, &r->out, NULL);
 	field_put_text(r, &r->out, consumer_groups_text(&m->id));
 	kt_put_i32(&r->out, m->epoch);
-	kt_put_i32(&r->out, owners_progress(g, m) == MEMBER_SETTLED
-				? INTERVAL_MS
-				: WAITING_INTERVAL_MS);
+	kt_put_i32(&r->out, (int32_t)interval_ms);
 	kt_put_i8(&r->out, 1);
 	heartbeat_put_partitions(r, g, m, 0);
 	field_put_end(r, &r->out);
@@ -290,7 +295,7 @@ complete_join(struct request *r, struct heartbeat *h)
 	j->protocols = consumer_groups_text(&h->protocols);
 	j->protocol_count = 1;
 	j->type = mp_span(GROUPS_CONSUMER, strlen(GROUPS_CONSUMER));
-	j->session_ms = SESSION_MS;
+	j->session_ms = group_settings_get(&j->settings, GROUP_SESSION);
 	j->client = r->client;
 	j->host = mp_span(host, strlen(host));
 	j->who = request_who(r);
@@ -337,6 +342,41 @@ has_levels(const struct request *r)
 		   coordinator_has_fences(r->kafka, r->group));
 }
 
+/* After a failure, the old copy applies, and the next heartbeat asks again. */
+static void
+on_settings(struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct heartbeat *h = r->state;
+	struct mp_span value = {NULL, 0};
+	uint64_t rev;
+
+	(void)p;
+	if (own_keys_read(reply, &value, &rev) < 0)
+		return;
+	group_settings_read(&h->join.settings, value);
+	h->join.settings.changes = h->changes;
+}
+
+/* Copy the group's settings.  Return true if they must be read again first. */
+static bool
+waits_for_settings(struct request *r, struct heartbeat *h)
+{
+	const struct group *g = coordinator_find_group(r->kafka, r->group);
+	struct mp_buf b;
+
+	if (h->has_settings)
+		return false;
+	h->has_settings = true;
+	h->changes = r->kafka->group_changes;
+	if (g != NULL)
+		h->join.settings = g->settings;
+	if (h->join.settings.changes == h->changes)
+		return false;
+	group_settings_put_query(&b, r->group, true);
+	request_call_quick(r, 1, "get", &b, on_settings);
+	return true;
+}
+
 /* A join waits briefly, because a new process lacks the level and topics. */
 static void
 check_and_apply(struct request *r)
@@ -356,6 +396,8 @@ check_and_apply(struct request *r)
 		respond_briefly(r, KAFKA_UNSUPPORTED_VERSION,
 		    "group.protocol=consumer needs feature level 15: upgrade "
 		    "all servers, or set group.protocol=classic");
+	else if (waits_for_settings(r, h))
+		r->next = check_and_apply;
 	else
 		apply_heartbeat(r, h);
 }

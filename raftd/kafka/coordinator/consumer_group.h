@@ -47,6 +47,7 @@
 
 #include "raftctl/lib/wire/fixed_tables.h"
 #include "raftctl/lib/wire/mp.h"
+#include "raftd/kafka/coordinator/group_settings.h"
 #include "raftd/kafka/protocol/kafka_errors.h"
 
 #define GROUPS_MEMBERS_MAX 1000
@@ -147,6 +148,7 @@ struct group {
 	    is_storing; /* a write is open, see consumer_groups_begin_store() */
 	enum kafka_error refusal; /* of commits, after a refused write */
 	bool is_kept; /* stored and kept even if empty, for its generation */
+	struct group_settings settings; /* as of the last heartbeat */
 	/* ID of the last DescribeGroups response that included this group */
 	uint64_t list_id;
 	LIST_ENTRY(group) bucket;
@@ -163,7 +165,8 @@ struct join {
 	int32_t protocol_count;
 	uint64_t session_ms, rebalance_ms;
 	bool is_kip848;
-	struct mp_span pattern, rack; /* only with is_kip848 */
+	struct mp_span pattern, rack;	/* only with is_kip848 */
+	struct group_settings settings; /* likewise */
 };
 
 struct consumer_groups_events {

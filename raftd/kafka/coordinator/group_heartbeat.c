@@ -172,7 +172,8 @@ has_settings(const struct member *m, const struct join *j)
 	       kt_equal(consumer_groups_text(&m->pattern), j->pattern) &&
 	       kt_equal(consumer_groups_text(&m->rack), j->rack) &&
 	       kt_equal(consumer_groups_text(&m->who), j->who) &&
-	       m->rebalance_ms == j->rebalance_ms;
+	       m->rebalance_ms == j->rebalance_ms &&
+	       m->session_ms == j->session_ms;
 }
 
 /* Apply new settings, and check the subscription. */
@@ -221,6 +222,7 @@ group_heartbeat(struct consumer_groups *gs, const struct join *j, int32_t epoch,
 		error = admit_member(gs, g, j, now_ms, &m);
 	if (error != KAFKA_NONE)
 		return error;
+	g->settings = j->settings;
 	m->heartbeat_ms = now_ms;
 	m->is_restored = false;
 	if (epoch == EPOCH_AWAY && m->instance.len > 0) {

@@ -3,12 +3,14 @@
  *
  * A request changes only the record of the topic.  The stream groups get the
  * new settings shortly afterwards, see spread_settings.h.  The server with the
- * empty name means the cluster's defaults, see topic_defaults.h.
+ * empty name means the cluster's defaults, see topic_defaults.h.  For consumer
+ * groups, see group_configs.h.
  */
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/topics/group_configs.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 #include "raftd/kafka/topics/topic_configs.h"
 
@@ -101,8 +103,8 @@ allow_only_reset(struct settings_cluster c, struct settings_draft *d,
 	(void)c, (void)d, (void)name, (void)value;
 	return operation == SETTING_RESET
 		   ? NULL
-		   : "clients can change only the settings of topics, and the "
-		     "cluster's defaults";
+		   : "clients can change only the settings of topics and "
+		     "groups, and the cluster's defaults";
 }
 
 static void
@@ -132,6 +134,8 @@ alter_resources(struct request *r, bool is_incremental)
 			alter_defaults(r, p, is_incremental);
 		else if (p->number == OF_SERVER)
 			alter_server(r, p, is_incremental);
+		else if (p->number == OF_GROUP)
+			group_configs_alter(r, p, is_incremental);
 		else if ((t = topics_get(r, p)) != NULL)
 			alter_topic(r, p, t, is_incremental);
 	}
@@ -165,7 +169,8 @@ start_alter(struct request *r, bool is_incremental)
 		p->topic = field_text(r);
 		p->is_no_topic = p->number != OF_TOPIC;
 		p->is_due = true;
-		if (p->is_no_topic && p->number != OF_SERVER)
+		if (p->is_no_topic && p->number != OF_SERVER &&
+		    p->number != OF_GROUP)
 			topics_set_error(p, KAFKA_INVALID_REQUEST,
 			    "this type of resource has no settings");
 		/* Keep the changes until the current settings are known. */

@@ -1,6 +1,6 @@
 /*
- * describe_configs.c - DescribeConfigs: read the settings of topics and
- * servers.
+ * describe_configs.c - DescribeConfigs: read the settings of topics, consumer
+ * groups and servers.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -10,6 +10,7 @@
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/topics/group_configs.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 #include "raftd/kafka/topics/topic_configs.h"
 
@@ -88,7 +89,9 @@ describe_configs_start(struct request *r)
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
 		p->is_no_topic = p->number != OF_TOPIC;
-		if (p->number != OF_TOPIC && p->number != OF_SERVER)
+		if (p->number == OF_GROUP)
+			group_configs_load(r, p);
+		else if (p->number != OF_TOPIC && p->number != OF_SERVER)
 			p->error = KAFKA_INVALID_REQUEST;
 		else if (p->number == OF_TOPIC && p->topic.len == 0)
 			p->error = KAFKA_UNKNOWN_TOPIC;
@@ -214,6 +217,8 @@ put_settings(struct request *r, const struct part *p)
 	mp_buf_reset(&d->configs);
 	if (p->error == KAFKA_NONE && p->number == OF_TOPIC)
 		put_topic_settings(r, p);
+	else if (p->error == KAFKA_NONE && p->number == OF_GROUP)
+		group_configs_list(p, put_setting_cb, r);
 	else if (p->error == KAFKA_NONE)
 		put_server_settings(r);
 	field_put_list(r, &r->out, d->count, &d->configs);

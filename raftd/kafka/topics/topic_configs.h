@@ -7,12 +7,13 @@
 #include "raftctl/lib/kafka/topic_settings.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 
-enum config_resource { OF_TOPIC = 2, OF_SERVER = 4 };
+enum config_resource { OF_TOPIC = 2, OF_SERVER = 4, OF_GROUP = 32 };
 enum config_source {
 	SOURCE_TOPIC = 1,
 	SOURCE_CLUSTER = 3,
 	SOURCE_STATIC = 4,
-	SOURCE_DEFAULT = 5
+	SOURCE_DEFAULT = 5,
+	SOURCE_GROUP = 8
 };
 
 /* A setting, as clients see it. */

@@ -54,7 +54,7 @@ pack_settings(struct mp_buf *b, const struct gateway_options *o)
 	bool tls = o->tls.authority != NULL;
 
 	mp_buf_reset(b);
-	mp_put_map(b, 15 + (tls ? 3 : 0));
+	mp_put_map(b, 17 + (tls ? 3 : 0));
 	mp_put_kv_str(b, "socket", o->socket);
 	mp_put_kv_u64(b, "value_max", o->value_len_max);
 	mp_put_kv_u64(b, "batch_max", o->batch_len_max);
@@ -66,6 +66,8 @@ pack_settings(struct mp_buf *b, const struct gateway_options *o)
 	mp_put_kv_u64(b, "partitions", o->partitions);
 	mp_put_kv_u64(b, "election_ms", o->election_ms);
 	mp_put_kv_bool(b, "creates", o->creates);
+	mp_put_kv_u64(b, "session_min_ms", o->session_min_ms);
+	mp_put_kv_u64(b, "heartbeat_min_ms", o->heartbeat_min_ms);
 	mp_put_kv_u64(b, "access", o->access_version);
 	mp_put_kv_bool(b, "login", o->has_logins);
 	mp_put_kv_bool(b, "insecure", o->is_insecure);

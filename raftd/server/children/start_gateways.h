@@ -23,6 +23,8 @@
  *	txn_ops_max	maximum number of operations in a transaction
  *	partitions	default number of partitions of a Kafka topic
  *	creates		true: create a missing Kafka topic when a client uses it
+ *	session_min_ms, heartbeat_min_ms
+ *			lower bounds for the settings of consumer groups
  *	access		version of the access rules; 0: there are none
  *	login		true: a client without a certificate must log in
  *	insecure	true: accept passwords without TLS
@@ -77,6 +79,7 @@ struct gateway_options {
 	uint64_t batch_len_max;
 	uint64_t progress_ms, request_max, txn_ops_max;
 	uint64_t partitions, election_ms;
+	uint64_t session_min_ms, heartbeat_min_ms;
 	bool creates;
 	bool has_logins, is_insecure;
 	uint64_t access_version;

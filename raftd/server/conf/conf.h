@@ -88,6 +88,7 @@ struct conf {
 	struct conf_listener kafka_listener[KAFKA_LISTENERS_MAX];
 	unsigned kafka_listener_count;
 	bool kafka_no_create;
+	uint64_t kafka_session_min_ns, kafka_heartbeat_min_ns;
 	bool gateway_login, kafka_login;
 	struct host_member bootstrap[HOST_MEMBERS_MAX];
 	unsigned bootstrap_count;

@@ -65,6 +65,8 @@ is "every request of a client with rights for another topic is refused" \
 is "the right for a topic allows to join its consumers, but not to commit" \
     "$(run_case readers)" \
     "([0, 0, 30], [0, True, 79], [30, False, 30], 0, ['versions'])"
+is "the settings of a group need the rights for its name" \
+    "$(run_case settings)" "[[30, 30, 30], [0, 30, 30], [0, 0, 0]]"
 is "the owner of a group replaces a member with unrelated rights" \
     "$(run_case squatter)" "[0, 0, 30, 30, 0]"
 is "a transaction can commit an offset without a right for the topic" \

@@ -20,6 +20,7 @@ revoked    send changes that raftd-kafka reads before it learns of a reload;
            without TLS; CLIENT is the process ID of raftd
 waiting    remove the right of a client whose Fetch waits, and write a record
 patterns   subscribe by name and by pattern with the protocol of KIP-848
+settings   describe and change a group's settings with three kinds of rights
 beat       send a heartbeat as CLIENT to the group of the case `workers`
 
 The last line is the result."""
@@ -320,6 +321,16 @@ def revoked(server):
             is_refused(33, [[[2, "doomed", [["retention.ms", "1000"]]]], 0]),
             is_refused(37, [[["doomed", 9, None]], 10000, 0]),
             is_refused(20, [[["doomed"]], 10000])]
+
+
+def settings():
+    """Return the errors of DescribeConfigs and both changes for a group."""
+    name = "consumer.session.timeout.ms"
+    return [[Client(who).ask(key, 0, values)[1][0][0] for key, values in (
+        (32, [[[32, "shop-g", None]], 0, 0]),
+        (33, [[[32, "shop-g", [[name, "50000"]]]], 0]),
+        (44, [[[32, "shop-g", [[name, 1, None]]]], 0]))]
+        for who in ("bills", "shop", "owner")]
 
 
 if __name__ == "__main__":

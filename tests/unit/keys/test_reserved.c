@@ -96,6 +96,7 @@ static const struct {
     {"delete", "[`raftkit`]", FSM_WRITER_CLIENT},
     {"delete", "[`raftkit/kafka/readers`]", FSM_WRITER_NONE},
     {"delete", "[`raftkit/transactions/t`]", FSM_WRITER_NONE},
+    {"delete", "[`raftkit/consumer-groups/g`]", FSM_WRITER_NONE},
     {"delete", "[`" ALARM_PREFIX "0000000000000001`]", FSM_WRITER_NONE},
     {"delete", "[`raftkit/etcd/auth`]", FSM_WRITER_NONE},
     /* Keys that users have stored with an earlier release. */
