@@ -41,6 +41,11 @@ spec:
           spec:
             type: object
             required: [image]
+            x-kubernetes-validations:
+            - rule: '!has(self.kafkaExternalAddresses) || self.kafka &&
+                size(self.kafkaExternalAddresses) >= self.replicas'
+              message: kafkaExternalAddresses needs kafka, and an address for
+                each replica
             properties:
               replicas:
                 description: The number of servers. 0 stops all pods, and keeps
@@ -201,6 +206,16 @@ spec:
                 description: Serve Kafka clients at port 9092.
                 type: boolean
                 default: false
+              kafkaExternalAddresses:
+                description: The HOST:PORT at which Kafka clients outside the
+                  Kubernetes cluster reach port 9094 of each pod, in the order
+                  of the pods.
+                type: array
+                maxItems: 9
+                items:
+                  type: string
+                  maxLength: 127
+                  pattern: '^(\[[.:0-9a-fA-F]+\]|[a-zA-Z0-9][-_.a-zA-Z0-9]*):[1-9][0-9]{0,4}$'
               settings:
                 description: Further settings of raftd.conf(5).
                 type: object

@@ -114,6 +114,19 @@ append_forms(const struct cluster *c, json_t *names, const char *host)
 	append_name(names, host);
 }
 
+/* Append the host of a pod's external Kafka address, if it has one. */
+static void
+append_external_host(const struct cluster *c, json_t *names, int pod)
+{
+	const char *address = json_string_value(json_array_get(
+	    doc_get(c->resource, "spec.kafkaExternalAddresses"), (size_t)pod));
+	char host[128];
+
+	if (address != NULL && (sscanf(address, "[%127[^]]", host) == 1 ||
+				   sscanf(address, "%127[^:]", host) == 1))
+		append_name(names, host);
+}
+
 /* Return a new string with the names of a server, each after a space. */
 static json_t *
 make_names(const struct cluster *c, int pod)
@@ -129,6 +142,7 @@ make_names(const struct cluster *c, int pod)
 	append_forms(c, names, host);
 	append_name(names, "localhost");
 	append_name(names, "127.0.0.1");
+	append_external_host(c, names, pod);
 	for (size_t i = 0; i < json_array_size(extra); i++)
 		append_name(names, json_string_value(json_array_get(extra, i)));
 	return names;

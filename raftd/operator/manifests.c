@@ -257,6 +257,25 @@ set_settings(json_t *container, json_t *settings)
 	json_decref(text);
 }
 
+/* Pass the external addresses of all pods, with one line for each pod. */
+static void
+set_external_addresses(json_t *container, const json_t *addresses)
+{
+	json_t *text = json_string("");
+
+	for (size_t i = 0; i < json_array_size(addresses); i++) {
+		json_t *longer = json_sprintf("%s%s\n", json_string_value(text),
+		    json_string_value(json_array_get(addresses, i)));
+
+		json_decref(text);
+		text = longer;
+	}
+	if (json_string_length(text) > 0)
+		set_variable(
+		    container, "KAFKA_EXTERNAL", json_string_value(text));
+	json_decref(text);
+}
+
 /* Return a container that has the common settings and the template `key`. */
 static json_t *
 add_container(
@@ -314,6 +333,8 @@ add_server(const struct cluster *c, json_t *pod)
 		set_variable(container, "UNSAFE", mode);
 	if (doc_flag(c->resource, "spec.kafka"))
 		set_variable(container, "KAFKA", "yes");
+	set_external_addresses(
+	    container, doc_get(c->resource, "spec.kafkaExternalAddresses"));
 	if (doc_get(c->resource, "spec.restoreFrom") != NULL)
 		set_variable(container, "RESTORES", "yes");
 	if (doc_flag(c->resource, "spec.tls.enabled")) {

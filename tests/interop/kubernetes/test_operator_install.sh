@@ -79,6 +79,15 @@ for name in --force 'a b'; do
 	    "$(try "\"tls\": {\"extraNames\": [\"$name\"]}")" '*should match*'
 done
 
+external='"kafkaExternalAddresses": ["a.example:1", "[::1]:2", "10.1.2.3:3"]'
+like "external addresses need Kafka, and one address for each replica" \
+    "$(for spec in '"kafka": true' '"kafka": true, "replicas": 4' \
+	'"kafka": false'; do try "$spec, $external"; done)" \
+    'accepted*each replica*each replica*'
+like "an external address needs a port" \
+    "$(try '"kafka": true, "replicas": 1, "kafkaExternalAddresses": ["a"]')" \
+    '*should match*'
+
 # ---- odd resources ----------------------------------------------------------
 
 repeat() { # COUNT TEXT
