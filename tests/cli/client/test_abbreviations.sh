@@ -60,9 +60,9 @@ meaning() { # COMMAND ABBREVIATION
 }
 
 # `ls --rev` has been an option of its own since eaff6c5d.  The help of raftctl
-# names --prefix, but only its commands have that option.
+# names --prefix and --list, but only its commands have these options.
 contested released today |
-    grep -vxE 'raftctl ls:rev:reverse|raftctl:pr?:prefix' >contested
+    grep -vxE 'raftctl ls:rev:reverse|raftctl:(pr?:prefix|li?:list)' >contested
 while IFS=: read -r command short option; do
 	is "$command --$short means --$option" \
 	    "$(meaning "$command" "$short")" "$option"
