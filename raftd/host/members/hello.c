@@ -368,10 +368,10 @@ host_hello_check(
 		why = h->identity.has_own_entries ? old_copy : why;
 	if (why != NULL)
 		return why;
+	probes_read_hello(p, hello);
 	data_loss_update_peer(h, p, hello);
 	level_read_hello(p, hello);
 	replica_read_hello(p, hello);
-	probes_read_hello(p, hello);
 	links_read_hello(p, hello, now.mono_ns);
 	p->nonce = hello->nonce;
 	p->server = hello->server;
