@@ -65,10 +65,9 @@ enum host_log_level { HOST_ERROR, HOST_WARN, HOST_INFO, HOST_DEBUG };
 struct fixed_tables;
 struct fsm_ops;
 
-/* What a server has used up to now, see judge_server.h. */
-struct host_usage {
-	uint64_t received, sent; /* bytes on all network interfaces */
-	uint64_t cpu_ns;	 /* of all processes of the server */
+/* The bytes that a server has exchanged with its clients and its peers. */
+struct host_traffic {
+	uint64_t sent, received;
 };
 
 struct shared_reads;
@@ -129,15 +128,9 @@ struct host_env {
 	/* Read the monotonic clock now, instead of using the time at which the
 	 * turn started. */
 	uint64_t (*clock)(void *ctx);
-	/* Return the processor time of this process.  This can be NULL. */
-	uint64_t (*cpu_clock)(void *ctx);
-	/*
-	 * Read the usage of the server, or return false.  Return how many
-	 * processors the server may use, in thousandths.  Both functions are
-	 * NULL except in group 1, which judges the server for all groups.
-	 */
-	bool (*read_usage)(void *ctx, struct host_usage *);
-	uint64_t (*millicores)(void *ctx);
+	/* Return the traffic of all groups up to now.  This is NULL except in
+	 * group 1, which judges the server, see judge_server.h. */
+	struct host_traffic (*traffic)(void *ctx);
 	/* Log one event, such as "event=leader term=7".  `fields` does not
 	 * include the timestamp or the log level. */
 	void (*log)(void *ctx, enum host_log_level, const char *fields);
@@ -502,8 +495,8 @@ struct group_notice {
 	bool is_tentative;
 	/* Servers that lose the group's files may still found it again. */
 	bool is_young;
-	bool is_sick;	  /* see judge_server.h */
-	uint64_t reserve; /* see room_get_reserve() */
+	bool is_on_trial, is_sick; /* see judge_server.h */
+	uint64_t reserve;	   /* see room_get_reserve() */
 	/* For cleanings, see records/erase_records.h: the number of stream
 	 * groups, this group's position among them, and the room of each server
 	 * that is down or runs an earlier release. */
@@ -699,7 +692,9 @@ uint64_t host_blocks(const struct host *, struct mp_span *value);
  */
 uint64_t host_current_rev(struct host *);
 /* Return true if clients should use another server, see judge_server.h. */
-bool host_is_sick_follower(const struct host *);
+bool host_sheds_clients(const struct host *);
+/* Return true if this server needs a slow link to reach a majority. */
+bool host_is_slow(const struct host *);
 /* Return true if log records are waiting for storage to accept more jobs. */
 bool host_has_queued_records(const struct host *);
 /*

@@ -19,7 +19,7 @@
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/log_thread.h"
 #include "raftd/server/os/net.h"
-#include "raftd/server/os/usage.h"
+#include "raftd/server/os/traffic.h"
 #include "raftd/server/peers/address_cache.h"
 #include "raftd/server/peers/peer.h"
 #include "raftd/server/server.h"
@@ -121,32 +121,11 @@ env_clock(void *ctx)
 	return boot_ns();
 }
 
-static uint64_t
-env_cpu_clock(void *ctx)
+static struct host_traffic
+env_traffic(void *ctx)
 {
 	(void)ctx;
-	return clock_ns(CLOCK_PROCESS_CPUTIME_ID);
-}
-
-static bool
-env_read_usage(void *ctx, struct host_usage *u)
-{
-	const struct server *s = ctx;
-
-	u->cpu_ns = env_cpu_clock(ctx);
-	if (s->groups != NULL)
-		u->cpu_ns += groups_cpu_ns(s->groups);
-	for (unsigned i = 0; i < GATEWAYS; i++)
-		if (s->gateway[i] != NULL)
-			u->cpu_ns += gateway_process_cpu_ns(s->gateway[i]);
-	return usage_read_traffic("", &u->received, &u->sent) == 0;
-}
-
-static uint64_t
-env_millicores(void *ctx)
-{
-	(void)ctx;
-	return usage_millicores("");
+	return traffic_total();
 }
 
 static void
@@ -379,9 +358,7 @@ env_get_host_env(struct server *s)
 	    .client_backlog = env_client_backlog,
 	    .client_user = env_client_user,
 	    .clock = env_clock,
-	    .cpu_clock = env_cpu_clock,
-	    .read_usage = s->group_process == NULL ? env_read_usage : NULL,
-	    .millicores = s->group_process == NULL ? env_millicores : NULL,
+	    .traffic = s->group_process == NULL ? env_traffic : NULL,
 	    .log = env_log,
 	    .spans = s->spans != NULL ? env_spans : NULL,
 	    .snapshot_start = env_snapshot_start,

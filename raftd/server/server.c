@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftd/host/report/metrics.h"
 #include "raftd/server/children/group_process.h"
 #include "raftd/server/children/start_gateways.h"
 #include "raftd/server/children/start_groups.h"
@@ -30,6 +31,7 @@
 #include "raftd/server/os/memory.h"
 #include "raftd/server/os/net.h"
 #include "raftd/server/os/notify_manager.h"
+#include "raftd/server/os/traffic.h"
 #include "raftd/server/peers/address_cache.h"
 #include "raftd/server/peers/peer.h"
 #include "raftd/server/reload.h"
@@ -646,6 +648,9 @@ run_turn(struct server *s)
 	report_waiting(s);
 	reload_repeat_check(s, t.wall_ms);
 	store_memory_tick(s, t.mono_ns);
+	if (s->group_process != NULL)
+		traffic_report(s->group_process->channel,
+		    host_counters(s->host)->placed_bytes, t.mono_ns);
 	if (host_needs_restart(s->host) && !s->stopping) {
 		restart_server(s);
 		t = now();

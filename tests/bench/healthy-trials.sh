@@ -1,12 +1,12 @@
 #!/bin/sh
-# healthy-trials.sh: the trials of sick-server in which nothing may move.
+# healthy-trials.sh: the trials of sick-server in which no server is sick.
 #
 # The servers are equal, and have no fault.  The load goes to the server with
 # the trial's role, but its clients list all servers.
 #
 #	readers		gets of 100 kB fill its network card
 #	writers		puts of 20 kB fill the leader's card
-#	backup		backups fill its card
+#	backup		backups of a second group fill its card
 #	catch-up	it has missed 50 MB, which fill the next leader's card
 #	quota		gets use up its quota, a fifth of a processor
 #	distant		it has always been 60 ms away from the others
@@ -17,10 +17,12 @@
 # The data directories are in memory.
 #
 # The output has one JSON object per trial, with loadgen's requests per second,
-# the number of new terms, the number of connections that the clients have left,
-# and the failed checks of `raftctl doctor`.  With -b, the trial also runs with
-# the programs in BUILD/bin, and `baseline_per_s` is their rate.  `holds` is
-# true if nothing has moved or failed, and the rate is at least 90 % of that.
+# the numbers of new terms, of servers that have handed over and of connections
+# that the clients have left, whether a lock was lost, and the failed checks of
+# `raftctl doctor`.  With -b, the trial also runs with the programs in
+# BUILD/bin, and `baseline_per_s` is their rate.  `holds` is true if at most one
+# server has handed over, nothing has failed, and the rate is at least 90 % of
+# that.
 # shellcheck disable=SC2154 # sick-server sets the variables
 
 store_megabytes() { # COUNT
@@ -31,8 +33,8 @@ store_megabytes() { # COUNT
 
 repeat_backups() {
 	for _ in $(seq 20); do
-		raftsnap save -s "$(address "$loaded" client)" "$dir/backup" \
-		    >/dev/null 2>&1 &
+		raftsnap save --group bulk -s "$(address "$loaded" client)" \
+		    "$dir/backup" >/dev/null 2>&1 &
 		trap 'kill $!; exit' TERM
 		wait $!
 	done
@@ -46,7 +48,10 @@ start_healthy_cluster() {
 	if [ "$role" = leader ]; then id=1; else id=2; fi
 	raftctl -t 30s transfer $id >/dev/null || return
 	case $fault in
-	backup) store_megabytes 20 ;;
+	backup)
+		raftctl -t 30s group add bulk >/dev/null &&
+		    (export RAFT_GROUP=bulk && store_megabytes 20)
+		;;
 	catch-up)
 		raftlab stop 1 && store_megabytes 50 || return
 		loaded=$(leader_of_raftkit)
@@ -83,6 +88,9 @@ start_clients() {
 	    '$1 != id { print $3 }' "$lab/addresses" | paste -sd , -)
 	build_reader && raftctl put small value >/dev/null || return
 	RAFT_ENDPOINTS=$list "$dir/reader" &
+	pids="$pids $!"
+	raftctl -s "$list" lock held -- sleep 28 &
+	holder=$!
 	pids="$pids $!"
 	loadgen run -s "$list" -j --clients 12 --connections 1 --keys 10 --load \
 	    --warmup 8s --time 20s --timeout 30s --progress none "$@" \
@@ -128,9 +136,13 @@ run_healthy_trial() {
 	[ -s "$dir/doctor" ] || exit 69
 	terms=$(($(get_term) - term))
 	wait "$load"
+	if wait "$holder"; then lock_lost=false; else lock_lost=true; fi
+	handovers=$(grep -l 'event=handover .*slow links' "$lab"/?.log | wc -l)
 	jq -c --arg load "$fault" --arg role "$role" --argjson terms "$terms" \
+	    --argjson handovers "$handovers" --argjson lock_lost "$lock_lost" \
 	    --argjson moved "$moved" --slurpfile doctor "$dir/doctor" '
-	    {$load, $role, per_s: (.ops_per_s * 10 | round / 10), $terms, $moved,
+	    {$load, $role, per_s: (.ops_per_s * 10 | round / 10), $terms,
+	    $handovers, $moved, $lock_lost,
 	    doctor: [$doctor[] | select(.ok | not) | "\(.what): \(.detail)"]}' \
 	    "$dir/running"
 }
@@ -140,7 +152,8 @@ judge_healthy_trial() {
 	[ -z "$baseline" ] || start_trial raftkit "$baseline" >"$dir/before" || return
 	start_trial raftkit "$build" >"$dir/after" || return
 	jq -c --slurpfile before "$dir/before" '.baseline_per_s = $before[0].per_s |
-	    .holds = (.terms + .moved == 0 and .doctor == [] and
-	    .per_s > 0.9 * (.baseline_per_s // 0))' "$dir/after" | tee "$dir/result"
+	    .holds = (.handovers <= 1 and (.lock_lost | not) and
+	    .doctor == [] and .per_s > 0.9 * (.baseline_per_s // 0))' \
+	    "$dir/after" | tee "$dir/result"
 	jq -se 'length == 1 and .[0].holds' "$dir/result" >/dev/null
 }

@@ -91,7 +91,7 @@ encode_again(
 	case PROBE:
 		if (probe_read(&f, &group, &probe) < 0)
 			return false;
-		probe_put(out, group, &probe, false);
+		probe_put(out, group, &probe);
 		return true;
 	case LINKS:
 		if (link_list_read(&f, &group, &links) < 0)

@@ -611,7 +611,7 @@ net_send(struct sim *sim, unsigned from, uint64_t to_id,
 		memcpy(data + at, pieces[i].p, pieces[i].len);
 		at += pieces[i].len;
 	}
-	sim->server[from]->usage.sent += len;
+	sim->server[from]->traffic.sent += len;
 	sim_trace_bytes(sim, data, len);
 	stream_only = peer_messages_check(sim, from, l->to, data, len);
 	if (sim->conf.datagram)
@@ -640,7 +640,7 @@ receive_segment(struct sim *sim, struct link *l, const struct segment *seg)
 	uint64_t from_id = l->from_id;
 	size_t done = 0;
 
-	to->usage.received += seg->len;
+	to->traffic.received += seg->len;
 	while (done < seg->len) {
 		struct frame frame;
 		size_t room, n = seg->len - done;

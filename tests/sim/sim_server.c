@@ -211,19 +211,10 @@ env_clock(void *ctx)
 	       s->slow_steps++ * s->host->opt.heartbeat_ns / 3;
 }
 
-static bool
-env_read_usage(void *ctx, struct host_usage *usage)
+static struct host_traffic
+env_traffic(void *ctx)
 {
-	*usage = ((struct server *)ctx)->usage;
-	return true;
-}
-
-static uint64_t
-env_millicores(void *ctx)
-{
-	const struct server *s = ctx;
-
-	return s->millicores != 0 ? s->millicores : 1000;
+	return ((struct server *)ctx)->traffic;
 }
 
 static void
@@ -856,8 +847,7 @@ open_server(struct server *s)
 	    .client_send = server_send_reply,
 	    .client_backlog = env_client_backlog,
 	    .clock = env_clock,
-	    .read_usage = env_read_usage,
-	    .millicores = env_millicores,
+	    .traffic = env_traffic,
 	    .log = env_log,
 	    .snapshot_start = env_snapshot_start,
 	    .check_entries = env_check_entries,

@@ -43,8 +43,7 @@ struct server {
 	struct host *host;
 	struct prng store_prng, crash_prng, clock_prng;
 	uint32_t level; /* feature level after its last turn */
-	struct host_usage usage;
-	uint64_t millicores; /* its quota; 0: one processor */
+	struct host_traffic traffic;
 	/* turns: */
 	bool turn_queued;
 	uint64_t turn_token;

@@ -256,8 +256,8 @@ check_slow_links(struct findings *f, const struct member_answers *s)
 		    (unsigned long long)s->rows[a].id);
 		if (has_verdict(&s->rows[a], "sick"))
 			add_finding(f, what, false,
-			    "sick: its load does not explain its slow links; "
-			    "check its network and its processor quota");
+			    "sick: other servers are much quicker with as much "
+			    "load; check its network and its processor quota");
 		for (unsigned b = 0; b < s->count; b++) {
 			if (get_slow_ms(s, a, b) == 0 ||
 			    count_slow_links(s, a) < count_slow_links(s, b))
@@ -265,7 +265,7 @@ check_slow_links(struct findings *f, const struct member_answers *s)
 			add_finding(f, what, is_busy,
 			    "%s: round trips to server %llu have risen to %lld "
 			    "ms",
-			    is_busy ? "high load"
+			    is_busy ? "high load, or a slow network"
 				    : "slow network, or a busy server",
 			    (unsigned long long)s->rows[b].id,
 			    get_slow_ms(s, a, b));

@@ -16,8 +16,8 @@ void check_links(struct findings *, json_t *status);
 /* Return true if a status shows that a connection from or to a peer is down. */
 bool status_lacks_link(json_t *status, uint64_t peer);
 /*
- * Return true if load explains the delays in the cluster: a server judges
- * itself busy, and none sick.  Such delays are notes, not problems.
+ * Return true if a server is busy, and none is sick.  No server is then known
+ * to cause the delays, so they are notes, not problems.
  */
 bool cluster_is_busy(const struct member_answers *);
 /*

@@ -8,10 +8,10 @@
  * client moves only to a leader that has responded to the scout, so an
  * unreachable endpoint delays no call.
  *
- * Other clients leave their reads to a follower, however long these take.  Only
- * the follower can tell load from a fault, so they ask it once a second while
- * they make calls.  If it is sick, they search in the same way for the next
- * server that is not.
+ * Other clients leave their reads to a follower, however long these take.  They
+ * ask it once a second while they make calls.  If it says "sick", they search
+ * in the same way for the next server that is neither sick nor slow.  The
+ * servers keep such moves rare, see raftd/host/members/judge_server.h.
  */
 #include <string.h>
 
@@ -26,7 +26,7 @@
 
 struct greeting {
 	struct mp_span cluster;
-	bool is_leader, is_sick;
+	bool is_leader, is_sick, is_slow;
 };
 
 /* Decode the result of `hello`.  Return false if it names no leader. */
@@ -37,10 +37,11 @@ read_hello(struct mp_span result, struct greeting *g)
 	struct mp_map m;
 	uint64_t id, leader;
 
-	g->is_sick = false;
+	g->is_sick = g->is_slow = false;
 	if (mp_read_mapping(&c, &m) < 0 || mp_get_u64(&m, "id", &id) < 0 ||
 	    mp_get_u64(&m, "leader", &leader) < 0 ||
 	    mp_opt_bool(&m, "sick", &g->is_sick) < 0 ||
+	    mp_opt_bool(&m, "slow", &g->is_slow) < 0 ||
 	    mp_get_bytes(&m, "cluster", &g->cluster, CLIENT_CLUSTER_LEN_MAX) <
 		0)
 		return false;
@@ -88,6 +89,7 @@ scout_cb(const struct client_reply *r, void *ctx)
 	/* If a server fails, the scout gets the response of another one. */
 	if (r->status == WIRE_OK && r->server == s->to &&
 	    read_hello(r->result, &g) && is_suitable(s, &g) &&
+	    (s->wants_leader || !g.is_slow) &&
 	    mp_span_eq(g.cluster, s->cluster))
 		end_search(cl, LEADER_FOUND);
 	else

@@ -60,6 +60,7 @@ struct host_counters {
 	/* number of times that this server has seen a new leader */
 	uint64_t leaders;
 	uint64_t snapshots, snapshots_failed;
+	uint64_t placed_bytes; /* of replies, in shared memory */
 };
 
 #endif

@@ -34,26 +34,14 @@
 #define HASH_MARK_EVERY 64u
 #define HASH_MARKS 40
 
-/* The test of a link's bandwidth, see link_width.h. */
-struct link_width {
-	uint32_t probes;     /* length of the current train */
-	uint32_t total;	     /* probes in all trains of this test */
-	bool is_repeated;    /* the last train has filled the link */
-	uint64_t until_ns;   /* when to stop repeating the longest train */
-	uint64_t last_ns;    /* time for the last such train, or UINT64_MAX */
-	uint64_t sent_ns;    /* of the current train; 0: the test has ended */
-	uint64_t padding_ns; /* result: time for one probe; 0: unknown */
-};
-
 /* The measurements of one link, see link_probes.h. */
 struct link_times {
 	bool reads_probes;
 	/* when the oldest probe without an echo was sent; 0: there is none */
 	uint64_t waiting_ns;
 	struct peaks trips;
-	uint64_t usual_ns; /* shortest round trip; 0: unknown */
-	uint64_t slow_ns;  /* round trip; 0: not slow */
-	struct link_width width;
+	uint64_t usual_ns;	   /* shortest round trip; 0: unknown */
+	uint64_t slow_ns;	   /* round trip; 0: not slow */
 	struct probe ours, theirs; /* last probes to and from the peer */
 	uint64_t theirs_until_ns;
 	/* See link_reports.h. */

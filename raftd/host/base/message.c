@@ -628,23 +628,26 @@ erase_read_spare(const struct frame *f, uint64_t *spare)
 /* ---- probes ------------------------------------------------------------ */
 
 void
-probe_put(
-    struct mp_buf *b, uint32_t group, const struct probe *p, bool is_padded)
+probe_put(struct mp_buf *b, uint32_t group, const struct probe *p)
 {
-	static const uint8_t padding[PROBE_PADDING_LEN];
-	size_t start = checksum_begin(b, "probe", 8 + is_padded);
+	size_t start = checksum_begin(b, "probe", 13);
 
 	mp_put_u64(b, group);
 	mp_put_u64(b, p->sent_ns);
 	mp_put_u64(b, p->slow_ns);
 	mp_put_u64(b, p->quorum_ns);
-	mp_put_u64(b, p->padding_ns);
+	/* Version 1.15 reads a bandwidth here, and after the checksum a quota
+	 * and a request to test the links. */
+	mp_put_u64(b, 0);
 	mp_put_bool(b, p->is_resting);
 	checksum_put(b, start);
-	mp_put_u64(b, p->millicores);
-	mp_put_bool(b, p->is_delayed);
-	if (is_padded)
-		mp_put_bin(b, padding, sizeof(padding));
+	mp_put_u64(b, 0);
+	mp_put_bool(b, false);
+	mp_put_u64(b, p->sent_per_s);
+	mp_put_u64(b, p->received_per_s);
+	mp_put_u64(b, p->tried_ns);
+	mp_put_u64(b, p->busy_ns);
+	mp_put_u64(b, p->busy_ms);
 }
 
 static int
@@ -657,28 +660,37 @@ read_duration(struct mp_cur *cur, uint64_t *ns)
 	return 0;
 }
 
+/* Read the values after the checksum, if the sender's release has them. */
+static void
+read_judgement(struct mp_cur *cur, struct probe *out)
+{
+	struct probe p = *out;
+
+	if (mp_skip(cur) == 0 && mp_skip(cur) == 0 &&
+	    mp_read_u64(cur, &p.sent_per_s) == 0 &&
+	    mp_read_u64(cur, &p.received_per_s) == 0 &&
+	    read_duration(cur, &p.tried_ns) == 0 &&
+	    read_duration(cur, &p.busy_ns) == 0 &&
+	    mp_read_u64(cur, &p.busy_ms) == 0)
+		*out = p;
+}
+
 int
 probe_read(const struct frame *f, uint32_t *group_out, struct probe *out)
 {
 	struct mp_cur cur = mp_cur_span(f->params);
-	struct probe p;
+	struct probe p = {0};
 	uint32_t count;
 	uint64_t group;
 
 	if (mp_read_array(&cur, &count) < 0 || mp_read_u64(&cur, &group) < 0 ||
 	    group > UINT32_MAX || mp_read_u64(&cur, &p.sent_ns) < 0 ||
 	    read_duration(&cur, &p.slow_ns) < 0 ||
-	    read_duration(&cur, &p.quorum_ns) < 0 ||
-	    read_duration(&cur, &p.padding_ns) < 0 ||
+	    read_duration(&cur, &p.quorum_ns) < 0 || mp_skip(&cur) < 0 ||
 	    mp_read_bool(&cur, &p.is_resting) < 0 ||
 	    checksum_read(&cur, f->params.p) < 0)
 		return -EPROTO;
-	/* An earlier release sends nothing here, or its padding. */
-	if (mp_read_u64(&cur, &p.millicores) < 0 ||
-	    mp_read_bool(&cur, &p.is_delayed) < 0) {
-		p.millicores = 0;
-		p.is_delayed = false;
-	}
+	read_judgement(&cur, &p);
 	*group_out = (uint32_t)group;
 	*out = p;
 	return 0;

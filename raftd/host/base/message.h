@@ -166,7 +166,6 @@ void erase_put_spare(
     struct mp_buf *, uint32_t group, uint64_t base, uint64_t spare);
 int erase_read_spare(const struct frame *, uint64_t *spare);
 
-#define PROBE_PADDING_LEN 4096
 /* probe_read() limits durations to a minute, so that products fit. */
 #define PROBE_NS_MAX UINT64_C(60000000000)
 
@@ -175,17 +174,18 @@ struct probe {
 	uint64_t sent_ns; /* by the sender's clock; the echo returns it */
 	uint64_t slow_ns; /* round trip to the receiver; 0: it is not slow */
 	/* The sender's round trip to the leader and a majority, without the
-	 * receiver, and the time that the padding adds to it; 0: unknown. */
-	uint64_t quorum_ns, padding_ns;
-	/* processors that the sender may use, in thousandths; 0: unknown */
-	uint64_t millicores;
-	bool is_delayed; /* see probes_delay_ns() */
+	 * receiver; 0: unknown. */
+	uint64_t quorum_ns;
 	bool is_resting; /* see limping_leader.h */
+	/* The rest is for judge_server.h, and is 0 from earlier releases. */
+	uint64_t sent_per_s, received_per_s; /* bytes of the whole server */
+	uint64_t tried_ns; /* the delay that its recent trial has ended */
+	/* The delay of a busy cluster, and the time for which that holds. */
+	uint64_t busy_ns, busy_ms;
 };
 
 /* Encode and decode "probe" and "echo". */
-void probe_put(
-    struct mp_buf *, uint32_t group, const struct probe *, bool is_padded);
+void probe_put(struct mp_buf *, uint32_t group, const struct probe *);
 int probe_read(const struct frame *, uint32_t *group, struct probe *);
 void echo_put(struct mp_buf *, uint32_t group, uint64_t sent_ns);
 int echo_read(const struct frame *, uint32_t *group, uint64_t *sent_ns);

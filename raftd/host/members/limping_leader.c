@@ -1,5 +1,5 @@
 /*
- * limping_leader.c - hand over the leadership if the server is sick.
+ * limping_leader.c - hand over the leadership if the server is on trial.
  */
 #include "raftd/host/members/limping_leader.h"
 
@@ -13,10 +13,9 @@
 #include "raftd/host/members/link_probes.h"
 #include "raftd/host/replicate/replicate.h"
 
+#define REST_MIN_NS (60000 * MS_NS)
 #define REST_FACTOR 4
-#define REST_MAX_NS (64 * LIMP_REST_MIN_NS)
-/* A rest ends only after the links have been quick for this time. */
-#define RECOVERY_NS (30000 * MS_NS)
+#define REST_MAX_NS (64 * REST_MIN_NS)
 /* The time for the successor to catch up, in election timeouts. */
 #define HANDOVER_TIMEOUTS 3
 
@@ -75,7 +74,7 @@ start_rest(struct host *h)
 	struct limp_state *s = &h->members.limp;
 
 	if (s->rest_ns == 0 || h->now.mono_ns > s->rest_until_ns + REST_MAX_NS)
-		s->rest_ns = LIMP_REST_MIN_NS;
+		s->rest_ns = REST_MIN_NS;
 	else
 		s->rest_ns = MIN(s->rest_ns * REST_FACTOR, REST_MAX_NS);
 	s->rest_until_ns = h->now.mono_ns + s->rest_ns;
@@ -122,7 +121,7 @@ lead(struct host *h, uint64_t slow_ns)
 	if (h->st.transfer_to != RAFT_NONE)
 		return;
 	if (s->to == RAFT_NONE) {
-		if (slow_ns != 0 && judge_is_sick(h))
+		if (slow_ns != 0 && judge_is_on_trial(h))
 			start_handover(h, slow_ns);
 	} else if (h->now.mono_ns >= s->until_ns ||
 		   !members_is_reachable(h, s->to) ||
@@ -139,14 +138,15 @@ limp_turn(struct host *h)
 	const uint64_t now_ns = h->now.mono_ns;
 	uint64_t slow_ns = 0;
 
-	judge_measure_work(h);
 	if (probes_end_interval(h)) {
-		judge_end_interval(h);
-		probes_send(h, judge_is_sick(h) || now_ns < s->rest_until_ns);
+		struct probe own = {0};
+
+		judge_end_interval(h, &own);
+		own.is_resting =
+		    judge_is_on_trial(h) || now_ns < s->rest_until_ns;
+		probes_send(h, &own);
 		slow_ns = probes_slow_quorum_ns(h);
 	}
-	if (slow_ns != 0 && now_ns < s->rest_until_ns)
-		s->rest_until_ns = MAX(s->rest_until_ns, now_ns + RECOVERY_NS);
 	if (h->st.role != RAFT_LEADER)
 		s->to = RAFT_NONE;
 	else if (!h->opt.keeps_slow_leader && !h->stopping && !h->broken)

@@ -8,13 +8,12 @@
 #include <sys/param.h>
 
 #include "raftd/core/quorum.h"
-#include "raftd/host/members/link_width.h"
 
 /* A busy machine delays a process by this much. */
 #define SLOWER_MIN_NS (25 * MS_NS)
 #define PROBE_VALID_NS (4 * PROBE_INTERVAL_NS)
 /* With this many steps, a lasting change becomes usual in about two days. */
-#define USUAL_STEPS (1u << 20)
+#define USUAL_STEPS (1u << 19)
 #define NEVER UINT64_MAX
 
 bool
@@ -45,7 +44,6 @@ probes_handle_probe(struct host *h, struct peer *p, const struct frame *f)
 		return -EPROTO;
 	if (group != h->group_id)
 		return 0;
-	width_note_probe(h, &probe);
 	p->times.theirs = probe;
 	p->times.theirs_until_ns = h->now.mono_ns + PROBE_VALID_NS;
 	mp_buf_reset(&h->wire);
@@ -66,8 +64,8 @@ probes_handle_echo(struct host *h, struct peer *p, const struct frame *f)
 	if (group != h->group_id)
 		return 0;
 	t->echo_ns = h->now.mono_ns;
-	if (width_handle_echo(h, p, sent_ns) || t->waiting_ns == 0 ||
-	    sent_ns < t->waiting_ns || sent_ns > t->ours.sent_ns)
+	if (t->waiting_ns == 0 || sent_ns < t->waiting_ns ||
+	    sent_ns > t->ours.sent_ns)
 		return 0;
 	trip_ns = h->env.clock(h->env.ctx) - sent_ns;
 	t->waiting_ns =
@@ -165,6 +163,12 @@ probes_slow_quorum_ns(const struct host *h)
 	return time_of_quorum(h, RAFT_NONE, time_if_slow);
 }
 
+bool
+host_is_slow(const struct host *h)
+{
+	return probes_slow_quorum_ns(h) != 0;
+}
+
 /* Do the same as time_of_quorum(), but also wait for the leader. */
 static uint64_t
 time_with_leader(const struct host *h, uint64_t without,
@@ -178,22 +182,10 @@ time_with_leader(const struct host *h, uint64_t without,
 	return MAX(ns, time_of(h, p));
 }
 
-uint64_t
-probes_delay_ns(const struct host *h)
-{
-	return time_with_leader(h, RAFT_NONE, time_if_slow);
-}
-
 static uint64_t
 time_of_floor(const struct host *h, const struct peer *p)
 {
 	return MIN(peaks_floor(&p->times.trips), probes_slow_ns(h, p->id));
-}
-
-uint64_t
-probes_floor_ns(const struct host *h)
-{
-	return time_with_leader(h, RAFT_NONE, time_of_floor);
 }
 
 static uint64_t
@@ -220,12 +212,33 @@ time_of_trip(const struct host *h, const struct peer *p)
 	    peaks_of_spans(&p->times.trips).middle, probes_slow_ns(h, p->id));
 }
 
-static uint64_t
-time_of_padding(const struct host *h, const struct peer *p)
+uint64_t
+probes_trip_ns(const struct host *h)
 {
-	(void)h;
-	return p->times.width.padding_ns != 0 ? p->times.width.padding_ns
-					      : NEVER;
+	return time_with_leader(h, RAFT_NONE, time_of_trip);
+}
+
+uint64_t
+probes_delay_ns(const struct host *h)
+{
+	/* One long message can fill a narrow link for many seconds. */
+	if (h->st.role != RAFT_LEADER &&
+	    !is_responding(h, host_find_peer(h, h->st.leader)))
+		return PROBE_NS_MAX;
+	return time_with_leader(h, RAFT_NONE, time_if_slow);
+}
+
+uint64_t
+probes_own_delay_ns(const struct host *h)
+{
+	const uint64_t ns = time_with_leader(h, RAFT_NONE, time_if_slow);
+	const uint64_t others_ns = time_of_quorum(h, RAFT_NONE, time_of_trip);
+	const uint64_t steady_ns =
+	    time_with_leader(h, RAFT_NONE, time_of_floor);
+
+	if (others_ns <= SLOWER_MIN_NS)
+		return steady_ns;
+	return MAX(MIN(ns, others_ns), steady_ns);
 }
 
 void
@@ -270,7 +283,9 @@ end_interval(struct host *h, struct peer *p)
 		peaks_add(&t->trips, h->now.mono_ns - t->waiting_ns);
 	peaks_end_interval(&t->trips);
 	ns = peaks_of_spans(&t->trips).lowest;
-	t->slow_ns = is_unusual(t, ns) ? MIN(ns, PROBE_NS_MAX) : 0;
+	/* A delay near the limit must not seem to end when some load leaves. */
+	t->slow_ns =
+	    is_unusual(t, was_slow ? 2 * ns : ns) ? MIN(ns, PROBE_NS_MAX) : 0;
 	t->usual_ns += t->slow_ns / USUAL_STEPS;
 	if (was_slow != (t->slow_ns != 0))
 		host_log(h, was_slow ? HOST_INFO : HOST_WARN,
@@ -313,51 +328,27 @@ probes_end_interval(struct host *h)
 }
 
 static void
-send_probe(struct host *h, struct peer *p, bool is_resting)
+send_probe(struct host *h, struct peer *p, const struct probe *own)
 {
 	struct link_times *t = &p->times;
 
-	t->ours = (struct probe){.sent_ns = h->now.mono_ns,
-	    .slow_ns = t->slow_ns,
-	    .quorum_ns = time_with_leader(h, p->id, time_of_trip),
-	    .padding_ns = time_of_quorum(h, p->id, time_of_padding),
-	    .millicores = h->members.millicores,
-	    .is_delayed = probes_delay_ns(h) != 0,
-	    .is_resting = is_resting};
+	t->ours = *own;
+	t->ours.sent_ns = h->now.mono_ns;
+	t->ours.slow_ns = t->slow_ns;
+	t->ours.quorum_ns = time_with_leader(h, p->id, time_of_trip);
 	if (t->waiting_ns == 0)
 		t->waiting_ns = h->now.mono_ns;
 	mp_buf_reset(&h->wire);
-	/* Without padding, the narrow links of a resting server look quick. */
-	probe_put(&h->wire, h->group_id, &t->ours,
-	    is_resting && h->members.probes % PEAKS_PER_SPAN == 0);
+	probe_put(&h->wire, h->group_id, &t->ours);
 	host_send_wire(h, p->id);
 }
 
-/* Return true if this server or another one needs a verdict. */
-static bool
-is_judging(const struct host *h)
-{
-	for (uint32_t i = 0; i < h->st.config.count; i++) {
-		const struct probe *p =
-		    probes_last_from(h, h->st.config.member[i].id);
-
-		if (p != NULL && p->is_delayed)
-			return true;
-	}
-	return probes_slowest_ns(h) != 0;
-}
-
 void
-probes_send(struct host *h, bool is_resting)
+probes_send(struct host *h, const struct probe *own)
 {
-	const bool tests = width_schedule(h, is_judging(h));
 	struct peer *p;
 
-	for (uint32_t i = 0; i < h->st.config.count; i++) {
-		if ((p = get_probed(h, i)) == NULL)
-			continue;
-		send_probe(h, p, is_resting);
-		if (tests)
-			width_begin_test(h, p);
-	}
+	for (uint32_t i = 0; i < h->st.config.count; i++)
+		if ((p = get_probed(h, i)) != NULL)
+			send_probe(h, p, own);
 }

@@ -31,12 +31,13 @@ int probes_handle_probe(struct host *, struct peer *, const struct frame *);
 int probes_handle_echo(struct host *, struct peer *, const struct frame *);
 /* Evaluate the interval if it is over.  Then return true, and call the next. */
 bool probes_end_interval(struct host *);
-void probes_send(struct host *, bool is_resting);
+/* Send probes with the server's own report, and the results of each link. */
+void probes_send(struct host *, const struct probe *own);
 uint64_t probes_deadline(const struct host *);
 
 /* Return the last probe of a member, or NULL if it is too old. */
 const struct probe *probes_last_from(const struct host *, uint64_t id);
-/* Return true if another member says that it is sick, or still rests. */
+/* Return true if another member says that it is on trial, or rests. */
 bool probes_is_resting(const struct host *, uint64_t id);
 /* Return the round trip of the link to a member if it is slow, otherwise 0. */
 uint64_t probes_slow_ns(const struct host *, uint64_t id);
@@ -47,10 +48,15 @@ uint64_t probes_slowest_ns(const struct host *);
  * a majority has quick links, or is unreachable.
  */
 uint64_t probes_slow_quorum_ns(const struct host *);
-/* Do the same for a majority that includes the leader. */
+/* Do the same, but include the leader.  Its silence is the longest delay. */
 uint64_t probes_delay_ns(const struct host *);
-/* Return the part of that delay that every recent round trip has had. */
-uint64_t probes_floor_ns(const struct host *);
+/*
+ * Return the part of a measured delay that is steady, or shows on other links,
+ * too.  Occasional delays from the leader alone can be bursts of its load.
+ */
+uint64_t probes_own_delay_ns(const struct host *);
+/* Return the typical recent round trip to the leader and a majority, or 0. */
+uint64_t probes_trip_ns(const struct host *);
 /* Return the shortest round trip to the leader and a majority, or 0. */
 uint64_t probes_usual_ns(const struct host *);
 /* Return true if `ns` exceeds `other_ns` by more than the usual jitter. */

@@ -9,6 +9,7 @@
 
 #include "raftctl/lib/placement/plan.h"
 #include "raftd/host/base/peaks.h"
+#include "raftd/host/host.h"
 
 /*
  * The entry that this leader has written to raise the feature level, if any.
@@ -21,20 +22,19 @@ struct level_raise {
 };
 
 /* See judge_server.h. */
-enum verdict { VERDICT_OK, VERDICT_BUSY, VERDICT_SICK };
-
 struct judge_state {
-	enum verdict verdict;
+	bool is_on_trial, is_sick;
+	uint64_t changes; /* of these two */
+	bool was_slowest; /* in the last interval */
+	/* The last trial: its start, the last times at which the server led and
+	 * at which it was the slow one, and its longest delay. */
+	uint64_t began_ns, led_ns, slow_at_ns, tried_ns;
+	uint64_t leader; /* at its start */
 	uint64_t sick_until_ns;
-	uint64_t changes; /* to or from VERDICT_SICK */
-	/* The load of the whole server in each interval: bytes per second, and
-	 * thousandths of a processor. */
-	struct peaks bytes, millicores;
-	/* The totals at the start of the interval; `read_ns` 0: unknown. */
-	uint64_t read_ns, received, sent, server_cpu_ns;
-	/* The processor time of this process between two measurements. */
-	struct peaks work;
-	uint64_t measured_ns, cpu_ns; /* both clocks at the last measurement */
+	uint64_t busy_ns, busy_until_ns; /* see struct probe */
+	struct peaks sent, received;	 /* bytes per second */
+	struct host_traffic total;	 /* at `counted_ns` */
+	uint64_t counted_ns;
 };
 
 struct limp_state {
@@ -61,12 +61,6 @@ struct members_state {
 	/* link_probes.c */
 	uint64_t probed_ns; /* start of the current interval */
 	uint64_t probes;    /* number of ended intervals */
-
-	/* link_width.c */
-	uint64_t test_ns, test_pause_ns; /* next test, and the pause after it */
-	uint64_t keep_ns;		 /* the results are valid until then */
-	uint64_t tested_until_ns;
-	uint64_t millicores; /* see struct probe */
 
 	struct links_sent links_sent; /* link_reports.c */
 

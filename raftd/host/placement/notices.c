@@ -63,6 +63,7 @@ host_fill_notice(const struct host *h, const struct plan *p, uint32_t group,
 
 	memset(n, 0, sizeof(*n));
 	n->is_trusted = host_is_trusted(h);
+	n->is_on_trial = judge_is_on_trial(h);
 	n->is_sick = judge_is_sick(h);
 	if (g == NULL)
 		return;

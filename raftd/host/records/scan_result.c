@@ -55,6 +55,7 @@ scan_result_place_cb(
 	place[0] = b->shared->ticket;
 	place[1] = (uint64_t)(data.p - b->data);
 	place[2] = data.len;
+	s->placed_len += data.len;
 	return true;
 }
 
@@ -91,6 +92,7 @@ scan_result_answer(struct scan_result *s, struct host *h, struct request *r)
 		    s->placed[i]->shared, h->now.mono_ns / MS_NS);
 		s->placed[i]->shared = NULL;
 	}
+	h->counters.placed_bytes += s->placed_len;
 	if (is_worth_sharing(len, s->entries.cap))
 		owner = blob_adopt(s->entries.data, len);
 	answer_ok_with(h, r, piece, list_pieces(s, owner, piece));
@@ -112,6 +114,7 @@ scan_result_reset(struct scan_result *s)
 		blob_unref(s->shared[--s->shared_count].data.blob);
 	while (s->placed_count > 0)
 		blob_unref(s->placed[--s->placed_count]);
+	s->placed_len = 0;
 	if (s->entries.cap > KEPT_LEN_MAX)
 		mp_buf_release(&s->entries);
 	mp_buf_reset(&s->entries);

@@ -35,6 +35,7 @@ struct scan_result {
 	unsigned shared_count;
 	struct blob *placed[SHARED_BUFFERS]; /* `entries` has places in them */
 	unsigned placed_count;
+	size_t placed_len;
 };
 
 /* Implement the callbacks of struct fsm_scan.  The context is the result. */

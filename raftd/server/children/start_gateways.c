@@ -25,7 +25,6 @@
 #include "raftctl/lib/wire/shared_reads.h"
 #include "raftd/server/children/restart_delay.h"
 #include "raftd/server/os/log.h"
-#include "raftd/server/os/usage.h"
 
 #define REPORT_LEN_MAX 4096 /* enough for FIXED_TABLES_MAX rows */
 
@@ -318,12 +317,6 @@ bool
 gateway_process_is_running(const struct gateway_process *g)
 {
 	return g->pid > 0;
-}
-
-uint64_t
-gateway_process_cpu_ns(const struct gateway_process *g)
-{
-	return g->pid > 0 ? usage_cpu_ns(g->pid) : 0;
 }
 
 void

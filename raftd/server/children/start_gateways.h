@@ -114,7 +114,6 @@ bool gateway_process_send_blocks(
 /* Ask the program to finish its requests and exit.  Do not restart it. */
 void gateway_process_drain(struct gateway_process *);
 bool gateway_process_is_running(const struct gateway_process *);
-uint64_t gateway_process_cpu_ns(const struct gateway_process *);
 /* Add the tables of the last report, unless the program has exited since. */
 void gateway_process_add_tables(
     const struct gateway_process *, struct fixed_tables *);

@@ -21,7 +21,7 @@
 #include "raftd/server/children/group_process.h"
 #include "raftd/server/os/clocks.h"
 #include "raftd/server/os/log.h"
-#include "raftd/server/os/usage.h"
+#include "raftd/server/os/traffic.h"
 #include "raftwal/directory/registry_note.h"
 
 #define ARGUMENTS_MAX 4096
@@ -194,6 +194,7 @@ report_cb(evutil_socket_t fd, short what, void *arg)
 {
 	struct groups *gs = arg;
 	struct fdpass_message m;
+	struct host_traffic traffic;
 	struct replica_set set;
 	int ret;
 
@@ -202,6 +203,10 @@ report_cb(evutil_socket_t fd, short what, void *arg)
 		if (m.kind == FDPASS_REPORT && m.len == sizeof(set)) {
 			memcpy(&set, m.data, sizeof(set));
 			host_handle_report(gs->host, &set);
+		}
+		if (m.kind == FDPASS_TRAFFIC && m.len == sizeof(traffic)) {
+			memcpy(&traffic, m.data, sizeof(traffic));
+			traffic_add(traffic.sent, traffic.received);
 		}
 		if (m.kind == FDPASS_STORE &&
 		    m.len == sizeof(struct host_store))
@@ -635,16 +640,6 @@ uint64_t
 groups_tick(struct groups *gs, struct host_time t)
 {
 	return local_groups_tick(gs->local, t);
-}
-
-uint64_t
-groups_cpu_ns(const struct groups *gs)
-{
-	uint64_t ns = 0;
-
-	for (unsigned i = 0; i < gs->count; i++)
-		ns += usage_cpu_ns(gs->process[i].pid);
-	return ns;
 }
 
 void

@@ -79,8 +79,6 @@ bool groups_exited(const struct groups *);
 uint32_t groups_count(const struct groups *);
 /* Return true if no group except group 1 runs here or is waiting to start. */
 bool groups_unused(const struct groups *);
-/* Return the processor time of the running processes. */
-uint64_t groups_cpu_ns(const struct groups *);
 /* Add the sizes and limits that the running processes have reported. */
 void groups_add_stores(const struct groups *, struct host_store *sum);
 /*

@@ -483,7 +483,7 @@ answer_hello(struct conn *c, uint64_t msgid)
 	mp_buf_init(&b);
 	frame_put_ok(&b, msgid);
 	mp_put_map(
-	    &b, 10 + c->explains + c->wants_waiting + (id->former_count > 0));
+	    &b, 11 + c->explains + c->wants_waiting + (id->former_count > 0));
 	if (c->wants_waiting)
 		mp_put_kv_u64(&b, "requests", c->service->opt.requests_max);
 	if (c->explains)
@@ -507,7 +507,8 @@ answer_hello(struct conn *c, uint64_t msgid)
 	mp_put_kv_u64(&b, "time", host_replicated_ms(c->service->host));
 	mp_put_kv_u64(&b, "now", host_replicated_now(c->service->host));
 	mp_put_kv_bool(&b, TRACE_METHOD, true);
-	mp_put_kv_bool(&b, "sick", host_is_sick_follower(c->service->host));
+	mp_put_kv_bool(&b, "sick", host_sheds_clients(c->service->host));
+	mp_put_kv_bool(&b, "slow", host_is_slow(c->service->host));
 	conn_send_answer(c, &b);
 }
 

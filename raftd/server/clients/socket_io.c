@@ -22,6 +22,7 @@
 #include "raftd/server/clients/handle_request.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/output_queue.h"
+#include "raftd/server/os/traffic.h"
 
 /* ---- reading: the shared buffer ---------------------------------------- */
 
@@ -182,6 +183,7 @@ conn_read_cb(evutil_socket_t fd, short what, void *arg)
 	n = c->tls != NULL ? tls_read(c->tls, p, room) : read(fd, p, room);
 	if (n > 0) {
 		c->input_ns = boot_ns();
+		traffic_add(0, (size_t)n);
 		frame_filled(&c->reader, (size_t)n);
 		conn_read_frames(c);
 		blocked_pause(c);

@@ -16,7 +16,7 @@ cgroup_min(uint64_t a, uint64_t b)
 }
 
 uint64_t
-cgroup_read(const char *dir, const char *file, unsigned position)
+cgroup_read(const char *dir, const char *file)
 {
 	char path[LIMIT_PATH_MAX];
 	long long n = 0;
@@ -25,9 +25,8 @@ cgroup_read(const char *dir, const char *file, unsigned position)
 	(void)snprintf(path, sizeof(path), "%s/%s", dir, file);
 	if ((f = fopen(path, "re")) == NULL)
 		return 0;
-	for (unsigned i = 0; i <= position; i++)
-		if (fscanf(f, "%lld", &n) != 1)
-			n = 0;
+	if (fscanf(f, "%lld", &n) != 1)
+		n = 0;
 	(void)fclose(f);
 	return n > 0 ? (uint64_t)n : 0;
 }

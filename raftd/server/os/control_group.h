@@ -16,11 +16,8 @@ typedef uint64_t cgroup_limit_cb(const char *dir);
  */
 uint64_t cgroup_limit(
     const char *root, const char *controller, cgroup_limit_cb *);
-/*
- * Read the number at this position of a file, counting from 0.  Return 0 if the
- * file is missing, or has no positive number there.
- */
-uint64_t cgroup_read(const char *dir, const char *file, unsigned position);
+/* Return the positive number in a file, or 0 if there is none. */
+uint64_t cgroup_read(const char *dir, const char *file);
 /* Return the smaller of two limits, of which 0 means none. */
 uint64_t cgroup_min(uint64_t a, uint64_t b);
 

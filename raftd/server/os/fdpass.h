@@ -35,8 +35,9 @@ enum fdpass_kind {
 	FDPASS_NOTICE = 'n',  /* data: struct group_notice */
 	FDPASS_BLOCKS = 'b',  /* data: struct blocks */
 	/* messages to the first process */
-	FDPASS_REPORT = 'R', /* data: struct replica_set */
-	FDPASS_STORE = 'S',  /* data: struct host_store */
+	FDPASS_TRAFFIC = 'T', /* data: new bytes, as struct host_traffic */
+	FDPASS_REPORT = 'R',  /* data: struct replica_set */
+	FDPASS_STORE = 'S',   /* data: struct host_store */
 };
 
 /*

@@ -31,9 +31,9 @@ get_machine_memory(const char *root)
 static uint64_t
 read_memory_limit(const char *dir)
 {
-	return cgroup_min(cgroup_read(dir, "memory.limit_in_bytes", 0),
-	    cgroup_min(cgroup_read(dir, "memory.max", 0),
-		cgroup_read(dir, "memory.high", 0)));
+	return cgroup_min(cgroup_read(dir, "memory.limit_in_bytes"),
+	    cgroup_min(cgroup_read(dir, "memory.max"),
+		cgroup_read(dir, "memory.high")));
 }
 
 /* Return a limit of getrlimit(2), or 0 if it is not set. */

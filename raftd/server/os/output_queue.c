@@ -9,6 +9,8 @@
 #include <string.h>
 #include <sys/uio.h>
 
+#include "raftd/server/os/traffic.h"
+
 void
 outq_init(struct outq *q)
 {
@@ -216,6 +218,7 @@ outq_flush(struct outq *q, int fd, struct tls_conn *tls)
 		while (n < 0 && errno == EINTR);
 		if (n < 0)
 			return errno == EAGAIN ? 1 : -errno;
+		traffic_add((size_t)n, 0);
 		remove_written(q, (size_t)n);
 		if ((size_t)n < want)
 			return 1;

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "raftd/server/os/traffic.h"
 #include "raftd/server/peers/peer_internal.h"
 
 int
@@ -100,6 +101,7 @@ chan_read(struct chan *w, size_t *room)
 	if (n > 0) {
 		if (w->start[0] == 0)
 			memcpy(w->start, p, n > 1 ? 2 : 1);
+		traffic_add(0, (size_t)n);
 		frame_filled(&w->reader, (size_t)n);
 		return (int)n;
 	}

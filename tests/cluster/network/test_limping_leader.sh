@@ -21,29 +21,31 @@ child $load
 ok "the load has begun" raftctl -t 1m wait applied 400
 sick=$(leader)
 other=$((sick % 3 + 1))
-http=$(patient status --all -j | jq -r "select(.id == $other).http")
+pages=$(patient status --all -j |
+    jq -r "select(.id != $sick) | \"http://\(.http)/metrics\"")
 
+# After the handover, only the link from the next leader stays full.
 is_reported() { # 0|1
-	curl -s "http://$http/metrics" |
-	    grep -qx "raftd_peer_slow{peer=\"$sick\"} $1"
+	# shellcheck disable=SC2086 # into words
+	[ "$(curl -s $pages | sed -n "s/^raftd_peer_slow{peer=\"$sick\"} //p" |
+	    sort | tail -n 1)" = "$1" ]
 }
-doctor_names_link() {
+doctor_names_server() {
 	raftctl -t 10s doctor -j >"$T/doctor"
 	jq -se "any((.ok | not) and .what == \"server $sick\" and
-	    (.detail | test(\"server $other \")))" "$T/doctor"
+	    (.detail | test(\"^sick\")))" "$T/doctor"
 }
 
 ok "the link is not slow at first" is_reported 0
 ok "the leader's links become narrow" \
     faults rate "$sick|$other,$((other % 3 + 1))" 500kbit
+ok "the metrics name the link" wait_for 60 is_reported 1
 ok "the leader hands over" wait_for 60 \
     grep -q 'event=handover .*reason="slow links"' "$RAFT_LAB/$sick.log"
 # The packets that the narrow links have queued can take 20 s to arrive.
 ok "another server leads, and marks the slow one" wait_for 60 \
     members_show "any(.id == $sick and .role == \"follower\" and .limping)"
-ok "the metrics name the link" wait_for 30 is_reported 1
-# A link is not reported as slow while it is silent, or connects again.
-ok "doctor names the server and the link" wait_for 60 doctor_names_link ||
+ok "doctor calls the server sick" wait_for 60 doctor_names_server ||
     show "$T/doctor"
 
 ok "the fault ends" faults heal

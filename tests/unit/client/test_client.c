@@ -63,7 +63,7 @@ struct server {
 	const char *cluster;		   /* cluster in hello, NULL: "ours" */
 	/* its addresses in the list of members; NULL: its path */
 	const char *client, *peer;
-	bool is_sick;
+	bool is_sick, is_slow;
 	/* delay of a connection's first requests, and of its later ones */
 	unsigned first_delay_ms, delay_ms;
 	int fd;
@@ -246,11 +246,12 @@ answer(struct peer *p, const struct frame *f)
 		}
 		frame_put_ok(&p->out, f->msgid);
 		mp_put_map(&p->out,
-		    has_sessions + (s->group != 0) + (leader != 0 ? 4 : 0));
+		    has_sessions + (s->group != 0) + (leader != 0 ? 5 : 0));
 		if (leader != 0) {
 			mp_put_kv_u64(&p->out, "id", (size_t)(s - servers) + 1);
 			mp_put_kv_u64(&p->out, "leader", leader);
 			mp_put_kv_bool(&p->out, "sick", s->is_sick);
+			mp_put_kv_bool(&p->out, "slow", s->is_slow);
 			mp_put_kv_str(&p->out, "cluster",
 			    s->cluster != NULL ? s->cluster : "ours");
 		}
@@ -2006,20 +2007,24 @@ START_TEST(test_only_one_command_of_a_series_waits_for_a_late_server)
 }
 END_TEST
 
-/* Server 2 leads.  The bits of `sick` are the servers that are sick. */
+/* Server 2 leads.  `sick` and `slow` have one bit for each server. */
 START_TEST(test_reader_leaves_only_a_sick_follower)
 {
 	static const struct {
 		const char *mode;
-		unsigned follower_ms, sick, server;
-	} row[] = {{"linearizable", 150, 0, 0}, {"linearizable", 10, 0, 0},
-	    {"linearizable", 10, 1, 1}, {"linearizable", 10, 3, 2},
-	    {"linearizable", 10, 7, 0}, {"stale", 20, 1, 0}};
+		unsigned follower_ms, sick, server, slow;
+	} row[] = {{"linearizable", 150, 0, 0, 1},
+	    {"linearizable", 10, 0, 0, 0}, {"linearizable", 10, 1, 1, 1},
+	    {"linearizable", 10, 3, 2, 0}, {"linearizable", 10, 7, 0, 0},
+	    {"stale", 20, 1, 0, 0}, {"linearizable", 10, 1, 2, 3},
+	    {"linearizable", 10, 1, 0, 7}};
 
 	use_cluster();
 	servers[0].delay_ms = row[_i].follower_ms;
-	for (unsigned i = 0; i < 3; i++)
+	for (unsigned i = 0; i < 3; i++) {
 		servers[i].is_sick = row[_i].sick >> i & 1;
+		servers[i].is_slow = row[_i].slow >> i & 1;
+	}
 	get_repeatedly(row[_i].mode, 3000 / row[_i].follower_ms);
 	ck_assert_uint_eq(client_server(client), row[_i].server);
 	if (row[_i].sick == 0)
@@ -2262,7 +2267,7 @@ main(void)
 	tcase_add_test(t, test_spare_takes_over_during_its_check);
 	tcase_add_test(t, test_race_ends_when_the_late_server_has_a_write);
 	tcase_add_test(t, test_race_begins_when_a_name_gets_a_second_address);
-	tcase_add_loop_test(t, test_reader_leaves_only_a_sick_follower, 0, 6);
+	tcase_add_loop_test(t, test_reader_leaves_only_a_sick_follower, 0, 8);
 	tcase_add_test(t, test_overlapping_writes_leave_a_sick_follower);
 	tcase_add_test(
 	    t, test_only_one_command_of_a_series_waits_for_a_late_server);

@@ -2092,35 +2092,23 @@ START_TEST(test_voter_is_preferred_again_after_a_pause)
 }
 END_TEST
 
-/* The load of the server: megabytes per second, and its share of one core. */
-static uint64_t load_mb_per_s, load_percent;
-
-static bool
-read_load(void *ctx, struct host_usage *u)
+static struct host_traffic
+no_traffic(void *ctx)
 {
 	(void)ctx;
-	*u = (struct host_usage){.sent = server.now_ns / 1000 * load_mb_per_s,
-	    .cpu_ns = server.now_ns / 100 * load_percent};
-	return true;
+	return (struct host_traffic){0};
 }
 
-/*
- * Let server 2 report this slow link, and quick links of 100 MB/s to the
- * others.
- */
+/* Let server 2 send this probe, with quick links to the other servers. */
 static void
-report_slow_link(uint64_t slow_ms, uint64_t millicores)
+send_probes(struct probe probe, uint64_t seconds)
 {
-	const struct probe probe = {.sent_ns = server.now_ns,
-	    .slow_ns = slow_ms * MS_NS,
-	    .quorum_ns = MS_NS,
-	    .padding_ns = PROBE_PADDING_LEN * UINT64_C(10),
-	    .millicores = millicores};
-	const uint64_t end_ns = server.now_ns + 5000 * MS_NS;
+	const uint64_t end_ns = server.now_ns + seconds * 1000 * MS_NS;
 	struct mp_buf b;
 
+	probe.quorum_ns = MS_NS;
 	mp_buf_init(&b);
-	probe_put(&b, server.host->group_id, &probe, false);
+	probe_put(&b, server.host->group_id, &probe);
 	while (server.now_ns < end_ns && keeps_leading()) {
 		send_from(2, &b);
 		send_stored(MS_NS);
@@ -2131,45 +2119,53 @@ report_slow_link(uint64_t slow_ms, uint64_t millicores)
 	mp_buf_release(&b);
 }
 
-START_TEST(test_leader_stays_if_its_load_explains_the_delay)
+START_TEST(test_leader_tries_unless_a_trial_explains_the_delay)
 {
 	static const struct {
-		uint64_t slow_ms, mb_per_s, percent, their_millicores;
-		bool has_long_turns; /* it computes for all 50 ms of each */
-		bool is_sick;
-	} row[] = {{250, 1, 1, 1000, false, true},
-	    {250, 100, 1, 1000, false, false},
-	    {2500, 100, 1, 1000, false, false}, {250, 1, 20, 200, false, false},
-	    {250, 1, 20, 4000, false, true}, {250, 0, 0, 1000, true, false},
-	    {400, 0, 0, 1000, true, true},
-	    /* An earlier release does not report its processors. */
-	    {250, 0, 0, 0, false, false}};
+		uint64_t slow_ms, tried_ms, busy_ms, left_s;
+		bool tries;
+	} row[] = {{0, 0, 0, 0, false}, {250, 0, 0, 0, true},
+	    {250, 100, 0, 0, false}, {400, 100, 0, 0, true},
+	    {250, 0, 100, 600, false}, {400, 0, 100, 600, true},
+	    {250, 0, 100, 1, true}};
 
 	lead_three_members();
-	load_mb_per_s = row[_i].mb_per_s;
-	load_percent = row[_i].percent;
-	server.host->env.read_usage = read_load;
-	server.host->env.cpu_clock = row[_i].has_long_turns ? env_clock : NULL;
-	report_slow_link(0, row[_i].their_millicores);
-	ck_assert(keeps_leading());
-	ck_assert_str_eq(judge_verdict_name(server.host), "ok");
-	report_slow_link(row[_i].slow_ms, row[_i].their_millicores);
-	ck_assert_int_eq(server.host->st.role, RAFT_LEADER);
-	ck_assert_str_eq(
-	    judge_verdict_name(server.host), row[_i].is_sick ? "sick" : "busy");
+	server.host->env.traffic = no_traffic;
+	send_probes((struct probe){.slow_ns = row[_i].slow_ms * MS_NS,
+			.tried_ns = row[_i].tried_ms * MS_NS,
+			.busy_ns = row[_i].busy_ms * MS_NS,
+			.busy_ms = row[_i].left_s * 1000},
+	    8);
+	ck_assert_str_eq(judge_verdict_name(server.host), _i ? "busy" : "ok");
 	ck_assert_uint_eq(
-	    server.host->st.transfer_to, row[_i].is_sick ? 2 : RAFT_NONE);
+	    server.host->st.transfer_to, row[_i].tries ? 2 : RAFT_NONE);
 }
 END_TEST
 
-/* Only group 1 reads the usage.  It finds the server busy (0) or sick (1). */
-START_TEST(test_other_group_follows_the_verdict_of_its_server)
+START_TEST(test_busy_cluster_tries_again_after_an_hour)
+{
+	const struct probe slow = {.slow_ns = 250 * MS_NS};
+
+	lead_three_members();
+	server.host->env.traffic = no_traffic;
+	send_probes(
+	    (struct probe){.slow_ns = slow.slow_ns, .tried_ns = slow.slow_ns},
+	    1);
+	send_probes(slow, 3595);
+	ck_assert(keeps_leading());
+	send_probes(slow, 10);
+	ck_assert_uint_eq(server.host->st.transfer_to, 2);
+}
+END_TEST
+
+/* Only group 1 knows the traffic, and decides on a trial. */
+START_TEST(test_other_group_follows_the_trial_of_its_server)
 {
 	lead_three_members();
-	server.host->group.notice.is_sick = _i;
-	report_slow_link(250, 0);
+	server.host->group.notice.is_on_trial = _i;
+	send_probes((struct probe){.slow_ns = 250 * MS_NS}, 5);
 	ck_assert_uint_eq(server.host->st.transfer_to, _i ? 2 : RAFT_NONE);
-	ck_assert(!host_is_sick_follower(server.host));
+	ck_assert(!host_sheds_clients(server.host));
 }
 END_TEST
 
@@ -3257,9 +3253,10 @@ main(void)
 	tcase_add_loop_test(t, test_slow_voter_is_not_preferred, 0, 2);
 	tcase_add_test(t, test_voter_is_preferred_again_after_a_pause);
 	tcase_add_loop_test(
-	    t, test_leader_stays_if_its_load_explains_the_delay, 0, 8);
+	    t, test_leader_tries_unless_a_trial_explains_the_delay, 0, 7);
+	tcase_add_test(t, test_busy_cluster_tries_again_after_an_hour);
 	tcase_add_loop_test(
-	    t, test_other_group_follows_the_verdict_of_its_server, 0, 2);
+	    t, test_other_group_follows_the_trial_of_its_server, 0, 2);
 	tcase_add_test(t, test_follower_is_unfit_only_by_its_own_report);
 	tcase_add_test(t, test_leader_with_a_hung_disk_steps_down);
 	tcase_add_test(t, test_slowly_read_piece_of_a_snapshot_is_sent);

@@ -1,8 +1,7 @@
 /*
- * test_resources.c - the limits and the usage that /proc and /sys report.
+ * test_resources.c - the limits that /proc and /sys report.
  */
 #include <check.h>
-#include <errno.h>
 #include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +10,6 @@
 #include <unistd.h>
 
 #include "raftd/server/os/memory.h"
-#include "raftd/server/os/usage.h"
 #include "tests/common/suite.h"
 
 static char root[32];
@@ -78,50 +76,6 @@ START_TEST(test_smallest_memory_limit_applies)
 }
 END_TEST
 
-START_TEST(test_smallest_processor_quota_applies)
-{
-	const uint64_t all = usage_millicores(root);
-
-	ck_assert_uint_ge(all, 1000);
-	write_file("/proc/self/cgroup", "0::/all/raftd\n");
-	write_file("/sys/fs/cgroup/all/raftd/cpu.max", "max 100000\n");
-	ck_assert_uint_eq(usage_millicores(root), all);
-	write_file("/sys/fs/cgroup/all/cpu.max", "25000 50000\n");
-	ck_assert_uint_eq(usage_millicores(root), 500);
-	/* Version 1 of cgroups. */
-	write_file("/proc/self/cgroup", "5:cpuset:/y\n4:cpu,cpuacct:/x\n");
-	write_file("/sys/fs/cgroup/cpu/x/cpu.cfs_period_us", "100000\n");
-	write_file("/sys/fs/cgroup/cpu/x/cpu.cfs_quota_us", "-1\n");
-	ck_assert_uint_eq(usage_millicores(root), all);
-	write_file("/sys/fs/cgroup/cpu/x/cpu.cfs_quota_us", "2000\n");
-	ck_assert_uint_eq(usage_millicores(root), 20);
-}
-END_TEST
-
-START_TEST(test_traffic_of_all_interfaces_counts)
-{
-	uint64_t received, sent;
-
-	ck_assert_int_eq(usage_read_traffic(root, &received, &sent), -ENOENT);
-	write_file("/proc/self/net/dev",
-	    "Inter-|   Receive                            |  Transmit\n"
-	    " face |bytes packets errs drop fifo frame compressed multicast|"
-	    "bytes packets errs drop fifo colls carrier compressed\n"
-	    "    lo:     100 1 0 0 0 0 0 0 100 1 0 0 0 0 0 0\n"
-	    "  eth0: 90000000000 5000000000 0 0 0 0 0 0 7 2 0 0 0 0 0 0\n");
-	ck_assert_int_eq(usage_read_traffic(root, &received, &sent), 0);
-	ck_assert_uint_eq(received, 90000000100);
-	ck_assert_uint_eq(sent, 107);
-}
-END_TEST
-
-START_TEST(test_only_a_process_has_processor_time)
-{
-	ck_assert_uint_gt(usage_cpu_ns(getpid()), 0);
-	ck_assert_uint_eq(usage_cpu_ns(1 << 23), 0); /* above PID_MAX_LIMIT */
-}
-END_TEST
-
 int
 main(void)
 {
@@ -130,9 +84,6 @@ main(void)
 
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_test(t, test_smallest_memory_limit_applies);
-	tcase_add_test(t, test_smallest_processor_quota_applies);
-	tcase_add_test(t, test_traffic_of_all_interfaces_counts);
-	tcase_add_test(t, test_only_a_process_has_processor_time);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

@@ -37,11 +37,12 @@ gateway_process_add_tables(
 	(void)g, (void)list;
 }
 
-uint64_t
-gateway_process_cpu_ns(const struct gateway_process *g)
+bool
+gateway_process_send_blocks(
+    struct gateway_process *g, const struct blocks *blocks, uint64_t rev)
 {
-	(void)g;
-	return 0;
+	(void)g, (void)blocks, (void)rev;
+	return true;
 }
 
 bool

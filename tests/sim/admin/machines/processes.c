@@ -548,10 +548,8 @@ processes_change_env_cb(void *admin, struct host_env *env)
 	env->report_replicas = report_replicas_cb;
 	env->first_group_level = is_first(p) ? NULL : first_group_level_cb;
 	env->upgrades_streams = is_first(p) ? NULL : upgrades_streams_cb;
-	if (!is_first(p)) {
-		env->read_usage = NULL;
-		env->millicores = NULL;
-	}
+	if (!is_first(p))
+		env->traffic = NULL;
 }
 
 /* ---- starts, turns and ends ---------------------------------------------- */
