@@ -262,6 +262,21 @@ struct fsm_traits {
 	uint64_t wait_ms; /* the command waits for work, see fsm_supply_ops */
 };
 
+/* The fixed tables whose growth is charged to clients. */
+enum fsm_table {
+	FSM_LEASES,
+	FSM_LOCK_PLACES,
+	FSM_READERS,
+	FSM_PARTITIONS,
+	FSM_REQUEST_IDS,
+	FSM_TABLES
+};
+
+/* The entries of these tables, or a change of their numbers. */
+struct fsm_entries {
+	int32_t count[FSM_TABLES];
+};
+
 /* The work that is available to a command, such as the jobs of its queue. */
 struct fsm_supply {
 	uint64_t count; /* number of such commands that would find work */
@@ -559,6 +574,9 @@ struct fsm_ops {
 	/* Add a row for each table that clients can fill, except for the
 	 * request IDs, see raftctl/lib/wire/fixed_tables.h. */
 	void (*add_tables)(const struct fsm *, struct fixed_tables *);
+	/* Set the counts of this machine's tables, in constant time.  This
+	 * function can be NULL. */
+	void (*count_entries)(const struct fsm *, struct fsm_entries *);
 	const struct fsm_history_ops *history;
 	const struct fsm_watch_ops *watch; /* needs `history` */
 	const struct fsm_wait_ops *waits;

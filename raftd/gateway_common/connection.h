@@ -14,6 +14,7 @@
 #define RAFTD_GATEWAY_COMMON_CONNECTION_H
 
 #include "raftctl/lib/base/user_connections.h"
+#include "raftctl/lib/wire/user_load.h"
 #include "raftd/gateway_common/inserts.h"
 #include "raftd/gateway_common/process.h"
 #include "raftd/gateway_common/usage.h"
@@ -121,10 +122,11 @@ struct conn {
 	bool needs_login;
 	bool has_login; /* the client has proved that it is a user */
 	char who[CONN_WHO_MAX];
-	char last_login[CONN_WHO_MAX]; /* if each request has its own */
-	uint8_t block_steps;	       /* 0: not blocked, see blocked_conns.h */
-	bool holds_output;	       /* until the next of these steps */
-	struct upstream *upstream;     /* calls to raftd for this client */
+	char program[LOAD_PROGRAM_MAX]; /* as the client has named it, or "" */
+	char last_login[CONN_WHO_MAX];	/* if each request has its own */
+	uint8_t block_steps;	   /* 0: not blocked, see blocked_conns.h */
+	bool holds_output;	   /* until the next of these steps */
+	struct upstream *upstream; /* calls to raftd for this client */
 	TAILQ_ENTRY(conn) link, dirty, paused;
 };
 

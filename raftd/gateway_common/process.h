@@ -50,6 +50,7 @@
 struct conn;
 struct conn_protocol;
 struct fixed_tables;
+struct gateway_users;
 struct process;
 struct upstream;
 TAILQ_HEAD(conn_list, conn);
@@ -71,6 +72,8 @@ struct process_service {
 	void (*tick)(struct process *);
 	/* Add a row for each table that clients can fill, for raftd. */
 	void (*add_tables)(struct process *, struct fixed_tables *);
+	/* Add the users that have Kafka groups.  This can be NULL. */
+	void (*add_users)(struct process *, struct gateway_users *);
 	/* The service can attach state to an upstream.  is_used() returns true
 	 * while this state is in use, and free_state() frees it.  NULL: there
 	 * is no such state. */

@@ -63,6 +63,7 @@ struct host_time {
 enum host_log_level { HOST_ERROR, HOST_WARN, HOST_INFO, HOST_DEBUG };
 
 struct fixed_tables;
+struct fsm_entries;
 struct fsm_ops;
 
 /* The bytes that a server has exchanged with its clients and its peers. */
@@ -125,6 +126,14 @@ struct host_env {
 	 * client counts as a separate user.  Return 0 if the client has left.
 	 */
 	uint64_t (*client_user)(void *ctx, uint64_t client);
+	/*
+	 * Report the time that a step of a client's read has taken, and the
+	 * entries that a client's command has added or removed.  These
+	 * functions can be NULL.
+	 */
+	void (*client_has_read)(void *ctx, uint64_t client, uint64_t ns);
+	void (*client_has_added)(
+	    void *ctx, uint64_t client, const struct fsm_entries *);
 	/* Read the monotonic clock now, instead of using the time at which the
 	 * turn started. */
 	uint64_t (*clock)(void *ctx);
@@ -283,6 +292,7 @@ bool host_client_waits(const struct host *, uint64_t client);
  * it.  `len` bytes of its next request have arrived.
  */
 bool host_client_must_yield(const struct host *, uint64_t client, size_t len);
+uint32_t host_client_watches(const struct host *, uint64_t client);
 /* Refuse the reads of a client that wait for their turn. */
 void host_client_gave_up(struct host *, uint64_t client);
 /* Return how long a write currently takes after it has got its turn. */
@@ -414,9 +424,13 @@ bool host_advance_lone_read(struct host *, struct host_time);
 uint64_t host_turn(struct host *, struct host_time);
 /* Report that the answers of this turn have been sent. */
 void host_answers_sent(struct host *);
-/* Log where the time of a slow request went, see time_report.h. */
+/*
+ * Log where the time of a slow request went, see time_report.h.  `sender` has
+ * further fields for the line.
+ */
 struct request_times;
-void host_log_slow(struct host *, const struct request_times *);
+void host_log_slow(
+    struct host *, const struct request_times *, const char *sender);
 void host_set_slow(struct host *, uint64_t slow_ns);
 /* Change host_options.store_max, and report it to the other members. */
 void host_set_store_max(struct host *, uint64_t bytes);
@@ -664,6 +678,8 @@ int host_lease_holds(const struct host *, uint64_t lease,
  * fsm_ops.ids_left.
  */
 uint32_t host_ids_left(const struct host *, struct mp_span id);
+/* Count the entries of the applied state, see fsm_ops.count_entries. */
+void host_count_entries(const struct host *, struct fsm_entries *);
 /*
  * host_applied() returns the index of the last applied entry.  host_digest()
  * returns the digest of the state after this entry.

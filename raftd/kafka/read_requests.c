@@ -187,6 +187,8 @@ read_header(struct request *r)
 	r->version = kt_i16(&r->reader);
 	r->correlation = kt_i32(&r->reader);
 	r->client = kt_text(&r->reader);
+	if (r->queue->conn->program[0] == '\0')
+		load_set_program(r->queue->conn->program, r->client);
 	kt_put_i32(&r->out, r->correlation);
 	r->api = find_api(key);
 	if (r->api != NULL && request_is_compact(r)) {

@@ -54,6 +54,12 @@ tick_kafka(struct process *d)
 }
 
 static void
+add_kafka_users(struct process *d, struct gateway_users *users)
+{
+	consumer_groups_add_users(kafka_of(d)->groups, users);
+}
+
+static void
 add_kafka_tables(struct process *d, struct fixed_tables *list)
 {
 	fixed_tables_add(list, "kafka_connections", d->connections,
@@ -102,4 +108,5 @@ const struct process_service kafka_service = {
     .stop = stop_kafka,
     .tick = tick_kafka,
     .add_tables = add_kafka_tables,
+    .add_users = add_kafka_users,
 };

@@ -114,6 +114,24 @@ env_client_user(void *ctx, uint64_t client)
 	return s->service != NULL ? service_user(s->service, client) : 0;
 }
 
+static void
+env_client_has_read(void *ctx, uint64_t client, uint64_t ns)
+{
+	struct server *s = ctx;
+
+	if (s->service != NULL)
+		service_count_read(s->service, client, ns);
+}
+
+static void
+env_client_has_added(void *ctx, uint64_t client, const struct fsm_entries *e)
+{
+	struct server *s = ctx;
+
+	if (s->service != NULL)
+		service_count_added(s->service, client, e);
+}
+
 static uint64_t
 env_clock(void *ctx)
 {
@@ -357,6 +375,8 @@ env_get_host_env(struct server *s)
 	    .client_send = env_client_send,
 	    .client_backlog = env_client_backlog,
 	    .client_user = env_client_user,
+	    .client_has_read = env_client_has_read,
+	    .client_has_added = env_client_has_added,
 	    .clock = env_clock,
 	    .traffic = s->group_process == NULL ? env_traffic : NULL,
 	    .log = env_log,

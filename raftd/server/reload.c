@@ -33,6 +33,16 @@
  */
 #define SERVER_RESERVED_FDS 160
 
+static const struct mp_buf *
+get_gateway_users(const void *ctx, bool is_kafka)
+{
+	const struct server *s = ctx;
+	const struct gateway_process *g =
+	    s->gateway[is_kafka ? GATEWAY_KAFKA : GATEWAY_HTTP];
+
+	return g != NULL ? gateway_process_users(g) : NULL;
+}
+
 void
 reload_set_limits(struct server *s)
 {
@@ -48,6 +58,8 @@ reload_set_limits(struct server *s)
 	    .output_bytes_max = c->client_output_max,
 	    .input_bytes_max = SERVICE_INPUT_TOTAL_MAX,
 	    .tls = s->client_tls,
+	    .get_gateway_users = get_gateway_users,
+	    .gateway_ctx = s,
 	};
 
 	if (s->group_process != NULL) {

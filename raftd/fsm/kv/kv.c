@@ -785,6 +785,14 @@ kv_add_tables(const struct fsm *f, struct fixed_tables *list)
 	    "'raftctl lock --list'");
 }
 
+static void
+kv_count_entries(const struct fsm *f, struct fsm_entries *e)
+{
+	e->count[FSM_LEASES] = (int32_t)f->leases.count;
+	e->count[FSM_LOCK_PLACES] = (int32_t)f->locks.places;
+	e->count[FSM_REQUEST_IDS] = (int32_t)f->sessions.count[SESSION_LASTING];
+}
+
 void
 kv_stat(const struct fsm *f, struct kv_stat *s)
 {
@@ -882,6 +890,7 @@ const struct fsm_ops kv_ops = {
     .due = kv_due,
     .last_deleted = kv_last_deleted,
     .add_tables = kv_add_tables,
+    .count_entries = kv_count_entries,
     .history = &history_ops,
     .watch = &watch_ops,
     .waits = &wait_ops,

@@ -720,6 +720,14 @@ stream_add_tables(const struct fsm *f, struct fixed_tables *list)
 	    STREAM_TXNS_MAX, "stop the producers that leave transactions open");
 }
 
+static void
+stream_count_entries(const struct fsm *f, struct fsm_entries *e)
+{
+	e->count[FSM_READERS] = (int32_t)f->readers;
+	e->count[FSM_PARTITIONS] = (int32_t)f->parts;
+	e->count[FSM_REQUEST_IDS] = (int32_t)f->sessions.count[SESSION_LASTING];
+}
+
 static uint64_t
 stream_last_deleted(const struct fsm *f)
 {
@@ -884,6 +892,7 @@ const struct fsm_ops stream_ops = {
     .last_deleted = stream_last_deleted,
     .trimmed = streamtrim_survey,
     .add_tables = stream_add_tables,
+    .count_entries = stream_count_entries,
     .history = &history_ops,
     .log = &stream_log,
     .copy = &copy_ops,

@@ -298,9 +298,12 @@ exchange_store_header(struct exchange *x, const char *name, size_t name_len,
 			return save_header(x, (enum header)i, value, len);
 	if (name_len == 11 && strncasecmp(name, "traceparent", name_len) == 0)
 		save_trace(x, value, len);
+	if (name_len != 10 || strncasecmp(name, "user-agent", name_len) != 0)
+		return 0;
+	if (x->conn->program[0] == '\0')
+		load_set_program(x->conn->program, mp_span(value, len));
 	/* All browsers name Gecko.  Some other programs also name Mozilla. */
-	if (name_len == 10 && len > 8 && memcmp(value, "Mozilla/", 8) == 0 &&
-	    strncasecmp(name, "user-agent", name_len) == 0)
+	if (len > 8 && memcmp(value, "Mozilla/", 8) == 0)
 		x->has_browser_agent |= memmem(value, len, "Gecko", 5) != NULL;
 	return 0;
 }

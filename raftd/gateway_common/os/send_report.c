@@ -1,14 +1,40 @@
 /*
- * send_report.c - report the fixed tables and the refused connections of a
- * gateway to its raftd.
+ * send_report.c - report the fixed tables, the users and the refused
+ * connections of a gateway to its raftd.
  */
 #include "raftd/gateway_common/os/send_report.h"
 
+#include <string.h>
 #include <sys/socket.h>
 
 #include "raftctl/lib/wire/fixed_tables.h"
+#include "raftctl/lib/wire/gateway_users.h"
+#include "raftd/gateway_common/connection.h"
 
 #define REPORT_NS (1000 * TIMER_MS)
+
+static void
+put_users(struct mp_buf *b, struct process *d)
+{
+	struct gateway_users users = {0};
+	struct conn *c;
+
+	TAILQ_FOREACH (c, &d->conns, link) {
+		if (c->is_dead)
+			continue;
+		gateway_users_add(&users,
+		    &(struct gateway_user){
+			.who = mp_span(c->who, strlen(c->who)),
+			.from = mp_span(
+			    conn_get_origin(c), strlen(conn_get_origin(c))),
+			.program = mp_span(c->program, strlen(c->program)),
+			.connections = 1});
+	}
+	if (d->service->add_users != NULL)
+		d->service->add_users(d, &users);
+	gateway_users_put(b, &users);
+	gateway_users_release(&users);
+}
 
 static void
 send_report_cb(void *ctx)
@@ -20,7 +46,9 @@ send_report_cb(void *ctx)
 
 	d->service->add_tables(d, &list);
 	mp_buf_init(&b);
-	mp_put_map(&b, 2);
+	mp_put_map(&b, 3);
+	mp_put_str(&b, "users");
+	put_users(&b, d);
 	mp_put_kv_u64(&b, "refused", d->refused);
 	mp_put_str(&b, "tables");
 	fixed_tables_put(&b, &list);

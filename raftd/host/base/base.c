@@ -11,7 +11,7 @@
 void
 host_log(const struct host *h, enum host_log_level level, const char *fmt, ...)
 {
-	char line[512];
+	char line[2048];
 	va_list ap;
 
 	va_start(ap, fmt);

@@ -34,6 +34,13 @@ host_client_user(const struct host *h, uint64_t client)
 		   : client;
 }
 
+static inline void
+host_charge_read(const struct host *h, uint64_t client, uint64_t ns)
+{
+	if (h->env.client_has_read != NULL)
+		h->env.client_has_read(h->env.ctx, client, ns);
+}
+
 /* Save the identity of this server.  Stop the server if that fails. */
 void host_save_identity(struct host *, const struct identity *);
 /*

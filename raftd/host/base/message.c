@@ -847,7 +847,8 @@ forward_read(const struct frame *fr, struct forward *f)
 void
 answer_put(struct mp_buf *b, const struct answer *a)
 {
-	size_t start = checksum_begin(b, "answer", 6 + (a->spent.len > 0));
+	size_t start = checksum_begin(
+	    b, "answer", 6 + (a->has_added ? 2 : a->spent.len > 0));
 
 	mp_put_u64(b, a->group);
 	mp_put_u64(b, a->nonce);
@@ -858,13 +859,37 @@ answer_put(struct mp_buf *b, const struct answer *a)
 	checksum_put(b, start);
 	if (a->spent.len > 0)
 		mp_put_raw(b, a->spent.p, a->spent.len);
+	else if (a->has_added)
+		mp_put_nil(b);
+	if (!a->has_added)
+		return;
+	mp_put_array(b, FSM_TABLES);
+	for (int i = 0; i < FSM_TABLES; i++)
+		mp_put_i64(b, a->added.count[i]);
+}
+
+/* Read the counts of the known tables.  A later release may append others. */
+static bool
+read_added(struct mp_cur *cur, struct fsm_entries *added)
+{
+	uint32_t count;
+	int64_t n;
+
+	if (mp_read_array(cur, &count) < 0 || count < FSM_TABLES)
+		return false;
+	for (int i = 0; i < FSM_TABLES; i++) {
+		if (mp_read_i64(cur, &n) < 0 || n < INT32_MIN || n > INT32_MAX)
+			return false;
+		added->count[i] = (int32_t)n;
+	}
+	return true;
 }
 
 int
 answer_read(const struct frame *fr, struct answer *a)
 {
 	struct mp_cur cur = mp_cur_span(fr->params);
-	struct answer v;
+	struct answer v = {0};
 	struct mp_span name;
 	uint64_t group;
 	uint32_t fields;
@@ -880,8 +905,9 @@ answer_read(const struct frame *fr, struct answer *a)
 	v.status = mp_span_eq(name, "OK") ? WIRE_OK : wire_status_by_name(name);
 	if (v.status == WIRE_OK && mp_scan(v.result.p, v.result.len) < 0)
 		return -EPROTO;
-	if (mp_read_raw(&cur, &v.spent) < 0)
+	if (mp_read_nil(&cur) == 0 || mp_read_raw(&cur, &v.spent) < 0)
 		v.spent = mp_span("", 0);
+	v.has_added = read_added(&cur, &v.added);
 	*a = v;
 	return 0;
 }

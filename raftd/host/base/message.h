@@ -43,6 +43,7 @@
 #include "raftctl/lib/wire/traceparent.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/core/raft.h"
+#include "raftd/fsm/fsm.h"
 #include "raftd/host/host.h"
 
 /*
@@ -238,6 +239,10 @@ struct answer {
 	/* encoded value if WIRE_OK, else the text of wire_reason_id() */
 	struct mp_span result;
 	struct mp_span spent; /* encoded value of time_report.h, or empty */
+	/* The entries that the command has added.  Only statistics use them, so
+	 * the checksum omits them, like `spent`. */
+	bool has_added;
+	struct fsm_entries added;
 };
 void answer_put(struct mp_buf *, const struct answer *);
 int answer_read(const struct frame *, struct answer *);

@@ -107,11 +107,35 @@ requeue_replaced(struct host *h, const struct record *r)
 	}
 }
 
+void
+host_count_entries(const struct host *h, struct fsm_entries *e)
+{
+	*e = (struct fsm_entries){{0}};
+	if (h->ops->count_entries != NULL)
+		h->ops->count_entries(h->fsm, e);
+}
+
+/* Turn earlier counts into the changes since.  Return NULL if all are 0. */
+static const struct fsm_entries *
+count_added(const struct host *h, struct fsm_entries *e)
+{
+	struct fsm_entries now;
+	int32_t any = 0;
+
+	host_count_entries(h, &now);
+	for (int i = 0; i < FSM_TABLES; i++) {
+		e->count[i] = now.count[i] - e->count[i];
+		any |= e->count[i];
+	}
+	return any != 0 ? e : NULL;
+}
+
 /* Return 0, 1 if the entry continues in the next turn, or -1. */
 static int
 apply_and_answer(struct host *h, const struct record *r)
 {
 	struct wire_error err = {0};
+	struct fsm_entries entries;
 	struct mp_buf *reply = NULL;
 	enum wire_status status;
 	struct request *q;
@@ -120,8 +144,10 @@ apply_and_answer(struct host *h, const struct record *r)
 	q = TAILQ_FIRST(&h->requests.queue[REQUEST_PENDING]);
 	if (q != NULL && (q->index != r->index || q->term != r->term))
 		q = NULL;
-	if (q != NULL)
+	if (q != NULL) {
 		reply = answer_begin(h);
+		host_count_entries(h, &entries);
+	}
 	status = apply_record(h, r, true, reply, &err);
 	if (status == WIRE_BUG)
 		return -1;
@@ -131,10 +157,12 @@ apply_and_answer(struct host *h, const struct record *r)
 	set_applied(h, r);
 	if (q == NULL)
 		return 0;
+	h->requests.added = count_added(h, &entries);
 	if (status == WIRE_OK)
 		answer_ok(h, q);
 	else
 		answer_failed(h, q, &err);
+	h->requests.added = NULL;
 	return 0;
 }
 

@@ -851,7 +851,9 @@ dispatch_handle_answer(struct host *h, const struct answer *a, uint64_t peer)
 		h->requests.done_ns = now_ns;
 	if (r->explains && request_times_read(a->spent, &leader_times) == 0)
 		h->requests.explain.leader_times = &leader_times;
+	h->requests.added = a->has_added ? &a->added : NULL;
 	handle_answer(h, r, a);
+	h->requests.added = NULL;
 	h->requests.explain.leader_times = NULL;
 }
 

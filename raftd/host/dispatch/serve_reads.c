@@ -82,6 +82,9 @@ serve_read(struct host *h, struct request *r)
 		return false;
 	if (!confirm_read(h, r))
 		return true;
+	/* Reading one key hardly takes longer than reading the clock. */
+	if (r->own == NULL && !mp_span_eq(r->method, "get"))
+		r->executed_ns = h->env.clock(h->env.ctx);
 	if (status == WIRE_OK)
 		answer_ok(h, r);
 	else
@@ -182,12 +185,14 @@ static void
 serve_timed(struct host *h, struct request *r, struct pass *p)
 {
 	struct read_times *t = get_times(h, r);
+	const uint64_t client = r->client;
 	uint64_t begun_ns = p->now_ns;
 
 	if (p->until_ns == 0) {
 		begun_ns = h->env.clock(h->env.ctx);
 		p->until_ns = begun_ns + dispatch_budget_ns(h);
 	}
+	r->executed_ns = begun_ns;
 	if (!serve_read(h, r) && !p->has_unfinished) {
 		p->has_unfinished = true;
 		h->dispatch.unfinished_read = r->id;
@@ -195,6 +200,7 @@ serve_timed(struct host *h, struct request *r, struct pass *p)
 	p->now_ns = h->env.clock(h->env.ctx);
 	t->previous_ns = t->last_ns;
 	t->last_ns = (uint32_t)MIN(p->now_ns - begun_ns + 1, UINT32_MAX);
+	host_charge_read(h, client, p->now_ns - begun_ns);
 }
 
 /* ---- the order of reads -------------------------------------------------- */
@@ -218,6 +224,8 @@ serve_or_queue(struct host *h, struct request *r, struct pass *p)
 {
 	struct fair_queue *q = &h->requests.reads;
 
+	if (r->queued_ns == 0)
+		r->queued_ns = h->requests.done_ns;
 	/* The server's own methods, such as `status`, never wait.  An
 	 * unfinished read continues first, because the state machine stores the
 	 * progress of only a few reads. */

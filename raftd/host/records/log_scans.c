@@ -494,6 +494,17 @@ is_in_memory(const struct host *h, const struct scan *s)
 	       s->fsm.index >= h->recent.first;
 }
 
+static enum step
+continue_timed(
+    struct host *h, struct scan *s, const struct request *r, size_t *budget)
+{
+	const uint64_t client = r->client, begun_ns = h->env.clock(h->env.ctx);
+	const enum step step = continue_scan(h, s, budget);
+
+	host_charge_read(h, client, h->env.clock(h->env.ctx) - begun_ns);
+	return step;
+}
+
 /* Continue either the scans whose entries are in memory, or the others. */
 static bool
 run_scans(struct host *h, bool in_memory, size_t budget)
@@ -523,7 +534,8 @@ run_scans(struct host *h, bool in_memory, size_t budget)
 				end_scan(h, s);
 			continue;
 		}
-		step = s->reading ? STEP_WAIT : continue_scan(h, s, &budget);
+		step =
+		    s->reading ? STEP_WAIT : continue_timed(h, s, r, &budget);
 		if (step != STEP_LOST && is_overdue(h, s, r))
 			step = STEP_DONE;
 		switch (step) {

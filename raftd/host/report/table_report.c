@@ -23,7 +23,7 @@ host_tables(const struct host *h, struct fixed_tables *list)
 	fixed_tables_add(list, "long_polls", host_count_polls(h),
 	    share_of_one_user(HOST_POLLS_MAX),
 	    "find the client with the most open requests in 'raftctl "
-	    "clients', and restart it");
+	    "clients --users', and restart it");
 	if (h->env.add_tables != NULL)
 		h->env.add_tables(h->env.ctx, list);
 }

@@ -117,6 +117,9 @@ answer_begin(struct host *h)
 static void
 end_request(struct host *h, struct request *r, bool has_outcome)
 {
+	if (h->requests.added != NULL && h->env.client_has_added != NULL)
+		h->env.client_has_added(
+		    h->env.ctx, r->client, h->requests.added);
 	if (r->is_in_window)
 		window_end_write(&h->requests.window, r,
 		    has_outcome && r->state != REQUEST_WAITING,
@@ -147,7 +150,10 @@ send_to_peer(struct host *h, const struct request *r, enum wire_status status,
 	struct mp_buf encoded;
 
 	if (spent != NULL && spent->is_slow)
-		explain_log(h, spent);
+		explain_log(h, spent, "");
+	a.has_added = h->requests.added != NULL;
+	if (a.has_added)
+		a.added = *h->requests.added;
 	mp_buf_init(&encoded);
 	if (spent != NULL && r->explains)
 		request_times_put(&encoded, spent);

@@ -178,6 +178,9 @@ struct request {
 	 * confirmed_ns is when the read index became known.
 	 */
 	uint64_t work_ns, gathered_ns, confirmed_ns;
+	/* When a read began to wait only for its turn, and when it was
+	 * executed; 0: not yet. */
+	uint64_t queued_ns, executed_ns;
 	/* ID of the server whose answer confirmed the read index */
 	uint64_t confirmed_by;
 	bool explains;	/* the answer should report the times */

@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "raftd/host/base/base.h"
 
@@ -109,6 +110,12 @@ add_parts(struct host *h, const struct request *r, struct request_times *s)
 {
 	uint64_t self = h->opt.id;
 	bool waits = r->kind > REQUEST_LEADER || r->state == REQUEST_PARKED;
+	/* A read that has waited for its turn was not waiting for entries. */
+	const uint64_t applied_ns =
+	    r->state == REQUEST_READY && r->queued_ns != 0 &&
+		    !request_is_begun(r)
+		? MIN(MAX(r->queued_ns, r->confirmed_ns), s->done_ns)
+		: s->done_ns;
 
 	if (r->work_ns == 0) {
 		request_times_add(s, waits ? TIME_WAITING : TIME_QUEUEING, self,
@@ -116,7 +123,8 @@ add_parts(struct host *h, const struct request *r, struct request_times *s)
 		return;
 	}
 	request_times_add(s, TIME_QUEUEING, self,
-	    time_between(r->received_ns + r->gathered_ns, r->work_ns));
+	    time_between(r->received_ns + r->gathered_ns, r->work_ns) +
+		(s->done_ns - applied_ns));
 	if (r->kind == REQUEST_COMMAND && r->state == REQUEST_PENDING)
 		request_times_add(s, TIME_GATHERING, self, r->gathered_ns);
 	switch (r->state) {
@@ -131,7 +139,7 @@ add_parts(struct host *h, const struct request *r, struct request_times *s)
 		request_times_add(s, TIME_CONFIRMING, r->confirmed_by,
 		    time_between(r->work_ns, r->confirmed_ns));
 		request_times_add(s, TIME_APPLYING, self,
-		    time_between(r->confirmed_ns, s->done_ns));
+		    time_between(r->confirmed_ns, applied_ns));
 		break;
 	default:
 		request_times_add(s, TIME_CONFIRMING, self,
@@ -264,6 +272,8 @@ explain_answer(struct host *h, const struct request *r, enum request_class kind,
 		histogram_add(&h->counters.took[kind], took);
 		count_parts(&h->counters, kind, s, h->now.mono_ns);
 	}
+	/* The metrics count the execution of a read as "answering". */
+	took += time_between(s->done_ns, r->executed_ns);
 	s->is_slow = kind != CLASS_OTHER && h->opt.slow_ns != 0 &&
 		     took > h->opt.slow_ns &&
 		     is_logged(&h->requests.explain, s->done_ns);
@@ -271,6 +281,12 @@ explain_answer(struct host *h, const struct request *r, enum request_class kind,
 		return NULL;
 	(void)snprintf(s->method, sizeof(s->method), "%.*s", (int)r->method.len,
 	    (const char *)r->method.p);
+	if (s->is_slow)
+		main_key_find(h->ops, r->method, r->params, &s->key);
+	/* For a client, the service adds this part after it has answered. */
+	if (r->client == 0 && s->is_slow && r->executed_ns > s->done_ns)
+		request_times_add(
+		    s, TIME_ANSWERING, h->opt.id, r->executed_ns - s->done_ns);
 	if (r->state == REQUEST_PENDING)
 		add_stores(h, r, s);
 	else if (r->state == REQUEST_FORWARDED &&
@@ -291,7 +307,7 @@ explain_own_times(
 }
 
 void
-explain_log(struct host *h, const struct request_times *s)
+explain_log(struct host *h, const struct request_times *s, const char *sender)
 {
 	char parts[400] = "";
 	size_t len = 0;
@@ -303,17 +319,18 @@ explain_log(struct host *h, const struct request_times *s)
 		    (double)s->time[i].ns / (double)MS_NS,
 		    (unsigned long long)s->time[i].server);
 	host_log(h, HOST_INFO,
-	    "event=slow group=%u method=%s ms=%llu parts=\"%s\" left_out=%llu",
+	    "event=slow group=%u method=%s ms=%llu parts=\"%s\" "
+	    "left_out=%llu%s",
 	    h->group_id, s->method,
 	    (unsigned long long)(request_times_total_ns(s) / MS_NS), parts,
-	    (unsigned long long)h->requests.explain.left_out);
+	    (unsigned long long)h->requests.explain.left_out, sender);
 	h->requests.explain.left_out = 0;
 }
 
 void
-host_log_slow(struct host *h, const struct request_times *s)
+host_log_slow(struct host *h, const struct request_times *s, const char *sender)
 {
-	explain_log(h, s);
+	explain_log(h, s, sender);
 }
 
 void

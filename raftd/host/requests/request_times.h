@@ -95,8 +95,9 @@ const struct request_times *explain_answer(struct host *,
  */
 void explain_own_times(
     struct host *, const struct request *, struct request_times *s);
-/* Log a slow request in one line. */
-void explain_log(struct host *, const struct request_times *);
+/* Log a slow request in one line, which ends with the fields in `sender`. */
+void explain_log(
+    struct host *, const struct request_times *, const char *sender);
 
 /*
  * Return true if requests of this class can spend time in this processing

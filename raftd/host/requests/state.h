@@ -13,6 +13,7 @@
 #include "raftd/host/requests/request_times.h"
 #include "raftd/host/requests/write_window.h"
 
+struct fsm_entries;
 struct watchers; /* watchers.h */
 
 struct requests_state {
@@ -35,6 +36,9 @@ struct requests_state {
 	/* why watches and long polls must end, or NULL; see disk_pressure.h */
 	const char *blockage;
 	uint64_t done_ns; /* end of the last step of the turn */
+	/* While a command is answered: the entries that it has added, or NULL
+	 * if no number has changed. */
+	const struct fsm_entries *added;
 	struct explain explain;
 	uint64_t span_count; /* span IDs that request_trace.c has generated */
 	struct polls *polls;

@@ -20,6 +20,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/wire/mp.h"
+#include "raftd/host/requests/main_key.h"
 
 enum request_part {
 	/* time until the server began to process the request */
@@ -63,6 +64,7 @@ struct request_times {
 	uint64_t done_ns; /* end of the last part */
 	bool is_slow;	  /* the request was slow and must be logged */
 	char method[24];
+	struct main_key key; /* only if is_slow */
 	unsigned count, stores;
 	struct request_time time[REQUEST_TIMES_MAX];
 	struct request_store store[REQUEST_STORES_MAX];

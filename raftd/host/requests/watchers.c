@@ -77,6 +77,12 @@ remove_watcher(struct watchers *ws, struct watcher *w)
 }
 
 uint32_t
+host_client_watches(const struct host *h, uint64_t client)
+{
+	return count_watchers(h->requests.watchers, client);
+}
+
+uint32_t
 watchers_count(const struct host *h)
 {
 	return h->requests.watchers->takers.count;

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/wire/gateway_users.h"
 #include "raftd/kafka/coordinator/group_parts.h"
 #include "raftd/kafka/coordinator/partition_owners.h"
 #include "raftd/kafka/protocol/kafka_types.h"
@@ -61,6 +62,22 @@ consumer_groups_add_tables(
 	    GROUPS_BYTES_MAX - request_len,
 	    "stop the Kafka consumers with the largest subscriptions or "
 	    "assignments");
+}
+
+void
+consumer_groups_add_users(
+    const struct consumer_groups *gs, struct gateway_users *users)
+{
+	const struct member *m;
+	const struct group *g;
+
+	TAILQ_FOREACH (g, &gs->list, link)
+		if ((m = TAILQ_FIRST(&g->members)) != NULL)
+			gateway_users_add(users,
+			    &(struct gateway_user){.who = member_who(m),
+				.from = consumer_groups_text(&m->host),
+				.program = consumer_groups_text(&m->client),
+				.groups = 1});
 }
 
 struct group *

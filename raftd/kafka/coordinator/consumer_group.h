@@ -189,6 +189,10 @@ struct consumer_groups *consumer_groups_new(
 void consumer_groups_free(struct consumer_groups *);
 void consumer_groups_add_tables(
     const struct consumer_groups *, struct fixed_tables *);
+/* Count each group for the user of its first member. */
+struct gateway_users;
+void consumer_groups_add_users(
+    const struct consumer_groups *, struct gateway_users *);
 
 /* Set the topics for SERVER_ASSIGNS.  The catalog must stay valid. */
 void consumer_groups_use_catalog(

@@ -26,7 +26,8 @@
 #include "raftd/server/children/restart_delay.h"
 #include "raftd/server/os/log.h"
 
-#define REPORT_LEN_MAX 4096 /* enough for FIXED_TABLES_MAX rows */
+/* enough for FIXED_TABLES_MAX tables and GATEWAY_USERS_MAX users */
+#define REPORT_LEN_MAX 65536
 
 struct gateway_process {
 	const char *name;
@@ -42,6 +43,7 @@ struct gateway_process {
 	struct event *ended, *retry;
 	struct event report; /* added while the channel is open */
 	struct fixed_tables tables;
+	struct mp_buf users;
 	uint64_t refused;	 /* in the last report of this process */
 	uint64_t *refused_total; /* borrowed */
 	uint64_t blocks_rev;	 /* of the list that this process has */
@@ -88,6 +90,7 @@ report_cb(evutil_socket_t fd, short what, void *arg)
 	uint8_t data[REPORT_LEN_MAX];
 	const ssize_t n = recv(fd, data, sizeof(data), 0);
 	struct mp_cur c = mp_cur(data, n > 0 ? (size_t)n : 0);
+	struct mp_span users;
 	struct mp_map m;
 	uint64_t refused;
 
@@ -101,6 +104,9 @@ report_cb(evutil_socket_t fd, short what, void *arg)
 		return;
 	*g->refused_total += refused - g->refused;
 	g->refused = refused;
+	mp_buf_reset(&g->users);
+	if (mp_get(&m, "users", &c) == 0 && mp_read_raw(&c, &users) == 0)
+		mp_put_raw(&g->users, users.p, users.len);
 }
 
 static void
@@ -110,6 +116,7 @@ close_channel(struct gateway_process *g)
 	(void)close(g->channel);
 	g->channel = -1;
 	g->tables.count = 0;
+	mp_buf_release(&g->users);
 	g->refused = g->blocks_rev = 0;
 }
 
@@ -326,6 +333,12 @@ gateway_process_add_tables(
 	for (unsigned i = 0;
 	     i < g->tables.count && list->count < FIXED_TABLES_MAX; i++)
 		list->row[list->count++] = g->tables.row[i];
+}
+
+const struct mp_buf *
+gateway_process_users(const struct gateway_process *g)
+{
+	return &g->users;
 }
 
 void

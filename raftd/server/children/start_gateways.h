@@ -38,6 +38,7 @@
  * A gateway sends a report on the same channel at its start, and within a
  * second after each change.  A report is a map:
  *	tables		its fixed tables, see raftctl/lib/wire/fixed_tables.h
+ *	users		see raftctl/lib/wire/gateway_users.h
  *	refused		connections that it has refused, or closed to make room
  *
  * raftd-kafka also inherits the memory of raftctl/lib/wire/shared_reads.h, and
@@ -90,6 +91,7 @@ struct blocks;
 struct event_base;
 struct fixed_tables;
 struct gateway_process;
+struct mp_buf;
 
 /*
  * Start the program.  The listeners and the name must stay valid until
@@ -117,6 +119,8 @@ bool gateway_process_is_running(const struct gateway_process *);
 /* Add the tables of the last report, unless the program has exited since. */
 void gateway_process_add_tables(
     const struct gateway_process *, struct fixed_tables *);
+/* Return the encoded users of that report.  The buffer can be empty. */
+const struct mp_buf *gateway_process_users(const struct gateway_process *);
 /* Kill the program if it is still running.  The argument can be NULL. */
 void gateway_process_free(struct gateway_process *);
 

@@ -13,6 +13,7 @@
 #include "raftctl/lib/base/user_connections.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/wire.h"
+#include "raftd/server/clients/count_load.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/output_queue.h"
 
@@ -37,6 +38,7 @@ conn_free(struct conn *c)
 	uint32_t i = conn_slot_of(c->id);
 
 	host_client_gone(s->host, c->id);
+	count_closed(c);
 	(void)event_del(&c->read_ev);
 	(void)event_del(&c->write_ev);
 	if (c->is_dirty)
@@ -81,10 +83,13 @@ static void
 close_slow_client(struct conn *c)
 {
 	struct service *s = c->service;
+	char who[400];
 
 	s->stat.slow++;
-	log_event(HOST_WARN, "event=client.slow client=%llu unread=%zu",
-	    (unsigned long long)c->id, c->out.bytes);
+	log_event(HOST_WARN,
+	    "event=client.slow client=%llu unread=%zu who=%s from=%s",
+	    (unsigned long long)c->id, c->out.bytes,
+	    log_quote(who, sizeof(who), c->who), conn_get_address(c));
 	conn_kill(c);
 	/* Release the memory now.  Otherwise it would count against the total
 	 * limit, and more clients could be disconnected. */
@@ -137,6 +142,7 @@ conn_queue_answer(struct conn *c, const struct piece *piece, unsigned count)
 		return;
 	outq_add(&c->out, piece, count);
 	s->output_bytes += c->out.bytes - before;
+	c->meter.total[LOAD_BYTES] += c->out.bytes - before;
 	conn_mark_dirty(c);
 	/* One answer can be longer than the limit.  Therefore, count only the
 	 * earlier answers, which the client had time to read. */

@@ -7,9 +7,13 @@
  *	socket_io.c		reads and writes
  *	handle_request.c	requests
  *	blocked_clients.c	clients that are shut out
+ *	list_clients.c		the lists of connections and users
+ *	add_up_users.c		the figures of each user
+ *	log_requests.c		log lines that name a client and its keys
  *	backpressure.c		clients that send too fast
  *	accept.c		the limit of connections
  *	connection.c		queued answers, and the end of a connection
+ *	count_load.c		the load of each connection and user
  */
 #ifndef RAFTD_SERVER_CLIENTS_CONNECTION_H
 #define RAFTD_SERVER_CLIENTS_CONNECTION_H
@@ -26,6 +30,7 @@
 #include "raftctl/lib/wire/traceparent.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/clients/service.h"
+#include "raftd/server/clients/user_totals.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/output_queue.h"
 
@@ -35,7 +40,7 @@
  */
 #define NAMELESS "cn:"
 
-#define CONN_FROM_MAX 64
+#define CONN_FROM_MAX USER_FROM_MAX
 
 /* The ID of a client consists of a slot (24 bits) and a number (32 bits). */
 #define SLOT_BITS 24
@@ -111,6 +116,13 @@ struct conn {
 	uint64_t linger_ns;
 	size_t linger_bytes;
 	TAILQ_ENTRY(conn) dirty, paused, linger, holding, leaving;
+	/* see count_load.h */
+	bool is_passed;	    /* to another group, which counts it */
+	uint64_t sample_ns; /* when the next request becomes `recent` */
+	struct meter meter;
+	struct recent_request recent;
+	uint32_t pid; /* 0: not known */
+	char program[LOAD_PROGRAM_MAX];
 };
 TAILQ_HEAD(conn_list, conn);
 
@@ -129,6 +141,9 @@ struct service {
 	/* when to resume accepting; 0 if not paused */
 	uint64_t accept_retry_ns;
 	struct users *users, *sharers;
+	struct user_totals totals; /* see count_load.h */
+	/* the times of meter.older and meter.newer */
+	uint64_t older_ns, newer_ns;
 	struct conn **slot;
 	uint32_t slots;	     /* number of allocated slots */
 	uint32_t *free_slot; /* stack of free slots */
@@ -201,6 +216,13 @@ static inline const char *
 conn_get_address(const struct conn *c)
 {
 	return c->from[0] != '\0' ? c->from : users_get_name(c->user);
+}
+
+/* Do the same, but return "" if a gateway has not named the address. */
+static inline const char *
+conn_get_origin(const struct conn *c)
+{
+	return c->represents ? c->from : conn_get_address(c);
 }
 
 static inline void

@@ -21,12 +21,14 @@
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/core/raft.h"
 #include "raftd/fsm/args.h"
-#include "raftd/host/dispatch/method.h"
 #include "raftd/server/clients/accept.h"
 #include "raftd/server/clients/backpressure.h"
 #include "raftd/server/clients/blocked_clients.h"
 #include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/count_load.h"
 #include "raftd/server/clients/decide.h"
+#include "raftd/server/clients/list_clients.h"
+#include "raftd/server/clients/log_requests.h"
 #include "raftd/server/clients/request_id_share.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/net.h"
@@ -147,52 +149,15 @@ log_admin(struct conn *c, const struct frame *f, struct mp_span name)
 {
 	char who[400], method[160];
 
-	if (!continues_download(c, f) && !is_upkeep(c, f))
+	/* `raftctl top` asks every second. */
+	if (mp_span_eq(name, "clients.users"))
+		log_once_per_minute(&c->service->refusals, HOST_INFO,
+		    "event=admin who=%s method=clients.users",
+		    log_quote(who, sizeof(who), c->who));
+	else if (!continues_download(c, f) && !is_upkeep(c, f))
 		log_event(HOST_INFO, "event=admin who=%s method=%s",
 		    log_quote(who, sizeof(who), c->who),
 		    quote_span(method, sizeof(method), name, 32));
-}
-
-static void
-note_first_change(void *ctx, const struct fsm_touch *t)
-{
-	struct mp_span *first = ctx;
-
-	if (first->len == 0 && t->use != FSM_READS)
-		*first = t->name.len > 0 ? t->name : t->from;
-}
-
-/*
- * Log a request that can change the state.  The key is its first parameter if
- * that is a string, and otherwise the first key that it may change.
- * service_flush() waits for all these lines together, before the host executes
- * the requests.
- */
-static void
-log_change(struct conn *c, const struct frame *f)
-{
-	const struct fsm_method *m =
-	    method_find(host_machine(c->service->host), f->method);
-	struct mp_cur cur = mp_cur_span(f->params);
-	char who[400], key[200], quoted[600];
-	struct mp_span first = {0};
-	const struct fsm_report report = {note_first_change, &first};
-	struct fsm_traits traits;
-	struct wire_error err;
-	uint32_t count;
-
-	if (m == NULL || m->kind != FSM_COMMAND)
-		return;
-	if (mp_read_array(&cur, &count) < 0 || count == 0 ||
-	    mp_read_bytes(&cur, &first) < 0)
-		(void)method_accept(host_machine(c->service->host), m,
-		    f->params, &traits, &report, &err);
-	(void)snprintf(key, sizeof(key), "%.*s", (int)first.len,
-	    first.len > 0 ? (const char *)first.p : "");
-	identify_client(c);
-	log_queue(HOST_INFO, "event=asked who=%s from=%s method=%s key=%s",
-	    log_quote(who, sizeof(who), c->who), conn_get_address(c), m->name,
-	    log_quote(quoted, sizeof(quoted), key));
 }
 
 /* Describe the client of a connection.  Return false if out of memory. */
@@ -415,6 +380,7 @@ select_other_group(struct conn *c, const struct frame *f, const char *group)
 	}
 	ret = pass_connection(c, f, group, &why);
 	if (ret > 0) {
+		c->is_passed = true;
 		conn_kill(c);
 	} else if (ret < 0) {
 		refuse_group(c, &why);
@@ -598,6 +564,7 @@ handle_hello(struct conn *c, const struct frame *f)
 	}
 	if (count == 1 &&
 	    mp_opt_bytes(&map, "client", &client, SIZE_MAX) == 0) {
+		count_name_program(c, client);
 		c->is_raftctl = mp_span_skip(&client, "raftctl/");
 		c->is_earlier = c->is_raftctl && is_earlier_version(client);
 		c->is_before_years =
@@ -642,73 +609,6 @@ handle_hello(struct conn *c, const struct frame *f)
 
 /* ---- methods about connections ----------------------------------------- */
 
-static void
-put_client(struct mp_buf *b, struct conn *c)
-{
-	char id[24];
-
-	identify_client(c);
-	(void)snprintf(id, sizeof(id), "%llu", (unsigned long long)c->id);
-	mp_put_map(b, 7);
-	mp_put_kv_str(b, "client", id);
-	mp_put_kv_str(b, "who", c->who);
-	mp_put_kv_str(b, "from", conn_get_address(c));
-	mp_put_kv_u64(b, "age_ms", (boot_ns() - c->since_ns) / 1000000);
-	mp_put_kv_u64(b, "requests", c->requests_total);
-	mp_put_kv_u64(b, "open", c->requests);
-	mp_put_kv_u64(b, "unread_bytes", c->out.bytes);
-}
-
-/* Read the option `after`, which requests a page that begins at *slot. */
-static bool
-read_first_slot(const struct frame *f, uint64_t *slot)
-{
-	struct mp_cur cur = mp_cur_span(f->params);
-	struct mp_span after;
-	struct mp_map options;
-	char id[24] = "";
-	uint32_t count;
-
-	if (mp_read_array(&cur, &count) < 0 ||
-	    mp_read_mapping(&cur, &options) < 0 ||
-	    mp_get_bytes(&options, "after", &after, sizeof(id) - 1) < 0)
-		return false;
-	memcpy(id, after.p, after.len);
-	*slot = after.len == 0
-		    ? 0
-		    : (uint64_t)conn_slot_of(strtoull(id, NULL, 10)) + 1;
-	return true;
-}
-
-static void
-answer_clients(struct conn *c, const struct frame *f)
-{
-	enum { PAGE_CLIENTS = 100 }; /* fits into the lowest client-output */
-	const struct service *s = c->service;
-	uint64_t first = 0, end;
-	const uint32_t limit =
-	    read_first_slot(f, &first) ? PAGE_CLIENTS : UINT32_MAX;
-	struct mp_buf b;
-	uint32_t n = 0;
-
-	for (end = first; end < s->slots && n < limit; end++)
-		n += s->slot[end] != NULL && s->slot[end]->state == CONN_OPEN;
-	mp_buf_init(&b);
-	frame_put_ok(&b, f->msgid);
-	mp_put_array(&b, n);
-	for (uint64_t i = first; i < end; i++)
-		if (s->slot[i] != NULL && s->slot[i]->state == CONN_OPEN)
-			put_client(&b, s->slot[i]);
-	if (b.failed || (b.len <= s->opt.output_bytes_max &&
-			    (!c->is_raftctl || mp_scan(b.data, b.len) == 0))) {
-		conn_send_answer(c, &b);
-		return;
-	}
-	mp_buf_release(&b);
-	conn_send_error(c, f->msgid, WIRE_TOO_LARGE,
-	    "too many clients for one answer: use the option 'after'");
-}
-
 /* Handle the request "clients.close", whose parameter is a client ID. */
 static void
 close_client(struct conn *c, const struct frame *f)
@@ -749,7 +649,9 @@ handle_clients_method(struct conn *c, const struct frame *f)
 	if (f->type != FRAME_REQUEST)
 		return false;
 	if (mp_span_eq(f->method, "clients"))
-		answer_clients(c, f);
+		list_connections(c, f);
+	else if (mp_span_eq(f->method, "clients.users"))
+		list_users(c, f);
 	else if (mp_span_eq(f->method, "clients.close"))
 		close_client(c, f);
 	else
@@ -822,6 +724,8 @@ pass_request(struct conn *c, const struct frame *f, unsigned flags)
 	struct service *s = c->service;
 
 	c->requests_total++;
+	if (s->turn_ns >= c->sample_ns)
+		count_sample(c, f);
 	if (s->opt.log_changes)
 		log_change(c, f);
 	/* The host refuses these methods if they have a guard. */
@@ -875,6 +779,7 @@ handle_frame(struct conn *c, struct frame *f)
 		handle_hello(c, f);
 		return;
 	}
+	count_request(c, f);
 	if (c->checked_version != 0 &&
 	    c->checked_version != s->opt.access_version) {
 		if (f->type == FRAME_REQUEST)

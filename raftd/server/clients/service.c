@@ -20,9 +20,11 @@
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/clients/accept.h"
+#include "raftd/server/clients/add_up_users.h"
 #include "raftd/server/clients/backpressure.h"
 #include "raftd/server/clients/blocked_clients.h"
 #include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/count_load.h"
 #include "raftd/server/clients/handle_request.h"
 #include "raftd/server/clients/socket_io.h"
 #include "raftd/server/os/log.h"
@@ -205,6 +207,7 @@ conn_new(struct service *s, int fd, const char *user, struct conn **out)
 	c->fd = fd;
 	c->since_ns = boot_ns();
 	c->request_ns = s->turn_ns;
+	c->meter.total[LOAD_CONNECTS] = 1;
 	c->user = users_add(s->users, user);
 	frame_reader_init(&c->reader, s->opt.frame_len_max);
 	frame_reader_lenient(&c->reader);
@@ -260,10 +263,12 @@ handshake_cb(enum tls_step step, void *ctx)
 static bool
 pass_socket_cb(const char *group, void *ctx)
 {
-	const struct conn *c = ctx;
+	struct conn *c = ctx;
 	const struct service_route *route = c->service->opt.route;
 
-	return route != NULL && route->pass_socket(route->ctx, group, c->fd);
+	c->is_passed =
+	    route != NULL && route->pass_socket(route->ctx, group, c->fd);
+	return c->is_passed;
 }
 
 static void
@@ -411,6 +416,7 @@ service_new(struct event_base *base, struct host *host,
 	s->opt = *opt;
 	s->users = users_new();
 	s->sharers = users_new();
+	s->older_ns = s->newer_ns = boot_ns();
 	mp_buf_init(&s->head);
 	TAILQ_INIT(&s->dirty);
 	TAILQ_INIT(&s->paused);
@@ -494,6 +500,7 @@ service_free(struct service *s)
 			conn_free(s->slot[i]);
 	users_free(s->users);
 	users_free(s->sharers);
+	totals_release(&s->totals);
 	frame_reader_release(&s->shared);
 	mp_buf_release(&s->head);
 	free(s->slot);
@@ -529,6 +536,10 @@ service_tick(struct service *s, struct host_time t)
 	step_ns = blocked_tick(s);
 	if (step_ns < next)
 		next = step_ns;
+	if (t.mono_ns >= s->newer_ns + COUNT_PERIOD_NS) {
+		users_note_peaks(s);
+		count_end_period(s);
+	}
 	if (s->accept_retry_ns != 0 && t.mono_ns >= s->accept_retry_ns) {
 		s->accept_retry_ns = 0;
 		for (i = 0; i < s->listeners; i++)

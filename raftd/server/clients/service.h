@@ -127,6 +127,11 @@ struct service_options {
 	unsigned access_version;     /* increased for each new `access` */
 	struct shares *shares; /* limits request IDs if access is not NULL */
 	bool log_changes;      /* log each change and its client */
+	/* Return the users in the last report of a gateway, or NULL.  See
+	 * raftctl/lib/wire/gateway_users.h.  This function can be NULL. */
+	const struct mp_buf *(*get_gateway_users)(
+	    const void *ctx, bool is_kafka);
+	const void *gateway_ctx;
 };
 
 struct event_base;
@@ -171,6 +176,10 @@ void service_send(struct service *, uint64_t client, const struct host_reply *);
 size_t service_backlog(const struct service *, uint64_t client);
 /* Implementation of host_env.client_user. */
 uint64_t service_user(const struct service *, uint64_t client);
+/* Implementations of host_env.client_has_read and client_has_added. */
+void service_count_read(struct service *, uint64_t client, uint64_t ns);
+void service_count_added(
+    struct service *, uint64_t client, const struct fsm_entries *);
 /*
  * Write the queued answers, and resume reading from connections that no longer
  * need a pause.  Call this after each turn.  Call it before a turn, too,

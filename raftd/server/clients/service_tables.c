@@ -24,6 +24,7 @@ service_add_tables(const struct service *s, struct fixed_tables *list)
 	    "let clients use fewer request IDs, each of which stays for a day");
 	fixed_tables_add(list, "connections", accept_count_places(s),
 	    s->opt.connections_max,
-	    "restart the client that has the most in 'raftctl clients', or "
+	    "restart the client that has the most in 'raftctl clients "
+	    "--users', or "
 	    "raise the setting 'connections'");
 }

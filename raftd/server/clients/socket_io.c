@@ -20,6 +20,7 @@
 #include "raftd/server/clients/blocked_clients.h"
 #include "raftd/server/clients/connection.h"
 #include "raftd/server/clients/handle_request.h"
+#include "raftd/server/clients/log_requests.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/output_queue.h"
 #include "raftd/server/os/traffic.h"
@@ -237,7 +238,7 @@ explain_answers(struct conn *c, uint64_t sent_ns)
 		    sent_ns > u->spent.done_ns ? sent_ns - u->spent.done_ns
 					       : 0);
 		if (u->spent.is_slow)
-			host_log_slow(c->service->host, &u->spent);
+			log_slow_request(c, &u->spent);
 		if (!c->explains)
 			continue;
 		frame_put_notify(&b, "explain");

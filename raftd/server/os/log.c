@@ -247,15 +247,15 @@ log_once_per_minute(
 }
 
 static bool
-is_plain(const char *value)
+is_plain(struct mp_span value)
 {
-	const unsigned char *p;
+	for (size_t i = 0; i < value.len; i++) {
+		const uint8_t c = value.p[i];
 
-	for (p = (const unsigned char *)value; *p != '\0'; p++)
-		if (*p <= ' ' || *p >= 0x7f || *p == '"' || *p == '\\' ||
-		    *p == '=')
+		if (c <= ' ' || c >= 0x7f || c == '"' || c == '\\' || c == '=')
 			return false;
-	return p != (const unsigned char *)value;
+	}
+	return value.len > 0;
 }
 
 bool
@@ -274,7 +274,12 @@ log_limit_count(struct log_limit *l, unsigned max, uint64_t now_ns)
 const char *
 log_quote(char *buf, size_t size, const char *value)
 {
-	const unsigned char *p;
+	return log_quote_bytes(buf, size, mp_span(value, strlen(value)));
+}
+
+const char *
+log_quote_bytes(char *buf, size_t size, struct mp_span value)
+{
 	size_t len = 0;
 
 	if (size < 8) {
@@ -282,15 +287,17 @@ log_quote(char *buf, size_t size, const char *value)
 			buf[0] = '\0';
 		return buf;
 	}
-	if (is_plain(value) && strlen(value) < size) {
-		memcpy(buf, value, strlen(value) + 1);
+	if (is_plain(value) && value.len < size) {
+		memcpy(buf, value.p, value.len);
+		buf[value.len] = '\0';
 		return buf;
 	}
 	buf[len++] = '"';
 	/* Reserve 4 bytes for the longest escape, and 2 for the quote and the
 	 * NUL. */
-	for (p = (const unsigned char *)value; *p != '\0' && len + 6 <= size;
-	     p++) {
+	for (size_t i = 0; i < value.len && len + 6 <= size; i++) {
+		const uint8_t *p = value.p + i;
+
 		if (*p == '"' || *p == '\\') {
 			buf[len++] = '\\';
 			buf[len++] = (char)*p;

@@ -52,6 +52,8 @@ void log_wait(void);
  * escapes.  Long values are truncated to fit the buffer.
  */
 const char *log_quote(char *buf, size_t size, const char *value);
+/* Do the same for bytes that can contain a NUL. */
+const char *log_quote_bytes(char *buf, size_t size, struct mp_span value);
 
 /* Log why raftd cannot start, and return the given exit status. */
 int log_start_failed(int status, const char *cause);

@@ -30,4 +30,29 @@ note "the threads of the server slept $sleeps times"
 ok "the server sleeps less than once per line" test $sleeps -lt 10000
 is_complete() { count_lines 10001 || grep -q 'event=log.lost' log; }
 ok "each change is logged, or reported as lost" wait_for 20 is_complete
+
+# Print the ends of the lines about a method.
+has_lines() { # METHOD EXPECTED
+	sed -n "s/.*event=asked who=uid:[0-9]* from=uid:[0-9]* method=$1 //p" \
+	    log | tr '\n' ';' | grep -qxF "$2"
+}
+printf '%s\n' '{"key":"a","value":"1"}' '{"key":"b\u0000 \n","value":"2"}' |
+    raftctl import
+echo '{"if": [{"key": "read", "exists": true}],
+    "then": [{"del": {"prefix": "p/"}}, {"get": {"key": "read"}}],
+    "else": [{"del": {"from": "x", "to": "y"}}]}' | raftctl txn >/dev/null
+ok "each key and range that a transaction can change has a line" \
+    wait_for 20 has_lines txn \
+    'key=a;key="b\x00 \n";key=p/ prefix=yes;key="" prefix=yes start=x end=y;'
+lease=$(raftctl -j lease grant 1h | jq -r .lease)
+raftctl put --lease "$lease" leased/1 v
+raftctl put --lease "$lease" leased/2 v
+raftctl lease revoke "$lease"
+has_leased() { [ "$(grep -c 'method=lease.revoke key=leased/[12]$' log)" = 2 ]; }
+ok "the end of a lease names its keys" wait_for 20 has_leased
+raftctl put gone/1 v
+raftctl put gone/2 v
+raftctl del gone/1 gone/2
+ok "a deletion names all its keys" \
+    wait_for 20 has_lines delete 'key=gone/1;key=gone/2;'
 end

@@ -386,6 +386,21 @@ START_TEST(test_times_follow_the_checksum)
 	t = message_read_times(rest);
 	ck_assert_uint_eq(t.took_ns, UINT64_MAX);
 	ck_assert_uint_eq(t.sync_ns, 7);
+	/* The added entries of an answer follow its optional times. */
+	for (size_t len = 0; len < 2; len++) {
+		struct answer added = a;
+
+		added.spent.len = len;
+		added.has_added = true;
+		added.added.count[FSM_READERS] = -5;
+		mp_buf_reset(&b);
+		answer_put(&b, &added);
+		ck_assert_int_eq(frame_parse(b.data, b.len, &fr), 0);
+		ck_assert_int_eq(answer_read(&fr, &a2), 0);
+		ck_assert_uint_eq(a2.spent.len, len);
+		ck_assert(a2.has_added);
+		ck_assert_int_eq(a2.added.count[FSM_READERS], -5);
+	}
 	/* A message without times yields 0. */
 	mp_buf_reset(&b);
 	message_put(&b, 3, &m);

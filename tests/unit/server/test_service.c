@@ -243,8 +243,31 @@ host_ids_left(const struct host *h, struct mp_span id)
 }
 
 void
-host_log_slow(struct host *h, const struct request_times *s)
+host_count_entries(const struct host *h, struct fsm_entries *e)
 {
+	(void)h;
+	*e = (struct fsm_entries){{0}};
+}
+
+uint32_t
+host_client_watches(const struct host *h, uint64_t client)
+{
+	(void)h, (void)client;
+	return 0;
+}
+
+void
+main_key_find(const struct fsm_ops *ops, struct mp_span method,
+    struct mp_span params, struct main_key *key)
+{
+	(void)ops, (void)method, (void)params;
+	key->len = 0;
+}
+
+void
+host_log_slow(struct host *h, const struct request_times *s, const char *sender)
+{
+	ck_assert_ptr_nonnull(strstr(sender, " who=uid:"));
 	ck_assert_uint_eq(s->time[s->count - 1].part, TIME_ANSWERING);
 	h->slow++;
 }

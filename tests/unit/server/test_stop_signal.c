@@ -30,6 +30,13 @@ gateway_process_drain(struct gateway_process *g)
 	g->is_draining = true;
 }
 
+const struct mp_buf *
+gateway_process_users(const struct gateway_process *g)
+{
+	(void)g;
+	return NULL;
+}
+
 void
 gateway_process_add_tables(
     const struct gateway_process *g, struct fixed_tables *list)
