@@ -96,7 +96,8 @@ const struct command_examples cli_example_table[] = {
     {"doctor", "raftctl doctor\n"},
     {"top", "raftctl top\n"
 	    "raftctl top -j --count 2\n"},
-    {"clients", "raftctl clients\n"},
+    {"clients", "raftctl clients\n"
+		"raftctl clients --users\n"},
     {"block", "raftctl block cn:reports 10m\n"
 	      "raftctl block --list\n"
 	      "raftctl block --lift cn:reports\n"},

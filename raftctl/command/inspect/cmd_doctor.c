@@ -12,6 +12,7 @@
 #include "raftctl/command/inspect/check_links.h"
 #include "raftctl/command/inspect/check_listeners.h"
 #include "raftctl/command/inspect/check_stores.h"
+#include "raftctl/command/inspect/check_users.h"
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/inspect/find_problems.h"
 #include "raftctl/lib/base/jsontext.h"
@@ -85,12 +86,6 @@ check_certificate(struct findings *f, const char *what, json_t *status,
 		    "its certificate for %s has expired", peers);
 }
 
-/*
- * Report slow requests only if the average covers at least this many requests.
- * An average of fewer requests is unreliable, because they may all have waited
- * for an election.
- */
-#define REQUESTS_MIN 10
 /* A request through a follower needs two round trips, and can wait for more. */
 #define REQUEST_TRIPS 4
 
@@ -103,8 +98,7 @@ check_request_times(struct findings *f, const char *what, json_t *status,
 	double mean = json_number_value(json_object_get(spent, "mean")), most;
 	const char *part = slowest_request_part(status, kind, &most);
 
-	if (part != NULL && mean > slow_ms &&
-	    json_integer_value(json_object_get(spent, "count")) >= REQUESTS_MIN)
+	if (part != NULL && requests_are_slow(status, kind, slow_ms))
 		add_finding(f, what, is_busy,
 		    "slow %ss: the recent average is %.0f ms, with %.0f ms "
 		    "spent in '%s'; 'raftctl --explain' shows the breakdown "
@@ -388,12 +382,10 @@ check_network(
 	return longest_ms;
 }
 
-/* Report requests that are slower than this round trip explains. */
 static void
 check_requests(
-    struct findings *f, const struct member_answers *s, double trip_ms)
+    struct findings *f, const struct member_answers *s, double slow_ms)
 {
-	const double slow_ms = MAX(WIRE_SLOW_MS, REQUEST_TRIPS * trip_ms);
 	const bool is_busy = cluster_is_busy(s);
 	char what[SERVER_NAME_MAX];
 
@@ -515,6 +507,7 @@ check_cluster(
 {
 	struct wire_error e;
 	json_t *replicas = json_array();
+	double trip_ms, slow_ms;
 
 	check_endpoints(f, s);
 	check_clusters(f, s);
@@ -527,13 +520,16 @@ check_cluster(
 	check_bootstrap(f, s);
 	check_listeners(f, s);
 	check_leadership(cli, f, &e);
-	check_requests(f, s, check_network(cli, f, s));
+	trip_ms = check_network(cli, f, s);
+	slow_ms = MAX(WIRE_SLOW_MS, REQUEST_TRIPS * trip_ms);
+	check_requests(f, s, slow_ms);
 	check_slow_links(f, s);
 	check_blocks(cli, f);
 	check_groups(cli, f, s, CHECK_ALL, replicas);
 	check_stores(f, s, replicas);
 	check_prefixes(cli, f, s, replicas);
 	check_erasure(f, s, replicas);
+	check_users(cli, f, s, replicas, slow_ms);
 	json_decref(replicas);
 }
 

@@ -20,6 +20,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "raftctl/command/clients/print_clients.h"
+#include "raftctl/command/clients/query_clients.h"
+#include "raftctl/command/clients/rank_clients.h"
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/members/query_members.h"
 #include "raftctl/lib/base/units.h"
@@ -27,6 +30,9 @@
 
 #define INTERVAL_MS_DEFAULT 1000
 #define INTERVAL_MS_MIN 100
+#define USERS_SHOWN 5
+#define USERS_ASKED 32 /* of each server */
+#define USERS_MS_MAX 1000
 
 /* ECMA-48: move the cursor home, and erase the screen */
 #define CLEAR "\033[H\033[J"
@@ -58,14 +64,15 @@ static const struct output_column columns[] = {
     {"MOSTLY", "write_mostly"},
     {"READ_MS", "spent_ms.read.mean"},
     {"MOSTLY", "read_mostly"},
+    {"ALARMS", "alarms"},
     {0},
 };
 
 /* A narrow terminal loses these columns, in this order. */
-static const char *const dispensable[] = {"endpoint", "ok", "read_mostly",
-    "spent_ms.read.mean", "fsync_ms.p99", "term", "applied", "write_mostly",
-    "spent_ms.write.mean", "fsync_ms.p50", "failed_per_s", "reads_per_s",
-    "behind", "disk", "writes_per_s", NULL};
+static const char *const dispensable[] = {"endpoint", "alarms", "ok",
+    "read_mostly", "spent_ms.read.mean", "fsync_ms.p99", "applied",
+    "write_mostly", "spent_ms.write.mean", "term", "fsync_ms.p50",
+    "failed_per_s", "reads_per_s", "behind", "disk", "writes_per_s", NULL};
 
 static const struct {
 	const char *name, *counter;
@@ -80,9 +87,10 @@ struct top {
 	struct cli *cli;
 	struct member_answers seen, before;
 	uint64_t interval_ms;
-	uint64_t left; /* remaining updates, or UINT64_MAX for no limit */
-	bool screen;   /* each update replaces the previous one */
-	bool any;      /* an update was printed */
+	uint64_t left;	/* remaining updates, or UINT64_MAX for no limit */
+	bool screen;	/* each update replaces the previous one */
+	bool any;	/* an update was printed */
+	bool is_denied; /* this client may not see the users */
 };
 
 /* ---- terminal --------------------------------------------------------- */
@@ -282,15 +290,81 @@ top_record(
 	return j;
 }
 
+/* Round a number for the screen, to about two digits. */
+static void
+round_number(json_t *object, const char *key)
+{
+	json_t *value = json_object_get(object, key);
+	const double n = json_number_value(value), scale = n < 1 ? 100 : 10;
+
+	if (json_is_real(value))
+		(void)json_object_set_new(object, key,
+		    n >= 10 ? json_integer((json_int_t)round(n))
+			    : json_real(round(n * scale) / scale));
+}
+
+/* Replace a record by a copy with rounded numbers. */
+static json_t *
+round_record(json_t *record)
+{
+	json_t *j = json_deep_copy(record);
+	json_t *spent = json_object_get(j, "spent_ms");
+
+	json_decref(record);
+	for (size_t i = 0; i < RATES; i++)
+		round_number(j, rates[i].name);
+	round_number(json_object_get(j, "fsync_ms"), "p50");
+	round_number(json_object_get(j, "fsync_ms"), "p99");
+	round_number(json_object_get(spent, "write"), "mean");
+	round_number(json_object_get(spent, "read"), "mean");
+	return j;
+}
+
+/* Map each text to the server that reports it, or to 0 if several do. */
+static void
+add_problems(json_t *seen, const struct member_answer_row *row, const char *key)
+{
+	json_t *list = json_object_get(row->status, key);
+
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const char *text = json_string_value(json_array_get(list, i));
+		const bool is_shared = json_object_get(seen, text) != NULL;
+
+		(void)json_object_set_new(seen, text,
+		    json_integer(is_shared ? 0 : (json_int_t)row->id));
+	}
+}
+
+/* Print each problem and warning of the servers once. */
+static void
+print_problems(const struct member_answers *s)
+{
+	json_t *seen = json_object(), *id;
+	const char *text;
+	char line[512];
+
+	for (unsigned i = 0; i < s->count; i++) {
+		add_problems(seen, &s->rows[i], "problems");
+		add_problems(seen, &s->rows[i], "warnings");
+	}
+	json_object_foreach(seen, text, id)
+	{
+		(void)snprintf(line, sizeof(line), "server %lld: %s",
+		    (long long)json_integer_value(id), text);
+		fit_print_line(json_integer_value(id) != 0 ? line : text);
+	}
+	json_decref(seen);
+}
+
 static void
 print_summary(const struct top *t)
 {
 	const struct member_answers *s = &t->seen;
 	const struct member_answer_row *row, *before, *leader = NULL;
-	double writes = 0, reads = 0;
+	double writes = 0, reads = 0, failed = 0;
 	unsigned answered = 0;
 	struct tm tm = {0};
-	char clock[16], leads[40] = "no leader", line[200];
+	char clock[16], leads[40] = "no leader", load[80], line[200];
 	time_t now = time(NULL);
 
 	for (unsigned i = 0; i < s->count; i++) {
@@ -307,17 +381,45 @@ print_summary(const struct top *t)
 			continue;
 		writes += requests_per_s(before, row, "writes");
 		reads += requests_per_s(before, row, "reads");
+		failed += requests_per_s(before, row, "failed");
 	}
 	(void)localtime_r(&now, &tm);
 	(void)strftime(clock, sizeof(clock), "%H:%M:%S", &tm);
 	if (leader != NULL)
 		(void)snprintf(leads, sizeof(leads), "server %llu leads",
 		    (unsigned long long)leader->id);
+	/* Other methods than reads and writes can fail, too. */
+	if (failed > 0.5)
+		(void)snprintf(load, sizeof(load),
+		    "%.0f of %.0f requests/s fail", failed,
+		    fmax(failed, writes + reads));
+	else
+		(void)snprintf(load, sizeof(load),
+		    "%.0f writes/s, %.0f reads/s", writes, reads);
 	(void)snprintf(line, sizeof(line),
-	    "%s  %u of %u servers respond, %s, %.0f writes/s, %.0f reads/s",
-	    clock, answered, s->count, leads, writes, reads);
+	    "%s  %u of %u servers respond, %s, %s", clock, answered, s->count,
+	    leads, load);
 	fit_print_line(line);
+	print_problems(s);
 	printf("\n");
+}
+
+/* Return the users of this group, the busiest first. */
+static json_t *
+find_users(struct top *t)
+{
+	struct clients_query q = {
+	    .users_max = USERS_ASKED, .limit_ms = USERS_MS_MAX};
+	json_t *users;
+
+	/* Each refusal would add a line to the server's log. */
+	if (t->is_denied)
+		return NULL;
+	query_clients(t->cli, &t->seen, &q);
+	t->is_denied = q.is_denied && !q.has_answer;
+	users = rank_users(q.users);
+	clients_query_release(&q);
+	return users;
 }
 
 /*
@@ -329,6 +431,7 @@ print_update(struct top *t)
 {
 	const struct member_answers *s = &t->seen;
 	json_int_t commit = highest_commit(s);
+	json_t *users = t->screen ? find_users(t) : NULL;
 	struct output_table table;
 	bool ok = true;
 
@@ -342,10 +445,21 @@ print_update(struct top *t)
 		printf("\n");
 	t->any = true;
 	for (unsigned i = 0; i < s->count; i++) {
+		json_t *record = top_record(t, &s->rows[i], commit);
+
 		ok = ok && s->rows[i].status != NULL;
-		output_record(&table, top_record(t, &s->rows[i], commit));
+		output_record(
+		    &table, t->screen ? round_record(record) : record);
 	}
 	fit_end_table(&table, dispensable);
+	if (json_array_size(users) > 0) {
+		printf("\n");
+		print_users(OUTPUT_TEXT, users, USERS_SHOWN);
+	} else if (t->is_denied) {
+		printf("\n");
+		fit_print_line("Only an administrator sees the users.");
+	}
+	json_decref(users);
 	(void)output_flush();
 	return ok ? 0 : 1;
 }
@@ -364,6 +478,7 @@ print_updates(struct top *t)
 		cli_restart_timeout(t->cli);
 		if (query_members(t->cli, "status", &t->seen, &e) != WIRE_OK)
 			return cli_error(t->cli, &e);
+		query_name_silent(t->cli, &t->seen);
 		status = print_update(t);
 		if (t->left != UINT64_MAX)
 			t->left--;

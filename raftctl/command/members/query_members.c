@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/cli/many_calls.h"
 #include "raftctl/command/members/commands.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/jsontext.h"
@@ -583,6 +584,50 @@ query_members(struct cli *cli, const char *method, struct member_answers *s,
 		return e->status;
 	member_answers_release(s);
 	return query_once(cli, method, s, e);
+}
+
+/* Return the ID of the only member with this client address, or 0. */
+static uint64_t
+find_member_at(json_t *members, const char *endpoint)
+{
+	json_t *member, *address;
+	unsigned count = 0;
+	uint64_t id = 0;
+	size_t i, k;
+
+	json_array_foreach(members, i, member)
+	    json_array_foreach(json_object_get(member, "client"), k, address)
+	{
+		const char *text = json_string_value(address);
+
+		if (text != NULL && strcmp(text, endpoint) == 0) {
+			id = jsontext_u64(member, "id");
+			count++;
+		}
+	}
+	return count == 1 ? id : 0;
+}
+
+void
+query_name_silent(const struct cli *cli, struct member_answers *s)
+{
+	struct cli_question q = {.group = cli->group};
+	json_t *members;
+
+	for (unsigned i = 0; i < s->count; i++)
+		if (s->rows[i].status != NULL)
+			q.endpoints = s->rows[i].endpoint;
+	if (s->members_known || q.endpoints == NULL || !has_silent_server(s))
+		return;
+	cli_ask_many(cli, "members.local", &q, 1, STATUS_MS_MAX, 1);
+	members = output_json(
+	    mp_span(q.answer.result.data, q.answer.result.len), OUTPUT_AUTO);
+	for (unsigned i = 0; i < s->count; i++)
+		if (s->rows[i].id == 0)
+			s->rows[i].id =
+			    find_member_at(members, s->rows[i].endpoint);
+	json_decref(members);
+	mp_buf_release(&q.answer.result);
 }
 
 void

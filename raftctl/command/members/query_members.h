@@ -46,6 +46,11 @@ struct member_answers {
  */
 enum wire_status query_members(struct cli *, const char *method,
     struct member_answers *, struct wire_error *);
+/*
+ * Without a leader, find the IDs of the endpoints that have not responded.  Use
+ * the members that one of the other servers knows.
+ */
+void query_name_silent(const struct cli *, struct member_answers *);
 void member_answers_release(struct member_answers *);
 
 /*

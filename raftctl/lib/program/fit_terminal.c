@@ -57,12 +57,17 @@ print_error(json_t *row)
 	const char *message =
 	    json_string_value(json_object_get(error, "message"));
 	const char *cause = json_string_value(json_object_get(error, "cause"));
+	const char *code = json_string_value(json_object_get(error, "code"));
 	const long long id = jsontext_integer(row, "id");
 	struct wire_error e = {0};
 	char text[WIRE_ERROR_TEXT_MAX], line[WIRE_ERROR_TEXT_MAX + 32];
 
 	if (message == NULL)
 		return;
+	/* The message "no server responds" is about the row's server only. */
+	if (code != NULL && strcmp(code, "UNREACHABLE") == 0 && cause != NULL &&
+	    cause[0] != '\0')
+		message = "";
 	(void)snprintf(e.message, sizeof(e.message), "%s", message);
 	(void)snprintf(
 	    e.cause, sizeof(e.cause), "%s", cause != NULL ? cause : "");

@@ -10,6 +10,13 @@ small_segments
 is_reported() { # TABLE
 	like "health reports the table $1" "$(findings health)" \
 	    "false server 1: the table '$1' is full *"
+	names_user "$1"
+}
+
+names_user() { # TABLE
+	like "doctor names the largest user of $1" \
+	    "$(patient -j doctor | jq -r 'select(.what == "users").detail')" \
+	    "*largest user of table '$1' * is *[0-9], with *[0-9][0-9] *--users*"
 }
 
 # Wait for less time than the long polls do.
@@ -77,6 +84,7 @@ is "the group counts its partitions" "$(ratio partitions /groups/logs)" 0.0625
 fill_logs readers 0 52429 >/dev/null
 like "doctor shows the warning of another group" "$(findings doctor)" \
     "true group logs: on server 1: the table 'readers' is nearly full *"
+names_user readers
 ok "the cluster is still healthy" raftctl wait healthy
 is "a stream group gets 65536 readers" "$(fill_logs readers 52429 66000)" 13107
 like "doctor shows the problem" "$(findings doctor)" \

@@ -98,4 +98,32 @@ ok "health does not call the dead server ok" grep '^server 3  *?' "$T/screen"
 like "a pipe gets all columns" "$(raftctl -t 20s -o text status -a)" \
     '*CLIENT*DIGEST*ERROR*'
 
+# ---- a full store, and no majority ------------------------------------------
+
+screen() { # OPTION...
+	script -qc "raftctl -t 20s top $*" /dev/null </dev/null | tr -d '\r' |
+	    sed 's/^.*\[J//' >"$T/screen"
+}
+screen --count 1
+like "top keeps the term, and shows the users" "$(cat "$T/screen")" \
+    '*ROLE*TERM*WHO*FROM*REQ/S*'
+is "top rounds its numbers" "$(grep '[0-9]\.[0-9]\{3\} ' "$T/screen")" ""
+raftlab down
+
+lab -n 3 -- --store-max 1M --request-timeout 100ms
+is_refused() {
+	head -c 600000 /dev/zero | raftctl put "big$(date +%s%N)" - 2>&1 |
+	    grep -q 'store is full'
+}
+wait_for 30 is_refused
+shows() { screen --count 2 -i 500ms && grep -q "$1" "$T/screen"; }
+ok "top shows a full store" wait_for 20 shows 'the store is full'
+raftlab kill 1 2
+loadgen run -s "$(client_of 3)" --target any --mix put=1 --clients 32 \
+    --rate 100 --time 60s --warmup 0s --progress none >/dev/null 2>&1 &
+child $!
+ok "top reports refused writes as failures" \
+    wait_for 30 shows 'no leader, [1-9][0-9]* of [0-9]* requests/s fail'
+like "dead servers keep their IDs" "$(cat "$T/screen")" \
+    '*server 1: cannot connect*server 2: cannot connect*'
 end
