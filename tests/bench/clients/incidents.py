@@ -74,6 +74,7 @@ async def reconnect_storm(noise: Noise) -> None:
             await link.watch(PREFIX, 30)
 
     await connect()
+    noise.announce()
     end = now() + noise.seconds
     while now() < end:
         await asyncio.gather(*(noise.attempt(connect()) for _ in range(2000)))
@@ -97,6 +98,7 @@ def count_events(noise: Noise, watchers: list[Any]) -> int:
 
 
 async def check_deleted(noise: Noise, link: Any, watchers: list[Any]) -> None:
+    noise.announce()
     await asyncio.sleep(noise.seconds)
     require(await retry(lambda: link.count(PREFIX), 15) == 0, "keys remain")
     require(not watchers or count_events(noise, watchers), "no events")

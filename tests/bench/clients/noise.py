@@ -1,6 +1,8 @@
 """noise.py: the loops and leaks of a noisy client, and their results."""
 import asyncio
 import itertools
+import os
+import pathlib
 from typing import Any, Awaitable, Callable
 
 from driver import (LINKS, RETRY_SECONDS, Errors, now, require, run_all,
@@ -21,6 +23,10 @@ class Noise:
         self.done = 0
         self.errors = Errors()
         self.figures: dict[str, Any] = {}
+
+    def announce(self) -> None:
+        """Tell noisy-client that the preparation is over."""
+        pathlib.Path(os.environ.get("NOISE_BEGUN", os.devnull)).write_text("")
 
     async def open(self, limit: float = 30) -> Any:
         return await self.kind.open(self.address, limit)
@@ -57,6 +63,7 @@ class Noise:
                 if not await self.attempt(step(client)):
                     await asyncio.sleep(began + RETRY_SECONDS - now())
 
+        self.announce()
         end = now() + self.seconds
         tasks = [asyncio.create_task(work(client)) for client in range(clients)]
         for task in (await asyncio.wait(tasks, timeout=self.seconds))[0]:
@@ -87,6 +94,7 @@ class Noise:
         await asyncio.gather(*(fill() for _ in range(parallel)))
         filled = self.done
         self.figures["fill_seconds"] = round(now() - began, 1)
+        self.announce()
         late = [asyncio.create_task(self.attempt(step(next(numbers))))
                 async for _ in schedule(LEAKS_PER_SECOND, self.seconds)]
         results = [task.result() for task in late if task.done()]

@@ -73,6 +73,7 @@ has_bootstrap_advice() { # true|false
 operate() {
 	follow raftkit-operations "Check a cluster"
 	follow raftkit-operations "Find out why a request is slow"
+	stop_noisy_client
 	before=$(starts)
 	follow raftkit-operations "Restart servers"
 	must "each server has restarted" \
@@ -84,6 +85,24 @@ operate() {
 	must "the chosen server leads" wait_for 100 leads 3
 	follow raftkit-operations "Declare the members"
 	check_cluster
+}
+
+# The application reads in a loop, until its first error.
+stop_noisy_client() {
+	: >"$T/noisy"
+	admin env RAFT_TLS_CERT=certs/shop/client.pem \
+	    RAFT_TLS_KEY=certs/shop/client.pem timeout 300 \
+	    sh -c 'yes "get shop/open" | raftctl shell >/dev/null' 2>"$T/noisy" &
+	noisy=$!
+	must "the application causes most of the load" wait_for 100 is_shop_busy
+	follow raftkit-operations "A client overloads the cluster"
+	must "the application has stopped" wait_for 100 gone $noisy
+	must "it has learned why" grep -q "has blocked the client" "$T/noisy"
+}
+
+is_shop_busy() {
+	admin raftctl clients --users |
+	    jq -se '.[0] | .who == "cn:shop" and .requests_per_s > 50'
 }
 
 # Print an ID of the last start of each server.
