@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "raftctl/lib/base/jsontext.h"
@@ -133,6 +134,19 @@ take_operands(int *argc, char ***argv, int min, int max, const char **file)
 
 /* ---- commands ---------------------------------------------------------- */
 
+/* Replace milliseconds since 1970 by the local time. */
+static void
+convert_to_date(json_t *o, const char *name)
+{
+	const time_t at = (time_t)(jsontext_integer(o, name) / 1000);
+	char text[64];
+	struct tm tm;
+
+	if (at > 0 && localtime_r(&at, &tm) != NULL &&
+	    strftime(text, sizeof(text), "%F %T %z", &tm) > 0)
+		(void)json_object_set_new(o, name, json_string(text));
+}
+
 /* Print a JSON object for a terminal, one field per line. */
 static void
 print_lines(json_t *o)
@@ -140,6 +154,7 @@ print_lines(json_t *o)
 	const char *name;
 	json_t *value;
 
+	convert_to_date(o, "created");
 	json_object_foreach(o, name, value)
 	{
 		char *text =

@@ -132,14 +132,16 @@ export_entry(const struct record *r, void *ctx)
 	struct export *e = ctx;
 	char line[160];
 
+	record_clock_read(&e->tool->clock, r);
 	if (!record_is_entry(r->kind) || !select_matches(e->tool, r))
 		return 0;
 	tool_warn_if_secret(r->payload, r->len);
 	if (e->tool->output == OUTPUT_JSON)
 		return tool_print_json(json_pack(
-		    "{s:I,s:I,s:I,s:I,s:b,s:s,s:o}", "group",
+		    "{s:I,s:I,s:I,s:I,s:o,s:b,s:s,s:o}", "group",
 		    (json_int_t)r->group, "index", (json_int_t)r->index, "term",
 		    (json_int_t)r->term, "stamp", (json_int_t)r->stamp,
+		    "time_ms", record_clock_json(&e->tool->clock, r),
 		    "committed", is_committed(e, r), "kind", show_kind(r), "op",
 		    show_op(r, e->tool->encoding)));
 	show_op_line(r, line, sizeof(line));
@@ -437,6 +439,24 @@ read_log(struct export *e, wal_replay_cb cb, struct errtext *et)
 	return error;
 }
 
+static int
+search_note_cb(const struct record *r, void *ctx)
+{
+	const struct export *e = ctx;
+
+	return record_clock_search_cb(r, &e->tool->clock);
+}
+
+static int
+export_entries(struct export *e, struct errtext *et)
+{
+	struct errtext ignored = {""}; /* the second pass reports errors */
+
+	(void)read_log(e, search_note_cb, &ignored);
+	record_clock_begin(&e->tool->clock, &e->tool->disk);
+	return read_log(e, export_entry, et);
+}
+
 /* Name the entries that were not printed.  Fail if damage is the reason. */
 static int
 check_complete(const struct export *e, struct errtext *et)
@@ -472,7 +492,7 @@ run_export(struct tool *t)
 		if (error == 0)
 			error = read_log(&e, history_entry, &et);
 	} else
-		error = read_log(&e, export_entry, &et);
+		error = export_entries(&e, &et);
 	if (error == 0 && e.omitted > 0)
 		tool_warn(t,
 		    "the history may lack writes of %" PRIu64

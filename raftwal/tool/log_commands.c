@@ -70,10 +70,24 @@ wait_for_retry(const struct tool *t, int tries)
 
 /* ---- printing ---------------------------------------------------------- */
 
+static int
+search_note_cb(const struct wal_place *p, const struct record *r, void *ctx)
+{
+	(void)p;
+	return r != NULL ? record_clock_search_cb(r, ctx) : 0;
+}
+
 static void
 print_head(struct tool *t)
 {
+	struct errtext et = {""};
+
 	record_table_open(t);
+	if (t->table != NULL || t->output == OUTPUT_JSON) {
+		/* The command reads the log again, and reports its errors. */
+		(void)wal_walk(&t->disk, search_note_cb, &t->clock, &et);
+		record_clock_begin(&t->clock, &t->disk);
+	}
 	if (t->output == OUTPUT_TEXT && t->table == NULL)
 		printf("%-24s %10s %8s %5s %-6s %8s %6s %-3s %s\n", "FILE",
 		    "OFFSET", "LEN", "GROUP", "KIND", "INDEX", "TERM", "SUM",
@@ -93,7 +107,8 @@ print_record(
 	}
 	switch (t->output) {
 	case OUTPUT_JSON:
-		return tool_print_json(show_record(p, r, t->encoding));
+		return tool_print_json(show_record(
+		    p, r, record_clock_json(&t->clock, r), t->encoding));
 	case OUTPUT_RAW:
 		if (r->payload != NULL)
 			(void)fwrite(r->payload, 1, r->len, stdout);
@@ -120,10 +135,10 @@ print_record(
 static int
 dump_place(const struct wal_place *p, const struct record *r, void *ctx)
 {
-	const struct tool *t = ctx;
+	struct tool *t = ctx;
 
 	if (r != NULL)
-		record_table_read_clock(t, r);
+		record_clock_read(&t->clock, r);
 	if (r == NULL || !select_matches(t, r))
 		return 0;
 	return print_record(t, p, r);
@@ -145,7 +160,7 @@ run_dump(struct tool *t)
 /* ---- tail -------------------------------------------------------------- */
 
 struct tail {
-	const struct tool *tool;
+	struct tool *tool;
 	uint64_t left; /* counted records that are still to come */
 };
 
@@ -164,7 +179,7 @@ tail_place(const struct wal_place *p, const struct record *r, void *ctx)
 
 	if (r == NULL)
 		return 0;
-	record_table_read_clock(tail->tool, r);
+	record_clock_read(&tail->tool->clock, r);
 	if (!select_matches(tail->tool, r))
 		return 0;
 	/* Only --follow prints what a server has written since the count. */

@@ -9,20 +9,14 @@
 
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/program/fit_terminal.h"
-#include "raftd/fsm/fsm.h"
 #include "raftwal/file/bytes.h"
-#include "raftwal/snapshot/snapshot.h"
 
 #define OPERATION_LEN_MAX 256
 
 struct record_table {
 	struct output_table rows;
-	uint32_t group;
-	uint64_t start;	     /* the log has discarded the entries up to here */
-	uint64_t last;	     /* index of the last entry that is not hidden */
-	uint64_t first_note; /* index of the first clock note; 0: none */
-	bool has_clock;
-	uint64_t clock_ahead_ms; /* time of day minus replicated time */
+	uint64_t start; /* the log has discarded the entries up to here */
+	uint64_t last;	/* index of the last entry that is not hidden */
 };
 
 static const struct output_column columns[] = {
@@ -34,82 +28,27 @@ static const struct output_column columns[] = {
     {0},
 };
 
-/* ---- the time of day ----------------------------------------------------- */
-
-/* Return true if the record has a clock note, see raftwal(5). */
-static bool
-read_note(const struct record *r, uint64_t *wall_ms)
-{
-	struct fsm_command c = {.index = r->index};
-	struct mp_cur cur;
-
-	if (r->kind != RECORD_COMMAND || r->payload == NULL)
-		return false;
-	cur = mp_cur(r->payload, r->len);
-	return mp_read_bytes(&cur, &c.method) == 0 &&
-	       mp_read_raw(&cur, &c.params) == 0 && fsm_read_clock(&c, wall_ms);
-}
-
-/* Take the clock of the first entries from a snapshot before the first note. */
-static void
-read_snapshot_clock(struct record_table *table, struct disk *disk)
-{
-	struct snap_file file[SNAP_FILES_MAX];
-	struct errtext et = {""};
-	struct snap_meta m;
-	struct snap_sum sum;
-	int count = snap_list(disk, table->group, file, SNAP_FILES_MAX);
-
-	while (count-- > 0 && !table->has_clock) {
-		if (table->first_note != 0 &&
-		    file[count].index >= table->first_note)
-			return;
-		if (snap_peek(disk, file[count].path, &m, &sum, &et) < 0)
-			continue;
-		table->has_clock = true;
-		table->clock_ahead_ms = m.created_ms - m.stamp;
-	}
-}
-
-void
-record_table_read_clock(const struct tool *t, const struct record *r)
-{
-	uint64_t wall_ms;
-
-	if (t->table == NULL || !read_note(r, &wall_ms))
-		return;
-	t->table->has_clock = true;
-	t->table->clock_ahead_ms = wall_ms - r->stamp;
-}
-
 /* Return the local time of an entry, or NULL if it is unknown. */
 static json_t *
-time_json(const struct record_table *table, const struct record *r)
+time_json(uint64_t ms)
 {
-	const time_t at = (time_t)((r->stamp + table->clock_ahead_ms) / 1000);
+	const time_t at = (time_t)(ms / 1000);
 	char text[32];
 	struct tm tm;
 
-	if (!table->has_clock || r->stamp == 0 || !record_is_entry(r->kind) ||
-	    localtime_r(&at, &tm) == NULL ||
+	if (ms == 0 || localtime_r(&at, &tm) == NULL ||
 	    strftime(text, sizeof(text), "%b %d %H:%M:%S", &tm) == 0)
 		return NULL;
 	return json_string(text);
 }
 
-/* ---- rows ---------------------------------------------------------------- */
-
 static int
 survey_cb(const struct wal_place *p, const struct record *r, void *ctx)
 {
 	struct record_table *table = ctx;
-	uint64_t wall_ms;
 
 	if (r == NULL)
 		return 0;
-	table->group = r->group;
-	if (table->first_note == 0 && read_note(r, &wall_ms))
-		table->first_note = r->index;
 	if (!p->hidden && record_is_entry(r->kind) && r->index > table->last)
 		table->last = r->index;
 	if (!p->hidden && r->payload != NULL && r->len >= sizeof(uint64_t) &&
@@ -129,7 +68,6 @@ record_table_open(struct tool *t)
 		return;
 	/* The command reads the log again, and reports its errors. */
 	(void)wal_walk(&t->disk, survey_cb, table, &et);
-	read_snapshot_clock(table, &t->disk);
 	output_begin(&table->rows, OUTPUT_TEXT, columns);
 	table->rows.line_width = fit_width();
 	t->table = table;
@@ -162,8 +100,9 @@ record_table_add(
 	    json_pack("{s:o?, s:o?, s:o?, s:s*, s:o}", "index",
 		is_entry ? json_integer((json_int_t)r->index) : NULL, "term",
 		r->term != 0 ? json_integer((json_int_t)r->term) : NULL, "time",
-		time_json(t->table, r), "note", describe_state(t, p, r),
-		"operation", jsontext_string(operation)));
+		time_json(record_clock_ms(&t->clock, r)), "note",
+		describe_state(t, p, r), "operation",
+		jsontext_string(operation)));
 }
 
 void

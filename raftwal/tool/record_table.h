@@ -16,8 +16,6 @@
  * leave it NULL if memory runs out.  Only record_table_add() needs a table.
  */
 void record_table_open(struct tool *);
-/* Call this for each record in the order of the log, also if it is omitted. */
-void record_table_read_clock(const struct tool *, const struct record *);
 void record_table_add(
     const struct tool *, const struct wal_place *, const struct record *);
 /* Print the rows that were added. */

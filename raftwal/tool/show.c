@@ -355,16 +355,16 @@ show_op(const struct record *r, enum show_encoding how)
 }
 
 json_t *
-show_record(
-    const struct wal_place *p, const struct record *r, enum show_encoding how)
+show_record(const struct wal_place *p, const struct record *r, json_t *time_ms,
+    enum show_encoding how)
 {
-	return json_pack("{s:s,s:o,s:o,s:o,s:s,s:o,s:o,s:o,s:s,s:b,s:o}",
+	return json_pack("{s:s,s:o,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:s,s:b,s:o}",
 	    "file", p->file, "offset", number_json(p->offset), "len",
 	    number_json(p->len), "group", number_json(r->group), "kind",
 	    show_kind(r), "index", number_json(r->index), "term",
-	    number_json(r->term), "stamp", number_json(r->stamp), "checksum",
-	    p->checksum_ok ? "ok" : "bad", "hidden", p->hidden, "op",
-	    show_op(r, how));
+	    number_json(r->term), "stamp", number_json(r->stamp), "time_ms",
+	    time_ms, "checksum", p->checksum_ok ? "ok" : "bad", "hidden",
+	    p->hidden, "op", show_op(r, how));
 }
 
 /* ---- one line ---------------------------------------------------------- */

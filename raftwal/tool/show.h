@@ -35,9 +35,12 @@ json_t *show_value(struct mp_cur *, enum show_encoding);
  * damaged and only its copy in the batch's head is left.
  */
 json_t *show_op(const struct record *, enum show_encoding);
-/* Return the object that 'raftwal dump' prints for a record. */
-json_t *show_record(
-    const struct wal_place *, const struct record *, enum show_encoding);
+/*
+ * Return the object that 'raftwal dump' prints for a record.  Take
+ * ownership of `time_ms`.
+ */
+json_t *show_record(const struct wal_place *, const struct record *,
+    json_t *time_ms, enum show_encoding);
 /* Describe the operation in one short line without control characters. */
 void show_op_line(const struct record *, char *buf, size_t size);
 /*

@@ -10,6 +10,7 @@
 #include "raftctl/lib/program/command_table.h"
 #include "raftctl/lib/program/output.h"
 #include "raftwal/file/disk.h"
+#include "raftwal/tool/record_clock.h"
 #include "raftwal/tool/show.h"
 
 /* The options that a command accepts, as bits. */
@@ -39,6 +40,7 @@ struct tool {
 	bool chose_output; /* `output` was set by -o or -j */
 	bool json_errors;
 	struct record_table *table; /* NULL: records are printed one by one */
+	struct record_clock clock;
 	enum show_encoding encoding;
 	uint64_t from, to;
 	const char *group; /* name or number; NULL: that of the directory */

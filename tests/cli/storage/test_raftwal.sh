@@ -26,7 +26,7 @@ is "dump prints the requests of clients in order" \
 is "dump prints the expected keys for a record" \
     "$(head -n 1 "$T/dump" | jq -c keys)" \
     "$(echo '["file","offset","len","group","kind","index","term","stamp"]' |
-	jq -c '. + ["checksum","hidden","op"] | sort')"
+	jq -c '. + ["time_ms","checksum","hidden","op"] | sort')"
 is "dump --from --to includes both ends" \
     "$(raftwal dump --from 4 --to 5 "$d" | jq .index | tr '\n' ' ')" "4 5 "
 is "dump -o raw prints only the payload" \

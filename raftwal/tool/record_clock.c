@@ -1,0 +1,83 @@
+/*
+ * record_clock.c - find the time of day of an entry.
+ */
+#include "raftwal/tool/record_clock.h"
+
+#include <errno.h>
+
+#include "raftd/fsm/fsm.h"
+#include "raftwal/snapshot/snapshot.h"
+
+/* Return true if the record has a clock note, see raftwal(5). */
+static bool
+read_note(const struct record *r, uint64_t *wall_ms)
+{
+	struct fsm_command c = {.index = r->index};
+	struct mp_cur cur;
+
+	if (r->kind != RECORD_COMMAND || r->payload == NULL)
+		return false;
+	cur = mp_cur(r->payload, r->len);
+	return mp_read_bytes(&cur, &c.method) == 0 &&
+	       mp_read_raw(&cur, &c.params) == 0 && fsm_read_clock(&c, wall_ms);
+}
+
+int
+record_clock_search_cb(const struct record *r, void *clock)
+{
+	struct record_clock *c = clock;
+	uint64_t wall_ms;
+
+	c->group = r->group;
+	if (!read_note(r, &wall_ms))
+		return 0;
+	c->first_note = r->index;
+	return -ECANCELED;
+}
+
+/* Take the clock from the newest snapshot before the first note. */
+void
+record_clock_begin(struct record_clock *c, struct disk *disk)
+{
+	struct snap_file file[SNAP_FILES_MAX];
+	struct errtext et = {""};
+	struct snap_meta m;
+	struct snap_sum sum;
+	const int count = snap_list(disk, c->group, file, SNAP_FILES_MAX);
+
+	for (int i = 0; i < count && !c->is_known; i++) {
+		if ((c->first_note != 0 && file[i].index >= c->first_note) ||
+		    snap_peek(disk, file[i].path, &m, &sum, &et) < 0)
+			continue;
+		c->is_known = true;
+		c->ahead_ms = m.created_ms - m.stamp;
+	}
+}
+
+void
+record_clock_read(struct record_clock *c, const struct record *r)
+{
+	uint64_t wall_ms;
+
+	if (!read_note(r, &wall_ms))
+		return;
+	c->is_known = true;
+	c->ahead_ms = wall_ms - r->stamp;
+}
+
+uint64_t
+record_clock_ms(const struct record_clock *c, const struct record *r)
+{
+	return c->is_known && r->stamp != 0 && record_is_entry(r->kind)
+		   ? r->stamp + c->ahead_ms
+		   : 0;
+}
+
+json_t *
+record_clock_json(const struct record_clock *c, const struct record *r)
+{
+	const uint64_t ms = record_clock_ms(c, r);
+
+	return ms != 0 && ms < UINT64_C(1) << 53 ? json_integer((json_int_t)ms)
+						 : json_null();
+}

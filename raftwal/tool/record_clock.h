@@ -1,0 +1,38 @@
+/*
+ * record_clock.h - find the time of day of an entry.
+ *
+ * A stamp omits the time in which the cluster was down.  The last clock note
+ * before the entry gives the difference, see raftwal(5).  For the entries
+ * before the first note, a snapshot gives it.
+ */
+#ifndef RAFTWAL_TOOL_RECORD_CLOCK_H
+#define RAFTWAL_TOOL_RECORD_CLOCK_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "raftwal/file/disk.h"
+#include "raftwal/log/record.h"
+
+struct record_clock {
+	uint32_t group;
+	uint64_t first_note; /* its index; 0: none */
+	bool is_known;
+	uint64_t ahead_ms; /* time of day minus replicated time */
+};
+
+/*
+ * Search the first note.  Pass the records in their order, with a zeroed clock
+ * as the context, until the result is -ECANCELED.  Then begin.
+ */
+int record_clock_search_cb(const struct record *, void *clock);
+void record_clock_begin(struct record_clock *, struct disk *);
+/* Call this for each record in the order of the log, also if it is omitted. */
+void record_clock_read(struct record_clock *, const struct record *);
+/* Return milliseconds since 1970, or 0 if the record has no known time. */
+uint64_t record_clock_ms(const struct record_clock *, const struct record *);
+/* Return the same as a JSON number, or null. */
+json_t *record_clock_json(const struct record_clock *, const struct record *);
+
+#endif
