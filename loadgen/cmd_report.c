@@ -11,7 +11,9 @@
 #include <unistd.h>
 
 #include "loadgen/loadgen_commands.h"
+#include "loadgen/option.h"
 #include "loadgen/report.h"
+#include "loadgen/report_text.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/program/options.h"
 
@@ -22,7 +24,7 @@ enum { OPT_OUTPUT, OPT_FAULTS, OPT_HELP };
 
 static const struct program_option report_options[] = {
     [OPT_OUTPUT] = {"output", 'o', "FILE",
-	"write the page to FILE; '-' is standard output"},
+	"write a page to FILE or '-'; default: print text"},
     [OPT_FAULTS] = {"faults", 0, "FILE",
 	"mark the faults listed in FILE (JSON lines)"},
     [OPT_HELP] = {"help", 0, NULL, "print this help"},
@@ -32,7 +34,8 @@ static const struct program_option report_options[] = {
 static void
 report_usage(FILE *to)
 {
-	fprintf(to, "usage: loadgen report [--faults FILE] -o FILE RUN ...\n");
+	fprintf(
+	    to, "usage: loadgen report [-o FILE [--faults FILE]] RUN ...\n");
 	options_print(to, report_options);
 }
 
@@ -196,6 +199,10 @@ write_report(const struct report *r, const char *path)
 	FILE *out;
 	int err;
 
+	if (strcmp(path, "text") == 0) {
+		report_print_text(r);
+		return option_end_output(0);
+	}
 	if (report_file_has_json(path)) {
 		warnx("will not overwrite the JSON in '%s': -o names the page, "
 		      "as in '-o report.html'",
@@ -219,7 +226,7 @@ int
 cmd_report(int argc, char **argv)
 {
 	static struct report r;
-	const char *faults = NULL, *output = NULL;
+	const char *faults = NULL, *output = "text";
 	int c, status = 0;
 	unsigned n;
 
@@ -240,8 +247,18 @@ cmd_report(int argc, char **argv)
 			return EX_USAGE;
 		}
 	}
-	if (output == NULL || optind == argc) {
-		warnx("report requires -o FILE and at least one result");
+	if (optind == argc) {
+		warnx("report requires at least one result; add -o FILE for a "
+		      "page");
+		return EX_USAGE;
+	}
+	if (strcmp(output, "json") == 0) {
+		warnx("a report is text or a page; for a page named 'json', "
+		      "write '-o ./json'");
+		return EX_USAGE;
+	}
+	if (strcmp(output, "text") == 0 && faults != NULL) {
+		warnx("only a page shows --faults: add -o FILE");
 		return EX_USAGE;
 	}
 	for (; optind < argc && status == 0; optind++)

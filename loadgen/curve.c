@@ -9,6 +9,7 @@
 #include "loadgen/draw.h"
 
 #define COLUMNS 64
+#define MAX_OPS_COLUMNS 21 /* puts the title of the axis into the middle */
 #define LINES 16
 #define MARK_P50 'o'
 #define MARK_P99 '#'
@@ -143,8 +144,8 @@ curve_text(const struct curve *c, FILE *to)
 	fprintf(to, "%9s +", "");
 	for (int i = 0; i < COLUMNS; i++)
 		fputc('-', to);
-	fprintf(to, "\n%9s  0%*.0f operations per second\n", "", COLUMNS - 1,
-	    g.max_ops);
+	fprintf(to, "\n%9s  0%*s%*.0f\n", "", COLUMNS - 1 - MAX_OPS_COLUMNS,
+	    "operations per second", MAX_OPS_COLUMNS, g.max_ops);
 }
 
 /* ---- a page -------------------------------------------------------------- */

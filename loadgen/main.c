@@ -25,8 +25,9 @@ static const struct command commands[] = {
 	"check whether recorded operations are linearizable", cmd_check},
     {"bench", "steady|failover|snapshot|reconfigure [options]",
 	"start a cluster on this machine and benchmark it", cmd_bench},
-    {"report", "[--faults FILE] -o FILE RUN ...",
-	"plot the results of run, sweep or bench on an HTML page", cmd_report},
+    {"report", "[-o FILE [--faults FILE]] RUN ...",
+	"compare the results of run, sweep or bench, as text or on a page",
+	cmd_report},
     {NULL, NULL, NULL, NULL},
 };
 

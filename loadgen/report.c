@@ -14,11 +14,14 @@
 #include "loadgen/curve.h"
 #include "loadgen/draw.h"
 #include "loadgen/judge/explain/html.h"
+#include "loadgen/load/hist.h"
 #include "loadgen/report_faults.h"
 #include "loadgen/report_findings.h"
 
 /* A shorter last interval has too few operations for a meaningful rate. */
 #define INTERVAL_MIN_S 0.05
+/* No run has a narrower step in its histogram. */
+#define STEP_RATIO_MIN 1.01
 
 static const char style[] =
     "body{font:14px/1.45 system-ui,sans-serif;margin:1.2em auto;"
@@ -322,6 +325,21 @@ sum_of(const json_t *steps)
 	return sum;
 }
 
+/*
+ * Return the percentage of a step, scaled to the mean width of all steps.  The
+ * steps double their size at each power of two, which would look like a peak.
+ */
+static double
+get_bar_height(const json_t *step, double sum)
+{
+	const double from = step_number(step, 0), to = step_number(step, 1);
+	const double share = step_number(step, 2) / sum * 100;
+
+	if (from == 0 || to / from < STEP_RATIO_MIN)
+		return share;
+	return share / (log2(to / from) * (1 << HIST_STEPS_BITS));
+}
+
 static void
 draw_histogram(const struct page *g, const json_t *run)
 {
@@ -342,7 +360,7 @@ draw_histogram(const struct page *g, const json_t *run)
 		     (from > 0 ? DRAW_PLOT_W * draw_log_part(&s->ms, from) : 0);
 		x2 = DRAW_LEFT + DRAW_PLOT_W * draw_log_part(&s->ms,
 						   step_number(step, 1) + 1e-9);
-		y = draw_y(step_number(step, 2) / sum * 100, s->share);
+		y = draw_y(get_bar_height(step, sum), s->share);
 		fprintf(g->out,
 		    "<rect class=\"bar\" x=\"%.1f\" y=\"%.1f\" "
 		    "width=\"%.1f\" height=\"%.1f\"/>\n",
@@ -430,7 +448,7 @@ widen_scale(struct scale *s, const json_t *run)
 	s->seconds = fmax(s->seconds, last);
 	for (i = 0; i < json_array_size(steps) && sum > 0; i++) {
 		step = json_array_get(steps, i);
-		s->share = fmax(s->share, step_number(step, 2) / sum * 100);
+		s->share = fmax(s->share, get_bar_height(step, sum));
 		draw_log_widen(&s->ms, step_number(step, 0));
 		draw_log_widen(&s->ms, step_number(step, 1));
 	}

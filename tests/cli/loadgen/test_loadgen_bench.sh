@@ -108,7 +108,9 @@ wait $pid
 ok "bench leaves no files or processes if interrupted during start" \
     wait_for 20 nothing_left
 
-must_fail "report without -o exits with 64" 64 loadgen report "$T/steady"
+like "report compares results of different kinds as text" \
+    "$(loadgen report "$T/steady" "$T/failover" | xargs)" \
+    '*ops/s [0-9]* - *failover median ms - [0-9]*'
 must_fail "report of a missing file exits with 66" 66 \
     loadgen report -o - "$T/none"
 echo '{"ops":1}' >"$T/no-run"

@@ -46,6 +46,31 @@ for t in 1 0.01; do
 	    '*d="M* *L* *"/>'
 done
 
+# Each step has the same number of operations per factor of latency.
+jq -c '.histogram = [range(1; 3) as $ms | range(8; 16) |
+    [$ms * . / 8, $ms * (. + 1) / 8, ((. + 1) / . | log * 1e6 | round)]]' \
+    "$T/run" >"$T/flat"
+is "an even distribution has no peak in the histogram" \
+    "$(loadgen report -o - "$T/flat" |
+    sed -n 's/^<rect class="bar".* height=//p' | uniq -c | awk '{ print $1 }')" 16
+
+cd "$T" || exit 71
+jq -c '.ops_per_s = 1000 | .latency_ms.p50 = 2 | .absent = 0' run >before
+jq -c '.ops_per_s = 1500 | .latency_ms.p50 = 1 | .errors = {a: 1, b: 2} |
+    .conditions.value_size = 7' before >after
+loadgen report before after >text.out
+like "report compares two runs as text" "$(xargs <text.out)" \
+    'A: before B: after A B B/A ops/s 1000 1500 1.50 p50 ms 2.000 1.000 0.50 * errors 0 3 *'
+like "it names the only condition that differs" "$(grep differs text.out)" \
+    'value_size differs: A has *, B has 7'
+is "the table fits into 80 columns" "$(grep -E '.{81}' text.out)" ""
+is "-o text prints the same, and creates no file" \
+    "$(loadgen report -o text before after; find . -name text)" "$(cat text.out)"
+like "the text says which run was overloaded" \
+    "$(loadgen report before over | grep overloaded)" 'B was overloaded: *'
+must_fail "-o json creates no page of that name" 64 loadgen report -o json before
+must_fail "text cannot show faults" 64 loadgen report --faults /dev/null before
+
 cp "$T/run" "$T/first.json"
 must_fail "report refuses to write its page over a result" 73 \
     loadgen report -o "$T/first.json" "$T/run"

@@ -52,8 +52,10 @@ ok "sweep --rate measures each rate" \
     jq -se 'map([.sweep.over, .sweep.at, .conditions.rate,
     .conditions.clients]) == [["rate",50,50,4],["rate",100,100,4]]' "$T/out" ||
     show "$T/out"
-like "sweep -o text prints a table and a curve" "$(loadgen sweep -o text \
-    --clients 1,2 --time 200ms --warmup 0s --progress none | tr '\n' ' ')" \
+loadgen sweep -o text --clients 1,2 --time 200ms --warmup 0s --progress none \
+    >"$T/out"
+is "the chart of a sweep fits into 80 columns" "$(grep -E '.{81}' "$T/out")" ""
+like "sweep -o text prints a table and a curve" "$(tr '\n' ' ' <"$T/out")" \
     '* clients *ops/s * 1 * 2 * o p50 *# p99 *|*o*operations per second *'
 is "sweep --html - prints only the page" \
     "$(loadgen sweep --clients 1 --time 100ms \
