@@ -163,23 +163,6 @@ put_headers(FILE *f, const struct s3_request *q, const struct bucket_url *u,
 	return 0;
 }
 
-/*
- * Write the URL to curl's configuration.  If an upload URL ends with a slash,
- * also set the option "request-target", so that curl does not append a file
- * name.
- */
-static void
-put_url(FILE *f, const struct s3_request *q, const struct bucket_url *u)
-{
-	const char *mark = q->query != NULL ? "?" : "";
-	const char *query = q->query != NULL ? q->query : "";
-
-	fprintf(f, "url = \"%s%s%s%s\"\n", u->origin, u->path, mark, query);
-	if (q->content >= 0 && u->path[strlen(u->path) - 1] == '/')
-		fprintf(
-		    f, "request-target = \"%s%s%s\"\n", u->path, mark, query);
-}
-
 /* Write the options that the signature does not cover. */
 static void
 put_transfer(FILE *f, const struct s3_request *q)
@@ -224,7 +207,9 @@ write_instructions(const struct s3_request *q, int headers)
 	if (error == 0)
 		error = hash_content(q->content, &sums);
 	if (error == 0) {
-		put_url(f, q, &u);
+		fprintf(f, "url = \"%s%s%s%s\"\n", u.origin, u.path,
+		    q->query != NULL ? "?" : "",
+		    q->query != NULL ? q->query : "");
 		error = put_headers(f, q, &u, &sums);
 	}
 	put_transfer(f, q);

@@ -264,8 +264,16 @@ send_rest(struct s3_upload *u)
 int
 s3_upload_open(const char *name, struct s3_upload **out)
 {
-	struct s3_upload *u = calloc(1, sizeof(*u));
+	struct s3_upload *u;
 
+	/* Stores treat such an object as the marker of a folder. */
+	if (name[strlen(name) - 1] == '/') {
+		fprintf(stderr,
+		    "raftsnap: '%s' is a folder: add a name for the backup\n",
+		    name);
+		return TOOL_USAGE;
+	}
+	u = calloc(1, sizeof(*u));
 	if (u == NULL)
 		return snaptool_fail(-ENOMEM, name, NULL);
 	u->name = name;

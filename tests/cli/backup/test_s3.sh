@@ -21,11 +21,10 @@ ok "save writes to a key with special characters" \
 ok "save reads from a key with special characters" \
     sh -c 'raftsnap save "$1" - | cmp - "$2"' - \
     "s3://b.c/a b/ü+%~&=;\"'\\\$x" "$T/one"
-ok "save writes to a key that ends in a slash" \
-    raftsnap save "$T/one" s3://b/dir/
-is "save keeps the slash at the end of a key" \
-    "$(grep -c '^PUT /b/dir/ 200' "$T/s3")" 1
-ok "verify reads a key that ends in a slash" raftsnap verify s3://b/dir/
+must_fail "save refuses a folder" 64 raftsnap save "$T/one" s3://b/dir/
+is "it stores no marker of a folder" "$(grep -c /b/dir/ "$T/s3")" 0
+must_fail "verify looks for an old backup with such a name" 66 \
+    raftsnap verify s3://b/dir/
 ok "keys with dots are not normalized" \
     sh -c 'raftsnap save "$1" s3://b/a/../c &&
     raftsnap verify s3://b/a/../c && ! raftsnap verify s3://b/c' - "$T/one"

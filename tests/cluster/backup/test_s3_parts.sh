@@ -12,14 +12,14 @@ raftctl -t 20s group add --streams logs >/dev/null
 seq -f '%0100000.0f' 175 | raftctl -t 60s -g logs append web
 # The limit is in blocks of 512 or 1024 bytes, depending on the shell.
 ok "save --streams needs no temporary copy of the backup" \
-    sh -c 'ulimit -f 16384 && raftsnap -t 60s save --streams s3://b/large/'
-is "a large backup is uploaded in parts" "$(requests large/)" \
+    sh -c 'ulimit -f 16384 && raftsnap -t 60s save --streams s3://b/large'
+is "a large backup is uploaded in parts" "$(requests large)" \
     "POST 200 PUT 200 PUT 200 PUT 200 POST 200"
-ok "save downloads a large backup" raftsnap save s3://b/large/ "$T/large"
+ok "save downloads a large backup" raftsnap save s3://b/large "$T/large"
 is "a large backup is downloaded in ranges" \
-    "$(grep -c '^GET /b/large/ 206' "$T/s3")" 2
+    "$(grep -c '^GET /b/large 206' "$T/s3")" 2
 ok "restore reads streams from a bucket" \
-    raftsnap -m "1=unix:$T/p" restore s3://b/large/ "$T/streams"
+    raftsnap -m "1=unix:$T/p" restore s3://b/large "$T/streams"
 ok "save retries each step of an upload in parts" \
     raftsnap save "$T/large" s3://b/flaky-locked-moving
 is "save notices an error with status 200" "$(requests flaky-locked-moving)" \
