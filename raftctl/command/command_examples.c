@@ -50,9 +50,11 @@ const struct command_examples cli_example_table[] = {
     {"lease", "raftctl put --lease \"$(raftctl lease grant 30s)\" up/web2 "
 	      "10.0.0.2\n"
 	      "raftctl lease ls\n"},
-    {"lock", "raftctl lock -n backup -- ./backup\n"
-	     "raftctl lock -w 5m deploy -- ./deploy\n"
-	     "raftctl lock --list\n"},
+    {"lock",
+	"raftctl lock -n backup -- ./backup\n"
+	"raftctl lock -w 5m deploy -- ./deploy\n"
+	"raftctl lock --list\n"
+	"# raftkit-jobs(7) shows how to run a cron job on only one host.\n"},
     {"elect", "raftctl elect scheduler web1 -- ./scheduler\n"
 	      "raftctl elect --observe scheduler\n"},
     {"job", "raftctl job add mail alice@example.org\n"

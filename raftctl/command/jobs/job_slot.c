@@ -169,6 +169,23 @@ slot_read_page(
 	       mp_read_array(records, count) == 0;
 }
 
+bool
+slot_read_record(struct mp_cur *records, struct mp_span *id, uint64_t *rev)
+{
+	struct job_name name;
+	enum job_part part;
+	struct mp_span key;
+	struct mp_map m;
+
+	if (mp_read_mapping(records, &m) < 0 ||
+	    mp_get_bytes(&m, "key", &key, SIZE_MAX) < 0 ||
+	    mp_get_u64(&m, "mod_rev", rev) < 0 ||
+	    !job_key_read(key, &name, &part))
+		return false;
+	*id = name.id;
+	return true;
+}
+
 /* ---- the end of an attempt ----------------------------------------------- */
 
 uint64_t
@@ -489,12 +506,19 @@ handle_failed_jobs(struct job_slot *s, struct mp_cur result)
 {
 	struct mp_cur records;
 	uint32_t count;
+	struct mp_span id;
+	uint64_t rev;
 	bool more;
 
-	if (slot_read_page(result, &records, &count, &more))
-		finish(s, count > 0 ? SLOT_DRAINED_FAILED : SLOT_DRAINED, NULL);
-	else
+	if (!slot_read_page(result, &records, &count, &more)) {
 		slot_refuse_result(s);
+		return;
+	}
+	if (count == 0 || !slot_read_record(&records, &id, &rev))
+		id = mp_span("?", 1);
+	(void)snprintf(s->job.id, sizeof(s->job.id), "%.*s", (int)id.len,
+	    (const char *)id.p);
+	finish(s, count > 0 ? SLOT_DRAINED_FAILED : SLOT_DRAINED, NULL);
 }
 
 static void

@@ -47,7 +47,7 @@ enum slot_event {
 	/* The slot has stopped: */
 	SLOT_STOPPED,	     /* as requested, or with an error */
 	SLOT_DRAINED,	     /* no job is open or failed */
-	SLOT_DRAINED_FAILED, /* no job is open, but some have failed */
+	SLOT_DRAINED_FAILED, /* no job is open, but slot.job.id has failed */
 };
 
 struct job_slot;

@@ -150,24 +150,6 @@ claim_job(struct job_slot *s, struct mp_cur result)
 
 /* ---- the search ---------------------------------------------------------- */
 
-/* Read the next record of a page.  Return false if its key is not a job's. */
-static bool
-read_record(struct mp_cur *records, struct mp_span *id, uint64_t *rev)
-{
-	struct job_name name;
-	enum job_part part;
-	struct mp_span key;
-	struct mp_map m;
-
-	if (mp_read_mapping(records, &m) < 0 ||
-	    mp_get_bytes(&m, "key", &key, SIZE_MAX) < 0 ||
-	    mp_get_u64(&m, "mod_rev", rev) < 0 ||
-	    !job_key_read(key, &name, &part))
-		return false;
-	*id = name.id;
-	return true;
-}
-
 static bool
 is_listed(struct mp_cur records, uint32_t count, struct mp_span id)
 {
@@ -175,7 +157,7 @@ is_listed(struct mp_cur records, uint32_t count, struct mp_span id)
 	uint64_t rev;
 
 	while (count-- > 0)
-		if (read_record(&records, &other, &rev) &&
+		if (slot_read_record(&records, &other, &rev) &&
 		    mp_span_compare(other, id) == 0)
 			return true;
 	return false;
@@ -199,7 +181,7 @@ choose_job(struct job_slot *s, struct mp_cur result)
 		return;
 	}
 	for (uint32_t i = 0; i < open_count; i++) {
-		if (!read_record(&open, &id, &s->job.rev))
+		if (!slot_read_record(&open, &id, &s->job.rev))
 			continue;
 		has_moved = true;
 		(void)snprintf(s->after, sizeof(s->after), "%.*s", (int)id.len,

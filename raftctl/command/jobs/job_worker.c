@@ -328,14 +328,24 @@ report_outage(struct worker *w, const struct wire_error *e)
 	w->has_reported_outage = true;
 }
 
+/* Name a failed job, which can be from an earlier run or another worker. */
 static void
-report_stop(struct worker *w, enum slot_event why, const struct wire_error *e)
+report_failed_job(struct worker *w, const struct slot_job *job)
+{
+	if (w->status != 0)
+		return;
+	output_message("the queue still has failed job %s: see 'raftctl job ls "
+		       "--failed %s'",
+	    job->id, w->options->queue);
+	w->status = 1;
+}
+
+static void
+report_stop(struct worker *w, const struct wire_error *e)
 {
 	if (e != NULL)
 		fail_worker(
 		    w, w->status > 1 ? w->status : cli_error(w->cli, e));
-	if (why == SLOT_DRAINED_FAILED && w->status == 0)
-		w->status = 1;
 	if (--w->active == 0)
 		(void)event_base_loopbreak(w->base);
 }
@@ -381,8 +391,12 @@ env_report(
 		fprintf(stderr, "raftctl: job %s: cannot keep the result: %s\n",
 		    job->id, wire_error_text(e, text));
 		break;
+	case SLOT_DRAINED_FAILED:
+		report_failed_job(w, job);
+		report_stop(w, e);
+		break;
 	default:
-		report_stop(w, event, e);
+		report_stop(w, e);
 		break;
 	}
 }

@@ -31,6 +31,9 @@ void slot_list(struct job_slot *, enum job_part, const char *after,
 /* Find the records in the result of slot_list(), or return false. */
 bool slot_read_page(
     struct mp_cur result, struct mp_cur *records, uint32_t *count, bool *more);
+/* Read the next record of a page.  Return false if its key is not a job's. */
+bool slot_read_record(
+    struct mp_cur *records, struct mp_span *id, uint64_t *rev);
 
 /* Return the delay after the current attempt. */
 uint64_t slot_delay_ms(const struct job_slot *);

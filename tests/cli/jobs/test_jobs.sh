@@ -53,6 +53,11 @@ must_fail "--drain exits with 1 if a job has failed" 1 \
     case $RAFT_JOB_VALUE$RAFT_JOB_ATTEMPT in flaky1 | bad?) exit 7; esac'
 like "the worker reports that it gives up" "$(cat "$T/err")" \
     "*attempt 3 of 3 failed with status 7; giving up*"
+must_fail "a later worker also exits with 1" 1 \
+    raftctl job run --drain -P 2 mixed -- true
+is "it names the failed job once" "$(cat "$T/err")" \
+    "raftctl: the queue still has failed job $(raftctl job ls --failed mixed |
+    jq -r .id): see 'raftctl job ls --failed mixed'"
 is "a job is tried until it succeeds, at most three times" \
     "$(sort tried | uniq -c | tr -s ' \n' ' ')" " 3 bad 2 flaky 1 good "
 is "the failed job is kept with its status" \
