@@ -58,6 +58,12 @@ struct cluster {
 	struct errtext pending;
 };
 
+struct condition {
+	const char *status; /* True, False or Unknown */
+	const char *reason;
+	struct errtext message;
+};
+
 /* Return the target for an object in the namespace of the cluster. */
 struct kube_target cluster_target(
     const struct cluster *, enum kube_kind, const char *name);

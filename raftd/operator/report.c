@@ -11,6 +11,7 @@
 #include "raftctl/lib/base/jsontext.h"
 #include "raftd/operator/observe.h"
 #include "raftd/operator/storage/backups.h"
+#include "raftd/operator/storage/space.h"
 
 #define STATUS_ATTEMPTS_MAX 3
 #define REFUSAL_SECONDS 60 /* until a refusal counts as a stall */
@@ -201,7 +202,8 @@ static void
 add_conditions(const struct cluster *c, json_t *status, const struct report *r,
     const char *reason, const char *text)
 {
-	const struct backup_condition backup = backups_get_condition(c);
+	const struct condition backup = backups_get_condition(c);
+	const struct condition space = space_get_condition(c);
 	const enum step_kind step = r->step.kind;
 	const bool is_taken = r->kind == REPORT_STEP;
 	const bool rests =
@@ -232,6 +234,8 @@ add_conditions(const struct cluster *c, json_t *status, const struct report *r,
 		add_value(c, status, "Stalled", "Unknown", reason, text);
 	else
 		add_condition(c, status, "Stalled", is_stalled, reason, text);
+	add_value(c, status, "OutOfSpace", space.status, space.reason,
+	    space.message.text);
 }
 
 /* ---- the status ---------------------------------------------------------- */
@@ -340,6 +344,20 @@ announce(const struct cluster *c, const struct report *r, const char *reason,
 		report_log(c, is_warning ? "warn" : "info", "state", text);
 }
 
+/* Report once that the cluster has run out of space. */
+static void
+announce_space(const struct cluster *c, const json_t *status)
+{
+	const json_t *space =
+	    doc_find(doc_get(status, "conditions"), "type", "OutOfSpace");
+
+	if (!doc_is(space, "status", "True") ||
+	    doc_condition(c->resource, "OutOfSpace") != NULL)
+		return;
+	report_event(c, true, "OutOfSpace", doc_text(space, "message"));
+	report_log(c, "warn", "space", doc_text(space, "message"));
+}
+
 int
 report_status(
     const struct cluster *c, const struct report *r, struct errtext *et)
@@ -361,6 +379,8 @@ report_status(
 	if (error == 0 &&
 	    !doc_is(c->resource, "status.step", doc_text(status, "step")))
 		announce(c, r, reason, text);
+	if (error == 0)
+		announce_space(c, status);
 	json_decref(status);
 	return error == -ENOENT ? 0 : error;
 }

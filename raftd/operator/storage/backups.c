@@ -280,12 +280,12 @@ find_fault(const struct cluster *c, const struct history *h, int64_t now,
 					     : NULL;
 }
 
-struct backup_condition
+struct condition
 backups_get_condition(const struct cluster *c)
 {
 	const int64_t now = (int64_t)(wall_ms() / 1000);
 	const struct history h = summarize(c, now);
-	struct backup_condition b = {.status = "False"};
+	struct condition b = {.status = "False"};
 
 	if (doc_get(c->resource, "spec.backup") == NULL) {
 		b.reason = "NoSchedule";

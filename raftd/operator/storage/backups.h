@@ -8,12 +8,6 @@
 
 #include "raftd/operator/cluster.h"
 
-struct backup_condition {
-	const char *status; /* True, False or Unknown */
-	const char *reason;
-	struct errtext message;
-};
-
 /*
  * Read the CronJob and its jobs.  Unless the cluster is paused, update the
  * CronJob, and delete each job of an old template that blocks the next run.
@@ -21,6 +15,6 @@ struct backup_condition {
  */
 void backups_update(struct cluster *);
 /* Return the condition BackedUp. */
-struct backup_condition backups_get_condition(const struct cluster *);
+struct condition backups_get_condition(const struct cluster *);
 
 #endif
