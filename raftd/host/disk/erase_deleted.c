@@ -547,7 +547,8 @@ sweep_done(struct host *h, const struct job *j)
 	} else if (j->from != 0) {
 		e->retry_ns = h->now.mono_ns + get_poll_ns(e);
 	} else {
-		host_log(h, HOST_INFO, "event=erased group=%u index=%llu",
+		host_log(h, HOST_INFO,
+		    "event=erased group=%u index=%llu what=deleted_data",
 		    h->group_id, (unsigned long long)e->plan.last);
 		if (e->plan.last >= e->urgent)
 			e->urgent = 0;
@@ -562,8 +563,9 @@ erase_job_done(struct host *h, struct job *j)
 
 	if (j->error < 0)
 		host_log(h, HOST_WARN,
-		    "event=erase_failed group=%u error=\"%s\"", h->group_id,
-		    strerror(-j->error));
+		    "event=erase_failed group=%u error=\"%s\" "
+		    "what=deleted_data",
+		    h->group_id, strerror(-j->error));
 	if (j->kind != JOB_SAVE_FILE)
 		e->has_failed = j->error < 0;
 	if (j->kind == JOB_SAVE_FILE) {

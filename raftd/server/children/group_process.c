@@ -99,7 +99,8 @@ empty_directory(char *path, const char *but)
 			(void)fts_set(walk, e, FTS_SKIP);
 		else if (e->fts_info != FTS_D && remove(e->fts_path) < 0 &&
 			 errno != ENOENT)
-			log_event(HOST_WARN, "event=erase.failed error=\"%s\"",
+			log_event(HOST_WARN,
+			    "event=erase.failed error=\"%s\" what=replica",
 			    strerror(errno));
 	}
 	(void)fts_close(walk);
@@ -152,7 +153,8 @@ set_mounted_archive_aside(const struct conf *c)
 	if (error == 0)
 		error = disk.ops->sync_dir(disk.ctx, ".");
 	if (error < 0)
-		log_event(HOST_WARN, "event=erase.failed error=\"%s\"",
+		log_event(HOST_WARN,
+		    "event=erase.failed error=\"%s\" what=replica",
 		    strerror(-error));
 	disk_real_close(&disk);
 }
@@ -221,7 +223,8 @@ group_process_erase(const struct conf *c, enum erase_reason reason)
 		}
 	}
 	if (error < 0) {
-		log_event(HOST_ERROR, "event=erase.failed error=\"%s\"",
+		log_event(HOST_ERROR,
+		    "event=erase.failed error=\"%s\" what=replica",
 		    strerror(-error));
 		return;
 	}
@@ -238,7 +241,7 @@ group_process_erase(const struct conf *c, enum erase_reason reason)
 	 * REPLICA_LEFT. */
 	if (reason != ERASE_MEMBER_REMOVED)
 		(void)rmdir(c->dir);
-	log_event(HOST_INFO, "event=erased");
+	log_event(HOST_INFO, "event=erased what=replica");
 }
 
 /* ---- the configuration of the group ------------------------------------ */

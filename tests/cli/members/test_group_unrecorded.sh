@@ -11,7 +11,7 @@ raftctl group add --on 1 a >/dev/null
 raftctl -g a put key value >/dev/null
 ok "the only replica moves to server 3" raftctl group move a 1 3
 ok "server 1 deletes its replica" \
-    wait_for 30 grep -q event=erased "$RAFT_LAB/1.log"
+    wait_for 30 grep -q 'event=erased what=replica' "$RAFT_LAB/1.log"
 raftlab kill 3
 ok "the leader notices that server 3 is down" \
     wait_for 30 members_show 'any(.id == 3 and (.in_sync | not))'
