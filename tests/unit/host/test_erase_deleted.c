@@ -24,6 +24,8 @@ count_events(void *ctx, enum host_log_level severity, const char *fields)
 {
 	(void)ctx;
 	warnings += severity <= HOST_WARN;
+	if (strncmp(fields, "event=erased ", 13) == 0)
+		ck_assert_ptr_nonnull(strstr(fields, " what=deleted_data"));
 	if (strncmp(fields, "event=copy ", 11) == 0)
 		copied += strtoull(strstr(fields, "bytes=") + 6, NULL, 10);
 }
@@ -836,6 +838,43 @@ START_TEST(test_cleaned_server_starts_without_its_newest_snapshot)
 }
 END_TEST
 
+/* A start has kept the old log, whose entries may exist nowhere else. */
+START_TEST(test_cleaning_keeps_the_old_files_during_a_repair)
+{
+	start_group(false);
+	put_and_delete();
+	server.host->log.keeps_log = true;
+	pass_hours(KEY_HOURS);
+	ck_assert(has_secret("wal/") && has_secret("snap/"));
+	ck_assert_str_eq(erase_report(server.host).waits, "repair");
+	server.host->log.keeps_log = false;
+	pass_hours(KEY_HOURS);
+	ck_assert(!has_secret(""));
+}
+END_TEST
+
+START_TEST(test_old_snapshot_stays_usable_while_the_copies_wait)
+{
+	const struct records_state *kept;
+
+	start_group(true);
+	must(&anyone, "append", "[`kept`,[`early`]]");
+	must(&anyone, "snapshot", "[]");
+	append_around_secret("{}");
+	must(&anyone, "stream.delete", "[`t`]");
+	pass_hours(7 * 24);
+	host_set_space(server.host, 100, 10);
+	pass_hours(3 * 24);
+	ck_assert_str_eq(erase_report(server.host).waits, "room");
+	kept = &server.host->records;
+	for (unsigned i = 0; i + 1 < kept->count; i++)
+		mem_find(mem, kept->held[i].file.path)->used = false;
+	crash_and_start();
+	must(&anyone, "stream.read", "[`kept`,0,0]");
+	ck_assert(last_reply_has("second"));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -899,6 +938,8 @@ main(void)
 	tcase_add_test(t, test_report_keeps_the_age_of_the_oldest_deletion);
 	tcase_add_loop_test(
 	    t, test_cleaned_server_starts_without_its_newest_snapshot, 0, 2);
+	tcase_add_test(t, test_cleaning_keeps_the_old_files_during_a_repair);
+	tcase_add_test(t, test_old_snapshot_stays_usable_while_the_copies_wait);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

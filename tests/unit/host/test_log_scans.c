@@ -4,7 +4,9 @@
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "raftctl/lib/wire/shared_reads.h"
 #include "raftd/host/base/base.h"
 #include "raftd/host/records/log_scans.h"
 #include "raftwal/file/crc32c.h"
@@ -28,22 +30,13 @@ begin_request(
 	mp_put_str(b, topic);
 }
 
-/* Each record has different bytes.  Only the last ones are in memory. */
 static void
-setup(void)
+append_records(void)
 {
-	struct host_options o = server_options("peer:1", 1);
-	struct errtext et = {""};
 	uint8_t value[RECORD_LEN];
 	struct mp_buf b;
 	struct frame f;
 
-	o.streams = true;
-	o.cache_bytes_max = 16 << 10;
-	mem = mem_new();
-	ck_assert_msg(
-	    server_open_as(&server, mem, &o, &et) == 0, "%s", et.text);
-	ck_assert(becomes_leader(&server));
 	for (int i = 0; i < RECORDS; i++) {
 		memset(value, i, sizeof(value));
 		begin_request(&b, "append", "t", 2);
@@ -52,6 +45,22 @@ setup(void)
 		ck_assert(send_and_wait(&server, &b, &f));
 		mp_buf_release(&b);
 	}
+}
+
+/* Each record has different bytes.  Only the last ones are in memory. */
+static void
+setup(void)
+{
+	struct host_options o = server_options("peer:1", 1);
+	struct errtext et = {""};
+
+	o.streams = true;
+	o.cache_bytes_max = 16 << 10;
+	mem = mem_new();
+	ck_assert_msg(
+	    server_open_as(&server, mem, &o, &et) == 0, "%s", et.text);
+	ck_assert(becomes_leader(&server));
+	append_records();
 }
 
 static void
@@ -348,6 +357,65 @@ START_TEST(test_new_reads_do_not_delay_an_old_one)
 }
 END_TEST
 
+/* Read as the Kafka gateway does.  Return the offset after the answer. */
+static uint64_t
+read_shared(uint64_t offset, bool is_brief)
+{
+	const uint64_t before = server.replies;
+	struct mp_cur c, entries;
+	struct mp_buf b;
+	struct mp_map m;
+	struct frame f;
+	uint32_t count;
+
+	begin_request(&b, "stream.read", "t", 4);
+	mp_put_u64(&b, 0);
+	mp_put_u64(&b, offset);
+	mp_put_map(&b, 3);
+	mp_put_kv_u64(&b, "bytes", 200000);
+	mp_put_kv_u64(&b, "brief", is_brief);
+	mp_put_kv_u64(
+	    &b, "shared", shared_reads_id(server.host->env.shared_reads));
+	ck_assert_int_eq(frame_parse(b.data, b.len, &f), 0);
+	host_client_request(server.host, 1, &f, HOST_GATEWAY);
+	mp_buf_release(&b);
+	for (int i = 0; i < TURNS && server.replies == before; i++)
+		turn(&server);
+	ck_assert_int_eq(
+	    frame_parse(server.reply.data, server.reply.len, &f), 0);
+	c = mp_cur_span(f.result);
+	ck_assert_int_eq(mp_read_mapping(&c, &m), 0);
+	ck_assert_int_eq(mp_get(&m, "entries", &entries), 0);
+	ck_assert_int_eq(mp_read_array(&entries, &count), 0);
+	return offset + count;
+}
+
+/* A brief read ends with its segment of the partition. */
+START_TEST(test_read_ahead_does_not_extend_a_shorter_scan)
+{
+	const int fd = shared_reads_create();
+	struct shared_reads *shared = shared_reads_open(fd, true);
+	uint64_t count, end;
+
+	for (int i = 0; i < 4; i++)
+		append_records();
+	server.host->env.shared_reads = shared;
+	count = read_shared(0, false);
+	end = read_shared(2 * count, true);
+	ck_assert_uint_lt(end, 3 * count);
+	/* After two reads in order, the next entries are read ahead. */
+	ck_assert_uint_eq(
+	    read_shared(read_shared(end - 1 - 2 * count, false), false),
+	    end - 1);
+	ck_assert_uint_eq(read_shared(end - 1, true), end);
+	/* The host must return the buffers before they are unmapped. */
+	teardown();
+	shared_reads_close(shared);
+	(void)close(fd);
+	setup();
+}
+END_TEST
+
 static const struct fsm_log_ops *real_log;
 static unsigned parsed;
 
@@ -519,6 +587,7 @@ main(void)
 	tcase_add_test(t, test_new_reads_do_not_starve_an_earlier_one);
 	tcase_add_test(t, test_old_reads_do_not_delay_a_new_one);
 	tcase_add_test(t, test_new_reads_do_not_delay_an_old_one);
+	tcase_add_test(t, test_read_ahead_does_not_extend_a_shorter_scan);
 	tcase_add_loop_test(
 	    t, test_waiting_reads_are_not_parsed_in_each_turn, 0, 2);
 	tcase_add_loop_test(t, test_long_answers_share_buffers_that_stay_valid,
