@@ -119,7 +119,8 @@ QUICK_DEPS = $(DEPS) check libsubunit-dev git openssl xxd procps kcat \
 # `make check-all` also tests the linters.  Earlier releases need libinih.
 CHECK_DEPS = $(QUICK_DEPS) $(LINT_DEPS) zstd iptables strace e2fsprogs xfsprogs \
 	util-linux bsdextrautils systemd zsh fish neovim python3-pynvim \
-	python3-kafka python3-confluent-kafka g++ pkgconf libinih-dev
+	python3-kafka python3-confluent-kafka g++ pkgconf libinih-dev \
+	default-jre-headless
 # The packages for `make long` have their names in Debian 12.  Other builds of
 # Node.js include npm, and Debian's package would replace them.
 LONG_DEPS = $(CHECK_DEPS) $(DEB_DEPS) \

@@ -204,17 +204,11 @@ is "a server's file also lists servers" \
     "$(verdict 1/client-ca.pem stolen-2/server.pem)" revoked
 is "a CA file shows other parsers only certificates" \
     "$(grep -h '^-----' certs/*/*-ca.pem | grep -vc CERTIFICATE)" 0
-if command -v javac >/dev/null; then
-	cat >Count.java <<-END
-	class Count { public static void main(String[] a) throws Exception {
-	    System.out.println(java.security.cert.CertificateFactory
-	        .getInstance("X.509")
-	        .generateCertificates(System.in).size()); } }
-	END
+if command -v keytool >/dev/null; then
 	is "Java reads a CA file with a list" "$(cat certs/1/*-ca.pem |
-	    java -Xshare:auto -XX:TieredStopAtLevel=1 Count.java)" 2
+	    keytool -printcert | grep -c SHA256:)" 2
 else
-	skip "Java reads a CA file with a list" "there is no JDK"
+	skip "Java reads a CA file with a list" "keytool is missing"
 fi
 
 # Each way to replace a certificate leaves a valid predecessor.
