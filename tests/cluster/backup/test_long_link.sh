@@ -31,12 +31,13 @@ summed() { # TOPIC
 	raftctl -g logs -j tail --all "$1" | jq -c '[.offset, .value]' | cksum
 }
 saves=0
-save_wide() { # SECONDS TIME-LIMIT
+save_wide() { # SECONDS TIME-LIMIT [CLOCK-FACTOR]
 	saves=$((saves + 1))
 	long_link "wide$saves" "$1" 0
-	raftsnap -s "$far" -t "$2" save --streams "wide$saves"
+	"$top/tests/common/slow_clock" "${3-1}" \
+	    raftsnap -s "$far" -t "$2" save --streams "wide$saves"
 }
-saves_without_long_reads() { # SECONDS TIME-LIMIT
+saves_without_long_reads() { # SECONDS TIME-LIMIT [CLOCK-FACTOR]
 	save_wide "$@" && ! grep -qx 'long read' "wide$saves.link"
 }
 
@@ -52,9 +53,8 @@ done
 ok "wide records are saved" save_wide 0.02 60s
 ok "reads do not grow after a short one" test "$(most_bytes wide1)" -lt 2600000
 ok "reads do not grow near the time limit" saves_without_long_reads 0.15 4s
-# A busy machine can make this link long for a moment.
-ok "reads do not grow on a short link" \
-    wait_for 30 saves_without_long_reads 0 60s
+# With a slow clock, even the link of a busy machine is short.
+ok "reads do not grow on a short link" saves_without_long_reads 0 60s 200
 
 head -c 9000000 /dev/urandom | base64 -w 100000 >lines
 

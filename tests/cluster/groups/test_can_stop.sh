@@ -20,17 +20,18 @@ tolerates() { # NAME EXPECTED
 }
 # Print the groups that forbid a stop.
 obstacles() { # OPTION...
-	raftctl health -j "$@" | jq -r 'select(.ok | not).what' | xargs
+	patient health -j "$@" | jq -r 'select(.ok | not).what' | xargs
 }
-has_obstacles() { # GROUPS OPTION...
-	[ "$(shift && obstacles "$@")" = "$1" ]
+# A group also objects while one of its members is slow.
+dead=0
+are_others_in_sync() {
+	members_show "all(.in_sync or .id == $dead)" &&
+	    raftctl group ls -j | jq -se --argjson dead $dead \
+	    'all(.ok and all(.members[]; .in_sync or .server == $dead))'
 }
-# These groups always object.  Another one does while a member is slow.
 forbids() { # NAME GROUPS OPTION...
-	forbidden=$1
-	shift
-	like "$forbidden" "$(shift && obstacles "$@")" "*$1*"
-	ok "$forbidden, and no other group objects" wait_for 30 has_obstacles "$@"
+	wait_for 60 are_others_in_sync
+	is "$1" "$(shift 2 && obstacles "$@")" "$2"
 }
 allows() { # NAME OPTION...
 	allowed=$1
@@ -103,6 +104,7 @@ allows "another zone can" --can-stop-zone c
 # ---- faults -----------------------------------------------------------------
 
 raftlab kill 4
+dead=4
 forbids "a dead replica does not count" "group near" --can-stop 1
 allows "its own server can stop" --can-stop 4
 like "wait names the last cause" "$(raftctl -t 3s wait --can-stop 1 2>&1)" \
