@@ -166,6 +166,15 @@ is "the simulator excuses no other test, and its own faults kill nothing" \
 mutants 3 killed 0 undecided 0 failed 3
 status 1"
 
+is "-r reports a kept seed that passes with its fault, and no other" \
+    "$(verdicts -l -r -n 5 24 25 | grep -v killed)" \
+    "25 STALE tests/sim/sim 3 text (kept seed 50: renew it with seed 52: two leaders)
+status 1"
+printf '24 --seed 7\n1 --seed 1\n' >>tests/sim/kept
+is "neither another seed nor a unit test excuses it" \
+    "$(verdicts -l -r -n 5 1 24 | grep -c '^[0-9]* STALE .* no later seed fails')" 2
+sed -i '5,$d' tests/sim/kept
+
 must_fail "an unknown mutant is refused" 64 tests/mutants/run 1 99
 
 printf '99 --seed 1\n--seed 1\n' >>tests/sim/kept
