@@ -404,7 +404,9 @@ read_server(struct kafka *k, struct mp_cur *list, struct broker *b)
 		return false;
 	b->id = id;
 	b->node = node_of(id);
-	b->is_up = contact < DEAD_MS || b->node == k->cluster.self;
+	if (contact < DEAD_MS)
+		b->up_until_ns =
+		    process_now(&k->process) + (DEAD_MS - contact) * TIMER_MS;
 	copy_text(b->peer, sizeof(b->peer), address);
 	copy_text(b->zone, sizeof(b->zone), zone);
 	cluster_read_address(&b->address, kafka, address);
@@ -413,22 +415,41 @@ read_server(struct kafka *k, struct mp_cur *list, struct broker *b)
 	return true;
 }
 
+/*
+ * Read the servers.  A new leader reports no contact with a server that it has
+ * not heard yet, so the previous list counts, too.  librdkafka can hang if a
+ * server leaves the list before its successor as coordinator is known.
+ */
 static void
 on_servers(struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
 	struct mp_cur list = mp_cur_span(r->result);
 	struct cluster *c = &k->cluster;
+	const unsigned known = c->brokers;
+	struct {
+		uint64_t id, up_until_ns;
+	} old[CLUSTER_BROKERS_MAX];
 	struct broker b;
 	uint32_t count;
 
 	(void)call;
 	if (r->status != WIRE_OK || mp_read_array(&list, &count) < 0)
 		return;
+	for (unsigned i = 0; i < known; i++) {
+		old[i].id = c->broker[i].id;
+		old[i].up_until_ns = c->broker[i].up_until_ns;
+	}
 	c->brokers = 0;
 	c->first_leader = -1;
 	while (count-- > 0 && c->brokers < CLUSTER_BROKERS_MAX &&
-	       read_server(k, &list, &b))
+	       read_server(k, &list, &b)) {
+		for (unsigned i = 0; i < known && b.up_until_ns == 0; i++)
+			if (old[i].id == b.id)
+				b.up_until_ns = old[i].up_until_ns;
+		b.is_up = b.node == c->self ||
+			  process_now(&k->process) < b.up_until_ns;
 		c->broker[c->brokers++] = b;
+	}
 	listeners_read_members(k, r->result);
 }
 

@@ -82,6 +82,7 @@ struct broker {
 	bool is_up; /* the leader of the first group has contact with it */
 	bool is_voter;
 	uint64_t id;
+	uint64_t up_until_ns;		 /* unless there is further contact */
 	char peer[REGISTRY_ADDRESS_MAX]; /* address for other servers */
 	char zone[REPLICA_ZONE_MAX];
 };

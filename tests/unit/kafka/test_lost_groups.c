@@ -230,6 +230,41 @@ START_TEST(test_servers_name_the_same_controller)
 }
 END_TEST
 
+/* Report the servers after a pause.  A negative time means no contact. */
+static bool
+is_listed_after(uint64_t pause_ms, int contact_ms)
+{
+	struct mp_buf b = {0};
+
+	now_ms += pause_ms;
+	cluster_poll_servers(&kafka, true);
+	mp_put_array(&b, 1);
+	mp_put_map(&b, 6);
+	mp_put_kv_u64(&b, "id", 1);
+	mp_put_kv_str(&b, "address", "1");
+	mp_put_kv_str(&b, "kafka", "one:9092");
+	mp_put_kv_str(&b, "role", "voter");
+	mp_put_kv_bool(&b, "voter", true);
+	if (contact_ms < 0)
+		mp_put_kv_nil(&b, "contact_ms");
+	else
+		mp_put_kv_u64(&b, "contact_ms", (uint64_t)contact_ms);
+	answer(find_call("members"), &b);
+	return cluster_is_usable(&kafka, cluster_broker(&kafka, 1));
+}
+
+START_TEST(test_server_is_listed_for_five_seconds_after_its_last_contact)
+{
+	ck_assert(!is_listed_after(0, -1));
+	ck_assert(is_listed_after(1000, 1000));
+	ck_assert(is_listed_after(1000, -1));
+	ck_assert(is_listed_after(2999, -1));
+	ck_assert(!is_listed_after(1, -1));
+	ck_assert(is_listed_after(1000, 4999));
+	ck_assert(!is_listed_after(1, 5000));
+}
+END_TEST
+
 static bool
 is_refused(int16_t key)
 {
@@ -332,6 +367,8 @@ main(void)
 	tcase_add_test(t, test_servers_name_the_same_controller);
 	tcase_add_test(
 	    t, test_server_without_a_replica_only_names_other_servers);
+	tcase_add_test(
+	    t, test_server_is_listed_for_five_seconds_after_its_last_contact);
 	tcase_add_test(t, test_separate_elections_do_not_add_up);
 	tcase_add_test(t, test_slow_client_gets_its_metadata);
 	tcase_add_test(t, test_clients_are_accepted_once_the_groups_are_known);
