@@ -316,8 +316,8 @@ check_partitions(struct request *r)
 	for (uint32_t i = 0; m != NULL && i < r->parts; i++) {
 		struct part *p = &r->part[i];
 
-		if (!p->is_due ||
-		    owners_may_commit(g, m, r->generation, p->topic, p->number))
+		if (!p->is_due || owners_may_commit(g, m, r->generation,
+				      p->topic, p->topic_id, p->number))
 			continue;
 		if (r->transaction != NULL)
 			return KAFKA_ILLEGAL_GENERATION;

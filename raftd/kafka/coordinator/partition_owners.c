@@ -80,6 +80,7 @@ static void
 owned_topic_free(struct owners *o, struct owned_topic *t)
 {
 	o->partitions -= t->count;
+	o->deleted -= t->is_deleted;
 	*o->bytes -=
 	    sizeof(*t) + t->name.len + t->count * sizeof(t->partition[0]);
 	free(t->partition);
@@ -130,12 +131,16 @@ owners_has_subscribers(const struct owned_topic *t)
 	return memcmp(t->subscribers, none, sizeof(none)) != 0;
 }
 
+/* An owner that has stopped has no position in a deleted topic. */
 static bool
 has_owners(const struct owned_topic *t)
 {
-	for (uint32_t i = 0; i < t->count; i++)
-		if (t->partition[i].owner != NULL)
+	for (uint32_t i = 0; i < t->count; i++) {
+		const struct member *m = t->partition[i].owner;
+
+		if (m != NULL && !(m->is_away && t->is_deleted))
 			return true;
+	}
 	return false;
 }
 
@@ -150,22 +155,49 @@ is_deleted(const struct owned_topic *t, const struct topic_catalog *c)
 	return c->rev >= t->id || (e != NULL && e->id > t->id);
 }
 
-/* Remove the deleted topics.  If `c` is NULL, remove the unused ones. */
+/* Make the owners of each deleted topic give it up. */
 static void
-remove_topics(struct owners *o, const struct topic_catalog *c)
+mark_deleted(struct owners *o, const struct topic_catalog *c)
 {
+	for (uint32_t i = 0; i < o->topics; i++) {
+		struct owned_topic *t = o->topic[i];
+
+		if (t->is_deleted || !is_deleted(t, c))
+			continue;
+		t->is_deleted = true;
+		o->deleted++;
+		memset(t->subscribers, 0, sizeof(t->subscribers));
+		for (uint32_t n = 0; n < t->count; n++)
+			t->partition[n].target = NULL;
+	}
+}
+
+/*
+ * Remove the topics that have neither subscribers nor owners.  After a deleted
+ * one, search the catalog again, because it may have a new topic of that name.
+ */
+static void
+remove_unused(struct owners *o, bool only_deleted)
+{
+	const uint32_t deleted = o->deleted;
+	struct subscription *s;
 	uint32_t kept = 0;
 
 	for (uint32_t i = 0; i < o->topics; i++) {
 		struct owned_topic *t = o->topic[i];
 
-		if (c != NULL ? is_deleted(t, c)
-			      : !owners_has_subscribers(t) && !has_owners(t))
+		if ((t->is_deleted || !only_deleted) &&
+		    !owners_has_subscribers(t) && !has_owners(t))
 			owned_topic_free(o, t);
 		else
 			o->topic[kept++] = t;
 	}
 	o->topics = kept;
+	if (o->deleted == deleted)
+		return;
+	o->version = 0;
+	TAILQ_FOREACH (s, &o->subscriptions, link)
+		s->version = 0;
 }
 
 /* ---- subscriptions ------------------------------------------------------- */
@@ -280,6 +312,9 @@ include_topic(struct owners *o, struct subscription *s,
 
 	if (e == NULL || e->id == 0 || !catalog_allows(c, kt_text(&key), e))
 		return;
+	t = find_owned(o, e->name);
+	if (t != NULL && t->is_deleted)
+		return;
 	t = owners_add_topic(o, e->name, e->id, e->layout.parts);
 	s->is_too_large |= t == NULL;
 	if (t == NULL)
@@ -324,7 +359,8 @@ is_catalog_behind(const struct owners *o, const struct topic_catalog *c)
 		const struct owned_topic *t = o->topic[i];
 		const struct catalog_entry *e = catalog_find(c, t->name);
 
-		if (t->id != 0 && (e == NULL || e->id != t->id))
+		if (t->id != 0 && !t->is_deleted &&
+		    (e == NULL || e->id != t->id))
 			return true;
 	}
 	return false;
@@ -336,7 +372,6 @@ update_topics(struct owners *o, const struct topic_catalog *c, int64_t *budget)
 	struct subscription *s;
 
 	o->needs_targets = true;
-	remove_topics(o, c);
 	if (is_catalog_behind(o, c))
 		return false;
 	TAILQ_FOREACH (s, &o->subscriptions, link)
@@ -444,11 +479,16 @@ owners_update(struct group *g, const struct topic_catalog *c, int64_t *budget)
 {
 	struct owners *o = g->owners;
 
-	if (c == NULL || !c->is_ready ||
-	    (o->version != c->version && !update_topics(o, c, budget)))
+	if (c == NULL || !c->is_ready)
+		return;
+	if (o->version != c->version)
+		mark_deleted(o, c);
+	if (o->deleted > 0)
+		remove_unused(o, true);
+	if (o->version != c->version && !update_topics(o, c, budget))
 		return;
 	if (o->needs_targets) {
-		remove_topics(o, NULL);
+		remove_unused(o, false);
 		o->needs_targets = !assignors_run(g);
 	}
 }
@@ -536,7 +576,10 @@ revoke_partitions(struct group *g, struct member *m, bool has_report)
 	FOR_EACH_SLOT (p, g->owners) {
 		if (p->owner != m)
 			continue;
-		p->is_revoked = must_leave(p);
+		if (must_leave(p) && !p->is_revoked) {
+			p->is_revoked = true;
+			owners_note_change(g, m);
+		}
 		if ((p->is_revoked || !m->is_kip848) && has_report &&
 		    !p->is_reported) {
 			release_partition(p);
@@ -585,7 +628,7 @@ enum member_progress
 owners_progress(const struct group *g, const struct member *m)
 {
 	const struct owners *o = g->owners;
-	bool waits = o->needs_targets, can_gain = false;
+	bool waits = o->needs_targets || o->deleted > 0, can_gain = false;
 
 	FOR_EACH_SLOT (p, o) {
 		if (p->owner == m && must_leave(p))
@@ -613,10 +656,12 @@ owners_state_name(const struct group *g)
 
 bool
 owners_may_commit(const struct group *g, const struct member *m, int32_t epoch,
-    struct mp_span topic, int32_t partition)
+    struct mp_span topic, uint64_t id, int32_t partition)
 {
 	const struct owned_topic *t = find_owned(g->owners, topic);
 
+	if (t != NULL && t->id != 0 && id != 0 && t->id != id)
+		return false;
 	/* A program may also store offsets of topics that it does not read. */
 	if (t == NULL || (uint32_t)partition >= t->count)
 		return epoch >= m->previous_epoch;

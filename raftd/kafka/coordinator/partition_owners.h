@@ -10,14 +10,18 @@
  *	2. The owner reports that it has stopped reading.  It is now free.
  *	3. The target becomes the owner, and gets a new epoch.
  *
- * A member learns about the steps 2 and 3 only after they are stored.  That
- * write also raises the fence (coordinator.h), which excludes the delayed
- * commits of the previous owner.  Targets are not stored, because the assignors
- * keep a balanced assignment.
+ * A member learns about each step only after it is stored.  That write also
+ * raises the fence (coordinator.h), which excludes the delayed commits of the
+ * previous owner.  Targets are not stored, because the assignors keep a
+ * balanced assignment.
+ *
+ * A deleted topic stays until its owners have taken the steps 1 and 2.  Only
+ * then can a new topic of that name replace it.  Clients compare names, and
+ * would otherwise keep their positions and skip records.
  *
  * Epochs are taken from the group's generation, so a later owner has a higher
  * epoch.  Unlike in Kafka, a member keeps its epoch until it gains a partition.
- * A join thus costs the other members no write, and fails no transaction.
+ * A join thus fails no transaction of the other members.
  *
  * This module uses no clock and no socket.
  */
@@ -43,6 +47,7 @@ struct owned_topic {
 	uint64_t id;	     /* 0: only a classic member has named the topic */
 	struct owned_partition *partition;
 	uint32_t count;
+	bool is_deleted;
 	/* one bit for the number of each subscription that includes it */
 	uint64_t subscribers[OWNERS_SUBSCRIPTIONS_MAX / 64 + 1];
 	uint8_t text[];
@@ -62,6 +67,7 @@ struct subscription {
 struct owners {
 	struct owned_topic **topic; /* sorted by name */
 	uint32_t topics, room, partitions;
+	uint32_t deleted; /* number of topics with is_deleted */
 	TAILQ_HEAD(, subscription) subscriptions; /* sorted by number */
 	/* of the catalog, when all subscriptions were up to date, or 0 */
 	uint64_t version;
@@ -135,9 +141,12 @@ enum member_progress owners_progress(
     const struct group *, const struct member *);
 /* Return the state of the group as Kafka names it. */
 const char *owners_state_name(const struct group *);
-/* Return true if the member has owned the partition since this epoch. */
+/*
+ * Return true if the member has owned the partition since this epoch.  `id` is
+ * that of the topic for which the offset would be stored, or 0 if unknown.
+ */
 bool owners_may_commit(const struct group *, const struct member *,
-    int32_t epoch, struct mp_span topic, int32_t partition);
+    int32_t epoch, struct mp_span topic, uint64_t id, int32_t partition);
 
 /* Return true if the partition is in the member's assignment or target. */
 static inline bool

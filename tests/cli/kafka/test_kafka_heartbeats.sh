@@ -35,11 +35,13 @@ passed too_early "below level 15, a consumer learns why it cannot join"
 kill "$server"
 wait "$server"
 serve 15
-steps handover mistakes restarts patterns described in_transaction mixed custom
+steps handover mistakes restarts patterns replaced described in_transaction \
+    mixed custom
 passed handover "a partition moves only after its owner has given it up"
 passed mistakes "an invalid heartbeat gets its error, and creates no group"
 passed restarts "a static member keeps its partitions while it restarts"
 passed patterns "a pattern follows the topics; a costly one is refused"
+passed replaced "a member gives up a deleted topic before it gets the new one"
 passed described "each request for lists and descriptions shows the group"
 passed in_transaction "a transaction commits only for the member's partitions"
 passed mixed "a group changes its protocol in both directions"

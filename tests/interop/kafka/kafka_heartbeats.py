@@ -138,6 +138,21 @@ def patterns():
     until(lambda: slow.send()["error"] == PATTERN)
 
 
+def replaced():
+    c = base.Client("replaced")
+    a = joined(c, "a", 2)
+    old = a.has
+    raw.delete(base.BROKERS, c.name)
+    raw.create(c, c.name, partitions=3)
+    check((a.commit(0), a.commit(2)), (UNKNOWN_MEMBER,) * 2)
+    until(lambda: a.beat() != [0, 1])
+    check((a.has, a.beat(owned=old), a.commit(0)), ([], [], UNKNOWN_MEMBER))
+    until(lambda: a.beat() == [0, 1, 2])
+    expect(c.fetch(9, c.name, c.topic(numbers=[0])),
+           topics=c.topic(parts=[{"offset": -1}]))
+    check(a.commit(0), 0)
+
+
 def described():
     c = base.Client("described")
     a = joined(c, "a", 2, assignor="range", rack="r", instance="i")

@@ -306,6 +306,10 @@ START_TEST(test_change_is_released_only_after_its_write)
 	ck_assert(a->changed <= o->released && a->changed > o->stored);
 	store(STORE_DONE);
 	join("b", "t");
+	ck_assert_uint_le(a->changed, o->stored);
+	beat(a, false);
+	ck_assert_uint_gt(a->changed, o->released);
+	store(STORE_DONE);
 	beat(a, false);
 	ck_assert_uint_le(a->changed, o->stored);
 	beat(a, true);
@@ -325,8 +329,72 @@ START_TEST(test_catalog_that_lags_takes_no_partition)
 	ck_assert_str_eq(owners_of("u"), "aa");
 	catalog.rev = 10;
 	set_topic("u", _i == 0 ? 0 : 10, 1);
-	beat(member("a"), true);
+	settle();
 	ck_assert_str_eq(owners_of("u"), _i == 0 ? "" : "a");
+}
+END_TEST
+
+START_TEST(test_new_coordinator_without_topics_keeps_a_revocation)
+{
+	join("a", "t");
+	join("b", "t");
+	store(STORE_DONE);
+	beat(member("a"), false);
+	store(STORE_DONE);
+	change_coordinator();
+	catalog.is_ready = false;
+	beat(member("a"), false);
+	ck_assert_str_eq(owners_of("t"), "aaaAAA");
+}
+END_TEST
+
+static bool
+may_commit(const char *name, uint64_t id)
+{
+	const struct member *m = member(name);
+
+	return owners_may_commit(group(), m, m->epoch, text("t"), id, 0);
+}
+
+START_TEST(test_new_topic_is_assigned_after_all_have_left_the_old_one)
+{
+	set_topic("u", 2, 2);
+	assignor = "range";
+	join("a", "t|u");
+	join("b", "t|u");
+	settle();
+	ck_assert(may_commit("a", 1) && !may_commit("a", 3));
+	set_topic("t", 3, 4);
+	beat(member("a"), false);
+	store(STORE_DONE);
+	if (_i == 1)
+		change_coordinator();
+	beat(member("b"), false);
+	ck_assert_str_eq(owners_of("t"), "AAABBB");
+	ck_assert(!may_commit("a", 3));
+	beat(member("a"), true);
+	beat(member("a"), true);
+	ck_assert_str_eq(owners_of("t"), "---BBB");
+	ck_assert_str_eq(owners_of("u"), "ab");
+	ck_assert_int_eq(owners_progress(group(), member("a")), MEMBER_WAITS);
+	beat(member("b"), true);
+	settle();
+	ck_assert_str_eq(owners_of("t"), "aabb");
+	ck_assert(may_commit("a", 3));
+	ck_assert_int_eq(owners_progress(group(), member("a")), MEMBER_SETTLED);
+}
+END_TEST
+
+START_TEST(test_member_that_has_stopped_does_not_delay_a_new_topic)
+{
+	join("a", "t");
+	join("b", "t");
+	settle();
+	TAILQ_FIRST(&group()->members)->is_away = true;
+	set_topic("t", 3, 2);
+	beat(member("b"), true);
+	beat(member("b"), true);
+	ck_assert_str_eq(owners_of("t"), "-b");
 }
 END_TEST
 
@@ -503,6 +571,12 @@ main(void)
 	tcase_add_test(t, test_new_coordinator_continues_a_handover);
 	tcase_add_test(t, test_change_is_released_only_after_its_write);
 	tcase_add_loop_test(t, test_catalog_that_lags_takes_no_partition, 0, 2);
+	tcase_add_test(
+	    t, test_new_coordinator_without_topics_keeps_a_revocation);
+	tcase_add_loop_test(t,
+	    test_new_topic_is_assigned_after_all_have_left_the_old_one, 0, 2);
+	tcase_add_test(
+	    t, test_member_that_has_stopped_does_not_delay_a_new_topic);
 	tcase_add_loop_test(t, test_pattern_search_keeps_its_budget, 0, 2);
 	tcase_add_test(t, test_pattern_pays_for_the_characters_of_a_repeat);
 	tcase_add_test(t, test_groups_share_the_budget_of_a_tick);
