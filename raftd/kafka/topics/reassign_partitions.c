@@ -5,11 +5,13 @@
  * No data moves, so a reassignment is complete with its response.  Lists of a
  * new length change the replication factor of the whole topic.  Their servers
  * are then ignored, because Terraform picks them at random.  A list of the same
- * length is meant as a move.  It is refused unless the copies already exist.
+ * length is meant as a move.  It is refused unless Metadata has that list.
  *
  * The requests are offered at every feature level.  Without them, Terraform
  * would delete a topic to change its factor.
  */
+#include <string.h>
+
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
@@ -45,6 +47,17 @@ read_replicas(struct request *r, struct part *p)
 	return p->error == KAFKA_NONE;
 }
 
+/* Return true if the part names the listed replicas, in their order. */
+static bool
+is_listed(const struct part *p, const struct streams *s)
+{
+	struct listed_replicas list;
+
+	replicas_choose(&list, s, p->factor);
+	return p->servers.len == list.count * sizeof(list.node[0]) &&
+	       memcmp(p->servers.p, list.node, p->servers.len) == 0;
+}
+
 /* Check one partition.  Return true if its list has a new length. */
 static bool
 check_partition(struct request *r, struct part *p)
@@ -65,10 +78,12 @@ check_partition(struct request *r, struct part *p)
 		return false;
 	if (p->factor ==
 	    replicas_count(s, settings_factor(&t->layout.settings))) {
-		if (!assignment_fits(p, s))
+		if (!is_listed(p, s))
 			topics_set_error(p, KAFKA_INVALID_ASSIGNMENT,
-			    "a partition moves only with its stream group: use "
-			    "'raftctl group move'");
+			    "a partition has the replicas and the leader of "
+			    "its "
+			    "stream group: use 'raftctl group move' or "
+			    "'raftctl transfer'");
 	} else if (r->keeps_factors) {
 		topics_set_error(p, KAFKA_INVALID_REPLICATION,
 		    "the request does not allow a new replication factor");

@@ -15,10 +15,12 @@ step() { # STEP [ARGUMENT...]
 	    "$@" 2>&1
 }
 
-lab -n 3 -- --kafka 127.0.0.1:0
+# A short stall must not change a leader.
+lab -n 3 -- --kafka 127.0.0.1:0 --election 2s
 ok "the cluster becomes healthy" raftctl -t 60s wait healthy
 is "each leader is the first replica of its partition" "$(step leaders)" ok
 is "a reassignment changes the replication factor" "$(step factors)" ok
+is "a move that would have no effect is refused" "$(step moves)" ok
 is "a new partition can have an assignment" "$(step assignments)" ok
 shrink() {
 	for group in streams streams-2 streams-3; do

@@ -80,7 +80,8 @@ def factors():
     for wrong in [], [a, a], [a, 12345]:
         check(reassign("orders", wrong), [WRONG_ASSIGNMENT])
     check(reassign("orders", None), [NONE_RUNS])
-    check(reassign("orders", [a], [b], [c]), [0, 0, 3])
+    check(reassign("orders", *[n for _, n in replicas("orders")], [c]),
+          [0, 0, 3])
     check(reassign("missing", [a]), [3])
     check(lengths("orders"), [1, 1])
     for nodes in [a, b, c], [c, a]:
@@ -91,6 +92,15 @@ def factors():
     throttle = "leader.replication.throttled.rate"
     check(change_server(throttle, None, str(a)), 0)
     check(change_server(throttle, "5", str(a)), INVALID)
+
+
+def moves():
+    check(new_topic("moved", 1, 2), 0)
+    a, b = replicas("moved")[0][1]
+    c, = set(replicas("all")[0][1]) - {a, b}
+    for nodes in [b, c], [a, c], [b, a]:
+        check(reassign("moved", nodes), [WRONG_ASSIGNMENT])
+    check(reassign("moved", [a, b]), [0])
 
 
 def assignments():
