@@ -8,6 +8,7 @@
 
 #include "raftd/fsm/stream/stream.h"
 #include "raftd/gateway_common/connection.h"
+#include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/consumers/group_rights.h"
 #include "raftd/kafka/coordinator/consumer_group.h"
@@ -218,6 +219,19 @@ START_TEST(test_check_of_a_large_group_is_quick)
 }
 END_TEST
 
+/* A delayed request of a transaction is dropped: it could join the next one. */
+START_TEST(test_each_write_outside_transactions_survives_its_client)
+{
+	const unsigned writes = NEEDS_WRITE_TOPIC | NEEDS_WHOLE_TOPIC |
+				NEEDS_WRITE_GROUP | NEEDS_WRITE_ANY;
+
+	for (const struct api *a = api_table; a->name != NULL; a++)
+		ck_assert_msg(a->changes || (a->needs & writes) == 0 ||
+				  (a->needs & NEEDS_TRANSACTION) != 0,
+		    "%s needs the right to write, but lacks .changes", a->name);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -226,6 +240,8 @@ main(void)
 
 	tcase_add_test(t, test_copy_decides_like_raftd);
 	tcase_add_test(t, test_check_of_a_large_group_is_quick);
+	tcase_add_test(
+	    t, test_each_write_outside_transactions_survives_its_client);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
