@@ -14,6 +14,8 @@
  */
 #include "raftd/kafka/api.h"
 
+#include <string.h>
+
 #include "raftd/kafka/kafka.h"
 
 #define API_VERSIONS_KEY 18
@@ -455,10 +457,29 @@ offered_version(const struct kafka *k, const struct api *a)
 	return a->version_max;
 }
 
+static bool
+contains(struct mp_span s, const char *word)
+{
+	return s.len > 0 && memmem(s.p, s.len, word, strlen(word)) != NULL;
+}
+
+/* Recognize the client's library.  librdkafka's bindings have other names. */
+static void
+read_software(struct request_queue *q, struct kt_reader *f)
+{
+	const struct mp_span name = kt_compact(f);
+	const struct mp_span version = kt_compact(f);
+
+	q->is_java = mp_span_eq(name, "apache-kafka-java");
+	q->is_rdkafka = contains(name, "rdkafka") ||
+			contains(name, "confluent-kafka") ||
+			contains(version, "rdkafka");
+}
+
 /*
  * Send the list of versions.  If this ApiVersions request has an unsupported
- * version, use the oldest format, which all clients understand.  Only the name
- * of the client's software is read from the request, and it may be invalid.
+ * version, use the oldest format, which all clients understand.  Only the
+ * client's software is read from the request, and it may be invalid.
  */
 static void
 api_versions_start(struct request *r)
@@ -469,8 +490,7 @@ api_versions_start(struct request *r)
 
 	if (is_compact) {
 		kt_skip_tags(&unread); /* of the header */
-		r->queue->is_java =
-		    mp_span_eq(kt_compact(&unread), "apache-kafka-java");
+		read_software(r->queue, &unread);
 	}
 	kt_put_i16(&r->out, is_known ? KAFKA_NONE : KAFKA_UNSUPPORTED_VERSION);
 	if (is_compact)

@@ -163,7 +163,7 @@ struct request_queue {
 	uint64_t responded_ns;	/* last time that a response was being sent */
 	bool is_past_handshake; /* it has more than versions and a login */
 	bool is_output_ended;
-	bool is_java; /* ApiVersions has named the Java client of Kafka */
+	bool is_java, is_rdkafka; /* the library that ApiVersions has named */
 	struct login login;
 };
 

@@ -20,6 +20,15 @@
 #include "raftd/kafka/records/leader_epochs.h"
 
 #define NO_OFFSET (-1) /* no offset, or a deleted one */
+/*
+ * If its assignment has changed meanwhile, librdkafka uses the offset of an
+ * unstable partition despite the error.  With NO_OFFSET, it would apply
+ * auto.offset.reset and skip records.  This is its RD_KAFKA_OFFSET_STORED, with
+ * which it asks again.
+ */
+#define ASK_AGAIN_OFFSET (-1000)
+/* first version of OffsetFetch that knows unstable partitions */
+#define UNSTABLE_SINCE 7
 #define GROUPS_SINCE 8 /* first version of OffsetFetch with a list of groups */
 /* sizes of a query without its partitions, and of one without its topic */
 #define QUERY_HEAD_MAX (64 + GROUPS_NAME_MAX)
@@ -238,8 +247,13 @@ put_fetched_offset(struct request *r, const struct part *p)
 					   ? KAFKA_UNSTABLE_OFFSET_COMMIT
 					   : p->error;
 	const bool has_data = error == KAFKA_NONE && p->data.p != NULL;
+	const bool asks_again =
+	    error == KAFKA_UNSTABLE_OFFSET_COMMIT &&
+	    (r->queue->is_rdkafka || r->error != KAFKA_NONE);
 
-	kt_put_i64(&r->out, has_data ? p->offset : NO_OFFSET);
+	kt_put_i64(&r->out, has_data	 ? p->offset
+			    : asks_again ? ASK_AGAIN_OFFSET
+					 : NO_OFFSET);
 	if (r->version >= 5)
 		kt_put_i32(&r->out, has_data ? fetched_epoch(p) : -1);
 	field_put_text(r, &r->out, has_data ? p->data : mp_span("", 0));
@@ -433,7 +447,7 @@ check_offset_fetch(struct request *r, int32_t groups)
 		r->reader.is_bad |=
 		    parts > REQUEST_PARTS_MAX || i >= REQUEST_PARTS_MAX;
 	}
-	if (r->version >= 7)
+	if (r->version >= UNSTABLE_SINCE)
 		r->reads_committed = kt_i8(&r->reader) != 0;
 	if (!field_end_request(r))
 		return false;
@@ -470,19 +484,38 @@ offset_fetch_start(struct request *r)
 		end_offset_fetch(r);
 }
 
+/*
+ * Return true if the partitions should be reported as unstable, in addition to
+ * the temporary error of their group.  librdkafka otherwise finds the new
+ * coordinator, but never repeats the request, and its consumer stops.  sarama
+ * would give up after this error, but it does not ask for stable offsets.
+ */
+static bool
+reports_unstable(const struct request *r)
+{
+	return (r->error == KAFKA_NOT_COORDINATOR ||
+		   r->error == KAFKA_COORDINATOR_LOADING) &&
+	       r->version >= UNSTABLE_SINCE && !r->wants_all &&
+	       (r->reads_committed || r->queue->is_rdkafka);
+}
+
 /* Write the current group, and continue with the next one. */
 static void
 offset_fetch_respond(struct request *r)
 {
 	const struct offset_fetch *f = r->state;
+	enum kafka_error error;
 
 	/* Java's consumer treats COORDINATOR_NOT_AVAILABLE as fatal here. */
 	if (r->error == KAFKA_COORDINATOR_NOT_AVAILABLE)
 		r->error = KAFKA_NOT_COORDINATOR;
-	if (r->error != KAFKA_NONE && r->version >= GROUPS_SINCE)
+	error = r->error;
+	if (reports_unstable(r))
+		error = KAFKA_UNSTABLE_OFFSET_COMMIT;
+	else if (error != KAFKA_NONE && r->version >= GROUPS_SINCE)
 		r->parts = 0;
-	for (uint32_t i = 0; r->error != KAFKA_NONE && i < r->parts; i++)
-		r->part[i].error = r->error;
+	for (uint32_t i = 0; error != KAFKA_NONE && i < r->parts; i++)
+		r->part[i].error = error;
 	if (r->version >= GROUPS_SINCE)
 		field_put_text(r, &r->out, r->group);
 	request_put_parts(r, put_fetched_offset);

@@ -4,12 +4,7 @@
 # long: the session of a dead consumer lasts 45 seconds
 # seconds: 400 on a busy machine
 . "$(dirname "$0")/../../common/lib.sh"
-
-library=$top/.build/conda-kafka
-if ! python=$(find_python confluent_kafka) || [ ! -f "$library/fetched" ]; then
-	skip "the new consumer protocol" "a current librdkafka is not installed"
-	end
-fi
+. "$top/tests/interop/kafka/kafka_consumers.sh"
 
 # A server restarts on its first port.  Other tests could take that port on
 # 127.0.0.1 in the meantime.  A short stall must not change a leader.
@@ -18,17 +13,9 @@ ok "the cluster becomes healthy" raftctl -t 60s wait healthy
 keep_kafka_ports 1 2 3
 ok "the leaders are balanced" "$top/tests/interop/kafka/kafka_balanced.sh"
 
-mkdir "$T/events"
-cd "$T/events" || exit 1
-LIBRDKAFKA="$library/lib/librdkafka.so.1" timeout 360 "$python" -B \
-    "$top/tests/interop/kafka/kafka_new_protocol.py" \
-    "$(kafka_of 1)" "$(kafka_of 2)" "$(kafka_of 3)" >"$T/out" 2>"$T/err"
-is "all consumers get their partitions" $? 0 ||
-    note "$(tail -n 30 "$T/err")"
+run_consumers "all consumers get their partitions" 360 kafka_new_protocol.py \
+    "$(kafka_of 1)" "$(kafka_of 2)" "$(kafka_of 3)"
 
-result() { # FILTER
-	tail -n 1 "$T/out" | jq -c "$1"
-}
 whole='{"commits":true,"skipped":0,"twice":0}'
 is "a join takes one partition from each consumer, and stops no other" \
     "$(result .moved)" "[1,1]"
