@@ -22,6 +22,7 @@
 #include "raftd/kafka/coordinator/partition_owners.h"
 #include "raftd/kafka/coordinator/topic_pattern.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/protocol/pattern.h"
 
 #define WAITING_INTERVAL_MS 1000 /* while the member's partitions move */
 #define WAIT_MS 2000 /* longest wait for the level, the topics or a write */
@@ -36,6 +37,7 @@ struct heartbeat {
 	char *new_id;
 	bool has_settings; /* join.settings is set */
 	uint64_t changes;  /* kafka.group_changes before the query */
+	char pattern_error[PATTERN_WHY_MAX];
 };
 
 /* ---- response ------------------------------------------------------------ */
@@ -217,12 +219,11 @@ find_mistake(const struct request *r, const struct heartbeat *h)
 }
 
 static enum kafka_error
-check_subscription(
-    struct request *r, const struct heartbeat *h, const char **why)
+check_subscription(struct request *r, struct heartbeat *h, const char **why)
 {
 	const struct topic_catalog *c = coordinator_catalog(r->kafka);
 	struct kt_reader f = kt_reader(h->names);
-	struct topic_pattern *pattern;
+	struct pattern *pattern;
 
 	if (h->assignor.p != NULL &&
 	    !mp_span_eq(h->assignor, ASSIGNOR_UNIFORM) &&
@@ -240,12 +241,13 @@ check_subscription(
 	}
 	if (h->join.pattern.len == 0)
 		return KAFKA_NONE;
-	pattern = topic_pattern_new(h->join.pattern);
+	pattern = pattern_new(
+	    h->join.pattern, TOPIC_PATTERN_LEN_MAX, h->pattern_error);
 	if (pattern == NULL) {
-		*why = "the pattern is invalid or too long";
+		*why = h->pattern_error;
 		return KAFKA_INVALID_PATTERN;
 	}
-	topic_pattern_free(pattern);
+	pattern_free(pattern);
 	return KAFKA_NONE;
 }
 

@@ -329,17 +329,16 @@ resolve(struct owners *o, struct subscription *s, const struct topic_catalog *c,
     int64_t *budget)
 {
 	struct kt_reader key = kt_reader(consumer_groups_text(&s->key));
-	const struct mp_span who = kt_text(&key);
 	int32_t names;
 
-	if (*budget <= 0 ||
-	    (s->pattern != NULL &&
-		!topic_pattern_search(s->pattern, c, who, budget)))
+	if (*budget <= 0 || (s->pattern != NULL &&
+				!topic_pattern_search(s->pattern, c, budget)))
 		return false;
 	for (uint32_t i = 0; i < o->topics; i++)
 		set_subscriber(o->topic[i], s, false);
 	s->is_too_large = false;
-	(void)kt_text(&key); /* pattern */
+	(void)kt_text(&key); /* client and pattern */
+	(void)kt_text(&key);
 	names = kt_count(&key, 2);
 	for (int32_t i = 0; i < names; i++)
 		include_topic(o, s, c, catalog_find(c, kt_text(&key)));

@@ -1,10 +1,8 @@
 /*
  * topic_pattern.h - find the topics whose whole names match a pattern.
  *
- * Clients write patterns for RE2/J.  PCRE2 accepts that syntax, but can need
- * exponential time.  Each name therefore has a limit of steps, and a search
- * pauses when it has used the caller's budget.  An ordinary name costs one unit
- * of the budget.
+ * The syntax is that of pattern.h.  A search pauses when it has used the
+ * caller's budget.  An ordinary name costs one unit of the budget.
  */
 #ifndef RAFTD_KAFKA_COORDINATOR_TOPIC_PATTERN_H
 #define RAFTD_KAFKA_COORDINATOR_TOPIC_PATTERN_H
@@ -23,15 +21,10 @@ struct topic_pattern *topic_pattern_new(struct mp_span text);
 void topic_pattern_free(struct topic_pattern *);
 /* Return the memory that the compiled pattern uses. */
 size_t topic_pattern_size(const struct topic_pattern *);
-/*
- * Test the new names, and return true if the search has ended.  A name can make
- * the pattern too costly only if `who` may read its topic.
- */
-bool topic_pattern_search(struct topic_pattern *, const struct topic_catalog *,
-    struct mp_span who, int64_t *budget);
+/* Test the new names, and return true if the search has ended. */
+bool topic_pattern_search(
+    struct topic_pattern *, const struct topic_catalog *, int64_t *budget);
 /* Return true if the entry with this index has matched. */
 bool topic_pattern_has(const struct topic_pattern *, uint32_t index);
-/* Return true if a name has exceeded the limit.  Its result is unknown. */
-bool topic_pattern_is_too_costly(const struct topic_pattern *);
 
 #endif

@@ -133,9 +133,11 @@ def patterns():
     raw.delete(base.BROKERS, "pattern-new")
     until(lambda: a.beat() == [0, 1])
     until(lambda: a.beat(pattern="") == [])
-    raw.create(c, "x" * 100)
-    slow = Member(c, "slow", names=[], pattern="(x+x+)+[yz]")
-    until(lambda: slow.send()["error"] == PATTERN)
+    until(lambda: a.beat(pattern=r"^([a-z0-9]+[-._]?)+\.[\w-.]+") == [])
+    raw.create(c, "inventory-service-retries", "x" * 249, "orders.eu-west")
+    until(lambda: a.beat() == [0])
+    expect(a.send(pattern="a(?!b)"), error=PATTERN, message=(
+        "the pattern is invalid after 3 bytes: invalid or unsupported group"))
 
 
 def replaced():

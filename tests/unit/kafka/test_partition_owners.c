@@ -400,8 +400,7 @@ END_TEST
 
 START_TEST(test_pattern_search_keeps_its_budget)
 {
-	static const char *const pattern[] = {".*x.*7", "(x+x+)+[yz]"};
-	struct topic_pattern *p = topic_pattern_new(text(pattern[_i]));
+	struct topic_pattern *p = topic_pattern_new(text(".*x.*7"));
 	int64_t budget = 5;
 	char name[200];
 
@@ -410,13 +409,12 @@ START_TEST(test_pattern_search_keeps_its_budget)
 		memset(name, 'x', 50);
 		set_topic(name, 2, 1);
 	}
-	ck_assert_int_eq(
-	    topic_pattern_search(p, &catalog, text(""), &budget), _i);
-	ck_assert_int_gt(budget, -2 * GROUPS_TICK_BUDGET);
+	ck_assert(!topic_pattern_search(p, &catalog, &budget));
+	ck_assert_int_eq(budget, 0);
 	budget = INT32_MAX;
-	ck_assert(topic_pattern_search(p, &catalog, text(""), &budget));
-	ck_assert_int_eq(topic_pattern_is_too_costly(p), _i);
-	ck_assert_int_eq(topic_pattern_has(p, 1 + 97), !_i);
+	ck_assert(topic_pattern_search(p, &catalog, &budget));
+	ck_assert(
+	    topic_pattern_has(p, 1 + 97) && !topic_pattern_has(p, 1 + 98));
 	topic_pattern_free(p);
 }
 END_TEST
@@ -433,14 +431,14 @@ add_names(unsigned count, size_t len)
 	}
 }
 
-/* The pattern has few items, but one of them reads the name many times. */
+/* The pattern is short, but takes many steps for each character. */
 START_TEST(test_pattern_pays_for_the_characters_of_a_repeat)
 {
-	struct topic_pattern *p = topic_pattern_new(text(".*\\X*+[yz]"));
+	struct topic_pattern *p = topic_pattern_new(text("(.*){100}"));
 	int64_t budget = GROUPS_TICK_BUDGET;
 
 	add_names(100, 249);
-	ck_assert(!topic_pattern_search(p, &catalog, text(""), &budget));
+	ck_assert(!topic_pattern_search(p, &catalog, &budget));
 	topic_pattern_free(p);
 }
 END_TEST
@@ -577,7 +575,7 @@ main(void)
 	    test_new_topic_is_assigned_after_all_have_left_the_old_one, 0, 2);
 	tcase_add_test(
 	    t, test_member_that_has_stopped_does_not_delay_a_new_topic);
-	tcase_add_loop_test(t, test_pattern_search_keeps_its_budget, 0, 2);
+	tcase_add_test(t, test_pattern_search_keeps_its_budget);
 	tcase_add_test(t, test_pattern_pays_for_the_characters_of_a_repeat);
 	tcase_add_test(t, test_groups_share_the_budget_of_a_tick);
 	tcase_add_test(
