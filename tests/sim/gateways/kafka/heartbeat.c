@@ -34,7 +34,9 @@ send_heartbeat(struct member *m, int32_t epoch)
 	const int node = kafka_coordinator(c, COORDINATOR_GROUP, c->group);
 	const bool joins = epoch == EPOCH_JOIN;
 	const bool has_pattern = c->task->number % 2 != 0;
+	char pattern[32];
 
+	snprintf(pattern, sizeof(pattern), "[%c]%s", c->topic[0], c->topic + 1);
 	kafka_begin(c, API_CONSUMER_GROUP_HEARTBEAT, 1, true);
 	kafka_put_text(c, c->group);
 	kafka_put_text(c, m->id);
@@ -45,7 +47,7 @@ send_heartbeat(struct member *m, int32_t epoch)
 	kt_put_varint(&c->out, joins ? 1u + !has_pattern : 0);
 	if (joins && !has_pattern)
 		kafka_put_text(c, c->topic);
-	kafka_put_text(c, joins && has_pattern ? "[t]" : NULL);
+	kafka_put_text(c, joins && has_pattern ? pattern : NULL);
 	kafka_put_text(
 	    c, joins && prng_below(&c->task->prng, 3) == 0 ? "range" : NULL);
 	/* Like real clients, report partitions only until that has worked. */
@@ -88,7 +90,7 @@ accept_response(struct member *m)
 		world_fail(m->history->world,
 		    "kafka: the epoch %" PRId32 " follows %" PRId32, epoch,
 		    m->generation);
-	/* A new coordinator can take back a revocation in the same epoch. */
+	/* A new coordinator takes back a revocation that was not stored. */
 	for (unsigned p = 0; p < SIM_PARTITIONS_MAX; p++)
 		if (((bits & ~m->partitions) >> p & 1) != 0 &&
 		    epoch != m->generation) {

@@ -348,7 +348,7 @@ offsets_version(const struct kafka_client *c)
 	return topic_uuid_is_null(c->uuid) ? 9 : 10;
 }
 
-/* Read OffsetFetch up to the topics of its group.  An error has no topics. */
+/* Read OffsetFetch up to the topics of its group.  It can have none. */
 static int
 read_batched_group(struct kafka_client *c)
 {

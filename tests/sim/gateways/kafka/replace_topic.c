@@ -9,6 +9,7 @@
 #include "raftd/kafka/topics/topic_ids.h"
 #include "tests/sim/gateways/kafka/consumer.h"
 #include "tests/sim/gateways/kafka/producer.h"
+#include "tests/sim/gateways/kafka/subscribers.h"
 #include "tests/sim/sim_server.h"
 
 #define POLL_NS (100 * SIM_MS)
@@ -29,6 +30,7 @@ struct replacer {
 	uint8_t earlier_uuid[KT_UUID_LEN]; /* of the previous topic, or zeros */
 	int64_t producer; /* keeps its sequence when the topic is replaced */
 	int32_t sequence;
+	struct subscribers subscribers;
 	/* what the client has done with partition 0 of the current topic */
 	struct {
 		int64_t sent, end; /* records, and the acknowledged end */
@@ -162,6 +164,7 @@ replace_topic(struct replacer *r)
 	r->topics++;
 	memset(&r->topic, 0, sizeof(r->topic));
 	r->topic.first_commit = r->commits + 1;
+	r->subscribers.read = 0;
 	return true;
 }
 
@@ -421,6 +424,16 @@ check_offset(struct replacer *r)
 /* ---- the task ------------------------------------------------------------ */
 
 static void
+poll_subscribers(struct replacer *r)
+{
+	const int error =
+	    subscribers_poll(&r->subscribers, r->topic.end, &r->strays);
+
+	if (error != KAFKA_NONE)
+		kafka_back_off(&r->client, error);
+}
+
+static void
 use_topic(struct replacer *r)
 {
 	static int (*const request[])(struct replacer *) = {produce_record,
@@ -436,6 +449,8 @@ use_topic(struct replacer *r)
 
 		if (error != KAFKA_NONE)
 			kafka_back_off(&r->client, error);
+		if (t->world->conf.kip848_ppm != 0)
+			poll_subscribers(r);
 		task_think(t);
 	}
 }
@@ -449,6 +464,7 @@ replace_topic_run(struct task *t, void *history)
 	kafka_client_init(&r.client, t);
 	r.client.topic = r.client.group = "replaced";
 	r.client.replaces_topic = true;
+	subscribers_init(&r.subscribers, &r.client, t->world);
 	/* LEVEL EXCUSE: "cannot change a later Kafka topic" */
 	while (task_continues(t) &&
 	       !history_knows_level(r.history, FSM_LEVEL_IDENTITY))
@@ -456,6 +472,7 @@ replace_topic_run(struct task *t, void *history)
 	while (task_continues(t))
 		if (replace_topic(&r))
 			use_topic(&r);
+	subscribers_release(&r.subscribers);
 	kafka_client_release(&r.client);
 	await_strays(&r);
 }

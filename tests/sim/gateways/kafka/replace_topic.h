@@ -5,6 +5,7 @@
  * only then replaces the topic.  Their calls to raftd can still be on the way.
  * These calls must not change the new topic: it keeps its acknowledged records
  * and offsets, and gets none that were meant for an earlier topic.
+ * With the knob kip848_ppm, a consumer group also reads it, see subscribers.h.
  */
 #ifndef TESTS_SIM_GATEWAYS_KAFKA_REPLACE_TOPIC_H
 #define TESTS_SIM_GATEWAYS_KAFKA_REPLACE_TOPIC_H
