@@ -45,16 +45,25 @@ def raftctl(*words):
 
 
 def coordinates(server):
-    got = kafka_fields.ask(raw.Client(servers[server - 1]), "DescribeGroups",
-                           groups=list(GROUPS))
+    try:
+        got = kafka_fields.ask(raw.Client(servers[server - 1]),
+                               "DescribeGroups", groups=list(GROUPS))
+    except (EOFError, ConnectionError):  # a drained server refuses the request
+        return False
     return all(g["error"] == 0 for g in got["groups"])
 
 
 def transfer(server, _):
-    for g in map(json.loads, raftctl("group", "ls", "-j").splitlines()):
-        if g["leader"] == server and g["name"].startswith("streams"):
-            raftctl("-g", g["name"], "transfer")
-    until(lambda: not coordinates(server))
+    """Repeat the transfer if the servers' balancing has undone it."""
+    def hand_over():
+        for g in map(json.loads, raftctl("group", "ls", "-j").splitlines()):
+            if g["leader"] == server and g["kind"] == "streams" and \
+                    coordinates(server):
+                subprocess.call(["raftctl", "-t", "60s", "-g", g["name"],
+                                 "transfer"], stdout=subprocess.DEVNULL)
+        return not coordinates(server)
+
+    until(hand_over)
 
 
 def drain(server, pool):

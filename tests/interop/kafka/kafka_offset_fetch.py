@@ -75,19 +75,24 @@ def reads(c, partitions):
     c.close()
 
 
+def hand_over(server):
+    """Return false if the servers' balancing has undone the transfer."""
+    groups = subprocess.check_output(["raftctl", "group", "ls", "-j"])
+    for g in map(json.loads, groups.splitlines()):
+        if g["leader"] == SERVERS.index(server) + 1 and fetch(server)[0] == 0:
+            subprocess.call(
+                ["raftctl", "-t", "30s", "-g", g["name"], "transfer"],
+                stdout=subprocess.DEVNULL)
+    return fetch(server)[0] != 0
+
+
 def moved():
     prepare()
     plain, uncommitted, growing = connect(), connect("read_uncommitted"), \
         connect()
     time.sleep(2)  # the library asks for its coordinator once more
     old = coordinator()
-    groups = subprocess.check_output(["raftctl", "group", "ls", "-j"])
-    for g in map(json.loads, groups.splitlines()):
-        if g["leader"] == SERVERS.index(old) + 1:
-            subprocess.check_call(
-                ["raftctl", "-t", "30s", "-g", g["name"], "transfer"],
-                stdout=subprocess.DEVNULL)
-    until(lambda: fetch(old)[0] != 0)
+    until(lambda: hand_over(old))
     for c in plain, uncommitted, growing:
         c.incremental_assign([TopicPartition(GROUP, 0)])
     growing.incremental_assign([TopicPartition(GROUP, 1)])
