@@ -44,9 +44,11 @@ def prepare():
     """Return the offsets, after writing the records and committing."""
     raw.create(raw.Client(SERVERS[0]), GROUP, partitions=2)
     producer = Producer({**COMMON, "enable.idempotence": True})
+    results = []
     for n in range(10):
-        producer.produce(GROUP, b"x", partition=n % 2)
-    assert producer.flush(30) == 0
+        producer.produce(GROUP, b"x", partition=n % 2,
+                         on_delivery=lambda error, _: results.append(error))
+    assert producer.flush(30) == 0 and results == [None] * 10, results
     offsets = [{"number": n, "offset": 3} for n in (0, 1)]
     until(lambda: all(p["error"] == 0 for p in kafka_fields.ask(
         raw.Client(coordinator()), "OffsetCommit", 9, group=GROUP,
@@ -64,14 +66,20 @@ def connect(level="read_committed"):
 
 
 def reads(c, partitions):
-    got = set()
+    got, errors = set(), []
 
     def has_all():
-        got.update((m.partition(), m.offset()) for m in c.consume(9, 0)
-                   if not m.error())
+        for m in c.consume(9, 0):
+            if m.error():
+                errors.append(str(m.error()))
+            else:
+                got.add((m.partition(), m.offset()))
         return got == {(n, offset) for n in partitions for offset in (3, 4)}
 
-    until(has_all)
+    try:
+        until(has_all)
+    except AssertionError:
+        sys.exit("timeout: read %s, errors %s" % (sorted(got), errors))
     c.close()
 
 
@@ -110,7 +118,7 @@ def pending():
     producer.send_offsets_to_transaction(offsets, c.consumer_group_metadata())
     for n in 0, 1:
         c.incremental_assign([TopicPartition(GROUP, n)])
-        c.poll(0.6)
+        time.sleep(0.6)  # the library repeats the request every 0.1 s
     producer.commit_transaction(30)
     reads(c, [0, 1])
 
