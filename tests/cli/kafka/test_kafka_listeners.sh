@@ -1,6 +1,7 @@
 #!/bin/sh
-# test_kafka_listeners.sh [RELEASE]: a Kafka client gets the addresses of the
-# listener through which it came.  Server 3 lacks one listener, or has RELEASE.
+# test_kafka_listeners.sh: a Kafka client gets the addresses of the listener
+# through which it came.  Server 3 lacks one listener, or has the release that
+# the argument names.
 . "$(dirname "$0")/../../common/lib.sh"
 small_segments
 
