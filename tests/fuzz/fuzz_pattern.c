@@ -1,13 +1,14 @@
 /*
  * fuzz_pattern.c - compile the first line as a pattern, and match the rest.
  *
- * Each character, and the end of the name, takes each step at most once.
+ * Each character, and the end of the name, takes each step of the automaton at
+ * most once.
  */
 #include <assert.h>
 #include <stdint.h>
 #include <string.h>
 
-#include "raftd/kafka/protocol/pattern.h"
+#include "raftd/kafka/protocol/pattern_steps.h"
 
 #define LEN_MAX ((size_t)256)
 
@@ -28,7 +29,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	p = pattern_new(mp_span(data, (size_t)(end - data)), LEN_MAX, why);
 	if (p != NULL)
 		(void)pattern_matches(p, name, &steps);
-	assert(steps <= (name.len + 1) * (2 * LEN_MAX + 1));
+	assert(steps <= (name.len + 1) * (2 * LEN_MAX + 1) || p->whole != NULL);
 	pattern_free(p);
 	return 0;
 }

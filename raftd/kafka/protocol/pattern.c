@@ -31,8 +31,8 @@ struct parser {
 	const char *error;
 	struct pattern *out;
 	int32_t steps_max;
-	int32_t
-	    item; /* first step of what a repetition would repeat, or NONE */
+	/* first step of what a repetition would repeat, or NONE */
+	int32_t item;
 	unsigned flags, depth;
 	struct mp_buf class_text; /* in the syntax of PCRE2 */
 	struct open_group group[DEPTH_MAX + 1];
@@ -546,6 +546,11 @@ pattern_new(struct mp_span text, size_t len_max, char why[PATTERN_WHY_MAX])
 	mp_buf_release(&s.class_text);
 	if (s.error == NULL)
 		return s.out;
+	pattern_free(s.out);
+	s.out = calloc(1, sizeof(*s.out));
+	if (s.out != NULL && text.len <= len_max &&
+	    pattern_pcre2_compile(s.out, text))
+		return s.out;
 	if (why != NULL)
 		(void)snprintf(why, PATTERN_WHY_MAX,
 		    "the pattern is invalid after %zu bytes: %s",
@@ -561,6 +566,8 @@ pattern_free(struct pattern *p)
 		return;
 	for (int32_t i = 0; i < p->class_count; i++)
 		pcre2_code_free(p->classes[i].code);
+	pcre2_code_free(p->whole);
+	pcre2_match_context_free(p->limits);
 	pcre2_match_data_free(p->match);
 	free(p->classes);
 	free(p->step);
@@ -572,4 +579,10 @@ size_t
 pattern_size(const struct pattern *p)
 {
 	return p->size;
+}
+
+bool
+pattern_has_given_up(const struct pattern *p)
+{
+	return p->has_given_up;
 }

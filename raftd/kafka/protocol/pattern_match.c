@@ -95,8 +95,8 @@ read_character(
 	}
 }
 
-bool
-pattern_matches(struct pattern *p, struct mp_span name, size_t *steps)
+static bool
+follow_steps(struct pattern *p, struct mp_span name, size_t *steps)
 {
 	const size_t room = (size_t)p->steps + 1;
 	struct reached r = {p->work, 0, p->work + room, 1};
@@ -113,4 +113,11 @@ pattern_matches(struct pattern *p, struct mp_span name, size_t *steps)
 		len = pattern_char_len(name.p + at, name.p + name.len);
 		read_character(p, &r, &spare, mp_span(name.p + at, len));
 	}
+}
+
+bool
+pattern_matches(struct pattern *p, struct mp_span name, size_t *steps)
+{
+	return p->whole != NULL ? pattern_pcre2_matches(p, name, steps)
+				: follow_steps(p, name, steps);
 }

@@ -31,14 +31,23 @@ struct pattern_class {
 };
 
 struct pattern {
-	struct pattern_step
-	    *step; /* a path matches if it leaves the last one */
+	/* A path matches if it leaves the last step. */
+	struct pattern_step *step;
 	struct pattern_class *classes;
 	int32_t steps, class_count;
 	size_t size;
 	pcre2_match_data *match;
 	int32_t *work; /* three arrays of steps + 1 elements */
+	/* These replace the steps if only PCRE2 accepts the pattern. */
+	pcre2_code *whole;
+	pcre2_match_context *limits;
+	bool has_given_up;
 };
+
+/* Fill a pattern that is all zero.  Return false if PCRE2 refuses the text. */
+bool pattern_pcre2_compile(struct pattern *, struct mp_span text);
+bool pattern_pcre2_matches(
+    struct pattern *, struct mp_span name, size_t *steps);
 
 /* Return the length of the first character of a text, which is not empty. */
 static inline size_t

@@ -112,9 +112,13 @@ list_record(
 		return;
 	}
 	state = survey_state(&l->survey, &t);
-	if (!passes_filters(r, &t, state) ||
-	    (l->pattern != NULL && !pattern_matches(l->pattern, id, &steps)))
+	if (!passes_filters(r, &t, state))
 		return;
+	if (l->pattern != NULL && !pattern_matches(l->pattern, id, &steps)) {
+		if (pattern_has_given_up(l->pattern))
+			r->error = KAFKA_INVALID_PATTERN;
+		return;
+	}
 	field_put_text(r, &l->listed, id);
 	kt_put_i64(&l->listed, t.producer);
 	field_put_str(r, &l->listed, survey_state_names[state]);

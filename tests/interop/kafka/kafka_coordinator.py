@@ -401,7 +401,7 @@ def filters():
           [["idle"], [], ["busy"], ["busy", "idle"]])
     Producer("filter-" + "a" * 60)
     check(ids(pattern=r"filter-(a+)+\d|[\w-.]+idle"), ["idle"])
-    for pattern in "(", "(a{100}){100}":
+    for pattern in "(", r"(?!x)filter-(a+)+\d":
         expect(idle.call("ListTransactions", pattern=pattern), error=PATTERN,
                states=[])
     expect(idle.call("DescribeTransactions", ids=["none", "", busy.name]),

@@ -136,7 +136,8 @@ def patterns():
     until(lambda: a.beat(pattern=r"^([a-z0-9]+[-._]?)+\.[\w-.]+") == [])
     raw.create(c, "inventory-service-retries", "x" * 249, "orders.eu-west")
     until(lambda: a.beat() == [0])
-    expect(a.send(pattern="a(?!b)"), error=PATTERN, message=(
+    until(lambda: a.beat(pattern=r"(?!x)(?!inv)(\w+)*\.eu.*") == [0])
+    expect(a.send(pattern="a(?!b"), error=PATTERN, message=(
         "the pattern is invalid after 3 bytes: invalid or unsupported group"))
 
 

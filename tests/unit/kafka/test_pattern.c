@@ -10,7 +10,7 @@
 #define LEN_MAX 4096
 #define COUNT(array) ((int)(sizeof(array) / sizeof((array)[0])))
 
-static const struct {
+static const struct example {
 	const char *pattern, *name, *other; /* only `name` matches */
 } examples[] = {
     {"orders", "orders", "orders2"},
@@ -45,12 +45,22 @@ static const struct {
     {"a?\\A^b$\\z\\n?", "b", "b\n"},
 };
 
+/* Version 1.15 accepted these, although RE2 does not. */
+static const struct example only_pcre2[] = {
+    {"(?!_).*", "a", "_a"},
+    {"(?=a).", "a", "b"},
+    {".(?<=a)b", "ab", "bb"},
+    {"a*+b", "aab", "aa"},
+    {"(?x) a b", "ab", "a b"},
+    {"(?<n>.)\\k<n>\\Z", "aa", "ab"},
+    {"a{0,1001}", "aa", "b"},
+    {"(a{1000}){9}|b", "b", "a"},
+};
+
 static const char *const invalid[] = {"(", ")", "[a", "[]", "[b-a]", "[a-\\d]",
-    "[[:foo:]]", "\\p{Foo}", "\\p{L", "*", "(*F)", "a|+", "a**", "a*+",
-    "a{2}{3}", "a{1001}", "a{2,1}", "a{99999999999}", "\\", "\\1", "\\8",
-    "\\x6", "\\x{110000}", "\\Z", "\\h", "\\C", "(?=a)", "(?!a)", "(?<=a)b",
-    "(?>a)", "(?#a)", "(?R)", "(?x)", "(?i-)", "(?P<>a)", "\377",
-    "(a{1000}){9}"};
+    "[[:foo:]]", "\\p{Foo}", "\\p{L", "*", "a|+", "a**", "a{2,1}",
+    "a{99999999999}", "\\", "\\1", "\\8", "\\x{110000}", "\\C", "(?P<>a)",
+    "\377"};
 
 static struct mp_span
 text(const char *s)
@@ -58,15 +68,42 @@ text(const char *s)
 	return mp_span(s, strlen(s));
 }
 
-START_TEST(test_only_the_right_name_matches)
+static void
+check_example(const struct example *e)
 {
-	struct pattern *p =
-	    pattern_new(text(examples[_i].pattern), LEN_MAX, NULL);
+	struct pattern *p = pattern_new(text(e->pattern), LEN_MAX, NULL);
 	size_t steps = 0;
 
 	ck_assert_ptr_nonnull(p);
-	ck_assert(pattern_matches(p, text(examples[_i].name), &steps));
-	ck_assert(!pattern_matches(p, text(examples[_i].other), &steps));
+	ck_assert(pattern_matches(p, text(e->name), &steps));
+	ck_assert(!pattern_matches(p, text(e->other), &steps));
+	ck_assert(!pattern_has_given_up(p));
+	pattern_free(p);
+}
+
+START_TEST(test_only_the_right_name_matches)
+{
+	check_example(&examples[_i]);
+}
+END_TEST
+
+START_TEST(test_released_syntax_still_matches)
+{
+	check_example(&only_pcre2[_i]);
+}
+END_TEST
+
+START_TEST(test_backtracking_gives_up_on_one_name)
+{
+	struct pattern *p =
+	    pattern_new(text("(?!a)(x+x+)+[yz]"), LEN_MAX, NULL);
+	char name[249];
+	size_t steps = 0;
+
+	memset(name, 'x', sizeof(name));
+	ck_assert(!pattern_matches(p, mp_span(name, sizeof(name)), &steps));
+	ck_assert(pattern_has_given_up(p));
+	ck_assert(pattern_matches(p, text("xxy"), &steps));
 	pattern_free(p);
 }
 END_TEST
@@ -120,6 +157,9 @@ main(void)
 	    t, test_only_the_right_name_matches, 0, COUNT(examples));
 	tcase_add_loop_test(
 	    t, test_invalid_pattern_is_refused, 0, COUNT(invalid));
+	tcase_add_loop_test(
+	    t, test_released_syntax_still_matches, 0, COUNT(only_pcre2));
+	tcase_add_test(t, test_backtracking_gives_up_on_one_name);
 	tcase_add_test(t, test_longest_pattern_fits);
 	tcase_add_test(t, test_steps_grow_with_the_name);
 	suite_add_tcase(s, t);
