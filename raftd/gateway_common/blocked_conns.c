@@ -9,8 +9,9 @@
 static void
 release_output(struct conn *c)
 {
+	if (c->holds_output)
+		conn_mark_dirty(c);
 	c->holds_output = false;
-	conn_mark_dirty(c);
 }
 
 static void
@@ -20,9 +21,9 @@ step_cb(void *arg)
 	struct conn *c;
 
 	TAILQ_FOREACH (c, &d->conns, link) {
+		release_output(c);
 		if (c->block_steps == 0)
 			continue;
-		release_output(c);
 		if (c->block_steps == BLOCK_STEPS_MAX && !c->is_lingering)
 			conn_finish(c);
 		if (c->block_steps++ == BLOCK_STEPS_MAX + LAST_STEPS)
@@ -46,10 +47,9 @@ blocked_conns_set(struct process *d, const struct blocks *list)
 	if (list->count > 0 && !timer_repeat(&d->block_step, BLOCK_STEP_NS))
 		timer_fire(&d->block_step);
 	TAILQ_FOREACH (c, &d->conns, link) {
-		if (c->block_steps > 0 && conn_find_block(c) == NULL) {
+		release_output(c);
+		if (c->block_steps > 0 && conn_find_block(c) == NULL)
 			c->block_steps = 0;
-			release_output(c);
-		}
 		if (c->block_steps == 0 && !c->is_dead &&
 		    (conn_find_block(c) != NULL ||
 			blocks_find(list, c->last_login, "") != NULL))

@@ -353,7 +353,7 @@ serve_dirty(struct conn *c)
 	c->is_dirty = c->is_waiting = c->has_shared_output = false;
 	if (!c->is_dead && !c->is_writing && !c->holds_output)
 		flush_conn(c);
-	c->holds_output = c->block_steps > 0;
+	c->holds_output |= c->block_steps > 0;
 	count_output(c);
 	if (c->is_dead)
 		conn_free(c);

@@ -73,16 +73,29 @@ format_number(char text[16], double n)
 		(void)snprintf(text, 16, "%.0f%s", n, suffix);
 }
 
+static size_t
+get_width(const json_t *row, const char *key)
+{
+	const json_t *value = json_object_get(row, key);
+
+	return json_is_string(value)
+		   ? output_text_width(
+			 json_string_value(value), json_string_length(value))
+		   : 0;
+}
+
+/* Cut a text to a number of columns. */
 static void
 cut_text(json_t *row, const char *key, size_t max)
 {
-	json_t *value = json_object_get(row, key);
+	const json_t *value = json_object_get(row, key);
 	const char *text = json_string_value(value);
-	size_t len = max - strlen("...");
+	size_t len = json_string_length(value);
 
-	if (json_string_length(value) <= max)
+	if (get_width(row, key) <= max)
 		return;
-	while ((text[len] & 0xc0) == 0x80) /* within a character */
+	while ((text[len] & 0xc0) == 0x80 || /* within a character */
+	       output_text_width(text, len) > max - strlen("..."))
 		len--;
 	(void)json_object_set_new(
 	    row, key, json_sprintf("%.*s...", (int)len, text));
@@ -93,6 +106,7 @@ static void
 add_summaries(json_t *row)
 {
 	static const char *const keys[] = {"key", "key_b64", "key_hex"};
+	static const char *const marks[] = {"", "base64:", "hex:"};
 	const char *method = json_string_value(json_object_get(row, "method"));
 	struct load l = load_of_row(row);
 	enum load_figure table;
@@ -105,7 +119,7 @@ add_summaries(json_t *row)
 
 		if (json_string_length(key) == 0)
 			continue;
-		mp_put_raw(&b, " ", 1);
+		mp_put_fmt(&b, " %s", marks[i]);
 		mp_put_raw(&b, json_string_value(key), json_string_length(key));
 	}
 	if (b.len > 0)
@@ -157,7 +171,7 @@ end_table(struct output_table *t)
 	json_t *row;
 
 	json_array_foreach(t->rows, i, row) longest =
-	    MAX(longest, json_string_length(json_object_get(row, "recent")));
+	    MAX(longest, get_width(row, "recent"));
 	width = t->format == OUTPUT_TEXT ? output_width(t) : 0;
 	if (width > fit_width()) {
 		longest -= MIN(longest, width - fit_width());

@@ -459,11 +459,10 @@ get_character_width(const char *s, size_t len)
 	return width < 0 ? 1 : (size_t)width;
 }
 
-/* Return the columns that a UTF-8 text takes on a terminal. */
-static size_t
-width_of(const char *s)
+size_t
+output_text_width(const char *s, size_t len)
 {
-	const char *end = s + strlen(s);
+	const char *end = s + len;
 	size_t n = 0;
 
 	for (; s < end; s++)
@@ -472,6 +471,12 @@ width_of(const char *s)
 		else
 			n += (unsigned char)*s < 0x80;
 	return n;
+}
+
+static size_t
+width_of(const char *s)
+{
+	return output_text_width(s, strlen(s));
 }
 
 /* Return the width of a column, or 0 if no row has a value for it. */

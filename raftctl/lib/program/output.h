@@ -96,6 +96,8 @@ void output_begin(
  * ownership of the caller's reference to the record.
  */
 void output_record(struct output_table *, json_t *);
+/* Return the columns that a UTF-8 text takes on a terminal. */
+size_t output_text_width(const char *, size_t len);
 /* Return the width that the unprinted rows have in text output. */
 size_t output_width(const struct output_table *);
 /* Print the rows of a text table that were kept.  More rows can follow. */

@@ -76,9 +76,8 @@ wire_fail(struct wire_error *e, enum wire_status status,
 	return status;
 }
 
-/* Return the length of the UTF-8 sequence at p, or 0 if it is invalid. */
-static size_t
-utf8_len(const uint8_t *p, size_t len)
+size_t
+wire_utf8_len(const uint8_t *p, size_t len)
 {
 	size_t n;
 	uint32_t c;
@@ -106,7 +105,7 @@ wire_copy_text(char *dst, size_t cap, const uint8_t *p, size_t len)
 	size_t n, used = 0;
 
 	for (size_t i = 0; i < len; i += n) {
-		n = utf8_len(p + i, len - i);
+		n = wire_utf8_len(p + i, len - i);
 		if (used + (n == 0 ? 1 : n) >= cap)
 			break;
 		if (n == 0 || p[i] < 0x20 || p[i] == 0x7f) {

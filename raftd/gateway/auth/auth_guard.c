@@ -83,7 +83,6 @@ use_login(struct exchange *x, struct mp_span user)
 	if (u == NULL)
 		return false;
 	x->upstream = u;
-	memcpy(x->conn->last_login, who, sizeof(who));
 	if (!x->conn->has_login)
 		conn_mark_dirty(x->conn); /* HTTP/2 raises its limit */
 	x->auth.has_login = x->conn->has_login = true;
@@ -204,23 +203,19 @@ refuse(struct exchange *x, const struct auth_guard *guard, struct mp_span user,
 	guard->refuse(x, verdict);
 }
 
-static const struct block *
-find_login_block(const struct exchange *x)
+bool
+auth_refuse_blocked(struct exchange *x, struct mp_span user)
 {
-	return x->auth.has_login ? blocks_find(&x->gateway->process.blocks,
-				       x->upstream->who, "")
-				 : NULL;
-}
-
-/* Refuse a blocked login.  Other users of the connection can continue. */
-static bool
-refuse_blocked_login(struct exchange *x)
-{
-	const struct block *b = find_login_block(x);
+	const struct blocks *list = &x->gateway->process.blocks;
+	const struct block *b = NULL;
+	char who[CONN_WHO_MAX];
 	struct wire_error e;
 
+	if (list->count > 0 && conn_format_login(who, user))
+		b = blocks_find(list, who, "");
 	if (b == NULL)
 		return false;
+	x->conn->holds_output = true;
 	block_explain(b, &e);
 	exchange_fail(x, &e);
 	return true;
@@ -261,8 +256,10 @@ auth_allows(struct exchange *x, const struct auth_guard *guard, unsigned flags)
 		refuse(x, guard, user, verdict);
 		return false;
 	}
-	if (refuse_blocked_login(x))
+	if (find_token(x) != NULL && auth_refuse_blocked(x, user))
 		return false;
+	if (find_token(x) != NULL)
+		(void)conn_format_login(x->conn->last_login, user);
 	permit(x, user);
 	x->auth.guard = guard;
 	if ((flags & GUARD_STREAM) != 0 && !x->auth.is_stream) {
@@ -324,5 +321,6 @@ auth_review_blocks(struct process *d)
 	struct exchange *x;
 
 	TAILQ_FOREACH (x, &gateway_of(d)->auth.streams, auth.link)
-		(void)refuse_blocked_login(x);
+		if (!x->out_ended && find_token(x) != NULL)
+			(void)auth_refuse_blocked(x, x->auth.user);
 }

@@ -82,6 +82,11 @@ bool auth_limits_leases(const struct exchange *);
 
 /* End the streams that have lost their token or a permission. */
 void auth_review_streams(struct auth_state *, const struct auth_table *before);
+/*
+ * Refuse a request at the next step of blocked_conns.h if the login of this
+ * user is blocked.  Other users of the connection can continue.
+ */
+bool auth_refuse_blocked(struct exchange *, struct mp_span user);
 /* End the streams of blocked logins, see process_service.review_blocks. */
 void auth_review_blocks(struct process *);
 

@@ -19,6 +19,7 @@
 
 #include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/client/client.h"
+#include "raftd/gateway/auth/auth_guard.h"
 #include "raftd/gateway/auth/auth_log.h"
 #include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/etcd/etcd_permissions.h"
@@ -282,6 +283,8 @@ etcd_authenticate(struct exchange *x, struct pb m)
 
 	if (t == NULL || is_impossible(x, !t->is_enabled,
 			     "etcdserver: authentication is not enabled"))
+		return;
+	if (auth_refuse_blocked(x, name))
 		return;
 	/* Compute a hash for an unknown user, too.  Otherwise the response time
 	 * would show which users exist. */

@@ -234,8 +234,9 @@ may_have_moved_load(const struct host *h)
 }
 
 /*
- * It takes less to continue a trial than to begin one.  But a new leader may
- * have got the load, so of its link only silence counts in the same way.
+ * Return the delay that counts against this server.  A running trial continues
+ * with any delay to its leader.  A new leader may be slow because it has got
+ * the load, so its link continues the trial only if it is silent.
  */
 static uint64_t
 get_delay_ns(const struct host *h)

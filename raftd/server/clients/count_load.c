@@ -54,6 +54,24 @@ count_name_program(struct conn *c, struct mp_span name)
 		load_set_program(c->program, name);
 }
 
+static void
+omit_connect(struct meter *m)
+{
+	m->total[LOAD_CONNECTS] = 0;
+	m->newer[LOAD_CONNECTS] = m->older[LOAD_CONNECTS] = 0;
+}
+
+/*
+ * Return true for the methods with which raftctl surveys the cluster.  It opens
+ * a connection to each replica, which must not make it the largest user.
+ */
+static bool
+is_survey(struct mp_span method)
+{
+	return mp_span_skip(&method, "clients") ||
+	       mp_span_skip(&method, "members") || mp_span_eq(method, "status");
+}
+
 void
 count_sample(struct conn *c, const struct frame *f)
 {
@@ -61,6 +79,8 @@ count_sample(struct conn *c, const struct frame *f)
 
 	if (c->requests_total == 1)
 		count_find_process(c);
+	if (c->requests_total == 1 && is_survey(f->method))
+		omit_connect(&c->meter);
 	if (c->requests_total >= SAMPLE_FIRST)
 		c->sample_ns = c->service->turn_ns + SAMPLE_NS;
 	main_key_find(
@@ -127,8 +147,7 @@ get_meter(const struct conn *c)
 	struct meter m = c->meter;
 
 	if (c->represents)
-		m.total[LOAD_CONNECTS] = m.newer[LOAD_CONNECTS] =
-		    m.older[LOAD_CONNECTS] = 0;
+		omit_connect(&m);
 	return m;
 }
 

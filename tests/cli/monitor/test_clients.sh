@@ -127,6 +127,16 @@ for command in 'clients --users' 'clients --all' 'top --count 1'; do
 	is "it fits the terminal" "$(sed 's/.*\[J//' "$T/screen" | grep '.\{81\}')" ""
 done
 
+as cron raftctl get "$(printf '日本語の鍵%.0s' 1 2 3 4 5 6 7 8)" 2>/dev/null
+on_screen 'clients --users'
+like "a key with wide characters is cut, and costs no column" \
+    "$(cat "$T/screen")" '*RECENT*get 日本*...*'
+for _ in 1 2 3 4 5 6 7 8 9 10; do
+	as leaser raftctl clients --users >/dev/null
+done
+ok "the connections of a survey are no load" \
+    user_shows cn:leaser '.connects < 10'
+
 # ---- rights -----------------------------------------------------------------
 
 must_fail "--users needs the right admin" 77 as cron raftctl clients --users

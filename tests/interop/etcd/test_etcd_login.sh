@@ -42,7 +42,20 @@ ok "its login is blocked" raftctl -t 30s block login:root 10m
 ok "that ends the watch" wait_for 30 gone $watcher
 like "the user learns why" "$(etcd_client --user root:secret put a 2)" \
     "*has blocked the client 'login:root'*"
+like "a certificate does not help this user" "$(etcd_client --user root:secret \
+    --cert "$RAFT_TLS_CERT" --key "$RAFT_TLS_KEY" put a 2)" "*has blocked*"
 ok "the block is lifted" raftctl -t 30s block --lift login:root
+post() { # PATH BODY [CURL-OPTION...]
+	path=$1 body=$2
+	shift 2
+	curl_gateway 1 "/v3/$path" -s -d "$body" "$@"
+}
+token=$(post auth/authenticate '{"name":"root","password":"secret"}' |
+    jq -r .token)
+raftctl -t 30s block login:root 10m
+like "an earlier token is refused, too" \
+    "$(post kv/range '{"key":"YQ=="}' -H "Authorization: $token")" "*has blocked*"
+raftctl -t 30s block --lift login:root
 is "the user can write again" "$(etcd_client --user root:secret put a 3)" OK
 
 raftctl cert client -d "$RAFT_LAB/tls" app >/dev/null

@@ -54,6 +54,9 @@ static const struct {
     {"line\nline", "\"line\\nline\""},
     {"\x1b[31m", "\"\\x1b[31m\""},
     {"gr\xc3\xbc\xc3\x9f", "\"gr\xc3\xbc\xc3\x9f\""},
+    {"bad\xff", "\"bad\\xff\""},
+    {"cut\xc3", "\"cut\\xc3\""},
+    {"\xc2\x9b[", "\"\\xc2\\x9b[\""},
 };
 
 START_TEST(test_values_are_quoted_if_necessary)
