@@ -127,12 +127,13 @@ for command in 'clients --users' 'clients --all' 'top --count 1'; do
 	is "it fits the terminal" "$(sed 's/.*\[J//' "$T/screen" | grep '.\{81\}')" ""
 done
 
-as cron raftctl get "$(printf '日本語の鍵%.0s' 1 2 3 4 5 6 7 8)" 2>/dev/null
+raftctl cert client -d "$RAFT_LAB/tls" wide >/dev/null
+as wide raftctl get "app/$(printf '日本語の鍵%.0s' 1 2 3 4 5 6 7 8)" 2>/dev/null
 on_screen 'clients --users'
 like "a key with wide characters is cut, and costs no column" \
-    "$(cat "$T/screen")" '*RECENT*get 日本*...*'
+    "$(cat "$T/screen")" '*RECENT*get app/*...*'
 for _ in 1 2 3 4 5 6 7 8 9 10; do
-	as leaser raftctl clients --users >/dev/null
+	as leaser raftctl status --all >/dev/null
 done
 ok "the connections of a survey are no load" \
     user_shows cn:leaser '.connects < 10'

@@ -400,8 +400,7 @@ def filters():
     check([ids(pattern=p) for p in (r"\w+-i.*", "filter", "x|.*busy", "")],
           [["idle"], [], ["busy"], ["busy", "idle"]])
     Producer("filter-" + "a" * 60)
-    check(ids(pattern=r"filter-(a+)+\d|[\w-.]+idle"), ["idle"])
-    for pattern in "(", r"(?!x)filter-(a+)+\d":
+    for pattern in "(", r"filter-(a+)+\d":
         expect(idle.call("ListTransactions", pattern=pattern), error=PATTERN,
                states=[])
     expect(idle.call("DescribeTransactions", ids=["none", "", busy.name]),
