@@ -215,7 +215,7 @@ spec:
                 items:
                   type: string
                   maxLength: 127
-                  pattern: '^(\[[.:0-9a-fA-F]+\]|[a-zA-Z0-9][-_.a-zA-Z0-9]*):[1-9][0-9]{0,4}$'
+                  pattern: '^(\[[.:0-9a-fA-F]+\]|[a-zA-Z0-9][-_.a-zA-Z0-9]*):([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])$'
               settings:
                 description: Further settings of raftd.conf(5).
                 type: object

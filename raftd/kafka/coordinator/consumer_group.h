@@ -116,7 +116,8 @@ struct member {
 	struct subscription *subscription;
 	uint64_t changed;	/* number of its last change */
 	uint64_t revoke_end_ms; /* deadline for its revoked partitions, or 0 */
-	unsigned number;	/* temporary position in the list of members */
+	bool was_asked_to_report; /* during this revocation */
+	unsigned number; /* temporary position in the list of members */
 	TAILQ_ENTRY(member) link;
 };
 

@@ -5,7 +5,10 @@
 
 #include "raftd/kafka/coordinator/group_parts.h"
 #include "raftd/kafka/coordinator/partition_owners.h"
+#include "raftd/kafka/coordinator/topic_pattern.h"
 #include "raftd/kafka/protocol/kafka_types.h"
+
+#define REPORT_WAIT_MS 1000 /* see needs_report() */
 
 /* ---- taking over a classic group ----------------------------------------- */
 
@@ -196,7 +199,26 @@ subscribe_member(struct consumer_groups *gs, struct group *g, struct member *m,
 		*why = "the subscribed topics have too many partitions";
 		return KAFKA_GROUP_MAX_SIZE;
 	}
+	if (m->subscription->pattern != NULL &&
+	    topic_pattern_is_too_costly(m->subscription->pattern)) {
+		*why = "the pattern needs too many steps for a topic's name: "
+		       "use only the syntax of RE2";
+		return KAFKA_INVALID_PATTERN;
+	}
 	return KAFKA_NONE;
+}
+
+/*
+ * Return true if a member must be made to report its partitions.  A client
+ * reports them only after a change.  If a topic is deleted before the client
+ * has learned its name, it sees no change, and the revocation would never end.
+ */
+static bool
+needs_report(const struct group *g, const struct member *m, uint64_t now_ms)
+{
+	return m->revoke_end_ms != 0 && !m->was_asked_to_report &&
+	       now_ms + m->rebalance_ms >= m->revoke_end_ms + REPORT_WAIT_MS &&
+	       owners_has_deleted(g->owners, m);
 }
 
 enum kafka_error
@@ -235,5 +257,10 @@ group_heartbeat(struct consumer_groups *gs, const struct join *j, int32_t epoch,
 		      now_ms) ||
 		     epoch == EPOCH_JOIN))
 		groups_raise_epoch(g, m);
+	else if (owned.p == NULL && needs_report(g, m, now_ms)) {
+		/* After this error, a client sends all fields again. */
+		m->was_asked_to_report = true;
+		return KAFKA_NOT_COORDINATOR;
+	}
 	return error;
 }

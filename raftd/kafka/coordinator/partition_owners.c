@@ -329,16 +329,17 @@ resolve(struct owners *o, struct subscription *s, const struct topic_catalog *c,
     int64_t *budget)
 {
 	struct kt_reader key = kt_reader(consumer_groups_text(&s->key));
+	const struct mp_span who = kt_text(&key);
 	int32_t names;
 
-	if (*budget <= 0 || (s->pattern != NULL &&
-				!topic_pattern_search(s->pattern, c, budget)))
+	if (*budget <= 0 ||
+	    (s->pattern != NULL &&
+		!topic_pattern_search(s->pattern, c, who, budget)))
 		return false;
 	for (uint32_t i = 0; i < o->topics; i++)
 		set_subscriber(o->topic[i], s, false);
 	s->is_too_large = false;
-	(void)kt_text(&key); /* client and pattern */
-	(void)kt_text(&key);
+	(void)kt_text(&key); /* pattern */
 	names = kt_count(&key, 2);
 	for (int32_t i = 0; i < names; i++)
 		include_topic(o, s, c, catalog_find(c, kt_text(&key)));
@@ -612,6 +613,7 @@ owners_step(struct group *g, struct member *m, enum owned_format format,
 		return false;
 	}
 	m->revoke_end_ms = 0;
+	m->was_asked_to_report = false;
 	FOR_EACH_SLOT (p, g->owners)
 		if (p->target == m && is_available(p)) {
 			*p = (struct owned_partition){
@@ -622,6 +624,19 @@ owners_step(struct group *g, struct member *m, enum owned_format format,
 }
 
 /* ---- queries ------------------------------------------------------------- */
+
+bool
+owners_has_deleted(const struct owners *o, const struct member *m)
+{
+	for (uint32_t i = 0; o->deleted > 0 && i < o->topics; i++) {
+		const struct owned_topic *t = o->topic[i];
+
+		for (uint32_t n = 0; t->is_deleted && n < t->count; n++)
+			if (t->partition[n].owner == m)
+				return true;
+	}
+	return false;
+}
 
 enum member_progress
 owners_progress(const struct group *g, const struct member *m)

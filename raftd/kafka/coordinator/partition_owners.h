@@ -139,6 +139,8 @@ enum member_progress {
 
 enum member_progress owners_progress(
     const struct group *, const struct member *);
+/* Return true if the member owns a partition of a deleted topic. */
+bool owners_has_deleted(const struct owners *, const struct member *);
 /* Return the state of the group as Kafka names it. */
 const char *owners_state_name(const struct group *);
 /*

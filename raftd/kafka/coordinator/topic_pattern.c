@@ -16,6 +16,7 @@ struct topic_pattern {
 	uint32_t tested; /* the entries before this index */
 	uint8_t *bits;	 /* one for each entry */
 	size_t bits_len;
+	bool is_too_costly;
 };
 
 struct topic_pattern *
@@ -64,8 +65,8 @@ make_room(struct topic_pattern *p, uint32_t count)
 }
 
 bool
-topic_pattern_search(
-    struct topic_pattern *p, const struct topic_catalog *c, int64_t *budget)
+topic_pattern_search(struct topic_pattern *p, const struct topic_catalog *c,
+    struct mp_span who, int64_t *budget)
 {
 	if (p->era != c->era) {
 		p->era = c->era;
@@ -75,11 +76,14 @@ topic_pattern_search(
 	if (!make_room(p, c->count))
 		return false;
 	for (; *budget > 0 && p->tested < c->count; p->tested++) {
+		const struct catalog_entry *e = c->entry[p->tested];
 		size_t steps = 0;
 
-		if (pattern_matches(
-			p->compiled, c->entry[p->tested]->name, &steps))
+		if (pattern_matches(p->compiled, e->name, &steps))
 			p->bits[p->tested / 8] |= 1u << p->tested % 8;
+		else if (pattern_has_given_up(p->compiled) && e->id != 0 &&
+			 catalog_allows(c, who, e))
+			p->is_too_costly = true;
 		*budget -= (int64_t)(1 + steps / STEPS_PER_UNIT);
 	}
 	return p->tested == c->count;
@@ -89,4 +93,10 @@ bool
 topic_pattern_has(const struct topic_pattern *p, uint32_t index)
 {
 	return index < p->tested && (p->bits[index / 8] >> index % 8 & 1) != 0;
+}
+
+bool
+topic_pattern_is_too_costly(const struct topic_pattern *p)
+{
+	return p->is_too_costly;
 }

@@ -22,8 +22,13 @@ void topic_pattern_free(struct topic_pattern *);
 /* Return the memory that the compiled pattern uses. */
 size_t topic_pattern_size(const struct topic_pattern *);
 /* Test the new names, and return true if the search has ended. */
-bool topic_pattern_search(
-    struct topic_pattern *, const struct topic_catalog *, int64_t *budget);
+bool topic_pattern_search(struct topic_pattern *, const struct topic_catalog *,
+    struct mp_span who, int64_t *budget);
+/*
+ * Return true if the search has given up on a topic that `who` may read.  This
+ * cannot happen with the syntax of RE2.
+ */
+bool topic_pattern_is_too_costly(const struct topic_pattern *);
 /* Return true if the entry with this index has matched. */
 bool topic_pattern_has(const struct topic_pattern *, uint32_t index);
 

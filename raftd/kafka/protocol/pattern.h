@@ -12,7 +12,7 @@
  *
  * Version 1.15 accepted the syntax of PCRE2, which also has lookaheads.  PCRE2
  * therefore matches a pattern that is not valid for RE2.  It backtracks, and
- * gives up on a name that needs too many steps.  Such a name does not match.
+ * gives up on a name that needs too many steps.
  */
 #ifndef RAFTD_KAFKA_PROTOCOL_PATTERN_H
 #define RAFTD_KAFKA_PROTOCOL_PATTERN_H
@@ -38,7 +38,7 @@ void pattern_free(struct pattern *);
 size_t pattern_size(const struct pattern *);
 /* Return true if the whole name matches.  Add the steps taken to *steps. */
 bool pattern_matches(struct pattern *, struct mp_span name, size_t *steps);
-/* Return true if any name has needed too many steps. */
+/* Return true if the last name has needed too many steps. */
 bool pattern_has_given_up(const struct pattern *);
 
 #endif

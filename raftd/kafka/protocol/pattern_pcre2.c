@@ -57,6 +57,6 @@ pattern_pcre2_matches(struct pattern *p, struct mp_span name, size_t *steps)
 	result =
 	    pcre2_match(p->whole, name.p, name.len, 0, 0, p->match, p->limits);
 	*steps += own;
-	p->has_given_up |= result < 0 && result != PCRE2_ERROR_NOMATCH;
+	p->has_given_up = result < 0 && result != PCRE2_ERROR_NOMATCH;
 	return result >= 0;
 }

@@ -40,7 +40,7 @@ steps handover mistakes restarts patterns replaced described in_transaction \
 passed handover "a partition moves only after its owner has given it up"
 passed mistakes "an invalid heartbeat gets its error, and creates no group"
 passed restarts "a static member keeps its partitions while it restarts"
-passed patterns "a pattern follows the topics, and no name can make it fail"
+passed patterns "a pattern follows the topics, and in RE2 no name ends it"
 passed replaced "a member gives up a deleted topic before it gets the new one"
 passed described "each request for lists and descriptions shows the group"
 passed in_transaction "a transaction commits only for the member's partitions"

@@ -14,6 +14,7 @@ from kafka_fields import expect
 
 GENERATION, REBALANCING, FENCED_INSTANCE, SUBSCRIBED = 22, 27, 82, 86
 FENCED, UNRELEASED, ASSIGNOR, STALE = 110, 111, 112, 113
+NOT_COORDINATOR = 16
 
 
 class Member:
@@ -137,6 +138,8 @@ def patterns():
     raw.create(c, "inventory-service-retries", "x" * 249, "orders.eu-west")
     until(lambda: a.beat() == [0])
     until(lambda: a.beat(pattern=r"(?!x)(?!inv)(\w+)*\.eu.*") == [0])
+    slow = Member(c, "slow", names=[], pattern="(?!y)(x+x+)+[yz]")
+    until(lambda: slow.send()["error"] == PATTERN)
     expect(a.send(pattern="a(?!b"), error=PATTERN, message=(
         "the pattern is invalid after 3 bytes: invalid or unsupported group"))
 
@@ -154,6 +157,12 @@ def replaced():
     expect(c.fetch(9, c.name, c.topic(numbers=[0])),
            topics=c.topic(parts=[{"offset": -1}]))
     check(a.commit(0), 0)
+    # A client that has never seen the old topic reports only on demand.
+    raw.delete(base.BROKERS, c.name)
+    raw.create(c, c.name, partitions=2)
+    until(lambda: a.send(owned=None)["error"] == NOT_COORDINATOR)
+    expect(a.send(owned=None), error=0)
+    until(lambda: a.beat(owned=[]) == [0, 1])
 
 
 def described():

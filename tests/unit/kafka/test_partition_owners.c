@@ -409,10 +409,10 @@ START_TEST(test_pattern_search_keeps_its_budget)
 		memset(name, 'x', 50);
 		set_topic(name, 2, 1);
 	}
-	ck_assert(!topic_pattern_search(p, &catalog, &budget));
+	ck_assert(!topic_pattern_search(p, &catalog, text(""), &budget));
 	ck_assert_int_eq(budget, 0);
 	budget = INT32_MAX;
-	ck_assert(topic_pattern_search(p, &catalog, &budget));
+	ck_assert(topic_pattern_search(p, &catalog, text(""), &budget));
 	ck_assert(
 	    topic_pattern_has(p, 1 + 97) && !topic_pattern_has(p, 1 + 98));
 	topic_pattern_free(p);
@@ -438,7 +438,7 @@ START_TEST(test_pattern_pays_for_the_characters_of_a_repeat)
 	int64_t budget = GROUPS_TICK_BUDGET;
 
 	add_names(100, 249);
-	ck_assert(!topic_pattern_search(p, &catalog, &budget));
+	ck_assert(!topic_pattern_search(p, &catalog, text(""), &budget));
 	topic_pattern_free(p);
 }
 END_TEST
