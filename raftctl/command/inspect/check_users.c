@@ -33,13 +33,13 @@ name_user(json_t *user, char name[USER_NAME_MAX])
 {
 	const char *who = json_string_value(json_object_get(user, "who"));
 	const char *from = json_string_value(json_object_get(user, "from"));
+	const bool has_name = who != NULL && who[0] != '\0';
+	const bool has_address = from != NULL && from[0] != '\0' &&
+				 (!has_name || strcmp(from, who) != 0);
 
-	if (who == NULL || who[0] == '\0')
-		who = "a client without a name";
-	if (from == NULL || from[0] == '\0' || strcmp(from, who) == 0)
-		(void)snprintf(name, USER_NAME_MAX, "%s", who);
-	else
-		(void)snprintf(name, USER_NAME_MAX, "%s from %s", who, from);
+	(void)snprintf(name, USER_NAME_MAX, "%s%s%s",
+	    has_name ? who : "a client without a name",
+	    has_address ? " from " : "", has_address ? from : "");
 }
 
 /* ---- slow requests ------------------------------------------------------- */
