@@ -104,16 +104,32 @@ look_up(fuse_ino_t parent, const char *name, struct fuse_entry_param *e)
 	return 0;
 }
 
+static bool
+is_directory(fuse_ino_t parent, const char *name)
+{
+	struct stat st;
+
+	return fstatat(node_at(parent)->path_fd, name, &st,
+		   AT_SYMLINK_NOFOLLOW) == 0 &&
+	       S_ISDIR(st.st_mode);
+}
+
+/*
+ * Find a directory even if the disk fails.  After an error, the kernel would
+ * detach a file system that is mounted there, such as an archive.
+ */
 static void
 serve_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	struct fuse_entry_param e;
-	int ret = begin_call(CALL_OTHER, NULL);
+	int ret = rule_apply(CALL_OTHER, NULL);
 
-	if (ret == 0) {
+	(void)pthread_mutex_lock(&served.lock);
+	if (served.is_off)
+		ret = -EIO;
+	if (ret == 0 || is_directory(parent, name))
 		ret = look_up(parent, name, &e);
-		end_call();
-	}
+	end_call();
 	if (ret < 0)
 		(void)fuse_reply_err(req, -ret);
 	else

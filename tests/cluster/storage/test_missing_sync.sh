@@ -76,6 +76,11 @@ trap 'umount "$RAFT_LAB/1/archive" 2>/dev/null
 if mount --bind "$RAFT_LAB/1.disk/elsewhere" "$RAFT_LAB/1/archive"; then
 	raftlab start 1
 	rounds elsewhere
+	faults disk powerloss 1 >/dev/null
+	ls "$RAFT_LAB/1/archive" >/dev/null 2>&1
+	faults heal >/dev/null
+	ok "a look at the archive during a power loss does not unmount it" \
+	    mountpoint -q "$RAFT_LAB/1/archive"
 	raftlab stop 1
 	umount "$RAFT_LAB/1/archive"
 else
