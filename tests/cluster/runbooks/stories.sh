@@ -87,17 +87,24 @@ operate() {
 	check_cluster
 }
 
-# The application reads in a loop, until its first error.
+# The runbook lifts its block at once, so the application may continue.
 stop_noisy_client() {
-	: >"$T/noisy"
 	admin env RAFT_TLS_CERT=certs/shop/client.pem \
-	    RAFT_TLS_KEY=certs/shop/client.pem timeout 300 \
-	    sh -c 'yes "get shop/open" | raftctl shell >/dev/null' 2>"$T/noisy" &
+	    RAFT_TLS_KEY=certs/shop/client.pem timeout 300 sh -c '
+	    until [ -e enough ]; do
+		yes "get shop/open" | head -n 1000 | raftctl shell
+	    done' >/dev/null 2>&1 &
 	noisy=$!
 	must "the application causes most of the load" wait_for 100 is_shop_busy
 	follow raftkit-operations "A client overloads the cluster"
-	must "the application has stopped" wait_for 100 gone $noisy
-	must "it has learned why" grep -q "has blocked the client" "$T/noisy"
+	must "a server has shut it out" \
+	    wait_for 100 has_logged 'block.start client=cn:shop'
+	admin touch enough
+	wait $noisy
+}
+
+has_logged() { # TEXT
+	inside "$m2" root journalctl -q -o cat -u 'raftd@*' | grep -F "$1"
 }
 
 is_shop_busy() {
