@@ -135,6 +135,7 @@ run_keys() {
 	far 3 raftctl incr k/a 2
 	far '' env EDITOR='sed -i s/3/4/' raftctl edit k/a
 	far 4 raftctl get k/a
+	far '*"prefix":"k/a"*' raftctl du -j k/
 	far '' raftctl ttl k/a 1h
 	far '3[56]??' raftctl ttl k/a
 	echo '{"then": [{"put": {"key": "k/b", "value": "5"}}]}' |
@@ -210,6 +211,8 @@ run_monitoring() {
 	far '*group orders*3 members in sync*' raftctl health
 	far '*"id":3*' raftctl top -j --count 1
 	far '*admin*' raftctl clients
+	far '*"who":"cn:admin"*' raftctl clients --users -j
+	far '' raftctl block cn:noisy 10m
 	far '*' raftctl snapshot
 	far '*' raftctl compact
 }
