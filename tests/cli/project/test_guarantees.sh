@@ -1,11 +1,17 @@
 #!/bin/sh
-# test_guarantees.sh: each guarantee in raftkit-guarantees(7) names tests in
-# comments, and these files exist and are executable.  Each excuse of the
-# simulator quotes a limit of a guarantee that names its file, or for an old
-# feature level, raftkit-levels(7).
+# test_guarantees.sh: each guarantee in the manual names tests in comments, and
+# these files exist and are executable.  Each excuse of the simulator quotes a
+# limit of a guarantee that names its file, or for an old feature level,
+# raftkit-levels(7).  A limit follows its guarantee, or is in
+# raftkit-internals(5) under the same title.
 . "$(dirname "$0")/../../common/lib.sh"
 
-page=$top/man/raftkit-guarantees.7
+others="raftkit-jobs.7 raftkit-kafka.7 raftkit-etcd.7 raftd.access.5"
+page=$T/guarantees
+exact=$T/exact
+section() { # PAGE HEADING
+	sed -n "/^\.Sh $2\$/,/^\.Sh /p" "$top/man/$1"
+}
 named() { # PAGE: print "PROMISE<TAB>FILE", or PROMISE if it has no file
 	awk '
 	function ended() { if (promise != "" && !tests) print promise }
@@ -13,6 +19,21 @@ named() { # PAGE: print "PROMISE<TAB>FILE", or PROMISE if it has no file
 	/^\.Sh / { ended(); promise = "" }
 	/^\.\\" tests\// && promise != "" { print promise "\t" $2; tests++ }' "$1"
 }
+
+# Collect the guarantees of all pages in one file.
+cat "$top/man/raftkit-guarantees.7" >"$page"
+ok "raftkit-guarantees(7) has more than ten guarantees" \
+    test "$(named "$page" | cut -f 1 | uniq | wc -l)" -gt 10
+for other in $others; do
+	section "$other" GUARANTEES >"$T/section"
+	ok "$other has guarantees" test -n "$(named "$T/section")"
+	cat "$T/section" >>"$page"
+done
+section raftkit-internals.5 "LIMITS OF THE GUARANTEES" >"$exact"
+is "no other page has guarantees" \
+    "$(cd "$top/man" && grep -lx '\.Sh GUARANTEES' -- * | sort | xargs)" \
+    "$(echo "$others" | xargs -n 1 | sort | xargs)"
+
 unproven() { # PAGE
 	named "$1" | while IFS="$(printf '\t')" read -r promise file; do
 		case $file in
@@ -23,9 +44,6 @@ unproven() { # PAGE
 	done
 }
 is "each guarantee names an existing test" "$(unproven "$page")" ""
-ok "the page has more than ten guarantees" \
-    test "$(named "$page" | cut -f 1 | uniq |
-    wc -l)" -gt 10
 
 # The check finds a guarantee whose test is missing, and one without a test.
 sed 's|/test_rounds\.sh|/test_gone.sh|' "$page" >"$T/page"
@@ -36,12 +54,20 @@ sed '/ tests\/[a-z]*\/jobs\/test_lock/d' "$page" >"$T/page"
 is "the check finds a guarantee that names no test" "$(unproven "$T/page")" \
     "A lock never has more holders than it allows.: no test"
 
+is "each title in raftkit-internals(5) is that of a guarantee" \
+    "$(grep '^\.It ' "$exact" | grep -vxF -f "$page")" ""
+
 limits() { # PAGE: print "FILE<TAB>LIMITS" for each file of each guarantee
 	awk '
-	/^\.(It|Sh) / { text = "" }
-	/^\.\\" tests\// { print $2 "\t" text }
+	/^\.(It|Sh) / { title = $0; text = "" }
+	FILENAME == ARGV[1] {
+		if ($0 != title && !/^\.\\"/)
+			exact[title] = exact[title] " " $0
+		next
+	}
+	/^\.\\" tests\// { print $2 "\t" text exact[title] }
 	/^\.\\"/ { next }
-	text != "" || /^Limits: / { text = text " " $0 }' "$1"
+	text != "" || /^Limits: / { text = text " " $0 }' "$exact" "$1"
 }
 unstated() { # PAGE TREE: print the excuses that the page does not state
 	limits "$1" >"$T/limits"
@@ -64,6 +90,10 @@ sed '/can outlast an age limit/s/sixteenth/hundredth/' "$page" >"$T/page"
 is "the check finds an excuse whose limit has changed" \
     "$(unstated "$T/page" "$top")" \
     "tests/sim/stream_model.c: can outlast an age limit by a sixteenth"
+sed 's/^\.It Sy Clocks are wrong/.It Sy Clocks drift/' "$page" >"$T/page"
+like "a limit in raftkit-internals(5) counts only under its title" \
+    "$(unstated "$T/page" "$top")" \
+    'tests/sim/lease_clients.c: by no more than the time *'
 mkdir -p "$T/tests/sim"
 cat >"$T/tests/sim/stream_model.c" <<'END'
 /* EXCUSE: "a lease has no owner" */
