@@ -54,7 +54,7 @@ like "lint refuses a runbook that no story follows" \
     "$(lint_after '/follow/d')" '*story does not follow "Inner"'
 
 is "the pages of the runbooks pass all checks of mandoc" "$(
-	for page in setup operations backup recovery upgrades; do
+	for page in setup operations backup recovery upgrades etcd-auth; do
 		mandoc -Tlint "$top/man/raftkit-$page.7" 2>/dev/null
 	done | grep -v 'referenced manual')" ""
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # test_tls_switch.sh: a cluster keeps serving while it follows "Turn on TLS in a
-# running cluster" in raftkit-setup(7).
+# running cluster" in raftkit-operations(7).
 #
 # no-tls: the cluster must begin without TLS
 . "$(dirname "$0")/../../common/lib.sh"

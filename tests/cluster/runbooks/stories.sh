@@ -20,7 +20,7 @@ set_up() {
 	    inside $m1 root raftsnap -t 100s save --streams first
 	follow raftkit-setup "Add a group"
 	follow raftkit-setup "Serve etcd and Kafka clients"
-	follow raftkit-setup "Enable etcd's authentication"
+	follow raftkit-etcd-auth "Enable etcd's authentication"
 	must "the cluster accepts writes" add_mark
 	check_cluster
 }
@@ -41,30 +41,9 @@ maintain() {
 		must "server $id uses its new certificate" \
 		    wait_for 100 presents_certificate $id
 	done
-	follow raftkit-setup "The service"
+	follow raftkit-setup "Use another data directory"
 	follow raftkit-setup "Run a single server, or a container"
 	check_cluster
-}
-
-# Give the servers the settings of earlier releases.
-leave_bootstrap() {
-	list=$s1=$m1:7001,$s2=$m2:7001,$s3=$m3:7001
-	for server in "$s1=$m1" "$s2=$m2" "$s3=$m3"; do
-		id=${server%=*}
-		must "server $id runs with bootstrap" inside "${server#*=}" root sh -c "
-		    sed -i '/^peer =/d; s/^join =.*/bootstrap = $list/' \
-		    /etc/raftkit/$id.conf && systemctl restart raftd@$id"
-	done
-	must "the cluster works with bootstrap" admin raftctl wait healthy
-	must "doctor advises against bootstrap" has_bootstrap_advice true
-	follow raftkit-setup "Replace bootstrap by join"
-	check_cluster
-	must "the advice is gone" has_bootstrap_advice false
-}
-
-has_bootstrap_advice() { # true|false
-	admin raftctl -j doctor | jq -s . |
-	    jq_true "length > 0 and any(.[]; .what == \"bootstrap\") == $1"
 }
 
 # ---- raftkit-operations(7) --------------------------------------------------
@@ -156,6 +135,27 @@ change_addresses() {
 		m1=$new1 m2=$new2 m3=$new3
 		check_cluster
 	done
+}
+
+# Give the servers the settings of earlier releases.
+leave_bootstrap() {
+	list=$s1=$m1:7001,$s2=$m2:7001,$s3=$m3:7001
+	for server in "$s1=$m1" "$s2=$m2" "$s3=$m3"; do
+		id=${server%=*}
+		must "server $id runs with bootstrap" inside "${server#*=}" root sh -c "
+		    sed -i '/^peer =/d; s/^join =.*/bootstrap = $list/' \
+		    /etc/raftkit/$id.conf && systemctl restart raftd@$id"
+	done
+	must "the cluster works with bootstrap" admin raftctl wait healthy
+	must "doctor advises against bootstrap" has_bootstrap_advice true
+	follow raftkit-operations "Replace bootstrap by join"
+	check_cluster
+	must "the advice is gone" has_bootstrap_advice false
+}
+
+has_bootstrap_advice() { # true|false
+	admin raftctl -j doctor | jq -s . |
+	    jq_true "length > 0 and any(.[]; .what == \"bootstrap\") == $1"
 }
 
 # ---- raftkit-backup(7) ------------------------------------------------------
