@@ -134,7 +134,10 @@ users_cb(const struct client_reply *reply, void *ctx)
 		handle_error(r, reply->error);
 }
 
-/* Use pages only if necessary, because older servers have none. */
+/*
+ * Add the connections, and request the next page if there is one.  Older
+ * servers do not support pages, so use pages only after TOO_LARGE.
+ */
 static void
 connections_cb(const struct client_reply *reply, void *ctx)
 {
@@ -208,7 +211,7 @@ finish_batch(struct survey *s)
 	s->count = s->pending = 0;
 }
 
-/* Ask all servers about a group.  Group 0 is the one that has responded. */
+/* Ask all servers about a group.  0 means the group in each server's status. */
 static void
 ask_group(
     struct survey *s, const struct member_answers *servers, uint32_t group)

@@ -65,8 +65,9 @@ compare_ranks(const void *left, const void *right)
 }
 
 /*
- * Add `weight` and `mostly` to each row, and return a sorted list in place of
- * this one.  The servers' own requests come last, because they serve others.
+ * Add `weight` and `mostly` to each row.  Release the list, and return a sorted
+ * copy.  The rows of the servers themselves come last, because the servers send
+ * requests on behalf of other users.
  */
 static json_t *
 sort_rows(json_t *list)
@@ -113,7 +114,7 @@ add_number(json_t *list, json_int_t n)
 		(void)json_array_insert_new(list, at, json_integer(n));
 }
 
-/* Return the row from which a user gets its recent request. */
+/* Choose the row of a user whose recent request is shown for that user. */
 static json_t *
 find_telling_part(json_t *parts)
 {
@@ -124,7 +125,7 @@ find_telling_part(json_t *parts)
 	json_array_foreach(parts, i, part)
 	{
 		const struct load l = load_of_row(part);
-		/* A key says more than the requests that find the servers. */
+		/* Prefer a request with a key to one that finds the servers. */
 		const bool has_key = json_object_get(part, "key") == NULL ||
 				     get_text(part, "key")[0] != '\0';
 		const double weight = load_get_weight(&l) + has_key;

@@ -30,9 +30,9 @@ enum load_figure {
 	LOAD_CONNECTIONS,
 	LOAD_OPEN,
 	LOAD_WATCHES,
-	/* Only users have the rest. */
+	/* The remaining figures exist for users, but not for connections. */
 	LOAD_PEAK, /* highest notable weight of the last minutes, or 0 */
-	/* These are named after their fixed tables. */
+	/* Each of these counts the user's entries in a table of fixed size. */
 	LOAD_GATEWAY_CONNECTIONS,
 	LOAD_KAFKA_CONNECTIONS,
 	LOAD_KAFKA_GROUPS,
@@ -45,7 +45,7 @@ enum load_figure {
 };
 #define LOAD_TOTALS LOAD_REQUESTS_PER_S
 #define LOAD_OF_CONNECTION LOAD_PEAK
-/* A user with less weight explains no trouble. */
+/* A user below this weight is too small to be the cause of a problem. */
 #define LOAD_NOTABLE 0.02
 
 struct load {
@@ -55,7 +55,7 @@ struct load {
 struct load_info {
 	const char *name; /* key in the protocol and in JSON */
 	const char *unit; /* follows the number in a sentence */
-	double heavy;	  /* amount with the weight 1; 0: has no weight */
+	double heavy;	  /* amount that has weight 1; 0: never weighed */
 	bool has_fraction;
 };
 
@@ -63,16 +63,16 @@ const struct load_info *load_info(enum load_figure);
 void load_add(struct load *sum, const struct load *);
 /* Return the figure that is the largest in relation to its `heavy` amount. */
 enum load_figure load_find_heaviest(const struct load *);
-/* Return that ratio. */
+/* Return the weight: the heaviest figure divided by its `heavy` amount. */
 double load_get_weight(const struct load *);
 /*
- * Return a number for sorting.  Users with a notable weight come first, then
- * those that have had one, and then the others.
+ * Return a rank for sorting.  Users with a notable weight rank highest.  They
+ * are followed by users that recently had a notable weight, and then the rest.
  */
 double load_get_rank(const struct load *);
 /* Round a value to three decimals. */
 double load_round(double);
-/* Store the start of a program's name, with '?' for all but plain ASCII. */
+/* Store a program's name, truncated, with '?' for unprintable bytes. */
 void load_set_program(char program[LOAD_PROGRAM_MAX], struct mp_span name);
 
 #endif

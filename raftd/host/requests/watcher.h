@@ -28,17 +28,18 @@ struct watcher {
 	struct interested interest; /* paused unless the watcher is live */
 	struct share_user *taker;   /* user who owns the watcher */
 	uint64_t client, id;
-	uint32_t count; /* of the client's watchers; valid in its first one */
+	uint32_t count; /* the client's watchers; set only in the first one */
 	enum watcher_state state;
 	uint64_t pos; /* all changes up to here were sent, see watchers.h */
 	/* changes of the next revision that were scanned while behind */
 	size_t scanned;
-	/* An event is held until it is known whether more of its revision
-	 * follow.  This is its position in the revision, from 1; 0: none. */
+	/* An event must say whether more events of its revision follow, so it
+	 * is held until that is known.  This is the position of the held event
+	 * in its revision, from 1; 0: no event is held. */
 	size_t held;
 	struct blob *pending; /* the held event of a live watcher */
-	/* changes of other keys that were scanned in a row: now, and at the
-	 * last attempt of skip_other_keys() */
+	/* `gap` counts the changes of other keys that were scanned in a row.
+	 * `tried_gap` is its value at the last attempt of skip_other_keys(). */
 	uint64_t gap, tried_gap;
 	uint64_t progress_ns, progress_at;
 	/* when the client began to read too slowly; 0: it is fast enough */
@@ -70,10 +71,10 @@ struct watchers {
 	uint64_t owed_rev;
 	uint64_t held_rev, last_held_rev, held_weight; /* see hold_history() */
 	uint64_t gap_rev;  /* the passes have missed changes up to here */
-	uint64_t work;	   /* of this turn, see WATCH_WORK_MAX */
+	uint64_t work;	   /* work done in this turn, see WATCH_WORK_MAX */
 	uint64_t weight;   /* weight of all changes at the last pass */
 	uint64_t auth_rev; /* fsm_guard_ops.auth_rev at the last pass */
-	uint64_t denials;  /* reviews that have ended a watch with a guard */
+	uint64_t denials;  /* how often new rules have ended guarded watches */
 	uint64_t look_ns;  /* when the next progress event is due */
 };
 
@@ -110,8 +111,8 @@ bool watch_has_room(struct host *, uint64_t client, size_t unread_max);
 /* Send new changes to the live watchers, as far as the budget allows. */
 void watch_serve_live(struct host *);
 /*
- * Send old changes to a watcher that is behind, until none is left, its client
- * must read first, or watchers.work has reached `until`.
+ * Send old changes to a watcher that is behind.  Stop when it has caught up,
+ * when its connection has no room, or when watchers.work reaches `until`.
  */
 void watch_catch_up(struct host *, struct watcher *, uint64_t until);
 

@@ -9,11 +9,12 @@
  * client has not read for a while.  Such a watcher gets the changes from the
  * history, as fast as the client reads them.  A muted watcher gets no changes.
  *
- * In each turn, the live watchers can use a budget of WATCH_WORK_MAX, and so
- * can those that are behind.  When the first budget is used up, a large group
- * of watchers of the same key falls behind, so that it does not delay others.
- * At twice the budget, the remaining changes wait for the next turn.  The
- * history keeps the changes that were postponed, but only up to a limit.
+ * Each turn has two budgets of WATCH_WORK_MAX: one for the live watchers, and
+ * one for the watchers that are behind.  When the live watchers have used up
+ * their budget, any large group of watchers of the same key falls behind, so
+ * that it does not delay others.  When they have used twice their budget, the
+ * remaining changes wait for the next turn.  The history keeps the changes that
+ * were postponed, but only up to a limit.
  *
  * Invariants: Each watcher gets every matching change after its start revision,
  * exactly once and in order, revision by revision.  A live watcher has received
@@ -25,10 +26,12 @@
  * history no longer has its next change.  All watchers are dropped when this
  * server shuts down.  Watchers without the option `stale` are also dropped when
  * this server loses its leader.  If its guard no longer holds, a watcher is
- * dropped before the next pass.  A dropped watcher's last event
- * contains a revision.  The client has all changes up to that revision, and can
- * resume from there on any server.  This does not apply if the watcher was
- * dropped because the history no longer has its next change.
+ * dropped before the next pass.
+ *
+ * A dropped watcher's last event contains a revision.  The client has all
+ * changes up to that revision, and can resume from there on any server.  This
+ * does not apply if the watcher was dropped because the history no longer has
+ * its next change.
  *
  * Memory: at most WATCHERS_MAX watchers and their keys.
  *
@@ -43,7 +46,7 @@
 
 #define WATCHERS_MAX 65536
 #define WATCHERS_CLIENT_MAX 4096
-/* in units of about a nanosecond, including the writes to the sockets */
+/* A unit of work takes about a nanosecond.  Writes to sockets count, too. */
 #define WATCH_WORK_MAX (UINT64_C(16) << 20)
 #define WATCH_UNREAD_MAX (1u << 20)
 /*
@@ -75,7 +78,7 @@ uint32_t watchers_count(const struct host *);
 /* Execute and answer a `watch`, `watch.cancel` or `watch.progress` request. */
 void watchers_request(struct host *, struct request *);
 void watchers_client_gone(struct host *, uint64_t client);
-/* see host_review_reads() */
+/* End the watches that `allows` refuses, see host_review_reads(). */
 void watchers_review(struct host *, host_review_cb *allows, void *ctx);
 
 /*

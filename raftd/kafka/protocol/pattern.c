@@ -15,14 +15,17 @@
 #define CODE_POINT_MAX 0x10ffff
 #define NONE (-1)
 
-/* The bits follow the order of the letters.  U cannot change a whole match. */
+/*
+ * Each flag has the bit at the position of its letter.  U (ungreedy) is
+ * ignored, because it cannot change whether a whole name matches.
+ */
 #define FLAG_LETTERS "imsU"
 enum { FLAG_CASELESS = 1, FLAG_LINES = 2, FLAG_DOT_ALL = 4 };
 
 /* An open group, with the indexes of its steps. */
 struct open_group {
 	int32_t first, branch;
-	int32_t jump; /* the end of the previous branch, or NONE */
+	int32_t jump; /* jump that ends the previous branch, or NONE */
 	unsigned outer_flags;
 };
 
@@ -31,7 +34,7 @@ struct parser {
 	const char *error;
 	struct pattern *out;
 	int32_t steps_max;
-	/* first step of what a repetition would repeat, or NONE */
+	/* first step of the last item; NONE: nothing can be repeated here */
 	int32_t item;
 	unsigned flags, depth;
 	struct mp_buf class_text; /* in the syntax of PCRE2 */
@@ -75,7 +78,7 @@ take_one_of(struct parser *s, const char *list)
 	return found != NULL ? (int)(found - list) : NONE;
 }
 
-/* Take up to `most` digits.  Return NONE if there is none. */
+/* Take up to `most` digits.  Return NONE if no digit follows. */
 static int32_t
 take_number(struct parser *s, int base, int most)
 {
@@ -121,7 +124,7 @@ take_escaped(struct parser *s)
 		c = take_number(s, 16, 2);
 		return s->p == from + 3 ? c : NONE;
 	}
-	if (isdigit(peek(s))) { /* a single digit is a backreference */
+	if (isdigit(peek(s))) { /* a lone 1 to 9 would be a backreference */
 		c = take_number(s, 8, 3);
 		return c == 0 || s->p > from + 1 ? c : NONE;
 	}
@@ -192,7 +195,7 @@ put_class_text(struct parser *s, const char *text)
 	mp_put_raw(&s->class_text, text, strlen(text));
 }
 
-/* Add the class whose text was written, without its closing bracket. */
+/* Append the closing bracket to class_text, and add it as a class. */
 static void
 add_class(struct parser *s)
 {
@@ -227,8 +230,8 @@ add_class(struct parser *s)
 }
 
 /*
- * Take a character, and write it so that it has no special meaning in a class.
- * Return its code, or NONE if it is neither ASCII nor escaped.
+ * Take a character, and append it to class_text as a literal.  Return its code,
+ * or NONE if it is invalid or a raw multibyte character.
  */
 static int32_t
 take_character(struct parser *s, bool is_quoted)
@@ -252,13 +255,13 @@ take_character(struct parser *s, bool is_quoted)
 	return c;
 }
 
-/* Take a class such as \d or \p{Greek}, and write it. */
+/* Take a class such as \d or \p{Greek}, and append it to class_text. */
 static bool
 take_named_class(struct parser *s)
 {
 	const uint8_t *from = s->p;
 
-	/* In PCRE2, the vertical tab is white space, too. */
+	/* Unlike RE2, PCRE2 counts the vertical tab as white space. */
 	if (take(s, "\\s") || take(s, "\\S")) {
 		put_class_text(
 		    s, from[1] == 's' ? "\\t\\n\\f\\r " : "\\S\\x0b");
@@ -274,7 +277,7 @@ take_named_class(struct parser *s)
 		return false;
 	}
 	mp_put_raw(&s->class_text, from, (size_t)(s->p - from));
-	/* PCRE2 ignores the flag for these classes.  L& has both cases. */
+	/* PCRE2 ignores the flag i for Ll and Lu, so use L& (both cases). */
 	if ((s->flags & FLAG_CASELESS) != 0 && !s->class_text.failed &&
 	    s->p - from > 3 &&
 	    (memcmp(s->p - 3, "Ll}", 3) == 0 ||
@@ -283,7 +286,7 @@ take_named_class(struct parser *s)
 	return true;
 }
 
-/* Take a class such as [:alpha:] inside of brackets, and write it. */
+/* Take a class such as [:alpha:] in brackets, and append it to class_text. */
 static bool
 take_ascii_class(struct parser *s)
 {
@@ -300,7 +303,7 @@ take_ascii_class(struct parser *s)
 	return true;
 }
 
-/* A hyphen makes a range only between two characters. */
+/* Parse the text after "[".  Only a hyphen between characters makes a range. */
 static void
 parse_brackets(struct parser *s)
 {
@@ -425,7 +428,10 @@ take_count(struct parser *s)
 	return take(s, "0") ? 0 : take_number(s, 10, INT32_MAX);
 }
 
-/* A brace that begins no repetition is an ordinary character. */
+/*
+ * Take *, +, ? or counts in braces.  Return false for anything else, because a
+ * brace without valid counts is an ordinary character.
+ */
 static bool
 take_repetition(struct parser *s, int32_t *min, int32_t *max)
 {
@@ -450,7 +456,7 @@ parse_repetition(struct parser *s, int32_t min, int32_t max)
 {
 	int32_t unused;
 
-	(void)take(s, "?"); /* it cannot change a whole match */
+	(void)take(s, "?"); /* a lazy repetition matches the same names */
 	if (s->item == NONE)
 		fail(s, "nothing to repeat");
 	else if (min > REPEAT_MAX || max > REPEAT_MAX ||

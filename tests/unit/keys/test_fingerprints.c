@@ -1,6 +1,6 @@
 /*
- * test_fingerprints.c - the fingerprints that sessions store stay as they are,
- * and cover each operand and option of each command.
+ * test_fingerprints.c - check that the fingerprints in sessions never change,
+ * and that they cover each operand and option of each command.
  *
  * Two different writes with one request ID look alike if the fingerprint omits
  * their difference.  The second one is then not applied, but reports success.
@@ -18,11 +18,11 @@
 
 /*
  * A sample has all operands, and the options that the fingerprint covers.
- * `ignored` lists the other options.  Released fingerprints omit them, so do
- * not add one that changes what a write stores.
+ * `ignored` lists the other options, which the fingerprints of earlier releases
+ * omit.  Do not add an option to that list if it changes what a write stores.
  *
- * Version 1.15 computed the fingerprints, except those of history.erase and
- * clients.block, which it lacks.  They must never change.
+ * The expected fingerprints must never change.  They come from version 1.15,
+ * except for history.erase and clients.block, which that version lacks.
  */
 static const struct sample {
 	const char *method, *operands, *options, *ignored;
@@ -61,7 +61,7 @@ static const struct sample {
 };
 #define SAMPLES (sizeof(samples) / sizeof(samples[0]))
 
-/* Change value number *left, counted from 0.  Names in maps are no values. */
+/* Skip *left values, and change the next one.  Keys of maps do not count. */
 static void
 change_value(struct mp_cur *c, int *left)
 {
