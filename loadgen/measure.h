@@ -19,7 +19,7 @@ struct measure {
 
 /*
  * Put load on the cluster, and write the history and percentile files if the
- * options specify these files.  Return the result as described in loadgen(1),
+ * options specify these files.  Return the result as in loadgen-history(5),
  * and set *status to the exit status.  If no operation succeeded, the group
  * cannot serve the mix (EX_PROTOCOL), or a file could not be written, the
  * result is valid but *status is not 0.  After any other error, return NULL.

@@ -79,7 +79,7 @@ const struct tally_interval *tally_end_interval(struct tally *, double t);
 /* Return {"p50", "p90", "p99", "p999", "max", "mean"} in milliseconds. */
 json_t *tally_latency(const struct hist *);
 /*
- * Return {"ops", "seconds", "ops_per_s", ...} as described in loadgen(1), but
+ * Return {"ops", "seconds", "ops_per_s", ...} as in loadgen-history(5), but
  * without the member "conditions".  Return NULL if out of memory.
  */
 json_t *tally_json(const struct tally *, double seconds);

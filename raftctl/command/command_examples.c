@@ -51,8 +51,8 @@ const struct command_examples cli_example_table[] = {
 	      "10.0.0.2\n"
 	      "raftctl lease ls\n"},
     {"lock",
-	"raftctl lock -n backup -- ./backup\n"
 	"raftctl lock -w 5m deploy -- ./deploy\n"
+	"raftctl lock -n deploy -- ./deploy\n"
 	"raftctl lock --list\n"
 	"# raftkit-jobs(7) shows how to run a cron job on only one host.\n"},
     {"elect", "raftctl elect scheduler web1 -- ./scheduler\n"

@@ -332,7 +332,7 @@ check_bootstrap(struct findings *f, const struct member_answers *s)
 		add_finding(f, "bootstrap", true,
 		    "after a loss of disks, server%s %s could found a second, "
 		    "empty cluster; replace 'bootstrap' by 'peer' and 'join', "
-		    "see raftkit-setup(7)",
+		    "see raftkit-operations(7)",
 		    count > 1 ? "s" : "", ids);
 }
 
