@@ -33,13 +33,15 @@ static const struct figure {
     {"failover median ms", 1, {"failover_ms", "median"}},
     {"failover max ms", 1, {"failover_ms", "worst"}},
     {"lost puts", 0, {"lost"}},
+    {"server CPU us/op", 1, {"server_cpu_us"}},
     {"fsync p50 ms", 3, {"conditions", "fsync_ms", "p50"}},
 };
 
 /* A reader must know of a difference in these conditions to judge a ratio. */
 static const char *const conditions[] = {"version", "cores", "target",
     "clients", "pipeline", "connections", "rate", "mix", "dist", "keys",
-    "value_size", "values", "read", "watchers", "lockers", NULL};
+    "value_size", "values", "read", "watchers", "lockers", "server_count",
+    "raftd_options", NULL};
 
 /* Return a figure of a run, or MISSING.  The run can be NULL. */
 static double

@@ -63,6 +63,11 @@ like "report compares two runs as text" "$(xargs <text.out)" \
     'A: before B: after A B B/A ops/s 1000 1500 1.50 p50 ms 2.000 1.000 0.50 * errors 0 3 *'
 like "it names the only condition that differs" "$(grep differs text.out)" \
     'value_size differs: A has *, B has 7'
+jq -c '.conditions.raftd_options = []' before >plain
+jq -c '.conditions.raftd_options = ["--unsafe-no-fsync"]' before >unsafe
+is "it names other options of the servers" \
+    "$(loadgen report plain unsafe | grep differs)" \
+    'raftd_options differs: A has [], B has ["--unsafe-no-fsync"]'
 is "the table fits into 80 columns" "$(grep -E '.{81}' text.out)" ""
 is "-o text prints the same, and creates no file" \
     "$(loadgen report -o text before after; find . -name text)" "$(cat text.out)"
