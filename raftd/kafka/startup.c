@@ -109,4 +109,5 @@ const struct process_service kafka_service = {
     .tick = tick_kafka,
     .add_tables = add_kafka_tables,
     .add_users = add_kafka_users,
+    .review_blocks = request_abandon_blocked,
 };

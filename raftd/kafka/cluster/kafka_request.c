@@ -32,6 +32,7 @@ struct call {
 	struct upstream *upstream;
 	request_cb *cb;
 	bool is_checked; /* see request_call_checked() */
+	void *append;	 /* for upstream_abandon(), or NULL */
 	/* timer of a delay; a delay does not use `part`, `upstream` or `cb` */
 	struct timer *timer;
 	LIST_ENTRY(call) link;
@@ -448,9 +449,14 @@ call_raftd(struct request *r, struct part *p, const char *who, uint32_t group,
 		    .is_checked =
 			who != NULL && strncmp(who, WIRE_SERVER_CHECKED,
 					   strlen(WIRE_SERVER_CHECKED)) == 0};
-		ret = caller_call(caller, method,
-		    mp_span(params->data, params->len), flags, timeout_ms,
-		    call_cb, c);
+		ret = caller_send(
+		    caller, &(struct upstream_call){.method = method,
+				.params = mp_span(params->data, params->len),
+				.flags = flags,
+				.timeout_ms = timeout_ms,
+				.cb = call_cb,
+				.ctx = c,
+				.handle = is_append ? &c->append : NULL});
 	}
 	mp_buf_release(params);
 	if (ret == 0) {
@@ -614,6 +620,23 @@ bool
 request_may_retry(const struct request *r, uint32_t limit_ms)
 {
 	return !request_is_followed(r) && request_is_younger(r, limit_ms);
+}
+
+void
+request_abandon_blocked(struct process *d)
+{
+	const struct conn *conn;
+	struct call *c;
+
+	/* The list begins with the newest call, so no partition gets a gap. */
+	LIST_FOREACH (c, &kafka_of(d)->calls, link) {
+		conn = request_conn(c->request);
+		if (c->append == NULL || conn == NULL ||
+		    conn_find_block(conn) == NULL)
+			continue;
+		upstream_abandon(d, c->append, true);
+		c->append = NULL;
+	}
 }
 
 void

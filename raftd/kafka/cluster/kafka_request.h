@@ -54,6 +54,7 @@ struct fair_node;
 struct fetch_entry;
 struct kafka;
 struct part;
+struct process;
 struct refused_batch;
 struct request;
 struct request_copy;
@@ -476,6 +477,11 @@ void request_continue(struct request *);
 void kafka_request_free(struct request *);
 /* Return NULL if the client has disconnected. */
 struct conn *request_conn(const struct request *);
+/*
+ * Cancel the batches of blocked clients that still wait for their turn in
+ * raftd.  After any other end of a connection, they are appended.
+ */
+void request_abandon_blocked(struct process *);
 /*
  * Free all open calls when the process exits.  All clients must have
  * disconnected.

@@ -5,6 +5,7 @@
 #include <check.h>
 #include <unistd.h>
 
+#include "raftd/gateway_common/blocked_conns.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/kafka_types.h"
@@ -294,6 +295,37 @@ START_TEST(test_batch_after_a_gap_is_refused)
 		end_write(await_call("stream.append"), "sequence");
 	ck_assert_int_eq(read_produce_error(), KAFKA_NONE);
 	ck_assert_int_eq(read_produce_error(), KAFKA_OUT_OF_ORDER_SEQUENCE);
+}
+END_TEST
+
+static struct mp_buf abandoned;
+
+static void
+note_abandoned(void *handle, bool is_certain)
+{
+	ck_assert(is_certain);
+	mp_put_raw(&abandoned, handle, 1);
+}
+
+/* The block is for another client, or for the producer. */
+START_TEST(test_block_cancels_open_batches_from_the_newest)
+{
+	static char names[] = "012";
+	struct blocks list = {.count = 1, .row[0].client = "cn:other"};
+	struct seen_call *append[3];
+
+	os_of(&kafka.process)->env.abandon = note_abandoned;
+	produce_three(append);
+	for (int i = 0; i < 3; i++)
+		*append[i]->call.handle = &names[i];
+	if (_i)
+		memcpy(list.row[0].client,
+		    TAILQ_FIRST(&kafka.process.conns)->who, BLOCK_CLIENT_MAX);
+	for (int i = 0; i < 2; i++)
+		blocked_conns_set(&kafka.process, &list);
+	mp_put_raw(&abandoned, "", 1);
+	ck_assert_str_eq((const char *)abandoned.data, _i ? "210" : "");
+	mp_buf_release(&abandoned);
 }
 END_TEST
 
@@ -976,6 +1008,8 @@ main(void)
 	tcase_add_loop_test(t, test_batch_that_overtakes_is_repeated, 0, 2);
 	tcase_add_test(t, test_client_repeats_a_batch_that_overtakes_too_late);
 	tcase_add_test(t, test_batch_after_a_gap_is_refused);
+	tcase_add_loop_test(
+	    t, test_block_cancels_open_batches_from_the_newest, 0, 2);
 	tcase_add_test(t, test_successor_reads_offsets_after_a_fence);
 	tcase_add_test(t, test_offsets_of_a_stored_group_need_no_write);
 	tcase_add_test(t, test_requests_wait_while_the_client_does_not_read);
