@@ -21,6 +21,11 @@
  * of the same size.
  */
 #define TURN_READS_MAX (1u << 15)
+/*
+ * Longest time for the reads of one turn.  Other messages wait for up to two
+ * turns, and a delay of 25 ms would make the links count as slow.
+ */
+#define TURN_NS_MAX (4 * MS_NS)
 /* Unread answers of a gateway, see is_gateway_slow(). */
 #define UNREAD_BYTES_MAX (2u << 20)
 /* A turn looks at only this many queued reads of such gateways. */
@@ -190,7 +195,8 @@ serve_timed(struct host *h, struct request *r, struct pass *p)
 
 	if (p->until_ns == 0) {
 		begun_ns = h->env.clock(h->env.ctx);
-		p->until_ns = begun_ns + dispatch_budget_ns(h);
+		p->until_ns =
+		    begun_ns + MIN(dispatch_budget_ns(h), TURN_NS_MAX);
 	}
 	r->executed_ns = begun_ns;
 	if (!serve_read(h, r) && !p->has_unfinished) {
