@@ -164,6 +164,7 @@ fair_add(struct fair_queue *q, struct fair_sender s, struct fair_item item)
 			return false;
 		}
 	}
+	q->count++;
 	n->request = item.request;
 	n->place = item.place;
 	n->next = *item.place = n;
@@ -215,6 +216,7 @@ fair_remove(struct fair_node *removed)
 {
 	for (struct fair_node *n = removed->parent; n != NULL; n = n->parent)
 		n->bytes -= removed->bytes;
+	removed->queue->count--;
 	*removed->place = NULL;
 	update(removed);
 }
@@ -239,6 +241,7 @@ fair_release(struct fair_queue *q)
 	if (q->root != NULL)
 		free_tree(q->root);
 	q->root = NULL;
+	q->count = 0;
 }
 
 void *

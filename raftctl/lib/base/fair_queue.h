@@ -22,6 +22,7 @@ struct fair_node;
 
 struct fair_queue {
 	struct fair_node *root; /* NULL: empty */
+	size_t count;		/* of requests */
 	uint64_t added;		/* number of nodes so far */
 };
 

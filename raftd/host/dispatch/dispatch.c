@@ -693,22 +693,29 @@ retry_forwarded(struct host *h)
 }
 
 /*
- * Enforce the option `max_stale` of stale reads.  h->dispatch.fresh_ns is the
- * last time at which the applied state was known to be up to date.  If more
- * than `max_stale` has passed since then, make the read linearizable.  Serving
- * a linearizable read updates h->dispatch.fresh_ns.
+ * h->dispatch.fresh_ns is the last time at which the applied state was known to
+ * be up to date.  Serving a linearizable read updates it.
  */
+bool
+dispatch_check_age(struct host *h, struct request *r)
+{
+	if (r->kind != REQUEST_STALE || !r->is_bounded || request_is_begun(r) ||
+	    is_fresh(h, r->max_stale_ms))
+		return true;
+	r->kind = REQUEST_QUERY;
+	request_move(h, r, REQUEST_WAITING);
+	return false;
+}
+
+/* A queued read is checked when it gets its turn. */
 static void
 check_ages(struct host *h)
 {
-	struct request *r, *tmp;
+	struct request *r, *next;
 
-	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp) {
-		if (r->kind != REQUEST_STALE || !r->is_bounded ||
-		    request_is_begun(r) || is_fresh(h, r->max_stale_ms))
-			continue;
-		r->kind = REQUEST_QUERY;
-		request_move(h, r, REQUEST_WAITING);
+	for (r = overload_first_unqueued(h); r != NULL; r = next) {
+		next = TAILQ_NEXT(r, link);
+		(void)dispatch_check_age(h, r);
 	}
 }
 

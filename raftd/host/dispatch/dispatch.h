@@ -28,6 +28,11 @@ void dispatch_call(struct host *, struct request *, struct mp_span call);
  * client then gets an answer immediately.
  */
 void dispatch_cancel(struct host *, uint64_t client, struct mp_span params);
+/*
+ * Enforce the option `max_stale` of a read that is READY.  If the state is too
+ * old for it, make it a linearizable read that is WAITING, and return false.
+ */
+bool dispatch_check_age(struct host *, struct request *);
 void dispatch_turn(struct host *);
 void dispatch_check_timeouts(struct host *);
 void dispatch_peer_lost(struct host *, uint64_t peer);

@@ -63,6 +63,23 @@ overload_add_read(struct host *h, struct request *r, struct fair_sender sender,
 	(void)enqueue(h, &h->requests.reads, r, sender, cost_ns);
 }
 
+struct request *
+overload_first_unqueued(struct host *h)
+{
+	struct requests_state *s = &h->requests;
+	size_t left = s->queued[REQUEST_READY] - s->reads.count;
+	struct request *r;
+
+	if (s->reads.count == 0)
+		return TAILQ_FIRST(&s->queue[REQUEST_READY]);
+	if (left == 0)
+		return NULL;
+	TAILQ_FOREACH_REVERSE(r, &s->queue[REQUEST_READY], request_queue, link)
+	if (r->place == NULL && --left == 0)
+		break;
+	return r;
+}
+
 /* ---- writes -------------------------------------------------------------- */
 
 uint64_t

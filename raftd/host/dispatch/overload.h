@@ -27,6 +27,11 @@ struct fair_sender overload_get_reader(
 /* Queue a read that is READY.  Answer it if out of memory. */
 void overload_add_read(
     struct host *, struct request *, struct fair_sender, uint64_t cost_ns);
+/*
+ * Return the first READY request that is not in the queue of reads, or NULL.
+ * A loop that begins there takes no longer because that queue is long.
+ */
+struct request *overload_first_unqueued(struct host *);
 /* Make a new command WAITING or HELD. */
 void overload_add_write(struct host *, struct request *);
 /* Begin the held writes for which the window has room. */

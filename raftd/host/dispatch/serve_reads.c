@@ -38,7 +38,7 @@
 struct pass {
 	uint64_t now_ns, until_ns; /* 0 before the first read */
 	unsigned skips;		   /* since the last answer */
-	bool has_unfinished;
+	bool has_unfinished, has_outdated;
 };
 
 /*
@@ -258,7 +258,9 @@ serve_next(struct host *h, struct pass *p)
 	TAILQ_REMOVE(ready, r, link);
 	TAILQ_INSERT_TAIL(ready, r, link);
 	p->skips = is_gateway_slow(h, r) ? p->skips + 1 : 0;
-	if (can_serve(h, r))
+	if (!dispatch_check_age(h, r))
+		p->has_outdated = true;
+	else if (can_serve(h, r))
 		serve_timed(h, r, p);
 	r = fair_first_of(q, sender);
 	/* The reads of a slow gateway must not pass any others. */
@@ -271,24 +273,29 @@ bool
 apply_reads(struct host *h)
 {
 	const struct fair_queue *q = &h->requests.reads;
-	struct request *r, *tmp;
+	struct request *r, *next;
 	struct pass p = {0};
 	bool has_more;
 
 	reads_prepare(h);
-	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp)
+	for (r = overload_first_unqueued(h); r != NULL; r = next) {
+		next = TAILQ_NEXT(r, link);
 		if (r->place == NULL && can_serve(h, r))
 			serve_or_queue(h, r, &p);
+	}
 	if (host_has_paused_entry(h))
 		return false;
 	while (q->root != NULL && p.now_ns <= p.until_ns && p.skips < SKIPS_MAX)
 		serve_next(h, &p);
-	has_more = p.has_unfinished || (q->root != NULL && p.skips < SKIPS_MAX);
+	has_more = p.has_unfinished || p.has_outdated ||
+		   (q->root != NULL && p.skips < SKIPS_MAX);
 	/* In the queue, they can be cancelled, and cause WIRE_WAITING. */
-	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp)
+	for (r = overload_first_unqueued(h); r != NULL; r = next) {
+		next = TAILQ_NEXT(r, link);
 		if (r->place == NULL && r->own == NULL &&
 		    r->index <= h->applied && is_gateway_slow(h, r))
 			overload_add_read(
 			    h, r, get_sender(h, r), get_cost(h, r));
+	}
 	return has_more;
 }

@@ -104,6 +104,7 @@ START_TEST(test_removed_request_is_not_served)
 	fair_remove(places[1]);
 	fair_remove(places[0]);
 	ck_assert_uint_eq(fair_bytes(&queue), 10);
+	ck_assert_uint_eq(queue.count, 1);
 	ck_assert_ptr_eq(fair_first_of(&queue, sender), &places[2]);
 	ck_assert_uint_eq(take(), 2);
 	ck_assert_uint_eq(fair_bytes(&queue), 0);

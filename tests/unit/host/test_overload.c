@@ -209,6 +209,42 @@ START_TEST(test_waiting_read_can_be_cancelled)
 }
 END_TEST
 
+START_TEST(test_reads_take_few_milliseconds_of_a_turn)
+{
+	send_reads();
+	server.host->opt.heartbeat_ns = 1000 * MS;
+	server.look_ns = MS;
+	(void)host_turn(server.host, time_of(&server));
+	ck_assert_uint_gt(seen[HEAVY].ok, 0);
+	ck_assert_uint_le(seen[HEAVY].ok, 5);
+}
+END_TEST
+
+/* The state is fresh when the reads arrive, but not when their turn comes. */
+START_TEST(test_waiting_read_keeps_its_limit_of_age)
+{
+	uint64_t fresh_ns;
+
+	send_call(LIGHT, 1, "list", "['']");
+	finish();
+	fresh_ns = server.host->dispatch.fresh_ns;
+	for (unsigned i = 1; i <= 3; i++)
+		send_call(
+		    HEAVY, i, "list", "['',{'read':'stale','max_stale':500}]");
+	server.look_ns = 30 * MS;
+	(void)host_turn(server.host, time_of(&server));
+	ck_assert_uint_eq(seen[HEAVY].ok, 1);
+	ck_assert_uint_eq(server.host->dispatch.fresh_ns, fresh_ns);
+	server.now_ns += 500 * MS;
+	ck_assert_uint_le(
+	    host_turn(server.host, time_of(&server)), server.now_ns);
+	ck_assert_uint_eq(seen[HEAVY].ok, 1);
+	finish();
+	ck_assert_uint_eq(seen[HEAVY].ok, 3);
+	ck_assert_uint_gt(server.host->dispatch.fresh_ns, fresh_ns);
+}
+END_TEST
+
 static size_t unread;
 
 static size_t
@@ -270,6 +306,8 @@ main(void)
 	tcase_add_test(t, test_waiting_write_can_be_cancelled);
 	tcase_add_test(t, test_only_the_heavy_writer_must_yield);
 	tcase_add_test(t, test_waiting_read_can_be_cancelled);
+	tcase_add_test(t, test_reads_take_few_milliseconds_of_a_turn);
+	tcase_add_test(t, test_waiting_read_keeps_its_limit_of_age);
 	tcase_add_test(t, test_reads_of_a_slow_gateway_wait_in_the_queue);
 	tcase_add_loop_test(t, test_reads_end_with_their_client, 0, 2);
 	suite_add_tcase(s, t);
