@@ -33,6 +33,7 @@
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/gateway/auth/auth_state.h"
 #include "raftd/gateway/etcd/large_ranges.h"
+#include "raftd/gateway/grpc/call_queue.h"
 #include "raftd/gateway/grpc/call_times.h"
 #include "raftd/gateway/grpc/require_leader.h"
 #include "raftd/gateway_common/process.h"
@@ -80,6 +81,7 @@ struct gateway {
 	size_t input_bytes;
 	size_t call_bytes;   /* size of all open calls, except for long polls */
 	struct timer resume; /* see slow_down.h */
+	struct call_queue call_queue;
 	struct large_ranges large_ranges;
 	/* number of watches that raftd is still starting although their clients
 	 * have disconnected */

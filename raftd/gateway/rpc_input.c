@@ -11,6 +11,7 @@
 
 #include "raftd/gateway/etcd/etcd_permissions.h"
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway/grpc/call_queue.h"
 #include "raftd/gateway/grpc/deadline.h"
 #include "raftd/gateway/grpc/pbjson.h"
 #include "raftd/gateway/grpc/rpc.h"
@@ -130,16 +131,21 @@ read_json(struct exchange *x)
 	return 1;
 }
 
-/* Handle a unary call when its message is complete. */
 static void
-input_call(struct exchange *x)
+begin_call(struct exchange *x)
 {
-	if (!x->in_ended || x->out_ended)
-		return;
 	if (rpc_of(x)->is_json)
 		(void)read_json(x);
 	else if (read_message(x) == 0)
 		rpc_end(x, GRPC_INTERNAL, "incomplete message");
+}
+
+/* Handle a unary call when its message is complete. */
+static void
+input_call(struct exchange *x)
+{
+	if (x->in_ended && !x->out_ended)
+		call_queue_add(x, begin_call);
 }
 
 /*
@@ -200,6 +206,7 @@ close_method(struct exchange *x)
 		rpc_count_call(x, GRPC_CANCELED);
 	deadline_close(x);
 	require_leader_close(x);
+	call_queue_leave(x);
 	large_ranges_leave(x);
 	if (rpc_of(x)->method->close != NULL)
 		rpc_of(x)->method->close(x);

@@ -115,6 +115,7 @@ gateway_start(struct process *d)
 	TAILQ_INIT(&g->unfinished);
 	g->router = &gateway_router;
 	slow_down_init(g);
+	call_queue_init(&g->call_queue, d);
 	large_ranges_init(&g->large_ranges, d);
 	method_table_init_calls(&g->calls);
 	return auth_start(d);
@@ -126,6 +127,7 @@ gateway_stop(struct process *d)
 	require_leader_release(&gateway_of(d)->require_leader);
 	auth_stop(d);
 	slow_down_release(gateway_of(d));
+	call_queue_release(&gateway_of(d)->call_queue);
 	large_ranges_release(&gateway_of(d)->large_ranges);
 }
 

@@ -127,6 +127,7 @@ struct conn {
 	uint8_t block_steps;	   /* 0: not blocked, see blocked_conns.h */
 	bool holds_output;	   /* until the next of these steps */
 	struct upstream *upstream; /* calls to raftd for this client */
+	struct waiting_calls *waiting_calls; /* belongs to the service */
 	TAILQ_ENTRY(conn) link, dirty, paused;
 };
 

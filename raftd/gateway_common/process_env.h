@@ -64,6 +64,7 @@ struct process_env {
 	void (*caller_close)(struct caller *);
 	int (*call)(struct caller *, const struct upstream_call *);
 	size_t (*pending)(const struct caller *);
+	bool (*is_full)(const struct caller *);
 	void (*abandon)(void *handle, bool is_certain);
 
 	/* Accept clients from now on: call conn_start() for each of them. */

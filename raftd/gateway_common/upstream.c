@@ -105,6 +105,14 @@ upstream_lane(struct upstream *u, unsigned lane)
 	return c->upstream != NULL || caller_open(c, u, NULL, NULL) ? c : NULL;
 }
 
+bool
+upstream_is_full(const struct upstream *u, unsigned lane)
+{
+	const struct caller *c = lane == 0 ? &u->caller : &u->lane[lane - 1];
+
+	return c->upstream != NULL && u->process->env->is_full(c);
+}
+
 size_t
 upstream_pending(const struct upstream *u)
 {

@@ -75,6 +75,8 @@ void upstream_free_all(struct process *);
 unsigned upstream_choose_lane(const struct process *, size_t bytes);
 /* Return the connection of a lane, or NULL if out of memory. */
 struct caller *upstream_lane(struct upstream *, unsigned lane);
+/* Return true if a new call in this lane could only wait, or would be late. */
+bool upstream_is_full(const struct upstream *, unsigned lane);
 /* Return the number of open calls in all lanes. */
 size_t upstream_pending(const struct upstream *);
 

@@ -283,6 +283,11 @@ void client_let_wait(struct call *, uint32_t ms);
  * that waits for its turn.
  */
 void client_abandon(struct call *, bool is_certain);
+/*
+ * Return true if the server has enough calls for now.  It does not read more,
+ * or has just let calls wait until they were late.
+ */
+bool client_is_full(const struct client *);
 
 /* Return the number of pending calls. */
 size_t client_pending(const struct client *);

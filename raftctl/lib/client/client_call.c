@@ -623,7 +623,7 @@ call_handle_waiting(struct conn *c, struct mp_span params)
 {
 	const uint64_t now_ns = mono_ns();
 	const uint64_t read_ns = c->round_trip_ms * MS;
-	const bool has_late_calls = now_ns < c->late_until_ns;
+	const bool has_late_calls = now_ns - c->late_ns < 5 * WIRE_WAITING_NS;
 	struct mp_cur cur = mp_cur_span(params);
 	uint64_t write_ms = 0, write_ns, needed_ns;
 	struct call *call;
@@ -642,7 +642,7 @@ call_handle_waiting(struct conn *c, struct mp_span params)
 			call->flags & CLIENT_READ ? read_ns : write_ns,
 			has_late_calls))
 			continue;
-		c->late_until_ns = now_ns + 5 * WIRE_WAITING_NS;
+		c->late_ns = now_ns;
 		call->is_late = true;
 		conn_cancel_later(c, call, true);
 	}

@@ -160,8 +160,8 @@ slot_find(const struct conn *c, uint64_t msgid)
 	return call != NULL && call->msgid == msgid ? call : NULL;
 }
 
-static bool
-is_full(const struct conn *c)
+bool
+conn_is_full(const struct conn *c)
 {
 	return c->slots_used > 1 && c->slots_used + 1 >= c->requests_max;
 }
@@ -169,7 +169,7 @@ is_full(const struct conn *c)
 void
 conn_remove_call(struct conn *c, struct call *call)
 {
-	if (is_full(c))
+	if (conn_is_full(c))
 		client_schedule(c->client);
 	c->slots[call->msgid & (c->slot_count - 1)] = NULL;
 	c->slots_used--;
@@ -506,7 +506,7 @@ conn_send(struct conn *c, struct call *call)
 {
 	size_t len = c->out.len;
 
-	if (len - c->out_sent > CLIENT_OUT_MAX || is_full(c) ||
+	if (len - c->out_sent > CLIENT_OUT_MAX || conn_is_full(c) ||
 	    slot_assign(c, call) < 0)
 		return false;
 	if (trace_is_sampled(&call->trace) && c->accepts_traces) {

@@ -130,8 +130,8 @@ struct conn {
 	uint64_t out_total;	/* total bytes appended to `out` */
 	uint64_t written_total; /* total bytes written to the socket */
 	uint64_t received_ns;
-	uint64_t waiting_ns;	/* arrival of the last WIRE_WAITING */
-	uint64_t late_until_ns; /* see call_handle_waiting() */
+	uint64_t waiting_ns; /* arrival of the last WIRE_WAITING */
+	uint64_t late_ns;    /* of the last one that has found a late call */
 	uint32_t next_msgid;
 	uint32_t hello_msgid;
 	uint32_t leader_msgid; /* see conn_ask_for_leader(); 0: none */
@@ -508,6 +508,8 @@ void conn_open(struct conn *);
 /* Close the connection, and retry or end its calls. */
 void conn_abandon(struct conn *, const char *why);
 void conn_close(struct conn *); /* c->calls must be empty */
+/* Return true if the connection has as many open calls as its server allows. */
+bool conn_is_full(const struct conn *);
 /*
  * Append a queued call to the output.  Return false if there is no room or
  * memory for it now.

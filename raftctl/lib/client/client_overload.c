@@ -38,3 +38,17 @@ client_abandon(struct call *call, bool is_certain)
 	call->limit_ns = mono_ns();
 	call_wait(call, call->limit_ns);
 }
+
+bool
+client_is_full(const struct client *cl)
+{
+	const struct conn *c = &cl->conns[cl->current];
+	const uint64_t now_ns = mono_ns();
+
+	/* Calls to a silent server must be sent, so that they time out. */
+	if (c->state != CONN_OPEN ||
+	    now_ns - c->received_ns >= 5 * WIRE_WAITING_NS)
+		return false;
+	return c->write_armed || conn_is_full(c) ||
+	       now_ns - c->late_ns < WIRE_WAITING_NS;
+}

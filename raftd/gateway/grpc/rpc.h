@@ -81,8 +81,8 @@ struct rpc {
 	struct timer *deadline; /* see deadline.h; NULL: not started */
 	/* used by the method: last key of the previous page */
 	struct mp_buf after;
-	/* used by large_ranges.c */
-	struct fair_node *place;
+	struct fair_node *place; /* used by large_ranges.c */
+	/* continues the call after a wait there, or in call_queue.c */
 	void (*on_turn)(struct exchange *);
 	/* state of a method that is a stream */
 	void *stream;

@@ -173,6 +173,9 @@ struct exchange {
 	bool is_accepted;
 	uint64_t began_ns;
 	TAILQ_ENTRY(exchange) unfinished;
+	struct waiting_calls *waits_in; /* see call_queue.h */
+	uint64_t queued_ns;
+	TAILQ_ENTRY(exchange) waiting;
 	LIST_ENTRY(exchange) needs_leader; /* see require_leader.h */
 
 	struct exchange_auth auth;

@@ -150,6 +150,12 @@ count_pending(const struct caller *c)
 	return client_pending(c->handle);
 }
 
+static bool
+is_full(const struct caller *c)
+{
+	return client_is_full(c->handle);
+}
+
 static void
 abandon(void *handle, bool is_certain)
 {
@@ -235,6 +241,7 @@ os_env_init(struct process_env *env)
 	    .caller_close = close_caller,
 	    .call = call,
 	    .pending = count_pending,
+	    .is_full = is_full,
 	    .abandon = abandon,
 	    .job_start = start_job,
 	    .job_cancel = join_job,

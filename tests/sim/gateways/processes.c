@@ -180,6 +180,14 @@ count_pending(const struct caller *c)
 	return raftd_client_pending(c->handle);
 }
 
+/* The model has no WIRE_WAITING, and its sockets take everything. */
+static bool
+is_full(const struct caller *c)
+{
+	(void)c;
+	return false;
+}
+
 /* ---- connections of clients ---------------------------------------------- */
 
 struct linked_conn {
@@ -337,6 +345,7 @@ static const struct process_env simulated_env = {
     .caller_close = close_caller,
     .call = begin_call,
     .pending = count_pending,
+    .is_full = is_full,
     .abandon = raftd_client_abandon,
     .listen = start_listening,
     .conn_read = set_reading,

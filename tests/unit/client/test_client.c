@@ -2113,6 +2113,22 @@ START_TEST(test_short_read_is_cancelled_early_only_after_a_late_one)
 }
 END_TEST
 
+START_TEST(test_server_is_full_only_just_after_a_late_call)
+{
+	struct outcome o = {0};
+
+	start_call(&o, CLIENT_READ, 400);
+	report_queue(280);
+	ck_assert(!client_is_full(client));
+	report_queue(60);
+	ck_assert_int_eq(o.status, WIRE_BUSY);
+	ck_assert(client_is_full(client));
+	for (int i = 0; i < 100; i++)
+		turn();
+	ck_assert(!client_is_full(client));
+}
+END_TEST
+
 START_TEST(test_patient_call_waits_only_up_to_its_limit)
 {
 	struct outcome o = {0};
@@ -2275,6 +2291,7 @@ main(void)
 	    t, test_call_that_gets_no_turn_ends_as_overloaded, 0, 2);
 	tcase_add_test(
 	    t, test_short_read_is_cancelled_early_only_after_a_late_one);
+	tcase_add_test(t, test_server_is_full_only_just_after_a_late_call);
 	tcase_add_test(t, test_patient_call_waits_only_up_to_its_limit);
 	tcase_add_test(t, test_patient_call_does_not_wait_for_a_silent_server);
 	tcase_add_loop_test(
