@@ -10,12 +10,21 @@
 
 #define FRAME_HEAD_LEN 9
 
+static uint8_t stream = 1;
+
+void
+http2_use_stream(unsigned id)
+{
+	ck_assert_uint_le(id, UINT8_MAX);
+	stream = (uint8_t)id;
+}
+
 static void
 send_frame(int fd, uint8_t type, uint8_t flags, struct mp_span payload)
 {
 	const uint8_t head[FRAME_HEAD_LEN] = {0, (uint8_t)(payload.len >> 8),
 	    (uint8_t)payload.len, type, flags, 0, 0, 0,
-	    type != NGHTTP2_SETTINGS};
+	    type != NGHTTP2_SETTINGS ? stream : 0};
 
 	ck_assert_int_eq(write(fd, head, sizeof(head)), sizeof(head));
 	ck_assert_int_eq(write(fd, payload.p, payload.len), payload.len);
@@ -34,10 +43,12 @@ http2_send_head(int fd, const char *const *fields, bool is_last)
 		mp_put_raw(&b, &len, 1);
 		mp_put_raw(&b, fields[i], len);
 	}
-	ck_assert_int_eq(
-	    write(fd, NGHTTP2_CLIENT_MAGIC, NGHTTP2_CLIENT_MAGIC_LEN),
-	    NGHTTP2_CLIENT_MAGIC_LEN);
-	send_frame(fd, NGHTTP2_SETTINGS, 0, mp_span("", 0));
+	if (stream == 1) {
+		ck_assert_int_eq(
+		    write(fd, NGHTTP2_CLIENT_MAGIC, NGHTTP2_CLIENT_MAGIC_LEN),
+		    NGHTTP2_CLIENT_MAGIC_LEN);
+		send_frame(fd, NGHTTP2_SETTINGS, 0, mp_span("", 0));
+	}
 	send_frame(fd, NGHTTP2_HEADERS,
 	    NGHTTP2_FLAG_END_HEADERS | (is_last ? NGHTTP2_FLAG_END_STREAM : 0),
 	    mp_span(b.data, b.len));
@@ -49,6 +60,14 @@ http2_send_data(int fd, struct mp_span data, bool is_last)
 {
 	send_frame(
 	    fd, NGHTTP2_DATA, is_last ? NGHTTP2_FLAG_END_STREAM : 0, data);
+}
+
+void
+http2_cancel(int fd)
+{
+	const uint8_t code[] = {0, 0, 0, NGHTTP2_CANCEL};
+
+	send_frame(fd, NGHTTP2_RST_STREAM, 0, mp_span(code, sizeof(code)));
 }
 
 static void

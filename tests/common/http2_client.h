@@ -9,9 +9,12 @@
 
 #include "raftctl/lib/wire/mp.h"
 
+/* Select the stream of the next frames.  The default, 1, opens a connection. */
+void http2_use_stream(unsigned id);
 /* Begin the request.  `fields` has names and values, and ends with NULL. */
 void http2_send_head(int fd, const char *const *fields, bool is_last);
 void http2_send_data(int fd, struct mp_span, bool is_last);
+void http2_cancel(int fd);
 /*
  * Return the response that has arrived: a line "name: value" for each header
  * and trailer, and the bytes of the body in hexadecimal.  Call this only once

@@ -13,17 +13,20 @@
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
 
-/* A call leaves raftd as much time as it has waited, but at most this much. */
-#define RESERVE_NS_MAX (500 * TIMER_MS)
 #define TURN_NS (4 * TIMER_MS) /* the time per turn for calls that are read */
 /* The time per turn for waiting calls.  It is short, so reading keeps up. */
 #define SERVE_NS TIMER_MS
 #define CHECK_NS TIMER_MS /* while raftd has no room */
+/* A connection with fewer bytes of begun calls never waits for room. */
+#define SMALL_BYTES (32u << 10)
+#define RESERVE_NS_MAX (500 * TIMER_MS)
 
 /* The calls of one connection.  It exists only while it has some. */
 struct waiting_calls {
 	struct conn *conn;
 	struct exchange_list calls;
+	size_t bytes;
+	bool has_lost_call; /* one has waited here until its time ran out */
 	TAILQ_ENTRY(waiting_calls) link;
 };
 
@@ -33,8 +36,9 @@ get_bytes(const struct exchange *x)
 	return x->in.len + GATEWAY_CALL_OVERHEAD;
 }
 
+/* Return true if a call has little time left, and less than it has waited. */
 static bool
-is_late(const struct exchange *x)
+is_short_of_time(const struct exchange *x)
 {
 	const uint64_t waited_ns =
 	    process_now(&x->gateway->process) - x->queued_ns;
@@ -42,47 +46,37 @@ is_late(const struct exchange *x)
 	return deadline_left_ns(x) < MIN(waited_ns, RESERVE_NS_MAX);
 }
 
-/* `more` are the bytes that the usage of the connection does not include. */
 static bool
-raftd_has_room(const struct exchange *x, size_t more)
+raftd_has_room(struct conn *c)
 {
-	return !upstream_is_full(
-	    x->upstream, upstream_choose_lane(&x->gateway->process,
-			     x->conn->usage.bytes[USAGE_CALLS] + more));
+	const size_t bytes = c->usage.bytes[USAGE_CALLS];
+	const unsigned lane = upstream_choose_lane(c->process, bytes);
+	struct upstream *u;
+	bool has_room;
+
+	if (bytes - (c->waiting_calls != NULL ? c->waiting_calls->bytes : 0) <
+	    SMALL_BYTES)
+		return true;
+	if (c->last_login[0] == '\0')
+		return !upstream_is_full(c->upstream, lane);
+	/* An unchecked call is probably from the same user as the last one. */
+	u = upstream_get_from(
+	    c->process, c->last_login, c->upstream->from, "1");
+	has_room = u == NULL || !upstream_is_full(u, lane);
+	upstream_release(u);
+	return has_room;
 }
 
-/* Return false if out of memory. */
-static bool
-enter(struct call_queue *q, struct exchange *x)
-{
-	struct waiting_calls *w = x->conn->waiting_calls;
-
-	if (w == NULL) {
-		if ((w = x->conn->waiting_calls = malloc(sizeof(*w))) == NULL)
-			return false;
-		w->conn = x->conn;
-		TAILQ_INIT(&w->calls);
-		TAILQ_INSERT_TAIL(&q->conns, w, link);
-		q->conn_count++;
-	}
-	x->waits_in = w;
-	x->queued_ns = process_now(q->timer.process);
-	TAILQ_INSERT_TAIL(&w->calls, x, waiting);
-	exchange_count(x, USAGE_CALLS, (int64_t)get_bytes(x));
-	slow_down_note_call(x->conn);
-	return true;
-}
-
-void
-call_queue_leave(struct exchange *x)
+static void
+remove_call(struct exchange *x)
 {
 	struct call_queue *q = &x->gateway->call_queue;
 	struct waiting_calls *w = x->waits_in;
 
-	if (w == NULL)
-		return;
+	deadline_close(x);
 	x->waits_in = NULL;
 	TAILQ_REMOVE(&w->calls, x, waiting);
+	w->bytes -= get_bytes(x);
 	exchange_count(x, USAGE_CALLS, -(int64_t)get_bytes(x));
 	if (!TAILQ_EMPTY(&w->calls))
 		return;
@@ -92,26 +86,71 @@ call_queue_leave(struct exchange *x)
 	free(w);
 }
 
+void
+call_queue_leave(struct exchange *x)
+{
+	if (x->waits_in == NULL)
+		return;
+	x->waits_in->has_lost_call |= is_short_of_time(x);
+	remove_call(x);
+}
+
+static void
+fail_late(void *exchange)
+{
+	static const struct wire_error late = {
+	    .status = WIRE_BUSY, .reason = WIRE_REASON_OVERLOADED};
+
+	call_queue_leave(exchange);
+	exchange_fail(exchange, &late);
+}
+
+/* Return false if out of memory. */
+static bool
+add_call(struct call_queue *q, struct exchange *x)
+{
+	struct waiting_calls *w = x->conn->waiting_calls;
+
+	if (!deadline_start(x, fail_late))
+		return false;
+	if (w == NULL) {
+		if ((w = x->conn->waiting_calls = calloc(1, sizeof(*w))) ==
+		    NULL) {
+			deadline_close(x);
+			return false;
+		}
+		w->conn = x->conn;
+		TAILQ_INIT(&w->calls);
+		TAILQ_INSERT_TAIL(&q->conns, w, link);
+		q->conn_count++;
+	}
+	x->waits_in = w;
+	x->queued_ns = process_now(q->timer.process);
+	TAILQ_INSERT_TAIL(&w->calls, x, waiting);
+	w->bytes += get_bytes(x);
+	exchange_count(x, USAGE_CALLS, (int64_t)get_bytes(x));
+	slow_down_note_call(x->conn);
+	return true;
+}
+
 /* Give the next connection its turn.  Return false if it must keep waiting. */
 static bool
 serve_next(struct call_queue *q)
 {
-	static const struct wire_error late = {
-	    .status = WIRE_BUSY, .reason = WIRE_REASON_OVERLOADED};
 	struct waiting_calls *w = TAILQ_FIRST(&q->conns);
 	struct exchange *x = TAILQ_FIRST(&w->calls);
 
-	/* A late call does not use up the turn. */
-	if (x->out_ended || is_late(x)) {
-		call_queue_leave(x);
-		exchange_fail(x, &late);
+	/* A call that is dropped does not use up the turn. */
+	if (x->out_ended || w->conn->is_dead ||
+	    (w->has_lost_call && is_short_of_time(x))) {
+		fail_late(x);
 		return true;
 	}
 	TAILQ_REMOVE(&q->conns, w, link);
 	TAILQ_INSERT_TAIL(&q->conns, w, link);
-	if (!raftd_has_room(x, 0))
+	if (!raftd_has_room(w->conn))
 		return false;
-	call_queue_leave(x);
+	remove_call(x);
 	rpc_of(x)->on_turn(x);
 	return true;
 }
@@ -151,10 +190,12 @@ call_queue_add(struct exchange *x, void (*begin)(struct exchange *))
 	struct call_queue *q = &x->gateway->call_queue;
 
 	rpc_of(x)->on_turn = begin;
+	/* The unary methods with close() wait in queues of their own. */
 	if (deadline_left_ns(x) == UINT64_MAX ||
+	    rpc_of(x)->method->close != NULL ||
 	    (x->conn->waiting_calls == NULL && turn_has_time(q) &&
-		raftd_has_room(x, get_bytes(x))) ||
-	    !enter(q, x))
+		raftd_has_room(x->conn)) ||
+	    !add_call(q, x))
 		begin(x);
 }
 

@@ -8,7 +8,10 @@
  * The other calls wait here unchecked, so that a late one costs little.
  * Connections take turns, and the calls of each keep their order.
  *
- * A call without a deadline never waits here, because it cannot be late.
+ * A call that begins just before its deadline is wasted, too.  Once a call has
+ * run out of time here, the others of its connection therefore fail early.  A
+ * stall that costs no call its deadline causes no error.  A call without a
+ * deadline never waits here, because it cannot be late.
  */
 #ifndef RAFTD_GATEWAY_GRPC_CALL_QUEUE_H
 #define RAFTD_GATEWAY_GRPC_CALL_QUEUE_H

@@ -87,15 +87,24 @@ deadline_cb(void *arg)
 }
 
 bool
-deadline_enforce(struct exchange *x)
+deadline_start(struct exchange *x, void (*cb)(void *exchange))
 {
 	const uint64_t left_ns = deadline_left_ns(x);
 	struct rpc *r = rpc_of(x);
 
 	if (left_ns == UINT64_MAX || r->deadline != NULL)
 		return true;
-	r->deadline = timer_new(&x->gateway->process, deadline_cb, x);
+	r->deadline = timer_new(&x->gateway->process, cb, x);
 	if (r->deadline != NULL && timer_start(r->deadline, left_ns))
+		return true;
+	deadline_close(x);
+	return false;
+}
+
+bool
+deadline_enforce(struct exchange *x)
+{
+	if (deadline_start(x, deadline_cb))
 		return true;
 	rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
 	return false;

@@ -17,12 +17,14 @@ struct exchange;
 bool deadline_check(struct exchange *);
 /* Return the time until the deadline: 0 after it, UINT64_MAX without one. */
 uint64_t deadline_left_ns(const struct exchange *);
+/* Run `cb` at the call's deadline, if any.  Return false if out of memory. */
+bool deadline_start(struct exchange *, void (*cb)(void *exchange));
 /*
  * End the call with DeadlineExceeded at its deadline, if it has one.  If out of
  * memory, end the call at once and return false.
  */
 bool deadline_enforce(struct exchange *);
-/* Free the timer of a closed call. */
+/* Free the timer of a call, if it has one. */
 void deadline_close(struct exchange *);
 
 #endif

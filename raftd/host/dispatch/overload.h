@@ -29,7 +29,7 @@ void overload_add_read(
     struct host *, struct request *, struct fair_sender, uint64_t cost_ns);
 /*
  * Return the first READY request that is not in the queue of reads, or NULL.
- * A loop that begins there takes no longer because that queue is long.
+ * Such requests are usually the newest, so a loop from there on is short.
  */
 struct request *overload_first_unqueued(struct host *);
 /* Make a new command WAITING or HELD. */

@@ -14,10 +14,12 @@
 #include "tests/common/suite.h"
 
 #define CLIENTS 8
-#define PUT_BODY "\0\0\0\0\3\12\1k"
+#define HEAVY_CALLS 30
+#define BODY "\0\0\0\0\3\12\1k" /* a key, or the name of a lock */
 
 static struct gateway gateway;
 static int client[CLIENTS];
+static unsigned sent[CLIENTS];
 static uint64_t now_ms, ms_per_call;
 static bool raftd_is_full;
 
@@ -39,6 +41,7 @@ static void
 setup(void)
 {
 	memset(&gateway, 0, sizeof(gateway));
+	memset(sent, 0, sizeof(sent));
 	now_ms = 1;
 	ms_per_call = 0;
 	raftd_is_full = true;
@@ -61,16 +64,32 @@ teardown(void)
 	recorded_close();
 }
 
-/* An empty timeout means that the call has no deadline. */
+/* Send a call.  An empty timeout means that it has no deadline. */
 static void
-send_put(int fd, const char *timeout)
+send_call(int i, const char *path, const char *timeout)
 {
-	const char *const fields[] = {":method", "POST", ":path",
-	    "/etcdserverpb.KV/Put", "content-type", "application/grpc",
-	    "grpc-timeout", timeout, NULL};
+	const char *const fields[] = {":method", "POST", ":path", path,
+	    "content-type", "application/grpc", "grpc-timeout", timeout, NULL};
 
-	http2_send_head(fd, fields, false);
-	http2_send_data(fd, mp_span(PUT_BODY, sizeof(PUT_BODY) - 1), true);
+	http2_use_stream(2 * sent[i]++ + 1);
+	http2_send_head(client[i], fields, false);
+	http2_send_data(client[i], mp_span(BODY, sizeof(BODY) - 1), true);
+}
+
+static void
+send_put(int i, const char *timeout)
+{
+	send_call(i, "/etcdserverpb.KV/Put", timeout);
+}
+
+/* Begin so many calls of client 0 that further ones need room in raftd. */
+static void
+become_heavy(void)
+{
+	for (int i = 0; i < HEAVY_CALLS; i++)
+		send_put(0, "");
+	run_events();
+	ck_assert_uint_eq(call_count, HEAVY_CALLS);
 }
 
 /* Let the queue check its calls, without waiting for its timer. */
@@ -78,57 +97,101 @@ static void
 check_queue(void)
 {
 	run_events();
-	ck_assert(timer_is_pending(&gateway.call_queue.timer));
 	timer_fire(&gateway.call_queue.timer);
 	run_events();
 }
 
-START_TEST(test_only_a_call_with_a_deadline_waits_for_room)
+static bool
+has_timed_out(void)
 {
-	send_put(client[0], "1S");
-	send_put(client[1], "");
+	return strstr(http2_read_response(client[0]),
+		   "grpc-message: etcdserver: request timed out") != NULL;
+}
+
+START_TEST(test_only_a_heavy_client_with_deadlines_waits_for_room)
+{
+	become_heavy();
+	send_put(0, "100S");
+	send_put(0, "");
+	send_put(1, "100S");
+	send_call(0, "/v3lockpb.Lock/Lock", "100S");
 	check_queue();
-	ck_assert_uint_eq(call_count, 1);
-	ck_assert_uint_eq(calls[0].call.timeout_ms, 7000);
-	now_ms += 100;
+	ck_assert_uint_eq(call_count, HEAVY_CALLS + 3);
+	ck_assert(timer_is_pending(&gateway.call_queue.timer));
 	raftd_is_full = false;
 	check_queue();
-	ck_assert_uint_eq(call_count, 2);
-	ck_assert_uint_eq(calls[1].call.timeout_ms, 901);
+	ck_assert_uint_eq(call_count, HEAVY_CALLS + 4);
 }
 END_TEST
 
-static const struct {
-	const char *timeout;
-	uint64_t late_ms;
-} limits[] = {{"100m", 51}, {"1S", 501}, {"5S", 4501}};
-
-START_TEST(test_late_call_fails_without_reaching_raftd)
+START_TEST(test_stall_within_the_deadline_fails_no_call)
 {
-	send_put(client[0], limits[_i].timeout);
+	become_heavy();
+	send_put(0, "100S");
 	run_events();
-	now_ms += limits[_i].late_ms - 1;
+	now_ms += 99900;
 	check_queue();
-	now_ms++;
 	raftd_is_full = false;
 	check_queue();
-	ck_assert_ptr_nonnull(strstr(http2_read_response(client[0]),
-	    "grpc-message: etcdserver: request timed out"));
-	ck_assert_uint_eq(call_count, 0);
-	ck_assert_uint_eq(gateway.call_bytes, 0);
+	ck_assert_uint_eq(call_count, HEAVY_CALLS + 1);
+	ck_assert_uint_eq(calls[HEAVY_CALLS].call.timeout_ms, 101);
+	ck_assert(!has_timed_out());
+}
+END_TEST
+
+/* The middle call runs out of time.  The first has half a second, or less. */
+START_TEST(test_calls_fail_early_after_a_lost_one)
+{
+	become_heavy();
+	send_put(0, "100S");
+	send_put(0, "99S");
+	send_put(0, "200S");
+	run_events();
+	now_ms += 99500 + (uint64_t)_i;
+	http2_use_stream(2 * (HEAVY_CALLS + 1) + 1);
+	http2_cancel(client[0]);
+	check_queue();
+	raftd_is_full = false;
+	check_queue();
+	ck_assert_uint_eq(call_count, HEAVY_CALLS + 2 - (unsigned)_i);
+	ck_assert_int_eq(has_timed_out(), _i);
+}
+END_TEST
+
+START_TEST(test_call_behind_another_ends_at_its_deadline)
+{
+	size_t bytes;
+
+	become_heavy();
+	send_put(0, "100S");
+	run_events();
+	bytes = gateway.call_bytes;
+	send_put(0, "1m");
+	run_events();
+	for (int ms = 0; ms < 10000 && gateway.call_bytes > bytes; ms++) {
+		(void)usleep(1000);
+		run_events();
+	}
+	ck_assert(has_timed_out());
+	ck_assert_uint_eq(gateway.call_bytes, bytes);
+	ck_assert_uint_eq(call_count, HEAVY_CALLS);
 }
 END_TEST
 
 START_TEST(test_call_leaves_the_queue_with_its_client)
 {
-	send_put(client[0], "1S");
-	check_queue();
-	ck_assert_uint_gt(gateway.call_bytes, 0);
+	size_t bytes;
+
+	become_heavy();
+	bytes = gateway.call_bytes;
+	send_put(0, "100S");
+	run_events();
+	ck_assert_uint_gt(gateway.call_bytes, bytes);
 	ck_assert_int_eq(shutdown(client[0], SHUT_RDWR), 0);
 	run_events();
 	ck_assert_uint_eq(gateway.call_queue.conn_count, 0);
-	ck_assert_uint_eq(gateway.call_bytes, 0);
-	ck_assert_uint_eq(call_count, 0);
+	ck_assert_uint_eq(gateway.call_bytes, bytes);
+	ck_assert_uint_eq(call_count, HEAVY_CALLS);
 }
 END_TEST
 
@@ -138,7 +201,7 @@ START_TEST(test_busy_gateway_reads_between_its_calls)
 	raftd_is_full = false;
 	ms_per_call = _i ? 3 : 0;
 	for (int i = 0; i < CLIENTS; i++)
-		send_put(client[i], "1S");
+		send_put(i, "100S");
 	(void)event_base_loop(os_of(&gateway.process)->base, EVLOOP_ONCE);
 	ck_assert_uint_eq(call_count, _i ? 3 : CLIENTS);
 	run_events();
@@ -154,9 +217,11 @@ main(void)
 
 	tcase_set_timeout(t, 60);
 	tcase_add_checked_fixture(t, setup, teardown);
-	tcase_add_test(t, test_only_a_call_with_a_deadline_waits_for_room);
-	tcase_add_loop_test(t, test_late_call_fails_without_reaching_raftd, 0,
-	    sizeof(limits) / sizeof(limits[0]));
+	tcase_add_test(
+	    t, test_only_a_heavy_client_with_deadlines_waits_for_room);
+	tcase_add_test(t, test_stall_within_the_deadline_fails_no_call);
+	tcase_add_loop_test(t, test_calls_fail_early_after_a_lost_one, 0, 2);
+	tcase_add_test(t, test_call_behind_another_ends_at_its_deadline);
 	tcase_add_test(t, test_call_leaves_the_queue_with_its_client);
 	tcase_add_loop_test(t, test_busy_gateway_reads_between_its_calls, 0, 2);
 	suite_add_tcase(s, t);
