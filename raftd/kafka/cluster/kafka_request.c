@@ -622,17 +622,26 @@ request_may_retry(const struct request *r, uint32_t limit_ms)
 	return !request_is_followed(r) && request_is_younger(r, limit_ms);
 }
 
+/* The connection may be closed by now, and its upstream may lack an address. */
+static bool
+is_blocked_call(const struct call *c)
+{
+	const struct conn *conn = request_conn(c->request);
+	const struct upstream *u = c->upstream;
+
+	return (conn != NULL && conn_find_block(conn) != NULL) ||
+	       (u->who != NULL &&
+		   blocks_find(&u->process->blocks, u->who, u->from) != NULL);
+}
+
 void
 request_abandon_blocked(struct process *d)
 {
-	const struct conn *conn;
 	struct call *c;
 
 	/* The list begins with the newest call, so no partition gets a gap. */
 	LIST_FOREACH (c, &kafka_of(d)->calls, link) {
-		conn = request_conn(c->request);
-		if (c->append == NULL || conn == NULL ||
-		    conn_find_block(conn) == NULL)
+		if (c->append == NULL || !is_blocked_call(c))
 			continue;
 		upstream_abandon(d, c->append, true);
 		c->append = NULL;
