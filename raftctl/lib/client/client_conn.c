@@ -269,7 +269,7 @@ put_hello(struct conn *c)
 	c->hello_msgid = c->next_msgid++;
 	frame_put_request(&c->out, c->hello_msgid, "hello");
 	mp_put_array(&c->out, 1);
-	mp_put_map(&c->out, 4 + (c->client->set->group != NULL) +
+	mp_put_map(&c->out, 5 + (c->client->set->group != NULL) +
 				(c->client->set->who != NULL) +
 				(c->client->set->from[0] != '\0') +
 				c->client->set->explain);
@@ -285,6 +285,7 @@ put_hello(struct conn *c)
 	mp_put_kv_str(&c->out, "errors", "map");
 	mp_put_kv_u64(&c->out, "protocol", WIRE_PROTOCOL);
 	mp_put_kv_str(&c->out, "client", "raftctl/" RAFTKIT_VERSION);
+	mp_put_kv_str(&c->out, "program", program_invocation_short_name);
 }
 
 void

@@ -571,6 +571,8 @@ handle_hello(struct conn *c, const struct frame *f)
 		    c->is_earlier ||
 		    (c->is_raftctl && mp_span_skip(&client, "1.14."));
 	}
+	if (count == 1 && mp_get_bytes(&map, "program", &client, SIZE_MAX) == 0)
+		count_name_program(c, client);
 	if (count == 1)
 		(void)mp_opt_bool(&map, WIRE_WAITING, &c->wants_waiting);
 	if (protocol < WIRE_PROTOCOL_MIN || protocol > WIRE_PROTOCOL) {

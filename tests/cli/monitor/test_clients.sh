@@ -49,6 +49,11 @@ ok "the totals have commands that have exited" wait_for 20 user_shows cn:cron \
     '.connections == 0 and .requests >= 4 and .bytes > 0 and .connects >= 4 and
     .servers == [1, 2, 3] and .groups == [1, 2] and .from == "127.0.0.1" and
     .method == "put" and .key == "app/cron" and (.program | test("^raftctl"))'
+ln -s "$(command -v raftctl)" "$T/billing"
+raftctl cert client -d "$RAFT_LAB/tls" billing >/dev/null
+as billing "$T/billing" put app/billing 1
+ok "a program that uses the library has its own name" \
+    wait_for 20 user_shows cn:billing '.program == "billing"'
 
 # ---- leaks ------------------------------------------------------------------
 
