@@ -20,13 +20,13 @@
 /* A connection with fewer bytes of begun calls never waits for room. */
 #define SMALL_BYTES (32u << 10)
 #define RESERVE_NS_MAX (500 * TIMER_MS)
+#define STRICT_NS (1000 * TIMER_MS) /* after a call has run out of time */
 
 /* The calls of one connection.  It exists only while it has some. */
 struct waiting_calls {
 	struct conn *conn;
 	struct exchange_list calls;
 	size_t bytes;
-	bool has_lost_call; /* one has waited here until its time ran out */
 	TAILQ_ENTRY(waiting_calls) link;
 };
 
@@ -89,10 +89,15 @@ remove_call(struct exchange *x)
 void
 call_queue_leave(struct exchange *x)
 {
-	if (x->waits_in == NULL)
-		return;
-	x->waits_in->has_lost_call |= is_short_of_time(x);
-	remove_call(x);
+	const bool has_succeeded =
+	    x->out_ended && x->status == 200 && x->grpc_status == GRPC_OK;
+	struct gateway *g = x->gateway;
+
+	if (x->queued_ns != 0 && !has_succeeded && is_short_of_time(x))
+		g->call_queue.strict_until_ns =
+		    process_now(&g->process) + STRICT_NS;
+	if (x->waits_in != NULL)
+		remove_call(x);
 }
 
 static void
@@ -142,7 +147,8 @@ serve_next(struct call_queue *q)
 
 	/* A call that is dropped does not use up the turn. */
 	if (x->out_ended || w->conn->is_dead ||
-	    (w->has_lost_call && is_short_of_time(x))) {
+	    (process_now(q->timer.process) < q->strict_until_ns &&
+		is_short_of_time(x))) {
 		fail_late(x);
 		return true;
 	}

@@ -9,9 +9,9 @@
  * Connections take turns, and the calls of each keep their order.
  *
  * A call that begins just before its deadline is wasted, too.  Once a call has
- * run out of time here, the others of its connection therefore fail early.  A
- * stall that costs no call its deadline causes no error.  A call without a
- * deadline never waits here, because it cannot be late.
+ * waited here and then run out of time, the others therefore fail early for a
+ * while.  A stall that costs no call its deadline causes no error.  A call
+ * without a deadline never waits here, because it cannot be late.
  */
 #ifndef RAFTD_GATEWAY_GRPC_CALL_QUEUE_H
 #define RAFTD_GATEWAY_GRPC_CALL_QUEUE_H
@@ -29,6 +29,7 @@ struct call_queue {
 	TAILQ_HEAD(, waiting_calls) conns;
 	size_t conn_count;
 	uint64_t until_ns; /* new calls can begin until then; 0: no turn yet */
+	uint64_t strict_until_ns; /* calls fail early until then */
 	struct timer timer;
 };
 
@@ -39,7 +40,7 @@ void call_queue_release(struct call_queue *);
  * unless the call has ended or is late by then.
  */
 void call_queue_add(struct exchange *, void (*begin)(struct exchange *));
-/* End the wait of a call, if it waits. */
+/* Call this when a call ends.  If it still waits, it leaves the queue. */
 void call_queue_leave(struct exchange *);
 
 #endif
