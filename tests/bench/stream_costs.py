@@ -14,6 +14,8 @@ free    Delete a topic of 300 and of 3000 segments of 64 KiB, next to 1000
 -d divides the amounts of `writes` and `state`, and the sizes of their files.
 -n sets the records per append, with 1000 bytes each; the default is 50.  Each
 part prints a JSON object.  The status is 1 if a ratio is above 1.5.
+
+On two cores of an Intel Xeon (2 GHz), `writes` gave 1.21.
 """
 import argparse
 import contextlib
