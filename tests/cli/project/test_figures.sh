@@ -13,8 +13,8 @@ list_figures() {
 }
 
 # Print the figures of a README that the page lacks.  A row of a table must be
-# the beginning of a row of the page.  Outside of "How fast", sizes in powers of
-# two are limits, and numbers without a unit are versions or exit statuses.
+# a row of the page.  Outside of "How fast", sizes in powers of two are limits,
+# and numbers without a unit are versions or exit statuses.
 list_strays() { # README
 	awk -v dir="$T" '
 	/^## / { is_inside = $0 == "## How fast" }
@@ -22,9 +22,9 @@ list_strays() { # README
 	is_code || /^    / { next }
 	{ print >(dir "/" (!is_inside ? "rest" : /^\|/ ? "table" : "text")) }
 	' "$1"
-	sed '1,2d; s/^| /.It /; s/ | / Ta /; s/ | /; /g; s/ |$/ Ta /' "$T/table" |
+	sed '1,2d; s/^| /.It /; s/ | / Ta /g; s/ |$//' "$T/table" |
 	    while IFS= read -r row; do
-		grep -qF "$row" "$page" || echo "${row% Ta }"
+		grep -qxF "$row" "$page" || echo "$row"
 	done
 	list_figures <"$page" >"$T/known"
 	{
@@ -47,7 +47,7 @@ ms.
 END
 is "the check finds a wrong row, a wrong unit, and a figure elsewhere" \
     "$(list_strays "$T/wrong.md" | paste -sd '|' -)" \
-    ".It put, 1 Ta 100; 1000|1000 ms|12345 bytes"
+    ".It put, 1 Ta 100 Ta 1000|1000 ms|12345 bytes"
 
 grep -oE 'tests/bench/[a-z_.-]*[a-z]' "$page" | sort -u >"$T/scripts"
 ok "the page names its scripts" test -s "$T/scripts"

@@ -15,6 +15,8 @@ like "the second number of VERSION is the highest feature level" \
 is "raftkit-levels(7) lists the features of each level" \
     "$(sed -n 's/^\.It 1\.//p' \
     "$top/man/raftkit-levels.7" | xargs)" "$(seq "$level" | xargs)"
+ok "README.md gives the version" \
+    grep -qF "This is version $version." "$top/README.md"
 
 # ---- an installation over other versions ------------------------------------
 
