@@ -146,7 +146,8 @@ def unread():
 
 
 def leave():
-    newest = {"key": b64("many/"), "range_end": b64("many0"), "limit": 1,
+    """Send reads that take seconds in all, and leave after one second."""
+    newest = {"key": b64("many/"), "range_end": b64("many0"), "limit": 1000,
               "sort_order": "DESCEND", "sort_target": "MOD"}
     links = [connect(NOISY) for _ in range(800)]
     for link in links:

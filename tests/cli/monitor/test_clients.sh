@@ -107,7 +107,7 @@ is_logged() { # Only four requests per second are logged.
 	    app/list/ >/dev/null && has_slow_line
 }
 ok "the log names the client and key of a slow read" wait_for 30 is_logged
-start scanner scans "$(client_of 3)" 400
+start scanner scans "$(client_of 3)" 2000
 is_first() {
 	raftctl -j clients --users | jq_true -s '.[0] | .who == "cn:scanner" and
 	    .mostly == "read_ms_per_s" and .read_ms > 100 and .key == "app/list/"'
