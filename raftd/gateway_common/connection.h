@@ -127,7 +127,9 @@ struct conn {
 	uint8_t block_steps;	   /* 0: not blocked, see blocked_conns.h */
 	bool holds_output;	   /* until the next of these steps */
 	struct upstream *upstream; /* calls to raftd for this client */
-	struct waiting_calls *waiting_calls; /* belongs to the service */
+	/* These belong to the service, see gateway/grpc/call_queue.h. */
+	struct waiting_calls *waiting_calls;
+	uint64_t strict_until_ns;
 	TAILQ_ENTRY(conn) link, dirty, paused;
 };
 

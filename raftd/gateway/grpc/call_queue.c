@@ -86,18 +86,22 @@ remove_call(struct exchange *x)
 	free(w);
 }
 
+static void
+become_strict(struct conn *c)
+{
+	c->strict_until_ns = process_now(c->process) + STRICT_NS;
+}
+
 void
 call_queue_leave(struct exchange *x)
 {
 	const bool has_succeeded =
 	    x->out_ended && x->status == 200 && x->grpc_status == GRPC_OK;
-	struct gateway *g = x->gateway;
 
-	if (x->queued_ns != 0 && !has_succeeded && is_short_of_time(x))
-		g->call_queue.strict_until_ns =
-		    process_now(&g->process) + STRICT_NS;
 	if (x->waits_in != NULL)
 		remove_call(x);
+	else if (x->waited_on != NULL && !has_succeeded && is_short_of_time(x))
+		become_strict(x->waited_on);
 }
 
 static void
@@ -119,8 +123,8 @@ add_call(struct call_queue *q, struct exchange *x)
 	if (!deadline_start(x, fail_late))
 		return false;
 	if (w == NULL) {
-		if ((w = x->conn->waiting_calls = calloc(1, sizeof(*w))) ==
-		    NULL) {
+		w = x->conn->waiting_calls = calloc(1, sizeof(*w));
+		if (w == NULL) {
 			deadline_close(x);
 			return false;
 		}
@@ -144,19 +148,23 @@ serve_next(struct call_queue *q)
 {
 	struct waiting_calls *w = TAILQ_FIRST(&q->conns);
 	struct exchange *x = TAILQ_FIRST(&w->calls);
+	struct conn *c = w->conn;
+	const bool is_late =
+	    process_now(c->process) < c->strict_until_ns && is_short_of_time(x);
 
+	if (is_late)
+		become_strict(c);
 	/* A call that is dropped does not use up the turn. */
-	if (x->out_ended || w->conn->is_dead ||
-	    (process_now(q->timer.process) < q->strict_until_ns &&
-		is_short_of_time(x))) {
+	if (is_late || x->out_ended || c->is_dead) {
 		fail_late(x);
 		return true;
 	}
 	TAILQ_REMOVE(&q->conns, w, link);
 	TAILQ_INSERT_TAIL(&q->conns, w, link);
-	if (!raftd_has_room(w->conn))
+	if (!raftd_has_room(c))
 		return false;
 	remove_call(x);
+	x->waited_on = c;
 	rpc_of(x)->on_turn(x);
 	return true;
 }

@@ -9,8 +9,8 @@
  * Connections take turns, and the calls of each keep their order.
  *
  * A call that begins just before its deadline is wasted, too.  Once a call has
- * waited here and then run out of time, the others therefore fail early for a
- * while.  A stall that costs no call its deadline causes no error.  A call
+ * waited here, begun, and then run out of time, the others of its connection
+ * therefore fail early for a while.  A stall alone fails no call early.  A call
  * without a deadline never waits here, because it cannot be late.
  */
 #ifndef RAFTD_GATEWAY_GRPC_CALL_QUEUE_H
@@ -29,7 +29,6 @@ struct call_queue {
 	TAILQ_HEAD(, waiting_calls) conns;
 	size_t conn_count;
 	uint64_t until_ns; /* new calls can begin until then; 0: no turn yet */
-	uint64_t strict_until_ns; /* calls fail early until then */
 	struct timer timer;
 };
 

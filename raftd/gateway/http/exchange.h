@@ -175,6 +175,7 @@ struct exchange {
 	TAILQ_ENTRY(exchange) unfinished;
 	struct waiting_calls *waits_in; /* see call_queue.h */
 	uint64_t queued_ns;
+	struct conn *waited_on; /* after that wait; valid until close() */
 	TAILQ_ENTRY(exchange) waiting;
 	LIST_ENTRY(exchange) needs_leader; /* see require_leader.h */
 

@@ -74,9 +74,9 @@ overload_first_unqueued(struct host *h)
 		return TAILQ_FIRST(&s->queue[REQUEST_READY]);
 	if (left == 0)
 		return NULL;
-	TAILQ_FOREACH_REVERSE(r, &s->queue[REQUEST_READY], request_queue, link)
-	if (r->place == NULL && --left == 0)
-		break;
+	r = TAILQ_LAST(&s->queue[REQUEST_READY], request_queue);
+	while (r->place != NULL || --left > 0)
+		r = TAILQ_PREV(r, request_queue, link);
 	return r;
 }
 

@@ -442,6 +442,14 @@ call_raftd(struct request *r, struct part *p, const char *who, uint32_t group,
 	if (u != NULL && !is_blocked)
 		caller = upstream_lane(u, is_append ? r->queue->lane : 0);
 	if (c != NULL && caller != NULL && !params->failed && fits) {
+		const struct upstream_call call = {.method = method,
+		    .params = mp_span(params->data, params->len),
+		    .flags = flags,
+		    .timeout_ms = timeout_ms,
+		    .cb = call_cb,
+		    .ctx = c,
+		    .handle = is_append ? &c->append : NULL};
+
 		*c = (struct call){.request = r,
 		    .part = p,
 		    .upstream = u,
@@ -449,14 +457,7 @@ call_raftd(struct request *r, struct part *p, const char *who, uint32_t group,
 		    .is_checked =
 			who != NULL && strncmp(who, WIRE_SERVER_CHECKED,
 					   strlen(WIRE_SERVER_CHECKED)) == 0};
-		ret = caller_send(
-		    caller, &(struct upstream_call){.method = method,
-				.params = mp_span(params->data, params->len),
-				.flags = flags,
-				.timeout_ms = timeout_ms,
-				.cb = call_cb,
-				.ctx = c,
-				.handle = is_append ? &c->append : NULL});
+		ret = caller_send(caller, &call);
 	}
 	mp_buf_release(params);
 	if (ret == 0) {

@@ -571,7 +571,9 @@ handle_hello(struct conn *c, const struct frame *f)
 		    c->is_earlier ||
 		    (c->is_raftctl && mp_span_skip(&client, "1.14."));
 	}
-	if (count == 1 && mp_get_bytes(&map, "program", &client, SIZE_MAX) == 0)
+	if (count == 1 &&
+	    mp_get_bytes(&map, "program", &client, SIZE_MAX) == 0 &&
+	    client.len > 0)
 		count_name_program(c, client);
 	if (count == 1)
 		(void)mp_opt_bool(&map, WIRE_WAITING, &c->wants_waiting);

@@ -82,14 +82,16 @@ send_put(int i, const char *timeout)
 	send_call(i, "/etcdserverpb.KV/Put", timeout);
 }
 
-/* Begin so many calls of client 0 that further ones need room in raftd. */
+/* Begin so many calls of a client that further ones need room in raftd. */
 static void
-become_heavy(void)
+become_heavy(int i)
 {
-	for (int i = 0; i < HEAVY_CALLS; i++)
-		send_put(0, "");
+	const unsigned count = call_count;
+
+	for (int n = 0; n < HEAVY_CALLS; n++)
+		send_put(i, "");
 	run_events();
-	ck_assert_uint_eq(call_count, HEAVY_CALLS);
+	ck_assert_uint_eq(call_count - count, HEAVY_CALLS);
 }
 
 /* Let the queue check its calls, without waiting for its timer. */
@@ -102,15 +104,15 @@ check_queue(void)
 }
 
 static bool
-has_timed_out(void)
+has_timed_out(int i)
 {
-	return strstr(http2_read_response(client[0]),
+	return strstr(http2_read_response(client[i]),
 		   "grpc-message: etcdserver: request timed out") != NULL;
 }
 
 START_TEST(test_only_a_heavy_client_with_deadlines_waits_for_room)
 {
-	become_heavy();
+	become_heavy(0);
 	send_put(0, "100S");
 	send_put(0, "");
 	send_put(1, "100S");
@@ -126,7 +128,7 @@ END_TEST
 
 START_TEST(test_stall_within_the_deadline_fails_no_call)
 {
-	become_heavy();
+	become_heavy(0);
 	send_put(0, "100S");
 	run_events();
 	now_ms += 99900;
@@ -135,26 +137,48 @@ START_TEST(test_stall_within_the_deadline_fails_no_call)
 	check_queue();
 	ck_assert_uint_eq(call_count, HEAVY_CALLS + 1);
 	ck_assert_uint_eq(calls[HEAVY_CALLS].call.timeout_ms, 101);
-	ck_assert(!has_timed_out());
+	ck_assert(!has_timed_out(0));
 }
 END_TEST
 
-/* The middle call runs out of time.  The first has half a second, or less. */
-START_TEST(test_calls_fail_early_after_a_lost_one)
+static void
+cancel_put(int i, unsigned number)
 {
-	become_heavy();
-	send_put(0, "100S");
-	send_put(0, "99S");
-	send_put(0, "200S");
+	http2_use_stream(2 * number + 1);
+	http2_cancel(client[i]);
 	run_events();
-	now_ms += 99500 + (uint64_t)_i;
-	http2_use_stream(2 * (HEAVY_CALLS + 1) + 1);
-	http2_cancel(client[0]);
+}
+
+/* A call of a heavy client runs out of time, and then another call is due. */
+static const struct {
+	bool has_begun; /* the lost call */
+	int next_client;
+	uint64_t next_left_ms;
+	bool fails;
+} losses[] = {{true, 0, 499, true}, {true, 0, 500, false},
+    {false, 0, 499, false}, {true, 1, 499, false}};
+
+START_TEST(test_calls_fail_early_only_after_a_wasted_one)
+{
+	const int next = losses[_i].next_client;
+	unsigned count;
+
+	become_heavy(0);
+	become_heavy(1);
+	send_put(0, "99S");
+	run_events();
+	raftd_is_full = !losses[_i].has_begun;
 	check_queue();
+	raftd_is_full = true;
+	send_put(next, "100S");
+	run_events();
+	now_ms += 100000 - losses[_i].next_left_ms;
+	cancel_put(0, HEAVY_CALLS);
+	count = call_count;
 	raftd_is_full = false;
 	check_queue();
-	ck_assert_uint_eq(call_count, HEAVY_CALLS + 2 - (unsigned)_i);
-	ck_assert_int_eq(has_timed_out(), _i);
+	ck_assert_uint_eq(call_count - count, !losses[_i].fails);
+	ck_assert_int_eq(has_timed_out(next), losses[_i].fails);
 }
 END_TEST
 
@@ -162,7 +186,7 @@ START_TEST(test_call_behind_another_ends_at_its_deadline)
 {
 	size_t bytes;
 
-	become_heavy();
+	become_heavy(0);
 	send_put(0, "100S");
 	run_events();
 	bytes = gateway.call_bytes;
@@ -172,7 +196,7 @@ START_TEST(test_call_behind_another_ends_at_its_deadline)
 		(void)usleep(1000);
 		run_events();
 	}
-	ck_assert(has_timed_out());
+	ck_assert(has_timed_out(0));
 	ck_assert_uint_eq(gateway.call_bytes, bytes);
 	ck_assert_uint_eq(call_count, HEAVY_CALLS);
 }
@@ -182,7 +206,7 @@ START_TEST(test_call_leaves_the_queue_with_its_client)
 {
 	size_t bytes;
 
-	become_heavy();
+	become_heavy(0);
 	bytes = gateway.call_bytes;
 	send_put(0, "100S");
 	run_events();
@@ -220,7 +244,8 @@ main(void)
 	tcase_add_test(
 	    t, test_only_a_heavy_client_with_deadlines_waits_for_room);
 	tcase_add_test(t, test_stall_within_the_deadline_fails_no_call);
-	tcase_add_loop_test(t, test_calls_fail_early_after_a_lost_one, 0, 2);
+	tcase_add_loop_test(t, test_calls_fail_early_only_after_a_wasted_one, 0,
+	    sizeof(losses) / sizeof(losses[0]));
 	tcase_add_test(t, test_call_behind_another_ends_at_its_deadline);
 	tcase_add_test(t, test_call_leaves_the_queue_with_its_client);
 	tcase_add_loop_test(t, test_busy_gateway_reads_between_its_calls, 0, 2);
