@@ -153,7 +153,7 @@ cancel_put(int i, unsigned number)
 static const struct {
 	bool has_begun; /* the lost call */
 	int next_client;
-	uint64_t next_left_ms;
+	unsigned next_left_ms;
 	bool fails;
 } losses[] = {{true, 0, 499, true}, {true, 0, 500, false},
     {false, 0, 499, false}, {true, 1, 499, false}};
