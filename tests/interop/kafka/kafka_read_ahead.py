@@ -20,6 +20,9 @@ TOPIC = "ahead"
 RECORDS = 200
 VALUE_LEN = 20000
 FETCH_LEN = 200000
+# A read ahead ends with its segment, and the first one ends near offset 38.
+# With this length, the third response lies well within the second segment.
+COUNTED_LEN = 460000
 PADDED = 1.35  # bytes that the server reads per byte of these records
 KEPT_FROM = 40  # above the records that trim() deletes
 OUT_OF_RANGE = 1
@@ -104,8 +107,8 @@ def count_reads(broker, pid, fetches):
     client, offset = Client(broker), 0
     before = count_bytes()
     for _ in range(int(fetches)):
-        offset = fetch(client, offset, 2 * FETCH_LEN)[-1] + 1
-    return round((count_bytes() - before) / (2 * FETCH_LEN * PADDED))
+        offset = fetch(client, offset, COUNTED_LEN)[-1] + 1
+    return round((count_bytes() - before) / (COUNTED_LEN * PADDED))
 
 
 def begin_reading(client):
