@@ -66,7 +66,7 @@ compare_ranks(const void *left, const void *right)
 
 /*
  * Add `weight` and `mostly` to each row.  Release the list, and return a sorted
- * copy.  The rows of the servers themselves come last, because the servers send
+ * copy.  Sort the servers' own rows to the end, because the servers send
  * requests on behalf of other users.
  */
 static json_t *
@@ -102,7 +102,7 @@ sort_rows(json_t *list)
 
 /* ---- users --------------------------------------------------------------- */
 
-/* Add a number to a sorted list, unless the list has it. */
+/* Insert a number into a sorted list without duplicates. */
 static void
 add_number(json_t *list, json_int_t n)
 {
@@ -114,7 +114,7 @@ add_number(json_t *list, json_int_t n)
 		(void)json_array_insert_new(list, at, json_integer(n));
 }
 
-/* Choose the row of a user whose recent request is shown for that user. */
+/* Choose the row that supplies the recent request for a user's total. */
 static json_t *
 find_telling_part(json_t *parts)
 {
@@ -125,7 +125,7 @@ find_telling_part(json_t *parts)
 	json_array_foreach(parts, i, part)
 	{
 		const struct load l = load_of_row(part);
-		/* Prefer a request with a key to one that finds the servers. */
+		/* Prefer a request with a key to a lookup of the servers. */
 		const bool has_key = json_object_get(part, "key") == NULL ||
 				     get_text(part, "key")[0] != '\0';
 		const double weight = load_get_weight(&l) + has_key;

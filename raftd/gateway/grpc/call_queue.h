@@ -1,17 +1,17 @@
 /*
  * call_queue.h - let calls wait while the gateway or raftd cannot keep up.
  *
- * If each call began as it was read, the excess would wait in sockets.  Nobody
- * sees its age there, so the servers would complete only calls whose clients
- * have given up.  The gateway therefore begins calls for only a few
- * milliseconds per turn of its loop, and only while raftd has room for them.
- * The other calls wait here unchecked, so that a late one costs little.
- * Connections take turns, and the calls of each keep their order.
+ * If each call began as it was read, the backlog would wait in sockets.  The
+ * gateway cannot measure that wait, so calls would complete after their
+ * deadlines.  It therefore begins calls for only a few milliseconds per turn of
+ * its loop, and only while raftd has room for them.  The remaining calls wait
+ * here unparsed, so discarding a late call is cheap.  Connections take turns,
+ * and the calls of a connection keep their order.
  *
- * A call that begins just before its deadline is wasted, too.  Once a call has
- * waited here, begun, and then run out of time, the others of its connection
- * therefore fail early for a while.  A stall alone fails no call early.  A call
- * without a deadline never waits here, because it cannot be late.
+ * A call that begins just before its deadline also wastes work.  If that has
+ * just happened on a connection, its waiting calls fail shortly before their
+ * deadlines.  A stall alone fails no call early.  A call without a deadline
+ * never waits here, because it cannot be late.
  */
 #ifndef RAFTD_GATEWAY_GRPC_CALL_QUEUE_H
 #define RAFTD_GATEWAY_GRPC_CALL_QUEUE_H

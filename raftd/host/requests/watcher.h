@@ -108,7 +108,7 @@ void watcher_send_notice(struct host *, const struct watcher *,
     const char *type, uint64_t rev, const char *code);
 /* Return true if more events may be queued to this connection. */
 bool watch_has_room(struct host *, uint64_t client, size_t unread_max);
-/* Send new changes to the live watchers, as far as the budget allows. */
+/* Send new changes to the live watchers until the budget is used up. */
 void watch_serve_live(struct host *);
 /*
  * Send old changes to a watcher that is behind.  Stop when it has caught up,

@@ -87,8 +87,8 @@ void watchers_review(struct host *, host_review_cb *allows, void *ctx);
  */
 bool watchers_pass_is_due(const struct host *);
 /*
- * Send the changes since the last call to the live watchers, as far as the
- * budget allows.  Each call is one "pass".
+ * Send the changes since the last call to the live watchers until the budget is
+ * used up.  Each call is one "pass".
  */
 void watchers_send_changes(struct host *);
 /*
