@@ -44,7 +44,7 @@ FUZZ =
 SAN = $(if $(FUZZ),address$(,)undefined)
 # The second number is the highest feature level, see raftkit-upgrades(7).
 # bin/raftlab has a copy.  tests/cli/project/test_version.sh checks both.
-VERSION = 1.16.0
+VERSION = 1.17.0
 # The commit for --version; empty outside a git repository.
 ifndef COMMIT
 COMMIT := $(shell [ ! -e .git ] || git --no-optional-locks -c safe.directory='*' \

@@ -162,7 +162,9 @@
 #define FSM_LEVEL_USAGE 16
 #define FSM_LEVEL_STORE_MESSAGE 16
 #define FSM_LEVEL_GROUP_SETTINGS 16
-#define FSM_LEVEL_LAST 16 /* highest level that this program knows */
+/* Lowest level at which a group serves requests: that of the last release. */
+#define FSM_LEVEL_FLOOR 16
+#define FSM_LEVEL_LAST 17 /* highest level that this program knows */
 /*
  * Before version 1.15, raftsnap applies the entries of a stream group while it
  * saves them, and cannot save a state above this level.  The stream groups of
@@ -174,7 +176,8 @@
  * No later level changes a stream group.  Its state therefore stays here, where
  * the raftsnap of version 1.15 can read it.  It reports the level of group 1.
  */
-#define FSM_LEVEL_LAST_STREAMS FSM_LEVEL_YEARS
+#define FSM_LEVEL_LAST_STREAMS 15
+#define FSM_LEVEL_FLOOR_STREAMS 15
 /* The remedy for a stream group that lacks FSM_LEVEL_YEARS. */
 #define FSM_UPGRADE_STREAMS "run 'raftctl group upgrade'"
 

@@ -27,7 +27,7 @@
 #define MB (1024 * KB)
 #define GB (1024 * MB)
 
-static_assert(FSM_LEVEL_LAST == 16,
+static_assert(FSM_LEVEL_LAST == 17,
     "the default of level-max must be equal to FSM_LEVEL_LAST");
 
 static const char *const words_storage[] = {
@@ -232,7 +232,7 @@ const struct conf_setting conf_settings[] = {
 	.max = 1024 * GB, .value = "32M", .argument = "SIZE",
 	.help = "rotate the trace file at SIZE"},
     {"level-max", 0, "RAFT_LEVEL_MAX", CONF_NUMBER, AT(host.level_max),
-	.min = 1, .max = FSM_LEVEL_LAST, .value = "16", .argument = "N",
+	.min = 1, .max = FSM_LEVEL_LAST, .value = "17", .argument = "N",
 	.help = "limit the cluster's feature level to N"},
     {"priority", 0, "RAFT_PRIORITY", CONF_NUMBER, AT(host.priority),
 	.max = 1000000, .value = "0", .argument = "N",
