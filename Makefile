@@ -88,7 +88,12 @@ WARN = -Wall -Wextra -Wshadow -Wpointer-arith -Wcast-qual -Wstrict-prototypes \
 	-Wno-unused-result
 # Sanitizers find the same errors with -O1, and the build takes half the time.
 # Stack traces need only -g1, which is faster; CFLAGS=-g adds the variables.
-OPT = $(if $(SAN),-O1,-O2) -g1 -fno-omit-frame-pointer -fstack-protector-strong
+OPT = $(if $(SAN),-O1,-O2 $(FORTIFY)) -g1 -fno-omit-frame-pointer \
+	-fstack-protector-strong
+# An installation gets the same hardening as Debian's packages.
+FORTIFY = $(if $(findstring _FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS)),, \
+	-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
+BIND_NOW = -Wl,-z,relro,-z,now
 # By default, gcc copies structures of a few hundred bytes with `rep movs`.
 # At that size, the instruction's startup takes longer than the copy itself.
 STRATEGY = $(if $(SAN),,-mmemcpy-strategy=vector_loop:512:noalign$(,)libcall:-1:noalign \
@@ -100,7 +105,7 @@ CPPFLAGS_ALL = -I. -D_GNU_SOURCE -DRAFTKIT_VERSION='"$(VERSION)"' \
 	$(CPPFLAGS)$(if $(SAN), -DSANITIZED)
 CFLAGS_ALL = $(STD) $(UNIONS) $(WARN) $(OPT) $(COPY) -pthread -MMD -MP \
 	$(SANITIZE) $(COVERAGE) $(CFLAGS)
-LDFLAGS_ALL = -pthread $(SANITIZE) $(LDFLAGS)
+LDFLAGS_ALL = -pthread $(BIND_NOW) $(SANITIZE) $(LDFLAGS)
 # The name of msgpack-c depends on its version.
 MSGPACK = $(call once,MSGPACK,$(if $(filter /%,$(shell \
 	$(CC) -print-file-name=libmsgpack-c.so)),-lmsgpack-c,-lmsgpackc))
@@ -452,7 +457,8 @@ $(foreach d,tests/unit $(TEST_DIRS),$(B)/$(d)/%.o): private COVERAGE =
 # twice as fast without optimization.  gcc then cannot tell if a text fits.
 BUSY_TESTS = %/test_lincheck.c %/test_orderbrute.c %/test_plan.c
 $(call obj_of,$(filter-out $(BUSY_TESTS),$(call prog_of,tests/unit))): private \
-	CFLAGS_ALL += -O0 $(if $(findstring clang,$(CC)),,-Wno-format-truncation)
+	CFLAGS_ALL += -O0 -U_FORTIFY_SOURCE \
+	$(if $(findstring clang,$(CC)),,-Wno-format-truncation)
 
 # An object that had a warning is out of date for a build with WERROR.
 $(B)/%.o: %.c $(B)/flags
