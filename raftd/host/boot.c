@@ -744,10 +744,7 @@ boot_free(struct host *h)
 	recent_release(&h->recent);
 	free(h->replicate.runs);
 	free(h->raft);
-	if (h->snap != NULL) {
+	if (h->snap != NULL)
 		mp_buf_release(&h->snap->config);
-		for (unsigned i = 0; i < SNAP_HELD_MAX * SNAP_LABELS; i++)
-			snap_view_free(h->snap->view[i]);
-	}
 	free(h->snap);
 }

@@ -366,8 +366,6 @@ accept_request(struct host *h, uint64_t client, const struct frame *f,
 	r->is_limited = (flags & HOST_LIMITED) != 0;
 	r->is_for_leader = (flags & HOST_AT_LEADER) != 0;
 	r->is_foreign = (flags & HOST_FOREIGN) != 0;
-	r->is_earlier = (flags & HOST_EARLIER) != 0;
-	r->is_before_years = (flags & HOST_BEFORE_YEARS) != 0;
 	r->is_notify = f->type == FRAME_NOTIFY;
 	r->received_ns = dispatch_input_ns(h);
 	if (trace != NULL)

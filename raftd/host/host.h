@@ -240,15 +240,13 @@ const struct identity *host_identity(const struct host *);
  */
 #define HOST_OWN_CLIENT (UINT64_MAX - 1)
 enum host_request_flags {
-	HOST_ERRORS_AS_MAP = 1,	 /* encode errors as maps */
-	HOST_EXPLAIN = 2,	 /* answers show where the time went */
-	HOST_SERVER = 4,	 /* sent by a process of this server */
-	HOST_GATEWAY = 8,	 /* sent by a gateway in the name of a client */
-	HOST_LIMITED = 16,	 /* the client may not read all keys */
-	HOST_AT_LEADER = 32,	 /* a follower forwards this read */
-	HOST_FOREIGN = 64,	 /* the client does not use our library */
-	HOST_EARLIER = 128,	 /* it uses that of version 1.13 or earlier */
-	HOST_BEFORE_YEARS = 256, /* or that of any version before 1.15 */
+	HOST_ERRORS_AS_MAP = 1, /* encode errors as maps */
+	HOST_EXPLAIN = 2,	/* answers show where the time went */
+	HOST_SERVER = 4,	/* sent by a process of this server */
+	HOST_GATEWAY = 8,	/* sent by a gateway in the name of a client */
+	HOST_LIMITED = 16,	/* the client may not read all keys */
+	HOST_AT_LEADER = 32,	/* a follower forwards this read */
+	HOST_FOREIGN = 64,	/* the client does not use our library */
 };
 void host_client_request(
     struct host *, uint64_t client, const struct frame *, unsigned flags);

@@ -477,7 +477,6 @@ read_change(struct mp_span params, struct change *c)
 	    read_mode(&m, c) < 0 ||
 	    mp_opt_bool(&m, "dry_run", &c->dry_run) < 0 ||
 	    mp_opt_bool(&m, "keep_replicas", &c->keeps_replicas) < 0 ||
-	    mp_opt_bool(&m, "keep_sizes", &c->keeps_sizes) < 0 ||
 	    mp_opt_bool(&m, "learner", &c->learner) < 0 ||
 	    mp_opt_u64(&m, "priority", &c->info.priority) < 0 ||
 	    read_text(&m, "name", c->info.name, sizeof(c->info.name),

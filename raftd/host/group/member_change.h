@@ -59,7 +59,6 @@ struct change {
 	bool learner;		     /* ADD: never promote the new learner */
 	bool dry_run;
 	bool keeps_replicas; /* remove servers that other groups need */
-	bool keeps_sizes;    /* no group grows onto a new voter by itself */
 	/* send the answer as soon as the change has begun, without waiting for
 	 * it to complete */
 	bool entered;

@@ -40,8 +40,6 @@ struct change_state {
 	uint64_t handover_ns;
 	uint64_t index; /* index of the last proposed configuration, or 0 */
 	uint64_t term;
-	/* In this term, placement/keep_sizes.c has work to do.  0: none. */
-	uint64_t keep_sizes_term;
 };
 
 struct transfer_state {

@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "raftwal/directory/identity.h"
-#include "raftwal/snapshot/snapshot_view.h"
 
 /* Maximum number of pieces in one batch, enough for all queued jobs. */
 #define PIECES_MAX (JOB_JOBS_MAX * JOB_PIECES_MAX)
@@ -419,9 +418,6 @@ run_other_job(struct wal *wal, struct job *j, int error)
 		return;
 	case JOB_SNAP_READ:
 		j->error = snap_read_piece(j);
-		return;
-	case JOB_SNAP_VIEW:
-		j->error = snap_view_build(j->into, j->disk, j->path);
 		return;
 	case JOB_SNAP_WRITE:
 		j->error = snap_write_piece(j);

@@ -46,7 +46,6 @@ enum job_kind {
 	JOB_RETRY,
 	JOB_ROLL,	 /* begin a new segment */
 	JOB_SNAP_READ,	 /* read a piece of a snapshot */
-	JOB_SNAP_VIEW,	 /* build the snap_view `into` for the file `path` */
 	JOB_SNAP_WRITE,	 /* write a piece of a received snapshot */
 	JOB_SNAP_FINISH, /* verify a received snapshot, load it, rename it */
 	JOB_SNAP_DROP,	 /* delete a part of an unneeded snapshot */
@@ -191,7 +190,6 @@ job_is_apart(const struct job *j)
 	case JOB_SNAP_READ:
 	case JOB_SNAP_WRITE:
 	case JOB_SNAP_FINISH:
-	case JOB_SNAP_VIEW:
 	case JOB_SNAP_DROP:
 	case JOB_RELEASE:
 	case JOB_SAVE_FILE:

@@ -106,17 +106,6 @@ propose_step(
 	return WIRE_OK;
 }
 
-/* Count the voters, and the learners that become voters by themselves. */
-static unsigned
-count_future_voters(const struct config_entry *e)
-{
-	unsigned count = 0;
-
-	for (uint32_t i = 0; i < e->config.count; i++)
-		count += e->config.member[i].voter != 0 || e->info[i].promote;
-	return count;
-}
-
 static enum wire_status
 begin_change(struct host *h, const struct change *c, struct wire_error *err)
 {
@@ -140,9 +129,6 @@ begin_change(struct host *h, const struct change *c, struct wire_error *err)
 		    "members: change fewer members at once",
 		    RAFT_MEMBERS_MAX);
 	}
-	if (c->keeps_sizes &&
-	    count_future_voters(&target) > count_future_voters(now))
-		h->group.change.keep_sizes_term = h->hard.term;
 	return propose_step(h, &step, err);
 }
 

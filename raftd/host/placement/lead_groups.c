@@ -32,9 +32,7 @@ take_decision(struct host *h, const struct plan *p)
 	    h->applied < h->st.term_start ||
 	    (ps->written_rev == ps->rev && h->now.mono_ns < ps->written_ns))
 		return;
-	if (sizes_keep_next(h, p)) {
-		; /* before any group can begin to grow */
-	} else if (next_move_find(p, replicated_now(h), &n)) {
+	if (next_move_find(p, replicated_now(h), &n)) {
 		host_log(h, HOST_INFO,
 		    "event=move step=%s group=%u from=%llu to=%llu asked=%d",
 		    n.what, n.set.group, ULL(n.move.from), ULL(n.move.to),

@@ -67,14 +67,6 @@ void room_handle_report(struct host *, struct peer *, const struct frame *);
  */
 uint64_t moves_turn(struct host *, const struct replica_set *);
 
-/* ---- keep_sizes.c -------------------------------------------------------- */
-
-/*
- * After a change of members with the option keep_sizes, let the next group want
- * only the replicas that it has.  Return false if no record was written.
- */
-bool sizes_keep_next(struct host *, const struct plan *);
-
 /* ---- lead_groups.c ------------------------------------------------------- */
 
 /* Return the next deadline (mono_ns). */

@@ -22,22 +22,6 @@ refuse_without_streams(struct host *h, struct request *r)
 	return !retains(h);
 }
 
-/*
- * Before version 1.15, raftsnap must apply all entries that it saves.  Its
- * hello names its version, and thus its level.
- */
-static bool
-refuse_outdated(struct host *h, struct request *r)
-{
-	if (!r->is_before_years || host_level(h) <= FSM_LEVEL_HELD_STREAMS)
-		return false;
-	answer_error(h, r, WIRE_METHOD,
-	    "stream group %u has feature level %u, which this raftsnap cannot "
-	    "save: use version 1.%u or later",
-	    h->group_id, host_level(h), FSM_LEVEL_YEARS);
-	return true;
-}
-
 static void
 put_base(struct mp_buf *b, const struct snap_held *base)
 {
@@ -110,7 +94,7 @@ serve_backup_hold(struct host *h, struct request *r)
 	const struct config_at *c = group_config_at(h, h->applied);
 	const struct hold_options o = read_hold_options(r->params);
 
-	if (refuse_without_streams(h, r) || refuse_outdated(h, r))
+	if (refuse_without_streams(h, r))
 		return;
 	core_refresh_status(h);
 	if (h->applied == 0 || c == NULL)

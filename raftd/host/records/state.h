@@ -11,7 +11,6 @@
 
 #include "raftd/host/base/message.h"
 #include "raftd/host/host.h"
-#include "raftwal/snapshot/snapshot_view.h"
 
 #define SNAP_KEEP 2 /* snapshots to keep */
 /* maximum number of kept snapshots, including those being sent */
@@ -24,16 +23,9 @@ static_assert(SCRUB_SNAPSHOTS_MAX >= SNAP_HELD_MAX,
 /* Keep a snapshot for this long after a client has read a piece of it. */
 #define SNAP_READ_KEEP_NS UINT64_C(30000000000)
 
-/* The views of a snapshot at lower levels; see snapshot_download.c. */
-#define SNAP_LABELS 2
-struct snap_labels {
-	struct snap_label at[SNAP_LABELS];
-};
-
 struct snap_held {
 	struct snap_file file;
 	struct snap_sum sum;
-	struct snap_labels label;
 	/* time when a client last read a piece of this snapshot */
 	uint64_t read_ns;
 	/* size of the log since the next older snapshot, or since its start */

@@ -125,19 +125,17 @@ struct request {
 	uint64_t client; /* ID of the client; 0: sent by a peer */
 	uint64_t msgid;	 /* ID of the request, chosen by the sender */
 	uint64_t peer, peer_nonce;
-	bool as_map;	 /* return errors as maps */
-	bool is_notify;	 /* the sender expects no answer */
-	bool is_server;	 /* internal request from a process of this server */
-	bool is_gateway; /* a gateway sends it in the name of a client */
-	bool is_limited; /* the client may not read all keys */
-	bool is_foreign; /* the client does not use our library */
-	bool is_earlier; /* it uses that of version 1.13 or earlier */
-	bool is_before_years; /* or that of any version before 1.15 */
-	bool is_for_leader;   /* a read that a follower always forwards */
-	bool grows;	      /* a command that may add to the store */
-	bool is_fence;	      /* see fsm_traits */
-	bool names_auth;      /* a command that may change REGISTRY_AUTH */
-	bool names_session;   /* the call has the option `session` */
+	bool as_map;	    /* return errors as maps */
+	bool is_notify;	    /* the sender expects no answer */
+	bool is_server;	    /* internal request from a process of this server */
+	bool is_gateway;    /* a gateway sends it in the name of a client */
+	bool is_limited;    /* the client may not read all keys */
+	bool is_foreign;    /* the client does not use our library */
+	bool is_for_leader; /* a read that a follower always forwards */
+	bool grows;	    /* a command that may add to the store */
+	bool is_fence;	    /* see fsm_traits */
+	bool names_auth;    /* a command that may change REGISTRY_AUTH */
+	bool names_session; /* the call has the option `session` */
 	/* the call: method, params and guard, at blob->data + offset */
 	struct blob *blob;
 	uint32_t offset, len;

@@ -108,8 +108,6 @@ add_file(
 		error = load_state(h, f, et);
 	if (error < 0)
 		return error;
-	if (!loaded)
-		held.label = snapshot_download_label(h, h->fsm);
 	/* If the loaded snapshot has a former cluster ID, request a new
 	 * snapshot, because peers accept only the current ID. */
 	h->snap->requested |= !loaded && held.is_former;

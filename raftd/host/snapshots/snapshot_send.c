@@ -569,7 +569,6 @@ load_done(struct host *h, struct job *j)
 		return;
 	}
 	snap_path(h->group_id, held.file.term, held.file.index, held.file.path);
-	held.label = snapshot_download_label(h, into->fsm);
 	r->active = r->finishing = false;
 	if (!snapshot_install(h, into))
 		snapshot_state_free(into);
@@ -599,8 +598,6 @@ snapshot_job_done(struct host *h, struct job *j)
 		snapshot_download_done(h, j);
 	else if (j->kind == JOB_SNAP_READ)
 		handle_piece(h, j);
-	else if (j->kind == JOB_SNAP_VIEW)
-		snapshot_download_view_done(h, j);
 	else if (j->kind == JOB_SNAP_PREPARE)
 		prepare_done(h, j);
 	else if (j->kind == JOB_SNAP_WRITE)

@@ -36,6 +36,15 @@
  * therefore contains only times from the log, not from the local clock.
  */
 static void
+put_digest(struct fsm_digest d, uint8_t out[16])
+{
+	for (int i = 0; i < 8; i++) {
+		out[i] = (uint8_t)(d.hi >> (56 - 8 * i));
+		out[8 + i] = (uint8_t)(d.lo >> (56 - 8 * i));
+	}
+}
+
+static void
 fill_meta(struct host *h, const struct config_at *c, struct snap_meta *m)
 {
 	struct mp_buf *config = &h->snap->config;
@@ -52,7 +61,7 @@ fill_meta(struct host *h, const struct config_at *c, struct snap_meta *m)
 	    .config = config->data,
 	    .config_len = (uint32_t)config->len,
 	    .config_index = c->index};
-	snapshot_put_digest(h->ops->digest(h->fsm), m->digest);
+	put_digest(h->ops->digest(h->fsm), m->digest);
 	memcpy(m->cluster, h->identity.cluster, sizeof(m->cluster));
 }
 
@@ -151,7 +160,7 @@ retire_done(struct host *h)
 		return;
 	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp)
 		if (wants_snapshot(r) && r->index == AWAITS_RETIRE)
-			snapshot_download_offer(h, r);
+			r->index = ANSWER_NOW;
 }
 
 static void
@@ -433,7 +442,7 @@ answer_waiting(struct host *h, int error)
 		if (error == 0 && h->snap->retire_jobs > 0)
 			r->index = AWAITS_RETIRE;
 		else if (error == 0)
-			snapshot_download_offer(h, r);
+			r->index = ANSWER_NOW;
 		else
 			answer_error(h, r,
 			    error == -ENOSPC ? WIRE_NOSPACE : WIRE_NOT_APPLIED,
@@ -506,7 +515,6 @@ handle_end(struct host *h)
 {
 	struct snapshots *s = h->snap;
 	struct snap_held held = {.sum = s->sum,
-	    .label = s->label,
 	    .log_bytes = s->bytes_at - s->bytes_before,
 	    .file = {.group = h->group_id, .term = s->term, .index = s->index}};
 	int error = s->result;
@@ -646,7 +654,6 @@ start_snapshot(struct host *h)
 	if (!retain_may_save(h))
 		return;
 	fill_meta(h, c, &s->meta);
-	s->label = snapshot_download_label(h, h->fsm);
 	s->index = s->meta.index;
 	s->term = s->meta.term;
 	s->started_ns = h->now.mono_ns;
@@ -786,7 +793,7 @@ snapshot_request(struct host *h, struct request *r)
 	r->index = UINT64_MAX;
 	request_move(h, r, REQUEST_READY);
 	if (newest && h->records.count > 0) {
-		snapshot_download_offer(h, r);
+		r->index = ANSWER_NOW;
 		return;
 	}
 	if (s->running) {
@@ -799,18 +806,11 @@ snapshot_request(struct host *h, struct request *r)
 	    h->applied <= h->records.held[0].file.index) {
 		if (compact)
 			cut_log(h, true);
-		snapshot_download_offer(h, r);
+		r->index = ANSWER_NOW;
 		return;
 	}
 	s->requested = true;
 	s->cut_requested |= compact;
-}
-
-void
-snapshot_answer(struct host *h, struct mp_buf *b)
-{
-	snapshot_download_describe(
-	    h, &h->records.held[0], &h->records.held[0].sum, b);
 }
 
 void

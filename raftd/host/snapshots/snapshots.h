@@ -27,7 +27,8 @@
 
 /* The index of a request whose snapshot is written, but which still waits. */
 #define AWAITS_RETIRE (UINT64_MAX - 1) /* for the renaming of old snapshots */
-#define AWAITS_VIEW (UINT64_MAX - 2)
+/* The index of a request whose snapshot exists: it waits for no entry. */
+#define ANSWER_NOW 0
 
 /* ---- snapshots.c -------------------------------------------------------- */
 
@@ -35,7 +36,6 @@ void snapshot_turn(struct host *);
 /* Return the deadline (mono_ns) for the next call of snapshot_turn(). */
 uint64_t snapshot_deadline(const struct host *);
 void snapshot_request(struct host *, struct request *);
-void snapshot_answer(struct host *, struct mp_buf *);
 /* Append a map with the state of the snapshots, for the status. */
 void snapshot_put_state(struct host *, struct mp_buf *);
 /*
@@ -155,16 +155,7 @@ void snapshot_download_done(struct host *, struct job *);
  * the options are invalid.
  */
 bool snapshot_download_options(struct mp_span params, bool *newest);
-/* Encode a digest for the header of a snapshot. */
-void snapshot_put_digest(struct fsm_digest, uint8_t out[16]);
-/* Return the labels for a snapshot of this state. */
-struct snap_labels snapshot_download_label(
-    const struct host *, const struct fsm *);
-/* Let a request for a snapshot get its answer, now that the file exists. */
-void snapshot_download_offer(struct host *, struct request *);
-void snapshot_download_view_done(struct host *, struct job *);
-/* Append that answer.  `sum` belongs to the file or to its view. */
-void snapshot_download_describe(struct host *, const struct snap_held *,
-    const struct snap_sum *sum, struct mp_buf *);
+/* Append the answer of these methods, which describes the newest snapshot. */
+void snapshot_answer(struct host *, struct mp_buf *);
 
 #endif

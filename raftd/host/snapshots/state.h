@@ -7,7 +7,6 @@
 #include "raftd/host/base/base.h"
 #include "raftd/host/records/state.h"
 #include "raftd/host/snapshots/snapshot_window.h"
-#include "raftwal/snapshot/snapshot_view.h"
 
 /* A snapshot that is being sent to a peer. */
 struct snap_send {
@@ -50,7 +49,6 @@ struct snapshots {
 	int result;
 	struct snap_sum sum; /* of the file, if `result` is 0 */
 	struct snap_meta meta;
-	struct snap_labels label;
 	struct mp_buf config; /* encoded configuration for `meta` */
 	uint64_t index, term, started_ns, ended_ns;
 	uint64_t written_bytes; /* of the state, before compression */
@@ -74,9 +72,6 @@ struct snapshots {
 	 * because it could get the name of such a file. */
 	unsigned repair_jobs;
 	bool is_finding_lost; /* one of them is a JOB_SNAP_FIND_LOST */
-	/* Views of kept snapshots, or NULL; see snapshot_download.c. */
-	struct snap_view *view[SNAP_HELD_MAX * SNAP_LABELS];
-	bool is_building_view;
 	/* transfers */
 	struct snap_send send[SNAP_SENDS_MAX];
 	struct snap_receive receive;

@@ -99,7 +99,7 @@ struct conn {
 	bool has_logged_snapshot, has_logged_log; /* see continues_download() */
 	/* the client is a gateway that acts on behalf of `who` */
 	bool represents;
-	bool is_raftctl, is_earlier, is_before_years; /* see struct sender */
+	bool is_raftctl; /* its hello has named raftctl or its library */
 	/* client's name; "" if none or not known yet */
 	char who[ACCESS_WHO_MAX];
 	struct access_grants *grants;

@@ -101,40 +101,6 @@ name_table(struct frame *f, struct mp_buf *room, struct decision *d)
 	return WIRE_OK;
 }
 
-/*
- * Add the option keep_replicas to a change of members that lacks it.  Earlier
- * releases of raftctl check the replicas themselves, and do not tell the server
- * if the user has switched that check off.  For those releases, also add
- * keep_sizes, see raftd/host/placement/keep_sizes.c.
- */
-static void
-keep_replicas(const struct sender *s, struct frame *f, struct mp_buf *room)
-{
-	struct mp_cur c = mp_cur_span(f->params), value;
-	const size_t params_at = (size_t)(f->params.p - f->call.p);
-	const uint8_t *end = c.end;
-	struct mp_map m;
-	uint32_t count;
-
-	if (guard_of_call(f->call, f->params).len > 0 ||
-	    mp_read_array(&c, &count) < 0 || count != 1 ||
-	    mp_read_mapping(&c, &m) < 0 ||
-	    mp_get(&m, "keep_replicas", &value) == 0)
-		return;
-	mp_put_raw(room, f->call.p, params_at);
-	mp_put_array(room, 1);
-	mp_put_map(room, m.count + 1 + s->is_earlier);
-	mp_put_raw(room, m.body.p, (size_t)(end - m.body.p));
-	mp_put_kv_bool(room, "keep_replicas", true);
-	if (s->is_earlier)
-		mp_put_kv_bool(room, "keep_sizes", true);
-	if (room->failed)
-		return;
-	f->method.p = room->data + (f->method.p - f->call.p);
-	f->params = mp_span(room->data + params_at, room->len - params_at);
-	f->call = mp_span(room->data, room->len);
-}
-
 enum wire_status
 decide_request(const struct host *h, const struct sender *s, struct frame *f,
     struct mp_buf *room, struct decision *d)
@@ -145,14 +111,10 @@ decide_request(const struct host *h, const struct sender *s, struct frame *f,
 	d->flags = decide_is_server(s) ? HOST_SERVER
 		   : s->represents     ? HOST_GATEWAY
 				       : 0;
-	d->flags |= s->is_earlier ? HOST_EARLIER : 0;
-	d->flags |= s->is_before_years ? HOST_BEFORE_YEARS : 0;
 	d->is_admin = false;
 	if (guard_unwrap(f) < 0)
 		return kvargs_fail(&d->why, WIRE_USAGE, "%s", GUARD_USAGE);
 	d->method = f->method;
-	if (s->is_raftctl && mp_span_eq(f->method, "member.change"))
-		keep_replicas(s, f, room);
 	if (s->grants == NULL)
 		return is_about_users(f) ? name_table(f, room, d) : WIRE_OK;
 	if (!access_reads_all(s->grants))

@@ -17,10 +17,7 @@ struct sender {
 	const char *who;
 	bool represents; /* a gateway sends the requests in the name of `who` */
 	const struct access_grants
-	    *grants;	      /* NULL: there are no access rules */
-	bool is_raftctl;      /* its hello has named raftctl or its library */
-	bool is_earlier;      /* and version 1.13 or an earlier one */
-	bool is_before_years; /* or any version before 1.15 */
+	    *grants; /* NULL: there are no access rules */
 };
 
 struct decision {

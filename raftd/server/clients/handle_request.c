@@ -166,11 +166,7 @@ get_sender(struct conn *c, struct sender *s)
 {
 	const struct service_options *opt = &c->service->opt;
 
-	*s = (struct sender){.who = c->who,
-	    .represents = c->represents,
-	    .is_raftctl = c->is_raftctl,
-	    .is_earlier = c->is_earlier,
-	    .is_before_years = c->is_before_years};
+	*s = (struct sender){.who = c->who, .represents = c->represents};
 	if (opt->access == NULL)
 		return true;
 	if (c->grants == NULL || c->grants_version != opt->access_version) {
@@ -523,14 +519,6 @@ set_represented_client(struct conn *c, struct mp_span who, struct mp_span from)
 	return true;
 }
 
-/* Return true for each version that the releases before 1.14 have sent. */
-static bool
-is_earlier_version(struct mp_span version)
-{
-	return mp_span_eq(version, "0.1.0") || mp_span_eq(version, "1.0.0") ||
-	       mp_span_eq(version, "1.13.0");
-}
-
 /*
  * Handle the request "hello".  Its optional parameter is a map with the options
  * of raftrpc(5) and raftkit-internals(5).
@@ -566,10 +554,6 @@ handle_hello(struct conn *c, const struct frame *f)
 	    mp_opt_bytes(&map, "client", &client, SIZE_MAX) == 0) {
 		count_name_program(c, client);
 		c->is_raftctl = mp_span_skip(&client, "raftctl/");
-		c->is_earlier = c->is_raftctl && is_earlier_version(client);
-		c->is_before_years =
-		    c->is_earlier ||
-		    (c->is_raftctl && mp_span_skip(&client, "1.14."));
 	}
 	if (count == 1 &&
 	    mp_get_bytes(&map, "program", &client, SIZE_MAX) == 0 &&

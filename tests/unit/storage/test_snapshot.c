@@ -10,7 +10,6 @@
 
 #include "raftwal/file/bytes.h"
 #include "raftwal/file/crc32c.h"
-#include "raftwal/snapshot/snapshot_view.h"
 #include "tests/common/suite.h"
 #include "tests/crash/memdisk.h"
 
@@ -380,94 +379,6 @@ START_TEST(test_crash_leaves_only_complete_snapshots)
 }
 END_TEST
 
-static void
-read_file(struct mp_buf *b)
-{
-	struct snap_stream s = {.disk = &disk};
-	uint8_t piece[4096];
-	int64_t n;
-
-	mp_buf_init(b);
-	ck_assert_int_eq(disk.ops->open(disk.ctx, PATH, DISK_READ, &s.file), 0);
-	while ((n = snap_stream_get(&s, piece, sizeof(piece))) > 0)
-		mp_put_raw(b, piece, (size_t)n);
-	disk.ops->close(disk.ctx, s.file);
-}
-
-static void
-read_view(const struct snap_view *v, const struct mp_buf *file, size_t step,
-    struct mp_buf *out)
-{
-	mp_buf_init(out);
-	for (uint64_t at = 0, from; at < v->sum.file_len; at += step) {
-		const size_t len = snap_view_locate(v, at, step, &from);
-
-		snap_view_put(v, at, step,
-		    mp_span(len > 0 ? file->data + from : file->data, len),
-		    out);
-	}
-}
-
-/* The last bytes are in the first block, in two blocks, or in their own. */
-START_TEST(test_view_equals_a_snapshot_with_that_label)
-{
-	const size_t lens[] = {32, SNAP_BLOCK_LEN, SNAP_BLOCK_LEN + 5,
-	    2 * SNAP_BLOCK_LEN, 2 * SNAP_BLOCK_LEN + 5, sizeof(state)};
-	const size_t omitted[] = {0, 7, SNAP_BLOCK_LEN + 7};
-	struct snap_label l = {.level = 13, .omitted_len = omitted[_i / 6]};
-	struct snap_meta m = make_meta(3, 77);
-	struct mp_buf file, got, want;
-	struct snap_sum sum;
-	struct snap_view *v;
-
-	state_len = lens[_i % 6] + l.omitted_len;
-	if (state_len > sizeof(state))
-		state_len = sizeof(state);
-	memset(l.digest, 0xe3, sizeof(l.digest));
-	memset(l.first, 'f', sizeof(l.first));
-	memset(l.last, 'l', sizeof(l.last));
-	save(3, 77, &sum);
-	read_file(&file);
-	v = snap_view_new(&sum, &l);
-	ck_assert_int_eq(snap_view_build(v, &disk, PATH), 0);
-	read_view(v, &file, 1009, &got);
-
-	state_len -= l.omitted_len;
-	m.level = l.level;
-	memcpy(m.digest, l.digest, sizeof(m.digest));
-	memcpy(state, l.first, SNAP_LABEL_LEN);
-	memcpy(state + state_len - SNAP_LABEL_LEN, l.last, SNAP_LABEL_LEN);
-	ck_assert_int_eq(snap_save(&disk, &m, 0, write_state, NULL, &sum), 0);
-	read_file(&want);
-	ck_assert_mem_eq(&v->sum, &sum, sizeof(sum));
-	ck_assert_uint_eq(got.len, want.len);
-	ck_assert(memcmp(got.data, want.data, want.len) == 0);
-	mp_buf_release(&file);
-	mp_buf_release(&got);
-	mp_buf_release(&want);
-	snap_view_free(v);
-}
-END_TEST
-
-START_TEST(test_damaged_file_gets_no_view)
-{
-	const struct snap_label l = {.level = 13};
-	struct disk_file *f;
-	struct snap_sum sum;
-	struct snap_view *v;
-
-	save(3, 77, &sum);
-	ck_assert_int_eq(disk.ops->open(disk.ctx, PATH, DISK_WRITE, &f), 0);
-	ck_assert_int_eq(disk_write_part(&disk, f, "damage", 6,
-			     (sum.file_len - 6) * (uint64_t)_i / 4),
-	    0);
-	disk.ops->close(disk.ctx, f);
-	v = snap_view_new(&sum, &l);
-	ck_assert_int_eq(snap_view_build(v, &disk, PATH), -EBADMSG);
-	snap_view_free(v);
-}
-END_TEST
-
 int
 main(void)
 {
@@ -485,9 +396,6 @@ main(void)
 	tcase_add_test(t, test_full_disk_keeps_the_old_snapshot);
 	tcase_add_test(t, test_a_large_file_is_synced_in_parts);
 	tcase_add_test(t, test_crash_leaves_only_complete_snapshots);
-	tcase_add_loop_test(
-	    t, test_view_equals_a_snapshot_with_that_label, 0, 18);
-	tcase_add_loop_test(t, test_damaged_file_gets_no_view, 0, 5);
 	tcase_set_timeout(t, 120);
 	suite_add_tcase(s, t);
 	return run_suite(s);
