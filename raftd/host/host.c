@@ -821,7 +821,8 @@ has_lone_read(const struct host *h)
 bool
 host_advance_lone_read(struct host *h, struct host_time now)
 {
-	if (h->broken || h->group.is_ended || !has_lone_read(h))
+	if (h->broken || h->group.is_ended || !has_lone_read(h) ||
+	    host_is_below_floor(h))
 		return false;
 	handle_input(h, now);
 	if (h->st.role == RAFT_LEADER && !h->broken) {
@@ -836,7 +837,7 @@ host_turn(struct host *h, struct host_time now)
 {
 	uint64_t next, fetch_ns;
 	int more;
-	bool copies, sends;
+	bool copies, sends, was_below_floor;
 
 	handle_input(h, now);
 	pressure_turn(h);
@@ -844,7 +845,7 @@ host_turn(struct host *h, struct host_time now)
 	limp_turn(h);
 	links_turn(h);
 	members_turn(h);
-	level_start_restored(h);
+	level_start(h);
 	tick_note_clock(h);
 	copies = copy_records(h);
 	dispatch_turn(h);
@@ -860,9 +861,12 @@ host_turn(struct host *h, struct host_time now)
 	if (h->log.next_write != NULL && host_can_submit(h))
 		host_submit_write(h);
 	sends = send_entries(h);
+	was_below_floor = host_is_below_floor(h);
 	more = apply_committed(h);
 	if (more < 0)
 		host_fail(h, 70, "the state machine cannot apply an entry");
+	else if (was_below_floor && !host_is_below_floor(h))
+		more = 1; /* requests have waited for this */
 	repair_turn(h);
 	for (unsigned i = 0; i < h->replicate.needs_snapshot_count; i++)
 		snapshot_send_start(h, h->replicate.needs_snapshot[i]);

@@ -174,9 +174,6 @@ struct host_env {
 	/* Return the feature level of group 1 on this server, which limits the
 	 * level of this group.  In group 1, this function is NULL. */
 	uint32_t (*first_group_level)(void *ctx);
-	/* Return host_upgrades_streams() of group 1 on this server.  If this
-	 * function is NULL, a stream group does not wait for that step. */
-	bool (*upgrades_streams)(void *ctx);
 	/* Pass a changed record to host_handle_report() of group 1 on this
 	 * server, or drop it.  Only a host that gets notices calls this. */
 	void (*report_replicas)(void *ctx, const struct replica_set *);
@@ -312,7 +309,7 @@ struct host_hello {
 	uint8_t cluster[IDENTITY_ID_LEN];
 	uint8_t uuid[IDENTITY_ID_LEN];
 	uint32_t group;
-	/* for groups other than 1; earlier releases do not send these two */
+	/* these two only for groups other than 1 */
 	struct host_cluster server_cluster;
 	uint64_t server;
 	uint64_t id, to; /* IDs of the sender and of the expected receiver */
@@ -511,7 +508,7 @@ struct group_notice {
 	uint64_t reserve;	   /* see room_get_reserve() */
 	/* For cleanings, see records/erase_records.h: the number of stream
 	 * groups, this group's position among them, and the room of each server
-	 * that is down or runs an earlier release. */
+	 * that is down. */
 	unsigned stream_groups, position;
 	bool knows_room[HOST_MEMBERS_MAX];
 	uint64_t room[HOST_MEMBERS_MAX];
@@ -684,8 +681,9 @@ void host_count_entries(const struct host *, struct fsm_entries *);
  */
 uint64_t host_applied(const struct host *);
 uint32_t host_level(const struct host *); /* feature level of the state */
-/* In group 1, return true if stream groups follow its feature level. */
-bool host_upgrades_streams(const struct host *);
+/* Return the lowest level at which this kind of group serves requests. */
+uint32_t host_floor(const struct host *);
+bool host_is_below_floor(const struct host *);
 /* Return true if an entry is partly applied, see fsm_key_ops.is_paused. */
 bool host_has_paused_entry(const struct host *);
 struct fsm_digest host_digest(const struct host *);

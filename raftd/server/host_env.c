@@ -332,14 +332,6 @@ env_first_group_level(void *ctx)
 	return s->group_process->setup.level;
 }
 
-static bool
-env_upgrades_streams(void *ctx)
-{
-	const struct server *s = ctx;
-
-	return s->group_process->setup.upgrades_streams != 0;
-}
-
 static void
 env_report_replicas(void *ctx, const struct replica_set *set)
 {
@@ -394,8 +386,6 @@ env_get_host_env(struct server *s)
 		s->group_process == NULL ? env_match_addresses : NULL,
 	    .first_group_level =
 		s->group_process != NULL ? env_first_group_level : NULL,
-	    .upgrades_streams =
-		s->group_process != NULL ? env_upgrades_streams : NULL,
 	    .shared_reads = s->shared_reads,
 	};
 

@@ -352,11 +352,6 @@ server_handle_message(void *server, struct fdpass_message *h)
 		if (h->len == sizeof(s->group_process->setup.level))
 			memcpy(&s->group_process->setup.level, h->data, h->len);
 		break;
-	case FDPASS_STREAMS:
-		if (h->len == sizeof(s->group_process->setup.upgrades_streams))
-			memcpy(&s->group_process->setup.upgrades_streams,
-			    h->data, h->len);
-		break;
 	case FDPASS_NOTICE:
 		if (h->len != sizeof(s->group_process->notice))
 			break;

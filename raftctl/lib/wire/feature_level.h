@@ -164,6 +164,7 @@
 #define FSM_LEVEL_GROUP_SETTINGS 16
 /* Lowest level at which a group serves requests: that of the last release. */
 #define FSM_LEVEL_FLOOR 16
+#define FSM_LEVEL_FLOOR_TEXT "16"
 #define FSM_LEVEL_LAST 17 /* highest level that this program knows */
 /*
  * Before version 1.15, raftsnap applies the entries of a stream group while it

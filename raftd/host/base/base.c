@@ -137,10 +137,16 @@ host_level(const struct host *h)
 	return h->ops->rules(h->fsm).level;
 }
 
-bool
-host_upgrades_streams(const struct host *h)
+uint32_t
+host_floor(const struct host *h)
 {
-	return h->ops->rules(h->fsm).streams_upgraded;
+	return h->ops->keys != NULL ? FSM_LEVEL_FLOOR : FSM_LEVEL_FLOOR_STREAMS;
+}
+
+bool
+host_is_below_floor(const struct host *h)
+{
+	return host_level(h) < host_floor(h);
 }
 
 bool

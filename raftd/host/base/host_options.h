@@ -118,7 +118,7 @@ struct host_options {
 	 * that this server will join. */
 	char join[HOST_MEMBERS_MAX][HOST_ADDR_MAX];
 	unsigned join_count;
-	/* highest feature level that this server allows; 0: FSM_LEVEL_FIRST */
+	/* highest feature level that this server allows; 0: FSM_LEVEL_LAST */
 	uint64_t level_max;
 	uint64_t search_deleted_ns; /* how often to look for deleted files */
 	uint64_t clean_ms; /* a day, see erase_deleted.h; 0: clean nothing */

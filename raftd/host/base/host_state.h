@@ -36,7 +36,6 @@
 
 /* The measurements of one link, see link_probes.h. */
 struct link_times {
-	bool reads_probes;
 	/* when the oldest probe without an echo was sent; 0: there is none */
 	uint64_t waiting_ns;
 	struct peaks trips;
@@ -45,7 +44,6 @@ struct link_times {
 	struct probe ours, theirs; /* last probes to and from the peer */
 	uint64_t theirs_until_ns;
 	/* See link_reports.h. */
-	bool reports_links;
 	uint64_t echo_ns;	/* arrival of the last echo or hello */
 	struct link_list links; /* the peer's last report */
 	uint64_t links_ns;	/* arrival of that report */
@@ -70,8 +68,7 @@ struct peer {
 	/* The record from the last hello that may replace `known`.  It waits
 	 * here while the peer is untrusted. */
 	struct peer_record offered;
-	bool reads_life;    /* the peer knows the message "life" */
-	uint64_t told_life; /* in the last such message to the peer */
+	uint64_t told_life; /* in the last message "life" to the peer */
 	/* in the last such message from the process with `nonce` */
 	uint64_t heard_life;
 	uint64_t hello_life; /* in its last hello */
@@ -92,7 +89,6 @@ struct peer {
 	/* limit of the peer's store, or 0; see store_limit.c */
 	uint64_t store_max;
 	bool store_is_default;
-	bool reads_store; /* the peer knows the message "store" */
 	/* The link to a removed peer stays open until this time, so that
 	 * outstanding answers can still be sent. */
 	uint64_t linger_until;
@@ -104,7 +100,6 @@ struct peer {
 	 * to the peer, and the time of the next one. */
 	struct replica_lack lack, reported;
 	uint64_t report_ns;
-	bool reads_reports, reads_erase, reports_spare;
 	uint64_t erase_base; /* from its last message "erase", or 0 */
 	uint64_t erase_ns;   /* time of the last such message to the peer */
 	/* see erase_records.h: its last report, and the time of that, or 0 */

@@ -636,8 +636,7 @@ probe_put(struct mp_buf *b, uint32_t group, const struct probe *p)
 	mp_put_u64(b, p->sent_ns);
 	mp_put_u64(b, p->slow_ns);
 	mp_put_u64(b, p->quorum_ns);
-	/* Version 1.15 reads a bandwidth here, and after the checksum a quota
-	 * and a request to test the links. */
+	/* Version 1.16 skips this value, and two after the checksum. */
 	mp_put_u64(b, 0);
 	mp_put_bool(b, p->is_resting);
 	checksum_put(b, start);
@@ -660,7 +659,7 @@ read_duration(struct mp_cur *cur, uint64_t *ns)
 	return 0;
 }
 
-/* Read the values after the checksum, if the sender's release has them. */
+/* Read the values after the checksum. */
 static void
 read_judgement(struct mp_cur *cur, struct probe *out)
 {

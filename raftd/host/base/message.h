@@ -178,7 +178,7 @@ struct probe {
 	 * receiver; 0: unknown. */
 	uint64_t quorum_ns;
 	bool is_resting; /* see limping_leader.h */
-	/* The rest is for judge_server.h, and is 0 from earlier releases. */
+	/* The rest is for judge_server.h. */
 	uint64_t sent_per_s, received_per_s; /* bytes of the whole server */
 	uint64_t tried_ns; /* the delay that its recent trial has ended */
 	/* The delay of a busy cluster, and the time for which that holds. */

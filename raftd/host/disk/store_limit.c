@@ -13,11 +13,10 @@
  * old limit can still be under way on the other connection.
  *
  * An operator can set the limit; the default depends on the amount of memory.
- * The first release had no limit, so the default applies only at feature level
- * 2 or higher, where all servers support it.  The default is at least
- * identity.store_room.  When the cluster reaches level 2, store_room is set to
- * 1.25 times the size of the store.  Servers also exchange store_room, and use
- * the largest value.
+ * The default is at least identity.store_room, so that it never blocks a store
+ * that has grown without it.  When a group first serves requests, store_room is
+ * set to 1.25 times the size of the store.  Servers also exchange store_room,
+ * and use the largest value.
  */
 #include "raftd/host/disk/store_limit.h"
 
@@ -122,8 +121,7 @@ raise_default(struct host *h)
 {
 	uint64_t usual = get_smallest_limit(h, true), limit, used;
 
-	if (usual == 0 || h->broken ||
-	    h->ops->rules(h->fsm).level < FSM_LEVEL_SECOND)
+	if (usual == 0 || h->broken || host_is_below_floor(h))
 		return;
 	limit = get_default_limit(h);
 	used = retain_limited_bytes(h);
@@ -143,8 +141,7 @@ store_limit_fill_hello(const struct host *h, struct host_hello *hello)
 		return;
 	hello->store_is_default = true;
 	hello->store_room = h->identity.store_room;
-	/* Include store_room in store_max, because servers of older releases
-	 * read only store_max. */
+	/* Include store_room, because the message "store" has only one size. */
 	hello->store_max = h->opt.store_default > hello->store_room
 			       ? h->opt.store_default
 			       : hello->store_room;
@@ -156,7 +153,6 @@ store_limit_read_hello(
 {
 	p->store_max = hello->store_max;
 	p->store_is_default = hello->store_is_default;
-	p->reads_store = hello->level_known >= FSM_LEVEL_STORE_MESSAGE;
 	if (hello->store_room > h->identity.store_room)
 		save_room(h, hello->store_room);
 }
@@ -177,7 +173,7 @@ report_limit(struct host *h)
 	h->disk_state.store_report_ns = h->now.mono_ns + REPORT_INTERVAL_NS;
 	store_limit_fill_hello(h, &hello);
 	for (unsigned i = 0; i < h->peer_count; i++) {
-		if (!h->peer[i].link_up || !h->peer[i].reads_store)
+		if (!h->peer[i].link_up)
 			continue;
 		mp_buf_reset(&h->wire);
 		store_max_put(&h->wire, h->group_id, hello.store_max,

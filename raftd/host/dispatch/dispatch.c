@@ -367,11 +367,7 @@ dispatch_call(struct host *h, struct request *r, struct mp_span call)
 
 /* ---- the turn ---------------------------------------------------------- */
 
-/*
- * Return the call as a request GUARD_METHOD, in h->requests.reply.  An earlier
- * release refuses this form.  It would write a call with three values to its
- * log.
- */
+/* Return the call as a request GUARD_METHOD, in h->requests.reply. */
 static struct mp_span
 wrap_guarded(struct host *h, struct mp_span call)
 {
@@ -393,12 +389,7 @@ forward_request(struct host *h, struct request *r, uint64_t leader)
 	    .explains = r->explains};
 	const bool is_repeated = r->sent_to != RAFT_NONE;
 
-	r->is_unguarded = r->guard.len > 0 && !guards_can_forward(h, leader);
-	if (r->is_unguarded && guards_refuse(h, r))
-		return;
-	if (r->is_unguarded)
-		f.call.len -= r->guard.len;
-	else if (r->guard.len > 0)
+	if (r->guard.len > 0)
 		f.call = wrap_guarded(h, f.call);
 	if (request_is_traced(r))
 		f.trace = trace_forward(h, r);
@@ -517,20 +508,34 @@ awaits_first_report(const struct host *h)
 		   : h->ops->rev(h->fsm) == 0;
 }
 
-/* A report takes a moment, so the writes to a new leader wait at first. */
+/* Group 1 needs a moment, so the requests to a new leader wait at first. */
+static bool
+has_waited_for_first_group(const struct host *h)
+{
+	return h->members.leads_ns != 0 &&
+	       h->now.mono_ns - h->members.leads_ns >= h->opt.election_ns;
+}
+
 static void
 refuse_unreported(struct host *h)
 {
 	struct request *r, *tmp;
 
-	if (h->members.leads_ns == 0 ||
-	    h->now.mono_ns - h->members.leads_ns < h->opt.election_ns)
-		return;
 	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp)
 		if (r->kind == REQUEST_COMMAND)
 			answer_error(h, r, WIRE_BUSY,
 			    "this new group accepts no write until a leader of "
 			    "group 1 has stored its members");
+}
+
+static void
+refuse_below_floor(struct host *h)
+{
+	struct request *r, *tmp;
+
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp)
+		if (r->kind == REQUEST_COMMAND || r->kind == REQUEST_QUERY)
+			answer_error(h, r, WIRE_BUSY, LEVEL_AWAITS_TEXT);
 }
 
 /*
@@ -567,8 +572,15 @@ process_as_leader(struct host *h)
 			removal_propose(h);
 		}
 	}
+	if (host_is_below_floor(h)) {
+		if (level_awaits_first_group(h) &&
+		    has_waited_for_first_group(h))
+			refuse_below_floor(h);
+		return;
+	}
 	if (awaits_first_report(h)) {
-		refuse_unreported(h);
+		if (has_waited_for_first_group(h))
+			refuse_unreported(h);
 		core_start_reads(h);
 		return;
 	}
@@ -796,8 +808,6 @@ handle_answer(struct host *h, struct request *r, const struct answer *a)
 {
 	struct wire_error err = {.status = a->status};
 
-	if (r->is_unguarded && !changes_state(r) && guards_refuse(h, r))
-		return;
 	if (a->status == WIRE_OK) {
 		struct mp_buf *reply = answer_begin(h);
 
@@ -821,14 +831,6 @@ handle_answer(struct host *h, struct request *r, const struct answer *a)
 						    : sizeof(err.message) - 1),
 	    (const char *)a->text.p);
 	err.reason = wire_reason_by_id(a->result);
-	/* A leader of an earlier release sends no reason. */
-	if (err.reason == WIRE_REASON_NONE)
-		err.reason = wire_reason_of_text(err.status, err.message);
-	/* Below this level, the leader checks a guard before it has applied all
-	 * entries, which may include the earlier attempt. */
-	if (r->maybe_applied && host_level(h) < FSM_LEVEL_FENCES &&
-	    (err.status == WIRE_DENIED || err.reason == WIRE_REASON_GUARD))
-		err.status = WIRE_UNKNOWN;
 	answer_failed(h, r, &err);
 }
 

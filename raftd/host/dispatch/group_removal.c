@@ -31,11 +31,6 @@ check_request(const struct host *h, struct mp_span params, struct wire_error *e)
 	if (born != h->opt.born)
 		return wire_fail(e, WIRE_CONDITION, WIRE_REASON_NONE,
 		    "this group has another creation time");
-	/* An earlier release would apply the entry, and continue to serve. */
-	if (level_of_servers(h) < FSM_LEVEL_CLUSTER)
-		return wire_fail(e, WIRE_CONDITION, WIRE_REASON_NONE,
-		    "the request needs feature level %d in group 1",
-		    FSM_LEVEL_CLUSTER);
 	return WIRE_OK;
 }
 

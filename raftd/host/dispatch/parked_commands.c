@@ -123,8 +123,7 @@ check_arrivals(struct host *h)
 
 /*
  * End the hurried commands that would wait for a leader, or go to a leader for
- * the second time.  They could get work that is added meanwhile.  However, a
- * leader of an earlier release cancels a hurried command even if it has work.
+ * the second time.  They could get work that is added meanwhile.
  */
 static void
 end_hurried(struct host *h)
@@ -195,8 +194,6 @@ send_cancel(struct host *h, const struct request *r, bool only_hurries)
 	    .group = h->group_id, .nonce = h->nonce, .id = r->id};
 	struct mp_buf call = {0};
 
-	if (host_level(h) < FSM_LEVEL_TIMERS)
-		return; /* the leader may not know the message */
 	mp_put_str(&call, PARKED_CANCEL);
 	mp_put_array(&call, only_hurries);
 	if (only_hurries)

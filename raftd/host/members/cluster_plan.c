@@ -164,8 +164,7 @@ cluster_find_endangered(struct host *h, const struct config_entry *target)
 	const struct plan *p;
 	uint32_t leaving = 0;
 
-	/* Below this level, the registry has only the first members. */
-	if (!h->opt.places_groups || host_level(h) < FSM_LEVEL_CLUSTER)
+	if (!h->opt.places_groups)
 		return NULL;
 	p = host_plan(h);
 	for (int i = 0; i < (int)p->servers; i++)

@@ -419,10 +419,8 @@ accept_record(struct host *h, struct peer *p)
 {
 	struct peer_record now = p->offered;
 
-	/* Without a report of its new life, the end of the peer's doubt would
-	 * go unnoticed. */
-	if (now.nonce != p->nonce || now.boot == 0 ||
-	    (p->untrusted && p->reads_life))
+	/* An untrusted peer will report its new life. */
+	if (now.nonce != p->nonce || now.boot == 0 || p->untrusted)
 		return;
 	/* The other founders may have worked without this one.  A record of an
 	 * empty directory would quarantine the proper one when it returns. */
@@ -471,8 +469,6 @@ data_loss_update_peer(
 		    "server started with an empty or an old data directory: it "
 		    "has no vote until it has caught up\"",
 		    h->group_id, ULL(p->id));
-	/* Releases up to this level do not know the message. */
-	p->reads_life = hello->level_known > FSM_LEVEL_IDENTITY;
 	update_quorum(&h->members.hello_config, &h->members.hello_quorum,
 	    hello->config, hello->quorum);
 	/* The peer has not received the old record yet, so do not replace
@@ -646,7 +642,7 @@ report_life(struct host *h)
 	for (unsigned i = 0; i < h->peer_count; i++) {
 		struct peer *p = &h->peer[i];
 
-		if (!p->link_up || !p->reads_life || p->told_life == id->life)
+		if (!p->link_up || p->told_life == id->life)
 			continue;
 		p->told_life = id->life;
 		mp_buf_reset(&h->wire);

@@ -170,14 +170,17 @@ void members_set_removed(struct host *, uint64_t by);
  */
 uint32_t level_reported(const struct host *);
 /*
- * Return the level whose features this group has.  The levels 14 and 16 change
- * nothing in the state of a stream group.
+ * Return true if this group cannot rise to the floor, because group 1 has not
+ * reached it on this server.
  */
-uint32_t level_in_effect(const struct host *);
-/* Return true if stream groups follow group 1, as far as this group knows. */
-bool level_upgrades_streams(const struct host *);
+bool level_awaits_first_group(const struct host *);
+#define LEVEL_AWAITS_TEXT                                                \
+	"the group is below the lowest feature level that this release " \
+	"serves, and rises after group 1: start a majority of the servers"
 /* Put this server's feature levels into its hello message. */
 void level_fill_hello(const struct host *, struct host_hello *);
+/* Return why the sender of a hello cannot run at the floor, or NULL. */
+const char *level_check_floor(const struct host_hello *);
 /*
  * Check that the sender of a hello message supports the cluster's feature
  * level.  Return NULL if it does, or else the reason for refusing the message.
@@ -185,15 +188,13 @@ void level_fill_hello(const struct host *, struct host_hello *);
 const char *level_check_hello(const struct host *, const struct host_hello *);
 /* Save the feature level from a peer's hello message. */
 void level_read_hello(struct peer *, const struct host_hello *);
-/* Return the highest level that this server and its group 1 allow. */
-uint32_t level_of_servers(const struct host *);
 /* Raise the feature level if all members agree. */
 void level_turn(struct host *);
 /*
- * Write the entry with which a restored cluster starts, or a group that has a
- * former revision.  Call this before commands are proposed.
+ * Write the first entry of a leader whose group is below the floor, was
+ * restored, or has a former revision.  Call this before commands are proposed.
  */
-void level_start_restored(struct host *);
+void level_start(struct host *);
 /*
  * Return WIRE_OK if the cluster has the feature level that a command needs.
  * Otherwise return an error.

@@ -24,7 +24,6 @@ static const char not_member[] =
 static const char not_invited[] =
     "the new server's --join list lacks the address of a member: compare the "
     "list with 'raftctl members'";
-/* NOTE: earlier releases compare the next two texts, see old_errors.c. */
 static const char removed[] = "removed from the cluster";
 /* The cluster ID depends on everything that this text lists. */
 static const char foreign[] =
@@ -168,16 +167,8 @@ host_hello_is_from_cluster(const struct host *h, const struct host_hello *hello)
 {
 	const struct host_cluster *c = &hello->server_cluster;
 
-	if (c->count > 0)
-		return is_known_cluster(c) &&
-		       memcmp(c->id[0], h->identity.cluster, IDENTITY_ID_LEN) ==
-			   0;
-	/* An earlier release shows its cluster only in the hello of group 1. */
-	for (unsigned i = 0; i < h->peer_count; i++)
-		if (h->peer[i].linked_in &&
-		    strcmp(h->peer[i].address, hello->address) == 0)
-			return true;
-	return false;
+	return is_known_cluster(c) &&
+	       memcmp(c->id[0], h->identity.cluster, IDENTITY_ID_LEN) == 0;
 }
 
 /* Return why this process refuses the hello of another group. */
@@ -284,8 +275,10 @@ static const char *
 check_hello(const struct host *h, const struct host_hello *hello,
     const struct peer *p, struct host_time now)
 {
-	const char *why;
+	const char *why = level_check_floor(hello);
 
+	if (why != NULL)
+		return why;
 	if (hello->protocol_max < PEER_PROTOCOL_MIN ||
 	    hello->protocol_min > PEER_PROTOCOL)
 		return "the two servers have no common protocol version";
@@ -371,8 +364,8 @@ host_hello_check(
 	probes_read_hello(p, hello);
 	data_loss_update_peer(h, p, hello);
 	level_read_hello(p, hello);
-	replica_read_hello(p, hello);
-	links_read_hello(p, hello, now.mono_ns);
+	replica_note_hello(p);
+	links_note_hello(p, now.mono_ns);
 	p->nonce = hello->nonce;
 	p->server = hello->server;
 	p->heard_ns = now.mono_ns;
@@ -569,8 +562,7 @@ int
 host_hello_read(struct mp_span params, struct host_hello *out)
 {
 	struct mp_cur cur = mp_cur_span(params), at;
-	struct host_hello h = {
-	    .level = FSM_LEVEL_FIRST, .level_known = FSM_LEVEL_FIRST};
+	struct host_hello h = {0};
 	uint64_t group = HOST_GROUP_DEFAULT;
 	const uint8_t *start;
 	struct mp_map m;

@@ -31,7 +31,6 @@ probes_read_hello(struct peer *p, const struct host_hello *hello)
 	/* A restart can cure the process, but does not move its machine. */
 	if (p->nonce != hello->nonce)
 		p->times = (struct link_times){.usual_ns = p->times.usual_ns};
-	p->times.reads_probes = hello->level_known >= FSM_LEVEL_CLUSTER;
 }
 
 int
@@ -301,7 +300,7 @@ get_probed(struct host *h, uint32_t i)
 {
 	struct peer *p = host_peer(h, h->st.config.member[i].id);
 
-	return p != NULL && p->link_up && p->times.reads_probes ? p : NULL;
+	return p != NULL && p->link_up ? p : NULL;
 }
 
 uint64_t

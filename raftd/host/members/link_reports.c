@@ -21,10 +21,8 @@ get_age_ns(const struct host *h, uint64_t then_ns)
 
 /* A handshake is a round trip, too, so a new link needs no echo. */
 void
-links_read_hello(
-    struct peer *p, const struct host_hello *hello, uint64_t now_ns)
+links_note_hello(struct peer *p, uint64_t now_ns)
 {
-	p->times.reports_links = hello->level_known >= FSM_LEVEL_ERASURE;
 	p->times.echo_ns = now_ns;
 }
 
@@ -53,9 +51,7 @@ send_report(struct host *h, uint32_t linked)
 		if ((linked >> i & 1) == 0)
 			continue;
 		list.link[list.count].id = h->peer[i].id;
-		/* Without probes, only the connections can show a failure. */
-		list.link[list.count++].age_ns =
-		    t->reads_probes ? get_age_ns(h, t->echo_ns) : 0;
+		list.link[list.count++].age_ns = get_age_ns(h, t->echo_ns);
 	}
 	mp_buf_reset(&h->wire);
 	link_list_put(&h->wire, h->group_id, &list);
@@ -77,7 +73,7 @@ links_turn(struct host *h)
 		return;
 	*sent = (struct links_sent){h->st.leader, h->members.probes, linked};
 	leader = host_find_peer(h, h->st.leader);
-	if (leader != NULL && leader->link_up && leader->times.reports_links)
+	if (leader != NULL && leader->link_up)
 		send_report(h, linked);
 }
 
@@ -96,16 +92,6 @@ links_handle_report(struct host *h, struct peer *p, const struct frame *f)
 		p->times.links_ns = h->now.mono_ns;
 	}
 	return 0;
-}
-
-/* A member without a peer is the leader itself, or has never connected. */
-static bool
-owes_reports(const struct host *h, uint64_t id)
-{
-	const struct peer *p = host_find_peer(h, id);
-
-	return h->st.role == RAFT_LEADER &&
-	       (p == NULL || p->nonce == 0 || p->times.reports_links);
 }
 
 /* Return the age of a link, or UINT64_MAX.  The leader knows its own links. */
@@ -131,7 +117,7 @@ links_age_ms(const struct host *h, uint64_t from, uint64_t to)
 {
 	uint64_t ns;
 
-	if (from == to || !owes_reports(h, from))
+	if (from == to || h->st.role != RAFT_LEADER)
 		return 0;
 	ns = find_age_ns(h, from, to);
 	if (ns > MAX(h->opt.election_ns, REPORT_DELAY_NS) + REPORT_DELAY_NS)
@@ -151,7 +137,7 @@ links_put_member(const struct host *h, struct mp_buf *b, uint64_t id)
 	const struct raft_config *c = &group_config(h)->config;
 	uint32_t count = 0;
 
-	if (!owes_reports(h, id)) {
+	if (h->st.role != RAFT_LEADER) {
 		mp_put_nil(b);
 		return;
 	}

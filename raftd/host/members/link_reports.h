@@ -14,8 +14,7 @@
 #include "raftd/host/base/base.h"
 
 /* Call this after probes_read_hello(). */
-void links_read_hello(
-    struct peer *, const struct host_hello *, uint64_t now_ns);
+void links_note_hello(struct peer *, uint64_t now_ns);
 /* Handle the message "links".  Return 0 or -EPROTO. */
 int links_handle_report(struct host *, struct peer *, const struct frame *);
 void links_turn(struct host *);
@@ -23,8 +22,7 @@ void links_turn(struct host *);
 /*
  * On the leader: return how long ago the link between two members has worked,
  * according to the first.  Return TOLERANCE_NO_LINK if it has failed, or if the
- * report is missing.  Return 0 if that member is of an earlier release, and so
- * never reports.
+ * report is missing.
  */
 uint32_t links_age_ms(const struct host *, uint64_t from, uint64_t to);
 /* Append the value of the key "links" in the row of a member. */

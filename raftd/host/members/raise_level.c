@@ -1,35 +1,34 @@
 /*
- * raise_level.c - raise the feature level of the cluster.
+ * raise_level.c - raise the feature level of a group.
  *
- * The level determines how entries are applied (feature_level.h).  A
- * server that does not support a level exits when it reads the entry that
- * switches the cluster to that level.  Each server therefore sends two levels
- * in its hello message: the highest one that it supports, and the highest one
- * that its operator allows.  The leader proposes the entry only while it is
- * linked with all members and all of them allow the level.  A server that sends
- * no level supports only the first level.
+ * The level determines how entries are applied (feature_level.h).  A server
+ * that does not support a level exits when it reads the entry that switches the
+ * group to that level.  Each server therefore sends two levels in its hello
+ * message: the highest one that it supports, and the highest one that its
+ * operator allows.
+ *
+ * Every server allows the floor, and refuses the peers that do not.  A leader
+ * below the floor therefore proposes it at once, and serves no request until it
+ * has applied that entry.  The entries before it keep their old rules.  For a
+ * higher level, the leader must be linked with all members, and all of them
+ * must allow that level.
  *
  * The members of group 1 are all servers of the cluster.  Every other group has
  * only some of them, so it never exceeds the level that group 1 has applied on
  * the leader's server.  All servers can therefore go back to their previous
  * release until the level of group 1 rises.
  *
- * Stream groups stay at FSM_LEVEL_HELD_STREAMS until group 1 has the rule
- * `streams_upgraded` (raftd/fsm/kv/store/level.c).  They then rise to
- * FSM_LEVEL_LAST_STREAMS.
- *
  * The entry also sets the maximum length to which appends can grow a value,
  * because this limit must be the same on all servers.  The limit is the
  * leader's --value-max if an operator has set that option.  Otherwise it is the
- * limit of the protocol, as in the first release.
+ * limit of the protocol.
  *
- * At level FSM_LEVEL_CLOCK and higher, the entry also contains the wall-clock
- * time (tick.c).  In a restored cluster, the leader writes an entry with the
- * level and the time before it accepts any command
+ * The entry also contains the wall-clock time (tick.c).  In a restored cluster,
+ * the leader writes such an entry before it accepts any command
  * (raftd/fsm/kv/store/restored_cluster.h).  So does the leader of a group that
  * has the name of a removed one.
  */
-#include <stdio.h>
+#include <sys/param.h>
 
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/replicate/replicate.h"
@@ -38,7 +37,7 @@
 static uint32_t
 get_allowed_level(const struct host *h)
 {
-	return h->opt.level_max == 0 ? FSM_LEVEL_FIRST
+	return h->opt.level_max == 0 ? FSM_LEVEL_LAST
 				     : (uint32_t)h->opt.level_max;
 }
 
@@ -49,6 +48,20 @@ level_fill_hello(const struct host *h, struct host_hello *hello)
 	hello->level_known = FSM_LEVEL_LAST;
 }
 
+const char *
+level_check_floor(const struct host_hello *hello)
+{
+	if (hello->level_known < FSM_LEVEL_FLOOR)
+		return "the server that sent the hello message runs a release "
+		       "before 1." FSM_LEVEL_FLOOR_TEXT
+		       ", which is too old for a rolling upgrade";
+	if (hello->level < FSM_LEVEL_FLOOR)
+		return "the server that sent the hello message has a "
+		       "'level-max' below " FSM_LEVEL_FLOOR_TEXT
+		       ", which is too low for a rolling upgrade";
+	return NULL;
+}
+
 /*
  * Return the feature level of the applied state.  If an unapplied entry will
  * raise the level, return the new level instead.
@@ -56,12 +69,9 @@ level_fill_hello(const struct host *h, struct host_hello *hello)
 static uint32_t
 get_level_in_log(const struct host *h)
 {
-	uint32_t level = h->ops->rules(h->fsm).level;
-
-	return h->members.raise.index > h->applied &&
-		       h->members.raise.level > level
-		   ? h->members.raise.level
-		   : level;
+	return h->members.raise.index > h->applied
+		   ? MAX(h->members.raise.level, host_level(h))
+		   : host_level(h);
 }
 
 const char *
@@ -76,76 +86,59 @@ level_check_hello(const struct host *h, const struct host_hello *hello)
 void
 level_read_hello(struct peer *p, const struct host_hello *hello)
 {
-	p->level = (uint32_t)(hello->level < FSM_LEVEL_LAST ? hello->level
-							    : FSM_LEVEL_LAST);
+	p->level = (uint32_t)MIN(hello->level, FSM_LEVEL_LAST);
+}
+
+/* Return the level of group 1, or the highest level if this is group 1. */
+static uint32_t
+get_first_group_level(const struct host *h)
+{
+	return h->env.first_group_level != NULL
+		   ? h->env.first_group_level(h->env.ctx)
+		   : FSM_LEVEL_LAST;
 }
 
 bool
-level_upgrades_streams(const struct host *h)
+level_awaits_first_group(const struct host *h)
 {
-	return h->env.upgrades_streams != NULL
-		   ? h->env.upgrades_streams(h->env.ctx)
-		   : h->ops->level_held != 0 || host_upgrades_streams(h);
+	return host_is_below_floor(h) &&
+	       get_first_group_level(h) < FSM_LEVEL_FLOOR;
 }
 
 uint32_t
 level_reported(const struct host *h)
 {
-	const uint32_t level = h->ops->rules(h->fsm).level;
-	const uint32_t held = h->ops->level_held;
-	uint32_t first;
+	const uint32_t level = host_level(h);
 
-	if (held == 0 || (level != held && level != FSM_LEVEL_LAST_STREAMS) ||
+	if (h->ops->keys != NULL || level < FSM_LEVEL_LAST_STREAMS ||
 	    h->env.first_group_level == NULL)
 		return level;
-	first = h->env.first_group_level(h->env.ctx);
-	return first > level ? first : level;
-}
-
-uint32_t
-level_in_effect(const struct host *h)
-{
-	const uint32_t level = h->ops->rules(h->fsm).level;
-	const uint32_t reported = level_reported(h);
-
-	return level == h->ops->level_held && reported > level
-		   ? FSM_LEVEL_CLUSTER
-		   : reported;
-}
-
-uint32_t
-level_of_servers(const struct host *h)
-{
-	uint32_t level = get_allowed_level(h), first;
-
-	if (h->env.first_group_level == NULL)
-		return level;
-	first = h->env.first_group_level(h->env.ctx);
-	return first < level ? first : level;
+	return MAX(level, get_first_group_level(h));
 }
 
 /* Return the highest feature level that this server may propose. */
 static uint32_t
 get_level_limit(const struct host *h)
 {
-	const uint32_t level = level_of_servers(h), held = h->ops->level_held;
+	const uint32_t level =
+	    MIN(get_allowed_level(h), get_first_group_level(h));
 
-	if (held == 0 || level <= held)
-		return level;
-	if (level < FSM_LEVEL_YEARS || !level_upgrades_streams(h))
-		return held;
-	return level < FSM_LEVEL_LAST_STREAMS ? level : FSM_LEVEL_LAST_STREAMS;
+	return h->ops->keys != NULL ? level
+				    : MIN(level, FSM_LEVEL_LAST_STREAMS);
 }
 
 /*
- * Return the highest feature level that all members allow.  Consider the
- * members of every configuration that may be in force.
+ * Return the highest feature level that all members allow, or 0 if one of them
+ * is not linked.  Consider the members of every configuration that may be in
+ * force, and a server that is being added.
  */
 static uint32_t
 get_common_level(const struct host *h)
 {
 	uint32_t level = get_level_limit(h);
 
+	if (h->group.change.linking)
+		return 0;
 	for (unsigned c = 0; c < h->group.config_count; c++) {
 		const struct raft_config *config = &h->group.config[c].e.config;
 
@@ -156,12 +149,22 @@ get_common_level(const struct host *h)
 				continue;
 			p = host_find_peer(h, config->member[i].id);
 			if (p == NULL || !p->linked_in)
-				return FSM_LEVEL_FIRST;
-			if (p->level < level)
-				level = p->level;
+				return 0;
+			level = MIN(level, p->level);
 		}
 	}
 	return level;
+}
+
+/* Return the level that this leader's group should have. */
+static uint32_t
+get_wanted_level(const struct host *h)
+{
+	const uint32_t least = MAX(host_level(h), host_floor(h));
+	const uint32_t common =
+	    least < get_level_limit(h) ? get_common_level(h) : 0;
+
+	return MAX(least, common);
 }
 
 static uint32_t
@@ -172,19 +175,16 @@ get_value_max(const struct host *h)
 }
 
 static void
-propose_rules(
-    struct host *h, const struct fsm_rules *rules, uint64_t former_rev)
+propose_rules(struct host *h, uint32_t level, uint64_t former_rev)
 {
-	bool has_clock = rules->unstarted || rules->level >= FSM_LEVEL_CLOCK;
 	struct mp_buf b;
 
 	mp_buf_init(&b);
 	mp_put_str(&b, FSM_RULES);
-	mp_put_array(&b, former_rev != 0 ? 5 : 2 + has_clock);
-	mp_put_u64(&b, rules->level);
-	mp_put_u64(&b, rules->value_max);
-	if (has_clock)
-		mp_put_u64(&b, h->now.wall_ms);
+	mp_put_array(&b, former_rev != 0 ? 5 : 3);
+	mp_put_u64(&b, level);
+	mp_put_u64(&b, get_value_max(h));
+	mp_put_u64(&b, h->now.wall_ms);
 	if (former_rev != 0) {
 		mp_put_bool(&b, false);
 		mp_put_u64(&b, former_rev);
@@ -192,80 +192,63 @@ propose_rules(
 	if (core_propose_own(h, &b)) {
 		h->members.raise.index = h->log.last;
 		h->members.raise.term = h->hard.term;
-		h->members.raise.level = rules->level;
+		h->members.raise.level = level;
 	}
 	mp_buf_release(&b);
 }
 
-void
-level_start_restored(struct host *h)
+/* Return the revision above which this group has yet to continue, or 0. */
+static uint64_t
+get_former_rev(const struct host *h)
 {
-	struct fsm_rules now;
+	return h->ops->keys != NULL && h->ops->rev(h->fsm) == 0
+		   ? h->opt.former_rev
+		   : 0;
+}
 
+void
+level_start(struct host *h)
+{
 	if (h->st.role != RAFT_LEADER ||
-	    h->members.raise.term == h->hard.term || h->broken)
+	    h->members.raise.term == h->hard.term || h->broken ||
+	    level_awaits_first_group(h))
 		return;
-	now = h->ops->rules(h->fsm);
-	if (now.unstarted) {
-		propose_rules(h, &now, 0);
-	} else if (h->opt.former_rev != 0 && h->ops->keys != NULL &&
-		   h->ops->rev(h->fsm) == 0 &&
-		   get_level_limit(h) >= FSM_LEVEL_CLUSTER) {
-		/* Do not wait for all members: the level of group 1 proves
-		 * that they support this level. */
-		now.level = get_level_limit(h);
-		now.value_max = get_value_max(h);
-		propose_rules(h, &now, h->opt.former_rev);
-	}
+	if (host_is_below_floor(h) || h->ops->rules(h->fsm).unstarted ||
+	    get_former_rev(h) != 0)
+		propose_rules(h, get_wanted_level(h), get_former_rev(h));
 }
 
 void
 level_turn(struct host *h)
 {
-	struct fsm_rules now = h->ops->rules(h->fsm), want;
+	const struct fsm_rules now = h->ops->rules(h->fsm);
+	uint32_t level;
 
 	if (now.level != h->members.raise.logged) {
 		h->members.raise.logged = now.level;
 		host_log(h, HOST_INFO, "event=level group=%u level=%u",
 		    h->group_id, now.level);
 	}
-	/* Wait while a server is being added, because its level is not known
-	 * yet. */
-	if (h->broken || get_allowed_level(h) == FSM_LEVEL_FIRST ||
-	    h->group.change.linking || h->st.role != RAFT_LEADER ||
-	    !h->st.ready ||
+	if (h->broken || h->st.role != RAFT_LEADER || !h->st.ready ||
+	    host_is_below_floor(h) ||
 	    (h->members.raise.index > h->applied &&
 		h->members.raise.term == h->hard.term))
 		return;
-	want = now;
-	if (now.level < get_level_limit(h))
-		want.level = get_common_level(h);
-	if (want.level < now.level)
-		want.level = now.level;
-	if (want.level > FSM_LEVEL_FIRST)
-		want.value_max = get_value_max(h);
-	if ((want.level != now.level || want.value_max != now.value_max) &&
+	level = get_wanted_level(h);
+	if ((level != now.level || get_value_max(h) != now.value_max) &&
 	    raft_has_quorum(h->raft))
-		propose_rules(h, &want, 0);
+		propose_rules(h, level, 0);
 }
 
 enum wire_status
 level_check_command(
     const struct host *h, uint32_t needs, struct wire_error *err)
 {
-	uint32_t now = h->ops->rules(h->fsm).level;
+	const uint32_t now = MAX(host_level(h), host_floor(h));
 
 	if (needs <= now)
 		return WIRE_OK;
-	if (needs > get_level_limit(h) && level_of_servers(h) >= needs &&
-	    !level_upgrades_streams(h))
-		return wire_fail(err, WIRE_BUSY, WIRE_REASON_LEVEL,
-		    "the request needs feature level %u, but the stream groups "
-		    "have level %u: " FSM_UPGRADE_STREAMS,
-		    needs, level_in_effect(h));
-	return wire_fail(err, WIRE_BUSY,
-	    needs == FSM_LEVEL_GATEWAYS ? WIRE_REASON_LEVEL_GATEWAYS
-					: WIRE_REASON_LEVEL,
+	return wire_fail(err, WIRE_BUSY, WIRE_REASON_LEVEL,
 	    "the request needs feature level %u, but the cluster has level %u: "
 	    "a member does not support a higher level, or --level-max limits "
 	    "the level",

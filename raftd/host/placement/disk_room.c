@@ -64,8 +64,8 @@ is_voter(const struct host *h, uint64_t id)
 }
 
 /*
- * Return true if a move is adding this replica, which has no vote yet.  A
- * leader that reports no size is of an earlier release, and cannot end a stop.
+ * Return true if a move is adding this replica, which has no vote yet.  The
+ * leader must have reported the size of the group.
  */
 static bool
 is_copy(const struct host *h)
@@ -196,8 +196,7 @@ room_fill_notice(const struct host *h, const struct plan *p,
 		const struct peer *peer = host_find_peer(h, p->server[i].id);
 
 		n->knows_room[i] = peer != NULL && peer->room_until != 0 &&
-				   peer->room != ROOM_UNKNOWN &&
-				   (!peer->reports_spare || !peer->link_up);
+				   peer->room != ROOM_UNKNOWN && !peer->link_up;
 		n->room[i] = n->knows_room[i] ? peer->room : 0;
 	}
 }
@@ -265,8 +264,6 @@ void
 room_handle_report(struct host *h, struct peer *p, const struct frame *f)
 {
 	if (space_read_room(f, &p->room) == 0) {
-		/* The notices pass the room of an earlier release on. */
-		h->placement.version += !p->reports_spare;
 		p->room_until = h->now.mono_ns + REPEATS_MISSED_MAX * REPEAT_NS;
 		h->placement.is_promoted |= p->room == UINT64_MAX;
 	} else if (h->group_id != HOST_GROUP_DEFAULT &&

@@ -31,8 +31,7 @@ host_needs_others(const struct host *h)
 bool
 notice_is_current(const struct host *h)
 {
-	return host_level(h) >= FSM_LEVEL_CLUSTER && host_is_trusted(h) &&
-	       !h->removed && status_ready(h, &h->st) &&
+	return host_is_trusted(h) && !h->removed && status_ready(h, &h->st) &&
 	       h->replicate.current_rev.rev != UINT64_MAX;
 }
 
@@ -70,7 +69,7 @@ host_fill_notice(const struct host *h, const struct plan *p, uint32_t group,
 	memcpy(&n->set, &g->set, sizeof(n->set));
 	n->is_reported = plan_is_reported(p, &g->set);
 	n->is_current = notice_is_current(h);
-	n->capacity = host_level(h) >= FSM_LEVEL_CLUSTER ? plan_capacity(p) : 0;
+	n->capacity = plan_capacity(p);
 	n->lacks_room =
 	    g->set.moves > 0 &&
 	    !next_move_fits(p, g, plan_find_server(p, g->set.move[0].to));

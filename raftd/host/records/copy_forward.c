@@ -48,7 +48,6 @@ struct copier {
 	bool is_sweeping; /* the pass continues in steps, see choose_step() */
 	/* current round */
 	uint64_t before;	       /* copy all before it; 0: no round */
-	uint32_t level;		       /* feature level when it began */
 	bool is_for_full_disk;	       /* it began while writes were refused */
 	bool is_step;		       /* it has no room for optional copies */
 	bool is_repair;		       /* a replica lacks what it copies */
@@ -486,10 +485,8 @@ begin_round(struct host *h, struct copier *c)
 	erase_room_set_wanted(h, get_erase_goal(h, c) != 0);
 	if (!may_have_work(h, c))
 		return;
-	/* Never fill the log with copies that have no effect.  A new feature
-	 * level can end a round early. */
-	if (c->term == h->hard.term && c->level == host_level(h) &&
-	    c->needs < c->copied) {
+	/* Never fill the log with copies that have no effect. */
+	if (c->term == h->hard.term && c->needs < c->copied) {
 		c->copied = 0;
 		fail_round(h, -ESTALE);
 		return;
@@ -507,7 +504,6 @@ begin_round(struct host *h, struct copier *c)
 		return;
 	}
 	c->term = h->hard.term;
-	c->level = host_level(h);
 	c->index = c->copied = 0;
 	c->growth_max += sizes_between(&c->sizes, c->needs, c->before) / 2;
 	c->failures = 0;
@@ -857,7 +853,7 @@ may_copy(const struct host *h)
 	return h->st.role == RAFT_LEADER &&
 	       raft_term_at(h->raft, h->applied) == h->hard.term &&
 	       !h->stopping && !h->broken && !h->group.is_ended &&
-	       host_level(h) >= FSM_LEVEL_COPIES;
+	       !host_is_below_floor(h);
 }
 
 static bool

@@ -183,7 +183,7 @@ get_server(const struct host *h, uint64_t member)
 	return place != NULL ? place->server : member;
 }
 
-/* Use the room for moves if the member is down, or of an earlier release. */
+/* Use the room for moves if the member is down. */
 static uint64_t
 estimate_spare(const struct host *h, uint64_t member)
 {
@@ -279,8 +279,8 @@ awaits_report(const struct host *h)
 		const struct peer *p =
 		    host_find_peer(h, h->st.config.member[i].id);
 
-		if (p != NULL && p->id != h->opt.id && p->reports_spare &&
-		    !is_silent(h, p) && p->spare_ns < r->fresh_ns)
+		if (p != NULL && p->id != h->opt.id && !is_silent(h, p) &&
+		    p->spare_ns < r->fresh_ns)
 			return true;
 	}
 	return !r->is_known || h->now.mono_ns < r->fresh_ns;

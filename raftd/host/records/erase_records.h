@@ -7,7 +7,7 @@
  * replicas.  While a cleaning needs copies, each replica therefore reports its
  * "spare" room: what remains above the margin after the copies up to its own
  * next snapshot.  The leader begins a round only if all members have some.  For
- * an earlier release, it uses the room that group 1 knows for moves.
+ * a member that is down, it uses the room that group 1 knows for moves.
  *
  * Other groups use the same disks, and have other leaders.  If the spare room
  * suffices for a round of each stream group, the leader need not care.

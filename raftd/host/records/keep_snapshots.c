@@ -170,20 +170,18 @@ retain_allows_pause(const struct host *h)
  * Return the snapshot of a stream group for a peer, or NULL if the peer must
  * wait until the leader has repaired its base.
  *
- * That repair needs a majority.  Without one, send a later snapshot to a peer
- * that will report the missing records.  The leader must have these records,
- * because the snapshot replaces the peer's log, which may contain some of them.
+ * That repair needs a majority.  Without one, send a later snapshot.  The peer
+ * will report the missing records.  The leader must have these records, because
+ * the snapshot replaces the peer's log, which may contain some of them.
  */
 static const struct snap_held *
-choose_stream_snapshot(const struct host *h, uint64_t peer, bool can_commit)
+choose_stream_snapshot(const struct host *h, bool can_commit)
 {
 	const struct snap_held *base = retain_find_base(h);
-	const struct peer *p = host_find_peer(h, peer);
 
 	if (base != NULL)
 		return base;
-	if (p == NULL || !p->reads_reports ||
-	    replica_lack_of(h, h->opt.id).records || can_commit)
+	if (replica_lack_of(h, h->opt.id).records || can_commit)
 		return NULL;
 	return retain_find_oldest(h);
 }
@@ -196,10 +194,10 @@ retain_needs_new_snapshot(const struct host *h)
 }
 
 const struct snap_held *
-retain_choose_snapshot(const struct host *h, uint64_t peer, bool can_commit)
+retain_choose_snapshot(const struct host *h, bool can_commit)
 {
 	if (retains(h))
-		return choose_stream_snapshot(h, peer, can_commit);
+		return choose_stream_snapshot(h, can_commit);
 	return retain_needs_new_snapshot(h) ? NULL : &h->records.held[0];
 }
 

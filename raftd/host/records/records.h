@@ -98,7 +98,7 @@ bool retain_allows_pause(const struct host *);
  * says that a majority can append entries without a snapshot.
  */
 const struct snap_held *retain_choose_snapshot(
-    const struct host *, uint64_t peer, bool can_commit);
+    const struct host *, bool can_commit);
 /* Return true if waiting peers need a new snapshot. */
 bool retain_needs_new_snapshot(const struct host *);
 /* Return the snapshot with this ID if a peer may continue with it, or NULL. */

@@ -7,12 +7,10 @@
 
 #define CHECK_NS UINT64_C(200000000)
 
-/* Only from this level on does each leader repair a missing base. */
 bool
 release_is_possible(const struct host *h)
 {
-	return h->log.space.log_bytes != 0 &&
-	       host_level(h) >= FSM_LEVEL_IDENTITY;
+	return h->log.space.log_bytes != 0;
 }
 
 bool

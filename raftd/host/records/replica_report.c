@@ -21,7 +21,7 @@ report_erase_base(struct host *h, struct peer *p)
 	const uint64_t every_ns =
 	    has_spare ? ERASE_ROOM_NS : h->opt.election_ns;
 
-	if (!p->reads_erase || (base == 0 && !has_spare) ||
+	if ((base == 0 && !has_spare) ||
 	    (p->erase_ns != 0 && h->now.mono_ns - p->erase_ns < every_ns))
 		return;
 	p->erase_ns = h->now.mono_ns;
@@ -42,7 +42,7 @@ replica_report_to(struct host *h, uint64_t peer)
 	if (p == NULL)
 		return;
 	report_erase_base(h, p);
-	if (!retains(h) || !p->reads_reports)
+	if (!retains(h))
 		return;
 	own = replica_lack_of(h, h->opt.id);
 	if (h->now.mono_ns < p->report_ns &&
@@ -102,14 +102,9 @@ replica_erase_base(const struct host *h)
 }
 
 void
-replica_read_hello(struct peer *p, const struct host_hello *hello)
+replica_note_hello(struct peer *p)
 {
-	p->reads_reports = hello->level_known >= FSM_LEVEL_IDENTITY;
-	p->reads_erase = hello->level_known >= FSM_LEVEL_YEARS;
-	p->reports_spare = hello->level_known >= FSM_LEVEL_ERASURE;
-	p->erase_base = p->erase_ns = p->spare_ns = 0;
-	if (!p->reads_reports)
-		p->lack = (struct replica_lack){0};
+	p->erase_base = p->erase_ns = p->spare_ns = p->report_ns = 0;
 }
 
 bool

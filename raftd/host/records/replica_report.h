@@ -4,8 +4,7 @@
  *
  * retain_log.h detects the missing data.  A report precedes the next Raft
  * message to a peer, so the leader never learns that a follower has caught up
- * before it learns that the follower lacks records.  Releases before feature
- * level 11 neither send nor get reports, and count as complete.
+ * before it learns that the follower lacks records.
  */
 #ifndef RAFTD_HOST_RECORDS_REPLICA_REPORT_H
 #define RAFTD_HOST_RECORDS_REPLICA_REPORT_H
@@ -22,7 +21,7 @@ int replica_handle_erase(struct host *, struct peer *, const struct frame *);
  * it in both kinds of groups, see raftd/host/disk/erase_deleted.h.
  */
 uint64_t replica_erase_base(const struct host *);
-void replica_read_hello(struct peer *, const struct host_hello *);
+void replica_note_hello(struct peer *);
 /*
  * Return true if the state may need a damaged entry of the archive.  Damage in
  * older entries can be beyond repair, because other members have deleted them.

@@ -578,9 +578,9 @@ propose_batch(struct host *h)
 		return 0;
 	core_refresh_status(h);
 	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp) {
-		if (r->kind != REQUEST_COMMAND ||
-		    !guards_prepare_entry(h, r, h->st.last + n + 1))
+		if (r->kind != REQUEST_COMMAND)
 			continue;
+		guards_prepare_entry(h, r, h->st.last + n + 1);
 		if (n > 0 && h->st.uncommitted_bytes + ev.u.propose.bytes +
 				     record_size(r->entry_len) >
 				 most)

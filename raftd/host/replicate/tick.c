@@ -48,7 +48,7 @@ tick_note_clock(struct host *h)
 
 	if (h->st.role != RAFT_LEADER || h->broken ||
 	    h->now.mono_ns < h->replicate.clock_note_ns ||
-	    h->ops->rules(h->fsm).level < FSM_LEVEL_CLOCK ||
+	    host_is_below_floor(h) ||
 	    (noted > wall ? noted - wall : wall - noted) < CLOCK_SLACK_MS)
 		return;
 	/* The offset changes only when the entry is applied.  More entries
@@ -72,9 +72,7 @@ get_interval(const struct host *h, uint64_t due)
 	const uint64_t least =
 	    h->ops->keys != NULL ? DUE_TICK_MS : STREAM_TICK_MIN_MS;
 
-	/* Older releases report the time to live as of the last entry. */
-	if (h->replicate.linked_ns > h->clock.stamp_ns ||
-	    (h->ops->keys != NULL && host_level(h) < FSM_LEVEL_YEARS))
+	if (h->replicate.linked_ns > h->clock.stamp_ns)
 		return DUE_TICK_MS;
 	return MIN(MAX(ms, least), TICK_MAX_MS);
 }
@@ -90,7 +88,8 @@ get_next_tick(const struct host *h, uint64_t *at)
 	uint64_t tick, due;
 	bool is_pending = h->log.last > h->applied;
 
-	if (h->st.role != RAFT_LEADER || h->ops->due == NULL)
+	if (h->st.role != RAFT_LEADER || h->ops->due == NULL ||
+	    host_is_below_floor(h))
 		return false;
 	/* A cleaning needs one entry after the snapshot that it names. */
 	due = replica_erase_base(h) == h->log.last ? 0 : h->ops->due(h->fsm);

@@ -56,7 +56,8 @@ status_ready(const struct host *h, const struct raft_status *st)
 	if (h->stopping || h->broken)
 		return false;
 	if (st->role == RAFT_LEADER)
-		return st->ready && raft_has_quorum(h->raft);
+		return st->ready && raft_has_quorum(h->raft) &&
+		       !host_is_below_floor(h);
 	return st->leader != RAFT_NONE && host_is_linked(h, st->leader);
 }
 
@@ -164,6 +165,17 @@ check_tables(const struct host *h, struct host_health *out)
 	}
 }
 
+/* Return why a server that knows its leader is not ready. */
+static const char *
+explain_unready(const struct host *h, const struct raft_status *st)
+{
+	if (st->role != RAFT_LEADER)
+		return "the leader cannot be reached";
+	return level_awaits_first_group(h)
+		   ? LEVEL_AWAITS_TEXT
+		   : "the server is the leader, but cannot reach a majority";
+}
+
 void
 host_health(const struct host *h, struct host_health *out)
 {
@@ -200,9 +212,7 @@ host_health(const struct host *h, struct host_health *out)
 	    group_explain_no_leader(h));
 	add_problem(out, HEALTH_CLUSTER,
 	    st.leader != RAFT_NONE && !out->ready && !h->stopping,
-	    st.role == RAFT_LEADER
-		? "the server is the leader, but cannot reach a majority"
-		: "the leader cannot be reached");
+	    explain_unready(h, &st));
 	add_problem(
 	    out, HEALTH_NOSPACE, strcmp(disk, "full") == 0, "the disk is full");
 	add_problem(out, HEALTH_NOSPACE,

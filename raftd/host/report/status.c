@@ -365,7 +365,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 68 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
+	mp_put_map(b, 66 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
@@ -378,10 +378,8 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	mp_put_kv_str(b, "version", h->opt.version);
 	mp_put_kv_u64(b, "protocol", WIRE_PROTOCOL);
 	mp_put_kv_u64(b, "level", level_reported(h));
-	mp_put_kv_u64(b, "level_in_effect", level_in_effect(h));
 	mp_put_kv_u64(b, "level_max", self.level);
 	mp_put_kv_u64(b, "level_known", self.level_known);
-	mp_put_kv_bool(b, "streams_upgraded", level_upgrades_streams(h));
 	mp_put_kv_u64(b, "group", h->group_id);
 	mp_put_kv_str(b, "kind", h->ops->name);
 	put_log(h, digest, b); /* appends 11 keys */

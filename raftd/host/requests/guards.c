@@ -39,28 +39,12 @@ is_certain(const struct host *h, const struct request *r)
 	       !g.needs_content && g.auth == h->ops->guards->auth_rev(h->fsm);
 }
 
-bool
+void
 guards_prepare_entry(struct host *h, struct request *r, uint64_t index)
 {
 	r->entry_len = r->len;
-	if (r->guard.len > 0) {
-		bool can_log = h->ops->rules(h->fsm).level >= FSM_LEVEL_FENCES;
-
-		if (!can_log && guards_refuse(h, r))
-			return false;
-		if (!can_log || is_certain(h, r))
-			r->entry_len -= (uint32_t)r->guard.len;
-	}
+	if (r->guard.len > 0 && is_certain(h, r))
+		r->entry_len -= (uint32_t)r->guard.len;
 	if (r->names_auth)
 		h->requests.auth_index = index;
-	return true;
-}
-
-bool
-guards_can_forward(const struct host *h, uint64_t leader)
-{
-	const struct peer *p = host_find_peer(h, leader);
-
-	return h->ops->rules(h->fsm).level >= FSM_LEVEL_FENCES ||
-	       (p != NULL && p->level >= FSM_LEVEL_FENCES);
 }

@@ -3,13 +3,11 @@
  * this server's state.
  *
  * The host checks the guard of a read whenever it serves the read.  The state
- * machine checks the guard of a command when it applies the entry.  Below
- * FSM_LEVEL_FENCES, entries cannot contain guards.  The leader then checks the
- * guard before it proposes the command.
+ * machine checks the guard of a command when it applies the entry.
  *
- * The leader also omits a guard that is certain to hold, so that the log shows
- * the outcome of the write.  The request always keeps its guard, because
- * another leader may replace the entry.
+ * The leader omits a guard that is certain to hold, so that the log shows the
+ * outcome of the write.  The request always keeps its guard, because another
+ * leader may replace the entry.
  */
 #ifndef RAFTD_HOST_REQUESTS_GUARDS_H
 #define RAFTD_HOST_REQUESTS_GUARDS_H
@@ -18,15 +16,7 @@
 
 /* If the request's guard does not hold, answer the request and return true. */
 bool guards_refuse(struct host *, struct request *);
-/*
- * Set entry_len for a command that will be proposed at this index.  Return
- * false if the command was refused instead.
- */
-bool guards_prepare_entry(struct host *, struct request *, uint64_t index);
-/*
- * Return true if the leader can check guards.  Otherwise a follower must check
- * the guard itself, and forward the request without it.
- */
-bool guards_can_forward(const struct host *, uint64_t leader);
+/* Set entry_len for a command that will be proposed at this index. */
+void guards_prepare_entry(struct host *, struct request *, uint64_t index);
 
 #endif

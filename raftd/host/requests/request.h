@@ -167,8 +167,7 @@ struct request {
 	/* STALE: max_stale_ms limits the age of the state */
 	bool is_bounded;
 	uint64_t max_stale_ms;
-	uint64_t sent_to;  /* FORWARDED: server to which the request was sent */
-	bool is_unguarded; /* FORWARDED: sent without its guard */
+	uint64_t sent_to; /* FORWARDED: server to which the request was sent */
 	/*
 	 * Times for request_times.h.  work_ns is when the server began to
 	 * process the request (0: not yet).  gathered_ns is how long the

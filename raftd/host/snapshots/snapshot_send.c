@@ -32,7 +32,6 @@
  * fit, with the smaller chunks from before its last growth.
  */
 #define JOBS_MAX 40
-#define JOBS_MAX_OLD 16 /* of a server below feature level 15 */
 #define JOBS_SPARE 4
 
 /* ---- sending ----------------------------------------------------------- */
@@ -97,14 +96,10 @@ has_majority(const struct host *h, unsigned half)
 }
 
 static uint64_t
-get_window_max(const struct host *h, uint64_t peer)
+get_window_max(const struct host *h)
 {
-	const struct peer *p = host_find_peer(h, peer);
-	const uint64_t jobs =
-	    p != NULL && p->level >= FSM_LEVEL_YEARS ? JOBS_MAX : JOBS_MAX_OLD;
-
-	return MIN(
-	    h->opt.inflight_bytes_max, (jobs - JOBS_SPARE) * CHUNK_LEN_MAX);
+	return MIN(h->opt.inflight_bytes_max,
+	    (uint64_t)(JOBS_MAX - JOBS_SPARE) * CHUNK_LEN_MAX);
 }
 
 void
@@ -115,7 +110,7 @@ snapshot_send_start(struct host *h, uint64_t peer)
 
 	if (w != NULL)
 		return;
-	held = retain_choose_snapshot(h, peer,
+	held = retain_choose_snapshot(h,
 	    has_majority(h, RAFT_VOTER_NEW) && has_majority(h, RAFT_VOTER_OLD));
 	if (held == NULL) {
 		h->snap->requested |= retain_needs_new_snapshot(h);
@@ -127,7 +122,7 @@ snapshot_send_start(struct host *h, uint64_t peer)
 		return;
 	*w = (struct snap_send){
 	    .peer = peer, .held = *held, .heard_ns = h->now.mono_ns};
-	window_init(&w->window, get_window_max(h, peer), h->opt.election_ns);
+	window_init(&w->window, get_window_max(h), h->opt.election_ns);
 	host_log(h, HOST_INFO,
 	    "event=snapshot_send group=%u peer=%llu index=%llu bytes=%llu",
 	    h->group_id, (unsigned long long)peer,

@@ -54,8 +54,8 @@ is_read_needed(const struct held_clients *hc)
 }
 
 /*
- * Write the params of `list`.  Omit the filter after a failure, because the
- * first release does not know it, and a huge registry exceeds its limit.
+ * Write the params of `list`.  Omit the filter after a failure, because a
+ * huge registry exceeds its limit.
  */
 static void
 put_params(const struct held_clients *hc, struct mp_buf *b)

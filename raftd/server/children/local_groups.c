@@ -275,8 +275,7 @@ is_young(const struct local_groups *gs, const struct local_group *p,
 {
 	if (!p->known)
 		return !gs->is_informed;
-	return host_level(gs->host) >= FSM_LEVEL_CLUSTER && set->rev != 0 &&
-	       set->index == 0;
+	return set->rev != 0 && set->index == 0;
 }
 
 /*
@@ -347,8 +346,6 @@ start_process(struct local_groups *gs, struct local_group *p, uint64_t to,
 	s.former_rev = local_registry_former_rev(gs->host, &p->record);
 	s.share = p->share = local_groups_count(gs);
 	s.level = p->level = host_level(gs->host);
-	s.upgrades_streams = p->upgrades_streams =
-	    host_upgrades_streams(gs->host);
 	s.may_begin = !p->has_begun && should_begin(gs, &s.record);
 	s.to = to;
 	(void)snprintf(s.join, sizeof(s.join), "%s", join);
@@ -849,9 +846,6 @@ local_groups_tick(struct local_groups *gs, struct host_time t)
 		}
 		has_unlisted |= gs->is_informed && p->is_running && !p->known;
 		send_change(gs, p, FDPASS_SHARE, share, &p->share);
-		/* This comes first, so that a new group rises in one step. */
-		send_change(gs, p, FDPASS_STREAMS,
-		    host_upgrades_streams(gs->host), &p->upgrades_streams);
 		send_change(
 		    gs, p, FDPASS_LEVEL, host_level(gs->host), &p->level);
 		(void)send_notice(gs, p, &plan);

@@ -63,11 +63,10 @@ struct local_group {
 	/* record.name is "" if the group's name is not known */
 	struct registry_group record;
 	bool is_running;
-	uint32_t share;		   /* last number sent with FDPASS_SHARE */
-	uint32_t level;		   /* last number sent with FDPASS_LEVEL */
-	uint32_t upgrades_streams; /* and with FDPASS_STREAMS */
-	bool wanted;		   /* the process of the group should run */
-	bool damaged;		   /* the process reported damaged files */
+	uint32_t share; /* last number sent with FDPASS_SHARE */
+	uint32_t level; /* last number sent with FDPASS_LEVEL */
+	bool wanted;	/* the process of the group should run */
+	bool damaged;	/* the process reported damaged files */
 	bool foreign; /* the files belong to another group: ignore the record */
 	bool lost;    /* the files are missing: wait for a member to connect */
 	bool is_gone; /* removed, although this server's registry may lag */

@@ -39,10 +39,9 @@ struct group_setup {
 	 * group 1 when this server started */
 	struct host_move moved[HOST_MEMBERS_MAX];
 	unsigned moved_count;
-	uint32_t share;		   /* number of groups that share the memory */
-	uint32_t level;		   /* feature level of group 1 */
-	uint32_t upgrades_streams; /* see host_upgrades_streams() */
-	uint64_t former_rev;	   /* see registry.h; 0: no earlier group */
+	uint32_t share;	     /* number of groups that share the memory */
+	uint32_t level;	     /* feature level of group 1 */
+	uint64_t former_rev; /* see registry.h; 0: no earlier group */
 	struct host_cluster server_cluster;
 };
 

@@ -118,6 +118,13 @@ parse_quantity(const struct conf_setting *s, const char *value, uint64_t *out,
 	} else if (units_u64(value, &v) < 0) {
 		return errtext(et, -EINVAL, "'%.64s' is not a number", value);
 	}
+	if (v < s->min && s->offset == offsetof(struct conf, host.level_max))
+		return errtext(et, -EINVAL,
+		    "%.8s is below %d, the lowest feature level that this "
+		    "release serves: remove the setting, and see "
+		    "raftkit-upgrades(7) before you upgrade a cluster with a "
+		    "lower level",
+		    value, FSM_LEVEL_FLOOR);
 	if (v < s->min || v > s->max)
 		return fail_range(s, value, et);
 	*out = v;

@@ -29,11 +29,10 @@ enum fdpass_kind {
 	FDPASS_TLS_CLIENT = 'C', /* before the TLS handshake; no data */
 	FDPASS_TLS_PEER = 'P',	 /* the same */
 	FDPASS_REMOVE = 'r',	 /* the group was removed; no data */
-	FDPASS_SHARE = 'm',   /* data: number of running groups, as uint32_t */
-	FDPASS_LEVEL = 'l',   /* data: feature level of group 1, as uint32_t */
-	FDPASS_STREAMS = 'u', /* data: host_upgrades_streams(), as uint32_t */
-	FDPASS_NOTICE = 'n',  /* data: struct group_notice */
-	FDPASS_BLOCKS = 'b',  /* data: struct blocks */
+	FDPASS_SHARE = 'm',  /* data: number of running groups, as uint32_t */
+	FDPASS_LEVEL = 'l',  /* data: feature level of group 1, as uint32_t */
+	FDPASS_NOTICE = 'n', /* data: struct group_notice */
+	FDPASS_BLOCKS = 'b', /* data: struct blocks */
 	/* messages to the first process */
 	FDPASS_TRAFFIC = 'T', /* data: new bytes, as struct host_traffic */
 	FDPASS_REPORT = 'R',  /* data: struct replica_set */

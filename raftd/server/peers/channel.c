@@ -29,17 +29,6 @@ chan_open(struct chan *w, struct event_base *base, int fd,
 }
 
 void
-chan_release(struct chan *w)
-{
-	(void)event_del(&w->read_ev);
-	(void)event_del(&w->write_ev);
-	frame_reader_release(&w->reader);
-	outq_release(&w->out);
-	w->fd = -1;
-	w->tls = NULL;
-}
-
-void
 chan_close(struct chan *w)
 {
 	struct tls_conn *tls = w->tls;
@@ -47,7 +36,12 @@ chan_close(struct chan *w)
 
 	if (fd < 0)
 		return;
-	chan_release(w);
+	(void)event_del(&w->read_ev);
+	(void)event_del(&w->write_ev);
+	frame_reader_release(&w->reader);
+	outq_release(&w->out);
+	w->fd = -1;
+	w->tls = NULL;
 	if (tls != NULL)
 		tls_close(tls);
 	else

@@ -149,7 +149,7 @@ inbound_send_redial(struct inbound *in)
 /*
  * Start the process of another group, and ask the sender to connect again.  The
  * new socket then reaches that process before the TLS handshake.  This one
- * would need a relay for as long as it lasts.
+ * cannot move, because its handshake is complete.
  */
 static bool
 inbound_ask_to_redial(struct inbound *in, const struct host_hello *h)
@@ -159,29 +159,6 @@ inbound_ask_to_redial(struct inbound *in, const struct host_hello *h)
 	if (!opt->start_group(opt->pass_ctx, h))
 		return false;
 	inbound_send_redial(in);
-	return true;
-}
-
-/* Pass the plaintext of a TLS connection, for a sender of an older release. */
-static bool
-inbound_relay(
-    struct inbound *in, const struct host_hello *h, const struct mp_buf *read)
-{
-	const struct peers_options *opt = &in->peers->opt;
-	struct tls_conn *tls = in->chan.tls;
-	int pair[2];
-	bool taken;
-
-	if (net_socket_pair(pair) < 0)
-		return false;
-	taken = opt->pass(opt->pass_ctx, h, pair[1], read->data, read->len);
-	(void)close(pair[1]);
-	if (!taken) {
-		(void)close(pair[0]);
-		return false;
-	}
-	chan_release(&in->chan);
-	tls_relay(tls, pair[0]);
 	return true;
 }
 
@@ -200,16 +177,14 @@ inbound_pass(
 
 	if (opt->pass == NULL)
 		return false;
-	if (in->has_named_group)
+	if (in->chan.tls != NULL)
 		return inbound_ask_to_redial(in, h);
 	mp_buf_init(&b);
 	frame_put_request(&b, (uint32_t)f->msgid, "hello");
 	mp_put_raw(&b, f->params.p, f->params.len);
 	mp_put_raw(&b, r->data + r->start, r->end - r->start);
 	taken = !b.failed &&
-		(in->chan.tls != NULL ? inbound_relay(in, h, &b)
-				      : opt->pass(opt->pass_ctx, h, in->chan.fd,
-					    b.data, b.len));
+		opt->pass(opt->pass_ctx, h, in->chan.fd, b.data, b.len);
 	mp_buf_release(&b);
 	return taken;
 }
@@ -425,7 +400,6 @@ inbound_pass_socket_cb(const char *group, void *ctx)
 	struct inbound *in = ctx;
 	const struct peers_options *opt = &in->peers->opt;
 
-	in->has_named_group = true;
 	return opt->pass != NULL &&
 	       opt->pass_socket(opt->pass_ctx, group, in->chan.fd);
 }

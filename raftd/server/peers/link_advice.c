@@ -3,11 +3,13 @@
  * servers.
  *
  * The advice is selected by the text of the cause, because a refusal from
- * another server arrives as text.  That server may run an earlier release.
+ * another server arrives as text.
  */
 #include "raftd/server/peers/link_advice.h"
 
 #include <string.h>
+
+#include "raftctl/lib/wire/feature_level.h"
 
 #define CHECK_ADDRESS \
 	"check that the address is the one in the member's setting 'peer'"
@@ -157,6 +159,12 @@ static const struct advice advice[] = {
     {"may still run at the old address", 0, STOP_CLONE},
     {"the address of the member has changed", 0,
 	"check 'id', 'peer' and 'advertise' of that server; " STOP_CLONE},
+    {"too old for a rolling upgrade", 0,
+	"stop all servers, install this release on each, and start them: see "
+	"raftkit-upgrades(7)"},
+    {"too low for a rolling upgrade", 0,
+	"remove 'level-max' on that server, or set it to " FSM_LEVEL_FLOOR_TEXT
+	", and restart it"},
     {"no common protocol", 0, "upgrade the older server"},
     {"feature level", 0, "upgrade that server, or raise its 'level-max'"},
 };

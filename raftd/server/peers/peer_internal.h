@@ -89,7 +89,6 @@ struct inbound {
 	char from[USERS_NAME_MAX]; /* origin of the connection; "" if unknown */
 	char ip[INET6_ADDRSTRLEN]; /* the sender's own report, or "" */
 	bool closing;		   /* refused: close after sending the error */
-	bool has_named_group;	   /* before the TLS handshake */
 	bool has_input, defers_acks; /* see peers_acknowledge() */
 	TAILQ_ENTRY(inbound) link;
 };
@@ -140,8 +139,6 @@ find_link(struct peers *ps, uint64_t id)
 /* channel.c */
 int chan_open(struct chan *, struct event_base *, int fd,
     event_callback_fn read_cb, event_callback_fn write_cb, void *arg);
-/* Release everything except the socket. */
-void chan_release(struct chan *);
 void chan_close(struct chan *);
 /* Start the TLS handshake.  Return 0 or -errno. */
 int chan_start_tls(struct chan *, const struct peers *,
