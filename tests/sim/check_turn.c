@@ -520,8 +520,8 @@ check_leases(struct server *s, const struct raft_status *st)
 }
 
 /*
- * Check that the feature level rises only after all members support it.  An
- * older server could not apply the following entries.
+ * Check that the feature level rises above the floor only after all members
+ * allow it.  Until then, each of them can go back to the previous release.
  */
 static void
 check_level(struct server *s)
@@ -529,20 +529,15 @@ check_level(struct server *s)
 	const struct sim *sim = s->sim;
 	const struct raft_config *now = check_config(sim, 0);
 
-	if (host_level(s->host) == FSM_LEVEL_FIRST)
+	if (host_level(s->host) <= FSM_LEVEL_FLOOR)
 		return;
 	mark(MARK_LEVEL_RAISED);
-	if (host_level(s->host) > server_first_group_level(s)) {
-		sim_fail(s->sim, "s%u raises the feature level before group 1",
-		    s->number + 1);
-		return;
-	}
 	for (unsigned i = 0; i < sim->conf.servers; i++)
 		if (!server_is_upgraded(sim->server[i]) && now != NULL &&
 		    config_has(now, sim->server[i]->id)) {
 			sim_fail(s->sim,
 			    "s%u raises the feature level, but s%u does not "
-			    "support it",
+			    "allow it",
 			    s->number + 1, i + 1);
 			return;
 		}
@@ -591,7 +586,7 @@ check_turn(struct server *s)
 		lost_base_check(s, &st);
 	if (retains(s->host))
 		mark_merges(s->host->fsm, &sh->segments);
-	if (!sim->failed && sim_is_alone(sim))
+	if (!sim->failed)
 		check_level(s);
 	sh->hard = st.hard;
 	sh->role = st.role;

@@ -468,7 +468,7 @@ choose_kind(struct sim *sim)
 }
 
 /*
- * Replace some operations by those whose effect depends on feature level 7.
+ * Replace some operations by imports, appends to a topic, and alarms.
  * Choose by the ID, as in reads_by_lease().
  */
 static void

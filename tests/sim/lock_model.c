@@ -10,7 +10,6 @@
 #include "tests/sim/sim.h"
 
 #define PLACES_MAX 256
-#define LEVEL_RESERVES 16
 
 /*
  * A client in the queue of a lock, in order of arrival.  Clients with a token
@@ -30,8 +29,7 @@ struct lock_model {
 	struct lock_model_ops ops;
 	uint64_t time, next_due;
 	uint32_t lease_limit, place_limit; /* 0: none */
-	bool has_reserves;
-	struct model_lease *lease; /* by number */
+	struct model_lease *lease;	   /* by number */
 	uint64_t lease_last;
 	size_t lease_cap;
 	struct lock_result *result; /* by the number of the command */
@@ -82,12 +80,6 @@ lock_model_set_limits(struct lock_model *t, uint32_t leases, uint32_t places)
 	t->place_limit = places;
 }
 
-void
-lock_model_set_level(struct lock_model *t, uint64_t level)
-{
-	t->has_reserves = level >= LEVEL_RESERVES;
-}
-
 /* In the simulator, each reserve of leases is as large as their limit. */
 static bool
 has_lease_room(const struct lock_model *t, unsigned wanted, unsigned reserves)
@@ -100,7 +92,7 @@ has_lease_room(const struct lock_model *t, unsigned wanted, unsigned reserves)
 		count += t->lease[i].exists;
 	if (count <= t->lease_limit)
 		return true;
-	if (!t->has_reserves || count > (1 + reserves) * t->lease_limit) {
+	if (count > (1 + reserves) * t->lease_limit) {
 		mark(MARK_LEASE_REFUSED);
 		return false;
 	}
@@ -123,7 +115,7 @@ has_place(const struct lock_model *t, const struct lock *l)
 		count += t->lock[i].count;
 	if (t->place_limit == 0 || count < t->place_limit)
 		return true;
-	if (!t->has_reserves || l->count >= 2 * t->place_limit - count) {
+	if (l->count >= 2 * t->place_limit - count) {
 		mark(MARK_LOCK_NO_PLACE);
 		return false;
 	}

@@ -55,7 +55,6 @@ void lock_model_free(struct lock_model *);
 /* Set the limits of leases, and of the places of all locks.  0: no limit. */
 void lock_model_set_limits(
     struct lock_model *, uint32_t leases, uint32_t places);
-void lock_model_set_level(struct lock_model *, uint64_t level);
 /* Return true if this number of keys can get leases of their own. */
 bool lock_model_has_room(const struct lock_model *, unsigned keys);
 

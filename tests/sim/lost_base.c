@@ -49,7 +49,7 @@ find_needed_base(const struct server *s)
 	const struct host *h = s->host;
 	const struct snap_held *base;
 
-	if (h->records.count < 4 || host_level(h) < FSM_LEVEL_COPIES)
+	if (h->records.count < 4)
 		return NULL;
 	base = &h->records.held[h->records.count - 1];
 	return base->file.index + 1 == h->st.first &&

@@ -12,8 +12,6 @@
 #include "tests/sim/model_state.h"
 
 #define ENTRY_KEY MODEL_TOPIC "/0000000000000000-0000"
-#define LEVEL_JUMPS 7  /* revisions jump ahead to the IDs of entries */
-#define LEVEL_LEADS 13 /* IDs run ahead of the revisions instead */
 
 /* The keys, in the order of model.key. */
 static const struct {
@@ -82,12 +80,6 @@ uint64_t
 model_applied(const struct model *m)
 {
 	return m->applied;
-}
-
-uint64_t
-model_level(const struct model *m)
-{
-	return m->level;
 }
 
 uint64_t
@@ -498,10 +490,8 @@ apply_entry(struct model *m, const struct command *c)
 	char *key = nonnull(malloc(sizeof(ENTRY_KEY)));
 
 	m->rev++;
-	if (m->level >= LEVEL_LEADS && m->rev + m->lead < floor)
+	if (m->rev + m->lead < floor)
 		m->lead = floor - m->rev;
-	else if (m->level >= LEVEL_JUMPS && m->rev + m->lead < floor)
-		m->rev = floor;
 	id = c->kind == IMPORT ? c->entry : m->rev + m->lead;
 	if (id > m->last_entry)
 		m->last_entry = id;
@@ -552,24 +542,18 @@ apply_command(struct model *m, const struct command *c, struct model_result *r)
 	}
 }
 
-/* Apply a change of the feature level, or a command for leases or locks. */
+/* Apply a command for leases or locks. */
 static void
 apply_other(struct model *m, struct mp_cur cur)
 {
 	struct mp_span method;
-	uint64_t level;
 	uint32_t count;
 
 	if (mp_read_bytes(&cur, &method) < 0 ||
 	    mp_read_array(&cur, &count) < 0 || count == 0)
 		return;
-	if (mp_span_eq(method, "rules")) {
-		if (mp_read_u64(&cur, &level) == 0 && level > m->level)
-			m->level = level;
-		lock_model_set_level(m->locks, m->level);
-	} else if (!m->has_alarm || !mp_span_eq(method, "lease.grant")) {
+	if (!m->has_alarm || !mp_span_eq(method, "lease.grant"))
 		(void)lock_model_apply(m->locks, method, &cur);
-	}
 }
 
 void

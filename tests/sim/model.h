@@ -21,8 +21,6 @@
 #define MODEL_OWNED 64	 /* t00 and up, attached to leases */
 #define MODEL_COUNTERS 4 /* n0 and up, written by txn and incr */
 #define MODEL_TOPIC "e"
-/* Transactions can nest, and compare, delete, sort and filter ranges. */
-#define MODEL_LEVEL_RANGES 2
 
 struct expected;
 struct model;
@@ -77,7 +75,6 @@ uint64_t model_find_index(const struct model *, unsigned key, bool found,
  */
 uint64_t model_key_op(const struct model *, unsigned key);
 uint64_t model_applied(const struct model *);
-uint64_t model_level(const struct model *);
 uint64_t model_rev_at(const struct model *, uint64_t index);
 
 /* The current record of a key.  It is zero if the key is absent. */

@@ -192,15 +192,13 @@ void
 model_put_range(struct model *m, const struct mp_map *map, struct mp_buf *b)
 {
 	struct listing l = read_listing(map);
-	bool has_total = m->level >= MODEL_LEVEL_RANGES;
 	struct page p;
 
 	p.total = model_select(m, map, REV_NOW, p.record);
 	make_page(&l, &p);
-	mp_put_map(b, 2 + has_total);
+	mp_put_map(b, 3);
 	put_page(b, &l, &p);
-	if (has_total)
-		mp_put_kv_u64(b, "total", p.total);
+	mp_put_kv_u64(b, "total", p.total);
 }
 
 const char *

@@ -31,7 +31,7 @@ struct key {
 struct model {
 	struct key key[KEYS_MAX];
 	struct key *sorted[KEYS_MAX]; /* by name */
-	uint64_t applied, rev, level;
+	uint64_t applied, rev;
 	struct history revs;
 	bool has_alarm;
 	char **entry; /* key of each write to MODEL_TOPIC, for its event */

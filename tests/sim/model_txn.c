@@ -157,44 +157,6 @@ has_put(const struct mp_map *txn)
 	return false;
 }
 
-/* Return true if a comparison or an operation has one of these fields. */
-static bool
-has_any(const struct mp_map *map, const char *const *name)
-{
-	struct mp_cur value;
-
-	while (*name != NULL && mp_get(map, *name, &value) < 0)
-		name++;
-	return *name != NULL;
-}
-
-/* Return true if a transaction needs MODEL_LEVEL_RANGES. */
-static bool
-needs_level(const struct mp_map *txn)
-{
-	static const char *const of_keys[] = {"prefix", "from", "to", "lease",
-	    "ttl", "prev", "keep_value", "keep_lease", NULL};
-	static const char *const of_range[] = {"reverse", "keys_only", "count",
-	    "sort", "min_mod_rev", "max_mod_rev", "min_create_rev",
-	    "max_create_rev", NULL};
-	struct list l = get_list(txn, "if");
-	struct mp_span name;
-	struct mp_map args;
-
-	while (next_map(&l, &args))
-		if (has_any(&args, of_keys))
-			return true;
-	for (int i = 0; i < 2; i++) {
-		l = get_list(txn, i == 0 ? "then" : "else");
-		while (next_operation(&l, &name, &args))
-			if (mp_span_eq(name, "txn") ||
-			    has_any(&args,
-				mp_span_eq(name, "range") ? of_range : of_keys))
-				return true;
-	}
-	return false;
-}
-
 static enum wire_status
 check_operation(struct txn *t, const struct mp_map *args)
 {
@@ -342,9 +304,6 @@ model_txn(struct model *m, struct mp_cur params, struct model_result *r)
 
 	if (mp_read_mapping(&params, &txn) < 0)
 		abort();
-	/* It must not be in the log, so no final response is right. */
-	if (m->level < MODEL_LEVEL_RANGES && needs_level(&txn))
-		return WIRE_BUSY;
 	r->is_refused = m->has_alarm && has_put(&txn);
 	if (r->is_refused)
 		return WIRE_NOSPACE;
@@ -354,8 +313,6 @@ model_txn(struct model *m, struct mp_cur params, struct model_result *r)
 		mark(MARK_TXN_REFUSED);
 		return t.status;
 	}
-	if (m->level < MODEL_LEVEL_RANGES)
-		mark(MARK_TXN_FIRST_LEVEL);
 	r->succeeded = t.succeeded[0];
 	mp_put_map(b, 3);
 	execute(&t, &txn, b);

@@ -215,14 +215,11 @@ produce(struct quiet *q, unsigned seq)
 static void
 store_keys(struct quiet *q)
 {
-	const struct server *s;
-
 	(void)call(q, WIRE_OK, "put", "[`quiet`,`" SECRET "`]");
 	(void)call(q, WIRE_OK, "delete", "[`quiet`]");
 	if (call(q, WIRE_OK, "lease.grant", "[%" PRIu64 "]", LIFE_MS))
 		(void)mp_get_u64(&q->result, "lease", &q->lease);
-	if (!is_over(q) && (s = await_leader(q)) != NULL &&
-	    s->level >= FSM_LEVEL_BLOCKS)
+	if (!is_over(q) && await_leader(q) != NULL)
 		q->has_block = call(q, WIRE_OK, "clients.block",
 		    "[`cn:quiet`,%" PRIu64 "]", BLOCK_MS);
 }
@@ -589,8 +586,7 @@ run_weeks(struct quiet *q)
 	const struct server *s = await_leader(q);
 	bool ok;
 
-	/* Lower levels lack transactions, or the reports that cause copies. */
-	if (s == NULL || (streams && s->level < FSM_LEVEL_IDENTITY))
+	if (s == NULL)
 		return;
 	q->since = host_replicated_now(s->host);
 	q->is_given_up = !write_in_session(q) || !write_with_id(q);
@@ -614,9 +610,7 @@ run_weeks(struct quiet *q)
 	expect(q, ok && !is_true(q, "duplicate"), MARK_QUIET_REQUEST_ID);
 	if (streams)
 		check_records(q);
-	s = await_leader(q);
-	if (s != NULL && q->sim->conf.snapshot_entries != 0 &&
-	    (streams || s->level >= FSM_LEVEL_ERASURE))
+	if (await_leader(q) != NULL && q->sim->conf.snapshot_entries != 0)
 		order_erasure(q);
 	expect(q, true, MARK_QUIET_DONE);
 }

@@ -13,6 +13,7 @@
 
 #include "tests/sim/check_archives.h"
 #include "tests/sim/check_storage.h"
+#include "tests/sim/floor.h"
 #include "tests/sim/greedy_client.h"
 #include "tests/sim/kv_clients.h"
 #include "tests/sim/lease_clients.h"
@@ -118,9 +119,14 @@ sim_new_group(const struct swarm_options *options, const struct swarm *conf,
 	watches_sim_init(sim);
 	nemesis_init(sim);
 	planned_init(sim);
-	for (unsigned i = 0; i < sim->conf.servers; i++)
-		server_start_in(sim->server[i],
-		    prng_below(&sim->server[i]->crash_prng, 100 * SIM_MS));
+	for (unsigned i = 0; i < sim->conf.servers; i++) {
+		struct server *s = sim->server[i];
+		/* The first two founders are a majority of three. */
+		const uint64_t late_ms = i == 2 ? conf->late_founder_ms : 0;
+
+		server_start_in(s, late_ms * SIM_MS + prng_below(&s->crash_prng,
+							  100 * SIM_MS));
+	}
 	return sim;
 }
 
@@ -562,6 +568,7 @@ phase_converge(struct sim *sim)
 	    check_converged(sim, servers) && watches_sim_done(sim, servers)) {
 		mark(MARK_LIVE_CONVERGED);
 		check_settled(sim);
+		floor_check_reached(server_leader(sim));
 		start_repairs(sim);
 	} else if (sim->now > sim->phase_until) {
 		log_servers(sim);

@@ -153,9 +153,10 @@ struct sim {
 	struct lease_holders *leases;
 	struct contenders *contenders;
 	struct watches *watches;
-	struct quiet *quiet;  /* in PHASE_QUIET */
-	uint64_t clock_jumps; /* on all servers */
-	uint64_t trace;	      /* hash of all events */
+	struct quiet *quiet;   /* in PHASE_QUIET */
+	uint64_t clock_jumps;  /* on all servers */
+	uint64_t floor_faults; /* of conf.floor_faults, until now */
+	uint64_t trace;	       /* hash of all events */
 	uint64_t event_count;
 	unsigned verbose; /* 1: events, 2: also messages */
 	bool failed;

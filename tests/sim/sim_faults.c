@@ -309,16 +309,23 @@ change_topology(struct sim *sim, enum fault f, struct prng *p)
 	schedule_undo(sim, draw_length(sim, p), UNDO_HEAL, 0);
 }
 
-static void
-isolate_server(struct sim *sim, struct server *s, struct prng *p)
+void
+nemesis_isolate(struct server *s, uint64_t length)
 {
-	if (s == NULL)
-		return;
+	struct sim *sim = s->sim;
+
 	for (unsigned i = 0; i < sim->server_count; i++)
 		if (i != s->number)
 			cut_both(sim, i, s->number);
 	mark(MARK_ISOLATED);
-	schedule_undo(sim, draw_length(sim, p), UNDO_HEAL, 0);
+	schedule_undo(sim, length, UNDO_HEAL, 0);
+}
+
+static void
+isolate_server(struct sim *sim, struct server *s, struct prng *p)
+{
+	if (s != NULL)
+		nemesis_isolate(s, draw_length(sim, p));
 }
 
 static void

@@ -17,6 +17,8 @@
 void nemesis_init(struct sim *);
 void nemesis_free(struct nemesis *);
 void nemesis_event(struct sim *, const struct event *);
+/* Cut all links of a server, and heal the network after this time. */
+void nemesis_isolate(struct server *, uint64_t length);
 /*
  * Stop the nemesis, remove all faults among a random quorum and start its
  * servers.  Other servers keep their faults.  Return the servers that must now

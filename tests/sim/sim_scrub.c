@@ -206,12 +206,8 @@ mark_repaired(struct server *s)
 	if (!s->repairable || s->replaced || !server_status(s, &st) ||
 	    st.damaged || is_repairing_log(s))
 		return;
-	if (s->sim->conf.streams != 0 && !lost_base_is_back(s)) {
-		/* The repair needs a level at which records are copied. */
-		s->repairable = host_level(s->host) >= FSM_LEVEL_COPIES ||
-				s->host->records.retained.lack.records;
+	if (s->sim->conf.streams != 0 && !lost_base_is_back(s))
 		return;
-	}
 	mark(MARK_SCRUB_MENDED);
 	sim_log(s->sim, "s%u has repaired its disk", s->number + 1);
 	s->damaged = s->repairable = false;

@@ -93,8 +93,10 @@ env_store_submit(void *ctx, struct job *job)
 	struct server *s = ctx;
 	struct raft_status st;
 
-	if (job->kind == JOB_WRITE && !job->again)
+	if (job->kind == JOB_WRITE && !job->again) {
+		floor_check_write(s, job);
 		check_submitted(s, job);
+	}
 	if (job->kind == JOB_RETRY && job->iovcnt > 0 && server_status(s, &st))
 		s->ahead[s->ahead_count++ % SERVER_AHEAD_MAX] = st.hard;
 	/* With so many jobs, the host starts to collect records of several
@@ -161,6 +163,7 @@ server_send_reply(void *ctx, uint64_t client, const struct host_reply *reply)
 	if (s->unchecked ||
 	    (s->sim->phase == PHASE_QUIET && conn_kind(client) != CONN_QUIET))
 		return;
+	floor_check_reply(s, reply);
 	mp_buf_init(&head);
 	count = reply_pack(reply, &head, pieces);
 	switch (conn_kind(client)) {
@@ -584,7 +587,6 @@ server_init(struct sim *sim, unsigned number)
 
 	s->sim = sim;
 	s->number = number;
-	s->level = FSM_LEVEL_FIRST;
 	s->id = draw_id(sim, number);
 	s->disk = simdisk_new(seed, number);
 	prng_init(&s->store_prng, seed, PRNG_STORE + number);
@@ -605,11 +607,16 @@ server_init(struct sim *sim, unsigned number)
 uint32_t
 server_first_group_level(const struct server *s)
 {
-	if (s->sim->owner.first != NULL)
-		return s->sim->owner.first->server[s->number]->level;
-	return s->sim->now < s->sim->conf.first_group_ms * SIM_MS
-		   ? FSM_LEVEL_FIRST
-		   : FSM_LEVEL_LAST;
+	const struct sim *sim = s->sim;
+
+	if (sim->owner.first != NULL)
+		return sim->owner.first->server[s->number]->level;
+	if (sim->phase != PHASE_FAULTS)
+		return FSM_LEVEL_LAST;
+	if (sim->now < sim->conf.first_floor_ms * SIM_MS)
+		return FSM_LEVEL_FLOOR - 1;
+	return sim->now < sim->conf.first_group_ms * SIM_MS ? FSM_LEVEL_FLOOR
+							    : FSM_LEVEL_LAST;
 }
 
 static uint32_t
@@ -665,12 +672,9 @@ vary_options(const struct server *s, struct host_options *o)
 	o->watch_work_max = ONE_OF(&p, 0, 2000, 40000);
 }
 
-/* With gateways, an upgrade begins at the last level without fences. */
 static void
 add_gateways(const struct server *s, struct host_options *o)
 {
-	if (!server_is_upgraded(s))
-		o->level_max = FSM_LEVEL_FENCES - 1;
 	if (s->sim->conf.unread_scale != 0)
 		o->client_output_max = 65536;
 	if (s->number + 1 != s->sim->conf.node_without_kafka)
@@ -712,7 +716,8 @@ set_options(const struct server *s, struct host_options *o)
 	    .archive_bytes = c->archive_bytes,
 	    .clean_ms = c->clean_ms,
 	    .streams = c->streams != 0,
-	    .level_max = server_is_upgraded(s) ? FSM_LEVEL_LAST : 0,
+	    .level_max =
+		server_is_upgraded(s) ? FSM_LEVEL_LAST : FSM_LEVEL_FLOOR,
 	    .lease_drift_ppm = (uint32_t)c->lease_drift_ppm,
 	    .follower_reads = c->forward_reads != 0 ? FOLLOWER_READS_FORWARD
 						    : FOLLOWER_READS_LOCAL,
@@ -884,6 +889,7 @@ open_server(struct server *s)
 		return;
 	}
 	s->state = SERVER_UP;
+	s->floor = (struct floor_state){0};
 	s->saving = NULL;
 	s->rot_from = s->rot_to = 0;
 	cancel_turns(s);
@@ -956,6 +962,7 @@ server_crash(struct server *s, bool power, bool midwrite)
 
 	if (s->state != SERVER_UP)
 		return;
+	floor_note_crash(s);
 	sim_log(sim, "s%u %s%s", s->number + 1,
 	    power ? "loses power" : "is killed", midwrite ? " mid-write" : "");
 	mark(power ? MARK_CRASH_POWER : MARK_CRASH_KILL);
@@ -1307,6 +1314,7 @@ on_turn(struct server *s)
 			.used = simdisk_used_space(s->disk)});
 	deadline = turn_without_disk(s, t);
 	s->level = host_level(s->host);
+	floor_check_turn(s);
 	if (sim->owner.check_turn != NULL)
 		sim->owner.check_turn(sim->owner.ctx, s);
 	else
@@ -1326,6 +1334,8 @@ on_turn(struct server *s)
 		server_start_in(s, SIM_MS);
 		return;
 	}
+	if (floor_interrupt_leader(s))
+		return;
 	if (host_removed(s->host))
 		handle_removal(s);
 	if (s->stopping && ((host_drained(s->host) && !s->has_children) ||

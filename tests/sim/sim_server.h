@@ -19,6 +19,7 @@
 #define TESTS_SIM_SIM_SERVER_H
 
 #include "raftd/core/raft.h"
+#include "tests/sim/floor.h"
 #include "tests/sim/sim.h"
 
 #define SERVER_BATCH_MAX JOB_JOBS_MAX
@@ -43,6 +44,7 @@ struct server {
 	struct host *host;
 	struct prng store_prng, crash_prng, clock_prng;
 	uint32_t level; /* feature level after its last turn */
+	struct floor_state floor;
 	struct host_traffic traffic;
 	/* turns: */
 	bool turn_queued;
@@ -170,9 +172,7 @@ bool server_wrote_ahead(const struct server *, struct raft_hard);
 /* Return true if storage jobs are waiting or running. */
 bool server_has_jobs(const struct server *);
 
-/*
- * Return true if the server, as last started, supports the next feature level.
- */
+/* Return true if the server, as last started, allows the last level. */
 bool server_is_upgraded(const struct server *);
 /* Return the feature level of group 1, which limits the simulated group. */
 uint32_t server_first_group_level(const struct server *);

@@ -22,11 +22,9 @@ begin_command(
 }
 
 static void
-create_configure(struct sim *sim, struct op *op, struct prng *p)
+create_configure(struct op *op, struct prng *p)
 {
-	const bool has_lag_max =
-	    topics_level(check_topics(sim)) >= TOPICS_LEVEL_LAG_MAX &&
-	    op->id % 3 == 0;
+	const bool has_lag_max = op->id % 3 == 0;
 	struct mp_buf *b = &op->command;
 
 	begin_command(op, STREAM_OP_CONFIGURE, "stream.configure", 2);
@@ -93,7 +91,7 @@ stream_cleaner_create(
 		else
 			create_replace(c, op, p);
 	} else if (prng_below(p, 16) < (is_compacted ? 1u : 12u)) {
-		create_configure(sim, op, p);
+		create_configure(op, p);
 	} else if (prng_below(p, 8) == 0) {
 		op->stream_op = STREAM_OP_DIRTY;
 		streams_sim_begin(&op->command, "stream.dirty", "", 2);

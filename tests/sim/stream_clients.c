@@ -177,12 +177,9 @@ choose_compound(struct sim *sim, struct op *op, struct prng *p)
 		stream_cleaner_create(sim, c, op, p);
 		return;
 	}
-	/* A request that is too early is refused, unless the level rises. */
-	if (!clients_draw_compound(sim, p) ||
-	    (topics_level(check_topics(sim)) < TOPICS_LEVEL_TRANSACTIONS &&
-		prng_below(p, 32) != 0))
+	if (!clients_draw_compound(sim, p))
 		return;
-	if (topics_level(check_topics(sim)) >= RESTORE_LEVEL && op->id % 5 == 0)
+	if (op->id % 5 == 0)
 		stream_restore_create(sim, op, p);
 	else if (prng_below(p, odds) != 0)
 		stream_txns_create(sim, &sim->streams->owners, op, p);
@@ -199,9 +196,7 @@ choose_compound(struct sim *sim, struct op *op, struct prng *p)
 static void
 keep_all_records(struct sim *sim, struct op *op)
 {
-	const struct topics *t = check_topics(sim);
-
-	if (!topics_have_size_limit(t) || topics_level(t) < TOPICS_LEVEL_FIT)
+	if (!topics_have_size_limit(check_topics(sim)))
 		op->stream_op = STREAM_OP_CREATE;
 	else if (op->stream_op == STREAM_OP_TRIM)
 		op->stream_op = STREAM_OP_READ;
@@ -227,8 +222,7 @@ streams_sim_next(struct sim *sim, struct op *op, struct prng *p, uint64_t *seq)
 	if (sim->conf.fit_bytes != 0)
 		keep_all_records(sim, op);
 	if (op->stream_op == STREAM_OP_NUMBERED && op->batch == 0 &&
-	    op->id % 3 == 0 &&
-	    topics_level(check_topics(sim)) >= TOPICS_LEVEL_RESUME)
+	    op->id % 3 == 0)
 		op->batch = RESUMED_SEQ;
 	op->kind = op->stream_op >= STREAM_OP_READ ? OP_GET : OP_PUT;
 	if (!is_race && (is_fetch(op) || op->stream_op == STREAM_OP_TRIM ||

@@ -10,7 +10,7 @@
 
 /*
  * A segment of the log covers 1/PIECES of the retention time, and is deleted as
- * a whole.  From TOPICS_LEVEL_MERGES on, a segment can cover twice that time.
+ * a whole.  After a merge, a segment can cover twice that time.
  */
 #define PIECES 32
 #define APPEND_EXTRA 48 /* an append counts as its parameters and this */
@@ -103,12 +103,6 @@ topics_find_part(struct mp_span topic, uint64_t number)
 				       names[i].number != number))
 		i++;
 	return i;
-}
-
-uint64_t
-topics_level(const struct topics *t)
-{
-	return t->level;
 }
 
 bool
@@ -385,7 +379,6 @@ append_records(
 	if (cause == NULL && c->is_numbered)
 		cause = check_sequence(w, c, r);
 	if (r->is_repeat && c->transaction != 0 &&
-	    t->level >= TOPICS_LEVEL_FENCES &&
 	    r->offset < t->owner[c->owner].first[c->part]) {
 		cause = "producer"; /* a batch of an earlier transaction */
 		r->is_repeat = false;
@@ -473,37 +466,11 @@ is_run_method(struct mp_span method)
 	       mp_span_eq(method, "stream.replace");
 }
 
-static uint64_t
-level_of(const struct stream_command *c)
-{
-	if (option_of(c, "fit") != 0)
-		return TOPICS_LEVEL_FIT;
-	if (option_of(c, "resume") != 0)
-		return TOPICS_LEVEL_RESUME;
-	if (option_of(c, "lag_max_ms") != 0)
-		return TOPICS_LEVEL_LAG_MAX;
-	if (option_of(c, "restore") != 0)
-		return RESTORE_LEVEL;
-	if (c->topic_id != 0)
-		return TOPICS_LEVEL_IDS;
-	if (option_of(c, "generation") != 0)
-		return TOPICS_LEVEL_FENCES;
-	if (c->transaction != 0)
-		return TOPICS_LEVEL_TRANSACTIONS;
-	return is_run_method(c->method) ||
-		       mp_span_eq(c->method, "stream.clean") ||
-		       mp_span_eq(c->method, "stream.configure")
-		   ? TOPICS_LEVEL_COMPACTION
-		   : 0;
-}
-
 static void
 apply_command(
     struct topics *t, const struct stream_command *c, struct topics_result *r)
 {
-	if (t->level < level_of(c)) {
-		return; /* must not be in the log, so no response is right */
-	} else if (mp_span_eq(c->method, "stream.keep")) {
+	if (mp_span_eq(c->method, "stream.keep")) {
 		t->bytes_max = option_of(c, "retention_bytes");
 	} else if (mp_span_eq(c->topic, RESTORED_TOPIC)) {
 		stream_restore_apply(t, c);
@@ -534,19 +501,6 @@ apply_command(
 	}
 }
 
-static void
-apply_rules(struct topics *t, struct mp_cur cur)
-{
-	struct mp_span method;
-	uint64_t level;
-	uint32_t count;
-
-	if (mp_read_bytes(&cur, &method) == 0 && mp_span_eq(method, "rules") &&
-	    mp_read_array(&cur, &count) == 0 &&
-	    mp_read_u64(&cur, &level) == 0 && level > t->level)
-		t->level = level;
-}
-
 void
 topics_apply(struct topics *t, uint64_t index, const uint8_t *payload,
     size_t len, struct topics_result *r)
@@ -559,8 +513,6 @@ topics_apply(struct topics *t, uint64_t index, const uint8_t *payload,
 		return;
 	if (read_stream_command(payload, len, &c))
 		apply_command(t, &c, r);
-	else
-		apply_rules(t, mp_cur(payload, len));
 	topics_record(t);
 }
 
@@ -615,8 +567,7 @@ topics_check_start(
 	size_t i = batches_find(&p->appended, start);
 	size_t then = batches_find(&p->appended, topics_end(t, part, floor));
 	/* EXCUSE: "can outlast an age limit by a sixteenth" */
-	uint64_t pieces = t->level >= TOPICS_LEVEL_MERGES ? 2 : 1;
-	uint64_t keep = t->keep_ms + pieces * (t->keep_ms / PIECES) + 1;
+	uint64_t keep = t->keep_ms + 2 * (t->keep_ms / PIECES) + 1;
 
 	if (start > 0 && !topics_may_be_deleted(t, part, start - 1))
 		return "records were deleted too early";

@@ -9,7 +9,7 @@
  * therefore checks only limits.
  *
  * The model also has transactions, readers, compaction and the IDs of topics.
- * It follows the feature level in the log.  Its files share stream_state.h.
+ * Its files share stream_state.h.
  */
 #ifndef TESTS_SIM_STREAM_MODEL_H
 #define TESTS_SIM_STREAM_MODEL_H
@@ -24,15 +24,6 @@
 #define TOPICS_PARTS 4	 /* two topics with two partitions each */
 #define TOPICS_READERS 4 /* readers r0 and up with committed positions */
 #define TOPICS_OWNERS 3	 /* of transactions */
-#define TOPICS_LEVEL_COMPACTION 5
-#define TOPICS_LEVEL_TRANSACTIONS 6
-#define TOPICS_LEVEL_FENCES 8
-#define TOPICS_LEVEL_IDS 11
-#define TOPICS_LEVEL_MERGES 12
-#define TOPICS_LEVEL_RESUME 13
-#define TOPICS_LEVEL_LAG_MAX 13
-#define TOPICS_LEVEL_EPOCHS 13
-#define TOPICS_LEVEL_FIT 15
 
 struct expected;
 struct topics;
@@ -71,7 +62,6 @@ void topics_time(struct topics *, uint64_t index, uint64_t stamp);
 void topics_apply(struct topics *, uint64_t index, const uint8_t *payload,
     size_t len, struct topics_result *);
 
-uint64_t topics_level(const struct topics *);
 bool topics_have_size_limit(const struct topics *);
 /* Return the responses to the commands of transactions and compaction. */
 const struct expected *topics_expected(const struct topics *);

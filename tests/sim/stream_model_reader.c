@@ -34,7 +34,7 @@ topics_set_position(struct topics *t, unsigned reader, struct position p)
 {
 	drop_pending(t, reader, p.index);
 	create_reader(t, &t->reader[reader]);
-	if (p.offset == UINT64_MAX && t->level >= TOPICS_LEVEL_FENCES) {
+	if (p.offset == UINT64_MAX) {
 		mark(MARK_STREAM_POSITION_DELETED);
 		p.exists = false;
 	}
@@ -53,9 +53,6 @@ commit(struct topics *t, const struct stream_command *c)
 	if (topics_join(t, c) != NULL)
 		return false;
 	create_reader(t, &t->reader[c->reader]);
-	/* At lower levels, the order of the ends decides. */
-	if (t->level < TOPICS_LEVEL_FENCES)
-		p.index = 0;
 	t->owner[c->owner].pending[c->reader] = p;
 	return true;
 }

@@ -12,7 +12,6 @@
 #include "tests/sim/kv_clients.h"
 
 #define RESTORED_TOPIC "c"
-#define RESTORE_LEVEL 12
 
 struct stream_command;
 struct topics;

@@ -111,7 +111,7 @@ struct topics {
 	struct transaction *txn;
 	size_t txns, txns_cap;
 	struct history overdue; /* {1 if any transaction is overdue, 0} */
-	uint64_t index, time, keep_ms, level;
+	uint64_t index, time, keep_ms;
 	uint64_t bytes, bytes_max; /* of all appends, and from stream.keep */
 	uint64_t generation;	   /* the highest one of all readers */
 	struct expected expected;

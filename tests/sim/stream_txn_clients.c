@@ -21,17 +21,11 @@ draw_number(const struct stream_owners *w, unsigned owner, struct prng *p)
 	return w->ended[owner] + 1 - (back <= w->ended[owner] ? back : 0);
 }
 
-static bool
-has_ids(struct sim *sim)
-{
-	return topics_level(check_topics(sim)) >= TOPICS_LEVEL_IDS;
-}
-
 /* Return the current ID of the topics, that of the last stream.reset, or 0. */
 static uint64_t
-draw_topic_id(struct sim *sim, const struct stream_owners *w, struct prng *p)
+draw_topic_id(const struct stream_owners *w, struct prng *p)
 {
-	if (!has_ids(sim) || prng_below(p, 2) == 0)
+	if (prng_below(p, 2) == 0)
 		return 0;
 	return w->topic_id + ONE_OF(p, 0, 1, 1, 1);
 }
@@ -56,7 +50,7 @@ create_append(
     struct sim *sim, struct stream_owners *w, struct op *op, struct prng *p)
 {
 	bool is_numbered = op->stream_op == STREAM_OP_TXN_NUMBERED;
-	const uint64_t id = draw_topic_id(sim, w, p);
+	const uint64_t id = draw_topic_id(w, p);
 	struct mp_buf *b = &op->command;
 
 	streams_sim_begin(b, "stream.append", topics_name(op->key), 4);
@@ -73,13 +67,10 @@ create_append(
 
 /* Write a command for a reader.  Its generation is recent, or it has none. */
 static void
-create_for_reader(
-    struct sim *sim, struct stream_owners *w, struct op *op, struct prng *p)
+create_for_reader(struct stream_owners *w, struct op *op, struct prng *p)
 {
-	bool has_fences =
-	    topics_level(check_topics(sim)) >= TOPICS_LEVEL_FENCES;
-	bool has_generation = op->stream_op == STREAM_OP_FENCE ||
-			      (has_fences && prng_below(p, 4) != 0);
+	bool has_generation =
+	    op->stream_op == STREAM_OP_FENCE || prng_below(p, 4) != 0;
 	const char *reader = topics_reader(op->key);
 	struct mp_buf *b = &op->command;
 
@@ -90,13 +81,11 @@ create_for_reader(
 		streams_sim_begin(b, "stream.forget", reader, 2);
 	} else {
 		op->offset = prng_below(p, 1000);
-		if (has_fences && prng_below(p, 8) == 0)
+		if (prng_below(p, 8) == 0)
 			op->offset = UINT64_MAX;
 		streams_sim_begin(b, "stream.commit", reader, 3);
-		streams_sim_put_position(b, op, draw_topic_id(sim, w, p),
-		    topics_level(check_topics(sim)) >= TOPICS_LEVEL_EPOCHS
-			? op->id % 3
-			: 0);
+		streams_sim_put_position(
+		    b, op, draw_topic_id(w, p), op->id % 3);
 	}
 	if (op->stream_op == STREAM_OP_TXN_COMMIT)
 		put_transaction(w, op, p, has_generation);
@@ -154,13 +143,13 @@ stream_txns_create(
 	case STREAM_OP_TXN_COMMIT:
 	case STREAM_OP_FENCED_COMMIT:
 	case STREAM_OP_FENCE:
-		create_for_reader(sim, w, op, p);
+		create_for_reader(w, op, p);
 		break;
 	case STREAM_OP_FORGET:
-		if (has_ids(sim) && prng_below(p, 2) == 0)
+		if (prng_below(p, 2) == 0)
 			create_reset(w, op);
 		else
-			create_for_reader(sim, w, op, p);
+			create_for_reader(w, op, p);
 		break;
 	case STREAM_OP_END:
 		create_end(w, op, p);

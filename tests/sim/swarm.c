@@ -5,6 +5,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "tests/sim/admin/admin_knobs.h"
 #include "tests/sim/gateways/world_knobs.h"
@@ -291,9 +292,9 @@ draw_archive(struct swarm *s, const struct swarm_options *o)
 }
 
 /*
- * Draw the servers that start with the first feature level.  They support the
- * next one from their second start on, as in an upgrade.  0: there is only one
- * level.  Some runs simulate a group that must also wait for group 1.
+ * Draw the servers that allow only the floor.  They allow the last level from
+ * their second start on, as in an upgrade.  0: no server is ever upgraded.  Some
+ * runs simulate a group that must also wait for group 1.
  */
 static void
 draw_levels(struct swarm *s, const struct swarm_options *o)
@@ -334,8 +335,7 @@ draw_settings(struct swarm *s, const struct swarm_options *o)
 
 /*
  * In half of the clusters, clients also use transactions, counters, lists and
- * compaction.  Most of these need a higher feature level, so many of these
- * clusters reach it without a restart: at once, or in the middle of the run.
+ * compaction.
  */
 static void
 draw_compound(struct swarm *s, const struct swarm_options *o)
@@ -344,12 +344,6 @@ draw_compound(struct swarm *s, const struct swarm_options *o)
 
 	prng_init(&p, o->seed, PRNG_COMPOUND);
 	s->compound_ppm = ONE_OF(&p, 0, 0, 200000, 600000);
-	if (s->compound_ppm == 0 || prng_below(&p, s->streams ? 8 : 2) == 0)
-		return;
-	s->levels = (s->levels | 1u << 31) >> SIM_SERVERS_MAX
-						  << SIM_SERVERS_MAX;
-	if (prng_below(&p, 3) == 0)
-		s->first_group_ms = prng_below(&p, s->duration_ms / 2);
 }
 
 /*
@@ -367,8 +361,7 @@ draw_lost_base(struct swarm *s, const struct swarm_options *o)
 		return;
 	s->plots = PLANNED_LOST_BASE;
 	s->servers = s->clients = 3;
-	s->spares = s->operator_ms = s->first_group_ms = 0;
-	s->levels = 1u << 31;
+	s->spares = s->operator_ms = 0;
 	s->think_us = 20000;
 	s->delay_us = s->store_us = 1000;
 	s->duration_ms = 30000;
@@ -387,10 +380,8 @@ adapt_to_streams(struct swarm *s)
 	if (s->snapshot_entries == 0)
 		s->snapshot_entries = 50;
 	/* The model knows the size of a group only if nothing is deleted. */
-	if (s->fit_bytes != 0) {
-		s->keep_ms = s->compound_ppm = s->first_group_ms = 0;
-		s->levels = 1u << 31;
-	}
+	if (s->fit_bytes != 0)
+		s->keep_ms = s->compound_ppm = 0;
 }
 
 static void
@@ -621,6 +612,26 @@ draw_greed(struct swarm *s, const struct swarm_options *o)
 		greedy_draw_knobs(s, o->seed);
 }
 
+/*
+ * Hinder the rise of some new groups to the floor.  Planned faults need their
+ * own beginning.
+ */
+static void
+draw_floor(struct swarm *s, const struct swarm_options *o)
+{
+	struct prng p;
+
+	prng_init(&p, o->seed, PRNG_LEVEL + 1);
+	if (o->profile != PROFILE_NORMAL || s->plots != 0)
+		return;
+	s->floor_faults = ONE_OF(&p, 0, 1, 2, 4);
+	if (prng_below(&p, 4) == 0)
+		s->first_floor_ms = prng_below(
+		    &p, MIN(s->election_us / 100, s->duration_ms / 2) + 1);
+	if (s->faults != 0 && prng_below(&p, 4) == 0)
+		s->late_founder_ms = s->duration_ms * ONE_OF(&p, 1, 2, 800) / 8;
+}
+
 void
 swarm_draw(struct swarm *s, const struct swarm_options *o)
 {
@@ -676,6 +687,7 @@ swarm_draw(struct swarm *s, const struct swarm_options *o)
 	draw_greed(s, o);
 	draw_limits(s, o);
 	draw_step(s, o);
+	draw_floor(s, o);
 	apply_overrides(s, o);
 	/* The tools that read an archive have the real limits. */
 	if (s->lease_limit != 0 || s->place_limit != 0)

@@ -28,7 +28,6 @@ struct draft {
 	const struct op *op;
 	struct prng *prng;
 	struct mp_buf *b;
-	bool uses_ranges; /* and the other features of MODEL_LEVEL_RANGES */
 };
 
 /* The slots that a list of operations may write, one bit each. */
@@ -207,12 +206,12 @@ put_comparison(const struct draft *d)
 	const char *key = slot_name[draw_slot(d)];
 	struct model_view v = model_view(d->model, key);
 	struct fields f = begin_fields(d->b);
-	uint64_t what = prng_below(d->prng, d->uses_ranges ? 6 : 5);
+	uint64_t what = prng_below(d->prng, 6);
 	uint64_t how = prng_below(d->prng, what == 0 ? 3 : 5);
 	const char *name[] = {"rev", "create_rev", "version", "lease"};
 	uint64_t number[] = {v.rev, v.create_rev, v.version, v.lease};
 
-	if (d->uses_ranges && one_in(d, 4))
+	if (one_in(d, 4))
 		put_range(f, draw_range(d, true));
 	else
 		mp_put_str(field(f, "key"), key);
@@ -251,15 +250,13 @@ put_put(const struct draft *d, struct fields f, unsigned slot)
 	bool is_counter = slot >= SHARED_KEYS;
 
 	mp_put_str(field(f, "key"), slot_name[slot]);
-	if (d->uses_ranges)
-		(void)maybe_set(d, f, "prev", 4);
-	if (!d->uses_ranges || !maybe_set(d, f, "keep_value", 12)) {
+	(void)maybe_set(d, f, "prev", 4);
+	if (!maybe_set(d, f, "keep_value", 12)) {
 		put_value(d, f, slot);
 		if (!is_counter)
 			(void)maybe_set(d, f, "append", 4);
 	}
-	if (d->uses_ranges && is_counter && !maybe_set(d, f, "keep_lease", 8) &&
-	    one_in(d, 3))
+	if (is_counter && !maybe_set(d, f, "keep_lease", 8) && one_in(d, 3))
 		mp_put_u64(field(f, "ttl"), prng_range(d->prng, 1, 2000));
 }
 
@@ -279,8 +276,7 @@ static void
 put_operation(const struct draft *d, unsigned depth, struct writes *w)
 {
 	enum { PUT, DELETE, GET, READ_RANGE, DELETE_RANGE, NESTED };
-	const uint64_t weight[] = {8, 2, 3, 3, d->uses_ranges,
-	    d->uses_ranges && depth < NESTED_MAX ? 2 : 0};
+	const uint64_t weight[] = {8, 2, 3, 3, 1, depth < NESTED_MAX ? 2 : 0};
 	size_t kind = prng_weighted(d->prng, weight, NESTED + 1);
 	unsigned slot = draw_slot(d);
 	struct range r = draw_range(d, kind == READ_RANGE);
@@ -294,8 +290,7 @@ put_operation(const struct draft *d, unsigned depth, struct writes *w)
 		w->deleted |= bit;
 		f = begin_operation(d, "del");
 		mp_put_str(field(f, "key"), slot_name[slot]);
-		if (d->uses_ranges)
-			(void)maybe_set(d, f, "prev", 3);
+		(void)maybe_set(d, f, "prev", 3);
 	} else if (kind == DELETE_RANGE && (w->put & slots_of(r)) == 0) {
 		w->deleted |= slots_of(r);
 		f = begin_operation(d, "del");
@@ -307,8 +302,7 @@ put_operation(const struct draft *d, unsigned depth, struct writes *w)
 		r.prefix = r.prefix != NULL ? r.prefix : "";
 		put_range(f, r);
 		put_limit(d, f);
-		if (d->uses_ranges)
-			(void)put_listing(d, f);
+		(void)put_listing(d, f);
 	} else if (kind == NESTED) {
 		put_txn(d, begin_operation(d, "txn"), depth + 1, w);
 	} else {
@@ -364,9 +358,6 @@ create_txn(struct draft *d)
 {
 	struct writes w = {0, 0};
 
-	/* A request that is too early is refused, unless the level rises. */
-	d->uses_ranges =
-	    model_level(d->model) >= MODEL_LEVEL_RANGES || one_in(d, 32);
 	mp_put_str(d->b, "txn");
 	mp_put_array(d->b, 2);
 	put_txn(d, begin_fields(d->b), 0, &w);
@@ -424,7 +415,7 @@ create_list(const struct draft *d, struct op *op)
 void
 txns_sim_create(struct sim *sim, struct op *op, struct prng *p)
 {
-	struct draft d = {sim, check_model(sim), op, p, &op->command, false};
+	struct draft d = {sim, check_model(sim), op, p, &op->command};
 
 	if (op->kind == OP_TXN)
 		create_txn(&d);

@@ -153,8 +153,7 @@ struct group {
 struct replacement {
 	uint64_t old_id, new_id; /* IDs of servers; 0: there is none */
 	unsigned node;
-	bool is_stated;	      /* the servers have the wish */
-	unsigned repetitions; /* since the old server has left */
+	bool is_stated; /* the servers have the wish */
 };
 
 /* The result of the last command about replicas. */
@@ -167,7 +166,7 @@ struct wish {
 struct backup {
 	uint64_t begun_ns; /* 0: there is none */
 	struct group group[GROUP_ROLES];
-	bool has_records, has_drained;
+	bool has_drained;
 };
 
 /* The last restore or recovery of group 1. */
@@ -202,17 +201,11 @@ struct admin {
 	uint64_t loss_ns; /* when a machine or a disk was last lost */
 	struct replacement replacement;
 	struct wish wish;
-	/* The servers look after the replicas.  They did so when the cluster
-	 * was last healthy. */
-	bool has_records;
-	/* The cluster had an earlier level, and `group upgrade` has not run. */
-	bool holds_streams;
-	bool has_upgraded_streams; /* that command has run, maybe in part */
-	bool is_changing;	   /* members may have changed since then */
-	bool is_calm;	 /* no new faults; those that can end have ended */
-	bool is_quiet;	 /* the client does not write */
-	bool is_renewed; /* the cluster was recovered or restored */
-	bool is_done;	 /* the administrator has made the last check */
+	bool is_changing; /* members may have changed since then */
+	bool is_calm;	  /* no new faults; those that can end have ended */
+	bool is_quiet;	  /* the client does not write */
+	bool is_renewed;  /* the cluster was recovered or restored */
+	bool is_done;	  /* the administrator has made the last check */
 	struct backup backup;
 	uint64_t rev; /* highest revision of any server of group 1 */
 	struct renewal renewal;

@@ -65,9 +65,8 @@ admin_draw_knobs(struct swarm *s, uint64_t seed)
 	s->in_sync_entries = ONE_OF(&p, 8, 8, 1024);
 	/* Leave half of the runs with a group 1 that can be idle. */
 	s->stranger_ms = ONE_OF(&p, 0, 10000);
-	s->old_release *= ONE_OF(&p, 1, 2);
+	s->disk_bytes = ONE_OF(&p, 0, 16 << 20);
 	s->admin_steps |= ONE_OF(&p, 0, 1) * ADMIN_STEP_INIT;
 	s->rebuild_ms = ONE_OF(&p, 0, 0, 0, 0, 20000, 60000);
 	s->zones = ONE_OF(&p, 0, 0, 2, 3);
-	s->disk_bytes = ONE_OF(&p, 0, 16 << 20);
 }

@@ -335,40 +335,19 @@ make_wishes(struct admin *a)
 		administrator_replace_server(a);
 }
 
-/* The command can fail, for example if group 1 lacks the level. */
-static void
-upgrade_streams(struct admin *a)
-{
-	const bool was_held = a->holds_streams;
-
-	a->holds_streams = false;
-	a->has_upgraded_streams = true;
-	if (program_change(a, "group %s", "upgrade") == 0 && was_held)
-		mark(MARK_ADMIN_STREAMS_UPGRADED);
-}
-
-/*
- * Restart a server with the current release, and prefer one that is older.
- * After the last one, sometimes upgrade the stream groups.
- */
+/* Restart a server with the current release, and prefer one that is older. */
 static void
 upgrade_server(struct admin *a)
 {
-	unsigned node = choose_node(a), older = 0;
+	unsigned node = choose_node(a);
 
 	FOR_EACH_NODE (n, a->wanted)
-		if (!a->node[n].is_upgraded) {
+		if (!a->node[n].is_upgraded)
 			node = n;
-			older++;
-		}
 	mark(a->node[node].is_upgraded ? MARK_ADMIN_RESTARTED
 				       : MARK_ADMIN_UPGRADED);
 	a->node[node].is_upgraded = true;
 	processes_stop(a, node);
-	if (a->holds_streams && older <= 1 && !admin_one_in(a, 3)) {
-		administrator_make_healthy(a);
-		upgrade_streams(a);
-	}
 }
 
 static void

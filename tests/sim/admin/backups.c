@@ -82,7 +82,6 @@ try_backup(struct admin *a)
 		if (admin_replica(a, STREAM_GROUP, n)->is_harmed)
 			mark(MARK_ADMIN_BACKUP_WITH_DAMAGE);
 	a->backup.begun_ns = begun_ns;
-	a->backup.has_records = a->has_records;
 	a->backup.has_drained =
 	    groups_plan(a) == NULL || groups_plan(a)->drained_count > 0;
 	memcpy(a->backup.group, a->group, sizeof(a->group));
@@ -142,7 +141,6 @@ reset_groups(struct admin *a)
 		    .epoch = now->epoch + 1};
 	}
 	items_forget_deletions(a->items);
-	a->has_records = a->backup.has_records;
 }
 
 void
@@ -161,7 +159,7 @@ backups_restore(struct admin *a)
 	begun_ns = a->world.now;
 	if (!restore_file(a, "backup", a->wanted))
 		return;
-	revisions_note_renewal(a, a->backup.begun_ns, begun_ns);
+	revisions_note_renewal(a, begun_ns);
 	FOR_EACH_NODE (n, a->wanted)
 		node_empty(a, n);
 	reset_groups(a);

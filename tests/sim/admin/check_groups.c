@@ -131,7 +131,7 @@ groups_check_wanted(struct admin *a, uint64_t begun_ns)
 	    nodes_count(a->wanted & ~a->learners & ~a->drained);
 	struct group_members all;
 
-	if (!a->has_records || a->loss_ns + SILENCE_NS >= begun_ns)
+	if (a->loss_ns + SILENCE_NS >= begun_ns)
 		return;
 	FOR_EACH_GROUP (g, a) {
 		const unsigned wanted =
@@ -212,33 +212,13 @@ has_removed_group(const struct admin *a)
 	return false;
 }
 
-static bool
-has_level(const struct admin *a)
+static void
+check_stream_level(struct admin *a)
 {
-	const struct server *leader = group_leader(a, KEY_GROUP);
-
-	return leader != NULL && host_level(leader->host) >= FSM_LEVEL_CLUSTER;
-}
-
-/* Check that the stream group rises after `group upgrade`, and only then. */
-static bool
-awaits_stream_level(struct admin *a)
-{
-	const struct host *first = group_leader(a, KEY_GROUP)->host;
 	const struct server *leader = group_leader(a, STREAM_GROUP);
 
-	if (host_level(first) > FSM_LEVEL_FIRST &&
-	    host_level(first) < FSM_LEVEL_YEARS && !a->has_upgraded_streams)
-		a->holds_streams = true;
-	if (leader == NULL)
-		return false;
-	if (host_level(leader->host) > FSM_LEVEL_LAST_STREAMS)
+	if (leader != NULL && host_level(leader->host) > FSM_LEVEL_LAST_STREAMS)
 		admin_fail(a, "the stream group rises above its last level");
-	if (a->holds_streams &&
-	    host_level(leader->host) > FSM_LEVEL_HELD_STREAMS)
-		admin_fail(a, "the stream group rises without 'group upgrade'");
-	return host_upgrades_streams(first) &&
-	       host_level(leader->host) < FSM_LEVEL_LAST_STREAMS;
 }
 
 const char *
@@ -250,10 +230,9 @@ groups_find_unfinished(struct admin *a)
 		return "group 1 has no leader";
 	if (has_removed_group(a))
 		return "a removed group keeps a replica";
-	if (awaits_stream_level(a))
-		return "the stream group has not raised its level";
+	check_stream_level(a);
 	FOR_EACH_GROUP (g, a) {
-		const char *problem = has_level(a) ? find_in_group(a, g) : NULL;
+		const char *problem = find_in_group(a, g);
 
 		if (problem != NULL) {
 			snprintf(text, sizeof(text), "group '%s' %s",
@@ -294,18 +273,15 @@ check_wish(struct admin *a, uint32_t group, const struct group_members *all)
 void
 groups_settle(struct admin *a)
 {
-	const bool gets_records = !a->has_records && has_level(a);
 	struct group_members all;
 
 	FOR_EACH_GROUP (g, a) {
 		if (!group_read(a, g, &all))
 			continue;
 		check_wish(a, g, &all);
-		/* The first record wants the voters that the group has. */
-		if (all.voters > a->group[g].wanted || gets_records)
+		if (all.voters > a->group[g].wanted)
 			a->group[g].wanted = all.voters;
 	}
 	a->wish.groups = a->leaving = 0;
-	a->has_records = has_level(a);
 	a->is_changing = false;
 }

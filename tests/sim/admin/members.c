@@ -3,8 +3,7 @@
  *
  * The commands are those of raftkit-operations(7) and raftkit-recovery(7).  Any
  * of them can fail because of a fault, or be interrupted.  The administrator
- * then looks at the members again, and continues from there.  Only at an old
- * feature level does he repair the other groups, too.
+ * then looks at the members again, and continues from there.
  */
 #include "tests/sim/admin/members.h"
 
@@ -21,7 +20,6 @@
 #define COMMANDS_MAX 32
 #define NOTHING_TO_DO (-1)
 #define WAITING 1 /* like the status of a command that has failed */
-#define REPETITIONS_MAX 2
 
 /* Return the node of a server that shall be a member, or -1. */
 static int
@@ -201,16 +199,14 @@ continue_replacement(struct admin *a, const struct group_members *servers)
 		    "a wish is lost: server %" PRIu64
 		    " has not replaced server %" PRIu64,
 		    r->new_id, r->old_id);
-	if (is_lost || (votes && (!has_left || a->has_records ||
-				     r->repetitions++ == REPETITIONS_MAX))) {
+	if (is_lost || votes) {
 		r->old_id = 0;
 		return 0;
 	}
-	return has_left && !votes ? complete_server(a, servers, r->node)
-				  : run_replace(a);
+	return has_left ? complete_server(a, servers, r->node) : run_replace(a);
 }
 
-/* ---- replicas at an old feature level ------------------------------------ */
+/* ---- servers that leave -------------------------------------------------- */
 
 static int
 remove_member(struct admin *a, uint32_t group, uint64_t id)
@@ -218,41 +214,6 @@ remove_member(struct admin *a, uint32_t group, uint64_t id)
 	return program_change(
 	    a, "-t 10s -g %s remove %" PRIu64, a->group[group].name, id);
 }
-
-/* Remove what an interrupted command or a loss has left, and fill the gaps. */
-static int
-repair_group(
-    struct admin *a, const struct group_members *servers, uint32_t group)
-{
-	const struct replica_set *set = group_record(a, group);
-	bool is_stranded = false; /* its only voter is on a removed server */
-	struct group_members all;
-
-	if (set == NULL || set->moves > 0)
-		return NOTHING_TO_DO;
-	if (!group_read(a, group, &all))
-		return WAITING;
-	FOR_EACH_MEMBER (m, &all) {
-		if (!m->is_voter && m->will_vote)
-			return WAITING;
-		/* The last wish has moved such a leftover. */
-		if (!m->is_voter && m->address == a->wish.to)
-			a->wish.groups &= ~(UINT32_C(1) << group);
-		if (m->is_voter &&
-		    group_find_address(servers, m->address) != NULL)
-			continue;
-		if (!m->is_voter || all.voters > 1)
-			return remove_member(a, group, m->id);
-		is_stranded = true;
-	}
-	if (is_stranded ||
-	    (all.voters < a->group[group].wanted && all.voters < a->size))
-		return program_change(
-		    a, "-t 10s group grow %s", a->group[group].name);
-	return NOTHING_TO_DO;
-}
-
-/* ---- servers that leave -------------------------------------------------- */
 
 static bool
 has_free_server(const struct admin *a, const struct group_members *all)
@@ -368,10 +329,6 @@ run_next_command(struct admin *a)
 	FOR_EACH_MEMBER (m, &servers)
 		if (status == NOTHING_TO_DO && find_wanted(a, m) < 0)
 			status = remove_server(a, m);
-	FOR_EACH_GROUP (g, a)
-		if (status == NOTHING_TO_DO && g != KEY_GROUP &&
-		    !a->has_records)
-			status = repair_group(a, &servers, g);
 	return status;
 }
 

@@ -41,9 +41,7 @@ nodes_configure_cb(void *ctx, const struct server *s, struct host_options *o)
 	const struct admin *a = ctx;
 	const struct node *own = &a->node[s->number];
 
-	o->level_max = FSM_LEVEL_LAST;
-	if (!own->is_upgraded)
-		o->level_max -= (uint32_t)a->world.conf.old_release;
+	o->level_max = own->is_upgraded ? FSM_LEVEL_LAST : FSM_LEVEL_FLOOR;
 	o->in_sync_entries = a->world.conf.in_sync_entries;
 	o->rebuild_ns = a->world.conf.rebuild_ms * SIM_MS;
 	o->kafka[0] = o->gateway[0] = '\0';
@@ -172,7 +170,7 @@ void
 node_give_up(struct admin *a, unsigned node, struct prng *p)
 {
 	/* A lone replica could not learn that its group has gone on. */
-	if (!a->has_records || prng_below(p, 3) == 0 ||
+	if (prng_below(p, 3) == 0 ||
 	    (group_nodes(a, SOLO_GROUP) & NODE_BIT(node))) {
 		node_retire(a, node);
 		return;

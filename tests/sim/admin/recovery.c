@@ -334,7 +334,7 @@ recover_groups(struct recovery *r)
 	FOR_EACH_NODE (n, is_needed ? a->used : 0)
 		carry_out(r, n);
 	if (find_plan(r, KEY_GROUP) != NULL)
-		revisions_note_renewal(a, begun_ns, begun_ns);
+		revisions_note_renewal(a, begun_ns);
 }
 
 /* Return true if the plan says that a group only needs a start. */

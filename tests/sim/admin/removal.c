@@ -50,8 +50,7 @@ remove_group(struct admin *a, uint32_t group)
 	    (program_was_interrupted() || find_number(a, group) != 0))
 		return false;
 	/* Without a response, its successor may repeat its revisions. */
-	if (status != 0 || !a->has_records || g->is_unchecked ||
-	    program_errors()[0] != '\0')
+	if (status != 0 || g->is_unchecked || program_errors()[0] != '\0')
 		group_forget_position(a, group);
 	items_release(a->items, group, 0, 0);
 	g->removed = g->number;
@@ -222,8 +221,7 @@ check_ended(struct admin *a)
 void
 removal_run(struct admin *a)
 {
-	if (!a->has_records || admin_is_over(a) ||
-	    group_record(a, STREAM_GROUP) == NULL)
+	if (admin_is_over(a) || group_record(a, STREAM_GROUP) == NULL)
 		return;
 	a->is_quiet = false;
 	a->group[STREAM_GROUP].is_doomed = true;

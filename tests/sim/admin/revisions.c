@@ -44,12 +44,8 @@ revisions_note_turn(struct admin *a, const struct server *s)
 }
 
 void
-revisions_note_renewal(struct admin *a, uint64_t state_ns, uint64_t begun_ns)
+revisions_note_renewal(struct admin *a, uint64_t begun_ns)
 {
-	/* The manual promises nothing if the revisions may have 16 digits, and
-	 * the state is older than the last renewal. */
-	if (a->world.conf.old_release && state_ns < a->renewal.ended_ns)
-		a->rev = 0;
 	a->renewal = (struct renewal){.is_unchecked = true,
 	    .above = a->rev,
 	    .begun_ns = begun_ns,
@@ -72,7 +68,7 @@ check_start(struct admin *a, uint64_t rev)
 		    "revisions: the old cluster has reached %" PRIu64
 		    ", but the new one is at %" PRIu64,
 		    r->above, rev);
-	else if (!a->world.conf.old_release && (rev < low || rev > high))
+	else if (rev < low || rev > high)
 		admin_fail(a,
 		    "revisions: the new cluster is at %" PRIu64
 		    ", expected %" PRIu64 " to %" PRIu64,
@@ -202,9 +198,7 @@ run_stranger(struct task *t, void *ctx)
 			check_start(a, rev);
 			a->renewal.is_unchecked = false;
 		}
-		/* At a lower level, the keys would move the revision. */
-		if (!t->world->conf.old_release)
-			try_to_disturb(t);
+		try_to_disturb(t);
 	}
 }
 

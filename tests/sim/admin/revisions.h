@@ -9,11 +9,7 @@
 
 void revisions_start(struct admin *);
 void revisions_note_turn(struct admin *, const struct server *);
-/*
- * Note that the programs, which began at begun_ns, have made a new cluster from
- * a state of the time state_ns.
- */
-void revisions_note_renewal(
-    struct admin *, uint64_t state_ns, uint64_t begun_ns);
+/* Note that the programs, which began at begun_ns, have made a new cluster. */
+void revisions_note_renewal(struct admin *, uint64_t begun_ns);
 
 #endif

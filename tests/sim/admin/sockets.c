@@ -86,7 +86,7 @@ accept_hello(struct socket_end *e, const struct server *s)
 	static const struct link_handler handler = {
 	    response_cb, server_closed_cb};
 	const struct raftd_hello hello = {
-	    e->node, admin_slot_of(e->admin, s), RAFTD_SERVICE_RAFTCTL, false};
+	    e->node, admin_slot_of(e->admin, s), "admin", false};
 	char cluster[2 * IDENTITY_ID_LEN + 1];
 	struct mp_buf *b = &e->unsent;
 	struct raft_status st;

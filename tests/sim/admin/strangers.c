@@ -94,7 +94,7 @@ strangers_restore_old_copy(struct admin *a)
 	id = a->node[node].id;
 	node_export(a, node, "copy");
 	outdate_copy(a, node);
-	if (group_find_node(a, KEY_GROUP, id) < 0 || !a->has_records)
+	if (group_find_node(a, KEY_GROUP, id) < 0)
 		return;
 	show_later_start(a, node);
 	if (epoch == a->group[KEY_GROUP].epoch && groups_have_voters(a, 3) &&

@@ -236,7 +236,7 @@ volumes_copy_to_tight(struct admin *a)
 {
 	administrator_add_spare(a);
 	administrator_verify(a);
-	if (!a->has_records || admin_is_over(a))
+	if (admin_is_over(a))
 		return;
 	/* A disk that was full before needs some time to notice the space. */
 	task_sleep(a->task, REPORT_NS);
@@ -370,7 +370,7 @@ volumes_clean_on_tight(struct admin *a)
 	bool is_ready;
 
 	administrator_verify(a);
-	is_ready = a->has_records && !admin_is_over(a);
+	is_ready = !admin_is_over(a);
 	for (unsigned i = 0; i < BALLAST_RECORDS && is_ready; i++)
 		is_ready = change_topic(a, "ballast", BALLAST_LEN);
 	a->is_quiet = true;

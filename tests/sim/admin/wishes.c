@@ -212,7 +212,7 @@ wishes_await_rebuild(struct admin *a)
 	if (a->world.conf.rebuild_ms == 0)
 		return;
 	administrator_verify(a);
-	if (!a->has_records || !groups_have_voters(a, 3))
+	if (!groups_have_voters(a, 3))
 		return;
 	node = node_choose(&a->task->prng, a->wanted);
 	address = a->node[node].address;

@@ -111,9 +111,8 @@ note_failure(
 
 	if (is_call_of(a, "get", OWN_KEYS_GENERATION))
 		w->generations.forgotten = w->generations.emptied;
-	if ((status != WIRE_NOSPACE && status != WIRE_BUSY) ||
-	    (status == WIRE_BUSY && w->generations.must_be_stored) ||
-	    !read_generation(a, &generation) || generation == 0)
+	if (status != WIRE_NOSPACE || !read_generation(a, &generation) ||
+	    generation == 0)
 		return;
 	w->generations.is_refused = grow_array(w->generations.is_refused,
 	    &w->generations.refused_cap, generation, sizeof(bool));

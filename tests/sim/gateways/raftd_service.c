@@ -49,8 +49,7 @@ sender_of(struct raftd_conn *c)
 	if (c->grants == NULL && rules != NULL)
 		c->grants = nonnull(access_grants_new(
 		    rules, c->who, c->server->sim->group, NULL));
-	return (struct sender){c->who, c->represents, c->grants,
-	    strcmp(c->who, RAFTD_SERVICE_RAFTCTL) == 0, false, false};
+	return (struct sender){c->who, c->represents, c->grants};
 }
 
 static bool

@@ -7,8 +7,6 @@
 
 #include "tests/sim/gateways/links.h"
 
-#define RAFTD_SERVICE_RAFTCTL "admin" /* `who` of the real programs */
-
 /* What a client says in its `hello` request. */
 struct raftd_hello {
 	unsigned node;

@@ -199,8 +199,6 @@ run_stranger(struct task *t, void *unused)
 	for (task_think(t); task_continues(t); task_think(t)) {
 		const uint64_t kind = draw(s, 8);
 
-		if (!world_has_level(t->world, FSM_LEVEL_TIMERS))
-			continue;
 		if (kind == 0)
 			put_key(s);
 		else if (kind == 1)

@@ -11,8 +11,8 @@
 #include "tests/sim/gateways/tasks.h"
 
 /*
- * Load an access file on each node, and start the stranger's task.  It begins
- * at FSM_LEVEL_TIMERS.  All other clients must connect as WIRE_SERVER.
+ * Load an access file on each node, and start the stranger's task.  All other
+ * clients must connect as WIRE_SERVER.
  */
 void stranger_start(struct world *);
 

@@ -50,20 +50,6 @@ alarm_stop(struct alarm *a)
 	deadline_cancel(&a->world->alarms, &a->deadline);
 }
 
-bool
-world_has_level(const struct world *w, uint32_t level)
-{
-	for (unsigned g = 1; g <= w->groups; g++) {
-		bool has = false;
-
-		for (unsigned n = 0; n < w->nodes; n++)
-			has |= w->group[g]->server[n]->level >= level;
-		if (!has)
-			return false;
-	}
-	return true;
-}
-
 static void
 on_server_down(void *ctx, const struct server *s)
 {

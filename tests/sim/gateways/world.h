@@ -88,7 +88,6 @@ struct world {
 		/* `emptied` when a coordinator last failed to read the floor */
 		uint64_t forgotten;
 		bool *is_refused; /* by generation: a write of it was refused */
-		bool must_be_stored; /* unless a disk is full: level 15 */
 		size_t refused_cap;
 	} generations;
 };
@@ -112,8 +111,6 @@ void world_close(struct world *);
 /* Report a violation and end the run, or print an event in a verbose run. */
 #define world_fail(w, ...) sim_fail((w)->group[1], __VA_ARGS__)
 #define world_log(w, ...) sim_log((w)->group[1], __VA_ARGS__)
-/* Return true if all groups have reached this feature level on some node. */
-bool world_has_level(const struct world *, uint32_t level);
 
 void alarm_init(struct alarm *, struct world *, const uint64_t *stalled_until,
     void (*cb)(void *), void *ctx);

@@ -141,7 +141,7 @@ add_node(struct step *s)
 	}
 }
 
-/* Restart the next node that has the old feature level. */
+/* Restart the next node that allows only the floor. */
 static bool
 upgrade_node(struct world *w)
 {

@@ -197,9 +197,7 @@ world_draw_job_knobs(struct swarm *s, uint64_t seed)
 	s->client_timeout_ms = ONE_OF(&p, 500, 2000, 5000);
 	s->job_workers = ONE_OF(&p, 2, 4, 8);
 	s->job_fault_ms = ONE_OF(&p, 0, 3000, 20000);
-	s->job_old_workers = prng_below(&p, 4) == 0;
-	if (s->job_old_workers == 0)
-		s->job_import_ms = ONE_OF(&p, 0, 3000, 20000);
+	s->job_import_ms = ONE_OF(&p, 0, 3000, 20000);
 	draw_disk_faults(s, &p);
 	s->job_running_max = ONE_OF(&p, 0, 0, 1, 3);
 	s->job_stranger = prng_below(&p, 2);

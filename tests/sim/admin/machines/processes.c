@@ -132,8 +132,6 @@ handle_message(struct process *p, const struct message *m)
 {
 	if (m->kind == FDPASS_LEVEL) {
 		memcpy(&p->setup.level, m->data, m->len);
-	} else if (m->kind == FDPASS_STREAMS) {
-		memcpy(&p->setup.upgrades_streams, m->data, m->len);
 	} else if (m->kind == FDPASS_NOTICE) {
 		memcpy(&p->notice, m->data, m->len);
 		host_handle_notice(p->server->host, &p->notice);
@@ -518,12 +516,6 @@ first_group_level_cb(void *server)
 	return process_of(server)->setup.level;
 }
 
-static bool
-upgrades_streams_cb(void *server)
-{
-	return process_of(server)->setup.upgrades_streams != 0;
-}
-
 static void
 report_replicas_cb(void *server, const struct replica_set *set)
 {
@@ -547,7 +539,6 @@ processes_change_env_cb(void *admin, struct host_env *env)
 	env->peers_changed = peers_changed_cb;
 	env->report_replicas = report_replicas_cb;
 	env->first_group_level = is_first(p) ? NULL : first_group_level_cb;
-	env->upgrades_streams = is_first(p) ? NULL : upgrades_streams_cb;
 	if (!is_first(p))
 		env->traffic = NULL;
 }
