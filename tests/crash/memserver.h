@@ -303,7 +303,8 @@ becomes_leader(struct server *s)
 
 	for (int i = 0; i < TURNS && !s->fatal; i++) {
 		inspect(s, &st, &digest, &applied);
-		if (st.role == RAFT_LEADER && st.ready)
+		if (st.role == RAFT_LEADER && st.ready &&
+		    !host_is_below_floor(s->host))
 			return true;
 		if (st.damaged && i > 20)
 			return false;

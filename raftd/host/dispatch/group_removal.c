@@ -50,7 +50,7 @@ removal_propose(struct host *h)
 {
 	struct mp_buf b;
 
-	if (h->dispatch.removal_term == h->hard.term)
+	if (h->dispatch.removal_term == h->hard.term || host_is_below_floor(h))
 		return;
 	mp_buf_init(&b);
 	mp_put_raw(&b, entry, ENTRY_LEN);

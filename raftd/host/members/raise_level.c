@@ -110,7 +110,7 @@ level_reported(const struct host *h)
 {
 	const uint32_t level = host_level(h);
 
-	if (h->ops->keys != NULL || level < FSM_LEVEL_LAST_STREAMS ||
+	if (!h->identity.streams || level < FSM_LEVEL_LAST_STREAMS ||
 	    h->env.first_group_level == NULL)
 		return level;
 	return MAX(level, get_first_group_level(h));
@@ -123,8 +123,7 @@ get_level_limit(const struct host *h)
 	const uint32_t level =
 	    MIN(get_allowed_level(h), get_first_group_level(h));
 
-	return h->ops->keys != NULL ? level
-				    : MIN(level, FSM_LEVEL_LAST_STREAMS);
+	return h->identity.streams ? MIN(level, FSM_LEVEL_LAST_STREAMS) : level;
 }
 
 /*

@@ -649,6 +649,8 @@ core_propose_tick(struct host *h, uint64_t wall_ms)
 	struct mp_buf b;
 	bool taken;
 
+	if (host_is_below_floor(h))
+		return false;
 	mp_buf_init(&b);
 	mp_put_str(&b, FSM_TICK);
 	mp_put_array(&b, wall_ms != 0);

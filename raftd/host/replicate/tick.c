@@ -48,7 +48,6 @@ tick_note_clock(struct host *h)
 
 	if (h->st.role != RAFT_LEADER || h->broken ||
 	    h->now.mono_ns < h->replicate.clock_note_ns ||
-	    host_is_below_floor(h) ||
 	    (noted > wall ? noted - wall : wall - noted) < CLOCK_SLACK_MS)
 		return;
 	/* The offset changes only when the entry is applied.  More entries

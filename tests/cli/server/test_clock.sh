@@ -6,43 +6,13 @@
 . "$(dirname "$0")/../../common/lib.sh"
 small_segments
 
-if [ "${build##*/}" != gcc ] && [ "${build##*/}" != clang ]; then
-	skip "wrong clocks" "no preloaded library goes with a sanitizer"
-	end
-	exit
-fi
-# The loader splits LD_PRELOAD at spaces, so pass the directory separately.
-export LD_LIBRARY_PATH="$build/lib/raftkit${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
-at() { # MOMENT
-	raftsnap -d "$RAFT_LAB/1" --at "$1" cat config 2>"$T/warning"
-}
+. "$top/tests/cli/server/clocks.sh"
+
 candidates() { # print the value of each candidate in the last warning
 	for moment in $(grep -o 'index:[0-9]*' "$T/warning"); do
 		at "$moment"
 		echo
 	done | xargs
-}
-restart() { # ID...
-	for server; do raftlab stop "$server"; done
-	for server; do raftlab start "$server"; done
-}
-# Create a cluster whose log begins an hour ago.
-old_lab() { # ARGUMENT...
-	export LD_PRELOAD=faults-clock.so
-	export FAULTS_CLOCK=-3600000000000,0
-	lab "$@"
-	unset LD_PRELOAD FAULTS_CLOCK
-}
-write() { # VALUE
-	raftctl -t 10s put config "$1"
-	raftctl -t 10s -g logs append logs "$1" >/dev/null
-}
-hours() { # print the age of all records
-	raftctl -g logs tail --all -j logs |
-	    jq -c '((.time / 1000 - now) / 3600 | round) + 0' | xargs
-}
-is_newest() { # VALUE
-	[ "$(at 1ms)" = "$1" ]
 }
 
 # One server runs with several clocks in turn.  Its log looks like two hours
@@ -177,45 +147,4 @@ child $!
 is "the time before a restore does not count for a lease" \
     "$(raftctl -s "unix:$T/client" -t 20s wait ready >/dev/null &&
     raftctl -s "unix:$T/client" -t 10s get config)" leased
-
-# Like earlier releases, servers at level 3 do not write their clock to the log.
-RAFT_LEVEL_MAX=3
-export RAFT_LEVEL_MAX
-lab -n 1
-faults clock 1 -1h >/dev/null
-raftctl -t 30s group add --streams logs >/dev/null
-write "an hour ago"
-faults heal >/dev/null
-write "before the upgrade"
-is "at level 3 the time of new records can be an hour behind" "$(hours)" "-1 -1"
-unset RAFT_LEVEL_MAX
-restart 1
-is_raised() {
-	[ "$(raftctl -t 5s -g "$1" status -j | jq .level)" -ge 4 ]
-}
-ok "the level of group 1 rises after an upgrade" wait_for 20 is_raised 1
-ok "the level of another group rises after an upgrade" \
-    wait_for 20 is_raised logs
-# The server writes its clock to the log shortly after the level has risen.
-is_absent_at() { # MOMENT
-	! at "$1"
-}
-wait_for 10 is_absent_at 30m
-must_fail "--at does not return a value that was written later" 1 at 30m
-write "after the upgrade"
-is "new records have the correct time after an upgrade" "$(hours)" "-1 -1 0"
-ok "--at finds the newest value after an upgrade" \
-    wait_for 5 is_newest "after the upgrade"
-raftlab down
-
-# The clock is slow when the server first writes it to the log.
-export RAFT_LEVEL_MAX=3
-old_lab -n 1
-raftctl -t 10s put config "before the upgrade"
-unset RAFT_LEVEL_MAX
-faults clock 1 -3h >/dev/null
-wait_for 20 is_raised 1
-raftctl -t 10s put config slow
-wait_for 5 is_newest slow
-must_fail "a slow clock at an upgrade does not backdate older entries" 1 at 2h
 end

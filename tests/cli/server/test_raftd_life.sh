@@ -297,32 +297,20 @@ export RAFT_ENDPOINTS
 is_level() {
 	[ "$(raftctl -t 10s status -j | jq .level)" = "$1" ]
 }
-echo '{"then":[{"put":{"key":"soon","value":"gone","ttl":100}}]}' >"$T/txn"
 # shellcheck disable=SC2086
-ok "a server starts with --level-max 1" server $me --level-max 1
-ok "--level-max 1 keeps the feature level at 1" is_level 1
+ok "a server starts with --level-max 16" server $me --level-max 16
+ok "--level-max 16 keeps the feature level at 16" wait_for 10 is_level 16
 level_note() {
 	raftctl -t 10s doctor -j |
 	    jq -r 'select(.what == "level") | "\(.ok) \(.detail)"'
 }
 like "doctor names level-max in a row that is ok" "$(level_note)" \
-    "true the cluster has feature level 1, *'level-max = 1'*"
-# Send a single request.  raftctl would retry until its timeout, and a slow
-# response to the last retry would leave the outcome unknown.
-"$(find_python msgpack || echo false)" "$top/tests/common/rpc.py" "$client" \
-    call txn "[$(cat "$T/txn")]" >"$T/out"
-like "a transaction with a TTL fails at feature level 1" \
-    "$(cat "$T/out")" '*BUSY*'
-like "the error for a TTL names the required feature level" \
-    "$(cat "$T/out")" '*feature level 2*'
+    "true the cluster has feature level 16, *'level-max = 16'*"
 stop
 # shellcheck disable=SC2086
 ok "the server starts without --level-max" server $me
-ok "the feature level rises to 16 without --level-max" wait_for 10 is_level 16
+ok "the feature level rises to 17 without --level-max" wait_for 10 is_level 17
 is "doctor has no note on the highest level" "$(level_note)" ""
-ok "a transaction with a TTL succeeds at feature level 16" \
-    sh -c 'raftctl txn <"$1"' _ "$T/txn"
-ok "a key with a TTL expires" wait_for 10 sh -c '! raftctl get soon'
 stop
 
 # ---- a limit changed by a reload --------------------------------------------

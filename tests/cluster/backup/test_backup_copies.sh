@@ -8,10 +8,7 @@ small="--election 2s --snapshot-size 256K --wal-segment 64K --cache 64K"
 # shellcheck disable=SC2086 # a list
 lab -n 1 -- $small
 export RAFT_TIMEOUT=60s
-has_level() { raftctl "$@" status -j | jq_true '.level >= 9'; }
-wait_for 60 has_level
 raftctl group add --streams logs >/dev/null
-ok "the stream group can copy records" wait_for 60 has_level -g logs
 RAFT_GROUP=logs "$top/tests/common/rpc.py" "$RAFT_ENDPOINTS" \
     call stream.create '["busy", [0], {"retention_bytes": 1}]' >/dev/null
 seq -f '%0999.0f' 500 >"$T/part"
@@ -42,7 +39,6 @@ start_restored new $small
 RAFT_ENDPOINTS=$restored log=$T/new.1.log
 is_unchanged() { quiet | cmp - "$T/before"; }
 ok "the records have the same offsets, times and values" is_unchanged
-ok "the restored group can copy records" has_level -g logs
 ok "the restored group deletes its dead log" wait_for 60 writes_until log_base 0
 ok "the restored group copies the quiet topic" \
     wait_for 60 writes_until copy $(($(count copy) + 1))

@@ -32,9 +32,6 @@ load_as() { # CLIENT OPTION...
 	shift
 	exec raftsnap -s "$servers" -t 60s load "$@"
 }
-has_level() {
-	raftctl -g logs status -j | jq_true '.level >= 12'
-}
 summed() { # TOPIC
 	raftctl -g logs -j tail --all "$1" | jq -c '[.offset, .time, .value]' |
 	    cksum
@@ -56,7 +53,6 @@ advance_to() { # RECORDS
 
 # The old records of "quiet" are copied when "web" is deleted.
 raftctl group add --streams logs >/dev/null
-wait_for 60 has_level
 for value in a b c; do
 	raftctl -g logs append quiet $value
 done

@@ -51,14 +51,13 @@ ok "the restarted server gets the long values" wait_for 60 has_long
 
 # ---- appends ----------------------------------------------------------------
 
-# lone OPTIONS: start server 4 alone, and wait for feature level 2, which
-# changes the rules for appends.
+# lone OPTIONS: start server 4 alone, and wait until it is ready.
 lone() {
 	raftd -n 4 -d "$T/4" -p "unix:$T/4.p" --bootstrap "4=unix:$T/4.p" \
 	    "$@" 2>>"$T/4.log" &
 	eval "pid_4=$!"
 	child $!
-	wait_for 30 sh -c 'test "$(raftctl status -j | jq .level)" -ge 2'
+	raftctl -t 30s wait ready >/dev/null
 }
 RAFT_ENDPOINTS=unix:$T/4/raftd.sock
 head -c 900000 /dev/zero | tr '\0' x >"$T/part"

@@ -71,18 +71,17 @@ records() {
 }
 seq -f k%g 170 | records >"$T/records"
 RAFT_ENDPOINTS=unix:$T/3/raftd.sock
-ok "a server starts at the feature level of the first release" \
-    small --level-max 1
-ok "a server at the first feature level accepts 170 MB" \
+ok "a server starts with a limit above its default" small --store-max 300M
+ok "a server with a higher limit accepts 170 MB" \
     raftctl -t 60s import "$T/records"
 kill "$server"
 wait "$server"
-ok "the upgraded server starts with a store above its default limit" small
+ok "the restarted server starts with a store above its default limit" small
 limit() { raftctl status -j | jq_true '.store_max > 1.2 * .store_bytes'; }
-ok "the upgraded server raises its limit above the size of the store" \
+ok "the restarted server raises its limit above the size of the store" \
     wait_for 20 limit
-ok "the upgraded server accepts a write" raftctl -t 10s put k 1
-ok "the log of the upgraded server suggests setting store-max" \
+ok "the restarted server accepts a write" raftctl -t 10s put k 1
+ok "the log of the restarted server suggests setting store-max" \
     grep -q 'event=store_limit .*set store-max' "$T/3.log"
 
 # ---- groups share the memory for old revisions ------------------------------

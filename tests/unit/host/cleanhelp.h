@@ -23,7 +23,7 @@ count_copies(void *ctx, enum host_log_level severity, const char *fields)
 static inline void
 start_streams(void)
 {
-	set_options(FSM_LEVEL_HELD_STREAMS, true);
+	set_options(true);
 	options.snapshot_bytes = 512 * 1024;
 	options.wal_segment_size = 128 * 1024;
 	event_cb = count_copies;

@@ -55,10 +55,9 @@ open_at(uint64_t now_ns)
 }
 
 static inline void
-set_options(uint32_t level, bool streams)
+set_options(bool streams)
 {
 	options = server_options("peer:1", 1);
-	options.level_max = level;
 	options.streams = streams;
 	options.snapshot_bytes = 64u << 20;
 	options.clean_ms = DAY_MS;

@@ -25,24 +25,16 @@ static const struct sender gateway = {.who = WIRE_SERVER, .represents = true};
 static struct sender limited = {.who = "cn:a"}; /* see set_rules() */
 
 static inline void
-start_server(uint32_t level, bool streams)
+start_server(bool streams)
 {
 	struct host_options o = server_options("peer:1", 1);
 	struct errtext et = {""};
 
-	o.level_max = level;
 	o.streams = streams;
-	if (streams && level == FSM_LEVEL_CLUSTER)
-		level = FSM_LEVEL_HELD_STREAMS;
-	if (streams && level > FSM_LEVEL_LAST_STREAMS)
-		level = FSM_LEVEL_LAST_STREAMS;
 	mem = mem_new();
 	ck_assert_msg(
 	    server_open_as(&server, mem, &o, &et) == 0, "%s", et.text);
 	ck_assert(becomes_leader(&server));
-	for (int i = 0; i < TURNS && host_level(server.host) < level; i++)
-		turn(&server);
-	ck_assert_uint_eq(host_level(server.host), level);
 }
 
 static inline void

@@ -8,6 +8,7 @@
 #include "raftd/host/records/retain_log.h"
 #include "raftd/host/snapshots/state.h"
 #include "tests/common/suite.h"
+#include "tests/unit/host/copyhelp.h"
 #include "tests/unit/host/requesthelp.h"
 
 #define KB 1024u
@@ -16,7 +17,6 @@
 #define BATCH (30 * KB)
 
 static uint64_t rounds, copied, failures, releases;
-static uint32_t level;
 static bool reports_space, takes_snapshots;
 static uint64_t segment_size;
 static uint64_t disk_size; /* unless 0: the size of a disk that has holes */
@@ -82,7 +82,6 @@ open_group(void)
 	struct host_options o = server_options("peer:1", 1);
 	struct errtext et = {""};
 
-	o.level_max = level;
 	o.streams = true;
 	o.wal_segment_size = segment_size;
 	if (takes_snapshots)
@@ -98,10 +97,9 @@ open_group(void)
 }
 
 static void
-start_with_segments(uint32_t first_level, uint64_t size)
+start_with_segments(uint64_t size)
 {
 	mem = mem_new();
-	level = first_level;
 	segment_size = size;
 	rounds = copied = failures = releases = disk_size = 0;
 	reports_space = false;
@@ -111,9 +109,9 @@ start_with_segments(uint32_t first_level, uint64_t size)
 }
 
 static void
-start_at(uint32_t first_level)
+start(void)
 {
-	start_with_segments(first_level, SEGMENT);
+	start_with_segments(SEGMENT);
 }
 
 static void
@@ -185,7 +183,7 @@ check_quiet(void)
 
 START_TEST(test_old_records_hold_little_log_and_are_rarely_copied)
 {
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	write_quiet();
 	write_batches("quiet", MB);
 	limit_busy(1);
@@ -222,7 +220,7 @@ START_TEST(test_slow_read_continues_at_the_copy)
 	static struct fsm_log_ops log;
 	static struct fsm_ops ops;
 
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	write_quiet();
 	old_place = server.host->applied;
 	limit_busy(1);
@@ -240,7 +238,7 @@ END_TEST
 
 START_TEST(test_one_busy_topic_is_never_copied)
 {
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	limit_busy(_i * 2 * MB);
 	write_batches("busy", 12 * MB);
 	server_close(&server);
@@ -253,7 +251,7 @@ END_TEST
 
 START_TEST(test_padding_counts_as_dead_log)
 {
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	for (int i = 0; i < 3000; i++)
 		write_quiet();
 	ck_assert_uint_lt(disk_bytes(), 4 * MB);
@@ -261,16 +259,16 @@ START_TEST(test_padding_counts_as_dead_log)
 }
 END_TEST
 
-START_TEST(test_old_log_is_freed_after_an_upgrade)
+START_TEST(test_log_from_a_time_without_copies_is_freed)
 {
-	start_at(FSM_LEVEL_COPIES - 1);
+	start();
+	prevent_copies(server.host);
 	write_quiet();
 	limit_busy(1);
 	write_batches("busy", 10 * MB);
-	ck_assert_uint_eq(rounds, 0);
+	ck_assert_uint_eq(copied, 0);
 	ck_assert_uint_gt(disk_bytes(), 10 * MB);
 	server_close(&server);
-	level = FSM_LEVEL_COPIES;
 	open_group();
 	host_set_space(server.host, 1024 * MB, disk_bytes());
 	pass_seconds(20);
@@ -281,15 +279,16 @@ END_TEST
 
 START_TEST(test_short_disk_copies_earlier)
 {
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	host_set_space(server.host, 1024 * MB, disk_bytes());
 	write_batches("quiet", 2 * MB);
 	write_batches("busy", 2 * MB);
 	must(&anyone, "stream.delete", "[`busy`]");
 	pass_seconds(3);
 	ck_assert_uint_eq(rounds, 0);
-	/* The copies up to the first snapshot would not fit. */
-	host_set_space(server.host, SEGMENT, disk_bytes());
+	/* The copies up to the first snapshot would not fit.  Without a size
+	 * of the log, the server cannot release its base instead. */
+	host_set_space(server.host, SEGMENT, 0);
 	pass_seconds(3);
 	ck_assert_uint_eq(rounds, 0);
 	host_set_space(server.host, 2 * MB, disk_bytes());
@@ -304,7 +303,7 @@ END_TEST
 /* Each batch, and so each of its copies, leaves half a segment unused. */
 START_TEST(test_copies_cause_no_further_copies)
 {
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	for (int i = 0; i < 24; i++)
 		ck_assert(append_bytes(format("t%d", i), 135 * KB));
 	write_batches("busy", 2 * MB);
@@ -320,14 +319,14 @@ END_TEST
 /* The entries before the restart have very different sizes. */
 START_TEST(test_restarted_server_finds_the_dead_log)
 {
-	start_at(FSM_LEVEL_COPIES - 1);
+	start();
+	prevent_copies(server.host);
 	for (int i = 0; i < 1400; i++)
 		must(&anyone, "append", format("[`t%d`,[`x`]]", i));
 	for (int i = 0; i < 20; i++)
 		ck_assert(append_bytes("busy", 240 * KB));
 	must(&anyone, "stream.delete", "[`busy`]");
 	server_close(&server);
-	level = FSM_LEVEL_COPIES;
 	open_group();
 	mem->space_left = 1024 * MB;
 	reports_space = true;
@@ -341,7 +340,7 @@ START_TEST(test_fast_writers_wait_for_the_copies)
 {
 	int megabytes = 0;
 
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	limit_busy(1);
 	for (int i = 0; i < 1000 && megabytes < 60; i++) {
 		for (int n = server.host->requests.pool.open == 0 ? 2 : 0;
@@ -362,7 +361,7 @@ START_TEST(test_waiting_copy_drops_a_deleted_topic)
 	const struct fsm_ops *ops;
 	uint64_t last;
 
-	start_at(FSM_LEVEL_LAST);
+	start();
 	ops = server.host->ops;
 	for (int i = 0; i < 3; i++)
 		ck_assert(append_bytes(format("t%d", i), 40 * KB));
@@ -389,7 +388,7 @@ START_TEST(test_slow_snapshots_do_not_let_a_small_log_grow)
 {
 	struct snapshots *s;
 
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	limit_busy(1);
 	s = server.host->snap;
 	for (int i = 0; i < 200; i++) {
@@ -428,7 +427,7 @@ damage_text(const char *text)
 /* The damaged entry is archived, or without snapshots still in the log. */
 START_TEST(test_damage_that_the_copier_finds_is_repaired)
 {
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	server_close(&server);
 	takes_snapshots = _i == 0;
 	open_group();
@@ -450,7 +449,7 @@ END_TEST
 /* One or many deleted records are damaged, between two that remain. */
 START_TEST(test_damage_in_deleted_records_does_not_stop_the_copies)
 {
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	write_quiet();
 	for (int i = 0; i < 1 + 20 * _i; i++)
 		must(&anyone, "append", format("[`busy`,[`dead %d.`]]", i));
@@ -469,7 +468,7 @@ END_TEST
 /* Another member may have an intact copy of the record. */
 START_TEST(test_round_asks_the_members_for_a_damaged_record)
 {
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	write_quiet();
 	write_batches("busy", 3 * MB);
 	damage_text("the old record");
@@ -484,7 +483,7 @@ START_TEST(test_round_with_a_lost_segment_writes_nothing)
 {
 	uint64_t before;
 
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	write_quiet();
 	must(&anyone, "append", "[`other`,[`x`]]");
 	write_batches("other", 10 * BATCH);
@@ -512,7 +511,7 @@ fill_disk(void)
 
 START_TEST(test_full_disk_is_freed_despite_a_quiet_topic)
 {
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	write_quiet();
 	fill_disk();
 	if (_i == 0)
@@ -532,7 +531,7 @@ START_TEST(test_restarted_full_replica_reports_only_a_current_end)
 {
 	const char *changes = "[0,{'wait':0,'max_stale':1000000}]";
 
-	start_at(FSM_LEVEL_LAST);
+	start();
 	write_quiet();
 	fill_disk();
 	server_close(&server);
@@ -548,7 +547,7 @@ END_TEST
 
 START_TEST(test_group_that_refuses_writes_accepts_a_fence)
 {
-	start_at(FSM_LEVEL_LAST);
+	start();
 	if (_i == 0)
 		fill_disk();
 	else if (_i == 1)
@@ -570,7 +569,7 @@ END_TEST
 
 START_TEST(test_reserve_lets_a_deletion_free_the_disk)
 {
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	write_quiet();
 	write_batches("quiet", 5 * BATCH);
 	mem->space_left = 8 * MB;
@@ -594,7 +593,7 @@ END_TEST
 /* Copies that cannot free anything would only use up the last space. */
 START_TEST(test_full_disk_keeps_room_for_deletions)
 {
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	write_batches("quiet", SEGMENT);
 	fill_disk();
 	must(&anyone, "stream.delete", "[`busy`]");
@@ -627,7 +626,7 @@ share_disk(unsigned tenths, bool is_interleaved)
 	const unsigned batches = LARGE_DISK / LARGE_BATCH;
 	unsigned kept = 0;
 
-	start_at(FSM_LEVEL_IDENTITY);
+	start();
 	write_quiet();
 	disk_size = LARGE_DISK;
 	reports_space = true;
@@ -685,7 +684,7 @@ END_TEST
 /* Each copy has 600 KB, and leaves the rest of its segment unused. */
 START_TEST(test_unused_ends_of_segments_do_not_stop_the_copies)
 {
-	start_with_segments(FSM_LEVEL_IDENTITY, MB);
+	start_with_segments(MB);
 	server.host->opt.snapshot_bytes = LARGE_DISK / 4;
 	disk_size = LARGE_DISK;
 	reports_space = true;
@@ -743,7 +742,7 @@ START_TEST(test_each_disk_has_its_own_reserve)
 		bool is_full;
 	} disks[] = {{2, 50, false}, {0, 50, true}, {500, 40, true}};
 
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	host_set_space(server.host, disks[_i].first * MB + SEGMENT, 1024 * MB);
 	ck_assert(host_set_archive_space(
 	    server.host, disks[_i].archive * MB, 10 * MB));
@@ -783,7 +782,7 @@ main(void)
 	tcase_add_test(t, test_slow_read_continues_at_the_copy);
 	tcase_add_loop_test(t, test_one_busy_topic_is_never_copied, 0, 2);
 	tcase_add_test(t, test_padding_counts_as_dead_log);
-	tcase_add_test(t, test_old_log_is_freed_after_an_upgrade);
+	tcase_add_test(t, test_log_from_a_time_without_copies_is_freed);
 	tcase_add_test(t, test_short_disk_copies_earlier);
 	tcase_add_loop_test(
 	    t, test_full_disk_is_freed_despite_a_quiet_topic, 0, 2);

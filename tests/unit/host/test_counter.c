@@ -104,7 +104,6 @@ start_node(struct node *n)
 	o.id = id_of(n);
 	o.seed = now_ns + o.id;
 	o.election_ns = 2000000000;
-	o.level_max = FSM_LEVEL_LAST;
 	memcpy(o.address, o.bootstrap[o.id - 1].address, sizeof(o.address));
 	*s = (struct server){.disk = mem_disk(n->mem), .now_ns = now_ns};
 	STAILQ_INIT(&s->jobs);

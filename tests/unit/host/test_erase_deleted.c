@@ -13,7 +13,6 @@
 #include "tests/unit/host/quiethelp.h"
 
 #define SECRET "a-personal-secret"
-#define OLD_LEVEL 13 /* of stream groups in upgraded clusters */
 /* The delays that raftkit-guarantees(7) states, in hours. */
 #define KEY_HOURS (2 * 24 + 1)
 #define RECORD_HOURS (14 * 24 + 1)
@@ -34,7 +33,7 @@ count_events(void *ctx, enum host_log_level severity, const char *fields)
 static void
 start_group(bool streams)
 {
-	set_options(streams ? OLD_LEVEL : FSM_LEVEL_YEARS, streams);
+	set_options(streams);
 	start_quiet();
 	copied = warnings = 0;
 }
@@ -181,7 +180,7 @@ END_TEST
 
 START_TEST(test_files_of_an_older_release_are_cleaned)
 {
-	set_options(FSM_LEVEL_YEARS, false);
+	set_options(false);
 	options.clean_ms = 0;
 	start_quiet();
 	put_and_delete();
@@ -197,7 +196,7 @@ START_TEST(test_log_stays_for_a_day_and_for_the_history)
 {
 	const uint64_t days = _i == 0 ? 1 : 5;
 
-	set_options(FSM_LEVEL_YEARS, false);
+	set_options(false);
 	if (days > 1)
 		options.history_ns = days * DAY_MS * MS_NS;
 	start_quiet();
@@ -214,7 +213,7 @@ END_TEST
 
 START_TEST(test_archive_keeps_the_old_files)
 {
-	set_options(FSM_LEVEL_YEARS, false);
+	set_options(false);
 	options.archive_bytes = 1u << 30;
 	start_quiet();
 	put_and_delete();
@@ -226,7 +225,7 @@ END_TEST
 
 START_TEST(test_server_without_snapshots_cleans_nothing)
 {
-	set_options(FSM_LEVEL_YEARS, false);
+	set_options(false);
 	options.snapshot_bytes = 0;
 	start_quiet();
 	put_and_delete();
@@ -269,7 +268,7 @@ grow_and_shrink_history(void)
 
 START_TEST(test_history_shrinks_without_entries)
 {
-	set_options(FSM_LEVEL_YEARS, false);
+	set_options(false);
 	options.history_ns = 3 * HOUR_MS * MS_NS;
 	options.wal_segment_size = 4u << 20;
 	start_quiet();
@@ -282,7 +281,7 @@ START_TEST(test_cache_releases_only_old_entries)
 {
 	static char params[32 * 1024];
 
-	set_options(FSM_LEVEL_YEARS, false);
+	set_options(false);
 	options.cache_bytes_max = 16u << 20;
 	options.wal_segment_size = 4u << 20;
 	start_quiet();
@@ -390,7 +389,7 @@ START_TEST(test_steady_retention_needs_few_copies)
 	static char params[21000];
 	const unsigned hours = 60 * 24;
 
-	set_options(OLD_LEVEL, true);
+	set_options(true);
 	options.snapshot_bytes = 1u << 20;
 	options.wal_segment_size = 256 * 1024;
 	start_quiet();
@@ -413,7 +412,7 @@ START_TEST(test_many_permanent_records_are_copied_rarely)
 {
 	static char params[31000];
 
-	set_options(OLD_LEVEL, true);
+	set_options(true);
 	options.snapshot_bytes = options.wal_segment_size = 64 * 1024;
 	start_quiet();
 	(void)snprintf(params, sizeof(params), "[`kept`,[`%030000d`]]", 0);
@@ -508,7 +507,7 @@ write_with_record(int i, const char *session)
 static void
 store_reply(int i, const char *session)
 {
-	set_options(FSM_LEVEL_ERASURE, false);
+	set_options(false);
 	start_quiet();
 	must(&anyone, "put", "[`k`,`" SECRET "`]");
 	write_with_record(i, session);
@@ -813,7 +812,7 @@ START_TEST(test_order_erases_the_retry_of_a_trimmed_record)
 	    "[`t`,[`" SECRET "`,`live`],{" LASTING "}]";
 	static char filler[21000];
 
-	set_options(OLD_LEVEL, true);
+	set_options(true);
 	options.snapshot_bytes = 512 * 1024;
 	options.wal_segment_size = 128 * 1024;
 	start_quiet();
@@ -891,7 +890,7 @@ START_TEST(test_order_drops_only_old_strays_of_its_group)
 	const char *const others[] = {
 	    "snap/1-1-999.snap", "snap/2-1-1.snap", "snap/1-1-1.snap.saved"};
 
-	set_options(FSM_LEVEL_YEARS, false);
+	set_options(false);
 	options.archive_bytes = 1u << 30;
 	start_quiet();
 	put_and_delete();
@@ -911,7 +910,7 @@ END_TEST
 
 START_TEST(test_order_is_not_confirmed_early_or_without_snapshots)
 {
-	set_options(FSM_LEVEL_ERASURE, false);
+	set_options(false);
 	if (_i == 1)
 		options.snapshot_bytes = 0;
 	start_quiet();

@@ -125,7 +125,7 @@ has_revision(uint64_t rev)
 static void
 start_keys(void)
 {
-	set_options(FSM_LEVEL_YEARS, false);
+	set_options(false);
 	options.history_ns = DAY_MS * MS_NS;
 	options.snapshot_bytes = 8u << 20;
 	start_quiet();

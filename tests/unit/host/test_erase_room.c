@@ -144,7 +144,7 @@ END_TEST
 
 START_TEST(test_cleaning_waits_for_a_repair)
 {
-	set_options(FSM_LEVEL_YEARS, false);
+	set_options(false);
 	start_quiet();
 	must(&anyone, "put", "[`k`,`" SECRET "`]");
 	must(&anyone, "delete", "[`k`]");

@@ -1,5 +1,5 @@
 /*
- * test_every_method.c - rights, limits, reserved keys, levels and a full store
+ * test_every_method.c - rights, limits, reserved keys and a full store
  * apply to every row in the tables of methods.
  *
  * The test builds its requests from the column `params` of each row, so that it
@@ -118,9 +118,9 @@ send_sample(const struct sender *who, const struct sample *s)
 }
 
 static void
-start_with_data(const struct fsm_ops *ops, uint32_t level)
+start_with_data(const struct fsm_ops *ops)
 {
-	start_server(level, ops == &stream_ops);
+	start_server(ops == &stream_ops);
 	if (ops == &stream_ops)
 		return;
 	must(&anyone, "put", "[`a/old`,`1`]");
@@ -152,7 +152,7 @@ static const struct fsm_ops *const machines[] = {&kv_ops, &stream_ops};
 static void
 check_right_to_name(struct sample s)
 {
-	start_with_data(s.ops, FSM_LEVEL_LAST);
+	start_with_data(s.ops);
 	set_rules("cn:a write * a/\n");
 	if (s.method->right == FSM_RIGHT_TOUCHED)
 		ck_assert_msg(send_sample(&limited, &s) != WIRE_DENIED,
@@ -173,7 +173,7 @@ START_TEST(test_client_without_rights_can_call_nothing)
 {
 	struct sample s = {.ops = machines[_i], .name = "a/new", .value = "v"};
 
-	start_with_data(s.ops, FSM_LEVEL_LAST);
+	start_with_data(s.ops);
 	set_rules("cn:other admin\n");
 	for (size_t i = 0; (s.method = s.ops->method(i)) != NULL; i++)
 		ck_assert_msg(send_sample(&limited, &s) == WIRE_DENIED, "%s",
@@ -198,7 +198,7 @@ assert_refused(const struct sample *s, enum wire_status want)
 static void
 check_created_key(struct sample s)
 {
-	start_with_data(&kv_ops, FSM_LEVEL_LAST);
+	start_with_data(&kv_ops);
 	(void)send_sample(&anyone, &s);
 	if (has_keys(s.name)) {
 		creators++;
@@ -229,7 +229,7 @@ check_reserved_key(struct sample s)
 {
 	char unchanged[16];
 
-	start_with_data(&kv_ops, FSM_LEVEL_LAST);
+	start_with_data(&kv_ops);
 	must(&gateway, "put", "[`" REGISTRY_TOPICS "t`,`1`]");
 	(void)snprintf(unchanged, sizeof(unchanged), "mod_rev%c",
 	    (int)host_rev(server.host));
@@ -256,7 +256,7 @@ check_value(struct sample s)
 	if (strstr(p, "value") == NULL && !begins_with(p, "{if") &&
 	    strcmp(s.method->name, "stream.append") != 0)
 		return;
-	start_with_data(s.ops, FSM_LEVEL_LAST);
+	start_with_data(s.ops);
 	server.host->opt.value_len_max = SHORT_MAX;
 	s.value = LONG;
 	assert_refused(&s, WIRE_TOO_LARGE);
@@ -266,27 +266,6 @@ check_value(struct sample s)
 START_TEST(test_values_respect_their_limit)
 {
 	for_each_name(machines[_i], check_value);
-}
-END_TEST
-
-/* ---- levels ------------------------------------------------------------ */
-
-START_TEST(test_command_waits_for_its_level)
-{
-	struct sample s = {.ops = machines[_i], .name = "a/new", .value = "v"};
-	struct fsm_traits t;
-	unsigned count = 0;
-
-	for (size_t i = 0; (s.method = s.ops->method(i)) != NULL; i++) {
-		(void)get_params(&s, &t);
-		if (s.method->kind != FSM_COMMAND || t.level == FSM_LEVEL_FIRST)
-			continue;
-		start_with_data(s.ops, t.level - 1);
-		assert_refused(&s, WIRE_BUSY);
-		stop_server();
-		count++;
-	}
-	ck_assert_uint_ge(count, 3);
 }
 END_TEST
 
@@ -304,7 +283,6 @@ main(void)
 	tcase_add_test(
 	    t, test_no_method_changes_internal_keys_or_names_the_users);
 	tcase_add_loop_test(t, test_values_respect_their_limit, 0, 2);
-	tcase_add_loop_test(t, test_command_waits_for_its_level, 0, 2);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

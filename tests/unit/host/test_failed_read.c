@@ -31,7 +31,7 @@ static void
 setup(void)
 {
 	checks = errors = 0;
-	start_server(FSM_LEVEL_LAST, true);
+	start_server(true);
 	server.host->env.check_entries = count_checks;
 	server.host->env.log = count_errors;
 }

@@ -12,16 +12,15 @@
 static void
 setup(void)
 {
-	start_server(FSM_LEVEL_FENCES, false);
+	start_server(false);
 	set_rules("cn:a write * a/\n");
 }
 
 static void
-restart_at_level(uint32_t level)
+restart_empty(void)
 {
 	stop_server();
-	start_server(level, false);
-	set_rules("cn:a write * a/\n");
+	setup();
 }
 
 static bool
@@ -47,16 +46,13 @@ static const char *const calls[] = {"'put',['k','v']", "'get',['k']",
 
 START_TEST(test_request_needs_the_revision_of_the_users)
 {
-	for (uint32_t level = 7; level <= 8; level++) {
-		restart_at_level(level);
-		must(&anyone, "guarded", format("[%s,{'auth':0}]", calls[_i]));
-		must(&gateway, "put", USERS);
-		assert_users_changed(ask(
-		    &anyone, "guarded", format("[%s,{'auth':0}]", calls[_i])));
-		must(&anyone, "guarded",
-		    format("[%s,{'auth':%llu}]", calls[_i],
-			(unsigned long long)host_rev(server.host)));
-	}
+	must(&anyone, "guarded", format("[%s,{'auth':0}]", calls[_i]));
+	must(&gateway, "put", USERS);
+	assert_users_changed(
+	    ask(&anyone, "guarded", format("[%s,{'auth':0}]", calls[_i])));
+	must(&anyone, "guarded",
+	    format("[%s,{'auth':%llu}]", calls[_i],
+		(unsigned long long)host_rev(server.host)));
 }
 END_TEST
 
@@ -78,7 +74,6 @@ START_TEST(test_proposed_write_keeps_its_guard)
 	const struct request *r;
 	struct guard g;
 
-	restart_at_level((uint32_t)_i);
 	(void)submit(&anyone, "guarded", "['put',['k','v'],{'auth':0}]");
 	(void)host_turn(server.host, time_of(&server));
 	r = TAILQ_FIRST(&server.host->requests.queue[REQUEST_PENDING]);
@@ -116,7 +111,6 @@ START_TEST(test_stored_result_wins_over_the_guard)
 {
 	static const char put[] = "['put',['k','v'," SESSION "],{'auth':0}]";
 
-	restart_at_level((uint32_t)_i);
 	must(&anyone, "guarded", put);
 	must(&gateway, "put", USERS);
 	must(&anyone, "guarded", put);
@@ -139,7 +133,6 @@ START_TEST(test_log_with_guards_is_replayed)
 	struct host_options o = server_options("peer:1", 1);
 	struct errtext et = {""};
 
-	restart_at_level((uint32_t)_i);
 	must(&anyone, "guarded", "['put',['early','v'],{'auth':0}]");
 	must(&gateway, "put", USERS);
 	assert_users_changed(
@@ -243,7 +236,7 @@ race(const char *method, const char *params, bool with_lock)
 START_TEST(test_lease_is_checked_when_the_entry_is_applied)
 {
 	for (int with_lock = 0; with_lock < 2; with_lock++) {
-		restart_at_level(FSM_LEVEL_FENCES);
+		restart_empty();
 		grant_own_lease();
 		must(&limited, "lease.grant", "[100000]");
 		ck_assert_int_eq(
@@ -258,16 +251,13 @@ START_TEST(test_each_set_of_a_guard_must_contain_the_lease)
 {
 	const char *method = of_lease[_i].method, *params = of_lease[_i].params;
 
-	for (uint32_t level = 7; level <= 8; level++) {
-		restart_at_level(level);
-		grant_own_lease();
-		ck_assert_int_eq(ask(&limited, "guarded",
-				     format("['%s',%s,{'leases':[['b','']]}]",
-					 method, params)),
-		    WIRE_DENIED);
-		must(&limited, "guarded",
-		    format("['%s',%s,{'leases':[['a','b']]}]", method, params));
-	}
+	grant_own_lease();
+	ck_assert_int_eq(
+	    ask(&limited, "guarded",
+		format("['%s',%s,{'leases':[['b','']]}]", method, params)),
+	    WIRE_DENIED);
+	must(&limited, "guarded",
+	    format("['%s',%s,{'leases':[['a','b']]}]", method, params));
 }
 END_TEST
 
@@ -428,7 +418,7 @@ START_TEST(test_open_read_ends_with_the_right)
 	uint64_t before;
 
 	stop_server();
-	start_server(FSM_LEVEL_FENCES, open_reads[_i].streams);
+	start_server(open_reads[_i].streams);
 	if (open_reads[_i].streams)
 		must(&anyone, "stream.create", "['a',[0]]");
 	set_rules("cn:a write * a/\n");
@@ -459,12 +449,12 @@ main(void)
 	tcase_add_loop_test(
 	    t, test_request_needs_the_revision_of_the_users, 0, COUNT(calls));
 	tcase_add_test(t, test_write_behind_a_change_of_the_users_is_refused);
-	tcase_add_loop_test(t, test_proposed_write_keeps_its_guard, 7, 9);
+	tcase_add_test(t, test_proposed_write_keeps_its_guard);
 	tcase_add_test(t, test_write_behind_an_inherited_change_is_refused);
 	tcase_add_test(t, test_server_that_lags_behind_the_guard_serves_reads);
-	tcase_add_loop_test(t, test_stored_result_wins_over_the_guard, 7, 9);
+	tcase_add_test(t, test_stored_result_wins_over_the_guard);
 	tcase_add_test(t, test_refused_write_can_be_repeated_with_a_new_guard);
-	tcase_add_loop_test(t, test_log_with_guards_is_replayed, 7, 9);
+	tcase_add_test(t, test_log_with_guards_is_replayed);
 	tcase_add_test(t, test_watch_ends_without_the_event);
 	tcase_add_test(t, test_long_poll_ends_without_the_event);
 	tcase_add_test(t, test_full_store_accepts_a_change_of_the_users);

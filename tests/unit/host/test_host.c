@@ -1519,49 +1519,6 @@ no_backlog(void *ctx, uint64_t peer)
 	return 0;
 }
 
-/* Below level 8, the leader may refuse a write that is already in its log. */
-START_TEST(test_repeated_write_with_a_refused_guard_has_an_unknown_outcome)
-{
-	static const char put[] =
-	    "\x94\x00\x01\xa7guarded\x93\xa3put\x93\xa1k\xa1v"
-	    "\x82\xa7session\xa1s\xa3seq\x01\x80";
-	const bool is_repeated = _i % 2 == 1, has_lease = _i >= 2;
-	const char *text =
-	    has_lease ? "the lease has other keys" : "the users have changed";
-	struct answer a = {.group = 1,
-	    .status = has_lease ? WIRE_DENIED : WIRE_CONDITION,
-	    .text = mp_span(text, strlen(text))};
-	struct wire_error err;
-	struct mp_buf b = {0};
-	struct frame f;
-
-	start_with_three_members();
-	server.host->env.peer_backlog = no_backlog;
-	receive_hello(NULL);
-	host_peer_linked(server.host, 2, time_of(&server));
-	send_entry(2);
-	ck_assert_int_eq(
-	    frame_parse((const uint8_t *)put, sizeof(put) - 1, &f), 0);
-	host_client_request(server.host, 1, &f, HOST_ERRORS_AS_MAP);
-	turn(&server);
-	if (is_repeated) {
-		dispatch_answers_lost(server.host, 2);
-		turn(&server);
-	}
-	ck_assert_uint_eq(server.host->requests.queued[REQUEST_FORWARDED], 1);
-	a.nonce = server.host->nonce;
-	a.id = TAILQ_FIRST(&server.host->requests.queue[REQUEST_FORWARDED])->id;
-	answer_put(&b, &a);
-	send_from(2, &b);
-	mp_buf_release(&b);
-	turn(&server);
-	ck_assert_int_eq(
-	    frame_parse(server.reply.data, server.reply.len, &f), 0);
-	wire_read_error(f.error, &err);
-	ck_assert_int_eq(err.status, is_repeated ? WIRE_UNKNOWN : a.status);
-}
-END_TEST
-
 static void
 send_forward(void)
 {
@@ -2071,7 +2028,7 @@ START_TEST(test_voter_is_preferred_again_after_a_pause)
 	m.term = server.host->hard.term;
 	p = host_peer(server.host, 2);
 	core_reset_rtt(p);
-	p->link_up = p->times.reads_probes = true;
+	p->link_up = true;
 	for (int i = 0; i < 1000 && keeps_leading(); i++) {
 		if (i == 20) {
 			p->priority = 1;
@@ -2634,11 +2591,6 @@ START_TEST(test_clock_record_precedes_the_next_write)
 	struct host *h = server.host;
 	uint64_t last, wall_ms;
 
-	server.host->opt.level_max = FSM_LEVEL_LAST;
-	for (int i = 0; i < 100 && host_level(server.host) < FSM_LEVEL_CLOCK;
-	     i++)
-		turn(&server);
-	ck_assert_uint_eq(host_level(server.host), FSM_LEVEL_LAST);
 	(void)call_with_number("lease.grant", 1000000);
 	server.now_ns += UINT64_C(3600) * 1000000000;
 	last = h->log.last;
@@ -2663,9 +2615,6 @@ START_TEST(test_slow_commit_gets_only_one_clock_record)
 	struct host *h = server.host;
 	uint64_t last;
 
-	h->opt.level_max = FSM_LEVEL_LAST;
-	for (int i = 0; i < 100 && host_level(h) < FSM_LEVEL_CLOCK; i++)
-		turn(&server);
 	server.now_ns += UINT64_C(3600) * 1000000000;
 	last = h->log.last;
 	send_put(1);
@@ -3207,9 +3156,6 @@ main(void)
 	tcase_add_test(t, test_a_removed_server_neither_votes_nor_campaigns);
 	tcase_add_test(t, test_a_removed_server_keeps_its_links_for_a_while);
 	tcase_add_test(t, test_a_removed_server_waits_for_late_forwards);
-	tcase_add_loop_test(t,
-	    test_repeated_write_with_a_refused_guard_has_an_unknown_outcome, 0,
-	    4);
 	tcase_add_test(t, test_paused_leader_ignores_earlier_responses);
 	tcase_add_test(t, test_new_address_is_accepted_only_from_the_member);
 	tcase_add_test(t, test_full_follower_truncates_only_durable_entries);

@@ -26,7 +26,6 @@ open_server(void)
 	struct host_options o = server_options("peer:1", 1);
 	struct errtext et = {""};
 
-	o.level_max = FSM_LEVEL_COPIES;
 	o.streams = true;
 	o.cache_bytes_max = cache_len;
 	o.wal_segment_size = SEGMENT_LEN;
@@ -246,9 +245,6 @@ compact_into_pieces(uint32_t count)
 	struct mp_cur c;
 	struct frame f;
 
-	for (int i = 0; i < TURNS && host_level(server.host) < FSM_LEVEL_COPIES;
-	     i++)
-		turn(&server);
 	begin_request(&b, "stream.configure", "t", 2);
 	mp_put_map(&b, 1);
 	mp_put_kv_u64(&b, "cleanup", 1);

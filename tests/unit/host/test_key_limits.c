@@ -18,7 +18,7 @@ START_TEST(test_append_warns_above_the_limit_and_after_each_doubling)
 {
 	static const unsigned expected[] = {0, 1, 1, 2, 2};
 
-	start_server(FSM_LEVEL_LAST, false);
+	start_server(false);
 	server.host->opt.append_len_max = WIRE_VALUE_LEN_DEFAULT;
 	server.host->opt.value_len_max = 4;
 	server.host->env.log = count_warning;

@@ -41,7 +41,7 @@ large_apply(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
 static void
 setup(void)
 {
-	start_server(FSM_LEVEL_LAST, false);
+	start_server(false);
 	ops = kv_ops;
 	ops.query = large_query;
 	ops.apply = large_apply;

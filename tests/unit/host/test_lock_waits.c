@@ -22,7 +22,7 @@ count_check(const struct fsm *f, struct mp_span params, bool now,
 static void
 setup(void)
 {
-	start_server(FSM_LEVEL_LAST, false);
+	start_server(false);
 	ops = kv_ops;
 	waits = *kv_ops.waits;
 	waits.answer = count_check;

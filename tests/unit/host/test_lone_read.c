@@ -8,7 +8,7 @@
 static void
 setup(void)
 {
-	start_server(FSM_LEVEL_LAST, false);
+	start_server(false);
 	must(&anyone, "put", "['k','first']");
 	server.replies = 0;
 }

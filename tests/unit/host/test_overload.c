@@ -52,9 +52,6 @@ setup(void)
 	mem = mem_new();
 	ck_assert_int_eq(server_open_as(&server, mem, &o, NULL), 0);
 	ck_assert(becomes_leader(&server));
-	for (int i = 0; i < TURNS && host_level(server.host) < FSM_LEVEL_LAST;
-	     i++)
-		turn(&server);
 	memset(seen, 0, sizeof(seen));
 	flags = 0;
 	server.host->env.client_send = note_reply;

@@ -10,7 +10,7 @@ static uint64_t replies; /* before the first take */
 static void
 setup(void)
 {
-	start_server(FSM_LEVEL_LAST, false);
+	start_server(false);
 	turn(&server);
 	replies = server.replies;
 }

@@ -20,7 +20,7 @@ setup(void)
 {
 	char values[256 * 3 + 1] = "";
 
-	start_server(FSM_LEVEL_LAST, false);
+	start_server(false);
 	for (int i = 0; i < 256; i++)
 		memcpy(values + 3 * i, "'',", 3);
 	values[256 * 3 - 1] = '\0';

@@ -13,7 +13,6 @@
 
 static struct memdisk *mem;
 static struct server server;
-static uint64_t peer_level; /* level_known in the peer's hello */
 static bool is_untrusted;   /* in the peer's hello */
 static unsigned life_count; /* messages "life" to the peer */
 static uint64_t last_life;
@@ -24,7 +23,6 @@ setup(void)
 	struct errtext et = {""};
 
 	mem = mem_new();
-	peer_level = FSM_LEVEL_IDENTITY + 1;
 	life_count = 0;
 	is_untrusted = false;
 	ck_assert_msg(server_open_of(&server, mem, 3, &et) == 0, "%s", et.text);
@@ -51,7 +49,6 @@ link_peer(uint64_t boot, uint64_t life)
 	theirs.boot = boot;
 	theirs.life = life;
 	theirs.untrusted = is_untrusted;
-	theirs.level_known = peer_level;
 	theirs.known = (struct peer_record){0};
 	(void)snprintf(theirs.address, HOST_ADDR_MAX, "peer:2");
 	ck_assert_ptr_null(
@@ -165,18 +162,14 @@ START_TEST(test_report_can_overtake_a_hello)
 }
 END_TEST
 
-/*
- * The peer's own volume may still return.  In case 1, the peer runs a release
- * that does not report the end of its quarantine.
- */
+/* The peer's own volume may still return. */
 START_TEST(test_record_stays_until_a_quarantine_ends)
 {
 	link_peer(5, 0);
 	unlink_peer();
-	peer_level -= (uint64_t)_i;
 	is_untrusted = true;
 	link_peer(1, 0);
-	ck_assert_uint_eq(get_record().boot, _i == 0 ? 5 : 1);
+	ck_assert_uint_eq(get_record().boot, 5);
 	receive_life(40);
 	ck_assert_uint_eq(get_record().boot, 1);
 	ck_assert_uint_eq(get_record().life, 40);
@@ -209,20 +202,18 @@ note_life_cb(void *ctx, uint64_t peer, const struct piece *p, unsigned count)
 	life_count++;
 }
 
-/* In case 1, the peer runs a release that does not know the message. */
 START_TEST(test_new_life_is_reported_once)
 {
 	struct host *h = server.host;
 
 	h->env.peer_send = note_life_cb;
-	peer_level -= (uint64_t)_i;
 	h->replicate.cleared = 7;
 	turn(&server);
 	ck_assert_uint_eq(h->identity.life, 7);
 	link_peer(1, 0);
 	turn(&server);
-	ck_assert_uint_eq(life_count, _i == 0);
-	ck_assert(_i == 1 || last_life == 7);
+	ck_assert_uint_eq(life_count, 1);
+	ck_assert_uint_eq(last_life, 7);
 }
 END_TEST
 
@@ -238,8 +229,8 @@ main(void)
 	tcase_add_test(t, test_reported_life_is_recorded);
 	tcase_add_test(t, test_record_of_an_earlier_start_keeps_its_life);
 	tcase_add_loop_test(t, test_report_can_overtake_a_hello, 0, 2);
-	tcase_add_loop_test(t, test_new_life_is_reported_once, 0, 2);
-	tcase_add_loop_test(t, test_record_stays_until_a_quarantine_ends, 0, 2);
+	tcase_add_test(t, test_new_life_is_reported_once);
+	tcase_add_test(t, test_record_stays_until_a_quarantine_ends);
 	tcase_add_test(t, test_known_life_does_not_end_a_quarantine);
 	suite_add_tcase(s, t);
 	return run_suite(s);

@@ -9,12 +9,12 @@
 #include "raftd/host/report/health.h"
 #include "raftd/server/storage/scrub.h"
 #include "tests/common/suite.h"
+#include "tests/unit/host/copyhelp.h"
 #include "tests/unit/host/requesthelp.h"
 
 #define RECORDS 60
 
-static uint32_t level;
-static bool takes_snapshots, searches;
+static bool takes_snapshots, searches, copies;
 static char events[1 << 16];
 
 static void
@@ -34,12 +34,17 @@ pass_seconds(int seconds)
 }
 
 static void
+setup(void)
+{
+	copies = true;
+}
+
+static void
 open_group(void)
 {
 	struct host_options o = server_options("peer:1", 1);
 	struct errtext et = {""};
 
-	o.level_max = level;
 	o.streams = true;
 	o.snapshot_entries = takes_snapshots ? 10 : 0;
 	o.wal_segment_size = 256 * 1024; /* too large for other copies */
@@ -48,15 +53,16 @@ open_group(void)
 	ck_assert_msg(
 	    server_open_as(&server, mem, &o, &et) == 0, "%s", et.text);
 	server.host->env.log = store_event;
+	if (!copies)
+		prevent_copies(server.host);
 	events[0] = '\0';
 }
 
 /* Free the beginning of the log.  Several snapshots then follow the base. */
 static void
-start_at(uint32_t first_level)
+start(void)
 {
 	mem = mem_new();
-	level = first_level;
 	takes_snapshots = true;
 	open_group();
 	ck_assert(becomes_leader(&server));
@@ -132,7 +138,7 @@ check_complete(void)
 
 START_TEST(test_intact_replica_reports_and_copies_nothing)
 {
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	restart();
 	pass_seconds(10);
 	ck_assert_ptr_null(strstr(events, "_missing"));
@@ -143,7 +149,8 @@ END_TEST
 
 START_TEST(test_later_snapshot_does_not_replace_the_base)
 {
-	start_at(FSM_LEVEL_COPIES - 1);
+	copies = false;
+	start();
 	delete_base();
 	restart();
 	pass_seconds(10);
@@ -156,7 +163,7 @@ END_TEST
 
 START_TEST(test_only_server_repairs_its_base)
 {
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	delete_base();
 	takes_snapshots = _i == 0;
 	restart();
@@ -172,7 +179,7 @@ START_TEST(test_scrub_notices_a_deleted_base)
 	    .is_part = _i == 1, .is_snapshots_only = _i == 1};
 	uint64_t index;
 
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	index = get_base()->file.index;
 	delete_base();
 	host_scrubbed(server.host, &result);
@@ -184,7 +191,7 @@ END_TEST
 
 START_TEST(test_repair_waits_for_disk_space)
 {
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	delete_base();
 	restart();
 	host_set_space(server.host, 1500, 1);
@@ -201,7 +208,7 @@ START_TEST(test_replica_without_old_records_is_not_in_sync)
 {
 	struct host_health health;
 
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	lose_records();
 	restart();
 	ck_assert(replica_lack_of(server.host, 1).records);
@@ -225,7 +232,7 @@ START_TEST(test_replica_with_a_damaged_archive_is_not_in_sync)
 	struct scrub_result result = {
 	    .old = {.left = 1, .last_unreadable = UINT64_MAX}};
 
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	result.old.problem.problem = "missing";
 	host_scrubbed(server.host, &result);
 	ck_assert(!members_in_sync(server.host, 1));
@@ -236,7 +243,7 @@ END_TEST
 
 START_TEST(test_damage_before_a_restart_counts_until_it_is_checked)
 {
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	host_recall_damage(server.host);
 	ck_assert(has_problem("damaged"));
 	ck_assert(!members_in_sync(server.host, 1));
@@ -282,10 +289,9 @@ scrub(struct scrub_limit limit)
 
 /* Archive a deleted record and two others that share its segment. */
 static void
-archive_deleted_record(uint32_t first_level)
+archive_deleted_record(void)
 {
 	mem = mem_new();
-	level = first_level;
 	takes_snapshots = false;
 	open_group();
 	ck_assert(becomes_leader(&server));
@@ -305,7 +311,7 @@ archive_deleted_record(uint32_t first_level)
 
 START_TEST(test_only_damage_in_needed_entries_ends_the_sync)
 {
-	archive_deleted_record(FSM_LEVEL_COPIES - 1);
+	archive_deleted_record();
 	damage("deleted record");
 	ck_assert_uint_eq(scrub((struct scrub_limit){0}).left, 1);
 	ck_assert(has_problem("damaged"));
@@ -342,7 +348,7 @@ START_TEST(test_damage_in_deleted_records_heals)
 	const struct scrub_limit limit = {.fetch = fetch_nothing};
 	uint64_t lost;
 
-	archive_deleted_record(FSM_LEVEL_COPIES);
+	archive_deleted_record();
 	server.host->env.check_entries = count_check;
 	damage(_i == 0 ? "deleted record" : "surrounded record");
 	must(&anyone, "backup.hold", "[]");
@@ -390,7 +396,7 @@ START_TEST(test_idle_group_heals_with_a_snapshot_inside_wal)
 	const struct scrub_limit limit = {.fetch = fetch_nothing};
 	uint64_t lost;
 
-	archive_deleted_record(FSM_LEVEL_COPIES);
+	archive_deleted_record();
 	lose_older_snapshots();
 	damage(_i == 0 ? "deleted record" : "surrounded record");
 	lost = scrub(limit).first_lost;
@@ -413,7 +419,7 @@ START_TEST(test_hopeless_repair_leaves_wal_alone)
 	const struct scrub_limit limit = {.fetch = fetch_nothing};
 	uint64_t log_from;
 
-	archive_deleted_record(FSM_LEVEL_COPIES);
+	archive_deleted_record();
 	lose_older_snapshots();
 	log_from = server.host->records.log_from;
 	damage("first order");
@@ -433,7 +439,7 @@ START_TEST(test_core_learns_what_the_start_has_applied)
 	struct raft_status st;
 	uint64_t applied;
 
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	restart();
 	applied = server.host->applied;
 	ck_assert_uint_gt(applied, server.host->st.first);
@@ -447,7 +453,7 @@ START_TEST(test_check_of_other_entries_keeps_known_damage)
 {
 	struct scrub_old old;
 
-	archive_deleted_record(FSM_LEVEL_COPIES - 1);
+	archive_deleted_record();
 	damage("first order");
 	old = scrub((struct scrub_limit){0});
 	old = scrub((struct scrub_limit){.from = server.host->records.log_from,
@@ -464,7 +470,7 @@ START_TEST(test_unreadable_identity_fails_the_scrub)
 	struct scrub_limit limit = {.terms = read_terms};
 	struct scrub_result result;
 
-	archive_deleted_record(FSM_LEVEL_COPIES - 1);
+	archive_deleted_record();
 	damage("first order");
 	(void)scrub(limit);
 	ck_assert_int_eq(
@@ -489,7 +495,7 @@ START_TEST(test_continued_pass_skips_only_intact_segments)
 	struct scrub_limit limit = {.place = &place, .moved = ignore_move};
 	struct scrub_old old;
 
-	archive_deleted_record(FSM_LEVEL_COPIES - 1);
+	archive_deleted_record();
 	damage("first order");
 	old = scrub(limit);
 	ck_assert_uint_eq(old.left, 1);
@@ -503,7 +509,8 @@ END_TEST
 static void
 fill_archive(void)
 {
-	start_at(FSM_LEVEL_COPIES - 1);
+	copies = false;
+	start();
 	for (int i = 0; i < 300; i++)
 		must(&anyone, "append", "[`orders`,[`x`]]");
 }
@@ -745,7 +752,7 @@ START_TEST(test_overlapping_backups_let_the_base_advance)
 {
 	uint64_t base;
 
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	base = hold("[{`id`:1}]");
 	for (int id = 1; id < 3 * BACKUP_HOLDS_MAX; id++) {
 		const uint64_t old = base;
@@ -764,7 +771,7 @@ START_TEST(test_snapshot_of_a_backup_stays)
 {
 	uint64_t base;
 
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	hold("[{`id`:1}]");
 	replace_records();
 	base = hold("[{`id`:2}]");
@@ -780,7 +787,7 @@ START_TEST(test_backup_from_another_server_holds_the_old_base)
 {
 	uint64_t base;
 
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	base = hold("[{`id`:1}]");
 	replace_records();
 	ck_assert_uint_eq(
@@ -796,7 +803,7 @@ START_TEST(test_hold_lasts_a_minute)
 {
 	uint64_t base;
 
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	for (int id = 1; id < BACKUP_HOLDS_MAX && _i == 1; id++)
 		hold(format("[{`id`:%d}]", id));
 	base = hold(_i == 0 ? "[]" : "[{`id`:100}]");
@@ -814,7 +821,7 @@ START_TEST(test_terms_before_the_base_are_known)
 {
 	uint64_t first, term;
 
-	start_at(FSM_LEVEL_COPIES);
+	start();
 	first = server.host->st.first;
 	term = raft_term_at(server.host->raft, first);
 	ck_assert_uint_eq(raft_term_at(server.host->raft, first - 2), 0);
@@ -830,7 +837,7 @@ main(void)
 	Suite *s = suite_create("retain_log");
 	TCase *t = tcase_create("completeness");
 
-	tcase_add_checked_fixture(t, NULL, stop_server);
+	tcase_add_checked_fixture(t, setup, stop_server);
 	tcase_set_timeout(t, 120);
 	tcase_add_test(t, test_intact_replica_reports_and_copies_nothing);
 	tcase_add_test(t, test_later_snapshot_does_not_replace_the_base);

@@ -125,11 +125,6 @@ START_TEST(test_full_store_accepts_only_deletes)
 {
 	unsigned keys;
 
-	/* Nested transactions require feature level 2. */
-	server.host->opt.level_max = 2;
-	for (int i = 0; i < 1000 && host_level(server.host) < 2; i++)
-		turn(&server);
-	ck_assert_uint_eq(host_level(server.host), 2);
 	keys = fill();
 	ck_assert_uint_ge(keys, LIMIT / (VALUE + 200));
 	ck_assert_uint_le(keys, LIMIT / VALUE + 1);
@@ -249,13 +244,13 @@ START_TEST(test_full_store_still_grants_locks)
 END_TEST
 
 static struct fsm_rules
-second_level(const struct fsm *f)
+floor_rules(const struct fsm *f)
 {
 	(void)f;
-	return (struct fsm_rules){.level = 2, .value_max = VALUE};
+	return (struct fsm_rules){.level = FSM_LEVEL_FLOOR, .value_max = VALUE};
 }
 
-/* Open server 1 of three, at feature level 2. */
+/* Open server 1 of three, as if it had reached the floor. */
 static struct host *
 open_three(void)
 {
@@ -269,7 +264,7 @@ open_three(void)
 	ck_assert_int_eq(server_open_of(&server, mem, 3, &et), 0);
 	h = server.host;
 	ops = *h->ops;
-	ops.rules = second_level;
+	ops.rules = floor_rules;
 	h->ops = &ops;
 	return h;
 }
@@ -347,16 +342,13 @@ reload_after(uint64_t ns, uint64_t store_max)
 	store_limit_update(server.host);
 }
 
-/* An earlier release would close the link after an unknown message. */
-START_TEST(test_only_a_changed_limit_is_reported_to_newer_peers)
+START_TEST(test_only_a_changed_limit_is_reported_to_linked_peers)
 {
 	struct host *h = open_three();
-	struct host_hello old = {.level_known = FSM_LEVEL_STORE_MESSAGE - 1};
 
 	receive_hello(2, 0, 0);
 	receive_hello(3, 0, 0);
-	store_limit_read_hello(h, host_peer(h, 3), &old);
-	host_peer(h, 2)->link_up = host_peer(h, 3)->link_up = true;
+	host_peer(h, 2)->link_up = true;
 	h->env.peer_send = count_report;
 	reload_after(SECOND_NS, 0);
 	ck_assert_uint_eq(reports[2], 0);
@@ -394,7 +386,6 @@ open_again(void)
 	server_close(&server);
 	ck_assert_msg(server_open(&server, mem, &et) == 0, "%s", et.text);
 	server.host->opt.store_default = LIMIT;
-	server.host->opt.level_max = 2;
 	ck_assert(becomes_leader(&server));
 }
 
@@ -405,11 +396,10 @@ START_TEST(test_default_limit_exceeds_the_data_of_older_servers)
 	unsigned key = 0;
 
 	server.host->opt.store_max = 0;
-	server.host->opt.store_default = LIMIT;
-	/* The first release had no limit and no other feature level. */
+	/* The first release had no limit. */
 	while (key < 20 * LIMIT / VALUE)
 		ck_assert(!put_is_refused(key++));
-	server.host->opt.level_max = 2;
+	server.host->opt.store_default = LIMIT;
 	for (int i = 0; i < 1000 && store_limit(h) == 0; i++)
 		turn(&server);
 	limit = store_limit(h);
@@ -504,7 +494,8 @@ main(void)
 	tcase_add_test(t, test_warning_precedes_a_full_store);
 	tcase_add_test(t, test_full_store_still_grants_locks);
 	tcase_add_test(t, test_smallest_limit_of_a_member_applies);
-	tcase_add_test(t, test_only_a_changed_limit_is_reported_to_newer_peers);
+	tcase_add_test(
+	    t, test_only_a_changed_limit_is_reported_to_linked_peers);
 	tcase_add_test(t, test_a_store_at_its_limit_is_logged_once);
 	tcase_add_test(t, test_default_limit_exceeds_the_data_of_older_servers);
 	tcase_add_test(t, test_members_agree_on_the_default_limit);

@@ -6,9 +6,9 @@
 #include "tests/unit/host/quiethelp.h"
 
 static void
-start_with_lease(uint32_t level, uint64_t ttl_ms)
+start_with_lease(uint64_t ttl_ms)
 {
-	set_options(level, false);
+	set_options(false);
 	start_quiet();
 	must(&anyone, "lease.grant",
 	    format("[%llu,{'lease':7}]", (unsigned long long)ttl_ms));
@@ -54,14 +54,14 @@ get_lost_ms(uint64_t granted_ns, uint64_t ttl_ms)
 
 START_TEST(test_long_lease_causes_one_entry_per_hour)
 {
-	start_with_lease(FSM_LEVEL_YEARS, 30 * DAY_MS);
+	start_with_lease(30 * DAY_MS);
 	ck_assert_uint_eq(count_entries(3 * HOUR_MS, MINUTE_MS), 3);
 }
 END_TEST
 
 START_TEST(test_no_deadline_causes_no_entry)
 {
-	set_options(FSM_LEVEL_YEARS, _i == 1);
+	set_options(_i == 1);
 	start_quiet();
 	must(&anyone, "append", "[`t`,[`v`]]");
 	ck_assert_uint_eq(count_entries(3 * DAY_MS, HOUR_MS), 0);
@@ -70,19 +70,11 @@ START_TEST(test_no_deadline_causes_no_entry)
 }
 END_TEST
 
-/* An older server would report the time to live as of the last entry. */
-START_TEST(test_lower_level_ticks_each_second)
-{
-	start_with_lease(FSM_LEVEL_YEARS - 1, 30 * DAY_MS);
-	ck_assert_uint_ge(count_entries(20000, 2000), 10);
-}
-END_TEST
-
 START_TEST(test_remaining_time_falls_between_entries)
 {
 	uint64_t granted_ns;
 
-	start_with_lease(FSM_LEVEL_YEARS, 30 * DAY_MS);
+	start_with_lease(30 * DAY_MS);
 	granted_ns = server.now_ns;
 	ck_assert_uint_eq(count_entries(50 * MINUTE_MS, MINUTE_MS), 0);
 	ck_assert_uint_lt(get_lost_ms(granted_ns, 30 * DAY_MS), 1000);
@@ -93,7 +85,7 @@ START_TEST(test_clean_stop_loses_no_time)
 {
 	uint64_t granted_ns;
 
-	start_with_lease(FSM_LEVEL_YEARS, 30 * DAY_MS);
+	start_with_lease(30 * DAY_MS);
 	granted_ns = server.now_ns;
 	pass_ms(50 * MINUTE_MS, MINUTE_MS);
 	host_stop(server.host);
@@ -109,7 +101,7 @@ START_TEST(test_crash_extends_a_lease_by_at_most_one_percent)
 	const uint64_t ttl_ms = 10 * HOUR_MS;
 	uint64_t granted_ns;
 
-	start_with_lease(FSM_LEVEL_YEARS, ttl_ms);
+	start_with_lease(ttl_ms);
 	granted_ns = server.now_ns;
 	pass_ms(55 * MINUTE_MS, 10000);
 	crash_and_start();
@@ -125,7 +117,7 @@ END_TEST
 
 START_TEST(test_new_link_causes_one_entry)
 {
-	start_with_lease(FSM_LEVEL_YEARS, 30 * DAY_MS);
+	start_with_lease(30 * DAY_MS);
 	pass_ms(10 * MINUTE_MS, MINUTE_MS);
 	ck_assert_ptr_nonnull(host_add_peer(server.host, 2));
 	host_link_up(server.host, 2);
@@ -135,7 +127,7 @@ END_TEST
 
 START_TEST(test_daily_crashes_do_not_stop_retention)
 {
-	set_options(FSM_LEVEL_MARKS + 1, true);
+	set_options(true);
 	start_quiet();
 	must(&anyone, "stream.create", "[`t`,[0],{'retention_ms':604800000}]");
 	must(&anyone, "append", "[`t`,[`old record`]]");
@@ -153,7 +145,7 @@ END_TEST
 /* With many partitions, the next expiry is always near. */
 START_TEST(test_near_expiry_causes_one_entry_per_minute)
 {
-	set_options(FSM_LEVEL_MARKS + 1, true);
+	set_options(true);
 	start_quiet();
 	must(&anyone, "stream.create", "[`t`,[0],{'retention_ms':200000}]");
 	must(&anyone, "append", "[`t`,[`old record`]]");
@@ -172,7 +164,6 @@ main(void)
 	tcase_add_checked_fixture(t, NULL, stop_server);
 	tcase_add_test(t, test_long_lease_causes_one_entry_per_hour);
 	tcase_add_loop_test(t, test_no_deadline_causes_no_entry, 0, 2);
-	tcase_add_test(t, test_lower_level_ticks_each_second);
 	tcase_add_test(t, test_remaining_time_falls_between_entries);
 	tcase_add_test(t, test_clean_stop_loses_no_time);
 	tcase_add_test(t, test_crash_extends_a_lease_by_at_most_one_percent);

@@ -34,7 +34,7 @@ static void
 setup(void)
 {
 	memset(seen, 0, sizeof(seen));
-	start_server(FSM_LEVEL_LAST, false);
+	start_server(false);
 	server.host->env.client_send = collect_event;
 }
 

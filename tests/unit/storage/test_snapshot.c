@@ -10,6 +10,7 @@
 
 #include "raftwal/file/bytes.h"
 #include "raftwal/file/crc32c.h"
+#include "raftwal/snapshot/snapshot.h"
 #include "tests/common/suite.h"
 #include "tests/crash/memdisk.h"
 
