@@ -121,11 +121,12 @@ sim_new_group(const struct swarm_options *options, const struct swarm *conf,
 	planned_init(sim);
 	for (unsigned i = 0; i < sim->conf.servers; i++) {
 		struct server *s = sim->server[i];
-		/* The first two founders are a majority of three. */
-		const uint64_t late_ms = i == 2 ? conf->late_founder_ms : 0;
+		uint64_t delay = prng_below(&s->crash_prng, 100 * SIM_MS);
 
-		server_start_in(s, late_ms * SIM_MS + prng_below(&s->crash_prng,
-							  100 * SIM_MS));
+		/* From three founders on, the others are a majority. */
+		if (i == 2)
+			delay += conf->late_founder_ms * SIM_MS;
+		server_start_in(s, delay);
 	}
 	return sim;
 }

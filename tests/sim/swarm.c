@@ -293,8 +293,8 @@ draw_archive(struct swarm *s, const struct swarm_options *o)
 
 /*
  * Draw the servers that allow only the floor.  They allow the last level from
- * their second start on, as in an upgrade.  0: no server is ever upgraded.  Some
- * runs simulate a group that must also wait for group 1.
+ * their second start on, as in an upgrade.  0: no server is ever upgraded.
+ * Some runs simulate a group that must also wait for group 1.
  */
 static void
 draw_levels(struct swarm *s, const struct swarm_options *o)
