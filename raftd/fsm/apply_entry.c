@@ -6,6 +6,7 @@
 #include "raftctl/lib/wire/guard.h"
 #include "raftd/fsm/args.h"
 #include "raftd/fsm/fsm.h"
+#include "raftd/fsm/old_rules.h"
 
 static bool
 has_guards(const struct fsm_ops *ops, const struct fsm *f)
@@ -112,7 +113,8 @@ fsm_read_clock(const struct fsm_command *c, uint64_t *wall_ms)
 	 * no stamp. */
 	return mp_span_eq(c->method, FSM_RULES) &&
 	       mp_read_array(&cur, &count) == 0 && count == 3 &&
-	       mp_read_u64(&cur, &level) == 0 && level >= FSM_LEVEL_CLOCK &&
+	       mp_read_u64(&cur, &level) == 0 &&
+	       !old_rules_of(level).clockless_rules &&
 	       mp_read_u64(&cur, &value_max) == 0 &&
 	       mp_read_u64(&cur, wall_ms) == 0;
 }

@@ -11,6 +11,7 @@
 
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kvform_write.h"
+#include "raftd/fsm/old_rules.h"
 #include "raftd/fsm/session.h"
 
 #define IMAGE_LEN_MAX (1u << 30)
@@ -33,8 +34,7 @@ plain_new(const struct plain_machine *machine)
 	if (f == NULL)
 		return NULL;
 	f->machine = machine;
-	f->rules = (struct fsm_rules){
-	    .level = FSM_LEVEL_FIRST, .value_max = WIRE_VALUE_LEN_MAX};
+	f->rules = old_rules_initial();
 	sessions_init(&f->sessions);
 	f->sessions.form = SESSION_WITHOUT_TEXT;
 	mp_buf_init(&f->image);

@@ -408,7 +408,7 @@ session_reply_flag(struct mp_span reply, size_t *at)
 static bool
 is_temporary(const struct sessions *t, enum wire_status status)
 {
-	return (t->form == SESSION_WITHOUT_TEXT && status == WIRE_BUSY) ||
+	return (!t->stores_busy && status == WIRE_BUSY) ||
 	       (t->retries_nospace && status == WIRE_NOSPACE);
 }
 
@@ -522,7 +522,7 @@ check_room(
 		return kvargs_fail(err, WIRE_BUSY,
 		    "%u outcomes of the session are not acknowledged",
 		    s->outcome_count);
-	if (t->form == SESSION_WITHOUT_TEXT && s->kind == SESSION_LASTING &&
+	if (!t->is_unlimited && s->kind == SESSION_LASTING &&
 	    t->bytes[t->form][s->kind] >= SESSION_BYTES_MAX)
 		return kvargs_fail(err, WIRE_BUSY,
 		    "the outcomes of %u request ids take all room that there "
@@ -563,7 +563,7 @@ session_begin(struct sessions *t, uint64_t now, const struct session_args *a,
 	}
 	mark_used(t, s, now, a->ack);
 	if (o != NULL && is_temporary(t, (enum wire_status)o->status)) {
-		/* This outcome was stored at a lower feature level.  Remove it,
+		/* This outcome was stored under an old rule.  Remove it,
 		 * and apply the write. */
 		outcome_remove(t, s, o);
 		o = NULL;

@@ -26,11 +26,10 @@
  * Sessions expire by the time stamps of entries.  They are therefore removed at
  * the same entry on every server.
  *
- * Error texts are written for humans, and can differ between releases.  At
- * feature level 2 or higher, the digest and the size limits ignore
- * this text (SESSION_WITHOUT_TEXT).  The digest and the size are always
- * computed both with and without the text, so that the level can rise at any
- * entry.
+ * Error texts are written for humans, and can differ between releases.  The
+ * digest and the size limits therefore ignore this text, except under the old
+ * rule counted_error_texts.  Both are always computed with and without the
+ * text, because that rule can end at any entry.
  *
  * Invariants (sessions_check): each list is sorted by `used`.  Outcomes are
  * sorted by `seq`, and none is below `ack`.  The counts, the bytes and the sum
@@ -107,8 +106,11 @@ struct sessions {
 	struct session_tree tree;
 	struct session_list idle[SESSION_KINDS]; /* longest idle first */
 	uint32_t count[SESSION_KINDS];
-	enum session_form form; /* form of the current feature level */
-	bool retries_nospace;	/* NOSPACE is not stored as an outcome */
+	/* The owner sets these four members, see old_rules.h. */
+	enum session_form form;
+	bool stores_busy;     /* BUSY is stored as an outcome */
+	bool retries_nospace; /* NOSPACE is not stored as an outcome */
+	bool is_unlimited;    /* lasting sessions can exceed the size limit */
 	uint64_t bytes[SESSION_FORMS][SESSION_KINDS];
 	/* unknown timed sessions that started before this time are refused */
 	uint64_t horizon;

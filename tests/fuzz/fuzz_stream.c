@@ -197,8 +197,13 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		    .params = mp_span(data, len)};
 		data += len;
 		size -= len;
-		if (n == upgrade_at || needs_timers_level(&entry[n]))
-			a->rules.level = b->rules.level = FSM_LEVEL_LAST;
+		if (n == upgrade_at || needs_timers_level(&entry[n])) {
+			const struct fsm_rules last = {.level = FSM_LEVEL_LAST,
+			    .value_max = a->rules.value_max};
+
+			stream_set_rules(a, last);
+			stream_set_rules(b, last);
+		}
 		run_command(a, b, &entry[n]);
 	}
 	check_state(a);

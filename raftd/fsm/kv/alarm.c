@@ -8,7 +8,7 @@
 bool
 alarm_is_active(const struct fsm *f)
 {
-	return f->alarms > 0 && f->rules.level >= FSM_LEVEL_GATEWAYS;
+	return f->alarms > 0 && !f->old.ignored_alarms;
 }
 
 enum wire_status

@@ -129,8 +129,7 @@ entry_rev_for_put(const struct fsm *f, struct mp_span key, struct mp_span value)
 {
 	uint64_t rev;
 
-	if (f->rules.level < FSM_LEVEL_BOUNDS ||
-	    f->rules.level >= FSM_LEVEL_TIMERS)
+	if (!f->old.puts_move_revision)
 		return f->rev + 1;
 	rev = read_key(key);
 	/* The position of a reader is an ID under the key TOPIC@NAME. */
@@ -240,7 +239,7 @@ entry_raise_leads(struct fsm *f, size_t first_change)
 	size_t i = first_change, count = 0;
 	int error = 0;
 
-	if (f->rules.level < FSM_LEVEL_TIMERS)
+	if (f->old.no_leads)
 		return 0;
 	while (i < end && !is_ahead(f, kvstore_change(f, i)))
 		i++;
@@ -372,19 +371,19 @@ get_lowest_number(const struct fsm *f, struct mp_span topic)
 }
 
 /*
- * Entries can be ahead of the next number if they were stored at a lower level
+ * Entries can be ahead of the next number if they were stored under old rules
  * or by `raftsnap import`, or if their IDs exceed the limit.
  */
 enum wire_status
 entry_plan_append(const struct fsm *f, struct mp_span topic,
     struct entry_append *out, struct wire_error *err)
 {
-	const bool has_leads = f->rules.level >= FSM_LEVEL_TIMERS;
+	const bool has_leads = !f->old.no_leads;
 	const uint64_t limit = has_leads ? FOLLOWED_MAX : get_jump_max(f);
 	uint64_t next = f->rev + 1, last, failed;
 	bool is_cut = false;
 
-	if (f->rules.level < FSM_LEVEL_BOUNDS) {
+	if (f->old.appends_overwrite) {
 		*out = (struct entry_append){next, next};
 		return WIRE_OK;
 	}

@@ -150,9 +150,8 @@ jobmethods_add(struct fsm *f, const struct kv_args *a, struct mp_span key,
 	struct job_attempts attempts = {.limit = a->attempts, .added = f->time};
 	enum job_part part;
 
-	if (f->rules.level < FSM_LEVEL_JOBS ||
-	    !job_key_read(key, &j.name, &part) || part != JOB_PART_OPEN ||
-	    j.name.id.len != KV_ENTRY_ID_LEN)
+	if (f->old.bare_jobs || !job_key_read(key, &j.name, &part) ||
+	    part != JOB_PART_OPEN || j.name.id.len != KV_ENTRY_ID_LEN)
 		return 0;
 	if (a->delay > 0) {
 		attempts.due = lease->due;
@@ -193,7 +192,7 @@ jobmethods_clean(struct fsm *f, size_t first, size_t end)
 	struct job_change j = {.f = f, .rev = f->rev};
 	enum job_part part;
 
-	if (f->rules.level < FSM_LEVEL_IDENTITY)
+	if (f->old.job_keys_remain)
 		return 0;
 	for (size_t i = first; i < end; i++) {
 		const struct record *r = kvstore_change(f, i);
@@ -330,7 +329,7 @@ static uint64_t
 get_early_ms(const struct fsm *f, const struct record *open,
     const struct job_attempts *a)
 {
-	if (f->rules.level < FSM_LEVEL_IDENTITY)
+	if (f->old.early_jobs)
 		return 0;
 	/* An attempt that is older than the job's key has begun elsewhere. */
 	if (a->started != 0 && a->ended == 0 &&
@@ -354,7 +353,7 @@ delay_imported_job(
 	if (result->delay == NULL || result->delay->ttl != ms)
 		result->delay = grant_delay(j->f, ms);
 	delay_job(j, result->delay);
-	if (j->f->rules.level < FSM_LEVEL_IDENTITY)
+	if (j->f->old.foreign_job_times)
 		return;
 	a.added = min_u64(a.added, now);
 	a.started = min_u64(a.started, now);

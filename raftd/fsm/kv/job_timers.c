@@ -17,12 +17,6 @@
 #define STAND_IN_KEY_LEN (sizeof(STAND_IN_PREFIX) - 1 + sizeof(uint64_t))
 #define STAND_IN_MS_MAX (UINT64_C(24) * 3600 * 1000) /* as raftctl's --ttl */
 
-static bool
-has_timers(const struct fsm *f)
-{
-	return f->rules.level >= FSM_LEVEL_TIMERS;
-}
-
 static uint64_t
 get_hashed_id(struct mp_span key)
 {
@@ -40,7 +34,7 @@ write_stand_in_key(uint64_t id, uint8_t key[STAND_IN_KEY_LEN])
 bool
 job_timers_have_room(const struct fsm *f, uint32_t count)
 {
-	return has_timers(f) ||
+	return !f->old.no_timers ||
 	       f->leases.count + count <= leases_limit(f, LEASE_FOR_KEY);
 }
 
@@ -48,8 +42,8 @@ struct lease *
 job_timers_delay(struct fsm *f, uint64_t ms, bool *full)
 {
 	*full = false;
-	return has_timers(f) ? timer_grant(f, ms, true)
-			     : lease_grant(f, ms, LEASE_FOR_KEY, full);
+	return f->old.no_timers ? lease_grant(f, ms, LEASE_FOR_KEY, full)
+				: timer_grant(f, ms, true);
 }
 
 struct lease *
@@ -59,7 +53,7 @@ job_timers_claim(
 	struct lease *l;
 	bool full;
 
-	if (!has_timers(f))
+	if (f->old.no_timers)
 		return lease_grant_as(f, get_hashed_id(key), ttl, &full);
 	l = timer_grant(f, ttl, false);
 	return l != NULL && timer_set_name(&f->leases, l, key, claim) == 0
@@ -74,7 +68,7 @@ job_timers_find(const struct fsm *f, struct mp_span key)
 	uint8_t text[STAND_IN_KEY_LEN];
 	struct lease *l;
 
-	if (!has_timers(f)) {
+	if (f->old.no_timers) {
 		l = lease_find_kind_above(f, LEASE_OF_CLIENT, id - 1);
 		return l != NULL && l->id == id ? l : NULL;
 	}

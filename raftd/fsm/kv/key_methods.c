@@ -134,7 +134,7 @@ is_renewal(
 {
 	const struct lease *l = record_live_lease(cur);
 
-	return f->rules.level >= FSM_LEVEL_SECOND && a->has.ttl && !a->append &&
+	return !f->old.renewals_write && a->has.ttl && !a->append &&
 	       l != NULL && l->automatic && l->key_count == 1 &&
 	       TAILQ_EMPTY(&l->places) && l->ttl == a->ttl &&
 	       lease_is_live(f, l) && value_is(cur, a->value);

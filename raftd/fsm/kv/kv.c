@@ -443,8 +443,7 @@ check_alarm(const struct fsm *f, const struct row *m, const struct kv_args *a,
 	struct fsm_traits t;
 
 	if (!alarm_is_active(f) ||
-	    (survey_request(m, a, &t, NULL) &&
-		f->rules.level >= FSM_LEVEL_FENCES) ||
+	    (survey_request(m, a, &t, NULL) && !f->old.alarms_refuse_users) ||
 	    !t.grows)
 		return WIRE_OK;
 	return kvargs_fail(err, WIRE_NOSPACE,
@@ -533,11 +532,10 @@ apply_in_session(struct fsm *f, const struct row *m, struct kv_args *a,
 static enum wire_status
 apply_rules(struct fsm *f, struct mp_span params, struct wire_error *err)
 {
-	const bool had_timers = f->rules.level >= FSM_LEVEL_TIMERS;
+	const bool had_timers = !f->old.no_timers;
 	const enum wire_status st = level_apply(f, params, err);
 
-	if (had_timers || f->rules.level < FSM_LEVEL_TIMERS ||
-	    job_timers_adopt(f) == 0)
+	if (had_timers || f->old.no_timers || job_timers_adopt(f) == 0)
 		return st;
 	f->broken = true;
 	return kvargs_no_memory(err);

@@ -397,9 +397,8 @@ uint32_t
 kvlist_range(const struct fsm *f, const struct kv_args *a, size_t *room,
     struct mp_buf *reply)
 {
-	/* Sessions store replies, so replies are part of the state.  Therefore
-	 * the format depends on the feature level. */
-	bool has_total = f->rules.level >= FSM_LEVEL_SECOND;
+	/* Sessions store replies, so their format is part of the state. */
+	const bool has_total = !f->old.ranges_without_total;
 	struct range g;
 	struct page p;
 

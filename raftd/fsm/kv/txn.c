@@ -27,7 +27,7 @@ add_work(const struct fsm *f, struct work *work, uint64_t keys, uint64_t bytes,
     struct wire_error *err)
 {
 	work->keys += keys + bytes / TXN_SCAN_BYTES;
-	if (work->keys <= TXN_SCAN_MAX || f->rules.level < FSM_LEVEL_BOUNDS)
+	if (work->keys <= TXN_SCAN_MAX || f->old.unlimited_work)
 		return WIRE_OK;
 	return kvargs_fail(err, WIRE_TOO_LARGE,
 	    "too many keys to scan: the limit is %u in total, and %u bytes "
@@ -40,7 +40,7 @@ static enum wire_status
 check_scan(const struct fsm *f, uint64_t count, struct work *work,
     struct wire_error *err)
 {
-	if (count <= KVLIST_SCAN_MAX || f->rules.level < FSM_LEVEL_GATEWAYS)
+	if (count <= KVLIST_SCAN_MAX || f->old.small_scans)
 		return kvlist_check_scan(count, err);
 	work->large += count;
 	if (work->large <= TXN_SCAN_MAX)
@@ -321,7 +321,7 @@ check_range_scan(const struct fsm *f, const struct txn_op *o, struct usage *t,
 		st = add_work(f, &t->work,
 		    count * (1 + bound_len(&g) / TXN_SCAN_BYTES), 0, err);
 	if (st != WIRE_OK || o->range.sort != KV_SORT_VALUE ||
-	    f->rules.level < FSM_LEVEL_BOUNDS)
+	    f->old.unlimited_work)
 		return st;
 	st = add_work(f, &t->work, 0, t->put_bytes, err);
 	w = range_walk(f, &g, false, RANGE_NOW);
@@ -334,10 +334,9 @@ static enum wire_status
 check_deleted(
     const struct fsm *f, const struct usage *t, struct wire_error *err)
 {
-	const unsigned max =
-	    f->rules.level >= FSM_LEVEL_ERASURE && !t->changes_own
-		? TXN_DELETE_MAX
-		: TXN_DELETE_UNPAUSED_MAX;
+	const unsigned max = f->old.small_deletions || t->changes_own
+				 ? TXN_DELETE_UNPAUSED_MAX
+				 : TXN_DELETE_MAX;
 
 	if (t->deleted <= max)
 		return WIRE_OK;
@@ -403,7 +402,7 @@ check_op(const struct fsm *f, const struct txn_op *o, struct usage *t,
 	/* A put with `append` copies the existing value, so add that value to
 	 * read_bytes. */
 	if (r != NULL && (o->kind == TXN_GET || o->prev ||
-			     (o->append && f->rules.level >= FSM_LEVEL_SECOND)))
+			     (o->append && !f->old.uncounted_appends)))
 		t->read_bytes += record_value_len(r);
 	if (st == WIRE_OK && t->read_bytes > WIRE_VALUE_LEN_MAX)
 		st = kvargs_fail(err, WIRE_TOO_LARGE,
@@ -474,7 +473,7 @@ check_choice(const struct fsm *f, struct mp_cur ops, uint32_t count,
 	if (st == WIRE_OK)
 		st = check_deleted(f, t, err);
 	if (st == WIRE_OK && t->objects > REPLY_OBJECTS_MAX &&
-	    f->rules.level >= FSM_LEVEL_GATEWAYS)
+	    !f->old.unlimited_results)
 		st = kvargs_fail(err, WIRE_TOO_LARGE,
 		    "the result of the transaction would have too many "
 		    "records: "
@@ -530,7 +529,7 @@ txn_apply(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	st = check_choice(f, ops, count, &choice, &t, err);
 	if (st != WIRE_OK)
 		return st;
-	if (f->rules.level >= FSM_LEVEL_SECOND)
+	if (!f->old.leases_end_in_txn)
 		keep_leases_alive(f, ops, count, &choice);
 	plan.rev = t.rev;
 	plan.pauses =

@@ -33,8 +33,7 @@ stream_new(uint32_t group)
 		return NULL;
 	}
 	f->group = group;
-	f->rules = (struct fsm_rules){
-	    .level = FSM_LEVEL_FIRST, .value_max = WIRE_VALUE_LEN_MAX};
+	stream_set_rules(f, old_rules_initial());
 	f->due = UINT64_MAX;
 	sessions_init(&f->sessions);
 	f->sessions.form = SESSION_WITHOUT_TEXT;
@@ -133,7 +132,7 @@ check_numbered(const struct fsm *f, const struct stream_part *p,
 	const char *cause = stream_check_batch(p, a, offset);
 
 	if (cause == NULL || cause[0] != '\0' || a->transaction == 0 ||
-	    f->rules.level < FSM_LEVEL_FENCES ||
+	    f->old.aborted_duplicates ||
 	    *offset >= streamtxn_first(f, p, a->owner))
 		return cause;
 	*offset = 0;
@@ -249,7 +248,7 @@ stream_apply_delete(struct fsm *f, const struct fsm_command *c,
 		f->rev++;
 		stream_topic_free(f, t);
 	}
-	if (f->rules.level >= FSM_LEVEL_GATEWAYS)
+	if (!f->old.positions_outlive_topics)
 		stream_readers_reset(f, a->topic);
 	if (reply != NULL) {
 		put_stream_result(f, reply, 1, true);
@@ -290,7 +289,7 @@ stream_apply_trim(struct fsm *f, const struct fsm_command *c,
 static bool
 exceeds_readers(const struct fsm *f, const struct stream_args *a)
 {
-	return f->rules.level >= FSM_LEVEL_TIMERS &&
+	return !f->old.busy_at_limits &&
 	       (a->session.given & SESSION_HAS_ID) == 0 &&
 	       f->readers == STREAM_READERS_MAX &&
 	       stream_reader(f, a->topic) == NULL;
@@ -328,7 +327,7 @@ stream_apply_other(struct fsm *f, const struct fsm_command *c,
 		streamtxn_override(f, a);
 		known = stream_reader_forget(f, a->topic);
 	}
-	if (error == -EFBIG && f->rules.level >= FSM_LEVEL_TIMERS)
+	if (error == -EFBIG && !f->old.busy_at_limits)
 		return kvargs_fail(err, WIRE_TOO_LARGE,
 		    "a reader can have %u positions, and a transaction %u "
 		    "readers",
@@ -521,7 +520,7 @@ stream_advance(struct fsm *f, uint64_t index, uint64_t stamp)
 static enum wire_status
 apply_rules(struct fsm *f, struct mp_span params, struct wire_error *err)
 {
-	const bool had_merges = f->rules.level >= FSM_LEVEL_MARKS;
+	const bool had_merges = !f->old.no_merges;
 	struct fsm_rules rules;
 	struct fsm_start start;
 	enum wire_status st = fsm_read_rules(params, &rules, &start, err);
@@ -532,13 +531,15 @@ apply_rules(struct fsm *f, struct mp_span params, struct wire_error *err)
 	if (f->image != NULL && rules.level > f->rules.level)
 		(void)streamimage_pack_next(f->image, SIZE_MAX);
 	if (start.recovered && rules.level >= FSM_LEVEL_CLOCK) {
-		if (f->rules.level < rules.level)
-			f->rules.level = rules.level;
+		/* A tool wrote this entry, and knew no value_max. */
+		rules.value_max = f->rules.value_max;
+		if (rules.level > f->rules.level)
+			stream_set_rules(f, rules);
 		stream_recover(f, start.ms);
 	} else if (rules.level >= f->rules.level) {
-		f->rules = rules;
+		stream_set_rules(f, rules);
 	}
-	if (!had_merges && f->rules.level >= FSM_LEVEL_MARKS)
+	if (!had_merges && !f->old.no_merges)
 		streammerge_all(f);
 	return WIRE_OK;
 }
@@ -768,7 +769,7 @@ stream_digest(const struct fsm *f)
 		digest_add(&sum, digest_of_u64(fences, 2));
 	if (f->sealed != 0)
 		digest_add(&sum, digest_of_u64((uint64_t[]){f->sealed}, 1));
-	if (f->rules.level >= FSM_LEVEL_MARKS)
+	if (!f->old.no_merges)
 		digest_add(&sum, digest_of_u64(span, 3));
 	digest_add(&sum, f->sum);
 	digest_add(&sum, stream_readers_digest(f));

@@ -261,9 +261,8 @@ add_piece(const struct fsm *f, struct stream_part *p,
 	r->next = end;
 	/* Count only the data, because the other parameters are longer than
 	 * those of an append.  An unchanged batch must not grow. */
-	r->sum +=
-	    ENTRY_EXTRA +
-	    (f->rules.level >= FSM_LEVEL_BOUNDS ? a->data.len : c->params.len);
+	r->sum += ENTRY_EXTRA +
+		  (f->old.pieces_count_params ? c->params.len : a->data.len);
 	return WIRE_OK;
 }
 

@@ -72,7 +72,7 @@ streammerge_is_allowed(const struct fsm *f, const struct stream_part *p,
 	/* A recovery leaves at least this gap before a mark. */
 	const uint64_t gap_min = fsm_issued_max(0, 0);
 
-	return f->rules.level >= FSM_LEVEL_MARKS && first != p->mark &&
+	return !f->old.no_merges && first != p->mark &&
 	       first >= p->mark + p->clean.pieces &&
 	       count_bytes(p, first, last) <= get_bytes_max(f, p) &&
 	       last->offset - first->offset < gap_min &&
@@ -163,7 +163,7 @@ merge_range(const struct fsm *f, struct stream_part *p, uint32_t from,
 void
 streammerge_advance(struct fsm *f)
 {
-	if (f->rules.level < FSM_LEVEL_MARKS ||
+	if (f->old.no_merges ||
 	    f->log_bytes - f->span.log_bytes < get_span_max(f) / 2)
 		return;
 	f->span = (struct stream_span){.first = f->span.middle,

@@ -60,7 +60,7 @@ bool
 stream_reader_has_expired(const struct fsm *f, const struct stream_reader *r)
 {
 	return r->members == NULL && r->stamp + STREAM_IDLE_MS <= f->time &&
-	       (f->rules.level < FSM_LEVEL_YEARS || !belongs_to_topic(f, r));
+	       (f->old.topic_readers_expire || !belongs_to_topic(f, r));
 }
 
 /* Combine a digest with a number that is 0 at earlier feature levels. */
@@ -313,7 +313,7 @@ add_new_reader(struct fsm *f, struct mp_span name)
 	if (r == NULL)
 		return NULL;
 	r->generation = f->generation;
-	r->is_standalone = f->rules.level >= FSM_LEVEL_YEARS;
+	r->is_standalone = !f->old.unmarked_readers;
 	if (stream_reader_add(f, r) < 0) {
 		free(r);
 		return NULL;
@@ -355,11 +355,11 @@ stream_reader_set_positions(
 static bool
 is_deletion(const struct fsm *f, uint64_t offset, size_t metadata_len)
 {
-	return f->rules.level >= FSM_LEVEL_FENCES &&
-	       offset == STREAM_NO_POSITION && metadata_len == 0;
+	return !f->old.stored_deletions && offset == STREAM_NO_POSITION &&
+	       metadata_len == 0;
 }
 
-/* Remove the deletions that were stored as positions below level 8. */
+/* Remove the deletions that the old rule stored_deletions has left. */
 static void
 drop_deletions(struct fsm *f, struct stream_reader *r)
 {
@@ -453,10 +453,8 @@ stream_reader_commit(struct fsm *f, const struct stream_args *a)
 {
 	struct mp_cur c = a->list;
 	struct stream_reader *r;
-	/* Below level 8, a commit that does not fit takes effect in part. */
-	int error = f->rules.level >= FSM_LEVEL_FENCES
-			? stream_reader_prepare(f, a, NULL)
-			: 0;
+	int error =
+	    f->old.partial_commits ? 0 : stream_reader_prepare(f, a, NULL);
 
 	if (error < 0)
 		return error;

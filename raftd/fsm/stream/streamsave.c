@@ -615,8 +615,8 @@ get_state(struct stream_input *input, struct fsm *f)
 	if (group != f->group || level == 0 || level > FSM_LEVEL_LAST ||
 	    value_max == 0 || value_max > WIRE_VALUE_LEN_MAX)
 		(void)set_input_error(input, -EBADMSG);
-	f->rules = (struct fsm_rules){
-	    .level = (uint32_t)level, .value_max = (uint32_t)value_max};
+	stream_set_rules(f, (struct fsm_rules){.level = (uint32_t)level,
+				.value_max = (uint32_t)value_max});
 	f->applied = get_number(input);
 	f->time = get_number(input);
 	f->rev = f->floor = get_number(input);

@@ -443,8 +443,7 @@ is_segment_full(
 
 	return p->marks == p->clean.pieces ||
 	       stream_is_sealed(f, &p->mark[p->marks - 1]) ||
-	       (f->rules.level >= FSM_LEVEL_COPIES &&
-		   bytes > SEGMENT_BATCH_MAX) ||
+	       (!f->old.large_batches_join && bytes > SEGMENT_BATCH_MAX) ||
 	       (p->run.id != 0 && p->end == p->run.end) ||
 	       p->sum - p->mark[p->marks - 1].sum >= SEGMENT_BYTES ||
 	       f->log_bytes - p->opened >= SEGMENT_LOG ||
@@ -804,15 +803,14 @@ static bool
 has_room_for_producer(const struct fsm *f, const struct stream_part *p)
 {
 	return p->producers < STREAM_PRODUCERS_OWN ||
-	       (f->rules.level >= FSM_LEVEL_FENCES &&
-		   p->producers < STREAM_PRODUCERS_MAX &&
+	       (!f->old.few_producers && p->producers < STREAM_PRODUCERS_MAX &&
 		   f->shared_producers < STREAM_PRODUCERS_SHARED);
 }
 
 static void
 purge_producers(struct fsm *f, struct stream_part *p)
 {
-	if ((f->rules.level >= FSM_LEVEL_YEARS ||
+	if ((!f->old.idle_producers_stay ||
 		p->producers > STREAM_PRODUCERS_OWN) &&
 	    drop_idle_producers(f, p)) {
 		streamimage_pack(p->chunk);

@@ -34,6 +34,7 @@
 #include <bsd/sys/tree.h>
 
 #include "raftd/fsm/digest.h"
+#include "raftd/fsm/old_rules.h"
 #include "raftd/fsm/session.h"
 #include "raftd/fsm/stream/stream.h"
 #include "raftd/fsm/stream/streamargs.h"
@@ -263,6 +264,7 @@ struct fsm {
 	struct fsm_digest sum;
 	struct sessions sessions;
 	/* The following members are not part of the replicated state. */
+	struct old_rules old; /* see stream_set_rules() */
 	struct stream_reader_digests *reader_digests;
 	/* all partitions that have records, and possibly some empty ones */
 	struct stream_ages ages;
@@ -276,6 +278,14 @@ struct fsm {
 	struct stream_image *image; /* or NULL */
 	uint32_t images;	    /* number of images that have begun */
 };
+
+/* Set the rules of a state, and the old rules that follow from them. */
+static inline void
+stream_set_rules(struct fsm *f, struct fsm_rules rules)
+{
+	f->rules = rules;
+	f->old = old_rules_of(rules.level);
+}
 
 /* Return the size of the existing records of a partition. */
 static inline uint64_t

@@ -403,10 +403,10 @@ int
 streamtxn_hold(
     struct fsm *f, struct stream_part *p, const struct stream_args *a)
 {
-	const uint64_t producer = f->rules.level >= FSM_LEVEL_TIMERS &&
-					  (a->given & STREAM_HAS_PRODUCER) != 0
-				      ? a->producer
-				      : STREAM_NO_PRODUCER;
+	const uint64_t producer =
+	    !f->old.anonymous_holds && (a->given & STREAM_HAS_PRODUCER) != 0
+		? a->producer
+		: STREAM_NO_PRODUCER;
 	struct stream_hold *h;
 	struct stream_txn *t;
 	int error = open_transaction(f, a, &t);
@@ -452,7 +452,7 @@ streamtxn_add_positions(struct fsm *f, const struct stream_args *a)
 	if (error < 0)
 		return error;
 	error = stream_reader_set_positions(find_pending(t, a->topic), a,
-	    f->rules.level >= FSM_LEVEL_FENCES ? f->applied : 0);
+	    f->old.unordered_positions ? 0 : f->applied);
 	streamtxn_update_digest(f, t);
 	return error;
 }

@@ -193,10 +193,21 @@ pass_time(uint64_t ms)
 	MUST(FSM_TICK, "#", 0);
 }
 
+/* Change the level of one state, without the conversions of a rise. */
+static inline void
+set_level_of(struct fsm *state, uint32_t level)
+{
+	struct fsm_rules rules = state->rules;
+
+	rules.level = level;
+	stream_set_rules(state, rules);
+}
+
 static inline void
 set_level(uint32_t level)
 {
-	f->rules.level = replica->rules.level = level;
+	set_level_of(f, level);
+	set_level_of(replica, level);
 	reload_replica();
 }
 

@@ -309,8 +309,8 @@ START_TEST(test_unchanged_batches_count_no_more_than_before)
 	uint64_t before = stream_bytes(part());
 	int run;
 
-	f->rules.level = replica->rules.level =
-	    FSM_LEVEL_BOUNDS - 1 + (uint32_t)_i;
+	set_level_of(f, FSM_LEVEL_BOUNDS - 1 + (uint32_t)_i);
+	set_level_of(replica, FSM_LEVEL_BOUNDS - 1 + (uint32_t)_i);
 	run = begin();
 	MUST(REWRITE(run, 0, 10));
 	MUST(REWRITE(run, 10, 10));

@@ -29,7 +29,7 @@ setup(void)
 	step_ms = 40;
 	plain = stream_ops.new(7);
 	set_level(FSM_LEVEL_COPIES);
-	plain->rules.level = FSM_LEVEL_COPIES;
+	set_level_of(plain, FSM_LEVEL_COPIES);
 	MUST("stream.create", "p cleanup", STREAM_CLEANUP_BOTH);
 }
 
@@ -589,7 +589,7 @@ START_TEST(test_clients_cannot_send_the_entries)
 		ck_assert_int_eq(
 		    stream_ops.accept(&c, &t, NULL, NULL), WIRE_METHOD);
 	}
-	f->rules.level = FSM_LEVEL_COPIES - 1;
+	set_level_of(f, FSM_LEVEL_COPIES - 1);
 	ck_assert_int_eq(stream_ops.apply(f, &c, NULL, NULL), WIRE_METHOD);
 }
 END_TEST

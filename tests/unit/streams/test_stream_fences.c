@@ -212,7 +212,7 @@ START_TEST(test_new_batch_makes_its_producer_the_youngest)
 {
 	add_producers(part(), STREAM_PRODUCERS_OWN);
 	add_producers(part(), 1);
-	f->rules.level = FSM_LEVEL_BOUNDS;
+	set_level_of(f, FSM_LEVEL_BOUNDS);
 	ck_assert_int_eq(stream_store_batch(f, part(),
 			     &(struct stream_args){.producer = 9999}, 0),
 	    0);

@@ -492,7 +492,7 @@ START_TEST(test_image_keeps_its_level)
 {
 	struct mp_buf wanted;
 
-	f->rules.level = FSM_LEVEL_BOUNDS;
+	set_level_of(f, FSM_LEVEL_BOUNDS);
 	fill_group();
 	begin_image(&wanted);
 	mp_buf_reset(&args);

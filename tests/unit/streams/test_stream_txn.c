@@ -442,7 +442,7 @@ END_TEST
 
 START_TEST(test_list_of_members_reports_the_feature_level)
 {
-	replica->rules.level = 4;
+	set_level_of(replica, 4);
 	subject = "";
 	ck_assert_int_eq(query("stream.positions", "members", 1), WIRE_OK);
 	ck_assert_int_eq(replied("level"), 4);
@@ -451,7 +451,8 @@ END_TEST
 
 START_TEST(test_deleted_topic_leaves_its_transactions)
 {
-	f->rules.level = replica->rules.level = FSM_LEVEL_LAST;
+	set_level_of(f, FSM_LEVEL_LAST);
+	set_level_of(replica, FSM_LEVEL_LAST);
 	(void)write_in("b", 4);
 	end("b", 4, false);
 	(void)write_in("a", 5);

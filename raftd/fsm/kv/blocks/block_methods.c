@@ -126,7 +126,7 @@ blockmethods_block(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 uint64_t
 blockmethods_due(const struct fsm *f)
 {
-	return f->blocks_end_ms != 0 && f->rules.level >= FSM_LEVEL_BLOCKS
+	return f->blocks_end_ms != 0 && !f->old.ignored_blocks
 		   ? f->blocks_end_ms
 		   : UINT64_MAX;
 }

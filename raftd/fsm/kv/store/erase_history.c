@@ -34,7 +34,7 @@ erase_history(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 void
 erase_history_tick(struct fsm *f)
 {
-	if (f->rules.level >= FSM_LEVEL_ERASURE && !f->rules.unstarted)
+	if (!f->old.ticks_keep_sessions && !f->rules.unstarted)
 		sessions_expire(&f->sessions, f->time);
 }
 

@@ -16,7 +16,7 @@ struct kv_args;
 /* Apply the command history.erase. */
 enum wire_status erase_history(struct fsm *, const struct kv_args *,
     struct mp_buf *reply, struct wire_error *);
-/* Let idle sessions expire at a tick, from FSM_LEVEL_ERASURE on. */
+/* Let idle sessions expire at a tick. */
 void erase_history_tick(struct fsm *);
 /* Implement fsm_key_ops.has_expiring_replies. */
 bool erase_history_has_replies(const struct fsm *);

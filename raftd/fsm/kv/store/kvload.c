@@ -240,7 +240,7 @@ load_lease(const struct kvform_input *in, struct fsm *f, unsigned version,
 	    (head[28] | head[29] | head[30]) > 1 || head[31] != 0 ||
 	    kvform_get32(head + 32) > LEASE_KEYS_MAX ||
 	    (has_name && (automatic || !is_timer)) ||
-	    (is_timer ? f->rules.level < FSM_LEVEL_TIMERS
+	    (is_timer ? f->old.no_timers
 		      : t->count >= leases_limit(f, LEASE_FOR_LOCK)))
 		return -EBADMSG;
 	*last_id = id;
@@ -434,7 +434,7 @@ load_deletions(const struct kvform_input *in, struct fsm *f)
 	int r = 0;
 
 	deletions_reset(&f->deleted, f->rev);
-	if (f->rules.level >= FSM_LEVEL_ERASURE)
+	if (!f->old.unsaved_deletions)
 		r = deletions_load(&f->deleted, in, f->rev);
 	return r < 0 ? r : deletions_copy(&f->discarded, &f->deleted);
 }

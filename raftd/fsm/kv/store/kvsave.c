@@ -329,7 +329,7 @@ kvsave_begin(struct fsm *f)
 	if (f->rules.level >= FSM_LEVEL_TIMERS)
 		begin_last_revision(f, im);
 	mp_buf_init(&im->deletions);
-	if (f->rules.level >= FSM_LEVEL_ERASURE)
+	if (!f->old.unsaved_deletions)
 		deletions_save(&f->deleted, &im->deletions);
 	f->image = im;
 	if (sessions_image_begin(&f->sessions) == 0 &&

@@ -113,8 +113,7 @@ init_state(struct fsm *f, uint32_t group)
 	sessions_init(&f->sessions);
 	leases_init(&f->leases);
 	locks_init(&f->locks);
-	level_enter(f, (struct fsm_rules){.level = FSM_LEVEL_FIRST,
-			   .value_max = WIRE_VALUE_LEN_MAX});
+	level_enter(f, old_rules_initial());
 	f->history.bytes_max = f->history.bytes_goal = KV_HISTORY_BYTES_MAX;
 }
 
@@ -658,8 +657,7 @@ kvstore_add_change(struct fsm *f, struct record *r)
 void
 kvstore_advance(struct fsm *f, uint64_t revs, uint64_t ids)
 {
-	bool has_leases =
-	    kvstore_has_leases(f) || f->rules.level >= FSM_LEVEL_SECOND;
+	bool has_leases = kvstore_has_leases(f) || !f->old.unused_ids_stay;
 
 	assert(revs <= INT64_MAX - f->rev);
 	if (revs > 0) {
@@ -676,8 +674,7 @@ kvstore_advance(struct fsm *f, uint64_t revs, uint64_t ids)
 		f->locks.changes += ids;
 	/* A client may still be waiting with a place (lock.h) that was lost.  A
 	 * new place must not get the same order number. */
-	if (f->rules.level >= FSM_LEVEL_CLOCK &&
-	    ids <= INT64_MAX - f->locks.last_order)
+	if (!f->old.lock_orders_stay && ids <= INT64_MAX - f->locks.last_order)
 		f->locks.last_order += ids;
 	f->locks.floor = f->locks.changes;
 }

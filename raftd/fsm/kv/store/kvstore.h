@@ -139,6 +139,7 @@
 #include "raftd/fsm/kv/store/ring.h"
 #include "raftd/fsm/kv/store/slab.h"
 #include "raftd/fsm/kv/store/tree.h"
+#include "raftd/fsm/old_rules.h"
 #include "raftd/fsm/session.h"
 
 #define KV_HISTORY_MARKS 64
@@ -203,6 +204,7 @@ struct fsm {
 	struct kv_image *image;	     /* image that is being read, or NULL */
 	struct progress *progress;   /* progress of long queries, or NULL */
 	struct paused_entry *paused; /* partly applied entry, or NULL */
+	struct old_rules old;	     /* follows from rules.level */
 	uint32_t step_keys;	     /* PAUSED_STEP_KEYS; only tests lower it */
 	/* a change ran out of memory halfway; no more entries may be applied */
 	bool broken;

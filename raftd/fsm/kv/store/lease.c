@@ -222,7 +222,7 @@ uint32_t
 leases_limit(const struct fsm *f, enum lease_purpose purpose)
 {
 	const uint32_t reserves =
-	    f->rules.level >= FSM_LEVEL_ERASURE ? (uint32_t)purpose : 0;
+	    f->old.no_lease_reserves ? 0 : (uint32_t)purpose;
 
 	return f->leases.limit + reserves * f->leases.reserve;
 }
@@ -313,7 +313,7 @@ lease_renew(struct fsm *f, struct lease *l)
 struct lease *
 timer_grant(struct fsm *f, uint64_t ttl, bool automatic)
 {
-	assert(f->rules.level >= FSM_LEVEL_TIMERS);
+	assert(!f->old.no_timers);
 	return grant_next(f, LEASE_TIMER, ttl, automatic);
 }
 
@@ -323,8 +323,8 @@ lease_is_timer_key(const struct fsm *f, struct mp_span key)
 	struct job_name name;
 	enum job_part part;
 
-	return f->rules.level >= FSM_LEVEL_TIMERS &&
-	       job_key_read(key, &name, &part) && part == JOB_PART_TAKEN;
+	return !f->old.no_timers && job_key_read(key, &name, &part) &&
+	       part == JOB_PART_TAKEN;
 }
 
 struct lease *

@@ -8,13 +8,15 @@
 void
 level_enter(struct fsm *f, struct fsm_rules rules)
 {
-	if (f->rules.level < FSM_LEVEL_ERASURE)
+	if (f->old.unsaved_deletions)
 		deletions_reset(&f->deleted, f->rev);
 	f->rules = rules;
-	f->sessions.form = rules.level < FSM_LEVEL_SECOND
-			       ? SESSION_WITH_TEXT
-			       : SESSION_WITHOUT_TEXT;
-	f->sessions.retries_nospace = rules.level >= FSM_LEVEL_BOUNDS;
+	f->old = old_rules_of(rules.level);
+	f->sessions.form = f->old.counted_error_texts ? SESSION_WITH_TEXT
+						      : SESSION_WITHOUT_TEXT;
+	f->sessions.stores_busy = f->old.stored_busy;
+	f->sessions.retries_nospace = !f->old.stored_nospace;
+	f->sessions.is_unlimited = f->old.unlimited_sessions;
 }
 
 /*
@@ -49,16 +51,15 @@ level_apply(struct fsm *f, struct mp_span params, struct wire_error *err)
 	}
 	/* Ignore an entry with a lower level.  Such an entry can occur because
 	 * a former leader may have proposed it before the level rose. */
-	if (rules.level < f->rules.level || rules.level < FSM_LEVEL_SECOND)
+	if (rules.level < f->rules.level ||
+	    old_rules_of(rules.level).fixed_rules)
 		return WIRE_OK;
 	if (f->rules.unstarted && start.ms != FSM_NO_START)
 		restored_start(f, start.ms);
 	rules.unstarted = f->rules.unstarted;
-	/* A new cluster rises from the first level.  That level has no stream
-	 * groups, so no earlier raftsnap can be saving them. */
 	rules.streams_upgraded =
-	    f->rules.streams_upgraded || (f->rules.level == FSM_LEVEL_FIRST &&
-					     rules.level >= FSM_LEVEL_YEARS);
+	    f->rules.streams_upgraded ||
+	    old_rules_upgrade_streams(f->rules.level, rules.level);
 	level_enter(f, rules);
 	if (rules.level >= FSM_LEVEL_CLUSTER && start.former_rev != 0)
 		restored_succeed(f, start.former_rev, start.ms);

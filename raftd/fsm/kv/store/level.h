@@ -1,6 +1,6 @@
 /*
- * level.h - change the feature level of the store.  The levels are listed in
- * raftctl/lib/wire/feature_level.h.
+ * level.h - change the feature level of the store, and with it the old rules
+ * that apply (raftd/fsm/old_rules.h).
  */
 #ifndef RAFTD_FSM_KV_STORE_LEVEL_H
 #define RAFTD_FSM_KV_STORE_LEVEL_H

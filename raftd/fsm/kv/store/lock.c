@@ -397,9 +397,8 @@ lock_has_room(const struct fsm *f, const struct lock *l)
 	const struct locks *t = &f->locks;
 	const uint32_t own = l == NULL ? 0 : l->holder_count + l->waiter_count;
 
-	return f->rules.level >= FSM_LEVEL_ERASURE
-		   ? t->places + own < 2 * t->limit
-		   : t->places < t->limit;
+	return f->old.no_lock_reserve ? t->places < t->limit
+				      : t->places + own < 2 * t->limit;
 }
 
 bool

@@ -27,7 +27,7 @@ restored_plan_jump(const struct fsm *f, uint64_t start_ms)
 	const uint64_t now = schedule_rev(start_ms);
 	struct restored_jump j = {0};
 
-	if (!schedule_applies(f->rules.level, f->rev)) {
+	if (f->old.revisions_in_us || f->rev >= SCHEDULE_LONG_REV_MIN) {
 		j.revs = j.ids = get_distance_to_us(f, f->rev, start_ms);
 		return j;
 	}
@@ -49,8 +49,9 @@ restored_mark_unstarted(struct fsm *f)
 {
 	struct fsm_rules rules = f->rules;
 
-	if (rules.level < FSM_LEVEL_SECOND)
-		rules.level = FSM_LEVEL_SECOND;
+	/* The saved state must have room for the mark. */
+	if (f->old.fixed_rules)
+		rules.level++;
 	rules.unstarted = true;
 	level_enter(f, rules);
 }
