@@ -8,12 +8,6 @@
 #include "raftd/fsm/fsm.h"
 #include "raftd/fsm/old_rules.h"
 
-static bool
-has_guards(const struct fsm_ops *ops, const struct fsm *f)
-{
-	return ops->guards != NULL && ops->rules(f).level >= FSM_LEVEL_FENCES;
-}
-
 enum wire_status
 fsm_run(const struct fsm_ops *ops, struct fsm *f, struct fsm_command *c,
     struct mp_span payload, struct mp_buf *reply, struct wire_error *err)
@@ -33,7 +27,7 @@ fsm_run(const struct fsm_ops *ops, struct fsm *f, struct fsm_command *c,
 		return ops->advance(f, c->index, c->stamp);
 	if (mp_read_bytes(&cur, &c->method) == 0 &&
 	    mp_read_raw(&cur, &c->params) == 0 &&
-	    (mp_done(&cur) || has_guards(ops, f))) {
+	    (mp_done(&cur) || ops->guards != NULL)) {
 		c->guard = guard_of_call(payload, c->params);
 		st = ops->apply(f, c, reply, err);
 		if (st == WIRE_OK || st == WIRE_BUG || st == WIRE_NOT_APPLIED ||

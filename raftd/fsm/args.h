@@ -3,10 +3,11 @@
  * options and errors.
  *
  * NOTE: never change an error text in raftd/fsm in these two cases:
- *  - Applying a command of feature level 1 can produce the text.  Sessions
- *    store such texts, and at level 1 the digest includes them (session.h).
- *  - A manual page documents the text, or raftctl/lib/wire/old_errors.c has a
- *    pattern for it.
+ *  - Applying a command of the first release can produce the text.  Sessions
+ *    store such texts, and the digest of that release includes them
+ *    (counted_error_texts in old_rules.h).
+ *  - A manual page documents the text, or session_reason.c or
+ *    raftctl/lib/wire/old_errors.c has a pattern for it.
  */
 #ifndef RAFTD_FSM_ARGS_H
 #define RAFTD_FSM_ARGS_H

@@ -67,7 +67,8 @@ struct fsm_rules {
 	/* the cluster was restored and has not started, see
 	 * restored_cluster.h */
 	bool unstarted;
-	/* In group 1: stream groups may exceed FSM_LEVEL_HELD_STREAMS. */
+	/* In group 1: lets version 1.16 raise the level of stream groups.  This
+	 * version only maintains it. */
 	bool streams_upgraded;
 };
 
@@ -255,7 +256,7 @@ struct fsm_txn_size {
 
 /* Properties of a request that decide whether the host accepts it. */
 struct fsm_traits {
-	uint32_t level; /* feature level that the command needs */
+	uint32_t level; /* feature level that the command needs, or 0 */
 	bool grows;    /* the command can enlarge the store, see state_size.h */
 	bool is_fence; /* it tells a stream group who may commit positions */
 	enum fsm_writer writer;
@@ -495,7 +496,8 @@ struct fsm_key_ops {
 struct fsm_ops {
 	const char *name; /* in the status */
 	const char *noun; /* in errors, such as "a stream group" */
-	/* Return the row of method i, or NULL after the last method. */
+	/* Return the row of method i, or NULL after the last method.  Clients
+	 * can call only these methods. */
 	const struct fsm_method *(*method)(size_t i);
 	/* Return NULL if out of memory. */
 	struct fsm *(*new)(uint32_t group);
@@ -593,8 +595,8 @@ struct fsm_ops {
 
 /*
  * Apply an entry.  `payload` contains the method and the parameters of a
- * client's request, as consecutive MessagePack values.  From FSM_LEVEL_FENCES
- * on, a guard can follow.  If the entry has no request, payload.p is NULL.
+ * client's request, as consecutive MessagePack values.  A guard can follow.
+ * If the entry has no request, payload.p is NULL.
  * fsm_run() sets the members `method`, `params` and `guard` of the command.
  *
  * If admit() refuses the command, a leader with a newer version must have
@@ -672,11 +674,10 @@ enum fsm_method_kind {
  */
 #define FSM_TICK "tick"
 /*
- * Command that changes the rules: [level, value_max].  At FSM_LEVEL_CLOCK or
- * higher, and at the start of a restored cluster, a third element contains the
- * wall-clock time in ms since 1970.  If there is a fourth element and it is
- * true, the cluster was recovered (raftkit-recover(5)).  From FSM_LEVEL_CLUSTER
- * on, a fifth element can contain fsm_start.former_rev.
+ * Command that changes the rules: [level, value_max, time].  The time is the
+ * wall clock in ms since 1970; old entries can lack it.  If there is a fourth
+ * element and it is true, the cluster was recovered (raftkit-recover(5)).  A
+ * fifth element can contain fsm_start.former_rev.
  */
 #define FSM_RULES "rules"
 #define FSM_NO_START UINT64_MAX /* the entry has no clock */

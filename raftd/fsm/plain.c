@@ -111,7 +111,7 @@ plain_accept(const struct fsm_command *c, struct fsm_traits *t,
     const struct fsm_report *report, struct wire_error *err)
 {
 	(void)report;
-	*t = (struct fsm_traits){.level = FSM_LEVEL_FIRST};
+	*t = (struct fsm_traits){0};
 	return plain_admit(c, err);
 }
 

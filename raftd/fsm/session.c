@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "raftd/fsm/digest.h"
+#include "raftd/fsm/session_reason.h"
 
 /*
  * Memory that is charged for each session and each outcome, in addition to the
@@ -420,7 +421,7 @@ repeat_error(const struct outcome *o, struct wire_error *err)
 	    "%.*s", (int)o->len, (const char *)o->data);
 
 	if (err != NULL)
-		err->reason = wire_reason_of_text(status, err->message);
+		err->reason = session_reason(status, mp_span(o->data, o->len));
 	return status;
 }
 

@@ -270,7 +270,7 @@ mark_streams(struct saving *s)
 void
 backup_check_revision(const struct snap_meta *m)
 {
-	if (!schedule_is_outrun(m->level, m->rev, wall_ms()))
+	if (!schedule_is_outrun(m->rev, wall_ms()))
 		return;
 	meter_hide();
 	fprintf(stderr, "raftsnap: " SCHEDULE_WARNING "\n",

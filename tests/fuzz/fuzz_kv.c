@@ -3,8 +3,8 @@
  *
  * The input is a list of commands: a byte that selects the method and the
  * elapsed time, two bytes of length, and the parameters.  Unlike in raftd, the
- * parameters were not scanned before.  An input of odd length uses the second
- * or the last feature level.
+ * parameters were not scanned before.  An input of odd length begins at the
+ * second or the last feature level.
  *
  * Two stores must return the same responses.  A command that was admitted must
  * not fail for a reason that admission checks.  The counters must equal a
@@ -13,6 +13,7 @@
 #include <assert.h>
 
 #include "raftctl/lib/wire/guard.h"
+#include "raftd/fsm/kv/kvargs.h"
 #include "raftd/host/dispatch/repeated_fields.h"
 #include "tests/unit/keys/kvhelp.h"
 
@@ -107,6 +108,31 @@ run_guarded(struct kvhelp *a, struct kvhelp *b)
 	mp_buf_release(&request);
 }
 
+static void
+raise_level(struct kvhelp *a, struct kvhelp *b, uint64_t level)
+{
+	b->stamp = a->stamp;
+	assert(kvhelp_rules(a, level, WIRE_VALUE_LEN_MAX) == WIRE_OK);
+	assert(kvhelp_rules(b, level, WIRE_VALUE_LEN_MAX) == WIRE_OK);
+}
+
+/*
+ * Return true if a command can append a job with a delay.  The old rule
+ * bare_jobs would leave an empty lease, but no release has logged such an
+ * append under that rule.
+ */
+static bool
+may_delay_job(const char *method, struct mp_span params)
+{
+	struct kv_args a;
+
+	return strcmp(method, GUARD_METHOD) == 0 ||
+	       (strcmp(method, "append") == 0 &&
+		   kvargs_read(KV_APPEND, &kvargs_values, params, &a, NULL) ==
+		       WIRE_OK &&
+		   a.delay > 0);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -119,10 +145,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	kvhelp_init(&a);
 	kvhelp_init(&b);
-	if (size % 2 == 1) {
-		assert(kvhelp_rules(&a, level, WIRE_VALUE_LEN_MAX) == WIRE_OK);
-		assert(kvhelp_rules(&b, level, WIRE_VALUE_LEN_MAX) == WIRE_OK);
-	}
+	if (size % 2 == 1)
+		raise_level(&a, &b, level);
 	for (n = 0; n < COMMANDS_MAX && size >= 3; n++) {
 		which = data[0] % (sizeof(methods) / sizeof(methods[0]));
 		method = data[0] >= LATER_BYTE_MIN
@@ -134,6 +158,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		size -= 3;
 		if (len > size)
 			len = size;
+		if (a.f->old.bare_jobs &&
+		    may_delay_job(method, mp_span(data, len)))
+			raise_level(&a, &b, FSM_LEVEL_LAST);
 		mp_buf_reset(&a.params);
 		mp_buf_reset(&b.params);
 		mp_put_raw(&a.params, data, len);

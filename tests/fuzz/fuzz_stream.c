@@ -160,17 +160,20 @@ check_state(struct fsm *f)
 }
 
 /*
- * Return true if a leader accepts the command only at FSM_LEVEL_TIMERS.  The
- * saved form of lower levels has no room for the effect of such a command.
+ * Return true if the saved form of the first level has no room for the effect
+ * of a command.  No release has logged such a command at that level.
  */
 static bool
-needs_timers_level(const struct fsm_command *c)
+needs_later_level(const struct fsm_command *c)
 {
 	struct stream_args a;
 
-	return streammethods_read(c->method, c->params, NULL, &a, NULL) ==
-		   WIRE_OK &&
-	       a.level >= FSM_LEVEL_TIMERS;
+	if (streammethods_read(c->method, c->params, NULL, &a, NULL) != WIRE_OK)
+		return false;
+	for (uint32_t i = 0; a.method == STREAM_COMMIT && i < a.list_count; i++)
+		if (streamargs_next_position(&a.list).epoch != STREAM_NO_EPOCH)
+			return true;
+	return (a.generation | a.topic_id | a.lag_max_ms) != 0;
 }
 
 int
@@ -197,7 +200,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		    .params = mp_span(data, len)};
 		data += len;
 		size -= len;
-		if (n == upgrade_at || needs_timers_level(&entry[n])) {
+		if (n == upgrade_at || needs_later_level(&entry[n])) {
 			const struct fsm_rules last = {.level = FSM_LEVEL_LAST,
 			    .value_max = a->rules.value_max};
 

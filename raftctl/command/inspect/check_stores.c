@@ -95,8 +95,7 @@ check_revision(struct findings *f, json_t *status, unsigned *warned)
 	const uint64_t rev = jsontext_u64(status, "rev");
 
 	if (group == *warned ||
-	    !schedule_is_outrun(jsontext_u64(status, "level"), rev,
-		jsontext_u64(status, "time_ms")))
+	    !schedule_is_outrun(rev, jsontext_u64(status, "time_ms")))
 		return;
 	*warned = group;
 	add_finding(f, "revision", true, SCHEDULE_WARNING,

@@ -10,8 +10,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/lib/wire/feature_level.h"
-
 /*
  * The schedule starts at 2023-01-01T00:00:00Z.  It has 14 digits, the most that
  * lua-cjson prints, until September 2054.
@@ -36,21 +34,17 @@ schedule_rev(uint64_t ms)
 		   : 0;
 }
 
-/*
- * Return false if a restore uses the time in microseconds instead.  At a lower
- * level, a key or a restore may have moved the revision there since the state
- * was saved.  Servers of earlier releases must also get the same result.
- */
+/* Return false if a restore uses the time in microseconds instead. */
 static inline bool
-schedule_applies(uint64_t level, uint64_t rev)
+schedule_applies(uint64_t rev)
 {
-	return level >= FSM_LEVEL_TIMERS && rev < SCHEDULE_LONG_REV_MIN;
+	return rev < SCHEDULE_LONG_REV_MIN;
 }
 
 static inline bool
-schedule_is_outrun(uint64_t level, uint64_t rev, uint64_t now_ms)
+schedule_is_outrun(uint64_t rev, uint64_t now_ms)
 {
-	return schedule_applies(level, rev) &&
+	return schedule_applies(rev) &&
 	       rev > schedule_rev(now_ms + SCHEDULE_SKEW_MS);
 }
 

@@ -11,9 +11,7 @@
  * below REGISTRY_LEADS, so it outlives the entries.  Because the lead is added
  * to the revision, the numbers also grow across a restore.
  *
- * From FSM_LEVEL_BOUNDS until before FSM_LEVEL_TIMERS, there are no leads, and
- * the revision of the whole store jumps ahead instead.  Documented in
- * raftrpc(5).
+ * Documented in raftrpc(5).
  */
 #ifndef RAFTD_FSM_KV_ENTRY_IDS_H
 #define RAFTD_FSM_KV_ENTRY_IDS_H

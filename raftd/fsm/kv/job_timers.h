@@ -5,10 +5,10 @@
  * replaces that key, as an import does, the lease therefore still shows that an
  * attempt may be running.
  *
- * From FSM_LEVEL_TIMERS on, these leases are timers (store/lease.h), and the
- * timer of a claim has the `taken` key and the claim as its name.  At lower
- * levels, they are leases of clients.  The ID of a claim's lease is then a hash
- * of the key, so any client can block a job by granting that ID.
+ * These leases are timers (store/lease.h), and the timer of a claim has the
+ * `taken` key and the claim as its name.  Under the old rule no_timers, they
+ * are leases of clients.  The ID of a claim's lease is then a hash of the key,
+ * so any client can block a job by granting that ID.
  *
  * The functions that take a key expect the `taken` key of a job.
  */
@@ -33,9 +33,9 @@ struct lease *job_timers_claim(
  */
 struct lease *job_timers_find(const struct fsm *, struct mp_span key);
 /*
- * Give the existing claims their timers when the level reaches
- * FSM_LEVEL_TIMERS.  Delays keep their leases, because converting a million of
- * them would stall the server.  Return 0 or -ENOMEM.
+ * Give the existing claims their timers when the old rule no_timers ends.
+ * Delays keep their leases, because converting a million of them would stall
+ * the server.  Return 0 or -ENOMEM.
  */
 int job_timers_adopt(struct fsm *);
 

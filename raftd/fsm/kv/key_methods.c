@@ -12,7 +12,6 @@
 #include "raftd/fsm/kv/keys_hash.h"
 #include "raftd/fsm/kv/kvlist.h"
 #include "raftd/fsm/kv/lock_methods.h"
-#include "raftd/fsm/kv/store/level.h"
 #include "raftd/fsm/kv/txn.h"
 
 /* ---- results ----------------------------------------------------------- */

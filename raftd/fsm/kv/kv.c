@@ -32,8 +32,8 @@
 /*
  * A method.  A server with an older release stops when it finds an unknown
  * method in an entry.  Therefore a new command needs a new level, see
- * feature_level.h.  The levels of queries have no effect, because queries are
- * not in the log.
+ * feature_level.h.  The level is 0 if the floor allows the command, and for
+ * queries, which are not in the log.
  */
 struct row {
 	struct fsm_method is;
@@ -56,20 +56,20 @@ static const struct row rows[] = {
 	 "ttl: integer, if_lock: bytes, if_token: integer}",
 	 "store a value; options if_absent, if_rev, if_value, if_changed, "
 	 "append, prev, lease, ttl, if_lock, if_token"},
-	1, KV_PUT, &kvargs_key_value, touches_put, .apply = keymethods_put,
+	0, KV_PUT, &kvargs_key_value, touches_put, .apply = keymethods_put,
 	.fingerprint = keymethods_fingerprint},
     {{"delete", FSM_COMMAND, FSM_RIGHT_TOUCHED, "key or [key, ...], {options}",
 	 "bytes | array, {if_rev: integer, prev: boolean, if_lock: bytes, "
 	 "if_token: integer}",
 	 "remove keys in one revision; options if_rev, prev, if_lock, "
 	 "if_token"},
-	1, KV_DELETE, &kvargs_keys, touches_delete, .apply = keymethods_delete,
+	0, KV_DELETE, &kvargs_keys, touches_delete, .apply = keymethods_delete,
 	.fingerprint = keymethods_fingerprint},
     {{"incr", FSM_COMMAND, FSM_RIGHT_TOUCHED, "key, number, {options}",
 	 "bytes, integer, {if_rev: integer, if_lock: bytes, if_token: integer}",
 	 "add to a decimal number, or to 0; options if_rev, if_lock, "
 	 "if_token"},
-	1, KV_INCR, &kvargs_increment, touches_incr, .apply = keymethods_incr,
+	0, KV_INCR, &kvargs_increment, touches_incr, .apply = keymethods_incr,
 	.fingerprint = keymethods_fingerprint},
     {{"append", FSM_COMMAND, FSM_RIGHT_TOUCHED,
 	 "topic, [value, ...], {options}",
@@ -77,18 +77,18 @@ static const struct row rows[] = {
 	 "delay: integer, attempts: integer}",
 	 "add values to a topic, each under a new key; options ttl, if_lock, "
 	 "if_token, delay, attempts"},
-	1, KV_APPEND, &kvargs_values, touches_append,
+	0, KV_APPEND, &kvargs_values, touches_append,
 	.apply = keymethods_append, .fingerprint = keymethods_fingerprint},
     {{"txn", FSM_COMMAND, FSM_RIGHT_TOUCHED, "{if, then, else}, {options}",
 	 "{if: array, then: array, else: array}, map",
 	 "compare, then execute one of two lists of operations"},
-	1, KV_TXN, &txn_parser, touches_txn, .apply = keymethods_txn,
+	0, KV_TXN, &txn_parser, touches_txn, .apply = keymethods_txn,
 	.fingerprint = keymethods_fingerprint, .grows = quota_txn_grows},
     {{"get", FSM_QUERY, FSM_RIGHT_TOUCHED, "key, {options}",
 	 "bytes, {rev: integer, read: string, max_stale: integer, "
 	 "state: boolean}",
 	 "the record of a key, or nil; options rev, read, max_stale, state"},
-	1, KV_GET, &kvargs_one_key, touches_get, .query = keymethods_get},
+	0, KV_GET, &kvargs_one_key, touches_get, .query = keymethods_get},
     {{"list", FSM_QUERY, FSM_RIGHT_TOUCHED, "prefix, {options}",
 	 "bytes, {from: bytes, to: bytes, after: bytes, limit: integer, "
 	 "reverse: boolean, rev: integer, keys_only: boolean, count: boolean, "
@@ -98,74 +98,69 @@ static const struct row rows[] = {
 	 "a page of records; options from, to, after, limit, reverse, rev, "
 	 "keys_only, count, sort, min_mod_rev, max_mod_rev, min_create_rev, "
 	 "max_create_rev, read, max_stale"},
-	1, KV_LIST, &kvargs_prefix, touches_range, .query = keymethods_list},
+	0, KV_LIST, &kvargs_prefix, touches_range, .query = keymethods_list},
     {{"history.compact", FSM_COMMAND, FSM_RIGHT_WRITE_ALL, "rev, {options}",
 	 "integer, map", "discard the history before this revision"},
-	2, KV_COMPACT, &kvargs_number, touches_nothing,
+	0, KV_COMPACT, &kvargs_number, touches_nothing,
 	.apply = keymethods_compact, .fingerprint = lockmethods_fingerprint},
     {{"history.erase", FSM_COMMAND, FSM_RIGHT_ADMIN, "{options}", "map",
 	 "discard the whole history, and the records in stored replies"},
-	FSM_LEVEL_ERASURE, KV_ERASE, &kvargs_nothing, touches_nothing,
-	.apply = erase_history, .fingerprint = lockmethods_fingerprint},
+	0, KV_ERASE, &kvargs_nothing, touches_nothing, .apply = erase_history,
+	.fingerprint = lockmethods_fingerprint},
     {{"keys.hash", FSM_QUERY, FSM_RIGHT_READ_ALL, "rev, {options}",
 	 "integer, {read: string}",
 	 "a digest of all records at this revision; option read"},
-	5, KV_HASH, &kvargs_number, touches_nothing, .query = keymethods_hash},
+	0, KV_HASH, &kvargs_number, touches_nothing, .query = keymethods_hash},
     {{"keys.usage", FSM_QUERY, FSM_RIGHT_TOUCHED, "prefix, {options}",
 	 "bytes, {depth: integer, separator: bytes, after: bytes, "
 	 "read: string, max_stale: integer}",
 	 "keys and bytes of each level below a prefix; options depth, "
 	 "separator, after, read, max_stale"},
-	FSM_LEVEL_USAGE, KV_USAGE, &kvargs_prefix, touches_range,
-	.query = quota_usage},
+	0, KV_USAGE, &kvargs_prefix, touches_range, .query = quota_usage},
     {{"alarm.activate", FSM_COMMAND, FSM_RIGHT_ADMIN, "member, {options}",
 	 "integer, map", "activate the alarm NOSPACE, which refuses new data"},
-	5, KV_ALARM_ACTIVATE, &kvargs_number, touches_nothing,
+	0, KV_ALARM_ACTIVATE, &kvargs_number, touches_nothing,
 	.apply = alarm_apply, .fingerprint = lockmethods_fingerprint},
     {{"alarm.deactivate", FSM_COMMAND, FSM_RIGHT_ADMIN, "member, {options}",
 	 "integer, map", "deactivate the alarm NOSPACE"},
-	5, KV_ALARM_DEACTIVATE, &kvargs_number, touches_nothing,
+	0, KV_ALARM_DEACTIVATE, &kvargs_number, touches_nothing,
 	.apply = alarm_apply, .fingerprint = lockmethods_fingerprint},
     {{"alarm.list", FSM_QUERY, FSM_RIGHT_ANY, "member, {options}",
 	 "integer, {read: string}",
 	 "activated alarms, beginning with this member; option read"},
-	5, KV_ALARM_LIST, &kvargs_number, touches_nothing, .query = alarm_list},
+	0, KV_ALARM_LIST, &kvargs_number, touches_nothing, .query = alarm_list},
     {{"clients.block", FSM_COMMAND, FSM_RIGHT_ADMIN,
 	 "client, milliseconds, {options}", "bytes, integer, map",
 	 "shut out a name or an address for this time; 0 lifts the block"},
-	FSM_LEVEL_BLOCKS, KV_BLOCK, &blockmethods_parser, touches_nothing,
+	0, KV_BLOCK, &blockmethods_parser, touches_nothing,
 	.apply = blockmethods_block, .fingerprint = lockmethods_fingerprint},
-    {{"streams.upgrade", FSM_COMMAND, FSM_RIGHT_ADMIN, "{options}", "map",
-	 "let the stream groups follow the feature level of group 1"},
-	FSM_LEVEL_YEARS, KV_STREAMS_UPGRADE, &kvargs_nothing, touches_nothing,
-	.apply = level_upgrade_streams, .fingerprint = lockmethods_fingerprint},
     {{"watch.next", FSM_WATCH, FSM_RIGHT_TOUCHED, "key, {options}",
 	 "bytes, {prefix: boolean, since: integer, wait: integer, "
 	 "limit: integer, prev: boolean}",
 	 "wait for changes; options prefix, since, wait, limit, prev"},
-	1, KV_WATCH, &kvargs_watched, touches_watch, .query = NULL},
+	0, KV_WATCH, &kvargs_watched, touches_watch, .query = NULL},
     {{"lease.grant", FSM_COMMAND, FSM_RIGHT_WRITE_ANY,
 	 "milliseconds, {options}", "integer, {lease: integer}",
 	 "create a lease that expires after this time; option lease"},
-	1, KV_LEASE_GRANT, &kvargs_number, touches_nothing,
+	0, KV_LEASE_GRANT, &kvargs_number, touches_nothing,
 	.apply = lockmethods_lease, .fingerprint = lockmethods_fingerprint,
 	.grows = quota_always_grows},
     {{"lease.renew", FSM_COMMAND, FSM_RIGHT_TOUCHED, "lease, {options}",
 	 "integer | array, map", "restart the time of one or more leases"},
-	1, KV_LEASE_RENEW, &kvargs_leases, touches_renewal,
+	0, KV_LEASE_RENEW, &kvargs_leases, touches_renewal,
 	.apply = lockmethods_lease, .fingerprint = lockmethods_fingerprint},
     {{"lease.revoke", FSM_COMMAND, FSM_RIGHT_TOUCHED, "lease, {options}",
 	 "integer, map", "end a lease and delete its keys"},
-	1, KV_LEASE_REVOKE, &kvargs_number, touches_lease,
+	0, KV_LEASE_REVOKE, &kvargs_number, touches_lease,
 	.apply = lockmethods_revoke, .fingerprint = lockmethods_fingerprint},
     {{"lease.show", FSM_QUERY, FSM_RIGHT_TOUCHED, "lease, {options}",
 	 "integer, map", "a lease and its keys"},
-	1, KV_LEASE_SHOW, &kvargs_number, touches_lease,
+	0, KV_LEASE_SHOW, &kvargs_number, touches_lease,
 	.query = lockmethods_show},
     {{"lease.list", FSM_QUERY, FSM_RIGHT_WRITE_ALL, "lease, {options}",
 	 "integer, {limit: integer}",
 	 "leases with higher numbers; option limit"},
-	1, KV_LEASE_LIST, &kvargs_number, touches_nothing,
+	0, KV_LEASE_LIST, &kvargs_number, touches_nothing,
 	.query = lockmethods_list_leases},
     {{"lock", FSM_COMMAND, FSM_RIGHT_TOUCHED, "name, {options}",
 	 "bytes, {lease: integer, ttl: integer, slots: integer, "
@@ -173,36 +168,36 @@ static const struct row rows[] = {
 	 "pid: integer}",
 	 "take a lock, or queue for it; options lease or ttl, slots, shared, "
 	 "queue, holder, host, pid"},
-	1, KV_LOCK, &kvargs_one_key, touches_lock, .apply = lockmethods_lock,
+	0, KV_LOCK, &kvargs_one_key, touches_lock, .apply = lockmethods_lock,
 	.fingerprint = lockmethods_fingerprint},
     {{"unlock", FSM_COMMAND, FSM_RIGHT_TOUCHED, "name, {options}",
 	 "bytes, {lease: integer}",
 	 "release a lock or leave its queue; option lease"},
-	1, KV_UNLOCK, &kvargs_one_key, touches_unlock,
+	0, KV_UNLOCK, &kvargs_one_key, touches_unlock,
 	.apply = lockmethods_unlock, .fingerprint = lockmethods_fingerprint},
     {{"lock.list", FSM_QUERY, FSM_RIGHT_TOUCHED, "prefix, {options}",
 	 "bytes, {after: bytes, limit: integer, from_token: integer}",
 	 "holders of locks; options after, limit, from_token"},
-	1, KV_LOCK_LIST, &kvargs_prefix, touches_range,
+	0, KV_LOCK_LIST, &kvargs_prefix, touches_range,
 	.query = lockmethods_list_locks},
     {{"lock.wait", FSM_WAIT, FSM_RIGHT_TOUCHED, "name, {options}",
 	 "bytes, {lease: integer, order: integer, changed: integer, "
 	 "wait: integer}",
 	 "wait for a lock or for its next change; options lease, order, "
 	 "changed, wait"},
-	1, KV_LOCK_WAIT, &kvargs_one_key, touches_lock_wait, .query = NULL},
+	0, KV_LOCK_WAIT, &kvargs_one_key, touches_lock_wait, .query = NULL},
     {{"job.take", FSM_COMMAND, FSM_RIGHT_TOUCHED, "prefix, {options}",
 	 "bytes, {claim: bytes, ttl: integer, attempts: integer, "
 	 "override: boolean, max_running: integer, wait: integer, "
 	 "drain: boolean}",
 	 "wait for a job of a queue, and claim it; options claim, ttl, "
 	 "attempts, override, max_running, wait, drain"},
-	FSM_LEVEL_JOBS, KV_JOB_TAKE, &kvargs_one_key, touches_queue,
+	0, KV_JOB_TAKE, &kvargs_one_key, touches_queue,
 	.apply = jobmethods_take, .fingerprint = jobmethods_fingerprint},
     {{"job.renew", FSM_COMMAND, FSM_RIGHT_TOUCHED, "prefix, {options}",
 	 "bytes, {id: bytes, claim: bytes}",
 	 "restart the time of the claim on a job; options id, claim"},
-	FSM_LEVEL_JOBS, KV_JOB_RENEW, &kvargs_one_key, touches_queue,
+	0, KV_JOB_RENEW, &kvargs_one_key, touches_queue,
 	.apply = jobmethods_renew, .fingerprint = jobmethods_fingerprint},
     {{"job.end", FSM_COMMAND, FSM_RIGHT_TOUCHED, "prefix, {options}",
 	 "bytes, {id: bytes, claim: bytes, status: integer, delay: integer, "
@@ -210,20 +205,29 @@ static const struct row rows[] = {
 	 "override: boolean, max_running: integer}",
 	 "end an attempt of a job, and take the next job; options id, claim, "
 	 "status, delay, final, next, ttl, attempts, override, max_running"},
-	FSM_LEVEL_JOBS, KV_JOB_END, &kvargs_one_key, touches_queue,
-	.apply = jobmethods_end, .fingerprint = jobmethods_fingerprint},
+	0, KV_JOB_END, &kvargs_one_key, touches_queue, .apply = jobmethods_end,
+	.fingerprint = jobmethods_fingerprint},
     {{"job.retry", FSM_COMMAND, FSM_RIGHT_TOUCHED,
 	 "prefix, [id, ...], {options}", "bytes, array, map",
 	 "return failed jobs to their queue"},
-	FSM_LEVEL_TIMERS, KV_JOB_RETRY, &kvargs_values, touches_queue,
+	0, KV_JOB_RETRY, &kvargs_values, touches_queue,
 	.apply = jobmethods_retry, .fingerprint = jobmethods_fingerprint},
     {{"job.queues", FSM_QUERY, FSM_RIGHT_TOUCHED, "prefix, {options}",
 	 "bytes, {after: bytes, limit: integer}",
 	 "job queues and their numbers of jobs; options after, limit"},
-	FSM_LEVEL_JOBS, KV_JOB_QUEUES, &kvargs_prefix, touches_range,
+	0, KV_JOB_QUEUES, &kvargs_prefix, touches_range,
 	.query = job_queues_list},
 };
 #define ROWS (sizeof(rows) / sizeof(rows[0]))
+
+/* A command that occurs in logs, but that kv_method() does not offer. */
+static const struct row upgrade_row = {
+    .is = {.name = "streams.upgrade", .kind = FSM_COMMAND},
+    .number = KV_STREAMS_UPGRADE,
+    .parser = &kvargs_nothing,
+    .touches = touches_nothing,
+    .apply = level_upgrade_streams,
+    .fingerprint = lockmethods_fingerprint};
 
 static const struct fsm_method *
 kv_method(size_t i)
@@ -249,7 +253,7 @@ find_row(struct mp_span name)
 		if (m->is.name[0] == (char)name.p[0] &&
 		    mp_span_eq(name, m->is.name))
 			return m;
-	return NULL;
+	return mp_span_eq(name, upgrade_row.is.name) ? &upgrade_row : NULL;
 }
 
 static enum wire_status
@@ -340,15 +344,13 @@ survey_request(const struct row *m, const struct kv_args *a,
 
 	*t = (struct fsm_traits){.txn = a->txn_size,
 	    .wait_ms = a->method == KV_JOB_TAKE ? a->wait : 0,
-	    .level = a->level > a->nil_level ? a->level : a->nil_level};
+	    .level = a->level};
 	m->touches(a, &(struct fsm_report){survey_touch, &s});
 	if (m->grows != NULL)
 		t->grows = m->grows(a);
 	/* A cluster with a full store must still replace its servers. */
-	if (s.puts_replicas) {
-		t->level = FSM_LEVEL_CLUSTER;
+	if (s.puts_replicas)
 		t->grows = s.puts_more;
-	}
 	return s.puts_auth;
 }
 
@@ -403,11 +405,8 @@ kv_accept(const struct fsm_command *c, struct fsm_traits *t,
 		return kvargs_fail(err, WIRE_USAGE,
 		    "condition %s is nil: give it a value or omit it",
 		    a.nil_condition);
-	if (survey_request(m, &a, t, report)) {
-		/* Older releases neither hide this key nor check passwords. */
-		t->level = FSM_LEVEL_GATEWAYS;
+	if (survey_request(m, &a, t, report))
 		t->grows = false;
-	}
 	if (t->grows && only_removes_topics(m, &a))
 		t->grows = false;
 	return WIRE_OK;

@@ -29,8 +29,8 @@ enum option_type {
 /*
  * Options and the feature level that each of them needs.  A server with an
  * older release stops when it finds an unknown option in an entry.  Therefore a
- * new option needs a new level (feature_level.h).  The levels of query options
- * have no effect, because queries are not in the log.
+ * new option needs a new level (feature_level.h).  The level is 0 if the floor
+ * allows the option, and for options of queries, which are not in the log.
  */
 static const struct option {
 	uint32_t level;
@@ -42,83 +42,79 @@ static const struct option {
 #define GIVEN(field) offsetof(struct kv_args, has.field)
 #define AT(field) GIVEN(field), offsetof(struct kv_args, field)
     /* Session options.  All commands accept them. */
-    {1, "session", FOR(KV_COMMANDS), OPT_NAME, AT(session)},
-    {1, "seq", FOR(KV_COMMANDS), OPT_U64, AT(seq)},
-    {1, "ack", FOR(KV_COMMANDS), OPT_U64, AT(ack)},
-    {1, "since", FOR(KV_COMMANDS, KV_WATCH, KV_LOCK_WAIT), OPT_U64, AT(since)},
-    {1, "if_absent", FOR(KV_PUT), OPT_BOOL, AT(if_absent)},
-    {1, "if_rev", FOR(KV_PUT, KV_DELETE, KV_INCR), OPT_U64, AT(if_rev)},
-    {1, "if_value", FOR(KV_PUT), OPT_VALUE, AT(if_value)},
-    {1, "if_changed", FOR(KV_PUT), OPT_BOOL, AT(if_changed)},
-    {1, "append", FOR(KV_PUT), OPT_BOOL, AT(append)},
-    {1, "prev", FOR(KV_PUT, KV_DELETE, KV_WATCH), OPT_BOOL, AT(prev)},
-    {1, "from", FOR(KV_LIST, KV_RANGE), OPT_KEY, AT(from)},
-    {1, "to", FOR(KV_LIST, KV_RANGE), OPT_KEY, AT(to)},
-    {1, "after", FOR(KV_LIST, KV_LOCK_LIST, KV_JOB_QUEUES, KV_USAGE), OPT_KEY,
+    {0, "session", FOR(KV_COMMANDS), OPT_NAME, AT(session)},
+    {0, "seq", FOR(KV_COMMANDS), OPT_U64, AT(seq)},
+    {0, "ack", FOR(KV_COMMANDS), OPT_U64, AT(ack)},
+    {0, "since", FOR(KV_COMMANDS, KV_WATCH, KV_LOCK_WAIT), OPT_U64, AT(since)},
+    {0, "if_absent", FOR(KV_PUT), OPT_BOOL, AT(if_absent)},
+    {0, "if_rev", FOR(KV_PUT, KV_DELETE, KV_INCR), OPT_U64, AT(if_rev)},
+    {0, "if_value", FOR(KV_PUT), OPT_VALUE, AT(if_value)},
+    {0, "if_changed", FOR(KV_PUT), OPT_BOOL, AT(if_changed)},
+    {0, "append", FOR(KV_PUT), OPT_BOOL, AT(append)},
+    {0, "prev", FOR(KV_PUT, KV_DELETE, KV_WATCH), OPT_BOOL, AT(prev)},
+    {0, "from", FOR(KV_LIST, KV_RANGE), OPT_KEY, AT(from)},
+    {0, "to", FOR(KV_LIST, KV_RANGE), OPT_KEY, AT(to)},
+    {0, "after", FOR(KV_LIST, KV_LOCK_LIST, KV_JOB_QUEUES, KV_USAGE), OPT_KEY,
 	AT(after)},
-    {1, "limit",
+    {0, "limit",
 	FOR(KV_LIST, KV_RANGE, KV_WATCH, KV_LEASE_LIST, KV_LOCK_LIST,
 	    KV_JOB_QUEUES),
 	OPT_U64, AT(limit)},
-    {2, "reverse", FOR(KV_LIST, KV_RANGE), OPT_BOOL, AT(reverse)},
-    {2, "sort", FOR(KV_LIST, KV_RANGE), OPT_SORT, AT(sort)},
-    {2, "min_mod_rev", FOR(KV_LIST, KV_RANGE), OPT_U64, AT(min_mod_rev)},
-    {2, "max_mod_rev", FOR(KV_LIST, KV_RANGE), OPT_U64, AT(max_mod_rev)},
-    {2, "min_create_rev", FOR(KV_LIST, KV_RANGE), OPT_U64, AT(min_create_rev)},
-    {2, "max_create_rev", FOR(KV_LIST, KV_RANGE), OPT_U64, AT(max_create_rev)},
-    {1, "rev", FOR(KV_LIST, KV_GET), OPT_U64, AT(rev)},
-    {2, "keys_only", FOR(KV_LIST, KV_RANGE), OPT_BOOL, AT(keys_only)},
-    {2, "count", FOR(KV_LIST, KV_RANGE), OPT_BOOL, AT(count)},
-    {1, "read", FOR(KV_QUERIES), OPT_KEY, AT(read)},
-    {1, "max_stale", FOR(KV_LIST, KV_GET, KV_USAGE), OPT_SKIP, GIVEN(max_stale),
+    {0, "reverse", FOR(KV_LIST, KV_RANGE), OPT_BOOL, AT(reverse)},
+    {0, "sort", FOR(KV_LIST, KV_RANGE), OPT_SORT, AT(sort)},
+    {0, "min_mod_rev", FOR(KV_LIST, KV_RANGE), OPT_U64, AT(min_mod_rev)},
+    {0, "max_mod_rev", FOR(KV_LIST, KV_RANGE), OPT_U64, AT(max_mod_rev)},
+    {0, "min_create_rev", FOR(KV_LIST, KV_RANGE), OPT_U64, AT(min_create_rev)},
+    {0, "max_create_rev", FOR(KV_LIST, KV_RANGE), OPT_U64, AT(max_create_rev)},
+    {0, "rev", FOR(KV_LIST, KV_GET), OPT_U64, AT(rev)},
+    {0, "keys_only", FOR(KV_LIST, KV_RANGE), OPT_BOOL, AT(keys_only)},
+    {0, "count", FOR(KV_LIST, KV_RANGE), OPT_BOOL, AT(count)},
+    {0, "read", FOR(KV_QUERIES), OPT_KEY, AT(read)},
+    {0, "max_stale", FOR(KV_LIST, KV_GET, KV_USAGE), OPT_SKIP, GIVEN(max_stale),
 	0},
-    {1, "state", FOR(KV_GET), OPT_BOOL, AT(state)},
-    {1, "group", FOR(KV_COMMANDS, KV_QUERIES, KV_WATCH, KV_LOCK_WAIT), OPT_SKIP,
+    {0, "state", FOR(KV_GET), OPT_BOOL, AT(state)},
+    {0, "group", FOR(KV_COMMANDS, KV_QUERIES, KV_WATCH, KV_LOCK_WAIT), OPT_SKIP,
 	GIVEN(group), 0},
-    {1, "progress", FOR(KV_WATCH), OPT_U64, AT(progress)},
-    {1, "prefix", FOR(KV_WATCH), OPT_BOOL, AT(prefix)},
-    {5, "state", FOR(KV_WATCH), OPT_BOOL, AT(state)},
-    {5, "stale", FOR(KV_WATCH), OPT_BOOL, AT(stale)},
-    {5, "checkpoints", FOR(KV_WATCH), OPT_BOOL, AT(checkpoints)},
-    {FSM_LEVEL_TIMERS, "prev_optional", FOR(KV_WATCH), OPT_BOOL,
-	AT(prev_optional)},
-    {FSM_LEVEL_CLUSTER, "from", FOR(KV_WATCH), OPT_KEY, AT(from)},
-    {FSM_LEVEL_CLUSTER, "to", FOR(KV_WATCH), OPT_KEY, AT(to)},
-    {1, "wait", FOR(KV_WATCH, KV_LOCK_WAIT, KV_JOB_TAKE), OPT_U64, AT(wait)},
-    {1, "lease", FOR(KV_PUT, KV_LOCK, KV_UNLOCK, KV_LOCK_WAIT), OPT_U64,
+    {0, "progress", FOR(KV_WATCH), OPT_U64, AT(progress)},
+    {0, "prefix", FOR(KV_WATCH), OPT_BOOL, AT(prefix)},
+    {0, "state", FOR(KV_WATCH), OPT_BOOL, AT(state)},
+    {0, "stale", FOR(KV_WATCH), OPT_BOOL, AT(stale)},
+    {0, "checkpoints", FOR(KV_WATCH), OPT_BOOL, AT(checkpoints)},
+    {0, "prev_optional", FOR(KV_WATCH), OPT_BOOL, AT(prev_optional)},
+    {0, "from", FOR(KV_WATCH), OPT_KEY, AT(from)},
+    {0, "to", FOR(KV_WATCH), OPT_KEY, AT(to)},
+    {0, "wait", FOR(KV_WATCH, KV_LOCK_WAIT, KV_JOB_TAKE), OPT_U64, AT(wait)},
+    {0, "lease", FOR(KV_PUT, KV_LOCK, KV_UNLOCK, KV_LOCK_WAIT), OPT_U64,
 	AT(lease)},
-    {2, "lease", FOR(KV_LEASE_GRANT), OPT_U64, AT(lease)},
-    {1, "ttl", FOR(KV_PUT, KV_APPEND, KV_LOCK, KV_JOB_TAKE, KV_JOB_END),
+    {0, "lease", FOR(KV_LEASE_GRANT), OPT_U64, AT(lease)},
+    {0, "ttl", FOR(KV_PUT, KV_APPEND, KV_LOCK, KV_JOB_TAKE, KV_JOB_END),
 	OPT_U64, AT(ttl)},
-    {1, "if_lock", FOR(KV_PUT, KV_DELETE, KV_INCR, KV_APPEND), OPT_KEY,
+    {0, "if_lock", FOR(KV_PUT, KV_DELETE, KV_INCR, KV_APPEND), OPT_KEY,
 	AT(if_lock)},
-    {1, "if_token", FOR(KV_PUT, KV_DELETE, KV_INCR, KV_APPEND), OPT_U64,
+    {0, "if_token", FOR(KV_PUT, KV_DELETE, KV_INCR, KV_APPEND), OPT_U64,
 	AT(if_token)},
-    {1, "slots", FOR(KV_LOCK), OPT_U64, AT(slots)},
-    {1, "shared", FOR(KV_LOCK), OPT_BOOL, AT(shared)},
-    {1, "queue", FOR(KV_LOCK), OPT_BOOL, AT(queue)},
-    {1, "holder", FOR(KV_LOCK), OPT_KEY, AT(holder)},
-    {1, "host", FOR(KV_LOCK), OPT_KEY, AT(host)},
-    {1, "pid", FOR(KV_LOCK), OPT_U64, AT(pid)},
-    {1, "order", FOR(KV_LOCK_WAIT), OPT_U64, AT(order)},
-    {1, "changed", FOR(KV_LOCK_WAIT), OPT_U64, AT(changed)},
-    {FSM_LEVEL_JOBS, "claim", FOR(JOB_COMMANDS), OPT_KEY, AT(claim)},
-    {FSM_LEVEL_JOBS, "id", FOR(KV_JOB_RENEW, KV_JOB_END), OPT_KEY, AT(id)},
-    {FSM_LEVEL_JOBS, "attempts", FOR(KV_APPEND, KV_JOB_TAKE, KV_JOB_END),
-	OPT_U64, AT(attempts)},
-    {FSM_LEVEL_JOBS, "delay", FOR(KV_APPEND, KV_JOB_END), OPT_U64, AT(delay)},
-    {FSM_LEVEL_JOBS, "drain", FOR(KV_JOB_TAKE), OPT_BOOL, AT(drain)},
-    {FSM_LEVEL_JOBS, "status", FOR(KV_JOB_END), OPT_U64, AT(status)},
-    {FSM_LEVEL_JOBS, "next", FOR(KV_JOB_END), OPT_KEY, AT(next)},
-    {FSM_LEVEL_IDENTITY, "override", FOR(KV_JOB_TAKE, KV_JOB_END), OPT_BOOL,
-	AT(override)},
-    {FSM_LEVEL_TIMERS, "max_running", FOR(KV_JOB_TAKE, KV_JOB_END), OPT_U64,
-	AT(max_running)},
-    {FSM_LEVEL_TIMERS, "final", FOR(KV_JOB_END), OPT_BOOL, AT(final)},
-    {FSM_LEVEL_CLUSTER, "from_token", FOR(KV_LOCK_LIST), OPT_U64,
-	AT(from_token)},
-    {FSM_LEVEL_USAGE, "depth", FOR(KV_USAGE), OPT_U64, AT(depth)},
-    {FSM_LEVEL_USAGE, "separator", FOR(KV_USAGE), OPT_KEY, AT(separator)},
+    {0, "slots", FOR(KV_LOCK), OPT_U64, AT(slots)},
+    {0, "shared", FOR(KV_LOCK), OPT_BOOL, AT(shared)},
+    {0, "queue", FOR(KV_LOCK), OPT_BOOL, AT(queue)},
+    {0, "holder", FOR(KV_LOCK), OPT_KEY, AT(holder)},
+    {0, "host", FOR(KV_LOCK), OPT_KEY, AT(host)},
+    {0, "pid", FOR(KV_LOCK), OPT_U64, AT(pid)},
+    {0, "order", FOR(KV_LOCK_WAIT), OPT_U64, AT(order)},
+    {0, "changed", FOR(KV_LOCK_WAIT), OPT_U64, AT(changed)},
+    {0, "claim", FOR(JOB_COMMANDS), OPT_KEY, AT(claim)},
+    {0, "id", FOR(KV_JOB_RENEW, KV_JOB_END), OPT_KEY, AT(id)},
+    {0, "attempts", FOR(KV_APPEND, KV_JOB_TAKE, KV_JOB_END), OPT_U64,
+	AT(attempts)},
+    {0, "delay", FOR(KV_APPEND, KV_JOB_END), OPT_U64, AT(delay)},
+    {0, "drain", FOR(KV_JOB_TAKE), OPT_BOOL, AT(drain)},
+    {0, "status", FOR(KV_JOB_END), OPT_U64, AT(status)},
+    {0, "next", FOR(KV_JOB_END), OPT_KEY, AT(next)},
+    {0, "override", FOR(KV_JOB_TAKE, KV_JOB_END), OPT_BOOL, AT(override)},
+    {0, "max_running", FOR(KV_JOB_TAKE, KV_JOB_END), OPT_U64, AT(max_running)},
+    {0, "final", FOR(KV_JOB_END), OPT_BOOL, AT(final)},
+    {0, "from_token", FOR(KV_LOCK_LIST), OPT_U64, AT(from_token)},
+    {0, "depth", FOR(KV_USAGE), OPT_U64, AT(depth)},
+    {0, "separator", FOR(KV_USAGE), OPT_KEY, AT(separator)},
 #undef AT
 #undef GIVEN
 };
@@ -341,8 +337,8 @@ read_kv_options(struct mp_cur *c, enum kv_method method, struct kv_args *a,
 			 */
 			if (strncmp(o->name, "if_", 3) == 0)
 				a->nil_condition = o->name;
-			if (o->level > a->nil_level)
-				a->nil_level = o->level;
+			if (o->level > a->level)
+				a->level = o->level;
 			continue;
 		}
 		st = read_option_value(c, o, a, err);
@@ -452,7 +448,6 @@ read_leases(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 		if (mp_read_u64(c, &id) < 0)
 			return kvargs_fail(err, WIRE_USAGE,
 			    "a lease ID must be a non-negative integer");
-	a->level = FSM_LEVEL_GATEWAYS;
 	return WIRE_OK;
 }
 
@@ -659,7 +654,6 @@ kvargs_read(enum kv_method method, const struct kv_parser *parser,
 
 	memset(a, 0, sizeof(*a));
 	a->method = method;
-	a->level = FSM_LEVEL_FIRST;
 	a->queue = true;
 	a->status = KV_NO_STATUS;
 	if (mp_read_array(&c, &count) < 0)

@@ -128,8 +128,7 @@ struct kv_args {
 	bool may_pause;	  /* see fsm_command */
 	/* name of a condition that was given as nil; NULL if there is none */
 	const char *nil_condition;
-	uint32_t level;	    /* feature level that the options need */
-	uint32_t nil_level; /* level required by options that are nil */
+	uint32_t level; /* feature level that the request needs, or 0 */
 };
 
 /* Apply a command.  `reply` and `err` can be NULL. */

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "raftctl/lib/wire/registry.h"
-#include "raftd/fsm/kv/store/level.h"
 #include "raftd/fsm/kv/store/long_queries.h"
 
 void

@@ -5,7 +5,7 @@
  *		-> {"rev", "group", "duplicate", "ttl_ms": [ms, ...]}
  *
  * The result has one time to live for each ID, in the same order.  The time is
- * 0 if the lease does not exist.  This form needs FSM_LEVEL_GATEWAYS.
+ * 0 if the lease does not exist.
  */
 #ifndef RAFTD_FSM_KV_LEASE_BATCH_H
 #define RAFTD_FSM_KV_LEASE_BATCH_H

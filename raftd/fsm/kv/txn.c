@@ -10,7 +10,6 @@
 #include "raftd/fsm/kv/entry_ids.h"
 #include "raftd/fsm/kv/kvlist.h"
 #include "raftd/fsm/kv/lock_methods.h"
-#include "raftd/fsm/kv/store/level.h"
 #include "raftd/fsm/kv/txn_execute.h"
 
 /* ---- the limit on work ------------------------------------------------- */
@@ -458,7 +457,7 @@ static enum wire_status
 check_choice(const struct fsm *f, struct mp_cur ops, uint32_t count,
     struct txn_choice *choice, struct usage *t, struct wire_error *err)
 {
-	bool nests = choice->count > 1, twice;
+	bool nests = choice->count > 1;
 	enum wire_status st = WIRE_OK;
 
 	t->puts = nests ? TXN_ALL_OPS_MAX : TXN_OPS_MAX;
@@ -466,7 +465,7 @@ check_choice(const struct fsm *f, struct mp_cur ops, uint32_t count,
 	/* If there are no nested transactions, txn_parser has already checked
 	 * for conflicting writes. */
 	if (nests)
-		st = txn_check_writes(ops, count, choice, &twice, err);
+		st = txn_check_writes(ops, count, choice, err);
 	if (st == WIRE_OK)
 		st = check_ops(f, ops, count, choice, t, err);
 	/* An operation after the ranges can lower the limit. */

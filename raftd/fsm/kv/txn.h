@@ -52,20 +52,17 @@
  */
 #define TXN_DELETE_MAX (1u << 21)
 /*
- * The maximum below FSM_LEVEL_ERASURE.  It also applies to a transaction that
- * changes the cluster's own keys.  Such a transaction is never paused, because
- * the host reads these keys at any time.
+ * The maximum for a transaction that changes the cluster's own keys.  Such a
+ * transaction is never paused, because the host reads these keys at any time.
  */
 #define TXN_DELETE_UNPAUSED_MAX 65536
 /*
  * A comparison of a range scans each key, and so does a range with a filter or
- * a sort order.  Below feature level 5, such a range can have KVLIST_SCAN_MAX
- * keys.  At level 5, larger ranges can have this many keys together.  The scan
+ * a sort order.  All such ranges can have this many keys together.  The scan
  * takes about 300 ms, which is less than the default election timeout.
  *
- * At level 7, the limit applies to the sum of all ranges, small or large.  Each
- * TXN_SCAN_BYTES bytes that are compared or copied count as another key.  So
- * does each holder of a lock that is compared.
+ * Each TXN_SCAN_BYTES bytes that are compared or copied count as another key.
+ * So does each holder of a lock that is compared.
  */
 #define TXN_SCAN_MAX (1u << 21)
 #define TXN_SCAN_BYTES 256u

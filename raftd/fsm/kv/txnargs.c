@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "raftd/fsm/kv/store/lease.h"
-#include "raftd/fsm/kv/store/level.h"
 #include "raftd/fsm/kv/store/range.h"
 
 /* ---- words ------------------------------------------------------------- */
@@ -23,35 +22,36 @@
 /*
  * Keywords, and the feature level that each of them needs.  A server with an
  * older release stops when it finds an unknown keyword in an entry.  Therefore
- * a new keyword needs a new level (feature_level.h).  The operation "range"
- * also accepts options from kvargs.c.
+ * a new keyword needs a new level (feature_level.h).  The level is 0 if the
+ * floor allows the keyword.  The operation "range" also accepts options from
+ * kvargs.c.
  */
 static const struct word {
 	uint32_t level;
 	const char *name;
 	unsigned in;
 } words[] = {
-    {1, "key", IN_COMPARE | IN(TXN_PUT) | IN(TXN_DEL) | IN(TXN_GET)},
-    {1, "value", IN_COMPARE | IN(TXN_PUT)},
-    {1, "op", IN_COMPARE},
-    {1, "rev", IN_COMPARE},
-    {1, "mod_rev", IN_COMPARE},
-    {1, "create_rev", IN_COMPARE},
-    {1, "version", IN_COMPARE},
-    {1, "exists", IN_COMPARE},
-    {1, "lock", IN_COMPARE},
-    {1, "token", IN_COMPARE},
-    {2, "lease", IN_COMPARE},
-    {2, "prefix", IN_COMPARE | IN(TXN_DEL)},
-    {2, "from", IN_COMPARE | IN(TXN_DEL)},
-    {2, "to", IN_COMPARE | IN(TXN_DEL)},
-    {1, "append", IN(TXN_PUT)},
-    {1, "lease", IN(TXN_PUT)},
-    {2, "ttl", IN(TXN_PUT)},
-    {2, "keep_value", IN(TXN_PUT)},
-    {2, "keep_lease", IN(TXN_PUT)},
-    {2, "prev", IN(TXN_PUT) | IN(TXN_DEL)},
-    {1, "prefix", IN(TXN_RANGE)},
+    {0, "key", IN_COMPARE | IN(TXN_PUT) | IN(TXN_DEL) | IN(TXN_GET)},
+    {0, "value", IN_COMPARE | IN(TXN_PUT)},
+    {0, "op", IN_COMPARE},
+    {0, "rev", IN_COMPARE},
+    {0, "mod_rev", IN_COMPARE},
+    {0, "create_rev", IN_COMPARE},
+    {0, "version", IN_COMPARE},
+    {0, "exists", IN_COMPARE},
+    {0, "lock", IN_COMPARE},
+    {0, "token", IN_COMPARE},
+    {0, "lease", IN_COMPARE},
+    {0, "prefix", IN_COMPARE | IN(TXN_DEL)},
+    {0, "from", IN_COMPARE | IN(TXN_DEL)},
+    {0, "to", IN_COMPARE | IN(TXN_DEL)},
+    {0, "append", IN(TXN_PUT)},
+    {0, "lease", IN(TXN_PUT)},
+    {0, "ttl", IN(TXN_PUT)},
+    {0, "keep_value", IN(TXN_PUT)},
+    {0, "keep_lease", IN(TXN_PUT)},
+    {0, "prev", IN(TXN_PUT) | IN(TXN_DEL)},
+    {0, "prefix", IN(TXN_RANGE)},
 };
 #define WORDS (sizeof(words) / sizeof(words[0]))
 
@@ -59,11 +59,11 @@ static const struct {
 	uint32_t level;
 	const char *name;
 } kinds[] = {
-    [TXN_PUT] = {1, "put"},
-    [TXN_DEL] = {1, "del"},
-    [TXN_GET] = {1, "get"},
-    [TXN_RANGE] = {1, "range"},
-    [TXN_NESTED] = {2, "txn"},
+    [TXN_PUT] = {0, "put"},
+    [TXN_DEL] = {0, "del"},
+    [TXN_GET] = {0, "get"},
+    [TXN_RANGE] = {0, "range"},
+    [TXN_NESTED] = {0, "txn"},
 };
 #define KINDS (sizeof(kinds) / sizeof(kinds[0]))
 
@@ -214,7 +214,6 @@ txn_read_compare(
 	uint32_t count, i;
 
 	memset(m, 0, sizeof(*m));
-	m->needs = FSM_LEVEL_FIRST;
 	if (mp_read_map(c, &count) < 0)
 		return kvargs_fail(
 		    err, WIRE_USAGE, "a comparison must be a map");
@@ -516,9 +515,8 @@ keys_add(struct keys *k, struct mp_span key)
 }
 
 struct writes {
-	struct keys put, del;
+	struct keys put;
 	struct txn_choice *choice;
-	bool twice;
 };
 
 static enum wire_status
@@ -592,8 +590,6 @@ check_dels(
 			return st;
 		if (o.kind == TXN_DEL && deletes_put(w, &o, &key))
 			st = written_twice(key, err);
-		else if (o.kind == TXN_DEL && !o.is_range)
-			w->twice |= !keys_add(&w->del, o.key);
 		if (o.kind == TXN_NESTED && w->choice != NULL) {
 			struct mp_cur ops = c;
 			uint32_t n = txn_next_list(w->choice, o.txn, &ops);
@@ -606,16 +602,14 @@ check_dels(
 
 enum wire_status
 txn_check_writes(struct mp_cur ops, uint32_t count, struct txn_choice *choice,
-    bool *twice, struct wire_error *err)
+    struct wire_error *err)
 {
 	uint32_t at = choice == NULL ? 0 : choice->at;
 	struct writes w;
 	enum wire_status st;
 
 	keys_init(&w.put);
-	keys_init(&w.del);
 	w.choice = choice;
-	w.twice = false;
 	st = add_puts(&w, ops, count, err);
 	if (choice != NULL)
 		choice->at = at;
@@ -623,10 +617,8 @@ txn_check_writes(struct mp_cur ops, uint32_t count, struct txn_choice *choice,
 		st = check_dels(&w, ops, count, err);
 	if (choice != NULL)
 		choice->at = at;
-	*twice = w.twice;
 	keys_release(&w.put);
-	keys_release(&w.del);
-	return w.put.failed || w.del.failed ? kvargs_no_memory(err) : st;
+	return w.put.failed ? kvargs_no_memory(err) : st;
 }
 
 /* ---- whole transactions ------------------------------------------------ */
@@ -668,7 +660,6 @@ check_list(struct mp_cur ops, uint32_t count, struct txn_check_state *t,
 	struct mp_cur c = ops;
 	enum wire_status st = WIRE_OK;
 	struct txn_op o;
-	bool twice;
 
 	for (uint32_t i = 0; st == WIRE_OK && i < count; i++) {
 		st = txn_read_op(&c, &o, err);
@@ -679,10 +670,7 @@ check_list(struct mp_cur ops, uint32_t count, struct txn_check_state *t,
 	/* A single operation cannot write a key twice. */
 	if (st != WIRE_OK || count < 2)
 		return st;
-	st = txn_check_writes(ops, count, NULL, &twice, err);
-	if (st == WIRE_OK && twice)
-		raise_level(&t->needs, FSM_LEVEL_SECOND);
-	return st;
+	return txn_check_writes(ops, count, NULL, err);
 }
 
 static enum wire_status
@@ -696,8 +684,6 @@ check_lengths(const struct txn_lists *l, struct txn_check_state *t,
 	if (longest > t->size.list_len)
 		t->size.list_len = longest;
 	t->size.ops += l->yes_ops + l->no_ops;
-	if (longest > TXN_OPS_MAX || t->size.ops > TXN_ALL_OPS_MAX)
-		raise_level(&t->needs, FSM_LEVEL_GATEWAYS);
 	return txn_check_size(t->size, TXN_LARGE_OPS_MAX, err);
 }
 
@@ -733,7 +719,7 @@ check_lists(struct mp_cur c, struct txn_check_state *t, struct wire_error *err)
 static enum wire_status
 read_txn(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 {
-	struct txn_check_state t = {.needs = FSM_LEVEL_FIRST};
+	struct txn_check_state t = {0};
 	enum wire_status st;
 
 	a->txn = *c;

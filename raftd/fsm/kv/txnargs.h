@@ -8,13 +8,13 @@
 #include "raftd/fsm/kv/kvargs.h"
 
 /*
- * Limits below feature level 5: the length of `if`, `then` or `else`, and the
- * number of operations in all lists and nested transactions.
+ * Default limits: the length of `if`, `then` or `else`, and the number of
+ * operations in all lists and nested transactions.
  */
 #define TXN_OPS_MAX 128
 #define TXN_ALL_OPS_MAX 1024
 /*
- * The same limits at level 5.  A server applies lower limits when a request
+ * The same limits for an entry.  A server applies lower limits when a request
  * arrives, according to its setting txn-ops-max.  The results of 8192 puts have
  * almost MP_OBJECTS_MAX objects.
  */
@@ -109,10 +109,9 @@ uint32_t txn_next_list(
 /*
  * Check that each key is put only once, and that no key is both put and
  * deleted.  If the txn_choice argument is not NULL, also check the chosen
- * branches of nested transactions.  Set *twice if a key is deleted twice; such
- * a transaction needs feature level 2.  Return WIRE_BUG if out of memory.
+ * branches of nested transactions.  Return WIRE_BUG if out of memory.
  */
 enum wire_status txn_check_writes(struct mp_cur ops, uint32_t count,
-    struct txn_choice *, bool *twice, struct wire_error *);
+    struct txn_choice *, struct wire_error *);
 
 #endif

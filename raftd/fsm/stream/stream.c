@@ -530,7 +530,7 @@ apply_rules(struct fsm *f, struct mp_span params, struct wire_error *err)
 	/* The saved form of a chunk depends on the level. */
 	if (f->image != NULL && rules.level > f->rules.level)
 		(void)streamimage_pack_next(f->image, SIZE_MAX);
-	if (start.recovered && rules.level >= FSM_LEVEL_CLOCK) {
+	if (start.recovered) {
 		/* A tool wrote this entry, and knew no value_max. */
 		rules.value_max = f->rules.value_max;
 		if (rules.level > f->rules.level)

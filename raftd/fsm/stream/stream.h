@@ -68,9 +68,9 @@
 #define STREAM_POSITIONS_MAX 4096 /* stored positions per reader */
 #define STREAM_METADATA_MAX 4096
 /*
- * Each partition has room for STREAM_PRODUCERS_OWN producers.  From feature
- * level 8 on, it can have up to STREAM_PRODUCERS_MAX.  All partitions of a
- * group together have at most STREAM_PRODUCERS_SHARED additional producers.
+ * Each partition has room for STREAM_PRODUCERS_OWN producers.  It can have up
+ * to STREAM_PRODUCERS_MAX.  All partitions of a group together have at most
+ * STREAM_PRODUCERS_SHARED additional producers.
  */
 #define STREAM_PRODUCERS_OWN 4096
 #define STREAM_PRODUCERS_MAX 65536
@@ -81,14 +81,13 @@
  * that no client can use up the generations of all readers.
  */
 #define STREAM_GENERATION_STEP (1u << 26)
-/* From level 8 on, this offset without metadata deletes a position. */
+/* This offset without metadata deletes a position. */
 #define STREAM_NO_POSITION UINT64_MAX
 #define STREAM_NO_EPOCH (-1) /* of a position */
 /*
  * The positions of a reader expire after this time without a commit and without
- * members, except those of TOPIC@NAME from level 15 on.  Producers that were
- * idle this long are removed; below level 15, only from a partition that has
- * more than STREAM_PRODUCERS_OWN or needs room.
+ * members, except those of TOPIC@NAME.  Producers that were idle this long are
+ * removed.
  */
 #define STREAM_IDLE_MS (7ull * 24 * 3600 * 1000)
 

@@ -30,8 +30,8 @@ enum shape { NUMBER, BYTES, PARTITIONS };
 /*
  * Options and the feature level that each of them needs.  A server with an
  * older release stops when it finds an unknown option in an entry.  Therefore a
- * new option needs a new level (feature_level.h).  The levels of query options
- * have no effect, because queries are not in the log.
+ * new option needs a new level (feature_level.h).  The level is 0 if the floor
+ * allows the option, and for options of queries, which are not in the log.
  */
 static const struct option {
 	uint32_t level;
@@ -44,93 +44,93 @@ static const struct option {
 	size_t offset;
 } options[] = {
 #define AT(field) offsetof(struct stream_args, field)
-    {1, "group", ~0u, NUMBER, UINT64_MAX, 0, 0, 0},
-    {1, "read", ~STREAM_COMMANDS, BYTES, 32, 0, 0, 0},
-    {1, "max_stale", ~STREAM_COMMANDS, NUMBER, UINT64_MAX, 0, 0, 0},
-    {1, "session", SESSIONS, BYTES, 64, 0, SESSION_HAS_ID, AT(session.session)},
-    {1, "seq", SESSIONS, NUMBER, UINT64_MAX, 0, SESSION_HAS_SEQ,
+    {0, "group", ~0u, NUMBER, UINT64_MAX, 0, 0, 0},
+    {0, "read", ~STREAM_COMMANDS, BYTES, 32, 0, 0, 0},
+    {0, "max_stale", ~STREAM_COMMANDS, NUMBER, UINT64_MAX, 0, 0, 0},
+    {0, "session", SESSIONS, BYTES, 64, 0, SESSION_HAS_ID, AT(session.session)},
+    {0, "seq", SESSIONS, NUMBER, UINT64_MAX, 0, SESSION_HAS_SEQ,
 	AT(session.seq)},
-    {1, "ack", SESSIONS, NUMBER, UINT64_MAX, 0, 0, AT(session.ack)},
-    {1, "since", SESSIONS, NUMBER, UINT64_MAX, 0, SESSION_HAS_SINCE,
+    {0, "ack", SESSIONS, NUMBER, UINT64_MAX, 0, 0, AT(session.ack)},
+    {0, "since", SESSIONS, NUMBER, UINT64_MAX, 0, SESSION_HAS_SINCE,
 	AT(session.since)},
-    {1, "partition", STREAM_APPEND_VALUES, NUMBER, STREAM_PARTITION_MAX,
+    {0, "partition", STREAM_APPEND_VALUES, NUMBER, STREAM_PARTITION_MAX,
 	STREAM_HAS_PARTITION, 0, AT(partition)},
-    {1, "count", STREAM_APPEND_DATA, NUMBER, SEQ_MAX, STREAM_HAS_COUNT, 0,
+    {0, "count", STREAM_APPEND_DATA, NUMBER, SEQ_MAX, STREAM_HAS_COUNT, 0,
 	AT(count)},
-    {1, "time", STREAM_APPEND_DATA, NUMBER, INT64_MAX, STREAM_HAS_TIME, 0,
+    {0, "time", STREAM_APPEND_DATA, NUMBER, INT64_MAX, STREAM_HAS_TIME, 0,
 	AT(time)},
-    {1, "producer", STREAM_APPEND_DATA, NUMBER, INT64_MAX, STREAM_HAS_PRODUCER,
+    {0, "producer", STREAM_APPEND_DATA, NUMBER, INT64_MAX, STREAM_HAS_PRODUCER,
 	0, AT(producer)},
-    {1, "epoch", STREAM_APPEND_DATA, NUMBER, INT16_MAX, STREAM_HAS_EPOCH, 0,
+    {0, "epoch", STREAM_APPEND_DATA, NUMBER, INT16_MAX, STREAM_HAS_EPOCH, 0,
 	AT(epoch)},
-    {1, "seq", STREAM_APPEND_DATA, NUMBER, SEQ_MAX, STREAM_HAS_SEQ, 0, AT(seq)},
-    {1, "retention_ms", RETENTION, NUMBER, INT64_MAX, STREAM_HAS_RETENTION_MS,
+    {0, "seq", STREAM_APPEND_DATA, NUMBER, SEQ_MAX, STREAM_HAS_SEQ, 0, AT(seq)},
+    {0, "retention_ms", RETENTION, NUMBER, INT64_MAX, STREAM_HAS_RETENTION_MS,
 	0, AT(retention_ms)},
-    {1, "retention_bytes", RETENTION, NUMBER, INT64_MAX,
+    {0, "retention_bytes", RETENTION, NUMBER, INT64_MAX,
 	STREAM_HAS_RETENTION_BYTES, 0, AT(retention_bytes)},
-    {1, "bytes", STREAM_READ, NUMBER, UINT64_MAX, STREAM_HAS_BYTES, 0,
+    {0, "bytes", STREAM_READ, NUMBER, UINT64_MAX, STREAM_HAS_BYTES, 0,
 	AT(bytes_max)},
-    {1, "wait", STREAM_READ, NUMBER, UINT64_MAX, STREAM_HAS_WAIT, 0, AT(wait)},
-    {1, "least", STREAM_READ, NUMBER, UINT64_MAX, STREAM_HAS_BYTES_MIN, 0,
+    {0, "wait", STREAM_READ, NUMBER, UINT64_MAX, STREAM_HAS_WAIT, 0, AT(wait)},
+    {0, "least", STREAM_READ, NUMBER, UINT64_MAX, STREAM_HAS_BYTES_MIN, 0,
 	AT(bytes_min)},
-    {1, "limit", LISTS, NUMBER, UINT64_MAX, STREAM_HAS_LIMIT, 0, AT(limit)},
-    {1, "after", LISTS, BYTES, STREAM_TOPIC_LEN_MAX, STREAM_HAS_AFTER, 0,
+    {0, "limit", LISTS, NUMBER, UINT64_MAX, STREAM_HAS_LIMIT, 0, AT(limit)},
+    {0, "after", LISTS, BYTES, STREAM_TOPIC_LEN_MAX, STREAM_HAS_AFTER, 0,
 	AT(after)},
-    {5, "term", STREAM_COMMIT | STREAM_MEMBERS, NUMBER, UINT64_MAX,
+    {0, "term", STREAM_COMMIT | STREAM_MEMBERS, NUMBER, UINT64_MAX,
 	STREAM_HAS_TERM, 0, AT(term)},
-    {5, "members", STREAM_POSITIONS, NUMBER, 1, 0, 0, AT(members)},
-    {5, "retention_ms", STREAM_CONFIGURE, NUMBER, INT64_MAX,
+    {0, "members", STREAM_POSITIONS, NUMBER, 1, 0, 0, AT(members)},
+    {0, "retention_ms", STREAM_CONFIGURE, NUMBER, INT64_MAX,
 	STREAM_HAS_RETENTION_MS, 0, AT(retention_ms)},
-    {5, "retention_bytes", STREAM_CONFIGURE, NUMBER, INT64_MAX,
+    {0, "retention_bytes", STREAM_CONFIGURE, NUMBER, INT64_MAX,
 	STREAM_HAS_RETENTION_BYTES, 0, AT(retention_bytes)},
-    {5, "version", POLICY, NUMBER, UINT64_MAX, 0, 0, AT(version)},
-    {5, "cleanup", POLICY, NUMBER, STREAM_CLEANUP_BOTH, 0, 0, AT(cleanup)},
-    {5, "lag_ms", POLICY, NUMBER, INT64_MAX, 0, 0, AT(lag_ms)},
-    {5, "tombstone_ms", POLICY, NUMBER, INT64_MAX, 0, 0, AT(tombstone_ms)},
-    {13, "lag_max_ms", POLICY, NUMBER, INT64_MAX, 0, 0, AT(lag_max_ms)},
-    {5, "run", STREAM_REWRITE | STREAM_REPLACE, NUMBER, UINT64_MAX, 0, 0,
+    {0, "version", POLICY, NUMBER, UINT64_MAX, 0, 0, AT(version)},
+    {0, "cleanup", POLICY, NUMBER, STREAM_CLEANUP_BOTH, 0, 0, AT(cleanup)},
+    {0, "lag_ms", POLICY, NUMBER, INT64_MAX, 0, 0, AT(lag_ms)},
+    {0, "tombstone_ms", POLICY, NUMBER, INT64_MAX, 0, 0, AT(tombstone_ms)},
+    {0, "lag_max_ms", POLICY, NUMBER, INT64_MAX, 0, 0, AT(lag_max_ms)},
+    {0, "run", STREAM_REWRITE | STREAM_REPLACE, NUMBER, UINT64_MAX, 0, 0,
 	AT(run)},
-    {5, "count", STREAM_REWRITE, NUMBER, SEQ_MAX, STREAM_HAS_COUNT, 0,
+    {0, "count", STREAM_REWRITE, NUMBER, SEQ_MAX, STREAM_HAS_COUNT, 0,
 	AT(count)},
-    {5, "time", STREAM_REWRITE, NUMBER, INT64_MAX, STREAM_HAS_TIME, 0,
+    {0, "time", STREAM_REWRITE, NUMBER, INT64_MAX, STREAM_HAS_TIME, 0,
 	AT(time)},
-    {5, "pieces", STREAM_REPLACE, NUMBER, UINT32_MAX, 0, 0, AT(pieces)},
-    {5, "tombstones", STREAM_REPLACE, NUMBER, UINT64_MAX, 0, 0, AT(tombstones)},
-    {5, "brief", STREAM_READ, NUMBER, 1, 0, 0, AT(brief)},
-    {6, "owner", TRANSACTIONAL, BYTES, STREAM_TOPIC_LEN_MAX, STREAM_HAS_OWNER,
+    {0, "pieces", STREAM_REPLACE, NUMBER, UINT32_MAX, 0, 0, AT(pieces)},
+    {0, "tombstones", STREAM_REPLACE, NUMBER, UINT64_MAX, 0, 0, AT(tombstones)},
+    {0, "brief", STREAM_READ, NUMBER, 1, 0, 0, AT(brief)},
+    {0, "owner", TRANSACTIONAL, BYTES, STREAM_TOPIC_LEN_MAX, STREAM_HAS_OWNER,
 	0, AT(owner)},
-    {6, "transaction", TRANSACTIONAL, NUMBER, UINT64_MAX,
+    {0, "transaction", TRANSACTIONAL, NUMBER, UINT64_MAX,
 	STREAM_HAS_TRANSACTION, 0, AT(transaction)},
-    {6, "timeout_ms", TRANSACTIONAL, NUMBER, INT32_MAX, STREAM_HAS_TIMEOUT, 0,
+    {0, "timeout_ms", TRANSACTIONAL, NUMBER, INT32_MAX, STREAM_HAS_TIMEOUT, 0,
 	AT(timeout_ms)},
-    {6, "commit", STREAM_END, NUMBER, 1, 0, 0, AT(commit)},
-    {6, "term", STREAM_OVERDUE, NUMBER, UINT64_MAX, STREAM_HAS_TERM, 0,
+    {0, "commit", STREAM_END, NUMBER, 1, 0, 0, AT(commit)},
+    {0, "term", STREAM_OVERDUE, NUMBER, UINT64_MAX, STREAM_HAS_TERM, 0,
 	AT(term)},
-    {6, "uncommitted", STREAM_READ | STREAM_FIND, NUMBER, 1, 0, 0,
+    {0, "uncommitted", STREAM_READ | STREAM_FIND, NUMBER, 1, 0, 0,
 	AT(uncommitted)},
-    {6, "pending", STREAM_POSITIONS, NUMBER, 1, 0, 0, AT(pending)},
-    {8, "wait", STREAM_CHANGES, NUMBER, UINT64_MAX, 0, 0, AT(wait)},
-    {8, "term", STREAM_FORGET | STREAM_FENCE, NUMBER, UINT64_MAX,
+    {0, "pending", STREAM_POSITIONS, NUMBER, 1, 0, 0, AT(pending)},
+    {0, "wait", STREAM_CHANGES, NUMBER, UINT64_MAX, 0, 0, AT(wait)},
+    {0, "term", STREAM_FORGET | STREAM_FENCE, NUMBER, UINT64_MAX,
 	STREAM_HAS_TERM, 0, AT(term)},
-    {8, "generation", FENCED, NUMBER, INT64_MAX, 0, 0, AT(generation)},
-    {11, "topic_id", IDENTIFIED, NUMBER, INT64_MAX, 0, 0, AT(topic_id)},
-    {12, "restore", RESTORING, NUMBER, INT64_MAX, 0, 0, AT(restore)},
-    {12, "at", APPENDS, NUMBER, FSM_NUMBER_MAX, 0, 0, AT(at)},
-    {12, "time", STREAM_APPEND_VALUES, NUMBER, INT64_MAX, STREAM_HAS_TIME, 0,
+    {0, "generation", FENCED, NUMBER, INT64_MAX, 0, 0, AT(generation)},
+    {0, "topic_id", IDENTIFIED, NUMBER, INT64_MAX, 0, 0, AT(topic_id)},
+    {0, "restore", RESTORING, NUMBER, INT64_MAX, 0, 0, AT(restore)},
+    {0, "at", APPENDS, NUMBER, FSM_NUMBER_MAX, 0, 0, AT(at)},
+    {0, "time", STREAM_APPEND_VALUES, NUMBER, INT64_MAX, STREAM_HAS_TIME, 0,
 	AT(time)},
-    {12, "aborted", STREAM_APPEND_DATA, NUMBER, 1, 0, 0, AT(aborted)},
-    {12, "compacted", STREAM_APPEND_DATA, NUMBER, 1, 0, 0, AT(compacted)},
-    {12, "hidden", STREAM_TOPICS, NUMBER, 1, 0, 0, AT(hidden)},
-    {12, "exact", STREAM_TOPICS, NUMBER, 1, 0, 0, AT(exact)},
-    {13, "resume", STREAM_APPEND_DATA, NUMBER, 1, 0, 0, AT(resume)},
-    {13, "topic_id", STREAM_READ | STREAM_FIND, NUMBER, INT64_MAX, 0, 0,
+    {0, "aborted", STREAM_APPEND_DATA, NUMBER, 1, 0, 0, AT(aborted)},
+    {0, "compacted", STREAM_APPEND_DATA, NUMBER, 1, 0, 0, AT(compacted)},
+    {0, "hidden", STREAM_TOPICS, NUMBER, 1, 0, 0, AT(hidden)},
+    {0, "exact", STREAM_TOPICS, NUMBER, 1, 0, 0, AT(exact)},
+    {0, "resume", STREAM_APPEND_DATA, NUMBER, 1, 0, 0, AT(resume)},
+    {0, "topic_id", STREAM_READ | STREAM_FIND, NUMBER, INT64_MAX, 0, 0,
 	AT(topic_id)},
-    {13, "from", STREAM_FIND, NUMBER, UINT64_MAX, 0, 0, AT(from)},
-    {14, "brief", STREAM_TOPICS, NUMBER, 1, 0, 0, AT(brief)},
-    {14, "partitions", STREAM_POSITIONS, PARTITIONS, STREAM_POSITIONS_MAX,
+    {0, "from", STREAM_FIND, NUMBER, UINT64_MAX, 0, 0, AT(from)},
+    {0, "brief", STREAM_TOPICS, NUMBER, 1, 0, 0, AT(brief)},
+    {0, "partitions", STREAM_POSITIONS, PARTITIONS, STREAM_POSITIONS_MAX,
 	STREAM_HAS_PARTITIONS, 0, 0},
-    {15, "fit", APPENDS, NUMBER, 1, 0, 0, AT(fit)},
-    {15, "shared", STREAM_READ, NUMBER, INT64_MAX, 0, 0, AT(shared)},
+    {0, "fit", APPENDS, NUMBER, 1, 0, 0, AT(fit)},
+    {0, "shared", STREAM_READ, NUMBER, INT64_MAX, 0, 0, AT(shared)},
 #undef AT
 };
 
@@ -282,9 +282,9 @@ are_partitions(const struct stream_args *a)
 	return true;
 }
 
-/* Read a position.  Raise *level if it has the ID of its topic, or an epoch. */
+/* Read a position.  The ID of its topic and its epoch are optional. */
 static bool
-read_position(struct mp_cur *c, struct listed_position *p, uint32_t *level)
+read_position(struct mp_cur *c, struct listed_position *p)
 {
 	uint64_t epoch;
 	uint32_t count;
@@ -298,13 +298,10 @@ read_position(struct mp_cur *c, struct listed_position *p, uint32_t *level)
 		return false;
 	if (count == 4)
 		return true;
-	if (*level < FSM_LEVEL_IDENTITY)
-		*level = FSM_LEVEL_IDENTITY;
 	if (mp_read_u64(c, &p->topic_id) < 0)
 		return false;
 	if (count == 5)
 		return true;
-	*level = FSM_LEVEL_TIMERS;
 	if (mp_read_u64(c, &epoch) < 0 || epoch > INT32_MAX)
 		return false;
 	p->epoch = (int32_t)epoch;
@@ -315,14 +312,13 @@ struct listed_position
 streamargs_next_position(struct mp_cur *c)
 {
 	struct listed_position p;
-	uint32_t level = 0;
 
-	(void)read_position(c, &p, &level);
+	(void)read_position(c, &p);
 	return p;
 }
 
 static bool
-are_positions(struct stream_args *a)
+are_positions(const struct stream_args *a)
 {
 	struct mp_cur c = a->list;
 	struct listed_position p;
@@ -330,7 +326,7 @@ are_positions(struct stream_args *a)
 	if (a->list_count > STREAM_POSITIONS_MAX)
 		return false;
 	for (uint32_t i = 0; i < a->list_count; i++)
-		if (!read_position(&c, &p, &a->level) || p.topic.len == 0 ||
+		if (!read_position(&c, &p) || p.topic.len == 0 ||
 		    p.topic.len > STREAM_TOPIC_LEN_MAX ||
 		    p.partition > STREAM_PARTITION_MAX ||
 		    p.metadata.len > STREAM_METADATA_MAX ||

@@ -65,9 +65,8 @@ static bool
 can_grow(const struct fsm *f, const struct stream_list *list,
     const struct stream_mark *m)
 {
-	const int open = f->rules.level >= FSM_LEVEL_MARKS ? 2 : 1;
 
-	return list->kind == LIST_DIRTY && list->end - m <= open &&
+	return list->kind == LIST_DIRTY && list->end - m <= 2 &&
 	       !stream_is_sealed(f, m);
 }
 
@@ -226,7 +225,7 @@ select_all(
 	if (!reserve_wanted(c, collect_survey(f, before).segments))
 		return false;
 	(void)select_segments(f, before, c);
-	if (!has_room || f->rules.level < FSM_LEVEL_MARKS)
+	if (!has_room)
 		return true;
 	if (!reserve_wanted(c, select_optional(f, before, c, false)))
 		return false;

@@ -234,8 +234,6 @@ apply_seal(struct fsm *f, struct mp_cur c)
 bool
 streamcopy_apply(struct fsm *f, const struct fsm_command *c)
 {
-	if (f->rules.level < FSM_LEVEL_COPIES)
-		return false;
 	if (mp_span_eq(c->method, STREAM_COPY))
 		apply_copy(f, mp_cur_span(c->params));
 	else if (mp_span_eq(c->method, STREAM_SEAL))

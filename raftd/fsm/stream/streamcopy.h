@@ -2,9 +2,9 @@
  * streamcopy.h - copy old segments to the end of the log.
  *
  * The log can be deleted only from its start, so one old record would keep all
- * later entries.  From feature level 9 on, the leader therefore writes copies
- * of the oldest segments (raftd/host/records/copy_forward.h).  It uses two
- * entries that clients cannot send:
+ * later entries.  The leader therefore writes copies of the oldest segments
+ * (raftd/host/records/copy_forward.h).  It uses two entries that clients cannot
+ * send:
  *
  *   stream.seal [index]
  *	Close the segments that begin before this index.  Otherwise an append
@@ -15,8 +15,8 @@
  *
  * A copy changes only the place from which a segment is read: stream_mark.copy.
  * The mark keeps its offset, size, times and original indexes.  Retention,
- * compaction and transactions therefore work as if there were no copy.  From
- * level 12 on, small segments in the same copy then merge (streammerge.h).
+ * compaction and transactions therefore work as if there were no copy.  Small
+ * segments in the same copy then merge (streammerge.h).
  *
  * A segment uses a copy only if the segment still exists when the entry is
  * applied, and if the copy is complete.  An outdated copy has no effect.

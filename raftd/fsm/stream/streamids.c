@@ -116,7 +116,7 @@ streamids_store(struct fsm *f, const struct stream_args *a)
 	const uint64_t id_min = a->topic_id + (a->method != STREAM_CREATE);
 	struct stream_name *n;
 
-	if (a->topic_id == 0 || f->rules.level < FSM_LEVEL_IDENTITY)
+	if (a->topic_id == 0)
 		return 0;
 	n = find_name(f, a->topic);
 	if (n != NULL) {

@@ -2,15 +2,15 @@
  * streamids.h - refuse commands that were meant for an earlier topic with the
  * same name.
  *
- * From feature level 11 on, a command can give the ID of its topic.  The client
- * chooses the IDs, because a topic can span several groups.  A later topic with
- * the same name must have a higher ID (raftd/kafka/topics/partition_cache.h).
+ * A command can give the ID of its topic.  The client chooses the IDs, because
+ * a topic can span several groups.  A later topic with the same name must have
+ * a higher ID (raftd/kafka/topics/partition_cache.h).
  *
  * For each name, the group stores the lowest ID that is still valid.
  * stream.create raises it to the ID of the new topic.  stream.delete and
  * stream.reset raise it past the ID of the deleted topic, so they take effect
  * only once.  A command without an ID is not checked, and neither is a name for
- * which no ID is stored.  From level 13 on, a read can give an ID, too.
+ * which no ID is stored.  A read can give an ID, too.
  *
  * A name stays while the group has a topic with this name.  Otherwise it stays
  * for STREAM_IDLE_MS, or less if the group needs room for other names.

@@ -1,5 +1,5 @@
 /*
- * streammerge.h - merge small segments, from feature level 12 on.
+ * streammerge.h - merge small segments.
  *
  * A segment of a quiet partition closes long before it is full: when the log
  * has grown by SEGMENT_LOG, or when the leader copies it.  Without merges, the
@@ -37,7 +37,7 @@ void streammerge_closed(const struct fsm *, struct stream_part *);
 /* Merge the marks from..to - 1 that are in the same copy. */
 void streammerge_copied(
     const struct fsm *, struct stream_part *, uint32_t from, uint32_t to);
-/* Merge the segments that lower levels have left. */
+/* Merge the segments that the old rule no_merges has left. */
 void streammerge_all(struct fsm *);
 
 #endif

@@ -63,7 +63,7 @@ stream_reader_has_expired(const struct fsm *f, const struct stream_reader *r)
 	       (f->old.topic_readers_expire || !belongs_to_topic(f, r));
 }
 
-/* Combine a digest with a number that is 0 at earlier feature levels. */
+/* Combine a digest with a number.  The number 0 leaves it unchanged. */
 static struct fsm_digest
 digest_with(struct fsm_digest sum, uint64_t number)
 {
@@ -138,7 +138,7 @@ stream_reader_fence(struct fsm *f, const struct stream_args *a)
 {
 	struct stream_reader *r;
 
-	if (a->generation == 0 || f->rules.level < FSM_LEVEL_FENCES)
+	if (a->generation == 0)
 		return true;
 	r = stream_reader(f, a->topic);
 	if (a->generation < (r != NULL ? r->generation : f->generation))

@@ -1,9 +1,9 @@
 /*
  * streamrestore.h - fill a new topic with the records of a backup.
  *
- * From feature level 12 on, a command can have the option `restore`, a number
- * that identifies the source of the records.  stream.create with this option
- * creates a hidden topic, and stream.configure with it completes the topic.
+ * A command can have the option `restore`, a number that identifies the source
+ * of the records.  stream.create with this option creates a hidden topic, and
+ * stream.configure with it completes the topic.
  *
  * A hidden topic cannot be read, and accepts only stream.delete and commands
  * with its number.  An append also names the end that it expects, so a repeated

@@ -352,7 +352,7 @@ stream_topic_free(struct fsm *f, struct stream_topic *t)
 
 /* ---- changes ----------------------------------------------------------- */
 
-/* Combine a digest with the state that only feature level 5 has. */
+/* Combine a digest with the state of the compaction. */
 static struct fsm_digest
 cleaning_digest(const struct stream_part *p, struct fsm_digest d)
 {

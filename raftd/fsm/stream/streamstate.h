@@ -45,7 +45,7 @@
 #define SEGMENT_BYTES (512u * 1024) /* a segment is full at this size */
 /* a segment is also full when the log has grown by this many bytes */
 #define SEGMENT_LOG (64u << 20)
-/* From level 9 on, a larger batch begins a segment, so that copies fit. */
+/* A larger batch begins a segment, so that copies fit. */
 #define SEGMENT_BATCH_MAX (32u << 20)
 #define SEGMENTS_PER_AGE 32 /* segments per retention time */
 /* A lower lag_max_ms would rewrite a busy partition without a pause. */
@@ -176,7 +176,7 @@ struct stream_topic {
 struct stream_position {
 	uint64_t partition, offset;
 	/* In a transaction: the entry that wrote the position.  0 if it is
-	 * committed, or was written below feature level 8. */
+	 * committed, or under the old rule unordered_positions. */
 	uint64_t index;
 	int32_t epoch; /* or STREAM_NO_EPOCH */
 	uint32_t topic_len, metadata_len;
@@ -346,7 +346,7 @@ stream_note_carried(struct fsm *f)
 	f->last_carried = f->applied;
 }
 
-/* Return true if the topic has settings that need feature level 5. */
+/* Return true if the topic has settings other than its retention. */
 static inline bool
 stream_has_policy(const struct stream_topic *t)
 {
@@ -489,10 +489,7 @@ struct stream_producer *stream_producer_next(
 /* Return the first producer whose ID is at least `id`, or NULL. */
 struct stream_producer *stream_producer_from(
     const struct stream_part *, uint64_t id);
-/*
- * Remove idle producers.  Below FSM_LEVEL_YEARS, do so only in the partitions
- * that use shared room.
- */
+/* Remove idle producers. */
 void stream_producers_purge(struct fsm *);
 
 /* streamreader.c: committed positions of readers. */

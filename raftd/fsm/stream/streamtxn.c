@@ -30,7 +30,7 @@ range_of(const struct stream_hold *h, uint64_t end)
 static struct fsm_digest
 hold_digest(const struct stream_hold *h)
 {
-	/* The end is 0 for STREAM_NO_PRODUCER, as at earlier levels. */
+	/* The end is 0 for STREAM_NO_PRODUCER, as old digests require. */
 	return range_digest(h->part, range_of(h, ~h->producer));
 }
 

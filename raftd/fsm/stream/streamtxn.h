@@ -41,7 +41,7 @@ struct stream_hold {
 	struct stream_txn *txn;
 	struct stream_part *part;
 	uint64_t first; /* end of the partition before the first write */
-	/* of the first numbered write at level 13, or STREAM_NO_PRODUCER */
+	/* of the first numbered write, or STREAM_NO_PRODUCER */
 	uint64_t producer;
 	LIST_ENTRY(stream_hold) in_txn;
 	TAILQ_ENTRY(stream_hold) in_part;

@@ -18,7 +18,9 @@
 struct kvrun {
 	struct kvhelp h;
 	uint64_t random;
-	uint64_t seq[8]; /* of the sessions */
+	uint64_t seq[8];  /* of the sessions */
+	uint64_t deleted; /* keys that the transaction deletes, as bits */
+	bool deletes_twice;
 	struct fsm_digest image;
 	uint64_t image_len;
 };
@@ -29,15 +31,18 @@ kvrun_below(struct kvrun *k, uint64_t n)
 	return (random_xor(&k->random) >> 11) % n;
 }
 
-static inline void
+/* Add a key, and return its number. */
+static inline unsigned
 kvrun_key(struct kvrun *k, const char *name)
 {
+	const unsigned number = (unsigned)kvrun_below(k, 40);
 	char key[16];
 
-	(void)snprintf(key, sizeof(key), "k%u", (unsigned)kvrun_below(k, 40));
+	(void)snprintf(key, sizeof(key), "k%u", number);
 	if (name != NULL)
 		mp_put_str(&k->h.params, name);
 	mp_put_str(&k->h.params, key);
+	return number;
 }
 
 static inline void
@@ -79,7 +84,7 @@ kvrun_options(struct kvrun *k, uint32_t count)
 static inline void
 kvrun_operation(struct kvrun *k)
 {
-	uint64_t kind = kvrun_below(k, 5);
+	uint64_t kind = kvrun_below(k, 5), key;
 
 	mp_put_map(&k->h.params, 1);
 	mp_put_str(&k->h.params, kind == 0   ? "del"
@@ -92,7 +97,11 @@ kvrun_operation(struct kvrun *k)
 		return;
 	}
 	mp_put_map(&k->h.params, kind < 2 ? 1 : 3);
-	kvrun_key(k, "key");
+	key = UINT64_C(1) << kvrun_key(k, "key");
+	if (kind == 0) {
+		k->deletes_twice |= (k->deleted & key) != 0;
+		k->deleted |= key;
+	}
 	if (kind < 2)
 		return;
 	kvrun_value(k, "value");
@@ -219,6 +228,8 @@ kvrun_step(struct kvrun *k)
 	bool three = kind >= 4 && kind < 14;
 
 	mp_buf_reset(&k->h.params);
+	k->deleted = 0;
+	k->deletes_twice = false;
 	three = three || kind == 19 || kind == 20;
 	mp_put_array(&k->h.params, three ? 3 : 2);
 	if (kind < 3)
@@ -230,7 +241,12 @@ kvrun_step(struct kvrun *k)
 	else
 		method = kvrun_other(k, kind < 22 ? kind - 14 : 7);
 	k->h.stamp += kvrun_below(k, 100);
-	(void)kvhelp_apply(&k->h, method);
+	/* The first release refused such a transaction before it reached the
+	 * log. */
+	if (k->deletes_twice)
+		(void)kv_ops.advance(k->h.f, ++k->h.index, k->h.stamp);
+	else
+		(void)kvhelp_apply(&k->h, method);
 }
 
 static inline int

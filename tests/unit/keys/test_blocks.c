@@ -68,13 +68,6 @@ tick_at(uint64_t stamp)
 	ck_assert_int_eq(apply(FSM_TICK, "[]"), WIRE_OK);
 }
 
-START_TEST(test_block_needs_its_level)
-{
-	block("cn:a", 1000, WIRE_USAGE);
-	ck_assert_uint_eq(h.f->rev, 0);
-}
-END_TEST
-
 START_TEST(test_each_block_ends_at_its_time)
 {
 	set_level(FSM_LEVEL_BLOCKS);
@@ -213,7 +206,6 @@ int
 main(void)
 {
 	const TTest *const tests[] = {
-	    test_block_needs_its_level,
 	    test_each_block_ends_at_its_time,
 	    test_second_block_replaces_the_first,
 	    test_lift_changes_only_its_client,

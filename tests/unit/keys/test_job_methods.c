@@ -517,8 +517,6 @@ START_TEST(test_lower_level_appends_only_the_job)
 	    kvhelp_rules(&h, FSM_LEVEL_JOBS - 1, WIRE_VALUE_LEN_MAX), WIRE_OK);
 	must("append", "['jobs/q/open',['one']]");
 	ck_assert_uint_eq(h.f->keys, 1);
-	ck_assert_int_eq(
-	    apply("append", "['jobs/q/open',['x'],{'delay':5}]"), WIRE_USAGE);
 	assert_counts(1, 0, 0, 0);
 }
 END_TEST

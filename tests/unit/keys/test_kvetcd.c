@@ -78,12 +78,11 @@ apply_puts(uint32_t count, uint32_t keys, const char *more)
 	return kvhelp_apply(&h, "txn");
 }
 
-START_TEST(test_long_lists_need_the_feature_level)
+START_TEST(test_long_lists_are_limited)
 {
 	const uint32_t max = TXN_LARGE_OPS_MAX;
 
 	ck_assert_int_eq(apply_puts(TXN_OPS_MAX, max, ""), WIRE_OK);
-	ck_assert_int_eq(apply_puts(TXN_OPS_MAX + 1, max, ""), WIRE_USAGE);
 	set_level(FSM_LEVEL_GATEWAYS);
 	ck_assert_int_eq(apply_puts(max + 1, max + 1, ""), WIRE_TOO_LARGE);
 	ck_assert_int_eq(apply_puts(max, max - 1, ""), WIRE_USAGE);
@@ -285,7 +284,6 @@ save_and_load(void)
 
 START_TEST(test_alarm_survives_a_snapshot)
 {
-	ck_assert_int_eq(apply("alarm.activate", "[171]"), WIRE_USAGE);
 	set_level(FSM_LEVEL_GATEWAYS);
 	ck_assert_int_eq(apply("alarm.activate", "[171]"), WIRE_OK);
 	ck_assert_int_eq(apply("alarm.activate", "[171]"), WIRE_OK);
@@ -386,7 +384,7 @@ int
 main(void)
 {
 	const TTest *const tests[] = {
-	    test_long_lists_need_the_feature_level,
+	    test_long_lists_are_limited,
 	    test_clients_can_read_every_result,
 	    test_long_txn_cannot_overfill_a_lease,
 	    test_large_scans_need_the_feature_level,

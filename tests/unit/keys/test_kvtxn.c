@@ -391,47 +391,6 @@ START_TEST(test_txn_puts_a_key_at_most_once)
 }
 END_TEST
 
-/*
- * A command that earlier versions do not understand requires the feature level.
- */
-START_TEST(test_new_commands_require_the_feature_level)
-{
-	static const struct {
-		const char *method, *params;
-		uint32_t level;
-	} cases[] = {
-	    {"txn", "[{'then':[{'put':{'key':'k','value':'','append':t}}]}]",
-		1},
-	    {"txn", "[{'then':[{'range':{'from':'a','to':'b','limit':1}}]}]",
-		1},
-	    {"txn", "[{'then':[{'range':{'reverse':t}}]}]", 2},
-	    {"txn", "[{'then':[{'del':{'prefix':''}}]}]", 2},
-	    {"txn", "[{'then':[{'del':{'key':'k','prev':t}}]}]", 2},
-	    {"txn", "[{'then':[{'put':{'key':'k','keep_value':t}}]}]", 2},
-	    {"txn", "[{'else':[{'txn':{}}]}]", 2},
-	    {"txn", "[{'if':[{'key':'k','lease':0}]}]", 2},
-	    {"txn", "[{'if':[{'prefix':'','version':0}]}]", 2},
-	    {"txn", "[{'then':[{'del':{'key':'k'}},{'del':{'key':'k'}}]}]", 2},
-	    {"lease.grant", "[1000]", 1},
-	    {"lease.grant", "[1000,{'lease':7}]", 2},
-	    {"lease.grant", "[1000,{'lease':n}]", 2},
-	    {"history.compact", "[1]", 2},
-	};
-
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		struct fsm_command c = {.method = mp_span(cases[i].method,
-					    strlen(cases[i].method))};
-		struct fsm_traits t;
-
-		mp_buf_reset(&h.params);
-		kvtext_pack(&h.params, cases[i].params);
-		c.params = mp_span(h.params.data, h.params.len);
-		ck_assert_int_eq(kv_ops.accept(&c, &t, NULL, &h.err), WIRE_OK);
-		ck_assert_uint_eq(t.level, cases[i].level);
-	}
-}
-END_TEST
-
 /* ---- snapshots --------------------------------------------------------- */
 
 static int
@@ -673,7 +632,6 @@ main(void)
 	    test_txn_range_accepts_list_options,
 	    test_txns_can_be_nested,
 	    test_txn_puts_a_key_at_most_once,
-	    test_new_commands_require_the_feature_level,
 	    test_snapshot_contains_the_leases_of_its_start,
 	    test_client_can_choose_the_id_of_a_lease,
 	    test_compacted_revisions_cannot_be_read,

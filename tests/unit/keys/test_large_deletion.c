@@ -6,6 +6,7 @@
 
 #include "raftd/fsm/kv/store/level.h"
 #include "raftd/fsm/kv/txn.h"
+#include "raftd/fsm/session_reason.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvhelp.h"
 #include "tests/unit/keys/kvtext.h"
@@ -125,7 +126,8 @@ assert_refused(const char *params, const char *numbers)
 	ck_assert_int_eq(call(&h, "txn", params), WIRE_TOO_LARGE);
 	ck_assert_msg(strstr(h.err.message, numbers), "%s", h.err.message);
 	ck_assert_int_eq(h.err.reason, WIRE_REASON_DELETIONS);
-	ck_assert_int_eq(wire_reason_of_text(WIRE_TOO_LARGE, h.err.message),
+	ck_assert_int_eq(session_reason(WIRE_TOO_LARGE,
+			     mp_span(h.err.message, strlen(h.err.message))),
 	    WIRE_REASON_DELETIONS);
 	ck_assert_uint_eq(h.f->rev, rev);
 }

@@ -55,13 +55,6 @@ START_TEST(test_batch_renews_only_its_live_leases)
 }
 END_TEST
 
-START_TEST(test_batch_needs_level_5)
-{
-	ck_assert_int_eq(apply("lease.renew", "[[1]]"), WIRE_USAGE);
-	ck_assert_int_eq(apply("lease.renew", "[1]"), WIRE_OK);
-}
-END_TEST
-
 START_TEST(test_invalid_batch_is_refused)
 {
 	set_level(FSM_LEVEL_GATEWAYS);
@@ -90,7 +83,6 @@ main(void)
 
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_test(t, test_batch_renews_only_its_live_leases);
-	tcase_add_test(t, test_batch_needs_level_5);
 	tcase_add_test(t, test_invalid_batch_is_refused);
 	suite_add_tcase(s, t);
 	return run_suite(s);

@@ -100,130 +100,48 @@ END_TEST
 /* ---- names --------------------------------------------------------------- */
 
 /*
- * Names in commands that released servers know: level, name, and methods that
- * accept it.  An older server stops at an entry with an unknown name.  So a new
- * name requires a new level, and must not be added here.
+ * Names that the last release knows, with the methods that accept them.  An
+ * older server stops at an entry with an unknown name.  So a new name in a
+ * command requires a new level, and is added here only when the floor has
+ * reached that level.
  */
-static const char released[] = "1 put 0\n"
-			       "1 delete 0\n"
-			       "1 incr 0\n"
-			       "1 append 0\n"
-			       "1 txn 0\n"
-			       "1 get 0\n"
-			       "1 list 0\n"
-			       "2 history.compact 0\n"
-			       "1 watch.next 0\n"
-			       "1 lease.grant 0\n"
-			       "1 lease.renew 0\n"
-			       "1 lease.revoke 0\n"
-			       "1 lease.show 0\n"
-			       "1 lease.list 0\n"
-			       "1 lock 0\n"
-			       "1 unlock 0\n"
-			       "1 lock.list 0\n"
-			       "1 lock.wait 0\n"
-			       "1 session 66733\n"
-			       "1 seq 66733\n"
-			       "1 ack 66733\n"
-			       "1 since 76773\n"
-			       "1 if_absent 1\n"
-			       "1 if_rev 13\n"
-			       "1 if_value 1\n"
-			       "1 if_changed 1\n"
-			       "1 append 1\n"
-			       "1 prev 43\n"
-			       "1 from 80008\n"
-			       "1 to 80008\n"
-			       "1 after 8008\n"
-			       "1 limit 89048\n"
-			       "2 reverse 80008\n"
-			       "2 sort 80008\n"
-			       "2 min_mod_rev 80008\n"
-			       "2 max_mod_rev 80008\n"
-			       "2 min_create_rev 80008\n"
-			       "2 max_create_rev 80008\n"
-			       "1 rev c\n"
-			       "2 keys_only 80008\n"
-			       "2 count 80008\n"
-			       "1 read 980c\n"
-			       "1 max_stale c\n"
-			       "1 state 4\n"
-			       "1 group 7ff7f\n"
-			       "1 progress 40\n"
-			       "1 prefix 40\n"
-			       "1 wait 10040\n"
-			       "1 lease 16001\n"
-			       "2 lease 100\n"
-			       "1 ttl 22001\n"
-			       "1 if_lock 20013\n"
-			       "1 if_token 20013\n"
-			       "1 slots 2000\n"
-			       "1 shared 2000\n"
-			       "1 queue 2000\n"
-			       "1 holder 2000\n"
-			       "1 host 2000\n"
-			       "1 pid 2000\n"
-			       "1 order 10000\n"
-			       "1 changed 10000\n"
-			       "1 key 27\n"
-			       "1 value 21\n"
-			       "1 op 20\n"
-			       "1 rev 20\n"
-			       "1 mod_rev 20\n"
-			       "1 create_rev 20\n"
-			       "1 version 20\n"
-			       "1 exists 20\n"
-			       "1 lock 20\n"
-			       "1 token 20\n"
-			       "2 lease 20\n"
-			       "2 prefix 22\n"
-			       "2 from 22\n"
-			       "2 to 22\n"
-			       "1 append 1\n"
-			       "1 lease 1\n"
-			       "2 ttl 1\n"
-			       "2 keep_value 1\n"
-			       "2 keep_lease 1\n"
-			       "2 prev 3\n"
-			       "1 prefix 8\n"
-			       "1 put 0\n"
-			       "1 del 0\n"
-			       "1 get 0\n"
-			       "1 range 0\n"
-			       "2 txn 0\n"
-			       "1 group ffffffff\n"
-			       "1 read ffa81e00\n"
-			       "1 max_stale ffa81e00\n"
-			       "1 session 1fd\n"
-			       "1 seq 1fd\n"
-			       "1 ack 1fd\n"
-			       "1 since 1fd\n"
-			       "1 partition 1\n"
-			       "1 count 2\n"
-			       "1 time 2\n"
-			       "1 producer 2\n"
-			       "1 epoch 2\n"
-			       "1 seq 2\n"
-			       "1 retention_ms 24\n"
-			       "1 retention_bytes 24\n"
-			       "1 bytes 400\n"
-			       "1 wait 400\n"
-			       "1 least 400\n"
-			       "1 limit 1200\n"
-			       "1 after 1200\n"
-			       "1 append 0\n"
-			       "1 stream.append 0\n"
-			       "1 stream.create 0\n"
-			       "1 stream.delete 0\n"
-			       "1 stream.trim 0\n"
-			       "1 stream.keep 0\n"
-			       "1 stream.producer 0\n"
-			       "1 stream.commit 0\n"
-			       "1 stream.forget 0\n"
-			       "1 stream.topics 0\n"
-			       "1 stream.read 0\n"
-			       "1 stream.find 0\n"
-			       "1 stream.positions 0\n";
+static const char released[] =
+    "put delete incr append txn get list history.compact history.erase "
+    "keys.hash keys.usage alarm.activate alarm.deactivate alarm.list "
+    "clients.block watch.next lease.grant lease.renew lease.revoke lease.show "
+    "lease.list lock unlock lock.list lock.wait job.take job.renew job.end "
+    "job.retry job.queues session:c6f66733 seq:c6f66733 ack:c6f66733 "
+    "since:c6f76773 if_absent:1 if_rev:13 if_value:1 if_changed:1 append:1 "
+    "prev:43 from:80008 to:80008 after:21008008 limit:1089048 reverse:80008 "
+    "sort:80008 min_mod_rev:80008 max_mod_rev:80008 min_create_rev:80008 "
+    "max_create_rev:80008 rev:c keys_only:80008 count:80008 read:3900980c "
+    "max_stale:2000000c state:4 group:fff7ff7f progress:40 prefix:40 state:40 "
+    "stale:40 checkpoints:40 prev_optional:40 from:40 to:40 wait:110040 "
+    "lease:16001 lease:100 ttl:522001 if_lock:20013 if_token:20013 slots:2000 "
+    "shared:2000 queue:2000 holder:2000 host:2000 pid:2000 order:10000 "
+    "changed:10000 claim:700000 id:600000 attempts:520000 delay:420000 "
+    "drain:100000 status:400000 next:400000 override:500000 "
+    "max_running:500000 final:400000 from_token:8000 depth:20000000 "
+    "separator:20000000 key:27 value:21 op:20 rev:20 mod_rev:20 create_rev:20 "
+    "version:20 exists:20 lock:20 token:20 lease:20 prefix:22 from:22 to:22 "
+    "append:1 lease:1 ttl:1 keep_value:1 keep_lease:1 prev:3 prefix:8 put del "
+    "get range txn group:ffffffff read:ffa81e00 max_stale:ffa81e00 "
+    "session:1fd seq:1fd ack:1fd since:1fd partition:1 count:2 time:2 "
+    "producer:2 epoch:2 seq:2 retention_ms:24 retention_bytes:24 bytes:400 "
+    "wait:400 least:400 limit:1200 after:1200 term:2080 members:1000 "
+    "retention_ms:8000 retention_bytes:8000 version:8004 cleanup:8004 "
+    "lag_ms:8004 tombstone_ms:8004 lag_max_ms:8004 run:60000 count:20000 "
+    "time:20000 pieces:40000 tombstones:40000 brief:400 owner:82 "
+    "transaction:82 timeout_ms:82 commit:100000 term:200000 uncommitted:c00 "
+    "pending:1000 wait:40000000 term:400100 generation:402180 topic_id:c01e "
+    "restore:8017 at:3 time:1 aborted:2 compacted:2 hidden:200 exact:200 "
+    "resume:2 topic_id:c00 from:800 brief:200 partitions:1000 fit:3 "
+    "shared:400 append stream.append stream.create stream.delete stream.trim "
+    "stream.keep stream.producer stream.commit stream.members stream.reset "
+    "stream.forget stream.fence stream.configure stream.clean stream.rewrite "
+    "stream.replace stream.end stream.overdue stream.held stream.producers "
+    "stream.dirty stream.topics stream.read stream.find stream.changes "
+    "stream.positions ";
 
 static void
 print_words(FILE *f, const char *(*word)(size_t, unsigned *, uint32_t *))
@@ -233,9 +151,12 @@ print_words(FILE *f, const char *(*word)(size_t, unsigned *, uint32_t *))
 	uint32_t level;
 
 	for (size_t i = 0; (name = word(i, &methods, &level)) != NULL; i++) {
-		ck_assert_uint_ge(level, 1);
-		if (level <= 3)
-			fprintf(f, "%u %s %x\n", level, name, methods);
+		ck_assert(level == 0 ||
+			  (level > FSM_LEVEL_FLOOR && level <= FSM_LEVEL_LAST));
+		if (level == 0 && methods == 0)
+			fprintf(f, "%s ", name);
+		else if (level == 0)
+			fprintf(f, "%s:%x ", name, methods);
 	}
 }
 
@@ -267,7 +188,9 @@ option_word(size_t i, unsigned *methods, uint32_t *level)
 	    KV_LIST, KV_INCR, KV_TXN, KV_WATCH, KV_NO_METHOD, KV_LEASE_GRANT,
 	    KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASE_SHOW, KV_LEASE_LIST,
 	    KV_LOCK, KV_UNLOCK, KV_LOCK_LIST, KV_LOCK_WAIT, KV_APPEND,
-	    KV_COMPACT, KV_RANGE};
+	    KV_COMPACT, KV_RANGE, KV_JOB_TAKE, KV_JOB_RENEW, KV_JOB_END,
+	    KV_JOB_RETRY, KV_JOB_QUEUES, KV_ALARM_ACTIVATE, KV_ALARM_DEACTIVATE,
+	    KV_ALARM_LIST, KV_HASH, KV_USAGE, KV_ERASE, KV_BLOCK};
 	const char *name = kvargs_option_name(i, level);
 
 	*methods = 0;
@@ -293,39 +216,6 @@ START_TEST(test_new_names_require_a_new_level)
 	fclose(f);
 	ck_assert_str_eq(text, released);
 	free(text);
-}
-END_TEST
-
-static void
-assert_older(const char *where, const char *word)
-{
-	struct wire_error e = {.status = WIRE_USAGE};
-
-	(void)snprintf(
-	    e.message, sizeof(e.message), "%s has no '%s'", where, word);
-	e.reason = wire_reason_of_text(e.status, e.message);
-	ck_assert_msg(wire_is_older("txn", &e), "%s", e.message);
-}
-
-/* raftctl can distinguish an older server from a misspelt name. */
-START_TEST(test_client_recognises_errors_of_older_servers)
-{
-	static const char *const where[] = {
-	    "put", "del", "get", "range", NULL, "a comparison"};
-	unsigned in;
-	const char *name;
-	uint32_t level;
-
-	for (size_t i = 0; (name = txn_word(i, &in, &level)) != NULL; i++) {
-		if (level > 1 && in == 0)
-			assert_older("a transaction", name);
-		for (unsigned k = 0; k < 6 && level > 1; k++)
-			if ((in >> k & 1) != 0)
-				assert_older(where[k], name);
-	}
-	for (size_t i = 0; (name = kvargs_option_name(i, &level)) != NULL; i++)
-		if (level > 1 && kvargs_option_is_for(i, KV_RANGE))
-			assert_older("range", name);
 }
 END_TEST
 
@@ -616,14 +506,6 @@ put_with_ttl(void)
 
 START_TEST(test_txn_puts_a_key_with_a_ttl)
 {
-	struct fsm_command c = {.method = mp_span("txn", 3)};
-	struct fsm_traits t;
-
-	put_with_ttl();
-	c.params = mp_span(h.params.data, h.params.len);
-	ck_assert_int_eq(kv_ops.accept(&c, &t, NULL, NULL), WIRE_OK);
-	ck_assert_uint_eq(t.level, 2);
-	ck_assert_int_eq(kvhelp_apply(&h, "txn"), WIRE_USAGE);
 	ck_assert_int_eq(set_rules(2, VALUE_MAX), WIRE_OK);
 	put_with_ttl();
 	ck_assert_int_eq(kvhelp_apply(&h, "txn"), WIRE_OK);
@@ -631,11 +513,6 @@ START_TEST(test_txn_puts_a_key_with_a_ttl)
 	h.stamp += 501;
 	ck_assert_int_eq(kv_ops.advance(h.f, ++h.index, h.stamp), WIRE_OK);
 	ck_assert_uint_eq(h.f->keys, 0);
-	begin_txn(1);
-	put_key("get", 1, "k");
-	c.params = mp_span(h.params.data, h.params.len);
-	ck_assert_int_eq(kv_ops.accept(&c, &t, NULL, NULL), WIRE_OK);
-	ck_assert_uint_eq(t.level, 1);
 }
 END_TEST
 
@@ -972,7 +849,6 @@ main(void)
 	tcase_add_test(tc, test_the_level_rises_and_never_falls);
 	tcase_add_test(tc, test_unknown_level_is_a_fatal_error);
 	tcase_add_test(tc, test_new_names_require_a_new_level);
-	tcase_add_test(tc, test_client_recognises_errors_of_older_servers);
 	tcase_add_test(tc, test_saved_state_contains_the_level);
 	tcase_add_test(tc, test_empty_state_contains_the_level);
 	tcase_add_loop_test(

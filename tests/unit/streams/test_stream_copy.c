@@ -589,8 +589,6 @@ START_TEST(test_clients_cannot_send_the_entries)
 		ck_assert_int_eq(
 		    stream_ops.accept(&c, &t, NULL, NULL), WIRE_METHOD);
 	}
-	set_level_of(f, FSM_LEVEL_COPIES - 1);
-	ck_assert_int_eq(stream_ops.apply(f, &c, NULL, NULL), WIRE_METHOD);
 }
 END_TEST
 

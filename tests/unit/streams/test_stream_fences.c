@@ -245,7 +245,7 @@ END_TEST
 
 START_TEST(test_idle_producers_expire_from_level_15_on)
 {
-	set_level(_i == 0 ? FSM_LEVEL_HELD_STREAMS : FSM_LEVEL_YEARS);
+	set_level(_i == 0 ? FSM_LEVEL_TIMERS : FSM_LEVEL_YEARS);
 	subject = "t";
 	MUST("stream.append", "# d producer epoch seq", 0, 1, 0, 0);
 	pass_time(HOUR_MS);
@@ -260,7 +260,7 @@ START_TEST(test_only_the_reader_of_a_topic_stays)
 {
 	static const char *const others[] = {"t", "tt@a", "u@a", "u@b", "t@b"};
 
-	set_level(_i == 0 ? FSM_LEVEL_HELD_STREAMS : FSM_LEVEL_YEARS);
+	set_level(_i == 0 ? FSM_LEVEL_TIMERS : FSM_LEVEL_YEARS);
 	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
 		subject = others[i];
 		ck_assert_int_eq(commit_many(i < 3 ? "t" : "u", 1, 5), WIRE_OK);

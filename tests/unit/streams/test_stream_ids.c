@@ -161,15 +161,10 @@ START_TEST(test_topic_from_before_the_level_accepts_its_id)
 }
 END_TEST
 
-START_TEST(test_position_with_an_id_needs_the_level)
+START_TEST(test_id_of_a_position_is_limited)
 {
-	struct stream_args a;
 
 	ck_assert_int_eq(commit(OLD), WIRE_OK);
-	ck_assert_int_eq(streammethods_read(entry[last].method,
-			     entry[last].params, NULL, &a, NULL),
-	    WIRE_OK);
-	ck_assert_uint_eq(a.level, FSM_LEVEL_IDENTITY);
 	ck_assert_int_eq(commit(UINT64_MAX), WIRE_USAGE);
 }
 END_TEST
@@ -245,7 +240,7 @@ main(void)
 	tcase_add_test(t, test_positions_in_a_topic_of_another_group);
 	tcase_add_test(t, test_run_ends_with_its_topic);
 	tcase_add_test(t, test_topic_from_before_the_level_accepts_its_id);
-	tcase_add_test(t, test_position_with_an_id_needs_the_level);
+	tcase_add_test(t, test_id_of_a_position_is_limited);
 	tcase_add_test(t, test_only_names_without_a_topic_expire);
 	tcase_add_test(t, test_oldest_names_make_room);
 	tcase_add_test(t, test_recovery_makes_old_ids_valid);

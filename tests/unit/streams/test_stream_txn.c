@@ -631,14 +631,10 @@ commit_with_epoch(uint64_t epoch)
 START_TEST(test_epoch_of_a_position_is_saved_and_digested)
 {
 	struct fsm_digest before;
-	struct fsm_traits traits;
 
 	set_level(FSM_LEVEL_TIMERS);
 	ck_assert_int_eq(commit_with_epoch(0), WIRE_OK);
 	ck_assert_int_eq(replica->reader[0]->position[0]->epoch, 0);
-	ck_assert_int_eq(
-	    stream_ops.accept(&entry[last], &traits, NULL, NULL), WIRE_OK);
-	ck_assert_uint_eq(traits.level, FSM_LEVEL_TIMERS);
 	before = stream_readers_digest(f);
 	ck_assert_int_eq(commit_with_epoch(INT32_MAX), WIRE_OK);
 	ck_assert_int_eq(replica->reader[0]->position[0]->epoch, INT32_MAX);

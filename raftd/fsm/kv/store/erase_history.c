@@ -3,7 +3,6 @@
  */
 #include "raftd/fsm/kv/store/erase_history.h"
 
-#include "raftctl/lib/wire/feature_level.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 
 enum wire_status
@@ -41,6 +40,5 @@ erase_history_tick(struct fsm *f)
 bool
 erase_history_has_replies(const struct fsm *f)
 {
-	return f->rules.level >= FSM_LEVEL_ERASURE &&
-	       sessions_have_records(&f->sessions);
+	return sessions_have_records(&f->sessions);
 }

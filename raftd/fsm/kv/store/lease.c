@@ -11,7 +11,6 @@
 #include "raftctl/lib/wire/job_keys.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/store/kvstore.h"
-#include "raftd/fsm/kv/store/level.h"
 
 static int
 compare_id(const struct lease *a, const struct lease *b)
@@ -565,9 +564,7 @@ leases_check(const struct fsm *f)
 		RB_FOREACH (l, lease_id_tree, &t->by_id[kind]) {
 			if (!check_lease_keys(l) || l->kind != kind ||
 			    (l->name != NULL &&
-				timer_find(f, l->name->key) != l) ||
-			    (f->rules.level < FSM_LEVEL_SECOND &&
-				l->id > t->last_id))
+				timer_find(f, l->name->key) != l))
 				return false;
 			ids++;
 			with_keys += l->key_count > 0;

@@ -28,15 +28,15 @@
  * creates an automatic lease.  Such a lease ends as soon as it has no key and
  * neither holds nor waits for a lock.
  *
- * A group has room for LEASE_COUNT_MAX leases.  From FSM_LEVEL_ERASURE on, two
- * reserves lie above this limit, so that keys leave room for locks.  The first
- * is open to lease.grant, which the locks of etcd's clients need.  Only the
- * automatic leases of locks can also use the second.
+ * A group has room for LEASE_COUNT_MAX leases.  Two reserves lie above this
+ * limit, so that keys leave room for locks.  The first is open to lease.grant,
+ * which the locks of etcd's clients need.  Only the automatic leases of locks
+ * can also use the second.
  *
- * A timer is a lease that holds claims or delays of jobs.  Timers exist from
- * FSM_LEVEL_TIMERS on.  They get their IDs in the same way, but are in trees of
- * their own: they are not listed, do not count towards LEASE_COUNT_MAX, and
- * have their own LEASE_WORK_MAX.  Only the size of the store limits them.
+ * A timer is a lease that holds claims or delays of jobs.  Timers get their IDs
+ * in the same way, but are in trees of their own: they are not listed, do not
+ * count towards LEASE_COUNT_MAX, and have their own LEASE_WORK_MAX.  Only the
+ * size of the store limits them.
  *
  * Invariants (leases_check): by_id and by_due contain the same leases.  `due`
  * is the earliest deadline.  The key tree of a lease contains exactly those

@@ -45,7 +45,7 @@ level_apply(struct fsm *f, struct mp_span params, struct wire_error *err)
 
 	if (st != WIRE_OK)
 		return st;
-	if (start.recovered && rules.level >= FSM_LEVEL_CLOCK) {
+	if (start.recovered) {
 		apply_recovery(f, rules.level, start.ms);
 		return WIRE_OK;
 	}
@@ -61,7 +61,7 @@ level_apply(struct fsm *f, struct mp_span params, struct wire_error *err)
 	    f->rules.streams_upgraded ||
 	    old_rules_upgrade_streams(f->rules.level, rules.level);
 	level_enter(f, rules);
-	if (rules.level >= FSM_LEVEL_CLUSTER && start.former_rev != 0)
+	if (start.former_rev != 0)
 		restored_succeed(f, start.former_rev, start.ms);
 	return WIRE_OK;
 }

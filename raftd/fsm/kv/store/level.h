@@ -20,7 +20,7 @@ enum wire_status level_apply(
     struct fsm *, struct mp_span params, struct wire_error *err);
 
 struct kv_args;
-/* Apply the command streams.upgrade. */
+/* Apply the command streams.upgrade, which earlier releases have logged. */
 enum wire_status level_upgrade_streams(struct fsm *, const struct kv_args *,
     struct mp_buf *reply, struct wire_error *);
 

@@ -15,10 +15,10 @@
  * new holder gets a new revision as its token.  This token is higher than all
  * earlier tokens of all locks, so clients can use it as a fencing token.
  *
- * All locks together have room for LOCK_PLACES_MAX places.  From
- * FSM_LEVEL_ERASURE on, a reserve of the same size lies above this limit.  A
- * lock can use it while it has fewer places than remain free.  One lock
- * therefore never exceeds LOCK_PLACES_MAX, and leaves room for other locks.
+ * All locks together have room for LOCK_PLACES_MAX places.  A reserve of the
+ * same size lies above this limit.  A lock can use it while it has fewer places
+ * than remain free.  One lock therefore never exceeds LOCK_PLACES_MAX, and
+ * leaves room for other locks.
  *
  * When a lease ends, all its places are removed.  The next waiters get the
  * released locks while the same log entry is applied.

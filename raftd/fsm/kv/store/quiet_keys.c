@@ -7,8 +7,8 @@
  *
  *  - `discarded` has those that have left this server's history.  Watches use
  *    it, because a later deletion is no reason to refuse a watch.
- *  - `deleted` has all, from FSM_LEVEL_ERASURE on.  Snapshots contain it,
- *    because it does not depend on the length of the history.
+ *  - `deleted` has all.  Snapshots contain it, because it does not depend on
+ *    the length of the history.
  *
  * Neither summary affects commands or the digest.
  */
@@ -27,13 +27,9 @@ quiet_note_deletion(struct fsm *f, const struct tree_path *path, uint64_t rev)
 {
 	const struct tree_pos at = tree_pos_of(&f->tree, path);
 	struct tree_pos after = at, before = at;
-	struct mp_span key;
-	size_t len;
+	const struct mp_span key = record_key_span(tree_next(&after));
+	size_t len = get_shared_len(key, tree_next_live(&after));
 
-	if (f->rules.level < FSM_LEVEL_ERASURE)
-		return;
-	key = record_key_span(tree_next(&after));
-	len = get_shared_len(key, tree_next_live(&after));
 	/* The deletion of a range leaves many tombstones before the key.  Skip
 	 * them only if a key before them can have a longer stem. */
 	if (get_shared_len(key, tree_prev(&before)) > len) {

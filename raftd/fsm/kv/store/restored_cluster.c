@@ -27,7 +27,9 @@ restored_plan_jump(const struct fsm *f, uint64_t start_ms)
 	const uint64_t now = schedule_rev(start_ms);
 	struct restored_jump j = {0};
 
-	if (f->old.revisions_in_us || f->rev >= SCHEDULE_LONG_REV_MIN) {
+	/* Under the old rules, a key or a restore may have moved the revision
+	 * to the microseconds since the state was saved. */
+	if (f->old.revisions_in_us || !schedule_applies(f->rev)) {
 		j.revs = j.ids = get_distance_to_us(f, f->rev, start_ms);
 		return j;
 	}
