@@ -49,17 +49,6 @@ struct fsm_digest {
 	uint64_t hi, lo;
 };
 
-/*
- * The same state at a lower feature level.  Its image differs only in the first
- * and the last bytes, and lacks omitted_len bytes before the last ones.
- */
-struct fsm_label {
-	uint32_t level;
-	struct fsm_digest digest;
-	uint8_t first[16], last[16];
-	size_t omitted_len;
-};
-
 /* Rules for applying entries.  They are part of the state (feature_level.h). */
 struct fsm_rules {
 	uint32_t level;
@@ -561,9 +550,6 @@ struct fsm_ops {
 	    struct fsm *, int (*read)(void *ctx, void *, size_t), void *ctx);
 
 	/* The remaining members are optional, and can be NULL. */
-	uint32_t level_held; /* highest level until `streams_upgraded` is set */
-	/* Fill in a label for its level.  False: the state has none there. */
-	bool (*lower_label)(const struct fsm *, struct fsm_label *);
 	/* For tools: return the last index, and write a whole image. */
 	uint64_t (*applied)(const struct fsm *);
 	int (*save)(struct fsm *, int (*write)(void *ctx, const void *, size_t),

@@ -883,7 +883,6 @@ const struct fsm_ops kv_ops = {
     .image_end = kvsave_end,
     .save = kvsave_all,
     .load = kvload,
-    .lower_label = kvsave_lower_label,
     .due = kv_due,
     .last_deleted = kv_last_deleted,
     .add_tables = kv_add_tables,

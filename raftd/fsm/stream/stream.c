@@ -869,7 +869,6 @@ static const struct fsm_history_ops history_ops = {
 const struct fsm_ops stream_ops = {
     .name = "streams",
     .noun = "a stream group",
-    .level_held = FSM_LEVEL_HELD_STREAMS,
     .method = streammethods_describe,
     .new = stream_new,
     .free = stream_free,

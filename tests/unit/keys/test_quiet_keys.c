@@ -368,7 +368,9 @@ START_TEST(test_constant_deletions_leave_other_prefixes_quiet)
 	discard(_i);
 	for (size_t i = 0; i < sizeof(quiet) / sizeof(quiet[0]); i++)
 		ck_assert_msg(resumes(quiet[i], since), "%s", quiet[i]);
-	ck_assert_uint_le(deletions_saved_len(&h.f->deleted), 100000);
+	mp_buf_reset(&image);
+	deletions_save(&h.f->deleted, &image);
+	ck_assert_uint_le(image.len, 100000);
 }
 END_TEST
 
@@ -418,21 +420,6 @@ START_TEST(test_invalid_summary_is_refused)
 		image.data[image.len - from_end[i]] ^= 0x41;
 	}
 	ck_assert_int_eq(load(), 0);
-}
-END_TEST
-
-START_TEST(test_label_gives_the_state_of_an_earlier_level)
-{
-	struct fsm_label l = {.level = FSM_LEVEL_YEARS};
-
-	put("a/1"), put("a/2"), del("a/1");
-	ck_assert(kv_ops.lower_label(h.f, &l));
-	save();
-	image.len -= l.omitted_len;
-	memcpy(image.data, l.first, sizeof(l.first));
-	memcpy(image.data + image.len - sizeof(l.last), l.last, sizeof(l.last));
-	ck_assert_int_eq(load(), 0);
-	ck_assert_uint_eq(h.f->rules.level, FSM_LEVEL_YEARS);
 }
 END_TEST
 
@@ -623,7 +610,6 @@ main(void)
 	tcase_add_loop_test(
 	    t, test_proof_reads_few_keys_of_a_large_prefix, 0, 2);
 	tcase_add_test(t, test_invalid_summary_is_refused);
-	tcase_add_test(t, test_label_gives_the_state_of_an_earlier_level);
 	tcase_add_loop_test(t, test_watches_against_all_changes, 0, 8);
 	tcase_add_loop_test(t, test_merged_stems_cover_their_deletions, 0, 2);
 	suite_add_tcase(s, t);

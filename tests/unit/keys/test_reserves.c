@@ -113,14 +113,6 @@ reload(void)
 	mp_buf_release(&image);
 }
 
-static bool
-fits_earlier_release(void)
-{
-	struct fsm_label label = {.level = FSM_LEVEL_YEARS};
-
-	return kv_ops.lower_label(h.f, &label);
-}
-
 START_TEST(test_waiters_leave_room_for_other_locks)
 {
 	ck_assert_uint_eq(fill("lock", "['a',{'ttl':9}]"), 16384);
@@ -128,9 +120,7 @@ START_TEST(test_waiters_leave_room_for_other_locks)
 	reload();
 	raise_level(FSM_LEVEL_ERASURE);
 	ck_assert_uint_eq(fill("lock", "['a',{'ttl':9}]"), 0);
-	ck_assert(fits_earlier_release());
 	ck_assert_uint_eq(fill("lock", "['b',{'ttl':9}]"), 8192);
-	ck_assert(!fits_earlier_release());
 	ck_assert_uint_eq(fill("lock", "['c',{'ttl':9}]"), 4096);
 	ck_assert_uint_eq(fill("lock", "['d#',{'ttl':9}]"), 4096);
 	reload();
@@ -160,10 +150,8 @@ START_TEST(test_keys_and_grants_leave_room_for_locks)
 	lower_lease_limits();
 	raise_level(FSM_LEVEL_ERASURE);
 	ck_assert_uint_eq(fill("put", "['k#','v',{'ttl':9}]"), LEASES);
-	ck_assert(fits_earlier_release());
 	ck_assert_uint_eq(
 	    fill("lease.grant", _i == 0 ? "[9]" : "[9,{'lease':#}]"), RESERVE);
-	ck_assert(!fits_earlier_release());
 	ck_assert_uint_eq(fill("lock", "['a',{'ttl':9}]"), RESERVE);
 	reload();
 }

@@ -375,17 +375,6 @@ get_cells_len(const struct deletions_table *t)
 	return len;
 }
 
-size_t
-deletions_saved_len(const struct deletions *d)
-{
-	const struct deletions_table *t = d->table;
-	size_t len = KVFORM_SECTION_LEN + FIRST_HEAD_LEN + get_cells_len(t);
-
-	for (size_t i = 0; t != NULL && i < t->count; i++)
-		len += STEM_HEAD_LEN + t->stem[i]->len;
-	return len;
-}
-
 void
 deletions_save(const struct deletions *d, struct mp_buf *b)
 {

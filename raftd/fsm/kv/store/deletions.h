@@ -60,9 +60,8 @@ bool deletions_exclude(const struct deletions *, const struct key_set *,
 /* Replace the content of `to`.  After -ENOMEM, the caller must reset it. */
 int deletions_copy(struct deletions *to, const struct deletions *from);
 
-/* Append the section KVFORM_DELETIONS, which has deletions_saved_len bytes. */
+/* Append the section KVFORM_DELETIONS. */
 void deletions_save(const struct deletions *, struct mp_buf *);
-size_t deletions_saved_len(const struct deletions *);
 /*
  * Read that section of a state with revision `rev`.  Return 0, -EBADMSG,
  * -ENOMEM or the error of the input.  The caller must then reset the summary.

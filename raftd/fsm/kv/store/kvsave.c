@@ -199,7 +199,6 @@ put_image_header(uint8_t *p, const struct fsm *f)
 	    KVFORM_MAGIC_LEN);
 	kvform_put32(p + 8, f->group);
 	kvform_put16(p + 12, (uint16_t)(has_rules ? f->rules.level : 0));
-	/* The flag is among the bytes that kvsave_lower_label() replaces. */
 	kvform_put16(p + 14, f->rules.streams_upgraded);
 	kvform_put64(p + 16, f->rev);
 	kvform_put64(p + 24, f->time);
@@ -402,36 +401,6 @@ kvsave_end(struct fsm *f)
 	mp_buf_release(&im->changes);
 	mp_buf_release(&im->deletions);
 	free(im);
-}
-
-/*
- * To the saved state, the levels 14 and 15 add only a flag, and keys that the
- * servers of level 13 keep and ignore.  Level 16 adds the summary of deletions,
- * which the label omits.  It also adds the reserves of leases and lock places,
- * which an earlier release cannot load.
- */
-bool
-kvsave_lower_label(const struct fsm *f, struct fsm_label *l)
-{
-	uint8_t head[KVFORM_HEADER_LEN + KVFORM_RULES_LEN];
-
-	if (l->level < FSM_LEVEL_TIMERS || l->level >= f->rules.level ||
-	    f->rules.level > FSM_LEVEL_ERASURE ||
-	    f->leases.count > f->leases.limit ||
-	    f->locks.places > f->locks.limit)
-		return false;
-	l->digest = kvstore_digest_at(f, l->level);
-	l->omitted_len = f->rules.level >= FSM_LEVEL_ERASURE
-			     ? deletions_saved_len(&f->deleted)
-			     : 0;
-	(void)put_image_header(head, f);
-	kvform_put16(head + 12, (uint16_t)l->level);
-	if (l->level < FSM_LEVEL_YEARS)
-		kvform_put16(head + 14, 0);
-	memcpy(l->first, head, sizeof(l->first));
-	kvform_put64(l->last, l->digest.lo);
-	kvform_put64(l->last + 8, l->digest.hi);
-	return true;
 }
 
 int

@@ -52,10 +52,11 @@ static_assert(FSM_HISTORY_WEIGHT <= KV_HISTORY_BYTES_MAX / 2,
  * with releases that had no leases.
  */
 static struct fsm_digest
-state_digest(const struct fsm *f, uint32_t level, struct fsm_digest sum,
-    uint64_t keys, struct fsm_digest sessions, struct fsm_digest leases,
+state_digest(const struct fsm *f, struct fsm_digest sum, uint64_t keys,
+    struct fsm_digest sessions, struct fsm_digest leases,
     struct fsm_digest locks)
 {
+	const uint32_t level = f->rules.level;
 	uint64_t n[14] = {sum.lo, sum.hi, keys, f->rev, f->time, sessions.lo,
 	    sessions.hi, leases.lo, leases.hi, locks.lo, locks.hi, level,
 	    f->rules.value_max | (uint64_t)f->rules.unstarted << 32,
@@ -69,17 +70,10 @@ state_digest(const struct fsm *f, uint32_t level, struct fsm_digest sum,
 }
 
 struct fsm_digest
-kvstore_digest_at(const struct fsm *f, uint32_t level)
-{
-	return state_digest(f, level, f->sum, f->keys,
-	    sessions_digest(&f->sessions), leases_digest(&f->leases),
-	    locks_digest(&f->locks));
-}
-
-struct fsm_digest
 kvstore_digest(const struct fsm *f)
 {
-	return kvstore_digest_at(f, f->rules.level);
+	return state_digest(f, f->sum, f->keys, sessions_digest(&f->sessions),
+	    leases_digest(&f->leases), locks_digest(&f->locks));
 }
 
 struct fsm_digest
@@ -96,9 +90,8 @@ kvstore_recount(const struct fsm *f)
 		digest_add(&sum, record_digest(r));
 		keys++;
 	}
-	return state_digest(f, f->rules.level, sum, keys,
-	    sessions_recount(&f->sessions), leases_recount(&f->leases),
-	    locks_recount(&f->locks));
+	return state_digest(f, sum, keys, sessions_recount(&f->sessions),
+	    leases_recount(&f->leases), locks_recount(&f->locks));
 }
 
 static void

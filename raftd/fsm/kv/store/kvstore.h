@@ -273,8 +273,6 @@ const struct record *kvstore_version_at(
     const struct record *newest, uint64_t rev);
 
 struct fsm_digest kvstore_digest(const struct fsm *);
-/* Return the digest that the state would have at another feature level. */
-struct fsm_digest kvstore_digest_at(const struct fsm *, uint32_t level);
 /*
  * Compute the digest of the state from all records.  Tests compare the result
  * with kvstore_digest().
@@ -292,7 +290,6 @@ bool kvstore_check(const struct fsm *);
 int kvsave_begin(struct fsm *);
 int kvsave_read(struct fsm *, struct mp_buf *b, size_t want);
 void kvsave_end(struct fsm *);
-bool kvsave_lower_label(const struct fsm *, struct fsm_label *);
 /* Write the whole saved form in one call. */
 int kvsave_all(
     struct fsm *, int (*write)(void *ctx, const void *, size_t), void *ctx);
