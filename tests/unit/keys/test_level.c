@@ -8,6 +8,8 @@
 #include <errno.h>
 #include <malloc.h>
 
+#include "raftctl/lib/wire/registry.h"
+#include "raftd/fsm/kv/store/alarm_record.h"
 #include "raftd/fsm/kv/store/level.h"
 #include "raftd/fsm/kv/store/restored_cluster.h"
 #include "raftd/fsm/kv/txn.h"
@@ -15,6 +17,7 @@
 #include "raftd/fsm/stream/streammethods.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvrun.h"
+#include "tests/unit/keys/kvtext.h"
 
 #define VALUE_MAX 1000u
 
@@ -37,6 +40,14 @@ static enum wire_status
 set_rules(uint64_t level, uint64_t value_max)
 {
 	return kvhelp_rules(&h, level, value_max);
+}
+
+static enum wire_status
+apply(const char *method, const char *params)
+{
+	mp_buf_reset(&h.params);
+	kvtext_pack(&h.params, params);
+	return kvhelp_apply(&h, method);
 }
 
 /* ---- the level ----------------------------------------------------------- */
@@ -94,6 +105,90 @@ START_TEST(test_unknown_level_is_a_fatal_error)
 	    WIRE_BUG);
 	ck_assert_ptr_nonnull(strstr(h.err.message, "feature level"));
 	mp_buf_release(&b);
+}
+END_TEST
+
+START_TEST(test_rules_of_the_first_level_are_ignored)
+{
+	ck_assert_int_eq(set_rules(1, VALUE_MAX), WIRE_OK);
+	ck_assert_uint_eq(kv_ops.rules(h.f).value_max, WIRE_VALUE_LEN_MAX);
+}
+END_TEST
+
+/* At level 3, only the start of a restored cluster has a time. */
+START_TEST(test_rules_have_a_wall_clock_from_level_4_on)
+{
+	struct fsm_command c = {
+	    .method = mp_span(FSM_RULES, strlen(FSM_RULES))};
+	uint64_t wall_ms;
+
+	kvtext_pack(&h.params, _i == 3 ? "[3,0,5000]" : "[4,0,5000]");
+	c.params = mp_span(h.params.data, h.params.len);
+	ck_assert_int_eq(fsm_read_clock(&c, &wall_ms), _i == 4);
+}
+END_TEST
+
+/* ---- the flag streams_upgraded ------------------------------------------- */
+
+START_TEST(test_only_a_new_cluster_gets_the_flag_by_a_rise)
+{
+	static const struct {
+		uint32_t from, to;
+		bool has_flag;
+	} rises[] = {{1, 14, false}, {1, 15, true}, {1, FSM_LEVEL_FLOOR, true},
+	    {1, FSM_LEVEL_LAST, true}, {2, FSM_LEVEL_FLOOR, false}};
+
+	ck_assert_int_eq(set_rules(rises[_i].from, VALUE_MAX), WIRE_OK);
+	ck_assert_int_eq(set_rules(rises[_i].to, VALUE_MAX), WIRE_OK);
+	ck_assert_int_eq(
+	    kv_ops.rules(h.f).streams_upgraded, rises[_i].has_flag);
+	ck_assert_int_eq(set_rules(FSM_LEVEL_LAST, VALUE_MAX), WIRE_OK);
+	ck_assert_int_eq(
+	    kv_ops.rules(h.f).streams_upgraded, rises[_i].has_flag);
+}
+END_TEST
+
+START_TEST(test_streams_upgrade_is_applied_but_not_offered)
+{
+	const struct fsm_method *m;
+	struct fsm_digest before;
+
+	ck_assert_int_eq(set_rules(14, VALUE_MAX), WIRE_OK);
+	ck_assert_int_eq(set_rules(FSM_LEVEL_FLOOR, VALUE_MAX), WIRE_OK);
+	before = kv_ops.digest(h.f);
+	ck_assert_int_eq(apply("streams.upgrade", "[]"), WIRE_OK);
+	ck_assert(kv_ops.rules(h.f).streams_upgraded);
+	ck_assert_uint_ne(kv_ops.digest(h.f).lo, before.lo);
+	for (size_t i = 0; (m = kv_ops.method(i)) != NULL; i++)
+		ck_assert_str_ne(m->name, "streams.upgrade");
+}
+END_TEST
+
+/* ---- alarms -------------------------------------------------------------- */
+
+/* The first releases let clients write any key. */
+START_TEST(test_key_of_an_alarm_counts_from_level_5_on)
+{
+	uint8_t text[ALARM_KEY_LEN];
+	const struct mp_span key = alarm_make_key(1, text);
+
+	ck_assert_int_eq(set_rules((uint64_t)_i, VALUE_MAX), WIRE_OK);
+	mp_buf_reset(&h.params);
+	mp_put_array(&h.params, 2);
+	mp_put_bin(&h.params, key.p, key.len);
+	mp_put_str(&h.params, "");
+	ck_assert_int_eq(kvhelp_apply(&h, "put"), WIRE_OK);
+	ck_assert_int_eq(
+	    apply("put", "['k','v']"), _i == 4 ? WIRE_OK : WIRE_NOSPACE);
+}
+END_TEST
+
+START_TEST(test_alarm_allows_new_users_from_level_8_on)
+{
+	ck_assert_int_eq(set_rules((uint64_t)_i, VALUE_MAX), WIRE_OK);
+	ck_assert_int_eq(apply("alarm.activate", "[1]"), WIRE_OK);
+	ck_assert_int_eq(apply("put", "['" REGISTRY_AUTH "','v']"),
+	    _i == 7 ? WIRE_NOSPACE : WIRE_OK);
 }
 END_TEST
 
@@ -373,6 +468,16 @@ START_TEST(test_a_restored_state_waits_for_its_start)
 	ck_assert_uint_eq(rev[0], UINT64_C(1797750000000000));
 	ck_assert_uint_eq(rev[1], rev[0] + 1000);
 	mp_buf_release(&image);
+}
+END_TEST
+
+/* raftsnap advances a state at the level of its backup, which is _i. */
+START_TEST(test_jump_of_ids_depends_on_the_level)
+{
+	ck_assert_int_eq(set_rules((uint64_t)_i, VALUE_MAX), WIRE_OK);
+	kvstore_advance(h.f, 100, 100);
+	ck_assert_uint_eq(h.f->leases.last_id, _i < 2 ? 0 : 100);
+	ck_assert_uint_eq(h.f->locks.last_order, _i < 4 ? 0 : 100);
 }
 END_TEST
 
@@ -763,6 +868,35 @@ START_TEST(test_busy_error_is_not_stored_in_the_session)
 }
 END_TEST
 
+#define RETRIED "{'session':'s','seq':1}]"
+
+START_TEST(test_repeated_error_keeps_its_reason)
+{
+	static const struct {
+		const char *method, *params;
+		enum wire_reason reason;
+	} cases[] = {
+	    {"history.compact", "[9," RETRIED, WIRE_REASON_FUTURE},
+	    {"history.compact", "[0," RETRIED, WIRE_REASON_UNCOMPACTED},
+	    {"txn",
+		"[{'then':[{'del':{'key':'k'}},"
+		"{'txn':{'then':[{'put':{'key':'k','value':''}}]}}]}," RETRIED,
+		WIRE_REASON_TWICE},
+	    {"lease.renew", "[7," RETRIED, WIRE_REASON_NONE},
+	};
+
+	ck_assert_int_eq(set_rules(FSM_LEVEL_LAST, VALUE_MAX), WIRE_OK);
+	for (int attempt = 0; attempt < 2; attempt++) {
+		h.err = (struct wire_error){0};
+		ck_assert_int_ne(
+		    apply(cases[_i].method, cases[_i].params), WIRE_OK);
+		ck_assert_int_eq(h.err.reason, cases[_i].reason);
+		ck_assert_uint_eq(
+		    RB_ROOT(&h.f->sessions.tree)->outcome_count, 1);
+	}
+}
+END_TEST
+
 /* Another release may use a different text, but must have the same digest. */
 START_TEST(test_digest_ignores_the_text_of_errors)
 {
@@ -848,11 +982,22 @@ main(void)
 	tcase_add_loop_test(tc, test_level_1_matches_the_first_release, 0, 3);
 	tcase_add_test(tc, test_the_level_rises_and_never_falls);
 	tcase_add_test(tc, test_unknown_level_is_a_fatal_error);
+	tcase_add_test(tc, test_rules_of_the_first_level_are_ignored);
+	tcase_add_loop_test(
+	    tc, test_rules_have_a_wall_clock_from_level_4_on, 3, 5);
+	tcase_add_loop_test(
+	    tc, test_only_a_new_cluster_gets_the_flag_by_a_rise, 0, 5);
+	tcase_add_test(tc, test_streams_upgrade_is_applied_but_not_offered);
+	tcase_add_loop_test(
+	    tc, test_key_of_an_alarm_counts_from_level_5_on, 4, 6);
+	tcase_add_loop_test(
+	    tc, test_alarm_allows_new_users_from_level_8_on, 7, 9);
 	tcase_add_test(tc, test_new_names_require_a_new_level);
 	tcase_add_test(tc, test_saved_state_contains_the_level);
 	tcase_add_test(tc, test_empty_state_contains_the_level);
 	tcase_add_loop_test(
 	    tc, test_a_restored_state_waits_for_its_start, 0, 2);
+	tcase_add_loop_test(tc, test_jump_of_ids_depends_on_the_level, 1, 5);
 	tcase_add_loop_test(tc, test_recovery_issues_no_number_twice, 1, 5);
 	tcase_add_loop_test(
 	    tc, test_a_renamed_key_keeps_its_time_to_live, 1, 3);
@@ -863,6 +1008,7 @@ main(void)
 	tcase_add_loop_test(tc, test_txn_limits_the_bytes_that_it_copies, 0, 4);
 	tcase_add_test(tc, test_no_command_of_a_long_run_uses_much_memory);
 	tcase_add_test(tc, test_busy_error_is_not_stored_in_the_session);
+	tcase_add_loop_test(tc, test_repeated_error_keeps_its_reason, 0, 4);
 	tcase_add_loop_test(tc, test_digest_ignores_the_text_of_errors, 1, 3);
 	tcase_add_loop_test(tc, test_stored_results_are_limited_in_bytes, 1, 3);
 	suite_add_tcase(s, tc);
