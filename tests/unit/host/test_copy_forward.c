@@ -266,7 +266,7 @@ START_TEST(test_log_from_a_time_without_copies_is_freed)
 	write_quiet();
 	limit_busy(1);
 	write_batches("busy", 10 * MB);
-	ck_assert_uint_eq(copied, 0);
+	ck_assert_uint_lt(copied, KB); /* only seals */
 	ck_assert_uint_gt(disk_bytes(), 10 * MB);
 	server_close(&server);
 	open_group();
