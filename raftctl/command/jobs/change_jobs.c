@@ -21,20 +21,18 @@
 
 struct job {
 	struct mp_span id;
-	struct job_record failed;
 	struct job_attempts attempts;
 	uint64_t attempts_rev, taken_rev; /* 0: no such key */
 	bool is_found, is_changed;
-	struct mp_buf memory; /* for `id` and `failed` */
+	struct mp_buf memory; /* for `id` */
 	struct cli_request read;
 };
 
 struct batch {
 	const struct queue *queue;
 	struct job job[BATCH_JOBS_MAX];
-	size_t count, bytes;
-	uint64_t level; /* of the cluster; 0: not read yet */
-	int missing;	/* exit status for a job that does not exist, or 0 */
+	size_t count;
+	int missing; /* exit status for a job that does not exist, or 0 */
 };
 
 /* The part of a transaction that concerns one job. */
@@ -58,16 +56,6 @@ put_key(struct mp_buf *b, struct job_name name, enum job_part part,
 
 	mp_put_map(b, 1 + more_pairs);
 	mp_put_kv_bin(b, "key", key.p, key.len);
-}
-
-static void
-put_value(struct mp_buf *b, struct job_name name, enum job_part part,
-    struct mp_span value)
-{
-	mp_put_map(b, 1);
-	mp_put_str(b, "put");
-	put_key(b, name, part, 1);
-	mp_put_kv_bin(b, "value", value.p, value.len);
 }
 
 static void
@@ -129,8 +117,7 @@ put_txn(struct txn *t, const struct queue *q, const struct change *change)
 static size_t
 get_txn_len(const struct queue *q, const struct job *j)
 {
-	return 4 * (q->prefix.len + j->id.len + 40) + j->failed.value.len +
-	       JOB_ATTEMPTS_LEN_MAX;
+	return 4 * (q->prefix.len + j->id.len + 40) + JOB_ATTEMPTS_LEN_MAX;
 }
 
 /* Return how many of the first jobs fit into one transaction; at least 1. */
@@ -227,26 +214,14 @@ commit_batch(struct batch *b, const struct change *change)
 
 /* ---- reads --------------------------------------------------------------- */
 
-static void
-shorten_batch(struct batch *b, size_t count)
-{
-	for (struct job *j = b->job + count; j < b->job + b->count; j++) {
-		mp_buf_release(&j->memory);
-		cli_request_release(&j->read);
-		*j = (struct job){0};
-	}
-	b->count = count;
-}
-
 /*
  * Read one key of each job whose is_found equals `is_found`.  Without
- * needs_value, only count the key.  The values of failed jobs can be large, so
- * the batch may end earlier after reading them.
+ * needs_value, only count the key.
  */
 static int
 read_part(struct batch *b, enum job_part part, bool is_found, bool needs_value)
 {
-	struct cli_request *reads[BATCH_JOBS_MAX];
+	struct cli_request *reads[BATCH_JOBS_MAX] = {NULL};
 	size_t count = 0;
 
 	for (struct job *j = b->job; j < b->job + b->count; j++) {
@@ -258,12 +233,7 @@ read_part(struct batch *b, enum job_part part, bool is_found, bool needs_value)
 		    b->queue, part, j->id, 0, &j->read.params);
 		reads[count++] = &j->read;
 	}
-	if (part == JOB_PART_FAILED && needs_value)
-		shorten_batch(
-		    b, count = cli_read_some(b->queue->cli, reads, count));
-	else
-		cli_call_many(
-		    b->queue->cli, reads, count, CLIENT_READ, CLI_LIMIT_EACH);
+	cli_call_many(b->queue->cli, reads, count, CLIENT_READ, CLI_LIMIT_EACH);
 	for (size_t i = 0; i < count; i++)
 		if (reads[i]->answer.status != WIRE_OK)
 			return cli_error(
@@ -305,8 +275,12 @@ report_missing(struct batch *b, const char *kind)
 static void
 clear_batch(struct batch *b)
 {
-	shorten_batch(b, 0);
-	b->bytes = 0;
+	for (struct job *j = b->job; j < b->job + b->count; j++) {
+		mp_buf_release(&j->memory);
+		cli_request_release(&j->read);
+		*j = (struct job){0};
+	}
+	b->count = 0;
 }
 
 static bool
@@ -358,107 +332,37 @@ run_batches(const struct queue *q, char *const *ids,
 
 /* ---- job retry ----------------------------------------------------------- */
 
-static void
-put_if_failed(struct mp_buf *b, const struct queue *q, const struct job *j)
-{
-	put_condition(b, (struct job_name){q->prefix, j->id}, JOB_PART_FAILED,
-	    j->failed.rev);
-}
-
-static void
-put_reopening(struct mp_buf *b, const struct queue *q, const struct job *j)
-{
-	const struct job_name name = {q->prefix, j->id};
-	char text[JOB_ATTEMPTS_LEN_MAX];
-
-	put_deletion(b, name, JOB_PART_FAILED);
-	put_value(b, name, JOB_PART_OPEN, j->failed.value);
-	put_value(
-	    b, name, JOB_PART_ATTEMPTS, job_attempts_write(&j->attempts, text));
-}
-
-static int
-read_level(struct batch *b)
-{
-	struct cli *cli = b->queue->cli;
-	struct client_answer a;
-	enum wire_status st;
-	struct mp_cur c;
-	struct mp_map m;
-
-	cli_restart_timeout(cli);
-	st = cli_call(cli, "status", NULL, CLIENT_READ | CLIENT_ANY_SERVER, &a);
-	c = mp_cur(a.result.data, a.result.len);
-	b->level = FSM_LEVEL_FIRST;
-	if (st == WIRE_OK && mp_read_mapping(&c, &m) == 0)
-		(void)mp_opt_u64(&m, "level", &b->level);
-	mp_buf_release(&a.result);
-	return st == WIRE_OK ? -1 : wire_status_info(st)->exit;
-}
-
 /* Return failed jobs to the queue.  Each keeps its age and its own limit. */
 static int
 reopen_jobs(struct batch *b)
 {
-	static const struct change reopening = {.conditions = 1,
-	    .operations = 3,
-	    .put_if = put_if_failed,
-	    .put = put_reopening};
 	static const struct change call = {.method = "job.retry"};
-	int status = b->level == 0 ? read_level(b) : -1;
-	uint64_t now;
 
-	/* A full store accepts this method, but no transaction with a put. */
-	if (status < 0 && b->level >= FSM_LEVEL_TIMERS)
-		return commit_batch(b, &call);
-	if (status < 0)
-		status = read_part(b, JOB_PART_ATTEMPTS, true, true);
-	if (status < 0)
-		status = job_read_clock(b->queue->cli, &now);
-	if (status >= 0)
-		return status;
-	for (struct job *j = b->job; j < b->job + b->count; j++) {
-		const struct job_attempts old =
-		    job_attempts_read(get_record(&j->read.answer.result).value);
-
-		j->attempts = (struct job_attempts){
-		    .limit = old.limit, .added = old.added, .due = now};
-	}
-	return commit_batch(b, &reopening);
+	return commit_batch(b, &call);
 }
 
 static int
 reopen_named(struct batch *b)
 {
-	const int status = read_part(b, JOB_PART_FAILED, false, true);
+	const int status = find_jobs(b, JOB_PART_FAILED);
 
 	if (status >= 0)
 		return status;
-	for (struct job *j = b->job; j < b->job + b->count; j++) {
-		j->memory = j->read.answer.result;
-		mp_buf_init(&j->read.answer.result);
-		j->failed = get_record(&j->memory);
-		j->is_found = j->failed.exists;
-	}
 	report_missing(b, "failed job");
 	return reopen_jobs(b);
 }
 
-/* Copy a record of a listing into the batch. */
+/* Copy an ID from a listing into the batch. */
 static int
-add_listed(struct batch *b, const struct job_record *r)
+add_listed(struct batch *b, struct mp_span id)
 {
 	struct job *j = &b->job[b->count++];
 
-	mp_put_raw(&j->memory, r->id.p, r->id.len);
-	mp_put_raw(&j->memory, r->value.p, r->value.len);
+	mp_put_raw(&j->memory, id.p, id.len);
 	if (j->memory.failed)
 		return cli_fail(b->queue->cli, WIRE_BUG, "out of memory");
-	j->id = mp_span(j->memory.data, r->id.len);
-	j->failed.value = mp_span(j->memory.data + r->id.len, r->value.len);
-	j->failed.rev = r->rev;
+	j->id = mp_span(j->memory.data, id.len);
 	j->is_found = true;
-	b->bytes += r->value.len;
 	return -1;
 }
 
@@ -472,12 +376,11 @@ retry_batches(struct batch *b, char *const *ids)
 		return change_named(b, ids, reopen_named);
 	status = job_walk_open(&failed, b->queue, JOB_PART_FAILED, 0);
 	while (status < 0 && failed.record.exists) {
-		status = add_listed(b, &failed.record);
+		status = add_listed(b, failed.record.id);
 		if (status < 0)
 			status = job_walk_next(&failed);
 		if (status < 0 &&
-		    (b->count == BATCH_JOBS_MAX || b->bytes >= CLI_HELD_BYTES ||
-			!failed.record.exists)) {
+		    (b->count == BATCH_JOBS_MAX || !failed.record.exists)) {
 			status = reopen_jobs(b);
 			clear_batch(b);
 		}
@@ -621,9 +524,7 @@ add_if_delayed(struct batch *b, struct mp_span id, struct job_walk *attempts,
 	if (status >= 0)
 		return status;
 	a = job_attempts_read(counted.value);
-	return is_delayed(&a, &claim, now)
-		   ? add_listed(b, &(struct job_record){.id = id})
-		   : -1;
+	return is_delayed(&a, &claim, now) ? add_listed(b, id) : -1;
 }
 
 static int

@@ -6,13 +6,15 @@
 #include "raftctl/command/jobs/slot_steps.h"
 #include "raftctl/lib/client/lease_times.h"
 
+/* Append the current claim, or with ahead = 1 the next one. */
 static void
 put_claim(struct job_slot *s, const char *option, unsigned ahead)
 {
-	char text[JOB_NAME_MAX + 1];
-	const struct mp_span claim = slot_claim(s, ahead, text);
+	char claim[JOB_NAME_MAX + 1];
+	const int len = snprintf(claim, sizeof(claim), "%s.%llx", s->worker,
+	    (unsigned long long)s->claim_number + ahead);
 
-	mp_put_kv_bin(&s->params, option, claim.p, claim.len);
+	mp_put_kv_bin(&s->params, option, claim, (size_t)len);
 }
 
 /* Begin a request whose options are the claim and `pairs` others. */
@@ -27,17 +29,11 @@ begin_request(struct job_slot *s, const char *method, uint32_t pairs)
 	return b;
 }
 
-static bool
-overrides(const struct job_slot *s)
-{
-	return s->options->overrides && s->level >= FSM_LEVEL_IDENTITY;
-}
-
 /* Return the number of options that put_limits() appends. */
 static uint32_t
 count_limits(const struct job_slot *s)
 {
-	return 2u + overrides(s) + (s->options->running_max != 0);
+	return 2u + s->options->overrides + (s->options->running_max != 0);
 }
 
 static void
@@ -45,7 +41,7 @@ put_limits(struct job_slot *s)
 {
 	mp_put_kv_u64(&s->params, "ttl", s->options->ttl_ms);
 	mp_put_kv_u64(&s->params, "attempts", s->options->attempts);
-	if (overrides(s))
+	if (s->options->overrides)
 		mp_put_kv_bool(&s->params, "override", true);
 	if (s->options->running_max != 0)
 		mp_put_kv_u64(
@@ -100,11 +96,11 @@ handle_result(struct job_slot *s, struct mp_cur result)
 	if (mp_peek(&job) != MP_NIL)
 		slot_use_job(s);
 	else
-		slot_found_none(s, open == 0, 0);
+		slot_found_none(s, open == 0);
 }
 
-static void
-take_job(struct job_slot *s)
+void
+slot_take_job(struct job_slot *s)
 {
 	struct mp_buf *b = begin_request(s, "job.take", 2 + count_limits(s));
 
@@ -115,15 +111,15 @@ take_job(struct job_slot *s)
 	slot_send(s, CLIENT_SESSION, handle_result);
 }
 
-static void
-renew_claim(struct job_slot *s)
+void
+slot_renew_claim(struct job_slot *s)
 {
 	mp_put_kv_str(begin_request(s, "job.renew", 1), "id", s->job.id);
 	slot_send(s, CLIENT_IDEMPOTENT, slot_handle_renewal);
 }
 
-static void
-end_job(struct job_slot *s)
+void
+slot_end_job(struct job_slot *s)
 {
 	const bool counts = s->status != SLOT_INTERRUPTED;
 	struct mp_buf *b = begin_request(s, "job.end",
@@ -140,5 +136,3 @@ end_job(struct job_slot *s)
 		put_claim(s, "next", 1);
 	slot_send(s, CLIENT_SESSION, handle_result);
 }
-
-const struct slot_protocol slot_calls = {take_job, renew_claim, end_job};

@@ -270,10 +270,8 @@ job_read_clock(struct cli *cli, uint64_t *now)
 	st = cli_call(cli, "hello", NULL, CLIENT_READ | CLIENT_ANY_SERVER, &a);
 	c = mp_cur(a.result.data, a.result.len);
 	*now = 0;
-	/* Earlier releases report only the time of their last entry. */
-	if (st == WIRE_OK && mp_read_mapping(&c, &m) == 0 &&
-	    mp_get_u64(&m, "now", now) < 0)
-		(void)mp_opt_u64(&m, "time", now);
+	if (st == WIRE_OK && mp_read_mapping(&c, &m) == 0)
+		(void)mp_get_u64(&m, "now", now);
 	mp_buf_release(&a.result);
 	return st == WIRE_OK ? -1 : wire_status_info(st)->exit;
 }

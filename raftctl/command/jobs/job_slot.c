@@ -68,8 +68,8 @@ slot_send(struct job_slot *s, unsigned flags, slot_step *then)
 	s->first_sent_ns = s->sent_ns;
 }
 
-void
-slot_pause(struct job_slot *s, uint64_t ms, slot_step *then)
+static void
+pause_for(struct job_slot *s, uint64_t ms, slot_step *then)
 {
 	s->after_pause = then;
 	s->env->set_timer(s, ms);
@@ -114,76 +114,8 @@ handle_error(struct job_slot *s, const struct wire_error *e)
 		if (!s->has_retried)
 			s->env->report(s, SLOT_RETRIES, e);
 		s->has_retried = true;
-		slot_pause(s, RETRY_MS, send_again);
+		pause_for(s, RETRY_MS, send_again);
 	}
-}
-
-void
-slot_put_key(struct job_slot *s, enum job_part part)
-{
-	const struct job_name name = {
-	    s->options->queue, mp_span(s->job.id, strlen(s->job.id))};
-	char text[JOB_KEY_MAX];
-	const struct mp_span key = job_key_write(name, part, text);
-
-	mp_put_bin(&s->params, key.p, key.len);
-}
-
-struct mp_span
-slot_claim(
-    const struct job_slot *s, unsigned ahead, char text[JOB_NAME_MAX + 1])
-{
-	const int len = snprintf(text, JOB_NAME_MAX + 1, "%s.%llx", s->worker,
-	    (unsigned long long)s->claim_number + ahead);
-
-	return mp_span(text, (size_t)len);
-}
-
-void
-slot_list(struct job_slot *s, enum job_part part, const char *after,
-    unsigned limit, slot_step *then)
-{
-	const struct job_name name = {
-	    s->options->queue, mp_span(after, strlen(after))};
-	struct mp_buf *b = slot_request(s, "list", 2);
-	char text[JOB_KEY_MAX];
-	const struct mp_span key = job_key_write(name, part, text);
-
-	mp_put_bin(b, key.p, key.len - name.id.len);
-	mp_put_map(b, 3);
-	mp_put_kv_bin(b, "after", key.p, key.len);
-	mp_put_kv_u64(b, "limit", limit);
-	mp_put_kv_bool(b, "keys_only", true);
-	slot_send(s, CLIENT_READ, then);
-}
-
-bool
-slot_read_page(
-    struct mp_cur result, struct mp_cur *records, uint32_t *count, bool *more)
-{
-	struct mp_map m;
-
-	return mp_read_mapping(&result, &m) == 0 &&
-	       mp_get_bool(&m, "more", more) == 0 &&
-	       mp_get(&m, "records", records) == 0 &&
-	       mp_read_array(records, count) == 0;
-}
-
-bool
-slot_read_record(struct mp_cur *records, struct mp_span *id, uint64_t *rev)
-{
-	struct job_name name;
-	enum job_part part;
-	struct mp_span key;
-	struct mp_map m;
-
-	if (mp_read_mapping(records, &m) < 0 ||
-	    mp_get_bytes(&m, "key", &key, SIZE_MAX) < 0 ||
-	    mp_get_u64(&m, "mod_rev", rev) < 0 ||
-	    !job_key_read(key, &name, &part))
-		return false;
-	*id = name.id;
-	return true;
 }
 
 /* ---- the end of an attempt ----------------------------------------------- */
@@ -208,7 +140,7 @@ end_attempt(struct job_slot *s, int status)
 		      s->options->is_final[status];
 	if (status > 0)
 		s->env->report(s, SLOT_FAILED, NULL);
-	s->protocol->end(s);
+	slot_end_job(s);
 }
 
 static void
@@ -280,15 +212,13 @@ static void
 renew(struct job_slot *s, struct mp_cur unused)
 {
 	(void)unused;
-	s->protocol->renew(s);
+	slot_renew_claim(s);
 }
 
 static uint64_t
 get_renewal_ms(const struct job_slot *s)
 {
-	return s->renewed_ns == 0 ? 0
-				  : lease_renewal_ms(s->renewed_ns,
-					s->options->ttl_ms, now_ns(s));
+	return lease_renewal_ms(s->renewed_ns, s->options->ttl_ms, now_ns(s));
 }
 
 static void
@@ -333,7 +263,7 @@ slot_handle_renewal(struct job_slot *s, struct mp_cur result)
 	}
 	s->env->set_deadlines(s);
 	if (has_claim)
-		slot_pause(s, get_renewal_ms(s), renew);
+		pause_for(s, get_renewal_ms(s), renew);
 }
 
 void
@@ -348,7 +278,7 @@ slot_handle_reply(struct job_slot *s, const struct client_reply *reply)
 		s->has_retried = false;
 		s->then(s, mp_cur_span(reply->result));
 	} else if (s->state == SLOT_RUNNING) {
-		slot_pause(s, RENEW_RETRY_MS, renew);
+		pause_for(s, RENEW_RETRY_MS, renew);
 	} else if (s->state == SLOT_KEEPING &&
 		   (s->is_hurried || refuses_result(reply->status))) {
 		s->env->report(s, SLOT_UNKEPT, reply->error);
@@ -376,6 +306,20 @@ handle_value(struct job_slot *s, struct mp_cur result)
 	prepare(s);
 }
 
+static void
+read_value(struct job_slot *s)
+{
+	const struct job_name name = {
+	    s->options->queue, mp_span(s->job.id, strlen(s->job.id))};
+	struct mp_buf *b = slot_request(s, "get", 2);
+	char text[JOB_KEY_MAX];
+	const struct mp_span key = job_key_write(name, JOB_PART_OPEN, text);
+
+	mp_put_bin(b, key.p, key.len);
+	mp_put_map(b, 0);
+	slot_send(s, CLIENT_READ, handle_value);
+}
+
 /* Do the next thing that the command needs before it can start. */
 static void
 prepare(struct job_slot *s)
@@ -384,31 +328,24 @@ prepare(struct job_slot *s)
 	    .status = WIRE_BUG, .message = "out of memory"};
 	/* After a slow response, the command would be terminated too soon. */
 	const bool is_stale =
-	    s->renewed_ns == 0 ||
 	    now_ns(s) - s->renewed_ns > s->options->ttl_ms / 3 * MS_NS;
-	/* job_txns.c needs the value to give up on such a job. */
-	const bool is_used_up =
-	    s->job.has_value && s->job.attempt > s->job.attempts;
 
 	if (s->job.value.failed) {
 		finish(s, SLOT_STOPPED, &no_memory);
-	} else if (s->is_lost || s->is_stopping || is_used_up) {
+	} else if (s->is_lost || s->is_stopping) {
 		end_attempt(s, SLOT_INTERRUPTED);
 	} else if (!s->job.has_value) {
-		(void)slot_request(s, "get", 2);
-		slot_put_key(s, JOB_PART_OPEN);
-		mp_put_map(&s->params, 0);
-		slot_send(s, CLIENT_READ, handle_value);
+		read_value(s);
 	} else if (is_stale && s->early_renewals < EARLY_RENEWALS_MAX) {
 		s->early_renewals++;
-		s->protocol->renew(s);
+		slot_renew_claim(s);
 	} else if (is_stale && now_ns(s) >= s->term_ns) {
 		s->is_lost = true;
 		end_command(s);
 	} else {
 		s->state = SLOT_RUNNING;
 		update_deadlines(s);
-		slot_pause(s, get_renewal_ms(s), renew);
+		pause_for(s, get_renewal_ms(s), renew);
 		s->env->start(s);
 	}
 }
@@ -424,81 +361,59 @@ slot_use_job(struct job_slot *s)
 
 /* ---- taking a job -------------------------------------------------------- */
 
-/* Return the feature level without which an option would have no effect. */
-static uint64_t
-get_needed_level(const struct slot_options *o)
-{
-	bool needs_timers = o->running_max != 0;
-
-	for (int i = 0; i < SLOT_STATUSES; i++)
-		needs_timers |= o->is_final[i];
-	return needs_timers ? FSM_LEVEL_TIMERS : 0;
-}
-
-/*
- * Wait a while, because a new cluster raises its level after the start.  Count
- * the time without a leader only if the user has set a time limit.
- */
 static void
-await_level(struct job_slot *s, bool has_leader)
+take_next(struct job_slot *s, struct mp_cur unused)
 {
-	const uint64_t waited_ms = s->options->gives_up
-				       ? (now_ns(s) - s->start_ns) / MS_NS
-				       : s->level_wait_ms;
-	struct wire_error e = {.status = WIRE_BUSY};
-
-	if (waited_ms < s->options->call_ms) {
-		s->level_wait_ms += has_leader ? RETRY_MS : 0;
-		slot_pause(s, RETRY_MS, slot_take_next);
-		return;
-	}
-	(void)snprintf(e.message, sizeof(e.message),
-	    "--max-running and --no-retry need feature level %d, but the "
-	    "cluster has level %llu: upgrade all servers",
-	    FSM_LEVEL_TIMERS, (unsigned long long)s->level);
-	finish(s, SLOT_STOPPED, &e);
-}
-
-static void
-handle_level(struct job_slot *s, struct mp_cur result)
-{
-	uint64_t level = FSM_LEVEL_FIRST, leader = 0;
-	struct mp_map m;
-
-	if (mp_read_mapping(&result, &m) == 0) {
-		(void)mp_opt_u64(&m, "level", &level);
-		(void)mp_opt_u64(&m, "leader", &leader);
-	}
-	/* A server that lags can report an older level. */
-	if (level > s->level)
-		s->level = level;
-	s->protocol = s->level >= FSM_LEVEL_JOBS ? &slot_calls : &slot_txns;
-	if (s->level >= get_needed_level(s->options))
-		s->protocol->take(s);
-	else if (s->is_stopping)
-		finish(s, SLOT_STOPPED, NULL);
-	else
-		await_level(s, leader != 0);
-}
-
-void
-slot_take_next(struct job_slot *s, struct mp_cur unused)
-{
-	const uint64_t wanted_level =
-	    s->options->overrides ? FSM_LEVEL_IDENTITY : FSM_LEVEL_JOBS;
-
 	(void)unused;
 	s->state = SLOT_TAKING;
-	if (s->is_stopping) {
+	if (s->is_stopping)
 		finish(s, SLOT_STOPPED, NULL);
-	} else if (s->level >= wanted_level &&
-		   s->level >= get_needed_level(s->options)) {
-		s->protocol->take(s);
-	} else {
-		/* The level rises when the last server has been upgraded. */
-		mp_put_map(slot_request(s, "status", 1), 0);
-		slot_send(s, CLIENT_READ | CLIENT_ANY_SERVER, handle_level);
-	}
+	else
+		slot_take_job(s);
+}
+
+/* Request the first key of a part of the queue. */
+static void
+list_first(struct job_slot *s, enum job_part part, slot_step *then)
+{
+	const struct job_name all = {s->options->queue, mp_span("", 0)};
+	struct mp_buf *b = slot_request(s, "list", 2);
+	char text[JOB_KEY_MAX];
+	const struct mp_span prefix = job_key_write(all, part, text);
+
+	mp_put_bin(b, prefix.p, prefix.len);
+	mp_put_map(b, 3);
+	mp_put_kv_bin(b, "after", prefix.p, prefix.len);
+	mp_put_kv_u64(b, "limit", 1);
+	mp_put_kv_bool(b, "keys_only", true);
+	slot_send(s, CLIENT_READ, then);
+}
+
+/* Find the records in the result of list_first(), or return false. */
+static bool
+read_page(struct mp_cur result, struct mp_cur *records, uint32_t *count)
+{
+	struct mp_map m;
+
+	return mp_read_mapping(&result, &m) == 0 &&
+	       mp_get(&m, "records", records) == 0 &&
+	       mp_read_array(records, count) == 0;
+}
+
+/* Return the job ID in the key of a record, or "?". */
+static struct mp_span
+read_id(struct mp_cur record)
+{
+	struct job_name name;
+	enum job_part part;
+	struct mp_span key;
+	struct mp_map m;
+
+	if (mp_read_mapping(&record, &m) < 0 ||
+	    mp_get_bytes(&m, "key", &key, SIZE_MAX) < 0 ||
+	    !job_key_read(key, &name, &part))
+		return mp_span("?", 1);
+	return name.id;
 }
 
 static void
@@ -506,19 +421,18 @@ handle_failed_jobs(struct job_slot *s, struct mp_cur result)
 {
 	struct mp_cur records;
 	uint32_t count;
-	struct mp_span id;
-	uint64_t rev;
-	bool more;
 
-	if (!slot_read_page(result, &records, &count, &more)) {
+	if (!read_page(result, &records, &count)) {
 		slot_refuse_result(s);
-		return;
+	} else if (count == 0) {
+		finish(s, SLOT_DRAINED, NULL);
+	} else {
+		const struct mp_span id = read_id(records);
+
+		(void)snprintf(s->job.id, sizeof(s->job.id), "%.*s",
+		    (int)id.len, (const char *)id.p);
+		finish(s, SLOT_DRAINED_FAILED, NULL);
 	}
-	if (count == 0 || !slot_read_record(&records, &id, &rev))
-		id = mp_span("?", 1);
-	(void)snprintf(s->job.id, sizeof(s->job.id), "%.*s", (int)id.len,
-	    (const char *)id.p);
-	finish(s, count > 0 ? SLOT_DRAINED_FAILED : SLOT_DRAINED, NULL);
 }
 
 static void
@@ -526,27 +440,24 @@ handle_open_jobs(struct job_slot *s, struct mp_cur result)
 {
 	struct mp_cur records;
 	uint32_t count;
-	bool more;
 
-	if (!slot_read_page(result, &records, &count, &more))
+	if (!read_page(result, &records, &count))
 		slot_refuse_result(s);
 	else if (count == 0)
-		slot_list(s, JOB_PART_FAILED, "", 1, handle_failed_jobs);
+		list_first(s, JOB_PART_FAILED, handle_failed_jobs);
 	else
-		slot_pause(s, RENEW_RETRY_MS, slot_take_next);
+		pause_for(s, RENEW_RETRY_MS, take_next);
 }
 
 void
-slot_found_none(struct job_slot *s, bool is_empty, uint64_t pause_ms)
+slot_found_none(struct job_slot *s, bool is_empty)
 {
 	s->state = SLOT_TAKING;
 	/* Read the keys, because a former leader may report an old state. */
 	if (is_empty && s->options->drain && !s->is_stopping)
-		slot_list(s, JOB_PART_OPEN, "", 1, handle_open_jobs);
-	else if (pause_ms > 0)
-		slot_pause(s, pause_ms, slot_take_next);
+		list_first(s, JOB_PART_OPEN, handle_open_jobs);
 	else
-		slot_take_next(s, no_result);
+		take_next(s, no_result);
 }
 
 void
@@ -554,9 +465,8 @@ slot_start(struct job_slot *s, const struct slot_env *env,
     const struct slot_options *options, const char *worker)
 {
 	*s = (struct job_slot){.env = env, .options = options};
-	s->start_ns = now_ns(s);
 	(void)snprintf(s->worker, sizeof(s->worker), "%s", worker);
-	slot_take_next(s, no_result);
+	take_next(s, no_result);
 }
 
 void
@@ -577,5 +487,4 @@ slot_release(struct job_slot *s)
 {
 	mp_buf_release(&s->job.value);
 	mp_buf_release(&s->params);
-	mp_buf_release(&s->page);
 }

@@ -74,8 +74,6 @@ struct slot_job {
 	uint64_t attempt, attempts; /* this attempt, and the last one */
 	struct mp_buf value;
 	bool has_value;
-	uint64_t rev;		    /* only for job_txns.c: of the `open` key */
-	struct job_attempts record; /* only for job_txns.c */
 };
 
 /* A step continues with the result of a call.  After a pause, it is empty. */
@@ -90,28 +88,14 @@ enum slot_state {
 	SLOT_DONE,
 };
 
-/* The functions that talk to the servers, for a range of feature levels. */
-struct slot_protocol {
-	/* Continue with slot_use_job() or slot_found_none(). */
-	void (*take)(struct job_slot *);
-	/* Continue with slot_handle_renewal(). */
-	void (*renew)(struct job_slot *);
-	/* Report slot.status.  Continue with slot_take_next(), or as take(). */
-	void (*end)(struct job_slot *);
-};
-
 struct job_slot {
 	const struct slot_env *env;
 	const struct slot_options *options;
-	const struct slot_protocol *protocol;
-	uint64_t level; /* the last known feature level of the cluster */
-	uint64_t start_ns;
-	uint64_t level_wait_ms; /* time with a leader, but too low a level */
 	enum slot_state state;
 	char worker[JOB_NAME_MAX - 20];
 	uint64_t claim_number;
 	struct slot_job job;
-	/* when the last successful claim or renewal was sent; 0: not known */
+	/* when the last successful claim or renewal was sent */
 	uint64_t renewed_ns;
 	uint64_t term_ns, kill_ns; /* SIGTERM and SIGKILL for the command */
 	unsigned early_renewals;   /* before the start of the command */
@@ -127,11 +111,6 @@ struct job_slot {
 	uint64_t first_sent_ns, sent_ns;
 	bool is_calling, has_retried;
 	slot_step *then, *after_pause;
-	/* only for job_txns.c: the search for a job */
-	struct mp_buf page;
-	char after[JOB_NAME_MAX + 1];
-	uint64_t search_ns; /* start of the search */
-	bool has_tried;	    /* it has found a job to claim */
 };
 
 /*

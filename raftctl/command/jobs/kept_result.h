@@ -1,10 +1,9 @@
 /*
  * kept_result.h - the key in which `job run --keep` records a success.
  *
- * jobs/QUEUE/done/ID is an ordinary key with a time to live, so it needs no
- * feature level.  Its value has the format of an `attempts` key.  The worker
- * writes it before it ends the job.  It therefore counts only for a job that is
- * neither open nor failed.
+ * jobs/QUEUE/done/ID is an ordinary key with a time to live.  Its value has the
+ * format of an `attempts` key.  The worker writes it before it ends the job.
+ * It therefore counts only for a job that is neither open nor failed.
  */
 #ifndef RAFTCTL_COMMAND_JOBS_KEPT_RESULT_H
 #define RAFTCTL_COMMAND_JOBS_KEPT_RESULT_H

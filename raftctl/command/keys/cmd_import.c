@@ -594,31 +594,10 @@ print_warnings(const struct import *im, int status)
 		    (unsigned long long)im->etcd.unsure);
 }
 
-/* Return false if the group is known to start a job without a `taken` key. */
-static bool
-keeps_delays(struct cli *cli, const struct import *im)
-{
-	uint64_t level = FSM_LEVEL_IDENTITY;
-	struct client_answer a;
-	struct mp_cur c;
-	struct mp_map m;
-
-	if (im->is_offline)
-		return true;
-	cli_restart_timeout(cli);
-	(void)cli_try_call(cli, "status", NULL, CLIENT_READ | CLIENT_ANY_SERVER,
-	    UINT32_MAX, &a);
-	c = mp_cur(a.result.data, a.result.len);
-	if (a.status == WIRE_OK && mp_read_mapping(&c, &m) == 0)
-		(void)mp_opt_u64(&m, "level", &level);
-	mp_buf_release(&a.result);
-	return level >= FSM_LEVEL_IDENTITY;
-}
-
 static void
 warn_of_delays(struct cli *cli, const struct import *im)
 {
-	if (im->jobs.count == 0 || !keeps_delays(cli, im))
+	if (im->jobs.count == 0)
 		return;
 	output_message(
 	    "%llu jobs were delayed or running, and keep their "

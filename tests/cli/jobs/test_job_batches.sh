@@ -51,29 +51,18 @@ add_failed twice 3 v
 must_fail "retry finds a job only once" 1 raftctl job retry twice 1 2 1 3
 is "retry continues after a repeated ID" "$(count twice/open/)" 3
 
-retry_large() { # WHEN
-	add_failed large 100 "$(printf %02000d 0)"
-	ok "$1: retry keeps to the limit for a message" \
-	    raftctl job retry large $(seq 100)
-	is "$1: no large job is left" \
-	    "$(count large/open/) $(count large/failed/)" "100 0"
-}
-retry_large "current level"
-# Below level 13, the requests contain the values.
-lab -n 1 -- --value-max 2K --key-max 100 --level-max 12
-retry_large "level 12"
+add_failed large 100 "$(printf %02000d 0)"
+ok "retry keeps to the limit for a message" raftctl job retry large $(seq 100)
+is "no large job is left" "$(count large/open/) $(count large/failed/)" "100 0"
 
-# These values end a batch early.  The missing job is then reported only after
-# the first jobs have returned to the queue.
+# The servers refuse to retry that many bytes in one request.
 lab -n 1
 add_failed huge 64 "$(printf %0120000d 0)"
 is "del -n counts keys with large values" \
     "$(raftctl del -n $(seq -f jobs/huge/failed/%g 65))" 64
 must_fail "retry reports a missing job" 1 \
     raftctl --explain job retry huge $(seq 65)
-is "retry does not hold all values at once" \
-    "$(grep -oE "job.retry|no failed job" "$T/err" | uniq | head -n 2 |
-    xargs)" "job.retry no failed job"
+is "retry reads no values" "$(grep -c '^get took' "$T/err")" 0
 is "no huge job is left" "$(count huge/open/) $(count huge/failed/)" "64 0"
 
 end

@@ -17,9 +17,6 @@ serve() { # OPTION...
 	child $server
 	raftctl wait healthy >/dev/null
 }
-has_level() { # LEVEL
-	raftctl status -j | jq_true ".level >= $1"
-}
 states() { # QUEUE
 	raftctl job ls "$1" | jq -r .state | xargs
 }
@@ -52,7 +49,6 @@ hold_retry() { # QUEUE
 }
 
 serve
-ok "the cluster has timers" wait_for 60 has_level 13
 
 # ---- jobs of this cluster
 
@@ -147,12 +143,5 @@ ok "the command has ended the new delays" \
     wait_for 30 are found "running waiting"
 kill "$worker"
 wait "$worker"
-
-kill "$server"
-wait "$server"
-rm -r d
-serve --level-max 10
-is "import does not warn at a level that drops the delays" \
-    "$(copy old --skip-leased 2>&1)" ""
 
 end

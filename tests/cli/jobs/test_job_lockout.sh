@@ -9,8 +9,6 @@ admin="uid:$(id -u) admin"
 echo "$admin" >access
 lab -n 3 -- --access "$T/access" -c 127.0.0.1:0
 raftctl wait healthy >/dev/null
-has_level() { raftctl status -j | jq_true '.level >= 13'; }
-wait_for 30 has_level
 
 id=$(follower)
 pid=$(pid_of "$id")

@@ -1,19 +1,18 @@
 #!/bin/sh
 # test_job_options.sh: the options of job run for limits, retries and removals,
-# and jobs whose claims become timers when the feature level rises.
+# and claims that outlive a restart of the server.
 # shellcheck disable=SC2016 # the commands of the jobs expand their variables
 . "$(dirname "$0")/../../common/lib.sh"
 
 cd "$T" || exit 71
 export RAFT_ENDPOINTS="unix:$T/c" RAFT_TIMEOUT=30s
 
-has_level() { raftctl status -j | jq_true ".level >= $1"; }
-serve() { # LEVEL
+serve() {
 	raftd -n 1 -d data -c "unix:$T/c" --bootstrap "1=unix:$T/p" \
-	    --store-max 1M --level-max "$1" 2>>log &
+	    --store-max 1M 2>>log &
 	server=$!
 	child $server
-	wait_for 60 has_level "$1"
+	raftctl wait ready >/dev/null
 }
 field() { # QUEUE FILTER
 	raftctl job ls "$1" | jq -r "$2" | xargs
@@ -28,7 +27,7 @@ waits='echo "$RAFT_JOB_VALUE" >>begun
 
 # ---- an idle cluster
 
-serve 12
+serve
 raftctl job add idle x
 has_aged() {
 	raftctl job queues idle | jq_true '.wait_ms > 500' &&
@@ -36,23 +35,17 @@ has_aged() {
 }
 ok "a job ages without other writes" wait_for 30 has_aged
 
-# ---- the level rises
+# ---- a claim and a restart
 
-seq 3 | raftctl job add rise
-for option in --max-running=1 --no-retry=65; do
-	must_fail "$option fails at a lower level" 75 \
-	    raftctl -t 4s job run --drain $option rise -- touch ran
-done
-like "the error names the level" "$(cat "$T/err")" "*feature level 13*"
-ok "no job has run without its option" test ! -e ran
-worker --drain --ttl 60s rise -- sh -c "$waits"
+seq 3 | raftctl job add held
+worker --drain --ttl 60s held -- sh -c "$waits"
 first=$worker
 wait_for 30 test -s begun
 kill $server
 wait $server
-serve 13
+serve
 is "no claim is listed as a lease" "$(raftctl lease ls)" ""
-key=$(raftctl ls jobs/rise/taken/)
+key=$(raftctl ls jobs/held/taken/)
 ok "ttl shows the time of a claim" raftctl ttl "$key"
 raftsnap save backup >/dev/null 2>&1
 is "a backup has the claim with its timer" "$(raftsnap export backup |
@@ -60,10 +53,10 @@ is "a backup has the claim with its timer" "$(raftsnap export backup |
 
 # ---- --max-running
 
-worker --drain --max-running 2 -P 3 rise -- sh -c "$waits"
+worker --drain --max-running 2 -P 3 held -- sh -c "$waits"
 has_begun() { [ "$(wc -l <begun)" -ge 2 ]; }
 wait_for 30 has_begun
-is "--max-running counts the jobs of all workers" "$(field rise .state)" \
+is "--max-running counts the jobs of all workers" "$(field held .state)" \
     "running running waiting"
 touch go
 wait $first && wait $worker
@@ -118,7 +111,7 @@ raftctl job rm kept own
 raftctl compact >/dev/null
 kill $server
 wait $server
-serve 13
+serve
 outcome() { # ID
 	raftctl job wait kept "$1" >outcome 2>/dev/null
 	echo "$? $(jq -r '.state, .attempts' outcome | xargs)"

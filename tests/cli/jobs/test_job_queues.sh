@@ -7,8 +7,6 @@
 lab -n 1 -- --http 127.0.0.1:0 --store-max 1M
 cd "$T" || exit 71
 export RAFT_TIMEOUT=30s
-has_level() { raftctl status -j | jq_true '.level >= 10'; }
-wait_for 30 has_level
 
 # ---- lists as people save them
 

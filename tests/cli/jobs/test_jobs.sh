@@ -3,8 +3,7 @@
 # shellcheck disable=SC2016 # the commands of the jobs expand their variables
 . "$(dirname "$0")/../../common/lib.sh"
 
-# test_jobs_level.sh sets JOBS_LEVEL.
-lab -n 1 -- ${JOBS_LEVEL:+--level-max "$JOBS_LEVEL"}
+lab -n 1
 cd "$T" || exit 71
 export RAFT_TIMEOUT=30s
 
@@ -163,8 +162,6 @@ wait $worker
 
 # ---- usage
 
-knows_streams() { [ "$(raftctl status -j | jq .level)" -ge 3 ]; }
-wait_for 30 knows_streams
 raftctl group add --streams logs >/dev/null
 must_fail "a stream group refuses a job" 76 raftctl -g logs job add q x
 must_fail "a subcommand is required" 64 raftctl job

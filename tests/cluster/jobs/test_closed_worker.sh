@@ -6,7 +6,6 @@
 # The long election timeout keeps the leader during short stalls.
 lab -n 3 --tcp -- --election 2s
 export RAFT_TIMEOUT=30s
-wait_for 30 statuses_show 'all(.level >= 13)'
 other=$(follower)
 first=$(client_of "$(leader)")
 worker() { # HOW QUEUE ADDRESS [PID]

@@ -10,9 +10,9 @@
 
 static struct job_slot slot;
 static struct slot_options options;
-static uint64_t now_ms = 1, level;
+static uint64_t now_ms = 1;
 static uint64_t kill_ns; /* the last deadline that the command has got */
-static bool has_started, is_lost, has_claim, has_leader;
+static bool has_started, is_lost, has_claim;
 
 static uint64_t
 get_now_ns(const struct job_slot *s)
@@ -56,7 +56,8 @@ note_deadlines(struct job_slot *s)
 static void
 note_event(struct job_slot *s, enum slot_event e, const struct wire_error *why)
 {
-	ck_assert(why == NULL || s->options->running_max != 0);
+	(void)s;
+	ck_assert_ptr_null(why);
 	is_lost |= e == SLOT_LOST;
 }
 
@@ -66,10 +67,7 @@ respond(uint64_t ms)
 {
 	struct mp_buf b = {0};
 
-	mp_put_map(&b, 5 + has_leader);
-	if (has_leader)
-		mp_put_kv_u64(&b, "leader", 1);
-	mp_put_kv_u64(&b, "level", level);
+	mp_put_map(&b, 4);
 	mp_put_kv_bool(&b, "succeeded", has_claim);
 	mp_put_kv_u64(&b, "open", 1);
 	mp_put_kv_u64(&b, "given_up", 0);
@@ -97,14 +95,12 @@ setup(void)
 	    .set_deadlines = note_deadlines,
 	    .report = note_event};
 
-	level = FSM_LEVEL_JOBS;
 	options = (struct slot_options){
 	    .attempts = 3, .overrides = true, .ttl_ms = 1000};
 	options.queue = mp_span("jobs/q/", strlen("jobs/q/"));
-	has_started = is_lost = has_leader = false;
+	has_started = is_lost = false;
 	has_claim = true;
 	slot_start(&slot, &env, &options, "worker 1");
-	respond(0);
 	respond(2000);
 	ck_assert_str_eq(slot.method, "job.renew");
 }
@@ -203,44 +199,15 @@ sends_override(void)
 	return memmem(slot.params.data, slot.params.len, "override", 8) != NULL;
 }
 
-START_TEST(test_override_is_sent_after_the_level_has_risen)
+START_TEST(test_override_is_sent_with_each_request_for_a_job)
 {
 	respond(1);
 	slot_handle_exit(&slot, 1);
 	ck_assert_str_eq(slot.method, "job.end");
-	ck_assert(!sends_override());
-	level = FSM_LEVEL_IDENTITY;
-	slot_found_none(&slot, false, 0);
-	respond(1);
+	ck_assert(sends_override());
+	slot_found_none(&slot, false);
 	ck_assert_str_eq(slot.method, "job.take");
 	ck_assert(sends_override());
-}
-END_TEST
-
-/* Report a low level five times a second. */
-static void
-keep_low_level(unsigned seconds)
-{
-	for (unsigned i = 0; i < 5 * seconds && slot.state != SLOT_DONE; i++) {
-		respond(200);
-		if (slot.state != SLOT_DONE)
-			slot_handle_timer(&slot);
-	}
-}
-
-/* Only a time limit of the user includes the time without a leader. */
-START_TEST(test_worker_with_a_limit_waits_for_a_cluster_that_starts_late)
-{
-	options.running_max = 1;
-	options.call_ms = 5000;
-	options.gives_up = _i == 1;
-	slot_found_none(&slot, false, 0);
-	keep_low_level(60);
-	has_leader = true;
-	keep_low_level(4);
-	ck_assert_int_eq(slot.state, _i == 1 ? SLOT_DONE : SLOT_TAKING);
-	keep_low_level(2);
-	ck_assert_int_eq(slot.state, SLOT_DONE);
 }
 END_TEST
 
@@ -255,12 +222,9 @@ main(void)
 	tcase_add_test(t, test_command_starts_although_all_renewals_are_slow);
 	tcase_add_test(t, test_job_is_returned_if_no_renewal_leaves_time);
 	tcase_add_test(t, test_command_is_killed_when_a_renewal_finds_no_claim);
-	tcase_add_test(t, test_override_is_sent_after_the_level_has_risen);
+	tcase_add_test(t, test_override_is_sent_with_each_request_for_a_job);
 	tcase_add_loop_test(t, test_grace_period_ends_before_the_claim, 0, 2);
 	tcase_add_test(t, test_delay_doubles_up_to_its_limit);
-	tcase_add_loop_test(t,
-	    test_worker_with_a_limit_waits_for_a_cluster_that_starts_late, 0,
-	    2);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

@@ -160,9 +160,7 @@ job_check_start(struct job_history *h, unsigned queue, const struct job_slot *s)
 		    "jobs: attempt %" PRIu64 " of job %u starts while another "
 		    "one runs",
 		    job->attempt, n);
-	/* LEVEL EXCUSE: "a delayed job can start while an import stores it" */
-	if ((is_exact(h, queue) || !h->was_imported_early) &&
-	    w->now < h->job[QUEUE_FIRST][n].not_before_ns)
+	if (w->now < h->job[QUEUE_FIRST][n].not_before_ns)
 		world_fail(
 		    w, "jobs: job %u starts before its delay has passed", n);
 	f->is_limited = s->options->running_max != 0;
@@ -171,9 +169,7 @@ job_check_start(struct job_history *h, unsigned queue, const struct job_slot *s)
 	f->attempt = job->attempt;
 	f->started_ns = w->now;
 	check_retry(h, queue, n);
-	/* Level 10 has the methods job.*, but not their option `override`.
-	 * LEVEL EXCUSE: "a worker cannot change the attempts of a job" */
-	if (limit == 0 && s->options->overrides && s->level != FSM_LEVEL_JOBS)
+	if (limit == 0 && s->options->overrides)
 		limit = s->options->attempts;
 	if (job->attempt > job->attempts ||
 	    (is_exact(h, queue) && limit != 0 && job->attempts != limit))

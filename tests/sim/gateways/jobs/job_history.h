@@ -41,13 +41,11 @@ struct job_history {
 	struct world *world;
 	struct job_fate job[QUEUES][JOBS_MAX];
 	unsigned count;
-	uint64_t override_min;	 /* fewest attempts that a worker has imposed */
-	unsigned writers;	 /* tasks that can still add or import jobs */
-	unsigned workers;	 /* that have not drained the queues */
-	unsigned txn_claims;	 /* workers that may be using job_txns.c */
-	bool was_reimported;	 /* the first queue was written by an import */
-	bool was_imported_early; /* below FSM_LEVEL_IDENTITY */
-	unsigned import_step;	 /* see move_queue.c */
+	uint64_t override_min; /* fewest attempts that a worker has imposed */
+	unsigned writers;      /* tasks that can still add or import jobs */
+	unsigned workers;      /* that have not drained the queues */
+	bool was_reimported;   /* the first queue was written by an import */
+	unsigned import_step;  /* see move_queue.c */
 };
 
 struct mp_span job_queue_prefix(unsigned queue);

@@ -68,8 +68,7 @@ delete_queue(struct queue_import *im)
 {
 	const struct job_name all = {.queue = job_queue_prefix(im->queue)};
 	struct job_history *h = im->history;
-	const bool only_values =
-	    !h->was_imported_early && prng_below(&im->task->prng, 2) == 0;
+	const bool only_values = prng_below(&im->task->prng, 2) == 0;
 	char text[JOB_KEY_MAX];
 	struct mp_buf b = {0};
 
@@ -151,8 +150,6 @@ move_queue(struct queue_import *im, bool deletes)
 	world_log(t->world, "import of queue %u%s", im->queue,
 	    deletes ? ", deleted first" : "");
 	im->history->was_reimported |= im->queue == QUEUE_FIRST;
-	im->history->was_imported_early |=
-	    !world_has_level(t->world, FSM_LEVEL_IDENTITY);
 	if (deletes)
 		delete_queue(im);
 	import_records(im, records, count);
@@ -170,9 +167,7 @@ run_queue_mover(struct task *t, void *history)
 
 	while (task_continues(t)) {
 		task_sleep(t, prng_range(&t->prng, 1, 2 * mean_ms) * SIM_MS);
-		/* Only the servers' own claims outlive their keys. */
-		if (!task_continues(t) || im.history->txn_claims > 0 ||
-		    !world_has_level(t->world, FSM_LEVEL_JOBS))
+		if (!task_continues(t))
 			continue;
 		im.queue = (unsigned)prng_below(&t->prng, QUEUES);
 		move_queue(&im, prng_below(&t->prng, 2) == 0);

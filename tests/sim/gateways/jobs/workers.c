@@ -8,11 +8,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "raftctl/command/jobs/slot_steps.h"
 #include "tests/sim/gateways/jobs/job_history.h"
 
 #define NEVER UINT64_MAX
-#define BOOT_NS SIM_S /* to the slot, a time of 0 means "not known" */
+#define BOOT_NS SIM_S /* to the slot, a deadline of 0 means "at once" */
 
 struct sim_worker {
 	struct job_slot slot; /* first member, see get_worker() */
@@ -20,8 +19,6 @@ struct sim_worker {
 	struct task *task;
 	struct job_history *history;
 	unsigned queue;
-	bool is_old; /* it sees a feature level without the methods job.* */
-	bool uses_txns;
 	struct raftd_client *client;
 	bool has_failed; /* the last call; the next one goes to another node */
 	/* a reply that the task has not handled yet */
@@ -34,7 +31,7 @@ struct sim_worker {
 	struct job_fate *fate;
 	uint64_t complete_ns, term_ns, end_ns;
 	int status;
-	bool is_drained, lacks_level;
+	bool is_drained;
 };
 
 static struct sim_worker *
@@ -82,9 +79,7 @@ on_reply(const struct client_reply *r, void *ctx)
 	k->has_failed = r->status != WIRE_OK;
 	k->error = k->has_failed ? *r->error : (struct wire_error){0};
 	mp_buf_reset(&k->result);
-	if (k->is_old && strcmp(k->slot.method, "status") == 0)
-		mp_put_map(&k->result, 0);
-	else if (r->result.len > 0)
+	if (r->result.len > 0)
 		mp_put_raw(&k->result, r->result.p, r->result.len);
 	task_wake(k->task);
 }
@@ -165,8 +160,7 @@ env_start(struct job_slot *s)
 	env_set_deadlines(s);
 	world_log(w, "worker %u starts job %s, attempt %" PRIu64,
 	    k->task->number, s->job.id, s->job.attempt);
-	mark(s->protocol == &slot_txns ? MARK_JOB_STARTED_BY_TXN
-				       : MARK_JOB_STARTED);
+	mark(MARK_JOB_STARTED);
 }
 
 static void
@@ -179,12 +173,7 @@ env_report(
 		mark(MARK_JOB_CLAIM_LOST);
 	if (e == SLOT_GAVE_UP)
 		mark(MARK_JOB_GIVEN_UP);
-	/* A server that lags reports a level too low for the options.
-	 * EXCUSE: "a server that lags can still refuse the request" */
-	k->lacks_level = error != NULL && error->status == WIRE_BUSY &&
-			 s->level < FSM_LEVEL_TIMERS;
-	if (e == SLOT_STOPPED && error != NULL && !s->is_hurried &&
-	    !k->lacks_level)
+	if (e == SLOT_STOPPED && error != NULL && !s->is_hurried)
 		world_fail(k->task->world, "jobs: a worker quits: %s: %s",
 		    wire_status_info(error->status)->name, error->message);
 	k->is_drained = e == SLOT_DRAINED || e == SLOT_DRAINED_FAILED;
@@ -260,13 +249,6 @@ handle_event(struct sim_worker *k)
 	return true;
 }
 
-static void
-count_txn_claims(struct sim_worker *k, bool uses_txns)
-{
-	k->history->txn_claims += (unsigned)(uses_txns - k->uses_txns);
-	k->uses_txns = uses_txns;
-}
-
 /* Choose how the worker treats failures, removals and other workers. */
 static void
 draw_policy(struct sim_worker *k)
@@ -277,8 +259,6 @@ draw_policy(struct sim_worker *k)
 	if (o->delay_ms != 0)
 		o->delay_ms_max = ONE_OF(p, 0, 3000);
 	o->grace_ms = ONE_OF(p, 0, o->ttl_ms / 2);
-	if (k->is_old || !world_has_level(k->task->world, FSM_LEVEL_TIMERS))
-		return;
 	o->running_max = k->task->world->conf.job_running_max;
 	o->is_final[JOB_FINAL_STATUS] = prng_below(p, 2) == 0;
 }
@@ -291,7 +271,6 @@ run_process(struct task *t, struct job_history *h, unsigned queue, bool drains)
 	struct sim_worker k = {.task = t,
 	    .history = h,
 	    .queue = queue,
-	    .is_old = w->conf.job_old_workers != 0 && t->number % 2 == 0,
 	    .timer_ns = NEVER,
 	    .fault_ns =
 		w->now + prng_exp(&t->prng, w->conf.job_fault_ms * SIM_MS)};
@@ -311,18 +290,12 @@ run_process(struct task *t, struct job_history *h, unsigned queue, bool drains)
 	(void)snprintf(name, sizeof(name), "w %" PRIx64, prng_next(&t->prng));
 	slot_start(&k.slot, &env, &k.options, name);
 	while (k.slot.state != SLOT_DONE && !w->is_over && handle_event(&k))
-		count_txn_claims(&k, k.slot.protocol == &slot_txns);
+		continue;
 	if (k.fate != NULL)
 		(void)record_result(&k);
 	raftd_client_free(k.client);
 	slot_release(&k.slot);
 	mp_buf_release(&k.result);
-	/* Its last command can run this long. */
-	if (k.uses_txns && !k.is_drained)
-		task_sleep(t, k.options.ttl_ms * SIM_MS);
-	count_txn_claims(&k, false);
-	if (drains && k.lacks_level && !w->is_over)
-		return run_process(t, h, queue, drains);
 	return k.is_drained;
 }
 

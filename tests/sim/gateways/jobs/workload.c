@@ -24,10 +24,8 @@ put_value(struct task *t, struct mp_buf *b, unsigned number)
 static void
 add_jobs(struct task *t, struct job_history *h, unsigned count)
 {
-	const bool has_options = world_has_level(t->world, FSM_LEVEL_JOBS);
-	const uint64_t limit = has_options ? ONE_OF(&t->prng, 0, 0, 1, 4) : 0;
-	const uint64_t delay_ms =
-	    has_options ? ONE_OF(&t->prng, 0, 0, 0, 50, 3000, 20000) : 0;
+	const uint64_t limit = ONE_OF(&t->prng, 0, 0, 1, 4);
+	const uint64_t delay_ms = ONE_OF(&t->prng, 0, 0, 0, 50, 3000, 20000);
 	struct job_fate *first = &h->job[QUEUE_FIRST][h->count];
 	const unsigned import_step = h->import_step;
 	struct mp_buf b = {0};
@@ -42,11 +40,9 @@ add_jobs(struct task *t, struct job_history *h, unsigned count)
 		/* Replicated time has whole milliseconds. */
 		first[i].not_before_ns -= delay_ms > 0 ? SIM_MS : 0;
 	}
-	mp_put_map(&b, has_options ? 2 : 0);
-	if (has_options) {
-		mp_put_kv_u64(&b, "attempts", limit);
-		mp_put_kv_u64(&b, "delay", delay_ms);
-	}
+	mp_put_map(&b, 2);
+	mp_put_kv_u64(&b, "attempts", limit);
+	mp_put_kv_u64(&b, "delay", delay_ms);
 	/* During an odd step, an import may delete the queue. */
 	if (job_call(t, "append", &b, CLIENT_SESSION, NULL) == WIRE_OK &&
 	    import_step == h->import_step && import_step % 2 == 0)
