@@ -193,12 +193,16 @@ snapcmd_import(int argc, char **argv)
 	if (state_new(&s) < 0) {
 		status = snaptool_fail(-ENOMEM, argv[0], NULL);
 	} else {
-		/* A restore at a lower level gives revisions of 16 digits. */
-		level_enter(s.fsm, (struct fsm_rules){.level = FSM_LEVEL_TIMERS,
-				       .value_max = WIRE_VALUE_LEN_MAX});
+		/* Without the flag, version 1.16 would hold the stream groups
+		 * at an old level. */
+		level_enter(s.fsm, (struct fsm_rules){.level = FSM_LEVEL_FLOOR,
+				       .value_max = WIRE_VALUE_LEN_MAX,
+				       .streams_upgraded = true});
 		meter_begin("import", in.total);
 		status = import_all(&in, s.fsm);
 		meter_end();
+		/* The input does not say which keys were deleted. */
+		quiet_forget(s.fsm, s.fsm->rev);
 	}
 	snaptool_close(&in);
 	if (status == TOOL_OK) {
