@@ -52,10 +52,8 @@ read_error(const char *out, int status, struct wire_error *e)
 	else
 		(void)snprintf(e->message, sizeof(e->message),
 		    "raftctl exited with status %d: %.150s", status, out);
-	/* older versions of raftctl print no reason */
-	e->reason = reason == NULL
-			? wire_reason_of_text(e->status, e->message)
-			: wire_reason_by_id(mp_span(reason, strlen(reason)));
+	if (reason != NULL)
+		e->reason = wire_reason_by_id(mp_span(reason, strlen(reason)));
 	json_decref(j);
 }
 

@@ -335,24 +335,16 @@ finish_connect(struct link *l)
 		try_next_address(l, "out of memory");
 }
 
-/*
- * Check the response to "hello".  If the response names no group, the server is
- * too old to support groups.
- */
+/* Check the response to "hello". */
 static void
 check_group(struct link *l, const struct frame *f)
 {
-	struct mp_cur c = mp_cur_span(f->result);
 	struct wire_error e;
-	struct mp_map m;
-	uint64_t group;
 
 	if (f->error.len != 1 || f->error.p[0] != 0xc0) {
 		wire_read_error(f->error, &e);
 		try_next_address(l, e.message);
-	} else if (mp_read_mapping(&c, &m) < 0 ||
-		   mp_get_u64(&m, "group", &group) < 0)
-		try_next_address(l, "the server does not support groups");
+	}
 }
 
 /* Check the server's role in the response to "status". */

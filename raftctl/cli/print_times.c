@@ -88,8 +88,7 @@ add_server_parts(json_t *parts, json_t *explanation)
 
 /*
  * List the servers that have stored the write on disk, and how long each server
- * took.  The duration is null for a server whose release is too old to report
- * it.
+ * took.  The duration is null for a server that has not reported it.
  */
 static json_t *
 stores_json(json_t *explanation)
@@ -171,8 +170,7 @@ print_store(json_t *s)
 		    ", which took %.3f, including %.3f for its sync\n",
 		    get_number(s, "took_ms"), get_number(s, "sync_ms"));
 	else
-		fprintf(stderr,
-		    ", which runs an earlier release and reports no details\n");
+		fprintf(stderr, ", which has reported no details\n");
 }
 
 static void
@@ -192,8 +190,8 @@ print_times_text(json_t *j, const struct client_times *t, const char *endpoint)
 		return;
 	if (t->is_answered)
 		fprintf(stderr,
-		    "raftctl: %s runs an earlier release that reports no "
-		    "timings: 'left over' includes the time on that server\n",
+		    "raftctl: %s has reported no timings: 'left over' "
+		    "includes the time on that server\n",
 		    endpoint);
 	else
 		fprintf(stderr, "raftctl: no server responded, so server-side "

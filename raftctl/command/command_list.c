@@ -78,7 +78,6 @@ static const struct command_form group_verbs[] = {
     {.verb = "balance"},
     {.verb = "changes"},
     {.verb = "cancel", .kinds = {GROUPS, GROUPS, GROUPS, GROUPS}},
-    {.verb = "upgrade"},
     {0},
 };
 static const struct command_form cert_verbs[] = {
@@ -217,7 +216,7 @@ const struct command cli_command_table[] = {
 	cmd_none_options, a_member, OWN_TLS},
     {"group",
 	"add NAME | ls | keep GROUP | rm GROUP | grow GROUP [ID] | move GROUP "
-	"FROM TO | drain ID | balance | changes | cancel [GROUP] | upgrade",
+	"FROM TO | drain ID | balance | changes | cancel [GROUP]",
 	"manage Raft groups, which are separate stores on the same servers",
 	cmd_group, cmd_group_options, group_verbs, OWN_TLS},
     {"cert",

@@ -156,8 +156,7 @@ raise_to_acknowledged(struct download *r, uint64_t *index)
 
 	if (acknowledged > *index)
 		*index = acknowledged;
-	/* The first releases lack this method. */
-	if (r->answer.status != WIRE_METHOD && r->answer.status != WIRE_DENIED)
+	if (r->answer.status != WIRE_DENIED)
 		return error;
 	r->status = TOOL_OK;
 	return 0;
@@ -371,15 +370,15 @@ call_snapshot(struct download *r, const struct mp_buf *params)
 	return r->answer.status;
 }
 
+/* Without the option `level`, a server of version 1.16 lowers the level. */
 static enum wire_status
-call_with_options(struct download *r, struct mp_buf *b, bool has_level)
+call_with_options(struct download *r, struct mp_buf *b)
 {
 	mp_buf_reset(b);
 	mp_put_array(b, 1);
-	mp_put_map(b, 1 + has_level);
+	mp_put_map(b, 2);
 	mp_put_kv_bool(b, "newest", snaptool.newest);
-	if (has_level)
-		mp_put_kv_u64(b, "level", FSM_LEVEL_LAST);
+	mp_put_kv_u64(b, "level", FSM_LEVEL_LAST);
 	return call_snapshot(r, b);
 }
 
@@ -391,14 +390,10 @@ static int
 request_snapshot(struct download *r, struct mp_buf *b, uint64_t from)
 {
 	for (unsigned i = 0; i < SNAPSHOT_TRIES && snaptool_signal == 0; i++) {
-		enum wire_status status = call_with_options(r, b, true);
 		uint64_t index = 0;
 		int error;
 
-		/* Servers before version 1.16 refuse the option `level`. */
-		if (status == WIRE_USAGE)
-			status = call_with_options(r, b, false);
-		if (status != WIRE_OK)
+		if (call_with_options(r, b) != WIRE_OK)
 			return set_error(r, &r->answer.error);
 		error = read_snapshot_answer(r, &index);
 		if (error < 0 || index >= from)

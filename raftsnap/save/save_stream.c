@@ -43,7 +43,7 @@ struct stream_source {
 	uint64_t mark, last; /* see stream_cut.h */
 	/* from the last response to backup.hold */
 	uint64_t base, applied;
-	uint64_t level; /* 0: the server reports none */
+	uint64_t level;
 	struct mp_buf config;
 	/* the bases in the first response, and the highest in any response */
 	uint64_t first_base, base_max;
@@ -107,9 +107,8 @@ hold_log(struct stream_source *s)
 
 	if (error < 0)
 		return error;
-	s->level = 0;
 	if (mp_get_u64(&m, "base", &s->base) < 0 ||
-	    mp_opt_u64(&m, "level", &s->level) < 0 ||
+	    mp_get_u64(&m, "level", &s->level) < 0 ||
 	    mp_get_u64(&m, "applied", &s->applied) < 0 ||
 	    mp_get(&m, "config", &cur) < 0 || mp_read_raw(&cur, &config) < 0)
 		return download_set_error(s->in.remote, TOOL_PROTOCOL,
@@ -152,8 +151,8 @@ wait_for_log(struct stream_source *s)
 
 /*
  * Send backup.read.  On a long link, ask for more bytes per round trip.  Repeat
- * the request without that option after an error: servers before version 1.15
- * refuse it, and the response may be too long for the server or the link.
+ * the request without that option after an error, because the response may be
+ * too long for the server or the link.
  */
 static int
 call_read(struct stream_source *s, uint64_t from, struct mp_map *m)

@@ -77,10 +77,7 @@ handle_error(struct replica *r, const struct wire_error *e)
 	if (e->status == WIRE_NO_LEADER || e->status == WIRE_USAGE)
 		return;
 	r->survey->query->is_denied |= e->status == WIRE_DENIED;
-	fail_replica(
-	    r, e->status == WIRE_METHOD
-		   ? "the server runs an earlier release, which counts no load"
-		   : get_cause(e));
+	fail_replica(r, get_cause(e));
 }
 
 /* Append the rows of a result to a list.  Return the last one, or NULL. */
@@ -135,8 +132,8 @@ users_cb(const struct client_reply *reply, void *ctx)
 }
 
 /*
- * Add the connections, and request the next page if there is one.  Older
- * servers do not support pages, so use pages only after TOO_LARGE.
+ * Add the connections, and request the next page if there is one.  Pages need
+ * more requests, so use them only after TOO_LARGE.
  */
 static void
 connections_cb(const struct client_reply *reply, void *ctx)

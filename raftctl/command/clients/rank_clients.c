@@ -190,7 +190,7 @@ rank_users(json_t *users)
 
 /* ---- connections --------------------------------------------------------- */
 
-/* Set the keys that the row of a gateway or of an older server lacks. */
+/* Set the keys that the row of a gateway lacks. */
 static void
 complete_row(json_t *row)
 {

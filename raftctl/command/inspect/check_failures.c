@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "raftctl/command/inspect/check_links.h"
 #include "raftctl/command/members/placement.h"
 #include "raftctl/lib/base/jsontext.h"
 
@@ -95,23 +94,14 @@ find_fault(const struct checked_group *c, unsigned at)
 	return find_missing_proof(c->proof, m);
 }
 
-/*
- * Any member can become the leader, so the highest min-insync applies.  A
- * member of an earlier release reports its links only in its own status.
- */
+/* Any member can become the leader, so the highest min-insync applies. */
 static void
 get_facts(const struct checked_group *c, struct tolerance_facts *f)
 {
-	const struct members *all = get_members(c);
-
 	placement_get_facts(c->placement, c->group, f);
 	if (c->proof != NULL)
 		f->link_ms_max = MAX(c->proof->contact_ms, 1);
 	for (unsigned i = 0; i < f->members; i++) {
-		for (unsigned k = 0; k < f->members; k++)
-			if (!all->member[i].reports_links &&
-			    status_lacks_link(c->status[i], all->member[k].id))
-				f->links.age_ms[i][k] = TOLERANCE_NO_LINK;
 		f->member[i].works = find_fault(c, i) == NULL;
 		if (f->member[i].halves != 0)
 			f->min_insync = MAX(f->min_insync,
@@ -224,28 +214,6 @@ append_voters(char text[TEXT_MAX], const struct tolerance_facts *f)
 	}
 }
 
-/* Return a note on the facts that a voter of an earlier release lacks. */
-static const char *
-name_unchecked(const struct checked_group *c)
-{
-	const char *note = "";
-
-	for (unsigned i = 0; i < get_members(c)->count; i++) {
-		json_t *status = c->status[i];
-
-		if (!get_members(c)->member[i].voter || status == NULL ||
-		    json_object_get(status, "min_insync") != NULL)
-			continue;
-		/* Without probes, nothing tests an idle link. */
-		if (jsontext_u64(status, "level_known") < FSM_LEVEL_CLUSTER)
-			return "; " NOT_CHECKED "min-insync on servers of an "
-			       "earlier release, and their idle links";
-		note = "; " NOT_CHECKED
-		       "min-insync on servers of an earlier release";
-	}
-	return note;
-}
-
 /* Return true if neither this client nor a leader reaches a server. */
 static bool
 is_down(const struct checked_group *c, int server)
@@ -326,8 +294,7 @@ failures_check_stop(struct findings *out, const struct checked_group *c,
 	get_facts(c, &f);
 	stopped = find_stopped(c, &f, r);
 	if (f.members > 0 && tolerance_survives(&f, stopped)) {
-		add_finding(out, what, true, "keeps enough voters%s",
-		    name_unchecked(c));
+		add_finding(out, what, true, "keeps enough voters");
 	} else if (is_unaffected(c, &f, stopped)) {
 		add_finding(out, what, true,
 		    "loses no running replica, but already %s",

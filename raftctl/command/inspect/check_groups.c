@@ -221,14 +221,13 @@ check_replicas(const struct check *c, struct findings *f, const char *what,
 	for (unsigned i = 0; i < c->servers; i++) {
 		if (!is_relevant(&p[i]))
 			continue;
-		problems = list_problems(p[i].status);
+		problems = json_object_get(p[i].status, "problems");
 		json_array_foreach(problems, k, problem)
 		{
 			add_finding(f, what, false, "on server %llu: %s",
 			    (unsigned long long)c->server[i]->id,
 			    json_string_value(problem));
 		}
-		json_decref(problems);
 	}
 }
 
@@ -633,7 +632,7 @@ check_all(struct cli *cli, struct findings *f, const struct member_answers *s,
 		return;
 	select_servers(c, s);
 	if (c->servers > 0)
-		placement_read_level(&c->placement, c->server[0]->status);
+		placement_read_cluster(&c->placement, c->server[0]->status);
 	if (is_read && (c->stop != NULL || c->notes != NULL))
 		report_server_failures(c, f);
 	if (c->servers == 0 && c->placement.count > 0)

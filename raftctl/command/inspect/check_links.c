@@ -55,15 +55,13 @@ is_member(const struct view *v, long long id)
 	return false;
 }
 
-/* Return the reason for a failed link.  Earlier releases send only a text. */
+/* Return the reason for a failed link. */
 static enum wire_reason
 get_reason(json_t *link)
 {
 	const char *id = get_text(link, "detail");
 
-	return id[0] != '\0'
-		   ? wire_reason_by_id(mp_span(id, strlen(id)))
-		   : wire_reason_of_text(WIRE_DENIED, get_text(link, "error"));
+	return wire_reason_by_id(mp_span(id, strlen(id)));
 }
 
 static void
@@ -172,22 +170,6 @@ check_links(struct findings *f, json_t *status)
 			add_finding(
 			    f, v.what, false, "%s", json_string_value(item));
 	}
-}
-
-bool
-status_lacks_link(json_t *status, uint64_t peer)
-{
-	json_t *link;
-	size_t i;
-
-	json_array_foreach(json_object_get(status, "links"), i, link)
-	{
-		if (jsontext_u64(link, "id") == peer)
-			return json_is_false(
-				   json_object_get(link, "outgoing")) ||
-			       json_is_false(json_object_get(link, "incoming"));
-	}
-	return false;
 }
 
 /* ---- slow links -------------------------------------------------------- */

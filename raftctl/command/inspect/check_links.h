@@ -13,8 +13,6 @@
  * settings.  If the server is not ready, add the working connections too.
  */
 void check_links(struct findings *, json_t *status);
-/* Return true if a status shows that a connection from or to a peer is down. */
-bool status_lacks_link(json_t *status, uint64_t peer);
 /*
  * Return true if a server is busy, and none is sick.  No server is then known
  * to cause the delays, so they are notes, not problems.

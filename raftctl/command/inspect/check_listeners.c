@@ -25,9 +25,8 @@ report_missing(
 		add_finding(f, "listener", false,
 		    "server %llu lacks the Kafka listener '%s', whose clients "
 		    "cannot use the partitions and consumer groups that this "
-		    "server leads; %sset 'kafka-listener' there",
-		    id, name,
-		    get_listeners(row) == NULL ? "upgrade it, and " : "");
+		    "server leads; set 'kafka-listener' there",
+		    id, name);
 }
 
 void

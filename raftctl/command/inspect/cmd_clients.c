@@ -74,7 +74,7 @@ list_clients(struct cli *cli)
 	struct output_table t;
 	size_t i;
 
-	/* Use pages only if necessary, because older servers have none. */
+	/* Use pages only if necessary, because they need more requests. */
 	if (read_clients(cli, NULL, list, &answer) == WIRE_TOO_LARGE)
 		read_pages(cli, list, &answer);
 	if (answer.status != WIRE_OK) {

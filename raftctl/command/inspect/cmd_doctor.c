@@ -47,7 +47,7 @@ check_address(struct findings *f, const char *what, json_t *status)
 	}
 }
 
-/* A server reports no problem for an unused certificate, nor if it is older. */
+/* A server reports no problem for an unused certificate. */
 static bool
 reports_expiry(json_t *status, const char *peers)
 {
@@ -269,7 +269,6 @@ check_levels(struct findings *f, const struct member_answers *s)
 		json_t *status = s->rows[i].status;
 		long long level = jsontext_integer(status, "level");
 		long long max = jsontext_integer(status, "level_max");
-		/* 0 for a server of an earlier release */
 		long long known = jsontext_integer(status, "level_known");
 
 		if (max < known && level < known)
@@ -283,32 +282,6 @@ check_levels(struct findings *f, const struct member_answers *s)
 			    level, (unsigned long long)s->rows[i].id, known,
 			    max);
 	}
-}
-
-/*
- * Suggest the upgrade of the stream groups.  They work without it, so it does
- * not change the exit status.  One server can lag behind the others.
- */
-static void
-check_streams_upgraded(struct findings *f, const struct member_answers *s)
-{
-	bool is_due = false;
-
-	for (unsigned i = 0; i < s->count; i++) {
-		json_t *status = s->rows[i].status;
-
-		if (json_is_true(json_object_get(status, "streams_upgraded")))
-			return;
-		is_due |= jsontext_integer(status, "group") == 1 &&
-			  jsontext_integer(status, "level") >= FSM_LEVEL_YEARS;
-	}
-	if (is_due)
-		add_finding(f, "streams", true,
-		    "stream groups stay at feature level %d, so that an "
-		    "earlier raftsnap can save them; when all backups use "
-		    "version 1.%d or later, " FSM_UPGRADE_STREAMS
-		    ": see raftkit-upgrades(7)",
-		    FSM_LEVEL_CLUSTER, FSM_LEVEL_YEARS);
 }
 
 /*
@@ -516,7 +489,6 @@ check_cluster(
 	check_clocks(f, s);
 	check_versions(f, s);
 	check_levels(f, s);
-	check_streams_upgraded(f, s);
 	check_bootstrap(f, s);
 	check_listeners(f, s);
 	check_leadership(cli, f, &e);

@@ -119,11 +119,6 @@ name_unreached(const struct cli *cli, const struct erasure *g)
 			cli_warn(cli,
 			    "cannot reach member %llu of group '%s': %s", id,
 			    g->name, get_text(r, "error"));
-		else if (json_object_get(r, "erasure") == NULL)
-			cli_warn(cli,
-			    "member %llu of group '%s' cannot erase: its "
-			    "version is older than 1.16",
-			    id, g->name);
 		else if (json_is_true(json_object_get(
 			     json_object_get(r, "erasure"), "archive")))
 			cli_warn(cli,
@@ -147,19 +142,13 @@ name_silent_servers(struct cli *cli, json_t *named)
 		    error_reason(&first.error));
 	json_array_foreach(first.replicas, i, r)
 	{
-		if (json_object_get(r, "erasure") != NULL)
+		if (get_text(r, "error") == NULL)
 			continue;
 		(void)json_array_append(named, r);
-		if (get_text(r, "error") != NULL)
-			cli_warn(cli,
-			    "cannot reach server %llu: if a replica has moved "
-			    "away from it, its files stay until it is back",
-			    (unsigned long long)jsontext_u64(r, "id"));
-		else
-			cli_warn(cli,
-			    "cannot check server %llu for the files of a "
-			    "former replica: its version is older than 1.16",
-			    (unsigned long long)jsontext_u64(r, "id"));
+		cli_warn(cli,
+		    "cannot reach server %llu: if a replica has moved away "
+		    "from it, its files stay until it is back",
+		    (unsigned long long)jsontext_u64(r, "id"));
 	}
 	json_decref(first.replicas);
 }

@@ -197,35 +197,13 @@ get_leader_last(const struct erasure *g)
 	return 0;
 }
 
-/* Fail before anything is given up if a member cannot confirm the erasure. */
-static void
-check_versions(struct erasure *g)
-{
-	json_t *status;
-	size_t i;
-
-	g->error = (struct wire_error){.status = WIRE_OK};
-	json_array_foreach(g->replicas, i, status)
-	{
-		if (json_object_get(status, "error") != NULL ||
-		    json_object_get(status, "erasure") != NULL)
-			continue;
-		g->error.status = WIRE_NOT_APPLIED;
-		(void)snprintf(g->error.message, sizeof(g->error.message),
-		    "member %llu runs a version before 1.16: upgrade it",
-		    (unsigned long long)jsontext_u64(status, "id"));
-	}
-}
-
 void
 erasure_begin(struct cli *cli, struct erasure *g)
 {
 	struct cli in;
 	json_t *read = NULL;
 
-	check_versions(g);
-	if (g->error.status != WIRE_OK)
-		return;
+	g->error = (struct wire_error){.status = WIRE_OK};
 	if (g->streams)
 		await_removals(cli, g);
 	in = erasure_select_group(cli, g->number);

@@ -81,8 +81,6 @@ check_member(struct findings *f, json_t *m)
 
 	(void)snprintf(what, sizeof(what), "member %lld",
 	    (long long)jsontext_integer(m, "id"));
-	/* Check the connection first, because an older leader briefly keeps
-	 * reporting a stopped member as in sync. */
 	if (broken != NULL)
 		add_finding(f, what, false,
 		    "the leader cannot connect to it: %s", broken);
@@ -123,28 +121,10 @@ check_leader(struct findings *f, json_t *status)
 	return leader && ready;
 }
 
-json_t *
-list_problems(json_t *status)
-{
-	json_t *list = json_object_get(status, "problems");
-	const char *disk = json_string_value(json_object_get(status, "disk"));
-
-	if (list != NULL)
-		return json_incref(list);
-	/* A server of an earlier release does not send the list of problems. */
-	list = json_array();
-	if (disk != NULL && strcmp(disk, "ok") != 0)
-		(void)json_array_append_new(
-		    list, json_sprintf("its disk is %s", disk));
-	if (json_is_true(json_object_get(status, "quarantined")))
-		(void)json_array_append_new(list, json_string(QUARANTINED));
-	return list;
-}
-
 void
 add_server_problems(struct findings *f, const struct member_answer_row *row)
 {
-	json_t *problems = list_problems(row->status), *p;
+	json_t *problems = json_object_get(row->status, "problems"), *p;
 	char what[32];
 	size_t i;
 
@@ -154,7 +134,6 @@ add_server_problems(struct findings *f, const struct member_answer_row *row)
 	    add_finding(f, what, false, "%s", json_string_value(p));
 	json_array_foreach(json_object_get(row->status, "warnings"), i, p)
 	    add_finding(f, what, true, "%s", json_string_value(p));
-	json_decref(problems);
 }
 
 /*

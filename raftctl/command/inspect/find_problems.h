@@ -36,8 +36,6 @@ void check_leadership(struct cli *, struct findings *, struct wire_error *);
  * page lists the same problems.
  */
 void add_server_problems(struct findings *, const struct member_answer_row *);
-/* Return a new list of the problems in the status of a server or replica. */
-json_t *list_problems(json_t *status);
 /* Check that all endpoints and members belong to the same cluster. */
 void check_clusters(struct findings *, const struct member_answers *);
 /*

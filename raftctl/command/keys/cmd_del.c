@@ -160,14 +160,6 @@ static int
 add_to_batch(
     struct cli *cli, struct del_args *a, struct batch *b, struct mp_span key)
 {
-	/* Refuse to delete records of the group registry.  The client checks
-	 * this because servers of earlier releases would delete them. */
-	if (registry_is_ours(key) && !registry_is_auth(key) &&
-	    !registry_is_disposable(key))
-		return cli_fail(cli, WIRE_DENIED,
-		    "'%.*s' is reserved for the cluster: use 'raftctl group "
-		    "rm' to remove a group",
-		    (int)key.len, (const char *)key.p);
 	if (registry_is_auth(key)) /* see raftd/fsm/kv/reserved.h */
 		mp_put_str(&b->keys, REGISTRY_AUTH);
 	else

@@ -54,8 +54,8 @@ int pages_next(
  * Read the next record of a page into *raw, and set *key to the record's key.
  * Return 1, or a negative number if the record is malformed.  Return 0 if the
  * caller must skip the record, because it was created after the listing began
- * or is internal to the cluster.  Servers of earlier releases include internal
- * records in their responses.
+ * or is internal to the cluster.  The servers list internal records if the
+ * listing starts after one of them.
  */
 int pages_next_record(struct pages *, struct mp_cur *records,
     struct mp_span *raw, struct mp_span *key);

@@ -68,7 +68,8 @@ read_locks(struct mp_span raw, bool *more, struct mp_cur *rows, uint32_t *count)
 
 /*
  * Request the page after the holder `token` of the lock `after`.  Set *splits
- * once a lock needs several pages; older servers refuse the option for that.
+ * only when a lock needs several pages, because two pages can show its holders
+ * at different times.
  */
 static enum wire_status
 request_locks(struct cli *cli, const char *prefix, const struct mp_buf *after,

@@ -65,11 +65,8 @@ static json_t *
 links_json(const struct members *all, unsigned at)
 {
 	const uint32_t *age_ms = all->links.age_ms[at];
-	json_t *links;
+	json_t *links = json_array();
 
-	if (!all->member[at].reports_links)
-		return json_null();
-	links = json_array();
 	for (unsigned i = 0; i < all->count; i++)
 		if (age_ms[i] != TOLERANCE_NO_LINK)
 			(void)json_array_append_new(
@@ -98,7 +95,7 @@ static void
 add_tolerance(
     json_t *j, const struct placement *p, const struct placed_group *g)
 {
-	const bool is_known = g->members.count > 0 && g->members.reports_work;
+	const bool is_known = g->members.count > 0;
 	struct tolerance_facts f;
 	struct tolerance t;
 
@@ -254,10 +251,10 @@ end_group(struct cli *cli, const struct placed_group *g)
 }
 
 static int
-remove_group(struct cli *cli, const struct placement *p, struct placed_group *g)
+remove_group(struct cli *cli, struct placed_group *g)
 {
 	char value[REGISTRY_VALUE_MAX];
-	const int status = p->has_records ? end_group(cli, g) : -1;
+	const int status = end_group(cli, g);
 
 	g->record.removed = true;
 	return status >= 0 ? status
@@ -276,7 +273,7 @@ group_rm(struct cli *cli, const struct group_args *a)
 		return cli_usage(cli, "'group rm' takes one GROUP");
 	status = placement_load_group(cli, a->operand[0], &p, &g);
 	if (status < 0 && !a->dry_run)
-		status = remove_group(cli, &p, g);
+		status = remove_group(cli, g);
 	if (status < 0 && (a->dry_run || cli_wants_record(cli)))
 		cli_print_record(cli, group_json(&p, g), group_columns);
 	placement_release(&p);
@@ -299,7 +296,6 @@ static const struct verb {
     {"balance", group_balance},
     {"changes", group_changes},
     {"cancel", group_cancel},
-    {"upgrade", group_upgrade},
 };
 
 static int
@@ -375,7 +371,7 @@ cmd_group(struct cli *cli, int argc, char **argv)
 	if (verb == NULL)
 		return cli_usage(cli, "'group' requires a subcommand: add, ls, "
 				      "keep, rm, grow, move, drain, balance, "
-				      "changes, cancel or upgrade");
+				      "changes or cancel");
 	status = parse_group_options(cli, argc, argv, &a);
 	if (status >= 0)
 		return status;
@@ -399,6 +395,6 @@ cmd_group(struct cli *cli, int argc, char **argv)
 			return verbs[i].run(cli, &a);
 	return cli_usage(cli,
 	    "'group' has no subcommand '%s': use add, ls, keep, rm, grow, "
-	    "move, drain, balance, changes, cancel or upgrade",
+	    "move, drain, balance, changes or cancel",
 	    verb);
 }

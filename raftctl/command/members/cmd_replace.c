@@ -6,9 +6,9 @@
  * after the old server has been removed.
  *
  * The servers take these steps, after the command has checked and stored its
- * wish.  The command takes them itself below that feature level, if only one
- * group changes, or if it knows only the old server.  It derives the next step
- * from the members, so a repetition continues after an interruption.
+ * wish.  The command takes them itself if only one group changes, or if it
+ * knows only the old server.  It derives the next step from the members, so a
+ * repetition continues after an interruption.
  */
 #include <getopt.h>
 #include <string.h>
@@ -110,9 +110,9 @@ static int
 read_wishes(struct cli *cli, struct replacement *r)
 {
 	struct placement p;
-	const int status = placement_load_records(cli, &p);
+	const int status = placement_load_registry(cli, &p);
 
-	r->is_wish = p.has_records && !r->args.dry_run;
+	r->is_wish = !r->args.dry_run;
 	r->is_pending = r->is_wish &&
 			replica_set_find_leaving(&p.plan.first, r->old) != NULL;
 	placement_release(&p);

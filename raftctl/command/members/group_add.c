@@ -83,9 +83,8 @@ read_server_time(struct cli *cli, uint64_t *ms)
 {
 	int status = -1;
 	json_t *j = cli_call_object(cli, "status", &status);
-	json_int_t reported = json_integer_value(json_object_get(j, "time_ms"));
 
-	*ms = reported > 0 ? (uint64_t)reported : wall_ms();
+	*ms = (uint64_t)json_integer_value(json_object_get(j, "time_ms"));
 	json_decref(j);
 	return status;
 }
@@ -182,38 +181,7 @@ wait_for_report(struct cli *cli, const struct registry_group *g)
 	cli_restart_timeout(cli);
 }
 
-/* ---- stream groups ----------------------------------------------------- */
-
-/*
- * Wait until all servers support stream groups.  A server without this support
- * would ignore the new group, so the group would lack a member.  Do not fail at
- * once, because a cluster that has just started needs a moment to learn which
- * features its servers support.
- */
-static int
-wait_for_level(struct cli *cli)
-{
-	json_int_t level;
-	int status = -1;
-	json_t *j;
-
-	for (;;) {
-		j = cli_call_object(cli, "status", &status);
-		if (j == NULL)
-			return status;
-		level = json_integer_value(json_object_get(j, "level"));
-		json_decref(j);
-		if (level >= FSM_LEVEL_STREAMS)
-			return -1;
-		if (cli_left_ms(cli) <= 2 * GROUP_POLL_MS)
-			return cli_fail(cli, WIRE_BUSY,
-			    "not all servers support stream groups: the "
-			    "feature level of the cluster is %d, but must be "
-			    "%d",
-			    (int)level, FSM_LEVEL_STREAMS);
-		cli_sleep(GROUP_POLL_MS);
-	}
-}
+/* ---- the registry ------------------------------------------------------ */
 
 static int
 check_name_free(struct cli *cli, struct placement *p, const char *name)
@@ -318,8 +286,6 @@ try_add_group(struct cli *cli, const struct group_args *a, const char *name,
 		cli->status = check_no_data(cli, name);
 	if (cli->status < 0)
 		cli->status = choose_servers(cli, &p, a, &has);
-	if (cli->status < 0 && a->streams)
-		cli->status = wait_for_level(cli);
 	if (cli->status < 0)
 		cli->status = read_server_time(cli, &now_ms);
 	if (cli->status < 0) {

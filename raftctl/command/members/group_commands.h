@@ -77,6 +77,5 @@ int group_drain(struct cli *, const struct group_args *);
 int group_balance(struct cli *, const struct group_args *);
 int group_changes(struct cli *, const struct group_args *);
 int group_cancel(struct cli *, const struct group_args *);
-int group_upgrade(struct cli *, const struct group_args *);
 
 #endif

@@ -162,10 +162,7 @@ report_limits(struct cli *cli, const struct group_args *a)
 	return status < 0 ? 0 : status;
 }
 
-/*
- * Name the limit that the command has left in force.  Scripts for earlier
- * releases expect that the command removes this limit.
- */
+/* Name the limit that the command has left in force. */
 static void
 note_other_limit(const struct group_args *a, const struct limits *l)
 {

@@ -149,15 +149,12 @@ placement_load_registry(struct cli *cli, struct placement *p)
 }
 
 void
-placement_read_level(struct placement *p, json_t *j)
+placement_read_cluster(struct placement *p, json_t *j)
 {
 	const char *id = json_string_value(json_object_get(j, "cluster"));
 
-	p->has_records =
-	    json_integer_value(json_object_get(j, "level")) >=
-		FSM_LEVEL_CLUSTER &&
-	    id != NULL &&
-	    hex_decode(id, sizeof(p->plan.cluster), p->plan.cluster);
+	if (id != NULL)
+		(void)hex_decode(id, sizeof(p->plan.cluster), p->plan.cluster);
 }
 
 int
@@ -166,7 +163,7 @@ placement_load_records(struct cli *cli, struct placement *p)
 	int status = placement_load_registry(cli, p);
 	json_t *j = status < 0 ? cli_call_object(cli, "status", &status) : NULL;
 
-	placement_read_level(p, j);
+	placement_read_cluster(p, j);
 	json_decref(j);
 	return status;
 }
@@ -298,8 +295,7 @@ placement_fail_busy(struct cli *cli)
 }
 
 static void
-put_group(
-    struct mp_buf *b, const struct placement *p, const struct new_group *n)
+put_group(struct mp_buf *b, const struct new_group *n)
 {
 	const struct registry_group *g = &n->record;
 	struct replica_set s = {.group = g->id,
@@ -315,8 +311,7 @@ put_group(
 	for (unsigned i = 0; i < g->count; i++)
 		s.replica[i] = (struct replica_place){
 		    g->member[i].id, g->member[i].id, .is_voter = true};
-	if (p->has_records)
-		replica_set_put_then(b, &s);
+	replica_set_put_then(b, &s);
 }
 
 int
@@ -330,11 +325,11 @@ placement_assign_number(struct cli *cli, const struct placement *p,
 	begin_txn(&b, 1);
 	registry_put_if(&b, REGISTRY_LAST, p->plan.last_rev);
 	mp_put_str(&b, "then");
-	mp_put_array(&b, g == NULL ? 1 : 2 + p->has_records);
+	mp_put_array(&b, g == NULL ? 1 : 3);
 	registry_put_last(&b, *number);
 	if (g != NULL) {
 		g->record.id = (uint32_t)*number;
-		put_group(&b, p, g);
+		put_group(&b, g);
 	}
 	cli->status = send_write(cli, "txn", &b, &succeeded);
 	if (cli->status >= 0)

@@ -17,20 +17,6 @@ copy_member_text(char *out, size_t size, json_t *row, const char *key)
 	(void)snprintf(out, size, "%s", s != NULL ? s : "");
 }
 
-/* An older leader does not say in which half a voter is, so none counts. */
-static void
-read_work(json_t *row, struct member *m)
-{
-	if (json_object_get(row, "working") != NULL) {
-		m->works = json_is_true(json_object_get(row, "working"));
-		m->halves = (unsigned)jsontext_u64(row, "halves");
-		return;
-	}
-	m->works = m->in_sync && !json_is_true(json_object_get(row, "joint")) &&
-		   m->match >= jsontext_u64(row, "config_index");
-	m->halves = m->voter ? TOLERANCE_NEW : 0;
-}
-
 static void
 read_member_row(json_t *row, struct member *m)
 {
@@ -54,21 +40,16 @@ read_member_row(json_t *row, struct member *m)
 	    m->link_error, sizeof(m->link_error), row, "link_error");
 	m->other_id = wire_other_id_of_text(m->link_error);
 	m->voter = json_is_true(json_object_get(row, "voter"));
-	/* Also check the connection, because an older leader briefly keeps
-	 * reporting a stopped member as in sync. */
-	m->in_sync = json_is_true(json_object_get(row, "in_sync")) &&
-		     !json_is_string(json_object_get(row, "link_error"));
-	/* An older leader does not report this. */
-	m->can_lead = json_object_get(row, "can_lead") != NULL
-			  ? json_is_true(json_object_get(row, "can_lead"))
-			  : m->voter && m->in_sync;
+	m->in_sync = json_is_true(json_object_get(row, "in_sync"));
+	m->can_lead = json_is_true(json_object_get(row, "can_lead"));
 	m->knows_room = json_is_integer(json_object_get(row, "room_bytes"));
 	m->room = jsontext_u64(row, "room_bytes");
 	m->will_vote = json_is_true(json_object_get(row, "promote"));
 	m->leaving = json_is_true(json_object_get(row, "leaving"));
 	m->quarantined = json_is_true(json_object_get(row, "quarantined"));
 	m->leader = role != NULL && strcmp(role, "leader") == 0;
-	read_work(row, m);
+	m->works = json_is_true(json_object_get(row, "working"));
+	m->halves = (unsigned)jsontext_u64(row, "halves");
 }
 
 static void
@@ -78,7 +59,6 @@ read_config(json_t *row, struct members *m)
 	size_t i;
 
 	m->joint = json_is_true(json_object_get(row, "joint"));
-	m->reports_work = json_object_get(row, "working") != NULL;
 	m->min_insync = jsontext_u64(row, "min_insync");
 	m->bytes = jsontext_u64(row, "size_bytes");
 	m->config_index = jsontext_u64(row, "config_index");
@@ -106,8 +86,7 @@ read_links(json_t *links, struct members *all, unsigned at)
 	json_t *link;
 	size_t i;
 
-	all->member[at].reports_links = json_is_array(links);
-	for (i = 0; i < all->count && json_is_array(links); i++)
+	for (i = 0; i < all->count; i++)
 		age_ms[i] = TOLERANCE_NO_LINK;
 	json_array_foreach(links, i, link)
 	{

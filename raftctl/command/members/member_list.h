@@ -26,7 +26,6 @@ struct member {
 	bool can_lead;	 /* the leader would hand over to it without need */
 	bool knows_room; /* and `room`, as in struct plan_server */
 	uint64_t room;
-	bool reports_links; /* otherwise its row of members.links has zeros */
 	bool will_vote; /* a learner that the leader will promote by itself */
 	/* as in struct tolerance_member */
 	bool works;
@@ -37,8 +36,6 @@ struct members {
 	struct member member[MEMBERS_MAX];
 	unsigned count;
 	bool joint;
-	/* An earlier release reports neither full disks nor min-insync here. */
-	bool reports_work;
 	uint64_t min_insync;
 	struct tolerance_links links;
 	uint64_t bytes; /* of the leader's files; 0: unknown */

@@ -151,7 +151,7 @@ is_ahead(const struct placement *p, const struct placed_group *g)
 {
 	const struct replica_set *s = &placement_planned(p, g)->set;
 
-	if (!p->has_records || g->members.count == 0 || g->is_led_from_outside)
+	if (g->members.count == 0 || g->is_led_from_outside)
 		return false;
 	if (!placement_is_recorded(p, g))
 		return true;

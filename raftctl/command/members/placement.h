@@ -50,8 +50,6 @@ struct placement {
 	unsigned count;
 	/* The same servers and groups, in the same order. */
 	struct plan plan;
-	/* The feature level has records of replicas; plan.cluster is set. */
-	bool has_records;
 	bool is_first_changed;	/* like placed_group.is_changed */
 	uint64_t silent_end_ms; /* see placement_await_group() */
 };
@@ -65,8 +63,7 @@ placement_planned(const struct placement *p, const struct placed_group *g)
 static inline bool
 placement_is_recorded(const struct placement *p, const struct placed_group *g)
 {
-	return p->has_records &&
-	       plan_is_reported(&p->plan, &placement_planned(p, g)->set);
+	return plan_is_reported(&p->plan, &placement_planned(p, g)->set);
 }
 
 /* ---- group_records.c ----------------------------------------------------- */
@@ -82,10 +79,10 @@ enum wire_status placement_peek_registry(
     struct cli *, struct placement *, struct wire_error *);
 /* Run placement_read_registry(), and read the registry's counter. */
 int placement_load_registry(struct cli *, struct placement *);
-/* Run placement_load_registry(), and set `has_records`. */
+/* Run placement_load_registry(), and set plan.cluster. */
 int placement_load_records(struct cli *, struct placement *);
-/* Set `has_records` from the status of a server. */
-void placement_read_level(struct placement *, json_t *status);
+/* Set plan.cluster from the status of a server. */
+void placement_read_cluster(struct placement *, json_t *status);
 void placement_release(struct placement *);
 /* Ask the leader again which servers are in sync. */
 int placement_update_sync(struct cli *, struct placement *);

@@ -144,28 +144,6 @@ replicas_check(struct cli *cli, uint64_t old, const struct member *with)
 	    &(struct handover){.old = old, .with = with});
 }
 
-/*
- * Fail if a member may have been on the old server, which has left group 1.  A
- * member that the old server has inherited has the ID of an earlier server.
- */
-static int
-check_unplaced(struct cli *cli, const struct placement *p,
-    const struct placed_group *g, uint64_t old)
-{
-	if (placement_find_server(p, old) != PLAN_NOWHERE ||
-	    placement_is_recorded(p, g))
-		return -1;
-	for (unsigned i = 0; i < g->members.count; i++)
-		if (g->server[i] == PLAN_NOWHERE)
-			return cli_fail(cli, WIRE_CONDITION,
-			    "member %llu of group '%s' is on a removed server: "
-			    "remove it with 'raftctl -g %s remove', and run "
-			    "'raftctl group grow %s'",
-			    (unsigned long long)g->members.member[i].id,
-			    g->record.name, g->record.name, g->record.name);
-	return -1;
-}
-
 /* Fail if both servers vote in the group. */
 static int
 check_votes(
@@ -216,9 +194,7 @@ hand_over_group(
 
 	if (status >= 0)
 		return status;
-	if (from == NULL && here == NULL)
-		return check_unplaced(m->cli, p, g, h->old);
-	if (from == NULL && here->in_sync)
+	if (from == NULL && (here == NULL || here->in_sync))
 		return -1;
 	if (!m->dry_run &&
 	    placement_find_server(p, h->with->id) == PLAN_NOWHERE)

@@ -2,9 +2,9 @@
  * run_moves.h - carry out the moves that a command has planned.
  *
  * A move becomes a wish in the record of its group, and the servers carry it
- * out, even if the command ends.  If they cannot, because of the feature level
- * or because the group's leader is on a removed server, the command takes the
- * same steps itself, at once.
+ * out, even if the command ends.  They cannot do so if the record lags behind
+ * its group, or if the group's leader is on a removed server.  The command then
+ * takes the same steps itself, at once.
  *
  * NOTE: if the target of a drain fails, each of its moves can wait for the time
  * limit.  A repetition of the command then chooses another server.

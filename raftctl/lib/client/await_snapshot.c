@@ -37,10 +37,9 @@ has_advanced(struct watchdog *w, struct mp_span status)
 
 	if (mp_read_mapping(&c, &m) < 0 || mp_get(&m, "snapshots", &c) < 0 ||
 	    mp_read_mapping(&c, &m) < 0 ||
-	    mp_get_bool(&m, "running", &is_running) < 0 || !is_running)
+	    mp_get_bool(&m, "running", &is_running) < 0 || !is_running ||
+	    mp_get_u64(&m, "written_bytes", &written) < 0)
 		return false;
-	if (mp_get_u64(&m, "written_bytes", &written) < 0)
-		return true; /* an earlier release reports no amount */
 	w->written = written;
 	w->call->progress_cb(written >= before ? written - before : written);
 	return written != before;

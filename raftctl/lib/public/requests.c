@@ -7,7 +7,6 @@
 #include "raftctl/lib/public/handle.h"
 #include "raftctl/lib/public/result.h"
 #include "raftctl/lib/wire/guard.h"
-#include "raftctl/lib/wire/registry.h"
 
 static void
 begin_params(struct mp_buf *b, uint32_t count, const void *key, size_t key_len)
@@ -105,24 +104,6 @@ list_page(struct raftkit *rk, struct mp_span prefix, uint64_t end_ms,
 	return status;
 }
 
-/* Remove the cluster's own records, which servers of earlier releases list. */
-static void
-omit_cluster_records(struct raftkit_result *r)
-{
-	size_t kept = 0;
-
-	for (size_t i = 0; i < r->count; i++) {
-		const struct result_row row = r->rows[i];
-
-		if (registry_is_ours(
-			mp_span(row.record.key, row.record.key_len)))
-			free(row.bytes);
-		else
-			r->rows[kept++] = row;
-	}
-	r->count = kept;
-}
-
 int
 raftkit_list(struct raftkit *rk, const void *prefix, size_t prefix_len,
     struct raftkit_result **out)
@@ -150,8 +131,6 @@ raftkit_list(struct raftkit *rk, const void *prefix, size_t prefix_len,
 			    "timeout: the list is incomplete after %zu keys",
 			    r.count);
 	}
-	if (!registry_is_ours(span))
-		omit_cluster_records(&r);
 	if (status == RAFTKIT_OK && result_move(&r, out) < 0)
 		status = status_no_memory();
 	result_release(&r);

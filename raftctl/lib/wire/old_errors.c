@@ -1,9 +1,8 @@
 /*
- * old_errors.c - recognize errors that have a text but no reason: those of
- * earlier releases, and those that sessions have stored.
+ * old_errors.c - recognize errors that have a text but no reason.
  *
- * NOTE: earlier releases search for the same texts in the errors of this one.
- * While they are supported, keep these texts, and let no new text match.
+ * NOTE: servers send no reason for an unknown method, so keep these texts.  The
+ * clients of version 1.16 search each text without a reason for more patterns.
  */
 #include "raftctl/lib/wire/old_errors.h"
 
@@ -83,61 +82,14 @@ wire_other_id_of_text(const char *link_error)
 		   : 0;
 }
 
-/*
- * Errors that the first release returns for transaction keywords that were
- * added later.  Later releases accept these keywords.
- */
-static const char *const later[] = {"a comparison has no 'lease'",
-    "a comparison has no 'prefix'", "a comparison has no 'from'",
-    "a comparison has no 'to'", "a transaction has no 'txn'",
-    "put has no 'ttl'", "put has no 'keep_value'", "put has no 'keep_lease'",
-    "put has no 'prev'", "del has no 'prev'", "del has no 'prefix'",
-    "del has no 'from'", "del has no 'to'", "range has no 'reverse'",
-    "range has no 'sort'", "range has no 'min_mod_rev'",
-    "range has no 'max_mod_rev'", "range has no 'min_create_rev'",
-    "range has no 'max_create_rev'", "range has no 'keys_only'",
-    "range has no 'count'"};
-
-static bool
-begins_with_any(const char *text, const char *const *list, size_t count)
-{
-	for (size_t i = 0; i < count; i++)
-		if (strncmp(text, list[i], strlen(list[i])) == 0)
-			return true;
-	return false;
-}
-
-/*
- * Return true if this error message rejects a transaction keyword that was
- * added after the first release.
- */
-static bool
-is_later_word(const char *message)
-{
-	static const char first[] = "an operation", has_no[] = " has no ";
-	const char *word = strstr(message, has_no);
-
-	/* The first release writes "an operation" instead of the name of the
-	 * operation.  In that case, compare only the keyword with the entries
-	 * of later[]. */
-	if (word == NULL || strncmp(message, first, strlen(first)) != 0)
-		return begins_with_any(
-		    message, later, sizeof(later) / sizeof(later[0]));
-	for (size_t i = 0; i < sizeof(later) / sizeof(later[0]); i++)
-		if (strcmp(word, strstr(later[i], has_no)) == 0)
-			return true;
-	return false;
-}
-
 bool
 wire_is_older(const char *method, const struct wire_error *e)
 {
 	if ((e->status != WIRE_USAGE && e->status != WIRE_METHOD) ||
 	    e->reason != WIRE_REASON_UNKNOWN)
 		return false;
-	if (strcmp(method, "txn") == 0)
-		return is_later_word(e->message);
-	/* In the current release, too, a key-value group rejects the stream
-	 * methods. */
-	return strncmp(method, "stream.", strlen("stream.")) != 0;
+	/* Users write the keywords of a transaction, and a key-value group of
+	 * any release rejects the stream methods. */
+	return strcmp(method, "txn") != 0 &&
+	       strncmp(method, "stream.", strlen("stream.")) != 0;
 }

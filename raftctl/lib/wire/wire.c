@@ -136,8 +136,8 @@ put_text(struct mp_buf *b, const char *text, size_t cap, bool or_nil)
 }
 
 /*
- * Return true for an error METHOD with the text of earlier releases.  It keeps
- * their bytes, which have no reason, and the receiver derives the reason.
+ * Return true for an error METHOD whose text names an unknown method.  It is
+ * sent without a reason, which the receiver derives from the text.
  */
 static bool
 is_reason_implied(const struct wire_error *e)
@@ -256,21 +256,13 @@ describe_unknown_error(struct mp_span raw, struct wire_error *e)
 		    sizeof(e->message) - used, " %02x", raw.p[i]);
 }
 
-/*
- * Return the reason of an error that was received.  Earlier releases send no
- * detail, which alone tells OTHER_KIND from UNKNOWN, and some send no reason.
- */
+/* Return the reason of an error that was received, see is_reason_implied(). */
 static enum wire_reason
 complete_reason(const struct wire_error *e)
 {
-	enum wire_reason old;
-
-	if (e->reason != WIRE_REASON_NONE && e->reason != WIRE_REASON_UNKNOWN)
-		return e->reason;
-	old = wire_reason_of_text(e->status, e->message);
-	if (e->reason == WIRE_REASON_UNKNOWN)
-		return old == WIRE_REASON_OTHER_KIND ? old : e->reason;
-	return old;
+	return e->reason != WIRE_REASON_NONE
+		   ? e->reason
+		   : wire_reason_of_text(e->status, e->message);
 }
 
 void

@@ -4,7 +4,6 @@
 #	slow_snapshot.py PATH MODE
 #
 #	advance	the snapshot advances, and then ends
-#	old	the same, but the status lacks written_bytes
 #	stuck	the snapshot neither advances nor ends
 #	hang	the server stops responding when the snapshot begins
 #
@@ -38,11 +37,9 @@ class Server:
             self.mode == "stuck" or self.age() < SNAPSHOT_S)
 
     def status(self):
-        snapshots = {"running": self.is_running()}
-        if self.mode != "old":
-            advances = self.is_running() and self.mode == "advance"
-            snapshots["written_bytes"] = (
-                int(self.age() * 1e6) if advances else 0)
+        advances = self.is_running() and self.mode == "advance"
+        snapshots = {"running": self.is_running(),
+                     "written_bytes": int(self.age() * 1e6) if advances else 0}
         return {"id": 1, "snapshots": snapshots}
 
     def request(self, connection, msgid, method):

@@ -51,8 +51,6 @@ done
 rm -r certs # the examples of cert need no server, so they have created it
 export RAFT_TIMEOUT=30s
 lab -n 1
-knows_streams() { [ "$(raftctl status -j | jq .level)" -ge 3 ]; }
-wait_for 30 knows_streams
 raftctl group add orders >"$T/out"
 for command in put get ls ttl incr edit txn export import append lease lock \
     status members tune group wait clients hash snapshot compact shell \

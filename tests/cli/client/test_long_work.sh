@@ -32,8 +32,8 @@ progress() { # NAME UNIT
 
 # ---- start the commands -----------------------------------------------------
 
-for mock in first:advance second:advance wal:advance old:old stuck:stuck \
-    hang:hang; do
+for mock in first:advance second:advance wal:advance quiet:advance \
+    stuck:stuck hang:hang; do
 	"$python" "$top/tests/cli/client/slow_snapshot.py" "$T/${mock%:*}" \
 	    "${mock#*:}" &
 	child $!
@@ -47,14 +47,14 @@ raftctl -t 20s --progress=json compact >compact.out 2>real.err
 peer=$(raftctl -t 20s -j status | jq -r .address)
 raftd -n 2 -d joiner -p "unix:$T/p2" --join "$peer" 2>joiner.log &
 child $!
-for mock in first second wal old stuck hang; do
+for mock in first second wal quiet stuck hang; do
 	wait_for 30 test -S $mock
 done
 wait_for 30 test -S p2
 
 begin compact raftctl -s "$T/first,$T/second" --progress=json compact
 begin wal raftwal compact -s "$T/wal" --progress=json
-begin old raftctl -s "$T/old" snapshot
+begin quiet raftctl -s "$T/quiet" snapshot
 begin stuck raftctl -s "$T/stuck" snapshot
 begin hang raftctl -s "$T/hang" snapshot
 begin ls sh -c 'raftctl ls k/ | { read -r _; sleep 6; wc -l; }'
@@ -73,8 +73,8 @@ is "compact shows its progress" "$(progress compact bytes)" \
 ends "raftwal compact waits, too" wal 0
 is "raftwal compact shows its progress" "$(progress wal bytes)" \
     '["compact",true,true]'
-ends "snapshot waits for a server that reports no amount" old 0
-is "no progress is shown without a terminal" "$(cat old.err)" ""
+ends "snapshot waits, too" quiet 0
+is "no progress is shown without a terminal" "$(cat quiet.err)" ""
 ends "snapshot exits with 124 if the snapshot is stuck" stuck 124
 like "the error names that cause" "$(cat stuck.err)" '*does not advance*'
 ends "snapshot exits with 69 if the server hangs" hang 69

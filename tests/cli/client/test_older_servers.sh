@@ -9,12 +9,9 @@ if [ -z "$python" ]; then
 	end
 fi
 
-# Replay the errors of release 682571c.  All releases have the same txn errors.
 jq -nc '[{list: "USAGE: no such option: \u0027sort\u0027",
     "history.compact": "METHOD: no method \u0027history.compact\u0027",
-    txn: "USAGE: an operation has no \u0027ttl\u0027"},
-    {txn: "USAGE: put has no \u0027ttl\u0027"},
-    {txn: "USAGE: put has no \u0027tll\u0027"}]' >"$T/answers"
+    txn: "USAGE: put has no \u0027tll\u0027"}]' >"$T/answers"
 "$python" "$top/tests/common/stub.py" "$T/stub" "$(cat "$T/answers")" &
 child $!
 wait_for 10 test -S "$T/stub"
@@ -28,10 +25,6 @@ like "the error names the earlier release and the option" "$(cat "$T/err")" \
 must_fail "a method that the server does not know exits with 75" 75 \
     raftctl -t 10s compact 7
 echo '{"then": []}' >"$T/txn"
-must_fail "a txn field that the server does not know exits with 75" 75 \
-    raftctl -t 10s txn "$T/txn"
-must_fail "a put field in txn that the server does not know exits with 75" 75 \
-    raftctl -t 10s txn "$T/txn"
 must_fail "a txn field that no release knows exits with 64" 64 \
     raftctl -t 10s txn "$T/txn"
 end

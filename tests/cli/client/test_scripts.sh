@@ -206,7 +206,7 @@ raftctl group rm keys
 raftctl -t 20s group add -r 1 --streams logs >"$T/out"
 digest() { raftctl -g logs status -j | jq -r .digest; }
 # A new group raises its feature level soon after its start.
-wait_for 20 sh -c 'raftctl -g logs status -j | jq_true ".level > 1"'
+wait_for 20 status_shows '.level == .level_known' -g logs
 before=$(digest)
 is "group keep -n prints the new limits" \
     "$(raftctl group keep -n --keep 1h logs)" \

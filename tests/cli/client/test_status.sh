@@ -153,11 +153,10 @@ END
 	    [.destroy[].id]]' "$T/tap.out")" '[1,[1,3],[2],[2]]'
 	# A new leader may not have heard from the new member yet.
 	in_sync='"in_sync":true,"lag_entries":0,"voter"'
-	members='"members":[{"id":1,'$in_sync':true},{"id":4,'$in_sync':false}]'
-	"$python" "$top/tests/common/stub.py" "$T/new" "[
-	    {$members,\"member.change\":\"CONDITION: unsafe: member 4 has not \
-caught up: it is 9 entries behind and cannot be reached\"},
-	    {$members,\"member.change\":{\"index\":7}}]" &
+	members='[{"id":1,'$in_sync':true},{"id":4,'$in_sync':false}]'
+	"$python" "$top/tests/cli/members/mock_groups.py" "$T/new" '{"1": {
+	    "members": ['"$members"'], "member.change": [{"code": "CONDITION",
+	    "message": "it lags", "reason": "BEHIND"}, {"index": 7}]}}' &
 	child $!
 	wait_for 10 test -S "$T/new"
 	ok "replace waits for the new member under a new leader" \
@@ -190,10 +189,10 @@ caught up: it is 9 entries behind and cannot be reached\"},
 	    "$(once raftsnap -s "$T/stub.DENIED" save "$T/none")" 1
 	is "raftwal prints an error message once" \
 	    "$(once raftwal compact -s "$T/stub.DENIED")" 1
-	# This member was in sync a moment ago, but its server has just exited.
+	# The server of this member has just exited.
 	"$python" "$top/tests/common/stub.py" "$T/ended" "[{\"id\":1,\"leader\":1,
 	    \"ready\":true,\"term\":2,\"members\":[{\"id\":1,$in_sync:true},
-	    {\"id\":2,$in_sync:true,\"link_error\":\"refused\"}]}]" &
+	    {\"id\":2,\"in_sync\":false,\"link_error\":\"refused\"}]}]" &
 	child $!
 	wait_for 10 test -S "$T/ended"
 	must_fail "health exits with 1 if the leader cannot reach a member" 1 \

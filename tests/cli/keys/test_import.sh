@@ -220,9 +220,6 @@ echo '[{"key":"a","value":"1"}]' >"$T/one"
 must_fail "import -n --prune needs the cluster" 69 offline --prune a "$T/one"
 echo '{"key":"a"}' >"$T/bad"
 must_fail "import -n finds a bad object without the cluster" 65 offline "$T/bad"
-knows_streams() { [ "$(raftctl status -j | jq .level)" -ge 3 ]; }
-ok "the server reaches level 3, which has stream groups" \
-    wait_for 30 knows_streams
 ok "group add --streams succeeds" raftctl -t 20s group add --streams logs
 seq -f "%01500g" 1 400 >"$T/lines"
 ok "append of 400 lines splits data that exceeds the limit" \

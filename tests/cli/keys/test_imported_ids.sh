@@ -6,8 +6,6 @@
 lab -n 1
 cd "$T" || exit 71
 export RAFT_TIMEOUT=30s
-has_level() { raftctl status -j | jq_true '.level >= 13'; }
-wait_for 30 has_level
 
 high=1700000000000000-0000
 store() { # KEY VALUE

@@ -36,15 +36,15 @@ settle() { # GROUP...
 
 # ---- feature levels ---------------------------------------------------------
 
-# Server 3 plays an older release.  It has no replica of the other groups.
-RAFT_LEVEL_MAX=3 lab -n 3 -- --election 1s --follower-reads refuse
-ok "the cluster reaches the level of its servers" wait_for 30 has_level 1 3
+# Server 3 plays the previous release.  It has no replica of the other groups.
+RAFT_LEVEL_MAX=16 lab -n 3 -- --election 1s --follower-reads refuse
+ok "the cluster reaches the level of its servers" wait_for 30 has_level 1 16
 raftctl group add --on 1,2 orders >/dev/null
-wait_for 30 has_level orders 3
-echo RAFT_LEVEL_MAX=3 >>"$RAFT_LAB/3.env"
+wait_for 30 has_level orders 16
+echo RAFT_LEVEL_MAX=16 >>"$RAFT_LAB/3.env"
 ok "two of three servers are upgraded" restart 1 2
 raftctl group add --streams --on 1 events >/dev/null
-ok "a new group reaches the level of group 1" wait_for 30 has_level events 3
+ok "a new group reaches the level of group 1" wait_for 30 has_level events 16
 # A leader proposes a new level in the turn in which it accepts a write, at the
 # latest.  The second write therefore follows that entry.
 for _ in 1 2; do
@@ -52,10 +52,10 @@ for _ in 1 2; do
 	raftctl -g events append t v >/dev/null
 done
 is "no group exceeds the level of group 1" \
-    "$(level 1) $(level orders) $(level events)" "3 3 3"
+    "$(level 1) $(level orders) $(level events)" "16 16 16"
 : >"$RAFT_LAB/3.env"
 ok "the last server is upgraded" restart 3
-wait_for 30 has_level 1 4
+wait_for 30 has_level 1 17
 for group in orders events; do
 	ok "group $group follows group 1 without a restart" \
 	    wait_for 30 has_level $group "$(level 1)"

@@ -12,9 +12,6 @@ if [ -z "$python" ]; then
 	end
 fi
 
-has_level() {
-	raftctl -s "$1" status -j | jq_true '.level >= 14'
-}
 token() { # GROUP
 	# shellcheck disable=SC2016 # for the inner shell
 	raftctl -g "$1" lock deploy -- sh -c 'echo $RAFT_LOCK_TOKEN'
@@ -38,8 +35,7 @@ END
 export RAFT_ELECTION=1s
 lab -n 3
 for id in 1 2 3; do
-	ok "server $id reaches the level" \
-	    wait_for 30 has_level "$(client_of $id)"
+	ok "server $id is ready" raftctl -s "$(client_of $id)" wait ready
 done
 away=$(follower)
 near=$(seq 3 | grep -v "$away" | head -n 1)

@@ -23,8 +23,7 @@ is_listed() { # GROUP
 	on_third get "raftkit/groups/$1"
 }
 
-# These rules need only the records of replicas, which begin at level 14.
-lab -n 4 -- --level-max 14
+lab -n 4
 raftctl wait healthy >/dev/null
 raftctl group add --on 3 again >/dev/null
 ok "a write right after group add succeeds" raftctl -g again put k v

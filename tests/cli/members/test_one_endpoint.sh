@@ -26,7 +26,6 @@ stays() { # RAFTCTL-ARGUMENT...
 check_ways() {
 	is "$how: group ls finds the leaders" \
 	    "$(patient -j group ls | jq -s -c 'map(.ok) | unique')" '[true]'
-	works group upgrade
 	works -g far put k v
 	works -g far lock l -- true
 	works -g logs append t first

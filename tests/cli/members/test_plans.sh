@@ -17,8 +17,6 @@ on_terminal() { # NAME TEXT COMMAND...
 
 # ---- group keep -------------------------------------------------------------
 
-knows_streams() { [ "$(raftctl status -j | jq .level)" -ge 3 ]; }
-wait_for 30 knows_streams
 raftctl group add --streams logs --keep 7d --keep-size 50G >"$T/out"
 limits() { raftctl -o raw group keep logs | xargs; }
 is "group keep prints the limits" "$(limits)" "logs 7d 50G"

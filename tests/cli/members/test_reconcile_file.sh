@@ -11,6 +11,7 @@ cd "$T" || exit 71
 jq -n '{members: [range(1; 4) | {id: ., address: "s\(.):1"}]}' >three
 jq '.members |= .[:1]' three >one
 members=$(jq -c '.members | map(. + {voter: true, in_sync: true,
+    can_lead: true, working: true, halves: 1,
     role: (if .id == 1 then "leader" else "follower" end)})' three)
 replace() { # FILE: replace the declaration
 	cp "$1" new && mv new file

@@ -43,6 +43,9 @@ def list_members(group):
             "client": [f"unix:{directory}/{server}.sock"],
             "voter": True,
             "in_sync": True,
+            "can_lead": True,
+            "working": True,
+            "halves": 1,
             "contact_ms": 1,
         }
         change = get_change("members", group, server)

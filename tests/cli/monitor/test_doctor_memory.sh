@@ -41,9 +41,9 @@ start_stub() { # SOCKET FILTER: serve the status after this change
 start_stub small '.memory_max = 400000000'
 like "doctor advises only more memory if no store would fit" \
     "$(notes -s "unix:$T/small")" "true * only 400 MB of memory; add memory: *"
-start_stub old 'del(.memory_max)'
-like "doctor skips the memory of a server of an earlier release" \
-    "$(notes -s "unix:$T/old")" "true not checked: *"
+start_stub unknown '.memory_max = 0'
+like "doctor skips the memory of a server that reports none" \
+    "$(notes -s "unix:$T/unknown")" "true not checked: *"
 
 raftctl -t 30s group add --streams events >out
 like "doctor counts an empty stream group" "$(notes)" \

@@ -1,6 +1,6 @@
 #!/bin/sh
 # test_explain.sh: --explain prints how long each part of a request took, or
-# that the server is too old to report it.  See
+# that the server has not reported it.  See
 # tests/cluster/monitor/test_explain.sh for slow disks and links.
 . "$(dirname "$0")/../../common/lib.sh"
 
@@ -53,7 +53,7 @@ if [ -n "$python" ]; then
 	    raftctl -s "$T/old" --explain put k v
 	like "put --explain reports that the server does not support it" \
 	    "$(cat "$T/tap.err")" \
-	    "put took *left over*$T/old runs an earlier release*"
+	    "put took *left over*$T/old has reported no timings*"
 	raftctl -s "$T/old" -j --explain put k v 2>"$T/err" >"$T/out"
 	is "put --explain -j reports that the server does not support it" \
 	    "$(jq -c '.explain | [.explained,

@@ -12,11 +12,8 @@ tool() { "$python" "$top/tests/cli/project/error_texts.py" "$@"; }
 # Only these functions may look at a text.  Other code must use the status and
 # the reason of the error.
 grep -v '^#' <<'END' | sort >"$T/allowed"
-# errors of earlier releases, and outcomes that sessions have stored
-check_links.c get_reason
+# errors that arrive without a reason, and outcomes that sessions have stored
 dispatch.c handle_answer
-member_faults.c read_error
-old_errors.c is_later_word
 session.c repeat_error
 wire.c complete_reason
 wire.c is_reason_implied
@@ -69,27 +66,20 @@ etcd() { # PATH REQUEST [CURL-OPTION...]
 	    jq -r '"\(.code // 0) \(.error // "ok")"'
 }
 
-# ---- feature level 1 --------------------------------------------------------
+# ---- another cluster --------------------------------------------------------
 
 small_segments
-lab -n 1 -- --gateway 127.0.0.1:0 --level-max 1
-at=$(gateway_of 1)
+lab -n 1
 stranger=$(raftctl -t 20s -j status | jq -r .address)
-# The gateway waits for a higher level until its timeout.
-etcd kv/txn '{success: [{request_txn: {}}]}' >"$T/level2" &
-level2=$!
 
 # ---- errors that a follower passes on ---------------------------------------
 
-lab -n 3 -- --gateway 127.0.0.1:0 --level-max 4
+lab -n 3 -- --gateway 127.0.0.1:0
 id=$(follower)
 server=$(client_of "$id")
 at=$(gateway_of "$id")
 raftctl -t 60s put --request-id once k 1
 raftctl -t 60s group add -r 3 --streams logs >"$T/out"
-etcd maintenance/alarm '{action: "ACTIVATE", alarm: "NOSPACE", memberID: 1}' \
-    >"$T/level5" &
-level5=$!
 
 fails 64 REUSED "already used" put --request-id once k 2
 fails 1 NO_MEMBER "is not a" demote 99
@@ -150,10 +140,4 @@ lists_members() {
 }
 wait_for 60 status_shows 'any(.links[]; .detail == "FOREIGN")' -s "unix:$T/c2"
 ok "doctor lists the members if a peer belongs to another cluster" lists_members
-
-# ---- the requests that need a higher level ----------------------------------
-
-wait "$level5" "$level2"
-like "a request that needs feature level 5" "$(cat "$T/level5")" "9 * 5, *"
-like "a request that needs another level" "$(cat "$T/level2")" "8 * 2, *"
 end

@@ -30,9 +30,6 @@ logged() { # ID COUNT
 call() { # PATH BODY [TOKEN]
 	curl -sf -m 30 -H "Authorization: ${3-}" "$url/v3/auth/$1" -d "$2"
 }
-has_level() {
-	raftctl -t 10s status -j | jq_true '.level >= 5'
-}
 root='{"name": "root", "password": "secret"}'
 printf '%s\n' "uid:$(id -u) admin" '* write jobs' >access
 export RAFT_ENDPOINTS="$T/c1,$T/c2,$T/c3"
@@ -42,7 +39,6 @@ open=$server
 serve 3 --client 127.0.0.1:0 --access "$T/access"
 guarded=$server
 raftctl -t 30s wait healthy >/dev/null
-wait_for 60 has_level
 url=http://$(raftctl -t 10s -s "$T/c1" status -j | jq -r .gateway)
 
 raftctl -t 20s put fruit apple >/dev/null

@@ -272,7 +272,6 @@ raftlab down
 # ---- a history of other operations ------------------------------------------
 
 lab -n 1 -- --txn-ops-max 8192
-wait_for 20 status_shows '.level > 1'
 jq -n '{then: [range(2000) | {put: {key: "k\(.)", value: "v"}}]}' |
     raftctl txn >"$T/out"
 echo '{"then": [{"txn": {"else": [{"del": {"key": "nested"}}]}},

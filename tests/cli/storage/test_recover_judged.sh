@@ -82,23 +82,22 @@ ok "a running server exposes the copy, too" wait_for 30 is_exposed paused
 ok "it does not blame the proper directory" keeps_majority 2
 raftlab kill 1
 
-# An older raftwal prints fewer keys.  Pretend that server 2 has got a new disk
-# since server 1 last met it.
-mkdir older
-cp "$(command -v raftctl)" older
-cat >older/raftwal <<'EOF'
+# The status of a running server has fewer keys than raftwal prints.  Omit them,
+# and pretend that server 2 has got a new disk since server 1 last met it.
+mkdir brief
+cp "$(command -v raftctl)" brief
+cat >brief/raftwal <<'EOF'
 #!/bin/sh
 raftwal "$@" | jq -c 'del(.identity.life_boot, .identity.nonces, .peers[].nonce) |
     if .identity.id == 2 then .identity += {life: 999, uuid: ("0" * 32)}
     else . end'
 EOF
-chmod +x older/raftwal
-like "an outdated record does not count with an older raftwal" \
-    "$(older/raftctl recover plan 1 2 2>&1)" "*no recovery is needed"
+chmod +x brief/raftwal
+like "an outdated record does not count without these keys" \
+    "$(brief/raftctl recover plan 1 2 2>&1)" "*no recovery is needed"
 
 # ---- a directory without a vote ---------------------------------------------
 
-# The planners of earlier releases know only this key.
 raftd -n 9 -d "$T/new" -p "unix:$T/p9" -c "unix:$T/c9" --join "unix:$T/p0" \
     2>new.log &
 child $!

@@ -202,28 +202,18 @@ START_TEST(test_unknown_errors_become_bug_and_keep_their_text)
 }
 END_TEST
 
-/* Earlier releases send these texts without a reason. */
-START_TEST(test_reason_is_derived_from_the_message)
+/* Servers send these texts without a reason. */
+START_TEST(test_reason_of_an_unknown_method_is_derived_from_the_message)
 {
 	static const struct {
 		const char *message;
 		enum wire_reason reason;
 	} cases[] = {
-	    {"number 1 of the session was another request", WIRE_REASON_REUSED},
-	    {"unsafe: member 4 has not caught up: it is 7 entries behind",
-		WIRE_REASON_BEHIND},
-	    {"unsafe: voters 1,2 to 1", WIRE_REASON_UNSAFE},
-	    {"server 4 at h:1 cannot be added: refused: not a member",
-		WIRE_REASON_TURNED},
-	    {"server 4 at h:1 cannot be added: no answer",
-		WIRE_REASON_NOT_ADDED},
-	    {"7 is not a member", WIRE_REASON_NO_MEMBER},
-	    {"member 7 votes already", WIRE_REASON_VOTES},
-	    {"key '7 is not a member' was not stored", WIRE_REASON_NONE},
-	    {"number x", WIRE_REASON_NONE},
-	    {"key 'unsafe: x' was not stored", WIRE_REASON_NONE},
+	    {"no method 'paint'", WIRE_REASON_UNKNOWN},
+	    {"no such method: 'paint'", WIRE_REASON_UNKNOWN},
+	    {"a stream group has no method 'paint'", WIRE_REASON_NONE},
 	};
-	struct wire_error e = {.status = WIRE_CONDITION}, out;
+	struct wire_error e = {.status = WIRE_METHOD}, out;
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		(void)snprintf(
@@ -252,22 +242,22 @@ START_TEST(test_each_reason_arrives_with_any_text)
 }
 END_TEST
 
-/* Earlier releases send UNKNOWN_WORD for these errors, too. */
 START_TEST(test_other_kind_of_group_is_no_sign_of_an_older_server)
 {
 	struct wire_error e;
 
-	(void)wire_fail(
-	    &e, WIRE_USAGE, WIRE_REASON_UNKNOWN, "no such option: 'partition'");
+	(void)wire_fail(&e, WIRE_USAGE, WIRE_REASON_OTHER_KIND,
+	    "no such option: 'partition'");
 	e = write_and_read(&e, true);
 	ck_assert(!wire_is_older("put", &e));
-	(void)wire_fail(&e, WIRE_METHOD, WIRE_REASON_UNKNOWN,
+	(void)wire_fail(&e, WIRE_METHOD, WIRE_REASON_OTHER_KIND,
 	    "no method 'put': this is a stream group, without keys");
 	e = write_and_read(&e, true);
 	ck_assert(!wire_is_older("put", &e));
 	(void)wire_fail(&e, WIRE_METHOD, WIRE_REASON_UNKNOWN, "other words");
 	e = write_and_read(&e, true);
 	ck_assert(wire_is_older("put", &e));
+	ck_assert(!wire_is_older("txn", &e));
 }
 END_TEST
 
@@ -286,7 +276,8 @@ main(void)
 	tcase_add_test(t, test_cause_within_the_message_is_printed_once);
 	tcase_add_test(t, test_long_text_is_truncated_between_characters);
 	tcase_add_test(t, test_unknown_errors_become_bug_and_keep_their_text);
-	tcase_add_test(t, test_reason_is_derived_from_the_message);
+	tcase_add_test(
+	    t, test_reason_of_an_unknown_method_is_derived_from_the_message);
 	tcase_add_loop_test(
 	    t, test_each_reason_arrives_with_any_text, 1, WIRE_REASON_COUNT);
 	tcase_add_test(
