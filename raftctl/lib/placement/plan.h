@@ -23,7 +23,7 @@ struct plan_server {
 	bool is_voter, is_in_sync, is_leaving;
 	bool is_gone;	 /* silent for so long that its replicas are rebuilt */
 	bool is_steady;	 /* back for so long that replicas may return to it */
-	bool knows_room; /* a server of an earlier release reports none */
+	bool knows_room; /* the leader has a report of `room` */
 	uint64_t room;	 /* bytes that copies may take on its disk */
 	/* set by plan_count(), as after all moves */
 	bool is_drained; /* or being replaced */

@@ -11,8 +11,8 @@
  * exists.  A claim is a name that is unique to one attempt.  Its text up to the
  * first blank names the worker.
  *
- * Workers of earlier releases change these keys with transactions, and may
- * share a queue with the servers' methods (raftd/fsm/kv/job_methods.h).
+ * The servers' methods change these keys (raftd/fsm/kv/job_methods.h), but
+ * clients can also write them directly, as an import does.
  *
  * NOTE: the state machine calls these functions, so their results must never
  * change without a new feature level.

@@ -176,15 +176,11 @@ enum wire_status wire_fail(struct wire_error *, enum wire_status,
     enum wire_reason, const char *fmt, ...)
     __attribute__((format(printf, 4, 5)));
 
-/*
- * Derive a reason from a text.  Use this function only for the errors of
- * earlier releases, and for the outcomes that sessions have stored.
- */
+/* Derive a reason from the text of an error that has arrived without one. */
 enum wire_reason wire_reason_of_text(enum wire_status, const char *text);
 /*
  * Return true if the error shows that the server runs an earlier release.  Such
- * a server rejects methods, options or transaction keywords that were added
- * later.
+ * a server rejects methods or options that were added later.
  */
 bool wire_is_older(const char *method, const struct wire_error *);
 /* Return the name that raftrpc(5) documents, such as "REUSED", or NULL. */

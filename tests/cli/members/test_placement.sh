@@ -29,7 +29,8 @@ mock() {
 	    --arg names "$name" --argjson servers "$servers" '
 	    ($names / "" | to_entries | map({key: "raftkit/groups/\(.key + 2)",
 		value: "\(.value) 1 1=unix:/p1,2=unix:/p2,3=unix:/p3"})) as $g |
-	    [{get: [{value: "9", mod_rev: 1}], list: [{records: $g, more: false}],
+	    [{get: [{value: "9", mod_rev: 1}],
+		list: [{records: $g, more: false}],
 		txn: [{succeeded: true}], members: [$servers]},
 		$ARGS.positional[]] |
 	    with_entries(.key |= "\(. + 1)")' --jsonargs "$@")" &

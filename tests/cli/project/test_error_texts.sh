@@ -13,7 +13,6 @@ tool() { "$python" "$top/tests/cli/project/error_texts.py" "$@"; }
 # the reason of the error.
 grep -v '^#' <<'END' | sort >"$T/allowed"
 # errors that arrive without a reason, and outcomes that sessions have stored
-dispatch.c handle_answer
 session.c repeat_error
 wire.c complete_reason
 wire.c is_reason_implied
