@@ -10,13 +10,10 @@ if [ -z "$python" ]; then
 fi
 cd "$T" || exit 71
 export RAFT_ENDPOINTS="unix:$T/d/raftd.sock" RAFT_TIMEOUT=30s
-serve() { # OPTION...
-	raftd -n 1 -d "$T/d" -p "unix:$T/p" --bootstrap "1=unix:$T/p" \
-	    "$@" 2>>log &
-	server=$!
-	child $server
-	raftctl wait healthy >/dev/null
-}
+raftd -n 1 -d "$T/d" -p "unix:$T/p" --bootstrap "1=unix:$T/p" 2>>log &
+child $!
+raftctl wait healthy >/dev/null
+
 states() { # QUEUE
 	raftctl job ls "$1" | jq -r .state | xargs
 }
@@ -47,8 +44,6 @@ hold_retry() { # QUEUE
 	held=$!
 	child $held
 }
-
-serve
 
 # ---- jobs of this cluster
 
