@@ -408,11 +408,12 @@ forward_request(struct host *h, struct request *r, uint64_t leader)
 /*
  * Return true if a follower serves this linearizable read itself.  It always
  * does for a stale read whose data was too old, so that later ones are fresh.
+ * Below the floor, its state has old rules, so it leaves reads to the leader.
  */
 static bool
 is_local_read(const struct host *h, const struct request *r)
 {
-	return r->kind == REQUEST_QUERY &&
+	return r->kind == REQUEST_QUERY && !host_is_below_floor(h) &&
 	       (r->is_bounded || h->opt.follower_reads == FOLLOWER_READS_LOCAL);
 }
 
