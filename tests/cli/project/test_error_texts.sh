@@ -12,8 +12,7 @@ tool() { "$python" "$top/tests/cli/project/error_texts.py" "$@"; }
 # Only these functions may look at a text.  Other code must use the status and
 # the reason of the error.
 grep -v '^#' <<'END' | sort >"$T/allowed"
-# errors that arrive without a reason, and outcomes that sessions have stored
-session.c repeat_error
+# errors that arrive without a reason
 wire.c complete_reason
 wire.c is_reason_implied
 # the ID of another server at a member's address, which is in no field
