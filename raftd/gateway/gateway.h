@@ -89,7 +89,7 @@ struct gateway {
 	/* the sources that other watches can join, see watch_internal.h */
 	RB_HEAD(source_tree, source) watch_sources;
 	/* the last state that raftd reported, see etcd_cluster.c */
-	uint64_t cluster, member, term, leader, revision, level;
+	uint64_t cluster, member, term, leader, revision;
 	char address[256]; /* address that raftd reports to clients */
 	/* time when raftd lost its leader; 0: there is a leader */
 	uint64_t leaderless_ns;

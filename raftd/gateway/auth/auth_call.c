@@ -85,8 +85,8 @@ fail_call(struct auth_call *c, enum wire_status status, const char *message)
 	struct wire_error e = {.status = status};
 
 	(void)snprintf(e.message, sizeof(e.message), "%s", message);
-	/* Both arise here only after raftd has refused the guard. */
-	if (status == WIRE_CONDITION || status == WIRE_UNKNOWN)
+	/* This status arises here only after raftd has refused the guard. */
+	if (status == WIRE_CONDITION)
 		e.reason = WIRE_REASON_GUARD;
 	end_call(c, &(struct client_reply){.status = status, .error = &e});
 }
@@ -124,8 +124,6 @@ remaining_ms(const struct auth_call *c)
 
 /*
  * Append the guard.  Return false if the keys of the leases must be read first.
- * Below FSM_LEVEL_FENCES, raftd may check them only in the state of this
- * server, which is too old for some requests.
  */
 static bool
 put_guard(struct auth_call *c)
@@ -139,9 +137,6 @@ put_guard(struct auth_call *c)
 	mp_put_kv_u64(&c->message, "auth", c->table_rev);
 	if (!c->has_ranges)
 		return true;
-	if (c->survey == NULL && x->auth.needs_latest_lease &&
-	    x->gateway->level < FSM_LEVEL_FENCES)
-		return false;
 	mp_put_str(&c->message, "leases");
 	mp_put_array(&c->message, 1);
 	return lease_put_ranges(&c->message, x, c->survey);
@@ -274,17 +269,6 @@ auth_is_outdated(const struct client_reply *r)
 	       r->error->reason == WIRE_REASON_GUARD;
 }
 
-/*
- * Return true if an earlier attempt of a refused write may yet be applied.
- * Below FSM_LEVEL_FENCES, that attempt can be in the log without its guard.
- */
-static bool
-is_uncertain(const struct auth_call *c, const struct client_reply *r)
-{
-	return (c->opt.flags & CLIENT_READ) == 0 && r->attempts > 1 &&
-	       c->x->gateway->level < FSM_LEVEL_FENCES;
-}
-
 static void
 on_reply(const struct client_reply *r, void *ctx)
 {
@@ -295,10 +279,7 @@ on_reply(const struct client_reply *r, void *ctx)
 
 	if (c->opt.may_abandon)
 		c->x->open_call = NULL;
-	if (auth_is_outdated(r) && is_uncertain(c, r)) {
-		fail_call(c, WIRE_UNKNOWN,
-		    "the users have changed, and the outcome is unknown");
-	} else if (auth_is_outdated(r)) {
+	if (auth_is_outdated(r)) {
 		c->is_refused = true;
 		forget_survey(c);
 		await_table(c);

@@ -78,10 +78,7 @@ static const struct number request_numbers[] = {
 	"Number of writes that failed or whose outcome is unknown."},
 };
 
-/*
- * Write a metric for each entry of number[] that raftd has reported in `m`.
- * Older versions of raftd do not report all entries.
- */
+/* Write a metric for each entry of number[] that has a number in `m`. */
 static void
 put_numbers(struct mp_buf *b, const struct mp_map *m,
     const struct number *number, size_t count)

@@ -40,7 +40,6 @@ query_alarms(struct exchange *x, const char *read, exchange_reply_cb *cb)
 	mp_put_u64(&b, 0);
 	mp_put_map(&b, 1);
 	mp_put_kv_str(&b, "read", read);
-	x->handles_errors = true;
 	rpc_call(x, "alarm.list", &b, CLIENT_READ, cb);
 }
 
@@ -71,16 +70,6 @@ on_activated_alarms(struct exchange *x, const struct client_reply *r)
 	uint64_t member;
 	uint32_t count;
 
-	/* A leader with an older release does not know the method.  Its cluster
-	 * cannot have such alarms. */
-	if (r->status == WIRE_METHOD) {
-		send_alarms(x);
-		return;
-	}
-	if (r->status != WIRE_OK) {
-		rpc_fail(x, r->error);
-		return;
-	}
 	if (reply_map(r, &m) < 0 ||
 	    reply_list(&m, "members", &list, &count) < 0) {
 		rpc_end_bad_reply(x);
@@ -139,10 +128,6 @@ on_alarm_change(struct exchange *x, const struct client_reply *reply)
 	struct mp_map m;
 	bool has_changed;
 
-	if (reply->status != WIRE_OK) {
-		etcd_fail(x, reply->error);
-		return;
-	}
 	if (reply_map(reply, &m) < 0 ||
 	    mp_get_bool(&m, "changed", &has_changed) < 0) {
 		rpc_end_bad_reply(x);
@@ -163,14 +148,12 @@ change_alarm(struct exchange *x, const char *method)
 	mp_put_array(&b, 2);
 	mp_put_u64(&b, pb_u64(rpc_of(x)->request, ALARM_MEMBER));
 	mp_put_map(&b, 0);
-	x->handles_errors = true;
 	rpc_call(x, method, &b, CLIENT_SESSION, on_alarm_change);
 }
 
 /*
  * Deactivate an alarm only if a client has activated it.  Otherwise the request
- * must succeed without a write, which a full disk or a low feature level would
- * prevent.
+ * must succeed without a write, which a full disk would prevent.
  */
 static void
 deactivate_if_listed(struct exchange *x, const struct client_reply *r)
@@ -180,10 +163,6 @@ deactivate_if_listed(struct exchange *x, const struct client_reply *r)
 	struct mp_map m;
 	uint32_t count;
 
-	if (r->status != WIRE_OK) {
-		on_activated_alarms(x, r);
-		return;
-	}
 	if (reply_map(r, &m) < 0 ||
 	    reply_list(&m, "members", &list, &count) < 0) {
 		rpc_end_bad_reply(x);

@@ -244,7 +244,7 @@ get_hash(struct exchange *x, struct password_input in, struct mp_span *hash)
 
 /*
  * Put a new password into the row of a user.  Replace an empty password by a
- * random one, because older servers in the cluster accept empty passwords.  An
+ * random one, because a login with SCRAM would accept the empty password.  An
  * empty hash would prevent later changes of the password.
  */
 static bool

@@ -144,13 +144,12 @@ has_joined(const struct client_reply *r, uint64_t self)
 static void
 on_raftd_status(const struct client_reply *r, void *ctx)
 {
-	enum { ID, CLUSTER_ID, LEADER, SEEN, TERM, LEVEL, REV, GATEWAY, KEYS };
+	enum { ID, CLUSTER_ID, LEADER, SEEN, TERM, REV, GATEWAY, KEYS };
 	static const struct mp_span keys[KEYS] = {[ID] = FIELD_KEY("id"),
 	    [CLUSTER_ID] = FIELD_KEY("cluster"),
 	    [LEADER] = FIELD_KEY("leader"),
 	    [SEEN] = FIELD_KEY("leader_changes"),
 	    [TERM] = FIELD_KEY("term"),
-	    [LEVEL] = FIELD_KEY("level"),
 	    [REV] = FIELD_KEY("rev"),
 	    [GATEWAY] = FIELD_KEY("gateway")};
 	struct gateway *g = ctx;
@@ -176,7 +175,6 @@ on_raftd_status(const struct client_reply *r, void *ctx)
 	require_leader_probe(g);
 	if (has_joined(r, g->member))
 		auth_server_joined(&g->auth);
-	(void)field_opt_u64(v[LEVEL], &g->level);
 	if (rev > g->revision)
 		g->revision = rev;
 	g->cluster = hash_to_id(cluster);
@@ -316,8 +314,7 @@ on_local_members(struct exchange *x, const struct client_reply *r)
 	uint32_t count;
 
 	x->handles_errors = false;
-	/* Only the leader can help if this server has not joined yet, or if
-	 * raftd is older than the gateway. */
+	/* Only the leader can help if this server has not joined yet. */
 	if (r->status != WIRE_OK || mp_read_array(&list, &count) < 0 ||
 	    count == 0)
 		query_raftd(x, "members", rpc_timeout_ms(x), on_members);

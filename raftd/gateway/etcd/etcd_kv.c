@@ -120,15 +120,6 @@ etcd_begin_write(struct exchange *x, struct pb request)
 	return false;
 }
 
-void
-etcd_fail(struct exchange *x, const struct wire_error *e)
-{
-	if (e->status == WIRE_BUSY && e->reason == WIRE_REASON_LEVEL_GATEWAYS)
-		rpc_end(x, GRPC_FAILED_PRECONDITION, e->message);
-	else
-		rpc_fail(x, e);
-}
-
 /*
  * Return true if the params contain more objects than raftd accepts.  raftd
  * would close the connection, which also carries the calls of other clients.

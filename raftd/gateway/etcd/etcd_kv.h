@@ -123,11 +123,6 @@ bool etcd_begin_write(struct exchange *, struct pb request);
  */
 void etcd_send_txn(struct exchange *, struct mp_buf *params, const char *why,
     exchange_reply_cb *);
-/*
- * End the call like rpc_fail().  If the cluster's feature level is too low for
- * the request, report this cause.
- */
-void etcd_fail(struct exchange *, const struct wire_error *);
 /* Append a response without its header.  Return 0 or -EPROTO. */
 int etcd_unpack_put(struct mp_buf *, struct mp_cur result);
 int etcd_unpack_delete(struct mp_buf *, struct mp_cur result);

@@ -97,14 +97,12 @@ need_renewal(struct auth_check *c, struct pb m)
 static void
 need_revoke(struct auth_check *c, struct pb m)
 {
-	c->request->needs_latest_lease = true;
 	auth_need_lease(c, AUTH_WRITE, pb_u64(m, LEASE_ID));
 }
 
 static void
 need_time_to_live(struct auth_check *c, struct pb m)
 {
-	c->request->needs_latest_lease = true;
 	if (pb_u64(m, TTL_KEYS) != 0)
 		auth_need_lease(c, AUTH_READ, pb_u64(m, LEASE_ID));
 }

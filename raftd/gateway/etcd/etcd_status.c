@@ -17,24 +17,6 @@
 /* After this time, the status omits the alarms that clients have activated. */
 #define ALARMS_MS 500
 
-/*
- * Return the size of the store.  Older versions of raftd do not report this
- * size; in that case, return the size of the newest snapshot.
- */
-static uint64_t
-store_size(const struct mp_map *status)
-{
-	struct mp_map snapshots;
-	struct mp_cur c;
-	uint64_t size = 0;
-
-	if (mp_get_u64(status, "store_bytes", &size) < 0 &&
-	    mp_get(status, "snapshots", &c) == 0 &&
-	    mp_read_mapping(&c, &snapshots) == 0)
-		(void)mp_opt_u64(&snapshots, "bytes", &size);
-	return size;
-}
-
 /* Append an alarm to the errors, in the text format of Protocol Buffers. */
 static void
 put_alarm_text(struct mp_buf *b, uint64_t member, const char *name)
@@ -136,7 +118,7 @@ query_status_alarms(struct exchange *x)
 static void
 on_status(struct exchange *x, const struct client_reply *reply)
 {
-	uint64_t leader = 0, term, commit, applied, size, quota = 0;
+	uint64_t leader = 0, term, commit, applied, size = 0, quota = 0;
 	struct rpc *r = rpc_of(x);
 	struct mp_buf *b = &r->answer;
 	struct mp_span role;
@@ -151,7 +133,7 @@ on_status(struct exchange *x, const struct client_reply *reply)
 		rpc_end_bad_reply(x);
 		return;
 	}
-	size = store_size(&m);
+	(void)mp_opt_u64(&m, "store_bytes", &size);
 	if (size == 0)
 		size = 1; /* etcdctl 3.6 divides by the size */
 	(void)mp_opt_u64(&m, "store_max", &quota);

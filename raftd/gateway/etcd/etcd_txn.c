@@ -363,10 +363,6 @@ on_txn(struct exchange *x, const struct client_reply *reply)
 	struct past_txn *t;
 	struct mp_map m;
 
-	if (reply->status != WIRE_OK) {
-		etcd_fail(x, reply->error);
-		return;
-	}
 	t = new_txn(x, &result);
 	if (t == NULL)
 		return;
@@ -431,7 +427,6 @@ etcd_txn(struct exchange *x, struct pb m)
 	}
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
-	x->handles_errors = true;
 	why = etcd_pack_txn(&b, m, ops_max);
 	ret = why == NULL ? etcd_check_duplicates(m) : 0;
 	b.failed |= ret == -ENOMEM;

@@ -24,7 +24,6 @@ struct batch {
 };
 
 struct renewal_queue {
-	struct upstream *upstream;
 	struct timer send;
 	struct renewal_list waiting;
 	unsigned batches; /* number of open batches */
@@ -245,8 +244,6 @@ send_waiting_cb(void *arg)
 {
 	struct renewal_queue *q = arg;
 
-	if (gateway_of(q->upstream->process)->level < FSM_LEVEL_GATEWAYS)
-		send_separately(&q->waiting);
 	while (q->batches < BATCHES_MAX && !TAILQ_EMPTY(&q->waiting))
 		send_some(q);
 }
@@ -264,7 +261,6 @@ queue_of(struct upstream *u)
 	q = calloc(1, sizeof(*q));
 	if (q == NULL)
 		return NULL;
-	q->upstream = u;
 	timer_init(&q->send, u->process, send_waiting_cb, q);
 	TAILQ_INIT(&q->waiting);
 	u->renewals = q;

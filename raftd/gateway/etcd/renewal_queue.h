@@ -9,7 +9,6 @@
  *
  * If a batch fails, the queue repeats each of its renewals as a separate
  * request.  A lease that the client may not renew thus affects no other lease.
- * Below feature level 5, all renewals are separate requests.
  *
  * Ownership: the queue owns the renewals.  Their creator can use each one until
  * it calls renewal_release().

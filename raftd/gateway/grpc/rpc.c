@@ -527,8 +527,7 @@ rpc_convert_error(const struct wire_error *e, const char **message)
 	case WIRE_BUSY:
 		if (is_future(e, message))
 			return GRPC_OUT_OF_RANGE;
-		if (e->reason != WIRE_REASON_LEVEL &&
-		    e->reason != WIRE_REASON_LEVEL_GATEWAYS)
+		if (e->reason != WIRE_REASON_LEVEL)
 			*message = "etcdserver: too many requests";
 		return GRPC_RESOURCE_EXHAUSTED;
 	case WIRE_NOSPACE:

@@ -127,7 +127,6 @@ struct exchange_auth {
 	struct mp_span user;
 	/* right that the keys of the named leases require; 0: no leases */
 	uint8_t lease_right;
-	bool needs_latest_lease;
 	struct mp_buf leases;		    /* array of uint64_t */
 	void (*restart)(struct exchange *); /* see auth_poll() */
 };

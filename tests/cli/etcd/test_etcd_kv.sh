@@ -24,15 +24,12 @@ alarm() { # ACTION MEMBER
 }
 too_many="etcdserver: too many operations in txn request"
 too_large="etcdserver: request is too large"
-has_level() { [ "$(raftctl status --all -j | jq .level | sort -u)" = "$1" ]; }
 
-# ---- a lower feature level, and a low limit for requests --------------------
+# ---- low limits for requests ------------------------------------------------
 
-lab -n 1 -- --gateway 127.0.0.1:0 --level-max 4 --txn-ops-max 200 \
+lab -n 1 -- --gateway 127.0.0.1:0 --txn-ops-max 200 \
     --gateway-request-max 10K
 at=$(gateway_of 1)
-ok "the cluster reaches feature level 4" wait_for 30 has_level 4
-is "deactivating an alarm needs no feature level" "$(alarm DEACTIVATE 0)" ""
 is "a put below --gateway-request-max succeeds" \
     "$(etcd kv/put '{key: "YQ==", value: ("AAAA" * 3400)}' 'has("header")')" true
 is "a put above --gateway-request-max is refused" \
@@ -40,12 +37,7 @@ is "a put above --gateway-request-max is refused" \
 jq -nc '{"then": [{get: {key: "\(range(201))"}}]}' >"$T/txn"
 must_fail "--txn-ops-max also applies to raftctl" 64 raftctl txn "$T/txn"
 like "the error names the limit" "$(cat "$T/err")" "*201, the limit is 200*"
-# These requests wait seven seconds for a higher level.  The end of the test
-# checks their responses.
-etcd kv/txn '{success: [put("\(range(129))")]}' . >"$T/low_txn" &
-low_txn=$!
-alarm ACTIVATE 0 >"$T/low_alarm" &
-low_alarm=$!
+raftlab down
 
 # ---- the first revision -----------------------------------------------------
 
@@ -59,7 +51,6 @@ done
 at=$(gateway_of "$(follower)")
 is "the first put gets revision 2" \
     "$(etcd kv/put '{key: "YQ=="}' .header.revision)" 2
-ok "the cluster reaches feature level 16" wait_for 30 has_level 16
 
 # ---- limits -----------------------------------------------------------------
 
@@ -213,10 +204,4 @@ is "a client deactivates each alarm once" \
     "0 NOSPACE; ; 2 NOSPACE"
 is "puts succeed after the last alarm" \
     "$(etcd kv/put '{key: "YQ=="}' 'has("header")')" true
-
-wait "$low_txn" "$low_alarm"
-like "a long transaction needs feature level 5" "$(cat "$T/low_txn")" \
-    "the request needs feature level 5, *"
-like "an alarm needs feature level 5" "$(cat "$T/low_alarm")" \
-    "the request needs feature level 5, *"
 end

@@ -8,12 +8,11 @@ if [ -z "$python" ]; then
 	end
 fi
 # Start a server.  Clients of its gateway may write only keys below mine/.
-server() { # NAME ARGUMENT...
+server() { # NAME
 	name=$1
-	shift
 	raftd -n 1 -d "$T/$name" --bootstrap "1=unix:$T/$name.p" \
 	    -c "unix:$T/$name.c" --access "$T/access" --gateway 127.0.0.1:0 \
-	    "$@" 2>>"$T/log" &
+	    2>>"$T/log" &
 	pid=$!
 	child $pid
 	export RAFT_ENDPOINTS="unix:$T/$name.c" RAFT_TIMEOUT=30s
@@ -67,13 +66,6 @@ is "a renewal as JSON gets its response" \
     "$(curl -s "$at/v3/lease/keepalive" -d "{\"ID\": $empty}" |
     jq -r .result.TTL)" 102
 ok "the server exits without an error" stop
-
-server old --level-max 4
-is "renewals get their responses in order at feature level 4" \
-    "$(renew_three 700 | cksum)" "$(expected 700 | cksum)"
-is "no request fails at feature level 4" \
-    "$(raftctl status -j | jq .requests.failed)" 0
-ok "the server at feature level 4 exits without an error" stop
 is "the log has no sanitizer or assertion error" \
     "$(grep -E 'Sanitizer|runtime error|Assertion' "$T/log")" ""
 end

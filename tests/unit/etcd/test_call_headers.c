@@ -40,7 +40,6 @@ setup(void)
 	gateway.process.connections_max = CLIENTS;
 	gateway.in_max = gateway.process.value_len_max = 4096;
 	gateway.auth.leader.valid_ns = UINT64_MAX;
-	gateway.level = FSM_LEVEL_LAST;
 	for (int i = 0; i < CLIENTS; i++)
 		client[i] = recorded_connect();
 }

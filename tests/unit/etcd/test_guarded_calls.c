@@ -32,14 +32,13 @@ read_clock(const struct process *d)
 }
 
 static void
-refuse_guard(const char *method, uint32_t attempts)
+refuse_guard(const char *method)
 {
 	const struct wire_error e = {
 	    .status = WIRE_CONDITION, .reason = WIRE_REASON_GUARD};
 
 	end_call(find_call(method),
-	    &(struct client_reply){
-		.status = e.status, .error = &e, .attempts = attempts});
+	    &(struct client_reply){.status = e.status, .error = &e});
 }
 
 static void
@@ -131,7 +130,6 @@ setup_without_table(void)
 	now_ns = gateway.auth.started_ns + 2 * AUTH_START_NS;
 	gateway.process.connections_max = CLIENTS;
 	gateway.in_max = gateway.process.value_len_max = 4096;
-	gateway.level = 8;
 	for (int i = 0; i < CLIENTS; i++)
 		client[i] = recorded_connect();
 	add((struct auth_row){AUTH_ENABLED, .key = S("secret")});
@@ -170,7 +168,7 @@ START_TEST(test_call_is_repeated_with_the_new_table)
 {
 	start_put();
 	add_user(S("c"));
-	refuse_guard("put", 2);
+	refuse_guard("put");
 	send_tables();
 	ck_assert_uint_eq(find_call("put")->guard.auth, table_rev);
 	ck_assert_uint_eq(find_call("put")->guard.set_count, 0);
@@ -182,7 +180,7 @@ START_TEST(test_call_without_permission_is_not_repeated)
 	start_put();
 	change_table((struct auth_change){
 	    .remove = {{.kind = AUTH_MEMBER}}, .remove_count = 1});
-	refuse_guard("put", 1);
+	refuse_guard("put");
 	send_tables();
 	ck_assert(has_response("permission denied"));
 	ck_assert_ptr_null(find_call("put"));
@@ -210,18 +208,9 @@ START_TEST(test_call_is_repeated_only_until_its_timeout)
 	start_put();
 	add_user(S("c"));
 	now_ns += 60000 * TIMER_MS;
-	refuse_guard("put", 1);
+	refuse_guard("put");
 	send_tables();
 	ck_assert(has_response("too many requests"));
-}
-END_TEST
-
-START_TEST(test_uncertain_write_is_not_repeated_below_level_8)
-{
-	gateway.level = 7;
-	start_put();
-	refuse_guard("put", 2);
-	ck_assert(has_response("request timed out"));
 }
 END_TEST
 
@@ -298,9 +287,24 @@ send_lease(char key)
 	answer(find_call("lease.show"), &b);
 }
 
-START_TEST(test_revoke_reads_the_latest_lease_below_level_8)
+/* Give the user "a" more permissions than a guard can hold. */
+static void
+add_many_ranges(void)
 {
-	gateway.level = 7;
+	char key[16];
+
+	for (int i = 0; i < GUARD_RANGES_MAX; i++) {
+		(void)snprintf(key, sizeof(key), "x%04d", i);
+		add((struct auth_row){AUTH_PERMISSION, S("a"),
+		    mp_span(key, strlen(key)), .number = AUTH_READ_WRITE});
+	}
+	auth_tick(&gateway.process);
+	send_tables();
+}
+
+START_TEST(test_revoke_reads_the_lease_if_the_ranges_do_not_fit)
+{
+	add_many_ranges();
 	post(0, "lease/revoke", "{\"ID\": 1}");
 	run_events();
 	send_lease("ab"[_i]);
@@ -313,13 +317,13 @@ START_TEST(test_changes_of_the_table_use_up_no_surveys)
 {
 	const struct wire_error e = {.status = WIRE_DENIED};
 
-	gateway.level = 7;
+	add_many_ranges();
 	post(0, "lease/revoke", "{\"ID\": 1}");
 	run_events();
 	for (int i = 0; i < 20; i++) {
 		send_lease('a');
 		table_rev++;
-		refuse_guard("lease.revoke", 1);
+		refuse_guard("lease.revoke");
 		send_tables();
 	}
 	send_lease('a');
@@ -399,11 +403,10 @@ main(void)
 	tcase_add_test(t, test_call_without_permission_is_not_repeated);
 	tcase_add_test(t, test_slow_read_of_the_table_causes_no_refusal);
 	tcase_add_test(t, test_call_is_repeated_only_until_its_timeout);
-	tcase_add_test(t, test_uncertain_write_is_not_repeated_below_level_8);
 	tcase_add_test(t, test_series_of_changes_has_pauses);
 	tcase_add_test(t, test_each_user_gets_its_own_batch_of_renewals);
 	tcase_add_loop_test(
-	    t, test_revoke_reads_the_latest_lease_below_level_8, 0, 2);
+	    t, test_revoke_reads_the_lease_if_the_ranges_do_not_fit, 0, 2);
 	tcase_add_test(t, test_changes_of_the_table_use_up_no_surveys);
 	suite_add_tcase(s, t);
 	t = tcase_create("without a leader");

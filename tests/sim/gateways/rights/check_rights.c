@@ -16,7 +16,6 @@ struct window {
 	uint64_t first, last;
 	uint64_t since_ns;
 	bool checks_lease;
-	bool may_lack_lease; /* a lease without keys may not exist yet */
 	unsigned revealed; /* zones that the client must also be able to read */
 };
 
@@ -102,10 +101,10 @@ table_allows(const struct users *t, const struct request *q, struct zones need,
 
 static bool
 file_allows(const struct access_file *f, const struct request *q,
-    struct zones need, unsigned held, bool may_lack_lease)
+    struct zones need, unsigned held)
 {
 	const struct zones have = access_file_zones(f, q);
-	const bool is_empty = held == 0 && !may_lack_lease;
+	const bool is_empty = held == 0;
 
 	need.write |= held;
 	if (is_empty && (q->kind == REQUEST_SHOW || q->kind == REQUEST_REVOKE))
@@ -135,9 +134,8 @@ decide_with_lease(const struct rights *r, const struct request *q,
 	/* EXCUSE: "A write that the server has accepted before the reload" */
 	for (size_t n = r->files->count[q->node];
 	     n-- > 0 && file[n].replaced_ns >= w->since_ns;)
-		files |= file_allows(&file[n], q, need, held, w->may_lack_lease)
-			     ? MAY_ALLOW
-			     : MAY_DENY;
+		files |=
+		    file_allows(&file[n], q, need, held) ? MAY_ALLOW : MAY_DENY;
 	return (table & files & MAY_ALLOW) | ((table | files) & MAY_DENY);
 }
 
@@ -168,13 +166,6 @@ node_applied(const struct rights *r, unsigned node)
 }
 
 static bool
-is_write(const struct request *q)
-{
-	return q->kind != REQUEST_READ && q->kind != REQUEST_WATCH &&
-	       q->kind != REQUEST_SHOW;
-}
-
-static bool
 is_local(const struct request *q)
 {
 	return !q->has_login && (q->is_stale || q->kind == REQUEST_WATCH);
@@ -201,9 +192,8 @@ window_of(const struct rights *r, const struct request *q)
 	    .since_ns = q->began_ns,
 	    .checks_lease = true};
 
-	/* EXCUSE: "reads and watches follow the users of their server"
-	 * LEVEL EXCUSE: "a write is checked only against the users" */
-	if (is_local(q) || (!q->has_fences && is_write(q) && !q->has_login))
+	/* EXCUSE: "reads and watches follow the users of their server" */
+	if (is_local(q))
 		w.first = oldest_applied(r, q);
 	/* A new server must not rely on entries from before its start. */
 	if (w.first < r->joined[q->node])
@@ -224,7 +214,6 @@ check_request_start(struct rights *r, struct request *q)
 	q->committed = r->ledger->last;
 	q->applied = node_applied(r, q->node);
 	q->life = s->life;
-	q->has_fences = server_is_up(s) && s->level >= FSM_LEVEL_FENCES;
 	q->watched = q->rev;
 	q->kafka_rules = process_kafka_rules(r->world, q->node);
 	if (gateway != NULL)
@@ -262,8 +251,6 @@ check_request_served(struct rights *r, struct request *q, struct revealed data)
 	if (q->kind == REQUEST_RENEW || q->kind == REQUEST_REVOKE)
 		return;
 	w.checks_lease = q->kind == REQUEST_SHOW;
-	if (is_write(q) && !q->has_fences)
-		data.rev = 0;
 	if (q->kind == REQUEST_READ && q->rev > data.rev)
 		data.rev = q->rev;
 	if (q->kind == REQUEST_READ &&
@@ -435,16 +422,9 @@ static bool
 may_take_effect(const struct rights *r, const struct request *q)
 {
 	struct window w = window_of(r, q);
-	struct window place = w;
 
-	place.first = place.last = w.last = r->ledger->last - 1;
-	if (decide(r, q, &place) & MAY_ALLOW)
-		return true;
-	w.may_lack_lease = true;
-	if (q->has_fences || (decide(r, q, &w) & MAY_ALLOW) == 0)
-		return false;
-	mark(MARK_RIGHTS_GAP);
-	return true;
+	w.first = w.last = r->ledger->last - 1;
+	return (decide(r, q, &w) & MAY_ALLOW) != 0;
 }
 
 /*

@@ -4,8 +4,7 @@
  * The table of users must allow a write at its place in the log.  It must allow
  * a response or an event at some entry that is not older than the data, nor
  * than the start of the request.  Serializable reads and watches start at the
- * state of their node.  Below feature level 8, writes start there too, and can
- * take effect later.
+ * state of their node.
  *
  * The access file of the node must allow a request at some time since its
  * start.  For an event, that time is not before the commit of the change.

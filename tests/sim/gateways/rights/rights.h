@@ -84,7 +84,6 @@ struct request {
 	    gateway_table;    /* the entry of the gateway's copy of the users */
 	uint64_t kafka_rules; /* see process_kafka_rules() */
 	uint32_t life;	      /* of the node's server */
-	bool has_fences;      /* the node had reached feature level 8 */
 
 	bool is_denied, is_applied;
 	bool has_ended;	  /* the server has ended the watch */
