@@ -25,6 +25,8 @@
 #define FEATURE_ZERO_SINCE 4
 #define TRANSACTION_FEATURE "transaction.version"
 #define TRANSACTION_VERSION 2
+/* Clients ignore finalized features with a lower epoch than they have seen. */
+#define FEATURES_EPOCH 16
 
 /* Tagged fields of the response to ApiVersions. */
 enum { TAG_SUPPORTED, TAG_FEATURES_EPOCH, TAG_FINALIZED };
@@ -420,41 +422,20 @@ put_feature(struct mp_buf *b, unsigned tag, int16_t first, int16_t second)
 	kt_put_tags(b);
 }
 
-/*
- * Write the tagged fields.  Clients use transaction version 2 only once it is
- * finalized, which needs all servers.  The versions of its requests are
- * always offered, because a client keeps the list for the life of a connection.
- */
+/* Write the tagged fields, which finalize transaction version 2. */
 static void
 put_features(struct request *r)
 {
-	const uint64_t level = r->kafka->cluster.level;
 	const bool lists_supported = r->version >= FEATURE_ZERO_SINCE;
-	const bool is_finalized = level >= FSM_LEVEL_FENCES;
 
-	kt_put_varint(&r->out, lists_supported + (is_finalized ? 2u : 0u));
+	kt_put_varint(&r->out, lists_supported + 2u);
 	if (lists_supported)
 		put_feature(&r->out, TAG_SUPPORTED, 0, TRANSACTION_VERSION);
-	if (!is_finalized)
-		return;
 	kt_put_varint(&r->out, TAG_FEATURES_EPOCH);
 	kt_put_varint(&r->out, sizeof(int64_t));
-	kt_put_i64(&r->out, (int64_t)level);
+	kt_put_i64(&r->out, FEATURES_EPOCH);
 	put_feature(
 	    &r->out, TAG_FINALIZED, TRANSACTION_VERSION, TRANSACTION_VERSION);
-}
-
-/*
- * Return the highest version to offer.  A client may take its metadata from an
- * older server, which reports no UUIDs, and some clients would then send zeros.
- * Versions without names therefore wait until all servers have UUIDs.
- */
-static int16_t
-offered_version(const struct kafka *k, const struct api *a)
-{
-	if (a->uuids_from != 0 && k->cluster.level < FSM_LEVEL_TIMERS)
-		return (int16_t)(a->uuids_from - 1);
-	return a->version_max;
 }
 
 static bool
@@ -502,7 +483,7 @@ api_versions_start(struct request *r)
 			continue;
 		kt_put_i16(&r->out, a->key);
 		kt_put_i16(&r->out, 0);
-		kt_put_i16(&r->out, offered_version(r->kafka, a));
+		kt_put_i16(&r->out, a->version_max);
 		if (is_compact)
 			kt_put_varint(&r->out, 0); /* no tagged fields */
 	}

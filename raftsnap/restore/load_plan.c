@@ -4,18 +4,14 @@
 #include "raftsnap/restore/load_plan.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/kafka/topic_settings.h"
 #include "raftctl/lib/program/progress_meter.h"
-#include "raftctl/lib/wire/feature_level.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
 
-#define LEVEL_POLL_MS 50
 #define NAME(key) (int)(key).len, (key).text
 
 int
@@ -653,73 +649,13 @@ plan_job(struct load *l, struct load_job *j)
 
 /* ---- groups -------------------------------------------------------------- */
 
-static bool
-is_target(const struct load *l, const struct topic_group *g)
-{
-	for (const struct load_job *j = l->jobs; j != NULL; j = j->next)
-		for (unsigned i = 0; i < j->targets; i++)
-			if (j->target[i] == g)
-				return true;
-	return false;
-}
-
-enum wire_status
-load_await_level(struct load *l, struct topic_group *g)
-{
-	const uint64_t until_ms = mono_ms() + l->cluster.timeout_ms;
-	enum wire_status st = g->level < FSM_LEVEL_MARKS
-				  ? topic_read_status(&l->cluster, g)
-				  : WIRE_OK;
-
-	/* A new group needs a moment to raise its level. */
-	while (st == WIRE_OK && g->level < FSM_LEVEL_MARKS &&
-	       mono_ms() < until_ms && snaptool_signal == 0) {
-		(void)poll(NULL, 0, LEVEL_POLL_MS);
-		st = topic_read_status(&l->cluster, g);
-	}
-	if (st == WIRE_OK && g->level < FSM_LEVEL_MARKS)
-		return topic_fail(&l->cluster, WIRE_BUSY,
-		    "group '%s' has feature level %u, but needs %d: upgrade "
-		    "all "
-		    "servers, and try again",
-		    g->name, (unsigned)g->level, FSM_LEVEL_MARKS);
-	return st;
-}
-
-/* Refuse to write a record of a topic that older servers could not read. */
-static enum wire_status
-check_settings(struct load *l, const struct load_job *j)
-{
-	struct topic_group *first = l->cluster.first;
-	enum wire_status st = WIRE_OK;
-
-	if (j->parts == 0 || j->mode != LOAD_NEW ||
-	    j->saved.layout.settings.given == NULL)
-		return WIRE_OK;
-	if (first->level < FSM_LEVEL_TIMERS)
-		st = topic_read_status(&l->cluster, first);
-	if (st == WIRE_OK && first->level < FSM_LEVEL_TIMERS)
-		return topic_fail(&l->cluster, WIRE_BUSY,
-		    "the settings of topic '%.*s' need feature level %d, but "
-		    "the cluster has %u: upgrade all servers, and try again",
-		    NAME(j->name), FSM_LEVEL_TIMERS, (unsigned)first->level);
-	return st;
-}
-
 int
 load_plan(struct load *l)
 {
 	int status = add_jobs(l);
-	struct topic_group *g;
 
 	for (struct load_job *j = l->jobs; j != NULL && status == TOOL_OK;
 	     j = j->next)
 		status = plan_job(l, j);
-	for (struct load_job *j = l->jobs; j != NULL && status == TOOL_OK;
-	     j = j->next)
-		status = load_status(l, check_settings(l, j));
-	STAILQ_FOREACH (g, &l->cluster.groups, link)
-		if (status == TOOL_OK && is_target(l, g))
-			status = load_status(l, load_await_level(l, g));
 	return status;
 }

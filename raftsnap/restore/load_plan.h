@@ -75,8 +75,6 @@ void load_release_jobs(struct load *);
 struct load_part *load_find_part(const struct load_job *, uint64_t number);
 /* Read the state of the partitions in one target, and check their origin. */
 int load_read_target(struct load *, struct load_job *, struct topic_group *);
-/* Wait until a group has the feature level that a restore needs. */
-enum wire_status load_await_level(struct load *, struct topic_group *);
 /* Write the record that a Kafka topic needs after its restore. */
 void load_put_record(
     const struct load *, const struct load_job *, struct mp_buf *);

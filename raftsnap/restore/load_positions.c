@@ -15,7 +15,6 @@
 #include <stdio.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/wire/feature_level.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/restore/load_records.h"
 
@@ -96,7 +95,7 @@ place_position(const struct committer *c, const struct stream_position *p)
 	if (mp_span_compare(
 		mp_span(p->data, p->topic_len), load_span(&j->old_name)) != 0)
 		return NULL;
-	/* Below feature level 8, a deletion was stored like a position. */
+	/* Early releases stored a deletion like a position. */
 	if (p->offset == STREAM_NO_POSITION && p->metadata_len == 0)
 		return NULL;
 	part = load_find_part(j, p->partition);
@@ -219,8 +218,7 @@ static void
 add_position(struct committer *c, const struct stream_position *p)
 {
 	const struct load_job *j = c->job;
-	const bool has_epoch =
-	    p->epoch != STREAM_NO_EPOCH && c->group->level >= FSM_LEVEL_TIMERS;
+	const bool has_epoch = p->epoch != STREAM_NO_EPOCH;
 
 	mp_put_array(&c->list, 5 + has_epoch);
 	mp_put_bin(&c->list, j->name.text, j->name.len);
@@ -278,7 +276,7 @@ commit_missing(struct committer *c)
 {
 	struct topic_cluster *cluster = &c->load->cluster;
 	const uint64_t until_ms = mono_ms() + cluster->timeout_ms;
-	enum wire_status st = load_await_level(c->load, c->group);
+	enum wire_status st = WIRE_OK;
 
 	for (int round = 0; st == WIRE_OK && snaptool_signal == 0; round++) {
 		st = read_positions(c);

@@ -56,21 +56,6 @@ appended_cb(const struct client_reply *r, void *ctx)
 	s->is_reordered |= !succeeded;
 }
 
-/* Return true if the group itself refuses appends that exceed its limit. */
-static bool
-has_fit(const struct sender *s)
-{
-	return s->part->to->level >= FSM_LEVEL_YEARS;
-}
-
-static int
-begin_window(struct sender *s)
-{
-	s->begun_ms = mono_ms();
-	/* Other clients may have used the room since the last window. */
-	return has_fit(s) ? TOOL_OK : load_check_room(s->load, s->part->to);
-}
-
 static bool
 may_grow_window(const struct sender *s, uint64_t wait_ms)
 {
@@ -110,13 +95,13 @@ put_batch(struct sender *s, const struct source_batch *b)
 	mp_put_bin(p, s->job->name.text, s->job->name.len);
 	if (b->is_values) {
 		mp_put_raw(p, b->data.p, b->data.len);
-		mp_put_map(p, 4 + has_fit(s));
+		mp_put_map(p, 5);
 		mp_put_kv_u64(p, "partition", s->part->number);
 	} else {
 		mp_put_u64(p, s->part->number);
 		mp_put_bin(p, is_filler ? (const uint8_t *)"" : b->data.p,
 		    b->data.len);
-		mp_put_map(p, 4 + has_fit(s) + (is_filler || b->is_compacted));
+		mp_put_map(p, 5 + (is_filler || b->is_compacted));
 		if (is_filler || b->is_compacted)
 			mp_put_kv_u64(
 			    p, is_filler ? "aborted" : "compacted", 1);
@@ -125,8 +110,7 @@ put_batch(struct sender *s, const struct source_batch *b)
 	mp_put_kv_u64(p, "time", b->time);
 	mp_put_kv_u64(p, "restore", s->job->restore);
 	mp_put_kv_u64(p, "at", b->offset);
-	if (has_fit(s))
-		mp_put_kv_u64(p, "fit", 1);
+	mp_put_kv_u64(p, "fit", 1);
 }
 
 static int
@@ -134,7 +118,6 @@ send_batch(struct sender *s, const struct source_batch *b)
 {
 	struct topic_cluster *c = &s->load->cluster;
 	const struct mp_buf *p = &s->params;
-	int status;
 
 	put_batch(s, b);
 	if (p->failed)
@@ -144,9 +127,8 @@ send_batch(struct sender *s, const struct source_batch *b)
 		s->part->final_bytes += p->len + ENTRY_EXTRA;
 		return TOOL_OK;
 	}
-	status = s->calls == 0 ? begin_window(s) : TOOL_OK;
-	if (status != TOOL_OK)
-		return status;
+	if (s->calls == 0)
+		s->begun_ms = mono_ms();
 	if (client_call(client_sync_client(s->part->to->sync),
 		b->is_values ? "append" : "stream.append",
 		mp_span(p->data, p->len), CLIENT_IDEMPOTENT, c->timeout_ms,

@@ -3,6 +3,8 @@
  */
 #include "raftsnap/restore/load_room.h"
 
+#include "raftsnap/base/errors.h"
+
 static uint64_t
 count_missing_bytes(const struct load *l, const struct topic_group *g)
 {
@@ -14,33 +16,6 @@ count_missing_bytes(const struct load *l, const struct topic_group *g)
 			if (p->to == g && p->final_bytes > p->live.bytes)
 				bytes += p->final_bytes - p->live.bytes;
 	return bytes;
-}
-
-/* Add the size of all records to *bytes, for a server that reports no sum. */
-static enum wire_status
-add_used_bytes(struct topic_cluster *c, struct topic_group *g, uint64_t *bytes)
-{
-	struct topic_page page = {.has_more = true};
-	struct own_key after = {.len = 0};
-	enum wire_status st = WIRE_OK;
-
-	while (st == WIRE_OK && (page.left > 0 || page.has_more)) {
-		struct topic_listing t = {.parts = 0};
-		struct topic_part p;
-
-		if (page.left == 0)
-			st = topic_list(
-			    c, g, mp_span("", 0), load_span(&after), &page);
-		if (st != WIRE_OK || page.left == 0)
-			return st;
-		st = topic_next(c, &page, &t);
-		after = own_key_add(own_key(""), t.name);
-		while (st == WIRE_OK && t.parts > 0) {
-			st = topic_next_part(c, &t, &p);
-			*bytes += p.bytes;
-		}
-	}
-	return st;
 }
 
 int
@@ -56,13 +31,9 @@ load_check_room(struct load *l, struct topic_group *g)
 
 	if (st != WIRE_OK || limit == 0)
 		return load_status(l, st);
-	bytes = count_missing_bytes(l, g);
-	if (page.bytes != UINT64_MAX)
-		bytes += page.bytes;
-	else
-		st = add_used_bytes(c, g, &bytes);
-	if (st != WIRE_OK || bytes <= limit)
-		return load_status(l, st);
+	bytes = page.bytes + count_missing_bytes(l, g);
+	if (bytes <= limit)
+		return TOOL_OK;
 	return load_status(l,
 	    topic_fail(c, WIRE_CONDITION,
 		"group '%s' would exceed its size limit, and delete records: "

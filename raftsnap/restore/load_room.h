@@ -3,8 +3,8 @@
  *
  * A group that exceeds its limit deletes its oldest records, of any topic.  The
  * client therefore checks before the first change and after the last append.
- * Its appends have the option `fit`.  A group below feature level 15 lacks that
- * option, so the client also checks before each window of appends.
+ * Its appends have the option `fit`, so the group refuses those that exceed its
+ * limit.
  */
 #ifndef RAFTSNAP_RESTORE_LOAD_ROOM_H
 #define RAFTSNAP_RESTORE_LOAD_ROOM_H

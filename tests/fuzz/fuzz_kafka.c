@@ -8,9 +8,8 @@
  * be free.  Each response must belong to a request.
  *
  * If the input contains the word "rules", the client may use only names that
- * begin with t.  With the word "old", the cluster has no fences yet.  With
- * the word "login", clients can log in; with "stranger", they must.  The user u
- * has the password p.
+ * begin with t.  With the word "login", clients can log in; with "stranger",
+ * they must.  The user u has the password p.
  */
 #include <assert.h>
 #include <event2/event.h>
@@ -337,7 +336,6 @@ start_gateway(void)
 	s->member = s->replica[0].member = 1;
 	s->group = 2;
 	s->has_replica = true;
-	kafka.cluster.level = s->level = FSM_LEVEL_TRANSACTIONS;
 	kafka.cluster.broker[0] = (struct broker){
 	    .node = 1, .address = {"h", 1}, .is_up = true, .is_voter = true};
 	/* Requests about consumer groups wait for the groups and topics. */
@@ -420,9 +418,6 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	kafka.process.has_logins =
 	    is_stranger || memmem(data, size, "login", 5) != NULL;
 	kafka.rules.wanted = memmem(data, size, "rules", 5) != NULL;
-	kafka.cluster.level = kafka.cluster.streams[0].level =
-	    memmem(data, size, "old", 3) != NULL ? FSM_LEVEL_TRANSACTIONS
-						 : FSM_LEVEL_LAST;
 	(void)coordinator_catalog(&kafka); /* a join would wait for a new one */
 	mp_buf_init(&in);
 	mp_buf_init(&out);

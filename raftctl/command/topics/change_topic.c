@@ -8,7 +8,6 @@
 #include "raftctl/cli/cli.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/kafka/topic_settings.h"
-#include "raftctl/lib/wire/feature_level.h"
 
 #define TRIES_MAX 16 /* of a transaction while others change the record */
 #define SPACE_POLL_MS 200
@@ -55,18 +54,6 @@ fail_contended(struct topic_cluster *c)
 	    c, WIRE_BUSY, "other clients are changing topics: try again");
 }
 
-/* Set *id to 0 if the group does not check the IDs of topics yet. */
-static enum wire_status
-fit_id(struct topic_cluster *c, struct topic_group *g, uint64_t *id)
-{
-	const enum wire_status st =
-	    g->level == 0 ? topic_read_status(c, g) : WIRE_OK;
-
-	if (g->level < FSM_LEVEL_IDENTITY)
-		*id = 0;
-	return st;
-}
-
 /* Pause, and return true if there is time for another attempt. */
 static bool
 waits_for_space(const struct topic_cluster *c, uint64_t began_ms)
@@ -83,11 +70,8 @@ static enum wire_status
 remove_from_group(struct topic_cluster *c, struct topic_group *g,
     struct mp_span topic, uint64_t id, bool has_only_offsets)
 {
-	const enum wire_status st = fit_id(c, g, &id);
 	struct mp_buf b;
 
-	if (st != WIRE_OK)
-		return st;
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, topic.p, topic.len);
@@ -155,8 +139,7 @@ write_removal(
     struct topic_cluster *c, const struct found_topic *t, uint64_t removals)
 {
 	/* A restore writes the offsets of consumer groups before the record. */
-	const bool has_offsets = (t->kind == TOPIC_KAFKA || t->restore != 0) &&
-				 c->first->level >= FSM_LEVEL_GATEWAYS;
+	const bool has_offsets = t->kind == TOPIC_KAFKA || t->restore != 0;
 	struct removal_note *note;
 	struct topic_group *g;
 	unsigned count = 0;
@@ -282,8 +265,6 @@ remove_topic(struct topic_cluster *c, struct found_topic *t, uint64_t removals)
 	    (t->record.rev != 0 || !c->has_all_groups))
 		return remove_partitions(c, t);
 	st = check_kafka_right(c, t);
-	if (st == WIRE_OK)
-		st = topic_read_status(c, c->first);
 	if (st != WIRE_OK)
 		return st;
 	if (t->kind != TOPIC_KAFKA)
@@ -334,16 +315,13 @@ static enum wire_status
 send_settings(struct topic_cluster *c, struct topic_group *g,
     const struct found_topic *t, const struct topic_settings *s)
 {
-	uint64_t id = t->record.id;
-	enum wire_status st = fit_id(c, g, &id);
+	enum wire_status st;
 	struct mp_buf b;
 
-	if (st != WIRE_OK)
-		return st;
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, t->name.p, t->name.len);
-	settings_put_options(&b, s, t->record.rev, id);
+	settings_put_options(&b, s, t->record.rev, t->record.id);
 	st = topic_call(c, g, "stream.configure", &b, CLIENT_IDEMPOTENT, NULL);
 	/* The partitions do not exist yet, or have newer settings. */
 	return st == WIRE_ABSENT || st == WIRE_CONDITION ? WIRE_OK : st;
@@ -460,23 +438,16 @@ read_cluster(
     struct topic_cluster *c, const struct found_topic *t, struct changes *ch)
 {
 	struct settings_cluster *out = &ch->cluster;
-	enum wire_status st = topic_read_status(c, c->first);
 	struct topic_group *g;
 
-	*out = (struct settings_cluster){.level = c->first->level};
-	if (st == WIRE_OK && !settings_can_change(*out))
-		return topic_fail(c, WIRE_BUSY,
-		    "changing a topic needs feature level 5: upgrade all "
-		    "servers");
+	*out = (struct settings_cluster){.replicas = 0};
 	STAILQ_FOREACH (g, &c->groups, link)
-		if (st == WIRE_OK && has_partitions(t, g) &&
+		if (has_partitions(t, g) &&
 		    (out->replicas == 0 || sets_min_insync(ch)) &&
 		    topic_read_status(c, g) == WIRE_OK &&
 		    (out->replicas == 0 || g->replicas < out->replicas))
 			out->replicas = (uint32_t)g->replicas;
-	return st == WIRE_OK && out->level >= FSM_LEVEL_YEARS
-		   ? read_defaults(c, ch)
-		   : st;
+	return read_defaults(c, ch);
 }
 
 static enum wire_status
@@ -535,13 +506,11 @@ configure_stream_topic(
 {
 	struct topic_settings from = TOPIC_SETTINGS_DEFAULT;
 	struct settings_draft d;
-	uint64_t id = t->record.store_rev;
+	const uint64_t id = t->record.store_rev;
 	struct topic_listing now;
-	enum wire_status st = fit_id(c, t->group[0], &id);
+	enum wire_status st = topic_describe(c, t->group[0], t->name, &now);
 	struct mp_buf b;
 
-	if (st == WIRE_OK)
-		st = topic_describe(c, t->group[0], t->name, &now);
 	if (st == WIRE_OK)
 		st = check_limits_only(c, ch, &now.has_retention_ms);
 	if (st != WIRE_OK)

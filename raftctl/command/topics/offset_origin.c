@@ -41,9 +41,6 @@ origin_update(struct offset_origin *o, const struct offset_origin *now)
 {
 	const struct offset_origin old = *o;
 
-	/* A server of an earlier release knows less about the same history. */
-	if (now->born == 0 && strcmp(o->cluster, now->cluster) == 0)
-		return;
 	*o = *now;
 	o->time = old.time;
 	o->own_time = old.own_time;

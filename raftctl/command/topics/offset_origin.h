@@ -7,7 +7,7 @@
  *
  * The origin of a cursor file (position_file.h) has one line per partition:
  * "PARTITION BORN SKIPPED TIME CLUSTER [OWN_TIME]".  OWN_TIME is omitted if it
- * equals TIME.  Version 1.15 ignores it.
+ * equals TIME.
  */
 #ifndef RAFTCTL_COMMAND_TOPICS_OFFSET_ORIGIN_H
 #define RAFTCTL_COMMAND_TOPICS_OFFSET_ORIGIN_H

@@ -31,9 +31,9 @@
 #define LINES_DEFAULT 10
 #define GAP_MIN UINT64_C(1000000000) /* offsets that a recovery skips */
 /*
- * Below feature level 15, a group deletes a position that is not written for a
- * week.  A reader therefore also writes an unchanged position: at its start,
- * and then at this interval.
+ * A group that a server of version 1.16 holds below the floor deletes a
+ * position that is not written for a week.  A reader therefore also writes an
+ * unchanged position: at its start, and then at this interval.
  */
 #define RENEW_MS (UINT64_C(24) * 3600 * 1000)
 #define RENEW_AGAIN_MS (10 * 60 * 1000) /* after a failure */
@@ -242,7 +242,7 @@ find_parts(struct tail *t)
 	int status;
 
 	t->parts = 0;
-	/* Earlier releases lack the brief form. */
+	/* A wide topic needs the brief form. */
 	if (query_parts(t, false, &a) == WIRE_TOO_LARGE) {
 		mp_buf_release(&a.result);
 		(void)query_parts(t, true, &a);

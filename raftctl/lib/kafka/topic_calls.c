@@ -242,8 +242,6 @@ topic_read_status(struct topic_cluster *c, struct topic_group *g)
 	if (st != WIRE_OK)
 		return st;
 	if (mp_get_u64(&m, "group", &id) < 0 || id > UINT32_MAX ||
-	    mp_opt_u64(&m, "level", &g->level) < 0 ||
-	    mp_opt_u64(&m, "level_in_effect", &g->level) < 0 ||
 	    mp_opt_u64(&m, "members", &g->replicas) < 0 ||
 	    mp_opt_bytes(&m, "kind", &kind, SIZE_MAX) < 0)
 		return topic_fail_response(c);
@@ -343,29 +341,22 @@ topic_record_has_group(const struct topic_record *r, uint32_t group)
 
 /* ---- topics of a stream group -------------------------------------------- */
 
-enum listing_form { LISTING_OLDER, LISTING_FULL, LISTING_BRIEF };
-
 /* Write the parameters of stream.topics.  A single topic has is_exact. */
 static void
 put_listing(struct mp_buf *b, struct mp_span prefix, struct mp_span after,
-    bool is_exact, enum listing_form form)
+    bool is_exact, bool is_brief)
 {
-	const bool is_older = form == LISTING_OLDER;
-
 	mp_buf_init(b);
 	mp_put_array(b, 2);
 	mp_put_bin(b, prefix.p, prefix.len);
-	mp_put_map(b, (after.len > 0) + is_exact + (is_older ? 0 : 2) +
-			  (form == LISTING_BRIEF));
+	mp_put_map(b, 2 + (after.len > 0) + is_exact + is_brief);
 	if (after.len > 0)
 		mp_put_kv_bin(b, "after", after.p, after.len);
 	if (is_exact)
 		mp_put_kv_u64(b, "limit", 1);
-	if (is_older)
-		return;
 	mp_put_kv_u64(b, "hidden", 1);
 	mp_put_kv_u64(b, "exact", is_exact);
-	if (form == LISTING_BRIEF)
+	if (is_brief)
 		mp_put_kv_u64(b, "brief", 1);
 }
 
@@ -377,19 +368,18 @@ read_page(struct topic_cluster *c, struct topic_group *g, struct mp_span prefix,
 	struct mp_buf b;
 	struct mp_map m;
 
-	*p = (struct topic_page){.bytes = UINT64_MAX};
-	put_listing(&b, prefix, after, is_exact, LISTING_FULL);
+	*p = (struct topic_page){.left = 0};
+	put_listing(&b, prefix, after, is_exact, false);
 	st = topic_call(c, g, "stream.topics", &b, CLIENT_READ, &m);
-	/* An earlier release lacks options, and a wide topic needs `brief`. */
-	if (st == WIRE_USAGE || st == WIRE_TOO_LARGE) {
-		put_listing(&b, prefix, after, is_exact,
-		    st == WIRE_USAGE ? LISTING_OLDER : LISTING_BRIEF);
+	/* A wide topic needs `brief`. */
+	if (st == WIRE_TOO_LARGE) {
+		put_listing(&b, prefix, after, is_exact, true);
 		st = topic_call(c, g, "stream.topics", &b, CLIENT_READ, &m);
 	}
 	if (st == WIRE_OK &&
 	    (mp_opt_u64(&m, "retention_ms", &p->retention_ms) < 0 ||
 		mp_opt_u64(&m, "retention_bytes", &p->retention_bytes) < 0 ||
-		mp_opt_u64(&m, "bytes", &p->bytes) < 0 ||
+		mp_get_u64(&m, "bytes", &p->bytes) < 0 ||
 		mp_get_bool(&m, "more", &p->has_more) < 0 ||
 		mp_get(&m, "topics", &p->at) < 0 ||
 		mp_read_array(&p->at, &p->left) < 0 ||

@@ -24,7 +24,7 @@ struct topic_group {
 	uint32_t id;
 	char name[REGISTRY_NAME_MAX + 1]; /* or the number, if it is unknown */
 	bool is_streams;
-	uint64_t level, replicas; /* set by topic_read_status() */
+	uint64_t replicas; /* set by topic_read_status() */
 	struct client_sync *sync;
 	STAILQ_ENTRY(topic_group) link;
 };
@@ -68,8 +68,7 @@ struct topic_listing {
 /* A page of the topics of a stream group, and the group's limits. */
 struct topic_page {
 	uint64_t retention_ms, retention_bytes;
-	uint64_t
-	    bytes; /* of the whole group; UINT64_MAX from an older server */
+	uint64_t bytes; /* of the whole group */
 	bool has_more;
 	uint32_t left;
 	struct mp_cur at;

@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/wire/feature_level.h"
-
 #define NUMBER_MAX 24 /* length of a number or a policy, with its NUL */
 #define FACTOR "replication.factor"
 #define INHERITED "inherited"
@@ -259,12 +257,6 @@ prepare_policy(struct settings_draft *d, bool is_empty)
 /* ---- queries ------------------------------------------------------------- */
 
 bool
-settings_can_change(struct settings_cluster k)
-{
-	return k.level >= FSM_LEVEL_GATEWAYS;
-}
-
-bool
 settings_describe(const struct topic_settings *s, const struct known_setting *k,
     char value[TOPIC_GIVEN_MAX])
 {
@@ -396,17 +388,16 @@ settings_begin(struct settings_draft *d, const struct topic_settings *from)
 }
 
 void
-settings_begin_new(
-    struct settings_cluster c, struct settings_draft *d, unsigned factor)
+settings_begin_new(struct settings_draft *d, unsigned factor)
 {
 	settings_begin(d, NULL);
 	(void)settings_set_factor(d, factor);
-	d->settings.follows_all = c.level >= FSM_LEVEL_TIMERS;
+	d->settings.follows_all = true;
 }
 
 void
-settings_begin_stream(struct settings_cluster c, struct settings_draft *d,
-    uint64_t retention_ms, uint64_t retention_bytes)
+settings_begin_stream(
+    struct settings_draft *d, uint64_t retention_ms, uint64_t retention_bytes)
 {
 	char number[NUMBER_MAX];
 
@@ -414,8 +405,7 @@ settings_begin_stream(struct settings_cluster c, struct settings_draft *d,
 	d->settings.retention_bytes = retention_bytes;
 	(void)snprintf(number, sizeof(number), "%" PRIu64, retention_ms);
 	/* Without a text, seven days would not count as a chosen value. */
-	if (c.level >= FSM_LEVEL_TIMERS &&
-	    retention_ms == d->settings.retention_ms)
+	if (retention_ms == d->settings.retention_ms)
 		(void)replace_given(d, "retention.ms", number);
 	d->settings.retention_ms = retention_ms;
 }
@@ -430,73 +420,27 @@ settings_set_factor(struct settings_draft *d, unsigned factor)
 								     : too_long;
 }
 
-static bool
-is_time_limit(const struct known_setting *k)
-{
-	return is_named(k, TIME_LIMIT("after")) ||
-	       is_named(k, TIME_LIMIT("before")) ||
-	       is_named(k, TIME_LIMIT("difference"));
-}
-
-/* Return the reason why the cluster cannot honor a valid value, or NULL. */
 static const char *
-check_support(
-    struct settings_cluster c, const struct known_setting *k, const char *value)
+set_value(struct settings_cluster c, struct settings_draft *d,
+    const struct known_setting *k, const char *value)
 {
-	if (is_named(k, "cleanup.policy") && value[0] == '\0' &&
-	    c.level < FSM_LEVEL_CLUSTER)
-		return "an empty cleanup.policy needs feature level 14: "
-		       "upgrade all servers";
-	if (is_named(k, "cleanup.policy") && !settings_can_change(c) &&
-	    strstr(value, "compact") != NULL)
-		return "compaction needs feature level 5: upgrade all servers";
+	char number[NUMBER_MAX];
+	bool needs_text;
+
 	if (is_named(k, "min.insync.replicas") &&
 	    strtoll(value, NULL, 10) > c.replicas / 2 + 1)
 		return "min.insync.replicas must be a number no larger than a "
 		       "majority of the replicas, because a write waits for no "
 		       "more: see raftd --min-insync";
-	if (is_time_limit(k) && strcmp(value, SETTING_UNLIMITED) != 0 &&
-	    c.level < FSM_LEVEL_YEARS)
-		return "limits for timestamps need feature level 15: upgrade "
-		       "all servers";
-	if (c.level >= FSM_LEVEL_TIMERS)
-		return NULL;
-	if (is_named(k, "message.timestamp.type") &&
-	    strcmp(value, k->usual) != 0)
-		return "LogAppendTime needs feature level 13: upgrade all "
-		       "servers";
-	if (is_named(k, "max.compaction.lag.ms") &&
-	    strcmp(value, k->usual) != 0)
-		return "max.compaction.lag.ms needs feature level 13: upgrade "
-		       "all servers";
-	return NULL;
-}
-
-static const char *
-set_value(struct settings_cluster c, struct settings_draft *d,
-    const struct known_setting *k, const char *value)
-{
-	const char *why = check_support(c, k, value);
-	char number[NUMBER_MAX];
-	bool needs_text;
-
-	if (why != NULL)
-		return why;
 	clear_marks(d, k);
 	if (is_suspended(&d->settings, k))
 		return replace_given(d, k->name, value) ? NULL : too_long;
 	if (is_named(k, "cleanup.policy") &&
 	    !prepare_policy(d, value[0] == '\0'))
 		return too_long;
-	/* Below its level, a field would be unreadable for older servers. */
-	if (settings_can_change(c) || is_retention(k))
-		set_number(&d->settings, k, value);
-	/* A setting that may follow proves that c.level is outdated. */
-	needs_text =
-	    (c.level >= FSM_LEVEL_TIMERS || d->settings.follows_all ||
-		is_listed(&d->settings, FOLLOWS, k->name)) &&
-	    (!print_number(&d->settings, k, number) ||
-		strcmp(value, number) != 0 || strcmp(value, k->usual) == 0);
+	set_number(&d->settings, k, value);
+	needs_text = !print_number(&d->settings, k, number) ||
+		     strcmp(value, number) != 0 || strcmp(value, k->usual) == 0;
 	return replace_given(d, k->name, needs_text ? value : NULL) ? NULL
 								    : too_long;
 }
@@ -514,13 +458,12 @@ reset_value(struct settings_draft *d, const struct known_setting *k)
 
 /* Reset a setting at a client's request, and let it follow the default. */
 static const char *
-give_up_value(struct settings_cluster c, struct settings_draft *d,
-    const struct known_setting *k)
+give_up_value(struct settings_draft *d, const struct known_setting *k)
 {
 	const char *why = reset_value(d, k);
 
-	if (why != NULL || c.level < FSM_LEVEL_TIMERS ||
-	    k->default_name == NULL || may_follow(&d->settings, k))
+	if (why != NULL || k->default_name == NULL ||
+	    may_follow(&d->settings, k))
 		return why;
 	return mark_in_list(d, FOLLOWS, k, true) ? NULL : too_long;
 }
@@ -572,7 +515,7 @@ settings_apply(struct settings_cluster c, struct settings_draft *d,
 	if (k == NULL)
 		return operation == SETTING_RESET ? NULL : unknown;
 	if (operation == SETTING_RESET)
-		return give_up_value(c, d, k);
+		return give_up_value(d, k);
 	if (value.p == NULL)
 		return "the value of a topic setting must not be null";
 	if (operation != SETTING_SET && k->type != SETTING_LIST)
@@ -594,10 +537,6 @@ settings_change(struct settings_cluster c, struct settings_draft *d,
 		return unknown;
 	if (value.len == 0)
 		return settings_apply(c, d, SETTING_RESET, name, value);
-	/* Only programs for Kafka rely on servers that ignore this setting. */
-	if (c.level < FSM_LEVEL_TIMERS && mp_span_eq(name, "max.message.bytes"))
-		return "max.message.bytes needs feature level 13: upgrade all "
-		       "servers";
 	return settings_apply(c, d, SETTING_SET, name, value);
 }
 
@@ -741,8 +680,7 @@ settings_finish_existing(struct settings_cluster c, struct settings_draft *d,
 	const char *why = settings_finish(c, d);
 	char number[NUMBER_MAX];
 
-	if (why != NULL || c.level < FSM_LEVEL_YEARS ||
-	    len <= settings_stored_len_max(&d->settings))
+	if (why != NULL || len <= settings_stored_len_max(&d->settings))
 		return why;
 	(void)snprintf(number, sizeof(number), "%" PRIu64, len);
 	return replace_given(d, FORMER_LEN, number) ? NULL : too_long;

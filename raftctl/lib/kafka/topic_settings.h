@@ -5,20 +5,19 @@
  * store.  Its member `given` has each value that these numbers cannot express:
  * the other settings, a default that was set explicitly, or retention.ms=0.  A
  * setting belongs to the topic if it is in `given` or differs from the default.
- * Below feature level 13, nothing is added to `given`.
  *
- * From level 14 on, `given` also has the replication factor of the topic.  It
- * is not a setting, so no operation changes it.
+ * `given` also has the replication factor of the topic, unless the record is
+ * from an early release.  It is not a setting, so no operation changes it.
  *
- * From level 15 on, the cluster can have defaults (DEFAULTS_KEY).  A topic
- * stores a copy of each default that applies to it, like a value of its own.
- * The field `inherited` of `given` lists the names of these copies.  An older
- * raftctl drops that field, so the topic keeps the values as its own.
+ * The cluster can have defaults (DEFAULTS_KEY).  A topic stores a copy of each
+ * default that applies to it, like a value of its own.  The field `inherited`
+ * of `given` lists the names of these copies.
  *
  * A number that equals Kafka's default and has no text can still be a value
- * that somebody chose, before level 13 or for a stream of raftctl.  A setting
- * therefore follows every default only if the field `follows` lists it, which a
- * reset does, or with follows_all, which a Kafka client's creation sets.
+ * that somebody chose, in an early release or for a stream of raftctl.  A
+ * setting therefore follows every default only if the field `follows` lists it,
+ * which a reset does, or with follows_all, which a Kafka client's creation
+ * sets.
  *
  * Any other setting without a value of its own is in doubt.  That includes the
  * copies, because version 1.15 has copied defaults over chosen values.  Such a
@@ -26,12 +25,11 @@
  * from the default, it is stored and reported as the topic's own.  The field
  * `held` lists it, so that it can still follow a later default.
  *
- * When programs before version 1.16 change a record, they drop follows_all and
+ * A record that was last changed before version 1.16 lacks follows_all and
  * these two fields.
  *
  * An empty cleanup.policy keeps all records.  Its numbers are those of "delete"
- * without limits, so that an older raftctl passes no limit to the groups.
- * The limits that were set are then only in `given`.
+ * without limits.  The limits that were set are then only in `given`.
  */
 #ifndef RAFTCTL_LIB_KAFKA_TOPIC_SETTINGS_H
 #define RAFTCTL_LIB_KAFKA_TOPIC_SETTINGS_H
@@ -43,7 +41,6 @@
 
 /* The facts about a cluster that decide which settings are valid. */
 struct settings_cluster {
-	uint64_t level;	   /* feature level of the first group */
 	uint32_t replicas; /* of the smallest stream group of the topic */
 	const struct topic_settings *defaults; /* NULL: none were ever set */
 };
@@ -63,11 +60,10 @@ void settings_begin(struct settings_draft *, const struct topic_settings *from);
  * Begin a topic whose settings all come from a Kafka client or from the
  * cluster's defaults.  With `factor` 0, it has no replication factor.
  */
-void settings_begin_new(
-    struct settings_cluster, struct settings_draft *, unsigned factor);
+void settings_begin_new(struct settings_draft *, unsigned factor);
 /* Begin with the limits of a stream of raftctl, which follows no default. */
-void settings_begin_stream(struct settings_cluster, struct settings_draft *,
-    uint64_t retention_ms, uint64_t retention_bytes);
+void settings_begin_stream(
+    struct settings_draft *, uint64_t retention_ms, uint64_t retention_bytes);
 /* Change the replication factor.  Return NULL, or the reason for a refusal. */
 const char *settings_set_factor(struct settings_draft *, unsigned factor);
 /*
@@ -101,8 +97,6 @@ const char *settings_finish_existing(struct settings_cluster,
 void settings_stop_following(struct settings_draft *);
 bool settings_equal(
     const struct topic_settings *, const struct topic_settings *);
-/* Return true if the cluster can compact topics and change their settings. */
-bool settings_can_change(struct settings_cluster);
 
 /*
  * Return true if the setting was set or inherited, and write its value.
@@ -130,8 +124,8 @@ unsigned settings_copies_min(const struct topic_settings *);
 unsigned settings_factor(const struct topic_settings *);
 /*
  * Write the options of stream.create or stream.configure.  `version` is the
- * revision of the topic's record.  With version 0, write only the retention,
- * which needs no feature level.  `id` is the result of cluster_topic_id().
+ * revision of the topic's record.  With version 0, write only the retention.
+ * `id` is the ID of the topic, or 0.
  */
 void settings_put_options(struct mp_buf *, const struct topic_settings *,
     uint64_t version, uint64_t id);

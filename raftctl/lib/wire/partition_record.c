@@ -182,9 +182,8 @@ put_decimal(struct mp_buf *b, uint64_t n, char separator)
 }
 
 /*
- * Write the field `given`.  Released versions of raftctl read any text as
- * numbers, each followed by one byte: a COUNT, and then groups until that byte
- * is no comma.  The padding keeps digits away from the places of a COUNT.
+ * Write the field `given`.  The padding has no meaning, but is part of the
+ * stored form: raftsnap load recognizes a restored topic by its record's text.
  */
 static void
 put_given(struct mp_buf *b, const char *given)

@@ -12,11 +12,9 @@
  * another group, unless raftsnap restores it after the removal of its group.
  *
  * The field `policy` contains the members cleanup, tombstone_ms and lag_ms of
- * struct topic_settings.  It is omitted if they have their defaults, as they
- * always do below feature level 5.  An older raftctl reads it as a COUNT of 0.
+ * struct topic_settings.  It is omitted if they have their defaults.
  *
- * The field `given` exists from feature level 13 on, see topic_settings.h.  It
- * is padded with underscores, so that an older raftctl also reads it as 0.
+ * For the field `given`, see topic_settings.h.  It is padded with underscores.
  *
  * A leading zero in RETENTION_BYTES is the member follows_all.  It is no field,
  * because scripts find the groups of a plain topic after the first "=".

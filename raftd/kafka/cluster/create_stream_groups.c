@@ -165,7 +165,7 @@ on_groups_created(
 /* Build the transaction that registers one group per server. */
 static void
 put_groups(struct mp_buf *b, const struct registry_state *state, struct plan *p,
-    bool has_records, uint64_t now_ms)
+    uint64_t now_ms)
 {
 	const unsigned servers = p->servers;
 	uint32_t id = state->last < REGISTRY_FIRST ? REGISTRY_FIRST
@@ -176,7 +176,7 @@ put_groups(struct mp_buf *b, const struct registry_state *state, struct plan *p,
 	(void)snprintf(last, sizeof(last), "%u", id + servers - 1);
 	own_keys_begin(b, 1);
 	own_keys_if(b, own_key(REGISTRY_LAST), state->rev);
-	own_keys_then(b, (1 + has_records) * servers + 1);
+	own_keys_then(b, 2 * servers + 1);
 	own_keys_put(b, own_key(REGISTRY_LAST), last, strlen(last));
 	for (unsigned n = 0, i = 0; n < servers; i++) {
 		if (state->is_taken[i])
@@ -187,8 +187,7 @@ put_groups(struct mp_buf *b, const struct registry_state *state, struct plan *p,
 		choose_members(&g, p);
 		n++;
 		put_group_record(b, &g);
-		if (has_records)
-			put_replica_record(b, &g);
+		put_replica_record(b, &g);
 	}
 }
 
@@ -202,13 +201,12 @@ newgroup_create(struct kafka *k, struct mp_span registry)
 	struct mp_buf b;
 
 	if (c->self == -1 || c->first_leader != c->self ||
-	    c->level < FSM_LEVEL_STREAMS || !read_registry(registry, &state))
+	    !read_registry(registry, &state))
 		return;
 	for (unsigned i = 0; i < NAMES; i++)
 		room += !state.is_taken[i];
 	if (!list_servers(c, &p) || room < p.servers)
 		return;
-	put_groups(&b, &state, &p, c->level >= FSM_LEVEL_CLUSTER,
-	    process_wall_ms(&k->process));
+	put_groups(&b, &state, &p, process_wall_ms(&k->process));
 	(void)own_call_run(&k->newgroup, k, 1, "txn", &b, 0, on_groups_created);
 }

@@ -133,29 +133,6 @@ cluster_streams(const struct kafka *k, uint32_t group)
 	return NULL;
 }
 
-bool
-cluster_has_level(const struct kafka *k, uint32_t group, uint64_t level)
-{
-	const struct streams *s = cluster_streams(k, group);
-
-	return s != NULL && s->level >= level;
-}
-
-uint64_t
-cluster_topic_id(const struct kafka *k, uint32_t group, uint64_t id)
-{
-	return cluster_has_level(k, group, FSM_LEVEL_IDENTITY) ? id : 0;
-}
-
-bool
-cluster_has_transactions(const struct kafka *k, uint32_t group)
-{
-	const struct streams *s = cluster_streams(k, group);
-
-	return k->cluster.level >= FSM_LEVEL_TRANSACTIONS ||
-	       (s != NULL && s->level >= FSM_LEVEL_TRANSACTIONS);
-}
-
 unsigned
 cluster_count_copies(const struct streams *s)
 {
@@ -376,7 +353,6 @@ on_self_status(
 	if (r->status != WIRE_OK || reply_map(r, &m) < 0 ||
 	    mp_get_u64(&m, "id", &id) < 0 ||
 	    mp_opt_u64(&m, "leader", &leader) < 0 ||
-	    mp_opt_u64(&m, "level", &k->cluster.level) < 0 ||
 	    mp_get_bytes(&m, "cluster", &cluster, SIZE_MAX) < 0)
 		return;
 	copy_text(k->cluster.id, sizeof(k->cluster.id), cluster);
@@ -498,7 +474,6 @@ add_streams(struct kafka *k, const struct registry_group *g)
 	if (s == NULL && (s = take_place(k)) != NULL) {
 		s->group = g->id;
 		memcpy(s->name, g->name, sizeof(s->name));
-		s->born_ms = g->born;
 		s->founders = g->count;
 		s->leader = -1;
 		s->added_ns = process_now(&k->process);
@@ -622,28 +597,16 @@ read_note(struct kafka *k, struct streams *s)
 		s->replica[i].is_voter = i < voters;
 }
 
-void
-cluster_raise_level(struct kafka *k, uint32_t group, uint64_t level)
-{
-	struct streams *s = find_streams(&k->cluster, group);
-
-	if (s != NULL && s->level < level)
-		s->level = level;
-}
-
 /* Update the group's leader from raftd's reply to a "status" call. */
 static void
 read_status(struct kafka *k, struct streams *s, const struct client_reply *r)
 {
-	uint64_t leader = 0, level = 0;
+	uint64_t leader = 0;
 	struct mp_map m;
 
 	if (reply_map(r, &m) < 0 || mp_opt_u64(&m, "leader", &leader) < 0 ||
-	    mp_opt_u64(&m, "term", &s->term) < 0 ||
-	    mp_opt_u64(&m, "level", &level) < 0 ||
-	    mp_opt_u64(&m, "level_in_effect", &level) < 0)
+	    mp_opt_u64(&m, "term", &s->term) < 0)
 		return;
-	cluster_raise_level(k, s->group, level);
 	s->has_replica = true;
 	update_contact(k, &s->contact, leader != 0);
 	if (leader == s->member && s->leader != -1 && !s->contact.is_lost)
@@ -727,7 +690,7 @@ write_note(struct kafka *k, struct streams *s)
 	(void)snprintf(note, sizeof(note), "%" PRId32, s->leader);
 	(void)print_members(note, s, true);
 	len = print_members(note, s, false);
-	if (voters < s->replicas && k->cluster.level >= FSM_LEVEL_CLUSTER)
+	if (voters < s->replicas)
 		len += (size_t)snprintf(
 		    note + len, sizeof(note) - len, "/%u", voters);
 	if (strcmp(note, s->note) == 0)
@@ -752,12 +715,9 @@ read_replica(const struct cluster *c, struct mp_cur *list, struct streams *s,
 	    mp_get_u64(&m, "id", &out->member) < 0 ||
 	    mp_get_bool(&m, "in_sync", &out->is_insync) < 0 ||
 	    mp_get_bool(&m, "voter", &out->is_voter) < 0 ||
+	    mp_get_bool(&m, "can_lead", &out->can_lead) < 0 ||
 	    mp_opt_u64(&m, "priority", &priority) < 0 ||
 	    mp_get_bytes(&m, "address", &address, SIZE_MAX) < 0)
-		return -1;
-	/* An older leader does not report this. */
-	out->can_lead = out->is_voter && out->is_insync;
-	if (mp_opt_bool(&m, "can_lead", &out->can_lead) < 0)
 		return -1;
 	s->has_priorities |= priority != 0;
 	out->node = find_node(c, address);
@@ -862,9 +822,7 @@ cluster_poll_servers(struct kafka *k, bool all)
 	if (c->self != -1 && (all || c->brokers == 0))
 		(void)own_call_run(&c->servers, k, 1, "members", NULL,
 		    CLIENT_READ, on_servers);
-	/* Poll a low level every time, because it disables features. */
-	if (c->self == -1 || all || c->level < FSM_LEVEL_FENCES ||
-	    c->contact.leaderless_ns != 0)
+	if (c->self == -1 || all || c->contact.leaderless_ns != 0)
 		(void)own_call_run(&c->status, k, 1, "status", NULL,
 		    CLIENT_READ, on_self_status);
 	/* The list begins with the key REGISTRY_LAST, which contains the last

@@ -20,8 +20,8 @@
  * are stored in the first group of the cluster, which is replicated on all
  * servers.  The server that clients use as the leader of a group writes the
  * group's note.  The note names the leader, followed by all servers that have a
- * replica.  The voters come first.  From feature level 14 on, their number
- * follows if the group also has learners:
+ * replica.  The voters come first.  Their number follows if the group also has
+ * learners:
  *
  *	SERVER SERVER,SERVER,...[/VOTERS]
  *
@@ -113,12 +113,11 @@ struct streams {
 	bool has_replica; /* this server has a replica */
 	int32_t leader;	  /* node of the leader; -1: unknown */
 	struct contact contact;
-	bool had_leader;      /* a leader was known before */
-	uint64_t leader_ns;   /* time of the last change of the leader */
-	uint64_t added_ns;    /* time when the group was first seen */
-	uint64_t born_ms;     /* wall-clock time of the creation */
-	uint64_t term, level; /* Raft term and feature level */
-	uint64_t member;      /* member ID of the leader in the group */
+	bool had_leader;    /* a leader was known before */
+	uint64_t leader_ns; /* time of the last change of the leader */
+	uint64_t added_ns;  /* time when the group was first seen */
+	uint64_t term;	    /* Raft term */
+	uint64_t member;    /* member ID of the leader in the group */
 	struct replica replica[REGISTRY_MEMBERS_MAX];
 	unsigned replicas;
 	unsigned founders; /* number of members at the creation */
@@ -138,7 +137,6 @@ struct cluster {
 	char id[64];
 	int32_t self;		/* node of this server, -1: not known yet */
 	int32_t first_leader;	/* leader of the first group, or -1 */
-	uint64_t level;		/* feature level of the first group */
 	struct contact contact; /* with the first group */
 	uint64_t lost_ns;	/* last time when a group was lost, or 0 */
 	bool is_cut_off;
@@ -240,21 +238,6 @@ void cluster_find_new_groups(struct request *);
 
 /* Return the group with this number, or NULL. */
 const struct streams *cluster_streams(const struct kafka *, uint32_t group);
-/* Raise the cached feature level of a group.  Ignore a lower level. */
-void cluster_raise_level(struct kafka *, uint32_t group, uint64_t level);
-/*
- * Return true if the servers of the group accept the query options for
- * transactions.  The polled level of the group is not enough, because a
- * transaction can begin before the next poll.
- */
-bool cluster_has_transactions(const struct kafka *, uint32_t group);
-/* Return true if the stream group is known to have this feature level. */
-bool cluster_has_level(const struct kafka *, uint32_t group, uint64_t level);
-/*
- * Return the value of the option topic_id for a call to this group: `id`, or 0
- * if the feature level of the group is too low for the option.
- */
-uint64_t cluster_topic_id(const struct kafka *, uint32_t group, uint64_t id);
 /*
  * Return the number of voters of a group, and at least 1.  Learners do not
  * count, because they may lack records.  While the members are unknown, return

@@ -193,20 +193,10 @@ request_who(const struct request *r)
 
 /* ---- parts --------------------------------------------------------------- */
 
-bool
-part_reads_uncommitted(const struct part *p)
-{
-	return !p->request->reads_committed &&
-	       cluster_has_transactions(p->request->kafka, p->group);
-}
-
 uint64_t
 part_read_id(const struct part *p)
 {
-	return p->uuid != NULL && cluster_has_level(p->request->kafka, p->group,
-				      FSM_LEVEL_TIMERS)
-		   ? p->topic_id
-		   : 0;
+	return p->uuid != NULL ? p->topic_id : 0;
 }
 
 bool
@@ -533,12 +523,8 @@ request_call_quick(struct request *r, uint32_t group, const char *method,
 void
 request_put_options(struct mp_buf *b, const struct part *p, uint32_t more)
 {
-	const uint64_t id =
-	    cluster_topic_id(p->request->kafka, p->group, p->topic_id);
-
-	mp_put_map(b, (id != 0) + more);
-	if (id != 0)
-		mp_put_kv_u64(b, "topic_id", id);
+	mp_put_map(b, 1 + more);
+	mp_put_kv_u64(b, "topic_id", p->topic_id);
 }
 
 void

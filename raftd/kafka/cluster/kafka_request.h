@@ -200,7 +200,6 @@ struct part {
 	uint64_t removals;
 	bool from_leader;
 	enum { CREATION_NONE, CREATION_DONE, CREATION_CHECKED } creation;
-	bool has_created_without_id; /* see write_removal() */
 	/* For add_partitions.c: the new total number of partitions. */
 	uint32_t parts_wanted;
 	unsigned factor;	 /* replication factor of the topic; 0: none */
@@ -357,8 +356,6 @@ request_has_uuids(const struct request *r)
 /* Write the throttle time if the version of the request is at least `since`. */
 void request_put_throttle_time(struct request *, int16_t since);
 
-/* Return true if a read of this partition needs the option `uncommitted`. */
-bool part_reads_uncommitted(const struct part *);
 /* Return the option `topic_id` for a read of this partition, or 0. */
 uint64_t part_read_id(const struct part *);
 /* Return true if the part's `topic` and `number` are valid for raftd. */

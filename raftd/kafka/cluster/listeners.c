@@ -31,7 +31,7 @@ listeners_read_names(struct listeners *l, const struct mp_map *settings)
 	return true;
 }
 
-/* Return false, and change nothing, if the member has no list of listeners. */
+/* Return false, and change nothing, if the member is malformed. */
 static bool
 read_member(
     const struct listeners *l, struct mp_cur *list, struct named_addresses *out)
@@ -53,39 +53,20 @@ read_member(
 	return true;
 }
 
-static bool
-read_members(struct listeners *l, struct mp_span members)
-{
-	struct mp_cur list = mp_cur_span(members);
-	uint32_t count;
-	unsigned i;
-
-	if (mp_read_array(&list, &count) < 0)
-		return false;
-	for (i = 0; i < count && i < CLUSTER_BROKERS_MAX; i++)
-		if (!read_member(l, &list, &l->server[i]))
-			return false;
-	l->servers = i;
-	return true;
-}
-
-static void
-on_local_members(
-    struct kafka *k, struct own_call *call, const struct client_reply *r)
-{
-	(void)call;
-	if (r->status == WIRE_OK)
-		(void)read_members(&k->listeners, r->result);
-}
-
 void
 listeners_read_members(struct kafka *k, struct mp_span members)
 {
 	struct listeners *l = &k->listeners;
+	struct mp_cur list = mp_cur_span(members);
+	uint32_t count;
+	unsigned i;
 
-	if (l->count > 0 && !read_members(l, members))
-		(void)own_call_run(&l->call, k, 1, "members.local", NULL,
-		    CLIENT_READ, on_local_members);
+	if (l->count == 0 || mp_read_array(&list, &count) < 0)
+		return;
+	for (i = 0; i < count && i < CLUSTER_BROKERS_MAX; i++)
+		if (!read_member(l, &list, &l->server[i]))
+			return;
+	l->servers = i;
 }
 
 const struct broker_address *

@@ -6,8 +6,7 @@
  * advertise for this name.  For that client, a server without the name is not a
  * broker.  It still leads its stream groups, as in Kafka.
  *
- * The addresses come from the leader of the first group.  A leader of an older
- * release does not know them, so this server then uses its own list of members.
+ * The addresses come from the leader of the first group.
  */
 #ifndef RAFTD_KAFKA_CLUSTER_LISTENERS_H
 #define RAFTD_KAFKA_CLUSTER_LISTENERS_H
@@ -26,7 +25,6 @@ struct listeners {
 	unsigned count;
 	struct named_addresses server[CLUSTER_BROKERS_MAX];
 	unsigned servers;
-	struct own_call call;
 };
 
 /* Read the names from raftd's settings.  Return false if they are invalid. */

@@ -45,12 +45,11 @@ struct committed_offset {
 
 /* Return true if raftd can select the offsets of r->part[]. */
 static bool
-can_name_parts(const struct request *r, uint32_t home)
+can_name_parts(const struct request *r)
 {
 	size_t len = QUERY_HEAD_MAX;
 
-	if (r->wants_all || r->parts > OFFSETS_MAX ||
-	    !cluster_has_level(r->kafka, home, FSM_LEVEL_CLUSTER))
+	if (r->wants_all || r->parts > OFFSETS_MAX)
 		return false;
 	for (uint32_t i = 0; i < r->parts; i++) {
 		if (!part_is_valid(&r->part[i]))
@@ -76,18 +75,16 @@ static void
 query_offsets(struct request *r, struct mp_span group, request_cb *cb)
 {
 	const uint32_t home = coordinator_streams(r->kafka, group)->group;
-	const bool names_parts = can_name_parts(r, home);
-	const bool wants_pending =
-	    r->reads_committed && cluster_has_transactions(r->kafka, home);
+	const bool names_parts = can_name_parts(r);
 	struct mp_buf b;
 
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, group.p, group.len);
-	mp_put_map(&b, names_parts + wants_pending);
+	mp_put_map(&b, names_parts + r->reads_committed);
 	if (names_parts)
 		put_named_parts(&b, r);
-	if (wants_pending)
+	if (r->reads_committed)
 		mp_put_kv_u64(&b, "pending", 1);
 	request_call(
 	    r, NULL, home, "stream.positions", &b, CLIENT_READ, REQUEST_MS, cb);

@@ -266,8 +266,8 @@ read_membership(struct request *r)
 static enum kafka_error
 check_heartbeat(struct request *r)
 {
-	return coordinator_heartbeat(
-	    r->kafka, r->group, r->generation, r->member, r->instance);
+	return consumer_groups_heartbeat(r->kafka->groups, r->group, r->member,
+	    r->instance, r->generation, coordinator_now_ms(r->kafka));
 }
 
 /* Prefer the errors of a former member, because it recovers from them. */

@@ -23,19 +23,10 @@ find(const struct request *r, int8_t type, struct mp_span name)
 	const struct streams *s = coordinator_streams(k, name);
 	struct found f = {KAFKA_COORDINATOR_NOT_AVAILABLE, NULL, NULL};
 
-	if (type != FIND_GROUP && type != FIND_TRANSACTION) {
+	if (type != FIND_GROUP && type != FIND_TRANSACTION)
 		f.error = KAFKA_INVALID_REQUEST;
-	} else if (type == FIND_TRANSACTION &&
-		   k->cluster.level < FSM_LEVEL_TRANSACTIONS) {
-		/* Send a fatal error, because clients hide the message of an
-		 * error that they retry.  A level that is too low for streams
-		 * shows that the cluster is still starting. */
-		if (k->cluster.level >= FSM_LEVEL_STREAMS)
-			f.error = KAFKA_TRANSACTION_AUTHORIZATION_FAILED;
-		f.why = "transactions need feature level 6";
-	} else if (s != NULL) {
+	else if (s != NULL)
 		f.broker = cluster_reachable_broker(k, s->leader);
-	}
 	if (f.broker != NULL && listeners_address(r, f.broker) == NULL) {
 		f.broker = NULL;
 		f.why =

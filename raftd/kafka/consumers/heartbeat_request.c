@@ -25,7 +25,7 @@
 #include "raftd/kafka/protocol/pattern.h"
 
 #define WAITING_INTERVAL_MS 1000 /* while the member's partitions move */
-#define WAIT_MS 2000 /* longest wait for the level, the topics or a write */
+#define WAIT_MS 2000		 /* longest wait for the topics or a write */
 #define PAUSE_MS 5
 #define MEMBERS_PER_PAUSE_MS 20 /* in a large group, many requests can wait */
 
@@ -330,20 +330,6 @@ apply_heartbeat(struct request *r, struct heartbeat *h)
 		respond_if_stored(r);
 }
 
-/*
- * Return true if any coordinator could restore the group.  The level of the
- * first group proves that all servers know its record.
- */
-static bool
-has_levels(const struct request *r)
-{
-	const struct group *g = coordinator_find_group(r->kafka, r->group);
-
-	return (g != NULL && g->owners != NULL) ||
-	       (r->kafka->cluster.level >= FSM_LEVEL_YEARS &&
-		   coordinator_has_fences(r->kafka, r->group));
-}
-
 /* After a failure, the old copy applies, and the next heartbeat asks again. */
 static void
 on_settings(struct request *r, struct part *p, const struct client_reply *reply)
@@ -379,7 +365,7 @@ waits_for_settings(struct request *r, struct heartbeat *h)
 	return true;
 }
 
-/* A join waits briefly, because a new process lacks the level and topics. */
+/* A join waits briefly, because a new process lacks the topics. */
 static void
 check_and_apply(struct request *r)
 {
@@ -390,14 +376,9 @@ check_and_apply(struct request *r)
 		r->error = rights_check_group(r, r->group);
 	if (r->error != KAFKA_NONE)
 		respond_briefly(r, r->error, NULL);
-	else if (joins &&
-		 (!has_levels(r) || !coordinator_catalog(r->kafka)->is_ready) &&
+	else if (joins && !coordinator_catalog(r->kafka)->is_ready &&
 		 pause_until(r, check_and_apply))
 		return;
-	else if (joins && !has_levels(r))
-		respond_briefly(r, KAFKA_UNSUPPORTED_VERSION,
-		    "group.protocol=consumer needs feature level 15: upgrade "
-		    "all servers, or set group.protocol=classic");
 	else if (waits_for_settings(r, h))
 		r->next = check_and_apply;
 	else

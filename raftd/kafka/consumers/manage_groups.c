@@ -82,7 +82,7 @@ query_readers(struct request *r, struct part *p, uint32_t group,
 {
 	struct mp_buf b;
 
-	slots_put_reader_query(&b, r->kafka, group, reader, after);
+	slots_put_reader_query(&b, reader, after);
 	request_call_internal(
 	    r, p, group, "stream.positions", &b, CLIENT_READ, cb);
 }
@@ -195,7 +195,7 @@ on_listed_readers(
 			kt_put_text(&l->readers, type_of_reader(&m));
 		}
 	}
-	/* An older server sends an empty page if its readers have expired. */
+	/* After an empty page, the next query would start from the beginning. */
 	if (more && id.len == 0)
 		r->error = KAFKA_COORDINATOR_LOADING;
 	else if (more)
@@ -606,17 +606,15 @@ on_group_deleted(
 static void
 delete_group(struct request *r, struct part *p)
 {
-	const bool has_fences = coordinator_has_fences(r->kafka, p->topic);
 	const struct mp_span reader = reader_of_group(p->topic);
 	struct mp_buf b;
 
 	/* Raise the fence, so that no earlier commit revives the group. */
 	(void)coordinator_change(r->kafka);
 	mp_buf_init(&b);
-	mp_put_array(&b, 1 + has_fences);
+	mp_put_array(&b, 2);
 	mp_put_bin(&b, reader.p, reader.len);
-	if (has_fences)
-		coordinator_put_fence(&b, r->kafka, p->topic, 0);
+	coordinator_put_fence(&b, r->kafka, p->topic, 0);
 	request_call(r, p, p->group, "stream.forget", &b, 0, REQUEST_MS,
 	    on_group_deleted);
 }

@@ -97,20 +97,15 @@ on_checked_commit(
 static void
 put_committed_offset(struct mp_buf *b, const struct part *p)
 {
-	const struct request *r = p->request;
-	const struct streams *s = coordinator_streams(r->kafka, r->group);
-	const uint64_t id = cluster_topic_id(r->kafka, s->group, p->topic_id);
-	const bool has_epoch =
-	    p->committed_epoch >= 0 && s->level >= FSM_LEVEL_TIMERS;
+	const bool has_epoch = p->committed_epoch >= 0;
 
-	mp_put_array(b, has_epoch ? 6 : 4 + (id != 0));
+	mp_put_array(b, 5 + has_epoch);
 	mp_put_strn(b, p->topic.p, p->topic.len);
 	mp_put_u64(b, (uint64_t)p->number);
 	mp_put_u64(b, (uint64_t)p->offset);
 	mp_put_bin(
 	    b, p->data.p == NULL ? (const void *)"" : p->data.p, p->data.len);
-	if (id != 0 || has_epoch)
-		mp_put_u64(b, id);
+	mp_put_u64(b, p->topic_id);
 	if (has_epoch)
 		mp_put_u64(b, (uint64_t)p->committed_epoch);
 }
@@ -251,8 +246,9 @@ check_member_and_producer(struct request *r)
 
 	if (t == NULL || r->generation >= 0 || r->member.len > 0 ||
 	    r->instance.len > 0)
-		error = coordinator_check_commit(
-		    r->kafka, r->group, r->generation, r->member, r->instance);
+		error = consumer_groups_check_commit(r->kafka->groups, r->group,
+		    r->member, r->instance, r->generation,
+		    coordinator_now_ms(r->kafka));
 	if (t != NULL && error == KAFKA_STALE_EPOCH)
 		return KAFKA_ILLEGAL_GENERATION; /* producers know only this */
 	/* The last member of a group was removed.  With KIP-848, which needs

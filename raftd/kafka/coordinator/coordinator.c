@@ -16,13 +16,6 @@
 #include "raftd/kafka/kafka.h"
 
 #define TICK_MS 100
-/*
- * For this long after the coordinator changes below feature level 5, assume
- * that unknown members joined at the previous coordinator.  The value is the
- * session timeout of most clients.
- */
-#define OLD_MEMBERS_MS 45000
-#define NEW_GROUP_MS 60000 /* longest time until the first coordinator loads */
 #define WAIT_MS 2000 /* longest wait for a closed slot, or for the loading */
 #define PAUSE_MS 20
 #define CATALOG_IDLE_MS \
@@ -43,17 +36,16 @@
 struct home {
 	struct own_call call; /* first member, see on_members() */
 	bool leads;
-	bool is_claimed; /* the claim is recorded, not needed, or postponed */
+	bool is_claimed; /* the claim is recorded or postponed */
 	bool is_loaded;
 	unsigned floor_failures, claim_refusals;
-	uint64_t claim_ms;     /* after a refused claim, wait until this time */
-	uint64_t term;	       /* term for which the groups are loaded */
-	uint64_t tenure;       /* grows each time that this server takes over */
-	uint64_t call_tenure;  /* its value when the open call was sent */
-	struct mp_buf after;   /* last consumer group that was loaded */
-	uint64_t old_until_ms; /* see OLD_MEMBERS_MS */
-	uint64_t retry_ms;     /* after a failed write, wait until this time */
-	uint64_t fence;	       /* see coordinator.h */
+	uint64_t claim_ms;    /* after a refused claim, wait until this time */
+	uint64_t term;	      /* term for which the groups are loaded */
+	uint64_t tenure;      /* grows each time that this server takes over */
+	uint64_t call_tenure; /* its value when the open call was sent */
+	struct mp_buf after;  /* last consumer group that was loaded */
+	uint64_t retry_ms;    /* after a failed write, wait until this time */
+	uint64_t fence;	      /* see coordinator.h */
 	uint64_t changes; /* coordinator.changes when `fence` was last used */
 };
 
@@ -137,19 +129,6 @@ static bool
 is_call_current(const struct home *h)
 {
 	return h->leads && h->call_tenure == h->tenure;
-}
-
-/*
- * Return true if a previous coordinator may have had members that it could not
- * store.  A new stream group has the first level for a moment, but has had no
- * coordinator.
- */
-static bool
-may_have_old_members(const struct kafka *k, const struct streams *s)
-{
-	return s->level < FSM_LEVEL_GATEWAYS &&
-	       (s->level >= FSM_LEVEL_STREAMS ||
-		   process_wall_ms(&k->process) > s->born_ms + NEW_GROUP_MS);
 }
 
 /* Return true if a stream group is full, which must not stop its consumers. */
@@ -259,28 +238,21 @@ on_members(struct kafka *k, struct own_call *call, const struct client_reply *r)
 	struct mp_span id, record;
 	struct mp_cur list;
 	struct mp_map m;
-	uint64_t level = 0, fence = 0;
+	uint64_t fence = 0;
 	uint32_t count;
 	bool more;
 
 	/* After an error, the next tick requests the page again. */
 	if (s == NULL || !is_call_current(h) || r->status != WIRE_OK ||
 	    reply_map(r, &m) < 0 || mp_get_bool(&m, "more", &more) < 0 ||
-	    mp_opt_u64(&m, "level", &level) < 0 ||
 	    mp_opt_u64(&m, "generation", &fence) < 0 ||
 	    reply_list(&m, "readers", &list, &count) < 0)
 		return;
-	/* The last poll may have seen raftd before it had applied its log. */
-	cluster_raise_level(k, s->group, level);
-	if (!h->is_claimed && s->level >= FSM_LEVEL_FENCES) {
+	if (!h->is_claimed) {
 		h->fence = (fence / FENCE_GAP + 2) * FENCE_GAP;
 		claim(k, s, on_claimed);
 		return;
 	}
-	h->is_claimed = true;
-	h->old_until_ms = may_have_old_members(k, s)
-			      ? coordinator_now_ms(k) + OLD_MEMBERS_MS
-			      : 0;
 	for (; count > 0; count--) {
 		if (mp_read_mapping(&list, &m) < 0 ||
 		    mp_get_bytes(&m, "reader", &id, SIZE_MAX) < 0 ||
@@ -328,14 +300,11 @@ update_home(struct kafka *k, const struct streams *s)
 	const bool leads = !s->is_deleted && !s->contact.is_lost &&
 			   s->leader == k->cluster.self;
 
-	if (s->level < FSM_LEVEL_GATEWAYS) /* there is nothing to load */
-		h->term = s->term;
 	if (h->leads && (!leads || h->term != s->term))
 		resign(k, h);
 	if (leads && !h->leads) {
 		h->leads = true;
 		h->tenure++;
-		h->fence = 1; /* below any claim, in case of a later upgrade */
 		h->is_claimed = h->is_loaded = false;
 		h->floor_failures = h->claim_refusals = 0;
 		h->claim_ms = 0;
@@ -438,27 +407,17 @@ coordinator_put_options(struct mp_buf *b, const struct kafka *k,
 {
 	const struct streams *s = coordinator_streams(k, group);
 
-	mp_put_map(b, (s->level >= FSM_LEVEL_GATEWAYS) + more);
-	if (s->level >= FSM_LEVEL_GATEWAYS)
-		mp_put_kv_u64(b, "term", home_of(k, s)->term);
-}
-
-bool
-coordinator_has_fences(const struct kafka *k, struct mp_span group)
-{
-	return coordinator_streams(k, group)->level >= FSM_LEVEL_FENCES;
+	mp_put_map(b, 1 + more);
+	mp_put_kv_u64(b, "term", home_of(k, s)->term);
 }
 
 void
 coordinator_put_fence(
     struct mp_buf *b, struct kafka *k, struct mp_span group, uint32_t more)
 {
-	const bool has_fences = coordinator_has_fences(k, group);
 	struct home *h = home_of(k, coordinator_streams(k, group));
 
-	coordinator_put_options(b, k, group, has_fences + more);
-	if (!has_fences)
-		return;
+	coordinator_put_options(b, k, group, 1 + more);
 	h->fence += h->changes != k->coordinator->changes;
 	h->changes = k->coordinator->changes;
 	mp_put_kv_u64(b, "generation", h->fence);
@@ -487,8 +446,7 @@ coordinator_is_stored(const struct kafka *k, struct mp_span group)
 {
 	const struct group *g = coordinator_find_group(k, group);
 
-	return g == NULL || !coordinator_has_fences(k, group) ||
-	       (!g->is_unstored && !g->is_storing);
+	return g == NULL || (!g->is_unstored && !g->is_storing);
 }
 
 static void
@@ -522,18 +480,6 @@ result_of_store(const struct client_reply *r)
 	return is_refused(r) ? STORE_REFUSED : STORE_FAILED;
 }
 
-/*
- * Return true if the members must not get assignments that were not stored.
- * The next coordinator would accept the commits of the stored members.  From
- * level 15 on, a stream group refuses members only briefly, unless its disk has
- * no room at all.  Consumers must still be able to read from such a disk.
- */
-static bool
-needs_store(const struct kafka *k, const struct client_reply *r)
-{
-	return r->status == WIRE_BUSY && k->cluster.level >= FSM_LEVEL_YEARS;
-}
-
 static void
 on_stored(struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
@@ -550,7 +496,11 @@ on_stored(struct kafka *k, struct own_call *call, const struct client_reply *r)
 		if (result != STORE_DONE)
 			st->home->retry_ms =
 			    coordinator_now_ms(k) + STORE_RETRY_MS;
-		if (is_fenced || is_deposed(r) || needs_store(k, r))
+		/* Members must not get assignments that were not stored: the
+		 * next coordinator would accept commits of the stored members.
+		 * Only a full disk is an exception, because consumers must
+		 * still be able to read from it. */
+		if (is_fenced || is_deposed(r) || r->status == WIRE_BUSY)
 			consumer_groups_discard_assignments(
 			    groups, id, st->generation, coordinator_now_ms(k));
 		consumer_groups_end_store(groups, id, st->generation, result);
@@ -598,10 +548,7 @@ store_group(struct kafka *k, const struct group *g)
 		coordinator_now_ms(k) < home_of(k, s)->retry_ms) ||
 	    consumer_groups_begin_store(k->groups, id) == NULL)
 		return;
-	if (s->level < FSM_LEVEL_GATEWAYS)
-		consumer_groups_end_store(k->groups, id, g->generation,
-		    g->count > 0 ? STORE_FAILED : STORE_DONE);
-	else if (!send_store(k, s, g))
+	if (!send_store(k, s, g))
 		consumer_groups_end_store(
 		    k->groups, id, g->generation, STORE_REFUSED);
 }
@@ -675,52 +622,6 @@ write_floor(struct kafka *k)
 	own_keys_put(&b, key, text, strlen(text));
 	(void)own_call_run(
 	    &co->floor_call, k, 1, "txn", &b, 0, on_floor_written);
-}
-
-/* ---- members ------------------------------------------------------------- */
-
-/*
- * Return true if `error` may concern a member of a previous coordinator that
- * could not store its members.  If this server refused that member, the member
- * would stop committing, and other members would read its records again.  The
- * callers therefore accept its commits, and ask it to join again.
- *
- * An expelled member gets the same errors.  The exception therefore ends as
- * soon as the stream group has fences, which promise to exclude that member.
- */
-static bool
-is_old_member(const struct kafka *k, struct mp_span group, int32_t generation,
-    enum kafka_error error)
-{
-	const struct home *h = home_of(k, coordinator_streams(k, group));
-
-	return generation > 0 && coordinator_now_ms(k) < h->old_until_ms &&
-	       !coordinator_has_fences(k, group) &&
-	       (error == KAFKA_UNKNOWN_MEMBER ||
-		   (error == KAFKA_ILLEGAL_GENERATION &&
-		       coordinator_find_group(k, group) == NULL));
-}
-
-enum kafka_error
-coordinator_check_commit(struct kafka *k, struct mp_span group,
-    int32_t generation, struct mp_span member, struct mp_span instance)
-{
-	const enum kafka_error error = consumer_groups_check_commit(k->groups,
-	    group, member, instance, generation, coordinator_now_ms(k));
-
-	return is_old_member(k, group, generation, error) ? KAFKA_NONE : error;
-}
-
-enum kafka_error
-coordinator_heartbeat(struct kafka *k, struct mp_span group, int32_t generation,
-    struct mp_span member, struct mp_span instance)
-{
-	const enum kafka_error error = consumer_groups_heartbeat(k->groups,
-	    group, member, instance, generation, coordinator_now_ms(k));
-
-	return is_old_member(k, group, generation, error)
-		   ? KAFKA_REBALANCE_IN_PROGRESS
-		   : error;
 }
 
 /* ---- topics -------------------------------------------------------------- */

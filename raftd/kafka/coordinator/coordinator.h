@@ -12,11 +12,11 @@
  * loaded the groups.  raftd refuses the write in any other term, so a former
  * coordinator cannot change anything.
  *
- * From feature level 8 on, each write also names a fence, in the option
- * `generation` (raftd/fsm/stream/stream.h).  The fence is a counter that grows
- * with each change of the groups.  Unlike Kafka's generation, it also covers
- * a replaced static member and a deleted group.  A commit that was checked
- * before a change is therefore refused once a later write has been applied.
+ * Each write also names a fence, in the option `generation`
+ * (raftd/fsm/stream/stream.h).  The fence is a counter that grows with each
+ * change of the groups.  Unlike Kafka's generation, it also covers a replaced
+ * static member and a deleted group.  A commit that was checked before a change
+ * is therefore refused once a later write has been applied.
  *
  * One term can have several coordinators: a process can restart, and servers
  * can disagree on who replaces a leader without --kafka.  A coordinator
@@ -27,9 +27,6 @@
  *
  * The key OWN_KEYS_GENERATION in the first group holds the floor of generations
  * (consumer_group.h) for all coordinators, as a decimal number.
- *
- * Below feature level 5, members are only in memory, and must join again after
- * a change of the coordinator.
  */
 #ifndef RAFTD_KAFKA_COORDINATOR_COORDINATOR_H
 #define RAFTD_KAFKA_COORDINATOR_COORDINATOR_H
@@ -99,22 +96,15 @@ void coordinator_mark_slots(const struct kafka *, bool *slots);
 bool coordinator_is_stored(const struct kafka *, struct mp_span group);
 /* Return the catalog, and keep it up to date for a while. */
 const struct topic_catalog *coordinator_catalog(struct kafka *);
-/* Check a member's commit or heartbeat, after rights_check_group(). */
-enum kafka_error coordinator_check_commit(struct kafka *, struct mp_span group,
-    int32_t generation, struct mp_span member, struct mp_span instance);
-enum kafka_error coordinator_heartbeat(struct kafka *, struct mp_span group,
-    int32_t generation, struct mp_span member, struct mp_span instance);
 /*
  * Write the options of a call for a group that this server coordinates.  The
  * caller adds `more` options.
  */
 void coordinator_put_options(
     struct mp_buf *, const struct kafka *, struct mp_span group, uint32_t more);
-/* Like coordinator_put_options(), for a write.  Add the fence if possible. */
+/* Like coordinator_put_options(), but add the fence for a write. */
 void coordinator_put_fence(
     struct mp_buf *, struct kafka *, struct mp_span group, uint32_t more);
-/* Return true if the stream group of a consumer group checks fences. */
-bool coordinator_has_fences(const struct kafka *, struct mp_span group);
 /* Return true if a write was refused because of its fence. */
 bool coordinator_is_fenced(
     struct kafka *, struct mp_span group, const struct client_reply *);

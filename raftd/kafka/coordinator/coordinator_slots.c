@@ -228,19 +228,15 @@ on_slot_readers(
 }
 
 void
-slots_put_reader_query(struct mp_buf *b, const struct kafka *k, uint32_t group,
-    struct mp_span reader, struct mp_span after)
+slots_put_reader_query(
+    struct mp_buf *b, struct mp_span reader, struct mp_span after)
 {
-	const bool has_filter = cluster_has_level(k, group, FSM_LEVEL_CLUSTER);
-
 	mp_buf_init(b);
 	mp_put_array(b, 2);
 	mp_put_bin(b, reader.p, reader.len);
-	mp_put_map(b, has_filter + (after.len > 0));
-	if (has_filter) {
-		mp_put_str(b, "partitions");
-		mp_put_array(b, 0);
-	}
+	mp_put_map(b, 1 + (after.len > 0));
+	mp_put_str(b, "partitions");
+	mp_put_array(b, 0);
 	if (after.len > 0)
 		mp_put_kv_bin(b, "after", after.p, after.len);
 }
@@ -255,8 +251,8 @@ query_slot_readers(struct kafka *k)
 	struct coordinator_slots *cs = &k->slots;
 	struct mp_buf b;
 
-	slots_put_reader_query(&b, k, cs->from, mp_span("", 0),
-	    mp_span(cs->after.data, cs->after.len));
+	slots_put_reader_query(
+	    &b, mp_span("", 0), mp_span(cs->after.data, cs->after.len));
 	if (!own_call_run(&cs->call, k, cs->from, "stream.positions", &b,
 		CLIENT_READ, on_slot_readers))
 		reopen_slots(cs);

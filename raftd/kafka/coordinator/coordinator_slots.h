@@ -68,11 +68,11 @@ void slots_read(struct kafka *, struct mp_span record, uint64_t rev);
 /*
  * Write the parameters of stream.positions.  A reader is raftd's term for a
  * consumer group.  Request the one named `reader`, or all readers if that name
- * is empty.  The page begins after the reader `after`.  Only the names in the
- * reply are reliable, because the positions can be omitted.
+ * is empty.  The page begins after the reader `after`.  The reply omits the
+ * positions.
  */
-void slots_put_reader_query(struct mp_buf *, const struct kafka *,
-    uint32_t group, struct mp_span reader, struct mp_span after);
+void slots_put_reader_query(
+    struct mp_buf *, struct mp_span reader, struct mp_span after);
 
 /*
  * Move slots to other stream groups if this server leads a group with too many

@@ -5,14 +5,13 @@
  * members.  Each member is a map of id, instance, client, host, protocols,
  * protocol_count, assignment, session_ms, rebalance_ms and, optionally, who.
  *
- * From feature level 15 of the first group on, a group can be in the state
- * GROUP_SERVER_ASSIGNS.  Its members then also have epoch, previous, kip848,
- * away, pattern and rack.  The group also has `owners`, a byte string in
- * Kafka's compact encoding.  It contains the name, the ID and the number of
- * partitions of each topic, followed by a varint for each partition.  This is 0
- * without an owner, else twice the owner's position in `members`, counted from
- * 1, plus 1 if the partition is revoked.  The partition's epoch follows an
- * owner.
+ * A group can be in the state GROUP_SERVER_ASSIGNS.  Its members then also have
+ * epoch, previous, kip848, away, pattern and rack.  The group also has
+ * `owners`, a byte string in Kafka's compact encoding.  It contains the name,
+ * the ID and the number of partitions of each topic, followed by a varint for
+ * each partition.  This is 0 without an owner, else twice the owner's position
+ * in `members`, counted from 1, plus 1 if the partition is revoked.  The
+ * partition's epoch follows an owner.
  *
  * An empty group is stored as zero bytes once the floor (consumer_group.h)
  * covers its generation.

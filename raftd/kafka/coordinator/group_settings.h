@@ -2,10 +2,10 @@
  * group_settings.h - the session timeout and heartbeat interval that a consumer
  * group has chosen for its members with KIP-848.
  *
- * From feature level 16 on, the first group of the cluster has the key
- * REGISTRY_CONSUMERS NAME for each consumer group with settings.  Its value is
- * a map from the names of the settings to numbers.  As in Kafka, the settings
- * do not depend on the existence of the consumer group.
+ * The first group of the cluster has the key REGISTRY_CONSUMERS NAME for each
+ * consumer group with settings.  Its value is a map from the names of the
+ * settings to numbers.  As in Kafka, the settings do not depend on the
+ * existence of the consumer group.
  *
  * Each change also writes GROUP_SETTINGS_CHANGES, which the servers poll.  A
  * coordinator keeps a copy of the settings in the consumer group.  If that key

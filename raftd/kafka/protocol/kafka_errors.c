@@ -30,7 +30,7 @@ kafka_error_of(const struct wire_error *e)
 		return KAFKA_MESSAGE_TOO_LARGE;
 	case WIRE_DENIED:
 		return KAFKA_TOPIC_AUTHORIZATION_FAILED;
-	case WIRE_METHOD: /* the server is too old for streams */
+	case WIRE_METHOD:
 		return KAFKA_UNSUPPORTED_VERSION;
 	case WIRE_USAGE:
 	case WIRE_DATA:

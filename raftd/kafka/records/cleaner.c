@@ -328,8 +328,7 @@ search_from(struct kafka *k, unsigned at)
 	for (c->at = at; c->at < k->cluster.groups; c->at++) {
 		s = &k->cluster.streams[c->at];
 		if (!s->is_deleted && s->has_replica &&
-		    s->leader == k->cluster.self &&
-		    s->level >= FSM_LEVEL_GATEWAYS) {
+		    s->leader == k->cluster.self) {
 			search_group(k);
 			return;
 		}

@@ -145,9 +145,7 @@ static void
 on_local_read(
     struct request *r, struct part *p, const struct client_reply *reply)
 {
-	/* With a full disk, raftd forwards the read.  A leader of an earlier
-	 * release then refuses the option `shared`. */
-	if (reply->status == WIRE_ABSENT || reply->status == WIRE_USAGE) {
+	if (reply->status == WIRE_ABSENT) {
 		p->error = KAFKA_NONE;
 		read_partition(r, p, true);
 	} else
@@ -157,7 +155,7 @@ on_local_read(
 static void
 read_partition(struct request *r, struct part *p, bool from_leader)
 {
-	const bool is_uncommitted = part_reads_uncommitted(p);
+	const bool is_uncommitted = !r->reads_committed;
 	const uint64_t id = part_read_id(p);
 	const bool shares = !from_leader && part_records_can_share(p);
 	struct mp_buf b;

@@ -236,9 +236,7 @@ part_records_read(struct part *p, const struct mp_map *reply, size_t reply_len)
 	    .wanted = {.format = (int8_t)(r->version >= TIMES_VERSION),
 		.from = (uint64_t)p->offset,
 		.len_max = p->bytes_asked},
-	    .sets_epochs =
-		r->version >= BATCHES_VERSION &&
-		cluster_has_level(r->kafka, p->group, FSM_LEVEL_TIMERS)};
+	    .sets_epochs = r->version >= BATCHES_VERSION};
 	struct mp_cur entries;
 	uint32_t count;
 	int ret = reply_list(reply, "entries", &entries, &count);

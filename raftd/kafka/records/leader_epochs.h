@@ -2,8 +2,8 @@
  * leader_epochs.h - the only leader epoch of a partition.
  *
  * All batches are served with the same leader epoch, because some consumers
- * compare epochs before offsets.  Older servers return the producer's value, 0
- * or -1.  The epoch is therefore 0, and is set only once all servers do so.
+ * compare epochs before offsets.  A stored batch has the producer's value, 0 or
+ * -1.
  *
  * The epoch never grows.  A new one would make a consumer check for a truncated
  * log, but consumers read only committed records here.  The Raft term is not

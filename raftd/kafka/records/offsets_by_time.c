@@ -25,7 +25,7 @@ static void
 query_from(struct request *r, struct part *p, uint64_t time_ms, uint64_t from,
     request_cb *cb)
 {
-	const bool is_uncommitted = part_reads_uncommitted(p);
+	const bool is_uncommitted = !r->reads_committed;
 	const uint64_t id = part_read_id(p);
 	struct mp_buf b;
 
@@ -97,20 +97,6 @@ on_offset(struct request *r, struct part *p, const struct client_reply *reply)
 }
 
 /*
- * Continue the search at an offset, because the matching records before it were
- * deleted.  An older group cannot do that, so read it batch by batch.
- */
-static void
-search_from(struct request *r, struct part *p, uint64_t offset)
-{
-	p->offset = (int64_t)offset;
-	if (cluster_has_level(r->kafka, p->group, FSM_LEVEL_TIMERS))
-		query_from(r, p, (uint64_t)p->time, offset, on_offset);
-	else
-		want_batch(r, p);
-}
-
-/*
  * Find the batch's first record from p->offset on whose time is at least
  * p->time.  If the batch cannot be read, all its records have its largest time.
  */
@@ -136,7 +122,9 @@ find_record(struct request *r, struct part *p, const struct mp_map *entry)
 	} else if (ret == -EBADMSG && (int64_t)time >= p->time) {
 		p->time = (int64_t)time;
 	} else if (base + count > offset) {
-		search_from(r, p, base + count);
+		/* The matching records of this batch were deleted. */
+		p->offset = (int64_t)(base + count);
+		query_from(r, p, (uint64_t)p->time, base + count, on_offset);
 	} else { /* no batch follows the offset */
 		p->offset = p->time = -1;
 	}
@@ -168,7 +156,7 @@ on_batch(struct request *r, struct part *p, const struct client_reply *reply)
 static void
 query_batch(struct part *p)
 {
-	const bool is_uncommitted = part_reads_uncommitted(p);
+	const bool is_uncommitted = !p->request->reads_committed;
 	struct mp_buf b;
 
 	request_put_partition(&b, p, 4);

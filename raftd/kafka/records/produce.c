@@ -229,7 +229,6 @@ append_batch(struct request *r, struct part *p, size_t *work)
 {
 	const struct topic *t = partitions_find(r->kafka, p->topic);
 	struct mp_span data = p->data;
-	const bool resumes = p->may_resume && resume_is_supported(p);
 	bool has_producer, has_time;
 	struct mp_buf b, made;
 	struct batch batch;
@@ -266,7 +265,7 @@ append_batch(struct request *r, struct part *p, size_t *work)
 	mp_put_bin(&b, data.p, data.len);
 	mp_buf_release(&made);
 	request_put_options(&b, p,
-	    1 + has_time + resumes + (has_producer ? 3 : 0) +
+	    1 + has_time + p->may_resume + (has_producer ? 3 : 0) +
 		(batch.is_transactional ? TRANSACTION_OPTIONS : 0));
 	if (batch.is_transactional)
 		transaction_put_options(&b, r->transaction);
@@ -278,7 +277,7 @@ append_batch(struct request *r, struct part *p, size_t *work)
 		mp_put_kv_u64(&b, "epoch", (uint64_t)batch.epoch);
 		mp_put_kv_u64(&b, "seq", (uint64_t)batch.sequence);
 	}
-	if (resumes)
+	if (p->may_resume)
 		mp_put_kv_u64(&b, "resume", 1);
 	request_call(r, p, p->group, "stream.append", &b, CLIENT_ONCE,
 	    r->timeout_ms, on_append);
@@ -429,8 +428,9 @@ produce_is_silent(const struct request *r)
 
 /*
  * Return true if a topic ID consists of zeros.  Java's producer sends this ID
- * while its metadata is from an older server, and cannot match any response to
- * the batch.  After a disconnect, it updates its metadata and retries.
+ * if its metadata has no IDs, as after an upgrade from an early release.  It
+ * cannot match any response to the batch.  After a disconnect, it updates its
+ * metadata and retries.
  */
 static bool
 lacks_topic_id(const struct request *r)

@@ -74,10 +74,6 @@ produce_explain_size(const struct part *p)
 	if (p->data.len <= batch_limit_of_server(k))
 		return "the batch is larger than max.message.bytes, or too "
 		       "large when it is decompressed";
-	if (k->batch_len_max != 0 && k->cluster.level < FSM_LEVEL_YEARS)
-		return "a batch above raftd --value-max needs feature level "
-		       "15: "
-		       "upgrade all servers";
 	return "the batch is larger than the server allows for any topic: "
 	       "raise raftd --value-max";
 }

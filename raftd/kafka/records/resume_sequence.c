@@ -43,19 +43,12 @@ is_earlier(uint32_t a, uint32_t b)
 }
 
 bool
-resume_is_supported(const struct part *p)
-{
-	return cluster_has_level(p->request->kafka, p->group, FSM_LEVEL_TIMERS);
-}
-
-bool
 resume_remember(const struct part *p)
 {
 	struct request_queue *q = p->request->queue;
 	struct refused_batch batch, *list;
 
-	if (!resume_is_supported(p) || q->refusals == RESUME_BATCHES_MAX ||
-	    !identify_batch(p, &batch))
+	if (q->refusals == RESUME_BATCHES_MAX || !identify_batch(p, &batch))
 		return false;
 	list = reallocarray(q->refused, q->refusals + 1, sizeof(*list));
 	if (list == NULL)

@@ -33,7 +33,5 @@ bool resume_remember(const struct part *);
  * batch of a connection, in the order of their arrival.
  */
 bool resume_check(const struct part *);
-/* Return true if the group of the partition accepts the option `resume`. */
-bool resume_is_supported(const struct part *);
 
 #endif

@@ -54,13 +54,7 @@ tails_of(const struct waiter *w)
 static int64_t
 readable_end(const struct tail *t, const struct waiter *w)
 {
-	const struct request *r = w->request;
-
-	if (t->stable == t->end ||
-	    (!r->reads_committed &&
-		cluster_has_transactions(r->kafka, tails_of(w)->group)))
-		return t->end;
-	return t->stable;
+	return w->request->reads_committed ? t->stable : t->end;
 }
 
 /* ---- waiters ------------------------------------------------------------- */

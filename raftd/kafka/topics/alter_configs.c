@@ -22,22 +22,18 @@ alter_topic(struct request *r, struct part *p, const struct topic *t,
 	const struct settings_cluster c = topics_cluster(r->kafka, &t->layout);
 	struct settings_draft d;
 	const char *why;
-	bool is_changed;
 
 	if (is_incremental)
 		settings_begin(&d, &t->layout.settings);
 	else
-		settings_begin_new(c, &d, settings_factor(&t->layout.settings));
+		settings_begin_new(&d, settings_factor(&t->layout.settings));
 	why = configs_read_changes(r, is_incremental, settings_apply, c, &d);
 	if (why == NULL)
 		why = settings_finish_existing(c, &d, &t->layout.settings);
-	is_changed = !settings_equal(&d.settings, &t->layout.settings);
-	if (why == NULL && is_changed && !settings_can_change(c))
-		why = "changing a topic needs feature level 5: upgrade all "
-		      "servers";
 	if (why != NULL)
 		topics_set_error(p, KAFKA_INVALID_CONFIG, why);
-	else if (is_changed && !r->validates_only)
+	else if (!r->validates_only &&
+		 !settings_equal(&d.settings, &t->layout.settings))
 		topics_change(r, p, t, &d.settings);
 }
 
@@ -84,9 +80,6 @@ alter_defaults(struct request *r, struct part *p, bool is_incremental)
 	settings_begin(&d, is_incremental ? c.defaults : NULL);
 	why = configs_read_changes(
 	    r, is_incremental, settings_apply_default, c, &d);
-	if (c.level < FSM_LEVEL_YEARS)
-		why = "changing a default needs feature level 15: upgrade all "
-		      "servers";
 	if (why != NULL)
 		topics_set_error(p, KAFKA_INVALID_CONFIG, why);
 	else if (!r->validates_only &&
@@ -156,7 +149,7 @@ update_settings(struct request *r)
 static void
 start_alter(struct request *r, bool is_incremental)
 {
-	const struct settings_cluster unused = {.level = 0};
+	const struct settings_cluster unused = {.replicas = 0};
 	const uint8_t *from;
 	struct part *p;
 

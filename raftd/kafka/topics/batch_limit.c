@@ -4,14 +4,12 @@
 #include "raftd/kafka/topics/batch_limit.h"
 
 #include "raftctl/lib/kafka/topic_settings.h"
-#include "raftctl/lib/wire/feature_level.h"
 #include "raftd/kafka/kafka.h"
 
 size_t
 batch_limit_of_server(const struct kafka *k)
 {
-	uint64_t len =
-	    k->cluster.level >= FSM_LEVEL_YEARS ? k->batch_len_max : 0;
+	uint64_t len = k->batch_len_max;
 
 	/* raftd must be able to return the batch. */
 	if (k->client_output_max >= WIRE_OVERHEAD_MAX &&

@@ -3,10 +3,6 @@
  *
  * max.message.bytes decides, up to the limit of the server.  That limit is
  * raftd's --value-max if an operator has set it, and otherwise 16 MiB.
- *
- * A stream group of any feature level stores such batches.  Older gateways,
- * however, cannot compact them.  --value-max therefore always applies until the
- * first group, which has all servers, is at level 15.
  */
 #ifndef RAFTD_KAFKA_TOPICS_BATCH_LIMIT_H
 #define RAFTD_KAFKA_TOPICS_BATCH_LIMIT_H

@@ -144,8 +144,7 @@ query_sizes(struct request *r, struct mp_span after)
 	const struct log_dirs *d = r->state;
 	struct mp_buf b;
 
-	topics_begin_query(
-	    &b, r->kafka, d->group, mp_span("", 0), 1 + (after.len > 0));
+	topics_begin_query(&b, mp_span("", 0), 1 + (after.len > 0));
 	mp_put_kv_str(&b, "read", "stale");
 	if (after.len > 0)
 		mp_put_kv_bin(&b, "after", after.p, after.len);

@@ -50,7 +50,7 @@ query_group_topic(
 {
 	struct mp_buf b;
 
-	topics_begin_query(&b, r->kafka, p->group, p->topic, 1 + is_stale);
+	topics_begin_query(&b, p->topic, 1 + is_stale);
 	mp_put_kv_u64(&b, "limit", 1);
 	if (is_stale)
 		mp_put_kv_str(&b, "read", "stale");
@@ -63,8 +63,8 @@ query_group_topic(
 /*
  * Read the topic's record.  Before partitions are created, the record must be
  * read from the leader, because the cached record may be outdated.  It must be
- * read again afterwards, because the topic may have been deleted in the
- * meantime, and then nothing else would remove the new partitions.
+ * read again afterwards, because the settings may have changed in the meantime,
+ * and then nothing else would pass them to the new partitions.
  */
 static void query_topic_record(
     struct request *, struct part *, enum partitions_lookup);
@@ -113,15 +113,10 @@ static void
 create_partitions(struct request *r, struct part *p, const struct topic *t,
     const uint8_t *has, uint32_t missing)
 {
-	const struct streams *s = cluster_streams(r->kafka, p->group);
-	bool has_version = t->layout.settings.cleanup != CLEANUP_DELETE ||
-			   (s != NULL && s->level >= FSM_LEVEL_GATEWAYS);
-	const uint64_t id = cluster_topic_id(r->kafka, p->group, t->id);
 	struct mp_buf b;
 
 	if (p->creation == CREATION_NONE)
 		p->rev = t->rev;
-	p->has_created_without_id |= id == 0;
 	mp_buf_init(&b);
 	mp_put_array(&b, 3);
 	mp_put_strn(&b, p->topic.p, p->topic.len);
@@ -130,8 +125,7 @@ create_partitions(struct request *r, struct part *p, const struct topic *t,
 		if (partition_record_group(&t->layout, i) == p->group &&
 		    !has[i])
 			mp_put_u64(&b, i);
-	settings_put_options(
-	    &b, &t->layout.settings, has_version ? t->rev : 0, id);
+	settings_put_options(&b, &t->layout.settings, t->rev, t->id);
 	request_call_internal(
 	    r, p, p->group, "stream.create", &b, 0, on_partitions_created);
 }
@@ -222,31 +216,6 @@ partitions_create(struct request *r, struct part *p)
 }
 
 static void
-on_removal_written(
-    struct request *r, struct part *p, const struct client_reply *reply)
-{
-	(void)reply;
-	p->error = KAFKA_UNKNOWN_TOPIC;
-	share_error(r, p);
-}
-
-/*
- * Write the topic's removal notes (remove_topics.h) again, because the topic
- * was deleted while its partitions were being created.  A creation with the
- * topic's ID needs no new notes, because it fails after the removal.
- */
-static void
-write_removal(struct request *r, struct part *p, const struct topic *t)
-{
-	struct mp_buf b;
-
-	own_keys_begin(&b, 1);
-	own_keys_if(&b, own_keys_topic(p->topic), 0);
-	removal_put_operations(&b, r->kafka, p->topic, &t->layout);
-	request_call_internal(r, p, 1, "txn", &b, 0, on_removal_written);
-}
-
-static void
 on_notes_written(
     struct request *r, struct part *p, const struct client_reply *reply)
 {
@@ -313,7 +282,7 @@ on_topic_search(
 	p->error = KAFKA_NONE;
 	mp_buf_init(&record);
 	if (reply->status == WIRE_OK && topics_find(reply, p->topic, &topic) &&
-	    partitions_put_record(r->kafka, &topic, p->group, &record)) {
+	    partitions_put_record(&topic, p->group, &record)) {
 		partitions_put_adoption(
 		    &b, r->kafka, p->topic, &record, p->removals);
 		request_call_internal(r, p, 1, "txn", &b, 0, on_topic_adopted);
@@ -392,11 +361,7 @@ on_topic_record(
 		return;
 	}
 	t = partitions_find(r->kafka, p->topic);
-	if (found == 0 && p->creation == CREATION_CHECKED && t != NULL &&
-	    p->has_created_without_id)
-		write_removal(r, p, t);
-	if (found > 0 && p->creation == CREATION_CHECKED && rev != p->rev &&
-	    settings_can_change(topics_cluster(r->kafka, NULL)))
+	if (found > 0 && p->creation == CREATION_CHECKED && rev != p->rev)
 		write_settings_notes(r, p, t);
 	if (found == 0)
 		partitions_remove(r->kafka, p->topic);

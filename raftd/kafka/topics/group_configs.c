@@ -210,10 +210,5 @@ update_cb(struct request *r, struct part *p, const struct client_reply *reply)
 void
 group_configs_alter(struct request *r, struct part *p, bool is_incremental)
 {
-	if (topics_cluster(r->kafka, NULL).level < FSM_LEVEL_GROUP_SETTINGS)
-		topics_set_error(p, KAFKA_INVALID_CONFIG,
-		    "the settings of a group need feature level 16: upgrade "
-		    "all servers");
-	else
-		query_settings(r, p, is_incremental ? update_cb : replace_cb);
+	query_settings(r, p, is_incremental ? update_cb : replace_cb);
 }

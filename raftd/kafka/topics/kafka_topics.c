@@ -19,17 +19,13 @@
 /* ---- replies of raftd ---------------------------------------------------- */
 
 void
-topics_begin_query(struct mp_buf *b, const struct kafka *k, uint32_t group,
-    struct mp_span prefix, uint32_t more)
+topics_begin_query(struct mp_buf *b, struct mp_span prefix, uint32_t more)
 {
-	const bool is_brief = cluster_has_level(k, group, FSM_LEVEL_CLUSTER);
-
 	mp_buf_init(b);
 	mp_put_array(b, 2);
 	mp_put_strn(b, prefix.p, prefix.len);
-	mp_put_map(b, is_brief + more);
-	if (is_brief)
-		mp_put_kv_u64(b, "brief", 1);
+	mp_put_map(b, 1 + more);
+	mp_put_kv_u64(b, "brief", 1);
 }
 
 bool
@@ -107,15 +103,9 @@ count_copies(const struct kafka *k, const struct partition_record *layout)
 struct settings_cluster
 topics_cluster(const struct kafka *k, const struct partition_record *layout)
 {
-	struct settings_cluster c = {
-	    .level = k->cluster.level, .replicas = count_copies(k, layout)};
-
-	if (k->defaults.rev == 0)
-		return c;
-	c.defaults = &k->defaults.values.settings;
-	if (c.level < FSM_LEVEL_YEARS) /* the polled level is outdated */
-		c.level = FSM_LEVEL_YEARS;
-	return c;
+	return (struct settings_cluster){.replicas = count_copies(k, layout),
+	    .defaults =
+		k->defaults.rev != 0 ? &k->defaults.values.settings : NULL};
 }
 
 static void

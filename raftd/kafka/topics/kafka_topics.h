@@ -23,8 +23,7 @@ struct settings_cluster topics_cluster(
  * Begin the parameters of stream.topics.  The caller adds `more` options, and
  * reads the partitions with topic_part_read().
  */
-void topics_begin_query(struct mp_buf *, const struct kafka *, uint32_t group,
-    struct mp_span prefix, uint32_t more);
+void topics_begin_query(struct mp_buf *, struct mp_span prefix, uint32_t more);
 
 /* Read the list in a reply of stream.topics. */
 bool topics_read(

@@ -46,16 +46,12 @@ put_nodes(const struct request *r, struct mp_buf *b, const int32_t *node,
  * metadata after each commit unless that has the epoch of the batches
  * (KAFKA-9724).  librdkafka 2.4 to 2.6 follows a new leader only if the epoch
  * is unknown or has grown.  The former sends versions up to 9, and the latter
- * sends later ones.  Servers of level 13 report -1, which some clients ignore
- * once they have seen 0.
+ * sends later ones.
  */
 static int32_t
 reported_epoch(const struct request *r)
 {
-	if (r->version > EPOCH_UNTIL ||
-	    r->kafka->cluster.level < FSM_LEVEL_CLUSTER)
-		return -1;
-	return LEADER_EPOCH;
+	return r->version > EPOCH_UNTIL ? -1 : LEADER_EPOCH;
 }
 
 /*

@@ -192,8 +192,8 @@ warn_of_hidden_topic(struct kafka *k, struct mp_span name)
 /* ---- topics without a record --------------------------------------------- */
 
 bool
-partitions_put_record(const struct kafka *k, const struct mp_map *topic,
-    uint32_t group, struct mp_buf *record)
+partitions_put_record(
+    const struct mp_map *topic, uint32_t group, struct mp_buf *record)
 {
 	struct settings_draft d;
 	struct topic_part p;
@@ -211,7 +211,7 @@ partitions_put_record(const struct kafka *k, const struct mp_map *topic,
 			return false;
 		last = p.number > last ? p.number : last;
 	}
-	settings_begin_stream(topics_cluster(k, NULL), &d, ms, bytes);
+	settings_begin_stream(&d, ms, bytes);
 	partition_record_begin(record, &d.settings);
 	partition_record_add(record, (uint32_t)last + 1, &group, 1);
 	return !record->failed;
@@ -312,7 +312,7 @@ on_adoption_page(
 		t = partitions_find(k, name);
 		if ((t != NULL && !hides_topic(a, t) &&
 			t->defaults_rev == k->defaults.rev) ||
-		    !partitions_put_record(k, &topic, a->group, &a->record))
+		    !partitions_put_record(&topic, a->group, &a->record))
 			continue;
 		key = own_keys_topic(name);
 		mp_buf_init(&b);
@@ -335,8 +335,7 @@ query_adoption_page(struct kafka *k)
 	struct mp_buf b;
 
 	a->removals = k->cluster.removals;
-	topics_begin_query(
-	    &b, k, a->group, mp_span("", 0), 1 + (a->after.len > 0));
+	topics_begin_query(&b, mp_span("", 0), 1 + (a->after.len > 0));
 	mp_put_kv_u64(&b, "limit", ADOPT_PAGE);
 	if (a->after.len > 0)
 		mp_put_kv_bin(&b, "after", a->after.data, a->after.len);

@@ -12,9 +12,8 @@
  *
  * The ID of a topic is the revision that created its record.  It never changes,
  * is the same for all partitions, and is higher for a later topic with the same
- * name.  From feature level 11 on, each write to a stream group carries the ID,
- * so that a late write cannot change a later topic
- * (raftd/fsm/stream/streamids.h).
+ * name.  Each write to a stream group carries the ID, so that a late write
+ * cannot change a later topic (raftd/fsm/stream/streamids.h).
  *
  * The record of a topic is written before the partitions are created in the
  * stream groups.  Before a server handles its first request for a topic, it
@@ -162,8 +161,8 @@ void partitions_create(struct request *, struct part *);
  * the map that describes the topic in a stream.topics reply.  Return false if
  * the topic cannot have a record, for example because it has no partitions.
  */
-bool partitions_put_record(const struct kafka *, const struct mp_map *topic,
-    uint32_t group, struct mp_buf *record);
+bool partitions_put_record(
+    const struct mp_map *topic, uint32_t group, struct mp_buf *record);
 /*
  * Write the transaction that stores this record.  The transaction fails if the
  * topic already has a record or a removal note, or if any topic was deleted

@@ -7,8 +7,7 @@
  * are then ignored, because Terraform picks them at random.  A list of the same
  * length is meant as a move.  It is refused unless Metadata has that list.
  *
- * The requests are offered at every feature level.  Without them, Terraform
- * would delete a topic to change its factor.
+ * Without these requests, Terraform would delete a topic to change its factor.
  */
 #include <string.h>
 
@@ -103,10 +102,7 @@ change_factor(struct request *r, struct part *p)
 	const char *why;
 
 	settings_begin(&d, &t->layout.settings);
-	if (c.level < FSM_LEVEL_CLUSTER)
-		why = "changing the replication factor needs feature level 14: "
-		      "upgrade all servers";
-	else if (p->factor > c.replicas)
+	if (p->factor > c.replicas)
 		why = "a stream group of the topic has fewer replicas: use "
 		      "'raftctl group grow'";
 	else

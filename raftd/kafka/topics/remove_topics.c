@@ -18,13 +18,12 @@
 #define MISSING_NS 5000000000ull
 
 static bool
-has_only_offsets(const struct kafka *k, const struct streams *s,
-    const struct partition_record *layout)
+has_only_offsets(const struct streams *s, const struct partition_record *layout)
 {
 	for (unsigned i = 0; i < layout->groups; i++)
 		if (layout->group[i] == s->group)
 			return false;
-	return !s->is_deleted && k->cluster.level >= FSM_LEVEL_GATEWAYS;
+	return !s->is_deleted;
 }
 
 void
@@ -38,7 +37,7 @@ removal_put_operations(struct mp_buf *b, const struct kafka *k,
 	for (unsigned i = 0; i < layout->groups; i++)
 		note[count++] = (struct removal_note){layout->group[i], false};
 	for (unsigned i = 0; i < c->groups; i++)
-		if (has_only_offsets(k, &c->streams[i], layout))
+		if (has_only_offsets(&c->streams[i], layout))
 			note[count++] =
 			    (struct removal_note){c->streams[i].group, true};
 	own_keys_put_removal(b, topic, note, count);
@@ -114,7 +113,6 @@ static bool
 delete_partitions(struct kafka *k, struct queued_note *n)
 {
 	const struct mp_span topic = topic_of_note(n);
-	const uint64_t id = cluster_topic_id(k, n->group, n->rev);
 	struct mp_buf b;
 
 	if (!is_led_here(k, n->group))
@@ -122,9 +120,8 @@ delete_partitions(struct kafka *k, struct queued_note *n)
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_strn(&b, topic.p, topic.len);
-	mp_put_map(&b, id != 0);
-	if (id != 0)
-		mp_put_kv_u64(&b, "topic_id", id);
+	mp_put_map(&b, 1);
+	mp_put_kv_u64(&b, "topic_id", n->rev);
 	return own_call_run(&n->call, k, n->group,
 	    n->has_only_offsets ? "stream.reset" : "stream.delete", &b, 0,
 	    on_partitions_deleted);
@@ -178,9 +175,8 @@ fits_round(const struct kafka *k, const struct queued_note *n)
 	if (m->notes == 0)
 		return true;
 	last = &m->note[m->notes - 1];
-	/* Without an ID, a note that has waited could remove a successor. */
 	return m->notes < REMOVAL_NOTES_MAX &&
-	       (n->is_orphan || cluster_topic_id(k, n->group, n->rev) != 0) &&
+
 	       mp_span_compare(mp_span(n->name, n->len),
 		   mp_span(last->name, last->len)) > 0;
 }

@@ -7,9 +7,9 @@
  * partitions, and then deletes the note.  Until all notes are removed, no topic
  * with this name can be created.
  *
- * Any stream group can have committed offsets of the topic.  From feature level
- * 5 on, the other groups therefore get a note, too.  Its value is
- * REMOVAL_OFFSETS, and their leaders remove only the offsets.
+ * Any stream group can have committed offsets of the topic.  The other groups
+ * therefore get a note, too.  Its value is REMOVAL_OFFSETS, and their leaders
+ * remove only the offsets.
  *
  * A former leader can process a note long after its deletion.  The revision of
  * the note is higher than the ID of the deleted topic, and lower than that of

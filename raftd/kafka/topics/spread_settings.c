@@ -106,8 +106,7 @@ on_settings_record(
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, n->topic, n->len);
-	settings_put_options(&b, &layout.settings, rev,
-	    cluster_topic_id(k, n->group, own_keys_created(r)));
+	settings_put_options(&b, &layout.settings, rev, own_keys_created(r));
 	partition_record_release(&layout);
 	(void)own_call_run(
 	    call, k, n->group, "stream.configure", &b, 0, on_configured);

@@ -122,7 +122,7 @@ configs_read_new(struct request *r, struct part *p)
 	/* The topic gets only groups that are large enough for its settings. */
 	if (topics_is_name(p->topic) && topics_factor_max(p) > c.replicas)
 		c.replicas = topics_factor_max(p);
-	settings_begin_new(c, &d, c.level >= FSM_LEVEL_CLUSTER ? p->factor : 0);
+	settings_begin_new(&d, p->factor);
 	why = configs_read_changes(r, false, settings_apply, c, &d);
 	if (why != NULL)
 		topics_set_error(p, KAFKA_INVALID_CONFIG, why);
@@ -151,7 +151,7 @@ configs_finish_new(struct part *p)
 	if (p->records.len > 0)
 		settings_begin(&d, &given.settings);
 	else
-		settings_begin_new(c, &d, 0);
+		settings_begin_new(&d, 0);
 	partition_record_release(&given);
 	why = settings_finish(c, &d);
 	p->copies = settings_copies_min(&d.settings);
@@ -160,8 +160,6 @@ configs_finish_new(struct part *p)
 		      "group that the topic can use";
 	if (why != NULL)
 		topics_set_error(p, KAFKA_INVALID_CONFIG, why);
-	if (p->copies < p->factor) /* a low level stores no factor */
-		p->copies = p->factor;
 	mp_buf_reset(&p->records);
 	partition_record_begin(&p->records, &d.settings);
 	return why == NULL;

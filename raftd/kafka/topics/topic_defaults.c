@@ -42,8 +42,6 @@ defaults_refresh(struct request *r)
 {
 	struct mp_buf b;
 
-	if (topics_cluster(r->kafka, NULL).level < FSM_LEVEL_YEARS)
-		return;
 	mp_buf_init(&b);
 	mp_put_array(&b, 1);
 	mp_put_str(&b, DEFAULTS_KEY);

@@ -1,9 +1,8 @@
 /*
  * topic_defaults.h - the cluster's defaults for the settings of topics.
  *
- * The key DEFAULTS_KEY exists from feature level 15 on, once a client has set a
- * default, and is never deleted.  Its value is a record without partitions
- * (partition_record.h).
+ * The key DEFAULTS_KEY exists once a client has set a default, and is never
+ * deleted.  Its value is a record without partitions (partition_record.h).
  *
  * The record of a topic has copies of the defaults (topic_settings.h), so that
  * all its readers know the values that apply.  A request that writes settings

@@ -88,15 +88,9 @@ check_partition(struct request *r, struct part *p)
 	const enum kafka_error error = partitions_check(r, p);
 	const struct streams *s = cluster_streams(r->kafka, p->group);
 
-	if (s == NULL || !s->has_replica ||
-	    (error != KAFKA_NONE && error != KAFKA_NOT_LEADER))
-		return error != KAFKA_NONE ? error : KAFKA_NOT_LEADER;
-	if (s->level >= FSM_LEVEL_TIMERS)
-		return KAFKA_NONE;
-	/* A new stream group needs a moment to reach the cluster's level. */
-	return r->kafka->cluster.level >= FSM_LEVEL_TIMERS
-		   ? KAFKA_NOT_LEADER
-		   : KAFKA_UNSUPPORTED_VERSION;
+	if (error != KAFKA_NONE && error != KAFKA_NOT_LEADER)
+		return error;
+	return s != NULL && s->has_replica ? KAFKA_NONE : KAFKA_NOT_LEADER;
 }
 
 static void
@@ -117,10 +111,7 @@ static void
 put_producers(struct request *r, const struct part *p)
 {
 	kt_put_i16(&r->out, (int16_t)p->error);
-	field_put_str(r, &r->out,
-	    p->error == KAFKA_UNSUPPORTED_VERSION
-		? "DescribeProducers needs feature level 13"
-		: NULL);
+	field_put_str(r, &r->out, NULL);
 	if (p->error == KAFKA_NONE)
 		field_put_list(r, &r->out, p->count, &p->records);
 	else

@@ -177,8 +177,6 @@ transaction_expiry_poll(struct kafka *k)
 	const struct streams *first = cluster_first(k);
 	const uint64_t now = process_now(&k->process);
 
-	if (k->cluster.level < FSM_LEVEL_TRANSACTIONS)
-		return;
 	if (!own_call_is_open(&e->call) && now >= e->next_ns) {
 		e->next_ns = now + SEARCH_NS;
 		search_overdue(k, 0);

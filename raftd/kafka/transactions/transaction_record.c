@@ -212,14 +212,14 @@ transaction_add_target(
 }
 
 void
-transaction_begin(struct transaction_record *t, bool lists_targets)
+transaction_begin(struct transaction_record *t)
 {
 	if (t->state == TRANSACTION_OPEN)
 		return;
 	t->state = TRANSACTION_OPEN;
 	t->number = t->rev;
 	t->groups.count = t->targets = 0;
-	t->lists_targets = lists_targets;
+	t->lists_targets = true;
 }
 
 void

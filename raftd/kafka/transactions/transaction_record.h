@@ -20,12 +20,12 @@
  * notes are deleted.  A group therefore learns the outcome of a transaction
  * before it sees the next one.
  *
- * From feature level 8 on, an open transaction also lists its targets: the
- * partitions and consumer groups that the client has added.  A write is checked
- * against this list, and then names the number of the transaction.  The list
- * only grows, and the stream group refuses the number once the transaction has
- * ended.  The check therefore still holds when the write is applied.  Without a
- * list, every target is allowed.
+ * An open transaction also lists its targets: the partitions and consumer
+ * groups that the client has added.  A write is checked against this list, and
+ * then names the number of the transaction.  The list only grows, and the
+ * stream group refuses the number once the transaction has ended.  The check
+ * therefore still holds when the write is applied.  Without a list, every
+ * target is allowed.
  *
  * These functions make no calls to raftd.
  */
@@ -107,7 +107,7 @@ void transaction_add_target(
     struct transaction_record *, uint64_t target, size_t len_max);
 
 /* Begin the next transaction, unless one is open. */
-void transaction_begin(struct transaction_record *, bool lists_targets);
+void transaction_begin(struct transaction_record *);
 /* Abort the open transaction after its timeout, and raise the epoch. */
 void transaction_fence(struct transaction_record *);
 /* Return true if the producer's transaction was aborted at its timeout. */

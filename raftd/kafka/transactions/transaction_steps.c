@@ -58,8 +58,6 @@ query_transaction(struct request *r, void (*then)(struct request *))
 	t->error = KAFKA_NONE;
 	if (t->id.len == 0 || t->id.len > TRANSACTION_ID_MAX)
 		t->error = KAFKA_INVALID_REQUEST;
-	else if (r->kafka->cluster.level < FSM_LEVEL_TRANSACTIONS)
-		t->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
 	else
 		t->error = rights_check_transaction(r, t->id);
 	if (t->error != KAFKA_NONE)
@@ -258,8 +256,7 @@ transaction_opened(const struct request *r)
 {
 	struct transaction_record to = r->transaction->record;
 
-	/* Servers below this level cannot read the list of targets. */
-	transaction_begin(&to, r->kafka->cluster.level >= FSM_LEVEL_FENCES);
+	transaction_begin(&to);
 	return to;
 }
 

@@ -44,12 +44,8 @@ tailed() { # GROUP TOPIC
 shown() { # TOPIC FILTER
 	raftctl topic show "$1" | jq -c "$2"
 }
-has_level() { # GROUP
-	raftctl -g "$1" status -j | jq_true '.level >= 13'
-}
 add_group() { # NAME
 	raftctl group add --streams "$1" >/dev/null
-	wait_for 60 has_level "$1"
 }
 is_compacted() {
 	[ "$(consumed users | wc -l)" = 3 ]
@@ -58,7 +54,7 @@ is_compacted() {
 # ---- the backup -------------------------------------------------------------
 
 serve --kafka 127.0.0.1:0
-wait_for 60 has_level streams
+wait_for 60 raftctl -t 10s -g streams wait healthy
 add_group logs
 kafka create orders 3 retention.ms=-1 retention.bytes=900000000 \
     max.message.bytes=70000
@@ -263,17 +259,4 @@ before=$(settings_rev)
 load --topic orders --as again later >/dev/null
 ok "load cancels the moves that have begun" \
     test "$(settings_rev)" -gt "$before"
-
-# ---- a cluster with older servers -------------------------------------------
-
-kill "$server"
-wait "$server"
-rm -r "$T/d"
-serve --kafka 127.0.0.1:0 --level-max 12
-wait_for 60 raftctl -g streams wait healthy >/dev/null
-must_fail "load refuses settings that older servers cannot read" 75 \
-    load --topic orders --into streams backup
-like "the error names the level" "$(cat "$T/err")" '*feature level 13*'
-must_fail "the refused topic does not exist" 1 raftctl topic show orders
-
 end

@@ -44,17 +44,13 @@ serve() {
 	    --client-tls-cert "$T/certs/1/server.pem" \
 	    --client-tls-key "$T/certs/1/server.pem"
 }
-has_level() { # GROUP
-	raftctl -t 10s -g "$1" status -j | jq_true '.level >= 6'
-}
 run_case() { # CASE [CLIENT]
 	timeout 120 "$python" -B "$top/tests/interop/kafka/kafka_access.py" "$1" \
 	    "$(raftctl -t 10s status -j | jq -r .kafka)" ${2:+"$2"} 2>&1
 }
 export RAFT_ENDPOINTS="$T/d/raftd.sock"
 serve
-wait_for 60 has_level 1
-wait_for 60 has_level streams
+wait_for 60 raftctl -t 10s -g streams wait healthy
 
 is "every request of a client without rights is refused" \
     "$(run_case walk stranger)" "all refused"

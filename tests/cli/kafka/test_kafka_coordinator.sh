@@ -10,19 +10,13 @@ if [ -z "$python" ]; then
 	end
 fi
 export RAFT_ENDPOINTS="$T/d/raftd.sock"
-has_level() { # GROUP LEVEL
-	raftctl -t 10s -g "$1" status -j | jq_true ".level >= $2"
-}
-serve() { # LEVEL OPTION...
-	level=$1
-	shift
+serve() {
 	raftd -n 1 -d "$T/d" -p "unix:$T/p" --bootstrap "1=unix:$T/p" \
-	    --kafka 127.0.0.1:0 "$@" 2>>"$T/log" &
+	    --kafka 127.0.0.1:0 2>>"$T/log" &
 	server=$!
 	child $server
 	raftctl -t 20s wait healthy >/dev/null
-	wait_for 60 has_level 1 "$level"
-	wait_for 60 has_level streams "$level"
+	wait_for 60 raftctl -t 10s -g streams wait healthy
 	broker=$(raftctl -t 20s status -j | jq -r .kafka)
 }
 steps() { # STEP...
@@ -34,15 +28,10 @@ passed() { # STEP DESCRIPTION
 	is "$2" "$(grep "^$1 " "$T/steps" || cat "$T/steps")" "$1 ok"
 }
 
-serve 12 --level-max 12
-steps before_upgrade
-passed before_upgrade "below level 13, no epoch and no producer is stored"
-kill "$server"
-wait "$server"
-serve 13
-steps after_upgrade offered find lifetimes static offsets batches recreated \
-    unnamed limits large acls transactions plain hanging filters ending pages
-passed after_upgrade "a transaction from before the upgrade is described"
+serve
+steps early offered find lifetimes static offsets batches recreated unnamed \
+    limits large acls transactions plain hanging filters ending pages
+passed early "a transaction of an early release is described"
 passed offered "the versions of Kafka 4.2 are offered"
 passed find "FindCoordinator returns a server for each key"
 passed lifetimes "a group is joined, described and left in each version"

@@ -88,17 +88,4 @@ raftctl topic set restored segment.ms=5 # also applies the defaults
 is "a lower default spares a restored topic" \
     "$(retention_of restored)" 604800000
 kill $server && wait $server
-
-lab -n 1 -- --kafka 127.0.0.1:0 --level-max 14
-ok "a cluster at level 14 becomes healthy" raftctl wait healthy
-step make scans max.message.bytes=5000000 >/dev/null
-is "it refuses a default" "$(step refused_default 40)" ok
-is "its topics report --value-max" \
-    "$(step reports scans max.message.bytes 1048576 1)" ok
-
-lab -n 1 -- --kafka 127.0.0.1:0 --level-max 12
-ok "a cluster at level 12 creates its stream group" \
-    wait_for 60 raftctl -g streams wait healthy
-ok "it accepts the backup of a topic without settings" \
-    raftsnap load --topic restored --into streams plain
 end

@@ -10,18 +10,13 @@ if [ -z "$python" ]; then
 	end
 fi
 export RAFT_ENDPOINTS="$T/d/raftd.sock"
-has_level() { # GROUP LEVEL
-	[ "$(raftctl -t 10s -g "$1" status -j | jq .level)" -ge "$2" ]
-}
-serve() { # LEVEL OPTION...
-	level=$1
-	shift
+serve() {
 	raftd -n 1 -d "$T/d" -p "unix:$T/p" --bootstrap "1=unix:$T/p" \
-	    --kafka 127.0.0.1:0 "$@" 2>>"$T/log" &
+	    --kafka 127.0.0.1:0 2>>"$T/log" &
 	server=$!
 	child $server
 	raftctl -t 20s wait healthy >/dev/null
-	wait_for 60 has_level streams "$level"
+	wait_for 60 raftctl -t 10s -g streams wait healthy
 	broker=$(raftctl -t 20s status -j | jq -r .kafka)
 }
 step() { # STEP [ARGUMENT]
@@ -29,19 +24,15 @@ step() { # STEP [ARGUMENT]
 	    KAFKA_PID=$(pgrep -P "$server" -x raftd-kafka) "$python" \
 	    "$top/tests/interop/kafka/kafka_fences.py" "$broker" "$@" 2>&1
 }
-has_version() { # VERSION
-	[ "$(step feature | xargs)" = "$1 ok" ]
-}
 
-serve 7 --level-max 7
-is "below level 8, a record has the old form" "$(step before_upgrade)" ok
-ok "below level 8, transaction version 2 is not finalized" has_version 0
+serve
+is "transaction version 2 is finalized" "$(step feature)" ok
+is "a transaction gets the record of an early release" "$(step begin_early)" ok
 raftctl -t 10s -g streams snapshot >/dev/null
 kill "$server"
 wait "$server"
-serve 8
-ok "at level 8, transaction version 2 is finalized" wait_for 60 has_version 2
-is "a transaction continues after the upgrade" "$(step after_upgrade)" ok
+serve
+is "that transaction continues" "$(step continue_early)" ok
 
 pids=
 for name in late_write late_end many_targets epochs parallel zombie overflow \

@@ -19,14 +19,8 @@ passed() { # STEP DESCRIPTION
 	is "$2" "$(grep "^$1 " "$T/steps" || cat "$T/steps")" "$1 ok"
 }
 
-lab -n 1 -- --kafka 127.0.0.1:0 --level-max 15
-raftctl -t 60s wait healthy >/dev/null
-steps 1 too_early
-passed too_early "below level 16, a client learns why it cannot change a group"
-raftlab down
-
 lab -n 1 -- --kafka 127.0.0.1:0
-wait_for 60 status_shows '.level == 16' -g streams
+wait_for 60 raftctl -t 10s -g streams wait healthy
 steps 1 mistakes changes reset
 passed mistakes "an invalid change gets Kafka's error, and changes nothing"
 passed changes "both requests change the settings of a group without members"
@@ -38,7 +32,7 @@ raftlab down
 # A short stall must not change a coordinator.
 lab -n 3 -- --kafka 127.0.0.1:0 --election 2s --kafka-session-min 2s \
     --kafka-heartbeat-min 500ms
-wait_for 60 status_shows '.level == 16' -g streams
+wait_for 60 raftctl -t 10s -g streams wait healthy
 ok "the leaders are balanced" "$top/tests/interop/kafka/kafka_balanced.sh"
 steps 1 sessions coordinator
 passed sessions "a silent member loses its partitions after its group's timeout"

@@ -23,10 +23,6 @@ serve() { # NAME OPTIONS...
 	RAFT_ENDPOINTS=$T/$name/raftd.sock
 	export RAFT_ENDPOINTS
 	raftctl -t 20s wait healthy >/dev/null
-	wait_for 30 knows_streams
-}
-knows_streams() {
-	[ "$(raftctl -t 5s status -j | jq .level)" -ge 3 ]
 }
 stop() {
 	kill $server

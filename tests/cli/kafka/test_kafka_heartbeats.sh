@@ -9,17 +9,13 @@ if [ -z "$python" ]; then
 	end
 fi
 export RAFT_ENDPOINTS="$T/d/raftd.sock"
-has_level() { # GROUP LEVEL
-	raftctl -t 10s -g "$1" status -j | jq_true ".level >= $2"
-}
-serve() { # LEVEL
+serve() {
 	raftd -n 1 -d "$T/d" -p "unix:$T/p" --bootstrap "1=unix:$T/p" \
-	    --kafka 127.0.0.1:0 --level-max "$1" 2>>"$T/log" &
+	    --kafka 127.0.0.1:0 2>>"$T/log" &
 	server=$!
 	child $server
 	raftctl -t 20s wait healthy >/dev/null
-	wait_for 60 has_level 1 "$1"
-	wait_for 60 has_level streams 13
+	wait_for 60 raftctl -t 10s -g streams wait healthy
 }
 steps() { # STEP...
 	"$python" -B "$top/tests/interop/kafka/kafka_heartbeats.py" \
@@ -29,12 +25,7 @@ passed() { # STEP DESCRIPTION
 	is "$2" "$(grep "^$1 " "$T/steps" || cat "$T/steps")" "$1 ok"
 }
 
-serve 14
-steps too_early
-passed too_early "below level 15, a consumer learns why it cannot join"
-kill "$server"
-wait "$server"
-serve 15
+serve
 steps handover mistakes restarts patterns replaced described in_transaction \
     mixed custom
 passed handover "a partition moves only after its owner has given it up"
@@ -49,10 +40,8 @@ passed custom "a group with its own assignor keeps the classic protocol"
 kill "$server"
 wait "$server"
 
-# The stream groups of an upgraded cluster can still have level 13.
 rm -r "$T/d"
-serve 16
-wait_for 60 has_level streams 16
+serve
 steps types
 passed types "a group has no type until it has had members"
 end

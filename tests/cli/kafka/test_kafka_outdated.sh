@@ -1,6 +1,6 @@
 #!/bin/sh
 # test_kafka_outdated.sh: raftd-kafka polls raftd, so it can have an outdated
-# feature level or list of groups.  Clients must not notice this.
+# list of groups.  Clients must not notice this.
 . "$(dirname "$0")/../../common/lib.sh"
 small_segments
 
@@ -15,9 +15,6 @@ serve() { # OPTION...
 stop() {
 	kill $server
 	wait $server
-}
-has_level() { # GROUP LEVEL
-	[ "$(raftctl -t 10s -g "$1" status -j | jq .level)" = "$2" ]
 }
 raw() { # CASE [ARGUMENT]
 	timeout 120 "$python" "$top/tests/interop/kafka/kafka_raw.py" "$1" \
@@ -38,45 +35,12 @@ waits=$!
 child $waits
 export RAFT_ENDPOINTS="$T/d/raftd.sock"
 
-# ---- feature levels ---------------------------------------------------------
-
-serve --kafka 127.0.0.1:0 --level-max 4
-ok "a stream group reaches level 4" wait_for 60 has_level streams 4
-stop
-serve --kafka 127.0.0.1:0 --level-max 4
-is "at level 4, a member of an earlier coordinator can commit and must rejoin" \
-    "$(stranger)" "0 27"
-stop
-
-# A new stream group has level 1 for a moment.  --level-max keeps it there.
-rm -r "$T/d"
-serve
-wait_for 60 has_level 1 16
-stop
-serve --kafka 127.0.0.1:0 --level-max 1
-ok "a new stream group has level 1" wait_for 60 has_level streams 1
-is "the first coordinator of a stream group refuses unknown members" \
-    "$(stranger)" "22 25"
-stop
-
-# A stream group also stays at level 1 if one of its servers never starts.
-if [ "${build##*/}" != gcc ] && [ "${build##*/}" != clang ]; then
-	skip "an old group at level 1" "the sanitizer allows no preloaded library"
-else
-	export LD_LIBRARY_PATH="$build/lib/raftkit" LD_PRELOAD=faults-clock.so
-	export FAULTS_CLOCK=3600000000000,0
-	serve --kafka 127.0.0.1:0 --level-max 1
-	unset LD_LIBRARY_PATH LD_PRELOAD FAULTS_CLOCK
-	is "an hour later, a member of an earlier coordinator can commit" \
-	    "$(stranger)" "0 27"
-	stop
-fi
-
 # ---- coordinator slots ------------------------------------------------------
 
-rm -r "$T/d"
 serve --kafka 127.0.0.1:0
-wait_for 60 has_level streams 16
+wait_for 60 raftctl -t 10s -g streams wait healthy
+is "the first coordinator of a stream group refuses unknown members" \
+    "$(stranger)" "22 25"
 raftctl -t 20s group add --streams two >/dev/null
 slots=raftkit/kafka/readers
 ok "a second stream group gets coordinator slots" \

@@ -1,6 +1,6 @@
 #!/bin/sh
 # test_kafka_topic_ids.sh: late calls for a deleted topic leave its successor
-# alone, also after an upgrade, a restart and a restore.
+# alone, also for an early record, and after a restart or a restore.
 . "$(dirname "$0")/../../common/lib.sh"
 . "$top/tests/common/restored.sh"
 small_segments
@@ -11,16 +11,13 @@ if [ -z "$python" ]; then
 	end
 fi
 export RAFT_ENDPOINTS="unix:$T/d/raftd.sock" RAFT_TIMEOUT=30s
-has_level() { # LEVEL
-	[ "$(raftctl -g streams status -j | jq .level)" -ge "$1" ]
-}
-serve() { # LEVEL
+serve() {
 	raftd -n 1 -d "$T/d" -p "unix:$T/p" --bootstrap "1=unix:$T/p" \
-	    --kafka 127.0.0.1:0 --level-max "$1" 2>>"$T/log" &
+	    --kafka 127.0.0.1:0 2>>"$T/log" &
 	server=$!
 	child $server
 	raftctl wait healthy >/dev/null
-	wait_for 60 has_level "$1"
+	wait_for 60 raftctl -t 10s -g streams wait healthy
 }
 stop() {
 	raftctl -g streams snapshot >/dev/null
@@ -47,7 +44,6 @@ call() { # METHOD PARAMS
 	RAFT_GROUP=streams "$python" "$top/tests/common/rpc.py" \
 	    "$RAFT_ENDPOINTS" call "$@" 2>&1
 }
-# The Kafka process learns the level shortly after the group.
 replace_with_id() {
 	old=$(topic_id)
 	kafka 'delete(broker, "t"), create(c, "t")' >/dev/null
@@ -67,23 +63,24 @@ check_late_calls() { # WHEN
 	is "$1, the new topic continues" "$(produce)" "0 $next"
 }
 
-serve 10
-kafka 'create(c, "t")' >/dev/null
-ok "below level 11, a topic accepts records" wait_for 60 accepts_record
+serve
+# Early releases wrote this record, and sent no ID to the group.
+RAFT_WHO=raftd "$python" "$top/tests/common/rpc.py" "$RAFT_ENDPOINTS" \
+    call put '["raftkit/topics/t", "604800000 0 1=2"]' >/dev/null
+call stream.create '["t", [0], {"retention_ms": 604800000}]' >/dev/null
+call append '["t", ["early"], {}]' >/dev/null
 first=$(topic_id)
-like "below level 11, an ID is refused" \
-    "$(call stream.delete '["t", {"topic_id": 1}]')" "*needs feature level 11*"
 stop
 
-serve 11
-ok "after the upgrade, the topic accepts records" wait_for 60 accepts_record
-is "after the upgrade, the topic has its ID" "$(topic_id)" "$first"
-ok "the ID of a deleted topic is refused" wait_for 60 replace_with_id
+serve
+is "a topic of an early release continues" "$(produce)" "0 1"
+is "that topic keeps its ID" "$(topic_id)" "$first"
+ok "the ID of a deleted topic is refused" replace_with_id
 check_late_calls "after the deletion"
 id=$(topic_id)
 stop
 
-serve 11
+serve
 check_late_calls "after a restart"
 raftsnap save --streams "$T/backup"
 is "deletions of topics cause no warning" "$(grep ': warning' "$T/log")" ""

@@ -56,10 +56,4 @@ ok "the record of an ID is deleted after seven days" \
     wait_for 60 sh -c 'raftctl get raftkit/transactions/aged; [ $? = 1 ]'
 ok "the record of a recently used ID stays" \
     raftctl -t 10s get raftkit/transactions/seen
-
-raftlab down
-lab -n 1 -- --kafka 127.0.0.1:0 --level-max 5
-broker=$(raftctl -t 20s status -j | jq -r .kafka)
-like "a producer learns that the feature level is too low" \
-    "$(step fencing)" '*transactions need feature level 6*'
 end

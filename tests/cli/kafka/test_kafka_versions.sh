@@ -11,51 +11,27 @@ run_case() { # CASE [ARGUMENT]
 	timeout 120 "$python" -B "$top/tests/interop/kafka/kafka_versions.py" \
 	    "$1" "$(raftctl status -j | jq -r .kafka)" ${2:+"$2"} 2>&1
 }
-has_level() { # LEVEL
-	[ "$(raftctl -g streams status -j | jq .level)" -ge "$1" ]
-}
-serve() { # LEVEL [OPTION...]
-	level=$1
-	shift
+serve() { # [OPTION...]
 	raftd -n 1 -d "$T/d" -p "unix:$T/p" --bootstrap "1=unix:$T/p" \
-	    --kafka 127.0.0.1:0 --level-max "$level" "$@" 2>>"$T/log" &
+	    --kafka 127.0.0.1:0 "$@" 2>>"$T/log" &
 	server=$!
 	child $server
 	raftctl wait healthy >/dev/null
-	wait_for 60 has_level "$level"
+	wait_for 60 raftctl -t 10s -g streams wait healthy
 }
 stop() {
 	kill "$server"
 	wait "$server"
 }
-offers_all() {
-	[ "$(run_case offered)" = "[]" ]
-}
-# The Kafka process learns the level of the group shortly after the group.
-sets_epochs() {
-	[ "$(run_case epoch plain)" = 0 ]
-}
-reports_epochs() {
-	[ "$(run_case epochs plain)" = "[0, 0, 0, -1, -1, -1, -1]" ]
-}
-searches="1@10 2@20 4@40 4@40"
 
-serve 10
-is "below level 13, versions without names are not offered" \
-    "$(run_case offered)" "['Produce 12', 'Fetch 12']"
-is "below level 13, a search by time skips deleted records" \
-    "$(run_case trimmed)" "$searches"
+serve
 raftctl -g streams append plain value >/dev/null
 id=$(run_case uuid_of plain)
 like "a topic of raftctl has an ID" "$id" "00000000*[1-9a-f]*"
-is "below level 13, batches keep their leader epoch" \
-    "$(run_case epoch plain)" -1
-stop
-
-serve 13
-ok "at level 13, all versions are offered" wait_for 60 offers_all
-ok "at level 13, batches have the leader epoch 0" wait_for 60 sets_epochs
-is "a topic keeps its ID when the level rises" "$(run_case uuid_of plain)" "$id"
+is "all versions are offered" "$(run_case offered)" "[]"
+is "batches have the leader epoch 0" "$(run_case epoch plain)" 0
+is "Metadata has the epoch of the batches up to version 9" \
+    "$(run_case epochs plain)" "[0, 0, 0, -1, -1, -1, -1]"
 is "each version writes, finds and reads records" "$(run_case records)" ok
 is "each version creates, describes and deletes topics" "$(run_case topics)" ok
 is "DescribeCluster agrees with Metadata" "$(run_case cluster)" ok
@@ -67,13 +43,13 @@ is "an unknown producer continues with its oldest batch" \
     "$(run_case resumed)" "[19, 19, 19, 0, 0, 45]"
 is "only the first batch of a Fetch can exceed its limit" \
     "$(run_case limit)" "['100', '100', '110']"
-raftctl topic rm trimmed >/dev/null
-is "a search by time skips deleted records" "$(run_case trimmed)" "$searches"
+is "a search by time skips deleted records" \
+    "$(run_case trimmed)" "1@10 2@20 4@40 4@40"
 raftsnap save --streams "$T/backup"
 stop
 
 printf 'uid:%s admin\n* write * other/\n' "$(id -u)" >"$T/rules"
-serve 13 --access "$T/rules"
+serve --access "$T/rules"
 is "an ID gives neither a right nor a name" "$(run_case denied "$id")" ok
 stop
 
@@ -81,7 +57,5 @@ restore_cluster "$T/backup" new 1 >/dev/null
 start_restored new --kafka 127.0.0.1:0
 RAFT_ENDPOINTS=$restored
 is "a restored cluster keeps the ID" "$(run_case uuid_of plain)" "$id"
-ok "at level 14, Metadata has the epoch of the batches up to version 9" \
-    wait_for 60 reports_epochs
 stop_restored
 end

@@ -4,14 +4,9 @@
 . "$(dirname "$0")/../../common/lib.sh"
 
 lab -n 3 -- --election 2s --snapshot-size 256K --wal-segment 64K --cache 64K
-has_level() {
-	raftctl -t 5s status -j | jq_true '.level >= 9'
-}
-wait_for 30 has_level
 raftctl -t 30s group add --on 1,2,3 --streams logs >/dev/null
 RAFT_GROUP=logs
 export RAFT_GROUP
-ok "the stream group reaches feature level 9" wait_for 30 has_level
 number=$(raftctl -t 10s status -j | jq .group)
 python=$(find_python msgpack)
 call() { # METHOD PARAMS

@@ -8,10 +8,6 @@ lab -n 2 -- --election 2s --snapshot-size 0 --wal-segment 64K --cache 64K
 export RAFT_TIMEOUT=90s
 python=$(find_python msgpack)
 raftctl group add --streams --on 1 logs >/dev/null
-has_level() {
-	raftctl -g logs status -j | jq_true '.level >= 11'
-}
-wait_for 60 has_level
 append() { # COUNT
 	seq -f '%0999.0f' "$1" | tee -a "$T/orders" |
 	    raftctl -g logs append orders

@@ -16,7 +16,6 @@ status_is() { # ID FILTER
 	on "$1" status -j | jq_true "$2"
 }
 raftctl -t 30s group add --on 1,2 --streams logs >/dev/null
-wait_for 60 status_is 1 '.level >= 11'
 number=$(on 1 status -j | jq .group)
 python=$(find_python msgpack)
 # Append records three times.  Each time, the replicas take a snapshot.

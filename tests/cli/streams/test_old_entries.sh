@@ -5,10 +5,6 @@
 
 export RAFT_TIMEOUT=60s
 lab -n 4 -- --election 2s --snapshot-size 128K --wal-segment 64K --cache 64K
-is_level() {
-	raftctl -t 5s status -j | jq_true '.level >= 3'
-}
-wait_for 30 is_level
 ok "group add --streams creates a group" \
     raftctl group add --streams --on 1,2,3,4 logs
 # Small batches fill many segments.

@@ -6,8 +6,7 @@
 small_segments
 cd "$T" || exit 71
 
-# At this level, a stream group deletes positions after a week.
-export RAFT_LEVEL_MAX=13 RAFT_TIMEOUT=
+export RAFT_TIMEOUT=
 lab -n 1 --tcp -- --election 10m --request-timeout 10m
 raftctl -t 30s group add --streams shop >/dev/null
 ok "the process of the group has a name" pgrep -x -P "$(pid_of 1)" raft-group2
@@ -80,6 +79,6 @@ wait_for 30 gone $reader
 raftctl -t 30s -g shop append orders 6 >/dev/null
 is "a running reader keeps its position for more than a week" \
     "$(records -g shop tail --reader billing orders)" 6
-is "a reader that has stopped is still forgotten" \
-    "$(records -g shop tail --reader retired orders)" "1 2 3 4 5 6"
+is "a reader that has stopped keeps its position, too" \
+    "$(records -g shop tail --reader retired orders)" 6
 end

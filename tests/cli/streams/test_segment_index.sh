@@ -4,10 +4,6 @@
 . "$(dirname "$0")/../../common/lib.sh"
 
 lab -n 1 -- --wal-segment 64K --cache 64K
-is_level() {
-	[ "$(raftctl -t 5s status -j | jq .level)" -ge 3 ]
-}
-wait_for 30 is_level
 ok "group add --streams creates a group" raftctl -t 30s group add --streams logs
 RAFT_GROUP=logs
 export RAFT_GROUP

@@ -4,14 +4,9 @@
 . "$(dirname "$0")/../../common/lib.sh"
 
 lab -n 1 -- --wal-segment 256K --snapshot-size 256K --cache 64K
-has_level() {
-	raftctl -t 5s status -j | jq_true '.level >= 9'
-}
-wait_for 30 has_level
 raftctl -t 30s group add --streams logs >/dev/null
 RAFT_GROUP=logs
 export RAFT_GROUP
-wait_for 30 has_level
 dir=$RAFT_LAB/1/groups/$(raftctl -t 30s status -j | jq .group)
 python=$(find_python msgpack)
 has_topic() {

@@ -42,16 +42,12 @@ setting() { # TOPIC NAME
 notes() {
 	raftctl ls raftkit/kafka/ | grep -c 'removed/\|settings/'
 }
-has_level() { # GROUP
-	raftctl -g "$1" status -j | jq_true '.level >= 12'
-}
 
 # ---- topics without Kafka ---------------------------------------------------
 
 serve
 raftctl group add --streams a b >/dev/null
 raftctl group add keys >/dev/null
-wait_for 60 has_level a && wait_for 60 has_level b
 seq 2500 | raftctl append events
 raftctl append events/inner x
 raftctl put events/name kept

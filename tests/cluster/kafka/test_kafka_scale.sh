@@ -12,9 +12,6 @@ if [ -z "$python" ]; then
 	end
 fi
 export RAFT_TIMEOUT=60s
-has_level() {
-	raftctl -t 5s -g streams status -j | jq_true '.level >= 14'
-}
 has_voters() {
 	raftctl -g streams members -j |
 	    jq_true -s 'map(select(.voter)) | length == 3'
@@ -38,7 +35,8 @@ listed() {
 
 # Begin with one server, so that a single stream group gets all the load.
 lab -n 1 -- --kafka 127.0.0.1:0 --election 2s
-ok "the stream group reaches the current level" wait_for 60 has_level
+ok "the stream group starts" \
+    wait_for 60 raftctl -t 10s -g streams wait healthy
 ok "a second server joins" raftlab add
 ok "a third server joins" raftlab add
 ok "the stream group gets three voters" wait_for 60 has_voters

@@ -6,10 +6,6 @@
 
 # A long election timeout keeps the leader in place if a disk stalls.
 lab -n 3 -- --election 2s --snapshot-size 256K --wal-segment 64K --cache 64K
-is_level() {
-	[ "$(raftctl -t 5s status -j | jq .level)" -ge "$1" ]
-}
-ok "all servers support stream groups" wait_for 30 is_level 3
 ok "group add --streams creates a group" raftctl -t 30s group add --streams logs
 is "group ls prints the kind of a stream group" \
     "$(raftctl group ls -j | jq -r .kind)" streams

@@ -8,10 +8,6 @@
 needs "a stream group on a full disk" disk
 
 lab -n 1 --disk 128M -- --wal-segment 4M --snapshot-size 2M
-is_level() {
-	[ "$(raftctl -t 5s status -j | jq .level)" -ge 3 ]
-}
-ok "the server supports stream groups" wait_for 30 is_level
 ok "group add --streams creates a group" raftctl -t 30s group add --streams logs
 RAFT_GROUP=logs
 export RAFT_GROUP

@@ -8,14 +8,9 @@
 needs "a quiet topic on full disks" disk
 
 lab -n 3 --disk 128M -- --election 2s --wal-segment 4M --snapshot-size 2M
-has_level() {
-	raftctl -t 5s status -j | jq_true '.level >= 9'
-}
-wait_for 30 has_level
 raftctl -t 30s group add --on 1,2,3 --streams logs >/dev/null
 RAFT_GROUP=logs
 export RAFT_GROUP
-ok "the stream group reaches feature level 9" wait_for 30 has_level
 seq 1 1000 >"$T/quiet"
 raftctl -t 20s append quiet <"$T/quiet"
 

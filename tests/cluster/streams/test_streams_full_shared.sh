@@ -14,10 +14,6 @@ for id in 1 2 3; do
 	mount -t tmpfs -o size=48m none "$RAFT_LAB/$id/groups"
 done
 raftctl group add --streams --on 1,2,3 logs >/dev/null
-has_level() {
-	raftctl -g logs status -j | jq_true '.level >= 11'
-}
-wait_for 60 has_level
 for part in $(seq 1 20); do
 	seq -f "$part.%099990.0f" 6 | tee -a kept | raftctl -g logs append kept
 done

@@ -6,10 +6,6 @@
 . "$(dirname "$0")/../lib.sh"
 
 lab -n 3 -- --snapshot-size 256K --wal-segment 64K --cache 64K
-is_level() {
-	[ "$(raftctl -t 5s status -j | jq .level)" -ge 3 ]
-}
-ok "all servers support stream groups" wait_for 30 is_level
 ok "group add --streams creates a group" \
     raftctl -t 30s group add --streams --keep-size 16M logs
 RAFT_GROUP=logs

@@ -6,10 +6,6 @@
 
 # A long election timeout keeps the leader in place if a disk stalls.
 lab -n 5 -- --election 2s --snapshot-size 256K --wal-segment 64K --cache 64K
-is_level() {
-	[ "$(raftctl -t 5s status -j | jq .level)" -ge 3 ]
-}
-ok "all servers support stream groups" wait_for 30 is_level
 ok "group add --streams creates a group on three servers" \
     raftctl -t 30s group add --on 1,2,3 --streams --keep-size 1M logs
 RAFT_GROUP=logs

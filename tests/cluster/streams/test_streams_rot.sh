@@ -7,10 +7,6 @@
 # A long election timeout keeps the leader in place if a disk stalls.
 lab -n 3 -- --election 2s --scrub 1s --scrub-rate 1G --snapshot-size 256K \
     --wal-segment 64K --cache 64K
-is_level() {
-	[ "$(raftctl -t 5s status -j | jq .level)" -ge 3 ]
-}
-ok "all servers support stream groups" wait_for 30 is_level
 ok "group add --streams creates a group" raftctl -t 30s group add --streams logs
 RAFT_GROUP=logs
 export RAFT_GROUP
@@ -150,7 +146,6 @@ raftlab down
 
 unset RAFT_GROUP
 lab -n 1 -- --scrub 0s --snapshot-size 256K --wal-segment 64K --cache 64K
-ok "a single server supports stream groups" wait_for 30 is_level
 ok "group add --streams creates a group on a single server" \
     raftctl -t 30s group add --streams logs
 RAFT_GROUP=logs

@@ -18,10 +18,7 @@ raftd -n 1 -d disk/d --bootstrap "1=unix:$T/peer" -c "$RAFT_ENDPOINTS" \
 child $!
 raftctl wait healthy >/dev/null
 broker=$(raftctl status -j | jq -r .kafka)
-has_level() {
-	raftctl -g streams status -j | jq_true '.level >= 11'
-}
-wait_for 60 has_level
+wait_for 60 raftctl -t 10s -g streams wait healthy
 head -c 100000 /dev/urandom >value
 accepts_writes() {
 	raftctl put key x && raftctl -g streams append other x

@@ -15,12 +15,13 @@ from kafka.record.default_records import DefaultRecordBatchBuilder
 import kafka_fields
 import kafka_raw as raw
 from kafka_compact import BROKERS, check
+from kafka_fences import call
 from kafka_fields import MESSAGES, expect, versions
 from kafka_transactions import as_server, edit_record
 
 # error codes
 UNKNOWN_TOPIC, LOADING, INCONSISTENT, INVALID_GROUP = 3, 14, 23, 24
-UNKNOWN_MEMBER, COMMIT_SIZE, UNSUPPORTED, INVALID, EPOCH = 25, 28, 35, 42, 47
+UNKNOWN_MEMBER, COMMIT_SIZE, INVALID, EPOCH = 25, 28, 42, 47
 STATE, DISABLED, NOT_EMPTY, NO_GROUP, ID_REQUIRED = 48, 54, 68, 69, 79
 UNSTABLE, UNKNOWN_UUID, NO_TRANSACTION, PATTERN = 88, 100, 105, 128
 
@@ -454,23 +455,14 @@ def pages():
     check(len(p.call("ListTransactions", producers=[2**40])["states"]), 300)
 
 
-# ---- across an upgrade ------------------------------------------------------
-
-def before_upgrade():
-    p = Producer("upgrade")
-    check(p.write(0), 0)
-    check(p.commit(9, "upgrade", {"number": 0, "offset": 1, "epoch": 0}), {0})
-    expect(p.fetch(9, "upgrade", None), topics=p.topic(parts=[{"epoch": -1}]))
-    expect(p.producers(0)[0], error=UNSUPPORTED)
-
-
-def after_upgrade():
-    c = Client("upgrade")
-    asked = c.topic(numbers=[0])
-    c.repeat("DescribeProducers", 0, {"topics": asked},
-             topics=c.topic(parts=[{"error": 0}]))
-    expect(c.call("DescribeProducers", topics=asked), topics=c.topic(parts=[
-        {"producers": [{"first": -1}, {"producer": -1, "first": 0}]}]))
+def early():
+    """Early releases did not store the producer of a transaction."""
+    p = Producer("early")
+    check(p.write(0, 0, False), 0)
+    call("stream.append", p.name, 0, "batch",
+         {"owner": p.name, "transaction": 1, "timeout_ms": 600000})
+    expect(p.producers(0)[0], error=0,
+           producers=[{"first": -1}, {"producer": -1, "first": 2}])
 
 
 def run(step, steps=globals()):

@@ -126,15 +126,13 @@ def introduce(client, software):
 
 
 def feature():
-    """Print the finalized transaction version."""
+    """Check that transaction version 2 is finalized."""
     data = introduce(raw.Client(BROKERS), b"a")
     tags = data[3 + (data[2] - 1) * 7 + 4:]
     name = b"\x1a\2\x14transaction.version"
     supported = b"\0" + name + b"\0\0\0\2\0"
-    # The epoch of the features is the feature level, which can exceed 8.
-    epoch = max(tags[len(supported) + 3:][:8], struct.pack(">q", 8))
-    final = b"\1\x08" + epoch + b"\2" + name + b"\0\2\0\2\0"
-    print({b"\1" + supported: 0, b"\3" + supported + final: 2}[tags])
+    final = b"\1\x08" + struct.pack(">q", 16) + b"\2" + name + b"\0\2\0\2\0"
+    check(tags, b"\3" + supported + final)
 
 
 def epochs():
@@ -235,19 +233,20 @@ def ended_after_check():
     check([p.values(0), p.values(1), p.offset()], ["", "", [-1, 0]])
 
 
-# ---- upgrade ----------------------------------------------------------------
+# ---- the record of an early release -----------------------------------------
 
-def before_upgrade():
-    """Leave a transaction open, with a record that level 7 can read."""
-    p = Producer("upgrade")
+def begin_early():
+    """Leave a transaction open, with a record that lists no targets."""
+    p = Producer("early")
     check([p.add(0, 1), p.ask(25, p.name)], [[0, 0], 0])
     check([p.send(p.request("a"), 7), p.commit_offset(5)], [0, 0])
+    check(edit_record(p.name, lambda fields: fields[:-1])[-1][0], "+")
     assert all(field.isdigit() for field in edit_record(p.name, list)[7:])
 
 
-def after_upgrade():
+def continue_early():
     p = Producer.__new__(Producer)
-    p.client, p.name = raw.Client(BROKERS), "upgrade"
+    p.client, p.name = raw.Client(BROKERS), "early"
     p.id, p.epoch = map(int, edit_record(p.name, list)[:2])
     wait_until(lambda: p.ask(25, p.name), 0)
     check([p.send(p.request("b", 1), 7), p.end(True)], [0, 0])

@@ -53,12 +53,6 @@ def gets_interval(member, ms):
     return got["error"] == 0 and got["interval"] == ms
 
 
-def too_early():
-    error, why = alter("early", [SESSION, SET, "50000"])
-    assert error == BAD_CONFIG and b"feature level 16" in why, why
-    check(describe("early"), [(45000, DEFAULT), (3000, DEFAULT)])
-
-
 def mistakes():
     for error, *changes in (
             (BAD_CONFIG, [SESSION, SET, "44999"]),

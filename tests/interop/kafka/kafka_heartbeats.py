@@ -9,7 +9,7 @@ import kafka_coordinator as base
 import kafka_raw as raw
 from kafka_compact import check
 from kafka_coordinator import INVALID, NO_GROUP, NOT_EMPTY, PATTERN
-from kafka_coordinator import UNKNOWN_MEMBER, UNSUPPORTED, until
+from kafka_coordinator import UNKNOWN_MEMBER, until
 from kafka_fields import expect
 
 GENERATION, REBALANCING, FENCED_INSTANCE, SUBSCRIBED = 22, 27, 82, 86
@@ -62,11 +62,6 @@ def joined(c, name, count, **settings):
 def describe(c, version=None):
     return c.call("ConsumerGroupDescribe", version,
                   groups=[c.name])["groups"][0]
-
-
-def too_early():
-    got = expect(Member(base.Client("early"), "a").send(), error=UNSUPPORTED)
-    assert "feature level 15" in got["message"]
 
 
 def handover():

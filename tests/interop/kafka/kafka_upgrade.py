@@ -1,18 +1,17 @@
-"""kafka_upgrade.py BROKERS VALUE LEVEL: write a record, and check that it is the
-only new one for a consumer group.
+"""kafka_upgrade.py BROKERS VALUE: write a record, and check that it is the only
+new one for a consumer group.
 
-If the feature LEVEL allows it, write in a transaction, after an aborted one.
+Write in a transaction, after an aborted one.
 """
 import sys
 
 import confluent_kafka as ck
 
 from kafka_compact import check, wait_until
-from kafka_transactions import COMMON, consumer, producer, retry, write
+from kafka_transactions import consumer, producer, retry, write
 
 TOPIC = "upgrade"
-LEVEL_TRANSACTIONS = 6
-value, level = sys.argv[2], int(sys.argv[3])
+value = sys.argv[2]
 
 
 def commit():
@@ -23,16 +22,11 @@ def commit():
         return e
 
 
-if level >= LEVEL_TRANSACTIONS:
-    p = producer(TOPIC)
-    write(p, TOPIC, "aborted")
-    retry(p.abort_transaction)
-    write(p, TOPIC, value)
-    retry(p.commit_transaction)
-else:
-    p = ck.Producer({**COMMON, "enable.idempotence": True})
-    p.produce(TOPIC, value, partition=0)
-    check(p.flush(60), 0)
+p = producer(TOPIC)
+write(p, TOPIC, "aborted")
+retry(p.abort_transaction)
+write(p, TOPIC, value)
+retry(p.commit_transaction)
 
 # A static member need not wait until its predecessor has left.
 c = consumer(TOPIC, group_instance_id=TOPIC)

@@ -186,11 +186,8 @@ setup(void)
 	kafka.cluster.is_ready = true;
 	kafka.cluster.self = 1;
 	kafka.cluster.groups = 1;
-	kafka.cluster.streams[0] = (struct streams){.group = STREAM_GROUP,
-	    .has_replica = true,
-	    .leader = 1,
-	    .term = 1,
-	    .level = FSM_LEVEL_FENCES};
+	kafka.cluster.streams[0] = (struct streams){
+	    .group = STREAM_GROUP, .has_replica = true, .leader = 1, .term = 1};
 	ck_assert(
 	    partitions_add(&kafka, S("t"), S("0 0 1=2"), TOPIC_ID, TOPIC_ID));
 	partitions_find(&kafka, S("t"))->is_created[0] = true;
@@ -681,19 +678,14 @@ START_TEST(test_groups_are_loaded_again_after_a_full_disk)
 END_TEST
 
 /* The group is unknown, or has another member. */
-START_TEST(test_unknown_member_can_commit_only_without_fences)
+START_TEST(test_unknown_member_cannot_commit)
 {
-	kafka.cluster.streams[0].level = FSM_LEVEL_GATEWAYS - 1;
-	finish_loading();
-	kafka.cluster.streams[0].level = FSM_LEVEL_FENCES - 1;
 	if (_i)
 		form_group();
-	ck_assert_int_eq(
-	    coordinator_check_commit(&kafka, S("g"), 1, S("old"), S("")),
-	    KAFKA_NONE);
-	kafka.cluster.streams[0].level = FSM_LEVEL_FENCES;
-	ck_assert_int_eq(
-	    coordinator_check_commit(&kafka, S("g"), 1, S("old"), S("")),
+	else
+		(void)load_coordinator();
+	ck_assert_int_eq(consumer_groups_check_commit(kafka.groups, S("g"),
+			     S("old"), S(""), 1, coordinator_now_ms(&kafka)),
 	    _i ? KAFKA_UNKNOWN_MEMBER : KAFKA_ILLEGAL_GENERATION);
 }
 END_TEST
@@ -757,12 +749,6 @@ END_TEST
 
 /* ---- topics that are created again --------------------------------------- */
 
-static void
-enable_topic_ids(void)
-{
-	kafka.cluster.streams[0].level = FSM_LEVEL_IDENTITY;
-}
-
 /* End a `get` with the record of a topic that was changed once. */
 static void
 send_record(uint64_t id)
@@ -787,7 +773,6 @@ START_TEST(test_removal_names_the_revision_of_its_note)
 {
 	struct seen_call *s;
 
-	enable_topic_ids();
 	removal_handle_note(
 	    &kafka, S("2/t"), _i ? S(REMOVAL_OFFSETS) : S(""), NOTE_REV);
 	s = await_call(_i ? "stream.reset" : "stream.delete");
@@ -824,7 +809,6 @@ finish_removals(void)
 
 START_TEST(test_each_note_of_a_page_is_processed_once)
 {
-	enable_topic_ids();
 	pass_notes(REMOVAL_CALLS_MAX + 5);
 	ck_assert_uint_eq(finish_removals(), REMOVAL_CALLS_MAX + 5);
 }
@@ -832,7 +816,6 @@ END_TEST
 
 START_TEST(test_failed_removal_ends_its_round)
 {
-	enable_topic_ids();
 	pass_notes(REMOVAL_CALLS_MAX + 5);
 	refuse_write(await_call("stream.delete"));
 	ck_assert_uint_eq(finish_removals(), REMOVAL_CALLS_MAX - 1);
@@ -877,39 +860,19 @@ START_TEST(test_poll_skips_the_notes_of_other_leaders)
 }
 END_TEST
 
-START_TEST(test_note_without_an_id_is_not_queued)
-{
-	pass_notes(2);
-	ck_assert_uint_eq(finish_removals(), 1);
-}
-END_TEST
-
-START_TEST(test_fetch_names_its_partitions_from_level_14_on)
+START_TEST(test_fetch_names_its_partitions)
 {
 	struct mp_buf b;
 
 	(void)load_coordinator();
-	for (int is_new = 0; is_new < 2; is_new++) {
-		kafka.cluster.streams[0].level = FSM_LEVEL_TIMERS + is_new;
-		begin_request(&b, OFFSET_FETCH, 1);
-		kt_put_str(&b, "g");
-		put_partition(&b);
-		send_request(&b);
-		ck_assert_int_eq(has_bytes(await_call("stream.positions"),
-				     S("partitions\x91\x92\xc4\x01t\x00")),
-		    is_new);
-		send_no_readers();
-		(void)read_response();
-	}
-}
-END_TEST
-
-START_TEST(test_no_id_is_sent_below_its_level)
-{
-	removal_handle_note(&kafka, S("2/t"), S(""), NOTE_REV);
-	produce(0);
-	ck_assert(!has_bytes(await_call("stream.delete"), S("topic_id")));
-	ck_assert(!has_bytes(await_call("stream.append"), S("topic_id")));
+	begin_request(&b, OFFSET_FETCH, 1);
+	kt_put_str(&b, "g");
+	put_partition(&b);
+	send_request(&b);
+	ck_assert(has_bytes(await_call("stream.positions"),
+	    S("partitions\x91\x92\xc4\x01t\x00")));
+	send_no_readers();
+	(void)read_response();
 }
 END_TEST
 
@@ -920,7 +883,6 @@ START_TEST(test_only_a_young_batch_goes_to_the_successor)
 	struct seen_call *s;
 	struct mp_buf b = {0};
 
-	enable_topic_ids();
 	produce(0);
 	s = await_call("stream.append");
 	ck_assert_uint_eq(option_of(s, "topic_id"), TOPIC_ID);
@@ -951,7 +913,6 @@ START_TEST(test_trim_names_its_topic)
 {
 	struct mp_buf b;
 
-	enable_topic_ids();
 	begin_request(&b, DELETE_RECORDS, 1);
 	put_partition(&b);
 	kt_put_i64(&b, 1); /* offset */
@@ -965,7 +926,6 @@ END_TEST
 
 START_TEST(test_settings_name_their_topic)
 {
-	enable_topic_ids();
 	settings_handle_note(&kafka, S("2/t"), NOTE_REV);
 	send_record(TOPIC_ID);
 	ck_assert_uint_eq(
@@ -977,7 +937,6 @@ START_TEST(test_commit_names_its_topics)
 {
 	struct mp_buf b;
 
-	enable_topic_ids();
 	(void)load_coordinator();
 	begin_request(&b, OFFSET_COMMIT, 0);
 	kt_put_str(&b, "g");
@@ -1033,8 +992,7 @@ main(void)
 	tcase_add_test(t, test_claims_after_adjacent_fences_are_equal);
 	tcase_add_test(t, test_refused_claim_is_repeated);
 	tcase_add_test(t, test_groups_are_loaded_again_after_a_full_disk);
-	tcase_add_loop_test(
-	    t, test_unknown_member_can_commit_only_without_fences, 0, 2);
+	tcase_add_loop_test(t, test_unknown_member_cannot_commit, 0, 2);
 	tcase_add_loop_test(t, test_foreign_fence_drops_the_groups, 0, 2);
 	tcase_add_loop_test(t, test_overtaken_deletion_is_repeated, 0, 2);
 	tcase_add_loop_test(
@@ -1043,9 +1001,7 @@ main(void)
 	tcase_add_test(t, test_failed_removal_ends_its_round);
 	tcase_add_loop_test(
 	    t, test_poll_skips_the_notes_of_other_leaders, 0, 3);
-	tcase_add_test(t, test_note_without_an_id_is_not_queued);
-	tcase_add_test(t, test_fetch_names_its_partitions_from_level_14_on);
-	tcase_add_test(t, test_no_id_is_sent_below_its_level);
+	tcase_add_test(t, test_fetch_names_its_partitions);
 	tcase_add_loop_test(
 	    t, test_only_a_young_batch_goes_to_the_successor, 0, 2);
 	tcase_add_test(t, test_trim_names_its_topic);

@@ -543,8 +543,7 @@ asks_for_places(const struct seen_call *s)
 	return memmem(s->params.data, s->params.len, "shared", 6) != NULL;
 }
 
-/* In the first case, the buffer was taken back.  In the second, a leader of an
- * earlier release refuses the option. */
+/* raftd has taken back the buffer that its reply names. */
 START_TEST(test_read_is_repeated_without_shared_buffers)
 {
 	const int fd = shared_reads_create();
@@ -554,23 +553,19 @@ START_TEST(test_read_is_repeated_without_shared_buffers)
 	(void)close(fd);
 	send_fetch(0, 1, 0);
 	ck_assert(asks_for_places(find_call("stream.read")));
-	if (_i == 0) {
-		mp_put_map(&b, 3);
-		mp_put_kv_u64(&b, "start", 0);
-		mp_put_kv_u64(&b, "end", 6);
-		mp_put_str(&b, "entries");
-		mp_put_array(&b, 1);
-		mp_put_map(&b, 2);
-		mp_put_kv_u64(&b, "offset", END);
-		mp_put_str(&b, "data_at");
-		mp_put_array(&b, 3);
-		for (int i = 0; i < 3; i++)
-			mp_put_u64(&b, 1);
-		answer(find_call("stream.read"), &b);
-		run_events();
-	} else {
-		fail_call(find_call("stream.read"), WIRE_USAGE);
-	}
+	mp_put_map(&b, 3);
+	mp_put_kv_u64(&b, "start", 0);
+	mp_put_kv_u64(&b, "end", 6);
+	mp_put_str(&b, "entries");
+	mp_put_array(&b, 1);
+	mp_put_map(&b, 2);
+	mp_put_kv_u64(&b, "offset", END);
+	mp_put_str(&b, "data_at");
+	mp_put_array(&b, 3);
+	for (int i = 0; i < 3; i++)
+		mp_put_u64(&b, 1);
+	answer(find_call("stream.read"), &b);
+	run_events();
 	ck_assert_str_eq(next_response(0), "");
 	ck_assert(!asks_for_places(find_call("stream.read")));
 	answer_read(6);
@@ -608,8 +603,7 @@ main(void)
 	tcase_add_test(t, test_fetch_without_a_turn_is_empty);
 	tcase_add_test(
 	    t, test_large_response_is_dropped_beyond_the_memory_limit);
-	tcase_add_loop_test(
-	    t, test_read_is_repeated_without_shared_buffers, 0, 2);
+	tcase_add_test(t, test_read_is_repeated_without_shared_buffers);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

@@ -200,7 +200,6 @@ START_TEST(test_learner_is_not_listed_by_any_server)
 
 	learner = 1;
 	report_leader(0, SELF);
-	kafka.cluster.level = FSM_LEVEL_CLUSTER;
 	report_members(0);
 	ck_assert_int_eq(listed(3), 23);
 	/* Read the leader's note as a server without a replica does. */

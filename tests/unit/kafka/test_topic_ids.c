@@ -146,10 +146,8 @@ setup(void)
 	kafka.cluster.is_ready = true;
 	kafka.cluster.self = 1;
 	kafka.cluster.groups = 1;
-	kafka.cluster.streams[0] = (struct streams){.group = 2,
-	    .has_replica = true,
-	    .leader = 1,
-	    .level = FSM_LEVEL_TIMERS};
+	kafka.cluster.streams[0] =
+	    (struct streams){.group = 2, .has_replica = true, .leader = 1};
 	client = recorded_connect();
 	cache_topic(FIRST_ID);
 	send_fetch(FIRST_ID);

@@ -1,13 +1,11 @@
 /*
- * test_topic_settings.c - a topic keeps its settings as they were given, in a
- * record that older programs can read.
+ * test_topic_settings.c - a topic keeps its settings as they were given.
  */
 #include <check.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "raftctl/lib/kafka/topic_settings.h"
-#include "raftctl/lib/wire/feature_level.h"
 #include "tests/common/suite.h"
 
 static struct settings_cluster cluster;
@@ -16,7 +14,7 @@ static struct settings_draft draft;
 static void
 setup(void)
 {
-	cluster = (struct settings_cluster){FSM_LEVEL_TIMERS, 3, NULL};
+	cluster = (struct settings_cluster){.replicas = 3};
 	settings_begin(&draft, NULL);
 }
 
@@ -65,39 +63,6 @@ stored(const char *name)
 	return is_set ? value : "unset";
 }
 
-static unsigned long
-next_number(const char **s, char *end)
-{
-	unsigned long n = 0;
-
-	for (; **s >= '0' && **s <= '9'; ++*s)
-		n = n * 10 + (unsigned long)(**s - '0');
-	*end = **s;
-	*s += *end != '\0';
-	return n;
-}
-
-/* Find the group of partition 1, as the releases up to level 10 do. */
-static unsigned long
-group_for_old_raftctl(const char *s)
-{
-	unsigned long count, group;
-	unsigned groups;
-	char end;
-
-	(void)next_number(&s, &end);
-	(void)next_number(&s, &end);
-	do {
-		count = next_number(&s, &end);
-		groups = 0;
-		do {
-			group = next_number(&s, &end);
-			ck_assert_uint_le(++groups, 64);
-		} while (end == ',');
-	} while (count == 0 && *s != '\0');
-	return count == 3 && groups == 2 ? group : 0;
-}
-
 static const struct {
 	const char *name, *given, *stored; /* stored is NULL if invalid */
 } values[] = {
@@ -111,7 +76,7 @@ static const struct {
     {"retention.bytes", "-7", "-7"},
     {"cleanup.policy", "delete", "delete"},
     {"cleanup.policy", "delete, compact", "delete,compact"},
-    {"cleanup.policy", "", NULL},
+    {"cleanup.policy", "", ""},
     {"compression.type", "lz4", "lz4"},
     {"compression.type", "bogus", NULL},
     {"compression.gzip.level", "-1", "-1"},
@@ -135,7 +100,7 @@ static const struct {
     {"leader.replication.throttled.replicas", "*,0:1", NULL},
     {"max.compaction.lag.ms", "0", NULL},
     {"message.timestamp.type", "logappendtime", NULL},
-    {"message.timestamp.after.max.ms", "1000", NULL},
+    {"message.timestamp.after.max.ms", "1000", "1000"},
     {"internal.segment.bytes", "100", "100"},
     {"no.such", "1", NULL},
 };
@@ -145,25 +110,25 @@ START_TEST(test_value_is_stored_or_refused)
 {
 	const char *name = values[_i].name;
 
-	settings_begin_new(cluster, &draft, 0);
+	settings_begin_new(&draft, 0);
 	ck_assert_int_eq(apply(SETTING_SET, name, values[_i].given),
 	    values[_i].stored != NULL);
 	if (values[_i].stored == NULL)
 		return;
 	ck_assert_str_eq(stored(name), values[_i].stored);
-	ck_assert_uint_eq(group_for_old_raftctl(record()), 8);
 	ck_assert(apply(SETTING_RESET, name, NULL));
 	ck_assert_str_eq(stored(name), "unset");
 	ck_assert_str_eq(record(), "604800000 00 3=7,8");
 }
 END_TEST
 
-START_TEST(test_old_raftctl_reads_a_record_with_many_settings)
+/* raftsnap load compares its record with the stored one as text. */
+START_TEST(test_record_keeps_its_padding)
 {
-	for (int i = 0; i < VALUES; i++) {
-		(void)apply(SETTING_SET, values[i].name, values[i].given);
-		ck_assert_uint_eq(group_for_old_raftctl(record()), 8);
-	}
+	ck_assert(apply(SETTING_SET, "max.message.bytes", "200"));
+	ck_assert(apply(SETTING_SET, "retention.ms", "0"));
+	ck_assert_str_eq(record(),
+	    "1 0 given=max.message.bytes:_200;retention.ms:0;_ 3=7,8");
 }
 END_TEST
 
@@ -176,22 +141,6 @@ START_TEST(test_changes_keep_the_replication_factor)
 	ck_assert(!apply(SETTING_SET, "replication.factor", "3"));
 	ck_assert_str_eq(stored("segment.ms"), "5");
 	ck_assert_uint_eq(settings_factor(&draft.settings), 2);
-	ck_assert_uint_eq(group_for_old_raftctl(record()), 8);
-}
-END_TEST
-
-START_TEST(test_lower_level_keeps_the_old_record)
-{
-	cluster.level = FSM_LEVEL_TIMERS - 1;
-	ck_assert(
-	    !apply(SETTING_SET, "message.timestamp.type", "LogAppendTime"));
-	ck_assert(!apply(SETTING_SET, "max.compaction.lag.ms", "5"));
-	ck_assert(apply(SETTING_SET, "message.timestamp.type", "CreateTime"));
-	ck_assert(apply(SETTING_SET, "max.message.bytes", "50000000"));
-	ck_assert(apply(SETTING_SET, "retention.ms", "0"));
-	ck_assert_str_eq(record(), "1 0 3=7,8");
-	ck_assert_str_eq(stored("retention.ms"), "1");
-	ck_assert_str_eq(stored("max.message.bytes"), "unset");
 }
 END_TEST
 
@@ -202,7 +151,8 @@ START_TEST(test_elements_are_added_and_removed)
 	ck_assert_uint_eq(draft.settings.cleanup, CLEANUP_BOTH);
 	ck_assert(apply(SETTING_REMOVE, "cleanup.policy", "delete"));
 	ck_assert_uint_eq(draft.settings.cleanup, CLEANUP_COMPACT);
-	ck_assert(!apply(SETTING_REMOVE, "cleanup.policy", "compact"));
+	ck_assert(apply(SETTING_REMOVE, "cleanup.policy", "compact"));
+	ck_assert_str_eq(stored("cleanup.policy"), "");
 	ck_assert(!apply(SETTING_ADD, "retention.ms", "5"));
 }
 END_TEST
@@ -211,7 +161,6 @@ START_TEST(test_empty_policy_suspends_the_limits)
 {
 	const struct topic_settings *s = &draft.settings;
 
-	cluster.level = FSM_LEVEL_CLUSTER;
 	ck_assert(apply(SETTING_SET, "retention.bytes", "9"));
 	ck_assert(apply(SETTING_REMOVE, "cleanup.policy", "delete"));
 	ck_assert_str_eq(stored("cleanup.policy"), "");
@@ -261,11 +210,8 @@ START_TEST(test_long_settings_are_refused)
 }
 END_TEST
 
-START_TEST(test_time_limits_need_their_level)
+START_TEST(test_time_limit_applies)
 {
-	cluster.level = FSM_LEVEL_YEARS - 1;
-	ck_assert(!apply(SETTING_SET, "message.timestamp.after.max.ms", "5"));
-	cluster.level = FSM_LEVEL_YEARS;
 	ck_assert(apply(SETTING_SET, "message.timestamp.after.max.ms", "5"));
 	ck_assert_uint_eq(settings_future_ms_max(&draft.settings), 5);
 }
@@ -279,18 +225,16 @@ change_default(const char *name, const char *value)
 
 	if (cluster.defaults == NULL)
 		settings_begin(&defaults, NULL);
-	cluster.level = FSM_LEVEL_YEARS;
 	cluster.defaults = &defaults.settings;
 	ck_assert_ptr_null(settings_apply_default(cluster, &defaults,
 	    value != NULL ? SETTING_SET : SETTING_RESET, span_of(name),
 	    span_of(value)));
 	ck_assert_ptr_null(settings_finish(cluster, &draft));
-	ck_assert_uint_eq(group_for_old_raftctl(record()), 8);
 }
 
 START_TEST(test_topic_follows_the_defaults)
 {
-	settings_begin_new(cluster, &draft, 0);
+	settings_begin_new(&draft, 0);
 	change_default("log.retention.ms", "70");
 	change_default("log.retention.bytes", "9");
 	change_default("log.cleanup.policy", "");
@@ -308,7 +252,7 @@ END_TEST
 
 START_TEST(test_own_values_do_not_follow_the_defaults)
 {
-	settings_begin_new(cluster, &draft, 0);
+	settings_begin_new(&draft, 0);
 	change_default("log.retention.ms", "70");
 	ck_assert(apply(SETTING_SET, "retention.ms", "70"));
 	ck_assert(apply(SETTING_SET, "retention.bytes", "-1"));
@@ -416,10 +360,9 @@ START_TEST(test_restored_topic_keeps_a_held_value)
 }
 END_TEST
 
-START_TEST(test_outdated_level_does_not_hide_a_chosen_value)
+START_TEST(test_chosen_value_can_equal_the_usual_one)
 {
-	settings_begin_new(cluster, &draft, 0);
-	cluster.level = FSM_LEVEL_TIMERS - 1;
+	settings_begin_new(&draft, 0);
 	ck_assert(apply(SETTING_SET, "retention.ms", "604800000"));
 	change_default("log.retention.ms", "1");
 	ck_assert_uint_eq(draft.settings.retention_ms, 604800000);
@@ -430,7 +373,6 @@ START_TEST(test_lowered_size_limit_is_remembered)
 {
 	struct settings_draft old;
 
-	cluster.level = FSM_LEVEL_YEARS;
 	ck_assert(apply(SETTING_SET, "max.message.bytes", "9000000"));
 	for (int i = 0; i < 2; i++) { /* AlterConfigs replaces all settings */
 		settings_begin(&old, &draft.settings);
@@ -441,14 +383,13 @@ START_TEST(test_lowered_size_limit_is_remembered)
 		    settings_stored_len_max(&draft.settings), 9000000);
 	}
 	ck_assert_uint_eq(settings_batch_len_max(&draft.settings), INT64_MAX);
-	ck_assert_uint_eq(group_for_old_raftctl(record()), 8);
 }
 END_TEST
 
-/* An older raftsnap can bring such a topic from another cluster. */
+/* An earlier raftsnap may have brought such a topic from another cluster. */
 START_TEST(test_inherited_value_stays_in_a_cluster_without_defaults)
 {
-	settings_begin_new(cluster, &draft, 0);
+	settings_begin_new(&draft, 0);
 	change_default("log.retention.ms", "-1");
 	cluster.defaults = NULL;
 	ck_assert_ptr_null(settings_finish(cluster, &draft));
@@ -464,15 +405,14 @@ main(void)
 
 	tcase_add_checked_fixture(t, setup, NULL);
 	tcase_add_loop_test(t, test_value_is_stored_or_refused, 0, VALUES);
-	tcase_add_test(t, test_old_raftctl_reads_a_record_with_many_settings);
+	tcase_add_test(t, test_record_keeps_its_padding);
 	tcase_add_test(t, test_changes_keep_the_replication_factor);
-	tcase_add_test(t, test_lower_level_keeps_the_old_record);
 	tcase_add_test(t, test_elements_are_added_and_removed);
 	tcase_add_loop_test(t, test_empty_policy_suspends_the_limits,
 	    SETTING_SET, SETTING_ADD + 1);
 	tcase_add_test(t, test_stream_group_gets_the_largest_lag);
 	tcase_add_test(t, test_long_settings_are_refused);
-	tcase_add_test(t, test_time_limits_need_their_level);
+	tcase_add_test(t, test_time_limit_applies);
 	tcase_add_test(t, test_lowered_size_limit_is_remembered);
 	tcase_add_test(t, test_topic_follows_the_defaults);
 	tcase_add_test(t, test_own_values_do_not_follow_the_defaults);
@@ -484,7 +424,7 @@ main(void)
 	tcase_add_test(t, test_reset_ends_the_doubt_about_one_setting);
 	tcase_add_test(t, test_held_value_can_become_the_own_value);
 	tcase_add_test(t, test_restored_topic_keeps_a_held_value);
-	tcase_add_test(t, test_outdated_level_does_not_hide_a_chosen_value);
+	tcase_add_test(t, test_chosen_value_can_equal_the_usual_one);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

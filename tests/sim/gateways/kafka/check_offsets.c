@@ -63,15 +63,12 @@ check_commit(struct kafka_history *h, const struct offset_read *r, uint32_t n)
 
 	check_committed_read(h, n);
 	w->was_read = true;
-	/* Without the fences, a transaction overwrites later commits.
-	 * LEVEL EXCUSE: "of former Kafka consumers" */
-	if (w->acked_before != 0 && w->acked_before <= r->newest &&
-	    (w->is_fenced || w->transaction == 0))
+	if (w->acked_before != 0 && w->acked_before <= r->newest)
 		world_fail(h->world,
 		    "kafka: the offset moves back from %" PRIu32 " to %" PRIu32
 		    " in partition %u",
 		    r->newest, n, r->partition);
-	if (w->is_fenced && w->rank < r->reader_rank && n != r->read_commit &&
+	if (w->rank < r->reader_rank && n != r->read_commit &&
 	    !may_be_forgotten(h, r->reader_rank >> 32))
 		world_fail(h->world,
 		    "kafka: expelled member: its offset %" PRIu32

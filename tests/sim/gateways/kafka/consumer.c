@@ -5,7 +5,6 @@
 
 #include <inttypes.h>
 
-#include "raftctl/lib/wire/feature_level.h"
 #include "raftd/kafka/kafka.h"
 #include "tests/sim/check_storage.h"
 #include "tests/sim/gateways/processes.h"
@@ -162,7 +161,6 @@ consumer_read_partition(struct kafka_client *c, unsigned partition,
 /* What a consumer checks about all batches of a response. */
 struct fetch_check {
 	size_t len, len_max;
-	bool has_epochs;  /* all servers set the leader epoch */
 	unsigned lagging; /* find_lagging_groups() before the request */
 };
 
@@ -218,7 +216,7 @@ check_batches(struct world *w, struct fetch_check *check, struct mp_span s)
 		check->len += 8 + 4 + (size_t)(batch.end - batch.p);
 		if (!is_first && check->len > check->len_max)
 			world_fail(w, "kafka: a Fetch exceeds its size limit");
-		if (check->has_epochs && kt_i32(&batch) != 0)
+		if (kt_i32(&batch) != 0)
 			world_fail(
 			    w, "kafka: a batch has another leader epoch");
 	}
@@ -276,7 +274,6 @@ fetch_from(struct kafka_client *c, struct kafka_history *h, int node,
 {
 	struct fetch_check check = {
 	    .len_max = ONE_OF(&c->task->prng, 1, 500, 1 << 20),
-	    .has_epochs = history_knows_level(h, FSM_LEVEL_TIMERS),
 	    .lagging = find_lagging_groups(h->world, node)};
 	int64_t known_end[SIM_PARTITIONS_MAX];
 	int error = KAFKA_NONE, one;

@@ -3,10 +3,7 @@
  */
 #include "tests/sim/gateways/kafka/history.h"
 
-#include "raftd/fsm/fsm.h"
-#include "raftd/kafka/kafka.h"
 #include "tests/sim/gateways/kafka/producer.h"
-#include "tests/sim/gateways/processes.h"
 
 struct kafka_history *
 history_new(struct world *w)
@@ -14,6 +11,7 @@ history_new(struct world *w)
 	struct kafka_history *h = nonnull(calloc(1, sizeof(*h)));
 
 	h->world = w;
+	w->generations.must_be_stored = true;
 	h->partitions = w->conf.partitions < SIM_PARTITIONS_MAX
 			    ? (unsigned)w->conf.partitions
 			    : SIM_PARTITIONS_MAX;
@@ -32,48 +30,12 @@ history_free(struct kafka_history *h)
 	free(h);
 }
 
-static bool
-knows_level(const struct world *w, const struct cluster *c, uint64_t level)
-{
-	for (unsigned i = 0; i < c->groups; i++)
-		if (c->streams[i].level < level)
-			return false;
-	return c->groups == w->groups - 1 && c->level >= level;
-}
-
-bool
-history_knows_level(const struct kafka_history *h, uint64_t level)
-{
-	struct world *w = h->world;
-
-	for (unsigned n = 0; n < w->nodes; n++) {
-		struct process *d = process_find(w, n, SERVICE_KAFKA);
-
-		if (d == NULL ? n < w->conf.servers &&
-				    n + 1 != w->conf.node_without_kafka
-			      : !knows_level(w, &kafka_of(d)->cluster, level))
-			return false;
-	}
-	return true;
-}
-
-bool
-history_is_fenced(struct kafka_history *h)
-{
-	if (!h->is_fenced)
-		h->is_fenced = history_knows_level(h, FSM_LEVEL_FENCES);
-	h->world->generations.must_be_stored |=
-	    history_knows_level(h, FSM_LEVEL_YEARS);
-	return h->is_fenced;
-}
-
 uint32_t
 history_add_write(struct kafka_history *h, struct kafka_write write)
 {
 	h->write =
 	    grow_array(h->write, &h->write_cap, ++h->writes, sizeof(write));
 	write.offset = -1;
-	write.is_fenced = history_is_fenced(h);
 	h->write[h->writes] = write;
 	return h->writes;
 }

@@ -38,8 +38,7 @@ struct kafka_write {
 	/* for a record: */
 	int64_t offset; /* -1: unknown */
 	/* for a commit: */
-	uint64_t rank;	/* see rank_of() in member.c; 0 for a record */
-	bool is_fenced; /* see history_is_fenced() */
+	uint64_t rank; /* see rank_of() in member.c; 0 for a record */
 	bool was_read;
 };
 
@@ -75,20 +74,12 @@ struct kafka_history {
 	size_t assigner_cap;
 	uint32_t joins; /* requests for member IDs, plus their responses */
 	unsigned stray_commits; /* outside of transactions */
-	bool is_fenced;
-	unsigned writers; /* tasks that still write */
+	unsigned writers;	/* tasks that still write */
 };
 
 /* history.c */
 struct kafka_history *history_new(struct world *);
 void history_free(struct kafka_history *);
-/* Return true if all Kafka processes know this feature level now. */
-bool history_knows_level(const struct kafka_history *, uint64_t level);
-/*
- * Return true once all Kafka processes have known feature level 8.  The fences
- * apply only to requests that begin from then on.
- */
-bool history_is_fenced(struct kafka_history *);
 uint32_t history_add_write(struct kafka_history *, struct kafka_write);
 uint32_t history_add_transaction(struct kafka_history *);
 void history_acknowledge(struct kafka_history *, uint32_t write);

@@ -233,7 +233,6 @@ sync_group(struct member *m, int32_t generation, const struct member_list *list)
 {
 	struct kafka_client *c = m->client;
 	const int node = find_coordinator(m);
-	const bool is_fenced = history_is_fenced(m->history);
 	struct kt_reader assignment;
 	int32_t number;
 	int error;
@@ -265,7 +264,7 @@ sync_group(struct member *m, int32_t generation, const struct member_list *list)
 	    "c%u: generation %" PRId32 ", partitions %#x", c->task->number,
 	    generation, m->partitions);
 	mark(MARK_KAFKA_JOINED);
-	if (is_fenced && number != 0)
+	if (number != 0)
 		check_assignment(m->history, generation, (unsigned)number);
 	return KAFKA_NONE;
 }
@@ -397,7 +396,7 @@ member_read_offset(struct member *m, unsigned partition)
 	if (!handle_code(m, kt_i16(&c->in)))
 		return false;
 	/* Each commit sends its offset modulo 2 as the epoch.  Only 0 is an
-	 * epoch of this cluster, and low levels drop that, too. */
+	 * epoch of this cluster. */
 	if (epoch != -1 && (epoch != 0 || offset % 2 != 0))
 		world_fail(m->history->world,
 		    "kafka: offset %" PRId64 " has the epoch %" PRId32, offset,

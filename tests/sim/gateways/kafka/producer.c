@@ -110,17 +110,15 @@ producer_put_identity(struct producer *p)
 /* ---- what the old protocol cannot prevent -------------------------------- */
 
 /*
- * Return true if one of these strays can act on the next transaction.  With the
- * fences, it cannot once its server knows that the client has given up.
+ * Return true if one of these strays can act on the next transaction.  It
+ * cannot once its server knows that the client has given up.
  * EXCUSE: "Their delayed write or EndTxn can reach the next transaction"
- * LEVEL EXCUSE: "and of earlier transactions"
  */
 static bool
 may_act(struct producer *p, const unsigned *strays)
 {
 	return !p->uses_kip890 && *strays > 0 &&
-	       (!history_is_fenced(p->history) ||
-		   links_hide_close(p->history->world, strays));
+	       links_hide_close(p->history->world, strays);
 }
 
 /*
@@ -144,9 +142,7 @@ adopt_stray_writes(struct producer *p, unsigned target)
 static bool
 may_end_early(struct producer *p)
 {
-	return may_act(p, &p->epoch->stray_blind_ends) ||
-	       (!history_is_fenced(p->history) &&
-		   may_act(p, &p->epoch->stray_ends));
+	return may_act(p, &p->epoch->stray_blind_ends);
 }
 
 /* ---- transactions -------------------------------------------------------- */
@@ -237,7 +233,7 @@ end_once(struct producer *p, bool commits)
 	if (!kafka_send(c, node) ||
 	    !kafka_receive(c, node, 0,
 		c->connection[node] == p->adding_connection
-		    ? &e->stray_ends
+		    ? NULL
 		    : &e->stray_blind_ends))
 		return NO_ANSWER;
 	return kafka_read_code(c);
@@ -265,8 +261,7 @@ producer_end(struct producer *p, bool commits)
 
 	/* A stray request can add the target to the next transaction, too. */
 	for (unsigned t = 0; t < TARGETS; t++)
-		if (may_act(p, &p->epoch->stray_adds[t]) ||
-		    !history_is_fenced(h))
+		if (may_act(p, &p->epoch->stray_adds[t]))
 			adopt_stray_writes(p, t);
 	h->transaction[p->transaction].is_commit_asked = may_commit;
 	world_log(h->world, "c%u: %s transaction %" PRIu32,

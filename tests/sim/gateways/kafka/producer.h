@@ -20,7 +20,6 @@ struct producer_epoch {
 	uint32_t last_write[TARGETS];
 	/* requests without a response that the servers may still handle */
 	unsigned stray_writes[TARGETS], stray_adds[TARGETS];
-	unsigned stray_ends;	   /* all of them */
 	unsigned stray_blind_ends; /* see end_once() */
 };
 

@@ -97,8 +97,7 @@ create_topic(struct replacer *r)
 {
 	struct kafka_client *c = &r->client;
 
-	c->factor =
-	    history_knows_level(r->history, FSM_LEVEL_CLUSTER) ? FACTOR : 0;
+	c->factor = FACTOR;
 	kafka_begin(
 	    c, API_CREATE_TOPICS, c->knows_uuids ? 7 : 0, c->knows_uuids);
 	kafka_put_count(c, 1);
@@ -145,8 +144,7 @@ replace_topic(struct replacer *r)
 	error = delete_topic(r, c->uuid);
 	/* Until a creation succeeds, the client does not know the UUID. */
 	memset(c->uuid, 0, KT_UUID_LEN);
-	c->knows_uuids = prng_below(&c->task->prng, 4) != 0 &&
-			 history_knows_level(r->history, FSM_LEVEL_TIMERS);
+	c->knows_uuids = prng_below(&c->task->prng, 4) != 0;
 	if (error == KAFKA_NONE || error == KAFKA_UNKNOWN_TOPIC ||
 	    error == KAFKA_UNKNOWN_TOPIC_ID)
 		error = create_topic(r);
@@ -268,8 +266,6 @@ produce_numbered(struct replacer *r)
 {
 	int64_t offset[WINDOW] = {-1, -1}, start = 0;
 
-	if (!history_knows_level(r->history, FSM_LEVEL_TIMERS))
-		return KAFKA_NONE;
 	r->topic.sent += WINDOW;
 	for (int tries = 1; !send_numbered(r, offset, &start); tries++) {
 		if (tries == WINDOW_TRIES) {
@@ -465,10 +461,6 @@ replace_topic_run(struct task *t, void *history)
 	r.client.topic = r.client.group = "replaced";
 	r.client.replaces_topic = true;
 	subscribers_init(&r.subscribers, &r.client, t->world);
-	/* LEVEL EXCUSE: "cannot change a later Kafka topic" */
-	while (task_continues(t) &&
-	       !history_knows_level(r.history, FSM_LEVEL_IDENTITY))
-		task_sleep(t, POLL_NS);
 	while (task_continues(t))
 		if (replace_topic(&r))
 			use_topic(&r);
