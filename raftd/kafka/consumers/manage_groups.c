@@ -195,7 +195,7 @@ on_listed_readers(
 			kt_put_text(&l->readers, type_of_reader(&m));
 		}
 	}
-	/* After an empty page, the next query would start from the beginning. */
+	/* After an empty page, the next query would start over. */
 	if (more && id.len == 0)
 		r->error = KAFKA_COORDINATOR_LOADING;
 	else if (more)

@@ -680,10 +680,9 @@ END_TEST
 /* The group is unknown, or has another member. */
 START_TEST(test_unknown_member_cannot_commit)
 {
+	(void)load_coordinator();
 	if (_i)
 		form_group();
-	else
-		(void)load_coordinator();
 	ck_assert_int_eq(consumer_groups_check_commit(kafka.groups, S("g"),
 			     S("old"), S(""), 1, coordinator_now_ms(&kafka)),
 	    _i ? KAFKA_UNKNOWN_MEMBER : KAFKA_ILLEGAL_GENERATION);

@@ -53,8 +53,17 @@ answer_status(uint64_t leader)
 static void
 report_leader(uint64_t pause_ms, uint64_t leader)
 {
+	const struct wire_error e = {.status = WIRE_TIMEOUT};
+	const unsigned first = call_count;
+
 	now_ms += pause_ms;
-	cluster_poll_servers(&kafka, false);
+	cluster_poll_servers(&kafka, true);
+	/* Keep the servers and the groups of setup(). */
+	for (unsigned i = first; i < call_count; i++)
+		if (strcmp(calls[i].method, "status") != 0)
+			end_call(
+			    &calls[i], &(struct client_reply){
+					   .status = e.status, .error = &e});
 	answer_status(leader);
 	cluster_poll_streams(&kafka, false);
 	answer_status(leader);
@@ -68,8 +77,9 @@ report_members(unsigned behind)
 
 	mp_put_array(&b, SERVERS);
 	for (unsigned id = 1; id <= SERVERS; id++) {
-		mp_put_map(&b, 4);
+		mp_put_map(&b, 5);
 		mp_put_kv_u64(&b, "id", id);
+		mp_put_kv_bool(&b, "can_lead", id != behind && id != learner);
 		mp_put_kv_bool(&b, "in_sync", id != behind);
 		mp_put_kv_bool(&b, "voter", id != learner);
 		mp_put_kv_str(&b, "address", kafka.cluster.broker[id - 1].peer);

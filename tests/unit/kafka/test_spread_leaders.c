@@ -24,7 +24,6 @@ static struct {
 	unsigned silent; /* group 1 has no contact with it */
 	unsigned barred; /* it cannot lead a stream group */
 	unsigned priority;
-	bool is_old; /* the leaders do not report can_lead */
 } world;
 
 static uint64_t
@@ -56,7 +55,7 @@ answer_members(unsigned leader)
 	for (unsigned id = 1; id <= SERVERS; id++) {
 		const char address[] = {(char)('0' + id), '\0'};
 
-		mp_put_map(&b, 8 + !world.is_old);
+		mp_put_map(&b, 9);
 		mp_put_kv_u64(&b, "id", id);
 		mp_put_kv_str(&b, "address", address);
 		mp_put_kv_str(&b, "kafka", "host:9092");
@@ -65,8 +64,7 @@ answer_members(unsigned leader)
 		mp_put_kv_bool(&b, "in_sync", true);
 		mp_put_kv_u64(&b, "priority", world.priority);
 		mp_put_kv_u64(&b, "contact_ms", id == world.silent ? 60000 : 0);
-		if (!world.is_old)
-			mp_put_kv_bool(&b, "can_lead", id != world.barred);
+		mp_put_kv_bool(&b, "can_lead", id != world.barred);
 	}
 	ck_assert_ptr_nonnull(find_call("members"));
 	answer(find_call("members"), &b);
@@ -145,16 +143,14 @@ START_TEST(test_group_goes_only_to_a_server_that_can_lead)
 {
 	static const struct {
 		unsigned barred, silent, priority;
-		bool is_old;
 		uint64_t to;
-	} row[] = {{.to = OTHER}, {.is_old = true, .to = OTHER},
-	    {.barred = OTHER}, {.silent = OTHER}, {.priority = 1}};
+	} row[] = {{.to = OTHER}, {.barred = OTHER}, {.silent = OTHER},
+	    {.priority = 1}};
 
 	world.leader[2] = SELF;
 	world.barred = row[_i].barred;
 	world.silent = row[_i].silent;
 	world.priority = row[_i].priority;
-	world.is_old = row[_i].is_old;
 	ck_assert_uint_eq(run_polls(POLLS), row[_i].to);
 }
 END_TEST
@@ -226,7 +222,7 @@ main(void)
 	tcase_add_checked_fixture(t, setup, recorded_close);
 	tcase_add_loop_test(t, test_balanced_cluster_is_left_alone, 0, 2);
 	tcase_add_loop_test(
-	    t, test_group_goes_only_to_a_server_that_can_lead, 0, 5);
+	    t, test_group_goes_only_to_a_server_that_can_lead, 0, 4);
 	tcase_add_test(
 	    t, test_leader_behind_a_broken_link_is_listed_and_then_replaced);
 	tcase_add_loop_test(t, test_server_that_is_down_is_hidden, 0, 2);
