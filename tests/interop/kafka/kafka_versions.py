@@ -199,7 +199,8 @@ def topics():
         expect(got, error=0, controller=node, operations=-2**31)
         expect(got["topics"][0], error=0, name=made["name"], id=made["id"])
         expect(got["topics"][0]["parts"][-1], part=more["count"] - 1, error=0,
-               leader=node, epoch=-1, replicas=[node], offline=[])
+               leader=node, epoch=0 if v <= 9 else -1, replicas=[node],
+               offline=[])
     listed = ask("Metadata", topics=None)["topics"]
     assert describe(name=made["name"]) in listed
     for v in each_version("DeleteTopics"):
