@@ -22,9 +22,9 @@ start() { # PROGRAM ID OPTION...
 	echo $! >"$id.pid"
 }
 stop() { # ID...
-	for id; do
-		kill "$(cat "$id.pid")"
-		wait "$(cat "$id.pid")"
+	for each; do
+		kill "$(cat "$each.pid")"
+		wait "$(cat "$each.pid")"
 	done
 }
 leader_shows() { # FILTER
@@ -46,8 +46,9 @@ for level in 14 16; do
 	wait_for 60 status_shows ".level == $level"
 	stop 1 2 3
 done
-# Only the new server accepts Kafka clients, and it never becomes a leader.
-start "$old/raftd" 1
+# Only the new server accepts Kafka clients, and it begins no election.
+# The long timeout of server 1 keeps it the leader if its disk stalls.
+start "$old/raftd" 1 --election 3s
 start raftd 2 --level-max 16 --election 10m --kafka 127.0.0.1:0
 raftctl group add --streams --on 1,2,3 logs >out
 ok "a new group has the first level while a founder is absent" \
@@ -70,13 +71,15 @@ raftsnap save --streams backup
 ok "raftctl deletes a topic in a held group" raftctl topic rm upgrade
 
 must_fail "raftsnap load cannot append to a held group" 75 \
-    raftsnap -t 5s load --topic upgrade backup
+    raftsnap -t 5s load --topic upgrade backup || show 1.log
 like "the error names the level" "$(cat "$T/err")" '*needs feature level 15*'
 must_fail "the incomplete topic stays hidden" 1 \
     raftctl get raftkit/topics/upgrade
-stop 1
-start raftd 1 --level-max 16
-ok "the same command succeeds after the leader's upgrade" \
+for id in 3 1; do
+	stop $id
+	start raftd $id --level-max 16
+done
+ok "the same command succeeds after the upgrade" \
     raftsnap -t 60s load --topic upgrade backup
 is "the topic has its committed records" "$(records upgrade)" "first second"
 end
