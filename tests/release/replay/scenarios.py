@@ -6,6 +6,7 @@
 # request that fails at some levels.
 
 import base64
+import http.client
 
 import msgpack
 
@@ -119,6 +120,14 @@ def alarm_in_session(g):
     # The leader refuses the put itself once it has applied the alarm.
     g.call_many([("alarm.activate", 1), ("put", b"b", b"v", g.session())])
     g.call("alarm.deactivate", 1)
+
+
+@since(5)
+def user_during_alarm(g):
+    g.call("alarm.activate", 1)
+    gateway = http.client.HTTPConnection(g.call("status")["gateway"])
+    gateway.request("POST", "/v3/auth/role/add", '{"name": "site"}')
+    print(f"  {g.what}: HTTP status {gateway.getresponse().status}")
 
 
 def add_job(g, queue, **options):
@@ -342,6 +351,13 @@ def small_segments(g):
     g.cluster.pass_time(HOUR_S)
     g.call("append", b"quiet%d" % g.level, [b"v"])
     g.call("stream.keep", {})
+
+
+@since(9)
+def copies(g):
+    g.call("append", b"deleted", [b"v"])
+    g.call("stream.delete", b"deleted")
+    g.cluster.raftctl("-g", 2, "erase")
 
 
 @at(14, 15)
