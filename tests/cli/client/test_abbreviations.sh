@@ -3,19 +3,20 @@
 # keeps its meaning.
 #
 # If a check fails after you have added an option, add a pair to `precedence` in
-# raftctl/lib/program/options.c.
+# raftctl/lib/program/options.c, and the lines that the check prints to
+# tests/release/abbreviations.
 . "$(dirname "$0")/../../common/lib.sh"
 
 cd "$T" || exit 71
 
-# Print "RELEASE:COMMAND:OPTION" for the long options of all releases.  Omit the
-# commands that accept only full names.  The lists lack two commands.
+# Print "released:COMMAND:OPTION" for the long options of the last release.
+# Omit the commands that accept only full names.  The list lacks two commands.
 released() {
-	for list in "$top"/tests/release/*.txt; do
-		sed -nE "s/^option (.*) --(.*)/${list##*/}:\\1:\\2/p" "$list"
-	done | grep -vE ':(raftlab|loadgen|loadgen bench):'
-	printf '2856ef7f:raftstep:%s\n' echo rewrite help version
-	printf '2856ef7f:raftlab timeline:%s\n' dir json output html clients \
+	sed -nE 's/^option (.*) --(.*)/released:\1:\2/p' \
+	    "$top"/tests/release/*.txt |
+	    grep -vE ':(raftlab|loadgen|loadgen bench):'
+	printf 'released:raftstep:%s\n' echo rewrite help version
+	printf 'released:raftlab timeline:%s\n' dir json output html clients \
 	    group since
 }
 released >released
@@ -27,7 +28,7 @@ cut -d : -f 2 released | sort -u | while read -r command; do
 done >today
 
 # Print "COMMAND:ABBREVIATION:OPTION" for each abbreviation that meant OPTION in
-# a release, unless OPTION is today's only option that begins with it.
+# the release, unless OPTION is today's only option that begins with it.
 contested() { # FILE...
 	awk -F : '{
 		for (n = 1; n <= length($3); n++) {
@@ -59,10 +60,9 @@ meaning() { # COMMAND ABBREVIATION
 	done
 }
 
-# `ls --rev` has been an option of its own since eaff6c5d.  The help of raftctl
-# names --prefix and --list, but only its commands have these options.
-contested released today |
-    grep -vxE 'raftctl ls:rev:reverse|raftctl:(pr?:prefix|li?:list)' >contested
+grep '^[a-z]' "$top/tests/release/abbreviations" >contested
+is "the file has each abbreviation that has become ambiguous" \
+    "$(contested released today | grep -vxFf contested)" ""
 while IFS=: read -r command short option; do
 	is "$command --$short means --$option" \
 	    "$(meaning "$command" "$short")" "$option"

@@ -1,35 +1,51 @@
 #!/bin/sh
 # test_release.sh: the current programs still have all options, JSON keys and
-# columns of each release.
+# columns of the last release, except those that the upgrade notes name.
 #
 # tests/release/COMMIT.txt is the output of tests/release/offers for the
 # programs of that release.
 . "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/release/levels.sh"
 
+set -- "$top"/tests/release/*.txt
+is "only the last release has a list" $# 1
+release=$1
+grep '^[^#]' "$top/tests/release/removed" >"$T/removed"
+sed -n 's/^[^:]*: //p' "$T/removed" | LC_ALL=C sort >"$T/items"
+
+missing_in() { # LIST
+	LC_ALL=C comm -23 "$release" "$1" | LC_ALL=C comm -23 - "$T/items"
+}
 "$top/tests/release/offers" >"$T/today"
-for release in "$top"/tests/release/*.txt; do
-	is "nothing listed in ${release##*/} is missing" \
-	    "$(LC_ALL=C comm -23 "$release" "$T/today")" ""
-done
+is "nothing listed in ${release##*/} is missing" "$(missing_in "$T/today")" ""
+is "each removed item was in the release, and is gone" \
+    "$(LC_ALL=C comm -23 "$release" "$T/today" |
+	LC_ALL=C comm -13 - "$T/items")" ""
+grep -v '^\.\\"' "$top/man/raftkit-upgrades.7" | tr '\n' ' ' >"$T/notes"
+cut -d : -f 1 "$T/removed" | sort -u >"$T/names"
+while read -r name; do
+	ok "the upgrade notes name '$name'" grep -qwF -e "$name" "$T/notes"
+done <"$T/names"
 
 # Check that the comparison detects missing items.
 grep -vx -e 'option raftctl put --ttl' -e 'json status digest' "$T/today" \
     >"$T/less"
 is "the comparison names a missing option and JSON key" \
-    "$(LC_ALL=C comm -23 "$top/tests/release/682571c.txt" "$T/less" |
-	tr '\n' ,)" "json status digest,option raftctl put --ttl,"
+    "$(missing_in "$T/less" | tr '\n' ,)" \
+    "json status digest,option raftctl put --ttl,"
 
 # An example in the help can still name an option that the command has lost.
 list_lost_options() {
-	sed -n 's/^option raftctl \([a-z]* --.*\)/\1/p' \
-	    "$top/tests/release/682571c.txt" | while read -r verb option; do
+	sed -n 's/^option raftctl \([a-z]* --.*\)/\1/p' "$release" |
+	    while read -r verb option; do
 		raftctl "$verb" --help | grep -qE -- "^ +(-., )?$option([[ =]|\$)" ||
 		    echo "$verb $option"
 	done
 }
-# `complete` takes --help as a word to complete.
-is "the help defines each option of the first release" \
-    "$(list_lost_options | xargs)" "complete --help"
+# `complete` takes --help as a word to complete.  The other two options are in
+# examples for `put`.
+is "the help defines each option of the release" \
+    "$(list_lost_options | xargs)" "complete --help lease --lease ttl --ttl"
 
 # ---- columns of -o raw -------------------------------------------------------
 
@@ -40,7 +56,7 @@ cd "$T" || exit 71
 raftctl put k v
 echo '{"then":[{"get":{"key":"k"}}]}' >txn
 raftctl -t 20s group add orders >group
-wait_for 20 sh -c 'raftctl status -j | jq_true ".level > 1"'
+wait_for 20 status_shows ".level == $level_last"
 # The group's first report is a write in group 1, which must be idle below.
 wait_for 20 sh -c 'raftctl group ls -j | jq_true ".moves == 0"'
 raftlab stop 3
