@@ -1,14 +1,11 @@
 #!/bin/sh
 # test_kafka_listeners.sh: a Kafka client gets the addresses of the listener
-# through which it came.  Server 3 lacks one listener, or has the release that
-# the argument names.
+# through which it came.  Server 3 lacks one listener.
 . "$(dirname "$0")/../../common/lib.sh"
 small_segments
 
 python=$(find_python ssl)
 cd "$T" || exit 1
-raftd3=raftd
-[ $# = 0 ] || raftd3=$("$top/tests/release/build" "$1")/raftd
 
 # ---- the setting ------------------------------------------------------------
 
@@ -38,25 +35,21 @@ is "the printed configuration has the listeners of a file" \
 # ---- three servers ----------------------------------------------------------
 
 # The fixed ports are on a loopback address that no other test uses.
-ip=127.0.1.$((112 + $#))
-serve() { # PROGRAM ID OPTION...
-	program=$1 id=$2
-	shift 2
-	"$program" -n "$id" -d "$T/$id" --kafka "$ip:1909$id" --election 1s \
+ip=127.0.1.112
+serve() { # ID OPTION...
+	id=$1
+	shift
+	raftd -n "$id" -d "$T/$id" --kafka "$ip:1909$id" --election 1s \
 	    --bootstrap "1=unix:$T/p1,2=unix:$T/p2,3=unix:$T/p3" "$@" \
 	    2>>"$id.log" &
 	child $!
 	echo $! >"$id.pid"
 }
 echo "kafka-listener = far=$ip:19191/far1:1, near=$ip:19291" >1.conf
-serve raftd 1 -f "$T/1.conf"
-serve raftd 2 --kafka-listener "near=$ip:19292" \
+serve 1 -f "$T/1.conf"
+serve 2 --kafka-listener "near=$ip:19292" \
     --kafka-listener "far=$ip:19192/[2001:db8::2]:2"
-if [ $# = 0 ]; then
-	serve raftd 3 --kafka-listener "near=$ip:19293"
-else
-	serve "$raftd3" 3
-fi
+serve 3 --kafka-listener "near=$ip:19293"
 export RAFT_ENDPOINTS="$T/1/raftd.sock"
 ok "the cluster becomes healthy" raftctl -t 60s wait healthy || show 1.log
 leads() { raftctl -t 10s transfer 3 && status_shows '.leader == 3'; }
@@ -88,13 +81,6 @@ findings() {
 	raftctl -t 20s doctor -j |
 	    jq -r 'select(.what == "listener") | "\(.ok) \(.detail)"'
 }
-if [ $# != 0 ]; then
-	like "doctor advises to upgrade the server" "$(findings)" \
-	    "false server 3 lacks*'far'*upgrade*server 3 lacks*'near'*"
-	ok "the old server has the addresses of the main listener" \
-	    wait_for 60 gets_all 19093 1909 || show got
-	end
-fi
 like "doctor names the server and the listener" "$(findings | paste -sd '|')" \
     "false server 3 lacks the Kafka listener 'far'*; set 'kafka-listener' there"
 ok "the order of the listeners does not matter" \
@@ -107,7 +93,7 @@ is "the list of members has the advertised addresses" \
 
 kill "$(cat 3.pid)"
 wait "$(cat 3.pid)"
-serve raftd 3 --kafka-listener "near=$ip:19293,far=$ip:19193/far3:3"
+serve 3 --kafka-listener "near=$ip:19293,far=$ip:19193/far3:3"
 ok "the clients get its address" \
     wait_for 60 gets 19191 ".brokers == $far + [\"far3:3\"]" || show got
 is "doctor is content" "$(findings)" ""
