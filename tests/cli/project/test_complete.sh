@@ -25,9 +25,10 @@ is "each fuzzer is in it" "$(find tests -name 'fuzz_*.c' |
     sed 's|.*/\(.*\)\.c$|\1|' | missing_in fuzz)" ""
 is "each mutant is in the search" "$(cat tests/mutants/list/*.txt |
     grep -oE '^[0-9]+' | missing_in mutants)" ""
-is "each release is in it" "$(basename -s .tar.zst tests/release/*.tar.zst |
-    missing_in upgrade | sort)" \
-    "$(sed -nE 's/^(last|lower)_release=//p' .ci/step | sort -u)"
+last_release=$(sed -n 's/^last_release=//p' .ci/step)
+is "CI upgrades from the release that has the list" \
+    "$(basename -s .txt tests/release/*.txt)" "$last_release"
+ok "that release has an archive" test -s "tests/release/$last_release.tar.zst"
 is "a script with checks and another name is in it, too" "$(
     find tests -type f -perm -u+x ! -name 'test_*' -exec grep -lx end {} + |
     while read -r script; do grep -q "$script\>" .ci/step || echo "$script"; done
