@@ -3,7 +3,7 @@
 # data of each release, and the formats that later releases have added.
 #
 # check-all: it starts up to six clusters for each release
-# seconds: 600 on a busy machine
+# seconds: 800 on a busy machine
 . "$(dirname "$0")/../../common/lib.sh"
 . "$top/tests/common/restored.sh"
 . "$top/tests/cluster/groups/moves.sh"

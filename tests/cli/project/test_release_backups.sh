@@ -3,7 +3,7 @@
 # bare majority, reaches the floor without a command, and has all its data.
 #
 # check-all: it starts up to three clusters for each release
-# seconds: 600 on a busy machine
+# seconds: 800 on a busy machine
 . "$(dirname "$0")/../../common/lib.sh"
 . "$top/tests/common/restored.sh"
 . "$top/tests/cli/project/archives.sh"

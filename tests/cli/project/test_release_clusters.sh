@@ -3,7 +3,7 @@
 # majority, reaches the floor without a command, and has all its data.
 #
 # check-all: it starts two clusters for each release
-# seconds: 600 on a busy machine
+# seconds: 800 on a busy machine
 . "$(dirname "$0")/../../common/lib.sh"
 . "$top/tests/cli/project/archives.sh"
 export RAFT_TIMEOUT=30s

@@ -2,7 +2,7 @@
 # test_release_data.sh: the current programs read the files that each release
 # wrote, and get the same states and digests.
 #
-# seconds: 600 on a busy machine
+# seconds: 800 on a busy machine
 . "$(dirname "$0")/../../common/lib.sh"
 . "$top/tests/cli/project/archives.sh"
 

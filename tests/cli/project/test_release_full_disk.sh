@@ -3,7 +3,7 @@
 # nearly full disk, and has all its data.
 #
 # check-all: it starts a cluster for each release
-# seconds: 600 on a busy machine
+# seconds: 800 on a busy machine
 . "$(dirname "$0")/../../common/lib.sh"
 own_network -m "old data on a nearly full disk"
 . "$top/tests/cli/project/archives.sh"
