@@ -6,8 +6,10 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sysexits.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/wire/feature_level.h"
 #include "raftd/operator/run_raftctl.h"
 
 /* The script "pod" of each release prints this, and then nothing else. */
@@ -210,6 +212,39 @@ is_failing(const json_t *server, bool is_proven)
 	       doc_time(run, "startedAt") + SHORT_RUN_SECONDS;
 }
 
+static bool
+is_misconfigured(const json_t *server)
+{
+	return !doc_flag(server, "started") &&
+	       (doc_number(server, "state.terminated.exitCode") == EX_CONFIG ||
+		   doc_number(server, "lastState.terminated.exitCode") ==
+		       EX_CONFIG);
+}
+
+/* Return the server's container in the spec of a pod or of a template. */
+static const json_t *
+get_container_spec(const json_t *pod)
+{
+	return doc_find(doc_get(pod, "spec.containers"), "name", "raftd");
+}
+
+/* Return the level-max that the template gives to the servers, or 0. */
+static uint64_t
+get_level_max(const struct cluster *c)
+{
+	const json_t *server =
+	    get_container_spec(doc_get(c->set, "spec.template"));
+	const json_t *value =
+	    doc_get(doc_find(doc_get(server, "env"), "name", "RAFT_LEVEL_MAX"),
+		"value");
+
+	if (value == NULL)
+		value = doc_get(c->resource, "spec.settings.level-max");
+	return json_is_string(value)
+		   ? strtoull(json_string_value(value), NULL, 10)
+		   : (uint64_t)json_integer_value(value);
+}
+
 static void
 observe_pod(struct cluster *c, int i)
 {
@@ -238,6 +273,10 @@ observe_pod(struct cluster *c, int i)
 	add_if(&v->outdated, i,
 	    c->set != NULL && strcmp(doc_annotation(pod, NOTE_HASH),
 				  doc_annotation(template, NOTE_HASH)) != 0);
+	add_if(&v->other_image, i,
+	    !doc_is(get_container_spec(pod), "image",
+		doc_text(get_container_spec(template), "image")));
+	add_if(&v->misconfigured, i, is_misconfigured(server));
 	add_if(&v->informed, i,
 	    strcmp(doc_annotation(pod, NOTE_SERVER),
 		doc_annotation(c->claim[i], NOTE_SERVER)) == 0);
@@ -265,7 +304,8 @@ int
 observe_pods(struct cluster *c, struct errtext *et)
 {
 	const int error = list_objects(c, KUBE_POD, "", c->pod, et);
-	const uint64_t replicas = doc_number(c->set, "spec.replicas");
+	const uint64_t replicas = doc_number(c->set, "spec.replicas"),
+		       level_max = get_level_max(c);
 	struct view *v = &c->view;
 
 	v->has_set = c->set != NULL;
@@ -273,6 +313,7 @@ observe_pods(struct cluster *c, struct errtext *et)
 	    replicas <= PODS_MAX ? (unsigned)replicas : PODS_MAX + 1;
 	v->is_set_pending = doc_number(c->set, "metadata.generation") >
 			    doc_number(c->set, "status.observedGeneration");
+	v->is_held_low = level_max != 0 && level_max < FSM_LEVEL_FLOOR;
 	for (int i = 0; i < PODS_MAX; i++)
 		if (c->pod[i] != NULL)
 			observe_pod(c, i);
@@ -502,6 +543,9 @@ query_pods(struct cluster *c, unsigned limit_ms)
 		add_if(&v->serving, i, status != NULL);
 		add_if(&v->responding, i,
 		    status != NULL && doc_number(status, "id") == v->id[i]);
+		add_if(&v->below_floor, i,
+		    status != NULL &&
+			doc_number(status, "level_max") < FSM_LEVEL_FLOOR);
 		v->knows_leader |= doc_number(status, "leader") != 0 ||
 				   doc_is(status, "role", "leader");
 		if (is_better_leader(c, status)) {

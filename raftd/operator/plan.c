@@ -224,6 +224,7 @@ plan_next_step(const struct view *v, struct step *step)
 	    plan_replace_failing_pod,
 	    plan_start_pods,
 	    plan_replace_isolated_pod,
+	    plan_require_full_stop,
 	    plan_wait_for_leader,
 	    plan_wait_for_recovery,
 	    plan_release_pods,

@@ -48,6 +48,7 @@ bool plan_release_pods(struct plan *);
 bool step_replace_pod(struct plan *, int pod, const char *why);
 bool plan_replace_failing_pod(struct plan *);
 bool plan_replace_isolated_pod(struct plan *);
+bool plan_require_full_stop(struct plan *);
 bool plan_replace_broken_pod(struct plan *);
 bool plan_replace_working_pod(struct plan *);
 /* Add to the text of a blocked step which pod a person should look at. */

@@ -9,6 +9,9 @@
 #include "raftd/operator/plan_internal.h"
 
 #include "raftctl/lib/placement/tolerance.h"
+#include "raftctl/lib/wire/feature_level.h"
+
+#define SEE_FULL_STOP ", see \"A full stop\" in raftkit-kubernetes(7)"
 
 /*
  * A drain can take another pod after the view was made.  The budget then
@@ -87,6 +90,43 @@ plan_replace_isolated_pod(struct plan *p)
 	return isolated != 0 && !v->knows_leader && (is_new || is_undone) &&
 	       step_replace_pod(
 		   p, pods_last(isolated), "is outdated and finds no leader");
+}
+
+/* ---- clusters below the floor -------------------------------------------- */
+
+/*
+ * A server of this release does not work with a peer below the floor, so keep
+ * the working pods.  The template still holds the cluster's real level.  A pod
+ * that gets the new image by accident therefore exits and leaves its data
+ * alone, until a person confirms the image and so gives up the way back.
+ */
+bool
+plan_require_full_stop(struct plan *p)
+{
+	const struct view *v = p->v;
+	const unsigned old = v->below_floor & v->other_image & v->outdated &
+			     ~v->terminating,
+		       refusing =
+			   v->misconfigured & ~v->outdated & ~v->terminating;
+
+	if (v->is_majority_lost)
+		return false;
+	if (old != 0)
+		return step_choose(p, STEP_BLOCKED, "FullStopNeeded",
+		    "pod %s-%d does not allow feature level %d, which a "
+		    "rolling "
+		    "update of the image needs: make a backup, set replicas to "
+		    "0, and start again with confirmedImage; or return to the "
+		    "previous image" SEE_FULL_STOP,
+		    v->name, pods_last(old), FSM_LEVEL_FLOOR);
+	if (refusing == 0 || !v->is_held_low)
+		return false;
+	p->phase = PHASE_DEGRADED;
+	return step_choose(p, STEP_BLOCKED, "LevelTooLow",
+	    "pod %s-%d rejects its settings, which hold the feature level "
+	    "below %d: set confirmedImage, and remove level-max from the "
+	    "settings; or return to the previous image" SEE_FULL_STOP,
+	    v->name, pods_last(refusing), FSM_LEVEL_FLOOR);
 }
 
 /* ---- pods that the groups can spare -------------------------------------- */

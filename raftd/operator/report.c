@@ -9,6 +9,7 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/wire/feature_level.h"
 #include "raftd/operator/observe.h"
 #include "raftd/operator/storage/backups.h"
 #include "raftd/operator/storage/space.h"
@@ -78,6 +79,22 @@ describe_member(const struct cluster *c, const json_t *m)
 	    (json_int_t)(in_sync ? 0 : doc_number(m, "lag_entries")));
 }
 
+/*
+ * A new leader can have applied only a part of its log.  It has served a read
+ * since its status, so a leader of this release has reached the floor.
+ */
+static void
+raise_level(const json_t *leader, json_t *status)
+{
+	uint64_t level = doc_number(leader, "level");
+
+	if (level < FSM_LEVEL_FLOOR &&
+	    doc_number(leader, "level_known") > FSM_LEVEL_FLOOR)
+		level = FSM_LEVEL_FLOOR;
+	if (level > doc_number(status, "level"))
+		doc_set(status, "level", json_integer((json_int_t)level));
+}
+
 static void
 set_members(const struct cluster *c, json_t *status)
 {
@@ -104,10 +121,7 @@ set_members(const struct cluster *c, json_t *status)
 	doc_set(
 	    status, "clusterId", json_incref(doc_get(c->leader, "cluster")));
 	doc_set(status, "epoch", json_incref(doc_get(c->leader, "epoch")));
-	/* A new leader can have applied only a part of its log. */
-	if (doc_number(c->leader, "level") > doc_number(status, "level"))
-		doc_set(
-		    status, "level", json_incref(doc_get(c->leader, "level")));
+	raise_level(c->leader, status);
 }
 
 /* Keep the last known members, because they show if the majority is lost. */

@@ -58,9 +58,9 @@ struct group_view {
 	int leader;	   /* NO_POD: none, or it is not a pod */
 	bool is_changing;  /* a change of the members is not complete */
 	bool has_stranger; /* a member is not a pod */
-	/* the pods that each pod does not reach; 0 for an earlier release */
+	/* the pods that each pod does not reach; 0 if it has not reported */
 	unsigned unreached[PODS_MAX];
-	/* From feature level 14 on, the servers place replicas themselves. */
+	/* The servers also place replicas themselves. */
 	bool has_moves;	 /* they are carrying out a move, or will */
 	unsigned wanted; /* they grow the group to this number of voters */
 	unsigned voters, learners;
@@ -83,6 +83,7 @@ struct view {
 	bool has_set;
 	unsigned set_replicas;
 	bool is_set_pending; /* Kubernetes has not seen its last change yet */
+	bool is_held_low;    /* its level-max is below FSM_LEVEL_FLOOR */
 
 	/* the disruption budget */
 	enum budget budget;
@@ -105,9 +106,11 @@ struct view {
 
 	/* the pods */
 	unsigned pods, terminating, scheduled, started, ready;
-	unsigned young;	   /* created or deleted a short while ago */
-	unsigned outdated; /* not made from the current template */
-	unsigned informed; /* has the same ID and founders as its claim */
+	unsigned young;		/* created or deleted a short while ago */
+	unsigned outdated;	/* not made from the current template */
+	unsigned informed;	/* has the same ID and founders as its claim */
+	unsigned other_image;	/* differs from the image of the template */
+	unsigned misconfigured; /* the server has rejected its settings */
 	/*
 	 * A restart of the container or the kubelet clears `started` and
 	 * `ready` for a moment, but does not change these sets.
@@ -119,6 +122,7 @@ struct view {
 	/* the servers */
 	unsigned serving;      /* a server responds, with any ID */
 	unsigned responding;   /* it has the ID of its claim */
+	unsigned below_floor;  /* it allows no level from FSM_LEVEL_FLOOR on */
 	bool knows_leader;     /* a server names a leader of group 1 */
 	bool is_other_cluster; /* the only leader has a wrong cluster ID */
 	bool is_new_cluster;   /* the leader's cluster is not in the status */

@@ -1,5 +1,5 @@
 #!/bin/sh
-# test_operator_races.sh: the operator takes over the clusters of an earlier
+# test_operator_races.sh: the operator takes over the clusters of the last
 # release.  It keeps their majority, data and backups during drains, restarts,
 # mistakes and deletions.  They continue after it is removed.
 # long: starts Kubernetes, and two dozen pods
@@ -7,7 +7,7 @@
 # no-tls: the operator chooses the transport
 . "$(dirname "$0")/../../common/lib.sh"
 # shellcheck disable=SC2034 # node.sh reads it
-release=1c728917
+release=65202c618
 export VOLUMES=15 TZ=UTC
 # shellcheck source=tests/cluster/kubernetes/node.sh
 . "$top/tests/cluster/kubernetes/node.sh"

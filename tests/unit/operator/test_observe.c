@@ -9,6 +9,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "raftctl/lib/wire/feature_level.h"
 #include "raftd/operator/observe.h"
 #include "raftd/operator/plan.h"
 #include "raftd/operator/run_raftctl.h"
@@ -267,7 +268,7 @@ END_TEST
 
 #define ONLY_LEADER "{'links': [{'id': 1}]}"
 #define ALSO(id) "{'links': [{'id': 1}, {'id': " #id "}]}"
-#define UNREPORTED "{'links': null}" /* by an earlier release */
+#define UNREPORTED "{'links': null}"
 
 static const struct {
 	const char *row[2]; /* of pods 1 and 2 */
@@ -288,6 +289,63 @@ START_TEST(test_restart_needs_links_between_the_other_pods)
 	patch(output[MEMBERS], 1, meshes[_i].row[0]);
 	patch(output[MEMBERS], 2, meshes[_i].row[1]);
 	ck_assert_str_eq(observe(), meshes[_i].reason);
+}
+END_TEST
+
+static const struct {
+	const char *image; /* of pod 1; the template has "new" */
+	int level_max;	   /* of its server */
+	const char *reason;
+} updates[] = {
+    {"old", FSM_LEVEL_FLOOR, "ReplacePod"},
+    {"old", FSM_LEVEL_FLOOR - 1, "FullStopNeeded"},
+    {"old", 0, "FullStopNeeded"},
+    {"new", FSM_LEVEL_FLOOR - 1, "ReplacePod"},
+};
+
+START_TEST(test_server_below_the_floor_keeps_its_image)
+{
+	json_t *changes = parse("{'spec': {'template': {'spec': {'containers':"
+				"[{'name': 'raftd', 'image': 'new'}]}}}}");
+	char text[128];
+
+	doc_merge(cluster.set, changes);
+	json_decref(changes);
+	outdate(1);
+	(void)snprintf(text, sizeof(text),
+	    "{'spec': {'containers': [{'name': 'raftd', 'image': '%s'}]}}",
+	    updates[_i].image);
+	patch(pods, 1, text);
+	doc_set(json_array_get(output[1], 0), "level_max",
+	    json_integer(updates[_i].level_max));
+	ck_assert_str_eq(observe(), updates[_i].reason);
+}
+END_TEST
+
+static const struct {
+	int level_max, exit_code;
+	bool is_blamed;
+} refusals[] = {
+    {FSM_LEVEL_FLOOR - 1, 78, true},
+    {FSM_LEVEL_FLOOR - 1, 74, false},
+    {FSM_LEVEL_FLOOR, 78, false},
+};
+
+START_TEST(test_low_level_is_blamed_only_for_rejected_settings)
+{
+	json_t *changes = parse("{'spec': {'settings': {'level-max': %d}}}",
+	    refusals[_i].level_max);
+	char text[160];
+
+	doc_merge(cluster.resource, changes);
+	json_decref(changes);
+	(void)snprintf(text, sizeof(text),
+	    "{'status': {'containerStatuses': [{'name': 'raftd', 'started': "
+	    "false, 'lastState': {'terminated': {'exitCode': %d}}}]}}",
+	    refusals[_i].exit_code);
+	patch(pods, 2, text);
+	ck_assert_int_eq(
+	    strcmp(observe(), "LevelTooLow") == 0, refusals[_i].is_blamed);
 }
 END_TEST
 
@@ -1098,6 +1156,11 @@ main(void)
 	    sizeof(unfit) / sizeof(unfit[0]));
 	tcase_add_loop_test(t, test_restart_needs_links_between_the_other_pods,
 	    0, sizeof(meshes) / sizeof(meshes[0]));
+	tcase_add_loop_test(t, test_server_below_the_floor_keeps_its_image, 0,
+	    sizeof(updates) / sizeof(updates[0]));
+	tcase_add_loop_test(t,
+	    test_low_level_is_blamed_only_for_rejected_settings, 0,
+	    sizeof(refusals) / sizeof(refusals[0]));
 	tcase_add_test(t, test_new_pod_gets_time_for_its_links);
 	tcase_add_test(
 	    t, test_server_with_another_id_does_not_count_as_responding);
