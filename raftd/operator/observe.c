@@ -630,7 +630,7 @@ find_unreached(const struct cluster *c, const json_t *members, const json_t *m)
 
 	json_array_foreach(members, i, other)
 	{
-		bool is_reached = other == m || !json_is_array(links);
+		bool is_reached = other == m;
 
 		json_array_foreach(links, k, link)
 		{

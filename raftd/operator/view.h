@@ -58,7 +58,7 @@ struct group_view {
 	int leader;	   /* NO_POD: none, or it is not a pod */
 	bool is_changing;  /* a change of the members is not complete */
 	bool has_stranger; /* a member is not a pod */
-	/* the pods that each pod does not reach; 0 if it has not reported */
+	/* the pods that each pod does not reach */
 	unsigned unreached[PODS_MAX];
 	/* The servers also place replicas themselves. */
 	bool has_moves;	 /* they are carrying out a move, or will */

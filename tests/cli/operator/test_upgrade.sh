@@ -41,11 +41,10 @@ mkdir "$K/images/older"
 printf '#!/bin/sh\nexec "%s/raftd" "$@" --level-max 14\n' "$programs" \
     >"$K/images/older/raftd"
 chmod +x "$K/images/older/raftd"
-start_operator
 
 # Create a cluster before the operator can see the default image.
 found() { # NAME SPEC
-	stop_operator
+	[ -z "$operators" ] || stop_operator
 	mk "$1" "$plain" && ch "$1" "$2"
 	start_operator
 	ready "$1" && ctl "$1-0" put origin old

@@ -144,7 +144,8 @@ add_pod(int i)
 	    parse(
 		"{'id': %d, 'role': '%s', 'address': 'db-%d.db.test.svc:7001',"
 		"'voter': true, 'in_sync': true, 'config_index': 9,"
-		"'config_committed': true}",
+		"'config_committed': true,"
+		"'links': [{'id': 1}, {'id': 2}, {'id': 3}]}",
 		i + 1, role, i));
 }
 
@@ -268,7 +269,6 @@ END_TEST
 
 #define ONLY_LEADER "{'links': [{'id': 1}]}"
 #define ALSO(id) "{'links': [{'id': 1}, {'id': " #id "}]}"
-#define UNREPORTED "{'links': null}"
 
 static const struct {
 	const char *row[2]; /* of pods 1 and 2 */
@@ -278,9 +278,7 @@ static const struct {
     {{ALSO(3), ALSO(2)}, 0, "ReplacePod"},
     {{ALSO(3), ONLY_LEADER}, 0, "PodDown"},
     {{ONLY_LEADER, ONLY_LEADER}, 2, "ReplacePod"},
-    {{UNREPORTED, UNREPORTED}, 0, "ReplacePod"},
-    {{UNREPORTED, ALSO(2)}, 0, "ReplacePod"},
-    {{ONLY_LEADER, UNREPORTED}, 0, "PodDown"},
+    {{ONLY_LEADER, ALSO(2)}, 0, "PodDown"},
 };
 
 START_TEST(test_restart_needs_links_between_the_other_pods)
