@@ -1,9 +1,8 @@
 #!/bin/sh
 # test_guarantees.sh: each guarantee in the manual names tests in comments, and
 # these files exist and are executable.  Each excuse of the simulator quotes a
-# limit of a guarantee that names its file, or for an old feature level,
-# raftkit-levels(7).  A limit follows its guarantee, or is in
-# raftkit-internals(5) under the same title.
+# limit of a guarantee that names its file.  A limit follows its guarantee, or
+# is in raftkit-internals(5) under the same title.
 . "$(dirname "$0")/../../common/lib.sh"
 
 others="raftkit-jobs.7 raftkit-kafka.7 raftkit-etcd.7 raftd.access.5"
@@ -38,7 +37,7 @@ unproven() { # PAGE
 	named "$1" | while IFS="$(printf '\t')" read -r promise file; do
 		case $file in
 		'') false ;;
-		*.sh | */upgrade) [ -x "$top/$file" ] ;;
+		*.sh | */upgrade*) [ -x "$top/$file" ] ;;
 		*) [ -s "$top/$file" ] ;;
 		esac || echo "$promise: ${file:-no test}"
 	done
@@ -71,15 +70,13 @@ limits() { # PAGE: print "FILE<TAB>LIMITS" for each file of each guarantee
 }
 unstated() { # PAGE TREE: print the excuses that the page does not state
 	limits "$1" >"$T/limits"
-	(cd "$2" && grep -r EXCUSE tests/sim) |
-	    LEVELS=$(tr '\n' ' ' <"$top/man/raftkit-levels.7") awk -F '\t' '
+	(cd "$2" && grep -r EXCUSE tests/sim) | awk -F '\t' '
 	NR == FNR { limits[$1] = limits[$1] "\n" $2; next }
 	{
 		file = substr($0, 1, index($0, ":") - 1)
 		words = match($0, /EXCUSE: "[^"]+"/) ? \
 		    substr($0, RSTART + 9, RLENGTH - 10) : "(no quotation)"
-		text = /LEVEL EXCUSE/ ? ENVIRON["LEVELS"] : limits[file]
-		if (!index(text, words))
+		if (!index(limits[file], words))
 			print file ": " words
 	}' "$T/limits" -
 }
@@ -99,11 +96,9 @@ cat >"$T/tests/sim/stream_model.c" <<'END'
 /* EXCUSE: "a lease has no owner" */
 /* EXCUSE: "compaction or a client" */
 /* EXCUSE: it is rare */
-/* LEVEL EXCUSE: "can outlast an age limit" */
 END
 is "an excuse needs a limit of its own guarantee" "$(unstated "$page" "$T")" \
     "tests/sim/stream_model.c: a lease has no owner
 tests/sim/stream_model.c: compaction or a client
-tests/sim/stream_model.c: (no quotation)
-tests/sim/stream_model.c: can outlast an age limit"
+tests/sim/stream_model.c: (no quotation)"
 end

@@ -6,14 +6,14 @@
 # between them is inside the machine `admin`, so no packet leaves the test.
 #
 # Each home directory has the package as raftkit_*.deb and in new/, and that of
-# the last release with a lower feature level in old/.  The caller has sourced
-# lib.sh and debian.sh, and has a mount namespace of its own.
+# the last release in old/.  The caller has sourced lib.sh and debian.sh, and has
+# a mount namespace of its own.
 
 # shellcheck shell=sh
 
 machines=$T/machines
 image=$machines/image
-lower_release=$(sed -n 's/^lower_release=//p' "$top/.ci/step")
+last_release=$(sed -n 's/^last_release=//p' "$top/.ci/step")
 
 # Build the package from the objects of a tree, and copy it to a folder.
 build_package() { # TREE FOLDER
@@ -24,7 +24,7 @@ build_package() { # TREE FOLDER
 }
 
 build_packages() {
-	release=$("$top/tests/release/build" "$lower_release") &&
+	release=$("$top/tests/release/build" "$last_release") &&
 	    build_package "${release%/bin}" "$image/root/old" &&
 	    build_package "$top" "$image/root/new" &&
 	    ln "$image"/root/new/*.deb "$image/root"

@@ -7,12 +7,14 @@
 
 # ---- raftkit-setup(7) -------------------------------------------------------
 
-set_up() {
+# shellcheck disable=SC2120 # the argument is optional
+set_up() { # [COMMAND...]: prepare the new machines
 	s1=1 s2=2 s3=3 s4= unused=4 marks=0
 	m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3 m4=10.0.0.4
 	: >"$T/expected"
 	ok "five machines boot" reinstall admin $m1 $m2 $m3 $m4 || end
 	cp "$here/data" "$(file_of admin /home/admin)"
+	[ $# = 0 ] || must "the machines are prepared" "$@"
 	follow raftkit-setup "Set up three machines"
 	follow raftkit-setup "Give a user access"
 	follow raftkit-setup "Restrict what clients can do"
@@ -342,6 +344,35 @@ lose_half() {
 
 # ---- raftkit-upgrades(7) ----------------------------------------------------
 
+# These stories set up a cluster of the last release, so they come last.
+
+# Let the setup install the last release, and found its cluster with a limit.
+offer_last_release() { # [LEVEL]
+	for machine in admin $m1 $m2 $m3; do
+		inside "$machine" root sh -ec "for home in /root /home/admin; do
+			rm \$home/raftkit_*.deb && cp old/*.deb \$home
+		    done
+		    mkdir -p $limit_folder
+		    printf '[Service]\n${1:+Environment=RAFT_LEVEL_MAX=$1}\n' \
+			>$limit_folder/limit.conf" || return
+	done
+}
+limit_folder=/etc/systemd/system/raftd@.service.d
+
+# Move the limit to the place where a reader would have it.
+configure_limit() { # LEVEL
+	for id in 1 2 3; do
+		inside "10.0.0.$id" root sh -ec "rm $limit_folder/limit.conf
+		    systemctl daemon-reload
+		    echo level-max = $1 >>/etc/raftkit/$id.conf" || return
+	done
+}
+
+read_last_level() {
+	sed -n 's/^#define FSM_LEVEL_LAST \([0-9]*\).*/\1/p' \
+	    "$top/raftctl/lib/wire/feature_level.h"
+}
+
 # Succeed if all servers and all groups are at the expected levels.
 runs() { # FOLDER LEVEL: the folder of the package
 	version=$(inside admin root sh -c "dpkg-deb -f $1/*.deb Version")
@@ -352,23 +383,9 @@ runs() { # FOLDER LEVEL: the folder of the package
 	done
 }
 
-downgrade_late() {
-	follow raftkit-upgrades "Downgrade after the level has risen"
-	must "$runbook: the gateway asks for a password" admin sh -c "
-	    curl -sSf --retry 5 --cacert certs/shop/client-ca.pem \
-	    --cert certs/shop/client.pem https://$m1:2379/v1/kv/shop/open 2>&1 |
-	    grep 'error: 40[13]'"
-	sed -i '/^clicks/d' "$T/expected"
-	must "the Kafka topic is created again" add_mark
-	check_cluster
-}
-
-# The downgrade provides the cluster of the old release.
 upgrade_and_return() {
-	downgrade_late
-	old=$(admin raftctl -j status | jq .level)
-	new=$(sed -n 's/^#define FSM_LEVEL_LAST \([0-9]*\).*/\1/p' \
-	    "$top/raftctl/lib/wire/feature_level.h")
+	set_up offer_last_release
+	old=$(admin raftctl -j status | jq .level) new=$(read_last_level)
 	must "the old release has a lower level" test "$old" -lt "$new"
 	follow raftkit-upgrades "Upgrade"
 	check_cluster
@@ -376,9 +393,33 @@ upgrade_and_return() {
 	follow raftkit-upgrades "Downgrade"
 	check_cluster
 	must "the old release runs again" wait_for 100 runs old "$old"
+	must "the administrator has the old release, too" inside admin root \
+	    sh -c 'apt install --allow-downgrades ./old/raftkit_*.deb'
+	cp "$T/expected" "$T/saved"
 	follow raftkit-upgrades "Upgrade"
 	follow raftkit-upgrades "Raise the level"
 	must "the level rises" wait_for 100 runs new "$new"
-	follow raftkit-upgrades "Upgrade the stream groups"
+	check_cluster
+	go_back "$old"
+}
+
+go_back() { # LEVEL
+	follow raftkit-upgrades "Go back to the backup"
+	must "the backup from before the upgrade is next" \
+	    admin mv before-upgrade backup
+	follow raftkit-backup "Restore a cluster"
+	expect_backup .
+	check_cluster
+	must "the old release has its level again" wait_for 100 runs old "$1"
+}
+
+# The last release with a limit stands in for an older one.
+upgrade_with_full_stop() {
+	set_up offer_last_release 14
+	must "the configurations have the limit" configure_limit 14
+	must "the cluster is below the floor" wait_for 100 runs old 14
+	follow raftkit-upgrades "Upgrade with a full stop"
+	must "all groups rise without a command" \
+	    wait_for 100 runs new "$(read_last_level)"
 	check_cluster
 }

@@ -19,7 +19,7 @@ fi
 [ $# -gt 0 ] || set -- maintain leave_bootstrap operate grow_and_shrink \
     change_addresses restore_cluster restore_topics restore_groups \
     undo_mistakes lose_disks lose_machine reinstall_machine damage_logs \
-    lose_majority lose_half upgrade_and_return
+    lose_majority lose_half upgrade_and_return upgrade_with_full_stop
 make_image
 set_up
 for story; do
