@@ -44,6 +44,7 @@ for cluster in rolled stopped; do
 	    kubectl exec $cluster-0 -- raftctl -t 30s put origin old
 done
 old=$image
+# shellcheck disable=SC2034 # install_operator reads it
 files=$top/raftd/kubernetes
 image=localhost/raftkit:1
 must "the new operator replaces the old one" install_operator
