@@ -76,10 +76,6 @@ like "the status names the pod and the remedy" "$(get raft/b status.step)" \
     'pod b-2 does not allow feature level 16*set replicas to 0*confirmedImage*'
 is "the cluster counts as stalled" \
     "$(get raft/b status.conditions.Stalled.status)" True
-ch b "confirmedImage: '$new'"
-next_pass b
-ok "a confirmation does not change that" reaches b FullStopNeeded
-ch b 'confirmedImage: null'
 next_pass b
 is "all pods still run" "$(get pods '*.metadata.uid')" "$uids"
 
@@ -98,8 +94,19 @@ ok "without a confirmation, the new pods do not start" reaches b LevelTooLow
 like "the status names the remedy" "$(get raft/b status.step)" \
     '*set confirmedImage, and remove level-max*'
 is "no file has changed" "$(sum_volumes | diff "$T/before" -)" ""
-ch b "confirmedImage: '$new'"
-ok "with it, the cluster starts" ready b
+ch b "image: '$older'"
+ok "the previous image still starts" ready b
+
+ch b "image: '$new', confirmedImage: '$new'"
+ok "a confirmed image is not rolled either" reaches b FullStopNeeded
+rm "$K/default.b-2.log"
+delete pods/b-2
+ok "a pod that gets it by accident refuses its peers" wait_for 90 \
+    grep -q 'too low for a rolling upgrade' "$K/default.b-2.log"
+ok "the other pods still serve clients" ctl b-0 put during confirmation
+stop b
+ch b 'replicas: 3'
+ok "after a full stop, the cluster starts" ready b
 ok "its level rises" await raft/b status.level "$last"
 runs "it has its data" b-0 "$new_version" "$last"
 stop b
