@@ -10,7 +10,8 @@
 #	make [CC=clang] [SAN=address,undefined] [V=1] [WERROR=1] [TARGET]
 #
 #	all		the programs and libraftkit (the default)
-#	deps		install the packages of Debian or Ubuntu for the build
+#	deps		install the packages of Debian or Ubuntu for the build,
+#			and get GCC 16 if it is missing, see tests/get-gcc
 #	deps-check deps-long deps-lint deps-clang deps-deb
 #			install the packages for check-all, long, lint, clang
 #			or deb; each target of the tests does this itself
@@ -57,7 +58,12 @@ JOBS := $(shell nproc 2>/dev/null || echo 2)
 
 , := ,
 HASH := \#
-VARIANT := $(notdir $(CC))$(if $(SAN),-$(subst $(,),-,$(SAN)))$(if $(FUZZ),-fuzz)
+# The oldest compilers that can build raftkit.
+GCC_VERSION = 16
+CLANG_VERSION = 22
+# gcc-16 and clang-22 use the folders of gcc and clang.
+VARIANT := $(patsubst gcc-$(GCC_VERSION),gcc,$(patsubst clang-$(CLANG_VERSION),clang,$(notdir $(CC))))
+VARIANT := $(VARIANT)$(if $(SAN),-$(subst $(,),-,$(SAN)))$(if $(FUZZ),-fuzz)
 B := .build/$(VARIANT)
 
 # Compile on all processors, unless this make or its caller has -j.  Other goals
@@ -71,15 +77,27 @@ endif
 # NAME = $(call once,NAME,VALUE) finds the value at its first use.  When make
 # starts, `make deps all` has not installed the compiler and the libraries yet.
 once = $(eval $(1) := $$(2))$($(1))
-# $(call if_accepted,FLAGS) returns the flags if the compiler knows all of them.
-if_accepted = $(shell $(CC) $(1) -E -x c /dev/null >/dev/null 2>&1 && echo "$(1)")
 
-# `make lint` requires at least this version of gcc.
-GCC_VERSION = 16
-# The build also accepts gcc 12 of Debian 12, whose name for C23 is c2x.
-STD = $(call once,STD,$(or $(call if_accepted,-std=c23),-std=c2x))
-# Since gcc 15, an initializer of one member leaves the rest of a union undefined.
-UNIONS = $(call once,UNIONS,$(call if_accepted,-fzero-init-padding-bits=unions))
+# Debian's clang can be older than the clang-22 of `make deps-clang`.
+ifeq ($(CC),clang)
+override CC = $(CLANG)
+CLANG = $(call once,CLANG,$(notdir $(or $(shell command -v clang-$(CLANG_VERSION)),clang)))
+endif
+# The build and the tests prefer the gcc of tests/get-gcc, if there is one.
+export PATH := $(CURDIR)/.build/compiler:$(PATH)
+# Before make 4.4, $(shell) does not get the exported variables.
+SHELL_CC = PATH="$$PWD/.build/compiler:$$PATH" $(CC)
+# $(call if_accepted,FLAGS) returns the flags if the compiler knows all of them.
+if_accepted = $(shell $(SHELL_CC) $(1) -E -x c /dev/null >/dev/null 2>&1 && echo "$(1)")
+
+# Set $1 and $2 to the compiler's name and version, and succeed if it can build.
+IS_CURRENT = set -- $$(printf '%s\n' '$(HASH)ifdef __clang__' 'clang __clang_major__' \
+	'$(HASH)else' 'gcc __GNUC__' '$(HASH)endif' | $(SHELL_CC) -E -P -x c - 2>/dev/null); \
+	case $$1 in gcc) [ $$2 -ge $(GCC_VERSION) ] ;; \
+	clang) [ $$2 -ge $(CLANG_VERSION) ] ;; *) false ;; esac
+IS_GCC = $(call once,IS_GCC,$(filter gcc,$(shell $(IS_CURRENT); echo $$1)))
+# Without the flag, gcc initializes only one member of a union.  clang clears all.
+LANGUAGE_FLAGS = -std=c23 $(if $(IS_GCC),-fzero-init-padding-bits=unions)
 
 # Each new compiler has new warnings, so only CI and lint set WERROR.
 # With Ubuntu's defaults, gcc reports unused results even after (void).
@@ -90,8 +108,9 @@ WARN = -Wall -Wextra -Wshadow -Wpointer-arith -Wcast-qual -Wstrict-prototypes \
 # Stack traces need only -g1, which is faster; CFLAGS=-g adds the variables.
 OPT = $(if $(SAN),-O1,-O2 $(FORTIFY)) -g1 -fno-omit-frame-pointer \
 	-fstack-protector-strong
-# An installation gets the same hardening as Debian's packages.
-FORTIFY = $(if $(findstring _FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS)),, \
+# An installation gets the same hardening as Debian's packages, see
+# tests/release/hardening.  Without optimization, glibc warns of this macro.
+FORTIFY = $(if $(findstring _FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS))$(filter -O0,$(CFLAGS)),, \
 	-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
 BIND_NOW = -Wl,-z,relro,-z,now
 # By default, gcc copies structures of a few hundred bytes with `rep movs`.
@@ -103,12 +122,12 @@ SANITIZE = $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all)
 COVERAGE = $(if $(FUZZ),-fsanitize=fuzzer-no-link)
 CPPFLAGS_ALL = -I. -D_GNU_SOURCE -DRAFTKIT_VERSION='"$(VERSION)"' \
 	$(CPPFLAGS)$(if $(SAN), -DSANITIZED)
-CFLAGS_ALL = $(STD) $(UNIONS) $(WARN) $(OPT) $(COPY) -pthread -MMD -MP \
+CFLAGS_ALL = $(LANGUAGE_FLAGS) $(WARN) $(OPT) $(COPY) -pthread -MMD -MP \
 	$(SANITIZE) $(COVERAGE) $(CFLAGS)
 LDFLAGS_ALL = -pthread $(BIND_NOW) $(SANITIZE) $(LDFLAGS)
 # The name of msgpack-c depends on its version.
 MSGPACK = $(call once,MSGPACK,$(if $(filter /%,$(shell \
-	$(CC) -print-file-name=libmsgpack-c.so)),-lmsgpack-c,-lmsgpackc))
+	$(SHELL_CC) -print-file-name=libmsgpack-c.so)),-lmsgpack-c,-lmsgpackc))
 LIBS = -levent_extra -levent_core $(MSGPACK) -ljansson -lzstd -lcares -lmd -lbsd -lm
 LIBS_faults = -lnetfilter_queue -lnfnetlink
 LIBS_raftctl = -ledit
@@ -118,14 +137,15 @@ LIBS_password = -lcrypt -lcrypto
 TEST_LIBS = -Wl,--as-needed -lnghttp2 $(LIBS_password) $(LIBS_unpack) -lpcre2-8 -lcheck -lsubunit -lrt -Wl,--no-as-needed
 
 # Packages in Debian 12 and 13 and Ubuntu 24.04.  DEPS is only for building and
-# running the programs, and for the demo.
-DEPS = make gcc libc6-dev \
+# running the programs, and for the demo.  Their gcc is too old, see deps-gcc.
+DEPS = make binutils libc6-dev \
 	libevent-dev libmsgpack-dev libjansson-dev libbsd-dev libmd-dev \
 	libzstd-dev zlib1g-dev liblz4-dev libsnappy-dev libxxhash-dev libpcre2-dev \
 	libc-ares-dev libcurl4-openssl-dev libssl-dev libnetfilter-queue-dev \
 	libfuse3-dev libnghttp2-dev libcrypt-dev libedit-dev curl iproute2 jq
-DEB_DEPS = $(filter-out curl iproute2 jq,$(DEPS)) build-essential debhelper dpkg-dev
-LINT_DEPS = $(DEPS) check git clang-format clang-tidy shellcheck pyflakes3 mandoc
+DEB_DEPS = $(filter-out curl iproute2 jq,$(DEPS)) build-essential debhelper dpkg-dev mandoc
+LINT_DEPS = $(DEPS) check git clang-format clang-tidy-$(CLANG_VERSION) shellcheck \
+	pyflakes3 mandoc
 # A test of `make check` may use only these.  tests/release/install checks that.
 QUICK_DEPS = $(DEPS) check libsubunit-dev git openssl xxd procps kcat \
 	python3-msgpack python3-yaml
@@ -206,7 +226,7 @@ exes_of = $(foreach s,$(call prog_of,$(1)),$(call exe_of,$(s)))
 TESTS_BUILT = $(foreach d,tests/unit $(TEST_DIRS),$(call exes_of,$(d)))
 
 .PHONY: deps deps-check deps-long deps-long-debian deps-long-conda deps-lint \
-	deps-clang deps-deb
+	deps-clang deps-deb deps-gcc deps-named
 .PHONY: all check long rights lint format demo install uninstall deb clean tests FORCE \
 	unit script crash cli interop cluster fuzz fuzzers sim soak mutants bench torture
 .PHONY: check-all deps-quick
@@ -241,16 +261,15 @@ PASSWORD = lib/raftkit/password.so
 GATEWAY = lib/raftkit/raftd-gateway
 KAFKA = lib/raftkit/raftd-kafka
 
-# The Kubernetes operator, and the objects that it creates.
+# The Kubernetes operator.
 OPERATOR = lib/raftkit/raftd-operator
-OBJECTS = lib/raftkit/operator-objects.json
 
 # The script that shells run to complete the words of a command line.
 WORDS = lib/raftkit/words
 
 # All files that the programs need at run time.
 HELPERS = $(SHIM) $(DISK) $(VIEW) $(TLS) $(AGENT) $(UNPACK) $(PASSWORD) \
-	$(GATEWAY) $(KAFKA) $(OPERATOR) $(OBJECTS) $(WORDS)
+	$(GATEWAY) $(KAFKA) $(OPERATOR) $(WORDS)
 
 # The client library, see libraftkit(3).  Its interface only grows, so the
 # number in SONAME stays.
@@ -272,8 +291,9 @@ $(B)/tests/jq/quick_start.so: tests/jq/quick_start.c $(B)/flags
 $(B)/$(SHIM) $(B)/tests/jq/quick_start.so:
 	@mkdir -p $(@D)
 	$(call say,link $@)
-	$(Q)$(CC) -D_GNU_SOURCE $(STD) $(UNIONS) $(WARN) -O2 $(CFLAGS) -fPIC \
-		-shared -o $@ $(filter %.c,$^) $(LDFLAGS)
+	$(Q)$(CC) -D_GNU_SOURCE $(CPPFLAGS) $(LANGUAGE_FLAGS) $(WARN) -O2 \
+		$(FORTIFY) -fstack-protector-strong $(CFLAGS) -fPIC -shared \
+		-o $@ $(filter %.c,$^) $(BIND_NOW) $(LDFLAGS)
 
 # Programs and shared libraries use the same objects of these layers.  The
 # second flag keeps their calls as fast as in a program.
@@ -294,7 +314,7 @@ $(B)/$(TLS): $(call obj_of,$(TLS_SOURCES) raftctl/lib/base/thread.c \
 POLL_LOOP = $(foreach f,loop_new base_free base_loop base_loopbreak \
 	base_loopexit base_got_exit assign add del active pending get_fd, \
 	-Wl,--defsym=event_$(f)=poll_event_$(f))
-CARES = $(shell $(CC) -shared -o /dev/null -u ares_init_options -u ares_search \
+CARES = $(shell $(SHELL_CC) -shared -o /dev/null -u ares_init_options -u ares_search \
 	-u ares_getaddrinfo -Wl,-z,defs,--exclude-libs,ALL -l:libcares.a \
 	2>/dev/null && echo -l:libcares.a || echo -lcares)
 
@@ -343,16 +363,15 @@ $(B)/$(STATIC): $(B)/$(STATIC).o
 		$(LIBS_raftctl) $(LIBS_tls) $(LIBS_unpack) $(LIBS_password) \
 		-lstdc++ -ltinfo -lxxhash -Wl,--end-group,-Bdynamic -lm
 .PHONY: static deps-static
-deps-static:
+deps-static: deps-gcc
 	$(call install_packages,$(DEPS) g++)
 static: deps-static
 	@+$(MAKE) --no-print-directory $(B)/$(STATIC)
 	@echo $(B)/$(STATIC)
 
 $(B)/$(WORDS): raftctl/words
-$(B)/$(OBJECTS): raftd/operator/objects.json
 $(B)/$(QUICK_JQ): $(QUICK_JQ) | $(B)/tests/jq/quick_start.so
-$(B)/$(WORDS) $(B)/$(OBJECTS) $(B)/$(QUICK_JQ):
+$(B)/$(WORDS) $(B)/$(QUICK_JQ):
 	@mkdir -p $(@D)
 	@cp -f $< $@
 
@@ -417,7 +436,7 @@ endef
 $(foreach d,$(PROGRAMS),$(eval $(call prog_rule,$(d))))
 
 # This object contains the commit ID and overrides the library's version.o.
-$(B)/commit.o: raftctl/lib/program/version.c $(B)/commit
+$(B)/commit.o: raftctl/lib/program/version.c $(B)/commit $(B)/flags
 	$(Q)$(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) -c -o $@ $< \
 		$(if $(COMMIT),-DRAFTKIT_COMMIT='"+$(COMMIT)"')
 $(B)/commit: FORCE
@@ -458,7 +477,7 @@ $(foreach d,tests/unit $(TEST_DIRS),$(B)/$(d)/%.o): private COVERAGE =
 BUSY_TESTS = %/test_lincheck.c %/test_orderbrute.c %/test_plan.c
 $(call obj_of,$(filter-out $(BUSY_TESTS),$(call prog_of,tests/unit))): private \
 	CFLAGS_ALL += -O0 -U_FORTIFY_SOURCE \
-	$(if $(findstring clang,$(CC)),,-Wno-format-truncation)
+	$(if $(IS_GCC),-Wno-format-truncation)
 
 # An object that had a warning is out of date for a build with WERROR.
 $(B)/%.o: %.c $(B)/flags
@@ -468,9 +487,18 @@ $(B)/%.o: %.c $(B)/flags
 	status=$$?; [ -z "$$said" ] || { printf '%s\n' "$$said" >&2; \
 	echo '$@: $$(if $$(WERROR),FORCE)' >>$(@:.o=.d); }; exit $$status
 
+# Every object waits for $(B)/flags, so an older compiler compiles nothing.
+REQUIRE_COMPILER = $(IS_CURRENT) || { \
+	found=$${1:+is version $$2}; printf >&2 '%s\n' \
+	"raftkit needs GCC $(GCC_VERSION) or clang $(CLANG_VERSION), but '$(CC)' $${found:-is missing}." \
+	"'make deps' gets GCC from Debian's gcc-$(GCC_VERSION), or from conda-forge with micromamba." \
+	"'make deps-clang' installs Debian's clang-$(CLANG_VERSION), for 'make CC=clang'." \
+	"If you have such a compiler, name it: make CC=PROGRAM"; exit 1; }
+
 # Rebuild all objects if the flags have changed.  Ignore -Werror, and the -w of
 # tests/mutants/run, because these flags do not change the generated code.
 $(B)/flags: FORCE
+	@$(REQUIRE_COMPILER)
 	@mkdir -p $(@D)
 	@$(call update,$(filter-out -w -Werror,$(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) $(PIC)))
 FORCE:
@@ -498,6 +526,13 @@ $$run apt-get install -qq -y --no-install-recommends $$missing \
 echo "make $@: install as root:" $$missing >&2; exit 1; }
 endef
 
+# Get no compiler in place of one that the user has chosen.
+deps-gcc:
+	@[ "$(CC)" != gcc ] || { $(IS_CURRENT); } || tests/get-gcc $(GCC_VERSION)
+deps-named:
+	$(call install_packages,$(PACKAGES))
+
+deps deps-quick deps-check deps-deb deps-long deps-lint: deps-gcc
 deps:
 	$(call install_packages,$(DEPS))
 deps-quick:
@@ -520,15 +555,14 @@ deps-long-conda:
 NEW = $(shell git ls-files -co --exclude-standard '*.go' '*.js' | \
 	grep -vxFf tests/lint-exempt.txt)
 deps-lint:
-	$(call install_packages,$(LINT_DEPS) \
-	    $(if $(filter %.go,$(NEW)),golang-go) $(if $(filter %.js,$(NEW)),eslint))
+	$(call install_packages,$(LINT_DEPS) $(if $(filter %.go,$(NEW)),golang-go))
+	@$(if $(filter %.js,$(NEW)),tests/fetch npm-lint)
 	@$(if $(filter %.go,$(NEW)),! command -v apt-get >/dev/null || \
 	    tests/fetch debian-go $(GO_CLIENT))
 
-# The name of clang's runtime library depends on the version of clang.
 deps-clang:
-	$(call install_packages,$(DEPS) check libsubunit-dev clang llvm)
-	$(call install_packages,libclang-rt-$$(clang -dumpversion | cut -d. -f1)-dev)
+	$(call install_packages,$(DEPS) check libsubunit-dev clang-$(CLANG_VERSION) \
+	    llvm-$(CLANG_VERSION) libclang-rt-$(CLANG_VERSION)-dev)
 
 # With `make -j deps install`, the build must wait for the packages.
 $(B)/flags $(B)/commit: | $(filter deps deps-%,$(MAKECMDGOALS))
@@ -632,8 +666,6 @@ bench: all $(call exes_of,tests/bench)
 
 lint: deps-lint
 	@+$(MAKE) --no-print-directory WERROR=1 all
-	@found=$$(gcc -dumpversion); [ "$${found%%.*}" -ge $(GCC_VERSION) ] || { \
-	    echo "make lint: needs gcc $(GCC_VERSION), but found $$found" >&2; exit 1; }
 	@RAFTKIT_BUILD=$(B) tests/lint
 
 format:
@@ -656,6 +688,8 @@ COMPLETIONS = completion.bash=bash-completion/completions/raftctl \
 
 SERVICE = lib/systemd/system/raftd@.service
 SYSUSERS = lib/sysusers.d/raftkit.conf
+# An installation of version 1.16 has this file.
+OBSOLETE = lib/raftkit/operator-objects.json
 
 # Files for Prometheus and Grafana, and for Kubernetes.  The Containerfile is of
 # no use without the source.
@@ -677,7 +711,7 @@ install: all
 	sed -i 's/^version=.*/&$(COMMIT:%=+%)/' "$(DESTDIR)$(PREFIX)/bin/raftlab"
 	install -d "$(DESTDIR)$(PREFIX)/lib/raftkit"
 	install -m 755 $(HELPERS:%=$(B)/%) "$(DESTDIR)$(PREFIX)/lib/raftkit"
-	chmod 644 "$(DESTDIR)$(PREFIX)/$(OBJECTS)"
+	rm -f "$(DESTDIR)$(PREFIX)/$(OBSOLETE)"
 	install -d "$(DESTDIR)$(PREFIX)/$(dir $(SERVICE))"
 	sed 's|@BIN@|$(PREFIX)/bin|' raftd/$(notdir $(SERVICE)) | \
 		install -m 644 /dev/stdin "$(DESTDIR)$(PREFIX)/$(SERVICE)"
@@ -715,7 +749,7 @@ install: all
 uninstall:
 	@for p in $(PROGRAMS) raftlab; do \
 		rm -f "$(DESTDIR)$(PREFIX)/bin/$$p"; done
-	@for f in $(HELPERS) $(SERVICE) $(SYSUSERS); do \
+	@for f in $(HELPERS) $(OBSOLETE) $(SERVICE) $(SYSUSERS); do \
 		rm -f "$(DESTDIR)$(PREFIX)/$$f"; done
 	rm -rf "$(DESTDIR)$(PREFIX)/share/raftkit"
 	@for p in $(notdir $(PAGES)); do \
@@ -729,6 +763,7 @@ uninstall:
 	$(LDCONFIG)
 
 deb: deps-deb
+	@$(REQUIRE_COMPILER)
 	@.debian/build $(VERSION) $(COMMIT)
 
 clean:

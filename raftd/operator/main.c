@@ -1,8 +1,10 @@
 /*
  * main.c - raftd-operator: make clusters match their RaftCluster resources.
  */
+#include <assert.h>
 #include <err.h>
 #include <errno.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -14,7 +16,6 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/program/child.h"
-#include "raftctl/lib/program/program_files.h"
 #include "raftd/operator/lease.h"
 #include "raftd/operator/monitor/pages.h"
 #include "raftd/operator/report.h"
@@ -72,16 +73,13 @@ allocate(size_t size)
 static json_t *
 load_templates(void)
 {
-	char path[PATH_MAX];
-	json_error_t error;
-	json_t *templates;
+	static const char text[] = {
+#embed "objects.json"
+	};
+	json_t *templates =
+	    json_loadb(text, sizeof(text), JSON_REJECT_DUPLICATES, nullptr);
 
-	if (!self_library("operator-objects.json", path))
-		errx(EX_CONFIG, "cannot find 'operator-objects.json'");
-	templates = json_load_file(path, JSON_REJECT_DUPLICATES, &error);
-	if (templates == NULL)
-		errx(EX_CONFIG, "'%s': line %d: %s", path, error.line,
-		    error.text);
+	assert(templates != nullptr);
 	return templates;
 }
 

@@ -6,6 +6,9 @@
 #					The default is Debian 12, with systemd.
 #					On failure it returns 1 and sets
 #					$debian_why to the reason
+#	debian_micromamba DIR		gives the system the micromamba of this
+#					machine, so that `make deps` can get
+#					GCC 16 from conda-forge
 #	debian_run DIR COMMANDS		runs shell commands in the system, with
 #					the network of this machine
 #	debian_boot DIR SCRIPT SECONDS	boots the system in a separate network
@@ -70,6 +73,13 @@ debian_root() { # DIR [SUITE]
 	# The system is temporary, so it needs no syncs and no translations.
 	echo force-unsafe-io >"$1/etc/dpkg/dpkg.cfg.d/temporary"
 	echo 'Acquire::Languages "none";' >"$1/etc/apt/apt.conf.d/temporary"
+}
+
+# The system needs the local certificate authorities if a proxy is in between.
+debian_micromamba() { # DIR
+	cp "$(command -v micromamba)" "$1/usr/local/bin" || return
+	[ ! -d /usr/local/share/ca-certificates ] ||
+	    cp -RL /usr/local/share/ca-certificates "$1/usr/local/share"
 }
 
 # A separate PID namespace ensures that no process outlives the commands.

@@ -54,9 +54,9 @@ compile() { # COMPILER ARGUMENT...
 "$here/example" >example.c
 ok "a program builds as C99" compile "$cc" -std=c99 -o example "$here/lines.c" ||
     end
-case $cc in *clang*) cxx=clang++ ;; *) cxx=g++ ;; esac
+case $cc in *clang*) cxx=clang++${cc##*clang} ;; *) cxx=g++ ;; esac
 ok "the example builds as C++" compile $cxx -x c++ -o example++ example.c
-ok "the test program builds" compile "$cc" -std=c2x -D_GNU_SOURCE -I"$top" \
+ok "the test program builds" compile "$cc" -std=c23 -D_GNU_SOURCE -I"$top" \
     ${sanitize:+-DSANITIZED} -pthread -o calls "$here/calls.c" || end
 ok "a program with OpenSSL builds" compile "$cc" -I"$top" -o neighbours \
     "$here/neighbours.c" -lcrypto

@@ -85,7 +85,7 @@ start_mock() {
 	    -nodes -subj /CN=kubernetes -addext subjectAltName=IP:127.0.0.1 \
 	    -keyout "$K/server.key" -out "$K/server.pem" 2>"$K/openssl.err"
 	cp "$K/server.pem" "$K/account/ca.crt"
-	gcc -std=c2x -D_GNU_SOURCE -shared -fPIC -o "$K/pod_view.so" \
+	gcc -std=c23 -D_GNU_SOURCE -shared -fPIC -o "$K/pod_view.so" \
 	    "$top/tests/cli/operator/mock/pod_view.c" || exit 70
 	preload="${LD_PRELOAD:+$LD_PRELOAD }$K/pod_view.so"
 	# The library does not replace malloc, so it can precede the sanitizer.

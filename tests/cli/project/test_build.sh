@@ -1,19 +1,21 @@
 #!/bin/sh
-# test_build.sh: the source is C23, warnings stop only CI and lint, a system
-# without dpkg can build, and the script `image` uses its package's release.
+# test_build.sh: the source is C23 and needs a current compiler, warnings stop
+# only CI and lint, a system without dpkg can build, and the script `image` uses
+# its package's release.
 . "$(dirname "$0")/../../common/lib.sh"
 
 unset MAKEFLAGS MAKELEVEL WERROR CFLAGS
 mkdir -p "$T/tree/tests" "$T/tree/raftd" "$T/tools" && cd "$T/tree" || exit 71
 cp "$top/Makefile" .
-cp "$top/tests/layers.txt" "$top/tests/find-packages" tests
+(cd "$top/tests" && cp layers.txt find-packages get-gcc fetch "$T/tree/tests")
 
 # ---- the language -----------------------------------------------------------
 
 objects=.build/gcc/raftd
 # Fill the stack with ones first, so that uninitialized bytes are not zero.
 cat >raftd/language.c <<'END'
-_Static_assert(__STDC_VERSION__ > 201710L, "newer than C17");
+constexpr long version = __STDC_VERSION__;
+static_assert(version == 202311L);
 union mixed { char small; long large[4]; };
 [[gnu::noipa]] static void fill_stack(void) {
 	volatile long words[64];
@@ -28,7 +30,7 @@ union mixed { char small; long large[4]; };
 }
 int main(void) { fill_stack(); return read_new_union() != 0; }
 END
-ok "the compiler gets a standard after C17" make $objects/language.o
+ok "the compiler gets C23" make $objects/language.o
 gcc -o language $objects/language.o
 ok "an initializer clears a whole union" ./language
 
@@ -60,18 +62,91 @@ must_fail "make lint fails" 2 make lint
 like "make lint prints the cause" "$(cat "$T/err")" '*error:*unused*'
 must_fail "a step of CI fails" 1 .ci/step upgrade last
 like "the step prints the cause" "$(cat "$T/out" "$T/err")" '*error:*unused*'
-echo 'int is_used;' >raftd/warns.c
-installed=$(gcc -dumpversion | cut -d . -f 1)
-ok "make lint accepts the required gcc" make lint GCC_VERSION="$installed"
-must_fail "make lint refuses an older gcc" 2 \
-    make lint GCC_VERSION=$((installed + 1))
-like "make lint names both versions" "$(cat "$T/err")" \
-    "*needs gcc $((installed + 1)), but found $installed*"
 mv real.mk Makefile
+
+# ---- an older compiler ------------------------------------------------------
+
+# Stubs replace the compilers and the package managers.
+stubs=$T/system
+mkdir -p "$stubs" raftctl/lib/program
+: >raftctl/lib/program/version.c
+for program in awk cat chmod cmp dirname env find flock grep make mkdir rm sed \
+    timeout uname; do
+	ln -s "$(command -v $program)" "$stubs"
+done
+stub() { # PROGRAM COMMANDS
+	printf '#!/bin/sh\n%s\n' "$2" >"$stubs/$1"
+	chmod +x "$stubs/$1"
+}
+# The stub of a compiler reports its version, and records each compilation.
+compiler() { # PROGRAM NAME VERSION
+	stub "$1" "case \$* in *-E*) echo $2 $3 ;; *) echo $1 \$* >>'$T/ran' ;; esac"
+}
+with_stubs() {
+	: >"$T/ran"
+	PATH=$stubs make -j 2 "$@"
+}
+rm -r .build
+must_fail "the build stops without a compiler" 2 with_stubs $objects/good.o
+like "it says so" "$(cat "$T/err")" "raftkit needs GCC 16 *'gcc' is missing.*"
+compiler gcc gcc 15
+must_fail "the build stops with GCC 15" 2 \
+    with_stubs .build/gcc/commit.o $objects/good.o
+like "it names both versions, and where to get GCC" "$(cat "$T/err")" \
+    "raftkit needs GCC 16 *'gcc' is version 15.*make deps*conda-forge*"
+is "it compiles nothing" "$(cat "$T/ran")" ""
+compiler clang clang 21
+must_fail "the build stops with clang 21" 2 \
+    with_stubs CC=clang .build/clang/raftd/good.o
+compiler clang-22 clang 22
+for cc in clang clang-22; do
+	with_stubs -s CC=$cc .build/clang/raftd/good.o >/dev/null
+	like "CC=$cc uses clang-22, without gcc's flag for unions" \
+	    "$(cat "$T/ran")" 'clang-22 *-std=c23 -Wall *'
+done
+
+# ---- make deps gets GCC 16 --------------------------------------------------
+
+stub id 'echo 0'
+stub dpkg-query :
+stub apt-get "echo apt-get \$* >>'$T/ran'"
+stub apt-cache 'exit 100'
+must_fail "make deps stops if nothing has GCC 16" 2 with_stubs deps
+like "it says where to get it" "$(cat "$T/err")" \
+    '*needs GCC 16*none was installed*micromamba*CC=clang*'
+is "it installs nothing" "$(cat "$T/ran")" ""
+ok "make deps needs no gcc for clang" with_stubs deps CC=clang
+is "it installs none" "$(grep -w gcc "$T/ran")" ""
+
+# Print the compiler that runs after `make deps`.
+provided() {
+	rm -rf .build
+	with_stubs deps $objects/good.o >&2 && sed -n 's/ -I\. .*//p' "$T/ran"
+}
+compiler new-gcc gcc 16
+mkdir -p "$T/conda/bin" "$T/conda/lib/gcc/target/16"
+cp "$stubs/new-gcc" "$T/conda/bin/$(uname -m)-conda-linux-gnu-gcc"
+echo -rpath >"$T/conda/lib/gcc/target/16/specs"
+stub micromamba "$(command -v cp) -R '$T/conda' .build/conda-gcc"
+like "make deps gets conda-forge's gcc, for this system's libraries" \
+    "$(provided 2>"$T/err")" 'new-gcc --sysroot=/ *' || show "$T/err"
+is "that gcc adds no run-time path" "$(find .build -name specs)" ""
+ok "the next make deps needs no download" with_stubs deps DEPS=
+is "it installs nothing" "$(cat "$T/ran")" ""
+
+stub apt-cache 'echo Version: 16.1.0-1'
+stub apt-get "case \$* in *gcc-16*)
+	$(command -v cp) '$stubs/new-gcc' '$stubs/gcc-16' ;; esac"
+is "make deps prefers the package gcc-16" "$(provided 2>"$T/err")" new-gcc
+stub apt-cache 'exit 100'
+is "make deps prefers an installed gcc-16" "$(provided 2>"$T/err")" new-gcc
+rm -r .build
 
 # ---- without dpkg -----------------------------------------------------------
 
-ln -s /usr/bin/* "$T/tools" && rm -f "$T"/tools/dpkg* "$T"/tools/apt*
+ln -s /usr/bin/* "$T/tools" && rm -f "$T"/tools/dpkg* "$T"/tools/apt* "$T/tools/gcc"
+printf '#!/bin/sh\nPATH="%s" exec gcc "$@"\n' "$PATH" >"$T/tools/gcc"
+chmod +x "$T/tools/gcc"
 elsewhere() { PATH=$T/tools make "$@"; }
 ok "without dpkg, make deps succeeds if nothing is missing" elsewhere deps
 rm "$T/tools/jq"

@@ -9,11 +9,13 @@
 copy=$T/copy
 mkdir "$copy"
 (cd "$top" && cp --parents -t "$copy" .clang-format .clang-tidy \
-    .eslintrc.json .gitignore Makefile tests/lint tests/lint-calls tests/lint-new \
-    tests/lint-host tests/common/help tests/layers.txt \
+    .gitignore Makefile tests/lint tests/lint-calls tests/lint-new tests/lint-host \
+    tests/lint-levels tests/lint-npm/* tests/common/help tests/layers.txt \
     raftctl/lib/base/errtext.h raftctl/lib/wire/mp.h raftwal/file/crc32c.h)
-printf '%s\n' raftctl/lib/base/errtext.h raftctl/lib/wire/mp.h \
-    raftwal/file/crc32c.h >"$copy/tests/lint-exempt.txt"
+printf '/*\n * feature_level.h - the floor.\n */\n#define FSM_LEVEL_FLOOR 16\n' \
+    >"$copy/raftctl/lib/wire/feature_level.h"
+(cd "$copy" && ls raft*/*/*.h raft*/*/*/*.h tests/lint-npm/*.js) \
+    >"$copy/tests/lint-exempt.txt"
 (cd "$copy" && git init -q . && git add -A) >/dev/null 2>&1
 
 # planted NAME PATTERN FILE TEXT: append TEXT to FILE; the next run of lint must
@@ -71,6 +73,8 @@ planted "a comment in a test that begins with a pronoun" \
     "$head\n/* It is set. */\nint f(char *p);\n"
 planted "a comment that names a missing file" 'no such file as raftd/gone.c' \
     $file "$head/* See raftd/gone.c. */\n"
+planted "an old feature level" 'a level is compared' $file \
+    "${head}\nint\nf(int level)\n{\n\treturn level < 5;\n}\n"
 planted "a banned function" banned $file \
     "${head}\nint\nf(char *p)\n{\n\treturn atoi(p);\n}\n"
 planted "an include that layers.txt forbids" \
@@ -208,6 +212,50 @@ like "lint finds a struct host of 41 members" \
     "$(in_host host/base/a.h "struct host {\n$members\nint b, c;\n};")" \
     "*has 41 members*"
 
+# ---- old feature levels -----------------------------------------------------
+
+# old_levels TEXT [FILE]: print the findings of lint-levels for this text.
+old_levels() {
+	set -- "$1" "${2-raftd/a.c}"
+	mkdir -p "$copy/${2%/*}"
+	printf '%b\n' "$1" >"$copy/$2"
+	echo "$2" | "$copy/tests/lint-levels" 2>&1
+	rm "$copy/$2"
+}
+header=raftctl/lib/wire/old_levels.h
+is "without old_levels.h, no name is old" "$(old_levels 'f(FSM_LEVEL_JOBS);')" ""
+printf '#define OLD_LEVELS_H\n#define FSM_LEVEL_JOBS 10\n' >"$copy/$header"
+while IFS= read -r text; do
+	like "lint finds $text" "$(old_levels "$text")" 'raftd/a.c:[12]: *lint-levels'
+done <<'END'
+#include "raftctl/lib/wire/old_levels.h"
+/* a */ f(a, FSM_LEVEL_JOBS);
+if (f->rules.level < 16)
+return (level >= 1);
+x = !(h.level_max == 13) && y;
+if (4 > get_level(c->cluster, 0))
+if (m[i].level != 2U)
+if (a && cluster_level(k) <=\n\t15)
+why = "it needs feature level 15: upgrade";
+why = "it needs feature "\n\t"level 5";
+END
+while IFS= read -r text; do
+	is "lint accepts $text" "$(old_levels "$text")" ""
+done <<'END'
+f(FSM_LEVEL_FLOOR, FSM_LEVEL_JOBS_2);
+if (level == 0 || level >= 17 || level < FSM_LEVEL_LAST)
+if (mp_opt_u64(&m, "level", &level) < 1 || e->fts_level == 1)
+if (levels > 2 || (level << 8) != x)
+/* FSM_LEVEL_JOBS,\n * level < 5, "feature level 5" */
+why = "feature level 16, feature level 17, level < 5";
+f("feature level ", "5");
+END
+for path in raftd/fsm/old_rules.c tests/unit/a.c; do
+	is "lint accepts old levels in $path" \
+	    "$(old_levels 'level < 5 || level < FSM_LEVEL_JOBS' $path)" ""
+done
+rm "$copy/$header"
+
 # ---- the linters for new files ----------------------------------------------
 
 null="$head\nint\nf(void)\n{\n\tint *p = 0;\n\n\treturn *p;\n}\n"
@@ -221,7 +269,10 @@ want='planted.go:1: not checked'
 planted "a fault in a new Go file" "$want" tests/planted.go \
     'package main\n\nfunc main() {\n\tx := 1\n\tx = x\n}\n'
 want='planted.js:1: not checked'
-! command -v eslint >/dev/null || want='planted.js:1:.*no-undef'
+if [ -e "$top/.build/npm-lint/fetched" ]; then
+	ln -s "$top/.build/npm-lint" "$copy/.build"
+	want='planted.js:1:.*no-undef'
+fi
 planted "a fault in a new JavaScript file" "$want" tests/planted.js 'f();\n'
 planted "an exempt file that does not exist" 'no such file as gone.c' \
     tests/lint-exempt.txt 'gone.c\n'
@@ -260,11 +311,11 @@ is "it analyzes all files if the rules have changed" "$(found_since_commit)" 1
 
 mkdir "$T/path"
 ln -s /usr/bin/* "$T/path"
-rm -f "$T/path/shellcheck" "$T/path/clang-tidy"
+rm -f "$T/path/shellcheck" "$T"/path/clang-tidy*
 must_fail "lint fails without its linters" 1 \
     env PATH="$T/path" RAFTKIT_BUILD=none "$copy/tests/lint"
 like "lint names the missing linters" "$(cat "$T/err")" \
-    "*clang-tidy is missing*shellcheck is missing*"
+    "*clang-tidy-22 is missing*shellcheck is missing*"
 rm "$copy/$file" "$copy/$header"
 
 # ---- objects ----------------------------------------------------------------
@@ -331,6 +382,11 @@ printf 'int time(int *);\nint f(void);\nint f(void) { return time(0); }\n' \
 gcc -c -o "$T/impure.o" "$T/impure.c" -fno-builtin
 ar rcs "$copy/.build/plain/lib/raftd-core.a" "$T/impure.o"
 ar rcs "$copy/.build/plain/lib/raftd-fsm.a" "$T/impure.o"
+printf 'int __read_chk(void);\nint g(void) { return __read_chk(); }\n' |
+    gcc -x c -c -o "$T/fortified.o" -
+ar rcs "$copy/.build/plain/lib/raftd-host.a" "$T/fortified.o"
+planted "a fortified read() in the host" \
+    'raftd-host.*not pure, it needs read$' tests/none ''
 planted "a call of time() in the core" \
     'raftd-core.*not pure, it needs time' tests/none ''
 planted "a call of time() in the state machines" \

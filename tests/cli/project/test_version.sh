@@ -12,9 +12,9 @@ like "the second number of VERSION is the highest feature level" \
 
 # ---- the manual -------------------------------------------------------------
 
-is "raftkit-levels(7) lists the features of each level" \
-    "$(sed -n 's/^\.It 1\.//p' \
-    "$top/man/raftkit-levels.7" | xargs)" "$(seq "$level" | xargs)"
+is "the upgrade notes have a section for this version" \
+    "$(sed -n '/^\.Sh UPGRADE NOTES/,/^\.Sh /p' "$top/man/raftkit-upgrades.7" |
+    grep -cx "\.Ss Version 1\.$level")" 1
 ok "README.md gives the version" \
     grep -qF "This is version $version." "$top/README.md"
 
@@ -29,7 +29,8 @@ other_versions() {
 	touch root/opt/lib/libraftkit.so.1.0.0 root/opt/lib/libraftkit.so.1.999.0 \
 	    root/opt/lib/libraftkit.so.10
 }
-mkdir -p root/opt/lib
+mkdir -p root/opt/lib/raftkit
+touch root/opt/lib/raftkit/operator-objects.json
 other_versions
 ln -s libraftkit.so.1.0.0 root/opt/lib/libraftkit.so.1
 ok "make install succeeds" make_files install || end
@@ -44,6 +45,24 @@ is "programs use the library of this version" \
     "$(readlink root/opt/lib/libraftkit.so.1)" "libraftkit.so.$version"
 is "make install removes the other versions of the library" \
     "$(cd root/opt/lib && echo libraftkit.so.1.*)" "libraftkit.so.$version"
+ok "make install removes a file that only version 1.16 needs" \
+    [ ! -e root/opt/lib/raftkit/operator-objects.json ]
+
+# ---- hardening --------------------------------------------------------------
+
+# tests/release/install runs the same script on the package.
+hardening=$top/tests/release/hardening
+name="the installed files have the hardening of the package"
+case ${build##*/} in
+gcc | clang) is "$name" "$("$hardening" root 2>&1)" "" ;;
+*) skip "$name" "not the plain build" ;;
+esac
+echo 'int main(void) { return 0; }' | gcc -x c -o soft - -no-pie \
+    -fno-stack-protector -Wl,-z,norelro,-z,lazy,-z,execstack,-rpath,/opt \
+    2>/dev/null
+is "the check finds all seven faults of a soft program" \
+    "$("$hardening" soft | grep -c '^soft: ')" 7
+
 other_versions
 ok "make uninstall succeeds" make_files uninstall
 is "make uninstall leaves only a library with another interface" \
@@ -65,7 +84,7 @@ stub() { # PROGRAM COMMANDS
 }
 : >installed
 stub dpkg-query :
-stub dpkg-checkbuilddeps :
+stub dpkg-checkbuilddeps "echo \$DEB_BUILD_PROFILES >'$T/profiles'"
 stub id 'echo 0'
 stub apt-get "printf '%s\\n' \"\$@\" >>'$T/installed'"
 stub dpkg-buildpackage \
@@ -74,9 +93,12 @@ ok "make deb succeeds" env -u COMMIT MAKEFLAGS= PATH="$T/stubs:$PATH" \
     make -s -C tree deb
 # Each package needs build-essential without naming it.
 is "make deb installs all that the build of the package needs" \
-    "$({ printf '%s\n' build-essential debhelper dpkg-dev
+    "$({ printf '%s\n' build-essential debhelper dpkg-dev mandoc
     sed -n 's/^ \(.*-dev\),$/\1/p' "$top/.debian/control"; } |
     grep -vxFf installed)" ""
+is "without the package gcc-16, the build profile waives this dependency" \
+    "$(xargs <profiles)" \
+    "$(sed -n 's/^ gcc-[0-9]* <!\(.*\)>,$/\1/p' "$top/.debian/control")"
 is "make deb needs no package that only the programs use" \
     "$(grep -xE 'curl|iproute2|jq' installed)" ""
 changelog=tree/.build/deb/raftkit-$version/debian/changelog
