@@ -1320,6 +1320,7 @@ END_TEST
 START_TEST(test_addresses_of_a_name_precede_the_next_endpoint)
 {
 	char endpoints[200];
+	struct outcome o;
 
 	(void)snprintf(
 	    endpoints, sizeof(endpoints), NAME ",%s", servers[1].path);
@@ -1329,7 +1330,8 @@ START_TEST(test_addresses_of_a_name_precede_the_next_endpoint)
 	ck_assert_int_eq(call(0, 5000).status, WIRE_OK);
 	ck_assert_uint_eq(servers[1].accepted, 0);
 	server_down(&servers[2]);
-	ck_assert_str_eq(call(CLIENT_READ, 5000).endpoint, servers[1].path);
+	o = call(CLIENT_READ, 5000);
+	ck_assert_str_eq(o.endpoint, servers[1].path);
 }
 END_TEST
 
