@@ -3,7 +3,7 @@
  */
 #include "raftd/fsm/old_rules.h"
 
-#include "raftctl/lib/wire/feature_level.h"
+#include "raftctl/lib/wire/old_levels.h"
 
 struct old_rules
 old_rules_of(uint64_t level)
@@ -65,7 +65,7 @@ old_rules_of(uint64_t level)
 	    .small_deletions = level < FSM_LEVEL_ERASURE,
 	    .no_lease_reserves = level < FSM_LEVEL_ERASURE,
 	    .no_lock_reserve = level < FSM_LEVEL_ERASURE,
-	    .ignored_blocks = level < FSM_LEVEL_BLOCKS,
+	    .ignored_blocks = level < FSM_LEVEL_ERASURE,
 	    .unsaved_deletions = level < FSM_LEVEL_ERASURE,
 	};
 }

@@ -14,6 +14,7 @@
 #include "raftctl/lib/base/point_in_time.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/kv/kv.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"

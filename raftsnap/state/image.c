@@ -9,6 +9,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/kv/store/kvform.h"
 #include "raftsnap/state/leased_keys.h"
 

@@ -9,6 +9,7 @@
 #include <xxhash.h>
 
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/stream/streamstate.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/io/backup_groups.h"

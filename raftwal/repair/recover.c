@@ -16,8 +16,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/wire/feature_level.h"
 #include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftctl/lib/wire/replica_set.h"
 
 #include "raftwal/archive/archive_owner.h"

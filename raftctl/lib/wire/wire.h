@@ -12,7 +12,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/lib/wire/feature_level.h"
 #include "raftctl/lib/wire/mp.h"
 
 /*
@@ -141,8 +140,6 @@ enum wire_reason {
 	WIRE_REASON_TWICE,	 /* a transaction writes a key twice */
 	WIRE_REASON_OPERATIONS,	 /* too many in all lists of a transaction */
 	WIRE_REASON_LEVEL,	 /* the request needs a higher feature level */
-	/* the same, if it needs exactly FSM_LEVEL_GATEWAYS */
-	WIRE_REASON_LEVEL_GATEWAYS,
 	WIRE_REASON_NOT_RUNNING, /* the process of the group is not running */
 	WIRE_REASON_REMOVED,	 /* the peer was removed from the cluster */
 	WIRE_REASON_FOREIGN,	 /* the peer belongs to another cluster */

@@ -17,6 +17,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/stream/streamform.h"
 
 #define MAGIC "raftst1\n"

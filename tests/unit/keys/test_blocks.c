@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "raftctl/lib/wire/blocks.h"
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftctl/lib/wire/registry.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvhelp.h"
@@ -31,7 +32,7 @@ static void
 setup(void)
 {
 	kvhelp_init(&h);
-	set_level(FSM_LEVEL_BLOCKS - 1);
+	set_level(FSM_LEVEL_ERASURE - 1);
 }
 
 static void
@@ -70,7 +71,7 @@ tick_at(uint64_t stamp)
 
 START_TEST(test_each_block_ends_at_its_time)
 {
-	set_level(FSM_LEVEL_BLOCKS);
+	set_level(FSM_LEVEL_ERASURE);
 	block("cn:late", 5000, WIRE_OK);
 	block("cn:early", 2000, WIRE_OK);
 	ck_assert_uint_eq(kv_ops.due(h.f), 3000);
@@ -89,7 +90,7 @@ END_TEST
 
 START_TEST(test_second_block_replaces_the_first)
 {
-	set_level(FSM_LEVEL_BLOCKS);
+	set_level(FSM_LEVEL_ERASURE);
 	block("cn:a", 9000, WIRE_OK);
 	block("cn:a", 1000, WIRE_OK);
 	tick_at(2000);
@@ -99,7 +100,7 @@ END_TEST
 
 START_TEST(test_lift_changes_only_its_client)
 {
-	set_level(FSM_LEVEL_BLOCKS);
+	set_level(FSM_LEVEL_ERASURE);
 	block("cn:a", 1000, WIRE_OK);
 	block("cn:ab", 1000, WIRE_OK);
 	block("cn:a", 0, WIRE_OK);
@@ -114,7 +115,7 @@ START_TEST(test_full_list_can_still_be_renewed_and_lifted)
 {
 	char client[16];
 
-	set_level(FSM_LEVEL_BLOCKS);
+	set_level(FSM_LEVEL_ERASURE);
 	for (unsigned i = 0; i <= BLOCKS_MAX; i++) {
 		(void)snprintf(client, sizeof(client), "uid:%u", i);
 		block(client, 1000, i < BLOCKS_MAX ? WIRE_OK : WIRE_USAGE);
@@ -127,7 +128,7 @@ END_TEST
 
 START_TEST(test_invalid_block_changes_nothing)
 {
-	set_level(FSM_LEVEL_BLOCKS);
+	set_level(FSM_LEVEL_ERASURE);
 	block("", 1000, WIRE_USAGE);
 	block("cn:a", BLOCK_MS_MAX + 1, WIRE_USAGE);
 	ck_assert_int_eq(apply("clients.block", "['cn:a','1m']"), WIRE_USAGE);
@@ -137,7 +138,7 @@ END_TEST
 
 START_TEST(test_alarm_allows_a_block)
 {
-	set_level(FSM_LEVEL_BLOCKS);
+	set_level(FSM_LEVEL_ERASURE);
 	ck_assert_int_eq(apply("alarm.activate", "[1]"), WIRE_OK);
 	block("cn:a", 1000, WIRE_OK);
 }
@@ -147,7 +148,7 @@ START_TEST(test_key_of_an_early_release_is_kept)
 {
 	ck_assert_int_eq(
 	    apply("put", "['" REGISTRY_BLOCKS "','mine']"), WIRE_OK);
-	set_level(FSM_LEVEL_BLOCKS);
+	set_level(FSM_LEVEL_ERASURE);
 	block("cn:a", 1000, WIRE_DATA);
 	tick_at(UINT32_MAX);
 	ck_assert_uint_eq(h.f->rev, 1);
@@ -177,7 +178,7 @@ END_TEST
 
 START_TEST(test_address_matches_in_each_form)
 {
-	set_level(FSM_LEVEL_BLOCKS);
+	set_level(FSM_LEVEL_ERASURE);
 	block("10.0.0.1", 1000, WIRE_OK);
 	ck_assert(is_blocked("cn:any", "::ffff:10.0.0.1"));
 	ck_assert(!is_blocked("cn:10.0.0.1", "10.0.0.11"));

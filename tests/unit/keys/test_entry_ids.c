@@ -4,6 +4,7 @@
 #include <check.h>
 #include <stdio.h>
 
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/kv/store/restored_cluster.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvhelp.h"

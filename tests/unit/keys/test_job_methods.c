@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/kv/job_methods.h"
 #include "tests/common/random.h"
 #include "tests/common/suite.h"

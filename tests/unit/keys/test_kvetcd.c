@@ -6,6 +6,7 @@
 #include <check.h>
 #include <stdio.h>
 
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/kv/alarm.h"
 #include "raftd/fsm/kv/kvlist.h"
 #include "raftd/fsm/kv/txn.h"

@@ -4,6 +4,7 @@
  */
 #include <check.h>
 
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/kv/store/level.h"
 #include "raftd/fsm/kv/txn.h"
 #include "raftd/fsm/session_reason.h"

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "raftctl/lib/wire/old_levels.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvhelp.h"
 #include "tests/unit/keys/kvtext.h"

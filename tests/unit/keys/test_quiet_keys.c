@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/kv/store/long_queries.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvhelp.h"

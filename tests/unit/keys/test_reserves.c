@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "raftctl/lib/wire/fixed_tables.h"
+#include "raftctl/lib/wire/old_levels.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvhelp.h"
 #include "tests/unit/keys/kvtext.h"

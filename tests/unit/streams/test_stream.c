@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/stream/stream.h"
 #include "raftd/fsm/stream/streamstate.h"
 #include "tests/common/suite.h"

@@ -1,6 +1,7 @@
 /*
  * test_stream_clean.c - runs that replace the records of a compacted partition.
  */
+#include "raftctl/lib/wire/old_levels.h"
 #include "tests/common/suite.h"
 #include "tests/unit/streams/streamhelp.h"
 

@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/stream/streamcollect.h"
 #include "raftd/fsm/stream/streamcopy.h"
 #include "tests/common/suite.h"

@@ -2,6 +2,7 @@
  * test_stream_fences.c - generations of readers, and the limits for positions
  * and producers.
  */
+#include "raftctl/lib/wire/old_levels.h"
 #include "tests/common/suite.h"
 #include "tests/unit/streams/streamhelp.h"
 

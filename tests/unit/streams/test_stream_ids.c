@@ -1,6 +1,7 @@
 /*
  * test_stream_ids.c - commands for an earlier topic with the same name.
  */
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/stream/streammethods.h"
 #include "tests/common/suite.h"
 #include "tests/unit/streams/streamhelp.h"

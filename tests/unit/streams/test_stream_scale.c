@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftctl/lib/wire/topic_part.h"
 #include "tests/common/suite.h"
 #include "tests/unit/streams/streamhelp.h"

@@ -2,6 +2,7 @@
  * test_stream_txn.c - transactions of a stream group.
  */
 #include "raftctl/lib/wire/fixed_tables.h"
+#include "raftctl/lib/wire/old_levels.h"
 #include "tests/common/suite.h"
 #include "tests/unit/streams/streamhelp.h"
 

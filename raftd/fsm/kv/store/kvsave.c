@@ -21,6 +21,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/kv/store/kvform.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 #include "raftd/fsm/kv/store/level.h"

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "raftctl/lib/wire/blocks.h"
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/store/alarm_record.h"
