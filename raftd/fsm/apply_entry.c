@@ -6,12 +6,7 @@
 #include "raftctl/lib/wire/guard.h"
 #include "raftd/fsm/args.h"
 #include "raftd/fsm/fsm.h"
-
-static bool
-has_guards(const struct fsm_ops *ops, const struct fsm *f)
-{
-	return ops->guards != NULL && ops->rules(f).level >= FSM_LEVEL_FENCES;
-}
+#include "raftd/fsm/old_rules.h"
 
 enum wire_status
 fsm_run(const struct fsm_ops *ops, struct fsm *f, struct fsm_command *c,
@@ -32,7 +27,7 @@ fsm_run(const struct fsm_ops *ops, struct fsm *f, struct fsm_command *c,
 		return ops->advance(f, c->index, c->stamp);
 	if (mp_read_bytes(&cur, &c->method) == 0 &&
 	    mp_read_raw(&cur, &c->params) == 0 &&
-	    (mp_done(&cur) || has_guards(ops, f))) {
+	    (mp_done(&cur) || ops->guards != NULL)) {
 		c->guard = guard_of_call(payload, c->params);
 		st = ops->apply(f, c, reply, err);
 		if (st == WIRE_OK || st == WIRE_BUG || st == WIRE_NOT_APPLIED ||
@@ -112,7 +107,8 @@ fsm_read_clock(const struct fsm_command *c, uint64_t *wall_ms)
 	 * no stamp. */
 	return mp_span_eq(c->method, FSM_RULES) &&
 	       mp_read_array(&cur, &count) == 0 && count == 3 &&
-	       mp_read_u64(&cur, &level) == 0 && level >= FSM_LEVEL_CLOCK &&
+	       mp_read_u64(&cur, &level) == 0 &&
+	       !old_rules_of(level).clockless_rules &&
 	       mp_read_u64(&cur, &value_max) == 0 &&
 	       mp_read_u64(&cur, wall_ms) == 0;
 }

@@ -34,6 +34,7 @@
 #include <bsd/sys/tree.h>
 
 #include "raftd/fsm/digest.h"
+#include "raftd/fsm/old_rules.h"
 #include "raftd/fsm/session.h"
 #include "raftd/fsm/stream/stream.h"
 #include "raftd/fsm/stream/streamargs.h"
@@ -44,7 +45,7 @@
 #define SEGMENT_BYTES (512u * 1024) /* a segment is full at this size */
 /* a segment is also full when the log has grown by this many bytes */
 #define SEGMENT_LOG (64u << 20)
-/* From level 9 on, a larger batch begins a segment, so that copies fit. */
+/* A larger batch begins a segment, so that copies fit. */
 #define SEGMENT_BATCH_MAX (32u << 20)
 #define SEGMENTS_PER_AGE 32 /* segments per retention time */
 /* A lower lag_max_ms would rewrite a busy partition without a pause. */
@@ -175,7 +176,7 @@ struct stream_topic {
 struct stream_position {
 	uint64_t partition, offset;
 	/* In a transaction: the entry that wrote the position.  0 if it is
-	 * committed, or was written below feature level 8. */
+	 * committed, or under the old rule unordered_positions. */
 	uint64_t index;
 	int32_t epoch; /* or STREAM_NO_EPOCH */
 	uint32_t topic_len, metadata_len;
@@ -263,6 +264,7 @@ struct fsm {
 	struct fsm_digest sum;
 	struct sessions sessions;
 	/* The following members are not part of the replicated state. */
+	struct old_rules old; /* see stream_set_rules() */
 	struct stream_reader_digests *reader_digests;
 	/* all partitions that have records, and possibly some empty ones */
 	struct stream_ages ages;
@@ -276,6 +278,14 @@ struct fsm {
 	struct stream_image *image; /* or NULL */
 	uint32_t images;	    /* number of images that have begun */
 };
+
+/* Set the rules of a state, and the old rules that follow from them. */
+static inline void
+stream_set_rules(struct fsm *f, struct fsm_rules rules)
+{
+	f->rules = rules;
+	f->old = old_rules_of(rules.level);
+}
 
 /* Return the size of the existing records of a partition. */
 static inline uint64_t
@@ -336,7 +346,7 @@ stream_note_carried(struct fsm *f)
 	f->last_carried = f->applied;
 }
 
-/* Return true if the topic has settings that need feature level 5. */
+/* Return true if the topic has settings other than its retention. */
 static inline bool
 stream_has_policy(const struct stream_topic *t)
 {
@@ -479,10 +489,7 @@ struct stream_producer *stream_producer_next(
 /* Return the first producer whose ID is at least `id`, or NULL. */
 struct stream_producer *stream_producer_from(
     const struct stream_part *, uint64_t id);
-/*
- * Remove idle producers.  Below FSM_LEVEL_YEARS, do so only in the partitions
- * that use shared room.
- */
+/* Remove idle producers. */
 void stream_producers_purge(struct fsm *);
 
 /* streamreader.c: committed positions of readers. */

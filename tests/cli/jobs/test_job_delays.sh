@@ -10,16 +10,10 @@ if [ -z "$python" ]; then
 fi
 cd "$T" || exit 71
 export RAFT_ENDPOINTS="unix:$T/d/raftd.sock" RAFT_TIMEOUT=30s
-serve() { # OPTION...
-	raftd -n 1 -d "$T/d" -p "unix:$T/p" --bootstrap "1=unix:$T/p" \
-	    "$@" 2>>log &
-	server=$!
-	child $server
-	raftctl wait healthy >/dev/null
-}
-has_level() { # LEVEL
-	raftctl status -j | jq_true ".level >= $1"
-}
+raftd -n 1 -d "$T/d" -p "unix:$T/p" --bootstrap "1=unix:$T/p" 2>>log &
+child $!
+raftctl wait healthy >/dev/null
+
 states() { # QUEUE
 	raftctl job ls "$1" | jq -r .state | xargs
 }
@@ -50,9 +44,6 @@ hold_retry() { # QUEUE
 	held=$!
 	child $held
 }
-
-serve
-ok "the cluster has timers" wait_for 60 has_level 13
 
 # ---- jobs of this cluster
 
@@ -147,12 +138,5 @@ ok "the command has ended the new delays" \
     wait_for 30 are found "running waiting"
 kill "$worker"
 wait "$worker"
-
-kill "$server"
-wait "$server"
-rm -r d
-serve --level-max 10
-is "import does not warn at a level that drops the delays" \
-    "$(copy old --skip-leased 2>&1)" ""
 
 end

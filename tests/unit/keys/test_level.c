@@ -8,6 +8,9 @@
 #include <errno.h>
 #include <malloc.h>
 
+#include "raftctl/lib/wire/old_levels.h"
+#include "raftctl/lib/wire/registry.h"
+#include "raftd/fsm/kv/store/alarm_record.h"
 #include "raftd/fsm/kv/store/level.h"
 #include "raftd/fsm/kv/store/restored_cluster.h"
 #include "raftd/fsm/kv/txn.h"
@@ -15,6 +18,7 @@
 #include "raftd/fsm/stream/streammethods.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvrun.h"
+#include "tests/unit/keys/kvtext.h"
 
 #define VALUE_MAX 1000u
 
@@ -37,6 +41,14 @@ static enum wire_status
 set_rules(uint64_t level, uint64_t value_max)
 {
 	return kvhelp_rules(&h, level, value_max);
+}
+
+static enum wire_status
+apply(const char *method, const char *params)
+{
+	mp_buf_reset(&h.params);
+	kvtext_pack(&h.params, params);
+	return kvhelp_apply(&h, method);
 }
 
 /* ---- the level ----------------------------------------------------------- */
@@ -97,133 +109,135 @@ START_TEST(test_unknown_level_is_a_fatal_error)
 }
 END_TEST
 
+START_TEST(test_rules_of_the_first_level_are_ignored)
+{
+	ck_assert_int_eq(set_rules(1, VALUE_MAX), WIRE_OK);
+	ck_assert_uint_eq(kv_ops.rules(h.f).value_max, WIRE_VALUE_LEN_MAX);
+}
+END_TEST
+
+/* At level 3, only the start of a restored cluster has a time. */
+START_TEST(test_rules_have_a_wall_clock_from_level_4_on)
+{
+	struct fsm_command c = {
+	    .method = mp_span(FSM_RULES, strlen(FSM_RULES))};
+	uint64_t wall_ms;
+
+	kvtext_pack(&h.params, _i == 3 ? "[3,0,5000]" : "[4,0,5000]");
+	c.params = mp_span(h.params.data, h.params.len);
+	ck_assert_int_eq(fsm_read_clock(&c, &wall_ms), _i == 4);
+}
+END_TEST
+
+/* ---- the flag streams_upgraded ------------------------------------------- */
+
+START_TEST(test_only_a_new_cluster_gets_the_flag_by_a_rise)
+{
+	static const struct {
+		uint32_t from, to;
+		bool has_flag;
+	} rises[] = {{1, 14, false}, {1, 15, true}, {1, FSM_LEVEL_FLOOR, true},
+	    {1, FSM_LEVEL_LAST, true}, {2, FSM_LEVEL_FLOOR, false}};
+
+	ck_assert_int_eq(set_rules(rises[_i].from, VALUE_MAX), WIRE_OK);
+	ck_assert_int_eq(set_rules(rises[_i].to, VALUE_MAX), WIRE_OK);
+	ck_assert_int_eq(
+	    kv_ops.rules(h.f).streams_upgraded, rises[_i].has_flag);
+	ck_assert_int_eq(set_rules(FSM_LEVEL_LAST, VALUE_MAX), WIRE_OK);
+	ck_assert_int_eq(
+	    kv_ops.rules(h.f).streams_upgraded, rises[_i].has_flag);
+}
+END_TEST
+
+START_TEST(test_streams_upgrade_is_applied_but_not_offered)
+{
+	const struct fsm_method *m;
+	struct fsm_digest before;
+
+	ck_assert_int_eq(set_rules(14, VALUE_MAX), WIRE_OK);
+	ck_assert_int_eq(set_rules(FSM_LEVEL_FLOOR, VALUE_MAX), WIRE_OK);
+	before = kv_ops.digest(h.f);
+	ck_assert_int_eq(apply("streams.upgrade", "[]"), WIRE_OK);
+	ck_assert(kv_ops.rules(h.f).streams_upgraded);
+	ck_assert_uint_ne(kv_ops.digest(h.f).lo, before.lo);
+	for (size_t i = 0; (m = kv_ops.method(i)) != NULL; i++)
+		ck_assert_str_ne(m->name, "streams.upgrade");
+}
+END_TEST
+
+/* ---- alarms -------------------------------------------------------------- */
+
+/* The first releases let clients write any key. */
+START_TEST(test_key_of_an_alarm_counts_from_level_5_on)
+{
+	uint8_t text[ALARM_KEY_LEN];
+	const struct mp_span key = alarm_make_key(1, text);
+
+	ck_assert_int_eq(set_rules((uint64_t)_i, VALUE_MAX), WIRE_OK);
+	mp_buf_reset(&h.params);
+	mp_put_array(&h.params, 2);
+	mp_put_bin(&h.params, key.p, key.len);
+	mp_put_str(&h.params, "");
+	ck_assert_int_eq(kvhelp_apply(&h, "put"), WIRE_OK);
+	ck_assert_int_eq(
+	    apply("put", "['k','v']"), _i == 4 ? WIRE_OK : WIRE_NOSPACE);
+}
+END_TEST
+
+START_TEST(test_alarm_allows_new_users_from_level_8_on)
+{
+	ck_assert_int_eq(set_rules((uint64_t)_i, VALUE_MAX), WIRE_OK);
+	ck_assert_int_eq(apply("alarm.activate", "[1]"), WIRE_OK);
+	ck_assert_int_eq(apply("put", "['" REGISTRY_AUTH "','v']"),
+	    _i == 7 ? WIRE_NOSPACE : WIRE_OK);
+}
+END_TEST
+
 /* ---- names --------------------------------------------------------------- */
 
 /*
- * Names in commands that released servers know: level, name, and methods that
- * accept it.  An older server stops at an entry with an unknown name.  So a new
- * name requires a new level, and must not be added here.
+ * Names that the last release knows, with the methods that accept them.  An
+ * older server stops at an entry with an unknown name.  So a new name in a
+ * command requires a new level, and is added here only when the floor has
+ * reached that level.
  */
-static const char released[] = "1 put 0\n"
-			       "1 delete 0\n"
-			       "1 incr 0\n"
-			       "1 append 0\n"
-			       "1 txn 0\n"
-			       "1 get 0\n"
-			       "1 list 0\n"
-			       "2 history.compact 0\n"
-			       "1 watch.next 0\n"
-			       "1 lease.grant 0\n"
-			       "1 lease.renew 0\n"
-			       "1 lease.revoke 0\n"
-			       "1 lease.show 0\n"
-			       "1 lease.list 0\n"
-			       "1 lock 0\n"
-			       "1 unlock 0\n"
-			       "1 lock.list 0\n"
-			       "1 lock.wait 0\n"
-			       "1 session 66733\n"
-			       "1 seq 66733\n"
-			       "1 ack 66733\n"
-			       "1 since 76773\n"
-			       "1 if_absent 1\n"
-			       "1 if_rev 13\n"
-			       "1 if_value 1\n"
-			       "1 if_changed 1\n"
-			       "1 append 1\n"
-			       "1 prev 43\n"
-			       "1 from 80008\n"
-			       "1 to 80008\n"
-			       "1 after 8008\n"
-			       "1 limit 89048\n"
-			       "2 reverse 80008\n"
-			       "2 sort 80008\n"
-			       "2 min_mod_rev 80008\n"
-			       "2 max_mod_rev 80008\n"
-			       "2 min_create_rev 80008\n"
-			       "2 max_create_rev 80008\n"
-			       "1 rev c\n"
-			       "2 keys_only 80008\n"
-			       "2 count 80008\n"
-			       "1 read 980c\n"
-			       "1 max_stale c\n"
-			       "1 state 4\n"
-			       "1 group 7ff7f\n"
-			       "1 progress 40\n"
-			       "1 prefix 40\n"
-			       "1 wait 10040\n"
-			       "1 lease 16001\n"
-			       "2 lease 100\n"
-			       "1 ttl 22001\n"
-			       "1 if_lock 20013\n"
-			       "1 if_token 20013\n"
-			       "1 slots 2000\n"
-			       "1 shared 2000\n"
-			       "1 queue 2000\n"
-			       "1 holder 2000\n"
-			       "1 host 2000\n"
-			       "1 pid 2000\n"
-			       "1 order 10000\n"
-			       "1 changed 10000\n"
-			       "1 key 27\n"
-			       "1 value 21\n"
-			       "1 op 20\n"
-			       "1 rev 20\n"
-			       "1 mod_rev 20\n"
-			       "1 create_rev 20\n"
-			       "1 version 20\n"
-			       "1 exists 20\n"
-			       "1 lock 20\n"
-			       "1 token 20\n"
-			       "2 lease 20\n"
-			       "2 prefix 22\n"
-			       "2 from 22\n"
-			       "2 to 22\n"
-			       "1 append 1\n"
-			       "1 lease 1\n"
-			       "2 ttl 1\n"
-			       "2 keep_value 1\n"
-			       "2 keep_lease 1\n"
-			       "2 prev 3\n"
-			       "1 prefix 8\n"
-			       "1 put 0\n"
-			       "1 del 0\n"
-			       "1 get 0\n"
-			       "1 range 0\n"
-			       "2 txn 0\n"
-			       "1 group ffffffff\n"
-			       "1 read ffa81e00\n"
-			       "1 max_stale ffa81e00\n"
-			       "1 session 1fd\n"
-			       "1 seq 1fd\n"
-			       "1 ack 1fd\n"
-			       "1 since 1fd\n"
-			       "1 partition 1\n"
-			       "1 count 2\n"
-			       "1 time 2\n"
-			       "1 producer 2\n"
-			       "1 epoch 2\n"
-			       "1 seq 2\n"
-			       "1 retention_ms 24\n"
-			       "1 retention_bytes 24\n"
-			       "1 bytes 400\n"
-			       "1 wait 400\n"
-			       "1 least 400\n"
-			       "1 limit 1200\n"
-			       "1 after 1200\n"
-			       "1 append 0\n"
-			       "1 stream.append 0\n"
-			       "1 stream.create 0\n"
-			       "1 stream.delete 0\n"
-			       "1 stream.trim 0\n"
-			       "1 stream.keep 0\n"
-			       "1 stream.producer 0\n"
-			       "1 stream.commit 0\n"
-			       "1 stream.forget 0\n"
-			       "1 stream.topics 0\n"
-			       "1 stream.read 0\n"
-			       "1 stream.find 0\n"
-			       "1 stream.positions 0\n";
+static const char released[] =
+    "put delete incr append txn get list history.compact history.erase "
+    "keys.hash keys.usage alarm.activate alarm.deactivate alarm.list "
+    "clients.block watch.next lease.grant lease.renew lease.revoke lease.show "
+    "lease.list lock unlock lock.list lock.wait job.take job.renew job.end "
+    "job.retry job.queues session:c6f66733 seq:c6f66733 ack:c6f66733 "
+    "since:c6f76773 if_absent:1 if_rev:13 if_value:1 if_changed:1 append:1 "
+    "prev:43 from:80008 to:80008 after:21008008 limit:1089048 reverse:80008 "
+    "sort:80008 min_mod_rev:80008 max_mod_rev:80008 min_create_rev:80008 "
+    "max_create_rev:80008 rev:c keys_only:80008 count:80008 read:3900980c "
+    "max_stale:2000000c state:4 group:fff7ff7f progress:40 prefix:40 state:40 "
+    "stale:40 checkpoints:40 prev_optional:40 from:40 to:40 wait:110040 "
+    "lease:16001 lease:100 ttl:522001 if_lock:20013 if_token:20013 slots:2000 "
+    "shared:2000 queue:2000 holder:2000 host:2000 pid:2000 order:10000 "
+    "changed:10000 claim:700000 id:600000 attempts:520000 delay:420000 "
+    "drain:100000 status:400000 next:400000 override:500000 "
+    "max_running:500000 final:400000 from_token:8000 depth:20000000 "
+    "separator:20000000 key:27 value:21 op:20 rev:20 mod_rev:20 create_rev:20 "
+    "version:20 exists:20 lock:20 token:20 lease:20 prefix:22 from:22 to:22 "
+    "append:1 lease:1 ttl:1 keep_value:1 keep_lease:1 prev:3 prefix:8 put del "
+    "get range txn group:ffffffff read:ffa81e00 max_stale:ffa81e00 "
+    "session:1fd seq:1fd ack:1fd since:1fd partition:1 count:2 time:2 "
+    "producer:2 epoch:2 seq:2 retention_ms:24 retention_bytes:24 bytes:400 "
+    "wait:400 least:400 limit:1200 after:1200 term:2080 members:1000 "
+    "retention_ms:8000 retention_bytes:8000 version:8004 cleanup:8004 "
+    "lag_ms:8004 tombstone_ms:8004 lag_max_ms:8004 run:60000 count:20000 "
+    "time:20000 pieces:40000 tombstones:40000 brief:400 owner:82 "
+    "transaction:82 timeout_ms:82 commit:100000 term:200000 uncommitted:c00 "
+    "pending:1000 wait:40000000 term:400100 generation:402180 topic_id:c01e "
+    "restore:8017 at:3 time:1 aborted:2 compacted:2 hidden:200 exact:200 "
+    "resume:2 topic_id:c00 from:800 brief:200 partitions:1000 fit:3 "
+    "shared:400 append stream.append stream.create stream.delete stream.trim "
+    "stream.keep stream.producer stream.commit stream.members stream.reset "
+    "stream.forget stream.fence stream.configure stream.clean stream.rewrite "
+    "stream.replace stream.end stream.overdue stream.held stream.producers "
+    "stream.dirty stream.topics stream.read stream.find stream.changes "
+    "stream.positions ";
 
 static void
 print_words(FILE *f, const char *(*word)(size_t, unsigned *, uint32_t *))
@@ -233,9 +247,12 @@ print_words(FILE *f, const char *(*word)(size_t, unsigned *, uint32_t *))
 	uint32_t level;
 
 	for (size_t i = 0; (name = word(i, &methods, &level)) != NULL; i++) {
-		ck_assert_uint_ge(level, 1);
-		if (level <= 3)
-			fprintf(f, "%u %s %x\n", level, name, methods);
+		ck_assert(level == 0 ||
+			  (level > FSM_LEVEL_FLOOR && level <= FSM_LEVEL_LAST));
+		if (level == 0 && methods == 0)
+			fprintf(f, "%s ", name);
+		else if (level == 0)
+			fprintf(f, "%s:%x ", name, methods);
 	}
 }
 
@@ -267,7 +284,9 @@ option_word(size_t i, unsigned *methods, uint32_t *level)
 	    KV_LIST, KV_INCR, KV_TXN, KV_WATCH, KV_NO_METHOD, KV_LEASE_GRANT,
 	    KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASE_SHOW, KV_LEASE_LIST,
 	    KV_LOCK, KV_UNLOCK, KV_LOCK_LIST, KV_LOCK_WAIT, KV_APPEND,
-	    KV_COMPACT, KV_RANGE};
+	    KV_COMPACT, KV_RANGE, KV_JOB_TAKE, KV_JOB_RENEW, KV_JOB_END,
+	    KV_JOB_RETRY, KV_JOB_QUEUES, KV_ALARM_ACTIVATE, KV_ALARM_DEACTIVATE,
+	    KV_ALARM_LIST, KV_HASH, KV_USAGE, KV_ERASE, KV_BLOCK};
 	const char *name = kvargs_option_name(i, level);
 
 	*methods = 0;
@@ -293,39 +312,6 @@ START_TEST(test_new_names_require_a_new_level)
 	fclose(f);
 	ck_assert_str_eq(text, released);
 	free(text);
-}
-END_TEST
-
-static void
-assert_older(const char *where, const char *word)
-{
-	struct wire_error e = {.status = WIRE_USAGE};
-
-	(void)snprintf(
-	    e.message, sizeof(e.message), "%s has no '%s'", where, word);
-	e.reason = wire_reason_of_text(e.status, e.message);
-	ck_assert_msg(wire_is_older("txn", &e), "%s", e.message);
-}
-
-/* raftctl can distinguish an older server from a misspelt name. */
-START_TEST(test_client_recognises_errors_of_older_servers)
-{
-	static const char *const where[] = {
-	    "put", "del", "get", "range", NULL, "a comparison"};
-	unsigned in;
-	const char *name;
-	uint32_t level;
-
-	for (size_t i = 0; (name = txn_word(i, &in, &level)) != NULL; i++) {
-		if (level > 1 && in == 0)
-			assert_older("a transaction", name);
-		for (unsigned k = 0; k < 6 && level > 1; k++)
-			if ((in >> k & 1) != 0)
-				assert_older(where[k], name);
-	}
-	for (size_t i = 0; (name = kvargs_option_name(i, &level)) != NULL; i++)
-		if (level > 1 && kvargs_option_is_for(i, KV_RANGE))
-			assert_older("range", name);
 }
 END_TEST
 
@@ -486,6 +472,16 @@ START_TEST(test_a_restored_state_waits_for_its_start)
 }
 END_TEST
 
+/* raftsnap advances a state at the level of its backup, which is _i. */
+START_TEST(test_jump_of_ids_depends_on_the_level)
+{
+	ck_assert_int_eq(set_rules((uint64_t)_i, VALUE_MAX), WIRE_OK);
+	kvstore_advance(h.f, 100, 100);
+	ck_assert_uint_eq(h.f->leases.last_id, _i < 2 ? 0 : 100);
+	ck_assert_uint_eq(h.f->locks.last_order, _i < 4 ? 0 : 100);
+}
+END_TEST
+
 /* ---- a recovered cluster ------------------------------------------------ */
 
 static enum wire_status
@@ -616,14 +612,6 @@ put_with_ttl(void)
 
 START_TEST(test_txn_puts_a_key_with_a_ttl)
 {
-	struct fsm_command c = {.method = mp_span("txn", 3)};
-	struct fsm_traits t;
-
-	put_with_ttl();
-	c.params = mp_span(h.params.data, h.params.len);
-	ck_assert_int_eq(kv_ops.accept(&c, &t, NULL, NULL), WIRE_OK);
-	ck_assert_uint_eq(t.level, 2);
-	ck_assert_int_eq(kvhelp_apply(&h, "txn"), WIRE_USAGE);
 	ck_assert_int_eq(set_rules(2, VALUE_MAX), WIRE_OK);
 	put_with_ttl();
 	ck_assert_int_eq(kvhelp_apply(&h, "txn"), WIRE_OK);
@@ -631,11 +619,6 @@ START_TEST(test_txn_puts_a_key_with_a_ttl)
 	h.stamp += 501;
 	ck_assert_int_eq(kv_ops.advance(h.f, ++h.index, h.stamp), WIRE_OK);
 	ck_assert_uint_eq(h.f->keys, 0);
-	begin_txn(1);
-	put_key("get", 1, "k");
-	c.params = mp_span(h.params.data, h.params.len);
-	ck_assert_int_eq(kv_ops.accept(&c, &t, NULL, NULL), WIRE_OK);
-	ck_assert_uint_eq(t.level, 1);
 }
 END_TEST
 
@@ -886,6 +869,35 @@ START_TEST(test_busy_error_is_not_stored_in_the_session)
 }
 END_TEST
 
+#define RETRIED "{'session':'s','seq':1}]"
+
+START_TEST(test_repeated_error_keeps_its_reason)
+{
+	static const struct {
+		const char *method, *params;
+		enum wire_reason reason;
+	} cases[] = {
+	    {"history.compact", "[9," RETRIED, WIRE_REASON_FUTURE},
+	    {"history.compact", "[0," RETRIED, WIRE_REASON_UNCOMPACTED},
+	    {"txn",
+		"[{'then':[{'del':{'key':'k'}},"
+		"{'txn':{'then':[{'put':{'key':'k','value':''}}]}}]}," RETRIED,
+		WIRE_REASON_TWICE},
+	    {"lease.renew", "[7," RETRIED, WIRE_REASON_NONE},
+	};
+
+	ck_assert_int_eq(set_rules(FSM_LEVEL_LAST, VALUE_MAX), WIRE_OK);
+	for (int attempt = 0; attempt < 2; attempt++) {
+		h.err = (struct wire_error){0};
+		ck_assert_int_ne(
+		    apply(cases[_i].method, cases[_i].params), WIRE_OK);
+		ck_assert_int_eq(h.err.reason, cases[_i].reason);
+		ck_assert_uint_eq(
+		    RB_ROOT(&h.f->sessions.tree)->outcome_count, 1);
+	}
+}
+END_TEST
+
 /* Another release may use a different text, but must have the same digest. */
 START_TEST(test_digest_ignores_the_text_of_errors)
 {
@@ -971,12 +983,22 @@ main(void)
 	tcase_add_loop_test(tc, test_level_1_matches_the_first_release, 0, 3);
 	tcase_add_test(tc, test_the_level_rises_and_never_falls);
 	tcase_add_test(tc, test_unknown_level_is_a_fatal_error);
+	tcase_add_test(tc, test_rules_of_the_first_level_are_ignored);
+	tcase_add_loop_test(
+	    tc, test_rules_have_a_wall_clock_from_level_4_on, 3, 5);
+	tcase_add_loop_test(
+	    tc, test_only_a_new_cluster_gets_the_flag_by_a_rise, 0, 5);
+	tcase_add_test(tc, test_streams_upgrade_is_applied_but_not_offered);
+	tcase_add_loop_test(
+	    tc, test_key_of_an_alarm_counts_from_level_5_on, 4, 6);
+	tcase_add_loop_test(
+	    tc, test_alarm_allows_new_users_from_level_8_on, 7, 9);
 	tcase_add_test(tc, test_new_names_require_a_new_level);
-	tcase_add_test(tc, test_client_recognises_errors_of_older_servers);
 	tcase_add_test(tc, test_saved_state_contains_the_level);
 	tcase_add_test(tc, test_empty_state_contains_the_level);
 	tcase_add_loop_test(
 	    tc, test_a_restored_state_waits_for_its_start, 0, 2);
+	tcase_add_loop_test(tc, test_jump_of_ids_depends_on_the_level, 1, 5);
 	tcase_add_loop_test(tc, test_recovery_issues_no_number_twice, 1, 5);
 	tcase_add_loop_test(
 	    tc, test_a_renamed_key_keeps_its_time_to_live, 1, 3);
@@ -987,6 +1009,7 @@ main(void)
 	tcase_add_loop_test(tc, test_txn_limits_the_bytes_that_it_copies, 0, 4);
 	tcase_add_test(tc, test_no_command_of_a_long_run_uses_much_memory);
 	tcase_add_test(tc, test_busy_error_is_not_stored_in_the_session);
+	tcase_add_loop_test(tc, test_repeated_error_keeps_its_reason, 0, 4);
 	tcase_add_loop_test(tc, test_digest_ignores_the_text_of_errors, 1, 3);
 	tcase_add_loop_test(tc, test_stored_results_are_limited_in_bytes, 1, 3);
 	suite_add_tcase(s, tc);

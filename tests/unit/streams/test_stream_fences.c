@@ -2,6 +2,7 @@
  * test_stream_fences.c - generations of readers, and the limits for positions
  * and producers.
  */
+#include "raftctl/lib/wire/old_levels.h"
 #include "tests/common/suite.h"
 #include "tests/unit/streams/streamhelp.h"
 
@@ -212,7 +213,7 @@ START_TEST(test_new_batch_makes_its_producer_the_youngest)
 {
 	add_producers(part(), STREAM_PRODUCERS_OWN);
 	add_producers(part(), 1);
-	f->rules.level = FSM_LEVEL_BOUNDS;
+	set_level_of(f, FSM_LEVEL_BOUNDS);
 	ck_assert_int_eq(stream_store_batch(f, part(),
 			     &(struct stream_args){.producer = 9999}, 0),
 	    0);
@@ -245,7 +246,7 @@ END_TEST
 
 START_TEST(test_idle_producers_expire_from_level_15_on)
 {
-	set_level(_i == 0 ? FSM_LEVEL_HELD_STREAMS : FSM_LEVEL_YEARS);
+	set_level(_i == 0 ? FSM_LEVEL_TIMERS : FSM_LEVEL_YEARS);
 	subject = "t";
 	MUST("stream.append", "# d producer epoch seq", 0, 1, 0, 0);
 	pass_time(HOUR_MS);
@@ -260,7 +261,7 @@ START_TEST(test_only_the_reader_of_a_topic_stays)
 {
 	static const char *const others[] = {"t", "tt@a", "u@a", "u@b", "t@b"};
 
-	set_level(_i == 0 ? FSM_LEVEL_HELD_STREAMS : FSM_LEVEL_YEARS);
+	set_level(_i == 0 ? FSM_LEVEL_TIMERS : FSM_LEVEL_YEARS);
 	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
 		subject = others[i];
 		ck_assert_int_eq(commit_many(i < 3 ? "t" : "u", 1, 5), WIRE_OK);

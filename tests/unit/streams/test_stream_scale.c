@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftctl/lib/wire/topic_part.h"
 #include "tests/common/suite.h"
 #include "tests/unit/streams/streamhelp.h"
@@ -492,7 +493,7 @@ START_TEST(test_image_keeps_its_level)
 {
 	struct mp_buf wanted;
 
-	f->rules.level = FSM_LEVEL_BOUNDS;
+	set_level_of(f, FSM_LEVEL_BOUNDS);
 	fill_group();
 	begin_image(&wanted);
 	mp_buf_reset(&args);

@@ -2,6 +2,7 @@
  * test_stream_txn.c - transactions of a stream group.
  */
 #include "raftctl/lib/wire/fixed_tables.h"
+#include "raftctl/lib/wire/old_levels.h"
 #include "tests/common/suite.h"
 #include "tests/unit/streams/streamhelp.h"
 
@@ -442,7 +443,7 @@ END_TEST
 
 START_TEST(test_list_of_members_reports_the_feature_level)
 {
-	replica->rules.level = 4;
+	set_level_of(replica, 4);
 	subject = "";
 	ck_assert_int_eq(query("stream.positions", "members", 1), WIRE_OK);
 	ck_assert_int_eq(replied("level"), 4);
@@ -451,7 +452,8 @@ END_TEST
 
 START_TEST(test_deleted_topic_leaves_its_transactions)
 {
-	f->rules.level = replica->rules.level = FSM_LEVEL_LAST;
+	set_level_of(f, FSM_LEVEL_LAST);
+	set_level_of(replica, FSM_LEVEL_LAST);
 	(void)write_in("b", 4);
 	end("b", 4, false);
 	(void)write_in("a", 5);
@@ -630,14 +632,10 @@ commit_with_epoch(uint64_t epoch)
 START_TEST(test_epoch_of_a_position_is_saved_and_digested)
 {
 	struct fsm_digest before;
-	struct fsm_traits traits;
 
 	set_level(FSM_LEVEL_TIMERS);
 	ck_assert_int_eq(commit_with_epoch(0), WIRE_OK);
 	ck_assert_int_eq(replica->reader[0]->position[0]->epoch, 0);
-	ck_assert_int_eq(
-	    stream_ops.accept(&entry[last], &traits, NULL, NULL), WIRE_OK);
-	ck_assert_uint_eq(traits.level, FSM_LEVEL_TIMERS);
 	before = stream_readers_digest(f);
 	ck_assert_int_eq(commit_with_epoch(INT32_MAX), WIRE_OK);
 	ck_assert_int_eq(replica->reader[0]->position[0]->epoch, INT32_MAX);

@@ -3,7 +3,6 @@
  */
 #include "raftd/fsm/kv/store/erase_history.h"
 
-#include "raftctl/lib/wire/feature_level.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 
 enum wire_status
@@ -34,13 +33,12 @@ erase_history(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 void
 erase_history_tick(struct fsm *f)
 {
-	if (f->rules.level >= FSM_LEVEL_ERASURE && !f->rules.unstarted)
+	if (!f->old.ticks_keep_sessions && !f->rules.unstarted)
 		sessions_expire(&f->sessions, f->time);
 }
 
 bool
 erase_history_has_replies(const struct fsm *f)
 {
-	return f->rules.level >= FSM_LEVEL_ERASURE &&
-	       sessions_have_records(&f->sessions);
+	return sessions_have_records(&f->sessions);
 }

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "raftctl/lib/wire/blocks.h"
+#include "raftctl/lib/wire/old_levels.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/store/alarm_record.h"
@@ -52,10 +53,11 @@ static_assert(FSM_HISTORY_WEIGHT <= KV_HISTORY_BYTES_MAX / 2,
  * with releases that had no leases.
  */
 static struct fsm_digest
-state_digest(const struct fsm *f, uint32_t level, struct fsm_digest sum,
-    uint64_t keys, struct fsm_digest sessions, struct fsm_digest leases,
+state_digest(const struct fsm *f, struct fsm_digest sum, uint64_t keys,
+    struct fsm_digest sessions, struct fsm_digest leases,
     struct fsm_digest locks)
 {
+	const uint32_t level = f->rules.level;
 	uint64_t n[14] = {sum.lo, sum.hi, keys, f->rev, f->time, sessions.lo,
 	    sessions.hi, leases.lo, leases.hi, locks.lo, locks.hi, level,
 	    f->rules.value_max | (uint64_t)f->rules.unstarted << 32,
@@ -69,17 +71,10 @@ state_digest(const struct fsm *f, uint32_t level, struct fsm_digest sum,
 }
 
 struct fsm_digest
-kvstore_digest_at(const struct fsm *f, uint32_t level)
-{
-	return state_digest(f, level, f->sum, f->keys,
-	    sessions_digest(&f->sessions), leases_digest(&f->leases),
-	    locks_digest(&f->locks));
-}
-
-struct fsm_digest
 kvstore_digest(const struct fsm *f)
 {
-	return kvstore_digest_at(f, f->rules.level);
+	return state_digest(f, f->sum, f->keys, sessions_digest(&f->sessions),
+	    leases_digest(&f->leases), locks_digest(&f->locks));
 }
 
 struct fsm_digest
@@ -96,9 +91,8 @@ kvstore_recount(const struct fsm *f)
 		digest_add(&sum, record_digest(r));
 		keys++;
 	}
-	return state_digest(f, f->rules.level, sum, keys,
-	    sessions_recount(&f->sessions), leases_recount(&f->leases),
-	    locks_recount(&f->locks));
+	return state_digest(f, sum, keys, sessions_recount(&f->sessions),
+	    leases_recount(&f->leases), locks_recount(&f->locks));
 }
 
 static void
@@ -113,8 +107,7 @@ init_state(struct fsm *f, uint32_t group)
 	sessions_init(&f->sessions);
 	leases_init(&f->leases);
 	locks_init(&f->locks);
-	level_enter(f, (struct fsm_rules){.level = FSM_LEVEL_FIRST,
-			   .value_max = WIRE_VALUE_LEN_MAX});
+	level_enter(f, old_rules_initial());
 	f->history.bytes_max = f->history.bytes_goal = KV_HISTORY_BYTES_MAX;
 }
 
@@ -658,8 +651,7 @@ kvstore_add_change(struct fsm *f, struct record *r)
 void
 kvstore_advance(struct fsm *f, uint64_t revs, uint64_t ids)
 {
-	bool has_leases =
-	    kvstore_has_leases(f) || f->rules.level >= FSM_LEVEL_SECOND;
+	bool has_leases = kvstore_has_leases(f) || !f->old.unused_ids_stay;
 
 	assert(revs <= INT64_MAX - f->rev);
 	if (revs > 0) {
@@ -676,8 +668,7 @@ kvstore_advance(struct fsm *f, uint64_t revs, uint64_t ids)
 		f->locks.changes += ids;
 	/* A client may still be waiting with a place (lock.h) that was lost.  A
 	 * new place must not get the same order number. */
-	if (f->rules.level >= FSM_LEVEL_CLOCK &&
-	    ids <= INT64_MAX - f->locks.last_order)
+	if (!f->old.lock_orders_stay && ids <= INT64_MAX - f->locks.last_order)
 		f->locks.last_order += ids;
 	f->locks.floor = f->locks.changes;
 }

@@ -139,6 +139,7 @@
 #include "raftd/fsm/kv/store/ring.h"
 #include "raftd/fsm/kv/store/slab.h"
 #include "raftd/fsm/kv/store/tree.h"
+#include "raftd/fsm/old_rules.h"
 #include "raftd/fsm/session.h"
 
 #define KV_HISTORY_MARKS 64
@@ -203,6 +204,7 @@ struct fsm {
 	struct kv_image *image;	     /* image that is being read, or NULL */
 	struct progress *progress;   /* progress of long queries, or NULL */
 	struct paused_entry *paused; /* partly applied entry, or NULL */
+	struct old_rules old;	     /* follows from rules.level */
 	uint32_t step_keys;	     /* PAUSED_STEP_KEYS; only tests lower it */
 	/* a change ran out of memory halfway; no more entries may be applied */
 	bool broken;
@@ -271,8 +273,6 @@ const struct record *kvstore_version_at(
     const struct record *newest, uint64_t rev);
 
 struct fsm_digest kvstore_digest(const struct fsm *);
-/* Return the digest that the state would have at another feature level. */
-struct fsm_digest kvstore_digest_at(const struct fsm *, uint32_t level);
 /*
  * Compute the digest of the state from all records.  Tests compare the result
  * with kvstore_digest().
@@ -290,7 +290,6 @@ bool kvstore_check(const struct fsm *);
 int kvsave_begin(struct fsm *);
 int kvsave_read(struct fsm *, struct mp_buf *b, size_t want);
 void kvsave_end(struct fsm *);
-bool kvsave_lower_label(const struct fsm *, struct fsm_label *);
 /* Write the whole saved form in one call. */
 int kvsave_all(
     struct fsm *, int (*write)(void *ctx, const void *, size_t), void *ctx);

@@ -11,7 +11,6 @@
 #include "raftctl/lib/wire/job_keys.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/store/kvstore.h"
-#include "raftd/fsm/kv/store/level.h"
 
 static int
 compare_id(const struct lease *a, const struct lease *b)
@@ -222,7 +221,7 @@ uint32_t
 leases_limit(const struct fsm *f, enum lease_purpose purpose)
 {
 	const uint32_t reserves =
-	    f->rules.level >= FSM_LEVEL_ERASURE ? (uint32_t)purpose : 0;
+	    f->old.no_lease_reserves ? 0 : (uint32_t)purpose;
 
 	return f->leases.limit + reserves * f->leases.reserve;
 }
@@ -313,7 +312,7 @@ lease_renew(struct fsm *f, struct lease *l)
 struct lease *
 timer_grant(struct fsm *f, uint64_t ttl, bool automatic)
 {
-	assert(f->rules.level >= FSM_LEVEL_TIMERS);
+	assert(!f->old.no_timers);
 	return grant_next(f, LEASE_TIMER, ttl, automatic);
 }
 
@@ -323,8 +322,8 @@ lease_is_timer_key(const struct fsm *f, struct mp_span key)
 	struct job_name name;
 	enum job_part part;
 
-	return f->rules.level >= FSM_LEVEL_TIMERS &&
-	       job_key_read(key, &name, &part) && part == JOB_PART_TAKEN;
+	return !f->old.no_timers && job_key_read(key, &name, &part) &&
+	       part == JOB_PART_TAKEN;
 }
 
 struct lease *
@@ -565,9 +564,7 @@ leases_check(const struct fsm *f)
 		RB_FOREACH (l, lease_id_tree, &t->by_id[kind]) {
 			if (!check_lease_keys(l) || l->kind != kind ||
 			    (l->name != NULL &&
-				timer_find(f, l->name->key) != l) ||
-			    (f->rules.level < FSM_LEVEL_SECOND &&
-				l->id > t->last_id))
+				timer_find(f, l->name->key) != l))
 				return false;
 			ids++;
 			with_keys += l->key_count > 0;

@@ -1,6 +1,6 @@
 /*
- * level.h - change the feature level of the store.  The levels are listed in
- * raftctl/lib/wire/feature_level.h.
+ * level.h - change the feature level of the store, and with it the old rules
+ * that apply (raftd/fsm/old_rules.h).
  */
 #ifndef RAFTD_FSM_KV_STORE_LEVEL_H
 #define RAFTD_FSM_KV_STORE_LEVEL_H
@@ -20,7 +20,7 @@ enum wire_status level_apply(
     struct fsm *, struct mp_span params, struct wire_error *err);
 
 struct kv_args;
-/* Apply the command streams.upgrade. */
+/* Apply the command streams.upgrade, which earlier releases have logged. */
 enum wire_status level_upgrade_streams(struct fsm *, const struct kv_args *,
     struct mp_buf *reply, struct wire_error *);
 
