@@ -3,6 +3,7 @@
  */
 #include <inttypes.h>
 
+#include "raftctl/lib/wire/feature_level.h"
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/records/retains.h"

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#include "raftctl/lib/wire/feature_level.h"
 #include "raftd/host/base/base.h"
 #include "raftwal/log/record.h"
 #include "tests/sim/sim_faults.h"
@@ -100,13 +101,12 @@ floor_check_write(struct server *s, const struct job *job)
 /* ---- requests ------------------------------------------------------------ */
 
 static bool
-leads_below_floor(const struct server *s)
+leads(const struct server *s)
 {
-	return is_below_floor(s) && s->host->st.role == RAFT_LEADER &&
+	return s->host->st.role == RAFT_LEADER &&
 	       s->host->members.leads_ns != 0;
 }
 
-/* A leader may complete the reads that it has started as a follower. */
 static void
 check_reads(struct server *s)
 {
@@ -117,8 +117,7 @@ check_reads(struct server *s)
 
 	for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++)
 		TAILQ_FOREACH (r, &h->requests.queue[states[i]], link)
-			if (r->kind == REQUEST_QUERY &&
-			    r->asked_ns > h->members.leads_ns)
+			if (r->kind == REQUEST_QUERY)
 				sim_fail(s->sim,
 				    "s%u serves a read below the floor",
 				    s->number + 1);
@@ -149,16 +148,16 @@ floor_check_reply(struct server *s, const struct host_reply *reply)
 {
 	if (!server_is_up(s))
 		return;
-	if (!leads_below_floor(s)) {
-		if (s->floor.has_refused && reply->type == REPLY_RESULT &&
-		    !is_below_floor(s)) {
+	if (!is_below_floor(s)) {
+		if (s->floor.has_refused && reply->type == REPLY_RESULT) {
 			s->floor.has_refused = false;
 			mark(MARK_FLOOR_AFTER_FIRST);
 		}
 		return;
 	}
 	check_reads(s);
-	if (reply->type == REPLY_ERROR && reply->error->status == WIRE_BUSY &&
+	if (leads(s) && reply->type == REPLY_ERROR &&
+	    reply->error->status == WIRE_BUSY &&
 	    note_first_level(s) < FSM_LEVEL_FLOOR) {
 		s->floor.has_refused = true;
 		mark(MARK_FLOOR_REFUSED);
@@ -201,10 +200,11 @@ floor_check_turn(struct server *s)
 		return;
 	(void)note_first_level(s);
 	follow_proposal(s);
-	if (leads_below_floor(s)) {
-		check_reads(s);
+	if (!is_below_floor(s))
+		return;
+	check_reads(s);
+	if (leads(s))
 		check_waiting(s);
-	}
 }
 
 void

@@ -3,8 +3,8 @@
  *
  * Every new group begins below the floor.  These rules hold in all profiles:
  *
- *  - A leader below the floor writes no command other than `rules`, and starts
- *    no linearizable read.
+ *  - A server below the floor starts no linearizable read.
+ *  - A leader below the floor writes no command other than `rules`.
  *  - It raises its group only after group 1 on its server has reached the
  *    floor, and never above the level of group 1.
  *  - While it waits for group 1, it refuses requests after an election timeout.

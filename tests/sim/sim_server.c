@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/wire/feature_level.h"
 #include "raftd/fsm/fsm.h"
 #include "raftd/fsm/stream/stream.h"
 #include "raftd/host/base/base.h"

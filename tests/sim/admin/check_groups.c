@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "raftctl/lib/wire/feature_level.h"
 #include "raftd/host/group/group.h"
 #include "raftd/server/children/replica_files.h"
 #include "tests/sim/admin/check_replicas.h"

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "raftctl/lib/wire/feature_level.h"
 #include "tests/sim/admin/directories.h"
 #include "tests/sim/admin/groups.h"
 #include "tests/sim/admin/machines/processes.h"

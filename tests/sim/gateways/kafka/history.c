@@ -11,7 +11,6 @@ history_new(struct world *w)
 	struct kafka_history *h = nonnull(calloc(1, sizeof(*h)));
 
 	h->world = w;
-	w->generations.must_be_stored = true;
 	h->partitions = w->conf.partitions < SIM_PARTITIONS_MAX
 			    ? (unsigned)w->conf.partitions
 			    : SIM_PARTITIONS_MAX;
