@@ -108,7 +108,7 @@ check_replicas() { # WHAT [ONLY-GROUP]
 	ok "$name: $1 then reaches the highest level" \
 	    wait_for 60 statuses_show "all(.level == $level_last)"
 	for group in ${2:-1 $(raftctl -j group ls | jq 'select(.group > 1).group')}; do
-		ok "$name: $1 has the same digest on all replicas of group $group" \
+		ok "$name: $1 has one digest in group $group" \
 		    same_hash -g "$group"
 	done
 }
