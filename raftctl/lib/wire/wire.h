@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "raftctl/lib/wire/feature_level.h"
 #include "raftctl/lib/wire/mp.h"
 
 /*
