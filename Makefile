@@ -149,10 +149,10 @@ LINT_DEPS = $(DEPS) check git clang-format clang-tidy-$(CLANG_VERSION) shellchec
 # A test of `make check` may use only these.  tests/release/install checks that.
 QUICK_DEPS = $(DEPS) check libsubunit-dev git openssl xxd procps kcat \
 	python3-msgpack python3-yaml
-# `make check-all` also tests the linters.  Earlier releases need libinih.
+# `make check-all` also tests the linters.
 CHECK_DEPS = $(QUICK_DEPS) $(LINT_DEPS) zstd iptables strace e2fsprogs xfsprogs \
 	util-linux bsdextrautils systemd zsh fish neovim python3-pynvim \
-	python3-kafka python3-confluent-kafka g++ pkgconf libinih-dev \
+	python3-kafka python3-confluent-kafka g++ pkgconf \
 	default-jre-headless
 # The packages for `make long` have their names in Debian 12.  It also needs the
 # Node.js that tests/interop/npm/package.json names, which Debian 12 lacks.
