@@ -70,8 +70,8 @@ mv real.mk Makefile
 stubs=$T/system
 mkdir -p "$stubs" raftctl/lib/program
 : >raftctl/lib/program/version.c
-for program in awk cat chmod cmp dirname env find flock grep make mkdir rm sed \
-    timeout uname; do
+for program in awk cat chmod chown cmp dirname env find flock grep make mkdir \
+    rm sed timeout uname; do
 	ln -s "$(command -v $program)" "$stubs"
 done
 stub() { # PROGRAM COMMANDS
@@ -133,6 +133,15 @@ like "make deps gets conda-forge's gcc, for this system's libraries" \
 is "that gcc adds no run-time path" "$(find .build -name specs)" ""
 ok "the next make deps needs no download" with_stubs deps DEPS=
 is "it installs nothing" "$(cat "$T/ran")" ""
+
+name="after make deps as root, the owner of the source can build and clean"
+if [ "$(id -u)" = 0 ] && chown 65534 . 2>/dev/null; then
+	provided >/dev/null 2>&1
+	is "$name" "$(find .build -name gcc -prune -o -type d ! -uid 65534 -print)" ""
+	chown 0 .
+else
+	skip "$name" "needs root"
+fi
 
 stub apt-cache 'echo Version: 16.1.0-1'
 stub apt-get "case \$* in *gcc-16*)
