@@ -55,22 +55,6 @@ ok "the backup of cron is valid" raftsnap verify backups/raftkit.[0-2][0-9]
 is "the backup of cron has the topics" \
     "$(raftsnap -g logs -j info backups/raftkit.[0-2][0-9] | jq .topics)" 1
 
-# ---- NEWS -------------------------------------------------------------------
-
-if command -v mandoc >/dev/null; then
-	page=$top/man/raftkit-upgrades.7
-	"$top/.debian/upgrade-notes" "$page" >NEWS
-	is "NEWS has the sections of the upgrade notes, and no others" \
-	    "$(sed -n 's/^ \{0,3\}\([^ ]\)/\1/p' NEWS)" \
-	    "$(sed -n '/^\.Sh UPGRADE NOTES/,/^\.Sh /s/^\.S[hs] //p' "$page" |
-	    sed '$d')"
-	is "NEWS is plain text" "$(LC_ALL=C grep -c '[^ -~]' NEWS)" 0
-	must_fail "a page without upgrade notes stops the build" 65 \
-	    "$top/.debian/upgrade-notes" "$top/man/raftkit.7"
-else
-	skip "NEWS has the upgrade notes" "mandoc is missing"
-fi
-
 # ---- removal ----------------------------------------------------------------
 
 mkdir -p root/run/systemd/system stubs

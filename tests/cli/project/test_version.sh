@@ -18,6 +18,22 @@ is "the upgrade notes have a section for this version" \
 ok "README.md gives the version" \
     grep -qF "This is version $version." "$top/README.md"
 
+# ---- the NEWS of the package ------------------------------------------------
+
+if command -v mandoc >/dev/null; then
+	page=$top/man/raftkit-upgrades.7
+	"$top/.debian/upgrade-notes" "$page" >NEWS
+	is "NEWS has the sections of the upgrade notes, and no others" \
+	    "$(sed -n 's/^ \{0,3\}\([^ ]\)/\1/p' NEWS)" \
+	    "$(sed -n '/^\.Sh UPGRADE NOTES/,/^\.Sh /s/^\.S[hs] //p' "$page" |
+	    sed '$d')"
+	is "NEWS is plain text" "$(LC_ALL=C grep -c '[^ -~]' NEWS)" 0
+	must_fail "a page without upgrade notes stops the build" 65 \
+	    "$top/.debian/upgrade-notes" "$top/man/raftkit.7"
+else
+	skip "NEWS has the upgrade notes" "mandoc is missing"
+fi
+
 # ---- an installation over other versions ------------------------------------
 
 # Use the finished build as it is, whatever its compiler and flags.
