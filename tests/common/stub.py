@@ -10,9 +10,10 @@
 #				return the objects in turn, counted per method,
 #				and repeat the last one.  If an object has a
 #				member named after the method, return only that
-#				member; a string is returned as an error.  With
-#				the string WAIT, the request waits until the
-#				client cancels it
+#				member; a string is returned as an error, and so
+#				is an object with the member "code".  With the
+#				string WAIT, the request waits until the client
+#				cancels it
 #
 # PATH is a Unix socket.  The stub always responds to hello, as raftd does.
 
@@ -34,6 +35,8 @@ def next_answer(method, answers):
     told[method] = at + 1
     result = answers[min(at, len(answers) - 1)]
     result = result.get(method, result)
+    if isinstance(result, dict) and "code" in result:
+        return [result, None]
     return [[0, result], None] if isinstance(result, str) else [None, result]
 
 

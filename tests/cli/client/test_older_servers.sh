@@ -9,7 +9,8 @@ if [ -z "$python" ]; then
 	end
 fi
 
-jq -nc '[{list: "USAGE: no such option: \u0027sort\u0027",
+jq -nc '[{list: {code: "USAGE", reason: "UNKNOWN_WORD",
+	message: "no such option: \u0027sort\u0027"},
     "history.compact": "METHOD: no method \u0027history.compact\u0027",
     txn: "USAGE: put has no \u0027tll\u0027"}]' >"$T/answers"
 "$python" "$top/tests/common/stub.py" "$T/stub" "$(cat "$T/answers")" &
