@@ -406,7 +406,7 @@ respond_with_pages(const struct frame *f, struct mp_buf *b)
 	else if (mock.requests == 3)
 		put_page(f, b, 6, "a", true);
 	else
-		put_page(f, b, rev == 6 ? 6 : 7, "raftkit/x", false);
+		put_page(f, b, rev == 6 ? 6 : 7, "b", false);
 	return true;
 }
 
@@ -417,8 +417,9 @@ START_TEST(test_list_has_one_revision)
 	mock.respond = respond_with_pages;
 	ck_assert_int_eq(raftkit_list(rk, NULL, 0, &r), RAFTKIT_OK);
 	ck_assert_uint_eq(raftkit_result_rev(r), 6);
-	ck_assert_uint_eq(raftkit_result_count(r), 1);
+	ck_assert_uint_eq(raftkit_result_count(r), 2);
 	ck_assert_str_eq(raftkit_result_record(r, 0)->key, "a");
+	ck_assert_str_eq(raftkit_result_record(r, 1)->key, "b");
 	raftkit_result_free(r);
 }
 END_TEST

@@ -269,6 +269,7 @@ START_TEST(test_log_from_a_time_without_copies_is_freed)
 	ck_assert_uint_lt(copied, KB); /* only seals */
 	ck_assert_uint_gt(disk_bytes(), 10 * MB);
 	server_close(&server);
+	failures = 0;
 	open_group();
 	host_set_space(server.host, 1024 * MB, disk_bytes());
 	pass_seconds(20);
