@@ -17,9 +17,9 @@
 #include "loadgen/load/load_results.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/thread.h"
+#include "raftctl/lib/base/time_units.h"
 #include "raftctl/lib/client/client.h"
 
-#define MS UINT64_C(1000000)
 #define CALL_MS 10000
 #define LEASE_MS 30000
 #define RENEW_MS 10000 /* renew a lease that is older than this */
@@ -136,7 +136,7 @@ begin_params(struct mp_buf *b, const char *name, uint32_t n)
 static uint64_t
 put_due_ns(const struct probes *p, uint64_t k)
 {
-	return p->zero_ns + k * PROBES_EVERY_MS * MS;
+	return p->zero_ns + k * PROBES_EVERY_MS * MS_NS;
 }
 
 static void
@@ -265,7 +265,7 @@ check_watcher(struct watcher *w, uint64_t now)
 	const uint64_t limit_ms =
 	    PROBES_SILENT_MS + 3 * client_round_trip_ms(w->client);
 
-	if (w->is_watching && now - w->last_event_ns > limit_ms * MS) {
+	if (w->is_watching && now - w->last_event_ns > limit_ms * MS_NS) {
 		client_leave(w->client);
 		w->is_watching = false;
 	}
@@ -434,7 +434,7 @@ request_lock(struct locker *l)
 		revoke_lease(l);
 		return;
 	}
-	if (!is_new && now - l->renewed_ns < RENEW_MS * MS) {
+	if (!is_new && now - l->renewed_ns < RENEW_MS * MS_NS) {
 		l->requested_ns = now;
 		begin_params(&b, l->all->lock, 1);
 		mp_put_kv_u64(&b, "lease", l->lease);
@@ -457,7 +457,7 @@ request_lock(struct locker *l)
 static bool
 is_finished(const struct probes *p, uint64_t now)
 {
-	return now > p->stopped_ns + PROBES_FINISH_MS * MS ||
+	return now > p->stopped_ns + PROBES_FINISH_MS * MS_NS ||
 	       (p->open_count == 0 &&
 		   p->received >= p->changes * p->watcher_count &&
 		   p->lockers_done == p->locker_count);
@@ -475,7 +475,7 @@ check_locker(struct locker *l, uint64_t now)
 		request_unlock(l);
 	else if (has_failed)
 		request_lock(l);
-	else if (l->held_ns != 0 && now - l->held_ns >= PROBES_EVERY_MS * MS)
+	else if (l->held_ns != 0 && now - l->held_ns >= PROBES_EVERY_MS * MS_NS)
 		release_lock(l);
 }
 
@@ -509,7 +509,7 @@ tick_cb(evutil_socket_t fd, short what, void *ctx)
 	if (p->stopped_ns == 0 && p->watcher_count > 0)
 		put_due(p, now);
 	else
-		p->next = (now - p->zero_ns) / (PROBES_EVERY_MS * MS) + 1;
+		p->next = (now - p->zero_ns) / (PROBES_EVERY_MS * MS_NS) + 1;
 	check_clients(p, now);
 	if (p->stopped_ns != 0 && is_finished(p, now)) {
 		(void)event_base_loopbreak(p->base);
@@ -623,8 +623,8 @@ fail:
 void
 probes_await(struct probes *p, uint32_t limit_ms, const volatile int *stop)
 {
-	const struct timespec moment = {.tv_nsec = 2 * (long)MS};
-	uint64_t end = mono_ns() + limit_ms * MS;
+	const struct timespec moment = {.tv_nsec = 2 * (long)MS_NS};
+	uint64_t end = mono_ns() + limit_ms * MS_NS;
 
 	while (!p->is_ready && *stop == 0 && mono_ns() < end)
 		(void)nanosleep(&moment, NULL);

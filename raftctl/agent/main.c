@@ -19,8 +19,8 @@
 #include "raftctl/agent/address.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/event_loop.h"
+#include "raftctl/lib/base/time_units.h"
 
-#define SECOND_NS 1000000000ULL
 #define IDLE_NS (5 * SECOND_NS)
 /* A new agent replaces a busy one, so that updates of OpenSSL take effect. */
 #define LIFE_NS (3600 * SECOND_NS)

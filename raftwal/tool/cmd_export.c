@@ -20,6 +20,7 @@
 
 #include "raftctl/lib/wire/mp.h"
 
+#include "raftctl/lib/base/time_units.h"
 #include "raftd/fsm/kv/kv.h"
 #include "raftd/fsm/kv/txnargs.h"
 #include "raftwal/repair/directory_info.h"
@@ -32,7 +33,6 @@
  * Times are printed in ns.  JSON numbers are exact below 2^53, and 2^53 ns is
  * more than 100 days.
  */
-#define NS_PER_MS 1000000
 
 /*
  * A set of hashes with open addressing.  0 marks a free slot and is never a
@@ -177,8 +177,8 @@ event_json(struct export *e, const struct record *r, const struct write_op *w,
 	    e->tool->encoding == SHOW_HEX ? SHOW_AUTO : e->tool->encoding;
 	json_t *o =
 	    json_pack("{s:I,s:I,s:I,s:s,s:s}", "index", (json_int_t)e->event++,
-		"time", (json_int_t)((r->stamp - e->stamp) * NS_PER_MS),
-		"process", (json_int_t)e->process, "type", type, "f", w->f);
+		"time", (json_int_t)((r->stamp - e->stamp) * MS_NS), "process",
+		(json_int_t)e->process, "type", type, "f", w->f);
 
 	(void)show_bytes(o, "key", w->key.p, w->key.len, how);
 	if (w->has_value)

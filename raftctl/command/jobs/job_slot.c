@@ -7,9 +7,9 @@
 
 #include "raftctl/command/jobs/kept_result.h"
 #include "raftctl/command/jobs/slot_steps.h"
+#include "raftctl/lib/base/time_units.h"
 #include "raftctl/lib/client/lease_times.h"
 
-#define MS_NS UINT64_C(1000000)
 #define RENEW_RETRY_MS 50 /* pause after a failed renewal */
 #define RETRY_MS 200	  /* pause after another failed request */
 /* If this many renewals before a start were slow, the next will be, too. */

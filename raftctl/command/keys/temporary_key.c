@@ -8,10 +8,10 @@
 
 #include "raftctl/command/process/run_command.h"
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/time_units.h"
 #include "raftctl/lib/client/lease_times.h"
 #include "raftctl/lib/program/child.h"
 
-#define MS_NS UINT64_C(1000000)
 /*
  * Timeout of one request while the command runs.  It is short, because this
  * process cannot handle signals or the command's exit while it waits for a

@@ -14,11 +14,11 @@
 #include "raftctl/command/process/run_command.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/event_loop.h"
+#include "raftctl/lib/base/time_units.h"
 #include "raftctl/lib/client/lease_times.h"
 #include "raftctl/lib/client/lock_holder.h"
 #include "raftctl/lib/program/child.h"
 
-#define MS_NS UINT64_C(1000000)
 #define RESPONSE_MS 1000 /* shortest time limit for the first response */
 /*
  * After the command has exited, wait this long for its leftover processes, such

@@ -23,12 +23,12 @@
 #include "raftctl/command/process/descendants.h"
 #include "raftctl/command/process/descriptors.h"
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/time_units.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/standard_streams.h"
 
 #define EXIT_OS 71
 #define EXIT_WRAPPER 125
-#define SECOND_NS UINT64_C(1000000000)
 /*
  * Time from SIGTERM to SIGKILL for processes that the command left running.
  * This default applies if the command has no deadline.

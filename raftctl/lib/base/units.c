@@ -9,8 +9,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "raftctl/lib/base/time_units.h"
+
 #define DIGITS "0123456789"
-#define SECOND_NS UINT64_C(1000000000)
 
 /* Parse the digits at s, and set *end to the text after them. */
 static int

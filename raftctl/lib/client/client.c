@@ -51,7 +51,7 @@ client_set_group(const struct client_set *set)
 void
 client_set_server_wait(struct client_set *set, uint32_t ms)
 {
-	set->connect_ns = set->stall_ns = set->greet_ns = ms * MS;
+	set->connect_ns = set->stall_ns = set->greet_ns = ms * MS_NS;
 }
 
 int
@@ -111,14 +111,15 @@ client_set_new(struct event_base *base, const struct client_config *config,
 		set->trace = traceparent_parse(
 		    mp_span(config->traceparent, strlen(config->traceparent)));
 	set->seeks_leader = config->seeks_leader && !config->explain;
-	set->connect_ns = MS * (config->connect_ms == 0 ? CONNECT_MS_DEFAULT
-							: config->connect_ms);
-	set->stall_ns =
-	    MS * (config->stall_ms == 0 ? STALL_MS_DEFAULT : config->stall_ms);
+	set->connect_ns =
+	    MS_NS *
+	    (config->connect_ms == 0 ? CONNECT_MS_DEFAULT : config->connect_ms);
+	set->stall_ns = MS_NS * (config->stall_ms == 0 ? STALL_MS_DEFAULT
+						       : config->stall_ms);
 	set->greet_ns =
-	    config->greet_ms == 0 ? set->stall_ns : MS * config->greet_ms;
+	    config->greet_ms == 0 ? set->stall_ns : MS_NS * config->greet_ms;
 	set->race_ns =
-	    MS * (config->race_ms == 0 ? RACE_MS_DEFAULT : config->race_ms);
+	    MS_NS * (config->race_ms == 0 ? RACE_MS_DEFAULT : config->race_ms);
 	set->frame_len_max = config->frame_len_max == 0 ? WIRE_ANSWER_LEN_MAX
 							: config->frame_len_max;
 	set->timer_ns = UINT64_MAX;
@@ -308,7 +309,7 @@ client_call(struct client *cl, const char *method, struct mp_span params,
 	call->flags = (uint16_t)flags;
 	call->wake.expired_cb = call_deadline_cb;
 	call->begun_ns = mono_ns();
-	call->limit_ns = call->begun_ns + timeout_ms * MS;
+	call->limit_ns = call->begun_ns + timeout_ms * MS_NS;
 	call->last_ns =
 	    flags & CLIENT_READ ? call->limit_ns : call_last_send_ns(call, 0);
 	leader_note_call(cl, method, flags);

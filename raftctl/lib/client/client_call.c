@@ -10,16 +10,16 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client_internal.h"
 
-#define BACKOFF_MIN_NS (5 * MS)
+#define BACKOFF_MIN_NS (5 * MS_NS)
 /* longest pause before a retry; much shorter than an election */
-#define BACKOFF_MAX_NS (250 * MS)
+#define BACKOFF_MAX_NS (250 * MS_NS)
 /* longest time between the cancellation of a write and its deadline, if the
  * link is fast */
-#define LAST_NS_MAX (250 * MS)
-#define NO_WAIT_NS (250 * MS) /* see CLIENT_NO_WAIT */
+#define LAST_NS_MAX (250 * MS_NS)
+#define NO_WAIT_NS (250 * MS_NS) /* see CLIENT_NO_WAIT */
 #define STALL_DOUBLINGS_MAX 6
 /* The time for a call with CLIENT_UNTIL_KNOWN doubles while it is shorter. */
-#define RENEWED_NS_MAX (8000 * MS)
+#define RENEWED_NS_MAX (8000 * MS_NS)
 
 /* ---- results of calls ------------------------------------------------- */
 
@@ -180,7 +180,7 @@ uint64_t
 call_last_send_ns(const struct call *call, uint32_t round_trip_ms)
 {
 	const uint64_t quarter_ns = (call->limit_ns - call->begun_ns) / 4;
-	const uint64_t margin_ns = LAST_NS_MAX + round_trip_ms * MS;
+	const uint64_t margin_ns = LAST_NS_MAX + round_trip_ms * MS_NS;
 
 	return call->limit_ns -
 	       (quarter_ns < margin_ns ? quarter_ns : margin_ns);
@@ -536,7 +536,7 @@ call_renew(struct call *call, uint64_t now)
 	call_unlink(call);
 	call->silent_servers = 0;
 	call->begun_ns = now;
-	call->limit_ns = now + (ns < RENEWED_NS_MAX ? 2 * ns + MS : ns);
+	call->limit_ns = now + (ns < RENEWED_NS_MAX ? 2 * ns + MS_NS : ns);
 	call->last_ns = call_last_send_ns(call, 0);
 	call_queue(call);
 }
@@ -569,7 +569,7 @@ call_deadline_cb(struct deadline *d)
 /* ---- a server that is overloaded ----------------------------------------- */
 
 /* A call that may wait keeps this much time, in addition to what it needs. */
-#define SPARE_NS (2000 * MS)
+#define SPARE_NS (2000 * MS_NS)
 
 bool
 call_server_has_queue(const struct client *cl, uint64_t since_ns)
@@ -622,7 +622,7 @@ void
 call_handle_waiting(struct conn *c, struct mp_span params)
 {
 	const uint64_t now_ns = mono_ns();
-	const uint64_t read_ns = c->round_trip_ms * MS;
+	const uint64_t read_ns = c->round_trip_ms * MS_NS;
 	const bool has_late_calls = now_ns - c->late_ns < 5 * WIRE_WAITING_NS;
 	struct mp_cur cur = mp_cur_span(params);
 	uint64_t write_ms = 0, write_ns, needed_ns;
@@ -632,7 +632,7 @@ call_handle_waiting(struct conn *c, struct mp_span params)
 	c->waiting_ns = now_ns;
 	if (mp_read_array(&cur, &count) == 0 && count > 0)
 		(void)mp_read_u64(&cur, &write_ms);
-	write_ns = read_ns + MIN(write_ms, UINT32_MAX) * MS;
+	write_ns = read_ns + MIN(write_ms, UINT32_MAX) * MS_NS;
 	needed_ns = now_ns + 2 * WIRE_WAITING_NS + write_ns + SPARE_NS;
 	extend_calls(&c->calls, needed_ns, c->round_trip_ms);
 	extend_calls(&c->client->queue, needed_ns, 0);

@@ -9,7 +9,7 @@
 #include "raftctl/lib/client/client_internal.h"
 
 /* A slow link behind a proxy looks like silence until the greeting arrives. */
-#define REDIAL_MIN_NS (4000 * MS)
+#define REDIAL_MIN_NS (4000 * MS_NS)
 
 /* ---- failures --------------------------------------------------------- */
 

@@ -14,13 +14,13 @@
 #include <event2/event_struct.h>
 #include <sys/queue.h>
 
+#include "raftctl/lib/base/time_units.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/deadline.h"
 #include "raftctl/lib/client/endpoint.h"
 #include "raftctl/lib/client/tls_environment.h"
 #include "raftctl/lib/wire/frame.h"
 
-#define MS 1000000ull
 #define CLIENT_OUT_MAX (1024 * 1024) /* limit of unsent bytes per connection */
 /* largest number of read(2) calls per connection and turn of the event loop */
 #define CLIENT_READS_MAX 8

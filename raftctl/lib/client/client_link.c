@@ -24,7 +24,8 @@ static void
 set_round_trip(struct conn *c, uint64_t ns, bool is_certain)
 {
 	struct link_delay *d = c->client->set->delay;
-	const uint32_t ms = ns < WIRE_SLOW_MS * MS ? 0 : (uint32_t)(ns / MS);
+	const uint32_t ms =
+	    ns < WIRE_SLOW_MS * MS_NS ? 0 : (uint32_t)(ns / MS_NS);
 
 	c->round_trip_ms = ms;
 	if (d == NULL)
@@ -43,7 +44,7 @@ link_note_connected(struct conn *c)
 	if (getsockopt(c->fd, IPPROTO_TCP, TCP_INFO, &info, &len) < 0)
 		return;
 	c->connect_trip_ns = info.tcpi_rtt * UINT64_C(1000);
-	if (c->connect_trip_ns >= WIRE_SLOW_MS * MS)
+	if (c->connect_trip_ns >= WIRE_SLOW_MS * MS_NS)
 		set_round_trip(c, c->connect_trip_ns, true);
 }
 
@@ -88,7 +89,7 @@ link_note_closed(struct conn *c)
 uint64_t
 link_limit_ns(const struct conn *c, uint64_t fast_ns)
 {
-	return fast_ns + RESPONSE_TRIPS * MS * c->round_trip_ms;
+	return fast_ns + RESPONSE_TRIPS * MS_NS * c->round_trip_ms;
 }
 
 static uint64_t

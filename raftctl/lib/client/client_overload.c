@@ -13,7 +13,7 @@ client_last_call(const struct client *cl)
 void
 client_let_wait(struct call *call, uint32_t ms)
 {
-	call->wait_until_ns = call->begun_ns + ms * MS;
+	call->wait_until_ns = call->begun_ns + ms * MS_NS;
 }
 
 void

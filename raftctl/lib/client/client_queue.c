@@ -109,7 +109,7 @@ requeue_held(struct client *cl)
 static void
 fit_write_to_link(struct call *call, const struct conn *c)
 {
-	const uint64_t trip_ns = MS * c->round_trip_ms;
+	const uint64_t trip_ns = MS_NS * c->round_trip_ms;
 
 	if (c->client->set->has_soft_deadlines && call->attempts == 1) {
 		/* The caller could not know the link of a new connection. */

@@ -15,8 +15,8 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client_internal.h"
 
-#define SEARCH_PAUSE_NS (1000 * MS) /* between two searches of a client */
-#define ADDRESSES_MAX 128	    /* of all members */
+#define SEARCH_PAUSE_NS (1000 * MS_NS) /* between two searches of a client */
+#define ADDRESSES_MAX 128	       /* of all members */
 
 struct announced {
 	struct mp_span text;
@@ -199,7 +199,7 @@ search_begin(struct client *cl)
 			 CLIENT_READ | CLIENT_ONCE,
 			 (uint32_t)(link_limit_ns(s->refuser,
 					first->connect_ns + first->greet_ns) /
-				    MS),
+				    MS_NS),
 			 members_cb, cl) == 0;
 }
 

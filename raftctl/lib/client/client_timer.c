@@ -14,7 +14,7 @@ start_timer(struct client_set *set, uint64_t at_ns)
 
 	/* Wait at least 1 ms, because the event loop has a coarse clock and
 	 * would spin with a shorter timer. */
-	us = at_ns > now + MS ? (at_ns - now + 999) / 1000 : 1000;
+	us = at_ns > now + MS_NS ? (at_ns - now + 999) / 1000 : 1000;
 	tv.tv_sec = (time_t)(us / 1000000);
 	tv.tv_usec = (suseconds_t)(us % 1000000);
 	event_add(&set->timer, &tv);

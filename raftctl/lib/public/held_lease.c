@@ -7,10 +7,9 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/thread.h"
+#include "raftctl/lib/base/time_units.h"
 #include "raftctl/lib/client/lease_times.h"
 
-#define MS_NS UINT64_C(1000000)
-#define SECOND_NS UINT64_C(1000000000)
 #define NEVER_NS (INT32_MAX * SECOND_NS) /* the timer before the grant */
 /* time to leave a queue after a cancellation; covers one silent server */
 #define CANCELLED_MS_MAX 2000

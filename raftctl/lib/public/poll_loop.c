@@ -12,8 +12,8 @@
 
 #include "raftctl/lib/base/array.h"
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/time_units.h"
 
-#define MS_NS UINT64_C(1000000)
 #define NEVER UINT64_MAX
 #define IO_EVENTS (EV_READ | EV_WRITE)
 

@@ -3,7 +3,7 @@
  */
 #include "raftd/gateway/grpc/call_times.h"
 
-#define MS_NS 1000000ull
+#include "raftctl/lib/base/time_units.h"
 
 const uint32_t calls_bound_ms[CALLS_BOUNDS] = {
     5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10000};

@@ -3,11 +3,11 @@
  */
 #include "raftd/gateway/grpc/deadline.h"
 
+#include "raftctl/lib/base/time_units.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/rpc.h"
 #include "raftd/gateway_common/timer.h"
 
-#define SECOND_NS (1000 * TIMER_MS)
 /* Longer timeouts count as none, so that no timer overflows. */
 #define TIMEOUT_NS_MAX (SECOND_NS * 3600 * 24 * 3650)
 

@@ -5,9 +5,8 @@
 #ifndef RAFTD_HOST_BASE_BASE_H
 #define RAFTD_HOST_BASE_BASE_H
 
+#include "raftctl/lib/base/time_units.h"
 #include "raftd/host/base/host_state.h"
-
-#define MS_NS UINT64_C(1000000)
 
 /* base.c */
 void host_log(const struct host *, enum host_log_level, const char *fmt, ...)

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/time_units.h"
 #include "raftd/host/base/join_list.h"
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/disk/erase_report.h"
@@ -28,7 +29,6 @@
 
 /* ignore the durations of syncs that are older than this */
 #define FSYNC_RECENT_NS 10000000000ull
-#define NS_PER_MS 1000000
 #define MS_PER_DAY (24 * 60 * 60 * 1000)
 
 static void
@@ -106,9 +106,9 @@ put_fsync(const struct host *h, struct mp_buf *b)
 		return;
 	}
 	mp_put_str(b, "p50");
-	mp_put_double(b, (double)sorted[n / 2] / NS_PER_MS);
+	mp_put_double(b, (double)sorted[n / 2] / MS_NS);
 	mp_put_str(b, "p99");
-	mp_put_double(b, (double)sorted[n * 99 / 100] / NS_PER_MS);
+	mp_put_double(b, (double)sorted[n * 99 / 100] / MS_NS);
 }
 
 /*
@@ -120,7 +120,7 @@ put_syncs(const struct histogram *took, struct mp_buf *b)
 	mp_put_str(b, "fsyncs");
 	mp_put_map(b, 2);
 	mp_put_str(b, "total_ms");
-	mp_put_double(b, (double)took->sum_ns / NS_PER_MS);
+	mp_put_double(b, (double)took->sum_ns / MS_NS);
 	mp_put_str(b, "counts");
 	mp_put_array(b, HISTOGRAM_BUCKETS);
 	for (int i = 0; i < HISTOGRAM_BUCKETS; i++)
@@ -396,13 +396,12 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	put_fsync(h, b);
 	put_syncs(&h->counters.fsync, b);
 	mp_put_kv_u64(b, "leader_changes", h->counters.leaders);
-	mp_put_kv_u64(b, "election_ms", h->opt.election_ns / NS_PER_MS);
+	mp_put_kv_u64(b, "election_ms", h->opt.election_ns / MS_NS);
 	mp_put_kv_u64(b, "min_insync", h->opt.min_insync);
 	put_requests(h, b);
 	mp_put_str(b, "spent_ms");
 	explain_put_recent(h, b);
-	mp_put_kv_u64(
-	    b, "uptime_ms", (h->now.mono_ns - h->started_ns) / NS_PER_MS);
+	mp_put_kv_u64(b, "uptime_ms", (h->now.mono_ns - h->started_ns) / MS_NS);
 	mp_put_str(b, "unsafe");
 	mp_put_array(b, h->opt.no_fsync + h->opt.early_vote + h->opt.no_joint);
 	if (h->opt.no_fsync)
@@ -514,8 +513,8 @@ put_progress(struct host *h, struct mp_buf *b, uint64_t id)
 	else if (ps.heard.ns == 0)
 		mp_put_kv_nil(b, "contact_ms");
 	else
-		mp_put_kv_u64(b, "contact_ms",
-		    (h->now.mono_ns - ps.heard.ns) / NS_PER_MS);
+		mp_put_kv_u64(
+		    b, "contact_ms", (h->now.mono_ns - ps.heard.ns) / MS_NS);
 }
 
 /*
@@ -577,7 +576,7 @@ put_link(struct mp_buf *b, const struct peer *p)
 	if (p == NULL || !p->link_up || p->rtt_ns == 0)
 		mp_put_nil(b);
 	else
-		mp_put_double(b, (double)p->rtt_ns / NS_PER_MS);
+		mp_put_double(b, (double)p->rtt_ns / MS_NS);
 }
 
 /* Append a server's room for copies, and the size of the leader's files. */

@@ -11,6 +11,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/time_units.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/core/raft.h"
 #include "raftd/fsm/fsm.h"
@@ -21,8 +22,6 @@
 /* Longest path of a Unix socket, without the NUL. */
 #define SOCKET_PATH_MAX (sizeof(((struct sockaddr_un *)0)->sun_path) - 1)
 
-#define MS 1000000ull
-#define SEC (1000 * MS)
 #define KB 1024ull
 #define MB (1024 * KB)
 #define GB (1024 * MB)
@@ -89,7 +88,7 @@ const struct conf_setting conf_settings[] = {
     {"gateway-login", 0, "RAFT_GATEWAY_LOGIN", CONF_BOOL, AT(gateway_login),
 	.help = "etcd clients: password or certificate"},
     {"gateway-progress", 0, "RAFT_GATEWAY_PROGRESS", CONF_DURATION,
-	AT(gateway_progress_ns), .min = 100 * MS, .max = 3600 * SEC,
+	AT(gateway_progress_ns), .min = 100 * MS_NS, .max = 3600 * SECOND_NS,
 	.value = "5s", .argument = "D",
 	.help = "interval of etcd progress messages", .reload = true},
     {"gateway-request-max", 0, "RAFT_GATEWAY_REQUEST_MAX", CONF_SIZE,
@@ -116,11 +115,11 @@ const struct conf_setting conf_settings[] = {
 	AT(kafka_no_create), .help = "do not create missing Kafka topics",
 	.reload = true},
     {"kafka-session-min", 0, "RAFT_KAFKA_SESSION_MIN", CONF_DURATION,
-	AT(kafka_session_min_ns), .min = SEC, .max = 45 * SEC, .value = "45s",
-	.argument = "D", .help = "shortest session of a consumer group",
-	.reload = true},
+	AT(kafka_session_min_ns), .min = SECOND_NS, .max = 45 * SECOND_NS,
+	.value = "45s", .argument = "D",
+	.help = "shortest session of a consumer group", .reload = true},
     {"kafka-heartbeat-min", 0, "RAFT_KAFKA_HEARTBEAT_MIN", CONF_DURATION,
-	AT(kafka_heartbeat_min_ns), .min = 500 * MS, .max = 3 * SEC,
+	AT(kafka_heartbeat_min_ns), .min = 500 * MS_NS, .max = 3 * SECOND_NS,
 	.value = "3s", .argument = "D",
 	.help = "shortest heartbeat of a consumer group", .reload = true},
     {"bootstrap", 0, "RAFT_BOOTSTRAP", CONF_MEMBERS, AT(bootstrap),
@@ -139,17 +138,17 @@ const struct conf_setting conf_settings[] = {
 	.help = "read settings from this file, see raftd.conf(5)",
 	.flag_only = true},
     {"heartbeat", 0, "RAFT_HEARTBEAT", CONF_DURATION, AT(host.heartbeat_ns),
-	.min = MS, .max = 60 * SEC, .value = "50ms", .argument = "D",
+	.min = MS_NS, .max = 60 * SECOND_NS, .value = "50ms", .argument = "D",
 	.help = "interval of the leader's heartbeats"},
     {"election", 0, "RAFT_ELECTION", CONF_DURATION, AT(host.election_ns),
-	.min = 10 * MS, .max = 600 * SEC, .value = "500ms", .argument = "D",
-	.help = "shortest election timeout"},
+	.min = 10 * MS_NS, .max = 600 * SECOND_NS, .value = "500ms",
+	.argument = "D", .help = "shortest election timeout"},
     {"request-timeout", 0, "RAFT_REQUEST_TIMEOUT", CONF_DURATION,
-	AT(host.request_timeout_ns), .min = 10 * MS, .max = 600 * SEC,
+	AT(host.request_timeout_ns), .min = 10 * MS_NS, .max = 600 * SECOND_NS,
 	.value = "10s", .argument = "D",
 	.help = "time limit for a client request"},
-    {"grace", 0, "RAFT_GRACE", CONF_DURATION, AT(grace_ns), .min = MS,
-	.max = 600 * SEC, .value = "5s", .argument = "D",
+    {"grace", 0, "RAFT_GRACE", CONF_DURATION, AT(grace_ns), .min = MS_NS,
+	.max = 600 * SECOND_NS, .value = "5s", .argument = "D",
 	.help = "time to finish requests after SIGTERM", .reload = true},
     {"key-max", 0, "RAFT_KEY_MAX", CONF_SIZE, AT(host.key_len_max), .min = 1,
 	.max = WIRE_KEY_LEN_MAX, .value = "4K", .argument = "SIZE",
@@ -162,7 +161,7 @@ const struct conf_setting conf_settings[] = {
 	.help = "maximum store size; default: 2/5 of the memory",
 	.reload = true},
     {"history", 0, "RAFT_HISTORY", CONF_DURATION, AT(host.history_ns),
-	.max = 8760 * 3600 * SEC, .value = "10m", .argument = "D",
+	.max = 8760 * 3600 * SECOND_NS, .value = "10m", .argument = "D",
 	.help = "keep old revisions for this long"},
     {"history-size", 0, "RAFT_HISTORY_SIZE", CONF_SIZE, AT(host.history_bytes),
 	.min = 16 * MB, .max = 1024 * GB, .argument = "SIZE",
@@ -197,7 +196,7 @@ const struct conf_setting conf_settings[] = {
 	.max = 1024 * GB, .value = "0", .argument = "SIZE",
 	.help = "archive size for point-in-time recovery"},
     {"scrub", 0, "RAFT_SCRUB", CONF_DURATION, AT(scrub_ns), .min = 0,
-	.max = 8760 * 3600 * SEC, .value = "24h", .argument = "D",
+	.max = 8760 * 3600 * SECOND_NS, .value = "24h", .argument = "D",
 	.help = "verify data files every D; 0s: never"},
     {"scrub-rate", 0, "RAFT_SCRUB_RATE", CONF_SIZE, AT(scrub_rate),
 	.min = 64 * KB, .max = 1024 * GB, .value = "8M", .argument = "SIZE",
@@ -224,7 +223,7 @@ const struct conf_setting conf_settings[] = {
     {"log-changes", 0, "RAFT_LOG_CHANGES", CONF_BOOL, AT(log_changes),
 	.help = "log each request that changes something", .reload = true},
     {"slow-request", 0, "RAFT_SLOW_REQUEST", CONF_DURATION, AT(host.slow_ns),
-	.max = 600 * SEC, .value = "500ms", .argument = "D",
+	.max = 600 * SECOND_NS, .value = "500ms", .argument = "D",
 	.help = "log requests slower than D; 0s: off", .reload = true},
     {"trace-file", 0, "RAFT_TRACE_FILE", CONF_TEXT, TEXT(trace_file),
 	.argument = "FILE", .help = "write spans of sampled requests to FILE"},
@@ -257,10 +256,10 @@ const struct conf_setting conf_settings[] = {
 	AT(host.in_sync_bytes), .max = 1024 * GB, .value = "0",
 	.argument = "SIZE", .help = "peer not in sync if lag > SIZE; 0: off"},
     {"in-sync-time", 0, "RAFT_IN_SYNC_TIME", CONF_DURATION, AT(host.in_sync_ns),
-	.max = 600 * SEC, .value = "10s", .argument = "D",
+	.max = 600 * SECOND_NS, .value = "10s", .argument = "D",
 	.help = "peer not in sync if lag > D; 0s: off"},
     {"rebuild-after", 0, "RAFT_REBUILD_AFTER", CONF_DURATION,
-	AT(host.rebuild_ns), .max = 30 * 86400 * SEC, .value = "0s",
+	AT(host.rebuild_ns), .max = 30 * 86400 * SECOND_NS, .value = "0s",
 	.argument = "D", .help = "rebuild a server silent for D"},
     {"client-tls-ca", 0, "RAFT_CLIENT_TLS_CA", CONF_TEXT, TEXT(client_tls.ca),
 	.argument = "FILE", .help = "CA that signs client certificates"},

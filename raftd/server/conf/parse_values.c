@@ -11,13 +11,12 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/time_units.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/options.h"
 #include "raftd/server/conf/conf_mistakes.h"
 #include "raftd/server/os/net.h"
 
-#define MS 1000000ull
-#define SEC (1000 * MS)
 #define KB 1024ull
 #define MB (1024 * KB)
 #define GB (1024 * MB)
@@ -45,10 +44,10 @@ static const struct unit unit_size[] = {
 
 static const struct unit unit_duration[] = {
     {"us", 1000},
-    {"ms", MS},
-    {"s", SEC},
-    {"m", 60 * SEC},
-    {"h", 3600 * SEC},
+    {"ms", MS_NS},
+    {"s", SECOND_NS},
+    {"m", 60 * SECOND_NS},
+    {"h", 3600 * SECOND_NS},
     {NULL, 0},
 };
 

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/time_units.h"
 
-#define NS_PER_MS 1000000
 /*
  * A refused server retries four times per election timeout.  Report a refusal
  * for one election timeout, and at least for this time.
@@ -139,7 +139,7 @@ link_report_put(const struct link_report *r, bool is_second,
 	put_text(b, "ip", has_failed ? f->ip : NULL);
 	mp_put_kv_bool(b, "outgoing", r->is_up);
 	mp_put_kv_bool(b, "incoming", r->has_inbound);
-	mp_put_kv_u64(b, "for_ms", (boot_ns() - r->changed_ns) / NS_PER_MS);
+	mp_put_kv_u64(b, "for_ms", (boot_ns() - r->changed_ns) / MS_NS);
 	put_text(b, "error",
 	    r->is_up	 ? NULL
 	    : has_failed ? f->cause
@@ -258,7 +258,7 @@ refusals_put(const struct refusals *rs, struct mp_buf *b)
 		put_text(b, "address", r->address);
 		put_text(b, "from", r->from);
 		mp_put_kv_u64(b, "for_ms",
-		    (r->until_ns - rs->keep_ns - r->first_ns) / NS_PER_MS);
+		    (r->until_ns - rs->keep_ns - r->first_ns) / MS_NS);
 		mp_put_kv_str(b, "error", r->cause);
 		put_text(b, "advice",
 		    link_advice(r->cause, get_group_facts(rs->group)));

@@ -6,13 +6,13 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "raftctl/lib/base/time_units.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/file/crc32c.h"
 
 #define PATH "scrub"
 #define FIELDS_LEN 48
 #define FILE_LEN (FIELDS_LEN + 4)
-#define NS_PER_MS UINT64_C(1000000)
 /* An overdue pass waits for the connections to the other members. */
 #define START_PART 10 /* of the interval */
 #define START_MAX_NS UINT64_C(10000000000)
@@ -79,8 +79,8 @@ scrub_progress_wait_ns(
 
 	/* A time in the future says nothing, because a clock was set. */
 	if (p->place.is_begun || p->ended_ms > now_ms ||
-	    now_ms - p->ended_ms > interval_ns / NS_PER_MS)
+	    now_ms - p->ended_ms > interval_ns / MS_NS)
 		return least;
-	left = interval_ns - (now_ms - p->ended_ms) * NS_PER_MS;
+	left = interval_ns - (now_ms - p->ended_ms) * MS_NS;
 	return left > least ? left : least;
 }

@@ -4,9 +4,8 @@
 #include <check.h>
 
 #include "raftctl/command/jobs/slot_steps.h"
+#include "raftctl/lib/base/time_units.h"
 #include "tests/common/suite.h"
-
-#define MS_NS UINT64_C(1000000)
 
 static struct job_slot slot;
 static struct slot_options options;

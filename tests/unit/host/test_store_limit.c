@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/time_units.h"
 #include "raftd/host/base/base.h"
 #include "raftd/host/disk/store_limit.h"
 #include "raftd/host/report/health.h"
@@ -313,8 +314,6 @@ START_TEST(test_smallest_limit_of_a_member_applies)
 END_TEST
 
 /* ---- a reload, and the log ----------------------------------------------- */
-
-#define SECOND_NS 1000000000ull
 
 static unsigned reports[4];   /* messages to each peer */
 static unsigned fulls, rooms; /* lines of the log */
