@@ -13,7 +13,7 @@
 
 #define ORDER_PPM 1000000u /* shares are in parts per million */
 
-enum order_what {
+enum order_what : uint32_t {
 	/* discard data that was not synced; until the next order, all calls
 	 * fail */
 	ORDER_LOSE,
@@ -21,7 +21,7 @@ enum order_what {
 	ORDER_RULE,
 };
 
-enum order_rule {
+enum order_rule : uint32_t {
 	RULE_FAIL, /* the call fails with EIO */
 	RULE_DELAY,
 	RULE_CORRUPT, /* flip one bit of the data that is read or written */
@@ -47,8 +47,8 @@ enum disk_call {
 	    CALL_RENAME | CALL_UNLINK | CALL_MKDIR | CALL_CREATE)
 
 struct disk_order {
-	uint32_t what;	/* enum order_what */
-	uint32_t rule;	/* enum order_rule */
+	enum order_what what;
+	enum order_rule rule;
 	uint32_t calls; /* affected calls: bits of enum disk_call */
 	uint32_t ppm;	/* share of these calls that the rule affects */
 	uint64_t delay_us;

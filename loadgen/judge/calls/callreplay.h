@@ -89,7 +89,7 @@ enum condition { CONDITION_FALSE, CONDITION_TRUE, CONDITION_UNSURE };
 
 /* How a call with unknown outcome took effect. */
 struct effect {
-	uint8_t branch; /* enum part_branch; BRANCH_IF: unknown */
+	enum part_branch branch; /* BRANCH_IF: unknown */
 	/* an assumption (struct pin) reserves the call for a later revision */
 	bool is_reserved;
 };

@@ -25,7 +25,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum call_method {
+enum call_method : uint8_t {
 	CALL_PUT,
 	CALL_DELETE,
 	CALL_APPEND, /* append records to a topic */
@@ -65,7 +65,7 @@ enum part_kind {
 	PART_LIST
 };
 
-enum part_branch { BRANCH_IF, BRANCH_THEN, BRANCH_ELSE };
+enum part_branch : uint8_t { BRANCH_IF, BRANCH_THEN, BRANCH_ELSE };
 
 struct call_record {
 	uint64_t rev, create_rev, version, lease;
@@ -100,9 +100,9 @@ struct call {
 	uint64_t time_ms; /* replicated time in the response, or 0 */
 	uint64_t since, token, lease, ttl_ms;
 	uint32_t parts, parts_n;
-	uint32_t key;	/* name of a lock, a topic or a watch */
-	uint8_t method; /* enum call_method */
-	uint8_t result; /* enum history_result */
+	uint32_t key; /* name of a lock, a topic or a watch */
+	enum call_method method;
+	enum history_result result;
 	bool succeeded; /* the conditions were true, or the lock was acquired */
 	bool is_stale;	/* the client accepted stale data */
 	bool has_since, is_prefix;

@@ -185,7 +185,7 @@ history_invoke(
 		op.arg2 = call->steps_n;
 	}
 	op.process = call->process;
-	op.f = (uint8_t)call->f;
+	op.f = call->f;
 	op.result = HISTORY_UNKNOWN;
 	op.ret = HISTORY_NEVER;
 	op.ret_ns = HISTORY_NO_TIME;
@@ -225,7 +225,7 @@ history_complete(
 	    add_value(h, &done->out, &out) < 0)
 		return errtext(et, -ENOMEM, "memory limit reached");
 	op->out = out;
-	op->result = (uint8_t)done->result;
+	op->result = done->result;
 	op->swapped =
 	    op->f == HISTORY_CAS && done->result == HISTORY_OK && done->swapped;
 	op->has_rev = done->has_rev;

@@ -35,7 +35,7 @@
 #define HISTORY_NO_TIME UINT64_MAX
 #define HISTORY_NULL UINT32_MAX /* as a value: the key does not exist */
 
-enum history_f {
+enum history_f : uint8_t {
 	HISTORY_GET,
 	HISTORY_PUT,
 	HISTORY_APPEND,
@@ -58,7 +58,7 @@ struct history_step {
 	uint32_t key, value;
 };
 
-enum history_result {
+enum history_result : uint8_t {
 	HISTORY_UNKNOWN, /* can take effect at any later time, or never */
 	HISTORY_OK,	 /* took effect between `call` and `ret` */
 	/* never took effect; gives no information about the state */
@@ -80,10 +80,10 @@ struct history_op {
 	 * the new value.  For a transaction, `arg` is the index of the first
 	 * step, and `arg2` is the number of steps. */
 	uint32_t arg, arg2;
-	uint32_t out;	/* successful get: index of the value that was read */
-	uint8_t f;	/* enum history_f */
-	uint8_t result; /* enum history_result */
-	bool swapped;	/* successful cas: the expected value was found */
+	uint32_t out; /* successful get: index of the value that was read */
+	enum history_f f;
+	enum history_result result;
+	bool swapped; /* successful cas: the expected value was found */
 	bool has_rev;
 };
 

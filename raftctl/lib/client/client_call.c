@@ -28,7 +28,7 @@ call_unlink(struct call *call)
 {
 	struct client *cl = call->client;
 
-	switch ((enum call_place)call->place) {
+	switch (call->place) {
 	case CALL_QUEUED:
 		TAILQ_REMOVE(&cl->queue, call, link);
 		break;

@@ -25,7 +25,7 @@
 /* largest number of read(2) calls per connection and turn of the event loop */
 #define CLIENT_READS_MAX 8
 
-enum call_place {
+enum call_place : uint8_t {
 	CALL_QUEUED,
 	CALL_HELD,
 	CALL_WAITING,
@@ -51,7 +51,7 @@ struct call {
 	uint32_t msgid;		/* valid only while conn is set */
 	uint32_t attempts;
 	uint16_t flags;
-	uint8_t place; /* enum call_place */
+	enum call_place place;
 	/* number of times that this call has moved away from a silent server */
 	uint8_t silent_servers;
 	/* status of the last failed attempt; WIRE_OK: no failure */
