@@ -100,10 +100,11 @@ IS_GCC = $(call once,IS_GCC,$(filter gcc,$(shell $(IS_CURRENT); echo $$1)))
 LANGUAGE_FLAGS = -std=c23 $(if $(IS_GCC),-fzero-init-padding-bits=unions)
 
 # Each new compiler has new warnings, so only CI and lint set WERROR.
-# With Ubuntu's defaults, gcc reports unused results even after (void).
+# gcc reports the unused results of fortified functions even after (void), so
+# only clang checks [[nodiscard]].
 WARN = -Wall -Wextra -Wshadow -Wpointer-arith -Wcast-qual -Wstrict-prototypes \
 	-Wmissing-prototypes -Wvla -Wwrite-strings -Wformat=2 $(if $(WERROR),-Werror) \
-	-Wno-unused-result
+	$(if $(IS_GCC),-Wno-unused-result)
 # Sanitizers find the same errors with -O1, and the build takes half the time.
 # Stack traces need only -g1, which is faster; CFLAGS=-g adds the variables.
 OPT = $(if $(SAN),-O1,-O2 $(FORTIFY)) -g1 -fno-omit-frame-pointer \

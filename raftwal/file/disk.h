@@ -98,13 +98,13 @@ struct disk_ops {
  * another user, new files belong to that user: see owner.h.
  */
 struct errtext;
-int disk_real_open(
+[[nodiscard]] int disk_real_open(
     const char *dir, bool create, bool lock, struct disk *, struct errtext *);
 /*
  * For tools: open and lock the directory of a stopped server.  If root runs the
  * tool, new files belong to the owner of the directory: see owner.h.
  */
-int disk_real_open_stopped(
+[[nodiscard]] int disk_real_open_stopped(
     const char *dir, bool create, struct disk *, struct errtext *);
 void disk_real_close(struct disk *);
 
@@ -123,27 +123,29 @@ disk_ends_part(uint64_t offset, size_t len)
  * Write to a large file, and sync the file if disk_ends_part() is true.  The
  * caller must sync the file once more after the last write.
  */
-int disk_write_part(struct disk *, struct disk_file *, const void *, size_t len,
-    uint64_t offset);
+[[nodiscard]] int disk_write_part(struct disk *, struct disk_file *,
+    const void *, size_t len, uint64_t offset);
 
 /*
  * Create a directory and make its name durable.  If the directory exists, sync
  * its parent anyway: the process that created the directory may have crashed
  * before its own sync.
  */
-int disk_mkdir(struct disk *, const char *path);
+[[nodiscard]] int disk_mkdir(struct disk *, const char *path);
 /*
  * Remove a temporary file left over from a crash, and sync the directory.
  * Without the sync, another crash could leave the stale temporary file under
  * the final name.
  */
-int disk_unlink_tmp(struct disk *, const char *path, const char *dir);
+[[nodiscard]] int disk_unlink_tmp(
+    struct disk *, const char *path, const char *dir);
 /*
  * Replace the content of a small file atomically: write and sync a temporary
  * file, rename it, and sync the directory.  A crash leaves either the old or
  * the new content.
  */
-int disk_replace(struct disk *, const char *path, const void *, size_t len);
+[[nodiscard]] int disk_replace(
+    struct disk *, const char *path, const void *, size_t len);
 /*
  * Remove up to max bytes from the end of a file, and delete the file when it is
  * empty.  Deleting a large file in one step would delay other writes for tens
@@ -152,16 +154,18 @@ int disk_replace(struct disk *, const char *path, const void *, size_t len);
  * truncating it, because the reader would report missing bytes as damage.  Do
  * the same for a file with a hard link, which is somebody's copy.
  */
-int disk_shorten(struct disk *, const char *path, uint64_t max, uint64_t *left);
+[[nodiscard]] int disk_shorten(
+    struct disk *, const char *path, uint64_t max, uint64_t *left);
 /*
  * Write the error text for a failed read of a file.  For -EIO, add advice on
  * how to repair a bad sector.  Return `error`.
  */
-int disk_read_failed(struct errtext *, int error, const char *path);
+[[nodiscard]] int disk_read_failed(
+    struct errtext *, int error, const char *path);
 /* Return true if the file does not exist, and false after any other error. */
 bool disk_is_missing(struct disk *, const char *path);
 /* Read a whole file of at most len_max bytes.  The caller frees *data. */
-int disk_read_file(struct disk *, const char *path, size_t len_max,
-    uint8_t **data, size_t *len);
+[[nodiscard]] int disk_read_file(struct disk *, const char *path,
+    size_t len_max, uint8_t **data, size_t *len);
 
 #endif

@@ -166,8 +166,9 @@ struct wal_report {
  * repaired; the report still counts it as damage.
  */
 typedef int (*wal_replay_cb)(const struct record *, void *ctx);
-int wal_open(struct disk *, const struct wal_options *, wal_replay_cb,
-    void *ctx, struct wal **, struct wal_report *, struct errtext *);
+[[nodiscard]] int wal_open(struct disk *, const struct wal_options *,
+    wal_replay_cb, void *ctx, struct wal **, struct wal_report *,
+    struct errtext *);
 void wal_close(struct wal *); /* writes a mark if all data is synced */
 
 /*
@@ -184,29 +185,30 @@ const struct wal_group *wal_find_group(const struct wal *, uint32_t group);
  * not written.  All later batches are refused until wal_retry() succeeds,
  * because they may depend on the refused batch.
  */
-int wal_write(struct wal *, const struct iovec *, int iovcnt);
+[[nodiscard]] int wal_write(struct wal *, const struct iovec *, int iovcnt);
 /*
  * Write a batch even if earlier batches were refused for lack of space.  Its
  * records must not be entries, and must not depend on refused records.  The log
  * reserves space for such batches.
  */
-int wal_write_ahead(struct wal *, const struct iovec *, int iovcnt);
+[[nodiscard]] int wal_write_ahead(
+    struct wal *, const struct iovec *, int iovcnt);
 /*
  * Make all written batches durable.  -ENOSPC, -EDQUOT: the batches are not
  * discarded; a later wal_sync() or wal_retry() may still make them durable.
  */
-int wal_sync(struct wal *);
+[[nodiscard]] int wal_sync(struct wal *);
 /*
  * Write a mark, which records that the last batch is synced.  Call this
  * function when the server is idle.  The function is fast because it does not
  * sync the mark.
  */
-int wal_mark(struct wal *);
+[[nodiscard]] int wal_mark(struct wal *);
 /*
  * Do one small step to prepare the next segment.  Return 1 if more steps are
  * necessary, and 0 if the segment is ready.
  */
-int wal_prepare(struct wal *);
+[[nodiscard]] int wal_prepare(struct wal *);
 /*
  * Prepare the next segment while another thread writes to the log.
  * wal_prepare_begin() returns false if there is nothing to do.  Until
@@ -240,9 +242,9 @@ uint64_t wal_room(const struct wal *);
  * is enough space again.  A call that fails may temporarily use up all free
  * disk space.
  */
-int wal_retry(struct wal *);
+[[nodiscard]] int wal_retry(struct wal *);
 /* Return the fatal error after which the log accepts no more data, or 0. */
-int wal_error(const struct wal *);
+[[nodiscard]] int wal_error(const struct wal *);
 
 /*
  * Delete the oldest segment if no group needs it.  Deleting takes time, so each
@@ -255,7 +257,7 @@ int wal_error(const struct wal *);
  * A damaged group, or a group without a RECORD_START, needs all segments.
  * After an error, the log is still intact.
  */
-int wal_compact(struct wal *, uint64_t *dropped);
+[[nodiscard]] int wal_compact(struct wal *, uint64_t *dropped);
 /* Return the number of segments that wal_compact() can still delete. */
 uint64_t wal_unneeded(const struct wal *);
 /* Return the number of the oldest segment. */
@@ -267,7 +269,7 @@ uint64_t wal_last_segment(const struct wal *);
  * repair the headers of the segments, because compaction cannot remove damage
  * from the new segment.
  */
-int wal_roll(struct wal *);
+[[nodiscard]] int wal_roll(struct wal *);
 /*
  * Return the first segment that was deleted from outside, or 0.
  * wal_roll() then still works, or returns -ENOENT if the data directory itself
@@ -282,8 +284,8 @@ uint64_t wal_find_deleted(const struct wal *);
  * size of this entry.  -ENOENT: the log does not contain, or no longer
  * contains, entry `from`.  -EBADMSG: the data on disk is damaged.
  */
-int wal_read(struct wal *, uint32_t group, uint64_t from, uint64_t to,
-    uint8_t *buf, size_t cap, size_t *len, uint64_t *last);
+[[nodiscard]] int wal_read(struct wal *, uint32_t group, uint64_t from,
+    uint64_t to, uint8_t *buf, size_t cap, size_t *len, uint64_t *last);
 
 /*
  * Return the disk space that the log has consumed since the entry
@@ -316,7 +318,8 @@ struct wal_place {
 
 typedef int (*wal_walk_cb)(
     const struct wal_place *, const struct record *, void *ctx);
-int wal_walk(struct disk *, wal_walk_cb, void *ctx, struct errtext *);
+[[nodiscard]] int wal_walk(
+    struct disk *, wal_walk_cb, void *ctx, struct errtext *);
 
 struct wal_problem {
 	char file[32];
@@ -337,7 +340,7 @@ typedef int (*wal_problem_cb)(const struct wal_problem *, void *ctx);
  * Check a whole directory.  Return 0 if the log could be read, even if it has
  * problems.
  */
-int wal_check(struct disk *, wal_problem_cb, void *ctx, struct wal_report *,
-    struct errtext *);
+[[nodiscard]] int wal_check(struct disk *, wal_problem_cb, void *ctx,
+    struct wal_report *, struct errtext *);
 
 #endif
