@@ -271,7 +271,7 @@ check_levels(struct findings *f, const struct member_answers *s)
 		long long max = jsontext_integer(status, "level_max");
 		long long known = jsontext_integer(status, "level_known");
 
-		if (max < known && level < known)
+		if (max <= level && level < known)
 			add_finding(f, "level", true,
 			    "the cluster has feature level %lld, and server "
 			    "%llu "

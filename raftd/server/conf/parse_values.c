@@ -121,8 +121,7 @@ parse_quantity(const struct conf_setting *s, const char *value, uint64_t *out,
 		return errtext(et, -EINVAL,
 		    "%.8s is below %d, the lowest feature level that this "
 		    "release serves: remove the setting, and see "
-		    "raftkit-upgrades(7) before you upgrade a cluster with a "
-		    "lower level",
+		    "raftkit-upgrades(7)",
 		    value, FSM_LEVEL_FLOOR);
 	if (v < s->min || v > s->max)
 		return fail_range(s, value, et);
