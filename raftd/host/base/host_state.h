@@ -72,8 +72,9 @@ struct peer {
 	/* in the last such message from the process with `nonce` */
 	uint64_t heard_life;
 	uint64_t hello_life; /* in its last hello */
-	/* highest feature level that the peer accepts, see raise_level.c */
-	uint32_t level;
+	/* highest feature levels that the peer accepts and supports, see
+	 * raise_level.c */
+	uint32_t level, level_known;
 	char client[4 * HOST_ADDR_MAX];
 	char gateway[HOST_ADDR_MAX]; /* address for HTTP and etcd, or "" */
 	char kafka[HOST_ADDR_MAX];   /* address for Kafka, or "" */

@@ -530,13 +530,13 @@ refuse_unreported(struct host *h)
 }
 
 static void
-refuse_below_floor(struct host *h)
+refuse_below_floor(struct host *h, const char *why)
 {
 	struct request *r, *tmp;
 
 	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp)
 		if (r->kind == REQUEST_COMMAND || r->kind == REQUEST_QUERY)
-			answer_error(h, r, WIRE_BUSY, LEVEL_AWAITS_TEXT);
+			answer_error(h, r, WIRE_BUSY, "%s", why);
 }
 
 /*
@@ -576,7 +576,7 @@ process_as_leader(struct host *h)
 	if (host_is_below_floor(h)) {
 		if (level_awaits_first_group(h) &&
 		    has_waited_for_first_group(h))
-			refuse_below_floor(h);
+			refuse_below_floor(h, LEVEL_AWAITS_TEXT);
 		return;
 	}
 	if (awaits_first_report(h)) {
@@ -760,6 +760,8 @@ dispatch_turn(struct host *h)
 		refuse_waiting(h);
 		return;
 	}
+	if (level_has_low_leader(h))
+		refuse_below_floor(h, LEVEL_LOW_LEADER_TEXT);
 	forward_waiting(h);
 	if (has_local_read(h))
 		core_start_reads(h);

@@ -174,9 +174,20 @@ uint32_t level_reported(const struct host *);
  * reached it on this server.
  */
 bool level_awaits_first_group(const struct host *);
-#define LEVEL_AWAITS_TEXT                                                \
-	"the group is below the lowest feature level that this release " \
-	"serves, and rises after group 1: start a majority of the servers"
+#define LEVEL_AWAITS_TEXT                                                    \
+	"the group is below the lowest feature level that this release "     \
+	"serves, and rises after group 1: that needs a majority of servers " \
+	"with this release"
+/*
+ * Return true if this follower's leader runs the previous release, and serves
+ * requests below the floor.  It does so while a member is absent.
+ */
+bool level_has_low_leader(const struct host *);
+#define LEVEL_LOW_LEADER_TEXT                                                 \
+	"the leader runs version 1." FSM_LEVEL_FLOOR_TEXT                     \
+	" and keeps the group below feature level " FSM_LEVEL_FLOOR_TEXT      \
+	": upgrade the leader, or make this server the leader with 'raftctl " \
+	"transfer'"
 /* Put this server's feature levels into its hello message. */
 void level_fill_hello(const struct host *, struct host_hello *);
 /* Return why the sender of a hello cannot run at the floor, or NULL. */

@@ -11,7 +11,8 @@
  * below the floor therefore proposes it at once, and serves no request until it
  * has applied that entry.  The entries before it keep their old rules.  For a
  * higher level, the leader must be linked with all members, and all of them
- * must allow that level.
+ * must allow that level.  A leader of the previous release does not know this
+ * floor, so its followers forward no request while it stays below.
  *
  * The members of group 1 are all servers of the cluster.  Every other group has
  * only some of them, so it never exceeds the level that group 1 has applied on
@@ -87,6 +88,7 @@ void
 level_read_hello(struct peer *p, const struct host_hello *hello)
 {
 	p->level = (uint32_t)MIN(hello->level, FSM_LEVEL_LAST);
+	p->level_known = (uint32_t)MIN(hello->level_known, FSM_LEVEL_LAST);
 }
 
 /* Return the level of group 1, or the highest level if this is group 1. */
@@ -103,6 +105,23 @@ level_awaits_first_group(const struct host *h)
 {
 	return host_is_below_floor(h) &&
 	       get_first_group_level(h) < FSM_LEVEL_FLOOR;
+}
+
+/*
+ * A follower that has applied no entry of this term may only be catching up.
+ * Version 1.16 holds some stream groups below the floor on purpose, and they
+ * must keep serving during a rolling upgrade.
+ */
+bool
+level_has_low_leader(const struct host *h)
+{
+	const struct peer *leader;
+
+	if (!host_is_below_floor(h) || h->identity.streams)
+		return false;
+	leader = host_find_peer(h, h->st.leader);
+	return leader != nullptr && leader->level_known == FSM_LEVEL_FLOOR &&
+	       raft_term_at(h->raft, h->applied) == h->hard.term;
 }
 
 uint32_t

@@ -58,7 +58,8 @@ status_ready(const struct host *h, const struct raft_status *st)
 	if (st->role == RAFT_LEADER)
 		return st->ready && raft_has_quorum(h->raft) &&
 		       !host_is_below_floor(h);
-	return st->leader != RAFT_NONE && host_is_linked(h, st->leader);
+	return st->leader != RAFT_NONE && host_is_linked(h, st->leader) &&
+	       !level_has_low_leader(h);
 }
 
 unsigned
@@ -170,7 +171,8 @@ static const char *
 explain_unready(const struct host *h, const struct raft_status *st)
 {
 	if (st->role != RAFT_LEADER)
-		return "the leader cannot be reached";
+		return level_has_low_leader(h) ? LEVEL_LOW_LEADER_TEXT
+					       : "the leader cannot be reached";
 	return level_awaits_first_group(h)
 		   ? LEVEL_AWAITS_TEXT
 		   : "the server is the leader, but cannot reach a majority";

@@ -7,6 +7,7 @@
 #include "raftd/host/base/message.h"
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/report/health.h"
+#include "raftwal/log/record.h"
 #include "tests/common/suite.h"
 #include "tests/unit/host/requesthelp.h"
 
@@ -211,6 +212,67 @@ START_TEST(test_only_a_level_above_the_floor_needs_all_members)
 }
 END_TEST
 
+static size_t
+no_backlog_cb(void *, uint64_t)
+{
+	return 0;
+}
+
+/* Let member 2 lead, and send its first entry with this commit index. */
+static void
+follow_leader(uint64_t commit)
+{
+	struct raft_msg m = {.type = RAFT_APPEND, .term = 2};
+	struct record r = {
+	    .group = 1, .kind = RECORD_NOOP, .index = 2, .term = 2};
+	uint8_t sealed[RECORD_HEADER_LEN] = {0};
+	struct mp_buf b = {0};
+	struct frame f;
+
+	server.host->env.peer_backlog = no_backlog_cb;
+	host_link_up(server.host, 2);
+	m.u.append.prev_index = m.u.append.prev_term = 1;
+	m.u.append.commit = commit;
+	record_seal(sealed, &r);
+	message_put_append(&b, 1, &m, sizeof(sealed));
+	mp_put_raw(&b, sealed, sizeof(sealed));
+	ck_assert_int_eq(frame_parse(b.data, b.len, &f), 0);
+	ck_assert_int_eq(host_peer_message(server.host, 2, &f), 0);
+	mp_buf_release(&b);
+	run_turns(2);
+	ck_assert_uint_eq(server.host->applied, commit);
+}
+
+static const struct {
+	uint32_t level_known; /* of the leader */
+	bool streams;
+	uint64_t commit;
+	bool forwards;
+} followers[] = {
+    {FSM_LEVEL_FLOOR, false, 2, false},
+    {FSM_LEVEL_FLOOR, false, 1, true}, /* it may only be catching up */
+    {FSM_LEVEL_FLOOR, true, 2, true},  /* version 1.16 holds stream groups */
+    {FSM_LEVEL_LAST, false, 2, true},  /* this leader raises the level */
+};
+
+START_TEST(test_follower_refuses_only_under_an_old_leader_below_the_floor)
+{
+	const bool forwards = followers[_i].forwards;
+
+	open_group(3, followers[_i].streams, FSM_LEVEL_LAST);
+	ck_assert_ptr_null(
+	    send_hello(2, FSM_LEVEL_FLOOR, followers[_i].level_known));
+	follow_leader(followers[_i].commit);
+	(void)submit(&anyone, "append", "['t',['x']]");
+	turn(&server);
+	ck_assert_uint_eq(
+	    server.host->requests.queued[REQUEST_FORWARDED], forwards);
+	ck_assert(has_problem(LEVEL_LOW_LEADER_TEXT) == !forwards);
+	if (!forwards)
+		ck_assert_int_eq(last_status(), WIRE_BUSY);
+}
+END_TEST
+
 START_TEST(test_command_above_the_level_is_refused)
 {
 	struct wire_error err;
@@ -240,6 +302,9 @@ main(void)
 	tcase_add_test(t, test_peer_below_the_floor_is_refused);
 	tcase_add_loop_test(
 	    t, test_only_a_level_above_the_floor_needs_all_members, 0, 3);
+	tcase_add_loop_test(t,
+	    test_follower_refuses_only_under_an_old_leader_below_the_floor, 0,
+	    4);
 	tcase_add_test(t, test_command_above_the_level_is_refused);
 	suite_add_tcase(s, t);
 	return run_suite(s);
