@@ -140,7 +140,7 @@ host_level(const struct host *h)
 uint32_t
 host_floor(const struct host *h)
 {
-	return h->identity.streams ? FSM_LEVEL_FLOOR_STREAMS : FSM_LEVEL_FLOOR;
+	return h->ops->level_floor != 0 ? h->ops->level_floor : FSM_LEVEL_FLOOR;
 }
 
 bool

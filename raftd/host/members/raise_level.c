@@ -117,7 +117,7 @@ level_has_low_leader(const struct host *h)
 {
 	const struct peer *leader;
 
-	if (!host_is_below_floor(h) || h->identity.streams)
+	if (!host_is_below_floor(h) || host_floor(h) != FSM_LEVEL_FLOOR)
 		return false;
 	leader = host_find_peer(h, h->st.leader);
 	return leader != nullptr && leader->level_known == FSM_LEVEL_FLOOR &&
@@ -129,8 +129,7 @@ level_reported(const struct host *h)
 {
 	const uint32_t level = host_level(h);
 
-	if (!h->identity.streams || level < FSM_LEVEL_LAST_STREAMS ||
-	    h->env.first_group_level == NULL)
+	if (level != h->ops->level_last || h->env.first_group_level == NULL)
 		return level;
 	return MAX(level, get_first_group_level(h));
 }
@@ -142,7 +141,7 @@ get_level_limit(const struct host *h)
 	const uint32_t level =
 	    MIN(get_allowed_level(h), get_first_group_level(h));
 
-	return h->identity.streams ? MIN(level, FSM_LEVEL_LAST_STREAMS) : level;
+	return h->ops->level_last != 0 ? MIN(level, h->ops->level_last) : level;
 }
 
 /*
