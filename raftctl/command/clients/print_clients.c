@@ -65,8 +65,10 @@ format_number(char text[16], double n)
 	const char *unit = "kMGTP";
 	char suffix[2] = "";
 
-	for (; n >= 999.5 && *unit != '\0'; n /= 1000)
+	while (n >= 999.5 && *unit != '\0') {
+		n /= 1000;
 		suffix[0] = *unit++;
+	}
 	if (n < 9.95 && (suffix[0] != '\0' || n != (double)(int)n))
 		(void)snprintf(text, 16, "%.1f%s", n, suffix);
 	else

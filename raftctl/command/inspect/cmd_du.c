@@ -173,6 +173,8 @@ parse_du_option(struct cli *cli, int option, struct du *du)
 		return cli_set_read_mode(cli, &du->query.read, optarg);
 	case DU_MAX_STALE:
 		return cli_set_max_stale(cli, &du->query.read, optarg);
+	default:
+		break;
 	}
 	return -1;
 }

@@ -81,7 +81,7 @@
  * that no client can use up the generations of all readers.
  */
 #define STREAM_GENERATION_STEP (1u << 26)
-/* This offset without metadata deletes a position. */
+/* Without metadata, this offset deletes a position. */
 #define STREAM_NO_POSITION UINT64_MAX
 #define STREAM_NO_EPOCH (-1) /* of a position */
 /*

@@ -9,30 +9,30 @@
 #define PUT_K "{'put':{'key':'k','value':'v'}}"
 
 static const struct {
-	bool streams;
 	const char *method, *params;
 	enum wire_reason reason;
+	bool streams;
 } cases[] = {
-    {false, "put", "['k','w',{'session':'s','seq':1}]", WIRE_REASON_REUSED},
-    {false, "put", "['k','v',{'color':1}]", WIRE_REASON_UNKNOWN},
-    {false, "txn", "[{'color':1}]", WIRE_REASON_UNKNOWN},
-    {false, "txn", "[{'if':[{'color':1}]}]", WIRE_REASON_UNKNOWN},
-    {false, "txn", "[{'then':[{'del':{'color':1}}]}]", WIRE_REASON_UNKNOWN},
-    {false, "paint", "[]", WIRE_REASON_UNKNOWN},
-    {false, "put", "['k','v',{'partition':1}]", WIRE_REASON_OTHER_KIND},
-    {true, "put", "['k','v']", WIRE_REASON_OTHER_KIND},
-    {true, "watch", "['k']", WIRE_REASON_NO_KEYS},
-    {false, "get", "['k',{'rev':99}]", WIRE_REASON_FUTURE},
-    {false, "get", "['k',{'rev':99,'read':'stale'}]", WIRE_REASON_FUTURE},
-    {false, "watch.next", "['k',{'since':99,'wait':0}]", WIRE_REASON_FUTURE},
-    {false, "history.compact", "[99]", WIRE_REASON_FUTURE},
-    {false, "history.compact", "[0]", WIRE_REASON_UNCOMPACTED},
-    {false, "txn", "[{'then':[" PUT_K "," PUT_K "]}]", WIRE_REASON_TWICE},
-    {false, "member.change", "[{'op':'demote','id':9}]", WIRE_REASON_NO_MEMBER},
-    {false, "member.change", "[{'op':'promote','id':1}]", WIRE_REASON_VOTES},
-    {false, "member.change", "[{'op':'remove','id':1,'mode':'no-joint'}]",
-	WIRE_REASON_UNSAFE},
-    {false, "incr", "['k',1]", WIRE_REASON_NONE},
+    {"put", "['k','w',{'session':'s','seq':1}]", WIRE_REASON_REUSED, false},
+    {"put", "['k','v',{'color':1}]", WIRE_REASON_UNKNOWN, false},
+    {"txn", "[{'color':1}]", WIRE_REASON_UNKNOWN, false},
+    {"txn", "[{'if':[{'color':1}]}]", WIRE_REASON_UNKNOWN, false},
+    {"txn", "[{'then':[{'del':{'color':1}}]}]", WIRE_REASON_UNKNOWN, false},
+    {"paint", "[]", WIRE_REASON_UNKNOWN, false},
+    {"put", "['k','v',{'partition':1}]", WIRE_REASON_OTHER_KIND, false},
+    {"put", "['k','v']", WIRE_REASON_OTHER_KIND, true},
+    {"watch", "['k']", WIRE_REASON_NO_KEYS, true},
+    {"get", "['k',{'rev':99}]", WIRE_REASON_FUTURE, false},
+    {"get", "['k',{'rev':99,'read':'stale'}]", WIRE_REASON_FUTURE, false},
+    {"watch.next", "['k',{'since':99,'wait':0}]", WIRE_REASON_FUTURE, false},
+    {"history.compact", "[99]", WIRE_REASON_FUTURE, false},
+    {"history.compact", "[0]", WIRE_REASON_UNCOMPACTED, false},
+    {"txn", "[{'then':[" PUT_K "," PUT_K "]}]", WIRE_REASON_TWICE, false},
+    {"member.change", "[{'op':'demote','id':9}]", WIRE_REASON_NO_MEMBER, false},
+    {"member.change", "[{'op':'promote','id':1}]", WIRE_REASON_VOTES, false},
+    {"member.change", "[{'op':'remove','id':1,'mode':'no-joint'}]",
+	WIRE_REASON_UNSAFE, false},
+    {"incr", "['k',1]", WIRE_REASON_NONE, false},
 };
 
 START_TEST(test_error_has_its_reason)

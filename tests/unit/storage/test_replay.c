@@ -14,11 +14,14 @@
 #include <check.h>
 #include <err.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <ftw.h>
 #include <glob.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <sys/wait.h>
+#include <unistd.h>
 #include <zstd.h>
 
 #include "raftd/fsm/kv/kv.h"
@@ -61,35 +64,50 @@ struct replay {
 
 /* ---- the archives -------------------------------------------------------- */
 
-/* Extract the files of server 1.  The program zstd may not be installed. */
+/* Start tar for the files of server 1, and return its input. */
+static FILE *
+start_tar(pid_t *pid)
+{
+	int fd[2];
+
+	if (pipe2(fd, O_CLOEXEC) < 0 || (*pid = fork()) < 0)
+		err(1, "cannot start tar");
+	if (*pid == 0) {
+		dup2(fd[0], STDIN_FILENO);
+		execlp("tar", "tar", "-x", "-C", corpus, "--anchored",
+		    "--no-wildcards-match-slash", "--exclude=*/[23]",
+		    "--ignore-zeros", nullptr);
+		_exit(127);
+	}
+	close(fd[0]);
+	return fdopen(fd[1], "w");
+}
+
+/* Extract an archive.  The program zstd may not be installed. */
 static void
 extract(const char *path)
 {
-	static uint8_t packed[1 << 16], plain[1 << 17];
+	static uint8_t packed[1 << 20]; /* the limit for a tracked file */
+	static uint8_t plain[1 << 17];
 	ZSTD_DCtx *z = ZSTD_createDCtx();
-	FILE *in = fopen(path, "r"), *tar;
-	char command[200];
-	size_t len;
+	ZSTD_inBuffer from = {packed, 0, 0};
+	pid_t pid;
+	FILE *tar = start_tar(&pid), *in = fopen(path, "r");
+	int status;
 
-	snprintf(command, sizeof(command),
-	    "tar -x -C %s --anchored --no-wildcards-match-slash "
-	    "--exclude='*/[23]' --ignore-zeros",
-	    corpus);
-	tar = popen(command, "w");
 	if (z == nullptr || in == nullptr || tar == nullptr)
 		err(1, "cannot extract '%s'", path);
-	while ((len = fread(packed, 1, sizeof(packed), in)) > 0)
-		for (ZSTD_inBuffer from = {packed, len, 0}; from.pos < len;) {
-			ZSTD_outBuffer to = {plain, sizeof(plain), 0};
-
-			if (ZSTD_isError(
-				ZSTD_decompressStream(z, &to, &from)) ||
-			    fwrite(plain, 1, to.pos, tar) != to.pos)
-				errx(1, "cannot decompress '%s'", path);
-		}
-	if (pclose(tar) != 0)
-		errx(1, "tar cannot extract '%s'", path);
+	from.size = fread(packed, 1, sizeof(packed), in);
 	fclose(in);
+	while (from.pos < from.size) {
+		ZSTD_outBuffer to = {plain, sizeof(plain), 0};
+
+		if (ZSTD_isError(ZSTD_decompressStream(z, &to, &from)) ||
+		    fwrite(plain, 1, to.pos, tar) != to.pos)
+			errx(1, "cannot decompress '%s'", path);
+	}
+	if (fclose(tar) != 0 || waitpid(pid, &status, 0) < 0 || status != 0)
+		errx(1, "tar cannot extract '%s'", path);
 	ZSTD_freeDCtx(z);
 }
 
