@@ -41,10 +41,12 @@ records() { # TOPIC
 # Version 1.16 holds the stream groups of a cluster that had level 14.
 for level in 14 16; do
 	for id in 1 2 3; do
-		start "$old/raftd" $id --level-max $level
+		start "$old/raftd" $id --level-max $level --election 3s
 	done
 	wait_for 60 status_shows ".level == $level"
-	stop 1 2 3
+	# Server 1 can win the next election only with the longest log.
+	"$old/raftctl" transfer 1
+	stop 3 2 1
 done
 # Only the new server accepts Kafka clients, and it begins no election.
 # The long timeout of server 1 keeps it the leader if its disk stalls.

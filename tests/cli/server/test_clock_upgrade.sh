@@ -24,7 +24,7 @@ use_new_servers() {
 use_old_servers
 lab -n 1
 faults clock 1 -1h >/dev/null
-raftctl -t 30s group add --streams logs >/dev/null
+"$old/raftctl" -t 30s group add --streams logs >/dev/null
 write "an hour ago"
 faults heal >/dev/null
 write "before the upgrade"

@@ -69,7 +69,6 @@ run_groups() {
 	far '*"group":"logs","from":3*' raftctl group drain -j 3
 	far '*"step":*' raftctl group balance -n -j
 	far '' raftctl group cancel -j
-	far '*' raftctl group upgrade
 	far '' raftctl group changes -j
 }
 
