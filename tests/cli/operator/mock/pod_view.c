@@ -26,6 +26,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -35,10 +36,12 @@
 static const char *clock_path;
 static pid_t clock_pid;
 static time_t clock_offset;
+static int (*next_clock)(clockid_t, struct timespec *);
 
 __attribute__((constructor)) static void
 take_clock(void)
 {
+	next_clock = NEXT(clock_gettime);
 	clock_path = getenv("POD_CLOCK");
 	clock_pid = getpid();
 	(void)unsetenv("POD_CLOCK");
@@ -57,15 +60,14 @@ poll(struct pollfd *fds, nfds_t count, int timeout_ms)
 	return result;
 }
 
+/* The allocator of a sanitizer reads the clock, so dlsym() must not run here. */
 int
 clock_gettime(clockid_t id, struct timespec *now)
 {
-	static _Thread_local int (*next)(clockid_t, struct timespec *);
-	int result;
+	const int result = next_clock != NULL
+			       ? next_clock(id, now)
+			       : (int)syscall(SYS_clock_gettime, id, now);
 
-	if (next == NULL)
-		next = NEXT(clock_gettime);
-	result = next(id, now);
 	if (id == CLOCK_MONOTONIC)
 		now->tv_sec += clock_offset;
 	return result;
