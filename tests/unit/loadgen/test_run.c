@@ -736,7 +736,8 @@ END_TEST
 static int
 parse(const char *text, struct run_options *o)
 {
-	char copy[512], *argv[32], *save = NULL, *word;
+	static char copy[512]; /* the options point into it */
+	char *argv[32], *save = NULL, *word;
 	int argc = 0;
 
 	(void)snprintf(copy, sizeof(copy), "run %s", text);
