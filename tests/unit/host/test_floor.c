@@ -246,7 +246,7 @@ follow_leader(uint64_t commit)
 static const struct {
 	uint32_t level_known; /* of the leader */
 	bool streams;
-	uint64_t commit;
+	uint8_t commit;
 	bool forwards;
 } followers[] = {
     {FSM_LEVEL_FLOOR, false, 2, false},

@@ -60,7 +60,7 @@ poll(struct pollfd *fds, nfds_t count, int timeout_ms)
 	return result;
 }
 
-/* The allocator of a sanitizer reads the clock, so dlsym() must not run here. */
+/* A sanitizer's allocator reads the clock, so dlsym() must not run here. */
 int
 clock_gettime(clockid_t id, struct timespec *now)
 {
