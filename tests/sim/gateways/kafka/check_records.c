@@ -139,6 +139,31 @@ check_skipped(struct kafka_history *h, unsigned partition, int64_t offset)
 }
 
 void
+check_expired(
+    struct kafka_history *h, unsigned partition, int64_t offset, int64_t start)
+{
+	const struct partition_history *p = &h->partition[partition];
+	const struct world *w = h->world;
+
+	if (start <= offset)
+		world_fail(w,
+		    "kafka: offset %" PRId64 " is out of range, although "
+		    "partition %u starts at %" PRId64,
+		    offset, partition, start);
+	mark(MARK_KAFKA_OVERTAKEN);
+	for (; offset < start && offset < p->end; offset++) {
+		const uint32_t record = p->slot[offset].record;
+
+		if (offset >= p->trimmed && record != 0 &&
+		    w->now - h->write[record].sent_ns <
+			w->conf.retention_ms * SIM_MS)
+			world_fail(w,
+			    "kafka: lost record: %" PRIu32 " expires too early",
+			    record);
+	}
+}
+
+void
 check_record_order(struct kafka_history *h)
 {
 	for (uint32_t i = 1; i <= h->writes; i++) {

@@ -4,12 +4,16 @@
 #include "tests/sim/gateways/kafka/consumer.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "raftd/kafka/kafka.h"
 #include "tests/sim/check_storage.h"
 #include "tests/sim/gateways/processes.h"
 #include "tests/sim/sim_server.h"
 
+#define LATEST (-1) /* times in ListOffsets */
+#define EARLIEST (-2)
+#define RESOURCE_TOPIC 2
 #define BATCH_CONTROL 0x20
 /* from the times to the sequence number, in the head of a batch */
 #define BATCH_UNUSED_LEN (8 + 8 + 8 + 2 + 4)
@@ -222,19 +226,60 @@ check_batches(struct world *w, struct fetch_check *check, struct mp_span s)
 	}
 }
 
-/* A consumer asks only for offsets that exist, unless they were deleted. */
+/* A consumer asks only for offsets that exist, were deleted or have expired. */
 static void
 handle_out_of_range(struct kafka_history *h, struct position *at)
 {
 	const int64_t trimmed = h->partition[at->partition].trimmed;
 
-	if (at->offset >= trimmed)
+	mark(MARK_KAFKA_OUT_OF_RANGE);
+	if (at->offset < trimmed)
+		at->offset = trimmed;
+	else if (h->world->conf.retention_ms != 0)
+		at->is_overtaken = true;
+	else
 		world_fail(h->world,
 		    "kafka: lost record: offset %" PRId64
 		    " is out of range in partition %u",
 		    at->offset, at->partition);
-	mark(MARK_KAFKA_OUT_OF_RANGE);
-	at->offset = trimmed;
+}
+
+/* Ask for the offset at a time, such as LATEST.  Return false after an error. */
+static bool
+list_offset(
+    struct kafka_client *c, unsigned partition, int64_t time, int64_t *offset)
+{
+	const int node = kafka_leader(c, partition);
+	int error = NO_ANSWER;
+
+	kafka_begin(c, API_LIST_OFFSETS, 1, false);
+	kt_put_i32(&c->out, -1); /* replica */
+	kafka_put_partition(c, partition);
+	kt_put_i64(&c->out, time);
+	if (kafka_exchange(c, node, NULL)) {
+		kafka_skip_partition(c);
+		error = kt_i16(&c->in);
+		(void)kt_i64(&c->in); /* time */
+		*offset = kt_i64(&c->in);
+	}
+	if (error != KAFKA_NONE)
+		kafka_back_off(c, error);
+	return error == KAFKA_NONE;
+}
+
+/* Continue with the oldest record, as with auto.offset.reset=earliest. */
+static void
+reset_offset(
+    struct kafka_client *c, struct kafka_history *h, struct position *at)
+{
+	int64_t start;
+
+	if (at->is_overtaken &&
+	    list_offset(c, at->partition, EARLIEST, &start)) {
+		check_expired(h, at->partition, at->offset, start);
+		at->offset = start;
+	}
+	at->is_overtaken = false;
 }
 
 /*
@@ -293,6 +338,8 @@ fetch_from(struct kafka_client *c, struct kafka_history *h, int node,
 	}
 	if (error != KAFKA_NONE)
 		kafka_back_off(c, error);
+	for (unsigned i = 0; i < count; i++)
+		reset_offset(c, h, at[i]);
 	return error == KAFKA_NONE;
 }
 
@@ -321,26 +368,12 @@ void
 consumer_list_end(
     struct kafka_client *c, struct kafka_history *h, unsigned partition)
 {
-	const int node = kafka_leader(c, partition);
 	const int64_t known_end = h->partition[partition].end;
 	int64_t end;
-	int error;
 
-	kafka_begin(c, API_LIST_OFFSETS, 1, false);
-	kt_put_i32(&c->out, -1); /* replica */
-	kafka_put_partition(c, partition);
-	kt_put_i64(&c->out, -1); /* the latest offset */
-	if (!kafka_exchange(c, node, NULL)) {
-		kafka_back_off(c, NO_ANSWER);
+	if (!list_offset(c, partition, LATEST, &end))
 		return;
-	}
-	kafka_skip_partition(c);
-	error = kt_i16(&c->in);
-	(void)kt_i64(&c->in); /* time */
-	end = kt_i64(&c->in);
-	if (error != KAFKA_NONE)
-		kafka_back_off(c, error);
-	else if (end < known_end)
+	if (end < known_end)
 		world_fail(h->world,
 		    "kafka: ListOffsets returns the end %" PRId64
 		    " instead of %" PRId64 " in partition %u",
@@ -376,4 +409,31 @@ consumer_delete_records(struct kafka_client *c, struct kafka_history *h,
 		mark(MARK_KAFKA_TRIMMED);
 	else
 		c->leader[partition] = NO_NODE;
+}
+
+bool
+consumer_limit_retention(struct kafka_client *c)
+{
+	const int node = kafka_leader(c, 0);
+	int error = NO_ANSWER;
+	char ms[24];
+
+	snprintf(ms, sizeof(ms), "%" PRIu64, c->task->world->conf.retention_ms);
+	kafka_begin(c, API_INCREMENTAL_ALTER_CONFIGS, 0, false);
+	kafka_put_count(c, 1);
+	kt_put_i8(&c->out, RESOURCE_TOPIC);
+	kafka_put_topic(c);
+	kafka_put_count(c, 1);
+	kafka_put_text(c, "retention.ms");
+	kt_put_i8(&c->out, 0); /* set it */
+	kafka_put_text(c, ms);
+	kt_put_i8(&c->out, 0); /* do not only validate */
+	if (kafka_exchange(c, node, NULL)) {
+		(void)kt_i32(&c->in); /* throttle time */
+		(void)kafka_count(c);
+		error = kt_i16(&c->in);
+	}
+	if (error != KAFKA_NONE)
+		kafka_back_off(c, error);
+	return error == KAFKA_NONE;
 }

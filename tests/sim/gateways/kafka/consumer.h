@@ -13,6 +13,7 @@ struct position {
 	bool reads_committed;
 	int64_t offset;
 	int64_t high_watermark; /* of the last response */
+	bool is_overtaken;	/* `offset` was refused, but not trimmed */
 };
 
 /* Write a Fetch for these positions, with a limit of `len` bytes. */
@@ -35,5 +36,7 @@ void consumer_list_end(
     struct kafka_client *, struct kafka_history *, unsigned partition);
 void consumer_delete_records(struct kafka_client *, struct kafka_history *,
     unsigned partition, int64_t offset);
+/* Give the topic conf.retention_ms.  Return false after an error. */
+bool consumer_limit_retention(struct kafka_client *);
 
 #endif

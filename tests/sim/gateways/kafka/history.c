@@ -35,6 +35,7 @@ history_add_write(struct kafka_history *h, struct kafka_write write)
 	h->write =
 	    grow_array(h->write, &h->write_cap, ++h->writes, sizeof(write));
 	write.offset = -1;
+	write.sent_ns = h->world->now;
 	h->write[h->writes] = write;
 	return h->writes;
 }

@@ -6,9 +6,11 @@
  * at once, so a violation ends the run when it becomes visible.
  *
  * check_records.c finds records that are lost, duplicated or reordered, offsets
- * with two records, aborted reads and torn transactions.  check_offsets.c finds
- * committed offsets that are lost or move back, and commits of an expelled
- * member that land after its successor has read the offset.
+ * with two records, aborted reads and torn transactions.  A consumer gets each
+ * record, or an error if the record was deleted or has expired.
+ * check_offsets.c finds committed offsets that are lost or move back, and
+ * commits of an expelled member that land after its successor has read the
+ * offset.
  *
  * A producer without KIP-890 keeps its epoch, so the servers cannot always tell
  * which transaction a stray request belongs to.  producer.c sets `is_adopted`
@@ -37,6 +39,7 @@ struct kafka_write {
 	bool is_adopted; /* it may have become part of a later transaction */
 	/* for a record: */
 	int64_t offset; /* -1: unknown */
+	uint64_t sent_ns;
 	/* for a commit: */
 	uint64_t rank; /* see rank_of() in member.c; 0 for a record */
 	bool was_read;
@@ -91,6 +94,9 @@ void check_record_offset(struct kafka_history *, uint32_t record,
 void check_committed_read(struct kafka_history *, uint32_t write);
 /* Such a consumer has passed an offset without receiving a record. */
 void check_skipped(struct kafka_history *, unsigned partition, int64_t offset);
+/* A consumer was told that the records from `offset` to `start` are gone. */
+void check_expired(
+    struct kafka_history *, unsigned partition, int64_t offset, int64_t start);
 void check_transaction_committed(struct kafka_history *, uint32_t transaction);
 /* Check the order of all records, at the end of a run. */
 void check_record_order(struct kafka_history *);

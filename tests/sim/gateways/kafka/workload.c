@@ -197,12 +197,14 @@ static void
 run_consumer(struct task *t, void *ctx)
 {
 	struct kafka_history *h = ctx;
+	const uint64_t retention_ns = t->world->conf.retention_ms * SIM_MS;
 	const bool reads_committed = is_chosen(t, 75);
 	struct position at[SIM_PARTITIONS_MAX];
 	struct kafka_client c;
 
 	for (unsigned p = 0; p < SIM_PARTITIONS_MAX; p++)
-		at[p] = (struct position){p, reads_committed, 0, 0};
+		at[p] = (struct position){
+		    .partition = p, .reads_committed = reads_committed};
 	init_client(&c, t);
 	for (; task_continues(t); task_think(t)) {
 		struct position *one = &at[any_partition(t, h)];
@@ -220,6 +222,8 @@ run_consumer(struct task *t, void *ctx)
 			consumer_fetch_many(&c, h, at, one->partition);
 		else
 			(void)consumer_fetch(&c, h, one);
+		if (retention_ns != 0 && is_chosen(t, 3))
+			task_sleep(t, prng_below(&t->prng, 3 * retention_ns));
 	}
 	kafka_client_release(&c);
 }
@@ -242,6 +246,18 @@ run_trimmer(struct task *t, void *ctx)
 		task_sleep(t, 1 + prng_below(&t->prng,
 				      2 * t->world->conf.trim_ms * SIM_MS));
 	}
+	kafka_client_release(&c);
+}
+
+static void
+run_limiter(struct task *t, void *ctx)
+{
+	struct kafka_client c;
+
+	(void)ctx;
+	init_client(&c, t);
+	while (task_continues(t) && !consumer_limit_retention(&c))
+		task_think(t);
 	kafka_client_release(&c);
 }
 
@@ -269,8 +285,9 @@ run_last_reader(struct task *t, void *ctx)
 	while (h->writers > 0 && !t->world->is_over)
 		task_sleep(t, POLL_NS);
 	for (unsigned p = 0; p < h->partitions; p++) {
-		read_to_end(&c, h, (struct position){p, false, 0, 0});
-		read_to_end(&c, h, (struct position){p, true, 0, 0});
+		read_to_end(&c, h, (struct position){.partition = p});
+		read_to_end(&c, h,
+		    (struct position){.partition = p, .reads_committed = true});
 		while (!member_read_offset(&m, p) && !t->world->is_over)
 			;
 	}
@@ -308,6 +325,8 @@ start_kafka_clients(struct world *w)
 	start_tasks(h, c->group_members, "group member", run_member);
 	start_tasks(h, c->consumers, "consumer", run_consumer);
 	start_tasks(h, c->trim_ms != 0, "deleter of records", run_trimmer);
+	start_tasks(
+	    h, c->retention_ms != 0, "setter of the retention", run_limiter);
 	return h;
 }
 
