@@ -5,10 +5,10 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "raftsnap/base/option_values.h"
 #include "raftsnap/bucket/s3.h"
+#include "raftsnap/state/open_snapshot.h"
 
 static bool
 is_command(const char *name)
@@ -24,24 +24,16 @@ warn_if(bool is_ignored, const char *option, const char *why)
 		    why);
 }
 
-static bool
-is_directory(const char *name)
-{
-	struct stat st;
-
-	return stat(name, &st) == 0 && S_ISDIR(st.st_mode);
-}
-
 /* Return true if the command reads the current state of a server. */
 static bool
 reads_current_state(int argc, char **argv)
 {
-	if (is_command("diff") && argc > 0 && is_directory(argv[argc - 1]))
+	if (is_command("diff") && argc > 0 && snaptool_is_dir(argv[argc - 1]))
 		return true;
 	if (snaptool_has_source())
 		return snaptool.at.kind == MOMENT_NOW;
 	return argc == 0 || (is_command("save") && argc == 1) ||
-	       is_directory(argv[0]);
+	       snaptool_is_dir(argv[0]);
 }
 
 static void
@@ -64,8 +56,11 @@ warn_of_ignored_options(int argc, char **argv)
 
 	if (!is_command("restore"))
 		check_restore_options();
-	warn_if(snaptool.all && !is_command("save"),
-	    snaptool.streams ? "--streams" : "--all", "it is only for 'save'");
+	warn_if(snaptool.all && !is_command("save"), snaptool_all_option(),
+	    "it is only for 'save'");
+	warn_if(
+	    snaptool.partial && !is_command("verify") && !is_command("restore"),
+	    "--partial", "it is only for 'verify' and 'restore'");
 	warn_if(snaptool.zero && (!is_command("ls") || snaptool.json), "--zero",
 	    "it is only for 'ls' without --json");
 	warn_if(snaptool.json && is_command("cat"), "--json",

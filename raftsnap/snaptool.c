@@ -36,9 +36,10 @@ static const struct command {
 	COMMAND_TEXTS;
 	int (*run)(int argc, char **argv);
 } commands[] = {
-    {"save", "[FILE|-] FILE|-", "verify a snapshot and copy it to a file",
+    {"save", "[FILE|-] FILE|-", "back up a cluster, or verify and copy a file",
 	snapcmd_save},
-    {"verify", "FILE|-", "check that a file can be restored", snapcmd_verify},
+    {"verify", "FILE|-", "check that a file is whole and can be restored",
+	snapcmd_verify},
     {"info", "FILE|-", "verify and describe a snapshot", snapcmd_info},
     {"ls", "FILE|- [PREFIX]", "list the keys", snapcmd_ls},
     {"cat", "FILE|- KEY", "print the value of a key", snapcmd_cat},
@@ -60,8 +61,10 @@ static const struct program_option options[] = {
 	"read from one of these servers instead of FILE"},
     {"dir", 'd', "DIR", "read from this data directory instead of FILE"},
     {"group", 'g', "GROUP", "select one Raft group by name or number"},
-    {"all", 'a', NULL, "with save: all groups except stream groups"},
-    {"streams", 0, NULL, "with save: all groups, including stream groups"},
+    {"all", 'a', NULL, "with save: all groups, even if RAFT_GROUP is set"},
+    {"streams", 0, NULL, "the same as --all"},
+    {"no-streams", 0, NULL, "with save: leave out the stream groups"},
+    {"partial", 0, NULL, "with verify or restore: accept missing groups"},
     {"at", 0, "MOMENT", "with --dir: read the state as it was at MOMENT"},
     {"newest", 0, NULL, "use the newest existing snapshot, without the log"},
     {"timeout", 't', "TIME", "timeout for each server response; default 10s"},
@@ -89,6 +92,8 @@ enum {
 	GROUP,
 	ALL,
 	STREAMS,
+	NO_STREAMS,
+	PARTIAL,
 	AT,
 	NEWEST,
 	TIMEOUT,
@@ -276,6 +281,12 @@ take_option(int i)
 		break;
 	case STREAMS:
 		snaptool.all = snaptool.streams = true;
+		break;
+	case NO_STREAMS:
+		snaptool.all = snaptool.no_streams = true;
+		break;
+	case PARTIAL:
+		snaptool.partial = true;
 		break;
 	case ID:
 		snaptool.id = optarg;

@@ -33,3 +33,13 @@ snaptool_fail(int error, const char *name, const char *why)
 		return TOOL_IO;
 	}
 }
+
+int
+snaptool_output_fail(int error, const char *name)
+{
+	const int status = snaptool_fail(error, name, NULL);
+
+	return status == TOOL_DATA    ? TOOL_IO
+	       : status == TOOL_INPUT ? TOOL_CREATE
+				      : status;
+}

@@ -12,3 +12,11 @@ snaptool_has_source(void)
 {
 	return snaptool.dir != NULL || snaptool.server != NULL;
 }
+
+const char *
+snaptool_all_option(void)
+{
+	return snaptool.no_streams ? "--no-streams"
+	       : snaptool.streams  ? "--streams"
+				   : "--all";
+}

@@ -43,8 +43,10 @@ struct tool_options {
 	uint64_t timeout_ms; /* --timeout */
 	uint64_t part_len;   /* --part-size; 0: not set */
 	struct moment at;    /* --at */
-	bool all;	     /* --all */
+	bool all;	     /* --all, --streams or --no-streams */
 	bool streams;	     /* --streams */
+	bool no_streams;     /* --no-streams */
+	bool partial;	     /* --partial */
 	bool newest;	     /* --newest */
 	bool skip_offsets;   /* --skip-offsets */
 	bool json;	     /* --json */
@@ -57,5 +59,7 @@ extern struct tool_options snaptool;
  * no operand for the input file.
  */
 bool snaptool_has_source(void);
+/* Return the name of the option that has set `all`. */
+const char *snaptool_all_option(void);
 
 #endif

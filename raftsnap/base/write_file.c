@@ -32,6 +32,13 @@ snaptool_temp_file(void)
 	return fd;
 }
 
+bool
+snaptool_cannot_sync(int errnum)
+{
+	return errnum == EINVAL || errnum == EROFS || errnum == ENOTSUP ||
+	       errnum == ENOSYS;
+}
+
 /*
  * Sync a large file in parts (see disk_ends_part()), because one big sync could
  * stall a server that has its log on the same disk.  Ignore outputs that have
@@ -44,7 +51,7 @@ sync_part(int fd, size_t written)
 
 	if (at < (off_t)written ||
 	    !disk_ends_part((uint64_t)at - written, written) ||
-	    fdatasync(fd) == 0 || errno == EINVAL || errno == EROFS)
+	    fdatasync(fd) == 0 || snaptool_cannot_sync(errno))
 		return 0;
 	return -errno;
 }

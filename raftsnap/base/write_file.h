@@ -13,5 +13,10 @@
 int snaptool_temp_file(void);
 /* Write all bytes to a descriptor. */
 int snaptool_write(int fd, const void *, size_t);
+/*
+ * Return true if this errno of fsync(2) only means that the object cannot be
+ * synced, like a pipe, or a directory on some network shares.
+ */
+bool snaptool_cannot_sync(int errnum);
 
 #endif

@@ -14,6 +14,7 @@
 #include "raftsnap/io/read_source.h"
 
 #define SKIP_LEN 65536
+#define LIST_LEN_MAX (BACKUP_GROUPS_MAX * 256)
 
 static const uint8_t zeroes[BACKUP_BLOCK_LEN];
 
@@ -125,29 +126,40 @@ backup_read_content(struct tool_input *in, size_t len_max, struct mp_buf *b)
 	return TOOL_OK;
 }
 
-/*
- * Check the last entry of a backup, which lists the backup's snapshots.  The
- * entry's text must equal `list`, and the backup must end after this entry.
- */
+/* Check that the last entry has `list`, and count the removed groups. */
+static int
+check_list(struct tool_input *in, const struct mp_buf *list)
+{
+	const size_t len = (size_t)in->left;
+	uint8_t *text;
+	int result;
+
+	if (in->left < list->len || in->left > LIST_LEN_MAX)
+		return -EBADMSG;
+	text = malloc(len + 1);
+	if (text == NULL)
+		return -ENOMEM;
+	result = read_all(in, text, len);
+	if (result == 0)
+		result = memcmp(text, list->data, list->len) != 0
+			     ? -EBADMSG
+			     : backup_count_removed(
+				   mp_span(text + list->len, len - list->len));
+	free(text);
+	if (result < 0)
+		return result;
+	in->removed = (unsigned)result;
+	return check_zeroes(in, backup_padding(len));
+}
+
+/* Check the last entry of a backup, and that the backup ends after it. */
 static int
 check_end(struct tool_input *in, const struct mp_buf *list)
 {
 	uint8_t more;
 	int64_t n;
-	uint8_t *text;
-	int error = -EBADMSG;
+	int error = check_list(in, list);
 
-	if (in->left != list->len)
-		return -EBADMSG;
-	text = malloc(list->len + 1);
-	if (text == NULL)
-		return -ENOMEM;
-	error = read_all(in, text, list->len);
-	if (error == 0 && memcmp(text, list->data, list->len) != 0)
-		error = -EBADMSG;
-	free(text);
-	if (error == 0)
-		error = check_zeroes(in, backup_padding(list->len));
 	for (int i = 0; i < BACKUP_END_BLOCKS && error == 0; i++)
 		error = check_zeroes(in, BACKUP_BLOCK_LEN);
 	if (error < 0)
@@ -202,7 +214,8 @@ backup_find_group(struct tool_input *in)
 	    error == 0 && in->entry.group != 0 && !is_selected(&in->entry));
 	if (error < 0)
 		return backup_fail(in, error);
-	if (in->entry.group != 0)
+	in->skips_rest = in->entry.group != 0;
+	if (in->skips_rest)
 		return TOOL_OK;
 	(void)snprintf(why, sizeof(why), "the backup has no group '%.64s'",
 	    snaptool.group);

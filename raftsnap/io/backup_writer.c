@@ -35,22 +35,43 @@ backup_write_entry(struct backup_writer *w, const struct backup_entry *e,
 }
 
 int
+backup_copy_snapshot(struct tool_input *in, snap_use use, void *ctx,
+    struct snap_sum *sum, struct errtext *et)
+{
+	struct snap_reader *r = NULL;
+	int error;
+
+	in->holds_tail = true;
+	in->tail_len = 0;
+	error = snaptool_reader(in, &r, et);
+	if (error == 0) {
+		const int use_error = use(ctx, r);
+
+		/* Damage is the likely cause if the state is unreadable. */
+		error = snap_reader_finish(r, sum, et);
+		if (error == 0)
+			error = use_error;
+	}
+	snap_reader_free(r);
+	in->holds_tail = false;
+	if (error < 0)
+		return error;
+	if (in->omits != BACKUP_OMITS_NONE)
+		backup_set_omits(in->tail, in->omits);
+	return output_put(in->copy, in->tail, in->tail_len);
+}
+
+int
 backup_write_snapshot(struct backup_writer *w, const struct backup_entry *e,
     struct tool_input *in, snap_use use, void *ctx, struct snap_sum *sum)
 {
-	struct snap_reader *r = NULL;
 	struct errtext et = {""};
 	int error, status = write_header(w, *e, in->total);
 
 	if (status != TOOL_OK)
 		return status;
 	in->copy = w->out;
-	error = snaptool_reader(in, &r, &et);
-	if (error == 0 && use != NULL)
-		error = use(ctx, r);
-	if (error == 0)
-		error = snap_reader_finish(r, sum, &et);
-	snap_reader_free(r);
+	error = backup_copy_snapshot(in, use, ctx, sum, &et);
 	return error < 0
 		   ? snaptool_input_fail(in, error, et.text)
 		   : output_write(w->out, zeroes, backup_padding(in->total));

@@ -24,9 +24,13 @@ struct backup_writer {
 int backup_write_entry(
     struct backup_writer *, const struct backup_entry *, const struct mp_buf *);
 /*
- * Write an entry with the snapshot of a server, and verify the snapshot.  If
- * `use` is not NULL, it can read the state meanwhile.
+ * Copy a snapshot to in->copy, and verify it.  `use` can read the state
+ * meanwhile, and set in->omits.  Return 0 or -errno; the copy then has no
+ * footer.
  */
+int backup_copy_snapshot(struct tool_input *, snap_use use, void *ctx,
+    struct snap_sum *, struct errtext *);
+/* Write an entry with such a copy.  in->total must be known. */
 int backup_write_snapshot(struct backup_writer *, const struct backup_entry *,
     struct tool_input *, snap_use use, void *ctx, struct snap_sum *);
 /* Write the entry "complete", and the end of the file. */

@@ -3,6 +3,8 @@
  */
 #include "raftsnap/io/read_source.h"
 
+#include <sys/param.h>
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,9 +21,26 @@
 
 #define STREAM_STATE "raftst" /* start of a stream group's state: raftsnap(5) */
 
+static void
+drain_pipe(int fd)
+{
+	uint8_t buf[65536];
+	struct stat st;
+	ssize_t n;
+
+	if (fstat(fd, &st) < 0 ||
+	    !(S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode)))
+		return;
+	do
+		n = read(fd, buf, sizeof(buf));
+	while (snaptool_signal == 0 && (n > 0 || (n < 0 && errno == EINTR)));
+}
+
 void
 snaptool_close(struct tool_input *in)
 {
+	if (in->skips_rest && in->left == 0 && snaptool_signal == 0)
+		drain_pipe(in->fd);
 	if (in->fd > STDIN_FILENO)
 		(void)close(in->fd);
 	download_close(in->remote);
@@ -59,6 +78,25 @@ snaptool_get_source(struct tool_input *in, void *buf, size_t len)
 	return n < 0 ? -errno : n;
 }
 
+/* Update `tail` with new input, and copy the input. */
+static int
+pass_on(struct tool_input *in, const uint8_t *p, size_t len)
+{
+	const size_t added = MIN(len, sizeof(in->tail));
+	const size_t kept = MIN(in->tail_len, sizeof(in->tail) - added);
+	const size_t dropped = in->tail_len - kept;
+
+	if (in->copy != NULL && in->holds_tail)
+		(void)output_write(in->copy, in->tail, dropped);
+	if (in->copy != NULL &&
+	    output_put(in->copy, p, in->holds_tail ? len - added : len) < 0)
+		return -EIO;
+	memmove(in->tail, in->tail + dropped, kept);
+	memcpy(in->tail + kept, p + len - added, added);
+	in->tail_len = kept + added;
+	return 0;
+}
+
 int64_t
 snaptool_get_raw(struct tool_input *in, void *buf, size_t len)
 {
@@ -75,10 +113,7 @@ snaptool_get_raw(struct tool_input *in, void *buf, size_t len)
 	if (n < 0)
 		return n;
 	meter_add((uint64_t)n);
-	if (in->copy != NULL && n > 0 &&
-	    output_put(in->copy, buf, (size_t)n) < 0)
-		return -EIO;
-	return n;
+	return n > 0 && pass_on(in, buf, (size_t)n) < 0 ? -EIO : n;
 }
 
 int64_t
@@ -118,7 +153,7 @@ snaptool_make_seekable(struct tool_input *in)
 		error = snaptool_write(fd, buf, (size_t)n);
 	if (error < 0 || n < 0) {
 		(void)close(fd);
-		return error < 0 ? snaptool_fail(error, "temporary file", NULL)
+		return error < 0 ? snaptool_output_fail(error, "temporary file")
 				 : snaptool_input_fail(in, (int)n, NULL);
 	}
 	snaptool_close(in);
@@ -158,12 +193,18 @@ snaptool_reader(
 		    "the backup entry for group %u contains a snapshot of "
 		    "another group",
 		    in->entry.group);
+	if (error == 0 && in->must_be_first &&
+	    snap_reader_meta(*r)->group != BACKUP_FIRST)
+		error = errtext(et, -ENOENT,
+		    "this is a snapshot of group %u, not of group 1",
+		    (unsigned)snap_reader_meta(*r)->group);
 	if (error == 0 && in->entry.part == BACKUP_SNAPSHOT &&
 	    snaptool_is_stream_state(*r))
 		error = errtext(et, -EINVAL,
 		    "the snapshot of a stream group contains neither records "
-		    "nor keys, and cannot be restored: use 'raftsnap save "
-		    "--streams', or stop the server and copy its directory");
+		    "nor keys, and cannot be restored: save all groups of "
+		    "a running cluster, or stop the server and copy its "
+		    "directory");
 	return error;
 }
 

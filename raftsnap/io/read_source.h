@@ -36,8 +36,20 @@ struct tool_input {
 	struct backup_entry entry; /* current entry of a backup */
 	uint64_t left;		   /* unread bytes of the current entry */
 	uint32_t level;		   /* highest feature level in the headers */
+	bool skips_rest;	   /* only one group of the backup is used */
+	bool must_be_first; /* --group 1 was given for a single snapshot */
+	unsigned removed;   /* groups that were removed during the backup */
+	/* the last bytes that were read; after a snapshot, its footer */
+	uint8_t tail[BACKUP_FOOTER_LEN];
+	size_t tail_len;
+	bool holds_tail;	 /* `copy` does not get the bytes in `tail` */
+	enum backup_omits omits; /* to record in the footer of the copy */
 };
 
+/*
+ * Close the source.  If a group of a backup was read from a pipe, first read the
+ * other groups, so that the writer of the pipe does not fail.
+ */
 void snaptool_close(struct tool_input *);
 /*
  * Copy a snapshot from a pipe or a server to a temporary file, so that it can

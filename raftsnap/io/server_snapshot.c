@@ -459,6 +459,16 @@ download_default(const char **endpoints)
 }
 
 int
+download_default_group(const char **group)
+{
+	const int status = read_settings();
+
+	if (status == TOOL_OK)
+		*group = client_group(NULL);
+	return status;
+}
+
+int
 download_new(const char *endpoints, const char *group, struct download **out)
 {
 	struct download *r = calloc(1, sizeof(*r));
@@ -634,7 +644,7 @@ stop_at_group(const struct registry_group *g, void *ctx)
 int
 download_has_others(struct download *r)
 {
-	return download_list_groups(r, true, stop_at_group, NULL);
+	return download_list_groups(r, snaptool.newest, stop_at_group, NULL);
 }
 
 int

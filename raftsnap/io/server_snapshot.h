@@ -18,6 +18,8 @@ struct download;
  * settings.  Set it to NULL if no server is set.  Return an exit status.
  */
 int download_default(const char **endpoints);
+/* Get the default group in the same way.  NULL means group 1. */
+int download_default_group(const char **group);
 /*
  * Request a snapshot of a group from a server.  If `group` is NULL, use
  * RAFT_GROUP or the first group.  With --newest, the server sends an existing

@@ -25,6 +25,7 @@
 #include "raftsnap/restore/new_members.h"
 #include "raftsnap/restore/regroup.h"
 #include "raftsnap/restore/restore_stream.h"
+#include "raftsnap/state/missing_groups.h"
 #include "raftsnap/state/open_snapshot.h"
 #include "raftsnap/state/state.h"
 #include "raftsnap/state/stream_backup.h"
@@ -412,6 +413,9 @@ create_cluster(struct restoring *r, struct tool_input *in, const char *dir,
 			status =
 			    directories_open(dir, ids, count, below, &r->dirs);
 	}
+	if (status == TOOL_OK && r->lost_cb != NULL)
+		status =
+		    missing_groups_check(in, &r->first, r->restored, r->count);
 	if (status == TOOL_OK)
 		status = put_first(r, in->name);
 	directories_close(r->dirs, status);

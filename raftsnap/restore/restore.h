@@ -9,8 +9,9 @@
 
 int snapcmd_restore(int argc, char **argv);
 /*
- * Do all steps of a restore, but create no directory.  Run the callback, unless
- * it is NULL, for each group that the input lacks.  Return an exit status.
+ * Do all steps of a restore, but create no directory.  Run the callback for
+ * each group that the input may lack.  If it is NULL, any group may be missing.
+ * Return an exit status.
  */
 int restore_dry_run(struct tool_input *, regroup_lost_cb *);
 

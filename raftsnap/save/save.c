@@ -15,9 +15,11 @@
 #include "raftctl/lib/program/replace_target.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
+#include "raftsnap/base/write_file.h"
 #include "raftsnap/bucket/s3.h"
 #include "raftsnap/bucket/s3_upload.h"
 #include "raftsnap/io/backup_groups.h"
+#include "raftsnap/io/backup_writer.h"
 #include "raftsnap/io/output.h"
 #include "raftsnap/io/read_source.h"
 #include "raftsnap/io/server_snapshot.h"
@@ -42,7 +44,7 @@ sync_parent(const char *path)
 	else if (slash != NULL)
 		*slash = '\0';
 	fd = open(slash != NULL ? dir : ".", O_RDONLY | O_DIRECTORY);
-	if (fd < 0 || fsync(fd) < 0)
+	if (fd < 0 || (fsync(fd) < 0 && !snaptool_cannot_sync(errno)))
 		error = -errno;
 	if (fd >= 0)
 		(void)close(fd);
@@ -61,7 +63,7 @@ save_in_place(const char *to, save_fill fill, void *ctx)
 	}
 	status = fill(ctx, &(struct tool_output){.fd = fd});
 	if (close(fd) < 0 && status == TOOL_OK)
-		status = snaptool_fail(-errno, to, NULL);
+		status = snaptool_output_fail(-errno, to);
 	return status;
 }
 
@@ -110,32 +112,91 @@ snaptool_save(const char *to, save_fill fill, void *ctx)
 	if (status == TOOL_OK && error == 0)
 		error = sync_parent(file);
 	if (status == TOOL_OK && error < 0)
-		status = snaptool_fail(error, to, NULL);
+		status = snaptool_output_fail(error, to);
 	if (status != TOOL_OK)
 		(void)unlink(tmp);
 	return status;
 }
 
+/* The copy of one group. */
+struct single {
+	struct tool_input in;
+	const char *dir; /* the source, unless it is a server or a file */
+	bool is_file;
+	bool lists_groups; /* it is group 1, and the cluster has others */
+};
+
+static int
+find_group_cb(void *single, const struct image_record *r)
+{
+	struct single *s = single;
+	struct registry_group g;
+
+	if (registry_read(mp_span(r->key, r->key_len),
+		mp_span(r->value, r->value_len), &g) == 0 &&
+	    !g.removed)
+		s->lists_groups = true;
+	return 0;
+}
+
+/* Record a part in the copy, or refuse a part that was not requested. */
+static int
+check_groups_cb(void *single, struct snap_reader *r)
+{
+	struct single *s = single;
+	uint64_t rev;
+	int error;
+
+	backup_check_revision(snap_reader_meta(r));
+	s->lists_groups = false;
+	if (snap_reader_meta(r)->group != BACKUP_FIRST ||
+	    (s->is_file && snaptool.group == NULL))
+		return 0;
+	error = backup_read_registry(r, find_group_cb, s, &rev);
+	if (error < 0 || !s->lists_groups)
+		return error;
+	s->in.omits = BACKUP_OMITS_OTHERS;
+	return snaptool.group != NULL ? 0 : -ECANCELED;
+}
+
+/* Continue after a snapshot has shown that the cluster has other groups. */
+static int
+save_unexpected_groups(const struct single *s, struct tool_output *out)
+{
+	if (output_rewind(out))
+		return backup_save(out, s->dir);
+	if (s->dir != NULL) {
+		(void)snaptool_fail(-ENOENT, s->dir,
+		    "the cluster has groups that this directory lacks: save a "
+		    "running cluster, or only a part with --group 1");
+		return TOOL_INPUT;
+	}
+	fputs("raftsnap: backup canceled: the list of groups has changed: try "
+	      "again with --all\n",
+	    stderr);
+	return TOOL_BUSY;
+}
+
 /* Copy a snapshot, and verify it at the same time. */
 static int
-copy_snapshot(void *ctx, struct tool_output *out)
+copy_snapshot(void *single, struct tool_output *out)
 {
-	struct tool_input *in = ctx;
+	struct single *s = single;
+	struct tool_input *in = &s->in;
 	int error, status;
 
 	in->copy = out;
 	do {
-		struct snap_reader *r = NULL;
 		struct errtext et = {""};
 
 		meter_begin("save", in->total);
-		error = snaptool_reader(in, &r, &et);
-		if (error == 0) {
-			backup_check_revision(snap_reader_meta(r));
-			error = snap_reader_finish(r, NULL, &et);
-		}
-		snap_reader_free(r);
+		error = backup_copy_snapshot(in, check_groups_cb, s, NULL, &et);
 		meter_end();
+		if (error == -ECANCELED) {
+			snaptool_close(in);
+			in->fd = -1;
+			return save_unexpected_groups(s, out);
+		}
 		status = error < 0 ? snaptool_input_fail(in, error, et.text)
 				   : TOOL_OK;
 	} while (error != -EINVAL && snaptool_fail_over(in, 0, &status));
@@ -166,9 +227,9 @@ verify_copied_group(void *ctx, struct tool_input *in, struct snap_sum *sum)
 }
 
 static int
-copy_backup(void *ctx, struct tool_output *out)
+copy_backup(void *single, struct tool_output *out)
 {
-	struct tool_input *in = ctx;
+	struct tool_input *in = &((struct single *)single)->in;
 	int status;
 
 	in->copy = out;
@@ -179,56 +240,92 @@ copy_backup(void *ctx, struct tool_output *out)
 }
 
 static int
-save_groups(void *ctx, struct tool_output *out)
+save_groups(void *single, struct tool_output *out)
 {
-	(void)ctx;
-	return backup_save(out);
+	return backup_save(out, ((struct single *)single)->dir);
 }
 
-/* Save several groups.  The source must be a running server. */
+/*
+ * Check --all, --streams and --no-streams, and refuse a default group, because
+ * it would turn a backup into a part.  Return an exit status.
+ */
 static int
-save_all(int argc, char **argv)
+check_selection(const struct single *s)
 {
-	if (argc == 1 && snaptool.dir == NULL && snaptool.group == NULL &&
-	    !(snaptool.streams && snaptool.newest))
-		return snaptool_save(argv[0], save_groups, NULL);
-	if (snaptool.streams)
+	const char *group = NULL;
+
+	if (snaptool.all && (snaptool.group != NULL || s->is_file)) {
 		fprintf(stderr,
-		    "raftsnap: --streams saves all groups as they are now: it "
-		    "cannot be combined with --group, --dir, --newest or an "
-		    "input file\n");
-	else
-		fprintf(stderr,
-		    "raftsnap: --all saves all key-value groups: it cannot "
-		    "be combined with --group, --dir or an input file\n");
+		    "raftsnap: %s saves several groups of a cluster: it cannot "
+		    "be combined with --group or an input file\n",
+		    snaptool_all_option());
+		return TOOL_USAGE;
+	}
+	if (snaptool.streams && (snaptool.no_streams || snaptool.newest)) {
+		fputs(
+		    "raftsnap: --streams cannot be combined with --no-streams "
+		    "or --newest\n",
+		    stderr);
+		return TOOL_USAGE;
+	}
+	if (snaptool.all || snaptool.group != NULL || snaptool.server == NULL)
+		return TOOL_OK;
+	if (download_default_group(&group) != TOOL_OK)
+		return TOOL_CONFIG;
+	if (group == NULL)
+		return TOOL_OK;
+	fprintf(stderr,
+	    "raftsnap: RAFT_GROUP or the client settings select group '%s': "
+	    "use --all to save the whole cluster, or '--group %s' to save only "
+	    "that group\n",
+	    group, group);
 	return TOOL_USAGE;
 }
 
-/* Warn if a server or its directory has groups that were not saved. */
-static void
-warn_of_other_groups(const struct tool_input *in, const char *source)
+/*
+ * Ask a server whether the cluster has other groups.  If it has none, request
+ * the snapshot of group 1.  Return an exit status.
+ */
+static int
+open_only_group(struct tool_input *in, bool *has_others)
 {
-	const int has_others = in->remote != NULL
-				   ? download_has_others(in->remote)
-				   : data_directory_has_groups(source);
+	int result, status = download_new(snaptool.server, "1", &in->remote);
 
-	if (has_others > 0)
-		fprintf(stderr,
-		    "raftsnap: saved only group 1: to also save the other "
-		    "groups, use --all (it skips stream groups) or "
-		    "--streams%s\n",
-		    in->remote != NULL ? "" : " with a running server");
-	else if (has_others < 0)
-		fprintf(stderr,
-		    "raftsnap: saved one group, but cannot list the others: "
-		    "%s\n",
-		    download_error(in->remote));
+	if (status != TOOL_OK)
+		return status;
+	in->name = snaptool.server;
+	do {
+		result = download_has_others(in->remote);
+		status = result < 0 ? snaptool_input_fail(in, result, NULL)
+				    : TOOL_OK;
+	} while (download_fail_over(in->remote, status));
+	if (result == 0)
+		return download_begin(in->remote, 0, &in->total);
+	*has_others = result > 0;
+	snaptool_close(in);
+	return status;
+}
+
+/* Open the source, unless *is_backup becomes true.  Return an exit status. */
+static int
+open_single(struct single *s, const char *from, bool *is_backup)
+{
+	*is_backup =
+	    snaptool.all || (s->dir != NULL && snaptool.group == NULL &&
+				data_directory_has_groups(s->dir));
+	if (*is_backup)
+		return TOOL_OK;
+	return snaptool.server != NULL && snaptool.group == NULL
+		   ? open_only_group(&s->in, is_backup)
+		   : snaptool_open_whole(from, &s->in);
 }
 
 int
 snapcmd_save(int argc, char **argv)
 {
-	struct tool_input in;
+	const char *from = argc == 2 ? argv[0] : NULL;
+	struct single s = {.in.fd = -1, .dir = snaptool.dir};
+	bool is_backup = false;
 	int status;
 
 	if (argc == 1 && !snaptool_has_source()) {
@@ -241,18 +338,20 @@ snapcmd_save(int argc, char **argv)
 			return TOOL_USAGE;
 		}
 	}
-	if (snaptool.all)
-		return save_all(argc, argv);
 	if (argc != (snaptool_has_source() ? 1 : 2))
 		return TOOL_USAGE;
-	status = snaptool_open_whole(argc == 2 ? argv[0] : NULL, &in);
+	if (from != NULL && snaptool_is_dir(from))
+		s.dir = from;
+	s.is_file = from != NULL && s.dir == NULL;
+	status = check_selection(&s);
+	if (status == TOOL_OK)
+		status = open_single(&s, from, &is_backup);
 	if (status == TOOL_OK)
 		status = snaptool_save(argv[argc - 1],
-		    in.is_backup && snaptool.group == NULL ? copy_backup
-							   : copy_snapshot,
-		    &in);
-	if (status == TOOL_OK && snaptool.group == NULL)
-		warn_of_other_groups(&in, argc == 2 ? argv[0] : snaptool.dir);
-	snaptool_close(&in);
+		    is_backup				       ? save_groups
+		    : s.in.is_backup && snaptool.group == NULL ? copy_backup
+							       : copy_snapshot,
+		    &s);
+	snaptool_close(&s.in);
 	return status;
 }

@@ -244,24 +244,26 @@ open_file(struct tool_input *in, const char *path)
 	return TOOL_OK;
 }
 
-static bool
-is_dir(const char *name)
+bool
+snaptool_is_dir(const char *name)
 {
 	struct stat st;
 
-	return stat(name, &st) == 0 && S_ISDIR(st.st_mode);
+	return strcmp(name, "-") != 0 && !s3_is(name) && stat(name, &st) == 0 &&
+	       S_ISDIR(st.st_mode);
 }
 
-/* Open a data directory.  With --group, open the subdirectory of that group. */
-static int
-open_dir(struct tool_input *in, const char *dir, bool at_moment)
+int
+snaptool_open_dir(struct tool_input *in, const char *dir, const char *group)
 {
 	struct data_directory d;
 	struct errtext et = {""};
+	const bool at_moment =
+	    dir == snaptool.dir && snaptool.at.kind != MOMENT_NOW;
 	bool is_damaged;
-	int status,
-	    error = data_directory_open(dir, snaptool.group, false, &d, &et);
+	int status, error = data_directory_open(dir, group, false, &d, &et);
 
+	*in = (struct tool_input){.name = dir, .fd = -1};
 	if (error < 0) {
 		fprintf(stderr, "raftsnap: %s\n", et.text);
 		return open_error_status(error);
@@ -296,6 +298,10 @@ read_head(struct tool_input *in)
 	in->is_backup = in->head_len == sizeof(in->head) && backup_is(in->head);
 	if (in->is_backup || snaptool.group == NULL)
 		return TOOL_OK;
+	/* save writes a single snapshot if a cluster has only group 1. */
+	in->must_be_first = strcmp(snaptool.group, "1") == 0;
+	if (in->must_be_first)
+		return TOOL_OK;
 	fprintf(stderr,
 	    "raftsnap: '%s' is a snapshot of one group: --group can be used "
 	    "only with backups, servers and data directories\n",
@@ -329,10 +335,8 @@ snaptool_open_whole(const char *name, struct tool_input *in)
 	if (name == NULL && dir == NULL)
 		return download_open(snaptool.server, snaptool.group, 0,
 		    &in->remote, &in->total);
-	if (name == NULL)
-		return open_dir(in, dir, snaptool.at.kind != MOMENT_NOW);
-	if (strcmp(name, "-") != 0 && !s3_is(name) && is_dir(name))
-		return open_dir(in, name, false);
+	if (name == NULL || snaptool_is_dir(name))
+		return snaptool_open_dir(in, dir, snaptool.group);
 	status = open_stream(in);
 	return status == TOOL_OK && in->is_backup && snaptool.group != NULL
 		   ? backup_find_group(in)

@@ -20,6 +20,10 @@ int snaptool_open(const char *name, struct tool_input *);
  * set.  The caller can then read all groups with backup_walk().
  */
 int snaptool_open_whole(const char *name, struct tool_input *);
+/* Return true if an operand names a directory. */
+bool snaptool_is_dir(const char *name);
+/* Open a group of a data directory.  NULL selects the directory's own group. */
+int snaptool_open_dir(struct tool_input *, const char *dir, const char *group);
 /* Open the source `name` and call state_read(). */
 int state_load(const char *name, struct state *);
 

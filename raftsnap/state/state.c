@@ -103,6 +103,7 @@ state_read(struct tool_input *in, struct state *s)
 	meter_end();
 	if (error == 0) {
 		s->meta = *snap_reader_meta(r);
+		s->omits = backup_get_omits(in->tail);
 		s->config = malloc(s->meta.config_len + 1);
 		if (s->config == NULL)
 			error = -ENOMEM;

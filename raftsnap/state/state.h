@@ -17,6 +17,7 @@ struct state {
 	struct fsm *fsm;
 	struct snap_meta meta;
 	struct snap_sum sum;
+	enum backup_omits omits;
 	uint8_t *config; /* memory for meta.config */
 };
 

@@ -11,9 +11,11 @@
 
 #include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/units.h"
+#include "raftwal/snapshot/snapshot_internal.h"
 
 #define FIRST_NAME "1.snap"
 #define LAST_NAME "complete"
+#define REMOVED "removed  "
 #define SUFFIX ".snap"
 #define NAME_LEN_MAX 100
 /*
@@ -247,4 +249,48 @@ backup_note(struct mp_buf *b, const struct backup_entry *e,
 	mp_put_raw(b, hex, strlen(hex));
 	mp_put_raw(b, name, strlen(name));
 	mp_put_raw(b, "\n", 1);
+}
+
+void
+backup_note_removed(struct mp_buf *b, const struct backup_entry *e)
+{
+	char name[NAME_LEN_MAX];
+
+	print_name(e, name);
+	mp_put_raw(b, REMOVED, strlen(REMOVED));
+	mp_put_raw(b, name, strlen(name));
+	mp_put_raw(b, "\n", 1);
+}
+
+int
+backup_count_removed(struct mp_span text)
+{
+	int count = 0;
+
+	for (; text.len > 0; count++) {
+		const uint8_t *end = memchr(text.p, '\n', text.len);
+
+		if (end == NULL || text.len < strlen(REMOVED) ||
+		    memcmp(text.p, REMOVED, strlen(REMOVED)) != 0)
+			return -EBADMSG;
+		text = mp_span(end + 1, text.len - (size_t)(end + 1 - text.p));
+	}
+	return count;
+}
+
+static_assert(BACKUP_FOOTER_LEN == FOOTER_LEN);
+
+enum backup_omits
+backup_get_omits(const uint8_t footer[BACKUP_FOOTER_LEN])
+{
+	const uint8_t omits = footer[FOOTER_AT_OMITS];
+
+	return omits <= BACKUP_OMITS_OTHERS ? omits : BACKUP_OMITS_NONE;
+}
+
+void
+backup_set_omits(uint8_t footer[BACKUP_FOOTER_LEN], enum backup_omits omits)
+{
+	footer[FOOTER_AT_OMITS] = (uint8_t)omits;
+	footer_put_checksum(footer);
 }

@@ -74,5 +74,25 @@ size_t backup_padding(uint64_t len);
  */
 void backup_note(struct mp_buf *, const struct backup_entry *,
     const uint8_t id[SNAP_ID_LEN]);
+/*
+ * Append the line for a group that was removed during the backup.  Such lines
+ * follow all lines of backup_note().
+ */
+void backup_note_removed(struct mp_buf *, const struct backup_entry *);
+/* Count such lines.  Return -EBADMSG if the text has anything else. */
+int backup_count_removed(struct mp_span);
+
+/*
+ * The groups that a user has left out.  The footer of group 1's snapshot has
+ * this value, in a field that earlier releases ignore.
+ */
+enum backup_omits {
+	BACKUP_OMITS_NONE,
+	BACKUP_OMITS_STREAMS, /* the stream groups */
+	BACKUP_OMITS_OTHERS,  /* all groups except group 1 */
+};
+#define BACKUP_FOOTER_LEN 64
+enum backup_omits backup_get_omits(const uint8_t footer[BACKUP_FOOTER_LEN]);
+void backup_set_omits(uint8_t footer[BACKUP_FOOTER_LEN], enum backup_omits);
 
 #endif

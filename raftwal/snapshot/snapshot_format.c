@@ -139,6 +139,12 @@ footer_put(uint8_t *p, const struct snap_sum *s)
 	put_le64(p + 24, s->plain_len);
 	put_le64(p + 32, s->file_len);
 	memcpy(p + 40, s->id, SNAP_ID_LEN);
+	footer_put_checksum(p);
+}
+
+void
+footer_put_checksum(uint8_t *p)
+{
 	put_le32(p, crc32c(0, p + 4, FOOTER_LEN - 4));
 }
 

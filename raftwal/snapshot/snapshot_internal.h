@@ -13,6 +13,7 @@
 #define HEADER_MAX (HEADER_FIXED + SNAP_CONFIG_LEN_MAX + 16)
 #define BLOCK_HEAD 16
 #define FOOTER_LEN 64
+#define FOOTER_AT_OMITS 56 /* offset of an enum backup_omits */
 
 struct block_head {
 	uint32_t crc;
@@ -43,6 +44,7 @@ void block_head_read(const uint8_t *, struct block_head *);
 bool block_ok(const uint8_t *block, const struct block_head *);
 
 void footer_put(uint8_t *, const struct snap_sum *);
+void footer_put_checksum(uint8_t *);
 int footer_read(const uint8_t *, struct snap_sum *);
 
 #endif

@@ -102,7 +102,8 @@ damage() { # COPY TEXT: change this text in a copy of the log
 	done
 }
 damage early first
-like "damage before the snapshot does not matter" "$(saved early price)" "*last"
+like "damage before the snapshot does not matter" \
+    "$(saved early price -g 1)" "*last"
 damage late marker
 must_fail "save fails if the log is damaged after the snapshot" 65 \
     raftsnap save late refused

@@ -128,22 +128,6 @@ raftsnap --progress=json -s "$two" save "$T/p.snap" 2>"$T/progress"
 ok "--progress=json reports the end of a save" \
     jq -se '.[-1] | .what == "save" and .done and
     .bytes == .total' "$T/progress"
-is "save prints no warning for a cluster with one group" \
-    "$(raftsnap save "$T/one.snap" 2>&1)" ""
-raftctl -t 20s group add -r 1 orders >/dev/null
-like "save warns if the cluster has other groups" \
-    "$(raftsnap save "$T/one.snap" 2>&1)" '*other groups*--all*'
-is "save -g 1 prints no warning about other groups" \
-    "$(raftsnap -g 1 save "$T/one.snap" 2>&1)" ""
-raftctl -t 20s group rm orders >/dev/null
-is "save prints no warning after the other group is removed" \
-    "$(raftsnap save "$T/one.snap" 2>&1)" ""
-raftctl -t 20s group add -r 1 --streams logs >/dev/null
-like "save --all names the stream groups that it skips" \
-    "$(raftsnap save --all "$T/all" 2>&1)" "*not include stream group 'logs'*"
-like "the help of --all says that it skips stream groups" \
-    "$(raftsnap --help)" '*--all*except stream groups*'
-raftctl -t 20s group rm logs >/dev/null
 must_fail "save from an unreachable server exits with 69" 69 \
     raftsnap -s "unix:$T/none" -t 500ms save "$T/x"
 must_fail "save rejects a malformed server address" 64 \

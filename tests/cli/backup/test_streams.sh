@@ -22,9 +22,6 @@ seq -f '%0200.0f' 12000 >lines
 raftctl -g logs append web <lines
 raftctl -g logs tail --reader audit --from 0 --count 11990 web >/dev/null
 
-ok "save --all succeeds" raftsnap -t 30s save --all keys
-is "save --all omits stream groups" "$(tar tf keys | xargs)" \
-    "1.snap 3-orders.snap complete"
 ok "save --streams succeeds" raftsnap -t 30s save --streams backup
 like "the backup is a tar file with the parts of the stream group" \
     "$(tar tf backup | xargs)" \

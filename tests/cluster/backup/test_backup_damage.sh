@@ -75,6 +75,7 @@ done
 ok "a backup succeeds although a group is removed meanwhile" resume_save
 like "save names the removed group" "$(cat paused.err)" \
     "*not include group 'orders'*removed*"
+ok "verify accepts the backup without that group" raftsnap verify removed
 
 pause_save moved -s "$servers" -t 10s
 # The records are in the pipe only after server 1 has sent the first of them.

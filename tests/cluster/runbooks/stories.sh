@@ -221,7 +221,7 @@ restore_groups() {
 		follow raftkit-backup "Restore a stream group"
 		check_cluster
 	done
-	must "a backup has only group 1" admin raftsnap save backup
+	must "a backup has only group 1" admin raftsnap -g 1 save backup
 	fails_to_follow raftkit-backup "Restore a key-value group"
 	fails_to_follow raftkit-backup "Restore a stream group"
 	check_cluster

@@ -74,7 +74,7 @@ try_backup(struct admin *a)
 	for (uint32_t g = KEY_GROUP; g < GROUP_ROLES; g++)
 		if (a->group[g].number == 0)
 			return true;
-	if (program_run(a, "raftsnap -s %s save --streams backup",
+	if (program_run(a, "raftsnap -s %s save backup",
 		program_endpoints(a)) != 0 ||
 	    admin_is_over(a))
 		return false;

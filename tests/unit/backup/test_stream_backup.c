@@ -534,13 +534,14 @@ START_TEST(test_commands_name_the_groups_that_they_skip)
 {
 	make_backup(NO_FLAW);
 	ck_assert_int_eq(run("restore -n 1 -m 1=a:1 backup new"), TOOL_OK);
-	must_say("verify first", TOOL_OK, "group 'logs' is not in this");
-	must_say("verify new", TOOL_OK, "group 'logs' is not in this");
+	must_say("verify first", TOOL_NO, "lacks the group 'logs'");
+	must_say("verify --partial first", TOOL_OK, "'logs' is not in this");
+	must_say("verify new", TOOL_NO, "also has the group 'logs'");
 	must_say("verify -g logs backup", TOOL_OK, "checked only group 'logs'");
-	must_say("save new copy", TOOL_OK, "saved only group 1");
+	must_say("save new copy", TOOL_USAGE, "cannot save group 'logs'");
 	must_say("diff backup first", TOOL_OK, "comparing only group 1");
 	write_file("new/snap/1-9-9.snap", "damaged", 7);
-	must_say("verify new", TOOL_OK, "using the older snapshot");
+	must_say("verify -g 1 new", TOOL_OK, "using the older snapshot");
 }
 END_TEST
 
