@@ -94,13 +94,7 @@ parse_watch_option(struct cli *cli, int option, struct watch *w)
 		w->write_input = watch_batch_write;
 		break;
 	case ON_COMPACTED:
-		w->resync = strcmp(optarg, "resync") == 0;
-		if (!w->resync && strcmp(optarg, "fail") != 0)
-			return cli_usage(cli,
-			    "--on-compacted must be 'fail' or 'resync', not "
-			    "'%s'",
-			    optarg);
-		break;
+		return watch_parse_on_compacted(w, optarg);
 	}
 	return -1;
 }

@@ -202,11 +202,10 @@ topic_check_origin(struct watch *w, const char *cluster, uint64_t rev)
 		    w->last_id, w->stream.cluster, cluster);
 	/* Usually a restore has lost the entry, and the earlier ones were read.
 	 * But the reader may have used another backup, or another topic. */
-	cli_warn(w->cli,
+	status = watch_report_loss(w,
 	    "position %s is from another cluster, and this one lacks its "
-	    "entry: "
-	    "skipping the entries up to %s, which may be unread",
+	    "entry: the entries up to %s may be unread",
 	    w->last_id, e.id);
-	w->is_unsaved |= w->cursor != NULL; /* warn only once */
-	return -1;
+	w->is_unsaved |= status < 0 && w->cursor != NULL; /* warn only once */
+	return status;
 }

@@ -5,9 +5,11 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "raftctl/command/keys/position_file.h"
@@ -43,6 +45,51 @@ wait_for_server(struct watch *w, enum wire_status status)
 {
 	return w->begun && pending_signal(w) == 0 &&
 	       cli_should_retry(w->cli, status, &w->outage_reported);
+}
+
+/* ---- losses ------------------------------------------------------------ */
+
+int
+watch_parse_on_compacted(struct watch *w, const char *arg)
+{
+	w->resync = strcmp(arg, "resync") == 0;
+	if (w->resync || strcmp(arg, "fail") == 0)
+		return -1;
+	return cli_usage(
+	    w->cli, "--on-compacted must be 'fail' or 'resync', not '%s'", arg);
+}
+
+int
+watch_report_loss(const struct watch *w, const char *fmt, ...)
+{
+	char text[200];
+	va_list args;
+
+	va_start(args, fmt);
+	(void)vsnprintf(text, sizeof(text), fmt, args);
+	va_end(args);
+	if (!w->resync)
+		return cli_fail(w->cli, WIRE_COMPACTED,
+		    "%s: use --on-compacted resync to continue", text);
+	cli_warn(w->cli, "%s", text);
+	return -1;
+}
+
+int
+watch_report_deleted(const struct watch *w, struct mp_span topic,
+    uint64_t count, const char *where)
+{
+	char number[24] = "an unknown number of";
+
+	if (count != UINT64_MAX)
+		(void)snprintf(
+		    number, sizeof(number), "%llu", (unsigned long long)count);
+	return watch_report_loss(w, "%s record%s of topic '%.*s' %s read (%s)",
+	    number, count == 1 ? "" : "s", (int)MIN(topic.len, 48),
+	    (const char *)topic.p,
+	    count == 1 ? "was deleted before it was"
+		       : "were deleted before they were",
+	    where);
 }
 
 /* ---- entries ----------------------------------------------------------- */
@@ -713,7 +760,8 @@ handle_compaction(struct watch *w, const struct wire_error *e)
 
 	if (status >= 0)
 		return status;
-	return w->resync ? report_all_keys(w) : cli_error(w->cli, e);
+	return w->resync || w->is_topic ? report_all_keys(w)
+					: cli_error(w->cli, e);
 }
 
 /* Handle a position of another store like a compacted one. */
@@ -722,7 +770,7 @@ handle_replaced_store(struct watch *w, const struct wire_error *e)
 {
 	int status = report_event(w, "compacted");
 
-	if (status >= 0 || !w->resync)
+	if (status >= 0 || !(w->resync || w->is_topic))
 		return status >= 0 ? status : cli_error(w->cli, e);
 	/* Store this position now.  After an interrupted listing, the old one
 	 * would look valid once the new store has passed it. */

@@ -45,7 +45,8 @@ struct watch {
 	/* command to run for each change, or NULL to call handle_change() */
 	char **handler;
 	bool initial; /* report existing keys first */
-	/* report all keys again if changes were compacted */
+	/* Continue after a loss: report all keys again if changes were
+	 * compacted, or skip the lost entries of a topic. */
 	bool resync;
 	bool only_existing; /* stop after the existing keys */
 	/* If true, `key` is the name of a topic, followed by '/'.  In that
@@ -100,6 +101,20 @@ struct watch {
 
 /* Return the milliseconds elapsed since the given CLOCK_MONOTONIC time. */
 uint64_t elapsed_ms(const struct timespec *);
+/*
+ * Set w->resync from the argument of --on-compacted.  Return a negative number
+ * if the command should continue, else the exit status.
+ */
+int watch_parse_on_compacted(struct watch *, const char *);
+/*
+ * Report that a reader of a topic would miss entries.  With w->resync, warn and
+ * return a negative number.  Otherwise, fail and return the exit status.
+ */
+__attribute__((format(printf, 2, 3))) int watch_report_loss(
+    const struct watch *, const char *fmt, ...);
+/* Report, in the same way, `count` deleted entries; UINT64_MAX: unknown. */
+int watch_report_deleted(const struct watch *, struct mp_span topic,
+    uint64_t count, const char *where);
 /* Watch the changes, and return the exit status. */
 int watch_run(struct watch *);
 /*

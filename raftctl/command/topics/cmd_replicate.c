@@ -547,7 +547,6 @@ cmd_replicate(struct cli *cli, int argc, char **argv)
 	    .left = UINT64_MAX,
 	    .prefix = true,
 	    .initial = true,
-	    .resync = true,
 	    .is_topic = true,
 	    .handle_change = handle_question,
 	    .handle_other = handle_stored_answer,

@@ -20,9 +20,21 @@ const struct program_option cmd_tail_options[] = {
     {"reader", 0, "NAME", "save the read position on the servers under NAME"},
     {"count", 0, "N", "exit after N entries"},
     {"partition", 'p', "N", "in a stream group, read only partition N"},
+    {"on-compacted", 0, "fail|resync",
+	"if unread entries are lost, exit or continue"},
     {0},
 };
-enum { FOLLOW, LINES, FROM, ALL, CURSOR, READER, COUNT, PARTITION };
+enum {
+	FOLLOW,
+	LINES,
+	FROM,
+	ALL,
+	CURSOR,
+	READER,
+	COUNT,
+	PARTITION,
+	ON_COMPACTED
+};
 
 #define LINES_DEFAULT 10
 #define LINES_MAX 1000 /* largest number of keys in a response to `list` */
@@ -74,6 +86,8 @@ parse_tail_option(struct cli *cli, int option, struct tail *t)
 			return cli_usage(
 			    cli, "-p must be a number, not '%s'", optarg);
 		break;
+	case ON_COMPACTED:
+		return watch_parse_on_compacted(&t->watch, optarg);
 	}
 	return -1;
 }
@@ -255,6 +269,7 @@ run_tail(struct tail *t, const char *topic)
 	    .only_new = t->only_new,
 	    .all = t->all,
 	    .follow = t->follow,
+	    .resync = t->watch.resync,
 	    .partition = t->partition,
 	    .left = t->watch.left,
 	    .handler = t->watch.handler};
@@ -278,7 +293,6 @@ cmd_tail(struct cli *cli, int argc, char **argv)
 		.left = UINT64_MAX,
 		.prefix = true,
 		.initial = true,
-		.resync = true,
 		.is_topic = true,
 		.handle_change = print_entry,
 		.write_input = watch_write_value}};

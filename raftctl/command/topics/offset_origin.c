@@ -36,6 +36,32 @@ origin_is_recovered(
 	return old->born == now->born && now->skipped > old->skipped;
 }
 
+bool
+origin_is_recreated(
+    const struct offset_origin *old, const struct offset_origin *now)
+{
+	return !client_clusters_differ(old->cluster, now->cluster) &&
+	       !origin_continues(old, now);
+}
+
+/*
+ * The newest gap of a partition has now->skipped offsets.  Much shorter
+ * distances cross no gap, even if `from` is among the offsets that were lost.
+ */
+uint64_t
+origin_count_lost(
+    const struct offset_origin *now, uint64_t from, uint64_t start)
+{
+	const uint64_t distance = start > from ? start - from : 0;
+
+	if (distance < ORIGIN_GAP_MIN / 2)
+		return distance;
+	return distance >= now->skipped &&
+		       distance - now->skipped < ORIGIN_GAP_MIN / 2
+		   ? distance - now->skipped
+		   : UINT64_MAX;
+}
+
 void
 origin_update(struct offset_origin *o, const struct offset_origin *now)
 {

@@ -14,6 +14,8 @@
 
 #include "raftctl/lib/client/client.h"
 
+#define ORIGIN_GAP_MIN UINT64_C(1000000000) /* offsets that a recovery skips */
+
 struct offset_origin {
 	char cluster[CLIENT_CLUSTER_LEN_MAX + 1]; /* "": unknown */
 	uint64_t born, skipped;			  /* born 0: neither is known */
@@ -31,6 +33,15 @@ bool origin_continues(
 /* Return true if `now` looks like `old` after a recovery.  That is no proof. */
 bool origin_is_recovered(
     const struct offset_origin *old, const struct offset_origin *now);
+/* Return true if `now` is another topic of the same name and cluster. */
+bool origin_is_recreated(
+    const struct offset_origin *old, const struct offset_origin *now);
+/*
+ * Return the number of records that had the deleted offsets from `from` to just
+ * before `start`, or UINT64_MAX if gaps make that number unknown.
+ */
+uint64_t origin_count_lost(
+    const struct offset_origin *now, uint64_t from, uint64_t start);
 /* Move an offset that is valid in the history `now` into that history. */
 void origin_update(struct offset_origin *, const struct offset_origin *now);
 /* Append the line of a partition, unless its origin is unknown. */

@@ -29,7 +29,6 @@
 #define RETRY_MS 100 /* pause before a retry */
 #define YEAR_10000_MS UINT64_C(253402300800000)
 #define LINES_DEFAULT 10
-#define GAP_MIN UINT64_C(1000000000) /* offsets that a recovery skips */
 /*
  * A group that a server of version 1.16 holds below the floor deletes a
  * position that is not written for a week.  A reader therefore also writes an
@@ -45,15 +44,19 @@ struct part {
 	uint64_t stable;
 	uint64_t next;		     /* offset to read next */
 	struct offset_origin origin; /* of `next` */
+	/* A new reader begins with the records that exist at its first read.
+	 * Until then, deletions before this offset are no loss. */
+	uint64_t owed_from;
 	/* Skip compacted records until one has at least this time. */
 	uint64_t from_ms;
 	bool is_counted_back; /* `next` is from -n, not a stored position */
+	bool is_stored;	      /* the stored position had this partition */
 };
 
 struct tail {
 	const struct stream_tail_options *options;
 	struct cli *cli;
-	struct watch watch; /* used only to run handlers */
+	struct watch watch; /* only runs handlers, and reports losses */
 	struct part *part;
 	size_t parts, part_cap;
 	uint64_t left;
@@ -61,6 +64,7 @@ struct tail {
 	bool exists;
 	bool begun; /* a server has responded */
 	bool outage_reported;
+	bool has_position; /* a stored position was found */
 	/* records were handled since the position was stored */
 	bool is_unsaved;
 	bool is_discarded; /* the next records were already discarded */
@@ -162,6 +166,25 @@ fail_bad_response(struct tail *t)
 /* ---- partitions -------------------------------------------------------- */
 
 static int
+compare_parts(const void *a, const void *b)
+{
+	const struct part *x = a, *y = b;
+
+	return (x->number > y->number) - (x->number < y->number);
+}
+
+/* Return the partition with this number in a sorted list, or NULL. */
+static struct part *
+find_part(struct part *list, size_t count, uint64_t number)
+{
+	const struct part key = {.number = number};
+
+	return count == 0
+		   ? NULL
+		   : bsearch(&key, list, count, sizeof(key), compare_parts);
+}
+
+static int
 add_part(struct tail *t, const struct part *p)
 {
 	struct part *more;
@@ -211,7 +234,8 @@ read_topics(struct tail *t, const struct client_answer *a)
 						 .start = p.start,
 						 .end = p.end,
 						 .stable = p.stable,
-						 .next = p.start});
+						 .next = p.start,
+						 .owed_from = p.end});
 		}
 	}
 	return status;
@@ -259,12 +283,15 @@ find_parts(struct tail *t)
 static void
 set_next_offset(struct tail *t, uint64_t partition, uint64_t offset)
 {
-	for (size_t i = 0; i < t->parts; i++)
-		if (t->part[i].number == partition) {
-			t->part[i].next = offset;
-			t->part[i].from_ms = 0;
-			t->part[i].is_counted_back = false;
-		}
+	struct part *p = find_part(t->part, t->parts, partition);
+
+	t->has_position = true;
+	if (p == NULL)
+		return;
+	p->next = offset;
+	p->owed_from = p->from_ms = 0;
+	p->is_counted_back = false;
+	p->is_stored = true;
 }
 
 static void
@@ -547,8 +574,10 @@ set_first_offsets(struct tail *t)
 			    " does not exist yet: the next record will have "
 			    "offset %" PRIu64,
 			    offset, t->part[0].end);
-		if (t->parts > 0)
+		if (t->parts > 0) {
 			t->part[0].next = offset;
+			t->part[0].owed_from = 0;
+		}
 		return -1;
 	}
 	if (point_in_time_parse(t->options->from, &from) < 0)
@@ -605,7 +634,7 @@ move_before_gaps(struct tail *t, struct part *p)
 	int status = -1;
 
 	for (uint64_t last = p->stable;
-	     status < 0 && last - p->start > GAP_MIN;) {
+	     status < 0 && last - p->start > ORIGIN_GAP_MIN;) {
 		uint64_t low = p->start;
 
 		status = find_batch(t, p, p->next, &found);
@@ -621,11 +650,25 @@ move_before_gaps(struct tail *t, struct part *p)
 			else
 				low = middle + 1;
 		}
-		if (end - last < GAP_MIN) /* only compacted */
+		if (end - last < ORIGIN_GAP_MIN) /* only compacted */
 			break;
 		p->next = last - MIN(end - p->next, last - p->start);
 	}
 	return status;
+}
+
+/*
+ * Complete a stored position.  A partition that it lacks was added later, so
+ * all its records are unread.  With -p, it may belong to another process.
+ */
+static void
+add_later_parts(struct tail *t)
+{
+	if (!t->has_position || t->options->partition != UINT64_MAX)
+		return;
+	for (size_t i = 0; i < t->parts; i++)
+		if (!t->part[i].is_stored)
+			set_next_offset(t, t->part[i].number, 0);
 }
 
 static int
@@ -655,10 +698,96 @@ find_first_records(struct tail *t)
 		status = read_reader_offsets(t);
 	if (status < 0 && t->options->cursor != NULL)
 		status = read_offsets_file(t);
+	add_later_parts(t);
+	/* Without a position, the next run could not notice a loss. */
+	if (!t->has_position && t->parts > 0 &&
+	    t->part[0].next >= t->part[0].stable)
+		t->is_unsaved = true;
 	for (size_t i = 0; i < t->parts && status < 0; i++)
 		if (t->part[i].is_counted_back)
 			status = move_before_gaps(t, &t->part[i]);
 	return status;
+}
+
+/* ---- lost records ------------------------------------------------------ */
+
+/*
+ * Move p->next to the oldest record, and report the unread records before it.
+ * Return a negative number if the command should continue, else its status.
+ */
+static int
+skip_deleted(struct tail *t, struct part *p, const struct offset_origin *now)
+{
+	const char *topic = t->options->topic;
+	const uint64_t from = MAX(p->next, p->owed_from);
+	const uint64_t count = origin_count_lost(now, from, p->start);
+	char where[96];
+	int status = -1;
+
+	(void)snprintf(where, sizeof(where),
+	    "partition %" PRIu64 ", offsets %" PRIu64 " to %" PRIu64, p->number,
+	    from, p->start - 1);
+	if (count > 0)
+		status = watch_report_deleted(
+		    &t->watch, mp_span(topic, strlen(topic)), count, where);
+	if (status >= 0)
+		return status;
+	p->next = p->start;
+	p->origin = *now;
+	t->is_unsaved = true;
+	return -1;
+}
+
+/*
+ * Start a partition again at its oldest record.  If the topic was created
+ * again, the reader has read none of the deleted records before that one.
+ */
+static int
+restart_part(struct tail *t, struct part *p, const struct offset_origin *now)
+{
+	p->next = origin_is_recreated(&p->origin, now) ? 0 : p->start;
+	p->owed_from = 0;
+	return skip_deleted(t, p, now);
+}
+
+/* Correct an offset that is before or after the records of its partition. */
+static int
+move_into_range(struct tail *t, struct part *p)
+{
+	struct found_batch b;
+	int status;
+
+	if (p->next >= p->start && p->next <= p->end)
+		return -1;
+	/* Read at the end, which retention cannot remove. */
+	status = find_batch(t, p, p->end, &b);
+	if (status >= 0 || t->is_discarded)
+		return status;
+	if (p->next > p->end)
+		cli_warn(t->cli,
+		    "offset %" PRIu64 " is ahead of partition %" PRIu64
+		    ": starting again at its first record",
+		    p->next, p->number);
+	return p->next > p->end || origin_is_recreated(&p->origin, &b.origin)
+		   ? restart_part(t, p, &b.origin)
+		   : skip_deleted(t, p, &b.origin);
+}
+
+/* Report the records that were still unread when their topic was deleted. */
+static int
+leave_deleted_part(struct tail *t, const struct part *p)
+{
+	const char *topic = t->options->topic;
+	const uint64_t count =
+	    origin_count_lost(&p->origin, p->next, MIN(p->stable, p->end));
+	char where[64];
+
+	if (count == 0)
+		return -1;
+	(void)snprintf(where, sizeof(where),
+	    "or more: partition %" PRIu64 " was deleted", p->number);
+	return watch_report_deleted(
+	    &t->watch, mp_span(topic, strlen(topic)), count, where);
 }
 
 /* ---- other histories --------------------------------------------------- */
@@ -724,14 +853,13 @@ judge_by_neighbors(
 	*is_valid = following.after.exists
 			? following.after.time >= p->origin.own_time
 			: is_aborted;
-	if (*is_valid)
-		cli_warn(t->cli,
-		    "offset %" PRIu64 " of partition %" PRIu64
-		    " seems to be from before a restore, but the record before "
-		    "it is gone: continuing, although earlier records may be "
-		    "unread",
-		    p->next, p->number);
-	return -1;
+	if (!*is_valid)
+		return -1;
+	return watch_report_loss(&t->watch,
+	    "offset %" PRIu64 " of partition %" PRIu64
+	    " seems to be from before a restore, and the record before it is "
+	    "gone: earlier records may be unread",
+	    p->next, p->number);
 }
 
 /* Find out whether p->next skips no record of the history `now`. */
@@ -783,9 +911,7 @@ enter_history(struct tail *t, struct part *p, const struct offset_origin *now)
 			? "another cluster, or from before a restore or "
 			  "recovery"
 			: "another topic of this name");
-		p->next = p->start;
-		p->origin.time = p->origin.own_time = 0;
-		t->is_unsaved = true;
+		return restart_part(t, p, now);
 	}
 	origin_update(&p->origin, now);
 	return -1;
@@ -827,7 +953,7 @@ check_origins(struct tail *t)
 	for (size_t i = 0; i < t->parts && status < 0; i++) {
 		struct part *p = &t->part[i];
 
-		if (p->next == p->start)
+		if (p->next <= p->start)
 			continue;
 		status = find_batch(t, p, p->next, &b);
 		if (status < 0 && !t->is_discarded)
@@ -1000,6 +1126,8 @@ process_entry(struct tail *t, struct part *p, struct mp_map *m)
 		if (status < 0 && p->next < e.offset + count) {
 			p->next = e.offset + count;
 			p->origin.time = p->origin.own_time = e.time;
+			/* Their later deletion must not look like a loss. */
+			t->is_unsaved = true;
 		}
 		return status;
 	}
@@ -1052,6 +1180,8 @@ read_part(struct tail *t, struct part *p, uint64_t wait_ms, bool *any)
 		    origin_of_result(&m, a.cluster);
 
 		status = enter_history(t, p, &now);
+		p->stable = p->end;
+		p->owed_from = 0;
 	}
 	*any |= count > 0 || p->next != offset;
 	if (p->next != offset || t->is_discarded)
@@ -1073,39 +1203,52 @@ read_part(struct tail *t, struct part *p, uint64_t wait_ms, bool *any)
 	return status;
 }
 
+/* Give a reloaded partition the position of `old`, or NULL if it is new. */
+static void
+keep_position(struct part *p, const struct part *old)
+{
+	struct part kept = {.number = p->number};
+
+	if (old != NULL)
+		kept = *old;
+	kept.start = p->start;
+	kept.end = p->end;
+	kept.stable = p->stable;
+	*p = kept;
+}
+
 /*
- * Reload the topic's partitions, and keep the read offsets that are still
- * valid.  Continue with a partition's oldest record if its read offset is out
- * of range.  This happens when records were discarded, or when the topic was
- * deleted and recreated.
+ * Reload the topic's partitions, and keep their positions.  Check all of them
+ * even after a loss, so that the messages name all lost records.
  */
 static int
 update_parts(struct tail *t)
 {
+	const int loss = wire_status_info(WIRE_COMPACTED)->exit;
 	struct part *before = t->part;
-	size_t parts = t->parts;
+	const size_t parts = t->parts;
 	int status;
 
 	t->part = NULL;
 	t->part_cap = 0;
 	status = find_parts(t);
-	for (size_t i = 0; i < t->parts; i++)
-		for (size_t k = 0; k < parts; k++) {
-			if (t->part[i].number != before[k].number)
-				continue;
-			t->part[i].from_ms = before[k].from_ms;
-			if (before[k].next > t->part[i].end)
-				fprintf(stderr,
-				    "raftctl: offset %" PRIu64
-				    " is ahead of partition %" PRIu64
-				    ": starting again at its first record\n",
-				    before[k].next, before[k].number);
-			if (before[k].next > t->part[i].start &&
-			    before[k].next <= t->part[i].end) {
-				t->part[i].next = before[k].next;
-				t->part[i].origin = before[k].origin;
-			}
-		}
+	if (status >= 0) {
+		free(before);
+		return status;
+	}
+	for (size_t k = 0; k < parts; k++)
+		if (find_part(t->part, t->parts, before[k].number) == NULL &&
+		    leave_deleted_part(t, &before[k]) >= 0)
+			status = loss;
+	for (size_t i = 0; i < t->parts && (status < 0 || status == loss);
+	     i++) {
+		struct part *p = &t->part[i];
+		int moved;
+
+		keep_position(p, find_part(before, parts, p->number));
+		moved = move_into_range(t, p);
+		status = moved >= 0 ? moved : status;
+	}
 	free(before);
 	return status;
 }
@@ -1201,6 +1344,7 @@ tail_stream(const struct stream_tail_options *options)
 	    .renew_ns = UINT64_MAX,
 	    .watch = {.cli = options->cli,
 		.handler = options->handler,
+		.resync = options->resync,
 		.stores_position =
 		    options->cursor != NULL || options->reader != NULL,
 		.write_input = watch_write_value}};

@@ -20,6 +20,7 @@ struct stream_tail_options {
 	bool only_new;	  /* skip all existing records */
 	bool all;
 	bool follow;	    /* wait for new records */
+	bool resync;	    /* continue if unread records are lost */
 	uint64_t partition; /* UINT64_MAX: all */
 	/* number of records left to print, or UINT64_MAX for no limit */
 	uint64_t left;

@@ -162,8 +162,9 @@ is "an offset within the backup stays valid" "$(from saved)" "1 2 3"
 is "so does an offset from -n 0" "$(from skipped)" "1 2 3"
 like "an offset after the backup skips no new record" \
     "$(from lost)" "*before a restore* old1 1 2 3"
-like "the ID of a lost entry stays valid, with a warning" \
-    "$(ctl tail --cursor lost.entry log 2>&1 | xargs)" "*lacks its entry* after"
+resync() { ctl tail --on-compacted resync --cursor lost.entry log 2>&1; }
+like "the ID of a lost entry stays valid with a resync" \
+    "$(resync | xargs)" "*lacks its entry* after"
 dir=restored/1/groups/$(logs status -j | jq .group)
 stop
 
@@ -185,8 +186,9 @@ stop
 
 raftsnap restore later again -m "1=unix:$T/p" >out 2>>log
 serve again/1
-like "tail warns that it skips the entries of another backup" \
-    "$(ctl tail --cursor lost.entry log 2>&1)" "*may be unread"
+must_fail "tail does not skip the entries of another backup" 75 \
+    ctl tail --cursor lost.entry log
+like "a resync warns that it skips them" "$(resync)" "*may be unread"
 is "it warns only once" "$(ctl tail --cursor lost.entry log 2>&1)" ""
 ctl tail --reader idle log >out
 follow idle --explain tail -f --reader idle --count 1 log
