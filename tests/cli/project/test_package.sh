@@ -64,6 +64,11 @@ sed -E "s,([= ])/(var|etc|run)/,\\1$T/root/\\2/,g" \
     "$top/.debian/raftkit.postrm" >postrm
 is "removing the package reloads systemd" \
     "$(PATH=$T/stubs:$PATH sh postrm remove)" daemon-reload
+mkdir -p root/var/lib/raftkit/1 root/etc/raftkit
+touch root/var/lib/raftkit/1/identity root/etc/raftkit/1.conf
+PATH=$T/stubs:$PATH sh postrm purge >out
+is "purging the package deletes the configuration, and keeps the data" \
+    "$(find root -type f)" root/var/lib/raftkit/1/identity
 
 # ---- the rights of directories ----------------------------------------------
 
