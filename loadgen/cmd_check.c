@@ -694,6 +694,15 @@ has_txns(const struct check *c)
 	return c->h.ops_n > 0 && c->h.ops[0].f == HISTORY_TXN;
 }
 
+static bool
+has_revisions(const struct check *c)
+{
+	for (size_t i = 0; i < c->h.ops_n; i++)
+		if (c->h.ops[i].has_rev)
+			return true;
+	return false;
+}
+
 /* Reduce a violation.  Stop after REDUCE_MS, or at --max-time. */
 static void
 explain_violation(struct check *c, const struct lincheck_opts *opts,
@@ -857,6 +866,9 @@ read_history(struct check *c, int fd)
 			return print_error(c, EX_USAGE, "USAGE",
 			    "--order and --html do not support histories of "
 			    "transactions");
+		/* Without a read, every store would pass the search. */
+		if (!c->order && !has_read(c) && has_revisions(c))
+			c->order = c->initial_any = true;
 		return c->order ? check_by_order(c) : check_by_search(c);
 	case -EBADMSG:
 		return print_error(

@@ -229,6 +229,12 @@ is "check counts the outcomes of a history that ends early" \
 like "check -o text says that no read succeeded" \
     "$(loadgen check -o text "$T/unread")" \
     'ok: *1 succeeded, 1 failed, 1 with unknown outcome*no read succeeded*'
+{
+	put '"a"' ',"rev":7'
+	put '"b"' ',"rev":7'
+} >"$T/lost"
+must_fail "without a read, the revisions still show a lost write" 1 \
+    loadgen check "$T/lost"
 is "check notices a successful read" \
     "$(loadgen check "$T/good" | jq .has_read)" true
 head -c -9 "$T/good" >"$T/cut"
