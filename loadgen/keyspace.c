@@ -5,7 +5,7 @@
 
 #include <err.h>
 #include <inttypes.h>
-#include <jansson.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
@@ -14,21 +14,21 @@
 #include "loadgen/conditions.h"
 #include "loadgen/load/operations.h"
 #include "loadgen/load/probes.h"
+#include "loadgen/load/stream_ops.h"
 #include "loadgen/measure.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/settings.h"
 
 /* The --timeout of a load can be shorter than an election. */
 #define CALL_MS_MIN 5000u
-/* Limits of the search for users' keys, which delays the load. */
-#define LOOK_MS_MIN 2000u
-#define LOOK_KEYS_MAX 200000u
-#define LOOK_BYTES_MAX (64u << 20)
 #define PAGE_KEYS 1000u
 /* A pass can meet an election, or a write with an unknown outcome. */
 #define PASSES_MAX 5
 #define DIGITS_MIN 8	     /* of the number in a key */
 #define NUMBER_MAX 99999999u /* higher numbers do not sort after lower ones */
+#define NUMBER_SIZE 24	     /* room for a number as text */
+#define RECEIPTS "loadgen/wrote-below/"
+#define READ_BYTES_MAX (1u << 20)
 
 /* A connection for blocking calls, and the response to the last call. */
 struct caller {
@@ -75,8 +75,14 @@ call(
 	mp_buf_release(params);
 	if (c->answer.status == WIRE_OK)
 		return 0;
-	return errtext(
-	    &c->et, -1, "%s", e->message[0] != '\0' ? e->message : e->cause);
+	return errtext(&c->et, -1, "%s%s%s", e->message,
+	    e->message[0] != '\0' && e->cause[0] != '\0' ? ": " : "", e->cause);
+}
+
+static int
+malformed(struct caller *c)
+{
+	return errtext(&c->et, -1, "the response is malformed");
 }
 
 /* Find the array `name` in the last response.  Return its length, or -1. */
@@ -88,8 +94,8 @@ get_items(struct caller *c, const char *name, struct mp_cur *items)
 	uint32_t count;
 
 	if (mp_read_mapping(&cur, &m) < 0 || mp_get(&m, name, items) < 0 ||
-	    mp_read_array(items, &count) < 0 || count > PAGE_KEYS)
-		return errtext(&c->et, -1, "the response is malformed");
+	    mp_read_array(items, &count) < 0 || count > INT_MAX)
+		return malformed(c);
 	return (int)count;
 }
 
@@ -133,23 +139,6 @@ has_key(struct caller *c, const char *prefix)
 	return get_items(c, "records", &records);
 }
 
-/* Return 1 if a topic with this prefix exists, 0 if not, or -1. */
-static int
-has_topic(struct caller *c, const char *prefix)
-{
-	struct mp_cur topics;
-	struct mp_buf b;
-
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_bin(&b, prefix, strlen(prefix));
-	mp_put_map(&b, 1);
-	mp_put_kv_u64(&b, "limit", 1);
-	if (call(c, "stream.topics", &b, CLIENT_READ) < 0)
-		return -1;
-	return get_items(c, "topics", &topics);
-}
-
 /*
  * Return true if a load can have written the key with this text after the
  * prefix: a number, a record of the topic with such a number, or "watched".
@@ -173,22 +162,142 @@ is_own(struct mp_span name)
 	return true;
 }
 
-/* ---- without a prefix ---------------------------------------------------- */
+/* Return true if the group is of a kind that lacks the last method. */
+static bool
+is_other_kind(const struct caller *c)
+{
+	return c->answer.status == WIRE_METHOD;
+}
 
-/* A search for a key that the load would overwrite, and that no load wrote. */
+/* ---- without a prefix: keys ---------------------------------------------- */
+
+struct receipt {
+	char below[NUMBER_SIZE];
+	uint64_t rev;
+};
+
+/* A search for data that the load would change, and that no load wrote. */
 struct look {
 	const struct run_options *opt;
-	uint64_t keys, bytes; /* listed so far */
-	struct mp_buf from;   /* the lowest key that the next page can have */
-	char found[48];
+	uint64_t keys;	    /* listed so far */
+	struct mp_buf from; /* where the next page begins */
+	bool has_receipts;
+	int receipt_count;
+	struct receipt receipts[PAGE_KEYS];
+	struct errtext found; /* empty, or the first such key or topic */
 };
 
 static bool
-is_users(const struct look *l, struct mp_span key, struct mp_span value)
+has_found(const struct look *l)
 {
+	return l->found.text[0] != '\0';
+}
+
+static void
+set_found(struct look *l, const char *kind, struct mp_span name)
+{
+	(void)errtext(&l->found, 0, "the %s '%.*s'", kind, (int)name.len,
+	    (const char *)name.p);
+}
+
+static bool
+writes_numbered(const struct run_options *o)
+{
+	return work_writes(&o->work) || o->load;
+}
+
+/* Set `end` to a key after all that the load writes.  Return it. */
+static const char *
+find_end(const struct run_options *o, char end[static NUMBER_SIZE])
+{
+	const unsigned *share = o->work.share;
+	/* A txn also writes the key after the last one. */
+	const uint64_t count = o->work.keys + (share[WORK_TXN] > 0);
+
+	if (count > NUMBER_MAX || share[WORK_INSERT] + share[WORK_LEASE] > 0)
+		return strcpy(end, ":"); /* sorts after all digits */
+	(void)snprintf(end, NUMBER_SIZE, "%08" PRIu64, count);
+	return end;
+}
+
+static int
+read_receipts(struct caller *c, struct look *l)
+{
+	const size_t skip = strlen(RECEIPTS);
+	struct mp_cur records;
+	struct mp_map record;
+	struct mp_span key;
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, RECEIPTS, skip);
+	mp_put_map(&b, 1);
+	mp_put_kv_u64(&b, "limit", PAGE_KEYS);
+	if (call(c, "list", &b, CLIENT_READ) < 0)
+		return c->answer.status == WIRE_DENIED ? 0 : -1;
+	l->receipt_count = get_items(c, "records", &records);
+	if (l->receipt_count < 0 || l->receipt_count > (int)PAGE_KEYS)
+		return malformed(c);
+	for (int i = 0; i < l->receipt_count; i++) {
+		struct receipt *r = &l->receipts[i];
+
+		if (mp_read_mapping(&records, &record) < 0 ||
+		    mp_get_bytes(&record, "key", &key, SIZE_MAX) < 0 ||
+		    mp_get_u64(&record, "mod_rev", &r->rev) < 0 ||
+		    key.len < skip)
+			return malformed(c);
+		(void)snprintf(r->below, sizeof(r->below), "%.*s",
+		    (int)(key.len - skip), (const char *)key.p + skip);
+	}
+	return 0;
+}
+
+/* Store the receipt of a load.  Without it, the next load only refuses more. */
+static void
+write_receipt(struct caller *c, const struct run_options *o)
+{
+	char end[NUMBER_SIZE], key[sizeof(RECEIPTS) + NUMBER_SIZE];
+	struct mp_buf b;
+
+	(void)snprintf(key, sizeof(key), RECEIPTS "%s", find_end(o, end));
+	mp_buf_init(&b);
+	mp_put_array(&b, 3);
+	mp_put_bin(&b, key, strlen(key));
+	mp_put_bin(&b, "", 0);
+	mp_put_map(&b, 0); /* the client adds its session here */
+	(void)call(c, "put", &b, CLIENT_SESSION);
+}
+
+static bool
+has_receipt(const struct look *l, struct mp_span key, uint64_t rev)
+{
+	char text[NUMBER_SIZE];
+
+	(void)snprintf(
+	    text, sizeof(text), "%.*s", (int)key.len, (const char *)key.p);
+	for (int i = 0; i < l->receipt_count; i++)
+		if (rev < l->receipts[i].rev &&
+		    strcmp(text, l->receipts[i].below) < 0)
+			return true;
+	return false;
+}
+
+/* Return true if the load can change this record, and no load has written it. */
+static bool
+is_users(const struct look *l, struct mp_span key, struct mp_span value,
+    uint64_t rev)
+{
+	enum ops_origin origin;
+
 	if (mp_span_eq(key, "watched"))
-		return value.len != PROBES_VALUE_LEN;
-	return is_own(key) && !ops_is_load_value(l->opt, value);
+		return !probes_is_own_value(value);
+	if (!is_own(key) || (memchr(key.p, '/', key.len) != NULL &&
+				l->opt->work.share[WORK_PUBLISH] == 0))
+		return false;
+	origin = ops_find_origin(value);
+	return origin == OPS_FOREIGN ||
+	       (origin == OPS_UNCERTAIN && !has_receipt(l, key, rev));
 }
 
 /* Examine the next keys below `to`.  Return their number, or -1. */
@@ -199,6 +308,7 @@ look_at_page(struct caller *c, struct look *l, const char *to)
 	struct mp_cur records;
 	struct mp_map record;
 	struct mp_buf b;
+	uint64_t rev;
 	int count;
 
 	if (l->from.failed)
@@ -215,17 +325,22 @@ look_at_page(struct caller *c, struct look *l, const char *to)
 	count = get_items(c, "records", &records);
 	if (count <= 0)
 		return count;
-	for (int i = 0; i < count && l->found[0] == '\0'; i++) {
+	for (int i = 0; i < count && !has_found(l); i++) {
 		if (mp_read_mapping(&records, &record) < 0 ||
 		    mp_get_bytes(&record, "key", &key, SIZE_MAX) < 0 ||
-		    mp_get_bytes(&record, "value", &value, SIZE_MAX) < 0)
-			return errtext(&c->et, -1, "the response is malformed");
-		if (is_users(l, key, value))
-			(void)snprintf(l->found, sizeof(l->found), "%.*s",
-			    (int)key.len, (const char *)key.p);
+		    mp_get_bytes(&record, "value", &value, SIZE_MAX) < 0 ||
+		    mp_get_u64(&record, "mod_rev", &rev) < 0)
+			return malformed(c);
+		if (is_users(l, key, value, rev))
+			set_found(l, "key", key);
 	}
 	l->keys += (uint64_t)count;
-	l->bytes += c->answer.result.len;
+	if (has_found(l) && !l->has_receipts) {
+		/* Most loads need no receipts.  Repeat the page with them. */
+		l->has_receipts = true;
+		l->found.text[0] = '\0';
+		return read_receipts(c, l) < 0 ? -1 : count;
+	}
 	l->from.len = 0;
 	mp_put_raw(&l->from, key.p, key.len);
 	mp_put_raw(&l->from, "", 1);
@@ -241,97 +356,243 @@ look_at_range(
 
 	mp_buf_init(&l->from);
 	mp_put_raw(&l->from, from, strlen(from));
-	while (count > 0 && l->found[0] == '\0')
-		count = l->keys > LOOK_KEYS_MAX || l->bytes > LOOK_BYTES_MAX
-			    ? errtext(&c->et, -1, "too many to check")
-			    : look_at_page(c, l, to);
+	while (count > 0 && !has_found(l))
+		count = look_at_page(c, l, to);
 	mp_buf_release(&l->from);
 	return count < 0 ? -1 : 0;
 }
 
-/* Warn in the format of the progress, which a script may parse. */
-static void
-print_warning(const struct run_options *o, const char *text)
+static int
+look_at_keys(struct caller *c, struct look *l)
 {
-	json_t *line;
+	const struct run_options *o = l->opt;
+	char end[NUMBER_SIZE];
 
-	if (o->progress != RUN_JSON) {
-		warnx("warning: %s", text);
-		return;
-	}
-	line = json_pack("{s:s}", "warning", text);
-	if (line != NULL && json_dumpf(line, stderr, JSON_COMPACT) == 0)
-		(void)fputc('\n', stderr);
-	json_decref(line);
-}
-
-/* Return true if the load itself will report why the last call has failed. */
-static bool
-is_hopeless(const struct caller *c)
-{
-	return c->answer.status == WIRE_UNREACHABLE ||
-	       c->answer.status == WIRE_METHOD;
-}
-
-static void
-warn_of_topics(struct caller *c, const struct run_options *o)
-{
-	if (has_topic(c, "0") != 0 && !is_hopeless(c))
-		print_warning(o,
-		    "this load changes existing topics with names such as "
-		    "00000042; use --prefix, or a group of its own");
-}
-
-static void
-warn_of_keys(struct caller *c, const struct run_options *o)
-{
-	const unsigned *share = o->work.share;
-	/* A txn also writes the key after the last one. */
-	uint64_t end = o->work.keys + (share[WORK_TXN] > 0);
-	bool has_end = end <= NUMBER_MAX && share[WORK_INSERT] == 0 &&
-		       share[WORK_LEASE] == 0;
-	char to[24] = ":"; /* sorts after all digits */
-	struct look l = {.opt = o};
-	struct errtext text;
-	int err;
-
-	if (has_end)
-		(void)snprintf(to, sizeof(to), "%08" PRIu64, end);
-	err = look_at_range(c, &l, "00000000", to);
-	if (err == 0 && o->watchers > 0)
-		err = look_at_range(c, &l, "watched", "watched\1");
-	if (err < 0 && is_hopeless(c))
-		return;
-	if (err < 0) {
-		(void)errtext(&text, 0,
-		    "this load may overwrite existing keys (%.100s); --fresh "
-		    "avoids that",
-		    c->et.text);
-		print_warning(o, text.text);
-	} else if (l.found[0] != '\0') {
-		(void)errtext(&text, 0,
-		    "this load overwrites existing keys such as %s, and leaves "
-		    "its keys behind; --fresh avoids both",
-		    l.found);
-		print_warning(o, text.text);
-	} else if (l.keys == 0 && o->progress != RUN_JSON &&
-		   run_options_want_warnings(o) && has_key(c, "") > 0) {
-		print_warning(o, "this load leaves its keys among the existing "
-				 "ones; --fresh avoids that");
-		if (has_end && o->watchers == 0)
+	(void)find_end(o, end);
+	if ((writes_numbered(o) && look_at_range(c, l, "00000000", end) < 0) ||
+	    (o->watchers > 0 &&
+		look_at_range(c, l, "watched", "watched\1") < 0))
+		return -1;
+	if (l->keys == 0 && o->progress != RUN_JSON &&
+	    run_options_want_warnings(o) && has_key(c, "") > 0) {
+		warnx("warning: this load leaves its keys among the existing "
+		      "ones; --fresh avoids that");
+		if (end[0] != ':' && o->watchers == 0)
 			print_command(
-			    o, "clean up with", "--range", "00000000", to);
+			    o, "clean up with", "--range", "00000000", end);
 	}
+	return 0;
 }
 
+/* ---- without a prefix: the topics of a stream group ---------------------- */
+
+/* The part of a partition that the search has yet to read. */
+struct unread {
+	struct mp_span topic;
+	uint64_t partition, offset, end;
+	/* The topic has the partitions of a load, so short values suffice. */
+	bool has_own_shape;
+};
+
 static void
-warn_if_used(struct caller *c, const struct run_options *o)
+look_at_record(struct look *l, const struct unread *u, struct mp_span value)
 {
-	c->timeout_ms = o->timeout_ms < CALL_MS_MIN ? LOOK_MS_MIN : CALL_MS_MIN;
-	if (work_has_streams(&o->work))
-		warn_of_topics(c, o);
+	const enum ops_origin origin = ops_find_origin(value);
+
+	if (origin == OPS_FOREIGN ||
+	    (origin == OPS_UNCERTAIN && !u->has_own_shape))
+		set_found(l, "topic", u->topic);
+}
+
+/* Examine the next batch, and advance u->offset.  Return 0 or -1. */
+static int
+look_at_batch(struct look *l, struct unread *u, struct mp_cur *entries)
+{
+	struct mp_span value = {0};
+	uint64_t offset, count;
+	struct mp_cur values;
+	struct mp_map entry;
+	uint32_t n = 0;
+
+	if (mp_read_mapping(entries, &entry) < 0 ||
+	    mp_get_u64(&entry, "offset", &offset) < 0 ||
+	    mp_get_u64(&entry, "count", &count) < 0 ||
+	    offset + count <= u->offset)
+		return -1;
+	if (mp_get_bytes(&entry, "data", &value, SIZE_MAX) == 0)
+		look_at_record(l, u, value);
+	else if (mp_get(&entry, "values", &values) < 0 ||
+		 mp_read_array(&values, &n) < 0)
+		return -1;
+	for (uint32_t i = 0; i < n; i++) {
+		if (mp_read_bytes(&values, &value) < 0)
+			return -1;
+		/* Trimmed values can be filled with zeros. */
+		if (offset + i >= u->offset)
+			look_at_record(l, u, value);
+	}
+	u->offset = offset + count;
+	return 0;
+}
+
+/*
+ * Examine all records if the load deletes records.  If it only appends, the
+ * first batch shows whose partition this is.  Return 0 or -1.
+ */
+static int
+look_at_partition(struct caller *c, struct look *l, struct unread *u)
+{
+	const bool trims = l->opt->work.share[WORK_TRIM] > 0;
+	struct mp_cur entries;
+	struct mp_buf b;
+	int count = 1;
+
+	while (count > 0 && u->offset < u->end && !has_found(l)) {
+		mp_buf_init(&b);
+		mp_put_array(&b, 4);
+		mp_put_bin(&b, u->topic.p, u->topic.len);
+		mp_put_u64(&b, u->partition);
+		mp_put_u64(&b, u->offset);
+		mp_put_map(&b, 2);
+		mp_put_kv_u64(&b, "bytes", trims ? READ_BYTES_MAX : 1);
+		mp_put_kv_u64(&b, "uncommitted", 1);
+		if (call(c, "stream.read", &b, CLIENT_READ) < 0)
+			return -1;
+		count = get_items(c, "entries", &entries);
+		for (int i = 0; i < count; i++)
+			if (look_at_batch(l, u, &entries) < 0)
+				return malformed(c);
+		if (!trims)
+			break;
+	}
+	return count < 0 ? -1 : 0;
+}
+
+/* Return true if the load uses a topic with this name. */
+static bool
+uses_topic(const struct run_options *o, struct mp_span name)
+{
+	char text[NUMBER_SIZE];
+
+	if (!is_own(name) || name.len >= sizeof(text))
+		return false;
+	memcpy(text, name.p, name.len);
+	text[name.len] = '\0';
+	return strspn(text, "0123456789") == name.len &&
+	       strtoull(text, NULL, 10) < o->work.keys;
+}
+
+/* Examine the next topic of a list, and set l->from.  Return 0 or -1. */
+static int
+look_at_topic(struct caller *c, struct look *l, struct mp_cur *topics)
+{
+	struct mp_map topic, part;
+	struct mp_cur parts;
+	struct unread u;
+	uint32_t n;
+
+	if (mp_read_mapping(topics, &topic) < 0 ||
+	    mp_get_bytes(&topic, "topic", &u.topic, SIZE_MAX) < 0 ||
+	    mp_get(&topic, "partitions", &parts) < 0 ||
+	    mp_read_array(&parts, &n) < 0)
+		return malformed(c);
+	l->from.len = 0;
+	mp_put_raw(&l->from, u.topic.p, u.topic.len);
+	if (!uses_topic(l->opt, u.topic))
+		return 0;
+	u.has_own_shape = n == STREAM_PARTITIONS;
+	for (uint32_t i = 0; i < n; i++) {
+		if (mp_read_mapping(&parts, &part) < 0 ||
+		    mp_get_u64(&part, "partition", &u.partition) < 0 ||
+		    mp_get_u64(&part, "start", &u.offset) < 0 ||
+		    mp_get_u64(&part, "end", &u.end) < 0)
+			return malformed(c);
+		if (u.offset == u.end && !u.has_own_shape)
+			set_found(l, "topic", u.topic);
+		if (look_at_partition(c, l, &u) < 0)
+			return -1;
+	}
+	return 0;
+}
+
+/* Examine the topics after l->from.  Return their number, or -1. */
+static int
+look_at_next_topics(struct caller *c, struct look *l)
+{
+	struct mp_cur topics;
+	struct mp_buf b;
+	int count;
+
+	if (l->from.failed)
+		return errtext(&c->et, -1, "out of memory");
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, "0", l->opt->work.keys <= NUMBER_MAX / 10 + 1);
+	mp_put_map(&b, l->from.len > 0 ? 2 : 1);
+	mp_put_kv_u64(&b, "limit", PAGE_KEYS);
+	if (l->from.len > 0)
+		mp_put_kv_bin(&b, "after", l->from.data, l->from.len);
+	if (call(c, "stream.topics", &b, CLIENT_READ) < 0)
+		return -1;
+	count = get_items(c, "topics", &topics);
+	/* Keep the list during the following calls. */
+	b = c->answer.result;
+	mp_buf_init(&c->answer.result);
+	for (int i = 0; i < count && !has_found(l); i++)
+		if (look_at_topic(c, l, &topics) < 0)
+			count = -1;
+	mp_buf_release(&b);
+	return count;
+}
+
+static int
+look_at_topics(struct caller *c, struct look *l)
+{
+	int count = -1;
+
+	/* Retention or another load can delete a record before it is read. */
+	for (int pass = 0; pass < PASSES_MAX && count < 0; pass++) {
+		mp_buf_init(&l->from);
+		do
+			count = look_at_next_topics(c, l);
+		while (count > 0 && !has_found(l));
+		mp_buf_release(&l->from);
+		if (c->answer.status != WIRE_ABSENT)
+			break;
+	}
+	return count < 0 ? -1 : 0;
+}
+
+/* Return 0 if the load changes no user's data, or print why and the status. */
+static int
+refuse_if_used(struct caller *c, const struct run_options *o)
+{
+	const bool has_streams = work_has_streams(&o->work);
+	const char *way = has_streams ? "another --prefix" : "--fresh";
+	struct look l = {.opt = o};
+	int error = has_streams ? look_at_topics(c, &l) : look_at_keys(c, &l);
+
+	/* A stream group, too, accepts the appends of `publish`. */
+	if (error < 0 && is_other_kind(c) && o->work.share[WORK_PUBLISH] > 0) {
+		way = "another --prefix";
+		error = look_at_topics(c, &l);
+	}
+	if (has_found(&l)) {
+		warnx(
+		    "this load would change %s, which may hold a user's data: "
+		    "use %s, or --prefix '' to change it anyway",
+		    l.found.text, way);
+		return EX_CANTCREAT;
+	}
+	if (error == 0 || is_other_kind(c))
+		return 0;
+	if (c->answer.status == WIRE_UNREACHABLE)
+		warnx("%s", c->et.text);
 	else
-		warn_of_keys(c, o);
+		warnx("cannot check whether the load would change existing "
+		      "data: %s; --prefix skips this check",
+		    c->et.text);
+	return EX_UNAVAILABLE;
 }
 
 /* ---- with --fresh -------------------------------------------------------- */
@@ -388,11 +649,13 @@ delete_page(struct caller *c, const char *prefix, struct mp_buf *after,
 	count = get_items(c, "records", &records);
 	if (count <= 0)
 		return count;
+	if (count > (int)PAGE_KEYS)
+		return malformed(c);
 	for (int i = 0; i < count; i++) {
 		if (mp_read_mapping(&records, &record) < 0 ||
 		    mp_get_bytes(&record, "key", &key, SIZE_MAX) < 0 ||
 		    key.len < skip || memcmp(key.p, prefix, skip) != 0)
-			return errtext(&c->et, -1, "the response is malformed");
+			return malformed(c);
 		if (is_own(mp_span(key.p + skip, key.len - skip)))
 			own[own_count++] = key;
 	}
@@ -430,7 +693,8 @@ delete_keys(struct caller *c, const char *prefix)
 		if (count == 0 && !has_deleted)
 			return 0;
 		if (count < 0 &&
-		    (is_hopeless(c) || c->answer.status == WIRE_DENIED))
+		    (is_other_kind(c) || c->answer.status == WIRE_UNREACHABLE ||
+			c->answer.status == WIRE_DENIED))
 			break;
 	}
 	return count < 0 ? -1 : errtext(&c->et, -1, "new keys keep appearing");
@@ -439,21 +703,24 @@ delete_keys(struct caller *c, const char *prefix)
 int
 keyspace_begin(struct run_options *o)
 {
-	bool writes = work_writes(&o->work) || o->load || o->watchers > 0;
 	struct caller c;
 	int status = 0;
 
-	if (!o->is_fresh && (o->has_prefix || !writes))
+	if (!o->is_fresh &&
+	    (o->has_prefix || (!writes_numbered(o) && o->watchers == 0)))
 		return 0;
-	if (caller_open(&c, o) < 0 || (o->is_fresh && choose_prefix(&c, o) < 0))
-		status = o->is_fresh ? EX_UNAVAILABLE : 0;
-	else if (!o->is_fresh)
-		warn_if_used(&c, o);
-	if (status != 0)
-		warnx("cannot find a fresh prefix: %s%s", c.et.text,
+	if (caller_open(&c, o) < 0 ||
+	    (o->is_fresh && choose_prefix(&c, o) < 0)) {
+		warnx("%s%s%s",
+		    o->is_fresh ? "cannot find a fresh prefix: " : "",
+		    c.et.text,
 		    c.answer.status == WIRE_DENIED
 			? "; give a --prefix under which you may write"
 			: "");
+		status = EX_UNAVAILABLE;
+	} else if (!o->is_fresh) {
+		status = refuse_if_used(&c, o);
+	}
 	caller_close(&c);
 	return status;
 }
@@ -464,8 +731,15 @@ keyspace_end(const struct run_options *o)
 	struct caller c;
 	int status = 0;
 
-	if (!o->is_fresh)
+	if (!o->is_fresh) {
+		if (o->has_prefix || !writes_numbered(o) ||
+		    work_has_streams(&o->work) || !ops_writes_uncertain(o))
+			return 0;
+		if (caller_open(&c, o) == 0)
+			write_receipt(&c, o);
+		caller_close(&c);
 		return 0;
+	}
 	if (caller_open(&c, o) < 0 || delete_keys(&c, o->prefix) < 0) {
 		warnx("cannot delete the keys of the load: %s", c.et.text);
 		print_command(o, "clean up with", "--prefix", o->prefix, "");

@@ -2,9 +2,13 @@
  * keyspace.h - keep a load apart from the keys of a cluster's users.
  *
  * With --fresh, the load gets a random prefix, and its keys are deleted at the
- * end.  A load without any prefix always gets a warning if it would overwrite
- * values that no load has written.  The keys of an earlier load get none, so
- * that a script can repeat a load in silence.
+ * end.  A load without any prefix refuses to start if it would change a key or
+ * a topic that no load has written.
+ *
+ * The filler of a value proves that a load has written it.  Short values and
+ * the lists of appends have no such proof.  A load that writes them therefore
+ * ends with a receipt: the key loadgen/wrote-below/END.  The receipt covers the
+ * values of that form whose keys are below END, and that are older than itself.
  */
 #ifndef LOADGEN_KEYSPACE_H
 #define LOADGEN_KEYSPACE_H
@@ -18,8 +22,8 @@
  */
 int keyspace_begin(struct run_options *);
 /*
- * With --fresh, delete the keys of the load.  Return 0, or print the command
- * that deletes them and return the exit status.
+ * Store the receipt, or with --fresh delete the keys of the load.  Return 0, or
+ * print the command that deletes them and return the exit status.
  */
 int keyspace_end(const struct run_options *);
 

@@ -3,6 +3,7 @@
  */
 #include "loadgen/load/operations.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +11,9 @@
 #include "loadgen/load/filler.h"
 #include "raftctl/lib/wire/frame.h"
 
-#define ID_LEN_MAX 22 /* length of a number and the separator after it */
+#define ID_LEN_MAX 22	   /* length of a number and the separator after it */
+#define ID_DIGITS_USUAL 11 /* enough for days at a million writes a second */
+#define PROOF_LEN_MIN 4	   /* bytes of filler that do not match by chance */
 
 /* Return the i-th letter of the filler for `--values text`. */
 static uint8_t
@@ -296,34 +299,49 @@ parse_value(const struct ops *o, struct mp_span value, struct mp_span *token,
 		   value.len - ID_LEN_MAX) == 0;
 }
 
-bool
-ops_is_load_value(const struct run_options *opt, struct mp_span value)
+/* Examine a value without the numbers that a mix with appends has added. */
+static enum ops_origin
+find_origin_of_put(struct mp_span value)
 {
-	size_t end = value.len < ID_LEN_MAX ? value.len : ID_LEN_MAX, len = 0;
+	size_t len = 0, i;
 	uint64_t id = 0;
 
-	while (
-	    len < end && len < 19 && value.p[len] >= '0' && value.p[len] <= '9')
+	while (len < value.len && len < 19 && isdigit(value.p[len]))
 		id = id * 10 + (uint64_t)(value.p[len++] - '0');
-	if (len == 0)
-		return false;
+	if (len == 0 || value.p[0] == '0')
+		return OPS_FOREIGN;
 	if (len == value.len)
-		return len + 1 >= opt->value_size;
+		return OPS_UNCERTAIN;
+	if (value.p[len++] != ' ')
+		return OPS_FOREIGN;
+	for (i = len; i < value.len && value.p[i] == text_letter((uint32_t)i);)
+		i++;
+	if (i < value.len && !filler_matches(value.p, len, value.len, id))
+		return OPS_FOREIGN;
+	return value.len - len >= PROOF_LEN_MIN ? OPS_OWN : OPS_UNCERTAIN;
+}
+
+enum ops_origin
+ops_find_origin(struct mp_span value)
+{
+	const enum ops_origin origin = find_origin_of_put(value);
+	size_t len = value.len;
+
+	if (origin != OPS_FOREIGN || len == 0 || value.p[len - 1] != ',')
+		return origin;
 	/* A mix with appends writes lists such as "7,12,". */
-	if (value.p[len] == ',') {
-		for (size_t i = len; i < value.len; i++)
-			if (value.p[i] != ',' &&
-			    (value.p[i] < '0' || value.p[i] > '9'))
-				return false;
-		return value.p[value.len - 1] == ',';
-	}
-	if (value.p[len++] != ' ' || len == end)
-		return false;
-	if (filler_matches(value.p, len, end, id))
-		return true;
-	while (len < end && value.p[len] == text_letter((uint32_t)len))
-		len++;
-	return len == end;
+	while (
+	    len > 0 && (isdigit(value.p[len - 1]) || value.p[len - 1] == ','))
+		len--;
+	return len == 0 ? OPS_UNCERTAIN
+			: find_origin_of_put(mp_span(value.p, len));
+}
+
+bool
+ops_writes_uncertain(const struct run_options *opt)
+{
+	return opt->work.share[WORK_APPEND] > 0 ||
+	       opt->value_size < ID_DIGITS_USUAL + 1 + PROOF_LEN_MIN;
 }
 
 static void

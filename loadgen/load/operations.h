@@ -86,11 +86,17 @@ void ops_failed(struct ops *, struct op *, enum wire_status, uint64_t time_ns);
  * until the next call.
  */
 struct mp_span ops_value(struct ops *, uint64_t id);
-/*
- * Return true if the value begins like one that a load has written.  A bare
- * number could be anybody's, and counts only if this load writes such values.
- */
-bool ops_is_load_value(const struct run_options *, struct mp_span value);
+
+enum ops_origin {
+	OPS_FOREIGN,   /* no load writes such a value */
+	OPS_UNCERTAIN, /* a load or a user, such as "42" or "7,12," */
+	OPS_OWN	       /* the filler proves that a load has written it */
+};
+
+/* Find out from its bytes who has written a value. */
+enum ops_origin ops_find_origin(struct mp_span value);
+/* Return true if this load can write values that are OPS_UNCERTAIN. */
+bool ops_writes_uncertain(const struct run_options *);
 /* Return the key with this number.  The key is valid until the next call. */
 struct mp_span ops_key(struct ops *, uint64_t key);
 

@@ -62,8 +62,6 @@ struct change {
 	uint64_t run, due_ns;
 };
 
-static_assert(sizeof(struct change) == PROBES_VALUE_LEN, "see probes.h");
-
 struct open_put {
 	struct probes *all;
 	uint64_t due_ns;
@@ -137,6 +135,20 @@ static uint64_t
 put_due_ns(const struct probes *p, uint64_t k)
 {
 	return p->zero_ns + k * PROBES_EVERY_MS * MS_NS;
+}
+
+bool
+probes_is_own_value(struct mp_span value)
+{
+	const uint64_t every_ns = PROBES_EVERY_MS * MS_NS;
+	struct change c;
+
+	if (value.len != sizeof(c))
+		return false;
+	memcpy(&c, value.p, sizeof(c));
+	/* Text and most random bytes mean an uptime of over 36 years. */
+	return c.run > 0 && c.run <= c.due_ns && c.due_ns >> 60 == 0 &&
+	       (c.due_ns - c.run) % every_ns == 0;
 }
 
 static void

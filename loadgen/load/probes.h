@@ -21,6 +21,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/wire/mp.h"
 
 /*
  * Maximum number of watchers, and of lockers.  The limit exists because each
@@ -29,12 +30,14 @@
  */
 #define PROBES_CLIENTS_MAX 500
 #define PROBES_EVERY_MS 10
-#define PROBES_VALUE_LEN 16 /* bytes in the key that the watchers watch */
 /* a watcher connects to another server if it receives nothing for this time */
 #define PROBES_SILENT_MS 1000
 #define PROBES_FINISH_MS 10000 /* how long to wait for responses at the end */
 
 struct probes;
+
+/* Return true if a load has written this value to the key of the watchers. */
+bool probes_is_own_value(struct mp_span value);
 
 /*
  * Start the watchers and lockers.  The strings must stay valid until

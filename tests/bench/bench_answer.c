@@ -6,7 +6,7 @@
  *
  *	bench_answer SOCKET DIR
  *
- * `loadgen run --mix put=1 -s unix:SOCKET` then measures the limit of the
+ * `loadgen run --mix put=1 --prefix=` on SOCKET then measures the limit of the
  * machine for any server under this load: no log, no state, one thread in each
  * process.  The program runs until it is killed.
  */

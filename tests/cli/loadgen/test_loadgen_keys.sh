@@ -1,6 +1,6 @@
 #!/bin/sh
-# test_loadgen_keys.sh: a load warns before it writes among other keys, deletes
-# only its own keys with --fresh, and reports reads that found no key.
+# test_loadgen_keys.sh: a load refuses to change the keys and topics of users,
+# deletes only its own keys with --fresh, and reports reads that found no key.
 . "$(dirname "$0")/../../common/lib.sh"
 
 lab -n 1
@@ -28,44 +28,76 @@ like "a load without a prefix warns first" "$(head -n 1 "$T/err")" \
     '*leaves its keys among*--fresh*'
 clean_up >/dev/null
 is "the printed command deletes only its keys" "$(raftctl ls)" mine
+refuses() { # NAME OBJECT COMMAND OPTIONS...
+	name=$1 object=$2
+	shift 2
+	load "$@" --ops 20 --progress none
+	like "$name" "$? $(cat "$T/err")" "73 *would change the $object*--prefix ''*"
+}
 raftctl put 00000003 invoice
-load sweep --clients 1,2 --mix put=1 --keys 5 --ops 5
-is "a sweep warns once" "$(count_errors overwrites)" 1
-is "no command is printed if it would delete an older key" \
-    "$(count_errors raftctl)" 0
-raftctl del --range 0 1 >/dev/null
-raftctl put 00000003 invoice
-load run --mix get=1 --ops 1
-is "a load of reads gets no such warning" "$(count_errors overwrites)" 0
-load run --mix delete=1 --prefix p/ --ops 1
-is "a load with a prefix gets no warning" "$(count_errors warning)" 0
+for mix in put=1 delete=1 append=1 'get=1 --load'; do
+	# shellcheck disable=SC2086 # options
+	refuses "a run with --mix $mix refuses to change a user's key" \
+	    "key '00000003'" run --keys 5 --mix $mix
+done
+refuses "a sweep refuses, too" "key '00000003'" sweep --clients 1,2 --keys 5
+refuses "a txn also writes the next key" "key '00000003'" run --keys 3 --mix txn=1
+ok "a load of reads runs, also with watchers" \
+    load run --mix get=1 --ops 1 --watchers 1
+ok "a load with a prefix runs" load run --mix delete=1 --prefix p/ --ops 1
 load run --mix delete=1 --keys 3 --ops 1 --progress none
-is "a script gets no warning if it overwrites nothing" "$(cat "$T/err")" ""
-raftctl del 00000003 >/dev/null
-for options in --values=text --values=random --mix=append=1 --watchers=1; do
-	load run --keys 1500 --clients 50 --ops 3000 --dist seq $options \
-	    --progress none
-	load run --keys 1500 --ops 1 --watchers 1
-	is "the keys of a load with $options get no warning" \
-	    "$(count_errors warning)" 0
+is "a load of other keys runs in silence" "$? $(cat "$T/err")" "0 "
+is "the user's key is unchanged" "$(raftctl get 00000003)" invoice
+load run --mix delete=1 --keys 4 --dist seq --ops 4 --prefix ''
+must_fail "an empty --prefix changes it" 1 raftctl get 00000003
+
+raftctl append 00000002 order >/dev/null
+refuses "a load does not publish to a user's topic" "key '00000002/" \
+    run --keys 5 --mix publish=1
+ok "a load that publishes nothing runs" load run --keys 5 --ops 1
+raftctl del --prefix 00000002/ >/dev/null
+raftctl put watched 'sixteen letters.'
+refuses "watchers do not change a user's key" "key 'watched'" run --watchers 1
+raftctl del watched >/dev/null
+
+for options in --values=text --mix=append=1 --values=random --value-size=1 \
+    --value-size=8 --mix=append=1 --watchers=1; do
+	load run --keys 1500 --clients 50 --ops 3000 --dist seq $options
+	ok "a load runs on the keys of a load with $options" \
+	    load run --keys 1500 --ops 1 --watchers 1
 done
-for value in 42 '42 apples' 1,5 ''; do
+raftctl put 00001400 "$(load run --values text --prefix t/ --keys 1 --load \
+    --ops 1 && raftctl get t/00000000) and a note"
+refuses "the whole value counts" "key '00001400'" run --keys 1500
+for value in 42 '42 apples' 1,5 '1,5,' ''; do
 	raftctl put 00001400 "$value"
-	load run --keys 1500 --ops 1 --dist seq --progress none
-	is "a script is warned of the value '$value' among those keys" \
-	    "$(count_errors 'overwrites existing keys such as 00001400')" 1
+	refuses "the value '$value' among those keys is a user's" \
+	    "key '00001400'" run --keys 1500 --value-size 1
 done
-load run --keys 1500 --ops 1 --dist seq --progress json
-ok "with --progress json, the warning is JSON" \
-    jq_true -s '.[0].warning' "$T/err"
-raftctl del --range 0 1 >/dev/null
+load run --keys 1400 --ops 1 --value-size 1
+raftctl put 00001400 42
+load run --keys 1400 --ops 1 --value-size 1
+refuses "a later load of other keys does not adopt it" "key '00001400'" \
+    run --keys 1500
+raftctl del --all >/dev/null
 raftctl put 00000003 invoice
+
 raftctl group add --streams logs >/dev/null
 raftctl -g logs append web hello >/dev/null
-load run -g logs --mix produce=1 --keys 1 --ops 2
-is "topics with other names get no warning" "$(count_errors warning)" 0
-load run -g logs --mix produce=1 --keys 1 --ops 2 --progress none
-is "a load warns about existing topics" "$(count_errors 'existing topics')" 1
+raftctl -g logs append 00000002 42 >/dev/null
+for size in 256 1 256; do
+	ok "a load of $size bytes runs next to other topics, and on its own" \
+	    load run -g logs --mix produce=9,fetch=2,trim=1 --keys 2 --ops 300 \
+	    --value-size $size
+done
+for mix in produce trim publish; do
+	refuses "$mix refuses to change a user's topic" "topic '00000002'" \
+	    run -g logs --mix $mix=1 --keys 3
+done
+load run -g logs --mix produce=1 --keys 1 --ops 200
+raftctl -g logs append 00000000 invoice >/dev/null
+refuses "trim does not delete a user's record in a topic of a load" \
+    "topic '00000000'" run -g logs --mix trim=1 --keys 1
 must_fail "--fresh refuses a stream mix" 64 loadgen run --fresh --mix produce=1
 
 # ---- with --fresh -----------------------------------------------------------
