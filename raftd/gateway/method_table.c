@@ -70,7 +70,7 @@ static const struct rpc_method methods[] = {
 	&etcd_header_only, .call = etcd_defragment},
     {MAINTENANCE "MoveLeader", {"/maintenance/transfer-leadership"},
 	&etcd_move_request, &etcd_header_only, .call = etcd_move_leader},
-    {MAINTENANCE "Snapshot", {"/maintenance/snapshot"}, &etcd_empty,
+    {MAINTENANCE "Snapshot", {"/maintenance/snapshot"}, &etcd_snapshot_request,
 	&etcd_snapshot_response, .call = etcd_snapshot,
 	.resume = etcd_snapshot_resume, .close = etcd_snapshot_close,
 	.is_stream = true, .outlives_input = true, .is_download = true},

@@ -4,15 +4,18 @@
  *
  * The file contains the keys of one revision without their history, as after a
  * compaction, and the current leases.  The gateway reads all keys as one range,
- * and keeps them in memory until the file is sent.
+ * and keeps them in memory until the file is sent.  The file has neither other
+ * groups nor users, so a cluster with those must ask for a partial file.
  */
 #include <endian.h>
 #include <errno.h>
 #include <sha2.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftd/gateway/etcd/bbolt_file.h"
 #include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/gateway.h"
@@ -20,7 +23,6 @@
 
 /* length of the key "MAIN_SUB": two big-endian numbers of 8 bytes, and "_" */
 #define REVISION_LEN 17
-#define OWN_KEYS "raftkit/"
 
 /* Fields of a stored lease, from etcd's lease.proto. */
 enum { STORED_ID = 1, STORED_TTL };
@@ -140,8 +142,7 @@ is_exported(const struct snapshot *s, struct pb record)
 	struct mp_span key = pb_bytes(record, KV_KEY);
 	uint64_t lease = pb_u64(record, KV_LEASE);
 
-	if (key.len >= strlen(OWN_KEYS) &&
-	    memcmp(key.p, OWN_KEYS, strlen(OWN_KEYS)) == 0)
+	if (registry_is_ours(key) && !registry_is_user_key(key))
 		return false;
 	return lease == 0 ||
 	       (s->leases > 0 && bsearch(&lease, s->lease, s->leases,
@@ -352,19 +353,80 @@ on_snapshot_keys(struct exchange *x, uint64_t revision)
 	query_snapshot_leases(x);
 }
 
+/* ---- refuse an incomplete file ------------------------------------------- */
+
+static void
+refuse_part(struct exchange *x, const char *lacks)
+{
+	char text[256];
+
+	(void)snprintf(text, sizeof(text),
+	    "an etcd snapshot would lack %s: use 'raftsnap save' for a backup, "
+	    "or see 'Moving back to etcd' in raftkit-etcd(7) for the keys "
+	    "alone",
+	    lacks);
+	rpc_end(x, GRPC_FAILED_PRECONDITION, text);
+}
+
+static void
+check_users(struct exchange *x)
+{
+	if (x->gateway->auth.table.count > 0)
+		refuse_part(x, "the users and roles");
+	else
+		etcd_get_all(x, on_snapshot_keys);
+}
+
+static void query_groups(struct exchange *, struct mp_span after);
+
+static void
+on_groups(struct exchange *x, const struct client_reply *reply)
+{
+	char lacks[sizeof("the group ''") + REGISTRY_NAME_MAX];
+	struct registry_page page;
+	struct registry_group g;
+
+	if (registry_page(reply->result, &page) < 0) {
+		rpc_end_bad_reply(x);
+		return;
+	}
+	while (registry_next(&page, &g) == 1) {
+		if (g.removed)
+			continue;
+		(void)snprintf(lacks, sizeof(lacks), "the group '%s'", g.name);
+		refuse_part(x, lacks);
+		return;
+	}
+	if (page.more && page.last.len > 0)
+		query_groups(x, page.last);
+	else
+		auth_wait(x, AUTH_LATEST, rpc_timeout_ms(x), check_users);
+}
+
+static void
+query_groups(struct exchange *x, struct mp_span after)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	registry_put_list(&b, after);
+	rpc_call(x, "list", &b, CLIENT_READ, on_groups);
+}
+
 void
 etcd_snapshot(struct exchange *x, struct pb m)
 {
 	struct rpc *r = rpc_of(x);
 
-	(void)m;
 	if (r->stream != NULL)
 		return; /* ignore further requests */
 	r->stream = calloc(1, sizeof(struct snapshot));
 	if (r->stream == NULL)
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
-	else
+	else if (pb_u64(m, SNAPSHOT_PARTIAL) != 0)
 		etcd_get_all(x, on_snapshot_keys);
+	else
+		query_groups(x, mp_span("", 0));
 }
 
 void

@@ -174,6 +174,7 @@ SCHEMA(etcd_status_response, HEADER, FIELD("version", STATUS_VERSION, PB_TEXT),
     FIELD("storageVersion", STATUS_STORAGE_VERSION, PB_TEXT),
     FIELD("dbSizeQuota", STATUS_QUOTA, PB_INT),
     PART("downgradeInfo", STATUS_DOWNGRADE, etcd_empty));
+SCHEMA(etcd_snapshot_request, FIELD("partial", SNAPSHOT_PARTIAL, PB_BOOL));
 SCHEMA(etcd_snapshot_response, HEADER,
     FIELD("remaining_bytes", SNAPSHOT_LEFT, PB_UINT),
     FIELD("blob", SNAPSHOT_BLOB, PB_BYTES),

@@ -26,7 +26,7 @@ extern const struct pb_schema etcd_members_request, etcd_members_response;
 extern const struct pb_schema etcd_member_request;
 extern const struct pb_schema etcd_alarm_request, etcd_alarm_response;
 extern const struct pb_schema etcd_move_request, etcd_status_response;
-extern const struct pb_schema etcd_snapshot_response;
+extern const struct pb_schema etcd_snapshot_request, etcd_snapshot_response;
 /* The services v3lock and v3election. */
 extern const struct pb_schema etcd_lock_request, etcd_lock_response;
 extern const struct pb_schema etcd_unlock_request;
@@ -143,6 +143,7 @@ enum { ALARMS_ALARMS = 2 };
 enum { ALARMED_MEMBER = 1, ALARMED_KIND };
 enum { ALARM_NONE, ALARM_NOSPACE, ALARM_CORRUPT };
 enum { MOVE_TARGET = 1 };
+enum { SNAPSHOT_PARTIAL = 1000 }; /* etcd has no such field */
 enum { SNAPSHOT_LEFT = 2, SNAPSHOT_BLOB, SNAPSHOT_VERSION };
 enum { LOCK_NAME = 1, LOCK_LEASE };
 enum { LOCKED_KEY = 2 };

@@ -48,6 +48,21 @@ $new"
 is "each part of a snapshot has the storage version" \
     "$(etcd maintenance/snapshot '{}' .result.version | sort -u)" 3.6.0
 
+# ---- a snapshot is whole, or a requested part -------------------------------
+
+snapshot() { # REQUEST: print the error, or "ok"
+	etcd maintenance/snapshot "$1" '.error.message? // .message // "ok"' | uniq
+}
+raftctl -t 30s group add -r 1 orders >/dev/null
+like "a snapshot must not lack a group" "$(snapshot '{}')" \
+    "*group 'orders'*raftsnap save*"
+is "a client can ask for a part" "$(snapshot '{"partial": true}')" ok
+raftctl -t 30s group rm orders >/dev/null
+etcd auth/role/add '{"name": "web"}' . >"$T/out"
+like "a snapshot must not lack a role" "$(snapshot '{}')" "*users and roles*"
+etcd auth/role/delete '{"role": "web"}' . >"$T/out"
+is "removed groups and roles do not count" "$(snapshot '{}')" ok
+
 # ---- deadlines --------------------------------------------------------------
 
 for id in 1 2 3; do

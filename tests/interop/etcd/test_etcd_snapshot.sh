@@ -47,6 +47,14 @@ raftctl del many/8
 lease=$(ctl 2479 lease grant 1000 | cut -d' ' -f2)
 ctl 2479 put leased x --lease "$lease" >/dev/null
 raftctl -t 20s group add own >/dev/null
+like "etcdctl saves no snapshot that would lack a group" \
+    "$(ctl 2479 snapshot save full 2>&1 || echo failed)" \
+    "*group 'own'*raftsnap save*failed"
+curl -sSf -d '{"partial": true}' http://127.0.0.1:2479/v3/maintenance/snapshot |
+    jq -r .result.blob | base64 -d >partial
+ok "etcdctl restores a partial snapshot" \
+    etcdctl snapshot restore partial --data-dir unused
+raftctl -t 20s group rm own >/dev/null
 ok "etcdctl saves a snapshot of a full store" ctl 2479 snapshot save full
 is "etcdctl reads the snapshot and counts its keys" \
     "$(etcdctl snapshot status full -w json |
