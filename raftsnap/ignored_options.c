@@ -61,6 +61,12 @@ warn_of_ignored_options(int argc, char **argv)
 	warn_if(
 	    snaptool.partial && !is_command("verify") && !is_command("restore"),
 	    "--partial", "it is only for 'verify' and 'restore'");
+	warn_if(snaptool.secrets && !is_command("export") && !is_command("ls"),
+	    "--secrets", "it is only for 'export' and 'ls'");
+	warn_if(snaptool.skip_leased && !is_command("import"), "--skip-leased",
+	    "it is only for 'import'");
+	warn_if(snaptool.permanent && !is_command("import"), "--permanent",
+	    "it is only for 'import'");
 	warn_if(snaptool.zero && (!is_command("ls") || snaptool.json), "--zero",
 	    "it is only for 'ls' without --json");
 	warn_if(snaptool.json && is_command("cat"), "--json",

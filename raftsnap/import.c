@@ -1,35 +1,42 @@
 /*
- * import.c - raftsnap import: create a snapshot from JSON lines in the format
- * that the `export` command writes.
+ * import.c - raftsnap import: create a snapshot from the keys of an export.
  */
 #include "raftsnap/import.h"
 
 #include <errno.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/program/key_reader.h"
 #include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 #include "raftd/fsm/kv/store/level.h"
 #include "raftsnap/base/errors.h"
+#include "raftsnap/base/option_values.h"
 #include "raftsnap/io/output.h"
 #include "raftsnap/io/read_source.h"
 #include "raftsnap/save/save.h"
-#include "raftsnap/state/json.h"
 #include "raftsnap/state/open_snapshot.h"
 #include "raftsnap/state/state.h"
 
-/* maximum length of a line; enough for the longest value in base64 */
-#define LINE_MAX_LEN ((size_t)96 * 1024 * 1024)
-#define REV_MAX (INT64_C(1) << 53)
+#define REV_MAX 0x1p53
+
+struct import {
+	struct tool_input *in;
+	struct fsm *fsm;
+	struct errtext et;
+};
 
 static ssize_t
-read_input(void *buf, size_t len, void *input)
+read_input_cb(void *buf, size_t len, void *ctx)
 {
-	return (ssize_t)snaptool_get(input, buf, len);
+	struct import *im = ctx;
+
+	return (ssize_t)snaptool_get(im->in, buf, len);
 }
 
 /*
@@ -40,13 +47,11 @@ static json_int_t
 get_revision(const json_t *o, const char *name)
 {
 	const json_t *j = json_object_get(o, name);
+	const double n = json_number_value(j);
 
 	if (j == NULL)
 		return 0;
-	return json_is_integer(j) && json_integer_value(j) > 0 &&
-		       json_integer_value(j) < REV_MAX
-		   ? json_integer_value(j)
-		   : -1;
+	return n >= 1 && n < REV_MAX && n == floor(n) ? (json_int_t)n : -1;
 }
 
 /*
@@ -85,18 +90,45 @@ key_exists(const struct fsm *f, const uint8_t *key, size_t len)
 	return path.found;
 }
 
+/*
+ * Attach a new record to its lease.  The lease keeps its ID if possible, so that
+ * a client of the old cluster does not renew the lease of another client.
+ */
 static const char *
-import_record(struct fsm *f, const json_t *o, const uint8_t *key,
-    size_t key_len, const uint8_t *value, size_t value_len)
+attach_lease(struct fsm *f, const struct input_key *k)
 {
-	struct record_info info = {.key_len = key_len, .value_len = value_len};
+	struct lease *l = lease_find(f, k->lease);
+	bool is_full;
+
+	if (l == NULL || l->ttl != k->remaining_ms ||
+	    l->key_count == LEASE_KEYS_MAX) {
+		if (f->leases.count >= leases_limit(f, LEASE_FOR_GRANT))
+			return "too many leases";
+		l = l == NULL
+			? lease_add(&f->leases, LEASE_OF_CLIENT, k->lease,
+			      k->remaining_ms, f->time + k->remaining_ms, true)
+			: lease_grant(
+			      f, k->remaining_ms, LEASE_FOR_LOCK, &is_full);
+	}
+	return l == NULL || kvstore_attach_lease(f, k->key, l) < 0
+		   ? "out of memory"
+		   : NULL;
+}
+
+/* Add a record to the state.  Return NULL, or an error message. */
+static const char *
+import_record(struct fsm *f, const struct input_key *k, const json_t *o)
+{
+	struct record_info info = {
+	    .key_len = k->key.len, .value_len = k->value.len};
 	struct record *r;
 	const char *why;
 
-	if (key_len == 0 || key_len > WIRE_KEY_LEN_MAX ||
-	    value_len > WIRE_VALUE_LEN_MAX)
-		return "the key is empty or too long, or the value is too long";
-	if (key_exists(f, key, key_len))
+	if (registry_is_auth(k->key) && k->value.len == 0)
+		return "the export lacks the users and their authentication: "
+		       "export with --secrets, or remove this line to drop "
+		       "them";
+	if (key_exists(f, k->key.p, k->key.len))
 		return "duplicate key";
 	why = set_revisions(f, &info, o);
 	if (why != NULL)
@@ -104,68 +136,48 @@ import_record(struct fsm *f, const json_t *o, const uint8_t *key,
 	r = kvstore_record_new(f, &info);
 	if (r == NULL)
 		return "out of memory";
-	memcpy(record_bytes(r), key, key_len);
-	memcpy(record_bytes(r) + key_len, value, value_len);
+	memcpy(record_bytes(r), k->key.p, k->key.len);
+	memcpy(record_bytes(r) + k->key.len, k->value.p, k->value.len);
 	if (kvstore_add_record(f, r) == 0)
-		return NULL;
+		return k->lease != 0 ? attach_lease(f, k) : NULL;
 	kvstore_record_free(f, r);
 	return "out of memory";
 }
 
-/*
- * Convert a JSON object to a record, and add the record to the state.  Return
- * NULL on success, or an error message.
- */
-static const char *
-import_object(struct fsm *f, const json_t *o)
+static int
+import_key_cb(struct input_key *k, json_t *object, void *ctx)
 {
-	size_t key_len = 0, value_len = 0;
-	uint8_t *key, *value;
-	const char *why;
+	struct import *im = ctx;
+	const char *why =
+	    k->is_skipped ? NULL : import_record(im->fsm, k, object);
 
-	if (json_is_true(json_object_get(o, "failed")) &&
-	    json_is_false(json_object_get(o, "last")))
-		return "the input is truncated: the export has failed";
-	key = json_get_bytes(o, "key", &key_len);
-	value = json_get_bytes(o, "value", &value_len);
-	why = key == NULL || value == NULL
-		  ? "'key' or 'value' is missing or invalid"
-		  : import_record(f, o, key, key_len, value, value_len);
-	free(key);
-	free(value);
-	return why;
+	return why == NULL
+		   ? 0
+		   : errtext(&im->et, -EBADMSG, "'%.100s' line %llu: %s",
+			 im->in->name, (unsigned long long)k->line, why);
 }
 
 static int
 import_all(struct tool_input *in, struct fsm *f)
 {
-	struct jsonreader r = {
-	    .fill = read_input, .ctx = in, .len_max = LINE_MAX_LEN};
-	struct jsonsplit_object text;
-	struct errtext et = {""};
-	const char *why;
-	json_t *o;
-	int got;
+	struct import im = {.in = in, .fsm = f};
+	struct key_reader r = {.name = in->name,
+	    .fill = read_input_cb,
+	    .cb = import_key_cb,
+	    .ctx = &im,
+	    .skips_leased = snaptool.skip_leased,
+	    .makes_permanent = snaptool.permanent};
+	const int error = key_reader_run(&r, &im.et);
 
-	while ((got = jsonreader_next(&r, &text, &et)) > 0) {
-		o = jsontext_parse(text.text, text.len, jsonreader_line(&r),
-		    JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &et);
-		why = o != NULL ? import_object(f, o) : NULL;
-		json_decref(o);
-		if (why != NULL)
-			(void)errtext(&et, 0, "line %llu: %s",
-			    (unsigned long long)jsonreader_line(&r), why);
-		if (o == NULL || why != NULL) {
-			got = -EBADMSG;
-			break;
-		}
-	}
-	jsonreader_release(&r);
-	if (got == -EBADMSG || got == -E2BIG) {
-		fprintf(stderr, "raftsnap: '%s' %s\n", in->name, et.text);
+	meter_hide();
+	if (error == -EBADMSG || error == -EMSGSIZE) {
+		fprintf(stderr, "raftsnap: %s\n", im.et.text);
 		return TOOL_DATA;
 	}
-	return got < 0 ? snaptool_input_fail(in, got, NULL) : TOOL_OK;
+	if (error < 0)
+		return snaptool_input_fail(in, error, NULL);
+	key_reader_warn(&r, "raftsnap");
+	return TOOL_OK;
 }
 
 static int
@@ -187,6 +199,12 @@ snapcmd_import(int argc, char **argv)
 
 	if (argc != 2)
 		return TOOL_USAGE;
+	if (snaptool.skip_leased && snaptool.permanent) {
+		fputs("raftsnap: --skip-leased and --permanent cannot be "
+		      "combined\n",
+		    stderr);
+		return TOOL_USAGE;
+	}
 	status = snaptool_open(argv[0], &in);
 	if (status != TOOL_OK)
 		return status;

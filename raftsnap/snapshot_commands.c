@@ -282,17 +282,19 @@ each_record(const char *name, void (*what)(const struct image_record *, void *),
 	return status;
 }
 
-/* Call this function before printing the value of a key. */
-static void
-warn_if_secret(const void *key, size_t len)
+/* Convert a record, and explain a placeholder. */
+static json_t *
+record_json(const struct image_record *r)
 {
-	if (!registry_is_auth(mp_span(key, len)))
-		return;
-	meter_hide();
-	fputs("raftsnap: warning: the output contains the key '" REGISTRY_AUTH
-	      "' with password hashes and the secret that signs tokens: "
-	      "protect the output like a backup\n",
-	    stderr);
+	json_t *o = json_record(r, snaptool.secrets);
+
+	if (json_object_get(o, "omitted") != NULL) {
+		meter_hide();
+		fputs("raftsnap: omitting the password hashes and the token "
+		      "secret in '" REGISTRY_AUTH "': --secrets prints them\n",
+		    stderr);
+	}
+	return o;
 }
 
 static void
@@ -304,8 +306,7 @@ print_key(const struct image_record *r, void *ctx)
 	if (r->key_len < len || memcmp(r->key, prefix, len) != 0)
 		return;
 	if (snaptool.json) {
-		warn_if_secret(r->key, r->key_len);
-		json_print(json_record(r));
+		json_print(record_json(r));
 		return;
 	}
 	(void)fwrite(r->key, 1, r->key_len, stdout);
@@ -361,10 +362,8 @@ snapcmd_cat(int argc, char **argv)
 		status = snaptool_fail(-ENOMEM, w.key, NULL);
 	else if (status == TOOL_OK && !w.found)
 		status = TOOL_NO;
-	if (status == TOOL_OK) {
-		warn_if_secret(w.key, strlen(w.key));
+	if (status == TOOL_OK)
 		(void)fwrite(w.value, 1, w.len, stdout);
-	}
 	free(w.value);
 	return status;
 }
@@ -394,15 +393,20 @@ read_leases(struct tool_input *in, struct leased_keys *leases)
 	return snaptool_rewind(in, at);
 }
 
+/* Print a record.  `now` is the replicated time of the snapshot. */
 static void
-print_record(const struct image_record *r, struct leased_keys *leases)
+print_record(
+    const struct image_record *r, struct leased_keys *leases, uint64_t now)
 {
-	unsigned long long lease = leased_keys_find(leases, r->key, r->key_len);
-	json_t *o = json_record(r);
+	const struct key_lease l = leased_keys_find(leases, r->key, r->key_len);
+	const json_int_t ms = l.due > now ? (json_int_t)(l.due - now) : 0;
+	json_t *o = record_json(r);
 
-	warn_if_secret(r->key, r->key_len);
+	(void)json_object_set_new(o, "lease",
+	    l.id != 0 ? json_sprintf("%llu", (unsigned long long)l.id)
+		      : json_null());
 	(void)json_object_set_new(
-	    o, "lease", lease != 0 ? json_sprintf("%llu", lease) : json_null());
+	    o, "remaining_ms", l.id != 0 ? json_integer(ms) : json_null());
 	json_print(o);
 }
 
@@ -434,7 +438,7 @@ snapcmd_export(int argc, char **argv)
 	if (status == TOOL_OK)
 		status = source_begin(&s, &s.own, true);
 	while (status == TOOL_OK && !ferror(stdout) && source_next(&s) == 1)
-		print_record(&s.rec, &leases);
+		print_record(&s.rec, &leases, s.image.time);
 	if (status == TOOL_OK && !ferror(stdout))
 		status = source_finish(&s, NULL);
 	source_close(&s);

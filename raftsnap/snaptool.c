@@ -79,6 +79,9 @@ static const struct program_option options[] = {
     {"topic", 0, "TOPIC", "with load: restore only this topic"},
     {"as", 0, "NAME", "with load: give the topic this name"},
     {"into", 0, "GROUP", "with load: restore into this stream group"},
+    {"secrets", 0, NULL, "with export or ls: print the users' secrets, too"},
+    {"skip-leased", 0, NULL, "with import: skip keys that had a lease"},
+    {"permanent", 0, NULL, "with import: store leased keys without expiry"},
     {"json", 'j', NULL, "with info, ls or load: print JSON"},
     {"zero", '0', NULL, "with ls: end each key with NUL instead of newline"},
     {"progress", 0, "HOW", "progress format: text (default), json or none"},
@@ -107,6 +110,9 @@ enum {
 	TOPIC,
 	AS,
 	INTO,
+	SECRETS,
+	SKIP_LEASED,
+	PERMANENT,
 	JSON,
 	ZERO,
 	PROGRESS,
@@ -308,6 +314,15 @@ take_option(int i)
 		break;
 	case SKIP_OFFSETS:
 		snaptool.skip_offsets = true;
+		break;
+	case SECRETS:
+		snaptool.secrets = true;
+		break;
+	case SKIP_LEASED:
+		snaptool.skip_leased = true;
+		break;
+	case PERMANENT:
+		snaptool.permanent = true;
 		break;
 	case JSON:
 		snaptool.json = true;

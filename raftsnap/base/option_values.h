@@ -49,6 +49,9 @@ struct tool_options {
 	bool partial;	     /* --partial */
 	bool newest;	     /* --newest */
 	bool skip_offsets;   /* --skip-offsets */
+	bool secrets;	     /* --secrets */
+	bool skip_leased;    /* --skip-leased */
+	bool permanent;	     /* --permanent */
 	bool json;	     /* --json */
 	bool zero;	     /* --zero */
 };

@@ -1,5 +1,5 @@
 /*
- * json.c - convert records to JSON and back.
+ * json.c - convert records to JSON.
  */
 #include "raftsnap/state/json.h"
 
@@ -7,21 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/base64.h"
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftsnap/state/image.h"
 #include "raftsnap/state/state.h"
-
-static uint8_t *
-decode_base64(const char *text, size_t len, size_t *out_len)
-{
-	uint8_t *out = malloc(BASE64_ROOM(len));
-
-	if (out != NULL && base64_decode(text, len, out, out_len) == 0)
-		return out;
-	free(out);
-	return NULL;
-}
 
 void
 json_put_bytes(json_t *o, const char *name, const uint8_t *p, size_t len)
@@ -37,32 +26,16 @@ json_put_bytes(json_t *o, const char *name, const uint8_t *p, size_t len)
 	(void)json_object_set_new(o, other, jsontext_base64(p, len));
 }
 
-uint8_t *
-json_get_bytes(const json_t *o, const char *name, size_t *len)
-{
-	const json_t *plain = json_object_get(o, name), *coded;
-	char other[32];
-	uint8_t *out;
-
-	(void)snprintf(other, sizeof(other), "%s_b64", name);
-	coded = json_object_get(o, other);
-	if (json_is_string(coded) && plain == NULL)
-		return decode_base64(
-		    json_string_value(coded), json_string_length(coded), len);
-	if (!json_is_string(plain) || coded != NULL)
-		return NULL;
-	*len = json_string_length(plain);
-	out = malloc(*len + 1);
-	if (out != NULL)
-		memcpy(out, json_string_value(plain), *len);
-	return out;
-}
-
 json_t *
-json_record(const struct image_record *r)
+json_record(const struct image_record *r, bool shows_secrets)
 {
-	json_t *o = json_object();
+	json_t *o;
 
+	if (!shows_secrets && registry_is_auth(mp_span(r->key, r->key_len)))
+		return json_pack("{s:s,s:s,s:i,s:i,s:i,s:b}", "key",
+		    REGISTRY_AUTH, "value", "", "create_rev", 0, "mod_rev", 0,
+		    "version", 0, "omitted", true);
+	o = json_object();
 	json_put_bytes(o, "key", r->key, r->key_len);
 	json_put_bytes(o, "value", r->value, r->value_len);
 	(void)json_object_set_new(

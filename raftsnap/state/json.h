@@ -1,5 +1,5 @@
 /*
- * json.h - convert records to JSON and back.
+ * json.h - convert records to JSON.
  */
 #ifndef RAFTSNAP_STATE_JSON_H
 #define RAFTSNAP_STATE_JSON_H
@@ -18,11 +18,11 @@
  */
 void json_put_bytes(json_t *, const char *name, const uint8_t *, size_t);
 /*
- * Read bytes that json_put_bytes() has written.  The caller must free them.
- * Return NULL if they are missing or malformed.
+ * Convert a record.  Unless shows_secrets is set, replace the record of the
+ * users by a placeholder, which `raftsnap import` refuses.  Its revisions are
+ * invalid, so that version 1.16 refuses it, too.
  */
-uint8_t *json_get_bytes(const json_t *, const char *name, size_t *len);
-json_t *json_record(const struct image_record *);
+json_t *json_record(const struct image_record *, bool shows_secrets);
 json_t *json_members(const struct snap_meta *);
 void json_print(json_t *); /* frees the object */
 

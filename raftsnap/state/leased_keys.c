@@ -12,19 +12,20 @@
 
 /* offsets in a lease */
 #define LEASE_ID_AT 4
+#define DUE_AT 20
 #define HAS_NAME_AT 30
 #define KEY_COUNT_AT 32
 
 struct leased_key {
-	uint64_t lease;
+	struct key_lease lease;
 	struct mp_span name; /* points to `bytes` */
 	uint8_t bytes[];
 };
 
 /* Read one key of a lease.  *left counts the unread bytes of the lease. */
 static int
-read_key(struct leased_keys *l, const struct kvform_input *in, uint64_t lease,
-    uint64_t *left)
+read_key(struct leased_keys *l, const struct kvform_input *in,
+    struct key_lease lease, uint64_t *left)
 {
 	struct leased_key *k, **more;
 	uint8_t head[2];
@@ -66,8 +67,10 @@ leased_keys_read(struct leased_keys *l, const struct kvform_input *in)
 	l->is_sorted = false;
 	for (uint32_t n = kvform_get32(head + KEY_COUNT_AT);
 	     error == 0 && n > 0; n--)
-		error =
-		    read_key(l, in, kvform_get64(head + LEASE_ID_AT), &left);
+		error = read_key(l, in,
+		    (struct key_lease){kvform_get64(head + LEASE_ID_AT),
+			kvform_get64(head + DUE_AT)},
+		    &left);
 	if (error == 0 && head[HAS_NAME_AT] != 0 && left <= sizeof(name))
 		return kvform_read(in, name, (size_t)left);
 	return error == 0 && left > 0 ? -EBADMSG : error;
@@ -84,19 +87,19 @@ compare_names(const void *left, const void *right)
 	return memcmp(a.p, b.p, a.len);
 }
 
-uint64_t
+struct key_lease
 leased_keys_find(struct leased_keys *l, const uint8_t *key, size_t len)
 {
 	struct leased_key wanted = {.name = mp_span(key, len)};
 	struct leased_key *at = &wanted, **found;
 
 	if (l->count == 0)
-		return 0;
+		return (struct key_lease){0};
 	if (!l->is_sorted)
 		qsort(l->key, l->count, sizeof(at), compare_names);
 	l->is_sorted = true;
 	found = bsearch(&at, l->key, l->count, sizeof(at), compare_names);
-	return found != NULL ? (*found)->lease : 0;
+	return found != NULL ? (*found)->lease : (struct key_lease){0};
 }
 
 void

@@ -13,6 +13,11 @@
 
 struct kvform_input;
 
+struct key_lease {
+	uint64_t id;  /* 0: the key has no lease */
+	uint64_t due; /* in replicated time */
+};
+
 /* Initialize with zeros. */
 struct leased_keys {
 	struct leased_key **key;
@@ -22,8 +27,8 @@ struct leased_keys {
 
 /* Read one lease and remember its keys.  Return 0 or -errno. */
 int leased_keys_read(struct leased_keys *, const struct kvform_input *);
-/* Return the lease of a key, or 0. */
-uint64_t leased_keys_find(struct leased_keys *, const uint8_t *key, size_t len);
+struct key_lease leased_keys_find(
+    struct leased_keys *, const uint8_t *key, size_t len);
 void leased_keys_release(struct leased_keys *);
 
 #endif

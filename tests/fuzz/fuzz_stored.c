@@ -10,9 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/command/keys/etcd_output.h"
 #include "raftctl/command/topics/kafka_batch.h"
 #include "raftctl/lib/kafka/topic_settings.h"
+#include "raftctl/lib/program/etcd_output.h"
 #include "raftctl/lib/users/auth_table.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/gateway/auth/auth_token.h"

@@ -186,6 +186,7 @@ print_levels(struct cli *cli, struct du *du)
 	struct wire_error e;
 
 	du->encoding = cli->encoding;
+	output_read_ahead();
 	output_begin(&du->table, cli->format, raw_columns);
 	if (du->table.format == OUTPUT_TEXT) {
 		du->table.columns = text_columns;

@@ -374,7 +374,8 @@ retry_batches(struct batch *b, char *const *ids)
 
 	if (*ids != NULL)
 		return change_named(b, ids, reopen_named);
-	status = job_walk_open(&failed, b->queue, JOB_PART_FAILED, 0);
+	status = job_walk_open(
+	    &failed, b->queue, JOB_PART_FAILED, 0, JOB_WALK_TO_CHANGE);
 	while (status < 0 && failed.record.exists) {
 		status = add_listed(b, failed.record.id);
 		if (status < 0)
@@ -537,13 +538,13 @@ start_batches(struct batch *b, char *const *ids)
 
 	if (*ids != NULL)
 		return change_named(b, ids, start_named);
-	status = job_walk_open(&open, q, JOB_PART_OPEN, 0);
+	status = job_walk_open(&open, q, JOB_PART_OPEN, 0, JOB_WALK_TO_CHANGE);
 	if (status < 0)
-		status = job_walk_open(
-		    &attempts, q, JOB_PART_ATTEMPTS, open.pages.rev);
+		status = job_walk_open(&attempts, q, JOB_PART_ATTEMPTS,
+		    open.pages.rev, JOB_WALK_TO_CHANGE);
 	if (status < 0)
-		status =
-		    job_walk_open(&taken, q, JOB_PART_TAKEN, open.pages.rev);
+		status = job_walk_open(&taken, q, JOB_PART_TAKEN,
+		    open.pages.rev, JOB_WALK_TO_CHANGE);
 	if (status < 0)
 		status = job_read_clock(q->cli, &now);
 	while (status < 0 && open.record.exists) {

@@ -172,14 +172,15 @@ job_walk_next(struct job_walk *w)
 }
 
 int
-job_walk_open(
-    struct job_walk *w, const struct queue *q, enum job_part part, uint64_t rev)
+job_walk_open(struct job_walk *w, const struct queue *q, enum job_part part,
+    uint64_t rev, enum job_walk_use use)
 {
 	*w = (struct job_walk){.queue = q};
 	(void)job_key_write(
 	    (struct job_name){.queue = q->prefix}, part, w->prefix);
 	pages_init(&w->pages, w->prefix);
 	w->pages.rev = rev;
+	w->pages.follows_compaction = use == JOB_WALK_TO_CHANGE;
 	return job_walk_next(w);
 }
 

@@ -69,9 +69,12 @@ struct job_walk {
 	struct job_record record; /* the current one; none after the last */
 };
 
-/* Read the first record, at revision `rev` if possible; 0: now. */
-int job_walk_open(
-    struct job_walk *, const struct queue *, enum job_part, uint64_t rev);
+/* After a compaction, only a walk that changes jobs continues with newer data. */
+enum job_walk_use { JOB_WALK_TO_PRINT, JOB_WALK_TO_CHANGE };
+
+/* Read the first record, at revision `rev`; 0: now. */
+int job_walk_open(struct job_walk *, const struct queue *, enum job_part,
+    uint64_t rev, enum job_walk_use);
 int job_walk_next(struct job_walk *);
 /* Advance to the job with this ID.  Set *r to its record, if it has one. */
 int job_walk_find(struct job_walk *, struct mp_span id, struct job_record *r);

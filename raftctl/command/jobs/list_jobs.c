@@ -39,15 +39,16 @@ static int
 list_part(struct listing *l, enum job_part part)
 {
 	struct job_walk jobs, attempts = {0}, taken = {0};
-	int status = job_walk_open(&jobs, l->queue, part, l->rev);
+	int status =
+	    job_walk_open(&jobs, l->queue, part, l->rev, JOB_WALK_TO_PRINT);
 
 	l->rev = jobs.pages.rev;
 	if (status < 0 && jobs.record.exists)
-		status = job_walk_open(
-		    &attempts, l->queue, JOB_PART_ATTEMPTS, l->rev);
+		status = job_walk_open(&attempts, l->queue, JOB_PART_ATTEMPTS,
+		    l->rev, JOB_WALK_TO_PRINT);
 	if (status < 0 && jobs.record.exists && part == JOB_PART_OPEN)
-		status =
-		    job_walk_open(&taken, l->queue, JOB_PART_TAKEN, l->rev);
+		status = job_walk_open(&taken, l->queue, JOB_PART_TAKEN, l->rev,
+		    JOB_WALK_TO_PRINT);
 	if (status < 0 && l->now == 0)
 		status = job_read_clock(l->queue->cli, &l->now);
 	while (status < 0 && jobs.record.exists && output_ok()) {
@@ -68,6 +69,7 @@ list_jobs(const struct queue *q, bool only_failed)
 	struct listing l = {.queue = q};
 	int status = -1;
 
+	output_read_ahead();
 	job_table_begin(q->cli, &l.table);
 	if (!only_failed)
 		status = list_part(&l, JOB_PART_OPEN);
@@ -167,6 +169,7 @@ list_queues(struct cli *cli, struct mp_span prefix)
 	struct queue_listing l = {.cli = cli, .more = true};
 	int status = job_read_clock(cli, &l.now);
 
+	output_read_ahead();
 	output_begin(&l.table, cli->format, columns);
 	while (status < 0 && l.more && output_ok())
 		status = list_page(&l, prefix);

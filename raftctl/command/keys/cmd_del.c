@@ -204,6 +204,7 @@ delete_matching(struct cli *cli, struct del_args *a, struct pages *p)
 	int status = -1, any;
 
 	p->keys_only = true;
+	p->follows_compaction = true;
 	meter_begin_count("del", "keys", 0);
 	while (p->more && status < 0) {
 		status = pages_next(cli, p, &records, &count);

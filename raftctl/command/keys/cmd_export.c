@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "raftctl/command/keys/commands.h"
+#include "raftctl/command/keys/lease_times.h"
 #include "raftctl/command/keys/list_pages.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/progress_meter.h"
@@ -25,6 +26,9 @@ struct export
 {
 	struct output_table table;
 	json_t *held; /* newest record, which may be the last; or NULL */
+	struct lease_times leases;
+	bool is_past;	 /* --rev */
+	uint64_t denied; /* keys whose lease the client may not see */
 };
 
 static void
@@ -49,52 +53,97 @@ mark_failure(struct export *x)
 	(void)json_object_set_new(x->held, "failed", json_true());
 }
 
+/*
+ * Find the lease of a record, and set *ms to its remaining time, or to null if
+ * that is unknown.  A lease that has ended since the revision of the export may
+ * have expired, but a put may also have given the key a new one.
+ */
 static int
-export_record_cb(
-    struct cli *cli, struct mp_span raw, struct mp_span key, void *ctx)
+read_remaining(struct cli *cli, struct export *x, struct mp_span key,
+    uint64_t *lease, json_t **ms)
 {
-	struct export *x = ctx;
+	struct wire_error error;
+	struct key_time t;
+	enum wire_status st = lease_times_take(&x->leases, *lease, &t);
 
-	(void)key;
-	meter_add(1);
-	print_held_record(x, false);
-	x->held = cli_record_json(cli, raw);
-	if (json_object_size(x->held) == 0)
-		return cli_fail(cli, WIRE_BUG, "out of memory");
-	return output_ok() ? -1 : 0;
-}
-
-static int
-count_user_key_cb(
-    struct cli *cli, struct mp_span raw, struct mp_span key, void *ctx)
-{
-	(void)cli;
-	(void)raw;
-	*(uint64_t *)ctx += registry_is_user_key(key);
+	if (st == WIRE_ABSENT) {
+		cli_restart_timeout(cli);
+		st = key_time_read(cli, key, &t, &error);
+	}
+	x->denied += st == WIRE_DENIED;
+	if (st == WIRE_OK && t.lease != 0) {
+		*lease = t.lease;
+		*ms = json_integer((json_int_t)t.remaining_ms);
+	} else if (st == WIRE_ABSENT && !x->is_past) {
+		*ms = json_integer(0);
+	} else if (st != WIRE_OK && st != WIRE_ABSENT && st != WIRE_DENIED) {
+		return cli_error(cli, &error);
+	}
 	return -1;
 }
 
-/* Warn if the export omits keys of users, because their prefix is reserved. */
 static int
-warn_of_omitted_keys(struct cli *cli, const struct pages *exported)
+export_record(
+    struct cli *cli, struct export *x, struct mp_span raw, struct mp_span key)
 {
-	uint64_t count = 0;
+	uint64_t lease = lease_times_wanted(raw);
+	json_t *ms = json_null();
+	const int status =
+	    lease != 0 ? read_remaining(cli, x, key, &lease, &ms) : -1;
+
+	if (status >= 0)
+		return status;
+	meter_add(1);
+	print_held_record(x, false);
+	x->held = cli_record_json(cli, raw);
+	if (json_object_set_new(x->held, "remaining_ms", ms) < 0 ||
+	    json_object_size(x->held) == 1)
+		return cli_fail(cli, WIRE_BUG, "out of memory");
+	if (lease != 0)
+		(void)json_object_set_new(x->held, "lease",
+		    json_sprintf("%llu", (unsigned long long)lease));
+	return output_ok() ? -1 : 0;
+}
+
+/* Export all pages.  With `only_users`, omit the cluster's own records. */
+static int
+export_pages(
+    struct cli *cli, struct export *x, struct pages *p, bool only_users)
+{
+	struct mp_cur records;
+	struct mp_span raw, key;
+	uint32_t count = 0;
+	int status = -1, any;
+
+	while (status < 0 && p->more) {
+		cli_restart_timeout(cli);
+		status = pages_next(cli, p, &records, &count);
+		if (status < 0)
+			status =
+			    lease_times_read(cli, &x->leases, records, count);
+		for (uint32_t i = 0; status < 0 && i < count; i++) {
+			any = pages_next_record(p, &records, &raw, &key);
+			if (any < 0)
+				status = pages_fail(cli);
+			else if (any > 0 &&
+				 (!only_users || registry_is_user_key(key)))
+				status = export_record(cli, x, raw, key);
+		}
+	}
+	return status;
+}
+
+/* Export the keys of users that a list omits, because of their prefix. */
+static int
+export_reserved_keys(struct cli *cli, struct export *x, uint64_t rev)
+{
 	struct pages p;
 	int status;
 
-	if (!pages_omit_cluster_records(exported))
-		return -1;
 	pages_init(&p, REGISTRY_OURS);
-	p.keys_only = true;
-	p.rev = exported->rev;
-	status = pages_each(cli, &p, count_user_key_cb, &count);
+	p.rev = rev;
+	status = export_pages(cli, x, &p, true);
 	pages_release(&p);
-	if (count > 0)
-		fprintf(stderr,
-		    "raftctl: %llu keys of users are not exported, because "
-		    "they begin with " REGISTRY_OURS
-		    ": use 'raftctl export " REGISTRY_OURS "'\n",
-		    (unsigned long long)count);
 	return status;
 }
 
@@ -129,20 +178,27 @@ cmd_export(struct cli *cli, int argc, char **argv)
 				      "because 'import' does not read it");
 	if (argc > optind)
 		p.prefix = argv[optind];
-	status = warn_of_omitted_keys(cli, &p);
-	/* Fail if the revision is compacted.  Never mix two revisions. */
-	p.has_rev = true;
+	x.is_past = p.rev != 0;
+	output_read_ahead();
 	output_begin(&x.table, OUTPUT_JSON, NULL);
-	if (status < 0 && shows_progress(cli))
+	if (shows_progress(cli))
 		meter_begin_count("export", "keys", 0);
-	if (status < 0)
-		status = pages_each(cli, &p, export_record_cb, &x);
+	status = export_pages(cli, &x, &p, false);
+	if (status < 0 && pages_omit_cluster_records(&p))
+		status = export_reserved_keys(cli, &x, p.rev);
 	if (status < 0)
 		meter_end();
 	else if (status != 0)
 		mark_failure(&x);
 	print_held_record(&x, status < 0);
 	output_end(&x.table);
+	if (status < 0 && x.denied > 0)
+		output_message(
+		    "%llu keys lack their remaining time, because you "
+		    "may not write all keys of their leases: an import will "
+		    "need --skip-leased or --permanent",
+		    (unsigned long long)x.denied);
+	lease_times_release(&x.leases);
 	pages_release(&p);
 	return status < 0 ? 0 : status;
 }

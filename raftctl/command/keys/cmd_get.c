@@ -189,11 +189,10 @@ get_prefix(struct cli *cli, const struct get_args *a, const char *prefix)
 	pages_init(&p, prefix);
 	p.read = a->read;
 	p.rev = a->rev;
-	p.has_rev = a->rev != 0;
+	output_read_ahead();
 	output_begin(&l.table, cli->format, cli_record_columns);
 	status = pages_each(cli, &p, print_pair_cb, &l);
 	output_end(&l.table);
-	pages_warn_if_mixed(&p);
 	pages_release(&p);
 	if (status >= 0)
 		return status;

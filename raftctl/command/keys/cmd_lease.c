@@ -191,6 +191,7 @@ lease_ls(struct cli *cli, const struct lease_args *a)
 
 	if (a->operand != NULL)
 		return cli_usage(cli, "'lease ls' takes no operands");
+	output_read_ahead();
 	output_begin(&t, cli->format, columns);
 	while (status < 0 && more && output_ok()) {
 		mp_buf_init(&params);

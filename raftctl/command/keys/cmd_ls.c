@@ -67,7 +67,6 @@ parse_ls_option(struct cli *cli, int option, struct ls_args *a, struct pages *p)
 		if (units_u64(optarg, &p->rev) < 0 || p->rev == 0)
 			return cli_usage(
 			    cli, "--rev must be a revision, not '%s'", optarg);
-		p->has_rev = true;
 		break;
 	case LS_COUNT:
 		p->count = true;
@@ -138,6 +137,7 @@ print_keys(struct cli *cli, const struct ls_args *a, struct pages *p)
 	int status = -1;
 
 	p->keys_only = !cli_wants_record(cli);
+	output_read_ahead();
 	output_begin(&t, cli->format, cli_record_columns);
 	while (status < 0 && p->more && p->left > 0 && output_ok()) {
 		status = pages_next(cli, p, &records, &count);
@@ -153,7 +153,6 @@ print_keys(struct cli *cli, const struct ls_args *a, struct pages *p)
 		output_end(&t);
 	else
 		output_drop(&t);
-	pages_warn_if_mixed(p);
 	return status < 0 ? 0 : status;
 }
 

@@ -3,14 +3,16 @@
  */
 #include "raftctl/command/keys/import_queue.h"
 
+#include <search.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/jsontext.h"
 
 #define BATCH_BYTES ((size_t)256 * 1024) /* send a batch at this size */
-#define OPERATION_OVERHEAD 32 /* bytes of a put, apart from its data */
+#define OPERATION_OVERHEAD 48 /* bytes of a put, apart from its data */
 #define READS_GROWTH 8	      /* factor between the first rounds of reads */
 /*
  * A batch costs two round trips, so it grows on a link that is long but not
@@ -23,14 +25,7 @@
 static size_t
 item_len(const struct import_item *item)
 {
-	return item->key.len + item->value.len + OPERATION_OVERHEAD;
-}
-
-const char *
-import_item_name(const struct import_item *item, char text[IMPORT_NAME_MAX])
-{
-	wire_copy_text(text, IMPORT_NAME_MAX, item->key.p, item->key.len);
-	return text;
+	return item->in.key.len + item->in.value.len + OPERATION_OVERHEAD;
 }
 
 static size_t
@@ -44,6 +39,75 @@ static size_t
 batch_bytes_max(const struct import_queue *q)
 {
 	return q->refused_bytes != 0 ? q->refused_bytes / 2 : batch_bytes(q);
+}
+
+/* ---- leases ------------------------------------------------------------ */
+
+struct copied_lease {
+	uint64_t lease, remaining_ms; /* as in the input */
+	uint64_t copy;		      /* its ID in this cluster */
+};
+
+static int
+compare_leases(const void *left, const void *right)
+{
+	const struct copied_lease *a = left, *b = right;
+
+	if (a->lease != b->lease)
+		return a->lease < b->lease ? -1 : 1;
+	return (a->remaining_ms > b->remaining_ms) -
+	       (a->remaining_ms < b->remaining_ms);
+}
+
+/* Return the lease that an item must join, or NULL. */
+static struct copied_lease *
+find_lease(const struct import_queue *q, const struct import_item *item)
+{
+	const struct copied_lease wanted = {
+	    .lease = item->in.lease, .remaining_ms = item->in.remaining_ms};
+	struct copied_lease **found =
+	    tfind(&wanted, &q->leases, compare_leases);
+
+	return found != NULL ? *found : NULL;
+}
+
+static bool
+creates_lease(const struct import_queue *q, const struct import_item *item)
+{
+	return item->in.lease != 0 && find_lease(q, item) == NULL;
+}
+
+/* Remember the lease that an item has created.  Without memory, do nothing. */
+static void
+add_lease(struct import_queue *q, const struct import_item *item, uint64_t id)
+{
+	struct copied_lease *l = malloc(sizeof(*l));
+
+	if (l == NULL)
+		return;
+	*l = (struct copied_lease){item->in.lease, item->in.remaining_ms, id};
+	if (tsearch(l, &q->leases, compare_leases) == NULL)
+		free(l);
+}
+
+/* Forget a lease that has ended.  Return false if the item has none to join. */
+static bool
+forget_lease(struct import_queue *q, const struct import_item *item)
+{
+	struct copied_lease *l = find_lease(q, item);
+
+	if (l == NULL)
+		return false;
+	(void)tdelete(l, &q->leases, compare_leases);
+	free(l);
+	return true;
+}
+
+void
+import_queue_release(struct import_queue *q)
+{
+	tdestroy(q->leases, free);
+	q->leases = NULL;
 }
 
 /* ---- comparing --------------------------------------------------------- */
@@ -62,9 +126,10 @@ compare_record(struct import_item *item, struct mp_cur c)
 	    mp_get_bytes(&m, "value", &value, SIZE_MAX) < 0 ||
 	    mp_opt_u64(&m, "lease", &lease) < 0)
 		return false;
-	item->old_len = item->key.len + value.len;
-	item->action = item->keeps || (lease == 0 && mp_span_compare(value,
-							 item->value) == 0)
+	item->old_len = item->in.key.len + value.len;
+	item->action = item->in.lacks_value ||
+			       (lease == item->in.lease &&
+				   mp_span_compare(value, item->in.value) == 0)
 			   ? IMPORT_KEEP
 			   : IMPORT_CHANGE;
 	return true;
@@ -115,7 +180,7 @@ begin_read(struct cli *cli, struct import_item *item)
 
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
-	mp_put_bin(&b, item->key.p, item->key.len);
+	mp_put_bin(&b, item->in.key.p, item->in.key.len);
 	mp_put_map(&b, 1);
 	mp_put_kv_bool(&b, "state", true);
 	if (b.failed ||
@@ -181,20 +246,40 @@ needs_write(const struct import_item *item)
 	return !item->is_replaced && item->action != IMPORT_KEEP;
 }
 
-/* Choose a part that begins with a write, or one item that needs no write. */
+/* Return true if the next item joins a lease that the part has yet to create. */
+static bool
+awaits_lease(const struct import_queue *q, const struct part *p)
+{
+	const struct import_item *next = &q->item[p->to];
+
+	if (q->changes->dry_run || !creates_lease(q, next))
+		return false;
+	for (unsigned i = p->from; i < p->to; i++)
+		if (needs_write(&q->item[i]) &&
+		    q->item[i].in.lease == next->in.lease)
+			return true;
+	return false;
+}
+
+/*
+ * Choose a part that begins with a write, or one item that needs no write.  The
+ * part ends before `end`.
+ */
 static struct part
-choose_part(const struct import_queue *q, unsigned from)
+choose_part(const struct import_queue *q, unsigned from, unsigned end)
 {
 	struct part p = {.from = from, .to = from + 1};
 
 	if (!needs_write(&q->item[from]))
 		return p;
-	for (p.to = from; p.to < q->count; p.to++) {
+	for (p.to = from; p.to < end; p.to++) {
 		const struct import_item *item = &q->item[p.to];
 
 		if (!needs_write(item))
 			continue;
-		if (p.writes > 0 && p.len + item_len(item) > batch_bytes_max(q))
+		if (p.writes > 0 &&
+		    (p.len + item_len(item) > batch_bytes_max(q) ||
+			awaits_lease(q, &p)))
 			break;
 		p.writes++;
 		p.len += item_len(item);
@@ -222,16 +307,43 @@ static void
 put_operation(const struct import_queue *q, struct mp_buf *b,
     const struct import_item *item, size_t *checked_len)
 {
+	const struct copied_lease *lease = find_lease(q, item);
+
 	mp_put_map(b, 1);
 	mp_put_str(b, "put");
-	mp_put_map(b, 2 + item->keeps);
-	mp_put_kv_bin(b, "key", item->key.p, item->key.len);
+	mp_put_map(b, 2 + item->in.lacks_value + (item->in.lease != 0));
+	mp_put_kv_bin(b, "key", item->in.key.p, item->in.key.len);
 	if (q->changes->dry_run)
-		put_dummy_value(b, item->value, checked_len);
+		put_dummy_value(b, item->in.value, checked_len);
 	else
-		mp_put_kv_bin(b, "value", item->value.p, item->value.len);
-	if (item->keeps)
+		mp_put_kv_bin(b, "value", item->in.value.p, item->in.value.len);
+	if (item->in.lacks_value)
 		mp_put_kv_bool(b, "append", true);
+	if (lease != NULL)
+		mp_put_kv_u64(b, "lease", lease->copy);
+	else if (item->in.lease != 0)
+		mp_put_kv_u64(b, "ttl", item->in.remaining_ms);
+}
+
+/* Remember the new leases in the results of a transaction. */
+static void
+read_leases(
+    struct import_queue *q, const struct part *p, const struct mp_map *m)
+{
+	struct mp_cur results;
+	struct mp_map record;
+	uint32_t count;
+	uint64_t id;
+
+	if (q->changes->dry_run || mp_get(m, "results", &results) < 0 ||
+	    mp_read_array(&results, &count) < 0 || count != p->writes)
+		return;
+	for (unsigned i = p->from; i < p->to; i++)
+		if (needs_write(&q->item[i]) &&
+		    mp_read_mapping(&results, &record) == 0 &&
+		    creates_lease(q, &q->item[i]) &&
+		    mp_get_u64(&record, "lease", &id) == 0)
+			add_lease(q, &q->item[i], id);
 }
 
 /* Send the transaction.  After an error, store it in q->error. */
@@ -245,7 +357,7 @@ write_part(struct cli *cli, struct import_queue *q, const struct part *p)
 	struct mp_map m;
 
 	mp_buf_init(&b);
-	import_begin_txn(q->changes, &b, q->item[p->from].key, p->writes);
+	import_begin_txn(q->changes, &b, q->item[p->from].in.key, p->writes);
 	for (unsigned i = p->from; i < p->to; i++)
 		if (needs_write(&q->item[i]))
 			put_operation(q, &b, &q->item[i], &checked_len);
@@ -253,8 +365,10 @@ write_part(struct cli *cli, struct import_queue *q, const struct part *p)
 	cli_restart_timeout(cli);
 	if (import_send_txn(cli, q->changes, &b, p->writes, &a) == WIRE_OK) {
 		c = mp_cur(a.result.data, a.result.len);
-		if (mp_read_mapping(&c, &m) == 0)
+		if (mp_read_mapping(&c, &m) == 0) {
 			(void)mp_get_u64(&m, "rev", &q->rev);
+			read_leases(q, p, &m);
+		}
 		q->dry.value_len = checked_len;
 	} else {
 		q->error = a.error;
@@ -289,11 +403,11 @@ check_room(struct cli *cli, struct import_queue *q, const struct part *p)
 		return cli_fail(cli, WIRE_NOSPACE,
 		    "'%.100s' line %llu: the store would be full: delete keys, "
 		    "or raise the servers' --store-max",
-		    q->name, (unsigned long long)q->item[p->from].line);
+		    q->name, (unsigned long long)q->item[p->from].in.line);
 	for (unsigned i = p->from; i < p->to; i++)
 		if (needs_write(&q->item[i]))
-			q->dry.room -= (int64_t)(q->item[i].key.len +
-						 q->item[i].value.len) -
+			q->dry.room -= (int64_t)(q->item[i].in.key.len +
+						 q->item[i].in.value.len) -
 				       (int64_t)q->item[i].old_len;
 	return -1;
 }
@@ -302,7 +416,7 @@ static int
 fail_write(struct cli *cli, struct import_queue *q, const struct part *p)
 {
 	const struct import_item *item = &q->item[p->from];
-	char key[IMPORT_NAME_MAX];
+	char key[INPUT_KEY_NAME_MAX];
 
 	if (q->error.status != WIRE_TOO_LARGE)
 		return cli_error(cli, &q->error);
@@ -310,18 +424,20 @@ fail_write(struct cli *cli, struct import_queue *q, const struct part *p)
 	return cli_fail(cli, WIRE_TOO_LARGE,
 	    "'%.100s' line %llu: %.120s: key '%s'; see the servers' "
 	    "--value-max and --key-max",
-	    q->name, (unsigned long long)item->line, q->error.message,
-	    import_item_name(item, key));
+	    q->name, (unsigned long long)item->in.line, q->error.message,
+	    input_key_name(&item->in, key));
 }
 
 /* Write the items that differ.  Set *done to the number of finished items. */
 static int
 write_items(struct cli *cli, struct import_queue *q, unsigned *done)
 {
+	unsigned singles_end = 0; /* items before this one are sent singly */
 	int status = -1;
 
 	while (*done < q->count && status < 0) {
-		const struct part p = choose_part(q, *done);
+		const struct part p = choose_part(
+		    q, *done, *done < singles_end ? *done + 1 : q->count);
 		enum wire_status st =
 		    p.writes > 0 ? write_part(cli, q, &p) : WIRE_OK;
 
@@ -331,6 +447,13 @@ write_items(struct cli *cli, struct import_queue *q, unsigned *done)
 			q->refused_bytes = p.len;
 			continue;
 		}
+		/* A new lease has already ended.  Find it, and replace it. */
+		if (st == WIRE_ABSENT && p.writes > 1) {
+			singles_end = p.to;
+			continue;
+		}
+		if (st == WIRE_ABSENT && forget_lease(q, &q->item[p.from]))
+			continue;
 		if (st != WIRE_OK)
 			status = fail_write(cli, q, &p);
 		else if (q->changes->dry_run && !q->changes->is_reader &&
@@ -339,7 +462,8 @@ write_items(struct cli *cli, struct import_queue *q, unsigned *done)
 		for (; status < 0 && *done < p.to; ++*done)
 			if (!q->item[*done].is_replaced)
 				import_changes_add(cli, q->changes,
-				    q->item[*done].action, q->item[*done].key);
+				    q->item[*done].action,
+				    q->item[*done].in.key);
 	}
 	return status;
 }
@@ -371,35 +495,45 @@ import_queue_flush(struct cli *cli, struct import_queue *q)
 		    "raftctl: %llu keys were stored; keys on line %llu and "
 		    "later may be missing\n",
 		    (unsigned long long)q->keys,
-		    (unsigned long long)q->item[done].line);
+		    (unsigned long long)q->item[done].in.line);
 	for (unsigned i = 0; i < q->count; i++)
-		mp_buf_release(&q->item[i].data);
+		mp_buf_release(&q->item[i].in.data);
 	q->count = 0;
 	q->bytes = 0;
 	return status;
 }
 
-int
-import_queue_add(
-    struct cli *cli, struct import_queue *q, struct import_item *item)
+/* Return the queued item that has this key and is not replaced, or NULL. */
+static struct import_item *
+find_item(struct import_queue *q, struct mp_span key)
 {
+	for (unsigned i = q->count; i-- > 0;)
+		if (q->item[i].in.key.len == key.len &&
+		    memcmp(q->item[i].in.key.p, key.p, key.len) == 0)
+			return &q->item[i];
+	return NULL;
+}
+
+int
+import_queue_add(struct cli *cli, struct import_queue *q, struct input_key *k)
+{
+	const struct import_item item = {
+	    .in = *k, .action = IMPORT_ADD, .queue = q};
+	struct import_item *same = find_item(q, k->key);
 	int status = -1;
 
+	/* A transaction can write each key only once.  A key without a value
+	 * must not replace the queued value. */
 	if (q->count == IMPORT_BATCH_KEYS ||
-	    q->bytes + item_len(item) > batch_bytes(q))
+	    q->bytes + item_len(&item) > batch_bytes(q) ||
+	    (same != NULL && k->lacks_value))
 		status = import_queue_flush(cli, q);
-	if (status >= 0) {
-		mp_buf_release(&item->data);
+	else if (same != NULL)
+		same->is_replaced = true;
+	if (status >= 0)
 		return status;
-	}
-	/* A transaction can write each key only once. */
-	for (unsigned i = 0; i < q->count; i++)
-		if (q->item[i].key.len == item->key.len &&
-		    memcmp(q->item[i].key.p, item->key.p, item->key.len) == 0)
-			q->item[i].is_replaced = true;
-	item->action = IMPORT_ADD;
-	item->queue = q;
-	q->bytes += item_len(item);
-	q->item[q->count++] = *item;
+	q->bytes += item_len(&item);
+	q->item[q->count++] = item;
+	mp_buf_init(&k->data);
 	return -1;
 }

@@ -6,6 +6,10 @@
  * If another client writes such a key in between, its write counts as the later
  * one.
  *
+ * The first key of each exported lease is stored with a time to live, and the
+ * others join the lease that this creates.  An import thus leaves no empty
+ * lease, and needs only the right to write its keys.
+ *
  * Functions that return int return a negative number if the command should
  * continue, else the exit status.
  */
@@ -13,17 +17,13 @@
 #define RAFTCTL_COMMAND_KEYS_IMPORT_QUEUE_H
 
 #include "raftctl/command/keys/import_changes.h"
+#include "raftctl/lib/program/key_reader.h"
 
 #define IMPORT_BATCH_KEYS 128 /* largest transaction that all servers accept */
-#define IMPORT_NAME_MAX 80    /* room for a key in an error message */
 
 struct import_item {
-	struct mp_buf data; /* owns `key` and `value` */
-	struct mp_span key, value;
-	uint64_t line;
-	bool keeps;	  /* an existing value stays */
+	struct input_key in;
 	bool is_replaced; /* a later item has the same key */
-	/* set by the queue */
 	enum import_action action;
 	size_t old_len; /* size of the existing key and value */
 	struct import_queue *queue;
@@ -44,6 +44,7 @@ struct import_queue {
 	unsigned doublings;	 /* of the size of a batch */
 	size_t refused_bytes;	 /* size of a refused transaction, or 0 */
 	size_t round_keys;	 /* keys to read at the same time; 0: one */
+	void *leases;		 /* tsearch(3) tree of struct copied_lease */
 	struct wire_error error; /* first error of a read */
 	struct {
 		size_t
@@ -53,12 +54,10 @@ struct import_queue {
 	} dry;
 };
 
-/* Return the item's key for a message, shortened and written to `text`. */
-const char *import_item_name(
-    const struct import_item *, char text[IMPORT_NAME_MAX]);
-/* Queue an item, and write a full batch.  Takes ownership of item->data. */
-int import_queue_add(struct cli *, struct import_queue *, struct import_item *);
+/* Queue a key, and write a full batch.  Takes key->data unless it fails. */
+int import_queue_add(struct cli *, struct import_queue *, struct input_key *);
 /* Write and release all queued items. */
 int import_queue_flush(struct cli *, struct import_queue *);
+void import_queue_release(struct import_queue *);
 
 #endif

@@ -91,7 +91,7 @@ pages_next(
 	put_list_params(&params, p);
 	if (cli_try_call(cli, "list", &params, CLIENT_READ, UINT32_MAX,
 		&p->page) == WIRE_COMPACTED &&
-	    p->rev != 0 && !p->has_rev) {
+	    p->rev != 0 && p->follows_compaction) {
 		p->rev = 0;
 		mp_buf_release(&p->page.result);
 		mp_buf_reset(&params);
@@ -99,7 +99,14 @@ pages_next(
 		(void)cli_try_call(
 		    cli, "list", &params, CLIENT_READ, UINT32_MAX, &p->page);
 	}
-	if (p->page.status != WIRE_OK)
+	if (p->page.status == WIRE_COMPACTED && p->first_rev != 0)
+		status = cli_fail(cli, WIRE_COMPACTED,
+		    "the list is incomplete, because the servers have "
+		    "discarded "
+		    "its revision %llu: repeat the command; 'ls --after KEY' "
+		    "lists the remaining keys at a newer revision",
+		    (unsigned long long)p->first_rev);
+	else if (p->page.status != WIRE_OK)
 		status = cli_error(cli, &p->page.error);
 	mp_buf_release(&params);
 	if (status >= 0)
@@ -117,17 +124,6 @@ pages_next(
 	if (p->more && *count == 0 && !p->count)
 		return pages_fail(cli);
 	return -1;
-}
-
-void
-pages_warn_if_mixed(const struct pages *p)
-{
-	if (p->first_rev != 0 && p->rev > p->first_rev)
-		output_message(
-		    "warning: the list mixes revisions %llu to %llu, "
-		    "because the servers have discarded the first one",
-		    (unsigned long long)p->first_rev,
-		    (unsigned long long)p->rev);
 }
 
 bool

@@ -9,12 +9,14 @@
 /*
  * The state of a listing.
  *
- * All pages show the keys at the revision of the first page.  The servers may
- * compact this revision before the last page is read.  For example, the
- * deletion of large values writes a lot of data, which can trigger a
- * compaction.  The listing then continues at the newest revision, but omits
- * keys that were created after the listing began.  A key that exists during the
- * whole listing is listed exactly once.
+ * All pages show the keys at the revision of the first page.  If the servers
+ * compact this revision before the last page is read, the listing fails.  A
+ * command that prints the keys therefore calls output_read_ahead().
+ *
+ * A command that changes the keys can cause the compaction itself, for example
+ * by deleting large values.  With follows_compaction, the listing continues at
+ * the newest revision, but omits keys that were created after it began.  A key
+ * that exists during the whole listing is listed exactly once.
  */
 struct pages {
 	const char *prefix;
@@ -25,8 +27,7 @@ struct pages {
 	 * field has only one page. */
 	const char *sort;
 	uint64_t since; /* if not 0, only keys changed after this revision */
-	/* fail if `rev` is compacted, and use no other revision */
-	bool has_rev;
+	bool follows_compaction;
 	struct cli_read read;
 	uint64_t left; /* number of records still to list; UINT64_MAX: all */
 	uint64_t rev;  /* revision of the previous page; 0: newest */
@@ -77,8 +78,6 @@ bool pages_omit_cluster_records(const struct pages *);
  * Set `total` to the number of keys, excluding the cluster's internal records.
  */
 int pages_count(struct cli *, struct pages *);
-/* Print a warning if the pages came from different revisions. */
-void pages_warn_if_mixed(const struct pages *);
 /* Report that a response is malformed, and return the exit status. */
 int pages_fail(struct cli *);
 

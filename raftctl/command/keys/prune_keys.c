@@ -159,6 +159,7 @@ prune_run(struct cli *cli, struct prune *p)
 		return cli_fail(cli, WIRE_BUG, "out of memory");
 	pages_init(&pages, p->prefix);
 	pages.keys_only = true;
+	pages.follows_compaction = true;
 	meter_begin_count("prune", "keys", 0);
 	status = pages_each(cli, &pages, prune_key_cb, &d);
 	if (status < 0)

@@ -114,6 +114,7 @@ list_locks(struct cli *cli, const char *prefix)
 	int status = 0;
 
 	mp_buf_init(&after);
+	output_read_ahead();
 	output_begin(&t, cli->format, columns);
 	while (more && status == 0 && output_ok()) {
 		if (request_locks(cli, prefix, &after, token, &splits, &a) !=

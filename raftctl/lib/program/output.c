@@ -12,16 +12,19 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <wchar.h>
 
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/program/output_spool.h"
 
 #define NAME_MAX_LEN 64 /* field name, including a suffix such as _b64 */
 #define CELL_MAX 255	/* maximum bytes per cell in text output */
 #define DUMP_FLAGS (JSON_COMPACT | JSON_ENCODE_ANY | JSON_REAL_PRECISION(6))
 
 static int write_errno; /* first error writing to standard output */
+static bool is_spooled; /* see output_read_ahead() */
 
 /* ---- formats and encodings ----------------------------------------------- */
 
@@ -220,9 +223,22 @@ store_write_error(void)
 }
 
 void
+output_read_ahead(void)
+{
+	struct stat st;
+
+	is_spooled = output_flush() && fstat(STDOUT_FILENO, &st) == 0 &&
+		     (S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode));
+}
+
+void
 output_bytes(const void *p, size_t len)
 {
-	if (len > 0 && output_ok() && fwrite(p, 1, len, stdout) != len)
+	if (len == 0 || !output_ok())
+		return;
+	if (is_spooled)
+		write_errno = -output_spool_write(p, len);
+	else if (fwrite(p, 1, len, stdout) != len)
 		store_write_error();
 }
 
@@ -241,6 +257,8 @@ output_ok(void)
 bool
 output_flush(void)
 {
+	if (output_ok() && is_spooled)
+		write_errno = -output_spool_flush();
 	if (output_ok() && fflush(stdout) != 0)
 		store_write_error();
 	return output_ok();

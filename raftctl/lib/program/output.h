@@ -105,6 +105,12 @@ void output_print_rows(struct output_table *);
 void output_end(struct output_table *);
 void output_drop(struct output_table *); /* discard the unprinted rows */
 
+/*
+ * Do not wait for a slow reader of a pipe before output_flush(), so that a list
+ * is read while the servers still have its revision.  From then on, print only
+ * with the functions of this file.  Do not use this for endless output.
+ */
+void output_read_ahead(void);
 /* Print bytes unchanged. */
 void output_bytes(const void *, size_t len);
 /* Return false if the reader has exited or a write has failed. */

@@ -83,8 +83,9 @@ raftctl get --prefix -0 app/ >"$T/before"
 raftctl del --prefix app/
 raftctl import --skip-leased "$T/app"
 must_fail "import --skip-leased omits a key with a lease" 1 raftctl get app/up
-like "import warns about a key with a lease" \
-    "$(raftctl import "$T/app" 2>&1)" '*1 keys had a lease*'
+is "import restores the remaining time of a key, silently" \
+    "$(raftctl import "$T/app" 2>&1; raftctl ttl -j app/up | jq .ttl_ms)" \
+    "$(jq 'select(.lease).remaining_ms' "$T/app")"
 raftctl get --prefix -0 app/ >"$T/after"
 ok "import restores the exported bytes" cmp "$T/before" "$T/after"
 
@@ -95,10 +96,10 @@ list_during() { # LISTING COMMAND...
 	shift
 	{
 		# shellcheck disable=SC2086 # words
-		raftctl $listing n/ 2>"$T/err"
+		TMPDIR=${spool-$T} raftctl $listing n/ 2>"$T/err"
 		echo $? >"$T/status"
 	} | {
-		read -r line
+		IFS= read -r line
 		"$@" >"$T/out"
 		printf '%s\n' "$line"
 		cat
@@ -108,15 +109,22 @@ list_during export raftctl put n/3499 new
 is "export prints all pages at one revision" \
     "$(grep -c '"old ' "$T/n") $(cat "$T/status")" "2500 0"
 compact() { raftctl compact "$(raftctl put -j n/3499 newer | jq .rev)"; }
-for words in 'ls -j' 'get --prefix'; do
-	list_during "$words" raftctl put n/3499 new
-	is "$words is silent at one revision" "$(cat "$T/status" "$T/err")" 0
+reads() { raftctl status -j | jq .requests.reads; }
+has_read() { [ "$(reads)" -ge "$1" ]; }
+# The three pages are read although the output is not.
+compact_late() { wait_for 30 has_read "$1" && compact; }
+for words in 'ls -j' 'get --prefix' export; do
+	# shellcheck disable=SC2086 # words
+	raftctl $words n/ >"$T/direct"
+	list_during "$words" compact_late $(($(reads) + 3))
+	is "$words reads ahead of a slow reader" "$(cat "$T/status" "$T/err")" 0
+	ok "$words gives that reader the same bytes" cmp "$T/direct" "$T/n"
+	spool=$T/none
 	list_during "$words" compact
-	like "$words warns if it changes its revision" \
-	    "$(cat "$T/status" "$T/err")" '0*warning: *revisions*'
+	spool=$T
+	like "$words fails if its revision is discarded" \
+	    "$(cat "$T/status" "$T/err")" '75*list is incomplete*'
 done
-list_during export compact
-is "export fails if its revision is discarded" "$(cat "$T/status")" 75
 must_fail "import exits with 65 after a failed export" 65 raftctl import "$T/n"
 like "the error names the failed export" "$(cat "$T/err")" '*export has failed*'
 raftctl -t 200ms -s "unix:$T/none" export >"$T/part" 2>"$T/err"
@@ -127,6 +135,11 @@ ok "import accepts the export of an empty prefix" \
     sh -c 'raftctl export none/ | raftctl import'
 like "import warns about an export without its last line" \
     "$(head -n 1 "$T/n" | raftctl import 2>&1; echo $?)" '*lacks the last line*0'
+
+seq 2500 | sed "s/\$/ $(printf %200s x)/" | raftctl job add q >/dev/null
+{ TMPDIR=$T/none raftctl job ls q 2>"$T/err"; echo $? >"$T/status"; } |
+    { read -r line && compact >"$T/out"; cat >"$T/out"; }
+is "job ls fails if its revision is discarded" "$(cat "$T/status")" 75
 
 # ---- import --prune ---------------------------------------------------------
 
@@ -176,8 +189,8 @@ is "an import without changes reports the current revision" \
     jq .rev)" "$(echo "$before" | jq '.[0]')"
 is "a repeated import sends no write, also for a key that occurs twice" \
     "$(raftctl status -j | jq -c '[.rev, .requests.writes]')" "$before"
-raftctl import "$T/app" 2>"$T/err"
-is "import removes the lease of a key with the same value" \
+raftctl import --permanent "$T/app"
+is "import --permanent removes the lease of a key with the same value" \
     "$(raftctl ttl app/up)" forever
 jq -s 'map(select(.last | not))' "$T/app" | raftctl import --prune app/
 is "import --prune accepts an export that was filtered into an array" \

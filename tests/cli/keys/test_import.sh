@@ -42,20 +42,26 @@ raftctl put e/empty old
 raftctl put e/surplus old
 response "\"kvs\":[$(kv e/empty),$(kv e/lock '"lease":7587869753246358791'),
     $(kv e/minus "$one"',"lease":-5'),$(kv e/one "$one")],\"count\":4" >"$T/etcd"
-raftctl import --prune e/ "$T/etcd" 2>"$T/err"
+must_fail "import refuses etcd's keys with a lease" 65 raftctl import "$T/etcd"
+like "the error counts them, and names the options" "$(cat "$T/err")" \
+    '*2 keys were not imported*--skip-leased*--permanent*'
+raftctl import --skip-leased --prune e/ "$T/etcd" 2>"$T/err"
 is "import reads the output of etcdctl, and skips keys with a lease" \
     "$? $(raftctl get --prefix e/ | tr '\t\n' '=;')" '0 e/empty=;e/one=1;'
-like "import reports the skipped keys" "$(cat "$T/err")" \
-    '*2 keys were skipped, because they have a lease in etcd*'
+raftsnap import --permanent "$T/etcd" "$T/etcd.snap"
+is "raftsnap import reads the output of etcdctl, too" \
+    "$(raftsnap export "$T/etcd.snap" | jq -j '"\(.key)=\(.value)\(.lease // ";")"')" \
+    'e/empty=;e/lock=;e/minus=1;e/one=1;'
 is "import reads the output of etcdctl after jq has formatted it" \
-    "$(jq -sS . "$T/etcd" | raftctl import -j | jq -c '[.keys, .leased]')" '[2,2]'
+    "$(jq -sS . "$T/etcd" | raftctl import -j --skip-leased |
+    jq -c '[.keys, .leased]')" '[2,2]'
 is "import accepts the output for an empty etcd" \
     "$(response '' | raftctl import -j | jq .keys)" 0
 response "\"kvs\":[$(kv e/one "$one")],\"more\":true,\"count\":2" >"$T/page"
 must_fail "import refuses an output that --limit has cut" 65 \
     raftctl import --prune e/ "$T/page"
 is "import accepts several pages" \
-    "$(cat "$T/page" "$T/etcd" | raftctl import -j | jq .keys)" 3
+    "$(cat "$T/page" "$T/etcd" | raftctl import -j --skip-leased | jq .keys)" 3
 open="{\"header\":{},\"kvs\":[$(kv e/one "$one")"
 for bad in "$(response '"count":4')" "$(response '"members":[{"ID":1}]')" \
     "$(response '"kvs":[{"key":"!"}]')" "$(response '"kvs":[7]')" \
@@ -85,6 +91,9 @@ is "a field kvs next to a key is ignored" \
 printf '%s' '[{"key":"app/one","flags":0,"value":"MQ=="}]' |
     jq -c '.[] | {key, value_b64: .value}' | raftctl import
 is "import accepts an export of Consul" "$(raftctl get app/one)" 1
+is "raftsnap import decodes an export of Consul" \
+    "$(echo '[{"key":"app/one","flags":0,"value":"MQ=="}]' |
+    raftsnap import - - | raftsnap cat - app/one)" 1
 raftctl snapshot >/dev/null
 ok "import accepts an export of raftsnap into another group" \
     sh -c 'raftctl -t 10s group add copy &&
@@ -114,6 +123,53 @@ is "raftsnap export of a pipe marks the keys with a lease" \
     "$(raftsnap save - | raftsnap export - | leases)" "$lease $lease null"
 is "raftsnap export of a server marks the keys with a lease" \
     "$(raftsnap export -s "$RAFT_ENDPOINTS" | leases)" "$lease $lease null"
+
+# ---- leases ------------------------------------------------------------------
+
+raftctl put --ttl 10m up/d 1
+# Print each key's minutes, rounded up, and the first key of its lease.
+lifetimes() {
+	jq -sj 'map(select(.key // "" | startswith("up/"))) as $all | $all[] |
+	    .lease as $l | "\(.key[3:])=\(if $l then "\(.remaining_ms / 6e5 |
+	    ceil)0m,\(first($all[] | select(.lease == $l)).key[3:])" else "-" end) "'
+}
+true_copy='a=60m,a bb=60m,a c=- d=10m,d '
+copied() { # OPTION...: import standard input into the emptied prefix
+	raftctl -g copy del --prefix up/
+	raftctl -g copy import "$@" 2>"$T/err"
+	echo "$? $(raftctl -g copy export up/ | lifetimes)"
+}
+raftctl export up/ >"$T/up"
+raftsnap export -s "$RAFT_ENDPOINTS" >"$T/up.snap" 2>"$T/err"
+for file in up up.snap; do
+	is "raftctl import keeps the times and shared leases of $file" \
+	    "$(jq -c . "$T/$file" | copied)" "0 $true_copy"
+	raftsnap import "$T/$file" "$T/leases"
+	is "raftsnap import keeps the times and shared leases of $file" \
+	    "$(raftsnap export "$T/leases" | lifetimes)" "$true_copy"
+done
+ok "such a snapshot can be restored" raftsnap verify --partial "$T/leases"
+is "the import leaves no other lease" "$(raftctl -g copy lease ls | wc -l)" 2
+is "an import into the source leaves the keys to their owners" \
+    "$(raftctl import --changes "$T/up")" ""
+is "import skips a key whose time is over" \
+    "$(jq -c '.remaining_ms = 0' "$T/up" | copied)" "0 c=- "
+jq -c 'del(.remaining_ms)' "$T/up" >"$T/old"
+is "import stores only the permanent keys of an export without times" \
+    "$(copied <"$T/old")" "65 c=- "
+is "import --permanent stores all of them" "$(copied --permanent <"$T/old")" \
+    "0 a=- bb=- c=- d=- "
+must_fail "raftsnap import refuses an export without times" 65 \
+    raftsnap import "$T/old" "$T/leases"
+ok "import continues if a shared lease ends meanwhile" sh -c 'seq 400 |
+    jq -c "{key: \"brief/\(.)\", value: \"\", lease: \"7\", remaining_ms: 1}" |
+    raftctl import'
+rev=$(raftctl put -j --ttl 20m up/e 1 | jq .rev)
+raftctl put --ttl 30m up/e 2
+raftctl del up/d
+is "export follows a key to its new lease, and has no time for a deleted key" \
+    "$(raftctl export --rev "$rev" up/ | jq -c 'select(.key > "up/c") |
+    .remaining_ms | values / 6e5 | ceil' | xargs)" 3
 
 # ---- other forms of JSON -----------------------------------------------------
 

@@ -70,8 +70,9 @@ for key in app/a app/b 0000000000000001-0000; do
 	RAFT_WHO=raftd "$python" "$top/tests/common/rpc.py" "$(client_of 1)" \
 	    call put "[\"raftkit/$key\", \"old\"]" >/dev/null
 done
-like "export warns that it omits a user's keys below raftkit/" \
-    "$(raftctl export 2>&1)" "raftctl: 3 keys of users are not exported*"
+raftctl export >"$T/export"
+is "export includes a user's keys below raftkit/" "$(grep -c . "$T/export")" 3
+must_fail "import refuses these keys" 65 raftctl import "$T/export"
 is "export raftkit/ prints these keys" \
     "$(raftctl export raftkit/ 2>&1 | grep -c '"old"')" 3
 ok "del deletes such a key" raftctl del raftkit/0000000000000001-0000

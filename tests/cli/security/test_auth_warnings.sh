@@ -72,10 +72,22 @@ raftsnap save backup >/dev/null
 warns() { # COMMAND...
 	[ "$("$@" 2>&1 >output | grep -c 'warning: .*password hashes')" = 1 ]
 }
-ok "raftsnap ls -j warns" warns raftsnap ls -j backup
-ok "raftsnap cat warns" warns raftsnap cat backup raftkit/etcd/auth
-mv output users
-ok "raftsnap export warns" warns raftsnap export backup
+raftsnap cat backup raftkit/etcd/auth >users
+ok "raftsnap cat prints the users on request" grep -aqF '$y$' users
+for command in 'ls -j' export; do
+	# shellcheck disable=SC2086 # words
+	raftsnap $command backup >output 2>/dev/null
+	is "raftsnap $command omits the secrets" "$(jq -c 'select(.key |
+	    test("auth")) | [.value, .value_b64, .omitted]' output)" '["",null,true]'
+done
+jq -c '{key, value}' output >filtered
+for file in output filtered; do
+	must_fail "raftsnap import does not drop the users of '$file'" 65 \
+	    raftsnap import $file imported
+	like "the error names the option" "$(cat "$T/err")" '*--secrets*'
+done
+ok "raftctl import accepts the placeholder" raftctl import output
+raftsnap export --secrets backup >output
 raftsnap import output imported >/dev/null
 raftsnap cat imported raftkit/etcd/auth >output 2>/dev/null
 ok "an import of the export keeps the users" cmp users output

@@ -177,7 +177,7 @@ START_TEST(test_exported_records_can_be_imported)
 	(void)snprintf(first, sizeof(first), "%s", output());
 	ck_assert_ptr_nonnull(strstr(first,
 	    "{\"key\":\"b\",\"value\":\"\",\"create_rev\":5,\"mod_rev\":70,"
-	    "\"version\":3,\"lease\":null}"));
+	    "\"version\":3,\"lease\":null,\"remaining_ms\":null}"));
 	ck_assert_ptr_nonnull(strstr(first, "\"key_b64\":\"/wA=\""));
 	write_file("again", first);
 	ck_assert_int_eq(run("import again b.snap"), TOOL_OK);

@@ -8,8 +8,8 @@
  *
  * etcd omits each field that is empty, 0 or false.
  */
-#ifndef RAFTCTL_COMMAND_KEYS_ETCD_OUTPUT_H
-#define RAFTCTL_COMMAND_KEYS_ETCD_OUTPUT_H
+#ifndef RAFTCTL_LIB_PROGRAM_ETCD_OUTPUT_H
+#define RAFTCTL_LIB_PROGRAM_ETCD_OUTPUT_H
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -21,7 +21,7 @@
  * has cut off, so it reveals a missing page.  The initial state is all zero.
  */
 struct etcd_pages {
-	/* the current page; the command counts its keys */
+	/* the current page; the reader counts its keys */
 	double count;
 	uint64_t keys;
 	double left; /* keys that must follow the previous page */

@@ -1,7 +1,7 @@
 /*
  * etcd_output.c - recognize and convert the output of `etcdctl get -w json`.
  */
-#include "raftctl/command/keys/etcd_output.h"
+#include "raftctl/lib/program/etcd_output.h"
 
 #include <stdlib.h>
 #include <string.h>
