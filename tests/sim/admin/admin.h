@@ -28,6 +28,7 @@
  * 13. So does each group without the servers that `health --can-stop` allows,
  *    if it ran on one of them, also while cables are cut.
  * 14. With rebuild-after, replicas return to a zone, and then stop moving.
+ * 15. `raftctl tail` prints each record, or reports it as lost.
  *
  * To keep the condition of rule 1 true, one replica of each group is always
  * intact: the checker has found it complete, and nothing has harmed it since.
@@ -54,6 +55,7 @@
  *	backups.c		backups and restores, and rule 3
  *	recovery.c		the recovery after a lost majority, rules 4, 12
  *	revisions.c		a client with odd requests, and rule 5
+ *	readers.c		retention that overtakes a reader, and rule 15
  *	removal.c		the creation and the removal of groups
  *	programs.c		the programs, with a simulated clock
  *	sockets.c		their connections to the servers

@@ -21,6 +21,7 @@
 #include "tests/sim/admin/nodes.h"
 #include "tests/sim/admin/outages.h"
 #include "tests/sim/admin/programs.h"
+#include "tests/sim/admin/readers.h"
 #include "tests/sim/admin/recovery.h"
 #include "tests/sim/admin/removal.h"
 #include "tests/sim/admin/strangers.h"
@@ -402,6 +403,7 @@ static const struct {
     {"lose-zone", 15, outages_lose_zone},
     {"young-group", 5, founding_lose_young_group},
     {"tight-cleaning", 8, volumes_clean_on_tight},
+    {"overtake-reader", 8, readers_overtake},
 };
 #define STEPS (sizeof(steps) / sizeof(steps[0]))
 

@@ -229,8 +229,8 @@ call_node(struct task *t, uint32_t group, unsigned node, const char *method,
 	return number == g->number ? status : WIRE_UNKNOWN;
 }
 
-static enum wire_status
-call(struct task *t, uint32_t group, const char *method, unsigned flags,
+enum wire_status
+items_call(struct task *t, uint32_t group, const char *method, unsigned flags,
     struct mp_buf *params, struct mp_buf *result)
 {
 	return call_node(
@@ -255,8 +255,8 @@ put_name(struct mp_buf *b, const struct items *l, size_t number, uint32_t more)
 	}
 }
 
-static uint64_t
-read_number(const struct mp_buf *result, const char *key)
+uint64_t
+items_read_number(const struct mp_buf *result, const char *key)
 {
 	struct mp_cur cur = mp_cur_span(mp_span(result->data, result->len));
 	struct mp_map m;
@@ -320,10 +320,10 @@ write_item(struct task *t, uint32_t group, unsigned node)
 		it->acked_ns = t->world->now;
 		it->index = a->group[group].commit;
 		if (group == STREAM_GROUP)
-			it->offset = read_number(&result, "offset");
+			it->offset = items_read_number(&result, "offset");
 		check_position(a, it, &before,
 		    group == STREAM_GROUP ? it->offset + 1
-					  : read_number(&result, "rev"));
+					  : items_read_number(&result, "rev"));
 		admin_log(a, "item %zu of group %" PRIu32 " at index %" PRIu64,
 		    number, group, it->index);
 	}
@@ -357,7 +357,7 @@ delete_old_key(struct task *t, uint32_t group)
 		return;
 	l->item[number].is_released = true;
 	put_name(&b, l, number, 0);
-	(void)call(t, group, "delete", 0, &b, NULL);
+	(void)items_call(t, group, "delete", 0, &b, NULL);
 }
 
 static void
@@ -377,7 +377,7 @@ delete_old_records(struct task *t)
 			    it->group == STREAM_GROUP && !it->is_kept;
 	put_name(&b, l, first, 1);
 	mp_put_u64(&b, l->item[first].offset);
-	if (call(t, STREAM_GROUP, "stream.trim", 0, &b, NULL) != WIRE_OK)
+	if (items_call(t, STREAM_GROUP, "stream.trim", 0, &b, NULL) != WIRE_OK)
 		return;
 	for (struct item *it = l->item; it < l->item + first; it++)
 		it->is_deleted = it->group == STREAM_GROUP && !it->is_kept &&
@@ -396,7 +396,7 @@ read_item(struct admin *a, size_t number)
 	put_name(&b, a->items, number, it.group == STREAM_GROUP);
 	if (it.group == STREAM_GROUP)
 		mp_put_u64(&b, it.offset);
-	status = call(a->task, it.group,
+	status = items_call(a->task, it.group,
 	    it.group == STREAM_GROUP ? "stream.read" : "get", CLIENT_READ, &b,
 	    &result);
 	items_search(a->items, result.data, result.len);
@@ -456,9 +456,9 @@ create_topic(struct task *t, const char *name)
 		mp_put_str(&b, name);
 		mp_put_array(&b, 1);
 		mp_put_u64(&b, 0);
-	} while (
-	    call(t, STREAM_GROUP, "stream.create", 0, &b, NULL) != WIRE_OK &&
-	    !t->world->is_over);
+	} while (items_call(t, STREAM_GROUP, "stream.create", 0, &b, NULL) !=
+		     WIRE_OK &&
+		 !t->world->is_over);
 }
 
 void
@@ -474,8 +474,8 @@ items_renew_topic(struct admin *a)
 		mp_buf_init(&b);
 		mp_put_array(&b, 1);
 		mp_put_str(&b, "kept");
-		status =
-		    call(a->task, STREAM_GROUP, "stream.delete", 0, &b, NULL);
+		status = items_call(
+		    a->task, STREAM_GROUP, "stream.delete", 0, &b, NULL);
 	} while (status != WIRE_OK && !admin_is_over(a));
 	group_forget_position(a, STREAM_GROUP);
 	create_topic(a->task, "kept");

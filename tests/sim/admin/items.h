@@ -33,6 +33,12 @@ struct items {
 void items_start(struct admin *);
 void items_free(struct items *);
 
+/* Call any server of a group once, and release the parameters. */
+enum wire_status items_call(struct task *, uint32_t group, const char *method,
+    unsigned flags, struct mp_buf *params, struct mp_buf *result);
+/* Return a number that the result must contain. */
+uint64_t items_read_number(const struct mp_buf *result, const char *key);
+
 /* Create the topics in the new stream group, and let the client begin. */
 void items_begin(struct admin *);
 /* Write one item through a node.  Return true if it was acknowledged. */
