@@ -550,9 +550,9 @@ struct fsm_ops {
 	    struct fsm *, int (*read)(void *ctx, void *, size_t), void *ctx);
 
 	/* The remaining members are optional, and can be NULL. */
-	/* Lower levels in place of FSM_LEVEL_FLOOR and FSM_LEVEL_LAST, for a
-	 * machine that the later levels do not change. */
-	uint32_t level_floor, level_last;
+	/* A lower level in place of FSM_LEVEL_FLOOR, for a machine that the
+	 * levels up to that one do not change. */
+	uint32_t level_floor;
 	/* For tools: return the last index, and write a whole image. */
 	uint64_t (*applied)(const struct fsm *);
 	int (*save)(struct fsm *, int (*write)(void *ctx, const void *, size_t),

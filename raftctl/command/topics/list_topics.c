@@ -158,6 +158,7 @@ add_listing(struct survey *v, struct topic_group *g, struct topic_listing *t,
 			(void)json_array_set_new(v->ranges, p.number,
 			    range_json(p.number, g->name, &p));
 	}
+	s->records -= t->skipped;
 	return WIRE_OK;
 }
 

@@ -25,6 +25,7 @@ struct topic_group {
 	char name[REGISTRY_NAME_MAX + 1]; /* or the number, if it is unknown */
 	bool is_streams;
 	uint64_t replicas; /* set by topic_read_status() */
+	uint64_t level;	   /* set by a listing of its topics; 0: unknown */
 	struct client_sync *sync;
 	STAILQ_ENTRY(topic_group) link;
 };
@@ -60,6 +61,7 @@ struct topic_listing {
 	bool has_retention_ms;
 	uint64_t retention_ms, retention_bytes;
 	uint64_t restore; /* see raftd/fsm/stream/streamrestore.h */
+	uint64_t skipped; /* offsets in the gaps between records */
 	bool is_hidden;
 	uint32_t parts; /* that topic_next_part() has not read yet */
 	struct mp_cur part;

@@ -12,7 +12,7 @@
  * floor, which is the level of the previous release.  Lower levels occur only
  * in stored data, see old_levels.h and raftd/fsm/old_rules.h.
  *
- *	17	Entries have the same effect as at the floor.
+ *	17	A stream group stores the gaps in the offsets of its partitions.
  *
  * Each new method, option or transaction keyword needs the last level.  The
  * tables in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c of
@@ -28,11 +28,11 @@
 #define FSM_LEVEL_FLOOR 16
 #define FSM_LEVEL_FLOOR_TEXT "16"
 #define FSM_LEVEL_LAST 17 /* highest level that this program knows */
+#define FSM_LEVEL_GAPS 17 /* see raftd/fsm/stream/streamgaps.h */
 /*
- * No later level has changed a stream group, so its state stays at this one.
- * Its status reports the level of group 1.
+ * The floor has not changed a stream group, so its state omits that level.  At
+ * this one, its status reports the floor.
  */
-#define FSM_LEVEL_LAST_STREAMS 15
 #define FSM_LEVEL_FLOOR_STREAMS 15
 
 #endif

@@ -10,6 +10,7 @@
 #include "raftd/fsm/stream/streamchanges.h"
 #include "raftd/fsm/stream/streamcollect.h"
 #include "raftd/fsm/stream/streamcopy.h"
+#include "raftd/fsm/stream/streamgaps.h"
 #include "raftd/fsm/stream/streammerge.h"
 #include "raftd/fsm/stream/streammethods.h"
 #include "raftd/fsm/stream/streamrestore.h"
@@ -176,8 +177,10 @@ stream_apply_append(struct fsm *f, const struct fsm_command *c,
 		    cause[0] == '\0' ? NULL : cause, time, reply);
 		return WIRE_OK;
 	}
-	if (stream_add_records(f, p, a->count, bytes, time, &offset) < 0 ||
-	    (numbered && stream_store_batch(f, p, a, offset) < 0))
+	error = a->gap != 0
+		    ? stream_add_gap(f, p, a->gap, bytes, time, &offset)
+		    : stream_add_records(f, p, a->count, bytes, time, &offset);
+	if (error < 0 || (numbered && stream_store_batch(f, p, a, offset) < 0))
 		return kvargs_no_memory(err);
 	stream_changed(f, p);
 	stream_retain(f, p);
@@ -521,6 +524,7 @@ static enum wire_status
 apply_rules(struct fsm *f, struct mp_span params, struct wire_error *err)
 {
 	const bool had_merges = !f->old.no_merges;
+	const bool had_gaps = f->rules.level >= FSM_LEVEL_GAPS;
 	struct fsm_rules rules;
 	struct fsm_start start;
 	enum wire_status st = fsm_read_rules(params, &rules, &start, err);
@@ -537,10 +541,15 @@ apply_rules(struct fsm *f, struct mp_span params, struct wire_error *err)
 			stream_set_rules(f, rules);
 		stream_recover(f, start.ms);
 	} else if (rules.level >= f->rules.level) {
+		if (had_gaps && streamgaps_is_unstarted(f))
+			streamgaps_start(f, start.ms);
 		stream_set_rules(f, rules);
 	}
 	if (!had_merges && !f->old.no_merges)
 		streammerge_all(f);
+	if (!had_gaps && f->rules.level >= FSM_LEVEL_GAPS &&
+	    streamgaps_store_all(f) < 0)
+		return kvargs_no_memory(err);
 	return WIRE_OK;
 }
 
@@ -628,7 +637,10 @@ stream_query(struct fsm *f, struct mp_span method, struct mp_span params,
 static struct fsm_rules
 stream_rules(const struct fsm *f)
 {
-	return f->rules;
+	struct fsm_rules rules = f->rules;
+
+	rules.unstarted = streamgaps_is_unstarted(f);
+	return rules;
 }
 
 static uint64_t
@@ -870,7 +882,6 @@ const struct fsm_ops stream_ops = {
     .name = "streams",
     .noun = "a stream group",
     .level_floor = FSM_LEVEL_FLOOR_STREAMS,
-    .level_last = FSM_LEVEL_LAST_STREAMS,
     .method = streammethods_describe,
     .new = stream_new,
     .free = stream_free,

@@ -6,6 +6,7 @@
 
 #include <stddef.h>
 
+#include "raftctl/lib/wire/topic_part.h"
 #include "raftd/fsm/stream/stream.h"
 
 #define SESSIONS                                                             \
@@ -131,6 +132,8 @@ static const struct option {
 	STREAM_HAS_PARTITIONS, 0, 0},
     {0, "fit", APPENDS, NUMBER, 1, 0, 0, AT(fit)},
     {0, "shared", STREAM_READ, NUMBER, INT64_MAX, 0, 0, AT(shared)},
+    {FSM_LEVEL_GAPS, "gap", STREAM_APPEND_DATA, NUMBER, FSM_NUMBER_MAX, 0, 0,
+	AT(gap)},
 #undef AT
 };
 
@@ -383,6 +386,12 @@ check_stream_options(struct stream_args *a, struct wire_error *err)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "options 'at', 'aborted' and 'compacted' need 'restore', "
 		    "which excludes producers and transactions");
+	if (a->gap != 0 &&
+	    (a->aborted == 0 || a->count > 1 || a->gap < OFFSET_GAP_MIN ||
+		a->gap > FSM_NUMBER_MAX - a->at))
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option 'gap' needs 'aborted' and the count 1, must be at "
+		    "least 10^9, and must end below 2^53");
 	/* The saved state cannot contain longer data. */
 	if (a->method == STREAM_MEMBERS && a->data.len > WIRE_VALUE_LEN_MAX)
 		return kvargs_fail(err, WIRE_TOO_LARGE,

@@ -101,7 +101,7 @@ struct stream_args {
 	uint64_t timeout_ms, commit, uncommitted, pending;
 	/* options of a restore, for streamrestore.h */
 	uint64_t restore; /* 0: the command is not part of a restore */
-	uint64_t at, aborted, compacted;
+	uint64_t at, aborted, compacted, gap;
 	uint64_t fit; /* not 0: fail instead of exceeding the group's size */
 	uint64_t hidden, exact; /* of stream.topics */
 	/* options of a session, for session.h */

@@ -299,14 +299,14 @@ install_pieces(struct fsm *f, struct stream_part *p, uint32_t old)
 /*
  * Return true if the run has all its pieces.  The last piece must end with the
  * last record of the range, so that a reader always reaches the end.  Only a
- * recovery can leave a gap after that record.
+ * recovery or a load can leave a gap after that record.
  */
 static bool
 is_complete(const struct fsm *f, const struct stream_part *p, uint64_t pieces)
 {
 	return pieces == p->run.pieces &&
 	       (p->run.next == p->run.end ||
-		   (f->recovery.offsets != 0 && p->run.end < p->end));
+		   (stream_may_have_gaps(f, p) && p->run.end < p->end));
 }
 
 static enum wire_status

@@ -3,6 +3,7 @@
  */
 #include <assert.h>
 
+#include "raftd/fsm/stream/streamgaps.h"
 #include "raftd/fsm/stream/streammethods.h"
 #include "raftd/fsm/stream/streamstate.h"
 
@@ -42,10 +43,11 @@ static void
 put_full_part(
     const struct fsm *f, struct mp_buf *b, const struct stream_part *p)
 {
+	const struct offset_gaps gaps = streamgaps_find(f, p);
 	uint64_t gap = stream_gap(f, p);
 	bool any = p->marks > 0, is_held = stream_stable(p) < p->end;
 
-	mp_put_map(b, 6 + (gap != 0) + is_held);
+	mp_put_map(b, 6 + (gap != 0) + (gaps.count > 0) + is_held);
 	mp_put_kv_u64(b, "partition", p->number);
 	mp_put_kv_u64(b, "start", p->start);
 	/* Include the offsets that are skipped after a recovery,
@@ -54,6 +56,10 @@ put_full_part(
 	mp_put_kv_u64(b, "end", p->end + gap);
 	if (gap != 0)
 		mp_put_kv_u64(b, "gap", gap);
+	if (gaps.count > 0) {
+		mp_put_str(b, "gaps");
+		offset_gaps_put(b, &gaps);
+	}
 	if (is_held)
 		mp_put_kv_u64(b, "stable", stream_stable(p));
 	mp_put_kv_u64(b, "bytes", stream_bytes(p));
@@ -76,12 +82,32 @@ put_brief_part(
 	mp_put_u64(b, stream_bytes(p));
 }
 
+/* Count the offsets that the gaps take between the starts and the ends. */
+static uint64_t
+count_skipped(const struct fsm *f, const struct stream_topic *t)
+{
+	uint64_t count = 0;
+
+	for (uint32_t i = 0; i < t->parts; i++) {
+		const struct stream_part *p = t->part[i];
+		const struct offset_gaps gaps = streamgaps_find(f, p);
+
+		count += p->end - p->start -
+			 offset_gaps_count(&gaps, p->start, p->end);
+	}
+	return count;
+}
+
 static void
 put_topic(const struct fsm *f, struct mp_buf *b, const struct stream_topic *t,
     bool is_brief)
 {
-	mp_put_map(b, t->restore != 0 ? 6 : 4);
+	const uint64_t skipped = count_skipped(f, t);
+
+	mp_put_map(b, (t->restore != 0 ? 6 : 4) + (skipped != 0));
 	mp_put_kv_bin(b, "topic", t->name, t->len);
+	if (skipped != 0)
+		mp_put_kv_u64(b, "skipped", skipped);
 	if (t->restore != 0) {
 		mp_put_kv_u64(b, "restore", t->restore);
 		mp_put_kv_bool(b, "hidden", t->is_hidden);
@@ -102,14 +128,17 @@ static size_t
 count_topic_objects(
     const struct fsm *f, const struct stream_topic *t, bool is_brief)
 {
-	size_t objects = TOPIC_OBJECTS + (t->restore != 0 ? 4 : 0);
+	size_t objects = TOPIC_OBJECTS + (t->restore != 0 ? 4 : 0) +
+			 (count_skipped(f, t) != 0 ? 2 : 0);
 
 	if (is_brief)
 		return objects + (size_t)t->parts * BRIEF_PART_OBJECTS;
 	for (uint32_t i = 0; i < t->parts; i++) {
 		const struct stream_part *p = t->part[i];
+		const uint32_t gaps = streamgaps_find(f, p).count;
 
 		objects += PART_OBJECTS + (stream_gap(f, p) != 0 ? 2 : 0) +
+			   (gaps > 0 ? 2 + 2 * gaps : 0) +
 			   (stream_stable(p) < p->end ? 2 : 0);
 	}
 	return objects;
@@ -175,11 +204,13 @@ stream_query_topics(
 			break;
 		end = next_listed(f, a, end + 1);
 	}
-	mp_put_map(b, 5 + (a->hidden != 0));
+	mp_put_map(b, a->hidden != 0 ? 7 : 5);
 	mp_put_kv_u64(b, "group", f->group);
 	mp_put_kv_bool(b, "more", end < f->topics);
-	if (a->hidden != 0)
+	if (a->hidden != 0) {
 		mp_put_kv_u64(b, "bytes", f->bytes);
+		mp_put_kv_u64(b, "level", f->rules.level);
+	}
 	put_number(b, "retention_ms", f->retention.ms, f->retention.has_ms);
 	put_number(
 	    b, "retention_bytes", f->retention.bytes, f->retention.bytes != 0);

@@ -10,7 +10,8 @@
  * or reordered append has no effect.  A complete topic keeps its number, so
  * that a repeated restore recognizes its own result.
  *
- * An append with the option `aborted` fills offsets that have no records.
+ * An append with the option `aborted` fills offsets that have no records.  With
+ * `gap`, too, these offsets are a gap of that size, see streamgaps.h.
  */
 #ifndef RAFTD_FSM_STREAM_STREAMRESTORE_H
 #define RAFTD_FSM_STREAM_STREAMRESTORE_H

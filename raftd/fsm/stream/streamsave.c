@@ -11,7 +11,7 @@
  * Generations and the indexes of positions are written from level 8 on, the
  * places of copies from level 9 on, the IDs of topics from level 11 on, and the
  * data for merges from level 12 on.  From level 13 on, a position can have an
- * epoch, which precedes its topic.
+ * epoch, which precedes its topic.  From level 17 on, a partition has its gaps.
  */
 #include <endian.h>
 #include <errno.h>
@@ -19,6 +19,7 @@
 
 #include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/stream/streamform.h"
+#include "raftd/fsm/stream/streamgaps.h"
 
 #define MAGIC "raftst1\n"
 #define MAGIC_LEN 8
@@ -61,6 +62,9 @@ put_segments(struct mp_buf *b, const struct fsm *f, const struct stream_part *p)
 	put_marks(b, f, p->mark, p->marks);
 	mp_put_array(b, p->skips);
 	put_numbers(b, p->skip, p->skips);
+	if (f->rules.level >= FSM_LEVEL_GAPS)
+		offset_gaps_put(
+		    b, p->gaps != NULL ? p->gaps : &(struct offset_gaps){});
 }
 
 static void
@@ -409,6 +413,19 @@ get_producers(struct stream_input *input, struct fsm *f, struct stream_part *p)
 }
 
 static void
+get_gaps(struct stream_input *input, const struct fsm *f, struct stream_part *p)
+{
+	struct offset_gaps g = {};
+
+	if (offset_gaps_read(&input->c, &g) < 0 ||
+	    (g.count > 0 && g.gap[g.count - 1].end > p->end))
+		(void)set_input_error(input, -EBADMSG);
+	for (uint32_t i = 0; i < g.count; i++)
+		if (streamgaps_add(f, p, g.gap[i].start, g.gap[i].end) < 0)
+			(void)set_input_error(input, -ENOMEM);
+}
+
+static void
 get_partition(struct stream_input *input, struct fsm *f, struct stream_topic *t)
 {
 	uint64_t n = get_number(input);
@@ -449,6 +466,8 @@ get_partition(struct stream_input *input, struct fsm *f, struct stream_topic *t)
 		if (p->skips > 0 && p->skip[p->skips] <= p->skip[p->skips - 1])
 			(void)set_input_error(input, -EBADMSG);
 	}
+	if (f->rules.level >= FSM_LEVEL_GAPS)
+		get_gaps(input, f, p);
 	get_producers(input, f, p);
 	if (p->start > p->end || (p->marks == 0) != (p->start == p->end))
 		(void)set_input_error(input, -EBADMSG);

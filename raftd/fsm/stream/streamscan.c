@@ -8,6 +8,7 @@
  * copies has fsm_scan.segment.
  */
 #include "raftd/fsm/stream/streamcopy.h"
+#include "raftd/fsm/stream/streamgaps.h"
 #include "raftd/fsm/stream/streammethods.h"
 #include "raftd/fsm/stream/streamrestore.h"
 
@@ -146,6 +147,20 @@ begin_at_copy(const struct stream_part *p, const struct stream_mark *m,
 	s->found = later != NULL ? later->offset : UINT64_MAX;
 }
 
+/* Skip a gap before the start, whose previous records have been removed. */
+static uint64_t
+skip_gap_before_start(
+    const struct fsm *f, const struct stream_part *p, uint64_t offset)
+{
+	struct offset_gaps gaps;
+
+	if (offset >= p->start)
+		return offset;
+	gaps = streamgaps_find(f, p);
+	return offset_gaps_count(&gaps, offset, p->start) == 0 ? p->start
+							       : offset;
+}
+
 /* Skip the gap that a recovery has left after a copied segment. */
 static uint64_t
 skip_gap_after_copy(const struct stream_part *p, uint64_t offset)
@@ -235,6 +250,7 @@ streamscan_begin(const struct fsm *f, struct mp_span method,
 		s->from = a.from > p->start ? a.from : p->start;
 		m = first_searched_mark(p, s);
 	} else {
+		a.offset = skip_gap_before_start(f, p, a.offset);
 		if (a.offset < p->start || a.offset > p->end + stream_gap(f, p))
 			return no_offset(p, a.offset, err);
 		/* There may be a gap before the first mark.  Begin after the
@@ -266,7 +282,7 @@ streamscan_begin(const struct fsm *f, struct mp_span method,
 	/* The next segment can be far away in the log.  After a recovery, the
 	 * offset can be in a gap, and then needs the next segment. */
 	if (m != NULL && a.brief != 0) {
-		if (f->recovery.offsets != 0 && s->method == STREAM_READ &&
+		if (stream_may_have_gaps(f, p) && s->method == STREAM_READ &&
 		    m + 1 < p->mark + p->marks)
 			m++;
 		s->last = m->last;

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "raftd/fsm/stream/streamgaps.h"
 #include "raftd/fsm/stream/streammerge.h"
 #include "raftd/fsm/stream/streamtrim.h"
 
@@ -324,6 +325,7 @@ part_free(struct fsm *f, struct stream_part *p)
 	free(p->mark_array);
 	free(p->run.piece);
 	free(p->skip);
+	free(p->gaps);
 	free(p);
 }
 
@@ -376,6 +378,14 @@ restore_digest(const struct stream_topic *t, struct fsm_digest d)
 }
 
 static struct fsm_digest
+gap_digest(struct offset_gap gap, struct fsm_digest d)
+{
+	uint64_t n[] = {d.hi, d.lo, gap.start, gap.end};
+
+	return digest_of_u64(n, sizeof(n) / sizeof(n[0]));
+}
+
+static struct fsm_digest
 part_digest(const struct stream_part *p)
 {
 	struct fsm_digest name = digest_of(p->topic->name, p->topic->len);
@@ -397,6 +407,8 @@ stream_update_digest(struct fsm *f, struct stream_part *p)
 		p->digest = cleaning_digest(p, p->digest);
 	if (p->topic->restore != 0)
 		p->digest = restore_digest(p->topic, p->digest);
+	for (uint32_t i = 0; p->gaps != NULL && i < p->gaps->count; i++)
+		p->digest = gap_digest(p->gaps->gap[i], p->digest);
 	digest_add(&f->sum, p->digest);
 }
 
@@ -483,15 +495,16 @@ stream_recover(struct fsm *f, uint64_t start_ms)
 	f->floor = f->rev;
 }
 
-int
-stream_add_records(struct fsm *f, struct stream_part *p, uint64_t count,
-    uint64_t bytes, uint64_t time, uint64_t *offset)
+static int
+add_after_gap(struct fsm *f, struct stream_part *p, uint64_t gap,
+    uint64_t count, uint64_t bytes, uint64_t time, uint64_t *offset)
 {
 	uint64_t n[] = {0, f->applied, count, bytes, time}, ms;
-	uint64_t gap = stream_gap(f, p);
 	struct stream_mark *m;
 
 	streamimage_pack(p->chunk);
+	if (streamgaps_add(f, p, p->end, p->end + gap) < 0)
+		return -ENOMEM;
 	p->end += gap;
 	if ((gap != 0 || is_segment_full(f, p, bytes)) &&
 	    begin_segment(f, p) < 0)
@@ -515,6 +528,24 @@ stream_add_records(struct fsm *f, struct stream_part *p, uint64_t count,
 	if (p->topic->policy.cleanup != STREAM_CLEANUP_DELETE)
 		streamclean_set_due(f, p);
 	return 0;
+}
+
+int
+stream_add_records(struct fsm *f, struct stream_part *p, uint64_t count,
+    uint64_t bytes, uint64_t time, uint64_t *offset)
+{
+	return add_after_gap(
+	    f, p, stream_gap(f, p), count, bytes, time, offset);
+}
+
+int
+stream_add_gap(struct fsm *f, struct stream_part *p, uint64_t gap,
+    uint64_t bytes, uint64_t time, uint64_t *offset)
+{
+	const int error = add_after_gap(
+	    f, p, stream_gap(f, p) + gap - 1, 1, bytes, time, offset);
+
+	return error < 0 ? error : streamgaps_add(f, p, *offset, p->end);
 }
 
 int

@@ -10,9 +10,10 @@
  * their content looks like that of any other append.  Small segments can merge,
  * see streammerge.h.
  *
- * After a recovery, a partition skips the offsets that may have been lost.  The
- * skipped offsets form a gap before the mark of the next segment.  Until the
- * next append creates that segment, the gap begins at `end`, see stream_gap().
+ * After a recovery or a restore, a partition skips the offsets that may have
+ * been lost (streamgaps.h).  They form a gap before the mark of the next
+ * segment.  Until the next append creates that segment, the gap begins at
+ * `end`, see stream_gap().
  *
  * Compaction replaces the first segments with pieces, see streamclean.c.  A
  * piece is a segment that consists of one stream.rewrite entry.  Its mark has
@@ -33,6 +34,7 @@
 
 #include <bsd/sys/tree.h>
 
+#include "raftctl/lib/wire/topic_part.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/old_rules.h"
 #include "raftd/fsm/session.h"
@@ -136,6 +138,7 @@ struct stream_part {
 	struct stream_mark *mark_array;
 	uint64_t *skip; /* indexes of entries that added no records */
 	uint32_t skips, skips_cap;
+	struct offset_gaps *gaps; /* or NULL, see streamgaps.h */
 	struct stream_producer_ids producer_ids;
 	struct stream_producer_stamps producer_stamps; /* the same producers */
 	uint32_t producers;
@@ -323,6 +326,13 @@ stream_keep_ms(const struct fsm *f, const struct stream_part *p)
 					  : f->retention.ms;
 }
 
+/* Return true if there can be a gap between two segments of a partition. */
+static inline bool
+stream_may_have_gaps(const struct fsm *f, const struct stream_part *p)
+{
+	return f->recovery.offsets != 0 || p->gaps != NULL;
+}
+
 /* Return true if a copy exists or is planned, so the segment must not grow. */
 static inline bool
 stream_is_sealed(const struct fsm *f, const struct stream_mark *m)
@@ -414,6 +424,9 @@ void stream_segments_replaced(struct fsm *, struct stream_part *);
  * offset of the first record.  Return 0 or -ENOMEM.
  */
 int stream_add_records(struct fsm *, struct stream_part *, uint64_t count,
+    uint64_t bytes, uint64_t time, uint64_t *offset);
+/* Do the same for an entry that has only the last offset of a new gap. */
+int stream_add_gap(struct fsm *, struct stream_part *, uint64_t gap,
     uint64_t bytes, uint64_t time, uint64_t *offset);
 /*
  * After a recovery of the cluster at start_ms, skip the revisions, producer

@@ -166,7 +166,7 @@ void members_set_removed(struct host *, uint64_t by);
 
 /*
  * Return the level for the status.  Scripts wait until all groups have the
- * level of group 1, so a stream group that stays below it reports that one.
+ * level of group 1, so a stream group at its own floor reports that of group 1.
  */
 uint32_t level_reported(const struct host *);
 /*

@@ -129,19 +129,16 @@ level_reported(const struct host *h)
 {
 	const uint32_t level = host_level(h);
 
-	if (level != h->ops->level_last || h->env.first_group_level == NULL)
+	if (level != h->ops->level_floor || h->env.first_group_level == NULL)
 		return level;
-	return MAX(level, get_first_group_level(h));
+	return MAX(level, MIN(get_first_group_level(h), FSM_LEVEL_FLOOR));
 }
 
 /* Return the highest feature level that this server may propose. */
 static uint32_t
 get_level_limit(const struct host *h)
 {
-	const uint32_t level =
-	    MIN(get_allowed_level(h), get_first_group_level(h));
-
-	return h->ops->level_last != 0 ? MIN(level, h->ops->level_last) : level;
+	return MIN(get_allowed_level(h), get_first_group_level(h));
 }
 
 /*
@@ -181,7 +178,7 @@ get_wanted_level(const struct host *h)
 	const uint32_t common =
 	    least < get_level_limit(h) ? get_common_level(h) : 0;
 
-	return MAX(least, common);
+	return common > FSM_LEVEL_FLOOR ? MAX(least, common) : least;
 }
 
 static uint32_t
@@ -214,6 +211,26 @@ propose_rules(struct host *h, uint32_t level, uint64_t former_rev)
 	mp_buf_release(&b);
 }
 
+/*
+ * Widen the gap of a restored stream group, whose level is too low to do that
+ * for the entry of propose_rules().  If an earlier leader's entry is not yet
+ * applied, the partitions get a second gap, which is harmless.
+ */
+static void
+propose_gap(struct host *h)
+{
+	struct mp_buf b = {};
+
+	mp_put_str(&b, FSM_RULES);
+	mp_put_array(&b, 4);
+	mp_put_u64(&b, host_level(h));
+	mp_put_u64(&b, 0); /* keep value_max */
+	mp_put_u64(&b, h->now.wall_ms);
+	mp_put_bool(&b, true);
+	(void)core_propose_own(h, &b);
+	mp_buf_release(&b);
+}
+
 /* Return the revision above which this group has yet to continue, or 0. */
 static uint64_t
 get_former_rev(const struct host *h)
@@ -226,12 +243,17 @@ get_former_rev(const struct host *h)
 void
 level_start(struct host *h)
 {
+	bool is_unstarted;
+
 	if (h->st.role != RAFT_LEADER ||
 	    h->members.raise.term == h->hard.term || h->broken ||
 	    level_awaits_first_group(h))
 		return;
-	if (host_is_below_floor(h) || h->ops->rules(h->fsm).unstarted ||
-	    get_former_rev(h) != 0)
+	is_unstarted = h->ops->rules(h->fsm).unstarted;
+	if (is_unstarted && h->ops->log != nullptr &&
+	    host_level(h) < FSM_LEVEL_GAPS)
+		propose_gap(h);
+	if (host_is_below_floor(h) || is_unstarted || get_former_rev(h) != 0)
 		propose_rules(h, get_wanted_level(h), get_former_rev(h));
 }
 

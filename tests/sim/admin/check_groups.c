@@ -218,8 +218,8 @@ check_stream_level(struct admin *a)
 {
 	const struct server *leader = group_leader(a, STREAM_GROUP);
 
-	if (leader != NULL && host_level(leader->host) > FSM_LEVEL_LAST_STREAMS)
-		admin_fail(a, "the stream group rises above its last level");
+	if (leader != NULL && host_level(leader->host) == FSM_LEVEL_FLOOR)
+		admin_fail(a, "the stream group has a level that it must omit");
 }
 
 const char *

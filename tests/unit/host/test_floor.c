@@ -114,11 +114,12 @@ START_TEST(test_other_group_waits_for_group_1)
 	ck_assert(!has_problem(LEVEL_AWAITS_TEXT));
 	run_turns(20);
 	ck_assert_uint_eq(level_reported(server.host), FSM_LEVEL_FLOOR);
+	ck_assert_uint_eq(host_level(server.host),
+	    streams ? FSM_LEVEL_FLOOR_STREAMS : FSM_LEVEL_FLOOR);
 	first_level = FSM_LEVEL_LAST;
 	run_turns(20);
 	ck_assert_uint_eq(level_reported(server.host), FSM_LEVEL_LAST);
-	ck_assert_uint_eq(host_level(server.host),
-	    streams ? FSM_LEVEL_LAST_STREAMS : FSM_LEVEL_LAST);
+	ck_assert_uint_eq(host_level(server.host), FSM_LEVEL_LAST);
 }
 END_TEST
 

@@ -2,6 +2,7 @@
  * test_stream_restore.c - hidden topics that a restore fills.
  */
 #include "raftctl/lib/wire/old_levels.h"
+#include "raftd/fsm/stream/streamgaps.h"
 #include "raftd/fsm/stream/streammethods.h"
 #include "tests/common/suite.h"
 #include "tests/unit/streams/streamhelp.h"
@@ -150,6 +151,136 @@ START_TEST(test_options_need_a_restore)
 }
 END_TEST
 
+/* ---- gaps ---------------------------------------------------------------- */
+
+static void
+apply_rules(uint32_t level, uint32_t value_max, uint64_t ms, bool is_recovery)
+{
+	struct mp_buf *b = &params[++last];
+
+	mp_buf_init(b);
+	mp_put_array(b, is_recovery ? 4 : 3);
+	mp_put_u64(b, level);
+	mp_put_u64(b, value_max);
+	mp_put_u64(b, ms);
+	if (is_recovery)
+		mp_put_bool(b, true);
+	ck_assert_int_eq(apply_last(FSM_RULES), WIRE_OK);
+}
+
+static void
+setup_plain(void)
+{
+	start_group();
+	apply_rules(FSM_LEVEL_FLOOR_STREAMS, 0, stamp, false);
+	MUST("stream.create", "p");
+}
+
+static void
+recover_after(uint64_t ms)
+{
+	apply_rules(FSM_LEVEL_CLOCK, 0, stamp + ms, true);
+}
+
+static uint64_t
+count_records(uint64_t from, uint64_t to)
+{
+	const struct offset_gaps gaps = streamgaps_find(f, part());
+
+	return offset_gaps_count(&gaps, from, to);
+}
+
+START_TEST(test_count_omits_any_number_of_gaps)
+{
+	apply_rules(FSM_LEVEL_GAPS, 0, stamp, false);
+	for (uint64_t i = 1; i <= 2 * OFFSET_GAPS_MAX; i++) {
+		recover_after(i);
+		append(1234);
+		ck_assert_uint_eq(count_records(0, part()->end), i * 1234);
+	}
+}
+END_TEST
+
+START_TEST(test_gaps_of_a_lower_level_are_found_and_stored)
+{
+	append(7);
+	recover_after(5);
+	append(100002);
+	recover_after(60000);
+	append(3);
+	ck_assert_ptr_null(part()->gaps);
+	ck_assert_uint_eq(count_records(0, part()->end), 100012);
+	apply_rules(FSM_LEVEL_GAPS, 0, stamp, false);
+	recover_after(1);
+	append(1);
+	ck_assert_uint_eq(count_records(0, part()->end), 100013);
+}
+END_TEST
+
+/* Retention moves the start from the last old record to the first new one. */
+START_TEST(test_reader_before_the_start_passes_only_a_gap)
+{
+	apply_rules(FSM_LEVEL_GAPS, 0, stamp, false);
+	MUST("stream.configure", "retention_ms", 1000);
+	append(10);
+	recover_after(0);
+	pass_time(600);
+	append(5);
+	pass_time(600);
+	ck_assert_uint_eq(part()->start, 10 + OFFSET_GAP_MIN);
+	ck_assert_int_eq(ask("stream.read", "# #", 0, 9), WIRE_ABSENT);
+	ck_assert_int_eq(ask("stream.read", "# #", 0, 10), WIRE_OK);
+	ck_assert_int_eq(ask("stream.read", "# #", 0, 50), WIRE_OK);
+	pass_time(600);
+	ck_assert_int_eq(ask("stream.read", "# #", 0, 50), WIRE_ABSENT);
+	ck_assert_uint_eq(count_records(7, part()->start), 3 + 5);
+}
+END_TEST
+
+START_TEST(test_first_leader_widens_the_gap_once)
+{
+	apply_rules(FSM_LEVEL_GAPS, 0, stamp, false);
+	apply_rules(FSM_LEVEL_CLOCK, 0, 0, true);
+	apply_rules(FSM_LEVEL_GAPS, STREAM_UNSTARTED_VALUE_MAX, 0, false);
+	ck_assert(stream_ops.rules(replica).unstarted);
+	for (uint64_t ms = 7; ms < 9; ms++) {
+		apply_rules(FSM_LEVEL_GAPS, 0, stamp + ms, false);
+		ck_assert(!stream_ops.rules(f).unstarted);
+		ck_assert_uint_eq(stream_gap(f, part()), OFFSET_GAP_MIN + 7000);
+	}
+}
+END_TEST
+
+START_TEST(test_one_entry_fills_a_gap)
+{
+	const int gap = INT32_MAX - 10;
+
+	set_level(FSM_LEVEL_GAPS);
+	ck_assert_int_eq(restore_at(0, 2), 0);
+	ck_assert_int_eq(call("stream.append", "# e restore at aborted gap", 0,
+			     OWN, 2, 1, 1000),
+	    WIRE_USAGE);
+	for (int again = 0; again < 2; again++)
+		MUST("stream.append", "# e restore at aborted gap", 0, OWN, 2,
+		    1, gap);
+	ck_assert_int_eq(restore_at(2 + gap, 3), 2 + gap);
+	ck_assert_uint_eq(count_records(0, part()->end), 5);
+}
+END_TEST
+
+START_TEST(test_counting_back_skips_gaps)
+{
+	const struct offset_gaps g = {2, {{10, 100}, {105, 200}}};
+
+	ck_assert_uint_eq(offset_gaps_back(&g, 0, 203, 3), 200);
+	ck_assert_uint_eq(offset_gaps_back(&g, 0, 203, 4), 104);
+	ck_assert_uint_eq(offset_gaps_back(&g, 0, 200, 6), 9);
+	ck_assert_uint_eq(offset_gaps_back(&g, 0, 102, 3), 9);
+	ck_assert_uint_eq(offset_gaps_back(&g, 4, 203, 99), 4);
+	ck_assert_uint_eq(offset_gaps_back(&g, 101, 203, 8), 101);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -165,6 +296,16 @@ main(void)
 	tcase_add_test(t, test_restore_leaves_a_later_topic_unchanged);
 	tcase_add_test(t, test_recovered_group_keeps_the_offsets);
 	tcase_add_test(t, test_options_need_a_restore);
+	tcase_add_test(t, test_one_entry_fills_a_gap);
+	suite_add_tcase(s, t);
+	t = tcase_create("gaps");
+	tcase_set_timeout(t, 60);
+	tcase_add_checked_fixture(t, setup_plain, stop_group);
+	tcase_add_test(t, test_count_omits_any_number_of_gaps);
+	tcase_add_test(t, test_gaps_of_a_lower_level_are_found_and_stored);
+	tcase_add_test(t, test_reader_before_the_start_passes_only_a_gap);
+	tcase_add_test(t, test_first_leader_widens_the_gap_once);
+	tcase_add_test(t, test_counting_back_skips_gaps);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
