@@ -75,7 +75,8 @@ static const struct program_option options[] = {
     {"cluster", 0, "NAME", "with restore: derive the new cluster ID from NAME"},
     {"start", 0, "MOMENT", "with restore: treat MOMENT as the current time"},
     {"advance", 0, "N", "with restore: raise the revision by N"},
-    {"skip-offsets", 0, NULL, "with restore: leave a gap for lost records"},
+    {"skip-offsets", 0, NULL, "with restore: leave a gap (the default)"},
+    {"reuse-offsets", 0, NULL, "with restore or load: leave no gap"},
     {"topic", 0, "TOPIC", "with load: restore only this topic"},
     {"as", 0, "NAME", "with load: give the topic this name"},
     {"into", 0, "GROUP", "with load: restore into this stream group"},
@@ -107,6 +108,7 @@ enum {
 	START,
 	ADVANCE,
 	SKIP_OFFSETS,
+	REUSE_OFFSETS,
 	TOPIC,
 	AS,
 	INTO,
@@ -324,6 +326,9 @@ take_option(int i)
 	case PERMANENT:
 		snaptool.permanent = true;
 		break;
+	case REUSE_OFFSETS:
+		snaptool.reuse_offsets = true;
+		break;
 	case JSON:
 		snaptool.json = true;
 		break;
@@ -411,6 +416,13 @@ run_command(const struct command *c, int argc, char **argv)
 	if (c->run != snapcmd_restore && snaptool.skip_offsets) {
 		fputs(
 		    "raftsnap: --skip-offsets is only for 'restore'\n", stderr);
+		return TOOL_USAGE;
+	}
+	if (c->run != snapcmd_restore && c->run != snapcmd_load &&
+	    snaptool.reuse_offsets) {
+		fputs("raftsnap: --reuse-offsets is only for 'restore' and "
+		      "'load'\n",
+		    stderr);
 		return TOOL_USAGE;
 	}
 	snaptool.command = c->name;

@@ -52,6 +52,7 @@ struct tool_options {
 	bool secrets;	     /* --secrets */
 	bool skip_leased;    /* --skip-leased */
 	bool permanent;	     /* --permanent */
+	bool reuse_offsets;  /* --reuse-offsets */
 	bool json;	     /* --json */
 	bool zero;	     /* --zero */
 };

@@ -93,11 +93,10 @@ check_target(struct load *l, struct load_job *j, struct topic_group *g)
 
 	for (uint32_t i = 0; i < j->parts && status == TOOL_OK; i++) {
 		const struct load_part *p = &j->part[i];
-		const uint64_t start = p->source != NULL ? p->source->start : 0;
 
 		if (p->to != g || p->is_done ||
-		    (p->exists && p->live.start == start &&
-			p->live.end == load_end(p)))
+		    (p->exists && p->live.start == load_start(p) &&
+			p->live.end == p->end))
 			continue;
 		return load_status(l,
 		    topic_fail(&l->cluster, WIRE_CONDITION,
@@ -252,7 +251,7 @@ fill_topic(struct load *l, struct load_job *j)
 	return status == TOOL_OK && !is_done ? load_positions(l, j) : status;
 }
 
-/* The offsets that a topic has in the backup. */
+/* The offsets that a topic has in the backup, without its gaps. */
 struct record_count {
 	uint64_t saved;
 	uint64_t present; /* those that the cluster has, too */
@@ -265,14 +264,15 @@ count_records(const struct load_job *j)
 
 	for (const struct load_part *p = j->part; p < j->part + j->parts; p++) {
 		const struct stream_part *s = p->source;
+		const struct offset_gaps gaps = load_gaps(p);
 		uint64_t start, end;
 
 		if (p->to == NULL || s == NULL)
 			continue;
 		start = p->live.start > s->start ? p->live.start : s->start;
 		end = p->live.end < s->end ? p->live.end : s->end;
-		n.saved += s->end - s->start;
-		n.present += end > start ? end - start : 0;
+		n.saved += offset_gaps_count(&gaps, s->start, s->end);
+		n.present += offset_gaps_count(&gaps, start, end);
 	}
 	return n;
 }

@@ -7,8 +7,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/kafka/topic_settings.h"
 #include "raftctl/lib/program/progress_meter.h"
+#include "raftd/fsm/stream/streamgaps.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
 
@@ -647,15 +649,61 @@ plan_job(struct load *l, struct load_job *j)
 	return status == TOOL_OK ? check_own_record(l, j) : status;
 }
 
+/* ---- gaps ---------------------------------------------------------------- */
+
+static uint64_t
+get_saved_end(const struct load_part *p)
+{
+	return p->source != NULL ? p->source->end : 0;
+}
+
+struct offset_gaps
+load_gaps(const struct load_part *p)
+{
+	struct offset_gaps gaps = {};
+
+	if (p->source != NULL)
+		gaps = streamgaps_find(p->from->fsm, p->source);
+	offset_gaps_add(&gaps, get_saved_end(p), p->end);
+	return gaps;
+}
+
+/* Skip the offsets that the partition may have given out since the backup. */
+static void
+plan_end(const struct load *l, struct load_part *p, uint64_t now_ms)
+{
+	const struct fsm *f = p->from != NULL ? p->from->fsm : NULL;
+	const uint64_t saved_ms =
+	    f != NULL ? f->time : l->source.first.meta.stamp;
+
+	p->end = get_saved_end(p);
+	if (p->source != NULL)
+		p->end += stream_gap(f, p->source);
+	if (!snaptool.reuse_offsets) {
+		/* Each partition of a recovered group may skip this many. */
+		if (f != NULL)
+			p->end = get_saved_end(p) + f->recovery.offsets;
+		p->end += fsm_issued_max(saved_ms, now_ms);
+	}
+	/* Keep the gap of an interrupted run, unless it lacks a whole gap. */
+	if (p->live.end > get_saved_end(p) &&
+	    p->live.end + OFFSET_GAP_MIN > p->end)
+		p->end = p->live.end;
+}
+
 /* ---- groups -------------------------------------------------------------- */
 
 int
 load_plan(struct load *l)
 {
+	const uint64_t now_ms = wall_ms();
 	int status = add_jobs(l);
 
 	for (struct load_job *j = l->jobs; j != NULL && status == TOOL_OK;
-	     j = j->next)
+	     j = j->next) {
 		status = plan_job(l, j);
+		for (uint32_t i = 0; i < j->parts; i++)
+			plan_end(l, &j->part[i], now_ms);
+	}
 	return status;
 }

@@ -22,6 +22,7 @@ struct load_part {
 	const struct stream_part *source;
 	struct topic_group *to; /* NULL: the partition is not restored */
 	struct topic_part live; /* its state in the cluster */
+	uint64_t end; /* offset of its first new record, after the gap */
 	/* Its size after the last append, or 0 if no append is missing. */
 	uint64_t final_bytes;
 	bool exists, is_done; /* in the cluster: at all, and not hidden */
@@ -58,14 +59,14 @@ load_span(const struct own_key *name)
 	return mp_span(name->text, name->len);
 }
 
-/* Return the offset that the next record of a partition would have had. */
 static inline uint64_t
-load_end(const struct load_part *p)
+load_start(const struct load_part *p)
 {
-	return p->source == NULL
-		   ? 0
-		   : p->source->end + stream_gap(p->from->fsm, p->source);
+	return p->source != NULL ? p->source->start : 0;
 }
+
+/* Return the gaps that a partition has after its restore. */
+struct offset_gaps load_gaps(const struct load_part *);
 
 /* Return 0 for WIRE_OK.  Otherwise print the error of the cluster. */
 int load_status(struct load *, enum wire_status);

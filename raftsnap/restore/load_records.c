@@ -8,6 +8,8 @@
  */
 #include "raftsnap/restore/load_records.h"
 
+#include <sys/param.h>
+
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftd/fsm/stream/streamstate.h"
@@ -26,6 +28,7 @@ struct sender {
 	struct load *load;
 	const struct load_job *job;
 	struct load_part *part;
+	struct offset_gaps gaps;
 	bool only_counts; /* add to part->final_bytes, and send nothing */
 	uint64_t next;	  /* offset after the last append that was sent */
 	uint64_t time;	  /* of the last batch */
@@ -105,7 +108,7 @@ put_batch(struct sender *s, const struct source_batch *b)
 		if (is_filler || b->is_compacted)
 			mp_put_kv_u64(
 			    p, is_filler ? "aborted" : "compacted", 1);
-		mp_put_kv_u64(p, "count", b->count);
+		mp_put_kv_u64(p, b->is_gap ? "gap" : "count", b->count);
 	}
 	mp_put_kv_u64(p, "time", b->time);
 	mp_put_kv_u64(p, "restore", s->job->restore);
@@ -140,17 +143,37 @@ send_batch(struct sender *s, const struct source_batch *b)
 		   : TOOL_OK;
 }
 
-/* Fill the offsets up to `end`, whose records were deleted or aborted. */
+/*
+ * Return the next batch that fills offsets before `end`.  A group below
+ * FSM_LEVEL_GAPS needs one batch for each 2^31 offsets of a gap.
+ */
+static struct source_batch
+plan_filler(const struct sender *s, uint64_t end)
+{
+	struct source_batch b = {.offset = s->next, .time = s->time};
+	const struct offset_gap *g = s->gaps.gap, *last = g + s->gaps.count;
+
+	while (g < last && g->end <= s->next)
+		g++;
+	if (g < last)
+		end = MIN(end, g->start > s->next ? g->start : g->end);
+	b.count = end - s->next;
+	b.is_gap = g < last && g->start <= s->next &&
+		   b.count >= OFFSET_GAP_MIN &&
+		   s->part->to->level >= FSM_LEVEL_GAPS;
+	if (!b.is_gap)
+		b.count = MIN(b.count, INT32_MAX);
+	return b;
+}
+
+/* Fill the offsets up to `end`, which have no records. */
 static int
 fill_to(struct sender *s, uint64_t end)
 {
 	int status = TOOL_OK;
 
 	while (status == TOOL_OK && s->next < end) {
-		const struct source_batch filler = {.offset = s->next,
-		    .count =
-			end - s->next < INT32_MAX ? end - s->next : INT32_MAX,
-		    .time = s->time};
+		const struct source_batch filler = plan_filler(s, end);
 
 		status = send_batch(s, &filler);
 	}
@@ -172,13 +195,14 @@ static int
 walk_rest(struct sender *s)
 {
 	const struct load_part *p = s->part;
-	const uint64_t start = p->source->start;
-	int status;
+	int status = TOOL_OK;
 
+	s->gaps = load_gaps(p);
 	s->next = p->live.end;
-	status = source_each_batch(&s->load->source, p->from, p->source,
-	    s->next > start ? s->next : start, send_batch_cb, s);
-	return status == TOOL_OK ? fill_to(s, load_end(p)) : status;
+	if (p->source != NULL)
+		status = source_each_batch(&s->load->source, p->from, p->source,
+		    MAX(s->next, load_start(p)), send_batch_cb, s);
+	return status == TOOL_OK ? fill_to(s, p->end) : status;
 }
 
 int
@@ -187,7 +211,7 @@ load_measure(struct load *l, const struct load_job *j, struct load_part *p)
 	struct sender s = {.load = l, .job = j, .part = p, .only_counts = true};
 	int status;
 
-	if (p->to == NULL || p->is_done || p->live.end >= load_end(p))
+	if (p->to == NULL || p->is_done || p->live.end >= p->end)
 		return TOOL_OK;
 	p->final_bytes = p->live.bytes;
 	status = walk_rest(&s);
@@ -279,14 +303,10 @@ load_records(struct load *l, struct load_job *j, struct load_part *p)
 {
 	struct sender s = {
 	    .load = l, .job = j, .part = p, .bytes_max = WINDOW_BYTES};
-	int status;
+	const int status = send_all(&s, j);
 
-	if (p->source == NULL)
-		return TOOL_OK;
-	status = send_all(&s, j);
 	mp_buf_release(&s.params);
 	p->final_bytes = 0;
-	return status == TOOL_OK && p->source->start > 0
-		   ? trim_to_start(l, j, p)
-		   : status;
+	return status == TOOL_OK && load_start(p) > 0 ? trim_to_start(l, j, p)
+						      : status;
 }

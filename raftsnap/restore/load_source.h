@@ -41,7 +41,7 @@ struct load_source {
 /* Consecutive records of a partition.  The spans are valid in the callback. */
 struct source_batch {
 	uint64_t offset, count, time;
-	bool is_values, is_compacted;
+	bool is_values, is_compacted, is_gap;
 	struct mp_span data; /* with is_values: a MessagePack array */
 };
 

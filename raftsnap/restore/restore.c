@@ -84,11 +84,12 @@ hash_choice(XXH3_state_t *s, const char *name, uint64_t value)
 /*
  * Create the new cluster ID, which always differs from the old one.  `lost`
  * counts the groups whose data is not restored.  Names, zones and priorities do
- * not count, because earlier releases drop them.
+ * not count, because earlier releases drop them.  A gap counts, because they
+ * leave none without --skip-offsets.
  */
 static int
 cluster_id(const uint8_t source[SNAP_ID_LEN], const struct new_config *config,
-    unsigned lost, bool fixed_id, uint8_t *id)
+    unsigned lost, bool has_gaps, bool fixed_id, uint8_t *id)
 {
 	const char *name = snaptool.cluster != NULL ? snaptool.cluster : "";
 	XXH128_canonical_t out;
@@ -108,7 +109,7 @@ cluster_id(const uint8_t source[SNAP_ID_LEN], const struct new_config *config,
 		    s, &snaptool.start_ms, sizeof(snaptool.start_ms));
 	if (snaptool.advance != ADVANCE_BY_TIME)
 		hash_choice(s, "advance", snaptool.advance);
-	if (snaptool.skip_offsets)
+	if (has_gaps || snaptool.skip_offsets)
 		hash_choice(s, "skip-offsets", 1);
 	if (lost != 0)
 		hash_choice(s, "lost", lost);
@@ -181,7 +182,7 @@ struct restoring {
 	uint32_t restored[BACKUP_GROUPS_MAX];
 	unsigned count;
 	unsigned lost; /* number of groups that were not restored */
-	bool has_streams;
+	bool has_gaps; /* a stream group skips offsets */
 	regroup_lost_cb *lost_cb;
 };
 
@@ -202,8 +203,8 @@ make_initial_state(struct state *s, uint32_t group,
 	if (jump.is_ahead)
 		warn_of_early_clock(s);
 	warn_of_old_level(s);
-	error = cluster_id(
-	    s->sum.id, config, r->lost, r->fixed_id, s->meta.cluster);
+	error = cluster_id(s->sum.id, config, r->lost, r->has_gaps, r->fixed_id,
+	    s->meta.cluster);
 	if (error < 0)
 		return error;
 	s->fsm->rules.unstarted = false;
@@ -343,11 +344,11 @@ put_stream(struct restoring *r, struct stream_backup *b)
 		b->meta.config = p.config.stored.data;
 		b->meta.config_len = (uint32_t)p.config.stored.len;
 		b->meta.config_index = b->meta.index;
-		error = cluster_id(
-		    b->nonce, &p.config, 0, r->fixed_id, b->meta.cluster);
-		status = error < 0
-			     ? report_failure(b->in->name, error)
-			     : restore_stream(r->dirs, b, &p.record, p.has);
+		error = cluster_id(b->nonce, &p.config, 0, r->has_gaps,
+		    r->fixed_id, b->meta.cluster);
+		status = error < 0 ? report_failure(b->in->name, error)
+				   : restore_stream(r->dirs, b, &p.record,
+					 p.has, r->fixed_id);
 	}
 	new_config_release(&p.config);
 	return status;
@@ -359,7 +360,7 @@ add_stream(struct restoring *r, struct tool_input *in, struct snap_sum *sum)
 	struct stream_backup b;
 	int status;
 
-	r->has_streams = true;
+	r->has_gaps = !snaptool.reuse_offsets;
 	meter_begin(snaptool.command, 0);
 	status = stream_backup_open(in, &b);
 	if (status == TOOL_OK)
@@ -465,12 +466,6 @@ restore_file(const char *file, const char *dir, struct restoring *r)
 	if (status == TOOL_OK)
 		status = create_cluster(r, &in, dir, ids, n);
 	snaptool_close(&in);
-	if (status == TOOL_OK && r->has_streams && !snaptool.skip_offsets)
-		fprintf(stderr,
-		    "raftsnap: the stream groups will reuse the offsets of "
-		    "records that were appended after the backup: reset the "
-		    "offsets that consumers keep outside the cluster, or "
-		    "restore with --skip-offsets\n");
 	return status;
 }
 
@@ -486,11 +481,10 @@ snapcmd_restore(int argc, char **argv)
 
 	if (argc != (int)files + 1 || n == 0 || self == UINT64_MAX)
 		return TOOL_USAGE;
-	if (snaptool.skip_offsets && is_id_fixed(self, n) &&
-	    snaptool.start_ms == 0) {
-		fprintf(stderr,
-		    "raftsnap: with --id or --cluster, --skip-offsets needs "
-		    "--start, so that all members skip the same offsets\n");
+	if (snaptool.skip_offsets && snaptool.reuse_offsets) {
+		fputs("raftsnap: --skip-offsets and --reuse-offsets exclude "
+		      "each other\n",
+		    stderr);
 		return TOOL_USAGE;
 	}
 	dir = argv[files];

@@ -36,6 +36,7 @@ struct stream_restore {
 	struct new_replica replica[TOOL_MEMBERS_MAX];
 	struct replica_log log[TOOL_MEMBERS_MAX];
 	unsigned count;
+	bool starts_later; /* the first leader knows the time of the restore */
 	struct errtext et;
 };
 
@@ -165,6 +166,23 @@ run_step(struct stream_restore *s, int status, replica_step *step)
 	return status;
 }
 
+/* Write the entries that make all partitions skip the offsets of lost records. */
+static int
+write_gap(struct stream_restore *s)
+{
+	uint64_t start_ms = snaptool.start_ms;
+	int status;
+
+	if (start_ms == 0 && !s->starts_later)
+		start_ms = wall_ms();
+	status = stream_backup_skip_offsets(s->backup, start_ms);
+	status = run_step(s, status, write_entries);
+	if (status != TOOL_OK || !s->starts_later)
+		return status;
+	status = stream_backup_mark_unstarted(s->backup);
+	return run_step(s, status, write_entries);
+}
+
 static int
 copy_log(struct stream_restore *s)
 {
@@ -188,10 +206,8 @@ copy_log(struct stream_restore *s)
 		if (status != TOOL_OK)
 			return status;
 	}
-	if (status == TOOL_OK && snaptool.skip_offsets) {
-		status = stream_backup_skip_offsets(
-		    b, snaptool.start_ms != 0 ? snaptool.start_ms : wall_ms());
-		status = run_step(s, status, write_entries);
+	if (status == TOOL_OK && !snaptool.reuse_offsets) {
+		status = write_gap(s);
 		len += b->entries.len;
 	}
 	if (len > 0)
@@ -202,7 +218,7 @@ copy_log(struct stream_restore *s)
 
 int
 restore_stream(struct new_directories *ds, struct stream_backup *b,
-    const struct registry_group *g, const bool *has)
+    const struct registry_group *g, const bool *has, bool is_separate)
 {
 	struct stream_restore *s = calloc(1, sizeof(*s));
 	const struct snap_meta base = b->meta;
@@ -211,6 +227,7 @@ restore_stream(struct new_directories *ds, struct stream_backup *b,
 	if (s == NULL)
 		return snaptool_fail(-ENOMEM, b->in->name, NULL);
 	s->backup = b;
+	s->starts_later = is_separate && snaptool.start_ms == 0;
 	stream_backup_skip_producers(b);
 	status = directories_open_replicas(ds, g, has, s->replica, &s->count);
 	status = run_step(s, status, write_snapshot);

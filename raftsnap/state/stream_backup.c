@@ -10,7 +10,7 @@
 
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/wire/old_levels.h"
-#include "raftd/fsm/stream/streamstate.h"
+#include "raftd/fsm/stream/streamgaps.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/io/backup_groups.h"
 #include "raftsnap/io/read_source.h"
@@ -266,8 +266,10 @@ stream_backup_apply(struct stream_backup *b)
 	return TOOL_OK;
 }
 
-int
-stream_backup_skip_offsets(struct stream_backup *b, uint64_t start_ms)
+/* Make `entries` an entry FSM_RULES, and apply it. */
+static int
+add_rules(
+    struct stream_backup *b, struct fsm_rules rules, struct fsm_start start)
 {
 	struct record r = {.kind = RECORD_COMMAND,
 	    .group = b->meta.group,
@@ -278,11 +280,13 @@ stream_backup_skip_offsets(struct stream_backup *b, uint64_t start_ms)
 
 	mp_buf_init(&command);
 	mp_put_str(&command, FSM_RULES);
-	mp_put_array(&command, 4);
-	mp_put_u64(&command, FSM_LEVEL_CLOCK);
-	mp_put_u64(&command, 0); /* keep value_max */
-	mp_put_u64(&command, start_ms);
-	mp_put_bool(&command, true);
+	mp_put_array(&command, start.recovered ? 4 : 2);
+	mp_put_u64(&command, rules.level);
+	mp_put_u64(&command, rules.value_max);
+	if (start.recovered) {
+		mp_put_u64(&command, start.ms);
+		mp_put_bool(&command, true);
+	}
 	r.payload = command.data;
 	r.len = (uint32_t)command.len;
 	mp_buf_reset(&b->entries);
@@ -291,6 +295,22 @@ stream_backup_skip_offsets(struct stream_backup *b, uint64_t start_ms)
 	mp_buf_release(&command);
 	b->limit = r.index;
 	return failed ? backup_fail(b->in, -ENOMEM) : stream_backup_apply(b);
+}
+
+int
+stream_backup_skip_offsets(struct stream_backup *b, uint64_t start_ms)
+{
+	return add_rules(b, (struct fsm_rules){.level = FSM_LEVEL_CLOCK},
+	    (struct fsm_start){.ms = start_ms, .recovered = true});
+}
+
+int
+stream_backup_mark_unstarted(struct stream_backup *b)
+{
+	struct fsm_rules rules = b->fsm->rules;
+
+	rules.value_max = STREAM_UNSTARTED_VALUE_MAX;
+	return add_rules(b, rules, (struct fsm_start){});
 }
 
 bool

@@ -73,6 +73,8 @@ void stream_backup_skip_producers(struct stream_backup *);
  * cluster may have assigned until start_ms.
  */
 int stream_backup_skip_offsets(struct stream_backup *, uint64_t start_ms);
+/* Then add the entry after which the first leader widens this gap. */
+int stream_backup_mark_unstarted(struct stream_backup *);
 /* Write the current state as a snapshot file.  Return 0 or -errno. */
 int stream_backup_snapshot(struct stream_backup *, struct disk *);
 

@@ -1,7 +1,8 @@
 #!/bin/sh
 # restored.sh: run a cluster from a backup.  Source it after lib.sh.
 #
-#	restore_cluster FILE NAME COUNT		create COUNT servers in $T/NAME
+#	restore_cluster FILE NAME COUNT [OPTION]
+#						create COUNT servers in $T/NAME
 #	start_restored NAME [OPTION...]		start them; set $restored to
 #						their client addresses
 #	stop_restored				stop them and wait
@@ -9,9 +10,9 @@
 # The condition for which start_restored waits.
 restored_goal=healthy
 
-restore_cluster() { # FILE NAME COUNT
+restore_cluster() { # FILE NAME COUNT [OPTION]
 	# shellcheck disable=SC2046 # one word for each member
-	raftsnap restore "$1" "$T/$2" \
+	raftsnap restore ${4:+"$4"} "$1" "$T/$2" \
 	    $(seq "$3" | sed "s|.*|--member=&=unix:$T/$2.&.p|")
 }
 

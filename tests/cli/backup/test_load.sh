@@ -143,10 +143,17 @@ like "so are their leader epochs" "$(for group in streams logs plain; do
 done)" '*, 7077]*'
 echo new | kcat -b "$broker" -t orders -p 1 -P
 kafka commit billing orders 1 5
+ends=$(shown orders '.ranges | map(.end)')
+is "each partition skips offsets, even one that the backup lacks" \
+    "$(echo "$ends" | jq 'min >= 1e9')" true
+is "the gaps do not count as records" "$(shown orders .records)" 10
+is "a consumer at the offset of a lost record gets the new one" \
+    "$(timeout 60 kcat -b "$broker" -t orders -p 1 -o 50 -C -e -q \
+    -X fetch.wait.max.ms=10 -X auto.offset.reset=error)" new
 ok "load can be repeated" load --topic orders backup
 is "it then changes neither new records nor new offsets" \
     "$(shown orders '.ranges | map(.end)') $(kafka committed billing orders 1)" \
-    "[5,5,0] 5"
+    "$ends 5"
 
 ok "load restores a compacted topic under a new name" \
     load --topic users --as people --into plain backup
@@ -155,9 +162,11 @@ is "raftctl reads the compacted records at their offsets" \
     "1 301 302"
 is "Kafka clients read them, too" \
     "$(consumed people | grep -v ' a 1')" "$(grep -v ' a 1' users)"
+end=$(shown people '.ranges[0].end')
 seq -f 'c:%0100.0f' 300 | kcat -b "$broker" -t people -K : -P
 people_are_compacted() {
-	[ "$(consumed people | cut -d ' ' -f 2 | xargs)" = "1 302 602" ]
+	[ "$(consumed people | cut -d ' ' -f 2 | sort -n | xargs)" = \
+	    "1 302 $((end + 299))" ]
 }
 ok "compaction continues in the restored topic" wait_for 60 people_are_compacted
 
@@ -186,15 +195,15 @@ is "the topic has its limit" "$(shown web '.settings["retention.ms"]')" \
 # ---- groups -----------------------------------------------------------------
 
 add_group second
-ok "load restores a group under a new name" \
-    sh -c 'raftsnap -t 30s load -g plain --into second backup 2>note'
+ok "load restores a group under a new name" sh -c \
+    'raftsnap -t 30s load --reuse-offsets -g plain --into second backup 2>note'
 like "it names the limits of the group" "$(cat note)" \
     "*group keep --keep 2592000000ms second*"
 is "the new group has the records" "$(tailed second web | cksum)" \
     "$(cksum <web)"
 is "a transaction that was decided in the backup is committed" \
     "$(raftctl -g second tail decided | xargs)" "before inside"
-is "an empty partition keeps its offset" \
+is "with --reuse-offsets, an empty partition keeps its offset" \
     "$(raftctl -g second topic show empty | jq -c '.ranges[0] | [.start, .end]')" \
     "[2147483648,2147483648]"
 

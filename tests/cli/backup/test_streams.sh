@@ -93,12 +93,11 @@ ok "the server does not log each read" \
 
 # ---- restore ----------------------------------------------------------------
 
-restore_piped() { cat <backup | restore_cluster - new 2; }
+restore_piped() { cat <backup | restore_cluster - new 2 --reuse-offsets; }
 ok "restore reads a pipe" restore_piped
-like "restore warns that offsets are used again" \
-    "$(raftsnap restore backup warned -m 1=a:1 2>&1 >/dev/null)" \
-    "*offsets*--skip-offsets"
-is "it does not warn with --skip-offsets" \
+must_fail "restore cannot both skip and reuse offsets" 64 \
+    raftsnap restore --skip-offsets --reuse-offsets backup one -m 1=a:1
+is "restore accepts --skip-offsets" \
     "$(raftsnap restore --skip-offsets backup quiet -m 1=a:1 2>&1 >/dev/null)" ""
 is "verify does not warn" "$(raftsnap verify backup 2>&1)" ""
 ok "raftwal accepts the restored log" raftwal check new/1/groups/2
@@ -109,7 +108,7 @@ ok "the restored group has all records" \
 is "a key-value group is restored, too" "$(raftctl -g orders get fruit)" fig
 ok "a restored group accepts records" raftctl -g logs append web last
 echo last >>lines
-is "by default, a restore leaves no gap" \
+is "with --reuse-offsets, a restore leaves no gap" \
     "$(raftctl -g logs tail --from 12000 web)$(raftctl -g logs -j tail web |
     jq 'select(.offset > 12000)')" last
 is "a reader continues at its position" \
@@ -124,21 +123,30 @@ ok "the new replica can be saved" \
     raftsnap -t 30s -s "${restored#*,},${restored%,*}" save --streams again
 stop_restored
 
+# ---- numbers that clients remember -------------------------------------------
+
 ids() { # ID
 	raftsnap restore -n "$1" -m "1=unix:$T/third.1.p" -m "2=unix:$T/third.2.p" \
 	    again "third/$1" | jq -c '[.group, .cluster, .digest]' | grep -v '^.3'
 }
-mkdir third
-is "separate runs of restore create the same cluster" "$(ids 1)" "$(ids 2)"
-start_restored third
-ok "the new replica had all records" \
-    sh -c 'raftctl -s "$1" -g logs tail --all web | cmp - lines' - "$restored"
-stop_restored
+end=12001
+for round in first second; do
+	rm -rf third && mkdir third
+	is "separate runs of restore create the same cluster" "$(ids 1)" "$(ids 2)"
+	start_restored third
+	RAFT_ENDPOINTS=$restored
+	ok "the new replica had all records" \
+	    sh -c 'raftctl -g logs tail --all web | cmp - lines'
+	seq 100 | raftctl -g logs append web
+	is "the $round restore of a backup gives no offset twice" \
+	    "$(raftctl -g logs tail --from "$end" web)" "$(seq 100)"
+	end=$(raftctl -g logs topic show web | jq '.ranges[0].end')
+	ok "it skips at least a billion offsets" test "$end" -gt 1000012100
+	is "a gap does not count as records" \
+	    "$(raftctl -g logs topic ls | jq .records)" 12101
+	stop_restored
+done
 
-# ---- numbers that clients remember -------------------------------------------
-
-must_fail "separate runs cannot skip offsets without a common time" 64 \
-    raftsnap restore --skip-offsets -n 1 -m 1=a:1 -m 2=a:2 again one
 start=@$(date +%s)
 skipping() { # ID
 	raftsnap restore --skip-offsets --start "$start" -n "$1" \

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "raftctl/lib/wire/topic_part.h"
 #include "tests/sim/admin/check_replicas.h"
 #include "tests/sim/admin/directories.h"
 #include "tests/sim/admin/groups.h"
@@ -74,8 +75,8 @@ try_backup(struct admin *a)
 	for (uint32_t g = KEY_GROUP; g < GROUP_ROLES; g++)
 		if (a->group[g].number == 0)
 			return true;
-	if (program_run(a, "raftsnap -s %s save backup",
-		program_endpoints(a)) != 0 ||
+	if (program_run(
+		a, "raftsnap -s %s save backup", program_endpoints(a)) != 0 ||
 	    admin_is_over(a))
 		return false;
 	FOR_EACH_NODE (n, group_nodes(a, STREAM_GROUP))
@@ -121,6 +122,19 @@ backups_save_offline(struct admin *a)
 		check_backup(a, "offline", STREAM_GROUP, a->world.now);
 }
 
+/*
+ * Return the offset that the restored stream group must exceed.  A restore
+ * cannot know about several gaps that came after its backup.
+ */
+static uint64_t
+get_used_offset(const struct group *now, const struct group *saved, bool kind)
+{
+	return now->number == saved->number &&
+		       now->position[kind] < 2 * OFFSET_GAP_MIN
+		   ? now->position[kind]
+		   : 0;
+}
+
 /* Forget what has happened to the groups since the backup. */
 static void
 reset_groups(struct admin *a)
@@ -128,6 +142,7 @@ reset_groups(struct admin *a)
 	for (uint32_t g = KEY_GROUP; g < GROUP_ROLES; g++) {
 		const struct group *saved = &a->backup.group[g];
 		struct group *now = &a->group[g];
+		const struct group old = *now;
 
 		items_release(a->items, g, UINT64_MAX,
 		    now->number == saved->number ? a->backup.begun_ns : 0);
@@ -139,6 +154,9 @@ reset_groups(struct admin *a)
 		    .is_doomed = saved->is_doomed,
 		    .is_unchecked = saved->is_unchecked,
 		    .epoch = now->epoch + 1};
+		for (int kind = 0; g == STREAM_GROUP && kind < 2; kind++)
+			now->position[kind] =
+			    get_used_offset(&old, saved, kind);
 	}
 	items_forget_deletions(a->items);
 }
