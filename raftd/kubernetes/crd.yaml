@@ -37,6 +37,12 @@ spec:
         - rule: self.metadata.name.matches('^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$')
           message: the name must begin with a letter, and have at most 40
             lower-case letters, digits and hyphens
+        - rule: '!has(self.spec.restoreFrom) || !has(oldSelf.status) ||
+            !has(oldSelf.status.clusterId) || size(oldSelf.status.clusterId) == 0 ||
+            has(oldSelf.spec.restoreFrom) &&
+            oldSelf.spec.restoreFrom.source == self.spec.restoreFrom.source'
+          message: restoreFrom cannot replace the data of an existing cluster;
+            create a new resource
         properties:
           spec:
             type: object
@@ -275,6 +281,10 @@ spec:
                     description: s3://BUCKET/KEY or claim://CLAIM/FILE
                     type: string
                     pattern: '^(s3|claim)://[^/]+/.'
+                  partial:
+                    description: Accept a backup that lacks groups, like the
+                      option --partial of raftsnap(8).
+                    type: boolean
                   secretName:
                     description: A Secret with the AWS_ variables of
                       raftsnap(8).

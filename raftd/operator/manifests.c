@@ -366,11 +366,13 @@ make_server_pod(const struct cluster *c, bool has_new_defaults)
 	if (has_new_defaults)
 		add_template(c, pod, "spreadPod", "");
 	add_server(c, pod);
-	if (restore != NULL)
-		add_place(c, pod,
-		    add_container(c, pod, "spec.initContainers", "restore"),
-		    doc_text(restore, "source"),
+	if (restore != NULL) {
+		init = add_container(c, pod, "spec.initContainers", "restore");
+		add_place(c, pod, init, doc_text(restore, "source"),
 		    doc_text(restore, "secretName"));
+		if (doc_flag(restore, "partial"))
+			set_variable(init, "PARTIAL", "yes");
+	}
 	add_patch(pod, doc_get(c->resource, "spec.podTemplate"));
 	/* A quota counts only the larger of the two containers. */
 	init = doc_find(doc_get(pod, "spec.initContainers"), "name", "restore");
@@ -443,6 +445,7 @@ make_backup_pod(const struct cluster *c)
 	(void)snprintf(keep, sizeof(keep), "%llu",
 	    (unsigned long long)doc_number(backup, "keep"));
 	set_variable(container, "KEEP", keep);
+	/* The script of 1.16 passes this word to its raftsnap as an option. */
 	set_variable(container, "CONTENT",
 	    doc_flag(backup, "streams") ? "--streams" : "--all");
 	/* A quota requires the same kinds of limits from all containers. */

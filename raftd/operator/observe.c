@@ -48,6 +48,7 @@ observe_resource(struct cluster *c)
 	v->name = c->name;
 	v->replicas = (unsigned)doc_number(c->resource, "spec.replicas");
 	v->is_paused = doc_flag(c->resource, "spec.paused");
+	v->restores = doc_get(c->resource, "spec.restoreFrom") != NULL;
 	v->has_cluster_id = !doc_is(c->resource, "status.clusterId", "");
 	for (int i = 0; i < PHASE_COUNT; i++)
 		if (doc_is(c->resource, "status.phase", phase_names[i]))

@@ -68,6 +68,17 @@ plan_found(struct plan *p)
 	if (v->deleted_claims != 0 || v->pods != 0)
 		return step_choose(p, STEP_WAIT, "OldObjects",
 		    "wait until the old pods and claims are deleted");
+	for (int i = 0; i < PODS_MAX && v->restores; i++)
+		if (v->id[i] != 0 && v->founders[i] == 0) {
+			p->phase = PHASE_DEGRADED;
+			return step_choose(p, STEP_BLOCKED, "Refused",
+			    "the claim data-%s-%d belongs to an earlier "
+			    "cluster: "
+			    "delete all such claims to restore the backup, or "
+			    "remove spec.restoreFrom to continue with their "
+			    "data",
+			    v->name, i);
+		}
 	/* An earlier resource can have had a wrong class, or a wrong size. */
 	if (v->claims != v->own_founders)
 		return v->claims == (v->blank_claims & view_founders(v)) &&

@@ -74,6 +74,7 @@ struct view {
 	const char *name;
 	unsigned replicas;
 	bool is_paused;
+	bool restores;	      /* spec.restoreFrom is set */
 	bool votes_early;     /* learners need not catch up */
 	bool has_cluster_id;  /* in the status */
 	enum phase phase;     /* in the status */

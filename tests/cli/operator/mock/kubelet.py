@@ -215,6 +215,12 @@ class Sandbox:
                 {"type": "Ready", "status": str(self.is_ready),
                  "lastTransitionTime": self.ready_at},
                 {"type": "PodScheduled", "status": "True"}],
+            "initContainerStatuses": [
+                {"name": container["name"],
+                 "state": {"running": {"startedAt": self.started_at}}
+                 if self.process is not None
+                 else {"waiting": {"reason": self.waiting}}}
+                for container in self.queue[:-1][:1]],
             "containerStatuses": [{
                 "name": "raftd", "image": self.queue[-1]["image"],
                 "started": self.is_started, "ready": self.is_ready,
