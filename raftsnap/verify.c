@@ -109,14 +109,14 @@ verify_input(struct tool_input *in, const char *operand)
 
 	if (backup_at_stream(in))
 		return verify_stream_group(in);
-	if (!is_server_file(in))
+	/* A directory has a log, which the check of one file would skip. */
+	if (in->name != operand || !is_server_file(in))
 		return restore_dry_run(in, warn_of_group_cb);
 	status = verify_stream_state(in, &is_stream);
 	if (status != TOOL_OK || is_stream)
 		return status;
 	/* A user who names one file of a server expects only one group. */
-	return restore_dry_run(
-	    in, in->name == operand ? NULL : warn_of_group_cb);
+	return restore_dry_run(in, NULL);
 }
 
 int

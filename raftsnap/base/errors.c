@@ -35,9 +35,9 @@ snaptool_fail(int error, const char *name, const char *why)
 }
 
 int
-snaptool_output_fail(int error, const char *name)
+snaptool_output_fail(int error, const char *name, const char *why)
 {
-	const int status = snaptool_fail(error, name, NULL);
+	const int status = snaptool_fail(error, name, why);
 
 	return status == TOOL_DATA    ? TOOL_IO
 	       : status == TOOL_INPUT ? TOOL_CREATE

@@ -28,6 +28,6 @@ extern volatile sig_atomic_t snaptool_signal;
 /* Print an error and return the exit status for it. */
 int snaptool_fail(int error, const char *name, const char *why);
 /* Do the same for an error of the output, which never means damaged data. */
-int snaptool_output_fail(int error, const char *name);
+int snaptool_output_fail(int error, const char *name, const char *why);
 
 #endif

@@ -85,7 +85,7 @@ cut_part(struct s3_upload *u, uint64_t len)
 {
 	u->len = len;
 	return ftruncate(u->part, (off_t)len) < 0
-		   ? snaptool_fail(-errno, "temporary file", NULL)
+		   ? snaptool_output_fail(-errno, "temporary file", NULL)
 		   : TOOL_OK;
 }
 
@@ -95,8 +95,9 @@ replace_part(struct s3_upload *u)
 {
 	u->part = snaptool_temp_file();
 	u->len = 0;
-	return u->part < 0 ? snaptool_fail(u->part, "temporary file", NULL)
-			   : TOOL_OK;
+	return u->part < 0
+		   ? snaptool_output_fail(u->part, "temporary file", NULL)
+		   : TOOL_OK;
 }
 
 /* Write without syncs, because the file does not outlive the process. */
@@ -107,7 +108,8 @@ append_to_part(struct s3_upload *u, const uint8_t *p, size_t len)
 		const ssize_t n = pwrite(u->part, p, len, (off_t)u->len);
 
 		if (n < 0)
-			return snaptool_fail(-errno, "temporary file", NULL);
+			return snaptool_output_fail(
+			    -errno, "temporary file", NULL);
 		p += n;
 		len -= (size_t)n;
 		u->len += (uint64_t)n;
@@ -131,7 +133,7 @@ begin_multipart(struct s3_upload *u)
 	/* An empty file makes curl send a length of 0, which a POST needs. */
 	q.content = snaptool_temp_file();
 	if (q.content < 0)
-		return snaptool_fail(q.content, "temporary file", NULL);
+		return snaptool_output_fail(q.content, "temporary file", NULL);
 	/* Wait for the ID even after a signal, to be able to abort. */
 	q.cleans_up = true;
 	status = s3_send(&q);
@@ -286,7 +288,7 @@ s3_upload_open(const char *name, struct s3_upload **out)
 	u->answer = u->part < 0 ? u->part : snaptool_temp_file();
 	if (u->answer < 0)
 		return s3_upload_close(
-		    u, snaptool_fail(u->answer, "temporary file", NULL));
+		    u, snaptool_output_fail(u->answer, "temporary file", NULL));
 	*out = u;
 	return TOOL_OK;
 }
@@ -302,7 +304,8 @@ write_file(struct s3_upload *u, int fd)
 	     status == TOOL_OK && (n = pread(fd, buf, sizeof(buf), at)) > 0;
 	     at += n)
 		status = s3_upload_write(u, buf, (size_t)n);
-	return n < 0 ? snaptool_fail(-errno, "temporary file", NULL) : status;
+	return n < 0 ? snaptool_output_fail(-errno, "temporary file", NULL)
+		     : status;
 }
 
 int

@@ -22,7 +22,7 @@ output_write(struct tool_output *out, const void *data, size_t len)
 	if (out->upload != NULL)
 		out->status = s3_upload_write(out->upload, data, len);
 	else if ((error = snaptool_write(out->fd, data, len)) < 0)
-		out->status = snaptool_output_fail(error, "output");
+		out->status = snaptool_output_fail(error, "output", NULL);
 	out->len += len;
 	return out->status;
 }
@@ -43,7 +43,8 @@ output_rewind(struct tool_output *out)
 			out->status = s3_upload_rewind(out->upload);
 		else if (ftruncate(out->fd, (off_t)out->mark) < 0 ||
 			 lseek(out->fd, (off_t)out->mark, SEEK_SET) < 0)
-			out->status = snaptool_output_fail(-errno, "output");
+			out->status =
+			    snaptool_output_fail(-errno, "output", NULL);
 		out->len = out->mark;
 	}
 	return out->status == TOOL_OK && out->len == out->mark;

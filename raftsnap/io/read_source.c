@@ -148,13 +148,14 @@ snaptool_make_seekable(struct tool_input *in)
 	if (fd < 0)
 		fd = memfd_create("snapshot", MFD_CLOEXEC);
 	if (fd < 0)
-		return snaptool_fail(-errno, "temporary file", NULL);
+		return snaptool_output_fail(-errno, "temporary file", NULL);
 	while (error == 0 && (n = snaptool_get(in, buf, sizeof(buf))) > 0)
 		error = snaptool_write(fd, buf, (size_t)n);
 	if (error < 0 || n < 0) {
 		(void)close(fd);
-		return error < 0 ? snaptool_output_fail(error, "temporary file")
-				 : snaptool_input_fail(in, (int)n, NULL);
+		return error < 0
+			   ? snaptool_output_fail(error, "temporary file", NULL)
+			   : snaptool_input_fail(in, (int)n, NULL);
 	}
 	snaptool_close(in);
 	(void)lseek(fd, 0, SEEK_SET);
@@ -203,8 +204,8 @@ snaptool_reader(
 		error = errtext(et, -EINVAL,
 		    "the snapshot of a stream group contains neither records "
 		    "nor keys, and cannot be restored: save all groups of "
-		    "a running cluster, or stop the server and copy its "
-		    "directory");
+		    "a running cluster, or stop the server, copy its "
+		    "directory, and use 'raftwal check'");
 	return error;
 }
 

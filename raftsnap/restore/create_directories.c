@@ -25,6 +25,7 @@
 #include "raftd/fsm/kv/store/kvstore.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
+#include "raftsnap/base/write_file.h"
 #include "raftsnap/state/json.h"
 #include "raftsnap/state/state.h"
 #include "raftwal/directory/identity.h"
@@ -101,6 +102,15 @@ sync_name(const char *dir, bool made)
 	if (fd >= 0)
 		(void)close(fd);
 	return made ? error : 0;
+}
+
+static int
+report_failure(int error, const char *path, const char *why)
+{
+	if (error != -EROFS && snaptool_cannot_sync(-error))
+		why = "the file system cannot sync a directory, which a server "
+		      "needs: restore to a local disk";
+	return snaptool_output_fail(error, path, why);
 }
 
 static int
@@ -266,7 +276,7 @@ write_store(struct new_directories *ds, struct disk *disk, const char *path,
 	error = write_state(disk, id, s, &et);
 	meter_end();
 	if (error < 0)
-		return snaptool_fail(error, path, et.text);
+		return report_failure(error, path, et.text);
 	kv_stat(s->fsm, &kv);
 	add_report(ds, path, id, &s->meta, kv.keys);
 	return TOOL_OK;
@@ -281,7 +291,7 @@ make_parent(const char *dir, bool *made)
 	error = *made || errno == EEXIST ? sync_name(dir, *made) : -errno;
 	if (error == 0)
 		return TOOL_OK;
-	(void)snaptool_fail(error, dir, NULL);
+	(void)report_failure(error, dir, NULL);
 	return TOOL_CREATE;
 }
 
@@ -294,7 +304,7 @@ open_directories(struct new_directories *ds)
 	for (unsigned i = 0; i < ds->count; i++) {
 		error = newdir_open(&ds->dir[i], &et);
 		if (error < 0)
-			return snaptool_fail(error, ds->dir[i].path, et.text);
+			return report_failure(error, ds->dir[i].path, et.text);
 	}
 	return TOOL_OK;
 }
@@ -357,7 +367,7 @@ directories_open_replicas(struct new_directories *ds,
 			continue;
 		error = open_replica(&ds->dir[i], g, &r[*count], &et);
 		if (error < 0)
-			return snaptool_fail(error, r[*count].path, et.text);
+			return report_failure(error, r[*count].path, et.text);
 		++*count;
 	}
 	return TOOL_OK;
@@ -388,7 +398,7 @@ directories_finish_stream(struct new_directories *ds, struct new_replica *r,
 	const int error = write_identity(&r->disk, r->id, last, base, &et);
 
 	if (error < 0)
-		return snaptool_fail(error, r->path, et.text);
+		return report_failure(error, r->path, et.text);
 	add_report(ds, r->path, r->id, last, 0);
 	return TOOL_OK;
 }

@@ -62,8 +62,10 @@ save_in_place(const char *to, save_fill fill, void *ctx)
 		return TOOL_CREATE;
 	}
 	status = fill(ctx, &(struct tool_output){.fd = fd});
+	if (status == TOOL_OK && fsync(fd) < 0 && !snaptool_cannot_sync(errno))
+		status = snaptool_output_fail(-errno, to, NULL);
 	if (close(fd) < 0 && status == TOOL_OK)
-		status = snaptool_output_fail(-errno, to);
+		status = snaptool_output_fail(-errno, to, NULL);
 	return status;
 }
 
@@ -112,7 +114,7 @@ snaptool_save(const char *to, save_fill fill, void *ctx)
 	if (status == TOOL_OK && error == 0)
 		error = sync_parent(file);
 	if (status == TOOL_OK && error < 0)
-		status = snaptool_output_fail(error, to);
+		status = snaptool_output_fail(error, to, NULL);
 	if (status != TOOL_OK)
 		(void)unlink(tmp);
 	return status;

@@ -41,5 +41,5 @@ serve long backup --advance 1500000000000000
 is "revisions of 16 digits cause no warning" "$(warned)" "doctor save all"
 serve ahead backup --advance 360000000
 is "the commands warn of each group that is an hour ahead, and succeed" \
-    "$(warned)" "doctor 1 3 save 1 all 1 3"
+    "$(warned)" "doctor 1 3 save 1 3 all 1 3"
 end

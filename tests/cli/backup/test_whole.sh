@@ -73,6 +73,9 @@ for option in --newest --dir=data; do
 	    snap save $option refused
 	like "the error names the way to a part" "$(cat err)" "*--no-streams*"
 done
+raftctl -g logs snapshot >/dev/null
+must_fail "verify does not approve records that it has not read" 65 \
+    raftsnap -g logs verify data
 
 # ---- parts ------------------------------------------------------------------
 
@@ -124,6 +127,9 @@ on_share() { # COMMAND...
 ok "save succeeds on a share" on_share raftsnap save whole shared
 must_fail "a failed sync of the file is an error of the output" 74 \
     on_share FILES=1 raftsnap save whole refused
+must_fail "restore needs a directory that can be synced" 74 \
+    on_share raftsnap restore -n 1 -m 1=a:1 whole unsynced
+like "the error names the cause" "$(cat err)" "*cannot sync a directory*"
 
 # ---- rights -----------------------------------------------------------------
 

@@ -69,7 +69,7 @@ ok "the file in RAFT_CLIENT_CONFIG replaces client.conf" \
 line=$(mandoc -T utf8 -O width=200 "$top/man/raftkit-backup.7" | col -bx |
     sed -n 's/^ *0 \* \* \* \* \(raftsnap .*\)/\1/p')
 like "raftkit-backup(7) has a crontab line for backups" \
-    "$line" '*--streams /var/backups/*'
+    "$line" '*save /var/backups/*'
 command=$(printf '%s\n' "$line" | sed "s|/var/backups|$T|; s/\\\\%/%/g")
 ok "the backup command of the crontab line succeeds" \
     bare RAFT_CLIENT_CONFIG="$T/other" /bin/sh -c "$command"

@@ -57,7 +57,7 @@ must_fail "save fails if the store has discarded the upload" 75 \
     raftsnap save "$T/large" s3://b/expired
 like "the error says that the object is missing" "$(cat "$T/err")" \
     "*the object does not exist: save again"
-raftsnap save s3://b/expired 2>/dev/null
+raftsnap -g 1 save s3://b/expired
 must_fail "an older object does not count as the result" 75 \
     raftsnap save "$T/large" s3://b/expired
 like "the error says so" "$(cat "$T/err")" "*from another upload: save again"
@@ -86,7 +86,7 @@ ok "the parts are equal although many keys precede the streams" \
     raftsnap save "$T/keys" s3://b/equal
 ok "these parts form the backup" \
     sh -c 'raftsnap save s3://b/equal - | cmp - "$1"' - "$T/keys"
-raftsnap -t 60s save "$T/snapshot" 2>/dev/null
+raftsnap -t 60s -g 1 save "$T/snapshot"
 ok "--part-size splits a snapshot into parts that R2 accepts" \
     raftsnap --part-size 5M save "$T/snapshot" s3://b/equal-5
 is "10 MB need two such parts" "$(requests equal-5)" \

@@ -524,7 +524,7 @@ START_TEST(test_snapshot_of_a_stream_group_is_no_backup)
 	    rename("2-2-1.snap", "new/groups/2/snap/2-2-1.snap"), 0);
 	must_say(
 	    "verify new/groups/2/snap/2-2-1.snap", TOOL_OK, "not a backup");
-	must_say("-d new -g logs verify", TOOL_OK, "not a backup");
+	must_say("-d new -g logs verify", TOOL_DATA, "raftwal check");
 	write_file("new/groups/2/snap/2-2-1.snap", file.data, file.len - 1);
 	must_say("verify new/groups/2/snap/2-2-1.snap", TOOL_DATA, "truncated");
 }
