@@ -306,6 +306,23 @@ check_uuids(struct request *r)
 		add_uuids(r);
 }
 
+/* Let the successor of a deleted topic start at 0, see partition_owners.h. */
+static void
+start_successors(struct request *r)
+{
+	const struct group *g = coordinator_find_group(r->kafka, r->group);
+
+	for (uint32_t i = 0; i < r->parts; i++) {
+		struct part *p = &r->part[i];
+
+		if (p->data.p != NULL || !owners_starts_at_zero(g, p->topic))
+			continue;
+		p->offset = 0;
+		p->committed_epoch = -1;
+		p->data = mp_span("", 0);
+	}
+}
+
 static void
 on_offsets_to_fetch(
     struct request *r, struct part *p, const struct client_reply *reply)
@@ -335,8 +352,11 @@ on_offsets_to_fetch(
 	if (ret == 0 && reply_map(&copy, &m) == 0 &&
 	    reply_list(&m, "pending", &list, &count) == 0 && count > 0)
 		ret = copy_offsets(r, &list, count, true);
+	start_successors(r);
 	if (ret < 0)
 		r->error = KAFKA_UNKNOWN_SERVER_ERROR;
+	else if (!coordinator_is_here(r->kafka, r->group))
+		r->error = KAFKA_NOT_COORDINATOR; /* it has dropped the group */
 	else if (!r->is_done && request_has_uuids(r))
 		partitions_look_up(r, PARTITIONS_LOCAL, check_uuids);
 }

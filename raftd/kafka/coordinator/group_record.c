@@ -47,6 +47,20 @@ put_owners(struct mp_buf *b, const struct group *g)
 }
 
 static void
+put_deleted(struct mp_buf *b, const struct owners *o)
+{
+	struct mp_buf all;
+
+	mp_buf_init(&all);
+	for (uint32_t i = 0; i < o->topics; i++)
+		if (o->topic[i]->deletion != 0)
+			kt_put_compact(&all, o->topic[i]->name);
+	put_text(b, "deleted", &all);
+	b->failed |= all.failed;
+	mp_buf_release(&all);
+}
+
+static void
 put_epochs(struct mp_buf *b, const struct member *m)
 {
 	mp_put_kv_u64(b, "epoch", (uint64_t)m->epoch);
@@ -61,11 +75,14 @@ static void
 put_group(struct mp_buf *b, const struct group *g, bool with_members)
 {
 	const bool has_owners = with_members && g->owners != NULL;
+	const bool has_deleted = has_owners && g->owners->deletions > 0;
 	const struct member *m;
 
-	mp_put_map(b, 5 + has_owners);
+	mp_put_map(b, 5u + has_owners + has_deleted);
 	if (has_owners)
 		put_owners(b, g);
+	if (has_deleted)
+		put_deleted(b, g->owners);
 	put_text(b, "type", &g->type);
 	put_text(b, "protocol", &g->protocol);
 	mp_put_kv_u64(b, "generation", (uint64_t)g->generation);
@@ -159,7 +176,7 @@ read_member(struct mp_cur *list, const struct stored_group *g, struct join *j,
 /* Read the record up to its members.  Return their number, or 0 if invalid. */
 static uint32_t
 read_group(struct mp_span record, struct stored_group *out, struct mp_cur *list,
-    struct mp_span *owners)
+    struct mp_span *owners, struct mp_span *deleted)
 {
 	struct mp_cur c = mp_cur_span(record);
 	struct stored_group s = *out;
@@ -172,6 +189,7 @@ read_group(struct mp_span record, struct stored_group *out, struct mp_cur *list,
 	    mp_get_bytes(&m, "protocol", &s.protocol, TEXT_MAX) < 0 ||
 	    mp_get_bytes(&m, "leader", &s.leader, TEXT_MAX) < 0 ||
 	    mp_opt_bytes(&m, "owners", owners, INT32_MAX) < 0 ||
+	    mp_opt_bytes(&m, "deleted", deleted, INT32_MAX) < 0 ||
 	    mp_get_u64(&m, "generation", &generation) < 0 ||
 	    generation > INT32_MAX / 2 || mp_get(&m, "members", list) < 0 ||
 	    mp_read_array(list, &count) < 0)
@@ -212,15 +230,24 @@ restore_owners(struct group *g, struct mp_span owners,
 	}
 }
 
+static void
+restore_deleted(struct group *g, struct mp_span names)
+{
+	struct kt_reader f = kt_reader(names);
+
+	while (f.p < f.end && !f.is_bad)
+		owners_add_deletion(g->owners, kt_compact(&f));
+}
+
 void
 group_record_restore(struct consumer_groups *gs, struct mp_span group,
     struct mp_span record, uint64_t now_ms)
 {
 	const struct mp_span none = mp_span("", 0);
 	struct stored_group s = {group, none, none, none, 0, false};
-	struct mp_span owners = {NULL, 0};
+	struct mp_span owners = {NULL, 0}, deleted = none;
 	struct mp_cur list;
-	const uint32_t count = read_group(record, &s, &list, &owners);
+	const uint32_t count = read_group(record, &s, &list, &owners, &deleted);
 	struct group *g = consumer_groups_restore(gs, &s);
 	struct join j = {.group = group, .type = s.type};
 	struct member *member[GROUPS_MEMBERS_MAX] = {NULL}, *m;
@@ -241,6 +268,8 @@ group_record_restore(struct consumer_groups *gs, struct mp_span group,
 	}
 	if (g->count == 0)
 		owners_free(g);
-	else if (g->owners != NULL)
-		restore_owners(g, owners, member);
+	if (g->owners == NULL)
+		return;
+	restore_owners(g, owners, member);
+	restore_deleted(g, deleted);
 }

@@ -11,7 +11,8 @@
  * the ID and the number of partitions of each topic, followed by a varint for
  * each partition.  This is 0 without an owner, else twice the owner's position
  * in `members`, counted from 1, plus 1 if the partition is revoked.  The
- * partition's epoch follows an owner.
+ * partition's epoch follows an owner.  The optional byte string `deleted` has,
+ * in the same encoding, the names whose offsets start at 0.
  *
  * An empty group is stored as zero bytes once the floor (consumer_group.h)
  * covers its generation.

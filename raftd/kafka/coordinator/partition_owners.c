@@ -77,28 +77,34 @@ grow_topic(struct owners *o, struct owned_topic *t, uint32_t count)
 }
 
 static void
-owned_topic_free(struct owners *o, struct owned_topic *t)
+drop_partitions(struct owners *o, struct owned_topic *t)
 {
 	o->partitions -= t->count;
 	o->deleted -= t->is_deleted;
-	*o->bytes -=
-	    sizeof(*t) + t->name.len + t->count * sizeof(t->partition[0]);
+	*o->bytes -= t->count * sizeof(t->partition[0]);
 	free(t->partition);
+	t->partition = NULL;
+	t->count = 0;
+	t->is_deleted = false;
+}
+
+static void
+owned_topic_free(struct owners *o, struct owned_topic *t)
+{
+	drop_partitions(o, t);
+	*o->bytes -= sizeof(*t) + t->name.len;
 	free(t);
 }
 
-struct owned_topic *
-owners_add_topic(
+/* Add a name that does not exist yet.  Return NULL at a limit. */
+static struct owned_topic *
+insert_topic(
     struct owners *o, struct mp_span name, uint64_t id, uint32_t partitions)
 {
 	const size_t size = sizeof(struct owned_topic *);
-	struct owned_topic *t = find_owned(o, name), **all = o->topic;
+	struct owned_topic *t, **all = o->topic;
 	uint32_t at;
 
-	if (t != NULL)
-		return partitions <= t->count || grow_topic(o, t, partitions)
-			   ? t
-			   : NULL;
 	if (o->topics == o->room) {
 		all = reallocarray(all, 2 * o->room + 4, size);
 		if (all == NULL)
@@ -106,14 +112,13 @@ owners_add_topic(
 		o->topic = all;
 		o->room = 2 * o->room + 4;
 	}
-	if (name.len == 0 || partitions == 0 ||
-	    (t = calloc(1, sizeof(*t) + name.len)) == NULL)
+	if (name.len == 0 || (t = calloc(1, sizeof(*t) + name.len)) == NULL)
 		return NULL;
 	memcpy(t->text, name.p, name.len);
 	t->name = mp_span(t->text, name.len);
 	t->id = id;
 	*o->bytes += sizeof(*t) + name.len;
-	if (!grow_topic(o, t, partitions)) {
+	if (partitions > 0 && !grow_topic(o, t, partitions)) {
 		owned_topic_free(o, t);
 		return NULL;
 	}
@@ -121,6 +126,40 @@ owners_add_topic(
 	memmove(all + at + 1, all + at, (o->topics++ - at) * size);
 	all[at] = t;
 	return t;
+}
+
+struct owned_topic *
+owners_add_topic(
+    struct owners *o, struct mp_span name, uint64_t id, uint32_t partitions)
+{
+	struct owned_topic *t = find_owned(o, name);
+
+	if (t == NULL)
+		return partitions > 0 ? insert_topic(o, name, id, partitions)
+				      : NULL;
+	return partitions <= t->count || grow_topic(o, t, partitions) ? t
+								      : NULL;
+}
+
+void
+owners_add_deletion(struct owners *o, struct mp_span name)
+{
+	struct owned_topic *t = find_owned(o, name);
+
+	if (t == NULL)
+		t = insert_topic(o, name, 0, 0);
+	if (t != NULL)
+		t->deletion = ++o->deletions;
+}
+
+bool
+owners_starts_at_zero(const struct group *g, struct mp_span topic)
+{
+	const struct owned_topic *t = g != NULL && g->owners != NULL
+					  ? find_owned(g->owners, topic)
+					  : NULL;
+
+	return t != NULL && t->deletion != 0;
 }
 
 bool
@@ -162,9 +201,10 @@ mark_deleted(struct owners *o, const struct topic_catalog *c)
 	for (uint32_t i = 0; i < o->topics; i++) {
 		struct owned_topic *t = o->topic[i];
 
-		if (t->is_deleted || !is_deleted(t, c))
+		if (t->is_deleted || t->count == 0 || !is_deleted(t, c))
 			continue;
 		t->is_deleted = true;
+		t->deletion = ++o->deletions;
 		o->deleted++;
 		memset(t->subscribers, 0, sizeof(t->subscribers));
 		for (uint32_t n = 0; n < t->count; n++)
@@ -173,31 +213,47 @@ mark_deleted(struct owners *o, const struct topic_catalog *c)
 }
 
 /*
- * Remove the topics that have neither subscribers nor owners.  After a deleted
- * one, search the catalog again, because it may have a new topic of that name.
+ * Keep only the name of each deleted topic that has no owners left.  Then
+ * search the catalog again, because it may have a new topic of that name.
  */
 static void
-remove_unused(struct owners *o, bool only_deleted)
+release_deleted(struct owners *o)
 {
 	const uint32_t deleted = o->deleted;
 	struct subscription *s;
-	uint32_t kept = 0;
 
 	for (uint32_t i = 0; i < o->topics; i++) {
 		struct owned_topic *t = o->topic[i];
 
-		if ((t->is_deleted || !only_deleted) &&
-		    !owners_has_subscribers(t) && !has_owners(t))
-			owned_topic_free(o, t);
-		else
-			o->topic[kept++] = t;
+		if (!t->is_deleted || has_owners(t))
+			continue;
+		drop_partitions(o, t);
+		t->id = 0;
 	}
-	o->topics = kept;
 	if (o->deleted == deleted)
 		return;
 	o->version = 0;
 	TAILQ_FOREACH (s, &o->subscriptions, link)
 		s->version = 0;
+}
+
+/* Remove the topics without subscribers and owners, and the oldest names. */
+static void
+remove_unused(struct owners *o)
+{
+	uint32_t kept = 0;
+
+	for (uint32_t i = 0; i < o->topics; i++) {
+		struct owned_topic *t = o->topic[i];
+
+		if (t->count == 0
+			? o->deletions - t->deletion >= OWNERS_DELETIONS_MAX
+			: !owners_has_subscribers(t) && !has_owners(t))
+			owned_topic_free(o, t);
+		else
+			o->topic[kept++] = t;
+	}
+	o->topics = kept;
 }
 
 /* ---- subscriptions ------------------------------------------------------- */
@@ -484,11 +540,11 @@ owners_update(struct group *g, const struct topic_catalog *c, int64_t *budget)
 	if (o->version != c->version)
 		mark_deleted(o, c);
 	if (o->deleted > 0)
-		remove_unused(o, true);
+		release_deleted(o);
 	if (o->version != c->version && !update_topics(o, c, budget))
 		return;
 	if (o->needs_targets) {
-		remove_unused(o, false);
+		remove_unused(o);
 		o->needs_targets = !assignors_run(g);
 	}
 }

@@ -19,6 +19,11 @@
  * then can a new topic of that name replace it.  Clients compare names, and
  * would otherwise keep their positions and skip records.
  *
+ * The owners may have read the new topic meanwhile, but cannot commit, because
+ * their positions can be those of the old one.  The group therefore remembers
+ * the name, and starts the successor at offset 0 instead of auto.offset.reset.
+ * Until the successor exists, the name is a topic without partitions.
+ *
  * Epochs are taken from the group's generation, so a later owner has a higher
  * epoch.  Unlike in Kafka, a member keeps its epoch until it gains a partition.
  * A join thus fails no transaction of the other members.
@@ -32,6 +37,8 @@
 #include "raftd/kafka/coordinator/topic_catalog.h"
 
 #define OWNERS_PARTITIONS_MAX 131072 /* of a group; bounds an assignor's time */
+/* A name waits for its successor until this many other topics were deleted. */
+#define OWNERS_DELETIONS_MAX 256
 /* A member can have two subscriptions while it changes them. */
 #define OWNERS_SUBSCRIPTIONS_MAX (GROUPS_MEMBERS_MAX + 1)
 
@@ -48,6 +55,7 @@ struct owned_topic {
 	struct owned_partition *partition;
 	uint32_t count;
 	bool is_deleted;
+	uint64_t deletion; /* number of the name's last deletion; 0: none */
 	/* one bit for the number of each subscription that includes it */
 	uint64_t subscribers[OWNERS_SUBSCRIPTIONS_MAX / 64 + 1];
 	uint8_t text[];
@@ -67,7 +75,8 @@ struct subscription {
 struct owners {
 	struct owned_topic **topic; /* sorted by name */
 	uint32_t topics, room, partitions;
-	uint32_t deleted; /* number of topics with is_deleted */
+	uint32_t deleted;   /* number of topics with is_deleted */
+	uint64_t deletions; /* the last owned_topic.deletion */
 	TAILQ_HEAD(, subscription) subscriptions; /* sorted by number */
 	/* of the catalog, when all subscriptions were up to date, or 0 */
 	uint64_t version;
@@ -96,6 +105,10 @@ struct owned_topic *owners_add_topic(
 /* Return a topic, or NULL. */
 const struct owned_topic *owners_find_topic(
     const struct owners *, struct mp_span name);
+/* Remember that a topic of this name was deleted. */
+void owners_add_deletion(struct owners *, struct mp_span name);
+/* Return true if a missing offset means 0.  The group can be NULL. */
+bool owners_starts_at_zero(const struct group *, struct mp_span topic);
 bool owners_has_subscribers(const struct owned_topic *);
 
 static inline bool

@@ -150,8 +150,10 @@ def replaced():
     check((a.has, a.beat(owned=old), a.commit(0)), ([], [], UNKNOWN_MEMBER))
     until(lambda: a.beat() == [0, 1, 2])
     expect(c.fetch(9, c.name, c.topic(numbers=[0])),
-           topics=c.topic(parts=[{"offset": -1}]))
+           topics=c.topic(parts=[{"offset": 0}]))
     check(a.commit(0), 0)
+    expect(c.fetch(9, c.name, c.topic(numbers=[0, 2])),
+           topics=c.topic(parts=[{"offset": 7}, {"offset": 0}]))
     # A client that has never seen the old topic reports only on demand.
     raw.delete(base.BROKERS, c.name)
     raw.create(c, c.name, partitions=2)

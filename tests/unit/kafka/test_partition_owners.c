@@ -385,6 +385,50 @@ START_TEST(test_new_topic_is_assigned_after_all_have_left_the_old_one)
 }
 END_TEST
 
+static bool
+starts_at_zero(const char *topic)
+{
+	return owners_starts_at_zero(group(), text(topic));
+}
+
+START_TEST(test_only_a_successor_starts_at_offset_zero)
+{
+	join("a", "t|u");
+	settle();
+	set_topic("t", 0, 0);
+	catalog.rev = 2;
+	settle();
+	if (_i == 1)
+		change_coordinator();
+	set_topic("t", 3, 2);
+	set_topic("u", 4, 2);
+	settle();
+	if (_i == 2)
+		change_coordinator();
+	ck_assert_str_eq(owners_of("t"), "aa");
+	ck_assert(starts_at_zero("t") && !starts_at_zero("u"));
+}
+END_TEST
+
+START_TEST(test_names_without_a_successor_are_limited)
+{
+	char name[16];
+
+	join("a", "t.*");
+	settle();
+	set_topic("t", 2, 1);
+	for (unsigned i = 0; i < 2 * OWNERS_DELETIONS_MAX; i++) {
+		(void)snprintf(name, sizeof(name), "t%u", i);
+		set_topic(name, 3 + i, 1);
+		settle();
+		set_topic(name, 0, 0);
+		settle();
+	}
+	ck_assert_uint_eq(group()->owners->topics, 1 + OWNERS_DELETIONS_MAX);
+	ck_assert(starts_at_zero("t") && starts_at_zero(name));
+}
+END_TEST
+
 START_TEST(test_member_that_has_stopped_does_not_delay_a_new_topic)
 {
 	join("a", "t");
@@ -575,6 +619,9 @@ main(void)
 	    test_new_topic_is_assigned_after_all_have_left_the_old_one, 0, 2);
 	tcase_add_test(
 	    t, test_member_that_has_stopped_does_not_delay_a_new_topic);
+	tcase_add_loop_test(
+	    t, test_only_a_successor_starts_at_offset_zero, 0, 3);
+	tcase_add_test(t, test_names_without_a_successor_are_limited);
 	tcase_add_test(t, test_pattern_search_keeps_its_budget);
 	tcase_add_test(t, test_pattern_pays_for_the_characters_of_a_repeat);
 	tcase_add_test(t, test_groups_share_the_budget_of_a_tick);

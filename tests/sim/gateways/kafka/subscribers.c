@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "raftd/kafka/topics/topic_ids.h"
 #include "tests/sim/gateways/kafka/heartbeat.h"
 
 #define NO_POSITION (-1)
@@ -28,21 +29,27 @@ subscribers_release(struct subscribers *s)
 }
 
 static int
-follow_assignment(struct member *m, int64_t *position)
+follow_assignment(struct subscribers *s, unsigned i)
 {
+	struct member *m = &s->member[i];
 	const int error = heartbeat_exchange(m);
 
 	if (error == KAFKA_UNKNOWN_MEMBER || error == KAFKA_FENCED_EPOCH)
 		m->generation = m->partitions = 0;
+	if (m->generation == 0)
+		s->first_id[i] = 0;
+	else if (s->first_id[i] == 0 && m->partitions != 0)
+		s->first_id[i] = topic_uuid_id(m->uuid);
 	if ((m->partitions & 1) == 0)
-		*position = NO_POSITION;
+		s->position[i] = NO_POSITION;
 	return error;
 }
 
 /* Start at the committed offset, or else at the first record. */
 static int
-find_position(struct kafka_client *c, int64_t *position)
+find_position(struct subscribers *s, unsigned i)
 {
+	struct kafka_client *c = s->member[i].client;
 	const int node = kafka_coordinator(c, COORDINATOR_GROUP, c->group);
 	int64_t offset;
 	int error;
@@ -56,8 +63,11 @@ find_position(struct kafka_client *c, int64_t *position)
 	offset = kt_i64(&c->in);
 	(void)kafka_text(c); /* metadata */
 	error = kt_i16(&c->in);
-	if (error == KAFKA_NONE)
-		*position = offset > 0 ? offset : 0;
+	if (error != KAFKA_NONE)
+		return error;
+	s->position[i] = offset > 0 ? offset : 0;
+	s->lacks_offset[i] =
+	    offset < 0 && topic_uuid_id(s->member[i].uuid) != s->first_id[i];
 	return error;
 }
 
@@ -109,13 +119,18 @@ poll_member(struct subscribers *s, int64_t end, unsigned *strays)
 
 	if ((s->member[i].partitions & 1) == 0 ||
 	    prng_below(&c->task->prng, 2) == 0)
-		return follow_assignment(&s->member[i], &s->position[i]);
+		return follow_assignment(s, i);
 	if (s->position[i] == NO_POSITION)
-		error = find_position(c, &s->position[i]);
+		error = find_position(s, i);
 	if (error != KAFKA_NONE)
 		return error;
 	read_records(s, i, end);
-	return commit_position(&s->member[i], s->position[i], strays);
+	error = commit_position(&s->member[i], s->position[i], strays);
+	/* The success proves that the group has had this member all the time. */
+	if (error == KAFKA_NONE && s->lacks_offset[i])
+		world_fail(c->task->world,
+		    "kafka: skipped records: a replaced topic has no offset");
+	return error;
 }
 
 int

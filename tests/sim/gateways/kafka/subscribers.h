@@ -4,7 +4,9 @@
  * Like real clients, a member knows a partition by its name.  It keeps its
  * position until an assignment lacks the partition, and otherwise starts at the
  * committed offset.  Once it has the ID of the current topic, its position must
- * not be beyond the records that the group has read.
+ * not be beyond the records that the group has read.  A member that has had an
+ * earlier topic must find an offset, because auto.offset.reset can skip
+ * records.
  */
 #ifndef TESTS_SIM_GATEWAYS_KAFKA_SUBSCRIBERS_H
 #define TESTS_SIM_GATEWAYS_KAFKA_SUBSCRIBERS_H
@@ -15,7 +17,9 @@
 
 struct subscribers {
 	struct member member[SUBSCRIBERS];
-	int64_t position[SUBSCRIBERS]; /* in partition 0; negative: none */
+	int64_t position[SUBSCRIBERS];	/* in partition 0; negative: none */
+	uint64_t first_id[SUBSCRIBERS]; /* of its topics since its join, or 0 */
+	bool lacks_offset[SUBSCRIBERS]; /* for a later topic */
 	int64_t read; /* without a gap; set it to 0 for a new topic */
 };
 
