@@ -123,6 +123,19 @@ put_own_settings(struct mp_buf *b, const struct stream_topic *t)
 	mp_put_kv_u64(b, "tombstone_ms", t->policy.tombstone_ms);
 }
 
+/*
+ * Return true if a topic has a record, but follows the limits of its group.
+ * The settings of that record would replace these limits by "keep forever".
+ */
+static bool
+follows_group(const struct load_job *j, const struct stream_topic *t)
+{
+	return !t->retention.has_ms &&
+	       (j->mode != LOAD_REPAIR ||
+		   settings_equal(
+		       &j->live.layout.settings, &j->saved.layout.settings));
+}
+
 /* Give a hidden topic its settings, which also shows it. */
 static int
 show_target(struct load *l, struct load_job *j, struct topic_group *g)
@@ -137,7 +150,7 @@ show_target(struct load *l, struct load_job *j, struct topic_group *g)
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, j->name.text, j->name.len);
 	map_at = b.len;
-	if (j->saved.rev == 0) {
+	if (j->saved.rev == 0 || follows_group(j, p->source->topic)) {
 		put_own_settings(&b, p->source->topic);
 	} else {
 		if (j->mode == LOAD_COPY)

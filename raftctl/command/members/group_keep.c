@@ -12,7 +12,8 @@ static const struct output_column columns[] = {
 };
 
 struct limits {
-	uint64_t ms, bytes; /* 0: no limit */
+	uint64_t ms, bytes;    /* 0: no limit */
+	uint64_t exempt_bytes; /* of the topics that the size limit ignores */
 };
 
 /* Units from large to small.  The last unit has size 1. */
@@ -60,13 +61,16 @@ read_limits(struct cli *cli, const char *group, struct limits *l)
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, "\xff", 1); /* an unusual prefix, to list no topic */
-	mp_put_map(&b, 1);
+	mp_put_map(&b, 2);
+	mp_put_kv_u64(&b, "hidden", 1); /* also report sizes */
 	mp_put_kv_u64(&b, "limit", 1);
 	status = call_group(cli, group, "stream.topics", &b, CLIENT_READ, &a);
 	c = mp_cur(a.result.data, a.result.len);
-	if (status < 0 && (mp_read_mapping(&c, &m) < 0 ||
-			      mp_opt_u64(&m, "retention_ms", &l->ms) < 0 ||
-			      mp_opt_u64(&m, "retention_bytes", &l->bytes) < 0))
+	if (status < 0 &&
+	    (mp_read_mapping(&c, &m) < 0 ||
+		mp_opt_u64(&m, "retention_ms", &l->ms) < 0 ||
+		mp_opt_u64(&m, "exempt_bytes", &l->exempt_bytes) < 0 ||
+		mp_opt_u64(&m, "retention_bytes", &l->bytes) < 0))
 		status = cli_fail(cli, WIRE_PROTOCOL_ERROR,
 		    "malformed response to 'stream.topics'");
 	mp_buf_release(&b);
@@ -144,7 +148,7 @@ static int
 report_limits(struct cli *cli, const struct group_args *a)
 {
 	struct placed_group *g = NULL;
-	struct limits l = {0, 0};
+	struct limits l = {.ms = 0};
 	struct placement p;
 	int status = placement_load_group(cli, a->operand[0], &p, &g);
 
@@ -185,7 +189,7 @@ note_other_limit(const struct group_args *a, const struct limits *l)
 int
 group_keep(struct cli *cli, const struct group_args *a)
 {
-	struct limits l = {0, 0};
+	struct limits l = {.ms = 0};
 	int status;
 
 	if (a->operands != 1)
@@ -197,5 +201,11 @@ group_keep(struct cli *cli, const struct group_args *a)
 		status = group_set_keep(cli, a->operand[0], l.ms, l.bytes);
 	if (status < 0)
 		note_other_limit(a, &l);
+	if (status < 0 && l.exempt_bytes != 0)
+		fprintf(stderr,
+		    "raftctl: the limits of group '%s' do not apply to its "
+		    "Kafka topics and permanent topics: use 'raftctl topic "
+		    "set' for them\n",
+		    a->operand[0]);
 	return status < 0 ? 0 : status;
 }

@@ -381,11 +381,13 @@ read_page(struct topic_cluster *c, struct topic_group *g, struct mp_span prefix,
 		mp_opt_u64(&m, "retention_bytes", &p->retention_bytes) < 0 ||
 		mp_get_u64(&m, "bytes", &p->bytes) < 0 ||
 		mp_opt_u64(&m, "level", &g->level) < 0 ||
+		mp_opt_u64(&m, "exempt_bytes", &p->exempt_bytes) < 0 ||
 		mp_get_bool(&m, "more", &p->has_more) < 0 ||
 		mp_get(&m, "topics", &p->at) < 0 ||
 		mp_read_array(&p->at, &p->left) < 0 ||
 		(p->has_more && p->left == 0)))
 		return topic_fail_response(c);
+	p->bytes -= p->exempt_bytes;
 	return st;
 }
 
@@ -411,6 +413,7 @@ topic_next(
 	    mp_opt_u64(&m, "restore", &t->restore) < 0 ||
 	    mp_opt_u64(&m, "skipped", &t->skipped) < 0 ||
 	    mp_opt_bool(&m, "hidden", &t->is_hidden) < 0 ||
+	    mp_opt_bool(&m, "kafka", &t->is_kafka) < 0 ||
 	    mp_get(&m, "partitions", &t->part) < 0 ||
 	    mp_read_array(&t->part, &t->parts) < 0)
 		return topic_fail_response(c);

@@ -63,6 +63,7 @@ struct topic_listing {
 	uint64_t restore; /* see raftd/fsm/stream/streamrestore.h */
 	uint64_t skipped; /* offsets in the gaps between records */
 	bool is_hidden;
+	bool is_kafka;	/* the group knows that a Kafka client has created it */
 	uint32_t parts; /* that topic_next_part() has not read yet */
 	struct mp_cur part;
 };
@@ -70,7 +71,8 @@ struct topic_listing {
 /* A page of the topics of a stream group, and the group's limits. */
 struct topic_page {
 	uint64_t retention_ms, retention_bytes;
-	uint64_t bytes; /* of the whole group */
+	uint64_t bytes; /* of the records that count for the size limit */
+	uint64_t exempt_bytes; /* of the others */
 	bool has_more;
 	uint32_t left;
 	struct mp_cur at;

@@ -618,6 +618,13 @@ keeps_policy(const struct topic_settings *s)
 		   s, known_setting_find(span_of_text("retention.ms")));
 }
 
+bool
+settings_may_be_stream(const struct partition_record *r)
+{
+	return r->groups == 1 && !r->settings.follows_all &&
+	       keeps_policy(&r->settings);
+}
+
 /* Store a value that is not the topic's own, and list it in `field`. */
 static const char *
 set_marked(struct settings_cluster c, struct settings_draft *d,

@@ -95,6 +95,11 @@ const char *settings_finish_existing(struct settings_cluster,
     struct settings_draft *, const struct topic_settings *from);
 /* Let no default delete a record that the current values keep. */
 void settings_stop_following(struct settings_draft *);
+/*
+ * Return true if this can be the record of a stream that raftctl has created.
+ * A restored or older Kafka topic with its own retention can look the same.
+ */
+bool settings_may_be_stream(const struct partition_record *);
 bool settings_equal(
     const struct topic_settings *, const struct topic_settings *);
 

@@ -13,6 +13,7 @@
  * in stored data, see old_levels.h and raftd/fsm/old_rules.h.
  *
  *	17	A stream group stores the gaps in the offsets of its partitions.
+ *		Its size limit spares Kafka's topics and permanent ones.
  *
  * Each new method, option or transaction keyword needs the last level.  The
  * tables in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c of
@@ -27,8 +28,9 @@
 
 #define FSM_LEVEL_FLOOR 16
 #define FSM_LEVEL_FLOOR_TEXT "16"
-#define FSM_LEVEL_LAST 17 /* highest level that this program knows */
-#define FSM_LEVEL_GAPS 17 /* see raftd/fsm/stream/streamgaps.h */
+#define FSM_LEVEL_LAST 17   /* highest level that this program knows */
+#define FSM_LEVEL_GAPS 17   /* see raftd/fsm/stream/streamgaps.h */
+#define FSM_LEVEL_EXEMPT 17 /* see stream_is_exempt() */
 /*
  * The floor has not changed a stream group, so its state omits that level.  At
  * this one, its status reports the floor.

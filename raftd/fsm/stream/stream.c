@@ -167,7 +167,8 @@ stream_apply_append(struct fsm *f, const struct fsm_command *c,
 	else if (numbered)
 		cause = check_numbered(f, p, a, &offset);
 	if (cause == NULL && a->fit != 0 && f->retention.bytes != 0 &&
-	    f->bytes + bytes > f->retention.bytes)
+	    !stream_is_exempt(f, p->topic) &&
+	    stream_limited_bytes(f) + bytes > f->retention.bytes)
 		cause = "room";
 	if (cause != NULL) {
 		if (stream_skip_entry(p, c->index) < 0)
@@ -550,6 +551,7 @@ apply_rules(struct fsm *f, struct mp_span params, struct wire_error *err)
 	if (!had_gaps && f->rules.level >= FSM_LEVEL_GAPS &&
 	    streamgaps_store_all(f) < 0)
 		return kvargs_no_memory(err);
+	stream_exempt_topics(f);
 	return WIRE_OK;
 }
 

@@ -283,13 +283,13 @@ install_pieces(struct fsm *f, struct stream_part *p, uint32_t old)
 		m[i] = p->mark[old + i - r->pieces];
 		m[i].sum = m[i].sum - from + r->sum;
 	}
-	f->bytes -= stream_bytes(p);
+	stream_count_bytes(f, p->topic, -stream_bytes(p));
 	free(p->mark_array);
 	p->mark = p->mark_array = m;
 	p->marks = p->marks_cap = marks;
 	p->gone = 0;
 	p->sum = p->sum - from + r->sum;
-	f->bytes += stream_bytes(p);
+	stream_count_bytes(f, p->topic, stream_bytes(p));
 	p->clean.pieces = r->pieces;
 	p->clean.end = r->next;
 	p->clean.log_bytes = r->log_bytes;
@@ -349,6 +349,7 @@ static enum wire_status
 configure(struct fsm *f, const struct stream_args *a, struct wire_error *err)
 {
 	struct stream_topic *t = stream_topic(f, a->topic);
+	uint64_t bytes = 0;
 
 	if (t == NULL)
 		return stream_no_partition(a->topic, 0, err);
@@ -356,8 +357,15 @@ configure(struct fsm *f, const struct stream_args *a, struct wire_error *err)
 		return kvargs_fail(err, WIRE_CONDITION,
 		    "the topic has newer settings: version %llu",
 		    (unsigned long long)t->policy.version);
+	for (uint32_t i = 0; i < t->parts; i++)
+		bytes += stream_bytes(t->part[i]);
+	stream_count_bytes(f, t, -bytes);
+	t->is_adopted |= f->rules.level >= FSM_LEVEL_EXEMPT &&
+			 a->version != 0 && t->policy.version == 0 &&
+			 !t->is_hidden && !t->retention.has_ms;
 	stream_set_settings(t, a);
 	t->is_hidden = false; /* see streamrestore_check() */
+	stream_count_bytes(f, t, bytes);
 	/* Update the order by age first, because retention uses it. */
 	for (uint32_t i = 0; i < t->parts; i++) {
 		cancel_run(f, t->part[i]);

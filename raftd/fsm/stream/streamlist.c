@@ -103,11 +103,14 @@ put_topic(const struct fsm *f, struct mp_buf *b, const struct stream_topic *t,
     bool is_brief)
 {
 	const uint64_t skipped = count_skipped(f, t);
+	const bool is_kafka = stream_is_kafka_topic(f, t);
 
-	mp_put_map(b, (t->restore != 0 ? 6 : 4) + (skipped != 0));
+	mp_put_map(b, (t->restore != 0 ? 6u : 4u) + (skipped != 0) + is_kafka);
 	mp_put_kv_bin(b, "topic", t->name, t->len);
 	if (skipped != 0)
 		mp_put_kv_u64(b, "skipped", skipped);
+	if (is_kafka)
+		mp_put_kv_bool(b, "kafka", true);
 	if (t->restore != 0) {
 		mp_put_kv_u64(b, "restore", t->restore);
 		mp_put_kv_bool(b, "hidden", t->is_hidden);
@@ -129,7 +132,8 @@ count_topic_objects(
     const struct fsm *f, const struct stream_topic *t, bool is_brief)
 {
 	size_t objects = TOPIC_OBJECTS + (t->restore != 0 ? 4 : 0) +
-			 (count_skipped(f, t) != 0 ? 2 : 0);
+			 (count_skipped(f, t) != 0 ? 2 : 0) +
+			 (stream_is_kafka_topic(f, t) ? 2 : 0);
 
 	if (is_brief)
 		return objects + (size_t)t->parts * BRIEF_PART_OBJECTS;
@@ -204,12 +208,13 @@ stream_query_topics(
 			break;
 		end = next_listed(f, a, end + 1);
 	}
-	mp_put_map(b, a->hidden != 0 ? 7 : 5);
+	mp_put_map(b, a->hidden != 0 ? 8 : 5);
 	mp_put_kv_u64(b, "group", f->group);
 	mp_put_kv_bool(b, "more", end < f->topics);
 	if (a->hidden != 0) {
 		mp_put_kv_u64(b, "bytes", f->bytes);
 		mp_put_kv_u64(b, "level", f->rules.level);
+		mp_put_kv_u64(b, "exempt_bytes", f->exempt_bytes);
 	}
 	put_number(b, "retention_ms", f->retention.ms, f->retention.has_ms);
 	put_number(

@@ -195,6 +195,8 @@ put_state(struct mp_buf *b, const struct fsm *f, struct stream_image *im)
 			    t->policy.lag_ms, t->policy.tombstone_ms);
 		if (stream_has_policy(t) && f->rules.level >= FSM_LEVEL_TIMERS)
 			mp_put_u64(b, t->policy.lag_max_ms);
+		if (stream_has_policy(t) && f->rules.level >= FSM_LEVEL_EXEMPT)
+			mp_put_u64(b, t->is_adopted);
 		if (t->restore != 0)
 			PUT(b, t->restore, t->is_hidden);
 		mp_put_array(b, t->parts);
@@ -471,7 +473,7 @@ get_partition(struct stream_input *input, struct fsm *f, struct stream_topic *t)
 	get_producers(input, f, p);
 	if (p->start > p->end || (p->marks == 0) != (p->start == p->end))
 		(void)set_input_error(input, -EBADMSG);
-	f->bytes += stream_bytes(p);
+	stream_count_bytes(f, p->topic, stream_bytes(p));
 	stream_add_age(f, p);
 	stream_update_digest(f, p);
 }
@@ -503,7 +505,10 @@ get_topic(struct stream_input *input, struct fsm *f)
 		t->policy.tombstone_ms = get_number(input);
 		if (f->rules.level >= FSM_LEVEL_TIMERS)
 			t->policy.lag_max_ms = get_number(input);
-		if (t->policy.cleanup > STREAM_CLEANUP_BOTH)
+		if (f->rules.level >= FSM_LEVEL_EXEMPT)
+			t->is_adopted = get_number(input) != 0;
+		if (t->policy.cleanup > STREAM_CLEANUP_BOTH ||
+		    (t->is_adopted && t->policy.version == 0))
 			(void)set_input_error(input, -EBADMSG);
 	}
 	if (mp_peek(&input->c) != MP_ARRAY) {

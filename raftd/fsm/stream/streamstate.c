@@ -49,7 +49,7 @@ RB_GENERATE_INTERNAL(stream_ages, stream_part, by_age, compare_age,
 void
 stream_add_age(struct fsm *f, struct stream_part *p)
 {
-	if (p->is_aged || p->marks == 0 ||
+	if (p->is_aged || p->marks == 0 || stream_is_exempt(f, p->topic) ||
 	    p->topic->policy.cleanup == STREAM_CLEANUP_COMPACT)
 		return;
 	p->age = p->mark[0].last;
@@ -70,6 +70,21 @@ stream_reset_age(struct fsm *f, struct stream_part *p)
 {
 	remove_age(f, p);
 	stream_add_age(f, p);
+}
+
+void
+stream_exempt_topics(struct fsm *f)
+{
+	f->exempt_bytes = 0;
+	for (uint32_t i = 0; i < f->topics; i++) {
+		const struct stream_topic *t = f->topic[i];
+
+		for (uint32_t k = 0; k < t->parts && stream_is_exempt(f, t);
+		     k++) {
+			remove_age(f, t->part[k]);
+			f->exempt_bytes += stream_bytes(t->part[k]);
+		}
+	}
 }
 
 /*
@@ -340,7 +355,7 @@ stream_topic_free(struct fsm *f, struct stream_topic *t)
 	    (f->topics - i) * sizeof(*f->topic));
 	for (i = 0; i < t->parts; i++) {
 		digest_sub(&f->sum, t->part[i]->digest);
-		f->bytes -= stream_bytes(t->part[i]);
+		stream_count_bytes(f, t, -stream_bytes(t->part[i]));
 		remove_age(f, t->part[i]);
 		streamtxn_release_part(f, t->part[i]);
 		part_free(f, t->part[i]);
@@ -409,6 +424,9 @@ stream_update_digest(struct fsm *f, struct stream_part *p)
 		p->digest = restore_digest(p->topic, p->digest);
 	for (uint32_t i = 0; p->gaps != NULL && i < p->gaps->count; i++)
 		p->digest = gap_digest(p->gaps->gap[i], p->digest);
+	if (p->topic->is_adopted)
+		p->digest =
+		    digest_of_u64((uint64_t[]){p->digest.hi, p->digest.lo}, 2);
 	digest_add(&f->sum, p->digest);
 }
 
@@ -514,7 +532,7 @@ add_after_gap(struct fsm *f, struct stream_part *p, uint64_t gap,
 	p->end += count;
 	p->last_count = count;
 	p->sum += bytes;
-	f->bytes += bytes;
+	stream_count_bytes(f, p->topic, bytes);
 	n[0] = p->chain; /* includes a merge in begin_segment() */
 	p->chain = digest_of_u64(n, sizeof(n) / sizeof(n[0])).lo;
 	if (time > m->time)
@@ -646,7 +664,7 @@ drop_first_segment(struct fsm *f, struct stream_part *p)
 	streamimage_pack(p->chunk);
 	stream_note_deleted(
 	    f, p->mark->copy != 0 ? p->mark->copy : p->mark->last);
-	f->bytes -= first_segment_bytes(p);
+	stream_count_bytes(f, p->topic, -first_segment_bytes(p));
 	p->gone++;
 	p->mark++;
 	p->marks--;
@@ -706,11 +724,13 @@ stream_retain(struct fsm *f, struct stream_part *p)
 			drop_first_segment(f, p);
 		stream_changed(f, p);
 	}
-	while (f->retention.bytes != 0 && f->bytes > f->retention.bytes) {
+	while (f->retention.bytes != 0 &&
+	       stream_limited_bytes(f) > f->retention.bytes) {
 		p = oldest_part(f);
 		if (p == NULL) /* only compacted topics have records */
 			return;
-		if (f->bytes - first_segment_bytes(p) < f->retention.bytes)
+		if (stream_limited_bytes(f) - first_segment_bytes(p) <
+		    f->retention.bytes)
 			return;
 		drop_first_segment(f, p);
 		stream_changed(f, p);

@@ -170,6 +170,8 @@ struct stream_topic {
 	struct stream_policy policy;
 	uint64_t restore; /* see streamrestore.h; 0: not restored */
 	bool is_hidden;	  /* the restore is not complete */
+	/* It had no settings before it got its first version from Kafka. */
+	bool is_adopted;
 	struct stream_part **part;
 	uint32_t parts;
 	uint32_t len;
@@ -231,8 +233,9 @@ struct fsm {
 	uint32_t group;
 	struct fsm_rules rules;
 	uint64_t applied, time, rev;
-	uint64_t log_bytes; /* size of all applied entries */
-	uint64_t bytes;	    /* size of the records of all partitions */
+	uint64_t log_bytes;    /* size of all applied entries */
+	uint64_t bytes;	       /* size of the records of all partitions */
+	uint64_t exempt_bytes; /* part of `bytes`, see stream_is_exempt() */
 	struct stream_retention retention;
 	/* time when the next segment expires; UINT64_MAX: never */
 	uint64_t due;
@@ -333,6 +336,44 @@ stream_may_have_gaps(const struct fsm *f, const struct stream_part *p)
 	return f->recovery.offsets != 0 || p->gaps != NULL;
 }
 
+/* Return true if a Kafka client has created the topic, as far as is known. */
+static inline bool
+stream_is_kafka_topic(const struct fsm *f, const struct stream_topic *t)
+{
+	return f->rules.level >= FSM_LEVEL_EXEMPT && t->policy.version != 0 &&
+	       !t->is_adopted;
+}
+
+/*
+ * Return true if the size limit of the group neither deletes nor counts the
+ * records of a topic.  If it counted them, they would displace all others.  A
+ * restore must fit into the limit, because its settings are not known yet.
+ */
+static inline bool
+stream_is_exempt(const struct fsm *f, const struct stream_topic *t)
+{
+	return f->rules.level >= FSM_LEVEL_EXEMPT && !t->is_hidden &&
+	       (stream_is_kafka_topic(f, t) ||
+		   t->policy.cleanup == STREAM_CLEANUP_COMPACT ||
+		   (t->retention.has_ms && t->retention.ms == 0));
+}
+
+/* Return the size of the records that count for the limit of the group. */
+static inline uint64_t
+stream_limited_bytes(const struct fsm *f)
+{
+	return f->bytes - f->exempt_bytes;
+}
+
+/* Add to the size of the group, modulo 2^64, for the records of a topic. */
+static inline void
+stream_count_bytes(struct fsm *f, const struct stream_topic *t, uint64_t bytes)
+{
+	f->bytes += bytes;
+	if (stream_is_exempt(f, t))
+		f->exempt_bytes += bytes;
+}
+
 /* Return true if a copy exists or is planned, so the segment must not grow. */
 static inline bool
 stream_is_sealed(const struct fsm *f, const struct stream_mark *m)
@@ -417,6 +458,8 @@ void stream_topic_free(struct fsm *, struct stream_topic *);
 void stream_add_age(struct fsm *, struct stream_part *);
 /* Update fsm.ages after a change that can make a partition older. */
 void stream_reset_age(struct fsm *, struct stream_part *);
+/* Update fsm.ages and fsm.exempt_bytes after a rise of the level. */
+void stream_exempt_topics(struct fsm *);
 /* Restore the invariants after a run has replaced segments. */
 void stream_segments_replaced(struct fsm *, struct stream_part *);
 /*
@@ -453,8 +496,8 @@ const struct stream_mark *stream_mark_at(
 
 /*
  * Remove records that exceed the retention limits.  The limits on age and on
- * the total size apply to all partitions.  The limit on the size of a single
- * partition is checked only for the given partition, which can be NULL.
+ * the total size are checked for all partitions.  The limit on the size of a
+ * single partition is checked only for the given one, which can be NULL.
  */
 void stream_retain(struct fsm *, struct stream_part *);
 /*

@@ -32,8 +32,10 @@ alter_topic(struct request *r, struct part *p, const struct topic *t,
 		why = settings_finish_existing(c, &d, &t->layout.settings);
 	if (why != NULL)
 		topics_set_error(p, KAFKA_INVALID_CONFIG, why);
+	/* The record of a stream does not show the limits of its group. */
 	else if (!r->validates_only &&
-		 !settings_equal(&d.settings, &t->layout.settings))
+		 (!settings_equal(&d.settings, &t->layout.settings) ||
+		     settings_may_be_stream(&t->layout)))
 		topics_change(r, p, t, &d.settings);
 }
 

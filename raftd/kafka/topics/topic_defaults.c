@@ -48,10 +48,24 @@ defaults_refresh(struct request *r)
 	request_call_internal(r, NULL, 1, "get", &b, CLIENT_READ, on_defaults);
 }
 
+/*
+ * Return true if a change of the defaults does not concern the group of a
+ * stream.  The settings would replace the group's limits by "keep forever".
+ */
+static bool
+leaves_stream_alone(const struct topic *t, const struct topic_settings *s)
+{
+	return settings_may_be_stream(&t->layout) &&
+	       t->layout.settings.cleanup == CLEANUP_DELETE &&
+	       s->cleanup == CLEANUP_DELETE &&
+	       s->retention_bytes == t->layout.settings.retention_bytes;
+}
+
 bool
 defaults_put_update(
     struct mp_buf *b, const struct kafka *k, const struct topic *t)
 {
+	static const struct partition_record no_groups = {.groups = 0};
 	const struct mp_span name = mp_span(t->name.data, t->name.len);
 	const struct settings_cluster c = topics_cluster(k, &t->layout);
 	struct settings_draft d;
@@ -67,7 +81,8 @@ defaults_put_update(
 	own_keys_begin(b, 2);
 	own_keys_if(b, own_key(DEFAULTS_KEY), k->defaults.rev);
 	own_keys_if(b, own_keys_topic(name), t->rev);
-	settings_put_notes(b, name, &t->layout, 1);
+	settings_put_notes(b, name,
+	    leaves_stream_alone(t, &d.settings) ? &no_groups : &t->layout, 1);
 	own_keys_put(b, own_keys_topic(name), record.data, record.len);
 	b->failed |= record.failed;
 	mp_buf_release(&record);

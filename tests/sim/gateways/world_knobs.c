@@ -152,6 +152,7 @@ world_draw_knobs(struct swarm *s, uint64_t seed)
 	draw_disk_faults(s, &p);
 	s->kip848_ppm = ONE_OF(&p, 0, 0, 500000, 1000000);
 	s->retention_ms = ONE_OF(&p, 0, 0, 0, 1000, 5000);
+	s->limits_group = prng_below(&p, 3) == 0;
 }
 
 void

@@ -8,6 +8,7 @@
 #include "tests/sim/gateways/kafka/consumer.h"
 #include "tests/sim/gateways/kafka/member.h"
 #include "tests/sim/gateways/kafka/replace_topic.h"
+#include "tests/sim/sim_server.h"
 
 #define SEEK_BACK_MAX 30 /* records */
 #define POLL_NS (100 * SIM_MS)
@@ -261,6 +262,32 @@ run_limiter(struct task *t, void *ctx)
 	kafka_client_release(&c);
 }
 
+/*
+ * Give the last stream group a size limit of one byte, as soon as its level
+ * exempts Kafka's topics.  The consumers must not lose a record to it.
+ */
+static void
+run_group_limiter(struct task *t, void *ctx)
+{
+	static const char keep[] = "\x91\x81\xafretention_bytes\x01";
+	const struct upstream_call call = {.method = "stream.keep",
+	    .params = mp_span(keep, sizeof(keep) - 1),
+	    .timeout_ms = 1000};
+	const struct raftd_hello hello = {
+	    0, t->world->groups, WIRE_SERVER, true};
+	const struct server *s = t->world->group[hello.group]->server[0];
+
+	(void)ctx;
+	while (task_continues(t)) {
+		task_sleep(t, 1 + prng_below(&t->prng, 20 * SIM_S));
+		if (s->host != NULL && host_level(s->host) == FSM_LEVEL_LAST &&
+		    task_call(t, &hello, call, NULL) == WIRE_OK) {
+			mark(MARK_KAFKA_GROUP_LIMITED);
+			return;
+		}
+	}
+}
+
 /* Read up to the last known record.  Open transactions must time out. */
 static void
 read_to_end(struct kafka_client *c, struct kafka_history *h, struct position at)
@@ -327,6 +354,8 @@ start_kafka_clients(struct world *w)
 	start_tasks(h, c->trim_ms != 0, "deleter of records", run_trimmer);
 	start_tasks(
 	    h, c->retention_ms != 0, "setter of the retention", run_limiter);
+	start_tasks(h, c->limits_group != 0 && c->stream_groups > 1,
+	    "setter of a size limit", run_group_limiter);
 	return h;
 }
 
