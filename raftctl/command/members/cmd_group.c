@@ -22,7 +22,8 @@ enum {
 	GROUP_DRY_RUN,
 	GROUP_STREAMS,
 	GROUP_KEEP,
-	GROUP_KEEP_SIZE
+	GROUP_KEEP_SIZE,
+	GROUP_FORCE
 };
 const struct program_option cmd_group_options[] = {
     {"on", 0, "ID,...", "put the new group's replicas on these servers"},
@@ -31,6 +32,7 @@ const struct program_option cmd_group_options[] = {
     {"streams", 0, NULL, "make the new group a stream group (topics only)"},
     {"keep", 0, "TIME", "retention time of stream records, or 'forever'"},
     {"keep-size", 0, "SIZE", "total size of stream records to keep, or 'all'"},
+    {"force", 0, NULL, "with rm: also destroy Kafka's partitions and offsets"},
     {0},
 };
 
@@ -272,6 +274,11 @@ group_rm(struct cli *cli, const struct group_args *a)
 	if (a->operands != 1)
 		return cli_usage(cli, "'group rm' takes one GROUP");
 	status = placement_load_group(cli, a->operand[0], &p, &g);
+	if (status < 0 && g->record.streams && !a->force) {
+		cli_restart_timeout(cli);
+		status =
+		    group_check_topics(cli, g, (uint32_t)get_end_ms(cli, 2));
+	}
 	if (status < 0 && !a->dry_run)
 		status = remove_group(cli, g);
 	if (status < 0 && (a->dry_run || cli_wants_record(cli)))
@@ -307,6 +314,9 @@ parse_group_option(struct cli *cli, int option, struct group_args *a)
 		break;
 	case GROUP_DRY_RUN:
 		a->dry_run = true;
+		break;
+	case GROUP_FORCE:
+		a->force = true;
 		break;
 	case GROUP_STREAMS:
 		a->streams = true;
@@ -387,6 +397,8 @@ cmd_group(struct cli *cli, int argc, char **argv)
 	    strcmp(verb, "keep") != 0)
 		return cli_usage(cli, "--keep and --keep-size are only for "
 				      "'group add' and 'group keep'");
+	if (a.force && strcmp(verb, "rm") != 0)
+		return cli_usage(cli, "--force is only for 'group rm'");
 	/* Ignore the group that the user has selected, because the registry is
 	 * always in group 1. */
 	cli->group = "1";

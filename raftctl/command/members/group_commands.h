@@ -27,7 +27,7 @@ struct group_args {
 	int operands;
 	const char *on;
 	uint64_t replicas; /* 0: not given */
-	bool dry_run;
+	bool dry_run, force;
 	bool streams;
 	bool has_keep_ms, has_keep_bytes; /* the option is given */
 	uint64_t keep_ms, keep_bytes;	  /* 0: no limit */
@@ -39,6 +39,13 @@ struct group_args {
  */
 int group_set_keep(
     struct cli *, const char *group, uint64_t ms, uint64_t bytes);
+
+/*
+ * Fail if a stream group has partitions of a Kafka topic, or offsets for the
+ * topics of other groups.  Each call has the given timeout.  Return as above.
+ */
+int group_check_topics(
+    struct cli *, const struct placed_group *, uint32_t timeout_ms);
 
 /*
  * The part of `raftctl replace` that concerns the other groups.  The server

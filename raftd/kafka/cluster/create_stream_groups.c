@@ -1,5 +1,5 @@
 /*
- * create_stream_groups.c - create the first stream groups of a cluster.
+ * create_stream_groups.c - create the stream groups of the Kafka service.
  *
  * This module registers the groups in the same way as `raftctl group add` does.
  * One transaction writes all records.  The transaction fails if another client
@@ -24,6 +24,7 @@ struct registry_state {
 	/* last: highest group number that was issued; rev: revision of the key
 	 * REGISTRY_LAST, which contains this number */
 	uint64_t last, rev;
+	unsigned groups; /* without the removed ones */
 	bool is_taken[NAMES];
 };
 
@@ -48,6 +49,7 @@ add_registered_group(
 	 * lost. */
 	if (g->id > state->last)
 		state->last = g->id;
+	state->groups += !g->removed;
 	for (unsigned n = 0; n < NAMES && !g->removed; n++) {
 		group_name(n, name);
 		state->is_taken[n] |= strcmp(name, g->name) == 0;
@@ -64,7 +66,7 @@ read_registry(struct mp_span registry, struct registry_state *state)
 	char text[24];
 
 	memset(state, 0, sizeof(*state));
-	if (registry_page(registry, &p) < 0)
+	if (registry_page(registry, &p) < 0 || p.more)
 		return false;
 	for (; p.left > 0; p.left--) {
 		if (mp_read_mapping(&p.at, &m) < 0 ||
@@ -191,22 +193,35 @@ put_groups(struct mp_buf *b, const struct registry_state *state, struct plan *p,
 	}
 }
 
+bool
+newgroup_put_txn(
+    struct mp_buf *b, const struct kafka *k, struct mp_span registry)
+{
+	struct plan p = {.servers = 0};
+	unsigned room = 0;
+	struct registry_state state;
+
+	if (!read_registry(registry, &state))
+		return false;
+	for (unsigned i = 0; i < NAMES; i++)
+		room += !state.is_taken[i];
+	if (!list_servers(&k->cluster, &p) || room < p.servers)
+		return false;
+	/* Existing groups work, so do not exceed the number that can run. */
+	if (cluster_first(k) != NULL && state.groups + p.servers > NAMES)
+		return false;
+	put_groups(b, &state, &p, process_wall_ms(&k->process));
+	return true;
+}
+
 void
 newgroup_create(struct kafka *k, struct mp_span registry)
 {
 	const struct cluster *c = &k->cluster;
-	struct plan p = {.servers = 0};
-	unsigned room = 0;
-	struct registry_state state;
 	struct mp_buf b;
 
-	if (c->self == -1 || c->first_leader != c->self ||
-	    !read_registry(registry, &state))
-		return;
-	for (unsigned i = 0; i < NAMES; i++)
-		room += !state.is_taken[i];
-	if (!list_servers(c, &p) || room < p.servers)
-		return;
-	put_groups(&b, &state, &p, process_wall_ms(&k->process));
-	(void)own_call_run(&k->newgroup, k, 1, "txn", &b, 0, on_groups_created);
+	if (c->self != -1 && c->first_leader == c->self &&
+	    newgroup_put_txn(&b, k, registry))
+		(void)own_call_run(
+		    &k->newgroup, k, 1, "txn", &b, 0, on_groups_created);
 }

@@ -1,5 +1,5 @@
 /*
- * create_stream_groups.h - create the first stream groups of a cluster.
+ * create_stream_groups.h - create the stream groups of the Kafka service.
  *
  * The cluster gets one group per voter, so that each server can lead one.  More
  * groups would split the writes into smaller batches, and each batch has a
@@ -21,5 +21,11 @@ struct kafka;
  * `raftctl group add --streams` can create the first stream group.
  */
 void newgroup_create(struct kafka *, struct mp_span registry);
+/*
+ * Write the transaction that creates such groups, on any server.  Return false
+ * instead if too few servers run, or if there is no room for the groups.
+ */
+bool newgroup_put_txn(
+    struct mp_buf *, const struct kafka *, struct mp_span registry);
 
 #endif

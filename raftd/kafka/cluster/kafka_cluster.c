@@ -16,6 +16,7 @@
 #include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/kafka.h"
 
+#define NOTE_LIMITED ";limited"
 #define DEAD_MS 5000 /* a server that is silent this long counts as down */
 /* Work that has begun in a group ends within this time after its deletion. */
 #define REUSE_MS (3 * OWN_CALL_MS)
@@ -179,6 +180,12 @@ cluster_accepts_partitions(const struct kafka *k, const struct streams *s)
 	if (s->had_leader)
 		return !s->contact.is_lost;
 	return process_now(&k->process) - s->added_ns < CLUSTER_NEW_NS;
+}
+
+bool
+cluster_is_limited(const struct streams *s)
+{
+	return s->has_size_limit || strstr(s->note, NOTE_LIMITED) != NULL;
 }
 
 bool
@@ -446,7 +453,8 @@ is_reusable(const struct kafka *k, const struct streams *s)
 		   REUSE_MS * TIMER_MS &&
 	       !own_call_is_open(&s->status_call) &&
 	       !own_call_is_open(&s->members_call) &&
-	       !own_call_is_open(&s->note_call);
+	       !own_call_is_open(&s->note_call) &&
+	       !own_call_is_open(&s->limit_call);
 }
 
 /* Return an empty place for a group, or NULL. */
@@ -638,7 +646,7 @@ on_leader_status(
 	    s->failures < CLUSTER_FAILURES)
 		return;
 	s->member = 0;
-	s->has_replica = false;
+	s->has_replica = s->has_size_limit = false;
 	update_contact(k, &s->contact, false);
 	read_note(k, s);
 }
@@ -693,6 +701,9 @@ write_note(struct kafka *k, struct streams *s)
 	if (voters < s->replicas)
 		len += (size_t)snprintf(
 		    note + len, sizeof(note) - len, "/%u", voters);
+	if (s->has_size_limit)
+		len += (size_t)snprintf(
+		    note + len, sizeof(note) - len, NOTE_LIMITED);
 	if (strcmp(note, s->note) == 0)
 		return;
 	(void)snprintf(key, sizeof(key), OWN_KEYS_LEADER "%u", s->group);
@@ -770,6 +781,79 @@ cluster_read_note(struct kafka *k, struct mp_span group, struct mp_span value)
 		read_note(k, s);
 }
 
+/* ---- size limits --------------------------------------------------------- */
+
+static void
+put_limit_query(struct mp_buf *b, bool is_stale)
+{
+	mp_buf_init(b);
+	mp_put_array(b, 2);
+	mp_put_str(b, "");
+	mp_put_map(b, 1 + is_stale);
+	mp_put_kv_u64(b, "exact", 1); /* no topic has the empty name */
+	if (is_stale)
+		mp_put_kv_str(b, "read", "stale");
+}
+
+static void
+read_limit(struct kafka *k, const struct client_reply *r)
+{
+	uint64_t group, bytes = 0;
+	struct streams *s;
+	struct mp_map m;
+
+	if (r->status != WIRE_OK || reply_map(r, &m) < 0 ||
+	    mp_get_u64(&m, "group", &group) < 0 ||
+	    mp_opt_u64(&m, "retention_bytes", &bytes) < 0)
+		return;
+	s = find_streams(&k->cluster, (uint32_t)group);
+	if (s != NULL)
+		s->has_size_limit = bytes != 0;
+}
+
+static void
+on_polled_limit(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	(void)call;
+	read_limit(k, r);
+}
+
+static void
+on_refreshed_limit(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	(void)p;
+	read_limit(r->kafka, reply);
+}
+
+/* Ask for the limit if this server writes the note. */
+static void
+poll_limit(struct kafka *k, struct streams *s)
+{
+	struct mp_buf b;
+
+	if (s->leader == -1 || s->leader != k->cluster.self)
+		return;
+	put_limit_query(&b, true);
+	(void)own_call_run(&s->limit_call, k, s->group, "stream.topics", &b,
+	    CLIENT_READ, on_polled_limit);
+}
+
+/* Ask for the limit now, because the note can be two seconds old. */
+static void
+refresh_limit(struct request *r, const struct streams *s)
+{
+	struct mp_buf b;
+
+	if (s->is_deleted ||
+	    !((s->has_replica && s->member != 0) || is_starting(r->kafka, s)))
+		return;
+	put_limit_query(&b, false);
+	request_call_quick(
+	    r, s->group, "stream.topics", &b, on_refreshed_limit);
+}
+
 /* ---- requests to raftd --------------------------------------------------- */
 
 static void
@@ -810,8 +894,10 @@ poll_streams(struct kafka *k, struct streams *s, bool all)
 		return;
 	(void)own_call_run(&s->status_call, k, s->group, "status", NULL,
 	    CLIENT_READ, on_leader_status);
-	if (s->has_replica && all)
+	if (s->has_replica && all) {
+		poll_limit(k, s);
 		query_replicas(k, s);
+	}
 }
 
 void
@@ -902,20 +988,14 @@ cluster_refresh_all(struct request *r)
 	request_call_quick(r, 1, "list", &b, c->notes_cb);
 }
 
-static void
-on_new_groups(
-    struct request *r, struct part *p, const struct client_reply *reply)
+void
+cluster_add_new_groups(struct request *r, struct mp_span registry)
 {
 	struct kafka *k = r->kafka;
 	struct registry_group g;
 	struct registry_page page;
 
-	for (uint32_t i = 0; reply->status != WIRE_OK && i < r->parts; i++) {
-		p = &r->part[i];
-		if (p->is_due && p->error == KAFKA_NONE)
-			p->error = kafka_error_of(reply->error);
-	}
-	if (reply->status != WIRE_OK || registry_page(reply->result, &page) < 0)
+	if (registry_page(registry, &page) < 0)
 		return;
 	while (registry_next(&page, &g) > 0)
 		if (g.streams && !g.removed &&
@@ -923,6 +1003,24 @@ on_new_groups(
 			add_streams(k, &g);
 			cluster_refresh(r, g.id);
 		}
+}
+
+static void
+on_new_groups(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	const struct cluster *c = &r->kafka->cluster;
+
+	for (uint32_t i = 0; reply->status != WIRE_OK && i < r->parts; i++) {
+		p = &r->part[i];
+		if (p->is_due && p->error == KAFKA_NONE)
+			p->error = kafka_error_of(reply->error);
+	}
+	if (reply->status != WIRE_OK)
+		return;
+	cluster_add_new_groups(r, reply->result);
+	for (unsigned i = 0; i < c->groups; i++)
+		refresh_limit(r, &c->streams[i]);
 }
 
 void

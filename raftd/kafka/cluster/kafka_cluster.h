@@ -21,9 +21,9 @@
  * servers.  The server that clients use as the leader of a group writes the
  * group's note.  The note names the leader, followed by all servers that have a
  * replica.  The voters come first.  Their number follows if the group also has
- * learners:
+ * learners.  The last word marks a group with a size limit:
  *
- *	SERVER SERVER,SERVER,...[/VOTERS]
+ *	SERVER SERVER,SERVER,...[/VOTERS][;limited]
  *
  * During an election, a server keeps serving the clients of the group.  If it
  * sees no leader for CLUSTER_LOST_ELECTIONS election timeouts, the group is
@@ -125,12 +125,13 @@ struct streams {
 	uint64_t stranded_ns;
 	/* an operator has set leader election priorities */
 	bool has_priorities;
+	bool has_size_limit; /* when this server last asked the group */
 	/* number of consecutive `status` calls to raftd that failed */
 	unsigned failures;
 	/* time when raftd was last asked for the leader */
 	uint64_t refreshed_ns;
 	char note[CLUSTER_NOTE_MAX]; /* copy of the "note" described above */
-	struct own_call status_call, members_call, note_call;
+	struct own_call status_call, members_call, note_call, limit_call;
 };
 
 struct cluster {
@@ -230,11 +231,16 @@ int32_t cluster_controller(const struct kafka *);
 void cluster_refresh(struct request *, uint32_t group);
 void cluster_refresh_all(struct request *);
 /*
- * Ask the leader of the first group for new stream groups.  Do this before
- * placing partitions, because they never move to another group.  If the call
- * fails, the parts that are due get its error.
+ * Ask the leader of the first group for new stream groups, and the groups for
+ * their size limits.  Do this before placing partitions, because they never
+ * move to another group.  If the first call fails, the parts that are due get
+ * its error.
  */
 void cluster_find_new_groups(struct request *);
+/* Add the new stream groups in a page of the registry. */
+void cluster_add_new_groups(struct request *, struct mp_span page);
+/* Return true if the group has a size limit, as far as this server knows. */
+bool cluster_is_limited(const struct streams *);
 
 /* Return the group with this number, or NULL. */
 const struct streams *cluster_streams(const struct kafka *, uint32_t group);

@@ -206,6 +206,7 @@ struct part {
 	unsigned copies;	 /* see settings_copies_min() */
 	struct mp_span servers;	 /* see assigned_replicas.h */
 	bool is_new;		 /* the topic is to be created */
+	bool has_added_groups;	 /* or has tried to, see add_partitions.c */
 	int32_t committed_epoch; /* leader epoch of a committed offset */
 	/* For topics_wait_for_removal(): its callback, and the number of groups
 	 * that have no note.  It watches for changes after revision `rev`. */

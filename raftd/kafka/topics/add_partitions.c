@@ -10,6 +10,8 @@
 #include <string.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftctl/lib/placement/plan.h"
+#include "raftd/kafka/cluster/create_stream_groups.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/cluster/own_keys.h"
@@ -82,11 +84,21 @@ topics_factor_max(const struct part *p)
 }
 
 /*
+ * Rate a group for new partitions, from 1 to 4.  Above all, it should work.  A
+ * group with a size limit is meant for other topics, and is often temporary.
+ */
+static unsigned
+rate_group(const struct kafka *k, const struct streams *s)
+{
+	return 1 + 2u * cluster_accepts_partitions(k, s) +
+	       !cluster_is_limited(s);
+}
+
+/*
  * List the stream groups in which the client may write the topic, and which
  * have enough copies for its settings.  If all have shrunk below that number,
- * list the largest.  If any of them accept new partitions, list only those.
- * Order the list so that groups with the same leader are as far apart as
- * possible.
+ * list the largest.  List only those with the best rating.  Order the list so
+ * that groups with the same leader are as far apart as possible.
  */
 static unsigned
 order_groups(const struct part *p, uint32_t group[CLUSTER_STREAMS_MAX])
@@ -95,20 +107,20 @@ order_groups(const struct part *p, uint32_t group[CLUSTER_STREAMS_MAX])
 	const struct cluster *c = &k->cluster;
 	const unsigned most = topics_factor_max(p);
 	const unsigned copies = p->copies < most ? p->copies : most;
-	bool is_taken[CLUSTER_STREAMS_MAX] = {false}, any = false;
+	unsigned rating[CLUSTER_STREAMS_MAX] = {0}, top = 1; /* 0: skip it */
 	unsigned count = 0, best, longest, n;
 
 	for (unsigned i = 0; i < c->groups; i++) {
-		is_taken[i] = !may_use_group(p, &c->streams[i]) ||
-			      cluster_count_copies(&c->streams[i]) < copies;
-		any |= !is_taken[i] &&
-		       cluster_accepts_partitions(k, &c->streams[i]);
+		if (may_use_group(p, &c->streams[i]) &&
+		    cluster_count_copies(&c->streams[i]) >= copies)
+			rating[i] = rate_group(k, &c->streams[i]);
+		if (rating[i] > top)
+			top = rating[i];
 	}
 	for (;;) {
 		longest = best = 0;
 		for (unsigned i = 0; i < c->groups; i++) {
-			if (is_taken[i] || (any && !cluster_accepts_partitions(
-						       k, &c->streams[i])))
+			if (rating[i] != top)
 				continue;
 			n = leader_distance(
 			    k, group, count, c->streams[i].leader);
@@ -119,7 +131,7 @@ order_groups(const struct part *p, uint32_t group[CLUSTER_STREAMS_MAX])
 		}
 		if (longest == 0)
 			return count;
-		is_taken[best] = true;
+		rating[best] = 0;
 		group[count++] = c->streams[best].group;
 	}
 }
@@ -140,6 +152,64 @@ choose_groups(const struct part *p, uint32_t from, uint32_t parts,
 	for (unsigned i = 0; i < count; i++)
 		group[i] = all[(first + i) % count];
 	return count < parts ? count : parts;
+}
+
+/* ---- new groups ---------------------------------------------------------- */
+
+/* Return true if all groups have a size limit, and new ones would be used. */
+static bool
+needs_new_groups(const struct part *p)
+{
+	/* Only a rule for all groups matches a group that does not exist. */
+	static const struct streams later = {.group = 0};
+	const struct cluster *c = &p->request->kafka->cluster;
+
+	for (unsigned i = 0; i < c->groups; i++)
+		if (!c->streams[i].is_deleted &&
+		    !cluster_is_limited(&c->streams[i]))
+			return false;
+	return !p->has_added_groups && p->copies <= PLAN_REPLICAS &&
+	       may_use_group(p, &later);
+}
+
+static void query_registry(struct request *, struct part *);
+
+/* The transaction fails if another request has added groups meanwhile. */
+static void
+on_groups_added(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	if (reply->status == WIRE_OK)
+		query_registry(r, p);
+}
+
+static void
+on_registry_to_extend(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct mp_buf b;
+	bool adds;
+
+	if (reply->status != WIRE_OK)
+		return;
+	cluster_add_new_groups(r, reply->result);
+	adds = needs_new_groups(p) &&
+	       newgroup_put_txn(&b, r->kafka, reply->result);
+	p->has_added_groups = true;
+	if (adds)
+		request_call_internal(r, p, 1, "txn", &b, 0, on_groups_added);
+	else
+		write_topic(r, p);
+}
+
+static void
+query_registry(struct request *r, struct part *p)
+{
+	struct mp_buf b;
+
+	own_keys_put_list(&b, REGISTRY_LAST, mp_span(NULL, 0), false);
+	request_call_internal(
+	    r, p, 1, "list", &b, CLIENT_READ, on_registry_to_extend);
 }
 
 /* ---- record -------------------------------------------------------------- */
@@ -295,6 +365,10 @@ write_topic(struct request *r, struct part *p)
 	}
 	if (t != NULL)
 		p->copies = settings_copies_min(&t->layout.settings);
+	if (needs_new_groups(p)) {
+		query_registry(r, p);
+		return;
+	}
 	count = choose_groups(p, from, p->parts_wanted - from, group);
 	if (p->is_new) {
 		p->records.len = p->count; /* keep only the settings */
