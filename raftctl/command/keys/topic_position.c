@@ -1,5 +1,5 @@
 /*
- * topic_position.c - detect a position in a topic that is from another store.
+ * topic_position.c - detect a position in a topic that would skip entries.
  *
  * The ID of a new entry is above the revision plus the lead of its topic, above
  * the existing entries, and above the positions of --reader.  See `append` in
@@ -40,6 +40,16 @@ get_number(
 	return a->status;
 }
 
+static enum wire_status
+get_lead(const struct watch *w, uint64_t *lead, struct client_answer *a)
+{
+	char key[KEY_LEN_MAX + 1];
+
+	(void)snprintf(key, sizeof(key), REGISTRY_LEADS "%.*s",
+	    (int)strlen(w->key) - 1, w->key);
+	return get_number(w->cli, key, lead, a);
+}
+
 /* Find out whether the entry at the position exists. */
 static enum wire_status
 find_entry(const struct watch *w, bool *exists, struct client_answer *a)
@@ -61,7 +71,6 @@ topic_check_position(const struct watch *w, uint64_t rev)
 	const uint64_t number = strtoull(w->last_id, NULL, 10);
 	const int topic_len = (int)strlen(w->key) - 1;
 	uint64_t lead = 0, stored = 0;
-	char key[KEY_LEN_MAX + 1];
 	struct client_answer a;
 	bool exists;
 
@@ -73,10 +82,9 @@ topic_check_position(const struct watch *w, uint64_t rev)
 		(void)get_number(w->cli, w->position_key, &stored, &a);
 	if (exists || stored >= number)
 		return -1;
-	(void)snprintf(
-	    key, sizeof(key), REGISTRY_LEADS "%.*s", topic_len, w->key);
-	if (a.status != WIRE_OK ||
-	    get_number(w->cli, key, &lead, &a) != WIRE_OK) {
+	if (a.status != WIRE_OK || get_lead(w, &lead, &a) != WIRE_OK) {
+		if (a.status != WIRE_DENIED && !w->begun)
+			return cli_error(w->cli, &a.error);
 		/* The position may be valid, so do not stop the reader. */
 		output_message("cannot check whether position %s is ahead of "
 			       "topic '%.*s': %s",
@@ -207,5 +215,159 @@ topic_check_origin(struct watch *w, const char *cluster, uint64_t rev)
 	    "entry: the entries up to %s may be unread",
 	    w->last_id, e.id);
 	w->is_unsaved |= status < 0 && w->cursor != NULL; /* warn only once */
+	return status;
+}
+
+/* ---- deleted entries --------------------------------------------------- */
+
+/* A search of the history for entries between a position and the next key. */
+struct deletions {
+	struct watch_stream stream;
+	struct mp_span first; /* the next key; empty: there is none */
+	uint64_t rev, count;
+	char last_id[ENTRY_ID_LEN + 1]; /* the highest that was found */
+	bool is_partial;		/* some changes were discarded */
+};
+
+static void
+note_change(struct watch *w, struct deletions *d, const struct watch_news *n)
+{
+	char id[ENTRY_ID_LEN + 1];
+	struct mp_span key;
+
+	w->raw = n->raw;
+	key = watch_get_bytes(w, "key");
+	if (n->is_repeated || n->rev > d->rev ||
+	    mp_span_eq(watch_get_bytes(w, "type"), "put") ||
+	    strcmp(watch_entry_id(w, id), w->last_id) <= 0 ||
+	    (d->first.len > 0 && mp_span_compare(key, d->first) >= 0))
+		return;
+	if (w->last_id[0] == '\0' && strcmp(id, w->from + strlen(w->key)) < 0)
+		return;
+	d->count++;
+	if (strcmp(id, d->last_id) > 0)
+		memcpy(d->last_id, id, sizeof(id));
+}
+
+static enum wire_status
+begin_search(struct watch *w, struct deletions *d, struct client_answer *a)
+{
+	struct mp_buf b = {0};
+
+	watch_stream_put_params(
+	    &d->stream, &b, mp_span(w->key, strlen(w->key)), true, false);
+	if (cli_try_call(w->cli, "watch", &b, CLIENT_READ, UINT32_MAX, a) ==
+		WIRE_OK &&
+	    !watch_stream_begin(&d->stream, w->cli->sync,
+		mp_span(a->result.data, a->result.len), a->cluster, &a->error))
+		a->status = a->error.status;
+	mp_buf_release(&b);
+	mp_buf_release(&a->result);
+	return a->status;
+}
+
+static enum wire_status
+continue_search(struct watch *w, struct deletions *d, struct client_answer *a)
+{
+	struct watch_news n;
+
+	if (cli_timed_out(w->cli))
+		return cli_set_error(a, WIRE_UNREACHABLE,
+		    "no server has sent the history of the topic");
+	if (!d->stream.subscribed)
+		return begin_search(w, d, a);
+	a->status = WIRE_OK;
+	watch_stream_next(&d->stream, w->cli->sync, WATCH_PROGRESS_MS, &n);
+	if (n.type == WATCH_QUIET) {
+		watch_stream_check_silence(&d->stream, w->cli->sync);
+	} else if (n.type == WATCH_CHANGE) {
+		note_change(w, d, &n);
+		(void)watch_stream_pass(&d->stream, &n);
+		cli_restart_timeout(w->cli);
+	} else if (n.type == WATCH_FAILED && n.error.status == WIRE_COMPACTED) {
+		d->is_partial = true;
+		(void)watch_stream_advance(
+		    &d->stream, MAX(n.rev, d->stream.since + 1));
+	} else if (n.type == WATCH_FAILED) {
+		a->error = n.error;
+		a->status = n.error.status;
+	}
+	watch_news_release(&n);
+	return a->status;
+}
+
+static void
+end_search(struct watch *w, const struct deletions *d)
+{
+	struct client_answer a;
+	struct mp_buf b = {0};
+
+	if (d->stream.subscribed) {
+		mp_put_array(&b, 1);
+		mp_put_u64(&b, d->stream.id);
+		(void)cli_try_call(w->cli, "watch.cancel", &b,
+		    CLIENT_READ | CLIENT_ONCE, UINT32_MAX, &a);
+		mp_buf_release(&b);
+		mp_buf_release(&a.result);
+	}
+	client_sync_discard(w->cli->sync);
+}
+
+/* Read the changes of the topic since the entry with this ID was appended. */
+static int
+find_deletions(struct watch *w, const char *id, struct deletions *d)
+{
+	const uint64_t number = strtoull(id, NULL, 10);
+	struct client_answer a;
+	uint64_t lead;
+
+	cli_restart_timeout(w->cli);
+	(void)get_lead(w, &lead, &a);
+	d->stream.has_since = true;
+	d->stream.since = number - MIN(lead, number);
+	if (d->stream.since > d->rev) /* the lead is unknown */
+		d->stream.since = 0;
+	while (d->stream.since < d->rev) {
+		if (continue_search(w, d, &a) == WIRE_OK)
+			continue;
+		if (!w->begun ||
+		    !cli_should_retry(w->cli, a.status, &w->outage_reported))
+			return cli_error(w->cli, &a.error);
+		cli_restart_timeout(w->cli);
+	}
+	end_search(w, d);
+	return -1;
+}
+
+int
+topic_check_deleted(
+    struct watch *w, struct mp_span first, uint64_t rev, bool is_behind)
+{
+	const size_t key_len = strlen(w->key);
+	const char *id = w->last_id[0] == '\0' && w->needs_from
+			     ? w->from + key_len
+			     : w->last_id;
+	struct deletions d = {.first = first, .rev = rev};
+	char where[64];
+	int status;
+
+	/* Retention deletes the oldest entries first. */
+	if (strlen(id) != ENTRY_ID_LEN ||
+	    (first.len > key_len &&
+		mp_span_eq(
+		    mp_span(first.p + key_len, first.len - key_len), id)))
+		return -1;
+	status = find_deletions(w, id, &d);
+	if (status >= 0 || (d.count == 0 && !(d.is_partial && is_behind)))
+		return status;
+	(void)snprintf(where, sizeof(where), "%sposition %s",
+	    d.is_partial && d.count > 0 ? "or more: " : "", id);
+	status = watch_report_deleted(w, mp_span(w->key, key_len - 1),
+	    d.count > 0 ? d.count : UINT64_MAX, where);
+	if (status < 0 && d.count > 0) {
+		memcpy(w->last_id, d.last_id, sizeof(w->last_id));
+		w->last_sum = 0;
+		w->is_unsaved = true;
+	}
 	return status;
 }

@@ -1,5 +1,5 @@
 /*
- * topic_position.h - detect a position in a topic that is from another store.
+ * topic_position.h - detect a position in a topic that would skip entries.
  */
 #ifndef RAFTCTL_COMMAND_KEYS_TOPIC_POSITION_H
 #define RAFTCTL_COMMAND_KEYS_TOPIC_POSITION_H
@@ -17,6 +17,15 @@ int topic_check_position(const struct watch *, uint64_t rev);
  * entries of `cluster` that it has not read.  Return like the function above.
  */
 int topic_check_origin(struct watch *, const char *cluster, uint64_t rev);
+/*
+ * Report the unread entries that were deleted together with the entry at the
+ * position.  `first` is the first key at or after the position at revision
+ * `rev`, or empty.  Only the history of changes shows such entries.  If it was
+ * discarded, only a reader that `is_behind` counts as overtaken.  Return like
+ * the functions above.
+ */
+int topic_check_deleted(
+    struct watch *, struct mp_span first, uint64_t rev, bool is_behind);
 /* Try to set last_sum, if the position came without it. */
 void topic_find_sum(struct watch *);
 /* Return a checksum of the value in a record, to recognize a copy of it. */

@@ -92,6 +92,15 @@ watch_report_deleted(const struct watch *w, struct mp_span topic,
 	    where);
 }
 
+int
+watch_fail_shared(const struct watch *w, const char *reader)
+{
+	return cli_fail(w->cli, WIRE_BUSY,
+	    "another process has advanced reader '%.100s': use another name, "
+	    "or take turns with 'raftctl lock'",
+	    reader);
+}
+
 /* ---- entries ----------------------------------------------------------- */
 
 struct mp_span
@@ -273,64 +282,98 @@ read_position_key(struct watch *w)
 			(void)snprintf(text, sizeof(text), "%.*s",
 			    (int)value.len, (const char *)value.p);
 		status = parse_position(w, text, w->position_key);
+		memcpy(w->stored_id, w->last_id, sizeof(w->stored_id));
+		w->has_stored_id = true;
 	}
 	mp_buf_release(&a.result);
 	return status;
 }
 
 /*
- * Save the watch position in the key w->position_key.  If this process runs
- * under a lock, write only while the lock is held.
+ * Try to store the position.  Under a lock, the lock must be held.  Otherwise
+ * the key must be unchanged.  If the condition is false, return WIRE_CONDITION,
+ * and copy the key's value to `found`.
+ */
+static enum wire_status
+put_position(const struct watch *w, const struct cli_if_lock *lock,
+    char found[ENTRY_ID_LEN + 1], struct client_answer *a)
+{
+	struct mp_span value = mp_span("", 0);
+	struct mp_buf b = {0};
+	bool succeeded = false;
+	struct mp_cur c;
+	struct mp_map m;
+
+	mp_put_array(&b, 3);
+	mp_put_bin(&b, w->position_key, strlen(w->position_key));
+	mp_put_bin(&b, w->last_id, strlen(w->last_id));
+	cli_put_write_options(
+	    &b, lock->name != NULL ? CLI_IF_LOCK_PAIRS : 1, NULL);
+	if (lock->name != NULL)
+		cli_put_if_lock(&b, lock);
+	else if (w->has_stored_id)
+		mp_put_kv_bin(
+		    &b, "if_value", w->stored_id, strlen(w->stored_id));
+	else
+		mp_put_kv_bool(&b, "if_absent", true);
+	cli_restart_timeout(w->cli);
+	(void)cli_try_call(w->cli, "put", &b, CLIENT_SESSION, UINT32_MAX, a);
+	c = mp_cur(a->result.data, a->result.len);
+	if (a->status == WIRE_OK && mp_read_mapping(&c, &m) == 0 &&
+	    mp_get_bool(&m, "succeeded", &succeeded) == 0 &&
+	    mp_get(&m, "prev", &c) == 0 && mp_read_mapping(&c, &m) == 0)
+		(void)mp_get_bytes(&m, "value", &value, ENTRY_ID_LEN);
+	memcpy(found, value.p, value.len);
+	found[value.len] = '\0';
+	mp_buf_release(&b);
+	mp_buf_release(&a->result);
+	return a->status == WIRE_OK && !succeeded ? WIRE_CONDITION : a->status;
+}
+
+/*
+ * Save the position of a topic's reader in the key w->position_key, unless
+ * another process has advanced it.  It is no conflict if the position has moved
+ * back in a restore, or was deleted with its topic.
  */
 static int
 write_position_key(struct watch *w)
 {
-	const char *name = getenv("RAFT_LOCK_NAME");
 	const char *token = getenv("RAFT_LOCK_TOKEN");
-	struct cli_if_lock lock = {.name = name};
+	struct cli_if_lock lock = {.name = getenv("RAFT_LOCK_NAME")};
+	char found[ENTRY_ID_LEN + 1];
 	struct client_answer a;
-	struct mp_buf b;
-	struct mp_cur c;
-	struct mp_map m;
-	char line[32];
-	bool succeeded = false;
-	int len, status = -1;
+	enum wire_status st;
+	bool may_be_stored = false;
 
-	if (name == NULL || token == NULL || units_u64(token, &lock.token) < 0)
+	if (lock.name == NULL || token == NULL ||
+	    units_u64(token, &lock.token) < 0)
 		lock.name = NULL;
 	else
-		lock.name_len = strlen(name);
-	cli_restart_timeout(w->cli);
-	len = print_position(w, line, sizeof(line));
-	mp_buf_init(&b);
-	mp_put_array(&b, 3);
-	mp_put_bin(&b, w->position_key, strlen(w->position_key));
-	mp_put_bin(&b, line, (size_t)len);
-	cli_put_write_options(
-	    &b, lock.name != NULL ? CLI_IF_LOCK_PAIRS : 0, NULL);
-	cli_put_if_lock(&b, &lock);
-	/* Retries are safe, because writing a position is idempotent. */
-	while (cli_try_call(w->cli, "put", &b, CLIENT_SESSION, UINT32_MAX,
-		   &a) != WIRE_OK &&
-	       wait_for_server(w, a.status)) {
-		mp_buf_release(&a.result);
-		cli_restart_timeout(w->cli);
-	}
-	if (a.status != WIRE_OK) {
-		status = cli_error(w->cli, &a.error);
-	} else {
-		c = mp_cur(a.result.data, a.result.len);
-		if (mp_read_mapping(&c, &m) == 0)
-			(void)mp_get_bool(&m, "succeeded", &succeeded);
-		if (!succeeded)
-			status = cli_fail(w->cli, WIRE_CONDITION,
+		lock.name_len = strlen(lock.name);
+	while ((st = put_position(w, &lock, found, &a)) != WIRE_OK) {
+		may_be_stored |= st == WIRE_UNKNOWN;
+		if (st != WIRE_CONDITION) {
+			if (!wait_for_server(w, st))
+				return cli_error(w->cli, &a.error);
+			continue;
+		}
+		if (lock.name != NULL)
+			return cli_fail(w->cli, WIRE_CONDITION,
 			    "the position was not stored in key '%s': the lock "
 			    "is lost",
 			    w->position_key);
+		if (may_be_stored && strcmp(found, w->last_id) == 0)
+			break;
+		/* Each further attempt expects a lower position. */
+		if (strcmp(found, w->stored_id) > 0 || !w->has_stored_id)
+			return watch_fail_shared(
+			    w, w->position_key + strlen(w->key));
+		memcpy(w->stored_id, found, sizeof(found));
+		w->has_stored_id = found[0] != '\0';
 	}
-	mp_buf_release(&b);
-	mp_buf_release(&a.result);
-	return status;
+	memcpy(w->stored_id, w->last_id, sizeof(w->stored_id));
+	w->has_stored_id = true;
+	return -1;
 }
 
 static int
@@ -403,7 +446,7 @@ handle_event(struct watch *w, json_t *event)
 	json_decref(event);
 	if (!is_handled(status))
 		return status;
-	w->is_unsaved = true;
+	w->is_unsaved = w->has_handled = true;
 	if (w->is_topic) {
 		memcpy(w->last_id, watch_entry_id(w, id), sizeof(id));
 		w->last_sum = topic_entry_sum(w->raw);
@@ -614,6 +657,24 @@ request_page(struct watch *w, const struct listing *l, struct client_answer *a)
 }
 
 /*
+ * Let a listing begin at the newest revision.  In a topic, it includes the
+ * entry at the position, to show whether retention has reached it.
+ */
+static void
+begin_listing(const struct watch *w, struct listing *l)
+{
+	l->rev = 0;
+	mp_buf_reset(&l->from);
+	mp_buf_reset(&l->after);
+	if (w->last_id[0] != '\0') {
+		mp_put_raw(&l->from, w->key, strlen(w->key));
+		mp_put_raw(&l->from, w->last_id, strlen(w->last_id));
+	} else if (w->from != NULL) {
+		mp_put_raw(&l->from, w->from, strlen(w->from));
+	}
+}
+
+/*
  * Read the next page of keys.  The servers may compact revision l->rev before
  * the last page is read.  For a topic, continue at the newest revision in that
  * case, because a topic only grows at the end.
@@ -629,7 +690,7 @@ read_next_page(struct watch *w, struct listing *l, struct client_answer *a)
 	}
 	if (st == WIRE_COMPACTED && w->is_topic && l->rev != 0) {
 		mp_buf_release(&a->result);
-		l->rev = 0;
+		begin_listing(w, l);
 		st = request_page(w, l, a);
 	}
 	if (st != WIRE_OK)
@@ -670,6 +731,18 @@ enter_cluster(struct watch *w, const struct listing *l, const char *cluster)
 	return status;
 }
 
+/* Return the key of the first record, or an empty span. */
+static struct mp_span
+first_key(struct mp_cur records, uint32_t count)
+{
+	struct mp_span key = {NULL, 0};
+	struct mp_map m;
+
+	if (count > 0 && mp_read_mapping(&records, &m) == 0)
+		(void)mp_get_bytes(&m, "key", &key, SIZE_MAX);
+	return key;
+}
+
 static int
 handle_page(struct watch *w, struct listing *l, const struct client_answer *a)
 {
@@ -677,6 +750,11 @@ handle_page(struct watch *w, struct listing *l, const struct client_answer *a)
 	struct mp_span raw, key;
 	struct mp_map m;
 	uint32_t count;
+	const bool is_first = l->rev == 0;
+	/* A running reader lists again after the history was discarded. */
+	const bool is_behind =
+	    (w->begun || w->has_handled) &&
+	    !client_clusters_differ(w->stream.cluster, a->cluster);
 	int status, written = -1;
 
 	if (mp_read_mapping(&c, &m) < 0 || mp_get_u64(&m, "rev", &l->rev) < 0 ||
@@ -686,6 +764,9 @@ handle_page(struct watch *w, struct listing *l, const struct client_answer *a)
 		return cli_fail(w->cli, WIRE_PROTOCOL_ERROR,
 		    "malformed response to 'list'");
 	status = enter_cluster(w, l, a->cluster);
+	if (status < 0 && w->is_topic && is_first)
+		status = topic_check_deleted(
+		    w, first_key(records, count), l->rev, is_behind);
 	while (status < 0 && count-- > 0 && mp_read_raw(&records, &raw) == 0) {
 		at = mp_cur_span(raw);
 		if (mp_read_mapping(&at, &m) < 0 ||
@@ -722,14 +803,7 @@ report_all_keys(struct watch *w)
 	struct client_answer a;
 	int status = -1;
 
-	mp_buf_init(&l.from);
-	mp_buf_init(&l.after);
-	if (w->last_id[0] != '\0') {
-		mp_put_raw(&l.after, w->key, strlen(w->key));
-		mp_put_raw(&l.after, w->last_id, strlen(w->last_id));
-	} else if (w->from != NULL) {
-		mp_put_raw(&l.from, w->from, strlen(w->from));
-	}
+	begin_listing(w, &l);
 	while (l.more && status < 0) {
 		status = read_next_page(w, &l, &a) == WIRE_OK
 			     ? handle_page(w, &l, &a)
@@ -893,6 +967,7 @@ watch_run(struct watch *w)
 	w->progress_at = w->event_at;
 	w->stores_position = w->cursor != NULL || w->position_key != NULL;
 	status = read_position(w);
+	w->has_resumed = w->last_id[0] != '\0';
 	if (status < 0 && w->initial && (w->is_topic || !w->stream.has_since))
 		status = report_all_keys(w);
 	if (status < 0)

@@ -54,6 +54,7 @@ struct watch {
 	 * entries, and the position is the ID of an entry. */
 	bool is_topic;
 	const char *from; /* start key if no position is stored, or NULL */
+	bool needs_from;  /* the deletion of that entry is a loss */
 	struct watch_stream stream; /* the command may set its `since` */
 	/* changes still to report, or UINT64_MAX for no limit */
 	uint64_t left;
@@ -84,13 +85,17 @@ struct watch {
 	struct watch_batch batch;
 	bool stores_position; /* in a file, under a key, or in another way */
 	bool synced;	      /* "sync" was reported */
+	bool has_resumed;     /* in a topic, at a stored position */
+	bool has_handled;     /* a change or an entry was handled */
 	/* changes were handled since the position was stored */
 	bool is_unsaved;
 	/* signal that ends this process, or 0 */
 	int end_signal;
 	bool had_terminal; /* only the handler has received that signal */
-	char last_id[ENTRY_ID_LEN + 1]; /* last handled entry, or "" */
-	uint64_t last_sum;		/* its topic_entry_sum(); 0: unknown */
+	char last_id[ENTRY_ID_LEN + 1];	  /* last handled entry, or "" */
+	char stored_id[ENTRY_ID_LEN + 1]; /* in position_key, or "" */
+	bool has_stored_id;		  /* that key exists */
+	uint64_t last_sum; /* its topic_entry_sum(); 0: unknown */
 	/* subscriptions in a row whose position was not confirmed */
 	unsigned doubts;
 	bool begun;	      /* a server has accepted the watch before */
@@ -115,6 +120,8 @@ __attribute__((format(printf, 2, 3))) int watch_report_loss(
 /* Report, in the same way, `count` deleted entries; UINT64_MAX: unknown. */
 int watch_report_deleted(const struct watch *, struct mp_span topic,
     uint64_t count, const char *where);
+/* Report that another process uses the reader, and return the exit status. */
+int watch_fail_shared(const struct watch *, const char *reader);
 /* Watch the changes, and return the exit status. */
 int watch_run(struct watch *);
 /*

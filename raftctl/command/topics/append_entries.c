@@ -19,6 +19,7 @@
 #include "raftctl/command/topics/kafka_topic.h"
 #include "raftctl/command/topics/replicated_program.h"
 #include "raftctl/command/topics/stream_tail.h"
+#include "raftctl/command/topics/topic_route.h"
 #include "raftctl/lib/base/array.h"
 #include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/base/units.h"
@@ -71,6 +72,8 @@ enum {
 struct append {
 	struct cli *cli;
 	const char *topic, *request_id;
+	struct topic_route route;
+	bool is_routed; /* the group of the topic was chosen */
 	struct cli_if_lock if_lock;
 	uint64_t ttl_ms;
 	bool has_partition;
@@ -225,6 +228,47 @@ choose_entries(const struct append *a, struct mp_cur *c)
 	return n;
 }
 
+static void
+set_request_limits(struct append *a, bool is_stream)
+{
+	a->entries_max = is_stream ? STREAM_ENTRIES_MAX : BATCH_ENTRIES_MAX;
+	a->bytes_max = is_stream ? STREAM_BYTES_MAX : BATCH_BYTES_MAX;
+}
+
+/* Select the group of a Kafka topic's partition, unless -g was given. */
+static enum wire_status
+choose_group(struct append *a, struct client_answer *answer)
+{
+	const enum wire_status st =
+	    route_find(&a->route, CLIENT_FOR_WRITE, answer);
+	const uint32_t group = route_group(&a->route, a->partition);
+	char text[200];
+
+	a->is_routed = true;
+	if (a->route.is_shadowed && !a->asks)
+		cli_warn(a->cli,
+		    "Kafka clients do not see these records, because group 1 "
+		    "has its own topic '%.100s': select a group with -g",
+		    a->topic);
+	if (st != WIRE_OK || a->route.layout.parts == 0)
+		return st;
+	if (a->asks)
+		return route_refuse(&a->route, answer);
+	if (group == 0) {
+		(void)snprintf(text, sizeof(text),
+		    "there is no partition %llu of topic '%.100s'",
+		    (unsigned long long)a->partition, a->topic);
+		return cli_set_error(answer, WIRE_ABSENT, text);
+	}
+	if (a->ttl_ms != 0 || a->if_lock.name != NULL)
+		return cli_set_error(answer, WIRE_USAGE,
+		    "a Kafka topic accepts neither --ttl nor --if-lock: use "
+		    "another name, or -g 1");
+	route_select(&a->route, group);
+	set_request_limits(a, true);
+	return WIRE_OK;
+}
+
 /* Send `count` MessagePack-encoded entries in one request. */
 static enum wire_status
 write_entries(struct append *a, struct mp_span values, uint32_t count,
@@ -260,9 +304,13 @@ write_entries(struct append *a, struct mp_span values, uint32_t count,
 	cli_restart_timeout(a->cli);
 	if (waits)
 		outage_begin(a->cli, &outage);
-	st = a->line == 0
-		 ? cli_write(a->cli, "append", &b, a->request_id, answer)
-		 : write_records(a->cli, "append", &b, count, answer);
+	st = a->is_routed ? WIRE_OK : choose_group(a, answer);
+	if (st == WIRE_OK && a->line == 0)
+		st = cli_write(a->cli, "append", &b, a->request_id, answer);
+	else if (st == WIRE_OK)
+		st = write_records(a->cli, "append", &b, count, answer);
+	else if (a->line == 0)
+		(void)cli_error(a->cli, &answer->error);
 	if (waits)
 		outage_end(a->cli, &outage);
 	a->has_server = a->has_server || st == WIRE_OK;
@@ -562,8 +610,9 @@ append_values(struct append *a, const char *operand)
 		      : 0;
 	if (streams < 0)
 		return cli->status;
-	a->entries_max = streams > 0 ? STREAM_ENTRIES_MAX : BATCH_ENTRIES_MAX;
-	a->bytes_max = streams > 0 ? STREAM_BYTES_MAX : BATCH_BYTES_MAX;
+	set_request_limits(a, streams > 0);
+	a->route = (struct topic_route){.cli = cli, .topic = a->topic};
+	a->is_routed = a->jobs != NULL; /* queues are never Kafka's */
 	mp_buf_init(&a->values);
 	if (operand == NULL) {
 		status = append_lines(a);
@@ -575,6 +624,7 @@ append_values(struct append *a, const char *operand)
 			status = send_queued_entries(a);
 		free(value.owned);
 	}
+	route_release(&a->route);
 	free(a->data);
 	mp_buf_release(&a->values);
 	return status < 0 ? 0 : status;

@@ -37,6 +37,7 @@ enum {
 };
 
 #define LINES_DEFAULT 10
+#define ROUTE_MS 1000  /* between searches for a Kafka topic */
 #define LINES_MAX 1000 /* largest number of keys in a response to `list` */
 
 struct tail {
@@ -45,7 +46,11 @@ struct tail {
 	bool only_new;	    /* option -n 0: skip all existing entries */
 	const char *from, *reader;
 	bool all, follow;
-	uint64_t partition;		    /* UINT64_MAX: not given */
+	uint64_t partition; /* UINT64_MAX: not given */
+	struct topic_route route;
+	struct timespec routed_at; /* last search for a Kafka topic */
+	bool is_routed;		   /* there was such a search */
+	bool is_new_topic;	   /* that topic was created meanwhile */
 	struct mp_buf key, first, position; /* each ends with a NUL */
 };
 
@@ -140,6 +145,21 @@ print_entry(struct watch *w, json_t *event)
 	return output_flush() ? -1 : 0;
 }
 
+/* Look for a Kafka topic, once.  Return 0 if the command must read that one. */
+static int
+find_kafka_topic(struct tail *t)
+{
+	struct client_answer a;
+
+	if (t->is_routed)
+		return -1;
+	t->is_routed = true;
+	(void)clock_gettime(CLOCK_MONOTONIC, &t->routed_at);
+	if (route_find(&t->route, 0, &a) != WIRE_OK)
+		return cli_error(t->watch.cli, &a.error);
+	return t->route.layout.parts > 0 ? 0 : -1;
+}
+
 /*
  * Set watch.from so that the output starts `lines` entries before the end of
  * the topic.  watch.from stays NULL if the topic has no entries.
@@ -169,8 +189,11 @@ find_last_entries(struct tail *t, uint64_t lines)
 	mp_put_kv_bool(&b, "reverse", true);
 	mp_put_kv_bool(&b, "keys_only", !t->only_new);
 	mp_put_kv_u64(&b, "limit", lines);
-	if (cli_call(cli, "list", &b, CLIENT_READ, &a) != WIRE_OK)
-		status = wire_status_info(a.status)->exit;
+	if (cli_try_call(cli, "list", &b, CLIENT_READ, UINT32_MAX, &a) ==
+	    WIRE_DENIED)
+		status = find_kafka_topic(t);
+	if (status < 0 && a.status != WIRE_OK)
+		status = cli_error(cli, &a.error);
 	c = mp_cur(a.result.data, a.result.len);
 	if (status < 0 &&
 	    (mp_read_mapping(&c, &m) < 0 || mp_get(&m, "records", &c) < 0 ||
@@ -189,6 +212,8 @@ find_last_entries(struct tail *t, uint64_t lines)
 		mp_put_raw(&t->first, key.p, key.len);
 		mp_put_raw(&t->first, "", 1);
 		t->watch.from = (const char *)t->first.data;
+	} else if (status < 0) {
+		status = find_kafka_topic(t);
 	}
 	mp_buf_release(&b);
 	mp_buf_release(&a.result);
@@ -234,6 +259,7 @@ find_first_entry(struct tail *t)
 	if (t->from != NULL) {
 		mp_put_raw(&t->first, t->watch.key, strlen(t->watch.key));
 		mp_put_raw(&t->first, t->from, strlen(t->from) + 1);
+		t->watch.needs_from = true;
 		t->watch.from = (const char *)t->first.data;
 		return -1;
 	}
@@ -257,11 +283,11 @@ check_tail_args(struct tail *t)
 }
 
 static int
-run_tail(struct tail *t, const char *topic)
+tail_records(struct tail *t)
 {
-	struct cli *cli = t->watch.cli;
-	const struct stream_tail_options s = {.cli = cli,
-	    .topic = topic,
+	struct stream_tail_options s = {.cli = t->watch.cli,
+	    .topic = t->route.topic,
+	    .route = &t->route,
 	    .reader = t->reader,
 	    .cursor = t->watch.cursor,
 	    .from = t->from,
@@ -273,16 +299,66 @@ run_tail(struct tail *t, const char *topic)
 	    .partition = t->partition,
 	    .left = t->watch.left,
 	    .handler = t->watch.handler};
-	int status, streams = is_stream_group(cli);
 
-	if (streams < 0)
-		return cli->status;
-	if (streams > 0)
-		return tail_stream(&s);
-	if (t->partition != UINT64_MAX)
-		return cli_usage(cli, "only stream groups have partitions");
-	status = find_first_entry(t);
+	if (t->is_new_topic && t->from == NULL) {
+		s.only_new = false;
+		s.all = true;
+	}
+	return tail_stream(&s);
+}
+
+/* End the watch of an empty topic when Kafka has a topic of its name. */
+static int
+await_kafka_topic(struct watch *w, uint64_t *wait_ms)
+{
+	struct tail *t = (struct tail *)w;
+	struct client_answer a;
+
+	(void)wait_ms;
+	if (!route_is_open(&t->route) || w->last_id[0] != '\0' ||
+	    elapsed_ms(&t->routed_at) < ROUTE_MS)
+		return -1;
+	(void)clock_gettime(CLOCK_MONOTONIC, &t->routed_at);
+	cli_restart_timeout(w->cli);
+	(void)route_find(&t->route, CLIENT_ONCE, &a);
+	t->is_new_topic = t->route.layout.parts > 0;
+	return t->is_new_topic ? 0 : -1;
+}
+
+/*
+ * Read a topic of a key-value group, or return 0 after finding a Kafka topic.
+ * find_last_entries() needs that search only if group 1 has no entry.
+ */
+static int
+tail_entries(struct tail *t)
+{
+	const bool is_plain = !t->all && t->from == NULL && t->reader == NULL &&
+			      t->watch.cursor == NULL &&
+			      t->partition == UINT64_MAX;
+	int status = is_plain ? -1 : find_kafka_topic(t);
+
+	if (status < 0 && t->partition != UINT64_MAX)
+		return cli_usage(
+		    t->watch.cli, "only stream groups have partitions");
+	if (status < 0)
+		status = find_first_entry(t);
+	if (t->is_routed && route_is_open(&t->route) &&
+	    (t->watch.from == NULL || t->from != NULL))
+		t->watch.handle_idle = await_kafka_topic;
 	return status < 0 ? watch_run(&t->watch) : status;
+}
+
+static int
+run_tail(struct tail *t)
+{
+	const int streams = is_stream_group(t->watch.cli);
+	int status;
+
+	if (streams != 0)
+		return streams < 0 ? t->watch.cli->status : tail_records(t);
+	status = tail_entries(t);
+	return status == 0 && t->route.layout.parts > 0 ? tail_records(t)
+							: status;
 }
 
 int
@@ -313,6 +389,7 @@ cmd_tail(struct cli *cli, int argc, char **argv)
 	if (optind == argc)
 		return cli_usage(cli, "no topic given");
 	topic = argv[optind];
+	t.route = (struct topic_route){.cli = cli, .topic = topic};
 	join_strings(&t.key, topic, '/', "");
 	t.watch.key = (const char *)t.key.data;
 	if (t.reader != NULL) {
@@ -326,7 +403,8 @@ cmd_tail(struct cli *cli, int argc, char **argv)
 	t.watch.only_existing = !t.follow;
 	status = check_tail_args(&t);
 	if (status < 0)
-		status = run_tail(&t, topic);
+		status = run_tail(&t);
+	route_release(&t.route);
 	mp_buf_release(&t.key);
 	mp_buf_release(&t.first);
 	mp_buf_release(&t.position);

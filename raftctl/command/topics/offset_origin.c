@@ -45,19 +45,19 @@ origin_is_recreated(
 }
 
 /*
- * The newest gap of a partition has now->skipped offsets.  Much shorter
- * distances cross no gap, even if `from` is among the offsets that were lost.
+ * Below level 17, a group forgets a gap with its segments.  The newest gap has
+ * now->skipped offsets, and a much shorter distance crosses none.
  */
 uint64_t
-origin_count_lost(
-    const struct offset_origin *now, uint64_t from, uint64_t start)
+origin_count_lost(const struct offset_origin *now,
+    const struct offset_gaps *gaps, uint64_t from, uint64_t start)
 {
-	const uint64_t distance = start > from ? start - from : 0;
+	const uint64_t distance = offset_gaps_count(gaps, from, start);
 
-	if (distance < ORIGIN_GAP_MIN / 2)
+	if (distance < OFFSET_GAP_MIN / 2)
 		return distance;
 	return distance >= now->skipped &&
-		       distance - now->skipped < ORIGIN_GAP_MIN / 2
+		       distance - now->skipped < OFFSET_GAP_MIN / 2
 		   ? distance - now->skipped
 		   : UINT64_MAX;
 }

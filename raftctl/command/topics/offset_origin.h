@@ -13,8 +13,7 @@
 #define RAFTCTL_COMMAND_TOPICS_OFFSET_ORIGIN_H
 
 #include "raftctl/lib/client/client.h"
-
-#define ORIGIN_GAP_MIN UINT64_C(1000000000) /* offsets that a recovery skips */
+#include "raftctl/lib/wire/topic_part.h"
 
 struct offset_origin {
 	char cluster[CLIENT_CLUSTER_LEN_MAX + 1]; /* "": unknown */
@@ -40,8 +39,8 @@ bool origin_is_recreated(
  * Return the number of records that had the deleted offsets from `from` to just
  * before `start`, or UINT64_MAX if gaps make that number unknown.
  */
-uint64_t origin_count_lost(
-    const struct offset_origin *now, uint64_t from, uint64_t start);
+uint64_t origin_count_lost(const struct offset_origin *now,
+    const struct offset_gaps *, uint64_t from, uint64_t start);
 /* Move an offset that is valid in the history `now` into that history. */
 void origin_update(struct offset_origin *, const struct offset_origin *now);
 /* Append the line of a partition, unless its origin is unknown. */

@@ -3,6 +3,7 @@
  */
 #include "raftctl/command/topics/stream_tail.h"
 
+#include <bsd/stdlib.h> /* arc4random() before glibc 2.36 */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -39,9 +40,12 @@
 
 struct part {
 	uint64_t number, start, end;
+	uint32_t group; /* in the route; 0: the selected group */
 	/* Offset after the last readable record.  It is before `end` after a
 	 * recovery, and while a transaction is open. */
 	uint64_t stable;
+	uint64_t read_end; /* `stable` at the last read of records */
+	struct offset_gaps gaps;
 	uint64_t next;		     /* offset to read next */
 	struct offset_origin origin; /* of `next` */
 	/* A new reader begins with the records that exist at its first read.
@@ -50,7 +54,9 @@ struct part {
 	/* Skip compacted records until one has at least this time. */
 	uint64_t from_ms;
 	bool is_counted_back; /* `next` is from -n, not a stored position */
-	bool is_stored;	      /* the stored position had this partition */
+	bool is_stored;	      /* the stored position has this partition */
+	bool is_marked;	      /* this process has stored it, with tail.mark */
+	uint64_t stored;      /* the offset in that position */
 };
 
 struct tail {
@@ -59,7 +65,10 @@ struct tail {
 	struct watch watch; /* only runs handlers, and reports losses */
 	struct part *part;
 	size_t parts, part_cap;
+	/* With -p, the lines of the cursor file for other partitions. */
+	struct mp_buf other_offsets, other_origins;
 	uint64_t left;
+	char mark[17]; /* tells its positions from those of other processes */
 	/* the topic exists, even if the selected partition does not */
 	bool exists;
 	bool begun; /* a server has responded */
@@ -163,6 +172,28 @@ fail_bad_response(struct tail *t)
 	    "the response does not match the request");
 }
 
+/*
+ * Select the group with index i of those that the command reads, and set *group
+ * to its value in struct part.  Return false after the last one.
+ */
+static bool
+select_group_at(struct tail *t, unsigned i, uint32_t *group)
+{
+	struct topic_route *r = t->options->route;
+
+	if (r->layout.parts > 0 && t->options->partition == UINT64_MAX) {
+		if (i >= r->layout.groups)
+			return false;
+		*group = r->layout.group[i];
+	} else {
+		*group = route_group(r, t->options->partition);
+		if (i > 0 || (r->layout.parts > 0 && *group == 0))
+			return false;
+	}
+	route_select(r, *group);
+	return true;
+}
+
 /* ---- partitions -------------------------------------------------------- */
 
 static int
@@ -184,14 +215,22 @@ find_part(struct part *list, size_t count, uint64_t number)
 		   : bsearch(&key, list, count, sizeof(key), compare_parts);
 }
 
+static bool
+is_other_part(const struct tail *t, uint64_t partition)
+{
+	return t->options->partition != UINT64_MAX &&
+	       t->options->partition != partition;
+}
+
 static int
 add_part(struct tail *t, const struct part *p)
 {
 	struct part *more;
 
-	if (t->options->partition != UINT64_MAX &&
-	    t->options->partition != p->number)
+	if (is_other_part(t, p->number))
 		return -1;
+	if (route_group(t->options->route, p->number) != p->group)
+		return -1; /* Kafka clients read it from another group */
 	more = array_grow(t->part, &t->part_cap, t->parts + 1, sizeof(*more));
 	if (more == NULL)
 		return cli_fail(t->cli, WIRE_BUG, "out of memory");
@@ -200,12 +239,9 @@ add_part(struct tail *t, const struct part *p)
 	return -1;
 }
 
-/*
- * Read the partitions of the topic from a response.  Skip other topics, which
- * can appear because the server treats the name as a prefix.
- */
+/* Read the partitions of the topic from a response. */
 static int
-read_topics(struct tail *t, const struct client_answer *a)
+read_topics(struct tail *t, uint32_t group, const struct client_answer *a)
 {
 	struct mp_cur c = mp_cur(a->result.data, a->result.len), topics, parts;
 	uint32_t count, partitions;
@@ -231,9 +267,11 @@ read_topics(struct tail *t, const struct client_answer *a)
 			if (topic_part_read(&parts, &p) < 0)
 				return fail_bad_response(t);
 			status = add_part(t, &(struct part){.number = p.number,
+						 .group = group,
 						 .start = p.start,
 						 .end = p.end,
 						 .stable = p.stable,
+						 .gaps = p.gaps,
 						 .next = p.start,
 						 .owed_from = p.end});
 		}
@@ -250,7 +288,7 @@ query_parts(struct tail *t, bool is_brief, struct client_answer *a)
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, t->options->topic, strlen(t->options->topic));
 	mp_put_map(&b, 1 + is_brief);
-	mp_put_kv_u64(&b, "limit", 1); /* an exact match sorts first */
+	mp_put_kv_u64(&b, "exact", 1);
 	if (is_brief)
 		mp_put_kv_u64(&b, "brief", 1);
 	(void)call_with_retries(t, "stream.topics", &b, CLIENT_READ, a);
@@ -263,35 +301,64 @@ static int
 find_parts(struct tail *t)
 {
 	struct client_answer a;
-	int status;
+	uint32_t group;
+	int status = -1;
 
 	t->parts = 0;
-	/* A wide topic needs the brief form. */
-	if (query_parts(t, false, &a) == WIRE_TOO_LARGE) {
+	for (unsigned i = 0; status < 0 && select_group_at(t, i, &group); i++) {
+		/* A wide topic needs the brief form. */
+		if (query_parts(t, false, &a) == WIRE_TOO_LARGE) {
+			mp_buf_release(&a.result);
+			(void)query_parts(t, true, &a);
+		}
+		status = check_answer(t, &a);
+		if (status < 0)
+			status = read_topics(t, group, &a);
 		mp_buf_release(&a.result);
-		(void)query_parts(t, true, &a);
 	}
-	status = check_answer(t, &a);
-	if (status < 0)
-		status = read_topics(t, &a);
-	mp_buf_release(&a.result);
+	if (t->parts > 0)
+		qsort(t->part, t->parts, sizeof(*t->part), compare_parts);
 	return status;
 }
 
 /* ---- position --------------------------------------------------------- */
 
 static void
-set_next_offset(struct tail *t, uint64_t partition, uint64_t offset)
+set_next_offset(struct part *p, uint64_t offset)
 {
-	struct part *p = find_part(t->part, t->parts, partition);
-
-	t->has_position = true;
-	if (p == NULL)
-		return;
 	p->next = offset;
 	p->owed_from = p->from_ms = 0;
 	p->is_counted_back = false;
-	p->is_stored = true;
+}
+
+/* A partition in a stored position. */
+struct position {
+	uint64_t partition, offset;
+	struct mp_span mark;
+};
+
+static int
+resume_position(struct tail *t, const struct position *at)
+{
+	struct part *p = find_part(t->part, t->parts, at->partition);
+
+	t->has_position = true;
+	if (p != NULL) {
+		set_next_offset(p, at->offset);
+		p->stored = at->offset;
+		p->is_stored = true;
+	}
+	return -1;
+}
+
+static void
+put_offset_line(struct mp_buf *b, uint64_t partition, uint64_t offset)
+{
+	char line[48];
+	const int len = snprintf(
+	    line, sizeof(line), "%" PRIu64 " %" PRIu64 "\n", partition, offset);
+
+	mp_put_raw(b, line, (size_t)len);
 }
 
 static void
@@ -302,10 +369,14 @@ read_origins(struct tail *t, int fd)
 	uint64_t partition;
 
 	while (rest != NULL &&
-	       origin_parse_line(strsep(&rest, "\n"), &partition, &origin))
-		for (size_t i = 0; i < t->parts; i++)
-			if (t->part[i].number == partition)
-				t->part[i].origin = origin;
+	       origin_parse_line(strsep(&rest, "\n"), &partition, &origin)) {
+		struct part *p = find_part(t->part, t->parts, partition);
+
+		if (p != NULL)
+			p->origin = origin;
+		else if (is_other_part(t, partition))
+			origin_put_line(&t->other_origins, partition, &origin);
+	}
 	free(text);
 }
 
@@ -316,7 +387,7 @@ read_origins(struct tail *t, int fd)
 static int
 read_offsets_file(struct tail *t)
 {
-	uint64_t partition, offset;
+	struct position at = {.partition = 0};
 	FILE *f = fopen(t->options->cursor, "re");
 	int n = 2;
 
@@ -326,9 +397,14 @@ read_offsets_file(struct tail *t)
 		return cli_fail_file(
 		    t->cli, CLI_EXIT_INPUT, "open", t->options->cursor);
 	while (n == 2) {
-		n = fscanf(f, "%" SCNu64 " %" SCNu64, &partition, &offset);
-		if (n == 2)
-			set_next_offset(t, partition, offset);
+		/* Require a blank, so that the ID of an entry is refused. */
+		n = fscanf(
+		    f, "%" SCNu64 "%*[ \t]%" SCNu64, &at.partition, &at.offset);
+		if (n == 2 && is_other_part(t, at.partition))
+			put_offset_line(
+			    &t->other_offsets, at.partition, at.offset);
+		else if (n == 2)
+			(void)resume_position(t, &at);
 	}
 	read_origins(t, fileno(f));
 	fclose(f);
@@ -342,14 +418,14 @@ read_offsets_file(struct tail *t)
 static int
 write_offsets_file(struct tail *t)
 {
-	char line[48];
 	struct mp_buf text = {0}, origins = {0};
-	int status, len;
+	int status;
 
+	mp_put_raw(&text, t->other_offsets.data, t->other_offsets.len);
+	mp_put_raw(&origins, t->other_origins.data, t->other_origins.len);
+	text.failed |= t->other_offsets.failed || t->other_origins.failed;
 	for (size_t i = 0; i < t->parts; i++) {
-		len = snprintf(line, sizeof(line), "%" PRIu64 " %" PRIu64 "\n",
-		    t->part[i].number, t->part[i].next);
-		mp_put_raw(&text, line, (size_t)len);
+		put_offset_line(&text, t->part[i].number, t->part[i].next);
 		origin_put_line(
 		    &origins, t->part[i].number, &t->part[i].origin);
 	}
@@ -380,14 +456,19 @@ plan_renewal(struct tail *t, uint64_t after_ms)
 	t->renew_ns = boot_ns() + after_ms * 1000000;
 }
 
+typedef int position_cb(struct tail *, const struct position *);
+
+/* Pass the reader's positions in a group's own partitions to a callback. */
 static int
-parse_offsets(struct tail *t, const struct client_answer *a)
+parse_offsets(struct tail *t, uint32_t group, const struct client_answer *a,
+    position_cb *cb)
 {
 	struct mp_cur c = mp_cur(a->result.data, a->result.len), readers, list;
-	uint64_t partition, offset;
-	uint32_t count, positions, five;
+	uint32_t count, positions, fields;
 	struct mp_span topic;
+	struct position at;
 	struct mp_map m;
+	int status = -1;
 
 	if (mp_read_mapping(&c, &m) < 0 ||
 	    mp_get(&m, "readers", &readers) < 0 ||
@@ -399,32 +480,30 @@ parse_offsets(struct tail *t, const struct client_answer *a)
 	    mp_get(&m, "positions", &list) < 0 ||
 	    mp_read_array(&list, &positions) < 0)
 		return fail_bad_response(t);
-	while (positions-- > 0) {
-		if (mp_read_array(&list, &five) < 0 || five < 3 ||
+	while (status < 0 && positions-- > 0) {
+		if (mp_read_array(&list, &fields) < 0 || fields < 4 ||
 		    mp_read_bytes(&list, &topic) < 0 ||
-		    mp_read_u64(&list, &partition) < 0 ||
-		    mp_read_u64(&list, &offset) < 0)
+		    mp_read_u64(&list, &at.partition) < 0 ||
+		    mp_read_u64(&list, &at.offset) < 0 ||
+		    mp_read_bytes(&list, &at.mark) < 0)
 			return fail_bad_response(t);
-		for (; five > 3; five--)
+		for (; fields > 4; fields--)
 			(void)mp_skip(&list);
-		if (!mp_span_eq(topic, t->options->topic))
-			continue;
-		set_next_offset(t, partition, offset);
-		/* The reported age omits the time since the last write. */
-		plan_renewal(t, 0);
+		if (mp_span_eq(topic, t->options->topic) &&
+		    !is_other_part(t, at.partition) &&
+		    route_group(t->options->route, at.partition) == group)
+			status = cb(t, &at);
 	}
-	return -1;
+	return status;
 }
 
 static int
-read_reader_offsets(struct tail *t)
+query_offsets(struct tail *t, uint32_t group, position_cb *cb)
 {
+	struct mp_buf b = {0}, name = {0};
 	struct client_answer a;
-	struct mp_buf b, name;
 	int status;
 
-	mp_buf_init(&b);
-	mp_buf_init(&name);
 	put_reader_name(&name, t);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, name.data, name.len);
@@ -432,46 +511,120 @@ read_reader_offsets(struct tail *t)
 	mp_buf_release(&name);
 	status = call_stream(t, "stream.positions", &b, &a);
 	if (status < 0)
-		status = parse_offsets(t, &a);
+		status = parse_offsets(t, group, &a, cb);
 	mp_buf_release(&a.result);
 	return status;
 }
 
-static void
-put_commit(struct mp_buf *b, const struct tail *t)
+static int
+read_reader_offsets(struct tail *t)
 {
-	struct mp_buf name = {0};
+	uint32_t group;
+	int status = -1;
 
+	for (unsigned i = 0; status < 0 && select_group_at(t, i, &group); i++)
+		status = query_offsets(t, group, resume_position);
+	/* The reported age omits the time since the last write. */
+	if (t->has_position)
+		plan_renewal(t, 0);
+	return status;
+}
+
+/*
+ * Fail if another process has advanced a position.  A commit has no condition,
+ * so two processes can store the same offset; the mark then shows the last one.
+ * A position that has moved back, as after a restore, is no conflict.
+ */
+static int
+check_position(struct tail *t, const struct position *at)
+{
+	const struct part *p = find_part(t->part, t->parts, at->partition);
+
+	if (p == NULL || mp_span_eq(at->mark, t->mark))
+		return -1;
+	if (p->is_stored && at->offset <= p->stored &&
+	    (at->offset < p->stored || !p->is_marked || at->mark.len == 0))
+		return -1;
+	return watch_fail_shared(&t->watch, t->options->reader);
+}
+
+static bool
+has_moved(const struct part *p)
+{
+	return !p->is_stored || p->next != p->stored;
+}
+
+/* Write a commit of the partitions that have moved, or of all in the group. */
+static uint32_t
+put_commit(struct mp_buf *b, const struct tail *t, uint32_t group, bool is_all)
+{
+	struct mp_buf name = {0}, list = {0};
+	uint32_t count = 0;
+
+	for (const struct part *p = t->part; p < t->part + t->parts; p++) {
+		const bool is_marked = p->is_marked || has_moved(p);
+
+		if (p->group != group || !(is_all || has_moved(p)))
+			continue;
+		mp_put_array(&list, 4);
+		mp_put_bin(&list, t->options->topic, strlen(t->options->topic));
+		mp_put_u64(&list, p->number);
+		mp_put_u64(&list, p->next);
+		mp_put_bin(&list, t->mark, is_marked ? strlen(t->mark) : 0);
+		count++;
+	}
 	put_reader_name(&name, t);
 	mp_put_array(b, 3);
 	mp_put_bin(b, name.data, name.len);
-	mp_buf_release(&name);
-	mp_put_array(b, (uint32_t)t->parts);
-	for (size_t i = 0; i < t->parts; i++) {
-		mp_put_array(b, 4);
-		mp_put_bin(b, t->options->topic, strlen(t->options->topic));
-		mp_put_u64(b, t->part[i].number);
-		mp_put_u64(b, t->part[i].next);
-		mp_put_bin(b, "", 0);
-	}
+	mp_put_array(b, count);
+	mp_put_raw(b, list.data, list.len);
 	mp_put_map(b, 0);
+	b->failed |= name.failed || list.failed;
+	mp_buf_release(&name);
+	mp_buf_release(&list);
+	return count;
+}
+
+static void
+note_commit(struct tail *t, uint32_t group)
+{
+	for (struct part *p = t->part; p < t->part + t->parts; p++)
+		if (p->group == group && has_moved(p)) {
+			p->stored = p->next;
+			p->is_stored = p->is_marked = true;
+		}
+}
+
+static int
+commit_offsets(struct tail *t, uint32_t group)
+{
+	struct client_answer a = {.status = WIRE_OK};
+	struct mp_buf b = {0};
+	int status = -1;
+
+	if (put_commit(&b, t, group, false) > 0) {
+		status = query_offsets(t, group, check_position);
+		/* Retries are safe, because a commit is idempotent. */
+		if (status < 0 && call_with_retries(t, "stream.commit", &b,
+				      CLIENT_SESSION, &a) != WIRE_OK)
+			status = cli_error(t->cli, &a.error);
+	}
+	if (status < 0)
+		note_commit(t, group);
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+	return status;
 }
 
 static int
 write_reader_offsets(struct tail *t)
 {
-	struct client_answer a;
-	struct mp_buf b = {0};
+	uint32_t group;
 	int status = -1;
 
-	put_commit(&b, t);
-	/* Retries are safe, because writing a position is idempotent. */
-	if (call_with_retries(t, "stream.commit", &b, CLIENT_SESSION, &a) !=
-	    WIRE_OK)
-		status = cli_error(t->cli, &a.error);
+	for (unsigned i = 0; status < 0 && select_group_at(t, i, &group); i++)
+		status = commit_offsets(t, group);
 	plan_renewal(t, RENEW_MS);
-	mp_buf_release(&b);
-	mp_buf_release(&a.result);
 	return status;
 }
 
@@ -479,16 +632,23 @@ write_reader_offsets(struct tail *t)
 static void
 renew_reader_offsets(struct tail *t)
 {
-	struct client_answer a;
-	struct mp_buf b = {0};
+	uint32_t group;
 
-	put_commit(&b, t);
-	cli_restart_timeout(t->cli);
-	(void)cli_try_call(
-	    t->cli, "stream.commit", &b, CLIENT_SESSION, UINT32_MAX, &a);
-	plan_renewal(t, a.status == WIRE_OK ? RENEW_MS : RENEW_AGAIN_MS);
-	mp_buf_release(&b);
-	mp_buf_release(&a.result);
+	plan_renewal(t, RENEW_MS);
+	for (unsigned i = 0; select_group_at(t, i, &group); i++) {
+		struct client_answer a = {.status = WIRE_OK};
+		struct mp_buf b = {0};
+
+		cli_restart_timeout(t->cli);
+		if (put_commit(&b, t, group, true) > 0 &&
+		    cli_try_call(t->cli, "stream.commit", &b, CLIENT_SESSION,
+			UINT32_MAX, &a) != WIRE_OK)
+			plan_renewal(t, RENEW_AGAIN_MS);
+		else
+			note_commit(t, group);
+		mp_buf_release(&b);
+		mp_buf_release(&a.result);
+	}
 }
 
 static int
@@ -548,6 +708,7 @@ find_offset_at(struct tail *t, struct part *p, uint64_t ms)
 	mp_put_u64(&b, ms);
 	p->from_ms = ms;
 	mp_put_map(&b, 0);
+	route_select(t->options->route, p->group);
 	status = call_stream(t, "stream.find", &b, &a);
 	c = mp_cur(a.result.data, a.result.len);
 	if (status < 0 && (mp_read_mapping(&c, &m) < 0 ||
@@ -587,7 +748,7 @@ set_first_offsets(struct tail *t)
 		    t->options->from);
 	ms = point_in_time_ms(&from, from.is_age ? server_time_ms(t) : 0);
 	if (ms >= YEAR_10000_MS)
-		cli_warn(t->cli,
+		return cli_usage(t->cli,
 		    "--from is thousands of years away: the number after '@' "
 		    "means seconds, not milliseconds");
 	for (size_t i = 0; i < t->parts && status < 0; i++)
@@ -616,6 +777,7 @@ find_batch(struct tail *t, const struct part *p, uint64_t offset,
 	int status;
 
 	put_batch_query(&b, t, p, offset);
+	route_select(t->options->route, p->group);
 	status = call_stream(t, "stream.read", &b, &a);
 	*found = found_batch_parse(&a, p->next);
 	mp_buf_release(&a.result);
@@ -634,7 +796,7 @@ move_before_gaps(struct tail *t, struct part *p)
 	int status = -1;
 
 	for (uint64_t last = p->stable;
-	     status < 0 && last - p->start > ORIGIN_GAP_MIN;) {
+	     status < 0 && last - p->start > OFFSET_GAP_MIN;) {
 		uint64_t low = p->start;
 
 		status = find_batch(t, p, p->next, &found);
@@ -650,7 +812,7 @@ move_before_gaps(struct tail *t, struct part *p)
 			else
 				low = middle + 1;
 		}
-		if (end - last < ORIGIN_GAP_MIN) /* only compacted */
+		if (end - last < OFFSET_GAP_MIN) /* only compacted */
 			break;
 		p->next = last - MIN(end - p->next, last - p->start);
 	}
@@ -668,7 +830,7 @@ add_later_parts(struct tail *t)
 		return;
 	for (size_t i = 0; i < t->parts; i++)
 		if (!t->part[i].is_stored)
-			set_next_offset(t, t->part[i].number, 0);
+			set_next_offset(&t->part[i], 0);
 }
 
 static int
@@ -720,7 +882,7 @@ skip_deleted(struct tail *t, struct part *p, const struct offset_origin *now)
 {
 	const char *topic = t->options->topic;
 	const uint64_t from = MAX(p->next, p->owed_from);
-	const uint64_t count = origin_count_lost(now, from, p->start);
+	const uint64_t count = origin_count_lost(now, &p->gaps, from, p->start);
 	char where[96];
 	int status = -1;
 
@@ -738,6 +900,23 @@ skip_deleted(struct tail *t, struct part *p, const struct offset_origin *now)
 	return -1;
 }
 
+/* Report the unread records before `end` in a topic that was deleted. */
+static int
+leave_deleted_part(struct tail *t, const struct part *p, uint64_t end)
+{
+	const char *topic = t->options->topic;
+	const uint64_t count =
+	    origin_count_lost(&p->origin, &p->gaps, p->next, end);
+	char where[64];
+
+	if (count == 0)
+		return -1;
+	(void)snprintf(where, sizeof(where),
+	    "or more: partition %" PRIu64 " was deleted", p->number);
+	return watch_report_deleted(
+	    &t->watch, mp_span(topic, strlen(topic)), count, where);
+}
+
 /*
  * Start a partition again at its oldest record.  If the topic was created
  * again, the reader has read none of the deleted records before that one.
@@ -745,8 +924,14 @@ skip_deleted(struct tail *t, struct part *p, const struct offset_origin *now)
 static int
 restart_part(struct tail *t, struct part *p, const struct offset_origin *now)
 {
-	p->next = origin_is_recreated(&p->origin, now) ? 0 : p->start;
-	p->owed_from = 0;
+	const bool is_recreated = origin_is_recreated(&p->origin, now);
+	const int status =
+	    is_recreated ? leave_deleted_part(t, p, p->read_end) : -1;
+
+	if (status >= 0)
+		return status;
+	p->next = is_recreated ? 0 : p->start;
+	p->owed_from = p->read_end = 0;
 	return skip_deleted(t, p, now);
 }
 
@@ -771,23 +956,6 @@ move_into_range(struct tail *t, struct part *p)
 	return p->next > p->end || origin_is_recreated(&p->origin, &b.origin)
 		   ? restart_part(t, p, &b.origin)
 		   : skip_deleted(t, p, &b.origin);
-}
-
-/* Report the records that were still unread when their topic was deleted. */
-static int
-leave_deleted_part(struct tail *t, const struct part *p)
-{
-	const char *topic = t->options->topic;
-	const uint64_t count =
-	    origin_count_lost(&p->origin, p->next, MIN(p->stable, p->end));
-	char where[64];
-
-	if (count == 0)
-		return -1;
-	(void)snprintf(where, sizeof(where),
-	    "or more: partition %" PRIu64 " was deleted", p->number);
-	return watch_report_deleted(
-	    &t->watch, mp_span(topic, strlen(topic)), count, where);
 }
 
 /* ---- other histories --------------------------------------------------- */
@@ -929,6 +1097,7 @@ find_origin_time(struct tail *t, struct part *p)
 	struct mp_buf b = {0};
 
 	put_batch_query(&b, t, p, p->next - 1);
+	route_select(t->options->route, p->group);
 	cli_restart_timeout(t->cli);
 	(void)cli_try_call(t->cli, "stream.read", &b, CLIENT_READ | CLIENT_ONCE,
 	    UINT32_MAX, &a);
@@ -1163,6 +1332,7 @@ read_part(struct tail *t, struct part *p, uint64_t wait_ms, bool *any)
 	mp_put_u64(&b, offset);
 	mp_put_map(&b, 1);
 	mp_put_kv_u64(&b, "wait", wait_ms);
+	route_select(t->options->route, p->group);
 	status = call_stream(t, "stream.read", &b, &a);
 	if (t->is_discarded) {
 		mp_buf_release(&a.result);
@@ -1180,7 +1350,7 @@ read_part(struct tail *t, struct part *p, uint64_t wait_ms, bool *any)
 		    origin_of_result(&m, a.cluster);
 
 		status = enter_history(t, p, &now);
-		p->stable = p->end;
+		p->stable = p->read_end = p->end;
 		p->owed_from = 0;
 	}
 	*any |= count > 0 || p->next != offset;
@@ -1211,9 +1381,11 @@ keep_position(struct part *p, const struct part *old)
 
 	if (old != NULL)
 		kept = *old;
+	kept.group = p->group;
 	kept.start = p->start;
 	kept.end = p->end;
 	kept.stable = p->stable;
+	kept.gaps = p->gaps;
 	*p = kept;
 }
 
@@ -1238,7 +1410,7 @@ update_parts(struct tail *t)
 	}
 	for (size_t k = 0; k < parts; k++)
 		if (find_part(t->part, t->parts, before[k].number) == NULL &&
-		    leave_deleted_part(t, &before[k]) >= 0)
+		    leave_deleted_part(t, &before[k], before[k].stable) >= 0)
 			status = loss;
 	for (size_t i = 0; i < t->parts && (status < 0 || status == loss);
 	     i++) {
@@ -1265,8 +1437,10 @@ read_parts(struct tail *t)
 		any = false;
 		if (t->options->handler == NULL && !output_is_read())
 			return 0;
-		if (t->options->follow && !had)
+		if (t->options->follow && !had) {
+			route_refresh(t->options->route);
 			status = update_parts(t);
+		}
 		for (size_t i = 0; i < t->parts && status < 0; i++) {
 			struct part *p = &t->part[i];
 			uint64_t wait_ms = t->options->follow && !had && !any &&
@@ -1350,7 +1524,9 @@ tail_stream(const struct stream_tail_options *options)
 		.write_input = watch_write_value}};
 	int status = find_parts(&t);
 
-	if (status < 0)
+	(void)snprintf(t.mark, sizeof(t.mark), "%08" PRIx32 "%08" PRIx32,
+	    arc4random(), arc4random());
+	if (status < 0 && options->route->layout.parts == 0)
 		status = check_kafka_group(&t);
 	if (status < 0)
 		status = check_partition(&t);
@@ -1365,6 +1541,8 @@ tail_stream(const struct stream_tail_options *options)
 	if (status < 0)
 		status = read_parts(&t);
 	free(t.part);
+	mp_buf_release(&t.other_offsets);
+	mp_buf_release(&t.other_origins);
 	watch_raise_signal(&t.watch);
 	return status < 0 ? 0 : status;
 }

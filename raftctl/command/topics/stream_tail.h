@@ -8,10 +8,12 @@
 #define RAFTCTL_COMMAND_TOPICS_STREAM_TAIL_H
 
 #include "raftctl/cli/cli.h"
+#include "raftctl/command/topics/topic_route.h"
 
 struct stream_tail_options {
 	struct cli *cli;
 	const char *topic;
+	struct topic_route *route; /* the groups to read, if -g selects none */
 	/* The position is stored on the servers under the name `reader`, or in
 	 * the file `cursor`.  Each is NULL if not used. */
 	const char *reader, *cursor;

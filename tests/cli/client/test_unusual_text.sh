@@ -20,7 +20,7 @@ raftctl group add --streams logs >/dev/null
 raftctl -g logs append events deployed
 ms=$(raftctl -g logs tail -j events | jq .time)
 like "milliseconds cause a warning" \
-    "$(raftctl -g logs tail --from "@$ms" events 2>&1)" '*not milliseconds'
+    "$(raftctl -g logs tail --from "@$ms" events 2>&1)" '*not milliseconds*'
 is "seconds select the record" \
     "$(raftctl -g logs tail --from "@$((ms / 1000))" events 2>&1)" deployed
 

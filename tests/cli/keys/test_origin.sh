@@ -154,7 +154,7 @@ stop
 
 # ---- a restore
 
-raftsnap restore backup restored -m "1=unix:$T/p" >out 2>>log
+raftsnap restore --reuse-offsets backup restored -m "1=unix:$T/p" >out 2>>log
 serve restored/1
 seq 3 | logs append clicks
 ctl append log after
@@ -190,6 +190,12 @@ must_fail "tail does not skip the entries of another backup" 75 \
     ctl tail --cursor lost.entry log
 like "a resync warns that it skips them" "$(resync)" "*may be unread"
 is "it warns only once" "$(ctl tail --cursor lost.entry log 2>&1)" ""
+seq 2 | logs append clicks
+logs topic set --keep 1ms clicks
+has_expired() { [ -z "$(logs tail --all clicks)" ]; }
+wait_for 60 has_expired
+like "the gap of a restore does not count as lost records" "$(from saved)" \
+    "*: 4 records *"
 ctl tail --reader idle log >out
 follow idle --explain tail -f --reader idle --count 1 log
 wait_for 60 has_line idle.err watch
