@@ -3,7 +3,9 @@
  */
 #include <errno.h>
 #include <getopt.h>
+#include <inttypes.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -12,14 +14,17 @@
 #include "raftctl/command/process/coprocess.h"
 #include "raftctl/command/topics/commands.h"
 #include "raftctl/command/topics/replicated_program.h"
+#include "raftctl/command/topics/topic_route.h"
 #include "raftctl/lib/program/child.h"
 
 const struct program_option cmd_replicate_options[] = {
     {"cursor", 0, "FILE", "save the read position in FILE and resume from it"},
     {"id", 0, NULL, "prefix each question with its ID and a space"},
+    {"on-compacted", 0, "fail|resync",
+	"if questions were deleted, exit or continue"},
     {0},
 };
-enum { CURSOR, ID };
+enum { CURSOR, ID, ON_COMPACTED };
 
 /*
  * Number of recent questions that a replica keeps in memory.  No client waits
@@ -28,7 +33,8 @@ enum { CURSOR, ID };
 #define QUESTIONS_MAX 4096u
 /* largest number of unanswered questions sent to the program */
 #define AHEAD_MAX 1024u
-#define WRITE_OPS_MAX 128u /* largest number of answers in a transaction */
+/* largest number of answers in a transaction, which also has the count */
+#define WRITE_OPS_MAX 127u
 #define WRITE_BYTES_MAX (512u * 1024)
 #define LEASE_KEYS_MAX 4096u
 /* shortest time between two writes of answers while questions keep arriving */
@@ -54,6 +60,7 @@ struct question {
 
 struct replica {
 	struct watch watch; /* must be the first member */
+	const char *topic;
 	char **argv;
 	struct coproc program;
 	bool with_id;
@@ -71,6 +78,10 @@ struct replica {
 	uint64_t lease, lease_keys;
 	struct timespec leased_at, wrote_at, answered_at;
 	bool has_warned;
+	/* The stored count of questions; "": it was checked, or is missing. */
+	char counted_id[ENTRY_ID_LEN + 1];
+	uint64_t counted;
+	char count_key[WIRE_KEY_LEN_MAX + sizeof(REPLICA_COUNT)];
 };
 
 static struct question *
@@ -103,6 +114,65 @@ find_question(struct replica *r, const char *id, uint64_t *i)
 			to = middle;
 	}
 	return false;
+}
+
+/* ---- the count of questions ------------------------------------------- */
+
+static int
+read_count(struct replica *r)
+{
+	char text[ENTRY_ID_LEN + 24] = "";
+	struct client_answer a;
+	struct mp_span value;
+	struct mp_cur c;
+	struct mp_map m;
+
+	(void)snprintf(r->count_key, sizeof(r->count_key), "%s" REPLICA_COUNT,
+	    r->watch.key);
+	if (cli_try_get(r->watch.cli, r->count_key, UINT32_MAX, &a) != WIRE_OK)
+		return cli_error(r->watch.cli, &a.error);
+	c = mp_cur(a.result.data, a.result.len);
+	if (mp_read_mapping(&c, &m) == 0 &&
+	    mp_get_bytes(&m, "value", &value, sizeof(text) - 1) == 0 &&
+	    value.len > ENTRY_ID_LEN)
+		memcpy(text, value.p, value.len);
+	memcpy(r->counted_id, text, ENTRY_ID_LEN);
+	r->counted = strtoull(text + ENTRY_ID_LEN, NULL, 10);
+	mp_buf_release(&a.result);
+	return -1;
+}
+
+/* Compare the stored count, once all questions up to its ID were read. */
+static int
+check_count(struct replica *r)
+{
+	const struct watch *w = &r->watch;
+	const bool is_short = r->counted_id[0] != '\0' && !w->has_resumed &&
+			      r->asked < r->counted;
+
+	r->counted_id[0] = '\0';
+	if (!is_short)
+		return -1;
+	return watch_report_deleted(w, mp_span(w->key, strlen(w->key) - 1),
+	    r->counted - r->asked, "the program would miss these questions");
+}
+
+/* Append the operation that stores the count, and return 1; or return 0. */
+static uint32_t
+put_count(struct replica *r, struct mp_buf *b)
+{
+	char text[ENTRY_ID_LEN + 24];
+
+	if (r->watch.has_resumed || r->counted_id[0] != '\0')
+		return 0;
+	(void)snprintf(text, sizeof(text), "%s %" PRIu64,
+	    question_at(r, r->asked - 1)->id, r->asked);
+	mp_put_map(b, 1);
+	mp_put_str(b, "put");
+	mp_put_map(b, 2);
+	mp_put_kv_bin(b, "key", r->count_key, strlen(r->count_key));
+	mp_put_kv_bin(b, "value", text, strlen(text));
+	return 1;
 }
 
 /* ---- answers of the program ------------------------------------------- */
@@ -288,6 +358,9 @@ write_next_answers(
 	mp_buf_init(&b);
 	n = collect_answers(r, &operations, end);
 	if (n > 0) {
+		/* A single answer may have to fill the whole transaction. */
+		if (r->batch_max > 1)
+			n += put_count(r, &operations);
 		mp_put_array(&b, 2);
 		mp_put_map(&b, 1);
 		mp_put_str(&b, "then");
@@ -379,12 +452,16 @@ static int
 handle_question(struct watch *w, json_t *event)
 {
 	struct replica *r = (struct replica *)w;
+	char id[ENTRY_ID_LEN + 1];
 	struct mp_span line;
 	struct question *q;
 	int error, status;
 
 	if (json_is_null(json_object_get(event, "key")))
-		return -1;
+		return w->synced ? check_count(r) : -1;
+	if (strcmp(watch_entry_id(w, id), r->counted_id) > 0 &&
+	    (status = check_count(r)) >= 0)
+		return status;
 	line = watch_get_bytes(w, "value");
 	if (memchr(line.p, '\n', line.len) != NULL)
 		return -1;
@@ -393,7 +470,7 @@ handle_question(struct watch *w, json_t *event)
 	q = question_at(r, r->asked);
 	free(q->answer);
 	*q = (struct question){.is_stored = !w->synced};
-	(void)watch_entry_id(w, q->id);
+	memcpy(q->id, id, sizeof(id));
 	r->asked++;
 	error = coproc_write_line(
 	    &r->program, r->with_id ? q->id : "", line.p, line.len);
@@ -510,6 +587,20 @@ catch_termination(struct coproc *program)
 			(void)sigaction(ends[i], &sa, NULL);
 }
 
+/* Refuse a Kafka topic, because its records are not in group 1. */
+static int
+check_group(struct replica *r)
+{
+	struct topic_route route = {.cli = r->watch.cli, .topic = r->topic};
+	struct client_answer a;
+	enum wire_status st = route_find(&route, 0, &a);
+
+	if (route.layout.parts > 0)
+		st = route_refuse(&route, &a);
+	route_release(&route);
+	return st == WIRE_OK ? -1 : cli_error(r->watch.cli, &a.error);
+}
+
 static int
 run_replica(struct replica *r)
 {
@@ -521,7 +612,11 @@ run_replica(struct replica *r)
 		return error == -ENOENT ? 127 : 126;
 	}
 	catch_termination(&r->program);
-	status = watch_run(&r->watch);
+	status = check_group(r);
+	if (status < 0)
+		status = read_count(r);
+	if (status < 0)
+		status = watch_run(&r->watch);
 	if (r->program.pid != 0) {
 		/* The program may still be working, but its results are not
 		 * needed. */
@@ -555,11 +650,14 @@ cmd_replicate(struct cli *cli, int argc, char **argv)
 	while ((option = cli_next_option(cli, argc, argv)) >= 0) {
 		if (option == CURSOR)
 			r->watch.cursor = optarg;
-		else
+		else if (option == ID)
 			r->with_id = true;
+		else if ((cli->status = watch_parse_on_compacted(
+			      &r->watch, optarg)) >= 0)
+			break;
 	}
 	mp_buf_init(&key);
-	if (option == CLI_EXIT) {
+	if (option != CLI_OPERANDS) {
 		status = cli->status;
 	} else if (argc - optind < 3 || strcmp(argv[optind + 1], "--") != 0) {
 		status = cli_usage(
@@ -568,6 +666,7 @@ cmd_replicate(struct cli *cli, int argc, char **argv)
 		mp_put_raw(&key, argv[optind], strlen(argv[optind]));
 		mp_put_raw(&key, "/", 2);
 		r->watch.key = (const char *)key.data;
+		r->topic = argv[optind];
 		r->argv = argv + optind + 2;
 		status = run_replica(r);
 	}

@@ -4,6 +4,7 @@
 #include "raftctl/command/topics/key_topics.h"
 
 #include "raftctl/command/keys/watch_changes.h"
+#include "raftctl/command/topics/replicated_program.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/wire/job_keys.h"
 
@@ -59,6 +60,11 @@ is_wanted(const struct pass *p, struct mp_span key, struct mp_span value)
 	if (p->wants_positions)
 		return is_id(value) && memchr(key.p + p->prefix.len, '/',
 					   key.len - p->prefix.len) == NULL;
+	/* The count of a replicated program belongs to the deleted entries. */
+	if (p->cb == NULL &&
+	    mp_span_eq(mp_span(key.p + p->prefix.len, key.len - p->prefix.len),
+		REPLICA_COUNT))
+		return true;
 	return topic.len > 0 &&
 	       (p->topic.len == 0 || topic.len == p->topic.len);
 }

@@ -9,6 +9,7 @@
  *	TOPIC/ID	a question
  *	TOPIC/=ID	"=" followed by the answer, or "?" if a client is
  *			waiting for the answer
+ *	TOPIC/=count	"ID N": there were N questions up to this ID
  *
  * The replicas do not elect a writer.  Each replica stops writing answers when
  * it sees that another replica was faster.  If a client has waited for some
@@ -16,6 +17,9 @@
  * writing answers, until it sees again that another replica was faster.
  * Writing the same answer twice does no harm.  Each replica compares all stored
  * answers with the output of its own program.
+ *
+ * A replica that has read all questions stores their count with its answers.  A
+ * later replica that finds fewer would compute another state, and exits.
  */
 #ifndef RAFTCTL_COMMAND_TOPICS_REPLICATED_PROGRAM_H
 #define RAFTCTL_COMMAND_TOPICS_REPLICATED_PROGRAM_H
@@ -24,6 +28,7 @@
 
 #define REPLICA_ANSWER '='
 #define REPLICA_WANTED '?'
+#define REPLICA_COUNT "=count"
 /* an answer is kept for 50% to 100% of this time */
 #define REPLICA_ANSWER_MS 30000
 

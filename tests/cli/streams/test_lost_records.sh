@@ -59,6 +59,12 @@ like "a loss counts in a partition that was empty, and in a new one" \
     "$(run -g logs tail --reader early wide)" \
     "*: 1 record *partition 0*: 2 records *partition 1* =75 "
 
+for p in 0 1; do logs tail -p $p --cursor parts wide; done >out
+is "tail -p keeps the other partitions of a cursor" \
+    "$(run -g logs tail --cursor parts wide)" "=0 "
+must_fail "--from refuses a time in milliseconds" 64 \
+    logs tail --from @1800000000000 wide
+
 raftctl topic rm web
 seq 20 | logs append web
 trim web 0 15
@@ -80,4 +86,79 @@ wait $reader
 is "tail -f ends when retention overtakes it" $? 75
 like "it names the first record that it has not printed" "$(cat busy.err)" \
     "*offsets $(($(wc -l <busy.out) + 1)) to *"
+
+# One read returns at most half of these records.
+for _ in 1 2; do seq -f %0999g 1500 | logs append doomed; done
+logs tail --all doomed >pipe 2>doomed.err &
+reader=$!
+exec 3<pipe
+read -r _ <&3
+raftctl topic rm doomed
+cat <&3 >doomed.out
+wait $reader
+like "a reader reports the deletion of its topic" "$? $(cat doomed.err)" \
+    "75 *: $((2999 - $(wc -l <doomed.out))) records *"
+
+# ---- topics of a key-value group --------------------------------------------
+
+ids() { raftctl tail -j --all "$1" | jq -r .id; } # TOPIC
+drop() { ids "$1" | sed -n "$2s|^|$1/|p" | xargs raftctl del; } # TOPIC LINES
+for n in 1 2 3 4 5; do raftctl append mail $n; done
+raftctl tail --reader slow --count 1 mail >out
+raftctl tail --cursor entry --count 1 mail >out
+raftctl tail --reader fast --count 4 mail >out
+second=$(ids mail | sed -n 2p)
+drop mail 1,4 >out
+for position in "--reader slow" "--cursor entry" "--from $second"; do
+	# shellcheck disable=SC2086 # split the option
+	set -- tail $position
+	like "tail $2 counts deleted entries" "$(run "$@" mail)" \
+	    "raftctl: 3 records * =75 "
+	like "a resync continues with the next entry" \
+	    "$(run "$@" --on-compacted resync mail)" "*: 3 records *) 5 =0 "
+done
+is "a reader that had read the deleted entries continues" \
+    "$(run tail --reader fast mail)" "5 =0 "
+raftctl append --ttl 1ms mail 6
+drop mail 1 >out
+is_empty() { [ -z "$(ids mail)" ]; }
+wait_for 30 is_empty
+like "an expired entry is lost, too" \
+    "$(run tail --reader fast --on-compacted resync mail)" "*: 1 record * =0 "
+is "it is reported once" "$(run tail --reader fast mail)" "=0 "
+
+# ---- replicated programs ----------------------------------------------------
+
+# shellcheck disable=SC2016
+sum='while read -r n; do echo $((sum += n)); done'
+ask() { # QUESTION OPTION...: start a replica, ask it, and stop it
+	question=$1
+	shift
+	raftctl replicate "$@" sums -- sh -c "$sum" 2>>replica.err &
+	replica=$!
+	raftctl ask sums "$question"
+	kill $replica
+	wait $replica 2>/dev/null
+}
+is "a restarted replica has its state" "$(ask 4) $(ask 3)" "4 7"
+drop sums 1 >out
+must_fail "replicate refuses to miss a question" 75 \
+    timeout 30 raftctl replicate sums -- sh -c "$sum"
+raftctl del --prefix sums/=0 >out # the answers, which expire soon
+is "a resync accepts the loss for good" \
+    "$(ask 0 --on-compacted resync) $(ask 1)" "3 4"
+raftctl topic rm sums
+is "topic rm resets the program" "$(ask 2)" 2
+
+# ---- two processes with one reader ------------------------------------------
+
+# The handler of the first entry runs a second process.
+for group in 1 logs; do
+	set -- -g $group tail --reader w twice
+	seq 3 | raftctl -g $group append twice
+	like "in group $group, one of two processes with a reader stops" \
+	    "$(run "$@" -- sh -c 'cat && raftctl "$@"' - "$@")" \
+	    "1 1 2 3 raftctl: another process has advanced reader 'w'* =75 "
+	is "the position stays that of the other one" "$(run "$@")" "=0 "
+done
 end
