@@ -475,10 +475,18 @@ records_equal(const struct image_record *a, const struct image_record *b)
 	       memcmp(a->value, b->value, a->value_len) == 0;
 }
 
-static void
-print_change(const char *change, const struct image_record *r)
+/* Begin a line of diff.  `group` is 0 unless several groups are compared. */
+static json_t *
+change_json(const char *change, uint32_t group)
 {
-	json_t *o = json_pack("{s:s}", "change", change);
+	return json_pack("{s:s,s:o*}", "change", change, "group",
+	    group != 0 ? json_integer(group) : NULL);
+}
+
+static void
+print_change(const char *change, uint32_t group, const struct image_record *r)
+{
+	json_t *o = change_json(change, group);
 
 	json_put_bytes(o, "key", r->key, r->key_len);
 	json_print(o);
@@ -486,7 +494,7 @@ print_change(const char *change, const struct image_record *r)
 
 /* Compare the records of two open snapshots.  Return true if they differ. */
 static bool
-differ_in_records(struct source *a, struct source *b)
+differ_in_records(struct source *a, struct source *b, uint32_t group)
 {
 	bool differ = false;
 
@@ -502,7 +510,7 @@ differ_in_records(struct source *a, struct source *b)
 			print_change(c < 0   ? "removed"
 				     : c > 0 ? "added"
 					     : "changed",
-			    c > 0 ? &b->rec : &a->rec);
+			    group, c > 0 ? &b->rec : &a->rec);
 		if (c <= 0)
 			(void)source_next(a);
 		if (c >= 0)
@@ -512,63 +520,133 @@ differ_in_records(struct source *a, struct source *b)
 }
 
 static bool
-differ_in_tables(const struct image *a, const struct image *b)
+differ_in_tables(const struct image *a, const struct image *b, uint32_t group)
 {
 	bool differ = false;
 
 	for (int i = 0; i < IMAGE_TABLES; i++) {
+		json_t *o;
+
 		if (a->table[i].items == 0 && b->table[i].items == 0)
 			continue;
 		if (memcmp(a->table[i].hash, b->table[i].hash,
 			sizeof(a->table[i].hash)) == 0)
 			continue;
-		json_print(json_pack("{s:s,s:s}", "change", "changed", "table",
-		    image_table_name[i]));
+		o = change_json("changed", group);
+		(void)json_object_set_new(
+		    o, "table", json_string(image_table_name[i]));
+		json_print(o);
 		differ = true;
 	}
 	return differ;
 }
 
+/* Compare the current snapshots of two inputs.  Return an exit status. */
+static int
+diff_stores(struct tool_input in[2], uint32_t group, bool *differ)
+{
+	struct source *s = calloc(2, sizeof(*s));
+	int status;
+
+	if (s == NULL)
+		return TOOL_OS;
+	status = source_begin(&s[0], &in[0], true);
+	if (status == TOOL_OK)
+		status = source_begin(&s[1], &in[1], true);
+	if (status == TOOL_OK)
+		*differ |= differ_in_records(&s[0], &s[1], group);
+	for (int i = 0; i < 2 && status == TOOL_OK && !ferror(stdout); i++)
+		status = source_finish(&s[i], NULL);
+	if (status == TOOL_OK && !ferror(stdout))
+		*differ |= differ_in_tables(&s[0].image, &s[1].image, group);
+	source_end(&s[0]);
+	source_end(&s[1]);
+	free(s);
+	return status;
+}
+
+/* Go to the next group of a backup.  Describe a stream group in `info`. */
+static int
+leave_group(struct tool_input *in, json_t *info)
+{
+	struct snap_sum sum;
+	const int status = backup_at_stream(in)
+			       ? stream_backup_verify(in, &sum, info)
+			       : TOOL_OK;
+
+	return status == TOOL_OK ? backup_next_part(in) : status;
+}
+
+/* Compare a group that both backups have, and go to the next groups. */
+static int
+diff_group(struct tool_input in[2], bool *differ)
+{
+	const uint32_t group = in[0].entry.group;
+	json_t *info[2] = {json_object(), json_object()};
+	const bool has_streams =
+	    backup_at_stream(&in[0]) || backup_at_stream(&in[1]);
+	int status = has_streams ? TOOL_OK : diff_stores(in, group, differ);
+
+	for (int i = 0; i < 2 && status == TOOL_OK && !ferror(stdout); i++)
+		status = leave_group(&in[i], info[i]);
+	if (status == TOOL_OK && has_streams &&
+	    !json_equal(json_object_get(info[0], "digest"),
+		json_object_get(info[1], "digest"))) {
+		json_print(change_json("changed", group));
+		*differ = true;
+	}
+	json_decref(info[0]);
+	json_decref(info[1]);
+	return status;
+}
+
+/* Compare all groups of two backups, which are sorted by their numbers. */
+static int
+diff_backups(struct tool_input in[2], bool *differ)
+{
+	int status = TOOL_OK;
+
+	while (status == TOOL_OK && !ferror(stdout)) {
+		const uint32_t a = in[0].entry.group, b = in[1].entry.group;
+		const bool is_added = a == 0 || (b != 0 && b < a);
+
+		if (a == 0 && b == 0)
+			break;
+		if (a == b) {
+			status = diff_group(in, differ);
+			continue;
+		}
+		json_print(change_json(
+		    is_added ? "added" : "removed", is_added ? b : a));
+		*differ = true;
+		status = leave_group(&in[is_added], NULL);
+	}
+	return status;
+}
+
 int
 snapcmd_diff(int argc, char **argv)
 {
-	struct source *s;
+	struct tool_input in[2] = {{.fd = -1}, {.fd = -1}};
 	const char *file;
-	bool differ = false, read_on;
-	int status;
+	bool differ = false;
+	int status, backups;
 
 	if (!take_operands(&argc, &argv, 1, 1, &file))
 		return TOOL_USAGE;
-	s = calloc(2, sizeof(*s));
-	if (s == NULL)
-		return TOOL_OS;
-	s[1].own.fd = -1;
-	status = source_open(&s[0], file, true);
+	status = snaptool_open(file, &in[0]);
 	if (status == TOOL_OK)
-		status = source_open(&s[1], argv[0], true);
-	if (status == TOOL_OK && snaptool.group == NULL && s[0].own.is_backup &&
-	    s[1].own.is_backup) {
-		fprintf(stderr,
-		    "raftsnap: both files are backups of all groups: "
-		    "select a group with --group\n");
-		status = TOOL_USAGE;
-	}
-	if (status == TOOL_OK && snaptool.group == NULL &&
-	    (s[0].own.is_backup || s[1].own.is_backup))
+		status = snaptool_open(argv[0], &in[1]);
+	backups =
+	    snaptool.group == NULL ? in[0].is_backup + in[1].is_backup : 0;
+	if (status == TOOL_OK && backups == 1)
 		fprintf(stderr,
 		    "raftsnap: comparing only group 1 of the backup: "
 		    "select another group with --group\n");
 	if (status == TOOL_OK)
-		differ = differ_in_records(&s[0], &s[1]);
-	read_on = !ferror(stdout);
-	if (status == TOOL_OK && read_on)
-		status = source_finish(&s[0], NULL);
-	if (status == TOOL_OK && read_on)
-		status = source_finish(&s[1], NULL);
-	if (status == TOOL_OK && read_on)
-		differ |= differ_in_tables(&s[0].image, &s[1].image);
-	source_close(&s[0]);
-	source_close(&s[1]);
-	free(s);
+		status = backups == 2 ? diff_backups(in, &differ)
+				      : diff_stores(in, 0, &differ);
+	snaptool_close(&in[0]);
+	snaptool_close(&in[1]);
 	return status == TOOL_OK && differ ? TOOL_NO : status;
 }

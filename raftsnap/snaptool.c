@@ -425,6 +425,14 @@ run_command(const struct command *c, int argc, char **argv)
 		    stderr);
 		return TOOL_USAGE;
 	}
+	if ((c->run == snapcmd_ls || c->run == snapcmd_export) &&
+	    snaptool.all) {
+		fprintf(stderr,
+		    "raftsnap: '%s' reads only one group: use --group instead "
+		    "of %s\n",
+		    c->name, snaptool_all_option());
+		return TOOL_USAGE;
+	}
 	snaptool.command = c->name;
 	warn_of_ignored_options(argc, argv);
 	signals_init();

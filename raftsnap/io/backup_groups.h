@@ -27,7 +27,7 @@ int backup_walk(struct tool_input *, backup_each, void *ctx);
  */
 int backup_find_group(struct tool_input *);
 /*
- * Go to the next entry of the current stream group, or read the whole content
+ * Go to the next entry of the backup, or read the whole content
  * of the current entry.  Return an exit status.
  */
 int backup_next_part(struct tool_input *);

@@ -39,7 +39,8 @@ drain_pipe(int fd)
 void
 snaptool_close(struct tool_input *in)
 {
-	if (in->skips_rest && in->left == 0 && snaptool_signal == 0)
+	if (in->skips_rest && (in->left == 0 || in->entry.group == 0) &&
+	    snaptool_signal == 0)
 		drain_pipe(in->fd);
 	if (in->fd > STDIN_FILENO)
 		(void)close(in->fd);

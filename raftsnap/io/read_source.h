@@ -36,7 +36,7 @@ struct tool_input {
 	struct backup_entry entry; /* current entry of a backup */
 	uint64_t left;		   /* unread bytes of the current entry */
 	uint32_t level;		   /* highest feature level in the headers */
-	bool skips_rest;	   /* only one group of the backup is used */
+	bool skips_rest;    /* the command may not need the end of the backup */
 	bool must_be_first; /* --group 1 was given for a single snapshot */
 	unsigned removed;   /* groups that were removed during the backup */
 	/* the last bytes that were read; after a snapshot, its footer */

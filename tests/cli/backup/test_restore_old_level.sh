@@ -5,8 +5,8 @@
 restore() { # DIR [OPTION...]
 	dir=$1
 	shift
-	{ raftsnap restore "$@" -m "1=unix:$T/peer" "$T/saved.snap" "$T/$dir" \
-	    >/dev/null; } 2>&1
+	{ raftsnap restore --partial "$@" -m "1=unix:$T/peer" "$T/saved.snap" \
+	    "$T/$dir" >/dev/null; } 2>&1
 }
 
 # This release has saved its snapshot at level 10.
@@ -15,6 +15,6 @@ like "restore warns of a backup from below level 13" "$(restore long)" \
     '*16 digits*--advance*'
 restore short --advance 1000 >"$T/said"
 is "restore --advance does not warn" "$? $(grep -c digits "$T/said")" "0 0"
-raftsnap verify "$T/saved.snap" >"$T/said" 2>&1
+raftsnap verify --partial "$T/saved.snap" >"$T/said" 2>&1
 is "verify does not warn" "$? $(grep -c digits "$T/said")" "0 0"
 end

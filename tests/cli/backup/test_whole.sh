@@ -63,7 +63,8 @@ is "save includes a stream group" "$(groups_of)" "1 2 3"
 mv saved whole
 is "--all includes a stream group" "$(groups_of --all)" "1 2 3"
 is "cat reads group 1 of a backup" "$(raftsnap cat whole site)" blue
-for reader in "cat - site" "ls -" "export -" "-g orders info -"; do
+ok "diff finds two backups equal" raftsnap diff whole saved
+for reader in "cat - site" "ls -" "export -" "-g orders info -" "diff - whole"; do
 	# shellcheck disable=SC2086
 	{ snap save -; echo $? >status; } | raftsnap $reader >/dev/null
 	is "save succeeds in a pipe to '$reader'" "$(cat status)" 0
@@ -76,11 +77,25 @@ done
 raftctl -g logs snapshot >/dev/null
 must_fail "verify does not approve records that it has not read" 65 \
     raftsnap -g logs verify data
+must_fail "export --all does not print only one group" 64 \
+    raftsnap export --all whole
+changes() { # BACKUP BACKUP
+	raftsnap diff "$@" | jq -c 'select(.table | not) | [.group, .change, .key]' |
+	    xargs
+}
+raftctl -g orders put 18 new
+raftctl -g logs append web more
+snap save later
+is "diff compares all groups" "$(changes whole later)" \
+    "[2,added,18] [3,changed,null]"
 
 # ---- parts ------------------------------------------------------------------
 
 is "--no-streams saves a part that verify accepts" \
     "$(groups_of --no-streams)" "1 2"
+is "diff names a group that only one backup has" \
+    "$(changes later saved) $(changes saved later)" \
+    "[3,removed,null] [3,added,null]"
 ok "restore accepts that part" raftsnap restore -m 1=a:1 saved keys
 is "--no-streams works with a directory" "$(groups_of --no-streams data)" "1 2"
 is "--group 1 saves a part that verify accepts" "$(groups_of -g 1)" 1

@@ -13,9 +13,10 @@ export RAFT_TIMEOUT=30s
 restored_goal=leader
 
 # Restore three servers, and start two of them.
-restore_majority() { # BACKUP
+restore_majority() { # BACKUP [OPTION]
 	cluster=$name-${1%.*}
-	ok "$name: $1 can be restored" restore_cluster "$data/$1" "$cluster" 3
+	ok "$name: $1 can be restored" \
+	    restore_cluster "$data/$1" "$cluster" 3 "${2:-}"
 	mv "$T/$cluster/3" "$data/third"
 	start_restored "$cluster"
 	export RAFT_ENDPOINTS="$restored"
@@ -34,7 +35,7 @@ finish_cluster() { # WHAT [ONLY-GROUP]
 }
 
 check_snapshot() {
-	restore_majority saved.snap
+	restore_majority saved.snap --partial
 	ok "$name: the restored snapshot reaches the floor" wait_for 60 \
 	    grep -qE "event=level group=1 level=$level_floor\>" "$T/$cluster.1.log"
 	check_keys "the restored snapshot"
