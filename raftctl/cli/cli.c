@@ -437,6 +437,8 @@ cli_should_retry(const struct cli *cli, enum wire_status status, bool *reported)
 	int exit = wire_status_info(status)->exit;
 
 	if (cli->has_timeout ||
+	    (cli->sync != NULL &&
+		client_cluster_is_replaced(client_sync_client(cli->sync))) ||
 	    (exit != wire_status_info(WIRE_UNREACHABLE)->exit &&
 		exit != wire_status_info(WIRE_UNKNOWN)->exit &&
 		status != WIRE_STOPPING))
@@ -466,12 +468,9 @@ cli_set_error(
 }
 
 static void
-cluster_cb(
-    const char *endpoint, const char *from, const char *to, const void *cli)
+cluster_cb(const char *text, const void *cli)
 {
-	cli_warn(cli,
-	    "continuing in another cluster: %.120s belongs to %s, not to %s",
-	    endpoint, to, from);
+	cli_warn(cli, "%s", text);
 }
 
 void

@@ -200,11 +200,12 @@ configure_client(const char *endpoints, const char *group, bool is_choosing)
 static int
 use_servers(struct download *r, const char *endpoints, bool is_choosing)
 {
-	const struct client_config c =
+	struct client_config c =
 	    configure_client(endpoints, r->group, is_choosing);
 	struct client_sync *sync;
 	struct errtext et = {""};
 
+	c.cluster = client_set_cluster(client_sync_set(r->sync));
 	if (client_sync_open(&c, &sync, &et) < 0)
 		return set_protocol_error(r, et.text);
 	read_ahead_reset(&r->ahead);

@@ -265,7 +265,18 @@ env_now_ns(const struct job_slot *slot)
 static void
 reply_cb(const struct client_reply *reply, void *ctx)
 {
+	struct worker *w = get_owner(ctx)->worker;
+
+	/* The end of a claim is safe to repeat, because its name is unique.  But
+	 * an empty queue in another cluster does not mean that ours is done. */
+	if (!w->options->slot.drain)
+		client_follow_replacement(w->client);
 	slot_handle_reply(ctx, reply);
+	if (reply->status == WIRE_OK || !client_cluster_is_replaced(w->client))
+		return;
+	if (w->status <= 1)
+		w->status = cli_error(w->cli, reply->error);
+	stop_slots(w, true);
 }
 
 static void

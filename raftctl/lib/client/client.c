@@ -104,6 +104,10 @@ client_set_new(struct event_base *base, const struct client_config *config,
 	if (config->who != NULL && config->from != NULL)
 		(void)snprintf(
 		    set->from, sizeof(set->from), "%s", config->from);
+	if (config->cluster != NULL)
+		(void)snprintf(
+		    set->cluster, sizeof(set->cluster), "%s", config->cluster);
+	set->accepts_any_cluster = config->accepts_any_cluster;
 	set->cluster_cb = config->cluster_cb;
 	set->cluster_ctx = config->cluster_ctx;
 	set->explain = config->explain;

@@ -29,6 +29,8 @@
  * server reports it before the deadline, which CLIENT_UNTIL_KNOWN postpones.
  * Any other write with an unknown outcome is never sent again.
  *
+ * A set stays in the first cluster that has greeted it, see client_cluster.c.
+ *
  * The limits for a silent server are those of a fast link.  The client measures
  * the round trip of each connection, and extends them on a slow link.  If a
  * server is slow to accept a connection, the client tries the next one, but
@@ -78,9 +80,8 @@ struct link_delay {
 
 uint32_t link_delay_ms(const struct link_delay *);
 
-/* Report that `endpoint` has responded for the cluster `to`. */
-typedef void client_cluster_cb(
-    const char *endpoint, const char *from, const char *to, const void *ctx);
+/* Warn the user that a server belongs to another cluster. */
+typedef void client_cluster_cb(const char *text, const void *ctx);
 
 struct client_config {
 	/* list such as "host:port,/path"; see endpoint.h and discover.h */
@@ -93,7 +94,11 @@ struct client_config {
 	bool finds_replicas;
 	/* use only servers whose group 1 has this ID; NULL or "": any */
 	const char *cluster_id;
-	/* called if the set continues in another cluster; or NULL */
+	/* client_set_cluster() of an earlier set for this group; or NULL */
+	const char *cluster;
+	/* do not stay in the first cluster; for a server's own processes */
+	bool accepts_any_cluster;
+	/* called if the set waits for its cluster, or leaves it; or NULL */
 	client_cluster_cb *cluster_cb;
 	const void *cluster_ctx;
 	/* user on whose behalf the client sends requests, see raftrpc(5); or
@@ -171,7 +176,8 @@ enum client_flags {
 	 * new deadline, and repeat the same write. */
 	CLIENT_UNTIL_KNOWN = 128,
 	/* With CLIENT_READ: the caller needs client_reply.cluster.  Repeat the
-	 * call on a new connection if the greeting had no cluster yet. */
+	 * call on a new connection if the greeting had no cluster yet.  Such a
+	 * call implies client_follow_replacement(). */
 	CLIENT_IN_CLUSTER = 256,
 };
 
@@ -206,6 +212,8 @@ int client_set_new(struct event_base *, const struct client_config *,
 void client_set_free(struct client_set *); /* free its clients first */
 /* Return the number of the group if a server has reported it, else 1. */
 uint32_t client_set_group(const struct client_set *);
+/* Return the ID of the group in which the set stays; "": none yet. */
+const char *client_set_cluster(const struct client_set *);
 /* Return false if finds_replicas has added the server with this index. */
 bool client_set_is_given(const struct client_set *, unsigned server);
 /* Change connect_ms, stall_ms and greet_ms to this time. */
@@ -241,6 +249,10 @@ bool client_has_found_servers(const struct client *);
 uint32_t client_round_trip_ms(const struct client *);
 /* Return true if a first connection to a server still waits for `hello`. */
 bool client_awaits_greeting(const struct client *);
+/* Return true if calls fail because another cluster has replaced the set's. */
+bool client_cluster_is_replaced(const struct client *);
+/* If the cluster was replaced, let the next calls use the new one. */
+void client_follow_replacement(struct client *);
 /* Free the client.  The callbacks of its pending calls are not called. */
 void client_free(struct client *);
 

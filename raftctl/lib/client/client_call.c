@@ -96,6 +96,7 @@ call_end_unknown(struct call *call, const struct conn *c, const char *message)
 	if (e.cause[0] == '\0' && c != NULL)
 		(void)snprintf(e.cause, sizeof(e.cause), "%.200s: no answer",
 		    c->endpoint->text);
+	cluster_explain(call->client, &e);
 	call_fail(call, &e, c == NULL ? NULL : c->endpoint->text);
 }
 
@@ -147,6 +148,7 @@ call_give_up(struct call *call)
 	if (e.message[0] == '\0')
 		(void)snprintf(e.message, sizeof(e.message), "%s",
 		    explain_failure(call, e.status));
+	cluster_explain(cl, &e);
 	call_fail(call, &e, NULL);
 }
 
@@ -315,8 +317,6 @@ call_handle_response(struct call *call, const struct frame *f)
 		call_mark_uncertain(call);
 		again = true;
 	}
-	if (!again)
-		cluster_note_response(c);
 	if (!again || (call->flags & CLIENT_ONCE) ||
 	    (call->is_late && !call->maybe_applied &&
 		e.reason == WIRE_REASON_OVERLOADED)) {

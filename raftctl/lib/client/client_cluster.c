@@ -1,10 +1,17 @@
 /*
  * client_cluster.c - check that a server is in the client's cluster.
  *
- * The list of servers can contain a standby or a reused address.  If its own
- * server fails, a client continues there and reports the change, because a
- * restored cluster has a new ID, too.  Only the setting cluster_id makes it
- * refuse.  Each group has its own ID, and that setting names group 1.
+ * The list of servers can contain a standby or a reused address.  A set
+ * therefore stays in the first cluster that has greeted it, and skips the
+ * servers of other clusters as if they were down.  A recovered cluster names
+ * its former IDs, and counts as the same one.  Each group has its own ID.  The
+ * setting cluster_id names group 1, and also applies to the first server.
+ *
+ * A restored cluster looks like a standby, except that it has taken over the
+ * addresses.  The cluster counts as replaced if none of its servers responds,
+ * and more endpoints belong to other clusters than are down.  Waiting is then
+ * useless, so the calls fail.  A caller whose next request depends on nothing
+ * in the old cluster may follow.
  *
  * A spare needs a proof to win a race.  A client that has had a server compares
  * the cluster's ID.  A new client knows only the address of the late server.
@@ -15,8 +22,10 @@
  */
 #include <errno.h>
 #include <netinet/in.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "raftctl/lib/client/client_internal.h"
 
@@ -66,50 +75,210 @@ client_clusters_differ(const char *a, const char *b)
 	return a[0] != '\0' && b[0] != '\0' && strcmp(a, b) != 0;
 }
 
+/* A server that waits to be added has the ID 0. */
+static bool
+is_empty_id(struct mp_span id)
+{
+	for (size_t i = 0; i < id.len; i++)
+		if (id.p[i] != '0')
+			return false;
+	return id.len > 0;
+}
+
+/* ---- staying in one cluster ---------------------------------------------- */
+
+const char *
+client_set_cluster(const struct client_set *set)
+{
+	return set->cluster;
+}
+
+static void
+forget_strangers(struct client *cl)
+{
+	for (unsigned i = 0; i < cl->set->server_max; i++)
+		cl->conns[i].verdict = VERDICT_NONE;
+	cl->is_replaced = cl->set->has_reported_stranger = false;
+	cl->set->stranger.text[0] = '\0';
+}
+
 void
 cluster_remember(struct conn *c, struct mp_span greeting)
 {
 	struct client *cl = c->client;
 	struct mp_span id;
 
+	c->is_asked_again = false;
 	if (!read_cluster(greeting, &id))
 		return;
+	c->is_empty = is_empty_id(id);
+	if (c->is_empty)
+		id.len = 0;
 	memcpy(c->cluster, id.p, id.len);
 	c->cluster[id.len] = '\0';
-	/* A server that waits to be added has the ID 0. */
-	c->is_empty = id.len > 0 && strspn(c->cluster, "0") == id.len;
-	if (c->is_empty)
-		c->cluster[0] = '\0';
-	if (conn_server(c) != cl->current)
+	if (conn_server(c) != cl->current || cl->is_scout)
 		return;
 	memcpy(cl->cluster, c->cluster, sizeof(cl->cluster));
-	if (cl->set->cluster[0] == '\0' ||
-	    had_cluster(greeting, cl->set->cluster))
-		memcpy(cl->set->cluster, c->cluster, sizeof(c->cluster));
-	if (c->is_asked_again)
-		cluster_note_response(c);
+	if (cl->set->accepts_any_cluster || c->is_empty)
+		return;
+	memcpy(cl->set->cluster, c->cluster, sizeof(c->cluster));
+	forget_strangers(cl);
 }
 
 void
 cluster_note_response(struct conn *c)
 {
-	struct client_set *set = c->client->set;
-
-	if (set->cluster_cb == NULL || c->client->is_scout)
+	if (!c->is_empty || c->is_asked_again ||
+	    c->client->set->accepts_any_cluster)
 		return;
-	/* The server may have joined a cluster since its greeting. */
-	if (c->is_empty && !c->is_asked_again && set->cluster[0] != '\0') {
-		c->is_asked_again = true;
-		conn_send_hello(c);
-		return;
-	}
-	c->is_asked_again = false;
-	if (!client_clusters_differ(set->cluster, c->cluster))
-		return;
-	set->cluster_cb(
-	    c->endpoint->text, set->cluster, c->cluster, set->cluster_ctx);
-	memcpy(set->cluster, c->cluster, sizeof(set->cluster));
+	c->is_asked_again = true;
+	conn_send_hello(c);
 }
+
+int
+cluster_check_greeting(
+    struct conn *c, struct mp_span greeting, struct errtext *et)
+{
+	struct client_set *set = c->client->set;
+	struct mp_span id;
+
+	c->verdict = VERDICT_NONE;
+	if (!read_cluster(greeting, &id)) {
+		c->verdict = VERDICT_NO_REPLICA;
+		return 0;
+	}
+	if (set->cluster[0] == '\0' || mp_span_eq(id, set->cluster) ||
+	    had_cluster(greeting, set->cluster))
+		return 0;
+	/* Any cluster can add this server, and no greeting would show it. */
+	if (is_empty_id(id))
+		return errtext(et, -EPERM, CLIENT_EMPTY_SERVER);
+	c->verdict = VERDICT_OTHER_CLUSTER;
+	(void)errtext(&set->stranger, 0, "%.120s belongs to %.*s, not to %s",
+	    c->endpoint->text, (int)id.len, (const char *)id.p, set->cluster);
+	return errtext(et, -EPERM, "the server belongs to another cluster");
+}
+
+/* Count endpoints, because a name can have addresses on which none listens. */
+static bool
+has_mostly_strangers(const struct client *cl)
+{
+	const struct client_set *set = cl->set;
+	unsigned count[VERDICT_OTHER_CLUSTER + 1] = {0};
+
+	for (unsigned e = 0; e < set->endpoint_count; e++) {
+		enum conn_verdict verdict = VERDICT_NONE;
+
+		for (unsigned i = e; i < set->server_max;
+		     i += set->endpoint_count)
+			verdict = MAX(verdict, cl->conns[i].verdict);
+		count[verdict] += set->endpoints[e].text[0] != '\0';
+	}
+	return count[VERDICT_OTHER_CLUSTER] > count[VERDICT_NONE];
+}
+
+static void
+report_stranger(const struct client_set *set, const char *action)
+{
+	char text[sizeof(set->stranger.text) + 64];
+
+	(void)snprintf(text, sizeof(text), "%s another cluster: %s", action,
+	    set->stranger.text);
+	if (set->cluster_cb != NULL)
+		set->cluster_cb(text, set->cluster_ctx);
+}
+
+bool
+client_cluster_is_replaced(const struct client *cl)
+{
+	return cl->is_replaced;
+}
+
+void
+client_follow_replacement(struct client *cl)
+{
+	if (!cl->is_replaced)
+		return;
+	report_stranger(cl->set, "continuing in");
+	cl->set->cluster[0] = cl->cluster[0] = '\0';
+	forget_strangers(cl);
+}
+
+static void
+queue_all(struct call_list *list)
+{
+	struct call *call;
+
+	while ((call = TAILQ_FIRST(list)) != NULL) {
+		call_unlink(call);
+		call_queue(call);
+	}
+}
+
+/* End the unsent calls, except for those whose caller checks the cluster. */
+static void
+end_calls(struct client *cl)
+{
+	struct call_list ending = TAILQ_HEAD_INITIALIZER(ending);
+	struct call *call, *next;
+	bool follows;
+
+	queue_all(&cl->held);
+	queue_all(&cl->waiting);
+	for (call = TAILQ_FIRST(&cl->queue); call != NULL; call = next) {
+		next = TAILQ_NEXT(call, link);
+		if ((call->flags & CLIENT_IN_CLUSTER) != 0)
+			continue;
+		call_unlink(call);
+		TAILQ_INSERT_TAIL(&ending, call, link);
+	}
+	follows = !TAILQ_EMPTY(&cl->queue);
+	/* The callbacks can queue new calls. */
+	while ((call = TAILQ_FIRST(&ending)) != NULL) {
+		TAILQ_REMOVE(&ending, call, link);
+		call_give_up(call);
+	}
+	if (follows)
+		client_follow_replacement(cl);
+}
+
+void
+cluster_judge_round(struct client *cl)
+{
+	struct client_set *set = cl->set;
+
+	cl->has_new_round = false;
+	if (set->stranger.text[0] == '\0' || cl->is_scout)
+		return;
+	cl->is_replaced = has_mostly_strangers(cl);
+	if (cl->is_replaced) {
+		end_calls(cl);
+	} else if (!set->has_reported_stranger) {
+		set->has_reported_stranger = true;
+		report_stranger(set, "skipping a server of");
+	}
+}
+
+void
+cluster_explain(const struct client *cl, struct wire_error *e)
+{
+	if (cl->set->stranger.text[0] == '\0' ||
+	    (e->status != WIRE_UNREACHABLE && e->status != WIRE_UNKNOWN &&
+		!cl->is_replaced))
+		return;
+	(void)snprintf(
+	    e->cause, sizeof(e->cause), "%.220s", cl->set->stranger.text);
+	if (e->status == WIRE_UNKNOWN)
+		return;
+	e->status = WIRE_UNREACHABLE;
+	e->reason = WIRE_REASON_NONE;
+	(void)snprintf(e->message, sizeof(e->message), "%s",
+	    cl->is_replaced
+		? "another cluster has replaced this one; start again to use it"
+		: "no server responds, except in another cluster");
+}
+
+/* ---- the setting cluster_id ---------------------------------------------- */
 
 int
 cluster_check_id(

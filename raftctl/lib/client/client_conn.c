@@ -790,15 +790,17 @@ check_sender(struct conn *c, const struct frame *f, struct errtext *why)
 	if (c->is_empty && f->error.len == 1 && f->error.p[0] == 0xc0 &&
 	    (call = slot_find(c, f->msgid)) != NULL &&
 	    (call->flags & CLIENT_IN_CLUSTER) != 0)
-		return errtext(why, -EPERM,
-		    "the server was not added to a cluster yet, and is empty");
-	if (!c->is_unproven)
-		return 1;
-	if (cluster_check_id(c, f->result, why) < 0)
+		return errtext(why, -EPERM, CLIENT_EMPTY_SERVER);
+	if (c->is_unproven && cluster_check_id(c, f->result, why) < 0)
 		return -EPERM;
+	if (!c->is_unproven || c->client->set->group == NULL) {
+		c->is_unproven = false;
+		return f->msgid == c->hello_msgid &&
+			       cluster_check_greeting(c, f->result, why) < 0
+			   ? -EPERM
+			   : 1;
+	}
 	c->is_unproven = false;
-	if (c->client->set->group == NULL)
-		return 1;
 	conn_send_hello(c);
 	/* Send it later, because a failure would free the current input. */
 	event_active(&c->on_write, EV_WRITE, 0);

@@ -62,6 +62,7 @@ client_server_failed(struct client *cl, struct conn *c)
 	if (++cl->failed < servers_count(cl->set))
 		return;
 	cl->failed = 0;
+	cl->has_new_round = true;
 	cl->connect_after_ns =
 	    mono_ns() + client_backoff_ns(cl->set, cl->rounds);
 	if (cl->rounds < UINT16_MAX)

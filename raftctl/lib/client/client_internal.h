@@ -25,6 +25,9 @@
 /* largest number of read(2) calls per connection and turn of the event loop */
 #define CLIENT_READS_MAX 8
 
+#define CLIENT_EMPTY_SERVER \
+	"the server was not added to a cluster yet, and is empty"
+
 enum call_place : uint8_t {
 	CALL_QUEUED,
 	CALL_HELD,
@@ -88,7 +91,15 @@ enum conn_state {
 	CONN_OPEN,
 };
 
+/* What a server has said since the client last reached its own cluster. */
+enum conn_verdict : uint8_t {
+	VERDICT_NONE,
+	VERDICT_NO_REPLICA,
+	VERDICT_OTHER_CLUSTER,
+};
+
 struct conn {
+	enum conn_verdict verdict; /* outlasts the connection */
 	enum conn_state state;
 	struct client *client;
 	struct endpoint *endpoint;
@@ -221,6 +232,8 @@ struct client {
 	struct group_search search;  /* client_search.c */
 	/* ID from the last greeting of a current server; "": unknown */
 	char cluster[CLIENT_CLUSTER_LEN_MAX + 1];
+	bool has_new_round; /* see cluster_judge_round() */
+	bool is_replaced;   /* see client_cluster_is_replaced() */
 	/* session: client_session.c */
 	enum session_state session_state;
 	char session_base[20], session_name[32];
@@ -252,8 +265,12 @@ struct client_set {
 	char cluster_id[CLIENT_CLUSTER_LEN_MAX + 1];
 	client_cluster_cb *cluster_cb;
 	const void *cluster_ctx;
-	/* the cluster that the clients have used last; "": none yet */
+	/* the cluster in which the clients stay; "": none yet */
 	char cluster[CLIENT_CLUSTER_LEN_MAX + 1];
+	bool accepts_any_cluster;
+	/* describes a server of another cluster since the last own one; or "" */
+	struct errtext stranger;
+	bool has_reported_stranger;
 	bool explain, seeks_leader, has_soft_deadlines;
 	struct trace_context trace; /* for new clients */
 	uint64_t connect_ns, greet_ns, stall_ns, race_ns;
@@ -462,8 +479,15 @@ void search_close(struct client *);
 
 /* client_cluster.c; `greeting` is the result of `hello` */
 void cluster_remember(struct conn *, struct mp_span greeting);
-/* Report a change of the cluster.  Call this when a response ends a call. */
+/* Learn the cluster of a server that was empty, and has now ended a call. */
 void cluster_note_response(struct conn *);
+/* Check that a response to `hello` is from our cluster.  Return 0 or -EPERM. */
+int cluster_check_greeting(
+    struct conn *, struct mp_span greeting, struct errtext *);
+/* After all servers have failed, end the calls if the cluster was replaced. */
+void cluster_judge_round(struct client *);
+/* If a server of another cluster has responded, say so in a call's error. */
+void cluster_explain(const struct client *, struct wire_error *);
 /* Check that a greeting of group 1 has the wanted ID.  Return 0 or -EPERM. */
 int cluster_check_id(
     const struct conn *, struct mp_span greeting, struct errtext *);

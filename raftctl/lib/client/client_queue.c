@@ -69,7 +69,7 @@ waits_for_hello(const struct conn *c, const struct call *call)
 	if (servers_count(set) > 1 && (call->flags & CLIENT_READ) == 0 &&
 	    call_suits_any_server(call))
 		return true;
-	if (c->is_unproven)
+	if (c->is_unproven || set->cluster[0] != '\0')
 		return true;
 	return c->uses_tls || set->group != NULL || set->explain ||
 	       trace_is_sampled(&call->trace);
@@ -172,6 +172,8 @@ process_queue(struct client *cl)
 	struct conn *c;
 	bool is_denied;
 
+	if (cl->has_new_round)
+		cluster_judge_round(cl);
 	leader_move(cl);
 	if (cl->has_switched)
 		close_idle_conns(cl);

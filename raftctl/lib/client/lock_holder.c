@@ -373,6 +373,8 @@ lock_holder_request(struct lock_holder *h)
 {
 	struct mp_buf b;
 
+	/* Unlike a renewal, this request depends on no earlier one. */
+	client_follow_replacement(h->client);
 	h->state = LOCK_REQUESTING;
 	mp_buf_init(&b);
 	put_lock_params(h, &b);

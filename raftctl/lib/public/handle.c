@@ -181,6 +181,8 @@ handle_copy(struct raftkit *to, struct raftkit *from)
 	to->cancel_fd = from->cancel_fd;
 	if (settings_copy(&to->settings, &from->settings) < 0)
 		return status_no_memory();
+	if (from->conn != NULL)
+		(void)pool_share_cluster(from->conn);
 	if (from->pool != NULL)
 		to->conn = pool_take_idle(from->pool);
 	return to->conn != NULL ? RAFTKIT_OK
@@ -255,6 +257,13 @@ handle_call(struct raftkit *rk, const char *method, struct mp_buf *params,
 	struct client_answer a;
 
 	mp_buf_init(result);
+	/* An earlier call or a watch has reported that the cluster was replaced.
+	 * A copy has no pool, and its lease keeps it in the old cluster. */
+	if (rk->pool != NULL && rk->conn != NULL &&
+	    !pool_share_cluster(rk->conn)) {
+		pool_disconnect(rk->conn);
+		rk->conn = NULL;
+	}
 	if (status == RAFTKIT_OK && rk->conn == NULL)
 		status = open_connection(rk, true, &rk->conn);
 	if (status == RAFTKIT_OK) {

@@ -5,7 +5,9 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/tls/tls.h"
@@ -22,7 +24,8 @@ struct pool {
 	pthread_mutex_t mutex;
 	unsigned users; /* the handle and all connections */
 	bool is_closed;
-	struct route route; /* to the working server */
+	struct route route;			  /* to the working server */
+	char cluster[CLIENT_CLUSTER_LEN_MAX + 1]; /* "": any */
 	struct connection *idle[IDLE_MAX];
 	unsigned idle_count;
 };
@@ -93,9 +96,15 @@ pool_connect(struct pool *p, const struct client_config *given,
 	struct client_config config = *given;
 	int error;
 
+	if (c == NULL)
+		return -ENOMEM;
+	(void)pthread_mutex_lock(&p->mutex);
+	memcpy(c->cluster, p->cluster, sizeof(c->cluster));
+	(void)pthread_mutex_unlock(&p->mutex);
+	config.cluster = c->cluster;
 	config.settings = &p->settings;
 	config.shared_tls = &p->tls;
-	error = c != NULL ? client_sync_open(&config, &c->sync, et) : -ENOMEM;
+	error = client_sync_open(&config, &c->sync, et);
 	if (error < 0) {
 		free(c);
 		return error;
@@ -121,6 +130,7 @@ pool_take_idle(struct pool *p)
 		c->is_confirmed = false;
 		client_sync_catch_up(c->sync);
 		if (boot_ns() - c->returned_ns > IDLE_NS_MAX ||
+		    strcmp(c->cluster, p->cluster) != 0 ||
 		    !route_is_current(&p->route, client_sync_client(c->sync))) {
 			discard_idle(p, c);
 			c = NULL;
@@ -128,6 +138,25 @@ pool_take_idle(struct pool *p)
 	}
 	(void)pthread_mutex_unlock(&p->mutex);
 	return c;
+}
+
+bool
+pool_share_cluster(struct connection *c)
+{
+	const char *own = client_set_cluster(client_sync_set(c->sync));
+	const char *now =
+	    client_cluster_is_replaced(client_sync_client(c->sync)) ? "" : own;
+	struct pool *p = c->pool;
+	bool is_current;
+
+	(void)pthread_mutex_lock(&p->mutex);
+	/* Another connection may have later news. */
+	if (strcmp(p->cluster, c->cluster) == 0 && strcmp(p->cluster, now) != 0)
+		(void)snprintf(p->cluster, sizeof(p->cluster), "%s", now);
+	is_current = strcmp(p->cluster, own) == 0;
+	(void)pthread_mutex_unlock(&p->mutex);
+	memcpy(c->cluster, own, sizeof(c->cluster));
+	return is_current;
 }
 
 /*
@@ -141,6 +170,7 @@ pool_confirm(struct connection *c)
 	const bool has_moved = !route_is_current(&c->route, client);
 	struct pool *p = c->pool;
 
+	(void)pool_share_cluster(c);
 	c->is_confirmed = true;
 	if (has_moved)
 		route_get(&c->route, client);
@@ -158,6 +188,7 @@ pool_disconnect(struct connection *c)
 	if (c == NULL)
 		return;
 	p = c->pool;
+	(void)pool_share_cluster(c);
 	/* After a failure, let the next connection resolve the name again. */
 	if (!c->is_confirmed) {
 		(void)pthread_mutex_lock(&p->mutex);
@@ -172,13 +203,13 @@ void
 pool_return(struct connection *c)
 {
 	struct pool *p = c->pool;
-	bool is_kept;
+	bool is_kept = pool_share_cluster(c);
 
 	c->returned_ns = boot_ns();
 	(void)pthread_mutex_lock(&p->mutex);
-	is_kept = !p->is_closed && p->idle_count < IDLE_MAX &&
-		  c->is_confirmed &&
-		  client_pending(client_sync_client(c->sync)) == 0;
+	is_kept &= !p->is_closed && p->idle_count < IDLE_MAX &&
+		   c->is_confirmed &&
+		   client_pending(client_sync_client(c->sync)) == 0;
 	if (is_kept)
 		p->idle[p->idle_count++] = c;
 	(void)pthread_mutex_unlock(&p->mutex);

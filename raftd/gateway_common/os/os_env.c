@@ -111,6 +111,7 @@ open_caller(struct caller *c, client_notify_cb *notify, void *ctx)
 	const struct os_process *os = os_of(u->process);
 	const struct client_config config = {.endpoints = os->socket,
 	    .group = u->group,
+	    .accepts_any_cluster = true,
 	    .who = u->who != NULL ? u->who : WIRE_SERVER,
 	    .from = u->from};
 	struct client_set *set = u->handle;

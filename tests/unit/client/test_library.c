@@ -37,6 +37,7 @@ static struct mock {
 	int cancel_fd;
 	atomic_bool is_surprised, is_awake;
 	struct mp_buf first_params;
+	const char *_Atomic joins; /* becomes `cluster` after a greeting */
 } mock;
 static struct raftkit *rk;
 
@@ -73,6 +74,8 @@ serve_frame(const struct frame *f)
 		frame_put_ok(&b, f->msgid);
 		mp_put_map(&b, 1);
 		mp_put_kv_str(&b, "cluster", mock.cluster);
+		if (mock.joins != NULL)
+			mock.cluster = mock.joins;
 	} else if (mp_span_eq(f->method, "hello")) {
 		put_number_map(f, &b, "time", 1);
 	} else {
@@ -562,8 +565,10 @@ respond_as_successor(const struct frame *f, struct mp_buf *b)
 {
 	const bool is_first = mock.requests == 1;
 
-	mock.cluster = is_first ? successors[successor].greeting
-				: successors[successor].cluster;
+	if (is_first) {
+		mock.cluster = successors[successor].greeting;
+		mock.joins = successors[successor].cluster;
+	}
 	if (!mp_span_eq(f->method, "watch")) {
 		put_number_map(f, b, "rev", 20);
 		return true;
@@ -587,6 +592,31 @@ START_TEST(test_watch_continues_only_in_its_cluster)
 	ck_assert_int_eq(next_result(w, LONG_MS, &r), successors[_i].status);
 	raftkit_result_free(r);
 	raftkit_watch_close(w);
+}
+END_TEST
+
+static bool
+move_and_hang_up(const struct frame *f, struct mp_buf *b)
+{
+	(void)f;
+	(void)b;
+	mock.cluster = OTHER;
+	mock.respond = respond_ok;
+	return false;
+}
+
+START_TEST(test_call_does_not_continue_in_another_cluster)
+{
+	mock.cluster = OURS;
+	mock.respond = respond_ok;
+	ck_assert_int_eq(put(), RAFTKIT_OK);
+	mock.respond = move_and_hang_up;
+	ck_assert_int_eq(raftkit_put(rk, BYTES("k"), BYTES("v"), "id", NULL),
+	    RAFTKIT_UNKNOWN);
+	ck_assert_ptr_nonnull(strstr(raftkit_error(), "belongs to " OTHER));
+	ck_assert_uint_eq(mock.requests, 2);
+	/* The program knows now, so its next call can use the new cluster. */
+	ck_assert_int_eq(put(), RAFTKIT_OK);
 }
 END_TEST
 
@@ -1100,6 +1130,7 @@ main(void)
 	tcase_add_test(tc, test_watch_reports_a_position_ahead_of_the_cluster);
 	tcase_add_loop_test(tc, test_watch_continues_only_in_its_cluster, 0,
 	    sizeof(successors) / sizeof(successors[0]));
+	tcase_add_test(tc, test_call_does_not_continue_in_another_cluster);
 	tcase_add_test(tc, test_cluster_id_keeps_requests_from_another_cluster);
 	tcase_add_loop_test(tc, test_watch_waits_for_a_lagging_server, 0, 2);
 	tcase_add_test(tc, test_watch_waits_for_the_rest_of_a_change);
