@@ -512,7 +512,6 @@ exchange_add_header(struct exchange *x, const char *name, const char *fmt, ...)
 void
 exchange_disable_buffering(struct exchange *x)
 {
-	exchange_add_header(x, "cache-control", "no-store");
 	/* nginx needs this header */
 	exchange_add_header(x, "x-accel-buffering", "no");
 }

@@ -35,6 +35,12 @@
  * triple the length of a key.
  */
 #define EXCHANGE_PATH_MAX 16384
+/*
+ * Cache-Control of every response, except in gRPC.  "no-cache" would let a
+ * proxy keep values on its disk, and confirm them with the tag of another
+ * cluster.
+ */
+#define EXCHANGE_CACHING "no-store"
 #define EXCHANGE_HEADER_MAX 1024 /* longest header value that we use */
 #define EXCHANGE_STATE_MAX 304
 /* size of the buffer for path and headers; a gRPC call needs 100 bytes */

@@ -463,8 +463,9 @@ put_head(struct conn *c, struct exchange *x)
 		h->is_last = true; /* the rest of the request is not read */
 	if (c->process->is_draining)
 		h->is_last = true;
-	mp_put_fmt(&c->out, "HTTP/1.1 %d %s\r\n", x->status,
-	    exchange_status_text(x->status));
+	mp_put_fmt(&c->out,
+	    "HTTP/1.1 %d %s\r\ncache-control: " EXCHANGE_CACHING "\r\n",
+	    x->status, exchange_status_text(x->status));
 	if (has_body && x->type != NULL)
 		mp_put_fmt(&c->out, "Content-Type: %s\r\n", x->type);
 	p = exchange_headers(x);

@@ -438,6 +438,9 @@ submit_response(struct http2 *h, struct exchange *x)
 	nv[n++] = make_number_header(":status", x->status, 200, "200", status);
 	if (x->type != NULL)
 		nv[n++] = make_header("content-type", x->type, LITERALS);
+	if (!x->is_grpc)
+		nv[n++] =
+		    make_header("cache-control", EXCHANGE_CACHING, LITERALS);
 	while (p < end && n < FIELDS_MAX - 2) {
 		const char *value = p + strlen(p) + 1;
 

@@ -38,6 +38,12 @@ status() { # CURL'S ARGUMENTS
 }
 long=$(head -c 20000 /dev/zero | tr '\0' a)
 for version in --http1.1 --http2-prior-knowledge; do
+	for path in v1/kv/raw v1/kv/none v1/kv/ 'v1/kv/raw?x' health readyz \
+	    version metrics; do
+		curl -sS -m 20 $version -o /dev/null -D - "http://$at/$path"
+	done >"$T/heads"
+	is "no response may be cached: $version" \
+	    "$(grep -c '^cache-control: no-store' "$T/heads")" 8
 	is "a repeated Accept header is allowed: $version" "$(status $version \
 	    -H 'Accept: text/plain' -H 'Accept: */*' "http://$at/v1/kv/raw")" 200
 	is "a repeated If-Match header returns 413: $version" \
@@ -130,7 +136,7 @@ has_id() { [ -n "$(id_of)" ]; }
 ok "an event stream sends an id before the first event" wait_for 20 has_id
 like "an event stream forbids caching and buffering by proxies" \
     "$(tr -d '\r' <"$T/head" |
-    xargs)" "*cache-control: no-store x-accel-buffering: no*"
+    xargs)" "*cache-control: no-store *x-accel-buffering: no*"
 kill $reader
 last=$(id_of)
 raftctl put news missed
