@@ -5,11 +5,13 @@
 #include <getopt.h>
 #include <string.h>
 
+#include "raftctl/command/clients/query_clients.h"
 #include "raftctl/command/members/query_members.h"
 #include "raftctl/command/users/commands.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/wire/blocks.h"
+#include "raftctl/lib/wire/user_load.h"
 
 #define POLL_MS 20
 
@@ -73,13 +75,65 @@ name_unchecked_servers(const struct cli *cli, const struct member_answers *s)
 			    s->rows[i].error.message);
 }
 
-/* Wait until each server that responds follows the change.  Name the others. */
+static const char *
+get_text(const json_t *object, const char *key)
+{
+	const char *text = json_string_value(json_object_get(object, key));
+
+	return text != NULL ? text : "";
+}
+
+/* Return true if a server remembers a connection of the blocked client. */
+static bool
+is_seen(struct cli *cli, const struct member_answers *s,
+    const struct blocks *block, bool asks_all_groups)
+{
+	struct clients_query q = {.wants_all_groups = asks_all_groups,
+	    .users_max = LOAD_USERS_MAX,
+	    .limit_ms = cli_limit_ms(cli)};
+	bool is_found = false;
+	json_t *row;
+	size_t i;
+
+	query_clients(cli, s, &q);
+	json_array_foreach(q.users, i, row) is_found |=
+	    blocks_find(block, get_text(row, "who"), get_text(row, "from")) !=
+	    NULL;
+	clients_query_release(&q);
+	return is_found;
+}
+
+/* Warn if the client has never connected, as after a typing error. */
+static bool
+check_match(struct cli *cli, const struct member_answers *s, const char *client)
+{
+	struct blocks block = {.count = 1};
+
+	memcpy(block.row[0].client, client, strlen(client) + 1);
+	/* Only the result of `status` names its group. */
+	for (unsigned i = 0; i < s->count; i++)
+		(void)json_object_set_new(
+		    s->rows[i].status, "group", json_integer(1));
+	if (is_seen(cli, s, &block, false) || is_seen(cli, s, &block, true))
+		return true;
+	cli_warn(cli,
+	    "the block is stored, but '%s' matches no connection so far: "
+	    "compare it with 'raftctl clients --users'",
+	    client);
+	return false;
+}
+
+/*
+ * Wait until each server that responds follows the change.  Name the others.
+ * For a new block of `client`, add "matched" to the outcome.
+ */
 static int
-await_servers(struct cli *cli, uint64_t rev)
+await_servers(struct cli *cli, json_t *outcome, const char *client)
 {
 	const struct member_answer_row *late;
 	struct member_answers s = {0};
 	struct wire_error e = {0};
+	const uint64_t rev = jsontext_u64(outcome, "rev");
 	int status = -1;
 
 	cli_restart_timeout(cli);
@@ -91,6 +145,9 @@ await_servers(struct cli *cli, uint64_t rev)
 			    e.message);
 		} else if ((late = find_late_server(&s, rev)) == NULL) {
 			name_unchecked_servers(cli, &s);
+			if (client != NULL)
+				(void)json_object_set_new(outcome, "matched",
+				    json_boolean(check_match(cli, &s, client)));
 			status = 0;
 		} else if (cli_left_ms(cli) <= cli_limit_ms(cli) / 2) {
 			status = cli_fail(cli, WIRE_TIMEOUT,
@@ -129,11 +186,11 @@ change_block(struct cli *cli, const char *operand, uint64_t ms)
 	status = wire_status_info(answer.status)->exit;
 	if (status == 0) {
 		result = mp_span(answer.result.data, answer.result.len);
-		outcome = output_json(result, cli->encoding);
-		status = await_servers(cli, jsontext_u64(outcome, "rev"));
-		json_decref(outcome);
+		outcome = cli_outcome_json(cli, result);
+		status = await_servers(cli, outcome, ms > 0 ? client : NULL);
 		if (status == 0 && cli_wants_record(cli))
-			cli_print_outcome(cli, result);
+			cli_print_record(cli, json_incref(outcome), NULL);
+		json_decref(outcome);
 	}
 	mp_buf_release(&params);
 	mp_buf_release(&answer.result);

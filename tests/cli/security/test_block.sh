@@ -48,7 +48,14 @@ done
 
 # ---- what people see --------------------------------------------------------
 
-ok "a name is blocked" raftctl block cn:noisy 10m
+like "a block says if it matches no connection" \
+    "$(raftctl block -j cn:noizy 10m 2>&1; echo $?)" \
+    "*'cn:noizy' matches no connection*\"matched\":false*0"
+ok "that block is stored, too" raftctl block --lift cn:noizy
+like "an address that has connected is a match" \
+    "$(raftctl block -j 127.0.0.7 10m 2>&1)" '{"rev"*"matched":true}'
+raftctl block --lift 127.0.0.7
+is "a name is blocked" "$(raftctl block cn:noisy 10m 2>&1; echo $?)" 0
 must_fail "its command fails" 77 as noisy put k v
 like "the error says why" "$(cat "$T/err")" "*has blocked the client 'cn:noisy'*"
 head -c 1000000 /dev/zero >value
