@@ -16,7 +16,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sysexits.h>
 #include <unistd.h>
 #include <wchar.h>
 
@@ -32,8 +31,6 @@
 struct shell {
 	struct cli *cli;
 	int status; /* exit status of the last command */
-	/* a line has failed because of its quotes, operators or comment */
-	bool has_refused;
 	bool quit;
 	EditLine *el;
 	History *history;
@@ -162,10 +159,6 @@ run_line(struct shell *s, const char *line)
 		s->status = cli_usage(s->cli, "%s", et.text);
 	else if (words.argc > 1)
 		run_words(s, words.argc, words.argv);
-	/* In `put KEY #`, the comment has taken the place of an operand. */
-	if (words.argc > 1 && !s->quit && s->status == EX_USAGE &&
-	    (error < 0 || words.has_comment))
-		s->has_refused = true;
 	shell_words_release(&words);
 }
 
@@ -486,13 +479,14 @@ clean_line(struct shell *s, struct mp_buf *b, unsigned number, bool is_complete)
 	return -1;
 }
 
-static void
+/* Return the status of the first error, or else of the last command. */
+static int
 read_input_lines(struct shell *s)
 {
 	struct mp_buf line;
 	unsigned number = 0;
 	bool is_complete;
-	int status;
+	int status, error = 0;
 
 	mp_buf_init(&line);
 	while (!s->quit && next_line(s, &line, &is_complete)) {
@@ -501,8 +495,12 @@ read_input_lines(struct shell *s)
 			run_line(s, (const char *)line.data);
 		else
 			s->status = status;
+		/* Status 1 is an answer, such as "no such key". */
+		if (error == 0 && s->status > 1)
+			error = s->status;
 	}
 	mp_buf_release(&line);
+	return error != 0 ? error : s->status;
 }
 
 int
@@ -514,10 +512,8 @@ cmd_shell(struct cli *cli, int argc, char **argv)
 		return cli->status;
 	if (optind < argc)
 		return cli_usage(cli, "'shell' takes no operands");
-	if (!isatty(STDIN_FILENO)) {
-		read_input_lines(&s);
-		return s.has_refused ? EX_USAGE : s.status;
-	}
+	if (!isatty(STDIN_FILENO))
+		return read_input_lines(&s);
 	/* ^C must discard the line even if SIGINT was ignored at the start. */
 	(void)signal(SIGINT, interrupt_cb);
 	(void)setlocale(LC_CTYPE, "");

@@ -64,7 +64,10 @@ for line in 'del old && get new' 'del old; get new' 'del old;get new' \
 done
 echo 'put new 3; get new' | raftctl shell 2>"$T/err"
 is "a second command gives put too many operands" "$? $(raftctl get new)" "64 2"
-printf '%s\n' 'put' 'get none # a note' 'put v/1 a=1;b=2;' 'put v/2 <a@b>' \
+printf '%s\n' 'put -s unix:/none -t 50ms lost 1' 'put' 'get a' >"$T/script"
+must_fail "a later success does not hide a failed command" 69 \
+    sh -c 'raftctl shell <"$1"' _ "$T/script"
+printf '%s\n' 'get none # a note' 'put v/1 a=1;b=2;' 'put v/2 <a@b>' \
     '-t 9s put --ttl 1h -- v/3 >=2' 'put v/4|x 4' 'ttl v/4|x 1h' \
     'job add mail <a@b>' >"$T/script"
 ok "other failures of earlier lines do not change the status" \
