@@ -5,7 +5,6 @@
 
 #include <ctype.h>
 #include <dirent.h>
-#include <err.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -348,7 +347,7 @@ check_revocable(struct cert_directory *d, const char *name)
 }
 
 int
-cert_holder_revoke(struct cert_directory *d, const char *name)
+cert_holder_revoke(struct cert_directory *d, const char *name, bool *has_gap)
 {
 	struct cert_record r;
 	int status;
@@ -363,12 +362,7 @@ cert_holder_revoke(struct cert_directory *d, const char *name)
 	/* Keep a gap for the next holder of this name. */
 	if (status < 0)
 		status = cert_record_write(d, &r);
-	if (status < 0 && cert_record_has_gap(&r))
-		warnx("warning: earlier certificates of '%s' can stay valid, "
-		      "because '%s' has no record of them: if they were ever "
-		      "renewed or replaced, replace the authority with "
-		      "'raftctl cert rotate'",
-		    name, d->name);
+	*has_gap = status < 0 && cert_record_has_gap(&r);
 	cert_record_release(&r);
 	return status;
 }

@@ -35,9 +35,11 @@ int cert_holder_write(
 int cert_holder_check(struct cert_directory *, const struct cert_holder *);
 /*
  * Add all certificates that the name has had to the lists, even if its files
- * were deleted.  Warn if some may be unknown.  This changes no CA file.
+ * were deleted.  Set *has_gap if some may be unknown.  This changes no CA
+ * file.
  */
-int cert_holder_revoke(struct cert_directory *, const char *name);
+int cert_holder_revoke(
+    struct cert_directory *, const char *name, bool *has_gap);
 /* Delete a revoked holder's files, and its directory unless that has others. */
 int cert_holder_remove(struct cert_directory *, const char *name);
 

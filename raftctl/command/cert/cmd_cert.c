@@ -381,11 +381,20 @@ check_revoke(struct cli *cli, struct cert_args *a)
 static int
 run_revoke(struct cert_directory *d, struct cert_args *a)
 {
-	int status = cert_holder_revoke(d, a->operand[0]);
+	bool has_gap = false;
+	int status = cert_holder_revoke(d, a->operand[0], &has_gap);
 
 	if (status < 0)
 		status = cert_each_holder(d, update_cb, NULL);
-	return status < 0 ? cert_holder_remove(d, a->operand[0]) : status;
+	if (status < 0)
+		status = cert_holder_remove(d, a->operand[0]);
+	if (status >= 0 || !has_gap)
+		return status;
+	return cli_fail(d->cli, WIRE_CONDITION,
+	    "revoked only the known certificates of '%s', because its record "
+	    "is incomplete: if it was ever renewed or replaced, replace the "
+	    "authority with 'raftctl cert rotate'",
+	    a->operand[0]);
 }
 
 /* ---- the command ------------------------------------------------------- */

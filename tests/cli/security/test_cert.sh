@@ -251,8 +251,9 @@ for damage in 'rm certs/.kim.issued' 'echo x >>certs/.kim.issued'; do
 	sh -c "$damage"
 	cp certs/kim/client.pem kim.pem
 	raftctl cert renew kim
-	like "after '$damage', revoke warns" "$(raftctl cert revoke kim 2>&1)" \
-	    "*warning: earlier certificates of 'kim' can stay valid*rotate*"
+	like "after '$damage', revoke fails" \
+	    "$(raftctl cert revoke kim 2>&1; echo $?)" \
+	    "*only the known certificates of 'kim'*rotate*1"
 	is "it revokes the certificate that renew has found" \
 	    "$(verdict 1/client-ca.pem kim.pem)" revoked
 	rm certs/.kim.issued
