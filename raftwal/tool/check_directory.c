@@ -4,13 +4,58 @@
 #include "raftwal/tool/check_directory.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
+#include <time.h>
+#include <unistd.h>
 
 #include "raftwal/archive/index_check.h"
 #include "raftwal/repair/directory_info.h"
+#include "raftwal/tool/print.h"
 #include "raftwal/tool/snapshot_list.h"
+
+/* maximum number of attempts to check a directory that a server is using */
+#define CHECK_TRIES 5
+#define RETRY_NS 100000000L
+
+/* ---- a running server -------------------------------------------------- */
+
+/*
+ * Return true if a process has locked the directory.  The log may then contain
+ * an unfinished write.
+ */
+static bool
+is_live(const struct tool *t)
+{
+	char path[4096];
+	bool live;
+	int fd, n = snprintf(path, sizeof(path), "%s/LOCK", t->dir);
+
+	if (n < 0 || (size_t)n >= sizeof(path))
+		return false;
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	live = flock(fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK;
+	(void)close(fd);
+	return live;
+}
+
+bool
+check_should_retry(const struct tool *t, int tries)
+{
+	const struct timespec pause = {.tv_nsec = RETRY_NS};
+
+	if (tries == CHECK_TRIES || !is_live(t))
+		return false;
+	(void)nanosleep(&pause, NULL);
+	return true;
+}
+
+/* ---- the log ----------------------------------------------------------- */
 
 static int
 report(struct check *c, const struct wal_problem *p, struct entry_range entries)
@@ -169,6 +214,14 @@ check_start(struct check *c, const struct identity *id, bool has_snapshot)
 	return report_cb(&p, c);
 }
 
+/* Return true if a server has used the directory, and it is no archive. */
+static bool
+needs_identity(const struct tool *t)
+{
+	return tool_has_file(t, "LOCK") && tool_has_file(t, "snap") &&
+	       !tool_has_file(t, "../identity");
+}
+
 int
 check_other_files(struct check *c)
 {
@@ -181,7 +234,11 @@ check_other_files(struct check *c)
 	int error = 0;
 
 	(void)snprintf(p.detail, sizeof(p.detail), "%.190s", why.text);
-	if (found < 0 && found != -ENOENT)
+	if (found == -ENOENT)
+		p = (struct wal_problem){.file = "identity",
+		    .problem = "missing",
+		    .detail = "a server cannot start without this file"};
+	if (found == -ENOENT ? needs_identity(c->tool) : found < 0)
 		error = report_cb(&p, c);
 	if (error == 0)
 		error =

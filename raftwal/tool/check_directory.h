@@ -28,6 +28,8 @@ struct check {
 	struct errtext error;
 };
 
+/* Return true, after a pause, if a running server may explain a problem. */
+bool check_should_retry(const struct tool *, int tries);
 /* Check the segments.  Call this function first: it resets the results. */
 int check_log(struct check *);
 /*

@@ -163,13 +163,10 @@ compact_server(struct tool *t)
 	error = remote_open(t->server, t->group, &server, &et);
 	if (error != 0)
 		return tool_fail(t, error, "'%s': %s", t->server, et.text);
-	/* Released scripts rely on a compaction without --write. */
-	if (!t->write)
-		tool_warn(t,
-		    "--server has no dry run, so the log is truncated now; to "
-		    "omit this warning, add --write, or use 'raftctl compact'");
-	error = remote_compact(server, &result, &status, &et);
-	if (error < 0) {
+	if (!t->write) {
+		status = tool_fail(t, EX_USAGE,
+		    "--server has no dry run: add --write to truncate the log");
+	} else if (remote_compact(server, &result, &status, &et) < 0) {
 		status = tool_fail(t, status, "%s", et.text);
 	} else if (mp_scan(result.p, result.len) < 0) {
 		status =

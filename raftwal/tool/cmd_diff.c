@@ -145,7 +145,9 @@ compare_logs(struct side side[2], struct verdict *v)
 static json_t *
 record_json(const struct tool *t, const struct record *r)
 {
-	tool_warn_if_secret(r->payload, r->len);
+	struct record hidden;
+
+	r = tool_hide_secret(t, r, &hidden);
 	return json_pack("{s:s,s:I,s:I,s:o}", "kind", show_kind(r), "term",
 	    (json_int_t)r->term, "stamp", (json_int_t)r->stamp, "op",
 	    show_op(r, t->encoding));
@@ -260,13 +262,12 @@ warn_skipped(const struct tool *t, const struct side *s)
 {
 	const struct facts *f = &s->facts;
 
-	skipped_warn_groups(t, s->dir);
 	for (size_t i = 0; i < f->count; i++)
-		skipped_warn_entries(t, s->dir, f, &f->group[i].log);
+		(void)skipped_warn_entries(t, s->dir, f, &f->group[i].log);
 }
 
-int
-run_diff(struct tool *t)
+static int
+diff_logs_cb(struct tool *t, void *differs)
 {
 	struct side side[2] = {{.dir = t->dir}, {.dir = t->dir2}};
 	struct errtext et = {""};
@@ -285,15 +286,27 @@ run_diff(struct tool *t)
 		warn_skipped(t, &side[i]);
 	side_close(&side[0]);
 	side_close(&side[1]);
+	*(bool *)differs |= sum.differs;
 	if (sum.differs && (error == 0 || error == -EPIPE))
 		return DIFFERS;
 	if (error != 0 && error != -EPIPE)
 		return tool_finish(t, error, &et);
 	if (sum.groups == 0)
-		return tool_fail(
-		    t, EX_NOINPUT, "nothing was compared: both logs are empty");
+		return tool_fail(t, EX_NOINPUT,
+		    "'%s': nothing was compared: both logs are empty", t->dir);
 	if (sum.is_unknown)
 		return tool_fail(t, UNKNOWN,
-		    "nothing was compared: the logs have no common entries");
+		    "'%s': nothing was compared: the logs have no common "
+		    "entries",
+		    t->dir);
 	return 0;
+}
+
+int
+run_diff(struct tool *t)
+{
+	bool differs = false;
+	const int status = tool_each_group(t, diff_logs_cb, &differs);
+
+	return differs ? DIFFERS : status;
 }

@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/registry.h"
 
 #include "raftctl/lib/base/time_units.h"
 #include "raftd/fsm/kv/kv.h"
@@ -130,12 +131,13 @@ static int
 export_entry(const struct record *r, void *ctx)
 {
 	struct export *e = ctx;
+	struct record hidden;
 	char line[160];
 
 	record_clock_read(&e->tool->clock, r);
 	if (!record_is_entry(r->kind) || !select_matches(e->tool, r))
 		return 0;
-	tool_warn_if_secret(r->payload, r->len);
+	r = tool_hide_secret(e->tool, r, &hidden);
 	if (e->tool->output == OUTPUT_JSON)
 		return tool_print_json(json_pack(
 		    "{s:I,s:I,s:I,s:I,s:o,s:b,s:s,s:o}", "group",
@@ -190,6 +192,7 @@ static int
 put_write(struct export *e, const struct record *r, const struct write_op *w)
 {
 	bool sure = w->sure && is_committed(e, r);
+	struct record hidden;
 	int error;
 
 	if (hashes_has(&e->counters,
@@ -197,7 +200,9 @@ put_write(struct export *e, const struct record *r, const struct write_op *w)
 		omit_write(e, r);
 		return 0;
 	}
-	tool_warn_if_secret(w->key.p, w->key.len);
+	if (mp_span_eq(w->key, REGISTRY_AUTH) &&
+	    tool_hide_secret(e->tool, r, &hidden) != r)
+		return 0;
 	error = tool_print_json(event_json(e, r, w, "invoke"));
 	if (error == 0)
 		error =
@@ -457,7 +462,7 @@ export_entries(struct export *e, struct errtext *et)
 	return read_log(e, export_entry, et);
 }
 
-/* Name the entries that were not printed.  Fail if damage is the reason. */
+/* Name the entries that were not printed, and fail if there are any. */
 static int
 check_complete(const struct export *e, struct errtext *et)
 {
@@ -467,10 +472,11 @@ check_complete(const struct export *e, struct errtext *et)
 	for (size_t i = 0; i < e->facts.count; i++) {
 		const struct wal_group *g = &e->facts.group[i].log;
 
-		skipped_warn_entries(t, t->dir, &e->facts, g);
-		if (g->damaged && t->to > g->last)
-			error =
-			    errtext(et, -EBADMSG, "the export is incomplete");
+		if (skipped_warn_entries(t, t->dir, &e->facts, g))
+			error = errtext(et, -EBADMSG,
+			    "the export is incomplete; to accept that, add "
+			    "--from %" PRIu64 " --to %" PRIu64,
+			    g->first, g->last);
 	}
 	return error;
 }

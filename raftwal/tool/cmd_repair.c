@@ -38,25 +38,36 @@ struct outcome {
 	bool is_ok; /* `check` passes, or would pass after a real run */
 };
 
+struct verdict {
+	uint64_t steps, left;
+	json_t *skipped;
+	bool is_ok;
+	unsigned groups; /* whose repair has come to its end */
+};
+
 static int
 print_step(const struct tool *t, const struct repair_step *s)
 {
+	char file[TOOL_FILE_MAX];
+
+	(void)snprintf(file, sizeof(file), "%s%s",
+	    s->file[0] != '\0' ? t->prefix : "", s->file);
 	meter_hide();
 	if (t->output == OUTPUT_JSON)
 		return tool_print_json(
-		    json_pack("{s:s,s:I,s:I,s:I,s:I,s:I,s:s,s:s}", "file",
-			s->file, "offset", (json_int_t)s->offset, "len",
+		    json_pack("{s:s,s:I,s:I,s:I,s:I,s:I,s:s,s:s}", "file", file,
+			"offset", (json_int_t)s->offset, "len",
 			(json_int_t)s->len, "group", (json_int_t)s->group,
 			"from", (json_int_t)s->from, "to", (json_int_t)s->to,
 			"action", s->action, "detail", s->detail));
 	if (t->output == OUTPUT_FIELDS)
 		printf("%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu32 "\t%" PRIu64
 		       "\t%" PRIu64 "\t%s\t%s\n",
-		    s->file, s->offset, s->len, s->group, s->from, s->to,
+		    file, s->offset, s->len, s->group, s->from, s->to,
 		    s->action, s->detail);
 	else if (s->file[0] != '\0')
-		printf("%s offset %" PRIu64 " len %" PRIu64 ": %s: %s\n",
-		    s->file, s->offset, s->len, s->action, s->detail);
+		printf("%s offset %" PRIu64 " len %" PRIu64 ": %s: %s\n", file,
+		    s->offset, s->len, s->action, s->detail);
 	else
 		printf("group %" PRIu32 " entries %" PRIu64 " to %" PRIu64
 		       ": %s: %s\n",
@@ -130,23 +141,20 @@ judge_repair(struct outcome *o, struct errtext *et)
 	return error;
 }
 
-static int
-print_end(const struct tool *t, const struct outcome *o)
+static void
+print_end(const struct tool *t, const struct verdict *v)
 {
-	const struct repair_result *r = &o->result;
-	json_t *skipped = skipped_files(t, o->skips_index);
-
 	if (t->output == OUTPUT_JSON)
-		return tool_print_json(
-		    json_pack("{s:b,s:b,s:I,s:I,s:o}", "ok", o->is_ok,
-			"written", t->write, "steps", (json_int_t)r->steps,
-			"left", (json_int_t)r->left, "skipped", skipped));
-	json_decref(skipped);
-	printf(t->output == OUTPUT_FIELDS ? "%s\t%" PRIu64 "\t%" PRIu64 "\n"
-					  : "%s: %" PRIu64 " steps, %" PRIu64
-					    " places not repaired\n",
-	    o->is_ok ? "ok" : "damaged", r->steps, r->left);
-	return ferror(stdout) ? -EPIPE : 0;
+		(void)tool_print_json(
+		    json_pack("{s:b,s:b,s:I,s:I,s:O}", "ok", v->is_ok,
+			"written", t->write, "steps", (json_int_t)v->steps,
+			"left", (json_int_t)v->left, "skipped", v->skipped));
+	else
+		printf(t->output == OUTPUT_FIELDS
+			   ? "%s\t%" PRIu64 "\t%" PRIu64 "\n"
+			   : "%s: %" PRIu64 " steps, %" PRIu64
+			     " places not repaired\n",
+		    v->is_ok ? "ok" : "damaged", v->steps, v->left);
 }
 
 static const char *
@@ -160,7 +168,7 @@ describe_failure(const struct repair_result *r)
 }
 
 static int
-repair_log(struct tool *t, const struct source *from)
+repair_log(struct tool *t, const struct source *from, struct verdict *v)
 {
 	struct outcome o = {.tool = t};
 	struct repair_options opt = {.write = t->write,
@@ -187,14 +195,18 @@ repair_log(struct tool *t, const struct source *from)
 		    : repair_run(&t->disk, &opt, &o.result, &et);
 	if (error == 0)
 		error = judge_repair(&o, &et);
-	meter_end();
+	meter_hide();
 	if (error == -EPIPE)
 		return tool_fail(t, EX_IOERR,
 		    "'%s': the repair stopped, because its output was closed",
 		    t->dir);
 	if (error != 0)
 		return tool_finish(t, error, &et);
-	(void)print_end(t, &o);
+	v->groups++;
+	v->steps += o.result.steps;
+	v->left += o.result.left;
+	v->is_ok &= o.is_ok;
+	skipped_add_files(t, o.skips_index, v->skipped);
 	if (!t->write)
 		return o.result.steps + o.result.left > 0 ? SOMETHING_TO_DO : 0;
 	return o.is_ok ? 0
@@ -265,15 +277,53 @@ open_peer(struct tool *t, struct source *from)
 	return check_cluster(t, from);
 }
 
+static int
+ignore_problem_cb(
+    const struct wal_problem *p, struct entry_range entries, void *ctx)
+{
+	(void)p, (void)entries, (void)ctx;
+	return 0;
+}
+
+static bool
+is_intact(struct tool *t)
+{
+	struct check c = {.tool = t, .problem_cb = ignore_problem_cb};
+
+	return check_log(&c) == 0 && check_other_files(&c) == 0 &&
+	       c.damaged == 0;
+}
+
+static int
+repair_group_cb(struct tool *t, void *ctx)
+{
+	struct source from = {NULL, NULL};
+	struct verdict *v = ctx;
+	const unsigned groups = v->groups;
+	int status;
+
+	/* The peer need not have a replica of each group. */
+	if (t->prefix[0] != '\0' && is_intact(t))
+		return 0;
+	status = t->peer != NULL ? open_peer(t, &from) : 0;
+	if (status == 0)
+		status = repair_log(t, &from, v);
+	v->is_ok &= v->groups > groups;
+	remote_close(from.remote);
+	offline_close(from.offline);
+	return status;
+}
+
 int
 run_repair(struct tool *t)
 {
-	struct source from = {NULL, NULL};
-	int status = t->peer != NULL ? open_peer(t, &from) : 0;
+	struct verdict v = {.skipped = json_array(), .is_ok = true};
+	const int status = tool_each_group(t, repair_group_cb, &v);
 
-	if (status == 0)
-		status = repair_log(t, &from);
-	remote_close(from.remote);
-	offline_close(from.offline);
+	meter_end();
+	v.is_ok &= status == 0 || status == SOMETHING_TO_DO;
+	if (v.groups > 0)
+		print_end(t, &v);
+	json_decref(v.skipped);
 	return status;
 }

@@ -1,13 +1,11 @@
 /*
- * log_commands.c - the commands `ls`, `stat`, `dump`, `tail` and `check`.
+ * log_commands.c - the commands `ls`, `stat`, `dump` and `tail`.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -22,51 +20,9 @@
 #include "raftwal/tool/print.h"
 #include "raftwal/tool/record_table.h"
 #include "raftwal/tool/select_records.h"
-#include "raftwal/tool/skipped.h"
 #include "raftwal/tool/waltool.h"
 
-/* The exit statuses of fsck(8). */
-#define CHECK_CLEAN 0
-#define CHECK_DAMAGE 4
-#define CHECK_ERROR 8
-/* maximum number of attempts to check a directory that a server is using */
-#define CHECK_TRIES 5
 #define POLL_NS 100000000L
-
-/* ---- a running server -------------------------------------------------- */
-
-/*
- * Return true if a process has locked the directory.  The log may then contain
- * an unfinished write.
- */
-static bool
-is_live(const struct tool *t)
-{
-	char path[4096];
-	bool live;
-	int fd, n = snprintf(path, sizeof(path), "%s/LOCK", t->dir);
-
-	if (n < 0 || (size_t)n >= sizeof(path))
-		return false;
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return false;
-	live = flock(fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK;
-	(void)close(fd);
-	return live;
-}
-
-/* Return true, after a pause, if another attempt may have a better result. */
-static bool
-wait_for_retry(const struct tool *t, int tries)
-{
-	const struct timespec pause = {.tv_nsec = POLL_NS};
-
-	if (tries == CHECK_TRIES || !is_live(t))
-		return false;
-	(void)nanosleep(&pause, NULL);
-	return true;
-}
 
 /* ---- printing ---------------------------------------------------------- */
 
@@ -98,9 +54,10 @@ static int
 print_record(
     const struct tool *t, const struct wal_place *p, const struct record *r)
 {
+	struct record hidden;
 	char line[160];
 
-	tool_warn_if_secret(r->payload, r->len);
+	r = tool_hide_secret(t, r, &hidden);
 	if (t->table != NULL) {
 		record_table_add(t, p, r);
 		return 0;
@@ -532,7 +489,7 @@ run_stat(struct tool *t)
 		int error = stat_read(t, &f, &stream, &batches, &et);
 		/* A server moves and deletes files after they were listed. */
 		const bool is_final =
-		    error != -ENOENT || !wait_for_retry(t, tries);
+		    error != -ENOENT || !check_should_retry(t, tries);
 
 		if (error == 0)
 			error = stat_print(
@@ -544,133 +501,6 @@ run_stat(struct tool *t)
 	}
 }
 
-/* ---- check ------------------------------------------------------------- */
-
-struct problems {
-	struct wal_problem *p;
-	size_t count, cap;
-	uint64_t unsaid; /* number of problems that were not printed */
-};
-
-#define PROBLEMS_MAX 100000
-
-static int
-store_problem(
-    const struct wal_problem *p, struct entry_range entries, void *ctx)
-{
-	struct problems *all = ctx;
-	struct wal_problem *more;
-
-	(void)entries;
-	if (all->count == PROBLEMS_MAX) {
-		all->unsaid++;
-		return 0;
-	}
-	if (all->count == all->cap) {
-		all->cap = all->cap == 0 ? 16 : all->cap * 2;
-		more = reallocarray(all->p, all->cap, sizeof(*more));
-		if (more == NULL)
-			return -ENOMEM;
-		all->p = more;
-	}
-	all->p[all->count++] = *p;
-	return 0;
-}
-
-static int
-problem_print(const struct tool *t, const struct wal_problem *p)
-{
-	if (t->output == OUTPUT_JSON)
-		return tool_print_json(json_pack(
-		    "{s:s,s:I,s:I,s:I,s:I,s:I,s:s,s:s}", "file", p->file,
-		    "offset", (json_int_t)p->offset, "len", (json_int_t)p->len,
-		    "group", (json_int_t)p->group, "index",
-		    (json_int_t)p->index, "term", (json_int_t)p->term,
-		    "problem", p->problem, "detail", p->detail));
-	printf(t->output == OUTPUT_TEXT
-		   ? "%s offset %" PRIu64 " len %" PRIu64 " group %" PRIu32
-		     " index %" PRIu64 " term %" PRIu64 ": %s: %s\n"
-		   : "%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu32 "\t%" PRIu64
-		     "\t%" PRIu64 "\t%s\t%s\n",
-	    p->file, p->offset, p->len, p->group, p->index, p->term, p->problem,
-	    p->detail);
-	return ferror(stdout) ? -EPIPE : 0;
-}
-
-static int
-verdict_print(const struct tool *t, const struct wal_report *r, bool ok)
-{
-	json_t *skipped = skipped_files(t, r->damaged > 0);
-
-	if (t->output == OUTPUT_JSON)
-		return tool_print_json(json_pack(
-		    "{s:b,s:I,s:I,s:I,s:I,s:I,s:o}", "ok", ok, "segments",
-		    (json_int_t)r->segments, "records", (json_int_t)r->records,
-		    "first", (json_int_t)r->first, "last", (json_int_t)r->last,
-		    "bytes", (json_int_t)r->bytes, "skipped", skipped));
-	json_decref(skipped);
-	printf(t->output == OUTPUT_TEXT ? "%s: %" PRIu64 " segments, %" PRIu64
-					  " records, entries %" PRIu64
-					  " to %" PRIu64 ", %" PRIu64 " bytes\n"
-					: "%s\t%" PRIu64 "\t%" PRIu64
-					  "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64
-					  "\n",
-	    ok ? "ok" : "damaged", r->segments, r->records, r->first, r->last,
-	    r->bytes);
-	return ferror(stdout) ? -EPIPE : 0;
-}
-
-/* Check the directory.  Repeat the check if a server may be changing it. */
-static int
-find_problems(struct check *c, struct problems *all)
-{
-	for (int tries = 1;; tries++) {
-		bool is_clean;
-		int error;
-
-		all->count = 0;
-		all->unsaid = 0;
-		error = check_log(c);
-		is_clean = all->count == 0;
-		if (error == 0)
-			error = check_other_files(c);
-		is_clean &= error == 0 && c->damaged == 0;
-		if (is_clean || (error != 0 && error != -ENOENT) ||
-		    !wait_for_retry(c->tool, tries))
-			return error;
-	}
-}
-
-static int
-run_check(struct tool *t)
-{
-	struct problems all = {0};
-	struct check c = {.tool = t, .problem_cb = store_problem, .ctx = &all};
-	int error = find_problems(&c, &all);
-	const bool ok = c.damaged == 0;
-
-	meter_end();
-	if (error != 0) {
-		free(all.p);
-		return tool_fail(t, CHECK_ERROR, "'%s': %s", t->dir,
-		    c.error.text[0] != '\0' ? c.error.text : strerror(-error));
-	}
-	for (size_t i = 0; i < all.count && error == 0; i++)
-		error = problem_print(t, &all.p[i]);
-	if (all.unsaid > 0)
-		fprintf(stderr,
-		    "raftwal: %" PRIu64 " more problems not shown\n",
-		    all.unsaid);
-	free(all.p);
-	if (error == 0)
-		error = verdict_print(t, &c.log, ok);
-	if (ok || error == -EPIPE)
-		return ok ? CHECK_CLEAN : CHECK_DAMAGE;
-	return tool_fail(t, CHECK_DAMAGE, "'%s': %s", t->dir,
-	    c.log.damaged > 0 ? "the log is damaged"
-			      : "a file is damaged or missing");
-}
-
 const struct tool_command tool_commands[] = {
     {"ls", "[-g GROUP] [DIR]",
 	"list the segment files of the log, with a summary of each", 0, run_ls},
@@ -679,29 +509,34 @@ const struct tool_command tool_commands[] = {
 	run_stat},
     {"dump", "[--from INDEX] [--to INDEX] [-t TYPE] [-g GROUP] [DIR]",
 	"print the records of the log in decoded form",
-	OPTION_RANGE | OPTION_ENCODING | OPTION_RAW, run_dump},
+	OPTION_RANGE | OPTION_ENCODING | OPTION_RAW | OPTION_SECRETS, run_dump},
     {"tail", "[-f] [-n COUNT] [-t TYPE] [-g GROUP] [DIR]",
 	"print the last records; with -f, keep printing new records",
 	OPTION_RANGE | OPTION_ENCODING | OPTION_RAW | OPTION_FOLLOW |
-	    OPTION_COUNT,
+	    OPTION_COUNT | OPTION_SECRETS,
 	run_tail},
     {"check", "[-g GROUP] [--progress HOW] [DIR]",
-	"check one group; exit with 0 if intact, 4 if damaged, 8 if unreadable",
-	OPTION_PROGRESS, run_check},
+	"check all groups; exit with 0 if intact, 4 if damaged, 8 if "
+	"unreadable",
+	OPTION_PROGRESS | EACH_GROUP, run_check},
     {"diff", "[-g GROUP] [--progress HOW] DIR1 DIR2",
 	"find the first difference between two logs; exit with 1 if they "
 	"differ",
-	DIRS_TWO | OPTION_ENCODING | OPTION_PROGRESS, run_diff},
+	DIRS_TWO | OPTION_ENCODING | OPTION_PROGRESS | OPTION_SECRETS |
+	    EACH_GROUP,
+	run_diff},
     {"export",
 	"[--history] [--from INDEX] [--to INDEX] [-t TYPE] [-g GROUP] [DIR]",
 	"print the logged operations as JSON, or as input for 'loadgen check'",
-	OPTION_RANGE | OPTION_ENCODING | OPTION_HISTORY, run_export},
-    {"compact", "[--progress HOW] [-g GROUP] [--write] [DIR] | -s ADDR",
+	OPTION_RANGE | OPTION_ENCODING | OPTION_HISTORY | OPTION_SECRETS,
+	run_export},
+    {"compact", "[--progress HOW] [-g GROUP] [--write] [DIR | -s ADDR]",
 	"delete the log entries that the newest snapshot covers",
 	OPTION_WRITE | OPTION_SERVER | OPTION_PROGRESS, run_compact},
     {"repair", "[-g GROUP] [--write] [--force] [--from-peer ADDR] [DIR]",
 	"repair a damaged log, but only where checksums can verify the result",
-	OPTION_WRITE | OPTION_FORCE | OPTION_PEER | OPTION_PROGRESS,
+	OPTION_WRITE | OPTION_FORCE | OPTION_PEER | OPTION_PROGRESS |
+	    EACH_GROUP,
 	run_repair},
     {"recover",
 	"[--all | -g GROUP] --plan FILE [--write --confirm CLUSTER] [DIR]",

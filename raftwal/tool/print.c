@@ -4,11 +4,13 @@
 #include "raftwal/tool/print.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sysexits.h>
+#include <unistd.h>
 
 #include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/jsontext.h"
@@ -89,21 +91,46 @@ tool_warn(const struct tool *t, const char *fmt, ...)
 	json_decref(o);
 }
 
-void
-tool_warn_if_secret(const void *data, size_t len)
+/* Search for the key as a str and as a bin, wherever a method may have it. */
+static bool
+names_secret(const struct record *r)
 {
+	static const char str[] = "\xb1" REGISTRY_AUTH;
+	static const char bin[] = "\x11" REGISTRY_AUTH;
+
+	static_assert(sizeof(REGISTRY_AUTH) - 1 == 0x11, "the length above");
+	return r->payload != NULL &&
+	       (memmem(r->payload, r->len, str, sizeof(str) - 1) != NULL ||
+		   memmem(r->payload, r->len, bin, sizeof(bin) - 1) != NULL);
+}
+
+const struct record *
+tool_hide_secret(
+    const struct tool *t, const struct record *r, struct record *copy)
+{
+	static const uint8_t command[] = "\xa6secret\x90";
 	static bool has_warned;
 
-	/* Do not parse the entry, because it can be damaged. */
-	if (has_warned || data == NULL ||
-	    memmem(data, len, REGISTRY_AUTH, strlen(REGISTRY_AUTH)) == NULL)
-		return;
+	if (t->secrets || !names_secret(r))
+		return r;
+	if (!has_warned)
+		tool_warn(t,
+		    "omitting the password hashes and the token secret "
+		    "in '" REGISTRY_AUTH "'; --secrets prints them");
 	has_warned = true;
-	meter_hide();
-	fputs("raftwal: warning: the output can contain password hashes and "
-	      "the secret that signs tokens, from the key '" REGISTRY_AUTH
-	      "': protect the output like the data directory\n",
-	    stderr);
+	*copy = *r;
+	copy->payload = command;
+	copy->len = sizeof(command) - 1;
+	return copy;
+}
+
+bool
+tool_has_file(const struct tool *t, const char *name)
+{
+	char path[PATH_MAX];
+
+	(void)snprintf(path, sizeof(path), "%.3000s/%.300s", t->dir, name);
+	return access(path, F_OK) == 0;
 }
 
 int

@@ -5,10 +5,14 @@
 #define RAFTWAL_TOOL_PRINT_H
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "raftctl/lib/base/errtext.h"
 
+#define TOOL_FILE_MAX 128 /* size of a path below a data directory */
+
+struct record;
 struct tool;
 
 /* Print an error, as text or JSON, and return `status`. */
@@ -32,9 +36,12 @@ const char *tool_hex(const uint8_t id[16], char text[33]);
  */
 int tool_print_json(json_t *);
 /*
- * Warn once if an entry or a key names REGISTRY_AUTH.  Call this function
- * before printing the entry or the key's value.
+ * Return the record to print.  Without --secrets, an entry that names
+ * REGISTRY_AUTH becomes the command "secret" in `copy`.
  */
-void tool_warn_if_secret(const void *data, size_t len);
+const struct record *tool_hide_secret(
+    const struct tool *, const struct record *, struct record *copy);
+/* Return true if the directory of the group has this file. */
+bool tool_has_file(const struct tool *, const char *name);
 
 #endif

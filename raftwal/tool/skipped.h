@@ -7,18 +7,17 @@
 #include "raftwal/repair/directory_info.h"
 #include "raftwal/tool/waltool.h"
 
-/* Warn if `dir` contains the directories of other groups. */
-void skipped_warn_groups(const struct tool *, const char *dir);
 /*
- * Return the array "skipped" for the verdict of `check` and `repair`.  Unless
- * the output is JSON, also print a warning for each element.
+ * Add to the array "skipped" in the verdict of `check` and `repair`.  Unless
+ * the output is JSON, also print a warning for each part.
  */
-json_t *skipped_files(const struct tool *, bool skips_index);
+void skipped_add_files(const struct tool *, bool skips_index, json_t *list);
 /*
- * Warn about the stored entries of a group that wal_open() does not deliver:
- * those after damage, and the old entries of a stream group.
+ * Warn about the entries of a group that wal_open() does not deliver: those
+ * after damage, the old entries of a stream group, and selected entries that a
+ * snapshot has replaced.  Return true if there are any.
  */
-void skipped_warn_entries(const struct tool *, const char *dir,
+bool skipped_warn_entries(const struct tool *, const char *dir,
     const struct facts *, const struct wal_group *);
 
 #endif

@@ -16,6 +16,7 @@
 #include "raftctl/lib/program/flush_output.h"
 #include "raftctl/lib/program/options.h"
 #include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/replica_dirs.h"
 #include "raftctl/lib/program/version.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftwal/archive/archive_view.h"
@@ -40,8 +41,9 @@ static const struct program_option options[] = {
     {"write", 0, NULL, "change the files of DIR; default: dry run"},
     {"force", 0, NULL, "let 'repair' overwrite any number of bad blocks"},
     {"from-peer", 0, "ADDR", "server or directory to fetch lost entries from"},
-    {"server", 's', "ADDR", "compact this server's log, even without --write"},
+    {"server", 's', "ADDR", "with --write: let this server compact its log"},
     {"history", 0, NULL, "export the writes as input for 'loadgen check'"},
+    {"secrets", 0, NULL, "also print password hashes and the token secret"},
     {"plan", 0, "FILE", "file with the output of 'raftctl recover plan'"},
     {"confirm", 0, "CLUSTER",
 	"old cluster's ID; required for 'recover --write'"},
@@ -67,6 +69,7 @@ enum {
 	FROM_PEER,
 	SERVER,
 	HISTORY,
+	SECRETS,
 	PLAN,
 	CONFIRM,
 	ALL,
@@ -112,6 +115,7 @@ static const unsigned option_bit[sizeof(options) / sizeof(*options)] = {
     [FROM_PEER] = OPTION_PEER,
     [SERVER] = OPTION_SERVER,
     [HISTORY] = OPTION_HISTORY,
+    [SECRETS] = OPTION_SECRETS,
     [PLAN] = OPTION_PLAN,
     [CONFIRM] = OPTION_PLAN,
     [ALL] = OPTION_ALL,
@@ -203,7 +207,7 @@ stray_option(unsigned stray)
 	    {OPTION_PLAN, "--plan or --confirm"}, {OPTION_PEER, "--from-peer"},
 	    {OPTION_SERVER, "--server"}, {OPTION_HISTORY, "--history"},
 	    {OPTION_PROGRESS, "--progress"}, {OPTION_FORCE, "--force"},
-	    {OPTION_ALL, "--all"}};
+	    {OPTION_ALL, "--all"}, {OPTION_SECRETS, "--secrets"}};
 
 	for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); i++)
 		if ((stray & groups[i].bit) != 0)
@@ -266,6 +270,9 @@ option_take(struct tool *t, int option, const char *arg)
 		break;
 	case HISTORY:
 		t->history = true;
+		break;
+	case SECRETS:
+		t->secrets = true;
 		break;
 	case FROM_PEER:
 		t->peer = arg;
@@ -436,17 +443,6 @@ meter_disks(struct tool *t)
 		t->disk2.ops = &metered;
 }
 
-static int
-run_metered(struct tool *t, const struct tool_command *c)
-{
-	int status;
-
-	meter_begin(c->name, 0);
-	status = c->run(t);
-	meter_end();
-	return status;
-}
-
 /* ---- the program ------------------------------------------------------- */
 
 /*
@@ -520,37 +516,17 @@ include_archive(struct tool *t, const struct tool_command *c,
 	return 0;
 }
 
-int
-tool_main(int argc, char **argv)
+/* Open the directories of a copy of the tool, and call `cb` with it. */
+static int
+visit_group(struct tool t, tool_group_cb *cb, void *ctx)
 {
-	struct tool t = {.to = UINT64_MAX, .count = TAIL_COUNT};
-	const struct tool_command *c = NULL;
-	const char *env = getenv("RAFT_OUTPUT");
-	struct errtext et = {""};
+	const struct tool_command *c = t.command;
 	struct data_directory real, real2;
 	struct archive_view archive[2];
-	unsigned used = 0;
-	int status, error;
+	struct errtext et = {""};
+	int status;
+	int error = data_directory_open(t.dir, t.group, t.write, &real, &et);
 
-	(void)signal(SIGPIPE, SIG_IGN);
-	(void)meter_init(NULL);
-	t.output = default_output();
-	if (env != NULL && env[0] != '\0' &&
-	    output_format_by_name(env, &t.output) < 0)
-		return fail_usage(
-		    &t, "invalid output format in RAFT_OUTPUT", env);
-	status = options_read(&t, argc, argv, &used);
-	if (status < 0)
-		status =
-		    operands_read(&t, argc - optind, argv + optind, used, &c);
-	if (status == EX_USAGE && !t.json_errors)
-		program_suggest_help(
-		    &program, program_named_command(&program, argc, argv));
-	if (status >= 0)
-		return status;
-	if (t.dir == NULL)
-		return c->run(&t);
-	error = data_directory_open(t.dir, t.group, t.write, &real, &et);
 	if (error < 0)
 		return tool_fail(
 		    &t, status_for(c, tool_status(error)), "%s", et.text);
@@ -572,12 +548,107 @@ tool_main(int argc, char **argv)
 	if (status == 0)
 		status = include_archive(&t, c, archive);
 	if (status == 0)
-		status = (c->options & OPTION_PROGRESS) != 0
-			     ? run_metered(&t, c)
-			     : c->run(&t);
+		status = cb(&t, ctx);
 	data_directory_close(&real);
 	if (t.dir2 != NULL)
 		data_directory_close(&real2);
+	return status;
+}
+
+/* Return the path of the list's replica of the same group, or NULL. */
+static const char *
+find_replica(const struct replica_dirs *list, const struct replica_dir *d)
+{
+	for (size_t i = 0; i < list->count; i++)
+		if (replica_dir_is_of(
+			&list->dir[i], d->group, d->note.name, d->note.born))
+			return list->dir[i].path;
+	return NULL;
+}
+
+static int
+list_replicas(const struct tool *t, const char *dir, struct replica_dirs *list)
+{
+	struct errtext et = {""};
+	const int error = dir != NULL && t->group == NULL
+			      ? replica_dirs_read(dir, list, &et)
+			      : 0;
+
+	if (error == 0 || error == -ENOTDIR)
+		return 0;
+	return tool_fail(
+	    t, status_for(t->command, tool_status(error)), "%s", et.text);
+}
+
+int
+tool_each_group(const struct tool *t, tool_group_cb *cb, void *ctx)
+{
+	struct replica_dirs list = {0}, list2 = {0};
+	int status = visit_group(*t, cb, ctx), next;
+
+	if (status == EX_CANTCREAT) /* a server uses all groups */
+		return status;
+	next = list_replicas(t, t->dir, &list);
+	if (next == 0)
+		next = list_replicas(t, t->dir2, &list2);
+	status = status != 0 ? status : next;
+	for (size_t i = 0; i < list.count; i++) {
+		struct tool one = *t;
+
+		one.dir = list.dir[i].path;
+		one.dir2 = find_replica(&list2, &list.dir[i]);
+		if (t->dir2 != NULL && one.dir2 == NULL)
+			continue;
+		(void)snprintf(one.prefix, sizeof(one.prefix),
+		    "groups/%" PRIu32 "/", list.dir[i].group);
+		next = visit_group(one, cb, ctx);
+		status = status != 0 ? status : next;
+	}
+	replica_dirs_release(&list);
+	replica_dirs_release(&list2);
+	return status;
+}
+
+static int
+run_cb(struct tool *t, void *ctx)
+{
+	(void)ctx;
+	return t->command->run(t);
+}
+
+int
+tool_main(int argc, char **argv)
+{
+	struct tool t = {.to = UINT64_MAX, .count = TAIL_COUNT};
+	const struct tool_command *c = NULL;
+	const char *env = getenv("RAFT_OUTPUT");
+	unsigned used = 0;
+	int status, error;
+
+	(void)signal(SIGPIPE, SIG_IGN);
+	(void)meter_init(NULL);
+	t.output = default_output();
+	if (env != NULL && env[0] != '\0' &&
+	    output_format_by_name(env, &t.output) < 0)
+		return fail_usage(
+		    &t, "invalid output format in RAFT_OUTPUT", env);
+	status = options_read(&t, argc, argv, &used);
+	if (status < 0)
+		status =
+		    operands_read(&t, argc - optind, argv + optind, used, &c);
+	if (status == EX_USAGE && !t.json_errors)
+		program_suggest_help(
+		    &program, program_named_command(&program, argc, argv));
+	if (status >= 0)
+		return status;
+	if (t.dir == NULL)
+		return c->run(&t);
+	t.command = c;
+	if ((c->options & OPTION_PROGRESS) != 0)
+		meter_begin(c->name, 0);
+	status = (c->options & EACH_GROUP) != 0 ? c->run(&t)
+						: visit_group(t, run_cb, NULL);
+	meter_end();
 	if (owner_missed())
 		fprintf(stderr, "raftwal: '%s': " OWNER_MISSED "\n", t.dir);
 	/* A closed pipe is not an error, but a full disk is. */

@@ -29,10 +29,15 @@ enum tool_option {
 	OPTION_PROGRESS = 4096,
 	OPTION_FORCE = 8192,
 	OPTION_ALL = 16384,
+	OPTION_SECRETS = 32768,
+	EACH_GROUP = 65536, /* opens the directories with tool_each_group() */
 };
 
 struct tool {
+	const struct tool_command *command;
 	const char *dir, *dir2;
+	/* "groups/NUMBER/" in a further group of tool_each_group(), or "" */
+	char prefix[24];
 	struct disk disk, disk2; /* with the archive of a stream group */
 	struct disk files;	 /* `disk` without that archive */
 	bool is_stream;		 /* `disk` is the directory of a stream group */
@@ -54,6 +59,7 @@ struct tool {
 	const char *server; /* -s */
 	bool history;
 	bool force;
+	bool secrets; /* print the entries that contain REGISTRY_AUTH */
 };
 
 struct tool_command {
@@ -64,6 +70,15 @@ struct tool_command {
 
 extern const struct tool_command tool_commands[];
 
+typedef int tool_group_cb(struct tool *, void *ctx);
+/*
+ * Call `cb` with a tool in which the selected group is open.  Without -g,
+ * continue with each further group that all directories have, even after an
+ * error.  Return the first exit status other than 0.
+ */
+int tool_each_group(const struct tool *, tool_group_cb *cb, void *ctx);
+
+int run_check(struct tool *);
 int run_recover(struct tool *);
 int run_repair(struct tool *);
 int run_diff(struct tool *);

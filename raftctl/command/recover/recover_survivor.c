@@ -510,12 +510,16 @@ survivor_is_outdated(const struct survivor *s, const struct replica_set *set)
 static json_t *
 try_repair(const struct survivor *s, const char *from)
 {
+	/* Without -g, the steps would also be about the other groups. */
+	char group[32];
 	const char *alone[] = {
-	    "repair", "-j", "--progress", "none", "--", s->where, NULL};
-	const char *helped[] = {"repair", "-j", "--progress", "none",
+	    "repair", "-j", group, "--progress", "none", "--", s->where, NULL};
+	const char *helped[] = {"repair", "-j", group, "--progress", "none",
 	    "--from-peer", from, "--", s->where, NULL};
 	json_t *lines = json_array();
 
+	(void)snprintf(group, sizeof(group), "--group=%llu",
+	    (unsigned long long)(s->group != 0 ? s->group : 1));
 	(void)run_tool("raftwal", from != NULL ? helped : alone, &lines);
 	return lines;
 }

@@ -46,6 +46,8 @@ static const struct {
     {"progress", "part-size"},
     {"start", "skip-offsets"},
     {"timeout", "topic"},
+    /* raftwal */
+    {"server", "secrets"},
     /* raftd */
     {"bootstrap", "bootstrap-managed"},
     {"gateway", "gateway-advertise"},

@@ -53,7 +53,7 @@ done
 wait_for 30 test -S p2
 
 begin compact raftctl -s "$T/first,$T/second" --progress=json compact
-begin wal raftwal compact -s "$T/wal" --progress=json
+begin wal raftwal compact --write -s "$T/wal" --progress=json
 begin quiet raftctl -s "$T/quiet" snapshot
 begin stuck raftctl -s "$T/stuck" snapshot
 begin hang raftctl -s "$T/hang" snapshot

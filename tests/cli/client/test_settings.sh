@@ -25,8 +25,8 @@ ok "raftsnap save reads the server address from client.conf" \
     bare raftsnap save "$T/a.snap"
 ok "loadgen run reads the server address from client.conf" \
     bare loadgen run --ops 10 --progress none
-ok "raftwal compact -s works without environment variables" \
-    bare raftwal compact -s "$servers"
+ok "raftwal compact --write -s works without environment variables" \
+    bare raftwal compact --write -s "$servers"
 must_fail "option -s overrides client.conf" 69 \
     bare raftctl -t 100ms -s "$T/nobody" get fruit
 must_fail "RAFT_ENDPOINTS overrides client.conf" 69 \
@@ -45,7 +45,8 @@ ok "option -g overrides the group in client.conf" bare raftctl -g 1 get fruit
 ok "option -g accepts a number with a leading zero" bare raftctl -g 01 get fruit
 
 echo "endpoint = a:1" >>"$user"
-for program in "raftctl get k" "raftsnap save $T/b" "raftwal compact -s $servers" \
+for program in "raftctl get k" "raftsnap save $T/b" \
+    "raftwal compact --write -s $servers" \
     "loadgen run --ops 1"; do
 	# shellcheck disable=SC2086 # several words
 	must_fail "${program%% *} exits with 78 if client.conf has an error" \

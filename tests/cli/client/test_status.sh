@@ -188,7 +188,7 @@ END
 	is "raftsnap prints an error message once" \
 	    "$(once raftsnap -s "$T/stub.DENIED" save "$T/none")" 1
 	is "raftwal prints an error message once" \
-	    "$(once raftwal compact -s "$T/stub.DENIED")" 1
+	    "$(once raftwal compact --write -s "$T/stub.DENIED")" 1
 	# The server of this member has just exited.
 	"$python" "$top/tests/common/stub.py" "$T/ended" "[{\"id\":1,\"leader\":1,
 	    \"ready\":true,\"term\":2,\"members\":[{\"id\":1,$in_sync:true},

@@ -94,11 +94,14 @@ ok "an import of the export keeps the users" cmp users output
 is "other keys and the list of names have no warning" \
     "$({ raftsnap ls backup && raftsnap ls -j backup fruit &&
 	raftsnap cat backup fruit; } 2>&1 >/dev/null)" ""
-for format in text json raw; do
-	ok "raftwal dump -o $format warns" warns raftwal -d d1 -o $format dump
+for words in dump "dump -o raw" "tail -n 99" export "export --history"; do
+	# shellcheck disable=SC2086 # several arguments
+	is "raftwal $words prints the users only with --secrets" "$(
+	    raftwal -d d1 $words 2>err | grep -ac raftkit/etcd/auth
+	    grep -c -e --secrets err
+	    raftwal -d d1 --secrets $words | grep -ac -m 1 raftkit/etcd/auth
+	)" "$(printf '0\n1\n1')"
 done
-ok "raftwal export warns" warns raftwal -d d1 export
-ok "raftwal export --history warns" warns raftwal -d d1 export --history
 is "other entries have no warning" \
     "$(raftwal -d d1 dump --to 2 2>&1 >/dev/null)" ""
 

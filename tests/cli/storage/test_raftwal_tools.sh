@@ -122,7 +122,7 @@ f.write(d)
 EOF
 ok "check accepts a log with a different history" raftwal check "$T/other"
 must_fail "diff of different histories exits with 1" 1 \
-    raftwal diff "$a" "$T/other"
+    raftwal diff -g 1 "$a" "$T/other"
 is "diff prints the first differing entry and marks it as committed" \
     "$(jq -c '[.ok, .committed, .entry.op.value, .entry2.op.value]' "$T/out")" \
     '[false,true,"yellow","purple"]'
@@ -235,12 +235,12 @@ fi
 
 must_fail "compact without a snapshot exits with 66" 66 raftwal compact "$a"
 is "compact -s truncates the log of a running server" \
-    "$(raftwal compact -s "$(client_of 3)" |
+    "$(raftwal compact --write -s "$(client_of 3)" |
     jq '.index == .first - 1')" true
 must_fail "compact -s of an unreachable server exits with 69" 69 \
-    raftwal compact -s "unix:$T/none"
+    raftwal compact --write -s "unix:$T/none"
 must_fail "compact rejects both a server and a directory" 64 \
-    raftwal compact -s "$(client_of 3)" "$a"
+    raftwal compact --write -s "$(client_of 3)" "$a"
 c=$RAFT_LAB/3
 must_fail "compact --write exits with 73 if the server is running" 73 \
     raftwal compact --write "$c"

@@ -17,9 +17,9 @@ raftctl snapshot >/dev/null
 raftctl put fig fourth-value
 raftctl group add more >/dev/null
 wait_for 60 raftctl -t 5s -g more put key value
-ok "compact -s -g succeeds" raftwal compact -s "$(client_of 1)" -g 2
-like "compact -s warns that it does not wait for --write" \
-    "$(cat "$T/tap.err")" "*no dry run*--write*"
+must_fail "compact -s needs --write" 64 raftwal compact -s "$(client_of 1)" -g 2
+is "it has not truncated the log" \
+    "$(raftwal stat -g 2 "$RAFT_LAB/1" | jq '.groups[0].first')" 1
 is "compact -s --write accepts a name, and does not warn" \
     "$(raftwal compact --write -s "$(client_of 1)" -g more 2>&1 >/dev/null)" ""
 raftctl -g more put key other-value
@@ -63,8 +63,30 @@ must_fail "recover refuses --all with --group" 64 \
 other=$d/groups/2/wal/0000000000000001.wal
 spoil "$other" "$(grep -abo other-value "$other" | sed -n '1s/:.*//p')"
 must_fail "check -g finds damage in that group" 4 raftwal check -g more "$d"
+must_fail "so does check without -g" 4 raftwal check "$d"
+is "it names the file, and has one verdict" \
+    "$(jq -r '.file // .ok | tostring' "$T/out" | uniq | xargs)" \
+    "groups/2/wal/0000000000000001.wal groups/2/ false"
+ok "check -g 1 checks only group 1" raftwal check -g 1 "$d"
+cp -r "$d" "$T/both"
+must_fail "repair fails while another group is damaged" 65 \
+    raftwal repair --write "$T/both"
+cp -r "$d" "$T/mended"
+ok "repair without -g repairs that group" \
+    raftwal repair --write --from-peer "$RAFT_LAB/1" "$T/mended"
+ok "check agrees" raftwal check "$T/mended"
 ok "repair reads the same group in the directory of its peer" \
     raftwal repair --write -g more --from-peer "$RAFT_LAB/1" "$d"
+is "diff compares all groups" \
+    "$(raftwal diff "$d" "$RAFT_LAB/1" 2>&1 | jq .group | xargs)" "1 2"
+cp -r "$T/early" "$T/alone"
+cp -r "$d/groups" "$T/alone"
+ok "diff accepts a group that is only on one server" \
+    raftwal diff "$T/alone" "$T/early"
+ok "the peer of a repair needs no replica of an intact group" \
+    raftwal repair --write --from-peer "$T/early" "$T/alone"
+rm "$d/groups/2/identity"
+must_fail "check fails for a replica without its identity" 4 raftwal check "$d"
 
 fresh
 for i in 2 3 4 5 6 7 8 9; do
@@ -110,19 +132,23 @@ for words in "dump --from 2 --to 1" "tail -t state --from 1" \
 done
 is "options with an effect cause no warning" \
     "$(raftwal export -t entry --to 999 --encoding hex "$d" 2>&1 >/dev/null)" ""
+must_fail "export fails if a snapshot has replaced selected entries" 65 \
+    raftwal export --from 1 "$d"
 
 # ---- check and repair -------------------------------------------------------
 
 fresh
 mkdir -p "$d/archive/wal"
-for command in check repair; do
-	ok "$command accepts an intact directory" raftwal $command "$d"
-	is "$command names what it skips" "$(jq -c .skipped "$T/tap.out")" \
-	    '["groups","archive"]'
-	like "$command -o text warns of what it skips" \
-	    "$(raftwal $command -o text "$d" 2>&1)" \
-	    '*skipped the other groups*skipped the archive*'
-done
+ok "repair accepts an intact directory" raftwal repair "$d"
+is "repair names what it skips" "$(jq -c .skipped "$T/tap.out")" '["archive"]'
+like "repair -o text warns of what it skips" \
+    "$(raftwal repair -o text "$d" 2>&1)" '*skipped the archive*'
+ok "check accepts an empty archive" raftwal check "$d"
+cp "$segment" "$d/archive/wal"
+ok "check accepts an intact archive" raftwal check "$d"
+is "check skips nothing" "$(jq -c .skipped "$T/tap.out")" '[]'
+spoil "$d/archive/wal/${segment##*/}" "$(offset_of third-value)"
+must_fail "check finds damage in the archive" 4 raftwal check "$d"
 
 fresh
 spoil "$(find "$d/snap" -name '*.snap' | sort -t - -k 3n | tail -n 1)" 200
