@@ -214,7 +214,7 @@ must_fail "load -g skips a deleted topic that spans groups" 1 \
 load --topic orders backup >/dev/null
 raftsnap -t 30s save --streams later
 lost=$(shown orders '.ranges[1].group' | tr -d '"')
-raftctl group rm "$lost"
+raftctl group rm --force "$lost"
 is "a topic has lost partitions with a group" "$(shown orders .state)" '"lost"'
 must_fail "load needs the group" 73 raftsnap load -g "$lost" later
 add_group "$lost"

@@ -169,7 +169,7 @@ done
 create replaced
 load --topic reloaded offsets >/dev/null
 forget billing
-raftctl group rm lost
+raftctl group rm --force lost
 add_group lost
 commit logs billing orders 1 3
 ok "load restores a group that had only offsets" load -g lost offsets
