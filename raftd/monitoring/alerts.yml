@@ -19,6 +19,14 @@ groups:
   - alert: RaftNoMetrics
     expr: absent(raftd_info)
     for: 5m
+  # A replica that is down has no other metrics.
+  - alert: RaftReplicaDown
+    expr: raftd_group_up == 0
+    for: 1m
+  # This also covers the other groups if Prometheus scrapes only /metrics.
+  - alert: RaftUnhealthy
+    expr: raftd_healthy == 0
+    for: 5m
   - alert: RaftNoLeader
     expr: raftd_has_leader == 0
     for: 10s

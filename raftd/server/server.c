@@ -655,6 +655,9 @@ run_turn(struct server *s)
 	next = min_ns(next, peers_tick(s->peers, t));
 	next = min_ns(next, service_tick(s->service, t));
 	next = min_ns(next, open_port_tick(s, t.mono_ns));
+	if (s->group_process != NULL)
+		next = min_ns(next, group_health_send(&s->health, s->host,
+					s->group_process->channel, t.mono_ns));
 	if (s->groups != NULL) {
 		next = min_ns(next, groups_tick(s->groups, t));
 		next = min_ns(next, spread_blocks_tick(s, t.mono_ns));

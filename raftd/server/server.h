@@ -67,6 +67,7 @@ struct server {
 	unsigned clients;
 	struct open_port open_port;
 	struct store_memory store_memory;
+	struct health_sender health; /* in a group process */
 	struct spread_blocks blocks;
 	struct net_listener http;
 	struct net_listener gateway_listener[GATEWAYS];

@@ -465,9 +465,11 @@ send_summary(struct server *s, const struct group_summary *summary, int fd,
 {
 	struct group_page part[1 + GROUPS_MAX];
 	struct http_answer own = {.status = 200};
+	char path[HTTP_PATH_LEN_MAX];
 
+	(void)snprintf(path, sizeof(path), "/groups/1%s", summary->page);
 	mp_buf_init(&own.body);
-	monitor_page(&s->monitor, summary->page, &own);
+	monitor_page(&s->monitor, path, &own);
 	if (own.status != 200)
 		mp_buf_reset(&own.body);
 	mp_put_raw(&own.body, "", 1);
@@ -478,8 +480,7 @@ send_summary(struct server *s, const struct group_summary *summary, int fd,
 	own.body.len--;
 	part[0] = (struct group_page){.name = "1", .fd = -1, .text = own.body};
 	return group_pages_send(summary, fd, with_body, part,
-	    1 + groups_request_pages(
-		    s->groups, summary->page, part + 1, GROUPS_MAX));
+	    1 + groups_request_pages(s->groups, summary->page, part + 1));
 }
 
 static bool
@@ -505,6 +506,7 @@ open_monitor(struct server *s)
 	s->monitor.peers = s->peers;
 	s->monitor.storage = s->storage;
 	s->monitor.spans = s->spans;
+	s->monitor.groups = s->groups;
 	s->monitor.is_group_process = s->group_process != NULL;
 	s->monitor.group = s->group_process != NULL ? s->group_process->group
 						    : HOST_GROUP_DEFAULT;

@@ -46,7 +46,6 @@ put_raft(struct host *h, const struct raft_status *st, struct mp_buf *b)
 	static const char *const roles[] = {
 	    "leader", "follower", "candidate", "learner", NULL};
 	static const char members[] = "raftd_members";
-	struct host_health health;
 	uint64_t n = 0;
 
 	metric_begin(b, "raftd_role", "gauge",
@@ -56,9 +55,6 @@ put_raft(struct host *h, const struct raft_status *st, struct mp_buf *b)
 	    st->leader != RAFT_NONE);
 	metric_gauge(b, "raftd_ready", "1 if the server accepts requests.",
 	    status_ready(h, st));
-	host_health(h, &health);
-	metric_gauge(b, "raftd_healthy", "1 if /health reports no problem.",
-	    health.problems == 0);
 	metric_counter(b, "raftd_leader_changes_total",
 	    "Number of new leaders that this server has seen.",
 	    h->counters.leaders);

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/units.h"
+#include "raftctl/lib/placement/plan.h"
 #include "raftctl/lib/program/child.h"
 #include "raftd/server/children/group_process.h"
 #include "raftd/server/os/clocks.h"
@@ -34,6 +35,8 @@ struct process {
 	struct event *readable;	 /* of the channel */
 	struct host_store store; /* as last reported */
 	uint64_t blocks_rev;	 /* of the last list that was sent */
+	struct health_report health;
+	uint64_t health_ns; /* when it was reported; 0: never */
 };
 
 struct groups {
@@ -182,11 +185,17 @@ has_room_cb(void *ctx, uint32_t group)
 }
 
 static void
-note_store(struct groups *gs, int channel, const struct fdpass_message *m)
+note_state(struct groups *gs, int channel, const struct fdpass_message *m)
 {
-	for (unsigned i = 0; i < gs->count; i++)
-		if (gs->process[i].channel == channel)
-			memcpy(&gs->process[i].store, m->data, m->len);
+	for (struct process *p = gs->process; p < gs->process + gs->count;
+	     p++) {
+		if (p->channel == channel && m->kind == FDPASS_STORE)
+			memcpy(&p->store, m->data, m->len);
+		if (p->channel == channel && m->kind == FDPASS_HEALTH) {
+			memcpy(&p->health, m->data, m->len);
+			p->health_ns = now().mono_ns;
+		}
+	}
 }
 
 static void
@@ -210,7 +219,10 @@ report_cb(evutil_socket_t fd, short what, void *arg)
 		}
 		if (m.kind == FDPASS_STORE &&
 		    m.len == sizeof(struct host_store))
-			note_store(gs, fd, &m);
+			note_state(gs, fd, &m);
+		if (m.kind == FDPASS_HEALTH &&
+		    m.len == sizeof(struct health_report))
+			note_state(gs, fd, &m);
 		free(m.data);
 	}
 	for (unsigned i = 0; i < gs->count && ret == -EPIPE; i++)
@@ -540,30 +552,99 @@ groups_pass_http(
 	       send_to_group(gs, p->record.id, FDPASS_HTTP, fd, data, len) == 0;
 }
 
-unsigned
-groups_request_pages(const struct groups *gs, const char *page,
-    struct group_page *part, unsigned max)
+/* ---- the replicas of this server ----------------------------------------- */
+
+struct replica {
+	uint32_t group;
+	const char *name;	       /* "": unknown */
+	const struct process *process; /* NULL: it does not run */
+};
+
+static bool
+is_listed(const struct replica *list, unsigned count, uint32_t group)
 {
+	for (unsigned i = 0; i < count; i++)
+		if (list[i].group == group)
+			return true;
+	return false;
+}
+
+/* List the replicas.  Only group 1 knows those that have lost their files. */
+static unsigned
+list_replicas(const struct groups *gs, struct replica list[GROUPS_MAX])
+{
+	const struct plan *plan = host_plan(gs->host);
+	const uint32_t self =
+	    plan_bit(plan_find_server(plan, host_identity(gs->host)->id));
 	const struct local_group *p;
 	unsigned n = 0;
 
-	for (unsigned i = 0;
-	     n < max && (p = local_groups_at(gs->local, i)) != NULL; i++) {
-		if (p->record.removed || (!p->is_running && !p->wanted))
-			continue;
-		(void)snprintf(
-		    part[n].name, sizeof(part[n].name), "%u", p->record.id);
-		if (p->record.name[0] != '\0')
-			memcpy(
-			    part[n].name, p->record.name, sizeof(part[n].name));
-		part[n].fd =
-		    p->is_running
-			? group_pages_request(
-			      get_process(gs, p->record.id)->channel, page)
-			: -1;
-		mp_buf_init(&part[n++].text);
+	for (unsigned i = 0; (p = local_groups_at(gs->local, i)) != NULL; i++)
+		if (!p->record.removed && (p->is_running || p->wanted))
+			list[n++] =
+			    (struct replica){p->record.id, p->record.name,
+				p->is_running ? get_process(gs, p->record.id)
+					      : NULL};
+	for (size_t i = 0; i < plan->groups && n < GROUPS_MAX; i++) {
+		const struct plan_group *g = &plan->group[i];
+
+		if ((g->now & self) != 0 && !is_listed(list, n, g->set.group))
+			list[n++] =
+			    (struct replica){g->set.group, g->name, NULL};
 	}
 	return n;
+}
+
+static void
+get_name(const struct replica *r, char name[REGISTRY_NAME_MAX + 1])
+{
+	if (r->name[0] != '\0')
+		(void)snprintf(name, REGISTRY_NAME_MAX + 1, "%s", r->name);
+	else
+		(void)snprintf(name, REGISTRY_NAME_MAX + 1, "%u", r->group);
+}
+
+unsigned
+groups_request_pages(const struct groups *gs, const char *page,
+    struct group_page part[GROUPS_MAX])
+{
+	struct replica list[GROUPS_MAX];
+	const unsigned count = list_replicas(gs, list);
+
+	for (unsigned i = 0; i < count; i++) {
+		const struct process *p = list[i].process;
+
+		get_name(&list[i], part[i].name);
+		part[i].fd =
+		    p != NULL ? group_pages_request(p->channel, page) : -1;
+		mp_buf_init(&part[i].text);
+	}
+	return count;
+}
+
+unsigned
+groups_get_health(const struct groups *gs, struct group_health out[GROUPS_MAX])
+{
+	static const struct health_report missing = {
+	    HEALTH_OWN, "its replica does not run: see the server's log"};
+	static const struct health_report silent = {
+	    HEALTH_OWN, "its replica does not respond"};
+	struct replica list[GROUPS_MAX];
+	const unsigned count = list_replicas(gs, list);
+	const uint64_t now_ns = now().mono_ns;
+
+	for (unsigned i = 0; i < count; i++) {
+		const struct process *p = list[i].process;
+
+		get_name(&list[i], out[i].name);
+		out[i].is_up =
+		    p != NULL && p->health_ns != 0 &&
+		    (now_ns - p->health_ns) / 1000000 < GROUP_PAGES_TIME_MS;
+		out[i].report = out[i].is_up ? p->health
+				: p != NULL  ? silent
+					     : missing;
+	}
+	return count;
 }
 
 /* ---- all groups ---------------------------------------------------------- */

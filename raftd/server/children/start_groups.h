@@ -33,6 +33,7 @@
 #include "raftd/server/children/local_groups.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/conf/conf.h"
+#include "raftd/server/monitor/group_health.h"
 #include "raftd/server/monitor/group_pages.h"
 #include "raftd/server/peers/peer.h"
 
@@ -111,10 +112,13 @@ bool groups_start_for_peer(struct groups *, const struct host_hello *);
 bool groups_pass_http(
     void *ctx, const char *path, int fd, const void *, size_t len);
 /*
- * Request an HTTP page from the groups that run here.  Initialize one element
- * of the array for each group, and return the number of these elements.
+ * Request an HTTP page from each replica that this server has, or should have.
+ * Initialize one element of the array for each, and return their number.
  */
 unsigned groups_request_pages(
-    const struct groups *, const char *page, struct group_page *, unsigned max);
+    const struct groups *, const char *page, struct group_page[GROUPS_MAX]);
+/* Get the health of the same replicas, and return their number. */
+unsigned groups_get_health(
+    const struct groups *, struct group_health[GROUPS_MAX]);
 
 #endif

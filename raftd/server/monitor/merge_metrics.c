@@ -3,7 +3,6 @@
  */
 #include "raftd/server/monitor/merge_metrics.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -91,21 +90,32 @@ merge_part(struct merge *m, const struct group_page *p)
 }
 
 void
+group_up_begin(struct mp_buf *b)
+{
+	put_text(b, "# HELP " UP " 1 if the replica runs and responds.\n"
+		    "# TYPE " UP " gauge\n");
+}
+
+void
+group_up_put(struct mp_buf *b, const char *group, bool is_up)
+{
+	put_text(b, UP "{group=\"");
+	put_text(b, group);
+	put_text(b, is_up ? "\"} 1\n" : "\"} 0\n");
+}
+
+void
 merge_metrics(const struct group_page *p, unsigned count, struct mp_buf *out)
 {
 	struct merge *m = calloc(1, sizeof(*m));
-	char line[sizeof(p->name) + 64];
 
 	if (m == NULL) {
 		out->failed = true;
 		return;
 	}
-	put_text(out, "# HELP " UP " 1 if the group has responded.\n"
-		      "# TYPE " UP " gauge\n");
+	group_up_begin(out);
 	for (unsigned i = 0; i < count; i++) {
-		(void)snprintf(line, sizeof(line), UP "{group=\"%s\"} %d\n",
-		    p[i].name, p[i].text.len > 0);
-		put_text(out, line);
+		group_up_put(out, p[i].name, p[i].text.len > 0);
 		if (p[i].text.len > 0)
 			merge_part(m, &p[i]);
 	}

@@ -13,4 +13,8 @@
 void merge_metrics(
     const struct group_page *, unsigned count, struct mp_buf *out);
 
+/* Append the head of the metric raftd_group_up, or its sample for a group. */
+void group_up_begin(struct mp_buf *);
+void group_up_put(struct mp_buf *, const char *group, bool is_up);
+
 #endif

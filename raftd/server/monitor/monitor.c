@@ -12,14 +12,47 @@
 #include "raftd/host/host.h"
 #include "raftd/host/report/health.h"
 #include "raftd/host/report/metrics.h"
+#include "raftd/server/children/start_groups.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/monitor/group_pages.h"
+#include "raftd/server/monitor/merge_metrics.h"
 #include "raftd/server/monitor/span_writer.h"
 #include "raftd/server/monitor/status_page.h"
 #include "raftd/server/peers/peer.h"
 #include "raftd/server/storage/storage.h"
 
 #define TABLES_CHECK_NS UINT64_C(1000000000)
+
+/* The other groups that a page covers, and a sentence for each sick one. */
+struct others {
+	struct group_health group[GROUPS_MAX];
+	unsigned count;
+	char text[GROUPS_MAX][REGISTRY_NAME_MAX + TABLE_TEXT_MAX + 16];
+	const char *problem[GROUPS_MAX];
+	unsigned problems;
+};
+
+/*
+ * Get the other groups, unless `groups` is NULL, and ignore problems of the
+ * `excluded` kinds.  A probe that asks only for this server's own problems can
+ * restart the server, so it ignores all of them.
+ */
+static void
+get_others(const struct groups *groups, unsigned excluded, struct others *o)
+{
+	o->count = o->problems = 0;
+	if (groups != NULL && (excluded & HEALTH_CLUSTER) == 0)
+		o->count = groups_get_health(groups, o->group);
+	for (unsigned i = 0; i < o->count; i++) {
+		const struct group_health g = o->group[i];
+
+		if ((g.report.kinds & ~excluded) == 0)
+			continue;
+		(void)snprintf(o->text[i], sizeof(o->text[i]), "group '%s': %s",
+		    g.name, g.report.problem);
+		o->problem[o->problems++] = o->text[i];
+	}
+}
 
 /* ---- metrics ----------------------------------------------------------- */
 
@@ -146,11 +179,32 @@ put_tracing(struct span_writer *w, struct mp_buf *b)
 }
 
 static void
-put_metrics(const struct monitor *m, struct mp_buf *b)
+put_verdict(
+    const struct monitor *m, const struct groups *groups, struct mp_buf *b)
+{
+	struct host_health health;
+	struct others others;
+
+	host_health(m->host, &health);
+	get_others(groups, 0, &others);
+	metric_gauge(b, "raftd_healthy", "1 if /health reports no problem.",
+	    health.problems + others.problems == 0);
+	if (groups == NULL)
+		return;
+	group_up_begin(b);
+	group_up_put(b, "1", true);
+	for (unsigned i = 0; i < others.count; i++)
+		group_up_put(b, others.group[i].name, others.group[i].is_up);
+}
+
+static void
+put_metrics(
+    const struct monitor *m, const struct groups *groups, struct mp_buf *b)
 {
 	struct http_stat st;
 
 	host_metrics(m->host, b);
+	put_verdict(m, groups, b);
 	put_clients(m, b);
 	put_peers(m->peers, b);
 	put_storage(m->storage, b);
@@ -222,14 +276,20 @@ remove_problems(struct host_health *h, unsigned kinds)
 	h->problems = kept;
 }
 
-/* Append the health of one group, and name that group. */
+/* Append the health of one group, and the problems of the others. */
 static void
-put_health(const struct host_health *h, uint32_t group, struct mp_buf *b)
+put_health(const struct host_health *h, uint32_t group,
+    const struct others *others, struct mp_buf *b)
 {
 	char text[96], leader[24] = "null";
+	const char *problem[HEALTH_PROBLEMS_MAX + GROUPS_MAX];
+	const unsigned problems = h->problems + others->problems;
 	const char *warning[2 + FIXED_TABLES_MAX];
 	unsigned warnings = 0;
 
+	for (unsigned i = 0; i < problems; i++)
+		problem[i] = i < h->problems ? h->problem[i]
+					     : others->problem[i - h->problems];
 	if (h->warning != NULL)
 		warning[warnings++] = h->warning;
 	if (h->certificate_warning != NULL)
@@ -241,10 +301,10 @@ put_health(const struct host_health *h, uint32_t group, struct mp_buf *b)
 		    (unsigned long long)h->leader);
 	(void)snprintf(text, sizeof(text),
 	    "{\"ok\":%s,\"ready\":%s,\"leader\":%s,\"problems\":",
-	    h->problems == 0 ? "true" : "false", h->ready ? "true" : "false",
+	    problems == 0 ? "true" : "false", h->ready ? "true" : "false",
 	    leader);
 	put_text(b, text);
-	put_sentences(b, h->problem, h->problems);
+	put_sentences(b, problem, problems);
 	put_text(b, ",\"warnings\":");
 	put_sentences(b, warning, warnings);
 	(void)snprintf(text, sizeof(text), ",\"group\":%u}\n", group);
@@ -298,8 +358,10 @@ monitor_turn(struct monitor *m, uint64_t now_ns)
 }
 
 static void
-put_status_page(struct monitor *m, struct mp_buf *b)
+put_status_page(
+    struct monitor *m, const struct groups *groups, struct mp_buf *b)
 {
+	struct others others;
 	struct mp_buf status, members;
 	struct storage_stat disk;
 	struct service_stat clients;
@@ -313,13 +375,16 @@ put_status_page(struct monitor *m, struct mp_buf *b)
 	 * that the page is loaded. */
 	storage_measure(m->storage);
 	service_stat(m->service, &clients);
+	get_others(groups, 0, &others);
 	facts = (struct page_facts){.status = mp_span(status.data, status.len),
 	    .members = mp_span(members.data, members.len),
 	    .disk_free = disk.free_bytes,
 	    .disk_size = disk.disk_bytes,
 	    .clients = clients.connections,
 	    .now_ns = boot_ns(),
-	    .activity = &m->activity};
+	    .activity = &m->activity,
+	    .group_problem = others.problem,
+	    .group_problems = others.problems};
 	if (!status.failed && !members.failed)
 		status_page_put(b, &facts);
 	mp_buf_release(&status);
@@ -330,21 +395,26 @@ void
 monitor_page(void *ctx, const char *path, struct http_answer *a)
 {
 	struct monitor *m = ctx;
+	const char *const own = m->is_group_process ? "/groups/" : "/groups/1/";
+	const struct groups *groups = m->groups;
+	struct others others;
 	struct host_health h;
 
 	/* Remove /groups/NAME from the path, because the first process forwards
 	 * a request for /groups/NAME/PAGE unchanged. */
-	if (m->is_group_process && strncmp(path, "/groups/", 8) == 0)
+	if (strncmp(path, own, strlen(own)) == 0) {
 		path += 8 + strcspn(path + 8, "/");
+		groups = NULL;
+	}
 
 	if (strcmp(path, "/metrics") == 0) {
 		a->type = "text/plain; version=0.0.4; charset=utf-8";
-		put_metrics(m, &a->body);
+		put_metrics(m, groups, &a->body);
 		return;
 	}
 	if (strcmp(path, "/") == 0) {
 		a->type = "text/html; charset=utf-8";
-		put_status_page(m, &a->body);
+		put_status_page(m, groups, &a->body);
 		return;
 	}
 	if (strcmp(path, "/livez") == 0) {
@@ -358,9 +428,11 @@ monitor_page(void *ctx, const char *path, struct http_answer *a)
 		return;
 	}
 	host_health(m->host, &h);
+	others.problems = 0;
 	if (strcmp(path, "/health") == 0) {
 		remove_problems(&h, read_excluded(a->query));
-		a->status = h.problems == 0 ? 200 : 503;
+		get_others(groups, read_excluded(a->query), &others);
+		a->status = h.problems + others.problems == 0 ? 200 : 503;
 	} else if (strcmp(path, "/readyz") == 0)
 		a->status = h.ready ? 200 : 503;
 	else if (strcmp(path, "/syncz") == 0)
@@ -370,5 +442,5 @@ monitor_page(void *ctx, const char *path, struct http_answer *a)
 		return;
 	}
 	a->type = "application/json";
-	put_health(&h, m->group, &a->body);
+	put_health(&h, m->group, &others, &a->body);
 }

@@ -7,15 +7,20 @@
  *	/readyz		200 if the server accepts requests, else 503
  *	/livez		always 200; no response means that the server hangs
  *
+ * In the first process, the first three pages include the problems of the other
+ * groups on this server.  /groups/1/PAGE omits them.
+ *
  * Threads: the event thread.
  */
 #ifndef RAFTD_SERVER_MONITOR_MONITOR_H
 #define RAFTD_SERVER_MONITOR_MONITOR_H
 
 #include "raftd/server/monitor/activity.h"
+#include "raftd/server/monitor/group_health.h"
 #include "raftd/server/monitor/http.h"
 #include "raftd/server/monitor/table_log.h"
 
+struct groups;
 struct host;
 struct peers;
 struct service;
@@ -31,9 +36,10 @@ struct monitor {
 	struct service *service;
 	struct peers *peers;
 	struct storage *storage;
-	struct span_writer *spans; /* NULL: no trace file */
+	struct span_writer *spans;   /* NULL: no trace file */
+	const struct groups *groups; /* NULL in a group process */
 	struct http *http;
-	uint32_t group; /* the only group that these pages describe */
+	uint32_t group; /* of this process */
 	uint64_t turns; /* number of event loop turns */
 	/* this process serves a group other than the first */
 	bool is_group_process;

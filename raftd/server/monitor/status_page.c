@@ -362,7 +362,7 @@ put_advice(struct mp_buf *b, const struct problems *t)
 	mp_put_fmt(b, "</p>");
 }
 
-/* Return true if /health reports no problem. */
+/* Return true if the group of this page has no problem. */
 static bool
 is_healthy(const struct mp_map *status)
 {
@@ -374,8 +374,8 @@ is_healthy(const struct mp_map *status)
 }
 
 static void
-put_problem_list(
-    struct mp_buf *b, const struct mp_map *status, struct mp_cur members)
+put_problem_list(struct mp_buf *b, const struct page_facts *facts,
+    const struct mp_map *status, struct mp_cur members)
 {
 	struct problems t = {.count = 0};
 	struct mp_map m;
@@ -384,6 +384,12 @@ put_problem_list(
 	mp_buf_init(&t.list);
 	mp_buf_init(&t.advice);
 	find_own_problems(&t, status);
+	for (unsigned i = 0; i < facts->group_problems; i++) {
+		const char *text = facts->group_problem[i];
+
+		begin_problem(&t);
+		put_escaped(&t.list, mp_span(text, strlen(text)));
+	}
 	if (mp_read_array(&members, &n) == 0)
 		for (; n > 0 && mp_read_mapping(&members, &m) == 0; n--)
 			find_member_problems(&t, &m, status);
@@ -609,7 +615,7 @@ status_page_put(struct mp_buf *b, const struct page_facts *f)
 	put_server_name(b, &status);
 	mp_put_fmt(b, "</h1>");
 	put_leader(b, &status);
-	put_problem_list(b, &status, mp_cur_span(f->members));
+	put_problem_list(b, f, &status, mp_cur_span(f->members));
 	put_last_loss(b, &status, f);
 	put_servers(b, &status, mp_cur_span(f->members));
 	curves_put(b, f->activity);

@@ -19,6 +19,8 @@ struct page_facts {
 	uint64_t disk_free, disk_size; /* bytes; 0: unknown */
 	uint64_t clients, now_ns;
 	const struct activity *activity;
+	const char *const *group_problem; /* of the other groups */
+	unsigned group_problems;
 };
 
 void status_page_put(struct mp_buf *, const struct page_facts *);

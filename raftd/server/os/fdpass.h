@@ -37,6 +37,7 @@ enum fdpass_kind {
 	FDPASS_TRAFFIC = 'T', /* data: new bytes, as struct host_traffic */
 	FDPASS_REPORT = 'R',  /* data: struct replica_set */
 	FDPASS_STORE = 'S',   /* data: struct host_store */
+	FDPASS_HEALTH = 'H',  /* data: struct health_report */
 };
 
 /*

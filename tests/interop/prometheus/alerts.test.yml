@@ -214,3 +214,24 @@ tests:
     eval_time: 16m
     exp_alerts:
     - exp_labels: {instance: a, kind: zone}
+- name: another group of a running server is down
+  interval: 1m
+  input_series:
+  - series: raftd_group_up{instance="a",group="1"}
+    values: 1x20
+  - series: raftd_group_up{instance="a",group="orders"}
+    values: 1x4 0x15
+  - series: raftd_healthy{instance="a"}
+    values: 1x4 0x15
+  alert_rule_test:
+  - alertname: RaftReplicaDown
+    eval_time: 7m
+    exp_alerts:
+    - exp_labels: {instance: a, group: orders}
+  - alertname: RaftUnhealthy
+    eval_time: 7m
+    exp_alerts: []
+  - alertname: RaftUnhealthy
+    eval_time: 11m
+    exp_alerts:
+    - exp_labels: {instance: a}
