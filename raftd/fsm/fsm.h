@@ -206,8 +206,9 @@ struct fsm_copy_ops {
 	struct collection *(*begin)(
 	    const struct fsm *, uint64_t before, bool has_room);
 	void (*end)(struct collection *); /* accepts NULL */
-	/* Let the copies overwrite trimmed records, for a cleaning. */
-	void (*blank)(struct collection *);
+	/* Let the copies overwrite trimmed records, for a cleaning.  In the
+	 * segments that begin up to `erased`, overwrite aborted ones, too. */
+	void (*blank)(struct collection *, uint64_t erased);
 	/* Raise *from to the next wanted entry, and set *to to the last one.
 	 * Return false if no entry is wanted any more. */
 	bool (*range)(struct collection *, uint64_t *from, uint64_t *to);
@@ -416,7 +417,7 @@ struct fsm_grown {
 	uint64_t rev, len;
 };
 
-/* Trimmed records that are stored together with live ones. */
+/* Trimmed or aborted records that are stored together with live ones. */
 struct fsm_trimmed {
 	/* last entry that may contain some that a copy would remove, or 0 */
 	uint64_t last;
@@ -428,6 +429,17 @@ struct fsm_trimmed {
 	uint64_t split_count;
 	struct mp_span topic;
 	uint64_t partition, split_end;
+};
+
+/* The progress of the compactions that an erasure needs. */
+struct fsm_compaction {
+	bool has_compacted, has_aborted; /* some partition has such records */
+	uint64_t progress;		 /* changes while the runs advance */
+	/* "cleaner", "transaction" or "lag", for one unfinished partition; or
+	 * NULL.  The span is valid until the next entry is applied. */
+	const char *waits;
+	struct mp_span topic;
+	uint64_t partition, lag_ms;
 };
 
 /* Functions of a state machine that stores keys. */
@@ -566,6 +578,11 @@ struct fsm_ops {
 	uint64_t (*last_deleted)(const struct fsm *);
 	/* Describe what remains of the trims up to an entry. */
 	struct fsm_trimmed (*trimmed)(const struct fsm *, uint64_t index);
+	/* Until a replicated time, ask for the compaction of all records that
+	 * existed at the first call with this index, unless it is 0.  This
+	 * changes no replicated state.  The function can be NULL. */
+	struct fsm_compaction (*urge_compaction)(
+	    struct fsm *, uint64_t index, uint64_t until_ms);
 	/* Add a row for each table that clients can fill, except for the
 	 * request IDs, see raftctl/lib/wire/fixed_tables.h. */
 	void (*add_tables)(const struct fsm *, struct fixed_tables *);

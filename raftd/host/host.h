@@ -168,8 +168,8 @@ struct host_env {
 	void (*put_links)(void *ctx, struct mp_buf *);
 	/* Add the fixed tables outside the host.  This can be NULL. */
 	void (*add_tables)(void *ctx, struct fixed_tables *);
-	/* Append the names of the other groups' directories that have files.
-	 * This function is NULL except in group 1. */
+	/* Append the three keys that only group 1 has in the result of the
+	 * method "directories".  In other groups, this function is NULL. */
 	void (*put_directories)(void *ctx, struct mp_buf *);
 	/* Return the feature level of group 1 on this server, which limits the
 	 * level of this group.  In group 1, this function is NULL. */

@@ -9,6 +9,7 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftd/server/children/group_process.h"
 #include "raftd/server/children/list_directories.h"
+#include "raftd/server/children/list_kept_files.h"
 #include "raftd/server/children/start_gateways.h"
 #include "raftd/server/children/start_groups.h"
 #include "raftd/server/clients/service.h"
@@ -174,8 +175,13 @@ static void
 env_put_directories(void *ctx, struct mp_buf *b)
 {
 	const struct server *s = ctx;
+	const struct plan *plan = host_plan(s->host);
 
+	mp_put_str(b, "directories");
 	group_directories_put(s->conf->dir, b);
+	mp_put_str(b, "kept");
+	kept_files_put(s->conf->dir, plan, b);
+	mp_put_kv_u64(b, "groups", plan->groups);
 }
 
 static void

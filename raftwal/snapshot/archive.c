@@ -73,30 +73,68 @@ add_file_size(void *arg, const char *name)
 	return 0;
 }
 
-int
-archive_open(
-    struct archive *a, const struct disk *disk, uint32_t group, uint64_t limit)
+/* Add up the sizes of the files.  After an error, the sum is too low. */
+static int
+measure(struct archive *a, uint64_t *bytes)
 {
 	struct listing l = {.archive = a};
-	int error;
+	int error = 0;
 
-	*a = (struct archive){.disk = *disk, .group = group, .limit = limit};
-	error = make_dirs(&a->disk);
 	for (int i = 0; i < 2 && error == 0; i++) {
 		char path[SNAP_PATH_LEN];
 
 		l.place = places[i];
 		(void)snprintf(
 		    path, sizeof(path), ARCHIVE_VIEW_DIR "/%s", l.place);
-		error = disk->ops->list(disk->ctx, path, add_file_size, &l);
+		error = a->disk.ops->list(a->disk.ctx, path, add_file_size, &l);
 	}
-	a->bytes = l.bytes;
+	*bytes = l.bytes;
+	return error;
+}
+
+void
+archive_keep_empty(struct archive *a, uint64_t segment, uint64_t index)
+{
+	uint64_t bytes;
+
+	/* An operator may have deleted the files, or their directories. */
+	if (a->keeps_all || make_dirs(&a->disk) < 0 || measure(a, &bytes) < 0 ||
+	    bytes > 0)
+		return;
+	a->bytes = 0;
+	a->first_segment = segment;
+	a->first_index = index;
+}
+
+static bool
+is_unwanted(const struct archive *a, const char *path)
+{
+	unsigned long long segment;
+	struct snap_file f;
+
+	if (sscanf(path, "wal/%16llx.wal", &segment) == 1)
+		return segment < a->first_segment;
+	return strncmp(path, "snap/", 5) == 0 && snap_name(path + 5, &f) &&
+	       f.index < a->first_index;
+}
+
+int
+archive_open(
+    struct archive *a, const struct disk *disk, uint32_t group, uint64_t limit)
+{
+	uint64_t size;
+	int error;
+
+	*a = (struct archive){.disk = *disk, .group = group, .limit = limit};
+	error = make_dirs(&a->disk);
+	if (error == 0)
+		error = measure(a, &a->bytes);
 	/* Find out whether the archive is on another file system.  If so,
 	 * rename() fails with EXDEV even if the source does not exist. */
 	a->is_other_fs = disk->ops->rename(disk->ctx, ARCHIVE_VIEW_DIR "-probe",
 			     ARCHIVE_VIEW_DIR "/probe") == -EXDEV;
 	/* The server may have stopped during a deletion. */
-	a->deleting = file_size(&a->disk, DELETING, &l.bytes) == 0;
+	a->deleting = file_size(&a->disk, DELETING, &size) == 0;
 	return error;
 }
 
@@ -224,7 +262,7 @@ archive_take_step(struct archive *a, const char *path)
 	uint64_t size;
 	int more;
 
-	if (!a->is_other_fs)
+	if (!a->is_other_fs || is_unwanted(a, path))
 		return archive_take(a, path);
 	if (strcmp(a->copying, path) != 0) {
 		/* Do not start this copy until the previous copy is finished or
@@ -252,6 +290,11 @@ archive_take(void *archive, const char *path)
 	uint64_t size, had, at = 0;
 	int len = (int)strcspn(path, "/"), error;
 
+	if (is_unwanted(a, path)) {
+		(void)snprintf(dir, sizeof(dir), "%.*s", len, path);
+		error = ops->unlink(a->disk.ctx, path);
+		return error < 0 ? error : ops->sync_dir(a->disk.ctx, dir);
+	}
 	while (a->is_other_fs) {
 		error = copy_step(a, path, &at);
 		if (error <= 0)

@@ -40,6 +40,7 @@ struct archive {
 	/* snapshot that is being copied to another file system, or "" */
 	char copying[SNAP_PATH_LEN];
 	uint64_t copied;
+	uint64_t first_segment, first_index; /* see archive_keep_empty() */
 };
 
 /* Create the archive directories, and add up the sizes of the files in them. */
@@ -56,6 +57,12 @@ int archive_take(void *archive, const char *path);
  * Return 1 if the caller must repeat the call, and 0 if the file has moved.
  */
 int archive_take_step(struct archive *, const char *path);
+/*
+ * If the archive has no files, let the two functions above delete the segments
+ * and snapshots before these.  Otherwise each erasure would fill the archive
+ * with the data that it removes, and could never succeed.
+ */
+void archive_keep_empty(struct archive *, uint64_t segment, uint64_t index);
 
 /*
  * Delete the oldest files if the archive exceeds its limit.  Each call does one

@@ -478,7 +478,7 @@ pass_days(struct quiet *q, uint64_t days)
 
 /* ---- an ordered erasure -------------------------------------------------- */
 
-/* Leave the secret in a stored reply, or in a batch with a live record. */
+/* Leave the secret in a stored reply, or in trimmed and aborted records. */
 static void
 hide_secret(struct quiet *q)
 {
@@ -486,6 +486,10 @@ hide_secret(struct quiet *q)
 		(void)call(q, WIRE_OK, "append",
 		    "[`quiet-trimmed`,[`" SECRET "`,`live-record`]]");
 		(void)call(q, WIRE_OK, "stream.trim", "[`quiet-trimmed`,0,1]");
+		(void)call(q, WIRE_OK, "stream.append",
+		    "[`quiet-trimmed`,0,`" SECRET "`,{'owner':`quiet`,"
+		    "'transaction':1,'timeout_ms':600000}]");
+		(void)call(q, WIRE_OK, "stream.end", "[`quiet`,1,{}]");
 		return;
 	}
 	(void)call(q, WIRE_OK, "put", "[`ordered`,`" SECRET "`]");

@@ -10,7 +10,6 @@
 int cmd_status(struct cli *, int, char **);
 int cmd_snapshot(struct cli *, int, char **);
 int cmd_compact(struct cli *, int, char **);
-int cmd_erase(struct cli *, int, char **);
 int cmd_hash(struct cli *, int, char **);
 int cmd_wait(struct cli *, int, char **);
 int cmd_health(struct cli *, int, char **);
@@ -21,7 +20,6 @@ int cmd_clients(struct cli *, int, char **);
 
 extern const struct program_option cmd_du_options[];
 extern const struct program_option cmd_clients_options[];
-extern const struct program_option cmd_erase_options[];
 extern const struct program_option cmd_health_options[];
 extern const struct program_option cmd_top_options[];
 

@@ -907,6 +907,7 @@ const struct fsm_ops stream_ops = {
     .due = stream_due,
     .last_deleted = stream_last_deleted,
     .trimmed = streamtrim_survey,
+    .urge_compaction = streamclean_urge,
     .add_tables = stream_add_tables,
     .count_entries = stream_count_entries,
     .history = &history_ops,

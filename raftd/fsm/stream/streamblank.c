@@ -1,13 +1,18 @@
 /*
- * streamblank.c - overwrite trimmed records in the copy of their segment.
+ * streamblank.c - overwrite dead records in the copy of their segment.
  */
 #include "raftd/fsm/stream/streamblank.h"
 
+#include <assert.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "raftd/fsm/stream/streamcopy.h"
 #include "raftd/fsm/stream/streamtrim.h"
+
+/* The head of MessagePack's longest form of bytes, which fits any length. */
+#define BIN32 0xc6
+#define BIN32_LEN 5
 
 /* A walk through the trimmed records in a copy of the first segment. */
 struct walk {
@@ -41,7 +46,7 @@ visit_entry(struct walk *w, const struct stream_args *a, uint64_t offset)
 			visit_bytes(w, value);
 	else if (trimmed == a->count)
 		visit_bytes(w, a->data);
-	else if (a->data.len > 0)
+	else if (a->data.len > 0 && a->aborted == 0)
 		w->split_end = offset + a->count;
 }
 
@@ -91,4 +96,85 @@ streamblank_check(struct fsm *f, struct stream_part *p, struct mp_cur c)
 		stream_note_deleted(f, streamtrim_last_place(p));
 	p->blank_start = p->start;
 	p->split_end = w.split_end;
+}
+
+/* ---- aborted records ----------------------------------------------------- */
+
+void
+streamblank_note_abort(struct stream_part *p, uint64_t first, uint64_t end)
+{
+	const struct stream_mark *m = stream_mark(p, first);
+	uint32_t i = m != NULL ? (uint32_t)(m - p->mark) : 0;
+
+	for (i = MAX(i, p->clean.pieces);
+	     i < p->marks && p->mark[i].offset < end; i++)
+		p->mark[i].has_aborted = true;
+}
+
+/*
+ * Replace the parameters of an append by those of an aborted one with the same
+ * length.  The new options are shorter than those of a transaction.
+ */
+static void
+fill_append(const struct stream_original *o, struct mp_buf *entries)
+{
+	const struct stream_args *a = &o->args;
+	const bool has_time = (a->given & STREAM_HAS_TIME) != 0;
+	uint8_t *const params =
+	    entries->data + (o->entry.params.p - entries->data);
+	struct mp_buf head, options;
+	size_t len;
+
+	mp_buf_init(&head);
+	mp_put_array(&head, 4);
+	mp_put_bin(&head, a->topic.p, a->topic.len);
+	mp_put_u64(&head, a->partition);
+	mp_buf_init(&options);
+	mp_put_map(&options, 2 + (a->count != 1) + has_time);
+	mp_put_kv_u64(&options, "restore", 1);
+	mp_put_kv_u64(&options, "aborted", 1);
+	if (a->count != 1)
+		mp_put_kv_u64(&options, "count", a->count);
+	if (has_time)
+		mp_put_kv_u64(&options, "time", a->time);
+	entries->failed |= head.failed || options.failed;
+	if (!entries->failed) {
+		assert(
+		    head.len + BIN32_LEN + options.len <= o->entry.params.len);
+		len = o->entry.params.len - head.len - BIN32_LEN - options.len;
+		memset(params, 0, o->entry.params.len);
+		memcpy(params, head.data, head.len);
+		params[head.len] = BIN32;
+		for (int i = 1; i < BIN32_LEN; i++)
+			params[head.len + BIN32_LEN - i] =
+			    (uint8_t)(len >> 8 * (i - 1));
+		memcpy(params + head.len + BIN32_LEN + len, options.data,
+		    options.len);
+	}
+	mp_buf_release(&head);
+	mp_buf_release(&options);
+}
+
+void
+streamblank_fill_aborted(const struct stream_part *p,
+    const struct stream_mark *m, struct mp_buf *entries)
+{
+	struct mp_cur c = mp_cur(entries->data, entries->len);
+	struct stream_original o;
+
+	for (uint64_t offset = m->offset; streamcopy_next(&c, &o);
+	     offset += o.args.count)
+		if (streamtxn_is_aborted(p, &o.args, offset))
+			fill_append(&o, entries);
+}
+
+void
+streamblank_check_aborted(
+    struct fsm *f, struct stream_mark *m, bool has_aborted)
+{
+	if (m->has_aborted && !has_aborted) {
+		stream_note_deleted(f, m->copy != 0 ? m->copy : m->last);
+		f->last_carried = MAX(f->last_carried, m->copy);
+	}
+	m->has_aborted = has_aborted;
 }

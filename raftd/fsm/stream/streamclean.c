@@ -15,6 +15,10 @@
  * of a run, and they can be copied like any segment (streamcopy.h).
  *
  * A piece without data replaces an aborted record at the end of the range.
+ *
+ * An erasure urges the leader to compact each partition once.  Such a run
+ * "erases": it removes all replaced records, even if a batch then grows.  Only
+ * the leader knows about this, so after an election the runs begin again.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -102,6 +106,23 @@ overdue_time(const struct stream_part *p)
 }
 
 static bool
+is_urged(const struct stream_part *p)
+{
+	return p->topic->policy.cleanup != STREAM_CLEANUP_DELETE &&
+	       p->urged_end > p->erased_end && p->urged_end > p->start;
+}
+
+/* Return true if a run can take an urged partition further. */
+static bool
+can_erase(const struct fsm *f, const struct stream_part *p)
+{
+	const uint32_t old = count_old_segments(f, p);
+
+	return is_urged(p) && f->time < f->urged_until && old > 0 &&
+	       offset_of(p, old) > p->erased_end;
+}
+
+static bool
 is_worth_cleaning(const struct fsm *f, const struct stream_part *p)
 {
 	uint32_t old = count_old_segments(f, p);
@@ -110,6 +131,8 @@ is_worth_cleaning(const struct fsm *f, const struct stream_part *p)
 
 	if (old == 0)
 		return false;
+	if (can_erase(f, p))
+		return true;
 	/* The limit depends on the whole group.  Otherwise the runs of many
 	 * partitions could trigger each other endlessly. */
 	if (f->log_bytes - p->clean.log_bytes > HELD_LOG + 2 * f->bytes ||
@@ -173,6 +196,56 @@ streamclean_query(
 	mp_put_kv_u64(b, "partition", p->number);
 }
 
+/* Name an urged partition.  One that can have a run comes first. */
+static void
+describe_wait(
+    const struct fsm *f, const struct stream_part *p, struct fsm_compaction *c)
+{
+	const uint32_t old = count_old_segments(f, p);
+	const uint64_t lag_ms = p->topic->policy.lag_ms;
+
+	if (can_erase(f, p))
+		c->waits = "cleaner";
+	else if (c->waits != NULL)
+		return;
+	else if (old < p->marks && p->mark[old].stamp + lag_ms > f->time)
+		c->waits = "lag";
+	else
+		c->waits = "transaction";
+	c->topic = mp_span(p->topic->name, p->topic->len);
+	c->partition = p->number;
+	c->lag_ms = lag_ms;
+}
+
+struct fsm_compaction
+streamclean_urge(struct fsm *f, uint64_t index, uint64_t until_ms)
+{
+	const bool is_new = index > f->urged_index;
+	struct fsm_compaction c = {.waits = NULL};
+
+	if (is_new)
+		f->urged_index = index;
+	if (index != 0)
+		f->urged_until = until_ms;
+	for (uint32_t i = 0; i < f->topics; i++)
+		for (uint32_t k = 0; k < f->topic[i]->parts; k++) {
+			struct stream_part *p = f->topic[i]->part[k];
+
+			if (is_new)
+				p->urged_end = p->end;
+			c.has_aborted |= p->txns.aborts > 0;
+			c.has_compacted |=
+			    p->marks > 0 &&
+			    p->topic->policy.cleanup != STREAM_CLEANUP_DELETE;
+			c.progress += p->erased_end;
+			if (!is_urged(p))
+				continue;
+			c.progress += p->run.pieces;
+			describe_wait(f, p, &c);
+		}
+	return c;
+}
+
 /* ---- runs ---------------------------------------------------------------- */
 
 static void
@@ -213,11 +286,12 @@ begin_run(struct fsm *f, struct stream_part *p, struct mp_buf *reply,
 	p->run = (struct stream_run){.id = f->applied,
 	    .next = p->start,
 	    .end = offset_of(p, n),
-	    .log_bytes = f->log_bytes};
+	    .log_bytes = f->log_bytes,
+	    .erases = reply != NULL && can_erase(f, p)};
 	if (p->clean.tombstones_time + p->topic->policy.tombstone_ms <= f->time)
 		p->run.purge = p->clean.tombstones_end;
 	stream_update_digest(f, p);
-	put_done(f, reply, 6);
+	put_done(f, reply, 6 + p->run.erases);
 	if (reply == NULL)
 		return WIRE_OK;
 	mp_put_kv_u64(reply, "run", p->run.id);
@@ -228,6 +302,8 @@ begin_run(struct fsm *f, struct stream_part *p, struct mp_buf *reply,
 	mp_put_kv_u64(reply, "end", p->run.end);
 	mp_put_kv_u64(reply, "purge", p->run.purge);
 	mp_put_kv_u64(reply, "retention_ms", p->topic->retention.ms);
+	if (p->run.erases)
+		mp_put_kv_bool(reply, "erases", true);
 	return WIRE_OK;
 }
 
@@ -327,6 +403,8 @@ end_run(struct fsm *f, struct stream_part *p, const struct stream_args *a,
 		p->clean.tombstones_end = a->tombstones != 0 ? p->run.end : 0;
 		p->clean.tombstones_time = f->time;
 	}
+	if (p->run.erases)
+		p->erased_end = p->run.end;
 	cancel_run(f, p);
 	stream_segments_replaced(f, p);
 	return WIRE_OK;

@@ -39,6 +39,7 @@ struct collection {
 	uint64_t wide_last; /* last entry of the wide segments that are due */
 	uint32_t level;	    /* feature level when the collection began */
 	bool blanks;
+	uint64_t erased; /* see collect_blank() */
 	/* The last copy: its last segment, and `written` before it. */
 	struct wanted *put;
 	size_t put_from;
@@ -261,8 +262,9 @@ collect_free(struct collection *c)
 }
 
 void
-collect_blank(struct collection *c)
+collect_blank(struct collection *c, uint64_t erased)
 {
+	c->erased = erased;
 	c->blanks = true;
 }
 
@@ -390,7 +392,7 @@ collect_take_back(struct collection *c)
 
 /* Write a copy of segment m, and of as many following segments as fit. */
 static void
-put_segments(struct collection *c, const struct stream_args *a,
+put_segments(struct collection *c, const struct stream_part *p,
     const struct stream_list *list, const struct stream_mark *m,
     struct mp_buf *b)
 {
@@ -409,11 +411,14 @@ put_segments(struct collection *c, const struct stream_args *a,
 	}
 	mp_put_str(b, STREAM_COPY);
 	mp_put_array(b, 3);
-	mp_put_bin(b, a->topic.p, a->topic.len);
-	mp_put_u64(b, a->partition);
+	mp_put_bin(b, p->topic->name, p->topic->len);
+	mp_put_u64(b, p->number);
 	mp_put_array(b, count);
 	for (; m != end; m++) {
 		w = find_wanted(c, m);
+		if (m->has_aborted && m->index <= c->erased)
+			streamblank_fill_aborted(p, m, &w->entries);
+		b->failed |= w->entries.failed;
 		mp_put_raw(b, w->entries.data, w->entries.len);
 		w->previous = c->put;
 		c->put = w;
@@ -451,7 +456,7 @@ collect_put_copy(struct collection *c, const struct fsm *f, struct mp_buf *b)
 			return -EBADMSG;
 		if (c->blanks && m == p->mark)
 			streamblank_fill(p, &w->entries);
-		put_segments(c, &o.args, &list, m, b);
+		put_segments(c, p, &list, m, b);
 		return b->failed ? -ENOMEM : 1;
 	}
 	return 0;

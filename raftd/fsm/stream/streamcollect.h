@@ -35,8 +35,8 @@ void collect_put_seal(struct mp_buf *, uint64_t before);
 struct collection *collect_new(
     const struct fsm *, uint64_t before, bool has_room);
 void collect_free(struct collection *);
-/* Fill trimmed records with zeros, see streamblank.h. */
-void collect_blank(struct collection *);
+/* Fill dead records with zeros, see fsm_copy_ops.blank and streamblank.h. */
+void collect_blank(struct collection *, uint64_t erased);
 /*
  * Raise *from to the next entry that the collection wants, and set *to to the
  * last one.  Return false if it wants no entry at or after *from.

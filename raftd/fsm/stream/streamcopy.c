@@ -148,6 +148,7 @@ streamcopy_next(struct mp_cur *c, struct stream_original *o)
 struct progress {
 	struct stream_mark *mark; /* NULL: the copy is not valid */
 	uint64_t bytes, records;
+	bool has_aborted;
 	struct mp_cur entries; /* of the whole copy */
 };
 
@@ -165,6 +166,7 @@ use_copy(struct fsm *f, struct stream_part *p, const struct stream_list *list,
 		return;
 	if (m == p->mark)
 		streamblank_check(f, p, seen->entries);
+	streamblank_check_aborted(f, m, seen->has_aborted);
 	m->copy = f->applied;
 	m->records = seen->records;
 	m->is_wide = false;
@@ -210,6 +212,8 @@ apply_copy(struct fsm *f, struct mp_cur c)
 			from = to == 0 ? (uint32_t)(m - p->mark) : from;
 			to = (uint32_t)(m - p->mark) + 1;
 		}
+		seen.has_aborted |=
+		    streamtxn_is_aborted(p, &o.args, m->offset + seen.records);
 		seen.bytes += o.entry.params.len + ENTRY_EXTRA;
 		seen.records += o.args.count;
 		if (o.entry.index == m->last)

@@ -11,7 +11,8 @@
  *	could invalidate each copy of a slowly growing segment.
  *   stream.copy [topic, partition, [[index, stamp, method, params], ...]]
  *	Store the entries of consecutive segments, in order.  Only trimmed
- *	records differ from the originals, see streamblank.h.
+ *	or aborted records differ from the originals,
+ *	see streamblank.h.
  *
  * A copy changes only the place from which a segment is read: stream_mark.copy.
  * The mark keeps its offset, size, times and original indexes.  Retention,

@@ -105,6 +105,7 @@ merge_marks(struct stream_part *p, struct stream_mark *into,
 	into->stamp = next->stamp;
 	into->last = next->last;
 	into->records += next->records;
+	into->has_aborted |= next->has_aborted;
 	into->is_wide = into->copy == 0;
 }
 

@@ -65,9 +65,12 @@ struct stream_mark {
 	uint64_t last;	/* index of the last entry in the segment */
 	/* Entry that contains a copy of the segment, or 0; see streamcopy.h.
 	 * The number of records is known only for a copied segment. */
-	uint64_t copy, records : 63;
+	uint64_t copy, records : 62;
 	/* The segment has merged without a copy, see streammerge.h. */
 	uint64_t is_wide : 1;
+	/* Its place may have aborted records.  This is not part of the state,
+	 * see streamblank.h. */
+	uint64_t has_aborted : 1;
 };
 
 struct stream_batch {
@@ -106,6 +109,7 @@ struct stream_run {
 	uint64_t log_bytes;
 	struct stream_mark *piece;
 	uint32_t pieces, pieces_cap;
+	bool erases; /* its cleaner was urged; not part of the state */
 };
 
 struct stream_topic;
@@ -133,6 +137,9 @@ struct stream_part {
 	uint64_t blank_start; /* `start` at the last copy that was filled */
 	uint64_t split_end;   /* of a batch that it could not fill, or 0 */
 	uint64_t whole_from;  /* first of the pieces without a split, or 0 */
+	/* Nor are these.  An erasure needs a run up to the first offset, and
+	 * has had one up to the second, see streamclean.c. */
+	uint64_t urged_end, erased_end;
 	struct stream_mark *mark; /* first mark, at ->mark_array + ->gone */
 	uint32_t marks, marks_cap, gone;
 	struct stream_mark *mark_array;
@@ -280,9 +287,10 @@ struct fsm {
 	uint64_t last_copy;    /* index of the last valid stream.copy */
 	uint64_t last_carried; /* see fsm_trimmed; not part of the state */
 	uint64_t last_deleted; /* see fsm_ops.last_deleted */
-	uint64_t stored_producers;  /* summed over all partitions */
-	struct stream_image *image; /* or NULL */
-	uint32_t images;	    /* number of images that have begun */
+	uint64_t urged_index, urged_until; /* see fsm_ops.urge_compaction */
+	uint64_t stored_producers;	   /* summed over all partitions */
+	struct stream_image *image;	   /* or NULL */
+	uint32_t images; /* number of images that have begun */
 };
 
 /* Set the rules of a state, and the old rules that follow from them. */
@@ -624,6 +632,8 @@ void streamclean_query(
  * The time of an idle group advances only at fsm.due.
  */
 void streamclean_set_due(struct fsm *, const struct stream_part *);
+struct fsm_compaction streamclean_urge(
+    struct fsm *, uint64_t index, uint64_t until_ms);
 
 /* In streamcopy.c: return the first entry of the log that is still needed. */
 uint64_t stream_first_needed(const struct fsm *);

@@ -62,13 +62,27 @@ survey_part(const struct stream_part *p, uint64_t index, struct fsm_trimmed *t)
 	}
 }
 
+static void
+survey_aborts(
+    const struct stream_part *p, uint64_t index, struct fsm_trimmed *t)
+{
+	if (p->txns.aborts == 0)
+		return;
+	for (const struct stream_mark *m = p->mark + p->clean.pieces;
+	     m < p->mark + p->marks && m->index <= index; m++)
+		if (m->has_aborted)
+			t->last = MAX(t->last, MAX(m->copy, m->last));
+}
+
 struct fsm_trimmed
 streamtrim_survey(const struct fsm *f, uint64_t index)
 {
 	struct fsm_trimmed t = {.last_carried = f->last_carried};
 
 	for (uint32_t i = 0; i < f->topics; i++)
-		for (uint32_t k = 0; k < f->topic[i]->parts; k++)
+		for (uint32_t k = 0; k < f->topic[i]->parts; k++) {
 			survey_part(f->topic[i]->part[k], index, &t);
+			survey_aborts(f->topic[i]->part[k], index, &t);
+		}
 	return t;
 }

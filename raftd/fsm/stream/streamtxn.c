@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "raftd/fsm/stream/streamstate.h"
+#include "raftd/fsm/stream/streamblank.h"
 
 /* ---- digests ------------------------------------------------------------- */
 
@@ -105,6 +105,7 @@ streamtxn_add_aborted(
 	    (s->aborts - i) * sizeof(range));
 	s->aborted[i] = range;
 	s->aborts++;
+	streamblank_note_abort(p, range.first, range.end);
 	digest_add(&f->sum, range_digest(p, range));
 	return 0;
 }

@@ -223,6 +223,7 @@ begin_segment(struct host *h)
 	    (j = host_new_job(h, JOB_ROLL)) == NULL)
 		return;
 	j->request = 1;
+	j->to = e->urgent != 0 ? h->log.last : 0;
 	e->step = ERASE_ROLL;
 	e->base = 0;
 	e->has_replies = has_replies(h);

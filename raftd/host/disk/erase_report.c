@@ -10,6 +10,9 @@
 #include "raftd/host/requests/requests.h"
 #include "raftd/host/snapshots/snapshots.h"
 
+/* An order to compact ends this long after the last call. */
+#define URGE_MS 10000
+
 enum cause {
 	CAUSE_NONE,
 	CAUSE_PERIOD,
@@ -201,15 +204,16 @@ erase_put_status(const struct host *h, struct mp_buf *b)
 void
 erase_put_directories(struct host *h, struct mp_buf *b)
 {
-	mp_put_map(b, 3);
+	mp_put_map(b, h->env.put_directories != NULL ? 5 : 3);
 	mp_put_kv_u64(b, "id", h->opt.id);
 	mp_put_kv_u64(b, "server",
 	    h->group_id == HOST_GROUP_DEFAULT ? h->opt.id : h->opt.server);
-	mp_put_str(b, "directories");
-	if (h->env.put_directories != NULL)
+	if (h->env.put_directories != NULL) {
 		h->env.put_directories(h->env.ctx, b);
-	else
-		mp_put_array(b, 0);
+		return;
+	}
+	mp_put_str(b, "directories");
+	mp_put_array(b, 0);
 }
 
 /* Append numbers of which one changes whenever the cleaning advances. */
@@ -272,19 +276,56 @@ answer_order(struct host *h, struct request *req, uint64_t index)
 	answer_ok(h, req);
 }
 
+/* Read the only parameter.  After an error, answer it and return false. */
+static bool
+read_index(struct host *h, struct request *r, uint64_t min, uint64_t *index)
+{
+	struct mp_cur c = mp_cur_span(r->params);
+	uint32_t count;
+
+	if (mp_read_array(&c, &count) == 0 && count == 1 &&
+	    mp_read_u64(&c, index) == 0 && *index >= min)
+		return true;
+	answer_error(h, r, WIRE_USAGE,
+	    "invalid parameters: the method takes the index of an entry");
+	return false;
+}
+
 void
 erase_request(struct host *h, struct request *r)
 {
-	struct mp_cur c = mp_cur_span(r->params);
 	uint64_t index;
-	uint32_t count;
 
-	if (mp_read_array(&c, &count) < 0 || count != 1 ||
-	    mp_read_u64(&c, &index) < 0 || index == 0) {
-		answer_error(h, r, WIRE_USAGE,
-		    "invalid parameters: 'erase' takes the index of an entry");
+	if (!read_index(h, r, 1, &index))
 		return;
-	}
 	erase_order(h, index);
 	answer_order(h, r, index);
+}
+
+void
+erase_compact_request(struct host *h, struct request *r)
+{
+	struct fsm_compaction c = {.waits = NULL};
+	struct mp_buf *b;
+	uint64_t index;
+
+	if (!read_index(h, r, 0, &index))
+		return;
+	if (h->ops->urge_compaction != NULL && index <= h->applied)
+		c = h->ops->urge_compaction(
+		    h->fsm, index, host_replicated_now(h) + URGE_MS);
+	b = answer_begin(h);
+	mp_put_map(b, c.waits != NULL ? 9 : 5);
+	mp_put_kv_u64(b, "id", h->opt.id);
+	mp_put_kv_bool(b, "done", index <= h->applied && c.waits == NULL);
+	mp_put_kv_bool(b, "has_compacted", c.has_compacted);
+	mp_put_kv_bool(b, "has_aborted", c.has_aborted);
+	mp_put_kv_u64(b, "progress", c.progress);
+	if (c.waits != NULL) {
+		mp_put_kv_str(b, "waits", c.waits);
+		mp_put_kv_bin(b, "topic", c.topic.p, c.topic.len);
+		mp_put_kv_u64(b, "partition", c.partition);
+		mp_put_kv_u64(b, "lag_ms", c.lag_ms);
+	}
+	answer_ok(h, r);
 }

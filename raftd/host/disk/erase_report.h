@@ -30,5 +30,7 @@ void erase_put_status(const struct host *, struct mp_buf *);
 void erase_put_directories(struct host *, struct mp_buf *);
 /* Handle the method "erase". */
 void erase_request(struct host *, struct request *);
+/* Handle the method "erase.compact". */
+void erase_compact_request(struct host *, struct request *);
 
 #endif

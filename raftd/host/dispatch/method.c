@@ -62,6 +62,10 @@ static const struct method own[] = {
 	 "remove all that was deleted up to this entry from this server's "
 	 "files; return the progress"},
 	.kind = REQUEST_LOCAL, .begin = erase_request},
+    {{"erase.compact", HOST, ADMIN, "index", "integer",
+	 "let the leader compact all records up to this entry; return the "
+	 "progress"},
+	.kind = REQUEST_LOCAL, .begin = erase_compact_request},
     {{"directories", HOST, ANY, "", "",
 	 "the directories of other groups that have files on this server"},
 	.kind = REQUEST_LOCAL, .put = erase_put_directories},

@@ -405,6 +405,8 @@ run_other_job(struct wal *wal, struct job *j, int error)
 	case JOB_ROLL:
 		j->error = error < 0 ? error : wal_roll(wal);
 		j->last = wal_last_segment(wal);
+		if (j->error == 0 && j->to != 0 && j->archive != NULL)
+			archive_keep_empty(j->archive, j->last, j->to);
 		return;
 	case JOB_FIND_DELETED:
 		job_find_deleted(wal, j);

@@ -128,7 +128,8 @@ struct job {
 	 * COMPACT sets `from` to the first remaining segment, `to` to the
 	 * number of segments still to be deleted, and `last` to nonzero if
 	 * there is more to do.
-	 * ROLL sets `last` to the segment that is now being written.
+	 * ROLL sets `last` to the segment that is now being written.  For an
+	 * erasure, `to` is the last entry before it, see archive_keep_empty().
 	 */
 	uint64_t from, to, last;
 	/* Buffer for the bytes that are read, owned by the host.  The job reads

@@ -817,7 +817,8 @@ continue_round(struct host *h, struct copier *c)
 		    h->fsm, c->before, !c->is_for_full_disk && !c->is_step);
 		c->from = 1;
 		if (c->collection != NULL && replica_erase_base(h) >= c->needs)
-			h->ops->copy->blank(c->collection);
+			h->ops->copy->blank(
+			    c->collection, h->records.erase.ordered);
 	}
 	if (c->collection == NULL || c->call.failed) {
 		fail_round(h, -ENOMEM);

@@ -301,7 +301,8 @@ on_run_begun(
 	    mp_get_u64(&m, "dirty", &o.dirty) < 0 ||
 	    mp_get_u64(&m, "end", &c->end) < 0 ||
 	    mp_get_u64(&m, "purge", &o.purge) < 0 ||
-	    mp_get_u64(&m, "retention_ms", &retention_ms) < 0) {
+	    mp_get_u64(&m, "retention_ms", &retention_ms) < 0 ||
+	    mp_opt_bool(&m, "erases", &o.erases) < 0) {
 		end_run(k, false);
 		return;
 	}

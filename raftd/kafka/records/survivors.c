@@ -341,6 +341,8 @@ copy_unchanged(struct survivors *s, struct source *in)
 		find_key(s, r.key)->has_old_value = true;
 		is_clean = false;
 	}
+	if (!is_clean && s->options.erases)
+		return -EFBIG;
 	mp_buf_reset(copy);
 	mp_put_raw(copy, b->data.p, b->data.len);
 	s->saved += cost_of(b->stored_len);
@@ -502,6 +504,8 @@ try_draft(struct survivors *s)
 	return emit_draft(s, data);
 }
 
+static int split_batch(struct survivors *, struct source *);
+
 /* Emit a piece for each source.  `list` has the form of draft.sources. */
 static int
 copy_separately(struct survivors *s, struct mp_span list, bool was_tried)
@@ -519,6 +523,9 @@ copy_separately(struct survivors *s, struct mp_span list, bool was_tried)
 			error = add_source(s, &in);
 		if (error == 0)
 			error = was_tried ? -E2BIG : try_draft(s);
+		if (error == -E2BIG && s->options.erases &&
+		    select_records(s, &in).count < in.head.count)
+			error = split_batch(s, &in);
 		if (error == -E2BIG)
 			error = copy_unchanged(s, &in);
 		batch_records_close(&in.records);

@@ -30,6 +30,8 @@
  * of their keys must then survive, too.  When a later run finds such a batch,
  * it repeats the first pass from that batch on, to find the newer records.
  *
+ * A run that erases leaves no outdated batch.  It fails if it would have to.
+ *
  * These functions make no calls to raftd.
  */
 #ifndef RAFTD_KAFKA_RECORDS_SURVIVORS_H
@@ -59,6 +61,7 @@ struct survivors_options {
 	uint64_t period_ms;
 	size_t len_max;	       /* size limit for a batch */
 	size_t former_len_max; /* the limit that older releases have used */
+	bool erases; /* remove all replaced records, even if pieces grow */
 	/* Receives each piece, whose data is valid only during the call. */
 	void (*emit)(const struct stored_batch *, void *ctx);
 	void *ctx;
@@ -107,14 +110,14 @@ void survivors_init(struct survivors *, const struct survivors_options *);
 void survivors_release(struct survivors *);
 /*
  * Process the next batch of the first pass, or of the second pass.  Return 0 or
- * -ENOMEM.  After an error, the pieces must not be used.
+ * -errno.  After an error, the pieces must not be used.
  *
  * survivors_copy() can also return -EAGAIN.  The caller must then repeat the
  * first pass from this batch on, and resume the second pass with this batch.
  */
 int survivors_scan(struct survivors *, const struct stored_batch *);
 int survivors_copy(struct survivors *, const struct stored_batch *);
-/* Emit the unfinished piece.  Return 0 or -ENOMEM. */
+/* Emit the unfinished piece.  Return 0 or -errno. */
 int survivors_flush(struct survivors *);
 
 #endif

@@ -122,9 +122,8 @@ owns_archive(const struct conf *c)
 	return owns;
 }
 
-/* The names that a server creates in an archive, which can also have others. */
-static const char *const archive_names[] = {"wal", "snap", "index",
-    "quarantine", "renewed", "leaving", "coming-wal", "coming-snap", NULL};
+const char *const group_archive_names[] = {"wal", "snap", "index", "quarantine",
+    "renewed", "leaving", "coming-wal", "coming-snap", NULL};
 
 /* Move the files of a mounted archive out of the way of the next replica. */
 static void
@@ -141,10 +140,11 @@ set_mounted_archive_aside(const struct conf *c)
 	(void)snprintf(
 	    aside, sizeof(aside), "removed-%llu", (unsigned long long)c->id);
 	error = disk_mkdir(&disk, aside);
-	for (size_t i = 0; error == 0 && archive_names[i] != NULL; i++) {
+	for (size_t i = 0; error == 0 && group_archive_names[i] != NULL; i++) {
 		(void)snprintf(
-		    path, sizeof(path), "%s/%s", aside, archive_names[i]);
-		error = disk.ops->rename(disk.ctx, archive_names[i], path);
+		    path, sizeof(path), "%s/%s", aside, group_archive_names[i]);
+		error =
+		    disk.ops->rename(disk.ctx, group_archive_names[i], path);
 		if (error == -ENOENT)
 			error = 0;
 	}
@@ -175,9 +175,9 @@ delete_linked_archive(const struct conf *c)
 		    "because it has files of another replica\"");
 		return;
 	}
-	for (size_t i = 0; archive_names[i] != NULL; i++) {
+	for (size_t i = 0; group_archive_names[i] != NULL; i++) {
 		(void)snprintf(path, sizeof(path), "%s/" ARCHIVE_VIEW_DIR "/%s",
-		    c->dir, archive_names[i]);
+		    c->dir, group_archive_names[i]);
 		empty_directory(path, NULL);
 		(void)remove(path);
 	}

@@ -46,4 +46,10 @@ enum erase_reason {
 /* Delete the files of the group after the server has stopped. */
 void group_process_erase(const struct conf *, enum erase_reason);
 
+/*
+ * The names that a server creates in an archive, which can also have others.
+ * The list ends with NULL.
+ */
+extern const char *const group_archive_names[];
+
 #endif

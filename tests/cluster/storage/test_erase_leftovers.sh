@@ -63,7 +63,7 @@ wait_for 60 test -s "$T/rows"
 raftlab kill 3
 wait $erasure
 like "it also fails if that server dies meanwhile" $? "[1-9]*"
-ok "a server that is down from the start is excused" raftctl -g moved erase
+must_fail "or if it is down from the start" 69 raftctl -t 3s -g moved erase
 raftlab start 3
 ok "the server returns again" raftctl wait healthy
 ok "the erasure of the unrelated group succeeds" raftctl -g other erase

@@ -77,7 +77,7 @@ must_fail "erase takes no key" 64 raftctl erase plain
 must_fail "erase needs an existing group" 64 raftctl -g nowhere erase
 rev=$(raftctl -j get kept | jq .mod_rev)
 like "a dry run says what is given up" "$(raftctl erase -n 2>&1)" \
-    "*history of keys*rewrites*backups, archives*tombstone*"
+    "*history of keys*rewrites*not reach backups*"
 is "it keeps the history" "$(raftctl -j get --rev="$rev" kept | jq -r .value)" value
 
 # ---- a server is down -------------------------------------------------------
@@ -87,8 +87,8 @@ wait_for 60 status_shows '.ready and .leader != 3'
 wait_for 60 status_shows '.ready and .leader != 3' -g logs
 raftctl -t 5s -j -g logs erase >rows 2>notice
 like "the erasure fails without a server" $? "[1-9]*"
-like "the notice names it, since a replica may have left it" "$(cat notice)" \
-    "*cannot reach server 3: if a replica has moved*"
+like "a row names it, since a replica may have left it" "$(cat rows)" \
+    "*cannot list the files of server 3*"
 like "it names that member first" "$(cat notice)" \
     "*cannot reach member 3 of group 'logs'*not confirmed*"
 is "that member is not erased" "$(jq 'select(.id == 3) | .erased' rows)" false

@@ -29,6 +29,7 @@ static struct partition {
 } old, pieces;
 static uint64_t end, dirty, seed;
 static size_t len_max, former_len_max;
+static bool erases;
 /* offset after the record with the current value of a key; 0: no value */
 static uint64_t newest[KEYS];
 static struct batch_maker maker;
@@ -69,6 +70,7 @@ setup(void)
 	seed = 1;
 	len_max = 1 << 20;
 	former_len_max = 0;
+	erases = false;
 	memset(newest, 0, sizeof(newest));
 	mp_buf_init(&plain);
 	batch_begin(&maker, &plain, 0);
@@ -198,6 +200,7 @@ run(void)
 	    .purge = end,
 	    .len_max = len_max,
 	    .former_len_max = former_len_max != 0 ? former_len_max : len_max,
+	    .erases = erases,
 	    .emit = store,
 	    .ctx = &pieces};
 	struct survivors s;
@@ -285,6 +288,23 @@ START_TEST(test_unchanged_batch_keeps_its_tombstones)
 		add(key, 1);
 	append(CODEC_NONE);
 	ck_assert_uint_eq(compact(), 499);
+}
+END_TEST
+
+START_TEST(test_erasure_lets_an_outdated_batch_grow)
+{
+	add(0, 1);
+	for (uint16_t key = 1; key < 500; key++)
+		add(key, 20);
+	append(CODEC_STRONG);
+	add(0, 0);
+	add(500, 1);
+	append(CODEC_NONE);
+	if (_i == 1)
+		ck_assert_uint_eq(compact(), 502);
+	erases = true;
+	run();
+	ck_assert_uint_eq(read_all(), 500);
 }
 END_TEST
 
@@ -404,6 +424,7 @@ main(void)
 	tcase_add_loop_test(t, test_raised_limit_revives_no_value, 0, 5);
 	tcase_add_loop_test(
 	    t, test_random_writes_keep_their_newest_values, 0, 8);
+	tcase_add_loop_test(t, test_erasure_lets_an_outdated_batch_grow, 0, 2);
 	tcase_add_test(t, test_piece_has_one_timestamp_type);
 	tcase_add_test(t, test_higher_limit_for_batches_revives_no_value);
 	suite_add_tcase(s, t);

@@ -83,7 +83,7 @@ collect(uint64_t before, uint64_t omitted)
 {
 	struct collection *c = collect_new(f, before, true);
 
-	collect_blank(c);
+	collect_blank(c, 0);
 	for (uint64_t i = 1, to; collect_range(c, &i, &to); i++) {
 		ck_assert_uint_ge(i, stream_first_needed(f));
 		if (i != omitted)

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/command/erase/commands.h"
+#include "raftctl/command/erase/erase_group.h"
+#include "raftctl/command/erase/erase_leftovers.h"
 #include "raftctl/command/inspect/check_erasure.h"
-#include "raftctl/command/inspect/commands.h"
-#include "raftctl/command/inspect/erase_group.h"
-#include "raftctl/command/inspect/erase_leftovers.h"
 #include "raftctl/command/inspect/find_problems.h"
 #include "raftctl/command/members/placement.h"
 #include "raftctl/lib/base/clock.h"
@@ -37,13 +37,20 @@ static const struct output_column columns[] = {
 struct groups {
 	struct erasure *group;
 	unsigned count;
-	json_t *excused; /* the servers that the notice names as unchecked */
 };
 
 static const char *
 get_text(json_t *object, const char *key)
 {
 	return json_string_value(json_object_get(object, key));
+}
+
+static const char *
+get_detail(json_t *leftover)
+{
+	const char *detail = get_text(leftover, "detail");
+
+	return detail != NULL ? detail : "a server has not been checked";
 }
 
 /* ---- the groups ---------------------------------------------------------- */
@@ -119,38 +126,13 @@ name_unreached(const struct cli *cli, const struct erasure *g)
 			cli_warn(cli,
 			    "cannot reach member %llu of group '%s': %s", id,
 			    g->name, get_text(r, "error"));
-		else if (json_is_true(json_object_get(
-			     json_object_get(r, "erasure"), "archive")))
-			cli_warn(cli,
-			    "member %llu of group '%s' has an archive, which "
-			    "keeps deleted data: delete its files by hand",
-			    id, g->name);
 	}
 }
 
-/* A server that has missed a move still has the files of its former replica. */
-static void
-name_silent_servers(struct cli *cli, json_t *named)
+static bool
+has_flag(const struct erasure *g, const char *key)
 {
-	struct erasure first = {.number = "1"};
-	json_t *r;
-	size_t i;
-
-	erasure_read_status(cli, &first);
-	if (first.error.status != WIRE_OK)
-		cli_warn(cli, "cannot find out whether a server is down: %s",
-		    error_reason(&first.error));
-	json_array_foreach(first.replicas, i, r)
-	{
-		if (get_text(r, "error") == NULL)
-			continue;
-		(void)json_array_append(named, r);
-		cli_warn(cli,
-		    "cannot reach server %llu: if a replica has moved away "
-		    "from it, its files stay until it is back",
-		    (unsigned long long)jsontext_u64(r, "id"));
-	}
-	json_decref(first.replicas);
+	return json_is_true(json_object_get(g->compaction, key));
 }
 
 static void
@@ -172,18 +154,42 @@ print_notice(struct cli *cli, const struct groups *all)
 		    "a stream group with deletions rewrites its older "
 		    "records, and the next backup saves them again");
 	cli_warn(cli,
-	    "it does not reach backups, archives, quarantine/ and the "
-	    "directories of removed servers");
-	if (has_streams)
-		cli_warn(cli,
-		    "it keeps the names of deleted topics, aborted records, "
-		    "and values that await compaction, even after a tombstone");
-	if (!is_selected(cli, 1, "1"))
-		name_silent_servers(cli, all->excused);
-	for (unsigned i = 0; i < all->count; i++) {
-		erasure_read_status(cli, &all->group[i]);
-		name_unreached(cli, &all->group[i]);
+	    "it does not reach backups and the directories of removed servers");
+	for (struct erasure *g = all->group; g < all->group + all->count; g++) {
+		erasure_read_status(cli, g);
+		name_unreached(cli, g);
+		if (g->streams)
+			erasure_ask_leader(cli, g, 0);
+		if (has_flag(g, "has_compacted"))
+			cli_warn(cli,
+			    "it compacts the topics of group '%s' that have "
+			    "this policy; tombstones keep their keys until "
+			    "they expire",
+			    g->name);
+		if (has_flag(g, "has_aborted"))
+			cli_warn(cli,
+			    "it removes the aborted records of group '%s'",
+			    g->name);
 	}
+}
+
+static json_t *
+find_leftovers(struct cli *cli, const struct groups *all, bool waits)
+{
+	const char *group = cli->group != NULL ? all->group[0].number : "0";
+
+	return erasure_find_leftovers(
+	    cli, (uint32_t)strtoul(group, NULL, 10), waits);
+}
+
+static void
+name_leftovers(struct cli *cli, const struct groups *all)
+{
+	json_t *found = find_leftovers(cli, all, false), *row;
+	size_t i;
+
+	json_array_foreach(found, i, row) cli_warn(cli, "%s", get_detail(row));
+	json_decref(found);
 }
 
 /* ---- waiting ------------------------------------------------------------- */
@@ -252,6 +258,12 @@ poll_group(struct cli *cli, struct erasure *g)
 	return advances;
 }
 
+static uint64_t
+get_patience_ms(const struct cli *cli)
+{
+	return cli->has_timeout ? cli_limit_ms(cli) : PATIENCE_MS;
+}
+
 /*
  * Wait until no replica is busy, or none has advanced within the time limit.  A
  * replica that falls silent after a long wait gets the usual time to return.
@@ -259,8 +271,7 @@ poll_group(struct cli *cli, struct erasure *g)
 static void
 await_groups(struct cli *cli, const struct groups *all)
 {
-	const uint64_t patience_ms =
-	    cli->has_timeout ? cli_limit_ms(cli) : PATIENCE_MS;
+	const uint64_t patience_ms = get_patience_ms(cli);
 	uint64_t advanced_ms = mono_ms(), busy_ms = advanced_ms;
 
 	for (bool is_first = true;; is_first = false) {
@@ -304,9 +315,40 @@ describe_split(json_t *split, char detail[DETAIL_MAX])
 	    (unsigned long long)jsontext_u64(split, "end"));
 }
 
+/* Return WIRE_OK if a group has compacted all.  Otherwise set `detail`. */
+static enum wire_status
+judge_compaction(const struct erasure *g, char detail[DETAIL_MAX])
+{
+	const char *topic = get_text(g->compaction, "topic");
+	const char *waits = get_text(g->compaction, "waits");
+
+	if (!g->streams || json_is_true(json_object_get(g->compaction, "done")))
+		return WIRE_OK;
+	if (g->compaction == NULL) {
+		(void)snprintf(detail, DETAIL_MAX,
+		    "the leader is older than version 1.17, so compacted "
+		    "topics and aborted transactions can keep old values");
+		return WIRE_CONDITION;
+	}
+	if (waits == NULL)
+		(void)snprintf(detail, DETAIL_MAX, "the leader lags");
+	else
+		(void)snprintf(detail, DETAIL_MAX,
+		    "partition %llu of topic '%s' can keep replaced values: %s",
+		    (unsigned long long)jsontext_u64(
+			g->compaction, "partition"),
+		    topic != NULL ? topic : "?",
+		    strcmp(waits, "lag") == 0
+			? "lower its min.compaction.lag.ms"
+		    : strcmp(waits, "transaction") == 0
+			? "a transaction is still open"
+			: "the leader's Kafka service has not compacted it");
+	return erasure_is_held_by_lag(g) ? WIRE_CONDITION : WIRE_TIMEOUT;
+}
+
 /* Return WIRE_OK if a replica has erased all.  Otherwise set `detail`. */
 static enum wire_status
-judge_replica(json_t *r, char detail[DETAIL_MAX])
+judge_replica(const struct erasure *g, json_t *r, char detail[DETAIL_MAX])
 {
 	json_t *split = json_object_get(r, "split");
 
@@ -319,7 +361,7 @@ judge_replica(json_t *r, char detail[DETAIL_MAX])
 		return never_cleans(r) ? WIRE_CONDITION : WIRE_TIMEOUT;
 	}
 	if (!json_is_object(split))
-		return WIRE_OK;
+		return judge_compaction(g, detail);
 	describe_split(split, detail);
 	return WIRE_CONDITION;
 }
@@ -336,12 +378,13 @@ add_row(struct report *report, const struct erasure *g, json_t *replica,
     enum wire_status status, const char *detail)
 {
 	output_record(&report->table,
-	    json_pack("{s:I, s:s, s:O?, s:O?, s:b, s:o}", "group",
+	    json_pack("{s:I, s:s, s:O?, s:O?, s:b, s:o, s:n, s:n}", "group",
 		(json_int_t)strtoll(g->number, NULL, 10), "name", g->name, "id",
 		json_object_get(replica, "id"), "endpoint",
 		json_object_get(replica, "endpoint"), "erased",
 		status == WIRE_OK, "detail",
-		status == WIRE_OK ? json_null() : jsontext_string(detail)));
+		status == WIRE_OK ? json_null() : jsontext_string(detail),
+		"server", "file"));
 	if (status == WIRE_OK || report->has_cause)
 		return;
 	report->has_cause = !json_is_false(json_object_get(replica, "blocked"));
@@ -350,27 +393,34 @@ add_row(struct report *report, const struct erasure *g, json_t *replica,
 	    "group '%.40s': %.200s", g->name, detail);
 }
 
-/* A failure gets a row, because a pipeline can lose the exit status. */
+/* Print a row for each file that remains, and each server that is unchecked. */
 static void
-await_leftovers(
-    struct cli *cli, const struct groups *all, struct report *report)
+add_leftovers(struct cli *cli, const struct groups *all, struct report *report)
 {
 	struct wire_error *e = &report->error;
+	json_t *found = find_leftovers(cli, all, e->status == WIRE_OK), *row;
+	const size_t count = json_array_size(found);
+	size_t i;
 
-	if (cli->group == NULL)
-		erasure_await_leftovers(cli, 0, all->excused, e);
-	else if (!is_selected(cli, 1, "1"))
-		erasure_await_leftovers(cli,
-		    (uint32_t)strtoul(all->group[0].number, NULL, 10),
-		    all->excused, e);
-	if (e->status != WIRE_OK)
-		output_record(&report->table,
-		    json_pack("{s:n, s:n, s:n, s:n, s:b, s:o}", "group", "name",
-			"id", "endpoint", "erased", false, "detail",
-			jsontext_string(error_reason(e))));
+	json_array_foreach(found, i, row)
+	{
+		if (e->status == WIRE_OK) {
+			e->status =
+			    (enum wire_status)jsontext_integer(row, "status");
+			(void)snprintf(e->message, sizeof(e->message), "%s%s",
+			    get_detail(row),
+			    count > 1 ? "; the rows name more" : "");
+		}
+		(void)json_object_del(row, "status");
+		(void)json_object_update_new(
+		    row, json_pack(
+			     "{s:n, s:n, s:b}", "name", "id", "erased", false));
+		output_record(&report->table, json_incref(row));
+	}
+	json_decref(found);
 }
 
-/* Print the rows, check the former replicas, and return the exit status. */
+/* Print the rows, check the other files, and return the exit status. */
 static int
 conclude(struct cli *cli, const struct groups *all)
 {
@@ -388,11 +438,10 @@ conclude(struct cli *cli, const struct groups *all)
 			continue;
 		}
 		json_array_foreach(g->replicas, k, r)
-		    add_row(&report, g, r, judge_replica(r, detail), detail);
+		    add_row(&report, g, r, judge_replica(g, r, detail), detail);
 	}
 	(void)fflush(stdout);
-	if (report.error.status == WIRE_OK)
-		await_leftovers(cli, all, &report);
+	add_leftovers(cli, all, &report);
 	output_end(&report.table);
 	(void)fflush(stdout);
 	return report.error.status == WIRE_OK
@@ -405,7 +454,7 @@ conclude(struct cli *cli, const struct groups *all)
 int
 cmd_erase(struct cli *cli, int argc, char **argv)
 {
-	struct groups all = {NULL, 0, NULL};
+	struct groups all = {NULL, 0};
 	bool is_dry_run = false;
 	int status;
 
@@ -417,19 +466,21 @@ cmd_erase(struct cli *cli, int argc, char **argv)
 		return cli_usage(cli,
 		    "'erase' takes no operands: first delete the data with "
 		    "'del' or 'topic', and then erase all that was deleted");
-	all.excused = json_array();
 	status = list_groups(cli, &all);
 	if (status < 0)
 		print_notice(cli, &all);
+	if (status < 0 && is_dry_run)
+		name_leftovers(cli, &all);
 	if (status < 0 && !is_dry_run) {
 		for (unsigned i = 0; i < all.count; i++)
-			erasure_begin(cli, &all.group[i]);
+			erasure_begin(cli, &all.group[i], get_patience_ms(cli));
 		await_groups(cli, &all);
 		status = conclude(cli, &all);
 	}
-	for (unsigned i = 0; i < all.count; i++)
+	for (unsigned i = 0; i < all.count; i++) {
 		json_decref(all.group[i].replicas);
+		json_decref(all.group[i].compaction);
+	}
 	free(all.group);
-	json_decref(all.excused);
 	return status < 0 ? 0 : status;
 }

@@ -2,7 +2,7 @@
  * erase_group.c - the requests with which `erase` removes the deleted data of
  * one group from all of its replicas.
  */
-#include "raftctl/command/inspect/erase_group.h"
+#include "raftctl/command/erase/erase_group.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -10,9 +10,13 @@
 
 #include "raftctl/command/members/placement.h"
 #include "raftctl/command/members/query_members.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/wire/topic_keys.h"
+
+/* Wait for a topic's min.compaction.lag.ms only if it is this short. */
+#define LAG_MS_MAX 30000
 
 struct cli
 erasure_select_group(const struct cli *cli, const char *group)
@@ -63,31 +67,43 @@ add_replica(struct erasure *g, const struct member_answer_row *row,
 	(void)json_array_append_new(g->replicas, response);
 }
 
-static void
-order_replica(const struct cli *in, struct erasure *g,
-    const struct member_answer_row *row)
+/* Call a method with an index on one member.  Return as call() does. */
+static json_t *
+call_member(const struct cli *cli, const struct erasure *g, uint64_t id,
+    const char *endpoint, const char *method, uint64_t index,
+    struct wire_error *e)
 {
-	struct cli one = erasure_select_group(in, g->number);
-	struct wire_error e;
+	struct cli one = erasure_select_group(cli, g->number);
 	struct mp_buf params;
 	json_t *response;
 
-	one.endpoints = row->endpoint;
+	one.endpoints = endpoint;
 	one.is_about_server = true;
 	one.first = 0;
 	mp_buf_init(&params);
 	mp_put_array(&params, 1);
-	mp_put_u64(&params, g->index);
-	response = call(&one, "erase", &params, CLIENT_READ | CLIENT_ONCE, &e);
-	if (response != NULL && jsontext_u64(response, "id") != row->id) {
+	mp_put_u64(&params, index);
+	response = call(&one, method, &params, CLIENT_READ | CLIENT_ONCE, e);
+	if (response != NULL && jsontext_u64(response, "id") != id) {
 		json_decref(response);
 		response = NULL;
-		e = (struct wire_error){.status = WIRE_UNREACHABLE,
+		*e = (struct wire_error){.status = WIRE_UNREACHABLE,
 		    .message = "another member has responded"};
 	}
-	add_replica(g, row, response, &e);
 	mp_buf_release(&params);
 	client_sync_close(one.sync);
+	return response;
+}
+
+static void
+order_replica(const struct cli *in, struct erasure *g,
+    const struct member_answer_row *row)
+{
+	struct wire_error e;
+	json_t *response =
+	    call_member(in, g, row->id, row->endpoint, "erase", g->index, &e);
+
+	add_replica(g, row, response, &e);
 }
 
 /* Ask for the members each time, because a new one can get old records. */
@@ -181,9 +197,9 @@ erase_history(struct cli *in, struct erasure *g)
 	mp_buf_release(&params);
 }
 
-/* Return the last entry of the leader's log, or 0. */
-static uint64_t
-get_leader_last(const struct erasure *g)
+/* Return the status of the leader, or NULL. */
+static json_t *
+find_leader(const struct erasure *g)
 {
 	json_t *status;
 	size_t i;
@@ -192,21 +208,85 @@ get_leader_last(const struct erasure *g)
 	{
 		if (jsontext_u64(status, "leader") ==
 		    jsontext_u64(status, "id"))
-			return jsontext_u64(status, "last");
+			return status;
 	}
-	return 0;
+	return NULL;
 }
 
 void
-erasure_begin(struct cli *cli, struct erasure *g)
+erasure_ask_leader(struct cli *cli, struct erasure *g, uint64_t index)
 {
-	struct cli in;
+	json_t *leader = find_leader(g);
+
+	json_decref(g->compaction);
+	g->compaction = NULL;
+	if (leader != NULL)
+		g->compaction = call_member(cli, g, jsontext_u64(leader, "id"),
+		    json_string_value(json_object_get(leader, "endpoint")),
+		    "erase.compact", index, &g->error);
+	else if (g->error.status == WIRE_OK)
+		g->error = (struct wire_error){.status = WIRE_UNREACHABLE,
+		    .message = "its leader does not respond"};
+}
+
+/* Return true if waiting can complete the compactions. */
+static bool
+awaits_compaction(const struct erasure *g)
+{
+	if (g->compaction == NULL)
+		return g->error.status != WIRE_METHOD &&
+		       g->error.status != WIRE_DENIED;
+	return !json_is_true(json_object_get(g->compaction, "done")) &&
+	       !erasure_is_held_by_lag(g);
+}
+
+bool
+erasure_is_held_by_lag(const struct erasure *g)
+{
+	const char *waits =
+	    json_string_value(json_object_get(g->compaction, "waits"));
+
+	return waits != NULL && strcmp(waits, "lag") == 0 &&
+	       jsontext_u64(g->compaction, "lag_ms") > LAG_MS_MAX;
+}
+
+/*
+ * Let the leader compact the records up to `index`.  A leader that is silent
+ * gets the usual time limit.  If the compactions stay unfinished, the erasure
+ * still removes the other data.
+ */
+static void
+await_compaction(struct cli *cli, struct erasure *g, uint64_t patience_ms)
+{
+	uint64_t advanced_ms = mono_ms(), heard_ms = advanced_ms, progress = 0;
+
+	for (;;) {
+		erasure_read_status(cli, g);
+		erasure_ask_leader(cli, g, g->index);
+		if (g->compaction != NULL)
+			heard_ms = mono_ms();
+		if (g->compaction != NULL &&
+		    jsontext_u64(g->compaction, "progress") != progress) {
+			progress = jsontext_u64(g->compaction, "progress");
+			advanced_ms = heard_ms;
+		}
+		if (!awaits_compaction(g) ||
+		    mono_ms() - advanced_ms >= patience_ms ||
+		    mono_ms() - heard_ms >= cli_limit_ms(cli))
+			break;
+		cli_sleep(ERASE_POLL_MS);
+	}
+	if (g->error.status == WIRE_METHOD)
+		g->error.status = WIRE_OK;
+}
+
+/* Set `index` to an entry after all acknowledged writes, or to 0. */
+static void
+read_index(struct cli *cli, struct erasure *g)
+{
+	struct cli in = erasure_select_group(cli, g->number);
 	json_t *read = NULL;
 
-	g->error = (struct wire_error){.status = WIRE_OK};
-	if (g->streams)
-		await_removals(cli, g);
-	in = erasure_select_group(cli, g->number);
 	if (!g->streams)
 		erase_history(&in, g);
 	if (g->error.status == WIRE_OK)
@@ -214,9 +294,22 @@ erasure_begin(struct cli *cli, struct erasure *g)
 	g->index = jsontext_u64(read, "index");
 	json_decref(read);
 	client_sync_close(in.sync);
+}
+
+void
+erasure_begin(struct cli *cli, struct erasure *g, uint64_t patience_ms)
+{
+	g->error = (struct wire_error){.status = WIRE_OK};
+	if (g->streams)
+		await_removals(cli, g);
+	read_index(cli, g);
+	if (!g->streams || g->index == 0)
+		return;
+	await_compaction(cli, g, patience_ms);
+	read_index(cli, g);
+	if (g->index == 0)
+		return;
 	/* An uncommitted copy can contain records that were just deleted. */
-	if (g->streams && g->index != 0) {
-		erasure_read_status(cli, g);
-		g->index = MAX(g->index, get_leader_last(g));
-	}
+	erasure_read_status(cli, g);
+	g->index = MAX(g->index, jsontext_u64(find_leader(g), "last"));
 }
