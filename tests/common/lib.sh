@@ -485,7 +485,7 @@ patient() { # ARGUMENT...
 
 same_hash() { # [OPTION...]
 	wait_for 60 statuses_show 'all(.ok and .ready)' "$@" &&
-	    patient -t 20s "$@" hash --all
+	    patient -t 20s -g "${RAFT_GROUP:-1}" "$@" hash --all
 }
 
 # Print the problems that raftctl doctor finds.  Ignore slowness, because the

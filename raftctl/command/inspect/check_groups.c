@@ -62,6 +62,7 @@ struct check {
 	unsigned batch_max; /* groups to ask at the same time */
 	/* This client cannot reach a server that is in sync. */
 	bool has_hidden_server;
+	bool is_first_named;		/* the user has selected group 1 */
 	struct probe probe[PROBES_MAX]; /* `servers` probes for each group */
 };
 
@@ -182,13 +183,13 @@ ask_servers(struct check *c, struct placed_group *g, unsigned count)
 
 /* ---- findings --------------------------------------------------------- */
 
+/* Report groups whose state is unknown.  With -g 1, that is no failure. */
 static void
-add_error(struct findings *f, const char *what, const struct wire_error *e)
+add_unknown(const struct check *c, struct findings *f, const char *what,
+    const char *cause, const char *advice)
 {
-	if (e->status == WIRE_DENIED)
-		add_finding(f, what, true, NOT_CHECKED "%s", error_reason(e));
-	else
-		add_finding(f, what, false, "%s", error_reason(e));
+	add_finding(f, what, c->is_first_named,
+	    NOT_CHECKED "%s; %s, or skip such groups with -g 1", cause, advice);
 }
 
 /*
@@ -302,6 +303,8 @@ check_member(const struct check *c, struct findings *f, const char *what,
 		    error_reason(&own->status_error));
 	else if (m->quarantined)
 		add_finding(f, what, false, "%s: " QUARANTINED, who);
+	else if (!m->works)
+		add_finding(f, what, false, "%s: " NOT_WORKING, who);
 	else
 		(void)snprintf(skipped + len, FINDING_LEN_MAX - len, "%s%s",
 		    len == 0 ? "; " NOT_CHECKED "the disk of " : ", ", who);
@@ -315,9 +318,9 @@ report_silent_group(const struct check *c, struct findings *f, const char *what,
 	const struct wire_error *e = &p->error;
 
 	if (is_hidden(c, p)) {
-		add_finding(f, what, true,
-		    NOT_CHECKED "no server that responds to this client has a "
-				"replica");
+		add_unknown(c, f, what,
+		    "no server that responds to this client has a replica",
+		    "give it access to all servers");
 		return;
 	}
 	for (unsigned i = 0; i < c->servers; i++) {
@@ -331,7 +334,12 @@ report_silent_group(const struct check *c, struct findings *f, const char *what,
 		if (!p[i].has_no_replica)
 			e = &p[i].error;
 	}
-	add_error(f, what, e);
+	if (e->status == WIRE_DENIED)
+		add_unknown(c, f, what, error_reason(e),
+		    "give it a right in this group, upgrade the servers to "
+		    "1.17");
+	else
+		add_finding(f, what, false, "%s", error_reason(e));
 }
 
 /* Add the findings about one group.  `p` is its first probe. */
@@ -580,6 +588,31 @@ select_servers(struct check *c, const struct member_answers *s)
 		c->batch_max = PROBES_MAX / c->servers;
 }
 
+/* Return true if a server says that there is only group 1. */
+static bool
+has_only_first_group(struct cli *cli)
+{
+	struct wire_error e;
+	json_t *answer = call_for_json(cli, "directories", &e);
+	json_t *names = json_object_get(answer, "directories");
+	/* Version 1.16 has only the directories. */
+	const bool is_only = json_is_array(names) &&
+			     json_array_size(names) == 0 &&
+			     jsontext_u64(answer, "groups") == 0;
+
+	json_decref(answer);
+	return is_only;
+}
+
+enum wire_status
+peek_groups(struct cli *cli, struct placement *p, struct wire_error *e)
+{
+	e->status = placement_peek_registry(cli, p, e);
+	if (e->status == WIRE_DENIED && has_only_first_group(cli))
+		*e = (struct wire_error){.status = WIRE_OK};
+	return e->status;
+}
+
 /* Return false after an error.  A verdict on a stop needs the newest moves. */
 static bool
 read_groups(struct cli *cli, struct findings *f, struct check *c)
@@ -594,8 +627,11 @@ read_groups(struct cli *cli, struct findings *f, struct check *c)
 	    placement_read_registry(&own, &c->placement, &e) != WIRE_OK)
 		add_finding(f, "groups", false, "%s", error_reason(&e));
 	if (c->stop == NULL &&
-	    placement_peek_registry(&own, &c->placement, &e) != WIRE_OK)
-		add_error(f, "groups", &e);
+	    peek_groups(&own, &c->placement, &e) == WIRE_DENIED)
+		add_unknown(c, f, "groups", error_reason(&e),
+		    "give it that right in group 1");
+	else if (c->stop == NULL && e.status != WIRE_OK)
+		add_finding(f, "groups", false, "%s", error_reason(&e));
 	cli->sync = own.sync;
 	return e.status == WIRE_OK;
 }
@@ -633,7 +669,8 @@ check_all(struct cli *cli, struct findings *f, const struct member_answers *s,
 	select_servers(c, s);
 	if (c->servers > 0)
 		placement_read_cluster(&c->placement, c->server[0]->status);
-	if (is_read && (c->stop != NULL || c->notes != NULL))
+	if (is_read && c->placement.servers.count > 0 &&
+	    (c->stop != NULL || c->notes != NULL))
 		report_server_failures(c, f);
 	if (c->servers == 0 && c->placement.count > 0)
 		add_finding(f, "groups", false, "no server responds in time");
@@ -681,6 +718,7 @@ check_groups(struct cli *cli, struct findings *f,
 	}
 	if (client_group(cli->group) != NULL || (c = check_new(f)) == NULL)
 		return;
+	c->is_first_named = cli->group != NULL;
 	c->replicas = replicas;
 	c->notes = replicas != NULL ? json_object() : NULL;
 	check_all(cli, f, s, extent, c);

@@ -6,6 +6,7 @@
 #define RAFTCTL_COMMAND_INSPECT_CHECK_GROUPS_H
 
 #include "raftctl/command/inspect/check_failures.h"
+#include "raftctl/command/members/placement.h"
 
 /*
  * Check that each group has a leader, and that its members are in sync and
@@ -13,8 +14,9 @@
  * group 1.  `servers` are the responses to the method `status`.  The check
  * fails if they were collected without a list of members.
  *
- * A group or a replica that this client may not use, or whose server it cannot
- * reach, is only reported as not checked, because the cluster can be healthy.
+ * A group that this client may not ask, or cannot reach, fails the check unless
+ * the user has selected group 1.  For a single replica, its leader's word is
+ * enough, and the rest is reported as not checked.
  *
  * Unless `replicas` is NULL, append the status of each replica to this list,
  * group by group, with the ID of its server in the additional key "server".
@@ -30,5 +32,11 @@ void check_groups(struct cli *, struct findings *,
  */
 void check_groups_stop(struct cli *, struct findings *,
     const struct member_answers *servers, const struct stop_request *);
+/*
+ * Run placement_peek_registry().  A client that may not list the groups gets an
+ * empty list if there is only group 1.
+ */
+enum wire_status peek_groups(
+    struct cli *, struct placement *, struct wire_error *);
 
 #endif

@@ -373,48 +373,69 @@ check_requests(
 	}
 }
 
-/* Return true if two servers report digests for the same log index. */
+/* Return true if two replicas report digests for the same log index. */
 static bool
 is_comparable(json_t *a, json_t *b)
 {
 	return a != b && status_has_digest(a) && status_has_digest(b) &&
+	       jsontext_integer(a, "group") == jsontext_integer(b, "group") &&
 	       jsontext_integer(a, "applied") == jsontext_integer(b, "applied");
 }
 
-/* Find servers that have applied the same entries but have different states. */
-static void
-check_digests(struct findings *f, const struct member_answers *s)
+static long long
+get_server(json_t *status)
 {
-	unsigned compared = 0;
+	const json_int_t server = jsontext_integer(status, "server");
 
-	for (unsigned i = 0; i < s->count; i++) {
-		bool is_compared = false;
+	return server != 0 ? server : jsontext_integer(status, "id");
+}
 
-		for (unsigned j = 0; j < s->count; j++) {
-			json_t *a = s->rows[i].status, *b = s->rows[j].status;
+/* Compare a replica with the others.  Return false if none is comparable. */
+static bool
+compare_digests(struct findings *f, json_t *all, size_t at)
+{
+	json_t *a = json_array_get(all, at), *b;
+	bool is_compared = false;
+	size_t i;
 
-			if (!is_comparable(a, b))
-				continue;
-			is_compared = true;
-			if (j > i || json_equal(json_object_get(a, "digest"),
-					 json_object_get(b, "digest")) == 1)
-				continue;
+	json_array_foreach(all, i, b)
+	{
+		if (!is_comparable(a, b))
+			continue;
+		is_compared = true;
+		if (i < at && json_equal(json_object_get(a, "digest"),
+				  json_object_get(b, "digest")) != 1)
 			add_finding(f, "state", false,
 			    "the states of servers %lld and %lld differ at "
-			    "index %lld",
-			    (long long)jsontext_integer(b, "id"),
-			    (long long)jsontext_integer(a, "id"),
-			    (long long)jsontext_integer(a, "applied"));
-		}
-		compared += is_compared;
+			    "index %lld of group %lld",
+			    get_server(b), get_server(a),
+			    (long long)jsontext_integer(a, "applied"),
+			    (long long)jsontext_integer(a, "group"));
 	}
+	return is_compared;
+}
+
+/* Find replicas that have applied the same entries, but differ. */
+static void
+check_digests(
+    struct findings *f, const struct member_answers *s, json_t *replicas)
+{
+	json_t *all = json_copy(replicas);
+	const size_t count = s->count + json_array_size(replicas);
+	size_t compared = 0;
+
+	for (unsigned i = 0; i < s->count; i++)
+		if (s->rows[i].status != NULL)
+			(void)json_array_append(all, s->rows[i].status);
+	for (size_t i = 0; i < json_array_size(all); i++)
+		compared += compare_digests(f, all, i);
 	if (s->count > 1)
 		add_finding(f, "digests", true,
-		    "compared %u of %u servers; " NOT_CHECKED
-		    "%sthe digests of "
-		    "other groups, see 'raftctl hash --all'",
-		    compared, s->count,
-		    compared < s->count ? "the other servers and " : "");
+		    "compared %zu of %zu replicas%s", compared, count,
+		    compared < count ? "; " NOT_CHECKED
+				       "the others, see 'raftctl hash --all'"
+				     : "");
+	json_decref(all);
 }
 
 /* Check that a majority of the servers responds. */
@@ -485,7 +506,6 @@ check_cluster(
 	check_endpoints(f, s);
 	check_clusters(f, s);
 	check_quorum(f, s);
-	check_digests(f, s);
 	check_clocks(f, s);
 	check_versions(f, s);
 	check_levels(f, s);
@@ -498,6 +518,7 @@ check_cluster(
 	check_slow_links(f, s);
 	check_blocks(cli, f);
 	check_groups(cli, f, s, CHECK_ALL, replicas);
+	check_digests(f, s, replicas);
 	check_stores(f, s, replicas);
 	check_prefixes(cli, f, s, replicas);
 	check_erasure(f, s, replicas);

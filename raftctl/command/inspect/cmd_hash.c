@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/command/inspect/check_groups.h"
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/inspect/find_problems.h"
 #include "raftctl/command/members/placement.h"
@@ -141,23 +142,25 @@ has_majority_digest(
 	return equal * 2 > answered;
 }
 
+/* Add a row for each member to `rows`.  Return the exit status. */
 static int
-print_hashes(struct cli *cli, const struct member_answers *s)
+add_hashes(const struct member_answers *s, json_t *group, json_t *rows)
 {
-	struct output_table t;
-	const struct member_answer_row *row;
-	bool ok, all_ok = true;
+	bool all_ok = true;
 
-	output_begin(&t, cli->format, hash_columns);
 	for (unsigned i = 0; i < s->count; i++) {
-		row = &s->rows[i];
-		ok = row->status != NULL && has_majority_digest(s, row);
+		const struct member_answer_row *row = &s->rows[i];
+		const bool ok =
+		    row->status != NULL && has_majority_digest(s, row);
+		json_t *record = row->status == NULL
+				     ? member_answer_record(row)
+				     : hash_record(row->status, ok);
+
+		if (row->status == NULL && group != NULL)
+			(void)json_object_set(record, "group", group);
 		all_ok = all_ok && ok;
-		output_record(&t, row->status == NULL
-				      ? member_answer_record(row)
-				      : hash_record(row->status, ok));
+		(void)json_array_append_new(rows, record);
 	}
-	output_end(&t);
 	return all_ok ? 0 : 1;
 }
 
@@ -183,21 +186,6 @@ warn_of_records(const struct cli *cli, json_t *status)
 		cli_warn(cli,
 		    NOT_CHECKED "the stored records; the digest covers only "
 				"the state, see 'raftctl health'");
-}
-
-static void
-warn_of_groups(struct cli *cli, const struct member_answers *s)
-{
-	struct placement p = {0};
-	struct wire_error e;
-
-	if (client_group(cli->group) == NULL &&
-	    (!s->members_known ||
-		placement_peek_registry(cli, &p, &e) != WIRE_OK || p.count > 0))
-		cli_warn(cli,
-		    NOT_CHECKED "groups other than group 1; select each with "
-				"-g");
-	placement_release(&p);
 }
 
 static bool
@@ -287,15 +275,15 @@ check_scope(struct cli *cli, const struct member_answers *s)
 		cli_warn(
 		    cli, "nothing to compare: the group has only one member");
 	warn_of_records(cli, status);
-	warn_of_groups(&own, s);
 	ok = is_one_cluster(&own) && ok;
 	json_decref(status);
 	cli->sync = own.sync;
 	return ok ? 0 : 1;
 }
 
+/* Compare the members of the selected group, whose number can be NULL. */
 static int
-hash_all(struct cli *cli)
+hash_group(struct cli *cli, json_t *number, json_t *rows)
 {
 	struct member_answers s;
 	struct wire_error e;
@@ -314,7 +302,7 @@ hash_all(struct cli *cli)
 		else if (answered &&
 			 ((index = common_index(&s)) > 0 || no_response(&s))) {
 			use_digests_at(&s, index);
-			status = print_hashes(cli, &s);
+			status = add_hashes(&s, number, rows);
 			if (status == 0)
 				status = check_scope(cli, &s);
 		} else if (cli_timed_out(cli))
@@ -326,6 +314,67 @@ hash_all(struct cli *cli)
 		if (status < 0)
 			cli_sleep(HASH_POLL_MS);
 	}
+	return status;
+}
+
+/* Compare the groups after group 1.  Return the first status that is not 0. */
+static int
+hash_other_groups(struct cli *cli, json_t *rows)
+{
+	struct placement p = {0};
+	struct wire_error e = {0};
+	int status = 0;
+
+	cli_restart_timeout(cli);
+	if (peek_groups(cli, &p, &e) != WIRE_OK)
+		status = cli_fail(cli, e.status,
+		    "cannot list the groups: %s; compare only one with -g",
+		    error_reason(&e));
+	for (unsigned i = 0; i < p.count; i++) {
+		json_t *number = json_integer(p.group[i].record.id);
+		char text[12];
+		struct cli in = placement_select_group(cli, text);
+		int result;
+
+		(void)snprintf(text, sizeof(text), "%u", p.group[i].record.id);
+		cli_restart_timeout(&in);
+		result = hash_group(&in, number, rows);
+		if (result != 0)
+			(void)cli_fail(cli, WIRE_CONDITION,
+			    "group '%s' is not confirmed; compare only one "
+			    "group with -g",
+			    p.group[i].record.name);
+		status = status != 0 ? status : result;
+		client_sync_close(in.sync);
+		json_decref(number);
+	}
+	placement_release(&p);
+	return status;
+}
+
+static int
+hash_all(struct cli *cli)
+{
+	json_t *rows = json_array(), *row;
+	json_t *first =
+	    client_group(cli->group) == NULL ? json_integer(1) : NULL;
+	int status = hash_group(cli, first, rows);
+	struct output_table t;
+	size_t i;
+
+	if (cli->group == NULL && json_array_size(rows) > 0) {
+		const int others = hash_other_groups(cli, rows);
+
+		status = status != 0 ? status : others;
+	}
+	if (json_array_size(rows) > 0) {
+		output_begin(&t, cli->format, hash_columns);
+		json_array_foreach(rows, i, row)
+		    output_record(&t, json_incref(row));
+		output_end(&t);
+	}
+	json_decref(first);
+	json_decref(rows);
 	return status;
 }
 

@@ -3,6 +3,7 @@
  */
 #include <err.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "raftctl/command/inspect/check_links.h"
 #include "raftctl/command/inspect/commands.h"
@@ -83,6 +84,7 @@ status_all(struct cli *cli)
 	struct member_answers s;
 	struct wire_error e;
 	struct output_table t;
+	uint64_t members = 0;
 	bool ok = true;
 
 	if (query_members(cli, "status", &s, &e) != WIRE_OK) {
@@ -92,11 +94,21 @@ status_all(struct cli *cli)
 	output_begin(&t, cli->format, status_columns);
 	for (unsigned i = 0; i < s.count; i++) {
 		ok = ok && s.rows[i].status != NULL;
+		members =
+		    MAX(members, jsontext_u64(s.rows[i].status, "members"));
 		output_record(&t, member_answer_record(&s.rows[i]));
 	}
 	fit_end_table(&t, dispensable);
 	for (unsigned i = 0; i < s.count; i++)
 		warn_of_problems(&t, s.rows[i].status);
+	if (!s.members_known && s.count < members) {
+		ok = false;
+		(void)fflush(stdout);
+		cli_warn(cli,
+		    "without a leader, the endpoints lead to only %u of %llu "
+		    "members: list all of them with -s",
+		    s.count, (unsigned long long)members);
+	}
 	member_answers_release(&s);
 	return ok ? 0 : 1;
 }

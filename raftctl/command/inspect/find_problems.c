@@ -188,6 +188,8 @@ add_silent_member(struct findings *f, const struct member_answer_row *row)
 	    what, sizeof(what), "server %llu", (unsigned long long)row->id);
 	if (row->is_quarantined)
 		add_finding(f, what, false, QUARANTINED);
+	else if (row->is_unfit)
+		add_finding(f, what, false, NOT_WORKING);
 	else
 		add_finding(f, what, true,
 		    NOT_CHECKED "its disk and its own problems, because it "

@@ -14,6 +14,7 @@
 #define QUARANTINED                                                           \
 	"it restarted with an empty or old directory, and has no vote until " \
 	"it has caught up"
+#define NOT_WORKING "its disk is full, or it lacks the newest configuration"
 #define ENDPOINT_SOURCES "-s, RAFT_ENDPOINTS or client.conf"
 
 struct findings {

@@ -147,6 +147,16 @@ join_addresses(const struct mp_map *m, char *list)
 }
 
 static bool
+is_unfit(const struct mp_map *member)
+{
+	bool in_sync = false, works = true;
+
+	(void)mp_get_bool(member, "in_sync", &in_sync);
+	(void)mp_get_bool(member, "working", &works);
+	return in_sync && !works;
+}
+
+static bool
 add_members(struct member_answers *s, struct query *queries, struct mp_span raw)
 {
 	struct mp_cur c = mp_cur_span(raw);
@@ -167,6 +177,7 @@ add_members(struct member_answers *s, struct query *queries, struct mp_span raw)
 		if (row == NULL)
 			return false;
 		(void)mp_get_bool(&m, "quarantined", &row->is_quarantined);
+		row->is_unfit = is_unfit(&m);
 	}
 	return n > 0;
 }

@@ -22,6 +22,7 @@ struct member_answer_row {
 	char endpoint[256]; /* address that responded, or that was tried last */
 	int64_t ahead_ms;   /* the server's clock minus ours */
 	bool is_quarantined; /* according to the leader */
+	bool is_unfit;	     /* in sync, but the leader cannot count on it */
 };
 
 struct member_answers {

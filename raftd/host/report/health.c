@@ -208,6 +208,9 @@ host_health(const struct host *h, struct host_health *out)
 	    leads && status_replicas(h) < status_wanted(h),
 	    "the group has fewer replicas than wanted: see 'raftctl group "
 	    "changes'");
+	add_problem(out, HEALTH_CLUSTER, h->report.has_unlisted,
+	    "the list of groups lacks a group of this server, so backups omit "
+	    "it: see raftkit-recover(5)");
 	add_problem(out, HEALTH_OWN, h->removed,
 	    "the server was removed from its cluster");
 	add_problem(out, HEALTH_CLUSTER, st.leader == RAFT_NONE,

@@ -286,15 +286,11 @@ put_problems(const struct host *h, struct mp_buf *b)
 		mp_put_str(b, health.problem[i]);
 	mp_put_str(b, "warnings");
 	mp_put_array(b, (health.warning != NULL) + (h->report.warning != NULL) +
-			    h->report.has_unlisted + health.table_warnings);
+			    health.table_warnings);
 	if (health.warning != NULL)
 		mp_put_str(b, health.warning);
 	if (h->report.warning != NULL)
 		mp_put_str(b, h->report.warning);
-	if (h->report.has_unlisted)
-		mp_put_str(b,
-		    "the list of groups lacks a group of this server, "
-		    "so backups omit it: see raftkit-recover(5)");
 	for (unsigned i = 0; i < health.table_warnings; i++)
 		mp_put_str(b, health.table_warning[i]);
 }

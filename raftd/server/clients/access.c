@@ -60,7 +60,8 @@ struct grant {
 
 struct access_grants {
 	size_t count;
-	bool reads_all; /* every key, directly or in a backup */
+	bool reads_all;	   /* every key, directly or in a backup */
+	bool lists_groups; /* so it may check the health of each */
 	char who[ACCESS_WHO_MAX];
 	struct grant grant[];
 };
@@ -430,6 +431,7 @@ access_grants_new(
 	if (g == NULL)
 		return NULL;
 	g->count = 0;
+	g->lists_groups = false;
 	(void)snprintf(g->who, sizeof(g->who), "%s", who);
 	(void)snprintf(number, sizeof(number), "%u", group);
 	if (strcmp(who, WIRE_SERVER) == 0 || is_unlisted_root(a, who))
@@ -440,6 +442,9 @@ access_grants_new(
 
 		if (!applies_to_client(l, who))
 			continue;
+		g->lists_groups |=
+		    applies_to_group(l, "1", NULL) &&
+		    strncmp(l->keys, REGISTRY_PREFIX, strlen(l->keys)) == 0;
 		/* Group 1 stores the metadata of every Kafka topic, even if the
 		 * partitions are in other groups. */
 		if (group == 1 && l->right >= RIGHT_READ)
@@ -1028,6 +1033,16 @@ access_verdict_release(struct access_verdict *v)
 	mp_buf_release(&v->set);
 }
 
+/* Return true for the methods with which `raftctl health` checks a group. */
+static bool
+shows_health(const struct fsm_method *m)
+{
+	return m->right == FSM_RIGHT_ANY &&
+	       (strcmp(m->name, "hello") == 0 ||
+		   strcmp(m->name, "status") == 0 ||
+		   strcmp(m->name, "members") == 0);
+}
+
 enum wire_status
 access_check(const struct access_grants *g, const struct fsm_ops *ops,
     const struct frame *f, const struct access_leases *leases,
@@ -1039,6 +1054,8 @@ access_check(const struct access_grants *g, const struct fsm_ops *ops,
 
 	*v = (struct access_verdict){0};
 	need_for_method(&n, m != NULL ? m->right : FSM_RIGHT_ADMIN);
+	if (n.is_refused && m != NULL && g->lists_groups && shows_health(m))
+		n.is_refused = false;
 	if (m != NULL && !n.is_refused)
 		st = need_touches(&n, ops, m, f, err);
 	v->is_admin = n.admin;

@@ -72,10 +72,10 @@ ok "wait healthy accepts an endpoint without a replica" \
 # The client cannot reach the only server that has the group events.
 wait_for 30 raftctl transfer 2
 hide 1
-ok "wait healthy accepts a group that only this client cannot reach" \
-    raftctl wait healthy
-ok "health warns of that group" \
-    eval 'patient health | grep "group events.*not checked"'
+must_fail "health fails for a group that this client cannot reach" 1 \
+    patient health
+ok "it names that group" grep "group events.*not checked" "$T/out"
+ok "wait healthy -g 1 accepts that group" raftctl -g 1 wait healthy
 unhide 1
 
 # A member is briefly out of sync, like the members of a new group.
@@ -140,7 +140,32 @@ raftlab down
 echo "uid:$(id -u) read 1 public/" >"$T/access"
 lab -n 1 -- --access "$T/access"
 ok "wait healthy needs no right to read the list of groups" raftctl wait healthy
-like "it says that it has skipped the groups" "$(cat "$T/tap.err")" \
-    "raftctl: groups: not checked: *"
+is "it skips nothing while there is only group 1" "$(cat "$T/tap.err")" ""
 must_fail "hash needs the right to read all keys" 77 raftctl hash
+allow() { # RULE COMMAND...: reload the rule, and wait until COMMAND succeeds
+	echo "uid:$(id -u) $1" >"$T/access"
+	kill -s HUP "$(pid_of 1)"
+	shift
+	wait_for 30 "$@"
+}
+is_denied() { # ARGUMENT...
+	raftctl "$@"
+	[ $? -eq 77 ]
+}
+allow admin raftctl group add orders
+allow "read 1 public/" is_denied -g orders status
+must_fail "with another group, the verdict is unknown" 1 raftctl health
+like "the row names the right" "$(cat "$T/out")" "*raftkit/groups/*-g 1*"
+
+# ---- a monitor that may only list the groups --------------------------------
+
+allow "read 1 raftkit/groups/" raftctl -g orders status
+ok "it sees a healthy group" raftctl wait healthy --strict
+ok "it may not read that group" is_denied -g orders get key
+is "nor its digest" "$(raftctl -g orders status -j | jq -r .digest | tr -d 0)" ""
+raftlab stop 1
+rm "$RAFT_LAB/1/groups/2/identity"
+raftlab start 1
+raftctl wait ready
+ok "it sees a group that is down" reports "group orders false" raftctl health
 end

@@ -72,6 +72,7 @@ def get_result(method, group, server):
         "ready": True,
         "disk": "ok",
         "problems": [],
+        "members": len(SERVERS),
         "index": 7,
         "applied": 7,
         "digest": "0d",

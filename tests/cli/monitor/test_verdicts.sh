@@ -123,17 +123,30 @@ change '"members 1 3": {"quarantined": true}'
 says "health fails if that server has no vote" 1 '"server 3".*no vote' health
 change '"members 2 3": {"quarantined": true}'
 says "health fails if its replica has no vote" 1 'server 3: .*no vote' health
+change '"members 1 3": {"working": false}'
+says "health fails if its disk is full" 1 '"server 3".*disk is full' health
 mv 3.hidden 3.sock
 
+denied=$(jq -nc '[("status", "members") as $m | range(1; 4) |
+    {"\($m) 2 \(.)": "DENIED: no right"}] | add' | tr -d '{}')
+change "$denied"
+all_fail "a group that it may not ask" 'group events.*not checked.*-g 1'
+says "with -g 1, health only names that group" 0 'not checked' -g 1 health
+
 change '"status 1 3": {"applied": 8}'
-says "doctor says how many states it has compared" 0 'compared 2 of 3' doctor
+says "doctor says how many states it has compared" 0 'compared 5 of 6' doctor
+change '"status 2 3": {"digest": "0e"}'
+says "doctor compares the states of all groups" 1 'differ.*of group 2' doctor
 change '"members 1 3": {"config_committed": false}'
 says "wait member waits until the configuration is committed" 124 \
     'uncommitted' -t 500ms wait member 3 voter
 
 change ''
-says "hash --all says that it skips other groups" 0 \
-    '^{"warning":"not checked: groups other than' -j hash --all
+says "hash --all covers the other groups" 0 '"id":13,"group":2' hash --all
+change '"hash 2 3": {"digest": "0e"}'
+says "it fails if a member of one differs" 1 "'events' is not confirmed" hash --all
+says "with -g 1, it compares only group 1" 0 '"id":3' -g 1 hash --all
+change ''
 says "hash --all says that it skips stored records" 0 \
     'not checked: the stored records' -g events hash --all
 change '"status 1 1": {"digest": "0000"}'
@@ -143,5 +156,7 @@ change '"members 1 1": "NO_LEADER: none", "members 1 2": "NO_LEADER: none",
 says "hash --all without a leader fails if it misses a member" 1 \
     'not checked: server 3' -t 1s -s "$T/1.sock,$T/2.sock" hash --all
 says "hash --all without a leader succeeds with all endpoints" 0 \
-    '"id":3' -t 1s -s "$T/1.sock,$T/2.sock,$T/3.sock" hash --all
+    '"id":3' -t 1s -s "$T/1.sock,$T/2.sock,$T/3.sock" -g 1 hash --all
+says "status --all without a leader fails if it misses a member" 1 \
+    'only 1 of 3 members' -t 1s status --all
 end

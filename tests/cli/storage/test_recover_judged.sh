@@ -133,6 +133,6 @@ is "the list has the group, and keeps the older namesake of the other" \
 like "it remains a stream group, with three first members" \
     "$(raftctl get raftkit/groups/5)" "logs * streams 1=*,2=*,3=*"
 is "its number is not assigned again" "$(raftctl get raftkit/groups)" 5
-like "the server warns of the unlisted group" \
-    "$(raftctl status -j | jq -r '.warnings[]')" "*lacks a group of this server*"
+like "the unlisted group is a problem of the server" \
+    "$(raftctl status -j | jq -r '.problems[]')" "*lacks a group of this server*"
 end
