@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "raftctl/command/inspect/count_levels.h"
+#include "raftctl/command/members/placement.h"
+#include "raftctl/command/topics/find_topic.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/wire/fixed_tables.h"
 #include "raftctl/lib/wire/revision_schedule.h"
@@ -17,6 +19,7 @@
 #define MEMORY_BASE_MB 500
 #define STREAM_GROUP_MB 150
 #define WARN_SHARE 0.8 /* of the size that this rule allows */
+#define LIST_MS 2000   /* for a page of topics */
 #define PREFIX_DEPTH 3 /* of the longest prefix that a finding names */
 /* A prefix of only these characters needs no quotes in a shell. */
 #define PLAIN \
@@ -221,6 +224,105 @@ count_group(const struct cli *cli, struct findings *f, unsigned group,
 	client_sync_close(own.sync);
 }
 
+/* The topics of a group that neither its size limit nor their own bounds. */
+struct unbounded {
+	unsigned count;
+	char first[TOPIC_NAME_MAX + 1];
+	struct mp_buf after; /* the last listed topic */
+};
+
+static enum wire_status
+find_unbounded(
+    struct topic_cluster *c, struct topic_page *page, struct unbounded *u)
+{
+	struct topic_listing t;
+
+	while (page->left > 0) {
+		if (topic_next(c, page, &t) != WIRE_OK)
+			return c->error.status;
+		mp_buf_reset(&u->after);
+		mp_put_raw(&u->after, t.name.p, t.name.len);
+		if (t.retention_bytes == 0 && !t.is_hidden &&
+		    (t.is_kafka ||
+			(t.has_retention_ms && t.retention_ms == 0)) &&
+		    u->count++ == 0)
+			wire_copy_text(
+			    u->first, sizeof(u->first), t.name.p, t.name.len);
+	}
+	return u->after.failed ? topic_fail_memory(c) : WIRE_OK;
+}
+
+/*
+ * Return true if a group has a size limit that ignores some of its records.
+ * The query needs no leader, so that a group that is down costs no time.
+ */
+static bool
+has_exempt_records(struct cli *in)
+{
+	uint64_t limit = 0, exempt = 0;
+	struct client_answer a;
+	struct mp_buf b;
+	struct mp_cur c;
+	struct mp_map m;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_str(&b, "");
+	mp_put_map(&b, 3);
+	mp_put_kv_u64(&b, "exact", 1);	/* list no topic */
+	mp_put_kv_u64(&b, "hidden", 1); /* also report sizes */
+	mp_put_kv_str(&b, "read", "stale");
+	(void)cli_try_call(
+	    in, "stream.topics", &b, CLIENT_READ | CLIENT_ONCE, LIST_MS, &a);
+	c = mp_cur(a.result.data, a.result.len);
+	if (a.status == WIRE_OK && mp_read_mapping(&c, &m) == 0) {
+		(void)mp_opt_u64(&m, "retention_bytes", &limit);
+		(void)mp_opt_u64(&m, "exempt_bytes", &exempt);
+	}
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+	client_sync_close(in->sync);
+	in->sync = nullptr;
+	return limit != 0 && exempt != 0;
+}
+
+/* Name a topic that can fill the disk although its group has a size limit. */
+static void
+check_size_limit(const struct cli *cli, struct findings *f, unsigned group)
+{
+	struct unbounded u = {.count = 0};
+	struct topic_page page = {.has_more = true};
+	struct topic_cluster c;
+	struct topic_group *g;
+	enum wire_status st;
+	char number[12];
+	struct cli in;
+
+	(void)snprintf(number, sizeof(number), "%u", group);
+	in = placement_select_group(cli, number);
+	if (!has_exempt_records(&in))
+		return;
+	st = open_topics(&in, (uint32_t)cli_request_ms(LIST_MS), &c, &g);
+	while (st == WIRE_OK && page.has_more) {
+		st = topic_list(&c, g, mp_span("", 0),
+		    mp_span(u.after.data, u.after.len), &page);
+		if (st == WIRE_OK)
+			st = find_unbounded(&c, &page, &u);
+	}
+	if (u.count > 0)
+		add_finding(f, "retention", true,
+		    "the size limit of group '%s' does not apply to %u topic%s "
+		    "without a size limit, such as '%s'; see 'raftctl topic "
+		    "set --keep-size'",
+		    g->name, u.count, u.count > 1 ? "s" : "", u.first);
+	else if (st != WIRE_OK && st != WIRE_DENIED)
+		add_finding(f, "retention", true,
+		    NOT_CHECKED "the size limit of group %u: %s", group,
+		    c.error.message);
+	mp_buf_release(&u.after);
+	topic_cluster_close(&c);
+}
+
 /* Return true if a list of problems or warnings names the table of leases. */
 static bool
 names_leases(json_t *list)
@@ -237,8 +339,8 @@ names_leases(json_t *list)
 }
 
 /*
- * Check a group once, when one of its replicas is short of room and can serve
- * reads.  *checked is the previous such group.
+ * Check a group once, when one of its replicas can serve reads, and has streams
+ * or is short of room.  *checked is the previous such group.
  */
 static void
 check_replica(const struct cli *cli, struct findings *f, json_t *status,
@@ -252,12 +354,16 @@ check_replica(const struct cli *cli, struct findings *f, json_t *status,
 	    [BY_LEASES] = names_leases(json_object_get(status, "problems")) ||
 			  names_leases(json_object_get(status, "warnings"))};
 
-	if (group == *checked || is_stream_group(status) ||
+	if (group == *checked ||
 	    !json_is_true(json_object_get(status, "ready")) ||
-	    (!is_short[BY_BYTES] && !is_short[BY_LEASES]))
+	    (!is_stream_group(status) && !is_short[BY_BYTES] &&
+		!is_short[BY_LEASES]))
 		return;
 	*checked = group;
-	count_group(cli, f, group, is_short);
+	if (is_stream_group(status))
+		check_size_limit(cli, f, group);
+	else
+		count_group(cli, f, group, is_short);
 }
 
 void

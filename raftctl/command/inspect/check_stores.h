@@ -13,7 +13,8 @@ void check_stores(
     struct findings *, const struct member_answers *, json_t *replicas);
 /*
  * Name the largest prefix of each group whose store or table of leases is full
- * or nearly full.  This counts all keys of such a group.
+ * or nearly full.  This counts all keys of such a group.  Also name a topic
+ * that is unbounded although its stream group has a size limit.
  */
 void check_prefixes(const struct cli *, struct findings *,
     const struct member_answers *, json_t *replicas);

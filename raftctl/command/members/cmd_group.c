@@ -32,7 +32,7 @@ const struct program_option cmd_group_options[] = {
     {"streams", 0, NULL, "make the new group a stream group (topics only)"},
     {"keep", 0, "TIME", "retention time of stream records, or 'forever'"},
     {"keep-size", 0, "SIZE", "total size of stream records to keep, or 'all'"},
-    {"force", 0, NULL, "with rm: also destroy Kafka's partitions and offsets"},
+    {"force", 0, NULL, "with rm or keep: act despite Kafka's topics"},
     {0},
 };
 
@@ -397,8 +397,9 @@ cmd_group(struct cli *cli, int argc, char **argv)
 	    strcmp(verb, "keep") != 0)
 		return cli_usage(cli, "--keep and --keep-size are only for "
 				      "'group add' and 'group keep'");
-	if (a.force && strcmp(verb, "rm") != 0)
-		return cli_usage(cli, "--force is only for 'group rm'");
+	if (a.force && strcmp(verb, "rm") != 0 && strcmp(verb, "keep") != 0)
+		return cli_usage(
+		    cli, "--force is only for 'group rm' and 'group keep'");
 	/* Ignore the group that the user has selected, because the registry is
 	 * always in group 1. */
 	cli->group = "1";

@@ -12,7 +12,8 @@ static const struct output_column columns[] = {
 };
 
 struct limits {
-	uint64_t ms, bytes;    /* 0: no limit */
+	uint64_t ms, bytes; /* 0: no limit */
+	uint64_t total_bytes;
 	uint64_t exempt_bytes; /* of the topics that the size limit ignores */
 };
 
@@ -69,6 +70,7 @@ read_limits(struct cli *cli, const char *group, struct limits *l)
 	if (status < 0 &&
 	    (mp_read_mapping(&c, &m) < 0 ||
 		mp_opt_u64(&m, "retention_ms", &l->ms) < 0 ||
+		mp_opt_u64(&m, "bytes", &l->total_bytes) < 0 ||
 		mp_opt_u64(&m, "exempt_bytes", &l->exempt_bytes) < 0 ||
 		mp_opt_u64(&m, "retention_bytes", &l->bytes) < 0))
 		status = cli_fail(cli, WIRE_PROTOCOL_ERROR,
@@ -136,6 +138,13 @@ merge_limits(struct cli *cli, const struct group_args *a, struct limits *l)
 {
 	int status = read_limits(cli, a->operand[0], l);
 
+	if (status < 0 && a->keep_bytes != 0 && !a->force &&
+	    l->exempt_bytes != 0 && l->exempt_bytes == l->total_bytes)
+		return cli_fail(cli, WIRE_CONDITION,
+		    "--keep-size would limit no record of group '%s', which "
+		    "has only Kafka topics or permanent topics: use 'raftctl "
+		    "topic set --keep-size', or --force for future topics",
+		    a->operand[0]);
 	if (a->has_keep_ms)
 		l->ms = a->keep_ms;
 	if (a->has_keep_bytes)

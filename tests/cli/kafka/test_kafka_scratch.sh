@@ -34,8 +34,10 @@ is_trimmed() { # print true if a flood makes `trace` lose its first record
 	starts trace | jq '.[0] > 0'
 }
 
+create first >/dev/null
 raftctl group add --streams debug >/dev/null
 raftctl -g debug append trace first >/dev/null
+raftctl -g debug append permanent first >/dev/null
 is "a topic uses all groups without a limit" "$(create orders)" "debug streams"
 wait_for 60 has_records orders
 raftctl group keep --keep-size 512K debug 2>"$T/err"
@@ -50,9 +52,18 @@ follows_default() {
 }
 kafka "c.ask(44, 1, [[[4, '', [['message.max.bytes', 0, '900000']]]], 0])"
 ok "the stream follows a default of the cluster" wait_for 60 follows_default
+kafka "c.ask(44, 1, [[[2, 'permanent', [['retention.ms', 0, '-1']]]], 0])"
+wait_for 60 follows_default
+raftsnap save "$T/backup"
+raftctl topic rm trace
+ok "the stream is restored" raftsnap load --topic trace "$T/backup"
 is "the limit still applies to the stream" "$(is_trimmed)" true
+is "it spares a stream that Kafka's client has made permanent" \
+    "$(starts permanent)" "[0]"
 is "the limit deletes no record of the Kafka topic" "$(starts orders)" "[0,0]"
 raftctl topic set --keep 2h trace
+like "doctor names the topic that no size limit bounds" "$(raftctl doctor)" \
+    "*group 'debug' does not apply to 2 topics *'orders'*"
 
 for option in -n ''; do
 	# shellcheck disable=SC2086 # no word if empty
@@ -75,7 +86,10 @@ like "it names the consumer groups" "$(cat "$T/err")" \
 raftctl topic rm bills
 ok "a group with only its own topics is removed" raftctl group rm debug
 
-raftctl group keep --keep-size 1G streams
+wait_for 60 has_records first
+must_fail "group keep refuses a size limit without effect" 1 \
+    raftctl group keep --keep-size 1G streams
+raftctl group keep --force --keep-size 1G streams 2>/dev/null
 is "without a suitable group, Kafka adds one" "$(create last)" streams-2
 ok "the topic works there" wait_for 60 has_records last
 ok "--force removes a group with a Kafka topic" \
