@@ -500,11 +500,16 @@ handle_stored_answer(struct watch *w, json_t *event)
 	struct mp_span value = watch_get_bytes(w, "value");
 	struct question *q;
 	uint64_t i, rev;
+	int status;
 
 	if (type == NULL || strcmp(type, "put") != 0 ||
 	    key.len != topic + ENTRY_ID_LEN || value.len == 0 ||
 	    key.p[topic - 1] != REPLICA_ANSWER)
 		return -1;
+	/* Answers are listed after all questions.  Report a missing question
+	 * first, because it is the cause of different answers. */
+	if ((status = check_count(r)) >= 0)
+		return status;
 	memcpy(id, key.p + topic, ENTRY_ID_LEN);
 	if (!find_question(r, id, &i))
 		return -1;

@@ -1021,13 +1021,14 @@ judge_by_neighbors(
 	*is_valid = following.after.exists
 			? following.after.time >= p->origin.own_time
 			: is_aborted;
-	if (!*is_valid)
-		return -1;
-	return watch_report_loss(&t->watch,
-	    "offset %" PRIu64 " of partition %" PRIu64
-	    " seems to be from before a restore, and the record before it is "
-	    "gone: earlier records may be unread",
-	    p->next, p->number);
+	if (*is_valid)
+		cli_warn(t->cli,
+		    "offset %" PRIu64 " of partition %" PRIu64
+		    " seems to be from before a restore, but the record before "
+		    "it is gone: continuing, although earlier records may be "
+		    "unread",
+		    p->next, p->number);
+	return -1;
 }
 
 /* Find out whether p->next skips no record of the history `now`. */

@@ -19,7 +19,7 @@ is "an entry ID is no day" \
 raftctl group add --streams logs >/dev/null
 raftctl -g logs append events deployed
 ms=$(raftctl -g logs tail -j events | jq .time)
-like "milliseconds cause a warning" \
+like "milliseconds cause an error" \
     "$(raftctl -g logs tail --from "@$ms" events 2>&1)" '*not milliseconds*'
 is "seconds select the record" \
     "$(raftctl -g logs tail --from "@$((ms / 1000))" events 2>&1)" deployed

@@ -48,6 +48,12 @@ for start in "--reader new" "--cursor new" --all "--from 1h" "-n 5"; do
 	    "$(run -g logs tail $start web)" "9 =0 "
 done
 
+call stream.append '["web", 0, "", {"count": 2, "aborted": 1}]'
+logs tail --reader fast web
+trim web 0 11
+is "a reader that has passed aborted records has lost nothing" \
+    "$(run -g logs tail --reader fast web)" "=0 "
+
 call stream.create '["wide", [0], {}]'
 logs tail --reader early wide
 call stream.create '["wide", [1], {}]'
