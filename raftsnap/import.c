@@ -91,8 +91,8 @@ key_exists(const struct fsm *f, const uint8_t *key, size_t len)
 }
 
 /*
- * Attach a new record to its lease.  The lease keeps its ID if possible, so that
- * a client of the old cluster does not renew the lease of another client.
+ * Attach a new record to its lease.  The lease keeps its ID if possible, so
+ * that a client of the old cluster does not renew the lease of another client.
  */
 static const char *
 attach_lease(struct fsm *f, const struct input_key *k)

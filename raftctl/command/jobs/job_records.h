@@ -69,7 +69,7 @@ struct job_walk {
 	struct job_record record; /* the current one; none after the last */
 };
 
-/* After a compaction, only a walk that changes jobs continues with newer data. */
+/* After a compaction, only a walk that changes jobs uses newer data. */
 enum job_walk_use { JOB_WALK_TO_PRINT, JOB_WALK_TO_CHANGE };
 
 /* Read the first record, at revision `rev`; 0: now. */

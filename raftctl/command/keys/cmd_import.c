@@ -148,12 +148,6 @@ import_keys(struct cli *cli, struct import *im)
 static int
 prune_missing_keys(struct cli *cli, struct import *im)
 {
-	if (im->reader.etcd_pages.missing > 0)
-		return cli_fail(cli, WIRE_DATA,
-		    "nothing was deleted: '%.100s' is incomplete: %llu keys "
-		    "are missing between the pages of etcd's output",
-		    im->name,
-		    (unsigned long long)im->reader.etcd_pages.missing);
 	if (im->prune.kept_count == 0)
 		return cli_fail(cli, WIRE_DATA,
 		    "nothing was deleted: '%.80s' contains no key%s%.80s%s",

@@ -21,6 +21,7 @@
 #define DOUBLINGS_MAX 2
 #define LONG_TRIP_MS 20
 #define BATCHES_PER_LIMIT 8 /* only a batch this quick may double */
+#define LEASE_KEYS_MAX 4096 /* the limit of the servers */
 
 static size_t
 item_len(const struct import_item *item)
@@ -46,6 +47,7 @@ batch_bytes_max(const struct import_queue *q)
 struct copied_lease {
 	uint64_t lease, remaining_ms; /* as in the input */
 	uint64_t copy;		      /* its ID in this cluster */
+	unsigned keys;		      /* stored so far; below LEASE_KEYS_MAX */
 };
 
 static int
@@ -71,12 +73,6 @@ find_lease(const struct import_queue *q, const struct import_item *item)
 	return found != NULL ? *found : NULL;
 }
 
-static bool
-creates_lease(const struct import_queue *q, const struct import_item *item)
-{
-	return item->in.lease != 0 && find_lease(q, item) == NULL;
-}
-
 /* Remember the lease that an item has created.  Without memory, do nothing. */
 static void
 add_lease(struct import_queue *q, const struct import_item *item, uint64_t id)
@@ -85,12 +81,13 @@ add_lease(struct import_queue *q, const struct import_item *item, uint64_t id)
 
 	if (l == NULL)
 		return;
-	*l = (struct copied_lease){item->in.lease, item->in.remaining_ms, id};
+	*l =
+	    (struct copied_lease){item->in.lease, item->in.remaining_ms, id, 1};
 	if (tsearch(l, &q->leases, compare_leases) == NULL)
 		free(l);
 }
 
-/* Forget a lease that has ended.  Return false if the item has none to join. */
+/* Forget a lease that is full or has ended.  Return false if there is none. */
 static bool
 forget_lease(struct import_queue *q, const struct import_item *item)
 {
@@ -233,11 +230,12 @@ compare_items(struct cli *cli, struct import_queue *q)
 
 /* ---- writing ----------------------------------------------------------- */
 
-/* Items that one transaction covers. */
+/* Items that one request covers. */
 struct part {
 	unsigned from, to;
 	unsigned writes; /* items that need a write */
 	size_t len;	 /* of these writes */
+	bool is_put;	 /* the only write is sent without a transaction */
 };
 
 static bool
@@ -246,19 +244,32 @@ needs_write(const struct import_item *item)
 	return !item->is_replaced && item->action != IMPORT_KEEP;
 }
 
-/* Return true if the next item joins a lease that the part has yet to create. */
+/* Return true if the next item joins a lease that the part will create. */
 static bool
 awaits_lease(const struct import_queue *q, const struct part *p)
 {
 	const struct import_item *next = &q->item[p->to];
 
-	if (q->changes->dry_run || !creates_lease(q, next))
+	if (q->changes->dry_run || next->in.lease == 0 ||
+	    find_lease(q, next) != NULL)
 		return false;
 	for (unsigned i = p->from; i < p->to; i++)
 		if (needs_write(&q->item[i]) &&
 		    q->item[i].in.lease == next->in.lease)
 			return true;
 	return false;
+}
+
+/*
+ * Return true if the item's lease is too full for a transaction.  The servers
+ * assume that each transaction adds the largest number of keys.
+ */
+static bool
+needs_own_put(const struct import_queue *q, const struct import_item *item)
+{
+	const struct copied_lease *l = find_lease(q, item);
+
+	return l != NULL && l->keys + IMPORT_BATCH_KEYS > LEASE_KEYS_MAX;
 }
 
 /*
@@ -278,9 +289,11 @@ choose_part(const struct import_queue *q, unsigned from, unsigned end)
 		if (!needs_write(item))
 			continue;
 		if (p.writes > 0 &&
-		    (p.len + item_len(item) > batch_bytes_max(q) ||
+		    (p.is_put || needs_own_put(q, item) ||
+			p.len + item_len(item) > batch_bytes_max(q) ||
 			awaits_lease(q, &p)))
 			break;
+		p.is_put = needs_own_put(q, item);
 		p.writes++;
 		p.len += item_len(item);
 	}
@@ -325,51 +338,82 @@ put_operation(const struct import_queue *q, struct mp_buf *b,
 		mp_put_kv_u64(b, "ttl", item->in.remaining_ms);
 }
 
-/* Remember the new leases in the results of a transaction. */
+/* Record the leases in the result of a write. */
 static void
 read_leases(
     struct import_queue *q, const struct part *p, const struct mp_map *m)
 {
-	struct mp_cur results;
-	struct mp_map record;
+	struct mp_cur results = {0};
+	struct mp_map record = {0};
 	uint32_t count;
 	uint64_t id;
 
-	if (q->changes->dry_run || mp_get(m, "results", &results) < 0 ||
-	    mp_read_array(&results, &count) < 0 || count != p->writes)
+	if (q->changes->dry_run ||
+	    (!p->is_put &&
+		(mp_get(m, "results", &results) < 0 ||
+		    mp_read_array(&results, &count) < 0 || count != p->writes)))
 		return;
-	for (unsigned i = p->from; i < p->to; i++)
-		if (needs_write(&q->item[i]) &&
-		    mp_read_mapping(&results, &record) == 0 &&
-		    creates_lease(q, &q->item[i]) &&
-		    mp_get_u64(&record, "lease", &id) == 0)
-			add_lease(q, &q->item[i], id);
+	for (unsigned i = p->from; i < p->to; i++) {
+		const struct import_item *item = &q->item[i];
+		struct copied_lease *l = find_lease(q, item);
+
+		if (!needs_write(item) ||
+		    (!p->is_put && mp_read_mapping(&results, &record) < 0))
+			continue;
+		if (l != NULL && ++l->keys == LEASE_KEYS_MAX)
+			(void)forget_lease(q, item);
+		else if (l == NULL && item->in.lease != 0 &&
+			 mp_get_u64(&record, "lease", &id) == 0)
+			add_lease(q, item, id);
+	}
 }
 
-/* Send the transaction.  After an error, store it in q->error. */
+static enum wire_status
+send_put(struct cli *cli, const struct import_queue *q,
+    const struct import_item *item, struct mp_buf *b, struct client_answer *a)
+{
+	mp_put_array(b, 3);
+	mp_put_bin(b, item->in.key.p, item->in.key.len);
+	mp_put_bin(b, item->in.value.p, item->in.value.len);
+	mp_put_map(b, 1);
+	mp_put_kv_u64(b, "lease", find_lease(q, item)->copy);
+	return cli_try_call(cli, "put", b, CLIENT_SESSION, UINT32_MAX, a);
+}
+
+static enum wire_status
+send_txn(struct cli *cli, struct import_queue *q, const struct part *p,
+    struct mp_buf *b, struct client_answer *a)
+{
+	size_t checked_len = q->dry.value_len;
+
+	import_begin_txn(q->changes, b, q->item[p->from].in.key, p->writes);
+	for (unsigned i = p->from; i < p->to; i++)
+		if (needs_write(&q->item[i]))
+			put_operation(q, b, &q->item[i], &checked_len);
+	mp_put_map(b, 0);
+	if (import_send_txn(cli, q->changes, b, p->writes, a) == WIRE_OK)
+		q->dry.value_len = checked_len;
+	return a->status;
+}
+
+/* Send the writes.  After an error, store it in q->error. */
 static enum wire_status
 write_part(struct cli *cli, struct import_queue *q, const struct part *p)
 {
-	size_t checked_len = q->dry.value_len;
 	struct client_answer a;
 	struct mp_buf b;
 	struct mp_cur c;
 	struct mp_map m;
 
 	mp_buf_init(&b);
-	import_begin_txn(q->changes, &b, q->item[p->from].in.key, p->writes);
-	for (unsigned i = p->from; i < p->to; i++)
-		if (needs_write(&q->item[i]))
-			put_operation(q, &b, &q->item[i], &checked_len);
-	mp_put_map(&b, 0);
 	cli_restart_timeout(cli);
-	if (import_send_txn(cli, q->changes, &b, p->writes, &a) == WIRE_OK) {
+	if ((p->is_put ? send_put(cli, q, &q->item[p->from], &b, &a)
+		       : send_txn(cli, q, p, &b, &a)) == WIRE_OK) {
 		c = mp_cur(a.result.data, a.result.len);
 		if (mp_read_mapping(&c, &m) == 0) {
 			(void)mp_get_u64(&m, "rev", &q->rev);
 			read_leases(q, p, &m);
 		}
-		q->dry.value_len = checked_len;
 	} else {
 		q->error = a.error;
 	}

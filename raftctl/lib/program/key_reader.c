@@ -331,7 +331,7 @@ read_etcd_key(struct key_reader *r, json_t *kv)
 	if (j == NULL)
 		return -ENOMEM;
 	r->etcd.has_value |= json_object_get(kv, "value") != NULL;
-	r->etcd_pages.keys++;
+	r->etcd.pages.keys++;
 	r->etcd.is_key = true;
 	error = read_object(r, j);
 	r->etcd.is_key = false;
@@ -359,8 +359,8 @@ end_etcd_response(struct key_reader *r, json_t *j)
 		return fail_line(r, -EBADMSG, why);
 	r->etcd.has_more = json_is_true(json_object_get(j, "more"));
 	r->has_end = true;
-	etcd_pages_read(&r->etcd_pages, j);
-	etcd_pages_end(&r->etcd_pages, r->etcd.has_more);
+	etcd_pages_read(&r->etcd.pages, j);
+	etcd_pages_end(&r->etcd.pages, r->etcd.has_more);
 	if (r->etcd.has_more)
 		return 0;
 	/* The next listing can have other options. */
@@ -374,7 +374,7 @@ parse_etcd_head(struct key_reader *r, const struct jsonsplit_object *o)
 {
 	json_t *j = etcd_output_parse_head(o->text, o->len);
 
-	etcd_pages_read(&r->etcd_pages, j);
+	etcd_pages_read(&r->etcd.pages, j);
 	json_decref(j);
 }
 
@@ -453,6 +453,12 @@ check_completeness(const struct key_reader *r)
 		    "'%.100s' is incomplete: etcd has more keys; run etcdctl "
 		    "without --limit",
 		    r->name);
+	if (r->etcd.pages.missing > 0)
+		return errtext(r->et, -EBADMSG,
+		    "'%.80s' is incomplete: %llu keys are missing between the "
+		    "pages of etcd's output; if you have removed them, also "
+		    "remove the field 'count'",
+		    r->name, (unsigned long long)r->etcd.pages.missing);
 	if (r->has_failed_export)
 		return errtext(r->et, -EBADMSG,
 		    "'%.100s' is truncated: the export has failed", r->name);
@@ -500,11 +506,6 @@ key_reader_warn(const struct key_reader *r, const char *program)
 		    "%s: '%.100s' lacks the last line of its export: keys "
 		    "are missing, unless you have filtered it\n",
 		    program, r->name);
-	if (r->etcd_pages.missing > 0)
-		fprintf(stderr,
-		    "%s: %llu keys are missing between the pages of "
-		    "etcd's output, unless they were filtered or deleted\n",
-		    program, (unsigned long long)r->etcd_pages.missing);
 	if (r->etcd.unsure > 0)
 		fprintf(stderr,
 		    "%s: %llu keys have no value, as after 'etcdctl get "

@@ -49,20 +49,20 @@ struct key_reader {
 	/* ---- results ---- */
 	/* the newest field "last" was false, so more objects must follow */
 	bool expects_more;
-	bool has_failed_export; /* an object had the field "failed" */
 	bool has_end; /* the input marks its end with "last" or with ']' */
-	struct etcd_pages etcd_pages;
 
 	/* ---- internal ---- */
 	struct jsonreader in;
 	struct errtext *et;
-	bool has_stopped; /* the callback has failed */
-	uint64_t untimed; /* keys with a lease, but without its time */
+	bool has_stopped;	/* the callback has failed */
+	bool has_failed_export; /* an object had the field "failed" */
+	uint64_t untimed;	/* keys with a lease, but without its time */
 	struct {
 		bool is_key; /* the current object is an element of "kvs" */
 		/* a key of this listing had a value: not --keys-only */
 		bool has_value;
-		bool has_more;	    /* --limit has cut the last response */
+		bool has_more; /* --limit has cut the last response */
+		struct etcd_pages pages;
 		struct mp_buf held; /* the keys before the first value */
 		uint64_t unsure;    /* keys with lacks_value */
 	} etcd;

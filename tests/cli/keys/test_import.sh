@@ -164,6 +164,12 @@ must_fail "raftsnap import refuses an export without times" 65 \
 ok "import continues if a shared lease ends meanwhile" sh -c 'seq 400 |
     jq -c "{key: \"brief/\(.)\", value: \"\", lease: \"7\", remaining_ms: 1}" |
     raftctl import'
+{ echo '{"key":"full/","value":""}'; seq 4097 |
+    jq -c '{key: "full/\(.)", value: "", lease: "7", remaining_ms: 6e5}'; } |
+    raftctl -t 20s import
+is "import fills a lease, and then begins another" \
+    "$(raftctl export full/ | jq -sc 'group_by(.lease) | map(length) | sort')" \
+    '[1,1,4096]'
 rev=$(raftctl put -j --ttl 20m up/e 1 | jq .rev)
 raftctl put --ttl 30m up/e 2
 raftctl del up/d

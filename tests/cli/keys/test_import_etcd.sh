@@ -17,8 +17,8 @@ page() { # REVISION COUNT KEY [VALUE]
 is "import accepts complete pages silently" \
     "$(raftctl import --prune e/ "$T/all" 2>&1; echo $?)" 0
 sed 2d "$T/all" >"$T/gap"
-like "a gap between pages is a warning" \
-    "$(raftctl import "$T/gap" 2>&1; echo $?)" '*1 keys are missing*0'
+like "a gap between pages is an error" \
+    "$(raftctl import "$T/gap" 2>&1; echo $?)" '*1 keys are missing*65'
 must_fail "a gap prevents --prune" 65 raftctl import --prune e/ "$T/gap"
 like "the error counts the missing keys" "$(cat "$T/err")" '*1 keys are missing*'
 jq -S . "$T/gap" >"$T/sorted"
