@@ -786,7 +786,7 @@ find_batch(struct tail *t, const struct part *p, uint64_t offset,
 
 /*
  * While p->next is among the offsets that a recovery has skipped, move it back
- * by their number.  Servers do not report where a gap begins, so bisect.
+ * by their number.  Version 1.16 does not report its gaps, so bisect.
  */
 static int
 move_before_gaps(struct tail *t, struct part *p)
@@ -851,9 +851,9 @@ find_first_records(struct tail *t)
 		for (size_t i = 0; i < t->parts; i++) {
 			struct part *p = &t->part[i];
 
-			if (p->stable - p->start > lines)
-				p->next = p->stable - lines;
-			p->is_counted_back = true;
+			p->next = offset_gaps_back(
+			    &p->gaps, p->start, p->stable, lines);
+			p->is_counted_back = p->stable - p->next == lines;
 		}
 	}
 	if (status < 0 && t->options->reader != NULL)

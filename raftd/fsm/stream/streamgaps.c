@@ -5,13 +5,15 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 /* fsm_issued_max() returns a multiple of this number. */
 constexpr uint64_t GAP_UNIT = 1000;
 
 /*
  * Estimate the number of records in the segment `m` from its size and from the
- * previous segment.  The last three digits are known from the span.
+ * previous segment.  The last three digits are known from the span.  No segment
+ * has 0 bytes, because each entry counts ENTRY_EXTRA.
  */
 static uint64_t
 estimate_records(
@@ -31,22 +33,24 @@ estimate_records(
 }
 
 /*
- * Return the number of records in a segment whose `span` of offsets includes a
- * gap.  The result is exact for a copy, and for the gap of the last recovery.
- * Only a loaded topic can have entries that fill a gap.
+ * Find the gap in a segment whose offsets reach up to `next`.  The result is
+ * exact for a copy, and for the last recovery.  Only a loaded topic can have
+ * entries that fill a gap.  An estimated gap precedes the records, so that no
+ * reader of the segment seems to have passed them.
  */
-static uint64_t
-count_records(const struct fsm *f, const struct stream_part *p,
-    const struct stream_mark *m, uint64_t span)
+static struct offset_gap
+find_gap(const struct fsm *f, const struct stream_part *p,
+    const struct stream_mark *m, uint64_t next)
 {
-	const uint64_t last_gap = f->recovery.offsets;
+	const uint64_t span = next - m->offset, last_gap = f->recovery.offsets;
 
 	if (m->copy != 0 && m->records < OFFSET_GAP_MIN)
-		return m->records;
+		return (struct offset_gap){m->offset + m->records, next};
 	if (p->topic->restore == 0 && span > last_gap &&
 	    span - last_gap < OFFSET_GAP_MIN)
-		return span - last_gap;
-	return estimate_records(p, m, span);
+		return (struct offset_gap){next - last_gap, next};
+	return (struct offset_gap){
+	    m->offset, next - MIN(span, estimate_records(p, m, span))};
 }
 
 static struct offset_gaps
@@ -61,11 +65,12 @@ derive_gaps(const struct fsm *f, const struct stream_part *p)
 	for (uint32_t i = 0; i < p->marks; i++) {
 		const struct stream_mark *m = &p->mark[i];
 		const uint64_t next = i + 1 < p->marks ? m[1].offset : p->end;
-		const uint64_t span = next - m->offset;
+		struct offset_gap gap;
 
-		if (span >= OFFSET_GAP_MIN)
-			offset_gaps_add(&gaps,
-			    m->offset + count_records(f, p, m, span), next);
+		if (next - m->offset < OFFSET_GAP_MIN)
+			continue;
+		gap = find_gap(f, p, m, next);
+		offset_gaps_add(&gaps, gap.start, gap.end);
 	}
 	return gaps;
 }

@@ -189,6 +189,9 @@ is "the records have their offsets and times" "$(tailed plain web | cksum)" \
     "$(cksum <web)"
 is "a reader continues at its position" \
     "$(raftctl -g plain tail --reader audit --count 1 web)" 300
+raftctl -g plain append web new
+is "tail -n counts records across the gap" \
+    "$(raftctl -g plain tail -n 2 web | xargs)" "last new"
 is "the topic has its limit" "$(shown web '.settings["retention.ms"]')" \
     '"777600000"'
 

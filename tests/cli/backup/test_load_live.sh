@@ -120,7 +120,7 @@ append_bytes bounded 530000
 call logs append '["bounded", ["x"]]'
 raftctl topic set --keep-size 80 bounded
 raftsnap -t 30s save --streams limited
-load --topic bounded --as shorter limited >out 2>err
+load --reuse-offsets --topic bounded --as shorter limited >out 2>err
 is "load fails if the topic's own limit deletes records" \
     "$? $(jq -c '[.records, .ok]' out)" "1 [1,false]"
 like "it names that limit" "$(cat err)" "*lacks 1 of the 2 records*own limits*"

@@ -103,7 +103,8 @@ ok "the server warns of the hidden topic" \
 ok "the advice works" raftctl -g streams topic rm t
 stop
 
-restore_cluster "$T/backup" new 1 >/dev/null
+# Like a recovery, the gap of a restore would forget the deleted IDs.
+restore_cluster "$T/backup" new 1 --reuse-offsets >/dev/null
 start_restored new --kafka 127.0.0.1:0
 RAFT_ENDPOINTS=$restored
 is "a backup keeps the ID" "$(topic_id)" "$id"
