@@ -47,8 +47,8 @@ struct tool_input {
 };
 
 /*
- * Close the source.  If a group of a backup was read from a pipe, first read the
- * other groups, so that the writer of the pipe does not fail.
+ * Close the source.  If a group of a backup was read from a pipe, first read
+ * the other groups, so that the writer of the pipe does not fail.
  */
 void snaptool_close(struct tool_input *);
 /*

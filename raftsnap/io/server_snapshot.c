@@ -176,6 +176,15 @@ get_applied(struct download *r, struct mp_buf *b, uint64_t *applied)
 	return 0;
 }
 
+static char pinned_cluster[CLIENT_CLUSTER_LEN_MAX + 1];
+
+void
+download_pin_cluster(struct download *r)
+{
+	(void)snprintf(pinned_cluster, sizeof(pinned_cluster), "%s",
+	    r != NULL ? client_set_cluster(client_sync_set(r->sync)) : "");
+}
+
 /*
  * Configure a client.  While it chooses a server, it skips a silent one early
  * enough to leave time for the others.
@@ -187,7 +196,9 @@ configure_client(const char *endpoints, const char *group, bool is_choosing)
 	struct client_config c = {.endpoints = endpoints,
 	    .group = group,
 	    .finds_replicas = is_choosing,
-	    .cluster_id = settings_get("RAFT_CLUSTER_ID"),
+	    .cluster_id = pinned_cluster[0] != '\0'
+			      ? pinned_cluster
+			      : settings_get("RAFT_CLUSTER_ID"),
 	    .stall_ms = SNAPSHOT_MS,
 	    .race_ms = RACE_MS};
 

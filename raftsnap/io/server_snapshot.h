@@ -37,6 +37,11 @@ int download_begin(struct download *, uint64_t index, uint64_t *total);
  * status shows that no other server can help.
  */
 bool download_fail_over(struct download *, int status);
+/*
+ * Make all later downloads use the cluster of this one, which reads group 1.
+ * NULL allows any cluster again.
+ */
+void download_pin_cluster(struct download *);
 /* Allow download_fail_over() to choose any server again. */
 void download_forget_failures(struct download *);
 /*

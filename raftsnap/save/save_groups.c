@@ -268,6 +268,8 @@ ask_first_group(
 		status =
 		    error < 0 ? snaptool_input_fail(&in, error, NULL) : TOOL_OK;
 	} while (download_fail_over(in.remote, status));
+	if (status == TOOL_OK)
+		download_pin_cluster(in.remote);
 	snaptool_close(&in);
 	return status;
 }
@@ -400,6 +402,8 @@ save_store(struct saving *s, const struct backup_entry *e)
 		    read_store_cb, is_first ? s : NULL, &sum);
 		meter_end();
 	} while (snaptool_fail_over(&in, index, &status));
+	if (status == TOOL_OK && is_first)
+		download_pin_cluster(in.remote);
 	snaptool_close(&in);
 	if (status == TOOL_OK)
 		backup_note(&s->writer.list, e, sum.id);
@@ -459,6 +463,7 @@ backup_save(struct tool_output *out, const char *dir)
 	out->ctx = NULL;
 	for (unsigned i = 0; i < s.count; i++)
 		stream_source_close(s.other[i].source);
+	download_pin_cluster(NULL);
 	stream_cut_release(&s.cut);
 	mp_buf_release(&s.writer.list);
 	free(s.other);

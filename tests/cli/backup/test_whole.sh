@@ -64,7 +64,8 @@ mv saved whole
 is "--all includes a stream group" "$(groups_of --all)" "1 2 3"
 is "cat reads group 1 of a backup" "$(raftsnap cat whole site)" blue
 ok "diff finds two backups equal" raftsnap diff whole saved
-for reader in "cat - site" "ls -" "export -" "-g orders info -" "diff - whole"; do
+for reader in "cat - site" "ls -" "export -" "-g orders info -" \
+    "diff - whole"; do
 	# shellcheck disable=SC2086
 	{ snap save -; echo $? >status; } | raftsnap $reader >/dev/null
 	is "save succeeds in a pipe to '$reader'" "$(cat status)" 0
@@ -80,8 +81,8 @@ must_fail "verify does not approve records that it has not read" 65 \
 must_fail "export --all does not print only one group" 64 \
     raftsnap export --all whole
 changes() { # BACKUP BACKUP
-	raftsnap diff "$@" | jq -c 'select(.table | not) | [.group, .change, .key]' |
-	    xargs
+	raftsnap diff "$@" |
+	    jq -c 'select(.table | not) | [.group, .change, .key]' | xargs
 }
 raftctl -g orders put 18 new
 raftctl -g logs append web more
@@ -113,10 +114,20 @@ must_fail "verify refuses a file that lacks groups" 1 raftsnap verify old
 like "the error names them and the option" "$(cat err)" \
     "*'orders', 'logs'*--partial*"
 must_fail "restore refuses it, too" 1 raftsnap restore -m 1=a:1 old refused
-ok "restore --partial accepts it" raftsnap restore --partial -m 1=a:1 old part
+ok "restore --partial accepts it" \
+    raftsnap restore --partial -m "1=unix:$T/part.p" old part
 is "cat reads it" "$(raftsnap cat old site)" blue
 is "save copies it, but does not make it a part" \
     "$(raftsnap save old - | raftsnap verify - 2>/dev/null; echo $?)" 1
+
+raftd -n 1 -d part/1 -p "unix:$T/part.p" -c "unix:$T/part.c" 2>part.log &
+child $!
+raftctl -s "unix:$T/part.c" wait ready
+# The first server provides group 1, and only the second has the group orders.
+is "a backup does not mix two clusters" "$(raftsnap -t 2s --no-streams \
+    -s "unix:$T/part.c,$RAFT_ENDPOINTS" save mixed 2>/dev/null &&
+    raftsnap info mixed | jq -r 'select(.group == 1).cluster' |
+    grep "$(raftctl -s "unix:$T/part.c" -j status | jq -r .cluster)")" ""
 
 # ---- directories that cannot be synced, as on a network share ---------------
 
@@ -157,5 +168,22 @@ is_denied() {
 ok "save fails without the right to a group" wait_for 60 is_denied
 like "the error names the way to a part" "$(cat denial)" "*'logs'*--no-streams*"
 is "that part needs no further right" "$(groups_of --no-streams)" "1 2"
+
+# ---- groups that only the snapshot lists ------------------------------------
+
+echo "uid:$(id -u) admin" >access
+kill -s HUP $server
+wait_for 60 raftctl snapshot
+raftctl group rm orders >/dev/null
+raftctl group rm logs >/dev/null
+is "removed groups do not count" "$(groups_of)" 1
+raftctl group add brief >/dev/null
+raftctl snapshot >/dev/null
+raftctl group rm brief >/dev/null
+is_omitted() { [ "$(groups_of --newest)" = 1 ]; }
+ok "a file is whole without a group that was removed meanwhile" \
+    wait_for 60 is_omitted
+like "it records that group" "$(tar xOf saved complete)" \
+    "*removed  4-brief.snap"
 ok "no failed command has left a file" test ! -e refused
 end

@@ -51,7 +51,8 @@ is "each part of a snapshot has the storage version" \
 # ---- a snapshot is whole, or a requested part -------------------------------
 
 snapshot() { # REQUEST: print the error, or "ok"
-	etcd maintenance/snapshot "$1" '.error.message? // .message // "ok"' | uniq
+	etcd maintenance/snapshot "$1" '.error.message? // .message // "ok"' |
+	    uniq
 }
 raftctl -t 30s group add -r 1 orders >/dev/null
 like "a snapshot must not lack a group" "$(snapshot '{}')" \
