@@ -27,7 +27,7 @@
 #define DIGITS_MIN 8	     /* of the number in a key */
 #define NUMBER_MAX 99999999u /* higher numbers do not sort after lower ones */
 #define NUMBER_SIZE 24	     /* room for a number as text */
-#define RECEIPTS "loadgen/wrote-below/"
+#define RECEIPTS "loadgen-wrote-below/"
 #define READ_BYTES_MAX (1u << 20)
 
 /* A connection for blocking calls, and the response to the last call. */

@@ -7,7 +7,7 @@
  *
  * The filler of a value proves that a load has written it.  Short values and
  * the lists of appends have no such proof.  A load that writes them therefore
- * ends with a receipt: the key loadgen/wrote-below/END.  The receipt covers the
+ * ends with a receipt: the key loadgen-wrote-below/END.  The receipt covers the
  * values of that form whose keys are below END, and that are older than itself.
  */
 #ifndef LOADGEN_KEYSPACE_H
