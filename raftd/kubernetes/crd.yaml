@@ -38,7 +38,8 @@ spec:
           message: the name must begin with a letter, and have at most 40
             lower-case letters, digits and hyphens
         - rule: '!has(self.spec.restoreFrom) || !has(oldSelf.status) ||
-            !has(oldSelf.status.clusterId) || size(oldSelf.status.clusterId) == 0 ||
+            !has(oldSelf.status.clusterId) ||
+            size(oldSelf.status.clusterId) == 0 ||
             has(oldSelf.spec.restoreFrom) &&
             oldSelf.spec.restoreFrom.source == self.spec.restoreFrom.source'
           message: restoreFrom cannot replace the data of an existing cluster;

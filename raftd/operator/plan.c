@@ -217,6 +217,7 @@ plan_next_step(const struct view *v, struct step *step)
 	static bool (*const order[])(struct plan *) = {
 	    plan_stop,
 	    plan_wait_for_claims,
+	    plan_refuse_old_data,
 	    plan_found,
 	    plan_end_founding,
 	    plan_record,

@@ -39,6 +39,7 @@ bool pods_are_majority(unsigned pods, unsigned voters);
 /* Delete the last one of these claims. */
 bool step_delete_claim(struct plan *, unsigned claims, const char *why);
 bool plan_wait_for_claims(struct plan *);
+bool plan_refuse_old_data(struct plan *);
 bool plan_found(struct plan *);
 bool plan_end_founding(struct plan *);
 bool plan_start_pods(struct plan *);

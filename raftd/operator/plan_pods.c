@@ -53,6 +53,29 @@ plan_wait_for_claims(struct plan *p)
 		   v->name, pods_last(v->changing_claims));
 }
 
+/* Refuse to pass off the data of an earlier cluster as a restored backup. */
+bool
+plan_refuse_old_data(struct plan *p)
+{
+	const struct view *v = p->v;
+	unsigned old = view_doubtful_claims(v) & v->serving;
+
+	if (!v->restores || v->has_cluster_id)
+		return false;
+	/* The claims of members show this before any pod has started. */
+	for (int i = 0; i < PODS_MAX && !v->has_set; i++)
+		old |= v->id[i] != 0 && v->founders[i] == 0 ? pod_bit(i) : 0;
+	old &= ~v->deleted_claims;
+	if (old == 0)
+		return false;
+	p->phase = PHASE_DEGRADED;
+	return step_choose(p, STEP_BLOCKED, "Refused",
+	    "the claim data-%s-%d has the data of an earlier cluster: remove "
+	    "spec.restoreFrom to continue with it, or to restore the backup, "
+	    "delete the resource and its claims, and create it again",
+	    v->name, pods_last(old));
+}
+
 /*
  * Create the claims of a new cluster.  Any other claim may have data, and so
  * may a missing one once the StatefulSet exists.
@@ -68,17 +91,6 @@ plan_found(struct plan *p)
 	if (v->deleted_claims != 0 || v->pods != 0)
 		return step_choose(p, STEP_WAIT, "OldObjects",
 		    "wait until the old pods and claims are deleted");
-	for (int i = 0; i < PODS_MAX && v->restores; i++)
-		if (v->id[i] != 0 && v->founders[i] == 0) {
-			p->phase = PHASE_DEGRADED;
-			return step_choose(p, STEP_BLOCKED, "Refused",
-			    "the claim data-%s-%d belongs to an earlier "
-			    "cluster: "
-			    "delete all such claims to restore the backup, or "
-			    "remove spec.restoreFrom to continue with their "
-			    "data",
-			    v->name, i);
-		}
 	/* An earlier resource can have had a wrong class, or a wrong size. */
 	if (v->claims != v->own_founders)
 		return v->claims == (v->blank_claims & view_founders(v)) &&

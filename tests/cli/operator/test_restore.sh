@@ -13,7 +13,8 @@ back_up() { # DIRECTORY
 	POD=backup-0 CLUSTER=a KEEP=1 PLACE=$backups/$1 \
 	    CONTENT=$(get cronjobs/a-backup $variables.CONTENT.value) \
 	    RAFT_ENDPOINTS=unix:$K/pods/default.a-0/tmp/raftd.sock \
-	    RAFT_TIMEOUT=30s sh "$manifests/pod" backup | sed -n "\$s|^$backups/||p"
+	    RAFT_TIMEOUT=30s sh "$manifests/pod" backup |
+	    sed -n "\$s|^$backups/||p"
 }
 reaches_loss() { # NAME
 	await "raft/$1" status.conditions.Ready.reason GroupLost
@@ -52,11 +53,22 @@ delete raft/a
 await pods '#' 0
 mk a "$spec, $(restore_from "$whole")"
 ok "a kept claim is not passed off as the backup" await raft/a status.step \
-    'the claim data-a-0 belongs to an earlier cluster*remove spec.restoreFrom*'
+    'the claim data-a-0 has the data of an earlier cluster*'
+is "no pod starts on it" "$(get pods '#')" 0
+# A claim that a person has made for a retained volume has no ID.
+merge pvc/data-a-0 '{metadata: {annotations: {raftkit.io/server: null}}}'
+await pods/a-0 status.conditions.Ready.status True
+next_pass a
+is "a retained volume is not passed off as the backup either" \
+    "$(get raft/a status.conditions.Ready.reason)" Refused
+delete raft/a
+await pods '#' 0
 delete pvc/data-a-0
-ok "the restore begins when that claim is deleted" ready a
+mk a "$spec, $(restore_from "$whole")"
+ok "the backup is restored without that claim" ready a
 is "the cluster has the data of the backup" \
-    "$(ctl a-0 -o raw get key) $(ctl a-0 -g logs -o text tail web)" "saved record"
+    "$(ctl a-0 -o raw get key) $(ctl a-0 -g logs -o text tail web)" \
+    "saved record"
 
 # ---- parts that version 1.16 has saved --------------------------------------
 
