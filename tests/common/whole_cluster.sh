@@ -26,7 +26,7 @@ produce_all() { # FIRST LAST
 	    raftctl -g second append news <"$T/produced"
 }
 
-# Print a line of new records for each consumer whose position is in the cluster.
+# Print a line of new records for each consumer with a stored position.
 consume_inside() {
 	kafka_client -G billing -X auto.offset.reset=earliest -e orders | xargs
 	raftctl -g logs tail -o text --reader audit web | xargs
@@ -55,7 +55,8 @@ describe_cluster() {
 
 write_all_kinds() {
 	raftctl group add second && raftctl group add --streams logs &&
-	    raftctl put whole/plain value && raftctl -g second put color green &&
+	    raftctl put whole/plain value &&
+	    raftctl -g second put color green &&
 	    whole_lease=$(raftctl -o text lease grant 1h) &&
 	    raftctl put --lease "$whole_lease" whole/leased token &&
 	    seq 3 | raftctl job add mail &&
@@ -86,7 +87,8 @@ fill_cluster() {
 outrun_backup() {
 	echo 0 >"$T/orders.offset"
 	ok "producers write records that the backup lacks" produce_all 31 50
-	is "consumers read them" "$(consume_outside)" "$(expect_lines 2 $(seq 50))"
+	is "consumers read them" \
+	    "$(consume_outside)" "$(expect_lines 2 $(seq 50))"
 }
 
 # shellcheck disable=SC2046 # numbers
@@ -97,9 +99,9 @@ check_restored() {
 	is "stored positions lead to the unread and the new records" \
 	    "$(consume_inside)" "$(expect_lines 3 $(seq 21 30) $(seq 51 80))"
 	consume_outside >"$T/consumed"
-	is "a Kafka consumer that was ahead of the backup gets each new record" \
+	is "a Kafka consumer ahead of the backup gets each new record" \
 	    "$(sed -n 1p "$T/consumed")" "$(seq 51 80 | xargs)"
-	like "a cursor that was ahead of the backup gets each new record" \
+	like "a cursor ahead of the backup gets each new record" \
 	    "$(sed -n 2p "$T/consumed")" "*$(seq 51 80 | xargs)"
 	is "a worker runs the jobs" \
 	    "$(raftctl job run --drain --xargs mail -- echo | xargs)" "1 2 3"

@@ -1,6 +1,6 @@
 #!/bin/sh
 # test_operator.sh: the operator changes and repairs a cluster of real pods,
-# while clients write keys and stream records.
+# while clients write keys and stream records.  Its backup restores everything.
 # long: starts Kubernetes, and dozens of pods
 # alone: measures the pauses of the writers
 # seconds: 1500 each change waits for pods
@@ -8,6 +8,7 @@
 . "$(dirname "$0")/../../common/lib.sh"
 # shellcheck source=tests/cluster/kubernetes/node.sh
 . "$top/tests/cluster/kubernetes/node.sh"
+. "$top/tests/common/whole_cluster.sh"
 
 scale() { # REPLICAS
 	kubectl scale raftcluster main --replicas "$1"
@@ -52,6 +53,14 @@ lose_volume() { # POD
 }
 rejoins() { # POD
 	wait_for 180 kubectl wait pod "$1" --for condition=Ready --timeout 5s
+}
+# Run the job of the schedule, and set $restore to a spec that restores it.
+back_up() { # JOB
+	kubectl create job "$1" --from cronjob/main-backup >out
+	must "the job of the schedule makes the backup '$1'" \
+	    kubectl wait job "$1" --for condition=Complete --timeout 120s
+	restore="{\"restoreFrom\": {\"source\": \"$(kubectl logs "job/$1" |
+	    sed -n '$s|^/|claim://|p')\"}}"
 }
 has_no_pause() { # NAME
 	note "$1: $(jq -c '{ops, unknown, errors,
@@ -163,11 +172,8 @@ content() {
 content >content
 is "the cluster has its first keys and records" \
     "$(grep -c fixed/ content) $(grep -c offset content)" "20 1000"
-kubectl create job backup --from cronjob/main-backup >out
-must "the job of the schedule makes a backup" \
-    kubectl wait job backup --for condition=Complete --timeout 120s
-backup=$(kubectl logs job/backup | sed -n '$s|^/backups/||p')
-create copy "{restoreFrom: {source: \"claim://backups/$backup\"}}" >out
+back_up busy
+create copy "$restore" >out
 must "a second cluster in the namespace starts from the backup" converges copy
 ok "the two clusters have different IDs" \
     test "$(field main clusterId)" != "$(field copy clusterId)"
@@ -223,4 +229,22 @@ is "the cluster has all keys and records" "$(content | cmp - content 2>&1)" ""
 before=$(raftctl get --prefix s/ | cksum)
 ok "the client writes again" wait_for 60 has_written
 stop_writer survivor
+
+# ---- a lost cluster ---------------------------------------------------------
+
+# shellcheck disable=SC2034 # whole_cluster.sh reads it
+brokers=main-client:9092
+fill_cluster
+back_up whole
+outrun_backup
+like "restoreFrom is refused for an existing cluster" \
+    "$(change main "$restore" 2>&1)" '*create a new resource*'
+kubectl delete raftcluster main >out
+must "the cluster is destroyed with its volumes" kubectl delete pvc \
+    -l raftkit.io/cluster=main --timeout 180s
+create main "$restore" >out
+must "a new cluster starts from the backup" converges main
+connect main
+must "the Service leads to it" is_served
+check_restored
 end
