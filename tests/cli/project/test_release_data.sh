@@ -40,6 +40,7 @@ unreadable() { # FOLDER
 	    -o -path '*/archive/wal/*.wal' -print |
 	    sed 's|/wal/[^/]*$||' | sort -u | while read -r path; do
 		case $path in
+		"$1/saved.snap") raftsnap verify --partial "$path" ;;
 		*.snap) raftsnap verify "$path" ;;
 		# This archive begins after a snapshot in its directory.
 		*/skipped/*) raftwal check "${path%/archive}" ;;
