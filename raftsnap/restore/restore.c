@@ -446,8 +446,8 @@ explain_lost_cb(const char *name)
 {
 	fprintf(stderr,
 	    "raftsnap: group '%s' is not in this snapshot and has no data in "
-	    "the new cluster: delete the group with 'raftctl group rm %s', "
-	    "then create it again with 'raftctl group add'\n",
+	    "the new cluster: delete the group with 'raftctl group rm --force "
+	    "%s', then create it again with 'raftctl group add'\n",
 	    name, name);
 }
 
