@@ -1,0 +1,266 @@
+/*
+ * tail_losses.c - notice when an offset of `tail` would skip records.
+ */
+#include "raftctl/command/topics/tail_state.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+
+/* ---- lost records ------------------------------------------------------ */
+
+/*
+ * Move p->next to the oldest record, and report the unread records before it.
+ * Return a negative number if the command should continue, else its status.
+ */
+static int
+skip_deleted(struct tail *t, struct part *p, const struct offset_origin *now)
+{
+	const char *topic = t->options->topic;
+	const uint64_t from = MAX(p->next, p->owed_from);
+	const uint64_t count = origin_count_lost(now, &p->gaps, from, p->start);
+	char where[96];
+	int status = -1;
+
+	(void)snprintf(where, sizeof(where),
+	    "partition %" PRIu64 ", offsets %" PRIu64 " to %" PRIu64, p->number,
+	    from, p->start - 1);
+	if (count > 0)
+		status = watch_report_deleted(
+		    &t->watch, mp_span(topic, strlen(topic)), count, where);
+	if (status >= 0)
+		return status;
+	p->next = p->start;
+	p->origin = *now;
+	t->is_unsaved = true;
+	return -1;
+}
+
+int
+tail_leave_deleted_part(struct tail *t, const struct part *p, uint64_t end)
+{
+	const char *topic = t->options->topic;
+	const uint64_t count =
+	    origin_count_lost(&p->origin, &p->gaps, p->next, end);
+	char where[64];
+
+	if (count == 0)
+		return -1;
+	(void)snprintf(where, sizeof(where),
+	    "or more: partition %" PRIu64 " was deleted", p->number);
+	return watch_report_deleted(
+	    &t->watch, mp_span(topic, strlen(topic)), count, where);
+}
+
+/*
+ * Start a partition again at its oldest record.  If the topic was created
+ * again, the reader has read none of the deleted records before that one.
+ */
+static int
+restart_part(struct tail *t, struct part *p, const struct offset_origin *now)
+{
+	const bool is_recreated = origin_is_recreated(&p->origin, now);
+	const int status =
+	    is_recreated ? tail_leave_deleted_part(t, p, p->read_end) : -1;
+
+	if (status >= 0)
+		return status;
+	p->next = is_recreated ? 0 : p->start;
+	p->owed_from = p->read_end = 0;
+	return skip_deleted(t, p, now);
+}
+
+int
+tail_move_into_range(struct tail *t, struct part *p)
+{
+	struct found_batch b;
+	int status;
+
+	if (p->next >= p->start && p->next <= p->end)
+		return -1;
+	/* Read at the end, which retention cannot remove. */
+	status = tail_find_batch(t, p, p->end, &b);
+	if (status >= 0 || t->is_discarded)
+		return status;
+	if (p->next > p->end)
+		cli_warn(t->cli,
+		    "offset %" PRIu64 " is ahead of partition %" PRIu64
+		    ": starting again at its first record",
+		    p->next, p->number);
+	return p->next > p->end || origin_is_recreated(&p->origin, &b.origin)
+		   ? restart_part(t, p, &b.origin)
+		   : skip_deleted(t, p, &b.origin);
+}
+
+/* ---- other histories --------------------------------------------------- */
+
+/* Like tail_find_batch(), but skip the aborted batches that end before `limit`. */
+static int
+find_records(struct tail *t, const struct part *p, uint64_t offset,
+    uint64_t limit, struct found_batch *b)
+{
+	int status;
+
+	do {
+		status = tail_find_batch(t, p, offset, b);
+		offset = MAX(offset + 1, b->offset + b->count);
+	} while (status < 0 && b->is_aborted && offset < limit);
+	return status;
+}
+
+/* Find the last batch that has a record before p->next, if there is any. */
+static int
+find_batch_before(
+    struct tail *t, const struct part *p, struct found_batch *last)
+{
+	struct found_batch b;
+
+	*last = (struct found_batch){.exists = false};
+	for (uint64_t low = p->start, high = p->next; low < high;) {
+		const uint64_t middle = low + (high - low) / 2;
+		const int status = find_records(t, p, middle, high, &b);
+
+		if (status >= 0 || t->is_discarded)
+			return status;
+		if (b.before.exists) {
+			*last = b;
+			low = MAX(middle + 1, b.offset + b.count);
+		} else {
+			high = middle;
+		}
+	}
+	return -1;
+}
+
+/*
+ * Judge an offset whose previous record is missing.  If that record was
+ * compacted away or aborted, its time lies between those of its neighbors.
+ * That is no proof, but another history rarely has such records there.
+ */
+static int
+judge_by_neighbors(
+    struct tail *t, const struct part *p, bool is_aborted, bool *is_valid)
+{
+	struct found_batch last, following;
+	int status = find_batch_before(t, p, &last);
+
+	*is_valid = !last.exists; /* the reader can skip nothing */
+	if (status >= 0 || t->is_discarded || !last.exists ||
+	    !(last.is_compacted || is_aborted) ||
+	    last.before.time > p->origin.own_time)
+		return status;
+	status = find_records(t, p, p->next, p->end, &following);
+	if (status >= 0 || t->is_discarded)
+		return status;
+	*is_valid = following.after.exists
+			? following.after.time >= p->origin.own_time
+			: is_aborted;
+	if (*is_valid)
+		cli_warn(t->cli,
+		    "offset %" PRIu64 " of partition %" PRIu64
+		    " seems to be from before a restore, but the record before "
+		    "it is gone: continuing, although earlier records may be "
+		    "unread",
+		    p->next, p->number);
+	return -1;
+}
+
+/* Find out whether p->next skips no record of the history `now`. */
+static int
+judge_offset(struct tail *t, const struct part *p,
+    const struct offset_origin *now, bool *is_valid)
+{
+	const bool is_recovered = origin_is_recovered(&p->origin, now);
+	const uint64_t time = p->origin.time;
+	struct found_batch b;
+	const int status = tail_find_batch(t, p, p->next - 1, &b);
+
+	if (status >= 0 || t->is_discarded)
+		return status;
+	if (b.exists && b.offset < p->next)
+		*is_valid = b.time == time ||
+			    (is_recovered && (b.is_compacted || time == 0));
+	else /* the offset is in a gap */
+		*is_valid =
+		    is_recovered || now->born == 0 || p->origin.born == 0;
+	if (*is_valid)
+		return -1;
+	if (!b.before.exists || b.before.offset != p->next - 1)
+		return judge_by_neighbors(t, p, b.is_aborted, is_valid);
+	/* A backup has the record before the offset, unless it is too old. */
+	*is_valid = b.before.time == p->origin.own_time;
+	return -1;
+}
+
+int
+tail_enter_history(
+    struct tail *t, struct part *p, const struct offset_origin *now)
+{
+	bool is_valid =
+	    p->next <= p->start || origin_continues(&p->origin, now);
+	const int status = is_valid ? -1 : judge_offset(t, p, now, &is_valid);
+
+	if (status >= 0 || t->is_discarded)
+		return status;
+	if (!is_valid) {
+		cli_warn(t->cli,
+		    "offset %" PRIu64 " of partition %" PRIu64 " is from %s: "
+		    "starting again at its first record",
+		    p->next, p->number,
+		    client_clusters_differ(p->origin.cluster, now->cluster)
+			? "another cluster, or from before a restore or "
+			  "recovery"
+			: "another topic of this name");
+		return restart_part(t, p, now);
+	}
+	origin_update(&p->origin, now);
+	return -1;
+}
+
+/*
+ * Note the time of the record before an offset that no read has led to, as with
+ * -n 0.  Ignore errors, because the user has not asked for that record.
+ */
+static void
+find_origin_time(struct tail *t, struct part *p)
+{
+	struct client_answer a;
+	struct found_batch found;
+	struct mp_buf b = {0};
+
+	tail_put_batch_query(&b, t, p, p->next - 1);
+	route_select(t->options->route, p->group);
+	cli_restart_timeout(t->cli);
+	(void)cli_try_call(t->cli, "stream.read", &b, CLIENT_READ | CLIENT_ONCE,
+	    UINT32_MAX, &a);
+	found = found_batch_parse(&a, p->next);
+	if (found.exists && found.offset < p->next &&
+	    origin_continues(&p->origin, &found.origin)) {
+		p->origin.time = found.time;
+		p->origin.own_time =
+		    found.before.exists ? found.before.time : found.time;
+	}
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+}
+
+int
+tail_check_origins(struct tail *t)
+{
+	struct found_batch b;
+	int status = -1;
+
+	for (size_t i = 0; i < t->parts && status < 0; i++) {
+		struct part *p = &t->part[i];
+
+		if (p->next <= p->start)
+			continue;
+		status = tail_find_batch(t, p, p->next, &b);
+		if (status < 0 && !t->is_discarded)
+			status = tail_enter_history(t, p, &b.origin);
+		if (status < 0 && p->next > p->start && p->origin.time == 0)
+			find_origin_time(t, p);
+	}
+	return status;
+}
