@@ -16,18 +16,19 @@ const struct program_option cmd_recover_options[] = {
     {0},
 };
 
-/* Print a note if a repair can restore entries that the plan treats as lost. */
-static void
-warn_of_repairs(const struct cli *cli, const struct recovery *r)
+/* Fail if a repair can restore entries that the plan treats as lost. */
+static int
+check_repairs(struct cli *cli, const struct recovery *r)
 {
 	const uint64_t to = recovery_repairable_index(r);
 
 	if (to == 0)
-		return;
+		return 0;
 	recover_print_repairs(cli, r);
-	cli_warn(cli,
+	return cli_fail(cli, WIRE_CONDITION,
 	    "the commands above restore log entries up to index %llu: run "
-	    "these commands, then run 'recover plan' again",
+	    "them and 'recover plan' again, or use this plan to give the "
+	    "entries up",
 	    ULL(to));
 }
 
@@ -63,9 +64,8 @@ print_plan(struct cli *cli, const struct recovery *r)
 		cli_print_record(cli, json_incref(plan), NULL);
 	json_decref(plan);
 	(void)fflush(stdout);
-	warn_of_repairs(cli, r);
 	warn_of_donor(cli, r->donor);
-	return 0;
+	return check_repairs(cli, r);
 }
 
 static int

@@ -46,7 +46,8 @@ for round in first second; do
 	stop_restored
 done
 start_restored new
-ok "the level rises" wait_for 60 statuses_show "all(.level == $level_last)" -g logs
+ok "the level rises" \
+    wait_for 60 statuses_show "all(.level == $level_last)" -g logs
 is "the count stays true" "$(logs topic ls | jq .records)" 15
 stop_restored
 end

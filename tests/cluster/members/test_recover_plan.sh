@@ -58,6 +58,9 @@ damage() { # COPY VALUE
 # ---- repairs before the recovery --------------------------------------------
 
 damage other paid-5.
+must_fail "recover plan exits with 1 if a repair would save entries" 1 \
+    raftctl -o json recover plan "$RAFT_LAB/3" "$T/other"
+ok "it still prints the plan" jq_true .donor "$T/out"
 must_fail "recover plan exits with 1 if another survivor can repair a log" 1 \
     plan "$RAFT_LAB/3" "$RAFT_LAB/4" "$T/other"
 like "the error message names the repair command" \
