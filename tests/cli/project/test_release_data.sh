@@ -91,8 +91,10 @@ check_files() {
 	# Release 682571c reported a log as damaged after its repair.
 	[ "$name" != 682571c ] || rm "$data/told/${log##*/}-check.json" \
 	    "$data/told/${log##*/}-stat.json"
-	# Ignore the field "detail", because its wording can change.
-	sed -i 's/,"detail":"[^"]*"//' "$data"/told/*-check.json
+	# Ignore the field "detail", because its wording can change, and
+	# "skipped", because check now covers more.
+	sed -i -e 's/,"detail":"[^"]*"//' -e 's/,"skipped":\[[^]]*]//' \
+	    "$data"/told/*-check.json
 	is "$name: logs, states and digests are unchanged" \
 	    "$(differing "$data/told" "$data/today")" ""
 	is "$name: all snapshots and archived segments are readable" \

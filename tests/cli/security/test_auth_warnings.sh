@@ -69,9 +69,6 @@ open=$server
 ok "a server warns again after a restart" wait_for 30 logged 2 2
 
 raftsnap save backup >/dev/null
-warns() { # COMMAND...
-	[ "$("$@" 2>&1 >output | grep -c 'warning: .*password hashes')" = 1 ]
-}
 raftsnap cat backup raftkit/etcd/auth >users
 ok "raftsnap cat prints the users on request" grep -aqF '$y$' users
 for command in 'ls -j' export; do
