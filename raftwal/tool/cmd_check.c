@@ -25,7 +25,7 @@ struct problems {
 	struct wal_problem *p;
 	size_t count, cap;
 	uint64_t unsaid; /* number of problems that were not printed */
-	bool is_archive; /* of a key-value group */
+	const struct tool *archive; /* set for that of a key-value group */
 	bool is_damaged;
 };
 
@@ -35,6 +35,18 @@ struct verdict {
 	unsigned groups; /* that could be read */
 };
 
+/* An archive begins anywhere, and a snapshot can interrupt it. */
+static bool
+concerns_archive(const struct tool *t, const struct wal_problem *p)
+{
+	char file[TOOL_FILE_MAX];
+
+	(void)snprintf(file, sizeof(file), ARCHIVE_VIEW_DIR "/%s", p->file);
+	return (strcmp(p->problem, "damaged") == 0 ||
+		   strcmp(p->problem, "snapshot") == 0) &&
+	       tool_has_file(t, file);
+}
+
 static int
 store_problem(
     const struct wal_problem *p, struct entry_range entries, void *ctx)
@@ -43,8 +55,7 @@ store_problem(
 	struct wal_problem *more;
 
 	(void)entries;
-	/* An archive begins anywhere, and a snapshot can interrupt it. */
-	if (all->is_archive && strcmp(p->problem, "missing") == 0)
+	if (all->archive != NULL && !concerns_archive(all->archive, p))
 		return 0;
 	all->is_damaged |= wal_is_damage(p);
 	if (all->count == PROBLEMS_MAX) {
@@ -136,7 +147,7 @@ static int
 check_files(struct tool *t, bool is_archive, struct wal_report *log)
 {
 	const char *folder = is_archive ? ARCHIVE_VIEW_DIR "/" : "";
-	struct problems all = {.is_archive = is_archive};
+	struct problems all = {.archive = is_archive ? t : NULL};
 	struct check c = {.tool = t, .problem_cb = store_problem, .ctx = &all};
 	int error = find_problems(&c, &all);
 
@@ -167,6 +178,8 @@ check_files(struct tool *t, bool is_archive, struct wal_report *log)
 static int
 check_archive(const struct tool *group)
 {
+	/* Include wal/, which may say that a damaged place was mended. */
+	struct archive_view view = {.under = group->files, .last = UINT64_MAX};
 	struct tool t = *group;
 	struct errtext et = {""};
 	struct wal_report log;
@@ -176,11 +189,11 @@ check_archive(const struct tool *group)
 	if (t.is_stream || !tool_has_file(&t, ARCHIVE_VIEW_DIR "/wal"))
 		return CHECK_CLEAN;
 	(void)snprintf(path, sizeof(path), "%s/" ARCHIVE_VIEW_DIR, t.dir);
-	if (disk_real_open(path, false, false, &t.disk, &et) < 0)
+	if (disk_real_open(path, false, false, &t.files, &et) < 0)
 		return tool_fail(&t, CHECK_ERROR, "%s", et.text);
-	t.files = t.disk;
+	t.disk = archive_view_disk(&view);
 	status = check_files(&t, true, &log);
-	disk_real_close(&t.disk);
+	disk_real_close(&t.files);
 	return status;
 }
 

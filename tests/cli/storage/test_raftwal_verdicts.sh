@@ -144,11 +144,23 @@ is "repair names what it skips" "$(jq -c .skipped "$T/tap.out")" '["archive"]'
 like "repair -o text warns of what it skips" \
     "$(raftwal repair -o text "$d" 2>&1)" '*skipped the archive*'
 ok "check accepts an empty archive" raftwal check "$d"
-cp "$segment" "$d/archive/wal"
-ok "check accepts an intact archive" raftwal check "$d"
+
+raftd -n 1 -d "$T/kept" -c "unix:$T/c" --bootstrap "1=unix:$T/p" \
+    --archive 100M 2>"$T/log" &
+server=$!
+child $server
+raftctl -s "$T/c" put old archived-value
+archives() {
+	head -c 600000 /dev/zero | raftctl -s "$T/c" put large - &&
+	    raftctl -s "$T/c" compact >/dev/null && [ -e "$archived" ]
+}
+archived=$T/kept/archive/wal/0000000000000001.wal
+wait_for 60 archives
+kill $server && wait $server
+ok "check accepts an intact archive" raftwal check "$T/kept"
 is "check skips nothing" "$(jq -c .skipped "$T/tap.out")" '[]'
-spoil "$d/archive/wal/${segment##*/}" "$(offset_of third-value)"
-must_fail "check finds damage in the archive" 4 raftwal check "$d"
+spoil "$archived" "$(grep -abo archived-value "$archived" | sed 's/:.*//')"
+must_fail "check finds damage in the archive" 4 raftwal check "$T/kept"
 
 fresh
 spoil "$(find "$d/snap" -name '*.snap' | sort -t - -k 3n | tail -n 1)" 200
