@@ -19,6 +19,8 @@
 /* A replica keeps a file for up to a minute after a backup has read it. */
 #define PATIENCE_MS 90000
 #define DETAIL_MAX 640
+/* A server that knows this level removes aborted records, at any level. */
+#define ABORTS_LEVEL 17
 
 const struct program_option cmd_erase_options[] = {
     {"dry-run", 'n', NULL, "only say what would be given up"},
@@ -359,6 +361,13 @@ judge_replica(const struct erasure *g, json_t *r, char detail[DETAIL_MAX])
 	if (!is_erased(r)) {
 		describe_erasure_wait(r, detail, DETAIL_MAX);
 		return never_cleans(r) ? WIRE_CONDITION : WIRE_TIMEOUT;
+	}
+	if (has_flag(g, "has_aborted") &&
+	    jsontext_u64(r, "level_known") < ABORTS_LEVEL) {
+		(void)snprintf(detail, DETAIL_MAX,
+		    "the server is older than version 1.17, so it keeps "
+		    "aborted records");
+		return WIRE_CONDITION;
 	}
 	if (!json_is_object(split))
 		return judge_compaction(g, detail);

@@ -260,7 +260,7 @@ is_one_cluster(struct cli *cli)
  * which is 1 if a member is missing, or if an endpoint is in another cluster.
  */
 static int
-check_scope(struct cli *cli, const struct member_answers *s)
+check_scope(struct cli *cli, const struct member_answers *s, bool warns)
 {
 	struct cli own = *cli;
 	struct wire_error e;
@@ -271,17 +271,21 @@ check_scope(struct cli *cli, const struct member_answers *s)
 	cli_restart_timeout(&own);
 	status = call_for_json(&own, "status", &e);
 	ok = s->members_known || covers_members(cli, s, status);
-	if (ok && s->count == 1)
+	if (warns && ok && s->count == 1)
 		cli_warn(
 		    cli, "nothing to compare: the group has only one member");
-	warn_of_records(cli, status);
+	if (warns)
+		warn_of_records(cli, status);
 	ok = is_one_cluster(&own) && ok;
 	json_decref(status);
 	cli->sync = own.sync;
 	return ok ? 0 : 1;
 }
 
-/* Compare the members of the selected group, whose number can be NULL. */
+/*
+ * Compare the members of the selected group.  Its number is NULL if the user
+ * has selected it.  Only that group and group 1 get warnings of their own.
+ */
 static int
 hash_group(struct cli *cli, json_t *number, json_t *rows)
 {
@@ -304,7 +308,8 @@ hash_group(struct cli *cli, json_t *number, json_t *rows)
 			use_digests_at(&s, index);
 			status = add_hashes(&s, number, rows);
 			if (status == 0)
-				status = check_scope(cli, &s);
+				status = check_scope(
+				    cli, &s, json_integer_value(number) <= 1);
 		} else if (cli_timed_out(cli))
 			status = cli_fail(cli, WIRE_TIMEOUT,
 			    "timeout: cannot compare the hashes: the servers "
@@ -323,6 +328,7 @@ hash_other_groups(struct cli *cli, json_t *rows)
 {
 	struct placement p = {0};
 	struct wire_error e = {0};
+	bool has_streams = false;
 	int status = 0;
 
 	cli_restart_timeout(cli);
@@ -345,9 +351,12 @@ hash_other_groups(struct cli *cli, json_t *rows)
 			    "group with -g",
 			    p.group[i].record.name);
 		status = status != 0 ? status : result;
+		has_streams |= p.group[i].record.streams;
 		client_sync_close(in.sync);
 		json_decref(number);
 	}
+	if (has_streams && status == 0)
+		warn_of_records(cli, NULL);
 	placement_release(&p);
 	return status;
 }
