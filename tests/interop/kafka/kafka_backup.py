@@ -62,8 +62,9 @@ def values(group, topic):
 
 def commit(group, offset):
     c = consumer(group)
-    c.commit(offsets=partitions("events", offset) + partitions("ledger", offset),
-             asynchronous=False)
+    # A consumer cannot have passed the open transaction at offset 6.
+    c.commit(offsets=partitions("events", offset) +
+             partitions("ledger", min(offset, 6)), asynchronous=False)
     c.close()
 
 
