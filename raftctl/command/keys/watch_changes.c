@@ -204,7 +204,9 @@ parse_origin(struct watch *w, char *text)
 	(void)snprintf(w->stream.cluster, sizeof(w->stream.cluster), "%s",
 	    strsep(&text, " "));
 	if (text != NULL)
-		(void)units_u64(text, &w->last_sum);
+		(void)units_u64(strsep(&text, " "), &w->last_sum);
+	if (text != NULL)
+		(void)units_u64(text, &w->checked_rev);
 }
 
 /*
@@ -245,11 +247,15 @@ read_position_file(struct watch *w)
 static int
 write_position_file(struct watch *w)
 {
-	char text[64], origin[CLIENT_CLUSTER_LEN_MAX + 24];
+	char text[64], origin[CLIENT_CLUSTER_LEN_MAX + 48];
 	int len = print_position(w, text, sizeof(text) - 1);
 
 	text[len++] = '\n';
-	if (w->is_topic)
+	if (w->checked_rev != 0)
+		(void)snprintf(origin, sizeof(origin), "%s %llu %llu",
+		    w->stream.cluster, (unsigned long long)w->last_sum,
+		    (unsigned long long)w->checked_rev);
+	else if (w->is_topic)
 		(void)snprintf(origin, sizeof(origin), "%s %llu",
 		    w->stream.cluster, (unsigned long long)w->last_sum);
 	else
@@ -345,6 +351,8 @@ write_position_key(struct watch *w)
 	enum wire_status st;
 	bool may_be_stored = false;
 
+	if (w->has_stored_id && strcmp(w->stored_id, w->last_id) == 0)
+		return -1;
 	if (lock.name == NULL || token == NULL ||
 	    units_u64(token, &lock.token) < 0)
 		lock.name = NULL;
@@ -403,6 +411,8 @@ write_position(struct watch *w)
 	status = w->position_key != NULL ? write_position_key(w)
 		 : w->cursor != NULL	 ? write_position_file(w)
 					 : -1;
+	if (status < 0 && w->position_key != NULL && w->checked_rev != 0)
+		topic_store_checked(w);
 	signals_deliver();
 	return status;
 }
@@ -450,6 +460,7 @@ handle_event(struct watch *w, json_t *event)
 	if (w->is_topic) {
 		memcpy(w->last_id, watch_entry_id(w, id), sizeof(id));
 		w->last_sum = topic_entry_sum(w->raw);
+		w->checked_rev = 0;
 	}
 	if (status < 0 && w->left != UINT64_MAX && --w->left == 0)
 		status = 0;
@@ -588,6 +599,8 @@ handle_change(struct watch *w, const struct watch_news *n)
 		if (!is_handled(status))
 			return status;
 	}
+	if (w->is_topic)
+		topic_note_change(w, n->rev);
 	if (watch_stream_pass(&w->stream, n))
 		written = store_revision(w);
 	if (w->is_topic ? !n->more && written < 0
@@ -731,18 +744,6 @@ enter_cluster(struct watch *w, const struct listing *l, const char *cluster)
 	return status;
 }
 
-/* Return the key of the first record, or an empty span. */
-static struct mp_span
-first_key(struct mp_cur records, uint32_t count)
-{
-	struct mp_span key = {NULL, 0};
-	struct mp_map m;
-
-	if (count > 0 && mp_read_mapping(&records, &m) == 0)
-		(void)mp_get_bytes(&m, "key", &key, SIZE_MAX);
-	return key;
-}
-
 static int
 handle_page(struct watch *w, struct listing *l, const struct client_answer *a)
 {
@@ -751,10 +752,6 @@ handle_page(struct watch *w, struct listing *l, const struct client_answer *a)
 	struct mp_map m;
 	uint32_t count;
 	const bool is_first = l->rev == 0;
-	/* A running reader lists again after the history was discarded. */
-	const bool is_behind =
-	    (w->begun || w->has_handled) &&
-	    !client_clusters_differ(w->stream.cluster, a->cluster);
 	int status, written = -1;
 
 	if (mp_read_mapping(&c, &m) < 0 || mp_get_u64(&m, "rev", &l->rev) < 0 ||
@@ -766,7 +763,7 @@ handle_page(struct watch *w, struct listing *l, const struct client_answer *a)
 	status = enter_cluster(w, l, a->cluster);
 	if (status < 0 && w->is_topic && is_first)
 		status = topic_check_deleted(
-		    w, first_key(records, count), l->rev, is_behind);
+		    w, topic_first_key(records, count), l->rev);
 	while (status < 0 && count-- > 0 && mp_read_raw(&records, &raw) == 0) {
 		at = mp_cur_span(raw);
 		if (mp_read_mapping(&at, &m) < 0 ||
@@ -972,6 +969,12 @@ watch_run(struct watch *w)
 		status = report_all_keys(w);
 	if (status < 0)
 		status = w->only_existing ? 0 : watch_for_changes(w);
+	if (status == 0 && w->is_topic && w->handler != NULL &&
+	    w->stores_position && w->has_handled) {
+		topic_check_again(w);
+		written = write_position(w);
+		status = written >= 0 ? written : status;
+	}
 	/* A signal or an error of the output can interrupt a revision or a page
 	 * of entries. */
 	if (w->is_unsaved && (pending_signal(w) != 0 || !output_ok()) &&

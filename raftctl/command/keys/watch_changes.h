@@ -13,7 +13,8 @@
  * contains the number of changes and is omitted if that number is 0.  Earlier
  * releases ignore the second line, so they handle all changes of the unfinished
  * revision again.  The file's origin (position_file.h) is the cluster's ID.
- * For a topic, a space and watch.last_sum follow.
+ * For a topic, a space and watch.last_sum follow, and then a space and
+ * watch.checked_rev unless it is 0.
  */
 #ifndef RAFTCTL_COMMAND_KEYS_WATCH_CHANGES_H
 #define RAFTCTL_COMMAND_KEYS_WATCH_CHANGES_H
@@ -95,7 +96,8 @@ struct watch {
 	char last_id[ENTRY_ID_LEN + 1];	  /* last handled entry, or "" */
 	char stored_id[ENTRY_ID_LEN + 1]; /* in position_key, or "" */
 	bool has_stored_id;		  /* that key exists */
-	uint64_t last_sum; /* its topic_entry_sum(); 0: unknown */
+	uint64_t last_sum;    /* its topic_entry_sum(); 0: unknown */
+	uint64_t checked_rev; /* see topic_position.h; 0: there is none */
 	/* subscriptions in a row whose position was not confirmed */
 	unsigned doubts;
 	bool begun;	      /* a server has accepted the watch before */

@@ -3,7 +3,7 @@
  */
 #include "raftctl/command/topics/key_topics.h"
 
-#include "raftctl/command/keys/watch_changes.h"
+#include "raftctl/command/keys/topic_position.h"
 #include "raftctl/command/topics/replicated_program.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/wire/job_keys.h"
@@ -52,14 +52,27 @@ topic_of(struct mp_span key)
 	return mp_span(key.p, len);
 }
 
+/* Return true for a reader's position, and for its checked revision. */
+static bool
+is_position(struct mp_span key, struct mp_span value)
+{
+	const size_t len = strlen(TOPIC_CHECKED);
+
+	if (key.len > len && value.len > ENTRY_ID_LEN &&
+	    mp_span_eq(mp_span(key.p + key.len - len, len), TOPIC_CHECKED))
+		value.len = ENTRY_ID_LEN;
+	return is_id(value);
+}
+
 static bool
 is_wanted(const struct pass *p, struct mp_span key, struct mp_span value)
 {
 	const struct mp_span topic = topic_of(key);
 
 	if (p->wants_positions)
-		return is_id(value) && memchr(key.p + p->prefix.len, '/',
-					   key.len - p->prefix.len) == NULL;
+		return is_position(key, value) &&
+		       memchr(key.p + p->prefix.len, '/',
+			   key.len - p->prefix.len) == NULL;
 	/* The count of a replicated program belongs to the deleted entries. */
 	if (p->cb == NULL &&
 	    mp_span_eq(mp_span(key.p + p->prefix.len, key.len - p->prefix.len),

@@ -133,6 +133,60 @@ like "an expired entry is lost, too" \
     "$(run tail --reader fast --on-compacted resync mail)" "*: 1 record * =0 "
 is "it is reported once" "$(run tail --reader fast mail)" "=0 "
 
+# ---- readers that return after the history ----------------------------------
+
+tail_at() { # TOPIC OPTION...: read at $position
+	# shellcheck disable=SC2046 # split the option
+	run tail $(echo "$position" | sed "s/TOPIC/$1/") "$@"
+}
+for topic in lossy quiet eaten followed; do
+	raftctl append $topic old
+done
+for position in "--reader r" "--cursor TOPIC"; do
+	for topic in lossy quiet; do
+		tail_at $topic >out
+	done
+done
+raftctl append lossy unread
+unread=$(ids lossy | sed -n 2p)
+drop lossy 1,2 >out
+drop quiet 1 >out
+for position in "--reader r" "--cursor TOPIC"; do
+	tail_at quiet >out
+done
+# shellcheck disable=SC2016
+consume='cat && raftctl del "$RAFT_WATCH_KEY" >/dev/null'
+raftctl tail --cursor eaten eaten -- sh -c "$consume" >out
+raftctl tail -f --reader r followed -- sh -c "$consume" >out &
+reader=$!
+child $reader
+wait_for 30 raftctl get followed@r@checked >out
+kill $reader
+wait $reader 2>/dev/null
+for topic in lossy quiet eaten followed; do
+	raftctl append $topic new
+done
+# A restarted server has only the history after its snapshot.
+raftctl put other 1
+raftctl compact >out
+raftlab stop 1
+raftlab start 1
+for position in "--reader r" "--cursor TOPIC"; do
+	is "$position: the deletion of a read entry is no loss" \
+	    "$(tail_at quiet)" "new =0 "
+done
+for position in "--reader r" "--cursor TOPIC" "--from $unread"; do
+	like "${position% *} reports a loss that the history lacks" \
+	    "$(tail_at lossy)" "*an unknown number* =75 "
+	like "a resync continues after it" \
+	    "$(tail_at lossy --on-compacted resync)" "*unknown*) new =0 "
+done
+is "a consumer that deletes its entries has lost nothing" \
+    "$(run tail --cursor eaten eaten)$(run tail --reader r followed)" \
+    "new =0 new =0 "
+raftctl topic rm quiet
+is "topic rm deletes all keys of a reader" "$(raftctl ls quiet)" ""
+
 # ---- replicated programs ----------------------------------------------------
 
 # shellcheck disable=SC2016
