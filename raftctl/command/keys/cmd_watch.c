@@ -7,6 +7,7 @@
 #include <getopt.h>
 
 #include "raftctl/command/keys/commands.h"
+#include "raftctl/command/keys/position_file.h"
 #include "raftctl/command/keys/watch_batch.h"
 #include "raftctl/command/keys/watch_changes.h"
 #include "raftctl/lib/base/units.h"
@@ -131,7 +132,7 @@ cmd_watch(struct cli *cli, int argc, char **argv)
 	    .left = UINT64_MAX,
 	    .handle_change = print_event,
 	    .write_input = write_event};
-	int option, status;
+	int option, status, lock;
 
 	while ((option = cli_next_option(cli, argc, argv)) >= 0) {
 		status = parse_watch_option(cli, option, &w);
@@ -152,5 +153,9 @@ cmd_watch(struct cli *cli, int argc, char **argv)
 		return cli_usage(cli, "--settle requires a command after '--'");
 	if (w.stall_ms != 0 && w.stall_ms <= w.settle_ms)
 		return cli_usage(cli, "--stall must be longer than --settle");
-	return watch_run(&w);
+	status = lock_cursor_file(cli, w.cursor, &lock);
+	if (status < 0)
+		status = watch_run(&w);
+	unlock_cursor_file(lock);
+	return status;
 }

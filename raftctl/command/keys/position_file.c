@@ -13,6 +13,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/replace_target.h"
 
 #define ATTRIBUTE "user.raftkit.origin"
@@ -21,6 +22,7 @@
 #define ORIGIN_FLAGS (O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
 #define SUM_LEN 17		 /* with the newline */
 #define TEXT_LEN_MAX (16u << 20) /* far more than all partitions need */
+#define LOCK_PAUSE_MS 20	 /* shortest pause between attempts */
 
 #define FNV_BASIS UINT64_C(0xcbf29ce484222325)
 #define FNV_PRIME UINT64_C(0x100000001b3)
@@ -53,6 +55,68 @@ add_suffix(char path[PATH_MAX], const char *file, const char *suffix)
 {
 	return (size_t)snprintf(path, PATH_MAX, "%s%s", file, suffix) <
 	       PATH_MAX;
+}
+
+/* ---- locking ------------------------------------------------------------- */
+
+/*
+ * Return false if another process has locked this byte, too.  A directory only
+ * accepts shared locks.  A file system without locks does not stop the reader.
+ */
+static bool
+try_lock(int fd, off_t byte)
+{
+	struct flock own = {.l_type = F_RDLCK, .l_start = byte, .l_len = 1};
+	struct flock other = own;
+
+	other.l_type = F_WRLCK;
+	if (fcntl(fd, F_SETLK, &own) < 0 || fcntl(fd, F_GETLK, &other) < 0 ||
+	    other.l_type == F_UNLCK)
+		return true;
+	own.l_type = F_UNLCK;
+	(void)fcntl(fd, F_SETLK, &own);
+	return false;
+}
+
+/*
+ * Lock the byte of the directory that the file's name selects, because the file
+ * may be missing, and each write replaces it.  Unlike a lock of flock(2), this
+ * one ends with the process, even if a child still has the descriptor.
+ */
+int
+lock_cursor_file(struct cli *cli, const char *path, int *lock)
+{
+	char file[PATH_MAX], *name;
+	off_t byte;
+
+	*lock = -1;
+	if (path == NULL || !target_file(path, file))
+		return -1;
+	name = strrchr(file, '/');
+	name = name != NULL ? name + 1 : file;
+	byte = (off_t)(position_hash(mp_span(name, strlen(name))) >>
+		       (sizeof(byte) == 8 ? 2 : 34));
+	*name = '\0';
+	*lock =
+	    open(name == file ? "." : file, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	while (*lock >= 0 && !try_lock(*lock, byte)) {
+		if (cli_timed_out(cli))
+			return cli_fail(cli, WIRE_BUSY,
+			    "another process uses the cursor file '%.100s': "
+			    "give each process its own file",
+			    path);
+		/* Vary the pause, so that two waiting processes take turns. */
+		cli_sleep(LOCK_PAUSE_MS + boot_ns() / 1000 % LOCK_PAUSE_MS);
+	}
+	cli_restart_timeout(cli);
+	return -1;
+}
+
+void
+unlock_cursor_file(int lock)
+{
+	if (lock >= 0)
+		(void)close(lock);
 }
 
 /* ---- reading ------------------------------------------------------------- */

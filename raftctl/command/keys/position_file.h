@@ -17,6 +17,13 @@
 #include "raftctl/cli/cli.h"
 
 /*
+ * Become the only process that uses the file; `path` may be NULL.  Wait for
+ * another process until the time limit.  Return like the next function.  In any
+ * case, the caller passes *lock to unlock_cursor_file().
+ */
+int lock_cursor_file(struct cli *, const char *path, int *lock);
+void unlock_cursor_file(int lock);
+/*
  * Replace the content of the file.  After a crash, the file has the old or the
  * new text.  Return a negative number on success.  After an error, print it and
  * return the exit status.  It is no error if the origin cannot be stored.

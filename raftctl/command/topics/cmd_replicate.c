@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "raftctl/command/keys/position_file.h"
 #include "raftctl/command/keys/watch_changes.h"
 #include "raftctl/command/process/coprocess.h"
 #include "raftctl/command/topics/commands.h"
@@ -638,7 +639,7 @@ cmd_replicate(struct cli *cli, int argc, char **argv)
 {
 	struct replica *r;
 	struct mp_buf key;
-	int option, status;
+	int option, status, lock;
 
 	r = calloc(1, sizeof(*r));
 	if (r == NULL)
@@ -673,7 +674,10 @@ cmd_replicate(struct cli *cli, int argc, char **argv)
 		r->watch.key = (const char *)key.data;
 		r->topic = argv[optind];
 		r->argv = argv + optind + 2;
-		status = run_replica(r);
+		status = lock_cursor_file(cli, r->watch.cursor, &lock);
+		if (status < 0)
+			status = run_replica(r);
+		unlock_cursor_file(lock);
 	}
 	mp_buf_release(&key);
 	free(r);

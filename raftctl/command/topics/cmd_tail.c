@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/command/keys/position_file.h"
 #include "raftctl/command/keys/topic_position.h"
 #include "raftctl/command/keys/watch_changes.h"
 #include "raftctl/command/topics/commands.h"
@@ -373,7 +374,7 @@ cmd_tail(struct cli *cli, int argc, char **argv)
 		.handle_change = print_entry,
 		.write_input = watch_write_value}};
 	const char *topic;
-	int option, status;
+	int option, status, lock = -1;
 
 	mp_buf_init(&t.key);
 	mp_buf_init(&t.first);
@@ -403,7 +404,10 @@ cmd_tail(struct cli *cli, int argc, char **argv)
 	t.watch.only_existing = !t.follow;
 	status = check_tail_args(&t);
 	if (status < 0)
+		status = lock_cursor_file(cli, t.watch.cursor, &lock);
+	if (status < 0)
 		status = run_tail(&t);
+	unlock_cursor_file(lock);
 	route_release(&t.route);
 	mp_buf_release(&t.key);
 	mp_buf_release(&t.first);

@@ -221,4 +221,33 @@ for group in 1 logs; do
 	    "1 1 2 3 raftctl: another process has advanced reader 'w'* =75 "
 	is "the position stays that of the other one" "$(run "$@")" "=0 "
 done
+
+# ---- two processes with one cursor file -------------------------------------
+
+mkdir cursors
+ln -s cursors/one link
+# The handler leaves a child running.
+raftctl tail -f --cursor cursors/one twice -- \
+    sh -c 'sleep 60 & echo $! >>children' >out &
+reader=$!
+child $reader
+is_done() { [ "$(cat cursors/one)" = "$(ids twice | tail -n 1)" ]; }
+wait_for 30 is_done 2>/dev/null
+for command in "tail twice" "-g logs tail twice" "watch twice" \
+    "replicate twice -- touch started"; do
+	# shellcheck disable=SC2046 # split the command
+	must_fail "$command refuses a cursor file that is in use" 75 \
+	    timeout 30 raftctl -t 100ms \
+	    $(echo "$command" | sed 's/twice/--cursor link &/')
+done
+like "the error names the file" "$(cat err)" "*another process*'link'*"
+ok "the refused replica has not started its program" test ! -e started
+is "another file in the directory is free" \
+    "$(run tail --cursor cursors/two twice)" "1 2 3 =0 "
+kill -9 $reader
+is "the cursor file of a killed process is free" \
+    "$(run tail --cursor link twice)" "=0 "
+is "no other file remains" \
+    "$(find cursors -type f ! -name '*.origin' | wc -l)" 2
+xargs kill <children 2>/dev/null
 end
