@@ -3,17 +3,18 @@
  */
 #include "raftctl/command/topics/stream_tail.h"
 
-#include <bsd/stdlib.h> /* arc4random() before glibc 2.36 */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 
 #include "raftctl/command/process/defer_signals.h"
 #include "raftctl/command/topics/kafka_batch.h"
 #include "raftctl/command/topics/kafka_topic.h"
 #include "raftctl/command/topics/tail_state.h"
+#include "raftctl/lib/base/clock.h"
 
 #define WAIT_MS 500 /* how long a server may wait for new records */
 
@@ -407,9 +408,10 @@ tail_stream(const struct stream_tail_options *options)
 		    options->cursor != NULL || options->reader != NULL,
 		.write_input = watch_write_value}};
 	int status = tail_find_parts(&t);
+	uint64_t mark = mono_ns();
 
-	(void)snprintf(t.mark, sizeof(t.mark), "%08" PRIx32 "%08" PRIx32,
-	    arc4random(), arc4random());
+	(void)getrandom(&mark, sizeof(mark), GRND_NONBLOCK);
+	(void)snprintf(t.mark, sizeof(t.mark), "%016" PRIx64, mark);
 	if (status < 0 && options->route->layout.parts == 0)
 		status = check_kafka_group(&t);
 	if (status < 0)
