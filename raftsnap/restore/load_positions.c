@@ -194,6 +194,8 @@ has_missing(const struct committer *c)
 static enum wire_status
 stage_list(struct committer *c)
 {
+	const bool has_keep =
+	    c->saved->keep_ms != 0 && c->group->level >= FSM_LEVEL_KEEP;
 	struct mp_buf b;
 
 	if (c->count == 0)
@@ -203,7 +205,9 @@ stage_list(struct committer *c)
 	mp_put_bin(&b, c->reader.text, c->reader.len);
 	mp_put_array(&b, c->count);
 	mp_put_raw(&b, c->list.data, c->list.len);
-	mp_put_map(&b, 3);
+	mp_put_map(&b, 3 + has_keep);
+	if (has_keep)
+		mp_put_kv_u64(&b, "keep_ms", c->saved->keep_ms);
 	mp_put_kv_str(&b, "owner", c->owner);
 	mp_put_kv_u64(&b, "transaction", c->transaction);
 	mp_put_kv_u64(&b, "timeout_ms", TRANSACTION_MS);
@@ -301,6 +305,7 @@ load_reader(struct committer *c, const struct source_group *g,
     const struct stream_reader *r)
 {
 	const struct own_key *old = &c->job->old_name;
+	struct topic_listing unused;
 	size_t skip;
 
 	c->from = g;
@@ -321,6 +326,11 @@ load_reader(struct committer *c, const struct source_group *g,
 		c->group = place_position(c, r->position[i]);
 	if (c->group == NULL)
 		return WIRE_OK;
+	/* A listing tells whether the group accepts keep_ms. */
+	if (r->keep_ms != 0 && c->group->level == 0 &&
+	    topic_describe(&c->load->cluster, c->group,
+		load_span(&c->job->name), &unused) != WIRE_OK)
+		return c->load->cluster.error.status;
 	c->has_consumers |= is_consumer_group(c);
 	return commit_missing(c);
 }

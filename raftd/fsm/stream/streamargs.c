@@ -134,6 +134,8 @@ static const struct option {
     {0, "shared", STREAM_READ, NUMBER, INT64_MAX, 0, 0, AT(shared)},
     {FSM_LEVEL_GAPS, "gap", STREAM_APPEND_DATA, NUMBER, FSM_NUMBER_MAX, 0, 0,
 	AT(gap)},
+    {FSM_LEVEL_KEEP, "keep_ms", STREAM_COMMIT, NUMBER, INT64_MAX, 0, 0,
+	AT(keep_ms)},
 #undef AT
 };
 

@@ -88,6 +88,7 @@ struct stream_args {
 	uint64_t term;
 	uint64_t topic_id;   /* 0: none, see streamids.h */
 	uint64_t generation; /* 0: none, see stream_reader_fence() */
+	uint64_t keep_ms;    /* of a commit; 0: STREAM_IDLE_MS */
 	uint64_t members; /* not 0: list the members instead of the positions */
 	uint64_t version, cleanup, lag_ms, lag_max_ms, tombstone_ms;
 	uint64_t run, pieces, tombstones;

@@ -141,7 +141,7 @@ static const struct stream_row rows[] = {
 	 "reader, [[topic, partition, offset, metadata], ...], {options}",
 	 "bytes, array, {term: integer, generation: integer, owner: bytes, "
 	 "transaction: integer, timeout_ms: integer, session: string, "
-	 "seq: integer, ack: integer, since: integer}",
+	 "seq: integer, ack: integer, since: integer, keep_ms: integer}",
 	 "store positions of a reader"},
 	{0, STREAM_COMMIT, "tc",
 	    "reader, [[topic, partition, offset, metadata], ...], {}"},

@@ -60,6 +60,7 @@ bool
 stream_reader_has_expired(const struct fsm *f, const struct stream_reader *r)
 {
 	return r->members == NULL && r->stamp + STREAM_IDLE_MS <= f->time &&
+	       f->time - r->stamp >= r->keep_ms &&
 	       (f->old.topic_readers_expire || !belongs_to_topic(f, r));
 }
 
@@ -99,6 +100,7 @@ stream_reader_digest(const struct stream_reader *r)
 		sum = digest_of_u64(n, sizeof(n) / sizeof(n[0]));
 	}
 	sum = digest_with(sum, (uint64_t)r->is_standalone << 63);
+	sum = digest_with(sum, r->keep_ms);
 	return digest_with(sum, r->generation);
 }
 
@@ -442,6 +444,10 @@ stream_reader_prepare(struct fsm *f, const struct stream_args *a,
 		return error;
 	streamimage_pack(r->chunk);
 	r->stamp = f->time;
+	if (a->keep_ms > r->keep_ms) {
+		begin_change(f, r);
+		r->keep_ms = a->keep_ms;
+	}
 	if (has_room(f, r, a, pending))
 		return 0;
 	drop_deletions(f, r);

@@ -138,6 +138,8 @@ streamsave_put_reader(
 	mp_put_u64(b, r->stamp);
 	if (has_fences)
 		mp_put_u64(b, r->generation);
+	if (r->keep_ms != 0)
+		mp_put_u64(b, r->keep_ms);
 	if (r->members != NULL)
 		mp_put_bin(b, r->members, r->members_len);
 	else if (r->is_standalone)
@@ -566,6 +568,8 @@ streamsave_get_reader(struct stream_input *input, const struct fsm *f)
 	}
 	r->stamp = get_number(input);
 	r->generation = get_fence(input, f);
+	if (f->rules.level >= FSM_LEVEL_KEEP && mp_peek(&input->c) == MP_UINT)
+		r->keep_ms = get_number(input);
 	r->is_standalone =
 	    f->rules.level >= FSM_LEVEL_YEARS && mp_peek(&input->c) != MP_ARRAY;
 	if (mp_peek(&input->c) != MP_ARRAY &&

@@ -198,7 +198,8 @@ struct stream_position {
 struct stream_reader {
 	uint64_t stamp;	     /* time of its last commit or change of members */
 	uint64_t generation; /* see stream_reader_fence() */
-	uint8_t *members;    /* data of stream.members; NULL: no members */
+	uint64_t keep_ms; /* longest time that a commit has asked for, or 0 */
+	uint8_t *members; /* data of stream.members; NULL: no members */
 	uint32_t members_len;
 	bool is_standalone; /* it is known never to have had members */
 	struct stream_position **position; /* sorted by topic and partition */

@@ -613,6 +613,7 @@ read_status(struct kafka *k, struct streams *s, const struct client_reply *r)
 	struct mp_map m;
 
 	if (reply_map(r, &m) < 0 || mp_opt_u64(&m, "leader", &leader) < 0 ||
+	    mp_opt_u64(&m, "level", &s->level) < 0 ||
 	    mp_opt_u64(&m, "term", &s->term) < 0)
 		return;
 	s->has_replica = true;

@@ -117,6 +117,7 @@ struct streams {
 	uint64_t leader_ns; /* time of the last change of the leader */
 	uint64_t added_ns;  /* time when the group was first seen */
 	uint64_t term;	    /* Raft term */
+	uint64_t level;	    /* feature level; 0: unknown */
 	uint64_t member;    /* member ID of the leader in the group */
 	struct replica replica[REGISTRY_MEMBERS_MAX];
 	unsigned replicas;

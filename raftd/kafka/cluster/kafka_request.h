@@ -252,6 +252,7 @@ struct request {
 	/* OffsetCommit: the member that commits */
 	struct mp_span member, instance;
 	int32_t generation;
+	int64_t keep_ms; /* OffsetCommit: retention time, if it is positive */
 	struct transaction *transaction; /* NULL: no transactional ID */
 	/* Fetch, ListOffsets and OffsetFetch: wait for open transactions */
 	bool reads_committed;

@@ -3,6 +3,7 @@
  */
 #include "raftd/kafka/consumers/offset_commit.h"
 
+#include "raftctl/lib/wire/feature_level.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
@@ -152,6 +153,9 @@ commit_offsets(struct request *r, request_cb *cb)
 	unsigned *commits =
 	    &r->kafka->slots.commits[coordinator_slot(r->group)];
 	const struct mp_span reader = reader_of_group(r->group);
+	const bool has_keep =
+	    r->keep_ms > 0 &&
+	    coordinator_streams(r->kafka, r->group)->level >= FSM_LEVEL_KEEP;
 	size_t room = request_call_len_max(r->kafka) - COMMIT_HEAD_MAX;
 	uint32_t next, count;
 	struct mp_buf b;
@@ -169,9 +173,11 @@ commit_offsets(struct request *r, request_cb *cb)
 			if (r->part[i].is_due)
 				put_committed_offset(&b, &r->part[i]);
 		coordinator_put_fence(&b, r->kafka, r->group,
-		    r->transaction != NULL ? TRANSACTION_OPTIONS : 0);
+		    r->transaction != NULL ? TRANSACTION_OPTIONS : has_keep);
 		if (r->transaction != NULL)
 			transaction_put_options(&b, r->transaction);
+		else if (has_keep)
+			mp_put_kv_u64(&b, "keep_ms", (uint64_t)r->keep_ms);
 		if (r->state == NULL)
 			++*commits;
 		r->state = commits;
@@ -389,7 +395,7 @@ offset_commit_start(struct request *r)
 	if (r->version >= 7)
 		r->instance = field_text(r);
 	if (r->version >= 2 && r->version <= 4)
-		(void)kt_i64(&r->reader); /* retention time */
+		r->keep_ms = kt_i64(&r->reader);
 	if (request_read_parts(r, 4 + 8 + 2, read_offset_to_commit) &&
 	    field_end_request(r))
 		topic_ids_resolve(r, look_up_and_commit);

@@ -278,6 +278,18 @@ START_TEST(test_only_the_reader_of_a_topic_stays)
 }
 END_TEST
 
+START_TEST(test_commit_can_keep_positions_for_longer)
+{
+	set_level(FSM_LEVEL_KEEP);
+	MUST("stream.commit", "c keep_ms", 5, 2000000000);
+	MUST("stream.commit", "c keep_ms", 6, 1);
+	pass_time(2000000000 - 1);
+	ck_assert_uint_eq(f->readers, 1);
+	pass_time(HOUR_MS);
+	ck_assert_uint_eq(f->readers, 0);
+}
+END_TEST
+
 /* ---- the size limit ------------------------------------------------------ */
 
 START_TEST(test_append_can_refuse_to_exceed_the_size_limit)
@@ -323,6 +335,7 @@ main(void)
 	tcase_add_loop_test(
 	    tc, test_idle_producers_expire_from_level_15_on, 0, 2);
 	tcase_add_loop_test(tc, test_only_the_reader_of_a_topic_stays, 0, 2);
+	tcase_add_test(tc, test_commit_can_keep_positions_for_longer);
 	tcase_add_test(tc, test_append_can_refuse_to_exceed_the_size_limit);
 	suite_add_tcase(s, tc);
 	return run_suite(s);

@@ -378,8 +378,11 @@ commit_offset(struct replacer *r)
 	const int node = kafka_coordinator(c, COORDINATOR_GROUP, c->group);
 	int error;
 
-	kafka_begin(c, API_OFFSET_COMMIT, 0, false);
+	kafka_begin(c, API_OFFSET_COMMIT, 2, false);
 	kafka_put_text(c, c->group);
+	kt_put_i32(&c->out, -1); /* generation */
+	kafka_put_text(c, "");
+	kt_put_i64(&c->out, INT64_MAX); /* retention time */
 	kafka_put_partition(c, 0);
 	kt_put_i64(&c->out, ++r->commits);
 	kafka_put_text(c, "");
