@@ -83,6 +83,15 @@ job_key_read(struct mp_span key, struct job_name *name, enum job_part *part)
 	return false;
 }
 
+bool
+job_key_read_result(struct mp_span key, struct job_name *name)
+{
+	if (!skip_queue(&key, &name->queue) || !mp_span_skip(&key, "done/"))
+		return false;
+	name->id = key;
+	return job_key_is_name(key);
+}
+
 struct mp_span
 job_key_write(struct job_name name, enum job_part part, char key[JOB_KEY_MAX])
 {

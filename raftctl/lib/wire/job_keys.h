@@ -48,6 +48,8 @@ bool job_key_is_name(struct mp_span);
 bool job_key_read_topic(struct mp_span topic, struct mp_span *queue);
 /* Split the key of a job.  Return false for any other key. */
 bool job_key_read(struct mp_span key, struct job_name *, enum job_part *);
+/* Do the same for jobs/QUEUE/done/ID, the result that a worker has kept. */
+bool job_key_read_result(struct mp_span key, struct job_name *);
 /*
  * Write a key with a final NUL to `key`, and return it without the NUL.  An
  * empty ID yields the prefix of the part.

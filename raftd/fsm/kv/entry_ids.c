@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/wire/feature_level.h"
 #include "raftctl/lib/wire/job_keys.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/kv/store/range.h"
@@ -200,8 +201,10 @@ follow_entry(struct fsm *f, struct mp_span key)
 	struct job_name name;
 	enum job_part part;
 	struct mp_span topic;
-	const bool is_job =
-	    job_key_read(key, &name, &part) && name.id.len == KV_ENTRY_ID_LEN;
+	const bool is_job = (job_key_read(key, &name, &part) ||
+				(f->rules.level >= FSM_LEVEL_RESULTS &&
+				    job_key_read_result(key, &name))) &&
+			    name.id.len == KV_ENTRY_ID_LEN;
 
 	if (is_job)
 		key = job_key_write(name, JOB_PART_OPEN, text);

@@ -269,6 +269,17 @@ START_TEST(test_queue_has_one_lead)
 }
 END_TEST
 
+START_TEST(test_job_follows_kept_results_from_level_17_on)
+{
+	set_level(FSM_LEVEL_FLOOR);
+	put("jobs/old/done/" ID_500, "{}");
+	assert_append("jobs/old/open", 2);
+	set_level(FSM_LEVEL_RESULTS);
+	put("jobs/q/done/" ID_500, "{}");
+	assert_append("jobs/q/open", 501);
+}
+END_TEST
+
 /* A client cannot delete the leads that its keys leave behind. */
 START_TEST(test_keys_leave_a_limited_number_of_leads)
 {
@@ -351,6 +362,7 @@ main(void)
 	    test_reader_cannot_stop_the_appends,
 	    test_huge_id_stops_only_its_topic_until_it_is_deleted,
 	    test_queue_has_one_lead,
+	    test_job_follows_kept_results_from_level_17_on,
 	    test_keys_leave_a_limited_number_of_leads,
 	    test_entries_of_a_lower_level_give_a_lead,
 	    test_transaction_can_delete_the_lead_of_its_entry,
