@@ -125,7 +125,6 @@ put_own_settings(struct mp_buf *b, const struct stream_topic *t)
 
 /*
  * Return true if a topic has a record, but follows the limits of its group.
- * The settings of that record would replace these limits by "keep forever".
  */
 static bool
 follows_group(const struct load_job *j, const struct stream_topic *t)
@@ -157,8 +156,9 @@ show_target(struct load *l, struct load_job *j, struct topic_group *g)
 			settings_put_options(
 			    &b, &j->saved.layout.settings, 0, 0);
 		else
-			settings_put_options(&b, &j->live.layout.settings,
-			    j->live.rev, j->live.id);
+			settings_put_change(&b, &j->live.layout.settings,
+			    j->live.rev, j->live.id,
+			    p->source->topic->retention.has_ms);
 		if (!b.failed)
 			b.data[map_at]++; /* the size of a short map */
 	}

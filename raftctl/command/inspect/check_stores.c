@@ -224,16 +224,28 @@ count_group(const struct cli *cli, struct findings *f, unsigned group,
 	client_sync_close(own.sync);
 }
 
-/* The topics of a group that neither its size limit nor their own bounds. */
-struct unbounded {
+struct topic_count {
 	unsigned count;
 	char first[TOPIC_NAME_MAX + 1];
+};
+
+/* The topics on which the size limit of their group may act unexpectedly. */
+struct limit_survey {
+	struct topic_count unbounded; /* by that limit, and by their own */
+	struct topic_count unclassified;
 	struct mp_buf after; /* the last listed topic */
 };
 
+static void
+count_topic(struct topic_count *n, struct mp_span name)
+{
+	if (n->count++ == 0)
+		wire_copy_text(n->first, sizeof(n->first), name.p, name.len);
+}
+
 static enum wire_status
-find_unbounded(
-    struct topic_cluster *c, struct topic_page *page, struct unbounded *u)
+survey_page(
+    struct topic_cluster *c, struct topic_page *page, struct limit_survey *u)
 {
 	struct topic_listing t;
 
@@ -243,23 +255,41 @@ find_unbounded(
 		mp_buf_reset(&u->after);
 		mp_put_raw(&u->after, t.name.p, t.name.len);
 		if (t.retention_bytes == 0 && !t.is_hidden &&
-		    (t.is_kafka ||
-			(t.has_retention_ms && t.retention_ms == 0)) &&
-		    u->count++ == 0)
-			wire_copy_text(
-			    u->first, sizeof(u->first), t.name.p, t.name.len);
+		    (t.is_kafka || (t.has_retention_ms && t.retention_ms == 0)))
+			count_topic(&u->unbounded, t.name);
+		if (t.is_unclassified)
+			count_topic(&u->unclassified, t.name);
 	}
 	return u->after.failed ? topic_fail_memory(c) : WIRE_OK;
 }
 
+/* Name the unclassified topics, unless Kafka clients cannot see them. */
+static void
+name_unclassified(struct topic_cluster *c, const struct topic_group *g,
+    struct findings *f, const struct topic_count *n)
+{
+	struct topic_record r = {.rev = 0};
+
+	if (n->count > 0 &&
+	    topic_read_record(c, mp_span(n->first, strlen(n->first)), &r) ==
+		WIRE_OK &&
+	    r.rev != 0)
+		add_finding(f, "retention", true,
+		    "the size limit of group '%s' applies to %u topic%s that "
+		    "a Kafka client may have created, such as '%s'; to exempt "
+		    "one, set any of its settings with 'raftctl topic set'",
+		    g->name, n->count, n->count > 1 ? "s" : "", n->first);
+	topic_record_release(&r);
+}
+
 /*
- * Return true if a group has a size limit that ignores some of its records.
+ * Return true if a group has a size limit.
  * The query needs no leader, so that a group that is down costs no time.
  */
 static bool
-has_exempt_records(struct cli *in)
+has_size_limit(struct cli *in)
 {
-	uint64_t limit = 0, exempt = 0;
+	uint64_t limit = 0;
 	struct client_answer a;
 	struct mp_buf b;
 	struct mp_cur c;
@@ -268,29 +298,26 @@ has_exempt_records(struct cli *in)
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_str(&b, "");
-	mp_put_map(&b, 3);
-	mp_put_kv_u64(&b, "exact", 1);	/* list no topic */
-	mp_put_kv_u64(&b, "hidden", 1); /* also report sizes */
+	mp_put_map(&b, 2);
+	mp_put_kv_u64(&b, "exact", 1); /* list no topic */
 	mp_put_kv_str(&b, "read", "stale");
 	(void)cli_try_call(
 	    in, "stream.topics", &b, CLIENT_READ | CLIENT_ONCE, LIST_MS, &a);
 	c = mp_cur(a.result.data, a.result.len);
-	if (a.status == WIRE_OK && mp_read_mapping(&c, &m) == 0) {
+	if (a.status == WIRE_OK && mp_read_mapping(&c, &m) == 0)
 		(void)mp_opt_u64(&m, "retention_bytes", &limit);
-		(void)mp_opt_u64(&m, "exempt_bytes", &exempt);
-	}
 	mp_buf_release(&b);
 	mp_buf_release(&a.result);
 	client_sync_close(in->sync);
 	in->sync = nullptr;
-	return limit != 0 && exempt != 0;
+	return limit != 0;
 }
 
-/* Name a topic that can fill the disk although its group has a size limit. */
+/* Name the topics that escape a size limit, or that perhaps should. */
 static void
 check_size_limit(const struct cli *cli, struct findings *f, unsigned group)
 {
-	struct unbounded u = {.count = 0};
+	struct limit_survey u = {};
 	struct topic_page page = {.has_more = true};
 	struct topic_cluster c;
 	struct topic_group *g;
@@ -300,25 +327,27 @@ check_size_limit(const struct cli *cli, struct findings *f, unsigned group)
 
 	(void)snprintf(number, sizeof(number), "%u", group);
 	in = placement_select_group(cli, number);
-	if (!has_exempt_records(&in))
+	if (!has_size_limit(&in))
 		return;
 	st = open_topics(&in, (uint32_t)cli_request_ms(LIST_MS), &c, &g);
 	while (st == WIRE_OK && page.has_more) {
 		st = topic_list(&c, g, mp_span("", 0),
 		    mp_span(u.after.data, u.after.len), &page);
 		if (st == WIRE_OK)
-			st = find_unbounded(&c, &page, &u);
+			st = survey_page(&c, &page, &u);
 	}
-	if (u.count > 0)
+	if (u.unbounded.count > 0)
 		add_finding(f, "retention", true,
 		    "the size limit of group '%s' does not apply to %u topic%s "
 		    "without a size limit, such as '%s'; see 'raftctl topic "
 		    "set --keep-size'",
-		    g->name, u.count, u.count > 1 ? "s" : "", u.first);
+		    g->name, u.unbounded.count,
+		    u.unbounded.count > 1 ? "s" : "", u.unbounded.first);
 	else if (st != WIRE_OK && st != WIRE_DENIED)
 		add_finding(f, "retention", true,
 		    NOT_CHECKED "the size limit of group %u: %s", group,
 		    c.error.message);
+	name_unclassified(&c, g, f, &u.unclassified);
 	mp_buf_release(&u.after);
 	topic_cluster_close(&c);
 }

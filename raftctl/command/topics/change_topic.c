@@ -315,13 +315,19 @@ static enum wire_status
 send_settings(struct topic_cluster *c, struct topic_group *g,
     const struct found_topic *t, const struct topic_settings *s)
 {
-	enum wire_status st;
+	struct topic_listing now = {.parts = 0};
+	enum wire_status st = settings_omit_age(s)
+				  ? topic_describe(c, g, t->name, &now)
+				  : WIRE_OK;
 	struct mp_buf b;
 
+	if (st != WIRE_OK)
+		return st;
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, t->name.p, t->name.len);
-	settings_put_options(&b, s, t->record.rev, t->record.id);
+	settings_put_change(&b, s, t->record.rev, t->record.id,
+	    now.name.len == 0 || now.has_retention_ms);
 	st = topic_call(c, g, "stream.configure", &b, CLIENT_IDEMPOTENT, NULL);
 	/* The partitions do not exist yet, or have newer settings. */
 	return st == WIRE_ABSENT || st == WIRE_CONDITION ? WIRE_OK : st;

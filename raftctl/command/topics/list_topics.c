@@ -533,6 +533,10 @@ add_kafka_group(struct survey *v, const struct found_topic *t, uint32_t id)
 		st = topic_find_group(v->cluster, number, &g);
 	if (st == WIRE_OK && g != NULL)
 		st = topic_describe(v->cluster, g, t->name, &listing);
+	if (id == layout->group[0] && listing.name.len > 0 &&
+	    !listing.is_hidden && !listing.has_retention_ms &&
+	    settings_omit_age(&layout->settings))
+		set_limits(v, listing.retention_ms, listing.retention_bytes);
 	/* A partition is created when a client first uses it. */
 	for (uint32_t i = 0; i < layout->parts; i++)
 		if (partition_record_group(layout, i) == id)

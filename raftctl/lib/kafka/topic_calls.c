@@ -414,6 +414,7 @@ topic_next(
 	    mp_opt_u64(&m, "skipped", &t->skipped) < 0 ||
 	    mp_opt_bool(&m, "hidden", &t->is_hidden) < 0 ||
 	    mp_opt_bool(&m, "kafka", &t->is_kafka) < 0 ||
+	    mp_opt_bool(&m, "unclassified", &t->is_unclassified) < 0 ||
 	    mp_get(&m, "partitions", &t->part) < 0 ||
 	    mp_read_array(&t->part, &t->parts) < 0)
 		return topic_fail_response(c);

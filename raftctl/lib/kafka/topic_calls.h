@@ -63,7 +63,9 @@ struct topic_listing {
 	uint64_t restore; /* see raftd/fsm/stream/streamrestore.h */
 	uint64_t skipped; /* offsets in the gaps between records */
 	bool is_hidden;
-	bool is_kafka;	/* the group knows that a Kafka client has created it */
+	bool is_kafka; /* the group knows that a Kafka client has created it */
+	/* It has its own age limit, and the group cannot tell its origin. */
+	bool is_unclassified;
 	uint32_t parts; /* that topic_next_part() has not read yet */
 	struct mp_cur part;
 };

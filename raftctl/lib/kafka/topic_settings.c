@@ -340,6 +340,28 @@ settings_factor(const struct topic_settings *s)
 }
 
 bool
+settings_show_kafka(const struct partition_record *r)
+{
+	return r->groups > 1 || r->settings.follows_all ||
+	       settings_factor(&r->settings) != 0;
+}
+
+static bool
+may_omit_age(const struct topic_settings *s)
+{
+	return s->retention_ms == 0 && !s->follows_all &&
+	       settings_factor(s) == 0 &&
+	       find_given(s, "retention.ms").p == NULL;
+}
+
+bool
+settings_omit_age(const struct topic_settings *s)
+{
+	return may_omit_age(s) && s->cleanup != CLEANUP_COMPACT &&
+	       !has_empty_policy(s);
+}
+
+bool
 settings_equal(const struct topic_settings *a, const struct topic_settings *b)
 {
 	return a->retention_ms == b->retention_ms &&
@@ -354,15 +376,25 @@ void
 settings_put_options(struct mp_buf *b, const struct topic_settings *s,
     uint64_t version, uint64_t id)
 {
+	settings_put_change(b, s, version, id, true);
+}
+
+void
+settings_put_change(struct mp_buf *b, const struct topic_settings *s,
+    uint64_t version, uint64_t id, bool has_age)
+{
 	const uint64_t lag_max_ms = given_limit(s, "max.compaction.lag.ms");
 	const bool has_lag_max = version != 0 && lag_max_ms < INT64_MAX &&
 				 s->cleanup != CLEANUP_DELETE;
 	const bool deletes = s->cleanup != CLEANUP_COMPACT;
 
-	mp_put_map(b, (version != 0 ? 6u : 2u) + (id != 0) + has_lag_max);
+	has_age |= !settings_omit_age(s);
+	mp_put_map(
+	    b, (version != 0 ? 5u : 1u) + has_age + (id != 0) + has_lag_max);
 	if (id != 0)
 		mp_put_kv_u64(b, "topic_id", id);
-	mp_put_kv_u64(b, "retention_ms", deletes ? s->retention_ms : 0);
+	if (has_age)
+		mp_put_kv_u64(b, "retention_ms", deletes ? s->retention_ms : 0);
 	mp_put_kv_u64(b, "retention_bytes", deletes ? s->retention_bytes : 0);
 	if (version == 0)
 		return;
@@ -399,13 +431,20 @@ void
 settings_begin_stream(
     struct settings_draft *d, uint64_t retention_ms, uint64_t retention_bytes)
 {
-	char number[NUMBER_MAX];
-
 	settings_begin(d, NULL);
 	d->settings.retention_bytes = retention_bytes;
+	settings_set_age(d, retention_ms);
+}
+
+void
+settings_set_age(struct settings_draft *d, uint64_t retention_ms)
+{
+	const struct topic_settings usual = TOPIC_SETTINGS_DEFAULT;
+	char number[NUMBER_MAX];
+
 	(void)snprintf(number, sizeof(number), "%" PRIu64, retention_ms);
 	/* Without a text, seven days would not count as a chosen value. */
-	if (retention_ms == d->settings.retention_ms)
+	if (retention_ms == usual.retention_ms)
 		(void)replace_given(d, "retention.ms", number);
 	d->settings.retention_ms = retention_ms;
 }
@@ -443,6 +482,19 @@ set_value(struct settings_cluster c, struct settings_draft *d,
 		     strcmp(value, number) != 0 || strcmp(value, k->usual) == 0;
 	return replace_given(d, k->name, needs_text ? value : NULL) ? NULL
 								    : too_long;
+}
+
+/* Set a value at a client's request. */
+static const char *
+choose_value(struct settings_cluster c, struct settings_draft *d,
+    const struct known_setting *k, const char *value)
+{
+	const char *why = set_value(c, d, k, value);
+
+	if (why != NULL || !is_named(k, "retention.ms") ||
+	    !may_omit_age(&d->settings))
+		return why;
+	return replace_given(d, k->name, value) ? NULL : too_long;
 }
 
 static const char *
@@ -525,7 +577,7 @@ settings_apply(struct settings_cluster c, struct settings_draft *d,
 	if (!known_setting_read(k, value, text, sizeof(text)))
 		return k->refusal;
 	return operation == SETTING_SET
-		   ? set_value(c, d, k, text)
+		   ? choose_value(c, d, k, text)
 		   : change_list(c, d, k, text, operation == SETTING_ADD);
 }
 

@@ -28,6 +28,10 @@
  * A record that was last changed before version 1.16 lacks follows_all and
  * these two fields.
  *
+ * A stream of raftctl without an age limit of its own has the number for "no
+ * limit", and no text.  Only its group can tell it from a permanent topic.  If
+ * a client sets retention.ms=-1 in such a record, that value gets a text.
+ *
  * An empty cleanup.policy keeps all records.  Its numbers are those of "delete"
  * without limits.  The limits that were set are then only in `given`.
  */
@@ -64,6 +68,8 @@ void settings_begin_new(struct settings_draft *, unsigned factor);
 /* Begin with the limits of a stream of raftctl, which follows no default. */
 void settings_begin_stream(
     struct settings_draft *, uint64_t retention_ms, uint64_t retention_bytes);
+/* Set the age limit of a stream whose retention.ms has no text. */
+void settings_set_age(struct settings_draft *, uint64_t retention_ms);
 /* Change the replication factor.  Return NULL, or the reason for a refusal. */
 const char *settings_set_factor(struct settings_draft *, unsigned factor);
 /*
@@ -100,6 +106,13 @@ void settings_stop_following(struct settings_draft *);
  * A restored or older Kafka topic with its own retention can look the same.
  */
 bool settings_may_be_stream(const struct partition_record *);
+/* Return true if no stream of raftctl can have this record by itself. */
+bool settings_show_kafka(const struct partition_record *);
+/*
+ * Return true if the age limit of the stream group applies, provided that the
+ * group stores no age limit for the topic.
+ */
+bool settings_omit_age(const struct topic_settings *);
 bool settings_equal(
     const struct topic_settings *, const struct topic_settings *);
 
@@ -134,5 +147,11 @@ unsigned settings_factor(const struct topic_settings *);
  */
 void settings_put_options(struct mp_buf *, const struct topic_settings *,
     uint64_t version, uint64_t id);
+/*
+ * Do the same for a topic that exists.  If its group stores no age limit for
+ * it, and the settings name none, write none.
+ */
+void settings_put_change(struct mp_buf *, const struct topic_settings *,
+    uint64_t version, uint64_t id, bool has_age);
 
 #endif

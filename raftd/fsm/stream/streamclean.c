@@ -438,9 +438,8 @@ configure(struct fsm *f, const struct stream_args *a, struct wire_error *err)
 	for (uint32_t i = 0; i < t->parts; i++)
 		bytes += stream_bytes(t->part[i]);
 	stream_count_bytes(f, t, -bytes);
-	t->is_adopted |= f->rules.level >= FSM_LEVEL_EXEMPT &&
-			 a->version != 0 && t->policy.version == 0 &&
-			 !t->is_hidden && !t->retention.has_ms;
+	t->is_adopted |= f->rules.level >= FSM_LEVEL_EXEMPT && !t->is_hidden &&
+			 !t->retention.has_ms;
 	stream_set_settings(t, a);
 	t->is_hidden = false; /* see streamrestore_check() */
 	stream_count_bytes(f, t, bytes);

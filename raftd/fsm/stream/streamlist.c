@@ -104,13 +104,17 @@ put_topic(const struct fsm *f, struct mp_buf *b, const struct stream_topic *t,
 {
 	const uint64_t skipped = count_skipped(f, t);
 	const bool is_kafka = stream_is_kafka_topic(f, t);
+	const bool is_unclassified = stream_is_unclassified(t);
 
-	mp_put_map(b, (t->restore != 0 ? 6u : 4u) + (skipped != 0) + is_kafka);
+	mp_put_map(b, (t->restore != 0 ? 6u : 4u) + (skipped != 0) + is_kafka +
+			  is_unclassified);
 	mp_put_kv_bin(b, "topic", t->name, t->len);
 	if (skipped != 0)
 		mp_put_kv_u64(b, "skipped", skipped);
 	if (is_kafka)
 		mp_put_kv_bool(b, "kafka", true);
+	if (is_unclassified)
+		mp_put_kv_bool(b, "unclassified", true);
 	if (t->restore != 0) {
 		mp_put_kv_u64(b, "restore", t->restore);
 		mp_put_kv_bool(b, "hidden", t->is_hidden);
@@ -133,7 +137,8 @@ count_topic_objects(
 {
 	size_t objects = TOPIC_OBJECTS + (t->restore != 0 ? 4 : 0) +
 			 (count_skipped(f, t) != 0 ? 2 : 0) +
-			 (stream_is_kafka_topic(f, t) ? 2 : 0);
+			 (stream_is_kafka_topic(f, t) ? 2 : 0) +
+			 (stream_is_unclassified(t) ? 2 : 0);
 
 	if (is_brief)
 		return objects + (size_t)t->parts * BRIEF_PART_OBJECTS;

@@ -509,8 +509,7 @@ get_topic(struct stream_input *input, struct fsm *f)
 			t->policy.lag_max_ms = get_number(input);
 		if (f->rules.level >= FSM_LEVEL_EXEMPT)
 			t->is_adopted = get_number(input) != 0;
-		if (t->policy.cleanup > STREAM_CLEANUP_BOTH ||
-		    (t->is_adopted && t->policy.version == 0))
+		if (t->policy.cleanup > STREAM_CLEANUP_BOTH)
 			(void)set_input_error(input, -EBADMSG);
 	}
 	if (mp_peek(&input->c) != MP_ARRAY) {

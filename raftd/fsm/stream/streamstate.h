@@ -177,7 +177,7 @@ struct stream_topic {
 	struct stream_policy policy;
 	uint64_t restore; /* see streamrestore.h; 0: not restored */
 	bool is_hidden;	  /* the restore is not complete */
-	/* It had no settings before it got its first version from Kafka. */
+	/* It was configured while it had no age limit, so it is a stream. */
 	bool is_adopted;
 	struct stream_part **part;
 	uint32_t parts;
@@ -350,7 +350,15 @@ static inline bool
 stream_is_kafka_topic(const struct fsm *f, const struct stream_topic *t)
 {
 	return f->rules.level >= FSM_LEVEL_EXEMPT && t->policy.version != 0 &&
-	       !t->is_adopted;
+	       t->retention.has_ms && !t->is_adopted;
+}
+
+/* Return true if the topic can be a stream as well as a topic of Kafka. */
+static inline bool
+stream_is_unclassified(const struct stream_topic *t)
+{
+	return t->policy.version == 0 && t->retention.has_ms &&
+	       t->retention.ms != 0 && !t->is_adopted && !t->is_hidden;
 }
 
 /*
@@ -411,8 +419,8 @@ static inline bool
 stream_has_policy(const struct stream_topic *t)
 {
 	return (t->policy.version | t->policy.cleanup | t->policy.lag_ms |
-		   t->policy.lag_max_ms | t->policy.tombstone_ms |
-		   t->restore) != 0;
+		   t->policy.lag_max_ms | t->policy.tombstone_ms | t->restore |
+		   t->is_adopted) != 0;
 }
 
 /* Return the age at which the records of a topic must be compacted, or 0. */

@@ -214,6 +214,9 @@ struct part {
 	    struct request *, struct part *, const struct client_reply *);
 	unsigned cleared;
 	uint64_t rev;
+	/* See topics_query_age().  group_ms is 0 without a limit. */
+	bool follows_group;
+	uint64_t group_ms;
 	bool is_no_topic;  /* `topic` names a resource that is not a topic */
 	bool skips_lookup; /* partitions_look_up() ignores this part */
 	/* For produce.c.  is_forwarded: this server is not the leader, so it

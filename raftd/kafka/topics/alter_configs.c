@@ -25,6 +25,8 @@ alter_topic(struct request *r, struct part *p, const struct topic *t,
 
 	if (is_incremental)
 		settings_begin(&d, &t->layout.settings);
+	else if (p->follows_group)
+		settings_begin_stream(&d, 0, 0);
 	else
 		settings_begin_new(&d, settings_factor(&t->layout.settings));
 	why = configs_read_changes(r, is_incremental, settings_apply, c, &d);
@@ -32,10 +34,8 @@ alter_topic(struct request *r, struct part *p, const struct topic *t,
 		why = settings_finish_existing(c, &d, &t->layout.settings);
 	if (why != NULL)
 		topics_set_error(p, KAFKA_INVALID_CONFIG, why);
-	/* The record of a stream does not show the limits of its group. */
 	else if (!r->validates_only &&
-		 (!settings_equal(&d.settings, &t->layout.settings) ||
-		     settings_may_be_stream(&t->layout)))
+		 !settings_equal(&d.settings, &t->layout.settings))
 		topics_change(r, p, t, &d.settings);
 }
 
@@ -142,6 +142,19 @@ replace_settings(struct request *r)
 	alter_resources(r, false);
 }
 
+/* The age limit of a group is no setting that a replacement could reset. */
+static void
+query_and_replace(struct request *r)
+{
+	const struct topic *t;
+
+	r->next = replace_settings;
+	for (struct part *p = r->part; p < r->part + r->parts; p++)
+		if (p->error == KAFKA_NONE && !p->is_no_topic &&
+		    (t = topics_get(r, p)) != NULL)
+			topics_query_age(r, p, t);
+}
+
 static void
 update_settings(struct request *r)
 {
@@ -182,7 +195,7 @@ start_alter(struct request *r, bool is_incremental)
 		return;
 	defaults_refresh(r);
 	topics_look_up(r, PARTITIONS_LEADER,
-	    is_incremental ? update_settings : replace_settings);
+	    is_incremental ? update_settings : query_and_replace);
 }
 
 static void

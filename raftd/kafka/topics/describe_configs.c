@@ -64,6 +64,7 @@ load_settings(struct request *r)
 		mp_put_raw(&p->records, t->record.data, t->record.len);
 		if (p->records.failed)
 			p->error = KAFKA_UNKNOWN_SERVER_ERROR;
+		topics_query_age(r, p, t);
 	}
 }
 
@@ -162,12 +163,18 @@ static void
 put_topic_settings(struct request *r, const struct part *p)
 {
 	struct partition_record layout;
+	struct settings_draft d;
 
 	if (partition_record_read(
 		mp_span(p->records.data, p->records.len), &layout) < 0) {
 		r->out.failed = true;
 		return;
 	}
+	settings_begin(&d, &layout.settings);
+	/* Report it as the topic's own value, which MirrorMaker copies. */
+	if (p->follows_group)
+		settings_set_age(&d, p->group_ms);
+	layout.settings = d.settings;
 	configs_list(r->kafka, &layout, put_setting_cb, r);
 	partition_record_release(&layout);
 }

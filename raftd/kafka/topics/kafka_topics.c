@@ -55,6 +55,16 @@ topics_find(
 	       kt_equal(found, name);
 }
 
+bool
+topics_lacks_age(const struct client_reply *reply, struct mp_span name)
+{
+	uint64_t ms = UINT64_MAX;
+	struct mp_map topic;
+
+	return topics_find(reply, name, &topic) &&
+	       mp_opt_u64(&topic, "retention_ms", &ms) == 0 && ms == UINT64_MAX;
+}
+
 /* ---- looking up topics --------------------------------------------------- */
 
 void
@@ -80,6 +90,36 @@ topics_look_up(struct request *r, enum partitions_lookup lookup,
 }
 
 /* ---- settings ------------------------------------------------------------ */
+
+static void
+on_age(struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct mp_map m;
+
+	(void)r;
+	p->follows_group = topics_lacks_age(reply, p->topic) &&
+			   reply_map(reply, &m) == 0 &&
+			   mp_opt_u64(&m, "retention_ms", &p->group_ms) == 0;
+}
+
+void
+topics_query_age(struct request *r, struct part *p, const struct topic *t)
+{
+	const struct streams *s;
+	struct mp_buf b;
+
+	if (t->layout.groups == 0 || !settings_omit_age(&t->layout.settings))
+		return;
+	s = cluster_streams(r->kafka, t->layout.group[0]);
+	if (s == NULL)
+		return;
+	topics_begin_query(&b, p->topic, 1 + (s->leader == -1));
+	mp_put_kv_u64(&b, "limit", 1);
+	if (s->leader == -1)
+		mp_put_kv_str(&b, "read", "stale");
+	request_call_internal(
+	    r, p, s->group, "stream.topics", &b, CLIENT_READ, on_age);
+}
 
 /* Return the number of replicas in the smallest stream group of a topic. */
 static unsigned

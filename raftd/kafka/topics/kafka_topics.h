@@ -35,6 +35,14 @@ bool topics_read(
 bool topics_find(
     const struct client_reply *, struct mp_span name, struct mp_map *topic);
 
+/* Return true if a stream.topics reply lists the topic without an age limit. */
+bool topics_lacks_age(const struct client_reply *, struct mp_span name);
+/*
+ * If the topic can be a stream with the age limit of its group, ask that group.
+ * Its reply sets follows_group and group_ms, or an error, in the part.
+ */
+void topics_query_age(struct request *, struct part *, const struct topic *);
+
 /*
  * Look up the topics of a request that names no partitions, with
  * partitions_look_up().  Refuse empty names.

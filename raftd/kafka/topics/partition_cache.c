@@ -158,6 +158,15 @@ get_adoption_bit(const struct adoption *a)
 	return UINT64_C(1) << (a->at - 1) % 64;
 }
 
+static bool
+has_group(const struct topic *t, uint32_t group)
+{
+	for (unsigned i = 0; i < t->layout.groups; i++)
+		if (t->layout.group[i] == group)
+			return true;
+	return false;
+}
+
 /*
  * Return true if a record, which may be outdated, hides the topic of that name
  * in the group that is searched, and if no warning has said so.
@@ -165,10 +174,8 @@ get_adoption_bit(const struct adoption *a)
 static bool
 hides_topic(const struct adoption *a, const struct topic *t)
 {
-	for (unsigned i = 0; i < t->layout.groups; i++)
-		if (t->layout.group[i] == a->group)
-			return false;
-	return (t->warned_groups & get_adoption_bit(a)) == 0;
+	return !has_group(t, a->group) &&
+	       (t->warned_groups & get_adoption_bit(a)) == 0;
 }
 
 static void
@@ -237,21 +244,62 @@ on_adopted(struct kafka *k, struct own_call *call, const struct client_reply *r)
 	query_adoption_page(k);
 }
 
+static void
+read_unclassified(struct adoption *a, const struct mp_map *topic)
+{
+	bool is_unclassified = false;
+
+	a->listed_ms = a->listed_bytes = 0;
+	(void)mp_opt_bool(topic, "unclassified", &is_unclassified);
+	if (!is_unclassified)
+		return;
+	(void)mp_opt_u64(topic, "retention_ms", &a->listed_ms);
+	(void)mp_opt_u64(topic, "retention_bytes", &a->listed_bytes);
+}
+
+/*
+ * Return true if only the record shows that this is a Kafka topic.  Its version
+ * tells the group, whose size limit then spares the topic.  Other limits in the
+ * record could delete records.
+ */
+static bool
+needs_version(const struct adoption *a, const struct topic *t)
+{
+	const struct topic_settings *s = &t->layout.settings;
+
+	return a->listed_ms != 0 && a->listed_ms == s->retention_ms &&
+	       a->listed_bytes == s->retention_bytes &&
+	       s->cleanup != CLEANUP_COMPACT && has_group(t, a->group) &&
+	       settings_show_kafka(&t->layout);
+}
+
+/* Write a transaction if the defaults or the groups of a topic need one. */
+static bool
+put_update(struct mp_buf *b, const struct kafka *k, struct topic *t)
+{
+	if (defaults_put_update(b, k, t))
+		return true;
+	t->defaults_rev = k->defaults.rev;
+	if (!needs_version(&k->cache.adoption, t))
+		return false;
+	own_keys_begin(b, 0);
+	settings_put_notes(
+	    b, mp_span(t->name.data, t->name.len), &t->layout, 0);
+	return true;
+}
+
 /* Update a topic whose record was just read.  Then continue the search. */
 static void
-follow_defaults(struct kafka *k, struct mp_span topic)
+update_topic(struct kafka *k, struct mp_span topic)
 {
 	struct topic *t = partitions_find(k, topic);
 	struct mp_buf b;
 
-	if (t != NULL && defaults_put_update(&b, k, t)) {
+	if (t != NULL && put_update(&b, k, t))
 		(void)own_call_run(
 		    &k->cache.adoption.call, k, 1, "txn", &b, 0, on_adopted);
-		return;
-	}
-	if (t != NULL)
-		t->defaults_rev = k->defaults.rev;
-	query_adoption_page(k);
+	else
+		query_adoption_page(k);
 }
 
 static void
@@ -273,7 +321,7 @@ on_adoption_record(
 		(void)partitions_add(
 		    k, topic, record, rev, own_keys_created(r));
 		warn_of_hidden_topic(k, topic);
-		follow_defaults(k, topic);
+		update_topic(k, topic);
 		break;
 	default:
 		break; /* try again in the next pass */
@@ -282,8 +330,8 @@ on_adoption_record(
 
 /*
  * Process a page of a stream group's topics.  Find the first topic that is not
- * in the cache, seems hidden, or may lack the current defaults.  Request its
- * record.  The reply callback continues with the remaining topics.
+ * in the cache, seems hidden, or may lack a version or the current defaults.
+ * Request its record.  The reply callback continues with the remaining topics.
  */
 static void
 on_adoption_page(
@@ -310,7 +358,8 @@ on_adoption_page(
 		mp_put_raw(&a->after, name.p, name.len);
 		mp_buf_reset(&a->record);
 		t = partitions_find(k, name);
-		if ((t != NULL && !hides_topic(a, t) &&
+		read_unclassified(a, &topic);
+		if ((t != NULL && !hides_topic(a, t) && !needs_version(a, t) &&
 			t->defaults_rev == k->defaults.rev) ||
 		    !partitions_put_record(&topic, a->group, &a->record))
 			continue;

@@ -83,6 +83,8 @@ struct partition_cache {
 		uint32_t group;	   /* group that is searched */
 		uint64_t removals; /* cluster.removals before the search */
 		struct mp_buf after, record;
+		/* The limits of the topic `after`, if it is unclassified. */
+		uint64_t listed_ms, listed_bytes;
 		struct own_call call;
 	} adoption;
 };

@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/kafka/topic_settings.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/topics/kafka_topics.h"
 
 #define REFUSED_NS 1000000000ull /* several polls */
 
@@ -89,6 +89,32 @@ on_configured(
 }
 
 static void
+send_settings(struct kafka *k, bool has_age)
+{
+	struct settings_note *n = &k->settings_note;
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, n->topic, n->len);
+	settings_put_change(&b, &n->draft.settings, n->version, n->id, has_age);
+	(void)own_call_run(
+	    &n->call, k, n->group, "stream.configure", &b, 0, on_configured);
+}
+
+static void
+on_stored_age(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	const struct settings_note *n = &k->settings_note;
+
+	(void)call;
+	if (r->status == WIRE_OK)
+		send_settings(
+		    k, !topics_lacks_age(r, mp_span(n->topic, n->len)));
+}
+
+static void
 on_settings_record(
     struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
@@ -96,20 +122,23 @@ on_settings_record(
 	struct partition_record layout;
 	struct mp_span record;
 	struct mp_buf b;
-	uint64_t rev;
-	int found = own_keys_read(r, &record, &rev);
+	int found = own_keys_read(r, &record, &n->version);
 
 	if (found == 0)
 		delete_settings_note(k);
 	if (found <= 0 || partition_record_read(record, &layout) < 0)
 		return;
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_bin(&b, n->topic, n->len);
-	settings_put_options(&b, &layout.settings, rev, own_keys_created(r));
+	settings_begin(&n->draft, &layout.settings);
 	partition_record_release(&layout);
+	n->id = own_keys_created(r);
+	if (!settings_omit_age(&n->draft.settings)) {
+		send_settings(k, true);
+		return;
+	}
+	topics_begin_query(&b, mp_span(n->topic, n->len), 1);
+	mp_put_kv_u64(&b, "limit", 1);
 	(void)own_call_run(
-	    call, k, n->group, "stream.configure", &b, 0, on_configured);
+	    call, k, n->group, "stream.topics", &b, CLIENT_READ, on_stored_age);
 }
 
 static bool

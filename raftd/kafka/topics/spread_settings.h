@@ -14,7 +14,7 @@
 #ifndef RAFTD_KAFKA_TOPICS_SPREAD_SETTINGS_H
 #define RAFTD_KAFKA_TOPICS_SPREAD_SETTINGS_H
 
-#include "raftctl/lib/wire/partition_record.h"
+#include "raftctl/lib/kafka/topic_settings.h"
 #include "raftd/kafka/cluster/own_calls.h"
 #include "raftd/kafka/cluster/own_keys.h"
 
@@ -25,6 +25,9 @@ struct settings_note {
 	uint64_t rev;
 	uint8_t topic[255];
 	size_t len;
+	/* from the topic's record */
+	struct settings_draft draft;
+	uint64_t version, id;
 	/* For a while after a refusal, only the notes after this one count. */
 	struct own_key refused;
 	uint64_t refused_until_ns;

@@ -50,7 +50,7 @@ defaults_refresh(struct request *r)
 
 /*
  * Return true if a change of the defaults does not concern the group of a
- * stream.  The settings would replace the group's limits by "keep forever".
+ * stream.  With a version, the group could mistake it for a Kafka topic.
  */
 static bool
 leaves_stream_alone(const struct topic *t, const struct topic_settings *s)

@@ -109,6 +109,18 @@ START_TEST(test_adopted_stream_is_exempt_only_while_it_is_permanent)
 }
 END_TEST
 
+START_TEST(test_settings_do_not_exempt_a_stream)
+{
+	MUST("stream.create", "p topic_id", 0);
+	append(3);
+	write_other_topic();
+	MUST("stream.configure", _i == 0 ? "version" : "retention_ms", WEEK_MS);
+	MUST("stream.configure", "version retention_ms", WEEK_MS + 1, WEEK_MS);
+	limit_size(1);
+	ck_assert_uint_eq(start_of("t"), 3);
+}
+END_TEST
+
 START_TEST(test_rise_of_the_level_protects_existing_topics)
 {
 	set_level(FSM_LEVEL_FLOOR_STREAMS);
@@ -136,6 +148,7 @@ main(void)
 	tcase_add_test(t, test_exempt_records_displace_no_others);
 	tcase_add_test(
 	    t, test_adopted_stream_is_exempt_only_while_it_is_permanent);
+	tcase_add_loop_test(t, test_settings_do_not_exempt_a_stream, 0, 2);
 	tcase_add_loop_test(
 	    t, test_rise_of_the_level_protects_existing_topics, 0, 2);
 	suite_add_tcase(s, t);
