@@ -166,7 +166,7 @@ run_step(struct stream_restore *s, int status, replica_step *step)
 	return status;
 }
 
-/* Write the entries that make all partitions skip the offsets of lost records. */
+/* Write the entries that make partitions skip the offsets of lost records. */
 static int
 write_gap(struct stream_restore *s)
 {

@@ -13,8 +13,8 @@
 /*
  * Read the log of a stream group from the backup, and write it to the members
  * for which has[i] is true.  The caller has put the new cluster ID and members
- * into the backup's `meta`.  With `is_separate`, other runs write other members,
- * and must get the same state.  Return an exit status.
+ * into the backup's `meta`.  With `is_separate`, other runs write the other
+ * members, and must get the same state.  Return an exit status.
  */
 int restore_stream(struct new_directories *, struct stream_backup *,
     const struct registry_group *, const bool *has, bool is_separate);
