@@ -1,7 +1,7 @@
 /*
  * readers.c - let retention overtake `raftctl tail`, and check rule 15.
  *
- * No restore happens during the step, so each offset of the topic is a record.
+ * No restore happens during the step, so the topic has no gap between records.
  * A reader may skip an offset only after `--on-compacted resync` has named it.
  * A run that fails may not have stored its position, so the next one can print
  * or name the same offsets again.
@@ -237,8 +237,13 @@ create_topic(struct admin *a)
 		mp_put_u64(&b, n);
 	is_ready = items_call(a->task, STREAM_GROUP, "stream.create", 0, &b,
 		       nullptr) == WIRE_OK;
-	for (unsigned n = 0; n < step.partitions && is_ready; n++)
+	for (unsigned n = 0; n < step.partitions && is_ready; n++) {
+		struct read_partition *p = &step.partition[n];
+
 		is_ready = append_record(a->task, n);
+		/* An earlier restore leaves a gap, a multiple of 1000. */
+		p->next = p->acked - p->acked % 1000;
+	}
 	return is_ready;
 }
 
