@@ -681,8 +681,10 @@ plan_end(const struct load *l, struct load_part *p, uint64_t now_ms)
 		p->end += stream_gap(f, p->source);
 	if (!snaptool.reuse_offsets) {
 		/* Each partition of a recovered group may skip this many. */
-		if (f != NULL)
+		if (f != NULL) {
 			p->end = get_saved_end(p) + f->recovery.offsets;
+			now_ms = streamgaps_time(f, f->applied, now_ms);
+		}
 		p->end += fsm_issued_max(saved_ms, now_ms);
 	}
 	/* Keep the gap of an interrupted run, unless it lacks a whole gap. */

@@ -300,8 +300,10 @@ add_rules(
 int
 stream_backup_skip_offsets(struct stream_backup *b, uint64_t start_ms)
 {
+	const uint64_t ms = streamgaps_time(b->fsm, b->meta.index, start_ms);
+
 	return add_rules(b, (struct fsm_rules){.level = FSM_LEVEL_CLOCK},
-	    (struct fsm_start){.ms = start_ms, .recovered = true});
+	    (struct fsm_start){.ms = ms, .recovered = true});
 }
 
 int

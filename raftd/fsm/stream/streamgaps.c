@@ -121,6 +121,16 @@ streamgaps_store_all(struct fsm *f)
 	return 0;
 }
 
+uint64_t
+streamgaps_time(const struct fsm *f, uint64_t index, uint64_t wall_ms)
+{
+	const uint64_t saved_ms = stream_wall_time(f, index, f->time);
+
+	return saved_ms < f->time && saved_ms < wall_ms
+		   ? f->time + (wall_ms - saved_ms)
+		   : wall_ms;
+}
+
 bool
 streamgaps_is_unstarted(const struct fsm *f)
 {
@@ -131,8 +141,8 @@ streamgaps_is_unstarted(const struct fsm *f)
 void
 streamgaps_start(struct fsm *f, uint64_t start_ms)
 {
-	const uint64_t more =
-	    fsm_issued_max(f->time, start_ms) - OFFSET_GAP_MIN;
+	const uint64_t now = streamgaps_time(f, f->applied - 1, start_ms);
+	const uint64_t more = fsm_issued_max(f->time, now) - OFFSET_GAP_MIN;
 
 	f->recovery.offsets += more;
 	f->rev += more;

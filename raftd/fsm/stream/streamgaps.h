@@ -34,6 +34,12 @@ int streamgaps_add(
 /* Store the derived gaps when the level has risen.  Return 0 or -ENOMEM. */
 int streamgaps_store_all(struct fsm *);
 
+/*
+ * Return the time for fsm_issued_max() that corresponds to a wall-clock time.
+ * If a clock was set back before the entry `index`, the replicated time is
+ * ahead, and would hide the age of a backup.
+ */
+uint64_t streamgaps_time(const struct fsm *, uint64_t index, uint64_t wall_ms);
 bool streamgaps_is_unstarted(const struct fsm *);
 /* Widen the gap of an unstarted state, as if it was restored at start_ms. */
 void streamgaps_start(struct fsm *, uint64_t start_ms);

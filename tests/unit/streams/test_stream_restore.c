@@ -239,12 +239,16 @@ END_TEST
 
 START_TEST(test_first_leader_widens_the_gap_once)
 {
-	apply_rules(FSM_LEVEL_GAPS, 0, stamp, false);
+	/* In the second run, the clock was set back before the backup. */
+	const uint64_t saved_ms = stamp - (uint64_t)_i * 60000;
+
+	apply_rules(FSM_LEVEL_GAPS, 0, saved_ms, false);
 	apply_rules(FSM_LEVEL_CLOCK, 0, 0, true);
-	apply_rules(FSM_LEVEL_GAPS, STREAM_UNSTARTED_VALUE_MAX, 0, false);
+	apply_rules(
+	    FSM_LEVEL_GAPS, STREAM_UNSTARTED_VALUE_MAX, saved_ms, false);
 	ck_assert(stream_ops.rules(replica).unstarted);
 	for (uint64_t ms = 7; ms < 9; ms++) {
-		apply_rules(FSM_LEVEL_GAPS, 0, stamp + ms, false);
+		apply_rules(FSM_LEVEL_GAPS, 0, saved_ms + ms, false);
 		ck_assert(!stream_ops.rules(f).unstarted);
 		ck_assert_uint_eq(stream_gap(f, part()), OFFSET_GAP_MIN + 7000);
 	}
@@ -304,7 +308,7 @@ main(void)
 	tcase_add_test(t, test_count_omits_any_number_of_gaps);
 	tcase_add_test(t, test_gaps_of_a_lower_level_are_found_and_stored);
 	tcase_add_test(t, test_reader_before_the_start_passes_only_a_gap);
-	tcase_add_test(t, test_first_leader_widens_the_gap_once);
+	tcase_add_loop_test(t, test_first_leader_widens_the_gap_once, 0, 2);
 	tcase_add_test(t, test_counting_back_skips_gaps);
 	suite_add_tcase(s, t);
 	return run_suite(s);
