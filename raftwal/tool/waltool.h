@@ -40,23 +40,23 @@ struct tool {
 	char prefix[24];
 	struct disk disk, disk2; /* with the archive of a stream group */
 	struct disk files;	 /* `disk` without that archive */
-	bool is_stream;		 /* `disk` is the directory of a stream group */
 	enum output_format output;
-	bool chose_output; /* `output` was set by -o or -j */
-	bool json_errors;
+	enum show_encoding encoding;
 	struct record_table *table; /* NULL: records are printed one by one */
 	struct record_clock clock;
-	enum show_encoding encoding;
 	uint64_t from, to;
 	const char *group; /* name or number; NULL: that of the directory */
 	const char *type;  /* NULL: any */
-	bool follow;
-	uint64_t count; /* number of records for the `tail` command */
-	bool write;	/* --write: the directory is locked */
+	uint64_t count;	   /* number of records for the `tail` command */
 	const char *plan, *confirm;
-	bool all;	    /* recover all groups */
 	const char *peer;   /* --from-peer */
 	const char *server; /* -s */
+	bool is_stream;	    /* `disk` is the directory of a stream group */
+	bool chose_output;  /* `output` was set by -o or -j */
+	bool json_errors;
+	bool follow;
+	bool write; /* --write: the directory is locked */
+	bool all;   /* recover all groups */
 	bool history;
 	bool force;
 	bool secrets; /* print the entries that contain REGISTRY_AUTH */
