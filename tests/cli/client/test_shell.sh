@@ -70,7 +70,7 @@ must_fail "a later success does not hide a failed command" 69 \
 printf '%s\n' 'get none # a note' 'put v/1 a=1;b=2;' 'put v/2 <a@b>' \
     '-t 9s put --ttl 1h -- v/3 >=2' 'put v/4|x 4' 'ttl v/4|x 1h' \
     'job add mail <a@b>' >"$T/script"
-ok "other failures of earlier lines do not change the status" \
+ok "status 1 of an earlier line does not change the status" \
     sh -c 'raftctl shell <"$1"' _ "$T/script"
 is "operators are ordinary if the number of operands is limited" \
     "$(raftctl get -j --prefix v/ | jq -r .value | paste -sd ,)" \
