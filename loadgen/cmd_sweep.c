@@ -326,6 +326,7 @@ run_steps(struct sweep *s, bool as_text)
 		s->run[i].load = s->run[i].load && i == 0;
 		s->run[i].preloads = s->run[i].preloads && i == 0;
 		s->run[i].prefix = s->run[0].prefix;
+		s->run[i].cluster = s->run[0].cluster;
 		s->result[i] = measure(&m, &status);
 		if (s->result[i] == NULL || status == EX_PROTOCOL)
 			break;

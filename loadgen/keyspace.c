@@ -41,7 +41,8 @@ struct caller {
 static int
 caller_open(struct caller *c, const struct run_options *o)
 {
-	const struct client_config config = {.endpoints = o->endpoints};
+	const struct client_config config = {
+	    .endpoints = o->endpoints, .cluster = o->cluster};
 
 	*c = (struct caller){.timeout_ms = o->timeout_ms > CALL_MS_MIN
 					       ? o->timeout_ms
@@ -703,9 +704,11 @@ delete_keys(struct caller *c, const char *prefix)
 int
 keyspace_begin(struct run_options *o)
 {
+	static char cluster[CLIENT_CLUSTER_LEN_MAX + 1];
 	struct caller c;
 	int status = 0;
 
+	o->cluster = cluster;
 	if (!o->is_fresh &&
 	    (o->has_prefix || (!writes_numbered(o) && o->watchers == 0)))
 		return 0;
@@ -721,6 +724,10 @@ keyspace_begin(struct run_options *o)
 	} else if (!o->is_fresh) {
 		status = refuse_if_used(&c, o);
 	}
+	/* The result is valid only in this cluster. */
+	if (status == 0)
+		memcpy(cluster, client_set_cluster(client_sync_set(c.sync)),
+		    sizeof(cluster));
 	caller_close(&c);
 	return status;
 }

@@ -16,9 +16,9 @@
 #include "loadgen/load/run_options.h"
 
 /*
- * Call this before the first write.  With --fresh, set the prefix in the
- * options to a static string.  Return 0, or print an error and return the exit
- * status.
+ * Call this before the first write.  Set the cluster in the options, and with
+ * --fresh the prefix, to static strings.  Return 0, or print an error and
+ * return the exit status.
  */
 int keyspace_begin(struct run_options *);
 /*

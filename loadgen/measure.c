@@ -96,8 +96,8 @@ start_probes(struct running *r)
 
 	if (o->watchers + o->lockers == 0)
 		return 0;
-	if (probes_new(o->endpoints, o->prefix, o->watchers, o->lockers,
-		&r->probes, &et) < 0) {
+	if (probes_new(o->endpoints, o->cluster, o->prefix, o->watchers,
+		o->lockers, &r->probes, &et) < 0) {
 		warnx("%s", et.text);
 		return EX_OSERR;
 	}

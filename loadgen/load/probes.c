@@ -584,11 +584,13 @@ precise_base(void)
 }
 
 int
-probes_new(const char *endpoints, const char *prefix, unsigned watchers,
-    unsigned lockers, struct probes **out, struct errtext *et)
+probes_new(const char *endpoints, const char *cluster, const char *prefix,
+    unsigned watchers, unsigned lockers, struct probes **out,
+    struct errtext *et)
 {
 	static const struct timeval immediately;
-	const struct client_config config = {.endpoints = endpoints};
+	const struct client_config config = {
+	    .endpoints = endpoints, .cluster = cluster};
 	struct probes *p = calloc(1, sizeof(*p));
 	int r = -ENOMEM;
 

@@ -43,8 +43,8 @@ bool probes_is_own_value(struct mp_span value);
  * Start the watchers and lockers.  The strings must stay valid until
  * probes_free().  Return 0, or -errno with the reason.
  */
-int probes_new(const char *endpoints, const char *prefix, unsigned watchers,
-    unsigned lockers, struct probes **, struct errtext *);
+int probes_new(const char *endpoints, const char *cluster, const char *prefix,
+    unsigned watchers, unsigned lockers, struct probes **, struct errtext *);
 /*
  * Wait until all watches have begun, but at most limit_ms.  Return early if
  * *stop is set.

@@ -27,6 +27,8 @@ enum run_output { RUN_OUTPUT_TEXT, RUN_OUTPUT_JSON, RUN_OUTPUT_AUTO };
 
 struct run_options {
 	const char *endpoints;
+	/* shared by all connections, see client_stay_in_cluster(); or NULL */
+	char *cluster;
 	uint32_t clients;
 	uint32_t pipeline;    /* maximum operations in flight per client */
 	uint32_t connections; /* number of connections that all clients share */

@@ -14,6 +14,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/tls_environment.h"
 #include "raftctl/lib/wire/wire.h"
 
@@ -282,9 +283,10 @@ check_server(struct link *l)
 	}
 	put_hello(l);
 	/* Only a response shows that the server accepts our certificate, or
-	 * that it is a better choice than the others. */
+	 * that it is in our cluster, or a better choice than the others. */
 	if (!l->set->leader_only && l->set->tls == NULL &&
-	    l->set->group == NULL && l->set->count == 1) {
+	    l->set->group == NULL && l->set->count == 1 &&
+	    (l->set->cluster == NULL || l->set->cluster[0] == '\0')) {
 		set_link_up(l);
 		return;
 	}
@@ -373,7 +375,11 @@ read_responses(struct link *l, uint64_t now_ns)
 	while ((r = frame_next(&l->in, &f)) == 1) {
 		if (f.type != FRAME_RESPONSE)
 			continue; /* ignore notifications */
-		if (l->state == LINK_CHECKING) {
+		if (f.msgid == LINK_MSGID_HELLO && l->set->cluster != NULL &&
+		    !client_stay_in_cluster(l->set->cluster, f.result)) {
+			try_next_address(
+			    l, "the server belongs to another cluster");
+		} else if (l->state == LINK_CHECKING) {
 			if (f.msgid == LINK_MSGID_HELLO &&
 			    l->set->group != NULL)
 				check_group(l, &f);

@@ -12,6 +12,8 @@
  * the next address.  With leader_only, the link requests the role of each
  * server until it finds the leader.
  *
+ * All links stay in one cluster, and skip the servers of others.
+ *
  * If a server is late to accept a link, a second link (the spare) tries the
  * other addresses.  The link keeps the connection that is ready first.
  *
@@ -65,6 +67,7 @@ struct link_set {
 	/* when each server last made progress with a new connection */
 	uint64_t heard_ns[ENDPOINTS_MAX];
 	const char *group;	  /* name or number, NULL: the first group */
+	char *cluster;		  /* as in run_options */
 	uint64_t (*now_cb)(void); /* current time in ns */
 	void (*up_cb)(struct link *);
 	/* Called after a connection has failed.  The responses to open

@@ -227,6 +227,12 @@ const char *client_group(const char *given);
 
 /* Return true if both cluster IDs are known, and differ. */
 bool client_clusters_differ(const char *, const char *);
+/*
+ * For a program with its own connections: return false unless the result of
+ * `hello` is from `cluster`.  Store the ID if it is "", or after a recovery.
+ */
+bool client_stay_in_cluster(
+    char cluster[CLIENT_CLUSTER_LEN_MAX + 1], struct mp_span greeting);
 
 /*
  * Create a client.  `first`, modulo the number of endpoints, selects the one to

@@ -93,6 +93,30 @@ client_set_cluster(const struct client_set *set)
 	return set->cluster;
 }
 
+static bool
+continues(const char *cluster, struct mp_span id, struct mp_span greeting)
+{
+	return cluster[0] == '\0' || mp_span_eq(id, cluster) ||
+	       had_cluster(greeting, cluster);
+}
+
+bool
+client_stay_in_cluster(
+    char cluster[CLIENT_CLUSTER_LEN_MAX + 1], struct mp_span greeting)
+{
+	struct mp_span id;
+
+	if (!read_cluster(greeting, &id))
+		return true;
+	if (!continues(cluster, id, greeting))
+		return false;
+	if (!is_empty_id(id)) {
+		memcpy(cluster, id.p, id.len);
+		cluster[id.len] = '\0';
+	}
+	return true;
+}
+
 static void
 forget_strangers(struct client *cl)
 {
@@ -147,8 +171,7 @@ cluster_check_greeting(
 		c->verdict = VERDICT_NO_REPLICA;
 		return 0;
 	}
-	if (set->cluster[0] == '\0' || mp_span_eq(id, set->cluster) ||
-	    had_cluster(greeting, set->cluster))
+	if (continues(set->cluster, id, greeting))
 		return 0;
 	/* Any cluster can add this server, and no greeting would show it. */
 	if (is_empty_id(id))

@@ -41,6 +41,9 @@ at main put site own
 # ---- a standby in the list
 
 export RAFT_ENDPOINTS="$T/main,$T/spare"
+ok "loadgen runs" loadgen run --clients 4 --connections 4 --ops 200 \
+    --warmup 0s --timeout 30s --target any
+is "it has not written to the standby" "$(at spare ls)" site
 mkfifo lines
 exec 3<>lines
 input=lines start append append log
