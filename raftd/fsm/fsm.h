@@ -421,6 +421,7 @@ struct fsm_grown {
 struct fsm_trimmed {
 	/* last entry that may contain some that a copy would remove, or 0 */
 	uint64_t last;
+	uint64_t last_aborted; /* the same for aborted records */
 	/* last copy that has carried some along, from any trim; or 0 */
 	uint64_t last_carried;
 	/* Number of partitions where no copy removes them, because they share a

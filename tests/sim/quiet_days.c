@@ -537,10 +537,14 @@ poll_members(struct quiet *q, uint64_t index)
 	for (unsigned i = 0; i < q->sim->server_count; i++) {
 		struct server *s = q->sim->server[i];
 
-		if (!is_healthy_member(q, s))
+		if (!is_healthy_member(q, s)) {
+			/* The others need it if it is the leader. */
+			if (server_is_up(s))
+				(void)call_server(q, s, "erase", params);
 			continue;
+		}
 		if (call_server(q, s, "erase", params) != WIRE_OK ||
-		    !is_true(q, "erased"))
+		    !is_true(q, "erased") || is_true(q, "aborted"))
 			is_confirmed = false;
 		else if (server_is_up(s) && (has_secret_in_log(q, s) ||
 						has_secret_in_snapshots(s)))

@@ -19,8 +19,6 @@
 /* A replica keeps a file for up to a minute after a backup has read it. */
 #define PATIENCE_MS 90000
 #define DETAIL_MAX 640
-/* A server that knows this level removes aborted records, at any level. */
-#define ABORTS_LEVEL 17
 
 const struct program_option cmd_erase_options[] = {
     {"dry-run", 'n', NULL, "only say what would be given up"},
@@ -204,6 +202,14 @@ is_erased(json_t *replica)
 	return json_is_true(json_object_get(replica, "erased"));
 }
 
+/* Return true if a replica has aborted records that its leader can remove. */
+static bool
+awaits_leader(const struct erasure *g, json_t *replica)
+{
+	return g->compaction != NULL &&
+	       json_is_true(json_object_get(replica, "aborted"));
+}
+
 static bool
 never_cleans(json_t *replica)
 {
@@ -225,7 +231,8 @@ get_state(const struct erasure *g)
 	{
 		if (get_text(r, "error") != NULL)
 			state = REPLICA_SILENT;
-		else if (!is_erased(r) && !never_cleans(r))
+		else if ((!is_erased(r) || awaits_leader(g, r)) &&
+			 !never_cleans(r))
 			return REPLICA_BUSY;
 	}
 	return state;
@@ -362,8 +369,13 @@ judge_replica(const struct erasure *g, json_t *r, char detail[DETAIL_MAX])
 		describe_erasure_wait(r, detail, DETAIL_MAX);
 		return never_cleans(r) ? WIRE_CONDITION : WIRE_TIMEOUT;
 	}
+	if (awaits_leader(g, r)) {
+		(void)snprintf(detail, DETAIL_MAX,
+		    "the leader has not overwritten the aborted records");
+		return WIRE_TIMEOUT;
+	}
 	if (has_flag(g, "has_aborted") &&
-	    jsontext_u64(r, "level_known") < ABORTS_LEVEL) {
+	    json_object_get(r, "aborted") == NULL) {
 		(void)snprintf(detail, DETAIL_MAX,
 		    "the server is older than version 1.17, so it keeps "
 		    "aborted records");

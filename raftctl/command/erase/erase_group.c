@@ -103,8 +103,6 @@ order_replica(const struct cli *in, struct erasure *g,
 	json_t *response =
 	    call_member(in, g, row->id, row->endpoint, "erase", g->index, &e);
 
-	(void)json_object_set(response, "level_known",
-	    json_object_get(row->status, "level_known"));
 	add_replica(g, row, response, &e);
 }
 

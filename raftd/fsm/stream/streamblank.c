@@ -172,9 +172,7 @@ void
 streamblank_check_aborted(
     struct fsm *f, struct stream_mark *m, bool has_aborted)
 {
-	if (m->has_aborted && !has_aborted) {
+	if (m->has_aborted && !has_aborted)
 		stream_note_deleted(f, m->copy != 0 ? m->copy : m->last);
-		f->last_carried = MAX(f->last_carried, m->copy);
-	}
 	m->has_aborted = has_aborted;
 }

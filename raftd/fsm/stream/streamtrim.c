@@ -71,7 +71,8 @@ survey_aborts(
 	for (const struct stream_mark *m = p->mark + p->clean.pieces;
 	     m < p->mark + p->marks && m->index <= index; m++)
 		if (m->has_aborted)
-			t->last = MAX(t->last, MAX(m->copy, m->last));
+			t->last_aborted =
+			    MAX(t->last_aborted, MAX(m->copy, m->last));
 }
 
 struct fsm_trimmed

@@ -85,6 +85,7 @@ update_plan(struct host *h)
 	if (last > e->seen)
 		add_deletion(&e->plan, last, h->now.wall_ms);
 	e->seen = MAX(e->seen, last);
+	e->has_asked &= e->unseen == 0;
 	/* Someone has corrected a clock that was far ahead. */
 	if (e->plan.new_ms > h->now.wall_ms + h->opt.clean_ms)
 		e->plan.new_ms = MAX(h->now.wall_ms, 1);
@@ -487,18 +488,26 @@ note_trims(struct host *h)
 {
 	struct erase *e = &h->records.erase;
 	struct fsm_trimmed t;
-	bool was_carried;
+	bool was_carried, were_filled;
 
 	if (h->ops->trimmed == NULL)
 		return false;
 	t = h->ops->trimmed(h->fsm, e->ordered);
+	/* Only a leader that has the order overwrites aborted records, so a
+	 * follower could ask for copies without end.  It must ask once, because
+	 * a snapshot does not show whether they were overwritten before. */
+	if (h->st.role == RAFT_LEADER || !e->has_asked)
+		t.last = MAX(t.last, t.last_aborted);
+	e->has_asked = true;
+	were_filled = e->has_aborted && t.last_aborted == 0;
+	e->has_aborted = t.last_aborted != 0;
 	was_carried = e->had_trims && t.last_carried != e->last_carried;
 	e->had_trims = t.last != 0;
 	e->last_carried = t.last_carried;
 	/* The plan lacks the trims of earlier releases. */
 	if (t.last != 0)
 		add_deletion(&e->plan, t.last, h->now.wall_ms);
-	return t.last != 0 || was_carried;
+	return t.last != 0 || was_carried || were_filled;
 }
 
 void
@@ -511,6 +520,7 @@ erase_order(struct host *h, uint64_t index)
 	    (is_repeated && e->urgent != 0))
 		return;
 	e->ordered = MAX(e->ordered, index);
+	e->has_asked &= is_repeated;
 	if (!note_trims(h) && is_repeated)
 		return;
 	update_plan(h);

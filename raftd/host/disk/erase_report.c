@@ -264,10 +264,11 @@ answer_order(struct host *h, struct request *req, uint64_t index)
 		r.server = 0;
 		set_cause(&r, lags ? CAUSE_LAG : CAUSE_NONE);
 	}
-	mp_put_map(b, 5 + CAUSE_KEYS);
+	mp_put_map(b, 6 + CAUSE_KEYS);
 	mp_put_kv_u64(b, "id", h->opt.id);
 	mp_put_kv_u64(b, "group", h->group_id);
 	mp_put_kv_bool(b, "erased", is_erased);
+	mp_put_kv_bool(b, "aborted", e->has_aborted);
 	put_cause(b, &r);
 	mp_put_str(b, "progress");
 	put_progress(h, b, lags);

@@ -169,7 +169,8 @@ struct erase {
 	uint64_t ordered, urgent;
 	/* From the last survey for that order, see struct fsm_trimmed. */
 	uint64_t last_carried;
-	bool had_trims;
+	bool had_trims, has_aborted;
+	bool has_asked; /* for copies of its aborted records, for that order */
 	bool has_replies; /* the snapshot of this step can have deleted data */
 	bool is_sweeping; /* a job of the step ERASE_SWEEP is running */
 	uint64_t swept;	  /* number of such jobs that have deleted something */
