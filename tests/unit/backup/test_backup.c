@@ -181,7 +181,7 @@ START_TEST(test_commands_read_all_groups_or_one)
 	ck_assert_int_eq(run("info -g orders backup"), TOOL_OK);
 	ck_assert_int_eq(run("info -g 3 backup"), TOOL_INPUT);
 	ck_assert_int_eq(run("save backup copy"), TOOL_OK);
-	ck_assert_int_eq(run("diff backup copy"), TOOL_USAGE);
+	ck_assert_int_eq(run("diff backup copy"), TOOL_OK);
 	ck_assert_int_eq(run("diff -g 2 backup copy"), TOOL_OK);
 	ck_assert_int_eq(run("save -g 2 backup part"), TOOL_OK);
 	ck_assert_int_eq(run("verify part"), TOOL_OK);

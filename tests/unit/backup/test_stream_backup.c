@@ -449,6 +449,9 @@ load_cb(void *fsm, struct snap_reader *r)
 
 START_TEST(test_restore_skips_producer_numbers_in_all_snapshots)
 {
+	/* The gap in the offsets skips further numbers. */
+	constexpr uint32_t base = UINT32_MAX / 256;
+	constexpr uint32_t newest = base + (UINT32_MAX - base) / 256;
 	struct snap_file snap[4];
 	struct disk disk;
 
@@ -463,7 +466,7 @@ START_TEST(test_restore_skips_producer_numbers_in_all_snapshots)
 		ck_assert_int_eq(snap_load(&disk, snap[i].path, load_cb, f,
 				     NULL, NULL, NULL),
 		    0);
-		ck_assert_uint_eq(f->producers, UINT32_MAX / 256);
+		ck_assert_uint_eq(f->producers, i == 0 ? newest : base);
 		ck_assert_uint_eq(f->readers, i == 0);
 		stream_ops.free(f);
 	}
