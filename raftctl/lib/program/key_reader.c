@@ -175,16 +175,18 @@ count_undecoded(struct key_reader *r, json_t *j)
 	bool in_array = r->in.split.array != 0;
 	bool like_consul =
 	    (in_array && r->has_consul) || json_object_get(j, "flags") != NULL;
+	bool like_etcd = json_object_get(j, "create_revision") != NULL;
+	json_t *encoded = like_etcd ? json_object_get(j, "key") : value;
 
-	if (like_consul && !in_array && json_string_length(value) > 0 &&
-	    !is_base64(value))
-		r->is_decoded = true;
-	if (is_of_consul(r, j))
+	if (is_of_consul(r, j)) {
 		r->has_consul = true;
-	else if (((like_consul && is_base64(value)) ||
-		     (json_object_get(j, "create_revision") != NULL &&
-			 is_base64(json_object_get(j, "key")))) &&
-		 r->undecoded++ == 0)
+		return;
+	}
+	if ((!like_consul && !like_etcd) || json_string_length(encoded) == 0)
+		return;
+	if (!is_base64(encoded))
+		r->is_decoded = true;
+	else if (r->undecoded++ == 0)
 		r->first_undecoded_line = jsonreader_line(&r->in);
 }
 
@@ -462,6 +464,14 @@ check_completeness(const struct key_reader *r)
 	if (r->has_failed_export)
 		return errtext(r->et, -EBADMSG,
 		    "'%.100s' is truncated: the export has failed", r->name);
+	if (r->undecoded > 0 && !r->is_decoded)
+		return errtext(r->et, -EBADMSG,
+		    "%llu objects look like base64 from Consul or etcd, but "
+		    "were not decoded, the first on line %llu: import the "
+		    "original form; if they are text, remove the field 'flags' "
+		    "or 'create_revision'",
+		    (unsigned long long)r->undecoded,
+		    (unsigned long long)r->first_undecoded_line);
 	if (r->untimed > 0)
 		return errtext(r->et, -EBADMSG,
 		    "%llu keys were not imported, because they had a lease and "
@@ -492,14 +502,6 @@ key_reader_run(struct key_reader *r, struct errtext *et)
 void
 key_reader_warn(const struct key_reader *r, const char *program)
 {
-	if (r->undecoded > 0 && !r->is_decoded)
-		fprintf(stderr,
-		    "%s: %llu objects look like base64 from Consul or "
-		    "etcd, but were not decoded, the first on line %llu: "
-		    "import the original output, or use the fields 'key_b64' "
-		    "and 'value_b64'\n",
-		    program, (unsigned long long)r->undecoded,
-		    (unsigned long long)r->first_undecoded_line);
 	/* A filter that drops the last line has the same effect as a cut. */
 	if (r->expects_more)
 		fprintf(stderr,

@@ -69,7 +69,7 @@ struct key_reader {
 	/* objects that look like base64 of another store, but count as text */
 	uint64_t undecoded, first_undecoded_line;
 	bool has_consul; /* an object was of Consul */
-	/* a JSON line with "flags" had text: a script has decoded the values */
+	/* another such object had text, so a script has decoded them */
 	bool is_decoded;
 };
 

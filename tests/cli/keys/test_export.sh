@@ -209,21 +209,27 @@ cat >"$T/consul" <<'END'
 	{"key": "c/c", "flags": 0, "value": "Nw==", "owner": "not Consul"}
 ]
 END
-raftctl import "$T/consul" 2>"$T/err"
+must_fail "an edited object of Consul fails the import" 65 \
+    raftctl import "$T/consul"
 is "import decodes only the values of Consul" \
     "$(raftctl get --prefix --values c/ | flat)" ';5;6;Nw==;'
-like "import warns about an edited object of Consul" "$(cat "$T/err")" \
+like "the error names the edited object" "$(cat "$T/err")" \
     '*1 objects look like base64*line 5*'
-like "import -j warns about quoted flags, too" "$(echo '[{"key": "c/d",
+like "import -j reports quoted flags, too" "$(echo '[{"key": "c/d",
     "flags": "0", "value": "OA=="}]' | raftctl import -j 2>&1)" '*not decoded*'
 is "import does not warn about an array of text" "$(echo '[{"key": "c/d",
     "value": "8080"}]' | raftctl import 2>&1)" ""
 echo '{"key":"c/a","flags":0,"value":"NQ=="}' | raftctl import 2>"$T/err"
 is "import does not decode JSON lines that have flags" "$(raftctl get c/a)" NQ==
-like "import warns about such lines" "$(cat "$T/err")" '*not decoded*'
+like "import reports such lines" "$(cat "$T/err")" '*not decoded*'
 is "import does not warn about lines that a script has decoded" \
     "$(printf '{"key":"c/d","flags":0,"value":"%s"}\n' 8080 a.b |
 	raftctl import 2>&1)" ""
+ok "import accepts keys of etcd that a script has decoded" \
+    raftctl import <<'END'
+{"key":"c/ab","create_revision":2,"value":"1"}
+{"key":"c/a.b","create_revision":3,"value":"2"}
+END
 echo '[{"key":"c/a","flags":0,"value":"plain text!"}]' >"$T/consul"
 must_fail "import refuses invalid base64 from Consul" 65 \
     raftctl import "$T/consul"

@@ -78,7 +78,7 @@ jq -nc '{header: {}, kvs: [(range(300) | {key: "many/\(.)" | @base64}),
     {key: "many/z" | @base64, value: "MQ=="}]}' >"$T/etcd"
 is "import stores empty values, however many precede the first value" \
     "$(raftctl import -j "$T/etcd" 2>&1 | jq .keys):$(raftctl get many/0)" 301:
-like "import warns about elements that were taken from the output" \
+like "import reports elements that were taken from the output" \
     "$(kv e/one "$one" | raftctl import -n 2>&1)" '*not decoded*'
 raftctl import <<'END'
 {"key":"own/a","value":"1","kvs":[{"key":"eA=="}]}
