@@ -450,8 +450,8 @@ load_cb(void *fsm, struct snap_reader *r)
 START_TEST(test_restore_skips_producer_numbers_in_all_snapshots)
 {
 	/* The gap in the offsets skips further numbers. */
-	constexpr uint32_t base = UINT32_MAX / 256;
-	constexpr uint32_t newest = base + (UINT32_MAX - base) / 256;
+	const uint32_t base = UINT32_MAX / 256;
+	const uint32_t newest = base + (UINT32_MAX - base) / 256;
 	struct snap_file snap[4];
 	struct disk disk;
 
