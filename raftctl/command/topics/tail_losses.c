@@ -95,75 +95,31 @@ tail_move_into_range(struct tail *t, struct part *p)
 
 /* ---- other histories --------------------------------------------------- */
 
-/* Like tail_find_batch(), but skip the aborted batches that end before `limit`. */
-static int
-find_records(struct tail *t, const struct part *p, uint64_t offset,
-    uint64_t limit, struct found_batch *b)
+/* Return true if the topic was created again, and has deleted records. */
+static bool
+has_unread_start(const struct part *p, const struct offset_origin *now)
 {
-	int status;
-
-	do {
-		status = tail_find_batch(t, p, offset, b);
-		offset = MAX(offset + 1, b->offset + b->count);
-	} while (status < 0 && b->is_aborted && offset < limit);
-	return status;
-}
-
-/* Find the last batch that has a record before p->next, if there is any. */
-static int
-find_batch_before(
-    struct tail *t, const struct part *p, struct found_batch *last)
-{
-	struct found_batch b;
-
-	*last = (struct found_batch){.exists = false};
-	for (uint64_t low = p->start, high = p->next; low < high;) {
-		const uint64_t middle = low + (high - low) / 2;
-		const int status = find_records(t, p, middle, high, &b);
-
-		if (status >= 0 || t->is_discarded)
-			return status;
-		if (b.before.exists) {
-			*last = b;
-			low = MAX(middle + 1, b.offset + b.count);
-		} else {
-			high = middle;
-		}
-	}
-	return -1;
+	return p->start > 0 && origin_is_recreated(&p->origin, now);
 }
 
 /*
- * Judge an offset whose previous record is missing.  If that record was
- * compacted away or aborted, its time lies between those of its neighbors.
- * That is no proof, but another history rarely has such records there.
+ * Judge an offset whose previous record is missing.  Nothing then shows that it
+ * belongs to this history, so it is valid only if no record precedes it.
  */
 static int
-judge_by_neighbors(
-    struct tail *t, const struct part *p, bool is_aborted, bool *is_valid)
+judge_by_first_record(struct tail *t, const struct part *p,
+    const struct offset_origin *now, bool *is_valid)
 {
-	struct found_batch last, following;
-	int status = find_batch_before(t, p, &last);
+	uint64_t offset = p->start;
+	struct found_batch b;
+	int status;
 
-	*is_valid = !last.exists; /* the reader can skip nothing */
-	if (status >= 0 || t->is_discarded || !last.exists ||
-	    !(last.is_compacted || is_aborted) ||
-	    last.before.time > p->origin.own_time)
-		return status;
-	status = find_records(t, p, p->next, p->end, &following);
-	if (status >= 0 || t->is_discarded)
-		return status;
-	*is_valid = following.after.exists
-			? following.after.time >= p->origin.own_time
-			: is_aborted;
-	if (*is_valid)
-		cli_warn(t->cli,
-		    "offset %" PRIu64 " of partition %" PRIu64
-		    " seems to be from before a restore, but the record before "
-		    "it is gone: continuing, although earlier records may be "
-		    "unread",
-		    p->next, p->number);
-	return -1;
+	do {
+		status = tail_find_batch(t, p, offset, &b);
+		offset = MAX(offset + 1, b.offset + b.count);
+	} while (status < 0 && b.is_aborted && offset < p->next);
+	*is_valid = !b.before.exists && !has_unread_start(p, now);
+	return status;
 }
 
 /* Find out whether p->next skips no record of the history `now`. */
@@ -187,7 +143,7 @@ judge_offset(struct tail *t, const struct part *p,
 	if (*is_valid)
 		return -1;
 	if (!b.before.exists || b.before.offset != p->next - 1)
-		return judge_by_neighbors(t, p, b.is_aborted, is_valid);
+		return judge_by_first_record(t, p, now, is_valid);
 	/* A backup has the record before the offset, unless it is too old. */
 	*is_valid = b.before.time == p->origin.own_time;
 	return -1;
@@ -197,10 +153,13 @@ int
 tail_enter_history(
     struct tail *t, struct part *p, const struct offset_origin *now)
 {
-	bool is_valid =
-	    p->next <= p->start || origin_continues(&p->origin, now);
-	const int status = is_valid ? -1 : judge_offset(t, p, now, &is_valid);
+	bool is_valid = origin_continues(&p->origin, now);
+	int status = -1;
 
+	if (p->next <= p->start)
+		is_valid = !has_unread_start(p, now);
+	else if (!is_valid)
+		status = judge_offset(t, p, now, &is_valid);
 	if (status >= 0 || t->is_discarded)
 		return status;
 	if (!is_valid) {
@@ -211,7 +170,8 @@ tail_enter_history(
 		    client_clusters_differ(p->origin.cluster, now->cluster)
 			? "another cluster, or from before a restore or "
 			  "recovery"
-			: "another topic of this name");
+			: "another topic of this name, or from before a "
+			  "restore");
 		return restart_part(t, p, now);
 	}
 	origin_update(&p->origin, now);
@@ -254,7 +214,7 @@ tail_check_origins(struct tail *t)
 	for (size_t i = 0; i < t->parts && status < 0; i++) {
 		struct part *p = &t->part[i];
 
-		if (p->next <= p->start)
+		if (p->next == 0) /* valid in each history */
 			continue;
 		status = tail_find_batch(t, p, p->next, &b);
 		if (status < 0 && !t->is_discarded)

@@ -52,8 +52,8 @@ raftctl topic rm t
 raftsnap load --topic t compacted >out
 is "a reader continues in a compacted batch" "$(from late)" "3 5 6 7 8"
 is "so does one that stopped before the compaction" "$(from early3)" "3 5 6 7 8"
-like "a reader warns and continues if its last record is gone" \
-    "$(from early5)" "*continuing*unread 5 6 7 8"
+like "a reader starts again if its last record is gone" \
+    "$(from early5)" "*starting again*record 1 2 3 5 6 7 8"
 is "it does not warn if no earlier record is left" \
     "$(from early1)" "1 2 3 5 6 7 8"
 
@@ -78,6 +78,8 @@ wait_for 60 reads_past_abort || exit 71
 raftsnap save --streams aborted
 raftctl topic rm t
 raftsnap load --topic t aborted >out
-like "a reader continues after an aborted record" \
-    "$(from end)" "*continuing*unread"
+like "a reader starts again after an aborted record" \
+    "$(from end)" "*starting again*record 0 1"
+like "a cursor beyond the backup skips no loaded record" \
+    "$(from early5)" "*starting again*record 0 1"
 end

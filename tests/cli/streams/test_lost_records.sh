@@ -77,6 +77,18 @@ trim web 0 15
 like "a cursor has read nothing of a topic that was created again" \
     "$(run -g logs tail --cursor slow web)" "*: 15 records * =75 "
 
+logs append emptied old
+trim emptied 0 1
+logs tail --cursor emptied emptied
+logs tail --cursor level emptied
+raftctl topic rm emptied
+seq 3 | logs append emptied
+like "a cursor from an emptied partition knows its topic" \
+    "$(run -g logs tail --cursor emptied emptied)" "*another topic* 1 2 3 =0 "
+trim emptied 0 1
+like "it does so even if the new topic starts at its offset" \
+    "$(run -g logs tail --cursor level emptied)" "*: 1 record * =75 "
+
 # ---- a running reader -------------------------------------------------------
 
 raftctl -g small append busy first
