@@ -18,6 +18,7 @@
 #include "loadgen/measure.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/settings.h"
+#include "raftctl/lib/wire/registry.h"
 
 /* The --timeout of a load can be shorter than an election. */
 #define CALL_MS_MIN 5000u
@@ -180,6 +181,7 @@ struct receipt {
 /* A search for data that the load would change, and that no load wrote. */
 struct look {
 	const struct run_options *opt;
+	bool wants_topics;  /* list the records of Kafka's topics */
 	uint64_t keys;	    /* listed so far */
 	struct mp_buf from; /* where the next page begins */
 	bool has_receipts;
@@ -284,6 +286,20 @@ has_receipt(const struct look *l, struct mp_span key, uint64_t rev)
 	return false;
 }
 
+/* Return true if the load uses a topic with this name. */
+static bool
+uses_topic(const struct run_options *o, struct mp_span name)
+{
+	char text[NUMBER_SIZE];
+
+	if (!is_own(name) || name.len >= sizeof(text))
+		return false;
+	memcpy(text, name.p, name.len);
+	text[name.len] = '\0';
+	return strspn(text, "0123456789") == name.len &&
+	       strtoull(text, NULL, 10) < o->work.keys;
+}
+
 /* Return true if the load can change this record, and no load has written it. */
 static bool
 is_users(const struct look *l, struct mp_span key, struct mp_span value,
@@ -305,7 +321,8 @@ is_users(const struct look *l, struct mp_span key, struct mp_span value,
 static int
 look_at_page(struct caller *c, struct look *l, const char *to)
 {
-	struct mp_span key = {0}, value;
+	const size_t skip = l->wants_topics ? strlen(REGISTRY_TOPICS) : 0;
+	struct mp_span key = {0}, name, value;
 	struct mp_cur records;
 	struct mp_map record;
 	struct mp_buf b;
@@ -316,7 +333,7 @@ look_at_page(struct caller *c, struct look *l, const char *to)
 		return errtext(&c->et, -1, "out of memory");
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
-	mp_put_bin(&b, "", 0);
+	mp_put_bin(&b, REGISTRY_TOPICS, skip);
 	mp_put_map(&b, 3);
 	mp_put_kv_u64(&b, "limit", PAGE_KEYS);
 	mp_put_kv_bin(&b, "from", l->from.data, l->from.len);
@@ -330,13 +347,15 @@ look_at_page(struct caller *c, struct look *l, const char *to)
 		if (mp_read_mapping(&records, &record) < 0 ||
 		    mp_get_bytes(&record, "key", &key, SIZE_MAX) < 0 ||
 		    mp_get_bytes(&record, "value", &value, SIZE_MAX) < 0 ||
-		    mp_get_u64(&record, "mod_rev", &rev) < 0)
+		    mp_get_u64(&record, "mod_rev", &rev) < 0 || key.len < skip)
 			return malformed(c);
-		if (is_users(l, key, value, rev))
-			set_found(l, "key", key);
+		name = mp_span(key.p + skip, key.len - skip);
+		if (l->wants_topics ? uses_topic(l->opt, name)
+				    : is_users(l, key, value, rev))
+			set_found(l, l->wants_topics ? "topic" : "key", name);
 	}
-	l->keys += (uint64_t)count;
-	if (has_found(l) && !l->has_receipts) {
+	l->keys += l->wants_topics ? 0 : (uint64_t)count;
+	if (has_found(l) && !l->has_receipts && !l->wants_topics) {
 		/* Most loads need no receipts.  Repeat the page with them. */
 		l->has_receipts = true;
 		l->found.text[0] = '\0';
@@ -363,6 +382,18 @@ look_at_range(
 	return count < 0 ? -1 : 0;
 }
 
+/* Search Kafka's topics, which entries with the same name would hide. */
+static int
+look_at_kafka_topics(struct caller *c, struct look *l)
+{
+	int error;
+
+	l->wants_topics = true;
+	error = look_at_range(c, l, REGISTRY_TOPICS "0", REGISTRY_TOPICS ":");
+	l->wants_topics = false;
+	return c->answer.status == WIRE_DENIED ? 0 : error;
+}
+
 static int
 look_at_keys(struct caller *c, struct look *l)
 {
@@ -370,11 +401,13 @@ look_at_keys(struct caller *c, struct look *l)
 	char end[NUMBER_SIZE];
 
 	(void)find_end(o, end);
-	if ((writes_numbered(o) && look_at_range(c, l, "00000000", end) < 0) ||
+	if ((o->work.share[WORK_PUBLISH] > 0 &&
+		look_at_kafka_topics(c, l) < 0) ||
+	    (writes_numbered(o) && look_at_range(c, l, "00000000", end) < 0) ||
 	    (o->watchers > 0 &&
 		look_at_range(c, l, "watched", "watched\1") < 0))
 		return -1;
-	if (l->keys == 0 && o->progress != RUN_JSON &&
+	if (l->keys == 0 && !has_found(l) && o->progress != RUN_JSON &&
 	    run_options_want_warnings(o) && has_key(c, "") > 0) {
 		warnx("warning: this load leaves its keys among the existing "
 		      "ones; --fresh avoids that");
@@ -467,20 +500,6 @@ look_at_partition(struct caller *c, struct look *l, struct unread *u)
 			break;
 	}
 	return count < 0 ? -1 : 0;
-}
-
-/* Return true if the load uses a topic with this name. */
-static bool
-uses_topic(const struct run_options *o, struct mp_span name)
-{
-	char text[NUMBER_SIZE];
-
-	if (!is_own(name) || name.len >= sizeof(text))
-		return false;
-	memcpy(text, name.p, name.len);
-	text[name.len] = '\0';
-	return strspn(text, "0123456789") == name.len &&
-	       strtoull(text, NULL, 10) < o->work.keys;
 }
 
 /* Examine the next topic of a list, and set l->from.  Return 0 or -1. */

@@ -21,6 +21,13 @@ echo first >"$T/first"
 echo second >"$T/second"
 ok "the first server stores a record" \
     timeout 30 kcat -b "$(kafka_of 1)" -P -t old -p 0 -l "$T/first"
+timeout 30 kcat -b "$(kafka_of 1)" -P -t 00000001 -p 0 -l "$T/first"
+must_fail "loadgen refuses to hide a Kafka topic" 73 \
+    loadgen run --keys 3 --ops 20 --mix publish=1
+like "it names the topic" "$(cat "$T/err")" "*the topic '00000001'*"
+ok "a load on other topics runs" \
+    loadgen run --keys 1 --ops 20 --mix publish=1 --timeout 30s
+raftctl topic rm 00000001 >/dev/null
 # A learner gets no replicas.
 ok "a learner joins" raftlab add -- --learner --wait
 empty=$(kafka_of 2)
