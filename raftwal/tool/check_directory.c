@@ -13,7 +13,9 @@
 #include <unistd.h>
 
 #include "raftwal/archive/index_check.h"
+#include "raftwal/open/data_directory.h"
 #include "raftwal/repair/directory_info.h"
+#include "raftwal/tool/lost_replicas.h"
 #include "raftwal/tool/print.h"
 #include "raftwal/tool/snapshot_list.h"
 
@@ -222,6 +224,22 @@ needs_identity(const struct tool *t)
 	       !tool_has_file(t, "../identity");
 }
 
+/* Look for lost groups, if the verdict is about a whole server. */
+static int
+check_replicas(struct check *c, const struct identity *id)
+{
+	struct tool *t = c->tool;
+	int error;
+
+	if (t->group != NULL || data_directory_group(&t->files) != 1)
+		return 0;
+	error = lost_replicas_find(t, id, report_cb, c, &c->error);
+	/* The damage in group 1 is reported already, and explains this. */
+	return error == -ENOENT && (c->damaged > 0 || c->is_repair_pending)
+		   ? 0
+		   : error;
+}
+
 int
 check_other_files(struct check *c)
 {
@@ -246,6 +264,8 @@ check_other_files(struct check *c)
 	if (error == 0 && found == 0 && c->log.damaged == 0 &&
 	    !c->is_repair_pending)
 		error = check_start(c, &id, has_snapshot);
+	if (error == 0 && found == 0)
+		error = check_replicas(c, &id);
 	if (error != 0 || !c->tool->is_stream)
 		return error;
 	error = check_old_entries(c);

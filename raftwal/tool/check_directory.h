@@ -35,7 +35,8 @@ int check_log(struct check *);
 /*
  * Check the identity file, the snapshots, and that a server finds its log.  For
  * a stream group, also check the old entries and, if the segments are intact,
- * the index files.
+ * the index files.  For group 1 without -g, also check that no other group has
+ * lost its directory.
  */
 int check_other_files(struct check *);
 

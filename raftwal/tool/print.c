@@ -79,7 +79,7 @@ tool_warn(const struct tool *t, const char *fmt, ...)
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
 	meter_hide();
-	if (t->output == OUTPUT_JSON)
+	if (t->json_errors)
 		o = json_pack("{s:o}", "warning", jsontext_string(text));
 	if (o != NULL)
 		line = json_dumps(o, JSON_COMPACT);

@@ -18,7 +18,7 @@ struct tool;
 /* Print an error, as text or JSON, and return `status`. */
 int tool_fail(const struct tool *, int status, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
-/* Print a warning to standard error, as JSON if the output is JSON. */
+/* Print a warning to standard error, as text or JSON like an error. */
 void tool_warn(const struct tool *, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 /* Convert a negative errno value to an exit status. */

@@ -87,6 +87,15 @@ ok "the peer of a repair needs no replica of an intact group" \
     raftwal repair --write --from-peer "$T/early" "$T/alone"
 rm "$d/groups/2/identity"
 must_fail "check fails for a replica without its identity" 4 raftwal check "$d"
+rm -r "$d/groups/2"
+must_fail "check fails if a group has lost its directory" 4 raftwal check "$d"
+like "it names the group" "$(cat "$T/out")" \
+    "*\"groups/2\"*group 'more' is missing*\"ok\":false*"
+ok "check -g 1 does not ask for it" raftwal check -g 1 "$d"
+rm -r "$d/groups"
+must_fail "a dry run of repair finds the loss" 1 raftwal repair "$d"
+must_fail "repair fails for it" 65 raftwal repair --write "$d"
+is "its verdict is not ok" "$(tail -n 1 "$T/out" | jq .ok)" false
 
 fresh
 for i in 2 3 4 5 6 7 8 9; do
@@ -128,8 +137,12 @@ for words in "dump --from 2 --to 1" "tail -t state --from 1" \
     "export --history -t noop" "export --history -o text" \
     "export --history --encoding hex"; do
 	# shellcheck disable=SC2086 # several arguments
-	like "'$words' warns" "$(raftwal $words "$d" 2>&1 >/dev/null)" "*warning*"
+	like "'$words' warns" "$(raftwal $words "$d" 2>&1 >/dev/null)" \
+	    "raftwal: warning: *"
 done
+ok "with -j, a warning is JSON" jq_true .warning <<EOF
+$(raftwal dump -j --from 2 --to 1 "$d" 2>&1)
+EOF
 is "options with an effect cause no warning" \
     "$(raftwal export -t entry --to 999 --encoding hex "$d" 2>&1 >/dev/null)" ""
 must_fail "export fails if a snapshot has replaced selected entries" 65 \
