@@ -188,8 +188,33 @@ static void
 add_unknown(const struct check *c, struct findings *f, const char *what,
     const char *cause, const char *advice)
 {
-	add_finding(f, what, c->is_first_named,
-	    NOT_CHECKED "%s; %s, or skip such groups with -g 1", cause, advice);
+	add_finding(f, what, c->is_first_named, NOT_CHECKED "%s; %s%s", cause,
+	    advice, c->is_first_named ? "" : ", or skip such groups with -g 1");
+}
+
+const char *
+explain_silent_group(const struct placement *p, const struct placed_group *g,
+    uint32_t silent, char text[static SILENT_TEXT_MAX])
+{
+	const struct replica_set *set = &placement_planned(p, g)->set;
+	size_t len = (size_t)snprintf(text, SILENT_TEXT_MAX, "%s",
+	    set->count == 1 ? "its only replica is down"
+			    : "all its replicas are down");
+
+	for (unsigned i = 0; i < set->count && len < SILENT_TEXT_MAX; i++) {
+		const uint64_t id = set->replica[i].server;
+		const int at = placement_find_server(p, id);
+
+		if (id != 0)
+			len +=
+			    (size_t)snprintf(text + len, SILENT_TEXT_MAX - len,
+				"; server %llu %s", (unsigned long long)id,
+				at == PLAN_NOWHERE ? "has left the cluster"
+				: (silent & plan_bit(at)) != 0
+				    ? "does not respond"
+				    : "does not run it, see its log");
+	}
+	return text;
 }
 
 /*
@@ -310,12 +335,31 @@ check_member(const struct check *c, struct findings *f, const char *what,
 		    len == 0 ? "; " NOT_CHECKED "the disk of " : ", ", who);
 }
 
+/* Return the bit of a responding server, among those of the placement. */
+static uint32_t
+get_server_bit(const struct check *c, unsigned at)
+{
+	return plan_bit(
+	    placement_find_server(&c->placement, c->server[at]->id));
+}
+
+static uint32_t
+find_silent(const struct check *c)
+{
+	uint32_t silent = UINT32_MAX;
+
+	for (unsigned i = 0; i < c->servers; i++)
+		silent &= ~get_server_bit(c, i);
+	return silent;
+}
+
 /* Report a group whose members are unknown.  `p` is its first probe. */
 static void
 report_silent_group(const struct check *c, struct findings *f, const char *what,
     const struct probe *p)
 {
-	const struct wire_error *e = &p->error;
+	const struct wire_error *e = NULL;
+	char text[SILENT_TEXT_MAX];
 
 	if (is_hidden(c, p)) {
 		add_unknown(c, f, what,
@@ -334,7 +378,11 @@ report_silent_group(const struct check *c, struct findings *f, const char *what,
 		if (!p[i].has_no_replica)
 			e = &p[i].error;
 	}
-	if (e->status == WIRE_DENIED)
+	if (e == NULL)
+		add_finding(f, what, false, "%s",
+		    explain_silent_group(
+			&c->placement, p->group, find_silent(c), text));
+	else if (e->status == WIRE_DENIED)
 		add_unknown(c, f, what, error_reason(e),
 		    "give it a right in this group, upgrade the servers to "
 		    "1.17");
@@ -390,34 +438,18 @@ advise_on_replicas(
 		    name, voters == 1 ? "one replica" : "two replicas", name);
 }
 
-/* Return the bit of a responding server, among those of the placement. */
-static uint32_t
-get_server_bit(const struct check *c, unsigned at)
-{
-	return plan_bit(
-	    placement_find_server(&c->placement, c->server[at]->id));
-}
-
-static uint32_t
-find_silent(const struct check *c)
-{
-	uint32_t silent = UINT32_MAX;
-
-	for (unsigned i = 0; i < c->servers; i++)
-		silent &= ~get_server_bit(c, i);
-	return silent;
-}
-
 /* Say which failures the group at this position of the batch survives. */
 static void
 report_failures(struct check *c, struct findings *f, unsigned at)
 {
 	const struct probe *p = &c->probe[at * c->servers];
 	struct placed_group *g = p->group;
+	char text[SILENT_TEXT_MAX];
 	struct checked_group checked = {.placement = &c->placement,
 	    .group = g,
 	    .silent = find_silent(c),
-	    .error = error_reason(&p->error)};
+	    .error =
+		explain_silent_group(&c->placement, g, find_silent(c), text)};
 
 	placement_locate(&c->placement, g);
 	for (unsigned i = 0; i < g->members.count; i++) {

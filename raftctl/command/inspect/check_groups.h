@@ -33,6 +33,14 @@ void check_groups(struct cli *, struct findings *,
 void check_groups_stop(struct cli *, struct findings *,
     const struct member_answers *servers, const struct stop_request *);
 /*
+ * Say why no responding server has a replica of a group, and return `text`.
+ * `silent` has the bit of each other server of the placement.
+ */
+#define SILENT_TEXT_MAX 192
+const char *explain_silent_group(const struct placement *,
+    const struct placed_group *, uint32_t silent,
+    char text[static SILENT_TEXT_MAX]);
+/*
  * Run placement_peek_registry().  A client that may not list the groups gets an
  * empty list if there is only group 1.
  */

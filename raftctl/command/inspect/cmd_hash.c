@@ -282,12 +282,52 @@ check_scope(struct cli *cli, const struct member_answers *s, bool warns)
 	return ok ? 0 : 1;
 }
 
+static bool
+lacks_replica(const struct member_answer_row *row)
+{
+	return row->error.status == WIRE_NO_LEADER &&
+	       row->error.reason == WIRE_REASON_NONE;
+}
+
+/* Return true if the group is down: each server is silent or has no replica. */
+static bool
+is_down(const struct member_answers *s)
+{
+	for (unsigned i = 0; i < s->count; i++)
+		if (s->rows[i].status != NULL ||
+		    (!lacks_replica(&s->rows[i]) &&
+			s->rows[i].error.status != WIRE_UNREACHABLE &&
+			s->rows[i].error.status != WIRE_TIMEOUT))
+			return false;
+	return !s->members_known;
+}
+
+/*
+ * Drop the rows of servers that are no members of a silent group.  If there is
+ * no other row, keep one, and let it state the group's own problem.
+ */
+static void
+drop_bystanders(struct member_answers *s, const char *problem)
+{
+	struct wire_error *first = &s->rows[0].error;
+	unsigned kept = 0;
+
+	for (unsigned i = 0; i < s->count; i++)
+		if (!lacks_replica(&s->rows[i]))
+			s->rows[kept++] = s->rows[i];
+	if (kept == 0)
+		(void)snprintf(
+		    first->cause, sizeof(first->cause), "%s", problem);
+	s->count = kept > 0 ? kept : 1;
+}
+
 /*
  * Compare the members of the selected group.  Its number is NULL if the user
  * has selected it.  Only that group and group 1 get warnings of their own.
+ * Unless `if_silent` is NULL, it is the error for a group that is down.
  */
 static int
-hash_group(struct cli *cli, json_t *number, json_t *rows)
+hash_group(struct cli *cli, json_t *number, const char *if_silent, json_t *rows)
 {
 	struct member_answers s;
 	struct wire_error e;
@@ -305,6 +345,11 @@ hash_group(struct cli *cli, json_t *number, json_t *rows)
 			status = cli_error(cli, &e);
 		else if (answered &&
 			 ((index = common_index(&s)) > 0 || no_response(&s))) {
+			if (if_silent != NULL && is_down(&s)) {
+				drop_bystanders(&s, if_silent);
+				(void)cli_fail(
+				    cli, WIRE_NO_LEADER, "%s", if_silent);
+			}
 			use_digests_at(&s, index);
 			status = add_hashes(&s, number, rows);
 			if (status == 0)
@@ -322,6 +367,24 @@ hash_group(struct cli *cli, json_t *number, json_t *rows)
 	return status;
 }
 
+/* Return the bits of the servers that have sent no digest of group 1. */
+static uint32_t
+find_silent(const struct placement *p, json_t *rows)
+{
+	uint32_t silent = UINT32_MAX;
+	json_t *row;
+	size_t i;
+
+	json_array_foreach(rows, i, row)
+	{
+		if (jsontext_u64(row, "group") == 1 &&
+		    json_object_get(row, "digest") != NULL)
+			silent &= ~plan_bit(
+			    placement_find_server(p, jsontext_u64(row, "id")));
+	}
+	return silent;
+}
+
 /* Compare the groups after group 1.  Return the first status that is not 0. */
 static int
 hash_other_groups(struct cli *cli, json_t *rows)
@@ -329,6 +392,7 @@ hash_other_groups(struct cli *cli, json_t *rows)
 	struct placement p = {0};
 	struct wire_error e = {0};
 	bool has_streams = false;
+	uint32_t silent;
 	int status = 0;
 
 	cli_restart_timeout(cli);
@@ -336,15 +400,20 @@ hash_other_groups(struct cli *cli, json_t *rows)
 		status = cli_fail(cli, e.status,
 		    "cannot list the groups: %s; compare only one with -g",
 		    error_reason(&e));
+	silent = find_silent(&p, rows);
 	for (unsigned i = 0; i < p.count; i++) {
 		json_t *number = json_integer(p.group[i].record.id);
-		char text[12];
+		char text[12], cause[SILENT_TEXT_MAX];
+		char if_silent[sizeof(cause) + REGISTRY_NAME_MAX + 16];
 		struct cli in = placement_select_group(cli, text);
 		int result;
 
 		(void)snprintf(text, sizeof(text), "%u", p.group[i].record.id);
 		cli_restart_timeout(&in);
-		result = hash_group(&in, number, rows);
+		(void)snprintf(if_silent, sizeof(if_silent), "group '%s': %s",
+		    p.group[i].record.name,
+		    explain_silent_group(&p, &p.group[i], silent, cause));
+		result = hash_group(&in, number, if_silent, rows);
 		if (result != 0)
 			(void)cli_fail(cli, WIRE_CONDITION,
 			    "group '%s' is not confirmed; compare only one "
@@ -367,7 +436,7 @@ hash_all(struct cli *cli)
 	json_t *rows = json_array(), *row;
 	json_t *first =
 	    client_group(cli->group) == NULL ? json_integer(1) : NULL;
-	int status = hash_group(cli, first, rows);
+	int status = hash_group(cli, first, NULL, rows);
 	struct output_table t;
 	size_t i;
 

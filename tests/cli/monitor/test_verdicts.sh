@@ -132,6 +132,7 @@ denied=$(jq -nc '[("status", "members") as $m | range(1; 4) |
 change "$denied"
 all_fail "a group that it may not ask" 'group events.*not checked.*-g 1'
 says "with -g 1, health only names that group" 0 'not checked' -g 1 health
+is "it does not advise -g 1 then" "$(grep -c -e '-g 1' printed)" 0
 
 change '"status 1 3": {"applied": 8}'
 says "doctor says how many states it has compared" 0 'compared 5 of 6' doctor
