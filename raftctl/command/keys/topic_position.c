@@ -19,6 +19,7 @@
 /* Only a restore or a recovery leads here, see revision_schedule.h. */
 #define JUMPED_REV_MIN UINT64_C(1000000000000)
 #define HASHED_LEN_MAX 1024 /* limits the work per entry */
+#define ID_BEFORE_ALL "0000000000000000-0000"
 #define CHECKED_LEN_MAX (ENTRY_ID_LEN + CLIENT_CLUSTER_LEN_MAX + 24)
 
 /* Read a short value as a string; "" if there is none. */
@@ -238,7 +239,7 @@ topic_check_origin(struct watch *w, const char *cluster, uint64_t rev)
 static void
 set_checked(struct watch *w, uint64_t rev)
 {
-	if (w->last_id[0] == '\0' || rev <= w->checked_rev)
+	if ((w->last_id[0] == '\0' && !w->saves_empty) || rev <= w->checked_rev)
 		return;
 	w->checked_rev = rev;
 	w->is_unsaved = true;
@@ -251,8 +252,10 @@ topic_note_change(struct watch *w, uint64_t rev)
 
 	if (!mp_span_eq(watch_get_bytes(w, "type"), "put") &&
 	    watch_entry_id(w, id)[0] != '\0' &&
-	    (w->checked_rev != 0 || strcmp(id, w->last_id) == 0))
+	    (w->checked_rev != 0 || strcmp(id, w->last_id) == 0)) {
+		w->was_emptied = true;
 		set_checked(w, rev);
+	}
 }
 
 /* Print the reader's key, and the part of its value before the revision. */
@@ -482,8 +485,13 @@ topic_check_deleted(struct watch *w, struct mp_span first, uint64_t rev)
 
 	if (w->last_id[0] == '\0' && w->needs_from)
 		d.id = w->from + key_len;
+	else if (w->last_id[0] == '\0' && w->checked_rev != 0)
+		d.id = ID_BEFORE_ALL;
+	else if (w->last_id[0] == '\0' && w->from == NULL)
+		set_checked(w, rev); /* the first run */
 	if (!has_gap(w, &d))
 		return -1;
+	w->was_emptied = true;
 	if (find_deletions(w, &d, &a) != WIRE_OK)
 		return cli_error(w->cli, &a.error);
 	(void)snprintf(where, sizeof(where), "%sposition %s",

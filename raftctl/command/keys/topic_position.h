@@ -7,9 +7,10 @@
  * revision reports later deletions.  If the history is shorter, the server may
  * still prove that there were none, see "Quiet watches" in raftrpc(5).
  *
- * A cursor file has the checked revision in its origin.  A reader has it in the
- * key TOPIC@NAME@checked, as "ID CLUSTER REVISION", because servers and earlier
- * releases require that the key TOPIC@NAME contains only an ID.
+ * A cursor file has the checked revision in its origin, even before the first
+ * entry.  A reader has it in the key TOPIC@NAME@checked, as "ID CLUSTER
+ * REVISION", because servers and earlier releases require that the key
+ * TOPIC@NAME contains only an ID.
  */
 #ifndef RAFTCTL_COMMAND_KEYS_TOPIC_POSITION_H
 #define RAFTCTL_COMMAND_KEYS_TOPIC_POSITION_H

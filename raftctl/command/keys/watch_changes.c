@@ -241,6 +241,9 @@ read_position_file(struct watch *w)
 	if (origin != NULL)
 		parse_origin(w, origin);
 	free(origin);
+	/* All entries are new to a reader that has found the topic empty. */
+	if (w->saves_empty && w->checked_rev != 0)
+		w->from = NULL;
 	return status;
 }
 

@@ -56,6 +56,8 @@ struct watch {
 	bool is_topic;
 	const char *from; /* start key if no position is stored, or NULL */
 	bool needs_from;  /* the deletion of that entry is a loss */
+	bool
+	    saves_empty; /* an empty topic gives the cursor a checked revision */
 	struct watch_stream stream; /* the command may set its `since` */
 	/* changes still to report, or UINT64_MAX for no limit */
 	uint64_t left;
@@ -98,6 +100,7 @@ struct watch {
 	bool has_stored_id;		  /* that key exists */
 	uint64_t last_sum;    /* its topic_entry_sum(); 0: unknown */
 	uint64_t checked_rev; /* see topic_position.h; 0: there is none */
+	bool was_emptied;     /* perhaps: the entry at a position was deleted */
 	/* subscriptions in a row whose position was not confirmed */
 	unsigned doubts;
 	bool begun;	      /* a server has accepted the watch before */

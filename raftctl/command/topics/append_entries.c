@@ -235,6 +235,19 @@ set_request_limits(struct append *a, bool is_stream)
 	a->bytes_max = is_stream ? STREAM_BYTES_MAX : BATCH_BYTES_MAX;
 }
 
+/* Return an error if the selected group of a Kafka topic was removed. */
+static enum wire_status
+check_group(struct append *a, struct client_answer *answer)
+{
+	(void)cli_try_call(a->cli, "status", NULL,
+	    CLIENT_READ | CLIENT_ANY_SERVER | CLIENT_ONCE, UINT32_MAX, answer);
+	mp_buf_release(&answer->result);
+	if (answer->status == WIRE_OK ||
+	    !route_explain_loss(&a->route, &answer->error))
+		return WIRE_OK;
+	return answer->status = answer->error.status;
+}
+
 /* Select the group of a Kafka topic's partition, unless -g was given. */
 static enum wire_status
 choose_group(struct append *a, struct client_answer *answer)
@@ -245,10 +258,14 @@ choose_group(struct append *a, struct client_answer *answer)
 	char text[200];
 
 	a->is_routed = true;
+	/* Only key-value groups have these options. */
+	if (!a->asks && (a->ttl_ms != 0 || a->if_lock.name != NULL))
+		route_hide(&a->route);
 	if (a->route.is_shadowed && !a->asks)
 		cli_warn(a->cli,
 		    "Kafka clients do not see these records, because group 1 "
-		    "has its own topic '%.100s': select a group with -g",
+		    "has its own topic '%.100s': select a group with -g, such "
+		    "as -g 1",
 		    a->topic);
 	if (st != WIRE_OK || a->route.layout.parts == 0)
 		return st;
@@ -260,13 +277,9 @@ choose_group(struct append *a, struct client_answer *answer)
 		    (unsigned long long)a->partition, a->topic);
 		return cli_set_error(answer, WIRE_ABSENT, text);
 	}
-	if (a->ttl_ms != 0 || a->if_lock.name != NULL)
-		return cli_set_error(answer, WIRE_USAGE,
-		    "a Kafka topic accepts neither --ttl nor --if-lock: use "
-		    "another name, or -g 1");
 	route_select(&a->route, group);
 	set_request_limits(a, true);
-	return WIRE_OK;
+	return check_group(a, answer);
 }
 
 /* Send `count` MessagePack-encoded entries in one request. */

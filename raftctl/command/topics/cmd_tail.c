@@ -10,6 +10,7 @@
 #include "raftctl/command/keys/watch_changes.h"
 #include "raftctl/command/topics/commands.h"
 #include "raftctl/command/topics/stream_tail.h"
+#include "raftctl/command/topics/tail_route.h"
 #include "raftctl/lib/base/units.h"
 
 const struct program_option cmd_tail_options[] = {
@@ -52,6 +53,8 @@ struct tail {
 	struct timespec routed_at; /* last search for a Kafka topic */
 	bool is_routed;		   /* there was such a search */
 	bool is_new_topic;	   /* that topic was created meanwhile */
+	bool may_switch;	   /* to such a topic */
+	uint64_t stray_offset;	   /* see check_stray_records() */
 	struct mp_buf key, first, position; /* each ends with a NUL */
 };
 
@@ -146,18 +149,28 @@ print_entry(struct watch *w, json_t *event)
 	return output_flush() ? -1 : 0;
 }
 
+static bool
+is_entry_id(const char *text)
+{
+	return strlen(text) == ENTRY_ID_LEN &&
+	       strspn(text, "0123456789") == 16 && text[16] == '-';
+}
+
 /* Look for a Kafka topic, once.  Return 0 if the command must read that one. */
 static int
 find_kafka_topic(struct tail *t)
 {
-	struct client_answer a;
+	int status;
 
 	if (t->is_routed)
 		return -1;
 	t->is_routed = true;
 	(void)clock_gettime(CLOCK_MONOTONIC, &t->routed_at);
-	if (route_find(&t->route, 0, &a) != WIRE_OK)
-		return cli_error(t->watch.cli, &a.error);
+	status = choose_reader_route(&t->route, &t->watch);
+	if (status >= 0)
+		return status;
+	if (t->from != NULL && is_entry_id(t->from))
+		route_hide(&t->route);
 	return t->route.layout.parts > 0 ? 0 : -1;
 }
 
@@ -316,10 +329,11 @@ await_kafka_topic(struct watch *w, uint64_t *wait_ms)
 	struct client_answer a;
 
 	(void)wait_ms;
-	if (!route_is_open(&t->route) || w->last_id[0] != '\0' ||
-	    elapsed_ms(&t->routed_at) < ROUTE_MS)
+	if (elapsed_ms(&t->routed_at) < ROUTE_MS)
 		return -1;
 	(void)clock_gettime(CLOCK_MONOTONIC, &t->routed_at);
+	if (w->last_id[0] != '\0' || !t->may_switch)
+		return check_stray_records(w, t->route.topic, &t->stray_offset);
 	cli_restart_timeout(w->cli);
 	(void)route_find(&t->route, CLIENT_ONCE, &a);
 	t->is_new_topic = t->route.layout.parts > 0;
@@ -343,10 +357,18 @@ tail_entries(struct tail *t)
 		    t->watch.cli, "only stream groups have partitions");
 	if (status < 0)
 		status = find_first_entry(t);
-	if (t->is_routed && route_is_open(&t->route) &&
-	    (t->watch.from == NULL || t->from != NULL))
+	if (status >= 0)
+		return status;
+	t->may_switch = t->is_routed && route_is_open(&t->route) &&
+			(t->watch.from == NULL || t->from != NULL);
+	if (t->watch.cli->group == NULL || t->watch.cli->group[0] == '\0')
 		t->watch.handle_idle = await_kafka_topic;
-	return status < 0 ? watch_run(&t->watch) : status;
+	status = watch_run(&t->watch);
+	if (status == 0 && !t->is_new_topic &&
+	    (t->follow || t->route.is_shadowed))
+		status = check_stray_records(
+		    &t->watch, t->route.topic, &t->stray_offset);
+	return status < 0 ? 0 : status;
 }
 
 static int
@@ -402,6 +424,7 @@ cmd_tail(struct cli *cli, int argc, char **argv)
 	if (status >= 0)
 		return status;
 	t.watch.only_existing = !t.follow;
+	t.watch.saves_empty = t.watch.cursor != NULL && t.from == NULL;
 	status = check_tail_args(&t);
 	if (status < 0)
 		status = lock_cursor_file(cli, t.watch.cursor, &lock);

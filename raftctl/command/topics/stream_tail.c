@@ -13,6 +13,7 @@
 #include "raftctl/command/process/defer_signals.h"
 #include "raftctl/command/topics/kafka_batch.h"
 #include "raftctl/command/topics/kafka_topic.h"
+#include "raftctl/command/topics/tail_route.h"
 #include "raftctl/command/topics/tail_state.h"
 #include "raftctl/lib/base/clock.h"
 
@@ -324,7 +325,9 @@ read_parts(struct tail *t)
 			return 0;
 		if (t->options->follow && !had) {
 			route_refresh(t->options->route);
-			status = update_parts(t);
+			status = t->options->route->is_shadowed
+				     ? fail_hidden_topic(t->options->route)
+				     : update_parts(t);
 		}
 		for (size_t i = 0; i < t->parts && status < 0; i++) {
 			struct part *p = &t->part[i];

@@ -45,8 +45,12 @@ check_answer(struct tail *t, const struct client_answer *a)
 	t->is_discarded = status == WIRE_ABSENT && t->begun;
 	if (t->is_discarded)
 		return -1;
-	if (status != WIRE_OK)
-		return cli_error(t->cli, &a->error);
+	if (status != WIRE_OK) {
+		struct wire_error e = a->error;
+
+		(void)route_explain_loss(t->options->route, &e);
+		return cli_error(t->cli, &e);
+	}
 	t->begun = true;
 	t->outage_reported = false;
 	return -1;

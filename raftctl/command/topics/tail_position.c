@@ -65,6 +65,8 @@ read_origins(struct tail *t, int fd)
 	struct offset_origin origin;
 	uint64_t partition;
 
+	/* The file is empty if group 1 had no such topic, either. */
+	t->has_position |= text != NULL && t->other_offsets.len == 0;
 	while (rest != NULL &&
 	       origin_parse_line(strsep(&rest, "\n"), &partition, &origin)) {
 		struct part *p = tail_find_part(t->part, t->parts, partition);
@@ -122,6 +124,8 @@ write_offsets_file(struct tail *t)
 		origin_put_line(
 		    &origins, t->part[i].number, &t->part[i].origin);
 	}
+	if (t->parts == 0 && !tail_is_other_part(t, 0))
+		put_offset_line(&text, 0, 0); /* the topic is missing */
 	status = text.failed || origins.failed
 		     ? cli_fail(t->cli, WIRE_BUG, "out of memory")
 		     : write_position_text(t->cli, t->options->cursor,

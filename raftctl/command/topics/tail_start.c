@@ -203,8 +203,10 @@ tail_find_first_records(struct tail *t)
 		status = tail_read_offsets_file(t);
 	add_later_parts(t);
 	/* Without a position, the next run could not notice a loss. */
-	if (!t->has_position && t->parts > 0 &&
-	    t->part[0].next >= t->part[0].stable)
+	if (!t->has_position &&
+	    (t->parts > 0
+		    ? t->part[0].next >= t->part[0].stable
+		    : t->options->cursor != NULL && t->options->from == NULL))
 		t->is_unsaved = true;
 	for (size_t i = 0; i < t->parts && status < 0; i++)
 		if (t->part[i].is_counted_back)

@@ -75,7 +75,8 @@ has_entry(const struct topic_route *r, const struct mp_buf *result)
 
 /* Find out whether group 1 has entries of the topic. */
 static enum wire_status
-find_entries(struct topic_route *r, unsigned flags, struct client_answer *a)
+find_entries(struct topic_route *r, bool is_stale, unsigned flags,
+    struct client_answer *a)
 {
 	char key[TOPIC_NAME_MAX + 3];
 	const size_t len = (size_t)snprintf(key, sizeof(key), "%s/0", r->topic);
@@ -83,15 +84,18 @@ find_entries(struct topic_route *r, unsigned flags, struct client_answer *a)
 
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, key, len - 1);
-	mp_put_map(&b, 4);
+	mp_put_map(&b, 4 + is_stale);
+	if (is_stale)
+		mp_put_kv_str(&b, "read", "stale");
 	mp_put_kv_bin(&b, "from", key, len);
 	key[len - 1] = '9' + 1;
 	mp_put_kv_bin(&b, "to", key, len);
 	mp_put_kv_bool(&b, "keys_only", true);
 	mp_put_kv_u64(&b, "limit", 16);
-	r->is_shadowed = cli_try_call(r->cli, "list", &b, CLIENT_READ | flags,
-			     UINT32_MAX, a) == WIRE_OK &&
-			 has_entry(r, &a->result);
+	r->is_shadowed =
+	    cli_try_call(r->cli, "list", &b, CLIENT_READ | flags,
+		is_stale ? REFRESH_MS : UINT32_MAX, a) == WIRE_OK &&
+	    has_entry(r, &a->result);
 	mp_buf_release(&b);
 	mp_buf_release(&a->result);
 	/* A client can have rights only in the stream groups. */
@@ -99,7 +103,8 @@ find_entries(struct topic_route *r, unsigned flags, struct client_answer *a)
 }
 
 enum wire_status
-route_find(struct topic_route *r, unsigned flags, struct client_answer *a)
+route_find_hidden(
+    struct topic_route *r, unsigned flags, struct client_answer *a)
 {
 	enum wire_status st;
 
@@ -110,10 +115,24 @@ route_find(struct topic_route *r, unsigned flags, struct client_answer *a)
 	r->is_denied = st == WIRE_DENIED || st == WIRE_USAGE;
 	if (r->layout.parts == 0)
 		return r->is_denied ? WIRE_OK : st;
-	st = find_entries(r, flags, a);
+	return find_entries(r, false, flags, a);
+}
+
+enum wire_status
+route_find(struct topic_route *r, unsigned flags, struct client_answer *a)
+{
+	const enum wire_status st = route_find_hidden(r, flags, a);
+
 	if (st != WIRE_OK || r->is_shadowed)
 		partition_record_release(&r->layout);
 	return st;
+}
+
+void
+route_hide(struct topic_route *r)
+{
+	r->is_shadowed |= r->layout.parts > 0;
+	route_release(r);
 }
 
 static void
@@ -140,7 +159,8 @@ route_refresh(struct topic_route *r)
 		return;
 	use_link(r, 0);
 	cli_restart_timeout(r->cli);
-	(void)read_layout(r, true, CLIENT_ONCE, &a);
+	if (read_layout(r, true, CLIENT_ONCE, &a) == WIRE_OK)
+		(void)find_entries(r, true, CLIENT_ONCE, &a);
 }
 
 uint32_t
@@ -187,6 +207,21 @@ route_release(struct topic_route *r)
 {
 	close_links(r);
 	partition_record_release(&r->layout);
+}
+
+bool
+route_explain_loss(const struct topic_route *r, struct wire_error *e)
+{
+	if (r->current == 0 || e->status != WIRE_USAGE ||
+	    strstr(e->message, "does not exist in this cluster") == NULL)
+		return false;
+	e->status = WIRE_ABSENT;
+	(void)snprintf(e->message, sizeof(e->message),
+	    "topic '%.60s' has lost its partitions in the removed group %s: "
+	    "restore that group with 'raftsnap load -g', or delete the topic "
+	    "with 'raftctl topic rm'",
+	    r->topic, r->link[r->current].name);
+	return true;
 }
 
 enum wire_status

@@ -3,7 +3,8 @@
  *
  * Without -g, a name means the entries in group 1 if there are any, and
  * otherwise the Kafka topic.  The record of that topic assigns each partition
- * to a stream group, see partition_record.h.
+ * to a stream group, see partition_record.h.  The meaning of a name can thus
+ * change, see tail_route.h.
  *
  * A route switches its `cli` between these groups, and keeps the connections.
  * Set `cli` and `topic`, and zero the rest.
@@ -25,7 +26,7 @@ struct topic_route {
 	const char *topic;
 	/* It has no partitions if the command stays in the selected group. */
 	struct partition_record layout;
-	bool is_shadowed; /* group 1 has entries, and hides a Kafka topic */
+	bool is_shadowed; /* group 1 hides a Kafka topic */
 	bool is_denied;	  /* the client may not read the record */
 	struct route_link link[1 + PARTITION_GROUPS_MAX]; /* 0 is group 1 */
 	unsigned current;
@@ -39,7 +40,15 @@ bool route_is_open(const struct topic_route *);
  */
 enum wire_status route_find(
     struct topic_route *, unsigned flags, struct client_answer *);
-/* Try to learn of new partitions.  This needs no leader in group 1. */
+/* Like route_find(), but fill in the layout of a hidden topic, too. */
+enum wire_status route_find_hidden(
+    struct topic_route *, unsigned flags, struct client_answer *);
+/* Stay in group 1, although route_find() may have found a Kafka topic. */
+void route_hide(struct topic_route *);
+/*
+ * Try to learn of new partitions, and of entries that hide the topic.  This
+ * needs no leader in group 1.
+ */
 void route_refresh(struct topic_route *);
 /* Return the group of a partition, or 0 if the route has no such partition. */
 uint32_t route_group(const struct topic_route *, uint64_t partition);
@@ -47,6 +56,8 @@ uint32_t route_group(const struct topic_route *, uint64_t partition);
 void route_select(struct topic_route *, uint32_t group);
 /* Return the cli to group 1, and close the other connections. */
 void route_release(struct topic_route *);
+/* If an error says that the selected group is gone, explain it; return true. */
+bool route_explain_loss(const struct topic_route *, struct wire_error *);
 /* Explain that a command needs a key-value group, and return WIRE_USAGE. */
 enum wire_status route_refuse(
     const struct topic_route *, struct client_answer *);

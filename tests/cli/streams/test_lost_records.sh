@@ -89,6 +89,24 @@ trim emptied 0 1
 like "it does so even if the new topic starts at its offset" \
     "$(run -g logs tail --cursor level emptied)" "*: 1 record * =75 "
 
+for group in logs 1; do
+	for topic in late whole; do
+		raftctl -g $group tail -n 1 --cursor $topic.$group $topic
+		seq 3 | raftctl -g $group append $topic
+	done
+	if [ $group = logs ]; then
+		trim late 0 3
+	else
+		raftctl -g 1 topic rm late
+	fi
+	raftctl -g $group append late 4
+	like "in group $group, a cursor remembers that its topic was missing" \
+	    "$(run -g $group tail --cursor late.$group late)" \
+	    "*: 3 records * =75 "
+	is "-n does not apply to its second run" \
+	    "$(run -g $group tail -n 1 --cursor whole.$group whole)" "1 2 3 =0 "
+done
+
 # ---- a running reader -------------------------------------------------------
 
 raftctl -g small append busy first

@@ -21,13 +21,15 @@ call() { # GROUP METHOD PARAMS
 }
 record() { call 1 put "[\"raftkit/topics/$1\", \"0 0 $2\"]"; } # TOPIC LAYOUT
 printed() { raftctl "$@" 2>&1 | xargs; }
+failure() { raftctl "$@" 2>&1 || echo "=$?"; }
 requests() {
 	raftctl --explain "$@" 2>&1 >/dev/null | sed -n 's/ took .*//p' | xargs
 }
 has_line() { grep -qx "$1" followed; }
 
 raftctl --explain tail -f -n 0 clicks >followed 2>follow.err &
-child $!
+follower=$!
+child $follower
 wait_for 30 grep -q ^watch follow.err
 record clicks "2=$a,$b"
 call b stream.create '["clicks", [1], {}]'
@@ -52,13 +54,12 @@ call a stream.create '["clicks", [2], {}]'
 raftctl append -p 2 clicks two
 ok "tail -f finds a new partition" wait_for 30 has_line two
 must_fail "append refuses a missing partition" 1 raftctl append -p 3 clicks x
-must_fail "append refuses --ttl" 64 raftctl append --ttl 1h clicks x
 must_fail "ask refuses a Kafka topic" 64 raftctl ask clicks x
 must_fail "replicate refuses it, too" 64 \
     timeout 30 raftctl replicate clicks -- cat
 echo 0000000000000001-0000 >entry
-must_fail "tail refuses the cursor of a key-value group" 65 \
-    raftctl tail --cursor entry clicks
+must_fail "a stream group refuses the cursor of a key-value group" 65 \
+    raftctl -g a tail --cursor entry clicks
 is "group 1 has got no entry" "$(raftctl ls clicks)" ""
 
 # ---- a topic of the same name in group 1 ------------------------------------
@@ -69,9 +70,58 @@ like "append continues a topic of group 1, and says so" \
 is "tail reads that topic" "$(printed tail clicks)" "hidden more"
 is "for that, tail makes no further request" "$(requests tail clicks)" \
     "list list"
+for position in "--reader r" "--cursor cursor"; do
+	# shellcheck disable=SC2086 # split the option
+	like "tail $position does not leave Kafka's topic" \
+	    "$(failure tail $position clicks)" "*now hide*-g 1*=64"
+done
+wait_for 30 gone $follower
+like "tail -f does not miss those entries" "$(cat follow.err)" "*now hide*-g 1*"
 raftctl -g 1 topic rm clicks
 is "after its deletion, tail reads Kafka's topic" \
     "$(printed tail --all clicks)" "zero one two"
+
+# ---- a topic of group 1 that runs empty -------------------------------------
+
+raftctl append jobs first
+raftctl tail -f jobs >followed 2>follow.err &
+follower=$!
+child $follower
+wait_for 30 has_line first
+read_jobs() {
+	for position in "--reader r" "--cursor jobs"; do
+		# shellcheck disable=SC2086 # split the option
+		raftctl tail $position jobs 2>&1
+		echo "=$?"
+	done | tr '\n' ' '
+}
+empty_jobs() { raftctl del --prefix jobs/ >out; }
+read_jobs >out
+record jobs "1=$a"
+call a stream.append '["jobs", 0, "of Kafka", {"count": 1}]'
+empty_jobs
+is "readers stay in group 1 while it is empty" "$(read_jobs)" "=0 =0 "
+like "so does append --ttl" "$(printed append --ttl 1h jobs second)" \
+    "*Kafka clients do not see*-g 1*"
+is "the readers get its entry" "$(read_jobs)" "second =0 second =0 "
+ok "so does tail -f" wait_for 30 has_line second
+empty_jobs
+raftctl append jobs stray
+raftctl append --ttl 1h jobs third 2>out
+like "the readers report a record that has gone to Kafka's topic" \
+    "$(read_jobs)" "third *has written*-g 1* =64 third *has written* =64 "
+wait_for 30 gone $follower
+like "so does tail -f" "$(cat follow.err)" "*has written*-g 1*"
+
+# ---- a removed group --------------------------------------------------------
+
+record lost "1=$b"
+raftctl group rm --force b >out
+for command in "tail lost" "append lost x"; do
+	# shellcheck disable=SC2086 # split the command
+	like "$command explains the loss of a group" \
+	    "$(failure $command)" "*lost its partitions*topic rm*=1"
+done
 
 # ---- narrow rights ----------------------------------------------------------
 
