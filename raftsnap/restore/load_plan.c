@@ -34,9 +34,32 @@ load_status(struct load *l, enum wire_status st)
 	return st == WIRE_CONDITION ? TOOL_CREATE : wire_status_info(st)->exit;
 }
 
+/* Say why the backup cannot replace a topic, or return NULL if it can. */
+static const char *
+explain_lack(const struct load *l, const struct load_job *j)
+{
+	for (uint32_t i = 0; i < j->saved.layout.parts; i++)
+		if (source_group(&l->source,
+			partition_record_group(&j->saved.layout, i)) == NULL)
+			return "lacks a stream group with its records";
+	for (const struct load_part *p = j->part; p < j->part + j->parts; p++)
+		if (p->source != NULL && stream_bytes(p->source) > 0)
+			return NULL;
+	return "has no records for it";
+}
+
 static int
 fail_exists(struct load *l, const struct load_job *j)
 {
+	const char *lack = explain_lack(l, j);
+
+	if (lack != NULL)
+		return load_status(
+		    l, topic_fail(&l->cluster, WIRE_CONDITION,
+			   "topic '%.*s' already exists, and the backup %s: "
+			   "use another backup%s",
+			   NAME(j->name), lack,
+			   l->source.topic != NULL ? "" : " or group"));
 	return load_status(
 	    l, topic_fail(&l->cluster, WIRE_CONDITION,
 		   "topic '%.*s' already exists: delete it with 'raftctl topic "

@@ -111,7 +111,18 @@ must_fail "load fails for a key-value group" 66 raftsnap load -g 1 backup
 for topic in web orders; do
 	must_fail "load does not overwrite '$topic'" 73 \
 	    raftsnap load --topic $topic backup
+	like "the error advises a deletion" "$(cat err)" "*topic rm*"
 done
+raftsnap -t 30s save --no-streams keys
+advice() { # ARGUMENT...
+	load "$@" 2>&1 | sed 's/.*: //'
+}
+is "load advises no deletion if the backup lacks the stream groups" \
+    "$(advice --topic orders keys)" "use another backup"
+is "the same holds with --into" \
+    "$(advice --topic orders --into plain keys)" "use another backup"
+is "the same holds if the topic was empty" \
+    "$(advice --topic empty backup)" "use another backup"
 must_fail "load does not mix two topics" 73 \
     raftsnap load --topic orders --as web backup
 head -c $(($(wc -c <backup) - 1024)) backup >short
