@@ -190,7 +190,7 @@ int
 snapcmd_import(int argc, char **argv)
 {
 	/* A configuration without members.  The `restore` command sets the
-	 * members later. */
+	 * members later, and expects no other groups with such a file. */
 	static const uint8_t nobody[] = {0x82, 0xa5, 'j', 'o', 'i', 'n', 't',
 	    0xc2, 0xa7, 'm', 'e', 'm', 'b', 'e', 'r', 's', 0x90};
 	struct tool_input in;

@@ -58,8 +58,17 @@ report_missing(const struct tool_input *in, bool is_file, unsigned missing,
 	    missing > 1 ? "s" : "", (int)names->len, (const char *)names->data);
 	fputs(is_file ? "use --partial to accept it\n"
 		      : "use the output of 'raftsnap save' for all groups, or "
-			"select one with --group\n",
+			"select a key-value group with --group\n",
 	    stderr);
+}
+
+/* Return true for a file of `raftsnap import`: only that has no members. */
+static bool
+is_imported(const struct state *s)
+{
+	struct tool_member members[TOOL_OLD_MEMBERS_MAX];
+
+	return tool_members(&s->meta, members) == 0;
 }
 
 int
@@ -71,7 +80,7 @@ missing_groups_check(const struct tool_input *in, const struct state *first,
 
 	if (snaptool.partial || snaptool.group != NULL ||
 	    first->meta.group != BACKUP_FIRST ||
-	    first->omits == BACKUP_OMITS_OTHERS)
+	    first->omits == BACKUP_OMITS_OTHERS || is_imported(first))
 		return TOOL_OK;
 	mp_buf_init(&names);
 	missing = list_missing(first, found, count, &names);

@@ -148,7 +148,7 @@ for file in up up.snap; do
 	is "raftsnap import keeps the times and shared leases of $file" \
 	    "$(raftsnap export "$T/leases" | lifetimes)" "$true_copy"
 done
-ok "such a snapshot can be restored" raftsnap verify --partial "$T/leases"
+ok "such a snapshot can be restored" raftsnap verify "$T/leases"
 is "the import leaves no other lease" "$(raftctl -g copy lease ls | wc -l)" 2
 is "an import into the source leaves the keys to their owners" \
     "$(raftctl import --changes "$T/up")" ""

@@ -569,9 +569,7 @@ START_TEST(test_restore_reports_groups_that_are_missing)
 	    "1=h:1,2=h:2\"}\n"
 	    "{\"key\":\"raftkit/groups/3\",\"value\":\"old 7 removed\"}\n");
 	ck_assert_int_eq(run("import some a.snap"), TOOL_OK);
-	ck_assert_int_eq(run("restore a.snap new -m 1=h:1 -m 2=h:2"), TOOL_NO);
-	ck_assert_int_eq(
-	    run("restore --partial a.snap new -m 1=h:1 -m 2=h:2"), TOOL_OK);
+	ck_assert_int_eq(run("restore a.snap new -m 1=h:1 -m 2=h:2"), TOOL_OK);
 	load_restored("new/1", &s, cluster);
 	ck_assert(kvstore_check(s.fsm));
 	tree_find(&s.fsm->tree, key, sizeof(key) - 1, &path);

@@ -5,6 +5,7 @@
 #include <check.h>
 #include <fcntl.h>
 #include <ftw.h>
+#include <glob.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -535,10 +536,16 @@ END_TEST
 
 START_TEST(test_commands_name_the_groups_that_they_skip)
 {
+	glob_t own;
+
 	make_backup(NO_FLAW);
 	ck_assert_int_eq(run("restore -n 1 -m 1=a:1 backup new"), TOOL_OK);
-	must_say("verify first", TOOL_NO, "lacks the group 'logs'");
-	must_say("verify --partial first", TOOL_OK, "'logs' is not in this");
+	ck_assert_int_eq(glob("new/snap/*.snap", 0, NULL, &own), 0);
+	ck_assert_int_eq(link(own.gl_pathv[0], "part"), 0);
+	globfree(&own);
+	must_say("verify part", TOOL_NO, "lacks the group 'logs'");
+	must_say("verify --partial part", TOOL_OK, "'logs' is not in this");
+	must_say("verify first", TOOL_OK, "'logs' is not in this");
 	must_say("verify new", TOOL_NO, "also has the group 'logs'");
 	must_say("verify -g logs backup", TOOL_OK, "checked only group 'logs'");
 	must_say("save new copy", TOOL_USAGE, "cannot save group 'logs'");
