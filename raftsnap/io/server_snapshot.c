@@ -139,9 +139,13 @@ catch_up(struct download *r, struct mp_buf *b)
 	mp_put_map(b, 2);
 	mp_put_kv_u64(b, "limit", 1);
 	mp_put_kv_bool(b, "keys_only", true);
-	return call_server(r, "list", b, snaptool.timeout_ms) == WIRE_OK
-		   ? 0
-		   : set_error(r, &r->answer.error);
+	if (call_server(r, "list", b, snaptool.timeout_ms) == WIRE_OK)
+		return 0;
+	if (r->answer.error.reason == WIRE_REASON_OTHER_KIND)
+		return download_set_error(r, TOOL_USAGE,
+		    "a stream group cannot be saved or read alone: save the "
+		    "whole cluster with 'raftsnap save --all FILE'");
+	return set_error(r, &r->answer.error);
 }
 
 /*

@@ -278,8 +278,8 @@ check_selection(const struct single *s)
 		return TOOL_OK;
 	fprintf(stderr,
 	    "raftsnap: RAFT_GROUP or the client settings select group '%s': "
-	    "use --all to save the whole cluster, or '--group %s' to save only "
-	    "that group\n",
+	    "use --all to save the whole cluster; if it is a key-value group, "
+	    "'--group %s' saves it alone\n",
 	    group, group);
 	return TOOL_USAGE;
 }

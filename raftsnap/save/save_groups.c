@@ -188,8 +188,7 @@ report_group(struct saving *s, struct saved_group *g, int status)
 	    s->writer.out->status != TOOL_OK || snaptool_signal != 0 ? ""
 	    : g->entry.part == BACKUP_SNAPSHOT
 		? "; to save only a part of the cluster, use --group"
-		: "; to save only a part of the cluster, use --no-streams or "
-		  "--group");
+		: "; to save only the key-value groups, use --no-streams");
 	return status == TOOL_USAGE ? TOOL_BUSY : status;
 }
 
@@ -305,10 +304,10 @@ check_groups(struct saving *s)
 			    "--group";
 		else if (g->entry.part == BACKUP_HEAD &&
 			 (s->dir != NULL || snaptool.newest))
-			why =
-			    "a stream group needs a running cluster and no "
-			    "--newest: save only a part with --no-streams or "
-			    "--group, or stop a server and copy its directory";
+			why = "a stream group needs a running cluster and no "
+			      "--newest: save only the key-value groups with "
+			      "--no-streams, or stop a server and copy its "
+			      "directory";
 		if (g->is_listed && why != NULL) {
 			fprintf(stderr,
 			    "raftsnap: backup canceled: cannot save group "

@@ -107,6 +107,11 @@ must_fail "RAFT_GROUP does not select a part" 64 \
 like "the error names both choices" "$(cat err)" "*--all*--group orders*"
 is "--all ignores RAFT_GROUP" \
     "$(export RAFT_GROUP=orders && groups_of --all)" "1 2 3"
+must_fail "a stream group cannot be saved alone" 64 snap save -g logs refused
+like "the error names the way to save it" "$(cat err)" "*stream group*--all*"
+raftsnap export whole | raftsnap import - imported
+ok "verify accepts the one group of an import" raftsnap verify imported
+ok "restore accepts it, too" raftsnap restore -m 1=a:1 imported edited
 
 # Earlier releases have saved this snapshot as if it were a backup.
 tar xOf whole 1.snap >old
