@@ -14,6 +14,7 @@
 #include <time.h>
 
 #include "raftctl/cli/hidden_options.h"
+#include "raftctl/cli/home_cluster.h"
 #include "raftctl/cli/late_options.h"
 #include "raftctl/cli/use_agent.h"
 #include "raftctl/lib/base/clock.h"
@@ -286,6 +287,7 @@ apply_global_option(struct cli *cli, int option, const char *value)
 	switch (option) {
 	case ENDPOINTS:
 		cli->endpoints = value;
+		home_select(value);
 		return -1;
 	case GROUP:
 		return set_group(cli, "-g", value);
@@ -416,6 +418,7 @@ read_environment(struct cli *cli)
 		return CLI_EXIT_CONFIG;
 	}
 	cli->endpoints = settings_get("RAFT_ENDPOINTS");
+	home_select(cli->endpoints);
 	cli->traceparent = getenv("TRACEPARENT");
 	v = settings_get("RAFT_OUTPUT");
 	if (v != NULL && *v != '\0')
@@ -476,6 +479,7 @@ cluster_cb(const char *text, const void *cli)
 void
 cli_guard_cluster(const struct cli *cli, struct client_config *config)
 {
+	config->home = home_get();
 	config->cluster_id = settings_get("RAFT_CLUSTER_ID");
 	config->cluster_cb = cluster_cb;
 	config->cluster_ctx = cli;

@@ -126,7 +126,7 @@ void cli_set_time_left(struct cli *, uint32_t left_ms);
 
 /* Return the configuration of a client for calls with this time limit. */
 struct client_config cli_client_config(const struct cli *, uint32_t left_ms);
-/* Apply the setting cluster-id, and warn if the client changes its cluster. */
+/* Keep a client in the command's cluster, and warn if it leaves that one. */
 void cli_guard_cluster(const struct cli *, struct client_config *);
 /* Replace the answer by an error, and return its status. */
 enum wire_status cli_set_error(

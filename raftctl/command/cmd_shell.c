@@ -19,6 +19,7 @@
 #include <unistd.h>
 #include <wchar.h>
 
+#include "raftctl/cli/home_cluster.h"
 #include "raftctl/command/commands.h"
 #include "raftctl/command/complete.h"
 #include "raftctl/command/shell_words.h"
@@ -54,6 +55,7 @@ run_child(struct shell *s, int argc, char **argv)
 	if (pid == 0) {
 		(void)signal(
 		    SIGINT, child_was_ignored(SIGINT) ? SIG_IGN : SIG_DFL);
+		home_begin_line();
 		_exit(cli_run_line(s->cli, argc, argv));
 	}
 	status = child_wait(pid);
@@ -512,6 +514,8 @@ cmd_shell(struct cli *cli, int argc, char **argv)
 		return cli->status;
 	if (optind < argc)
 		return cli_usage(cli, "'shell' takes no operands");
+	if (home_open_shell() < 0)
+		return cli_fail(cli, WIRE_BUG, "out of memory");
 	if (!isatty(STDIN_FILENO))
 		return read_input_lines(&s);
 	/* ^C must discard the line even if SIGINT was ignored at the start. */

@@ -64,7 +64,7 @@ export LC_ALL
 RAFT_CLIENT_CONFIG= # ignore the client configuration of this machine
 export RAFT_CLIENT_CONFIG
 unset RAFT_LAB RAFT_ENDPOINTS RAFT_OUTPUT RAFT_GROUP RAFT_TIMEOUT TRACEPARENT
-unset RAFT_CLUSTER_ID
+unset RAFT_CLUSTER_ID RAFT_PARENT_CLUSTER
 unset RAFT_TLS_CA RAFT_TLS_CERT RAFT_TLS_KEY
 if [ -n "${RAFTKIT_TLS-}" ] && grep -q '^# no-tls: ' "$0"; then
 	unset RAFTKIT_TLS

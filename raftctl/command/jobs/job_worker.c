@@ -269,8 +269,10 @@ reply_cb(const struct client_reply *reply, void *ctx)
 
 	/* The end of a claim is safe to repeat, because its name is unique.  But
 	 * an empty queue in another cluster does not mean that ours is done. */
-	if (!w->options->slot.drain)
+	if (!w->options->slot.drain && client_cluster_is_replaced(w->client)) {
 		client_follow_replacement(w->client);
+		w->has_reported_outage = true; /* the warning explains it */
+	}
 	slot_handle_reply(ctx, reply);
 	if (reply->status == WIRE_OK || !client_cluster_is_replaced(w->client))
 		return;

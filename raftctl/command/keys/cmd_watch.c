@@ -6,6 +6,7 @@
 
 #include <getopt.h>
 
+#include "raftctl/cli/home_cluster.h"
 #include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/position_file.h"
 #include "raftctl/command/keys/watch_batch.h"
@@ -147,6 +148,9 @@ cmd_watch(struct cli *cli, int argc, char **argv)
 	status = cli_read_command(cli, argc, argv, optind, &w.handler);
 	if (status >= 0)
 		return status;
+	/* A handler that stayed behind would be repeated forever. */
+	if (w.handler != NULL)
+		home_require_movable();
 	if (w.key[0] == '\0' && !w.prefix)
 		return cli_usage(cli, "an empty key requires --prefix");
 	if (w.settle_ms != 0 && w.handler == NULL)

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/cli/home_cluster.h"
 #include "raftctl/command/process/run_command.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/time_units.h"
@@ -155,11 +156,17 @@ put_key_again(struct temporary_key *k)
 static void
 renew_key(struct temporary_key *k)
 {
+	struct client *client = client_sync_client(k->cli->sync);
 	struct client_answer a;
 	enum wire_status st =
 	    k->lease != 0 ? call_with_lease(k, "lease.renew", ASK_MS_MAX, &a)
 			  : WIRE_ABSENT;
 
+	/* In a new cluster, the lease's ID may belong to another client. */
+	if (client_cluster_is_replaced(client)) {
+		client_follow_replacement(client);
+		st = WIRE_ABSENT;
+	}
 	if (st == WIRE_OK) {
 		plan_renewal(k);
 	} else if (st != WIRE_ABSENT) {
@@ -213,9 +220,11 @@ run_with_temporary_key(struct cli *cli, const struct temporary_key_options *o)
 	struct temporary_key k = {.cli = cli, .options = o};
 	struct run run = {0};
 	struct client_answer a;
-	enum wire_status st = put_temporary_key(&k, UINT32_MAX, &a);
+	enum wire_status st;
 	int status;
 
+	home_require_movable();
+	st = put_temporary_key(&k, UINT32_MAX, &a);
 	if (st == WIRE_CONDITION)
 		status = cli_fail(cli, st, "key '%s' already exists", o->key);
 	else if (st != WIRE_OK)

@@ -3,6 +3,7 @@
  */
 #include "raftctl/command/process/lease_client.h"
 
+#include "raftctl/cli/home_cluster.h"
 #include "raftctl/lib/client/lease_times.h"
 
 int
@@ -23,6 +24,7 @@ lease_client_open(struct cli *cli, struct event_base *base, uint64_t ttl_ms,
 	if (config.endpoints == NULL || config.endpoints[0] == '\0')
 		return cli_fail(cli, WIRE_USAGE,
 		    "no server given: use --endpoints or set RAFT_ENDPOINTS");
+	home_require();
 	cli_guard_cluster(cli, &config);
 	r = client_set_new(base, &config, set, &et);
 	if (r < 0)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/cli/home_cluster.h"
 #include "raftctl/command/keys/position_file.h"
 #include "raftctl/command/keys/topic_position.h"
 #include "raftctl/command/keys/watch_changes.h"
@@ -423,6 +424,9 @@ cmd_tail(struct cli *cli, int argc, char **argv)
 	    cli_read_command(cli, argc, argv, optind + 1, &t.watch.handler);
 	if (status >= 0)
 		return status;
+	/* A handler that stayed behind would be repeated forever. */
+	if (t.watch.handler != NULL)
+		home_require_movable();
 	t.watch.only_existing = !t.follow;
 	t.watch.saves_empty = t.watch.cursor != NULL && t.from == NULL;
 	status = check_tail_args(&t);

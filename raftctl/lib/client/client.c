@@ -107,6 +107,7 @@ client_set_new(struct event_base *base, const struct client_config *config,
 	if (config->cluster != NULL)
 		(void)snprintf(
 		    set->cluster, sizeof(set->cluster), "%s", config->cluster);
+	cluster_set_home(set, config);
 	set->accepts_any_cluster = config->accepts_any_cluster;
 	set->cluster_cb = config->cluster_cb;
 	set->cluster_ctx = config->cluster_ctx;

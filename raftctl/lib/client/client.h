@@ -56,6 +56,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/client/endpoint.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/traceparent.h"
@@ -83,6 +84,22 @@ uint32_t link_delay_ms(const struct link_delay *);
 /* Warn the user that a server belongs to another cluster. */
 typedef void client_cluster_cb(const char *text, const void *ctx);
 
+/*
+ * The cluster in which all sets with the same list of endpoints begin, whatever
+ * their group.  The sets must belong to one thread.
+ */
+struct client_home {
+	const char *endpoints;
+	char id[CLIENT_CLUSTER_LEN_MAX + 1]; /* of group 1; "": none yet */
+	/* the endpoint that has last shown the ID; "" if the ID is inherited */
+	char witness[ENDPOINT_TEXT_MAX];
+	/* spend a round trip to learn the ID on a connection to another group */
+	bool is_needed;
+	bool may_move;	     /* leave an inherited cluster if it was replaced */
+	bool has_moved;	     /* a set has followed a replacement */
+	void (*id_cb)(void); /* called when a server has shown the ID */
+};
+
 struct client_config {
 	/* list such as "host:port,/path"; see endpoint.h and discover.h */
 	const char *endpoints;
@@ -96,6 +113,8 @@ struct client_config {
 	const char *cluster_id;
 	/* client_set_cluster() of an earlier set for this group; or NULL */
 	const char *cluster;
+	/* ignored for other endpoints, and with cluster_id; or NULL */
+	struct client_home *home;
 	/* do not stay in the first cluster; for a server's own processes */
 	bool accepts_any_cluster;
 	/* called if the set waits for its cluster, or leaves it; or NULL */

@@ -13,6 +13,10 @@
  * useless, so the calls fail.  A caller whose next request depends on nothing
  * in the old cluster may follow.
  *
+ * A client_home carries the ID of group 1 from one set to the next.  For
+ * another group, showing this ID costs a round trip.  The server that has shown
+ * it to an earlier set is spared that.
+ *
  * A spare needs a proof to win a race.  A client that has had a server compares
  * the cluster's ID.  A new client knows only the address of the late server.
  * It requests the spare's members, and searches their addresses for that one.
@@ -126,6 +130,20 @@ forget_strangers(struct client *cl)
 	cl->set->stranger.text[0] = '\0';
 }
 
+static void
+remember_home(const struct conn *c)
+{
+	const struct client_set *set = c->client->set;
+	const char *id = set->group == NULL ? c->cluster : c->home_id;
+	struct client_home *home = set->home;
+
+	if (home == NULL || id[0] == '\0')
+		return;
+	memcpy(home->id, id, sizeof(home->id));
+	memcpy(home->witness, c->endpoint->text, sizeof(home->witness));
+	home->id_cb();
+}
+
 void
 cluster_remember(struct conn *c, struct mp_span greeting)
 {
@@ -147,6 +165,7 @@ cluster_remember(struct conn *c, struct mp_span greeting)
 		return;
 	memcpy(cl->set->cluster, c->cluster, sizeof(c->cluster));
 	forget_strangers(cl);
+	remember_home(c);
 }
 
 void
@@ -159,11 +178,33 @@ cluster_note_response(struct conn *c)
 	conn_send_hello(c);
 }
 
+/* Return true if the greeting, which has this ID, suits `wanted`; "": any. */
+static bool
+is_cluster(struct mp_span greeting, struct mp_span id, const char *wanted)
+{
+	return wanted[0] == '\0' || mp_span_eq(id, wanted) ||
+	       had_cluster(greeting, wanted);
+}
+
+static int
+refuse_stranger(
+    struct conn *c, struct mp_span id, const char *wanted, struct errtext *et)
+{
+	/* Any cluster can add this server, and no greeting would show it. */
+	if (is_empty_id(id))
+		return errtext(et, -EPERM, CLIENT_EMPTY_SERVER);
+	c->verdict = VERDICT_OTHER_CLUSTER;
+	(void)errtext(&c->client->set->stranger, 0,
+	    "%.120s belongs to %.*s, not to %s", c->endpoint->text, (int)id.len,
+	    (const char *)id.p, wanted);
+	return errtext(et, -EPERM, "the server belongs to another cluster");
+}
+
 int
 cluster_check_greeting(
     struct conn *c, struct mp_span greeting, struct errtext *et)
 {
-	struct client_set *set = c->client->set;
+	const char *wanted = c->client->set->cluster;
 	struct mp_span id;
 
 	c->verdict = VERDICT_NONE;
@@ -171,15 +212,9 @@ cluster_check_greeting(
 		c->verdict = VERDICT_NO_REPLICA;
 		return 0;
 	}
-	if (continues(set->cluster, id, greeting))
-		return 0;
-	/* Any cluster can add this server, and no greeting would show it. */
-	if (is_empty_id(id))
-		return errtext(et, -EPERM, CLIENT_EMPTY_SERVER);
-	c->verdict = VERDICT_OTHER_CLUSTER;
-	(void)errtext(&set->stranger, 0, "%.120s belongs to %.*s, not to %s",
-	    c->endpoint->text, (int)id.len, (const char *)id.p, set->cluster);
-	return errtext(et, -EPERM, "the server belongs to another cluster");
+	return is_cluster(greeting, id, wanted)
+		   ? 0
+		   : refuse_stranger(c, id, wanted, et);
 }
 
 /* Count endpoints, because a name can have addresses on which none listens. */
@@ -217,11 +252,25 @@ client_cluster_is_replaced(const struct client *cl)
 	return cl->is_replaced;
 }
 
+/* Return true if the set has inherited its cluster, and has not reached it. */
+static bool
+is_heir(const struct client_set *set)
+{
+	return set->home != NULL && set->home->id[0] != '\0' &&
+	       set->home->witness[0] == '\0';
+}
+
 void
 client_follow_replacement(struct client *cl)
 {
-	if (!cl->is_replaced)
+	struct client_home *home = cl->set->home;
+
+	if (!cl->is_replaced || (is_heir(cl->set) && !home->may_move))
 		return;
+	if (home != NULL) {
+		home->id[0] = '\0';
+		home->has_moved = true;
+	}
 	report_stranger(cl->set, "continuing in");
 	cl->set->cluster[0] = cl->cluster[0] = '\0';
 	forget_strangers(cl);
@@ -250,7 +299,8 @@ end_calls(struct client *cl)
 	queue_all(&cl->waiting);
 	for (call = TAILQ_FIRST(&cl->queue); call != NULL; call = next) {
 		next = TAILQ_NEXT(call, link);
-		if ((call->flags & CLIENT_IN_CLUSTER) != 0)
+		if (is_heir(cl->set) ? cl->set->home->may_move
+				     : (call->flags & CLIENT_IN_CLUSTER) != 0)
 			continue;
 		call_unlink(call);
 		TAILQ_INSERT_TAIL(&ending, call, link);
@@ -301,20 +351,70 @@ cluster_explain(const struct client *cl, struct wire_error *e)
 		: "no server responds, except in another cluster");
 }
 
-/* ---- the setting cluster_id ---------------------------------------------- */
+/* ---- the ID of group 1 --------------------------------------------------- */
 
-int
-cluster_check_id(
-    const struct conn *c, struct mp_span greeting, struct errtext *et)
+void
+cluster_set_home(struct client_set *set, const struct client_config *config)
+{
+	struct client_home *home = config->home;
+
+	if (home == NULL || home->endpoints == NULL ||
+	    strcmp(home->endpoints, config->endpoints) != 0 ||
+	    set->cluster_id[0] != '\0')
+		return;
+	set->home = home;
+	if (set->group == NULL && set->cluster[0] == '\0')
+		memcpy(set->cluster, home->id, sizeof(set->cluster));
+}
+
+bool
+cluster_needs_id(const struct conn *c)
+{
+	const struct client_set *set = c->client->set;
+	const struct client_home *home = set->home;
+
+	if (search_wanted_cluster(c)[0] != '\0')
+		return true;
+	if (home == NULL || set->group == NULL)
+		return false;
+	/* After a recovery, a reconnection shows the new ID. */
+	if (home->id[0] == '\0' || set->cluster[0] != '\0')
+		return home->is_needed;
+	return strcmp(home->witness, c->endpoint->text) != 0;
+}
+
+static int
+check_home(struct conn *c, struct mp_span greeting, struct errtext *et)
 {
 	const struct client_set *set = c->client->set;
 	struct mp_span id;
 
+	if (set->home == NULL || !read_cluster(greeting, &id))
+		return 0;
+	/* If the set knows the ID of its own group, that one decides. */
+	if (!is_cluster(greeting, id, set->home->id))
+		return set->cluster[0] != '\0'
+			   ? 0
+			   : refuse_stranger(c, id, set->home->id, et);
+	if (!is_empty_id(id))
+		(void)snprintf(c->home_id, sizeof(c->home_id), "%.*s",
+		    (int)id.len, (const char *)id.p);
+	return 0;
+}
+
+int
+cluster_check_id(struct conn *c, struct mp_span greeting, struct errtext *et)
+{
+	const struct client_set *set = c->client->set;
+	struct mp_span id;
+
+	if (search_wanted_cluster(c)[0] == '\0')
+		return check_home(c, greeting, et);
 	if (!read_cluster(greeting, &id))
 		return errtext(
 		    et, -EPERM, "the server does not report its cluster");
 	if (mp_span_eq(id, search_wanted_cluster(c)))
-		return 0;
+		return check_home(c, greeting, et);
 	if (set->cluster_id[0] == '\0')
 		return errtext(et, -EPERM,
 		    "on this machine, the address of that member leads to "

@@ -322,7 +322,8 @@ queue_first_hello(struct conn *c)
 	c->next_msgid = 1;
 	c->leader_msgid = 0;
 	c->requests_max = REQUESTS_DEFAULT;
-	c->is_unproven = search_wanted_cluster(c)[0] != '\0';
+	c->home_id[0] = '\0';
+	c->is_unproven = cluster_needs_id(c);
 	/* Group 1 must show its ID before it passes the connection on. */
 	if (c->is_unproven && set->group != NULL)
 		c->hello_msgid = put_plain_request(c, "hello");
@@ -384,8 +385,8 @@ static int
 begin_tls(struct conn *c)
 {
 	struct client_set *set = c->client->set;
-	const struct tls_target to = {c->endpoint->host,
-	    search_wanted_cluster(c)[0] == '\0' ? set->group : NULL};
+	const struct tls_target to = {
+	    c->endpoint->host, cluster_needs_id(c) ? NULL : set->group};
 	int r;
 
 	event_del(&c->on_write);

@@ -114,7 +114,9 @@ struct conn {
 	bool uses_tls;
 	bool is_in_handshake;
 	bool is_spare; /* see race_is_spare() */
-	/* the next response must show client_set.cluster_id */
+	/* ID of the server's group 1, if it suits client_set.home; else "" */
+	char home_id[CLIENT_CLUSTER_LEN_MAX + 1];
+	/* the next response must show the ID of group 1 */
 	bool is_unproven;
 	bool is_empty; /* the server was in no cluster at its last greeting */
 	bool is_asked_again; /* see cluster_note_response() */
@@ -267,6 +269,7 @@ struct client_set {
 	const void *cluster_ctx;
 	/* the cluster in which the clients stay; "": none yet */
 	char cluster[CLIENT_CLUSTER_LEN_MAX + 1];
+	struct client_home *home; /* or NULL */
 	bool accepts_any_cluster;
 	/* describes a server of another cluster since the last own one; or "" */
 	struct errtext stranger;
@@ -484,13 +487,15 @@ void cluster_note_response(struct conn *);
 /* Check that a response to `hello` is from our cluster.  Return 0 or -EPERM. */
 int cluster_check_greeting(
     struct conn *, struct mp_span greeting, struct errtext *);
+void cluster_set_home(struct client_set *, const struct client_config *);
+/* Return true if a new connection must first get the greeting of group 1. */
+bool cluster_needs_id(const struct conn *);
 /* After all servers have failed, end the calls if the cluster was replaced. */
 void cluster_judge_round(struct client *);
 /* If a server of another cluster has responded, say so in a call's error. */
 void cluster_explain(const struct client *, struct wire_error *);
 /* Check that a greeting of group 1 has the wanted ID.  Return 0 or -EPERM. */
-int cluster_check_id(
-    const struct conn *, struct mp_span greeting, struct errtext *);
+int cluster_check_id(struct conn *, struct mp_span greeting, struct errtext *);
 /* Begin the check of a spare.  Set conn.check if it needs the members. */
 enum race_verdict cluster_check_begin(struct conn *, struct mp_span greeting);
 enum race_verdict cluster_check_response(struct conn *, const struct frame *);

@@ -160,10 +160,12 @@ renewed_cb(const struct client_reply *reply, void *ctx)
 		renew_after(h, renewal_ms(h));
 		if (h->state == LOCK_HOLDING)
 			report(h, LOCK_RENEWED);
+	} else if (h->state == LOCK_HOLDING &&
+		   (reply->status == WIRE_ABSENT ||
+		       client_cluster_is_replaced(h->client))) {
+		report(h, LOCK_LOST);
 	} else if (reply->status != WIRE_ABSENT) {
 		renew_after(h, RETRY_MS);
-	} else if (h->state == LOCK_HOLDING) {
-		report(h, LOCK_LOST);
 	} /* while waiting, waited_cb() detects that the lease has expired */
 	if (h->state == LOCK_CONFIRMING)
 		confirm_lock(h, reply);
