@@ -93,7 +93,7 @@ struct client_home {
 	char id[CLIENT_CLUSTER_LEN_MAX + 1]; /* of group 1; "": none yet */
 	/* the endpoint that has last shown the ID; "" if the ID is inherited */
 	char witness[ENDPOINT_TEXT_MAX];
-	/* spend a round trip to learn the ID on a connection to another group */
+	/* spend a round trip to learn the ID in another group */
 	bool is_needed;
 	bool may_move;	     /* leave an inherited cluster if it was replaced */
 	bool has_moved;	     /* a set has followed a replacement */
