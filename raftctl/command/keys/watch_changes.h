@@ -54,10 +54,10 @@ struct watch {
 	 * case, only the records that `append` has written count as new
 	 * entries, and the position is the ID of an entry. */
 	bool is_topic;
+	/* An empty topic gives the cursor a checked revision. */
+	bool saves_empty;
 	const char *from; /* start key if no position is stored, or NULL */
 	bool needs_from;  /* the deletion of that entry is a loss */
-	bool
-	    saves_empty; /* an empty topic gives the cursor a checked revision */
 	struct watch_stream stream; /* the command may set its `since` */
 	/* changes still to report, or UINT64_MAX for no limit */
 	uint64_t left;
@@ -100,9 +100,10 @@ struct watch {
 	bool has_stored_id;		  /* that key exists */
 	uint64_t last_sum;    /* its topic_entry_sum(); 0: unknown */
 	uint64_t checked_rev; /* see topic_position.h; 0: there is none */
-	bool was_emptied;     /* perhaps: the entry at a position was deleted */
 	/* subscriptions in a row whose position was not confirmed */
 	unsigned doubts;
+	/* The topic may have run empty: the entry at a position is gone. */
+	bool was_emptied;
 	bool begun;	      /* a server has accepted the watch before */
 	bool outage_reported; /* no server responds, and this was reported */
 	/* times of the last reported progress and of the last change */
