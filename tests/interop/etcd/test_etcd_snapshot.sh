@@ -55,6 +55,12 @@ curl -sSf -d '{"partial": true}' http://127.0.0.1:2479/v3/maintenance/snapshot |
 ok "etcdctl restores a partial snapshot" \
     etcdctl snapshot restore partial --data-dir unused
 raftctl -t 20s group rm own >/dev/null
+# The leader deletes the group's placement afterwards, in a further revision.
+has_no_placement() {
+	raftctl get raftkit/groups/2/place >/dev/null 2>&1
+	[ $? = 1 ]
+}
+wait_for 20 has_no_placement
 ok "etcdctl saves a snapshot of a full store" ctl 2479 snapshot save full
 is "etcdctl reads the snapshot and counts its keys" \
     "$(etcdctl snapshot status full -w json |
