@@ -218,8 +218,9 @@ find_end(const struct run_options *o, char end[static NUMBER_SIZE])
 	const uint64_t count = o->work.keys + (share[WORK_TXN] > 0);
 
 	if (count > NUMBER_MAX || share[WORK_INSERT] + share[WORK_LEASE] > 0)
-		return strcpy(end, ":"); /* sorts after all digits */
-	(void)snprintf(end, NUMBER_SIZE, "%08" PRIu64, count);
+		(void)snprintf(end, NUMBER_SIZE, ":"); /* after all digits */
+	else
+		(void)snprintf(end, NUMBER_SIZE, "%08" PRIu64, count);
 	return end;
 }
 
@@ -300,7 +301,7 @@ uses_topic(const struct run_options *o, struct mp_span name)
 	       strtoull(text, NULL, 10) < o->work.keys;
 }
 
-/* Return true if the load can change this record, and no load has written it. */
+/* Return true if the load can change this record, and none has written it. */
 static bool
 is_users(const struct look *l, struct mp_span key, struct mp_span value,
     uint64_t rev)

@@ -110,7 +110,7 @@ verify_input(struct tool_input *in, const char *operand)
 	if (backup_at_stream(in))
 		return verify_stream_group(in);
 	/* A directory has a log, which the check of one file would skip. */
-	if (in->name != operand || !is_server_file(in))
+	if (operand == NULL || in->name != operand || !is_server_file(in))
 		return restore_dry_run(in, warn_of_group_cb);
 	status = verify_stream_state(in, &is_stream);
 	if (status != TOOL_OK || is_stream)

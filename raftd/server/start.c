@@ -507,6 +507,7 @@ open_monitor(struct server *s)
 	s->monitor.storage = s->storage;
 	s->monitor.spans = s->spans;
 	s->monitor.groups = s->groups;
+	s->monitor.get_health = groups_get_health;
 	s->monitor.is_group_process = s->group_process != NULL;
 	s->monitor.group = s->group_process != NULL ? s->group_process->group
 						    : HOST_GROUP_DEFAULT;

@@ -176,7 +176,8 @@ print_notice(struct cli *cli, const struct groups *all)
 static json_t *
 find_leftovers(struct cli *cli, const struct groups *all, bool waits)
 {
-	const char *group = cli->group != NULL ? all->group[0].number : "0";
+	const char *group =
+	    cli->group != NULL && all->count > 0 ? all->group[0].number : "0";
 
 	return erasure_find_leftovers(
 	    cli, (uint32_t)strtoul(group, NULL, 10), waits);

@@ -267,8 +267,9 @@ reply_cb(const struct client_reply *reply, void *ctx)
 {
 	struct worker *w = get_owner(ctx)->worker;
 
-	/* The end of a claim is safe to repeat, because its name is unique.  But
-	 * an empty queue in another cluster does not mean that ours is done. */
+	/* The end of a claim is safe to repeat, because its name is unique.
+	 * But an empty queue in another cluster does not mean that ours is
+	 * done. */
 	if (!w->options->slot.drain && client_cluster_is_replaced(w->client)) {
 		client_follow_replacement(w->client);
 		w->has_reported_outage = true; /* the warning explains it */

@@ -271,7 +271,7 @@ struct client_set {
 	char cluster[CLIENT_CLUSTER_LEN_MAX + 1];
 	struct client_home *home; /* or NULL */
 	bool accepts_any_cluster;
-	/* describes a server of another cluster since the last own one; or "" */
+	/* a server of another cluster since the last own one; or "" */
 	struct errtext stranger;
 	bool has_reported_stranger;
 	bool explain, seeks_leader, has_soft_deadlines;

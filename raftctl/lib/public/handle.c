@@ -257,7 +257,7 @@ handle_call(struct raftkit *rk, const char *method, struct mp_buf *params,
 	struct client_answer a;
 
 	mp_buf_init(result);
-	/* An earlier call or a watch has reported that the cluster was replaced.
+	/* An earlier call or a watch has found the cluster replaced.
 	 * A copy has no pool, and its lease keeps it in the old cluster. */
 	if (rk->pool != NULL && rk->conn != NULL &&
 	    !pool_share_cluster(rk->conn)) {

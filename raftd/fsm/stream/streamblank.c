@@ -100,17 +100,6 @@ streamblank_check(struct fsm *f, struct stream_part *p, struct mp_cur c)
 
 /* ---- aborted records ----------------------------------------------------- */
 
-void
-streamblank_note_abort(struct stream_part *p, uint64_t first, uint64_t end)
-{
-	const struct stream_mark *m = stream_mark(p, first);
-	uint32_t i = m != NULL ? (uint32_t)(m - p->mark) : 0;
-
-	for (i = MAX(i, p->clean.pieces);
-	     i < p->marks && p->mark[i].offset < end; i++)
-		p->mark[i].has_aborted = true;
-}
-
 /*
  * Replace the parameters of an append by those of an aborted one with the same
  * length.  The new options are shorter than those of a transaction.

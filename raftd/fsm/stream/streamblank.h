@@ -31,8 +31,6 @@ void streamblank_fill(const struct stream_part *, struct mp_buf *entries);
  */
 void streamblank_check(struct fsm *, struct stream_part *, struct mp_cur);
 
-/* Note that a range of offsets has aborted records. */
-void streamblank_note_abort(struct stream_part *, uint64_t first, uint64_t end);
 /* Overwrite the aborted batches in the entries of a dirty segment. */
 void streamblank_fill_aborted(const struct stream_part *,
     const struct stream_mark *, struct mp_buf *entries);

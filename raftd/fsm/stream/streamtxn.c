@@ -5,8 +5,9 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
-#include "raftd/fsm/stream/streamblank.h"
+#include "raftd/fsm/stream/streamstate.h"
 
 /* ---- digests ------------------------------------------------------------- */
 
@@ -91,6 +92,18 @@ search_aborted(const struct stream_part_txns *s, uint64_t number)
 	return low;
 }
 
+/* Flag the segments that an erasure must overwrite, see streamblank.h. */
+static void
+mark_aborted(struct stream_part *p, struct stream_aborted range)
+{
+	const struct stream_mark *m = stream_mark(p, range.first);
+	uint32_t i = m != NULL ? (uint32_t)(m - p->mark) : 0;
+
+	for (i = MAX(i, p->clean.pieces);
+	     i < p->marks && p->mark[i].offset < range.end; i++)
+		p->mark[i].has_aborted = true;
+}
+
 int
 streamtxn_add_aborted(
     struct fsm *f, struct stream_part *p, struct stream_aborted range)
@@ -105,7 +118,7 @@ streamtxn_add_aborted(
 	    (s->aborts - i) * sizeof(range));
 	s->aborted[i] = range;
 	s->aborts++;
-	streamblank_note_abort(p, range.first, range.end);
+	mark_aborted(p, range);
 	digest_add(&f->sum, range_digest(p, range));
 	return 0;
 }

@@ -314,7 +314,7 @@ erase_compact_request(struct host *h, struct request *r)
 		return;
 	if (h->ops->urge_compaction != NULL && index <= h->applied)
 		c = h->ops->urge_compaction(
-		    h->fsm, index, host_replicated_now(h) + URGE_MS);
+		    h->fsm, index, replicated_now(h) + URGE_MS);
 	b = answer_begin(h);
 	mp_put_map(b, c.waits != NULL ? 9 : 5);
 	mp_put_kv_u64(b, "id", h->opt.id);

@@ -32,6 +32,7 @@
 #include <sys/param.h>
 
 #include "raftd/host/members/group_members.h"
+#include "raftd/host/records/records.h"
 #include "raftd/host/replicate/replicate.h"
 
 /* Return the highest feature level that this server allows. */
@@ -250,8 +251,7 @@ level_start(struct host *h)
 	    level_awaits_first_group(h))
 		return;
 	is_unstarted = h->ops->rules(h->fsm).unstarted;
-	if (is_unstarted && h->ops->log != nullptr &&
-	    host_level(h) < FSM_LEVEL_GAPS)
+	if (is_unstarted && records_need_gap_entry(h))
 		propose_gap(h);
 	if (host_is_below_floor(h) || is_unstarted || get_former_rev(h) != 0)
 		propose_rules(h, get_wanted_level(h), get_former_rev(h));

@@ -58,6 +58,8 @@ void retain_drop_done(struct host *, const struct job *);
 void records_put_start(struct host *, enum record_kind);
 /* Write the start of the log again, unless the log was never cut. */
 void retain_repeat_start(struct host *);
+/* Return true if a restored group needs an entry that only widens its gap. */
+bool records_need_gap_entry(const struct host *);
 /* Return the first entry that stays on disk when wal/ drops old segments. */
 uint64_t retain_first_on_disk(const struct host *);
 /* Make a JOB_READ use the archive if wal/ no longer has the entries. */

@@ -494,3 +494,9 @@ retain_set_source(const struct host *h, struct job *j)
 	}
 	j->to = low;
 }
+
+bool
+records_need_gap_entry(const struct host *h)
+{
+	return retains(h) && host_level(h) < FSM_LEVEL_GAPS;
+}

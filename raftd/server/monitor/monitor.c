@@ -12,7 +12,7 @@
 #include "raftd/host/host.h"
 #include "raftd/host/report/health.h"
 #include "raftd/host/report/metrics.h"
-#include "raftd/server/children/start_groups.h"
+#include "raftd/server/children/local_groups.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/monitor/group_pages.h"
 #include "raftd/server/monitor/merge_metrics.h"
@@ -38,11 +38,12 @@ struct others {
  * restart the server, so it ignores all of them.
  */
 static void
-get_others(const struct groups *groups, unsigned excluded, struct others *o)
+get_others(const struct monitor *m, const struct groups *groups,
+    unsigned excluded, struct others *o)
 {
 	o->count = o->problems = 0;
 	if (groups != NULL && (excluded & HEALTH_CLUSTER) == 0)
-		o->count = groups_get_health(groups, o->group);
+		o->count = m->get_health(groups, o->group);
 	for (unsigned i = 0; i < o->count; i++) {
 		const struct group_health g = o->group[i];
 
@@ -186,7 +187,7 @@ put_verdict(
 	struct others others;
 
 	host_health(m->host, &health);
-	get_others(groups, 0, &others);
+	get_others(m, groups, 0, &others);
 	metric_gauge(b, "raftd_healthy", "1 if /health reports no problem.",
 	    health.problems + others.problems == 0);
 	if (groups == NULL)
@@ -375,7 +376,7 @@ put_status_page(
 	 * that the page is loaded. */
 	storage_measure(m->storage);
 	service_stat(m->service, &clients);
-	get_others(groups, 0, &others);
+	get_others(m, groups, 0, &others);
 	facts = (struct page_facts){.status = mp_span(status.data, status.len),
 	    .members = mp_span(members.data, members.len),
 	    .disk_free = disk.free_bytes,
@@ -431,7 +432,7 @@ monitor_page(void *ctx, const char *path, struct http_answer *a)
 	others.problems = 0;
 	if (strcmp(path, "/health") == 0) {
 		remove_problems(&h, read_excluded(a->query));
-		get_others(groups, read_excluded(a->query), &others);
+		get_others(m, groups, read_excluded(a->query), &others);
 		a->status = h.problems + others.problems == 0 ? 200 : 503;
 	} else if (strcmp(path, "/readyz") == 0)
 		a->status = h.ready ? 200 : 503;

@@ -38,6 +38,8 @@ struct monitor {
 	struct storage *storage;
 	struct span_writer *spans;   /* NULL: no trace file */
 	const struct groups *groups; /* NULL in a group process */
+	/* returns the number of these groups, and their health */
+	unsigned (*get_health)(const struct groups *, struct group_health *);
 	struct http *http;
 	uint32_t group; /* of this process */
 	uint64_t turns; /* number of event loop turns */

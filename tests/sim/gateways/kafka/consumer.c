@@ -244,7 +244,7 @@ handle_out_of_range(struct kafka_history *h, struct position *at)
 		    at->offset, at->partition);
 }
 
-/* Ask for the offset at a time, such as LATEST.  Return false after an error. */
+/* Ask for the offset at a time, such as LATEST.  Return true on success. */
 static bool
 list_offset(
     struct kafka_client *c, unsigned partition, int64_t time, int64_t *offset)

@@ -126,7 +126,7 @@ poll_member(struct subscribers *s, int64_t end, unsigned *strays)
 		return error;
 	read_records(s, i, end);
 	error = commit_position(&s->member[i], s->position[i], strays);
-	/* The success proves that the group has had this member all the time. */
+	/* The success proves that the group has always had this member. */
 	if (error == KAFKA_NONE && s->lacks_offset[i])
 		world_fail(c->task->world,
 		    "kafka: skipped records: a replaced topic has no offset");
