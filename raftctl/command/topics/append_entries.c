@@ -239,11 +239,7 @@ set_request_limits(struct append *a, bool is_stream)
 static enum wire_status
 check_group(struct append *a, struct client_answer *answer)
 {
-	(void)cli_try_call(a->cli, "status", NULL,
-	    CLIENT_READ | CLIENT_ANY_SERVER | CLIENT_ONCE, UINT32_MAX, answer);
-	mp_buf_release(&answer->result);
-	if (answer->status == WIRE_OK ||
-	    !route_explain_loss(&a->route, &answer->error))
+	if (!route_is_lost(&a->route, &answer->error))
 		return WIRE_OK;
 	return answer->status = answer->error.status;
 }

@@ -48,7 +48,8 @@ check_answer(struct tail *t, const struct client_answer *a)
 	if (status != WIRE_OK) {
 		struct wire_error e = a->error;
 
-		(void)route_explain_loss(t->options->route, &e);
+		if (status == WIRE_USAGE)
+			(void)route_is_lost(t->options->route, &e);
 		return cli_error(t->cli, &e);
 	}
 	t->begun = true;

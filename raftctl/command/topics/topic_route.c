@@ -210,11 +210,19 @@ route_release(struct topic_route *r)
 }
 
 bool
-route_explain_loss(const struct topic_route *r, struct wire_error *e)
+route_is_lost(const struct topic_route *r, struct wire_error *e)
 {
-	if (r->current == 0 || e->status != WIRE_USAGE ||
-	    strstr(e->message, "does not exist in this cluster") == NULL)
+	struct client_answer a;
+
+	if (r->current == 0)
 		return false;
+	/* The method has no parameters, so only the group can be invalid. */
+	(void)cli_try_call(r->cli, "status", NULL,
+	    CLIENT_READ | CLIENT_ANY_SERVER | CLIENT_ONCE, UINT32_MAX, &a);
+	mp_buf_release(&a.result);
+	if (a.status != WIRE_USAGE)
+		return false;
+	*e = a.error;
 	e->status = WIRE_ABSENT;
 	(void)snprintf(e->message, sizeof(e->message),
 	    "topic '%.60s' has lost its partitions in the removed group %s: "

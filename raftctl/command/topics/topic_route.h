@@ -56,8 +56,8 @@ uint32_t route_group(const struct topic_route *, uint64_t partition);
 void route_select(struct topic_route *, uint32_t group);
 /* Return the cli to group 1, and close the other connections. */
 void route_release(struct topic_route *);
-/* If an error says that the selected group is gone, explain it; return true. */
-bool route_explain_loss(const struct topic_route *, struct wire_error *);
+/* Ask whether the selected group was removed.  If it was, fill in the error. */
+bool route_is_lost(const struct topic_route *, struct wire_error *);
 /* Explain that a command needs a key-value group, and return WIRE_USAGE. */
 enum wire_status route_refuse(
     const struct topic_route *, struct client_answer *);
