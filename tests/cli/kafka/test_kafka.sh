@@ -241,6 +241,9 @@ find_follower() { # fails during an election
 }
 wait_for 30 find_follower
 raftlab kill "$victim"
+# kcat quits if its first address fails before it has added the other ones.
+# shellcheck disable=SC2046 # IDs
+brokers=$(kafka_of $(seq 3 | grep -vx "$victim"))
 too_few() {
 	k -P -t safe -X retries=0 -l "$T/one" 2>&1 | grep 'in-sync replicas'
 }
