@@ -923,12 +923,29 @@ START_TEST(test_trim_names_its_topic)
 }
 END_TEST
 
+/* Report that the group stores no age limit for the topic. */
+static void
+send_stream(void)
+{
+	struct mp_buf b = {0};
+
+	mp_put_map(&b, 1);
+	mp_put_str(&b, "topics");
+	mp_put_array(&b, 1);
+	mp_put_map(&b, 1);
+	mp_put_kv_str(&b, "topic", "t");
+	answer(await_call("stream.topics"), &b);
+}
+
 START_TEST(test_settings_name_their_topic)
 {
 	settings_handle_note(&kafka, S("2/t"), NOTE_REV);
 	send_record(TOPIC_ID);
+	send_stream();
 	ck_assert_uint_eq(
 	    option_of(await_call("stream.configure"), "topic_id"), TOPIC_ID);
+	ck_assert(
+	    !has_bytes(await_call("stream.configure"), S("retention_ms")));
 }
 END_TEST
 
@@ -953,6 +970,7 @@ START_TEST(test_settings_continue_with_the_next_note)
 {
 	settings_handle_note(&kafka, S("2/t"), NOTE_REV);
 	send_record(TOPIC_ID);
+	send_stream();
 	end_write(await_call("stream.configure"), NULL);
 	end_write(await_call("txn"), NULL);
 	send_note(S("settings/2/t\xa5limit\x01"), SETTINGS_NOTES "2/next");
