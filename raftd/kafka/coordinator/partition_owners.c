@@ -204,7 +204,9 @@ mark_deleted(struct owners *o, const struct topic_catalog *c)
 		if (t->is_deleted || t->count == 0 || !is_deleted(t, c))
 			continue;
 		t->is_deleted = true;
-		t->deletion = ++o->deletions;
+		/* Without an ID, the catalog may only be lagging. */
+		if (t->id != 0)
+			t->deletion = ++o->deletions;
 		o->deleted++;
 		memset(t->subscribers, 0, sizeof(t->subscribers));
 		for (uint32_t n = 0; n < t->count; n++)
@@ -247,7 +249,8 @@ remove_unused(struct owners *o)
 		struct owned_topic *t = o->topic[i];
 
 		if (t->count == 0
-			? o->deletions - t->deletion >= OWNERS_DELETIONS_MAX
+			? t->deletion == 0 ||
+			      o->deletions - t->deletion >= OWNERS_DELETIONS_MAX
 			: !owners_has_subscribers(t) && !has_owners(t))
 			owned_topic_free(o, t);
 		else
