@@ -166,7 +166,7 @@ struct wish {
 };
 
 struct backup {
-	uint64_t begun_ns; /* 0: there is none */
+	uint64_t begun_ns, ended_ns; /* 0: there is none */
 	struct group group[GROUP_ROLES];
 	bool has_drained;
 };

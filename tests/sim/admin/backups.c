@@ -83,6 +83,7 @@ try_backup(struct admin *a)
 		if (admin_replica(a, STREAM_GROUP, n)->is_harmed)
 			mark(MARK_ADMIN_BACKUP_WITH_DAMAGE);
 	a->backup.begun_ns = begun_ns;
+	a->backup.ended_ns = a->world.now;
 	a->backup.has_drained =
 	    groups_plan(a) == NULL || groups_plan(a)->drained_count > 0;
 	memcpy(a->backup.group, a->group, sizeof(a->group));
@@ -122,17 +123,36 @@ backups_save_offline(struct admin *a)
 		check_backup(a, "offline", STREAM_GROUP, a->world.now);
 }
 
+/* Return true if a server's clock was ahead of what raftsnap's shows now. */
+static bool
+is_clock_before_backup(const struct admin *a)
+{
+	const uint64_t age_ms = (a->world.now - a->backup.ended_ns) / SIM_MS;
+	const uint64_t own_ms = admin_server(a, KEY_GROUP, 0)->wall_ms;
+
+	FOR_EACH_SLOT (slot, a)
+		for (unsigned n = 0; n < a->world.nodes; n++)
+			if (admin_slot_server(a, slot, n)->wall_ms >=
+			    own_ms + age_ms)
+				return true;
+	return false;
+}
+
 /*
- * Return the offset that the restored stream group must exceed.  A restore
- * cannot know about several gaps that came after its backup.
+ * Return the offset that the restored stream group must exceed.
+ * EXCUSE: "if the clock of raftsnap is behind that of the servers"
+ * EXCUSE: "has had several gaps since the backup"
  */
 static uint64_t
-get_used_offset(const struct group *now, const struct group *saved, bool kind)
+get_used_offset(const struct admin *a, const struct group *now, bool kind)
 {
-	return now->number == saved->number &&
-		       now->position[kind] < 2 * OFFSET_GAP_MIN
-		   ? now->position[kind]
-		   : 0;
+	const uint64_t used = now->position[kind];
+
+	if (now->number != a->backup.group[STREAM_GROUP].number ||
+	    used >= 2 * OFFSET_GAP_MIN)
+		return 0;
+	/* The first gap has a margin for clocks that differ. */
+	return used >= OFFSET_GAP_MIN && is_clock_before_backup(a) ? 0 : used;
 }
 
 /* Forget what has happened to the groups since the backup. */
@@ -155,8 +175,7 @@ reset_groups(struct admin *a)
 		    .is_unchecked = saved->is_unchecked,
 		    .epoch = now->epoch + 1};
 		for (int kind = 0; g == STREAM_GROUP && kind < 2; kind++)
-			now->position[kind] =
-			    get_used_offset(&old, saved, kind);
+			now->position[kind] = get_used_offset(a, &old, kind);
 	}
 	items_forget_deletions(a->items);
 }
