@@ -37,6 +37,7 @@ struct copier {
 	/* The last own entry.  The copier waits until it is applied. */
 	uint64_t index, term;
 	uint64_t copied; /* `before` of the last complete round of this term */
+	uint32_t level;	 /* feature level at the start of the last round */
 	uint64_t proposed;   /* number of own entries */
 	uint64_t growth_max; /* clients wait above this wal_growth() */
 	/* The last entry and get_garbage() when the current pass began.  A pass
@@ -485,8 +486,10 @@ begin_round(struct host *h, struct copier *c)
 	erase_room_set_wanted(h, get_erase_goal(h, c) != 0);
 	if (!may_have_work(h, c))
 		return;
-	/* Never fill the log with copies that have no effect. */
-	if (c->term == h->hard.term && c->needs < c->copied) {
+	/* Never fill the log with copies that have no effect.  A new level
+	 * ends a round early, so that one is simply repeated. */
+	if (c->term == h->hard.term && c->level == host_level(h) &&
+	    c->needs < c->copied) {
 		c->copied = 0;
 		fail_round(h, -ESTALE);
 		return;
@@ -504,6 +507,7 @@ begin_round(struct host *h, struct copier *c)
 		return;
 	}
 	c->term = h->hard.term;
+	c->level = host_level(h);
 	c->index = c->copied = 0;
 	c->growth_max += sizes_between(&c->sizes, c->needs, c->before) / 2;
 	c->failures = 0;
