@@ -58,14 +58,8 @@ bool
 plan_refuse_old_data(struct plan *p)
 {
 	const struct view *v = p->v;
-	unsigned old = view_doubtful_claims(v) & v->serving;
+	const unsigned old = view_old_claims(v);
 
-	if (!v->restores || v->has_cluster_id)
-		return false;
-	/* The claims of members show this before any pod has started. */
-	for (int i = 0; i < PODS_MAX && !v->has_set; i++)
-		old |= v->id[i] != 0 && v->founders[i] == 0 ? pod_bit(i) : 0;
-	old &= ~v->deleted_claims;
 	if (old == 0)
 		return false;
 	p->phase = PHASE_DEGRADED;

@@ -118,6 +118,9 @@ set_members(const struct cluster *c, json_t *status)
 	    json_string(doc_flag(first, "joint")	      ? "Joint"
 			: doc_flag(first, "config_committed") ? "Stable"
 							      : "Committing"));
+	/* With an ID in the status, the old data would count as restored. */
+	if (view_old_claims(&c->view) != 0)
+		return;
 	doc_set(
 	    status, "clusterId", json_incref(doc_get(c->leader, "cluster")));
 	doc_set(status, "epoch", json_incref(doc_get(c->leader, "epoch")));

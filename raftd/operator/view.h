@@ -216,4 +216,18 @@ view_doubtful_claims(const struct view *v)
 		   : unknown;
 }
 
+/* Return the claims whose data of an earlier cluster prevents a restore. */
+static inline unsigned
+view_old_claims(const struct view *v)
+{
+	unsigned old = view_doubtful_claims(v) & v->serving;
+
+	if (!v->restores || v->has_cluster_id)
+		return 0;
+	/* The claims of members show this before any pod has started. */
+	for (int i = 0; i < PODS_MAX && !v->has_set; i++)
+		old |= v->id[i] != 0 && v->founders[i] == 0 ? pod_bit(i) : 0;
+	return old & ~v->deleted_claims;
+}
+
 #endif

@@ -57,8 +57,9 @@ ok "a kept claim is not passed off as the backup" await raft/a status.step \
 is "no pod starts on it" "$(get pods '#')" 0
 # A claim that a person has made for a retained volume has no ID.
 merge pvc/data-a-0 '{metadata: {annotations: {raftkit.io/server: null}}}'
-await pods/a-0 status.conditions.Ready.status True
+await raft/a status.leader a-0
 next_pass a
+is "the status does not adopt that cluster" "$(get raft/a status.clusterId)" ""
 is "a retained volume is not passed off as the backup either" \
     "$(get raft/a status.conditions.Ready.reason)" Refused
 delete raft/a
