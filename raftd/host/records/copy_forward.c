@@ -37,7 +37,6 @@ struct copier {
 	/* The last own entry.  The copier waits until it is applied. */
 	uint64_t index, term;
 	uint64_t copied; /* `before` of the last complete round of this term */
-	uint32_t level;	 /* feature level at the start of the last round */
 	uint64_t proposed;   /* number of own entries */
 	uint64_t growth_max; /* clients wait above this wal_growth() */
 	/* The last entry and get_garbage() when the current pass began.  A pass
@@ -46,6 +45,7 @@ struct copier {
 	/* On a full disk: the entry before which all records are being copied,
 	 * or 0, and the earliest time for the next goal. */
 	uint64_t goal, goal_ns;
+	uint32_t level;	  /* feature level at the start of the last round */
 	bool is_sweeping; /* the pass continues in steps, see choose_step() */
 	/* current round */
 	uint64_t before;	       /* copy all before it; 0: no round */
