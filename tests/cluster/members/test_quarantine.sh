@@ -174,7 +174,9 @@ ok "all servers have the same state after the quarantine" \
 lab -n 1
 raftctl -t 10s put grown x
 ok "a second server joins" raftlab add
-wait_for 20 raftctl -s "$(client_of 2)" get --read stale grown
+# An empty server would forward a stale read to the leader.
+has_key() { [ "$(status_of 2 .rev)" -gt 0 ]; }
+wait_for 20 has_key
 cluster_of() { # ID
 	status_of "$1" .cluster
 }
