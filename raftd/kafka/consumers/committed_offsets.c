@@ -195,6 +195,7 @@ may_read_topic(const struct request *r, struct mp_span topic)
 struct offset_fetch {
 	int32_t groups_left; /* after the current one */
 	struct mp_buf reply; /* of raftd; r->part[] points into it */
+	bool has_owners;     /* the current group is of the new protocol */
 };
 
 /* Add the offsets of the topics that the client may read, as Kafka does. */
@@ -355,7 +356,7 @@ on_offsets_to_fetch(
 	start_successors(r);
 	if (ret < 0)
 		r->error = KAFKA_UNKNOWN_SERVER_ERROR;
-	else if (!coordinator_is_here(r->kafka, r->group))
+	else if (f->has_owners && !coordinator_is_here(r->kafka, r->group))
 		r->error = KAFKA_NOT_COORDINATOR; /* it has dropped the group */
 	else if (!r->is_done && request_has_uuids(r))
 		partitions_look_up(r, PARTITIONS_LOCAL, check_uuids);
@@ -402,6 +403,9 @@ fence_and_fetch(struct request *r)
 static void
 fetch_group(struct request *r)
 {
+	struct offset_fetch *f = r->state;
+	const struct group *g;
+
 	if (coordinator_recheck_group(r, r->group)) {
 		r->next = fetch_group;
 		return;
@@ -409,6 +413,8 @@ fetch_group(struct request *r)
 	r->error = rights_check_group(r, r->group);
 	if (r->error != KAFKA_NONE)
 		return;
+	g = coordinator_find_group(r->kafka, r->group);
+	f->has_owners = g != NULL && g->owners != NULL;
 	if (!coordinator_is_stored(r->kafka, r->group))
 		fence_and_fetch(r);
 	else
