@@ -29,6 +29,7 @@
 
 enum {
 	PRODUCE = 0,
+	METADATA = 3,
 	OFFSET_COMMIT = 8,
 	OFFSET_FETCH = 9,
 	FIND_COORDINATOR = 10,
@@ -978,6 +979,32 @@ START_TEST(test_settings_continue_with_the_next_note)
 }
 END_TEST
 
+/* Only the topic "t" is in the cache. */
+START_TEST(test_metadata_falls_back_to_the_cache)
+{
+	static const char *const methods[] = {"status", "list", "get"};
+	struct kt_reader r;
+	struct mp_buf b;
+
+	begin_request(&b, METADATA, 0);
+	kt_put_i32(&b, 1);
+	kt_put_str(&b, _i == 0 ? "t" : "u");
+	send_request(&b);
+	for (int round = 0; round < 4; round++)
+		for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]);
+		     i++)
+			if (find_call(methods[i]) != NULL)
+				refuse_write(find_call(methods[i]));
+	r = read_response();
+	ck_assert_int_eq(kt_i32(&r), 0); /* brokers */
+	ck_assert_int_eq(kt_i32(&r), 1);
+	ck_assert_int_eq(
+	    kt_i16(&r), _i == 0 ? KAFKA_NONE : KAFKA_LEADER_NOT_AVAILABLE);
+	(void)kt_text(&r);
+	ck_assert_int_eq(kt_i32(&r), _i == 0); /* partitions */
+}
+END_TEST
+
 int
 main(void)
 {
@@ -1025,6 +1052,7 @@ main(void)
 	tcase_add_test(t, test_settings_name_their_topic);
 	tcase_add_test(t, test_commit_names_its_topics);
 	tcase_add_test(t, test_settings_continue_with_the_next_note);
+	tcase_add_loop_test(t, test_metadata_falls_back_to_the_cache, 0, 2);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
