@@ -244,6 +244,19 @@ query_topic_page(struct request *r, struct mp_span after)
 	    r, NULL, 1, "list", &b, CLIENT_READ, on_topic_page);
 }
 
+/*
+ * Describe a cached topic even if its record cannot be read now.  Without
+ * partitions in the response, librdkafka's group leader assigns none, and does
+ * not rebalance when they return.
+ */
+static void
+fall_back_to_cache(struct part *p)
+{
+	if (kafka_read_error(p->error) == KAFKA_NOT_LEADER &&
+	    partitions_topic_of(p) != NULL)
+		p->error = KAFKA_NONE;
+}
+
 /* Check the right for each topic in the stream groups that hold it. */
 static void
 check_found(struct request *r)
@@ -253,6 +266,7 @@ check_found(struct request *r)
 
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
+		fall_back_to_cache(p);
 		t = partitions_topic_of(p);
 		if (p->error == KAFKA_NONE && t != NULL)
 			p->error = rights_check_topic(r, p->topic, &t->layout);
@@ -300,19 +314,6 @@ is_internal(struct mp_span topic)
 }
 
 /*
- * Describe a cached topic even if its record cannot be read now.  Without
- * partitions in the response, librdkafka's group leader assigns none, and does
- * not rebalance when they return.
- */
-static void
-fall_back_to_cache(struct part *p)
-{
-	if (kafka_read_error(p->error) == KAFKA_NOT_LEADER &&
-	    partitions_topic_of(p) != NULL)
-		p->error = KAFKA_NONE;
-}
-
-/*
  * After partitions_look_up(), select the topics to create, and check the access
  * rights.
  */
@@ -326,7 +327,6 @@ select_missing(struct request *r)
 
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
-		fall_back_to_cache(p);
 		p->is_due = m->creates_topics && p->error == KAFKA_NONE &&
 			    p->uuid == NULL && s != NULL &&
 			    !is_internal(p->topic) &&
