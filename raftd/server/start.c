@@ -13,7 +13,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -40,6 +39,7 @@
 #include "raftd/server/os/memory.h"
 #include "raftd/server/os/net.h"
 #include "raftd/server/os/notify_manager.h"
+#include "raftd/server/os/unix_listener.h"
 #include "raftd/server/peers/peer.h"
 #include "raftd/server/reload.h"
 #include "raftd/server/server.h"
@@ -130,21 +130,35 @@ socket_mode(const struct server *s)
 }
 
 static int
+open_listener(const char *address, struct net_listener *l, struct errtext *et)
+{
+	char quoted[2 * HOST_ADDR_MAX];
+	struct net_addr addr;
+	int ret = net_addr_parse(address, &addr, et);
+
+	if (ret == 0)
+		ret = net_listen(&addr, l, et);
+	if (ret == 0 && l->spare != NULL)
+		log_event(HOST_WARN,
+		    "event=socket.nospace path=%s text=\"until its disk has "
+		    "space, only raftkit's programs can connect\"",
+		    log_quote(quoted, sizeof(quoted), addr.path));
+	return ret;
+}
+
+static int
 open_gateway(struct server *s, enum gateway_kind f, const char *address,
     struct errtext *et)
 {
-	struct net_addr addr;
 	int ret;
 
 	if (address[0] == '\0')
 		return 0;
-	ret = net_addr_parse(address, &addr, et);
-	if (ret == 0)
-		ret = net_listen(&addr, &s->gateway_listener[f], et);
+	ret = open_listener(address, &s->gateway_listener[f], et);
 	setup_check_listener(gateway_name[f], &s->gateway_listener[f]);
-	if (ret == 0 && addr.is_unix && chmod(addr.path, socket_mode(s)) < 0)
-		ret = errtext(
-		    et, -errno, "cannot set the mode of '%s': %m", addr.path);
+	if (ret == 0)
+		ret = unix_listener_set_mode(
+		    &s->gateway_listener[f], socket_mode(s), et);
 	return start_name_setting(s->conf, gateway_name[f], ret, et);
 }
 
@@ -152,14 +166,11 @@ static int
 open_kafka_listeners(struct server *s, struct errtext *et)
 {
 	const struct conf *c = s->conf;
-	struct net_addr addr;
 
 	for (unsigned i = 0; i < c->kafka_listener_count; i++) {
-		int ret =
-		    net_addr_parse(c->kafka_listener[i].address, &addr, et);
+		const int ret = open_listener(
+		    c->kafka_listener[i].address, &s->kafka_listener[i], et);
 
-		if (ret == 0)
-			ret = net_listen(&addr, &s->kafka_listener[i], et);
 		if (ret < 0)
 			return start_name_setting(c, "kafka-listener", ret, et);
 		s->kafka_listeners++;
@@ -172,7 +183,6 @@ static int
 open_gateways(struct server *s, struct errtext *et)
 {
 	const struct conf *c = s->conf;
-	struct net_addr addr;
 	int ret = open_gateway(s, GATEWAY_HTTP, c->gateway, et);
 
 	if (ret == 0)
@@ -183,24 +193,56 @@ open_gateways(struct server *s, struct errtext *et)
 		return ret;
 	(void)snprintf(s->internal_address, sizeof(s->internal_address),
 	    "unix:%.100s/" CONF_GATEWAY_SOCKET, c->dir);
-	ret = net_addr_parse(s->internal_address, &addr, et);
-	return ret == 0 ? net_listen(&addr, &s->internal, et) : ret;
+	return open_listener(s->internal_address, &s->internal, et);
 }
 
+/* Return true if the sockets of a gateway exist, or can be created now. */
+static bool
+prepare_gateway(struct server *s, enum gateway_kind f)
+{
+	for (unsigned i = 0; f == GATEWAY_KAFKA && i < s->kafka_listeners; i++)
+		if (!unix_listener_make_plain(&s->kafka_listener[i]))
+			return false;
+	return unix_listener_make_plain(&s->gateway_listener[f]);
+}
+
+static void start_gateways_cb(evutil_socket_t, short, void *);
+
+/* Start the gateways.  One that lacks space for a socket starts later. */
 static int
 start_gateways(struct server *s, struct errtext *et)
 {
+	static const struct timeval delay = {UNIX_RETRY_S, 0};
 	struct gateway_options opt;
+	bool must_retry = false;
 	int ret = 0;
 
 	for (unsigned i = 0; i < GATEWAYS && ret == 0; i++) {
-		if (s->gateway_listener[i].fd < 0)
+		if (s->gateway_listener[i].fd < 0 || s->gateway[i] != NULL)
 			continue;
+		if (!prepare_gateway(s, i)) {
+			must_retry = true;
+			continue;
+		}
 		reload_get_gateway_options(s, i, &opt);
 		ret = gateway_process_new(s->base, &opt,
 		    &s->monitor.gateways_refused, &s->gateway[i], et);
 	}
+	if (ret == 0 && must_retry &&
+	    event_base_once(
+		s->base, -1, EV_TIMEOUT, start_gateways_cb, s, &delay) < 0)
+		ret = errtext(et, -ENOMEM, "out of memory");
 	return ret;
+}
+
+static void
+start_gateways_cb(evutil_socket_t, short, void *ctx)
+{
+	struct server *s = ctx;
+	struct errtext et = {"out of memory"};
+
+	if (!s->stopping && s->drain_ns == 0 && start_gateways(s, &et) < 0)
+		env_exit_now(s, log_start_failed(EXIT_OS, et.text));
 }
 
 /*
@@ -225,29 +267,25 @@ open_sockets(struct server *s, struct errtext *et)
 	    .pass_ctx = s,
 	};
 	struct net_listener peer = {.fd = -1};
-	struct net_addr addr;
 	unsigned i;
 	int ret;
 
 	for (i = 0; i < c->client_count; i++) {
-		ret = net_addr_parse(c->client[i], &addr, et);
-		if (ret == 0)
-			ret = net_listen(&addr, &s->client[i], et);
+		ret = open_listener(c->client[i], &s->client[i], et);
 		if (ret < 0)
 			return start_name_setting(c, "client", ret, et);
 		s->clients = i + 1;
 		setup_check_listener("client", &s->client[i]);
-		if (!addr.is_unix && s->open_port.address[0] == '\0')
+		if (!s->client[i].addr.is_unix &&
+		    s->open_port.address[0] == '\0')
 			memcpy(s->open_port.address, s->client[i].addr.text,
 			    sizeof(s->open_port.address));
-		if (addr.is_unix && chmod(addr.path, socket_mode(s)) < 0)
-			return errtext(et, -errno,
-			    "cannot set the mode of '%s': %m", addr.path);
+		ret = unix_listener_set_mode(&s->client[i], socket_mode(s), et);
+		if (ret < 0)
+			return ret;
 	}
 	if (c->http[0] != '\0') {
-		ret = net_addr_parse(c->http, &addr, et);
-		if (ret == 0)
-			ret = net_listen(&addr, &s->http, et);
+		ret = open_listener(c->http, &s->http, et);
 		if (ret < 0)
 			return start_name_setting(c, "http", ret, et);
 		setup_check_listener("http", &s->http);
@@ -255,10 +293,9 @@ open_sockets(struct server *s, struct errtext *et)
 	ret = open_gateways(s, et);
 	if (ret < 0)
 		return ret;
-	ret = net_addr_parse(c->peer, &addr, et);
-	peer.addr = addr;
-	if (ret == 0 && s->group_process == NULL)
-		ret = net_listen(&addr, &peer, et);
+	ret = s->group_process == NULL
+		  ? open_listener(c->peer, &peer, et)
+		  : net_addr_parse(c->peer, &peer.addr, et);
 	if (ret < 0)
 		return start_name_setting(c, "peer", ret, et);
 	return peers_new(s->base, &opt, &peer, &s->peers);

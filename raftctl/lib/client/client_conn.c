@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/spare_socket.h"
 #include "raftctl/lib/client/client_internal.h"
 #include "raftctl/lib/client/tls_environment.h"
 
@@ -428,7 +429,7 @@ conn_connect(struct conn *c)
 {
 	const struct endpoint_addr *a =
 	    server_address(c->client->set, conn_server(c));
-	int on = 1;
+	int on = 1, r;
 
 	if (a->len == 0) {
 		client_server_removed(c->client, c);
@@ -448,12 +449,14 @@ conn_connect(struct conn *c)
 	c->dialed_ns = mono_ns();
 	link_begin_step(c);
 	race_note_dialed(c);
-	if (connect(c->fd, (const struct sockaddr *)&a->sa, a->len) == 0) {
+	r = connect_or_use_spare(
+	    c->fd, (const struct sockaddr *)&a->sa, a->len);
+	if (r == 0) {
 		connect_done(c);
 		return;
 	}
-	if (errno != EINPROGRESS) {
-		connect_failed(c, errno);
+	if (r != -EINPROGRESS) {
+		connect_failed(c, -r);
 		return;
 	}
 	event_add(&c->on_write, NULL);

@@ -13,10 +13,11 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/spare_socket.h"
 #include "raftctl/lib/base/wait_for_kernel.h"
+#include "raftd/server/os/unix_listener.h"
 
 /*
  * If a client sends no data for this time, the kernel checks whether the client
@@ -207,64 +208,6 @@ socket_new(int family)
 	return fd;
 }
 
-/* Return whether a server listens on this Unix socket. */
-static bool
-is_listening(const struct net_sock *s)
-{
-	int fd = socket_new(AF_UNIX);
-	bool alive;
-
-	if (fd < 0)
-		return true;
-	/* EAGAIN: a server exists, but its backlog is full. */
-	alive = connect(fd, &s->sa, s->len) == 0 || errno == EAGAIN;
-	(void)close(fd);
-	return alive;
-}
-
-static int
-listen_unix(
-    const struct net_addr *a, struct net_listener *out, struct errtext *et)
-{
-	struct net_sock s;
-	struct stat st;
-	mode_t mask;
-	int fd, ret;
-
-	sock_unix(a, &s);
-	if (lstat(a->path, &st) == 0) {
-		if (!S_ISSOCK(st.st_mode))
-			return errtext(et, -EEXIST,
-			    "'%s' exists and is not a socket", a->path);
-		if (is_listening(&s))
-			return errtext(et, -EADDRINUSE,
-			    "another server listens on '%s'", a->path);
-		(void)unlink(a->path);
-	}
-	fd = socket_new(AF_UNIX);
-	if (fd < 0)
-		return errtext(
-		    et, fd, "cannot create a socket: %s", strerror(-fd));
-	mask = umask(0177);
-	ret = bind(fd, &s.sa, s.len) < 0 ? -errno : 0;
-	(void)umask(mask);
-	if (ret == 0 &&
-	    (lstat(a->path, &st) < 0 || listen(fd, NET_BACKLOG) < 0))
-		ret = -errno;
-	if (ret < 0) {
-		(void)close(fd);
-		return errtext(et, ret, "cannot listen on '%s': %s", a->path,
-		    strerror(-ret));
-	}
-	*out = (struct net_listener){
-	    .fd = fd,
-	    .addr = *a,
-	    .dev = st.st_dev,
-	    .ino = st.st_ino,
-	};
-	return 0;
-}
-
 /* If port 0 was requested, store the port that the kernel has chosen. */
 static void
 set_actual_port(struct net_listener *l)
@@ -334,7 +277,7 @@ net_listen(
 	int ret;
 
 	do
-		ret = a->is_unix ? listen_unix(a, out, et)
+		ret = a->is_unix ? unix_listener_open(a, out, et)
 				 : listen_tcp(a, out, et);
 	while (ret == -EADDRINUSE && wait_for_kernel(&waited_ms));
 	return ret;
@@ -343,13 +286,10 @@ net_listen(
 void
 net_listener_close(struct net_listener *l)
 {
-	struct stat st;
-
 	if (l->fd < 0)
 		return;
-	if (l->addr.is_unix && lstat(l->addr.path, &st) == 0 &&
-	    st.st_dev == l->dev && st.st_ino == l->ino)
-		(void)unlink(l->addr.path);
+	if (l->addr.is_unix)
+		unix_listener_release(l);
 	(void)close(l->fd);
 	l->fd = -1;
 }
@@ -359,6 +299,8 @@ net_accept(const struct net_listener *l)
 {
 	int fd, one = 1, idle = NET_KEEPALIVE_S, every = NET_KEEPALIVE_S / 6;
 
+	if (l->spare != NULL)
+		return unix_listener_accept(l);
 	do
 		fd = accept4(l->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 	while (fd < 0 && errno == EINTR);
@@ -392,16 +334,12 @@ net_dial(const struct net_sock *to, const struct net_sock *from, bool *done)
 		 * packet filters. */
 		(void)bind(fd, &from->sa, from->len);
 	}
-	*done = true;
-	if (connect(fd, &to->sa, to->len) == 0)
+	err = connect_or_use_spare(fd, &to->sa, to->len);
+	*done = err != -EINPROGRESS;
+	if (err == 0 || !*done)
 		return fd;
-	err = errno;
-	if (err == EINPROGRESS) {
-		*done = false;
-		return fd;
-	}
 	(void)close(fd);
-	return -err;
+	return err;
 }
 
 int

@@ -66,6 +66,7 @@ struct net_listener {
 	struct net_addr addr; /* port 0 is replaced with the actual port */
 	dev_t dev;	      /* dev and ino identify our Unix socket file */
 	ino_t ino;
+	struct spare_listener *spare; /* see unix_listener.h; usually NULL */
 };
 
 /*
