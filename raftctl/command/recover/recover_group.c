@@ -60,8 +60,9 @@ find_config_member(json_t *config, uint64_t id)
  * If server `s` is missing from the last configuration in its own log, add it
  * back as a non-voter.  The new cluster can then start from that log.  This
  * matters if a leader has removed itself, because it may have entries that no
- * other server has.  Take the address of `s` from another survivor's log or
- * from `s` itself.  Return false if the address is unknown.
+ * other server has, or if damage has cut off the entry that added `s`.  Take
+ * the address of `s` from another survivor's log or from `s` itself.  Return
+ * false if the address is unknown.
  */
 static bool
 restore_membership(const struct recovery *r, struct survivor *s)
@@ -92,8 +93,8 @@ restore_membership(const struct recovery *r, struct survivor *s)
 			json_array_get(removed, i - 1)) == s->id)
 			(void)json_array_remove(removed, i - 1);
 	(void)snprintf(s->detail, sizeof(s->detail),
-	    "according to its log, server %llu was removed from the cluster; "
-	    "the plan makes it a member again",
+	    "according to its log, server %llu is not a member; the plan adds "
+	    "it",
 	    ULL(s->id));
 	return true;
 }
@@ -580,6 +581,15 @@ recovery_decide(struct recovery *r)
 		return;
 	prefer_all_records(r);
 	(void)check_replaced_logs(r);
+}
+
+const char *
+recovery_find_address(const struct recovery *r, uint64_t id)
+{
+	const char *address = json_string_value(json_object_get(
+	    find_config_member(r->donor->config, id), "address"));
+
+	return address != NULL ? address : "";
 }
 
 bool

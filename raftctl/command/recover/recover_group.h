@@ -43,6 +43,8 @@ void recovery_decide(struct recovery *);
 
 /* The next functions need a donor. */
 
+/* Return the peer address of a member in the donor's log, or "". */
+const char *recovery_find_address(const struct recovery *, uint64_t id);
 /* Return true if the donor's log lists a member with this ID. */
 bool recovery_had_member(const struct recovery *, uint64_t id);
 /*

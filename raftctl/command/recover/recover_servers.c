@@ -352,12 +352,20 @@ plan_replicas(struct planner *p, const struct group *g)
 {
 	struct recovery r = {.count = 0};
 
-	for (unsigned i = 0; i < p->top.count; i++)
-		if (g->path[i] != NULL)
-			r.s[r.count++] = (struct survivor){.where = g->path[i],
-			    .group = g->id,
-			    .lost_data = p->top.s[i].lost_data,
-			    .is_given_up = p->top.s[i].is_given_up};
+	for (unsigned i = 0; i < p->top.count; i++) {
+		struct survivor *s = &r.s[r.count];
+
+		if (g->path[i] == NULL)
+			continue;
+		*s = (struct survivor){.where = g->path[i],
+		    .group = g->id,
+		    .lost_data = p->top.s[i].lost_data,
+		    .is_given_up = p->top.s[i].is_given_up};
+		if (p->top.donor != NULL)
+			(void)snprintf(s->address, sizeof(s->address), "%s",
+			    recovery_find_address(&p->top, p->top.s[i].id));
+		r.count++;
+	}
 	if (r.count == 0) {
 		add_problem(p, "none of these servers has a replica: after the "
 			       "recovery, restore the group as in "

@@ -27,7 +27,7 @@ struct survivor {
 	uint64_t commit;    /* last committed entry in the log */
 	uint64_t committed; /* last committed entry, even if the log lacks it */
 	char cluster[40], uuid[40];
-	/* peer address, if a running server reports it */
+	/* peer address, if a running server or group 1 reports it */
 	char address[128];
 	json_t *config; /* last configuration in the log; NULL: none */
 	/* information about the other servers, from the log of this server */

@@ -229,6 +229,11 @@ like "it says how to give that group up" "$(cat err)" \
     "*'3/groups/3' has no usable log*move that directory away*"
 
 copy
+damage 3/groups/6 "$(jq -r '.groups[0].plan.members[0].address' plan.json)"
+must_fail "the plan warns if damage hides the addition of a replica" 1 plan 3 4
+is "that replica still saves its group" "$(state_of moved)" recover
+
+copy
 rm 4/groups/2/identity
 must_fail "the plan fails if a replica cannot be read" 1 plan 3 4
 is "that group gets no plan" "$(state_of both)" blocked
