@@ -545,17 +545,27 @@ processes_change_env_cb(void *admin, struct host_env *env)
 
 /* ---- starts, turns and ends ---------------------------------------------- */
 
+/* If a successor inherits a member, its former directory is an old copy. */
+static void
+outdate_predecessor(struct admin *a, const struct server *s)
+{
+	if ((a->used & NODE_BIT(s->number)) == 0)
+		return;
+	FOR_EACH_NODE (n, a->former)
+		s->sim->server[n]->replaced |= s->sim->server[n]->id == s->id;
+}
+
 void
 processes_started_cb(void *admin, struct server *s)
 {
 	struct process *p = process_of(s);
 
-	(void)admin;
 	if (is_first(p)) {
 		if (server_is_up(s))
 			open_groups(machine_of(p));
 	} else if (server_is_up(s)) {
 		p->is_halted = false;
+		outdate_predecessor(admin, s);
 		host_handle_notice(s->host, &p->notice);
 		set_soon(p, &p->delivery);
 	} else if (s->state != SERVER_GONE) {
