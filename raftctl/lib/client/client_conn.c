@@ -199,7 +199,7 @@ conn_fail(struct conn *c, enum wire_status status, const char *why)
 	 * more precise than the argument `why`. */
 	if (c->sent_error)
 		status = c->client->last.status;
-	else
+	else if (!c->is_blocked || refusal != NULL)
 		client_set_error(
 		    c->client, status, "%s: %s", c->endpoint->text, why);
 	client_connection_lost(c->client, c, status);
@@ -316,21 +316,24 @@ put_plain_request(struct conn *c, const char *method)
 }
 
 static void
+put_first_hello(struct conn *c)
+{
+	/* Group 1 must show its ID before it passes the connection on. */
+	if (c->is_unproven && c->client->set->group != NULL)
+		c->hello_msgid = put_plain_request(c, "hello");
+	else
+		conn_send_hello(c);
+}
+
+static void
 queue_first_hello(struct conn *c)
 {
-	const struct client_set *set = c->client->set;
-
 	c->next_msgid = 1;
 	c->leader_msgid = 0;
 	c->requests_max = REQUESTS_DEFAULT;
 	c->home_id[0] = '\0';
 	c->is_unproven = cluster_needs_id(c);
-	/* Group 1 must show its ID before it passes the connection on. */
-	if (c->is_unproven && set->group != NULL)
-		c->hello_msgid = put_plain_request(c, "hello");
-	else
-		put_hello(c);
-	c->out_total = c->out.len;
+	put_first_hello(c);
 }
 
 void
@@ -721,6 +724,11 @@ handle_response(struct conn *c, const struct frame *f)
 		return;
 	if (f->msgid == c->hello_msgid)
 		read_support(c, f);
+	if (f->msgid == c->hello_msgid && c->is_blocked) {
+		c->is_blocked = false;
+		deadline_cancel(&c->client->set->deadlines, &c->connect_limit);
+		client_schedule(c->client);
+	}
 	call = slot_find(c, f->msgid);
 	if (!c->has_responded && (call != NULL || f->msgid == c->hello_msgid)) {
 		c->has_responded = true;
@@ -812,6 +820,31 @@ check_sender(struct conn *c, const struct frame *f, struct errtext *why)
 }
 
 /*
+ * Return true if the server has refused `hello` because of a block.  Then ask
+ * again; the server delays its responses.  Send no calls meanwhile, because a
+ * timeout or the end of the connection would leave their outcome unknown.
+ */
+static bool
+awaits_block(struct conn *c, const struct frame *f)
+{
+	struct wire_error e;
+
+	if (f->type != FRAME_RESPONSE || f->msgid != c->hello_msgid ||
+	    (f->error.len == 1 && f->error.p[0] == 0xc0) || race_is_spare(c))
+		return false;
+	wire_read_error(f->error, &e);
+	if (e.status != WIRE_BUSY || e.reason != WIRE_REASON_BLOCKED)
+		return false;
+	c->is_blocked = true;
+	c->client->last = e;
+	link_begin_step(c);
+	put_first_hello(c);
+	/* Send it later, because a failure would free the current input. */
+	event_active(&c->on_write, EV_WRITE, 0);
+	return true;
+}
+
+/*
  * Process all complete messages that were received.  Return 0, or a negative
  * error if the connection can no longer be used.  -EPERM sets `why`.
  */
@@ -822,7 +855,9 @@ handle_frames(struct conn *c, struct errtext *why)
 	int r;
 
 	while ((r = frame_next(&c->reader, &f)) == 1)
-		if ((r = check_sender(c, &f, why)) <= 0) {
+		if (awaits_block(c, &f)) {
+			continue;
+		} else if ((r = check_sender(c, &f, why)) <= 0) {
 			if (r < 0)
 				return r;
 		} else if (race_is_spare(c)) {

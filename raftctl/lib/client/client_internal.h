@@ -113,7 +113,8 @@ struct conn {
 	 * certificate */
 	bool uses_tls;
 	bool is_in_handshake;
-	bool is_spare; /* see race_is_spare() */
+	bool is_blocked; /* see awaits_block(); outlasts the connection */
+	bool is_spare;	 /* see race_is_spare() */
 	/* ID of the server's group 1, if it suits client_set.home; else "" */
 	char home_id[CLIENT_CLUSTER_LEN_MAX + 1];
 	/* the next response must show the ID of group 1 */

@@ -63,6 +63,8 @@ waits_for_hello(const struct conn *c, const struct call *call)
 {
 	const struct client_set *set = c->client->set;
 
+	if (c->is_blocked)
+		return true;
 	if (c->has_responded)
 		return false;
 	/* Only the winner of a race gets a write. */
