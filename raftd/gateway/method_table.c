@@ -26,7 +26,7 @@
 
 static const struct rpc_method methods[] = {
     {KV "Range", {"/kv/range"}, &etcd_range_request, &etcd_range_response,
-	.call = etcd_range},
+	.call = etcd_range, .is_repeatable = true},
     {KV "Put", {"/kv/put"}, &etcd_put_request, &etcd_put_response,
 	.call = etcd_put},
     {KV "DeleteRange", {"/kv/deleterange"}, &etcd_delete_request,
@@ -75,7 +75,7 @@ static const struct rpc_method methods[] = {
 	.resume = etcd_snapshot_resume, .close = etcd_snapshot_close,
 	.is_stream = true, .outlives_input = true, .is_download = true},
     {AUTH "Authenticate", {"/auth/authenticate"}, &etcd_authenticate_request,
-	&etcd_token_response, .call = etcd_authenticate},
+	&etcd_token_response, .call = etcd_authenticate, .is_repeatable = true},
     {AUTH "AuthEnable", {"/auth/enable"}, &etcd_empty, &etcd_header_only,
 	.call = etcd_auth_enable},
     {AUTH "AuthDisable", {"/auth/disable"}, &etcd_empty, &etcd_header_only,
@@ -142,13 +142,21 @@ method_table_init_calls(struct calls *calls)
 	*calls = (struct calls){.methods = methods, .method_count = METHODS};
 }
 
+const struct rpc_method *
+rpc_find_method(const char *path)
+{
+	for (size_t i = 0; i < METHODS; i++)
+		if (strcmp(methods[i].name, path) == 0)
+			return &methods[i];
+	return NULL;
+}
+
 const struct handler *
 rpc_find_grpc(struct exchange *x)
 {
-	for (size_t i = 0; i < METHODS; i++)
-		if (strcmp(methods[i].name, x->path) == 0)
-			return rpc_start(x, &methods[i], false);
-	return NULL;
+	const struct rpc_method *m = rpc_find_method(x->path);
+
+	return m != NULL ? rpc_start(x, m, false) : NULL;
 }
 
 /* Refuse a method of etcd that the gateway does not support. */

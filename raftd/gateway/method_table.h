@@ -9,7 +9,10 @@
 struct calls;
 struct exchange;
 struct handler;
+struct rpc_method;
 
+/* Return the method that has this gRPC path, or NULL. */
+const struct rpc_method *rpc_find_method(const char *path);
 /*
  * Return the handler for a gRPC call or a JSON request, or NULL if there is
  * none.

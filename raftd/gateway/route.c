@@ -21,9 +21,12 @@ refuse_blocked(struct exchange *x)
 	if (b != NULL)
 		block_explain(b, &e);
 	else
-		(void)wire_fail(&e, WIRE_BUSY, WIRE_REASON_NONE,
+		(void)wire_fail(&e, WIRE_BUSY, WIRE_REASON_BLOCKED,
 		    "the block of this client has just ended: try again");
-	exchange_fail(x, &e);
+	if (x->is_grpc)
+		rpc_fail_blocked(x, rpc_find_method(x->path), &e);
+	else
+		curl_api_fail(x, &e);
 }
 
 static const struct handler *

@@ -3,15 +3,16 @@
  */
 #include "raftd/gateway_common/blocked_conns.h"
 
-/* Steps that the last responses get after BLOCK_STEPS_MAX. */
-#define LAST_STEPS 2
-
-static void
-release_output(struct conn *c)
+void
+conn_check_blocks(struct conn *c, enum block_event event)
 {
-	if (c->holds_output)
+	if (c->holds_output && event != BLOCK_NAMED)
 		conn_mark_dirty(c);
-	c->holds_output = false;
+	if (!block_check(&c->block_steps, conn_find_block(c) != NULL, event))
+		conn_abort(c);
+	else if (conn_ends_blocked(c) && !c->is_dead && !c->is_lingering)
+		(void)c->protocol->drain(c);
+	c->holds_output = event == BLOCK_NAMED && conn_is_blocked(c);
 }
 
 static void
@@ -20,15 +21,9 @@ step_cb(void *arg)
 	struct process *d = arg;
 	struct conn *c;
 
-	TAILQ_FOREACH (c, &d->conns, link) {
-		release_output(c);
-		if (c->block_steps == 0)
-			continue;
-		if (c->block_steps == BLOCK_STEPS_MAX && !c->is_lingering)
-			conn_finish(c);
-		if (c->block_steps++ == BLOCK_STEPS_MAX + LAST_STEPS)
-			conn_abort(c);
-	}
+	TAILQ_FOREACH (c, &d->conns, link)
+		if (c->holds_output || conn_is_blocked(c))
+			conn_check_blocks(c, BLOCK_STEP);
 }
 
 void
@@ -47,12 +42,8 @@ blocked_conns_set(struct process *d, const struct blocks *list)
 	if (list->count > 0 && !timer_repeat(&d->block_step, BLOCK_STEP_NS))
 		timer_fire(&d->block_step);
 	TAILQ_FOREACH (c, &d->conns, link) {
-		release_output(c);
-		if (c->block_steps > 0 && conn_find_block(c) == NULL)
-			c->block_steps = 0;
-		if (c->block_steps == 0 && !c->is_dead &&
-		    (conn_find_block(c) != NULL ||
-			blocks_find(list, c->last_login, "") != NULL))
+		conn_check_blocks(c, BLOCK_NEW_LIST);
+		if (blocks_find(list, c->last_login, "") != NULL)
 			conn_abort(c);
 	}
 	if (d->service->review_blocks != NULL)

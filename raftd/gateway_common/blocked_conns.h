@@ -1,10 +1,9 @@
 /*
  * blocked_conns.h - shut out the clients that an administrator has blocked.
  *
- * raftd sends the list, see raftctl/lib/wire/blocks.h.  A new block closes the
- * connections of its client.  A later connection is marked, and the service
- * refuses its requests in the way of its protocol.  The responses are written
- * once per BLOCK_STEP_NS, and the connection ends after BLOCK_STEPS_MAX steps.
+ * raftd sends the list, see raftctl/lib/wire/blocks.h.  If block_check() has
+ * marked a connection, its output is written only once per step.  The service
+ * refuses or delays its requests in the way of its protocol.
  */
 #ifndef RAFTD_GATEWAY_COMMON_BLOCKED_CONNS_H
 #define RAFTD_GATEWAY_COMMON_BLOCKED_CONNS_H
@@ -13,11 +12,19 @@
 
 void blocked_conns_init(struct process *);
 void blocked_conns_set(struct process *, const struct blocks *);
+void conn_check_blocks(struct conn *, enum block_event);
 
 static inline bool
 conn_is_blocked(const struct conn *c)
 {
 	return c->block_steps > 0;
+}
+
+/* Return true in the last steps, in which the client can leave in order. */
+static inline bool
+conn_ends_blocked(const struct conn *c)
+{
+	return c->block_steps >= BLOCK_STEPS_MAX - 2;
 }
 
 #endif

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "raftd/gateway_common/blocked_conns.h"
 #include "raftd/gateway_common/upstream.h"
 
 #define ROUNDS_MAX 8  /* writes to one connection per turn */
@@ -155,15 +156,6 @@ conn_format_login(char who[CONN_WHO_MAX], struct mp_span user)
 	return true;
 }
 
-void
-conn_check_blocks(struct conn *c)
-{
-	if (c->block_steps > 0 || conn_find_block(c) == NULL)
-		return;
-	c->block_steps = 1;
-	c->holds_output = true;
-}
-
 /* Determine the identity of the client, see raftd.access(5). */
 static bool
 find_identity(struct conn *c)
@@ -173,7 +165,7 @@ find_identity(struct conn *c)
 	c->has_who = true;
 	if (c->process->env->conn_identify(c))
 		c->needs_login = false;
-	conn_check_blocks(c);
+	conn_check_blocks(c, BLOCK_NAMED);
 	c->upstream =
 	    upstream_of_new_client(c->process, c->who, conn_get_origin(c));
 	return c->upstream != NULL;
@@ -405,7 +397,7 @@ conn_start(struct process *d, struct conn *c, const char *origin)
 	    !conn_set_reading(c, true))
 		conn_abort(c);
 	else
-		conn_check_blocks(c);
+		conn_check_blocks(c, BLOCK_NAMED);
 }
 
 /*

@@ -151,8 +151,6 @@ conn_find_block(const struct conn *c)
 	return blocks_find(&c->process->blocks, c->who, conn_get_origin(c));
 }
 
-/* Mark a blocked connection.  Call this again after `who` has changed. */
-void conn_check_blocks(struct conn *);
 /*
  * Write the name that a user has in raftd.access(5).  Return false if the user
  * has none, because its name is too long or contains a NUL.

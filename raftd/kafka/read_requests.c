@@ -6,6 +6,9 @@
  * its clients for a moment longer, and then discards new requests.  It ends a
  * connection after responding to all other requests.  A client then repeats
  * only requests that were not executed, so it writes no record twice.
+ *
+ * Kafka has no error that all clients retry for all requests.  So the requests
+ * of a blocked client wait until its block or its connection ends.
  */
 #include "raftd/kafka/read_requests.h"
 
@@ -13,6 +16,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "raftd/gateway_common/blocked_conns.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
 #include "raftd/kafka/api.h"
@@ -130,7 +134,8 @@ start_requests(struct request_queue *q)
 	TAILQ_FOREACH (r, &q->open, entry) {
 		/* Start no more requests while the client is not reading its
 		 * responses. */
-		if (q->conn->is_dead || unsent >= CONN_OUT_HIGH)
+		if (q->conn->is_dead || unsent >= CONN_OUT_HIGH ||
+		    conn_is_blocked(q->conn))
 			break;
 		if (!r->is_started &&
 		    (is_free || (only_overlapping && r->api->overlaps)) &&
@@ -218,6 +223,8 @@ may_read(const struct request_queue *q)
 {
 	struct kafka *k = kafka_of(q->conn->process);
 
+	if (conn_is_blocked(q->conn))
+		return false;
 	if (has_memory(q->conn))
 		return true;
 	if (k->allowed_request == NULL && q->next != NULL &&

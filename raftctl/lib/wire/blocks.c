@@ -135,10 +135,22 @@ blocks_find(const struct blocks *list, const char *who, const char *address)
 	return NULL;
 }
 
+bool
+block_check(uint8_t *steps, bool is_blocked, enum block_event event)
+{
+	if (!is_blocked)
+		*steps = 0;
+	else if (*steps == 0 && event != BLOCK_NAMED)
+		return false; /* this ends its open requests and watches */
+	else if (*steps == 0 || event == BLOCK_STEP)
+		++*steps;
+	return *steps <= BLOCK_STEPS_MAX;
+}
+
 void
 block_explain(const struct block *b, struct wire_error *e)
 {
-	(void)wire_fail(e, WIRE_DENIED, WIRE_REASON_BLOCKED,
+	(void)wire_fail(e, WIRE_BUSY, WIRE_REASON_BLOCKED,
 	    "an administrator has blocked the client '%s' for some time",
 	    b->client);
 }

@@ -6,6 +6,10 @@
  * a client and the replicated time at which its block ends.  The state machine
  * removes a block at that time, so readers of the list need no clock.
  *
+ * A block is a pause, so a client must get no error that it treats as final.
+ * raftd and the gateways follow block_check() for each connection, and differ
+ * only in how they delay and refuse a request.
+ *
  * Documented in raftkit-internals(5).
  */
 #ifndef RAFTCTL_LIB_WIRE_BLOCKS_H
@@ -27,7 +31,7 @@
  * intervals, which leave a distant client time for its first request.
  */
 #define BLOCK_STEP_NS UINT64_C(250000000)
-#define BLOCK_STEPS_MAX 8
+#define BLOCK_STEPS_MAX 10
 #define BLOCK_CLIENT_FORMS "cn:NAME, login:NAME, uid:NUMBER or an IP address"
 
 struct block {
@@ -38,6 +42,12 @@ struct block {
 struct blocks {
 	unsigned count;
 	struct block row[BLOCKS_MAX];
+};
+
+enum block_event {
+	BLOCK_NAMED,	/* a connection has got its address or its name */
+	BLOCK_NEW_LIST, /* the list has changed */
+	BLOCK_STEP,	/* BLOCK_STEP_NS have passed */
 };
 
 /* Return 0, or -EBADMSG and an empty list. */
@@ -57,6 +67,11 @@ bool block_spell_client(struct mp_span text, char client[BLOCK_CLIENT_MAX]);
  */
 const struct block *blocks_find(
     const struct blocks *, const char *who, const char *address);
+/*
+ * Update the number of steps for which a connection has been refused; 0 means
+ * that it is served.  Return false if the connection must be closed.
+ */
+bool block_check(uint8_t *steps, bool is_blocked, enum block_event);
 /* Set the error that a blocked client gets. */
 void block_explain(const struct block *, struct wire_error *);
 

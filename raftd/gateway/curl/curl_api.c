@@ -758,8 +758,8 @@ end_events(struct exchange *x)
  * if the error is temporary, send an empty stream instead of the error status
  * to a client that is reconnecting.
  */
-static void
-fail_get(struct exchange *x, const struct wire_error *e)
+void
+curl_api_fail(struct exchange *x, const struct wire_error *e)
 {
 	if (x->is_started || x->header[HEADER_LAST_EVENT_ID] == NULL ||
 	    !accepts_events(x) || exchange_http_status(e->status) < 500)
@@ -1172,7 +1172,7 @@ curl_api_find(struct exchange *x)
 {
 	static const struct handler get_handler = {.input = handle_get,
 	    .resume = resume_output,
-	    .fail = fail_get,
+	    .fail = curl_api_fail,
 	    .drain = drain_get,
 	    .release = free_kv_request};
 	static const struct handler put_handler = {

@@ -18,5 +18,7 @@
 const struct handler *curl_api_find(struct exchange *);
 /* Do the same for the pages that reveal no keys, such as /health. */
 const struct handler *curl_api_find_page(struct exchange *);
+/* Send an error in such a way that a browser keeps its event stream. */
+void curl_api_fail(struct exchange *, const struct wire_error *);
 
 #endif

@@ -534,8 +534,7 @@ rpc_convert_error(const struct wire_error *e, const char **message)
 		*message = "etcdserver: mvcc: database space exceeded";
 		return GRPC_RESOURCE_EXHAUSTED;
 	case WIRE_DENIED:
-		if (e->reason != WIRE_REASON_BLOCKED)
-			*message = "etcdserver: permission denied";
+		*message = "etcdserver: permission denied";
 		return GRPC_PERMISSION_DENIED;
 	case WIRE_METHOD:
 		return GRPC_UNIMPLEMENTED;
@@ -578,6 +577,18 @@ is_leaderless(const struct gateway *g)
 		   CALL_MS * UINT64_C(1000000);
 }
 
+/* Name the block only if the client then still retries. */
+void
+rpc_fail_blocked(
+    struct exchange *x, const struct rpc_method *m, const struct wire_error *e)
+{
+	const bool needs_hint =
+	    x->is_grpc && m != NULL && !m->is_stream && !m->is_repeatable;
+
+	rpc_end(
+	    x, GRPC_UNAVAILABLE, needs_hint ? TRY_OTHER_SERVER : e->message);
+}
+
 void
 rpc_fail(struct exchange *x, const struct wire_error *e)
 {
@@ -585,6 +596,10 @@ rpc_fail(struct exchange *x, const struct wire_error *e)
 	const char *message;
 	enum grpc_code code = rpc_convert_error(e, &message);
 
+	if (e->reason == WIRE_REASON_BLOCKED) {
+		rpc_fail_blocked(x, r != NULL ? r->method : NULL, e);
+		return;
+	}
 	/* A call without a response says nothing about the leader. */
 	if ((e->status == WIRE_UNREACHABLE || e->status == WIRE_NOT_APPLIED) &&
 	    e->reason != WIRE_REASON_OVERLOADED && x->gateway->leader != 0)

@@ -57,6 +57,8 @@ struct rpc_method {
 	 * way because it executes the method through an internal client, which
 	 * keeps the text of an error but drops the code. */
 	bool is_indirect;
+	/* etcd's Go client repeats it after Unavailable with any message */
+	bool is_repeatable;
 };
 
 /* The state of an exchange that calls a method of etcd. */
@@ -153,6 +155,9 @@ void rpc_end(struct exchange *, enum grpc_code, const char *message);
  * raftd.
  */
 void rpc_fail(struct exchange *, const struct wire_error *);
+/* Refuse the call of a blocked client.  The method can be NULL. */
+void rpc_fail_blocked(
+    struct exchange *, const struct rpc_method *, const struct wire_error *);
 /* End a call that waits for an event, so that its client goes elsewhere. */
 void rpc_end_waiting(struct exchange *);
 /* End the call because the response of raftd is invalid. */

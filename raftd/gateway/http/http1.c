@@ -18,6 +18,7 @@
 #include "raftd/gateway/http/detect_http.h"
 #include "raftd/gateway/http/exchange.h"
 #include "raftd/gateway/http/http1.h"
+#include "raftd/gateway_common/blocked_conns.h"
 #include "raftd/gateway_common/connection.h"
 
 enum state {
@@ -461,7 +462,7 @@ put_head(struct conn *c, struct exchange *x)
 	x->is_started = true;
 	if (!x->in_ended && h->state != RESPONSE)
 		h->is_last = true; /* the rest of the request is not read */
-	if (c->process->is_draining)
+	if (c->process->is_draining || conn_ends_blocked(c))
 		h->is_last = true;
 	mp_put_fmt(&c->out,
 	    "HTTP/1.1 %d %s\r\ncache-control: " EXCHANGE_CACHING "\r\n",

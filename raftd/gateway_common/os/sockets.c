@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "raftd/gateway_common/blocked_conns.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/connection_limit.h"
 #include "raftd/gateway_common/os/os_process.h"
@@ -207,7 +208,7 @@ name_early(struct conn *c)
 	if (identify(c))
 		c->needs_login = false;
 	if (!c->is_dead)
-		conn_check_blocks(c);
+		conn_check_blocks(c, BLOCK_NAMED);
 }
 
 static void

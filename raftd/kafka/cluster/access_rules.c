@@ -248,8 +248,6 @@ has_rule(const struct kafka *k, struct mp_span who, const struct rules_query *q)
 bool
 rules_allow(const struct kafka *k, const struct rules_query *q)
 {
-	if (mp_span_eq(q->who, RULES_BLOCKED))
-		return false;
 	return k->rules.wanted == 0 || has_rule(k, q->who, q) ||
 	       has_rule(k, mp_span("*", 1), q);
 }

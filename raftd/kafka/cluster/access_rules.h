@@ -19,9 +19,6 @@
 #include "raftctl/lib/wire/mp.h"
 #include "raftd/kafka/cluster/own_calls.h"
 
-/* The name of each blocked client.  It has no rights, even without rules. */
-#define RULES_BLOCKED "blocked"
-
 struct access_rule;
 struct streams;
 

@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "raftctl/lib/wire/guard.h"
-#include "raftd/gateway_common/blocked_conns.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
@@ -185,8 +184,7 @@ request_is_abandoned(const struct request *r)
 struct mp_span
 request_who(const struct request *r)
 {
-	const struct conn *c = r->queue->conn;
-	const char *who = conn_is_blocked(c) ? RULES_BLOCKED : c->who;
+	const char *who = r->queue->conn->who;
 
 	return mp_span(who, strlen(who));
 }
@@ -409,15 +407,10 @@ call_raftd(struct request *r, struct part *p, const char *who, uint32_t group,
 	    .status = WIRE_BUSY, .message = "out of memory"};
 	static const struct wire_error large = {
 	    .status = WIRE_TOO_LARGE, .message = "too large"};
-	static const struct wire_error blocked = {
-	    .status = WIRE_DENIED, .message = "blocked"};
-	const bool is_blocked = who != NULL && conn_is_blocked(r->queue->conn);
 	const bool is_append = strcmp(method, "stream.append") == 0;
 	/* The caller has checked a batch against batch_limit.h. */
 	bool fits = params->len <= request_call_len_max(r->kafka) || is_append;
-	const struct wire_error *why = is_blocked ? &blocked
-				       : fits	  ? &memory
-						  : &large;
+	const struct wire_error *why = fits ? &memory : &large;
 	const struct client_reply failed = {
 	    .status = why->status, .error = why};
 	struct call *c = malloc(sizeof(*c));
@@ -429,7 +422,7 @@ call_raftd(struct request *r, struct part *p, const char *who, uint32_t group,
 	(void)snprintf(name, sizeof(name), "%u", group);
 	u = upstream_get_from(&r->kafka->process, who,
 	    who != NULL ? r->queue->conn->upstream->from : "", name);
-	if (u != NULL && !is_blocked)
+	if (u != NULL)
 		caller = upstream_lane(u, is_append ? r->queue->lane : 0);
 	if (c != NULL && caller != NULL && !params->failed && fits) {
 		const struct upstream_call call = {.method = method,

@@ -26,7 +26,7 @@ rights_log_refusal(struct request *r, const char *action, struct mp_span name)
 	char cause[160];
 	struct mp_buf b;
 
-	if (r->is_refusal_logged || mp_span_eq(who, RULES_BLOCKED))
+	if (r->is_refusal_logged)
 		return;
 	r->is_refusal_logged = true;
 	(void)snprintf(cause, sizeof(cause),

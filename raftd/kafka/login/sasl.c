@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "raftctl/lib/base/base64.h"
+#include "raftd/gateway_common/blocked_conns.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/kafka.h"
@@ -242,8 +243,6 @@ end_login(struct request *r, struct mp_span name, const struct auth_row *user,
     bool is_right, struct mp_span message)
 {
 	struct request_queue *q = r->queue;
-	const struct block *b;
-	struct wire_error e;
 
 	if (user == NULL || !is_right)
 		fail_login(r, name,
@@ -252,11 +251,9 @@ end_login(struct request *r, struct mp_span name, const struct auth_row *user,
 	else if (!conn_format_login(q->conn->who, name))
 		fail_login(r, name, "name too long",
 		    "Authentication failed: the name is longer than 64 bytes");
-	else if ((b = conn_find_block(q->conn)) != NULL) {
-		block_explain(b, &e);
-		conn_check_blocks(q->conn);
-		fail_login(r, name, "blocked", e.message);
-	} else {
+	else {
+		/* A block begins after the login, whose failure is final. */
+		conn_check_blocks(q->conn, BLOCK_NAMED);
 		q->conn->has_login = true;
 		q->login.number = user->number;
 		q->login.step = LOGIN_SETTLED;

@@ -49,6 +49,14 @@ find_enforced(const struct conn *c)
 		   : NULL;
 }
 
+static void
+check_conn(struct conn *c, enum block_event event)
+{
+	c->pause &= ~(unsigned)PAUSE_CONN_BLOCK;
+	if (!block_check(&c->block_steps, find_enforced(c) != NULL, event))
+		conn_kill(c);
+}
+
 void
 service_set_blocks(struct service *s, const struct blocks *list)
 {
@@ -56,9 +64,8 @@ service_set_blocks(struct service *s, const struct blocks *list)
 
 	s->blocks = *list;
 	for (uint32_t i = 0; i < s->slots; i++)
-		if ((c = s->slot[i]) != NULL && c->is_named &&
-		    c->block_steps == 0 && find_enforced(c) != NULL)
-			conn_kill(c);
+		if ((c = s->slot[i]) != NULL && c->is_named)
+			check_conn(c, BLOCK_NEW_LIST);
 }
 
 void
@@ -73,9 +80,9 @@ blocked_check_new(struct conn *c)
 	struct service *s = c->service;
 
 	c->is_named = true;
-	if (find_enforced(c) == NULL)
+	check_conn(c, BLOCK_NAMED);
+	if (c->block_steps == 0)
 		return;
-	c->block_steps = 1;
 	conn_pause(c, PAUSE_CONN_BLOCK);
 	if (s->block_step_ns == 0)
 		s->block_step_ns = boot_ns() + BLOCK_STEP_NS;
@@ -93,11 +100,7 @@ blocked_tick(struct service *s)
 		if ((c = s->slot[i]) == NULL || c->block_steps == 0)
 			continue;
 		has_marked = true;
-		c->pause &= ~(unsigned)PAUSE_CONN_BLOCK;
-		if (find_enforced(c) == NULL)
-			c->block_steps = 0;
-		else if (c->block_steps++ == BLOCK_STEPS_MAX)
-			conn_kill(c);
+		check_conn(c, BLOCK_STEP);
 	}
 	s->block_step_ns = has_marked ? s->turn_ns + BLOCK_STEP_NS : 0;
 	/* The next turn resumes and frees the connections. */

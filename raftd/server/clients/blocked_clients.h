@@ -1,9 +1,8 @@
 /*
  * blocked_clients.h - shut out the clients that an administrator has blocked.
  *
- * A new block closes the connections of its client, and ends their requests.
- * A later connection is marked.  Each of its requests gets an error, but it is
- * read only once per BLOCK_STEP_NS, and closed after BLOCK_STEPS_MAX steps.
+ * Each request on a connection that block_check() has marked gets an error.
+ * After a refusal, the connection is not read until the next step.
  *
  * No block applies to a client with the right `admin`.  If everybody has that
  * right, only root counts as an administrator.  No block applies to the

@@ -519,6 +519,28 @@ set_represented_client(struct conn *c, struct mp_span who, struct mp_span from)
 	return true;
 }
 
+static void
+set_error_format(struct conn *c, struct mp_span errors)
+{
+	c->errors_as_map = mp_span_eq(errors, "map");
+	c->errors_as_string = mp_span_eq(errors, "string");
+}
+
+/* Let a blocked client choose the format that has the reason of an error. */
+static void
+read_error_format(struct conn *c, const struct frame *hello)
+{
+	struct mp_cur cur = mp_cur_span(hello->params);
+	struct mp_span errors;
+	struct mp_map map;
+	uint32_t count;
+
+	if (mp_read_array(&cur, &count) == 0 &&
+	    mp_read_mapping(&cur, &map) == 0 &&
+	    mp_get_bytes(&map, "errors", &errors, SIZE_MAX) == 0)
+		set_error_format(c, errors);
+}
+
 /*
  * Handle the request "hello".  Its optional parameter is a map with the options
  * of raftrpc(5) and raftkit-internals(5).
@@ -585,10 +607,8 @@ handle_hello(struct conn *c, const struct frame *f)
 		conn_stop_reading(c);
 		return;
 	}
-	if (errors.p != NULL) {
-		c->errors_as_map = mp_span_eq(errors, "map");
-		c->errors_as_string = mp_span_eq(errors, "string");
-	}
+	if (errors.p != NULL)
+		set_error_format(c, errors);
 	if (is_own_group(&c->service->opt, group))
 		answer_hello(c, f->msgid);
 	else
@@ -750,6 +770,8 @@ handle_frame(struct conn *c, struct frame *f)
 	c->request_ns = s->turn_ns;
 	if (c->sharer == NULL)
 		find_sharer(c);
+	if (c->block_steps > 0 && mp_span_eq(f->method, "hello"))
+		read_error_format(c, f);
 	if (c->block_steps > 0 && blocked_refuse(c, f))
 		return;
 	if (c->must_leave && f->type == FRAME_REQUEST) {

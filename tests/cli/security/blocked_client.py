@@ -22,7 +22,6 @@ import msgpack
 
 WAIT_S = 30
 GROUP = "orders"
-TOPIC_AUTHORIZATION_FAILED = 29
 TEXT = b"an administrator has blocked the client"
 
 
@@ -31,13 +30,14 @@ def ask_raftd(link, method="hello", params=()):
     error = msgpack.Unpacker(link.makefile("rb", 0)).unpack()[2]
     if error is None:
         return "served"
-    return "refused" if "DENIED: " + TEXT.decode() in error[1] else error
+    return "refused" if "BUSY: " + TEXT.decode() in error[1] else error
 
 
 def ask_gateway(link):
     link.sendall(b"GET /version HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
     response = link.recv(16384)
-    if response.startswith(b"HTTP/1.1 403") and TEXT in response:
+    if (response.startswith(b"HTTP/1.1 503") and TEXT in response and
+            b"retry-after" in response):
         return "refused"
     return "served" if response.startswith(b"HTTP/1.1 200") else response
 
@@ -46,9 +46,7 @@ def ask_kafka(link):
     """Send Metadata of version 4 for a topic, without creating it."""
     link.sendall(struct.pack(">ihhihih4s?", 21, 3, 4, 7, 0, 1, 4, b"none",
                              False))
-    response = link.recv(16384)
-    error, = struct.unpack_from(">h", response, response.rindex(b"none") - 4)
-    return "refused" if error == TOPIC_AUTHORIZATION_FAILED else "served"
+    return {"closed": "refused", "talking": "served"}[await_end(link, 16384)]
 
 
 def ask(kind, link):
@@ -69,9 +67,9 @@ def connect(kind, address, certificate, source):
         server_hostname=host)
 
 
-def await_end(link):
+def await_end(link, size=1):
     try:
-        return "closed" if link.recv(1) == b"" else "talking"
+        return "closed" if link.recv(size) == b"" else "talking"
     except TimeoutError:
         return "open"
     except OSError:

@@ -55,12 +55,35 @@ ok "that block is stored, too" raftctl block --lift cn:noizy
 like "an address that has connected is a match" \
     "$(raftctl block -j 127.0.0.7 10m 2>&1)" '{"rev"*"matched":true}'
 raftctl block --lift 127.0.0.7
+follow() { # NAME ARGUMENT...
+	follow_name=$1
+	shift
+	RAFT_TLS_CERT=$tls/noisy/client.pem RAFT_TLS_KEY=$tls/noisy/client.pem \
+	    raftctl "$@" >"$follow_name.out" 2>"$follow_name.err" &
+	child $!
+}
+have_all_seen() { # WORD
+	[ "$(grep -l "$1" watch.out tail.out worker.out | wc -l)" = 3 ]
+}
+announce() { # WORD
+	raftctl -g orders put key "$1" && raftctl -g orders append log "$1" &&
+	    raftctl -g orders job add queue "$1"
+}
+announce before >/dev/null
+follow watch -g orders watch --since 0 key
+follow tail -g orders tail -f log
+follow worker -g orders job run --xargs queue -- echo
+ok "a client watches, follows a topic and runs jobs" \
+    wait_for 30 have_all_seen before
 is "a name is blocked" "$(raftctl block cn:noisy 10m 2>&1; echo $?)" 0
-must_fail "its command fails" 77 as noisy put k v
+announce during >/dev/null
+follow put -t 5m put late v
+put=$!
+must_fail "its command times out" 75 as noisy -t 3s put k v
 like "the error says why" "$(cat "$T/err")" "*has blocked the client 'cn:noisy'*"
 head -c 1000000 /dev/zero >value
-must_fail "so does a large one" 77 as noisy put k @value
-must_fail "it cannot lift its block" 77 as noisy block --lift cn:noisy
+must_fail "so does a large one" 75 as noisy -t 2s put k @value
+must_fail "it cannot lift its block" 75 as noisy -t 1s block --lift cn:noisy
 is "the list has the time left" "$(raftctl block --list -j |
     jq -c '[.client, .left_ms > 500000 and .left_ms <= 600000]')" \
     '["cn:noisy",true]'
@@ -69,6 +92,11 @@ ok "the cluster stays healthy" raftctl -t 60s wait healthy
 ok "each server logs it" grep -q 'event=block.start client=cn:noisy' \
     "$RAFT_LAB/3.log"
 is "the keys of users do not show it" "$(raftctl ls)" ""
+like "a browser is not told to give up its event stream" \
+    "$(curl_gateway 2 /v1/kv/k -si -H 'Accept: text/event-stream' \
+	-H 'Last-Event-ID: 1' --cert "$tls/noisy/client.pem" \
+	--key "$tls/noisy/client.pem")" "HTTP/* 200*text/event-stream*"
+is "the client has seen nothing new" "$(cat ./*.out | grep -c during)" 0
 
 # ---- restarts ---------------------------------------------------------------
 
@@ -83,13 +111,16 @@ like "a server that is down is named" "$?: $(cat "$T/err")" \
     "0: *server 3 was not checked*"
 raftlab start 3 >/dev/null
 ok "the cluster becomes healthy again" raftctl -t 60s wait healthy
-must_fail "a snapshot has the block" 77 as noisy -s "$(client_of 3)" \
+must_fail "a snapshot has the block" 75 as noisy -s "$(client_of 3)" -t 2s \
     -g orders get k
 
 # ---- the end of a block -----------------------------------------------------
 
 ok "a second block shortens the first" raftctl block cn:noisy 1s
-ok "it ends by itself" wait_for 30 as noisy put k v
+ok "it ends by itself" as noisy put k v
+ok "a write has waited for that" wait $put
+ok "the watch, the reader and the worker continue" \
+    wait_for 30 have_all_seen during
 is "the other block stays" "$(blocked)" 127.0.0.9
 must_fail "an ended block cannot be lifted" 1 raftctl block --lift cn:noisy
 
@@ -123,7 +154,7 @@ must_fail "a block needs the right admin" 77 as noisy block cn:other 1m
 must_fail "so does the list" 77 as noisy block --list
 must_fail "an administrator cannot be blocked" 64 raftctl block cn:second 1m
 ok "the address of the administrators is blocked" raftctl block 127.0.0.1 10m
-must_fail "that shuts out other clients" 77 as noisy get fill/1
+must_fail "that shuts out other clients" 75 as noisy -t 1s get fill/1
 ok "an administrator can lift it" as second block --lift 127.0.0.1
 ok "the client is served at once" as noisy del fill/1
 end

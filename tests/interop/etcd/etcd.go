@@ -4,6 +4,7 @@
 //	etcd HOST:PORT			print "all of it" if all checks pass
 //	etcd HOST:PORT leaderless	check a server that has no leader
 //	etcd HOST:PORT,... rolling	write, watch and renew until stdin ends
+//	etcd HOST:PORT blocked		do the same while 127.0.0.1 is blocked
 //
 // The build needs only Debian packages, like tests/bench/etcdload.go.
 package main
@@ -13,6 +14,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -338,9 +340,50 @@ func rolling(ctx context.Context, c *clientv3.Client) {
 	fmt.Println(puts, "puts")
 }
 
+// blocked checks that a write, a read, a watch and the renewals of a lease
+// outlast a block, during which the gateway ends several connections.
+func blocked(ctx context.Context, c *clientv3.Client) {
+	raftctl := func(words ...string) {
+		check("raftctl", exec.Command("raftctl", append(words, "-t", "30s")...).Run())
+	}
+	lease, err := c.Grant(ctx, 60)
+	check("grant", err)
+	renewals, err := c.KeepAlive(ctx, lease.ID)
+	check("keep-alive", err)
+	<-renewals
+	events := c.Watch(ctx, "blocked/", clientv3.WithPrefix(), clientv3.WithRev(lease.Revision+1),
+		clientv3.WithCreatedNotify())
+	<-events
+	raftctl("block", "127.0.0.1", "10m")
+	// A write that is open when the block begins would have an unknown outcome.
+	for err = nil; err == nil; {
+		short, cancel := context.WithTimeout(ctx, time.Second)
+		_, err = c.Get(short, "blocked/")
+		cancel()
+	}
+	raftctl("put", "blocked/missed", "x")
+	results := make(chan error, 2)
+	go func() { _, err := c.Put(ctx, "blocked/put", "x"); results <- err }()
+	go func() { _, err := c.Get(ctx, "blocked/missed"); results <- err }()
+	time.Sleep(7 * time.Second)
+	must("the calls wait during the block", len(results) == 0)
+	raftctl("block", "--lift", "127.0.0.1")
+	check("a call after the block", <-results)
+	check("a call after the block", <-results)
+	for seen := 0; seen < 2; {
+		r, ok := <-events
+		must("the watch stays open", ok && r.Err() == nil)
+		seen += len(r.Events)
+	}
+	get, err := c.Get(ctx, "blocked/put")
+	check("get", err)
+	must("the put is applied once", get.Kvs[0].Version == 1)
+	must("the renewals continue", <-renewals != nil)
+}
+
 func main() {
 	if len(os.Args) != 2 && len(os.Args) != 3 {
-		fmt.Fprintln(os.Stderr, "usage: etcd HOST:PORT [leaderless | rolling]")
+		fmt.Fprintln(os.Stderr, "usage: etcd HOST:PORT [leaderless | rolling | blocked]")
 		os.Exit(64)
 	}
 	c, err := clientv3.New(clientv3.Config{
@@ -351,6 +394,8 @@ func main() {
 	if len(os.Args) == 3 {
 		if os.Args[2] == "rolling" {
 			rolling(ctx, c)
+		} else if os.Args[2] == "blocked" {
+			blocked(ctx, c)
 		} else {
 			leaderless(ctx, c)
 		}

@@ -17,6 +17,9 @@ gateway=$(raftctl -s "$(client_of 1)" status -j | jq -r .gateway)
 timeout 200 "$T/client" "$gateway" >"$T/go.out" 2>&1
 is "Go's clientv3 uses keys, transactions, leases, watches, locks, elections" \
     "$(tail -n 1 "$T/go.out")" "all of it"
+timeout 200 "$T/client" "$gateway" blocked >"$T/go.out" 2>&1
+is "its calls, watches and renewals continue after a block" \
+    "$(tail -n 1 "$T/go.out")" "all of it"
 mkdir "$T/services"
 cp "$top/tests/interop/etcd/etcd_services.go" "$T/services"
 cp "$GOPATH/src/go.etcd.io/etcd/integration/v3lock_grpc_test.go" \

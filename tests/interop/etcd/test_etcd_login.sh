@@ -35,16 +35,21 @@ like "a client without a password gets nothing" "$(etcd_client get a)" \
 
 : >"$T/events"
 etcd_client --user root:secret watch --rev 1 a >"$T/events" &
-watcher=$!
-child $watcher
+child $!
 ok "a user watches a key" wait_for 30 grep -q PUT "$T/events"
 ok "its login is blocked" raftctl -t 30s block login:root 10m
-ok "that ends the watch" wait_for 30 gone $watcher
-like "the user learns why" "$(etcd_client --user root:secret put a 2)" \
-    "*has blocked the client 'login:root'*"
-like "a certificate does not help this user" "$(etcd_client --user root:secret \
-    --cert "$RAFT_TLS_CERT" --key "$RAFT_TLS_KEY" put a 2)" "*has blocked*"
+is_refused() { # CLIENT ARGUMENT...
+	client=$1
+	shift
+	etcd_client --dial-timeout 2s --command-timeout 2s "$@" get a |
+	    grep -q "Unavailable.*has blocked the client '$client'"
+}
+ok "the user learns why" wait_for 30 is_refused login:root --user root:secret
+ok "a certificate does not help this user" wait_for 30 is_refused login:root \
+    --user root:secret --cert "$RAFT_TLS_CERT" --key "$RAFT_TLS_KEY"
+raftctl -t 30s put a missed >/dev/null
 ok "the block is lifted" raftctl -t 30s block --lift login:root
+ok "the watch continues" wait_for 30 grep -q missed "$T/events"
 post() { # PATH BODY [CURL-OPTION...]
 	path=$1 body=$2
 	shift 2
@@ -61,6 +66,6 @@ is "the user can write again" "$(etcd_client --user root:secret put a 3)" OK
 raftctl cert client -d "$RAFT_LAB/tls" app >/dev/null
 ok "a certificate is blocked" raftctl -t 30s block cn:app 10m
 pem=$RAFT_LAB/tls/app/client.pem
-like "its client learns why" "$(etcd_client --cert "$pem" --key "$pem" get a)" \
-    "*has blocked the client 'cn:app'*"
+ok "its client learns why" \
+    wait_for 30 is_refused cn:app --cert "$pem" --key "$pem"
 end

@@ -106,7 +106,15 @@ library=
 is "no refused record was written" \
     "$(kcat_as PLAIN admin "$password" -C -t news -e -q)" news
 ok "a login is blocked" raftctl -t 30s block "login:$name" 10m
-like "its client learns why" "$(kcat_as PLAIN "$name" "$password" -L -m 5 2>&1)" \
-    "*has blocked the client 'login:$name'*"
+echo late | kcat_as PLAIN "$name" "$password" -P -t own 2>"$T/late.err" &
+producer=$!
+child $producer
+kcat_as PLAIN "$name" "$password" -L -m 5 >/dev/null 2>"$T/err"
+is "its client gets no response, and no error of authentication" \
+    "$?: $(grep -ci 'authenticat' "$T/err")" "1: 0"
 ok "another user can still log in" kcat_as PLAIN admin "$password" -L
+ok "the block is lifted" raftctl -t 30s block --lift "login:$name"
+wait $producer
+is "a producer has waited for that" \
+    "$?: $(kcat_as PLAIN admin "$password" -C -t own -e -q | grep -c late)" "0: 1"
 end

@@ -186,6 +186,33 @@ START_TEST(test_address_matches_in_each_form)
 }
 END_TEST
 
+START_TEST(test_new_block_closes_only_served_connections)
+{
+	uint8_t served = 0, marked = 0;
+
+	ck_assert(block_check(&served, false, BLOCK_NAMED));
+	ck_assert(block_check(&served, false, BLOCK_NEW_LIST));
+	ck_assert(!block_check(&served, true, BLOCK_NEW_LIST));
+	ck_assert(block_check(&marked, true, BLOCK_NAMED));
+	ck_assert(block_check(&marked, true, BLOCK_NEW_LIST));
+	ck_assert_uint_eq(marked, 1);
+}
+END_TEST
+
+START_TEST(test_marked_connection_ends_unless_the_block_does)
+{
+	uint8_t steps = 0, lifted;
+
+	ck_assert(block_check(&steps, true, BLOCK_NAMED));
+	for (int i = 1; i < BLOCK_STEPS_MAX; i++)
+		ck_assert(block_check(&steps, true, BLOCK_STEP));
+	lifted = steps;
+	ck_assert(!block_check(&steps, true, BLOCK_STEP));
+	ck_assert(block_check(&lifted, false, BLOCK_STEP));
+	ck_assert_uint_eq(lifted, 0);
+}
+END_TEST
+
 START_TEST(test_damaged_list_is_empty)
 {
 	static const char *const values[] = {
@@ -216,6 +243,8 @@ main(void)
 	    test_key_of_an_early_release_is_kept,
 	    test_client_has_one_spelling,
 	    test_address_matches_in_each_form,
+	    test_new_block_closes_only_served_connections,
+	    test_marked_connection_ends_unless_the_block_does,
 	    test_damaged_list_is_empty,
 	};
 	Suite *s = suite_create("blocks");
