@@ -70,12 +70,13 @@ struct watchers {
 	/* newest revision at which a watcher was postponed */
 	uint64_t owed_rev;
 	uint64_t held_rev, last_held_rev, held_weight; /* see hold_history() */
-	uint64_t gap_rev;  /* the passes have missed changes up to here */
-	uint64_t work;	   /* work done in this turn, see WATCH_WORK_MAX */
-	uint64_t weight;   /* weight of all changes at the last pass */
-	uint64_t auth_rev; /* fsm_guard_ops.auth_rev at the last pass */
-	uint64_t denials;  /* how often new rules have ended guarded watches */
-	uint64_t look_ns;  /* when the next progress event is due */
+	uint64_t needed_ns; /* when a watcher last needed the held changes */
+	uint64_t gap_rev;   /* the passes have missed changes up to here */
+	uint64_t work;	    /* work done in this turn, see WATCH_WORK_MAX */
+	uint64_t weight;    /* weight of all changes at the last pass */
+	uint64_t auth_rev;  /* fsm_guard_ops.auth_rev at the last pass */
+	uint64_t denials;   /* how often new rules have ended guarded watches */
+	uint64_t look_ns;   /* when the next progress event is due */
 };
 
 static inline int

@@ -459,7 +459,9 @@ hold_history(struct host *h)
 
 	if (has_backlog && ws->owed_rev <= ws->last_held_rev)
 		ws->owed_rev = ws->rev + 1;
-	if (ws->owed_count == 0 && !has_backlog)
+	if (ws->owed_count > 0 || has_backlog)
+		ws->needed_ns = h->now.mono_ns;
+	if (h->now.mono_ns - ws->needed_ns >= WATCH_HOLD_NS)
 		ws->owed_rev = ws->held_rev = 0;
 	else if (ws->held_rev == 0 || weight - ws->held_weight > HOLD_WEIGHT) {
 		ws->held_rev =
@@ -545,6 +547,8 @@ serve_behind(struct host *h)
 		next = TAILQ_NEXT(w, wait);
 		if (!check_behind(h, w))
 			continue;
+		if (w->pos < ws->held_rev)
+			ws->needed_ns = h->now.mono_ns;
 		/* Move the watcher to the end, so that each one is served in
 		 * turn, even if they share a connection. */
 		TAILQ_REMOVE(&ws->behind, w, wait);

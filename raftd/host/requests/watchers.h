@@ -62,6 +62,11 @@
 #define WATCH_UNREAD_STOP (768u << 20)
 #define WATCH_SLOW_NS (10 * UINT64_C(1000000000))
 /*
+ * Postponed changes stay this long after their last use.  A gateway that lacks
+ * memory cancels watches, and starts them again one by one.
+ */
+#define WATCH_HOLD_NS (60 * UINT64_C(1000000000))
+/*
  * If the weight of the unsent changes (fsm_watch_ops.weight) exceeds this
  * limit, send them without waiting for the end of the turn.  The history always
  * keeps changes of twice this weight, so that live watchers miss no change.

@@ -692,7 +692,7 @@ START_TEST(test_crowd_is_served_in_turns_and_delays_nobody)
 		ck_assert_uint_lt(turns++, 50);
 		turn(1);
 		ck_assert_uint_lt(sents - before, 60);
-	} while (held_rev > 0);
+	} while (sents > before);
 	ck_assert_uint_eq(sents, 10 * CROWD + 1);
 	ck_assert_uint_eq(count_sent("put a8 1+"), CROWD);
 	ck_assert_uint_eq(count_sent("put a9 1"), CROWD);
@@ -708,6 +708,26 @@ START_TEST(test_pass_continues_in_the_next_turn)
 		ck_assert_uint_gt(held_rev, 0);
 	}
 	ck_assert_uint_eq(sents, 10 * CROWD + 1);
+	turn(WATCH_HOLD_NS / 1000000);
+	ck_assert_uint_eq(held_rev, 0);
+}
+END_TEST
+
+/* A gateway starts its watches again one by one. */
+START_TEST(test_hold_lasts_while_new_watchers_read_the_revision)
+{
+	const uint64_t quarter_ms = WATCH_HOLD_NS / 4 / 1000000;
+
+	start_crowd(200);
+	for (int i = 0; turn(1) == host.now.mono_ns; i++)
+		ck_assert_int_lt(i, 500);
+	turn(2 * quarter_ms);
+	watch("z", false, 0, 0);
+	for (int i = 0; turn(1) == host.now.mono_ns; i++)
+		ck_assert_int_lt(i, 500);
+	turn(3 * quarter_ms);
+	ck_assert_uint_gt(held_rev, 0);
+	turn(quarter_ms);
 	ck_assert_uint_eq(held_rev, 0);
 }
 END_TEST
@@ -895,6 +915,7 @@ main(void)
 	tcase_add_test(t, test_crowd_is_served_in_turns_and_delays_nobody);
 	tcase_add_test(t, test_pass_continues_in_the_next_turn);
 	tcase_add_test(t, test_hold_ends_after_many_newer_changes);
+	tcase_add_test(t, test_hold_lasts_while_new_watchers_read_the_revision);
 	tcase_add_test(t, test_history_is_not_held_for_a_slow_client);
 	tcase_add_test(t, test_watchers_of_one_connection_catch_up_in_turns);
 	tcase_add_test(t, test_muted_watch_only_keeps_its_place);
