@@ -36,6 +36,7 @@
 #include "raftd/gateway/grpc/call_queue.h"
 #include "raftd/gateway/grpc/call_times.h"
 #include "raftd/gateway/grpc/require_leader.h"
+#include "raftd/gateway/watch/watch_turns.h"
 #include "raftd/gateway_common/process.h"
 
 /*
@@ -88,6 +89,7 @@ struct gateway {
 	size_t orphaned_watches;
 	/* the sources that other watches can join, see watch_internal.h */
 	RB_HEAD(source_tree, source) watch_sources;
+	struct watch_turns watch_turns;
 	/* the last state that raftd reported, see etcd_cluster.c */
 	uint64_t cluster, member, term, leader, revision;
 	char address[256]; /* address that raftd reports to clients */

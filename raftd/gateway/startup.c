@@ -117,6 +117,7 @@ gateway_start(struct process *d)
 	slow_down_init(g);
 	call_queue_init(&g->call_queue, d);
 	large_ranges_init(&g->large_ranges, d);
+	watch_turns_init(&g->watch_turns, d);
 	method_table_init_calls(&g->calls);
 	return auth_start(d);
 }
@@ -129,6 +130,7 @@ gateway_stop(struct process *d)
 	slow_down_release(gateway_of(d));
 	call_queue_release(&gateway_of(d)->call_queue);
 	large_ranges_release(&gateway_of(d)->large_ranges);
+	watch_turns_release(&gateway_of(d)->watch_turns);
 }
 
 static void

@@ -8,16 +8,13 @@
 #include "raftctl/lib/wire/shared_reads.h"
 #include "raftd/gateway_common/shared_bytes.h"
 
-/* Shared bytes are copied below this length.  Longer ones save memory. */
-#define BORROW_LEN_MIN 2048
-
 struct insert {
 	struct insert *next;
 	size_t at; /* bytes of the main buffer that precede the insert */
 	struct mp_buf bytes;
 	/* both NULL: the insert owns the bytes */
 	struct shared_buffer *shared;
-	struct shared_bytes *borrowed;
+	struct shared_view *borrowed;
 };
 
 static void
@@ -72,22 +69,24 @@ inserts_share(struct inserts *l, struct mp_buf *out, struct shared_buffer *b,
 }
 
 void
-inserts_borrow(struct inserts *l, struct mp_buf *out, struct shared_bytes *b,
+inserts_borrow(struct inserts *l, struct mp_buf *out, struct shared_view *v,
     struct mp_span bytes)
 {
-	struct insert *i = out->len > 0 && bytes.len >= BORROW_LEN_MIN
-			       ? malloc(sizeof(*i))
-			       : NULL;
+	struct insert *i =
+	    v != NULL && out->len > 0 && bytes.len >= BORROW_LEN_MIN
+		? malloc(sizeof(*i))
+		: NULL;
+	uint8_t *all;
 
 	if (i == NULL) {
 		mp_put_raw(out, bytes.p, bytes.len);
 		return;
 	}
-	b->refs++;
+	v->refs++;
+	all = v->shared->bytes.data;
 	*i = (struct insert){.at = out->len,
-	    .bytes = {.data = b->bytes.data + (bytes.p - b->bytes.data),
-		.len = bytes.len},
-	    .borrowed = b};
+	    .bytes = {.data = all + (bytes.p - all), .len = bytes.len},
+	    .borrowed = v};
 	append(l, i);
 }
 
@@ -106,7 +105,7 @@ consume_first(struct inserts *l, size_t len)
 	l->first = i->next;
 	if (l->first == NULL)
 		l->last = NULL;
-	shared_bytes_unref(i->borrowed);
+	shared_view_unref(i->borrowed);
 	free(i);
 }
 
@@ -227,7 +226,7 @@ inserts_release(struct inserts *l)
 		if (i->shared == NULL && i->borrowed == NULL)
 			mp_buf_release(&i->bytes);
 		shared_buffer_unref(i->shared);
-		shared_bytes_unref(i->borrowed);
+		shared_view_unref(i->borrowed);
 		free(i);
 	}
 	*l = (struct inserts){.len = 0};

@@ -16,9 +16,11 @@
 #include "raftctl/lib/wire/mp.h"
 
 #define INSERT_LEN_MIN (32u << 10) /* shorter pieces are cheaper to copy */
+/* Shared bytes are copied below this length.  Longer ones save memory. */
+#define BORROW_LEN_MIN 2048
 
 struct shared_buffer;
-struct shared_bytes;
+struct shared_view;
 
 struct inserts {
 	struct insert *first, *last;
@@ -31,9 +33,9 @@ void inserts_take(struct inserts *, struct mp_buf *out, struct mp_buf *from);
 /* Append bytes of a shared buffer.  An insert adds a reference to it. */
 void inserts_share(struct inserts *, struct mp_buf *out, struct shared_buffer *,
     struct mp_span);
-/* Do the same for shared bytes. */
-void inserts_borrow(struct inserts *, struct mp_buf *out, struct shared_bytes *,
-    struct mp_span);
+/* Do the same for shared bytes.  Without a view, copy them. */
+void inserts_borrow(
+    struct inserts *, struct mp_buf *out, struct shared_view *, struct mp_span);
 /*
  * Move the first `len` bytes of a queue to the end of other output.  The queue
  * has only borrowed inserts, and begins at *sent in its main buffer.

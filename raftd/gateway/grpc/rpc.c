@@ -220,7 +220,7 @@ begin_message(struct exchange *x, struct mp_buf *b, size_t more_len)
 		return false;
 	}
 	if (b->failed || b->len + more_len > UINT32_MAX ||
-	    !exchange_may_grow(x, b->len)) {
+	    (more_len == 0 && !exchange_may_grow(x, b->len))) {
 		mp_buf_release(b);
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED,
 		    "etcdserver: too many requests");
@@ -255,24 +255,21 @@ rpc_send(struct exchange *x, struct mp_buf *b)
 		exchange_flush(x);
 }
 
-/* Return the part in the client's encoding, or NULL if memory is short. */
+/* Return the part in the client's encoding, or NULL if out of memory. */
 static struct shared_bytes *
 encode_part(struct exchange *x, struct rpc_part *part)
 {
-	struct shared_bytes **form = is_json(x) ? &part->json : &part->grpc;
 	struct mp_buf b;
 
-	if (*form != NULL || x->conn == NULL ||
-	    !exchange_may_grow(x, part->fields.len))
-		return *form;
-	mp_buf_init(&b);
-	if (is_json(x))
+	if (!is_json(x))
+		return part->grpc;
+	if (part->json == NULL && !x->out_ended) {
+		mp_buf_init(&b);
 		pbjson_write(
 		    pb_of(part->fields), rpc_of(x)->method->response, &b);
-	else
-		mp_put_raw(&b, part->fields.p, part->fields.len);
-	*form = shared_bytes_new(x->conn->upstream, &b);
-	return *form;
+		part->json = shared_bytes_new(&x->gateway->process, &b);
+	}
+	return part->json;
 }
 
 /* Join two JSON objects, neither of which is empty. */
@@ -313,18 +310,10 @@ rpc_send_with_part(struct exchange *x, struct mp_buf *b, struct rpc_part *part)
 		memcpy(prefix + 1, &len, sizeof(len));
 		exchange_put(x, prefix, sizeof(prefix));
 		exchange_put(x, b->data, b->len);
-		exchange_put_shared(
-		    x, form, mp_span(form->bytes.data, form->bytes.len));
+		exchange_put_shared(x, form, part->fields);
 	}
 	mp_buf_release(b);
 	exchange_flush(x);
-}
-
-void
-rpc_part_release(struct rpc_part *part)
-{
-	shared_bytes_unref(part->grpc);
-	shared_bytes_unref(part->json);
 }
 
 void

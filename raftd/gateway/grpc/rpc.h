@@ -115,12 +115,15 @@ void rpc_send(struct exchange *, struct mp_buf *);
 /* The last fields of a message, which several streams of a method send. */
 struct rpc_part {
 	struct mp_span fields;
-	struct shared_bytes *grpc, *json; /* NULL until a client needs it */
+	struct shared_bytes *grpc; /* contains the fields */
+	struct shared_bytes *json; /* NULL until needed; the caller frees it */
 };
 
-/* Send a message of a stream that ends with a part, and release the message. */
+/*
+ * Send a message of a stream that ends with a part, and release the message.
+ * The caller has checked that the memory suffices.
+ */
 void rpc_send_with_part(struct exchange *, struct mp_buf *, struct rpc_part *);
-void rpc_part_release(struct rpc_part *);
 
 /* Send the last message, release it and end the call. */
 void rpc_reply(struct exchange *, struct mp_buf *);

@@ -16,6 +16,7 @@
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/http/slow_down.h"
 #include "raftd/gateway_common/connection.h"
+#include "raftd/gateway_common/shared_bytes.h"
 #include "raftd/gateway_common/upstream.h"
 
 #define NAME(text)                     \
@@ -155,11 +156,52 @@ forget_guarded_stream(struct exchange *x)
 	x->auth.is_stream = false;
 }
 
+/*
+ * Count the change of the shared bytes that the connection has to send.  The
+ * user and the process count them in shared_bytes.c.
+ */
+static void
+count_inserts(struct exchange *x, size_t len_before)
+{
+	if (x->conn != NULL)
+		x->conn->usage.bytes[USAGE_OUTPUT] +=
+		    x->inserts.len - len_before;
+}
+
+static void
+free_inserts(struct exchange *x)
+{
+	const size_t len = x->inserts.len;
+
+	inserts_release(&x->inserts);
+	count_inserts(x, len);
+}
+
+void
+exchange_free_output(struct exchange *x)
+{
+	free_inserts(x);
+	exchange_count(x, USAGE_OUTPUT, -(int64_t)x->out.len);
+	mp_buf_release(&x->out);
+	x->out_sent = 0;
+}
+
+void
+exchange_output_sent(struct exchange *x)
+{
+	enum { KEPT_LEN = 1024 }; /* for the next short message */
+
+	if (x->out.cap > KEPT_LEN && exchange_unsent(x) == 0)
+		exchange_free_output(x);
+	if (x->handler != NULL && x->handler->resume != NULL)
+		x->handler->resume(x);
+}
+
 void
 exchange_detach(struct exchange *x)
 {
 	usage_end(x->conn, &x->usage);
-	inserts_release(&x->inserts);
+	free_inserts(x);
 	x->conn = NULL;
 	if (x->open_call != NULL)
 		upstream_abandon(&x->gateway->process, x->open_call, true);
@@ -541,9 +583,14 @@ void
 exchange_put_shared(
     struct exchange *x, struct shared_bytes *b, struct mp_span bytes)
 {
-	const size_t copied = x->out.len;
+	const size_t copied = x->out.len, borrowed = x->inserts.len;
+	struct shared_view *v = bytes.len >= BORROW_LEN_MIN
+				    ? shared_view_get(b, x->conn->upstream)
+				    : NULL;
 
-	inserts_borrow(&x->inserts, &x->out, b, bytes);
+	inserts_borrow(&x->inserts, &x->out, v, bytes);
+	shared_view_unref(v);
+	count_inserts(x, borrowed);
 	x->conn->has_shared_output = true;
 	exchange_count(x, USAGE_OUTPUT, (int64_t)(x->out.len - copied));
 }
@@ -552,10 +599,12 @@ void
 exchange_pull(struct exchange *x, size_t len)
 {
 	struct conn *c = x->conn;
+	const size_t borrowed = x->inserts.len;
 
-	c->has_shared_output |= x->inserts.len > 0;
+	c->has_shared_output |= borrowed > 0;
 	inserts_pull(
 	    &c->inserts, &c->out, &x->inserts, &x->out, &x->out_sent, len);
+	count_inserts(x, borrowed);
 }
 
 bool

@@ -55,6 +55,7 @@ struct auth_guard;
 struct conn;
 struct exchange;
 struct gateway;
+struct shared_bytes;
 
 /* The request headers that the gateway uses. */
 enum header {
@@ -272,6 +273,10 @@ exchange_unsent(const struct exchange *x)
 }
 /* Called by connections to move unsent output to their own. */
 void exchange_pull(struct exchange *, size_t len);
+/* Free the output, including any that was not sent. */
+void exchange_free_output(struct exchange *);
+/* Called by connections when all output was sent, see handler.resume(). */
+void exchange_output_sent(struct exchange *);
 /* Free the body after the handler has processed it. */
 void exchange_free_input(struct exchange *);
 /* Add headers that prevent proxies from buffering an endless response. */

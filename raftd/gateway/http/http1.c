@@ -547,8 +547,7 @@ continue_body(struct conn *c, struct exchange *x)
 	if (exchange_unsent(x) > 0)
 		return false;
 	if (!x->out_ended) {
-		if (x->handler != NULL && x->handler->resume != NULL)
-			x->handler->resume(x);
+		exchange_output_sent(x);
 		return false;
 	}
 	/* RFC 9112, 8: a body without its last chunk is incomplete. */

@@ -506,8 +506,7 @@ resume_handlers(struct http2 *h)
 	while ((x = TAILQ_FIRST(&now)) != NULL) {
 		TAILQ_REMOVE(&now, x, drained);
 		x->is_drained = false;
-		if (x->handler != NULL && x->handler->resume != NULL)
-			x->handler->resume(x);
+		exchange_output_sent(x);
 	}
 }
 

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftd/gateway/gateway.h"
 #include "raftd/gateway_common/connection.h"
 
 #define STREAM_WATCHES_MAX 20000 /* per call */
@@ -36,6 +37,7 @@ stream_of(struct exchange *x)
 	RB_INIT(&s->watches);
 	STAILQ_INIT(&s->answers);
 	mp_buf_init(&s->held);
+	LIST_INSERT_HEAD(&x->gateway->watch_turns.streams, s, link);
 	r->stream = s;
 	return s;
 }
@@ -283,6 +285,7 @@ etcd_watch_resume(struct exchange *x)
 
 	if (s == NULL)
 		return;
+	s->swept_unsent = 0;
 	if (s->paused > 0)
 		resume_watches(s);
 	s->requests = 0;
@@ -300,6 +303,7 @@ etcd_watch_close(struct exchange *x)
 	if (s == NULL)
 		return;
 	rpc_of(x)->stream = NULL;
+	LIST_REMOVE(s, link);
 	while (!RB_EMPTY(&s->watches))
 		watch_end(RB_ROOT(&s->watches));
 	watch_stream_close(s);

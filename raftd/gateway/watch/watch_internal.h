@@ -30,6 +30,7 @@
  *	etcd_watch.c		requests that create and cancel watches
  *	watch_feed.c		calls that start and cancel sources
  *	watch_source.c		the members of sources, and their events
+ *	watch_turns.c		watches that wait for memory
  *	watch_responses.c	responses to the client
  *	watch_progress.c	progress requests
  */
@@ -46,6 +47,9 @@
 
 #define FEED_SLOTS 1024
 #define WATCH_RETRY_MS 200
+/* Bytes of past events per message.  A longer revision counts as long. */
+#define WATCH_BATCH_LEN (64u << 10)
+#define WATCH_USER_BYTES (32u << 20) /* a user with more output is large */
 
 struct upstream;
 struct stream;
@@ -84,6 +88,7 @@ struct watch {
 	struct answer *answer; /* NULL: the client knows the watch */
 	bool is_starting, is_due;
 	bool is_paused; /* the client must read its output first */
+	struct waiting_watches *waits_in; /* or NULL, see watch_turns.h */
 	RB_ENTRY(watch) same;
 	TAILQ_ENTRY(watch) member, due;
 	uint8_t text[];
@@ -109,6 +114,9 @@ struct source {
 	/* unsent events: of one revision, or of several past revisions */
 	struct mp_buf events;
 	uint64_t events_rev; /* revision of the last event in `events` */
+	/* Between two events, they count as output of this user, or NULL. */
+	struct upstream *payer;
+	size_t counted_len;
 	/* the revision that is arriving, and the events before it */
 	uint64_t open_rev, earlier_rev;
 	size_t earlier_len;
@@ -122,12 +130,13 @@ TAILQ_HEAD(source_list, source);
 
 /* The events of one response, for all members of a source. */
 struct event_batch {
-	struct rpc_part whole;
+	struct rpc_part whole;	   /* without `grpc`, the events are copied */
 	struct rpc_part *fragment; /* NULL until a client needs them */
 	size_t fragment_count;
+	size_t event_count;	  /* 0 until it is needed */
 	uint64_t rev, events_rev; /* of the header, and of the last event */
-	bool is_shared;
-	bool has_failed; /* out of memory */
+	struct waiting_watches *waiting; /* members that had no room */
+	bool has_failed;		 /* out of memory */
 };
 
 struct stream {
@@ -145,6 +154,8 @@ struct stream {
 	/* responses above this revision wait in `held`; 0: none wait */
 	uint64_t hold_rev;
 	struct mp_buf held;
+	LIST_ENTRY(stream) link; /* in watch_turns.streams */
+	size_t swept_unsent;	 /* see end_stalled() */
 	/* State of a progress request, which needs a response from each
 	 * feed. */
 	struct timer *retry;
@@ -227,6 +238,20 @@ void watch_leave_sources(struct watch *);
 /* Return true if the client must read its output before it gets more. */
 bool watch_has_much_unread(const struct stream *);
 
+/* ---- watch_turns.c ------------------------------------------------------- */
+
+/* Return true if a watch may have bytes that are counted already, and more. */
+bool watch_fits(const struct watch *, size_t counted, size_t more);
+/* Return true if the source may keep its events.  It may take the turn. */
+bool source_may_collect(struct source *);
+/*
+ * Interrupt a watch until it has a turn, and `wanted` bytes are free.  It joins
+ * the watches in *others.  That is NULL at first, and valid during one callback.
+ */
+void watch_wait(struct watch *, struct waiting_watches **others, size_t wanted);
+/* End the wait or the turn of a watch, if it has one. */
+void watch_leave_turns(struct watch *);
+
 /* ---- watch_responses.c --------------------------------------------------- */
 
 /*
@@ -250,6 +275,8 @@ void watch_release_held(struct stream *);
 /* Free the responses that wait, because the client has disconnected. */
 void watch_discard_responses(struct stream *);
 void watch_send_progress(struct watch *, uint64_t rev);
+/* Return the most memory that the response needs in addition to the batch. */
+size_t watch_measure_events(const struct watch *, struct event_batch *);
 void watch_send_events(struct watch *, struct event_batch *);
 void event_batch_release(struct event_batch *);
 

@@ -9,8 +9,12 @@
 
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway_common/connection.h"
+#include "raftd/gateway_common/shared_bytes.h"
 
 #define FRAGMENT_LEN (1536u << 10) /* largest part of a message, as in etcd */
+/* The names and numbers of one record take at most this much in JSON. */
+#define JSON_RECORD_LEN 128
+#define HEAD_LEN 256 /* and so do the fields before the events */
 
 /* Send a message now, and release it. */
 static void
@@ -262,8 +266,8 @@ split_batch(struct event_batch *batch)
 		return batch->fragment != NULL;
 	while (left.p < left.end) {
 		assert(batch->fragment_count < count_max);
-		batch->fragment[batch->fragment_count++].fields =
-		    next_fragment(&left);
+		batch->fragment[batch->fragment_count++] = (struct rpc_part){
+		    .fields = next_fragment(&left), .grpc = batch->whole.grpc};
 	}
 	return true;
 }
@@ -277,7 +281,7 @@ send_part(struct watch *w, const struct event_batch *batch,
 
 	begin_response(w, &b, batch->rev);
 	pb_put_u64(&b, WATCHED_IS_FRAGMENT, is_fragment);
-	if (!batch->is_shared || s->on_response != NULL ||
+	if (part->grpc == NULL || s->on_response != NULL ||
 	    must_hold(s, batch->events_rev)) {
 		mp_put_raw(&b, part->fields.p, part->fields.len);
 		send_revision(s, &b, batch->events_rev);
@@ -288,13 +292,43 @@ send_part(struct watch *w, const struct event_batch *batch,
 	rpc_send_with_part(s->x, &b, part);
 }
 
+static bool
+needs_fragments(const struct watch *w, const struct event_batch *batch)
+{
+	return w->takes_fragments && batch->whole.fields.len > FRAGMENT_LEN;
+}
+
+size_t
+watch_measure_events(const struct watch *w, struct event_batch *batch)
+{
+	const size_t len = batch->whole.fields.len;
+	const struct rpc_part *part =
+	    needs_fragments(w, batch) ? batch->fragment : &batch->whole;
+	struct pb events = pb_of(batch->whole.fields);
+	struct pb_field f;
+
+	if (w->stream->on_response != NULL)
+		return len;
+	if (w->stream->x->is_grpc)
+		return batch->whole.grpc == NULL ? HEAD_LEN + len : 0;
+	if (part != NULL && part->json != NULL)
+		return 0;
+	if (batch->event_count == 0)
+		while (pb_next(&events, &f) > 0)
+			batch->event_count++;
+	return HEAD_LEN + len / 3 * 4 +
+	       batch->event_count * JSON_RECORD_LEN * (1 + w->filter.prev);
+}
+
 void
 watch_send_events(struct watch *w, struct event_batch *batch)
 {
-	const bool splits =
-	    w->takes_fragments && batch->whole.fields.len > FRAGMENT_LEN;
+	const bool splits = needs_fragments(w, batch);
 
 	w->had_events = true;
+	/* Holding would copy a long revision.  The progress can come later. */
+	if (batch->whole.fields.len > FRAGMENT_LEN)
+		watch_release_held(w->stream);
 	if (batch->has_failed || (splits && !split_batch(batch)))
 		rpc_end(w->stream->x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
 	else if (!splits)
@@ -308,8 +342,9 @@ watch_send_events(struct watch *w, struct event_batch *batch)
 void
 event_batch_release(struct event_batch *batch)
 {
-	rpc_part_release(&batch->whole);
+	shared_bytes_unref(batch->whole.grpc);
+	shared_bytes_unref(batch->whole.json);
 	for (size_t i = 0; i < batch->fragment_count; i++)
-		rpc_part_release(&batch->fragment[i]);
+		shared_bytes_unref(batch->fragment[i].json);
 	free(batch->fragment);
 }

@@ -6,20 +6,51 @@
  * watches pause until the client has read these bytes.  While the output for
  * its user or for all clients is large, STREAM_UNREAD_MIN applies instead.
  * Each watch may still send one response, so that none starves, unless
- * UNREAD_FACTOR_MAX times the limit is unread.
+ * UNREAD_FACTOR_MAX times the limit is unread.  See also watch_turns.h.
  */
 #include "raftd/gateway/watch/watch_internal.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway_common/connection.h"
+#include "raftd/gateway_common/shared_bytes.h"
 
 #define STREAM_UNREAD_MAX (4u << 20)
 #define STREAM_UNREAD_MIN (64u << 10)
-#define USER_UNREAD_MAX (32u << 20)
 #define UNREAD_FACTOR_MAX 16
-#define BATCH_LEN (64u << 10) /* bytes of past events per message */
+/* The most memory for one response.  The rest remains for other output. */
+#define RESPONSE_BYTES_MAX (PROCESS_OUTPUT_MAX / 8 * 7)
+
+/* ---- collected events ---------------------------------------------------- */
+
+static void
+count_events(struct source *s, size_t len)
+{
+	if (s->payer == NULL) {
+		s->payer = TAILQ_FIRST(&s->members)->stream->x->conn->upstream;
+		s->payer->refs++;
+	}
+	s->payer->usage.bytes[USAGE_OUTPUT] += len - s->counted_len;
+	s->payer->process->output_bytes += len - s->counted_len;
+	s->counted_len = len;
+}
+
+/* Remove the events from a source.  The caller must release the buffer. */
+static struct mp_buf
+take_events(struct source *s)
+{
+	const struct mp_buf events = s->events;
+
+	if (s->payer != NULL)
+		count_events(s, 0);
+	upstream_release(s->payer);
+	s->payer = NULL;
+	mp_buf_init(&s->events);
+	return events;
+}
 
 /* ---- members ------------------------------------------------------------- */
 
@@ -71,6 +102,7 @@ static void
 remove_member(struct watch *w)
 {
 	struct source *s = w->source;
+	struct mp_buf events;
 
 	if (s->next_member == w)
 		s->next_member = TAILQ_NEXT(w, member);
@@ -80,6 +112,8 @@ remove_member(struct watch *w)
 		w->stream->is_synced = false;
 	if (--s->member_count > 0)
 		return;
+	events = take_events(s);
+	mp_buf_release(&events);
 	unlist(s);
 	source_set_due(s, 0);
 }
@@ -118,6 +152,7 @@ watch_leave_sources(struct watch *w)
 {
 	struct source *own = w->own;
 
+	watch_leave_turns(w);
 	if (w->source != NULL)
 		remove_member(w);
 	if (own == NULL)
@@ -240,6 +275,8 @@ source_new(struct feed *f, uint64_t remote, struct watch *owner,
 	memcpy(s->end, owner->end.p, end_len);
 	s->sent_rev = owner->sent_rev;
 	put_terms(&s->terms, owner, reply);
+	if (owner->waits_in != NULL)
+		watch_leave_turns(owner);
 	owner->own = s;
 	add_member(s, owner);
 	return s;
@@ -248,7 +285,6 @@ source_new(struct feed *f, uint64_t remote, struct watch *owner,
 void
 source_free(struct source *s)
 {
-	mp_buf_release(&s->events);
 	mp_buf_release(&s->terms);
 	free(s);
 }
@@ -274,19 +310,23 @@ source_restart_watches(struct source *s)
 		restart_watch(s->owner, 0);
 }
 
-/* End the watches that lack changes up to `rev`, which raftd cannot send. */
+static void
+cancel_compacted(struct watch *w, uint64_t rev)
+{
+	watch_send_canceled(w, rev + 1, "");
+	if (w->stream != NULL)
+		watch_end(w);
+}
+
+/* End the watches that lack changes up to `rev`, which cannot be sent. */
 static void
 end_compacted(struct source *s, uint64_t rev)
 {
 	struct watch *w;
 
-	FOR_EACH_MEMBER (w, s) {
-		if (w->sent_rev >= rev || watch_awaits_turn(w))
-			continue;
-		watch_send_canceled(w, rev + 1, "");
-		if (w->stream != NULL)
-			watch_end(w);
-	}
+	FOR_EACH_MEMBER (w, s)
+		if (w->sent_rev < rev && !watch_awaits_turn(w))
+			cancel_compacted(w, rev);
 	source_restart_watches(s);
 }
 
@@ -324,7 +364,7 @@ exceeds_unread(const struct stream *s, size_t factor)
 	const struct exchange *x = s->x;
 	bool is_short =
 	    x->gateway->process.output_bytes > PROCESS_OUTPUT_MAX / 2 ||
-	    usage_of_user(x->conn, USAGE_OUTPUT) > USER_UNREAD_MAX;
+	    usage_of_user(x->conn, USAGE_OUTPUT) > WATCH_USER_BYTES;
 
 	return exchange_unsent(x) + s->held.len >
 	       factor * (is_short ? STREAM_UNREAD_MIN : STREAM_UNREAD_MAX);
@@ -391,6 +431,30 @@ put_event(struct source *s, const struct mp_map *m, bool is_put, uint64_t rev)
 	return true;
 }
 
+/* Send the events to a member, or interrupt its watch. */
+static void
+send_news(struct watch *w, struct event_batch *b)
+{
+	const size_t len = b->whole.fields.len,
+		     more = watch_measure_events(w, b);
+	const bool has_turn = w->stream->x->gateway->watch_turns.holder == w;
+	const bool is_slow =
+	    !has_turn && exceeds_unread(w->stream, UNREAD_FACTOR_MAX);
+
+	if (len + more > RESPONSE_BYTES_MAX) {
+		cancel_compacted(w, b->events_rev);
+	} else if (is_slow && len < WATCH_BATCH_LEN) {
+		pause_watch(w);
+	} else if (is_slow || !watch_fits(w, len, more)) {
+		watch_wait(w, &b->waiting, len + more);
+	} else {
+		w->sent_rev = b->rev;
+		watch_send_events(w, b);
+		if (w->stream != NULL && watch_has_much_unread(w->stream))
+			pause_watch(w);
+	}
+}
+
 static void
 send_to_member(struct watch *w, struct event_batch *b)
 {
@@ -401,37 +465,42 @@ send_to_member(struct watch *w, struct event_batch *b)
 			w->sent_rev = b->rev;
 	} else if (watch_awaits_turn(w)) {
 		restart_watch(w, 0);
-	} else if (exceeds_unread(w->stream, UNREAD_FACTOR_MAX)) {
-		pause_watch(w);
 	} else {
-		w->sent_rev = b->rev;
-		watch_send_events(w, b);
-		if (w->stream != NULL && watch_has_much_unread(w->stream))
-			pause_watch(w);
+		send_news(w, b);
 	}
 }
 
 /*
- * Send the first `len` bytes of the collected events.  They are all events up
- * to `rev`, and the last one has `events_rev`.
+ * Send and release events.  They are all events up to `rev`, and the last one
+ * has `events_rev`.
  */
 static void
-send_first(struct source *s, size_t len, uint64_t events_rev, uint64_t rev)
+send_events(
+    struct source *s, struct mp_buf *events, uint64_t events_rev, uint64_t rev)
 {
 	struct event_batch b = {
-	    .whole = {.fields = mp_span(s->events.data, len)},
+	    .whole = {.fields = mp_span(events->data, events->len)},
 	    .rev = rev,
 	    .events_rev = events_rev,
-	    .is_shared = s->member_count > 1,
-	    .has_failed = s->events.failed};
+	    .has_failed = events->failed};
 	struct watch *w;
 
+	if (events->len >= (s->member_count > 1 ? 1 : WATCH_BATCH_LEN)) {
+		b.whole.grpc =
+		    shared_bytes_new(s->feed->upstream->process, events);
+		b.has_failed = b.whole.grpc == NULL;
+		b.whole.fields =
+		    b.has_failed
+			? mp_span("", 0)
+			: mp_span(b.whole.grpc->bytes.data, b.whole.fields.len);
+	}
 	unlist(s);
 	if (s->sent_rev < rev)
 		s->sent_rev = rev;
 	FOR_EACH_MEMBER (w, s)
 		send_to_member(w, &b);
 	event_batch_release(&b);
+	mp_buf_release(events);
 }
 
 /*
@@ -441,20 +510,43 @@ send_first(struct source *s, size_t len, uint64_t events_rev, uint64_t rev)
 static void
 send_earlier(struct source *s)
 {
-	send_first(s, s->earlier_len, s->earlier_rev, s->open_rev - 1);
-	s->events.len -= s->earlier_len;
-	memmove(s->events.data, s->events.data + s->earlier_len, s->events.len);
+	struct mp_buf events = take_events(s);
+
+	mp_put_raw(&s->events, events.data + s->earlier_len,
+	    events.len - s->earlier_len);
+	events.len = s->earlier_len;
 	s->earlier_len = 0;
+	send_events(s, &events, s->earlier_rev, s->open_rev - 1);
 }
 
 /* Send the collected events, which are all events up to `rev`. */
 static void
 send_to_members(struct source *s, uint64_t rev)
 {
-	send_first(s, s->events.len, s->events_rev, rev);
-	if (s->events.cap > BATCH_LEN * 4)
-		mp_buf_release(&s->events);
-	mp_buf_reset(&s->events);
+	const struct watch_turns *t =
+	    &gateway_of(s->feed->upstream->process)->watch_turns;
+	struct mp_buf events = take_events(s);
+
+	send_events(s, &events, s->events_rev, rev);
+	if (t->holder != NULL && t->holder->source == s)
+		watch_leave_turns(t->holder);
+}
+
+/* Keep the collected events for a later response, if the memory allows it. */
+static void
+keep_events(struct source *s)
+{
+	/* The final length is unknown.  Doubling limits the attempts. */
+	const size_t wanted = MIN(2 * s->events.len, RESPONSE_BYTES_MAX);
+	struct waiting_watches *waiting = NULL;
+	struct watch *w;
+
+	count_events(s, s->events.len);
+	if (s->events.len > RESPONSE_BYTES_MAX)
+		end_compacted(s, s->open_rev);
+	else if (!source_may_collect(s))
+		FOR_EACH_MEMBER (w, s)
+			watch_wait(w, &waiting, wanted);
 }
 
 /* Send a progress notification if the interval had no events, like etcd. */
@@ -486,10 +578,12 @@ handle_change(struct source *s, const struct mp_map *m, bool is_put,
 	/* Collect the events of a revision, and send them together.  If the
 	 * watch is interrupted before all events of the revision have arrived,
 	 * raftd sends these events again. */
-	if (!more && (!s->is_catching_up || s->events.len >= BATCH_LEN))
+	if (!more && (!s->is_catching_up || s->events.len >= WATCH_BATCH_LEN))
 		send_to_members(s, rev);
-	else if (s->events.len >= BATCH_LEN && s->sent_rev + 1 < rev)
+	else if (s->events.len >= WATCH_BATCH_LEN && s->sent_rev + 1 < rev)
 		send_earlier(s);
+	if (s->events.len > 0)
+		keep_events(s);
 }
 
 static void

@@ -10,6 +10,7 @@
 #include "raftd/gateway/startup.h"
 #include "raftd/gateway/watch/watch_internal.h"
 #include "raftd/gateway_common/connection.h"
+#include "raftd/gateway_common/shared_bytes.h"
 #include "tests/common/recorded_calls.h"
 #include "tests/common/suite.h"
 
@@ -89,6 +90,42 @@ START_TEST(test_watch_gets_less_room_if_its_user_does_not_read)
 }
 END_TEST
 
+START_TEST(test_shared_bytes_count_for_each_user_that_still_needs_them)
+{
+	struct process *d = &gateway.process;
+	struct conn other = {.upstream = upstream_get(d, "other", "1")};
+	struct conn *const of[] = {&other, conn[0], conn[1]};
+	struct exchange *x[3];
+	struct shared_bytes *shared;
+	struct mp_buf b = {};
+
+	mp_put_raw(&b, events, sizeof(events));
+	shared = shared_bytes_new(d, &b);
+	for (int i = 0; i < 3; i++) {
+		x[i] = exchange_new(&gateway, of[i], NULL);
+		exchange_put(x[i], "x", 1);
+		exchange_put_shared(
+		    x[i], shared, mp_span(shared->bytes.data, sizeof(events)));
+		ck_assert_uint_eq(
+		    of[i]->usage.bytes[USAGE_OUTPUT], sizeof(events) + 1);
+	}
+	shared_bytes_unref(shared);
+	ck_assert_uint_eq(d->output_bytes, sizeof(events) + 3);
+	ck_assert_uint_eq(
+	    usage_of_user(&other, USAGE_OUTPUT), sizeof(events) + 1);
+	exchange_detach(x[0]);
+	ck_assert_uint_eq(usage_of_user(&other, USAGE_OUTPUT), 0);
+	ck_assert_uint_eq(
+	    usage_of_user(conn[0], USAGE_OUTPUT), sizeof(events) + 2);
+	exchange_detach(x[1]);
+	exchange_detach(x[2]);
+	ck_assert_uint_eq(usage_of_user(conn[0], USAGE_OUTPUT), 0);
+	ck_assert_uint_eq(conn[0]->usage.bytes[USAGE_OUTPUT], 0);
+	ck_assert_uint_eq(d->output_bytes, 0);
+	upstream_release(other.upstream);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -98,6 +135,8 @@ main(void)
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_test(t, test_response_passes_the_events_of_other_clients);
 	tcase_add_test(t, test_watch_gets_less_room_if_its_user_does_not_read);
+	tcase_add_test(
+	    t, test_shared_bytes_count_for_each_user_that_still_needs_them);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

@@ -10,6 +10,7 @@
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/startup.h"
 #include "raftd/gateway/watch/watch_internal.h"
+#include "raftd/gateway_common/connection.h"
 #include "tests/common/recorded_calls.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvtext.h"
@@ -580,6 +581,146 @@ START_TEST(test_watches_with_other_terms_share_nothing)
 }
 END_TEST
 
+/* ---- turns --------------------------------------------------------------- */
+
+#define OTHER_WATCH "{\"create_request\": {\"key\": \"Yg==\"}}"
+
+static uint64_t now_ns;
+
+static uint64_t
+get_test_time(const struct process *d)
+{
+	(void)d;
+	return now_ns;
+}
+
+static struct watch *
+find_owner(uint64_t id)
+{
+	return TAILQ_FIRST(&((struct feed *)feed)->slot[id])->owner;
+}
+
+/* Send a part of revision 11 that counts as long. */
+static void
+begin_long_revision(uint64_t id)
+{
+	const uint64_t newest = remote;
+
+	remote = id;
+	for (unsigned i = 0; i < WATCH_BATCH_LEN / 10; i++)
+		send_event("delete", 11, true);
+	remote = newest;
+}
+
+static void
+check_turns(void)
+{
+	run_events();
+	timer_fire(&gateway.watch_turns.timer);
+	run_events();
+	run_events();
+}
+
+START_TEST(test_collected_events_count_until_their_watch_ends)
+{
+	const struct conn *c;
+	size_t before;
+
+	open_stream();
+	add_watch(WATCH, 0, 0);
+	c = find_owner(1)->stream->x->conn;
+	before = gateway.process.output_bytes;
+	begin_long_revision(1);
+	ck_assert_uint_ge(gateway.process.output_bytes, WATCH_BATCH_LEN);
+	ck_assert_uint_ge(usage_of_user(c, USAGE_OUTPUT), WATCH_BATCH_LEN);
+	watch_end(find_owner(1));
+	ck_assert_uint_eq(gateway.process.output_bytes, before);
+	ck_assert_uint_eq(usage_of_user(c, USAGE_OUTPUT), before);
+}
+END_TEST
+
+/* With _i == 0, the memory suffices for both. */
+START_TEST(test_long_revisions_take_turns_if_memory_is_short)
+{
+	struct watch *first, *second;
+
+	open_stream();
+	add_watch(WATCH, 0, 0);
+	add_watch(OTHER_WATCH, 0, 0);
+	first = find_owner(1);
+	second = find_owner(2);
+	gateway.process.output_bytes += (size_t)_i * PROCESS_OUTPUT_MAX / 4;
+	begin_long_revision(1);
+	begin_long_revision(2);
+	check_turns();
+	ck_assert_ptr_nonnull(first->source);
+	ck_assert_int_eq(second->source == NULL, _i);
+	ck_assert_ptr_null(find_call("watch"));
+	watch_end(first);
+	check_turns();
+	if (_i == 1)
+		ck_assert_uint_eq(accept_watch(), 10);
+	ck_assert_ptr_null(find_call("watch"));
+}
+END_TEST
+
+START_TEST(test_watches_wait_together_while_all_memory_is_used)
+{
+	share_source();
+	gateway.process.output_bytes += 2 * PROCESS_OUTPUT_MAX;
+	send_event("put", 11, false);
+	check_turns();
+	ck_assert_str_eq(responses(), "");
+	ck_assert_ptr_null(find_call("watch"));
+	gateway.process.output_bytes -= 2 * PROCESS_OUTPUT_MAX;
+	check_turns();
+	for (int id = 0; id < 2; id++) {
+		ck_assert_uint_eq(accept_watch(), 10);
+		send_event("put", 11, false);
+		send_event("sync", 11, false);
+		ck_assert_str_eq(
+		    responses(), id == 0 ? "0 event 11;" : "1 event 11;");
+	}
+	ck_assert_ptr_null(gateway.watch_turns.holder);
+}
+END_TEST
+
+/* Only the first row waits for memory and reads nothing. */
+static const struct {
+	size_t used, read;
+} stalls[] = {{2 * PROCESS_OUTPUT_MAX, 0}, {2 * PROCESS_OUTPUT_MAX, 1}, {0, 0}};
+
+START_TEST(test_stalled_stream_ends_if_a_watch_needs_its_memory)
+{
+	static const char unread[2 * WATCH_BATCH_LEN];
+	struct exchange *x;
+	int other;
+
+	open_stream();
+	add_watch(WATCH, 0, 0);
+	x = find_owner(1)->stream->x;
+	x->conn->is_writing = true;
+	exchange_put(x, unread, sizeof(unread));
+	other = client;
+	gateway.process.connections_max++;
+	client = recorded_connect();
+	open_stream();
+	add_watch(OTHER_WATCH, 0, 0);
+	gateway.process.output_bytes += stalls[_i].used;
+	send_event("put", 11, false);
+	now_ns = process_now(&gateway.process);
+	os_of(&gateway.process)->env.now_ns = get_test_time;
+	for (int i = 0; i < 2; i++) {
+		x->out_sent += stalls[_i].read;
+		now_ns += 15000 * TIMER_MS;
+		check_turns();
+	}
+	ck_assert_int_eq(x->out_ended, _i == 0);
+	ck_assert_int_eq(exchange_unsent(x) == 0, _i == 0);
+	(void)close(other);
+}
+END_TEST
+
 /* ---- limits and ranges --------------------------------------------------- */
 
 START_TEST(test_waiting_answers_are_limited)
@@ -699,6 +840,13 @@ main(void)
 	tcase_add_test(t, test_members_start_again_when_their_source_ends);
 	tcase_add_loop_test(t, test_watches_with_other_terms_share_nothing, 0,
 	    sizeof(other_terms) / sizeof(other_terms[0]));
+	tcase_add_test(t, test_collected_events_count_until_their_watch_ends);
+	tcase_add_loop_test(
+	    t, test_long_revisions_take_turns_if_memory_is_short, 0, 2);
+	tcase_add_test(t, test_watches_wait_together_while_all_memory_is_used);
+	tcase_add_loop_test(t,
+	    test_stalled_stream_ends_if_a_watch_needs_its_memory, 0,
+	    sizeof(stalls) / sizeof(stalls[0]));
 	tcase_add_test(t, test_waiting_answers_are_limited);
 	tcase_add_loop_test(t, test_unread_events_are_limited, 0, 2);
 	tcase_add_loop_test(t, test_range_uses_its_longest_prefix, 0,
