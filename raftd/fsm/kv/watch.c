@@ -74,7 +74,8 @@ event_size(const struct record *r, bool prev)
 {
 	const struct record *older = prev ? record_older(r) : NULL;
 
-	return record_size(r) + (older == NULL ? 0 : record_size(older));
+	return record_size(r) + (record_is_live(r) ? 0 : record_key_len(r)) +
+	       (older == NULL ? 0 : record_size(older));
 }
 
 /*

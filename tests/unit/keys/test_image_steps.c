@@ -1,6 +1,6 @@
 /*
- * test_image_steps.c - an image packs the locks and the last revision in steps,
- * and still has the state of its beginning.
+ * test_image_steps.c - an image is packed in steps, and still has the state of
+ * its beginning.
  */
 #include <check.h>
 
@@ -35,25 +35,43 @@ fill_store(void)
 		apply("lock", text);
 		apply("lock", text);
 	}
+	apply("lease.grant", "[1000,{'lease':100}]");
+	for (unsigned key = 'a'; key <= 'f'; key++) {
+		(void)snprintf(text, sizeof(text), "['%c','1',{%s}]", key,
+		    key % 3 == 0   ? "'lease':100"
+		    : key % 3 == 1 ? "'ttl':1000"
+				   : "");
+		apply("put", text);
+	}
 	apply("append", "['t',['1','2','3','4','5','6']]");
 	apply("txn", "[{'then':[{'del':{'prefix':'t'}}]}]");
 }
 
-/* Pass a lock on, end one, join one, add one, and discard the history. */
+/*
+ * Replace, delete and restore keys with and without leases.  Pass a lock on,
+ * end one, join one, and add one.
+ */
 static void
 change_store(void)
 {
+	apply("put", "['a','2']");
+	apply("put", "['b','2',{'lease':100}]");
+	apply("txn", "[{'then':[{'del':{'from':'a','to':'f'}}]}]");
+	apply("put", "['c','3']");
+	apply("put", "['e','3']");
 	apply("lease.revoke", "[3]");
 	apply("lease.revoke", "[8]");
 	apply("lease.revoke", "[7]");
 	apply("lock", "['m6',{'ttl':1000}]");
 	apply("lock", "['m55',{'ttl':1000}]");
-	kvstore_drop_history(h.f);
 }
 
-/* Read an image, and change the store before one step.  Return the steps. */
+/*
+ * Read an image.  Change the store before one step, and discard the history
+ * before another.  Return the number of steps.
+ */
 static unsigned
-read_image(struct mp_buf *b, unsigned change_at)
+read_image(struct mp_buf *b, unsigned change_at, unsigned drop_at)
 {
 	unsigned steps = 0;
 	int more = 1;
@@ -64,9 +82,12 @@ read_image(struct mp_buf *b, unsigned change_at)
 	for (; more > 0 && steps < 1000; steps++) {
 		if (steps == change_at)
 			change_store();
+		if (steps == drop_at)
+			kvstore_drop_history(h.f);
 		more = kv_ops.image_read(h.f, b, b->len + STEP_LEN);
 	}
 	ck_assert_int_eq(more, 0);
+	ck_assert(kvstore_check(h.f));
 	kvhelp_release(&h);
 	return steps;
 }
@@ -74,13 +95,15 @@ read_image(struct mp_buf *b, unsigned change_at)
 START_TEST(test_changes_at_any_step_do_not_affect_the_image)
 {
 	struct mp_buf quiet = {0}, busy = {0};
-	const unsigned steps = read_image(&quiet, UINT32_MAX);
+	const unsigned steps = read_image(&quiet, UINT32_MAX, UINT32_MAX);
 
 	ck_assert_uint_gt(steps, LOCKS);
 	for (unsigned i = 0; i < steps; i++) {
-		(void)read_image(&busy, i);
-		ck_assert_uint_eq(busy.len, quiet.len);
-		ck_assert_mem_eq(busy.data, quiet.data, quiet.len);
+		for (unsigned drop_at = i; drop_at <= steps; drop_at++) {
+			(void)read_image(&busy, i, drop_at);
+			ck_assert_uint_eq(busy.len, quiet.len);
+			ck_assert_mem_eq(busy.data, quiet.data, quiet.len);
+		}
 	}
 	mp_buf_release(&quiet);
 	mp_buf_release(&busy);

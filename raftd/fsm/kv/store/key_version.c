@@ -41,7 +41,7 @@ record_info(const struct record *r)
 	return (struct record_info){.create_rev = record_create_rev(r),
 	    .mod_rev = record_mod_rev(r),
 	    .version = record_version(r),
-	    .key_len = record_key_len(r),
+	    .key_len = record_own_key_len(r),
 	    .value_len = record_value_len(r),
 	    .flags = r->flags & (RECORD_TOMBSTONE | RECORD_HAS_OLDER |
 				    RECORD_LEASED | RECORD_EXPIRED)};

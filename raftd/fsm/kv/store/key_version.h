@@ -26,6 +26,10 @@
  *		records did not replace a version, and do not need this memory.
  *	16	the lease (lease.h): its ID, and a pointer to the attachment
  *
+ * The tombstone of a deletion has a key length of 0, and borrows the key of the
+ * version that it replaced.  Deleting all keys would otherwise double the
+ * store.  After the history has dropped that version, the tombstone has no key.
+ *
  * While a record is in the tree, only three parts of it change.  The link to
  * the older version is removed when the history is trimmed.  RECORD_REPLACED is
  * set when a newer version replaces the record.  At the same time, the record
@@ -46,7 +50,7 @@
 
 enum record_flag {
 	RECORD_TOMBSTONE = 1, /* the key was deleted at mod_rev */
-	RECORD_REPLACED = 2,  /* replaced; kept only for the history */
+	RECORD_REPLACED = 2,  /* replaced, and still in the history */
 	RECORD_HAS_OLDER = 4, /* has a pointer to the replaced version */
 	RECORD_LEASED = 8,    /* has a lease */
 	RECORD_EXPIRED = 16,  /* tombstone of an expired lease */
@@ -105,7 +109,7 @@ record_head_len(unsigned flags)
 }
 
 static inline size_t
-record_key_len(const struct record *r)
+record_own_key_len(const struct record *r)
 {
 	return (r->flags & RECORD_WIDE) != 0 ? record_number(r, 2, 2)
 					     : r->more[0];
@@ -144,21 +148,10 @@ record_version(const struct record *r)
 /* ---- content after the header ------------------------------------------ */
 
 static inline const uint8_t *
-record_key(const struct record *r)
-{
-	return (const uint8_t *)r + record_head_len(r->flags);
-}
-
-static inline const uint8_t *
 record_value(const struct record *r)
 {
-	return record_key(r) + record_key_len(r);
-}
-
-static inline struct mp_span
-record_key_span(const struct record *r)
-{
-	return mp_span(record_key(r), record_key_len(r));
+	return (const uint8_t *)r + record_head_len(r->flags) +
+	       record_own_key_len(r);
 }
 
 static inline struct mp_span
@@ -183,7 +176,7 @@ record_is_live(const struct record *r)
 static inline size_t
 record_tail_offset(const struct record *r)
 {
-	return record_head_len(r->flags) + record_key_len(r) +
+	return record_head_len(r->flags) + record_own_key_len(r) +
 	       record_value_len(r);
 }
 
@@ -206,6 +199,38 @@ record_set_older(struct record *r, struct record *older)
 {
 	assert((r->flags & RECORD_HAS_OLDER) != 0);
 	memcpy((uint8_t *)r + record_tail_offset(r), &older, sizeof(older));
+}
+
+/* Return the record that stores the key of this one. */
+static inline const struct record *
+record_key_owner(const struct record *r)
+{
+	const struct record *older;
+
+	if (__builtin_expect(record_own_key_len(r) != 0, 1))
+		return r;
+	memcpy(&older, (const uint8_t *)r + record_head_len(r->flags),
+	    sizeof(older));
+	return older;
+}
+
+static inline size_t
+record_key_len(const struct record *r)
+{
+	return record_own_key_len(record_key_owner(r));
+}
+
+static inline const uint8_t *
+record_key(const struct record *r)
+{
+	r = record_key_owner(r);
+	return (const uint8_t *)r + record_head_len(r->flags);
+}
+
+static inline struct mp_span
+record_key_span(const struct record *r)
+{
+	return mp_span(record_key(r), record_key_len(r));
 }
 
 struct attachment;

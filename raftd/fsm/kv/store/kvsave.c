@@ -6,15 +6,15 @@
  * the image began:
  *
  *  - Sessions, leases and locks have their own images.
- *  - The changes of the last revision are read from the history, or packed when
- *    they leave it.
+ *  - The changes of the last revision are read from the history.  Their keys
+ *    are copied when they leave it.
  *  - The summary of deletions is small, and is packed at the beginning.
  *  - Records are read from the tree of the store, in the order of their keys.
- *    If a record changes before it was read, the image keeps a copy of the old
- *    record.
+ *    If a record changes before it was read, the image keeps the old record.
+ *    It keeps a record with a lease until that lease was read, too.
  *
- * In the worst case, an image therefore needs as much memory as the state
- * itself.  If there are no writes, the image needs no copies.
+ * No key or value is stored a second time for an image.  In the worst case, an
+ * image keeps all records that the state had at its beginning.
  */
 #include <endian.h>
 #include <errno.h>
@@ -51,18 +51,17 @@ struct kv_image {
 	size_t head_len;
 	bool has_leases; /* the image has sections for leases and locks */
 	struct fsm_digest digest;
-	/* The last revision: packed bytes, followed by changes that are still
-	 * in the history.  next_change counts like ring.first. */
+	/* The last revision: the packed head, copied changes, and changes that
+	 * are still in the history.  next_change counts like ring.first. */
 	struct mp_buf changes;
+	struct ring copied_changes;
 	size_t changes_read, next_change, changes_left;
 	struct mp_buf deletions;
 	size_t deletions_read;
-	/* Copies of records that changed after the image began, but before they
-	 * were read. */
-	struct tree copies;
-	size_t last_len; /* 0: no record was read yet */
+	struct tree kept; /* see kvsave_keep_record() */
+	size_t last_len;  /* 0: no record was read yet */
 	uint8_t last[WIRE_KEY_LEN_MAX];
-	bool failed; /* out of memory for a copy */
+	bool failed; /* out of memory for a record or a change */
 };
 
 /* ---- records ----------------------------------------------------------- */
@@ -101,45 +100,64 @@ was_read(const struct kv_image *im, const struct record *r)
 }
 
 void
-kvsave_copy_record(struct fsm *f, const struct record *r)
+kvsave_keep_record(struct fsm *f, struct record *r)
 {
 	struct kv_image *im = f->image;
-	struct record_info info = record_info(r);
-	struct record *copy;
+	const uint64_t lease = record_lease(r);
 	struct tree_path path;
 
-	if (info.mod_rev > im->rev || was_read(im, r) || im->failed)
+	if (record_mod_rev(r) > im->rev ||
+	    (lease != 0 ? leases_image_has_read(f, lease) : was_read(im, r)))
 		return;
-	info.flags = 0;
-	copy = kvstore_record_new(f, &info);
-	if (copy != NULL) {
-		memcpy(record_bytes(copy), record_key(r),
-		    info.key_len + info.value_len);
-		tree_find(&im->copies, record_key(copy), info.key_len, &path);
-		if (tree_insert(&im->copies, &path, copy) == 0)
-			return;
-	}
-	kvstore_record_free(f, copy);
-	im->failed = true;
+	tree_find(&im->kept, record_key(r), record_key_len(r), &path);
+	if (tree_insert(&im->kept, &path, r) < 0)
+		im->failed = true;
 }
 
-static struct record *
-first_copy(const struct kv_image *im)
+static bool
+find_kept(
+    const struct kv_image *im, const struct record *r, struct tree_path *path)
 {
-	struct tree_pos pos = tree_seek(&im->copies, NULL, 0);
+	if (!record_is_live(r) || record_mod_rev(r) > im->rev)
+		return false;
+	tree_find(&im->kept, record_key(r), record_key_len(r), path);
+	return path->found && tree_record(&im->kept, path) == r;
+}
 
-	return tree_next(&pos);
+bool
+kvsave_has_record(const struct fsm *f, const struct record *r)
+{
+	struct tree_path path;
+
+	return find_kept(f->image, r, &path);
 }
 
 static void
-free_copy(struct fsm *f, struct record *r)
+free_unshared(struct fsm *f, struct record *r)
 {
-	struct tree *copies = &f->image->copies;
+	if ((r->flags & RECORD_REPLACED) == 0)
+		kvstore_record_free(f, r);
+}
+
+void
+kvsave_release_record(struct fsm *f, struct record *r)
+{
 	struct tree_path path;
 
-	tree_find(copies, record_key(r), record_key_len(r), &path);
-	tree_remove(copies, &path);
-	kvstore_record_free(f, r);
+	if (!find_kept(f->image, r, &path))
+		return;
+	tree_remove(&f->image->kept, &path);
+	free_unshared(f, r);
+}
+
+/* Return the first kept record that was not read, or NULL. */
+static struct record *
+next_kept(const struct kv_image *im)
+{
+	struct tree_pos pos = tree_seek(&im->kept, im->last, im->last_len);
+	struct record *r = tree_next(&pos);
+
+	return r != NULL && was_read(im, r) ? tree_next(&pos) : r;
 }
 
 static bool
@@ -156,18 +174,19 @@ read_records(struct fsm *f, struct mp_buf *b, size_t want)
 	struct kv_image *im = f->image;
 	struct tree_pos pos = tree_seek(&f->tree, im->last, im->last_len);
 	const struct record *now = tree_next_live(&pos), *last = NULL;
-	struct record *copy = first_copy(im);
+	struct record *kept = next_kept(im);
 	size_t skipped = 0;
 
 	if (now != NULL && was_read(im, now))
 		now = tree_next_live(&pos);
-	while ((now != NULL || copy != NULL) && b->len + skipped < want) {
-		if (copy != NULL && (now == NULL || is_before(copy, now))) {
-			put_record(b, copy);
-			set_last(im, copy);
+	while ((now != NULL || kept != NULL) && b->len + skipped < want) {
+		if (kept != NULL && (now == NULL || is_before(kept, now))) {
+			put_record(b, kept);
+			set_last(im, kept);
 			last = NULL;
-			free_copy(f, copy);
-			copy = first_copy(im);
+			if (record_lease(kept) == 0)
+				kvsave_release_record(f, kept);
+			kept = next_kept(im);
 			continue;
 		}
 		if (record_mod_rev(now) <= im->rev)
@@ -179,7 +198,7 @@ read_records(struct fsm *f, struct mp_buf *b, size_t want)
 	}
 	if (last != NULL)
 		set_last(im, last);
-	return now != NULL || copy != NULL;
+	return now != NULL || kept != NULL;
 }
 
 /* ---- image ------------------------------------------------------------- */
@@ -247,25 +266,48 @@ begin_last_revision(const struct fsm *f, struct kv_image *im)
 	im->changes_left = count - i;
 }
 
-static void
-put_next_change(struct fsm *f, struct mp_buf *b)
+/* Return the next change that is still in the history. */
+static const struct record *
+pop_change(struct fsm *f)
 {
 	struct kv_image *im = f->image;
-	const struct record *r =
-	    kvstore_change(f, im->next_change - f->history.changes.first);
 
-	put_change(b, get_change_type(r), record_key_span(r));
-	im->next_change++;
 	im->changes_left--;
+	return kvstore_change(f, im->next_change++ - f->history.changes.first);
 }
 
+static struct record *
+pop_copied_change(struct kv_image *im)
+{
+	struct record *copy = ring_at(&im->copied_changes, 0);
+
+	ring_pop(&im->copied_changes);
+	return copy;
+}
+
+/* Unlike one large buffer, a record reuses the memory that the change frees. */
 void
 kvsave_copy_change(struct fsm *f)
 {
 	struct kv_image *im = f->image;
+	struct record_info info = {.version = 1};
+	const struct record *r;
+	struct record *copy;
 
-	if (im->changes_left > 0 && im->next_change == f->history.changes.first)
-		put_next_change(f, &im->changes);
+	if (im->changes_left == 0 ||
+	    im->next_change != f->history.changes.first)
+		return;
+	r = pop_change(f);
+	info.key_len = record_key_len(r);
+	info.flags = r->flags & (RECORD_TOMBSTONE | RECORD_EXPIRED);
+	copy = kvstore_record_new(f, &info);
+	if (copy == NULL || ring_reserve(&im->copied_changes, copy) < 0) {
+		kvstore_record_free(f, copy);
+		im->failed = true;
+		return;
+	}
+	memcpy(record_bytes(copy), record_key(r), info.key_len);
+	ring_push(&im->copied_changes, copy);
 }
 
 /* Append packed bytes until b has `want` bytes.  Return true if any remain. */
@@ -290,13 +332,20 @@ static bool
 read_changes(struct fsm *f, struct mp_buf *b, size_t want)
 {
 	struct kv_image *im = f->image;
+	const struct ring *copied = &im->copied_changes;
 
 	if (b->len >= want ||
 	    read_packed(&im->changes, &im->changes_read, b, want))
 		return true;
-	while (im->changes_left > 0 && b->len < want)
-		put_next_change(f, b);
-	return im->changes_left > 0;
+	while (b->len < want && copied->count + im->changes_left > 0) {
+		struct record *copy =
+		    copied->count > 0 ? pop_copied_change(im) : NULL;
+		const struct record *r = copy != NULL ? copy : pop_change(f);
+
+		put_change(b, get_change_type(r), record_key_span(r));
+		kvstore_record_free(f, copy);
+	}
+	return copied->count + im->changes_left > 0;
 }
 
 static void
@@ -320,7 +369,8 @@ kvsave_begin(struct fsm *f)
 	if (im == NULL)
 		return -ENOMEM;
 	im->rev = f->rev;
-	tree_init(&im->copies);
+	tree_init(&im->kept);
+	ring_init(&im->copied_changes);
 	im->head_len = put_image_header(im->head, f);
 	im->has_leases =
 	    kvstore_has_leases(f) || f->rules.level >= FSM_LEVEL_SECOND;
@@ -346,6 +396,9 @@ kvsave_read(struct fsm *f, struct mp_buf *b, size_t want)
 	struct kv_image *im = f->image;
 	int more;
 
+	/* The copy of a lease may point to a record that could not be kept. */
+	if (im->failed)
+		return -ENOMEM;
 	if (im->stage == STAGE_HEAD) {
 		mp_put_raw(b, im->head, im->head_len);
 		im->stage = STAGE_RECORDS;
@@ -376,8 +429,7 @@ kvsave_read(struct fsm *f, struct mp_buf *b, size_t want)
 		put_trailer(b, im->digest);
 		im->stage = STAGE_DONE;
 	}
-	if (im->failed || im->changes.failed || im->deletions.failed ||
-	    b->failed)
+	if (im->changes.failed || im->deletions.failed || b->failed)
 		return -ENOMEM;
 	return im->stage != STAGE_DONE;
 }
@@ -395,10 +447,13 @@ kvsave_end(struct fsm *f)
 	sessions_image_end(&f->sessions);
 	leases_image_end(f);
 	locks_image_end(&f->locks);
-	pos = tree_seek(&im->copies, NULL, 0);
+	pos = tree_seek(&im->kept, NULL, 0);
 	while ((r = tree_next(&pos)) != NULL)
-		kvstore_record_free(f, r);
-	tree_release(&im->copies);
+		free_unshared(f, r);
+	tree_release(&im->kept);
+	while (im->copied_changes.count > 0)
+		kvstore_record_free(f, pop_copied_change(im));
+	ring_release(&im->copied_changes);
 	mp_buf_release(&im->changes);
 	mp_buf_release(&im->deletions);
 	free(im);

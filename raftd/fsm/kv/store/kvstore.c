@@ -226,7 +226,7 @@ static void
 history_pop(struct fsm *f)
 {
 	struct kv_history *h = &f->history;
-	struct record *r = change_at(h, 0);
+	struct record *r = change_at(h, 0), *older = record_older(r);
 	struct tree_path path;
 
 	if (f->image != NULL)
@@ -236,10 +236,6 @@ history_pop(struct fsm *f)
 	ring_pop(&h->changes);
 	f->floor = record_mod_rev(r);
 	f->has_floor_changes = false;
-	if ((r->flags & RECORD_HAS_OLDER) != 0) {
-		kvstore_record_free(f, record_older(r));
-		record_set_older(r, NULL);
-	}
 	if ((r->flags & (RECORD_TOMBSTONE | RECORD_REPLACED)) ==
 	    RECORD_TOMBSTONE) {
 		/* No reader can see an older version any more. */
@@ -248,7 +244,13 @@ history_pop(struct fsm *f)
 		quiet_note_discard(f, &path);
 		tree_remove(&f->tree, &path);
 		kvstore_record_free(f, r);
+	} else if (older != NULL) {
+		record_set_older(r, NULL);
 	}
+	if (older != NULL && f->image != NULL && kvsave_has_record(f, older))
+		older->flags &= (uint8_t)~RECORD_REPLACED;
+	else
+		kvstore_record_free(f, older);
 }
 
 void
@@ -422,7 +424,8 @@ kvstore_record_new(struct fsm *f, const struct record_info *i)
 {
 	struct record *r;
 
-	assert(i->key_len > 0 && i->key_len <= WIRE_KEY_LEN_MAX);
+	assert(i->key_len > 0 || (i->flags & RECORD_TOMBSTONE) != 0);
+	assert(i->key_len <= WIRE_KEY_LEN_MAX);
 	assert(i->value_len <= WIRE_VALUE_LEN_MAX);
 	r = slab_get(&f->slab, record_size_for(i));
 	if (r != NULL)
@@ -520,7 +523,7 @@ insert_record(struct fsm *f, struct tree_path *path, struct record *r)
 	tree_replace(&f->tree, path, r);
 	history_push(&f->history, r);
 	if (record_is_live(cur) && f->image != NULL)
-		kvsave_copy_record(f, cur);
+		kvsave_keep_record(f, cur);
 	if (record_is_live(cur) && (cur->flags & RECORD_LEASED) != 0)
 		lease_detach(f, cur);
 	return 0;
@@ -603,19 +606,16 @@ int
 kvstore_delete(
     struct fsm *f, uint64_t rev, struct tree_path *path, unsigned flags)
 {
-	const struct record *cur = tree_record(&f->tree, path);
 	const struct record_info info = {.create_rev = rev,
 	    .mod_rev = rev,
 	    .version = 1,
-	    .key_len = record_key_len(cur),
 	    .flags = RECORD_HAS_OLDER | RECORD_TOMBSTONE | flags};
 	struct record *r;
 
-	assert(record_is_live(cur));
+	assert(record_is_live(tree_record(&f->tree, path)));
 	r = kvstore_record_new(f, &info);
 	if (r == NULL)
 		return -ENOMEM;
-	memcpy(record_bytes(r), record_key(cur), info.key_len);
 	quiet_note_deletion(f, path, rev);
 	if (insert_record(f, path, r) < 0) {
 		kvstore_record_free(f, r);

@@ -294,11 +294,15 @@ void kvsave_end(struct fsm *);
 int kvsave_all(
     struct fsm *, int (*write)(void *ctx, const void *, size_t), void *ctx);
 /*
- * Keep a copy of a live record if the current image includes the record but has
- * not reached it yet.  kvstore.c calls this when it replaces the record.
+ * Keep a live record that is being replaced, if the image still has to read it.
+ * The image shares the record with the history, until the history clears
+ * RECORD_REPLACED instead of freeing it.
  */
-void kvsave_copy_record(struct fsm *, const struct record *);
-/* Do the same before the oldest change leaves the history. */
+void kvsave_keep_record(struct fsm *, struct record *);
+bool kvsave_has_record(const struct fsm *, const struct record *);
+/* Let go of a record that the image has read.  Ignore it if it is not kept. */
+void kvsave_release_record(struct fsm *, struct record *);
+/* Copy the key of the oldest change, if the image still has to read it. */
 void kvsave_copy_change(struct fsm *);
 
 /*

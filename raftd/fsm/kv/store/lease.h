@@ -217,6 +217,7 @@ void lease_detach(struct fsm *, struct record *);
 int leases_image_begin(struct fsm *);
 int leases_image_read(struct fsm *, struct mp_buf *b, size_t want);
 void leases_image_end(struct fsm *);
+bool leases_image_has_read(const struct fsm *, uint64_t id);
 void leases_image_copy(struct fsm *, const struct lease *);
 
 struct fsm_digest leases_digest(const struct leases *);

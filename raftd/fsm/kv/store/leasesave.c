@@ -4,7 +4,8 @@
  * The image contains the leases in the order of their IDs, except leases that
  * were created after the image began.  If a lease is about to change before the
  * image has reached it, a packed copy of the lease is stored.  The image later
- * uses this copy.
+ * uses this copy.  A copy has pointers to records in place of their keys, and
+ * kvsave_keep_record() keeps these records.
  *
  * Packing all leases at the beginning would delay other requests too much,
  * because each key with a time to live can have its own lease.
@@ -52,7 +53,7 @@ put_saved_bytes(struct mp_buf *b, struct mp_span bytes)
 }
 
 static void
-put_saved_lease(struct mp_buf *b, const struct lease *l)
+put_saved_lease(struct mp_buf *b, const struct lease *l, bool is_copy)
 {
 	uint8_t head[KVFORM_LEASE_LEN] = {0};
 	const struct record *rec = NULL;
@@ -71,8 +72,12 @@ put_saved_lease(struct mp_buf *b, const struct lease *l)
 	head[30] = l->name != NULL;
 	kvform_put32(head + 32, l->key_count);
 	mp_put_raw(b, head, sizeof(head));
-	while ((rec = lease_next_key(l, rec)) != NULL)
-		put_saved_bytes(b, record_key_span(rec));
+	while ((rec = lease_next_key(l, rec)) != NULL) {
+		if (is_copy)
+			mp_put_raw(b, &rec, sizeof(rec));
+		else
+			put_saved_bytes(b, record_key_span(rec));
+	}
 	if (l->name != NULL) {
 		put_saved_bytes(b, l->name->key);
 		put_saved_bytes(b, l->name->holder);
@@ -99,13 +104,10 @@ add_copy(struct fsm *f, const struct lease *l, struct tree_path *path)
 	struct record *r;
 
 	mp_buf_reset(&im->packed);
-	put_saved_lease(&im->packed, l);
+	put_saved_lease(&im->packed, l, true);
 	info.value_len = im->packed.len;
-	/* A packed lease can be too long for kvstore_record_new(). */
-	if (im->packed.failed ||
-	    (r = slab_get(&f->slab, record_size_for(&info))) == NULL)
+	if (im->packed.failed || (r = kvstore_record_new(f, &info)) == NULL)
 		return false;
-	record_init(r, &info);
 	memcpy(record_bytes(r), &key, sizeof(key));
 	memcpy(record_bytes(r) + sizeof(key), im->packed.data, im->packed.len);
 	if (tree_insert(&im->copies, path, r) == 0)
@@ -136,9 +138,19 @@ static void
 take_copy(struct fsm *f, struct record *copy, struct mp_buf *b)
 {
 	struct lease_image *im = f->leases.image;
+	const uint8_t *p = record_value(copy),
+		      *end = p + record_value_len(copy);
+	uint32_t keys = kvform_get32(p + 32);
 	struct tree_path path;
+	struct record *r;
 
-	mp_put_raw(b, record_value(copy), record_value_len(copy));
+	mp_put_raw(b, p, KVFORM_LEASE_LEN);
+	for (p += KVFORM_LEASE_LEN; keys-- > 0; p += sizeof(r)) {
+		memcpy(&r, p, sizeof(r));
+		put_saved_bytes(b, record_key_span(r));
+		kvsave_release_record(f, r);
+	}
+	mp_put_raw(b, p, (size_t)(end - p));
 	(void)find_copy(im, get_copy_id(copy), &path);
 	tree_remove(&im->copies, &path);
 	kvstore_record_free(f, copy);
@@ -200,6 +212,12 @@ leases_image_end(struct fsm *f)
 	free(im);
 }
 
+bool
+leases_image_has_read(const struct fsm *f, uint64_t id)
+{
+	return id <= f->leases.image->read;
+}
+
 void
 leases_image_copy(struct fsm *f, const struct lease *l)
 {
@@ -246,7 +264,7 @@ leases_image_read(struct fsm *f, struct mp_buf *b, size_t want)
 			p = first_copy(im);
 			continue;
 		}
-		put_saved_lease(b, l);
+		put_saved_lease(b, l, false);
 		im->read = l->id;
 		im->next = find_next(f, l);
 		l = next_uncopied(f);
