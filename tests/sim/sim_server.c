@@ -14,6 +14,7 @@
 #include "raftd/fsm/fsm.h"
 #include "raftd/fsm/stream/stream.h"
 #include "raftd/host/base/base.h"
+#include "raftd/host/snapshots/state.h"
 #include "tests/sim/check_storage.h"
 #include "tests/sim/greedy_client.h"
 #include "tests/sim/kv_clients.h"
@@ -288,6 +289,9 @@ env_snapshot_start(void *ctx, const struct snap_meta *meta)
 
 	if (server_status(s, &st) && st.config.joint)
 		mark(MARK_JOINT_SNAPSHOT);
+	if (s->host->snap->receive.finishing)
+		sim_fail(s->sim, "s%u takes a snapshot while it loads one",
+		    s->number + 1);
 	s->saving = meta;
 	mp_buf_reset(&s->saved);
 	schedule_snapshot(s, 10 * SIM_MS);
@@ -1197,6 +1201,32 @@ write_snapshot(struct server *s)
 		simdisk_cancel_freeze(s->disk);
 }
 
+static int
+read_saved_state(void *ctx, void *data, size_t len)
+{
+	struct mp_span *rest = ctx;
+
+	if (len > rest->len)
+		return -EBADMSG;
+	memcpy(data, rest->p, len);
+	*rest = mp_span(rest->p + len, rest->len - len);
+	return 0;
+}
+
+/* Load the state that was read.  That checks the digest from its beginning. */
+static void
+check_saved_state(struct server *s)
+{
+	const struct fsm_ops *ops = s->host->ops;
+	struct mp_span rest = mp_span(s->saved.data, s->saved.len);
+	struct fsm *f = host_new_fsm(s->host);
+
+	if (f == NULL || ops->load(f, read_saved_state, &rest) < 0)
+		sim_fail(s->sim, "s%u: later entries have changed a snapshot",
+		    s->number + 1);
+	ops->free(f);
+}
+
 /*
  * Continue a snapshot.  The state is read in steps while it changes, and
  * written in one step.  The host is notified later.
@@ -1212,16 +1242,19 @@ on_snapshot(struct server *s)
 		server_wake(s);
 		return;
 	}
+	if (s->host->snap->receive.finishing)
+		mark(MARK_SNAPSHOT_DELAYS_LOAD);
 	more = host_snapshot_read(s->host, &s->saved,
 	    s->saved.len + 1 + prng_below(&s->store_prng, 4096));
 	if (more == 0) {
-		if (server_status(s, &st) && st.commit > s->saving->index)
+		if (server_status(s, &st) && st.commit > s->saving->index) {
 			mark(MARK_SNAPSHOT_OF_BEFORE);
+			check_saved_state(s);
+		}
 		write_snapshot(s);
 		if (s->state != SERVER_UP)
 			return;
 	} else if (more < 0) {
-		mark(MARK_SNAPSHOT_SUPERSEDED);
 		s->saving_result = more;
 	}
 	if (more <= 0)
@@ -1240,6 +1273,10 @@ run_turn(struct server *s, struct host_time t)
 	const struct request *r;
 	uint64_t deadline;
 
+	/* The steps of a deletion leave no time for on_snapshot(). */
+	if (s->saving != NULL && host_has_paused_entry(s->host) &&
+	    host_snapshot_read(s->host, &s->saved, s->saved.len + 1) > 0)
+		mark(MARK_SNAPSHOT_DELETION);
 	if (host_advance_lone_read(s->host, t))
 		mark(MARK_READ_LONE);
 	if (every == 0 || s->turn_token % every != 0)

@@ -417,18 +417,23 @@ start_receive(struct host *h, const struct job *j)
 	    (unsigned long long)r->total, (unsigned long long)r->have);
 }
 
-static void
-load_received(struct host *h)
+void
+snapshot_load_received(struct host *h)
 {
 	struct snap_receive *r = &h->snap->receive;
-	struct snap_state *into = snapshot_state_new(h);
-	struct job *j = into != NULL ? host_new_job(h, JOB_SNAP_FINISH) : NULL;
+	struct snap_state *into;
+	struct job *j;
 
+	r->finishing = true;
+	if (h->snap->running)
+		return;
+	into = snapshot_state_new(h);
+	j = into != NULL ? host_new_job(h, JOB_SNAP_FINISH) : NULL;
 	if (j == NULL) {
 		snapshot_state_free(into);
+		r->finishing = false; /* the sender repeats its offer */
 		return;
 	}
-	r->finishing = true;
 	j->use = snapshot_read_state;
 	j->release = snapshot_state_free;
 	j->into = into;
@@ -455,7 +460,7 @@ prepare_done(struct host *h, const struct job *j)
 	start_receive(h, j);
 	ack_received(h);
 	if (r->written == r->total)
-		load_received(h);
+		snapshot_load_received(h);
 }
 
 static void
@@ -506,7 +511,7 @@ snapshot_receive_chunk(struct host *h, const struct chunk *c, uint64_t peer,
 	else if (r->jobs == 0)
 		ack_received(h);
 	if (r->jobs == 0 && r->written == r->total)
-		load_received(h);
+		snapshot_load_received(h);
 }
 
 static void
@@ -543,7 +548,7 @@ write_done(struct host *h, struct job *j)
 	r->written = j->from + j->bytes;
 	ack_received(h);
 	if (r->written == r->total && r->jobs == 0)
-		load_received(h);
+		snapshot_load_received(h);
 }
 
 static void

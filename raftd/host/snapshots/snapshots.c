@@ -528,15 +528,9 @@ handle_end(struct host *h)
 	 * file, because it may be intact and usable at the next startup. */
 	if (error == -EBADMSG)
 		quarantine_file(h, held.file.path);
-	if (!s->superseded)
-		h->ops->image_end(h->fsm);
-	else if (error < 0) {
-		/* This snapshot failed, but the one from the leader has
-		 * superseded it.  Report success to the waiting requests. */
-		s->requested = s->cut_requested = false;
-		answer_waiting(h, 0);
-		return;
-	}
+	h->ops->image_end(h->fsm);
+	if (s->receive.finishing)
+		snapshot_load_received(h);
 	if (error < 0) {
 		handle_failure(h, error);
 		return;
@@ -616,7 +610,7 @@ is_due(const struct host *h)
 	    .ended_ns = s->ended_ns};
 
 	if (h->env.snapshot_start == NULL || s->running || h->stopping ||
-	    s->repair_jobs > 0 || h->applied == 0 ||
+	    s->receive.finishing || s->repair_jobs > 0 || h->applied == 0 ||
 	    (kept->count > 0 && h->applied <= kept->held[0].file.index))
 		return false;
 	if (s->requested)
@@ -666,7 +660,6 @@ start_snapshot(struct host *h)
 	log_most = get_log_limit(h);
 	s->used_begun = h->ops->used(h->fsm);
 	s->stall_ns = s->written_bytes = 0;
-	s->superseded = false;
 	error = s->config.failed ? -ENOMEM : h->ops->image(h->fsm);
 	if (error == 0) {
 		error = h->env.snapshot_start(h->env.ctx, &s->meta);
@@ -690,7 +683,7 @@ host_snapshot_read(struct host *h, struct mp_buf *b, size_t want)
 	size_t len = b->len;
 	int more;
 
-	if (!h->snap->running || h->snap->superseded)
+	if (!h->snap->running)
 		return -ECANCELED;
 	more = h->ops->image_read(h->fsm, b, want);
 	h->snap->written_bytes += b->len - len;
@@ -1008,10 +1001,10 @@ replace_state(struct host *h, struct snap_state *into)
 	if (h->log.last > 1)
 		h->records.erase.unseen = m->index;
 	fail_pending(h);
-	if (h->snap->running && !h->snap->superseded) {
-		h->ops->image_end(old);
-		h->snap->superseded = true;
-	}
+	assert(!h->snap->running);
+	/* The leader's snapshot also serves those who have asked for one. */
+	h->snap->requested = h->snap->cut_requested = false;
+	answer_waiting(h, 0);
 	h->fsm = into->fsm;
 	into->fsm = old;
 	h->applied = m->index;

@@ -132,6 +132,12 @@ void snapshot_send_turn(struct host *);
 void snapshot_send_start(struct host *, uint64_t peer);
 void snapshot_receive_chunk(struct host *, const struct chunk *, uint64_t peer,
     struct blob *, bool wanted);
+/*
+ * Verify and load a snapshot that has arrived completely.  The memory suffices
+ * for two states, and a running snapshot can keep a third.  The load therefore
+ * waits for its end, and no snapshot begins until the load has ended.
+ */
+void snapshot_load_received(struct host *);
 void snapshot_send_ack(struct host *, const struct chunk_ack *, uint64_t peer);
 void snapshot_job_done(struct host *, struct job *);
 struct transfers snapshot_transfers(const struct host *);

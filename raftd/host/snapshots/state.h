@@ -26,7 +26,7 @@ struct snap_send {
 struct snap_receive {
 	bool active;
 	bool preparing; /* a job handles the offer of another snapshot */
-	bool finishing; /* the snapshot is being verified and loaded */
+	bool finishing; /* the file is complete, see snapshot_load_received() */
 	uint64_t peer;
 	uint64_t index, term;
 	uint8_t id[SNAP_ID_LEN];
@@ -43,9 +43,6 @@ struct snap_receive {
 struct snapshots {
 	/* State of the snapshot that is being taken: */
 	bool running, done;
-	/* while this snapshot was being written, a snapshot from the leader
-	 * replaced the state */
-	bool superseded;
 	int result;
 	struct snap_sum sum; /* of the file, if `result` is 0 */
 	struct snap_meta meta;

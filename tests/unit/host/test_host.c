@@ -381,6 +381,61 @@ START_TEST(test_server_responds_while_it_loads_a_snapshot)
 }
 END_TEST
 
+static void
+request_snapshot(void)
+{
+	struct mp_buf b = {0};
+
+	frame_put_request(&b, 8, "snapshot");
+	mp_put_array(&b, 0);
+	send_request(&b);
+	(void)turn_without_disk();
+}
+
+/* Receive all bytes of a snapshot, which are invalid. */
+static void
+receive_whole_snapshot(void)
+{
+	struct blob *b = blob_new(100);
+	const struct chunk c = {.group = 1,
+	    .index = 50,
+	    .log_term = 1,
+	    .total = 100,
+	    .data = mp_span(b->data, 100)};
+
+	server.host->env.peer_send = count_sent;
+	memset(b->data, 0, 100);
+	receive_first_chunk(&c, b);
+	run_one_job(JOB_SNAP_WRITE);
+	(void)turn_without_disk();
+	blob_unref(b);
+}
+
+/* Together, they could need the memory of three states. */
+START_TEST(test_received_snapshot_waits_for_a_running_one)
+{
+	request_snapshot();
+	ck_assert_ptr_nonnull(server.snapshot);
+	receive_whole_snapshot();
+	ck_assert(STAILQ_EMPTY(&server.jobs));
+	server.snapshot = NULL;
+	host_snapshot_done(server.host, -EIO, NULL);
+	(void)turn_without_disk();
+	run_one_job(JOB_SNAP_FINISH);
+}
+END_TEST
+
+START_TEST(test_no_snapshot_begins_while_one_is_loaded)
+{
+	receive_whole_snapshot();
+	request_snapshot();
+	ck_assert_ptr_null(server.snapshot);
+	run_one_job(JOB_SNAP_FINISH);
+	(void)turn_without_disk();
+	ck_assert_ptr_nonnull(server.snapshot);
+}
+END_TEST
+
 /*
  * The record that truncates the log and frees space is queued after a write
  * that finds no space.
@@ -3120,6 +3175,8 @@ main(void)
 	tcase_add_test(t, test_removed_member_loses_its_link);
 	tcase_add_test(t, test_received_snapshot_deletes_archived_files);
 	tcase_add_test(t, test_server_responds_while_it_loads_a_snapshot);
+	tcase_add_test(t, test_received_snapshot_waits_for_a_running_one);
+	tcase_add_test(t, test_no_snapshot_begins_while_one_is_loaded);
 	tcase_add_test(t, test_log_truncation_overtakes_a_blocked_write);
 	tcase_add_test(t, test_log_truncation_overtakes_an_earlier_one);
 	tcase_add_test(t, test_full_disk_truncates_log_at_the_newest_snapshot);
