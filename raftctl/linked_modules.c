@@ -20,7 +20,7 @@ static const struct {
 	const char *name;
 	const void *calls;
 } modules[] = {
-    {TLS_CALLS, &tls_calls_3},
+    {TLS_CALLS, &tls_calls_4},
     {ISSUE_CALLS, &issue_calls},
     {UNPACK_MODULE, &unpack_module},
     {PASSWORD_MODULE, &password_module},

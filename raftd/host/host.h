@@ -469,12 +469,19 @@ uint64_t host_unused_exit_ns(const struct host *);
 void host_set_restart_for(struct host *, const char *names);
 /* Show a borrowed text as a warning in the status.  NULL: no warning. */
 void host_set_warning(struct host *, const char *text);
-/*
- * Expiry times of this server's certificates, in ms since 1970, for status and
- * metrics.  0: there is no certificate.
- */
+/* One of this server's certificates.  The times are in ms since 1970. */
+struct host_certificate {
+	uint64_t start_ms, renew_ms;
+	uint64_t end_ms;   /* 0: there is no certificate */
+	char defect[128];  /* a sentence on why it is refused anyway, or "" */
+	bool ends_with_ca; /* end_ms is the expiry of a CA */
+};
+/* The certificates, for health, status and metrics. */
 struct host_certificates {
-	uint64_t client_ms, peer_ms;
+	struct host_certificate client, peer;
+	bool has_clients; /* a listener uses the certificate for clients */
+	/* The last reload has refused the files that a restart would use. */
+	bool has_refused_files;
 };
 void host_set_certificates(struct host *, const struct host_certificates *);
 /*

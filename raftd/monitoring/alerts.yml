@@ -66,7 +66,7 @@ groups:
   - alert: RaftUnsafe
     expr: raftd_unsafe == 1
   - alert: RaftCertificateEnds
-    expr: raftd_certificate_end_seconds - time() < 14 * 24 * 3600
+    expr: raftd_certificate_renew_seconds < time()
   - alert: RaftNetworkSlow
     expr: raftd_peer_rtt_seconds > 0.1
     for: 5m

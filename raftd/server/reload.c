@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftd/host/report/health.h"
 #include "raftd/server/children/group_process.h"
 #include "raftd/server/children/start_gateways.h"
 #include "raftd/server/children/start_groups.h"
@@ -104,49 +105,104 @@ reload_set_limits(struct server *s)
 	log_level_set((enum host_log_level)c->log_level);
 }
 
-/*
- * Create the TLS context, or read its files again.  Existing connections keep
- * using the old certificates, unless these are revoked.
- */
+/* Read the TLS files.  A result stays NULL if its settings are missing. */
 static int
-load_tls(const struct tls_files *f, struct tls **tls, struct errtext *et)
+read_tls(const struct conf *c, struct tls **client, struct tls **peer,
+    struct errtext *et)
 {
-	if (f->authority == NULL)
-		return 0;
-	return *tls != NULL ? tls_renew(*tls, f, et) : tls_new(f, tls, et);
+	struct tls_files client_files, peer_files;
+	int ret = 0;
+
+	conf_tls(c, &client_files, &peer_files);
+	if (client_files.authority != NULL)
+		ret = tls_new(&client_files, client, et);
+	if (ret == 0 && peer_files.authority != NULL)
+		ret = tls_new(&peer_files, peer, et);
+	return ret;
 }
 
 int
 reload_tls(struct server *s, struct errtext *et)
 {
-	struct tls_files client, peer;
-	int ret;
+	return read_tls(s->conf, &s->client_tls, &s->peer_tls, et);
+}
 
-	conf_tls(s->conf, &client, &peer);
-	ret = load_tls(&client, &s->client_tls, et);
-	return ret == 0 ? load_tls(&peer, &s->peer_tls, et) : ret;
+/* Refuse new certificates that are worse than those in use. */
+static int
+check_renewal(const struct server *s, const struct tls *client,
+    const struct tls *peer, struct errtext *et)
+{
+	/* The process of a group must decide as the first process does. */
+	const struct group_process *g = s->group_process;
+	const bool has_clients =
+	    g != NULL ? g->has_tcp_clients : certificate_has_clients(s->conf);
+	const bool has_peers =
+	    health_has_peers(s->host) || (g != NULL && g->notice.servers > 1);
+	struct host_hello hello;
+	int ret = 0;
+
+	if (client != NULL && has_clients)
+		ret = certificate_check_renewal(s->conf, CERTIFICATE_CLIENTS,
+		    s->client_tls, client, NULL, et);
+	if (ret < 0 || peer == NULL || !has_peers)
+		return ret;
+	host_hello_fill(s->host, 0, &hello);
+	return certificate_check_renewal(
+	    s->conf, CERTIFICATE_PEERS, s->peer_tls, peer, hello.address, et);
+}
+
+/*
+ * Change all certificates or none.  Existing connections keep using the old
+ * ones, unless these are revoked.
+ */
+static int
+renew_tls(struct server *s, struct errtext *et)
+{
+	struct tls *client = NULL, *peer = NULL;
+	int ret = read_tls(s->conf, &client, &peer, et);
+
+	if (ret == 0)
+		ret = check_renewal(s, client, peer, et);
+	s->has_refused_tls = ret < 0;
+	if (ret < 0) {
+		tls_free(client);
+		tls_free(peer);
+		return ret;
+	}
+	if (client != NULL)
+		tls_replace(s->client_tls, client);
+	if (peer != NULL)
+		tls_replace(s->peer_tls, peer);
+	return 0;
+}
+
+static void
+plan_check(struct server *s, const struct host_certificate *c, uint64_t now_ms)
+{
+	const uint64_t next_ms = c->renew_ms > now_ms ? c->renew_ms : c->end_ms;
+
+	if (next_ms > now_ms && next_ms < s->certificate_check_ms)
+		s->certificate_check_ms = next_ms;
 }
 
 static void
 check_certificates(struct server *s, uint64_t now_ms)
 {
 	const struct conf *c = s->conf;
-	/* Only the first process reports on the certificate for clients. */
-	const struct tls *client =
-	    s->group_process == NULL ? s->client_tls : NULL;
-	const struct host_certificates end = {
-	    .client_ms = certificate_check(
-		client, CERTIFICATE_CLIENTS, c->client_tls.cert),
-	    .peer_ms = certificate_check(
-		s->peer_tls, CERTIFICATE_PEERS, c->peer_tls.cert)};
+	/* Only the first process reports on clients and on the files. */
+	const bool is_first = s->group_process == NULL;
+	const struct host_certificates all = {
+	    .client = certificate_check(
+		c, is_first ? s->client_tls : NULL, CERTIFICATE_CLIENTS),
+	    .peer = certificate_check(c, s->peer_tls, CERTIFICATE_PEERS),
+	    .has_clients = certificate_has_clients(c),
+	    .has_refused_files = is_first && s->has_refused_tls};
 
-	host_set_certificates(s->host, &end);
-	/* Check daily, and when a certificate expires. */
+	host_set_certificates(s->host, &all);
+	/* Check daily, when a renewal is due, and at an expiry. */
 	s->certificate_check_ms = now_ms + CERTIFICATE_CHECK_MS;
-	if (end.client_ms > now_ms && end.client_ms < s->certificate_check_ms)
-		s->certificate_check_ms = end.client_ms;
-	if (end.peer_ms > now_ms && end.peer_ms < s->certificate_check_ms)
-		s->certificate_check_ms = end.peer_ms;
+	plan_check(s, &all.client, now_ms);
+	plan_check(s, &all.peer, now_ms);
 }
 
 void
@@ -249,17 +305,10 @@ update_gateways(struct server *s)
 static int
 reload_files(struct server *s, struct errtext *et)
 {
-	struct tls_files client, peer;
-	int ret;
+	int ret = renew_tls(s, et);
 
-	/* Change all certificates or none.  reload_tls() begins with those for
-	 * clients, so their lists, which can be long, are read only once. */
-	conf_tls(s->conf, &client, &peer);
-	ret = conf_check_tls_files(&peer, et);
-	if (ret == 0)
-		ret = reload_tls(s, et);
+	reload_check_setup(s);
 	if (ret == 0) {
-		reload_check_setup(s);
 		ret = reload_access_rules(s, et);
 		/* Gateways need the new certificates even after an error. */
 		update_gateways(s);

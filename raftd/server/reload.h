@@ -16,7 +16,7 @@ void reload_conf(struct server *);
 
 /* Pass the limits to the service, the peers and the host. */
 void reload_set_limits(struct server *);
-/* Read the TLS files for clients and for other servers. */
+/* Read the TLS files for clients and for other servers, at the start. */
 int reload_tls(struct server *, struct errtext *);
 /* Check the certificates and the other settings, and log the problems. */
 void reload_check_setup(struct server *);

@@ -88,7 +88,8 @@ struct server {
 	bool due;	   /* run the next turn without waiting for an event */
 	struct event *signal[SERVER_SIGNALS];
 	bool stopping, done;
-	uint64_t stop_ns; /* end of the grace period */
+	bool has_refused_tls; /* the last reload has kept the old TLS files */
+	uint64_t stop_ns;     /* end of the grace period */
 	/* end of the wait for the gateways; 0: the server is not waiting */
 	uint64_t drain_ns;
 	uint64_t stopping_ns; /* time when the server stopped serving */

@@ -12,6 +12,10 @@
 #		may exceed the usual limit of 64 characters
 #	below AUTHORITY NAME
 #		create an intermediate CA
+#	between AUTHORITY NAME FROM UNTIL EXTENSION...
+#		create a certificate whose dates are words for date(1), such as
+#		-3days; keep an existing key; a root is its own authority;
+#		$subject overrides the subject
 #	revocations AUTHORITY [NAME...]
 #		print a list that revokes these certificates
 
@@ -40,6 +44,26 @@ titled() {
 below() {
 	signed "$1" "$2" basicConstraints=critical,CA:TRUE
 }
+between() (
+	by=$1 name=$2 from=$3 until=$4
+	shift 4
+	signer="-cert $by.pem"
+	[ "$by" != "$name" ] || signer=-selfsign
+	printf '%s\n' '[ca]' 'default_ca = own' '[own]' 'database = index.txt' \
+	    'new_certs_dir = .' 'rand_serial = yes' 'default_md = sha256' \
+	    'policy = any' '[any]' '[more]' 'subjectKeyIdentifier = hash' \
+	    "$@" >between.cnf
+	: >index.txt
+	[ -e "$name.key" ] || openssl genpkey -algorithm EC \
+	    -pkeyopt ec_paramgen_curve:P-256 -out "$name.key"
+	openssl req -new -key "$name.key" -subj "${subject:-/CN=$name}" \
+	    -out "$name.csr"
+	# shellcheck disable=SC2086 # words
+	openssl ca -config between.cnf -batch -notext -preserveDN $signer \
+	    -keyfile "$by.key" -extensions more -in "$name.csr" \
+	    -startdate "$(date -u -d "$from" +%y%m%d%H%M%SZ)" \
+	    -enddate "$(date -u -d "$until" +%y%m%d%H%M%SZ)" -out "$name.pem"
+)
 revocations() (
 	printf '%s\n' '[ca]' 'default_ca = own' '[own]' 'database = index.txt' \
 	    'default_md = sha256' 'default_crl_days = 1' "certificate = $1.pem" \

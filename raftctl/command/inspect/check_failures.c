@@ -91,6 +91,9 @@ find_fault(const struct checked_group *c, unsigned at)
 		return "does not respond to this client";
 	if (!json_is_true(json_object_get(status, "ready")))
 		return "is not ready";
+	/* Its links work only until they break. */
+	if (json_is_true(json_object_get(status, "peer_cert_invalid")))
+		return "has an invalid certificate";
 	return find_missing_proof(c->proof, m);
 }
 
@@ -282,6 +285,34 @@ find_stopped(const struct checked_group *c, const struct tolerance_facts *f,
 	return stopped;
 }
 
+/* Refuse to stop a working server that its certificate would then keep out. */
+static void
+check_return(struct findings *out, const struct checked_group *c,
+    const struct tolerance_facts *f, uint32_t stopped)
+{
+	for (unsigned i = 0; i < f->members; i++) {
+		const uint64_t id = f->member[i].server;
+		const int at = placement_find_server(c->placement, id);
+		json_t *st = c->status[i];
+		const bool has_refused =
+		    json_is_true(json_object_get(st, "tls_files_refused"));
+		char what[32];
+
+		if (at == PLAN_NOWHERE || (stopped & plan_bit(at)) == 0 ||
+		    !json_is_true(json_object_get(st, "ready")) ||
+		    !(has_refused ||
+			json_is_true(json_object_get(st, "peer_cert_invalid"))))
+			continue;
+		(void)snprintf(
+		    what, sizeof(what), "server %llu", (unsigned long long)id);
+		add_finding(out, what, false,
+		    "might not return, because %s: correct the files, and "
+		    "reload it",
+		    has_refused ? "it has refused its new certificates"
+				: "its certificate is invalid");
+	}
+}
+
 void
 failures_check_stop(struct findings *out, const struct checked_group *c,
     const struct stop_request *r)
@@ -293,6 +324,8 @@ failures_check_stop(struct findings *out, const struct checked_group *c,
 	(void)snprintf(what, sizeof(what), "group %s", get_name(c));
 	get_facts(c, &f);
 	stopped = find_stopped(c, &f, r);
+	if (c->group == NULL)
+		check_return(out, c, &f, stopped);
 	if (f.members > 0 && tolerance_survives(&f, stopped)) {
 		add_finding(out, what, true, "keeps enough voters");
 	} else if (is_unaffected(c, &f, stopped)) {

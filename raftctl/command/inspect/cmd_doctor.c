@@ -65,22 +65,25 @@ reports_expiry(json_t *status, const char *peers)
 	return false;
 }
 
-/*
- * Check how long a certificate remains valid.  `key` is client_cert_days or
- * peer_cert_days.
- */
+/* Check whether a certificate needs a renewal. */
 static void
 check_certificate(struct findings *f, const char *what, json_t *status,
-    const char *key, const char *peers)
+    const char *days_key, const char *due_key, const char *peers)
 {
-	json_t *days = json_object_get(status, key);
+	json_t *days = json_object_get(status, days_key);
+	json_t *due = json_object_get(status, due_key);
+	const char *part = json_string_value(due);
 	long long left = json_integer_value(days);
 
-	if (!json_is_integer(days) || left >= WIRE_CERT_DAYS)
+	if (!json_is_integer(days) || left >= WIRE_CERT_DAYS ||
+	    json_is_null(due))
 		return;
 	if (left >= 0)
 		add_finding(f, what, false,
-		    "its certificate for %s expires in %lld days", peers, left);
+		    "its certificate for %s expires in %lld days%s", peers,
+		    left,
+		    part != NULL && strcmp(part, "CA") == 0 ? " with its CA"
+							    : "");
 	else if (!reports_expiry(status, peers))
 		add_finding(f, what, false,
 		    "its certificate for %s has expired", peers);
@@ -170,8 +173,10 @@ check_server(struct findings *f, const struct member_answer_row *row)
 		    "its setting 'join' lists no other member, so it cannot "
 		    "return after a loss of its disk: add their peer "
 		    "addresses");
-	check_certificate(f, what, st, "client_cert_days", "clients");
-	check_certificate(f, what, st, "peer_cert_days", "other servers");
+	check_certificate(
+	    f, what, st, "client_cert_days", "client_cert_due", "clients");
+	check_certificate(
+	    f, what, st, "peer_cert_days", "peer_cert_due", "other servers");
 }
 
 /*

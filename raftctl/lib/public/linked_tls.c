@@ -21,7 +21,7 @@ guarded_new(const struct tls_files *f, struct tls **out, struct errtext *et)
 
 	if (!openssl_guard_open(&g))
 		return errtext(et, -EINVAL, "OpenSSL was shut down");
-	result = tls_calls_3.new(f, out, et);
+	result = tls_calls_4.new(f, out, et);
 	openssl_guard_close(&g);
 	return result;
 }
@@ -34,7 +34,7 @@ guarded_renew(struct tls *t, const struct tls_files *f, struct errtext *et)
 
 	if (!openssl_guard_open(&g))
 		return errtext(et, -EINVAL, "OpenSSL was shut down");
-	result = tls_calls_3.renew(t, f, et);
+	result = tls_calls_4.renew(t, f, et);
 	openssl_guard_close(&g);
 	return result;
 }
@@ -46,7 +46,7 @@ guarded_free(struct tls *t)
 
 	if (!openssl_guard_open(&g))
 		return;
-	tls_calls_3.free(t);
+	tls_calls_4.free(t);
 	openssl_guard_close(&g);
 }
 
@@ -58,7 +58,7 @@ guarded_conn_new(struct tls *t, int fd, const struct tls_target *to)
 
 	if (!openssl_guard_open(&g))
 		return NULL;
-	result = tls_calls_3.conn_new(t, fd, to);
+	result = tls_calls_4.conn_new(t, fd, to);
 	openssl_guard_close(&g);
 	return result;
 }
@@ -71,7 +71,7 @@ guarded_handshake(struct tls_conn *c)
 
 	if (!openssl_guard_open(&g))
 		return TLS_REFUSED;
-	result = tls_calls_3.handshake(c);
+	result = tls_calls_4.handshake(c);
 	openssl_guard_close(&g);
 	return result;
 }
@@ -84,7 +84,7 @@ guarded_read(struct tls_conn *c, void *data, size_t room)
 
 	if (!openssl_guard_open(&g))
 		return -1;
-	result = tls_calls_3.read(c, data, room);
+	result = tls_calls_4.read(c, data, room);
 	openssl_guard_close(&g);
 	return result;
 }
@@ -97,7 +97,7 @@ guarded_writev(struct tls_conn *c, const struct iovec *piece, int count)
 
 	if (!openssl_guard_open(&g))
 		return -1;
-	result = tls_calls_3.writev(c, piece, count);
+	result = tls_calls_4.writev(c, piece, count);
 	openssl_guard_close(&g);
 	return result;
 }
@@ -109,7 +109,7 @@ guarded_close(struct tls_conn *c)
 
 	if (!openssl_guard_open(&g))
 		return;
-	tls_calls_3.close(c);
+	tls_calls_4.close(c);
 	openssl_guard_close(&g);
 }
 
@@ -122,7 +122,7 @@ linked_tls(const char *file, const char *name, struct errtext *et)
 	(void)name;
 	(void)et;
 	openssl_guard_init();
-	calls = tls_calls_3;
+	calls = tls_calls_4;
 	calls.new = guarded_new;
 	calls.renew = guarded_renew;
 	calls.free = guarded_free;

@@ -507,6 +507,23 @@ authority_revokes(const SSL_CTX *ctx, const SSL *ssl)
 	return false;
 }
 
+const STACK_OF(X509) * authority_get_all(const SSL_CTX *ctx)
+{
+	const struct revocations *r = SSL_CTX_get_ex_data(ctx, revocations_at);
+
+	return r->authorities;
+}
+
+int
+authority_find_refusal(const SSL_CTX *ctx, X509 *x)
+{
+	if (is_revoked(SSL_CTX_get_ex_data(ctx, revocations_at), x))
+		return X509_V_ERR_CERT_REVOKED;
+	if (has_authority(SSL_CTX_get_ex_data(ctx, strangers_at), x))
+		return X509_V_ERR_CERT_REJECTED;
+	return X509_V_OK;
+}
+
 /*
  * Refuse a peer whose chain contains a revoked certificate, or an authority
  * from tls_files.strangers.  OpenSSL calls this function for each certificate
@@ -525,16 +542,13 @@ verify_cb(int is_good, X509_STORE_CTX *store)
 	    store, SSL_get_ex_data_X509_STORE_CTX_idx());
 	const STACK_OF(X509) *strangers =
 	    SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), strangers_at);
-	const struct revocations *r =
-	    SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), revocations_at);
 	X509 *x = X509_STORE_CTX_get_current_cert(store);
+	const int refusal =
+	    is_good != 0 ? authority_find_refusal(SSL_get_SSL_CTX(ssl), x)
+			 : X509_V_OK;
 
-	if (is_good != 0 && is_revoked(r, x)) {
-		X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
-		is_good = 0;
-	}
-	if (is_good != 0 && has_authority(strangers, x)) {
-		X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
+	if (refusal != X509_V_OK) {
+		X509_STORE_CTX_set_error(store, refusal);
 		is_good = 0;
 	}
 	if (is_good == 0)

@@ -26,6 +26,15 @@
  */
 int authority_use(SSL_CTX *, const struct tls_files *, struct errtext *);
 
+/* Return the trusted authorities.  They belong to the context. */
+const STACK_OF(X509) * authority_get_all(const SSL_CTX *);
+
+/*
+ * Return the error with which this context refuses a chain that contains the
+ * certificate although OpenSSL accepts it, or X509_V_OK.
+ */
+int authority_find_refusal(const SSL_CTX *, X509 *);
+
 /*
  * Return true if the lists of this context revoke the peer of an established
  * connection, which may have been verified with an older context.

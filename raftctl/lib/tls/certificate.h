@@ -8,8 +8,10 @@
 
 #include "raftctl/lib/tls/tls.h"
 
-/* Describe the certificate that this context sends to peers. */
-void certificate_about(SSL_CTX *, struct tls_about *);
+/* Return seconds since 1970, or 0 for an invalid time. */
+int64_t certificate_time(const ASN1_TIME *);
+/* Return the last common name, which is the most specific one, or NULL. */
+const ASN1_STRING *certificate_common_name(const X509_NAME *);
 /*
  * Copy a host without the parts that certificates lack: the final dot of an
  * absolute DNS name, and the zone of an IPv6 address.

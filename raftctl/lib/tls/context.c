@@ -12,6 +12,7 @@
 #include "raftctl/lib/tls/authority.h"
 #include "raftctl/lib/tls/certificate.h"
 #include "raftctl/lib/tls/internal.h"
+#include "raftctl/lib/tls/own_certificate.h"
 #include "raftctl/lib/tls/tls_module.h"
 
 #define CURVES_MAX 64
@@ -244,34 +245,6 @@ calls_new(const struct tls_files *f, struct tls **out, struct errtext *et)
 	return 0;
 }
 
-static int
-calls_renew(struct tls *t, const struct tls_files *f, struct errtext *et)
-{
-	SSL_CTX *ctx = NULL;
-	int r = context_new(f, &ctx, et);
-
-	if (r < 0)
-		return r;
-	(void)pthread_mutex_lock(&t->lock);
-	SSL_CTX_free(t->ctx); /* existing connections still have a reference */
-	t->ctx = ctx;
-	(void)pthread_mutex_unlock(&t->lock);
-	handshake_end_revoked(t);
-	return 0;
-}
-
-static void
-calls_about(const struct tls *t, struct tls_about *out)
-{
-	certificate_about(t->ctx, out);
-}
-
-static bool
-calls_is_for(const struct tls *t, const char *host, char names[TLS_NAMES_MAX])
-{
-	return certificate_is_for(t->ctx, host, names);
-}
-
 static void
 calls_free(struct tls *t)
 {
@@ -280,9 +253,48 @@ calls_free(struct tls *t)
 	free(t);
 }
 
-const struct tls_calls tls_calls_3 = {
+static void
+calls_replace(struct tls *t, struct tls *new)
+{
+	SSL_CTX *old;
+
+	(void)pthread_mutex_lock(&t->lock);
+	old = t->ctx; /* existing connections still have a reference */
+	t->ctx = new->ctx;
+	(void)pthread_mutex_unlock(&t->lock);
+	new->ctx = old;
+	calls_free(new);
+	handshake_end_revoked(t);
+}
+
+static int
+calls_renew(struct tls *t, const struct tls_files *f, struct errtext *et)
+{
+	struct tls *new = NULL;
+	int r = calls_new(f, &new, et);
+
+	if (new != NULL)
+		calls_replace(t, new);
+	return r;
+}
+
+static void
+calls_about(
+    const struct tls *t, bool connects, int64_t now_s, struct tls_about *out)
+{
+	own_certificate_about(t->ctx, connects, now_s, out);
+}
+
+static bool
+calls_is_for(const struct tls *t, const char *host, char names[TLS_NAMES_MAX])
+{
+	return certificate_is_for(t->ctx, host, names);
+}
+
+const struct tls_calls tls_calls_4 = {
     .new = calls_new,
     .renew = calls_renew,
+    .replace = calls_replace,
     .free = calls_free,
     .about = calls_about,
     .is_for = calls_is_for,

@@ -298,19 +298,21 @@ handshake_continue(struct tls_conn *c)
 
 /*
  * Get the common name of a certificate.  Return the name's length, or -1 if the
- * name is missing or too long.  A long name is refused because OpenSSL would
- * truncate it, and the result could be the name of another client.
+ * name is missing or too long.  A truncated name could be that of another
+ * client.
  */
 static int
 common_name(const X509 *cert, char text[TLS_NAME_MAX])
 {
-	X509_NAME *subject = X509_get_subject_name(cert);
+	const ASN1_STRING *name =
+	    certificate_common_name(X509_get_subject_name(cert));
+	const int len = name != NULL ? ASN1_STRING_length(name) : -1;
 
-	if (X509_NAME_get_text_by_NID(subject, NID_commonName, NULL, 0) >=
-	    TLS_NAME_MAX)
+	if (len < 0 || len >= TLS_NAME_MAX)
 		return -1;
-	return X509_NAME_get_text_by_NID(
-	    subject, NID_commonName, text, TLS_NAME_MAX);
+	(void)snprintf(text, TLS_NAME_MAX, "%.*s", len,
+	    (const char *)ASN1_STRING_get0_data(name));
+	return len;
 }
 
 bool

@@ -40,6 +40,12 @@ tls_renew(struct tls *t, const struct tls_files *f, struct errtext *et)
 }
 
 void
+tls_replace(struct tls *t, struct tls *new)
+{
+	calls->replace(t, new);
+}
+
+void
 tls_free(struct tls *t)
 {
 	if (t != NULL)
@@ -47,9 +53,10 @@ tls_free(struct tls *t)
 }
 
 void
-tls_about(const struct tls *t, struct tls_about *out)
+tls_about(
+    const struct tls *t, bool connects, int64_t now_s, struct tls_about *out)
 {
-	calls->about(t, out);
+	calls->about(t, connects, now_s, out);
 }
 
 bool

@@ -43,6 +43,7 @@
 #define TLS_HANDSHAKE_S 5
 #define TLS_LINGER_S 2
 #define TLS_REASON_MAX 256
+#define TLS_DEFECT_MAX 80
 #define TLS_NAMES_MAX 100     /* size of a list of names and addresses */
 #define TLS_NAME_MAX 65	      /* includes the NUL */
 #define TLS_REFUSAL_MARK 0xc1 /* see tls_relay(); unused in MessagePack */
@@ -78,6 +79,8 @@ int tls_new(const struct tls_files *, struct tls **, struct errtext *);
  * contents.
  */
 int tls_renew(struct tls *, const struct tls_files *, struct errtext *);
+/* Do the same with the contents of an unused struct tls, and free that. */
+void tls_replace(struct tls *, struct tls *new);
 /*
  * Give the relays a second to finish, and free everything.  Call this after the
  * last tls_close(), and before freeing the loop that tls_start() has used.  Do
@@ -85,15 +88,38 @@ int tls_renew(struct tls *, const struct tls_files *, struct errtext *);
  */
 void tls_free(struct tls *);
 
-/*
- * Our own certificate.  The times are the validity period of the whole chain,
- * in seconds since 1970.
- */
-struct tls_about {
+/* The validity of certificates, in seconds since 1970. */
+struct tls_period {
 	int64_t from, until;
+	/* when a quarter of the lifetime is left, but at most 14 days */
+	int64_t renew;
+	bool ends_with_authority; /* `until` is the expiry of a CA */
+};
+
+/* Shorten a period to the time in which the other one is valid, too. */
+static inline void
+tls_period_limit(struct tls_period *p, struct tls_period other)
+{
+	const int64_t from = p->from > other.from ? p->from : other.from;
+
+	if (other.until < p->until)
+		*p = other;
+	p->from = from;
+}
+
+/* Our own certificate, as a peer with our authorities sees it. */
+struct tls_about {
+	/* of the verified chain; if is_foreign, up to the first issuer */
+	struct tls_period period;
+	struct tls_period trust; /* of our authority that expires last */
+	/* why peers refuse it, apart from dates and names; or "" */
+	char defect[TLS_DEFECT_MAX];
+	bool is_revoked; /* this is the defect */
 	bool is_foreign; /* not signed by any of our authorities */
 };
-void tls_about(const struct tls *, struct tls_about *);
+/* Verify it for accepting connections, and if `connects` for making them. */
+void tls_about(
+    const struct tls *, bool connects, int64_t now_s, struct tls_about *);
 /*
  * Return true if our own certificate is valid for this host name or IP address.
  * List the names and addresses of the certificate in `names`.

@@ -8,13 +8,15 @@
 #include "raftctl/lib/tls/tls.h"
 
 /* Change this name with the struct, because an old raftd may still run. */
-#define TLS_CALLS "tls_calls_3"
+#define TLS_CALLS "tls_calls_4"
 
 struct tls_calls {
 	int (*new)(const struct tls_files *, struct tls **, struct errtext *);
 	int (*renew)(struct tls *, const struct tls_files *, struct errtext *);
+	void (*replace)(struct tls *, struct tls *);
 	void (*free)(struct tls *);
-	void (*about)(const struct tls *, struct tls_about *);
+	void (*about)(const struct tls *, bool connects, int64_t now_s,
+	    struct tls_about *);
 	bool (*is_for)(
 	    const struct tls *, const char *host, char names[TLS_NAMES_MAX]);
 	struct tls_conn *(*conn_new)(
@@ -33,6 +35,6 @@ struct tls_calls {
 	unsigned (*relays)(const struct tls *);
 };
 
-extern const struct tls_calls tls_calls_3;
+extern const struct tls_calls tls_calls_4;
 
 #endif

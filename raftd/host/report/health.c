@@ -22,7 +22,6 @@
  */
 #define DISK_LOW_PERCENT 5
 #define DISK_OK_PERCENT 6
-#define CERTIFICATE_WARNING_MS (UINT64_C(24) * 3600 * 1000 * WIRE_CERT_DAYS)
 
 void
 host_check_space(struct host *h, uint64_t free_bytes, uint64_t disk_bytes)
@@ -114,32 +113,67 @@ is_behind(const struct host *h, const struct raft_status *st)
 	       h->snap->receive.active || replica_lacks_old_records(h);
 }
 
-/* Clients use no TLS on a Unix socket. */
-static bool
-has_tcp_clients(const struct host_options *o)
+bool
+health_has_peers(const struct host *h)
 {
-	for (unsigned i = 0; i < o->client_count; i++)
-		if (o->client[i][0] != '/' &&
-		    strncmp(o->client[i], "unix:", 5) != 0)
-			return true;
-	return o->gateway[0] != '\0' || o->kafka[0] != '\0';
+	return group_config(h)->config.count != 1;
 }
 
-/* `end_ms` is 0 without a certificate.  An unused one causes only a warning. */
+const char *
+health_find_flaw(const struct host *h, const struct host_certificate *c)
+{
+#define FLAW(text)                                          \
+	(c == &h->report.certificates.peer                  \
+		? "the certificate for other servers " text \
+		: "the certificate for clients " text)
+	if (c->end_ms == 0)
+		return NULL;
+	if (c->end_ms <= h->now.wall_ms)
+		return c->ends_with_ca ? FLAW("has expired with its CA")
+				       : FLAW("has expired");
+	if (c->start_ms > h->now.wall_ms)
+		return FLAW("is not valid yet: check the clock of the server");
+	return c->defect[0] != '\0' ? c->defect : NULL;
+#undef FLAW
+}
+
+bool
+health_is_renewal_due(const struct host *h, const struct host_certificate *c)
+{
+	return c->end_ms != 0 && c->renew_ms <= h->now.wall_ms;
+}
+
+/* An unused certificate causes only a warning. */
 static void
 check_certificate(const struct host *h, struct host_health *out,
-    uint64_t end_ms, bool is_used, const char *problem)
+    const struct host_certificate *c, bool is_used)
 {
-	if (end_ms == 0 || end_ms >= h->now.wall_ms + CERTIFICATE_WARNING_MS)
-		return;
-	if (end_ms > h->now.wall_ms)
+	const char *flaw = health_find_flaw(h, c);
+
+	if (flaw != NULL && is_used)
+		add_problem(out, HEALTH_OWN, true, flaw);
+	else if (flaw != NULL)
+		out->certificate_warning = flaw;
+	else if (health_is_renewal_due(h, c))
 		out->certificate_warning =
-		    "a certificate of the server expires within two weeks: "
-		    "renew it, and reload the server";
-	else if (is_used)
-		add_problem(out, HEALTH_OWN, true, problem);
-	else
-		out->certificate_warning = problem;
+		    c->ends_with_ca
+			? "a certificate of the server expires soon with its "
+			  "CA: renew the CA, and reload the server"
+			: "a certificate of the server expires soon: renew it, "
+			  "and reload the server";
+}
+
+static void
+check_certificates(const struct host *h, struct host_health *out)
+{
+	const struct host_certificates *c = &h->report.certificates;
+
+	check_certificate(h, out, &c->client, c->has_clients);
+	check_certificate(h, out, &c->peer, health_has_peers(h));
+	/* A liveness probe ignores this kind.  Its restart would do harm. */
+	add_problem(out, HEALTH_CLUSTER, c->has_refused_files,
+	    "the server has refused its new certificates, but a restart would "
+	    "use them: see 'reload.failed' in its log");
 }
 
 /*
@@ -247,12 +281,7 @@ host_health(const struct host *h, struct host_health *out)
 	    replica_describe_damage(h));
 	add_problem(out, HEALTH_CLUSTER, data_loss_is_quarantined(h),
 	    "the server started with an empty or an old data directory");
-	check_certificate(h, out, h->report.certificates.client_ms,
-	    has_tcp_clients(&h->opt),
-	    "the certificate for clients has expired");
-	check_certificate(h, out, h->report.certificates.peer_ms,
-	    group_config(h)->config.count != 1,
-	    "the certificate for other servers has expired");
+	check_certificates(h, out);
 	check_tables(h, out);
 }
 

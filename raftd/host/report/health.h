@@ -11,7 +11,7 @@
 #include "raftd/host/host.h"
 #include "raftd/host/report/table_report.h"
 
-#define HEALTH_PROBLEMS_MAX (12 + FIXED_TABLES_MAX)
+#define HEALTH_PROBLEMS_MAX (13 + FIXED_TABLES_MAX)
 
 /* The kinds of problems, as bits.  A probe can ask to ignore some of them. */
 enum health_kind {
@@ -39,6 +39,14 @@ struct host_health {
 	char table_text[FIXED_TABLES_MAX][TABLE_TEXT_MAX];
 };
 void host_health(const struct host *, struct host_health *);
+
+/* Return false if the server is the only member, and needs no links. */
+bool health_has_peers(const struct host *);
+/* Return why one of the host's two certificates is refused now, or NULL. */
+const char *health_find_flaw(
+    const struct host *, const struct host_certificate *);
+bool health_is_renewal_due(
+    const struct host *, const struct host_certificate *);
 
 struct host_store {
 	uint64_t bytes;

@@ -337,17 +337,27 @@ put_erasure(const struct host *h, struct mp_buf *b)
 }
 
 static void
+put_certificate_times(struct mp_buf *b, const char *name, const char *help,
+    uint64_t client_ms, uint64_t peer_ms)
+{
+	metric_begin(b, name, "gauge", help);
+	if (client_ms != 0)
+		metric_u64(b, name, "for=\"clients\"", client_ms / 1000);
+	if (peer_ms != 0)
+		metric_u64(b, name, "for=\"peers\"", peer_ms / 1000);
+}
+
+static void
 put_certificates(const struct host *h, struct mp_buf *b)
 {
-	static const char name[] = "raftd_certificate_end_seconds";
 	const struct host_certificates *c = &h->report.certificates;
 
-	metric_begin(b, name, "gauge",
-	    "Expiry time of the server's certificate, in seconds since 1970.");
-	if (c->client_ms != 0)
-		metric_u64(b, name, "for=\"clients\"", c->client_ms / 1000);
-	if (c->peer_ms != 0)
-		metric_u64(b, name, "for=\"peers\"", c->peer_ms / 1000);
+	put_certificate_times(b, "raftd_certificate_end_seconds",
+	    "Expiry time of the server's certificate, in seconds since 1970.",
+	    c->client.end_ms, c->peer.end_ms);
+	put_certificate_times(b, "raftd_certificate_renew_seconds",
+	    "Time at which its renewal is due, in seconds since 1970.",
+	    c->client.renew_ms, c->peer.renew_ms);
 }
 
 static void

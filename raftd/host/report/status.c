@@ -330,6 +330,31 @@ put_days_left(
 		mp_put_i64(b, left / MS_PER_DAY - (left < 0));
 }
 
+/* Append what must be renewed: "certificate", "CA" or nil. */
+static void
+put_due(const struct host *h, struct mp_buf *b, const char *key,
+    const struct host_certificate *c)
+{
+	if (health_is_renewal_due(h, c))
+		mp_put_kv_str(b, key, c->ends_with_ca ? "CA" : "certificate");
+	else
+		mp_put_kv_nil(b, key);
+}
+
+static void
+put_certificates(const struct host *h, struct mp_buf *b)
+{
+	const struct host_certificates *c = &h->report.certificates;
+
+	put_days_left(h, b, "client_cert_days", c->client.end_ms);
+	put_days_left(h, b, "peer_cert_days", c->peer.end_ms);
+	put_due(h, b, "client_cert_due", &c->client);
+	put_due(h, b, "peer_cert_due", &c->peer);
+	mp_put_kv_bool(b, "peer_cert_invalid",
+	    health_has_peers(h) && health_find_flaw(h, &c->peer) != NULL);
+	mp_put_kv_bool(b, "tls_files_refused", c->has_refused_files);
+}
+
 /* Append the records about the other servers, as `raftwal stat` prints them. */
 static void
 put_peers(const struct host *h, struct mp_buf *b)
@@ -361,7 +386,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 66 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
+	mp_put_map(b, 70 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
@@ -429,9 +454,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	put_problems(h, b);
 	put_alarms(h, b);
 	put_strings(b, "restart_for", h->report.restart_for);
-	put_days_left(
-	    h, b, "client_cert_days", h->report.certificates.client_ms);
-	put_days_left(h, b, "peer_cert_days", h->report.certificates.peer_ms);
+	put_certificates(h, b);
 	mp_put_str(b, "slow_links");
 	probes_put_slow(h, b);
 	mp_put_kv_str(b, "verdict", judge_verdict_name(h));

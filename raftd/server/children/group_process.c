@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "raftd/server/conf/certificates.h"
 #include "raftd/server/os/fdpass.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/storage/archive_claim.h"
@@ -348,6 +349,7 @@ group_process_begin(struct group_process *w, struct conf *c)
 	if (w->name[0] == '\0' && note_read(c->dir, &note))
 		memcpy(w->name, note.name, sizeof(w->name));
 	log_group_set(w->name[0] != '\0' ? w->name : NULL, w->group);
+	w->has_tcp_clients = certificate_has_clients(c);
 	clear_server_settings(c);
 	c->host.streams = s->record.streams;
 	memcpy(c->peer, s->address, sizeof(c->peer));

@@ -25,6 +25,7 @@ struct group_process {
 	uint32_t group;
 	struct group_setup setup;	  /* FDPASS_LEVEL updates its level */
 	char name[REGISTRY_NAME_MAX + 1]; /* "": unknown */
+	bool has_tcp_clients;		  /* the server has any */
 	char client[CONF_CLIENTS_MAX][HOST_ADDR_MAX];
 	unsigned client_count;
 	uint64_t born, former_rev;  /* from the file REGISTRY_NOTE */

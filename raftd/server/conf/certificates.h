@@ -1,9 +1,13 @@
 /*
- * certificates.h - check the server's own certificates, and log problems.
+ * certificates.h - judge the server's own certificates.
  *
- * A server starts even if its certificate has expired, because the server can
- * still serve clients on Unix sockets.  The certificate can be renewed without
- * a restart.
+ * A server starts with any certificate that it can read, because it can still
+ * serve clients on Unix sockets.  The certificate can be renewed without a
+ * restart.
+ *
+ * Some flaws are certain: every peer refuses an expired certificate.  Others
+ * are not, because a peer can trust other CAs, or use another address.  Such a
+ * doubt counts only at a reload, if the previous certificate did not raise it.
  */
 #ifndef RAFTD_SERVER_CONF_CERTIFICATES_H
 #define RAFTD_SERVER_CONF_CERTIFICATES_H
@@ -12,30 +16,47 @@
 #include <stdint.h>
 
 #include "raftctl/lib/tls/tls.h"
+#include "raftd/server/conf/conf.h"
 
 /*
  * Purpose of a certificate: connections with clients, or with other servers.
  * For client connections, the two sides can have certificates from different
- * CAs.  For connections between servers, the same CA must sign all
- * certificates.
+ * CAs.
  */
 enum certificate_for { CERTIFICATE_CLIENTS, CERTIFICATE_PEERS };
 
-#define CERTIFICATE_TEXT_MAX 80
+#define CERTIFICATE_TEXT_MAX 128
 #define CERTIFICATE_CHECK_MS (24 * 3600 * 1000) /* between repeated warnings */
 
+struct certificate_verdict {
+	struct host_certificate facts; /* for the status */
+	/* what is wrong with the certificate, or else when it expires */
+	char text[CERTIFICATE_TEXT_MAX];
+	bool is_unusable; /* it has a certain flaw */
+	bool is_revoked;
+	bool is_foreign; /* a peer certificate that none of our CAs signed */
+	bool needs_warning;
+};
+
+void certificate_judge(const struct conf *, const struct tls *,
+    enum certificate_for, struct certificate_verdict *);
+/* Return false if only Unix sockets serve clients.  They use no TLS. */
+bool certificate_has_clients(const struct conf *);
+
 /*
- * Describe in `text` when the certificate expires, or what is wrong with it.
- * Return true if there is a problem, or if the certificate expires in less than
- * WIRE_CERT_DAYS days.
+ * Log a warning if one is due, and return the facts for the status.  They are
+ * zero if `tls` is NULL.
  */
-bool certificate_describe(
-    const struct tls *, enum certificate_for, char text[CERTIFICATE_TEXT_MAX]);
+struct host_certificate certificate_check(
+    const struct conf *, const struct tls *, enum certificate_for);
+
 /*
- * Log a warning if certificate_describe() returns true.  Return the time when
- * the certificate expires, in ms since 1970, or 0 without TLS.
+ * Return -EINVAL with a reason if peers would probably accept the old
+ * certificate, but refuse the new one.  Otherwise return 0.  `address` is the
+ * one at which they reach this server, or NULL.
  */
-uint64_t certificate_check(
-    const struct tls *, enum certificate_for, const char *file);
+int certificate_check_renewal(const struct conf *, enum certificate_for,
+    const struct tls *old, const struct tls *new, const char *address,
+    struct errtext *);
 
 #endif

@@ -61,20 +61,22 @@ conf_check_name_user(struct errtext *et)
 	    "; raftd runs as the user %s: let this user read the file", name);
 }
 
-/* Print how long a certificate is valid.  Return its context, or NULL. */
-static struct tls *
-print_certificate(
-    const struct tls_files *files, enum certificate_for whom, FILE *to)
+/*
+ * Print how long a certificate is valid, or its flaw.  Return false if it is
+ * unusable.  Set *tls to its context, or to NULL.
+ */
+static bool
+print_certificate(const struct conf *c, const struct tls_files *files,
+    enum certificate_for whom, struct tls **tls, FILE *to)
 {
-	struct tls *tls = NULL;
-	struct errtext et;
-	char text[CERTIFICATE_TEXT_MAX];
+	struct certificate_verdict v;
 
-	if (files->authority == NULL || tls_new(files, &tls, &et) < 0)
-		return NULL;
-	certificate_describe(tls, whom, text);
-	(void)fprintf(to, "%s: %s\n", files->certificate, text);
-	return tls;
+	*tls = NULL;
+	if (files->authority == NULL || tls_new(files, tls, NULL) < 0)
+		return true;
+	certificate_judge(c, *tls, whom, &v);
+	(void)fprintf(to, "%s: %s\n", files->certificate, v.text);
+	return !v.is_unusable;
 }
 
 static void
@@ -91,16 +93,22 @@ print_access_warnings(const char *path, FILE *to)
 	access_free(a);
 }
 
-void
+bool
 conf_check_print(const struct conf *c, FILE *to)
 {
+	const bool has_peers = c->bootstrap_count > 1 || c->join_count > 0;
 	struct tls_files client, peer;
+	bool serves_clients, serves_peers;
 	struct tls *tls;
 
 	conf_tls(c, &client, &peer);
-	tls_free(print_certificate(&client, CERTIFICATE_CLIENTS, to));
-	tls = print_certificate(&peer, CERTIFICATE_PEERS, to);
+	serves_clients =
+	    print_certificate(c, &client, CERTIFICATE_CLIENTS, &tls, to);
+	tls_free(tls);
+	serves_peers = print_certificate(c, &peer, CERTIFICATE_PEERS, &tls, to);
 	setup_print_hints(c, tls, to);
 	tls_free(tls);
 	print_access_warnings(c->access, to);
+	return (serves_clients || !certificate_has_clients(c)) &&
+	       (serves_peers || !has_peers);
 }

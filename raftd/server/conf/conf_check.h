@@ -27,8 +27,9 @@ int conf_check_switch_user(const char *file, struct errtext *);
 void conf_check_name_user(struct errtext *);
 /*
  * Print how long each certificate is valid, and the warnings of setup_hints.h
- * and about access rules.  Ignore unreadable files.
+ * and about access rules.  Ignore unreadable files.  Return false if the server
+ * needs a certificate that is certainly refused.
  */
-void conf_check_print(const struct conf *, FILE *);
+bool conf_check_print(const struct conf *, FILE *);
 
 #endif

@@ -19,8 +19,8 @@
 #include "raftd/server/conf/dependent_limits.h"
 #include "raftd/server/conf/parse_values.h"
 
-int
-conf_check_tls_files(const struct tls_files *files, struct errtext *et)
+static int
+check_tls_files(const struct tls_files *files, struct errtext *et)
 {
 	struct tls *tls = NULL;
 	int ret = files->authority != NULL ? tls_new(files, &tls, et) : 0;
@@ -36,8 +36,8 @@ check_all_tls_files(const struct conf *c, struct errtext *et)
 	int ret;
 
 	conf_tls(c, &client, &peer);
-	ret = conf_check_tls_files(&client, et);
-	return ret == 0 ? conf_check_tls_files(&peer, et) : ret;
+	ret = check_tls_files(&client, et);
+	return ret == 0 ? check_tls_files(&peer, et) : ret;
 }
 
 static int
@@ -118,6 +118,8 @@ int
 conf_load(struct conf *c, int argc, char **argv)
 {
 	struct errtext et = {""};
+	bool is_usable;
+	int status;
 
 	conf_init(c);
 	if (conf_parse_options(c, argc, argv, &et) < 0) {
@@ -140,8 +142,9 @@ conf_load(struct conf *c, int argc, char **argv)
 	}
 	if (!c->check)
 		return -1;
-	conf_check_print(c, stderr);
-	return c->print ? print_settings(c) : EXIT_OK;
+	is_usable = conf_check_print(c, stderr);
+	status = c->print ? print_settings(c) : EXIT_OK;
+	return is_usable ? status : EXIT_CONFIG;
 }
 
 static bool

@@ -21,7 +21,5 @@ int conf_load(struct conf *, int argc, char **argv);
  */
 int conf_reload(struct conf *, int argc, char **argv, char *restart_for,
     size_t size, struct errtext *);
-/* Check the TLS files, if any are set.  Return 0 or -errno. */
-int conf_check_tls_files(const struct tls_files *, struct errtext *);
 
 #endif

@@ -274,7 +274,10 @@ find_own_problems(struct problems *t, const struct mp_map *status)
 {
 	static const char *const keys[] = {
 	    "client_cert_days", "peer_cert_days"};
+	static const char *const due_keys[] = {
+	    "client_cert_due", "peer_cert_due"};
 	struct mp_map fsync;
+	struct mp_span due;
 	double x;
 
 	list_texts(t, status, "problems");
@@ -287,12 +290,13 @@ find_own_problems(struct problems *t, const struct mp_map *status)
 	}
 	for (int i = 0; i < 2; i++)
 		if (get_real(status, keys[i], &x) && x >= 0 &&
-		    x < WIRE_CERT_DAYS) {
+		    mp_get_bytes(status, due_keys[i], &due, SIZE_MAX) == 0) {
 			begin_problem(t);
 			mp_put_fmt(&t->list,
 			    "the certificate of this server for %s expires in "
-			    "%.0f days",
-			    i == 0 ? "clients" : "other servers", x);
+			    "%.0f days%s",
+			    i == 0 ? "clients" : "other servers", x,
+			    mp_span_eq(due, "CA") ? " with its CA" : "");
 			mp_put_fmt(&t->advice,
 			    " Renew the certificate for %s, and send SIGHUP to "
 			    "raftd.",

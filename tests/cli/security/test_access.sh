@@ -22,6 +22,7 @@ long=$(printf %064d 0)
 		certificate ca $name IP:127.0.0.1
 	done
 	titled ca somebody /O=raftkit
+	titled ca member /DC=org/CN=web/CN=deploy
 	titled ca longer "/CN=${long}y"
 } 2>openssl.log || cat openssl.log
 cat >access <<END
@@ -56,6 +57,9 @@ as() { # CERTIFICATE COMMAND...
 nobody() { # COMMAND...
 	setpriv --reuid 65534 --clear-groups "$@"
 }
+
+ok "the last common name is the client's name" as member raftctl put site/m v
+raftctl del site/m
 
 # ---- topics and reader positions --------------------------------------------
 

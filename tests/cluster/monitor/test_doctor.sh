@@ -107,7 +107,7 @@ like "the error message of add names the missing address in --join" \
 	authority ours
 	authority theirs
 	certificate ours good IP:127.0.0.1
-	certificate ours short IP:127.0.0.1 5
+	between ours short -85days 5days subjectAltName=IP:127.0.0.1
 	certificate ours revoked IP:127.0.0.1
 	certificate theirs foreign IP:127.0.0.1
 } 2>openssl.log || show openssl.log

@@ -27,7 +27,9 @@ tests:
   - series: raftd_store_max_bytes{instance="a"}
     values: 0x60
   - series: raftd_certificate_end_seconds{instance="a",for="peers"}
-    values: 5000000x60
+    values: 518400x60
+  - series: raftd_certificate_renew_seconds{instance="a",for="peers"}
+    values: 388800x60
   alert_rule_test:
   - alertname: RaftNoLeader
     eval_time: 9m
@@ -88,8 +90,8 @@ tests:
     values: 0.8x60
   - series: raftd_requests_total{instance="a",kind="write",outcome="UNKNOWN"}
     values: 0+1x60
-  - series: raftd_certificate_end_seconds{instance="a",for="peers"}
-    values: 86400x60
+  - series: raftd_certificate_renew_seconds{instance="a",for="peers"}
+    values: 60x60
   alert_rule_test:
   - alertname: RaftNoLeader
     eval_time: 9m

@@ -53,7 +53,7 @@ module_load(const char *file, const char *name, struct errtext *et)
 	(void)file;
 	(void)name;
 	(void)et;
-	return &tls_calls_3;
+	return &tls_calls_4;
 }
 
 static char *
