@@ -24,7 +24,8 @@ for name, default, text in (
     parser.add_argument("--" + name, type=int, default=default, help=text)
 for name, text in (("prev", "ask for the previous values"),
                    ("past", "start the watches after the deletion"),
-                   ("disjoint", "the ranges do not overlap")):
+                   ("disjoint", "the ranges do not overlap"),
+                   ("passive", "print 'ready', and write nothing")):
     parser.add_argument("--" + name, action="store_true", help=text)
 args = parser.parse_args()
 HOST, PORT = args.address.rsplit(":", 1)
@@ -163,7 +164,7 @@ def start_watches(revision):
 selector = selectors.DefaultSelector()
 outcomes, expected, starting = collections.Counter(), {}, set()
 step = max(1, min(128, 700000 // (args.value + 100)))
-for first in range(0, args.keys, step):
+for first in range(0, 0 if args.passive else args.keys, step):
     call("txn", success=[
         {"request_put": {"key": key(n), "value": bytes(args.value)}}
         for n in range(first, min(first + step, args.keys))])
@@ -172,9 +173,12 @@ stalled = connections[0].open(False)
 streams = [connections[n % args.users].open(True) for n in range(args.streams)]
 if not args.past:
     start_watches(0)
-reply = call("deleterange", key=b"large/", range_end=b"large0")
-if args.past:
-    start_watches(int(reply["header"]["revision"]))
-call("put", key=b"later")  # lets the server trim its history
+if args.passive:
+    print("ready", flush=True)
+else:
+    reply = call("deleterange", key=b"large/", range_end=b"large0")
+    if args.past:
+        start_watches(int(reply["header"]["revision"]))
+    call("put", key=b"later")  # lets the server trim its history
 serve(lambda: outcomes.total() >= args.watches)
 print(*("%d %s" % (n, name) for name, n in sorted(outcomes.items())))
