@@ -213,8 +213,9 @@ begin_trace(struct host *h, struct request *r, struct frame f,
 
 /* Accept a request that a peer has forwarded. */
 static int
-handle_forward(struct host *h, uint64_t peer, const struct frame *f)
+handle_forward(struct host *h, struct peer *p, const struct frame *f)
 {
+	const uint64_t peer = p->id;
 	struct frame call = {0};
 	struct forward fw;
 	struct request *r;
@@ -259,70 +260,54 @@ handle_forward(struct host *h, uint64_t peer, const struct frame *f)
 	return 0;
 }
 
-int
-host_peer_message(struct host *h, uint64_t peer, const struct frame *f)
+static int
+handle_answer(struct host *h, struct peer *p, const struct frame *f)
 {
-	struct peer *p = host_peer(h, peer);
-	struct peer_event *in;
 	struct answer a;
-	struct blob *b;
-	size_t offset, len;
+
+	if (answer_read(f, &a) < 0)
+		return -EPROTO;
+	dispatch_handle_answer(h, &a, p->id);
+	return 0;
+}
+
+static int
+handle_removed(struct host *h, struct peer *p, const struct frame *f)
+{
+	uint32_t group;
+
+	if (removed_read(f, &group) < 0)
+		return -EPROTO;
+	if (group == h->group_id)
+		members_set_removed(h, p->id);
+	return 0;
+}
+
+static int
+handle_space(struct host *h, struct peer *p, const struct frame *f)
+{
 	uint32_t group;
 	bool full;
 
-	if (p == NULL || f->type != FRAME_NOTIFY)
+	if (space_read(f, &group, &full) < 0)
 		return -EPROTO;
-	p->heard_ns = h->now.mono_ns;
-	if (mp_span_eq(f->method, "forward"))
-		return handle_forward(h, peer, f);
-	if (mp_span_eq(f->method, "answer")) {
-		if (answer_read(f, &a) < 0)
-			return -EPROTO;
-		dispatch_handle_answer(h, &a, peer);
-		return 0;
+	if (group == h->group_id) {
+		pressure_set_peer(h, p->id, full);
+		room_handle_report(h, p, f);
 	}
-	if (mp_span_eq(f->method, "removed")) {
-		if (removed_read(f, &group) < 0)
-			return -EPROTO;
-		if (group == h->group_id)
-			members_set_removed(h, peer);
-		return 0;
-	}
-	if (mp_span_eq(f->method, "life"))
-		return data_loss_handle_life(h, p, f);
-	if (mp_span_eq(f->method, "vouch"))
-		return data_loss_handle_vouch(h, p, f);
-	if (mp_span_eq(f->method, "probe"))
-		return probes_handle_probe(h, p, f);
-	if (mp_span_eq(f->method, "echo"))
-		return probes_handle_echo(h, p, f);
-	if (mp_span_eq(f->method, "links"))
-		return links_handle_report(h, p, f);
-	if (mp_span_eq(f->method, "store"))
-		return store_limit_handle_report(h, p, f);
-	if (mp_span_eq(f->method, "lack"))
-		return replica_handle_report(h, p, f);
-	if (mp_span_eq(f->method, "erase"))
-		return replica_handle_erase(h, p, f);
-	if (mp_span_eq(f->method, "space")) {
-		if (space_read(f, &group, &full) < 0)
-			return -EPROTO;
-		if (group == h->group_id) {
-			pressure_set_peer(h, peer, full);
-			room_handle_report(h, p, f);
-		}
-		return 0;
-	}
-	/*
-	 * Copy the message into a blob.  The log, the cache and the state
-	 * machine use the entries of an APPEND message directly from this blob.
-	 * Other kinds of messages use a separate blob, because the entries keep
-	 * their whole blob in memory.
-	 */
-	len = f->call.len;
-	b = arena_reserve(
-	    mp_span_eq(f->method, "append") ? &h->log.arena : &h->log.scratch,
-	    len, &offset);
+	return 0;
+}
+
+/* Copy a message into a blob of this arena, and keep it for the next turn. */
+static int
+queue_message(
+    struct host *h, struct blob **arena, uint64_t peer, const struct frame *f)
+{
+	const size_t len = f->call.len;
+	struct peer_event *in;
+	size_t offset;
+	struct blob *b = arena_reserve(arena, len, &offset);
+
 	if (b == NULL)
 		return -EPROTO;
 	memcpy(b->data + offset, f->call.p, len);
@@ -335,6 +320,60 @@ host_peer_message(struct host *h, uint64_t peer, const struct frame *f)
 	    .offset = (uint32_t)offset,
 	    .len = (uint32_t)len};
 	return 0;
+}
+
+/*
+ * The log, the cache and the state machine use the entries directly from their
+ * blob, and keep all of it in memory.  So other messages use another arena.
+ */
+static int
+queue_append(struct host *h, struct peer *p, const struct frame *f)
+{
+	return queue_message(h, &h->log.arena, p->id, f);
+}
+
+static int
+queue_other(struct host *h, struct peer *p, const struct frame *f)
+{
+	return queue_message(h, &h->log.scratch, p->id, f);
+}
+
+/* The messages of peers, the most frequent ones first. */
+static const struct peer_method {
+	const char *name;
+	int (*handle)(struct host *, struct peer *, const struct frame *);
+} peer_methods[] = {
+    {"append", queue_append},
+    {"raft", queue_other},
+    {"forward", handle_forward},
+    {"answer", handle_answer},
+    {"removed", handle_removed},
+    {"life", data_loss_handle_life},
+    {"vouch", data_loss_handle_vouch},
+    {"probe", probes_handle_probe},
+    {"echo", probes_handle_echo},
+    {"links", links_handle_report},
+    {"store", store_limit_handle_report},
+    {"lack", replica_handle_report},
+    {"erase", replica_handle_erase},
+    {"space", handle_space},
+};
+
+int
+host_peer_message(struct host *h, uint64_t peer, const struct frame *f)
+{
+	const size_t count = sizeof(peer_methods) / sizeof(peer_methods[0]);
+	struct peer *p = host_peer(h, peer);
+
+	if (p == NULL || f->type != FRAME_NOTIFY)
+		return -EPROTO;
+	p->heard_ns = h->now.mono_ns;
+	/* Unrolled, each comparison is one with a constant. */
+#pragma GCC unroll 16
+	for (size_t i = 0; i < count; i++)
+		if (mp_span_eq(f->method, peer_methods[i].name))
+			return peer_methods[i].handle(h, p, f);
+	return queue_other(h, p, f);
 }
 
 static inline void

@@ -6,7 +6,8 @@
  * rpc.discover and the test that checks the manual pages all use this table.
  *
  * To add a method to the server, write a function for the method, and refer to
- * that function in a new table row in method.c.
+ * that function in a new table row in method.c.  The function for a method of
+ * the kind REQUEST_CONNECTION is in raftd/server/clients/handle_request.c.
  */
 #ifndef RAFTD_HOST_DISPATCH_METHOD_H
 #define RAFTD_HOST_DISPATCH_METHOD_H

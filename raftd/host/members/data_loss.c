@@ -580,8 +580,7 @@ vouch_for_joiners(struct host *h)
 }
 
 int
-data_loss_handle_vouch(
-    struct host *h, const struct peer *p, const struct frame *f)
+data_loss_handle_vouch(struct host *h, struct peer *p, const struct frame *f)
 {
 	struct identity id = h->identity;
 	uint32_t group;

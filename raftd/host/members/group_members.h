@@ -41,8 +41,7 @@ void data_loss_update_peer(
 /* Handle the message "life" of a peer.  Return 0 or -EPROTO. */
 int data_loss_handle_life(struct host *, struct peer *, const struct frame *);
 /* Handle the message "vouch" of a peer.  Return 0 or -EPROTO. */
-int data_loss_handle_vouch(
-    struct host *, const struct peer *, const struct frame *);
+int data_loss_handle_vouch(struct host *, struct peer *, const struct frame *);
 /*
  * Return true if the sender of a hello belongs to another restore of the same
  * backup.  The peer may be NULL.

@@ -132,16 +132,24 @@ blocked_pause(struct conn *c)
 
 /* ---- methods ------------------------------------------------------------- */
 
-static void
-answer_list(struct conn *c, uint64_t msgid)
+#define OTHER_GROUP "blocks apply to all groups, and group 1 stores them"
+
+void
+blocked_list(struct conn *c, const struct frame *f)
 {
 	const struct service *s = c->service;
 	const uint64_t now_ms = host_replicated_now(s->host);
 	const struct block *row;
 	struct mp_buf b;
 
+	if (f->type != FRAME_REQUEST)
+		return;
+	if (s->opt.group != HOST_GROUP_DEFAULT) {
+		conn_send_error(c, f->msgid, WIRE_USAGE, OTHER_GROUP);
+		return;
+	}
 	mp_buf_init(&b);
-	frame_put_ok(&b, msgid);
+	frame_put_ok(&b, f->msgid);
 	mp_put_map(&b, 3);
 	mp_put_kv_u64(&b, "id", host_identity(s->host)->id);
 	mp_put_kv_u64(&b, "rev", s->blocks_rev);
@@ -157,13 +165,23 @@ answer_list(struct conn *c, uint64_t msgid)
 	conn_send_answer(c, &b);
 }
 
-/* Return why the sender may not block this client, or NULL if it may. */
+/* Return why the sender may not make this clients.block, or NULL if it may. */
 static const char *
-find_objection(const struct conn *c, struct mp_span client)
+find_objection(const struct conn *c, const struct frame *f)
 {
+	struct mp_cur cur = mp_cur_span(f->params);
 	struct blocks one = {.count = 1};
 	char *spelled = one.row[0].client;
+	struct mp_span client;
+	uint32_t count;
+	uint64_t ms;
 
+	if (c->service->opt.group != HOST_GROUP_DEFAULT)
+		return OTHER_GROUP;
+	if (mp_read_array(&cur, &count) < 0 ||
+	    mp_read_bytes(&cur, &client) < 0 || mp_read_u64(&cur, &ms) < 0 ||
+	    ms == 0)
+		return NULL;
 	if (!block_spell_client(client, spelled) ||
 	    !mp_span_eq(client, spelled))
 		return "the client must be " BLOCK_CLIENT_FORMS
@@ -182,26 +200,15 @@ find_objection(const struct conn *c, struct mp_span client)
 }
 
 bool
-blocked_handle_method(struct conn *c, const struct frame *f)
+blocked_has_objection(struct conn *c, const struct frame *f)
 {
-	const bool lists = mp_span_eq(f->method, "clients.blocks");
-	struct mp_cur cur = mp_cur_span(f->params);
-	const char *why = NULL;
-	struct mp_span client;
-	uint32_t count;
-	uint64_t ms;
+	return find_objection(c, f) != NULL;
+}
 
-	if (!lists && !mp_span_eq(f->method, "clients.block"))
-		return false;
-	if (c->service->opt.group != HOST_GROUP_DEFAULT)
-		why = "blocks apply to all groups, and group 1 stores them";
-	else if (!lists && mp_read_array(&cur, &count) == 0 &&
-		 mp_read_bytes(&cur, &client) == 0 &&
-		 mp_read_u64(&cur, &ms) == 0 && ms > 0)
-		why = find_objection(c, client);
-	if (f->type == FRAME_REQUEST && why != NULL)
-		conn_send_error(c, f->msgid, WIRE_USAGE, "%s", why);
-	else if (f->type == FRAME_REQUEST && lists)
-		answer_list(c, f->msgid);
-	return lists || why != NULL;
+void
+blocked_send_objection(struct conn *c, const struct frame *f)
+{
+	if (f->type == FRAME_REQUEST)
+		conn_send_error(
+		    c, f->msgid, WIRE_USAGE, "%s", find_objection(c, f));
 }

@@ -24,10 +24,11 @@ uint64_t blocked_tick(struct service *);
 bool blocked_refuse(struct conn *, const struct frame *);
 /* Wait for the next step if the last read has led to a refusal. */
 void blocked_pause(struct conn *);
-/*
- * Answer clients.blocks, and refuse a clients.block that would be without
- * effect or shut out its sender.  Return false for all other requests.
- */
-bool blocked_handle_method(struct conn *, const struct frame *);
+/* Answer clients.blocks. */
+void blocked_list(struct conn *, const struct frame *);
+/* Return true if a clients.block would be useless or shut out its sender. */
+bool blocked_has_objection(struct conn *, const struct frame *);
+/* Refuse such a clients.block. */
+void blocked_send_objection(struct conn *, const struct frame *);
 
 #endif

@@ -96,7 +96,7 @@ struct conn {
 	bool is_named;	     /* the handshake is over, and `who` is known */
 	bool has_refusal;    /* see blocked_pause() */
 	uint8_t block_steps; /* 0: not blocked, see blocked_clients.h */
-	bool has_logged_snapshot, has_logged_log; /* see continues_download() */
+	bool has_logged_snapshot, has_logged_log; /* see enum audit */
 	/* the client is a gateway that acts on behalf of `who` */
 	bool represents;
 	bool is_raftctl; /* its hello has named raftctl or its library */

@@ -76,29 +76,6 @@ find_sharer(struct conn *c)
 	c->sharer = users_add(c->service->sharers, name);
 }
 
-/*
- * Return true if the request reads another piece of a snapshot or of the log.
- * Only the first request of such a download is logged.
- */
-static bool
-continues_download(struct conn *c, const struct frame *f)
-{
-	const bool reads_snapshot = mp_span_eq(f->method, "snapshot.read");
-	const bool reads_log = mp_span_eq(f->method, "log.read") ||
-			       mp_span_eq(f->method, "backup.hold") ||
-			       mp_span_eq(f->method, "backup.index") ||
-			       mp_span_eq(f->method, "backup.read");
-
-	if ((reads_snapshot && c->has_logged_snapshot) ||
-	    (reads_log && c->has_logged_log))
-		return true;
-	if (reads_snapshot || mp_span_eq(f->method, "snapshot"))
-		c->has_logged_snapshot = true;
-	if (reads_log)
-		c->has_logged_log = true;
-	return false;
-}
-
 /* Quote a span for the log.  A long span is truncated. */
 static const char *
 quote_span(char *buf, size_t size, struct mp_span s, size_t len_max)
@@ -132,29 +109,61 @@ conn_log_denial(
 		    mp_span(why->message, strlen(why->message)));
 }
 
-/* Return true for the calls with which raftd-kafka compacts topics. */
-static bool
-is_upkeep(const struct conn *c, const struct frame *f)
+/* When the log names a request that requires the right `admin`. */
+enum audit {
+	AUDIT_ALWAYS,
+	AUDIT_RARELY,	/* `raftctl top` asks every second */
+	AUDIT_CLIENTS,	/* not when raftd-kafka compacts topics */
+	AUDIT_SNAPSHOT, /* always, and in place of the download that follows */
+	AUDIT_FIRST_PIECE,   /* of a snapshot */
+	AUDIT_FIRST_ENTRIES, /* of the log */
+};
+
+static enum audit
+find_audit(struct mp_span method)
 {
-	return strcmp(c->who, WIRE_SERVER) == 0 &&
-	       (mp_span_eq(f->method, "stream.dirty") ||
-		   mp_span_eq(f->method, "stream.clean") ||
-		   mp_span_eq(f->method, "stream.rewrite") ||
-		   mp_span_eq(f->method, "stream.replace"));
+	static const struct {
+		const char *method;
+		enum audit audit;
+	} rows[] = {
+	    {"clients.users", AUDIT_RARELY},
+	    {"stream.dirty", AUDIT_CLIENTS},
+	    {"stream.clean", AUDIT_CLIENTS},
+	    {"stream.rewrite", AUDIT_CLIENTS},
+	    {"stream.replace", AUDIT_CLIENTS},
+	    {"snapshot", AUDIT_SNAPSHOT},
+	    {"snapshot.read", AUDIT_FIRST_PIECE},
+	    {"log.read", AUDIT_FIRST_ENTRIES},
+	    {"backup.hold", AUDIT_FIRST_ENTRIES},
+	    {"backup.index", AUDIT_FIRST_ENTRIES},
+	    {"backup.read", AUDIT_FIRST_ENTRIES},
+	};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+		if (mp_span_eq(method, rows[i].method))
+			return rows[i].audit;
+	return AUDIT_ALWAYS;
 }
 
-/* Log a request that requires the right `admin`. */
 static void
-log_admin(struct conn *c, const struct frame *f, struct mp_span name)
+log_admin(struct conn *c, struct mp_span name)
 {
+	const enum audit audit = find_audit(name);
 	char who[400], method[160];
 
-	/* `raftctl top` asks every second. */
-	if (mp_span_eq(name, "clients.users"))
+	if ((audit == AUDIT_CLIENTS && strcmp(c->who, WIRE_SERVER) == 0) ||
+	    (audit == AUDIT_FIRST_PIECE && c->has_logged_snapshot) ||
+	    (audit == AUDIT_FIRST_ENTRIES && c->has_logged_log))
+		return;
+	c->has_logged_snapshot |=
+	    audit == AUDIT_SNAPSHOT || audit == AUDIT_FIRST_PIECE;
+	c->has_logged_log |= audit == AUDIT_FIRST_ENTRIES;
+	if (audit == AUDIT_RARELY)
 		log_once_per_minute(&c->service->refusals, HOST_INFO,
-		    "event=admin who=%s method=clients.users",
-		    log_quote(who, sizeof(who), c->who));
-	else if (!continues_download(c, f) && !is_upkeep(c, f))
+		    "event=admin who=%s method=%s",
+		    log_quote(who, sizeof(who), c->who),
+		    quote_span(method, sizeof(method), name, 32));
+	else
 		log_event(HOST_INFO, "event=admin who=%s method=%s",
 		    log_quote(who, sizeof(who), c->who),
 		    quote_span(method, sizeof(method), name, 32));
@@ -203,7 +212,7 @@ is_allowed(
 		    "the remaining ones are reserved for other users");
 	if (st == WIRE_OK) {
 		if (d.is_admin)
-			log_admin(c, f, d.method);
+			log_admin(c, d.method);
 		*flags = d.flags;
 		return true;
 	}
@@ -617,6 +626,17 @@ handle_hello(struct conn *c, const struct frame *f)
 
 /* ---- methods about connections ----------------------------------------- */
 
+static void
+send_nil(struct conn *c, const struct frame *f)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	frame_put_ok(&b, f->msgid);
+	mp_put_nil(&b);
+	conn_send_answer(c, &b);
+}
+
 /* Handle the request "clients.close", whose parameter is a client ID. */
 static void
 close_client(struct conn *c, const struct frame *f)
@@ -626,7 +646,6 @@ close_client(struct conn *c, const struct frame *f)
 	struct mp_span text;
 	uint32_t count;
 	char id[24] = "", quoted[400];
-	struct mp_buf b;
 
 	if (mp_read_array(&cur, &count) == 0 && count == 1 &&
 	    mp_read_bytes(&cur, &text) == 0 && text.len < sizeof(id)) {
@@ -641,63 +660,138 @@ close_client(struct conn *c, const struct frame *f)
 	log_event(HOST_INFO, "event=client.closed client=%s by=%s", id,
 	    log_quote(quoted, sizeof(quoted), c->who));
 	conn_kill(other);
+	send_nil(c, f);
+}
+
+/* Handle "access.rules", with which a gateway applies the rules itself. */
+static void
+send_rules(struct conn *c, const struct frame *f)
+{
+	const struct service_options *opt = &c->service->opt;
+	struct mp_buf b;
+
 	mp_buf_init(&b);
 	frame_put_ok(&b, f->msgid);
-	mp_put_nil(&b);
+	access_put_rules(&b, opt->access, opt->access_version);
 	conn_send_answer(c, &b);
 }
 
-/*
- * Handle the methods that list or close client connections.  Return false for
- * all other methods.
- */
-static bool
-handle_clients_method(struct conn *c, const struct frame *f)
+/* Handle "access.denied", whose parameters are who, method and cause. */
+static void
+log_gateway_denial(struct conn *c, const struct frame *f)
 {
-	if (f->type != FRAME_REQUEST)
-		return false;
-	if (mp_span_eq(f->method, "clients"))
-		list_connections(c, f);
-	else if (mp_span_eq(f->method, "clients.users"))
-		list_users(c, f);
-	else if (mp_span_eq(f->method, "clients.close"))
-		close_client(c, f);
-	else
-		return false;
-	return true;
-}
-
-/*
- * Handle the methods with which the gateways apply their own rules.  Return
- * false for all other methods.  "access.rules" returns the rules.
- * "access.denied" logs a refusal; its parameters are who, method and cause.
- */
-static bool
-handle_access_method(struct conn *c, const struct frame *f)
-{
-	const struct service_options *opt = &c->service->opt;
-	const bool wants_rules = mp_span_eq(f->method, "access.rules");
 	struct mp_cur cur = mp_cur_span(f->params);
 	struct mp_span who, method, cause;
-	struct mp_buf b;
 	uint32_t count;
 
-	if (f->type != FRAME_REQUEST ||
-	    (wants_rules ? opt->access == NULL
-			 : !mp_span_eq(f->method, "access.denied")))
-		return false;
 	if (mp_read_array(&cur, &count) == 0 && count == 3 &&
 	    mp_read_bytes(&cur, &who) == 0 &&
 	    mp_read_bytes(&cur, &method) == 0 &&
 	    mp_read_bytes(&cur, &cause) == 0)
 		log_denial(c->service, who, method, cause);
-	mp_buf_init(&b);
-	frame_put_ok(&b, f->msgid);
-	if (wants_rules)
-		access_put_rules(&b, opt->access, opt->access_version);
-	else
-		mp_put_nil(&b);
-	conn_send_answer(c, &b);
+	send_nil(c, f);
+}
+
+/* Keep the context of a notification TRACE_METHOD for the next message. */
+static void
+handle_trace(struct conn *c, const struct frame *f)
+{
+	struct mp_cur cur = mp_cur_span(f->params);
+	uint32_t count;
+
+	if (mp_read_array(&cur, &count) == 0)
+		c->trace = traceparent_read(&cur);
+}
+
+/* ---- the table of methods ---------------------------------------------- */
+
+static bool
+is_request(struct conn *, const struct frame *f)
+{
+	return f->type == FRAME_REQUEST;
+}
+
+static bool
+is_notification(struct conn *, const struct frame *f)
+{
+	return f->type == FRAME_NOTIFY;
+}
+
+static bool
+is_unguarded(struct conn *c, const struct frame *f)
+{
+	return is_request(c, f) && guard_of_call(f->call, f->params).len == 0;
+}
+
+static bool
+is_from_server(struct conn *c, const struct frame *f)
+{
+	return is_request(c, f) &&
+	       decide_is_server(&(struct sender){
+		   .who = c->who, .represents = c->represents});
+}
+
+static bool
+may_get_rules(struct conn *c, const struct frame *f)
+{
+	return is_from_server(c, f) && c->service->opt.access != NULL;
+}
+
+/* The checks that a message has passed, in their order. */
+enum stage {
+	STAGE_READ,
+	STAGE_ADMITTED, /* the client may use its connection */
+	STAGE_HAS_ROOM, /* the server is not overloaded */
+	STAGE_ALLOWED,	/* the client has the rights */
+};
+
+#define NAME(text) text, sizeof(text) - 1
+
+/*
+ * The methods that need the connection.  A message that a row does not take
+ * goes on to the table in raftd/host/dispatch/method.c, like any other.  The
+ * shortest names come first, so that `put` and `get` end a search at once.
+ */
+static const struct conn_method {
+	const char *name;
+	unsigned len;
+	enum stage stage;
+	bool (*takes)(struct conn *, const struct frame *);
+	void (*handle)(struct conn *, const struct frame *);
+} conn_methods[] = {
+    {NAME("hello"), STAGE_ADMITTED, is_request, handle_hello},
+    {NAME(TRACE_METHOD), STAGE_READ, is_notification, handle_trace},
+    {NAME("clients"), STAGE_ALLOWED, is_unguarded, list_connections},
+    {NAME("access.rules"), STAGE_HAS_ROOM, may_get_rules, send_rules},
+    {NAME("access.denied"), STAGE_HAS_ROOM, is_from_server, log_gateway_denial},
+    {NAME("clients.block"), STAGE_ALLOWED, blocked_has_objection,
+	blocked_send_objection},
+    {NAME("clients.close"), STAGE_ALLOWED, is_unguarded, close_client},
+    {NAME("clients.users"), STAGE_ALLOWED, is_unguarded, list_users},
+    {NAME("clients.blocks"), STAGE_ALLOWED, NULL, blocked_list},
+};
+
+static inline const struct conn_method *
+find_method(struct mp_span name)
+{
+	const struct conn_method *m = conn_methods;
+	const size_t count = sizeof(conn_methods) / sizeof(conn_methods[0]);
+
+	for (; m < conn_methods + count && m->len <= name.len; m++)
+		if (m->len == name.len && memcmp(m->name, name.p, m->len) == 0)
+			return m;
+	return NULL;
+}
+
+/* Handle a message and return true if its row takes it at this stage. */
+static inline bool
+serve(const struct conn_method *m, enum stage stage, struct conn *c,
+    const struct frame *f)
+{
+	if (m == NULL || m->stage != stage ||
+	    (m->takes != NULL && !m->takes(c, f)))
+		return false;
+	m->handle(c, f);
 	return true;
 }
 
@@ -736,11 +830,8 @@ pass_request(struct conn *c, const struct frame *f, unsigned flags)
 		count_sample(c, f);
 	if (s->opt.log_changes)
 		log_change(c, f);
-	/* The host refuses these methods if they have a guard. */
-	if (guard_of_call(f->call, f->params).len == 0 &&
-	    handle_clients_method(c, f))
-		return;
-	if (blocked_handle_method(c, f))
+	/* The name can differ from the first one, see decide_request(). */
+	if (serve(find_method(f->method), STAGE_ALLOWED, c, f))
 		return;
 	c->has_notified |=
 	    f->type == FRAME_NOTIFY && !mp_span_eq(f->method, "cancel");
@@ -756,11 +847,9 @@ pass_request(struct conn *c, const struct frame *f, unsigned flags)
 }
 
 static void
-handle_frame(struct conn *c, struct frame *f)
+handle_frame(struct conn *c, struct frame *f, const struct conn_method *m)
 {
 	struct service *s = c->service;
-	const struct sender sender = {
-	    .who = c->who, .represents = c->represents};
 	struct mp_buf room = {0};
 	unsigned flags;
 
@@ -770,7 +859,7 @@ handle_frame(struct conn *c, struct frame *f)
 	c->request_ns = s->turn_ns;
 	if (c->sharer == NULL)
 		find_sharer(c);
-	if (c->block_steps > 0 && mp_span_eq(f->method, "hello"))
+	if (c->block_steps > 0 && m != NULL && m->handle == handle_hello)
 		read_error_format(c, f);
 	if (c->block_steps > 0 && blocked_refuse(c, f))
 		return;
@@ -785,10 +874,8 @@ handle_frame(struct conn *c, struct frame *f)
 			    "not supported");
 		return;
 	}
-	if (f->type == FRAME_REQUEST && mp_span_eq(f->method, "hello")) {
-		handle_hello(c, f);
+	if (serve(m, STAGE_ADMITTED, c, f))
 		return;
-	}
 	count_request(c, f);
 	if (c->checked_version != 0 &&
 	    c->checked_version != s->opt.access_version) {
@@ -799,7 +886,7 @@ handle_frame(struct conn *c, struct frame *f)
 	}
 	if (refuse_overload(c, f))
 		return;
-	if (decide_is_server(&sender) && handle_access_method(c, f))
+	if (serve(m, STAGE_HAS_ROOM, c, f))
 		return;
 	if (is_allowed(c, f, &room, &flags))
 		pass_request(c, f, flags);
@@ -840,20 +927,10 @@ refuse_malformed(struct conn *c, int err)
 	conn_stop_reading(c);
 }
 
-/* Keep the context of a notification TRACE_METHOD for the next message. */
-static void
-handle_trace(struct conn *c, const struct frame *f)
-{
-	struct mp_cur cur = mp_cur_span(f->params);
-	uint32_t count;
-
-	if (mp_read_array(&cur, &count) == 0)
-		c->trace = traceparent_read(&cur);
-}
-
 void
 conn_read_frames(struct conn *c)
 {
+	const struct conn_method *m;
 	struct frame f;
 	int ret;
 
@@ -864,12 +941,10 @@ conn_read_frames(struct conn *c)
 			refuse_malformed(c, ret);
 		if (ret <= 0)
 			return;
-		if (f.type == FRAME_NOTIFY &&
-		    mp_span_eq(f.method, TRACE_METHOD)) {
-			handle_trace(c, &f);
+		m = find_method(f.method);
+		if (serve(m, STAGE_READ, c, &f))
 			continue;
-		}
-		handle_frame(c, &f);
+		handle_frame(c, &f, m);
 		c->trace.parent = 0;
 	}
 }
