@@ -216,7 +216,7 @@ on_topic_changes(
 	uint64_t rev;
 
 	(void)k;
-	if (r->status == WIRE_COMPACTED)
+	if (r->status == WIRE_COMPACTED || r->status == WIRE_TOO_LARGE)
 		catalog_reset(c);
 	else if (apply_reply(c, r, "events", &last, &rev))
 		c->rev = rev;

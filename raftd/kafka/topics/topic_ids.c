@@ -188,7 +188,7 @@ on_id_changes(
 	uint64_t rev;
 
 	(void)call;
-	if (r->status == WIRE_COMPACTED) {
+	if (r->status == WIRE_COMPACTED || r->status == WIRE_TOO_LARGE) {
 		query_id_page(k, mp_span(NULL, 0));
 	} else if (add_entries(x, r, "events", &last, &rev)) {
 		x->rev = rev;

@@ -196,11 +196,11 @@ START_TEST(test_new_topic_is_found_in_the_changes)
 }
 END_TEST
 
-START_TEST(test_topics_are_listed_after_a_compaction)
+START_TEST(test_topics_are_listed_if_their_changes_are_unavailable)
 {
 	cache_topic(LATER_ID);
 	send_fetch(LATER_ID);
-	fail_call("watch.next", WIRE_COMPACTED);
+	fail_call("watch.next", _i == 0 ? WIRE_COMPACTED : WIRE_TOO_LARGE);
 	report_topic("list", LATER_ID, LATER_ID);
 	expect_read(LATER_ID);
 }
@@ -259,7 +259,8 @@ main(void)
 	tcase_add_test(t, test_uuid_never_changes);
 	tcase_add_test(t, test_old_uuids_need_no_lookup);
 	tcase_add_test(t, test_new_topic_is_found_in_the_changes);
-	tcase_add_test(t, test_topics_are_listed_after_a_compaction);
+	tcase_add_loop_test(
+	    t, test_topics_are_listed_if_their_changes_are_unavailable, 0, 2);
 	tcase_add_test(t, test_cached_predecessor_is_read_again);
 	tcase_add_test(t, test_lagging_replica_is_awaited);
 	tcase_add_test(t, test_only_the_leader_can_deny_a_future_uuid);
