@@ -76,6 +76,7 @@ static const struct option {
     {0, "group", FOR(KV_COMMANDS, KV_QUERIES, KV_WATCH, KV_LOCK_WAIT), OPT_SKIP,
 	GIVEN(group), 0},
     {0, "progress", FOR(KV_WATCH), OPT_U64, AT(progress)},
+    {0, "offset", FOR(KV_WATCH), OPT_U64, AT(offset)},
     {0, "prefix", FOR(KV_WATCH), OPT_BOOL, AT(prefix)},
     {0, "state", FOR(KV_WATCH), OPT_BOOL, AT(state)},
     {0, "stale", FOR(KV_WATCH), OPT_BOOL, AT(stale)},

@@ -73,7 +73,7 @@ struct kv_given {
 	bool lease, ttl, if_lock, if_token, slots, shared, queue, holder, host;
 	bool pid, order, changed, from_token;
 	bool claim, id, attempts, delay, drain, status, next, override;
-	bool max_running, final, depth, separator;
+	bool max_running, final, depth, separator, offset;
 };
 
 /*
@@ -116,7 +116,7 @@ struct kv_args {
 	/* inclusive bounds for the method `list`; 0: no bound */
 	uint64_t min_mod_rev, max_mod_rev, min_create_rev, max_create_rev;
 	struct mp_span session; /* see session.h */
-	uint64_t seq, ack, since, wait, progress;
+	uint64_t seq, ack, since, offset, wait, progress;
 	uint64_t lease, ttl, if_token, slots, pid, order, changed, from_token;
 	struct mp_span if_lock, holder, host, read;
 	bool shared, queue, drain, override, final;

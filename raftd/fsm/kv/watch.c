@@ -13,6 +13,8 @@
 
 /* Number of events that fit into one reply, with up to 35 objects each. */
 #define REPLY_EVENTS_MAX (MP_OBJECTS_MAX / 36)
+/* Bytes of a reply that may end within a revision.  Many clients may want it. */
+#define PART_BYTES (64u << 10)
 /* A poll that is this many changes behind tries watch_skip() first. */
 #define SKIP_CHANGES_MIN 2048
 #define SKIP_SCANS 256
@@ -80,8 +82,8 @@ event_size(const struct record *r, bool prev)
 
 /*
  * Select the changes for a reply, beginning with the change at index i.  Select
- * as many whole revisions as fit.  Set *end to the first change after the
- * selection, and *rev to the last selected revision.  Return the number of
+ * as many whole revisions as fit, or with `offset` also a part of one.  Set *end to the first change after the
+ * selection, and *rev to the last complete revision.  Return the number of
  * selected changes that match the watch.
  */
 static uint32_t
@@ -104,6 +106,10 @@ select_changes(const struct fsm *f, const struct kv_args *a, size_t i,
 		*rev = record_mod_rev(r);
 		if (!matches_watch(a, r))
 			continue;
+		if (a->has.offset && (count >= limit || bytes >= PART_BYTES)) {
+			--*rev;
+			break;
+		}
 		count++;
 		bytes += event_size(r, a->prev);
 	}
@@ -129,9 +135,9 @@ watch_args(
 
 	if (st != WIRE_OK)
 		return st;
-	if (a.has.wait || a.has.limit)
+	if (a.has.wait || a.has.limit || a.has.offset)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "options 'wait' and 'limit' are valid for method "
+		    "options 'wait', 'limit' and 'offset' are valid for method "
 		    "'watch.next', but not for 'watch'");
 	if ((a.has.from || a.has.to) && !a.prefix)
 		return kvargs_fail(err, WIRE_USAGE,
@@ -299,6 +305,8 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 		if (watch_skip(f, &want.keys, SKIP_SCANS, &rev))
 			i = end = kvstore_since(f, rev);
 	}
+	if (a.has.offset && rev == a.since)
+		i = end = i + MIN(a.offset, kvstore_since(f, rev + 1) - i);
 	if (rev < f->rev)
 		count = select_changes(f, &a, i, &end, &rev);
 	*since = rev;
@@ -318,8 +326,10 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 		    "the answer is too large: a message can have at most %u "
 		    "objects",
 		    (unsigned)MP_OBJECTS_MAX);
-	mp_put_map(reply, 3);
+	mp_put_map(reply, 3 + a.has.offset);
 	mp_put_kv_u64(reply, "rev", rev);
+	if (a.has.offset)
+		mp_put_kv_u64(reply, "offset", end - kvstore_since(f, rev));
 	mp_put_kv_u64(reply, "group", f->group);
 	mp_put_str(reply, "events");
 	mp_put_array(reply, count);

@@ -2,7 +2,7 @@
  * watch.h - changes of keys, read from the history.
  *
  *	watch.next [key, {prefix: bool, since: rev, wait: ms, limit: n,
- *	    prev: bool}]
+ *	    prev: bool, offset: n}]
  *	-> {"rev", "group", "events": [{"type": "put"|"delete"|"expire",
  *	    "rev", "group", "key", "value", "prev": record|nil, "create_rev",
  *	    "version", "lease"}]}
@@ -11,6 +11,7 @@
  * without gaps.  All changes of a revision are in the same reply.  In the next
  * call, the client sets `since` to the "rev" of this reply.  Without `since`,
  * the reply has no events, only the current revision as a starting point.
+ * With `offset`, a reply can end within a revision, see raftrpc(5).
  */
 #ifndef RAFTD_FSM_KV_WATCH_H
 #define RAFTD_FSM_KV_WATCH_H

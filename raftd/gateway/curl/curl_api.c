@@ -29,6 +29,7 @@
  * a disconnected client.
  */
 #define STREAM_WAIT_MS 15000
+#define STREAM_RETRY_MS 200 /* while the limit of all output is reached */
 
 struct kv_request {
 	char *key;
@@ -40,7 +41,10 @@ struct kv_request {
 	uint64_t rev;		    /* ?rev=; 0: the current revision */
 	uint64_t limit;		    /* ?limit=; 0: no limit */
 	uint64_t since;		    /* a watch continues after this revision */
-	uint64_t end_ns;	    /* deadline of ?wait=; 0: do not wait */
+	uint64_t offset;     /* and after this many changes of the next */
+	struct timer *retry; /* of an event stream, or NULL */
+	size_t wanted_len;   /* memory for which it waits */
+	uint64_t end_ns;     /* deadline of ?wait=; 0: do not wait */
 	uint64_t ttl_ms, lease;
 	bool is_reverse, keys_only, has_since;
 	char read[16]; /* ?read= */
@@ -66,6 +70,7 @@ free_kv_request(struct exchange *x)
 	if (p == NULL)
 		return;
 	free(p->key);
+	timer_free(p->retry);
 	mp_buf_release(&p->last_key);
 	free(p);
 }
@@ -400,6 +405,17 @@ refuse_bad_reply(struct exchange *x)
 	exchange_refuse(x, WIRE_BUG, "invalid response from raftd");
 }
 
+/* Refuse the request unless its response may grow by this many bytes. */
+static bool
+check_memory(struct exchange *x, size_t len)
+{
+	if (exchange_may_grow(x, len))
+		return true;
+	exchange_refuse(
+	    x, WIRE_BUSY, "the unsent responses of all clients exceed 512 MiB");
+	return false;
+}
+
 /* ---- get a key ----------------------------------------------------------- */
 
 static void get_key(struct exchange *);
@@ -443,11 +459,12 @@ wait_for_change(struct exchange *x, uint64_t rev, exchange_reply_cb *cb)
 	struct mp_buf b;
 
 	begin_params(&b, p, 2);
-	mp_put_map(&b, 4);
+	mp_put_map(&b, 5);
 	mp_put_kv_bool(&b, "prefix", p->is_prefix);
 	mp_put_kv_u64(&b, "since", rev);
 	mp_put_kv_u64(&b, "wait", ms);
 	mp_put_kv_u64(&b, "limit", 1);
+	mp_put_kv_u64(&b, "offset", 0); /* a part of a revision is enough */
 	if (ms > 0)
 		auth_poll(x, &b, ms + GATEWAY_REQUEST_MS, cb, p->run);
 	else
@@ -521,6 +538,8 @@ send_key(struct exchange *x, uint64_t now, struct mp_span record)
 		    (unsigned long long)rev);
 		return;
 	}
+	if (!is_known && !check_memory(x, value.len))
+		return;
 	set_status_and_etag(x, is_known ? 304 : 200, content_type(x), rev);
 	if (!is_known)
 		exchange_put(x, value.p, value.len);
@@ -615,6 +634,8 @@ on_key_page(struct exchange *x, const struct client_reply *r)
 		refuse_bad_reply(x);
 		return;
 	}
+	if (!check_memory(x, r->result.len))
+		return;
 	p->rev = rev;
 	p->listed += count;
 	if (p->limit > 0 && p->listed >= p->limit)
@@ -769,6 +790,34 @@ curl_api_fail(struct exchange *x, const struct wire_error *e)
 }
 
 static void
+retry_events_cb(void *arg)
+{
+	struct exchange *x = arg;
+	struct kv_request *p = x->state;
+
+	if (x->conn == NULL || x->out_ended || x->reply != NULL)
+		return;
+	if (exchange_may_grow(x, p->wanted_len))
+		query_events(x);
+	else
+		timer_start_if_idle(p->retry, STREAM_RETRY_MS);
+}
+
+/* Ask for the same events again, when there is memory for `len` bytes. */
+static void
+postpone_events(struct exchange *x, size_t len)
+{
+	struct kv_request *p = x->state;
+
+	p->wanted_len = len;
+	if (p->retry == NULL)
+		p->retry = timer_new(&x->gateway->process, retry_events_cb, x);
+	if (p->retry == NULL ||
+	    !timer_start(p->retry, STREAM_RETRY_MS * TIMER_MS))
+		exchange_refuse(x, WIRE_BUSY, "out of memory");
+}
+
+static void
 on_events(struct exchange *x, const struct client_reply *r)
 {
 	struct kv_request *p = x->state;
@@ -777,7 +826,12 @@ on_events(struct exchange *x, const struct client_reply *r)
 	struct mp_map m;
 	uint32_t count;
 
+	if (!exchange_may_grow(x, r->result.len)) {
+		postpone_events(x, r->result.len);
+		return;
+	}
 	if (reply_map(r, &m) < 0 || mp_get_u64(&m, "rev", &p->since) < 0 ||
+	    mp_opt_u64(&m, "offset", &p->offset) < 0 ||
 	    reply_list(&m, "events", &list, &count) < 0) {
 		refuse_bad_reply(x);
 		return;
@@ -797,8 +851,8 @@ on_events(struct exchange *x, const struct client_reply *r)
 		uint64_t rev = event_rev(list);
 
 		if (mp_read_raw(&list, &event) < 0 ||
-		    !put_sse_event(
-			x, event, count == 1 || event_rev(list) != rev)) {
+		    !put_sse_event(x, event,
+			count > 1 ? event_rev(list) != rev : rev <= p->since)) {
 			refuse_bad_reply(x);
 			return;
 		}
@@ -815,10 +869,11 @@ query_events(struct exchange *x)
 	struct mp_buf b;
 
 	begin_params(&b, p, 2);
-	mp_put_map(&b, is_continued ? 3 : 1);
+	mp_put_map(&b, is_continued ? 4 : 1);
 	mp_put_kv_bool(&b, "prefix", p->is_prefix);
 	if (is_continued) {
 		mp_put_kv_u64(&b, "since", p->since);
+		mp_put_kv_u64(&b, "offset", p->offset);
 		/* The header of the response must not wait for an event. */
 		mp_put_kv_u64(&b, "wait", p->is_streaming ? STREAM_WAIT_MS : 0);
 	}
@@ -833,7 +888,8 @@ resume_output(struct exchange *x)
 {
 	struct kv_request *p = x->state;
 
-	if (p == NULL || x->reply != NULL)
+	if (p == NULL || x->reply != NULL ||
+	    (p->retry != NULL && timer_is_pending(p->retry)))
 		return;
 	if (p->is_streaming)
 		query_events(x);
@@ -923,7 +979,9 @@ run_get(struct exchange *x)
 	struct kv_request *p = x->state;
 
 	p->unchanged_status = 0;
-	if (accepts_events(x)) {
+	if (p->is_streaming) {
+		query_events(x);
+	} else if (accepts_events(x)) {
 		p->has_since |= last != NULL;
 		if (last != NULL && !parse_number(last, &p->since))
 			exchange_refuse(

@@ -345,6 +345,7 @@ serve_poll(struct host *h, struct request *r)
 		polls_recheck(h->requests.polls, r);
 		return false;
 	}
+	watchers_note_position(h, r->since);
 	if (status == WIRE_OK)
 		answer_ok(h, r);
 	else if (status != WIRE_ABSENT)

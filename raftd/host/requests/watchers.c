@@ -474,11 +474,25 @@ hold_history(struct host *h)
 }
 
 void
+watchers_note_position(struct host *h, uint64_t rev)
+{
+	if (rev < h->requests.watchers->held_rev)
+		h->requests.watchers->needed_ns = h->now.mono_ns;
+}
+
+void
 watchers_send_changes(struct host *h)
 {
 	struct watchers *ws = h->requests.watchers;
+	const uint64_t weight = h->ops->watch->weight(h->fsm);
 
-	ws->weight = h->ops->watch->weight(h->fsm);
+	/* A long poll reads such a revision with many requests. */
+	if (weight - ws->weight > FSM_HISTORY_WEIGHT &&
+	    !TAILQ_EMPTY(&h->requests.queue[REQUEST_WATCHING])) {
+		ws->owed_rev = ws->rev + 1;
+		ws->needed_ns = h->now.mono_ns;
+	}
+	ws->weight = weight;
 	if (h->ops->rev(h->fsm) == ws->rev)
 		return;
 	check_guards(h);
@@ -547,8 +561,7 @@ serve_behind(struct host *h)
 		next = TAILQ_NEXT(w, wait);
 		if (!check_behind(h, w))
 			continue;
-		if (w->pos < ws->held_rev)
-			ws->needed_ns = h->now.mono_ns;
+		watchers_note_position(h, w->pos);
 		/* Move the watcher to the end, so that each one is served in
 		 * turn, even if they share a connection. */
 		TAILQ_REMOVE(&ws->behind, w, wait);

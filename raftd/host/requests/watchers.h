@@ -96,6 +96,8 @@ bool watchers_pass_is_due(const struct host *);
  * used up.  Each call is one "pass".
  */
 void watchers_send_changes(struct host *);
+/* Renew the hold on the history, if a reader at this revision needs it. */
+void watchers_note_position(struct host *, uint64_t rev);
 /*
  * Serve all watchers once per turn.  Return the time (mono_ns) by which this
  * function must be called again.

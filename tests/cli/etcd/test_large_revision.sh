@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_large_revision.sh: etcd watches of different ranges each get a large
-# deletion in one response, and do not multiply it in the gateway.
+# deletion in one response, and do not multiply it in the gateway.  An event
+# stream gets it in parts.
 # check-all: reads 600 MB
 . "$(dirname "$0")/../../common/lib.sh"
 
@@ -20,4 +21,32 @@ case $build in
 *address*) ;;
 *) ok "the gateway stays within its limit" test "$peak_mb" -lt 550 ;;
 esac
+
+# Neither one response of raftd nor its history has room for these deletions.
+url="http://$(gateway_of 1)/v1/kv/dir/?prefix"
+seq 20000 | awk '{ printf "{\"key\": \"dir/%d\", \"value\": \"%01000d\"}\n", $1, 0 }' |
+    raftctl import >/dev/null
+before=$(raftctl status -j | jq .rev)
+read_events() { # NAME
+	curl -sN -m 120 -H 'Accept: text/event-stream' \
+	    -H "Last-Event-ID: $before" "$url" >"$T/$1" &
+	child $!
+}
+read_events first
+wait_for 60 grep -q '^id:' "$T/first"
+curl -s -m 60 "http://$(gateway_of 1)/v3/kv/deleterange" \
+    -d '{"key": "ZGlyLw==", "range_end": "ZGlyMA=="}' >/dev/null
+raftctl put dir/after x
+# A client that was cut off within the revision still has the earlier ID.
+read_events second
+for name in first second; do
+	wait_for 60 grep -q 'dir/after\|"code"' "$T/$name"
+	is "the $name event stream has each deletion, and an ID after the last" \
+	    "$(sed -n "/^id: $((before + 1))\$/q; /^data:/p" "$T/$name" |
+		sort -u | wc -l) $(grep -c '^event: delete' "$T/$name")" \
+	    "19999 20000"
+done
+is "a waiting GET sees the change" \
+    "$(curl -s -m 60 -H "If-None-Match: \"$before\"" "$url&wait=30s" |
+	jq -r .key)" dir/after
 end

@@ -155,6 +155,58 @@ START_TEST(test_resumed_poll_skips_the_changes_of_other_keys)
 }
 END_TEST
 
+static const struct {
+	const char *options, *result; /* revision, offset, and keys */
+} parts[] = {
+    {"'since':1,'offset':0,'limit':2", "1 2 a1 a2"},
+    {"'since':1,'offset':2,'limit':1", "2 0 a3"},
+    {"'since':1,'offset':2,'limit':9", "3 0 a3 a4"},
+    {"'since':1,'offset':99", "3 0 a4"},
+    {"'since':0,'offset':0,'limit':4", "1 1 a1 a2 a3 a1"},
+    {"'since':1,'limit':1", "2 none a1 a2 a3"},
+};
+
+START_TEST(test_poll_with_offset_continues_within_a_revision)
+{
+	struct mp_buf params = {}, reply = {}, text = {};
+	uint64_t since = UINT64_MAX, offset;
+	struct mp_span key;
+	struct mp_map m;
+	struct mp_cur c;
+	uint32_t count;
+
+	must(&anyone, "txn",
+	    "[{'then':[{'put':{'key':'a1','value':''}},{'put':{'key':'a2','"
+	    "value':''}},"
+	    "{'put':{'key':'a3','value':''}},{'put':{'key':'b','value':''}}]}"
+	    "]");
+	must(&anyone, "delete", "[['a1','a2','a3','b']]");
+	put("a4", 1);
+	kvtext_pack(
+	    &params, format("['a',{'prefix':t,%s}]", parts[_i].options));
+	ck_assert_int_eq(
+	    kv_ops.history->poll(server.host->fsm,
+		mp_span(params.data, params.len), &since, true, &reply, NULL),
+	    WIRE_OK);
+	c = mp_cur(reply.data, reply.len);
+	ck_assert(mp_read_mapping(&c, &m) == 0 &&
+		  mp_get(&m, "events", &c) == 0 &&
+		  mp_read_array(&c, &count) == 0);
+	if (mp_get_u64(&m, "offset", &offset) == 0)
+		mp_put_fmt(&text, "%u %u", (unsigned)since, (unsigned)offset);
+	else
+		mp_put_fmt(&text, "%u none", (unsigned)since);
+	while (count-- > 0 && mp_read_mapping(&c, &m) == 0 &&
+	       mp_get_bytes(&m, "key", &key, SIZE_MAX) == 0)
+		mp_put_fmt(&text, " %.*s", (int)key.len, (const char *)key.p);
+	mp_put_raw(&text, "", 1);
+	ck_assert_str_eq((const char *)text.data, parts[_i].result);
+	mp_buf_release(&params);
+	mp_buf_release(&reply);
+	mp_buf_release(&text);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -167,6 +219,9 @@ main(void)
 	tcase_add_test(t, test_bounds_are_refused_where_they_do_not_apply);
 	tcase_add_test(t, test_resumed_watch_skips_the_changes_of_other_keys);
 	tcase_add_test(t, test_resumed_poll_skips_the_changes_of_other_keys);
+	tcase_add_loop_test(t,
+	    test_poll_with_offset_continues_within_a_revision, 0,
+	    sizeof(parts) / sizeof(parts[0]));
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
