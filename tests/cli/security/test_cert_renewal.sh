@@ -40,14 +40,20 @@ leaf() { # AUTHORITY NAME FROM UNTIL [EXTENSION...]
 	leaf root expired -9days -1day
 	leaf root server -1hour 90days extendedKeyUsage=serverAuth
 	leaf root client -1hour 90days extendedKeyUsage=clientAuth
+	# These are the defaults of cert-manager.
+	subject=/O=none leaf root managed now 2161hours \
+	    keyUsage=critical,digitalSignature,keyEncipherment \
+	    basicConstraints=critical,CA:FALSE
+	subject=''
+	leaf self self -1hour 2161hours
 	leaf other foreign -1hour 90days
 	leaf middle alone -1hour 2161hours
 	leaf serving limited -1hour 90days
 	names=IP:192.0.2.9 leaf root moved -1hour 90days
-	revocations root good >list.pem
+	revocations root brief >list.pem
 } >openssl.log 2>&1 || show openssl.log
 for name in good brief ending ahead early expired server client foreign alone \
-    limited moved; do
+    limited moved managed self; do
 	cat $name.key >>$name.pem
 done
 cat alone.pem middle.pem cross.pem >chain.pem
@@ -73,6 +79,8 @@ while read -r kind trusted own result; do
 done <<'END'
 peer root good 0 *expires in 90 days
 peer root chain 0 *expires in 90 days
+peer root managed 0 *expires in 90 days
+peer self self 0 *expires in 90 days
 peer middle alone 0 *expires in 90 days
 peer bundle good 0 *expires in 90 days
 peer renewed good 0 *expires in 90 days
@@ -84,7 +92,8 @@ peer root expired 78 *has expired
 peer root server 78 *does not allow clientAuth
 peer root client 78 *does not allow serverAuth
 peer root limited 78 *invalid: *purpose
-peer revoking good 78 *revoked
+peer revoking good 0 *expires in 90 days
+peer revoking brief 78 *revoked
 client root server 0 *expires in 89 days
 client other chain 0 *expires in 90 days
 client other client 78 *does not allow serverAuth
@@ -165,7 +174,7 @@ has_links() {
 ok "it connects to the server with the old files" wait_for 30 has_links
 ok "so does its group" wait_for 30 has_links -g orders
 
-for own in chain ahead brief; do
+for own in chain managed ahead brief; do
 	is "a reload accepts '$own'" "$(give 1 root $own)" reload
 done
 ok "the cluster is healthy again" raftctl wait healthy
@@ -195,12 +204,16 @@ ok "a client that trusts this CA connects" \
 cp kept.pem "$tls/1/server.pem"
 
 is "a reload accepts a list that revokes the server" \
-    "$(give 1 revoking good)" reload
+    "$(give 1 revoking brief)" reload
 has_problem() {
 	status_shows '.peer_cert_invalid and
 	    any(.problems[]; test("revoked"))' -s "$(client_of 1)"
 }
 ok "the server reports the revocation" wait_for 30 has_problem
+ok "its working links do not let another server stop" \
+    fails_with 'server 1 has an invalid certificate' health --can-stop 2
+ok "it cannot stop itself, because it would not return" \
+    fails_with 'its certificate is invalid' health --can-stop 1
 raftlab stop 1 2 3 >/dev/null
 
 # ---- servers that need no certificate of their own CA -----------------------
