@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/array.h"
 #include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/kv/store/kvform.h"
 #include "raftd/fsm/kv/store/kvstore.h"
@@ -179,9 +180,70 @@ read_item_key(const struct kvform_input *in, uint8_t key[WIRE_KEY_LEN_MAX],
 	return read_item_part(in, key, *key_len, left);
 }
 
+struct leased_record {
+	const struct record *record;
+	struct lease *lease;
+};
+
+/* The records that the loaded leases name, see attach_records(). */
+struct leased_records {
+	struct leased_record *item;
+	size_t count, cap;
+};
+
+static int
+add_leased_record(const struct fsm *f, struct leased_records *list,
+    struct mp_span key, struct lease *l)
+{
+	struct tree_path path;
+	const struct record *r = kvstore_find(f, key, &path);
+	struct leased_record *item;
+
+	if (r == NULL)
+		return -EBADMSG;
+	item =
+	    array_grow(list->item, &list->cap, list->count + 1, sizeof(*item));
+	if (item == NULL)
+		return -ENOMEM;
+	list->item = item;
+	item[list->count++] = (struct leased_record){r, l};
+	return 0;
+}
+
+static int
+compare_address(const void *a, const void *b)
+{
+	const struct leased_record *x = a, *y = b;
+	const uintptr_t p = (uintptr_t)x->record, q = (uintptr_t)y->record;
+
+	return (p > q) - (p < q);
+}
+
+/*
+ * Attach records to their leases.  Each one moves to a larger block.  In the
+ * order of their addresses, whole pages become free for the next blocks.  In
+ * the order of the leases, the records could need their memory twice.
+ */
+static int
+attach_records(struct fsm *f, struct leased_records *list)
+{
+	const struct leased_record *item = list->item;
+	int r = 0;
+
+	if (list->count > 0)
+		qsort(list->item, list->count, sizeof(*item), compare_address);
+	for (size_t i = 1; i < list->count; i++)
+		if (item[i].record == item[i - 1].record)
+			return -EBADMSG;
+	for (size_t i = 0; r == 0 && i < list->count; i++)
+		r = kvstore_attach_lease(
+		    f, record_key_span(item[i].record), item[i].lease);
+	return r;
+}
+
 static int
 load_lease_keys(const struct kvform_input *in, struct fsm *f, struct lease *l,
-    uint32_t count, uint64_t *left)
+    uint32_t count, uint64_t *left, struct leased_records *list)
 {
 	uint8_t key[WIRE_KEY_LEN_MAX], last[WIRE_KEY_LEN_MAX];
 	size_t key_len = 0, last_len = 0;
@@ -196,7 +258,7 @@ load_lease_keys(const struct kvform_input *in, struct fsm *f, struct lease *l,
 			return -EBADMSG;
 		memcpy(last, key, key_len);
 		last_len = key_len;
-		r = kvstore_attach_lease(f, mp_span(key, key_len), l);
+		r = add_leased_record(f, list, mp_span(key, key_len), l);
 	}
 	return r;
 }
@@ -219,7 +281,7 @@ load_timer_name(const struct kvform_input *in, struct fsm *f, struct lease *l,
 
 static int
 load_lease(const struct kvform_input *in, struct fsm *f, unsigned version,
-    uint64_t *last_id)
+    uint64_t *last_id, struct leased_records *list)
 {
 	uint8_t head[KVFORM_LEASE_LEN];
 	struct leases *t = &f->leases;
@@ -249,7 +311,7 @@ load_lease(const struct kvform_input *in, struct fsm *f, unsigned version,
 	    automatic);
 	if (l == NULL)
 		return -ENOMEM;
-	r = load_lease_keys(in, f, l, kvform_get32(head + 32), &left);
+	r = load_lease_keys(in, f, l, kvform_get32(head + 32), &left, list);
 	if (r == 0 && has_name)
 		r = load_timer_name(in, f, l, &left);
 	return r == 0 && left != 0 ? -EBADMSG : r;
@@ -259,6 +321,7 @@ static int
 load_leases(const struct kvform_input *in, struct fsm *f, unsigned version)
 {
 	uint64_t items = 0, last_id = 0, left = 0;
+	struct leased_records list = {0};
 	uint8_t first[12];
 	int r = kvform_read_section(in, KVFORM_LEASES, &items);
 
@@ -271,7 +334,10 @@ load_leases(const struct kvform_input *in, struct fsm *f, unsigned version)
 	    f->leases.last_id > INT64_MAX)
 		return -EBADMSG;
 	while (r == 0 && --items > 0)
-		r = load_lease(in, f, version, &last_id);
+		r = load_lease(in, f, version, &last_id, &list);
+	if (r == 0)
+		r = attach_records(f, &list);
+	free(list.item);
 	return r;
 }
 
