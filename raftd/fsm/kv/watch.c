@@ -82,13 +82,14 @@ event_size(const struct record *r, bool prev)
 
 /*
  * Select the changes for a reply, beginning with the change at index i.  Select
- * as many whole revisions as fit, or with `offset` also a part of one.  Set *end to the first change after the
- * selection, and *rev to the last complete revision.  Return the number of
- * selected changes that match the watch.
+ * as many whole revisions as fit, or with `offset` also a part of one.  Set
+ * *end to the first change after the selection, and *rev to the last complete
+ * revision.  Set *is_too_long if no client could read the reply.  Return the
+ * number of selected changes that match the watch.
  */
 static uint32_t
 select_changes(const struct fsm *f, const struct kv_args *a, size_t i,
-    size_t *end, uint64_t *rev)
+    size_t *end, uint64_t *rev, bool *is_too_long)
 {
 	uint64_t limit = a->has.limit ? a->limit : WIRE_LIST_LIMIT_MAX;
 	uint64_t scans = progress_scans_left(f->progress);
@@ -115,13 +116,15 @@ select_changes(const struct fsm *f, const struct kv_args *a, size_t i,
 	}
 	progress_add_scans(f->progress, i - begin);
 	/* A large revision gets a reply of its own. */
-	if (count > REPLY_EVENTS_MAX && earlier > 0) {
+	if ((count > REPLY_EVENTS_MAX || bytes > WIRE_ANSWER_LEN_MAX) &&
+	    earlier > 0) {
 		*end = kvstore_since(f, --*rev);
 		return earlier;
 	}
 	if (r == NULL)
 		*rev = f->rev;
 	*end = i;
+	*is_too_long = bytes > WIRE_ANSWER_LEN_MAX;
 	return count;
 }
 
@@ -267,6 +270,7 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 	    .keys = {.key = a.key, .prefix = a.prefix}, .needs_prev = a.prev};
 	uint64_t from = *since, rev = watch_oldest(f, a.prev);
 	bool resumes = from == UINT64_MAX || from < rev;
+	bool is_too_long = false;
 	uint32_t count = 0;
 	size_t i, end;
 
@@ -308,7 +312,7 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 	if (a.has.offset && rev == a.since)
 		i = end = i + MIN(a.offset, kvstore_since(f, rev + 1) - i);
 	if (rev < f->rev)
-		count = select_changes(f, &a, i, &end, &rev);
+		count = select_changes(f, &a, i, &end, &rev, &is_too_long);
 	*since = rev;
 	if (count == 0 && !now)
 		return rev < f->rev ? WIRE_NOT_APPLIED : WIRE_ABSENT;
@@ -326,6 +330,10 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 		    "the answer is too large: a message can have at most %u "
 		    "objects",
 		    (unsigned)MP_OBJECTS_MAX);
+	if (is_too_long)
+		return kvargs_fail(err, WIRE_TOO_LARGE,
+		    "the answer is too long: the limit is %zu bytes",
+		    WIRE_ANSWER_LEN_MAX);
 	mp_put_map(reply, 3 + a.has.offset);
 	mp_put_kv_u64(reply, "rev", rev);
 	if (a.has.offset)
