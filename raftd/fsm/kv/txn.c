@@ -398,10 +398,12 @@ check_op(const struct fsm *f, const struct txn_op *o, struct usage *t,
 	r = kvstore_find(f, o->key, &path);
 	if (o->kind == TXN_PUT)
 		st = check_put(f, o, r, t, err);
-	/* A put with `append` copies the existing value, so add that value to
-	 * read_bytes. */
-	if (r != NULL && (o->kind == TXN_GET || o->prev ||
-			     (o->append && !f->old.uncounted_appends)))
+	/* A put with `append` or `keep_value` copies the existing value, so add
+	 * that value to read_bytes. */
+	if (r != NULL &&
+	    (o->kind == TXN_GET || o->prev ||
+		(o->keep_value && f->rules.level >= FSM_LEVEL_KEPT) ||
+		(o->append && !f->old.uncounted_appends)))
 		t->read_bytes += record_value_len(r);
 	if (st == WIRE_OK && t->read_bytes > WIRE_VALUE_LEN_MAX)
 		st = kvargs_fail(err, WIRE_TOO_LARGE,

@@ -1,5 +1,5 @@
 /*
- * test_store_memory.c - deletions, images and loads store no key a second time.
+ * test_store_memory.c - no request, image or load doubles the store.
  */
 #include <check.h>
 #include <errno.h>
@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "raftd/fsm/kv/store/level.h"
+#include "raftd/fsm/kv/txn.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvhelp.h"
 #include "tests/unit/keys/kvtext.h"
@@ -22,11 +23,16 @@ enum leasing { NO_LEASE, OWN_LEASES, SHARED_LEASES, LEASINGS };
 static struct kvhelp h;
 
 static void
-setup(void)
+start(uint32_t level)
 {
 	kvhelp_init(&h);
-	ck_assert_int_eq(
-	    kvhelp_rules(&h, FSM_LEVEL_LAST, WIRE_VALUE_LEN_MAX), WIRE_OK);
+	ck_assert_int_eq(kvhelp_rules(&h, level, WIRE_VALUE_LEN_MAX), WIRE_OK);
+}
+
+static void
+setup(void)
+{
+	start(FSM_LEVEL_LAST);
 }
 
 static void
@@ -183,6 +189,124 @@ START_TEST(test_unread_image_leaves_no_records)
 }
 END_TEST
 
+struct saved {
+	struct mp_span rest;
+	const struct fsm *into;
+	size_t pages; /* of the slab, after the last record */
+};
+
+static int
+read_saved(void *ctx, void *data, size_t len)
+{
+	struct saved *s = ctx;
+
+	if (len > s->rest.len)
+		return -EBADMSG;
+	memcpy(data, s->rest.p, len);
+	s->rest = mp_span(s->rest.p + len, s->rest.len - len);
+	s->pages = MAX(s->pages, s->into->slab.pages);
+	return 0;
+}
+
+/* A record moves when it gets its lease, which follows in the saved form. */
+START_TEST(test_load_needs_the_memory_of_leased_records_once)
+{
+	struct fsm *into = kv_ops.new(1);
+	struct saved s = {.into = into};
+	struct mp_buf b = {0};
+
+	fill(60000, 400, SHARED_LEASES);
+	save(&b);
+	s.rest = mp_span(b.data, b.len);
+	ck_assert_int_eq(kvload(into, read_saved, &s), 0);
+	ck_assert_uint_le(s.pages, h.f->slab.pages + SLAB_REGION_PAGES);
+	ck_assert(kvstore_check(into));
+	kv_ops.free(into);
+	mp_buf_release(&b);
+}
+END_TEST
+
+/* Store `count` values of 1 MiB. */
+static void
+fill_values(unsigned count)
+{
+	static uint8_t value[1 << 20];
+	struct tree_path path;
+	char key[16];
+
+	for (unsigned i = 0; i < count; i++) {
+		const struct mp_span k =
+		    mp_span(key, (size_t)snprintf(key, sizeof(key), "k%u", i));
+
+		(void)kvstore_find(h.f, k, &path);
+		ck_assert_int_eq(
+		    kvstore_put(h.f, h.f->rev + 1, &path, k,
+			mp_span(value, sizeof(value)), false, NULL),
+		    0);
+	}
+}
+
+static enum wire_status
+keep_values(unsigned count)
+{
+	char op[64];
+
+	mp_buf_reset(&h.params);
+	mp_put_array(&h.params, 1);
+	mp_put_map(&h.params, 1);
+	mp_put_str(&h.params, "then");
+	mp_put_array(&h.params, count);
+	for (unsigned i = 0; i < count; i++) {
+		(void)snprintf(op, sizeof(op),
+		    "{'put':{'key':'k%u','keep_value':true}}", i);
+		kvtext_pack(&h.params, op);
+	}
+	return kvhelp_apply(&h, "txn");
+}
+
+START_TEST(test_transaction_copies_at_most_64_mib_of_kept_values)
+{
+	kvhelp_release(&h);
+	start(FSM_LEVEL_KEPT - 1);
+	fill_values(65);
+	ck_assert_int_eq(keep_values(65), WIRE_OK);
+	ck_assert_int_eq(
+	    kvhelp_rules(&h, FSM_LEVEL_KEPT, WIRE_VALUE_LEN_MAX), WIRE_OK);
+	ck_assert_int_eq(keep_values(65), WIRE_TOO_LARGE);
+	ck_assert_int_eq(keep_values(64), WIRE_OK);
+}
+END_TEST
+
+static enum wire_status
+poll_with_prev(const char *prefix, uint64_t since)
+{
+	char text[96];
+
+	(void)snprintf(text, sizeof(text),
+	    "['%s',{'prefix':true,'prev':true,'since':%llu}]", prefix,
+	    (unsigned long long)since);
+	mp_buf_reset(&h.params);
+	kvtext_pack(&h.params, text);
+	mp_buf_release(&h.reply);
+	since = UINT64_MAX;
+	return kv_ops.history->poll(h.f, mp_span(h.params.data, h.params.len),
+	    &since, true, &h.reply, &h.err);
+}
+
+START_TEST(test_poll_does_not_pack_more_than_a_client_can_read)
+{
+	fill_values(1 + (WIRE_ANSWER_LEN_MAX >> 20));
+	apply("put", "['k','earlier']");
+	apply("txn", DELETE_ALL);
+	ck_assert_int_eq(poll_with_prev("k", h.f->rev - 1), WIRE_TOO_LARGE);
+	ck_assert_uint_eq(h.reply.cap, 0);
+	ck_assert_int_eq(poll_with_prev("k", h.f->rev - 2), WIRE_OK);
+	ck_assert_uint_lt(h.reply.len, 1000);
+	ck_assert_int_eq(poll_with_prev("k2", h.f->rev - 1), WIRE_OK);
+	ck_assert_uint_gt(h.reply.len, 11 << 20);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -197,6 +321,10 @@ main(void)
 	    t, test_expiry_during_an_image_copies_no_key, OWN_LEASES, LEASINGS);
 	tcase_add_test(t, test_image_of_a_deletion_has_each_key_once);
 	tcase_add_loop_test(t, test_unread_image_leaves_no_records, 0, 4);
+	tcase_add_test(t, test_load_needs_the_memory_of_leased_records_once);
+	tcase_add_test(
+	    t, test_transaction_copies_at_most_64_mib_of_kept_values);
+	tcase_add_test(t, test_poll_does_not_pack_more_than_a_client_can_read);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
