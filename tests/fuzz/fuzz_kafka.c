@@ -443,7 +443,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		    os_of(&kafka.process)->base, EVLOOP_NONBLOCK);
 	}
 	assert(kafka.process.connections == 0);
-	assert(kafka.input_bytes < 4 * kafka.in_max);
+	assert(
+	    kafka.input_bytes < 4 * kafka.in_max + size * sizeof(struct part));
 	/* The end of the connection may have cut off a response. */
 	if (out.len < 65536 && !has_raw_messages(data, size))
 		check_replies(&out, count);

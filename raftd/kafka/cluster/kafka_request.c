@@ -44,6 +44,15 @@ struct request_copy {
 
 /* ---- memory -------------------------------------------------------------- */
 
+/* Count memory that the request needs in addition to its own bytes. */
+static void
+count_derived(struct request *r, size_t len)
+{
+	r->derived_len += len;
+	r->kafka->input_bytes += len;
+	usage_add(request_conn(r), &r->usage, USAGE_INPUT, (int64_t)len);
+}
+
 struct mp_span
 request_copy(struct request *r, struct mp_span s)
 {
@@ -54,6 +63,7 @@ request_copy(struct request *r, struct mp_span s)
 	memcpy(c->data, s.p, s.len);
 	c->next = r->copies;
 	r->copies = c;
+	count_derived(r, sizeof(*c) + s.len);
 	return mp_span(c->data, s.len);
 }
 
@@ -89,7 +99,7 @@ kafka_request_free(struct request *r)
 {
 	if (r->kafka->allowed_request == r)
 		r->kafka->allowed_request = NULL;
-	r->kafka->input_bytes -= r->in.len + r->unpacked_len;
+	r->kafka->input_bytes -= r->in.len + r->derived_len;
 	r->kafka->process.output_bytes -= r->output_counted;
 	if (r->is_started && r->api->handler->release != NULL)
 		r->api->handler->release(r);
@@ -120,8 +130,7 @@ request_count_unpacked(struct request *r, size_t len)
 		/* the client treats this error as temporary, and retries */
 		return KAFKA_NOT_ENOUGH_REPLICAS;
 	r->unpacked_len += len;
-	r->kafka->input_bytes += len;
-	usage_add(request_conn(r), &r->usage, USAGE_INPUT, (int64_t)len);
+	count_derived(r, len);
 	return KAFKA_NONE;
 }
 
@@ -230,6 +239,7 @@ request_add_part(struct request *r)
 			request_reject(r);
 			return NULL;
 		}
+		count_derived(r, (room - r->parts_room) * sizeof(*p));
 		r->part = p;
 		r->parts_room = room;
 	}
@@ -252,6 +262,7 @@ request_reserve_parts(struct request *r, uint32_t count)
 	assert(r->part == NULL);
 	r->part = reallocarray(NULL, count, sizeof(*r->part));
 	r->parts_room = r->part != NULL ? count : 0;
+	count_derived(r, r->parts_room * sizeof(*r->part));
 	return r->part != NULL;
 }
 

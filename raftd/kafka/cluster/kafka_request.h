@@ -267,6 +267,8 @@ struct request {
 	size_t output_counted;
 	/* size of decompressed data, which counts as input */
 	size_t unpacked_len;
+	size_t
+	    derived_len; /* that, the parts and the copies; counts as input */
 	struct usage usage;
 	bool is_started, is_done;
 	bool is_silent; /* the client wants no response */

@@ -7,6 +7,7 @@
 
 #include "raftctl/lib/wire/shared_reads.h"
 #include "raftd/gateway_common/connection.h"
+#include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/kafka_types.h"
 #include "raftd/server/clients/access.h"
@@ -494,6 +495,17 @@ START_TEST(test_small_client_reads_while_memory_is_full)
 }
 END_TEST
 
+START_TEST(test_partitions_of_a_request_count_as_input)
+{
+	send_fetch(1, 1, 0);
+	await_reads(1);
+	ck_assert_uint_gt(kafka.input_bytes, sizeof(struct part));
+	answer_read(0);
+	ck_assert_str_ne(next_response(1), "");
+	ck_assert_uint_eq(kafka.input_bytes, 0);
+}
+END_TEST
+
 START_TEST(test_stalled_client_makes_room)
 {
 	fill_the_memory(ALL_MEMORY);
@@ -600,6 +612,7 @@ main(void)
 	tcase_add_test(t, test_disconnected_clients_free_their_places);
 	tcase_add_test(t, test_small_client_reads_while_memory_is_full);
 	tcase_add_test(t, test_stalled_client_makes_room);
+	tcase_add_test(t, test_partitions_of_a_request_count_as_input);
 	tcase_add_test(t, test_fetch_without_a_turn_is_empty);
 	tcase_add_test(
 	    t, test_large_response_is_dropped_beyond_the_memory_limit);
