@@ -193,19 +193,25 @@ rpc_end(struct exchange *x, enum grpc_code code, const char *message)
 	exchange_end(x);
 }
 
+/* Append a message as JSON, and release it. */
 static void
-put_json(struct exchange *x, const struct mp_buf *b)
+put_json(struct exchange *x, struct mp_buf *b)
 {
 	const struct rpc_method *m = rpc_of(x)->method;
 	struct mp_buf text;
 
 	mp_buf_init(&text);
+	mp_put_raw(&text, "{\"result\":", m->is_stream ? 10 : 0);
 	pbjson_write(pb_of(mp_span(b->data, b->len)), m->response, &text);
-	if (m->is_stream)
-		exchange_put(x, "{\"result\":", 10);
-	exchange_put(x, text.data, text.len);
-	exchange_put(x, "}\n", m->is_stream ? 2 : 0);
+	mp_put_raw(&text, "}\n", m->is_stream ? 2 : 0);
+	mp_buf_release(b);
+	/* The text can be several times as long as the message. */
+	if (!text.failed && (m->is_stream || exchange_may_grow(x, text.len))) {
+		exchange_put_buf(x, "", 0, &text);
+		return;
+	}
 	mp_buf_release(&text);
+	rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
 }
 
 /*
@@ -246,7 +252,6 @@ rpc_send(struct exchange *x, struct mp_buf *b)
 		return;
 	if (is_json(x)) {
 		put_json(x, b);
-		mp_buf_release(b);
 	} else {
 		memcpy(prefix + 1, &len, sizeof(len));
 		exchange_put_buf(x, prefix, sizeof(prefix), b);
@@ -368,13 +373,19 @@ rpc_reply_answer(struct exchange *x, struct mp_buf *b)
 {
 	struct rpc *r = rpc_of(x);
 
-	mp_put_raw(b, r->answer.data, r->answer.len);
-	b->failed |= r->answer.failed;
+	/* Insert the short part, so that the long one needs no second copy. */
+	r->answer.failed |= b->failed;
+	if (mp_buf_reserve(&r->answer, b->len) != NULL) {
+		memmove(r->answer.data + b->len, r->answer.data, r->answer.len);
+		memcpy(r->answer.data, b->data, b->len);
+		r->answer.len += b->len;
+	}
+	mp_buf_release(b);
+	*b = r->answer;
 	/* Subtract `answer` from output_bytes, because rpc_reply() adds the
 	 * same bytes again. */
 	exchange_count(x, USAGE_OUTPUT, -(int64_t)r->answer_counted);
 	r->answer_counted = 0;
-	mp_buf_release(&r->answer);
 	mp_buf_init(&r->answer);
 	rpc_reply(x, b);
 }

@@ -369,26 +369,30 @@ START_TEST(test_only_a_member_trusts_its_own_table)
 }
 END_TEST
 
-START_TEST(test_refusal_of_a_large_range_names_the_limit)
+#define RECORDS                                                                \
+	"'rev':1,'count':1,'records':[{'key':'a','create_rev':1,'mod_rev':1,'" \
+	"version':1,'lease':0,'value':}]}"
+
+/* With _i == 1, the response fits only until it is converted to JSON. */
+START_TEST(test_range_beyond_the_limit_of_output_is_refused)
 {
 	static uint8_t value[PROCESS_OUTPUT_MAX / 32];
-	const size_t others = PROCESS_OUTPUT_MAX - sizeof(value);
+	const size_t others =
+	    PROCESS_OUTPUT_MAX - sizeof(value) - (size_t)_i * 4096;
 	struct mp_buf b = {0};
 
 	post(0, "kv/range", "{\"key\": \"YQ==\", \"range_end\": \"YQA=\"}");
 	run_events();
 	send_tables();
 	/* The last value of the reply follows the text. */
-	kvtext_pack(&b, "{'rev':1,'more':t,'count':1,'records':[{'key':'a',"
-			"'create_rev':1,'mod_rev':1,'version':1,'lease':0,"
-			"'value':}]}");
+	kvtext_pack(&b, _i == 0 ? "{'more':t," RECORDS : "{'more':f," RECORDS);
 	mp_put_bin(&b, value, sizeof(value));
 	gateway.process.output_bytes += others;
 	usage_add(TAILQ_FIRST(&gateway.process.conns), NULL, USAGE_OUTPUT,
 	    (int64_t)others);
 	answer(find_call("list"), &b);
 	gateway.process.output_bytes -= others;
-	ck_assert(has_response("512 MiB"));
+	ck_assert(has_response(_i == 0 ? "512 MiB" : "too many requests"));
 }
 END_TEST
 
@@ -413,7 +417,8 @@ main(void)
 	tcase_add_checked_fixture(t, setup_without_table, teardown);
 	tcase_add_loop_test(t, test_only_a_member_trusts_its_own_table, 0,
 	    sizeof(servers) / sizeof(*servers));
-	tcase_add_test(t, test_refusal_of_a_large_range_names_the_limit);
+	tcase_add_loop_test(
+	    t, test_range_beyond_the_limit_of_output_is_refused, 0, 2);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
