@@ -332,6 +332,9 @@ requested_cb(const struct client_reply *reply, void *ctx)
 		h->cb(LOCK_FAILED, &bad_response, h->ctx);
 	} else if (h->release_ms != 0) {
 		lock_holder_release(h, h->release_ms);
+	} else if (reply->status == WIRE_BUSY && h->order != 0 &&
+		   reply->error->reason == WIRE_REASON_BLOCKED) {
+		lock_holder_request(h); /* a waiter outlasts a block */
 	} else if (reply->status != WIRE_OK) {
 		h->cb(LOCK_FAILED, reply->error, h->ctx);
 	} else if (!held && !waiting) {
