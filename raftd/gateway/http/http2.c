@@ -423,6 +423,17 @@ put_shared_frame(nghttp2_session *session, nghttp2_frame *f,
 	return conn_output_len(c) < CONN_OUT_HIGH ? 0 : NGHTTP2_ERR_PAUSE;
 }
 
+/* Let the bodies of all responses take turns, frame by frame (RFC 9218). */
+static void
+interleave(struct http2 *h, int32_t stream)
+{
+	static const nghttp2_extpri incremental = {
+	    .urgency = NGHTTP2_EXTPRI_DEFAULT_URGENCY, .inc = 1};
+
+	(void)nghttp2_session_change_extpri_stream_priority(
+	    h->session, stream, &incremental, 1);
+}
+
 static void
 submit_response(struct http2 *h, struct exchange *x)
 {
@@ -451,6 +462,8 @@ submit_response(struct http2 *h, struct exchange *x)
 	if (!has_body && x->has_trailers)
 		n += put_trailers(x, nv + n, text);
 	x->is_started = true;
+	if (has_body)
+		interleave(h, x->stream);
 	(void)nghttp2_submit_response(
 	    h->session, x->stream, nv, n, has_body ? &body : NULL);
 }
@@ -643,6 +656,7 @@ open_session(struct conn *c, struct http2 *h)
 		h->is_limited ? STRANGER_STREAMS_MAX : STREAMS_MAX},
 	    {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, STREAM_WINDOW},
 	    {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, CONN_HEAD_MAX},
+	    {NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1}, /* see interleave() */
 	};
 	nghttp2_session_callbacks *cb;
 	nghttp2_option *option;
