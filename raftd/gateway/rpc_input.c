@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "raftd/gateway/etcd/etcd_permissions.h"
 #include "raftd/gateway/gateway.h"
@@ -15,6 +16,7 @@
 #include "raftd/gateway/grpc/deadline.h"
 #include "raftd/gateway/grpc/pbjson.h"
 #include "raftd/gateway/grpc/rpc.h"
+#include "raftd/gateway/http/http2.h"
 
 static_assert(
     sizeof(struct rpc) <= EXCHANGE_STATE_MAX, "struct rpc is too large");
@@ -57,6 +59,15 @@ refuse_compression(struct exchange *x, uint8_t flag)
 	rpc_end(x, GRPC_UNIMPLEMENTED, "compressed messages are not supported");
 }
 
+static uint32_t
+read_length(const uint8_t prefix[RPC_PREFIX_LEN])
+{
+	uint32_t len;
+
+	memcpy(&len, prefix + 1, sizeof(len));
+	return ntohl(len);
+}
+
 /*
  * Handle the next message of the input.  Return 1 if a message was handled, 0
  * if the next message is incomplete, or -1 if the call has ended.
@@ -72,8 +83,7 @@ read_message(struct exchange *x)
 	if (left < RPC_PREFIX_LEN)
 		return 0;
 	p = x->in.data + x->in_read;
-	memcpy(&len, p + 1, sizeof(len));
-	len = ntohl(len);
+	len = read_length(p);
 	if (p[0] != 0) {
 		refuse_compression(x, p[0]);
 		return -1;
@@ -140,12 +150,22 @@ begin_call(struct exchange *x)
 		rpc_end(x, GRPC_INTERNAL, "incomplete message");
 }
 
-/* Handle a unary call when its message is complete. */
+/* Handle a unary call when its message is complete, or is getting large. */
 static void
 input_call(struct exchange *x)
 {
-	if (x->in_ended && !x->out_ended)
+	if (x->out_ended)
+		return;
+	if (x->in_ended) {
 		call_queue_add(x, begin_call);
+	} else if (x->is_grpc && x->in.len >= HTTP2_SMALL_WINDOW) {
+		/* A longer body is refused when it exceeds in_max. */
+		const size_t len = RPC_PREFIX_LEN + MIN(read_length(x->in.data),
+							x->gateway->in_max);
+
+		if (len > x->in.len)
+			call_queue_note_input(x, len);
+	}
 }
 
 /*
@@ -231,7 +251,8 @@ rpc_start(struct exchange *x, const struct rpc_method *m, bool json)
 	    .close = close_method,
 	    .release = free_rpc,
 	    .fail = rpc_fail,
-	    .drain = drain_method};
+	    .drain = drain_method,
+	    .wants_parts = true};
 	static const struct handler stream = {.input = input_stream,
 	    .resume = resume_method,
 	    .close = close_method,

@@ -76,7 +76,7 @@ refuse_late_bodies(struct gateway *g)
 	for (x = TAILQ_FIRST(&g->unfinished);
 	     x != NULL && now - x->began_ns > EXCHANGE_BODY_NS; x = next) {
 		next = TAILQ_NEXT(x, unfinished);
-		if (x->conn->is_paused ||
+		if (x->conn->is_paused || x->is_held ||
 		    (x->conn->resumed_ns > x->began_ns &&
 			now - x->conn->resumed_ns <= EXCHANGE_BODY_NS))
 			continue;

@@ -423,7 +423,7 @@ begin_next_call(struct exchange *x, struct auth_call_options opt,
 	x->reply = cb;
 	x->call_len = len;
 	exchange_count(x, USAGE_CALLS, (int64_t)len);
-	slow_down_note_call(x->conn);
+	slow_down_note_call(x);
 }
 
 void

@@ -8,6 +8,7 @@
 #include "raftd/gateway/auth/auth_guard.h"
 #include "raftd/gateway/etcd/etcd_kv.h"
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway/grpc/deadline.h"
 #include "raftd/gateway/grpc/etcd_auth_messages.h"
 #include "raftd/gateway/grpc/rpc.h"
 #include "raftd/gateway/watch/etcd_watch.h"
@@ -352,6 +353,8 @@ etcd_dispatch(struct exchange *x)
 {
 	struct rpc *r = rpc_of(x);
 
+	if (!deadline_allows(x))
+		return;
 	if (is_allowed(x))
 		r->method->call(x, r->request);
 	else if (r->method->is_stream && x->reply != NULL)

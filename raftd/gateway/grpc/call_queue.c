@@ -6,9 +6,11 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "raftctl/lib/base/share.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/deadline.h"
 #include "raftd/gateway/grpc/rpc.h"
+#include "raftd/gateway/http/http2.h"
 #include "raftd/gateway/http/slow_down.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
@@ -21,19 +23,50 @@
 #define SMALL_BYTES (32u << 10)
 #define RESERVE_NS_MAX (500 * TIMER_MS)
 #define STRICT_NS (1000 * TIMER_MS) /* after a call has run out of time */
+/* Beyond the user's share of this input, large bodies wait in the client. */
+#define HOLD_BYTES (GATEWAY_INPUT_MAX / 2)
+/* Beyond its share of this, calls fail instead of waiting. */
+#define REFUSE_BYTES (GATEWAY_INPUT_MAX / 2 * 3)
 
 /* The calls of one connection.  It exists only while it has some. */
 struct waiting_calls {
 	struct conn *conn;
 	struct exchange_list calls;
-	size_t bytes;
-	TAILQ_ENTRY(waiting_calls) link;
+	struct fair_node *place;
+	uint32_t count, begun;
 };
 
-static size_t
-get_bytes(const struct exchange *x)
+static bool
+input_fits(const struct exchange *x, size_t max)
 {
-	return x->in.len + GATEWAY_CALL_OVERHEAD;
+	return share_fits(SHARE_HALF, usage_of_user(x->conn, USAGE_INPUT),
+	    x->gateway->input_bytes, max);
+}
+
+static bool
+raftd_has_room(struct conn *c)
+{
+	const unsigned lane =
+	    upstream_choose_lane(c->process, c->usage.bytes[USAGE_CALLS]);
+	struct upstream *u;
+	bool has_room;
+
+	if (c->last_login[0] == '\0')
+		return !upstream_is_full(c->upstream, lane);
+	/* An unchecked call is probably from the same user as the last one. */
+	u = upstream_get_from(
+	    c->process, c->last_login, c->upstream->from, "1");
+	has_room = u == NULL || !upstream_is_full(u, lane);
+	upstream_release(u);
+	return has_room;
+}
+
+static bool
+has_room(const struct exchange *x)
+{
+	if (x->conn->usage.bytes[USAGE_CALLS] < SMALL_BYTES && !x->is_held)
+		return true;
+	return slow_down_has_room(x->conn) && raftd_has_room(x->conn);
 }
 
 /* Return true if a call has little time left, and less than it has waited. */
@@ -46,44 +79,31 @@ is_short_of_time(const struct exchange *x)
 	return deadline_left_ns(x) < MIN(waited_ns, RESERVE_NS_MAX);
 }
 
-static bool
-raftd_has_room(struct conn *c)
-{
-	const size_t bytes = c->usage.bytes[USAGE_CALLS];
-	const unsigned lane = upstream_choose_lane(c->process, bytes);
-	struct upstream *u;
-	bool has_room;
-
-	if (bytes - (c->waiting_calls != NULL ? c->waiting_calls->bytes : 0) <
-	    SMALL_BYTES)
-		return true;
-	if (c->last_login[0] == '\0')
-		return !upstream_is_full(c->upstream, lane);
-	/* An unchecked call is probably from the same user as the last one. */
-	u = upstream_get_from(
-	    c->process, c->last_login, c->upstream->from, "1");
-	has_room = u == NULL || !upstream_is_full(u, lane);
-	upstream_release(u);
-	return has_room;
-}
-
 static void
 remove_call(struct exchange *x)
 {
-	struct call_queue *q = &x->gateway->call_queue;
 	struct waiting_calls *w = x->waits_in;
 
 	deadline_close(x);
 	x->waits_in = NULL;
 	TAILQ_REMOVE(&w->calls, x, waiting);
-	w->bytes -= get_bytes(x);
-	exchange_count(x, USAGE_CALLS, -(int64_t)get_bytes(x));
+	w->count--;
+	x->gateway->call_queue.count--;
+	exchange_count(x, USAGE_INPUT, -GATEWAY_CALL_OVERHEAD);
 	if (!TAILQ_EMPTY(&w->calls))
 		return;
-	TAILQ_REMOVE(&q->conns, w, link);
-	q->conn_count--;
+	if (w->place != NULL)
+		fair_remove(w->place);
 	w->conn->waiting_calls = NULL;
 	free(w);
+}
+
+/* Count the length of a body as a call while it arrives.  0 ends that. */
+static void
+reserve(struct exchange *x, size_t len)
+{
+	exchange_count(x, USAGE_CALLS, (int64_t)(len - x->reserved_len));
+	x->reserved_len = len;
 }
 
 static void
@@ -98,14 +118,17 @@ call_queue_leave(struct exchange *x)
 	const bool has_succeeded =
 	    x->out_ended && x->status == 200 && x->grpc_status == GRPC_OK;
 
+	reserve(x, 0);
 	if (x->waits_in != NULL)
 		remove_call(x);
-	else if (x->waited_on != NULL && !has_succeeded && is_short_of_time(x))
+	else if (x->waited_on != NULL &&
+		 (has_succeeded ? deadline_left_ns(x) == 0
+				: is_short_of_time(x)))
 		become_strict(x->waited_on);
 }
 
 static void
-fail_late(void *exchange)
+refuse(void *exchange)
 {
 	static const struct wire_error late = {
 	    .status = WIRE_BUSY, .reason = WIRE_REASON_OVERLOADED};
@@ -114,41 +137,84 @@ fail_late(void *exchange)
 	exchange_fail(exchange, &late);
 }
 
-/* Return false if out of memory. */
+/* A call that expires although there is room shows that the gateway lags. */
+static void
+expire(void *exchange)
+{
+	struct exchange *x = exchange;
+
+	if (has_room(x))
+		become_strict(x->conn);
+	refuse(x);
+}
+
+/*
+ * Return true if a new call would wait for more than a quarter of its time.
+ * The oldest call gives the pace, once it has waited long enough to tell.  A
+ * turn that takes so long means that further calls are aging in the sockets.
+ */
 static bool
+would_wait_long(const struct call_queue *q, const struct exchange *x)
+{
+	const struct waiting_calls *w = x->conn->waiting_calls;
+	const struct exchange *oldest = w != NULL ? TAILQ_FIRST(&w->calls) : x;
+	const uint64_t waited_ns = x->queued_ns - oldest->queued_ns;
+	const uint64_t limit_ns = deadline_left_ns(x) / 4;
+
+	return x->queued_ns - q->turn_ns > limit_ns / 2 ||
+	       (waited_ns > limit_ns / 2 &&
+		   waited_ns / (w->begun - oldest->begun_before + 1) *
+			   w->count >
+		       limit_ns);
+}
+
+static bool
+add_connection(struct call_queue *q, struct conn *c)
+{
+	return fair_add(&q->conns,
+	    (struct fair_sender){(uintptr_t)c->upstream, (uintptr_t)c},
+	    (struct fair_item){
+		.request = c, .place = &c->waiting_calls->place, .cost = 1});
+}
+
+static void
 add_call(struct call_queue *q, struct exchange *x)
 {
-	struct waiting_calls *w = x->conn->waiting_calls;
+	struct conn *c = x->conn;
+	struct waiting_calls *w = c->waiting_calls;
 
-	if (!deadline_start(x, fail_late))
-		return false;
-	if (w == NULL) {
-		w = x->conn->waiting_calls = calloc(1, sizeof(*w));
-		if (w == NULL) {
-			deadline_close(x);
-			return false;
-		}
-		w->conn = x->conn;
+	x->queued_ns = process_now(c->process);
+	if (x->queued_ns < c->strict_until_ns && would_wait_long(q, x)) {
+		become_strict(c);
+		refuse(x);
+		return;
+	}
+	if (w == NULL && (w = c->waiting_calls = malloc(sizeof(*w))) != NULL) {
+		*w = (struct waiting_calls){.conn = c};
 		TAILQ_INIT(&w->calls);
-		TAILQ_INSERT_TAIL(&q->conns, w, link);
-		q->conn_count++;
+	} else if (w == NULL || !input_fits(x, REFUSE_BYTES) ||
+		   !share_fits(
+		       SHARE_HALF, w->count, q->count, GATEWAY_CALLS_MAX)) {
+		refuse(x);
+		return;
 	}
 	x->waits_in = w;
-	x->queued_ns = process_now(q->timer.process);
+	x->begun_before = w->begun;
+	w->count++;
+	q->count++;
 	TAILQ_INSERT_TAIL(&w->calls, x, waiting);
-	w->bytes += get_bytes(x);
-	exchange_count(x, USAGE_CALLS, (int64_t)get_bytes(x));
-	slow_down_note_call(x->conn);
-	return true;
+	exchange_count(x, USAGE_INPUT, GATEWAY_CALL_OVERHEAD);
+	if (!deadline_start(x, EXCHANGE_WAIT_MS * TIMER_MS, expire) ||
+	    (w->place == NULL && !add_connection(q, c)))
+		refuse(x);
 }
 
 /* Give the next connection its turn.  Return false if it must keep waiting. */
 static bool
 serve_next(struct call_queue *q)
 {
-	struct waiting_calls *w = TAILQ_FIRST(&q->conns);
-	struct exchange *x = TAILQ_FIRST(&w->calls);
-	struct conn *c = w->conn;
+	struct conn *c = fair_peek(&q->conns);
+	struct exchange *x = TAILQ_FIRST(&c->waiting_calls->calls);
 	const bool is_late =
 	    process_now(c->process) < c->strict_until_ns && is_short_of_time(x);
 
@@ -156,16 +222,27 @@ serve_next(struct call_queue *q)
 		become_strict(c);
 	/* A call that is dropped does not use up the turn. */
 	if (is_late || x->out_ended || c->is_dead) {
-		fail_late(x);
+		refuse(x);
 		return true;
 	}
-	TAILQ_REMOVE(&q->conns, w, link);
-	TAILQ_INSERT_TAIL(&q->conns, w, link);
-	if (!raftd_has_room(c))
+	if (deadline_left_ns(x) == 0) { /* its timer has not run yet */
+		expire(x);
+		return true;
+	}
+	fair_take(&q->conns);
+	if (!add_connection(q, c))
+		conn_abort(c);
+	if (!has_room(x))
 		return false;
+	x->waits_in->begun++;
 	remove_call(x);
 	x->waited_on = c;
-	rpc_of(x)->on_turn(x);
+	if (x->is_held) {
+		reserve(x, x->body_len);
+		http2_release_body(x, x->body_len);
+	} else {
+		rpc_of(x)->on_turn(x);
+	}
 	return true;
 }
 
@@ -177,13 +254,13 @@ turn_cb(void *arg)
 	const uint64_t until_ns = process_now(d) + SERVE_NS;
 	size_t skips = 0;
 
-	while (skips < q->conn_count && process_now(d) < until_ns)
+	while (skips < q->conns.count && process_now(d) < until_ns)
 		skips = serve_next(q) ? 0 : skips + 1;
 	/* Unlike a fired timer, this one lets the process read first. */
-	if (q->conn_count > 0 &&
-	    !timer_start(&q->timer, skips < q->conn_count ? 0 : CHECK_NS))
+	if (q->conns.count > 0 &&
+	    !timer_start(&q->timer, skips < q->conns.count ? 0 : CHECK_NS))
 		timer_fire(&q->timer);
-	q->until_ns = 0;
+	q->turn_ns = 0;
 }
 
 static bool
@@ -191,32 +268,49 @@ turn_has_time(struct call_queue *q)
 {
 	const uint64_t now_ns = process_now(q->timer.process);
 
-	if (q->until_ns == 0) {
-		q->until_ns = now_ns + TURN_NS;
+	if (q->turn_ns == 0) {
+		q->turn_ns = now_ns;
 		timer_fire(&q->timer);
 	}
-	return now_ns < q->until_ns;
+	return now_ns - q->turn_ns < TURN_NS;
 }
 
 void
 call_queue_add(struct exchange *x, void (*begin)(struct exchange *))
 {
 	struct call_queue *q = &x->gateway->call_queue;
+	const bool had_turn = x->reserved_len > 0;
 
+	reserve(x, 0);
 	rpc_of(x)->on_turn = begin;
+	if (x->waits_in != NULL)
+		return;
 	/* The unary methods with close() wait in queues of their own. */
-	if (deadline_left_ns(x) == UINT64_MAX ||
-	    rpc_of(x)->method->close != NULL ||
-	    (x->conn->waiting_calls == NULL && turn_has_time(q) &&
-		raftd_has_room(x->conn)) ||
-	    !add_call(q, x))
+	if (had_turn || rpc_of(x)->method->close != NULL ||
+	    deadline_left_ns(x) == UINT64_MAX ||
+	    (turn_has_time(q) && x->conn->waiting_calls == NULL && has_room(x)))
 		begin(x);
+	else
+		add_call(q, x);
+}
+
+void
+call_queue_note_input(struct exchange *x, size_t body_len)
+{
+	struct call_queue *q = &x->gateway->call_queue;
+
+	if (x->is_paced ||
+	    (input_fits(x, HOLD_BYTES) && !http2_has_paced_body(x->conn)))
+		return;
+	x->body_len = body_len;
+	http2_hold_body(x);
+	(void)turn_has_time(q); /* starts the queue's timer */
+	add_call(q, x);
 }
 
 void
 call_queue_init(struct call_queue *q, struct process *d)
 {
-	TAILQ_INIT(&q->conns);
 	timer_init(&q->timer, d, turn_cb, q);
 }
 

@@ -5,30 +5,34 @@
  * gateway cannot measure that wait, so calls would complete after their
  * deadlines.  It therefore begins calls for only a few milliseconds per turn of
  * its loop, and only while raftd has room for them.  The remaining calls wait
- * here unparsed, so discarding a late call is cheap.  Connections take turns,
- * and the calls of a connection keep their order.
+ * here unparsed, so discarding a late call is cheap.  Users take turns, and so
+ * do their connections.  The calls of a connection keep their order.
  *
  * A call that begins just before its deadline also wastes work.  If that has
- * just happened on a connection, its waiting calls fail shortly before their
- * deadlines.  A stall alone fails no call early.  A call without a deadline
- * never waits here, because it cannot be late.
+ * just happened, its connection is strict: waiting calls fail shortly before
+ * their deadlines, and new calls fail at once if the queue is long.  Refusing a
+ * call at once costs a quarter of serving it, but after a wait more than half.
+ * A stall within the deadlines fails no call early.
+ *
+ * A call without a deadline cannot be late, so it waits here only for the
+ * memory of a large body.  The rest of that body stays in the client until its
+ * turn, see http/http2.h.
  */
 #ifndef RAFTD_GATEWAY_GRPC_CALL_QUEUE_H
 #define RAFTD_GATEWAY_GRPC_CALL_QUEUE_H
 
 #include <stddef.h>
 #include <stdint.h>
-#include <sys/queue.h>
 
+#include "raftctl/lib/base/fair_queue.h"
 #include "raftd/gateway_common/timer.h"
 
 struct exchange;
-struct waiting_calls;
 
 struct call_queue {
-	TAILQ_HEAD(, waiting_calls) conns;
-	size_t conn_count;
-	uint64_t until_ns; /* new calls can begin until then; 0: no turn yet */
+	struct fair_queue conns; /* that have waiting calls */
+	size_t count;		 /* of these calls */
+	uint64_t turn_ns; /* of the first call in this turn; 0: none yet */
 	struct timer timer;
 };
 
@@ -39,6 +43,8 @@ void call_queue_release(struct call_queue *);
  * unless the call has ended or is late by then.
  */
 void call_queue_add(struct exchange *, void (*begin)(struct exchange *));
+/* Call this after a part of a large gRPC body, if more must follow. */
+void call_queue_note_input(struct exchange *, size_t body_len);
 /* Call this when a call ends.  If it still waits, it leaves the queue. */
 void call_queue_leave(struct exchange *);
 

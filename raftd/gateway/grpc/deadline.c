@@ -3,6 +3,8 @@
  */
 #include "raftd/gateway/grpc/deadline.h"
 
+#include <sys/param.h>
+
 #include "raftctl/lib/base/time_units.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/rpc.h"
@@ -87,9 +89,18 @@ deadline_cb(void *arg)
 }
 
 bool
-deadline_start(struct exchange *x, void (*cb)(void *exchange))
+deadline_allows(struct exchange *x)
 {
-	const uint64_t left_ns = deadline_left_ns(x);
+	if (rpc_of(x)->deadline != NULL || deadline_left_ns(x) > 0)
+		return true;
+	deadline_cb(x);
+	return false;
+}
+
+bool
+deadline_start(struct exchange *x, uint64_t ns_max, void (*cb)(void *exchange))
+{
+	const uint64_t left_ns = MIN(deadline_left_ns(x), ns_max);
 	struct rpc *r = rpc_of(x);
 
 	if (left_ns == UINT64_MAX || r->deadline != NULL)
@@ -104,7 +115,7 @@ deadline_start(struct exchange *x, void (*cb)(void *exchange))
 bool
 deadline_enforce(struct exchange *x)
 {
-	if (deadline_start(x, deadline_cb))
+	if (deadline_start(x, UINT64_MAX, deadline_cb))
 		return true;
 	rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
 	return false;

@@ -17,8 +17,14 @@ struct exchange;
 bool deadline_check(struct exchange *);
 /* Return the time until the deadline: 0 after it, UINT64_MAX without one. */
 uint64_t deadline_left_ns(const struct exchange *);
-/* Run `cb` at the call's deadline, if any.  Return false if out of memory. */
-bool deadline_start(struct exchange *, void (*cb)(void *exchange));
+/* End a call that is late and has no timer, and then return false. */
+bool deadline_allows(struct exchange *);
+/*
+ * Run `cb` at the call's deadline, but at the latest after `ns_max`, which can
+ * be UINT64_MAX.  Return false if out of memory.
+ */
+bool deadline_start(
+    struct exchange *, uint64_t ns_max, void (*cb)(void *exchange));
 /*
  * End the call with DeadlineExceeded at its deadline, if it has one.  If out of
  * memory, end the call at once and return false.

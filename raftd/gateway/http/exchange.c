@@ -495,8 +495,8 @@ exchange_input(struct exchange *x, const void *p, size_t len)
 	}
 	exchange_count(x, USAGE_INPUT, (int64_t)len);
 	if (x->conn != NULL)
-		slow_down_note_input(x->conn);
-	if (x->handler->is_stream)
+		slow_down_note_input(x);
+	if (x->handler->is_stream || x->handler->wants_parts)
 		x->handler->input(x);
 }
 
@@ -825,7 +825,7 @@ exchange_begin_wait(struct exchange *x)
 		return false;
 	exchange_ref(x);
 	x->reply = ignore_reply;
-	x->call_len = x->in.len;
+	x->call_len = x->in.len + GATEWAY_CALL_OVERHEAD;
 	exchange_count(x, USAGE_CALLS, (int64_t)x->call_len);
 	x->gateway->waiting++;
 	return true;

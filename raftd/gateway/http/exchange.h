@@ -90,8 +90,8 @@ typedef void exchange_reply_cb(struct exchange *, const struct client_reply *);
 
 struct handler {
 	/* Called at the start of the request, and again with in_ended set at
-	 * the end of the body.  For a stream, also called after each part of
-	 * the body. */
+	 * the end of the body.  With is_stream or wants_parts, also called after
+	 * each part of the body. */
 	void (*input)(struct exchange *);
 	/* Called when all output was sent, so that the handler can write more.
 	 * NULL: not needed. */
@@ -109,6 +109,7 @@ struct handler {
 	 * waits for an event.  NULL: the response always ends by itself. */
 	void (*drain)(struct exchange *);
 	bool is_stream; /* the body can continue indefinitely */
+	bool wants_parts;
 };
 
 /* The callbacks that connect exchanges to the APIs, see route.c. */
@@ -181,7 +182,9 @@ struct exchange {
 	TAILQ_ENTRY(exchange) unfinished;
 	struct waiting_calls *waits_in; /* see call_queue.h */
 	uint64_t queued_ns;
+	uint32_t begun_before;
 	struct conn *waited_on; /* after that wait; valid until close() */
+	size_t body_len, reserved_len;
 	TAILQ_ENTRY(exchange) waiting;
 	LIST_ENTRY(exchange) needs_leader; /* see require_leader.h */
 
@@ -210,7 +213,8 @@ struct exchange {
 	/* used by the connection */
 	int32_t stream; /* 0: the connection uses HTTP/1 */
 	bool is_started, is_deferred, is_drained;
-	bool has_long_header; /* the request header is too long */
+	bool is_paced, is_held; /* see http2.h */
+	bool has_long_header;	/* the request header is too long */
 	/* HTTP/2: the request has a valid or an invalid Content-Length */
 	bool has_length, has_bad_length;
 	uint64_t length_left; /* announced bytes that have not arrived */

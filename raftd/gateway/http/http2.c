@@ -10,6 +10,8 @@
  * has answered the ping, all its requests have arrived, and the second GOAWAY
  * names the last of them.
  */
+#include "raftd/gateway/http/http2.h"
+
 #include <errno.h>
 #include <nghttp2/nghttp2.h>
 #include <stdio.h>
@@ -33,9 +35,10 @@
 #define STREAMS_MAX 16384 /* open streams per client */
 /* The limit before a login.  RFC 9113, 6.5.2, recommends at least 100. */
 #define STRANGER_STREAMS_MAX 100
-#define FIELDS_MAX 16	 /* headers in a response */
-#define NUMBER_LEN 12	 /* of an int as text, with its NUL */
-#define FRAME_HEAD_LEN 9 /* RFC 9113, 4.1 */
+#define FIELDS_MAX 16	    /* headers in a response */
+#define NUMBER_LEN 12	    /* of an int as text, with its NUL */
+#define FRAME_HEAD_LEN 9    /* RFC 9113, 4.1 */
+#define EARLY_FRAMES_MIN 16 /* see http2_input() */
 #define PING_LEN 8
 #define PING_WAIT_NS 10000000ull
 
@@ -57,9 +60,86 @@ struct http2 {
 	bool is_timer_pending; /* ping_timer is pending */
 	enum goaway goaway;    /* the last GOAWAY that was submitted */
 	uint64_t notice_ns;    /* time of the first GOAWAY */
+	uint32_t window;       /* of a stream, as it was last submitted */
+	uint32_t paced_bodies;
 };
 
 static exchange_ready_cb http2_ready;
+
+/* ---- flow control -------------------------------------------------------- */
+
+void
+http2_hold_body(struct exchange *x)
+{
+	struct http2 *h = x->conn->state;
+
+	x->is_paced = x->is_held = true;
+	h->paced_bodies++;
+	conn_resume(x->conn);
+	conn_mark_dirty(x->conn);
+}
+
+void
+http2_release_body(struct exchange *x, size_t len)
+{
+	struct conn *c = x->conn;
+	struct http2 *h = c->state;
+
+	x->is_held = false;
+	c->resumed_ns = process_now(c->process);
+	if (nghttp2_submit_window_update(
+		h->session, NGHTTP2_FLAG_NONE, x->stream, (int32_t)len) != 0)
+		conn_abort(c);
+	conn_mark_dirty(c);
+}
+
+bool
+http2_has_paced_body(const struct conn *c)
+{
+	return c->protocol == &http2_protocol &&
+	       ((const struct http2 *)c->state)->paced_bodies > 0;
+}
+
+static void
+end_pacing(struct http2 *h, struct exchange *x)
+{
+	h->paced_bodies -= x->is_paced;
+	x->is_paced = x->is_held = false;
+}
+
+/*
+ * Change the window of all streams, once the client has acknowledged the last
+ * change.  Return 0 or an error of the library.
+ */
+static int
+adjust_window(struct http2 *h)
+{
+	const nghttp2_settings_entry setting = {
+	    NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
+	    h->paced_bodies > 0 ? HTTP2_SMALL_WINDOW : STREAM_WINDOW};
+
+	if (setting.value == h->window ||
+	    nghttp2_session_get_local_settings(
+		h->session, NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE) != h->window)
+		return 0;
+	h->window = setting.value;
+	return nghttp2_submit_settings(
+	    h->session, NGHTTP2_FLAG_NONE, &setting, 1);
+}
+
+/* Reopen the streams that a smaller window has stopped, except paced ones. */
+static void
+on_settings_ack(struct conn *c)
+{
+	struct http2 *h = c->state;
+	struct exchange *x;
+
+	TAILQ_FOREACH (x, &h->open, open)
+		if (!x->in_ended && !x->is_paced)
+			(void)nghttp2_session_consume_stream(
+			    h->session, x->stream, 0);
+	conn_mark_dirty(c);
+}
 
 /* ---- input --------------------------------------------------------------- */
 
@@ -214,6 +294,7 @@ send_final_goaway(struct conn *c)
 static void
 end_body(struct exchange *x)
 {
+	end_pacing(x->conn->state, x);
 	if (x->length_left > 0)
 		exchange_refuse(x, WIRE_USAGE,
 		    "the request body is shorter than its Content-Length");
@@ -231,6 +312,8 @@ on_frame(nghttp2_session *session, const nghttp2_frame *f, void *arg)
 		return on_ping(c->state, f->ping.opaque_data);
 	if (f->hd.type == NGHTTP2_PING)
 		send_final_goaway(c);
+	if (f->hd.type == NGHTTP2_SETTINGS && (f->hd.flags & NGHTTP2_FLAG_ACK))
+		on_settings_ack(c);
 	if (f->hd.type != NGHTTP2_HEADERS && f->hd.type != NGHTTP2_DATA)
 		return 0;
 	x = exchange_of(arg, f->hd.stream_id);
@@ -261,8 +344,8 @@ on_data(nghttp2_session *session, uint8_t flags, int32_t stream,
 {
 	struct exchange *x = exchange_of(arg, stream);
 
-	(void)session;
-	(void)flags;
+	if (nghttp2_session_consume_connection(session, len) != 0)
+		return NGHTTP2_ERR_CALLBACK_FAILURE;
 	if (x == NULL)
 		return 0;
 	if (x->has_length && len > x->length_left)
@@ -271,6 +354,9 @@ on_data(nghttp2_session *session, uint8_t flags, int32_t stream,
 	else if (x->has_length)
 		x->length_left -= len;
 	exchange_input(x, p, len);
+	if (!x->is_paced && !(flags & NGHTTP2_FLAG_END_STREAM) &&
+	    nghttp2_session_consume_stream(session, stream, len) != 0)
+		return NGHTTP2_ERR_CALLBACK_FAILURE;
 	return 0;
 }
 
@@ -297,23 +383,10 @@ on_stream_close(
 		h->heading = NULL;
 	(void)nghttp2_session_set_stream_user_data(session, stream, NULL);
 	clear_drained(h, x);
+	end_pacing(h, x);
 	TAILQ_REMOVE(&h->open, x, open);
 	exchange_detach(x);
 	return 0;
-}
-
-static bool
-http2_input(struct conn *c, const uint8_t *p, size_t len)
-{
-	struct http2 *h = c->state;
-	ssize_t n = nghttp2_session_mem_recv(h->session, p, len);
-
-	/* After this input, the library may have to acknowledge frames, or it
-	 * may be able to send more data. */
-	if (nghttp2_session_want_write(h->session) ||
-	    !nghttp2_session_want_read(h->session))
-		conn_mark_dirty(c);
-	return n == (ssize_t)len;
 }
 
 /* ---- output -------------------------------------------------------------- */
@@ -540,6 +613,23 @@ put_frames(struct conn *c)
 	return n < 0 ? (int)n : 0;
 }
 
+static bool
+http2_input(struct conn *c, const uint8_t *p, size_t len)
+{
+	struct http2 *h = c->state;
+	ssize_t n = nghttp2_session_mem_recv(h->session, p, len);
+
+	/* After this input, the library may have to acknowledge frames, or it
+	 * may be able to send more data. */
+	if (nghttp2_session_want_write(h->session) ||
+	    !nghttp2_session_want_read(h->session))
+		conn_mark_dirty(c);
+	/* Free the refused requests now, so the next ones reuse their memory. */
+	return n == (ssize_t)len && (nghttp2_session_get_outbound_queue_size(
+					 h->session) < EARLY_FRAMES_MIN ||
+					put_frames(c) == 0);
+}
+
 /* Raise the limit of streams after a login.  Return 0 or an error. */
 static int
 raise_limit(struct conn *c)
@@ -561,6 +651,8 @@ http2_output(struct conn *c)
 	struct http2 *h = c->state;
 	int ret = raise_limit(c);
 
+	if (ret == 0)
+		ret = adjust_window(h);
 	if (ret == 0)
 		ret = put_frames(c);
 	/* Answer a pending ping after the response, not before.  A gRPC client
@@ -680,6 +772,7 @@ open_session(struct conn *c, struct http2 *h)
 		 * library would refuse this. */
 		nghttp2_option_set_no_http_messaging(option, 1);
 		nghttp2_option_set_no_auto_ping_ack(option, 1);
+		nghttp2_option_set_no_auto_window_update(option, 1);
 		/*
 		 * Disable the library's rate limit on canceled calls.  If a
 		 * client cancels many calls, the library sends a GOAWAY, which
@@ -711,6 +804,7 @@ http2_open(struct conn *c)
 	if (h == NULL)
 		return -ENOMEM;
 	h->is_limited = c->needs_login;
+	h->window = STREAM_WINDOW;
 	TAILQ_INIT(&h->open);
 	TAILQ_INIT(&h->drained);
 	timer_init(&h->ping_timer, c->process, ping_timer_cb, c);

@@ -3,7 +3,10 @@
  */
 #include "raftd/gateway/http/slow_down.h"
 
+#include "raftctl/lib/base/share.h"
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway/http/exchange.h"
+#include "raftd/gateway/http/http2.h"
 #include "raftd/gateway_common/connection.h"
 
 /* A single user gets half of this, which is more than raftd works on. */
@@ -13,11 +16,16 @@
 
 /* `more` is expected from the connections that have just resumed. */
 static bool
-exceeds_share(const struct conn *c, size_t more)
+fits(const struct conn *c, size_t more)
 {
-	return gateway_of(c->process)->call_bytes +
-		   usage_of_user(c, USAGE_CALLS) + more >=
-	       SHARED_BYTES;
+	return share_fits(SHARE_HALF, usage_of_user(c, USAGE_CALLS),
+	    gateway_of(c->process)->call_bytes + more, SHARED_BYTES);
+}
+
+bool
+slow_down_has_room(const struct conn *c)
+{
+	return fits(c, 0);
 }
 
 static void
@@ -29,7 +37,7 @@ resume_cb(void *arg)
 
 	for (c = TAILQ_FIRST(&g->process.paused); c != NULL; c = next) {
 		next = TAILQ_NEXT(c, paused);
-		if (exceeds_share(c, more))
+		if (!fits(c, more))
 			continue;
 		more += 2 * g->in_max;
 		c->has_resumed = true;
@@ -40,11 +48,14 @@ resume_cb(void *arg)
 }
 
 void
-slow_down_note_input(struct conn *c)
+slow_down_note_input(struct exchange *x)
 {
-	struct timer *resume = &gateway_of(c->process)->resume;
+	struct timer *resume = &x->gateway->resume;
+	struct conn *c = x->conn;
 
-	if (c->has_resumed || c->is_paused || !exceeds_share(c, 0) ||
+	if (c->has_resumed || c->is_paused || fits(c, 0) ||
+	    (x->is_grpc && x->header[HEADER_GRPC_TIMEOUT] != NULL) ||
+	    http2_has_paced_body(c) ||
 	    c->usage.bytes[USAGE_INPUT] + c->usage.bytes[USAGE_CALLS] <
 		SMALL_BYTES)
 		return;
@@ -53,10 +64,10 @@ slow_down_note_input(struct conn *c)
 }
 
 void
-slow_down_note_call(struct conn *c)
+slow_down_note_call(struct exchange *x)
 {
-	c->has_resumed = false;
-	slow_down_note_input(c);
+	x->conn->has_resumed = false;
+	slow_down_note_input(x);
 }
 
 void

@@ -3,20 +3,26 @@
  *
  * raftd lets writes wait for their turn, and meanwhile the gateway keeps them
  * in memory.  A connection pauses if it has more than a few small requests,
- * while its user's calls exceed the memory that is left for calls.  Paused
- * connections resume in order.  Each can then complete at least one request.
+ * while its user's calls exceed their share.  Paused connections resume in
+ * order.  Each can then complete at least one request.
+ *
+ * A gRPC call with a deadline pauses nothing, because it would age unseen in
+ * the socket.  It waits in grpc/call_queue.h instead.
  */
 #ifndef RAFTD_GATEWAY_HTTP_SLOW_DOWN_H
 #define RAFTD_GATEWAY_HTTP_SLOW_DOWN_H
 
 struct conn;
+struct exchange;
 struct gateway;
 
 void slow_down_init(struct gateway *);
 void slow_down_release(struct gateway *);
+/* Return true if the user's open calls are within their share. */
+bool slow_down_has_room(const struct conn *);
 /* Call this after a part of a body has arrived. */
-void slow_down_note_input(struct conn *);
+void slow_down_note_input(struct exchange *);
 /* Call this after a request has begun a call. */
-void slow_down_note_call(struct conn *);
+void slow_down_note_call(struct exchange *);
 
 #endif

@@ -5,6 +5,7 @@
 //	etcd HOST:PORT leaderless	check a server that has no leader
 //	etcd HOST:PORT,... rolling	write, watch and renew until stdin ends
 //	etcd HOST:PORT blocked		do the same while 127.0.0.1 is blocked
+//	etcd HOST:PORT large		send many large puts at once
 //
 // The build needs only Debian packages, like tests/bench/etcdload.go.
 package main
@@ -381,9 +382,26 @@ func blocked(ctx context.Context, c *clientv3.Client) {
 	must("the renewals continue", <-renewals != nil)
 }
 
+// Write 400 MB at once.  The client interleaves the requests, so the gateway
+// cannot keep them all until the first one is complete.
+func largePuts(ctx context.Context, c *clientv3.Client) {
+	const count = 400
+	value := strings.Repeat("v", 1000000)
+	results := make(chan error)
+	for i := 0; i < count; i++ {
+		go func() {
+			_, err := c.Put(ctx, "go/large", value)
+			results <- err
+		}()
+	}
+	for i := 0; i < count; i++ {
+		check("large put", <-results)
+	}
+}
+
 func main() {
 	if len(os.Args) != 2 && len(os.Args) != 3 {
-		fmt.Fprintln(os.Stderr, "usage: etcd HOST:PORT [leaderless | rolling | blocked]")
+		fmt.Fprintln(os.Stderr, "usage: etcd HOST:PORT [leaderless | rolling | blocked | large]")
 		os.Exit(64)
 	}
 	c, err := clientv3.New(clientv3.Config{
@@ -396,6 +414,9 @@ func main() {
 			rolling(ctx, c)
 		} else if os.Args[2] == "blocked" {
 			blocked(ctx, c)
+		} else if os.Args[2] == "large" {
+			largePuts(ctx, c)
+			largePuts(context.Background(), c)
 		} else {
 			leaderless(ctx, c)
 		}

@@ -20,6 +20,9 @@ is "Go's clientv3 uses keys, transactions, leases, watches, locks, elections" \
 timeout 200 "$T/client" "$gateway" blocked >"$T/go.out" 2>&1
 is "its calls, watches and renewals continue after a block" \
     "$(tail -n 1 "$T/go.out")" "all of it"
+timeout 200 "$T/client" "$gateway" large >"$T/go.out" 2>&1
+is "400 concurrent puts of 1 MB wait, with and without a deadline" \
+    "$(tail -n 1 "$T/go.out")" "all of it"
 mkdir "$T/services"
 cp "$top/tests/interop/etcd/etcd_services.go" "$T/services"
 cp "$GOPATH/src/go.etcd.io/etcd/integration/v3lock_grpc_test.go" \

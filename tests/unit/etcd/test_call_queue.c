@@ -71,7 +71,8 @@ static void
 send_call(int i, const char *path, const char *timeout)
 {
 	const char *const fields[] = {":method", "POST", ":path", path,
-	    "content-type", "application/grpc", "grpc-timeout", timeout, NULL};
+	    "content-type", "application/grpc",
+	    *timeout != '\0' ? "grpc-timeout" : NULL, timeout, NULL};
 
 	http2_use_stream(2 * sent[i]++ + 1);
 	http2_send_head(client[i], fields, false);
@@ -211,6 +212,86 @@ START_TEST(test_calls_fail_early_only_after_a_wasted_one)
 }
 END_TEST
 
+/* A call is lost or not, another one has waited, and then a third arrives. */
+static const struct {
+	bool has_lost_call;
+	const char *timeout;
+	bool fails;
+} arrivals[] = {{true, "1S", true}, {true, "1H", false}, {false, "1S", false}};
+
+START_TEST(test_long_queue_refuses_calls_only_after_a_wasted_one)
+{
+	become_heavy(0);
+	send_put(0, "99S");
+	run_events();
+	raftd_is_full = !arrivals[_i].has_lost_call;
+	check_queue();
+	raftd_is_full = true;
+	send_put(0, "1H");
+	run_events();
+	now_ms += 98900;
+	cancel_put(0, HEAVY_CALLS);
+	send_put(0, arrivals[_i].timeout);
+	run_events();
+	ck_assert_int_eq(has_timed_out(0), arrivals[_i].fails);
+}
+END_TEST
+
+/* Only a call without a deadline may stay in the socket. */
+START_TEST(test_calls_beyond_the_share_wait_unless_they_have_no_deadline)
+{
+	struct conn *c = TAILQ_FIRST(&gateway.process.conns);
+
+	raftd_is_full = false;
+	become_heavy(0);
+	become_heavy(0);
+	gateway.call_bytes += GATEWAY_CALL_BYTES_MAX / 2;
+	send_put(0, _i ? "100S" : "");
+	check_queue();
+	ck_assert_int_eq(c->is_paused, !_i);
+	ck_assert_uint_eq(gateway.call_queue.count, _i);
+}
+END_TEST
+
+START_TEST(test_full_queue_refuses_all_but_the_first_call_of_a_client)
+{
+	become_heavy(0);
+	gateway.call_queue.count = GATEWAY_CALLS_MAX;
+	send_put(0, "100S");
+	send_put(0, "100S");
+	run_events();
+	ck_assert(has_timed_out(0));
+	raftd_is_full = false;
+	check_queue();
+	ck_assert_uint_eq(call_count, HEAVY_CALLS + 1);
+}
+END_TEST
+
+/* The first three clients are one user, and the fourth is another. */
+START_TEST(test_users_take_turns)
+{
+	struct conn *c = TAILQ_FIRST(&gateway.process.conns);
+
+	for (int i = 0; i < 3; i++)
+		c = TAILQ_NEXT(c, link);
+	c->has_who = true;
+	c->upstream = upstream_of_new_client(c->process, "cn:other", "");
+	for (int i = 0; i < 4; i++) {
+		become_heavy(i);
+		for (int n = 0; n < 6; n++)
+			send_put(i, i < 3 ? "5S" : "6S");
+		run_events();
+	}
+	raftd_is_full = false;
+	check_queue();
+	for (int n = 0; n < 12; n += 2)
+		ck_assert_uint_eq(
+		    calls[4 * HEAVY_CALLS + n].call.timeout_ms +
+			calls[4 * HEAVY_CALLS + n + 1].call.timeout_ms,
+		    5001 + 6001);
+}
+END_TEST
+
 START_TEST(test_call_behind_another_ends_at_its_deadline)
 {
 	size_t bytes;
@@ -218,15 +299,15 @@ START_TEST(test_call_behind_another_ends_at_its_deadline)
 	become_heavy(0);
 	send_put(0, "100S");
 	run_events();
-	bytes = gateway.call_bytes;
+	bytes = gateway.input_bytes;
 	send_put(0, "1m");
 	run_events();
-	for (int ms = 0; ms < 10000 && gateway.call_bytes > bytes; ms++) {
+	for (int ms = 0; ms < 10000 && gateway.input_bytes > bytes; ms++) {
 		(void)usleep(1000);
 		run_events();
 	}
 	ck_assert(has_timed_out(0));
-	ck_assert_uint_eq(gateway.call_bytes, bytes);
+	ck_assert_uint_eq(gateway.input_bytes, bytes);
 	ck_assert_uint_eq(call_count, HEAVY_CALLS);
 }
 END_TEST
@@ -236,14 +317,15 @@ START_TEST(test_call_leaves_the_queue_with_its_client)
 	size_t bytes;
 
 	become_heavy(0);
-	bytes = gateway.call_bytes;
+	bytes = gateway.input_bytes;
 	send_put(0, "100S");
 	run_events();
-	ck_assert_uint_gt(gateway.call_bytes, bytes);
+	ck_assert_uint_gt(gateway.input_bytes, bytes);
 	ck_assert_int_eq(shutdown(client[0], SHUT_RDWR), 0);
 	run_events();
-	ck_assert_uint_eq(gateway.call_queue.conn_count, 0);
-	ck_assert_uint_eq(gateway.call_bytes, bytes);
+	ck_assert_uint_eq(gateway.call_queue.conns.count, 0);
+	ck_assert_uint_eq(gateway.call_queue.count, 0);
+	ck_assert_uint_eq(gateway.input_bytes, bytes);
 	ck_assert_uint_eq(call_count, HEAVY_CALLS);
 }
 END_TEST
@@ -276,6 +358,15 @@ main(void)
 	tcase_add_test(t, test_stall_within_the_deadline_fails_no_call);
 	tcase_add_loop_test(t, test_calls_fail_early_only_after_a_wasted_one, 0,
 	    sizeof(losses) / sizeof(losses[0]));
+	tcase_add_loop_test(t,
+	    test_long_queue_refuses_calls_only_after_a_wasted_one, 0,
+	    sizeof(arrivals) / sizeof(arrivals[0]));
+	tcase_add_loop_test(t,
+	    test_calls_beyond_the_share_wait_unless_they_have_no_deadline, 0,
+	    2);
+	tcase_add_test(
+	    t, test_full_queue_refuses_all_but_the_first_call_of_a_client);
+	tcase_add_test(t, test_users_take_turns);
 	tcase_add_test(t, test_call_behind_another_ends_at_its_deadline);
 	tcase_add_test(t, test_call_leaves_the_queue_with_its_client);
 	tcase_add_loop_test(t, test_busy_gateway_reads_between_its_calls, 0, 2);
