@@ -19,6 +19,9 @@
 #define SKIP_GAP_MIN 16
 #define SKIP_COST 4 /* of a record in the store, in scanned changes */
 #define SKIP_SCANS_MAX 20000
+/* After this many changes of a revision, a watcher searches the rest. */
+#define SEARCH_AFTER 256
+#define WORK_SEARCH (4 * WORK_SCAN)
 
 /* ---- output -------------------------------------------------------------- */
 
@@ -309,12 +312,6 @@ watch_serve_live(struct host *h)
 
 /* ---- catching up --------------------------------------------------------- */
 
-/* The next revision of a watcher that is behind. */
-struct revision {
-	uint64_t rev;
-	size_t first; /* its first change in the history */
-};
-
 /* Send the event that a watcher holds.  Return false if out of memory. */
 static bool
 send_held(struct host *h, struct watcher *w, struct revision r, bool more)
@@ -372,6 +369,20 @@ is_rest_quiet(const struct watchers *ws, const struct watcher *w, uint64_t rev)
 	       rev > ws->gap_rev && rev <= ws->rev;
 }
 
+/* Pass over the next change, and over following ones of other keys. */
+static void
+pass_change(struct host *h, struct watcher *w, struct revision r)
+{
+	struct watchers *ws = h->requests.watchers;
+	const size_t at = w->scanned++;
+
+	if (at >= SEARCH_AFTER)
+		w->scanned = sorted_runs_skip(
+		    &ws->runs, h, r, interests_get_keys(&w->interest), at);
+	if (w->scanned > at + 1)
+		ws->work += WORK_SEARCH;
+}
+
 /*
  * Send the rest of a revision.  Return false if the client must read first, or
  * if the work has reached `until`.
@@ -390,7 +401,7 @@ send_revision(
 			return false;
 		ws->work += WORK_SCAN;
 		if (!interests_match(&w->interest, e.key)) {
-			w->scanned++;
+			pass_change(h, w, r);
 			w->gap++;
 			if (w->held == 0)
 				skip_other_keys(h, w);

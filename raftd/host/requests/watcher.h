@@ -11,6 +11,7 @@
 #include "raftd/host/requests/event_cache.h"
 #include "raftd/host/requests/fair_share.h"
 #include "raftd/host/requests/interests.h"
+#include "raftd/host/requests/sorted_runs.h"
 #include "raftd/host/requests/watchers.h"
 
 /* limit on the unread bytes of a watcher that is catching up */
@@ -62,6 +63,7 @@ struct watchers {
 	struct watcher_list behind, sending;
 	struct fair_share takers;
 	struct event_cache cache;
+	struct sorted_runs runs;
 	uint32_t behind_count, owed_count;
 	uint32_t stale_count; /* number of watchers with the option `stale` */
 	uint64_t next_id;

@@ -94,11 +94,56 @@ count_event(const struct fsm *f, size_t i, struct fsm_event *e)
 	return kv_ops.history->event(f, i, e);
 }
 
-START_TEST(test_resumed_watch_skips_the_changes_of_other_keys)
+static void
+count_events(void)
 {
 	static struct fsm_history_ops history;
 	static struct fsm_ops ops;
 
+	ops = kv_ops;
+	history = *kv_ops.history;
+	history.event = count_event;
+	ops.history = &history;
+	server.host->ops = &ops;
+}
+
+/* The revision has two sorted runs: the keys with "b", and those with "a". */
+START_TEST(test_watchers_search_a_large_deletion)
+{
+	enum { KEYS = 2000 }; /* of each run */
+	const uint64_t before = server.replies;
+	static const char *const ranges[][3] = {
+	    {"a0999", "a1001", "a0999+a1000 "},
+	    {"a1999", "b0001", "b0000+a1999 "},
+	    {"b1998", "c", "b1998+b1999 "},
+	    {"", "a0001", "a0000 "},
+	    {"b0700", "b0701", "b0700 "},
+	    {"a1000x", "a1001", ""},
+	    {"a1500", "a15000", "a1500 "},
+	};
+
+	for (unsigned i = 0; i < 2 * KEYS; i++)
+		submit(&anyone, "put",
+		    format("['%c%04u','v']", "ab"[i % 2], i / 2));
+	await_replies(before + 2 * KEYS);
+	must(&anyone, "txn",
+	    "[{'then':[{'del':{'prefix':'b'}},{'del':{'prefix':'a'}}]}]");
+	count_events();
+	for (size_t i = 0; i < sizeof(ranges) / sizeof(ranges[0]); i++) {
+		must(&anyone, "watch",
+		    format("['',{'since':%u,'prefix':t,'from':'%s','to':'%s'}]",
+			2 * KEYS, ranges[i][0], ranges[i][1]));
+		turn(&server);
+		ck_assert_str_eq(seen[i + 1], ranges[i][2]);
+		if (i > 0)
+			ck_assert_uint_lt(scanned, KEYS / 4);
+		scanned = 0;
+	}
+}
+END_TEST
+
+START_TEST(test_resumed_watch_skips_the_changes_of_other_keys)
+{
 	put("busy", 1000);
 	put("q3", 1);
 	put("q2", 2);
@@ -108,11 +153,7 @@ START_TEST(test_resumed_watch_skips_the_changes_of_other_keys)
 	put("busy", 1000);
 	put("q1", 1);
 	put("busy", 1000);
-	ops = kv_ops;
-	history = *kv_ops.history;
-	history.event = count_event;
-	ops.history = &history;
-	server.host->ops = &ops;
+	count_events();
 	must(&anyone, "watch", "['q2',{'since':0}]");
 	must(&anyone, "watch", "['q',{'since':0,'prefix':t}]");
 	must(&anyone, "watch", "['',{'since':0,'prefix':t,'from':'q3'}]");
@@ -222,6 +263,7 @@ main(void)
 	tcase_add_loop_test(t,
 	    test_poll_with_offset_continues_within_a_revision, 0,
 	    sizeof(parts) / sizeof(parts[0]));
+	tcase_add_test(t, test_watchers_search_a_large_deletion);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
