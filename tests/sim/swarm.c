@@ -44,8 +44,8 @@ fault_name(enum fault f)
 const char *
 profile_name(enum profile p)
 {
-	static const char *const names[] = {
-	    "normal", "beyond", "gateways", "jobs", "watches", "admin"};
+	static const char *const names[] = {"normal", "beyond", "gateways",
+	    "jobs", "watches", "calls", "admin"};
 
 	_Static_assert(sizeof(names) / sizeof(names[0]) == PROFILE_COUNT,
 	    "each profile has a name");
@@ -679,6 +679,8 @@ swarm_draw(struct swarm *s, const struct swarm_options *o)
 		world_draw_job_knobs(s, o->seed);
 	if (o->profile == PROFILE_WATCHES)
 		world_draw_watch_knobs(s, o->seed);
+	if (o->profile == PROFILE_CALLS)
+		world_draw_call_knobs(s, o->seed);
 	if (o->profile == PROFILE_ADMIN)
 		admin_draw_knobs(s, o->seed);
 	if (!is_set(o, "plots"))

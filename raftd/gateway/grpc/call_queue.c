@@ -225,10 +225,6 @@ serve_next(struct call_queue *q)
 		refuse(x);
 		return true;
 	}
-	if (deadline_left_ns(x) == 0) { /* its timer has not run yet */
-		expire(x);
-		return true;
-	}
 	fair_take(&q->conns);
 	if (!add_connection(q, c))
 		conn_abort(c);

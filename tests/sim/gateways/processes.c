@@ -4,6 +4,7 @@
 #include "tests/sim/gateways/processes.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/startup.h"
@@ -30,6 +31,7 @@ struct sim_process {
 	/* The process is being freed.  Nothing that it sends may arrive. */
 	bool is_killed;
 	uint64_t stalled_until;
+	uint64_t busy_until; /* with the calls that it has begun */
 	struct alarm start, job_alarm, reload;
 	struct process_job job;
 };
@@ -40,10 +42,17 @@ sim_of(const struct process *d)
 	return (struct sim_process *)d->env;
 }
 
+/* During an event, the clock of a process advances with its work. */
+static uint64_t
+get_time(const struct sim_process *p)
+{
+	return MAX(p->world->now, p->busy_until);
+}
+
 static uint64_t
 read_now_ns(const struct process *d)
 {
-	return CLOCK_BASE_NS + sim_of(d)->world->now;
+	return CLOCK_BASE_NS + get_time(sim_of(d));
 }
 
 static uint64_t
@@ -101,7 +110,7 @@ start_timer(struct timer *t, uint64_t ns)
 		alarm_init(
 		    t->handle, p->world, &p->stalled_until, on_timer_alarm, t);
 	}
-	alarm_set(t->handle, p->world->now + ns);
+	alarm_set(t->handle, get_time(p) + ns);
 	return true;
 }
 
@@ -169,8 +178,16 @@ close_caller(struct caller *c)
 static int
 begin_call(struct caller *c, const struct upstream_call *call)
 {
-	if (!sim_of(c->upstream->process)->is_killed)
-		raftd_client_call(c->handle, call);
+	struct sim_process *p = sim_of(c->upstream->process);
+
+	if (p->is_killed)
+		return 0;
+	world_note_call(p->world, p->process, call);
+	raftd_client_call(c->handle, call);
+	if (p->world->conf.call_us != 0) {
+		p->busy_until = get_time(p) + p->world->conf.call_us * SIM_US;
+		p->stalled_until = MAX(p->stalled_until, p->busy_until);
+	}
 	return 0;
 }
 
@@ -184,8 +201,10 @@ count_pending(const struct caller *c)
 static bool
 is_full(const struct caller *c)
 {
-	(void)c;
-	return false;
+	const uint64_t max =
+	    sim_of(c->upstream->process)->world->conf.open_calls_max;
+
+	return max != 0 && raftd_client_pending(c->handle) >= max;
 }
 
 /* ---- connections of clients ---------------------------------------------- */
@@ -212,6 +231,7 @@ on_input(void *ctx, const uint8_t *data, size_t len)
 
 	if (!l->reads)
 		return false;
+	world_note_read(l->end->link->world, &l->conn, mp_span(data, len));
 	(void)conn_input(&l->conn, data, len);
 	return true;
 }
@@ -409,8 +429,9 @@ on_start_alarm(void *ctx)
 	const bool is_kafka = p->service == SERVICE_KAFKA;
 	struct process *d;
 
-	if (is_kafka && (p->node + 1 == w->conf.node_without_kafka ||
-			    w->conf.watch_streams != 0))
+	if (is_kafka &&
+	    (p->node + 1 == w->conf.node_without_kafka ||
+		w->conf.watch_streams != 0 || w->conf.heavy_callers != 0))
 		return;
 	if (!w->is_registered || !server_is_up(w->group[1]->server[p->node])) {
 		alarm_set(&p->start, w->now + START_NS);
@@ -492,7 +513,7 @@ process_kill(struct world *w, unsigned node, enum service service)
 	free(p->process);
 	p->process = NULL;
 	p->is_killed = false;
-	p->stalled_until = 0;
+	p->stalled_until = p->busy_until = 0;
 	alarm_set(&p->start, w->now + prng_exp(&w->prng, START_NS));
 }
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "tests/sim/check_storage.h"
+#include "tests/sim/gateways/calls/check_calls.h"
 #include "tests/sim/gateways/jobs/workload.h"
 #include "tests/sim/gateways/kafka/cut_off.h"
 #include "tests/sim/gateways/kafka/workload.h"
@@ -24,7 +25,7 @@
 
 static const struct workload *const workloads[] = {&kafka_workload,
     &rights_workload, &jobs_workload, &cut_off_workload, &watches_workload,
-    NULL};
+    &calls_workload, NULL};
 
 void
 alarm_init(struct alarm *a, struct world *w, const uint64_t *stalled_until,
@@ -87,6 +88,23 @@ on_commit(
 	for (size_t i = 0; group == 1 && workloads[i] != NULL; i++)
 		if (workloads[i]->committed != NULL && w->workload[i] != NULL)
 			workloads[i]->committed(w->workload[i], c, payload);
+}
+
+void
+world_note_read(struct world *w, const struct conn *c, struct mp_span bytes)
+{
+	for (size_t i = 0; workloads[i] != NULL; i++)
+		if (workloads[i]->read != NULL && w->workload[i] != NULL)
+			workloads[i]->read(w->workload[i], c, bytes);
+}
+
+void
+world_note_call(
+    struct world *w, struct process *d, const struct upstream_call *call)
+{
+	for (size_t i = 0; workloads[i] != NULL; i++)
+		if (workloads[i]->called != NULL && w->workload[i] != NULL)
+			workloads[i]->called(w->workload[i], d, call);
 }
 
 void

@@ -18,6 +18,7 @@
  *	kafka/		Kafka clients, and the checks of their results
  *	rights/		clients whose rights change, and the checks of them
  *	watches/	streams of etcd's Watch, in the profile "watches"
+ *	calls/		bursts of calls with deadlines, in the profile "calls"
  *	jobs/		job queues and their workers, in the profile "jobs"
  *
  * A run has faults for conf.duration_ms.  Then the faults end, and all tasks
@@ -33,6 +34,10 @@
 #include "tests/sim/sim.h"
 
 #define WORLD_GROUPS_MAX 16
+
+struct conn;
+struct process;
+struct upstream_call;
 
 enum service { SERVICE_KAFKA, SERVICE_GATEWAY, SERVICE_COUNT };
 
@@ -53,6 +58,11 @@ struct workload {
 	/* If not NULL, called for each committed entry of group 1, in order. */
 	void (*committed)(
 	    void *state, struct fsm_command *, struct mp_span payload);
+	/* If not NULL, called before a process reads a message of a client. */
+	void (*read)(void *state, const struct conn *, struct mp_span);
+	/* If not NULL, called when a process begins a call to raftd. */
+	void (*called)(
+	    void *state, struct process *, const struct upstream_call *);
 };
 #define WORLD_WORKLOADS_MAX 8
 
@@ -107,6 +117,11 @@ bool world_has_failed(const struct world *);
 /* Set the result, and end the tasks. */
 void world_end(struct world *, struct run_result *);
 void world_close(struct world *);
+
+/* Pass these events to the workloads. */
+void world_note_read(struct world *, const struct conn *, struct mp_span);
+void world_note_call(
+    struct world *, struct process *, const struct upstream_call *);
 
 /* Report a violation and end the run, or print an event in a verbose run. */
 #define world_fail(w, ...) sim_fail((w)->group[1], __VA_ARGS__)

@@ -186,6 +186,27 @@ world_draw_watch_knobs(struct swarm *s, uint64_t seed)
 }
 
 void
+world_draw_call_knobs(struct swarm *s, uint64_t seed)
+{
+	struct prng p;
+
+	prng_init(&p, seed, PRNG_WORLD_KNOBS);
+	draw_groups(s, &p);
+	draw_faults(s, &p);
+	s->servers = ONE_OF(&p, 1, 1, 3);
+	s->stream_groups = 0;
+	s->partitions = 1;
+	s->levels = 1u << 31;
+	s->duration_ms = prng_range(&p, 5000, 15000);
+	s->snapshot_entries = 5000;
+	s->think_us = 20000;
+	s->late_ppm /= 10;
+	s->heavy_callers = ONE_OF(&p, 3, 12, 24);
+	s->call_us = ONE_OF(&p, 0, 500, 5000);
+	s->open_calls_max = ONE_OF(&p, 0, 1, 20);
+}
+
+void
 world_draw_job_knobs(struct swarm *s, uint64_t seed)
 {
 	struct prng p;

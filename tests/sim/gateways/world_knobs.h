@@ -9,6 +9,7 @@
 /* Replace all knobs.  They apply to each group of the run. */
 void world_draw_knobs(struct swarm *, uint64_t seed);
 void world_draw_watch_knobs(struct swarm *, uint64_t seed);
+void world_draw_call_knobs(struct swarm *, uint64_t seed);
 void world_draw_job_knobs(struct swarm *, uint64_t seed);
 
 #endif
