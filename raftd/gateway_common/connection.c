@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "raftctl/lib/base/share.h"
 #include "raftd/gateway_common/blocked_conns.h"
 #include "raftd/gateway_common/upstream.h"
 
@@ -124,7 +125,7 @@ conn_free(struct conn *c)
 		TAILQ_REMOVE(&d->paused, c, paused);
 	TAILQ_REMOVE(&d->conns, c, link);
 	d->connections--;
-	users_remove(d->origins, c->origin);
+	users_remove(c->origin);
 	usage_end(c, &c->usage);
 	upstream_release(c->upstream);
 	d->output_bytes -= c->output_counted;
@@ -165,6 +166,7 @@ find_identity(struct conn *c)
 	c->has_who = true;
 	if (c->process->env->conn_identify(c))
 		c->needs_login = false;
+	c->sender.user = share_user_id(c->who, conn_get_origin(c));
 	conn_check_blocks(c, BLOCK_NAMED);
 	c->upstream =
 	    upstream_of_new_client(c->process, c->who, conn_get_origin(c));
@@ -386,7 +388,8 @@ void
 conn_start(struct process *d, struct conn *c, const char *origin)
 {
 	c->process = d;
-	c->origin = users_add(d->origins, origin);
+	c->origin = users_add_connection(&d->origins, origin);
+	c->sender.connection = ++d->accepted;
 	c->needs_login = d->has_logins;
 	c->active_ns = c->head_ns = process_now(c->process);
 	mp_buf_init(&c->out);

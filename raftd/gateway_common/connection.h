@@ -13,7 +13,7 @@
 #ifndef RAFTD_GATEWAY_COMMON_CONNECTION_H
 #define RAFTD_GATEWAY_COMMON_CONNECTION_H
 
-#include "raftctl/lib/base/user_connections.h"
+#include "raftctl/lib/base/fair_queue.h"
 #include "raftctl/lib/wire/user_load.h"
 #include "raftd/gateway_common/inserts.h"
 #include "raftd/gateway_common/process.h"
@@ -115,7 +115,8 @@ struct conn {
 	bool is_waiting; /* it is dirty, but in the list process.waiting */
 	char address[CONN_ADDRESS_MAX]; /* IP address of the client, or "" */
 	unsigned listener; /* 0: the main one; else 1 + index of a named one */
-	struct user *origin; /* see connection_limit.h */
+	struct user_count *origin; /* see connection_limit.h */
+	struct fair_sender sender; /* its user is 0 until has_who is set */
 	struct usage usage;
 	bool has_who;
 	/* the process has logins, and the client has shown no certificate */
@@ -142,7 +143,7 @@ conn_output_len(const struct conn *c)
 static inline const char *
 conn_get_origin(const struct conn *c)
 {
-	return users_get_name(c->origin);
+	return c->origin->address;
 }
 
 static inline const struct block *

@@ -1,14 +1,11 @@
 /*
  * connection_limit.h - decide which client to drop when connections run out.
  *
- * A new connection has no name yet, so this rule knows users by their origin:
- * the IP address, or the account on a Unix socket.
- *
- * At the limit, the origin with the most connections loses one to a new client
- * whose origin has at least two fewer.  An idle connection goes first.  Any
- * other new client replaces only an idle connection, of its own origin or a
- * larger one.  Clients that have yet to log in replace each other as soon as
- * they have a quarter of the connections.
+ * eviction.h has the rule.  Clients of the gateways expect that an idle
+ * connection can end, so a new client that gets no place by that rule replaces
+ * an idle one, of its own address or of one with more.  Clients that have yet
+ * to log in replace each other as soon as they have a quarter of the
+ * connections, because any host can open these.
  */
 #ifndef RAFTD_GATEWAY_COMMON_CONNECTION_LIMIT_H
 #define RAFTD_GATEWAY_COMMON_CONNECTION_LIMIT_H

@@ -3,19 +3,16 @@
  */
 #include "raftd/gateway_common/password_queue.h"
 
-#include <assert.h>
 #include <stdlib.h>
 
-#include "raftd/gateway_common/process.h"
+#include "raftd/gateway_common/connection.h"
 
-/* The first job of the queue is running.  Its thread owns `work`. */
 struct password_job {
 	struct process *process;
 	struct password_queue *queue;
 	struct password_waiter waiter;
 	struct password_work work;
-	bool is_running;
-	TAILQ_ENTRY(password_job) link;
+	struct fair_node *place;
 };
 
 static void finished_cb(void *);
@@ -37,8 +34,9 @@ start_job(struct password_job *j)
 {
 	const struct process_job job = {compute_hash, finished_cb, j};
 
-	j->is_running = j->process->env->job_start(j->process, &job);
-	return j->is_running;
+	if (j->process->env->job_start(j->process, &job))
+		j->queue->running = j;
+	return j->queue->running == j;
 }
 
 static void
@@ -49,10 +47,8 @@ free_job(struct password_job *j)
 }
 
 static void
-end_job(struct password_queue *q, struct password_job *j, bool is_done)
+end_job(struct password_job *j, bool is_done)
 {
-	TAILQ_REMOVE(q, j, link);
-	assert(TAILQ_FIRST(q) != j);
 	j->waiter.done_cb(is_done ? &j->work : NULL, j->waiter.ctx);
 	free_job(j);
 }
@@ -63,59 +59,59 @@ finished_cb(void *arg)
 	struct password_job *j = arg;
 	struct password_queue *q = j->queue;
 
-	end_job(q, j, j->work.hash[0] != '\0' && client_of(j) != NULL);
-	while ((j = TAILQ_FIRST(q)) != NULL && !j->is_running &&
-	       (client_of(j) == NULL || !start_job(j)))
-		end_job(q, j, false);
+	/* The job stays `running`, so that none from done_cb() skips its turn. */
+	end_job(j, j->work.hash[0] != '\0' && client_of(j) != NULL);
+	q->running = NULL;
+	while (q->running == NULL && (j = fair_peek(&q->waiting)) != NULL) {
+		fair_take(&q->waiting);
+		if (client_of(j) == NULL || !start_job(j))
+			end_job(j, false);
+	}
 }
 
-/* Drop the jobs of disconnected clients, and check the limits for a new job. */
 static bool
-has_room(struct password_queue *q, const struct conn *conn)
+start_or_enqueue(struct password_job *j, struct fair_sender sender)
 {
-	struct password_job *j, *next;
-	unsigned all = 0, own = 0;
+	const struct fair_item item = {
+	    .request = j, .place = &j->place, .cost = 1, .bytes = 1};
 
-	for (j = TAILQ_FIRST(q); j != NULL; j = next) {
-		next = TAILQ_NEXT(j, link);
-		own += client_of(j) == conn;
-		if (client_of(j) == NULL && !j->is_running)
-			end_job(q, j, false);
-		else
-			all++;
-	}
-	return all < PASSWORD_JOBS_MAX && own < PASSWORD_CONN_JOBS_MAX;
+	return j->queue->running == NULL
+		   ? start_job(j)
+		   : fair_add(&j->queue->waiting, sender, item);
 }
 
 bool
 password_queue_add(struct password_queue *q, struct process *d,
     struct password_input in, const struct password_waiter *w)
 {
-	struct password_job *j =
-	    has_room(q, w->conn_of(w->ctx)) ? malloc(sizeof(*j)) : NULL;
+	const struct conn *c = w->conn_of(w->ctx);
+	struct password_job *j;
 
-	if (j == NULL)
+	if (c == NULL ||
+	    fair_exceeds_share(&q->waiting, c->sender, 1, PASSWORD_JOBS_MAX) ||
+	    (j = malloc(sizeof(*j))) == NULL)
 		return false;
 	*j = (struct password_job){.process = d, .queue = q, .waiter = *w};
 	in.cost = d->env->password_cost;
-	if (!process_random(d, in.random, sizeof(in.random)) ||
-	    !password_prepare(&j->work, &in) ||
-	    (TAILQ_EMPTY(q) && !start_job(j))) {
-		free_job(j);
-		return false;
-	}
-	TAILQ_INSERT_TAIL(q, j, link);
-	return true;
+	if (process_random(d, in.random, sizeof(in.random)) &&
+	    password_prepare(&j->work, &in) && start_or_enqueue(j, c->sender))
+		return true;
+	free_job(j);
+	return false;
 }
 
 void
 password_queue_release(struct password_queue *q)
 {
-	struct password_job *j;
+	struct password_job *j = q->running;
 
-	while ((j = TAILQ_FIRST(q)) != NULL) {
-		if (j->is_running)
-			j->process->env->job_cancel(j->process);
-		end_job(q, j, false);
+	if (j != NULL) {
+		j->process->env->job_cancel(j->process);
+		end_job(j, false);
 	}
+	while ((j = fair_peek(&q->waiting)) != NULL) {
+		fair_take(&q->waiting);
+		end_job(j, false);
+	}
+	q->running = NULL;
 }

@@ -2,23 +2,26 @@
  * password_queue.h - hash passwords outside the event loop.
  *
  * Only one hash is computed at a time, so clients without a password can occupy
- * one processor at most.
+ * one processor at most.  Users and their connections take turns.
  *
  * Threads: call all functions from the event thread.
  */
 #ifndef RAFTD_GATEWAY_COMMON_PASSWORD_QUEUE_H
 #define RAFTD_GATEWAY_COMMON_PASSWORD_QUEUE_H
 
-#include <sys/queue.h>
-
+#include "raftctl/lib/base/fair_queue.h"
 #include "raftctl/lib/users/password.h"
 
-#define PASSWORD_JOBS_MAX 1024	  /* waiting requests of all clients */
-#define PASSWORD_CONN_JOBS_MAX 32 /* waiting requests of one connection */
+#define PASSWORD_JOBS_MAX 1024 /* waiting requests, without the reserve */
 
 struct conn;
 struct process;
-TAILQ_HEAD(password_queue, password_job);
+
+/* A zeroed struct is an empty queue. */
+struct password_queue {
+	struct fair_queue waiting;
+	struct password_job *running; /* its thread owns its `work` */
+};
 
 /* The request that waits for a hash. */
 struct password_waiter {

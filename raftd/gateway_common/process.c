@@ -61,11 +61,10 @@ process_open(struct process *d)
 	TAILQ_INIT(&d->waiting);
 	TAILQ_INIT(&d->paused);
 	RB_INIT(&d->upstreams);
-	d->origins = users_new();
 	timer_init(&d->tick, d, tick_cb, d);
 	timer_init(&d->flush, d, flush_cb, d);
 	blocked_conns_init(d);
-	return d->origins != NULL && timer_repeat(&d->tick, TICK_NS) &&
+	return timer_repeat(&d->tick, TICK_NS) &&
 	       (d->service->start == NULL || d->service->start(d));
 }
 
@@ -76,7 +75,6 @@ process_close(struct process *d)
 	if (d->service->stop != NULL)
 		d->service->stop(d);
 	upstream_free_all(d);
-	users_free(d->origins);
 	timer_stop(&d->tick);
 	timer_stop(&d->flush);
 	timer_stop(&d->block_step);

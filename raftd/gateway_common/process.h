@@ -31,6 +31,7 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
+#include "raftctl/lib/base/user_counts.h"
 #include "raftctl/lib/wire/blocks.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftd/gateway_common/process_env.h"
@@ -100,8 +101,9 @@ struct process {
 	size_t value_len_max;
 	uint32_t connections_max, connections;
 	struct conn_list conns, dirty, paused;
-	struct conn_list waiting; /* for their turn to write shared output */
-	struct users *origins;	  /* of the connections */
+	struct conn_list waiting;   /* for their turn to write shared output */
+	struct user_counts origins; /* of the connections */
+	uint64_t accepted;	    /* connections so far */
 	uint64_t refused; /* connections refused, or closed to make room */
 	uint64_t refusal_warning_ns; /* earliest time for the next one */
 	size_t output_bytes;

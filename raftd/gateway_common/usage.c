@@ -3,12 +3,9 @@
  */
 #include "raftd/gateway_common/usage.h"
 
+#include "raftctl/lib/base/share.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
-
-/* The parts of the free reserve that a user, or else a connection, may have. */
-#define USER_PARTS 4
-#define CONNECTION_PARTS 256
 
 void
 usage_add(
@@ -43,12 +40,10 @@ usage_fits(const struct conn *c, struct usage_limit l)
 {
 	const size_t end = l.max + l.max / 2;
 
-	if (l.total <= l.max)
-		return true;
-	if (c == NULL || l.total >= end)
-		return false;
-	return usage_of_user(c, l.kind) + l.wanted <
-		   (end - l.total) / USER_PARTS ||
-	       c->usage.bytes[l.kind] + l.wanted <
-		   (end - l.total) / CONNECTION_PARTS;
+	return l.total <= l.max ||
+	       (c != NULL &&
+		   (share_fits(SHARE_FIFTH, usage_of_user(c, l.kind) + l.wanted,
+			l.total, end) ||
+		       share_fits(SHARE_TINY, c->usage.bytes[l.kind] + l.wanted,
+			   l.total, end)));
 }

@@ -1,12 +1,9 @@
 /*
  * usage.h - count the memory of each request, connection and user.
  *
- * A user is a name at an address, that is, the upstream of a connection.  The
- * name is that of the certificate or account, without any later login.
- *
  * Each kind of memory has a limit for all clients together.  Beyond it, a
  * reserve of half that size serves only the users and connections that hold
- * little.  Their share shrinks with the reserve, so the largest yield first.
+ * little.  See share.h.  A connection's upstream holds the sums of its user.
  */
 #ifndef RAFTD_GATEWAY_COMMON_USAGE_H
 #define RAFTD_GATEWAY_COMMON_USAGE_H

@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <sys/queue.h>
 
+#include "raftctl/lib/base/share.h"
+
 struct fair_node {
 	struct fair_queue *queue;
 	struct fair_node *parent;
@@ -256,24 +258,31 @@ fair_find(const struct fair_queue *q, struct fair_sender s, uint64_t id)
 	return next_request(find_child(find_connection(q, s), id));
 }
 
+static size_t
+bytes_of(const struct fair_node *n)
+{
+	return n != NULL ? n->bytes : 0;
+}
+
 size_t
 fair_bytes(const struct fair_queue *q)
 {
-	return q->root != NULL ? q->root->bytes : 0;
+	return bytes_of(q->root);
 }
 
 bool
 fair_exceeds_share(
     const struct fair_queue *q, struct fair_sender s, size_t len, size_t max)
 {
-	const uint64_t path[] = {s.user, s.connection};
-	struct fair_node *n = q->root;
+	struct fair_node *user = find_child(q->root, s.user);
+	const struct fair_node *conn = find_child(user, s.connection);
+	const size_t total = fair_bytes(q), end = max + max / 2;
 
-	for (int i = 0; i < 2 && n != NULL; i++) {
-		max /= n->count + 1; /* keep one share for a newcomer */
-		n = find_child(n, path[i]);
-		if ((n != NULL ? n->bytes : 0) + len <= max)
-			return false;
-	}
-	return q->root != NULL;
+	if (total < max ||
+	    share_fits(SHARE_HALF, bytes_of(user) + len, total, end))
+		return false;
+	/* The connections of a large user divide its share, with a newcomer. */
+	return user == NULL ||
+	       !share_fits(SHARE_HALF,
+		   (bytes_of(conn) + len) * (user->count + 1), total, end);
 }

@@ -27,7 +27,7 @@ struct fair_queue {
 };
 
 struct fair_sender {
-	uint64_t user, connection;
+	uint64_t user, connection; /* share.h defines a user */
 };
 
 struct fair_item {
@@ -57,8 +57,8 @@ void *fair_find(const struct fair_queue *, struct fair_sender, uint64_t id);
 /* Return the bytes of all queued requests. */
 size_t fair_bytes(const struct fair_queue *);
 /*
- * Return true if, with `len` more bytes, the user exceeds its share of `max`,
- * and the connection exceeds its share of that.
+ * Return true if the sender may not add `len` bytes.  Up to `max`, every sender
+ * may.  Beyond it, a reserve of half that size serves those that hold little.
  */
 bool fair_exceeds_share(
     const struct fair_queue *, struct fair_sender, size_t len, size_t max);

@@ -413,7 +413,6 @@ auth_start(struct process *d)
 	TAILQ_INIT(&s->calls);
 	TAILQ_INIT(&s->paused);
 	TAILQ_INIT(&s->streams);
-	TAILQ_INIT(&s->hashes);
 	token_uses_init(&s->uses);
 	return true;
 }

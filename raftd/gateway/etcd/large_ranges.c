@@ -75,8 +75,6 @@ bool
 large_ranges_admit(struct exchange *x, void (*restart)(struct exchange *))
 {
 	struct large_ranges *l = &x->gateway->large_ranges;
-	const struct fair_sender sender = {
-	    (uintptr_t)x->conn->upstream, (uintptr_t)x->conn};
 	struct rpc *r = rpc_of(x);
 	const struct fair_item item = {
 	    .request = x, .place = &r->place, .cost = 1};
@@ -88,7 +86,8 @@ large_ranges_admit(struct exchange *x, void (*restart)(struct exchange *))
 		return true;
 	}
 	r->on_turn = restart;
-	if (deadline_enforce(x) && !fair_add(&l->waiting, sender, item))
+	if (deadline_enforce(x) &&
+	    !fair_add(&l->waiting, x->conn->sender, item))
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
 	return false;
 }

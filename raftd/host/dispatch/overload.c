@@ -276,8 +276,7 @@ bool
 host_client_must_yield(const struct host *h, uint64_t client, size_t len)
 {
 	for (int i = 0; i < LANE_COUNT && host_has_queue(h); i++)
-		if (fair_bytes(get_queue(h, i)) >= OVERLOAD_BYTES_MAX &&
-		    fair_exceeds_share(get_queue(h, i), get_lane(h, client, i),
+		if (fair_exceeds_share(get_queue(h, i), get_lane(h, client, i),
 			i == LANE_WRITES ? len : 0, OVERLOAD_BYTES_MAX))
 			return true;
 	return false;

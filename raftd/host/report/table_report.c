@@ -5,8 +5,8 @@
 
 #include <stdio.h>
 
+#include "raftctl/lib/base/share.h"
 #include "raftd/host/report/metrics_text.h"
-#include "raftd/host/requests/fair_share.h"
 #include "raftd/host/requests/requests.h"
 #include "raftd/host/requests/watchers.h"
 
@@ -18,10 +18,10 @@ host_tables(const struct host *h, struct fixed_tables *list)
 		h->ops->add_tables(h->fsm, list);
 	if (h->ops->watch != NULL)
 		fixed_tables_add(list, "watches", watchers_count(h),
-		    share_of_one_user(WATCHERS_MAX),
+		    share_of_one(SHARE_NEARLY_ALL, WATCHERS_MAX),
 		    "restart the client that leaks watches");
 	fixed_tables_add(list, "long_polls", host_count_polls(h),
-	    share_of_one_user(HOST_POLLS_MAX),
+	    share_of_one(SHARE_NEARLY_ALL, HOST_POLLS_MAX),
 	    "find the client with the most open requests in 'raftctl "
 	    "clients --users', and restart it");
 	if (h->env.add_tables != NULL)

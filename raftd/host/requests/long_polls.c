@@ -7,14 +7,14 @@
 #include <stddef.h>
 #include <stdlib.h>
 
+#include "raftctl/lib/base/user_counts.h"
 #include "raftd/host/host.h"
-#include "raftd/host/requests/fair_share.h"
 
 RB_HEAD(client_tree, request);
 RB_HEAD(time_tree, request);
 
 struct polls {
-	struct fair_share takers;
+	struct user_counts takers;
 	struct client_tree clients;
 	struct time_tree times;
 	struct interests *keys, *subjects;
@@ -63,7 +63,6 @@ polls_new(void)
 		free(p);
 		return NULL;
 	}
-	share_init(&p->takers, HOST_POLLS_MAX);
 	RB_INIT(&p->clients);
 	RB_INIT(&p->times);
 	TAILQ_INIT(&p->due);
@@ -87,7 +86,8 @@ polls_free(struct polls *p)
 int
 polls_add(struct polls *p, struct request *r, uint64_t user)
 {
-	int error = share_take(&p->takers, user, &r->poll.taker);
+	int error =
+	    users_take(&p->takers, user, HOST_POLLS_MAX, &r->poll.taker);
 
 	if (error < 0)
 		return error;
@@ -99,7 +99,7 @@ polls_add(struct polls *p, struct request *r, uint64_t user)
 void
 polls_remove(struct polls *p, struct request *r)
 {
-	struct share_user *who = r->poll.taker;
+	struct user_count *who = r->poll.taker;
 
 	if (who == NULL)
 		return;
@@ -111,7 +111,7 @@ polls_remove(struct polls *p, struct request *r)
 	if (r->poll.is_due)
 		TAILQ_REMOVE(&p->due, r, poll.due);
 	r->poll.is_due = false;
-	share_give(&p->takers, who);
+	users_remove(who);
 }
 
 bool

@@ -5,7 +5,7 @@
  * timeout or a disconnect, the host therefore visits only the affected polls.
  *
  * There are at most HOST_POLLS_MAX polls, and each user has a limited share of
- * them, see fair_share.h.
+ * them, see share.h.
  *
  * request.since is the revision up to which a poll was checked.  A poll is
  * "due" if it needs another check.  The argument `rev` of the functions below

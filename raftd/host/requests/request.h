@@ -94,12 +94,12 @@ enum request_kind {
 
 struct fair_node;
 struct method;
-struct share_user;
+struct user_count;
 
 /* The part of a request that is used while it is a long poll. */
 struct poll {
 	/* user who owns the poll; NULL: not a long poll */
-	struct share_user *taker;
+	struct user_count *taker;
 	RB_ENTRY(request) of_client, by_time;
 	struct interested interest;
 	TAILQ_ENTRY(request) due;

@@ -8,8 +8,8 @@
 
 #include <bsd/sys/tree.h>
 
+#include "raftctl/lib/base/user_counts.h"
 #include "raftd/host/requests/event_cache.h"
-#include "raftd/host/requests/fair_share.h"
 #include "raftd/host/requests/interests.h"
 #include "raftd/host/requests/sorted_runs.h"
 #include "raftd/host/requests/watchers.h"
@@ -27,7 +27,7 @@ struct watcher {
 	RB_ENTRY(watcher) node;
 	TAILQ_ENTRY(watcher) wait;  /* link in the list `behind` or `sending` */
 	struct interested interest; /* paused unless the watcher is live */
-	struct share_user *taker;   /* user who owns the watcher */
+	struct user_count *taker;   /* user who owns the watcher */
 	uint64_t client, id;
 	uint32_t count; /* the client's watchers; set only in the first one */
 	enum watcher_state state;
@@ -61,7 +61,7 @@ struct watchers {
 	struct watcher_tree all; /* all watchers, ordered by client and ID */
 	struct interests *interests;
 	struct watcher_list behind, sending;
-	struct fair_share takers;
+	struct user_counts takers;
 	struct event_cache cache;
 	struct sorted_runs runs;
 	uint32_t behind_count, owed_count;

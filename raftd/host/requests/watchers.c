@@ -31,7 +31,6 @@ watchers_new(void)
 	if (ws == NULL)
 		return NULL;
 	RB_INIT(&ws->all);
-	share_init(&ws->takers, WATCHERS_MAX);
 	ws->interests = interests_new();
 	if (ws->interests == NULL) {
 		free(ws);
@@ -71,7 +70,7 @@ remove_watcher(struct watchers *ws, struct watcher *w)
 	if (left > 0)
 		find_first(ws, w->client)->count = left;
 	interests_remove(ws->interests, &w->interest);
-	share_give(&ws->takers, w->taker);
+	users_remove(w->taker);
 	ws->stale_count -= w->stale;
 	free(w);
 }
@@ -193,14 +192,14 @@ watcher_new(struct host *h, const struct request *r,
 
 	if (w == NULL)
 		return -ENOMEM;
-	error =
-	    share_take(&ws->takers, host_client_user(h, r->client), &w->taker);
+	error = users_take(&ws->takers, host_client_user(h, r->client),
+	    WATCHERS_MAX, &w->taker);
 	if (error < 0) {
 		free(w);
 		return error;
 	}
 	if (!interests_add(ws->interests, &w->interest, &want->keys)) {
-		share_give(&ws->takers, w->taker);
+		users_remove(w->taker);
 		free(w);
 		return -ENOMEM;
 	}

@@ -181,7 +181,6 @@ void
 users_open(struct kafka *k)
 {
 	LIST_INIT(&k->users.waiting);
-	TAILQ_INIT(&k->users.hashes);
 	timer_init(&k->users.next_read, &k->process, next_read_cb, k);
 }
 

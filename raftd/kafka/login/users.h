@@ -15,6 +15,8 @@
 #ifndef RAFTD_KAFKA_LOGIN_USERS_H
 #define RAFTD_KAFKA_LOGIN_USERS_H
 
+#include <sys/queue.h>
+
 #include "raftctl/lib/users/auth_table.h"
 #include "raftd/gateway_common/password_queue.h"
 #include "raftd/gateway_common/timer.h"

@@ -98,12 +98,10 @@ static void
 enqueue(struct read_queue *q, struct group_reads *g, struct part *p)
 {
 	struct conn *c = request_conn(p->request);
-	const struct fair_sender sender = {
-	    (uintptr_t)c->upstream, (uintptr_t)c};
 	const struct fair_item item = {
 	    .request = p, .place = &p->read.place, .cost = 1};
 
-	if (!fair_add(&g->waiting, sender, item)) {
+	if (!fair_add(&g->waiting, c->sender, item)) {
 		conn_abort(c);
 		start_read(q, g, p); /* so that reads_end() has a reservation */
 		return;

@@ -2,10 +2,8 @@
  * accept.c - decide which new connections to accept, and which client to drop
  * when connections run out.
  *
- * A single user may hold all allowed connections as long as no other user needs
- * one.  If a user with fewer connections then connects, the service closes a
- * connection of the user who has the most.  An idle connection is closed
- * immediately.  A busy client gets an error for its next request.
+ * eviction.h chooses the connection.  An idle one is closed immediately.  A
+ * busy client gets an error for its next request.
  *
  * Administrators may open extra connections beyond the normal limit, so that
  * other users cannot lock them out.  A gateway has connections for each of its
@@ -20,7 +18,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/user_connections.h"
+#include "raftctl/lib/base/eviction.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/clients/connection.h"
 
@@ -87,47 +85,27 @@ is_idle(const struct conn *c)
 }
 
 /*
- * Return the least recently used connection of this user.  Prefer connections
- * without open requests and watches.
- */
-static struct conn *
-find_least_used(const struct service *s, const struct user *u)
-{
-	struct conn *best = NULL, *c;
-	bool waits, best_waits = true;
-
-	for (uint32_t i = 0; i < s->slots; i++) {
-		c = s->slot[i];
-		if (c == NULL || c->user != u || c->state != CONN_OPEN ||
-		    c->is_admin_place || c->is_gateway_place || c->must_leave)
-			continue;
-		waits = c->requests > 0 || c->watches;
-		if (best == NULL || waits < best_waits ||
-		    (waits == best_waits && c->request_ns < best->request_ns)) {
-			best = c;
-			best_waits = waits;
-		}
-	}
-	return best;
-}
-
-/*
- * Make room for a new connection of `user`.  Find the user with the most
- * connections, and close one of these connections.  Do so only if that user has
- * at least two more connections than `user`.  Return false if no room can be
- * made.
+ * Make room for a new connection of `user`.  Return false if there is none.
  *
- * An idle connection is closed immediately.  A busy connection stays open for
- * now, because a request in transit would get no answer.  It is closed once it
- * becomes idle, or after the server has refused its next request.
+ * A busy connection stays open for now, because a request in transit would get
+ * no answer.  It is closed once it becomes idle, or after the server has
+ * refused its next request.
  */
 static bool
 make_room(struct service *s, const char *user)
 {
-	const struct user *most =
-	    users_largest(s->users, users_count(s->users, user) + 1);
-	struct conn *c = most != NULL ? find_least_used(s, most) : NULL;
+	struct eviction e = eviction_begin(&s->users, user);
+	struct conn *c;
 
+	for (uint32_t i = 0; e.loser != NULL && i < s->slots; i++)
+		/* Only a connection with a normal place can give one up. */
+		if ((c = s->slot[i]) != NULL && c->state == CONN_OPEN &&
+		    !c->is_admin_place && !c->must_leave)
+			eviction_offer(
+			    &e, (struct eviction_candidate){c, c->user,
+				    c->request_ns,
+				    c->requests == 0 && !c->watches});
+	c = e.chosen.conn;
 	if (c == NULL)
 		return false;
 	if (is_idle(c)) {
@@ -168,7 +146,7 @@ accept_close_leaving(struct service *s)
 uint32_t
 accept_count_places(const struct service *s)
 {
-	return count_connections(s) - s->admins_open - s->gateways_open -
+	return count_connections(s) - s->admins_open - s->gateways.count -
 	       s->leaving_count;
 }
 
@@ -193,13 +171,14 @@ void
 accept_note_gateway(struct conn *c)
 {
 	struct service *s = c->service;
+	struct user_count *u;
 
-	if (c->is_gateway_place || c->must_leave ||
-	    s->gateways_open >= s->opt.gateways_max)
+	if (c->user->table == &s->gateways || c->must_leave ||
+	    s->gateways.count >= s->opt.gateways_max ||
+	    (u = users_add_connection(&s->gateways, c->user->address)) == NULL)
 		return;
+	users_remove(c->user);
+	c->user = u;
 	s->admins_open -= c->is_admin_place;
 	c->is_admin_place = false;
-	c->is_gateway_place = true;
-	s->gateways_open++;
-	users_set_exempt(c->user, true);
 }

@@ -10,7 +10,7 @@
 #include <sys/queue.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/user_connections.h"
+#include "raftctl/lib/base/user_counts.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/clients/count_load.h"
@@ -60,12 +60,8 @@ conn_free(struct conn *c)
 	frame_reader_release(&c->reader);
 	free(c->wanted_group);
 	access_grants_free(c->grants);
-	if (c->is_gateway_place) {
-		s->gateways_open--;
-		users_set_exempt(c->user, false);
-	}
-	users_remove(s->users, c->user);
-	users_remove(s->sharers, c->sharer);
+	users_remove(c->user);
+	users_remove(c->sharer);
 	if (c->tls != NULL)
 		tls_close(c->tls);
 	else if (c->fd >= 0)
@@ -107,9 +103,8 @@ has_output(const struct conn *c)
 static bool
 has_more_output(const struct conn *a, const struct conn *b)
 {
-	return a->sharer != b->sharer
-		   ? *users_sum(a->sharer) > *users_sum(b->sharer)
-		   : a->out.bytes > b->out.bytes;
+	return a->sharer != b->sharer ? a->sharer->sum > b->sharer->sum
+				      : a->out.bytes > b->out.bytes;
 }
 
 /* Free memory: close the largest connection of the largest user. */
@@ -120,10 +115,10 @@ close_slowest_client(struct service *s)
 
 	for (uint32_t i = 0; i < s->slots; i++)
 		if (has_output(c = s->slot[i]))
-			*users_sum(c->sharer) = 0;
+			c->sharer->sum = 0;
 	for (uint32_t i = 0; i < s->slots; i++)
 		if (has_output(c = s->slot[i]))
-			*users_sum(c->sharer) += c->out.bytes;
+			c->sharer->sum += c->out.bytes;
 	for (uint32_t i = 0; i < s->slots; i++)
 		if (has_output(c = s->slot[i]) &&
 		    (most == NULL || has_more_output(c, most)))

@@ -25,7 +25,7 @@
 #include <stdlib.h>
 #include <sys/queue.h>
 
-#include "raftctl/lib/base/user_connections.h"
+#include "raftctl/lib/base/user_counts.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/traceparent.h"
 #include "raftctl/lib/wire/wire.h"
@@ -79,10 +79,9 @@ struct conn {
 	STAILQ_HEAD(, answer_times) times;
 	unsigned times_count;
 	struct trace_context trace; /* for the next message */
-	struct user *user;	    /* of the socket */
-	/* Name and address together, for all shares but that of connections.
-	 * NULL until the first request. */
-	struct user *sharer;
+	struct user_count *user;    /* by its address alone, see share.h */
+	struct user_count
+	    *sharer; /* with its name; NULL until the first request */
 	char from[CONN_FROM_MAX]; /* address of a gateway's client, or "" */
 	/* start of the turn in which the last request arrived */
 	uint64_t request_ns;
@@ -91,7 +90,6 @@ struct conn {
 	bool watches;	     /* the client has received events of a watch */
 	bool must_leave;     /* will be closed to make room for another user */
 	bool is_admin_place; /* an extra connection for administrators */
-	bool is_gateway_place; /* an extra connection for gateways */
 	bool is_unix;
 	bool is_named;	     /* the handshake is over, and `who` is known */
 	bool has_refusal;    /* see blocked_pause() */
@@ -140,7 +138,8 @@ struct service {
 	unsigned listeners;
 	/* when to resume accepting; 0 if not paused */
 	uint64_t accept_retry_ns;
-	struct users *users, *sharers;
+	/* conn.user, conn.user of the extra places of gateways, conn.sharer */
+	struct user_counts users, gateways, sharers;
 	struct user_totals totals; /* see count_load.h */
 	/* the times of meter.older and meter.newer */
 	uint64_t older_ns, newer_ns;
@@ -148,10 +147,9 @@ struct service {
 	uint32_t slots;	     /* number of allocated slots */
 	uint32_t *free_slot; /* stack of free slots */
 	uint32_t free_slots;
-	uint32_t number;	/* number of the last connection */
-	uint32_t open;		/* number of connections */
-	uint32_t admins_open;	/* extra connections of administrators */
-	uint32_t gateways_open; /* extra connections of gateways */
+	uint32_t number;      /* number of the last connection */
+	uint32_t open;	      /* number of connections */
+	uint32_t admins_open; /* extra connections of administrators */
 	struct conn_list dirty, paused, linger;
 	/* connections that hold a buffer, least recently active first */
 	struct conn_list holding;
@@ -215,7 +213,14 @@ conn_by_id(const struct service *s, uint64_t id)
 static inline const char *
 conn_get_address(const struct conn *c)
 {
-	return c->from[0] != '\0' ? c->from : users_get_name(c->user);
+	return c->from[0] != '\0' ? c->from : c->user->address;
+}
+
+/* Return the user of share.h, or 0 before the first request. */
+static inline uint64_t
+conn_get_user(const struct conn *c)
+{
+	return c->sharer != NULL ? c->sharer->id : 0;
 }
 
 /* Do the same, but return "" if a gateway has not named the address. */

@@ -13,8 +13,9 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/share.h"
 #include "raftctl/lib/base/units.h"
-#include "raftctl/lib/base/user_connections.h"
+#include "raftctl/lib/base/user_counts.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/guard.h"
 #include "raftctl/lib/wire/registry.h"
@@ -67,13 +68,10 @@ conn_admit(struct conn *c)
 static void
 find_sharer(struct conn *c)
 {
-	char name[USERS_NAME_MAX];
-
 	identify_client(c);
-	(void)snprintf(
-	    name, sizeof(name), "%s %s", conn_get_address(c), c->who);
-	users_remove(c->service->sharers, c->sharer);
-	c->sharer = users_add(c->service->sharers, name);
+	users_remove(c->sharer);
+	c->sharer = users_add(
+	    &c->service->sharers, share_user_id(c->who, conn_get_address(c)));
 }
 
 /* Quote a span for the log.  A long span is truncated. */
@@ -205,8 +203,8 @@ is_allowed(
 	else
 		st = kvargs_fail(&d.why, WIRE_BUSY, "out of memory");
 	if (st == WIRE_OK && sender.grants != NULL && shares_get_id(f, &id) &&
-	    !shares_take_id(
-		s->opt.shares, c->who, host_ids_left(s->host, id), boot_ns()))
+	    !shares_take_id(s->opt.shares, conn_get_user(c),
+		host_ids_left(s->host, id), boot_ns()))
 		st = kvargs_fail(&d.why, WIRE_BUSY,
 		    "this user has used too many request IDs within a day: "
 		    "the remaining ones are reserved for other users");

@@ -3,72 +3,35 @@
  */
 #include "raftd/server/clients/request_id_share.h"
 
-#include <bsd/sys/queue.h>
-#include <bsd/sys/tree.h>
 #include <stdlib.h>
-#include <string.h>
+#include <sys/param.h>
 
-#include "raftd/server/clients/access.h"
+#include "raftctl/lib/base/share.h"
 
 #define HOUR_NS (3600 * UINT64_C(1000000000))
 #define HOURS 25 /* 24 complete hours and the current one */
 
-struct user {
-	RB_ENTRY(user) node;
-	/* users are sorted by when they last took an ID, oldest first */
-	TAILQ_ENTRY(user) link;
-	char who[ACCESS_WHO_MAX];
-	uint64_t hour; /* hour in which the last ID was taken */
+struct taker {
+	uint64_t user;
+	uint64_t asked_ns; /* when the user has last asked for an ID */
 	uint32_t taken[HOURS];
 };
-RB_HEAD(user_tree, user);
-TAILQ_HEAD(user_list, user);
 
+/* Only a new ID needs a search, and there are few per day: no index. */
 struct shares {
-	struct user_tree users;
-	struct user_list order;
 	unsigned count;
+	struct taker taker[SHARES_USERS_MAX];
 };
-
-static int
-user_compare(const struct user *a, const struct user *b)
-{
-	return strcmp(a->who, b->who);
-}
-
-/* clang-format off */
-RB_GENERATE_INTERNAL(user_tree, user, node, user_compare,
-    [[maybe_unused]] static)
-/* clang-format on */
 
 struct shares *
 shares_new(void)
 {
-	struct shares *s = calloc(1, sizeof(*s));
-
-	if (s == NULL)
-		return NULL;
-	RB_INIT(&s->users);
-	TAILQ_INIT(&s->order);
-	return s;
-}
-
-static void
-remove_user(struct shares *s, struct user *u)
-{
-	RB_REMOVE(user_tree, &s->users, u);
-	TAILQ_REMOVE(&s->order, u, link);
-	s->count--;
-	free(u);
+	return calloc(1, sizeof(struct shares));
 }
 
 void
 shares_free(struct shares *s)
 {
-	struct user *u;
-
-	while (s != NULL && (u = TAILQ_FIRST(&s->order)) != NULL)
-		remove_user(s, u);
 	free(s);
 }
 
@@ -100,72 +63,61 @@ shares_get_id(const struct frame *f, struct mp_span *id)
 	       since == UINT64_MAX;
 }
 
-static struct user *
-get_user(struct shares *s, const char *who)
-{
-	struct user key, *u;
-
-	(void)snprintf(key.who, sizeof(key.who), "%s", who);
-	u = RB_FIND(user_tree, &s->users, &key);
-	if (u != NULL)
-		return u;
-	if (s->count == SHARES_USERS_MAX)
-		remove_user(s, TAILQ_FIRST(&s->order));
-	u = calloc(1, sizeof(*u));
-	if (u == NULL)
-		return NULL;
-	memcpy(u->who, key.who, sizeof(u->who));
-	(void)RB_INSERT(user_tree, &s->users, u);
-	TAILQ_INSERT_TAIL(&s->order, u, link);
-	s->count++;
-	return u;
-}
-
 /* Count the IDs that a user has taken in the HOURS that end with `hour`. */
 static uint64_t
-count_taken(const struct user *u, uint64_t hour)
+count_taken(const struct taker *t, uint64_t hour)
 {
+	const uint64_t last = t->asked_ns / HOUR_NS;
 	uint64_t taken = 0;
 
-	for (uint64_t age = 0; hour - u->hour + age < HOURS; age++)
-		taken += u->taken[(u->hour + HOURS - age) % HOURS];
+	for (uint64_t age = 0; hour - last + age < HOURS; age++)
+		taken += t->taken[(last + HOURS - age) % HOURS];
 	return taken;
+}
+
+static struct taker *
+get_taker(struct shares *s, uint64_t user)
+{
+	struct taker *t = s->taker;
+
+	for (unsigned i = 0; i < s->count; i++)
+		if (t[i].user == user)
+			return &t[i];
+	if (s->count < SHARES_USERS_MAX)
+		t += s->count++;
+	else
+		for (unsigned i = 1; i < s->count; i++)
+			if (s->taker[i].asked_ns < t->asked_ns)
+				t = &s->taker[i];
+	*t = (struct taker){.user = user};
+	return t;
 }
 
 uint64_t
 shares_reserved(const struct shares *s, uint64_t now_ns)
 {
-	const struct user *u;
 	uint64_t most = 0;
 
-	TAILQ_FOREACH (u, &s->order, link) {
-		const uint64_t taken = count_taken(u, now_ns / HOUR_NS);
-
-		if (taken > most)
-			most = taken;
-	}
-	return most / SHARES_PART;
+	for (unsigned i = 0; i < s->count; i++)
+		most = MAX(most, count_taken(&s->taker[i], now_ns / HOUR_NS));
+	return most * SHARE_HALF / SHARE_NEARLY_ALL;
 }
 
 bool
-shares_take_id(
-    struct shares *s, const char *who, uint32_t free, uint64_t now_ns)
+shares_take_id(struct shares *s, uint64_t user, uint32_t free, uint64_t now_ns)
 {
-	uint64_t hour = now_ns / HOUR_NS;
-	struct user *u = free == UINT32_MAX ? NULL : get_user(s, who);
+	const uint64_t hour = now_ns / HOUR_NS;
+	struct taker *t;
 
-	if (u == NULL)
+	if (free == UINT32_MAX)
 		return true;
-	if (hour - u->hour >= HOURS)
-		memset(u->taken, 0, sizeof(u->taken));
-	else
-		while (u->hour < hour)
-			u->taken[++u->hour % HOURS] = 0;
-	u->hour = hour;
-	if (count_taken(u, hour) >= (uint64_t)SHARES_PART * free)
+	t = get_taker(s, user);
+	for (uint64_t age = 0; age < MIN(hour - t->asked_ns / HOUR_NS, HOURS);
+	     age++)
+		t->taken[(hour - age) % HOURS] = 0;
+	t->asked_ns = now_ns;
+	if (!share_fits(SHARE_NEARLY_ALL, count_taken(t, hour), 0, free))
 		return false;
-	u->taken[hour % HOURS]++;
-	TAILQ_REMOVE(&s->order, u, link);
-	TAILQ_INSERT_TAIL(&s->order, u, link);
+	t->taken[hour % HOURS]++;
 	return true;
 }

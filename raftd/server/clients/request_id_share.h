@@ -3,15 +3,11 @@
  *
  * The cluster remembers a limited number of request IDs for a day
  * (raftd/fsm/session.h).  The server counts the IDs that each user has taken
- * within the last day.  If this count reaches SHARES_PART times the number of
- * free IDs, the user gets no new ID.  A single user can therefore take nearly
- * all IDs, but some are always left for the next user.
- *
- * Without access rules (access.h), the server does not identify users, so the
- * limit does not apply.
+ * within the last day, and gives it SHARE_NEARLY_ALL (share.h).  It does so
+ * only with access rules: without them, any client may do anything.
  *
  * Limits: SHARES_USERS_MAX users.  At this limit, a new user replaces the user
- * that has not taken an ID for the longest time.
+ * that has not asked for an ID for the longest time.
  *
  * Threads: the event thread.
  */
@@ -24,7 +20,6 @@
 #include "raftctl/lib/wire/frame.h"
 
 #define SHARES_USERS_MAX 4096
-#define SHARES_PART 31
 
 struct shares;
 
@@ -41,7 +36,7 @@ bool shares_get_id(const struct frame *, struct mp_span *id);
  * nothing.  An ID that is already stored has UINT32_MAX, and does not count.
  */
 bool shares_take_id(
-    struct shares *, const char *who, uint32_t free, uint64_t now_ns);
+    struct shares *, uint64_t user, uint32_t free, uint64_t now_ns);
 /* Return the highest number of free IDs at which some user is refused. */
 uint64_t shares_reserved(const struct shares *, uint64_t now_ns);
 

@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/user_connections.h"
+#include "raftctl/lib/base/user_counts.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/clients/accept.h"
@@ -150,7 +150,7 @@ service_user(const struct service *s, uint64_t client)
 {
 	const struct conn *c = conn_by_id(s, client);
 
-	return c != NULL && c->sharer != NULL ? users_get_number(c->sharer) : 0;
+	return c != NULL ? conn_get_user(c) : 0;
 }
 
 size_t
@@ -208,7 +208,7 @@ conn_new(struct service *s, int fd, const char *user, struct conn **out)
 	c->since_ns = boot_ns();
 	c->request_ns = s->turn_ns;
 	c->meter.total[LOAD_CONNECTS] = 1;
-	c->user = users_add(s->users, user);
+	c->user = users_add_connection(&s->users, user);
 	frame_reader_init(&c->reader, s->opt.frame_len_max);
 	frame_reader_lenient(&c->reader);
 	outq_init(&c->out);
@@ -218,7 +218,7 @@ conn_new(struct service *s, int fd, const char *user, struct conn **out)
 		conn_read_cb, c) < 0 ||
 	    event_assign(&c->write_ev, s->base, fd, EV_WRITE | EV_PERSIST,
 		conn_write_cb, c) < 0) {
-		users_remove(s->users, c->user);
+		users_remove(c->user);
 		free(c);
 		return -ENOMEM;
 	}
@@ -251,8 +251,7 @@ handshake_cb(enum tls_step step, void *ctx)
 	if (step == TLS_REFUSED &&
 	    strcmp(tls_refusal(c->tls), TLS_PEER_LEFT) != 0)
 		log_once_per_minute(&c->service->refusals, HOST_WARN,
-		    "event=client.refused from=%s cause=%s",
-		    users_get_name(c->user),
+		    "event=client.refused from=%s cause=%s", c->user->address,
 		    log_quote(quoted, sizeof(quoted), tls_refusal(c->tls)));
 	if (step == TLS_DONE && c->state == CONN_OPEN)
 		start_reading(c);
@@ -414,8 +413,6 @@ service_new(struct event_base *base, struct host *host,
 	s->base = base;
 	s->host = host;
 	s->opt = *opt;
-	s->users = users_new();
-	s->sharers = users_new();
 	s->older_ns = s->newer_ns = boot_ns();
 	mp_buf_init(&s->head);
 	TAILQ_INIT(&s->dirty);
@@ -428,10 +425,6 @@ service_new(struct event_base *base, struct host *host,
 		s->listening[i].listener = listener[i];
 	}
 	s->listeners = count;
-	if (s->users == NULL || s->sharers == NULL) {
-		service_free(s);
-		return -ENOMEM;
-	}
 	for (i = 0; i < count; i++) {
 		l = &s->listening[i];
 		l->event = event_new(
@@ -498,8 +491,6 @@ service_free(struct service *s)
 	for (i = 0; i < s->slots; i++)
 		if (s->slot[i] != NULL)
 			conn_free(s->slot[i]);
-	users_free(s->users);
-	users_free(s->sharers);
 	totals_release(&s->totals);
 	frame_reader_release(&s->shared);
 	mp_buf_release(&s->head);

@@ -16,7 +16,7 @@
 #include <sys/un.h>
 
 #include "raftctl/lib/base/errtext.h"
-#include "raftctl/lib/base/user_connections.h"
+#include "raftctl/lib/base/user_counts.h"
 #include "raftd/host/host.h"
 
 #define NET_BACKLOG 1024 /* connections that may wait for net_accept() */

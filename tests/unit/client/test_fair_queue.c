@@ -123,6 +123,7 @@ START_TEST(test_only_the_largest_connection_exceeds_its_share)
 	ck_assert(!exceeds(1, 1, 5000));
 	(void)add(1, 1, 880);
 	(void)add(1, 2, 10);
+	ck_assert(!exceeds(1, 1, 5000));
 	(void)add(2, 3, 10);
 	ck_assert(exceeds(1, 1, 0));
 	ck_assert(!exceeds(1, 2, 0));
@@ -130,6 +131,11 @@ START_TEST(test_only_the_largest_connection_exceeds_its_share)
 	ck_assert(exceeds(1, 4, 200));
 	ck_assert(!exceeds(2, 3, 200));
 	ck_assert(!exceeds(3, 5, 200));
+	/* The reserve has an end, however many users arrive. */
+	for (uint64_t user = 3; user < 1000; user++)
+		if (!exceeds(user, user, 10))
+			(void)add(user, user, 10);
+	ck_assert_uint_eq(fair_bytes(&queue), 1340);
 }
 END_TEST
 

@@ -2,12 +2,12 @@
  * test_request_id_share.c - a single user cannot take all request IDs.
  */
 #include <check.h>
-#include <stdio.h>
 
 #include "raftd/server/clients/request_id_share.h"
 #include "tests/common/suite.h"
 
 #define ALL 32000u
+#define PER_FREE_ID 31
 #define HOUR (3600 * UINT64_C(1000000000))
 
 static struct shares *shares;
@@ -27,7 +27,7 @@ teardown(void)
 
 /* Take as many of the remaining IDs as possible.  Return their number. */
 static uint32_t
-take_all(const char *who, uint32_t left, uint64_t now)
+take_all(uint64_t who, uint32_t left, uint64_t now)
 {
 	uint32_t n = 0;
 
@@ -38,40 +38,40 @@ take_all(const char *who, uint32_t left, uint64_t now)
 
 START_TEST(test_one_user_cannot_take_all_ids)
 {
-	uint32_t first = take_all("uid:1", ALL, 0), second;
+	uint32_t first = take_all(1, ALL, 0), second;
 
 	ck_assert_uint_eq(first, ALL / 32 * 31);
-	ck_assert(!shares_take_id(shares, "uid:1", ALL - first, 0));
-	second = take_all("uid:2", ALL - first, 0);
+	ck_assert(!shares_take_id(shares, 1, ALL - first, 0));
+	second = take_all(2, ALL - first, 0);
 	ck_assert_uint_ge(second, ALL / 33);
-	ck_assert(shares_take_id(shares, "uid:3", ALL - first - second, 0));
+	ck_assert(shares_take_id(shares, 3, ALL - first - second, 0));
 }
 END_TEST
 
 START_TEST(test_ids_of_a_user_expire_after_a_day)
 {
-	ck_assert_uint_eq(take_all("uid:1", ALL, 5 * HOUR), ALL / 32 * 31);
-	ck_assert(!shares_take_id(shares, "uid:1", ALL / 32, 28 * HOUR));
-	for (int i = 0; i < SHARES_PART; i++)
-		ck_assert(shares_take_id(shares, "uid:1", 1, 30 * HOUR));
-	ck_assert(!shares_take_id(shares, "uid:1", 1, 31 * HOUR));
-	ck_assert(shares_take_id(shares, "uid:1", 1, 1000 * HOUR));
+	ck_assert_uint_eq(take_all(1, ALL, 5 * HOUR), ALL / 32 * 31);
+	ck_assert(!shares_take_id(shares, 1, ALL / 32, 28 * HOUR));
+	for (int i = 0; i < PER_FREE_ID; i++)
+		ck_assert(shares_take_id(shares, 1, 1, 30 * HOUR));
+	ck_assert(!shares_take_id(shares, 1, 1, 31 * HOUR));
+	ck_assert(shares_take_id(shares, 1, 1, 1000 * HOUR));
 }
 END_TEST
 
 START_TEST(test_stored_id_is_not_counted_again)
 {
-	for (unsigned i = 0; i < SHARES_PART; i++)
-		ck_assert(shares_take_id(shares, "uid:1", UINT32_MAX, 0));
-	ck_assert(shares_take_id(shares, "uid:1", 1, 0));
+	for (unsigned i = 0; i < PER_FREE_ID; i++)
+		ck_assert(shares_take_id(shares, 1, UINT32_MAX, 0));
+	ck_assert(shares_take_id(shares, 1, 1, 0));
 }
 END_TEST
 
 START_TEST(test_reserve_is_that_of_the_largest_user)
 {
-	const uint32_t left = ALL - take_all("uid:1", ALL, 5 * HOUR);
+	const uint32_t left = ALL - take_all(1, ALL, 5 * HOUR);
 
-	ck_assert(shares_take_id(shares, "uid:2", left, 6 * HOUR));
+	ck_assert(shares_take_id(shares, 2, left, 6 * HOUR));
 	ck_assert_uint_eq(shares_reserved(shares, 6 * HOUR), left);
 	ck_assert_uint_eq(shares_reserved(shares, 29 * HOUR), left);
 	ck_assert_uint_eq(shares_reserved(shares, 30 * HOUR), 0);
@@ -80,18 +80,16 @@ END_TEST
 
 START_TEST(test_number_of_tracked_users_is_limited)
 {
-	char who[32];
+	uint64_t who = 1;
 
-	ck_assert_uint_eq(take_all("uid:1", ALL, 0), ALL / 32 * 31);
-	for (unsigned i = 0; i < 2 * SHARES_USERS_MAX; i++) {
-		(void)snprintf(who, sizeof(who), "cn:%u", i);
-		ck_assert(shares_take_id(shares, who, 1, 0));
-	}
+	ck_assert_uint_eq(take_all(1, ALL, 0), ALL / 32 * 31);
+	for (unsigned i = 0; i < 2 * SHARES_USERS_MAX; i++)
+		ck_assert(shares_take_id(shares, ++who, 1, i + 1));
 	/* The first user was forgotten, but not the last one. */
-	ck_assert(shares_take_id(shares, "uid:1", 1, 0));
-	for (int i = 1; i < SHARES_PART; i++)
-		ck_assert(shares_take_id(shares, who, 1, 0));
-	ck_assert(!shares_take_id(shares, who, 1, 0));
+	ck_assert(shares_take_id(shares, 1, 1, HOUR));
+	for (int i = 1; i < PER_FREE_ID; i++)
+		ck_assert(shares_take_id(shares, who, 1, HOUR));
+	ck_assert(!shares_take_id(shares, who, 1, HOUR));
 }
 END_TEST
 
