@@ -20,16 +20,20 @@ static const struct link {
 	uint64_t bytes_per_ms, delay_ms;
 	uint32_t write_len;
 	uint64_t wait_ms_max; /* of a write, after the first seconds */
+	uint64_t sync_ms;     /* the part of the delay that no probe shows */
 } links[] = {
-    {6000, 1, 1000000, 200},
-    {6000, 1, 100000, 160},
-    {6000, 1, 1000, 160},
-    {1000, 1, 10000, 400}, /* 1.4 times the time of WINDOW_MIN */
-    {100000, 1, 1000000, 160},
+    {6000, 1, 1000000, 200, 0},
+    {6000, 1, 100000, 160, 0},
+    {6000, 1, 1000, 160, 0},
+    {1000, 1, 10000, 400, 0}, /* 1.4 times the time of WINDOW_MIN */
+    {100000, 1, 1000000, 160, 0},
     /* The target includes two round trips. */
-    {100000, 80, 1000000, 320},
-    {10000, 80, 10000, 320},
-    {10000, 400, 10000, 1050},
+    {100000, 80, 1000000, 320, 0},
+    {10000, 80, 10000, 320, 0},
+    {10000, 400, 10000, 1050, 0},
+    /* So does it on a slow disk, even if all writes are large. */
+    {100000, 300, 1000000, 800, 299},
+    {10000, 300, 10000, 800, 299},
 };
 
 static struct {
@@ -58,6 +62,7 @@ START_TEST(test_window_fills_the_link_with_a_short_queue)
 			wait_ns = MAX(wait_ns,
 			    now.ns - writes[first % OPEN_MAX].begun_ns);
 		}
+		window_note_unsent(&w, free_ns > now.ns, now.ns);
 		for (; next - first < OPEN_MAX; next++) {
 			struct request *r = &writes[next % OPEN_MAX].request;
 
@@ -71,7 +76,7 @@ START_TEST(test_window_fills_the_link_with_a_short_queue)
 			writes[next % OPEN_MAX].done_ns =
 			    free_ns + l->delay_ms * MS;
 		}
-		window_end_turn(&w, l->delay_ms * MS, now);
+		window_end_turn(&w, (l->delay_ms - l->sync_ms) * MS, now);
 	}
 	ck_assert_uint_le(wait_ns / MS, l->wait_ms_max);
 	ck_assert_uint_ge(
@@ -95,6 +100,47 @@ START_TEST(test_one_slow_write_does_not_raise_the_target)
 		window_end_write(&w, &r, true, now);
 	}
 	ck_assert_uint_eq(w.trip.ns, 1000 * MS);
+}
+END_TEST
+
+/* Time a write, while the group also applies `others` bytes. */
+static void
+time_write(struct write_window *w, uint32_t len, uint64_t others, uint64_t ms)
+{
+	struct request r = {.id = 1, .len = len};
+
+	window_begin_write(w, &r);
+	window_end_turn(w, 0, (struct window_clock){MS, 0});
+	window_end_write(
+	    w, &r, true, (struct window_clock){MS + ms * MS, len + others});
+}
+
+START_TEST(test_write_behind_other_servers_shrinks_the_window)
+{
+	struct write_window w = {0};
+
+	window_reset(&w, 1);
+	time_write(&w, 1000000, 0, 1000);
+	ck_assert_uint_eq(w.size, WINDOW_FIRST);
+	for (int i = 0; i < 2; i++)
+		time_write(&w, 100, 10000000, 1000);
+	ck_assert_uint_eq(w.trip.ns + w.lone.ns, 0);
+	ck_assert_uint_lt(w.size, WINDOW_MIN);
+}
+END_TEST
+
+START_TEST(test_only_two_quick_large_writes_raise_the_size)
+{
+	struct write_window w = {0};
+
+	window_reset(&w, 1);
+	time_write(&w, 1000000, 0, 1000);
+	time_write(&w, 1000000, 0, 1);
+	ck_assert_uint_eq(w.size, WINDOW_FIRST);
+	time_write(&w, 1000000, 0, 1);
+	ck_assert_uint_gt(w.size, WINDOW_FIRST);
+	time_write(&w, 100, 0, 5);
+	ck_assert_uint_eq(w.confirmed_ns, 2 * MS);
 }
 END_TEST
 
@@ -175,6 +221,8 @@ main(void)
 
 	tcase_add_loop_test(t, test_window_fills_the_link_with_a_short_queue, 0,
 	    sizeof(links) / sizeof(links[0]));
+	tcase_add_test(t, test_write_behind_other_servers_shrinks_the_window);
+	tcase_add_test(t, test_only_two_quick_large_writes_raise_the_size);
 	tcase_add_test(t, test_old_measurement_allows_no_large_burst);
 	tcase_add_test(t, test_one_slow_write_does_not_raise_the_target);
 	tcase_add_test(t, test_small_writes_pass_a_full_window_up_to_a_limit);
