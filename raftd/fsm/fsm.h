@@ -489,6 +489,9 @@ struct fsm_key_ops {
 	 * has issued this lease ID yet. */
 	int (*visit_client_lease)(const struct fsm *, uint64_t lease,
 	    bool (*visit)(void *ctx, struct mp_span name), void *ctx);
+	/* Return how many more leases lease.grant can create.  Set *reserve to
+	 * the size of the last part of its room, which keys cannot use. */
+	uint32_t (*grants_left)(const struct fsm *, uint32_t *reserve);
 };
 
 /*

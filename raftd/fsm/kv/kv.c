@@ -858,6 +858,7 @@ static const struct fsm_key_ops key_ops = {
     .allow = kv_allow,
     .set_query_time = kv_set_query_time,
     .visit_client_lease = lockmethods_visit_lease,
+    .grants_left = lockmethods_grants_left,
 };
 
 const struct fsm_ops kv_ops = {

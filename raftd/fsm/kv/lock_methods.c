@@ -140,6 +140,15 @@ lockmethods_leases_full(
 	    leases_limit(f, purpose));
 }
 
+uint32_t
+lockmethods_grants_left(const struct fsm *f, uint32_t *reserve)
+{
+	const uint32_t limit = leases_limit(f, LEASE_FOR_GRANT);
+
+	*reserve = limit - f->leases.limit;
+	return limit > f->leases.count ? limit - f->leases.count : 0;
+}
+
 enum wire_status
 lockmethods_lease(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
     struct wire_error *err)

@@ -59,6 +59,8 @@ uint64_t lockmethods_wait_subject(const struct fsm *, struct mp_span params);
 /* see fsm_key_ops.visit_client_lease */
 int lockmethods_visit_lease(const struct fsm *, uint64_t lease,
     bool (*visit)(void *ctx, struct mp_span name), void *ctx);
+/* see fsm_key_ops.grants_left */
+uint32_t lockmethods_grants_left(const struct fsm *, uint32_t *reserve);
 /* Return a fingerprint of the command, see session.h. */
 uint64_t lockmethods_fingerprint(const struct kv_args *);
 

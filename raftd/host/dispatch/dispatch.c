@@ -154,7 +154,8 @@ check_command(struct host *h, struct request *r, struct wire_error *err)
 	r->wait_ms =
 	    (uint32_t)(t.wait_ms < PARK_MS_MAX ? t.wait_ms : PARK_MS_MAX);
 	r->names_auth = t.names_auth;
-	return level_check_command(h, t.level, err);
+	st = level_check_command(h, t.level, err);
+	return st != WIRE_OK ? st : lease_share_take(h, r, err);
 }
 
 /* Return true if REGISTRY_OURS occurs anywhere in the bytes. */

@@ -266,6 +266,9 @@ answer_ok_with(
 		reply.spent = explain_answer(h, r, kind, &spent);
 		h->env.client_send(h->env.ctx, r->client, &reply);
 	}
+	if (r->grant != NULL)
+		lease_share_end(h, r->grant,
+		    mp_span(h->requests.reply.data, h->requests.reply.len));
 	end_request(h, r, true);
 }
 
@@ -324,6 +327,8 @@ answer_failed(struct host *h, struct request *r, const struct wire_error *err)
 	    (wire_status_info(e.status)->retry || e.status == WIRE_SESSION))
 		e.status = WIRE_UNKNOWN;
 	answer_send_error(h, r, &e);
+	if (r->grant != NULL)
+		lease_share_end(h, r->grant, mp_span("", 0));
 	end_request(h, r,
 	    e.status != WIRE_UNKNOWN && !wire_status_info(e.status)->retry);
 }

@@ -93,6 +93,7 @@ enum request_kind {
 };
 
 struct fair_node;
+struct counted_grant;
 struct method;
 struct user_count;
 
@@ -154,7 +155,8 @@ struct request {
 	bool has_range;	   /* the command reads or changes a range */
 	bool is_in_window; /* of the term window_term, see write_window.h */
 	uint64_t window_term;
-	struct fair_node *place; /* while it waits in a fair_queue */
+	struct fair_node *place;     /* while it waits in a fair_queue */
+	struct counted_grant *grant; /* see lease_share.h */
 	/* PENDING: position in the log; READY: only the index */
 	uint64_t index, term;
 	/* READING: ID under which the core confirms the read */

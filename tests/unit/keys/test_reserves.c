@@ -128,6 +128,22 @@ START_TEST(test_waiters_leave_room_for_other_locks)
 }
 END_TEST
 
+START_TEST(test_store_reports_the_room_for_grants)
+{
+	uint32_t reserve;
+
+	lower_lease_limits();
+	ck_assert_uint_eq(kv_ops.keys->grants_left(h.f, &reserve), LEASES);
+	ck_assert_uint_eq(reserve, 0);
+	raise_level(FSM_LEVEL_ERASURE);
+	ck_assert_uint_eq(
+	    kv_ops.keys->grants_left(h.f, &reserve), LEASES + RESERVE);
+	ck_assert_uint_eq(reserve, RESERVE);
+	(void)fill("lock", "['a#',{'ttl':9000}]");
+	ck_assert_uint_eq(kv_ops.keys->grants_left(h.f, &reserve), 0);
+}
+END_TEST
+
 START_TEST(test_one_lock_gets_as_many_places_as_before)
 {
 	raise_level(FSM_LEVEL_ERASURE);
@@ -198,6 +214,7 @@ main(void)
 
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_set_timeout(t, 60);
+	tcase_add_test(t, test_store_reports_the_room_for_grants);
 	tcase_add_test(t, test_waiters_leave_room_for_other_locks);
 	tcase_add_test(t, test_one_lock_gets_as_many_places_as_before);
 	tcase_add_test(t, test_leases_have_no_reserve_below_the_level);
