@@ -81,8 +81,7 @@ enqueue(struct waiting_watches *q, const struct watch *w)
 {
 	const struct conn *c = w->stream->x->conn;
 
-	return fair_add(&turns_of(w)->waiting,
-	    (struct fair_sender){(uintptr_t)c->upstream, (uintptr_t)c},
+	return fair_add(&turns_of(w)->waiting, c->sender,
 	    (struct fair_item){.request = q, .place = &q->place, .cost = 1});
 }
 
