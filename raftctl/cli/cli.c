@@ -437,17 +437,22 @@ read_environment(struct cli *cli)
 bool
 cli_should_retry(const struct cli *cli, enum wire_status status, bool *reported)
 {
+	const struct client *cl =
+	    cli->sync != NULL ? client_sync_client(cli->sync) : NULL;
+	const struct wire_error *block =
+	    cl != NULL ? client_find_block(cl) : NULL;
 	int exit = wire_status_info(status)->exit;
 
 	if (cli->has_timeout ||
-	    (cli->sync != NULL &&
-		client_cluster_is_replaced(client_sync_client(cli->sync))) ||
+	    (cl != NULL && client_cluster_is_replaced(cl)) ||
 	    (exit != wire_status_info(WIRE_UNREACHABLE)->exit &&
 		exit != wire_status_info(WIRE_UNKNOWN)->exit &&
-		status != WIRE_STOPPING))
+		status != WIRE_STOPPING &&
+		(status != WIRE_BUSY || block == NULL)))
 		return false;
 	if (!*reported)
-		fprintf(stderr, "raftctl: no server responds: retrying\n");
+		fprintf(stderr, "raftctl: %s: retrying\n",
+		    block != NULL ? block->message : "no server responds");
 	*reported = true;
 	return true;
 }

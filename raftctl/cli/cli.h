@@ -107,10 +107,10 @@ uint32_t cli_left_ms(const struct cli *);
 bool cli_timed_out(const struct cli *);
 /*
  * Return true if a long-running command should retry after this error.  A
- * long-running command keeps retrying during an election or while the cluster
- * has no majority, unless the user has set a time limit.  If *reported is
- * false, print a message about the outage and set *reported.  The caller clears
- * *reported when a server responds again.
+ * long-running command keeps retrying during an election, a block, or while the
+ * cluster has no majority, unless the user has set a time limit.  If *reported
+ * is false, print a message about the outage and set *reported.  The caller
+ * clears *reported when a server responds again.
  */
 bool cli_should_retry(const struct cli *, enum wire_status, bool *reported);
 /* restart the time limit with its full duration */

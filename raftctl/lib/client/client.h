@@ -276,6 +276,8 @@ uint32_t client_round_trip_ms(const struct client *);
 bool client_awaits_greeting(const struct client *);
 /* Return true if calls fail because another cluster has replaced the set's. */
 bool client_cluster_is_replaced(const struct client *);
+/* Return the last error if it reports a block of this client, else NULL. */
+const struct wire_error *client_find_block(const struct client *);
 /* If the cluster was replaced, let the next calls use the new one. */
 void client_follow_replacement(struct client *);
 /* Free the client.  The callbacks of its pending calls are not called. */

@@ -28,6 +28,12 @@ client_set_error(
 	va_end(ap);
 }
 
+const struct wire_error *
+client_find_block(const struct client *cl)
+{
+	return cl->last.reason == WIRE_REASON_BLOCKED ? &cl->last : NULL;
+}
+
 bool
 client_has_others(const struct client *cl)
 {

@@ -59,7 +59,7 @@ follow() { # NAME ARGUMENT...
 	follow_name=$1
 	shift
 	RAFT_TLS_CERT=$tls/noisy/client.pem RAFT_TLS_KEY=$tls/noisy/client.pem \
-	    raftctl "$@" >"$follow_name.out" 2>"$follow_name.err" &
+	    env -u RAFT_TIMEOUT raftctl "$@" >"$follow_name.out" 2>"$follow_name.err" &
 	child $!
 }
 have_all_seen() { # WORD
@@ -70,11 +70,18 @@ announce() { # WORD
 	    raftctl -g orders job add queue "$1"
 }
 announce before >/dev/null
+raftctl lock taken -- sh -c ': >held; exec sleep 600' 2>/dev/null &
+holder=$!
+child $holder
+ok "another client holds a lock" wait_for 30 test -e held
 follow watch -g orders watch --since 0 key
 follow tail -g orders tail -f log
+follow lock lock --ttl 2s taken -- echo during
 follow worker -g orders job run --xargs queue -- echo
 ok "a client watches, follows a topic and runs jobs" \
     wait_for 30 have_all_seen before
+has_waiter() { raftctl lock --list -j | jq -se '.[0].waiters == 1'; }
+ok "it also waits for the lock" wait_for 30 has_waiter
 is "a name is blocked" "$(raftctl block cn:noisy 10m 2>&1; echo $?)" 0
 announce during >/dev/null
 follow put -t 5m put late v
@@ -96,6 +103,8 @@ like "a browser is not told to give up its event stream" \
     "$(curl_gateway 2 /v1/kv/k -si -H 'Accept: text/event-stream' \
 	-H 'Last-Event-ID: 1' --cert "$tls/noisy/client.pem" \
 	--key "$tls/noisy/client.pem")" "HTTP/* 200*text/event-stream*"
+ok "a watch outlasts its default time limit, and says why it waits" \
+    wait_for 60 grep -q "has blocked.*retrying" watch.err
 is "the client has seen nothing new" "$(cat ./*.out | grep -c during)" 0
 
 # ---- restarts ---------------------------------------------------------------
@@ -121,6 +130,8 @@ ok "it ends by itself" as noisy put k v
 ok "a write has waited for that" wait $put
 ok "the watch, the reader and the worker continue" \
     wait_for 30 have_all_seen during
+kill $holder
+ok "the waiter gets the lock" wait_for 30 grep -q during lock.out
 is "the other block stays" "$(blocked)" 127.0.0.9
 must_fail "an ended block cannot be lifted" 1 raftctl block --lift cn:noisy
 
