@@ -171,8 +171,7 @@ would_wait_long(const struct call_queue *q, const struct exchange *x)
 static bool
 add_connection(struct call_queue *q, struct conn *c)
 {
-	return fair_add(&q->conns,
-	    (struct fair_sender){(uintptr_t)c->upstream, (uintptr_t)c},
+	return fair_add(&q->conns, c->sender,
 	    (struct fair_item){
 		.request = c, .place = &c->waiting_calls->place, .cost = 1});
 }
