@@ -64,7 +64,7 @@ class Lab:
 
 
 @contextlib.contextmanager
-def cluster(servers, *options, programs=None, tls=False):
+def cluster(servers, *options, programs=None, tls=False, kafka=True):
     """Start a cluster.  `programs` is the folder of another raftd."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     for name in ("RAFT_LAB", "RAFT_ENDPOINTS", "RAFT_OUTPUT", "RAFT_GROUP"):
@@ -76,11 +76,11 @@ def cluster(servers, *options, programs=None, tls=False):
         try:
             # With the long election timeout, a stall does not change a leader.
             exports = lab.raftlab("up", "-n", str(servers), *["--tls"] * tls,
-                                  "--", "--kafka", "127.0.0.1:0",
+                                  "--", *["--kafka", "127.0.0.1:0"] * kafka,
                                   "--election", "3s", *options)
             status = output("sh", "-c", exports + "\nraftctl -t 30s wait "
                             "healthy >/dev/null && raftctl -t 10s status -j")
-            lab.broker = json.loads(status)["kafka"]
+            lab.broker = json.loads(status).get("kafka")
             yield lab
         finally:
             subprocess.run(["raftlab", "-d", lab.path, "down"], check=False,
