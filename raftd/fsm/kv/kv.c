@@ -136,8 +136,8 @@ static const struct row rows[] = {
 	.apply = blockmethods_block, .fingerprint = lockmethods_fingerprint},
     {{"watch.next", FSM_WATCH, FSM_RIGHT_TOUCHED, "key, {options}",
 	 "bytes, {prefix: boolean, since: integer, wait: integer, "
-	 "limit: integer, prev: boolean}",
-	 "wait for changes; options prefix, since, wait, limit, prev"},
+	 "limit: integer, offset: integer, prev: boolean}",
+	 "wait for changes; options prefix, since, wait, limit, offset, prev"},
 	0, KV_WATCH, &kvargs_watched, touches_watch, .query = NULL},
     {{"lease.grant", FSM_COMMAND, FSM_RIGHT_WRITE_ANY,
 	 "milliseconds, {options}", "integer, {lease: integer}",

@@ -43,16 +43,33 @@ is_full(struct host *h)
 	return get_unread(h, 0) > WATCH_UNREAD_STOP;
 }
 
+void
+watch_check_gateway(struct host *h)
+{
+	struct watchers *ws = h->requests.watchers;
+	struct watcher probe = {.client = 0}, *w;
+	size_t unread = 0;
+
+	if (get_unread(h, 0) > WATCH_UNREAD_TOTAL_MAX)
+		while ((w = RB_NFIND(watcher_tree, &ws->all, &probe)) != NULL) {
+			unread += w->is_gateway ? get_unread(h, w->client) : 0;
+			probe.client = w->client + 1;
+		}
+	ws->is_gateway_full = unread > WATCH_UNREAD_TOTAL_MAX;
+}
+
 bool
-watch_has_room(struct host *h, uint64_t client, size_t unread_max)
+watch_has_room(struct host *h, const struct watcher *w, size_t unread_max)
 {
 	const uint64_t output_max = h->opt.client_output_max / 4 * 3;
 
+	if (w->is_gateway && h->requests.watchers->is_gateway_full)
+		return false;
 	if (output_max != 0 && output_max < unread_max)
 		unread_max = output_max;
 	if (get_unread(h, 0) > WATCH_UNREAD_TOTAL_MAX)
 		unread_max /= 16;
-	return !is_full(h) && get_unread(h, client) <= unread_max;
+	return !is_full(h) && get_unread(h, w->client) <= unread_max;
 }
 
 static void
@@ -205,7 +222,7 @@ add_event(void *ctx, struct interested *interested)
 		postpone(ws, w, c->rev - 1);
 		return;
 	}
-	if (!watch_has_room(h, w->client, WATCH_UNREAD_MAX)) {
+	if (!watch_has_room(h, w, WATCH_UNREAD_MAX)) {
 		if (w->pending != NULL)
 			postpone(ws, w, c->rev - 1);
 		else
@@ -408,9 +425,8 @@ send_revision(
 			continue;
 		}
 		w->gap = w->tried_gap = 0;
-		if (w->held != 0 &&
-		    (!watch_has_room(h, w->client, CATCH_UNREAD_MAX) ||
-			!send_held(h, w, r, true)))
+		if (w->held != 0 && (!watch_has_room(h, w, CATCH_UNREAD_MAX) ||
+					!send_held(h, w, r, true)))
 			return false;
 		w->held = ++w->scanned;
 	}
@@ -436,7 +452,7 @@ watch_catch_up(struct host *h, struct watcher *w, uint64_t until)
 			r.first = h->ops->history->since(h->fsm, w->pos);
 		}
 		w->scanned = w->held = 0;
-		if (!watch_has_room(h, w->client, CATCH_UNREAD_MAX))
+		if (!watch_has_room(h, w, CATCH_UNREAD_MAX))
 			return;
 	}
 	if (h->ops->rev(h->fsm) < w->pos)

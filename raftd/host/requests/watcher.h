@@ -45,7 +45,7 @@ struct watcher {
 	uint64_t progress_ns, progress_at;
 	/* when the client began to read too slowly; 0: it is fast enough */
 	uint64_t slow_since;
-	bool synced, prev, needs_prev;
+	bool synced, prev, needs_prev, is_gateway;
 	bool stale;   /* the watch continues without a leader */
 	bool is_owed; /* the watcher lags because the budget ran out */
 	/* oldest possible start revision if the requested one is too old,
@@ -66,6 +66,7 @@ struct watchers {
 	struct sorted_runs runs;
 	uint32_t behind_count, owed_count;
 	uint32_t stale_count; /* number of watchers with the option `stale` */
+	bool is_gateway_full;
 	uint64_t next_id;
 	uint64_t rev;	/* the passes have sent the changes up to here */
 	size_t scanned; /* number of scanned changes of the next revision */
@@ -109,8 +110,10 @@ void watcher_set_state(struct watchers *, struct watcher *, enum watcher_state);
  */
 void watcher_send_notice(struct host *, const struct watcher *,
     const char *type, uint64_t rev, const char *code);
-/* Return true if more events may be queued to this connection. */
-bool watch_has_room(struct host *, uint64_t client, size_t unread_max);
+/* Update watchers.is_gateway_full, see WATCH_UNREAD_TOTAL_MAX. */
+void watch_check_gateway(struct host *);
+/* Return true if more events may be queued to the watcher's connection. */
+bool watch_has_room(struct host *, const struct watcher *, size_t unread_max);
 /* Send new changes to the live watchers until the budget is used up. */
 void watch_serve_live(struct host *);
 /*

@@ -204,6 +204,7 @@ watcher_new(struct host *h, const struct request *r,
 		return -ENOMEM;
 	}
 	w->client = r->client;
+	w->is_gateway = r->is_gateway;
 	w->id = ++ws->next_id;
 	if (want->since == UINT64_MAX)
 		w->pos = h->ops->rev(h->fsm);
@@ -531,7 +532,7 @@ check_behind(struct host *h, struct watcher *w)
 		remove_watcher(h->requests.watchers, w);
 		return false;
 	}
-	if (watch_has_room(h, w->client, CATCH_UNREAD_MAX)) {
+	if (watch_has_room(h, w, CATCH_UNREAD_MAX)) {
 		w->slow_since = 0;
 		return true;
 	}
@@ -599,7 +600,7 @@ send_progress(struct host *h)
 		if (now >= w->progress_at) {
 			w->progress_at = now + w->progress_ns;
 			if (w->state == WATCHER_LIVE && w->pending == NULL &&
-			    watch_has_room(h, w->client, CATCH_UNREAD_MAX))
+			    watch_has_room(h, w, CATCH_UNREAD_MAX))
 				watcher_send_notice(h, w, "progress",
 				    get_sent_rev(ws, w), NULL);
 		}
@@ -618,6 +619,7 @@ watchers_turn(struct host *h)
 
 	if (h->ops->watch == NULL)
 		return UINT64_MAX;
+	watch_check_gateway(h);
 	watchers_send_changes(h);
 	if (h->stopping || h->group.is_ended)
 		end_all(h, WIRE_STOPPING, false);

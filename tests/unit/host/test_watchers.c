@@ -15,6 +15,7 @@
 #define CHANGES_MAX 64
 #define SENT_MAX 256
 #define ME 7
+#define OTHER 100 /* a client whose messages do not matter */
 
 static struct past {
 	uint64_t rev;
@@ -23,6 +24,7 @@ static struct past {
 static size_t changes;
 static uint64_t rev_now, oldest;
 static uint64_t held_rev;
+static bool is_gateway;
 static bool has_floor_changes; /* the history includes revision `oldest` */
 
 static struct host host;
@@ -174,6 +176,8 @@ fake_send(void *ctx, uint64_t client, const struct host_reply *reply)
 	bool more;
 
 	(void)ctx;
+	if (client == OTHER)
+		return;
 	ck_assert_uint_eq(client, ME);
 	mp_buf_init(&head);
 	count = reply_pack(reply, &head, piece);
@@ -224,7 +228,7 @@ setup(void)
 {
 	memset(&host, 0, sizeof(host));
 	host.group.config_count = 1;
-	stale = needs_prev = has_floor_changes = false;
+	is_gateway = stale = needs_prev = has_floor_changes = false;
 	guard = mp_span(NULL, 0);
 	changes = 0;
 	rev_now = oldest = held_rev = 0;
@@ -279,6 +283,7 @@ watch_as(uint64_t client, const char *key, bool prefix, uint64_t since,
 	r->kind = REQUEST_SUBSCRIBE;
 	r->client = client;
 	r->guard = guard;
+	r->is_gateway = is_gateway;
 	r->params = mp_span(b.data, b.len);
 	watchers_request(&host, r);
 	mp_buf_release(&b);
@@ -432,6 +437,25 @@ START_TEST(test_large_revision_is_sent_in_several_turns)
 	put("a8", false);
 	turn(1);
 	EXPECT("1 put a8 3");
+}
+END_TEST
+
+/* The other connection belongs to the gateway only if _i == 1. */
+START_TEST(test_connections_of_a_gateway_share_one_limit)
+{
+	is_gateway = _i == 1;
+	watch_as(OTHER, "b", false, 0, 0);
+	is_gateway = true;
+	watch("a", false, 0, 0);
+	turn(1);
+	sents = 0;
+	all = WATCH_UNREAD_TOTAL_MAX + 1;
+	put("a", false);
+	turn(1);
+	ck_assert_uint_eq(sents, _i == 0);
+	all = 0;
+	turn(1);
+	EXPECT("2 put a 1");
 }
 END_TEST
 
@@ -916,6 +940,8 @@ main(void)
 	tcase_add_test(t, test_pass_continues_in_the_next_turn);
 	tcase_add_test(t, test_hold_ends_after_many_newer_changes);
 	tcase_add_test(t, test_hold_lasts_while_new_watchers_read_the_revision);
+	tcase_add_loop_test(
+	    t, test_connections_of_a_gateway_share_one_limit, 0, 2);
 	tcase_add_test(t, test_history_is_not_held_for_a_slow_client);
 	tcase_add_test(t, test_watchers_of_one_connection_catch_up_in_turns);
 	tcase_add_test(t, test_muted_watch_only_keeps_its_place);
