@@ -54,21 +54,20 @@ client_set_server_wait(struct client_set *set, uint32_t ms)
 	set->connect_ns = set->stall_ns = set->greet_ns = ms * MS_NS;
 }
 
-int
-client_set_new(struct event_base *base, const struct client_config *config,
-    struct client_set **out, struct errtext *et)
+static int
+read_endpoints(struct client_set *set, const struct client_config *config,
+    struct errtext *et)
 {
-	struct client_set *set;
-	const char *group;
 	char *found;
 	int r;
 
-	if (config->cluster_id != NULL && config->cluster_id[0] != '\0' &&
-	    (r = settings_check_cluster_id(config->cluster_id, et)) < 0)
-		return r;
-	set = calloc(1, sizeof(*set));
-	if (set == NULL)
-		return -ENOMEM;
+	if (config->shared_path != NULL) {
+		assert(!config->finds_replicas);
+		set->shares_endpoints = true;
+		set->endpoints = config->shared_path;
+		set->endpoint_count = 1;
+		return 0;
+	}
 	r = discover(config->endpoints,
 	    config->lookup_ms == 0 ? LOOKUP_MS_DEFAULT : config->lookup_ms,
 	    &found, et);
@@ -77,6 +76,34 @@ client_set_new(struct event_base *base, const struct client_config *config,
 		    found != NULL ? found : config->endpoints, &set->endpoints,
 		    &set->endpoint_count, et);
 	free(found);
+	return r;
+}
+
+static void
+free_endpoints(struct client_set *set)
+{
+	if (set->shares_endpoints)
+		return;
+	for (unsigned i = 0; i < set->endpoint_count; i++)
+		endpoint_release(&set->endpoints[i]);
+	free(set->endpoints);
+}
+
+int
+client_set_new(struct event_base *base, const struct client_config *config,
+    struct client_set **out, struct errtext *et)
+{
+	struct client_set *set;
+	const char *group;
+	int r;
+
+	if (config->cluster_id != NULL && config->cluster_id[0] != '\0' &&
+	    (r = settings_check_cluster_id(config->cluster_id, et)) < 0)
+		return r;
+	set = calloc(1, sizeof(*set));
+	if (set == NULL)
+		return -ENOMEM;
+	r = read_endpoints(set, config, et);
 	if (r == 0 && client_tls_init(&set->tls, config, set->endpoints,
 			  set->endpoint_count, et) < 0)
 		r = -ENOKEY;
@@ -86,14 +113,16 @@ client_set_new(struct event_base *base, const struct client_config *config,
 	if (r == 0 && config->who != NULL &&
 	    (set->who = strdup(config->who)) == NULL)
 		r = -ENOMEM;
+	if (r == 0)
+		r = servers_init(set, config->finds_replicas && group != NULL);
 	if (r < 0) {
+		free(set->who);
 		free(set->group);
 		tls_free(set->tls.own);
-		free(set->endpoints);
+		free_endpoints(set);
 		free(set);
 		return r;
 	}
-	servers_init(set, config->finds_replicas && set->group != NULL);
 	set->base = base;
 	set->delay = config->delay;
 	set->has_soft_deadlines = config->has_soft_deadlines;
@@ -145,12 +174,10 @@ client_set_free(struct client_set *set)
 	event_del(&set->timer);
 	event_del(&set->flush);
 	deadlines_release(&set->deadlines);
-	for (unsigned i = 0; i < set->endpoint_count; i++)
-		endpoint_release(&set->endpoints[i]);
 	tls_free(set->tls.own);
 	free(set->group);
 	free(set->who);
-	free(set->endpoints);
+	free_endpoints(set);
 	free(set);
 }
 
@@ -274,6 +301,23 @@ void
 client_use_trace(struct client *cl, const struct trace_context *trace)
 {
 	cl->trace = trace != NULL ? *trace : (struct trace_context){0};
+}
+
+void
+client_release_buffers(struct client *cl, uint64_t since_ns)
+{
+	for (unsigned i = 0; i < cl->set->server_max; i++) {
+		struct conn *c = &cl->conns[i];
+
+		if (c->received_ns >= since_ns)
+			continue;
+		if (c->reader.start == c->reader.end) {
+			frame_reader_release(&c->reader);
+			c->reads_much = false;
+		}
+		if (c->out.len == 0)
+			mp_buf_release(&c->out);
+	}
 }
 
 size_t

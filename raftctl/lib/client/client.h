@@ -103,6 +103,9 @@ struct client_home {
 struct client_config {
 	/* list such as "host:port,/path"; see endpoint.h and discover.h */
 	const char *endpoints;
+	/* The same as one parsed path, or NULL.  Many sets can share it.  It
+	 * must outlive them, and excludes finds_replicas. */
+	struct endpoint *shared_path;
 	/* name or number of the group; if NULL, use RAFT_GROUP, or group 1 if
 	 * RAFT_GROUP is unset */
 	const char *group;
@@ -327,6 +330,12 @@ void client_abandon(struct call *, bool is_certain);
  * or has just let calls wait until they were late.
  */
 bool client_is_full(const struct client *);
+
+/*
+ * Free the empty buffers of connections that have received nothing since this
+ * time of mono_ns().  Do not call this function from a callback of the client.
+ */
+void client_release_buffers(struct client *, uint64_t since_ns);
 
 /* Return the number of pending calls. */
 size_t client_pending(const struct client *);

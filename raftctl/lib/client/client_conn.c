@@ -18,6 +18,7 @@
 
 #define SLOTS_MIN 16
 #define REQUESTS_DEFAULT 4096 /* of the setting client-requests */
+#define SHORT_READ_LEN 512
 #define RESOLVE_POLL_NS (5 * 1000000)
 
 static_assert(sizeof(struct wire_error) <= 1024, "kept in each client");
@@ -928,6 +929,16 @@ is_refused_by_agent(struct conn *c, const uint8_t *data, size_t len)
 }
 
 /*
+ * Return how much to read.  A gateway has thousands of connections that receive
+ * little.  With TLS, a short read would leave input that causes no event.
+ */
+static size_t
+get_read_len(const struct conn *c)
+{
+	return c->reads_much || c->uses_tls ? FRAME_READ_SIZE : SHORT_READ_LEN;
+}
+
+/*
  * Read and process the available input.  Return false if the connection was
  * closed.
  */
@@ -942,7 +953,7 @@ read_input(struct conn *c)
 	int r;
 
 	for (int i = 0; i < CLIENT_READS_MAX; i++) {
-		p = frame_room(&c->reader, &room);
+		p = frame_room_for(&c->reader, get_read_len(c), &room);
 		if (p == NULL) {
 			conn_fail(c, WIRE_UNREACHABLE, "out of memory");
 			return false;
@@ -960,6 +971,7 @@ read_input(struct conn *c)
 		if (is_refused_by_agent(c, p, (size_t)n))
 			return false;
 		c->received_ns = mono_ns();
+		c->reads_much |= (size_t)n == room;
 		if (!c->has_responded)
 			memcpy(start, p, n < 5 ? (size_t)n : 5);
 		frame_filled(&c->reader, (size_t)n);

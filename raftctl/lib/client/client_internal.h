@@ -114,6 +114,7 @@ struct conn {
 	bool uses_tls;
 	bool is_in_handshake;
 	bool is_blocked; /* see awaits_block(); outlasts the connection */
+	bool reads_much; /* a read has filled its buffer */
 	bool is_spare;	 /* see race_is_spare() */
 	/* ID of the server's group 1, if it suits client_set.home; else "" */
 	char home_id[CLIENT_CLUSTER_LEN_MAX + 1];
@@ -272,6 +273,7 @@ struct client_set {
 	char cluster[CLIENT_CLUSTER_LEN_MAX + 1];
 	struct client_home *home; /* or NULL */
 	bool accepts_any_cluster;
+	bool shares_endpoints; /* see client_config.shared_path */
 	/* a server of another cluster since the last own one; or "" */
 	struct errtext stranger;
 	bool has_reported_stranger;
@@ -390,7 +392,7 @@ void client_switch_server(struct client *);
 bool conn_may_be_first(const struct client *, const struct conn *);
 
 /* client_servers.c; the numbers are indexes in the list of servers */
-void servers_init(struct client_set *, bool finds_replicas);
+int servers_init(struct client_set *, bool finds_replicas); /* 0 or -ENOMEM */
 unsigned servers_count(const struct client_set *);
 /*
  * Return true if another entry may lead to another server.  A lone name with

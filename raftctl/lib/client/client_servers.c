@@ -10,6 +10,9 @@
  * endpoints, which are reserved for client_search.c.
  */
 #include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "raftctl/lib/client/client_internal.h"
 
@@ -21,14 +24,20 @@ is_empty(const struct endpoint *e)
 	return e->text[0] == '\0';
 }
 
-void
+int
 servers_init(struct client_set *set, bool finds_replicas)
 {
 	const unsigned given = set->given_count = set->endpoint_count;
-
 	/* With a multiple, an index means the same given one in each set. */
-	if (finds_replicas)
-		set->endpoint_count += FOUND_MAX / given * given;
+	const unsigned empty = finds_replicas ? FOUND_MAX / given * given : 0;
+	struct endpoint *all = set->endpoints;
+
+	if (empty > 0 &&
+	    (all = reallocarray(all, given + empty, sizeof(*all))) == NULL)
+		return -ENOMEM;
+	memset(all + given, 0, empty * sizeof(*all));
+	set->endpoints = all;
+	set->endpoint_count += empty;
 	assert(set->endpoint_count <= ENDPOINTS_MAX);
 	set->server_max = set->endpoint_count;
 	for (unsigned i = 0; i < set->endpoint_count; i++)
@@ -36,6 +45,7 @@ servers_init(struct client_set *set, bool finds_replicas)
 		    endpoint_is_name(&set->endpoints[i]))
 			set->server_max =
 			    set->endpoint_count * ENDPOINT_ADDRS_MAX;
+	return 0;
 }
 
 struct endpoint *

@@ -156,15 +156,12 @@ int
 endpoint_parse_list(const char *text, struct endpoint **list, unsigned *count,
     struct errtext *et)
 {
-	struct endpoint *v;
+	struct endpoint *v = NULL, *longer;
 	unsigned n = 0;
 	const char *item;
 	size_t len;
 	int r;
 
-	v = calloc(ENDPOINTS_MAX, sizeof(*v));
-	if (v == NULL)
-		return -ENOMEM;
 	for (;;) {
 		item = units_item(&text, &len);
 		if (n == ENDPOINTS_MAX) {
@@ -173,6 +170,12 @@ endpoint_parse_list(const char *text, struct endpoint **list, unsigned *count,
 			    ENDPOINTS_MAX);
 			break;
 		}
+		longer = reallocarray(v, n + 1, sizeof(*v));
+		if (longer == NULL) {
+			r = -ENOMEM;
+			break;
+		}
+		v = longer;
 		r = endpoint_parse(item, len, &v[n], et);
 		if (r < 0)
 			break;

@@ -46,9 +46,8 @@ int endpoint_parse(
     const char *text, size_t len, struct endpoint *, struct errtext *);
 
 /*
- * Parse a list of addresses.  The caller frees *list with free().  Its
- * other entries up to ENDPOINTS_MAX are zeros.  Return -EINVAL if the list is
- * empty.
+ * Parse a list of addresses.  The caller frees *list with free().  Return
+ * -EINVAL if the list is empty.
  */
 int endpoint_parse_list(const char *text, struct endpoint **list,
     unsigned *count, struct errtext *);

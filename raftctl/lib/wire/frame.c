@@ -46,6 +46,12 @@ frame_reader_release(struct frame_reader *r)
 uint8_t *
 frame_room(struct frame_reader *r, size_t *room)
 {
+	return frame_room_for(r, FRAME_READ_SIZE, room);
+}
+
+uint8_t *
+frame_room_for(struct frame_reader *r, size_t wanted, size_t *room)
+{
 	size_t cap_max, cap;
 	uint8_t *p;
 
@@ -65,14 +71,13 @@ frame_room(struct frame_reader *r, size_t *room)
 	}
 	/* Move an incomplete message to the start of the buffer.  This happens
 	 * at most once per message. */
-	if (r->start > 0 && r->cap - r->end < FRAME_READ_SIZE) {
+	if (r->start > 0 && r->cap - r->end < wanted) {
 		memmove(r->data, r->data + r->start, r->end - r->start);
 		r->end -= r->start;
 		r->start = 0;
 	}
-	if (r->cap - r->end < FRAME_READ_SIZE && r->cap < cap_max) {
-		cap = r->cap < FRAME_READ_SIZE ? r->end + FRAME_READ_SIZE
-					       : r->cap * 2;
+	if (r->cap - r->end < wanted && r->cap < cap_max) {
+		cap = r->cap < wanted ? r->end + wanted : r->cap * 2;
 		if (cap > cap_max)
 			cap = cap_max;
 		p = realloc(r->data, cap);

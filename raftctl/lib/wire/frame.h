@@ -81,6 +81,8 @@ void frame_reader_lenient(struct frame_reader *);
  * buffer, first call frame_next() repeatedly until the result is 0.
  */
 uint8_t *frame_room(struct frame_reader *, size_t *room);
+/* Do the same with a smaller size in place of FRAME_READ_SIZE. */
+uint8_t *frame_room_for(struct frame_reader *, size_t wanted, size_t *room);
 /* Add len bytes that were read into the space from frame_room(). */
 void frame_filled(struct frame_reader *, size_t len);
 

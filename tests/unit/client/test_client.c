@@ -2115,6 +2115,37 @@ START_TEST(test_short_read_is_cancelled_early_only_after_a_late_one)
 }
 END_TEST
 
+START_TEST(test_only_idle_and_empty_buffers_are_released)
+{
+	static const uint8_t big[1 << 19] = {0x91, 0xc6, 0, 0x07, 0xff, 0xfa};
+	const struct conn *c = &client->conns[0];
+	struct outcome o = {0};
+
+	ck_assert_int_eq(call(0, 1000).status, WIRE_OK);
+	ck_assert_uint_lt(c->reader.cap, FRAME_READ_SIZE);
+	client_release_buffers(client, c->received_ns);
+	ck_assert(c->reader.cap > 0 && c->out.cap > 0);
+	client_release_buffers(client, UINT64_MAX);
+	ck_assert(c->reader.cap == 0 && c->out.cap == 0);
+
+	/* Begin a notification and a request, and complete both later. */
+	event_del(servers[0].peers[0].ev);
+	ck_assert_int_eq(write(servers[0].peers[0].fd, "\x93\2\xa1", 3), 3);
+	ck_assert_int_eq(client_call(client, "test", mp_span(big, sizeof(big)),
+			     0, 60000, done_cb, &o),
+	    0);
+	while (c->reader.end == 0 || !c->write_armed)
+		turn();
+	ck_assert_uint_gt(c->out.len, 0);
+	client_release_buffers(client, UINT64_MAX);
+	ck_assert_int_eq(write(servers[0].peers[0].fd, "n\x90", 2), 2);
+	event_add(servers[0].peers[0].ev, NULL);
+	wait_for_calls();
+	ck_assert_int_eq(o.status, WIRE_OK);
+	ck_assert_uint_eq(o.attempts, 1);
+}
+END_TEST
+
 START_TEST(test_server_is_full_only_just_after_a_late_call)
 {
 	struct outcome o = {0};
@@ -2313,6 +2344,7 @@ main(void)
 	    t, test_call_that_gets_no_turn_ends_as_overloaded, 0, 2);
 	tcase_add_test(
 	    t, test_short_read_is_cancelled_early_only_after_a_late_one);
+	tcase_add_test(t, test_only_idle_and_empty_buffers_are_released);
 	tcase_add_test(t, test_server_is_full_only_just_after_a_late_call);
 	tcase_add_test(
 	    t, test_server_that_does_not_read_is_full_until_it_is_silent);
