@@ -19,13 +19,47 @@
  * that the server has a leader.
  */
 #define LEADER_MS 3000
+#define SLOTS_MIN 4 /* most addresses have few watches */
 
 /* ---- sources and watches ------------------------------------------------- */
 
 static struct source_list *
 slot_of(struct feed *f, uint64_t remote)
 {
-	return &f->slot[remote % FEED_SLOTS];
+	return &f->slot[remote & (f->slot_count - 1)];
+}
+
+/* Double the hash table.  Return false if out of memory. */
+static bool
+grow_slots(struct feed *f)
+{
+	struct source_list *old = f->slot;
+	const unsigned old_count = f->slot_count;
+	const unsigned count = old_count > 0 ? 2 * old_count : SLOTS_MIN;
+	struct source_list *slot = calloc(count, sizeof(*slot));
+	struct source *s;
+
+	if (slot == NULL)
+		return false;
+	f->slot = slot;
+	f->slot_count = count;
+	for (unsigned i = 0; i < count; i++)
+		TAILQ_INIT(&slot[i]);
+	for (unsigned i = 0; i < old_count; i++)
+		while ((s = TAILQ_FIRST(&old[i])) != NULL) {
+			TAILQ_REMOVE(&old[i], s, slot);
+			TAILQ_INSERT_TAIL(slot_of(f, s->remote), s, slot);
+		}
+	free(old);
+	return true;
+}
+
+static void
+add_source(struct source *s)
+{
+	if (s->feed->count > s->feed->slot_count)
+		(void)grow_slots(s->feed);
+	TAILQ_INSERT_TAIL(slot_of(s->feed, s->remote), s, slot);
 }
 
 static struct source *
@@ -206,7 +240,7 @@ on_watch_started(const struct client_reply *r, void *ctx)
 		return;
 	}
 	s->is_catching_up = is_catching_up;
-	TAILQ_INSERT_TAIL(slot_of(w->feed, remote), s, slot);
+	add_source(s);
 	watch_send_created(w, rev);
 }
 
@@ -314,7 +348,7 @@ restart_all(struct feed *f)
 {
 	struct source *s;
 
-	for (unsigned i = 0; i < FEED_SLOTS; i++)
+	for (unsigned i = 0; i < f->slot_count; i++)
 		TAILQ_FOREACH (s, &f->slot[i], slot) {
 			s->has_ended = true;
 			source_restart_watches(s);
@@ -336,7 +370,7 @@ cancel_stray(struct feed *f, uint64_t remote)
 
 	if (s == NULL)
 		return;
-	TAILQ_INSERT_TAIL(slot_of(f, remote), s, slot);
+	add_source(s);
 	source_set_due(s, WATCH_RETRY_MS);
 }
 
@@ -378,14 +412,13 @@ feed_new(struct upstream *u)
 		return NULL;
 	f->upstream = u;
 	f->wake = timer_new(u->process, wake_cb, f);
-	if (f->wake == NULL ||
+	if (f->wake == NULL || !grow_slots(f) ||
 	    !caller_open(&f->caller, u, on_notification, f)) {
 		timer_free(f->wake);
+		free(f->slot);
 		free(f);
 		return NULL;
 	}
-	for (unsigned i = 0; i < FEED_SLOTS; i++)
-		TAILQ_INIT(&f->slot[i]);
 	TAILQ_INIT(&f->due);
 	TAILQ_INIT(&f->idle);
 	TAILQ_INIT(&f->orphans);
@@ -425,6 +458,7 @@ etcd_watch_free_feeds(struct upstream *u)
 		}
 		watch_forget_progress_calls(f);
 		timer_free(f->wake);
+		free(f->slot);
 		free(f);
 	}
 }

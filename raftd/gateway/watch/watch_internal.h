@@ -45,7 +45,6 @@
 #include "raftd/gateway/watch/etcd_watch.h"
 #include "raftd/gateway_common/upstream.h"
 
-#define FEED_SLOTS 1024
 #define WATCH_RETRY_MS 200
 /* Bytes of past events per message.  A longer revision counts as long. */
 #define WATCH_BATCH_LEN (64u << 10)
@@ -173,8 +172,9 @@ struct feed {
 	struct upstream *upstream;
 	struct caller caller;
 	struct timer *wake;
-	unsigned count; /* watches, and sources with `is_counted` */
-	struct source_list slot[FEED_SLOTS]; /* hash table by `remote` */
+	unsigned count;		  /* watches, and sources with `is_counted` */
+	unsigned slot_count;	  /* a power of two */
+	struct source_list *slot; /* hash table by `remote` */
 	/* watches to be started or freed; some can be paused */
 	struct watch_list due;
 	struct source_list idle; /* to be muted or canceled; linked by `due` */
