@@ -110,7 +110,8 @@ struct process {
 	size_t turn_bytes; /* written by the current conn_flush_all() */
 	struct upstream_tree upstreams;
 	uint32_t upstream_count;
-	uint64_t callers;   /* number of connections to raftd */
+	LIST_HEAD(, caller) callers; /* the connections to raftd */
+	uint64_t caller_count;
 	uint64_t spare_fds; /* beyond those for clients and the process */
 	struct blocks blocks;
 };

@@ -25,14 +25,16 @@ caller_open(
 		c->upstream = NULL;
 		return false;
 	}
-	u->process->callers++;
+	LIST_INSERT_HEAD(&u->process->callers, c, link);
+	u->process->caller_count++;
 	return true;
 }
 
 void
 caller_close(struct caller *c)
 {
-	c->upstream->process->callers--;
+	LIST_REMOVE(c, link);
+	c->upstream->process->caller_count--;
 	c->upstream->process->env->caller_close(c);
 }
 
@@ -81,7 +83,7 @@ upstream_abandon(struct process *d, void *handle, bool is_certain)
 static bool
 has_descriptors(const struct process *d)
 {
-	return d->callers < CALLERS_MIN + d->spare_fds / SPARE_PARTS;
+	return d->caller_count < CALLERS_MIN + d->spare_fds / SPARE_PARTS;
 }
 
 unsigned

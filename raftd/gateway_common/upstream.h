@@ -28,6 +28,7 @@
 struct caller {
 	struct upstream *upstream;
 	void *handle; /* belongs to the process_env */
+	LIST_ENTRY(caller) link;
 };
 
 struct upstream {

@@ -22,6 +22,7 @@
 #include "raftd/server/children/group_process.h"
 #include "raftd/server/children/start_gateways.h"
 #include "raftd/server/children/start_groups.h"
+#include "raftd/server/clients/client_memory.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/host_env.h"
 #include "raftd/server/monitor/monitor.h"
@@ -654,6 +655,7 @@ run_turn(struct server *s)
 	next = min_ns(next, measure_disk_space(s, t));
 	next = min_ns(next, peers_tick(s->peers, t));
 	next = min_ns(next, service_tick(s->service, t));
+	client_memory_tick(s->service);
 	next = min_ns(next, open_port_tick(s, t.mono_ns));
 	if (s->group_process != NULL)
 		next = min_ns(next, group_health_send(&s->health, s->host,

@@ -1,8 +1,10 @@
 /*
  * os_env.c - clocks, timers, calls to raftd, and the thread for jobs.
  */
+#include <errno.h>
 #include <poll.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -88,28 +90,22 @@ is_timer_pending(const struct timer *t)
 
 /* ---- calls --------------------------------------------------------------- */
 
-/* The callers of an upstream share one client_set, which the first one owns. */
-static bool
-is_first(const struct caller *c)
-{
-	return c == &c->upstream->caller;
-}
-
+/* The callers of an upstream share one client_set.  Its first one ends last. */
 static void
 close_caller(struct caller *c)
 {
-	if (c->handle != NULL)
-		client_free(c->handle);
-	if (is_first(c))
+	client_free(c->handle);
+	if (c == &c->upstream->caller)
 		client_set_free(c->upstream->handle);
 }
 
 static bool
-open_caller(struct caller *c, client_notify_cb *notify, void *ctx)
+create_client(struct caller *c)
 {
 	struct upstream *u = c->upstream;
-	const struct os_process *os = os_of(u->process);
+	struct os_process *os = os_of(u->process);
 	const struct client_config config = {.endpoints = os->socket,
+	    .shared_path = &os->endpoint,
 	    .group = u->group,
 	    .accepts_any_cluster = true,
 	    .who = u->who != NULL ? u->who : WIRE_SERVER,
@@ -117,16 +113,24 @@ open_caller(struct caller *c, client_notify_cb *notify, void *ctx)
 	struct client_set *set = u->handle;
 	struct errtext et;
 
-	if (is_first(c) && client_set_new(os->base, &config, &set, &et) < 0)
+	if (os->endpoint.count == 0 &&
+	    endpoint_parse(os->socket, strlen(os->socket), &os->endpoint, &et) <
+		0)
+		return false;
+	if (set == NULL && client_set_new(os->base, &config, &set, &et) < 0)
 		return false;
 	u->handle = set;
 	c->handle = client_new(set, 0);
-	if (c->handle == NULL) {
-		close_caller(c);
-		return false;
-	}
-	client_on_notify(c->handle, notify, ctx);
-	return true;
+	return c->handle != NULL;
+}
+
+/* Many callers never make a call, so most get their client only then. */
+static bool
+open_caller(struct caller *c, client_notify_cb *notify, void *ctx)
+{
+	if (notify != NULL && create_client(c))
+		client_on_notify(c->handle, notify, ctx);
+	return notify == NULL || c->handle != NULL;
 }
 
 static int
@@ -134,6 +138,8 @@ call(struct caller *c, const struct upstream_call *a)
 {
 	int ret;
 
+	if (c->handle == NULL && !create_client(c))
+		return -ENOMEM;
 	client_use_trace(c->handle, a->trace);
 	ret = client_call(c->handle, a->method, a->params, a->flags,
 	    a->timeout_ms, a->cb, a->ctx);
@@ -148,13 +154,13 @@ call(struct caller *c, const struct upstream_call *a)
 static size_t
 count_pending(const struct caller *c)
 {
-	return client_pending(c->handle);
+	return c->handle != NULL ? client_pending(c->handle) : 0;
 }
 
 static bool
 is_full(const struct caller *c)
 {
-	return client_is_full(c->handle);
+	return c->handle != NULL && client_is_full(c->handle);
 }
 
 static void

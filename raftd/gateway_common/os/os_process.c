@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "raftd/gateway_common/blocked_conns.h"
+#include "raftd/gateway_common/os/idle_memory.h"
 #include "raftd/gateway_common/os/send_report.h"
 
 #define SETTINGS_MAX 4096
@@ -240,6 +241,7 @@ os_process_run(struct process *d, const struct process_service *s)
 	uint8_t data[SETTINGS_MAX];
 	ssize_t n = recv(PROCESS_FD_CHANNEL, data, sizeof(data), 0);
 	struct report_sender reports;
+	struct idle_memory memory;
 	char hint[64];
 
 	d->service = s;
@@ -260,13 +262,14 @@ os_process_run(struct process *d, const struct process_service *s)
 		    "raftd and this program have different versions");
 		return EX_CONFIG;
 	}
-	if (!process_open(d) ||
+	if (!process_open(d) || !idle_memory_start(&memory, d) ||
 	    !report_sender_start(&reports, d, PROCESS_FD_CHANNEL))
 		return fail_to_start(d);
 	/* tick() calls process_accept_clients() when the service is ready. */
 	s->tick(d);
 	(void)event_base_dispatch(os_of(d)->base);
 	report_sender_stop(&reports);
+	idle_memory_stop(&memory);
 	os_process_close(d);
 	return 0;
 }

@@ -16,6 +16,7 @@
 #include <event2/event_struct.h>
 #include <pthread.h>
 
+#include "raftctl/lib/client/endpoint.h"
 #include "raftctl/lib/tls/tls.h"
 #include "raftctl/lib/wire/kafka_listeners.h"
 #include "raftd/gateway_common/os/refusal_log.h"
@@ -33,8 +34,9 @@ struct os_process {
 	struct event accept[1 + KAFKA_LISTENERS_MAX];
 	unsigned listeners;
 	struct event channel, drain;
-	struct tls *tls;  /* for clients over TCP; NULL: no TLS */
-	char socket[256]; /* of raftd */
+	struct tls *tls;	  /* for clients over TCP; NULL: no TLS */
+	char socket[256];	  /* of raftd */
+	struct endpoint endpoint; /* the same, parsed for the first call */
 	struct process_job job;
 	pthread_t job_thread;
 	int job_fd; /* readable when the thread has finished */

@@ -3,18 +3,14 @@
  */
 #include "raftd/host/disk/return_memory.h"
 
-#include <malloc.h>
-#include <sys/mman.h>
 #include <sys/param.h>
-#include <unistd.h>
 
+#include "raftctl/lib/base/heap_trim.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/replicate/replicate.h"
 
 #define CHECKS_PER_PERIOD 24 /* of host_options.clean_ms */
-/* Trimming blocks malloc(3), so it must free a quarter and this much. */
-#define FREED_MIN (8u << 20)
 /* The newest entries stay at any age. */
 #define CACHE_MIN (64u << 10)
 #define RELEASED_MAX 4096 /* entries per turn */
@@ -66,7 +62,7 @@ is_trim_due(const struct host *h, uint64_t bytes)
 {
 	const struct memory_use *m = &h->records.memory;
 
-	return bytes + FREED_MIN <= m->peak - m->peak / 4 ||
+	return bytes + HEAP_TRIM_MIN <= m->peak - m->peak / 4 ||
 	       (m->checked_ms / h->opt.clean_ms !=
 		       h->now.wall_ms / h->opt.clean_ms &&
 		   h->recent.bytes <=
@@ -76,19 +72,8 @@ is_trim_due(const struct host *h, uint64_t bytes)
 static void
 trim_heap(void *unused)
 {
-	extern char end; /* of the program's data; the heap follows */
-	const uintptr_t page = (uintptr_t)getpagesize();
-	const uintptr_t from = roundup((uintptr_t)&end, page),
-			to = (uintptr_t)sbrk(0);
-
 	(void)unused;
-	/*
-	 * The kernel would soon fill the holes again, to make huge pages of
-	 * them.  Existing huge pages stay, and a growing heap gets new ones.
-	 */
-	if (to > from)
-		(void)madvise((void *)from, to - from, MADV_NOHUGEPAGE);
-	(void)malloc_trim(0);
+	heap_trim();
 }
 
 bool

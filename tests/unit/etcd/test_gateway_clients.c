@@ -147,19 +147,19 @@ ignore_reply(const struct client_reply *r, void *ctx)
 	(void)ctx;
 }
 
-static struct client *
+static struct caller *
 start_request(void)
 {
 	send_bytes("GET /v1/kv/", 11); /* the first byte assigns an upstream */
-	return TAILQ_FIRST(&gateway.process.conns)->upstream->caller.handle;
+	return &TAILQ_FIRST(&gateway.process.conns)->upstream->caller;
 }
 
 static void
-add_waiting_calls(struct client *cl, size_t count)
+add_waiting_calls(struct caller *c, size_t count)
 {
-	while (client_pending(cl) < count)
+	while (caller_pending(c) < count)
 		ck_assert_int_eq(
-		    client_call(cl, "status", mp_span(NULL, 0), CLIENT_READ,
+		    caller_call(c, "status", mp_span(NULL, 0), CLIENT_READ,
 			GATEWAY_REQUEST_MS, ignore_reply, NULL),
 		    0);
 }
