@@ -24,9 +24,7 @@
 #define RESERVE_NS_MAX (500 * TIMER_MS)
 #define STRICT_NS (1000 * TIMER_MS) /* after a call has run out of time */
 /* Beyond the user's share of this input, large bodies wait in the client. */
-#define HOLD_BYTES (GATEWAY_INPUT_MAX / 2)
-/* Beyond its share of this, calls fail instead of waiting. */
-#define REFUSE_BYTES (GATEWAY_INPUT_MAX / 2 * 3)
+#define HOLD_BYTES (GATEWAY_INPUT_MAX / 4)
 
 /* The calls of one connection.  It exists only while it has some. */
 struct waiting_calls {
@@ -35,13 +33,6 @@ struct waiting_calls {
 	struct fair_node *place;
 	uint32_t count, begun;
 };
-
-static bool
-input_fits(const struct exchange *x, size_t max)
-{
-	return share_fits(SHARE_HALF, usage_of_user(x->conn, USAGE_INPUT),
-	    x->gateway->input_bytes, max);
-}
 
 static bool
 raftd_has_room(struct conn *c)
@@ -179,6 +170,8 @@ add_connection(struct call_queue *q, struct conn *c)
 static void
 add_call(struct call_queue *q, struct exchange *x)
 {
+	const struct usage_limit input = {
+	    USAGE_INPUT, 0, x->gateway->input_bytes, GATEWAY_INPUT_MAX};
 	struct conn *c = x->conn;
 	struct waiting_calls *w = c->waiting_calls;
 
@@ -191,7 +184,7 @@ add_call(struct call_queue *q, struct exchange *x)
 	if (w == NULL && (w = c->waiting_calls = malloc(sizeof(*w))) != NULL) {
 		*w = (struct waiting_calls){.conn = c};
 		TAILQ_INIT(&w->calls);
-	} else if (w == NULL || !input_fits(x, REFUSE_BYTES) ||
+	} else if (w == NULL || !usage_fits(c, input) ||
 		   !share_fits(
 		       SHARE_HALF, w->count, q->count, GATEWAY_CALLS_MAX)) {
 		refuse(x);
@@ -295,7 +288,9 @@ call_queue_note_input(struct exchange *x, size_t body_len)
 	struct call_queue *q = &x->gateway->call_queue;
 
 	if (x->is_paced ||
-	    (input_fits(x, HOLD_BYTES) && !http2_has_paced_body(x->conn)))
+	    (share_fits(SHARE_HALF, usage_of_user(x->conn, USAGE_INPUT),
+		 x->gateway->input_bytes, HOLD_BYTES) &&
+		!http2_has_paced_body(x->conn)))
 		return;
 	x->body_len = body_len;
 	http2_hold_body(x);
