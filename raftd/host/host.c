@@ -29,6 +29,7 @@
 #include "raftd/host/members/limping_leader.h"
 #include "raftd/host/members/link_probes.h"
 #include "raftd/host/members/link_reports.h"
+#include "raftd/host/members/stray_replica.h"
 #include "raftd/host/placement/placement.h"
 #include "raftd/host/records/copy_forward.h"
 #include "raftd/host/records/fetch_entries.h"
@@ -164,6 +165,8 @@ host_link_failed(struct host *h, uint64_t peer, bool is_refused,
 	p->is_foreign = !is_refused && reason == WIRE_REASON_FOREIGN;
 	if (is_refused && reason == WIRE_REASON_REMOVED)
 		members_set_removed(h, peer);
+	if (is_refused && reason == WIRE_REASON_NO_MEMBER)
+		stray_note_report(h);
 }
 
 /* ---- input ------------------------------------------------------------- */
@@ -1021,6 +1024,8 @@ host_unused_exit_ns(const struct host *h)
 {
 	uint64_t last = h->started_ns;
 
+	if (stray_is_confirmed(h))
+		return last;
 	if (h->opt.group == HOST_GROUP_DEFAULT ||
 	    group_config(h)->config.count != 0)
 		return UINT64_MAX;

@@ -458,8 +458,8 @@ const char *host_waits_for(const struct host *);
  * Return the time (mono_ns) at which an unused replica should exit.  Return
  * UINT64_MAX if this server is a member or may still become one.  A replica is
  * unused if it was started to join the group, has no data, and was never added,
- * has lost contact with all members, or is out of date.  The default group has
- * no unused replicas.
+ * has lost contact with all members, or is out of date.  So is a replica whose
+ * addition was lost.  The default group has no unused replicas.
  */
 uint64_t host_unused_exit_ns(const struct host *);
 /*

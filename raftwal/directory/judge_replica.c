@@ -100,9 +100,8 @@ replica_is_quarantined(const struct identity *id, bool is_voter)
 
 /* ---- the record in group 1 ----------------------------------------------- */
 
-/* Return true if a record has this member, or is about to add it. */
-static bool
-is_expected(const struct replica_set *s, uint64_t member)
+bool
+replica_is_expected(const struct replica_set *s, uint64_t member)
 {
 	return replica_set_find_member(s, member) != NULL ||
 	       (s->moves > 0 && s->move[0].new_member == member);
@@ -117,7 +116,7 @@ has_missed_change(
 		return false;
 	/* A learner can be removed before it has the entry that adds it. */
 	if (!f->is_member)
-		return !f->is_removed && !is_expected(s, member);
+		return !f->is_removed && !replica_is_expected(s, member);
 	return replica_set_find_member(s, member) == NULL ||
 	       (f->is_lone_voter && s->index > f->config);
 }

@@ -60,6 +60,8 @@ bool replica_needs_leader(const struct identity *);
 bool replica_may_vote(const struct identity *);
 /* Return true if it has, or may have, lost data.  A new learner has not. */
 bool replica_is_quarantined(const struct identity *, bool is_voter);
+/* Return true if a record has this member, or is about to add it. */
+bool replica_is_expected(const struct replica_set *, uint64_t member);
 /*
  * Return true if the group has gone on without this replica.  The record must
  * have been reported to the present group 1.

@@ -38,6 +38,8 @@ bool group_config_drop_old(struct host *);
  */
 struct peer *host_add_peer(struct host *, uint64_t id);
 void host_update_links(struct host *);
+/* Return the address of a member, even one that is being added, or NULL. */
+const char *group_find_member_address(const struct host *, uint64_t id);
 /* Return true if the configuration in host->st contains this server. */
 bool group_has_member(const struct host *, uint64_t peer);
 

@@ -282,8 +282,8 @@ add_link(struct host *h, struct links *l, uint64_t id, const char *address)
 }
 
 /*
- * Add the members that group 1 knows.  An outdated replica may know none of
- * them, and deletes its files only when one has confirmed its removal.
+ * Add the members that group 1 knows.  An outdated or stray replica may know
+ * none of them, and deletes its files only when one has confirmed that.
  */
 static void
 add_recorded_links(struct host *h, struct links *l)
@@ -341,7 +341,8 @@ host_update_links(struct host *h)
 		for (uint32_t i = 0; i < e->config.count; i++)
 			add_link(h, &l, e->config.member[i].id, e->address[i]);
 	}
-	if (h->group.is_outdated && group_is_recorded(h) && !has_left)
+	if ((h->group.is_outdated || h->members.stray.is_suspected) &&
+	    group_is_recorded(h) && !has_left)
 		add_recorded_links(h, &l);
 	if (h->group.change.linking)
 		add_link(h, &l, h->group.change.change.id,
@@ -354,6 +355,21 @@ host_update_links(struct host *h)
 			add_link(h, &l, h->peer[i].id, h->peer[i].address);
 	mark_dropped(h, &l);
 	h->env.peers_changed(h->env.ctx, l.m, l.count);
+}
+
+const char *
+group_find_member_address(const struct host *h, uint64_t id)
+{
+	int at;
+
+	for (unsigned c = h->group.config_count; c-- > 0;) {
+		at = config_find_member(&h->group.config[c].e, id);
+		if (at >= 0)
+			return h->group.config[c].e.address[at];
+	}
+	if (h->group.change.linking && h->group.change.change.id == id)
+		return h->group.change.change.address;
+	return NULL;
 }
 
 bool

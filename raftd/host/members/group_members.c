@@ -18,6 +18,7 @@
 #include "raftd/host/log/probe_disk.h"
 #include "raftd/host/members/can_lead.h"
 #include "raftd/host/members/group_members.h"
+#include "raftd/host/members/stray_replica.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/requests/requests.h"
 
@@ -446,6 +447,7 @@ members_turn(struct host *h)
 		return;
 	data_loss_turn(h);
 	check_removal(h);
+	stray_turn(h);
 	transfer_check(h);
 	if (h->st.role == RAFT_LEADER) {
 		if (h->members.leads_ns == 0) {

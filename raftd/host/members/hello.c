@@ -13,6 +13,7 @@
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/members/link_probes.h"
 #include "raftd/host/members/link_reports.h"
+#include "raftd/host/members/stray_replica.h"
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/replicate/replicate.h"
 
@@ -24,6 +25,7 @@ static const char not_member[] =
 static const char not_invited[] =
     "the new server's --join list lacks the address of a member: compare the "
     "list with 'raftctl members'";
+static const char stray[] = "the leader has not added this replica";
 static const char removed[] = "removed from the cluster";
 /* The cluster ID depends on everything that this text lists. */
 static const char foreign[] =
@@ -34,22 +36,6 @@ static const char other_id[] =
 static const char old_copy[] =
     "the server that received the hello message is restarting, because its "
     "data directory is an old copy";
-
-/* Return the configured address of a server, or NULL if it is unknown. */
-static const char *
-expected_address(const struct host *h, uint64_t id)
-{
-	int at;
-
-	for (unsigned c = h->group.config_count; c-- > 0;) {
-		at = config_find_member(&h->group.config[c].e, id);
-		if (at >= 0)
-			return h->group.config[c].e.address[at];
-	}
-	if (h->group.change.linking && h->group.change.change.id == id)
-		return h->group.change.change.address;
-	return NULL;
-}
 
 bool
 hello_is_unbound(const uint8_t *cluster)
@@ -122,7 +108,7 @@ static bool
 replaces_clone(
     const struct host *h, const struct host_hello *hello, const struct peer *p)
 {
-	const char *address = expected_address(h, hello->id);
+	const char *address = group_find_member_address(h, hello->id);
 
 	return address != NULL && strcmp(hello->address, address) == 0 &&
 	       strcmp(p->address, address) != 0 && !p->link_up;
@@ -221,7 +207,7 @@ static bool
 may_be_member(
     const struct host *h, const struct host_hello *hello, const struct peer *p)
 {
-	if (h->removed)
+	if (h->removed || stray_is_known(h, hello->id))
 		return false;
 	return h->st.leader == RAFT_NONE || h->st.leader == hello->id ||
 	       group_config(h)->config.count == 0 ||
@@ -232,7 +218,7 @@ static const char *
 check_member(const struct host *h, const struct host_hello *hello,
     const struct peer *p, struct host_time now)
 {
-	const char *address = expected_address(h, hello->id);
+	const char *address = group_find_member_address(h, hello->id);
 
 	if (address != NULL)
 		return strcmp(address, hello->address) != 0
@@ -356,9 +342,11 @@ host_hello_check(
 	if (why == NULL ||
 	    (why == not_member && group_config_self_is_quorum(h)))
 		data_loss_check_hello(
-		    h, hello, expected_address(h, hello->id) != NULL);
+		    h, hello, group_find_member_address(h, hello->id) != NULL);
 	if (why == NULL || why == not_member)
 		why = h->identity.has_own_entries ? old_copy : why;
+	if (why == not_member && stray_is_known(h, hello->id))
+		return stray;
 	if (why != NULL)
 		return why;
 	probes_read_hello(p, hello);
@@ -387,6 +375,8 @@ host_hello_reason(const char *why)
 {
 	if (why == removed)
 		return WIRE_REASON_REMOVED;
+	if (why == stray)
+		return WIRE_REASON_NO_MEMBER;
 	if (why == foreign)
 		return WIRE_REASON_FOREIGN;
 	return why == other_id ? WIRE_REASON_OTHER_ID : WIRE_REASON_NONE;
@@ -403,7 +393,7 @@ void
 hello_peer_linked(struct host *h, uint64_t peer, struct host_time now)
 {
 	struct peer *p = host_peer(h, peer);
-	const char *address = expected_address(h, peer);
+	const char *address = group_find_member_address(h, peer);
 
 	if (p == NULL)
 		return;

@@ -48,6 +48,14 @@ struct links_sent {
 	uint32_t linked; /* bits of host.peer */
 };
 
+struct stray_state {
+	/* the leader's first and last report about this replica; 0: none */
+	uint64_t first_ns, last_ns;
+	uint64_t check_ns; /* of the record and the peers */
+	bool has_report;   /* since the last turn */
+	bool is_suspected; /* the record alone says that this one is stray */
+};
+
 struct members_state {
 	struct level_raise raise;
 	/* when this server became leader; 0: this server does not lead */
@@ -66,6 +74,7 @@ struct members_state {
 
 	struct judge_state judge; /* judge_server.c */
 	struct limp_state limp;	  /* limping_leader.c */
+	struct stray_state stray; /* stray_replica.c */
 
 	/* cluster_plan.c */
 	struct plan plan;

@@ -58,6 +58,7 @@ check_turn_cb(void *ctx, struct server *s)
 	if (is_used)
 		revisions_note_turn(a, s);
 	histories_check(a, s);
+	groups_check_stray(a, s);
 	volumes_check_turn(a, s);
 	sim_trace(s->sim, host_applied(s->host));
 	process_end_turn(process_at(a, slot, s->number));

@@ -29,6 +29,7 @@
  *    if it ran on one of them, also while cables are cut.
  * 14. With rebuild-after, replicas return to a zone, and then stop moving.
  * 15. `raftctl tail` prints each record, or reports it as lost.
+ * 16. No member, and no replica that a move is adding, leaves as stray.
  *
  * To keep the condition of rule 1 true, one replica of each group is always
  * intact: the checker has found it complete, and nothing has harmed it since.
@@ -44,7 +45,7 @@
  *	harm.c			the faults
  *	items.c			the client, what was acknowledged, and rule 7
  *	check_replicas.c	the rules 1 and 2, by reading the disks
- *	check_groups.c		the rules 7 to 10, by looking at the hosts
+ *	check_groups.c		the rules 7 to 10 and 16, from the hosts
  *	administrator.c		the daily work, and the treatment of problems
  *	members.c		changes of servers
  *	wishes.c		changes of replicas

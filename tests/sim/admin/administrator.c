@@ -404,6 +404,7 @@ static const struct {
     {"young-group", 5, founding_lose_young_group},
     {"tight-cleaning", 8, volumes_clean_on_tight},
     {"overtake-reader", 8, readers_overtake},
+    {"lose-addition", 10, wishes_lose_addition},
 };
 #define STEPS (sizeof(steps) / sizeof(steps[0]))
 

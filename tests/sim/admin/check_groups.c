@@ -8,6 +8,7 @@
 
 #include "raftctl/lib/wire/feature_level.h"
 #include "raftd/host/group/group.h"
+#include "raftd/host/members/stray_replica.h"
 #include "raftd/server/children/replica_files.h"
 #include "tests/sim/admin/check_replicas.h"
 #include "tests/sim/admin/groups.h"
@@ -121,6 +122,37 @@ histories_check(struct admin *a, const struct server *s)
 		if (node->cluster == a->cluster &&
 		    a->group[g].number == s->sim->group)
 			check_history(a, g, s, history);
+}
+
+/* ---- stray replicas ------------------------------------------------------ */
+
+static bool
+is_needed(const struct admin *a, uint32_t group, uint64_t id)
+{
+	const struct replica_set *set = group_record(a, group);
+
+	FOR_EACH_NODE (n, a->used) {
+		const struct server *s = admin_server(a, group, n);
+
+		if (server_is_up(s) &&
+		    config_find_member(&s->host->group.config[0].e, id) >= 0)
+			return true;
+	}
+	return set != NULL && replica_is_expected(set, id);
+}
+
+void
+groups_check_stray(struct admin *a, const struct server *s)
+{
+	if (!stray_is_confirmed(s->host))
+		return;
+	mark(MARK_ADMIN_STRAY_DELETED);
+	FOR_EACH_GROUP (g, a)
+		if (a->group[g].number == s->sim->group &&
+		    is_needed(a, g, s->id))
+			admin_fail(a,
+			    "n%u deletes a replica that group '%s' needs",
+			    s->number + 1, a->group[g].name);
 }
 
 /* ---- wanted replicas ----------------------------------------------------- */

@@ -9,6 +9,8 @@
 struct histories *histories_new(void); /* for free() */
 /* Compare a replica with all others after its turn: the rules 7 and 8. */
 void histories_check(struct admin *, const struct server *);
+/* Check rule 16 after a turn. */
+void groups_check_stray(struct admin *, const struct server *);
 
 /* Check rule 9 after a successful `wait healthy` that began at this time. */
 void groups_check_wanted(struct admin *, uint64_t begun_ns);

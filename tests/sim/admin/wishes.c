@@ -5,14 +5,18 @@
 
 #include <inttypes.h>
 
+#include "raftd/host/group/group.h"
 #include "tests/sim/admin/administrator.h"
 #include "tests/sim/admin/groups.h"
 #include "tests/sim/admin/harm.h"
 #include "tests/sim/admin/nodes.h"
 #include "tests/sim/admin/programs.h"
+#include "tests/sim/sim_network.h"
 
 #define COMMANDS_MAX 3
 #define REBUILD_NS (60 * SIM_S) /* for the copies */
+#define ELECTED_NS (8 * SIM_S)
+#define STRAY_NS (40 * SIM_S) /* twice the time until a stray replica leaves */
 
 static uint32_t
 choose_group(struct admin *a)
@@ -192,6 +196,63 @@ wishes_make(struct admin *a)
 		if (program_was_interrupted() && admin_one_in(a, 4))
 			cancel_wishes(a);
 	}
+}
+
+/* ---- a lost addition ----------------------------------------------------- */
+
+/* Cut the links of only one group, so that group 1 still decides. */
+static void
+cut_group(struct admin *a, uint32_t group, unsigned node, uint32_t others)
+{
+	FOR_EACH_NODE (n, others & ~NODE_BIT(node)) {
+		net_cut(admin_server(a, group, node)->sim, node, n, true);
+		net_cut(admin_server(a, group, node)->sim, n, node, true);
+	}
+}
+
+/* Return true if a replica has an entry that adds it, but not its commit. */
+static bool
+awaits_commit(const struct server *s)
+{
+	return server_is_up(s) &&
+	       config_find_member(group_config(s->host), s->id) >= 0 &&
+	       config_find_member(&s->host->group.config[0].e, s->id) < 0;
+}
+
+/*
+ * The move continues or is cancelled.  The new replica reaches all members, or
+ * only the old leader, which then knows nothing of the later entries.
+ */
+void
+wishes_lose_addition(struct admin *a)
+{
+	const uint32_t group = admin_one_in(a, 2) ? STREAM_GROUP : DATA_GROUP;
+	const struct server *leader;
+	unsigned old, to;
+
+	administrator_add_spare(a);
+	administrator_verify(a);
+	leader = group_leader(a, group);
+	if (admin_is_over(a) || leader == NULL || !groups_have_voters(a, 3) ||
+	    (a->wanted & ~find_holders(a, group)) == 0 || !begin_wish(a, 0))
+		return;
+	old = leader->number;
+	to = node_choose(&a->task->prng, a->wanted & ~find_holders(a, group));
+	cut_group(a, group, old, a->used & ~NODE_BIT(to));
+	if (admin_one_in(a, 2))
+		cut_group(a, group, to, a->used & ~NODE_BIT(old));
+	(void)program_raftctl(a, "-t 700ms group grow %s %" PRIu64,
+	    a->group[group].name, a->node[to].id);
+	if (awaits_commit(admin_server(a, group, to)))
+		mark(MARK_ADMIN_ADDITION_LOST);
+	if (!admin_one_in(a, 3))
+		(void)program_raftctl(a, "-t 500ms group %s", "cancel");
+	if (admin_one_in(a, 2))
+		server_crash(admin_server(a, group, old), false, false);
+	task_sleep(a->task, admin_one_in(a, 2) ? ELECTED_NS : STRAY_NS);
+	node_set_cut(a, old, false);
+	node_set_cut(a, to, false);
+	a->is_calm = false;
 }
 
 /* ---- rebuild-after ------------------------------------------------------- */

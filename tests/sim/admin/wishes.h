@@ -10,6 +10,8 @@
 void wishes_make(struct admin *);
 /* Move the replica of a group away from a node, if there is room for it. */
 bool wishes_move(struct admin *, uint32_t group, unsigned from);
+/* Let a leader lose the entry that adds a replica. */
+void wishes_lose_addition(struct admin *);
 /* Destroy a machine, and check that rebuild-after moves its replicas. */
 void wishes_await_rebuild(struct admin *);
 
