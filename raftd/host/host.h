@@ -513,10 +513,10 @@ struct group_notice {
 	bool is_young;
 	bool is_on_trial, is_sick; /* see judge_server.h */
 	uint64_t reserve;	   /* see room_get_reserve() */
-	/* For cleanings, see records/erase_records.h: the number of stream
-	 * groups, this group's position among them, and the room of each server
-	 * that is down. */
-	unsigned stream_groups, position;
+	/* For cleanings, see records/erase_records.h: the numbers of additional
+	 * groups and of stream groups, this group's position among the latter,
+	 * and the room of each server that is down. */
+	unsigned groups, stream_groups, position;
 	bool knows_room[HOST_MEMBERS_MAX];
 	uint64_t room[HOST_MEMBERS_MAX];
 };
@@ -576,8 +576,8 @@ void host_snapshot_done(struct host *, int error, const struct snap_sum *);
  */
 void host_set_space(struct host *, uint64_t free_bytes, uint64_t log_bytes);
 /*
- * Report whether the first measurement is still running.  Cleanings wait for
- * it, but not for a file system that reports no size at all.
+ * Report whether the last second had no measurement.  Cleanings wait for one,
+ * but not for a file system that reports no size at all.
  */
 void host_set_unmeasured(struct host *, bool is_unmeasured);
 /*

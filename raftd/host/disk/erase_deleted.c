@@ -403,6 +403,14 @@ warn_if_late(struct host *h)
 	    h->group_id, (unsigned long long)e->end);
 }
 
+/* After a large deletion, the last snapshot is far too large an estimate. */
+bool
+erase_has_room(const struct host *h)
+{
+	return erase_room_allows_start(
+	    h, MIN(snapshot_estimate_size(h), h->ops->used(h->fsm)));
+}
+
 static void
 begin_due_step(struct host *h)
 {
@@ -415,9 +423,13 @@ begin_due_step(struct host *h)
 	if (p->begun_ms != 0) {
 		if (e->urgent != 0 || h->now.wall_ms >= get_cut_ms(h))
 			begin_cut(h);
-	} else if (p->new_ms != 0 && erase_room_allows_segment(h)) {
-		if (e->urgent != 0 || h->now.wall_ms >= get_begin_ms(h))
+	} else if (p->new_ms != 0 &&
+		   (e->urgent != 0 || h->now.wall_ms >= get_begin_ms(h)) &&
+		   erase_has_room(h)) {
+		if (erase_room_is_recent(h))
 			begin_cleaning(h);
+		else
+			h->records.erase_room.awaits_measurement = true;
 	}
 }
 
@@ -441,6 +453,7 @@ take_step(struct host *h)
 void
 erase_turn(struct host *h)
 {
+	h->records.erase_room.awaits_measurement = false;
 	if (!erase_is_enabled(h) || h->broken || h->group.is_ended ||
 	    h->log.jobs_out >= JOB_JOBS_MAX)
 		return;

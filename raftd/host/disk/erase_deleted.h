@@ -44,6 +44,8 @@ void erase_open(struct host *);
 void erase_turn(struct host *);
 uint64_t erase_deadline(const struct host *);
 bool erase_is_enabled(const struct host *);
+/* Return true if the last measurement shows room for the first step. */
+bool erase_has_room(const struct host *);
 /* Return the wall-clock time at which the current or next step is due. */
 uint64_t erase_due_ms(const struct host *);
 /*

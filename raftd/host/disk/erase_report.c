@@ -118,7 +118,7 @@ find_cause(const struct host *h, uint64_t *server)
 	case ERASE_WAIT:
 		if (e->urgent == 0 && h->now.wall_ms < erase_due_ms(h))
 			return e->is_costly ? CAUSE_COST : CAUSE_PERIOD;
-		if (e->plan.begun_ms == 0 && !erase_room_allows_segment(h))
+		if (e->plan.begun_ms == 0 && !erase_has_room(h))
 			return CAUSE_ROOM;
 		return explain_snapshot(h);
 	case ERASE_TICK:

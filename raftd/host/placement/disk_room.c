@@ -161,6 +161,7 @@ host_set_disk(struct host *h, struct host_disk disk)
 	h->log.space.disk = disk;
 	h->log.space.margin = margin;
 	h->log.space.margin_segment = segment;
+	h->log.space.groups = (unsigned)h->members.plan.groups;
 	h->log.space.stream_groups =
 	    plan_count_streams(&h->members.plan, h->members.plan.groups);
 	h->log.space.copy_room = disk.free > kept ? disk.free - kept : 0;
@@ -175,7 +176,8 @@ host_measure_ns(const struct host *h)
 {
 	if (is_copy(h))
 		return COPY_MEASURE_NS;
-	if (h->records.erase_room.next_ns != 0)
+	if (h->records.erase_room.next_ns != 0 ||
+	    h->records.erase_room.awaits_measurement)
 		return ERASE_ROOM_NS;
 	return has_other_groups(h) ? ROOM_MEASURE_NS : UINT64_MAX;
 }
@@ -186,6 +188,7 @@ room_fill_notice(const struct host *h, const struct plan *p,
 {
 	const size_t at = (size_t)(g - p->group);
 
+	n->groups = (unsigned)p->groups;
 	n->stream_groups = plan_count_streams(p, p->groups);
 	n->position = plan_count_streams(p, at);
 	/* Only a stream group copies for a cleaning. */

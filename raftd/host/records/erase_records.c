@@ -128,7 +128,7 @@ measure_spare(const struct host *h)
 	const uint64_t kept =
 	    s->is_archive_apart ? own : MAX(own, s->margin + s->margin_segment);
 
-	if (s->is_short || s->is_unmeasured)
+	if (s->is_short || (s->is_unmeasured && s->log_bytes == 0))
 		return 0;
 	if (s->log_bytes == 0)
 		return INT64_MAX;
@@ -136,18 +136,34 @@ measure_spare(const struct host *h)
 	    kept + get_need(h));
 }
 
-/* The margin covers one segment, but each stream group may begin one. */
-bool
-erase_room_allows_segment(const struct host *h)
+/* Return true if the disk of the log has the reserve of a stream group. */
+static bool
+may_take_reserve(const struct host *h)
 {
 	const struct log_space *s = &h->log.space;
-	const unsigned groups =
-	    MAX(s->stream_groups, h->group.notice.stream_groups);
 
-	if (s->is_unmeasured)
-		return false;
-	return groups == 0 || s->log_bytes == 0 || s->is_archive_apart ||
-	       s->free_bytes >= s->margin + (groups - 1) * s->margin_segment;
+	return (s->stream_groups != 0 || h->group.notice.stream_groups != 0) &&
+	       s->log_bytes != 0 && !s->is_archive_apart;
+}
+
+/* The margin covers one segment, but all groups may begin one at once. */
+bool
+erase_room_allows_start(const struct host *h, uint64_t snapshot_bytes)
+{
+	const struct log_space *s = &h->log.space;
+	const uint64_t others =
+	    subtract(MAX(s->groups, h->group.notice.groups), 1);
+
+	return !may_take_reserve(h) ||
+	       s->free_bytes >=
+		   s->margin + others * s->margin_segment + snapshot_bytes;
+}
+
+bool
+erase_room_is_recent(const struct host *h)
+{
+	return !h->log.space.is_unmeasured ||
+	       (h->log.space.log_bytes != 0 && !may_take_reserve(h));
 }
 
 void

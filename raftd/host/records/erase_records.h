@@ -57,10 +57,15 @@ uint64_t retain_bytes_to_copy(const struct host *);
 bool retain_has_cut(const struct host *, uint64_t index);
 
 /*
- * Return true if a cleaning may begin a new segment.  Below the margin, that
- * space could be the reserve without which a stream group refuses writes.
+ * Return true if a cleaning may begin a new segment and take a snapshot.  Below
+ * the margin, they could take the reserve of a stream group.
  */
-bool erase_room_allows_segment(const struct host *);
+bool erase_room_allows_start(const struct host *, uint64_t snapshot_bytes);
+/*
+ * Return false if that answer rests on an old measurement.  A quiet group
+ * rarely measures, and misses what other groups and programs have written.
+ */
+bool erase_room_is_recent(const struct host *);
 /* Update the spare room if a cleaning needs it.  The sizes must stay valid. */
 void erase_room_turn(struct host *, const struct log_sizes *);
 /* The next three functions are for the leader's copier. */

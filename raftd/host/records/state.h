@@ -93,9 +93,10 @@ struct log_sizes; /* log_sizes.h */
 struct erase_room {
 	bool wants_copies; /* this leader has records to copy for a cleaning */
 	const struct log_sizes *sizes; /* of the copier */
-	uint64_t asked_ns; /* a peer last needed the room; 0: never */
-	uint64_t next_ns;  /* time of the next update; 0: nobody asks */
-	bool is_known;	   /* `spare` is valid */
+	uint64_t asked_ns;	 /* a peer last needed the room; 0: never */
+	uint64_t next_ns;	 /* time of the next update; 0: nobody asks */
+	bool is_known;		 /* `spare` is valid */
+	bool awaits_measurement; /* before a cleaning may begin */
 	uint64_t spare;
 	uint64_t fresh_ns; /* earlier reports may not include the last copy */
 };

@@ -302,8 +302,8 @@ drop_old_files(struct host *h)
  * as growth.  The estimate is usually too high, because a snapshot file is much
  * smaller than the store in memory.
  */
-static uint64_t
-estimate_next_size(const struct host *h)
+uint64_t
+snapshot_estimate_size(const struct host *h)
 {
 	const struct snapshots *s = h->snap;
 	uint64_t last = 0, before = 0, used = h->ops->used(h->fsm), more;
@@ -324,7 +324,7 @@ is_space_low(const struct host *h)
 	const uint64_t freed = retain_freed_by_snapshot(h);
 
 	return h->opt.snapshot_bytes != 0 && freed != 0 &&
-	       h->log.space.free_bytes < estimate_next_size(h) + freed;
+	       h->log.space.free_bytes < snapshot_estimate_size(h) + freed;
 }
 
 /*
@@ -336,7 +336,7 @@ static bool
 is_urgent(const struct host *h)
 {
 	return is_space_low(h) &&
-	       h->log.space.free_bytes >= estimate_next_size(h) &&
+	       h->log.space.free_bytes >= snapshot_estimate_size(h) &&
 	       h->log.space.log_bytes >=
 		   h->log.space.log_least + 2 * wal_segment_size(h->wal);
 }
@@ -348,7 +348,7 @@ is_urgent(const struct host *h)
 static uint64_t
 get_log_limit(const struct host *h)
 {
-	uint64_t need = estimate_next_size(h), most;
+	uint64_t need = snapshot_estimate_size(h), most;
 
 	if (!is_space_low(h) || h->log.space.free_bytes < need)
 		return UINT64_MAX;

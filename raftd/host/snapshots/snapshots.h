@@ -43,6 +43,8 @@ void snapshot_put_state(struct host *, struct mp_buf *);
  * lacks applied entries, take a new one first.
  */
 void snapshot_take_and_cut(struct host *);
+/* Estimate the size of the next snapshot; usually too high. */
+uint64_t snapshot_estimate_size(const struct host *);
 /* Take a snapshot, unless one is running or has just failed. */
 void snapshot_take_soon(struct host *);
 /* Cut the log after the snapshot at this index, and delete unusable ones. */

@@ -30,6 +30,7 @@
  * duration of the earlier one.
  */
 #define STORAGE_MEASURE_REST 99
+#define STORAGE_RECENT_NS UINT64_C(1000000000)
 #define GROUP_PATH_MAX (PATH_MAX - 32) /* leaves room for the names in it */
 /*
  * After this time without jobs, write a sync mark to the log, see wal_mark().
@@ -77,6 +78,7 @@ struct storage {
 	bool dirty;	     /* there were writes after the last sync mark */
 	bool must_measure;   /* measure the space on the disk */
 	uint64_t measure_ns; /* time of the next automatic measurement */
+	uint64_t recent_until_ns; /* see storage_stat.has_measured */
 	uint64_t count_groups_ns; /* the same for the files of other groups */
 	/* state of the next segment of the log */
 	bool has_segment;    /* the helper owns the segment */
@@ -562,7 +564,7 @@ measure_space(struct storage *s)
 	s->stat.archive_free_bytes = st.archive_free_bytes;
 	s->stat.archive_disk_bytes = st.archive_disk_bytes;
 	s->stat.copies = st.copies;
-	s->stat.has_measured = true;
+	s->recent_until_ns = to + STORAGE_RECENT_NS;
 }
 
 /*
@@ -917,6 +919,7 @@ storage_stat(struct storage *s, struct storage_stat *out)
 {
 	pthread_mutex_lock(&s->lock);
 	*out = s->stat;
+	out->has_measured = boot_ns() < s->recent_until_ns;
 	pthread_mutex_unlock(&s->lock);
 }
 

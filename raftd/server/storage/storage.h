@@ -61,7 +61,7 @@ struct storage_stat {
 	uint64_t wakes_thread, wakes_event;
 	uint64_t replaced; /* how often the threads swapped roles */
 	uint64_t marks, prepares;
-	bool has_measured;
+	bool has_measured; /* within the last second */
 	/* Values of the last measurement; 0: not measured yet.
 	 * storage_measure() starts a measurement, and the helper repeats it
 	 * while the log grows. */

@@ -49,17 +49,45 @@ START_TEST(test_copies_leave_the_margin_of_moves)
 }
 END_TEST
 
-/* The new segment of the first step could take a stream group's reserve. */
+/*
+ * The first step could take a stream group's reserve: with its own segment and
+ * snapshot, and with the segments of other groups of any kind.
+ */
 START_TEST(test_no_cleaning_begins_below_the_margin)
 {
-	start_with_deletion(300, MARGIN - 1);
+	const unsigned groups = _i == 0 ? 1 : 5;
+	uint64_t need;
+
+	start_with_deletion(300, 0);
 	server.host->group.notice.stream_groups = 1;
+	server.host->group.notice.groups = groups;
+	need = MARGIN + (groups - 1) * server.host->opt.wal_segment_size +
+	       server.host->ops->used(server.host->fsm);
+	set_free(need - 1);
 	pass_hours(3 * 24);
 	ck_assert_uint_eq(server.host->records.erase.plan.begun_ms, 0);
 	ck_assert_str_eq(erase_report(server.host).waits, "room");
-	set_free(MARGIN);
+	set_free(need);
 	pass_hours(2);
 	ck_assert_uint_ne(server.host->records.erase.plan.begun_ms, 0);
+}
+END_TEST
+
+/* Other groups may have filled the disk since a quiet group has measured it. */
+START_TEST(test_no_cleaning_begins_after_an_old_measurement)
+{
+	start_with_deletion(300, 4 * MARGIN);
+	server.host->group.notice.stream_groups = 1;
+	host_set_unmeasured(server.host, true);
+	pass_hours(2);
+	ck_assert_uint_eq(host_measure_ns(server.host), UINT64_MAX);
+	pass_hours(3 * 24);
+	ck_assert_uint_eq(server.host->records.erase.plan.begun_ms, 0);
+	ck_assert_uint_eq(host_measure_ns(server.host), ERASE_ROOM_NS);
+	host_set_unmeasured(server.host, false);
+	pass_hours(2);
+	ck_assert_uint_ne(server.host->records.erase.plan.begun_ms, 0);
+	ck_assert_uint_eq(host_measure_ns(server.host), UINT64_MAX);
 }
 END_TEST
 
@@ -169,7 +197,8 @@ main(void)
 	tcase_set_timeout(t, 60);
 	tcase_add_checked_fixture(t, NULL, stop_server);
 	tcase_add_test(t, test_copies_leave_the_margin_of_moves);
-	tcase_add_test(t, test_no_cleaning_begins_below_the_margin);
+	tcase_add_loop_test(t, test_no_cleaning_begins_below_the_margin, 0, 2);
+	tcase_add_test(t, test_no_cleaning_begins_after_an_old_measurement);
 	tcase_add_loop_test(
 	    t, test_both_steps_wait_for_the_first_measurement, 0, 2);
 	tcase_add_test(t, test_room_up_to_the_next_snapshot_suffices);
