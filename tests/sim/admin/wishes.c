@@ -221,7 +221,7 @@ awaits_commit(const struct server *s)
 
 /*
  * The move continues or is cancelled.  The new replica reaches all members, or
- * only the old leader, which then knows nothing of the later entries.
+ * only the old leader and perhaps one follower.  Both can be wrong about it.
  */
 void
 wishes_lose_addition(struct admin *a)
@@ -240,12 +240,14 @@ wishes_lose_addition(struct admin *a)
 	to = node_choose(&a->task->prng, a->wanted & ~find_holders(a, group));
 	cut_group(a, group, old, a->used & ~NODE_BIT(to));
 	if (admin_one_in(a, 2))
-		cut_group(a, group, to, a->used & ~NODE_BIT(old));
+		cut_group(a, group, to,
+		    a->used & ~NODE_BIT(old) &
+			~NODE_BIT(node_choose(&a->task->prng, a->wanted)));
 	(void)program_raftctl(a, "-t 700ms group grow %s %" PRIu64,
 	    a->group[group].name, a->node[to].id);
 	if (awaits_commit(admin_server(a, group, to)))
 		mark(MARK_ADMIN_ADDITION_LOST);
-	if (!admin_one_in(a, 3))
+	if (admin_one_in(a, 2))
 		(void)program_raftctl(a, "-t 500ms group %s", "cancel");
 	if (admin_one_in(a, 2))
 		server_crash(admin_server(a, group, old), false, false);
