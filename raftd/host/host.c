@@ -412,10 +412,13 @@ accept_request(struct host *h, uint64_t client, const struct frame *f,
 	r->received_ns = dispatch_input_ns(h);
 	if (trace != NULL)
 		begin_trace(h, r, *f, trace);
-	if (r == &full)
+	if (r == &full) {
 		answer_send_error(h, r, &err);
-	else
-		dispatch_frame(h, r, f);
+		return;
+	}
+	if ((flags & HOST_LOGGED) != 0)
+		r->change = h->env.change_begin(h->env.ctx, client, f);
+	dispatch_frame(h, r, f);
 }
 
 void
@@ -1093,6 +1096,7 @@ host_close(struct host *h)
 	boot_free(h);
 	fair_release(&h->requests.writes);
 	fair_release(&h->requests.reads);
+	request_pool_end_changes(&h->requests.pool, h->env.change_end);
 	request_pool_release(&h->requests.pool);
 	blob_unref(h->log.arena);
 	blob_unref(h->log.scratch);

@@ -110,6 +110,15 @@ struct host_env {
 	/* Close the links to all peers after this turn, discard what they have
 	 * not delivered yet, and connect again. */
 	void (*peers_reset)(void *ctx);
+	/*
+	 * Note a request with HOST_LOGGED before it begins.  Unless the result
+	 * is NULL, the host passes it to change_end exactly once, even for a
+	 * notification or after the client has gone.  The two spans are empty
+	 * unless the status is WIRE_OK.
+	 */
+	void *(*change_begin)(void *ctx, uint64_t client, const struct frame *);
+	void (*change_end)(void *change, enum wire_status,
+	    struct mp_span params, struct mp_span result);
 	/* Send an answer or an event.  Drop it if the client has
 	 * disconnected. */
 	void (*client_send)(
@@ -244,6 +253,7 @@ enum host_request_flags {
 	HOST_LIMITED = 16,	/* the client may not read all keys */
 	HOST_AT_LEADER = 32,	/* a follower forwards this read */
 	HOST_FOREIGN = 64,	/* the client does not use our library */
+	HOST_LOGGED = 128,	/* call host_env.change_begin */
 };
 void host_client_request(
     struct host *, uint64_t client, const struct frame *, unsigned flags);

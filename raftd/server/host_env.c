@@ -12,6 +12,7 @@
 #include "raftd/server/children/list_kept_files.h"
 #include "raftd/server/children/start_gateways.h"
 #include "raftd/server/children/start_groups.h"
+#include "raftd/server/clients/log_changes.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/clients/service_tables.h"
 #include "raftd/server/conf/setup_hints.h"
@@ -80,6 +81,14 @@ env_peers_reset(void *ctx)
 	struct server *s = ctx;
 
 	peers_reset(s->peers);
+}
+
+static void *
+env_change_begin(void *ctx, uint64_t client, const struct frame *f)
+{
+	const struct server *s = ctx;
+
+	return log_change_begin(s->service, client, f);
 }
 
 static void
@@ -370,6 +379,8 @@ env_get_host_env(struct server *s)
 	    .peer_unsent = env_peer_unsent,
 	    .peers_changed = env_peers_changed,
 	    .peers_reset = env_peers_reset,
+	    .change_begin = env_change_begin,
+	    .change_end = log_change_end,
 	    .client_send = env_client_send,
 	    .client_backlog = env_client_backlog,
 	    .client_user = env_client_user,

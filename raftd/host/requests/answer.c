@@ -234,6 +234,11 @@ answer_ok_with(
 		if (r->client == 0) /* the answer to a peer is one piece */
 			mp_put_raw(&h->requests.reply, rest[i].p, rest[i].len);
 	}
+	if (r->change != NULL) {
+		h->env.change_end(r->change, WIRE_OK, r->params,
+		    mp_span(h->requests.reply.data, h->requests.reply.len));
+		r->change = NULL;
+	}
 	if (is_too_long(h, r, kind, len)) {
 		answer_error(h, r, WIRE_TOO_LARGE,
 		    "the answer is too long: %zu bytes, the limit is %llu "
@@ -326,6 +331,9 @@ answer_failed(struct host *h, struct request *r, const struct wire_error *err)
 	if (r->maybe_applied &&
 	    (wire_status_info(e.status)->retry || e.status == WIRE_SESSION))
 		e.status = WIRE_UNKNOWN;
+	if (r->change != NULL)
+		h->env.change_end(r->change, e.status, (struct mp_span){},
+		    (struct mp_span){});
 	answer_send_error(h, r, &e);
 	if (r->grant != NULL)
 		lease_share_end(h, r->grant, mp_span("", 0));

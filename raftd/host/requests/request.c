@@ -36,6 +36,20 @@ request_pool_release(struct request_pool *p)
 	p->chunk_count = 0;
 }
 
+void
+request_pool_end_changes(
+    struct request_pool *p, void (*change_end)(void *, enum wire_status,
+				struct mp_span, struct mp_span))
+{
+	const struct mp_span none = {};
+
+	for (uint32_t c = 0; c < p->chunk_count; c++)
+		for (uint32_t i = 0; i < CHUNK; i++)
+			if (p->chunk[c][i].change != NULL)
+				change_end(p->chunk[c][i].change, WIRE_UNKNOWN,
+				    none, none);
+}
+
 static int
 add_chunk(struct request_pool *p)
 {

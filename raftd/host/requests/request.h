@@ -47,6 +47,7 @@
 
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/traceparent.h"
+#include "raftctl/lib/wire/wire.h"
 #include "raftd/host/base/blob.h"
 #include "raftd/host/requests/interests.h"
 
@@ -126,6 +127,7 @@ struct request {
 	uint64_t client; /* ID of the client; 0: sent by a peer */
 	uint64_t msgid;	 /* ID of the request, chosen by the sender */
 	uint64_t peer, peer_nonce;
+	void *change;	    /* see host_env.change_begin; usually NULL */
 	bool as_map;	    /* return errors as maps */
 	bool is_notify;	    /* the sender expects no answer */
 	bool is_server;	    /* internal request from a process of this server */
@@ -223,6 +225,10 @@ struct request_pool {
 
 int request_pool_init(struct request_pool *, uint32_t requests_max);
 void request_pool_release(struct request_pool *);
+/* Pass the changes of all open requests to host_env.change_end. */
+void request_pool_end_changes(
+    struct request_pool *, void (*change_end)(void *, enum wire_status,
+			       struct mp_span, struct mp_span));
 /*
  * Return an unused request in state REQUEST_FREE.  Return NULL if the pool is
  * exhausted, or if out of memory.

@@ -9,7 +9,8 @@
  *	blocked_clients.c	clients that are shut out
  *	list_clients.c		the lists of connections and users
  *	add_up_users.c		the figures of each user
- *	log_requests.c		log lines that name a client and its keys
+ *	log_changes.c		the log of the setting log-changes
+ *	log_requests.c		log lines that name a client
  *	backpressure.c		clients that send too fast
  *	accept.c		the limit of connections
  *	connection.c		queued answers, and the end of a connection

@@ -29,7 +29,6 @@
 #include "raftd/server/clients/count_load.h"
 #include "raftd/server/clients/decide.h"
 #include "raftd/server/clients/list_clients.h"
-#include "raftd/server/clients/log_requests.h"
 #include "raftd/server/clients/request_id_share.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/net.h"
@@ -827,7 +826,7 @@ pass_request(struct conn *c, const struct frame *f, unsigned flags)
 	if (s->turn_ns >= c->sample_ns)
 		count_sample(c, f);
 	if (s->opt.log_changes)
-		log_change(c, f);
+		flags |= HOST_LOGGED;
 	/* The name can differ from the first one, see decide_request(). */
 	if (serve(find_method(f->method), STAGE_ALLOWED, c, f))
 		return;

@@ -32,10 +32,14 @@ ok "a transaction succeeds" curl -sf -m 60 --interface 127.0.0.77 \
     "http://$at/v3/kv/txn" -d '{"success":[{"request_put":{"key":"a2V5"}}]}'
 ok "the log has its address and its key" \
     wait_for 20 has_log_line 'asked who="" from=127.0.0.77 .* key="*key'
+ok "the log has its outcome" wait_for 20 has_log_line \
+    'outcome who="" from=127.0.0.77 method=txn key=key outcome=OK rev=[1-9]'
 echo record >"$T/record"
 ok "a producer succeeds" kcat -P -b "$(kafka_of 1)" -t events -l "$T/record"
 ok "the log has its address" wait_for 20 \
     has_log_line 'asked who="" from=127.0.0.1 method=stream.append'
+ok "the log has the position of its record" wait_for 20 has_log_line \
+    'from=127.0.0.1 .* key=events outcome=OK .*offset=0 partition=[0-9]'
 
 is "a leak of connections leaves room for another address" \
     "$(clients connections "$at")" "True 200 10"
