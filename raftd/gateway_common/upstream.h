@@ -10,6 +10,8 @@
  * The clients of one user share the upstream.  raftd serves the writes of a
  * connection in order, so an upstream has several lanes for calls.  The more a
  * client has open, the higher its lane.  Small clients thus pass large ones.
+ * A lane is no queue: it is a further connection in raftd's fair_queue.  A
+ * queue in the gateway could not let a call pass those that raftd has received.
  */
 #ifndef RAFTD_GATEWAY_COMMON_UPSTREAM_H
 #define RAFTD_GATEWAY_COMMON_UPSTREAM_H
