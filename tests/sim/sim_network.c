@@ -359,6 +359,8 @@ net_connect(struct server *from, struct server *to, uint64_t id, bool seeks)
 	struct sim *sim = from->sim;
 	struct link *l = link_of(sim, from->number, to->number);
 
+	if (l->cut)
+		return false;
 	/* An earlier connection between the two machines has ended. */
 	if (to->sim == sim && to->id == id) {
 		notify_dialer(sim, l);
