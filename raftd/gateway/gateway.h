@@ -56,6 +56,8 @@
  * gateway and its client library each keep a copy of the parameters.
  */
 #define GATEWAY_CALL_BYTES_MAX (256u << 20)
+/* Limit for USAGE_OPEN.  Above it, large clients can begin nothing new. */
+#define GATEWAY_OPEN_MAX (256u << 20)
 #define GATEWAY_CALL_OVERHEAD 1536 /* memory of a call without parameters */
 #define GATEWAY_TXN_OPS 128	   /* default of txn_ops_max */
 #define GATEWAY_REQUEST_MS 10000   /* timeout of requests that do not set one */
@@ -79,7 +81,7 @@ struct gateway {
 	unsigned requests; /* number of requests since the last tick */
 	/* the process uses SCHED_BATCH, see startup.c */
 	bool uses_batch;
-	size_t input_bytes;
+	size_t input_bytes, open_bytes;
 	size_t call_bytes;   /* size of all open calls, except for long polls */
 	struct timer resume; /* see slow_down.h */
 	struct call_queue call_queue;

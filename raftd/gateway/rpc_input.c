@@ -183,6 +183,23 @@ lacks_input(struct exchange *x)
 		   (!r->method->takes_many && !r->is_taken));
 }
 
+/* Free the room of long messages that were handled, because nothing counts it. */
+static void
+shrink_input(struct exchange *x)
+{
+	enum { KEPT_LEN = 1024 };
+	struct mp_buf rest = {};
+
+	if (x->in_read == 0 || x->in.cap + rpc_of(x)->text.cap <= KEPT_LEN)
+		return;
+	mp_put_raw(&rest, x->in.data + x->in_read, x->in.len - x->in_read);
+	if (rest.failed)
+		return;
+	rpc_free_request(x);
+	x->in = rest;
+	exchange_count(x, USAGE_INPUT, (int64_t)rest.len);
+}
+
 static void
 input_stream(struct exchange *x)
 {
@@ -196,6 +213,8 @@ input_stream(struct exchange *x)
 		got = r->is_json ? read_json(x) : read_message(x);
 	if (got == 0 && lacks_input(x))
 		rpc_end(x, GRPC_INTERNAL, "incomplete message");
+	if (got == 0 && r->method->takes_many)
+		shrink_input(x);
 	if (x->in_ended && !x->out_ended && x->reply == NULL &&
 	    !r->owes_responses && !r->method->outlives_input)
 		rpc_end(x, GRPC_OK, "");

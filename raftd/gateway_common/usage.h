@@ -16,6 +16,7 @@ enum usage_kind {
 	USAGE_INPUT,  /* requests, complete or not */
 	USAGE_CALLS,  /* open calls to raftd, except for long polls */
 	USAGE_OUTPUT, /* responses that are not sent yet */
+	USAGE_OPEN,   /* the state of open HTTP requests and of watches */
 	USAGE_KINDS
 };
 

@@ -982,6 +982,11 @@ read_input(struct conn *c)
 			fail_unreadable(c, r, start);
 		if (r < 0)
 			return false;
+		/* One large event can reach thousands of a gateway's clients. */
+		if (c->client->notify != NULL &&
+		    c->reader.start == c->reader.end &&
+		    c->reader.cap > 2 * FRAME_READ_SIZE)
+			frame_reader_release(&c->reader);
 		if (!tls_expects_more(c->tls, (size_t)n, room))
 			return true;
 	}

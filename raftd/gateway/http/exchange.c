@@ -19,6 +19,9 @@
 #include "raftd/gateway_common/shared_bytes.h"
 #include "raftd/gateway_common/upstream.h"
 
+/* Memory of a request, including that of its handler and of libnghttp2. */
+#define STATE_LEN (sizeof(struct exchange) + EXCHANGE_STATE_MAX + 512)
+
 #define NAME(text)                     \
 	{                              \
 		text, sizeof(text) - 1 \
@@ -79,8 +82,10 @@ text_new(struct exchange *x, size_t len)
 {
 	char *p = x->text + x->text_len;
 
-	if (len >= sizeof(x->text) - x->text_len)
+	if (len >= sizeof(x->text) - x->text_len) {
+		x->heap_len += len + 1;
 		return malloc(len + 1);
+	}
 	x->text_len += len + 1;
 	return p;
 }
@@ -104,10 +109,23 @@ exchange_count(struct exchange *x, enum usage_kind kind, int64_t bytes)
 	struct gateway *g = x->gateway;
 	size_t *const total[] = {[USAGE_INPUT] = &g->input_bytes,
 	    [USAGE_CALLS] = &g->call_bytes,
-	    [USAGE_OUTPUT] = &g->process.output_bytes};
+	    [USAGE_OUTPUT] = &g->process.output_bytes,
+	    [USAGE_OPEN] = &g->open_bytes};
 
 	*total[kind] += (size_t)bytes;
 	usage_add(x->conn, &x->usage, kind, bytes);
+}
+
+bool
+exchange_add_state(struct exchange *x, size_t len)
+{
+	const bool fits = usage_fits(
+	    x->conn, (struct usage_limit){USAGE_OPEN, len,
+			 x->gateway->open_bytes + len, GATEWAY_OPEN_MAX});
+
+	if (fits)
+		exchange_count(x, USAGE_OPEN, (int64_t)len);
+	return fits;
 }
 
 void
@@ -136,6 +154,7 @@ exchange_unref(struct exchange *x)
 	if (x->handler != NULL && x->handler->release != NULL)
 		x->handler->release(x);
 	exchange_free_input(x);
+	exchange_count(x, USAGE_OPEN, -(int64_t)x->open_len);
 	exchange_count(x, USAGE_OUTPUT, -(int64_t)x->out.len);
 	mp_buf_release(&x->auth.leases);
 	mp_buf_release(&x->out_headers);
@@ -426,8 +445,20 @@ choose_handler(struct exchange *x)
 void
 exchange_start(struct exchange *x)
 {
+	static const struct wire_error full = {.status = WIRE_UNREACHABLE,
+	    .reason = WIRE_REASON_OVERLOADED,
+	    .message = "too many open requests and watches"};
+
 	x->began_ns = process_now(&x->gateway->process);
 	x->gateway->requests++;
+	if (!exchange_add_state(x, STATE_LEN + x->heap_len)) {
+		exchange_fail(x, &full);
+		/* Refusals would pile up if the client does not read them. */
+		if (x->conn != NULL && x->conn->is_writing)
+			conn_abort(x->conn);
+		return;
+	}
+	x->open_len = STATE_LEN + x->heap_len;
 	x->handler = choose_handler(x);
 	if (x->handler == NULL) {
 		exchange_refuse(x, x->is_grpc ? WIRE_METHOD : WIRE_ABSENT,

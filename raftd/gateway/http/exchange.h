@@ -165,6 +165,8 @@ struct exchange {
 	 * heap. */
 	char text[EXCHANGE_TEXT_LEN];
 	size_t text_len;
+	size_t heap_len;	/* of those strings */
+	size_t open_len;	/* as counted in USAGE_OPEN, without watches */
 	bool is_grpc;		/* the content type is that of gRPC */
 	bool has_browser_agent; /* the header User-Agent names a browser */
 	bool has_traceparent;
@@ -296,6 +298,8 @@ void exchange_end(struct exchange *);
 void exchange_end_with_error(struct exchange *);
 /* Count more or fewer bytes of memory, for the process and for the client. */
 void exchange_count(struct exchange *, enum usage_kind, int64_t bytes);
+/* Count more bytes in USAGE_OPEN and return true, if the client may have them. */
+bool exchange_add_state(struct exchange *, size_t len);
 /* Return true if the response may grow by this many bytes. */
 bool exchange_may_grow(const struct exchange *, size_t len);
 /*

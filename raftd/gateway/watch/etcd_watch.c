@@ -126,9 +126,14 @@ watch_new(struct stream *s, struct pb m, int64_t id)
 	struct mp_span end = pb_bytes(m, CREATE_END);
 	struct feed *f = watch_feed_get(s->x->upstream);
 	int64_t start = (int64_t)pb_u64(m, CREATE_START);
-	struct watch *w = calloc(1, sizeof(*w) + key.len + end.len + 1);
+	struct watch *w;
 
-	if (w == NULL || f == NULL) {
+	/* A longer end compares with each key as its beginning does. */
+	if (end.len > WIRE_KEY_LEN_MAX)
+		end.len = WIRE_KEY_LEN_MAX + 1;
+	w = calloc(1, sizeof(*w) + key.len + end.len + 1);
+	if (w == NULL || f == NULL ||
+	    !exchange_add_state(s->x, watch_state_len(key.len + end.len))) {
 		free(w);
 		return NULL;
 	}

@@ -156,6 +156,8 @@ void
 watch_end(struct watch *w)
 {
 	RB_REMOVE(watch_tree, &w->stream->watches, w);
+	exchange_count(w->stream->x, USAGE_OPEN,
+	    -(int64_t)watch_state_len(w->key.len + w->end.len));
 	w->stream->count--;
 	w->stream->paused -= w->is_paused;
 	w->stream = NULL;

@@ -208,6 +208,14 @@ void watch_end(struct watch *);
 /* End the stream because the disk keeps changes out. */
 void watch_end_blocked(struct watch *);
 
+/* Return the memory of a watch and its source, which copy the range. */
+static inline size_t
+watch_state_len(size_t range_len)
+{
+	return sizeof(struct watch) + sizeof(struct source) + 256 +
+	       3 * range_len;
+}
+
 static inline bool
 watch_needs_leader(const struct watch *w)
 {

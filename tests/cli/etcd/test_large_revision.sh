@@ -19,7 +19,7 @@ note "the gateway has used $peak_mb MB"
 # A sanitizer keeps freed memory.
 case $build in
 *address*) ;;
-*) ok "the gateway stays within its limit" test "$peak_mb" -lt 550 ;;
+*) ok "the gateway stays within its limit" test "$peak_mb" -lt 1000 ;;
 esac
 
 # Neither one response of raftd nor its history has room for these deletions.

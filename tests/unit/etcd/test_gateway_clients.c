@@ -111,6 +111,27 @@ START_TEST(test_connection_with_incomplete_header_is_closed)
 }
 END_TEST
 
+START_TEST(test_open_requests_are_limited)
+{
+	const char hello[] = PREFACE NO_WINDOW REQUEST;
+	const char request[] = "GET /version HTTP/1.1\r\nhost: x\r\n\r\n";
+	char text[4096] = "";
+
+	if (_i == 0) {
+		send_bytes(hello, sizeof(hello) - 1);
+		ck_assert_uint_gt(gateway.open_bytes, sizeof(struct exchange));
+		pass_time(2 * CONN_STALL_NS);
+		ck_assert_uint_eq(gateway.open_bytes, 0);
+		return;
+	}
+	gateway.open_bytes = GATEWAY_OPEN_MAX / 2 * (size_t)(1 + _i);
+	send_bytes(request, sizeof(request) - 1);
+	ck_assert_int_gt(read(client, text, sizeof(text) - 1), 0);
+	/* A small client has the reserve. */
+	ck_assert_ptr_nonnull(strstr(text, _i == 1 ? "200 OK" : "503"));
+}
+END_TEST
+
 START_TEST(test_idle_connection_stays_open)
 {
 	const char hello[] = PREFACE SETTINGS REQUEST;
@@ -310,6 +331,7 @@ main(void)
 	tcase_add_checked_fixture(tc, setup, teardown);
 	tcase_add_test(tc, test_connection_that_reads_no_answer_is_closed);
 	tcase_add_test(tc, test_connection_with_incomplete_header_is_closed);
+	tcase_add_loop_test(tc, test_open_requests_are_limited, 0, 3);
 	tcase_add_test(tc, test_idle_connection_stays_open);
 	tcase_add_test(tc, test_response_waits_for_room_in_the_socket);
 	suite_add_tcase(s, tc);

@@ -739,6 +739,38 @@ START_TEST(test_waiting_answers_are_limited)
 }
 END_TEST
 
+START_TEST(test_memory_of_watches_is_limited)
+{
+	size_t before;
+
+	open_stream();
+	run_events();
+	before = gateway.open_bytes;
+	add_watch(WATCH, 0, 0);
+	ck_assert_uint_gt(gateway.open_bytes, before);
+	gateway.open_bytes += 2 * GATEWAY_OPEN_MAX;
+	send_requests(WATCH "{\"cancel_request\": {\"watch_id\": 0}}");
+	ck_assert_str_eq(responses(), "-1 refused;0 canceled;");
+	ck_assert_uint_eq(gateway.open_bytes, before + 2 * GATEWAY_OPEN_MAX);
+}
+END_TEST
+
+START_TEST(test_stream_keeps_no_room_for_a_long_request)
+{
+	char text[3000];
+
+	open_stream();
+	add_watch(WATCH, 0, 0);
+	snprintf(text, sizeof(text), "%2900s{\"create_", OTHER_WATCH);
+	send_requests(text);
+	ck_assert_uint_lt(find_owner(1)->stream->x->in.cap, 1000);
+	send_requests("request\": {\"key\": \"YQ==\"}}");
+	(void)accept_watch();
+	(void)accept_watch();
+	ck_assert_str_eq(responses(), "1 created;2 created;");
+}
+END_TEST
+
 /* While memory is short, the limits are 64 KiB and 1 MiB. */
 START_TEST(test_unread_events_are_limited)
 {
@@ -847,6 +879,8 @@ main(void)
 	tcase_add_loop_test(t,
 	    test_stalled_stream_ends_if_a_watch_needs_its_memory, 0,
 	    sizeof(stalls) / sizeof(stalls[0]));
+	tcase_add_test(t, test_memory_of_watches_is_limited);
+	tcase_add_test(t, test_stream_keeps_no_room_for_a_long_request);
 	tcase_add_test(t, test_waiting_answers_are_limited);
 	tcase_add_loop_test(t, test_unread_events_are_limited, 0, 2);
 	tcase_add_loop_test(t, test_range_uses_its_longest_prefix, 0,
