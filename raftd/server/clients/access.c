@@ -162,114 +162,63 @@ is_quoted(const char *text)
 	       strchr(text + 1, text[0]) != NULL;
 }
 
-/* Return true if the text has one of the parts, whose list ends with NULL. */
+/* Return true if the text has an invisible character of Unicode. */
 static bool
-has_part(const char *text, const char *const *part)
-{
-	while (*part != NULL && strstr(text, *part) == NULL)
-		part++;
-	return *part != NULL;
-}
-
-static bool
-ends_with(const char *text, const char *end)
-{
-	const size_t len = strlen(text), end_len = strlen(end);
-
-	return len >= end_len && strcmp(text + len - end_len, end) == 0;
-}
-
-/* Return true if an invisible character of Unicode is at either end. */
-static bool
-has_invisible_end(const char *text)
+has_invisible(const char *text)
 {
 	static const char *const blank[] = {"\u00a0", "\u2002", "\u2003",
 	    "\u2007", "\u2009", "\u200b", "\u202f", "\u2060", "\u3000",
 	    "\ufeff"};
 
 	for (size_t i = 0; i < sizeof(blank) / sizeof(blank[0]); i++)
-		if (strncmp(text, blank[i], strlen(blank[i])) == 0 ||
-		    ends_with(text, blank[i]))
+		if (strstr(text, blank[i]) != NULL)
 			return true;
 	return false;
 }
 
 /*
- * Return -EINVAL if a client's name uses a syntax that the file does not have.
- * If it only might, put a warning into *et.
+ * Put a warning into *et if the rule seems to use a syntax that the file lacks:
+ * quotes, patterns or lists.
  */
-static int
-check_name(const char *who, struct errtext *et)
+static void
+check_literals(const char *who, const char *keys, struct errtext *et)
 {
-	static const char *const lists[] = {
-	    ",cn:", "," AUTH_LOGIN, ",uid:", ",user:", NULL};
 	const char *name = proved_name(who);
 
-	if (has_part(who, lists))
-		return errtext(et, -EINVAL,
-		    "'%.80s' is a list, but a rule has one client: write a "
-		    "line for each",
-		    who);
 	if (is_quoted(name))
-		return errtext(et, -EINVAL,
-		    "the quotes in %.80s would be part of the name: remove "
-		    "them",
+		(void)errtext(et, 0,
+		    "the quotes in %.80s are part of the name: remove them",
 		    who);
-	if (ends_with(name, "*"))
-		return errtext(et, -EINVAL,
-		    "'*' is no wildcard in '%.60s': name each client, or use * "
+	else if (name[0] != '\0' && name[strlen(name) - 1] == '*')
+		(void)errtext(et, 0,
+		    "'*' is no wildcard in '%.80s': name each client, or use * "
 		    "alone for all clients",
 		    who);
-	if (has_invisible_end(name))
-		return errtext(et, -EINVAL,
-		    "the name '%.60s' has an invisible character, such as a "
-		    "no-break space: remove it",
-		    name);
-	if (strchr(name, ',') != NULL)
+	else if (is_quoted(keys))
+		(void)errtext(et, 0,
+		    "the quotes in %.80s are part of the key prefix: remove "
+		    "them",
+		    keys);
+	else if (strchr(keys, '*') != NULL)
+		(void)errtext(et, 0,
+		    "'*' is no wildcard in the key prefix '%.80s': write only "
+		    "the beginning of the keys, or nothing for all keys",
+		    keys);
+	else if (strchr(name, ',') != NULL)
 		(void)errtext(et, 0,
 		    "'%.80s' is one name: for several clients, write a line "
 		    "for each",
 		    name);
-	return 0;
-}
-
-/* Do the same for a key prefix.  Keys can contain spaces, commas and '*'. */
-static int
-check_prefix(const char *keys, struct errtext *et)
-{
-	static const char *const lists[] = {"/ ", "/,", "\t", NULL};
-	static const char *const path_lists[] = {" /", ",/", NULL};
-	static const char *const patterns[] = {"/*", "*/", NULL};
-
-	if (is_quoted(keys))
-		return errtext(et, -EINVAL,
-		    "the quotes in %.80s would be part of the key prefix: "
-		    "remove them",
-		    keys);
-	if (has_invisible_end(keys))
-		return errtext(et, -EINVAL,
-		    "the key prefix '%.50s' has an invisible character, such "
-		    "as a no-break space: remove it",
-		    keys);
-	if (has_part(keys, lists) ||
-	    (keys[0] == '/' && has_part(keys, path_lists)))
-		return errtext(et, -EINVAL,
-		    "'%.60s' is a list, but a rule has one key prefix: write a "
-		    "line for each",
-		    keys);
-	if (strchr(keys, '*') != NULL)
-		return errtext(et,
-		    ends_with(keys, "*") || has_part(keys, patterns) ? -EINVAL
-								     : 0,
-		    "'*' is no wildcard in the key prefix '%.30s': write only "
-		    "the beginning of the keys, or nothing for all keys",
-		    keys);
-	if (strpbrk(keys, " ,") != NULL)
+	else if (strpbrk(keys, " ,\t") != NULL)
 		(void)errtext(et, 0,
 		    "'%.80s' is one key prefix: for several, write a line for "
 		    "each",
 		    keys);
-	return 0;
+	else if (has_invisible(name) || has_invisible(keys))
+		(void)errtext(et, 0,
+		    "'%.80s' has an invisible character, such as a no-break "
+		    "space: remove it",
+		    has_invisible(name) ? name : keys);
 }
 
 static int
@@ -316,8 +265,7 @@ parse_rule(char *text, struct rule *l, struct errtext *et)
 		    "the right '%s' applies to the whole group: remove the "
 		    "key prefix",
 		    right_name[l->right]);
-	if (check_name(who, et) < 0 || check_prefix(keys, et) < 0)
-		return -EINVAL;
+	check_literals(who, keys, et);
 	l->group = strdup(registry_group_text(group));
 	l->keys = strdup(keys);
 	return l->group == NULL || l->keys == NULL
@@ -408,7 +356,7 @@ access_read_file(const char *path, struct access **out, struct errtext *et)
 	free(text);
 	return error == 0
 		   ? 0
-		   : errtext(et, error, "'%.100s': %.150s", path, why.text);
+		   : errtext(et, error, "'%.100s': %.140s", path, why.text);
 }
 
 bool

@@ -57,7 +57,7 @@ bool access_admits_everybody(const struct access *);
  * Return the next warning about a rule that probably grants nothing, such as
  * "line 2: no such user 'x'", or NULL after the last.  Set *next to 0 before
  * the first call.  These rules are no errors: a user may have been deleted, and
- * keys can contain spaces, commas and '*'.
+ * keys can contain any character.
  */
 const char *access_next_warning(const struct access *, size_t *next);
 

@@ -84,22 +84,24 @@ is "--print-config prints nothing for invalid settings" \
 
 # ---- access rules that grant nothing ----------------------------------------
 
-printf '%s\n' 'cn:admin admin' 'cn:web write * web/ shared/' >rules
+cat >rules <<'END'
+cn:web write * site/*
+cn:web write * "site/"
+cn:web write * site/it's
+cn:'web' read
+cn:web-* read
+cn:*.example.org read
+cn:web read * *
+END
 check 'access = rules'
-like "--check-config refuses a rule with two prefixes, and names the repair" \
-    "$? $(cat err)" "78 *line 2: 'web/ shared/' is a list*a line for each"
-must_fail "a server does not start with this rule" 78 \
-    raftd -n 1 -d ruled --bootstrap 1=unix:ruled.peer --access rules
-printf '%s\n' "cn:web write * site/it's" 'cn:web write * my files/' >rules
-check 'access = rules'
-is "--check-config only warns of a rule that can be meant literally" \
-    "$? $(grep -oE 'line [0-9]|one key prefix' err | xargs)" \
-    "0 line 2 one key prefix"
+is "--check-config warns of each rule with quotes or a pattern" \
+    "$? $(grep -oE 'line [0-9]|quotes|no wildcard' err | xargs)" "0 line 1 \
+no wildcard line 2 quotes line 4 quotes line 5 no wildcard line 7 no wildcard"
 raftd -n 1 -d ruled --bootstrap 1=unix:ruled.peer --access rules 2>ruled.log &
 ruled=$!
 child $ruled
-ok "a server logs this warning" \
-    wait_for 20 grep -q 'level=warn event=access.line .*line 2' ruled.log
+ok "a server logs these warnings" \
+    wait_for 20 grep -q 'level=warn event=access.line .*line 7' ruled.log
 kill $ruled
 
 # ---- a server without a cluster ---------------------------------------------

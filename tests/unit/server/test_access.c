@@ -673,53 +673,35 @@ END_TEST
 
 /* Rules with a syntax that the file lacks, and others that resemble them. */
 static const struct {
-	const char *rule;
-	enum { ACCEPTED, WARNED, REFUSED } verdict;
-	const char *words;
+	const char *rule, *warning;
 } literals[] = {
-    {"cn:web write * web/ shared/", REFUSED, "one key prefix"},
-    {"cn:web write * web/,data/", REFUSED, "one key prefix"},
-    {"cn:web write * web/, data/", REFUSED, "one key prefix"},
-    {"cn:web write * web/,", REFUSED, "one key prefix"},
-    {"cn:web write * /web /data", REFUSED, "one key prefix"},
-    {"cn:web write * orders\tbills", REFUSED, "one key prefix"},
-    {"cn:a,cn:b write", REFUSED, "one client"},
-    {"login:a,uid:7 write", REFUSED, "one client"},
-    {"user:root,user:web write", REFUSED, "one client"},
-    {"cn:web write * web/\u00a0", REFUSED, "invisible"},
-    {"cn:web write * \u200bweb/", REFUSED, "invisible"},
-    {"cn:web\u00a0 write", REFUSED, "invisible"},
-    {"cn:web write * site/*", REFUSED, "nothing for all keys"},
-    {"cn:web write * site/*/conf", REFUSED, "no wildcard"},
-    {"cn:web read * *", REFUSED, "no wildcard"},
-    {"cn:web-* read", REFUSED, "no wildcard"},
-    {"cn:web write * \"site/\"", REFUSED, "quotes"},
-    {"cn:'web' read", REFUSED, "quotes"},
-    {"cn:web write * my files/", WARNED, "one key prefix"},
-    {"cn:web write * ou=a,dc=b/", WARNED, "one key prefix"},
-    {"cn:web write * 2*3", WARNED, "no wildcard"},
-    {"cn:Doe,Jane write", WARNED, "one name"},
-    {"cn:*.example.org read", ACCEPTED, ""},
-    {"* read * *.example", WARNED, "no wildcard"},
-    {"cn:web write * site/it's", ACCEPTED, ""},
-    {"cn:web\twrite\t*\tweb/ \t", ACCEPTED, ""},
-    {"cn:web write * voil\u00e0", ACCEPTED, ""}, /* ends with the byte a0 */
+    {"cn:web write * web/ shared/", "one key prefix"},
+    {"cn:web write * web/,data/", "one key prefix"},
+    {"cn:web write * orders\tbills", "one key prefix"},
+    {"cn:a,cn:b write", "one name"},
+    {"login:a,uid:7 write", "one name"},
+    {"cn:web write * web/\u00a0", "invisible"},
+    {"cn:web write * \u200bweb/", "invisible"},
+    {"cn:web\u00a0 write", "invisible"},
+    {"cn:*.example.org read", NULL},
+    {"cn:web write * site/it's", NULL},
+    {"cn:web\twrite\t*\tweb/ \t", NULL},
+    {"cn:web write * voil\u00e0", NULL}, /* ends with the byte a0 */
 };
 
-START_TEST(test_a_rule_that_cannot_be_meant_is_refused)
+START_TEST(test_lists_and_invisible_characters_cause_a_warning)
 {
-	const char *rule = literals[_i].rule, *text;
-	struct errtext et = {""};
+	const char *rule = literals[_i].rule, *warning;
 	struct access *a = NULL;
 	size_t next = 0;
-	const int error = access_parse(rule, strlen(rule), &a, &et);
 
-	text = error < 0 ? et.text : access_next_warning(a, &next);
-	ck_assert_int_eq(error < 0	? REFUSED
-			 : text != NULL ? WARNED
-					: ACCEPTED,
-	    literals[_i].verdict);
-	ck_assert(text == NULL || strstr(text, literals[_i].words) != NULL);
+	ck_assert_int_eq(access_parse(rule, strlen(rule), &a, NULL), 0);
+	warning = access_next_warning(a, &next);
+	if (literals[_i].warning == NULL)
+		ck_assert_ptr_null(warning);
+	else
+		ck_assert(warning != NULL &&
+			  strstr(warning, literals[_i].warning) != NULL);
 	access_free(a);
 }
 END_TEST
@@ -735,7 +717,8 @@ main(void)
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_loop_test(t, test_rights_depend_on_method_key_and_group, 0,
 	    sizeof(keys) / sizeof(keys[0]));
-	tcase_add_loop_test(t, test_a_rule_that_cannot_be_meant_is_refused, 0,
+	tcase_add_loop_test(t,
+	    test_lists_and_invisible_characters_cause_a_warning, 0,
 	    sizeof(literals) / sizeof(literals[0]));
 	tcase_add_test(t, test_delete_requires_rights_to_all_keys);
 	tcase_add_loop_test(t, test_lease_requires_write_access_to_its_keys, 0,
