@@ -15,7 +15,8 @@
  *	17	A stream group stores the gaps in the offsets of its partitions.
  *		Its size limit spares Kafka's topics and permanent ones.  A
  *		commit can keep the positions of its reader for longer.  The
- *		result of a job counts for the lead of its queue.
+ *		result of a job counts for the lead of its queue.  A value that
+ *		a put keeps counts for the limit of a transaction's reads.
  *
  * Each new method, option or transaction keyword needs the last level.  The
  * tables in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c of
@@ -34,6 +35,7 @@
 #define FSM_LEVEL_GAPS 17    /* see raftd/fsm/stream/streamgaps.h */
 #define FSM_LEVEL_EXEMPT 17  /* see stream_is_exempt() */
 #define FSM_LEVEL_KEEP 17    /* option keep_ms of stream.commit */
+#define FSM_LEVEL_KEPT 17    /* option keep_value in a transaction */
 #define FSM_LEVEL_RESULTS 17 /* see raftd/fsm/kv/entry_ids.c */
 /*
  * The floor has not changed a stream group, so its state omits that level.  At

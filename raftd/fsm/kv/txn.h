@@ -66,8 +66,6 @@
  */
 #define TXN_SCAN_MAX (1u << 21)
 #define TXN_SCAN_BYTES 256u
-/* From this feature level on, a value that a put keeps counts as read. */
-#define FSM_LEVEL_KEPT 17
 
 /*
  * Execute a transaction that txn_parser accepted.  Append the results to
