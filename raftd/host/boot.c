@@ -462,7 +462,7 @@ init_group(struct host *h)
 	h->group.config_count = 1;
 	STAILQ_INIT(&h->replicate.held);
 	TAILQ_INIT(&h->requests.released);
-	lease_share_init(&h->requests.leases);
+	shares_init(&h->requests.shares);
 	window_reset(&h->requests.window, 0);
 	for (int i = 0; i < REQUEST_STATE_COUNT; i++)
 		TAILQ_INIT(&h->requests.queue[i]);
@@ -739,7 +739,7 @@ boot_free(struct host *h)
 	send_release(h);
 	watchers_free(h->requests.watchers);
 	polls_free(h->requests.polls);
-	lease_share_release(&h->requests.leases);
+	shares_release(&h->requests.shares);
 	scans_free(h->records.scans);
 	if (h->fsm != NULL)
 		h->ops->free(h->fsm);

@@ -406,6 +406,7 @@ accept_request(struct host *h, uint64_t client, const struct frame *f,
 	r->is_server = (flags & HOST_SERVER) != 0;
 	r->is_gateway = (flags & HOST_GATEWAY) != 0;
 	r->is_limited = (flags & HOST_LIMITED) != 0;
+	r->has_rules = (flags & HOST_HAS_RULES) != 0;
 	r->is_for_leader = (flags & HOST_AT_LEADER) != 0;
 	r->is_foreign = (flags & HOST_FOREIGN) != 0;
 	r->is_notify = f->type == FRAME_NOTIFY;
@@ -932,6 +933,7 @@ host_turn(struct host *h, struct host_time now)
 		more = 1;
 	if (now.mono_ns >= h->turn.sweep_ns) {
 		dispatch_check_timeouts(h);
+		shares_expire_ids(h);
 		explain_copy_counters(h);
 		h->turn.sweep_ns = now.mono_ns + SWEEP_NS;
 	}

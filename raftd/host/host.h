@@ -254,6 +254,7 @@ enum host_request_flags {
 	HOST_AT_LEADER = 32,	/* a follower forwards this read */
 	HOST_FOREIGN = 64,	/* the client does not use our library */
 	HOST_LOGGED = 128,	/* call host_env.change_begin */
+	HOST_HAS_RULES = 256,	/* access rules apply to the client */
 };
 void host_client_request(
     struct host *, uint64_t client, const struct frame *, unsigned flags);
@@ -685,11 +686,6 @@ uint64_t host_replicated_now(const struct host *);
  */
 int host_lease_holds(const struct host *, uint64_t lease,
     bool (*visit)(void *ctx, struct mp_span name), void *ctx);
-/*
- * Return how many more request IDs the applied state can store, see
- * fsm_ops.ids_left.
- */
-uint32_t host_ids_left(const struct host *, struct mp_span id);
 /* Count the entries of the applied state, see fsm_ops.count_entries. */
 void host_count_entries(const struct host *, struct fsm_entries *);
 /*

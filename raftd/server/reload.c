@@ -72,7 +72,6 @@ reload_set_limits(struct server *s)
 	}
 	opt.access = s->access;
 	opt.access_version = s->access_version;
-	opt.shares = s->shares;
 	opt.log_changes = c->log_changes;
 	if (clients * each + SERVER_RESERVED_FDS > fds) {
 		clients = fds > 2 * SERVER_RESERVED_FDS

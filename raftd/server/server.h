@@ -60,7 +60,6 @@ struct server {
 	struct access *access;		   /* NULL: everything is allowed */
 	unsigned access_version;
 	/* number of request IDs that each user has taken */
-	struct shares *shares;
 	/* client listeners; the last one is a copy of `internal` */
 	struct net_listener client[CONF_CLIENTS_MAX + 1];
 	/* number of listeners that `service` does not own yet */

@@ -25,7 +25,6 @@
 #include "raftd/server/children/group_process.h"
 #include "raftd/server/children/start_gateways.h"
 #include "raftd/server/children/start_groups.h"
-#include "raftd/server/clients/request_id_share.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/conf/setup_hints.h"
 #include "raftd/server/conf/start_advice.h"
@@ -671,9 +670,6 @@ start_server(struct server *s)
 	s->has_disk = true;
 	if (archive_claim(c, &s->disk, ARCHIVE_TO_RUN, &s->archive_fd, &et) < 0)
 		return log_start_failed(EXIT_CONFIG, et.text);
-	s->shares = shares_new();
-	if (s->shares == NULL)
-		return log_start_failed(EXIT_OS, "out of memory");
 	ret = reload_tls(s, &et);
 	if (ret == 0)
 		ret = reload_access_rules(s, &et);
@@ -756,7 +752,6 @@ close_storage(struct server *s)
 	tls_free(s->client_tls);
 	tls_free(s->peer_tls);
 	access_free(s->access);
-	shares_free(s->shares);
 	storage_free(s->storage);
 	host_close(s->host);
 	span_writer_free(s->spans);

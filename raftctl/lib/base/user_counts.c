@@ -33,11 +33,12 @@ users_count(struct user_counts *us, uint64_t id)
 }
 
 const struct user_count *
-users_largest(struct user_counts *us)
+users_largest(const struct user_counts *us)
 {
+	struct user_tree all = us->all; /* RB_FOREACH takes no const */
 	struct user_count *u, *largest = NULL;
 
-	RB_FOREACH (u, user_tree, &us->all)
+	RB_FOREACH (u, user_tree, &all)
 		if (largest == NULL || u->count > largest->count)
 			largest = u;
 	return largest;

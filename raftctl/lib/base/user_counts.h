@@ -1,6 +1,6 @@
 /*
- * user_counts.h - count what each user holds: connections, watches, long polls
- * or leases.  share.h defines a user.
+ * user_counts.h - count what each user holds: connections, watches, long polls,
+ * leases or request IDs.  share.h defines a user.
  *
  * A zeroed struct is an empty table.  A user is freed with its last item.
  *
@@ -31,7 +31,7 @@ struct user_counts {
 
 uint32_t users_count(struct user_counts *, uint64_t id);
 /* Return the user with the most items, or NULL if there are none. */
-const struct user_count *users_largest(struct user_counts *);
+const struct user_count *users_largest(const struct user_counts *);
 /* Count another item of a user.  Return NULL if out of memory. */
 struct user_count *users_add(struct user_counts *, uint64_t id);
 /* Do the same for a new connection, which has no name yet. */

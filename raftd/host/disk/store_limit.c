@@ -279,9 +279,3 @@ store_limit_refuse_writes(struct host *h)
 			used += r->len;
 	}
 }
-
-uint32_t
-host_ids_left(const struct host *h, struct mp_span id)
-{
-	return h->ops->ids_left(h->fsm, id);
-}

@@ -10,6 +10,7 @@ static unsigned
 find_option(struct mp_span name)
 {
 	return mp_span_eq(name, "session")     ? COMMON_SESSION
+	       : mp_span_eq(name, "since")     ? COMMON_SINCE
 	       : mp_span_eq(name, "group")     ? COMMON_GROUP
 	       : mp_span_eq(name, "read")      ? COMMON_READ
 	       : mp_span_eq(name, "max_stale") ? COMMON_MAX_STALE
@@ -28,6 +29,8 @@ read_value(struct mp_cur *c, unsigned option, struct common_options *o)
 		return mp_read_u64(c, &o->group) == 0;
 	case COMMON_SESSION:
 		return mp_read_bytes(c, &o->session) == 0;
+	case COMMON_SINCE:
+		return mp_read_u64(c, &o->since) == 0;
 	case COMMON_READ:
 		return mp_read_bytes(c, &o->read) == 0;
 	case COMMON_MAX_STALE:
@@ -69,8 +72,8 @@ common_options_read(struct mp_span params, struct common_options *o)
 	uint32_t count = 0, pairs;
 	struct mp_span bytes;
 
-	*o =
-	    (struct common_options){.is_array = mp_read_array(&c, &count) == 0};
+	*o = (struct common_options){
+	    .is_array = mp_read_array(&c, &count) == 0, .since = UINT64_MAX};
 	/* Most parameters are bytes, which are faster to read than to skip. */
 	for (uint32_t i = 1; i < count; i++)
 		if (mp_read_bytes(&c, &bytes) < 0 && mp_skip(&c) < 0)

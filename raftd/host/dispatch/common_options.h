@@ -19,6 +19,7 @@ enum common_option {
 	COMMON_READ = 4,
 	COMMON_MAX_STALE = 8,
 	COMMON_WAIT = 16,
+	COMMON_SINCE = 32,
 };
 
 struct common_options {
@@ -26,6 +27,7 @@ struct common_options {
 	unsigned given;	  /* options with a valid value: enum common_option */
 	unsigned invalid; /* options that are repeated or have the wrong type */
 	uint64_t group, max_stale_ms, wait_ms;
+	uint64_t since; /* UINT64_MAX if missing: the session lasts for a day */
 	struct mp_span session, read;
 };
 

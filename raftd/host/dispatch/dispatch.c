@@ -130,7 +130,8 @@ check_writer(
 }
 
 static enum wire_status
-check_command(struct host *h, struct request *r, struct wire_error *err)
+check_command(struct host *h, struct request *r, const struct common_options *o,
+    struct wire_error *err)
 {
 	const struct fsm_command c = {.method = r->method, .params = r->params};
 	struct limits limits = {
@@ -155,7 +156,10 @@ check_command(struct host *h, struct request *r, struct wire_error *err)
 	    (uint32_t)(t.wait_ms < PARK_MS_MAX ? t.wait_ms : PARK_MS_MAX);
 	r->names_auth = t.names_auth;
 	st = level_check_command(h, t.level, err);
-	return st != WIRE_OK ? st : lease_share_take(h, r, err);
+	if (st == WIRE_OK && r->has_rules && r->names_session &&
+	    o->since == UINT64_MAX)
+		st = shares_take_id(h, r, o->session, err);
+	return st != WIRE_OK ? st : shares_take_grant(h, r, err);
 }
 
 /* Return true if REGISTRY_OURS occurs anywhere in the bytes. */
@@ -183,7 +187,7 @@ check_request(struct host *h, struct request *r, const struct fsm_method *m,
 		return kvargs_fail(
 		    err, WIRE_USAGE, "%s accepts no guards", h->ops->noun);
 	if (r->kind == REQUEST_COMMAND)
-		return check_command(h, r, err);
+		return check_command(h, r, o, err);
 	why = r->kind == REQUEST_QUERY ? set_read_mode(r, o) : NULL;
 	if (why != NULL)
 		return kvargs_fail(err, WIRE_USAGE, "%s", why);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "raftctl/lib/base/share.h"
+#include "raftd/fsm/session.h"
 #include "raftd/host/report/metrics_text.h"
 #include "raftd/host/requests/requests.h"
 #include "raftd/host/requests/watchers.h"
@@ -24,6 +25,10 @@ host_tables(const struct host *h, struct fixed_tables *list)
 	    share_of_one(SHARE_NEARLY_ALL, HOST_POLLS_MAX),
 	    "find the client with the most open requests in 'raftctl "
 	    "clients --users', and restart it");
+	fixed_tables_add(list, "request_ids",
+	    SESSION_COUNT_MAX - h->ops->ids_left(h->fsm, mp_span("", 0)),
+	    SESSION_COUNT_MAX - shares_reserved_ids(h),
+	    "let clients use fewer request IDs, each of which stays for a day");
 	if (h->env.add_tables != NULL)
 		h->env.add_tables(h->env.ctx, list);
 }

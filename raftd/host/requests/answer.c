@@ -272,7 +272,7 @@ answer_ok_with(
 		h->env.client_send(h->env.ctx, r->client, &reply);
 	}
 	if (r->grant != NULL)
-		lease_share_end(h, r->grant,
+		shares_end_grant(h, r->grant,
 		    mp_span(h->requests.reply.data, h->requests.reply.len));
 	end_request(h, r, true);
 }
@@ -336,7 +336,7 @@ answer_failed(struct host *h, struct request *r, const struct wire_error *err)
 		    (struct mp_span){});
 	answer_send_error(h, r, &e);
 	if (r->grant != NULL)
-		lease_share_end(h, r->grant, mp_span("", 0));
+		shares_end_grant(h, r->grant, mp_span("", 0));
 	end_request(h, r,
 	    e.status != WIRE_UNKNOWN && !wire_status_info(e.status)->retry);
 }

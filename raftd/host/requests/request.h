@@ -94,7 +94,7 @@ enum request_kind {
 };
 
 struct fair_node;
-struct counted_grant;
+struct counted_item;
 struct method;
 struct user_count;
 
@@ -133,6 +133,7 @@ struct request {
 	bool is_server;	    /* internal request from a process of this server */
 	bool is_gateway;    /* a gateway sends it in the name of a client */
 	bool is_limited;    /* the client may not read all keys */
+	bool has_rules;	    /* access rules apply to the client */
 	bool is_foreign;    /* the client does not use our library */
 	bool is_for_leader; /* a read that a follower always forwards */
 	bool grows;	    /* a command that may add to the store */
@@ -157,8 +158,8 @@ struct request {
 	bool has_range;	   /* the command reads or changes a range */
 	bool is_in_window; /* of the term window_term, see write_window.h */
 	uint64_t window_term;
-	struct fair_node *place;     /* while it waits in a fair_queue */
-	struct counted_grant *grant; /* see lease_share.h */
+	struct fair_node *place;    /* while it waits in a fair_queue */
+	struct counted_item *grant; /* see table_shares.h */
 	/* PENDING: position in the log; READY: only the index */
 	uint64_t index, term;
 	/* READING: ID under which the core confirms the read */

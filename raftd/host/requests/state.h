@@ -8,10 +8,10 @@
 #include <stdint.h>
 
 #include "raftctl/lib/base/fair_queue.h"
-#include "raftd/host/requests/lease_share.h"
 #include "raftd/host/requests/long_polls.h"
 #include "raftd/host/requests/request.h"
 #include "raftd/host/requests/request_times.h"
+#include "raftd/host/requests/table_shares.h"
 #include "raftd/host/requests/write_window.h"
 
 struct fsm_entries;
@@ -42,7 +42,7 @@ struct requests_state {
 	const struct fsm_entries *added;
 	struct explain explain;
 	uint64_t span_count; /* span IDs that request_trace.c has generated */
-	struct lease_shares leases;
+	struct table_shares shares;
 	struct polls *polls;
 	struct watchers *watchers;
 	/* the last request of HOST_OWN_CLIENT that wants an answer */

@@ -117,6 +117,7 @@ decide_request(const struct host *h, const struct sender *s, struct frame *f,
 	d->method = f->method;
 	if (s->grants == NULL)
 		return is_about_users(f) ? name_table(f, room, d) : WIRE_OK;
+	d->flags |= HOST_HAS_RULES;
 	if (!access_reads_all(s->grants))
 		d->flags |= HOST_LIMITED;
 	st = check_rights(h, s, f, &v, &d->why);

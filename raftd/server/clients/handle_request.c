@@ -29,7 +29,6 @@
 #include "raftd/server/clients/count_load.h"
 #include "raftd/server/clients/decide.h"
 #include "raftd/server/clients/list_clients.h"
-#include "raftd/server/clients/request_id_share.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/net.h"
 
@@ -195,18 +194,11 @@ is_allowed(
 	struct sender sender;
 	struct decision d;
 	enum wire_status st;
-	struct mp_span id;
 
 	if (get_sender(c, &sender))
 		st = decide_request(s->host, &sender, f, room, &d);
 	else
 		st = kvargs_fail(&d.why, WIRE_BUSY, "out of memory");
-	if (st == WIRE_OK && sender.grants != NULL && shares_get_id(f, &id) &&
-	    !shares_take_id(s->opt.shares, conn_get_user(c),
-		host_ids_left(s->host, id), boot_ns()))
-		st = kvargs_fail(&d.why, WIRE_BUSY,
-		    "this user has used too many request IDs within a day: "
-		    "the remaining ones are reserved for other users");
 	if (st == WIRE_OK) {
 		if (d.is_admin)
 			log_admin(c, d.method);

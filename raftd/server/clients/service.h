@@ -125,8 +125,7 @@ struct service_options {
 	const struct service_route *route;
 	const struct access *access; /* NULL: everything is allowed */
 	unsigned access_version;     /* increased for each new `access` */
-	struct shares *shares; /* limits request IDs if access is not NULL */
-	bool log_changes;      /* log each change and its client */
+	bool log_changes;	     /* log each change and its client */
 	/* Return the users in the last report of a gateway, or NULL.  See
 	 * raftctl/lib/wire/gateway_users.h.  This function can be NULL. */
 	const struct mp_buf *(*get_gateway_users)(

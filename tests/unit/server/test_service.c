@@ -234,14 +234,6 @@ host_lease_holds(const struct host *h, uint64_t lease,
 	return -ENOENT;
 }
 
-uint32_t
-host_ids_left(const struct host *h, struct mp_span id)
-{
-	(void)h;
-	(void)id;
-	return UINT32_MAX;
-}
-
 void
 host_count_entries(const struct host *h, struct fsm_entries *e)
 {
