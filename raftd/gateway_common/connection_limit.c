@@ -35,31 +35,32 @@ choose(struct process *d, const char *origin)
 {
 	const uint64_t id = share_user_id("", origin);
 	const uint32_t own = users_count(&d->origins, id);
-	struct eviction e = eviction_begin(&d->origins, origin);
-	struct eviction_candidate stranger = {}, idle = {};
+	const struct user_count *loser =
+	    eviction_find_loser(&d->origins, origin);
+	struct eviction_candidate stranger = {}, lost = {}, idle = {};
 	uint32_t strangers = 0;
 	struct conn *c;
+	bool is_idle;
 
 	TAILQ_FOREACH (c, &d->conns, link) {
-		struct eviction_candidate it = {
-		    c, c->origin, c->active_ns, false};
-
 		if (c->is_dead)
 			continue;
 		/* A request does not protect a client without a login. */
 		if (c->needs_login && !c->has_login) {
 			strangers++;
-			eviction_keep_less_used(&stranger, it);
+			eviction_keep_less_used(
+			    &stranger, c, c->active_ns, false);
 		}
-		it.is_idle = c->protocol == NULL || c->protocol->is_idle(c);
-		eviction_offer(&e, it);
-		if (it.is_idle &&
-		    (c->origin->id == id || c->origin->count > own))
-			eviction_keep_less_used(&idle, it);
+		is_idle = c->protocol == NULL || c->protocol->is_idle(c);
+		if (c->origin == loser)
+			eviction_keep_less_used(
+			    &lost, c, c->active_ns, is_idle);
+		if (is_idle && (c->origin->id == id || c->origin->count > own))
+			eviction_keep_less_used(&idle, c, c->active_ns, true);
 	}
 	if (strangers > d->connections_max / 4)
 		return stranger.conn;
-	return e.chosen.conn != NULL ? e.chosen.conn : idle.conn;
+	return lost.conn != NULL ? lost.conn : idle.conn;
 }
 
 bool

@@ -5,8 +5,8 @@
 
 #include "raftctl/lib/base/share.h"
 
-struct eviction
-eviction_begin(struct user_counts *us, const char *address)
+const struct user_count *
+eviction_find_loser(struct user_counts *us, const char *address)
 {
 	const uint32_t own = users_count(us, share_user_id("", address));
 	const struct user_count *largest = users_largest(us);
@@ -14,22 +14,15 @@ eviction_begin(struct user_counts *us, const char *address)
 	/* Nothing is free, so the connections of the largest take its place. */
 	if (largest == NULL ||
 	    !share_fits(SHARE_HALF, own + 1, 0, largest->count))
-		largest = NULL;
-	return (struct eviction){.loser = largest};
+		return NULL;
+	return largest;
 }
 
 void
-eviction_keep_less_used(
-    struct eviction_candidate *least, struct eviction_candidate c)
+eviction_keep_less_used(struct eviction_candidate *least, void *conn,
+    uint64_t used_ns, bool is_idle)
 {
-	if (least->conn == NULL || c.is_idle > least->is_idle ||
-	    (c.is_idle == least->is_idle && c.used_ns < least->used_ns))
-		*least = c;
-}
-
-void
-eviction_offer(struct eviction *e, struct eviction_candidate c)
-{
-	if (c.user == e->loser)
-		eviction_keep_less_used(&e->chosen, c);
+	if (least->conn == NULL || is_idle > least->is_idle ||
+	    (is_idle == least->is_idle && used_ns < least->used_ns))
+		*least = (struct eviction_candidate){conn, used_ns, is_idle};
 }

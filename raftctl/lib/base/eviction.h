@@ -12,23 +12,16 @@
 #include "raftctl/lib/base/user_counts.h"
 
 struct eviction_candidate {
-	void *conn;
-	struct user_count *user;
+	void *conn; /* NULL: none yet */
 	uint64_t used_ns;
 	bool is_idle;
 };
 
-struct eviction {
-	const struct user_count *loser;	  /* NULL: no user has too many */
-	struct eviction_candidate chosen; /* conn is NULL until there is one */
-};
-
-/* Begin the choice for a new client from this address. */
-struct eviction eviction_begin(struct user_counts *, const char *address);
-/* Consider a connection, which counts only if it belongs to the loser. */
-void eviction_offer(struct eviction *, struct eviction_candidate);
-/* Keep the less used of two connections in *least, whose conn can be NULL. */
-void eviction_keep_less_used(
-    struct eviction_candidate *least, struct eviction_candidate);
+/* Return the user that loses a connection to this address, or NULL. */
+const struct user_count *eviction_find_loser(
+    struct user_counts *, const char *address);
+/* Put a connection into *least if it is less used than the one there. */
+void eviction_keep_less_used(struct eviction_candidate *least, void *conn,
+    uint64_t used_ns, bool is_idle);
 
 #endif

@@ -29,17 +29,6 @@
  */
 #define SERVICE_LEAVING_MAX 16
 
-/*
- * Return the number of connections that use descriptors of this process.  TLS
- * connections that were relayed to other groups also count, because this
- * process still encrypts and decrypts their data.
- */
-static uint32_t
-count_connections(const struct service *s)
-{
-	return s->open + (s->opt.tls != NULL ? tls_relays(s->opt.tls) : 0);
-}
-
 bool
 accept_is_own_account(const char *user)
 {
@@ -94,18 +83,16 @@ is_idle(const struct conn *c)
 static bool
 make_room(struct service *s, const char *user)
 {
-	struct eviction e = eviction_begin(&s->users, user);
+	const struct user_count *loser = eviction_find_loser(&s->users, user);
+	struct eviction_candidate least = {};
 	struct conn *c;
 
-	for (uint32_t i = 0; e.loser != NULL && i < s->slots; i++)
-		/* Only a connection with a normal place can give one up. */
-		if ((c = s->slot[i]) != NULL && c->state == CONN_OPEN &&
-		    !c->is_admin_place && !c->must_leave)
-			eviction_offer(
-			    &e, (struct eviction_candidate){c, c->user,
-				    c->request_ns,
-				    c->requests == 0 && !c->watches});
-	c = e.chosen.conn;
+	for (uint32_t i = 0; loser != NULL && i < s->slots; i++)
+		if ((c = s->slot[i]) != NULL && c->user == loser &&
+		    c->state == CONN_OPEN && !c->must_leave)
+			eviction_keep_less_used(&least, c, c->request_ns,
+			    c->requests == 0 && !c->watches);
+	c = least.conn;
 	if (c == NULL)
 		return false;
 	if (is_idle(c)) {
@@ -146,25 +133,19 @@ accept_close_leaving(struct service *s)
 uint32_t
 accept_count_places(const struct service *s)
 {
-	return count_connections(s) - s->admins_open - s->gateways.count -
-	       s->leaving_count;
+	/* This process still encrypts the connections that it has relayed. */
+	return s->users.count - s->leaving_count +
+	       (s->opt.tls != NULL ? tls_relays(s->opt.tls) : 0);
 }
 
-enum place
+struct user_counts *
 accept_find_place(struct service *s, const char *user, bool is_unix)
 {
 	if (accept_count_places(s) < s->opt.connections_max)
-		return PLACE_NORMAL;
-	if (is_unix && s->admins_open < s->opt.admins_max && is_admin(s, user))
-		return PLACE_ADMIN;
-	return make_room(s, user) ? PLACE_NORMAL : PLACE_NONE;
-}
-
-void
-accept_take_place(struct conn *c, enum place place)
-{
-	c->is_admin_place = place == PLACE_ADMIN;
-	c->service->admins_open += c->is_admin_place;
+		return &s->users;
+	if (is_unix && s->admins.count < s->opt.admins_max && is_admin(s, user))
+		return &s->admins;
+	return make_room(s, user) ? &s->users : NULL;
 }
 
 void
@@ -179,6 +160,4 @@ accept_note_gateway(struct conn *c)
 		return;
 	users_remove(c->user);
 	c->user = u;
-	s->admins_open -= c->is_admin_place;
-	c->is_admin_place = false;
 }

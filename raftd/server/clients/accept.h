@@ -12,8 +12,6 @@
  * for another user. */
 #define SERVICE_IDLE_NS 1000000000ull
 
-enum place { PLACE_NONE, PLACE_NORMAL, PLACE_ADMIN };
-
 struct conn;
 struct service;
 
@@ -21,10 +19,9 @@ struct service;
 bool accept_is_own_account(const char *user);
 /* Return the number of connections that count against their limit. */
 uint32_t accept_count_places(const struct service *);
-/* Decide whether the limits allow a new connection. */
-enum place accept_find_place(struct service *, const char *user, bool is_unix);
-/* Record the result of accept_find_place() for the new connection. */
-void accept_take_place(struct conn *, enum place);
+/* Return the table in which a new connection counts, or NULL to refuse it. */
+struct user_counts *accept_find_place(
+    struct service *, const char *user, bool is_unix);
 /* Free the place of a connection that has turned out to be a gateway's. */
 void accept_note_gateway(struct conn *);
 /* Refuse a request of a connection that has must_leave set. */

@@ -69,7 +69,6 @@ conn_free(struct conn *c)
 	s->slot[i] = NULL;
 	s->free_slot[s->free_slots++] = i;
 	s->open--;
-	s->admins_open -= c->is_admin_place;
 	free(c);
 }
 

@@ -86,11 +86,10 @@ struct conn {
 	char from[CONN_FROM_MAX]; /* address of a gateway's client, or "" */
 	/* start of the turn in which the last request arrived */
 	uint64_t request_ns;
-	uint64_t input_ns;   /* of the last input, or the end of a pause */
-	bool has_notified;   /* it has sent a call that gets no answer */
-	bool watches;	     /* the client has received events of a watch */
-	bool must_leave;     /* will be closed to make room for another user */
-	bool is_admin_place; /* an extra connection for administrators */
+	uint64_t input_ns; /* of the last input, or the end of a pause */
+	bool has_notified; /* it has sent a call that gets no answer */
+	bool watches;	   /* the client has received events of a watch */
+	bool must_leave;   /* will be closed to make room for another user */
 	bool is_unix;
 	bool is_named;	     /* the handshake is over, and `who` is known */
 	bool has_refusal;    /* see blocked_pause() */
@@ -139,18 +138,18 @@ struct service {
 	unsigned listeners;
 	/* when to resume accepting; 0 if not paused */
 	uint64_t accept_retry_ns;
-	/* conn.user, conn.user of the extra places of gateways, conn.sharer */
-	struct user_counts users, gateways, sharers;
-	struct user_totals totals; /* see count_load.h */
+	/* conn.user, in the normal places and in the two kinds of extra ones */
+	struct user_counts users, admins, gateways;
+	struct user_counts sharers; /* conn.sharer */
+	struct user_totals totals;  /* see count_load.h */
 	/* the times of meter.older and meter.newer */
 	uint64_t older_ns, newer_ns;
 	struct conn **slot;
 	uint32_t slots;	     /* number of allocated slots */
 	uint32_t *free_slot; /* stack of free slots */
 	uint32_t free_slots;
-	uint32_t number;      /* number of the last connection */
-	uint32_t open;	      /* number of connections */
-	uint32_t admins_open; /* extra connections of administrators */
+	uint32_t number; /* number of the last connection */
+	uint32_t open;	 /* number of connections */
 	struct conn_list dirty, paused, linger;
 	/* connections that hold a buffer, least recently active first */
 	struct conn_list holding;

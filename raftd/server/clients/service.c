@@ -193,11 +193,15 @@ refuse_connection(struct service *s, int fd, bool in_clear)
 }
 
 static int
-conn_new(struct service *s, int fd, const char *user, struct conn **out)
+conn_new(struct service *s, int fd, const char *user, bool is_unix,
+    struct conn **out)
 {
+	struct user_counts *place = accept_find_place(s, user, is_unix);
 	struct conn *c;
 	uint32_t i;
 
+	if (place == NULL)
+		return -EBUSY;
 	if (s->free_slots == 0 && slots_grow(s) < 0)
 		return -ENOMEM;
 	c = calloc(1, sizeof(*c));
@@ -205,10 +209,11 @@ conn_new(struct service *s, int fd, const char *user, struct conn **out)
 		return -ENOMEM;
 	c->service = s;
 	c->fd = fd;
+	c->is_unix = is_unix;
 	c->since_ns = boot_ns();
 	c->request_ns = s->turn_ns;
 	c->meter.total[LOAD_CONNECTS] = 1;
-	c->user = users_add_connection(&s->users, user);
+	c->user = users_add_connection(place, user);
 	frame_reader_init(&c->reader, s->opt.frame_len_max);
 	frame_reader_lenient(&c->reader);
 	outq_init(&c->out);
@@ -286,17 +291,13 @@ add_socket(struct service *s, int fd, bool is_unix)
 {
 	bool in_clear = s->opt.tls == NULL || is_unix;
 	char user[USERS_NAME_MAX];
-	enum place place;
 	struct conn *c;
 
 	net_name_user(fd, user);
-	place = accept_find_place(s, user, is_unix);
-	if (place == PLACE_NONE || conn_new(s, fd, user, &c) < 0) {
+	if (conn_new(s, fd, user, is_unix, &c) < 0) {
 		refuse_connection(s, fd, in_clear);
 		return;
 	}
-	accept_take_place(c, place);
-	c->is_unix = is_unix;
 	if (in_clear)
 		start_reading(c);
 	else
@@ -359,7 +360,6 @@ service_add_connection(
 {
 	const char *address = strrchr(name, ' ');
 	char user[USERS_NAME_MAX], who[ACCESS_WHO_MAX];
-	enum place place;
 	struct conn *c;
 	bool is_unix;
 
@@ -374,14 +374,11 @@ service_add_connection(
 	else
 		net_name_user(fd, user);
 	is_unix = strncmp(user, "uid:", 4) == 0;
-	place = accept_find_place(s, user, is_unix);
-	if (place == PLACE_NONE || conn_new(s, fd, user, &c) < 0) {
+	if (conn_new(s, fd, user, is_unix, &c) < 0) {
 		refuse_connection(s, fd, true);
 		free(data);
 		return;
 	}
-	accept_take_place(c, place);
-	c->is_unix = is_unix;
 	if (strcmp(who, NAMELESS) != 0)
 		(void)snprintf(c->who, sizeof(c->who), "%s", who);
 	if (address != NULL)

@@ -7,15 +7,18 @@
 #include "tests/common/suite.h"
 
 static struct user_counts users;
-static struct eviction_candidate conns[8];
+static struct conn {
+	struct user_count *user;
+	uint64_t used_ns;
+	bool is_idle;
+} conns[8];
 static unsigned count;
 
 static void
 add(const char *address, uint64_t used_ns, bool is_idle)
 {
-	conns[count] = (struct eviction_candidate){&conns[count],
+	conns[count++] = (struct conn){
 	    users_add_connection(&users, address), used_ns, is_idle};
-	count++;
 }
 
 static void
@@ -30,11 +33,14 @@ teardown(void)
 static void *
 choose(const char *address)
 {
-	struct eviction e = eviction_begin(&users, address);
+	const struct user_count *loser = eviction_find_loser(&users, address);
+	struct eviction_candidate least = {};
 
-	for (unsigned i = 0; i < count; i++)
-		eviction_offer(&e, conns[i]);
-	return e.chosen.conn;
+	for (struct conn *c = conns; c < conns + count; c++)
+		if (c->user == loser)
+			eviction_keep_less_used(
+			    &least, c, c->used_ns, c->is_idle);
+	return least.conn;
 }
 
 START_TEST(test_only_a_user_with_two_more_loses_one)
