@@ -223,27 +223,11 @@ fair_remove(struct fair_node *removed)
 	update(removed);
 }
 
-static void
-free_tree(struct fair_node *n)
-{
-	struct fair_node *child, *next;
-
-	for (child = TAILQ_FIRST(&n->turns); child != NULL; child = next) {
-		next = TAILQ_NEXT(child, in_turn);
-		free_tree(child);
-	}
-	if (n->place != NULL)
-		*n->place = NULL;
-	free(n);
-}
-
 void
 fair_release(struct fair_queue *q)
 {
-	if (q->root != NULL)
-		free_tree(q->root);
-	q->root = NULL;
-	q->count = 0;
+	while (q->root != NULL)
+		fair_remove(q->root->next);
 }
 
 void *
