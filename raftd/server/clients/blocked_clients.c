@@ -4,6 +4,7 @@
 #include "raftd/server/clients/blocked_clients.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/wire/blocks.h"
@@ -84,27 +85,23 @@ blocked_check_new(struct conn *c)
 	if (c->block_steps == 0)
 		return;
 	conn_pause(c, PAUSE_CONN_BLOCK);
-	if (s->block_step_ns == 0)
-		s->block_step_ns = boot_ns() + BLOCK_STEP_NS;
+	s->block_step_ns = MIN(s->block_step_ns, boot_ns() + BLOCK_STEP_NS);
 }
 
 uint64_t
 blocked_tick(struct service *s)
 {
-	bool has_marked = false;
 	struct conn *c;
 
-	if (s->block_step_ns == 0 || s->turn_ns < s->block_step_ns)
-		return s->block_step_ns != 0 ? s->block_step_ns : UINT64_MAX;
-	for (uint32_t i = 0; i < s->slots; i++) {
-		if ((c = s->slot[i]) == NULL || c->block_steps == 0)
-			continue;
-		has_marked = true;
-		check_conn(c, BLOCK_STEP);
-	}
-	s->block_step_ns = has_marked ? s->turn_ns + BLOCK_STEP_NS : 0;
-	/* The next turn resumes and frees the connections. */
-	return has_marked ? s->turn_ns : UINT64_MAX;
+	if (s->turn_ns < s->block_step_ns)
+		return s->block_step_ns;
+	s->block_step_ns = UINT64_MAX;
+	for (uint32_t i = 0; i < s->slots; i++)
+		if ((c = s->slot[i]) != NULL && c->block_steps > 0) {
+			s->block_step_ns = s->turn_ns + BLOCK_STEP_NS;
+			check_conn(c, BLOCK_STEP);
+		}
+	return s->turn_ns; /* the next turn resumes and frees the connections */
 }
 
 bool

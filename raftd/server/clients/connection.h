@@ -165,7 +165,7 @@ struct service {
 	struct service_stat stat;
 	struct blocks blocks;
 	uint64_t blocks_rev;	/* see service_confirm_blocks() */
-	uint64_t block_step_ns; /* 0: no connection waits for a step */
+	uint64_t block_step_ns; /* UINT64_MAX: no connection waits for a step */
 	struct log_limit denials;
 	struct log_recent refusals; /* recent log lines about refusals */
 };

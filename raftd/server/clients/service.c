@@ -417,6 +417,7 @@ service_new(struct event_base *base, struct host *host,
 	TAILQ_INIT(&s->linger);
 	TAILQ_INIT(&s->holding);
 	TAILQ_INIT(&s->leaving);
+	s->block_step_ns = UINT64_MAX;
 	for (i = 0; i < count; i++) {
 		s->listening[i].service = s;
 		s->listening[i].listener = listener[i];
