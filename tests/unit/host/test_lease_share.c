@@ -20,11 +20,11 @@ get_user(void *, uint64_t)
 
 /* Report a small table, so that few grants reach its reserve. */
 static uint32_t
-get_grants_left(const struct fsm *, uint32_t *reserve)
+get_grants_left(const struct fsm *f, uint32_t *reserve)
 {
-	struct fsm_entries entries;
+	struct fsm_entries entries = {};
 
-	host_count_entries(server.host, &entries);
+	kv_ops.count_entries(f, &entries);
 	ck_assert_int_le(entries.count[FSM_LEASES], LIMIT + RESERVE);
 	*reserve = RESERVE;
 	return LIMIT + RESERVE - (uint32_t)entries.count[FSM_LEASES];
@@ -150,6 +150,165 @@ START_TEST(test_restart_leaves_room_for_other_users)
 }
 END_TEST
 
+/* ---- three servers: the users ask `server`, which is number 1 ------------ */
+
+static struct server second, third;
+static struct server *const member[] = {&server, &second, &third};
+static struct memdisk *disks[3];
+static struct mp_buf links[3][3]; /* unread messages, by sender and receiver */
+
+static void
+send_to_peer(void *ctx, uint64_t peer, const struct piece *p, unsigned count)
+{
+	const struct server *s = ctx;
+
+	for (unsigned i = 0; i < count; i++)
+		mp_put_raw(
+		    &links[s->host->opt.id - 1][peer - 1], p[i].p, p[i].len);
+}
+
+static size_t
+get_backlog(void *, uint64_t)
+{
+	return 0;
+}
+
+static void
+deliver(unsigned from, unsigned to)
+{
+	struct mp_buf *b = &links[from][to];
+	struct mp_cur c = mp_cur(b->data, b->len);
+	struct frame f;
+
+	while (c.p != c.end) {
+		const uint8_t *start = c.p;
+
+		ck_assert(
+		    mp_skip(&c) == 0 &&
+		    frame_parse(start, (size_t)(c.p - start), &f) == 0 &&
+		    host_peer_message(member[to]->host, from + 1, &f) == 0);
+	}
+	mp_buf_reset(b);
+}
+
+static void
+run_cluster(int turns)
+{
+	for (int n = 0; n < 3 * turns; n++) {
+		for (unsigned from = 0; from < 3; from++)
+			if (links[from][n % 3].len > 0)
+				deliver(from, n % 3);
+		turn(member[n % 3]);
+	}
+}
+
+static void
+link_servers(unsigned from, unsigned to)
+{
+	struct host *h = member[to]->host;
+	struct host_hello hello;
+
+	host_hello_fill(member[from]->host, to + 1, &hello);
+	ck_assert_pstr_eq(
+	    host_hello_check(h, &hello, time_of(member[to])), NULL);
+	host_peer_linked(h, from + 1, time_of(member[to]));
+	host_link_up(member[from]->host, to + 1);
+}
+
+static void
+start_cluster(void)
+{
+	for (unsigned i = 0; i < 3; i++) {
+		struct host_options o =
+		    server_options(format("peer:%u", i + 1), 3);
+
+		o.id = o.seed = i + 1;
+		o.election_ns = 2 * SECOND_NS; /* a turn takes 0.1 s */
+		disks[i] = mem_new();
+		ck_assert_int_eq(
+		    server_open_as(member[i], disks[i], &o, NULL), 0);
+		member[i]->host->env.peer_send = send_to_peer;
+		member[i]->host->env.peer_backlog = get_backlog;
+	}
+	for (unsigned i = 0; i < 9; i++)
+		if (i / 3 != i % 3)
+			link_servers(i / 3, i % 3);
+	run_cluster(2 * TURNS);
+	adapt_server();
+}
+
+static void
+stop_cluster(void)
+{
+	for (unsigned i = 0; i < 3; i++) {
+		server_close(member[i]);
+		mem_free(disks[i]);
+	}
+	for (unsigned i = 0; i < 9; i++)
+		mp_buf_release(&links[i / 3][i % 3]);
+}
+
+static enum wire_status
+ask_cluster(const char *method, const char *params)
+{
+	const uint64_t replies = server.replies;
+
+	(void)submit(&anyone, method, params);
+	for (int i = 0; i < TURNS && server.replies == replies; i++)
+		run_cluster(1);
+	ck_assert_uint_eq(server.replies, replies + 1);
+	return last_status();
+}
+
+static void
+choose_leader(unsigned id)
+{
+	if (server.host->st.leader != id)
+		ck_assert_int_eq(
+		    ask_cluster("transfer", format("[%u]", id)), WIRE_OK);
+	run_cluster(10);
+	ck_assert_uint_eq(server.host->st.leader, id);
+}
+
+/* Do the same as take().  Each grant is applied everywhere before the next. */
+static unsigned
+take_in_cluster(uint64_t who, unsigned max)
+{
+	unsigned count = 0;
+
+	user = who;
+	for (; count < max && ask_cluster("lease.grant", HOUR) == WIRE_OK;
+	     count++)
+		run_cluster(2);
+	ck_assert(count == max || last_reply_has("reserved for other users"));
+	return count;
+}
+
+START_TEST(test_share_holds_on_a_follower)
+{
+	choose_leader(2);
+	ck_assert_uint_eq(
+	    take_in_cluster(LEAKY, 2 * LIMIT), LIMIT + RESERVE / 2);
+	ck_assert_uint_eq(take_in_cluster(CAREFUL, LIMIT), RESERVE / 4);
+}
+END_TEST
+
+START_TEST(test_share_holds_across_changes_of_leader)
+{
+	const unsigned part = RESERVE / 4;
+
+	choose_leader(1);
+	ck_assert_uint_eq(take_in_cluster(LEAKY, LIMIT + part), LIMIT + part);
+	choose_leader(2);
+	ck_assert_uint_eq(take_in_cluster(LEAKY, LIMIT), RESERVE / 2 - part);
+	choose_leader(3);
+	ck_assert_uint_eq(take_in_cluster(LEAKY, LIMIT), 0);
+	choose_leader(1);
+	ck_assert_uint_eq(take_in_cluster(LEAKY, LIMIT), 0);
+	ck_assert_uint_eq(take_in_cluster(CAREFUL, LIMIT), RESERVE / 4);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -164,6 +323,11 @@ main(void)
 	tcase_add_test(t, test_failed_grants_do_not_count);
 	tcase_add_test(t, test_room_below_the_limit_ends_the_refusals);
 	tcase_add_test(t, test_restart_leaves_room_for_other_users);
+	suite_add_tcase(s, t);
+	t = tcase_create("cluster");
+	tcase_add_checked_fixture(t, start_cluster, stop_cluster);
+	tcase_add_test(t, test_share_holds_on_a_follower);
+	tcase_add_test(t, test_share_holds_across_changes_of_leader);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
