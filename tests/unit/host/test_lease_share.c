@@ -156,6 +156,7 @@ static struct server second, third;
 static struct server *const member[] = {&server, &second, &third};
 static struct memdisk *disks[3];
 static struct mp_buf links[3][3]; /* unread messages, by sender and receiver */
+static bool is_lagging;		  /* `server` gets no entries */
 
 static void
 send_to_peer(void *ctx, uint64_t peer, const struct piece *p, unsigned count)
@@ -183,10 +184,11 @@ deliver(unsigned from, unsigned to)
 	while (c.p != c.end) {
 		const uint8_t *start = c.p;
 
-		ck_assert(
-		    mp_skip(&c) == 0 &&
-		    frame_parse(start, (size_t)(c.p - start), &f) == 0 &&
-		    host_peer_message(member[to]->host, from + 1, &f) == 0);
+		ck_assert(mp_skip(&c) == 0 &&
+			  frame_parse(start, (size_t)(c.p - start), &f) == 0);
+		if (to != 0 || !is_lagging || !mp_span_eq(f.method, "append"))
+			ck_assert(host_peer_message(
+				      member[to]->host, from + 1, &f) == 0);
 	}
 	mp_buf_reset(b);
 }
@@ -270,16 +272,15 @@ choose_leader(unsigned id)
 	ck_assert_uint_eq(server.host->st.leader, id);
 }
 
-/* Do the same as take().  Each grant is applied everywhere before the next. */
+/* Do the same as take(). */
 static unsigned
 take_in_cluster(uint64_t who, unsigned max)
 {
 	unsigned count = 0;
 
 	user = who;
-	for (; count < max && ask_cluster("lease.grant", HOUR) == WIRE_OK;
-	     count++)
-		run_cluster(2);
+	while (count < max && ask_cluster("lease.grant", HOUR) == WIRE_OK)
+		count++;
 	ck_assert(count == max || last_reply_has("reserved for other users"));
 	return count;
 }
@@ -290,6 +291,22 @@ START_TEST(test_share_holds_on_a_follower)
 	ck_assert_uint_eq(
 	    take_in_cluster(LEAKY, 2 * LIMIT), LIMIT + RESERVE / 2);
 	ck_assert_uint_eq(take_in_cluster(CAREFUL, LIMIT), RESERVE / 4);
+}
+END_TEST
+
+START_TEST(test_lease_counts_before_the_follower_has_applied_it)
+{
+	uint64_t applied;
+
+	choose_leader(2);
+	ck_assert_uint_eq(take_in_cluster(LEAKY, LIMIT + 1), LIMIT + 1);
+	applied = host_applied(server.host);
+	is_lagging = true;
+	ck_assert_uint_eq(take_in_cluster(LEAKY, 5), 5);
+	ck_assert_uint_eq(host_applied(server.host), applied);
+	is_lagging = false;
+	run_cluster(TURNS);
+	ck_assert_uint_eq(take_in_cluster(LEAKY, LIMIT), RESERVE / 2 - 6);
 }
 END_TEST
 
@@ -327,6 +344,7 @@ main(void)
 	t = tcase_create("cluster");
 	tcase_add_checked_fixture(t, start_cluster, stop_cluster);
 	tcase_add_test(t, test_share_holds_on_a_follower);
+	tcase_add_test(t, test_lease_counts_before_the_follower_has_applied_it);
 	tcase_add_test(t, test_share_holds_across_changes_of_leader);
 	suite_add_tcase(s, t);
 	return run_suite(s);
