@@ -226,8 +226,8 @@ fair_remove(struct fair_node *removed)
 void
 fair_release(struct fair_queue *q)
 {
-	while (q->root != NULL)
-		fair_remove(q->root->next);
+	while (q->count > 0)
+		fair_take(q);
 }
 
 void *

@@ -88,11 +88,13 @@ stop_cb(void *, struct mp_span)
 static void
 forget_ended(const struct host *h, struct counted_items *leases)
 {
-	for (int i = 0; i < CHECKS && leases->users.count > 0; i++) {
-		struct counted_item *it = TAILQ_FIRST(&leases->list);
+	struct counted_item *it = TAILQ_FIRST(&leases->list), *next;
+
+	for (int i = 0; i < CHECKS && it != NULL; i++, it = next) {
 		const int found = h->ops->keys->visit_client_lease(
 		    h->fsm, it->lease, stop_cb, NULL);
 
+		next = TAILQ_NEXT(it, link);
 		if (found == -ENOENT ||
 		    (found == -EAGAIN && is_older(h, it, UNKNOWN_MS))) {
 			remove_item(leases, it);
@@ -183,11 +185,12 @@ void
 shares_expire_ids(struct host *h)
 {
 	struct counted_items *ids = &h->requests.shares.ids;
-	struct counted_item *it;
+	struct counted_item *it = TAILQ_FIRST(&ids->list), *next;
 
-	while ((it = TAILQ_FIRST(&ids->list)) != NULL &&
-	       is_older(h, it, SESSION_LASTING_MS))
+	for (; it != NULL && is_older(h, it, SESSION_LASTING_MS); it = next) {
+		next = TAILQ_NEXT(it, link);
 		remove_item(ids, it);
+	}
 }
 
 uint32_t
