@@ -32,11 +32,10 @@
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/gateway/auth/auth_state.h"
-#include "raftd/gateway/etcd/large_ranges.h"
 #include "raftd/gateway/grpc/call_queue.h"
 #include "raftd/gateway/grpc/call_times.h"
+#include "raftd/gateway/grpc/output_turns.h"
 #include "raftd/gateway/grpc/require_leader.h"
-#include "raftd/gateway/watch/watch_turns.h"
 #include "raftd/gateway_common/process.h"
 
 /*
@@ -85,13 +84,14 @@ struct gateway {
 	size_t call_bytes;   /* size of all open calls, except for long polls */
 	struct timer resume; /* see slow_down.h */
 	struct call_queue call_queue;
-	struct large_ranges large_ranges;
+	struct output_turns range_turns, watch_turns;
 	/* number of watches that raftd is still starting although their clients
 	 * have disconnected */
 	size_t orphaned_watches;
 	/* the sources that other watches can join, see watch_internal.h */
 	RB_HEAD(source_tree, source) watch_sources;
-	struct watch_turns watch_turns;
+	LIST_HEAD(, stream) watch_streams;
+	uint64_t swept_ns; /* see end_stalled() in watch_turns.c */
 	/* the last state that raftd reported, see etcd_cluster.c */
 	uint64_t cluster, member, term, leader, revision;
 	char address[256]; /* address that raftd reports to clients */

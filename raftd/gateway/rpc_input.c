@@ -246,7 +246,7 @@ close_method(struct exchange *x)
 	deadline_close(x);
 	require_leader_close(x);
 	call_queue_leave(x);
-	large_ranges_leave(x);
+	turn_leave(&rpc_of(x)->turn);
 	if (rpc_of(x)->method->close != NULL)
 		rpc_of(x)->method->close(x);
 }

@@ -116,8 +116,9 @@ gateway_start(struct process *d)
 	g->router = &gateway_router;
 	slow_down_init(g);
 	call_queue_init(&g->call_queue, d);
-	large_ranges_init(&g->large_ranges, d);
-	watch_turns_init(&g->watch_turns, d);
+	/* With two, raftd reads one page while the gateway converts another. */
+	output_turns_init(&g->range_turns, d, 2);
+	output_turns_init(&g->watch_turns, d, 1);
 	method_table_init_calls(&g->calls);
 	return auth_start(d);
 }
@@ -129,8 +130,8 @@ gateway_stop(struct process *d)
 	auth_stop(d);
 	slow_down_release(gateway_of(d));
 	call_queue_release(&gateway_of(d)->call_queue);
-	large_ranges_release(&gateway_of(d)->large_ranges);
-	watch_turns_release(&gateway_of(d)->watch_turns);
+	timer_stop(&gateway_of(d)->range_turns.timer);
+	timer_stop(&gateway_of(d)->watch_turns.timer);
 }
 
 static void

@@ -18,7 +18,8 @@
 
 #include "raftctl/lib/client/client.h"
 #include "raftd/gateway/etcd/etcd_kv.h"
-#include "raftd/gateway/etcd/large_ranges.h"
+#include "raftd/gateway/gateway.h"
+#include "raftd/gateway/grpc/deadline.h"
 #include "raftd/gateway/grpc/map_fields.h"
 
 /* A page of raftd's method `list`. */
@@ -151,25 +152,31 @@ read_page(struct exchange *x, const struct client_reply *reply, struct page *p)
 }
 
 static void
-restart_pages(struct exchange *x)
+restart_pages(struct turn *t)
 {
-	restart_range(x, false);
+	if (turn_accept(t))
+		restart_range(t->x, false);
 }
 
 static void
-restart_scan(struct exchange *x)
+restart_scan(struct turn *t)
 {
-	restart_range(x, true);
+	if (turn_accept(t))
+		restart_range(t->x, true);
 }
 
 static void
 continue_range(struct exchange *x, const struct page *p, bool scans)
 {
+	struct output_turns *turns = &x->gateway->range_turns;
 	struct rpc *r = rpc_of(x);
 
 	/* A stream, such as Snapshot, would end without an open call. */
-	if (!r->method->is_stream &&
-	    !large_ranges_admit(x, scans ? restart_scan : restart_pages)) {
+	if (!r->method->is_stream && !output_fits_share(x->conn) &&
+	    !turn_take(turns, &r->turn)) {
+		if (deadline_enforce(x))
+			turn_wait(turns, &r->turn, x,
+			    scans ? restart_scan : restart_pages);
 		free_pages(x);
 		return;
 	}
@@ -186,7 +193,7 @@ end_range(struct exchange *x, uint64_t total, bool more)
 	struct rpc *r = rpc_of(x);
 	struct mp_buf b;
 
-	large_ranges_leave(x);
+	turn_leave(&r->turn);
 	/* The caller of etcd_get_all() expects nothing but KeyValues. */
 	if (r->on_all_keys == NULL || r->past_txn != NULL) {
 		pb_put_u64(&r->answer, RANGED_MORE, more);

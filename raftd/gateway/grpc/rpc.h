@@ -9,13 +9,13 @@
 #define RAFTD_GATEWAY_GRPC_RPC_H
 
 #include "raftd/gateway/grpc/etcd_messages.h"
+#include "raftd/gateway/grpc/output_turns.h"
 #include "raftd/gateway/grpc/pbjson.h"
 #include "raftd/gateway/http/exchange.h"
 
 /* size of the prefix of a gRPC message: a flag and a length */
 #define RPC_PREFIX_LEN 5
 
-struct fair_node;
 struct timer;
 
 /* The gRPC status codes that the gateway uses. */
@@ -68,7 +68,6 @@ struct rpc {
 	/* set by a stream's method: do not read the next message yet; do not
 	 * end the stream yet */
 	bool is_input_paused, owes_responses;
-	bool has_turn;		 /* see large_ranges.h */
 	struct mp_buf text;	 /* a JSON request, converted to a message */
 	struct pbjson_scan scan; /* of the next JSON message in a stream */
 	/* the last request message; valid until the end of a unary call */
@@ -83,8 +82,8 @@ struct rpc {
 	struct timer *deadline; /* see deadline.h; NULL: not started */
 	/* used by the method: last key of the previous page */
 	struct mp_buf after;
-	struct fair_node *place; /* used by large_ranges.c */
-	/* continues the call after a wait there, or in call_queue.c */
+	struct turn turn; /* of a range with several pages */
+	/* continues the call after a wait in call_queue.c */
 	void (*on_turn)(struct exchange *);
 	/* state of a method that is a stream */
 	void *stream;

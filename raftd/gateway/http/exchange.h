@@ -42,7 +42,7 @@
  */
 #define EXCHANGE_CACHING "no-store"
 #define EXCHANGE_HEADER_MAX 1024 /* longest header value that we use */
-#define EXCHANGE_STATE_MAX 304
+#define EXCHANGE_STATE_MAX 336
 /* size of the buffer for path and headers; a gRPC call needs 100 bytes */
 #define EXCHANGE_TEXT_LEN 160
 /*

@@ -37,7 +37,7 @@ stream_of(struct exchange *x)
 	RB_INIT(&s->watches);
 	STAILQ_INIT(&s->answers);
 	mp_buf_init(&s->held);
-	LIST_INSERT_HEAD(&x->gateway->watch_turns.streams, s, link);
+	LIST_INSERT_HEAD(&x->gateway->watch_streams, s, link);
 	r->stream = s;
 	return s;
 }

@@ -229,6 +229,7 @@ on_watch_started(const struct client_reply *r, void *ctx)
 		return;
 	}
 	if (remote == 0) {
+		watch_leave_turns(w);
 		handle_refusal(w, r);
 		return;
 	}
@@ -339,6 +340,8 @@ wake_cb(void *arg)
 		else if (w->own == NULL && !w->is_starting && !w->is_paused &&
 			 !watch_awaits_turn(w) && !w->stream->x->out_ended)
 			start_again(w);
+		else if (w->own == NULL && !w->is_starting)
+			watch_leave_turns(w);
 	}
 }
 

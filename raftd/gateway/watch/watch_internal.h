@@ -66,6 +66,7 @@ struct watch_filter {
 };
 
 struct watch {
+	struct turn turn; /* first member, see watch_turns.c */
 	/* NULL: the watch has ended, but a call or a loop still refers to it */
 	struct stream *stream;
 	struct feed *feed;
@@ -87,7 +88,9 @@ struct watch {
 	struct answer *answer; /* NULL: the client knows the watch */
 	bool is_starting, is_due;
 	bool is_paused; /* the client must read its output first */
-	struct waiting_watches *waits_in; /* or NULL, see watch_turns.h */
+	/* A ring of the watches that have left one source to wait, or NULL. */
+	struct watch *next_waiting, *prev_waiting;
+	size_t wanted; /* bytes that must be free to end the wait */
 	RB_ENTRY(watch) same;
 	TAILQ_ENTRY(watch) member, due;
 	uint8_t text[];
@@ -134,8 +137,8 @@ struct event_batch {
 	size_t fragment_count;
 	size_t event_count;	  /* 0 until it is needed */
 	uint64_t rev, events_rev; /* of the header, and of the last event */
-	struct waiting_watches *waiting; /* members that had no room */
-	bool has_failed;		 /* out of memory */
+	struct watch *waiting;	  /* ring of the members that had no room */
+	bool has_failed;	  /* out of memory */
 };
 
 struct stream {
@@ -153,7 +156,7 @@ struct stream {
 	/* responses above this revision wait in `held`; 0: none wait */
 	uint64_t hold_rev;
 	struct mp_buf held;
-	LIST_ENTRY(stream) link; /* in watch_turns.streams */
+	LIST_ENTRY(stream) link; /* in gateway.watch_streams */
 	size_t swept_unsent;	 /* see end_stalled() */
 	/* State of a progress request, which needs a response from each
 	 * feed. */
@@ -254,9 +257,9 @@ bool watch_fits(const struct watch *, size_t counted, size_t more);
 bool source_may_collect(struct source *);
 /*
  * Interrupt a watch until it has a turn, and `wanted` bytes are free.  It joins
- * the watches in *others.  That is NULL at first, and valid during one callback.
+ * the watches in *ring.  That is NULL at first, and valid during one callback.
  */
-void watch_wait(struct watch *, struct waiting_watches **others, size_t wanted);
+void watch_wait(struct watch *, struct watch **ring, size_t wanted);
 /* End the wait or the turn of a watch, if it has one. */
 void watch_leave_turns(struct watch *);
 

@@ -6,7 +6,7 @@
  * watches pause until the client has read these bytes.  While the output for
  * its user or for all clients is large, STREAM_UNREAD_MIN applies instead.
  * Each watch may still send one response, so that none starves, unless
- * UNREAD_FACTOR_MAX times the limit is unread.  See also watch_turns.h.
+ * UNREAD_FACTOR_MAX times the limit is unread.  See also watch_turns.c.
  */
 #include "raftd/gateway/watch/watch_internal.h"
 
@@ -94,7 +94,10 @@ static void
 add_member(struct source *s, struct watch *w)
 {
 	w->source = s;
-	TAILQ_INSERT_TAIL(&s->members, w, member);
+	if (w->turn.is_held)
+		TAILQ_INSERT_HEAD(&s->members, w, member);
+	else
+		TAILQ_INSERT_TAIL(&s->members, w, member);
 	s->member_count++;
 }
 
@@ -275,7 +278,7 @@ source_new(struct feed *f, uint64_t remote, struct watch *owner,
 	memcpy(s->end, owner->end.p, end_len);
 	s->sent_rev = owner->sent_rev;
 	put_terms(&s->terms, owner, reply);
-	if (owner->waits_in != NULL)
+	if (!owner->turn.is_held)
 		watch_leave_turns(owner);
 	owner->own = s;
 	add_member(s, owner);
@@ -437,9 +440,8 @@ send_news(struct watch *w, struct event_batch *b)
 {
 	const size_t len = b->whole.fields.len,
 		     more = watch_measure_events(w, b);
-	const bool has_turn = w->stream->x->gateway->watch_turns.holder == w;
 	const bool is_slow =
-	    !has_turn && exceeds_unread(w->stream, UNREAD_FACTOR_MAX);
+	    !w->turn.is_held && exceeds_unread(w->stream, UNREAD_FACTOR_MAX);
 
 	if (len + more > RESPONSE_BYTES_MAX) {
 		cancel_compacted(w, b->events_rev);
@@ -523,13 +525,11 @@ send_earlier(struct source *s)
 static void
 send_to_members(struct source *s, uint64_t rev)
 {
-	const struct watch_turns *t =
-	    &gateway_of(s->feed->upstream->process)->watch_turns;
 	struct mp_buf events = take_events(s);
 
 	send_events(s, &events, s->events_rev, rev);
-	if (t->holder != NULL && t->holder->source == s)
-		watch_leave_turns(t->holder);
+	if (!TAILQ_EMPTY(&s->members))
+		turn_leave(&TAILQ_FIRST(&s->members)->turn);
 }
 
 /* Keep the collected events for a later response, if the memory allows it. */
@@ -538,8 +538,7 @@ keep_events(struct source *s)
 {
 	/* The final length is unknown.  Doubling limits the attempts. */
 	const size_t wanted = MIN(2 * s->events.len, RESPONSE_BYTES_MAX);
-	struct waiting_watches *waiting = NULL;
-	struct watch *w;
+	struct watch *w, *waiting = NULL;
 
 	count_events(s, s->events.len);
 	if (s->events.len > RESPONSE_BYTES_MAX)

@@ -681,7 +681,7 @@ START_TEST(test_watches_wait_together_while_all_memory_is_used)
 		ck_assert_str_eq(
 		    responses(), id == 0 ? "0 event 11;" : "1 event 11;");
 	}
-	ck_assert_ptr_null(gateway.watch_turns.holder);
+	ck_assert_uint_eq(gateway.watch_turns.free, 1);
 }
 END_TEST
 
