@@ -126,12 +126,15 @@ gateway_start(struct process *d)
 static void
 gateway_stop(struct process *d)
 {
-	require_leader_release(&gateway_of(d)->require_leader);
+	struct gateway *g = gateway_of(d);
+
+	require_leader_release(&g->require_leader);
 	auth_stop(d);
-	slow_down_release(gateway_of(d));
-	call_queue_release(&gateway_of(d)->call_queue);
-	timer_stop(&gateway_of(d)->range_turns.timer);
-	timer_stop(&gateway_of(d)->watch_turns.timer);
+	/* The queues are empty, because all connections are closed. */
+	timer_stop(&g->resume);
+	timer_stop(&g->call_queue.timer);
+	timer_stop(&g->range_turns.timer);
+	timer_stop(&g->watch_turns.timer);
 }
 
 static void

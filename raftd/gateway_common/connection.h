@@ -129,7 +129,7 @@ struct conn {
 	bool holds_output;	   /* until the next of these steps */
 	struct upstream *upstream; /* calls to raftd for this client */
 	/* These belong to the service, see gateway/grpc/call_queue.h. */
-	struct waiting_calls *waiting_calls;
+	uint32_t waiting_calls, begun_calls;
 	uint64_t strict_until_ns;
 	TAILQ_ENTRY(conn) link, dirty, paused;
 };

@@ -195,8 +195,9 @@ fair_peek(const struct fair_queue *q)
 	return next_request(q->root);
 }
 
-void
-fair_take(struct fair_queue *q)
+/* Count the next request as served, and return it. */
+static struct fair_node *
+count_turn(struct fair_queue *q)
 {
 	struct fair_node *served = q->root->next, *n, *parent;
 
@@ -210,7 +211,19 @@ fair_take(struct fair_queue *q)
 		TAILQ_REMOVE(&parent->turns, n, in_turn);
 		TAILQ_INSERT_TAIL(&parent->turns, n, in_turn);
 	}
-	fair_remove(served);
+	return served;
+}
+
+void
+fair_end_turn(struct fair_queue *q)
+{
+	update(count_turn(q)->parent);
+}
+
+void
+fair_take(struct fair_queue *q)
+{
+	fair_remove(count_turn(q));
 }
 
 void

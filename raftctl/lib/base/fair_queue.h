@@ -43,7 +43,9 @@ struct fair_item {
 bool fair_add(struct fair_queue *, struct fair_sender, struct fair_item);
 /* Return the request to serve next, or NULL. */
 void *fair_peek(const struct fair_queue *);
-/* Remove that request, and count it as served. */
+/* Let the next sender have its turn.  That request stays in the queue. */
+void fair_end_turn(struct fair_queue *);
+/* Do the same, and remove that request. */
 void fair_take(struct fair_queue *);
 /* Remove a request that was not served. */
 void fair_remove(struct fair_node *);

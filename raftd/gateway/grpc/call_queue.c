@@ -3,7 +3,6 @@
  */
 #include "raftd/gateway/grpc/call_queue.h"
 
-#include <stdlib.h>
 #include <sys/param.h>
 
 #include "raftctl/lib/base/share.h"
@@ -25,14 +24,6 @@
 #define STRICT_NS (1000 * TIMER_MS) /* after a call has run out of time */
 /* Beyond the user's share of this input, large bodies wait in the client. */
 #define HOLD_BYTES (GATEWAY_INPUT_MAX / 4)
-
-/* The calls of one connection.  It exists only while it has some. */
-struct waiting_calls {
-	struct conn *conn;
-	struct exchange_list calls;
-	struct fair_node *place;
-	uint32_t count, begun;
-};
 
 static bool
 raftd_has_room(struct conn *c)
@@ -73,20 +64,11 @@ is_short_of_time(const struct exchange *x)
 static void
 remove_call(struct exchange *x)
 {
-	struct waiting_calls *w = x->waits_in;
-
 	deadline_close(x);
-	x->waits_in = NULL;
-	TAILQ_REMOVE(&w->calls, x, waiting);
-	w->count--;
-	x->gateway->call_queue.count--;
+	fair_remove(x->place);
+	if (--x->waited_on->waiting_calls == 0)
+		x->gateway->call_queue.conns--;
 	exchange_count(x, USAGE_INPUT, -GATEWAY_CALL_OVERHEAD);
-	if (!TAILQ_EMPTY(&w->calls))
-		return;
-	if (w->place != NULL)
-		fair_remove(w->place);
-	w->conn->waiting_calls = NULL;
-	free(w);
 }
 
 /* Count the length of a body as a call while it arrives.  0 ends that. */
@@ -110,12 +92,13 @@ call_queue_leave(struct exchange *x)
 	    x->out_ended && x->status == 200 && x->grpc_status == GRPC_OK;
 
 	reserve(x, 0);
-	if (x->waits_in != NULL)
+	if (x->place != NULL)
 		remove_call(x);
 	else if (x->waited_on != NULL &&
 		 (has_succeeded ? deadline_left_ns(x) == 0
 				: is_short_of_time(x)))
 		become_strict(x->waited_on);
+	x->waited_on = NULL;
 }
 
 static void
@@ -147,24 +130,17 @@ expire(void *exchange)
 static bool
 would_wait_long(const struct call_queue *q, const struct exchange *x)
 {
-	const struct waiting_calls *w = x->conn->waiting_calls;
-	const struct exchange *oldest = w != NULL ? TAILQ_FIRST(&w->calls) : x;
+	const struct conn *c = x->conn;
+	const struct exchange *oldest =
+	    c->waiting_calls > 0 ? fair_first_of(&q->calls, c->sender) : x;
 	const uint64_t waited_ns = x->queued_ns - oldest->queued_ns;
 	const uint64_t limit_ns = deadline_left_ns(x) / 4;
 
 	return x->queued_ns - q->turn_ns > limit_ns / 2 ||
 	       (waited_ns > limit_ns / 2 &&
-		   waited_ns / (w->begun - oldest->begun_before + 1) *
-			   w->count >
+		   waited_ns / (c->begun_calls - oldest->begun_before + 1) *
+			   c->waiting_calls >
 		       limit_ns);
-}
-
-static bool
-add_connection(struct call_queue *q, struct conn *c)
-{
-	return fair_add(&q->conns, c->sender,
-	    (struct fair_item){
-		.request = c, .place = &c->waiting_calls->place, .cost = 1});
 }
 
 static void
@@ -172,8 +148,9 @@ add_call(struct call_queue *q, struct exchange *x)
 {
 	const struct usage_limit input = {
 	    USAGE_INPUT, 0, x->gateway->input_bytes, GATEWAY_INPUT_MAX};
+	const struct fair_item item = {
+	    .request = x, .place = &x->place, .cost = 1};
 	struct conn *c = x->conn;
-	struct waiting_calls *w = c->waiting_calls;
 
 	x->queued_ns = process_now(c->process);
 	if (x->queued_ns < c->strict_until_ns && would_wait_long(q, x)) {
@@ -181,23 +158,20 @@ add_call(struct call_queue *q, struct exchange *x)
 		refuse(x);
 		return;
 	}
-	if (w == NULL && (w = c->waiting_calls = malloc(sizeof(*w))) != NULL) {
-		*w = (struct waiting_calls){.conn = c};
-		TAILQ_INIT(&w->calls);
-	} else if (w == NULL || !usage_fits(c, input) ||
-		   !share_fits(
-		       SHARE_HALF, w->count, q->count, GATEWAY_CALLS_MAX)) {
+	if ((c->waiting_calls > 0 &&
+		(!usage_fits(c, input) ||
+		    !share_fits(SHARE_HALF, c->waiting_calls, q->calls.count,
+			GATEWAY_CALLS_MAX))) ||
+	    !fair_add(&q->calls, c->sender, item)) {
 		refuse(x);
 		return;
 	}
-	x->waits_in = w;
-	x->begun_before = w->begun;
-	w->count++;
-	q->count++;
-	TAILQ_INSERT_TAIL(&w->calls, x, waiting);
+	x->waited_on = c;
+	x->begun_before = c->begun_calls;
+	if (c->waiting_calls++ == 0)
+		q->conns++;
 	exchange_count(x, USAGE_INPUT, GATEWAY_CALL_OVERHEAD);
-	if (!deadline_start(x, EXCHANGE_WAIT_MS * TIMER_MS, expire) ||
-	    (w->place == NULL && !add_connection(q, c)))
+	if (!deadline_start(x, EXCHANGE_WAIT_MS * TIMER_MS, expire))
 		refuse(x);
 }
 
@@ -205,8 +179,8 @@ add_call(struct call_queue *q, struct exchange *x)
 static bool
 serve_next(struct call_queue *q)
 {
-	struct conn *c = fair_peek(&q->conns);
-	struct exchange *x = TAILQ_FIRST(&c->waiting_calls->calls);
+	struct exchange *x = fair_peek(&q->calls);
+	struct conn *c = x->conn;
 	const bool is_late =
 	    process_now(c->process) < c->strict_until_ns && is_short_of_time(x);
 
@@ -217,14 +191,11 @@ serve_next(struct call_queue *q)
 		refuse(x);
 		return true;
 	}
-	fair_take(&q->conns);
-	if (!add_connection(q, c))
-		conn_abort(c);
+	fair_end_turn(&q->calls);
 	if (!has_room(x))
 		return false;
-	x->waits_in->begun++;
+	c->begun_calls++;
 	remove_call(x);
-	x->waited_on = c;
 	if (x->is_held) {
 		reserve(x, x->body_len);
 		http2_release_body(x, x->body_len);
@@ -242,11 +213,11 @@ turn_cb(void *arg)
 	const uint64_t until_ns = process_now(d) + SERVE_NS;
 	size_t skips = 0;
 
-	while (skips < q->conns.count && process_now(d) < until_ns)
+	while (skips < q->conns && process_now(d) < until_ns)
 		skips = serve_next(q) ? 0 : skips + 1;
 	/* Unlike a fired timer, this one lets the process read first. */
-	if (q->conns.count > 0 &&
-	    !timer_start(&q->timer, skips < q->conns.count ? 0 : CHECK_NS))
+	if (q->conns > 0 &&
+	    !timer_start(&q->timer, skips < q->conns ? 0 : CHECK_NS))
 		timer_fire(&q->timer);
 	q->turn_ns = 0;
 }
@@ -271,12 +242,12 @@ call_queue_add(struct exchange *x, void (*begin)(struct exchange *))
 
 	reserve(x, 0);
 	rpc_of(x)->on_turn = begin;
-	if (x->waits_in != NULL)
+	if (x->place != NULL)
 		return;
 	/* The unary methods with close() wait in queues of their own. */
 	if (had_turn || rpc_of(x)->method->close != NULL ||
 	    deadline_left_ns(x) == UINT64_MAX ||
-	    (turn_has_time(q) && x->conn->waiting_calls == NULL && has_room(x)))
+	    (turn_has_time(q) && x->conn->waiting_calls == 0 && has_room(x)))
 		begin(x);
 	else
 		add_call(q, x);
@@ -302,10 +273,4 @@ void
 call_queue_init(struct call_queue *q, struct process *d)
 {
 	timer_init(&q->timer, d, turn_cb, q);
-}
-
-void
-call_queue_release(struct call_queue *q)
-{
-	timer_stop(&q->timer);
 }

@@ -30,14 +30,13 @@
 struct exchange;
 
 struct call_queue {
-	struct fair_queue conns; /* that have waiting calls */
-	size_t count;		 /* of these calls */
+	struct fair_queue calls;
+	size_t conns;	  /* that have waiting calls */
 	uint64_t turn_ns; /* of the first call in this turn; 0: none yet */
 	struct timer timer;
 };
 
 void call_queue_init(struct call_queue *, struct process *);
-void call_queue_release(struct call_queue *);
 /*
  * Run `begin` for a unary call whose message is complete: now, or at its turn
  * unless the call has ended or is late by then.

@@ -182,12 +182,11 @@ struct exchange {
 	bool is_accepted;
 	uint64_t began_ns;
 	TAILQ_ENTRY(exchange) unfinished;
-	struct waiting_calls *waits_in; /* see call_queue.h */
+	struct fair_node *place; /* see call_queue.h */
 	uint64_t queued_ns;
 	uint32_t begun_before;
-	struct conn *waited_on; /* after that wait; valid until close() */
+	struct conn *waited_on; /* during and after that wait, until close() */
 	size_t body_len, reserved_len;
-	TAILQ_ENTRY(exchange) waiting;
 	LIST_ENTRY(exchange) needs_leader; /* see require_leader.h */
 
 	struct exchange_auth auth;

@@ -75,9 +75,3 @@ slow_down_init(struct gateway *g)
 {
 	timer_init(&g->resume, &g->process, resume_cb, g);
 }
-
-void
-slow_down_release(struct gateway *g)
-{
-	timer_stop(&g->resume);
-}

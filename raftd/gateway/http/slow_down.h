@@ -17,7 +17,6 @@ struct exchange;
 struct gateway;
 
 void slow_down_init(struct gateway *);
-void slow_down_release(struct gateway *);
 /* Return true if the user's open calls are within their share. */
 bool slow_down_has_room(const struct conn *);
 /* Call this after a part of a body has arrived. */

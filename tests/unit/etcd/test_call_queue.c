@@ -249,14 +249,14 @@ START_TEST(test_calls_beyond_the_share_wait_unless_they_have_no_deadline)
 	send_put(0, _i ? "100S" : "");
 	check_queue();
 	ck_assert_int_eq(c->is_paused, !_i);
-	ck_assert_uint_eq(gateway.call_queue.count, _i);
+	ck_assert_uint_eq(gateway.call_queue.calls.count, _i);
 }
 END_TEST
 
 START_TEST(test_full_queue_refuses_all_but_the_first_call_of_a_client)
 {
 	become_heavy(0);
-	gateway.call_queue.count = GATEWAY_CALLS_MAX;
+	gateway.call_queue.calls.count = GATEWAY_CALLS_MAX;
 	send_put(0, "100S");
 	send_put(0, "100S");
 	run_events();
@@ -323,8 +323,8 @@ START_TEST(test_call_leaves_the_queue_with_its_client)
 	ck_assert_uint_gt(gateway.input_bytes, bytes);
 	ck_assert_int_eq(shutdown(client[0], SHUT_RDWR), 0);
 	run_events();
-	ck_assert_uint_eq(gateway.call_queue.conns.count, 0);
-	ck_assert_uint_eq(gateway.call_queue.count, 0);
+	ck_assert_uint_eq(gateway.call_queue.conns, 0);
+	ck_assert_uint_eq(gateway.call_queue.calls.count, 0);
 	ck_assert_uint_eq(gateway.input_bytes, bytes);
 	ck_assert_uint_eq(call_count, HEAVY_CALLS);
 }

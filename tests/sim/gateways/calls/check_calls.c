@@ -71,7 +71,7 @@ light_user_waits(const struct process *d)
 	const struct conn *c;
 
 	TAILQ_FOREACH (c, &d->conns, link)
-		if (c->waiting_calls != NULL &&
+		if (c->waiting_calls > 0 &&
 		    strcmp(c->who, user_names[LIGHT]) == 0)
 			return true;
 	return false;
