@@ -69,7 +69,7 @@ upstream_call(struct upstream *u, const char *method, struct mp_span params,
     unsigned flags, uint32_t timeout_ms, client_cb *cb, void *ctx)
 {
 	return caller_call(
-	    &u->caller, method, params, flags, timeout_ms, cb, ctx);
+	    &u->lane[0], method, params, flags, timeout_ms, cb, ctx);
 }
 
 void
@@ -102,7 +102,7 @@ upstream_choose_lane(const struct process *d, size_t bytes)
 struct caller *
 upstream_lane(struct upstream *u, unsigned lane)
 {
-	struct caller *c = lane == 0 ? &u->caller : &u->lane[lane - 1];
+	struct caller *c = &u->lane[lane];
 
 	return c->upstream != NULL || caller_open(c, u, NULL, NULL) ? c : NULL;
 }
@@ -110,17 +110,16 @@ upstream_lane(struct upstream *u, unsigned lane)
 bool
 upstream_is_full(const struct upstream *u, unsigned lane)
 {
-	const struct caller *c = lane == 0 ? &u->caller : &u->lane[lane - 1];
-
-	return c->upstream != NULL && u->process->env->is_full(c);
+	return u->lane[lane].upstream != NULL &&
+	       u->process->env->is_full(&u->lane[lane]);
 }
 
 size_t
 upstream_pending(const struct upstream *u)
 {
-	size_t count = caller_pending(&u->caller);
+	size_t count = 0;
 
-	for (int i = 0; i < UPSTREAM_LANES - 1; i++)
+	for (int i = 0; i < UPSTREAM_LANES; i++)
 		if (u->lane[i].upstream != NULL)
 			count += caller_pending(&u->lane[i]);
 	return count;
@@ -135,11 +134,7 @@ compare_upstreams(const struct upstream *a, const struct upstream *b)
 
 	if (order == 0)
 		order = strcmp(a->group, b->group);
-	if (order != 0)
-		return order;
-	return a->who != NULL && b->who != NULL
-		   ? strcmp(a->who, b->who)
-		   : (a->who != NULL) - (b->who != NULL);
+	return order != 0 ? order : strcmp(a->who, b->who);
 }
 
 RB_GENERATE_INTERNAL(
@@ -154,10 +149,9 @@ upstream_free(struct upstream *u)
 	d->upstream_count--;
 	if (d->service->free_state != NULL)
 		d->service->free_state(u);
-	for (int i = 0; i < UPSTREAM_LANES - 1; i++)
+	for (int i = UPSTREAM_LANES - 1; i >= 0; i--)
 		if (u->lane[i].upstream != NULL)
 			caller_close(&u->lane[i]);
-	caller_close(&u->caller);
 	free(u);
 }
 
@@ -184,14 +178,12 @@ upstream_free_idle(struct process *d)
 			upstream_free(u);
 }
 
-/* Copy a string to *at, and advance *at.  The string can be NULL. */
+/* Copy a string to *at, and advance *at. */
 static const char *
 copy_text(char **at, const char *text)
 {
 	const char *copy = *at;
 
-	if (text == NULL)
-		return NULL;
 	*at = stpcpy(*at, text) + 1;
 	return copy;
 }
@@ -200,8 +192,8 @@ static struct upstream *
 upstream_new(struct process *d, const struct upstream *key)
 {
 	struct upstream *u =
-	    calloc(1, sizeof(*u) + (key->who != NULL ? strlen(key->who) : 0) +
-			  strlen(key->from) + strlen(key->group) + 3);
+	    calloc(1, sizeof(*u) + strlen(key->who) + strlen(key->from) +
+			  strlen(key->group) + 3);
 	char *at;
 
 	if (u == NULL)
@@ -212,7 +204,7 @@ upstream_new(struct process *d, const struct upstream *key)
 	u->from = copy_text(&at, key->from);
 	u->group = copy_text(&at, key->group);
 	LIST_INIT(&u->feeds);
-	if (!caller_open(&u->caller, u, NULL, NULL)) {
+	if (upstream_lane(u, 0) == NULL) {
 		free(u);
 		return NULL;
 	}
@@ -222,7 +214,7 @@ upstream_new(struct process *d, const struct upstream *key)
 }
 
 struct upstream *
-upstream_get_from(
+upstream_get(
     struct process *d, const char *who, const char *from, const char *group)
 {
 	struct upstream key = {.who = who, .from = from, .group = group};
@@ -236,12 +228,6 @@ upstream_get_from(
 }
 
 struct upstream *
-upstream_get(struct process *d, const char *who, const char *group)
-{
-	return upstream_get_from(d, who, "", group);
-}
-
-struct upstream *
 upstream_of_new_client(struct process *d, const char *who, const char *origin)
 {
 	struct upstream key = {.who = who, .from = origin, .group = "1"};
@@ -249,7 +235,7 @@ upstream_of_new_client(struct process *d, const char *who, const char *origin)
 	    has_descriptors(d) ||
 	    RB_FIND(upstream_tree, &d->upstreams, &key) != NULL;
 
-	return upstream_get_from(d, who, has_own ? origin : "", "1");
+	return upstream_get(d, who, has_own ? origin : "", "1");
 }
 
 void

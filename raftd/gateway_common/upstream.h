@@ -35,15 +35,15 @@ struct caller {
 
 struct upstream {
 	struct process *process;
-	/* identity of the client; "": unknown; NULL: the process itself */
+	/* identity of the client; "": unknown; WIRE_SERVER: the process */
 	const char *who;
 	const char *from; /* origin of the client, or "" */
 	const char *group;
 	unsigned refs;
 	uint64_t released_ns;
-	void *handle;	      /* belongs to the process_env */
-	struct caller caller; /* lane 0, and for upstream_call() */
-	struct caller lane[UPSTREAM_LANES - 1]; /* opened when needed */
+	void *handle; /* belongs to the process_env */
+	/* Lane 0 is opened first and closed last, the others when needed. */
+	struct caller lane[UPSTREAM_LANES];
 	struct usage usage;
 	/* the service that uses the upstream owns this list and defines struct
 	 * feed */
@@ -55,14 +55,11 @@ struct upstream {
 
 /*
  * Return the connections for a client and a group, and add a reference.  `who`
- * is NULL for calls of the process itself.  `from` is "", or comes from the
- * client's first upstream.  Return NULL if out of memory.
+ * is WIRE_SERVER for calls of the process itself.  `from` is "", or comes from
+ * the client's first upstream.  Return NULL if out of memory.
  */
-struct upstream *upstream_get_from(
-    struct process *, const char *who, const char *from, const char *group);
-/* Do the same without an address. */
 struct upstream *upstream_get(
-    struct process *, const char *who, const char *group);
+    struct process *, const char *who, const char *from, const char *group);
 /* Do the same for the first upstream of a client, which is in group 1. */
 struct upstream *upstream_of_new_client(
     struct process *, const char *who, const char *origin);

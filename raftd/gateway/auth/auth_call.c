@@ -338,7 +338,7 @@ auth_begin_call(struct exchange *x, const struct auth_call_options *opt,
 		process_now(&g->process) + opt->timeout_ms * TIMER_MS};
 	mp_buf_init(params);
 	if (opt->caller == NULL)
-		c->opt.caller = &c->upstream->caller;
+		c->opt.caller = &c->upstream->lane[0];
 	c->upstream->refs++;
 	exchange_ref(x);
 	TAILQ_INSERT_TAIL(list_of(c), c, link);
@@ -447,7 +447,7 @@ auth_probe(struct exchange *x, const char *method, struct mp_buf *params,
 	const struct auth_call_options opt = {.method = method,
 	    .flags = CLIENT_READ,
 	    .timeout_ms = timeout_ms,
-	    .caller = self != NULL ? &self->caller : NULL};
+	    .caller = self != NULL ? &self->lane[0] : NULL};
 
 	assert(x->auth.is_public);
 	/* A client without any right must not fill the trace file. */

@@ -78,8 +78,7 @@ use_login(struct exchange *x, struct mp_span user)
 		return true;
 	if (!conn_format_login(who, user))
 		return false;
-	u = upstream_get_from(
-	    &x->gateway->process, who, x->upstream->from, "1");
+	u = upstream_get(&x->gateway->process, who, x->upstream->from, "1");
 	if (u == NULL)
 		return false;
 	x->upstream = u;

@@ -173,7 +173,7 @@ call_raftd(struct gateway *g, const char *method, struct mp_buf *b,
 	bool is_sent;
 
 	if (s->self == NULL)
-		s->self = upstream_get(&g->process, NULL, "1");
+		s->self = upstream_get(&g->process, WIRE_SERVER, "", "1");
 	is_sent = s->self != NULL && !b->failed &&
 		  upstream_call(s->self, method, mp_span(b->data, b->len),
 		      CLIENT_READ, timeout_ms, cb, g) == 0;

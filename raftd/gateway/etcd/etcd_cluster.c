@@ -193,7 +193,7 @@ gateway_poll_raftd(struct gateway *g)
 	uint8_t none = 0x90; /* an empty array */
 
 	if (g->self == NULL)
-		g->self = upstream_get(&g->process, NULL, "1");
+		g->self = upstream_get(&g->process, WIRE_SERVER, "", "1");
 	if (g->self == NULL || g->is_polling)
 		return;
 	g->is_polling =

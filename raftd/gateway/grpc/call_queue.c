@@ -36,8 +36,7 @@ raftd_has_room(struct conn *c)
 	if (c->last_login[0] == '\0')
 		return !upstream_is_full(c->upstream, lane);
 	/* An unchecked call is probably from the same user as the last one. */
-	u = upstream_get_from(
-	    c->process, c->last_login, c->upstream->from, "1");
+	u = upstream_get(c->process, c->last_login, c->upstream->from, "1");
 	has_room = u == NULL || !upstream_is_full(u, lane);
 	upstream_release(u);
 	return has_room;

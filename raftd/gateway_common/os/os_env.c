@@ -95,7 +95,7 @@ static void
 close_caller(struct caller *c)
 {
 	client_free(c->handle);
-	if (c == &c->upstream->caller)
+	if (c == &c->upstream->lane[0])
 		client_set_free(c->upstream->handle);
 }
 
@@ -108,7 +108,7 @@ create_client(struct caller *c)
 	    .shared_path = &os->endpoint,
 	    .group = u->group,
 	    .accepts_any_cluster = true,
-	    .who = u->who != NULL ? u->who : WIRE_SERVER,
+	    .who = u->who,
 	    .from = u->from};
 	struct client_set *set = u->handle;
 	struct errtext et;

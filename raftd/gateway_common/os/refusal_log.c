@@ -15,7 +15,7 @@
 static void
 send_line(struct process *d, const char *text)
 {
-	struct upstream *self = upstream_get(d, NULL, "1");
+	struct upstream *self = upstream_get(d, WIRE_SERVER, "", "1");
 	struct mp_buf b;
 
 	mp_buf_init(&b);

@@ -431,7 +431,7 @@ call_raftd(struct request *r, struct part *p, const char *who, uint32_t group,
 	int ret = -ENOMEM;
 
 	(void)snprintf(name, sizeof(name), "%u", group);
-	u = upstream_get_from(&r->kafka->process, who,
+	u = upstream_get(&r->kafka->process, who != NULL ? who : WIRE_SERVER,
 	    who != NULL ? r->queue->conn->upstream->from : "", name);
 	if (u != NULL)
 		caller = upstream_lane(u, is_append ? r->queue->lane : 0);
@@ -621,7 +621,7 @@ is_blocked_call(const struct call *c)
 	const struct upstream *u = c->upstream;
 
 	return (conn != NULL && conn_find_block(conn) != NULL) ||
-	       (u->who != NULL &&
+	       (strcmp(u->who, WIRE_SERVER) != 0 &&
 		   blocks_find(&u->process->blocks, u->who, u->from) != NULL);
 }
 

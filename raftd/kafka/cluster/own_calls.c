@@ -27,8 +27,9 @@ own_call_run(struct own_call *call, struct kafka *k, uint32_t group,
 
 	if (!own_call_is_open(call) && (params == NULL || !params->failed)) {
 		(void)snprintf(name, sizeof(name), "%u", group);
-		*call = (struct own_call){
-		    k, upstream_get(&k->process, NULL, name), group, cb};
+		*call = (struct own_call){k,
+		    upstream_get(&k->process, WIRE_SERVER, "", name), group,
+		    cb};
 		is_asked =
 		    call->upstream != NULL &&
 		    upstream_call(call->upstream, method,

@@ -75,7 +75,7 @@ call_raftd(struct kafka *k, const char *method, struct mp_buf *b, client_cb *cb)
 	struct users_copy *u = &k->users;
 
 	if (u->self == NULL)
-		u->self = upstream_get(&k->process, NULL, "1");
+		u->self = upstream_get(&k->process, WIRE_SERVER, "", "1");
 	if (u->self == NULL || b->failed ||
 	    upstream_call(u->self, method, mp_span(b->data, b->len),
 		CLIENT_READ, REQUEST_MS, cb, k) < 0)

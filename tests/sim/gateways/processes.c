@@ -161,7 +161,7 @@ open_caller(struct caller *c, client_notify_cb *notify, void *ctx)
 	struct sim_process *p = sim_of(u->process);
 	const struct raftd_hello hello = {.node = p->node,
 	    .group = (uint32_t)strtoul(u->group, NULL, 10),
-	    .who = u->who != NULL ? u->who : WIRE_SERVER,
+	    .who = u->who,
 	    .represents = true};
 
 	c->handle = raftd_client_new(p->world, &hello, &p->stalled_until);

@@ -144,8 +144,7 @@ START_TEST(test_call_waits_for_the_room_of_its_user)
 	become_heavy(0);
 	(void)snprintf(c->last_login, sizeof(c->last_login), "user:%s",
 	    _i ? "ada" : "bob");
-	u = upstream_get_from(
-	    c->process, c->last_login, c->upstream->from, "1");
+	u = upstream_get(c->process, c->last_login, c->upstream->from, "1");
 	ck_assert_ptr_nonnull(upstream_lane(
 	    u, upstream_choose_lane(c->process, c->usage.bytes[USAGE_CALLS])));
 	os_of(c->process)->env.is_full = is_full_for_ada;

@@ -172,7 +172,7 @@ static struct caller *
 start_request(void)
 {
 	send_bytes("GET /v1/kv/", 11); /* the first byte assigns an upstream */
-	return &TAILQ_FIRST(&gateway.process.conns)->upstream->caller;
+	return &TAILQ_FIRST(&gateway.process.conns)->upstream->lane[0];
 }
 
 static void

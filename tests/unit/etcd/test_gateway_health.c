@@ -24,7 +24,7 @@ static int (*record)(struct caller *, const struct upstream_call *);
 static int
 check_caller(struct caller *c, const struct upstream_call *call)
 {
-	ck_assert_ptr_eq(c, &gateway.self->caller);
+	ck_assert_ptr_eq(c, &gateway.self->lane[0]);
 	return record(c, call);
 }
 
@@ -36,7 +36,7 @@ setup(void)
 	gateway.process.connections_max = 1;
 	gateway.in_max = gateway.process.value_len_max = 4096;
 	gateway.auth.leader.valid_ns = UINT64_MAX;
-	gateway.self = upstream_get(&gateway.process, NULL, "1");
+	gateway.self = upstream_get(&gateway.process, WIRE_SERVER, "", "1");
 	record = os_of(&gateway.process)->env.call;
 	os_of(&gateway.process)->env.call = check_caller;
 	client = recorded_connect();

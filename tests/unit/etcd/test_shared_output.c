@@ -93,7 +93,7 @@ END_TEST
 START_TEST(test_shared_bytes_count_for_each_user_that_still_needs_them)
 {
 	struct process *d = &gateway.process;
-	struct conn other = {.upstream = upstream_get(d, "other", "1")};
+	struct conn other = {.upstream = upstream_get(d, "other", "", "1")};
 	struct conn *const of[] = {&other, conn[0], conn[1]};
 	struct exchange *x[3];
 	struct shared_bytes *shared;

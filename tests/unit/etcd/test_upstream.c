@@ -33,21 +33,21 @@ START_TEST(test_unused_connection_is_not_closed_immediately)
 	ck_assert(os_process_open(&d, &service));
 	(void)strcpy(os_of(&d)->socket, "/nowhere");
 	d.env->now_ns = read_clock;
-	first = upstream_get(&d, "first", "1");
+	first = upstream_get(&d, "first", "", "1");
 	upstream_release(first);
 	for (unsigned i = 0; i < 2 * UPSTREAM_IDLE_MAX; i++) {
 		(void)snprintf(who, sizeof(who), "%u", i);
-		u = upstream_get(&d, who, "1");
+		u = upstream_get(&d, who, "", "1");
 		ck_assert_ptr_nonnull(u);
 		if (i % 2 == 0)
 			upstream_release(u);
 	}
-	ck_assert_ptr_eq(upstream_get(&d, "first", "1"), first);
+	ck_assert_ptr_eq(upstream_get(&d, "first", "", "1"), first);
 	upstream_release(first);
 	now_ns += UPSTREAM_KEEP_NS;
 	upstream_free_idle(&d);
 	ck_assert_uint_eq(d.upstream_count, UPSTREAM_IDLE_MAX);
-	ck_assert_ptr_eq(upstream_get(&d, who, "1"), u);
+	ck_assert_ptr_eq(upstream_get(&d, who, "", "1"), u);
 	upstream_free_all(&d);
 	ck_assert_uint_eq(d.upstream_count, 0);
 	os_process_close(&d);
