@@ -664,6 +664,23 @@ START_TEST(test_long_revisions_take_turns_if_memory_is_short)
 }
 END_TEST
 
+START_TEST(test_watch_loses_its_turn_if_raftd_refuses_it)
+{
+	static const struct wire_error busy = {.status = WIRE_BUSY};
+
+	open_stream();
+	add_watch(WATCH, 0, 0);
+	gateway.process.output_bytes += 2 * PROCESS_OUTPUT_MAX;
+	send_event("put", 11, false);
+	gateway.process.output_bytes -= 2 * PROCESS_OUTPUT_MAX;
+	check_turns();
+	ck_assert_uint_eq(gateway.watch_turns.free, 0);
+	end_call(find_call("watch"),
+	    &(struct client_reply){.status = busy.status, .error = &busy});
+	ck_assert_uint_eq(gateway.watch_turns.free, 1);
+}
+END_TEST
+
 START_TEST(test_watches_wait_together_while_all_memory_is_used)
 {
 	share_source();
@@ -875,6 +892,7 @@ main(void)
 	tcase_add_test(t, test_collected_events_count_until_their_watch_ends);
 	tcase_add_loop_test(
 	    t, test_long_revisions_take_turns_if_memory_is_short, 0, 2);
+	tcase_add_test(t, test_watch_loses_its_turn_if_raftd_refuses_it);
 	tcase_add_test(t, test_watches_wait_together_while_all_memory_is_used);
 	tcase_add_loop_test(t,
 	    test_stalled_stream_ends_if_a_watch_needs_its_memory, 0,
