@@ -48,7 +48,6 @@
 #define WATCH_RETRY_MS 200
 /* Bytes of past events per message.  A longer revision counts as long. */
 #define WATCH_BATCH_LEN (64u << 10)
-#define WATCH_USER_BYTES (32u << 20) /* a user with more output is large */
 
 struct upstream;
 struct stream;

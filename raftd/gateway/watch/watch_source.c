@@ -21,6 +21,7 @@
 #define STREAM_UNREAD_MAX (4u << 20)
 #define STREAM_UNREAD_MIN (64u << 10)
 #define UNREAD_FACTOR_MAX 16
+#define WATCH_USER_BYTES (32u << 20) /* a user with more output is large */
 /* The most memory for one response.  The rest remains for other output. */
 #define RESPONSE_BYTES_MAX (PROCESS_OUTPUT_MAX / 8 * 7)
 
