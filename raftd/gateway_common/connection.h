@@ -130,7 +130,7 @@ struct conn {
 	struct upstream *upstream; /* calls to raftd for this client */
 	/* These belong to the service, see gateway/grpc/call_queue.h. */
 	uint32_t waiting_calls, begun_calls;
-	uint64_t strict_until_ns;
+	uint64_t strict_until_ns, lost_after_ns;
 	TAILQ_ENTRY(conn) link, dirty, paused;
 };
 

@@ -79,9 +79,13 @@ reserve(struct exchange *x, size_t len)
 }
 
 static void
-become_strict(struct conn *c)
+become_strict(struct conn *c, const struct exchange *lost)
 {
-	c->strict_until_ns = process_now(c->process) + STRICT_NS;
+	const uint64_t now_ns = process_now(c->process);
+
+	c->lost_after_ns = MAX(now_ns - lost->began_ns,
+	    now_ns < c->strict_until_ns ? c->lost_after_ns : 0);
+	c->strict_until_ns = now_ns + STRICT_NS;
 }
 
 void
@@ -96,7 +100,7 @@ call_queue_leave(struct exchange *x)
 	else if (x->waited_on != NULL &&
 		 (has_succeeded ? deadline_left_ns(x) == 0
 				: is_short_of_time(x)))
-		become_strict(x->waited_on);
+		become_strict(x->waited_on, x);
 	x->waited_on = NULL;
 }
 
@@ -117,7 +121,7 @@ expire(void *exchange)
 	struct exchange *x = exchange;
 
 	if (has_room(x))
-		become_strict(x->conn);
+		become_strict(x->conn, x);
 	refuse(x);
 }
 
@@ -135,6 +139,9 @@ would_wait_long(const struct call_queue *q, const struct exchange *x)
 	const uint64_t waited_ns = x->queued_ns - oldest->queued_ns;
 	const uint64_t limit_ns = deadline_left_ns(x) / 4;
 
+	/* The loss of a call says nothing about one with far more time. */
+	if (deadline_left_ns(x) > 2 * c->lost_after_ns)
+		return false;
 	return x->queued_ns - q->turn_ns > limit_ns / 2 ||
 	       (waited_ns > limit_ns / 2 &&
 		   waited_ns / (c->begun_calls - oldest->begun_before + 1) *
@@ -153,7 +160,7 @@ add_call(struct call_queue *q, struct exchange *x)
 
 	x->queued_ns = process_now(c->process);
 	if (x->queued_ns < c->strict_until_ns && would_wait_long(q, x)) {
-		become_strict(c);
+		become_strict(c, x);
 		refuse(x);
 		return;
 	}
@@ -184,7 +191,7 @@ serve_next(struct call_queue *q)
 	    process_now(c->process) < c->strict_until_ns && is_short_of_time(x);
 
 	if (is_late)
-		become_strict(c);
+		become_strict(c, x);
 	/* A call that is dropped does not use up the turn. */
 	if (is_late || x->out_ended || c->is_dead) {
 		refuse(x);

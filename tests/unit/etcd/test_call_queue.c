@@ -216,7 +216,8 @@ static const struct {
 	bool has_lost_call;
 	const char *timeout;
 	bool fails;
-} arrivals[] = {{true, "1S", true}, {true, "1H", false}, {false, "1S", false}};
+} arrivals[] = {{true, "1S", true}, {true, "197S", true}, {true, "198S", false},
+    {true, "1H", false}, {false, "1S", false}};
 
 START_TEST(test_long_queue_refuses_calls_only_after_a_wasted_one)
 {
