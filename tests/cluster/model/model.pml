@@ -26,8 +26,8 @@
  *
  * The model describes the code with these checksums, which lint compares:
  *
- * source raftd/host/members/data_loss.c 360387749
- * source raftwal/directory/judge_replica.c 2837470672
+ * source raftd/host/members/data_loss.c 1408797401
+ * source raftwal/directory/judge_replica.c 1045108313
  * source raftd/core/forgotten_votes.c 3590438619
  */
 
