@@ -183,7 +183,7 @@ lacks_input(struct exchange *x)
 		   (!r->method->takes_many && !r->is_taken));
 }
 
-/* Free the room of long messages that were handled, because nothing counts it. */
+/* Free the room of long messages after their use, because nothing counts it. */
 static void
 shrink_input(struct exchange *x)
 {

@@ -59,7 +59,7 @@ finished_cb(void *arg)
 	struct password_job *j = arg;
 	struct password_queue *q = j->queue;
 
-	/* The job stays `running`, so that none from done_cb() skips its turn. */
+	/* The job stays `running`, so none from done_cb() skips its turn. */
 	end_job(j, j->work.hash[0] != '\0' && client_of(j) != NULL);
 	q->running = NULL;
 	while (q->running == NULL && (j = fair_peek(&q->waiting)) != NULL) {

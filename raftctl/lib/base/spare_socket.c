@@ -138,7 +138,7 @@ static bool
 connect_to_spare(int fd, const char *path)
 {
 	struct sockaddr_un name;
-	struct stat directory;
+	struct stat directory = {};
 	const int dir = find_spare(path, &directory, &name);
 	bool is_connected;
 

@@ -982,7 +982,7 @@ read_input(struct conn *c)
 			fail_unreadable(c, r, start);
 		if (r < 0)
 			return false;
-		/* One large event can reach thousands of a gateway's clients. */
+		/* A large event can reach thousands of a gateway's clients. */
 		if (c->client->notify != NULL &&
 		    c->reader.start == c->reader.end &&
 		    c->reader.cap > 2 * FRAME_READ_SIZE)

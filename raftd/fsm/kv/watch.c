@@ -13,7 +13,7 @@
 
 /* Number of events that fit into one reply, with up to 35 objects each. */
 #define REPLY_EVENTS_MAX (MP_OBJECTS_MAX / 36)
-/* Bytes of a reply that may end within a revision.  Many clients may want it. */
+/* Bytes of a reply that may end within a revision.  Many can be open. */
 #define PART_BYTES (64u << 10)
 /* A poll that is this many changes behind tries watch_skip() first. */
 #define SKIP_CHANGES_MIN 2048

@@ -90,8 +90,8 @@ typedef void exchange_reply_cb(struct exchange *, const struct client_reply *);
 
 struct handler {
 	/* Called at the start of the request, and again with in_ended set at
-	 * the end of the body.  With is_stream or wants_parts, also called after
-	 * each part of the body. */
+	 * the end of the body.  With is_stream or wants_parts, also called
+	 * after each part of the body. */
 	void (*input)(struct exchange *);
 	/* Called when all output was sent, so that the handler can write more.
 	 * NULL: not needed. */
@@ -297,7 +297,7 @@ void exchange_end(struct exchange *);
 void exchange_end_with_error(struct exchange *);
 /* Count more or fewer bytes of memory, for the process and for the client. */
 void exchange_count(struct exchange *, enum usage_kind, int64_t bytes);
-/* Count more bytes in USAGE_OPEN and return true, if the client may have them. */
+/* Count more bytes in USAGE_OPEN and return true, if the client has room. */
 bool exchange_add_state(struct exchange *, size_t len);
 /* Return true if the response may grow by this many bytes. */
 bool exchange_may_grow(const struct exchange *, size_t len);

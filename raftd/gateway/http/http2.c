@@ -624,7 +624,7 @@ http2_input(struct conn *c, const uint8_t *p, size_t len)
 	if (nghttp2_session_want_write(h->session) ||
 	    !nghttp2_session_want_read(h->session))
 		conn_mark_dirty(c);
-	/* Free the refused requests now, so the next ones reuse their memory. */
+	/* Free refused requests now, so the next ones reuse their memory. */
 	return n == (ssize_t)len && (nghttp2_session_get_outbound_queue_size(
 					 h->session) < EARLY_FRAMES_MIN ||
 					put_frames(c) == 0);

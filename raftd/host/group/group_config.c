@@ -341,7 +341,7 @@ host_update_links(struct host *h)
 		for (uint32_t i = 0; i < e->config.count; i++)
 			add_link(h, &l, e->config.member[i].id, e->address[i]);
 	}
-	if ((h->group.is_outdated || h->members.stray.is_suspected) &&
+	if ((h->group.is_outdated || h->group.may_be_stray) &&
 	    group_is_recorded(h) && !has_left)
 		add_recorded_links(h, &l);
 	if (h->group.change.linking)

@@ -59,6 +59,7 @@ struct group_state {
 	 * see raftd/host/placement/notices.c. */
 	struct group_notice notice;
 	bool is_outdated, is_unconfirmed;
+	bool may_be_stray; /* by the record alone, see stray_replica.h */
 	/* found_cluster.c writes entry 1, which only a restart will read */
 	bool is_founding;
 	/* Configurations, sorted by index.  The first one is in force at the

@@ -66,7 +66,7 @@ struct log_space {
 	struct host_disk disk; /* size 0: not measured yet */
 	uint64_t copy_room;    /* for copies of other groups */
 	/* For cleanings: the margin of copies, the size of one segment in it,
-	 * and in group 1 the numbers of additional groups and of stream groups. */
+	 * and in group 1 the numbers of additional and of stream groups. */
 	uint64_t margin, margin_segment;
 	unsigned groups, stream_groups;
 	/* of a copy whose archive is apart; otherwise 0 */

@@ -53,7 +53,6 @@ struct stray_state {
 	uint64_t first_ns, last_ns;
 	uint64_t check_ns; /* of the record and the peers */
 	bool has_report;   /* since the last turn */
-	bool is_suspected; /* the record alone says that this one is stray */
 };
 
 struct members_state {

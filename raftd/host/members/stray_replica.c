@@ -5,7 +5,7 @@
 
 #include "raftd/host/group/group.h"
 
-/* These are in election timeouts.  A refused replica dials more often. */
+/* Times in election timeouts.  A refused replica dials more often. */
 #define REPORTED_TIMEOUTS 10
 #define GAP_TIMEOUTS 4 /* after which the reports count from the start */
 #define CHECK_TIMEOUTS 4
@@ -93,9 +93,9 @@ stray_turn(struct host *h)
 		return;
 	s->check_ns = h->now.mono_ns + CHECK_TIMEOUTS * h->opt.election_ns;
 	/* A replica that knows only a former leader must find the new one. */
-	h->group.links_stale |= s->is_suspected != is_suspected(h);
-	s->is_suspected = is_suspected(h);
-	if (s->is_suspected && h->st.leader == RAFT_NONE &&
+	h->group.links_stale |= h->group.may_be_stray != is_suspected(h);
+	h->group.may_be_stray = is_suspected(h);
+	if (h->group.may_be_stray && h->st.leader == RAFT_NONE &&
 	    !is_still_reported(h))
 		redial_peers(h);
 }

@@ -51,9 +51,9 @@
 #define WATCH_UNREAD_MAX (1u << 20)
 /*
  * If all connections together have more unread bytes than this, a connection
- * may queue only 1/16 of its usual number of bytes.  A gateway has to buffer the
- * incomplete event of each connection.  It therefore gets no events while its
- * own connections have this much unread.
+ * may queue only 1/16 of its usual number of bytes.  A gateway has to buffer
+ * the incomplete event of each connection.  It therefore gets no events while
+ * its own connections have this much unread.
  */
 #define WATCH_UNREAD_TOTAL_MAX (64u << 20)
 /*

@@ -13,7 +13,7 @@
 
 #define UNIX_RETRY_S 1
 
-/* These are the parts of net_listen(), net_accept() and the like. */
+/* Do the work of net_listen(), net_accept() and the like for a Unix socket. */
 int unix_listener_open(
     const struct net_addr *, struct net_listener *, struct errtext *);
 void unix_listener_release(struct net_listener *);

@@ -28,6 +28,7 @@ leaf() { # AUTHORITY NAME FROM UNTIL [EXTENSION...]
 	ca other other -400days 400days
 	ca former former -400days -1day
 	subject=/CN=root ca former cross -400days -1day
+	# shellcheck disable=SC2034 # between() reads it
 	subject=''
 	ca root middle -400days 200days
 	between root serving -400days 200days basicConstraints=CA:TRUE \
@@ -44,6 +45,7 @@ leaf() { # AUTHORITY NAME FROM UNTIL [EXTENSION...]
 	subject=/O=none leaf root managed now 2161hours \
 	    keyUsage=critical,digitalSignature,keyEncipherment \
 	    basicConstraints=critical,CA:FALSE
+	# shellcheck disable=SC2034 # between() reads it
 	subject=''
 	leaf self self -1hour 2161hours
 	leaf other foreign -1hour 90days

@@ -213,11 +213,10 @@ END_TEST
 
 /* A call is lost or not, another one has waited, and then a third arrives. */
 static const struct {
-	bool has_lost_call;
 	const char *timeout;
-	bool fails;
-} arrivals[] = {{true, "1S", true}, {true, "197S", true}, {true, "198S", false},
-    {true, "1H", false}, {false, "1S", false}};
+	bool has_lost_call, fails;
+} arrivals[] = {{"1S", true, true}, {"197S", true, true}, {"198S", true, false},
+    {"1H", true, false}, {"1S", false, false}};
 
 START_TEST(test_long_queue_refuses_calls_only_after_a_wasted_one)
 {

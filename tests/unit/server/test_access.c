@@ -678,14 +678,11 @@ static const struct {
     {"cn:web write * web/ shared/", "one key prefix"},
     {"cn:web write * web/,data/", "one key prefix"},
     {"cn:web write * orders\tbills", "one key prefix"},
-    {"cn:a,cn:b write", "one name"},
-    {"login:a,uid:7 write", "one name"},
+    {"cn:a,cn:b write", "one name"}, {"login:a,uid:7 write", "one name"},
     {"cn:web write * web/\u00a0", "invisible"},
     {"cn:web write * \u200bweb/", "invisible"},
-    {"cn:web\u00a0 write", "invisible"},
-    {"cn:*.example.org read", NULL},
-    {"cn:web write * site/it's", NULL},
-    {"cn:web\twrite\t*\tweb/ \t", NULL},
+    {"cn:web\u00a0 write", "invisible"}, {"cn:*.example.org read", NULL},
+    {"cn:web write * site/it's", NULL}, {"cn:web\twrite\t*\tweb/ \t", NULL},
     {"cn:web write * voil\u00e0", NULL}, /* ends with the byte a0 */
 };
 

@@ -34,7 +34,7 @@ struct call_history {
 	struct sent_call *call;
 	size_t count, cap;
 	unsigned clients; /* that have started */
-	/* waiting calls that have begun since the light user's last call came */
+	/* waiting calls that have begun since the light user's last call */
 	unsigned turns[SIM_SERVERS_MAX][USERS_MAX];
 };
 
