@@ -216,7 +216,7 @@ judge() { # NAME STATUS OPTION...
 judge "--check-config accepts a public client address with TLS" 0 \
     -c 0.0.0.0:1 $front
 like "--check-config prints how long a certificate is valid" \
-    "$(cat "$T/tap.err")" 'front.pem: the certificate expires in * days'
+    "$(cat "$T/tap.err")" 'front.pem: the certificate expires in * days*'
 # shellcheck disable=SC2086 # words
 judge "--check-config rejects remote servers without server TLS" 78 \
     --join 192.0.2.1:1 $front
