@@ -10,8 +10,8 @@
  *
  * A call that begins just before its deadline also wastes work.  If that has
  * just happened, its connection is strict: waiting calls fail shortly before
- * their deadlines, and new calls fail at once if the queue is long.  Refusing a
- * call at once costs a quarter of serving it, but after a wait more than half.
+ * their deadlines, and new calls fail on arrival if the queue is long.  Such a
+ * refusal costs a quarter of a served call, and a later one more than half.
  * A stall within the deadlines fails no call early.
  *
  * A call without a deadline cannot be late, so it waits here only for the

@@ -2,10 +2,10 @@
  * output_turns.h - collect large responses in turns while memory is short.
  *
  * A response is one message, so the gateway first collects all pages of a range
- * or all events of a revision.  Many of these at once could fill the memory
- * before any is complete.  A collector that needs a turn and gets none
- * therefore drops what it has, waits, and begins again.  Users and their
- * connections get the turns in a fair order.
+ * or all events of a revision.  Concurrent collectors could fill the memory
+ * before any response is complete.  If no turn is free, a collector therefore
+ * discards its data, waits, and restarts.  Users and their connections get the
+ * turns in a fair order.
  */
 #ifndef RAFTD_GATEWAY_GRPC_OUTPUT_TURNS_H
 #define RAFTD_GATEWAY_GRPC_OUTPUT_TURNS_H
@@ -17,7 +17,7 @@ struct conn;
 
 struct output_turns {
 	struct fair_queue waiting;
-	unsigned free; /* turns that nobody holds */
+	unsigned free; /* number of unused turns */
 	/* Until this time, a turn needs a share or less than this output. */
 	uint64_t period_end_ns;
 	size_t output_max;

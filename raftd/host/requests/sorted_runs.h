@@ -13,7 +13,7 @@
 
 #define SORTED_RUNS_MAX 128 /* further changes are read one by one */
 
-/* The next revision of a watcher that is behind. */
+/* The next revision of a lagging watcher. */
 struct revision {
 	uint64_t rev;
 	size_t first; /* its first change in the history */
@@ -22,7 +22,7 @@ struct revision {
 struct sorted_runs {
 	uint64_t rev;
 	size_t count;
-	size_t end[SORTED_RUNS_MAX]; /* the last one is as far as was checked */
+	size_t end[SORTED_RUNS_MAX]; /* the check has reached the last end */
 };
 
 /*

@@ -4,10 +4,10 @@
  *
  * Their items outlive a request, and have no owner in the replicated state.
  * The server that accepts a request therefore counts the item until it ends,
- * whichever server leads.  Another server, or this one after a restart, gives
- * the same user a share of what is then free.
+ * even as a follower.  Another server, or this one after a restart, gives the
+ * same user a share of the remaining items.
  *
- * Below the limit of leases, nobody is refused and nobody's leases count.
+ * Below the limit of leases, the server refuses no grant and counts no lease.
  * Above it, a user's open grants count, and the leases that it has got from the
  * reserve.  Its share is only a half, which leaves room after a dozen restarts.
  *
