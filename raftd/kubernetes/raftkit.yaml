@@ -2,10 +2,16 @@
 # clients.  The script "operator" adds new pods to the cluster.  For a new
 # cluster, use a RaftCluster instead: raftkit-kubernetes(7).
 #
+# The servers share a certificate for TLS between them:
+#
+#	raftctl cert init
+#	raftctl cert server --valid 3000d pods $(seq -f raftkit-%g.raftkit 0 8)
+#	kubectl create secret generic raftkit-peers \
+#	    --from-file certs/pods/peer.pem --from-file certs/pods/peer-ca.pem
 #	kubectl apply -f raftkit.yaml
 #	kubectl scale statefulset raftkit --replicas=5
 #
-# The ports have no access control: any client that reaches them can read and
+# The ports for clients have no TLS: any client that reaches them can read and
 # write.  The network policy at the end of this file admits only pods of the
 # same namespace.
 apiVersion: v1
@@ -65,6 +71,7 @@ spec:
         - |
           number=${HOSTNAME##*-}
           volume=/data
+          certs=/certs
           id=$(cat "$volume/id" 2>/dev/null || echo $((number + 1)))
           first() {
               echo "raftkit-0.raftkit:$1,raftkit-1.raftkit:$1,raftkit-2.raftkit:$1"
@@ -124,9 +131,11 @@ spec:
           ! is_removed || replace_server || exit 74
           { until is_removed; do sleep 5; done; kill ${$}; } &
           [ "$number" != 0 ] || found &
-          exec raftd -n "$id" -d "$volume" --join "$(first 7001)" --insecure \
+          exec raftd -n "$id" -d "$volume" --join "$(first 7001)" \
               -p 0.0.0.0:7001 --advertise "$HOSTNAME.raftkit:7001" \
-              -c 0.0.0.0:7002 --http 0.0.0.0:7003 --gateway 0.0.0.0:2379
+              --peer-tls-ca "$certs/peer-ca.pem" \
+              --peer-tls-cert "$certs/peer.pem" --peer-tls-key "$certs/peer.pem" \
+              --insecure -c 0.0.0.0:7002 --http 0.0.0.0:7003 --gateway 0.0.0.0:2379
         ports:
         - {name: peer, containerPort: 7001}
         - {name: client, containerPort: 7002}
@@ -144,6 +153,10 @@ spec:
           limits: {memory: 2Gi}
         volumeMounts:
         - {name: data, mountPath: /data}
+        - {name: certs, mountPath: /certs}
+      volumes:
+      - name: certs
+        secret: {secretName: raftkit-peers, defaultMode: 288} # 0440
   volumeClaimTemplates:
   - metadata:
       name: data

@@ -16,6 +16,8 @@ create main '{storage: {size: "2Gi"}, podTemplate: {spec: {containers: [{name:
 create single '{replicas: 1, kafka: false, storage: {keepOnDeletion: false},
     settings: {connections: 500}}' >out
 kubectl create namespace old >out
+sed -n '/^#	raftctl cert init/,/peer-ca.pem/ s/^#	//p' "$files/raftkit.yaml" |
+    sed 's/^kubectl/& -n old/' | sh >out
 sed 's|image: raftkit$|image: localhost/raftkit:1|
     s/cpu: 500m, memory: 1Gi/cpu: 1m/' "$files/raftkit.yaml" |
     kubectl -n old create -f - >out

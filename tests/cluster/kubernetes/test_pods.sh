@@ -50,11 +50,14 @@ child $!
 
 # ---- pods -------------------------------------------------------------------
 
-# Extract the script under args from the manifest, and change its data
-# directory.
+# Extract the script under args from the manifest, and change its
+# directories.
 awk '/^        - \|$/ { here = 1; next } here && !/^(          |$)/ { exit }
     here { print substr($0, 11) }' "$files/raftkit.yaml" >args
 ok "the manifest contains the command line of raftd" grep -q 'exec raftd' args
+ok "the commands in its comment create the certificates" \
+    sh -ec "$(sed -n 's/^#	\(raftctl cert \)/\1/p' "$files/raftkit.yaml")"
+sed -i "s|=/certs|='$T/certs/pods'|" args
 mkdir tools
 cat >tools/kubectl <<-END
 	#!/bin/sh
@@ -125,6 +128,9 @@ export RAFT_ENDPOINTS
 for i in 0 1 2; do start $i; done
 ok "three pods form a healthy cluster" \
     raftctl -t 60s wait healthy || show ./*.log
+like "the peer port has TLS" "$(openssl s_client -cert certs/pods/peer.pem \
+    -CAfile certs/pods/peer-ca.pem -verify_hostname raftkit-1.raftkit -brief \
+    -connect raftkit-1.raftkit:7001 </dev/null 2>&1)" '*Verification: OK*'
 ok "status -a reaches servers that listen at a wildcard address" \
     raftctl -t 20s status -a
 is "a server reports the host of its peer address to clients" \
