@@ -282,21 +282,6 @@ each_record(const char *name, void (*what)(const struct image_record *, void *),
 	return status;
 }
 
-/* Convert a record, and explain a placeholder. */
-static json_t *
-record_json(const struct image_record *r)
-{
-	json_t *o = json_record(r, snaptool.secrets);
-
-	if (json_object_get(o, "omitted") != NULL) {
-		meter_hide();
-		fputs("raftsnap: omitting the password hashes and the token "
-		      "secret in '" REGISTRY_AUTH "': --secrets prints them\n",
-		    stderr);
-	}
-	return o;
-}
-
 static void
 print_key(const struct image_record *r, void *ctx)
 {
@@ -306,7 +291,7 @@ print_key(const struct image_record *r, void *ctx)
 	if (r->key_len < len || memcmp(r->key, prefix, len) != 0)
 		return;
 	if (snaptool.json) {
-		json_print(record_json(r));
+		output_end_line(json_begin_record(r, snaptool.secrets));
 		return;
 	}
 	(void)fwrite(r->key, 1, r->key_len, stdout);
@@ -399,15 +384,15 @@ print_record(
     const struct image_record *r, struct leased_keys *leases, uint64_t now)
 {
 	const struct key_lease l = leased_keys_find(leases, r->key, r->key_len);
-	const json_int_t ms = l.due > now ? (json_int_t)(l.due - now) : 0;
-	json_t *o = record_json(r);
+	struct jsonwriter *w = json_begin_record(r, snaptool.secrets);
 
-	(void)json_object_set_new(o, "lease",
-	    l.id != 0 ? json_sprintf("%llu", (unsigned long long)l.id)
-		      : json_null());
-	(void)json_object_set_new(
-	    o, "remaining_ms", l.id != 0 ? json_integer(ms) : json_null());
-	json_print(o);
+	jsonwriter_id(w, "lease", l.id);
+	if (l.id != 0)
+		jsonwriter_u64(
+		    w, "remaining_ms", l.due > now ? l.due - now : 0);
+	else
+		jsonwriter_null(w, "remaining_ms");
+	output_end_line(w);
 }
 
 /*
@@ -443,7 +428,8 @@ snapcmd_export(int argc, char **argv)
 		status = source_finish(&s, NULL);
 	source_close(&s);
 	leased_keys_release(&leases);
-	if (status != TOOL_OK || (ferror(stdout) && snaptool_signal != 0))
+	if (status != TOOL_OK || json_has_lost_line() ||
+	    (ferror(stdout) && snaptool_signal != 0))
 		mark_failure();
 	return status;
 }
@@ -476,20 +462,24 @@ records_equal(const struct image_record *a, const struct image_record *b)
 }
 
 /* Begin a line of diff.  `group` is 0 unless several groups are compared. */
-static json_t *
-change_json(const char *change, uint32_t group)
+static struct jsonwriter *
+begin_change(const char *change, uint32_t group)
 {
-	return json_pack("{s:s,s:o*}", "change", change, "group",
-	    group != 0 ? json_integer(group) : NULL);
+	struct jsonwriter *w = output_begin_line(OUTPUT_AUTO);
+
+	jsonwriter_string(w, "change", change);
+	if (group != 0)
+		jsonwriter_u64(w, "group", group);
+	return w;
 }
 
 static void
 print_change(const char *change, uint32_t group, const struct image_record *r)
 {
-	json_t *o = change_json(change, group);
+	struct jsonwriter *w = begin_change(change, group);
 
-	json_put_bytes(o, "key", r->key, r->key_len);
-	json_print(o);
+	jsonwriter_bytes(w, "key", mp_span(r->key, r->key_len), OUTPUT_AUTO);
+	output_end_line(w);
 }
 
 /* Compare the records of two open snapshots.  Return true if they differ. */
@@ -525,17 +515,16 @@ differ_in_tables(const struct image *a, const struct image *b, uint32_t group)
 	bool differ = false;
 
 	for (int i = 0; i < IMAGE_TABLES; i++) {
-		json_t *o;
+		struct jsonwriter *w;
 
 		if (a->table[i].items == 0 && b->table[i].items == 0)
 			continue;
 		if (memcmp(a->table[i].hash, b->table[i].hash,
 			sizeof(a->table[i].hash)) == 0)
 			continue;
-		o = change_json("changed", group);
-		(void)json_object_set_new(
-		    o, "table", json_string(image_table_name[i]));
-		json_print(o);
+		w = begin_change("changed", group);
+		jsonwriter_string(w, "table", image_table_name[i]);
+		output_end_line(w);
 		differ = true;
 	}
 	return differ;
@@ -592,7 +581,7 @@ diff_group(struct tool_input in[2], bool *differ)
 	if (status == TOOL_OK && has_streams &&
 	    !json_equal(json_object_get(info[0], "digest"),
 		json_object_get(info[1], "digest"))) {
-		json_print(change_json("changed", group));
+		output_end_line(begin_change("changed", group));
 		*differ = true;
 	}
 	json_decref(info[0]);
@@ -616,7 +605,7 @@ diff_backups(struct tool_input in[2], bool *differ)
 			status = diff_group(in, differ);
 			continue;
 		}
-		json_print(change_json(
+		output_end_line(begin_change(
 		    is_added ? "added" : "removed", is_added ? b : a));
 		*differ = true;
 		status = leave_group(&in[is_added], NULL);

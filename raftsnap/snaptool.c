@@ -28,6 +28,7 @@
 #include "raftsnap/save/save.h"
 #include "raftsnap/snapshot_commands.h"
 #include "raftsnap/state/earlier_state.h"
+#include "raftsnap/state/json.h"
 #include "raftsnap/verify.h"
 
 #define TIMEOUT_MS 10000
@@ -440,7 +441,9 @@ run_command(const struct command *c, int argc, char **argv)
 	if (status == TOOL_USAGE)
 		fprintf(stderr, "usage: raftsnap %s %s\n", c->name, c->args);
 	error = flush_output();
-	if (error < 0 && status == TOOL_OK)
+	if (json_has_lost_line())
+		status = snaptool_fail(-ENOMEM, "standard output", NULL);
+	else if (error < 0 && status == TOOL_OK)
 		status = snaptool_fail(error, "standard output", NULL);
 	if (snaptool_signal != 0) {
 		/* All temporary files have been removed.  End the program with

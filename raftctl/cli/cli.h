@@ -304,6 +304,10 @@ extern const struct output_column cli_record_columns[];
 json_t *cli_record_json(struct cli *, struct mp_span raw);
 json_t *cli_outcome_json(struct cli *, struct mp_span raw);
 json_t *cli_txn_json(struct cli *, struct mp_span raw);
+/* Add the members of cli_outcome_json() to an open object, without a tree. */
+void cli_write_record(struct jsonwriter *, struct mp_span raw);
+/* Add cli_record_json() to a series.  JSON output needs no tree. */
+void cli_add_record(struct cli *, struct output_table *, struct mp_span raw);
 extern const struct output_column cli_txn_columns[];
 void cli_print_outcome(struct cli *, struct mp_span raw);
 /*

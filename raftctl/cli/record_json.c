@@ -65,6 +65,46 @@ cli_outcome_json(struct cli *cli, struct mp_span raw)
 	return j;
 }
 
+static bool
+write_lease_cb(
+    struct jsonwriter *w, struct mp_span name, struct mp_cur *value, void *ctx)
+{
+	uint64_t id;
+
+	if (mp_span_eq(name, "lease") && mp_read_u64(value, &id) == 0) {
+		jsonwriter_id(w, "lease", id);
+		return true;
+	}
+	if (!mp_span_eq(name, "prev") || mp_peek(value) != MP_MAP)
+		return false;
+	jsonwriter_begin(w, "prev");
+	(void)jsonwriter_members(w, value, write_lease_cb, ctx);
+	jsonwriter_raw(w, "}");
+	return true;
+}
+
+void
+cli_write_record(struct jsonwriter *w, struct mp_span raw)
+{
+	struct mp_cur c = mp_cur_span(raw);
+
+	(void)jsonwriter_members(w, &c, write_lease_cb, NULL);
+}
+
+void
+cli_add_record(struct cli *cli, struct output_table *t, struct mp_span raw)
+{
+	struct jsonwriter *w;
+
+	if (t->format != OUTPUT_JSON) {
+		output_record(t, cli_record_json(cli, raw));
+		return;
+	}
+	w = output_begin_line(cli->encoding);
+	cli_write_record(w, raw);
+	output_end_line(w);
+}
+
 const struct output_column cli_txn_columns[] = {
     {"SUCCEEDED", "succeeded"},
     {"REV", "rev"},

@@ -4,47 +4,42 @@
 #include "raftsnap/state/json.h"
 
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/program/progress_meter.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftsnap/state/image.h"
 #include "raftsnap/state/state.h"
 
-void
-json_put_bytes(json_t *o, const char *name, const uint8_t *p, size_t len)
+struct jsonwriter *
+json_begin_record(const struct image_record *r, bool shows_secrets)
 {
-	json_t *j = json_stringn((const char *)p, len);
-	char other[32];
+	const struct mp_span key = mp_span(r->key, r->key_len);
+	const bool is_omitted = !shows_secrets && registry_is_auth(key);
+	struct jsonwriter *w = output_begin_line(OUTPUT_AUTO);
+	const struct image_record placeholder = {};
 
-	if (j != NULL) {
-		(void)json_object_set_new(o, name, j);
-		return;
+	if (is_omitted) {
+		meter_hide();
+		fputs("raftsnap: omitting the password hashes and the token "
+		      "secret in '" REGISTRY_AUTH "': --secrets prints them\n",
+		    stderr);
+		r = &placeholder;
 	}
-	(void)snprintf(other, sizeof(other), "%s_b64", name);
-	(void)json_object_set_new(o, other, jsontext_base64(p, len));
+	jsonwriter_bytes(w, "key", key, OUTPUT_AUTO);
+	jsonwriter_bytes(
+	    w, "value", mp_span(r->value, r->value_len), OUTPUT_AUTO);
+	jsonwriter_u64(w, "create_rev", r->create_rev);
+	jsonwriter_u64(w, "mod_rev", r->mod_rev);
+	jsonwriter_u64(w, "version", r->version);
+	if (is_omitted)
+		jsonwriter_bool(w, "omitted", true);
+	return w;
 }
 
-json_t *
-json_record(const struct image_record *r, bool shows_secrets)
+bool
+json_has_lost_line(void)
 {
-	json_t *o;
-
-	if (!shows_secrets && registry_is_auth(mp_span(r->key, r->key_len)))
-		return json_pack("{s:s,s:s,s:i,s:i,s:i,s:b}", "key",
-		    REGISTRY_AUTH, "value", "", "create_rev", 0, "mod_rev", 0,
-		    "version", 0, "omitted", true);
-	o = json_object();
-	json_put_bytes(o, "key", r->key, r->key_len);
-	json_put_bytes(o, "value", r->value, r->value_len);
-	(void)json_object_set_new(
-	    o, "create_rev", json_integer((json_int_t)r->create_rev));
-	(void)json_object_set_new(
-	    o, "mod_rev", json_integer((json_int_t)r->mod_rev));
-	(void)json_object_set_new(
-	    o, "version", json_integer((json_int_t)r->version));
-	return o;
+	return !output_ok() && !ferror(stdout);
 }
 
 void
@@ -65,8 +60,8 @@ json_members(const struct snap_meta *m)
 	for (unsigned i = 0; i < n; i++) {
 		o = json_pack("{s:I,s:b}", "id", (json_int_t)member[i].id,
 		    "voter", member[i].voter);
-		json_put_bytes(
-		    o, "address", member[i].address.p, member[i].address.len);
+		(void)output_set_bytes(
+		    o, "address", member[i].address, OUTPUT_AUTO);
 		(void)json_array_append_new(a, o);
 	}
 	return a;

@@ -290,23 +290,35 @@ job_table_begin(struct cli *cli, struct output_table *table)
 	output_begin(table, cli->format, columns);
 }
 
-json_t *
-job_duration(uint64_t from, uint64_t to)
+void
+job_put_duration(struct mp_buf *b, const char *name, uint64_t from, uint64_t to)
 {
-	return from == 0 || to == 0
-		   ? json_null()
-		   : json_integer(to > from ? (json_int_t)(to - from) : 0);
+	if (from == 0 || to == 0)
+		mp_put_kv_nil(b, name);
+	else
+		mp_put_kv_u64(b, name, to > from ? to - from : 0);
 }
 
-static json_t *
-worker_json(struct mp_span claim)
+void
+job_put_name(struct mp_buf *b, const char *field, const char *field_b64,
+    struct mp_span name)
+{
+	/* A str ignores --encoding, and becomes base64 if it is not text. */
+	mp_put_str(b, jsonwriter_is_text(name) ? field : field_b64);
+	mp_put_strn(b, name.p, name.len);
+}
+
+static void
+put_worker(struct mp_buf *b, struct mp_span claim)
 {
 	char name[JOB_NAME_MAX + 1];
 
-	if (claim.len == 0)
-		return json_null();
+	mp_put_str(b, "worker");
 	wire_copy_text(name, sizeof(name), claim.p, claim.len);
-	return json_stringn(name, strcspn(name, " "));
+	if (claim.len == 0)
+		mp_put_nil(b);
+	else
+		mp_put_strn(b, name, strcspn(name, " "));
 }
 
 int
@@ -315,31 +327,30 @@ job_table_add(struct cli *cli, struct output_table *table,
 {
 	const struct job_attempts *a = &row->attempts;
 	const bool is_delayed = strcmp(row->state, "delayed") == 0;
-	json_t *j = json_object(), *rest, *times;
-	bool ok;
+	struct mp_buf b = {};
+	int status = -1;
 
-	rest = json_pack("{s:s,s:I,s:o,s:o}", "state", row->state, "attempts",
-	    (json_int_t)a->count, "status",
-	    row->is_done || a->status != 0 ? json_integer((json_int_t)a->status)
-					   : json_null(),
-	    "worker", worker_json(row->claim));
-	times = json_pack("{s:o,s:o,s:o}", "age_ms",
-	    job_duration(a->added, now), "run_ms",
-	    job_duration(a->started, row->claim.len > 0 ? now : a->ended),
-	    "delay_ms", job_duration(is_delayed ? now : 0, a->due));
-	ok =
-	    output_set_bytes(j, "id", row->id, OUTPUT_AUTO) == 0 &&
-	    json_object_update(j, rest) == 0 &&
-	    (row->value.p == NULL ? json_object_set_new(j, "value", json_null())
-				  : output_set_bytes(j, "value", row->value,
-					cli->encoding)) == 0 &&
-	    json_object_update(j, times) == 0;
-	json_decref(rest);
-	json_decref(times);
-	if (!ok) {
-		json_decref(j);
-		return cli_fail(cli, WIRE_BUG, "out of memory");
-	}
-	output_record(table, j);
-	return -1;
+	mp_put_map(&b, 9);
+	job_put_name(&b, "id", "id_b64", row->id);
+	mp_put_kv_str(&b, "state", row->state);
+	mp_put_kv_u64(&b, "attempts", a->count);
+	if (row->is_done || a->status != 0)
+		mp_put_kv_u64(&b, "status", a->status);
+	else
+		mp_put_kv_nil(&b, "status");
+	put_worker(&b, row->claim);
+	if (row->value.p != NULL)
+		mp_put_kv_bin(&b, "value", row->value.p, row->value.len);
+	else
+		mp_put_kv_nil(&b, "value");
+	job_put_duration(&b, "age_ms", a->added, now);
+	job_put_duration(
+	    &b, "run_ms", a->started, row->claim.len > 0 ? now : a->ended);
+	job_put_duration(&b, "delay_ms", is_delayed ? now : 0, a->due);
+	if (b.failed)
+		status = cli_fail(cli, WIRE_BUG, "out of memory");
+	else
+		cli_add_record(cli, table, mp_span(b.data, b.len));
+	mp_buf_release(&b);
+	return status;
 }

@@ -104,8 +104,12 @@ bool job_changes_next(struct job_changes *, struct job_event *);
 
 /* Set *now to the cluster's replicated time, in which jobs have their times. */
 int job_read_clock(struct cli *, uint64_t *now);
-/* Return the time between two moments, or null if one of them is 0. */
-json_t *job_duration(uint64_t from, uint64_t to);
+/* Append a pair with the time between two moments, or nil if one is 0. */
+void job_put_duration(
+    struct mp_buf *, const char *name, uint64_t from, uint64_t to);
+/* Append a pair with the name of a job or queue, in one of the two fields. */
+void job_put_name(struct mp_buf *, const char *field, const char *field_b64,
+    struct mp_span name);
 
 struct job_row {
 	struct mp_span id, value; /* value.p is NULL for a job that is gone */

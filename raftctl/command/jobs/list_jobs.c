@@ -94,25 +94,30 @@ print_queue(struct queue_listing *l, struct mp_cur *queues)
 {
 	static const char *const states[] = {
 	    "waiting", "running", "delayed", "failed"};
-	json_t *j = json_object();
+	const uint32_t state_count = sizeof(states) / sizeof(states[0]);
+	struct mp_buf b = {};
 	struct mp_span name;
-	uint64_t since = 0, n = 0;
+	uint64_t since, n = 0;
 	struct mp_map m;
-	bool ok = mp_read_mapping(queues, &m) == 0 &&
-		  mp_get_bytes(&m, "name", &name, JOB_NAME_MAX) == 0 &&
-		  mp_get_u64(&m, "since", &since) == 0 &&
-		  output_set_bytes(j, "queue", name, OUTPUT_AUTO) == 0;
+	bool ok = true;
 
-	for (size_t i = 0; ok && i < sizeof(states) / sizeof(states[0]); i++)
-		ok = mp_get_u64(&m, states[i], &n) == 0 &&
-		     json_object_set_new(
-			 j, states[i], json_integer((json_int_t)n)) == 0;
-	if (!ok) {
-		json_decref(j);
+	if (mp_read_mapping(queues, &m) < 0 ||
+	    mp_get_bytes(&m, "name", &name, JOB_NAME_MAX) < 0 ||
+	    mp_get_u64(&m, "since", &since) < 0)
 		return false;
+	mp_put_map(&b, state_count + 2);
+	job_put_name(&b, "queue", "queue_b64", name);
+	for (uint32_t i = 0; ok && i < state_count; i++) {
+		ok = mp_get_u64(&m, states[i], &n) == 0;
+		mp_put_kv_u64(&b, states[i], n);
 	}
-	(void)json_object_set_new(j, "wait_ms", job_duration(since, l->now));
-	output_record(&l->table, j);
+	job_put_duration(&b, "wait_ms", since, l->now);
+	ok &= !b.failed;
+	if (ok)
+		cli_add_record(l->cli, &l->table, mp_span(b.data, b.len));
+	mp_buf_release(&b);
+	if (!ok)
+		return false;
 	mp_buf_reset(&l->after);
 	mp_put_fmt(&l->after, JOBS_PREFIX "%.*s/", (int)name.len,
 	    (const char *)name.p);

@@ -24,8 +24,8 @@ const struct program_option cmd_export_options[] = {
 
 struct export
 {
-	struct output_table table;
-	json_t *held; /* newest record, which may be the last; or NULL */
+	/* newest record, which may be the last; or NULL */
+	struct jsonwriter *held;
 	struct lease_times leases;
 	bool is_past;	 /* --rev */
 	uint64_t denied; /* keys whose lease the client may not see */
@@ -36,8 +36,8 @@ print_held_record(struct export *x, bool is_last)
 {
 	if (x->held == NULL)
 		return;
-	(void)json_object_set_new(x->held, "last", json_boolean(is_last));
-	output_record(&x->table, x->held);
+	jsonwriter_bool(x->held, "last", is_last);
+	output_end_line(x->held);
 	x->held = NULL;
 }
 
@@ -49,18 +49,18 @@ static void
 mark_failure(struct export *x)
 {
 	if (x->held == NULL)
-		x->held = json_object();
-	(void)json_object_set_new(x->held, "failed", json_true());
+		x->held = output_begin_line(OUTPUT_AUTO);
+	jsonwriter_bool(x->held, "failed", true);
 }
 
 /*
- * Find the lease of a record, and set *ms to its remaining time, or to null if
- * that is unknown.  A lease that has ended since the revision of the export may
+ * Find the lease of a record, and set *ms to its remaining time, unless that
+ * is unknown.  A lease that has ended since the revision of the export may
  * have expired, but a put may also have given the key a new one.
  */
 static int
 read_remaining(struct cli *cli, struct export *x, struct mp_span key,
-    uint64_t *lease, json_t **ms)
+    uint64_t *lease, int64_t *ms)
 {
 	struct wire_error error;
 	struct key_time t;
@@ -73,13 +73,27 @@ read_remaining(struct cli *cli, struct export *x, struct mp_span key,
 	x->denied += st == WIRE_DENIED;
 	if (st == WIRE_OK && t.lease != 0) {
 		*lease = t.lease;
-		*ms = json_integer((json_int_t)t.remaining_ms);
+		*ms = (int64_t)t.remaining_ms;
 	} else if (st == WIRE_ABSENT && !x->is_past) {
-		*ms = json_integer(0);
+		*ms = 0;
 	} else if (st != WIRE_OK && st != WIRE_ABSENT && st != WIRE_DENIED) {
 		return cli_error(cli, &error);
 	}
 	return -1;
+}
+
+/* Write the lease that read_remaining() has found, if there is one. */
+static bool
+write_lease_cb(
+    struct jsonwriter *w, struct mp_span name, struct mp_cur *value, void *ctx)
+{
+	const uint64_t *found = ctx;
+	uint64_t listed;
+
+	if (!mp_span_eq(name, "lease") || mp_read_u64(value, &listed) < 0)
+		return false;
+	jsonwriter_id(w, "lease", *found != 0 ? *found : listed);
+	return true;
 }
 
 static int
@@ -87,7 +101,8 @@ export_record(
     struct cli *cli, struct export *x, struct mp_span raw, struct mp_span key)
 {
 	uint64_t lease = lease_times_wanted(raw);
-	json_t *ms = json_null();
+	struct mp_cur c = mp_cur_span(raw);
+	int64_t ms = -1;
 	const int status =
 	    lease != 0 ? read_remaining(cli, x, key, &lease, &ms) : -1;
 
@@ -95,13 +110,13 @@ export_record(
 		return status;
 	meter_add(1);
 	print_held_record(x, false);
-	x->held = cli_record_json(cli, raw);
-	if (json_object_set_new(x->held, "remaining_ms", ms) < 0 ||
-	    json_object_size(x->held) == 1)
-		return cli_fail(cli, WIRE_BUG, "out of memory");
-	if (lease != 0)
-		(void)json_object_set_new(x->held, "lease",
-		    json_sprintf("%llu", (unsigned long long)lease));
+	x->held = output_begin_line(cli->encoding);
+	if (jsonwriter_members(x->held, &c, write_lease_cb, &lease) < 0)
+		return pages_fail(cli);
+	if (ms < 0)
+		jsonwriter_null(x->held, "remaining_ms");
+	else
+		jsonwriter_i64(x->held, "remaining_ms", ms);
 	return output_ok() ? -1 : 0;
 }
 
@@ -180,7 +195,6 @@ cmd_export(struct cli *cli, int argc, char **argv)
 		p.prefix = argv[optind];
 	x.is_past = p.rev != 0;
 	output_read_ahead();
-	output_begin(&x.table, OUTPUT_JSON, NULL);
 	if (shows_progress(cli))
 		meter_begin_count("export", "keys", 0);
 	status = export_pages(cli, &x, &p, false);
@@ -191,7 +205,6 @@ cmd_export(struct cli *cli, int argc, char **argv)
 	else if (status != 0)
 		mark_failure(&x);
 	print_held_record(&x, status < 0);
-	output_end(&x.table);
 	if (status < 0 && x.denied > 0)
 		output_message(
 		    "%llu keys lack their remaining time, because you "

@@ -163,7 +163,7 @@ print_pair_cb(
 	l->any = true;
 	if (cli_wants_record(cli) ||
 	    (a->show_record && !a->values && !a->null)) {
-		output_record(&l->table, cli_record_json(cli, raw));
+		cli_add_record(cli, &l->table, raw);
 		return output_ok() ? -1 : 0;
 	}
 	if (mp_read_mapping(&c, &m) < 0 ||

@@ -174,7 +174,7 @@ print_lease_page(struct cli *cli, struct output_table *t, struct mp_span raw,
 		    mp_get_u64(&lease, "lease", id) < 0)
 			return cli_fail(cli, WIRE_PROTOCOL_ERROR,
 			    "the response contains an invalid lease");
-		output_record(t, cli_record_json(cli, item));
+		cli_add_record(cli, t, item);
 	}
 	return -1;
 }

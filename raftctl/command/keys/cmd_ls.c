@@ -119,7 +119,7 @@ print_page(struct cli *cli, const struct ls_args *a, struct pages *p,
 		if (any == 0)
 			continue;
 		if (cli_wants_record(cli)) {
-			output_record(t, cli_record_json(cli, raw));
+			cli_add_record(cli, t, raw);
 			continue;
 		}
 		output_bytes(key.p, key.len);

@@ -44,20 +44,29 @@ print_planned(enum import_action action, struct mp_span key)
 	output_message("would %s '%.*s'", action_names[action], (int)len, text);
 }
 
+static void
+print_record(struct cli *cli, struct import_changes *c,
+    enum import_action action, struct mp_span key)
+{
+	struct mp_buf b = {};
+
+	mp_put_map(&b, 2);
+	mp_put_kv_str(&b, "action", action_names[action]);
+	mp_put_kv_bin(&b, "key", key.p, key.len);
+	cli_add_record(cli, &c->table, mp_span(b.data, b.len));
+	mp_buf_release(&b);
+}
+
 void
 import_changes_add(struct cli *cli, struct import_changes *c,
     enum import_action action, struct mp_span key)
 {
-	json_t *j;
-
 	c->count[action]++;
 	if (action == IMPORT_KEEP)
 		return;
 	if (c->prints_records) {
 		meter_hide();
-		j = json_pack("{s:s}", "action", action_names[action]);
-		(void)output_set_bytes(j, "key", key, cli->encoding);
-		output_record(&c->table, j);
+		print_record(cli, c, action, key);
 	} else if (c->dry_run && !cli_wants_record(cli)) {
 		meter_hide();
 		print_planned(action, key);

@@ -133,7 +133,7 @@ list_locks(struct cli *cli, const char *prefix)
 				mp_put_raw(&after, name.p, name.len);
 				(void)mp_get_u64(&m, "token", &token);
 			}
-			output_record(&t, cli_record_json(cli, row));
+			cli_add_record(cli, &t, row);
 		}
 		mp_buf_release(&a.result);
 	}

@@ -21,7 +21,9 @@
 
 #define NAME_MAX_LEN 64 /* field name, including a suffix such as _b64 */
 #define CELL_MAX 255	/* maximum bytes per cell in text output */
-#define DUMP_FLAGS (JSON_COMPACT | JSON_ENCODE_ANY | JSON_REAL_PRECISION(6))
+#define REAL_DIGITS 6
+#define DUMP_FLAGS \
+	(JSON_COMPACT | JSON_ENCODE_ANY | JSON_REAL_PRECISION(REAL_DIGITS))
 
 static int write_errno; /* first error writing to standard output */
 static bool is_spooled; /* see output_read_ahead() */
@@ -246,6 +248,26 @@ static void
 output_text(const char *s)
 {
 	output_bytes(s, strlen(s));
+}
+
+struct jsonwriter *
+output_begin_line(enum output_encoding encoding)
+{
+	static struct jsonwriter line = {.real_digits = REAL_DIGITS};
+
+	line.encoding = encoding;
+	mp_buf_reset(&line.text);
+	jsonwriter_begin(&line, NULL);
+	return &line;
+}
+
+void
+output_end_line(struct jsonwriter *w)
+{
+	jsonwriter_raw(w, "}\n");
+	if (w->text.failed && output_ok())
+		write_errno = ENOMEM;
+	output_bytes(w->text.data, w->text.len);
 }
 
 bool

@@ -19,6 +19,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "raftctl/lib/program/jsonwriter.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/wire.h"
 
@@ -30,19 +31,13 @@ enum output_format {
 	OUTPUT_FIELDS,
 };
 
-enum output_encoding {
-	OUTPUT_AUTO,
-	OUTPUT_BASE64,
-	OUTPUT_HEX,
-};
-
 /* Return 0, or -EINVAL for an unknown name. */
 int output_format_by_name(const char *, enum output_format *);
 int output_encoding_by_name(const char *, enum output_encoding *);
 
 /*
- * Convert a MessagePack value to JSON.  Return NULL if the value is invalid or
- * if memory runs out.
+ * Convert a MessagePack value to a JSON tree.  Return NULL if the value is
+ * invalid or if memory runs out.  To print many records, see jsonwriter.h.
  */
 json_t *output_json(struct mp_span raw, enum output_encoding);
 /*
@@ -113,6 +108,13 @@ void output_drop(struct output_table *); /* discard the unprinted rows */
 void output_read_ahead(void);
 /* Print bytes unchanged. */
 void output_bytes(const void *, size_t len);
+/*
+ * Return the writer for the next JSON line, with an open object.  There is only
+ * one.  output_end_line() closes the object and prints the line.  If memory has
+ * run out, that counts as a failed write.
+ */
+struct jsonwriter *output_begin_line(enum output_encoding);
+void output_end_line(struct jsonwriter *);
 /* Return false if the reader has exited or a write has failed. */
 bool output_ok(void);
 /* Flush the output, and return output_ok(). */

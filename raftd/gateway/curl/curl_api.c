@@ -13,7 +13,7 @@
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/watch_check.h"
-#include "raftctl/lib/program/output.h"
+#include "raftctl/lib/program/jsonwriter.h"
 #include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/auth/auth_guard.h"
 #include "raftd/gateway/curl/etcd_metrics.h"
@@ -353,20 +353,20 @@ start_request(struct exchange *x, bool writes, void (*run)(struct exchange *))
 
 /* ---- responses ----------------------------------------------------------- */
 
-/* Convert a record or an event to JSON.  The caller frees the result. */
-static char *
-json_text(struct mp_span raw)
+/* Write null if the key has no lease, as raftctl does. */
+static bool
+write_no_lease_cb(
+    struct jsonwriter *w, struct mp_span name, struct mp_cur *value, void *ctx)
 {
-	json_t *j = output_json(raw, OUTPUT_AUTO);
-	json_t *lease = json_object_get(j, "lease");
-	char *text;
+	struct mp_cur c = *value;
+	uint64_t id;
 
-	/* Write null if the key has no lease, as raftctl does. */
-	if (json_is_integer(lease) && json_integer_value(lease) == 0)
-		(void)json_object_set_new(j, "lease", json_null());
-	text = j == NULL ? NULL : json_dumps(j, JSON_COMPACT);
-	json_decref(j);
-	return text;
+	(void)ctx;
+	if (!mp_span_eq(name, "lease") || mp_read_u64(&c, &id) < 0 || id != 0)
+		return false;
+	jsonwriter_null(w, "lease");
+	*value = c;
+	return true;
 }
 
 /* Write a record or an event.  Return false if it cannot be converted. */
@@ -375,20 +375,22 @@ put_json_line(struct exchange *x, const char *before, struct mp_span raw,
     const char *after)
 {
 	const struct kv_request *p = x->state;
-	char *text = json_text(raw);
+	struct jsonwriter w = {.encoding = OUTPUT_AUTO};
+	struct mp_cur c = mp_cur_span(raw);
+	bool ok;
 
-	if (text == NULL)
-		return false;
-	if (p->is_measuring) {
-		x->announced_len +=
-		    strlen(before) + strlen(text) + strlen(after);
-	} else {
-		exchange_put(x, before, strlen(before));
-		exchange_put(x, text, strlen(text));
-		exchange_put(x, after, strlen(after));
-	}
-	free(text);
-	return true;
+	jsonwriter_raw(&w, before);
+	jsonwriter_begin(&w, NULL);
+	ok = jsonwriter_members(&w, &c, write_no_lease_cb, NULL) == 0;
+	jsonwriter_raw(&w, "}");
+	jsonwriter_raw(&w, after);
+	ok &= !w.text.failed;
+	if (ok && p->is_measuring)
+		x->announced_len += w.text.len;
+	else if (ok)
+		exchange_put(x, w.text.data, w.text.len);
+	mp_buf_release(&w.text);
+	return ok;
 }
 
 static void
@@ -587,18 +589,17 @@ static bool
 put_records(struct exchange *x, struct mp_cur list, uint32_t count)
 {
 	struct kv_request *p = x->state;
-	struct mp_span record, key = {NULL, 0};
+	struct mp_span record = {NULL, 0}, key = {NULL, 0};
 	struct mp_cur c;
 	struct mp_map m;
 
-	for (; count > 0; count--) {
+	for (; count > 0; count--)
 		if (mp_read_raw(&list, &record) < 0 ||
 		    !put_json_line(x, "", record, "\n"))
 			return false;
-		c = mp_cur_span(record);
-		if (mp_read_mapping(&c, &m) == 0)
-			(void)mp_get_bytes(&m, "key", &key, SIZE_MAX);
-	}
+	c = mp_cur_span(record);
+	if (mp_read_mapping(&c, &m) == 0)
+		(void)mp_get_bytes(&m, "key", &key, SIZE_MAX);
 	mp_buf_reset(&p->last_key);
 	mp_put_raw(&p->last_key, key.p, key.len);
 	return !p->last_key.failed;

@@ -13,6 +13,7 @@
 
 #include "raftctl/lib/base/base64.h"
 #include "raftctl/lib/base/json_escape.h"
+#include "raftctl/lib/program/jsonwriter.h"
 
 #define NAME_LEN_MAX 64
 #define NUMBER_LEN_MAX 32
@@ -371,33 +372,6 @@ put_text(struct mp_buf *b, const char *text)
 }
 
 static void
-write_base64(struct mp_span s, struct mp_buf *b)
-{
-	uint8_t *out = mp_buf_reserve(b, s.len / 3 * 4 + 4);
-
-	if (out == NULL)
-		return;
-	base64_encode(s.p, s.len, (char *)out);
-	b->len += BASE64_LEN(s.len);
-}
-
-static void
-write_text(struct mp_span s, struct mp_buf *b)
-{
-	char escape[8];
-
-	for (size_t i = 0; i < s.len; i++) {
-		if (s.p[i] >= ' ' && s.p[i] != '"' && s.p[i] != '\\') {
-			mp_put_raw(b, s.p + i, 1);
-			continue;
-		}
-		(void)snprintf(escape, sizeof(escape),
-		    s.p[i] >= ' ' ? "\\%c" : "\\u%04x", s.p[i]);
-		put_text(b, escape);
-	}
-}
-
-static void
 write_value(
     const struct pb_rule *rule, const struct pb_field *f, struct mp_buf *b)
 {
@@ -408,13 +382,10 @@ write_value(
 		pbjson_write(pb_of(f->bytes), rule->message, b);
 		return;
 	case PB_BYTES:
+		jsonwriter_put_base64(b, f->bytes);
+		return;
 	case PB_TEXT:
-		put_text(b, "\"");
-		if (rule->type == PB_BYTES)
-			write_base64(f->bytes, b);
-		else
-			write_text(f->bytes, b);
-		put_text(b, "\"");
+		jsonwriter_put_string(b, f->bytes);
 		return;
 	case PB_BOOL:
 		put_text(b, f->n != 0 ? "true" : "false");
