@@ -76,26 +76,13 @@ static int
 deliver_copy(struct scan *s, const struct record_copy *c, uint64_t offset,
     const struct scan_batch *b)
 {
-	struct record r = {.group = c->group,
-	    .kind = (enum record_kind)c->kind,
-	    .index = c->index,
-	    .term = c->term};
-	uint8_t payload[8];
-	int error;
+	uint8_t number[8];
+	const struct record r = record_from_copy(c, number);
+	const int error = report_problem(s, offset, record_size(c->len),
+	    "damaged", c, "the record has a wrong checksum");
 
-	error = report_problem(s, offset, record_size(c->len), "damaged", c,
-	    "the record has a wrong checksum");
-	if (error != 0)
-		return error;
-	if (!record_has_number(r.kind)) {
-		r.len = c->len;
-		return deliver_record(s, &r, 0, b, false);
-	}
-	put_le64(payload, c->index);
-	r.index = 0;
-	r.payload = payload;
-	r.len = sizeof(payload);
-	return deliver_record(s, &r, 0, b, true);
+	return error != 0 ? error
+			  : deliver_record(s, &r, 0, b, r.payload != NULL);
 }
 
 /*

@@ -109,6 +109,13 @@ word_at(uint64_t i)
 	       (size_t)(i % WORDS_NEXT) * 4;
 }
 
+/* Return the offset of the following word, after the checksum of a sector. */
+static inline size_t
+next_word(size_t at)
+{
+	return at + (((at + 4) & (SECTOR - 1)) == CHECK_AT ? 8 : 4);
+}
+
 /* ---- batches: writing -------------------------------------------------- */
 
 /*
@@ -123,9 +130,7 @@ static inline void
 pen_put(struct table_pen *p, uint32_t word)
 {
 	put_le32(p->base + p->at, word);
-	p->at += 4;
-	if ((p->at & (SECTOR - 1)) == CHECK_AT)
-		p->at += 4;
+	p->at = next_word(p->at);
 }
 
 static void
@@ -243,10 +248,52 @@ batch_head_read(
 }
 
 bool
+batch_head_is_whole(const uint8_t *base, const struct batch_head *h)
+{
+	for (size_t s = 1; s < h->sectors; s++)
+		if (!head_sector_ok(base + s * SECTOR))
+			return false;
+	return true;
+}
+
+struct record_copy
+batch_copy_unchecked(const uint8_t *base, uint32_t i)
+{
+	size_t at = word_at((uint64_t)i * COPY_WORDS);
+	uint32_t w[COPY_WORDS];
+
+	for (unsigned k = 0; k < COPY_WORDS; k++, at = next_word(at))
+		w[k] = get_le32(base + at);
+	return (struct record_copy){.group = w[0],
+	    .kind = w[1],
+	    .len = w[2],
+	    .crc = w[3],
+	    .index = w[4] | (uint64_t)w[5] << 32,
+	    .term = w[6] | (uint64_t)w[7] << 32};
+}
+
+struct record
+record_from_copy(const struct record_copy *c, uint8_t number[8])
+{
+	struct record r = {.group = c->group,
+	    .kind = (enum record_kind)c->kind,
+	    .index = c->index,
+	    .term = c->term,
+	    .len = c->len};
+
+	if (record_has_number(r.kind)) {
+		put_le64(number, c->index);
+		r.index = 0;
+		r.payload = number;
+		r.len = sizeof(uint64_t);
+	}
+	return r;
+}
+
+bool
 batch_copy(const uint8_t *base, const struct batch_head *h, uint32_t i,
     struct record_copy *c)
 {
-	uint32_t w[COPY_WORDS];
 	uint64_t first = (uint64_t)i * COPY_WORDS;
 	size_t last = word_at(first + COPY_WORDS - 1) / SECTOR;
 
@@ -255,14 +302,7 @@ batch_copy(const uint8_t *base, const struct batch_head *h, uint32_t i,
 		/* The first sector is valid: the caller has read h from it. */
 		if (s > 0 && !head_sector_ok(base + s * SECTOR))
 			return false;
-	for (unsigned k = 0; k < COPY_WORDS; k++)
-		w[k] = get_le32(base + word_at(first + k));
-	c->group = w[0];
-	c->kind = w[1];
-	c->len = w[2];
-	c->crc = w[3];
-	c->index = w[4] | (uint64_t)w[5] << 32;
-	c->term = w[6] | (uint64_t)w[7] << 32;
+	*c = batch_copy_unchecked(base, i);
 	return c->len <= RECORD_PAYLOAD_MAX;
 }
 

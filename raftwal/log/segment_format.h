@@ -92,6 +92,15 @@ bool head_sector_ok(const uint8_t *);
  */
 bool batch_copy(const uint8_t *base, const struct batch_head *, uint32_t i,
     struct record_copy *);
+/* Verify the other sectors of a head whose first sector was decoded. */
+bool batch_head_is_whole(const uint8_t *base, const struct batch_head *);
+/* Read the copy of record i.  The caller has verified the head. */
+struct record_copy batch_copy_unchecked(const uint8_t *base, uint32_t i);
+/*
+ * Return a substitute for the record.  It has a payload only if
+ * record_has_number() is true, and that payload is stored in `number`.
+ */
+struct record record_from_copy(const struct record_copy *, uint8_t number[8]);
 
 /*
  * Read the expected checksum of sector k of the records.  Return false if the

@@ -12,6 +12,7 @@
 #include "raftwal/log/log_groups.h"
 #include "raftwal/log/repaired_places.h"
 #include "raftwal/log/scan.h"
+#include "raftwal/log/skim.h"
 #include "raftwal/repair/compact.h"
 
 struct walk {
@@ -26,7 +27,15 @@ struct walk {
 	void *ctx;
 	size_t headers;		 /* number of segment headers reported so far */
 	uint64_t known_sequence; /* the last batch that `groups` includes */
+	bool omits_start;	 /* the range omits the first segments */
+	uint64_t start_pos;	 /* of the last RECORD_START or RECORD_RESET */
 };
+
+static bool
+is_start(const struct record *r)
+{
+	return r->kind == RECORD_START || r->kind == RECORD_RESET;
+}
 
 static int
 add_record(void *ctx, const struct record *r, uint64_t pos,
@@ -45,6 +54,8 @@ add_record(void *ctx, const struct record *r, uint64_t pos,
 		repaired_add_loss(&w->repaired);
 		return groups_lost_record(&w->groups, r, b->head->sequence);
 	}
+	if (is_start(r))
+		w->start_pos = pos;
 	repaired_add_record(&w->repaired, r);
 	error = groups_record(&w->groups, r, pos, b->head->sequence);
 	return error == -EINVAL || error == 1 ? 0 : error;
@@ -107,8 +118,11 @@ report_record(void *ctx, const struct record *r, uint64_t pos,
 	    .what = "record"};
 
 	segment_path(b->segment->number, p.file);
+	/* To `groups`, a start before the range looks outdated. */
 	p.hidden = b->head->sequence <= w->known_sequence &&
-		   !groups_is_in_force(&w->groups, r, pos);
+		   (w->omits_start && is_start(r)
+			   ? pos != w->start_pos
+			   : !groups_is_in_force(&w->groups, r, pos));
 	return w->walk_cb(&p, r, w->ctx);
 }
 
@@ -122,11 +136,51 @@ static const struct scan_visitor report_visitor = {
     .record = report_record,
 };
 
+/* Remove the segments before the range from the scan. */
+static void
+omit_first_segments(struct walk *w, uint64_t first)
+{
+	struct scan *s = &w->scan;
+	size_t n = 0;
+
+	while (n + 1 < s->count && s->segments[n].number < first)
+		n++;
+	if (n == 0)
+		return;
+	scan_close_file(s);
+	s->count -= n;
+	memmove(s->segments, s->segments + n, s->count * sizeof(*s->segments));
+	w->omits_start = true;
+}
+
+/*
+ * Scan the first `count` segments, and skim the others, whose records can hide
+ * earlier ones.
+ */
+static int
+read_groups(struct walk *w, size_t count, struct errtext *et)
+{
+	const size_t all = w->scan.count;
+	int error;
+
+	w->scan.count = count;
+	error = scan_run(&w->scan, &group_visitor, w, et);
+	w->scan.count = all;
+	for (size_t i = count; i < all && error == 0; i++) {
+		error = skim_segment(&w->scan, i, &group_visitor, w);
+		if (error < 0)
+			errtext(et, error, "cannot read the log: %s",
+			    strerror(-error));
+	}
+	return error;
+}
+
 int
 walk_open(struct disk *disk, const struct walk_options *opt, struct walk **out,
     struct errtext *et)
 {
 	struct walk *w = malloc(sizeof(*w));
+	size_t count;
 	int error;
 
 	if (w == NULL)
@@ -141,11 +195,18 @@ walk_open(struct disk *disk, const struct walk_options *opt, struct walk **out,
 	}
 	w->scan.live = true;
 	w->scan.follow = opt->follow;
+	omit_first_segments(w, opt->range.first);
+	/* The segment after the range proves that its last batch was synced. */
+	count = w->scan.count;
+	while (opt->range.last != 0 && count > 1 &&
+	       w->scan.segments[count - 2].number > opt->range.last)
+		count--;
 	w->groups.first_deleted = scan_first_deleted(&w->scan);
-	error = scan_run(&w->scan, &group_visitor, w, et);
+	error = read_groups(w, count, et);
 	w->preview_cb = NULL;
 	if (error == 0 && groups_need_second_scan(&w->groups))
-		error = scan_run(&w->scan, &group_visitor, w, et);
+		error = read_groups(w, count, et);
+	w->scan.count = count;
 	if (error == 0)
 		*out = w;
 	else
@@ -181,16 +242,23 @@ walk_more(struct walk *w, struct errtext *et)
 }
 
 int
-wal_walk(struct disk *disk, wal_walk_cb cb, void *ctx, struct errtext *et)
+walk_once(struct disk *disk, const struct walk_options *opt, struct errtext *et)
 {
-	const struct walk_options opt = {.walk_cb = cb, .ctx = ctx};
 	struct walk *w = NULL;
-	int error = walk_open(disk, &opt, &w, et);
+	int error = walk_open(disk, opt, &w, et);
 
 	if (w != NULL)
 		error = walk_run(w, et);
 	walk_close(w);
 	return error;
+}
+
+int
+wal_walk(struct disk *disk, wal_walk_cb cb, void *ctx, struct errtext *et)
+{
+	const struct walk_options opt = {.walk_cb = cb, .ctx = ctx};
+
+	return walk_once(disk, &opt, et);
 }
 
 /* ---- checking ---------------------------------------------------------- */

@@ -10,7 +10,16 @@
 
 struct walk;
 
+/*
+ * The numbers of the first and the last segment to report; 0: no limit.  The
+ * walk does not notice damage before them.
+ */
+struct walk_range {
+	uint64_t first, last;
+};
+
 struct walk_options {
+	struct walk_range range;
 	bool follow; /* ignore unfinished writes at the end */
 	/* Called for each record during walk_open().  Can be NULL. */
 	void (*preview_cb)(const struct record *, void *ctx);
@@ -25,9 +34,11 @@ struct walk_options {
 int walk_open(struct disk *, const struct walk_options *, struct walk **,
     struct errtext *);
 void walk_close(struct walk *); /* accepts NULL */
-/* Report the whole log.  Return 0, -errno, or the result of the callback. */
+/* Report the range.  Return 0, -errno, or the result of the callback. */
 int walk_run(struct walk *, struct errtext *);
 /* Like walk_run(), but report only the records written since the last call. */
 int walk_more(struct walk *, struct errtext *);
+/* Open, run and close a walk, like wal_walk(). */
+int walk_once(struct disk *, const struct walk_options *, struct errtext *);
 
 #endif

@@ -26,24 +26,10 @@
 
 /* ---- printing ---------------------------------------------------------- */
 
-static int
-search_note_cb(const struct wal_place *p, const struct record *r, void *ctx)
-{
-	(void)p;
-	return r != NULL ? record_clock_search_cb(r, ctx) : 0;
-}
-
 static void
-print_head(struct tool *t)
+print_head(struct tool *t, uint64_t first_segment)
 {
-	struct errtext et = {""};
-
-	record_table_open(t);
-	if (t->table != NULL || t->output == OUTPUT_JSON) {
-		/* The command reads the log again, and reports its errors. */
-		(void)wal_walk(&t->disk, search_note_cb, &t->clock, &et);
-		record_clock_begin(&t->clock, &t->disk);
-	}
+	record_table_open(t, first_segment);
 	if (t->output == OUTPUT_TEXT && t->table == NULL)
 		printf("%-24s %10s %8s %5s %-6s %8s %6s %-3s %s\n", "FILE",
 		    "OFFSET", "LEN", "GROUP", "KIND", "INDEX", "TERM", "SUM",
@@ -87,68 +73,73 @@ print_record(
 	return ferror(stdout) ? -EPIPE : 0;
 }
 
-/* ---- dump -------------------------------------------------------------- */
+/* ---- dump and tail ----------------------------------------------------- */
+
+struct printer {
+	struct tool *tool;
+	uint64_t count; /* of the last records to print; UINT64_MAX: all */
+	uint64_t left;	/* counted records that are still to come */
+};
+
+static void
+preview_record(const struct record *r, void *ctx)
+{
+	struct printer *printer = ctx;
+	struct tool *t = printer->tool;
+
+	if (t->clock.first_note == 0)
+		(void)record_clock_search_cb(r, &t->clock);
+	printer->left += select_matches(t, r);
+}
 
 static int
-dump_place(const struct wal_place *p, const struct record *r, void *ctx)
+print_place(const struct wal_place *p, const struct record *r, void *ctx)
 {
-	struct tool *t = ctx;
+	struct printer *printer = ctx;
+	struct tool *t = printer->tool;
 
-	if (r != NULL)
-		record_clock_read(&t->clock, r);
-	if (r == NULL || !select_matches(t, r))
+	if (r == NULL)
+		return 0;
+	record_clock_read(&t->clock, r);
+	if (!select_matches(t, r))
+		return 0;
+	/* Without --follow, `tail` omits what was written since the count. */
+	if (printer->left == 0 && !t->follow && printer->count != UINT64_MAX)
+		return 0;
+	if (printer->left > 0 && printer->left-- > printer->count)
 		return 0;
 	return print_record(t, p, r);
 }
 
+/* Open a walk, count its selected records, and set the clock for its start. */
 static int
-run_dump(struct tool *t)
+open_range(struct printer *printer, struct walk_range range, struct walk **w,
+    struct errtext *et)
 {
-	struct errtext et = {""};
+	struct tool *t = printer->tool;
+	const struct walk_options opt = {.range = range,
+	    .follow = t->follow,
+	    .preview_cb = preview_record,
+	    .walk_cb = print_place,
+	    .ctx = printer};
 	int error;
 
-	select_check_options(t, false);
-	print_head(t);
-	error = wal_walk(&t->disk, dump_place, t, &et);
-	record_table_close(t);
-	return tool_finish(t, error, &et);
-}
-
-/* ---- tail -------------------------------------------------------------- */
-
-struct tail {
-	struct tool *tool;
-	uint64_t left; /* counted records that are still to come */
-};
-
-static void
-tail_count(const struct record *r, void *ctx)
-{
-	struct tail *tail = ctx;
-
-	tail->left += select_matches(tail->tool, r);
+	walk_close(*w);
+	*w = NULL;
+	printer->left = 0;
+	t->clock = (struct record_clock){};
+	error = walk_open(&t->disk, &opt, w, et);
+	if (error != 0 ||
+	    (t->output != OUTPUT_JSON && t->output != OUTPUT_TEXT))
+		return error;
+	record_clock_begin(&t->clock, &t->disk);
+	return range.first == 0
+		   ? 0
+		   : record_clock_skip(&t->clock, &t->disk, range.first);
 }
 
 static int
-tail_place(const struct wal_place *p, const struct record *r, void *ctx)
-{
-	struct tail *tail = ctx;
-
-	if (r == NULL)
-		return 0;
-	record_clock_read(&tail->tool->clock, r);
-	if (!select_matches(tail->tool, r))
-		return 0;
-	/* Only --follow prints what a server has written since the count. */
-	if (tail->left == 0)
-		return tail->tool->follow ? print_record(tail->tool, p, r) : 0;
-	return tail->left-- <= tail->tool->count
-		   ? print_record(tail->tool, p, r)
-		   : 0;
-}
-
-static int
-tail_follow(const struct tool *t, struct walk *w, struct errtext *et)
+follow_log(const struct tool *t, struct walk *w, struct errtext *et)
 {
 	const struct timespec pause = {.tv_nsec = POLL_NS};
 	int error = 0;
@@ -164,28 +155,44 @@ tail_follow(const struct tool *t, struct walk *w, struct errtext *et)
 }
 
 static int
-run_tail(struct tool *t)
+print_last_records(struct tool *t, uint64_t count)
 {
-	struct tail tail = {.tool = t};
-	const struct walk_options opt = {.follow = t->follow,
-	    .preview_cb = tail_count,
-	    .walk_cb = tail_place,
-	    .ctx = &tail};
+	struct printer printer = {.tool = t, .count = count};
+	struct walk_range range = select_segments(t, count);
 	struct errtext et = {""};
 	struct walk *w = NULL;
 	int error;
 
 	select_check_options(t, false);
-	error = walk_open(&t->disk, &opt, &w, &et);
-	if (error != 0)
-		return tool_finish(t, error, &et);
-	print_head(t);
-	error = walk_run(w, &et);
+	error = open_range(&printer, range, &w, &et);
+	/* Read the whole log after damage, or if selected records were torn. */
+	if ((range.first != 0 || range.last != 0) &&
+	    (error != 0 || (count != UINT64_MAX && printer.left < count))) {
+		range = (struct walk_range){};
+		et = (struct errtext){""};
+		error = open_range(&printer, range, &w, &et);
+	}
+	if (error == 0) {
+		print_head(t, range.first);
+		error = walk_run(w, &et);
+	}
 	if (error == 0 && t->follow)
-		error = tail_follow(t, w, &et);
+		error = follow_log(t, w, &et);
 	record_table_close(t);
 	walk_close(w);
 	return tool_finish(t, error, &et);
+}
+
+static int
+run_dump(struct tool *t)
+{
+	return print_last_records(t, UINT64_MAX);
+}
+
+static int
+run_tail(struct tool *t)
+{
+	return print_last_records(t, t->count);
 }
 
 /* ---- ls ---------------------------------------------------------------- */

@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "raftd/fsm/fsm.h"
+#include "raftwal/log/skim.h"
 #include "raftwal/snapshot/snapshot.h"
 
 /* Return true if the record has a clock note, see raftwal(5). */
@@ -50,6 +51,7 @@ record_clock_begin(struct record_clock *c, struct disk *disk)
 		    snap_peek(disk, file[i].path, &m, &sum, &et) < 0)
 			continue;
 		c->is_known = true;
+		c->snapshot = file[i].index;
 		c->ahead_ms = m.created_ms - m.stamp;
 	}
 }
@@ -63,6 +65,49 @@ record_clock_read(struct record_clock *c, const struct record *r)
 		return;
 	c->is_known = true;
 	c->ahead_ms = wall_ms - r->stamp;
+}
+
+struct earlier_notes {
+	struct record_clock clock; /* from the last note of a segment */
+	uint64_t first;		   /* index of the segment's first entry */
+};
+
+static int
+read_earlier_cb(void *ctx, const struct record *r, uint64_t,
+    const struct scan_batch *, bool)
+{
+	struct earlier_notes *e = ctx;
+
+	if (e->first == 0 && record_is_entry(r->kind))
+		e->first = r->index;
+	record_clock_read(&e->clock, r);
+	return 0;
+}
+
+int
+record_clock_skip(struct record_clock *c, struct disk *disk, uint64_t segment)
+{
+	static const struct scan_visitor visitor = {.record = read_earlier_cb};
+	struct errtext et = {""};
+	struct scan scan;
+	int error = scan_init(&scan, disk, &et);
+
+	for (size_t i = scan.count; i-- > 0 && error == 0;) {
+		struct earlier_notes e = {};
+
+		if (scan.segments[i].number >= segment)
+			continue;
+		error = skim_segment(&scan, i, &visitor, &e);
+		if (e.clock.is_known) {
+			c->is_known = true;
+			c->ahead_ms = e.clock.ahead_ms;
+		}
+		if (e.clock.is_known ||
+		    (e.first != 0 && e.first <= c->snapshot))
+			break;
+	}
+	scan_release(&scan);
+	return error;
 }
 
 uint64_t

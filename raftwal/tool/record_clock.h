@@ -18,6 +18,7 @@
 struct record_clock {
 	uint32_t group;
 	uint64_t first_note; /* its index; 0: none */
+	uint64_t snapshot;   /* index of the one that was used; 0: none */
 	bool is_known;
 	uint64_t ahead_ms; /* time of day minus replicated time */
 };
@@ -28,6 +29,11 @@ struct record_clock {
  */
 int record_clock_search_cb(const struct record *, void *clock);
 void record_clock_begin(struct record_clock *, struct disk *);
+/*
+ * Then skip the segments before this number: search them backwards for a note
+ * that is newer than the snapshot.  Return the result of skim_segment().
+ */
+int record_clock_skip(struct record_clock *, struct disk *, uint64_t segment);
 /* Call this for each record in the order of the log, also if it is omitted. */
 void record_clock_read(struct record_clock *, const struct record *);
 /* Return milliseconds since 1970, or 0 if the record has no known time. */

@@ -10,6 +10,7 @@
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/program/fit_terminal.h"
 #include "raftwal/file/bytes.h"
+#include "raftwal/repair/walk.h"
 
 #define OPERATION_LEN_MAX 256
 
@@ -58,16 +59,18 @@ survey_cb(const struct wal_place *p, const struct record *r, void *ctx)
 }
 
 void
-record_table_open(struct tool *t)
+record_table_open(struct tool *t, uint64_t first)
 {
+	struct walk_options opt = {.range.first = first, .walk_cb = survey_cb};
 	struct errtext et = {""};
 	struct record_table *table;
 
 	if (t->output != OUTPUT_TEXT || fit_width() == SIZE_MAX ||
 	    (table = calloc(1, sizeof(*table))) == NULL)
 		return;
-	/* The command reads the log again, and reports its errors. */
-	(void)wal_walk(&t->disk, survey_cb, table, &et);
+	/* The survey needs the end of the log.  The command reports errors. */
+	opt.ctx = table;
+	(void)walk_once(&t->disk, &opt, &et);
 	output_begin(&table->rows, OUTPUT_TEXT, columns);
 	table->rows.line_width = fit_width();
 	t->table = table;

@@ -12,10 +12,11 @@
 #include "raftwal/tool/waltool.h"
 
 /*
- * Read the log, and set tool.table, if the output is text on a terminal.  Also
- * leave it NULL if memory runs out.  Only record_table_add() needs a table.
+ * If the output is text on a terminal, read the log from segment `first` on,
+ * and set tool.table.  Leave it NULL otherwise, or if memory runs out.  Only
+ * record_table_add() needs a table.
  */
-void record_table_open(struct tool *);
+void record_table_open(struct tool *, uint64_t first);
 void record_table_add(
     const struct tool *, const struct wal_place *, const struct record *);
 /* Print the rows that were added. */

@@ -3,8 +3,10 @@
  */
 #include "raftwal/tool/select_records.h"
 
+#include <errno.h>
 #include <string.h>
 
+#include "raftwal/log/skim.h"
 #include "raftwal/tool/print.h"
 
 static bool
@@ -57,4 +59,52 @@ select_check_options(const struct tool *t, bool only_entries)
 		    t, "ignoring --encoding: a history can use only base64");
 	if (!t->history && t->encoding != SHOW_AUTO && t->output != OUTPUT_JSON)
 		tool_warn(t, "ignoring --encoding: it needs --json");
+}
+
+struct search {
+	const struct tool *tool;
+	struct walk_range range;
+	uint64_t found;
+};
+
+static int
+count_cb(void *ctx, const struct record *r, uint64_t,
+    const struct scan_batch *b, bool)
+{
+	struct search *s = ctx;
+
+	if (!select_matches(s->tool, r))
+		return 0;
+	s->range.first = b->segment->number;
+	if (s->found++ == 0)
+		s->range.last = b->segment->number;
+	return 0;
+}
+
+struct walk_range
+select_segments(struct tool *t, uint64_t count)
+{
+	static const struct scan_visitor visitor = {.record = count_cb};
+	struct search s = {.tool = t};
+	struct errtext et = {""};
+	struct scan scan;
+	int error = 0;
+
+	if (count == UINT64_MAX && !has_range(t))
+		return s.range;
+	if (scan_init(&scan, &t->disk, &et) < 0)
+		return s.range;
+	for (size_t i = 0; i + 1 < scan.count; i++)
+		if (scan.segments[i].truncated ||
+		    scan.segments[i].number + 1 != scan.segments[i + 1].number)
+			error = -EBADMSG;
+	/* The log ends in one of the last two segments. */
+	if (scan.count >= 2)
+		s.range.first = scan.segments[scan.count - 2].number;
+	for (size_t i = scan.count; i-- > 0 && error == 0 && s.found <= count;)
+		error = skim_segment(&scan, i, &visitor, &s);
+	scan_release(&scan);
+	if (t->follow || t->to == UINT64_MAX)
+		s.range.last = 0;
+	return error == 0 ? s.range : (struct walk_range){};
 }

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 
 #include "raftwal/log/record.h"
+#include "raftwal/repair/walk.h"
 #include "raftwal/tool/waltool.h"
 
 /* Return true if a record matches --type, --from and --to. */
@@ -18,5 +19,11 @@ bool select_matches(const struct tool *, const struct record *);
  * that prints no other records.
  */
 void select_check_options(const struct tool *, bool only_entries);
+/*
+ * Return the segments that hold the last `count` selected records, or all of
+ * them if `count` is UINT64_MAX.  After damage or an error, return the whole
+ * log, so that the walk handles the problem.
+ */
+struct walk_range select_segments(struct tool *, uint64_t count);
 
 #endif
