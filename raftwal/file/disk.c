@@ -398,18 +398,20 @@ find_tail(int fd, uint64_t *end)
 }
 
 static int
-real_free_tail(void *ctx, const char *path)
+real_free_tail(void *ctx, const char *path, uint64_t end)
 {
 	struct disk_file *f = NULL;
-	uint64_t size = 0, end;
+	uint64_t size = 0;
 	int error = real_open(ctx, path, DISK_WRITE, &f);
 
 	if (f == NULL)
 		return error;
 	error = real_size(ctx, f, &size);
-	end = size = (size + DISK_ALIGN - 1) / DISK_ALIGN * DISK_ALIGN;
-	if (error == 0)
+	size = (size + DISK_ALIGN - 1) / DISK_ALIGN * DISK_ALIGN;
+	if (error == 0 && end == 0) {
+		end = size;
 		error = find_tail(f->fd, &end);
+	}
 	if (error == 0 && end < size &&
 	    fallocate(f->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
 		(off_t)end, (off_t)(size - end)) < 0)

@@ -87,8 +87,9 @@ struct disk_ops {
 	int (*list)(void *ctx, const char *path,
 	    int (*fn)(void *arg, const char *name), void *arg);
 	/* Free the space of the zeroes at the end of a file.  Its size and its
-	 * content stay the same.  This operation can be NULL. */
-	int (*free_tail)(void *ctx, const char *path);
+	 * content stay the same.  The zeroes begin at the aligned offset `end`;
+	 * if it is 0, search them.  This operation can be NULL. */
+	int (*free_tail)(void *ctx, const char *path, uint64_t end);
 };
 
 /*

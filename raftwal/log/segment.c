@@ -13,9 +13,11 @@
 
 /*
  * Number of zero bytes that one step writes.  During a step, writes to the log
- * must wait for the disk.
+ * must wait for the disk.  Beside a log with small syncs, a step is therefore
+ * only as long as PREPARE_STEP_SYNCS of them, which still outruns the log.
  */
 #define PREPARE_STEP (128u * 1024)
+#define PREPARE_STEP_SYNCS 8
 #define CUT_STEP (256u * 1024)
 /* maximum number of files in quarantine/ for the same position in the log */
 #define QUARANTINE_NAMES_MAX 1000
@@ -229,7 +231,7 @@ allocate_file(struct wal *w, struct disk_file *f, uint64_t size)
  * time, so this function changes only w->next.
  */
 static int
-prepare_step(struct wal *w)
+prepare_step(struct wal *w, uint64_t len)
 {
 	uint64_t to;
 	int error;
@@ -244,8 +246,8 @@ prepare_step(struct wal *w)
 	to = w->next.size;
 	error = allocate_file(w, w->next.file, to);
 	if (error == -EOPNOTSUPP) {
-		if (to > w->next.filled + PREPARE_STEP)
-			to = w->next.filled + PREPARE_STEP;
+		if (to > w->next.filled + len)
+			to = w->next.filled + len;
 		error = w->disk.ops->truncate(w->disk.ctx, w->next.file, to);
 	}
 	if (error < 0)
@@ -270,7 +272,15 @@ segment_prepare(struct wal *w)
 	if (w->next_ready)
 		return 0;
 	w->next.nonce = nonce_make(w, w->number + 1);
-	return prepare_result(w, prepare_step(w));
+	return prepare_result(w, prepare_step(w, PREPARE_STEP));
+}
+
+static uint32_t
+choose_step_len(const struct wal *w)
+{
+	const uint64_t len = w->sync_len / BLOCK * BLOCK * PREPARE_STEP_SYNCS;
+
+	return len > 0 && len < PREPARE_STEP ? (uint32_t)len : PREPARE_STEP;
 }
 
 bool
@@ -280,6 +290,7 @@ wal_prepare_begin(struct wal *w)
 	if (w->error < 0 || w->opt.read_only || w->next_ready || w->is_short)
 		return false;
 	w->next.nonce = nonce_make(w, w->number + 1);
+	w->next.step_len = choose_step_len(w);
 	w->next.more = 1;
 	w->preparing = true;
 	return true;
@@ -290,7 +301,7 @@ wal_prepare_step(struct wal *w)
 {
 	assert(w->preparing);
 	if (w->next.more > 0)
-		w->next.more = prepare_step(w);
+		w->next.more = prepare_step(w, w->next.step_len);
 	return w->next.more > 0;
 }
 
@@ -518,16 +529,13 @@ open_next(struct wal *w, bool small, struct disk_file **f,
 	return error;
 }
 
-/* Return true if the syncs of the current segment were large on average. */
-static bool
-is_busy(const struct wal *w)
+/* Return the average number of bytes per sync in the current segment. */
+static uint64_t
+get_sync_len(const struct wal *w)
 {
-	uint64_t syncs = w->stat.syncs - w->stat_before.syncs;
-	uint32_t len =
-	    w->opt.prefers_latency ? WAL_LARGE_SYNC_LEN : WAL_BUSY_SYNC_LEN;
+	const uint64_t syncs = w->stat.syncs - w->stat_before.syncs;
 
-	return w->stat.bytes - w->stat_before.bytes >=
-	       (syncs > 0 ? syncs : 1) * len;
+	return (w->stat.bytes - w->stat_before.bytes) / (syncs > 0 ? syncs : 1);
 }
 
 int
@@ -567,11 +575,15 @@ segment_advance(struct wal *w, uint64_t room, bool small)
 		ops->close(w->disk.ctx, f);
 		return error;
 	}
+	w->ends[w->number % ENDS_MAX] = w->offset;
 	w->growth += w->size - w->offset + SEGMENT_HEADER_LEN;
 	use_segment(w, f, w->number + 1, h.nonce, size, SEGMENT_HEADER_LEN);
 	raise_segment_size(w, size);
 	w->next_ready = w->next.cannot_grow = false;
-	w->next.allocates = is_busy(w);
+	w->sync_len = get_sync_len(w);
+	w->next.allocates =
+	    w->sync_len >=
+	    (w->opt.prefers_latency ? WAL_LARGE_SYNC_LEN : WAL_BUSY_SYNC_LEN);
 	w->stat_before = w->stat;
 	w->dirty = false;
 	w->stat.segments++;

@@ -863,6 +863,15 @@ wal_unneeded(const struct wal *w)
 	return keep > w->number_first ? keep - w->number_first : 0;
 }
 
+/* Return the end of the batches in the oldest segment, or 0 if unknown. */
+static uint64_t
+get_first_end(const struct wal *w)
+{
+	return w->number - w->number_first <= ENDS_MAX
+		   ? w->ends[w->number_first % ENDS_MAX]
+		   : 0;
+}
+
 int
 wal_compact(struct wal *w, uint64_t *dropped)
 {
@@ -884,7 +893,8 @@ wal_compact(struct wal *w, uint64_t *dropped)
 	/* Delete only the oldest segment, so that a crash leaves no gap. */
 	if (w->number_first < keep) {
 		segment_path(w->number_first, path);
-		error = k != NULL ? k->take(k->ctx, path) : -ENOENT;
+		error = k != NULL ? k->take(k->ctx, path, get_first_end(w))
+				  : -ENOENT;
 		/* The check of the archive finds the gap that a lost segment
 		 * leaves, and rebuilds the segment. */
 		if (error < 0 && k != NULL && k->keeps_all &&

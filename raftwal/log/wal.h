@@ -94,8 +94,9 @@ struct wal;
 struct wal_keeper {
 	void *ctx;
 	/* Move a segment to another directory, durably.  If take() fails, the
-	 * log deletes the segment, unless keeps_all is set. */
-	int (*take)(void *ctx, const char *path);
+	 * log deletes the segment, unless keeps_all is set.  The batches end at
+	 * the offset `end`, which is 0 if unknown. */
+	int (*take)(void *ctx, const char *path, uint64_t end);
 	bool keeps_all;
 	/* Free some space on a full disk.  Return false if nothing is left to
 	 * delete. */

@@ -29,12 +29,15 @@ struct next_segment {
 	uint64_t filled;	/* size of the file so far */
 	uint64_t size;		/* final size of the file */
 	uint64_t nonce;		/* nonce for its header */
+	uint32_t step_len;	/* zeroes per wal_prepare_step() */
 	int more;		/* result of the last step */
 	/* the last attempt to delete the temporary segment failed */
 	bool remove_failed;
 	bool cannot_grow; /* there was no space for a larger segment */
 	bool allocates;	  /* the log is busy, so write no zeroes */
 };
+
+#define ENDS_MAX 256
 
 struct wal {
 	struct disk disk;
@@ -50,6 +53,9 @@ struct wal {
 	uint64_t number, nonce, size, offset;
 	uint64_t number_first;
 	struct wal_stat stat_before; /* `stat` when this segment was opened */
+	uint64_t sync_len; /* average in the previous segment; 0: unknown */
+	/* ends of the last segments, by number modulo ENDS_MAX; 0: unknown */
+	uint64_t ends[ENDS_MAX];
 	uint64_t sequence, synced, state;
 	uint64_t admission; /* count of calls to check_batch() */
 	uint32_t chain;

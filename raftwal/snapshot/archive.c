@@ -143,10 +143,10 @@ archive_open(
  * could need more space than their originals free.  An error only wastes space.
  */
 static void
-free_tail(const struct archive *a, const char *path)
+free_tail(const struct archive *a, const char *path, uint64_t end)
 {
 	if (a->keeps_all && a->disk.ops->free_tail != NULL)
-		(void)a->disk.ops->free_tail(a->disk.ctx, path);
+		(void)a->disk.ops->free_tail(a->disk.ctx, path, end);
 }
 
 /* ---- copying ----------------------------------------------------------- */
@@ -216,7 +216,7 @@ copy_end(struct archive *a, const char *from, const char *copy_path)
 		error = ops->sync_dir(
 		    a->disk.ctx, dir + strlen(ARCHIVE_VIEW_DIR) + 1);
 	if (error == 0)
-		free_tail(a, to);
+		free_tail(a, to, 0);
 	return error;
 }
 
@@ -263,7 +263,7 @@ archive_take_step(struct archive *a, const char *path)
 	int more;
 
 	if (!a->is_other_fs || is_unwanted(a, path))
-		return archive_take(a, path);
+		return archive_take(a, path, 0);
 	if (strcmp(a->copying, path) != 0) {
 		/* Do not start this copy until the previous copy is finished or
 		 * its source file has been deleted. */
@@ -282,7 +282,7 @@ archive_take_step(struct archive *a, const char *path)
 /* ---- moving files to the archive --------------------------------------- */
 
 int
-archive_take(void *archive, const char *path)
+archive_take(void *archive, const char *path, uint64_t end)
 {
 	struct archive *a = archive;
 	const struct disk_ops *ops = a->disk.ops;
@@ -323,7 +323,7 @@ archive_take(void *archive, const char *path)
 		error = ops->sync_dir(
 		    a->disk.ctx, dir + strlen(ARCHIVE_VIEW_DIR) + 1);
 	if (error == 0)
-		free_tail(a, to);
+		free_tail(a, to, end);
 	return error;
 }
 

@@ -51,7 +51,7 @@ int archive_open(
  * Move a file wal/NAME or snap/NAME to the archive, and sync the source and
  * destination directories.  This is a callback of struct wal_keeper.
  */
-int archive_take(void *archive, const char *path);
+int archive_take(void *archive, const char *path, uint64_t end);
 /*
  * Move a snapshot to the archive in steps, because snapshots can be large.
  * Return 1 if the caller must repeat the call, and 0 if the file has moved.

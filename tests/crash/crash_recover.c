@@ -117,7 +117,7 @@ make_directory(uint64_t id)
 	if (archive_open(&archive, &disk, 1, UINT64_MAX) != 0 ||
 	    mem_open(m, "snap/1-1-5.snap", DISK_WRITE | DISK_CREATE, &f) != 0 ||
 	    mem_sync_dir(m, "snap") != 0 ||
-	    archive_take(&archive, "snap/1-1-5.snap") != 0)
+	    archive_take(&archive, "snap/1-1-5.snap", 0) != 0)
 		fail(0, 0, "cannot archive a snapshot");
 	mem_close(m, f);
 	if (identity_write(&disk, &who, &et) != 0)

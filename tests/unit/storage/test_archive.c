@@ -112,7 +112,7 @@ archive_snapshot(uint64_t index, uint64_t size)
 	ck_assert_int_eq(mem_open(mem, path, DISK_WRITE | DISK_CREATE, &f), 0);
 	ck_assert_int_eq(disk.ops->truncate(disk.ctx, f, size), 0);
 	mem_close(mem, f);
-	ck_assert_int_eq(archive_take(&archive, path), 0);
+	ck_assert_int_eq(archive_take(&archive, path, 0), 0);
 }
 
 static int

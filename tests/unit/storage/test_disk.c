@@ -63,7 +63,9 @@ START_TEST(test_freed_tail_reads_as_zeroes)
 
 	data[(size_t)8 * DISK_ALIGN] = 1;
 	ck_assert_int_eq(disk_replace(&disk, "f", data, sizeof(data)), 0);
-	error = disk.ops->free_tail(disk.ctx, "f");
+	/* The second run knows where the zeroes begin. */
+	error = disk.ops->free_tail(
+	    disk.ctx, "f", _i == 0 ? 0 : (uint64_t)9 * DISK_ALIGN);
 	ck_assert(error == 0 || error == -EOPNOTSUPP);
 	(void)snprintf(path, sizeof(path), "%s/f", dir);
 	ck_assert_int_eq(stat(path, &st), 0);
@@ -299,7 +301,7 @@ main(void)
 	TCase *t = tcase_create("all");
 
 	tcase_add_checked_fixture(t, setup, teardown);
-	tcase_add_test(t, test_freed_tail_reads_as_zeroes);
+	tcase_add_loop_test(t, test_freed_tail_reads_as_zeroes, 0, 2);
 	tcase_add_test(t, test_written_bytes_read_back_at_any_alignment);
 	tcase_add_test(t, test_create_refuses_an_existing_file);
 	tcase_add_test(t, test_truncate_grows_with_written_zeroes);

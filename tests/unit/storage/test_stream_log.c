@@ -328,11 +328,53 @@ START_TEST(test_rebuilt_segment_is_deleted_in_its_turn)
 END_TEST
 
 static int
-fail_without_space(void *ctx, const char *path)
+fail_without_space(void *, const char *, uint64_t)
 {
-	(void)ctx, (void)path;
 	return -ENOSPC;
 }
+
+static unsigned ends_known, ends_unknown;
+
+/* Check that a batch ends at `end`, and that only zeroes follow. */
+static int
+check_end(void *ctx, const char *path, uint64_t end)
+{
+	uint8_t *data;
+	size_t len;
+
+	ck_assert_int_eq(disk_read_file(&disk, path, SIZE_MAX, &data, &len), 0);
+	while (data[len - 1] == 0)
+		len--;
+	free(data);
+	if (end != 0)
+		ck_assert_uint_eq(
+		    end, (len + DISK_ALIGN - 1) / DISK_ALIGN * DISK_ALIGN);
+	ends_known += end != 0;
+	ends_unknown += end == 0;
+	return archive_take(ctx, path, end);
+}
+
+/* The log forgets the ends at a restart, and remembers only the last 256. */
+START_TEST(test_archive_learns_the_end_of_a_segment)
+{
+	const uint64_t last = 4500;
+
+	write_entries(1, 100, 1);
+	stream_log_close(kept);
+	wal_close(wal);
+	open_log();
+	keeper.take = check_end;
+	write_entries(101, 200, 1);
+	start_log_after(200, 1);
+	ck_assert_uint_gt(ends_unknown, 0);
+	ck_assert_uint_gt(ends_known, 0);
+	ends_known = ends_unknown = 0;
+	write_entries(201, last, 1);
+	start_log_after(last, 1);
+	ck_assert_uint_gt(ends_unknown, 0);
+	ck_assert_uint_ge(ends_known, 255);
+}
+END_TEST
 
 /* The archive is on another file system, which is full. */
 START_TEST(test_segments_that_cannot_be_archived_are_kept)
@@ -368,6 +410,7 @@ main(void)
 	tcase_add_test(tc, test_damaged_entries_are_found_in_the_same_segment);
 	tcase_add_test(tc, test_unneeded_segments_are_deleted);
 	tcase_add_test(tc, test_segments_that_cannot_be_archived_are_kept);
+	tcase_add_test(tc, test_archive_learns_the_end_of_a_segment);
 	tcase_add_loop_test(
 	    tc, test_deleting_a_segment_does_not_list_the_others, 0, 2);
 	tcase_add_loop_test(

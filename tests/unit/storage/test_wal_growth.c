@@ -250,6 +250,32 @@ START_TEST(test_allocation_finds_a_full_disk_early)
 }
 END_TEST
 
+/* Count the steps in which another thread would prepare the next segment. */
+static unsigned
+count_steps(uint32_t len)
+{
+	const uint64_t segment = wal_last_segment(wal) + 2;
+	unsigned steps = 1;
+
+	while (wal_last_segment(wal) < segment)
+		ck_assert_int_eq(append(len), 0);
+	ck_assert(wal_prepare_begin(wal));
+	while (wal_prepare_step(wal))
+		steps++;
+	wal_prepare_end(wal);
+	return steps - 1;
+}
+
+START_TEST(test_small_syncs_wait_for_few_zeroes)
+{
+	opt.first_size = FULL;
+	opt.prefers_latency = true;
+	reopen();
+	ck_assert_uint_eq(count_steps(10), FULL / (32 * 1024));
+	ck_assert_uint_eq(count_steps(20000), FULL / (128 * 1024));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -266,6 +292,7 @@ main(void)
 	tcase_add_test(t, test_growth_after_the_snapshot_survives_a_restart);
 	tcase_add_test(t, test_only_small_syncs_get_segments_with_zeroes);
 	tcase_add_test(t, test_large_syncs_get_zeroes_without_allocation);
+	tcase_add_test(t, test_small_syncs_wait_for_few_zeroes);
 	tcase_add_test(t, test_allocation_finds_a_full_disk_early);
 	suite_add_tcase(s, t);
 	return run_suite(s);
