@@ -147,6 +147,7 @@ watch_new(struct stream *s, struct pb m, int64_t id)
 	w->prefix_len = common_prefix(w);
 	w->has_sent_rev = start != 0;
 	w->sent_rev = start > 0 ? (uint64_t)start - 1 : 0;
+	w->progress_count = s->progress_count;
 	w->filter.prev = pb_u64(m, CREATE_PREV) != 0;
 	w->progress = pb_u64(m, CREATE_PROGRESS) != 0;
 	w->takes_fragments = pb_u64(m, CREATE_FRAGMENTS) != 0;

@@ -279,7 +279,7 @@ watch_start_remote(struct watch *w)
 	if (w->filter.prev) /* put_event() decides for each event */
 		mp_put_kv_bool(&b, "prev_optional", true);
 	if (w->has_sent_rev)
-		mp_put_kv_u64(&b, "since", w->sent_rev);
+		mp_put_kv_u64(&b, "since", watch_sent_rev(w));
 	w->progress_ms = w->stream->x->gateway->progress_ms;
 	if (w->progress)
 		mp_put_kv_u64(&b, "progress", w->progress_ms);

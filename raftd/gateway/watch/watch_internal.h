@@ -64,6 +64,13 @@ struct watch_filter {
 	bool prev, no_put, no_delete;
 };
 
+/* The watches of a stream that get their events through one feed. */
+struct route {
+	struct feed *feed;
+	unsigned count;
+	LIST_ENTRY(route) link;
+};
+
 struct watch {
 	struct turn turn; /* first member, see watch_turns.c */
 	/* NULL: the watch has ended, but a call or a loop still refers to it */
@@ -73,8 +80,10 @@ struct watch {
 	/* The source that was started for this watch, and the one that sends
 	 * its events.  Both are NULL during an interruption. */
 	struct source *own, *source;
-	uint64_t sent_rev; /* the client has all events up to this revision */
-	bool has_sent_rev; /* false: the client wants only new events */
+	struct route *route; /* NULL without `source`, or if out of memory */
+	uint64_t sent_rev;   /* see watch_sent_rev() */
+	uint64_t progress_count; /* of the stream when the watch was created */
+	bool has_sent_rev;	 /* false: the client wants only new events */
 	uint64_t progress_ms;	 /* interval of the current watch in raftd */
 	bool had_events;	 /* events were sent in the current interval */
 	struct mp_span key, end; /* range of keys; both point into `text` */
@@ -152,6 +161,8 @@ struct stream {
 	size_t requests; /* since the client had read all output */
 	/* highest revision of all events and progress that were sent or held */
 	uint64_t reported_rev;
+	/* the last response to a progress request, and the number of them */
+	uint64_t progress_rev, progress_count;
 	/* responses above this revision wait in `held`; 0: none wait */
 	uint64_t hold_rev;
 	struct mp_buf held;
@@ -159,12 +170,14 @@ struct stream {
 	size_t swept_unsent;	 /* see end_stalled() */
 	/* State of a progress request, which needs a response from each
 	 * feed. */
+	LIST_HEAD(, route) routes;
 	struct timer *retry;
 	unsigned open_calls, tries;
 	uint64_t progress;
 	/* false: a watch may not have sent all events up to revision
 	 * `progress` */
 	bool is_synced;
+	bool names_watches; /* see watch_request_progress() */
 	/* the client has disconnected; the stream is freed after raftd's last
 	 * response */
 	bool is_closed;
@@ -180,7 +193,6 @@ struct feed {
 	/* watches to be started or freed; some can be paused */
 	struct watch_list due;
 	struct source_list idle; /* to be muted or canceled; linked by `due` */
-	bool is_asked;		 /* used by try_progress() */
 	/* These wait for replies, which never come if the feed is closed. */
 	struct watch_list orphans; /* ended while starting; linked by `due` */
 	LIST_HEAD(, progress_call) asking;
@@ -216,6 +228,21 @@ watch_state_len(size_t range_len)
 {
 	return sizeof(struct watch) + sizeof(struct source) + 256 +
 	       3 * range_len;
+}
+
+/*
+ * Return the revision up to which the client has all events of a watch.  A
+ * watch that restarts must not need history before the progress of its stream.
+ */
+static inline uint64_t
+watch_sent_rev(const struct watch *w)
+{
+	const struct stream *s = w->stream;
+
+	return s->progress_count != w->progress_count &&
+		       s->progress_rev > w->sent_rev
+		   ? s->progress_rev
+		   : w->sent_rev;
 }
 
 static inline bool
@@ -292,6 +319,9 @@ void event_batch_release(struct event_batch *);
 
 /* ---- watch_progress.c ---------------------------------------------------- */
 
+/* Count a watch that has got a source, and one that has lost it. */
+void watch_add_route(struct watch *);
+void watch_remove_route(struct watch *);
 void watch_request_progress(struct stream *);
 /* Free a stream without watches, now or after raftd's last response. */
 void watch_stream_close(struct stream *);

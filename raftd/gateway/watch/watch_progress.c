@@ -17,11 +17,54 @@
  */
 #define PROGRESS_RETRY_MS 50
 #define PROGRESS_TRIES 100
+#define FEW_WATCHES 2 /* see watch_request_progress() */
 
 struct progress_call {
 	struct stream *stream;
 	LIST_ENTRY(progress_call) link; /* in feed.asking */
 };
+
+void
+watch_add_route(struct watch *w)
+{
+	struct route *r;
+
+	LIST_FOREACH (r, &w->stream->routes, link)
+		if (r->feed == w->source->feed)
+			break;
+	if (r == NULL) {
+		r = calloc(1, sizeof(*r));
+		if (r == NULL)
+			return;
+		r->feed = w->source->feed;
+		LIST_INSERT_HEAD(&w->stream->routes, r, link);
+	}
+	r->count++;
+	w->route = r;
+}
+
+void
+watch_remove_route(struct watch *w)
+{
+	struct route *r = w->route;
+
+	w->route = NULL;
+	if (r == NULL || --r->count > 0)
+		return;
+	LIST_REMOVE(r, link);
+	free(r);
+}
+
+static bool
+has_all_routes(const struct stream *s)
+{
+	const struct route *r;
+	unsigned count = 0;
+
+	LIST_FOREACH (r, &s->routes, link)
+		count += r->count;
+	return count == s->count;
+}
 
 static void
 stream_free(struct stream *s)
@@ -60,6 +103,9 @@ report_progress(struct stream *s)
 		/* One feed has sent newer events after another one replied.
 		 * With constant writes, this could happen each time. */
 		s->hold_rev = rev;
+		try_progress(s);
+	} else if (!s->is_synced && !s->names_watches) {
+		s->names_watches = true;
 		try_progress(s);
 	} else {
 		retry_progress(s);
@@ -109,22 +155,27 @@ on_progress(const struct client_reply *r, void *ctx)
 }
 
 static void
-query_progress(struct stream *s, struct feed *f)
+put_watches(struct mp_buf *b, struct stream *s, const struct route *r)
+{
+	struct watch *w;
+
+	mp_put_array(b, r->count);
+	RB_FOREACH (w, watch_tree, &s->watches)
+		if (w->route == r)
+			mp_put_u64(b, w->source->remote);
+}
+
+static void
+query_progress(struct stream *s, const struct route *r)
 {
 	struct progress_call *c = malloc(sizeof(*c));
+	struct feed *f = r->feed;
 	struct mp_buf b;
-	struct watch *w;
-	uint32_t count = 0;
 
-	f->is_asked = true;
-	RB_FOREACH (w, watch_tree, &s->watches)
-		count += w->source->feed == f;
 	mp_buf_init(&b);
-	mp_put_array(&b, 1);
-	mp_put_array(&b, count);
-	RB_FOREACH (w, watch_tree, &s->watches)
-		if (w->source->feed == f)
-			mp_put_u64(&b, w->source->remote);
+	mp_put_array(&b, s->names_watches);
+	if (s->names_watches)
+		put_watches(&b, s, r);
 	if (c == NULL || b.failed ||
 	    caller_call(&f->caller, "watch.progress", mp_span(b.data, b.len),
 		CLIENT_ONCE | CLIENT_READ, GATEWAY_REQUEST_MS, on_progress,
@@ -147,26 +198,19 @@ static void
 try_progress(struct stream *s)
 {
 	struct feed *f = watch_feed_get(s->x->upstream);
-	struct watch *w;
+	const struct route *r;
 
-	if (f == NULL || s->open_calls > 0 || s->answer_count > 0) {
+	if (f == NULL || s->open_calls > 0 || s->answer_count > 0 ||
+	    !has_all_routes(s)) {
 		retry_progress(s);
 		return;
-	}
-	RB_FOREACH (w, watch_tree, &s->watches) {
-		if (w->source == NULL) {
-			retry_progress(s);
-			return;
-		}
-		w->source->feed->is_asked = false;
 	}
 	s->is_synced = true;
 	s->progress = UINT64_MAX;
 	if (RB_EMPTY(&s->watches))
-		query_progress(s, f);
-	RB_FOREACH (w, watch_tree, &s->watches)
-		if (!w->source->feed->is_asked)
-			query_progress(s, w->source->feed);
+		query_progress(s, &(struct route){.feed = f});
+	LIST_FOREACH (r, &s->routes, link)
+		query_progress(s, r);
 	if (s->open_calls == 0)
 		retry_progress(s);
 }
@@ -177,6 +221,11 @@ progress_retry_cb(void *arg)
 	try_progress(arg);
 }
 
+/*
+ * Asking about whole feeds costs the same for any number of watches.  Name the
+ * watches if they are few, or after a watch of a feed has lagged, because that
+ * watch may belong to another stream.
+ */
 void
 watch_request_progress(struct stream *s)
 {
@@ -184,6 +233,7 @@ watch_request_progress(struct stream *s)
 		s->retry =
 		    timer_new(&s->x->gateway->process, progress_retry_cb, s);
 	s->tries = 0;
+	s->names_watches = s->count <= FEW_WATCHES;
 	try_progress(s);
 }
 

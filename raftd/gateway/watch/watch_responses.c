@@ -99,12 +99,9 @@ void
 watch_send_stream_progress(struct stream *s, uint64_t rev)
 {
 	struct mp_buf b;
-	struct watch *w;
 
-	/* A watch that restarts must not need history before this revision. */
-	RB_FOREACH (w, watch_tree, &s->watches)
-		if (w->sent_rev < rev)
-			w->sent_rev = rev;
+	s->progress_rev = rev;
+	s->progress_count++;
 	rpc_begin(s->x, &b, rev);
 	pb_put_u64(&b, WATCHED_ID, UINT64_MAX);
 	send_revision(s, &b, rev);

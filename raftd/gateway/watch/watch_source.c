@@ -95,6 +95,7 @@ static void
 add_member(struct source *s, struct watch *w)
 {
 	w->source = s;
+	watch_add_route(w);
 	if (w->turn.is_held)
 		TAILQ_INSERT_HEAD(&s->members, w, member);
 	else
@@ -112,6 +113,7 @@ remove_member(struct watch *w)
 		s->next_member = TAILQ_NEXT(w, member);
 	TAILQ_REMOVE(&s->members, w, member);
 	w->source = NULL;
+	watch_remove_route(w);
 	if (w->stream != NULL)
 		w->stream->is_synced = false;
 	if (--s->member_count > 0)
@@ -191,8 +193,8 @@ move_members(struct source *from, struct source *to)
 		remove_member(w);
 		add_member(to, w);
 		/* The new source may lag, but progress must not. */
-		if (w->stream->reported_rev < w->sent_rev)
-			w->stream->reported_rev = w->sent_rev;
+		if (w->stream->reported_rev < watch_sent_rev(w))
+			w->stream->reported_rev = watch_sent_rev(w);
 	}
 }
 
@@ -277,7 +279,7 @@ source_new(struct feed *f, uint64_t remote, struct watch *owner,
 	s->filter = owner->filter;
 	s->end_len = end_len;
 	memcpy(s->end, owner->end.p, end_len);
-	s->sent_rev = owner->sent_rev;
+	s->sent_rev = watch_sent_rev(owner);
 	put_terms(&s->terms, owner, reply);
 	if (!owner->turn.is_held)
 		watch_leave_turns(owner);
@@ -329,7 +331,7 @@ end_compacted(struct source *s, uint64_t rev)
 	struct watch *w;
 
 	FOR_EACH_MEMBER (w, s)
-		if (w->sent_rev < rev && !watch_awaits_turn(w))
+		if (watch_sent_rev(w) < rev && !watch_awaits_turn(w))
 			cancel_compacted(w, rev);
 	source_restart_watches(s);
 }
@@ -463,7 +465,7 @@ send_to_member(struct watch *w, struct event_batch *b)
 {
 	const bool has_news = b->whole.fields.len > 0 || b->has_failed;
 
-	if (!has_news || b->events_rev <= w->sent_rev) {
+	if (!has_news || b->events_rev <= watch_sent_rev(w)) {
 		if (w->sent_rev < b->rev)
 			w->sent_rev = b->rev;
 	} else if (watch_awaits_turn(w)) {
@@ -553,8 +555,8 @@ keep_events(struct source *s)
 static void
 handle_progress(struct watch *w, uint64_t rev)
 {
-	if (!w->had_events && rev >= w->sent_rev && !watch_awaits_turn(w) &&
-	    !watch_has_much_unread(w->stream))
+	if (!w->had_events && rev >= watch_sent_rev(w) &&
+	    !watch_awaits_turn(w) && !watch_has_much_unread(w->stream))
 		watch_send_progress(w, rev);
 	w->had_events = false;
 	if (w->stream != NULL &&

@@ -304,6 +304,8 @@ answer_progress(struct host *h, struct request *r)
 	struct watcher probe = {.client = r->client}, *w;
 	struct progress p = {h->ops->rev(h->fsm), true};
 	struct mp_cur ids = mp_cur_span(r->params);
+	/* Usually all watchers have all changes, so none needs a look. */
+	const bool is_known = ws->behind_count == 0 && ws->rev == p.rev;
 	uint32_t params, count = 0;
 	struct mp_buf *b;
 
@@ -321,11 +323,11 @@ answer_progress(struct host *h, struct request *r)
 			    "number");
 			return;
 		}
-		w = RB_FIND(watcher_tree, &ws->all, &probe);
+		w = is_known ? NULL : RB_FIND(watcher_tree, &ws->all, &probe);
 		if (w != NULL)
 			add_progress(ws, w, &p);
 	}
-	w = params == 0 ? find_first(ws, r->client) : NULL;
+	w = params == 0 && !is_known ? find_first(ws, r->client) : NULL;
 	for (; w != NULL && w->client == r->client;
 	     w = RB_NEXT(watcher_tree, &ws->all, w))
 		add_progress(ws, w, &p);

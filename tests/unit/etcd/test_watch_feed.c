@@ -369,6 +369,39 @@ START_TEST(test_watch_restarts_after_the_progress_of_its_stream)
 }
 END_TEST
 
+START_TEST(test_later_watch_keeps_its_start_revision)
+{
+	open_stream();
+	send_requests(PROGRESS);
+	answer_progress(20);
+	send_requests("{\"create_request\": {\"key\": \"YQ==\", "
+		      "\"start_revision\": 6}}");
+	ck_assert_uint_eq(accept_watch(), 5);
+}
+END_TEST
+
+START_TEST(test_progress_names_many_watches_only_after_a_lag)
+{
+	struct mp_buf b = {0};
+
+	open_stream();
+	for (int i = 0; i < 3; i++) {
+		send_requests(WATCH);
+		(void)accept_watch();
+	}
+	(void)responses();
+	send_requests(PROGRESS);
+	ck_assert_uint_eq(find_call("watch.progress")->params.len, 1);
+	mp_put_map(&b, 2);
+	mp_put_kv_u64(&b, "rev", 3);
+	mp_put_kv_bool(&b, "synced", false);
+	answer(find_call("watch.progress"), &b);
+	ck_assert_uint_eq(find_call("watch.progress")->params.len, 5);
+	answer_progress(20);
+	ck_assert_str_eq(responses(), "-1 progress 20;");
+}
+END_TEST
+
 /* Create watches in two feeds.  Let the second feed overtake the first. */
 static void
 overtake_progress(void)
@@ -878,6 +911,8 @@ main(void)
 	tcase_add_test(t, test_answers_follow_the_order_of_requests);
 	tcase_add_test(t, test_no_event_precedes_the_answer);
 	tcase_add_test(t, test_watch_restarts_after_the_progress_of_its_stream);
+	tcase_add_test(t, test_later_watch_keeps_its_start_revision);
+	tcase_add_test(t, test_progress_names_many_watches_only_after_a_lag);
 	tcase_add_test(t, test_constant_writes_do_not_prevent_progress);
 	tcase_add_test(t, test_held_events_precede_the_end_of_their_watch);
 	tcase_add_test(t, test_source_outlives_the_watch_that_started_it);
