@@ -12,8 +12,24 @@ const struct program_option cmd_txn_options[] = {
     {0},
 };
 
+/* Return true if a branch of the transaction puts or deletes. */
+static bool
+has_write(const json_t *txn)
+{
+	static const char *const branches[] = {"then", "else"};
+	const json_t *op;
+	size_t at;
+
+	for (size_t i = 0; txn != NULL && i < 2; i++)
+		json_array_foreach(json_object_get(txn, branches[i]), at,
+		    op) if (json_object_get(op, "put") != NULL ||
+			    json_object_get(op, "del") != NULL ||
+			    has_write(json_object_get(op, "txn"))) return true;
+	return false;
+}
+
 static int
-read_txn(struct cli *cli, const char *name, struct mp_buf *b)
+read_txn(struct cli *cli, const char *name, struct mp_buf *b, bool *writes)
 {
 	json_t *j;
 	int status = cli_read_json(
@@ -23,6 +39,7 @@ read_txn(struct cli *cli, const char *name, struct mp_buf *b)
 	if (status >= 0)
 		return status;
 	r = json_is_object(j) ? json_input_put(b, j) : -EINVAL;
+	*writes = r == 0 && has_write(j);
 	json_decref(j);
 	if (r < 0)
 		return cli_fail(cli, WIRE_DATA, "'%.100s': %s", name,
@@ -49,12 +66,32 @@ print_txn(struct cli *cli, struct mp_span raw)
 	return succeeded ? 0 : 1;
 }
 
+static enum wire_status
+send_txn(struct cli *cli, const struct mp_buf *params, const char *id,
+    bool writes, struct client_answer *a)
+{
+	if (writes || id != NULL)
+		return cli_write(cli, "txn", params, id, a);
+	if (cli_try_call(cli, "txn.read", params, CLIENT_READ, UINT32_MAX, a) ==
+	    WIRE_OK)
+		return WIRE_OK;
+	if (a->status != WIRE_DENIED && a->status != WIRE_METHOD &&
+	    a->error.reason != WIRE_REASON_UNKNOWN) {
+		(void)cli_error(cli, &a->error);
+		return a->status;
+	}
+	/* The server may run the previous release, which lacks the method. */
+	mp_buf_release(&a->result);
+	return cli_write(cli, "txn", params, NULL, a);
+}
+
 int
 cmd_txn(struct cli *cli, int argc, char **argv)
 {
 	struct client_answer answer;
 	struct mp_buf params;
 	const char *id = NULL;
+	bool writes = true;
 	int option, status;
 
 	while ((option = cli_next_option(cli, argc, argv)) >= 0) {
@@ -69,10 +106,11 @@ cmd_txn(struct cli *cli, int argc, char **argv)
 		return cli_usage(cli, "'txn' takes at most one file");
 	mp_buf_init(&params);
 	mp_put_array(&params, 2);
-	status = read_txn(cli, argc > optind ? argv[optind] : "-", &params);
+	status =
+	    read_txn(cli, argc > optind ? argv[optind] : "-", &params, &writes);
 	if (status < 0) {
 		cli_put_write_options(&params, 0, id);
-		if (cli_write(cli, "txn", &params, id, &answer) == WIRE_OK)
+		if (send_txn(cli, &params, id, writes, &answer) == WIRE_OK)
 			status = print_txn(cli,
 			    mp_span(answer.result.data, answer.result.len));
 		else

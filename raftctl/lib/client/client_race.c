@@ -25,8 +25,8 @@
 static bool
 is_cluster_read(struct mp_span method)
 {
-	static const char *const names[] = {"get", "list", "txn", "lease.show",
-	    "lease.list", "lock.list", "job.queues", "keys.usage",
+	static const char *const names[] = {"get", "list", "txn", "txn.read",
+	    "lease.show", "lease.list", "lock.list", "job.queues", "keys.usage",
 	    "stream.topics", "backup.index", NULL};
 
 	for (const char *const *name = names; *name != NULL; name++)

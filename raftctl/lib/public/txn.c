@@ -17,6 +17,7 @@ struct raftkit_txn {
 	struct part parts[PARTS];
 	enum part_name branch; /* receives the next operation */
 	const char *mistake;   /* describes a bad argument, or NULL */
+	bool has_write;
 };
 
 /* ---- building --------------------------------------------------------- */
@@ -53,6 +54,7 @@ begin_item(struct raftkit_txn *t, const char *verb, uint32_t pairs)
 	struct part *p = &t->parts[verb == NULL ? IF : t->branch];
 	const bool is_get = verb != NULL && strcmp(verb, "get") == 0;
 
+	t->has_write |= verb != NULL && !is_get;
 	mp_put_raw(&p->is_get, &is_get, 1);
 	if (verb != NULL) {
 		mp_put_map(&p->items, 1);
@@ -218,11 +220,33 @@ read_outcome(const struct raftkit_txn *t, const struct mp_buf *raw,
 			       "a condition of the transaction is false");
 }
 
+static int
+send_txn(struct raftkit *rk, const struct raftkit_txn *t,
+    const char *request_id, struct mp_buf *raw)
+{
+	struct mp_buf params = {0};
+
+	if (!t->has_write && request_id == NULL) {
+		put_txn(t, &params);
+		mp_put_map(&params, 0);
+		const int status = handle_call(rk, "txn.read", &params,
+		    CLIENT_READ, handle_deadline_ms(rk), raw);
+
+		/* The previous release refuses the method in these ways. */
+		if (status != RAFTKIT_INVALID && status != RAFTKIT_DENIED)
+			return status;
+		mp_buf_release(raw);
+		mp_buf_init(&params);
+	}
+	put_txn(t, &params);
+	return handle_write(rk, "txn", &params, NULL, request_id, raw);
+}
+
 int
 raftkit_txn_run(struct raftkit *rk, const struct raftkit_txn *t,
     const char *request_id, struct raftkit_result **out)
 {
-	struct mp_buf params = {0}, raw;
+	struct mp_buf raw;
 	int status = handle_check(rk);
 
 	(void)result_clear(out);
@@ -233,8 +257,7 @@ raftkit_txn_run(struct raftkit *rk, const struct raftkit_txn *t,
 	if (t->mistake != NULL)
 		return status_set(
 		    RAFTKIT_INVALID, "invalid transaction: %s", t->mistake);
-	put_txn(t, &params);
-	status = handle_write(rk, "txn", &params, NULL, request_id, &raw);
+	status = send_txn(rk, t, request_id, &raw);
 	if (status == RAFTKIT_OK)
 		status = read_outcome(t, &raw, out);
 	mp_buf_release(&raw);

@@ -449,6 +449,14 @@ keymethods_list(struct fsm *f, struct kv_args *a, struct mp_buf *reply,
 }
 
 enum wire_status
+keymethods_read_txn(struct fsm *f, struct kv_args *a, struct mp_buf *reply,
+    struct wire_error *err)
+{
+	a->reply_max = SIZE_MAX;
+	return txn_apply(f, a, reply, err);
+}
+
+enum wire_status
 keymethods_hash(struct fsm *f, struct kv_args *a, struct mp_buf *reply,
     struct wire_error *err)
 {

@@ -10,7 +10,8 @@
 
 kv_apply_fn keymethods_put, keymethods_delete, keymethods_incr,
     keymethods_append, keymethods_txn, keymethods_compact;
-kv_query_fn keymethods_get, keymethods_list, keymethods_hash;
+kv_query_fn keymethods_get, keymethods_list, keymethods_read_txn,
+    keymethods_hash;
 
 /*
  * Return a hash of the method, the keys and the values of a write.  Retries of

@@ -93,11 +93,11 @@ static const struct row rows[] = {
 	 "bytes, {from: bytes, to: bytes, after: bytes, limit: integer, "
 	 "reverse: boolean, rev: integer, keys_only: boolean, count: boolean, "
 	 "sort: string, min_mod_rev: integer, max_mod_rev: integer, "
-	 "min_create_rev: integer, max_create_rev: integer, "
+	 "min_create_rev: integer, max_create_rev: integer, slice: boolean, "
 	 "read: string, max_stale: integer}",
 	 "a page of records; options from, to, after, limit, reverse, rev, "
 	 "keys_only, count, sort, min_mod_rev, max_mod_rev, min_create_rev, "
-	 "max_create_rev, read, max_stale"},
+	 "max_create_rev, slice, read, max_stale"},
 	0, KV_LIST, &kvargs_prefix, touches_range, .query = keymethods_list},
     {{"history.compact", FSM_COMMAND, FSM_RIGHT_WRITE_ALL, "rev, {options}",
 	 "integer, map", "discard the history before this revision"},
@@ -217,6 +217,11 @@ static const struct row rows[] = {
 	 "job queues and their numbers of jobs; options after, limit"},
 	0, KV_JOB_QUEUES, &kvargs_prefix, touches_range,
 	.query = job_queues_list},
+    {{"txn.read", FSM_QUERY, FSM_RIGHT_TOUCHED, "{if, then, else}, {options}",
+	 "{if: array, then: array, else: array}, {read: string, "
+	 "max_stale: integer}",
+	 "a transaction that only reads; options read, max_stale"},
+	0, KV_TXN_READ, &txn_parser, touches_txn, .query = keymethods_read_txn},
 };
 #define ROWS (sizeof(rows) / sizeof(rows[0]))
 

@@ -69,9 +69,10 @@ static const struct option {
     {0, "rev", FOR(KV_LIST, KV_GET), OPT_U64, AT(rev)},
     {0, "keys_only", FOR(KV_LIST, KV_RANGE), OPT_BOOL, AT(keys_only)},
     {0, "count", FOR(KV_LIST, KV_RANGE), OPT_BOOL, AT(count)},
+    {0, "slice", FOR(KV_LIST), OPT_BOOL, AT(slice)},
     {0, "read", FOR(KV_QUERIES), OPT_KEY, AT(read)},
-    {0, "max_stale", FOR(KV_LIST, KV_GET, KV_USAGE), OPT_SKIP, GIVEN(max_stale),
-	0},
+    {0, "max_stale", FOR(KV_LIST, KV_GET, KV_USAGE, KV_TXN_READ), OPT_SKIP,
+	GIVEN(max_stale), 0},
     {0, "state", FOR(KV_GET), OPT_BOOL, AT(state)},
     {0, "group", FOR(KV_COMMANDS, KV_QUERIES, KV_WATCH, KV_LOCK_WAIT), OPT_SKIP,
 	GIVEN(group), 0},
@@ -611,7 +612,10 @@ kvargs_check_range(const struct kv_args *a, struct wire_error *err)
 	if (a->has.limit && (a->limit == 0 || a->limit > WIRE_LIST_LIMIT_MAX))
 		return kvargs_fail(err, WIRE_USAGE,
 		    "option 'limit' must be from 1 to %u", WIRE_LIST_LIMIT_MAX);
-	if (a->sort != KV_SORT_KEY && a->has.after)
+	if (a->slice && a->count)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options 'slice' and 'count' cannot be combined");
+	if (a->sort != KV_SORT_KEY && a->has.after && !a->slice)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "option 'after' requires a list that is sorted by key");
 	return WIRE_OK;

@@ -36,6 +36,7 @@ enum kv_method {
 	KV_ALARM_LIST,
 	KV_HASH,  /* "keys.hash" */
 	KV_USAGE, /* "keys.usage" */
+	KV_TXN_READ,
 
 	KV_NO_METHOD = -1,
 	/* NOTE: stored fingerprints contain the numbers of the commands.  Add a
@@ -68,7 +69,7 @@ struct kv_given {
 	bool session, seq, ack, since, group, read, max_stale;
 	bool if_absent, if_rev, if_value, if_changed, append, prev;
 	bool from, to, after, limit, reverse, sort, rev, keys_only, count;
-	bool min_mod_rev, max_mod_rev, min_create_rev, max_create_rev;
+	bool min_mod_rev, max_mod_rev, min_create_rev, max_create_rev, slice;
 	bool state, progress, prefix, stale, checkpoints, prev_optional, wait;
 	bool lease, ttl, if_lock, if_token, slots, shared, queue, holder, host;
 	bool pid, order, changed, from_token;
@@ -107,7 +108,7 @@ struct kv_args {
 	uint32_t own_options;
 	bool if_absent, if_changed, append, prev;
 	bool reverse, keys_only, count, prefix, state, stale, checkpoints;
-	bool prev_optional;
+	bool prev_optional, slice;
 	uint64_t if_rev, rev, limit;
 	struct mp_span if_value, from, to, after;
 	enum kv_sort sort;

@@ -49,7 +49,8 @@ struct page {
 	const struct record *record[WIRE_LIST_LIMIT_MAX];
 	uint32_t count;
 	bool more;
-	bool is_cut; /* the scan limit was reached */
+	/* the last scanned record if the scan limit was reached, or NULL */
+	const struct record *cut;
 };
 
 static bool
@@ -100,9 +101,17 @@ begin_walk(const struct fsm *f, const struct kv_args *a, const struct range *g,
 {
 	struct range_walk w = range_walk(f, g, reverse, rev_to_read(f, a));
 
-	if (w.rev != RANGE_NOW && kvlist_scans_all(a))
+	if (a->slice && kvlist_scans_all(a))
+		w.scans = KVLIST_SCAN_MAX;
+	else if (w.rev != RANGE_NOW && kvlist_scans_all(a))
 		w.scans = KVLIST_OLD_SCAN_MAX;
 	return w;
+}
+
+static const struct record *
+get_cut(const struct range_walk *w)
+{
+	return w->scans == 0 ? w->last : NULL;
 }
 
 static const struct record *
@@ -210,7 +219,7 @@ read_sorted(const struct fsm *f, const struct kv_args *a, const struct range *g,
 
 	while ((r = next_match(a, &w)) != NULL)
 		page_insert(p, limit, a, r);
-	p->is_cut = w.scans == 0;
+	p->cut = get_cut(&w);
 	for (uint32_t i = 0; i < p->count; i++)
 		if (!use_room(a, p->record[i], room)) {
 			p->count = i;
@@ -274,7 +283,8 @@ read_page(const struct fsm *f, const struct kv_args *a, const struct range *g,
 			break;
 		p->record[p->count++] = r;
 	}
-	p->is_cut = is_filtered(a) && w.scans == 0;
+	if (is_filtered(a) && !p->more)
+		p->cut = get_cut(&w);
 	if (scans == UINT64_MAX)
 		return true;
 	progress_add_scans(
@@ -286,7 +296,7 @@ read_page(const struct fsm *f, const struct kv_args *a, const struct range *g,
 /* Count the matching records.  Return false if the query must be repeated. */
 static bool
 count_matches(const struct fsm *f, const struct kv_args *a,
-    const struct range *g, uint64_t *count, bool *is_cut)
+    const struct range *g, uint64_t *count, const struct record **cut)
 {
 	struct range_walk w;
 
@@ -295,7 +305,7 @@ count_matches(const struct fsm *f, const struct kv_args *a,
 	w = begin_walk(f, a, g, false);
 	for (*count = 0; next_match(a, &w) != NULL; ++*count)
 		;
-	*is_cut = w.scans == 0;
+	*cut = get_cut(&w);
 	return true;
 }
 
@@ -324,9 +334,10 @@ read_result(const struct fsm *f, const struct kv_args *a, bool skips_own,
 	range_init(&g, a, true);
 	g.skips_own = skips_own && !a->count;
 	p->count = 0;
-	p->more = p->is_cut = false;
+	p->more = false;
+	p->cut = NULL;
 	if (a->count)
-		return count_matches(f, a, &g, count, &p->is_cut);
+		return count_matches(f, a, &g, count, &p->cut);
 	if (!read_page(f, a, &g, &room, p))
 		return false;
 	*count = p->count;
@@ -348,7 +359,47 @@ get_own_range(const struct kv_args *a, struct range *g)
 		return false;
 	ours.key = mp_span(REGISTRY_OURS, REGISTRY_OURS_LEN);
 	range_init(g, &ours, false);
+	return !range_is_empty(g);
+}
+
+/* Move the lower bound past a key.  Return false if the key is too long. */
+static bool
+begin_after(struct range *g, struct mp_span key, uint8_t low[PROGRESS_KEY_MAX])
+{
+	if (key.len == 0 || key.len >= PROGRESS_KEY_MAX)
+		return false;
+	memcpy(low, key.p, key.len);
+	low[key.len] = 0;
+	g->low = mp_span(low, key.len + 1);
 	return true;
+}
+
+/*
+ * Store the number of keys after a page, for a client that asks for them as a
+ * new range.  `total` includes the `own_count` keys that pages skip.
+ */
+static void
+store_rest_count(const struct fsm *f, const struct kv_args *a,
+    const struct page *p, uint64_t total, uint64_t own_count)
+{
+	const struct mp_span ours = mp_span(REGISTRY_OURS, REGISTRY_OURS_LEN);
+	uint8_t low[PROGRESS_KEY_MAX];
+	struct mp_span last;
+	struct range g;
+
+	if (p->count == 0 || a->reverse || kvlist_scans_all(a))
+		return;
+	last = record_key_span(p->record[p->count - 1]);
+	range_init(&g, a, false);
+	if (a->has.after &&
+	    (registry_is_ours(a->after) || !range_contains(&g, a->after) ||
+		!begin_after(&g, a->after, low) ||
+		!progress_find_count(f->progress, &g, a->rev, &total)))
+		return;
+	if (mp_span_compare(g.low, ours) < 0 && mp_span_compare(last, ours) > 0)
+		total -= own_count;
+	if (begin_after(&g, last, low))
+		progress_store_count(f->progress, &g, a->rev, total - p->count);
 }
 
 enum wire_status
@@ -359,7 +410,7 @@ kvlist_query(const struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	struct range g, ours;
 	struct page p;
 	enum wire_status st;
-	bool has_ours;
+	bool has_ours, continues;
 
 	range_init(&g, a, false);
 	range_skip_own(&g);
@@ -367,27 +418,34 @@ kvlist_query(const struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	if (!progress_count_keys(f, &g, a->rev, &total) ||
 	    (has_ours && !progress_count_keys(f, &ours, a->rev, &own_count)))
 		return WIRE_NOT_APPLIED;
-	st = kvlist_scans_all(a) ? kvlist_check_scan(total, err) : WIRE_OK;
+	st = kvlist_scans_all(a) && !a->slice ? kvlist_check_scan(total, err)
+					      : WIRE_OK;
 	if (st != WIRE_OK)
 		return st;
 	if (!read_result(f, a, g.skips_own, &count, &p))
 		return WIRE_NOT_APPLIED;
-	if (p.is_cut)
+	if (p.cut != NULL && !a->slice)
 		return kvargs_fail(err, WIRE_TOO_LARGE,
 		    "cannot sort or filter at revision %llu: too many keys "
 		    "have been created or deleted",
 		    (unsigned long long)a->rev);
-	if (p.more) /* the next page reports the same total */
+	continues = p.more || p.cut != NULL;
+	if (continues) /* the next page reports the same total */
 		progress_store_count(f->progress, &g, a->rev, total);
-	if (p.more && has_ours)
+	if (continues && has_ours)
 		progress_store_count(f->progress, &ours, a->rev, own_count);
-	mp_put_map(reply, 7);
+	if (p.more)
+		store_rest_count(f, a, &p, total, own_count);
+	mp_put_map(reply, 7 + (p.cut != NULL));
 	mp_put_kv_u64(reply, "rev", a->rev);
 	mp_put_kv_u64(reply, "current_rev", f->rev);
 	mp_put_kv_u64(reply, "group", f->group);
 	mp_put_kv_bool(reply, "more", p.more);
 	mp_put_kv_u64(reply, "count", count);
 	mp_put_kv_u64(reply, "total", total - own_count);
+	if (p.cut != NULL)
+		mp_put_kv_bin(
+		    reply, "scanned", record_key(p.cut), record_key_len(p.cut));
 	put_records(f, reply, &p, a->keys_only);
 	return WIRE_OK;
 }
@@ -403,7 +461,8 @@ kvlist_range(const struct fsm *f, const struct kv_args *a, size_t *room,
 
 	range_init(&g, a, true);
 	p.count = 0;
-	p.more = p.is_cut = false;
+	p.more = false;
+	p.cut = NULL;
 	if (!a->count)
 		(void)read_page(f, a, &g, room, &p);
 	mp_put_map(reply, has_total ? 3 : 2);

@@ -11,7 +11,7 @@
 /*
  * A `list` query with a filter or a sort order scans each record of its range.
  * This is the maximum number of records for such a query.  Scanning this many
- * records takes about 10 ms.
+ * records takes about 10 ms.  With the option `slice`, the query stops there.
  */
 #define KVLIST_SCAN_MAX 65536
 /*

@@ -626,6 +626,7 @@ txn_check_writes(struct mp_cur ops, uint32_t count, struct txn_choice *choice,
 struct txn_check_state {
 	uint32_t needs, depth;
 	struct fsm_txn_size size;
+	bool is_query;
 };
 
 enum wire_status
@@ -664,6 +665,10 @@ check_list(struct mp_cur ops, uint32_t count, struct txn_check_state *t,
 	for (uint32_t i = 0; st == WIRE_OK && i < count; i++) {
 		st = txn_read_op(&c, &o, err);
 		raise_level(&t->needs, o.needs);
+		if (st == WIRE_OK && t->is_query &&
+		    (o.kind == TXN_PUT || o.kind == TXN_DEL))
+			return kvargs_fail(err, WIRE_USAGE,
+			    "method 'txn.read' cannot put or delete keys");
 		if (st == WIRE_OK && o.kind == TXN_NESTED)
 			st = check_lists(o.txn, t, err);
 	}
@@ -719,7 +724,7 @@ check_lists(struct mp_cur c, struct txn_check_state *t, struct wire_error *err)
 static enum wire_status
 read_txn(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 {
-	struct txn_check_state t = {0};
+	struct txn_check_state t = {.is_query = a->method == KV_TXN_READ};
 	enum wire_status st;
 
 	a->txn = *c;

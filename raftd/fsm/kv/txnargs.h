@@ -79,7 +79,10 @@ enum wire_status txn_read_compare(
 enum wire_status txn_read_op(
     struct mp_cur *, struct txn_op *, struct wire_error *);
 
-/* The parser checks the whole transaction, and sets its level and its size. */
+/*
+ * The parser checks the whole transaction, and sets its level and its size.
+ * For KV_TXN_READ, it refuses a write in any branch.
+ */
 extern const struct kv_parser txn_parser;
 
 /*

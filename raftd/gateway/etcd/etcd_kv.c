@@ -138,10 +138,12 @@ has_too_many_objects(const struct mp_buf *b)
 }
 
 void
-etcd_send_txn(struct exchange *x, struct mp_buf *b, const char *why,
-    exchange_reply_cb *cb)
+etcd_send_txn(struct exchange *x, struct mp_buf *b, enum etcd_txn_kind kind,
+    const char *why, exchange_reply_cb *cb)
 {
-	mp_put_map(b, 0);
+	mp_put_map(b, kind == ETCD_TXN_STALE);
+	if (kind == ETCD_TXN_STALE)
+		mp_put_kv_str(b, "read", "stale");
 	if (why == NULL && has_too_many_objects(b))
 		why = ETCD_TOO_MANY_OPS;
 	if (why != NULL) {
@@ -149,7 +151,10 @@ etcd_send_txn(struct exchange *x, struct mp_buf *b, const char *why,
 		rpc_end(x, GRPC_INVALID_ARGUMENT, why);
 		return;
 	}
-	rpc_call(x, "txn", b, CLIENT_SESSION, cb);
+	if (kind == ETCD_TXN_WRITES)
+		rpc_call(x, "txn", b, CLIENT_SESSION, cb);
+	else
+		rpc_call(x, "txn.read", b, CLIENT_READ, cb);
 }
 
 void
@@ -207,7 +212,7 @@ etcd_put(struct exchange *x, struct pb m)
 		return;
 	}
 	etcd_begin_txn(&b, 1);
-	etcd_send_txn(x, &b, etcd_pack_put(&b, f), on_put);
+	etcd_send_txn(x, &b, ETCD_TXN_WRITES, etcd_pack_put(&b, f), on_put);
 }
 
 void
@@ -218,7 +223,8 @@ etcd_delete(struct exchange *x, struct pb m)
 	if (!etcd_begin_write(x, m))
 		return;
 	etcd_begin_txn(&b, 1);
-	etcd_send_txn(x, &b, etcd_pack_delete(&b, m), on_delete);
+	etcd_send_txn(
+	    x, &b, ETCD_TXN_WRITES, etcd_pack_delete(&b, m), on_delete);
 }
 
 /* ---- Compact ------------------------------------------------------------- */

@@ -108,6 +108,10 @@ void etcd_read_range(struct exchange *, struct pb request, uint64_t revision,
 
 /* ---- etcd_txn.c ---------------------------------------------------------- */
 
+enum etcd_txn_kind { ETCD_TXN_WRITES, ETCD_TXN_READS, ETCD_TXN_STALE };
+
+/* A transaction is stale if it has ranges, all of which are serializable. */
+enum etcd_txn_kind etcd_txn_kind(struct pb txn);
 void etcd_txn_read_failed(struct exchange *, const struct wire_error *);
 
 /* ---- etcd_kv.c ----------------------------------------------------------- */
@@ -121,8 +125,8 @@ bool etcd_begin_write(struct exchange *, struct pb request);
  * Send a transaction to raftd and release `params`.  If `why` is not NULL, end
  * the call with this error message instead.
  */
-void etcd_send_txn(struct exchange *, struct mp_buf *params, const char *why,
-    exchange_reply_cb *);
+void etcd_send_txn(struct exchange *, struct mp_buf *params, enum etcd_txn_kind,
+    const char *why, exchange_reply_cb *);
 /* Append a response without its header.  Return 0 or -EPROTO. */
 int etcd_unpack_put(struct mp_buf *, struct mp_cur result);
 int etcd_unpack_delete(struct mp_buf *, struct mp_cur result);

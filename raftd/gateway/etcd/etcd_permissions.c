@@ -342,8 +342,10 @@ is_allowed(struct exchange *x)
 	    rule->need == NULL ||
 	    ((rule->flags & OPEN_TO_KNOWN) != 0 && !x->conn->needs_login) ||
 	    ((rule->flags & OPEN_IN_PART) != 0 && !auth_has_user(x));
-	if (rule->need == need_range &&
-	    pb_u64(r->request, RANGE_SERIALIZABLE) != 0)
+	if ((rule->need == need_range &&
+		pb_u64(r->request, RANGE_SERIALIZABLE) != 0) ||
+	    (rule->need == need_txn &&
+		etcd_txn_kind(r->request) == ETCD_TXN_STALE))
 		flags |= GUARD_LOCAL;
 	return x->auth.is_public || auth_allows(x, &guard, flags | rule->flags);
 }

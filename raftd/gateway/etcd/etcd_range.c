@@ -4,8 +4,9 @@
  * The gateway reads as many pages as necessary, all at the same revision.
  * raftd filters and sorts the keys if it can.  However, raftd refuses to scan a
  * large range in one request, and returns only one page of a sorted result.  In
- * these cases the gateway scans the range: it reads all keys, and filters and
- * sorts them itself.
+ * these cases the gateway scans the range.  It lets raftd filter and sort each
+ * slice of a large range, and merges the results.  If one page is too small for
+ * the result of a slice, it reads all keys, and filters and sorts them itself.
  *
  * A read uses these members of struct rpc:
  *	id		offset in `answer` at which the RangeResponse begins
@@ -13,6 +14,8 @@
  *	after		last key of the previous page; empty for the first page
  *	revision	revision that is read; 0: not known yet
  *	now		revision of the store when the first page was read
+ *	is_sliced	the scan uses slices
+ *	has_more	a slice had more matching keys than the limit
  */
 #include <errno.h>
 
@@ -27,6 +30,8 @@ struct page {
 	uint64_t count;	     /* records in this page */
 	uint64_t total;	     /* keys in the whole range */
 	struct mp_span last; /* key of the last record */
+	/* the last key of a slice, if further slices follow; or empty */
+	struct mp_span scanned;
 	bool more;
 };
 
@@ -62,10 +67,18 @@ restart_range(struct exchange *x, bool scans)
 	mp_buf_reset(&r->after);
 	r->answer.len = r->id;
 	r->count = 0;
+	r->has_more = false;
 	if (r->past_txn == NULL)
 		r->revision = 0;
 	if (rpc_count_answer(x))
 		query_page(x, scans);
+}
+
+static void
+begin_scan(struct exchange *x, bool is_sliced)
+{
+	rpc_of(x)->is_sliced = is_sliced;
+	restart_range(x, true);
 }
 
 /* Give the memory of the pages back. */
@@ -100,7 +113,9 @@ handle_error(struct exchange *x, const struct client_reply *reply, bool scans)
 	struct rpc *r = rpc_of(x);
 
 	if (reply->status == WIRE_TOO_LARGE && !scans)
-		restart_range(x, true);
+		begin_scan(x, true);
+	else if (scans && r->is_sliced && wire_is_older("list", reply->error))
+		begin_scan(x, false);
 	else if (is_interrupted(r, reply->status) && ++r->tries < RANGE_TRIES)
 		restart_range(x, scans);
 	else if (r->past_txn != NULL)
@@ -116,25 +131,27 @@ handle_error(struct exchange *x, const struct client_reply *reply, bool scans)
 static bool
 read_page(struct exchange *x, const struct client_reply *reply, struct page *p)
 {
-	enum { RECORDS, REV, CURRENT, MORE, COUNT, TOTAL, KEYS };
+	enum { RECORDS, REV, CURRENT, MORE, COUNT, TOTAL, SCANNED, KEYS };
 	static const struct mp_span keys[KEYS] = {
 	    [RECORDS] = FIELD_KEY("records"),
 	    [REV] = FIELD_KEY("rev"),
 	    [CURRENT] = FIELD_KEY("current_rev"),
 	    [MORE] = FIELD_KEY("more"),
 	    [COUNT] = FIELD_KEY("count"),
-	    [TOTAL] = FIELD_KEY("total")};
+	    [TOTAL] = FIELD_KEY("total"),
+	    [SCANNED] = FIELD_KEY("scanned")};
 	struct mp_cur v[KEYS];
 	struct rpc *r = rpc_of(x);
 	uint64_t now = 0;
 	int n;
 
-	p->last = mp_span(NULL, 0);
+	p->last = p->scanned = mp_span(NULL, 0);
 	if (map_fields(mp_cur_span(reply->result), keys, v, KEYS) < 0 ||
 	    mp_read_u64(&v[REV], &r->revision) < 0 ||
 	    mp_read_bool(&v[MORE], &p->more) < 0 ||
 	    mp_read_u64(&v[COUNT], &p->total) < 0 ||
 	    field_opt_u64(v[TOTAL], &p->total) < 0 ||
+	    field_opt_bytes(v[SCANNED], &p->scanned) < 0 ||
 	    field_opt_u64(v[CURRENT], &now) < 0 ||
 	    (n = etcd_put_kvs(&r->answer, RANGED_KVS, v[RECORDS], &p->last)) <
 		0 ||
@@ -228,9 +245,27 @@ on_page(struct exchange *x, const struct client_reply *reply)
 	if (!p.more || r->count == f[RANGE_LIMIT].n)
 		end_range(x, p.total, p.more);
 	else if (f[RANGE_TARGET].n != SORT_KEY)
-		restart_range(x, true);
+		begin_scan(x, false);
 	else
 		continue_range(x, &p, false);
+}
+
+/*
+ * Let the page of a slice say where the scan continues.  Return false if the
+ * page lacks keys that the result may need.
+ */
+static bool
+accept_slice(
+    struct rpc *r, const struct pb_field f[RANGE_FIELDS], struct page *p)
+{
+	if (p->more && f[RANGE_TARGET].n == SORT_KEY)
+		return true;
+	if (p->more && p->count != f[RANGE_LIMIT].n)
+		return false;
+	r->has_more |= p->more;
+	p->more = p->scanned.len > 0;
+	p->last = p->scanned;
+	return true;
 }
 
 /* Handle a page that the gateway must filter and sort. */
@@ -251,13 +286,17 @@ on_scanned_page(struct exchange *x, const struct client_reply *reply)
 	if (!read_page(x, reply, &p))
 		return;
 	etcd_range_fields(r->request, f);
+	if (r->is_sliced && !accept_slice(r, f, &p)) {
+		begin_scan(x, false);
+		return;
+	}
 	limit = f[RANGE_LIMIT].n;
 	r->count += etcd_filter_kvs(&r->answer, at, f);
 	is_full = limit != 0 && r->count > limit;
 	if (!p.more || (is_full && f[RANGE_TARGET].n == SORT_KEY)) {
 		etcd_sort_kvs(&r->answer, r->id, f, r->count,
 		    is_full ? limit : r->count, f[RANGE_KEYS_ONLY].n != 0);
-		end_range(x, p.total, is_full);
+		end_range(x, p.total, is_full || r->has_more);
 		return;
 	}
 	/* Discard keys that cannot be in the result, to save memory.  Keep one
@@ -273,19 +312,21 @@ static void
 query_page(struct exchange *x, bool scans)
 {
 	struct rpc *r = rpc_of(x);
+	const bool is_sliced = scans && r->is_sliced;
 	bool is_continued = r->after.len > 0, is_stale;
 	struct pb_field f[RANGE_FIELDS];
 	struct mp_buf b;
 	uint64_t rev;
 
 	etcd_range_fields(r->request, f);
-	if (scans) {
-		if (f[RANGE_TARGET].n == SORT_VALUE)
-			f[RANGE_KEYS_ONLY].n = 0;
+	if (scans && f[RANGE_TARGET].n == SORT_VALUE)
+		f[RANGE_KEYS_ONLY].n = 0;
+	if (scans && !is_sliced) {
 		f[RANGE_LIMIT].n = 0;
 		etcd_range_unsort(f);
-	} else if (f[RANGE_LIMIT].n != 0)
-		f[RANGE_LIMIT].n -= r->count;
+	} else if (f[RANGE_LIMIT].n != 0 && f[RANGE_TARGET].n == SORT_KEY)
+		/* A scan needs one key more, to know that more exist. */
+		f[RANGE_LIMIT].n = f[RANGE_LIMIT].n - r->count + scans;
 	rev = r->revision != 0 ? r->revision : f[RANGE_REVISION].n;
 	/* Never use a stale read in a transaction, because the client can
 	 * request a revision that this server has not applied yet. */
@@ -293,13 +334,16 @@ query_page(struct exchange *x, bool scans)
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, "", 0);
-	etcd_pack_range(&b, f, (rev != 0) + is_continued + is_stale);
+	etcd_pack_range(
+	    &b, f, (rev != 0) + is_continued + is_stale + is_sliced);
 	if (rev != 0)
 		mp_put_kv_u64(&b, "rev", rev);
 	if (is_continued)
 		mp_put_kv_bin(&b, "after", r->after.data, r->after.len);
 	if (is_stale)
 		mp_put_kv_str(&b, "read", "stale");
+	if (is_sliced)
+		mp_put_kv_bool(&b, "slice", true);
 	x->handles_errors = true;
 	rpc_call(x, "list", &b, CLIENT_READ, scans ? on_scanned_page : on_page);
 }

@@ -7,6 +7,9 @@
  * the gateway reads the revision of the transaction.  Otherwise it reads the
  * revision before the transaction.
  *
+ * A transaction without a write in any branch is a read, and needs no entry in
+ * the log.
+ *
  * A transaction of raftd cannot read past revisions.  If a client's transaction
  * contains only such reads, the gateway reads all ranges from the history.
  */
@@ -375,6 +378,61 @@ on_txn(struct exchange *x, const struct client_reply *reply)
 		continue_response(x);
 }
 
+static void send_txn(struct exchange *, struct pb, enum etcd_txn_kind);
+
+/* A follower can forward the read to a leader of the previous release. */
+static void
+on_read_txn(struct exchange *x, const struct client_reply *reply)
+{
+	if (reply->status == WIRE_OK)
+		on_txn(x, reply);
+	else if (reply->status == WIRE_METHOD)
+		send_txn(x, rpc_of(x)->request, ETCD_TXN_WRITES);
+	else
+		rpc_fail(x, reply->error);
+}
+
+static void
+send_txn(struct exchange *x, struct pb m, enum etcd_txn_kind kind)
+{
+	const bool writes = kind == ETCD_TXN_WRITES;
+	const char *why;
+	struct mp_buf b;
+	int ret;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	why = etcd_pack_txn(&b, m, x->gateway->txn_ops_max);
+	ret = why == NULL && writes ? etcd_check_duplicates(m) : 0;
+	b.failed |= ret == -ENOMEM;
+	x->handles_errors = !writes;
+	etcd_send_txn(x, &b, kind, ret == -EEXIST ? ETCD_DUPLICATE_KEY : why,
+	    writes ? on_txn : on_read_txn);
+}
+
+/* pb_check() has limited the depth of the recursion. */
+enum etcd_txn_kind
+etcd_txn_kind(struct pb txn)
+{
+	size_t count = 0, stale_count = 0;
+	struct pb_field f;
+	struct pb m;
+
+	while (pb_next(&txn, &f) > 0) {
+		if (f.number != TXN_SUCCESS && f.number != TXN_FAILURE)
+			continue;
+		const uint32_t op = etcd_operation(pb_of(f.bytes), &m);
+
+		count++;
+		if (op == OP_RANGE)
+			stale_count += pb_u64(m, RANGE_SERIALIZABLE) != 0;
+		else if (op != OP_TXN || etcd_txn_kind(m) == ETCD_TXN_WRITES)
+			return ETCD_TXN_WRITES;
+	}
+	return count > 0 && stale_count == count ? ETCD_TXN_STALE
+						 : ETCD_TXN_READS;
+}
+
 static bool
 reads_past_revisions(struct pb m, uint32_t ops_max)
 {
@@ -414,21 +472,10 @@ read_past_revisions(struct exchange *x, struct pb m)
 void
 etcd_txn(struct exchange *x, struct pb m)
 {
-	uint32_t ops_max = x->gateway->txn_ops_max;
-	const char *why;
-	struct mp_buf b;
-	int ret;
-
 	if (!etcd_begin_write(x, m))
 		return;
-	if (reads_past_revisions(m, ops_max)) {
+	if (reads_past_revisions(m, x->gateway->txn_ops_max))
 		read_past_revisions(x, m);
-		return;
-	}
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	why = etcd_pack_txn(&b, m, ops_max);
-	ret = why == NULL ? etcd_check_duplicates(m) : 0;
-	b.failed |= ret == -ENOMEM;
-	etcd_send_txn(x, &b, ret == -EEXIST ? ETCD_DUPLICATE_KEY : why, on_txn);
+	else
+		send_txn(x, m, etcd_txn_kind(m));
 }

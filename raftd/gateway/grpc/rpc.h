@@ -68,8 +68,9 @@ struct rpc {
 	/* set by a stream's method: do not read the next message yet; do not
 	 * end the stream yet */
 	bool is_input_paused, owes_responses;
-	struct mp_buf text;	 /* a JSON request, converted to a message */
-	struct pbjson_scan scan; /* of the next JSON message in a stream */
+	bool is_sliced, has_more; /* used by etcd_range.c */
+	struct mp_buf text;	  /* a JSON request, converted to a message */
+	struct pbjson_scan scan;  /* of the next JSON message in a stream */
 	/* the last request message; valid until the end of a unary call */
 	struct pb request;
 	/* the same, but not replaced by the parts of a transaction */

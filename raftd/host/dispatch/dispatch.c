@@ -129,27 +129,37 @@ check_writer(
 	    "change a topic");
 }
 
+/* Check a request against the limits of this server, and set its traits. */
 static enum wire_status
-check_command(struct host *h, struct request *r, const struct common_options *o,
+check_params(struct host *h, struct request *r, struct fsm_traits *t,
     struct wire_error *err)
 {
 	const struct fsm_command c = {.method = r->method, .params = r->params};
 	struct limits limits = {
 	    .host = h, .has_batch = limits_is_batch(r->method), .err = err};
 	const struct fsm_report report = {limits_check_touch, &limits};
-	struct fsm_traits t;
-	enum wire_status st = h->ops->accept(&c, &t, &report, err);
+	enum wire_status st = h->ops->accept(&c, t, &report, err);
 
 	if (st == WIRE_OK)
-		st = limits_check_request(&limits, r, &t);
+		st = limits_check_request(&limits, r, t);
 	if (st == WIRE_OK)
 		st = fields_check_unique(r->params, err);
 	if (st == WIRE_OK)
-		st = check_writer(r, &t, err);
-	if (st != WIRE_OK)
-		return st;
+		st = check_writer(r, t, err);
 	r->touches = limits.touches;
 	r->has_range = limits.has_range;
+	return st;
+}
+
+static enum wire_status
+check_command(struct host *h, struct request *r, const struct common_options *o,
+    struct wire_error *err)
+{
+	struct fsm_traits t;
+	enum wire_status st = check_params(h, r, &t, err);
+
+	if (st != WIRE_OK)
+		return st;
 	r->grows = t.grows;
 	r->is_fence = t.is_fence;
 	r->wait_ms =
@@ -191,6 +201,8 @@ check_request(struct host *h, struct request *r, const struct fsm_method *m,
 	why = r->kind == REQUEST_QUERY ? set_read_mode(r, o) : NULL;
 	if (why != NULL)
 		return kvargs_fail(err, WIRE_USAGE, "%s", why);
+	if (mp_span_eq(r->method, "txn.read"))
+		return check_params(h, r, &t, err);
 	/* A read is parsed when it is served.  Most need no earlier check. */
 	if (!mentions_ours(r->params))
 		return WIRE_OK;
@@ -454,9 +466,11 @@ forward_waiting(struct host *h)
 			    "this server is not the leader");
 			continue;
 		}
-		/* The gateway must read its users even to forward writes. */
+		/* The gateway must read its users even to forward writes.  All
+		 * transactions are forwarded, whether they write or not. */
 		if (r->kind == REQUEST_QUERY && !r->is_server &&
-		    h->opt.follower_reads == FOLLOWER_READS_REFUSE) {
+		    h->opt.follower_reads == FOLLOWER_READS_REFUSE &&
+		    !mp_span_eq(r->method, "txn.read")) {
 			answer_error(h, r, WIRE_NO_LEADER,
 			    "this server serves reads only while it is the "
 			    "leader");

@@ -103,6 +103,29 @@ is "a transaction reads large ranges at a past revision" \
     "$(etcd kv/txn "{success: [list(\"m\"), get(\"m/a\") |
     .request_range.revision = $rev]}" "$sizes")" "1104 1104 false, 1 1 false"
 
+# ---- transactions that only read --------------------------------------------
+
+echo '{"if": [{"key": "n/1", "value": "new"}],
+    "then": [{"txn": {"then": [{"get": {"key": "n/2"}}]}}]}' >"$T/txn"
+first=$(raftctl status -j | jq .commit)
+for _ in 1 2 3 4 5 6; do
+	etcd kv/txn '{compare: [{key: "YQ==", target: "VERSION"}],
+	    failure: [{request_txn: {success: [get("n/1")]}}]}' 'ranges[] | names[]'
+	raftctl -j txn "$T/txn" | jq -r '.results[0].results[0].key'
+done >"$T/out"
+is "transactions without a write read their keys" \
+    "$(sort "$T/out" | uniq -c | xargs)" "6 n/1 6 n/2"
+ok "they add no entries to the log" \
+    [ $(($(raftctl status -j | jq .commit) - first)) -lt 6 ]
+is "a transaction can have serializable ranges" \
+    "$(etcd kv/txn '{success: [get("n/1") | .request_range.serializable = true]}' \
+    'ranges[] | names[]')" n/1
+is "a write in a nested else branch is executed" \
+    "$(etcd kv/txn '{success: [{request_txn: {failure: [put("nested")],
+    compare: [{key: "YQ==", target: "VERSION"}]}}]}' .succeeded
+    raftctl get nested)" "true
+new"
+
 # ---- sort and filter large ranges -------------------------------------------
 
 # The oldest key is q/40000, and the newest one is q/30000.
@@ -124,6 +147,22 @@ is "66000 keys are filtered by revision" \
 is "a filter works with descending keys" \
     "$(range "max_create_revision: $((rev - 1)), sort_order: \"DESCEND\",
     limit: 2")" "q/66000 q/65999 66000 true Yg=="
+is "a filter finds keys after the first 65536" \
+    "$(etcd kv/txn '{success: [put("q/00007"), put("q/65999")]}' . >"$T/out"
+    range "min_mod_revision: $((rev + 1))")" "q/00007 q/65999 66000 false bmV3"
+is "the newest keys of all slices are merged" \
+    "$(range 'sort_target: "MOD", sort_order: "DESCEND", limit: 3')" \
+    "q/00007 q/65999 q/30000 66000 true bmV3"
+is "a match in a later slice counts as more" \
+    "$(range "min_mod_revision: $((rev + 1)), sort_target: \"MOD\", limit: 1")" \
+    "q/00007 66000 true bmV3"
+is "slices are read at a past revision" \
+    "$(range "revision: $rev, sort_target: \"MOD\", sort_order: \"DESCEND\",
+    limit: 1")" "q/30000 66000 true YQ=="
+is "a slice can have more results than a page" \
+    "$(etcd kv/range 'prefix("q") + {sort_target: "VERSION", limit: 1500,
+    sort_order: "DESCEND"}' 'names | "\(length) \(.[1]) \(last)"')" \
+    "1500 q/65999 q/01499"
 is "a count ignores the filters" \
     "$(range "min_mod_revision: $rev, count_only: true")" " 66000 false null"
 etcd kv/txn '{success: [put("n/5")]}' . >"$T/out"
@@ -131,7 +170,7 @@ is "a sorted result can have more than 1000 keys" \
     "$(etcd kv/range 'prefix("n") + {sort_target: "MOD"}' \
     'names | "\(length) \(first) \(last)"')" "8192 n/0 n/5"
 is "a transaction compares and sorts 66000 keys" \
-    "$(etcd kv/txn '{compare: [prefix("q") + {target: "VERSION", version: 1}],
+    "$(etcd kv/txn '{compare: [prefix("q") + {target: "VERSION", result: "GREATER"}],
     success: [list("q") | .request_range += {sort_target: "CREATE", limit: 1}]}' \
     'ranges[] | names[]')" q/40000
 

@@ -1015,6 +1015,46 @@ START_TEST(test_old_revision_is_counted_in_several_turns)
 }
 END_TEST
 
+/*
+ * Kubernetes asks for each page as a new range.  The gateway reads such a page
+ * in parts, with the option `after`.
+ */
+START_TEST(test_later_pages_do_not_scan_the_history)
+{
+	char last[16] = "k";
+	struct mp_buf *p;
+	struct mp_map m;
+	uint64_t rev;
+
+	put_many('k', 2000);
+	put_many('s', 2000);
+	put("raftkit/own", "x");
+	rev = kv_ops.rev(h.f);
+	put_many('a', 12000);
+	for (unsigned done = 0; done < 3200; done += 800) {
+		char from[16];
+
+		memcpy(from, last, sizeof(from));
+		for (unsigned part = 0; part < 2; part++) {
+			const unsigned end = done + 400 * part + 399;
+
+			p = key_params("", 3 + part);
+			mp_put_kv_u64(p, "rev", rev);
+			mp_put_kv_u64(p, "limit", 400);
+			mp_put_kv_bin(p, "from", from, strlen(from) + 1);
+			if (part > 0)
+				mp_put_kv_str(p, "after", last);
+			ck_assert_int_eq(
+			    list_in_turns(5000) > 1, done + part == 0);
+			m = answer();
+			ck_assert_uint_eq(u64_of(&m, "total"), 4000 - done);
+			(void)snprintf(last, sizeof(last), "%c%05u",
+			    end < 2000 ? 'k' : 's', end % 2000);
+		}
+	}
+}
+END_TEST
+
 START_TEST(test_list_skips_newer_records_in_several_turns)
 {
 	struct mp_buf *p;
@@ -1816,7 +1856,7 @@ START_TEST(test_every_method_is_listed)
 		}
 	}
 	ck_assert_uint_eq(commands, 19);
-	ck_assert_uint_eq(queries, 9);
+	ck_assert_uint_eq(queries, 10);
 }
 END_TEST
 
@@ -1867,6 +1907,7 @@ main(void)
 	    test_list_is_in_byte_order,
 	    test_all_pages_return_the_same_total,
 	    test_old_revision_is_counted_in_several_turns,
+	    test_later_pages_do_not_scan_the_history,
 	    test_list_skips_newer_records_in_several_turns,
 	    test_filtered_list_limits_the_skipped_records,
 	    test_list_returns_keys_with_the_prefix,

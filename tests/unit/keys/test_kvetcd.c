@@ -79,6 +79,23 @@ apply_puts(uint32_t count, uint32_t keys, const char *more)
 	return kvhelp_apply(&h, "txn");
 }
 
+START_TEST(test_txn_read_refuses_a_write_in_any_branch)
+{
+	static const char *const writes[] = {
+	    "[{'else':[{'put':{'key':'a','value':''}}]}]",
+	    "[{'then':[{'txn':{'else':[{'del':{'prefix':''}}]}}]}]"};
+
+	for (size_t i = 0; i < 2; i++) {
+		mp_buf_reset(&h.params);
+		kvtext_pack(&h.params, writes[i]);
+		ck_assert_int_eq(kvhelp_query(&h, "txn.read"), WIRE_USAGE);
+	}
+	ck_assert_ptr_nonnull(
+	    strstr(query("txn.read", "[{'then':[{'get':{'key':'a'}}]}]"),
+		"'succeeded':t"));
+}
+END_TEST
+
 START_TEST(test_long_lists_are_limited)
 {
 	const uint32_t max = TXN_LARGE_OPS_MAX;
@@ -388,6 +405,7 @@ main(void)
 	    test_long_lists_are_limited,
 	    test_clients_can_read_every_result,
 	    test_long_txn_cannot_overfill_a_lease,
+	    test_txn_read_refuses_a_write_in_any_branch,
 	    test_large_scans_need_the_feature_level,
 	    test_small_scans_are_limited_in_total,
 	    test_long_values_count_as_work,

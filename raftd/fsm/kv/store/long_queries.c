@@ -167,6 +167,17 @@ progress_store_count(
 		l->count = count;
 }
 
+bool
+progress_find_count(
+    struct progress *c, const struct range *g, uint64_t rev, uint64_t *count)
+{
+	const struct listing *l = find_listing(c, COUNT_DONE, g, rev);
+
+	if (l != NULL)
+		*count = l->count;
+	return l != NULL;
+}
+
 /*
  * Continue counting keys.  Return false if the scan limit is reached before the
  * count is complete.
@@ -199,11 +210,8 @@ progress_count_keys(
 		*count = range_count(f, g);
 		return true;
 	}
-	l = find_listing(c, COUNT_DONE, g, rev);
-	if (l != NULL) {
-		*count = l->count;
+	if (progress_find_count(c, g, rev, count))
 		return true;
-	}
 	if (progress_scans_left(c) == 0)
 		return false;
 	l = find_listing(c, COUNT_PENDING, g, rev);

@@ -8,7 +8,8 @@
  * list of a million keys has a thousand pages.  But the number is the same for
  * all pages, so the server stores the number when it reads the first page.
  * That page is read at the current revision, where the number is available at
- * no cost.
+ * no cost.  Kubernetes moves the lower bound with each page, so the server also
+ * stores the number for the rest of the range.
  *
  * The server handles no other request while a query scans millions of changes
  * or records.  The host therefore limits how many changes and records are
@@ -25,7 +26,7 @@
 
 #define PROGRESS_MAX 32 /* maximum number of stored counts and positions */
 /* maximum length of a range bound; ranges with longer bounds are not stored */
-#define PROGRESS_KEY_MAX 128
+#define PROGRESS_KEY_MAX 512
 
 struct progress;
 
@@ -55,6 +56,9 @@ bool progress_count_keys(
     const struct fsm *, const struct range *, uint64_t rev, uint64_t *count);
 void progress_store_count(
     struct progress *, const struct range *, uint64_t rev, uint64_t count);
+/* Set *count to a stored number, or return false. */
+bool progress_find_count(
+    struct progress *, const struct range *, uint64_t rev, uint64_t *count);
 
 /*
  * progress_store_position() stores the progress of a walk that has not found a

@@ -86,7 +86,7 @@ range_init(struct range *g, const struct kv_args *a, bool with_after)
 		lower_high(g, a->to);
 	if (!a->has.after || !with_after)
 		return;
-	if (a->reverse)
+	if (a->reverse && a->sort == KV_SORT_KEY)
 		lower_high(g, a->after);
 	else
 		raise_low(g, a->after, true);
@@ -99,6 +99,12 @@ range_contains(const struct range *g, struct mp_span key)
 
 	return (c > 0 || (c == 0 && !g->low_strict)) &&
 	       (!g->bounded || compare_spans(key, g->high) < 0);
+}
+
+bool
+range_is_empty(const struct range *g)
+{
+	return g->bounded && compare_spans(g->low, g->high) >= 0;
 }
 
 void

@@ -27,6 +27,8 @@ struct range {
  */
 void range_init(struct range *, const struct kv_args *, bool with_after);
 bool range_contains(const struct range *, struct mp_span key);
+/* Return true if the lower bound is not below the upper one. */
+bool range_is_empty(const struct range *);
 /*
  * Set skips_own, so that a walk over the range skips the cluster's own records
  * (reserved.h).  Do not skip these records if the lower bound of the range
