@@ -109,13 +109,6 @@ word_at(uint64_t i)
 	       (size_t)(i % WORDS_NEXT) * 4;
 }
 
-/* Return the offset of the following word, after the checksum of a sector. */
-static inline size_t
-next_word(size_t at)
-{
-	return at + (((at + 4) & (SECTOR - 1)) == CHECK_AT ? 8 : 4);
-}
-
 /* ---- batches: writing -------------------------------------------------- */
 
 /*
@@ -130,7 +123,9 @@ static inline void
 pen_put(struct table_pen *p, uint32_t word)
 {
 	put_le32(p->base + p->at, word);
-	p->at = next_word(p->at);
+	p->at += 4;
+	if ((p->at & (SECTOR - 1)) == CHECK_AT)
+		p->at += 4;
 }
 
 static void
@@ -259,17 +254,23 @@ batch_head_is_whole(const uint8_t *base, const struct batch_head *h)
 struct record_copy
 batch_copy_unchecked(const uint8_t *base, uint32_t i)
 {
-	size_t at = word_at((uint64_t)i * COPY_WORDS);
-	uint32_t w[COPY_WORDS];
+	const size_t at = word_at((uint64_t)i * COPY_WORDS);
+	const size_t before_check = CHECK_AT - at % SECTOR;
+	const uint8_t *p = base + at;
+	uint8_t joined[COPY_WORDS * 4];
 
-	for (unsigned k = 0; k < COPY_WORDS; k++, at = next_word(at))
-		w[k] = get_le32(base + at);
-	return (struct record_copy){.group = w[0],
-	    .kind = w[1],
-	    .len = w[2],
-	    .crc = w[3],
-	    .index = w[4] | (uint64_t)w[5] << 32,
-	    .term = w[6] | (uint64_t)w[7] << 32};
+	if (before_check < sizeof(joined)) {
+		memcpy(joined, p, before_check);
+		memcpy(joined + before_check, p + before_check + 4,
+		    sizeof(joined) - before_check);
+		p = joined;
+	}
+	return (struct record_copy){.group = get_le32(p),
+	    .kind = get_le32(p + 4),
+	    .len = get_le32(p + 8),
+	    .crc = get_le32(p + 12),
+	    .index = get_le64(p + 16),
+	    .term = get_le64(p + 24)};
 }
 
 struct record

@@ -5,13 +5,14 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "raftwal/file/bytes.h"
 #include "raftwal/log/log_groups.h"
 
-/* Small batches are read together, because a call costs more than the copy. */
+/* A run of small batches is read ahead: a call costs more than the bytes. */
 #define SMALL_BATCH_LEN (2 * BLOCK)
-#define READ_AHEAD_LEN (64u * 1024)
+#define READ_AHEAD_LEN (16 * BLOCK)
 
 struct skim {
 	struct disk *disk;
@@ -23,6 +24,7 @@ struct skim {
 	uint8_t *buf; /* has `len` bytes of the file, from `offset` on */
 	size_t len, cap;
 	uint64_t offset;
+	uint64_t run_len; /* of the small batches before this one */
 };
 
 /* Make `len` bytes of the batch readable.  Try to read `ahead` bytes. */
@@ -92,15 +94,15 @@ read_head(struct skim *k)
 {
 	const struct segment *g = k->batch.segment;
 	const uint64_t previous = k->head.sequence;
-	const bool is_small =
-	    k->batch.len > 0 && k->batch.len <= SMALL_BATCH_LEN;
 	const uint8_t *base = NULL;
 	int error;
 
+	k->run_len =
+	    k->batch.len <= SMALL_BATCH_LEN ? k->run_len + k->batch.len : 0;
 	k->batch.offset += k->batch.len;
 	if (k->batch.offset + BLOCK > g->size)
 		return 1;
-	error = read_batch(k, BLOCK, is_small ? READ_AHEAD_LEN : 0, &base);
+	error = read_batch(k, BLOCK, MIN(k->run_len, READ_AHEAD_LEN), &base);
 	if (error < 0)
 		return error;
 	if (sector_is_zero(base))
@@ -120,7 +122,7 @@ open_segment(struct skim *k, const struct segment *g)
 	if (k->file != NULL)
 		k->disk->ops->close(k->disk->ctx, k->file);
 	k->file = NULL;
-	k->offset = k->len = 0;
+	k->offset = k->len = k->run_len = 0;
 	k->batch = (struct scan_batch){.segment = g,
 	    .offset = SEGMENT_HEADER_LEN,
 	    .head = &k->head,

@@ -30,6 +30,11 @@
 #define CLOCK_SLACK_MS 1000 /* precision of the wall time of entries */
 /* minimum interval between entries that record the wall clock */
 #define CLOCK_NOTE_NS 1000000000ull
+/*
+ * The note is repeated after this many entries, so that a reader of the log's
+ * end finds one nearby.  Stream groups keep a list of their notes instead.
+ */
+#define CLOCK_NOTE_ENTRIES 32768
 
 /*
  * Record the wall clock in the log if the last recorded clock offset is no
@@ -45,17 +50,22 @@ tick_note_clock(struct host *h)
 {
 	uint64_t wall = h->now.wall_ms,
 		 noted = replicated_now(h) + h->clock.offset;
+	const bool is_correct =
+	    (noted > wall ? noted - wall : wall - noted) < CLOCK_SLACK_MS;
+	const bool is_near =
+	    h->identity.streams ||
+	    h->log.last < h->replicate.clock_note_index + CLOCK_NOTE_ENTRIES;
 
 	if (h->st.role != RAFT_LEADER || h->broken ||
 	    h->now.mono_ns < h->replicate.clock_note_ns ||
-	    (noted > wall ? noted - wall : wall - noted) < CLOCK_SLACK_MS)
+	    (is_correct && is_near))
 		return;
 	/* The offset changes only when the entry is applied.  More entries
 	 * meanwhile could arrive faster than a slow cluster commits them. */
 	if (h->replicate.clock_note_index > h->applied &&
 	    h->replicate.clock_note_term == h->hard.term)
 		return;
-	if (!core_propose_tick(h, wall))
+	if (!core_propose_tick(h, is_correct ? noted : wall))
 		return;
 	h->replicate.clock_note_ns = h->now.mono_ns + CLOCK_NOTE_NS;
 	h->replicate.clock_note_index = h->log.last;

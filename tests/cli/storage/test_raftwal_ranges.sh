@@ -10,14 +10,17 @@ head -c 30000 /dev/zero | tr '\0' v >"$T/value"
 fill() {
 	yes "put k @$T/value" | head -n 60 | raftctl shell >/dev/null
 }
+lines() { # ARGUMENT...
+	raftwal "$@" "$dir" | sed 's/"value":"v*"/"value":""/'
+}
 same() { # NAME JQ-FILTER ARGUMENT...
 	name=$1 filter=$2
 	shift 2
-	is "$name: raftwal $*" "$(raftwal "$@" "$dir" | jq -c . | cksum)" \
+	is "$name: raftwal $*" "$(lines "$@" | cksum)" \
 	    "$(jq -sc "$filter | .[]" "$T/all" | cksum)"
 }
 compare() { # NAME
-	raftwal dump "$dir" >"$T/all"
+	lines dump >"$T/all"
 	last=$(jq -s 'map(select(.kind == "entry").index) | max' "$T/all")
 	same "$1" '.[-10:]' tail
 	same "$1" '.[-70:]' tail -n 70
@@ -62,7 +65,7 @@ compare "after snapshots"
 # A missing segment hides all later entries.
 segment=$(find "$dir/wal" -name '*.wal' | sort | tail -n 6 | head -n 1)
 rm "$segment"
-raftwal dump "$dir" >"$T/all"
+lines dump >"$T/all"
 last=$(jq -s 'map(select(.kind == "entry").index) | max' "$T/all")
 same "a missing segment" '.[-10:]' tail
 same "a missing segment" "map(select(.index >= $last))" dump --from "$last"

@@ -2664,6 +2664,26 @@ START_TEST(test_clock_record_precedes_the_next_write)
 }
 END_TEST
 
+START_TEST(test_long_log_repeats_the_clock_record)
+{
+	struct host *h = server.host;
+	const uint64_t offset = h->clock.offset;
+	const uint64_t noted = h->replicate.clock_note_index;
+
+	for (int n = 0; n < 400 && h->replicate.clock_note_index == noted;
+	     n++) {
+		for (int i = 0; i < 100; i++)
+			send_put(1);
+		for (int i = 0; i < 3; i++)
+			turn(&server);
+	}
+	ck_assert_uint_gt(h->replicate.clock_note_index, noted + 32768);
+	ck_assert_uint_le(h->replicate.clock_note_index, noted + 33000);
+	ck_assert_uint_ge(h->applied, h->replicate.clock_note_index);
+	ck_assert_uint_eq(h->clock.offset, offset);
+}
+END_TEST
+
 /* The record of the clock takes effect only when it is applied. */
 START_TEST(test_slow_commit_gets_only_one_clock_record)
 {
@@ -3233,6 +3253,7 @@ main(void)
 	tcase_add_test(t, test_job_confirms_only_the_term_it_wrote);
 	tcase_add_test(t, test_clock_jump_expires_no_lease);
 	tcase_add_test(t, test_clock_record_precedes_the_next_write);
+	tcase_add_test(t, test_long_log_repeats_the_clock_record);
 	tcase_add_test(t, test_slow_commit_gets_only_one_clock_record);
 	tcase_add_test(t, test_leader_knows_that_a_lease_does_not_exist);
 	tcase_add_test(t, test_long_polls_do_not_block_other_clients);
