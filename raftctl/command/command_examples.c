@@ -100,6 +100,8 @@ const struct command_examples cli_example_table[] = {
 	    "raftctl top -j --count 2\n"},
     {"clients", "raftctl clients\n"
 		"raftctl clients --users\n"},
+    {"access", "raftctl access set rules.txt\n"
+	       "raftctl access show\n"},
     {"block", "raftctl block cn:reports 10m\n"
 	      "raftctl block --list\n"
 	      "raftctl block --lift cn:reports\n"},

@@ -467,6 +467,8 @@ struct fsm_key_ops {
 	/* Return the revision of REGISTRY_BLOCKS, or 0.  Unless `value` is
 	 * NULL, set it to the list, which is valid until the next entry. */
 	uint64_t (*blocks)(struct fsm *, struct mp_span *value);
+	/* Do the same for REGISTRY_ACCESS. */
+	uint64_t (*access)(struct fsm *, struct mp_span *value);
 	/* Return true if a session stores a reply with keys or values, and a
 	 * tick removes it once the session is old enough. */
 	bool (*has_expiring_replies)(const struct fsm *);

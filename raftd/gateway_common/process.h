@@ -83,6 +83,9 @@ struct process_service {
 	/* Apply new blocks to requests that have a login of their own.  NULL:
 	 * all requests of a connection have the same name. */
 	void (*review_blocks)(struct process *);
+	/* Note a new version of the access rules.  NULL: raftd checks all
+	 * requests of the service. */
+	void (*expect_rules)(struct process *, uint64_t version);
 };
 
 struct process {

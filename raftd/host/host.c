@@ -41,6 +41,7 @@
 #include "raftd/host/requests/requests.h"
 #include "raftd/host/requests/watchers.h"
 #include "raftd/host/snapshots/snapshots.h"
+#include "raftd/host/stored_rules.h"
 
 #define SWEEP_NS (50u * 1000 * 1000) /* time between checks of timeouts */
 /*
@@ -1152,6 +1153,7 @@ host_open(const struct host_options *opt, struct disk *disk,
 		host_close(h);
 		return err;
 	}
+	stored_rules_open(h);
 	*out = h;
 	return 0;
 }

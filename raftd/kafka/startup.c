@@ -36,6 +36,13 @@ read_kafka_settings(struct process *d, const struct mp_map *m)
 	       mp_get_bool(m, "creates", &k->creates_topics) == 0;
 }
 
+static void
+expect_rules(struct process *d, uint64_t version)
+{
+	if (version > 0)
+		rules_expire(&kafka_of(d)->rules, version - 1);
+}
+
 /* Wake connections that were paused because of the memory limit. */
 static void
 resume_paused(struct process *d)
@@ -110,4 +117,5 @@ const struct process_service kafka_service = {
     .add_tables = add_kafka_tables,
     .add_users = add_kafka_users,
     .review_blocks = request_abandon_blocked,
+    .expect_rules = expect_rules,
 };

@@ -45,9 +45,10 @@ static void
 check_port(struct server *s, bool is_reloaded)
 {
 	struct open_port *p = &s->open_port;
+	const struct access *rules = rule_set_get(&s->rules);
 	char quoted[sizeof(p->warning) + 32];
 
-	if ((s->access != NULL && !access_admits_everybody(s->access)) ||
+	if ((rules != NULL && !access_admits_everybody(rules)) ||
 	    !is_auth_enabled(s->host)) {
 		p->warning[0] = '\0';
 		host_set_warning(s->host, NULL);
@@ -61,7 +62,7 @@ check_port(struct server *s, bool is_reloaded)
 	    "only "
 	    "Unix sockets in 'client'",
 	    p->address,
-	    s->access == NULL
+	    rules == NULL
 		? "set 'access' (see raftd.access(5))"
 		: "remove the access rules for '*' that apply to group 1");
 	host_set_warning(s->host, p->warning);
@@ -73,7 +74,7 @@ uint64_t
 open_port_tick(struct server *s, uint64_t now_ns)
 {
 	struct open_port *p = &s->open_port;
-	const bool is_reloaded = p->access_version != s->access_version;
+	const bool is_reloaded = p->access_version != s->rules.version;
 
 	if (p->address[0] == '\0' || s->client_tls != NULL ||
 	    s->group_process != NULL ||
@@ -82,7 +83,7 @@ open_port_tick(struct server *s, uint64_t now_ns)
 	if (!is_reloaded && now_ns < p->checked_ns + CHECK_NS)
 		return p->checked_ns + CHECK_NS;
 	p->rev = host_rev(s->host);
-	p->access_version = s->access_version;
+	p->access_version = s->rules.version;
 	p->checked_ns = now_ns;
 	check_port(s, is_reloaded);
 	return UINT64_MAX;

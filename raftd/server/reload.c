@@ -70,8 +70,8 @@ reload_set_limits(struct server *s)
 		opt.group = HOST_GROUP_DEFAULT;
 		opt.route = s->groups != NULL ? groups_route(s->groups) : NULL;
 	}
-	opt.access = s->access;
-	opt.access_version = s->access_version;
+	opt.access = rule_set_get(&s->rules);
+	opt.access_version = s->rules.version;
 	opt.log_changes = c->log_changes;
 	if (clients * each + SERVER_RESERVED_FDS > fds) {
 		clients = fds > 2 * SERVER_RESERVED_FDS
@@ -223,7 +223,7 @@ reload_repeat_check(struct server *s, uint64_t now_ms)
 int
 reload_access_rules(struct server *s, struct errtext *et)
 {
-	struct access *old = s->access, *new;
+	struct access *new;
 	const char *warning;
 	char quoted[300];
 	size_t next = 0;
@@ -236,7 +236,7 @@ reload_access_rules(struct server *s, struct errtext *et)
 		return ret;
 	/* An empty file is probably still being written, so keep the old
 	 * rules. */
-	if (old != NULL && access_is_empty(new)) {
+	if (s->rules.file != NULL && access_is_empty(new)) {
 		access_free(new);
 		return errtext(et, -EINVAL, "'%.100s' contains no access rule",
 		    s->conf->access);
@@ -244,11 +244,9 @@ reload_access_rules(struct server *s, struct errtext *et)
 	while ((warning = access_next_warning(new, &next)) != NULL)
 		log_event(HOST_WARN, "event=access.line cause=%s",
 		    log_quote(quoted, sizeof(quoted), warning));
-	s->access = new;
-	s->access_version++;
+	rule_set_replace_file(&s->rules, new);
 	if (s->service != NULL)
-		reload_set_limits(s);
-	access_free(old);
+		service_set_rules(s->service, &s->rules);
 	return 0;
 }
 
@@ -274,7 +272,7 @@ reload_get_gateway_options(
 	    .has_logins =
 		f == GATEWAY_KAFKA ? c->kafka_login : c->gateway_login,
 	    .is_insecure = c->insecure,
-	    .access_version = s->access_version,
+	    .access_version = s->rules.version,
 	    .value_len_max = c->host.value_len_max,
 	    .batch_len_max = c->host.batch_len_max,
 	    .client_output_max = c->client_output_max,

@@ -359,10 +359,9 @@ server_handle_message(void *server, struct fdpass_message *h)
 		memcpy(&s->group_process->notice, h->data, h->len);
 		host_handle_notice(s->host, &s->group_process->notice);
 		break;
-	case FDPASS_BLOCKS:
-		if (h->len == sizeof(struct blocks))
-			service_set_blocks(s->service, (const void *)h->data);
-		break;
+	case FDPASS_POLICY:
+		spread_policy_receive(s, h);
+		return;
 	case FDPASS_REMOVE:
 		s->is_group_removed = true;
 		if (!s->stopping)
@@ -662,7 +661,7 @@ run_turn(struct server *s)
 					s->group_process->channel, t.mono_ns));
 	if (s->groups != NULL) {
 		next = min_ns(next, groups_tick(s->groups, t));
-		next = min_ns(next, spread_blocks_tick(s, t.mono_ns));
+		next = min_ns(next, spread_policy_tick(s, t.mono_ns));
 		set_share(s, groups_count(s->groups));
 	}
 	if (s->stopping)

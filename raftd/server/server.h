@@ -5,7 +5,7 @@
  *	start.c		opens and closes all parts of the server
  *	server.c	runs the event loop
  *	open_port.c	warns of a port that bypasses authentication
- *	spread_blocks.c	passes on the list of blocked clients
+ *	spread_policy.c	passes on the blocks and the stored access rules
  *	store_memory.c	warns if the stores outgrow the memory
  *	reload.c	applies the settings that can change
  *	host_env.c	serves the calls of the host
@@ -18,12 +18,13 @@
 #include <stdint.h>
 
 #include "raftd/host/host.h"
+#include "raftd/server/clients/rule_set.h"
 #include "raftd/server/conf/conf.h"
 #include "raftd/server/monitor/monitor.h"
 #include "raftd/server/open_port.h"
 #include "raftd/server/os/fdpass.h"
 #include "raftd/server/os/net.h"
-#include "raftd/server/spread_blocks.h"
+#include "raftd/server/spread_policy.h"
 #include "raftd/server/store_memory.h"
 
 #define SERVER_SIGNALS 5
@@ -57,8 +58,7 @@ struct server {
 	struct service *service;
 	struct tls *client_tls, *peer_tls; /* NULL: no TLS */
 	uint64_t certificate_check_ms;	   /* wall time of the next check */
-	struct access *access;		   /* NULL: everything is allowed */
-	unsigned access_version;
+	struct rule_set rules;
 	/* number of request IDs that each user has taken */
 	/* client listeners; the last one is a copy of `internal` */
 	struct net_listener client[CONF_CLIENTS_MAX + 1];
@@ -67,7 +67,7 @@ struct server {
 	struct open_port open_port;
 	struct store_memory store_memory;
 	struct health_sender health; /* in a group process */
-	struct spread_blocks blocks;
+	struct spread_policy policy;
 	struct net_listener http;
 	struct net_listener gateway_listener[GATEWAYS];
 	/* in the order of conf->kafka_listener */

@@ -11,6 +11,7 @@
 #include <limits.h>
 #include <malloc.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 #include <sys/statvfs.h>
@@ -71,6 +72,7 @@ open_groups(struct server *s)
 	    .argv = s->argv,
 	    .shared_reads_fd = s->shared_reads_fd,
 	    .election_ns = s->conf->host.election_ns,
+	    .policy = &s->policy.message,
 	    .take_back = server_handle_message,
 	    .ctx = s};
 
@@ -110,7 +112,7 @@ start_for_peer(void *ctx, const struct host_hello *h)
 
 /*
  * Return the mode of the Unix sockets for clients.  By default, all users can
- * connect if there are access rules.  Without rules, only the owner can
+ * connect if there is a file with access rules.  Otherwise only the owner can
  * connect.
  */
 static mode_t
@@ -124,7 +126,8 @@ socket_mode(const struct server *s)
 	enum conf_users users = (enum conf_users)s->conf->client_users;
 
 	if (users == CONF_USERS_AUTO)
-		users = s->access != NULL ? CONF_USERS_ALL : CONF_USERS_OWNER;
+		users =
+		    s->rules.file != NULL ? CONF_USERS_ALL : CONF_USERS_OWNER;
 	return mode[users];
 }
 
@@ -654,7 +657,9 @@ start_server(struct server *s)
 	    fcntl((int)c->ready_fd, F_GETFD) < 0)
 		return log_start_failed(EXIT_CONFIG,
 		    "the file descriptor given with --ready-fd is not open");
-	ret = server_open_base(s);
+	ret = rule_set_init(&s->rules, geteuid());
+	if (ret == 0)
+		ret = server_open_base(s);
 	if (ret == 0)
 		ret = server_open_signals(s);
 	if (ret == 0)
@@ -699,6 +704,8 @@ start_server(struct server *s)
 					       : open_groups(s);
 	if (ret == 0)
 		ret = open_service(s);
+	if (ret == 0)
+		spread_policy_start(s);
 	if (ret == 0 && (c->scrub_ns > 0 || host_identity(s->host)->streams))
 		ret = scrub_start(s->base, &s->disk, c->scrub_ns, c->scrub_rate,
 		    s->group_process != NULL ? s->group_process->group
@@ -751,7 +758,8 @@ close_storage(struct server *s)
 
 	tls_free(s->client_tls);
 	tls_free(s->peer_tls);
-	access_free(s->access);
+	rule_set_release(&s->rules);
+	spread_policy_release(&s->policy);
 	storage_free(s->storage);
 	host_close(s->host);
 	span_writer_free(s->spans);
@@ -864,6 +872,8 @@ server_run(struct conf *c, int argc, char **argv)
 		share = s.share;
 		is_restart = true;
 	}
+	if (c->group != 0)
+		free(group_process.policy.data);
 	shared_reads_close(shared_reads);
 	return status;
 }

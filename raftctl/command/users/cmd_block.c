@@ -6,14 +6,12 @@
 #include <string.h>
 
 #include "raftctl/command/clients/query_clients.h"
-#include "raftctl/command/members/query_members.h"
+#include "raftctl/command/users/await_servers.h"
 #include "raftctl/command/users/commands.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/wire/blocks.h"
 #include "raftctl/lib/wire/user_load.h"
-
-#define POLL_MS 20
 
 enum { OPTION_LIST, OPTION_LIFT };
 
@@ -47,32 +45,6 @@ list_blocks(struct cli *cli)
 	json_decref(result);
 	mp_buf_release(&answer.result);
 	return 0;
-}
-
-/* Return a server that responds, but lacks this revision of the blocks. */
-static const struct member_answer_row *
-find_late_server(const struct member_answers *s, uint64_t rev)
-{
-	for (unsigned i = 0; i < s->count; i++)
-		if (s->rows[i].status != NULL &&
-		    jsontext_u64(s->rows[i].status, "rev") < rev)
-			return &s->rows[i];
-	return NULL;
-}
-
-static void
-name_unchecked_servers(const struct cli *cli, const struct member_answers *s)
-{
-	if (!s->members_known)
-		cli_warn(cli, "the change is stored, but not all servers were "
-			      "checked, because no leader responds");
-	for (unsigned i = 0; i < s->count; i++)
-		if (s->rows[i].status == NULL)
-			cli_warn(cli,
-			    "the change is stored, but server %llu was not "
-			    "checked: %s",
-			    (unsigned long long)s->rows[i].id,
-			    s->rows[i].error.message);
 }
 
 static const char *
@@ -124,42 +96,21 @@ check_match(struct cli *cli, const struct member_answers *s, const char *client)
 }
 
 /*
- * Wait until each server that responds follows the change.  Name the others.
- * For a new block of `client`, add "matched" to the outcome.
+ * Wait until each server that responds follows the change.  For a new block of
+ * `client`, add "matched" to the outcome.
  */
 static int
-await_servers(struct cli *cli, json_t *outcome, const char *client)
+await_block(struct cli *cli, json_t *outcome, const char *client)
 {
-	const struct member_answer_row *late;
-	struct member_answers s = {0};
-	struct wire_error e = {0};
-	const uint64_t rev = jsontext_u64(outcome, "rev");
-	int status = -1;
+	const struct awaited_change change = {
+	    "clients.blocks", "rev", jsontext_u64(outcome, "rev")};
+	struct member_answers s;
+	const int status = await_servers(cli, &change, &s);
 
-	cli_restart_timeout(cli);
-	while (status < 0) {
-		if (query_members(cli, "clients.blocks", &s, &e) != WIRE_OK) {
-			status = cli_fail(cli, WIRE_UNKNOWN,
-			    "the change is stored, but no server was checked: "
-			    "%s",
-			    e.message);
-		} else if ((late = find_late_server(&s, rev)) == NULL) {
-			name_unchecked_servers(cli, &s);
-			if (client != NULL)
-				(void)json_object_set_new(outcome, "matched",
-				    json_boolean(check_match(cli, &s, client)));
-			status = 0;
-		} else if (cli_left_ms(cli) <= cli_limit_ms(cli) / 2) {
-			status = cli_fail(cli, WIRE_TIMEOUT,
-			    "the change is stored, but server %llu has not "
-			    "applied it yet: see 'raftctl doctor'",
-			    (unsigned long long)late->id);
-		} else {
-			cli_sleep(POLL_MS);
-		}
-		member_answers_release(&s);
-		s = (struct member_answers){0};
-	}
+	if (status == 0 && client != NULL)
+		(void)json_object_set_new(outcome, "matched",
+		    json_boolean(check_match(cli, &s, client)));
+	member_answers_release(&s);
 	return status;
 }
 
@@ -187,7 +138,7 @@ change_block(struct cli *cli, const char *operand, uint64_t ms)
 	if (status == 0) {
 		result = mp_span(answer.result.data, answer.result.len);
 		outcome = cli_outcome_json(cli, result);
-		status = await_servers(cli, outcome, ms > 0 ? client : NULL);
+		status = await_block(cli, outcome, ms > 0 ? client : NULL);
 		if (status == 0 && cli_wants_record(cli))
 			cli_print_record(cli, json_incref(outcome), NULL);
 		json_decref(outcome);

@@ -6,9 +6,11 @@
 
 #include "raftctl/cli/cli.h"
 
+int cmd_access(struct cli *, int, char **);
 int cmd_block(struct cli *, int, char **);
 int cmd_user(struct cli *, int, char **);
 
-extern const struct program_option cmd_block_options[], cmd_user_options[];
+extern const struct program_option cmd_access_options[], cmd_block_options[],
+    cmd_user_options[];
 
 #endif

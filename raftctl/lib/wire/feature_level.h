@@ -17,6 +17,7 @@
  *		commit can keep the positions of its reader for longer.  The
  *		result of a job counts for the lead of its queue.  A value that
  *		a put keeps counts for the limit of a transaction's reads.
+ *		Group 1 stores access rules.
  *
  * Each new method, option or transaction keyword needs the last level.  The
  * tables in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c of
@@ -32,6 +33,7 @@
 #define FSM_LEVEL_FLOOR 16
 #define FSM_LEVEL_FLOOR_TEXT "16"
 #define FSM_LEVEL_LAST 17    /* highest level that this program knows */
+#define FSM_LEVEL_ACCESS 17  /* the method access.set */
 #define FSM_LEVEL_GAPS 17    /* see raftd/fsm/stream/streamgaps.h */
 #define FSM_LEVEL_EXEMPT 17  /* see stream_is_exempt() */
 #define FSM_LEVEL_KEEP 17    /* option keep_ms of stream.commit */

@@ -207,3 +207,31 @@ guard_put_set(struct mp_buf *b, struct guard_range *r, size_t count)
 	b->len = before;
 	return false;
 }
+
+/* Return true if the first range ends before the second. */
+static bool
+ends_first(const struct guard_range *a, const struct guard_range *b)
+{
+	return a->to.len > 0 && ends_after(b, a->to);
+}
+
+bool
+guard_put_common(struct mp_buf *b, struct mp_span one, struct mp_span other)
+{
+	struct guard_range common[2 * GUARD_RANGES_MAX];
+	struct guard_set x, y;
+	size_t count = 0;
+
+	guard_unpack_set(one, &x);
+	guard_unpack_set(other, &y);
+	for (uint32_t i = 0, j = 0; i < x.count && j < y.count; count++) {
+		const struct guard_range *l = &x.range[i], *m = &y.range[j];
+
+		/* guard_put_set() drops the ranges that are empty. */
+		common[count].from =
+		    compare_starts(l, m) > 0 ? l->from : m->from;
+		common[count].to =
+		    ends_first(l, m) ? x.range[i++].to : y.range[j++].to;
+	}
+	return guard_put_set(b, common, count);
+}

@@ -23,7 +23,7 @@
 #define GUARD_USAGE                                                  \
 	"invalid parameters: expected [method, params, guard], see " \
 	"raftkit-internals(5)"
-#define GUARD_SETS_MAX 2 /* for an etcd user, and for the access file */
+#define GUARD_SETS_MAX 2 /* for an etcd user, and for the access rules */
 /* Limits of one set.  Both sets fit into WIRE_OVERHEAD_MAX. */
 #define GUARD_RANGES_MAX 1024
 #define GUARD_SET_LEN_MAX (24u * 1024)
@@ -86,6 +86,12 @@ guard_auth_holds(uint64_t auth, uint64_t auth_rev, uint64_t rev)
  * Return false, and append nothing, if the set would exceed its limits.
  */
 bool guard_put_set(struct mp_buf *, struct guard_range *, size_t count);
+
+/*
+ * Append the set of the keys that are in both sets.  Return false, and append
+ * nothing, if the set would exceed its limits.
+ */
+bool guard_put_common(struct mp_buf *, struct mp_span, struct mp_span);
 
 /* A set in a form that can be searched. */
 struct guard_set {

@@ -59,6 +59,9 @@
 #define REGISTRY_AUTH REGISTRY_OURS "etcd/auth"
 /* the clients that are shut out, see blocks.h */
 #define REGISTRY_BLOCKS REGISTRY_OURS "clients/blocks"
+/* the text of the stored access rules, see raftd.access(5) */
+#define REGISTRY_ACCESS REGISTRY_OURS "clients/access"
+#define REGISTRY_ACCESS_LEN_MAX (256u * 1024)
 /* prefix of the leads of topics, see raftd/fsm/kv/entry_ids.h */
 #define REGISTRY_LEADS REGISTRY_OURS "ids/"
 #define REGISTRY_REV_SUFFIX "/rev"
@@ -109,6 +112,12 @@ registry_is_blocks(struct mp_span key)
 }
 
 static inline bool
+registry_is_access(struct mp_span key)
+{
+	return mp_span_eq(key, REGISTRY_ACCESS);
+}
+
+static inline bool
 registry_is_lead(struct mp_span key)
 {
 	return key.len >= strlen(REGISTRY_LEADS) &&
@@ -132,7 +141,8 @@ registry_is_user_key(struct mp_span key)
 		    memcmp(key.p, used[i], strlen(used[i])) == 0)
 			return false;
 	return registry_is_ours(key) && !registry_is_auth(key) &&
-	       !registry_is_blocks(key) && !mp_span_eq(key, REGISTRY_LAST);
+	       !registry_is_blocks(key) && !registry_is_access(key) &&
+	       !mp_span_eq(key, REGISTRY_LAST);
 }
 
 /* Return true for the internal keys that a client may delete by name. */

@@ -10,6 +10,7 @@
 #include "raftctl/lib/wire/registry.h"
 #include "raftctl/lib/wire/topic_keys.h"
 #include "raftd/fsm/kv/alarm.h"
+#include "raftd/fsm/kv/blocks/access_method.h"
 #include "raftd/fsm/kv/blocks/block_methods.h"
 #include "raftd/fsm/kv/check_guard.h"
 #include "raftd/fsm/kv/job_methods.h"
@@ -134,6 +135,11 @@ static const struct row rows[] = {
 	 "shut out a name or an address for this time; 0 lifts the block"},
 	0, KV_BLOCK, &blockmethods_parser, touches_nothing,
 	.apply = blockmethods_block, .fingerprint = lockmethods_fingerprint},
+    {{"access.set", FSM_COMMAND, FSM_RIGHT_ADMIN, "rules, {options}",
+	 "bytes, {if_rev: integer}",
+	 "replace the access rules of the cluster; option if_rev"},
+	FSM_LEVEL_ACCESS, KV_ACCESS, &accessmethod_parser, touches_nothing,
+	.apply = accessmethod_set, .fingerprint = keymethods_fingerprint},
     {{"watch.next", FSM_WATCH, FSM_RIGHT_TOUCHED, "key, {options}",
 	 "bytes, {prefix: boolean, since: integer, wait: integer, "
 	 "limit: integer, offset: integer, prev: boolean}",
@@ -858,6 +864,7 @@ static const struct fsm_key_ops key_ops = {
     .is_paused = paused_is_active,
     .has_alarm = alarm_is_active,
     .blocks = blockmethods_get,
+    .access = accessmethod_get,
     .has_expiring_replies = erase_history_has_replies,
     .longest_grown = kv_longest_grown,
     .allow = kv_allow,

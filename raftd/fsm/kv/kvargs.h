@@ -61,7 +61,8 @@ enum kv_method {
 	KV_ERASE = 1 << 28, /* "history.erase" */
 	KV_STREAMS_UPGRADE = 1 << 29,
 	KV_JOB_RETRY = 1 << 30,
-	KV_BLOCK, /* "clients.block" */
+	KV_BLOCK,  /* "clients.block" */
+	KV_ACCESS, /* "access.set" */
 };
 
 /* The options that a request contains with a value other than nil. */

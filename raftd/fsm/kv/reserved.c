@@ -218,7 +218,7 @@ reserved_writer(const struct fsm_touch *t)
 		return begins_in_ours(t) ? FSM_WRITER_NONE : FSM_WRITER_CLIENT;
 	if (!registry_is_ours(t->name) || reserved_changes_topic(t, &topic))
 		return FSM_WRITER_CLIENT;
-	if (t->use == FSM_COMPUTES)
+	if (t->use == FSM_COMPUTES || registry_is_access(t->name))
 		return FSM_WRITER_NONE;
 	return t->use == FSM_STORES ? writer_of_put(t) : writer_of_delete(t);
 }

@@ -16,6 +16,7 @@
  *			never deleted.
  *	REGISTRY_AUTH	read and written only by the processes of a server.
  *			`raftctl del` can delete this key, and packs it as text.
+ *	REGISTRY_ACCESS	changed only by the method access.set.
  *	Kafka topics	also changed by `raftctl topic` and raftsnap, in
  *			transactions with keys that are packed as text.  Each
  *			value must be well-formed.

@@ -149,21 +149,45 @@ start_draining(struct process *d)
 		(void)event_base_loopbreak(os_of(d)->base);
 }
 
+/* Adopt the blocks and the version of the rules, and confirm them to raftd. */
+static void
+take_policy(struct process *d, const struct mp_map *m, uint64_t serial)
+{
+	struct blocks list;
+	struct mp_buf b = {0};
+	struct mp_cur c;
+	uint64_t version;
+
+	if (mp_get_u64(m, "access", &version) < 0 ||
+	    mp_get(m, "blocks", &c) < 0 ||
+	    blocks_read(mp_span(c.p, (size_t)(c.end - c.p)), &list) < 0)
+		return;
+	blocked_conns_set(d, &list);
+	if (d->service->expect_rules != NULL)
+		d->service->expect_rules(d, version);
+	mp_put_map(&b, 1);
+	mp_put_kv_u64(&b, "policy", serial);
+	if (!b.failed)
+		(void)send(PROCESS_FD_CHANNEL, b.data, b.len,
+		    MSG_DONTWAIT | MSG_NOSIGNAL);
+	mp_buf_release(&b);
+}
+
 static void
 handle_packet(struct process *d, const uint8_t *data, size_t len)
 {
 	struct mp_cur c = mp_cur(data, len);
-	struct blocks list;
 	struct mp_map m;
+	uint64_t serial;
 
 	if (mp_read_mapping(&c, &m) < 0)
 		return;
 	if (mp_get(&m, "drain", &c) == 0)
 		start_draining(d);
-	else if (mp_get(&m, "blocks", &c) < 0)
+	else if (mp_get_u64(&m, "policy", &serial) == 0)
+		take_policy(d, &m, serial);
+	else
 		(void)read_settings(d, data, len);
-	else if (blocks_read(mp_span(c.p, (size_t)(c.end - c.p)), &list) == 0)
-		blocked_conns_set(d, &list);
 }
 
 static void

@@ -386,7 +386,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 70 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
+	mp_put_map(b, 71 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
@@ -398,6 +398,10 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	put_hex(b, "cluster", h->identity.cluster);
 	mp_put_kv_str(b, "version", h->opt.version);
 	mp_put_kv_u64(b, "protocol", WIRE_PROTOCOL);
+	if (h->report.rules.enforced != UINT64_MAX)
+		mp_put_kv_u64(b, "access_version", h->report.rules.enforced);
+	else
+		mp_put_kv_nil(b, "access_version");
 	mp_put_kv_u64(b, "level", level_reported(h));
 	mp_put_kv_u64(b, "level_max", self.level);
 	mp_put_kv_u64(b, "level_known", self.level_known);

@@ -26,7 +26,8 @@ void
 rules_release(struct access_rules *a)
 {
 	mp_buf_release(&a->text);
-	free(a->rule);
+	for (uint32_t i = 0; i < a->lists; i++)
+		free(a->list[i].rule);
 }
 
 static bool
@@ -59,7 +60,7 @@ begins_with(struct mp_span s, struct mp_span prefix)
 }
 
 static void
-link_wider_rules(struct access_rules *a)
+link_wider_rules(struct rule_list *a)
 {
 	struct access_rule *l;
 
@@ -72,28 +73,42 @@ link_wider_rules(struct access_rules *a)
 	}
 }
 
-bool
-rules_read(struct access_rules *a, struct mp_span text)
+/* Add the list with this name, unless the reply lacks it. */
+static bool
+add_list(struct access_rules *rules, const struct mp_map *m, const char *name)
 {
-	struct mp_cur c, list;
-	struct mp_map m;
+	struct rule_list *a = &rules->list[rules->lists];
+	struct mp_cur list;
 
-	mp_buf_init(&a->text);
-	mp_put_raw(&a->text, text.p, text.len);
-	c = mp_cur(a->text.data, a->text.len);
-	if (a->text.failed || mp_read_mapping(&c, &m) < 0 ||
-	    mp_get_u64(&m, "version", &a->version) < 0 ||
-	    reply_list(&m, "rules", &list, &a->count) < 0)
+	if (mp_get(m, name, &list) < 0)
+		return true;
+	if (reply_list(m, name, &list, &a->count) < 0)
 		return false;
 	a->rule = calloc((size_t)a->count + 1, sizeof(*a->rule));
 	if (a->rule == NULL)
 		return false;
+	rules->lists++;
 	for (uint32_t i = 0; i < a->count; i++)
 		if (!read_rule(&list, &a->rule[i]))
 			return false;
 	qsort(a->rule, a->count, sizeof(*a->rule), compare_rules);
 	link_wider_rules(a);
 	return true;
+}
+
+bool
+rules_read(struct access_rules *a, struct mp_span text)
+{
+	struct mp_cur c;
+	struct mp_map m;
+
+	mp_buf_init(&a->text);
+	mp_put_raw(&a->text, text.p, text.len);
+	c = mp_cur(a->text.data, a->text.len);
+	return !a->text.failed && mp_read_mapping(&c, &m) == 0 &&
+	       mp_get_u64(&m, "version", &a->version) == 0 &&
+	       mp_opt_bool(&m, "open", &a->is_open) == 0 &&
+	       add_list(a, &m, "rules") && add_list(a, &m, "also");
 }
 
 static void
@@ -156,8 +171,8 @@ is_after_name(const struct rules_query *q, struct mp_span prefix)
  * Each other rule that covers the name also covers the prefix of that rule.
  */
 static const struct access_rule *
-search_rule(const struct access_rules *a, struct mp_span who,
-    const struct rules_query *q)
+search_rule(
+    const struct rule_list *a, struct mp_span who, const struct rules_query *q)
 {
 	uint32_t low = 0, high = a->count, middle;
 	int order;
@@ -178,7 +193,7 @@ search_rule(const struct access_rules *a, struct mp_span who,
 
 /* Return the rule before `l`, or NULL if it is for another client. */
 static const struct access_rule *
-previous_rule(const struct access_rules *a, const struct access_rule *l)
+previous_rule(const struct rule_list *a, const struct access_rule *l)
 {
 	return l > a->rule && kt_equal(l[-1].who, l->who) ? &l[-1] : NULL;
 }
@@ -231,10 +246,9 @@ is_for_name(const struct access_rule *l, const struct rules_query *q)
 
 /* Return true if a rule for `who` allows the query. */
 static bool
-has_rule(const struct kafka *k, struct mp_span who, const struct rules_query *q)
+has_rule(const struct kafka *k, const struct rule_list *a, struct mp_span who,
+    const struct rules_query *q)
 {
-	const struct access_rules *a = &k->rules;
-
 	for (const struct access_rule *l = search_rule(a, who, q); l != NULL;
 	     l = q->kind == RULES_ANY_KEY ? previous_rule(a, l) : l->wider) {
 		if ((l->writes || !q->writes) && is_for_name(l, q) &&
@@ -245,23 +259,31 @@ has_rule(const struct kafka *k, struct mp_span who, const struct rules_query *q)
 	return false;
 }
 
-bool
-rules_allow(const struct kafka *k, const struct rules_query *q)
+static bool
+list_allows(const struct kafka *k, const struct rule_list *a,
+    const struct rules_query *q)
 {
-	return k->rules.wanted == 0 || has_rule(k, q->who, q) ||
-	       has_rule(k, mp_span("*", 1), q);
+	return has_rule(k, a, q->who, q) || has_rule(k, a, mp_span("*", 1), q);
 }
 
 bool
-rules_include(const struct kafka *k, struct mp_span who, struct mp_span other)
+rules_allow(const struct kafka *k, const struct rules_query *q)
+{
+	const struct access_rules *a = &k->rules;
+
+	return a->wanted == 0 || a->is_open ||
+	       (list_allows(k, &a->list[0], q) &&
+		   (a->lists < 2 || list_allows(k, &a->list[1], q)));
+}
+
+static bool
+list_includes(const struct kafka *k, const struct rule_list *a,
+    struct mp_span who, struct mp_span other)
 {
 	const struct cluster *c = &k->cluster;
 	struct rules_query q = {.who = who, .kind = RULES_KEY};
-	const struct access_rules *a = &k->rules;
 	const struct rules_query any = {.kind = RULES_ANY_KEY};
 
-	if (kt_equal(who, other))
-		return true;
 	for (const struct access_rule *l = search_rule(a, other, &any);
 	     l != NULL; l = previous_rule(a, l)) {
 		q.writes = l->writes;
@@ -269,9 +291,21 @@ rules_include(const struct kafka *k, struct mp_span who, struct mp_span other)
 		for (unsigned n = 0; n < c->groups; n++) {
 			q.streams = &c->streams[n];
 			if (!q.streams->is_deleted &&
-			    is_for_group(l, q.streams) && !rules_allow(k, &q))
+			    is_for_group(l, q.streams) &&
+			    !list_allows(k, a, &q))
 				return false;
 		}
 	}
+	return true;
+}
+
+bool
+rules_include(const struct kafka *k, struct mp_span who, struct mp_span other)
+{
+	if (kt_equal(who, other))
+		return true;
+	for (uint32_t i = 0; i < k->rules.lists; i++)
+		if (!list_includes(k, &k->rules.list[i], who, other))
+			return false;
 	return true;
 }

@@ -7,7 +7,7 @@
  *
  * The settings from raftd name the current version of the rules.  Requests wait
  * until the copy has this version.  The copy can still be outdated when a write
- * reaches raftd, see request_call_checked().  Without --access, everything is
+ * reaches raftd, see request_call_checked().  Without rules, everything is
  * allowed.
  */
 #ifndef RAFTD_KAFKA_CLUSTER_ACCESS_RULES_H
@@ -22,12 +22,19 @@
 struct access_rule;
 struct streams;
 
+/* The stored rules, or those of the file. */
+struct rule_list {
+	struct access_rule *rule; /* sorted by client and prefix */
+	uint32_t count;
+};
+
 struct access_rules {
 	uint64_t wanted;    /* version in the settings; 0: there are no rules */
 	uint64_t version;   /* version of the copy */
 	struct mp_buf text; /* reply of raftd; the rules point into it */
-	struct access_rule *rule; /* sorted by client and prefix */
-	uint32_t count;
+	struct rule_list list[2]; /* each of them must allow a request */
+	uint32_t lists;
+	bool is_open; /* this version has no rules */
 	struct own_call call;
 };
 

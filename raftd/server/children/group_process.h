@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "raftd/server/children/replica_files.h"
+#include "raftd/server/os/fdpass.h"
 
 #define GROUPS_DIR "groups" /* directory of all groups, in the data directory */
 #define GROUP_PROCESS_FD 3
@@ -28,8 +29,9 @@ struct group_process {
 	bool has_tcp_clients;		  /* the server has any */
 	char client[CONF_CLIENTS_MAX][HOST_ADDR_MAX];
 	unsigned client_count;
-	uint64_t born, former_rev;  /* from the file REGISTRY_NOTE */
-	struct group_notice notice; /* the last one */
+	uint64_t born, former_rev;    /* from the file REGISTRY_NOTE */
+	struct group_notice notice;   /* the last one */
+	struct fdpass_message policy; /* the last one; no data: none yet */
 };
 
 /*

@@ -19,7 +19,6 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/program_files.h"
-#include "raftctl/lib/wire/blocks.h"
 #include "raftctl/lib/wire/fixed_tables.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/shared_reads.h"
@@ -46,7 +45,7 @@ struct gateway_process {
 	struct mp_buf users;
 	uint64_t refused;	 /* in the last report of this process */
 	uint64_t *refused_total; /* borrowed */
-	uint64_t blocks_rev;	 /* of the list that this process has */
+	struct policy_link policy;
 };
 
 static void
@@ -98,6 +97,7 @@ report_cb(evutil_socket_t fd, short what, void *arg)
 	if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
 		(void)event_del(&g->report); /* child_cb() follows */
 	if (mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_u64(&m, "policy", &g->policy.confirmed) == 0 ||
 	    mp_get_u64(&m, "refused", &refused) < 0 ||
 	    mp_get(&m, "tables", &c) < 0 ||
 	    fixed_tables_read(&c, &g->tables) < 0)
@@ -117,7 +117,8 @@ close_channel(struct gateway_process *g)
 	g->channel = -1;
 	g->tables.count = 0;
 	mp_buf_release(&g->users);
-	g->refused = g->blocks_rev = 0;
+	g->refused = 0;
+	g->policy = (struct policy_link){0};
 }
 
 static int
@@ -288,22 +289,25 @@ gateway_process_update(
 	send_packet(g, &g->settings);
 }
 
-bool
-gateway_process_send_blocks(
-    struct gateway_process *g, const struct blocks *list, uint64_t rev)
+void
+gateway_process_store_settings(
+    struct gateway_process *g, const struct gateway_options *o)
 {
-	struct mp_buf b;
+	pack_settings(&g->settings, o);
+}
 
-	if (g->channel < 0 || g->blocks_rev == rev)
-		return true;
-	mp_buf_init(&b);
-	mp_put_map(&b, 1);
-	mp_put_str(&b, "blocks");
-	blocks_put(&b, list);
-	if (!b.failed && send(g->channel, b.data, b.len, MSG_NOSIGNAL) >= 0)
-		g->blocks_rev = rev;
-	mp_buf_release(&b);
-	return g->blocks_rev == rev;
+enum policy_state
+gateway_process_send_policy(
+    struct gateway_process *g, const struct policy_message *m, uint64_t now_ns)
+{
+	if (g->channel < 0)
+		return POLICY_ENFORCED;
+	if (policy_is_due(&g->policy, m->serial, now_ns) && !m->bytes.failed &&
+	    send(g->channel, m->bytes.data, m->bytes.len, MSG_NOSIGNAL) >= 0) {
+		g->policy.sent = m->serial;
+		g->policy.sent_ns = now_ns;
+	}
+	return policy_get_state(&g->policy, m->serial);
 }
 
 void

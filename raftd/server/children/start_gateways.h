@@ -55,6 +55,7 @@
 #include "raftctl/lib/base/errtext.h"
 #include "raftctl/lib/tls/tls.h"
 #include "raftctl/lib/wire/kafka_listeners.h"
+#include "raftd/server/children/policy.h"
 
 #define GATEWAY_FD_CHANNEL \
 	3 /* same numbers as in raftd/gateway_common/process.h */
@@ -107,12 +108,12 @@ int gateway_process_new(struct event_base *, const struct gateway_options *,
  */
 void gateway_process_update(
     struct gateway_process *, const struct gateway_options *);
-/*
- * Send the list of blocked clients, unless the program has this revision of it.
- * Return false if the channel has no room.
- */
-bool gateway_process_send_blocks(
-    struct gateway_process *, const struct blocks *, uint64_t rev);
+/* Change the settings only for later restarts. */
+void gateway_process_store_settings(
+    struct gateway_process *, const struct gateway_options *);
+/* Send the packet of a policy, unless the program has it. */
+enum policy_state gateway_process_send_policy(
+    struct gateway_process *, const struct policy_message *, uint64_t now_ns);
 /* Ask the program to finish its requests and exit.  Do not restart it. */
 void gateway_process_drain(struct gateway_process *);
 bool gateway_process_is_running(const struct gateway_process *);

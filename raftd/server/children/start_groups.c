@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -34,7 +35,7 @@ struct process {
 	int channel;		 /* see fdpass.h */
 	struct event *readable;	 /* of the channel */
 	struct host_store store; /* as last reported */
-	uint64_t blocks_rev;	 /* of the last list that was sent */
+	struct policy_link policy;
 	struct health_report health;
 	uint64_t health_ns; /* when it was reported; 0: never */
 };
@@ -152,20 +153,36 @@ send_to_group(const struct groups *gs, uint32_t group, enum fdpass_kind kind,
 	    get_process(gs, group)->channel, kind, fd, data, len);
 }
 
-bool
-groups_send_blocks(struct groups *gs, const struct blocks *list, uint64_t rev)
+static int
+send_policy(const struct groups *gs, struct process *p, uint64_t now_ns)
 {
-	bool is_sent = true;
+	const struct policy_message *m = gs->opt.policy;
+	int error;
+
+	if (!policy_is_due(&p->policy, m->serial, now_ns))
+		return 0;
+	error = m->bytes.failed ? -ENOMEM
+				: fdpass_send(p->channel, FDPASS_POLICY, -1,
+				      m->bytes.data, m->bytes.len);
+	if (error == 0) {
+		p->policy.sent = m->serial;
+		p->policy.sent_ns = now_ns;
+	}
+	return error;
+}
+
+enum policy_state
+groups_send_policy(struct groups *gs, uint64_t now_ns)
+{
+	enum policy_state all = POLICY_ENFORCED;
 
 	for (struct process *p = gs->process; p < gs->process + gs->count;
 	     p++) {
-		if (p->blocks_rev != rev &&
-		    fdpass_send(p->channel, FDPASS_BLOCKS, -1, list,
-			sizeof(*list)) == 0)
-			p->blocks_rev = rev;
-		is_sent &= p->blocks_rev == rev;
+		(void)send_policy(gs, p, now_ns);
+		all = MIN(
+		    all, policy_get_state(&p->policy, gs->opt.policy->serial));
 	}
-	return is_sent;
+	return all;
 }
 
 static int
@@ -191,6 +208,8 @@ note_state(struct groups *gs, int channel, const struct fdpass_message *m)
 	     p++) {
 		if (p->channel == channel && m->kind == FDPASS_STORE)
 			memcpy(&p->store, m->data, m->len);
+		if (p->channel == channel && m->kind == FDPASS_ENFORCED)
+			memcpy(&p->policy.confirmed, m->data, m->len);
 		if (p->channel == channel && m->kind == FDPASS_HEALTH) {
 			memcpy(&p->health, m->data, m->len);
 			p->health_ns = now().mono_ns;
@@ -222,6 +241,8 @@ report_cb(evutil_socket_t fd, short what, void *arg)
 			note_state(gs, fd, &m);
 		if (m.kind == FDPASS_HEALTH &&
 		    m.len == sizeof(struct health_report))
+			note_state(gs, fd, &m);
+		if (m.kind == FDPASS_ENFORCED && m.len == sizeof(uint64_t))
 			note_state(gs, fd, &m);
 		free(m.data);
 	}
@@ -318,6 +339,9 @@ start_cb(void *ctx, const struct group_setup *s)
 		return other_end;
 	error = fdpass_send(
 	    p.channel, FDPASS_SETUP, gs->opt.shared_reads_fd, s, sizeof(*s));
+	/* The policy must precede the first client. */
+	if (error == 0)
+		error = send_policy(gs, &p, now().mono_ns);
 	if (error == 0)
 		error = spawn_raftd(gs, s->group, other_end, &p.pid);
 	(void)close(other_end);

@@ -31,6 +31,7 @@
 #include "raftd/host/report/health.h"
 #include "raftd/server/children/held_clients.h"
 #include "raftd/server/children/local_groups.h"
+#include "raftd/server/children/policy.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/conf/conf.h"
 #include "raftd/server/monitor/group_health.h"
@@ -40,6 +41,7 @@
 struct groups_options {
 	const char *dir; /* data directory of the server */
 	char **argv;	 /* our command line, reused for the group processes */
+	const struct policy_message *policy; /* borrowed, and can change */
 	uint64_t election_ns;
 	int shared_reads_fd; /* for the group processes, or -1 */
 	/* Serve a held client that its group cannot take.  Take ownership of
@@ -82,11 +84,8 @@ uint32_t groups_count(const struct groups *);
 bool groups_unused(const struct groups *);
 /* Add the sizes and limits that the running processes have reported. */
 void groups_add_stores(const struct groups *, struct host_store *sum);
-/*
- * Send the list of blocked clients to each process that lacks this revision of
- * it.  Return true if all processes have it.
- */
-bool groups_send_blocks(struct groups *, const struct blocks *, uint64_t rev);
+/* Send groups_options.policy to each process that lacks it. */
+enum policy_state groups_send_policy(struct groups *, uint64_t now_ns);
 /* Send SIGHUP or SIGUSR1 to all processes. */
 void groups_signal(struct groups *, int signal);
 

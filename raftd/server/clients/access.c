@@ -1,5 +1,5 @@
 /*
- * access.c - access control: check requests against the --access file.
+ * access.c - access control: check requests against the access rules.
  */
 #include "raftd/server/clients/access.h"
 
@@ -44,6 +44,8 @@ struct rule {
 struct access {
 	struct rule *rule;
 	size_t count;
+	const struct access *also; /* see access_chain() */
+	bool is_unknown;	   /* see access_new_unknown() */
 };
 
 struct grant {
@@ -60,6 +62,8 @@ struct grant {
 
 struct access_grants {
 	size_t count;
+	struct access_grants *also; /* from access.also, or NULL */
+	bool is_unknown;
 	bool reads_all;	   /* every key, directly or in a backup */
 	bool lists_groups; /* so it may check the health of each */
 	char who[ACCESS_WHO_MAX];
@@ -158,21 +162,32 @@ parse_client(const char *word, struct errtext *et)
 static bool
 is_quoted(const char *text)
 {
-	return (text[0] == '"' || text[0] == '\'') &&
-	       strchr(text + 1, text[0]) != NULL;
+	return ((text[0] == '"' || text[0] == '\'') &&
+		   strchr(text + 1, text[0]) != NULL) ||
+	       strstr(text, "\u201c") == text || strstr(text, "\u2018") == text;
 }
 
-/* Return true if the text has an invisible character of Unicode. */
+/* Return true if the text has a control character or an invisible one. */
 static bool
 has_invisible(const char *text)
 {
-	static const char *const blank[] = {"\u00a0", "\u2002", "\u2003",
-	    "\u2007", "\u2009", "\u200b", "\u202f", "\u2060", "\u3000",
-	    "\ufeff"};
+	/* ranges of characters, in UTF-8 */
+	static const char *const blank[][2] = {{"\x01", "\x1f"},
+	    {"\x7f", "\x7f"}, {"\u00a0", "\u00a0"}, {"\u00ad", "\u00ad"},
+	    {"\u2000", "\u200f"}, {"\u2028", "\u202f"}, {"\u205f", "\u206f"},
+	    {"\u3000", "\u3000"}, {"\ufeff", "\ufeff"}};
 
-	for (size_t i = 0; i < sizeof(blank) / sizeof(blank[0]); i++)
-		if (strstr(text, blank[i]) != NULL)
-			return true;
+	for (; *text != '\0'; text++) {
+		if (*text >= ' ' && *text <= '~')
+			continue;
+		for (size_t i = 0; i < sizeof(blank) / sizeof(blank[0]); i++) {
+			const size_t len = strlen(blank[i][0]);
+
+			if (strncmp(text, blank[i][0], len) >= 0 &&
+			    strncmp(text, blank[i][1], len) <= 0)
+				return true;
+		}
+	}
 	return false;
 }
 
@@ -282,7 +297,7 @@ add_rule(struct access *a, char *text, struct errtext *et)
 	if (*text == '\0' || *text == '#')
 		return 0;
 	if (a->count == ACCESS_LINES_MAX)
-		return errtext(et, -EINVAL, "the file has more than %d rules",
+		return errtext(et, -EINVAL, "there are more than %d rules",
 		    ACCESS_LINES_MAX);
 	rule = realloc(a->rule, (a->count + 1) * sizeof(*rule));
 	if (rule == NULL)
@@ -359,6 +374,31 @@ access_read_file(const char *path, struct access **out, struct errtext *et)
 		   : errtext(et, error, "'%.100s': %.140s", path, why.text);
 }
 
+struct access *
+access_new_unknown(unsigned own_uid)
+{
+	char text[32];
+	const int len = snprintf(text, sizeof(text), "uid:%u admin", own_uid);
+	struct access *a;
+
+	if (access_parse(text, (size_t)len, &a, NULL) < 0)
+		return NULL;
+	a->is_unknown = true;
+	return a;
+}
+
+void
+access_chain(struct access *rules, const struct access *also)
+{
+	rules->also = also;
+}
+
+bool
+access_is_unknown(const struct access *a)
+{
+	return a != NULL && a->is_unknown;
+}
+
 bool
 access_is_empty(const struct access *a)
 {
@@ -396,7 +436,8 @@ access_admits_everybody(const struct access *a)
 	for (size_t i = 0; i < a->count; i++)
 		if (applies_to_client(&a->rule[i], "") &&
 		    applies_to_group(&a->rule[i], "1", NULL))
-			return true;
+			return a->also == NULL ||
+			       access_admits_everybody(a->also);
 	return false;
 }
 
@@ -429,16 +470,14 @@ put_rule(struct mp_buf *b, const char *who, const char *group,
 	mp_put_kv_bool(b, "admin", right == RIGHT_ADMIN);
 }
 
-void
-access_put_rules(struct mp_buf *b, const struct access *a, uint64_t version)
+static void
+put_list(struct mp_buf *b, const char *name, const struct access *a)
 {
 	uint32_t count = is_unlisted_root(a, ROOT);
 
 	for (size_t i = 0; i < a->count; i++)
 		count += a->rule[i].right >= RIGHT_READ;
-	mp_put_map(b, 2);
-	mp_put_kv_u64(b, "version", version);
-	mp_put_str(b, "rules");
+	mp_put_str(b, name);
 	mp_put_array(b, count);
 	if (is_unlisted_root(a, ROOT))
 		put_rule(b, ROOT, "*", "", RIGHT_ADMIN);
@@ -450,8 +489,23 @@ access_put_rules(struct mp_buf *b, const struct access *a, uint64_t version)
 	}
 }
 
-struct access_grants *
-access_grants_new(
+void
+access_put_rules(struct mp_buf *b, const struct access *a, uint64_t version)
+{
+	mp_put_map(b, a != NULL && a->also != NULL ? 3 : 2);
+	mp_put_kv_u64(b, "version", version);
+	if (a == NULL) {
+		mp_put_kv_bool(b, "open", true);
+		return;
+	}
+	put_list(b, "rules", a);
+	if (a->also != NULL)
+		put_list(b, "also", a->also);
+}
+
+/* Collect the rights from one link of a chain. */
+static struct access_grants *
+collect_grants(
     const struct access *a, const char *who, uint32_t group, const char *name)
 {
 	/* Each rule results in at most three grants.  Root and WIRE_SERVER can
@@ -463,6 +517,8 @@ access_grants_new(
 	if (g == NULL)
 		return NULL;
 	g->count = 0;
+	g->also = NULL;
+	g->is_unknown = a->is_unknown;
 	g->lists_groups = false;
 	(void)snprintf(g->who, sizeof(g->who), "%s", who);
 	(void)snprintf(number, sizeof(number), "%u", group);
@@ -501,9 +557,26 @@ access_grants_new(
 	return g;
 }
 
+struct access_grants *
+access_grants_new(
+    const struct access *a, const char *who, uint32_t group, const char *name)
+{
+	struct access_grants *g = collect_grants(a, who, group, name);
+
+	if (g == NULL || a->also == NULL)
+		return g;
+	g->also = collect_grants(a->also, who, group, name);
+	if (g->also != NULL)
+		return g;
+	free(g);
+	return NULL;
+}
+
 void
 access_grants_free(struct access_grants *g)
 {
+	if (g != NULL)
+		free(g->also);
 	free(g);
 }
 
@@ -512,14 +585,14 @@ access_is_admin(const struct access_grants *g)
 {
 	for (size_t i = 0; i < g->count; i++)
 		if (g->grant[i].right == RIGHT_ADMIN)
-			return true;
+			return g->also == NULL || access_is_admin(g->also);
 	return false;
 }
 
 bool
 access_reads_all(const struct access_grants *g)
 {
-	return g->reads_all;
+	return g->reads_all && (g->also == NULL || g->also->reads_all);
 }
 
 static bool
@@ -603,6 +676,14 @@ ranges_add_all(struct ranges *r, const struct access_grants *g)
 }
 
 static enum wire_status
+refuse_many_ranges(struct wire_error *err)
+{
+	return kvargs_fail(err, WIRE_TOO_LARGE,
+	    "the leases of this request hold keys under too many access rules: "
+	    "use fewer leases, or fewer keys per lease");
+}
+
+static enum wire_status
 ranges_put_set(
     const struct ranges *r, struct mp_buf *set, struct wire_error *err)
 {
@@ -622,11 +703,7 @@ ranges_put_set(
 	free(range);
 	if (set->failed)
 		return kvargs_fail(err, WIRE_BUSY, "out of memory");
-	if (!fits)
-		return kvargs_fail(err, WIRE_TOO_LARGE,
-		    "the leases of this request hold keys under too many "
-		    "access rules: use fewer leases, or fewer keys per lease");
-	return WIRE_OK;
+	return fits ? WIRE_OK : refuse_many_ranges(err);
 }
 
 /* ---- rights that a request needs --------------------------------------- */
@@ -1075,8 +1152,24 @@ shows_health(const struct fsm_method *m)
 		   strcmp(m->name, "members") == 0);
 }
 
-enum wire_status
-access_check(const struct access_grants *g, const struct fsm_ops *ops,
+bool
+access_needs_rules(const struct access_grants *g, struct mp_span method)
+{
+	/* These found a cluster, add this server, and watch it catch up. */
+	static const char *const allowed[] = {"hello", "status",
+	    "members.local", "init", "rpc.discover", "cancel"};
+
+	if (!g->is_unknown || g->reads_all)
+		return false;
+	for (size_t i = 0; i < sizeof(allowed) / sizeof(allowed[0]); i++)
+		if (mp_span_eq(method, allowed[i]))
+			return false;
+	return true;
+}
+
+/* Check a request against one link of a chain. */
+static enum wire_status
+check_link(const struct access_grants *g, const struct fsm_ops *ops,
     const struct frame *f, const struct access_leases *leases,
     struct access_verdict *v, struct wire_error *err)
 {
@@ -1085,6 +1178,12 @@ access_check(const struct access_grants *g, const struct fsm_ops *ops,
 	enum wire_status st = WIRE_OK;
 
 	*v = (struct access_verdict){0};
+	if (g->is_unknown && !g->reads_all)
+		return !access_needs_rules(g, f->method)
+			   ? WIRE_OK
+			   : kvargs_fail(err, WIRE_NO_LEADER,
+				 "this server does not know the access rules "
+				 "until it has caught up with a leader");
 	need_for_method(&n, m != NULL ? m->right : FSM_RIGHT_ADMIN);
 	if (n.is_refused && m != NULL && g->lists_groups && shows_health(m))
 		n.is_refused = false;
@@ -1105,4 +1204,50 @@ access_check(const struct access_grants *g, const struct fsm_ops *ops,
 		    "this server does not know lease %llu yet: try again",
 		    (unsigned long long)n.lease);
 	return err->status;
+}
+
+/* Restrict a verdict to what another one allows, too. */
+static enum wire_status
+merge_verdicts(struct access_verdict *v, const struct access_verdict *other,
+    struct wire_error *err)
+{
+	const struct mp_span set = mp_span(other->set.data, other->set.len);
+	struct mp_buf common = {0};
+	bool fits = true;
+
+	v->is_admin |= other->is_admin;
+	v->is_partial |= other->is_partial;
+	v->needs_content |= other->needs_content;
+	if (set.len == 0)
+		return WIRE_OK;
+	if (v->set.len == 0)
+		mp_put_raw(&common, set.p, set.len);
+	else
+		fits = guard_put_common(
+		    &common, mp_span(v->set.data, v->set.len), set);
+	mp_buf_release(&v->set);
+	v->set = common;
+	if (common.failed)
+		return kvargs_fail(err, WIRE_BUSY, "out of memory");
+	return fits ? WIRE_OK : refuse_many_ranges(err);
+}
+
+enum wire_status
+access_check(const struct access_grants *g, const struct fsm_ops *ops,
+    const struct frame *f, const struct access_leases *leases,
+    struct access_verdict *v, struct wire_error *err)
+{
+	enum wire_status st = check_link(g, ops, f, leases, v, err), second;
+	struct access_verdict other;
+
+	/* A refusal of the second link outweighs a temporary error. */
+	if (g->also == NULL || st == WIRE_DENIED)
+		return st;
+	second = check_link(g->also, ops, f, leases, &other, err);
+	if (second != WIRE_OK)
+		st = second;
+	else if (st == WIRE_OK)
+		st = merge_verdicts(v, &other, err);
+	access_verdict_release(&other);
+	return st;
 }

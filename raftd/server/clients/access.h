@@ -1,5 +1,5 @@
 /*
- * access.h - access control: check requests against the --access file.
+ * access.h - access control: check requests against the access rules.
  *
  * A client's name depends on how it connects.  Over TLS, the name comes from
  * the client's certificate.  Over a Unix socket, the name is the user ID.  Over
@@ -8,13 +8,16 @@
  *
  * Each line of the file grants a right to a client, in one group or in all
  * groups.  The right covers all keys, or only the keys with a given prefix.  A
- * request without a matching line is refused.  If --access is not set, all
+ * request without a matching line is refused.  Without rules, all
  * requests are allowed.  The local root user is an administrator unless the
  * file has a line for root, because root could edit the file anyway.
  *
- * A server checks each request as soon as it arrives from the client.  The
- * other servers trust this check, so all servers need the same file.  The keys
- * of a lease can change after the check, so such a request also gets a guard.
+ * The rules that the cluster stores have the same form.  A request must pass
+ * both them and the file, see access_chain() and rule_set.h.
+ *
+ * A server checks each request as soon as it arrives from the client, and the
+ * other servers trust this check.  The keys of a lease can change after the
+ * check, so such a request also gets a guard.
  *
  * Format: raftd.access(5).
  *
@@ -49,6 +52,19 @@ int access_read_file(const char *path, struct access **out, struct errtext *);
 int access_parse(
     const char *text, size_t len, struct access **out, struct errtext *);
 void access_free(struct access *); /* the argument can be NULL */
+/*
+ * Return the rules of a server that does not know the stored ones.  They admit
+ * root and the server's own account.  Other clients can only ask for the status
+ * and found a cluster, and get WIRE_NO_LEADER for the rest.  Return NULL if out
+ * of memory.
+ */
+struct access *access_new_unknown(unsigned own_uid);
+/*
+ * Make `rules` allow only what the borrowed rules `also` allow, too.  These can
+ * be NULL, and must not be a chain.
+ */
+void access_chain(struct access *rules, const struct access *also);
+bool access_is_unknown(const struct access *); /* the argument can be NULL */
 /* Return true if no line grants a right. */
 bool access_is_empty(const struct access *);
 /* Return true if a client without a name has a right in group 1. */
@@ -63,7 +79,8 @@ const char *access_next_warning(const struct access *, size_t *next);
 
 /*
  * Write the rules that allow reading, for raftd-kafka: a map of `version` and
- * `rules`.  Each rule is a map of who, group, prefix, writes and admin.
+ * `rules`, and in a chain `also`.  Each rule is a map of who, group, prefix,
+ * writes and admin.  If the rules are NULL, the map has `open` instead.
  */
 void access_put_rules(struct mp_buf *, const struct access *, uint64_t version);
 
@@ -76,6 +93,8 @@ struct access_grants *access_grants_new(
     const struct access *, const char *who, uint32_t group, const char *name);
 void access_grants_free(struct access_grants *); /* the argument can be NULL */
 bool access_is_admin(const struct access_grants *);
+/* Return true if a method is refused only because the rules are unknown. */
+bool access_needs_rules(const struct access_grants *, struct mp_span method);
 /* Return true if the client may read every key, or make a backup. */
 bool access_reads_all(const struct access_grants *);
 
@@ -101,7 +120,7 @@ struct access_verdict {
  * Check whether the client may send this request to a group with this state
  * machine.  Return WIRE_OK, WIRE_DENIED with a reason, or the error of the
  * method's parser.  Return WIRE_BUSY if the request names a lease that this
- * server does not know yet.  Only administrators may call an unknown method.
+ * server does not know yet, and WIRE_NO_LEADER only for unknown rules.  Only administrators may call an unknown method.
  * The caller must release the verdict, also after an error.
  */
 enum wire_status access_check(const struct access_grants *,

@@ -102,6 +102,7 @@ struct conn {
 	char who[ACCESS_WHO_MAX];
 	struct access_grants *grants;
 	unsigned grants_version;
+	uint64_t rules_ns; /* end of its wait for the rules; 0: no wait yet */
 	uint64_t checked_version; /* see WIRE_SERVER_CHECKED; 0: any version */
 	char *wanted_group;	  /* group that is being looked up, or NULL */
 	uint64_t hello_msgid;
@@ -166,6 +167,7 @@ struct service {
 	struct blocks blocks;
 	uint64_t blocks_rev;	/* see service_confirm_blocks() */
 	uint64_t block_step_ns; /* UINT64_MAX: no connection waits for a step */
+	bool lacks_rules;	/* see access_is_unknown() */
 	struct log_limit denials;
 	struct log_recent refusals; /* recent log lines about refusals */
 };

@@ -7,6 +7,7 @@
 #include "raftctl/lib/wire/guard.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/args.h"
+#include "raftd/server/clients/rule_set.h"
 
 bool
 decide_is_server(const struct sender *s)
@@ -101,6 +102,36 @@ name_table(struct frame *f, struct mp_buf *room, struct decision *d)
 	return WIRE_OK;
 }
 
+/* Check the text of access.set.  The host refuses other wrong parameters. */
+static enum wire_status
+check_new_rules(const struct host *h, const struct sender *s,
+    const struct frame *f, struct wire_error *err)
+{
+	struct mp_cur c = mp_cur_span(f->params);
+	struct mp_span text;
+	uint32_t count;
+
+	if (host_core(h, HOST_GROUP_DEFAULT) == NULL)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "access rules apply to all groups, and group 1 stores "
+		    "them");
+	if (mp_read_array(&c, &count) < 0 || mp_read_bytes(&c, &text) < 0 ||
+	    text.len > REGISTRY_ACCESS_LEN_MAX)
+		return WIRE_OK;
+	return rule_set_check_text(text, s->who, err);
+}
+
+/* Handle the methods that need more than the right `admin`. */
+static inline enum wire_status
+finish_decision(const struct host *h, const struct sender *s, struct frame *f,
+    struct mp_buf *room, struct decision *d)
+{
+	if (mp_span_eq(f->method, "access.set"))
+		return check_new_rules(h, s, f, &d->why);
+	/* The host does not know these methods, so only admins get here. */
+	return is_about_users(f) ? name_table(f, room, d) : WIRE_OK;
+}
+
 enum wire_status
 decide_request(const struct host *h, const struct sender *s, struct frame *f,
     struct mp_buf *room, struct decision *d)
@@ -116,7 +147,7 @@ decide_request(const struct host *h, const struct sender *s, struct frame *f,
 		return kvargs_fail(&d->why, WIRE_USAGE, "%s", GUARD_USAGE);
 	d->method = f->method;
 	if (s->grants == NULL)
-		return is_about_users(f) ? name_table(f, room, d) : WIRE_OK;
+		return finish_decision(h, s, f, room, d);
 	d->flags |= HOST_HAS_RULES;
 	if (!access_reads_all(s->grants))
 		d->flags |= HOST_LIMITED;
@@ -125,8 +156,9 @@ decide_request(const struct host *h, const struct sender *s, struct frame *f,
 	if (st == WIRE_OK && v.set.len > 0)
 		st = add_to_guard(f, &v, room, &d->why);
 	access_verdict_release(&v);
-	/* The host does not know these methods, so only admins get here. */
-	return st == WIRE_OK && is_about_users(f) ? name_table(f, room, d) : st;
+	if (st == WIRE_NO_LEADER && host_waits_for(h) != NULL)
+		return kvargs_fail(&d->why, st, "%s", host_waits_for(h));
+	return st == WIRE_OK ? finish_decision(h, s, f, room, d) : st;
 }
 
 bool
@@ -142,5 +174,5 @@ decide_may_continue(const struct host *h, const struct sender *s,
 		return true;
 	st = check_rights(h, s, &f, &v, &err);
 	access_verdict_release(&v);
-	return st != WIRE_DENIED;
+	return st != WIRE_DENIED && st != WIRE_NO_LEADER;
 }

@@ -40,6 +40,7 @@ bool decide_is_server(const struct sender *);
  * The function removes the envelope of a guarded request from *f.  If the
  * request names a lease, the function adds the sender's ranges to its guard.
  * It turns USERS_GET and USERS_PUT into a get and a put of the server itself.
+ * It checks the text of access.set with rule_set_check_text().
  * *f then points into `room`, which the caller releases after the host's call.
  */
 enum wire_status decide_request(const struct host *, const struct sender *,

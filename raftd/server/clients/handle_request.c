@@ -34,6 +34,7 @@
 
 /* limit of log lines about refused requests, per second */
 #define LOG_DENIALS_MAX 50
+#define RULES_WAIT_NS UINT64_C(2000000000) /* see await_rules() */
 #define GROUP_TEXT_MAX 64 /* longest name of a group, with its NUL */
 
 /* ---- name and rights of a client --------------------------------------- */
@@ -223,6 +224,35 @@ conn_may_continue(uint64_t client, struct mp_span method, struct mp_span params,
 		return true;
 	return get_sender(c, &sender) &&
 	       decide_may_continue(c->service->host, &sender, method, params);
+}
+
+bool
+conn_may_await_rules(const struct conn *c)
+{
+	const struct service *s = c->service;
+
+	return s->lacks_rules && s->turn_ns < c->rules_ns &&
+	       host_expects_leader(s->host);
+}
+
+/*
+ * Pause a connection whose request needs the rules, and return true.  A new
+ * server usually learns them just after it has found a leader.
+ */
+static bool
+await_rules(struct conn *c, const struct frame *f)
+{
+	struct sender sender;
+
+	if (!get_sender(c, &sender) ||
+	    !access_needs_rules(sender.grants, f->method))
+		return false;
+	if (c->rules_ns == 0)
+		c->rules_ns = boot_ns() + RULES_WAIT_NS;
+	if (!conn_may_await_rules(c))
+		return false;
+	conn_pause(c, PAUSE_CONN_RULES);
+	return true;
 }
 
 /* ---- other groups ------------------------------------------------------ */
@@ -659,6 +689,11 @@ send_rules(struct conn *c, const struct frame *f)
 	const struct service_options *opt = &c->service->opt;
 	struct mp_buf b;
 
+	if (c->service->lacks_rules) {
+		conn_send_error(c, f->msgid, WIRE_BUSY,
+		    "the access rules are not known yet");
+		return;
+	}
 	mp_buf_init(&b);
 	frame_put_ok(&b, f->msgid);
 	access_put_rules(&b, opt->access, opt->access_version);
@@ -720,12 +755,6 @@ is_from_server(struct conn *c, const struct frame *f)
 		   .who = c->who, .represents = c->represents});
 }
 
-static bool
-may_get_rules(struct conn *c, const struct frame *f)
-{
-	return is_from_server(c, f) && c->service->opt.access != NULL;
-}
-
 /* The checks that a message has passed, in their order. */
 enum stage {
 	STAGE_READ,
@@ -751,7 +780,7 @@ static const struct conn_method {
     {NAME("hello"), STAGE_ADMITTED, is_request, handle_hello},
     {NAME(TRACE_METHOD), STAGE_READ, is_notification, handle_trace},
     {NAME("clients"), STAGE_ALLOWED, is_unguarded, list_connections},
-    {NAME("access.rules"), STAGE_HAS_ROOM, may_get_rules, send_rules},
+    {NAME("access.rules"), STAGE_HAS_ROOM, is_from_server, send_rules},
     {NAME("access.denied"), STAGE_HAS_ROOM, is_from_server, log_gateway_denial},
     {NAME("clients.block"), STAGE_ALLOWED, blocked_has_objection,
 	blocked_send_objection},
@@ -925,6 +954,8 @@ conn_read_frames(struct conn *c)
 
 	while (
 	    c->state == CONN_OPEN && c->pause == 0 && !backpressure_pause(c)) {
+		const size_t start = c->reader.start;
+
 		ret = frame_next(&c->reader, &f);
 		if (ret < 0)
 			refuse_malformed(c, ret);
@@ -933,6 +964,10 @@ conn_read_frames(struct conn *c)
 		m = find_method(f.method);
 		if (serve(m, STAGE_READ, c, &f))
 			continue;
+		if (c->service->lacks_rules && await_rules(c, &f)) {
+			c->reader.start = start;
+			return;
+		}
 		handle_frame(c, &f, m);
 		c->trace.parent = 0;
 	}

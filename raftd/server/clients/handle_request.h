@@ -23,5 +23,7 @@ void conn_log_denial(
     struct conn *, struct mp_span method, const struct wire_error *);
 /* Check an open read against the current rules, see host_review_reads(). */
 host_review_cb conn_may_continue;
+/* Return true if a request may wait longer for unknown access rules. */
+bool conn_may_await_rules(const struct conn *);
 
 #endif

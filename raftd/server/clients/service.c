@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/queue.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -34,6 +35,8 @@
 #define SERVICE_ACCEPT_MAX 64 /* maximum accepts per listener in one turn */
 /* Delay before accept(2) is retried when no descriptors are left. */
 #define SERVICE_ACCEPT_RETRY_NS 100000000ull
+/* Interval for checking the connections with PAUSE_CONN_RULES. */
+#define RULES_POLL_NS 100000000ull
 
 /* ---- slots ------------------------------------------------------------- */
 
@@ -500,13 +503,24 @@ service_free(struct service *s)
 void
 service_set_options(struct service *s, const struct service_options *opt)
 {
-	bool has_new_rules = opt->access_version != s->opt.access_version;
+	const unsigned version = s->opt.access_version;
 
 	/* frame_len_max cannot change, because open connections use it. */
 	assert(opt->frame_len_max == s->opt.frame_len_max);
 	s->opt = *opt;
-	if (has_new_rules)
+	s->lacks_rules = access_is_unknown(opt->access);
+	if (opt->access_version != version)
 		host_review_reads(s->host, conn_may_continue, s);
+}
+
+void
+service_set_rules(struct service *s, const struct rule_set *rules)
+{
+	struct service_options opt = s->opt;
+
+	opt.access = rule_set_get(rules);
+	opt.access_version = rules->version;
+	service_set_options(s, &opt);
 }
 
 uint64_t
@@ -523,6 +537,8 @@ service_tick(struct service *s, struct host_time t)
 	if (notice_ns < next)
 		next = notice_ns;
 	step_ns = blocked_tick(s);
+	if (s->lacks_rules && !TAILQ_EMPTY(&s->paused))
+		step_ns = MIN(step_ns, t.mono_ns + RULES_POLL_NS);
 	if (step_ns < next)
 		next = step_ns;
 	if (t.mono_ns >= s->newer_ns + COUNT_PERIOD_NS) {

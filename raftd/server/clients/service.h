@@ -42,7 +42,7 @@
 #include "raftctl/lib/tls/tls.h"
 #include "raftctl/lib/wire/blocks.h"
 #include "raftd/host/host.h"
-#include "raftd/server/clients/access.h"
+#include "raftd/server/clients/rule_set.h"
 #include "raftd/server/os/net.h"
 
 #define SERVICE_LISTENERS_MAX 5
@@ -82,6 +82,7 @@ enum {
 	PAUSE_CONN_LOOKUP = 8,	 /* the group is being looked up */
 	PAUSE_CONN_END = 16,	 /* notifications wait at the end of input */
 	PAUSE_CONN_BLOCK = 32,	 /* see blocked_clients.h */
+	PAUSE_CONN_RULES = 64,	 /* the access rules are not known yet */
 };
 
 /* Functions to reach the other groups. */
@@ -154,6 +155,8 @@ int service_new(struct event_base *, struct host *,
 void service_free(struct service *);
 /* New access rules end the open reads and watches that they forbid. */
 void service_set_options(struct service *, const struct service_options *);
+/* Change only the access rules in the options. */
+void service_set_rules(struct service *, const struct rule_set *);
 /* Set the list of blocked clients, see blocked_clients.h. */
 void service_set_blocks(struct service *, const struct blocks *);
 /* Note that all processes of the server have the list of this revision. */

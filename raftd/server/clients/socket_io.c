@@ -323,6 +323,9 @@ resume_paused(struct service *s)
 		if ((c->pause & PAUSE_CONN_END) != 0 &&
 		    !host_client_waits(s->host, c->id))
 			c->pause &= ~(unsigned)PAUSE_CONN_END;
+		if ((c->pause & PAUSE_CONN_RULES) != 0 &&
+		    !conn_may_await_rules(c))
+			c->pause &= ~(unsigned)PAUSE_CONN_RULES;
 		if (c->pause != 0)
 			continue;
 		/* The end of its input may have arrived during the pause. */

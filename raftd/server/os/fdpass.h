@@ -32,12 +32,13 @@ enum fdpass_kind {
 	FDPASS_SHARE = 'm',  /* data: number of running groups, as uint32_t */
 	FDPASS_LEVEL = 'l',  /* data: feature level of group 1, as uint32_t */
 	FDPASS_NOTICE = 'n', /* data: struct group_notice */
-	FDPASS_BLOCKS = 'b', /* data: struct blocks */
+	FDPASS_POLICY = 'b', /* data: see spread_policy.c */
 	/* messages to the first process */
-	FDPASS_TRAFFIC = 'T', /* data: new bytes, as struct host_traffic */
-	FDPASS_REPORT = 'R',  /* data: struct replica_set */
-	FDPASS_STORE = 'S',   /* data: struct host_store */
-	FDPASS_HEALTH = 'H',  /* data: struct health_report */
+	FDPASS_TRAFFIC = 'T',  /* data: new bytes, as struct host_traffic */
+	FDPASS_REPORT = 'R',   /* data: struct replica_set */
+	FDPASS_STORE = 'S',    /* data: struct host_store */
+	FDPASS_HEALTH = 'H',   /* data: struct health_report */
+	FDPASS_ENFORCED = 'E', /* data: policy_message.serial, as uint64_t */
 };
 
 /*

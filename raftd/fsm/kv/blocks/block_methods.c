@@ -31,15 +31,8 @@ const struct kv_parser blockmethods_parser = {2, read_block};
 uint64_t
 blockmethods_get(struct fsm *f, struct mp_span *value)
 {
-	const struct record *r;
-	struct tree_path path;
-
-	if (value != NULL) {
-		r = kvstore_find(f, KEY, &path);
-		*value = r != NULL
-			     ? mp_span(record_value(r), record_value_len(r))
-			     : mp_span("", 0);
-	}
+	if (value != NULL)
+		*value = kvstore_get_value(f, KEY);
 	return f->blocks_rev;
 }
 

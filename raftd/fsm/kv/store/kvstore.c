@@ -440,6 +440,16 @@ kvstore_record_free(struct fsm *f, struct record *r)
 		slab_put(&f->slab, r, record_size(r));
 }
 
+struct mp_span
+kvstore_get_value(struct fsm *f, struct mp_span key)
+{
+	struct tree_path path;
+	const struct record *r = kvstore_find(f, key, &path);
+
+	return r != NULL ? mp_span(record_value(r), record_value_len(r))
+			 : mp_span("", 0);
+}
+
 static bool
 is_auth_record(const struct record *r)
 {
@@ -452,6 +462,12 @@ is_blocks_record(const struct record *r)
 	return registry_is_blocks(mp_span(record_key(r), record_key_len(r)));
 }
 
+static bool
+is_access_record(const struct record *r)
+{
+	return registry_is_access(mp_span(record_key(r), record_key_len(r)));
+}
+
 static void
 add_to_totals(struct fsm *f, struct record *r)
 {
@@ -460,6 +476,8 @@ add_to_totals(struct fsm *f, struct record *r)
 	f->alarms += alarm_is_record(r);
 	if (is_auth_record(r))
 		f->auth_rev = record_mod_rev(r);
+	if (is_access_record(r))
+		f->access_rev = record_mod_rev(r);
 	if (is_blocks_record(r)) {
 		f->blocks_rev = record_mod_rev(r);
 		f->blocks_end_ms = blocks_first_end(
@@ -477,6 +495,8 @@ remove_from_totals(struct fsm *f, const struct record *r)
 	f->alarms -= alarm_is_record(r);
 	if (is_auth_record(r))
 		f->auth_rev = 0;
+	if (is_access_record(r))
+		f->access_rev = 0;
 	if (is_blocks_record(r))
 		f->blocks_rev = f->blocks_end_ms = 0;
 	f->bytes -= record_key_len(r) + record_value_len(r);

@@ -185,6 +185,7 @@ struct fsm {
 	uint64_t auth_rev; /* mod_rev of REGISTRY_AUTH; 0: the key is absent */
 	/* The same for REGISTRY_BLOCKS, and the end of its first block. */
 	uint64_t blocks_rev, blocks_end_ms;
+	uint64_t access_rev;		/* the same for REGISTRY_ACCESS */
 	struct fsm_grown longest_grown; /* not part of the state */
 	/* Time since the last entry, for queries.  It is 0 while an entry is
 	 * applied, because results must be equal on all servers. */
@@ -336,6 +337,8 @@ void kvstore_record_free(struct fsm *, struct record *); /* accepts NULL */
  * or already has a lease.
  */
 int kvstore_attach_lease(struct fsm *, struct mp_span key, struct lease *);
+/* Return the value of a key, or no bytes if the key is absent. */
+struct mp_span kvstore_get_value(struct fsm *, struct mp_span key);
 /* Return true if a lease was ever created. */
 static inline bool
 kvstore_has_leases(const struct fsm *f)
