@@ -17,7 +17,8 @@
 #include "raftctl/command/topics/tail_state.h"
 #include "raftctl/lib/base/clock.h"
 
-#define WAIT_MS 500 /* how long a server may wait for new records */
+/* Results that are printed before the position is stored; the length of one. */
+#define UNSAVED_LEN_MAX (1u << 20)
 
 struct entry {
 	uint64_t offset, time;
@@ -194,67 +195,83 @@ process_entry(struct tail *t, struct part *p, struct mp_map *m)
 	return status;
 }
 
-/*
- * Read and handle the next entries of a partition.  Wait at most wait_ms for
- * them, and set *any if entries were read.
- */
+/* Flush the output, and store the position. */
 static int
-read_part(struct tail *t, struct part *p, uint64_t wait_ms, bool *any)
+save_progress(struct tail *t)
 {
-	struct client_answer a;
-	struct mp_cur c, entries;
-	struct mp_buf b;
-	struct mp_map m;
+	t->unsaved_len = 0;
+	if (t->options->handler == NULL && !output_flush())
+		return 0;
+	return tail_store_offsets(t);
+}
+
+static bool
+put_read(struct tail *t, struct part *p, struct mp_buf *b)
+{
+	if (t->options->follow ? !p->is_due : p->next >= p->end)
+		return false;
+	mp_put_array(b, 4);
+	mp_put_bin(b, t->options->topic, strlen(t->options->topic));
+	mp_put_u64(b, p->number);
+	mp_put_u64(b, p->next);
+	mp_put_map(b, 1);
+	mp_put_kv_u64(b, "wait", t->read_wait_ms);
+	return true;
+}
+
+/* Handle the next entries of a partition. */
+static int
+handle_read(struct tail *t, struct part *p, const struct client_answer *a)
+{
+	struct mp_cur c = mp_cur(a->result.data, a->result.len), entries;
 	const uint64_t offset = p->next;
-	uint32_t count = 0;
-	int status;
+	struct offset_origin now;
+	struct mp_map m;
+	uint32_t count;
+	int status = -1;
 
-	mp_buf_init(&b);
-	mp_put_array(&b, 4);
-	mp_put_bin(&b, t->options->topic, strlen(t->options->topic));
-	mp_put_u64(&b, p->number);
-	mp_put_u64(&b, offset);
-	mp_put_map(&b, 1);
-	mp_put_kv_u64(&b, "wait", wait_ms);
-	route_select(t->options->route, p->group);
-	status = tail_call_stream(t, "stream.read", &b, &a);
-	if (t->is_discarded) {
-		mp_buf_release(&a.result);
+	if (t->is_discarded)
 		return -1;
-	}
-	c = mp_cur(a.result.data, a.result.len);
-	if (status < 0 && (mp_read_mapping(&c, &m) < 0 ||
-			      mp_get_u64(&m, "start", &p->start) < 0 ||
-			      mp_get_u64(&m, "end", &p->end) < 0 ||
-			      mp_get(&m, "entries", &entries) < 0 ||
-			      mp_read_array(&entries, &count) < 0))
-		status = tail_fail_bad_response(t);
-	if (status < 0) {
-		const struct offset_origin now =
-		    origin_of_result(&m, a.cluster);
-
+	if (mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_u64(&m, "start", &p->start) < 0 ||
+	    mp_get_u64(&m, "end", &p->end) < 0 ||
+	    mp_get(&m, "entries", &entries) < 0 ||
+	    mp_read_array(&entries, &count) < 0)
+		return tail_fail_bad_response(t);
+	now = origin_of_result(&m, a->cluster);
+	/* Another history needs further requests, and can end the command. */
+	if (t->unsaved_len + a->result.len > UNSAVED_LEN_MAX ||
+	    !origin_continues(&p->origin, &now))
+		status = save_progress(t);
+	if (status < 0)
 		status = tail_enter_history(t, p, &now);
-		p->stable = p->read_end = p->end;
-		p->owed_from = 0;
-	}
-	*any |= count > 0 || p->next != offset;
+	p->stable = p->read_end = p->end;
+	p->owed_from = 0;
+	p->is_due = count > 0 || p->next != offset;
+	t->has_advanced |= p->is_due;
 	if (p->next != offset || t->is_discarded)
 		count = 0;
+	t->unsaved_len += count > 0 ? a->result.len : 0;
 	while (status < 0 && count-- > 0) {
 		if (mp_read_mapping(&entries, &m) < 0)
 			status = tail_fail_bad_response(t);
 		else
 			status = process_entry(t, p, &m);
 	}
-	mp_buf_release(&a.result);
-	if (t->options->handler == NULL && !output_flush())
-		status = 0;
-	if (status <= 0) {
-		int stored = tail_store_offsets(t);
+	p->is_due &= p->next < p->end;
+	return status < 0 && !output_ok() ? 0 : status;
+}
 
-		status = stored >= 0 ? stored : status;
-	}
-	return status;
+/* Read once from each partition that may have unread records. */
+static int
+read_due_parts(struct tail *t, struct part_calls *reads)
+{
+	const int status = tail_call_parts(t, reads);
+	const bool is_discarded = t->is_discarded;
+	const int saved = save_progress(t);
+
+	t->is_discarded = is_discarded; /* a commit has cleared it */
+	return status > 0 || saved < 0 ? status : saved;
 }
 
 /* Give a reloaded partition the position of `old`, or NULL if it is new. */
@@ -270,6 +287,7 @@ keep_position(struct part *p, const struct part *old)
 	kept.end = p->end;
 	kept.stable = p->stable;
 	kept.gaps = p->gaps;
+	kept.is_due = true;
 	*p = kept;
 }
 
@@ -311,42 +329,103 @@ update_parts(struct tail *t)
 	return status;
 }
 
+/* Look for new partitions in other groups.  Set *has_changed if there are. */
+static int
+refresh_route(struct tail *t, bool *has_changed)
+{
+	struct topic_route *r = t->options->route;
+	const uint64_t rev = r->layout_rev;
+
+	route_refresh(r);
+	t->routed_ms = mono_ms();
+	*has_changed = r->layout_rev != rev;
+	if (*has_changed)
+		tail_end_waits(t);
+	return r->is_shadowed ? fail_hidden_topic(r) : -1;
+}
+
+static bool
+has_due_part(const struct tail *t)
+{
+	for (size_t i = 0; i < t->parts; i++)
+		if (t->part[i].is_due)
+			return true;
+	return false;
+}
+
+/*
+ * Read all partitions.  If the previous pass has found nothing either, wait in
+ * the last one.  For a single partition, this is the fastest way.
+ */
+static int
+poll_parts(struct tail *t, struct part_calls *reads, bool is_idle)
+{
+	bool has_changed;
+	int status = is_idle ? refresh_route(t, &has_changed) : -1;
+
+	if (status < 0 && is_idle)
+		status = update_parts(t);
+	if (status >= 0)
+		return status;
+	for (size_t i = 0; i < t->parts; i++)
+		t->part[i].is_due = !is_idle || i + 1 < t->parts;
+	status = read_due_parts(t, reads);
+	if (status >= 0 || !is_idle || t->is_discarded)
+		return status;
+	if (t->parts == 0) {
+		cli_sleep(RETRY_MS);
+		return -1;
+	}
+	t->part[t->parts - 1].is_due = true;
+	t->read_wait_ms = t->has_advanced ? 0 : WAIT_MS;
+	status = read_due_parts(t, reads);
+	t->read_wait_ms = 0;
+	return status;
+}
+
+/* Wait until partitions change, and read them. */
+static int
+follow_parts(struct tail *t, struct part_calls *reads, bool is_idle)
+{
+	const bool may_block = !has_due_part(t);
+	const enum tail_news news =
+	    t->parts > 1 ? tail_await_news(t, may_block) : NEWS_NONE;
+	bool has_changed = false;
+	int status = -1;
+
+	if (news == NEWS_NONE)
+		return poll_parts(t, reads, is_idle);
+	if (news == NEWS_ANYWHERE)
+		status = update_parts(t);
+	if (status < 0)
+		status = read_due_parts(t, reads);
+	if (status < 0 && !t->is_discarded && !has_due_part(t) &&
+	    mono_ms() - t->routed_ms >= WAIT_MS)
+		status = refresh_route(t, &has_changed);
+	return status < 0 && has_changed ? update_parts(t) : status;
+}
+
 static int
 read_parts(struct tail *t)
 {
-	bool any = true;
+	struct part_calls reads = {.method = "stream.read",
+	    .put_params = put_read,
+	    .handle = handle_read,
+	    .pause = save_progress,
+	    .ends_at_change = true};
+	bool is_idle = false;
 	int status = -1;
 
-	while (status < 0 && (any || t->options->follow)) {
-		bool had = any;
-
-		any = false;
+	t->routed_ms = mono_ms();
+	while (status < 0 && (!is_idle || t->options->follow)) {
 		if (t->options->handler == NULL && !output_is_read())
 			return 0;
-		if (t->options->follow && !had) {
-			route_refresh(t->options->route);
-			status = t->options->route->is_shadowed
-				     ? fail_hidden_topic(t->options->route)
-				     : update_parts(t);
-		}
-		for (size_t i = 0; i < t->parts && status < 0; i++) {
-			struct part *p = &t->part[i];
-			uint64_t wait_ms = t->options->follow && !had && !any &&
-						   i + 1 == t->parts
-					       ? WAIT_MS
-					       : 0;
-
-			if (t->options->follow || p->next < p->end)
-				status = read_part(t, p, wait_ms, &any);
-			if (t->is_discarded)
-				break;
-		}
-		if (status < 0 && t->is_discarded) {
+		t->has_advanced = false;
+		status = t->options->follow ? follow_parts(t, &reads, is_idle)
+					    : read_due_parts(t, &reads);
+		is_idle = !t->has_advanced && !t->is_discarded;
+		if (status < 0 && t->is_discarded)
 			status = update_parts(t);
-			any = true;
-		}
-		if (status < 0 && t->parts == 0 && t->options->follow)
-			cli_sleep(RETRY_MS);
 	}
 	return status;
 }
@@ -429,6 +508,7 @@ tail_stream(const struct stream_tail_options *options)
 		status = tail_store_offsets(&t);
 	if (status < 0)
 		status = read_parts(&t);
+	tail_end_waits(&t);
 	free(t.part);
 	mp_buf_release(&t.other_offsets);
 	mp_buf_release(&t.other_origins);

@@ -178,49 +178,60 @@ tail_enter_history(
 	return -1;
 }
 
-/*
- * Note the time of the record before an offset that no read has led to, as with
- * -n 0.  Ignore errors, because the user has not asked for that record.
- */
-static void
-find_origin_time(struct tail *t, struct part *p)
+static bool
+put_origin_query(struct tail *t, struct part *p, struct mp_buf *b)
 {
-	struct client_answer a;
-	struct found_batch found;
-	struct mp_buf b = {0};
+	if (p->next == 0) /* valid in each history */
+		return false;
+	tail_put_batch_query(b, t, p, p->next);
+	return true;
+}
 
-	tail_put_batch_query(&b, t, p, p->next - 1);
-	route_select(t->options->route, p->group);
-	cli_restart_timeout(t->cli);
-	(void)cli_try_call(t->cli, "stream.read", &b, CLIENT_READ | CLIENT_ONCE,
-	    UINT32_MAX, &a);
-	found = found_batch_parse(&a, p->next);
+static int
+check_origin(struct tail *t, struct part *p, const struct client_answer *a)
+{
+	const struct found_batch b = found_batch_parse(a, p->next);
+
+	return t->is_discarded ? -1 : tail_enter_history(t, p, &b.origin);
+}
+
+/* Ask for the record before an offset that no read has led to, as with -n 0. */
+static bool
+put_time_query(struct tail *t, struct part *p, struct mp_buf *b)
+{
+	if (p->next <= p->start || p->origin.time != 0)
+		return false;
+	tail_put_batch_query(b, t, p, p->next - 1);
+	return true;
+}
+
+static int
+note_time(struct tail *t, struct part *p, const struct client_answer *a)
+{
+	const struct found_batch found = found_batch_parse(a, p->next);
+
+	(void)t;
 	if (found.exists && found.offset < p->next &&
 	    origin_continues(&p->origin, &found.origin)) {
 		p->origin.time = found.time;
 		p->origin.own_time =
 		    found.before.exists ? found.before.time : found.time;
 	}
-	mp_buf_release(&b);
-	mp_buf_release(&a.result);
+	return -1;
 }
 
 int
 tail_check_origins(struct tail *t)
 {
-	struct found_batch b;
-	int status = -1;
+	struct part_calls origins = {.method = "stream.read",
+	    .put_params = put_origin_query,
+	    .handle = check_origin};
+	/* Ignore errors, because the user has not asked for these records. */
+	struct part_calls times = {.method = "stream.read",
+	    .put_params = put_time_query,
+	    .handle = note_time,
+	    .ignores_errors = true};
+	const int status = tail_call_parts(t, &origins);
 
-	for (size_t i = 0; i < t->parts && status < 0; i++) {
-		struct part *p = &t->part[i];
-
-		if (p->next == 0) /* valid in each history */
-			continue;
-		status = tail_find_batch(t, p, p->next, &b);
-		if (status < 0 && !t->is_discarded)
-			status = tail_enter_history(t, p, &b.origin);
-		if (status < 0 && p->next > p->start && p->origin.time == 0)
-			find_origin_time(t, p);
-	}
-	return status;
+	return status < 0 ? tail_call_parts(t, &times) : status;
 }

@@ -36,9 +36,8 @@ tail_call_with_retries(struct tail *t, const char *method,
 	return a->status;
 }
 
-/* Return a negative number if the command should continue, else its status. */
-static int
-check_answer(struct tail *t, const struct client_answer *a)
+int
+tail_check_answer(struct tail *t, const struct client_answer *a)
 {
 	const enum wire_status status = a->status;
 
@@ -64,7 +63,34 @@ tail_call_stream(struct tail *t, const char *method, struct mp_buf *params,
 	(void)tail_call_with_retries(
 	    t, method, params, CLIENT_READ | CLIENT_IN_CLUSTER, a);
 	mp_buf_release(params);
-	return check_answer(t, a);
+	return tail_check_answer(t, a);
+}
+
+struct client *
+tail_client(struct tail *t)
+{
+	struct client_sync *s = t->cli->sync;
+
+	if (s != NULL && t->base == NULL)
+		t->base = client_sync_base(s);
+	/* route_select() has failed if the connection has a loop of its own. */
+	return s != NULL && client_sync_base(s) == t->base
+		   ? client_sync_client(s)
+		   : NULL;
+}
+
+void
+tail_run_loop(struct tail *t)
+{
+	const struct topic_route *r = t->options->route;
+
+	if (event_base_loop(t->base, EVLOOP_ONCE) == 0)
+		return;
+	if (t->cli->sync != NULL)
+		client_sync_expire(t->cli->sync);
+	for (unsigned i = 0; i <= PARTITION_GROUPS_MAX; i++)
+		if (r->link[i].sync != NULL)
+			client_sync_expire(r->link[i].sync);
 }
 
 int
@@ -233,7 +259,7 @@ tail_find_parts(struct tail *t)
 			mp_buf_release(&a.result);
 			(void)query_parts(t, true, &a);
 		}
-		status = check_answer(t, &a);
+		status = tail_check_answer(t, &a);
 		if (status < 0)
 			status = read_topics(t, group, &a);
 		mp_buf_release(&a.result);

@@ -19,6 +19,7 @@
  */
 #define RENEW_MS (UINT64_C(24) * 3600 * 1000)
 #define RENEW_AGAIN_MS (10 * 60 * 1000) /* after a failure */
+#define SELECTED_MAX 1024 /* partitions that a query of positions names */
 
 void
 tail_set_next_offset(struct part *p, uint64_t offset)
@@ -194,9 +195,31 @@ parse_offsets(struct tail *t, uint32_t group, const struct client_answer *a,
 	return status;
 }
 
-static int
-query_offsets(struct tail *t, uint32_t group, position_cb *cb)
+static bool
+has_moved(const struct part *p)
 {
+	return !p->is_stored || p->next != p->stored;
+}
+
+static void
+put_moved_parts(
+    struct mp_buf *b, const struct tail *t, uint32_t group, uint32_t count)
+{
+	mp_put_array(b, count);
+	for (const struct part *p = t->part; p < t->part + t->parts; p++) {
+		if (p->group != group || !has_moved(p))
+			continue;
+		mp_put_array(b, 2);
+		mp_put_bin(b, t->options->topic, strlen(t->options->topic));
+		mp_put_u64(b, p->number);
+	}
+}
+
+/* Query at least the `moved` partitions that have moved; 0: all of them. */
+static int
+query_offsets(struct tail *t, uint32_t group, uint32_t moved, position_cb *cb)
+{
+	const bool selects = moved > 0 && moved <= SELECTED_MAX;
 	struct mp_buf b = {0}, name = {0};
 	struct client_answer a;
 	int status;
@@ -204,7 +227,11 @@ query_offsets(struct tail *t, uint32_t group, position_cb *cb)
 	put_reader_name(&name, t);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, name.data, name.len);
-	mp_put_map(&b, 0);
+	mp_put_map(&b, selects);
+	if (selects) {
+		mp_put_str(&b, "partitions");
+		put_moved_parts(&b, t, group, moved);
+	}
 	mp_buf_release(&name);
 	status = tail_call_stream(t, "stream.positions", &b, &a);
 	if (status < 0)
@@ -221,7 +248,7 @@ tail_read_reader_offsets(struct tail *t)
 
 	for (unsigned i = 0; status < 0 && tail_select_group_at(t, i, &group);
 	     i++)
-		status = query_offsets(t, group, resume_position);
+		status = query_offsets(t, group, 0, resume_position);
 	/* The reported age omits the time since the last write. */
 	if (t->has_position)
 		plan_renewal(t, 0);
@@ -244,12 +271,6 @@ check_position(struct tail *t, const struct position *at)
 	    (at->offset < p->stored || !p->is_marked || at->mark.len == 0))
 		return -1;
 	return watch_fail_shared(&t->watch, t->options->reader);
-}
-
-static bool
-has_moved(const struct part *p)
-{
-	return !p->is_stored || p->next != p->stored;
 }
 
 /* Write a commit of the partitions that have moved, or of all in the group. */
@@ -298,10 +319,11 @@ commit_offsets(struct tail *t, uint32_t group)
 {
 	struct client_answer a = {.status = WIRE_OK};
 	struct mp_buf b = {0};
+	const uint32_t moved = put_commit(&b, t, group, false);
 	int status = -1;
 
-	if (put_commit(&b, t, group, false) > 0) {
-		status = query_offsets(t, group, check_position);
+	if (moved > 0) {
+		status = query_offsets(t, group, moved, check_position);
 		/* Retries are safe, because a commit is idempotent. */
 		if (status < 0 && tail_call_with_retries(t, "stream.commit", &b,
 				      CLIENT_SESSION, &a) != WIRE_OK)

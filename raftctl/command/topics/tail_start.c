@@ -33,38 +33,35 @@ server_time_ms(struct tail *t)
 	return ms;
 }
 
-static int
-find_offset_at(struct tail *t, struct part *p, uint64_t ms)
+static bool
+put_search(struct tail *t, struct part *p, struct mp_buf *b)
 {
-	struct client_answer a;
-	struct mp_buf b;
-	struct mp_cur c;
-	struct mp_map m;
-	int status;
+	mp_put_array(b, 4);
+	mp_put_bin(b, t->options->topic, strlen(t->options->topic));
+	mp_put_u64(b, p->number);
+	mp_put_u64(b, t->from_ms);
+	mp_put_map(b, 0);
+	return true;
+}
 
-	mp_buf_init(&b);
-	mp_put_array(&b, 4);
-	mp_put_bin(&b, t->options->topic, strlen(t->options->topic));
-	mp_put_u64(&b, p->number);
-	mp_put_u64(&b, ms);
-	p->from_ms = ms;
-	mp_put_map(&b, 0);
-	route_select(t->options->route, p->group);
-	status = tail_call_stream(t, "stream.find", &b, &a);
-	c = mp_cur(a.result.data, a.result.len);
-	if (status < 0 && (mp_read_mapping(&c, &m) < 0 ||
-			      mp_get_u64(&m, "offset", &p->next) < 0))
-		status = tail_fail_bad_response(t);
-	mp_buf_release(&a.result);
-	return status;
+static int
+handle_search(struct tail *t, struct part *p, const struct client_answer *a)
+{
+	struct mp_cur c = mp_cur(a->result.data, a->result.len);
+	struct mp_map m;
+
+	p->from_ms = t->from_ms;
+	if (mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_u64(&m, "offset", &p->next) < 0)
+		return tail_fail_bad_response(t);
+	return -1;
 }
 
 static int
 set_first_offsets(struct tail *t)
 {
 	struct point_in_time from;
-	uint64_t offset, ms;
-	int status = -1;
+	uint64_t offset;
 
 	if (units_u64(t->options->from, &offset) == 0) {
 		if (t->parts > 1)
@@ -87,14 +84,15 @@ set_first_offsets(struct tail *t)
 		    "--from must be an offset, an age such as 90m, or a time "
 		    "such as 2026-12-21T10:30, not '%s'",
 		    t->options->from);
-	ms = point_in_time_ms(&from, from.is_age ? server_time_ms(t) : 0);
-	if (ms >= YEAR_10000_MS)
+	t->from_ms =
+	    point_in_time_ms(&from, from.is_age ? server_time_ms(t) : 0);
+	if (t->from_ms >= YEAR_10000_MS)
 		return cli_usage(t->cli,
 		    "--from is thousands of years away: the number after '@' "
 		    "means seconds, not milliseconds");
-	for (size_t i = 0; i < t->parts && status < 0; i++)
-		status = find_offset_at(t, &t->part[i], ms);
-	return status;
+	return tail_call_parts(t, &(struct part_calls){.method = "stream.find",
+				      .put_params = put_search,
+				      .handle = handle_search});
 }
 
 void

@@ -13,6 +13,7 @@
 #include "raftctl/command/topics/stream_tail.h"
 
 #define RETRY_MS 100 /* pause before a retry */
+#define WAIT_MS 500  /* how long a server may wait for new records */
 
 struct part {
 	uint64_t number, start, end;
@@ -29,10 +30,23 @@ struct part {
 	uint64_t owed_from;
 	/* Skip compacted records until one has at least this time. */
 	uint64_t from_ms;
+	bool is_due;	      /* with -f: it may have unread records */
 	bool is_counted_back; /* `next` is from -n, not a stored position */
 	bool is_stored;	      /* the stored position has this partition */
 	bool is_marked;	      /* this process has stored it, with tail.mark */
 	uint64_t stored;      /* the offset in that position */
+};
+
+/* The calls of stream.wait in a group. */
+struct group_wait {
+	enum wait_state { WAIT_NONE, WAIT_OPEN, WAIT_ANSWERED } state;
+	uint32_t group;
+	struct call *call;    /* if it is open */
+	struct mp_buf result; /* empty after an error */
+	uint64_t rev;	      /* of the last result */
+	bool has_rev;
+	bool has_moved; /* the result is from another cluster than `rev` */
+	char cluster[CLIENT_CLUSTER_LEN_MAX + 1];
 };
 
 struct tail {
@@ -43,11 +57,19 @@ struct tail {
 	size_t parts, part_cap;
 	/* With -p, the lines of the cursor file for other partitions. */
 	struct mp_buf other_offsets, other_origins;
+	struct event_base *base; /* of all connections, or NULL */
+	struct group_wait wait[PARTITION_GROUPS_MAX];
+	uint64_t routed_ms;    /* last route_refresh(), as mono_ms() */
+	uint64_t read_wait_ms; /* option `wait` of the next reads */
+	size_t
+	    unsaved_len;  /* of the results that were printed, but not stored */
+	uint64_t from_ms; /* the time in --from */
 	uint64_t left;
 	char mark[17]; /* tells its positions from those of other processes */
 	/* the topic exists, even if the selected partition does not */
 	bool exists;
-	bool begun; /* a server has responded */
+	bool begun;	   /* a server has responded */
+	bool has_advanced; /* an offset has changed in this pass */
 	bool outage_reported;
 	bool has_position; /* a stored position was found */
 	/* records were handled since the position was stored */
@@ -67,10 +89,16 @@ bool tail_wait_for_retry(struct tail *t, enum wire_status status);
 /* Send a request, and repeat it while no server is available. */
 enum wire_status tail_call_with_retries(struct tail *t, const char *method,
     const struct mp_buf *params, unsigned flags, struct client_answer *a);
-/* Send a request, and release params.  WIRE_ABSENT sets t->is_discarded. */
+/* Report the error in an answer.  WIRE_ABSENT sets t->is_discarded instead. */
+int tail_check_answer(struct tail *t, const struct client_answer *a);
+/* Send a request, release params, and check the answer. */
 int tail_call_stream(struct tail *t, const char *method, struct mp_buf *params,
     struct client_answer *a);
 int tail_fail_bad_response(struct tail *t);
+/* Return the client of the selected group, or NULL.  Its loop is t->base. */
+struct client *tail_client(struct tail *t);
+/* Run a turn of that loop. */
+void tail_run_loop(struct tail *t);
 /*
  * Select the group with index i of those that the command reads, and set *group
  * to its value in struct part.  Return false after the last one.
@@ -81,6 +109,38 @@ struct part *tail_find_part(struct part *list, size_t count, uint64_t number);
 bool tail_is_other_part(const struct tail *t, uint64_t partition);
 /* Find the partitions of the topic.  A missing topic has no partitions. */
 int tail_find_parts(struct tail *t);
+
+/* ---- tail_calls.c -------------------------------------------------------- */
+
+/* A read that tail_call_parts() sends for each partition that needs it. */
+struct part_calls {
+	const char *method;
+	/* Write the params, or return false to skip the partition. */
+	bool (*put_params)(struct tail *, struct part *, struct mp_buf *);
+	/* Handle an answer after tail_check_answer().  This may make calls. */
+	int (*handle)(
+	    struct tail *, struct part *, const struct client_answer *);
+	/* Called if the answers are late or have failed; or NULL. */
+	int (*pause)(struct tail *);
+	bool ignores_errors; /* make one attempt, and do not check its answer */
+	bool ends_at_change; /* skip the remaining calls at t->is_discarded */
+	size_t window;	     /* private: the number of calls in a batch */
+};
+
+int tail_call_parts(struct tail *t, struct part_calls *);
+
+/* ---- tail_wait.c --------------------------------------------------------- */
+
+enum tail_news {
+	NEWS_MARKED,   /* the changed partitions are due */
+	NEWS_ANYWHERE, /* any partition may have changed, or may be new */
+	NEWS_NONE,     /* a server has failed, or cannot wait for a topic */
+};
+
+/* Find the changes.  With may_block, wait up to about WAIT_MS for one. */
+enum tail_news tail_await_news(struct tail *t, bool may_block);
+/* Call this before the groups of the route change, and at the end. */
+void tail_end_waits(struct tail *t);
 
 /* ---- tail_position.c ----------------------------------------------------- */
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "raftctl/command/keys/watch_changes.h"
+#include "raftctl/lib/client/shared_loop.h"
 #include "raftctl/lib/kafka/topic_calls.h"
 #include "raftctl/lib/wire/registry.h"
 
@@ -48,6 +49,7 @@ read_layout(struct topic_route *r, bool is_stale, unsigned flags,
 	    partition_record_read(value, &layout) == 0) {
 		partition_record_release(&r->layout);
 		r->layout = layout;
+		(void)mp_get_u64(&m, "mod_rev", &r->layout_rev);
 	}
 	mp_buf_release(&b);
 	mp_buf_release(&a->result);
@@ -200,6 +202,14 @@ route_select(struct topic_route *r, uint32_t group)
 		    "%" PRIu32, group);
 	r->link[i].group = group;
 	use_link(r, i);
+	if (r->cli->sync == NULL) {
+		const struct client_config config =
+		    cli_client_config(r->cli, cli_left_ms(r->cli));
+
+		/* After an error, the next call tries again, and reports it. */
+		(void)client_sync_open_beside(
+		    r->link[0].sync, &config, &r->cli->sync, NULL);
+	}
 }
 
 void

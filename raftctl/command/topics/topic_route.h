@@ -7,7 +7,7 @@
  * change, see tail_route.h.
  *
  * A route switches its `cli` between these groups, and keeps the connections.
- * Set `cli` and `topic`, and zero the rest.
+ * They share an event loop.  Set `cli` and `topic`, and zero the rest.
  */
 #ifndef RAFTCTL_COMMAND_TOPICS_TOPIC_ROUTE_H
 #define RAFTCTL_COMMAND_TOPICS_TOPIC_ROUTE_H
@@ -26,8 +26,9 @@ struct topic_route {
 	const char *topic;
 	/* It has no partitions if the command stays in the selected group. */
 	struct partition_record layout;
-	bool is_shadowed; /* group 1 hides a Kafka topic */
-	bool is_denied;	  /* the client may not read the record */
+	uint64_t layout_rev; /* of its record */
+	bool is_shadowed;    /* group 1 hides a Kafka topic */
+	bool is_denied;	     /* the client may not read the record */
 	struct route_link link[1 + PARTITION_GROUPS_MAX]; /* 0 is group 1 */
 	unsigned current;
 };

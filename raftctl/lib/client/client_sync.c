@@ -11,6 +11,7 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/event_loop.h"
 #include "raftctl/lib/client/client_internal.h"
+#include "raftctl/lib/client/shared_loop.h"
 
 struct queued {
 	STAILQ_ENTRY(queued) link;
@@ -24,6 +25,7 @@ struct queued {
  */
 struct client_sync {
 	bool explain;
+	bool owns_base;
 	/* msgid of the last call for which a server has reported timings */
 	uint64_t explained;
 	struct mp_buf spent;
@@ -110,6 +112,14 @@ int
 client_sync_open(const struct client_config *config, struct client_sync **out,
     struct errtext *et)
 {
+	return client_sync_open_beside(NULL, config, out, et);
+}
+
+int
+client_sync_open_beside(struct client_sync *owner,
+    const struct client_config *config, struct client_sync **out,
+    struct errtext *et)
+{
 	struct client_sync *s;
 	int r = -ENOMEM;
 
@@ -118,7 +128,8 @@ client_sync_open(const struct client_config *config, struct client_sync **out,
 		return -ENOMEM;
 	STAILQ_INIT(&s->queued);
 	s->explain = config->explain;
-	s->base = event_loop_new();
+	s->owns_base = owner == NULL;
+	s->base = s->owns_base ? event_loop_new() : owner->base;
 	if (s->base == NULL) {
 		r = errtext(et, -errno, "cannot create an event loop: %m");
 		goto fail;
@@ -147,7 +158,7 @@ client_sync_close(struct client_sync *s)
 	client_sync_discard(s);
 	mp_buf_release(&s->spent);
 	client_set_free(s->set);
-	if (s->base != NULL)
+	if (s->owns_base && s->base != NULL)
 		event_base_free(s->base);
 	free(s);
 }

@@ -670,25 +670,6 @@ stream_ids_left(const struct fsm *f, struct mp_span id)
 	return sessions_room(&f->sessions, id);
 }
 
-/* Serve stream.changes.  The revision in the params replaces `since`. */
-static enum wire_status
-watch_changes(const struct fsm *f, struct mp_span params, uint64_t *since,
-    bool now, struct mp_buf *reply, struct wire_error *err)
-{
-	static const char method[] = "stream.changes";
-	struct stream_args a;
-	enum wire_status st = streammethods_read(
-	    mp_span(method, sizeof(method) - 1), params, NULL, &a, err);
-
-	if (st != WIRE_OK)
-		return st;
-	*since = f->rev;
-	if (a.offset == f->rev && !now)
-		return WIRE_ABSENT;
-	streamchanges_put(f, a.offset, reply);
-	return WIRE_OK;
-}
-
 /*
  * Return the index of the first change after revision `rev`.  Each revision has
  * exactly one change, so this index normally equals `rev`.
@@ -874,7 +855,7 @@ static const struct fsm_copy_ops copy_ops = {
 };
 
 static const struct fsm_history_ops history_ops = {
-    .poll = watch_changes,
+    .poll = streamchanges_poll,
     .since = stream_since,
     .event = stream_event,
     .floor = stream_floor,

@@ -1,13 +1,14 @@
 /*
- * streamchanges.h - the long poll stream.changes, which reports the offsets of
- * the partitions that have changed.  See raftkit-internals(5).
+ * streamchanges.h - the long polls that report which partitions have changed:
+ * stream.changes, see raftkit-internals(5), and stream.wait, see raftrpc(5).
  */
 #ifndef RAFTD_FSM_STREAM_STREAMCHANGES_H
 #define RAFTD_FSM_STREAM_STREAMCHANGES_H
 
 #include "raftd/fsm/fsm.h"
 
-/* Write the result for a client that knows the revision `rev`. */
-void streamchanges_put(const struct fsm *, uint64_t rev, struct mp_buf *reply);
+/* This is fsm_history_ops.poll. */
+enum wire_status streamchanges_poll(const struct fsm *, struct mp_span params,
+    uint64_t *since, bool now, struct mp_buf *reply, struct wire_error *);
 
 #endif

@@ -247,6 +247,11 @@ static const struct stream_row rows[] = {
 	 "integer, {wait: integer}",
 	 "wait for changes of partitions, and return their offsets"},
 	{0, STREAM_CHANGES, "o", "rev, {}"}, touches_nothing, .query = NULL},
+    {{"stream.wait", FSM_WATCH, FSM_RIGHT_TOUCHED, "topic, rev, {options}",
+	 "bytes, integer, {wait: integer}",
+	 "wait for changes of a topic, and return the changed partitions"},
+	{FSM_LEVEL_LAST, STREAM_CHANGES, "to", "topic, rev, {}"}, reads_topic,
+	.query = NULL},
     {{"stream.positions", FSM_QUERY, FSM_RIGHT_TOUCHED, "reader, {options}",
 	 "bytes, {after: bytes, limit: integer, members: integer, "
 	 "pending: integer, partitions: array, read: string, max_stale: "

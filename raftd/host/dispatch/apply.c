@@ -462,7 +462,12 @@ apply_polls(struct host *h, bool late)
 	while (!more && (r = polls_next_due(h->requests.polls)) != NULL)
 		more = !serve_poll(h, r);
 	while (late && (r = polls_find_expired(
-			    h->requests.polls, h->now.mono_ns)) != NULL)
+			    h->requests.polls, h->now.mono_ns)) != NULL) {
+		/* Tell the poll how far it counts as checked. */
+		if (r->kind == REQUEST_WATCH)
+			polls_set_due(
+			    h->requests.polls, r, h->dispatch.polls_rev);
 		(void)serve_poll(h, r);
+	}
 	return more;
 }

@@ -292,6 +292,60 @@ START_TEST(test_widest_topic_and_transaction_are_listed)
 }
 END_TEST
 
+/* Poll stream.wait for topic 0, as the host does. */
+static enum wire_status
+poll_topic(uint64_t rev, uint64_t *since, bool now)
+{
+	begin_args(2, 0);
+	mp_put_u64(&args, rev);
+	mp_buf_reset(&reply);
+	return stream_ops.history->poll(
+	    f, mp_span(args.data, args.len), since, now, &reply, NULL);
+}
+
+static bool
+is_complete(void)
+{
+	const struct mp_map m = checked_reply();
+	bool is;
+
+	ck_assert_int_eq(mp_get_bool(&m, "complete", &is), 0);
+	return is;
+}
+
+START_TEST(test_wait_names_only_changed_partitions_of_its_topic)
+{
+	uint64_t since = UINT64_MAX, rev, number;
+	struct mp_cur c;
+
+	create_topic(0, 100);
+	rev = f->rev;
+	create_topic(1, 10);
+	ck_assert_int_eq(poll_topic(rev, &since, false), WIRE_ABSENT);
+	/* The host skips the changes of other topics, however many. */
+	create_topic(2, 2 * CHANGES);
+	since = f->rev;
+	write_batch(7, 0, 0, 0);
+	write_batch(7, 0, 1, 0);
+	ck_assert_int_eq(poll_topic(rev, &since, false), WIRE_OK);
+	ck_assert(!is_complete());
+	ck_assert_uint_eq(open_list(checked_reply(), "partitions", &c), 1);
+	ck_assert_int_eq(mp_read_u64(&c, &number), 0);
+	ck_assert_uint_eq(number, 7);
+
+	/* A new call cannot know what has happened since this revision. */
+	since = UINT64_MAX;
+	ck_assert_int_eq(poll_topic(rev, &since, false), WIRE_OK);
+	ck_assert(is_complete());
+	ck_assert_uint_eq(open_list(checked_reply(), "partitions", &c), 0);
+
+	begin_args(1, 0);
+	run_command("stream.delete");
+	ck_assert_int_eq(poll_topic(rev, &since, false), WIRE_OK);
+	ck_assert(is_complete());
+}
+END_TEST
+
 /* The last page also has the transactions of forgotten producers. */
 START_TEST(test_all_producers_are_listed)
 {
@@ -544,6 +598,7 @@ main(void)
 	tcase_add_loop_test(t, test_all_partitions_are_listed, 0, 3);
 	tcase_add_loop_test(t, test_both_forms_of_a_partition_agree, 0, 2);
 	tcase_add_test(t, test_widest_topic_and_transaction_are_listed);
+	tcase_add_test(t, test_wait_names_only_changed_partitions_of_its_topic);
 	tcase_add_test(t, test_all_producers_are_listed);
 	tcase_add_loop_test(t, test_all_positions_are_listed, 0, 3);
 	tcase_add_test(t, test_only_named_partitions_are_listed);
