@@ -9,12 +9,14 @@
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdio_ext.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #include "raftctl/cli/hidden_options.h"
 #include "raftctl/cli/home_cluster.h"
+#include "raftctl/cli/kept_connection.h"
 #include "raftctl/cli/late_options.h"
 #include "raftctl/cli/use_agent.h"
 #include "raftctl/lib/base/clock.h"
@@ -513,12 +515,15 @@ cli_client_config(const struct cli *cli, uint32_t left)
 enum wire_status
 cli_connect(struct cli *cli, struct client_answer *a)
 {
-	struct client_config config = cli_client_config(cli, cli_left_ms(cli));
+	struct client_config config;
 	struct errtext et = {""};
 	int r;
 
+	if (cli->sync == NULL)
+		cli->sync = kept_connection_take(cli);
 	if (cli->sync != NULL)
 		return WIRE_OK;
+	config = cli_client_config(cli, cli_left_ms(cli));
 	if (cli->endpoints == NULL || cli->endpoints[0] == '\0')
 		return cli_set_error(a, WIRE_USAGE,
 		    "no server given: use -s ADDR or set RAFT_ENDPOINTS");
@@ -562,6 +567,20 @@ call_in_time(struct cli *cli, const char *method, struct mp_span params,
 		mp_buf_release(&a->result);
 }
 
+/* Return true if a failed call must be repeated, see cli.outlasts_block. */
+static bool
+waits_for_block(struct cli *cli, struct client_answer *a)
+{
+	cli->outlasts_block &= a->status != WIRE_OK;
+	if (!cli->outlasts_block ||
+	    client_find_block(client_sync_client(cli->sync)) == NULL ||
+	    !cli_should_retry(cli, a->status, &cli->has_reported_block))
+		return false;
+	mp_buf_release(&a->result);
+	cli_restart_timeout(cli);
+	return true;
+}
+
 enum wire_status
 cli_try_call(struct cli *cli, const char *method, const struct mp_buf *params,
     unsigned flags, uint64_t limit_ms, struct client_answer *a)
@@ -579,8 +598,11 @@ cli_try_call(struct cli *cli, const char *method, const struct mp_buf *params,
 	if (params->failed)
 		(void)cli_set_error(a, WIRE_BUG, "out of memory");
 	else {
-		call_in_time(cli, method, mp_span(params->data, params->len),
-		    flags, limit_ms, a);
+		do
+			call_in_time(cli, method,
+			    mp_span(params->data, params->len), flags, limit_ms,
+			    a);
+		while (waits_for_block(cli, a));
 		cli_correct_old_error(method, a);
 		if (cli->explain)
 			cli_print_times(cli, method, a->endpoint);
@@ -834,18 +856,24 @@ cli_main(const struct command *commands, const struct command_subject *subjects,
 }
 
 int
-cli_run_line(const struct cli *base, int argc, char **argv)
+cli_run_line(const struct cli *shell, struct cli *line, int argc, char **argv)
 {
-	struct cli cli = *base;
 	int status, closed;
 
-	cli.command = NULL;
-	cli.sync = NULL;
-	cli.started_ns = mono_ns();
+	*line = *shell;
+	line->command = NULL;
+	line->sync = NULL;
+	line->started_ns = mono_ns();
+	home_begin_line();
 	optind = 0;
-	status = run_command(&cli, argc, argv);
+	status = run_command(line, argc, argv);
 	meter_hide();
-	client_sync_close(cli.sync);
 	closed = output_close();
+	kept_connection_store(shell, line, status);
+	if (line->progress != shell->progress)
+		(void)meter_set_format(shell->progress);
+	output_reset();
+	__fpurge(stdin);
+	clearerr(stdin);
 	return closed != 0 ? closed : status;
 }

@@ -31,6 +31,9 @@ struct cli {
 	/* The command is about the given server, so it must not look for the
 	 * group on others.  Set this before the first call. */
 	bool is_about_server;
+	/* Until a call succeeds, wait for the end of a block of this client, as
+	 * cli_should_retry() does later.  Only for commands that first read. */
+	bool outlasts_block, has_reported_block;
 	uint64_t timeout_ms; /* see cli_limit_ms() */
 	bool has_timeout;    /* the user has set a time limit */
 	/* when the time limit began; the limit covers the whole command */
@@ -65,12 +68,13 @@ int cli_main(const struct command *commands,
     const struct command_subject *subjects,
     const struct command_examples *examples, int argc, char **argv);
 /*
- * Run another command with the settings of *cli, and return its exit status.
+ * Run a line of a shell with the settings of *shell, and return its exit status.
  * argv[0] is the name of the program.  Options in argv override the settings.
- * Call this only in a child process that exits afterwards, because the command
- * changes global variables.
+ * The command uses *line, and leaves its connection to kept_connection.h.  Most
+ * commands change global variables, and therefore need a child process.
  */
-int cli_run_line(const struct cli *, int argc, char **argv);
+int cli_run_line(
+    const struct cli *shell, struct cli *line, int argc, char **argv);
 /* Return the command with this name, or NULL. */
 const struct command *cli_find_command(const struct cli *, const char *name);
 /* Return the global options.  The last row's name is NULL. */
@@ -310,6 +314,8 @@ void cli_write_record(struct jsonwriter *, struct mp_span raw);
 void cli_add_record(struct cli *, struct output_table *, struct mp_span raw);
 extern const struct output_column cli_txn_columns[];
 void cli_print_outcome(struct cli *, struct mp_span raw);
+/* Print a map in the same way.  A failed buffer counts as a failed write. */
+void cli_print_packed(struct cli *, const struct mp_buf *);
 /*
  * Call a method that has no parameters, and return its result, which must be a
  * map.  After an error, print it, set *status to the exit status, and return

@@ -17,6 +17,7 @@ static bool children_may_move;
 /* the shell's endpoints, and their ID in memory that its lines share */
 static const char *shell_endpoints;
 static char *shell_id;
+static const char *shell_variable; /* as the shell has inherited it, or NULL */
 
 static void
 export_id(const char *id, bool may_move)
@@ -82,14 +83,21 @@ home_open_shell(void)
 	if (shell_id == MAP_FAILED)
 		return -errno;
 	shell_endpoints = home.endpoints;
+	shell_variable = getenv(VARIABLE);
 	return 0;
 }
 
 void
 home_begin_line(void)
 {
+	/* Undo what a previous line in this process has selected. */
+	home.endpoints = shell_endpoints;
 	if (shell_id[0] != '\0')
 		export_id(shell_id, false);
-	home_select(home.endpoints);
+	else if (shell_variable != NULL)
+		(void)setenv(VARIABLE, shell_variable, 1);
+	else
+		(void)unsetenv(VARIABLE);
+	home_select(shell_endpoints);
 	home_require();
 }

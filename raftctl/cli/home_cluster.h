@@ -20,7 +20,7 @@ void home_require(void);
 void home_require_movable(void);
 /* Let the lines of a shell share a cluster.  Return 0 or -errno. */
 int home_open_shell(void);
-/* Inherit the cluster of the earlier lines.  Call this in a line's process. */
+/* Inherit the cluster of the earlier lines.  Call this before each line. */
 void home_begin_line(void);
 
 #endif

@@ -166,7 +166,30 @@ cli_print_record(
 void
 cli_print_outcome(struct cli *cli, struct mp_span raw)
 {
-	cli_print_record(cli, cli_outcome_json(cli, raw), NULL);
+	struct jsonwriter *w;
+
+	if (cli->format == OUTPUT_FIELDS) {
+		cli_print_record(cli, cli_outcome_json(cli, raw), NULL);
+		return;
+	}
+	meter_hide();
+	w = output_begin_line(cli->encoding);
+	cli_write_record(w, raw);
+	output_end_line(w);
+}
+
+void
+cli_print_packed(struct cli *cli, const struct mp_buf *b)
+{
+	struct jsonwriter *w;
+
+	if (!b->failed) {
+		cli_print_outcome(cli, mp_span(b->data, b->len));
+		return;
+	}
+	w = output_begin_line(cli->encoding);
+	w->text.failed = true;
+	output_end_line(w);
 }
 
 json_t *

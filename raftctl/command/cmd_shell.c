@@ -1,9 +1,10 @@
 /*
  * cmd_shell.c - shell: run commands from a prompt or from standard input.
  *
- * Each line runs as a raftctl command in a child process, which inherits the
+ * A line runs as a raftctl command in a child process, which inherits the
  * options of this process.  Therefore, ^C ends only the command, and no command
- * can change the state of the shell.
+ * can change the state of the shell.  A script ends at ^C anyway, so it runs
+ * the plain commands for keys in this process, where they share a connection.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -20,8 +21,10 @@
 #include <wchar.h>
 
 #include "raftctl/cli/home_cluster.h"
+#include "raftctl/cli/kept_connection.h"
 #include "raftctl/command/commands.h"
 #include "raftctl/command/complete.h"
+#include "raftctl/command/shell_input.h"
 #include "raftctl/command/shell_words.h"
 #include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/program/child.h"
@@ -31,7 +34,8 @@
 
 struct shell {
 	struct cli *cli;
-	int status; /* exit status of the last command */
+	struct cli line; /* of the current command */
+	int status;	 /* exit status of the last command */
 	bool quit;
 	EditLine *el;
 	History *history;
@@ -47,6 +51,7 @@ run_child(struct shell *s, int argc, char **argv)
 	int status;
 	pid_t pid;
 
+	kept_connection_close();
 	(void)fflush(stdout);
 	pid = fork();
 	if (pid < 0)
@@ -55,23 +60,12 @@ run_child(struct shell *s, int argc, char **argv)
 	if (pid == 0) {
 		(void)signal(
 		    SIGINT, child_was_ignored(SIGINT) ? SIG_IGN : SIG_DFL);
-		home_begin_line();
-		_exit(cli_run_line(s->cli, argc, argv));
+		status = cli_run_line(s->cli, &s->line, argc, argv);
+		kept_connection_close();
+		_exit(status);
 	}
 	status = child_wait(pid);
 	return status < 0 ? 127 : status;
-}
-
-static void
-run_words(struct shell *s, int argc, char **argv)
-{
-	if (strcmp(argv[1], "exit") == 0 || strcmp(argv[1], "quit") == 0)
-		s->quit = true;
-	else if (strcmp(argv[1], "shell") == 0)
-		s->status = cli_usage(
-		    s->cli, "'shell' cannot run inside a raftctl shell");
-	else
-		s->status = run_child(s, argc, argv);
 }
 
 /* Return the index of the first operand after argv[0], or else argc. */
@@ -117,6 +111,29 @@ has_list_form(const struct command *c, const char *operand)
 	return false;
 }
 
+/* Return the command of a line, or NULL.  Set *first to its first operand. */
+static const struct command *
+find_command(const struct shell *s, int argc, char **argv, int *first)
+{
+	const int name = skip_options(NULL, argc, argv);
+	const struct command *c =
+	    name < argc ? cli_find_command(s->cli, argv[name]) : NULL;
+
+	if (c != NULL)
+		*first =
+		    name + skip_options(c->options, argc - name, argv + name);
+	return c;
+}
+
+static bool
+has_dashes(int argc, char **argv, int first)
+{
+	for (int i = first; i < argc; i++)
+		if (strcmp(argv[i], "--") == 0)
+			return true;
+	return false;
+}
+
 /*
  * Return true if the command may take any number of operands.  Other commands
  * refuse the additional words of a comment or of a second command themselves.
@@ -124,18 +141,45 @@ has_list_form(const struct command *c, const char *operand)
 static bool
 takes_list(const struct shell *s, int argc, char **argv)
 {
-	const int name = skip_options(NULL, argc, argv);
-	const struct command *c =
-	    name < argc ? cli_find_command(s->cli, argv[name]) : NULL;
 	int first;
+	const struct command *c = find_command(s, argc, argv, &first);
 
-	if (c == NULL)
-		return true;
-	first = name + skip_options(c->options, argc - name, argv + name);
-	for (int i = first; i < argc; i++)
-		if (strcmp(argv[i], "--") == 0)
+	return c == NULL || has_dashes(argc, argv, first) || first == argc ||
+	       has_list_form(c, argv[first]);
+}
+
+/*
+ * Return true if the line frees what it allocates, starts no program, and
+ * changes no state of the process that cli_run_line() does not reset.
+ */
+static bool
+is_plain(const struct shell *s, int argc, char **argv)
+{
+	static const char *const names[] = {
+	    "get", "put", "del", "ls", "ttl", "incr", "txn", "append"};
+	int first;
+	const struct command *c = find_command(s, argc, argv, &first);
+
+	if (c == NULL || has_dashes(argc, argv, first))
+		return false;
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (strcmp(c->name, names[i]) == 0)
 			return true;
-	return first == argc || has_list_form(c, argv[first]);
+	return false;
+}
+
+static void
+run_words(struct shell *s, int argc, char **argv)
+{
+	if (strcmp(argv[1], "exit") == 0 || strcmp(argv[1], "quit") == 0)
+		s->quit = true;
+	else if (strcmp(argv[1], "shell") == 0)
+		s->status = cli_usage(
+		    s->cli, "'shell' cannot run inside a raftctl shell");
+	else if (s->el == NULL && is_plain(s, argc, argv))
+		s->status = cli_run_line(s->cli, &s->line, argc, argv);
+	else
+		s->status = run_child(s, argc, argv);
 }
 
 static void
@@ -426,29 +470,25 @@ read_terminal_lines(struct shell *s)
 /* ---- from a file or a pipe -------------------------------------------- */
 
 /*
- * Read a command line byte by byte, as sh(1) does, because reading ahead would
- * consume input that is meant for the command.  Return false if there are no
- * more lines.  If a line is too long, skip the rest of it, and set *is_complete
- * to false.
+ * Read a command line.  Return false if there are no more lines.  If a line is
+ * too long, skip the rest of it, and set *is_complete to false.
  */
 static bool
-next_line(struct shell *s, struct mp_buf *b, bool *is_complete)
+next_line(struct shell *s, const struct shell_input *in, struct mp_buf *b,
+    bool *is_complete)
 {
-	size_t len = 0;
-	uint8_t c;
-	ssize_t n;
+	size_t len;
+	int got;
 
 	mp_buf_reset(b);
-	while ((n = read(STDIN_FILENO, &c, 1)) == 1 && c != '\n')
-		if (len++ < LINE_LEN_MAX)
-			mp_put_raw(b, &c, 1);
-	if (n < 0)
+	got = shell_input_next(in, b, LINE_LEN_MAX, &len);
+	if (got < 0) {
+		errno = -got;
 		s->status = cli_fail_file(
 		    s->cli, CLI_EXIT_IO, "read", "standard input");
-	if (n < 0 || (n == 0 && len == 0))
-		return false;
+	}
 	*is_complete = len <= LINE_LEN_MAX;
-	return !b->failed;
+	return got > 0 && !b->failed;
 }
 
 /*
@@ -485,13 +525,15 @@ clean_line(struct shell *s, struct mp_buf *b, unsigned number, bool is_complete)
 static int
 read_input_lines(struct shell *s)
 {
+	struct shell_input in;
 	struct mp_buf line;
 	unsigned number = 0;
 	bool is_complete;
 	int status, error = 0;
 
 	mp_buf_init(&line);
-	while (!s->quit && next_line(s, &line, &is_complete)) {
+	shell_input_open(&in);
+	while (!s->quit && next_line(s, &in, &line, &is_complete)) {
 		status = clean_line(s, &line, ++number, is_complete);
 		if (status < 0)
 			run_line(s, (const char *)line.data);
@@ -501,6 +543,8 @@ read_input_lines(struct shell *s)
 		if (error == 0 && s->status > 1)
 			error = s->status;
 	}
+	kept_connection_close();
+	shell_input_close(&in);
 	mp_buf_release(&line);
 	return error != 0 ? error : s->status;
 }

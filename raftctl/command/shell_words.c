@@ -10,6 +10,7 @@
 #define PROGRAM "raftctl"
 #define BLANKS " \t"
 #define OPERATORS ";&|<>`"
+#define SPECIAL BLANKS OPERATORS "\\\"'$"
 
 /* A word of the line, before its quotes are removed. */
 struct word {
@@ -41,6 +42,13 @@ read_word(struct word *w, char **to, struct errtext *et)
 	char quote = '\0';
 
 	for (; quote == '\0' ? !ends_word(*p) : *p != '\0'; p++) {
+		const size_t ordinary = strcspn(p, SPECIAL);
+
+		if (ordinary > 0) {
+			*to = mempcpy(*to, p, ordinary);
+			p += ordinary - 1;
+			continue;
+		}
 		if (*p == '\\' && quote == '\0' && p[1] == '\0')
 			return errtext(et, -EINVAL,
 			    "the line ends with a backslash, but a command "
@@ -85,6 +93,17 @@ is_doubtful(const struct shell_words *s, const struct word *w)
 		   w->last_operator + 1 == w->end);
 }
 
+/* Count the runs of blanks, which limit the number of words. */
+static size_t
+count_blanks(const char *p)
+{
+	size_t count = 0;
+
+	for (; (p = strpbrk(p, BLANKS)) != NULL; p += strspn(p, BLANKS))
+		count++;
+	return count;
+}
+
 int
 shell_words_split(struct shell_words *s, const char *line, struct errtext *et)
 {
@@ -93,7 +112,8 @@ shell_words_split(struct shell_words *s, const char *line, struct errtext *et)
 	int error = 0;
 	char *to;
 
-	*s = (struct shell_words){.argv = calloc(len / 2 + 3, sizeof(char *)),
+	*s = (struct shell_words){
+	    .argv = calloc(count_blanks(line) + 4, sizeof(char *)),
 	    .text = malloc(sizeof(PROGRAM) + len + 1)};
 	if (s->argv == NULL || s->text == NULL)
 		return -ENOMEM;

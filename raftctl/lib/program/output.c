@@ -9,6 +9,7 @@
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdio_ext.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -25,8 +26,9 @@
 #define DUMP_FLAGS \
 	(JSON_COMPACT | JSON_ENCODE_ANY | JSON_REAL_PRECISION(REAL_DIGITS))
 
-static int write_errno; /* first error writing to standard output */
-static bool is_spooled; /* see output_read_ahead() */
+static int write_errno;	 /* first error writing to standard output */
+static bool is_reported; /* that error was printed */
+static bool is_spooled;	 /* see output_read_ahead() */
 
 /* ---- formats and encodings ----------------------------------------------- */
 
@@ -298,8 +300,6 @@ output_is_read(void)
 int
 output_close(void)
 {
-	static bool is_reported;
-
 	if (output_flush() || write_errno == EPIPE)
 		return 0;
 	if (!is_reported)
@@ -307,6 +307,17 @@ output_close(void)
 		    strerror(write_errno));
 	is_reported = true;
 	return 74;
+}
+
+void
+output_reset(void)
+{
+	if (is_spooled)
+		output_spool_reset();
+	write_errno = 0;
+	is_reported = is_spooled = false;
+	__fpurge(stdout);
+	clearerr(stdout);
 }
 
 static int

@@ -130,6 +130,8 @@ bool output_is_read(void);
  * the exit status for that error.  Only the first call prints the error.
  */
 int output_close(void);
+/* After output_close(), forget errors and unwritten bytes, as a new process. */
+void output_reset(void);
 
 /* Print the line "raftctl: TEXT" to stderr, without control characters. */
 void output_message(const char *fmt, ...) __attribute__((format(printf, 1, 2)));

@@ -166,3 +166,11 @@ output_spool_flush(void)
 	spool.len = 0;
 	return error < 0 ? error : send_bytes(spool.block, len);
 }
+
+void
+output_spool_reset(void)
+{
+	if (spool.has_tried_file && spool.fd >= 0)
+		(void)close(spool.fd);
+	memset(&spool, 0, sizeof(spool));
+}

@@ -16,5 +16,7 @@
 int output_spool_write(const void *, size_t len);
 /* Wait until standard output has accepted all bytes.  Return 0 or -errno. */
 int output_spool_flush(void);
+/* Discard the unsent bytes, and return to the initial state. */
+void output_spool_reset(void);
 
 #endif

@@ -103,6 +103,37 @@ must_fail "raftctl shell rejects an operand" 64 raftctl shell x
 must_fail "raftctl shell does not run inside raftctl shell" 64 \
     sh -c 'echo shell | raftctl shell'
 
+# ---- one process and one connection ------------------------------------------
+
+from_file() { "$@" <"$T/script"; }
+from_pipe() { cat "$T/script" | "$@"; }
+for input in from_file from_pipe; do
+	printf '%s\n' 'put x -' "$input" >"$T/script"
+	$input raftctl shell
+	printf '%s\n' 'get x' exit rest >"$T/script"
+	is "$input: a script consumes only its own lines" \
+	    "$($input sh -c 'raftctl shell; cat' | xargs)" "$input rest"
+done
+raftctl -t 30s group add -r 1 side >/dev/null
+printf '%s\n' '-g side put a 5' 'get -j a' 'get -s unix:/none -t 50ms a' \
+    'get a' 'get -g side a' 'get a' >"$T/script"
+is "the options of a line do not apply to the next" "$(from_file raftctl \
+    -t 30s shell 2>/dev/null | sed 's/^{.*/json/' | xargs)" 'json 353'
+printf '%s\n' 'get a' 'put full 1' 'get a' >"$T/script"
+from_file raftctl shell >/dev/full 2>"$T/err"
+is "each line reports its own failed output" \
+    "$? $(grep -c 'cannot write' "$T/err") $(raftctl get full)" "74 2 1"
+if [ -n "$python" ]; then
+	seq 30 | sed 's/.*/put n &\nget n\nincr n\ndel n\nget n/' >"$T/script"
+	from_file "$python" "$top/tests/common/count_traffic.py" "$T/counts" \
+	    "$(client_of "$(leader)")" raftctl -t 30s shell >"$T/out"
+	read -r connections _ <"$T/counts"
+	is "a long script runs all lines" "$(tail -n 1 "$T/out")" 3031
+	ok "its lines share a connection" test "$connections" -lt 10
+else
+	skip "the lines of a script share a connection" "python3 is missing"
+fi
+
 # ---- completion --------------------------------------------------------------
 
 start=$(date +%s)
