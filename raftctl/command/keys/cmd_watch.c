@@ -3,6 +3,7 @@
  */
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <getopt.h>
 
@@ -119,6 +120,26 @@ print_event(struct watch *w, json_t *event)
 	return output_flush() ? -1 : 0;
 }
 
+static void
+print_json_change(struct watch *w, bool is_listed)
+{
+	struct jsonwriter *line = output_begin_line(w->cli->encoding);
+
+	cli_write_record(line, w->raw);
+	if (is_listed) {
+		struct mp_cur c = mp_cur_span(w->raw);
+		struct mp_map m;
+		uint64_t rev;
+
+		jsonwriter_string(line, "type", "put");
+		if (mp_read_mapping(&c, &m) == 0 &&
+		    mp_get_u64(&m, "mod_rev", &rev) == 0)
+			jsonwriter_u64(line, "rev", rev);
+		jsonwriter_null(line, "prev");
+	}
+	output_end_line(line);
+}
+
 static bool
 write_event(const struct watch *w, json_t *event, FILE *f)
 {
@@ -157,6 +178,9 @@ cmd_watch(struct cli *cli, int argc, char **argv)
 		return cli_usage(cli, "--settle requires a command after '--'");
 	if (w.stall_ms != 0 && w.stall_ms <= w.settle_ms)
 		return cli_usage(cli, "--stall must be longer than --settle");
+	if (cli->format == OUTPUT_JSON ||
+	    (cli->format == OUTPUT_DEFAULT && !isatty(STDOUT_FILENO)))
+		w.print_change = print_json_change;
 	status = lock_cursor_file(cli, w.cursor, &lock);
 	if (status < 0)
 		status = watch_run(&w);

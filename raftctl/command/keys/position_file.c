@@ -3,12 +3,14 @@
  */
 #include "raftctl/command/keys/position_file.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -23,6 +25,7 @@
 #define SUM_LEN 17		 /* with the newline */
 #define TEXT_LEN_MAX (16u << 20) /* far more than all partitions need */
 #define LOCK_PAUSE_MS 20	 /* shortest pause between attempts */
+#define DRAFT_DIGITS 4
 
 #define FNV_BASIS UINT64_C(0xcbf29ce484222325)
 #define FNV_PRIME UINT64_C(0x100000001b3)
@@ -47,6 +50,21 @@ print_sum(char sum[SUM_LEN + 1], struct mp_span text, struct mp_span origin)
 {
 	(void)snprintf(sum, SUM_LEN + 1, "%016llx\n",
 	    (unsigned long long)add_to_sum(position_hash(text), origin));
+}
+
+/* Return the length of the part of a line that a draft keeps. */
+static size_t
+fixed_len(size_t len)
+{
+	return len - MIN(len, DRAFT_DIGITS + 1);
+}
+
+/* Convert a line to the text for the hash of a draft. */
+static void
+hide_digits(char *line, size_t len)
+{
+	for (size_t i = fixed_len(len); i + 1 < len; i++)
+		line[i] = '?';
 }
 
 /* Append a suffix to a path.  Return false if the result is too long. */
@@ -180,6 +198,18 @@ take_origin(char *stored, const char *text)
 	return origin;
 }
 
+static char *
+find_origin(const char *path, int fd, const char *text)
+{
+	char *origin = take_origin(read_attribute(fd), text);
+
+	if (origin == NULL)
+		origin = take_origin(read_origin_file(path, ORIGIN), text);
+	if (origin == NULL) /* the writer has stopped between its renames */
+		origin = take_origin(read_origin_file(path, NEW_ORIGIN), text);
+	return origin;
+}
+
 char *
 read_position_origin(const char *path, int fd)
 {
@@ -187,11 +217,11 @@ read_position_origin(const char *path, int fd)
 
 	if (text == NULL)
 		return NULL;
-	origin = take_origin(read_attribute(fd), text);
-	if (origin == NULL)
-		origin = take_origin(read_origin_file(path, ORIGIN), text);
-	if (origin == NULL) /* the writer has stopped between its renames */
-		origin = take_origin(read_origin_file(path, NEW_ORIGIN), text);
+	origin = find_origin(path, fd, text);
+	if (origin == NULL) {
+		hide_digits(text, strlen(text));
+		origin = find_origin(path, fd, text);
+	}
 	free(text);
 	return origin;
 }
@@ -278,15 +308,16 @@ replace_file(struct cli *cli, const char *file, struct mp_span text,
 	return status;
 }
 
-int
-write_position_text(struct cli *cli, const char *path, struct mp_span text,
-    struct mp_span origin)
+/* Write the text.  Its origin is valid for the text `hashed`. */
+static int
+write_with_origin(struct cli *cli, const char *path, struct mp_span text,
+    struct mp_span hashed, struct mp_span origin)
 {
 	char file[PATH_MAX], sum[SUM_LEN + 1];
 	struct mp_buf stored = {0};
 	int status;
 
-	print_sum(sum, text, origin);
+	print_sum(sum, hashed, origin);
 	mp_put_raw(&stored, sum, SUM_LEN);
 	mp_put_raw(&stored, origin.p, origin.len);
 	status = target_file(path, file)
@@ -294,4 +325,82 @@ write_position_text(struct cli *cli, const char *path, struct mp_span text,
 		     : write_in_place(cli, path, text, &stored);
 	mp_buf_release(&stored);
 	return status;
+}
+
+int
+write_position_text(struct cli *cli, const char *path, struct mp_span text,
+    struct mp_span origin)
+{
+	return write_with_origin(cli, path, text, text, origin);
+}
+
+/* ---- drafts -------------------------------------------------------------- */
+
+void
+drop_position_draft(struct position_draft *d)
+{
+	if (d->is_open)
+		(void)close(d->fd);
+	d->is_open = false;
+}
+
+static int
+write_finished(struct cli *cli, const char *path, struct position_draft *d)
+{
+	drop_position_draft(d);
+	return write_position_text(cli, path, mp_span(d->text, d->len),
+	    mp_span(d->origin, strlen(d->origin)));
+}
+
+static int
+begin_draft(struct cli *cli, const char *path, struct position_draft *d)
+{
+	char hashed[sizeof(d->text)], file[PATH_MAX];
+	int status;
+
+	if (!target_file(path, file) || access(file, W_OK) < 0)
+		return write_finished(cli, path, d);
+	drop_position_draft(d);
+	memcpy(hashed, d->text, d->len);
+	hide_digits(hashed, d->len);
+	status = write_with_origin(cli, path, mp_span(d->text, d->len),
+	    mp_span(hashed, d->len), mp_span(d->origin, strlen(d->origin)));
+	if (status >= 0)
+		return status;
+	d->fd = open(file, O_WRONLY | O_CLOEXEC);
+	d->is_open = d->fd >= 0;
+	return d->is_open ? -1 : write_finished(cli, path, d);
+}
+
+int
+write_position_revision(struct cli *cli, const char *path,
+    struct position_draft *d, struct mp_span text, const char *origin)
+{
+	const uint64_t now_ms = mono_ms();
+	const bool is_busy =
+	    d->len > 0 && now_ms - d->written_ms < POSITION_SYNC_MS;
+	const bool fits = d->is_open && text.len == d->len &&
+			  memcmp(text.p, d->text, fixed_len(d->len)) == 0 &&
+			  strcmp(origin, d->origin) == 0;
+	int status;
+
+	assert(text.len <= sizeof(d->text));
+	memcpy(d->text, text.p, text.len);
+	d->len = text.len;
+	d->written_ms = now_ms;
+	if (fits && now_ms - d->replaced_ms < POSITION_SYNC_MS &&
+	    pwrite(d->fd, text.p, text.len, 0) == (ssize_t)text.len)
+		return -1;
+	(void)snprintf(d->origin, sizeof(d->origin), "%s", origin);
+	status =
+	    is_busy ? begin_draft(cli, path, d) : write_finished(cli, path, d);
+	/* A slow sync is no pause between the changes. */
+	d->written_ms = d->replaced_ms = mono_ms();
+	return status;
+}
+
+int
+finish_position(struct cli *cli, const char *path, struct position_draft *d)
+{
+	return d->is_open ? write_finished(cli, path, d) : -1;
 }

@@ -10,6 +10,11 @@
  * The origin is stored after 16 hexadecimal digits and a newline.  The digits
  * are the FNV-1a hash of the file's content and the origin, so a position that
  * another program has changed has no origin.
+ *
+ * A revision that changes quickly is written as a draft, which is overwritten
+ * in place and without a sync.  Only its last four digits can change, and the
+ * hash has '?' in their place.  A crash therefore leaves some recent revision
+ * with its origin.
  */
 #ifndef RAFTCTL_COMMAND_KEYS_POSITION_FILE_H
 #define RAFTCTL_COMMAND_KEYS_POSITION_FILE_H
@@ -30,6 +35,27 @@ void unlock_cursor_file(int lock);
  */
 int write_position_text(
     struct cli *, const char *path, struct mp_span text, struct mp_span origin);
+/* The last write of write_position_revision().  Begin with zeros. */
+struct position_draft {
+	uint64_t written_ms, replaced_ms; /* as mono_ms() */
+	size_t len;
+	int fd;
+	bool is_open; /* the file is a draft */
+	char text[24];
+	char origin[CLIENT_CLUSTER_LEN_MAX + 1];
+};
+
+#define POSITION_SYNC_MS 100 /* longest time for which a draft is used */
+/*
+ * Like write_position_text(), for a line with a revision, and the ID of its
+ * cluster.  If this leaves a draft, call finish_position() after a pause.
+ */
+int write_position_revision(struct cli *, const char *path,
+    struct position_draft *, struct mp_span text, const char *origin);
+/* Replace a draft, if there is one, by an ordinary file. */
+int finish_position(struct cli *, const char *path, struct position_draft *);
+/* Forget a draft, because write_position_text() will replace it. */
+void drop_position_draft(struct position_draft *);
 /*
  * Return the origin of the position in `fd`, which was opened as `path`, or
  * NULL if it has none.  The caller frees the string.

@@ -4,20 +4,24 @@
 #include "raftctl/command/keys/watch_changes.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdio_ext.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "raftctl/command/keys/position_file.h"
 #include "raftctl/command/keys/topic_position.h"
 #include "raftctl/command/keys/watch_batch.h"
 #include "raftctl/command/process/defer_signals.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/watch_check.h"
+
+#define LINE_EXTRA_MAX 128 /* what a line adds to the fields of its change */
 
 uint64_t
 elapsed_ms(const struct timespec *then)
@@ -148,12 +152,9 @@ watch_entry_id(const struct watch *w, char id[ENTRY_ID_LEN + 1])
  * server sends all changes of the last revision again.
  */
 static bool
-is_new_entry(const struct watch *w, const json_t *event)
+is_new_entry(const struct watch *w, bool is_listed, char id[ENTRY_ID_LEN + 1])
 {
-	const char *type = json_string_value(json_object_get(event, "type"));
-	char id[ENTRY_ID_LEN + 1];
-
-	return strcmp(type, "put") == 0 &&
+	return (is_listed || mp_span_eq(watch_get_bytes(w, "type"), "put")) &&
 	       strcmp(watch_entry_id(w, id), w->last_id) > 0;
 }
 
@@ -254,6 +255,10 @@ write_position_file(struct watch *w)
 	int len = print_position(w, text, sizeof(text) - 1);
 
 	text[len++] = '\n';
+	if (!w->is_topic && w->stream.handled == 0 && pending_signal(w) == 0)
+		return write_position_revision(w->cli, w->cursor, &w->draft,
+		    mp_span(text, (size_t)len), w->stream.cluster);
+	drop_position_draft(&w->draft);
 	if (w->checked_rev != 0)
 		(void)snprintf(origin, sizeof(origin), "%s %llu %llu",
 		    w->stream.cluster, (unsigned long long)w->last_sum,
@@ -429,39 +434,80 @@ is_handled(int status)
 	return status <= 0 && output_ok();
 }
 
+/* Convert the current change.  A listed key looks like a "put" event. */
+static json_t *
+event_json(const struct watch *w, bool is_listed)
+{
+	json_t *j;
+
+	if (!is_listed)
+		return cli_outcome_json(w->cli, w->raw);
+	j = cli_record_json(w->cli, w->raw);
+	(void)json_object_set_new(j, "type", json_string("put"));
+	(void)json_object_set(j, "rev", json_object_get(j, "mod_rev"));
+	(void)json_object_set_new(j, "prev", json_null());
+	return j;
+}
+
+static int
+pass_json(struct watch *w, bool is_listed, int (*to)(struct watch *, json_t *))
+{
+	json_t *event = event_json(w, is_listed);
+	const int status = to(w, event);
+
+	json_decref(event);
+	return status;
+}
+
 /*
- * Handle an event and release its reference.  Return a negative number if the
- * command should continue, else the exit status.
+ * Collect short lines in the buffer, but never let it split one: a signal would
+ * leave half a line, and the writers of a pipe would mix theirs.  A position
+ * must count only what was written.
  */
 static int
-handle_event(struct watch *w, json_t *event)
+print_change(struct watch *w, bool is_listed)
+{
+	/* An escape sequence has six bytes. */
+	if (__fpending(stdout) + 6 * w->raw.len + LINE_EXTRA_MAX > PIPE_BUF)
+		(void)output_flush();
+	w->print_change(w, is_listed);
+	if (w->stores_position || 6 * w->raw.len + LINE_EXTRA_MAX > PIPE_BUF)
+		(void)output_flush();
+	return output_ok() ? -1 : 0;
+}
+
+/*
+ * Handle the change in w->raw.  Return a negative number if the command should
+ * continue, else the exit status.
+ */
+static int
+handle_event(struct watch *w, bool is_listed)
 {
 	char id[ENTRY_ID_LEN + 1];
 	int status, written;
 
-	if (pending_signal(w) != 0) {
-		json_decref(event);
+	if (pending_signal(w) != 0)
 		return 128 + pending_signal(w);
-	}
-	if (w->is_topic && !is_new_entry(w, event)) {
-		status =
-		    w->handle_other != NULL ? w->handle_other(w, event) : -1;
-		json_decref(event);
-		return status;
-	}
+	if (w->is_topic && !is_new_entry(w, is_listed, id))
+		return w->handle_other != NULL
+			   ? pass_json(w, is_listed, w->handle_other)
+			   : -1;
 	(void)clock_gettime(CLOCK_MONOTONIC, &w->event_at);
 	if (w->settle_ms != 0)
-		return watch_batch_add(w, event);
+		return watch_batch_add(w, event_json(w, is_listed));
 	if (w->handler == NULL && w->stores_position)
 		signals_defer();
-	status = w->handler != NULL ? watch_run_handler(w, event)
-				    : w->handle_change(w, event);
-	json_decref(event);
+	if (w->handler != NULL)
+		status = pass_json(w, is_listed, watch_run_handler);
+	else if (w->print_change != NULL)
+		status = print_change(w, is_listed);
+	else
+		status = pass_json(w, is_listed, w->handle_change);
 	if (!is_handled(status))
 		return status;
 	w->is_unsaved = w->has_handled = true;
 	if (w->is_topic) {
-		memcpy(w->last_id, watch_entry_id(w, id), sizeof(id));
+		memcpy(w->last_id, id, sizeof(id));
 		w->last_sum = topic_entry_sum(w->raw);
 		w->checked_rev = 0;
 	}
@@ -485,7 +531,7 @@ report_event(struct watch *w, const char *type)
 	json_t *j;
 	int status;
 
-	if (w->handler != NULL)
+	if (w->handler != NULL || w->handle_change == NULL)
 		return -1;
 	j = json_pack("{s:s, s:I, s:I, s:n, s:n, s:n, s:i, s:i, s:n}", "type",
 	    type, "rev", (json_int_t)w->stream.since, "group",
@@ -598,7 +644,7 @@ handle_change(struct watch *w, const struct watch_news *n)
 	/* In a topic, handle_event() skips entries that were handled before. */
 	if (!n->is_repeated || w->is_topic) {
 		w->raw = n->raw;
-		status = handle_event(w, cli_outcome_json(w->cli, n->raw));
+		status = handle_event(w, false);
 		if (!is_handled(status))
 			return status;
 	}
@@ -714,19 +760,6 @@ read_next_page(struct watch *w, struct listing *l, struct client_answer *a)
 	return st;
 }
 
-/* Handle an existing record as if a "put" event had just written it. */
-static int
-handle_record(struct watch *w, struct mp_span raw)
-{
-	json_t *j = cli_record_json(w->cli, raw);
-
-	(void)json_object_set_new(j, "type", json_string("put"));
-	(void)json_object_set(j, "rev", json_object_get(j, "mod_rev"));
-	(void)json_object_set_new(j, "prev", json_null());
-	w->raw = raw;
-	return handle_event(w, j);
-}
-
 /* Make the cluster that has sent a page the origin of the position. */
 static int
 enter_cluster(struct watch *w, const struct listing *l, const char *cluster)
@@ -779,8 +812,11 @@ handle_page(struct watch *w, struct listing *l, const struct client_answer *a)
 			l->more = false;
 			break;
 		}
-		status = handle_record(w, raw);
+		w->raw = raw;
+		status = handle_event(w, true);
 	}
+	if (!output_flush() && status < 0)
+		status = 0;
 	/* If the requested number of events was reached exactly at the last key
 	 * of the listing, move the position to the revision of the listing.
 	 * The next run then reports only later changes. */
@@ -830,7 +866,7 @@ report_all_keys(struct watch *w)
 static int
 handle_compaction(struct watch *w, const struct wire_error *e)
 {
-	int status = report_event(w, "compacted");
+	int status = output_flush() ? report_event(w, "compacted") : 0;
 
 	if (status >= 0)
 		return status;
@@ -887,17 +923,39 @@ notice_wait_ms(const struct watch *w)
 	return w->stall_ms > spent ? w->stall_ms - spent : 0;
 }
 
+/* Flush the output.  Return 0 if nobody reads it. */
+static int
+flush_changes(const struct watch *w)
+{
+	return w->handler != NULL || (output_flush() && output_is_read()) ? -1
+									  : 0;
+}
+
+/* Do what can wait until no event is queued.  This may reduce *wait_ms. */
+static int
+use_pause(struct watch *w, uint64_t *wait_ms)
+{
+	int status = flush_changes(w);
+
+	if (status < 0 && mono_ms() - w->draft.written_ms >= POSITION_SYNC_MS)
+		status = finish_position(w->cli, w->cursor, &w->draft);
+	if (w->draft.is_open)
+		*wait_ms = MIN(*wait_ms, POSITION_SYNC_MS);
+	return status < 0 && w->handle_idle != NULL ? w->handle_idle(w, wait_ms)
+						    : status;
+}
+
 static int
 wait_for_notice(struct watch *w)
 {
-	uint64_t wait_ms = w->handle_idle != NULL ? 0 : notice_wait_ms(w);
 	struct watch_news n;
 	int status;
 
-	watch_stream_next(&w->stream, w->cli->sync, wait_ms, &n);
-	if (n.type == WATCH_QUIET && w->handle_idle != NULL) {
-		wait_ms = notice_wait_ms(w);
-		status = w->handle_idle(w, &wait_ms);
+	watch_stream_next(&w->stream, w->cli->sync, 0, &n);
+	if (n.type == WATCH_QUIET) {
+		uint64_t wait_ms = notice_wait_ms(w);
+
+		status = use_pause(w, &wait_ms);
 		if (status >= 0)
 			return status;
 		watch_stream_next(&w->stream, w->cli->sync, wait_ms, &n);
@@ -928,7 +986,7 @@ watch_for_changes(struct watch *w)
 	int status = -1;
 
 	while (status < 0 && pending_signal(w) == 0) {
-		if (w->handler == NULL && !output_is_read())
+		if (!w->stream.subscribed && flush_changes(w) == 0)
 			return 0;
 		if (w->stream.subscribed) {
 			status = wait_for_notice(w);
@@ -936,7 +994,9 @@ watch_for_changes(struct watch *w)
 			/* The server was lost within a revision. */
 			status = write_position(w);
 		} else {
-			status = resume_watch(w);
+			status = finish_position(w->cli, w->cursor, &w->draft);
+			if (status < 0)
+				status = resume_watch(w);
 		}
 		if (status < 0 && watch_batch_wait_ms(w) == 0)
 			status = handle_batch(w);
@@ -982,6 +1042,8 @@ watch_run(struct watch *w)
 	 * of entries. */
 	if (w->is_unsaved && (pending_signal(w) != 0 || !output_ok()) &&
 	    (written = write_position(w)) >= 0)
+		status = written;
+	if ((written = finish_position(w->cli, w->cursor, &w->draft)) >= 0)
 		status = written;
 	watch_batch_release(&w->batch);
 	watch_raise_signal(w);

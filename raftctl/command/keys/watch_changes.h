@@ -22,6 +22,7 @@
 #include <time.h>
 
 #include "raftctl/cli/cli.h"
+#include "raftctl/command/keys/position_file.h"
 #include "raftctl/lib/client/watch_stream.h"
 
 /* "RRRRRRRRRRRRRRRR-NNNN", see `append` in raftrpc(5) */
@@ -68,8 +69,12 @@ struct watch {
 	/* Process a change.  An event of type "sync", "progress" or "compacted"
 	 * reports the status of the watch instead of a change.  The caller
 	 * keeps ownership of `event`.  Return a negative number if the command
-	 * should continue, else the exit status. */
+	 * should continue, else the exit status.  This may be NULL if there is
+	 * a print_change(). */
 	int (*handle_change)(struct watch *, json_t *event);
+	/* Print the change in `raw` instead of handle_change(), without a flush.
+	 * A listed key is a record instead of an event.  This may be NULL. */
+	void (*print_change)(struct watch *, bool is_listed);
 	/* Like handle_change(), but for changes in a topic that are not new
 	 * entries.  If NULL, such changes are ignored. */
 	int (*handle_other)(struct watch *, json_t *event);
@@ -86,6 +91,7 @@ struct watch {
 
 	/* ---- internal ---- */
 	struct watch_batch batch;
+	struct position_draft draft;
 	bool stores_position; /* in a file, under a key, or in another way */
 	bool synced;	      /* "sync" was reported */
 	bool has_resumed;     /* in a topic, at a stored position */

@@ -112,42 +112,54 @@ join_strings(struct mp_buf *b, const char *x, char between, const char *y)
 }
 
 /*
- * Return a topic entry as JSON.  The fields are the same whether the entry was
+ * Pack the fields of a topic entry.  They are the same whether the entry was
  * listed or came from a watch event.
  */
-static json_t *
-entry_json(const struct watch *w, json_t *event)
+static void
+put_entry(struct mp_buf *b, const struct watch *w, bool is_listed)
 {
-	static const char *const same[] = {"rev", "group", "key", "key_b64",
-	    "key_hex", "value", "value_b64", "value_hex"};
+	static const char *const names[] = {"rev", "group", "key", "value"};
+	constexpr size_t count = sizeof(names) / sizeof(names[0]);
+	struct mp_cur c = mp_cur_span(w->raw);
+	struct mp_span field[count] = {};
 	char id[ENTRY_ID_LEN + 1];
-	json_t *j = json_pack("{s:s}", "id", watch_entry_id(w, id));
+	uint32_t found = 0;
+	struct mp_map m;
 
-	for (size_t i = 0; i < sizeof(same) / sizeof(same[0]); i++)
-		if (json_object_get(event, same[i]) != NULL)
-			(void)json_object_set(
-			    j, same[i], json_object_get(event, same[i]));
-	return j;
+	if (mp_read_mapping(&c, &m) < 0)
+		return;
+	for (size_t i = 0; i < count; i++)
+		found += mp_get(&m, i == 0 && is_listed ? "mod_rev" : names[i],
+			     &c) == 0 &&
+			 mp_read_raw(&c, &field[i]) == 0;
+	mp_put_map(b, 1 + found);
+	mp_put_kv_str(b, "id", watch_entry_id(w, id));
+	for (size_t i = 0; i < count; i++)
+		if (field[i].len > 0) {
+			mp_put_str(b, names[i]);
+			mp_put_raw(b, field[i].p, field[i].len);
+		}
 }
 
-static int
-print_entry(struct watch *w, json_t *event)
+/*
+ * Print an entry.  Events of the watch itself, such as "compacted", are not
+ * printed: all entries are then listed again, so no existing one is missed.
+ */
+static void
+print_entry(struct watch *w, bool is_listed)
 {
+	struct mp_buf b = {0};
 	struct mp_span value;
 
-	/* Ignore events of the watch itself, such as "compacted".  After a
-	 * compaction, all entries are listed again, so no existing entry is
-	 * missed. */
-	if (json_is_null(json_object_get(event, "key")))
-		return -1;
 	if (cli_wants_record(w->cli)) {
-		cli_print_record(w->cli, entry_json(w, event), NULL);
-	} else {
-		value = watch_get_bytes(w, "value");
-		output_bytes(value.p, value.len);
-		output_bytes("\n", 1);
+		put_entry(&b, w, is_listed);
+		cli_print_packed(w->cli, &b);
+		mp_buf_release(&b);
+		return;
 	}
-	return output_flush() ? -1 : 0;
+	value = watch_get_bytes(w, "value");
+	output_bytes(value.p, value.len);
+	output_bytes("\n", 1);
 }
 
 static bool
@@ -394,7 +406,7 @@ cmd_tail(struct cli *cli, int argc, char **argv)
 		.prefix = true,
 		.initial = true,
 		.is_topic = true,
-		.handle_change = print_entry,
+		.print_change = print_entry,
 		.write_input = watch_write_value}};
 	const char *topic;
 	int option, status, lock = -1;
@@ -427,6 +439,7 @@ cmd_tail(struct cli *cli, int argc, char **argv)
 	/* A handler that stayed behind would be repeated forever. */
 	if (t.watch.handler != NULL)
 		home_require_movable();
+	cli->outlasts_block = t.follow;
 	t.watch.only_existing = !t.follow;
 	t.watch.saves_empty = t.watch.cursor != NULL && t.from == NULL;
 	status = check_tail_args(&t);

@@ -36,26 +36,27 @@ print_record_key(char key[512], const struct tail *t, uint64_t offset)
 	(void)snprintf(key, 512, "%s/%" PRIu64, t->options->topic, offset);
 }
 
-static json_t *
-stream_record_json(
-    const struct tail *t, const struct part *p, const struct entry *e)
+static void
+print_record(const struct tail *t, const struct part *p, const struct entry *e)
 {
+	const char *topic = t->options->topic;
+	struct mp_buf b = {0};
 	char id[24], key[512];
-	json_t *j;
 
 	(void)snprintf(id, sizeof(id), "%" PRIu64, e->offset);
 	print_record_key(key, t, e->offset);
-	j = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I}", "id", id, "rev",
-	    (json_int_t)e->offset, "partition", (json_int_t)p->number, "offset",
-	    (json_int_t)e->offset, "time", (json_int_t)e->time, "group",
-	    (json_int_t)cli_group(t->cli));
-	(void)output_set_bytes(
-	    j, "key", mp_span(key, strlen(key)), t->cli->encoding);
-	(void)output_set_bytes(j, "topic",
-	    mp_span(t->options->topic, strlen(t->options->topic)),
-	    t->cli->encoding);
-	(void)output_set_bytes(j, "value", e->value, t->cli->encoding);
-	return j;
+	mp_put_map(&b, 9);
+	mp_put_kv_str(&b, "id", id);
+	mp_put_kv_u64(&b, "rev", e->offset);
+	mp_put_kv_u64(&b, "partition", p->number);
+	mp_put_kv_u64(&b, "offset", e->offset);
+	mp_put_kv_u64(&b, "time", e->time);
+	mp_put_kv_u64(&b, "group", cli_group(t->cli));
+	mp_put_kv_bin(&b, "key", key, strlen(key));
+	mp_put_kv_bin(&b, "topic", topic, strlen(topic));
+	mp_put_kv_bin(&b, "value", e->value.p, e->value.len);
+	cli_print_packed(t->cli, &b);
+	mp_buf_release(&b);
 }
 
 /*
@@ -105,7 +106,7 @@ process_record(struct tail *t, struct part *p, const struct entry *e)
 	if (t->options->handler != NULL) {
 		status = run_record_handler(t, p, e);
 	} else if (cli_wants_record(t->cli)) {
-		cli_print_record(t->cli, stream_record_json(t, p, e), NULL);
+		print_record(t, p, e);
 	} else {
 		output_bytes(e->value.p, e->value.len);
 		output_bytes("\n", 1);
@@ -245,6 +246,7 @@ handle_read(struct tail *t, struct part *p, const struct client_answer *a)
 		status = save_progress(t);
 	if (status < 0)
 		status = tail_enter_history(t, p, &now);
+	route_select(t->options->route, p->group); /* for cli_group() */
 	p->stable = p->read_end = p->end;
 	p->owed_from = 0;
 	p->is_due = count > 0 || p->next != offset;

@@ -350,15 +350,13 @@ client_sync_call(struct client_sync *s, const char *method,
 	return a->status;
 }
 
-int
-client_sync_next(
-    struct client_sync *s, uint64_t wait_ms, struct client_notice *notice)
+static void
+await_notice(struct client_sync *s, uint64_t wait_ms)
 {
 	struct timeval tv = {
 	    (time_t)(wait_ms / 1000), (suseconds_t)(wait_ms % 1000 * 1000)};
 	struct event timer;
 	bool late = false;
-	struct queued *k;
 
 	evtimer_assign(&timer, s->base, expired_cb, &late);
 	evtimer_add(&timer, &tv);
@@ -366,6 +364,16 @@ client_sync_next(
 		if (event_base_loop(s->base, EVLOOP_ONCE) != 0)
 			break;
 	evtimer_del(&timer);
+}
+
+int
+client_sync_next(
+    struct client_sync *s, uint64_t wait_ms, struct client_notice *notice)
+{
+	struct queued *k;
+
+	if (STAILQ_EMPTY(&s->queued))
+		await_notice(s, wait_ms);
 	k = STAILQ_FIRST(&s->queued);
 	if (k != NULL) {
 		STAILQ_REMOVE_HEAD(&s->queued, link);

@@ -161,12 +161,45 @@ must_fail "watch rejects a command without --" 64 raftctl watch h true
 ok "watch exits when its reader closes the pipe" \
     timeout 10 sh -c 'raftctl watch -j h | head -n 1 | grep -q sync'
 
+# A watch blocks in a pipe that nobody reads, and is killed there.
+since=$(raftctl -j put busy/0 x | jq .rev)
+fill() {
+	loadgen run --ops "$1" --keys "$1" --dist seq --mix put=1 \
+	    --prefix busy/ --clients 32 --progress none >/dev/null 2>&1
+}
+fill 2000
+mkfifo "$T/pipe"
+raftctl watch -j --prefix busy/ --since "$since" --cursor "$T/busy" >"$T/pipe" &
+killed=$!
+child $killed
+exec 3<"$T/pipe"
+has_passed() { [ "$(cat "$T/busy")" -gt $((since + 100)) ]; }
+wait_for 60 has_passed
+kill -9 $killed
+wait $killed 2>/dev/null
+printed=$(jq -s 'map(select(.type == "put")) | last.rev' <&3)
+exec 3<&-
+like "a killed watch has stored all revisions but the last" \
+    $((printed - $(cat "$T/busy"))) '[01]'
+cp -a "$T/busy" "$T/killed"
+[ ! -f "$T/busy.origin" ] || cp "$T/busy.origin" "$T/killed.origin"
+raftctl watch -j --prefix busy/ --since "$since" --count 2000 >"$T/all"
+raftctl watch -j --prefix busy/ --cursor "$T/busy" --count 1000 >"$T/w"
+is "a watch stores its last revision" "$(cat "$T/busy")" \
+    "$(tail -n 1 "$T/w" | jq .rev)"
+is "queued events are all printed" "$(grep -c '"type":"put"' "$T/all")" 2000
+
 # --client-output limits the unread output that a server keeps for a client.
 raftd -n 1 -d "$T/small" --bootstrap 1=127.0.0.1:0 -c "$T/small.sock" \
     --client-output 2M 2>"$T/small.log" &
 child $!
 export RAFT_ENDPOINTS="$T/small.sock"
 raftctl -t 10s wait ready
+fill "$printed"
+raftctl watch --once --stall 1s --cursor "$T/killed" --prefix '' 2>"$T/err" \
+    >"$T/w"
+like "the cursor of a killed watch knows its cluster" "$? $(cat "$T/err")" \
+    "75 *from cluster*"
 head -c 100000 /dev/zero | tr '\0' x >"$T/v"
 n=0
 while [ $n -lt 50 ]; do

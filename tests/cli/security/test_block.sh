@@ -84,6 +84,7 @@ has_waiter() { raftctl lock --list -j | jq -se '.[0].waiters == 1'; }
 ok "it also waits for the lock" wait_for 30 has_waiter
 is "a name is blocked" "$(raftctl block cn:noisy 10m 2>&1; echo $?)" 0
 announce during >/dev/null
+follow late -g orders tail -f log
 follow put -t 5m put late v
 put=$!
 must_fail "its command times out" 75 as noisy -t 3s put k v
@@ -105,6 +106,8 @@ like "a browser is not told to give up its event stream" \
 	--key "$tls/noisy/client.pem")" "HTTP/* 200*text/event-stream*"
 ok "a watch outlasts its default time limit, and says why it waits" \
     wait_for 60 grep -q "has blocked.*retrying" watch.err
+ok "so does a reader that starts during the block" \
+    wait_for 60 grep -q "has blocked.*retrying" late.err
 is "the client has seen nothing new" "$(cat ./*.out | grep -c during)" 0
 
 # ---- restarts ---------------------------------------------------------------
@@ -130,6 +133,7 @@ ok "it ends by itself" as noisy put k v
 ok "a write has waited for that" wait $put
 ok "the watch, the reader and the worker continue" \
     wait_for 30 have_all_seen during
+ok "the later reader begins" wait_for 30 grep -q during late.out
 kill $holder
 ok "the waiter gets the lock" wait_for 30 grep -q during lock.out
 is "the other block stays" "$(blocked)" 127.0.0.9
