@@ -12,6 +12,7 @@ fi
 jq -nc '[{list: {code: "USAGE", reason: "UNKNOWN_WORD",
 	message: "no such option: \u0027sort\u0027"},
     "history.compact": "METHOD: no method \u0027history.compact\u0027",
+    "txn.read": "METHOD: no method \u0027txn.read\u0027",
     txn: "USAGE: put has no \u0027tll\u0027"}]' >"$T/answers"
 "$python" "$top/tests/common/stub.py" "$T/stub" "$(cat "$T/answers")" &
 child $!
