@@ -286,6 +286,7 @@ rpc_start(struct exchange *x, const struct rpc_method *m, bool json)
 	mp_buf_init(&r->answer);
 	mp_buf_init(&r->after);
 	x->state = r;
+	deadline_init(x);
 	x->is_endless = m->outlives_input;
 	x->gateway->calls.started[m - x->gateway->calls.methods]++;
 	require_leader_start(x);

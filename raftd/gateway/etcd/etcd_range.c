@@ -18,8 +18,10 @@
  *	has_more	a slice had more matching keys than the limit
  */
 #include <errno.h>
+#include <string.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftd/gateway/etcd/etcd_kv.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/deadline.h"
@@ -153,8 +155,8 @@ read_page(struct exchange *x, const struct client_reply *reply, struct page *p)
 	    field_opt_u64(v[TOTAL], &p->total) < 0 ||
 	    field_opt_bytes(v[SCANNED], &p->scanned) < 0 ||
 	    field_opt_u64(v[CURRENT], &now) < 0 ||
-	    (n = etcd_put_kvs(&r->answer, RANGED_KVS, v[RECORDS], &p->last)) <
-		0 ||
+	    (n = etcd_put_kvs(&r->answer, RANGED_KVS, v[RECORDS],
+		 p->more ? &p->last : NULL)) < 0 ||
 	    (p->more && n == 0)) {
 		rpc_end_bad_reply(x);
 		return false;
@@ -362,10 +364,78 @@ check_key(struct exchange *x, struct mp_span key)
 	return false;
 }
 
+/* ---- single keys --------------------------------------------------------- */
+
+/*
+ * Return true if raftd's method `get` can serve a request, which is cheaper
+ * than a list.  The two methods need different rights for the cluster's own
+ * keys, and for the positions of readers, which contain an @.
+ */
+static bool
+is_simple_get(const struct pb_field f[RANGE_FIELDS])
+{
+	const struct mp_span key = f[RANGE_KEY].bytes;
+
+	return f[RANGE_END].bytes.len == 0 &&
+	       (f[RANGE_REVISION].n | f[RANGE_KEYS_ONLY].n |
+		   f[RANGE_COUNT_ONLY].n | f[RANGE_MIN_MOD].n |
+		   f[RANGE_MAX_MOD].n | f[RANGE_MIN_CREATE].n |
+		   f[RANGE_MAX_CREATE].n) == 0 &&
+	       !registry_is_ours(key) && memchr(key.p, '@', key.len) == NULL;
+}
+
+static void
+on_get(struct exchange *x, const struct client_reply *reply)
+{
+	enum { REV, RECORD, KEYS };
+	static const struct mp_span keys[KEYS] = {
+	    [REV] = FIELD_KEY("rev"), [RECORD] = FIELD_KEY("record")};
+	struct mp_cur v[KEYS];
+	struct mp_buf b;
+	uint64_t rev;
+	int ret;
+
+	if (map_fields(mp_cur_span(reply->result), keys, v, KEYS) < 0 ||
+	    mp_read_u64(&v[REV], &rev) < 0 || mp_done(&v[RECORD])) {
+		rpc_end_bad_reply(x);
+		return;
+	}
+	rpc_begin(x, &b, rev);
+	ret = rpc_put_record(&b, RANGED_KVS,
+	    mp_span(v[RECORD].p, (size_t)(v[RECORD].end - v[RECORD].p)));
+	pb_put_u64(&b, RANGED_COUNT, mp_peek(&v[RECORD]) != MP_NIL);
+	rpc_reply_or_fail(x, &b, ret);
+}
+
+static void
+send_simple_get(struct exchange *x, const struct pb_field f[RANGE_FIELDS])
+{
+	const bool is_stale = f[RANGE_SERIALIZABLE].n != 0;
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, f[RANGE_KEY].bytes.p, f[RANGE_KEY].bytes.len);
+	mp_put_map(&b, 1 + is_stale);
+	mp_put_kv_bool(&b, "state", true);
+	if (is_stale)
+		mp_put_kv_str(&b, "read", "stale");
+	rpc_call(x, "get", &b, CLIENT_READ, on_get);
+}
+
+/* ---- requests ------------------------------------------------------------ */
+
 void
 etcd_range(struct exchange *x, struct pb m)
 {
-	if (check_key(x, pb_bytes(m, RANGE_KEY)))
+	struct pb_field f[RANGE_FIELDS];
+
+	pb_fields(m, f, RANGE_FIELDS);
+	if (!check_key(x, f[RANGE_KEY].bytes))
+		return;
+	if (is_simple_get(f))
+		send_simple_get(x, f);
+	else
 		query_page(x, false);
 }
 

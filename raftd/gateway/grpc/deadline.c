@@ -58,12 +58,18 @@ read_timeout(const struct exchange *x, uint64_t *ns)
 	return true;
 }
 
+void
+deadline_init(struct exchange *x)
+{
+	struct rpc *r = rpc_of(x);
+
+	r->has_bad_timeout = !read_timeout(x, &r->timeout_ns);
+}
+
 bool
 deadline_check(struct exchange *x)
 {
-	uint64_t ns;
-
-	if (read_timeout(x, &ns))
+	if (!rpc_of(x)->has_bad_timeout)
 		return true;
 	rpc_end(x, x->is_grpc ? GRPC_INTERNAL : GRPC_INVALID_ARGUMENT,
 	    "invalid grpc-timeout: use a number and one of the units H, M, S, "
@@ -74,9 +80,10 @@ deadline_check(struct exchange *x)
 uint64_t
 deadline_left_ns(const struct exchange *x)
 {
-	uint64_t ns, spent;
+	const uint64_t ns = rpc_of(x)->timeout_ns;
+	uint64_t spent;
 
-	if (!read_timeout(x, &ns) || ns == UINT64_MAX)
+	if (ns == UINT64_MAX)
 		return UINT64_MAX;
 	spent = process_now(&x->gateway->process) - x->began_ns;
 	return ns > spent ? ns - spent : 0;

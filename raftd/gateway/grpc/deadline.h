@@ -13,6 +13,8 @@
 
 struct exchange;
 
+/* Read the header when a call starts. */
+void deadline_init(struct exchange *);
 /* Check the header.  If it is invalid, end the call and return false. */
 bool deadline_check(struct exchange *);
 /* Return the time until the deadline: 0 after it, UINT64_MAX without one. */

@@ -29,7 +29,7 @@ int
 map_fields(struct mp_cur map, const struct mp_span *keys, struct mp_cur *values,
     size_t count)
 {
-	struct mp_span key, value;
+	struct mp_span key;
 	size_t at, next = 0;
 	uint32_t pairs;
 
@@ -40,14 +40,19 @@ map_fields(struct mp_cur map, const struct mp_span *keys, struct mp_cur *values,
 	for (; pairs > 0; pairs--) {
 		key = mp_span("", 0);
 		if ((mp_read_bytes(&map, &key) < 0 && mp_skip(&map) < 0) ||
-		    mp_read_raw(&map, &value) < 0)
+		    mp_done(&map))
+			return -EPROTO;
+		const struct mp_cur value = map;
+
+		/* The last value is often the longest, and needs no skip. */
+		if (pairs > 1 && mp_skip(&map) < 0)
 			return -EPROTO;
 		at = find_key(keys, count, key, next);
 		if (at == count)
 			continue;
 		if (values[at].p != NULL)
 			return -EPROTO;
-		values[at] = mp_cur_span(value);
+		values[at] = value;
 		next = at + 1;
 	}
 	return 0;

@@ -15,9 +15,9 @@
 	}
 
 /*
- * Set values[i] to the value of keys[i].  If a key is missing, its value is an
- * empty cursor, from which nothing can be read.  The function is fastest if
- * keys[] has the same order as the map.  Return 0 or -EPROTO.
+ * Point values[i] at the value of keys[i]; the rest of the map follows it.  If
+ * a key is missing, its cursor is empty.  The function is fastest if keys[] has
+ * the same order as the map.  Return 0 or -EPROTO.
  */
 int map_fields(struct mp_cur map, const struct mp_span *keys,
     struct mp_cur *values, size_t count);

@@ -629,14 +629,19 @@ rpc_end_bad_reply(struct exchange *x)
 	rpc_end(x, GRPC_INTERNAL, "invalid response from raftd");
 }
 
-uint32_t
-rpc_timeout_ms(const struct exchange *x)
+static uint32_t
+limit_timeout_ms(const struct exchange *x, uint64_t left_ms)
 {
 	const uint32_t longest =
 	    is_leaderless(x->gateway) ? CALL_LEADERLESS_MS : CALL_MS;
-	const uint64_t ms = deadline_left_ns(x) / TIMER_MS;
 
-	return ms >= longest ? longest : (uint32_t)ms + 1;
+	return left_ms >= longest ? longest : (uint32_t)left_ms + 1;
+}
+
+uint32_t
+rpc_timeout_ms(const struct exchange *x)
+{
+	return limit_timeout_ms(x, deadline_left_ns(x) / TIMER_MS);
 }
 
 void
@@ -647,7 +652,7 @@ rpc_call(struct exchange *x, const char *method, struct mp_buf *params,
 
 	x->wait_ms =
 	    left_ms < EXCHANGE_WAIT_MS ? (uint32_t)left_ms : EXCHANGE_WAIT_MS;
-	auth_call(x, method, params, flags, rpc_timeout_ms(x), cb);
+	auth_call(x, method, params, flags, limit_timeout_ms(x, left_ms), cb);
 }
 
 /* ---- input --------------------------------------------------------------- */

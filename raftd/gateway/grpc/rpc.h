@@ -68,6 +68,7 @@ struct rpc {
 	/* set by a stream's method: do not read the next message yet; do not
 	 * end the stream yet */
 	bool is_input_paused, owes_responses;
+	bool has_bad_timeout;	  /* see deadline_init() */
 	bool is_sliced, has_more; /* used by etcd_range.c */
 	struct mp_buf text;	  /* a JSON request, converted to a message */
 	struct pbjson_scan scan;  /* of the next JSON message in a stream */
@@ -80,6 +81,7 @@ struct rpc {
 	size_t answer_counted;
 	uint64_t count, revision, now, id; /* used by the method */
 	unsigned tries;
+	uint64_t timeout_ns;	/* UINT64_MAX: none */
 	struct timer *deadline; /* see deadline.h; NULL: not started */
 	/* used by the method: last key of the previous page */
 	struct mp_buf after;

@@ -321,6 +321,14 @@ is "a client without a name cannot put a read-only key" \
     "$(http -X PUT -d x "$kv/public/k")" 403
 is "a client without a name can put a key with a write right" \
     "$(http -X PUT -d x "$kv/public/box/k")" 204
+read_key() { # KEY: print the statuses of a Range and of a Txn with that Range
+	set -- "$(jq -nc --arg key "$1" '{key: ($key | @base64)}')" "${kv%/v1/kv}"
+	echo "$(http -d "$1" "$2/v3/kv/range")" \
+	    "$(http -d "{\"success\": [{\"request_range\": $1}]}" "$2/v3/kv/txn")"
+}
+is "etcd's reads need the right for the key, also for a reader's position" \
+    "$(read_key public/k), $(read_key secret), $(read_key public@reader)" \
+    "200 200, 403 403, 403 403"
 if rpc_python=$(find_python msgpack); then
 	like "a TCP client cannot claim another user id" "$("$rpc_python" \
 	    "$top/tests/common/rpc.py" \

@@ -363,7 +363,8 @@ START_TEST(test_only_a_member_trusts_its_own_table)
 	mp_put_kv_u64(&b, "id", servers[_i].member);
 	answer(find_call("status"), &b);
 	send_table(find_call("get")); /* the oldest call is the local read */
-	post(0, "kv/range", "{\"key\": \"YQ==\", \"serializable\": true}");
+	post(0, "kv/range",
+	    "{\"key\": \"YQ==\", \"keys_only\": true, \"serializable\": true}");
 	run_events();
 	ck_assert_int_eq(find_call("list") != NULL, servers[_i].knows_users);
 }
