@@ -12,8 +12,10 @@ static const struct member_answer_row *
 find_late_server(const struct member_answers *s, const struct awaited_change *c)
 {
 	for (unsigned i = 0; i < s->count; i++)
-		if (s->rows[i].status != NULL &&
-		    jsontext_u64(s->rows[i].status, c->key) < c->rev)
+		if (s->rows[i].status != NULL
+			? jsontext_u64(s->rows[i].status, c->key) < c->rev
+			: c->is_strict &&
+			      s->rows[i].error.status == WIRE_DENIED)
 			return &s->rows[i];
 	return NULL;
 }
@@ -33,6 +35,24 @@ name_unchecked_servers(const struct cli *cli, const struct member_answers *s)
 			    s->rows[i].error.message);
 }
 
+/* Report why the wait has not ended.  `late` can be NULL. */
+static int
+fail_to_confirm(struct cli *cli, const struct member_answer_row *late)
+{
+	if (late == NULL)
+		return cli_fail(cli, WIRE_UNKNOWN,
+		    "the change is stored, but not all servers were checked, "
+		    "because no leader responds");
+	if (late->status == NULL)
+		return cli_fail(cli, WIRE_UNKNOWN,
+		    "the change is stored, but server %llu was not checked: %s",
+		    (unsigned long long)late->id, late->error.message);
+	return cli_fail(cli, WIRE_TIMEOUT,
+	    "the change is stored, but server %llu has not applied it yet: see "
+	    "'raftctl doctor'",
+	    (unsigned long long)late->id);
+}
+
 int
 await_servers(
     struct cli *cli, const struct awaited_change *c, struct member_answers *s)
@@ -49,15 +69,12 @@ await_servers(
 			    "%s",
 			    e.message);
 		late = find_late_server(s, c);
-		if (late == NULL) {
+		if (late == NULL && (s->members_known || !c->is_strict)) {
 			name_unchecked_servers(cli, s);
 			return 0;
 		}
 		if (cli_left_ms(cli) <= cli_limit_ms(cli) / 2)
-			return cli_fail(cli, WIRE_TIMEOUT,
-			    "the change is stored, but server %llu has not "
-			    "applied it yet: see 'raftctl doctor'",
-			    (unsigned long long)late->id);
+			return fail_to_confirm(cli, late);
 		member_answers_release(s);
 		cli_sleep(POLL_MS);
 	}

@@ -10,6 +10,9 @@
 struct awaited_change {
 	const char *method, *key;
 	uint64_t rev;
+	/* Also wait for a list of all servers, and for those that deny the
+	 * question, because they may still have other access rules. */
+	bool is_strict;
 };
 
 /*

@@ -89,7 +89,7 @@ await_rules(struct cli *cli, struct mp_span result)
 {
 	json_t *outcome = output_json(result, cli->encoding);
 	const struct awaited_change change = {
-	    "status", "access_version", jsontext_u64(outcome, "version")};
+	    "status", "access_version", jsontext_u64(outcome, "version"), true};
 	struct member_answers s;
 	const int status = await_servers(cli, &change, &s);
 

@@ -103,7 +103,7 @@ static int
 await_block(struct cli *cli, json_t *outcome, const char *client)
 {
 	const struct awaited_change change = {
-	    "clients.blocks", "rev", jsontext_u64(outcome, "rev")};
+	    "clients.blocks", "rev", jsontext_u64(outcome, "rev"), false};
 	struct member_answers s;
 	const int status = await_servers(cli, &change, &s);
 
