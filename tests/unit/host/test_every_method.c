@@ -53,6 +53,8 @@ put_params(const struct sample *s, struct mp_buf *b)
 			mp_put_fmt(b, "`%s`,", s->value);
 		} else if (begins_with(p, "[value")) {
 			mp_put_fmt(b, "[`v`,`%s`],", s->value);
+		} else if (begins_with(p, "rules")) {
+			mp_put_fmt(b, "`* admin`,");
 		} else if (begins_with(p, "client")) {
 			mp_put_fmt(b, "`cn:b`,");
 		} else if (begins_with(p, "[id")) {

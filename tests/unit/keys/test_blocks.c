@@ -1,5 +1,5 @@
 /*
- * test_blocks.c - the list of blocked clients, and its changes in the store.
+ * test_blocks.c - the blocked clients and the access rules in the store.
  */
 #include <check.h>
 #include <errno.h>
@@ -157,6 +157,35 @@ START_TEST(test_key_of_an_early_release_is_kept)
 }
 END_TEST
 
+static void
+check_rules(uint64_t version, const char *text)
+{
+	struct mp_span value;
+
+	ck_assert_uint_eq(kv_ops.keys->access(h.f, &value), version);
+	ck_assert(mp_span_eq(value, text));
+}
+
+START_TEST(test_version_of_rules_is_their_last_change)
+{
+	set_level(FSM_LEVEL_ACCESS - 1);
+	ck_assert_int_eq(apply("access.set", "['a']"), WIRE_USAGE);
+	check_rules(0, "");
+	set_level(FSM_LEVEL_ACCESS);
+	ck_assert_int_eq(apply("access.set", "['a',{'if_rev':0}]"), WIRE_OK);
+	ck_assert_int_eq(apply("put", "['k','v']"), WIRE_OK);
+	ck_assert_int_eq(apply("access.set", "['a']"), WIRE_OK);
+	ck_assert_int_eq(
+	    apply("access.set", "['b',{'if_rev':2}]"), WIRE_CONDITION);
+	check_rules(1, "a");
+	ck_assert_int_eq(apply("access.set", "['b',{'if_rev':1}]"), WIRE_OK);
+	check_rules(3, "b");
+	ck_assert_int_eq(apply("alarm.activate", "[1]"), WIRE_OK);
+	ck_assert_int_eq(apply("access.set", "['c']"), WIRE_OK);
+	check_rules(h.f->rev, "c");
+}
+END_TEST
+
 START_TEST(test_client_has_one_spelling)
 {
 	static const char *const rows[][2] = {{"cn:a b", "cn:a b"},
@@ -241,6 +270,7 @@ main(void)
 	    test_invalid_block_changes_nothing,
 	    test_alarm_allows_a_block,
 	    test_key_of_an_early_release_is_kept,
+	    test_version_of_rules_is_their_last_change,
 	    test_client_has_one_spelling,
 	    test_address_matches_in_each_form,
 	    test_new_block_closes_only_served_connections,

@@ -22,7 +22,7 @@
  * omit.  Do not add an option to that list if it changes what a write stores.
  *
  * The expected fingerprints must never change.  They come from version 1.15,
- * except for history.erase and clients.block, which that version lacks.
+ * except for the commands that this version lacks.
  */
 static const struct sample {
 	const char *method, *operands, *options, *ignored;
@@ -43,6 +43,7 @@ static const struct sample {
     {"alarm.activate", "2,", "", "", 0xb78c200c1718645b},
     {"alarm.deactivate", "2,", "", "", 0xfd3e5e65be42f449},
     {"clients.block", "`cn:a`,2,", "", "", 0xa22e500602449b20},
+    {"access.set", "`r`,", "", "if_rev ", 0x1e662491b91d72b5},
     {"streams.upgrade", "", "", "", 0xc600c2bc4ff1a7c4},
     {"lease.grant", "2,", "'lease':4,", "", 0xcc774de8ba97d042},
     {"lease.renew", "2,", "", "", 0x7a35a204bf7b9d68},

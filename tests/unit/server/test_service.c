@@ -284,6 +284,18 @@ host_core(const struct host *h, uint32_t group)
 	return NULL;
 }
 
+const char *
+host_waits_for(const struct host *)
+{
+	return NULL;
+}
+
+bool
+host_expects_leader(const struct host *)
+{
+	return false;
+}
+
 void
 raft_status(const struct raft *r, struct raft_status *st)
 {

@@ -44,12 +44,17 @@ gateway_process_add_tables(
 	(void)g, (void)list;
 }
 
-bool
-gateway_process_send_blocks(
-    struct gateway_process *g, const struct blocks *blocks, uint64_t rev)
+void
+gateway_process_store_settings(
+    struct gateway_process *, const struct gateway_options *)
 {
-	(void)g, (void)blocks, (void)rev;
-	return true;
+}
+
+enum policy_state
+gateway_process_send_policy(
+    struct gateway_process *, const struct policy_message *, uint64_t)
+{
+	return POLICY_ENFORCED;
 }
 
 bool
