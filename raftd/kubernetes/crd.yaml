@@ -53,6 +53,9 @@ spec:
                 size(self.kafkaExternalAddresses) >= self.replicas'
               message: kafkaExternalAddresses needs kafka, and an address for
                 each replica
+            - rule: self.tls.enabled ||
+                !has(self.accessRules) && !has(self.tls.clients)
+              message: accessRules and tls.clients need TLS
             properties:
               replicas:
                 description: The number of servers. 0 stops all pods, and keeps
@@ -209,6 +212,24 @@ spec:
                       type: string
                       maxLength: 253
                       pattern: '^[*:a-zA-Z0-9][-_.:a-zA-Z0-9]*$'
+                  clients:
+                    description: The applications that get a certificate, each
+                      in a Secret NAME-client-APPLICATION.
+                    type: array
+                    maxItems: 64
+                    x-kubernetes-list-type: set
+                    items:
+                      type: string
+                      maxLength: 63
+                      pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'
+                      x-kubernetes-validations:
+                      - rule: "!self.matches('^(admin|pod[0-8])$')"
+                        message: the names admin and pod0 to pod8 are reserved
+              accessRules:
+                description: The rules of raftd.access(5). The operator adds
+                  its own. Without this field, it keeps the stored rules.
+                type: string
+                maxLength: 200000
               kafka:
                 description: Serve Kafka clients at port 9092.
                 type: boolean

@@ -45,6 +45,8 @@ struct cluster {
 	json_t *leader;		     /* status of the leader of group 1 */
 	json_t *members;	     /* of group 1 */
 	json_t *groups;		     /* output of `group ls` */
+	/* hash of the authority and the lifetime; NULL: issue no certificate */
+	json_t *issuer;
 	char endpoints[PODS_MAX * (ADDRESS_MAX + 1)]; /* the leader is first */
 
 	/* time that a slow link adds to a request on a new connection */

@@ -7,10 +7,11 @@
 #include <string.h>
 
 #include "raftd/operator/act.h"
-#include "raftd/operator/certificates.h"
 #include "raftd/operator/objects.h"
 #include "raftd/operator/observe.h"
 #include "raftd/operator/report.h"
+#include "raftd/operator/security/certificates.h"
+#include "raftd/operator/security/rules.h"
 #include "raftd/operator/storage/backups.h"
 #include "raftd/operator/storage/deletion.h"
 #include "raftd/operator/storage/survivors.h"
@@ -153,18 +154,36 @@ is_out_of_reach(const struct cluster *c, const struct step *s)
 		   pods_count(v->last_voters) / 2;
 }
 
+/*
+ * Store the rules, and only then issue new certificates, which would have all
+ * rights in a cluster without rules.  Return the result of rules_update().
+ */
+static int
+update_rights(struct cluster *c, struct errtext *et)
+{
+	int result;
+
+	if (c->view.is_paused)
+		return 0;
+	result = rules_update(c, et);
+	certificates_update_clients(c, result == 1);
+	return result;
+}
+
 static void
 take_step(struct cluster *c, struct report *r)
 {
 	struct step *s = &r->step;
-	struct errtext et;
-	int error;
+	struct errtext et, rules_failure = {};
+	int error, rules_error;
 
 	observe_servers(c);
 	r->has_queried = true;
 	survivors_observe(c);
 	plan_next_step(&c->view, s);
 	error = act(c, s, &et);
+	/* This can take seconds, so it must not age the view of the step. */
+	rules_error = update_rights(c, &rules_failure);
 	r->is_observed = !is_out_of_reach(c, s);
 	if (!r->is_observed) {
 		stop(c, r, REPORT_UNKNOWN, "cannot query the ready pods");
@@ -174,8 +193,13 @@ take_step(struct cluster *c, struct report *r)
 							     : REPORT_FAILED;
 		r->failure = et;
 	} else if (s->kind == STEP_BLOCKED) {
+		add_cause(s, &rules_failure);
 		add_cause(s, &c->problem);
 		add_cause(s, &c->silence);
+	} else if (s->kind == STEP_DONE && rules_error < 0) {
+		stop(c, r,
+		    rules_error == -EPERM ? REPORT_REFUSED : REPORT_FAILED,
+		    rules_failure.text);
 	} else if (s->kind == STEP_DONE && c->problem.text[0] != '\0') {
 		stop_after_error(c, r, c->problem.text);
 	} else if (s->kind == STEP_DONE && c->pending.text[0] != '\0') {

@@ -17,6 +17,14 @@
 #define CANNOT_START 126
 
 static int
+write_input(int fd, const json_t *input)
+{
+	if (json_is_string(input))
+		return dprintf(fd, "%s", json_string_value(input));
+	return input != NULL ? json_dumpfd(input, fd, 0) : 0;
+}
+
+static int
 start_child(struct raftctl *r, const json_t *input, char *words)
 {
 	char path[PATH_MAX], json[] = "-j",
@@ -29,8 +37,7 @@ start_child(struct raftctl *r, const json_t *input, char *words)
 	(void)self_program("raftctl", path);
 	for (int n = 2; n < ARGUMENTS_MAX && words != NULL; n++)
 		argv[n] = strsep(&words, " ");
-	if (in < 0 || r->out < 0 || r->err < 0 ||
-	    (input != NULL && json_dumpfd(input, in, 0) < 0) ||
+	if (in < 0 || r->out < 0 || r->err < 0 || write_input(in, input) < 0 ||
 	    lseek(in, 0, SEEK_SET) < 0)
 		error = -errno;
 	else

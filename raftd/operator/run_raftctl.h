@@ -20,7 +20,7 @@ struct raftctl {
 /*
  * Start raftctl with these arguments, which are separated by spaces.  No
  * argument can contain a space.  `input` is written to its standard input, and
- * can be NULL.
+ * can be NULL.  A string is written as plain text.
  */
 void raftctl_start(struct raftctl *, const json_t *input, const char *format,
     ...) __attribute__((format(printf, 3, 4)));

@@ -12,7 +12,10 @@ export VOLUMES=12
 # With the usual request of 1m, a pod hardly runs while the operator is busy.
 create main '{storage: {size: "2Gi"}, podTemplate: {spec: {containers: [{name:
     "raftd", resources: {requests: {cpu: "200m", memory: "1Mi"}}}]}},
-    settings: {"kafka-login": "yes", "gateway-login": "yes"}}' >out
+    settings: {"kafka-login": "yes", "gateway-login": "yes"},
+    tls: {clients: ["app"]}, accessRules: "cn:app write * from
+	cn:app write * events/
+	login:alice read * events/"}' >out
 create single '{replicas: 1, kafka: false, storage: {keepOnDeletion: false},
     settings: {connections: 500}}' >out
 kubectl create namespace old >out
@@ -55,8 +58,9 @@ must_fail "a client without a certificate is refused" 69 \
     env -u RAFT_TLS_CA -u RAFT_TLS_CERT -u RAFT_TLS_KEY raftctl -t 2s get k
 
 kubectl create namespace apps >out
-kubectl -n apps create secret generic tls --from-file "ca=$RAFT_TLS_CA" \
-    --from-file "client=$RAFT_TLS_CERT" >out
+kubectl get secret main-client-app -o json | jq '.metadata = {name: "tls"} |
+    .data |= {ca: ."client-ca.pem", client: ."client.pem"}' |
+    kubectl -n apps create -f - >out
 wait_for 60 kubectl -n apps get serviceaccount default
 kubectl -n apps run app --image localhost/raftkit:1 --overrides '{
     "spec": {"volumes": [{"name": "tls", "secret": {"secretName": "tls"}}],
@@ -79,6 +83,8 @@ kafka_client() {
 }
 ok "an etcd client writes from another namespace" etcd_client put from etcd
 is "the key is in the cluster" "$(raftctl get from)" etcd
+like "the application cannot write other keys" \
+    "$(etcd_client put other etcd 2>&1)" '*ermission*'
 seq 100 >records
 ok "a Kafka client writes from another namespace" kafka_client -P <records
 is "a Kafka client reads the records" \

@@ -78,6 +78,15 @@ for name in --force 'a b'; do
 	like "'$name' is no extra name" \
 	    "$(try "\"tls\": {\"extraNames\": [\"$name\"]}")" '*should match*'
 done
+like "an application cannot have a name of the operator" \
+    "$(for name in admin-ui admin pod3 'a b'; do
+	try "\"tls\": {\"clients\": [\"$name\"]}"; done)" \
+    'accepted*reserved*reserved*should match*'
+like "rules and applications need TLS" \
+    "$(try '"accessRules": "* read"'
+    try '"accessRules": "* read", "tls": {"enabled": false}'
+    try '"tls": {"enabled": false, "clients": ["a"]}')" \
+    'accepted*need TLS*need TLS*'
 
 external='"kafkaExternalAddresses": ["a.example:1", "[::1]:2", "10.1.2.3:3"]'
 like "external addresses need Kafka, and one address for each replica" \

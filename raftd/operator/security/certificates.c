@@ -1,7 +1,7 @@
 /*
  * certificates.c - create and renew the Secrets with a cluster's certificates.
  */
-#include "raftd/operator/certificates.h"
+#include "raftd/operator/security/certificates.h"
 
 #include <errno.h>
 #include <resolv.h>
@@ -21,6 +21,17 @@
 #define USUAL_DOMAIN "svc.cluster.local"
 #define NOTE_SOURCE "raftkit.io/issued-by"
 #define NOTE_RENEW "raftkit.io/renew-at" /* seconds since 1970 */
+
+struct secret {
+	const char *suffix;
+	const char *client; /* the common name in a client's certificate */
+	int (*issue)(const struct cluster *, const struct secret *,
+	    json_t *data, struct errtext *);
+	/* a hash of the authority, lifetime and names; NULL: never renew */
+	const char *source;
+	char name[128];
+	json_t *actual;
+};
 
 /* ---- files --------------------------------------------------------------- */
 
@@ -157,11 +168,11 @@ get_validity(const struct cluster *c)
 }
 
 static int
-issue_authority(const struct cluster *c, json_t *data, struct errtext *et)
+issue_authority(const struct cluster *, const struct secret *, json_t *data,
+    struct errtext *et)
 {
 	struct raftctl r;
 
-	(void)c;
 	raftctl_start(&r, NULL, "cert init -d new --valid 36500d");
 	return raftctl_finish(&r, NULL, et) != 0
 		   ? -EIO
@@ -192,7 +203,8 @@ issue_server(const struct cluster *c, int pod, json_t *data, struct errtext *et)
 
 /* Include pods that do not exist yet, because a Secret reaches pods slowly. */
 static int
-issue_servers(const struct cluster *c, json_t *data, struct errtext *et)
+issue_servers(const struct cluster *c, const struct secret *, json_t *data,
+    struct errtext *et)
 {
 	int error = 0;
 
@@ -208,29 +220,26 @@ issue_servers(const struct cluster *c, json_t *data, struct errtext *et)
 }
 
 static int
-issue_client(const struct cluster *c, json_t *data, struct errtext *et)
+issue_client(const struct cluster *c, const struct secret *s, json_t *data,
+    struct errtext *et)
 {
+	static const char *const keys[] = {"client.pem", "client-ca.pem"};
 	struct raftctl r;
+	char path[128];
+	int error;
 
 	raftctl_start(
-	    &r, NULL, "cert client --valid %s admin", get_validity(c));
-	if (raftctl_finish(&r, NULL, et) != 0 ||
-	    pack_file(data, "client.pem", "certs/admin/client.pem", et) < 0)
-		return -EIO;
-	return pack_file(
-	    data, "client-ca.pem", "certs/admin/client-ca.pem", et);
+	    &r, NULL, "cert client --valid %s %s", get_validity(c), s->client);
+	error = raftctl_finish(&r, NULL, et) != 0 ? -EIO : 0;
+	for (int i = 0; i < 2 && error == 0; i++) {
+		(void)snprintf(
+		    path, sizeof(path), "certs/%s/%s", s->client, keys[i]);
+		error = pack_file(data, keys[i], path, et);
+	}
+	return error;
 }
 
 /* ---- the Secrets --------------------------------------------------------- */
-
-struct secret {
-	const char *suffix;
-	int (*issue)(const struct cluster *, json_t *data, struct errtext *);
-	/* a hash of the authority, lifetime and names; NULL: never renew */
-	const char *source;
-	char name[80];
-	json_t *actual;
-};
 
 static bool
 is_due(const struct secret *s)
@@ -278,7 +287,7 @@ update_secret(const struct cluster *c, struct secret *s, struct errtext *et)
 		    json_pack("{s:s, s:o}", NOTE_SOURCE, s->source, NOTE_RENEW,
 			json_sprintf(
 			    "%llu", (unsigned long long)renew_ms / 1000)));
-	error = s->issue(c, doc_get(wanted, "data"), et);
+	error = s->issue(c, s, doc_get(wanted, "data"), et);
 	if (error == 0)
 		error = objects_apply(
 		    c, KUBE_SECRET, json_incref(wanted), &s->actual, et);
@@ -300,7 +309,7 @@ use_client(const json_t *secret, struct errtext *et)
 }
 
 static int
-renew(const struct cluster *c, struct secret *servers, struct secret *client,
+renew(struct cluster *c, struct secret *servers, struct secret *client,
     struct errtext *et)
 {
 	struct secret authority = {
@@ -331,6 +340,8 @@ renew(const struct cluster *c, struct secret *servers, struct secret *client,
 		error = unpack_file(authority.actual, "authority.pem",
 		    "certs/authority.pem", et);
 	if (error == 0)
+		c->issuer = json_incref(client_hash);
+	if (error == 0)
 		error = update_secret(c, servers, et);
 	if (error == 0)
 		error = update_secret(c, client, et);
@@ -345,7 +356,8 @@ int
 certificates_update(struct cluster *c, struct errtext *et)
 {
 	struct secret servers = {.suffix = "servers", .issue = issue_servers};
-	struct secret client = {.suffix = "client", .issue = issue_client};
+	struct secret client = {
+	    .suffix = "client", .client = "admin", .issue = issue_client};
 	int error = find_secret(c, &servers, et);
 
 	if (error == 0)
@@ -361,4 +373,27 @@ certificates_update(struct cluster *c, struct errtext *et)
 	json_decref(servers.actual);
 	json_decref(client.actual);
 	return error;
+}
+
+void
+certificates_update_clients(struct cluster *c, bool may_create)
+{
+	const json_t *names = doc_get(c->resource, "spec.tls.clients");
+
+	for (size_t i = 0; c->issuer != NULL && i < json_array_size(names);
+	     i++) {
+		char suffix[80];
+		struct secret s = {.suffix = suffix,
+		    .client = json_string_value(json_array_get(names, i)),
+		    .issue = issue_client,
+		    .source = json_string_value(c->issuer)};
+		struct errtext et;
+
+		(void)snprintf(suffix, sizeof(suffix), "client-%s", s.client);
+		if (find_secret(c, &s, &et) < 0 ||
+		    ((may_create || s.actual != NULL) &&
+			update_secret(c, &s, &et) < 0))
+			cluster_note_problem(c, &et);
+		json_decref(s.actual);
+	}
 }
