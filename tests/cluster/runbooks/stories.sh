@@ -7,24 +7,48 @@
 
 # ---- raftkit-setup(7) -------------------------------------------------------
 
-# shellcheck disable=SC2120 # the argument is optional
-set_up() { # [COMMAND...]: prepare the new machines
+boot_machines() {
 	s1=1 s2=2 s3=3 s4= unused=4 marks=0
 	m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3 m4=10.0.0.4
 	: >"$T/expected"
 	ok "five machines boot" reinstall admin $m1 $m2 $m3 $m4 || end
-	cp "$here/data" "$(file_of admin /home/admin)"
-	[ $# = 0 ] || must "the machines are prepared" "$@"
+	cp "$here/data" "$here/teams" "$(file_of admin /home/admin)"
+}
+
+set_up() {
+	boot_machines
 	follow raftkit-setup "Set up three machines"
-	follow raftkit-setup "Give a user access"
-	follow raftkit-setup "Restrict what clients can do"
+	follow raftkit-setup "Give teams their rights"
 	must "root can still make a backup" \
 	    inside $m1 root raftsnap -t 100s save --streams first
+	follow raftkit-setup "Give a local user access"
+	must "alice has a certificate without rights" admin raftctl cert client alice
+	add_services
+	must "each team has its own data, and no other" admin ./teams separate
+	must "blog reads the prices of shop" admin ./teams prices granted
+	follow raftkit-setup "Withdraw a right"
+	must "no server lets blog read them now" admin ./teams prices withdrawn
+	must "no server has the administrator's rights" has_no_administrator
+}
+
+add_services() {
 	follow raftkit-setup "Add a group"
 	follow raftkit-setup "Serve etcd and Kafka clients"
 	follow raftkit-etcd-auth "Enable etcd's authentication"
 	must "the cluster accepts writes" add_mark
 	check_cluster
+}
+
+# Look for a line of the private key, and try the certificate that root has.
+has_no_administrator() {
+	key=$(admin sed -n '/BEGIN PRIVATE KEY/ { n; n; p; }' certs/admin/client.pem)
+	[ -n "$key" ] || return
+	for machine in $m1 $m2 $m3; do
+		inside "$machine" root grep -rlF -e "$key" /etc/raftkit /root
+		[ $? -eq 1 ] || return
+		inside "$machine" root raftctl -t 100s put greeting changed
+		[ $? -eq 77 ] || return
+	done
 }
 
 # Succeed if a server presents the certificate that is in the folder `certs`.
@@ -46,6 +70,7 @@ maintain() {
 	follow raftkit-setup "Use another data directory"
 	follow raftkit-setup "Run a single server, or a container"
 	check_cluster
+	must "no server has the administrator's rights" has_no_administrator
 }
 
 # ---- raftkit-operations(7) --------------------------------------------------
@@ -270,11 +295,14 @@ lose_disks() {
 }
 
 lose_machine() {
+	must "its certificate is copied" admin cp -r certs/machine stolen
 	must "a machine is lost" destroy "$m2"
 	follow raftkit-recovery "A machine is lost"
 	spare=$m2 m2=$m4 m4=$spare s2=$unused unused=$((unused + 1))
 	must "the lost machine is now the spare one" boot "$m4"
 	check_cluster
+	must "no server admits the lost certificate" admin ./data revoked stolen
+	must "no server has the administrator's rights" has_no_administrator
 }
 
 # The same runbook must work if the new server has the old address.
@@ -359,6 +387,19 @@ offer_last_release() { # [LEVEL]
 }
 limit_folder=/etc/systemd/system/raftd@.service.d
 
+# Follow the manual of the last release, with an access file on each server.
+set_up_last_release() { # [LEVEL]
+	boot_machines
+	must "the machines have the last release" offer_last_release "${1-}"
+	own_pages=$pages pages=${release%/bin}/man
+	for section in "Set up three machines" "Give a user access" \
+	    "Restrict what clients can do"; do
+		follow raftkit-setup "$section"
+	done
+	add_services
+	pages=$own_pages
+}
+
 # Move the limit to the place where a reader would have it.
 configure_limit() { # LEVEL
 	for id in 1 2 3; do
@@ -384,7 +425,7 @@ runs() { # FOLDER LEVEL: the folder of the package
 }
 
 upgrade_and_return() {
-	set_up offer_last_release
+	set_up_last_release
 	old=$(admin raftctl -j status | jq .level) new=$(read_last_level)
 	must "the old release has a lower level" test "$old" -lt "$new"
 	follow raftkit-upgrades "Upgrade"
@@ -415,7 +456,7 @@ go_back() { # LEVEL
 
 # The last release with a limit stands in for an older one.
 upgrade_with_full_stop() {
-	set_up offer_last_release 14
+	set_up_last_release 14
 	must "the configurations have the limit" configure_limit 14
 	must "the cluster is below the floor" wait_for 100 runs old 14
 	follow raftkit-upgrades "Upgrade with a full stop"
