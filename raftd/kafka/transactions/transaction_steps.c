@@ -13,6 +13,7 @@
 
 #define JOIN_MS 1000 /* how long a write retries after conflicts */
 #define JOIN_PAUSE_MS 5
+#define JOIN_QUICK_TRIES 8 /* retries without that pause */
 
 bool
 transaction_new(struct request *r, struct mp_span id)
@@ -281,6 +282,23 @@ transaction_extend(struct request *r, struct transaction_record *to,
 
 static void join_again(struct request *);
 
+/*
+ * Return true if the request may retry after a conflict.  The first writes of a
+ * transaction race to add their groups, and the losers can continue at once.
+ */
+static bool
+prepare_retry(struct request *r)
+{
+	struct transaction *t = r->transaction;
+
+	if (!request_may_retry(r, JOIN_MS))
+		return false;
+	if (t->quick_tries == 0)
+		return request_delay(r, JOIN_PAUSE_MS);
+	t->quick_tries--;
+	return true;
+}
+
 /* Remember the transaction that the request has joined, or retry. */
 static void
 finish_join(struct request *r)
@@ -288,8 +306,7 @@ finish_join(struct request *r)
 	struct transaction *t = r->transaction;
 
 	r->next = t->after_join;
-	if (t->error == KAFKA_CONCURRENT_TRANSACTIONS &&
-	    request_may_retry(r, JOIN_MS) && request_delay(r, JOIN_PAUSE_MS))
+	if (t->error == KAFKA_CONCURRENT_TRANSACTIONS && prepare_retry(r))
 		r->next = join_again;
 	else if (t->error == KAFKA_NONE && t->joined == 0 &&
 		 t->record.state == TRANSACTION_OPEN)
@@ -327,7 +344,7 @@ find_missing_group(const struct transaction *t)
 static void
 extend_if_needed(struct request *r)
 {
-	const struct transaction *t = r->transaction;
+	struct transaction *t = r->transaction;
 	const uint32_t missing = find_missing_group(t);
 	const bool may_begin = t->is_implicit && t->joined == 0;
 	struct mp_buf b;
@@ -338,6 +355,13 @@ extend_if_needed(struct request *r)
 	    (t->record.state != TRANSACTION_OPEN && !may_begin) || missing == 0)
 		return;
 	r->next = extend_if_allowed;
+	/* An unchanged record waits for the end of the last transaction. */
+	if (t->record.rev == t->tried_rev)
+		t->quick_tries = 0;
+	t->tried_rev = t->record.rev;
+	if (missing == t->checked_group)
+		return;
+	t->checked_group = missing;
 	mp_buf_init(&b);
 	mp_put_array(&b, 1);
 	mp_put_bin(&b, t->id.p, t->id.len);
@@ -355,6 +379,8 @@ void
 transaction_join(struct request *r, void (*next)(struct request *))
 {
 	r->transaction->after_join = next;
+	r->transaction->quick_tries = JOIN_QUICK_TRIES;
+	r->transaction->checked_group = 0;
 	join_again(r);
 }
 

@@ -33,6 +33,12 @@ struct transaction {
 	bool is_implicit;
 	/* number of the transaction that the write has joined; 0: none yet */
 	uint64_t joined;
+	/* For the retries of transaction_join(): the revision of the record in
+	 * the last attempt, how many may still follow without a pause, and the
+	 * last group that was checked. */
+	uint64_t tried_rev;
+	unsigned quick_tries;
+	uint32_t checked_group;
 	int64_t new_producer; /* see producer_ids.h; -1: none was issued */
 	enum kafka_error error;
 	struct transaction_record record;
