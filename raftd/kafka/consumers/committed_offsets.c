@@ -723,7 +723,8 @@ offset_delete_start(struct request *r)
 		return;
 	r->error = check_offset_delete(r);
 	if (r->error == KAFKA_NONE)
-		offset_commit_look_up(r, query_offsets_to_delete);
+		offset_commit_look_up(
+		    r, PARTITIONS_LOCAL, query_offsets_to_delete);
 }
 
 static void

@@ -74,6 +74,32 @@ on_commit(struct request *r, struct part *p, const struct client_reply *reply)
 }
 
 static void check_and_commit(struct request *);
+static void commit_valid_offsets(struct request *);
+
+static void
+look_up_again(struct request *r)
+{
+	for (uint32_t i = 0; i < r->parts; i++)
+		if (r->part[i].error != KAFKA_UNKNOWN_TOPIC_ID)
+			r->part[i].error = KAFKA_NONE;
+	offset_commit_look_up(r, PARTITIONS_LEADER, commit_valid_offsets);
+}
+
+/*
+ * Handle a commit that has named a deleted topic.  The cache may have been
+ * outdated, so a young request is repeated.  An older one could carry offsets
+ * of the deleted topic into its successor.
+ */
+static void
+handle_deleted_topic(struct request *r)
+{
+	for (uint32_t i = 0; i < r->parts; i++)
+		if (r->part[i].is_due)
+			partitions_remove(r->kafka, r->part[i].topic);
+	if (r->lookup == PARTITIONS_KNOWN && !request_is_abandoned(r) &&
+	    request_may_retry(r, PARTITIONS_SUCCESSOR_MS))
+		r->next = look_up_again;
+}
 
 /*
  * If the group has changed since the member was checked, check it again.  Do
@@ -88,6 +114,8 @@ on_checked_commit(
 		r->next = check_and_commit;
 	else
 		on_commit(r, p, reply);
+	if (reply->status == WIRE_ABSENT)
+		handle_deleted_topic(r);
 }
 
 /*
@@ -194,7 +222,8 @@ offset_commit_unchecked(struct request *r)
 }
 
 void
-offset_commit_look_up(struct request *r, void (*next)(struct request *))
+offset_commit_look_up(struct request *r, enum partitions_lookup lookup,
+    void (*next)(struct request *))
 {
 	for (uint32_t i = 0; i < r->parts; i++) {
 		struct part *p = &r->part[i];
@@ -204,7 +233,7 @@ offset_commit_look_up(struct request *r, void (*next)(struct request *))
 				      : p->uuid == NULL &&
 					    !rights_may_read(r, p->topic, NULL);
 	}
-	partitions_look_up(r, PARTITIONS_LOCAL, next);
+	partitions_look_up(r, lookup, next);
 }
 
 void
@@ -377,10 +406,32 @@ commit_valid_offsets(struct request *r)
 	check_and_commit(r);
 }
 
+/*
+ * Look up the topics in the cache.  The stream group refuses a deleted topic
+ * (remove_topics.h).  The members of a group can learn of its successor first.
+ */
+static void
+look_up_cached(struct request *r, void (*next)(struct request *))
+{
+	const struct group *g = coordinator_find_group(r->kafka, r->group);
+
+	for (uint32_t i = 0; g != NULL && g->owners != NULL && i < r->parts;
+	     i++) {
+		const struct mp_span name = r->part[i].topic;
+		const struct owned_topic *owned =
+		    owners_find_topic(g->owners, name);
+		const struct topic *t = partitions_find(r->kafka, name);
+
+		if (owned != NULL && t != NULL && t->id < owned->id)
+			partitions_remove(r->kafka, name);
+	}
+	offset_commit_look_up(r, PARTITIONS_KNOWN, next);
+}
+
 static void
 look_up_and_commit(struct request *r)
 {
-	offset_commit_look_up(r, commit_valid_offsets);
+	look_up_cached(r, commit_valid_offsets);
 }
 
 static void
@@ -455,7 +506,7 @@ txn_offset_commit_start(struct request *r)
 	}
 	if (request_read_parts(r, 4 + 8 + 2, read_transactional_offset) &&
 	    field_end_request(r))
-		offset_commit_look_up(r, join_and_commit);
+		look_up_cached(r, join_and_commit);
 }
 
 static void

@@ -6,6 +6,8 @@
 #ifndef RAFTD_KAFKA_CONSUMERS_OFFSET_COMMIT_H
 #define RAFTD_KAFKA_CONSUMERS_OFFSET_COMMIT_H
 
+#include "raftd/kafka/topics/partition_cache.h"
+
 #define OFFSETS_MAX 4096 /* of a consumer group, as in raftd */
 
 struct part;
@@ -24,7 +26,8 @@ void offset_commit_put_error(struct request *, const struct part *);
  * other topics, but must not learn whether they exist, unless it knows their
  * UUIDs.
  */
-void offset_commit_look_up(struct request *, void (*next)(struct request *));
+void offset_commit_look_up(
+    struct request *, enum partitions_lookup, void (*next)(struct request *));
 /* Store the IDs of these topics in r->part[], for the commit. */
 void offset_commit_take_ids(struct request *);
 

@@ -35,11 +35,7 @@
  * error, so that the client searches for the leader.
  */
 #define LEADERLESS_MS 5000
-/*
- * The cache can be outdated when a request arrives.  A retry within this time
- * may therefore go to a later topic with the same name.
- */
-#define SUCCESSOR_MS 1000
+#define LENT_LEN_MIN (128u << 10) /* a shorter batch is cheaper to copy */
 #define ABORTABLE_SINCE 11 /* first version that knows TRANSACTION_ABORTABLE */
 #define IMPLICIT_SINCE 12  /* first version that adds its own partitions */
 
@@ -299,7 +295,8 @@ is_for_deleted_topic(const struct request *r, const struct part *p)
 	const struct topic *t = partitions_find(r->kafka, p->topic);
 
 	return p->uuid == NULL && p->topic_id != 0 && t != NULL &&
-	       t->id != p->topic_id && !request_is_younger(r, SUCCESSOR_MS);
+	       t->id != p->topic_id &&
+	       !request_is_younger(r, PARTITIONS_SUCCESSOR_MS);
 }
 
 /*

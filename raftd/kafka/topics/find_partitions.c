@@ -433,6 +433,14 @@ is_outdated(const struct topic *t, const struct part *p)
 	return p->uuid != NULL && t->id < topic_uuid_id(p->uuid);
 }
 
+/* Return true if a cached topic, or NULL, can be used without a read. */
+static bool
+is_current(const struct request *r, const struct part *p, const struct topic *t)
+{
+	return t != NULL && t->checked == cluster_changes(&r->kafka->cluster) &&
+	       !is_outdated(t, p) && has_all_parts(r, p, t);
+}
+
 void
 partitions_look_up(struct request *r, enum partitions_lookup lookup,
     void (*next)(struct request *))
@@ -459,12 +467,10 @@ partitions_look_up(struct request *r, enum partitions_lookup lookup,
 		p->from_leader = false;
 		p->creation = CREATION_NONE;
 		t = partitions_find(r->kafka, p->topic);
-		if (lookup == PARTITIONS_CACHED && t != NULL &&
-		    t->checked == cluster_changes(&r->kafka->cluster) &&
-		    !is_outdated(t, p) && has_all_parts(r, p, t) &&
+		if (lookup == PARTITIONS_CACHED && is_current(r, p, t) &&
 		    leads_all_parts(r, p, t))
 			create_missing(r, p);
-		else
+		else if (lookup != PARTITIONS_KNOWN || !is_current(r, p, t))
 			query_topic_record(r, p, lookup);
 	}
 }

@@ -41,6 +41,11 @@
 #define PARTITIONS_MAX 100000 /* largest number of topics in the cache */
 #define PARTITIONS_BUCKETS 4096
 #define PARTITIONS_REFUSALS 64
+/*
+ * The cache can be outdated when a request arrives.  A retry within this time
+ * may therefore go to a later topic with the same name.
+ */
+#define PARTITIONS_SUCCESSOR_MS 1000
 #define PARTITIONS_NO_ROUTE UINT8_MAX /* see partitions_route() */
 
 struct client_reply;
@@ -91,6 +96,7 @@ struct partition_cache {
 
 enum partitions_lookup {
 	PARTITIONS_CACHED, /* use the cache, and create missing partitions */
+	PARTITIONS_KNOWN,  /* use the cache, or else read from this server */
 	PARTITIONS_LOCAL,  /* read from this server */
 	PARTITIONS_LEADER, /* read from the leader of the first group */
 };

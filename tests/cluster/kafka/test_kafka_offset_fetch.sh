@@ -20,5 +20,7 @@ lab -n 3 -- --kafka 127.0.0.1:0 --election 2s
 ok "the cluster becomes healthy" raftctl -t 60s wait healthy
 is "a consumer gets its offsets after a transaction" "$(step pending)" ok
 is "other clients get only the error of the group" "$(step others)" ok
+is "offsets belong to the topic that another server has created again" \
+    "$(step recreated)" ok
 is "a consumer gets its offsets from the new coordinator" "$(step moved)" ok
 end

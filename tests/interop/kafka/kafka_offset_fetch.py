@@ -14,7 +14,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 import kafka_fields
 import kafka_raw as raw
 
-NOT_COORDINATOR, UNSTABLE = 16, 88
+UNKNOWN_TOPIC, NOT_COORDINATOR, EXISTS, UNSTABLE = 3, 16, 36, 88
 GROUP, SERVERS = sys.argv[1], sys.argv[2:]
 COMMON = {"bootstrap.servers": ",".join(SERVERS), "log_level": 0}
 
@@ -129,6 +129,46 @@ def others():
         [fetch(s, 7), fetch(s, 9), fetch(s, 7, 1), fetch(s, 9, 1)] ==
         [(NOT_COORDINATOR, errors) for errors in
          ([NOT_COORDINATOR], [], [UNSTABLE], [UNSTABLE])] for s in SERVERS))
+
+
+def recreated():
+    """Another server replaces the topic that the coordinator has cached."""
+    def commit(number, offset):
+        def attempt():
+            error = kafka_fields.ask(
+                raw.Client(coordinator()), "OffsetCommit", 9, group=GROUP,
+                generation=-1, topics=[{"name": GROUP, "parts": [
+                    {"number": number, "offset": offset}]}]
+            )["topics"][0]["parts"][0]["error"]
+            return error in (0, UNKNOWN_TOPIC) and [error]
+
+        return until(attempt)[0]
+
+    def offsets():
+        def attempt():
+            got = kafka_fields.ask(
+                raw.Client(coordinator()), "OffsetFetch", 7, group=GROUP,
+                topics=[{"name": GROUP, "numbers": [0, 1, 2]}])
+            return got["error"] == 0 and [
+                p["offset"] for p in got["topics"][0]["parts"]]
+
+        return until(attempt)
+
+    def change(key, values, done):
+        until(lambda: raw.Client(other).ask(key, 0, values)[0][0][1] in done)
+
+    first = coordinator()
+    other = next(s for s in SERVERS if s != first)
+    for count in 2, 3, 1, 1:
+        change(19, [[[GROUP, count, 1, [], []]], 10000, 0], (0, EXISTS))
+        assert offsets() == [-1] * 3, offsets()
+        assert commit(0, count) == 0 and commit(count - 1, count) == 0
+        assert commit(count, 9) == UNKNOWN_TOPIC
+        wanted = [count if n in (0, count - 1) else -1 for n in range(3)]
+        assert offsets() == wanted, offsets()
+        change(20, [[[GROUP]], 10000], (0, UNKNOWN_TOPIC))
+        if count == 3:  # a commit races with the deletion
+            commit(0, 99)
 
 
 globals()[GROUP]()

@@ -37,6 +37,7 @@ enum {
 	SYNC_GROUP = 14,
 	LIST_GROUPS = 16,
 	DELETE_RECORDS = 21,
+	TXN_OFFSET_COMMIT = 28,
 	DELETE_GROUPS = 42
 };
 
@@ -950,20 +951,98 @@ START_TEST(test_settings_name_their_topic)
 }
 END_TEST
 
-START_TEST(test_commit_names_its_topics)
+static void
+commit_offset(void)
 {
 	struct mp_buf b;
 
-	(void)load_coordinator();
 	begin_request(&b, OFFSET_COMMIT, 0);
 	kt_put_str(&b, "g");
 	put_partition(&b);
 	kt_put_i64(&b, 1); /* offset */
 	kt_put_str(&b, "");
 	send_request(&b);
-	send_record(TOPIC_ID);
-	ck_assert(has_bytes(
-	    await_call("stream.commit"), S("\x95\xa1t\x00\x01\xc4\x00\x05")));
+}
+
+static struct seen_call *
+await_commit(uint8_t topic_id)
+{
+	const uint8_t offset[] = {0x95, 0xa1, 't', 0, 1, 0xc4, 0, topic_id};
+	struct seen_call *s = await_call("stream.commit");
+
+	ck_assert(has_bytes(s, mp_span(offset, sizeof(offset))));
+	return s;
+}
+
+START_TEST(test_commit_reads_its_topic_only_after_a_removal)
+{
+	(void)load_coordinator();
+	commit_offset();
+	ck_assert_ptr_null(find_call("get"));
+	end_write(await_commit(TOPIC_ID), NULL);
+	ck_assert_int_eq(read_produce_error(), KAFKA_NONE);
+	kafka.cluster.removals++;
+	commit_offset();
+	send_record(SUCCESSOR_ID);
+	(void)await_commit(SUCCESSOR_ID);
+}
+END_TEST
+
+/* This server has missed the deletion.  The refusal arrives soon, or late. */
+START_TEST(test_only_a_young_commit_goes_to_the_successor)
+{
+	const struct wire_error e = {.status = WIRE_ABSENT};
+
+	(void)load_coordinator();
+	commit_offset();
+	now_ns += (_i ? PARTITIONS_SUCCESSOR_MS : 0) * TIMER_MS;
+	end_call(await_commit(TOPIC_ID),
+	    &(struct client_reply){.status = e.status, .error = &e});
+	if (_i) {
+		ck_assert_int_eq(read_produce_error(), KAFKA_NOT_COORDINATOR);
+		commit_offset();
+	}
+	send_record(SUCCESSOR_ID);
+	end_write(await_commit(SUCCESSOR_ID), NULL);
+	ck_assert_int_eq(read_produce_error(), KAFKA_NONE);
+}
+END_TEST
+
+/* Answer the calls of a write that fails to begin its transaction. */
+static void
+lose_race(uint64_t rev)
+{
+	struct mp_buf b = {0};
+
+	mp_put_map(&b, 2);
+	mp_put_kv_str(&b, "value", "7 0 -1 -1 1000 0 ready 0");
+	mp_put_kv_u64(&b, "mod_rev", rev);
+	answer(await_call("get"), &b);
+	if (find_call("stream.overdue") != NULL)
+		end_write(find_call("stream.overdue"), NULL);
+	end_write(find_call("txn"), "conflict");
+}
+
+/* Each conflict finds the same record, or a changed one. */
+START_TEST(test_only_the_first_conflicts_are_retried_at_once)
+{
+	struct mp_buf b;
+	uint64_t tries = 0;
+
+	(void)load_coordinator();
+	begin_request(&b, TXN_OFFSET_COMMIT, 5);
+	/* Tags, ID, group, producer, epoch, generation, member, instance. */
+	mp_put_raw(&b, "\0\2x\2g", 5);
+	kt_put_i64(&b, 7);
+	kt_put_i16(&b, 0);
+	kt_put_i32(&b, -1);
+	mp_put_raw(&b, "\1\0\1\0", 4); /* no topics */
+	send_request(&b);
+	do
+		lose_race(1 + _i * tries);
+	while (++tries < 20 && find_call("get") != NULL);
+	ck_assert_uint_eq(tries, _i ? 9 : 2);
+	(void)await_call("get");
 }
 END_TEST
 
@@ -1050,7 +1129,11 @@ main(void)
 	    t, test_only_a_young_batch_goes_to_the_successor, 0, 2);
 	tcase_add_test(t, test_trim_names_its_topic);
 	tcase_add_test(t, test_settings_name_their_topic);
-	tcase_add_test(t, test_commit_names_its_topics);
+	tcase_add_test(t, test_commit_reads_its_topic_only_after_a_removal);
+	tcase_add_loop_test(
+	    t, test_only_a_young_commit_goes_to_the_successor, 0, 2);
+	tcase_add_loop_test(
+	    t, test_only_the_first_conflicts_are_retried_at_once, 0, 2);
 	tcase_add_test(t, test_settings_continue_with_the_next_note);
 	tcase_add_loop_test(t, test_metadata_falls_back_to_the_cache, 0, 2);
 	suite_add_tcase(s, t);
