@@ -227,6 +227,19 @@ conn_input_ended(struct conn *c)
 	conn_mark_dirty(c);
 }
 
+void
+conn_choose_buffer(struct conn *c, uint8_t **buf, size_t *len)
+{
+	uint8_t *room;
+	size_t room_len;
+
+	if (c->is_lingering || c->protocol->input_room == NULL ||
+	    (room = c->protocol->input_room(c, &room_len)) == NULL)
+		return;
+	*buf = room;
+	*len = room_len;
+}
+
 bool
 conn_input(struct conn *c, const uint8_t *data, size_t len)
 {

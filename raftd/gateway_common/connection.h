@@ -54,6 +54,9 @@ struct conn_protocol {
 	/* Handle received bytes.  Return false to stop reading; the connection
 	 * is then closed after its responses were written. */
 	bool (*input)(struct conn *, const uint8_t *, size_t);
+	/* Return memory for the next *len bytes, which input() then need not
+	 * copy, or NULL.  This function can be NULL. */
+	uint8_t *(*input_room)(struct conn *, size_t *len);
 	/* Fill conn->out up to CONN_OUT_HIGH. */
 	void (*output)(struct conn *);
 	/* Return true if the head of a request is incomplete. */
@@ -191,6 +194,8 @@ void conn_close_all(struct process *);
  * its address and its listener.
  */
 void conn_start(struct process *, struct conn *, const char *origin);
+/* Replace *buf and *len if the protocol has its own memory for the input. */
+void conn_choose_buffer(struct conn *, uint8_t **buf, size_t *len);
 /* Handle received bytes.  Return true if more may follow in this turn. */
 bool conn_input(struct conn *, const uint8_t *, size_t);
 void conn_input_ended(struct conn *);

@@ -35,6 +35,9 @@ struct upstream_call {
 	const struct trace_context *trace; /* NULL: none */
 	uint32_t wait_ms;		   /* see client_let_wait() */
 	void **handle; /* gets the argument for abandon(); can be NULL */
+	/* further bytes of the params and their position, see client_lend() */
+	struct mp_span lent;
+	size_t lent_at;
 };
 
 /* Work that would take too long for the event loop. */

@@ -15,6 +15,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "raftd/gateway_common/blocked_conns.h"
 #include "raftd/gateway_common/connection.h"
@@ -28,6 +29,14 @@
 
 #define HEAD_LEN 8 /* key, version and correlation ID */
 #define PAUSE_MS 20
+/*
+ * A long request is read into its own buffer, in pieces of these sizes.  A
+ * shorter read could leave input of TLS behind.  The buffer grows to at most
+ * ROOM_FACTOR times the bytes that have arrived.
+ */
+#define ROOM_LEN_MIN (32u << 10)
+#define ROOM_LEN_MAX (256u << 10)
+#define ROOM_FACTOR 32
 /* A move to a higher lane costs a round trip, so a producer keeps its lane. */
 #define LANE_KEEP_NS (10000 * TIMER_MS)
 
@@ -300,6 +309,31 @@ count_missing(struct request *r)
 	return r->in_len - r->in.len;
 }
 
+static uint8_t *
+queue_input_room(struct conn *c, size_t *len)
+{
+	const struct request_queue *q = c->state;
+	struct request *r = q->next;
+	size_t missing;
+
+	if (r == NULL || r->in.len < ROOM_LEN_MIN ||
+	    (missing = r->in_len - r->in.len) < ROOM_LEN_MIN)
+		return NULL;
+	*len = MIN(missing, ROOM_LEN_MAX);
+	return mp_buf_reserve(
+	    &r->in, r->in_len / ROOM_FACTOR <= r->in.len ? missing : *len);
+}
+
+/* Append received bytes, unless queue_input_room() has put them in place. */
+static void
+add_input(struct mp_buf *in, const uint8_t *p, size_t len)
+{
+	if (in->len > 0 && in->len < in->cap && p == in->data + in->len)
+		in->len += len;
+	else
+		mp_put_raw(in, p, len);
+}
+
 static bool
 read_requests(struct conn *c, const uint8_t *p, size_t len)
 {
@@ -316,7 +350,7 @@ read_requests(struct conn *c, const uint8_t *p, size_t len)
 			return false;
 		if (n > len)
 			n = len;
-		mp_put_raw(&q->next->in, p, n);
+		add_input(&q->next->in, p, n);
 		if (q->next->in.failed)
 			return false;
 		q->next->kafka->input_bytes += n;
@@ -494,6 +528,7 @@ queue_close(struct conn *c)
 const struct conn_protocol request_protocol = {
     .open = queue_open,
     .input = queue_input,
+    .input_room = queue_input_room,
     .output = queue_output,
     .has_partial_head = queue_has_partial_head,
     .is_idle = queue_is_idle,

@@ -13,6 +13,7 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client_internal.h"
 #include "raftctl/lib/client/discover.h"
+#include "raftctl/lib/client/lend.h"
 #include "raftctl/lib/client/settings.h"
 #include "raftctl/lib/client/tls_environment.h"
 #include "raftctl/lib/wire/registry.h"
@@ -263,6 +264,7 @@ client_free(struct client *cl)
 	drop_calls(&cl->held);
 	drop_calls(&cl->waiting);
 	for (unsigned i = 0; i < set->server_max; i++) {
+		cl->conns[i].lender = NULL; /* its bytes may be gone */
 		drop_calls(&cl->conns[i].calls);
 		conn_release(&cl->conns[i]);
 	}
@@ -369,4 +371,15 @@ client_call(struct client *cl, const char *method, struct mp_span params,
 	cl->pending++;
 	call_queue(call);
 	return 0;
+}
+
+void
+client_lend(struct call *call, size_t at, struct mp_span bytes)
+{
+	const size_t head = 1 + (call->data[0] & 0x1f); /* the method */
+
+	assert((call->flags & CLIENT_SESSION) == 0);
+	assert(head + at <= call->len);
+	call->lent = bytes;
+	call->lent_at = head + at;
 }

@@ -168,9 +168,30 @@ conn_is_full(const struct conn *c)
 	return c->slots_used > 1 && c->slots_used + 1 >= c->requests_max;
 }
 
+/* Copy the unsent lent bytes into the output, because their call may end. */
+static void
+copy_lent_bytes(struct conn *c)
+{
+	uint8_t *at;
+
+	c->lender = NULL;
+	if (mp_buf_reserve(&c->out, c->lent.len) == NULL) {
+		/* Nothing may follow the incomplete request. */
+		c->out.failed = false;
+		(void)shutdown(c->fd, SHUT_RDWR);
+		return;
+	}
+	at = c->out.data + c->lent_at;
+	memmove(at + c->lent.len, at, c->out.len - c->lent_at);
+	memcpy(at, c->lent.p, c->lent.len);
+	c->out.len += c->lent.len;
+}
+
 void
 conn_remove_call(struct conn *c, struct call *call)
 {
+	if (c->lender == call)
+		copy_lent_bytes(c);
 	if (conn_is_full(c))
 		client_schedule(c->client);
 	c->slots[call->msgid & (c->slot_count - 1)] = NULL;
@@ -516,6 +537,7 @@ conn_send(struct conn *c, struct call *call)
 	size_t len = c->out.len;
 
 	if (len - c->out_sent > CLIENT_OUT_MAX || conn_is_full(c) ||
+	    (call->lent.len > 0 && c->lender != NULL) ||
 	    slot_assign(c, call) < 0)
 		return false;
 	if (trace_is_sampled(&call->trace) && c->accepts_traces) {
@@ -542,7 +564,12 @@ conn_send(struct conn *c, struct call *call)
 		conn_remove_call(c, call);
 		return false;
 	}
-	c->out_total += c->out.len - len;
+	if (call->lent.len > 0) {
+		c->lender = call;
+		c->lent = call->lent;
+		c->lent_at = c->out.len - (call->len - call->lent_at);
+	}
+	c->out_total += c->out.len - len + call->lent.len;
 	call->out_end = c->out_total;
 	return true;
 }
@@ -594,6 +621,35 @@ conn_write_failed(struct conn *c, int err)
 		    socket_error_text(err, buf, sizeof(buf)));
 }
 
+static bool
+is_at_lent_bytes(const struct conn *c)
+{
+	return c->lender != NULL && c->out_sent == c->lent_at;
+}
+
+/* Return the next contiguous bytes of the output. */
+static struct mp_span
+get_unsent(const struct conn *c)
+{
+	const size_t end = c->lender != NULL ? c->lent_at : c->out.len;
+
+	return is_at_lent_bytes(c)
+		   ? c->lent
+		   : mp_span(c->out.data + c->out_sent, end - c->out_sent);
+}
+
+static void
+count_sent(struct conn *c, size_t len)
+{
+	c->written_total += len;
+	if (!is_at_lent_bytes(c))
+		c->out_sent += len;
+	else if (len < c->lent.len)
+		c->lent = mp_span(c->lent.p + len, c->lent.len - len);
+	else
+		c->lender = NULL;
+}
+
 void
 conn_flush(struct conn *c)
 {
@@ -601,12 +657,11 @@ conn_flush(struct conn *c)
 
 	if (c->state != CONN_OPEN || c->write_armed || c->is_in_handshake)
 		return;
-	while (c->out_sent < c->out.len) {
-		const uint8_t *data = c->out.data + c->out_sent;
-		size_t len = c->out.len - c->out_sent;
+	while (c->out_sent < c->out.len || c->lender != NULL) {
+		const struct mp_span s = get_unsent(c);
 
-		n = c->tls != NULL ? tls_write(c->tls, data, len)
-				   : send(c->fd, data, len, MSG_NOSIGNAL);
+		n = c->tls != NULL ? tls_write(c->tls, s.p, s.len)
+				   : send(c->fd, s.p, s.len, MSG_NOSIGNAL);
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
@@ -618,10 +673,9 @@ conn_flush(struct conn *c)
 			conn_write_failed(c, errno);
 			return;
 		}
-		c->out_sent += (size_t)n;
-		c->written_total += (uint64_t)n;
+		count_sent(c, (size_t)n);
 	}
-	if (c->out_sent == c->out.len) {
+	if (c->out_sent == c->out.len && c->lender == NULL) {
 		if (c->out.cap > CLIENT_OUT_MAX)
 			mp_buf_release(&c->out);
 		mp_buf_reset(&c->out);
@@ -630,6 +684,7 @@ conn_flush(struct conn *c)
 		memmove(c->out.data, c->out.data + c->out_sent,
 		    c->out.len - c->out_sent);
 		c->out.len -= c->out_sent;
+		c->lent_at -= c->lender != NULL ? c->out_sent : 0;
 		c->out_sent = 0;
 	}
 }

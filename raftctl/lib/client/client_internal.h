@@ -72,6 +72,8 @@ struct call {
 	uint64_t seq, since;
 	uint32_t epoch;
 	struct trace_context trace;
+	struct mp_span lent; /* see client_lend() */
+	size_t lent_at;	     /* its position in `data` */
 	size_t len;
 	uint8_t data[]; /* method and params, packed */
 };
@@ -142,6 +144,11 @@ struct conn {
 	struct frame_reader reader;
 	struct mp_buf out; /* out.data[out_sent..len) is unsent */
 	size_t out_sent;
+	/* The unsent lent bytes of a call belong at position lent_at of `out`.
+	 * Only one call at a time has such bytes; otherwise `lender` is NULL. */
+	const struct call *lender;
+	struct mp_span lent;
+	size_t lent_at;
 	uint64_t out_total;	/* total bytes appended to `out` */
 	uint64_t written_total; /* total bytes written to the socket */
 	uint64_t received_ns;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/client/lend.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/gateway_common/os/os_process.h"
 #include "raftd/gateway_common/upstream.h"
@@ -146,6 +147,8 @@ call(struct caller *c, const struct upstream_call *a)
 	if (ret < 0)
 		return ret;
 	client_let_wait(client_last_call(c->handle), a->wait_ms);
+	if (a->lent.len > 0)
+		client_lend(client_last_call(c->handle), a->lent_at, a->lent);
 	if (a->handle != NULL)
 		*a->handle = client_last_call(c->handle);
 	return 0;

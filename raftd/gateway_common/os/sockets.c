@@ -48,15 +48,17 @@ read_cb(evutil_socket_t fd, short what, void *arg)
 {
 	struct conn *c = arg;
 	struct tls_conn *tls = socket_of(c)->tls;
-	uint8_t *buf = os_of(c->process)->input;
 	ssize_t n;
 
 	(void)what;
 	if (!c->is_lingering && !conn_wants_input(c))
 		return;
 	for (int i = 0; i < READS_MAX; i++) {
-		n = tls != NULL ? tls_read(tls, buf, OS_READ_LEN)
-				: read(fd, buf, OS_READ_LEN);
+		uint8_t *buf = os_of(c->process)->input;
+		size_t len = OS_READ_LEN;
+
+		conn_choose_buffer(c, &buf, &len);
+		n = tls != NULL ? tls_read(tls, buf, len) : read(fd, buf, len);
 		if (n < 0 && (errno == EAGAIN || errno == EINTR))
 			return;
 		if (n <= 0) {
@@ -64,7 +66,7 @@ read_cb(evutil_socket_t fd, short what, void *arg)
 			return;
 		}
 		if (!conn_input(c, buf, (size_t)n) ||
-		    !tls_expects_more(tls, (size_t)n, OS_READ_LEN))
+		    !tls_expects_more(tls, (size_t)n, len))
 			return;
 	}
 }

@@ -419,6 +419,7 @@ call_raftd(struct request *r, struct part *p, const char *who, uint32_t group,
 	static const struct wire_error large = {
 	    .status = WIRE_TOO_LARGE, .message = "too large"};
 	const bool is_append = strcmp(method, "stream.append") == 0;
+	const bool lends = is_append && p != NULL && p->lent_at != 0;
 	/* The caller has checked a batch against batch_limit.h. */
 	bool fits = params->len <= request_call_len_max(r->kafka) || is_append;
 	const struct wire_error *why = fits ? &memory : &large;
@@ -442,7 +443,9 @@ call_raftd(struct request *r, struct part *p, const char *who, uint32_t group,
 		    .timeout_ms = timeout_ms,
 		    .cb = call_cb,
 		    .ctx = c,
-		    .handle = is_append ? &c->append : NULL};
+		    .handle = is_append ? &c->append : NULL,
+		    .lent = lends ? p->data : mp_span(NULL, 0),
+		    .lent_at = lends ? p->lent_at : 0};
 
 		*c = (struct call){.request = r,
 		    .part = p,

@@ -224,8 +224,10 @@ struct part {
 	 * numbers its batches, and does its own retries.  may_overtake: an
 	 * earlier request was open when the append was sent. */
 	bool is_forwarded, is_idempotent, may_overtake;
-	bool lacks_key;	    /* a record for a compacted topic has no key */
-	bool may_resume;    /* see resume_sequence.h */
+	bool lacks_key;	 /* a record for a compacted topic has no key */
+	bool may_resume; /* see resume_sequence.h */
+	/* if not 0, the append inserts `data` at this byte of its parameters */
+	uint32_t lent_at;
 	uint32_t bytes_max; /* this and the following members are for fetch.c */
 	uint32_t count;	    /* number of records */
 	/* first offset of an open transaction, and the offset after the last

@@ -258,7 +258,11 @@ append_batch(struct request *r, struct part *p, size_t *work)
 		return;
 	}
 	request_put_partition(&b, p, 4);
-	mp_put_bin(&b, data.p, data.len);
+	mp_put_bin_head(&b, data.len);
+	p->lent_at =
+	    made.len == 0 && data.len >= LENT_LEN_MIN ? (uint32_t)b.len : 0;
+	if (p->lent_at == 0)
+		mp_put_raw(&b, data.p, data.len);
 	mp_buf_release(&made);
 	request_put_options(&b, p,
 	    1 + has_time + p->may_resume + (has_producer ? 3 : 0) +
