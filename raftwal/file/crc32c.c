@@ -139,6 +139,7 @@ crc_block(uint32_t c, const uint8_t *p, size_t lane, uint32_t by[4][256])
 {
 	uint64_t c0 = c, c1 = 0, c2 = 0, w0, w1, w2;
 
+#pragma GCC unroll 21
 	for (size_t i = 0; i < lane; i += 8) {
 		memcpy(&w0, p + i, 8);
 		memcpy(&w1, p + lane + i, 8);
