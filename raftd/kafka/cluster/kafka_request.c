@@ -31,10 +31,11 @@ struct call {
 	struct upstream *upstream;
 	request_cb *cb;
 	bool is_checked; /* see request_call_checked() */
+	bool is_waiter;	 /* see request_wait() */
 	void *append;	 /* for upstream_abandon(), or NULL */
 	/* timer of a delay; a delay does not use `part`, `upstream` or `cb` */
 	struct timer *timer;
-	LIST_ENTRY(call) link;
+	LIST_ENTRY(call) link, waiter;
 };
 
 struct request_copy {
@@ -544,14 +545,22 @@ request_put_partition(struct mp_buf *b, const struct part *p, uint32_t count)
 }
 
 static void
+free_call(struct call *c)
+{
+	LIST_REMOVE(c, link);
+	if (c->is_waiter)
+		LIST_REMOVE(c, waiter);
+	timer_free(c->timer);
+	free(c);
+}
+
+static void
 delay_cb(void *arg)
 {
 	struct call *c = arg;
 	struct request *r = c->request;
 
-	LIST_REMOVE(c, link);
-	timer_free(c->timer);
-	free(c);
+	free_call(c);
 	r->calls--;
 	if (r->queue == NULL && r->calls == 0)
 		kafka_request_free(r);
@@ -560,7 +569,7 @@ delay_cb(void *arg)
 }
 
 bool
-request_delay(struct request *r, uint32_t ms)
+request_wait(struct request *r, struct request_waiters *list, uint32_t ms)
 {
 	struct call *c = calloc(1, sizeof(*c));
 
@@ -576,7 +585,25 @@ request_delay(struct request *r, uint32_t ms)
 	c->request = r;
 	r->calls++;
 	LIST_INSERT_HEAD(&r->kafka->calls, c, link);
+	c->is_waiter = list != NULL;
+	if (c->is_waiter)
+		LIST_INSERT_HEAD(list, c, waiter);
 	return true;
+}
+
+bool
+request_delay(struct request *r, uint32_t ms)
+{
+	return request_wait(r, NULL, ms);
+}
+
+void
+request_wake(struct request_waiters *list)
+{
+	struct call *c;
+
+	LIST_FOREACH (c, list, waiter)
+		timer_fire(c->timer);
 }
 
 void
@@ -650,9 +677,7 @@ request_free_calls(struct kafka *k)
 
 	while ((c = LIST_FIRST(&k->calls)) != NULL) {
 		r = c->request;
-		LIST_REMOVE(c, link);
-		timer_free(c->timer);
-		free(c);
+		free_call(c);
 		if (--r->calls == 0)
 			kafka_request_free(r);
 	}

@@ -49,6 +49,7 @@
 #define REQUEST_MS 10000 /* default timeout for calls to raftd */
 #define REQUEST_QUICK_MS 200
 
+struct call;
 struct conn;
 struct fair_node;
 struct fetch_entry;
@@ -60,6 +61,7 @@ struct request;
 struct request_copy;
 struct transaction;
 TAILQ_HEAD(request_list, request);
+LIST_HEAD(request_waiters, call);
 
 #define COMPACT_ALWAYS (-1)
 
@@ -457,6 +459,10 @@ void request_put_options(struct mp_buf *, const struct part *, uint32_t more);
  * Return false if out of memory.
  */
 bool request_delay(struct request *, uint32_t ms);
+/* Do the same, but let request_wake() end the delay early. */
+bool request_wait(struct request *, struct request_waiters *, uint32_t ms);
+/* End the delays of these requests, after the current event. */
+void request_wake(struct request_waiters *);
 /* Continue with next() after the other events, or reject the request. */
 void request_yield(struct request *, void (*next)(struct request *));
 /*

@@ -27,7 +27,6 @@
 #define WAITING_INTERVAL_MS 1000 /* while the member's partitions move */
 #define WAIT_MS 2000		 /* longest wait for the topics or a write */
 #define PAUSE_MS 5
-#define MEMBERS_PER_PAUSE_MS 20 /* in a large group, many requests can wait */
 
 struct heartbeat {
 	struct join join; /* a NULL pointer means that a setting is omitted */
@@ -114,20 +113,6 @@ respond_assignment(
 	request_respond(r);
 }
 
-/* Continue with next() after a pause.  Return false if no time is left. */
-static bool
-pause_until(struct request *r, void (*next)(struct request *))
-{
-	const struct group *g = coordinator_find_group(r->kafka, r->group);
-	const unsigned more = g != NULL ? g->count / MEMBERS_PER_PAUSE_MS : 0;
-
-	if (!request_may_retry(r, WAIT_MS) ||
-	    !request_delay(r, PAUSE_MS + more))
-		return false;
-	r->next = next;
-	return true;
-}
-
 /*
  * Respond when the member's last change is stored.  If the groups were loaded
  * again meanwhile, the member may lack the changes of this request.  The client
@@ -147,7 +132,9 @@ respond_if_stored(struct request *r)
 		respond_briefly(r, KAFKA_NONE, NULL);
 	else if (m->changed <= g->owners->released)
 		respond_assignment(r, g, m);
-	else if (!pause_until(r, respond_if_stored))
+	else if (request_may_retry(r, WAIT_MS) && coordinator_await_store(r))
+		r->next = respond_if_stored;
+	else
 		respond_briefly(r, KAFKA_COORDINATOR_NOT_AVAILABLE, NULL);
 }
 
@@ -366,6 +353,13 @@ waits_for_settings(struct request *r, struct heartbeat *h)
 }
 
 /* A join waits briefly, because a new process lacks the topics. */
+static bool
+waits_for_topics(struct request *r)
+{
+	return !coordinator_catalog(r->kafka)->is_ready &&
+	       request_may_retry(r, WAIT_MS) && request_delay(r, PAUSE_MS);
+}
+
 static void
 check_and_apply(struct request *r)
 {
@@ -376,10 +370,7 @@ check_and_apply(struct request *r)
 		r->error = rights_check_group(r, r->group);
 	if (r->error != KAFKA_NONE)
 		respond_briefly(r, r->error, NULL);
-	else if (joins && !coordinator_catalog(r->kafka)->is_ready &&
-		 pause_until(r, check_and_apply))
-		return;
-	else if (waits_for_settings(r, h))
+	else if ((joins && waits_for_topics(r)) || waits_for_settings(r, h))
 		r->next = check_and_apply;
 	else
 		apply_heartbeat(r, h);

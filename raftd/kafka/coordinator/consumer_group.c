@@ -488,6 +488,33 @@ check_progress(const struct group *g, struct member *m, uint64_t now)
 		   : KAFKA_NONE;
 }
 
+#define LONE_PAUSES 3
+#define LONE_WRITES 128
+
+/*
+ * Return the ticks for which a group collects changes after its open write.
+ * After LONE_PAUSES writes for single members, pause only once in LONE_WRITES,
+ * to find out whether changes still arrive one by one.
+ */
+static unsigned
+choose_pause(struct group *g)
+{
+	struct owners *o = g->owners;
+	const struct member *m;
+	unsigned served = 0;
+
+	TAILQ_FOREACH (m, &g->members, link)
+		served += m->changed > o->released;
+	if (served != 1 || g->count < GROUPS_MEMBERS_PER_PAUSE)
+		o->lone_writes = 0;
+	else
+		o->lone_writes++;
+	return o->lone_writes <= LONE_PAUSES ||
+		       o->lone_writes % LONE_WRITES == 0
+		   ? g->count / GROUPS_MEMBERS_PER_PAUSE
+		   : 0;
+}
+
 /* Respond to the members that have waited for a write that has ended. */
 static void
 end_owners_store(
@@ -496,11 +523,11 @@ end_owners_store(
 	struct owners *o = g->owners;
 	struct member *m;
 
+	o->pause = choose_pause(g);
 	if (result == STORE_DONE && o->storing != 0)
 		o->stored = o->storing;
 	if (result != STORE_FAILED && o->storing != 0)
 		o->released = o->storing;
-	o->pause = g->count / GROUPS_MEMBERS_PER_PAUSE;
 	TAILQ_FOREACH (m, &g->members, link)
 		if (m->changed <= o->released)
 			respond_sync(gs, m, KAFKA_NONE);

@@ -78,6 +78,7 @@
 /*
  * In SERVER_ASSIGNS, each change of a member rewrites the whole group.  After a
  * write, a group therefore collects changes for one tick per this many members.
+ * Members that join in a row gain nothing from that, see choose_pause().
  */
 #define GROUPS_MEMBERS_PER_PAUSE 200
 #define GROUPS_CONSUMER "consumer" /* the type of groups that read topics */

@@ -70,6 +70,8 @@ struct coordinator {
 	uint64_t floor_rev; /* revision of that key; 0: missing or unknown */
 	struct topic_catalog catalog;
 	uint64_t catalog_end_ms;
+	/* requests that wait for a write, by the slot of their group */
+	struct request_waiters waiters[COORDINATOR_SLOTS];
 };
 
 uint64_t
@@ -505,7 +507,16 @@ on_stored(struct kafka *k, struct own_call *call, const struct client_reply *r)
 			    groups, id, st->generation, coordinator_now_ms(k));
 		consumer_groups_end_store(groups, id, st->generation, result);
 	}
+	request_wake(&k->coordinator->waiters[coordinator_slot(id)]);
 	store_free(k->coordinator, st);
+}
+
+bool
+coordinator_await_store(struct request *r)
+{
+	return request_wait(r,
+	    &r->kafka->coordinator->waiters[coordinator_slot(r->group)],
+	    TICK_MS);
 }
 
 /* Send the write of a group.  Return false if memory runs out. */

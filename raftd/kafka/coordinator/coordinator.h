@@ -94,6 +94,11 @@ void coordinator_mark_slots(const struct kafka *, bool *slots);
  * group does not know about yet.
  */
 bool coordinator_is_stored(const struct kafka *, struct mp_span group);
+/*
+ * Delay the request until the next write of its group has ended, or for a short
+ * time.  Return false if out of memory.
+ */
+bool coordinator_await_store(struct request *);
 /* Return the catalog, and keep it up to date for a while. */
 const struct topic_catalog *coordinator_catalog(struct kafka *);
 /*

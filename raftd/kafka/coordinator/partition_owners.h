@@ -85,7 +85,9 @@ struct owners {
 	 * that is in the open write, is stored, or may be sent to members. */
 	uint64_t changed, storing, stored, released;
 	unsigned pause; /* ticks until the next write may begin */
-	size_t *bytes;	/* total for GROUPS_BYTES_MAX */
+	/* consecutive writes for which exactly one member has waited */
+	unsigned lone_writes;
+	size_t *bytes; /* total for GROUPS_BYTES_MAX */
 };
 
 /* The format in which a request reports the partitions of its member. */

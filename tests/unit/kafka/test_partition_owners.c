@@ -527,6 +527,25 @@ START_TEST(test_subscription_beyond_the_limit_harms_no_other_member)
 }
 END_TEST
 
+/* Each member joins after its predecessor is stored. */
+START_TEST(test_joins_in_a_row_rarely_wait)
+{
+	unsigned delayed = 0;
+	char name[16];
+
+	for (unsigned i = 1; i <= GROUPS_MEMBERS_MAX; i++) {
+		(void)snprintf(name, sizeof(name), "%u", i);
+		join(name, "t");
+		store(STORE_DONE);
+		delayed += group()->is_unstored;
+		for (int n = 0; n < 5 && group()->is_unstored; n++)
+			pass_time(100);
+		ck_assert(!group()->is_unstored);
+	}
+	ck_assert_uint_le(delayed, 10);
+}
+END_TEST
+
 /* Ten members join in each tick.  Count the joins stored without delay. */
 START_TEST(test_only_a_large_group_delays_its_writes)
 {
@@ -627,6 +646,7 @@ main(void)
 	tcase_add_test(t, test_groups_share_the_budget_of_a_tick);
 	tcase_add_test(
 	    t, test_subscription_beyond_the_limit_harms_no_other_member);
+	tcase_add_test(t, test_joins_in_a_row_rarely_wait);
 	tcase_add_test(t, test_only_a_large_group_delays_its_writes);
 	tcase_add_loop_test(t, test_largest_group, 0, 2);
 	suite_add_tcase(s, t);
