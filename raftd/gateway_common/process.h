@@ -86,6 +86,9 @@ struct process_service {
 	/* Note a new version of the access rules.  NULL: raftd checks all
 	 * requests of the service. */
 	void (*expect_rules)(struct process *, uint64_t version);
+	/* Gets the notifications for the calls of the process itself, like
+	 * client_on_notify().  Its context is the process.  It can be NULL. */
+	client_notify_cb *on_notice;
 };
 
 struct process {

@@ -103,8 +103,14 @@ struct caller *
 upstream_lane(struct upstream *u, unsigned lane)
 {
 	struct caller *c = &u->lane[lane];
+	client_notify_cb *notify;
 
-	return c->upstream != NULL || caller_open(c, u, NULL, NULL) ? c : NULL;
+	if (c->upstream != NULL)
+		return c;
+	notify = strcmp(u->who, WIRE_SERVER) == 0
+		     ? u->process->service->on_notice
+		     : NULL;
+	return caller_open(c, u, notify, u->process) ? c : NULL;
 }
 
 bool

@@ -37,6 +37,7 @@
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/records/watch_archive.h"
 #include "raftd/host/replicate/replicate.h"
+#include "raftd/host/requests/change_notice.h"
 #include "raftd/host/requests/request_trace.h"
 #include "raftd/host/requests/requests.h"
 #include "raftd/host/requests/watchers.h"
@@ -956,6 +957,7 @@ host_turn(struct host *h, struct host_time now)
 	next = min_u64(next, placement_turn(h));
 	next = min_u64(next, scans_deadline(h));
 	next = min_u64(next, watchers_turn(h));
+	notice_turn(h);
 	if (h->requests.pool.open > 0)
 		next = min_u64(next, h->turn.sweep_ns);
 	if (expects_forwards(h))

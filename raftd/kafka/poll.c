@@ -18,6 +18,15 @@
 
 /* ---- notes --------------------------------------------------------------- */
 
+/* Return true for a note that remains until some server has done its work. */
+static bool
+is_task(struct mp_span key)
+{
+	return own_key_rest(key, OWN_KEYS_REMOVED).p != NULL ||
+	       own_key_rest(key, SETTINGS_NOTES).p != NULL ||
+	       own_key_rest(key, TRANSACTION_NOTES).p != NULL;
+}
+
 /*
  * Process a page of notes.  Return its last key if more pages follow.  Set
  * *is_unwanted if that key is a note whose group can be skipped.
@@ -33,8 +42,10 @@ read_notes(struct kafka *k, const struct client_reply *r, bool *is_unwanted)
 	bool more = false;
 
 	if (r->status != WIRE_OK || reply_map(r, &m) < 0 ||
-	    reply_list(&m, "records", &list, &count) < 0)
+	    reply_list(&m, "records", &list, &count) < 0) {
+		cluster_wake(k);
 		return mp_span(NULL, 0);
+	}
 	for (; count > 0; count--) {
 		if (mp_read_mapping(&list, &record) < 0 ||
 		    mp_get_bytes(&record, "key", &key, SIZE_MAX) < 0 ||
@@ -42,6 +53,8 @@ read_notes(struct kafka *k, const struct client_reply *r, bool *is_unwanted)
 		    mp_get_u64(&record, "mod_rev", &rev) < 0)
 			return mp_span(NULL, 0);
 		*is_unwanted = false;
+		if (is_task(key))
+			cluster_wake(k);
 		if ((rest = own_key_rest(key, OWN_KEYS_LEADER)).p != NULL)
 			cluster_read_note(k, rest, value);
 		else if (mp_span_eq(key, DEFAULTS_KEY))
@@ -135,18 +148,19 @@ accept_if_ready(struct kafka *k)
 }
 
 static void
-poll_raftd(struct kafka *k)
+poll_raftd(struct kafka *k, bool all)
 {
 	struct cluster *c = &k->cluster;
-	bool all = c->polls++ % FULL_POLLS == 0;
 
 	accept_if_ready(k);
 	cluster_poll_servers(k, all);
-	cluster_query_list(
-	    k, &c->notes, OWN_KEYS_PREFIX, mp_span(NULL, 0), on_notes);
+	if (!c->is_asleep)
+		cluster_query_list(
+		    k, &c->notes, OWN_KEYS_PREFIX, mp_span(NULL, 0), on_notes);
 	cluster_poll_streams(k, all);
 	if (c->self == -1)
 		return;
+	coordinator_poll(k);
 	send_clients_away(k);
 	spread_leaders(k);
 	slots_rebalance(k);
@@ -162,10 +176,33 @@ release_streams_cb(struct kafka *k, const struct streams *s)
 	       tails_release(k->tails, (unsigned)(s - k->cluster.streams));
 }
 
+/* Sleep after a full poll if nothing has happened since the previous one. */
 static void
 poll_cb(void *arg)
 {
-	poll_raftd(arg);
+	struct kafka *k = arg;
+	struct cluster *c = &k->cluster;
+	const bool all = c->polls++ % FULL_POLLS == 0;
+
+	poll_raftd(k, all);
+	c->has_news |=
+	    !k->process.is_open || k->slots.from != 0 || !cluster_is_settled(k);
+	c->is_asleep = all && !c->has_news;
+	c->has_news &= !all;
+	if (c->is_asleep)
+		c->polls = 0;
+	(void)timer_start(c->timer,
+	    (c->is_asleep ? FULL_POLLS : 1) * (CLUSTER_POLL_MS * TIMER_MS));
+}
+
+void
+poll_handle_notice(const struct frame *f, void *process)
+{
+	struct kafka *k = kafka_of(process);
+
+	(void)f;
+	if (k->cluster.timer != NULL)
+		cluster_wake(k);
 }
 
 bool
@@ -180,7 +217,7 @@ poll_open(struct kafka *k)
 	mp_buf_init(&c->after);
 	c->timer = timer_new(&k->process, poll_cb, k);
 	return c->timer != NULL &&
-	       timer_repeat(c->timer, CLUSTER_POLL_MS * TIMER_MS);
+	       timer_start(c->timer, CLUSTER_POLL_MS * TIMER_MS);
 }
 
 void
@@ -188,4 +225,5 @@ poll_close(struct kafka *k)
 {
 	mp_buf_release(&k->cluster.after);
 	timer_free(k->cluster.timer);
+	k->cluster.timer = NULL;
 }

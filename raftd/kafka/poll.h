@@ -1,12 +1,18 @@
 /*
  * poll.h - poll raftd, pass the notes (own_keys.h) to their readers, and run
  * the regular work of each subject.
+ *
+ * The process polls every CLUSTER_POLL_MS only while something changes, or is
+ * unfinished.  Otherwise it sleeps: raftd reports new leaders and keys
+ * (raftd/host/requests/change_notice.h), and one poll per second asks for the
+ * rest, such as the replicas that are in sync.
  */
 #ifndef RAFTD_KAFKA_POLL_H
 #define RAFTD_KAFKA_POLL_H
 
 #include <stdbool.h>
 
+struct frame;
 struct kafka;
 
 /*
@@ -15,5 +21,7 @@ struct kafka;
  */
 bool poll_open(struct kafka *);
 void poll_close(struct kafka *);
+/* Handle a notice of raftd, or the end of a connection to it. */
+void poll_handle_notice(const struct frame *, void *process);
 
 #endif

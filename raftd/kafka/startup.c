@@ -118,4 +118,5 @@ const struct process_service kafka_service = {
     .add_users = add_kafka_users,
     .review_blocks = request_abandon_blocked,
     .expect_rules = expect_rules,
+    .on_notice = poll_handle_notice,
 };

@@ -8,6 +8,7 @@
 #include "raftd/host/dispatch/group_removal.h"
 #include "raftd/host/records/serve_backup.h"
 #include "raftd/host/report/report.h"
+#include "raftd/host/requests/change_notice.h"
 #include "raftd/host/requests/watchers.h"
 #include "raftd/host/snapshots/snapshots.h"
 
@@ -27,8 +28,8 @@ static const struct method own[] = {
 	 "choose the format of errors; return versions and identity"},
 	.kind = REQUEST_CONNECTION},
     {{"status", HOST, ANY, "", "", "the status of this server"},
-	.kind = REQUEST_LOCAL, .always = true, .put = status_put,
-	.put_limited = status_put_limited},
+	.kind = REQUEST_LOCAL, .always = true, .begin = notice_begin_status,
+	.put = status_put, .put_limited = status_put_limited},
     {{"clients", HOST, ADMIN, "{after, load}", "{after: string, load: boolean}",
 	 "the connections of clients to this group on this server"},
 	.kind = REQUEST_CONNECTION},

@@ -9,6 +9,7 @@
 #include <bsd/sys/tree.h>
 
 #include "raftctl/lib/base/user_counts.h"
+#include "raftd/host/requests/change_notice.h"
 #include "raftd/host/requests/event_cache.h"
 #include "raftd/host/requests/interests.h"
 #include "raftd/host/requests/sorted_runs.h"
@@ -64,6 +65,7 @@ struct watchers {
 	struct user_counts takers;
 	struct event_cache cache;
 	struct sorted_runs runs;
+	struct change_notice notice;
 	uint32_t behind_count, owed_count;
 	uint32_t stale_count; /* number of watchers with the option `stale` */
 	bool is_gateway_full;

@@ -17,6 +17,7 @@
 #include "raftd/kafka/kafka.h"
 
 #define NOTE_LIMITED ";limited"
+#define SKIPPED_POLLS_MAX 2 /* see are_replicas_due() */
 #define DEAD_MS 5000 /* a server that is silent this long counts as down */
 /* Work that has begun in a group ends within this time after its deletion. */
 #define REUSE_MS (3 * OWN_CALL_MS)
@@ -360,8 +361,10 @@ on_self_status(
 	if (r->status != WIRE_OK || reply_map(r, &m) < 0 ||
 	    mp_get_u64(&m, "id", &id) < 0 ||
 	    mp_opt_u64(&m, "leader", &leader) < 0 ||
-	    mp_get_bytes(&m, "cluster", &cluster, SIZE_MAX) < 0)
+	    mp_get_bytes(&m, "cluster", &cluster, SIZE_MAX) < 0) {
+		cluster_wake(k);
 		return;
+	}
 	copy_text(k->cluster.id, sizeof(k->cluster.id), cluster);
 	k->cluster.self = node_of(id);
 	update_contact(k, &k->cluster.contact, leader != 0);
@@ -416,8 +419,10 @@ on_servers(struct kafka *k, struct own_call *call, const struct client_reply *r)
 	uint32_t count;
 
 	(void)call;
-	if (r->status != WIRE_OK || mp_read_array(&list, &count) < 0)
+	if (r->status != WIRE_OK || mp_read_array(&list, &count) < 0) {
+		cluster_wake(k);
 		return;
+	}
 	for (unsigned i = 0; i < known; i++) {
 		old[i].id = c->broker[i].id;
 		old[i].up_until_ns = c->broker[i].up_until_ns;
@@ -488,6 +493,8 @@ add_streams(struct kafka *k, const struct registry_group *g)
 	}
 	if (s != NULL)
 		s->is_listed = true;
+	else
+		cluster_wake(k); /* a deleted group may free its place */
 }
 
 /*
@@ -518,8 +525,10 @@ on_registry(
 	struct registry_page p;
 
 	(void)call;
-	if (r->status != WIRE_OK || registry_page(r->result, &p) < 0)
+	if (r->status != WIRE_OK || registry_page(r->result, &p) < 0) {
+		cluster_wake(k);
 		return;
+	}
 	while (registry_next(&p, &g) > 0) {
 		if (g.streams && !g.removed)
 			add_streams(k, &g);
@@ -616,6 +625,8 @@ read_status(struct kafka *k, struct streams *s, const struct client_reply *r)
 	    mp_opt_u64(&m, "level", &s->level) < 0 ||
 	    mp_opt_u64(&m, "term", &s->term) < 0)
 		return;
+	if (!s->has_replica)
+		cluster_wake(k);
 	s->has_replica = true;
 	update_contact(k, &s->contact, leader != 0);
 	if (leader == s->member && s->leader != -1 && !s->contact.is_lost)
@@ -747,8 +758,10 @@ on_replicas(
 	struct replica one;
 	uint32_t count;
 
-	if (r->status != WIRE_OK || mp_read_array(&list, &count) < 0)
+	if (r->status != WIRE_OK || mp_read_array(&list, &count) < 0) {
+		cluster_wake(k);
 		return;
+	}
 	s->replicas = 0;
 	s->has_priorities = false;
 	while (count-- > 0 && s->replicas < REGISTRY_MEMBERS_MAX) {
@@ -864,6 +877,20 @@ query_replicas(struct kafka *k, struct streams *s)
 	    CLIENT_READ, on_replicas);
 }
 
+/* Ask for the status of a group, and for a notice of its next change. */
+static void
+query_status(
+    struct kafka *k, struct own_call *call, uint32_t group, own_call_cb *cb)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 1);
+	mp_put_map(&b, 1);
+	mp_put_kv_bool(&b, "notify", true);
+	(void)own_call_run(call, k, group, "status", &b, CLIENT_READ, cb);
+}
+
 void
 cluster_query_list(struct kafka *k, struct own_call *call, const char *prefix,
     struct mp_span after, own_call_cb *cb)
@@ -887,15 +914,33 @@ is_replica_expected(const struct cluster *c, const struct streams *s)
 	return s->note[0] == '\0';
 }
 
+/*
+ * Return true if this poll asks for the replicas.  A sleeping follower needs
+ * them only for Metadata, and its query wakes the leader, too.
+ */
+static bool
+are_replicas_due(const struct cluster *c, struct streams *s)
+{
+	const bool only_follows = c->is_asleep && s->leader != c->self &&
+				  s->leader == node_of_member(s, s->member);
+
+	if (only_follows && s->skipped_polls < SKIPPED_POLLS_MAX) {
+		s->skipped_polls++;
+		return false;
+	}
+	s->skipped_polls = 0;
+	return true;
+}
+
 static void
 poll_streams(struct kafka *k, struct streams *s, bool all)
 {
 	if (s->is_deleted || (s->failures >= CLUSTER_FAILURES && !all &&
 				 !is_replica_expected(&k->cluster, s)))
 		return;
-	(void)own_call_run(&s->status_call, k, s->group, "status", NULL,
-	    CLIENT_READ, on_leader_status);
-	if (s->has_replica && all) {
+	if (!k->cluster.is_asleep || !s->has_replica)
+		query_status(k, &s->status_call, s->group, on_leader_status);
+	if (s->has_replica && all && are_replicas_due(&k->cluster, s)) {
 		poll_limit(k, s);
 		query_replicas(k, s);
 	}
@@ -909,9 +954,10 @@ cluster_poll_servers(struct kafka *k, bool all)
 	if (c->self != -1 && (all || c->brokers == 0))
 		(void)own_call_run(&c->servers, k, 1, "members", NULL,
 		    CLIENT_READ, on_servers);
+	if (c->is_asleep)
+		return;
 	if (c->self == -1 || all || c->contact.leaderless_ns != 0)
-		(void)own_call_run(&c->status, k, 1, "status", NULL,
-		    CLIENT_READ, on_self_status);
+		query_status(k, &c->status, 1, on_self_status);
 	/* The list begins with the key REGISTRY_LAST, which contains the last
 	 * group number that was issued. */
 	if (all || cluster_first(k) == NULL || c->after.len > 0)
@@ -1039,5 +1085,38 @@ cluster_find_new_groups(struct request *r)
 void
 cluster_poll_now(struct kafka *k)
 {
+	k->cluster.has_news = true;
+	k->cluster.is_asleep = false;
 	timer_fire(k->cluster.timer);
+}
+
+void
+cluster_wake(struct kafka *k)
+{
+	k->cluster.has_news = true;
+	if (k->cluster.is_asleep)
+		cluster_poll_now(k);
+}
+
+static bool
+is_group_settled(const struct cluster *c, const struct streams *s)
+{
+	if (!s->has_replica)
+		return s->failures >= CLUSTER_FAILURES && s->contact.is_lost &&
+		       !is_replica_expected(c, s);
+	return s->failures == 0 && s->member != 0 && s->leader != -1 &&
+	       s->stranded_ns == 0;
+}
+
+bool
+cluster_is_settled(const struct kafka *k)
+{
+	const struct cluster *c = &k->cluster;
+
+	for (unsigned i = 0; i < c->groups; i++)
+		if (!c->streams[i].is_deleted &&
+		    !is_group_settled(c, &c->streams[i]))
+			return false;
+	return c->self != -1 && c->contact.leaderless_ns == 0 &&
+	       c->after.len == 0 && cluster_first(k) != NULL;
 }

@@ -8,12 +8,11 @@
  * the stream group are the replicas of these partitions.  If the cluster has no
  * stream groups, this process creates them.
  *
- * This process polls its raftd every CLUSTER_POLL_MS, so its view can be
- * outdated.  This is harmless, because raftd forwards a request if another
- * server is the leader.  However, the view is refreshed for clients that ask
- * for the leader, and for clients that send a request to a server that is not
- * the leader.  Otherwise such clients could be sent back to a leader that has
- * just failed.
+ * This process polls its raftd (poll.h), so its view can be outdated.  This is
+ * harmless, because raftd forwards a request if another server is the leader.
+ * However, the view is refreshed for clients that ask for the leader, and for
+ * clients that send a request to a server that is not the leader.  Otherwise
+ * such clients could be sent back to a leader that has just failed.
  *
  * A server can query a group only if it has a replica of that group.  If it has
  * no replica, it reads a record called the group's note (own_keys.h).  Notes
@@ -131,6 +130,7 @@ struct streams {
 	unsigned failures;
 	/* time when raftd was last asked for the leader */
 	uint64_t refreshed_ns;
+	unsigned skipped_polls; /* of the replicas, while the process sleeps */
 	char note[CLUSTER_NOTE_MAX]; /* copy of the "note" described above */
 	struct own_call status_call, members_call, note_call, limit_call;
 };
@@ -149,6 +149,8 @@ struct cluster {
 	struct timer *timer;
 	uint64_t began_ns; /* start of the wait in cluster_is_ready() */
 	bool is_ready;
+	bool is_asleep; /* see poll.h */
+	bool has_news;	/* since the last full poll */
 	unsigned polls;
 	/* the registry was read completely at least once */
 	bool is_read;
@@ -176,6 +178,10 @@ cluster_changes(const struct cluster *c)
 
 /* Poll raftd now. */
 void cluster_poll_now(struct kafka *);
+/* Poll now if the process sleeps, and keep it awake for a while. */
+void cluster_wake(struct kafka *);
+/* Return true if all groups have leaders, and raftd will report a change. */
+bool cluster_is_settled(const struct kafka *);
 /*
  * Ask raftd for the servers and the registry, or for the leaders of the stream
  * groups.  If `all` is true, also ask for the data that rarely changes.

@@ -86,6 +86,13 @@ home_of(const struct kafka *k, const struct streams *s)
 	return &k->coordinator->home[s - k->cluster.streams];
 }
 
+/* The ticks stop while there is nothing to do, see needs_tick(). */
+static void
+start_ticks(struct kafka *k)
+{
+	timer_start_if_idle(k->coordinator->tick, TICK_MS);
+}
+
 bool
 coordinator_leads(const struct kafka *k, const struct streams *s)
 {
@@ -312,6 +319,7 @@ update_home(struct kafka *k, const struct streams *s)
 		h->claim_ms = 0;
 		h->term = s->term;
 		mp_buf_reset(&h->after);
+		start_ticks(k);
 	}
 	if (!leads || coordinator_now_ms(k) < h->claim_ms)
 		return;
@@ -331,8 +339,8 @@ coordinator_release(struct kafka *k, const struct streams *s)
 	return !own_call_is_open(&h->call);
 }
 
-static void
-update_homes(struct kafka *k)
+void
+coordinator_poll(struct kafka *k)
 {
 	for (unsigned i = 0; i < k->cluster.groups; i++)
 		if (k->cluster.streams[i].leader != -1 ||
@@ -346,7 +354,7 @@ coordinator_recheck_group(struct request *r, struct mp_span group)
 	struct kafka *k = r->kafka;
 	const struct streams *s = coordinator_streams(k, group);
 
-	update_homes(k);
+	coordinator_poll(k);
 	if (s == NULL || coordinator_is_here(k, group))
 		return false;
 	if (coordinator_leads(k, s))
@@ -374,7 +382,7 @@ coordinator_list_version(struct kafka *k)
 {
 	uint64_t version = 1;
 
-	update_homes(k);
+	coordinator_poll(k);
 	for (unsigned i = 0; i < k->cluster.groups; i++) {
 		const struct streams *s = &k->cluster.streams[i];
 		const struct home *h = home_of(k, s);
@@ -582,6 +590,7 @@ coordinator_change(struct kafka *k)
 {
 	k->coordinator->changes++;
 	timer_fire(k->coordinator->changed);
+	start_ticks(k);
 	return k->groups;
 }
 
@@ -607,11 +616,13 @@ on_floor_written(
 	struct coordinator *co = k->coordinator;
 
 	(void)call;
-	if (own_keys_succeeded(r, &co->floor_rev))
+	if (own_keys_succeeded(r, &co->floor_rev)) {
 		consumer_groups_raise_floor(
 		    coordinator_change(k), co->floor_sent);
-	else
-		co->floor_rev = 0; /* the next poll reads the key again */
+		return;
+	}
+	co->floor_rev = 0; /* the next poll reads the key again */
+	cluster_wake(k);
 }
 
 static void
@@ -643,6 +654,7 @@ coordinator_catalog(struct kafka *k)
 	struct coordinator *co = k->coordinator;
 
 	co->catalog_end_ms = coordinator_now_ms(k) + CATALOG_IDLE_MS;
+	start_ticks(k);
 	catalog_poll(&co->catalog, k, coordinator_now_ms(k));
 	return &co->catalog;
 }
@@ -665,16 +677,33 @@ update_catalog(struct kafka *k)
 
 /* ---- start and end ------------------------------------------------------- */
 
+static bool
+needs_tick(const struct kafka *k)
+{
+	const struct coordinator *co = k->coordinator;
+
+	for (const struct home *h = co->home; h < co->home + k->cluster.groups;
+	     h++)
+		if (h->leads &&
+		    (!h->is_loaded || h->claim_refusals == CLAIM_TRIES))
+			return true;
+	return consumer_groups_first(k->groups) != NULL ||
+	       coordinator_now_ms(k) < co->catalog_end_ms ||
+	       own_call_is_open(&co->catalog.call);
+}
+
 static void
 coordinator_tick_cb(void *arg)
 {
 	struct kafka *k = arg;
 
-	update_homes(k);
+	coordinator_poll(k);
 	consumer_groups_remove_moved(k->groups, is_coordinator, k);
 	write_floor(k); /* before the tick frees empty groups */
 	update_catalog(k);
 	consumer_groups_tick(coordinator_change(k), coordinator_now_ms(k));
+	if (!needs_tick(k))
+		timer_stop(k->coordinator->tick);
 }
 
 bool
@@ -692,7 +721,7 @@ coordinator_open(
 	co->tick = timer_new(&k->process, coordinator_tick_cb, k);
 	co->changed = timer_new(&k->process, store_changed_cb, k);
 	return k->groups != NULL && co->tick != NULL && co->changed != NULL &&
-	       timer_repeat(co->tick, TICK_MS * TIMER_MS);
+	       timer_start(co->tick, TICK_MS * TIMER_MS);
 }
 
 void

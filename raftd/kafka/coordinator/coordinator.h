@@ -85,6 +85,8 @@ uint64_t coordinator_list_version(struct kafka *);
 bool coordinator_can_list(const struct kafka *, const struct streams *);
 /* Return true if the request now waits briefly for a version other than 0. */
 bool coordinator_delays_list(struct request *);
+/* Take over or drop consumer groups after a poll of the leaders. */
+void coordinator_poll(struct kafka *);
 /* Process the polled value of OWN_KEYS_GENERATION. */
 void coordinator_read_floor(struct kafka *, struct mp_span value, uint64_t rev);
 /* Mark the slots (coordinator_slots.h) of all consumer groups with members. */

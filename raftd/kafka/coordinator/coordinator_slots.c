@@ -53,8 +53,10 @@ slots_read(struct kafka *k, struct mp_span record, uint64_t rev)
 	for (unsigned i = 0; i < COORDINATOR_SLOTS; i++) {
 		/* Wait for the next poll of the registry.  Until then, a new
 		 * group would be treated as deleted, and lose its slots. */
-		if (group[i] > k->cluster.last_group)
+		if (group[i] > k->cluster.last_group) {
+			cluster_wake(k);
 			return;
+		}
 	}
 	cs->rev = rev;
 	memcpy(cs->group, group, sizeof(group));

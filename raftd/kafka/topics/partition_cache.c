@@ -371,10 +371,12 @@ on_adoption_page(
 		    &a->call, k, 1, "get", &b, CLIENT_READ, on_adoption_record);
 		return;
 	}
-	if (more)
+	if (more) {
 		query_adoption_page(k);
-	else
-		a->group = 0;
+		return;
+	}
+	a->group = 0;
+	partitions_adopt_topics(k);
 }
 
 static void

@@ -7,6 +7,7 @@
 
 #include "raftd/gateway_common/connection.h"
 #include "raftd/kafka/api.h"
+#include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/kafka_types.h"
 #include "raftd/kafka/send_away.h"
@@ -358,6 +359,77 @@ START_TEST(test_clients_are_accepted_once_the_groups_are_known)
 }
 END_TEST
 
+/* ---- sleep --------------------------------------------------------------- */
+
+/* Run the next poll without waiting, and answer its calls for the status. */
+static void
+poll_once(uint64_t leader)
+{
+	kafka.cluster.timer->cb(&kafka);
+	timer_stop(kafka.cluster.timer);
+	while (find_call("status") != NULL)
+		answer_status(leader);
+}
+
+/* Return true if the process sleeps after some polls. */
+static bool
+falls_asleep(uint64_t leader)
+{
+	for (int i = 0; i < 31 && !kafka.cluster.is_asleep; i++)
+		poll_once(leader);
+	return kafka.cluster.is_asleep;
+}
+
+START_TEST(test_process_sleeps_until_a_notice)
+{
+	unsigned before;
+
+	report_leader(0, SELF);
+	report_members(0);
+	ck_assert(falls_asleep(SELF));
+	before = call_count;
+	poll_once(SELF);
+	ck_assert_uint_eq(call_count, before);
+	kafka_service.on_notice(NULL, &kafka.process);
+	run_events();
+	ck_assert_ptr_nonnull(find_call("status"));
+	ck_assert(!falls_asleep(0));
+}
+END_TEST
+
+/* Answer the list of notes with one key. */
+static void
+report_note(const char *key)
+{
+	struct mp_buf b = {0};
+	struct seen_call *s = calls;
+
+	while (s < calls + call_count &&
+	       (s->call.ctx != &kafka.cluster.notes || s->method[0] == '\0'))
+		s++;
+	ck_assert(s < calls + call_count);
+	mp_put_map(&b, 1);
+	mp_put_str(&b, "records");
+	mp_put_array(&b, 1);
+	mp_put_map(&b, 3);
+	mp_put_kv_str(&b, "key", key);
+	mp_put_kv_str(&b, "value", "");
+	mp_put_kv_u64(&b, "mod_rev", 1);
+	answer(s, &b);
+}
+
+START_TEST(test_only_an_unfinished_note_prevents_sleep)
+{
+	report_leader(0, SELF);
+	report_members(0);
+	for (int i = 0; i < 31 && !kafka.cluster.is_asleep; i++) {
+		poll_once(SELF);
+		report_note(_i ? OWN_KEYS_REMOVED "9/t" : OWN_KEYS_REMOVALS);
+	}
+	ck_assert(kafka.cluster.is_asleep == !_i);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -381,6 +453,9 @@ main(void)
 	tcase_add_test(t, test_separate_elections_do_not_add_up);
 	tcase_add_test(t, test_slow_client_gets_its_metadata);
 	tcase_add_test(t, test_clients_are_accepted_once_the_groups_are_known);
+	tcase_add_test(t, test_process_sleeps_until_a_notice);
+	tcase_add_loop_test(
+	    t, test_only_an_unfinished_note_prevents_sleep, 0, 2);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
