@@ -213,6 +213,22 @@ begin_at_segment(const struct stream_part *p, const struct stream_mark *m,
 	}
 }
 
+/*
+ * End a search for the time 0 at the segment `m`, because every record matches.
+ * Return false if only the log can show that the first offset is in no gap.
+ */
+static bool
+find_in_state(const struct fsm *f, const struct stream_part *p,
+    const struct stream_mark *m, struct fsm_scan *s)
+{
+	if (s->time != 0 || is_piece(p, m) ||
+	    (s->from > m->offset && stream_may_have_gaps(f, p)))
+		return false;
+	s->found = m->offset > s->from ? m->offset : s->from;
+	s->done = s->found < scan_limit(p, s);
+	return true;
+}
+
 enum wire_status
 streamscan_begin(const struct fsm *f, struct mp_span method,
     struct mp_span params, bool over, struct fsm_scan *s,
@@ -249,6 +265,8 @@ streamscan_begin(const struct fsm *f, struct mp_span method,
 	if (a.method == STREAM_FIND) {
 		s->from = a.from > p->start ? a.from : p->start;
 		m = first_searched_mark(p, s);
+		if (m != NULL && find_in_state(f, p, m, s))
+			return WIRE_OK;
 	} else {
 		a.offset = skip_gap_before_start(f, p, a.offset);
 		if (a.offset < p->start || a.offset > p->end + stream_gap(f, p))
